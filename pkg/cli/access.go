@@ -52,7 +52,7 @@ var (
 func (o *accessOptions) addFlags(cmd *cobra.Command, agents cobra.CompletionFunc) {
 	o.add(cmd, agents, accessValues, collect.AccessNode, "api (read-only), exec (also runs commands in the containers) or node (also starts a short-lived debug pod)")
 	cmd.PersistentFlags().BoolVar(&o.noInspect, "no-inspect", false, "Do not read the logs and command lines of the selected containers. By default, only known error signatures and sizing flags such as -Xmx are kept from them")
-	markGeneral(cmd.PersistentFlags(), inputFlags, "no-inspect")
+	setFlagGroup(cmd.PersistentFlags(), inputFlags, "no-inspect")
 }
 
 // addTableFlags are for tables, which make no pod unless they are told to.
@@ -81,16 +81,16 @@ func (o *accessOptions) add(cmd *cobra.Command, agents cobra.CompletionFunc, val
 	flags.StringVar(&o.pullPolicy, "node-pod-pull-policy", "", "Image pull policy of the debug pod: Always, IfNotPresent or Never")
 	flags.StringVar(&o.pods.PriorityClass, "node-pod-priority-class", "", "PriorityClass of the debug pod. With system-node-critical or system-cluster-critical, the pod requests no resources and skips nodes at their pod limit, so that the kubelet evicts nothing for it")
 	flags.BoolVar(&o.pods.Privileged, "privileged", false, "Run the debug pod as privileged, for nodes that otherwise deny access to the kernel log or the kubelet's checkpoints")
-	markGeneral(flags, debugPodFlags, "node-pod-namespace", "node-pod-labels", "node-pod-annotations", "node-pod-image", "node-pod-pull-secret", "node-pod-pull-policy", "node-pod-priority-class", "privileged")
+	setFlagGroup(flags, debugPodFlags, "node-pod-namespace", "node-pod-labels", "node-pod-annotations", "node-pod-image", "node-pod-pull-secret", "node-pod-pull-policy", "node-pod-priority-class", "privileged")
 	flags.StringVar(&o.dryRun, "dry-run", "none", "Only print the debug pod and the RBAC permissions it needs. One of: none, client, server (also asks the API server whether it would admit the pod)")
 	flags.Lookup("dry-run").NoOptDefVal = "client" // as kubectl's, see bareDryRun
-	markGeneral(flags, inputFlags, "sample", "via", "dry-run")
-	mustRegister(cmd, "via", agents)
+	setFlagGroup(flags, inputFlags, "sample", "via", "dry-run")
+	mustRegisterCompletion(cmd, "via", agents)
 	for name, values := range map[string][]string{"access": values, "dry-run": dryRunValues, "node-pod-pull-policy": pullPolicies} {
-		mustRegister(cmd, name, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
+		mustRegisterCompletion(cmd, name, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
 	}
 	for _, name := range []string{"sample", "node-pod-namespace", "node-pod-labels", "node-pod-annotations", "node-pod-image", "node-pod-pull-secret", "node-pod-priority-class"} {
-		mustRegister(cmd, name, cobra.NoFileCompletions)
+		mustRegisterCompletion(cmd, name, cobra.NoFileCompletions)
 	}
 }
 
@@ -121,7 +121,7 @@ func (o *accessOptions) complete(timeout time.Duration) (collect.Access, collect
 	}
 	pods.Namespace = debugPodNamespace(o.namespaceFlag)
 	var err error
-	if pods.Metadata, err = o.metadata(); err != nil {
+	if pods.Metadata, err = o.debugPodMetadata(); err != nil {
 		return "", pods, err
 	}
 	if o.via != "" {

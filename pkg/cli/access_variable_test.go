@@ -58,7 +58,7 @@ func TestAccessVariableSetsTheDefault(t *testing.T) {
 		}{{"api", "", false}, {"node", "", true}, {"api", "node", true}, {"node", "api", false}} {
 			t.Setenv(accessVariable, c.variable)
 			writes.Store(0)
-			args := append(append([]string{"--kubeconfig", config, "--sample=0"}, command...), flagWords("--access", c.flag)...)
+			args := append(append([]string{"--kubeconfig", config, "--sample=0"}, command...), nonEmptyFlags("--access", c.flag)...)
 			_, errOut, _ := runWithInput(t, "", args...)
 			if got := writes.Load(); (got > 0) != c.wantWrites {
 				t.Errorf("%v with %+v: %d writes: %s", command, c, got, errOut)
@@ -72,7 +72,7 @@ func TestAccessVariableIsNotLiftedSilently(t *testing.T) {
 	config, writes := countWrites(t)
 	for value, via := range map[string]string{"readonly": "", "API": "ds/monitoring/agent", "api": "ds/monitoring/agent", "exec": "ds/monitoring/agent"} {
 		t.Setenv(accessVariable, value)
-		_, errOut := run(t, ExitError, append([]string{"explain", "pod", "web-0", "--kubeconfig", config}, flagWords("--via", via)...)...)
+		_, errOut := run(t, ExitError, append([]string{"explain", "pod", "web-0", "--kubeconfig", config}, nonEmptyFlags("--via", via)...)...)
 		if !strings.Contains(errOut, accessVariable) || writes.Load() > 0 {
 			t.Errorf("%s, --via=%s: %d writes: %s", value, via, writes.Load(), errOut)
 		}

@@ -60,10 +60,11 @@ func alertNames() (names []string) {
 	return names
 }
 
+// write prints the alert's meaning and the commands that find its cause.
 func (a alert) write(w io.Writer, name string) error {
 	width := helpWidth(w)
-	text := name + "\n" + fill("  ", "  ", a.meaning, width) + "\n" +
-		fill("", "", "To find the cause, run this with the names from the alert:", width) +
+	text := name + "\n" + wrapText("  ", "  ", a.meaning, width) + "\n" +
+		wrapText("", "", "To find the cause, run this with the names from the alert:", width) +
 		"  " + change.Plugin(strings.Fields(a.args)...).String() + "\n"
 	if a.reason != "" {
 		text += "\nTo list the possible causes, run:\n  " + change.Plugin("explain", "finding", a.reason).String() + "\n"

@@ -32,7 +32,7 @@ type BudgetsOptions struct {
 	ahead     string
 	horizon   time.Duration
 	suggest   bool
-	wish      wishOptions
+	wish      windowOptions
 
 	shrink diagnose.RemovalOptions
 }
@@ -60,7 +60,7 @@ func NewCmdBudgets(streams genericiooptions.IOStreams) *cobra.Command {
 		ValidArgsFunction: completeNodePools(&o.sourceOptions),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.calendar = cmd.Flags().Changed("for")
-			if cmd.Flags().Changed("reasons") && !o.wish.given() {
+			if cmd.Flags().Changed("reasons") && !o.wish.hasWindows() {
 				return errors.New("--reasons requires --block or --allow-only")
 			}
 			if err := o.Complete(args); err != nil {
@@ -82,7 +82,7 @@ func NewCmdBudgets(streams genericiooptions.IOStreams) *cobra.Command {
 	o.wish.addFlags(cmd)
 	flags.StringVar(&o.ahead, "for", "24h", "Add a calendar of this length, such as 24h or 7d, up to 31d")
 	flags.BoolVar(&o.suggest, "suggest", false, "Print the smallest patch that keeps the schedules and allows the removal of empty nodes")
-	mustRegister(cmd, "for", cobra.FixedCompletions([]string{"24h", "7d"}, cobra.ShellCompDirectiveNoFileComp))
+	mustRegisterCompletion(cmd, "for", cobra.FixedCompletions([]string{"24h", "7d"}, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }
 
@@ -95,7 +95,7 @@ func (o *BudgetsOptions) Complete(args []string) error {
 	if o.names, err = resourceNames(kindNodePool, args); err != nil {
 		return err
 	}
-	o.horizon, err = parseDays("--for", o.ahead)
+	o.horizon, err = parseDurationFlag("--for", o.ahead)
 	return err
 }
 
@@ -111,7 +111,7 @@ func (o *BudgetsOptions) Validate() error {
 	if o.shrink.Ahead = o.horizon; !o.calendar && o.output == formatHTML {
 		o.shrink.Ahead = 7 * 24 * time.Hour // the page draws the week
 	}
-	if o.suggest && o.wish.given() {
+	if o.suggest && o.wish.hasWindows() {
 		return errors.New("--suggest cannot be used with --block or --allow-only")
 	}
 	question := &o.shrink.Budgets
@@ -180,10 +180,10 @@ func (o *BudgetsOptions) statedPools() (sets []poolSet, unread []report.FailedRe
 		}
 		return sets, unread, err
 	}
-	if !o.wish.given() || len(o.names) > 0 {
+	if !o.wish.hasWindows() || len(o.names) > 0 {
 		return []poolSet{{}}, nil, nil
 	}
-	tell(o.ErrOut, "note: starting from Karpenter's default budget; name a NodePool or pass -f to start from yours")
+	printMessage(o.ErrOut, "note: starting from Karpenter's default budget; name a NodePool or pass -f to start from yours")
 	pool, err := defaultNodePool(o.karpenter.version)
 	return []poolSet{{pools: []karpenter.NodePool{pool}}}, nil, err
 }
@@ -210,11 +210,11 @@ func (o *BudgetsOptions) readBudgets(ctx context.Context, names []string) (*snap
 	case len(o.shrink.NodePools) == 0:
 		return s, errors.Join(err, failed[collect.NodePools])
 	case errors.Is(err, errNoCluster):
-		tell(o.ErrOut, "note: no cluster is configured, so the budgets are evaluated without nodes")
+		printMessage(o.ErrOut, "note: no cluster is configured, so the budgets are evaluated without nodes")
 		return nothing("no cluster is configured")
 	}
 	if err == nil && failed[collect.NodePools] != nil {
-		tell(o.ErrOut, "note: the cluster was only partly read: "+failed[collect.NodePools].Error())
+		printMessage(o.ErrOut, "note: the cluster was only partly read: "+failed[collect.NodePools].Error())
 	}
 	return s, err
 }

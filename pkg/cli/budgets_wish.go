@@ -12,29 +12,30 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/week"
 )
 
-// wishOptions are the flags that say when disruption must be blocked: --block, --allow-only and --reasons.
-type wishOptions struct {
+// windowOptions are the flags that say when disruption must be blocked: --block, --allow-only and --reasons.
+type windowOptions struct {
 	block, allowOnly []string
 	reasons          []string
 }
 
 var wishReasons = []string{string(karpenter.Underutilized), string(karpenter.Drifted), string(karpenter.Empty), string(karpenter.Unhealthy)}
 
-func (o *wishOptions) addFlags(cmd *cobra.Command) {
+func (o *windowOptions) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.Var(repeated{&o.block, "string"}, "block", "Write budgets that block disruption in this window of --timezone, such as 'weekdays 9am-5pm' or 'Dec 20 - Jan 5'. Can be repeated")
-	flags.Var(repeated{&o.allowOnly, "string"}, "allow-only", "Write budgets that block disruption outside this window of --timezone, such as 'Sun 04:00-10:00'. Can be repeated")
+	flags.Var(repeatedFlag{&o.block, "string"}, "block", "Write budgets that block disruption in this window of --timezone, such as 'weekdays 9am-5pm' or 'Dec 20 - Jan 5'. Can be repeated")
+	flags.Var(repeatedFlag{&o.allowOnly, "string"}, "allow-only", "Write budgets that block disruption outside this window of --timezone, such as 'Sun 04:00-10:00'. Can be repeated")
 	flags.StringSliceVar(&o.reasons, "reasons", slices.Clone(wishReasons[:2]), "Disruption reasons that --block and --allow-only apply to, or all")
-	mustRegister(cmd, "block", cobra.NoFileCompletions)
-	mustRegister(cmd, "allow-only", cobra.NoFileCompletions)
-	mustRegister(cmd, "reasons", cobra.FixedCompletions(wishReasons, cobra.ShellCompDirectiveNoFileComp))
+	mustRegisterCompletion(cmd, "block", cobra.NoFileCompletions)
+	mustRegisterCompletion(cmd, "allow-only", cobra.NoFileCompletions)
+	mustRegisterCompletion(cmd, "reasons", cobra.FixedCompletions(wishReasons, cobra.ShellCompDirectiveNoFileComp))
 }
 
-func (o *wishOptions) given() bool { return len(o.block)+len(o.allowOnly) > 0 }
+// hasWindows reports whether --block or --allow-only is set.
+func (o *windowOptions) hasWindows() bool { return len(o.block)+len(o.allowOnly) > 0 }
 
-// parse returns nil without --block and --allow-only.
-func (o *wishOptions) parse() (*week.Wish, error) {
-	if !o.given() {
+// parse converts the flags to the times and reasons for which to block disruption. It returns nil without --block and --allow-only.
+func (o *windowOptions) parse() (*week.Wish, error) {
+	if !o.hasWindows() {
 		return nil, nil
 	}
 	var wish week.Wish

@@ -34,8 +34,8 @@ type checkOptions struct {
 
 func (o *checkOptions) addFlag(cmd *cobra.Command) {
 	cmd.PersistentFlags().StringVar(&o.mode, "check", checkAuto, "Who checks a pod's fix: local (LimitRanges, quotas and nodes), server (also admission policies and webhooks, by dry run) or auto (server, unless --access=api)")
-	markGeneral(cmd.PersistentFlags(), inputFlags, "check")
-	mustRegister(cmd, "check", cobra.FixedCompletions(checkValues, cobra.ShellCompDirectiveNoFileComp))
+	setFlagGroup(cmd.PersistentFlags(), inputFlags, "check")
+	mustRegisterCompletion(cmd, "check", cobra.FixedCompletions(checkValues, cobra.ShellCompDirectiveNoFileComp))
 }
 
 func (o *checkOptions) validate() error {
@@ -45,8 +45,8 @@ func (o *checkOptions) validate() error {
 	return nil
 }
 
-// ofBundle hides a bundle's recorded dry runs if --check=local is set.
-func (o *checkOptions) ofBundle(s *snapshot.Snapshot) *snapshot.Snapshot {
+// applyToBundle hides a bundle's recorded dry runs if --check=local is set.
+func (o *checkOptions) applyToBundle(s *snapshot.Snapshot) *snapshot.Snapshot {
 	if s == nil || o.mode != checkLocal {
 		return s
 	}
@@ -77,7 +77,7 @@ func (o *clusterOptions) checkOnServer(ctx context.Context, client *collect.Clie
 	defer cancel()
 	line := newProgressLine(o.errOut())
 	defer line.clear()
-	defer showAwaited(ctx, client, line)()
+	defer showSlowRequests(ctx, client, line)()
 	trials := collect.NewTrials(client)
 	var log dryrun.Log
 	for range maxRounds {
@@ -91,9 +91,9 @@ func (o *clusterOptions) checkOnServer(ctx context.Context, client *collect.Clie
 	return s
 }
 
-// podReports returns a function that explains the pods that a request names or selects. It ignores errors, which the command
+// podReportsFunc returns a function that explains the pods that a request names or selects. It ignores errors, which the command
 // reports.
-func podReports(want collect.Request, options diagnose.Options, history func(*snapshot.Snapshot) *diagnose.History) func(*snapshot.Snapshot) []report.Report {
+func podReportsFunc(want collect.Request, options diagnose.Options, history func(*snapshot.Snapshot) *diagnose.History) func(*snapshot.Snapshot) []report.Report {
 	return func(s *snapshot.Snapshot) (reports []report.Report) {
 		if options.History == nil {
 			options.History = history(s)

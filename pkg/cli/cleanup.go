@@ -62,9 +62,9 @@ func NewCmdCleanup(streams genericiooptions.IOStreams) *cobra.Command {
 	flags.BoolVarP(&o.all, "all-namespaces", "A", false, "Search all namespaces")
 	flags.StringVar(&o.dryRun, "dry-run", "none", "Only print the pods that would be deleted. One of: none, client")
 	flags.Lookup("dry-run").NoOptDefVal = "client"
-	mustRegister(cmd, "dry-run", cobra.FixedCompletions([]string{"none", "client"}, cobra.ShellCompDirectiveNoFileComp))
-	mustRegister(cmd, "node-pod-namespace", cobra.NoFileCompletions)
-	mustRegister(cmd, "namespace", cobra.NoFileCompletions)
+	mustRegisterCompletion(cmd, "dry-run", cobra.FixedCompletions([]string{"none", "client"}, cobra.ShellCompDirectiveNoFileComp))
+	mustRegisterCompletion(cmd, "node-pod-namespace", cobra.NoFileCompletions)
+	mustRegisterCompletion(cmd, "namespace", cobra.NoFileCompletions)
 	return cmd
 }
 

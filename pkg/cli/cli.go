@@ -28,7 +28,7 @@ var errFinding = errors.New("a finding matches --fail-on")
 // Main runs the command line and returns its exit code.
 func Main(ctx context.Context, args []string, streams genericiooptions.IOStreams) int {
 	cmd := NewCmdNoderes(streams)
-	defer release(cmd)
+	defer releaseCommand(cmd)
 	cmd.SetArgs(joinDryRunValue(args))
 	err := cmd.ExecuteContext(ctx)
 	if dry := (dryRunOutput{}); errors.As(err, &dry) {
@@ -40,7 +40,7 @@ func Main(ctx context.Context, args []string, streams genericiooptions.IOStreams
 	case errors.Is(err, errFinding):
 		return ExitFinding
 	default:
-		printError(streams.ErrOut, unknownCommand(err, args))
+		printError(streams.ErrOut, withCommandHint(err, args))
 		return ExitError
 	}
 }
@@ -57,7 +57,7 @@ func printError(w io.Writer, err error) {
 	}
 	lines[0] = "error: " + lines[0]
 	for _, line := range lines {
-		tell(w, line)
+		printMessage(w, line)
 	}
 }
 

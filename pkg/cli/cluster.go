@@ -50,7 +50,7 @@ func (o *clusterOptions) namespace(asked string) (string, error) {
 	if asked != "" {
 		return asked, nil
 	}
-	name, _, err := o.config().Namespace()
+	name, _, err := o.kubeconfigLoader().Namespace()
 	return name, configured(err)
 }
 
@@ -63,7 +63,7 @@ func (o *clusterOptions) read(ctx context.Context, want collect.Request) (*snaps
 	if want.Access, want.NodePods, err = o.access.complete(o.timeout); err != nil {
 		return nil, nil, nil, err
 	}
-	want.Inspect, want.Context, want.NodePods.Connection = !o.access.noInspect, o.contextName(), o.repeated()
+	want.Inspect, want.Context, want.NodePods.Connection = !o.access.noInspect, o.contextName(), o.flagsToRepeat()
 	want.AccessRequired = o.access.via != "" || (o.access.accessFlag != nil && o.access.accessFlag.Changed)
 	client, err := o.client()
 	if err != nil {
@@ -98,7 +98,7 @@ func (o *clusterOptions) read(ctx context.Context, want collect.Request) (*snaps
 	if o.answerFirst {
 		defer showFirstAnswer(ctx, client, want, line)()
 	}
-	defer showAwaited(ctx, client, line)()
+	defer showSlowRequests(ctx, client, line)()
 	s, failed, err := collect.Collect(ctx, client, want)
 	if o.interrupted = want.KeepInterrupted && errors.Is(ctx.Err(), context.Canceled); err != nil {
 		line.keep()

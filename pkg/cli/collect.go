@@ -78,10 +78,10 @@ func NewCmdCollect(streams genericiooptions.IOStreams) *cobra.Command {
 	addNamespaceFlag(cmd, &o.namespaceFlag)
 	addMaxPodsFlag(cmd, &o.maxPods)
 	o.history.addFlags(cmd)
-	mustRegister(cmd, "namespace", completeNamespaces(&sourceOptions{cluster: &o.clusterOptions}))
+	mustRegisterCompletion(cmd, "namespace", completeNamespaces(&sourceOptions{cluster: &o.clusterOptions}))
 	cmd.Flags().StringVarP(&o.selector, "selector", "l", "", "Label selector for nodes, or for pods in \"collect pods\"")
 	cmd.Flags().BoolVarP(&o.allNamespaces, "all-namespaces", "A", false, "With \"collect pods\", select pods in all namespaces")
-	mustRegister(cmd, "selector", cobra.NoFileCompletions)
+	mustRegisterCompletion(cmd, "selector", cobra.NoFileCompletions)
 	cmd.Flags().StringVarP(&o.output, "output", "o", "", "File to write the bundle to; an existing file is replaced")
 	return cmd
 }
@@ -115,7 +115,7 @@ func (o *CollectOptions) Complete(args []string) error {
 	if o.allNamespaces {
 		return errors.New("--all-namespaces applies only to pods without a name: collect pods -A -o FILE")
 	}
-	for _, arg := range typedNames(args) {
+	for _, arg := range joinTypeAndNames(args) {
 		resource, name, ok := strings.Cut(arg, "/")
 		if kind, isWorkload := workload.Selectable(resource); ok && isWorkload && name != "" && !strings.Contains(name, "/") {
 			namespace, err := o.namespace(o.namespaceFlag)
@@ -230,7 +230,7 @@ func (o *CollectOptions) Run(ctx context.Context) error {
 	if err := o.findPools(s, failed); err != nil {
 		return err
 	}
-	o.check.reports = podReports(o.want, diagnose.Options{}, o.history.read)
+	o.check.reports = podReportsFunc(o.want, diagnose.Options{}, o.history.read)
 	s = o.checkOnServer(ctx, client, s)
 	if err := writeBundle(s, o.output); err != nil {
 		return err
@@ -240,10 +240,10 @@ func (o *CollectOptions) Run(ctx context.Context) error {
 	}
 	for _, why := range slices.Sorted(maps.Keys(without)) {
 		slices.Sort(without[why])
-		tell(o.ErrOut, fmt.Sprintf("warning: could not read the files of node %s: %s", strings.Join(without[why], ", "), why))
+		printMessage(o.ErrOut, fmt.Sprintf("warning: could not read the files of node %s: %s", strings.Join(without[why], ", "), why))
 	}
 	if note := o.leftPods(s); note != "" {
-		tell(o.ErrOut, note)
+		printMessage(o.ErrOut, note)
 	}
 	requests, bytes := client.Cost()
 	_, err = fmt.Fprintf(o.ErrOut, "%s: read %d bytes with %d requests\n", o.output, bytes, requests)

@@ -11,8 +11,8 @@ import (
 // the options, the snapshot and the output of every command that a Go program has run.
 var completions sync.Map
 
-// mustRegister registers a flag's completion function. It panics if the flag does not exist, which no input can cause.
-func mustRegister(cmd *cobra.Command, name string, f cobra.CompletionFunc) {
+// mustRegisterCompletion registers a flag's completion function. It panics if the flag does not exist, which no input can cause.
+func mustRegisterCompletion(cmd *cobra.Command, name string, f cobra.CompletionFunc) {
 	flag := cmd.Flag(name)
 	err := cmd.RegisterFlagCompletionFunc(name, func(cmd *cobra.Command, args []string, toComplete string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		f, _ := completions.Load(flag)
@@ -24,8 +24,8 @@ func mustRegister(cmd *cobra.Command, name string, f cobra.CompletionFunc) {
 	completions.Store(flag, f)
 }
 
-// release drops a finished command's completion functions and flag values, so that the garbage collector can free it.
-func release(cmd *cobra.Command) {
+// releaseCommand drops a finished command's completion functions and flag values, so that the garbage collector can free it.
+func releaseCommand(cmd *cobra.Command) {
 	forget := func(flag *pflag.Flag) {
 		if _, registered := completions.LoadAndDelete(flag); registered {
 			flag.Value = nil // it points into the options
@@ -34,6 +34,6 @@ func release(cmd *cobra.Command) {
 	cmd.Flags().VisitAll(forget)
 	cmd.PersistentFlags().VisitAll(forget)
 	for _, sub := range cmd.Commands() {
-		release(sub)
+		releaseCommand(sub)
 	}
 }

@@ -23,20 +23,20 @@ func (o *clusterOptions) addConnectionFlags(cmd *cobra.Command) {
 	flags := cmd.PersistentFlags()
 	var connection pflag.FlagSet
 	o.flags().AddFlags(&connection)
-	connection.VisitAll(func(f *pflag.Flag) { markGeneral(&connection, connectionFlags, f.Name) })
+	connection.VisitAll(func(f *pflag.Flag) { setFlagGroup(&connection, connectionFlags, f.Name) })
 	flags.AddFlagSet(&connection)
 	o.contextFlag = flags.Lookup("context")
 	flags.Lookup("cache-dir").Usage = "Accepted for compatibility with kubectl; the plugin caches nothing"
 	flags.DurationVar(&o.timeout, "timeout", 30*time.Second, "Time limit for reading the cluster")
-	mustRegister(cmd, "as-user-extra", cobra.NoFileCompletions)
-	mustRegister(cmd, "timeout", cobra.NoFileCompletions)
+	mustRegisterCompletion(cmd, "as-user-extra", cobra.NoFileCompletions)
+	mustRegisterCompletion(cmd, "timeout", cobra.NoFileCompletions)
 	for name, entries := range map[string]func(*clientcmdapi.Config) []string{
 		"context": func(c *clientcmdapi.Config) []string { return slices.Sorted(maps.Keys(c.Contexts)) },
 		"cluster": func(c *clientcmdapi.Config) []string { return slices.Sorted(maps.Keys(c.Clusters)) },
 		"user":    func(c *clientcmdapi.Config) []string { return slices.Sorted(maps.Keys(c.AuthInfos)) },
 	} {
-		mustRegister(cmd, name, func(_ *cobra.Command, _ []string, toComplete string) ([]cobra.Completion, cobra.ShellCompDirective) {
-			config, err := o.config().RawConfig()
+		mustRegisterCompletion(cmd, name, func(_ *cobra.Command, _ []string, toComplete string) ([]cobra.Completion, cobra.ShellCompDirective) {
+			config, err := o.kubeconfigLoader().RawConfig()
 			if err != nil {
 				return nil, cobra.ShellCompDirectiveNoFileComp
 			}
@@ -44,7 +44,7 @@ func (o *clusterOptions) addConnectionFlags(cmd *cobra.Command) {
 		})
 	}
 	addVerbosity(cmd)
-	markGeneral(flags, connectionFlags, "v")
+	setFlagGroup(flags, connectionFlags, "v")
 	o.errOut = cmd.ErrOrStderr
 }
 
@@ -79,7 +79,7 @@ func (o *clusterOptions) flags() *genericclioptions.ConfigFlags {
 	return o.connection
 }
 
-func (o *clusterOptions) config() clientcmd.ClientConfig {
+func (o *clusterOptions) kubeconfigLoader() clientcmd.ClientConfig {
 	return o.flags().ToRawKubeConfigLoader()
 }
 
@@ -92,7 +92,7 @@ func (o *clusterOptions) restConfig() (*rest.Config, error) {
 			return nil, fmt.Errorf("--as-user-extra=%q is not KEY=VALUE", pair)
 		}
 	}
-	loader := o.config()
+	loader := o.kubeconfigLoader()
 	config, err := loader.ClientConfig()
 	if err != nil {
 		return nil, configured(err)
@@ -119,11 +119,11 @@ func addVerbosity(cmd *cobra.Command) {
 	var of flag.FlagSet
 	klog.InitFlags(&of)
 	level := of.Lookup("v")
-	cmd.PersistentFlags().VarP(&goFlag{level.Value}, "v", "v", "Log API requests to standard error: 6 logs URLs, 8 also logs bodies")
-	mustRegister(cmd, "v", cobra.NoFileCompletions)
+	cmd.PersistentFlags().VarP(&verbosityFlag{level.Value}, "v", "v", "Log API requests to standard error: 6 logs URLs, 8 also logs bodies")
+	mustRegisterCompletion(cmd, "v", cobra.NoFileCompletions)
 }
 
-// goFlag adapts klog's -v to pflag, with the type name that kubectl shows.
-type goFlag struct{ flag.Value }
+// verbosityFlag adapts klog's -v to pflag, with the type name that kubectl shows.
+type verbosityFlag struct{ flag.Value }
 
-func (goFlag) Type() string { return "Level" }
+func (verbosityFlag) Type() string { return "Level" }

@@ -12,9 +12,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// repeated returns the connection flags to repeat in printed commands. If no flag selects a cluster, it uses the context recorded in
+// flagsToRepeat returns the connection flags to repeat in printed commands. If no flag selects a cluster, it uses the context recorded in
 // the bundle.
-func (o *clusterOptions) repeated() (c change.Connection) {
+func (o *clusterOptions) flagsToRepeat() (c change.Connection) {
 	f := o.flags()
 	add := func(name string, values ...string) {
 		for _, value := range values {
@@ -26,7 +26,7 @@ func (o *clusterOptions) repeated() (c change.Connection) {
 	text := func(flag *string) string { return ptr.Deref(flag, "") }
 	context := text(f.Context)
 	chosen := context != "" || (o.contextFlag != nil && o.contextFlag.Changed) // as in kubectl, an empty one is the current context
-	if !chosen && !o.overridesCluster() && isContextName(o.recordedContext) {
+	if !chosen && !o.overridesCluster() && isSafeContextName(o.recordedContext) {
 		context = o.recordedContext
 	}
 	add("kubeconfig", text(f.KubeConfig))
@@ -51,14 +51,14 @@ func (o *clusterOptions) repeated() (c change.Connection) {
 	return c
 }
 
-// command formats a suggested command, with the connection flags of this run.
-func (o *clusterOptions) command(steps change.Steps) string {
-	return o.repeated().Apply(steps.String())
+// formatCommand formats a suggested command, with the connection flags of this run.
+func (o *clusterOptions) formatCommand(steps change.Steps) string {
+	return o.flagsToRepeat().Apply(steps.String())
 }
 
-// connect adds the connection flags of this run to the commands in the reports.
-func (o *clusterOptions) connect(reports []report.Report) {
-	c := o.repeated()
+// addConnectionTo adds the connection flags of this run to the commands in the reports.
+func (o *clusterOptions) addConnectionTo(reports []report.Report) {
+	c := o.flagsToRepeat()
 	for i := range reports {
 		reports[i].Connect(c)
 	}
@@ -71,15 +71,16 @@ func (o *clusterOptions) overridesCluster() bool {
 
 // contextName is the context for a bundle to record, or "" if none identifies the cluster.
 func (o *clusterOptions) contextName() string {
-	raw, err := o.config().RawConfig()
+	raw, err := o.kubeconfigLoader().RawConfig()
 	if err != nil || o.overridesCluster() {
 		return ""
 	}
 	return cmp.Or(ptr.Deref(o.flags().Context, ""), raw.CurrentContext)
 }
 
-// isContextName rejects what an untrusted bundle could use to disguise a command.
-func isContextName(name string) bool {
+// isSafeContextName reports whether name is printable and at most 253 bytes long, so that an untrusted bundle cannot use it to disguise a
+// command.
+func isSafeContextName(name string) bool {
 	const maxLength = 253
 	return len(name) <= maxLength && !strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) })
 }

@@ -17,25 +17,25 @@ import (
 // maxListedBytes limits the total length of the names listed in a message.
 const maxListedBytes = 60
 
-// contents summarizes a bundle: "17 pods in namespace shop; node smt2".
-func contents(s *snapshot.Snapshot) string {
+// describeBundle summarizes a bundle: "17 pods in namespace shop; node smt2".
+func describeBundle(s *snapshot.Snapshot) string {
 	var parts []string
 	if pods, err := s.Pods(); err == nil && len(pods) > 0 {
 		namespaces := map[string]bool{}
 		for i := range pods {
 			namespaces[pods[i].Namespace] = true
 		}
-		text := counted(len(pods), "pod")
+		text := formatCount(len(pods), "pod")
 		if delete(namespaces, ""); len(namespaces) > 0 { // a pasted manifest may have none
-			text += " in " + listed("namespace", slices.Sorted(maps.Keys(namespaces)))
+			text += " in " + formatNames("namespace", slices.Sorted(maps.Keys(namespaces)))
 		}
 		parts = append(parts, text)
 	}
 	if nodes := s.NodeNames(); len(nodes) > 0 {
-		parts = append(parts, listed("node", nodes))
+		parts = append(parts, formatNames("node", nodes))
 	}
 	if pools, err := diagnose.NodePools(s, diagnose.Options{}); err == nil && len(pools) > 0 {
-		parts = append(parts, listed("nodepool", pools))
+		parts = append(parts, formatNames("nodepool", pools))
 	}
 	if len(parts) == 0 {
 		return "no pods, nodes or NodePools"
@@ -43,19 +43,20 @@ func contents(s *snapshot.Snapshot) string {
 	return strings.Join(parts, "; ")
 }
 
-func counted(n int, what string) string {
+// formatCount returns a number with its noun, such as "1 pod" or "3 pods".
+func formatCount(n int, what string) string {
 	if n != 1 {
 		what += "s"
 	}
 	return fmt.Sprintf("%d %s", n, what)
 }
 
-// listed returns "nodes a, b", or a count and the first names if they do not fit on a line.
-func listed(what string, names []string) string {
+// formatNames returns "nodes a, b", or a count and the first names if they do not fit on a line.
+func formatNames(what string, names []string) string {
 	room, shown := maxListedBytes-len(names[0]), names[:1]
 	for _, name := range names[1:] {
 		if room -= len(name) + 2; room < 0 {
-			return fmt.Sprintf("%s, such as %s", counted(len(names), what), strings.Join(shown, ", "))
+			return fmt.Sprintf("%s, such as %s", formatCount(len(names), what), strings.Join(shown, ", "))
 		}
 		shown = append(shown, name)
 	}
@@ -68,11 +69,12 @@ func listed(what string, names []string) string {
 // errNoSubject is the error for --from without an object to explain. It lists the bundle's contents.
 func errNoSubject(cmd *cobra.Command, from string, s *snapshot.Snapshot) error {
 	return errors.Join(errors.New("specify what to explain: pod NAME, node NAME, nodepool NAME, or \"pods\" for the least healthy pods"),
-		fmt.Errorf("--from=%s has %s", from, contents(s)), seeHelp(cmd.CommandPath()))
+		fmt.Errorf("--from=%s has %s", from, describeBundle(s)), seeHelp(cmd.CommandPath()))
 }
 
-// soleNode is the default node of a bundle: that of a demo recording, or the only one that was read.
-func (o *sourceOptions) soleNode() (string, error) {
+// defaultNode returns the node to use if none is named: a demo recording's node, or the only node in the bundle. If some nodes' files were
+// collected, only those nodes count.
+func (o *sourceOptions) defaultNode() (string, error) {
 	if name, isDemo := o.recording(); isDemo {
 		recording, err := demo.Find(name)
 		return recording.Node, err
@@ -91,5 +93,5 @@ func (o *sourceOptions) soleNode() (string, error) {
 	case 1:
 		return nodes[0], nil
 	}
-	return "", fmt.Errorf("specify a node: --from=%s has %s", o.from, listed("node", nodes))
+	return "", fmt.Errorf("specify a node: --from=%s has %s", o.from, formatNames("node", nodes))
 }

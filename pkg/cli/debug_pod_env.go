@@ -19,7 +19,8 @@ const (
 	annotationsVariable = "NODERES_NODE_POD_ANNOTATIONS"
 )
 
-// debugPodNamespace is the value of --node-pod-namespace, or else of its variable.
+// debugPodNamespace returns the value of --node-pod-namespace, or else of its environment variable, or else the default namespace for debug
+// pods.
 func debugPodNamespace(flag *pflag.Flag) string {
 	if flag.Changed {
 		return flag.Value.String()
@@ -27,8 +28,8 @@ func debugPodNamespace(flag *pflag.Flag) string {
 	return cmp.Or(os.Getenv(namespaceVariable), nodepod.DefaultNamespace)
 }
 
-// pairsOf parses the KEY=VALUE pairs of a flag, or else of its variable.
-func pairsOf(pairs []string, flag, variable string, parse func([]string) (map[string]string, error)) (map[string]string, error) {
+// parseFlagOrEnv parses the KEY=VALUE pairs of a flag, or those of the environment variable if the flag is not set.
+func parseFlagOrEnv(pairs []string, flag, variable string, parse func([]string) (map[string]string, error)) (map[string]string, error) {
 	source := flag
 	if value := os.Getenv(variable); pairs == nil && value != "" {
 		pairs, source = strings.Split(value, ","), "$"+variable
@@ -40,11 +41,12 @@ func pairsOf(pairs []string, flag, variable string, parse func([]string) (map[st
 	return parsed, nil
 }
 
-func (o *accessOptions) metadata() (m *nodepod.Metadata, err error) {
+// debugPodMetadata parses the labels and annotations for debug pods from the flags or the environment.
+func (o *accessOptions) debugPodMetadata() (m *nodepod.Metadata, err error) {
 	m = &nodepod.Metadata{}
-	if m.Labels, err = pairsOf(o.labels, "--node-pod-labels", labelsVariable, nodepod.ParseLabels); err != nil {
+	if m.Labels, err = parseFlagOrEnv(o.labels, "--node-pod-labels", labelsVariable, nodepod.ParseLabels); err != nil {
 		return nil, err
 	}
-	m.Annotations, err = pairsOf(o.annotations, "--node-pod-annotations", annotationsVariable, nodepod.ParseAnnotations)
+	m.Annotations, err = parseFlagOrEnv(o.annotations, "--node-pod-annotations", annotationsVariable, nodepod.ParseAnnotations)
 	return m, err
 }

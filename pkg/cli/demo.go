@@ -47,7 +47,7 @@ func (o *DemoOptions) Run(context.Context) error {
 	var b strings.Builder
 	width := helpWidth(o.Out)
 	for _, r := range demo.All() {
-		fmt.Fprintf(&b, "--from demo/%s\n%s\n%s\n", r.Name, fill("", "", r.About, width), twoColumns(shownBy(r), terminalWidth(o.Out)))
+		fmt.Fprintf(&b, "--from demo/%s\n%s\n%s\n", r.Name, wrapText("", "", r.About, width), twoColumns(shownBy(r), terminalWidth(o.Out)))
 	}
 	fmt.Fprintf(&b, "Examples (--from demo means demo/%s):\n", demo.Default)
 	for _, example := range []string{
@@ -57,7 +57,7 @@ func (o *DemoOptions) Run(context.Context) error {
 		"explain nodepool --from demo/" + demo.Clusters()[0].Name,
 		"plan --from demo/" + demo.Priced,
 	} {
-		b.WriteString(examples(commandName+" "+example, width))
+		b.WriteString(wrapExamples(commandName+" "+example, width))
 	}
 	_, err := fmt.Fprint(o.Out, b.String())
 	return err

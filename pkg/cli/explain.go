@@ -35,7 +35,7 @@ func (o *explainOptions) validate() error {
 		return err
 	}
 	o.cluster.output = o.outputOptions
-	return errors.Join(o.sourceOptions.validate(), o.refuseTerminal(o.Out))
+	return errors.Join(o.sourceOptions.validate(), o.rejectHTMLOnTerminal(o.Out))
 }
 
 // explain reports each of the subjects named. Those that cannot be explained do
@@ -54,7 +54,7 @@ func (o *explainOptions) explain(ctx context.Context, kind report.Kind, names []
 
 // explainLog answers a question about pods with the report that a log supports.
 func (o *explainOptions) explainLog(ctx context.Context, s *snapshot.Snapshot, node string) error {
-	tell(o.ErrOut, hinted+"the input is a log without pods, so this is the report of its node")
+	printMessage(o.ErrOut, hinted+"the input is a log without pods, so this is the report of its node")
 	return o.explainIn(ctx, s, report.NodeReport, []string{node}, collect.Request{}, nil, func(s *snapshot.Snapshot, name string) (report.Report, error) {
 		return diagnose.Node(s, name, diagnose.Options{At: o.at})
 	})
@@ -93,7 +93,7 @@ func (o *explainOptions) explainIn(ctx context.Context, s *snapshot.Snapshot, ki
 		return err
 	}
 	if len(reports) > 0 {
-		o.cluster.connect(reports)
+		o.cluster.addConnectionTo(reports)
 		if err := o.write(o.Out, kind, reports, len(names) > 1); err != nil {
 			return err
 		}
@@ -144,10 +144,10 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 					return pod.execute(cmd, nil)
 				}
 			}
-			args = typedNames(args)
+			args = joinTypeAndNames(args)
 			resource, _, ok := strings.Cut(args[0], "/")
 			kind := resourceKind(resource)
-			if isNodeClaim(resource) {
+			if isNodeClaimType(resource) {
 				kind = kindNode
 			}
 			switch {
@@ -159,8 +159,8 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 						return usageErrorf(cmd, "--%s applies only to nodes and nodepools", name)
 					}
 				}
-				if len(args) == 1 && !isType(resource) {
-					return pod.executeName(cmd, args[0])
+				if len(args) == 1 && !isResourceType(resource) {
+					return pod.explainBareName(cmd, args[0])
 				}
 				return pod.execute(cmd, args)
 			case selects && ok:
@@ -176,12 +176,12 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 			case isWorkload(resource) || kind != "":
 				return fmt.Errorf("specify a name: %s NAME", args[0])
 			case len(args) == 1: // as in kubectl logs
-				return pod.executeName(cmd, args[0])
+				return pod.explainBareName(cmd, args[0])
 			case len(args) == 2 && isUnsupportedType(resource):
 				unsupported := &unsupportedTypeError{resource: resource, name: args[1], namespace: pod.namespaceFlag}
-				return errors.Join(unsupported, pod.commandInsteadOf(cmd.Context(), unsupported))
+				return errors.Join(unsupported, pod.hintForUnsupportedType(cmd.Context(), unsupported))
 			default:
-				return errors.Join(fmt.Errorf("%q is not a known type: use pod NAME, node NAME, nodepool NAME or TYPE/NAME", args[0]), nearestType(args[0], args[1]))
+				return errors.Join(fmt.Errorf("%q is not a known type: use pod NAME, node NAME, nodepool NAME or TYPE/NAME", args[0]), suggestType(args[0], args[1]))
 			}
 		},
 	}

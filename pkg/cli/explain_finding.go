@@ -113,7 +113,7 @@ func writeFindingPage(w io.Writer, code, page, format string) error {
 	if fixIsCut {
 		rest = "For the rest of the fix, and how the plugin detects this, run:"
 	}
-	_, err := fmt.Fprintf(w, "\n%s  %s\n", fill("", "", rest, style.Width), change.Plugin("explain", "finding", code, "-o", formatWide))
+	_, err := fmt.Fprintf(w, "\n%s  %s\n", wrapText("", "", rest, style.Width), change.Plugin("explain", "finding", code, "-o", formatWide))
 	return err
 }
 
@@ -123,7 +123,7 @@ func listFindings(w io.Writer, entries []report.Entry) error {
 	for _, e := range entries {
 		rows = append(rows, [2]string{string(e.Code), e.Title})
 	}
-	_, err := fmt.Fprintf(w, "%s\n%s", twoColumns(rows, terminalWidth(w)), fill("", "", "For details, run: "+commandName+" explain finding CODE", helpWidth(w)))
+	_, err := fmt.Fprintf(w, "%s\n%s", twoColumns(rows, terminalWidth(w)), wrapText("", "", "For details, run: "+commandName+" explain finding CODE", helpWidth(w)))
 	return err
 }
 

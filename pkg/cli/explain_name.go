@@ -17,8 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// executeName explains an argument without a known type: the pod of that name, or else the only workload of that name.
-func (o *ExplainPodOptions) executeName(cmd *cobra.Command, arg string) error {
+// explainBareName explains an argument without a known type: the pod of that name, or else the only workload of that name.
+func (o *ExplainPodOptions) explainBareName(cmd *cobra.Command, arg string) error {
 	err := o.Complete(cmd, []string{arg})
 	if err == nil && len(o.names) == 1 {
 		err = o.selectWorkloadOfName(cmd.Context(), o.names[0])
@@ -28,7 +28,7 @@ func (o *ExplainPodOptions) executeName(cmd *cobra.Command, arg string) error {
 	}
 	// Suggest another command only after a failure, because ingress/web can also be a deleted pod in the namespace ingress.
 	if unsupported := (*unsupportedTypeError)(nil); errors.As(err, &unsupported) {
-		if next := o.commandInsteadOf(cmd.Context(), unsupported); next != nil {
+		if next := o.hintForUnsupportedType(cmd.Context(), unsupported); next != nil {
 			return errors.Join(unsupported, next)
 		}
 	}
@@ -119,6 +119,7 @@ func (o *ExplainPodOptions) workloadsNamed(ctx context.Context, namespace, name 
 	return collect.ExistingWorkloads(ctx, client, candidates), nil
 }
 
+// argumentsOf formats each workload as a TYPE/NAME argument.
 func argumentsOf(refs []workload.Ref) (args []string) {
 	for _, ref := range refs {
 		args = append(args, ref.Argument())
@@ -126,15 +127,15 @@ func argumentsOf(refs []workload.Ref) (args []string) {
 	return args
 }
 
-// commandInsteadOf returns, as an error, a command that explains the pods behind an unsupported object, or nil if it finds none.
-func (o *ExplainPodOptions) commandInsteadOf(ctx context.Context, object *unsupportedTypeError) error {
+// hintForUnsupportedType returns, as an error, a command that explains the pods behind an unsupported object, or nil if it finds none.
+func (o *ExplainPodOptions) hintForUnsupportedType(ctx context.Context, object *unsupportedTypeError) error {
 	namespace, err := o.namespaceToSearch(object.namespace)
 	if err != nil || o.explainOptions.validate() != nil {
 		return nil // the caller has that error
 	}
 	// Bundles have no Services.
 	if object.isService() && o.from == "" && namespace != "" {
-		return o.commandForService(ctx, namespace, object.name)
+		return o.hintForService(ctx, namespace, object.name)
 	}
 	refs, _ := o.workloadsNamed(ctx, namespace, object.name)
 	var lines []error
@@ -144,7 +145,8 @@ func (o *ExplainPodOptions) commandInsteadOf(ctx context.Context, object *unsupp
 	return errors.Join(lines...)
 }
 
-func (o *ExplainPodOptions) commandForService(ctx context.Context, namespace, name string) error {
+// hintForService returns, as an error, the command that explains the pods that a Service selects, or why there is none.
+func (o *ExplainPodOptions) hintForService(ctx context.Context, namespace, name string) error {
 	client, err := o.cluster.client()
 	if err != nil {
 		return err
@@ -163,12 +165,12 @@ func (o *ExplainPodOptions) commandForService(ctx context.Context, namespace, na
 
 // explainCommand formats an explain command for another subject in the same cluster or input.
 func (o *ExplainPodOptions) explainCommand(namespace string, subject ...string) string {
-	words := slices.Concat([]string{"explain"}, subject, flagWords("-n", namespace))
+	words := slices.Concat([]string{"explain"}, subject, nonEmptyFlags("-n", namespace))
 	if o.allNamespaces {
 		words = append(words, "-A")
 	}
 	if o.from != "" {
 		return change.Plugin(words...).Flags("--from", o.from).String()
 	}
-	return o.cluster.command(change.Plugin(words...))
+	return o.cluster.formatCommand(change.Plugin(words...))
 }

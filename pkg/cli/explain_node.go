@@ -60,7 +60,7 @@ func newCmdExplainNode(o *ExplainNodeOptions) *cobra.Command {
 		RunE:              o.execute,
 	}
 	cmd.Flags().StringArrayVar(&o.set, "set", nil, "Simulate a kubelet setting: FIELD=VALUE or FIELD.KEY=VALUE of the KubeletConfiguration, or kubeletVersion=1.MINOR. Can be repeated")
-	mustRegister(cmd, "set", completeSettings)
+	mustRegisterCompletion(cmd, "set", completeSettings)
 	o.karpenter.addFlags(cmd)
 	o.karpenter.addPriceFlags(cmd)
 	o.karpenter.addZoneFlag(cmd)
@@ -93,7 +93,7 @@ func (o *ExplainNodeOptions) Complete(_ *cobra.Command, args []string) error {
 	}
 	var nodes []string
 	for _, arg := range args {
-		if resource, name, _ := strings.Cut(arg, "/"); isNodeClaim(resource) && name != "" {
+		if resource, name, _ := strings.Cut(arg, "/"); isNodeClaimType(resource) && name != "" {
 			o.claims = append(o.claims, name)
 		} else {
 			nodes = append(nodes, arg)
@@ -115,7 +115,7 @@ func (o *ExplainNodeOptions) Validate(cmd *cobra.Command) error {
 		return err
 	}
 	if len(o.names)+len(o.claims) == 0 && o.from == "" {
-		return usageErrorf(cmd, "specify a node; to compare nodes, run: %s", o.cluster.command(change.Plugin("top", "nodes")))
+		return usageErrorf(cmd, "specify a node; to compare nodes, run: %s", o.cluster.formatCommand(change.Plugin("top", "nodes")))
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ func (o *ExplainNodeOptions) Validate(cmd *cobra.Command) error {
 func (o *ExplainNodeOptions) onlyLooks() bool {
 	access := &o.cluster.access
 	return terminalWidth(o.Out) > 0 && !o.forPrograms() && access.accessFlag != nil && !access.accessFlag.Changed && access.via == "" &&
-		!access.pods.Privileged && len(o.set) == 0 && o.saved == "" && !o.holdsBundle()
+		!access.pods.Privileged && len(o.set) == 0 && o.saved == "" && !o.embedsBundle()
 }
 
 // Run explains each node.
@@ -142,7 +142,7 @@ func (o *ExplainNodeOptions) Run(ctx context.Context) error {
 		o.names = append(o.names, name)
 	}
 	if len(o.names) == 0 {
-		name, err := o.soleNode()
+		name, err := o.defaultNode()
 		if err != nil {
 			return err
 		}
@@ -169,7 +169,7 @@ func (o *ExplainNodeOptions) Run(ctx context.Context) error {
 			options.Removal = diagnose.ReadRemoval(s, options)
 		}
 		if o.history.since > 0 && slices.Contains(s.NodeNames(), name) {
-			tell(o.ErrOut, hinted+"node "+name+" exists, and --since applies only to one that is gone; for its pool's history, use explain nodepool")
+			printMessage(o.ErrOut, hinted+"node "+name+" exists, and --since applies only to one that is gone; for its pool's history, use explain nodepool")
 		}
 		return diagnose.Node(s, name, options)
 	})

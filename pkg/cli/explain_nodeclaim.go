@@ -16,19 +16,19 @@ const claimPrefix = "nodeclaim/"
 // missingClaimError says that a bundle lacks a NodeClaim.
 type missingClaimError struct{ error }
 
-func isNodeClaim(resource string) bool {
+func isNodeClaimType(resource string) bool {
 	return slices.Contains([]string{"nodeclaim", "nodeclaims"}, strings.TrimSuffix(strings.ToLower(resource), ".karpenter.sh"))
 }
 
 // nodeOfClaim is the name of the node that a NodeClaim launched.
 func (o *sourceOptions) nodeOfClaim(ctx context.Context, name string) (string, error) {
-	lookUp := o.nodeOfStoredClaim
+	lookUp := o.nodeOfClaimInBundle
 	if o.from == "" {
 		lookUp = func(name string) (string, error) { return o.cluster.nodeOfClaim(ctx, name) }
 	}
 	node, err := lookUp(name)
 	if err == nil && node == "" {
-		err = fmt.Errorf("NodeClaim %q has no node yet (status.nodeName is empty); to see its conditions, run: %s", name, o.cluster.command(change.InspectNamed("", "describe", []string{"nodeclaim", name})))
+		err = fmt.Errorf("NodeClaim %q has no node yet (status.nodeName is empty); to see its conditions, run: %s", name, o.cluster.formatCommand(change.InspectNamed("", "describe", []string{"nodeclaim", name})))
 	}
 	return node, err
 }
@@ -43,7 +43,8 @@ func (o *clusterOptions) nodeOfClaim(ctx context.Context, name string) (string, 
 	return collect.NodeOfClaim(ctx, client, name)
 }
 
-func (o *sourceOptions) nodeOfStoredClaim(name string) (string, error) {
+// nodeOfClaimInBundle returns the status.nodeName of a NodeClaim in the input of --from.
+func (o *sourceOptions) nodeOfClaimInBundle(name string) (string, error) {
 	s, err := o.open()
 	if err != nil {
 		return "", err

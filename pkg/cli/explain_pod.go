@@ -53,8 +53,8 @@ func (o *ExplainPodOptions) addFlags(cmd *cobra.Command) {
 	o.wait.addFlag(cmd)
 	o.history.addFlags(cmd)
 	o.karpenter.addZoneFlag(cmd)
-	mustRegister(cmd, "namespace", completeNamespaces(&o.sourceOptions))
-	mustRegister(cmd, "container", completeContainers(o))
+	mustRegisterCompletion(cmd, "namespace", completeNamespaces(&o.sourceOptions))
+	mustRegisterCompletion(cmd, "container", completeContainers(o))
 }
 
 // addSelectFlags select pods without their names.
@@ -62,8 +62,8 @@ func (o *ExplainPodOptions) addSelectFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVarP(&o.selector, "selector", "l", "", "Label selector for pods, such as app=web")
 	cmd.Flags().BoolVarP(&o.allNamespaces, "all-namespaces", "A", false, "Select pods in all namespaces")
 	cmd.Flags().StringVar(&o.fieldSelector, "field-selector", "", "Field selector, such as status.phase=Failed")
-	mustRegister(cmd, "selector", cobra.NoFileCompletions)
-	mustRegister(cmd, "field-selector", cobra.NoFileCompletions)
+	mustRegisterCompletion(cmd, "selector", cobra.NoFileCompletions)
+	mustRegisterCompletion(cmd, "field-selector", cobra.NoFileCompletions)
 }
 
 func newCmdExplainPod(o *ExplainPodOptions) *cobra.Command {
@@ -118,7 +118,7 @@ func (o *ExplainPodOptions) Complete(cmd *cobra.Command, args []string) error {
 	if err := errors.Join(o.history.complete(), o.wait.complete()); err != nil {
 		return err
 	}
-	owners, args, err := o.cutOwners(args, o.namespaceFlag)
+	owners, args, err := o.cutCustomControllers(args, o.namespaceFlag)
 	if err != nil {
 		return err
 	}
@@ -184,7 +184,7 @@ func (o *ExplainPodOptions) Validate(cmd *cobra.Command) error {
 // Run explains each pod.
 func (o *ExplainPodOptions) Run(ctx context.Context) error {
 	if o.cluster.answerFirst = true; o.wait.limit > 0 {
-		o.readCluster = o.readWithRun
+		o.readCluster = o.collectWithNextRun
 	}
 	go program.Runtimes() // the table is parsed while the input is read
 	if o.selection != nil {
@@ -208,7 +208,7 @@ func (o *ExplainPodOptions) Run(ctx context.Context) error {
 		first := recording.Pods[0]
 		o.namespace, o.names = first.Namespace, []string{first.Name}
 		if !o.forPrograms() {
-			defer tell(o.ErrOut, hinted+"this is one pod of the recording; to explain the others, run: "+commandName+" explain pods --from "+o.from)
+			defer printMessage(o.ErrOut, hinted+"this is one pod of the recording; to explain the others, run: "+commandName+" explain pods --from "+o.from)
 		}
 	}
 	want := collect.Request{Container: o.container}
@@ -227,7 +227,7 @@ func (o *ExplainPodOptions) Run(ctx context.Context) error {
 		}
 	}
 	options := diagnose.Options{At: o.at, Container: o.container, Zone: o.karpenter.zone}
-	o.cluster.check.reports = podReports(want, options, o.history.read)
+	o.cluster.check.reports = podReportsFunc(want, options, o.history.read)
 	return o.explain(ctx, report.PodReport, o.names, want, func(s *snapshot.Snapshot, name string) (report.Report, error) {
 		if options.History == nil {
 			options.History = o.history.read(s)

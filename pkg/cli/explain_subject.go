@@ -77,7 +77,7 @@ func (o *ExplainPodOptions) findNamespace(ctx context.Context, refs []workload.R
 		case len(found) == 0:
 			return "", &workload.NotFoundError{Ref: ref, In: "any namespace"}
 		case len(found) > 1:
-			return "", fmt.Errorf("%s exists in %s: choose one with -n", ref.Argument(), listed("namespace", found))
+			return "", fmt.Errorf("%s exists in %s: choose one with -n", ref.Argument(), formatNames("namespace", found))
 		case namespace != "" && found[0] != namespace:
 			return "", fmt.Errorf("%s is in namespace %q, not %q: all names must be in one namespace", ref.Argument(), found[0], namespace)
 		}
@@ -89,10 +89,10 @@ func (o *ExplainPodOptions) findNamespace(ctx context.Context, refs []workload.R
 // reportField matches a template that reads a report's field at the top of the document.
 var reportField = regexp.MustCompile(`[={] ?\$?\.?(answer|findings|gaps|metadata)\b`)
 
-// hintAtItems explains why a template that was written for one report prints nothing for a list.
-func (o *ExplainPodOptions) hintAtItems() {
+// printItemsHint suggests .items[*] if the JSONPath template was written for one report, and so prints nothing for a list.
+func (o *ExplainPodOptions) printItemsHint() {
 	m := reportField.FindStringSubmatch(o.output)
 	if m != nil && strings.HasPrefix(o.output, formatJSONPath) && !strings.Contains(o.output, "items") {
-		tell(o.ErrOut, hinted+"a workload or a selection gives a list of reports; use {.items[*]."+m[1]+"} instead of {."+m[1]+"}")
+		printMessage(o.ErrOut, hinted+"a workload or a selection gives a list of reports; use {.items[*]."+m[1]+"} instead of {."+m[1]+"}")
 	}
 }

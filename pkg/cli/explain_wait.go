@@ -33,7 +33,7 @@ type waitOptions struct {
 func (o *waitOptions) addFlag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&o.flag, "wait", "", "Record the container's next run first, for at most 10m or as in --wait=5m")
 	cmd.Flags().Lookup("wait").NoOptDefVal = "10m"
-	mustRegister(cmd, "wait", cobra.NoFileCompletions)
+	mustRegisterCompletion(cmd, "wait", cobra.NoFileCompletions)
 }
 
 func (o *waitOptions) complete() (err error) {
@@ -42,7 +42,7 @@ func (o *waitOptions) complete() (err error) {
 	case "true":
 		o.limit = diagnose.DefaultWait
 	default:
-		o.limit, err = parseDays("--wait", o.flag)
+		o.limit, err = parseDurationFlag("--wait", o.flag)
 	}
 	return err
 }
@@ -79,8 +79,8 @@ func (o *ExplainPodOptions) validateWait(cmd *cobra.Command) error {
 	return nil
 }
 
-// waiter records a container's next run between two reads of the cluster.
-type waiter struct {
+// runWaiter records a container's next run between two reads of the cluster.
+type runWaiter struct {
 	*ExplainPodOptions
 	client   *collect.Client
 	access   collect.Access
@@ -95,8 +95,9 @@ type waiter struct {
 	reported, sampled time.Time
 }
 
-// readWithRun reads the cluster, records a run, and reads the cluster again. If the wait is interrupted, it uses the first snapshot.
-func (o *ExplainPodOptions) readWithRun(ctx context.Context, want collect.Request) (*snapshot.Snapshot, map[string]error, *collect.Client, error) {
+// collectWithNextRun reads the cluster, records the container's next run, and reads the cluster again. If the wait is interrupted, it uses
+// the first snapshot.
+func (o *ExplainPodOptions) collectWithNextRun(ctx context.Context, want collect.Request) (*snapshot.Snapshot, map[string]error, *collect.Client, error) {
 	of := workload.Ref{Kind: workload.Pod}
 	if want.Select != nil {
 		of = want.Select.Workloads[0]
@@ -112,18 +113,18 @@ func (o *ExplainPodOptions) readWithRun(ctx context.Context, want collect.Reques
 		return first, failed, client, nil // the report has the error
 	}
 	firstErr := err
-	w := &waiter{ExplainPodOptions: o, client: client, line: newProgressLine(o.ErrOut), seen: diagnose.NewWait(of, o.container), began: time.Now(), told: map[string]bool{}}
+	w := &runWaiter{ExplainPodOptions: o, client: client, line: newProgressLine(o.ErrOut), seen: diagnose.NewWait(of, o.container), began: time.Now(), told: map[string]bool{}}
 	if err == nil {
-		w.showSoFar(first, want)
+		w.showPreliminaryAnswer(first, want)
 	}
-	p, err := w.record(ctx)
+	p, err := w.recordRun(ctx)
 	if err != nil {
 		return nil, nil, nil, err
 	}
 	waited := time.Since(w.began)
 	s := first
 	if nothingNew := len(w.seen.Runs.Runs()) == 0 && waited < waitPause; p.Stop != runs.Interrupted && !nothingNew {
-		if last, lost, err := w.readAgain(ctx, want, p.Pod); err == nil {
+		if last, lost, err := w.collectAfterRun(ctx, want, p.Pod); err == nil {
 			s, failed, firstErr = last, lost, nil
 		} else {
 			w.warn("the answer is from before the run, because the second reading failed: " + err.Error())
@@ -136,6 +137,7 @@ func (o *ExplainPodOptions) readWithRun(ctx context.Context, want collect.Reques
 	return s, failed, w.client, err
 }
 
+// hasContainer reports whether any pod in the namespace has a container or init container of this name.
 func hasContainer(s *snapshot.Snapshot, namespace, name string) bool {
 	pods, _ := s.Pods()
 	return slices.ContainsFunc(pods, func(pod corev1.Pod) bool {
@@ -144,8 +146,8 @@ func hasContainer(s *snapshot.Snapshot, namespace, name string) bool {
 	})
 }
 
-// readAgain reads the cluster after the run. If the named pod was replaced, it also reads the replacement.
-func (w *waiter) readAgain(ctx context.Context, want collect.Request, ran string) (*snapshot.Snapshot, map[string]error, error) {
+// collectAfterRun reads the cluster after the run. If the named pod was replaced, it also reads the replacement.
+func (w *runWaiter) collectAfterRun(ctx context.Context, want collect.Request, ran string) (*snapshot.Snapshot, map[string]error, error) {
 	replaced := want.Select == nil && ran != "" && ran != want.Pods[0].Name
 	if replaced {
 		want.Pods = append(slices.Clip(want.Pods), types.NamespacedName{Namespace: want.Pods[0].Namespace, Name: ran})
@@ -157,7 +159,7 @@ func (w *waiter) readAgain(ctx context.Context, want collect.Request, ran string
 	if replaced && len(failed) == 1 {
 		if collect.IsGone(failed[want.Pods[0].String()]) {
 			w.wait.replacement = ran
-			w.tell(hinted + "pod " + want.Pods[0].Name + " is gone, so this explains its replacement")
+			w.printStatus(hinted + "pod " + want.Pods[0].Name + " is gone, so this explains its replacement")
 		}
 		if w.wait.replacement != "" || failed[want.Pods[0].String()] == nil {
 			clear(failed)
@@ -166,7 +168,8 @@ func (w *waiter) readAgain(ctx context.Context, want collect.Request, ran string
 	return s, failed, errors.Join(slices.Collect(maps.Values(failed))...)
 }
 
-func (w *waiter) showSoFar(s *snapshot.Snapshot, want collect.Request) {
+// showPreliminaryAnswer prints the headline of the first problem in s, if there is one.
+func (w *runWaiter) showPreliminaryAnswer(s *snapshot.Snapshot, want collect.Request) {
 	a := firstProblem(s, want)
 	if a == nil {
 		return
@@ -175,28 +178,28 @@ func (w *waiter) showSoFar(s *snapshot.Snapshot, want collect.Request) {
 	if w.line.isTerminal {
 		w.line.meanwhile(text)
 	} else {
-		w.tell(text)
+		w.printStatus(text)
 	}
 }
 
-// tell prints a status message, unless the output is for programs and standard error is not a terminal.
-func (w *waiter) tell(text string) {
+// printStatus prints a status message, unless the output is for programs and standard error is not a terminal.
+func (w *runWaiter) printStatus(text string) {
 	if w.line.isTerminal || !w.forPrograms() {
 		w.line.above(render.Escape(text))
 	}
 }
 
-func (w *waiter) warn(text string) { w.line.above("warning: " + render.Escape(text)) }
+func (w *runWaiter) warn(text string) { w.line.above("warning: " + render.Escape(text)) }
 
-// once reports whether a topic has not come up before.
-func (w *waiter) once(topic string) bool {
+// firstMention marks a message topic as shown, and reports whether this is the first time.
+func (w *runWaiter) firstMention(topic string) bool {
 	first := !w.told[topic]
 	w.told[topic] = true
 	return first
 }
 
-// record samples the run. It returns when the wait is over and its debug pods are deleted.
-func (w *waiter) record(ctx context.Context) (p diagnose.WaitProgress, err error) {
+// recordRun samples the container's next run. It returns when the wait is over and its debug pods are deleted.
+func (w *runWaiter) recordRun(ctx context.Context) (p diagnose.WaitProgress, err error) {
 	if w.access, w.nodePods, err = w.cluster.access.complete(w.cluster.timeout); err != nil {
 		return p, err
 	}
@@ -214,10 +217,10 @@ func (w *waiter) record(ctx context.Context) (p diagnose.WaitProgress, err error
 		w.line.w = cancelingWriter{w.line.w, cancel}
 	}
 	var announce sync.Once
-	w.nodePods.Sample, w.nodePods.Warn, w.nodePods.Connection = 0, w.warn, w.cluster.repeated()
+	w.nodePods.Sample, w.nodePods.Warn, w.nodePods.Connection = 0, w.warn, w.cluster.flagsToRepeat()
 	w.nodePods.Making = func(pod *corev1.Pod) {
 		announce.Do(func() {
-			w.tell(fmt.Sprintf("Keeping a debug pod on each node of the recorded pods until the run ends, in namespace %s. Each lives at most %.0f minutes, and is then replaced. Use --access=api to avoid this.",
+			w.printStatus(fmt.Sprintf("Keeping a debug pod on each node of the recorded pods until the run ends, in namespace %s. Each lives at most %.0f minutes, and is then replaced. Use --access=api to avoid this.",
 				pod.Namespace, nodepod.MaxLife.Minutes()))
 		})
 	}
@@ -228,11 +231,11 @@ func (w *waiter) record(ctx context.Context) (p diagnose.WaitProgress, err error
 }
 
 // poll reads the subject until the wait is over. Failed reads are retried for up to --timeout.
-func (w *waiter) poll(ctx context.Context, sampler *collect.Top) (p diagnose.WaitProgress, err error) {
+func (w *runWaiter) poll(ctx context.Context, sampler *collect.Top) (p diagnose.WaitProgress, err error) {
 	var failingSince time.Time
 	for {
 		begin, left := time.Now(), w.wait.limit-time.Since(w.began)
-		next, err := w.observe(ctx, left)
+		next, err := w.pollOnce(ctx, left)
 		switch {
 		case ctx.Err() != nil:
 		case err == nil:
@@ -257,10 +260,10 @@ func (w *waiter) poll(ctx context.Context, sampler *collect.Top) (p diagnose.Wai
 		if p.Stop != "" {
 			return p, nil
 		}
-		w.report(p)
+		w.showProgress(p)
 		w.sampleWithoutDebugPod(ctx, p, sampler.Record(p.Record))
-		if len(p.RunNow) > 0 && !sampler.RecorderIsStarting() && w.once("job") {
-			w.tell(hinted + "to start a Job now, run: " + w.cluster.command(p.RunNow))
+		if len(p.RunNow) > 0 && !sampler.RecorderIsStarting() && w.firstMention("job") {
+			w.printStatus(hinted + "to start a Job now, run: " + w.cluster.formatCommand(p.RunNow))
 		}
 		pause := waitPause
 		if p.Hurried {
@@ -276,7 +279,8 @@ func (w *waiter) poll(ctx context.Context, sampler *collect.Top) (p diagnose.Wai
 // waitPause is the time between two readings of the subject. Tests shorten it.
 var waitPause = 2 * time.Second
 
-func (w *waiter) observe(ctx context.Context, left time.Duration) (diagnose.WaitProgress, error) {
+// pollOnce reads the pod or workload and returns the updated progress of the wait. left is the time that remains.
+func (w *runWaiter) pollOnce(ctx context.Context, left time.Duration) (diagnose.WaitProgress, error) {
 	ctx, cancel := context.WithTimeout(ctx, w.cluster.timeout)
 	defer cancel()
 	s, _, err := collect.Collect(ctx, w.client, collect.Request{Watched: new(w.seen.Subject()), ObjectsOnly: true, Now: time.Now()})
@@ -286,27 +290,27 @@ func (w *waiter) observe(ctx context.Context, left time.Duration) (diagnose.Wait
 	return w.seen.Observe(s, left)
 }
 
-// report shows the progress: in place on a terminal, and otherwise as a line for each change and at least one a minute.
-func (w *waiter) report(p diagnose.WaitProgress) {
+// showProgress shows the progress: in place on a terminal, and otherwise as a line for each change and at least one a minute.
+func (w *runWaiter) showProgress(p diagnose.WaitProgress) {
 	if p.Phase == "" {
 		return
 	}
-	if w.once("plan") {
-		w.tell(fmt.Sprintf("Recording the next run of %s for at most %s. Ctrl-C prints what is known.", w.seen.Subject(), w.wait.limit))
+	if w.firstMention("plan") {
+		w.printStatus(fmt.Sprintf("Recording the next run of %s for at most %s. Ctrl-C prints what is known.", w.seen.Subject(), w.wait.limit))
 	}
-	if p.Late > 0 && w.once("late") {
-		w.tell(fmt.Sprintf("%sthe next start is due in %s, after the end of the wait", hinted, p.Late.Round(time.Second)))
+	if p.Late > 0 && w.firstMention("late") {
+		w.printStatus(fmt.Sprintf("%sthe next start is due in %s, after the end of the wait", hinted, p.Late.Round(time.Second)))
 	}
 	w.line.say(p.Text)
 	if !w.line.isTerminal && (p.Phase != w.phase || time.Since(w.reported) >= 55*time.Second) {
 		w.phase, w.reported = p.Phase, time.Now()
-		w.tell(p.Text)
+		w.printStatus(p.Text)
 	}
 }
 
 // sampleWithoutDebugPod samples the running pods on nodes that no debug pod records, by exec or through the API only. Each sample
 // takes several requests, so they become less frequent as the wait goes on.
-func (w *waiter) sampleWithoutDebugPod(ctx context.Context, p diagnose.WaitProgress, unrecorded map[string]error) {
+func (w *runWaiter) sampleWithoutDebugPod(ctx context.Context, p diagnose.WaitProgress, unrecorded map[string]error) {
 	want := collect.Request{Access: collect.AccessExec, NodePods: collect.NodePods{Mark: w.nodePods.Mark}, Container: w.container, Inspect: !w.cluster.access.noInspect, Now: time.Now()}
 	if w.access == collect.AccessAPI {
 		want.Access = collect.AccessAPI
@@ -314,8 +318,8 @@ func (w *waiter) sampleWithoutDebugPod(ctx context.Context, p diagnose.WaitProgr
 	for i := range p.Record {
 		pod := &p.Record[i]
 		why := unrecorded[pod.Spec.NodeName]
-		if why != nil && w.once("access") {
-			w.tell(fmt.Sprintf("%sno debug pod records node %s, so the samples miss the start of a run and short spikes: %v", hinted, pod.Spec.NodeName, why))
+		if why != nil && w.firstMention("access") {
+			w.printStatus(fmt.Sprintf("%sno debug pod records node %s, so the samples miss the start of a run and short spikes: %v", hinted, pod.Spec.NodeName, why))
 		}
 		if why != nil && slices.Contains(p.Running, pod.Name) {
 			want.Pods = append(want.Pods, types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name})

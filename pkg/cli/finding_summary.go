@@ -28,6 +28,7 @@ func findingSummary(page string) (summary string, fixIsCut bool) {
 	return join(ofMeaning, ofFix), hasSubsections || ofFix < len(fix)
 }
 
+// fitsSummary reports whether the Markdown renders in at most summaryLines lines at 80 columns.
 func fitsSummary(markdown string) bool {
 	var text strings.Builder
 	err := render.ManualPage(&text, markdown, render.Style{Width: 80})

@@ -28,7 +28,7 @@ func showFirstAnswer(ctx context.Context, client *collect.Client, want collect.R
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if a := firstAnswer(ctx, client, quick); a != nil && ctx.Err() == nil {
+		if a := fetchFirstAnswer(ctx, client, quick); a != nil && ctx.Err() == nil {
 			line.meanwhile("From the API so far: " + a.Heading() + " " + a.Subject + ": " + a.Headline)
 		}
 	}()
@@ -38,7 +38,9 @@ func showFirstAnswer(ctx context.Context, client *collect.Client, want collect.R
 	}
 }
 
-func firstAnswer(ctx context.Context, client *collect.Client, want collect.Request) *report.Answer {
+// fetchFirstAnswer collects a snapshot with short timeouts and returns the answer for its first problem. It returns nil if there is none or
+// every attempt fails.
+func fetchFirstAnswer(ctx context.Context, client *collect.Client, want collect.Request) *report.Answer {
 	for _, wait := range firstAnswerWaits {
 		soon, end := context.WithTimeout(ctx, wait)
 		s, failed, err := collect.Collect(soon, client, want)

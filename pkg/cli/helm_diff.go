@@ -36,13 +36,14 @@ func newCmdHelmDiff(streams genericiooptions.IOStreams) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			_, err = io.WriteString(streams.Out, previewText(preview))
+			_, err = io.WriteString(streams.Out, formatHelmDiff(preview))
 			return err
 		},
 	}
 }
 
-func previewText(p helmdiff.Preview) string {
+// formatHelmDiff lists the objects and fields that a Helm upgrade would change, and the hooks that it would run.
+func formatHelmDiff(p helmdiff.Preview) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { b.WriteString(render.Escape(fmt.Sprintf(format, args...)) + "\n") }
 	if len(p.Objects) == 0 {

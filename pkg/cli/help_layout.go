@@ -16,12 +16,14 @@ func helpWidth(w io.Writer) int {
 	return 80
 }
 
-// fill wraps text between words. The first line starts with lead, and the others with indent. Width 0 wraps nothing.
-func fill(lead, indent, text string, width int) string {
-	return fillWords(lead, indent, strings.Fields(text), width)
+// wrapText wraps text between words. The first line starts with lead, and the others with indent. Width 0 wraps nothing.
+func wrapText(lead, indent, text string, width int) string {
+	return wrapWords(lead, indent, strings.Fields(text), width)
 }
 
-func fillWords(lead, indent string, words []string, width int) string {
+// wrapWords joins words into lines of the given width, and never splits a word. The first line starts with lead, and the others with
+// indent.
+func wrapWords(lead, indent string, words []string, width int) string {
 	var b strings.Builder
 	line, space := lead, ""
 	for _, word := range words {
@@ -41,7 +43,7 @@ func twoColumns(rows [][2]string, width int) string {
 	return strings.Join(alignColumns(rows, width), "")
 }
 
-// alignColumns returns the lines of each row of twoColumns.
+// alignColumns formats each row as a padded name and a wrapped description, and returns one string per row.
 func alignColumns(rows [][2]string, width int) (aligned []string) {
 	const minIndent = 8 // deeper than any flag starts
 	column := minIndent
@@ -51,14 +53,14 @@ func alignColumns(rows [][2]string, width int) (aligned []string) {
 		}
 	}
 	for _, row := range rows {
-		aligned = append(aligned, fill(row[0]+strings.Repeat(" ", max(2, column-len(row[0]))), strings.Repeat(" ", column), row[1], width))
+		aligned = append(aligned, wrapText(row[0]+strings.Repeat(" ", max(2, column-len(row[0]))), strings.Repeat(" ", column), row[1], width))
 	}
 	return aligned
 }
 
 var flagLine = regexp.MustCompile(`(?m)^( +-.*?)  +(.*)$`)
 
-// flagRows are pflag's lines, as names and descriptions.
+// flagRows returns the name and description of each flag, as pflag formats them for the help.
 func flagRows(flags *pflag.FlagSet) [][2]string {
 	var rows [][2]string
 	for _, m := range flagLine.FindAllStringSubmatch(flags.FlagUsages(), -1) {
@@ -67,28 +69,28 @@ func flagRows(flags *pflag.FlagSet) [][2]string {
 	return rows
 }
 
-// paragraphs wraps each paragraph of a description. One that starts with a tab is a command, and stays as it is.
-func paragraphs(text string, width int) string {
+// wrapParagraphs wraps each paragraph of a description. One that starts with a tab is a command, and stays as it is.
+func wrapParagraphs(text string, width int) string {
 	var out []string
 	for paragraph := range strings.SplitSeq(strings.TrimSpace(text), "\n\n") {
 		if strings.HasPrefix(paragraph, "\t") {
 			out = append(out, paragraph+"\n")
 		} else {
-			out = append(out, fill("", "", paragraph, width))
+			out = append(out, wrapText("", "", paragraph, width))
 		}
 	}
 	return strings.Join(out, "\n")
 }
 
-// examples wraps comments, and continues long commands with a backslash so that they can be pasted.
-func examples(text string, width int) string {
+// wrapExamples wraps comments, and continues long commands with a backslash so that they can be pasted.
+func wrapExamples(text string, width int) string {
 	var b strings.Builder
 	for line := range strings.Lines(text) {
 		if comment, ok := strings.CutPrefix(strings.TrimSpace(line), "# "); ok {
-			b.WriteString(fill("  # ", "  # ", comment, width))
+			b.WriteString(wrapText("  # ", "  # ", comment, width))
 			continue
 		}
-		command := fill("  ", "    ", line, width-len(" \\"))
+		command := wrapText("  ", "    ", line, width-len(" \\"))
 		b.WriteString(strings.Replace(command, "\n", " \\\n", strings.Count(command, "\n")-1))
 	}
 	return b.String()

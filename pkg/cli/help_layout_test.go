@@ -25,7 +25,7 @@ func TestHelpFits(t *testing.T) {
 		}
 		var out bytes.Buffer
 		cmd.SetOut(&out)
-		help(cmd, nil)
+		printHelp(cmd, nil)
 		if _, rest, _ := strings.Cut(out.String(), "\n\n"); !strings.HasPrefix(rest, "Examples:\n") {
 			t.Errorf("%s: help does not start with examples", cmd.CommandPath())
 		}
@@ -39,7 +39,7 @@ func TestHelpFits(t *testing.T) {
 		}
 		for _, width := range []int{40, 80} {
 			text := cmd.Long + " " + cmd.Example + " " + cmd.Flags().FlagUsages()
-			laidOut := paragraphs(cmd.Long, width) + strings.ReplaceAll(examples(cmd.Example, width), " \\\n", "\n") + twoColumns(flagRows(cmd.Flags()), width)
+			laidOut := wrapParagraphs(cmd.Long, width) + strings.ReplaceAll(wrapExamples(cmd.Example, width), " \\\n", "\n") + twoColumns(flagRows(cmd.Flags()), width)
 			words := func(s string) []string {
 				return slices.DeleteFunc(strings.Fields(s), func(w string) bool { return w == "#" })
 			}

@@ -47,9 +47,9 @@ func (o *historyOptions) addFlags(cmd *cobra.Command) {
 	flags.StringVar(&o.with.BasicFile, "prometheus-basic-auth-file", "", "File with USER:PASSWORD for --prometheus")
 	flags.StringVar(&o.with.CAFile, "prometheus-ca-file", "", "File with the CA certificates to trust for --prometheus")
 	flags.StringArrayVar(&o.match, "prometheus-match", nil, "Query only series with this label, as NAME=VALUE, such as cluster=prod. Can be repeated")
-	markGeneral(flags, historyFlags, "until", "prometheus", "prometheus-header", "prometheus-token-file", "prometheus-basic-auth-file", "prometheus-ca-file", "prometheus-match")
+	setFlagGroup(flags, historyFlags, "until", "prometheus", "prometheus-header", "prometheus-token-file", "prometheus-basic-auth-file", "prometheus-ca-file", "prometheus-match")
 	for _, name := range []string{"since", "until", "prometheus", "prometheus-header", "prometheus-match"} {
-		mustRegister(cmd, name, cobra.NoFileCompletions)
+		mustRegisterCompletion(cmd, name, cobra.NoFileCompletions)
 	}
 }
 
@@ -64,7 +64,7 @@ func (o *historyOptions) complete() error {
 		return errors.New("--since needs Prometheus and cannot be used with --prometheus=none")
 	}
 	var err error
-	if o.since, err = parseDays("--since", o.sinceFlag); err != nil {
+	if o.since, err = parseDurationFlag("--since", o.sinceFlag); err != nil {
 		return err
 	}
 	if o.untilFlag != "" {
@@ -137,8 +137,8 @@ func (o *historyOptions) withSinceHint(err error) error {
 	return errors.Join(err, errors.New("events last an hour; for an earlier removal, add --since=24h to read Prometheus"))
 }
 
-// parseDays parses a positive duration of up to 31 days. It also accepts days, such as 7d.
-func parseDays(flag, text string) (time.Duration, error) {
+// parseDurationFlag parses a positive duration of up to 31 days. It also accepts days, such as 7d.
+func parseDurationFlag(flag, text string) (time.Duration, error) {
 	const maxRange = 31 * 24 * time.Hour
 	written := text
 	if days, ok := strings.CutSuffix(text, "d"); ok {

@@ -21,10 +21,11 @@ func (o *outputOptions) checkComplete(reports []report.Report, hasFinding bool) 
 	for _, r := range reports {
 		reads = append(reads, r.Incomplete...)
 	}
-	return o.checkFailedReads(reads, hasFinding, o.showsIncomplete())
+	return o.checkFailedReads(reads, hasFinding, o.showsFailedReads())
 }
 
-// checkFailedReads is checkComplete for a list of failed reads. shown is true if the output already lists them.
+// checkFailedReads returns the failed reads as an error under --fail-on, unless hasFinding is set or --ignore-forbidden accepts them all.
+// Otherwise it prints them as warnings. shown is true if the output already lists them.
 func (o *outputOptions) checkFailedReads(reads []report.FailedRead, hasFinding, shown bool) error {
 	if o.failOn != "" && !hasFinding {
 		if !o.ignoreForbidden || !onlyForbidden(reads) {
@@ -36,14 +37,14 @@ func (o *outputOptions) checkFailedReads(reads []report.FailedRead, hasFinding, 
 	}
 	if o.warnTo != nil && !shown {
 		for _, line := range render.Incomplete(reads, false) {
-			tell(o.warnTo(), "warning: "+line)
+			printMessage(o.warnTo(), "warning: "+line)
 		}
 	}
 	return nil
 }
 
-// withIgnored marks the reads that --ignore-forbidden accepts.
-func (o *outputOptions) withIgnored(reports []report.Report) []report.Report {
+// withIgnoredReads returns a copy of the reports in which the failed reads that --ignore-forbidden accepts are marked as ignored.
+func (o *outputOptions) withIgnoredReads(reports []report.Report) []report.Report {
 	reports = slices.Clone(reports)
 	for i := range reports {
 		reads := slices.Clone(reports[i].Incomplete)
@@ -67,7 +68,7 @@ func onlyForbidden(reads []report.FailedRead) bool {
 	return !slices.ContainsFunc(reads, func(read report.FailedRead) bool { return !read.LacksPermission() })
 }
 
-// incompleteError is nil without failed reads.
+// incompleteError returns an error that lists the failed reads, or nil if there are none.
 func incompleteError(reads []report.FailedRead) error {
 	var errs []error
 	for _, line := range render.Incomplete(reads, false) {
@@ -76,12 +77,13 @@ func incompleteError(reads []report.FailedRead) error {
 	return errors.Join(errs...)
 }
 
-func (o *outputOptions) showsIncomplete() bool {
+// showsFailedReads reports whether the output format includes a report's failed reads.
+func (o *outputOptions) showsFailedReads() bool {
 	return !o.forPrograms() || slices.Contains([]string{formatJSON, formatYAML, formatJUnit, formatMetrics}, o.output)
 }
 
-// showAwaited names the slow reads on the progress line, until the returned function is called.
-func showAwaited(ctx context.Context, client *collect.Client, line *progressLine) (stop func()) {
+// showSlowRequests names the slow reads on the progress line, until the returned function is called.
+func showSlowRequests(ctx context.Context, client *collect.Client, line *progressLine) (stop func()) {
 	const slow, interval = time.Second, 250 * time.Millisecond
 	if !line.isTerminal {
 		return func() {}

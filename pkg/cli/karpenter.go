@@ -31,17 +31,17 @@ type karpenterOptions struct {
 
 func (o *karpenterOptions) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&o.version, "karpenter-version", "", "Karpenter version whose rules to apply, such as 1.14 or v1.6.4, if it cannot be detected")
-	mustRegister(cmd, "karpenter-version", cobra.NoFileCompletions)
+	mustRegisterCompletion(cmd, "karpenter-version", cobra.NoFileCompletions)
 	cmd.Flags().StringVar(&o.autoscalerArgs, "autoscaler-args", "", "Cluster Autoscaler arguments that your provider hides, separated by commas, such as scale-down-utilization-threshold=0.7")
-	markGeneral(cmd.Flags(), autoscalerFlags, "karpenter-version", "autoscaler-args")
-	mustRegister(cmd, "autoscaler-args", cobra.NoFileCompletions)
+	setFlagGroup(cmd.Flags(), autoscalerFlags, "karpenter-version", "autoscaler-args")
+	mustRegisterCompletion(cmd, "autoscaler-args", cobra.NoFileCompletions)
 }
 
 // addZoneFlag is for commands that print times.
 func (o *karpenterOptions) addZoneFlag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&o.timezone, "timezone", "", "Also show times in this time zone, such as Asia/Seoul")
-	markGeneral(cmd.Flags(), outputFlags, "timezone")
-	mustRegister(cmd, "timezone", cobra.NoFileCompletions)
+	setFlagGroup(cmd.Flags(), outputFlags, "timezone")
+	mustRegisterCompletion(cmd, "timezone", cobra.NoFileCompletions)
 }
 
 // addPriceFlags is for commands that weigh prices.

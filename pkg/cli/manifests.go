@@ -24,10 +24,10 @@ type manifestOptions struct {
 // addFlags adds -f, -k and -R. kind is the type name of -f in the help.
 func (o *manifestOptions) addFlags(cmd *cobra.Command, kind, usage string) {
 	flags := cmd.Flags()
-	flags.VarP(repeated{&o.files, kind}, "filename", "f", usage+". A file, a directory, or - for standard input. Can be repeated")
-	flags.VarP(kustomized{repeated{&o.files, "string"}}, "kustomize", "k", "Build this kustomization directory, without remote bases or plugins, and read it like --filename")
+	flags.VarP(repeatedFlag{&o.files, kind}, "filename", "f", usage+". A file, a directory, or - for standard input. Can be repeated")
+	flags.VarP(kustomizeFlag{repeatedFlag{&o.files, "string"}}, "kustomize", "k", "Build this kustomization directory, without remote bases or plugins, and read it like --filename")
 	flags.BoolVarP(&o.recursive, "recursive", "R", false, "Read directories given with --filename recursively, and build their overlays")
-	mustRegister(cmd, "kustomize", cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs))
+	mustRegisterCompletion(cmd, "kustomize", cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs))
 }
 
 // validate rejects standard input for both -f and --from.
@@ -43,8 +43,8 @@ func (o *manifestOptions) read(in io.Reader, budgets bool) (*fileset.Files, erro
 	return fileset.Read(fileset.Options{Names: o.files, In: in, Recursive: o.recursive, Budgets: budgets})
 }
 
-// withUnrendered adds advice on rendering to the error for files that lack a wanted object, if some files need another tool first.
-func withUnrendered(err error, files *fileset.Files) error {
+// withRenderHint adds advice on rendering to an error about a missing object, if some files must first be rendered by another tool.
+func withRenderHint(err error, files *fileset.Files) error {
 	if err == nil || len(files.Unrendered) == 0 {
 		return err
 	}
@@ -63,8 +63,8 @@ func noteSkippedKinds(w io.Writer, objects []manifest.Object, supported func(kin
 	}
 }
 
-// noteIgnored prints a note that lists unknown fields.
-func noteIgnored(w io.Writer, place string, fields []string) {
+// noteUnknownFields prints a note that lists unknown fields.
+func noteUnknownFields(w io.Writer, place string, fields []string) {
 	const maxFields = 5
 	if len(fields) > maxFields {
 		fields = append(fields[:maxFields:maxFields], fmt.Sprintf("%d more", len(fields)-maxFields))
@@ -74,35 +74,35 @@ func noteIgnored(w io.Writer, place string, fields []string) {
 	}
 }
 
-// kustomized is the flag -k.
-type kustomized struct{ repeated }
+// kustomizeFlag is the flag -k.
+type kustomizeFlag struct{ repeatedFlag }
 
-func (k kustomized) String() string { return "" }
+func (k kustomizeFlag) String() string { return "" }
 
-func (k kustomized) Set(dir string) error {
+func (k kustomizeFlag) Set(dir string) error {
 	path, err := fileset.Kustomization(dir)
 	if err != nil {
 		return err
 	}
-	return k.repeated.Set(path)
+	return k.repeatedFlag.Set(path)
 }
 
-// repeated is a flag that may be given several times, each time with one value.
-type repeated struct {
+// repeatedFlag is a flag that may be given several times, each time with one value.
+type repeatedFlag struct {
 	values *[]string
 	kind   string
 }
 
-func (r repeated) String() string {
+func (r repeatedFlag) String() string {
 	if r.values == nil {
 		return ""
 	}
 	return strings.Join(*r.values, ",")
 }
 
-func (r repeated) Set(value string) error {
+func (r repeatedFlag) Set(value string) error {
 	*r.values = append(*r.values, value)
 	return nil
 }
 
-func (r repeated) Type() string { return r.kind }
+func (r repeatedFlag) Type() string { return r.kind }

@@ -6,8 +6,8 @@ import "runtime/debug"
 // other's settings.
 var tunesCollector = true
 
-// collectEarly makes the garbage collector trade CPU time for memory, until restore is called.
-func collectEarly(percent int) (restore func()) {
+// setGCPercent makes the garbage collector trade CPU time for memory, until restore is called.
+func setGCPercent(percent int) (restore func()) {
 	if !tunesCollector {
 		return func() {}
 	}
@@ -24,8 +24,8 @@ func limitMemory(bytes int64) (restore func()) {
 	return func() { debug.SetMemoryLimit(was) }
 }
 
-// returnMemory gives unused memory back to the system.
-func returnMemory() {
+// freeOSMemory gives unused memory back to the system.
+func freeOSMemory() {
 	if tunesCollector {
 		debug.FreeOSMemory()
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/render"
 )
 
-// tell writes an error, a warning or a note, which may quote untrusted text. In a pipe it is one line, so that grep finds it.
-func tell(w io.Writer, text string) {
+// printMessage writes an error, a warning or a note, which may quote untrusted text. In a pipe it is one line, so that grep finds it.
+func printMessage(w io.Writer, text string) {
 	fmt.Fprint(w, wrapMessage(render.Escape(text), terminalWidth(w)))
 }
 
@@ -27,11 +27,11 @@ func wrapMessage(text string, width int) string {
 	for i, word := range words {
 		words[i] = strings.TrimSpace(word)
 	}
-	return fillWords("", "  ", words, width)
+	return wrapWords("", "  ", words, width)
 }
 
-// noResources is kubectl's message for an empty list.
-func noResources(namespace string) string {
+// noResourcesMessage is kubectl's message for an empty list.
+func noResourcesMessage(namespace string) string {
 	if namespace == "" {
 		return "No resources found"
 	}

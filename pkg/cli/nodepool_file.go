@@ -35,7 +35,7 @@ func (o *BudgetsOptions) readNodePools() (sets []poolSet, unread []report.Failed
 		switch {
 		case object.Kind == "Provisioner":
 			return nil, nil, object.Wrap(errors.New("NodePools replaced Provisioners in Karpenter 0.33"))
-		case misspelledKind(object.Kind) == "NodePool":
+		case suggestKind(object.Kind) == "NodePool":
 			return nil, nil, object.Wrap(fmt.Errorf("unknown kind %s: did you mean NodePool?", object.Kind))
 		case object.Kind != "NodePool":
 		case object.DependsOnExpression("spec", "disruption", "budgets"):
@@ -50,16 +50,18 @@ func (o *BudgetsOptions) readNodePools() (sets []poolSet, unread []report.Failed
 	case len(sets) == 0 && len(unread) > 0:
 		return nil, nil, incompleteError(unread)
 	case len(sets) == 0:
-		return nil, nil, withUnrendered(fmt.Errorf("no NodePool found in %s", manifest.Kinds(files.Manifests())), files)
+		return nil, nil, withRenderHint(fmt.Errorf("no NodePool found in %s", manifest.Kinds(files.Manifests())), files)
 	case o.output == formatText:
 		noteSkippedKinds(o.ErrOut, files.Manifests(), func(kind string) bool { return kind == "NodePool" })
 	}
 	for _, u := range files.Unrendered {
-		tell(o.ErrOut, "note: skipped "+u.Name+"; if it has NodePools, "+u.Advice())
+		printMessage(o.ErrOut, "note: skipped "+u.Name+"; if it has NodePools, "+u.Advice())
 	}
 	return sets, unread, nil
 }
 
+// addNodePool parses a NodePool and adds it to the first set that has none of that name, or to a new set. A duplicate within one overlay is
+// an error.
 func (o *BudgetsOptions) addNodePool(sets []poolSet, object fileset.Object) ([]poolSet, error) {
 	if err := object.FillUnknown([]byte(neutralNodePool)); err != nil {
 		return nil, err
@@ -68,13 +70,13 @@ func (o *BudgetsOptions) addNodePool(sets []poolSet, object fileset.Object) ([]p
 	pool, ignored, err := parseNodePool(object.Object, o.karpenter.version)
 	if err != nil {
 		var found bool
-		if pool, found = budgetsAlone(object.Object, o.karpenter.version); !found {
+		if pool, found = parseBudgetsOnly(object.Object, o.karpenter.version); !found {
 			return nil, err
 		}
 		from.Invalid = err.Error()
 	}
 	// Unknown fields of a budget are reported as findings, so the note omits them.
-	noteIgnored(o.ErrOut, object.Place, slices.DeleteFunc(ignored, func(field string) bool { return strings.HasPrefix(field, "spec.disruption.budgets[") }))
+	noteUnknownFields(o.ErrOut, object.Place, slices.DeleteFunc(ignored, func(field string) bool { return strings.HasPrefix(field, "spec.disruption.budgets[") }))
 	i := 0
 	for ; i < len(sets); i++ {
 		other, taken := sets[i].sources[pool.Name]
@@ -95,9 +97,9 @@ func (o *BudgetsOptions) addNodePool(sets []poolSet, object fileset.Object) ([]p
 // neutralNodePool has placeholder values that trigger no rule, for fields that are unknown or invalid.
 const neutralNodePool = `{"apiVersion":"karpenter.sh/v1","kind":"NodePool","spec":{"template":{"spec":{"expireAfter":"Never"}},"disruption":{"consolidateAfter":"0s"}}}`
 
-// budgetsAlone returns a NodePool with only the budgets of an invalid one. found is false if it has no budgets, or they are invalid
+// parseBudgetsOnly returns a NodePool with only the budgets of an invalid one. found is false if it has no budgets, or they are invalid
 // too.
-func budgetsAlone(object manifest.Object, version string) (pool karpenter.NodePool, found bool) {
+func parseBudgetsOnly(object manifest.Object, version string) (pool karpenter.NodePool, found bool) {
 	var written, alone map[string]any
 	if json.Unmarshal(object.JSON, &written) != nil || json.Unmarshal([]byte(neutralNodePool), &alone) != nil {
 		return pool, false
@@ -138,7 +140,7 @@ func parseNodePool(object manifest.Object, version string) (pool karpenter.NodeP
 	if err != nil {
 		return pool, nil, err
 	}
-	if err := rejectedNodePool(violations); err != nil {
+	if err := invalidNodePoolError(violations); err != nil {
 		return pool, nil, err
 	}
 	pool, err = karpenter.DecodeNodePool(stored)
@@ -149,7 +151,8 @@ func parseNodePool(object manifest.Object, version string) (pool karpenter.NodeP
 	return pool, ignored, err
 }
 
-func rejectedNodePool(violations []karpenter.Violation) error {
+// invalidNodePoolError returns an error that lists the violations, or nil if there are none.
+func invalidNodePoolError(violations []karpenter.Violation) error {
 	if len(violations) == 0 {
 		return nil
 	}

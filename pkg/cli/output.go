@@ -87,8 +87,8 @@ func (o *outputOptions) addReportFlags(cmd *cobra.Command) {
 func (o *outputOptions) addFailOnFlag(cmd *cobra.Command) {
 	cmd.PersistentFlags().StringVar(&o.failOn, "fail-on", "", "Exit with status 2 for a finding of at least this severity: critical, warning or info")
 	cmd.PersistentFlags().BoolVar(&o.ignoreForbidden, "ignore-forbidden", false, "With --fail-on, do not exit with 1 for reads that RBAC denies. The report still names them")
-	markGeneral(cmd.PersistentFlags(), outputFlags, "ignore-forbidden")
-	mustRegister(cmd, "fail-on", cobra.FixedCompletions(severityNames(), cobra.ShellCompDirectiveNoFileComp))
+	setFlagGroup(cmd.PersistentFlags(), outputFlags, "ignore-forbidden")
+	mustRegisterCompletion(cmd, "fail-on", cobra.FixedCompletions(severityNames(), cobra.ShellCompDirectiveNoFileComp))
 }
 
 // addTableFlags is for what has no findings.
@@ -104,13 +104,13 @@ func (o *outputOptions) addFormatFlags(cmd *cobra.Command, usage string, formats
 	flags.StringVar(&o.templateFlag, "template", "", "Template for -o go-template or jsonpath, or the file for go-template-file or jsonpath-file. Without -o, a Go template")
 	flags.StringVar(&o.color, "color", colorAuto, "Color text output: auto, always or never. auto colors only a terminal and respects NO_COLOR")
 	flags.BoolVar(&o.noHeaders, "no-headers", false, "Do not print the header of -o custom-columns or of the table of top or scan; scan's summary then goes to standard error")
-	markGeneral(flags, outputFlags, "template", "color", "no-headers")
+	setFlagGroup(flags, outputFlags, "template", "color", "no-headers")
 	if slices.Contains(formats, formatHTML) {
 		flags.BoolVar(&o.noBundle, "no-bundle", false, "With -o html, leave the bundle out of the page; --from cannot open such a page")
-		markGeneral(flags, outputFlags, "no-bundle")
+		setFlagGroup(flags, outputFlags, "no-bundle")
 	}
-	mustRegister(cmd, "output", cobra.FixedCompletions(append(slices.Clone(formats[:len(formats)-1]), formatJSONPath+"=", formatGoTemplate+"=", formatCustomColumns+"="), cobra.ShellCompDirectiveNoFileComp))
-	mustRegister(cmd, "color", cobra.FixedCompletions([]string{colorAuto, colorAlways, colorNever}, cobra.ShellCompDirectiveNoFileComp))
+	mustRegisterCompletion(cmd, "output", cobra.FixedCompletions(append(slices.Clone(formats[:len(formats)-1]), formatJSONPath+"=", formatGoTemplate+"=", formatCustomColumns+"="), cobra.ShellCompDirectiveNoFileComp))
+	mustRegisterCompletion(cmd, "color", cobra.FixedCompletions([]string{colorAuto, colorAlways, colorNever}, cobra.ShellCompDirectiveNoFileComp))
 }
 
 func (o *outputOptions) validate() error {
@@ -127,7 +127,7 @@ func (o *outputOptions) validate() error {
 			return err
 		}
 	}
-	if o.noBundle && !o.isPage() {
+	if o.noBundle && !o.isHTML() {
 		return errors.New("--no-bundle requires -o html")
 	}
 	if !slices.Contains([]string{colorAuto, colorAlways, colorNever}, o.color) {
@@ -196,7 +196,7 @@ func (o *outputOptions) reports(w io.Writer, reports []report.Report) error {
 	case formatMarkdown:
 		return render.Markdown(w, reports)
 	case formatHTML:
-		return o.page(w, reports, nil)
+		return o.writeHTML(w, reports, nil)
 	case formatName:
 		return render.Names(w, reports)
 	case formatPatch:
@@ -204,7 +204,7 @@ func (o *outputOptions) reports(w io.Writer, reports []report.Report) error {
 	case formatValues:
 		return render.Values(w, reports)
 	case formatJUnit:
-		return render.JUnit(w, o.withIgnored(reports))
+		return render.JUnit(w, o.withIgnoredReads(reports))
 	}
 	if len(reports) > 0 && reports[0].Kind == report.BudgetReport {
 		return render.BudgetAnswer(w, reports, o.calendar, o.style(w))

@@ -15,18 +15,18 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// cutOwners removes custom controllers from the arguments, such as the database/main that scan prints for an operator's pods.
+// cutCustomControllers removes custom controllers from the arguments, such as the database/main that scan prints for an operator's pods.
 // NAMESPACE/POD has the same form, so both are looked up, and a pod of that name wins. namespace is the value of -n.
-func (o *sourceOptions) cutOwners(args []string, namespace string) (owners []workload.Ref, rest []string, err error) {
+func (o *sourceOptions) cutCustomControllers(args []string, namespace string) (owners []workload.Ref, rest []string, err error) {
 	for _, arg := range args {
 		word, name, _ := strings.Cut(arg, "/")
 		hasTwoParts := word != "" && name != "" && !strings.Contains(name, "/")
-		if !hasTwoParts || isType(word) || word == namespace {
+		if !hasTwoParts || isResourceType(word) || word == namespace {
 			rest = append(rest, arg)
 			continue
 		}
 		ref := workload.Ref{Kind: workload.Custom(word), Namespace: namespace, Name: name}
-		isPod, isOwner, err := o.lookUp(ref, namespace == "")
+		isPod, isOwner, err := o.lookUpPodOrController(ref, namespace == "")
 		switch {
 		case err != nil:
 			return nil, nil, err
@@ -74,7 +74,7 @@ func (o *sourceOptions) errNotAType(word, name, namespace string) error {
 	if isUnsupportedType(word) {
 		return &unsupportedTypeError{resource: word, name: name, namespace: namespace}
 	}
-	if near := nearestType(word, name); near != nil {
+	if near := suggestType(word, name); near != nil {
 		return near
 	}
 	if o.from == "" {
@@ -87,8 +87,9 @@ func (o *sourceOptions) errNotAType(word, name, namespace string) error {
 	return fmt.Errorf("if %q is a type, it must be a pod, workload, node, nodeclaim or nodepool, or %q must control a pod%s", word, name, where)
 }
 
-// lookUp reports whether WORD/NAME is NAMESPACE/POD, which is tried only with orPod, or else the KIND/NAME of a controller of pods.
-func (o *sourceOptions) lookUp(ref workload.Ref, orPod bool) (isPod, isOwner bool, err error) {
+// lookUpPodOrController reports whether an argument WORD/NAME names a pod, as NAMESPACE/POD, or else a controller of pods, as KIND/NAME. It
+// looks for the pod only if orPod is set.
+func (o *sourceOptions) lookUpPodOrController(ref workload.Ref, orPod bool) (isPod, isOwner bool, err error) {
 	if err := errors.Join(o.complete(), o.validate()); err != nil {
 		return false, false, err
 	}
@@ -120,7 +121,7 @@ func (o *sourceOptions) lookUp(ref workload.Ref, orPod bool) (isPod, isOwner boo
 	return false, isOwner, err
 }
 
-// withTypeHint adds to the error of a command that an argument may have been meant as TYPE/NAME.
+// withTypeHint appends to a command's error the hint, if any, that an argument may have been meant as TYPE/NAME.
 func (o *sourceOptions) withTypeHint(err error) error {
 	if err == nil || errors.Is(err, errFinding) {
 		return err
@@ -137,15 +138,15 @@ func (o *sourceOptions) customKindWithSameName(err error) (workload.Ref, bool) {
 	}
 	ref := missing.Ref
 	ref.Kind = workload.Custom(ref.Kind.Kind)
-	_, isOwner, _ := o.lookUp(ref, false)
+	_, isOwner, _ := o.lookUpPodOrController(ref, false)
 	return ref, isOwner
 }
 
-// nearestType returns a "did you mean" error with the type most similar to word, or nil if none is close.
-func nearestType(word, name string) error {
+// suggestType returns a "did you mean" error with the type most similar to word, or nil if none is close.
+func suggestType(word, name string) error {
 	types := []string{"pod", "node", "nodeclaim", "nodepool", "deploy", "deployment", "statefulset", "daemonset", "replicaset", "job", "cronjob"}
 	if near := workload.Nearest(types, strings.ToLower(word)); len(near) > 0 && len(word) <= len(near[0])+1 { // "nodejs-apps" is no typo
-		return didYouMean(shellWords([]string{near[0] + "/" + name}))
+		return didYouMean(shellJoin([]string{near[0] + "/" + name}))
 	}
 	return nil
 }

@@ -16,22 +16,22 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// refuseTerminal rejects HTML output to a terminal, because the embedded bundle is megabytes of text. Call it before reading the cluster.
-func (o *outputOptions) refuseTerminal(out io.Writer) error {
-	if _, isTerminal := term.GetFdInfo(out); !isTerminal || !o.isPage() {
+// rejectHTMLOnTerminal rejects HTML output to a terminal, because the embedded bundle is megabytes of text. Call it before reading the cluster.
+func (o *outputOptions) rejectHTMLOnTerminal(out io.Writer) error {
+	if _, isTerminal := term.GetFdInfo(out); !isTerminal || !o.isHTML() {
 		return nil
 	}
 	return errors.New("HTML is not written to a terminal: redirect it to a file with -o html > report.html")
 }
 
-func (o *outputOptions) isPage() bool { return strings.EqualFold(o.output, formatHTML) }
+func (o *outputOptions) isHTML() bool { return strings.EqualFold(o.output, formatHTML) }
 
-// holdsBundle reports whether the output embeds the collected data.
-func (o *outputOptions) holdsBundle() bool { return o.isPage() && !o.noBundle }
+// embedsBundle reports whether the output embeds the collected data.
+func (o *outputOptions) embedsBundle() bool { return o.isHTML() && !o.noBundle }
 
-// redacted redacts a snapshot as a live run would, so that an HTML page quotes no secret from it. A snapshot that cannot be archived
+// redactSnapshot redacts a snapshot as a live run would, so that an HTML page quotes no secret from it. A snapshot that cannot be archived
 // is returned unchanged; the page then says so and embeds no bundle.
-func redacted(s *snapshot.Snapshot) *snapshot.Snapshot {
+func redactSnapshot(s *snapshot.Snapshot) *snapshot.Snapshot {
 	var archive bytes.Buffer
 	if collect.WriteRedacted(&archive, s) != nil {
 		return s
@@ -43,11 +43,11 @@ func redacted(s *snapshot.Snapshot) *snapshot.Snapshot {
 	return kept
 }
 
-// page writes reports as an HTML file, with the data that they were made from.
-func (o *outputOptions) page(w io.Writer, reports []report.Report, selection *report.Selection) error {
+// writeHTML writes reports as an HTML file, with the data that they were made from.
+func (o *outputOptions) writeHTML(w io.Writer, reports []report.Report, selection *report.Selection) error {
 	options := page.Options{Selection: selection}
-	if o.data != nil && o.holdsBundle() {
-		options.Bundle = bundleOf(o.data, func(namespace string) bool {
+	if o.data != nil && o.embedsBundle() {
+		options.Bundle = newPageBundle(o.data, func(namespace string) bool {
 			if fragment.IsUnknown(namespace) {
 				return true
 			}
@@ -58,18 +58,19 @@ func (o *outputOptions) page(w io.Writer, reports []report.Report, selection *re
 		})
 		words := o.asked
 		if len(words) == 0 {
-			words = question(reports)
+			words = argsToReproduce(reports)
 		}
-		options.Bundle.Live, options.Bundle.Question = o.live, commandName+" "+shellWords(append(words, "--from", "report.html"))
+		options.Bundle.Live, options.Bundle.Question = o.live, commandName+" "+shellJoin(append(words, "--from", "report.html"))
 	}
 	return page.Write(w, reports, options)
 }
 
-// bundleOf packs and describes the bundle that a page embeds.
-func bundleOf(s *snapshot.Snapshot, asked func(namespace string) bool) *page.Bundle {
-	b := &page.Bundle{Holds: contents(s), CapturedAt: s.Manifest().CapturedAt}
+// newPageBundle redacts and archives a snapshot for embedding in an HTML page, and describes its contents. asked selects the namespaces
+// that the page is about.
+func newPageBundle(s *snapshot.Snapshot, asked func(namespace string) bool) *page.Bundle {
+	b := &page.Bundle{Holds: describeBundle(s), CapturedAt: s.Manifest().CapturedAt}
 	if nodes := s.ReadNodes(); len(nodes) > 0 {
-		b.Files = listed("node", nodes)
+		b.Files = formatNames("node", nodes)
 	}
 	archive := &archiveBuffer{limit: page.MostBundle}
 	if err := collect.WriteRedactedFor(archive, s, asked); err != nil {
@@ -99,8 +100,8 @@ func (b *archiveBuffer) Write(data []byte) (int, error) {
 	return len(data), nil
 }
 
-// question returns the arguments that reproduce the first report.
-func question(reports []report.Report) []string {
+// argsToReproduce returns the arguments that reproduce the first report.
+func argsToReproduce(reports []report.Report) []string {
 	words := []string{"explain", "pods", "-A"}
 	if len(reports) > 0 {
 		m := reports[0].Metadata
@@ -125,8 +126,8 @@ func question(reports []report.Report) []string {
 	return words
 }
 
-// flagWords returns the pairs of flag and value whose value is not empty.
-func flagWords(pairs ...string) []string {
+// nonEmptyFlags returns the pairs of flag and value whose value is not empty.
+func nonEmptyFlags(pairs ...string) []string {
 	var words []string
 	for i := 0; i < len(pairs); i += 2 {
 		if pairs[i+1] != "" {

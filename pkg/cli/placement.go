@@ -83,7 +83,7 @@ func (o *PlacementOptions) Validate(cmd *cobra.Command) error {
 // Run maps each node.
 func (o *PlacementOptions) Run(ctx context.Context) error {
 	if len(o.names) == 0 {
-		name, err := o.soleNode()
+		name, err := o.defaultNode()
 		if err != nil {
 			return err
 		}

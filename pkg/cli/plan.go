@@ -29,7 +29,7 @@ type planOptions struct {
 	namespaceFlag string
 }
 
-// NewCmdPlan simulates consolidation, and lists the changes that free nodes.
+// NewCmdPlan returns the plan command, which simulates consolidation and lists the changes that free nodes.
 func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 	o := &planOptions{explainOptions: explainOptions{IOStreams: streams}}
 	o.cluster = &clusterOptions{}
@@ -55,7 +55,7 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 			kubectl noderes plan -k overlays/prod --fail-on warning -o markdown`),
 		ValidArgsFunction: completeNodePools(&o.sourceOptions),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := o.prepare(args); err != nil {
+			if err := o.completeAndValidate(args); err != nil {
 				return err
 			}
 			return o.run(cmd.Context())
@@ -72,13 +72,13 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 	o.manifests.addFlags(cmd, "string", "Manifests to check before they are applied: NodePools, NodeClasses, PodDisruptionBudgets, workloads and HPAs")
 	o.history.addFlags(cmd)
 	cmd.Flags().StringArrayVar(&o.windows, "window", nil, "Schedule of the disruption budget to open if windows block a NodePool at all times, such as '0 20 * * *'. Default: the shortest. Can be repeated")
-	mustRegister(cmd, "window", cobra.NoFileCompletions)
+	mustRegisterCompletion(cmd, "window", cobra.NoFileCompletions)
 	addNamespaceFlag(cmd, &o.namespaceFlag)
-	mustRegister(cmd, "namespace", completeNamespaces(&o.sourceOptions))
+	mustRegisterCompletion(cmd, "namespace", completeNamespaces(&o.sourceOptions))
 	return cmd
 }
 
-func (o *planOptions) prepare(args []string) (err error) {
+func (o *planOptions) completeAndValidate(args []string) (err error) {
 	if err := errors.Join(o.explainOptions.complete(), o.history.complete()); err != nil {
 		return err
 	}
@@ -98,7 +98,7 @@ func (o *planOptions) prepare(args []string) (err error) {
 func (o *planOptions) run(ctx context.Context) (err error) {
 	defer o.withUnsaved(&err)
 	// All pods stay in memory, and each simulation leaves garbage.
-	defer collectEarly(50)()
+	defer setGCPercent(50)()
 	line := newProgressLine(o.ErrOut)
 	options := diagnose.PlanOptions{NodePools: o.names, Since: o.history.since, Until: o.history.until, Windows: o.windows, Progress: func(simulations int) error {
 		line.say(fmt.Sprintf("simulating consolidation: run %d", simulations))
@@ -130,15 +130,15 @@ func (o *planOptions) run(ctx context.Context) (err error) {
 		return o.printPriceFile(s)
 	}
 	if input != nil {
-		o.addWaiting(input, s)
+		o.addUnresolvedObjects(input, s)
 	}
 	line.say("simulating consolidation")
 	r, err := diagnose.Plan(s, options, diagnose.Options{At: o.at, Shrink: o.karpenter.options()})
 	if line.clear(); err != nil {
 		return err
 	}
-	r.Connect(o.cluster.repeated())
-	if err := o.document(o.Out, r, func(w io.Writer) error { return o.show(w, r) }); err != nil {
+	r.Connect(o.cluster.flagsToRepeat())
+	if err := o.document(o.Out, r, func(w io.Writer) error { return o.printPlan(w, r) }); err != nil {
 		return err
 	}
 	if r.Plan.Settled == nil && (o.failOn != "" || options.Files != nil) { // a check that did not run has not passed
@@ -155,12 +155,12 @@ func (o *planOptions) printPriceFile(s *snapshot.Snapshot) error {
 	return err
 }
 
-func (o *planOptions) show(w io.Writer, r report.Report) error {
+func (o *planOptions) printPlan(w io.Writer, r report.Report) error {
 	switch o.output {
 	case formatMarkdown:
 		return render.PlanMarkdown(w, r)
 	case formatHTML:
-		o.asked = slices.Concat([]string{"plan"}, o.names, flagWords("--at", o.atFlag, "--since", o.history.sinceFlag, "--until", o.history.untilFlag, "--karpenter-version", o.karpenter.version, "--autoscaler-args", o.karpenter.autoscalerArgs, "--prices", o.karpenter.pricesFile))
+		o.asked = slices.Concat([]string{"plan"}, o.names, nonEmptyFlags("--at", o.atFlag, "--since", o.history.sinceFlag, "--until", o.history.untilFlag, "--karpenter-version", o.karpenter.version, "--autoscaler-args", o.karpenter.autoscalerArgs, "--prices", o.karpenter.pricesFile))
 		for _, schedule := range o.windows {
 			o.asked = append(o.asked, "--window", schedule)
 		}
@@ -168,12 +168,12 @@ func (o *planOptions) show(w io.Writer, r report.Report) error {
 			o.asked = append(o.asked, "-f", file)
 		}
 		if len(o.manifests.files) > 0 {
-			o.asked = append(o.asked, flagWords("-n", o.namespaceFlag)...)
+			o.asked = append(o.asked, nonEmptyFlags("-n", o.namespaceFlag)...)
 		}
 		if o.manifests.recursive {
 			o.asked = append(o.asked, "-R")
 		}
-		return o.page(w, []report.Report{r}, nil)
+		return o.writeHTML(w, []report.Report{r}, nil)
 	case formatValues:
 		return render.Values(w, []report.Report{r})
 	case formatPatch:

@@ -35,7 +35,7 @@ type planInput struct {
 	kinds   []string
 }
 
-// readFiles reads the objects that concern nodes or resources.
+// readFiles reads the manifests of -f, and keeps the objects that affect nodes or resources.
 func (o *planOptions) readFiles() (*planInput, error) {
 	read, err := o.manifests.read(o.In, false)
 	if err != nil {
@@ -48,13 +48,13 @@ func (o *planOptions) readFiles() (*planInput, error) {
 	}
 	in, seen := &planInput{}, map[[3]string]fileset.Object{}
 	for _, u := range read.Unrendered {
-		in.unchecked(u.Name, u.Advice())
+		in.addUnchecked(u.Name, u.Advice())
 	}
 	for _, object := range read.Objects {
-		if meant := misspelledKind(object.Kind); meant != "" {
+		if meant := suggestKind(object.Kind); meant != "" {
 			return nil, object.Wrap(fmt.Errorf("unknown kind %s: did you mean %s?", object.Kind, meant))
 		}
-		if roleOf(object.Object) == ignoredKind || object.Unrendered {
+		if planRoleOf(object.Object) == ignoredKind || object.Unrendered {
 			continue
 		}
 		if object.Namespace = cmp.Or(object.Namespace, o.namespaceFlag, metav1.NamespaceDefault); isClusterScoped(object.Object) {
@@ -64,22 +64,23 @@ func (o *planOptions) readFiles() (*planInput, error) {
 		switch other, twice := seen[key]; {
 		case twice && other.Overlay != "" && object.Overlay != "" && other.Overlay != object.Overlay:
 			return nil, fmt.Errorf("the overlays %s and %s both have %s %s: name the one for this cluster with -k", other.Overlay, object.Overlay, object.Kind, object.Name)
-		case (twice || object.Name == "") && roleOf(object.Object) != comparedKind:
+		case (twice || object.Name == "") && planRoleOf(object.Object) != comparedKind:
 			return nil, object.Wrap(errors.New("each object needs a name of its own"))
 		}
 		if seen[key] = object; !slices.Contains(in.kinds, object.Kind) {
 			in.kinds = append(in.kinds, object.Kind)
 		}
 		if dependsOnExpression(&object) {
-			in.unchecked(referenceOf(object.Object).String(), object.UnknownAdvice())
+			in.addUnchecked(referenceOf(object.Object).String(), object.UnknownAdvice())
 			in.waiting = append(in.waiting, object)
-		} else if err := o.add(in, object.Object); err != nil {
+		} else if err := o.addObject(in, object.Object); err != nil {
 			return nil, err
 		}
 	}
 	return in, nil
 }
 
+// dependsOnExpression reports whether an object's spec, name or namespace depends on a Terraform expression.
 func dependsOnExpression(o *fileset.Object) bool {
 	return o.DependsOnExpression("spec") || o.DependsOnExpression("metadata", "name") || o.DependsOnExpression("metadata", "namespace")
 }
@@ -88,47 +89,48 @@ func referenceOf(o manifest.Object) change.Object {
 	return change.Object{APIVersion: o.APIVersion, Kind: o.Kind, Namespace: o.Namespace, Name: o.Name}
 }
 
-func (in *planInput) unchecked(object, why string) {
+// addUnchecked records that the plan cannot check an object, and why.
+func (in *planInput) addUnchecked(object, why string) {
 	in.files.Unchecked = append(in.files.Unchecked, report.PlanUnchecked{Object: object, Why: why})
 }
 
-// addWaiting adds the waiting objects that exist in the cluster, with its values for their Terraform expressions. They stay listed
-// as unchecked, because only their literal fields are checked.
-func (o *planOptions) addWaiting(in *planInput, s *snapshot.Snapshot) {
+// addUnresolvedObjects adds the objects with Terraform expressions that exist in the cluster, using the cluster's values for the
+// expressions. They stay listed as unchecked, because only their literal fields are checked.
+func (o *planOptions) addUnresolvedObjects(in *planInput, s *snapshot.Snapshot) {
 	for _, object := range in.waiting {
 		stored, err := s.ObjectJSON(referenceOf(object.Object))
 		if err != nil || object.DependsOnExpression("metadata", "name") || object.FillUnknown(stored) != nil {
 			continue
 		}
-		if err := o.add(in, object.Object); err != nil {
-			in.unchecked(referenceOf(object.Object).String(), err.Error())
+		if err := o.addObject(in, object.Object); err != nil {
+			in.addUnchecked(referenceOf(object.Object).String(), err.Error())
 		}
 	}
 }
 
-// add decodes an object, and leaves the input as it is if that fails.
-func (o *planOptions) add(in *planInput, object manifest.Object) error {
+// addObject decodes an object and adds it to the input, which is unchanged after an error.
+func (o *planOptions) addObject(in *planInput, object manifest.Object) error {
 	files := in.files
 	var ignored []string
 	err := snapshot.CheckQuantities(object.JSON)
-	switch role := roleOf(object); {
+	switch role := planRoleOf(object); {
 	case err != nil:
 	case role == classKind:
-		files.NodeClasses, err = append(files.NodeClasses, diagnose.PlanObject{Object: referenceOf(object), JSON: object.JSON}), validateClass(object)
+		files.NodeClasses, err = append(files.NodeClasses, diagnose.PlanObject{Object: referenceOf(object), JSON: object.JSON}), validateNodeClass(object)
 	case role == comparedKind:
 		files.Others = append(files.Others, diagnose.PlanObject{Object: referenceOf(object), JSON: object.JSON})
 	default:
-		ignored, err = o.addFile(&files, object)
+		ignored, err = o.addSimulatedObject(&files, object)
 	}
 	if err != nil {
 		return object.Wrap(err)
 	}
 	in.files = files
-	noteIgnored(o.ErrOut, object.Place, ignored)
+	noteUnknownFields(o.ErrOut, object.Place, ignored)
 	return nil
 }
 
-func validateClass(object manifest.Object) error {
+func validateNodeClass(object manifest.Object) error {
 	provider := nodeclass.Of(object.Kind)
 	if provider == nil {
 		return nil
@@ -140,7 +142,9 @@ func validateClass(object manifest.Object) error {
 	return err
 }
 
-func (o *planOptions) addFile(files *diagnose.PlanFiles, object manifest.Object) (ignored []string, err error) {
+// addSimulatedObject decodes and validates a NodePool, PodDisruptionBudget, HPA, Deployment or StatefulSet, and appends it to files.
+// ignored lists its unknown fields.
+func (o *planOptions) addSimulatedObject(files *diagnose.PlanFiles, object manifest.Object) (ignored []string, err error) {
 	switch object.Kind {
 	case "NodePool":
 		pool, ignored, err := parseNodePool(object, o.karpenter.version)
@@ -150,7 +154,7 @@ func (o *planOptions) addFile(files *diagnose.PlanFiles, object manifest.Object)
 		files.NodePools = append(files.NodePools, pool)
 		return ignored, err
 	case "PodDisruptionBudget":
-		pdb, ignored, err := decodeFile[policyv1.PodDisruptionBudget](object)
+		pdb, ignored, err := decodeManifest[policyv1.PodDisruptionBudget](object)
 		if err == nil {
 			err = validatePDB(pdb.Spec)
 		}
@@ -166,11 +170,11 @@ func (o *planOptions) addFile(files *diagnose.PlanFiles, object manifest.Object)
 	l := diagnose.PlanWorkload{Ref: workload.Ref{Kind: workload.Deployment, Namespace: object.Namespace, Name: object.Name}}
 	if object.Kind == "Deployment" {
 		var d appsv1.Deployment
-		d, ignored, err = decodeFile[appsv1.Deployment](object)
+		d, ignored, err = decodeManifest[appsv1.Deployment](object)
 		l.Replicas, l.Template = d.Spec.Replicas, d.Spec.Template
 	} else {
 		var s appsv1.StatefulSet
-		s, ignored, err = decodeFile[appsv1.StatefulSet](object)
+		s, ignored, err = decodeManifest[appsv1.StatefulSet](object)
 		l.Kind, l.Replicas, l.Template = workload.StatefulSet, s.Spec.Replicas, s.Spec.Template
 	}
 	if err == nil && len(l.Template.Spec.Containers) == 0 {
@@ -180,18 +184,18 @@ func (o *planOptions) addFile(files *diagnose.PlanFiles, object manifest.Object)
 	return ignored, err
 }
 
-// decodeHPA also reads autoscaling/v1, which has only a target for CPU.
+// decodeHPA decodes and validates an HPA. It converts autoscaling/v1, which has only a target for CPU, to v2.
 func decodeHPA(object manifest.Object) (hpa autoscalingv2.HorizontalPodAutoscaler, ignored []string, err error) {
 	if object.APIVersion == autoscalingv1.SchemeGroupVersion.String() {
 		var old autoscalingv1.HorizontalPodAutoscaler
-		old, ignored, err = decodeFile[autoscalingv1.HorizontalPodAutoscaler](object)
+		old, ignored, err = decodeManifest[autoscalingv1.HorizontalPodAutoscaler](object)
 		hpa.Name, hpa.Spec.MinReplicas, hpa.Spec.MaxReplicas = old.Name, old.Spec.MinReplicas, old.Spec.MaxReplicas
 		hpa.Spec.ScaleTargetRef = autoscalingv2.CrossVersionObjectReference(old.Spec.ScaleTargetRef)
 		if percent := old.Spec.TargetCPUUtilizationPercentage; percent != nil {
 			hpa.Spec.Metrics = []autoscalingv2.MetricSpec{{Resource: &autoscalingv2.ResourceMetricSource{Name: corev1.ResourceCPU, Target: autoscalingv2.MetricTarget{AverageUtilization: percent}}}}
 		}
 	} else {
-		hpa, ignored, err = decodeFile[autoscalingv2.HorizontalPodAutoscaler](object)
+		hpa, ignored, err = decodeManifest[autoscalingv2.HorizontalPodAutoscaler](object)
 	}
 	if err == nil && (hpa.Spec.ScaleTargetRef.Name == "" || hpa.Spec.MaxReplicas < max(ptr.Deref(hpa.Spec.MinReplicas, 1), 1)) {
 		err = errors.New("the API server would reject this HorizontalPodAutoscaler: it needs a scaleTargetRef, and maxReplicas of at least minReplicas and 1")
@@ -203,7 +207,7 @@ func validatePlannedPool(pool *karpenter.NodePool) error {
 	if spec := pool.Spec.Template.Spec; spec.NodeClassRef == (karpenter.NodeClassRef{}) && spec.Requirements == nil {
 		return errors.New("the NodePool has no spec.template: give the whole object, not a patch")
 	}
-	return rejectedNodePool(karpenter.TemplateViolations(pool))
+	return invalidNodePoolError(karpenter.TemplateViolations(pool))
 }
 
 func validatePDB(spec policyv1.PodDisruptionBudgetSpec) error {
@@ -224,7 +228,8 @@ func validatePDB(spec policyv1.PodDisruptionBudgetSpec) error {
 	return nil
 }
 
-func decodeFile[T any](object manifest.Object) (decoded T, ignored []string, err error) {
+// decodeManifest decodes an object into T. ignored lists its unknown fields.
+func decodeManifest[T any](object manifest.Object) (decoded T, ignored []string, err error) {
 	if err = snapshot.CheckQuantities(object.JSON); err == nil {
 		ignored, err = manifest.CheckFields(object.JSON, "", decoded)
 	}

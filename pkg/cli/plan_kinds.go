@@ -30,7 +30,8 @@ var comparedKinds = map[string]bool{
 	"AWSNodeTemplate": false, "MachineConfig": false, "KubeletConfig": false,
 }
 
-func roleOf(o manifest.Object) kindRole {
+// planRoleOf returns how plan -f treats an object: it is simulated, checked for drift, compared with the cluster or ignored.
+func planRoleOf(o manifest.Object) kindRole {
 	_, compared := comparedKinds[o.Kind]
 	switch {
 	case slices.Contains(simulatedKinds, o.Kind):
@@ -69,14 +70,15 @@ func setsResources(object []byte) bool {
 	return search("", o.Spec)
 }
 
-// isClusterScoped is false for an unknown kind, which most likely runs pods.
+// isClusterScoped reports whether an object's kind has no namespace. An unknown kind counts as namespaced, because it most likely runs
+// pods.
 func isClusterScoped(o manifest.Object) bool {
 	namespaced, known := comparedKinds[o.Kind]
-	return o.Kind == "NodePool" || roleOf(o) == classKind || (known && !namespaced)
+	return o.Kind == "NodePool" || planRoleOf(o) == classKind || (known && !namespaced)
 }
 
-// misspelledKind is the kind that differs from the given one only in case, or "".
-func misspelledKind(kind string) string {
+// suggestKind returns the known kind that differs from the given one only in case, or "".
+func suggestKind(kind string) string {
 	for _, known := range append([]string{"EC2NodeClass", "AKSNodeClass"}, simulatedKinds...) {
 		if kind != known && strings.EqualFold(kind, known) {
 			return known

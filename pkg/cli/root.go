@@ -57,9 +57,9 @@ func NewCmdNoderes(streams genericiooptions.IOStreams) *cobra.Command {
 		NewCmdVersion(streams),
 		newCmdOptions(streams.Out),
 	)
-	cmd.SetUsageFunc(usage)
-	cmd.SetHelpFunc(help)
-	cmd.SetFlagErrorFunc(unknownFlag)
+	cmd.SetUsageFunc(printUsage)
+	cmd.SetHelpFunc(printHelp)
+	cmd.SetFlagErrorFunc(withFlagHint)
 	addCompletion(cmd)
 	acceptKubectlFlags(cmd)
 	return cmd

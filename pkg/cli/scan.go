@@ -108,13 +108,13 @@ func NewCmdScan(streams genericiooptions.IOStreams) *cobra.Command {
 	flags.StringSliceVar(&o.codes, "code", nil, "Show only rows with these finding codes")
 	flags.StringVar(&o.severity, "severity", "", "Show only rows with at least this severity: critical, warning or info")
 	flags.StringVar(&o.sortBy, "sort-by", scanOrders[0], "Sort the rows by one of: "+strings.Join(scanOrders, ", "))
-	mustRegister(cmd, "sort-by", cobra.FixedCompletions(scanOrders, cobra.ShellCompDirectiveNoFileComp))
-	mustRegister(cmd, "namespace", completeNamespaces(&o.sourceOptions))
+	mustRegisterCompletion(cmd, "sort-by", cobra.FixedCompletions(scanOrders, cobra.ShellCompDirectiveNoFileComp))
+	mustRegisterCompletion(cmd, "namespace", completeNamespaces(&o.sourceOptions))
 	for _, name := range []string{"selector", "owner-label", "owner"} {
-		mustRegister(cmd, name, cobra.NoFileCompletions)
+		mustRegisterCompletion(cmd, name, cobra.NoFileCompletions)
 	}
-	mustRegister(cmd, "code", cobra.FixedCompletions(findingCodes(), cobra.ShellCompDirectiveNoFileComp))
-	mustRegister(cmd, "severity", cobra.FixedCompletions(severityNames(), cobra.ShellCompDirectiveNoFileComp))
+	mustRegisterCompletion(cmd, "code", cobra.FixedCompletions(findingCodes(), cobra.ShellCompDirectiveNoFileComp))
+	mustRegisterCompletion(cmd, "severity", cobra.FixedCompletions(severityNames(), cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }
 
@@ -126,7 +126,7 @@ func (o *ScanOptions) Complete(_ *cobra.Command, args []string) error {
 	if o.cluster.access.access != string(collect.AccessNode) { // node files need two samples to show current rates
 		o.readsOnce()
 	}
-	owners, args, err := o.cutOwners(o.cutType(args), o.namespaceFlag)
+	owners, args, err := o.cutCustomControllers(o.normalizeArgs(args), o.namespaceFlag)
 	if err != nil {
 		return err
 	}
@@ -173,11 +173,11 @@ func (o *ScanOptions) Complete(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-// cutType treats a lone "pods" or "nodes" as what to scan, and converts TYPE NAME to TYPE/NAME. As names, types would hide every
+// normalizeArgs treats a lone "pods" or "nodes" as what to scan, and converts TYPE NAME to TYPE/NAME. As names, types would hide every
 // row.
-func (o *ScanOptions) cutType(args []string) []string {
+func (o *ScanOptions) normalizeArgs(args []string) []string {
 	if len(args) != 1 || resourceKind(args[0]) == "" {
-		return typedNames(args)
+		return joinTypeAndNames(args)
 	}
 	o.nodes = o.nodes || resourceKind(args[0]) != kindPod
 	return nil
@@ -210,7 +210,7 @@ func (o *ScanOptions) Validate(cmd *cobra.Command) error {
 		}
 		o.saved = o.resume
 	}
-	return errors.Join(o.sourceOptions.validate(), o.refuseTerminal(o.Out))
+	return errors.Join(o.sourceOptions.validate(), o.rejectHTMLOnTerminal(o.Out))
 }
 
 const (
@@ -239,8 +239,8 @@ func (o *ScanOptions) openResumed() (*snapshot.Snapshot, error) {
 	return s, err
 }
 
-// question returns the arguments that repeat this scan, without the flags that select the input.
-func (o *ScanOptions) question() []string {
+// argsToReproduce returns the arguments that repeat this scan, without the flags that select the input.
+func (o *ScanOptions) argsToReproduce() []string {
 	words := []string{"scan"}
 	for _, n := range o.filter.Names {
 		words = append(words, strings.TrimPrefix(strings.ToLower(n.Kind)+"/"+n.Name, "/"))
@@ -252,18 +252,18 @@ func (o *ScanOptions) question() []string {
 		words = append(words, "--nodes")
 	}
 	if o.sortBy != scanOrders[0] {
-		words = append(words, flagWords("--sort-by", o.sortBy)...)
+		words = append(words, nonEmptyFlags("--sort-by", o.sortBy)...)
 	}
 	namespace := ""
 	if o.scope.Pods != nil {
 		namespace = o.scope.Pods.Namespace
 	}
-	return append(words, flagWords("-n", namespace, "-l", o.selector, "--owner-label", o.ownerLabel, "--owner", o.filter.Owner, "--severity", o.severity,
+	return append(words, nonEmptyFlags("-n", namespace, "-l", o.selector, "--owner-label", o.ownerLabel, "--owner", o.filter.Owner, "--severity", o.severity,
 		"--code", strings.Join(o.codes, ","), "--at", o.atFlag)...)
 }
 
-// text prints the table, or each row in full with -o wide or if rows are named.
-func (o *ScanOptions) text(w io.Writer, r report.Report) error {
+// printText prints the table, or each row in full with -o wide or if rows are named.
+func (o *ScanOptions) printText(w io.Writer, r report.Report) error {
 	namedRows := len(o.filter.Names) > 0 && !o.noHeaders
 	if o.output == formatWide || namedRows {
 		return render.Scan(w, r, true, o.style(w))
@@ -276,11 +276,11 @@ func (o *ScanOptions) text(w io.Writer, r report.Report) error {
 	return render.ScanTable(w, r, table, o.style(w))
 }
 
-// Run shows the table.
+// Run scans the cluster or the input of --from, and prints the problems in the selected format.
 func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	defer o.withUnsaved(&err)
 	// Each page of a list becomes garbage as soon as it is counted.
-	defer collectEarly(50)()
+	defer setGCPercent(50)()
 	if o.from != "" { // all pods stay in memory: collect garbage earlier as they near 1 GB
 		defer limitMemory(750 << 20)()
 	}
@@ -311,7 +311,7 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	o.data, o.live, o.asked, o.scanned = s, o.from == "", o.question(), o.scope.Pods
+	o.data, o.live, o.asked, o.scanned = s, o.from == "", o.argsToReproduce(), o.scope.Pods
 	r, err := diagnose.Scan(s, o.scope, diagnose.Options{At: o.at, Shrink: o.karpenter.options()})
 	if err != nil {
 		return err
@@ -322,7 +322,7 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	}
 	scan.Keep(&r, o.filter)
 	sortScan(&r, o.sortBy)
-	r.Connect(o.cluster.repeated())
+	r.Connect(o.cluster.flagsToRepeat())
 	if err := o.document(o.Out, r, func(w io.Writer) error {
 		switch o.output {
 		case formatCSV:
@@ -336,7 +336,7 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 		case formatName:
 			return render.ScanNames(w, r)
 		case formatText, formatWide:
-			return o.text(w, r)
+			return o.printText(w, r)
 		}
 		return o.reports(w, []report.Report{r})
 	}); err != nil {
@@ -345,9 +345,9 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	switch {
 	case o.forPrograms() || len(r.Scan.Rows) > 0 || (r.Scan.Incomplete && !known):
 	case !known:
-		tell(o.ErrOut, noResources(o.scope.Pods.Namespace))
+		printMessage(o.ErrOut, noResourcesMessage(o.scope.Pods.Namespace))
 	case len(o.filter.Names) > 0 || o.filter.Owner != "":
-		tell(o.ErrOut, hinted+"no row matches: either no problem was found, or nothing has that name")
+		printMessage(o.ErrOut, hinted+"no row matches: either no problem was found, or nothing has that name")
 	}
 	return o.checkFailOn([]report.Report{r})
 }

@@ -28,7 +28,7 @@ const (
 
 func addMaxPodsFlag(cmd *cobra.Command, most *int) {
 	cmd.Flags().IntVar(most, "max-pods", defaultMaxPods, "Most pods to read, worst first")
-	mustRegister(cmd, "max-pods", cobra.NoFileCompletions)
+	mustRegisterCompletion(cmd, "max-pods", cobra.NoFileCompletions)
 }
 
 func validateMaxPods(most int) error {
@@ -66,7 +66,7 @@ func (o *ExplainPodOptions) selectionArgs(sel workload.Selection) []string {
 	for _, ref := range sel.Workloads {
 		args = append(args, ref.Argument())
 	}
-	args = append(args, flagWords("-n", sel.Namespace, "-l", o.selector, "--field-selector", o.fieldSelector, "--at", o.atFlag)...)
+	args = append(args, nonEmptyFlags("-n", sel.Namespace, "-l", o.selector, "--field-selector", o.fieldSelector, "--at", o.atFlag)...)
 	if sel.Most != defaultMaxPods {
 		args = append(args, "--max-pods", strconv.Itoa(sel.Most))
 	}
@@ -103,7 +103,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	o.cluster.check.reports = podReports(want, diagnose.Options{At: o.at, Container: o.container}, o.history.read)
+	o.cluster.check.reports = podReportsFunc(want, diagnose.Options{At: o.at, Container: o.container}, o.history.read)
 	s, failed, err := o.read(ctx, want)
 	if o.isEmptyNamespace(err) {
 		return o.writeNoPods(sel)
@@ -153,7 +153,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	if len(reports) == 0 || len(sel.Workloads) == 0 {
 		reports = append(reports, manifests[:min(len(manifests), sel.Most)]...)
 		if more := len(manifests) - sel.Most; more > 0 {
-			tell(o.ErrOut, hinted+counted(more, "more manifest")+" not shown; scan checks them all")
+			printMessage(o.ErrOut, hinted+formatCount(more, "more manifest")+" not shown; scan checks them all")
 		}
 	}
 	gone := diagnose.GonePods(s, options)
@@ -164,7 +164,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	if err := o.values.checkOneRelease(reports); err != nil {
 		return err
 	}
-	o.cluster.connect(reports)
+	o.cluster.addConnectionTo(reports)
 	list := report.NewList(report.PodReport, reports)
 	list.Selection = &report.Selection{
 		Of: found.Of, Pods: max(len(pods), len(manifests)), Explained: len(reports),
@@ -185,15 +185,15 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 		case formatWide:
 			return render.Selection(w, list, o.style(w))
 		case formatHTML:
-			return o.page(w, list.Items, list.Selection)
+			return o.writeHTML(w, list.Items, list.Selection)
 		}
 		return o.reports(w, list.Items)
 	}); err != nil {
 		return err
 	}
-	o.hintAtItems()
+	o.printItemsHint()
 	if len(list.Selection.NotExplained) > 0 && !o.forPrograms() {
-		tell(o.ErrOut, hinted+"to see the other pods, run: "+o.restCommand(sel, len(pods)))
+		printMessage(o.ErrOut, hinted+"to see the other pods, run: "+o.restCommand(sel, len(pods)))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return err
@@ -219,7 +219,7 @@ func (o *ExplainPodOptions) answerWithoutReports(s *snapshot.Snapshot, sel workl
 // isEmptyNamespace reports whether a selection without pods gets an empty answer. A label selector that matches nothing is most often a
 // typo, and stays an error. So does a file that cannot be written.
 func (o *ExplainPodOptions) isEmptyNamespace(err error) bool {
-	return errors.As(err, new(*workload.NoPodsError)) && o.selector == "" && o.saved == "" && !o.isPage()
+	return errors.As(err, new(*workload.NoPodsError)) && o.selector == "" && o.saved == "" && !o.isHTML()
 }
 
 // explainsAll reports whether the reports of manifests answer a selection that has no pods.
@@ -235,7 +235,7 @@ func (o *ExplainPodOptions) writeNoPods(sel workload.Selection) error {
 		if o.forPrograms() {
 			return o.reports(w, nil)
 		}
-		tell(o.ErrOut, noResources(sel.Namespace))
+		printMessage(o.ErrOut, noResourcesMessage(sel.Namespace))
 		return nil
 	})
 }
@@ -267,5 +267,5 @@ func (o *ExplainPodOptions) restCommand(sel workload.Selection, pods int) string
 	if o.from != "" {
 		return change.Plugin(words...).Flags("--from", o.from).String()
 	}
-	return o.cluster.command(change.Plugin(words...))
+	return o.cluster.formatCommand(change.Plugin(words...))
 }

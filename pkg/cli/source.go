@@ -46,20 +46,20 @@ type sourceOptions struct {
 func (o *sourceOptions) addFlags(cmd *cobra.Command) {
 	o.addFromFlag(cmd)
 	cmd.PersistentFlags().StringVar(&o.atFlag, "at", "", "Evaluate the data at this time (RFC 3339) instead of the time it was collected")
-	markGeneral(cmd.PersistentFlags(), inputFlags, "at")
-	mustRegister(cmd, "at", cobra.NoFileCompletions)
+	setFlagGroup(cmd.PersistentFlags(), inputFlags, "at")
+	mustRegisterCompletion(cmd, "at", cobra.NoFileCompletions)
 	o.addSaveFlag(cmd)
 }
 
 func (o *sourceOptions) addSaveFlag(cmd *cobra.Command) {
 	cmd.PersistentFlags().StringVar(&o.saved, "save-bundle", "", "Also save the collected data to this file, as a bundle for --from")
-	markGeneral(cmd.PersistentFlags(), inputFlags, "save-bundle")
+	setFlagGroup(cmd.PersistentFlags(), inputFlags, "save-bundle")
 }
 
 // addFromFlag is for what does not depend on the moment.
 func (o *sourceOptions) addFromFlag(cmd *cobra.Command) {
 	cmd.PersistentFlags().StringVar(&o.from, "from", "", "Read a bundle, kubectl output or a support dump instead of a cluster; - is standard input, and demo[/NAME] a built-in recording")
-	mustRegister(cmd, "from", completeFrom)
+	mustRegisterCompletion(cmd, "from", completeFrom)
 	o.input, o.errOut = cmd.InOrStdin, cmd.ErrOrStderr
 }
 
@@ -104,7 +104,7 @@ func (o *sourceOptions) read(ctx context.Context, want collect.Request) (*snapsh
 		return nil, nil, err
 	}
 	if o.from == "" {
-		want.Bundle = o.saved != "" || o.cluster.output.holdsBundle()
+		want.Bundle = o.saved != "" || o.cluster.output.embedsBundle()
 		want.Releases = len(o.values.args) > 0
 		want.KeepInterrupted = !want.Plan && o.saved == "" // a plan from a part of the cluster is of no use
 		s, failed, client, err := o.readLive(ctx, want)
@@ -119,10 +119,10 @@ func (o *sourceOptions) read(ctx context.Context, want collect.Request) (*snapsh
 		return s, failed, err
 	}
 	s, err := o.open()
-	if err == nil && o.cluster.output.isPage() {
-		s = redacted(s)
+	if err == nil && o.cluster.output.isHTML() {
+		s = redactSnapshot(s)
 	}
-	return o.values.addTo(o.cluster.check.ofBundle(s)), nil, err
+	return o.values.addTo(o.cluster.check.applyToBundle(s)), nil, err
 }
 
 func (o *sourceOptions) readLive(ctx context.Context, want collect.Request) (*snapshot.Snapshot, map[string]error, *collect.Client, error) {
@@ -162,7 +162,7 @@ func (o *sourceOptions) withUnsaved(err *error) {
 // readsOnce is for what makes no rates of a node's counters: the second reading is
 // for the bundle alone.
 func (o *sourceOptions) readsOnce() {
-	if access := &o.cluster.access; o.saved == "" && !o.cluster.output.holdsBundle() && !access.sample.Changed {
+	if access := &o.cluster.access; o.saved == "" && !o.cluster.output.embedsBundle() && !access.sample.Changed {
 		access.pods.Sample = 0
 	}
 }
@@ -197,7 +197,7 @@ func (o *sourceOptions) open() (s *snapshot.Snapshot, err error) {
 		o.cluster.recordedContext = s.Manifest().Context
 	}
 	if o.opened = s; err == nil && o.sound && !isDemo {
-		noteRead(o.errOut(), s, read, o.at)
+		printDumpSummary(o.errOut(), s, read, o.at)
 		warnUnreadable(o.errOut(), s)
 	}
 	return s, withAcceptedForms(err)

@@ -23,33 +23,33 @@ func warnUnreadable(w io.Writer, s *snapshot.Snapshot) {
 		lists[g.Detail] = append(lists[g.Detail], strings.TrimSuffix(path.Base(g.Path), ".json"))
 	}
 	for _, cause := range causes {
-		tell(w, fmt.Sprintf("warning: not all %s could be read: %s", strings.Join(lists[cause], ", "), cause))
+		printMessage(w, fmt.Sprintf("warning: not all %s could be read: %s", strings.Join(lists[cause], ", "), cause))
 	}
 }
 
-// noteRead prints what was read from another tool's dump, what was skipped, and which time is used as now.
-func noteRead(w io.Writer, s *snapshot.Snapshot, read dump.Summary, at time.Time) {
+// printDumpSummary prints what was read from another tool's dump, what was skipped, and which time is used as now.
+func printDumpSummary(w io.Writer, s *snapshot.Snapshot, read dump.Summary, at time.Time) {
 	defer func() {
 		for _, note := range read.Notes {
-			tell(w, hinted+note)
+			printMessage(w, hinted+note)
 		}
 		for _, warning := range read.Warnings {
-			tell(w, "warning: "+warning)
+			printMessage(w, "warning: "+warning)
 		}
 	}()
 	if read.Layout == "" {
 		return
 	}
-	text := fmt.Sprintf("read %s: %s, %s, %s", read.Layout, countOf(s.Pods, "pod"), countOf(s.Nodes, "node"), countOf(s.Events, "event"))
+	text := fmt.Sprintf("read %s: %s, %s, %s", read.Layout, formatListCount(s.Pods, "pod"), formatListCount(s.Nodes, "node"), formatListCount(s.Events, "event"))
 	if n := len(s.ReadNodes()); n > 0 {
-		text += ", files of " + counted(n, "node")
+		text += ", files of " + formatCount(n, "node")
 	}
 	var skipped []string
 	if read.Skipped > 0 {
-		skipped = append(skipped, counted(read.Skipped, "other file"))
+		skipped = append(skipped, formatCount(read.Skipped, "other file"))
 	}
 	if read.Links > 0 {
-		skipped = append(skipped, counted(read.Links, "link"))
+		skipped = append(skipped, formatCount(read.Links, "link"))
 	}
 	if len(skipped) > 0 {
 		text += "; skipped " + strings.Join(skipped, " and ")
@@ -68,17 +68,17 @@ func noteRead(w io.Writer, s *snapshot.Snapshot, read dump.Summary, at time.Time
 		lines = append(lines, hinted+"the input does not record when it was taken, so ages may be too short; set the time with --at")
 	}
 	for _, line := range lines {
-		tell(w, line)
+		printMessage(w, line)
 	}
 }
 
-// countOf formats the number of items in a list, and distinguishes a missing list from an empty one.
-func countOf[T any](list func() ([]T, error), what string) string {
+// formatListCount formats the number of items in a list, and distinguishes a missing list from an empty one.
+func formatListCount[T any](list func() ([]T, error), what string) string {
 	items, err := list()
 	if err != nil {
 		return "no list of " + what + "s"
 	}
-	return counted(len(items), what)
+	return formatCount(len(items), what)
 }
 
 // withAcceptedForms adds what --from accepts to the error of an unknown input.

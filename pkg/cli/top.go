@@ -72,7 +72,7 @@ func NewCmdTop(streams genericiooptions.IOStreams) *cobra.Command {
 	o.watch.addFlags(cmd)
 	o.outputOptions.addTableFlags(cmd)
 	cmd.PersistentFlags().StringVarP(&o.selector, "selector", "l", "", "Label selector for pods or nodes")
-	mustRegister(cmd, "selector", cobra.NoFileCompletions)
+	mustRegisterCompletion(cmd, "selector", cobra.NoFileCompletions)
 	cmd.AddCommand(newCmdTopPods(NewTopPodsOptions(o)), newCmdTopNodes(NewTopNodesOptions(o)))
 	return cmd
 }
@@ -98,7 +98,7 @@ func (o *topOptions) validate(names []string) error {
 // addSortFlag offers the columns, the default first.
 func addSortFlag(cmd *cobra.Command, sortBy *string, columns []string) {
 	cmd.Flags().StringVar(sortBy, "sort-by", columns[0], "Sort by this column, largest value first: "+strings.Join(columns, ", "))
-	mustRegister(cmd, "sort-by", cobra.FixedCompletions(columns, cobra.ShellCompDirectiveNoFileComp))
+	mustRegisterCompletion(cmd, "sort-by", cobra.FixedCompletions(columns, cobra.ShellCompDirectiveNoFileComp))
 }
 
 func validateColumn(sortBy string, columns []string) error {
@@ -156,7 +156,7 @@ func (o *topOptions) show(s *snapshot.Snapshot, q topQuery) error {
 	}
 	errWrite := o.document(o.Out, top, func(w io.Writer) error {
 		if rows == 0 {
-			tell(o.ErrOut, noResources(q.of.Namespace))
+			printMessage(o.ErrOut, noResourcesMessage(q.of.Namespace))
 			return nil
 		}
 		table, style := o.table(q), o.style(w)
@@ -167,7 +167,7 @@ func (o *topOptions) show(s *snapshot.Snapshot, q topQuery) error {
 		return errWrite
 	}
 	if hint := o.unseenKills(top, q); hint != "" {
-		tell(o.ErrOut, hint)
+		printMessage(o.ErrOut, hint)
 	}
 	return err
 }
@@ -185,7 +185,7 @@ func (o *topOptions) errNoUsage(q topQuery) error {
 	if q.of.Namespace != "" {
 		scope = []string{"-n", q.of.Namespace}
 	}
-	return errors.Join(append(errs, fmt.Errorf("to find problems by their status, run: %s", o.cluster.command(change.Plugin("scan").Flags(scope...))))...)
+	return errors.Join(append(errs, fmt.Errorf("to find problems by their status, run: %s", o.cluster.formatCommand(change.Plugin("scan").Flags(scope...))))...)
 }
 
 func isRunning(t report.Top) bool {

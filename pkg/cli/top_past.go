@@ -16,10 +16,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// past prints the table for --since.
-func (o *TopPodsOptions) past(ctx context.Context) error {
+// printHistory prints the table of pod usage over the time range of --since.
+func (o *TopPodsOptions) printHistory(ctx context.Context) error {
 	var gaps []report.Gap
-	totals, window, err := o.readPast(ctx, func(why string) {
+	totals, window, err := o.readHistoryTotals(ctx, func(why string) {
 		gaps = append(gaps, report.Gap{Wanted: prometheus.Folder, Reason: snapshot.ReasonUnreadable + ": " + why, Costs: "restarts and kills may be undercounted"})
 	})
 	if err != nil {
@@ -32,11 +32,11 @@ func (o *TopPodsOptions) past(ctx context.Context) error {
 	}
 	table.Gaps = gaps
 	for _, gap := range gaps {
-		tell(o.ErrOut, "warning: "+gap.Costs+" ("+gap.Reason+")")
+		printMessage(o.ErrOut, "warning: "+gap.Costs+" ("+gap.Reason+")")
 	}
 	if err := o.document(o.Out, table, func(w io.Writer) error {
 		if len(table.Pods) == 0 {
-			tell(o.ErrOut, noResources(q.of.Namespace))
+			printMessage(o.ErrOut, noResourcesMessage(q.of.Namespace))
 			return nil
 		}
 		return render.Top(w, table, o.table(q), o.style(w))
@@ -46,8 +46,8 @@ func (o *TopPodsOptions) past(ctx context.Context) error {
 	return errMissing
 }
 
-// readPast returns the totals of the time range, from the bundle or from Prometheus.
-func (o *TopPodsOptions) readPast(ctx context.Context, incomplete func(why string)) (prometheus.Totals, prometheus.Window, error) {
+// readHistoryTotals returns the totals of the time range, from the bundle or from Prometheus.
+func (o *TopPodsOptions) readHistoryTotals(ctx context.Context, incomplete func(why string)) (prometheus.Totals, prometheus.Window, error) {
 	if o.from != "" {
 		s, err := o.open()
 		if err != nil {

@@ -71,15 +71,15 @@ func newCmdTopPods(o *TopPodsOptions) *cobra.Command {
 	flags.BoolVar(&o.containers, "containers", false, "Show one row per container")
 	addSortFlag(cmd, &o.sortBy, top.PodColumns())
 	o.history.addFlags(cmd)
-	mustRegister(cmd, "namespace", completeNamespaces(&o.sourceOptions))
-	mustRegister(cmd, "node", completeNodes(&o.sourceOptions))
+	mustRegisterCompletion(cmd, "namespace", completeNamespaces(&o.sourceOptions))
+	mustRegisterCompletion(cmd, "node", completeNodes(&o.sourceOptions))
 	return cmd
 }
 
 // Complete fills what arguments and flags imply.
 func (o *TopPodsOptions) Complete(_ *cobra.Command, args []string) error {
 	if refs, _, _ := workloadNames(args); len(refs) > 0 {
-		return fmt.Errorf("top pods takes pod names or -l SELECTOR; for a workload, use explain %s", shellWords([]string{refs[0].Argument()}))
+		return fmt.Errorf("top pods takes pod names or -l SELECTOR; for a workload, use explain %s", shellJoin([]string{refs[0].Argument()}))
 	}
 	args, err := cutNamespaces(args, &o.namespaceFlag)
 	if err != nil {
@@ -123,7 +123,7 @@ func (o *TopPodsOptions) Run(ctx context.Context) error {
 		o.namespace = namespace
 	}
 	if o.history.since > 0 {
-		return o.past(ctx)
+		return o.printHistory(ctx)
 	}
 	return o.top(ctx, topQuery{
 		of:    top.Options{Names: o.names, Namespace: o.namespace, Node: o.node, Labels: o.labels, Containers: o.containers, SortBy: o.sortBy},

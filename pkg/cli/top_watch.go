@@ -41,7 +41,7 @@ func (o *watchOptions) addFlags(cmd *cobra.Command) {
 	flags.IntVar(&o.count, "count", 0, "Stop --watch after this many samples")
 	flags.IntVar(&o.maxNodes, "max-nodes", defaultMaxNodes, "Most nodes to read usage from")
 	for _, name := range []string{"interval", "count", "max-nodes"} {
-		mustRegister(cmd, name, cobra.NoFileCompletions)
+		mustRegisterCompletion(cmd, name, cobra.NoFileCompletions)
 	}
 }
 
@@ -86,11 +86,11 @@ func (o *topOptions) live(ctx context.Context, q topQuery) error {
 	line := newProgressLine(o.ErrOut)
 	defer line.clear()
 	q.want.NodePods.Warn = func(text string) { line.above("warning: " + render.Escape(text)) }
-	q.want.NodePods.Making, q.want.NodePods.Connection = o.cluster.making(line), o.cluster.repeated()
+	q.want.NodePods.Making, q.want.NodePods.Connection = o.cluster.making(line), o.cluster.flagsToRepeat()
 	q.want.MostNodes, q.want.Tool = o.watch.maxNodes, "kubectl-noderes "+versionInfo().Version
 	// A large cluster has tens of thousands of rows, and what they are made from is
 	// soon garbage.
-	defer collectEarly(50)()
+	defer setGCPercent(50)()
 	top := collect.NewTop(client, q.want)
 	defer top.Close()
 	if dry, server := o.cluster.access.dry(); dry {
@@ -113,16 +113,16 @@ func (o *topOptions) live(ctx context.Context, q topQuery) error {
 	if o.watch.on {
 		return o.watchSource(ctx, q, read, time.After)
 	}
-	collectEarly(150) // little is kept yet, so the peak comes later
+	setGCPercent(150) // little is kept yet, so the peak comes later
 	reading, err := read(ctx)
 	if err != nil {
 		return err
 	}
-	collectEarly(25) // from here on the decoded pods are most of the heap
-	returnMemory()   // they are one large slice, which cannot reuse what the responses took
+	setGCPercent(25) // from here on the decoded pods are most of the heap
+	freeOSMemory()   // they are one large slice, which cannot reuse what the responses took
 	notes, err := q.without(reading)
 	for _, note := range notes {
-		tell(o.ErrOut, "warning: "+note)
+		printMessage(o.ErrOut, "warning: "+note)
 	}
 	if err != nil && len(q.of.Names) == 0 && len(reading.Failed) > 0 {
 		return err
@@ -236,7 +236,7 @@ func (o *topOptions) tick(d *display, q topQuery, reading collect.TopReading, us
 		heading += fmt.Sprintf("  first sample: rates need a second one, due in %s", o.watch.interval)
 	}
 	if rows == 0 {
-		notes = append(notes, noResources(q.of.Namespace))
+		notes = append(notes, noResourcesMessage(q.of.Namespace))
 	}
 	var text bytes.Buffer
 	err = o.document(&text, top, func(w io.Writer) error { return render.Top(w, top, o.table(q), o.style(o.Out)) })

@@ -24,30 +24,31 @@ const (
 
 var flagGroups = []string{inputFlags, outputFlags, historyFlags, autoscalerFlags, debugPodFlags, connectionFlags}
 
-func groupOf(f *pflag.Flag) string { return strings.Join(f.Annotations[general], "") }
+// flagGroupOf returns the group under which the options command lists a flag, or "" if it has none.
+func flagGroupOf(f *pflag.Flag) string { return strings.Join(f.Annotations[general], "") }
 
-// markGeneral moves flags from the command's help to a group of `options`.
-func markGeneral(flags *pflag.FlagSet, group string, names ...string) {
+// setFlagGroup moves flags from the command's help to a group in the output of the options command.
+func setFlagGroup(flags *pflag.FlagSet, group string, names ...string) {
 	for _, name := range names {
 		flags.Lookup(name).Annotations = map[string][]string{general: {group}}
 	}
 }
 
-// help starts with the examples, which answer most questions, then describes the command.
-func help(cmd *cobra.Command, _ []string) {
+// printHelp prints a command's help. The examples come before the description, because they answer most questions.
+func printHelp(cmd *cobra.Command, _ []string) {
 	w := cmd.OutOrStdout()
 	width := helpWidth(w)
-	fmt.Fprintln(w, fill("", "", cmd.Short, width))
+	fmt.Fprintln(w, wrapText("", "", cmd.Short, width))
 	if cmd.HasExample() {
-		fmt.Fprintf(w, "Examples:\n%s\n", examples(cmd.Example, width))
+		fmt.Fprintf(w, "Examples:\n%s\n", wrapExamples(cmd.Example, width))
 	}
 	if cmd.Long != "" {
-		fmt.Fprintln(w, paragraphs(cmd.Long, width))
+		fmt.Fprintln(w, wrapParagraphs(cmd.Long, width))
 	}
 	writeUsage(w, cmd)
 }
 
-func usage(cmd *cobra.Command) error {
+func printUsage(cmd *cobra.Command) error {
 	writeUsage(cmd.OutOrStderr(), cmd)
 	return nil
 }
@@ -60,7 +61,7 @@ func writeUsage(w io.Writer, cmd *cobra.Command) {
 	}
 	own, others, connects := pflag.NewFlagSet("", pflag.ContinueOnError), []string{}, false
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		switch group := groupOf(f); {
+		switch group := flagGroupOf(f); {
 		case f.Hidden:
 		case group == "":
 			own.AddFlag(f)
@@ -75,18 +76,18 @@ func writeUsage(w io.Writer, cmd *cobra.Command) {
 	}
 	fmt.Fprintln(w, "Usage:")
 	if cmd.Runnable() {
-		fmt.Fprint(w, fill("  ", "    ", cmd.UseLine(), width))
+		fmt.Fprint(w, wrapText("  ", "    ", cmd.UseLine(), width))
 	}
 	if len(cmd.Aliases) > 0 {
-		fmt.Fprint(w, fill("  Aliases: ", "    ", strings.Join(cmd.Aliases, ", "), width))
+		fmt.Fprint(w, wrapText("  Aliases: ", "    ", strings.Join(cmd.Aliases, ", "), width))
 	}
 	if cmd.HasAvailableSubCommands() {
 		fmt.Fprintf(w, "  %s COMMAND\n\n", cmd.CommandPath())
-		fmt.Fprint(w, fill("", "", fmt.Sprintf("Use \"%s COMMAND --help\" for more about a command.", cmd.CommandPath()), width))
+		fmt.Fprint(w, wrapText("", "", fmt.Sprintf("Use \"%s COMMAND --help\" for more about a command.", cmd.CommandPath()), width))
 	}
 	if connects {
 		named := strings.TrimPrefix(strings.Join(others, ", ")+" and ", " and ")
-		fmt.Fprint(w, "\n"+fill("", "", fmt.Sprintf("Use \"%s options\" for %sthe connection flags.", commandName, named), width))
+		fmt.Fprint(w, "\n"+wrapText("", "", fmt.Sprintf("Use \"%s options\" for %sthe connection flags.", commandName, named), width))
 	}
 }
 
@@ -100,7 +101,7 @@ func newCmdOptions(out io.Writer) *cobra.Command {
 			var sections []string
 			for _, group := range flagGroups {
 				flags := pflag.NewFlagSet("", pflag.ContinueOnError)
-				addGroup(flags, cmd.Root(), group)
+				addFlagsOfGroup(flags, cmd.Root(), group)
 				sections = append(sections, group+":\n"+twoColumns(flagRows(flags), helpWidth(out)))
 			}
 			_, err := fmt.Fprintf(out, "Flags that several commands share. A command's help names those it takes.\n\n%s", strings.Join(sections, "\n"))
@@ -109,14 +110,14 @@ func newCmdOptions(out io.Writer) *cobra.Command {
 	}
 }
 
-// addGroup adds the flags of a group that a command or its subcommands have.
-func addGroup(to *pflag.FlagSet, cmd *cobra.Command, group string) {
+// addFlagsOfGroup adds the flags of a group that a command or its subcommands have.
+func addFlagsOfGroup(to *pflag.FlagSet, cmd *cobra.Command, group string) {
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		if groupOf(f) == group && !f.Hidden && to.Lookup(f.Name) == nil {
+		if flagGroupOf(f) == group && !f.Hidden && to.Lookup(f.Name) == nil {
 			to.AddFlag(f)
 		}
 	})
 	for _, sub := range cmd.Commands() {
-		addGroup(to, sub, group)
+		addFlagsOfGroup(to, sub, group)
 	}
 }

@@ -26,12 +26,13 @@ type valuesOptions struct {
 }
 
 func (o *valuesOptions) addFlag(cmd *cobra.Command) {
-	cmd.PersistentFlags().Var(repeated{&o.args, "file"}, "values",
+	cmd.PersistentFlags().Var(repeatedFlag{&o.args, "file"}, "values",
 		"Helm values in which to find the key of a fix, as from helm get values --all; - is standard input, and [NAMESPACE/]RELEASE=FILE names the release. Can be repeated")
 }
 
 var releaseAndFile = regexp.MustCompile(`^((?:[a-z0-9][a-z0-9-]{0,62}/)?[a-z0-9][a-z0-9.-]{0,52})=(.+)$`)
 
+// splitValuesArg splits a --values argument of the form [[NAMESPACE/]RELEASE=]FILE.
 func splitValuesArg(arg string) (release, file string) {
 	m := releaseAndFile.FindStringSubmatch(arg)
 	if m == nil {
@@ -102,7 +103,7 @@ func readValues(in io.Reader, file string) (values.Tree, error) {
 	return values.Parse(data)
 }
 
-// addTo gives a snapshot the values, in place of any that it was saved with.
+// addTo returns the snapshot with the Helm values of --values, if set, in place of any that it was saved with.
 func (o *valuesOptions) addTo(s *snapshot.Snapshot) *snapshot.Snapshot {
 	if s == nil || o.outline == nil {
 		return s

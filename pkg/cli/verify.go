@@ -38,7 +38,7 @@ const (
 	defaultRolloutLimit = 30 * time.Minute
 )
 
-// NewCmdVerify checks whether a fix worked.
+// NewCmdVerify returns the verify command, which checks whether a fix worked.
 func NewCmdVerify(streams genericiooptions.IOStreams) *cobra.Command {
 	return newCmdVerify(streams, time.After)
 }
@@ -89,7 +89,7 @@ func newCmdVerify(streams genericiooptions.IOStreams, after func(time.Duration) 
 	flags.DurationVar(&o.interval, "interval", defaultInterval, "Longest time between samples")
 	flags.DurationVar(&o.watch.RolloutTimeout, "rollout-timeout", defaultRolloutTimeout, "How long to wait for the rollout. If not set, a rollout that makes progress gets up to 30m")
 	for _, name := range []string{"for", "interval", "rollout-timeout"} {
-		mustRegister(cmd, name, cobra.NoFileCompletions)
+		mustRegisterCompletion(cmd, name, cobra.NoFileCompletions)
 	}
 	o.addFromFlag(cmd)
 	o.addSaveFlag(cmd)
@@ -99,33 +99,33 @@ func newCmdVerify(streams genericiooptions.IOStreams, after func(time.Duration) 
 	o.addReportFlags(cmd)
 	o.history.addFlags(cmd)
 	_ = flags.MarkHidden("until") // the history has to reach the watch
-	mustRegister(cmd, "namespace", completeNamespaces(&o.sourceOptions))
+	mustRegisterCompletion(cmd, "namespace", completeNamespaces(&o.sourceOptions))
 	return cmd
 }
 
 // Complete derives the watch options from the arguments and flags.
 func (o *verifyOptions) Complete(cmd *cobra.Command, args []string) error {
 	var err error
-	if o.watch.Of, err = o.subject(cmd, typedNames(args)); err != nil {
+	if o.watch.Of, err = o.parseSubject(cmd, joinTypeAndNames(args)); err != nil {
 		return err
 	}
 	if !cmd.Flags().Changed("rollout-timeout") {
 		o.watch.RolloutLimit = defaultRolloutLimit
 	}
 	if o.forFlag != "" {
-		if o.watch.For, err = parseDays("--for", o.forFlag); err != nil {
+		if o.watch.For, err = parseDurationFlag("--for", o.forFlag); err != nil {
 			return err
 		}
 	}
 	return errors.Join(o.history.complete(), o.explainOptions.complete())
 }
 
-// subject is the pod or workload that the arguments name.
-func (o *verifyOptions) subject(cmd *cobra.Command, args []string) (workload.Ref, error) {
+// parseSubject returns the pod or workload that the arguments name.
+func (o *verifyOptions) parseSubject(cmd *cobra.Command, args []string) (workload.Ref, error) {
 	if len(args) != 1 {
 		return workload.Ref{}, usageErrorf(cmd, "specify one pod or workload, such as deploy/web")
 	}
-	owners, args, err := o.cutOwners(args, o.namespace)
+	owners, args, err := o.cutCustomControllers(args, o.namespace)
 	if len(owners) > 0 {
 		return owners[0], nil
 	}
@@ -142,9 +142,9 @@ func (o *verifyOptions) subject(cmd *cobra.Command, args []string) (workload.Ref
 		return workload.Ref{}, err
 	case len(refs) > 0:
 		return refs[0], nil
-	case typed && isType(resource) && resourceKind(resource) != kindPod:
-		return workload.Ref{}, fmt.Errorf("cannot verify %q: only pods and workloads are watched; to see whether its problem remains, run: %s", args[0], o.cluster.command(change.Plugin("explain").Flags(args...)))
-	case isType(args[0]):
+	case typed && isResourceType(resource) && resourceKind(resource) != kindPod:
+		return workload.Ref{}, fmt.Errorf("cannot verify %q: only pods and workloads are watched; to see whether its problem remains, run: %s", args[0], o.cluster.formatCommand(change.Plugin("explain").Flags(args...)))
+	case isResourceType(args[0]):
 		return workload.Ref{}, usageErrorf(cmd, "cannot verify %q: specify TYPE/NAME of a pod, deploy, sts, ds, rs, job or cronjob", args[0])
 	}
 	pods, err := resourceNames(kindPod, args)
@@ -203,7 +203,7 @@ func (o *verifyOptions) Run(ctx context.Context) (err error) {
 	}
 	o.data, o.live = s, o.from == ""
 	o.asked = []string{"verify", o.watch.Of.Argument(), "-n", r.Metadata.Namespace}
-	r.Connect(o.cluster.repeated())
+	r.Connect(o.cluster.flagsToRepeat())
 	if err := o.write(o.Out, r.Kind, []report.Report{r}, false); err != nil {
 		return err
 	}

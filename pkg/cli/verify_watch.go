@@ -57,15 +57,15 @@ func (o *verifyOptions) watchCluster(ctx context.Context) (*snapshot.Snapshot, e
 		w.line.w = cancelingWriter{w.line.w, cancel}
 	}
 	if of := o.watch.Of; of.Kind.IsCustom() {
-		w.tell(hinted + "the rollout of " + of.String() + " is not known, so its present pods count as new ones")
+		w.printStatus(hinted + "the rollout of " + of.String() + " is not known, so its present pods count as new ones")
 	}
 	var last *snapshot.Snapshot
 	for done := false; !done; done = err != nil || ctx.Err() != nil || w.isOver(w.seen.Progress()) {
 		w.sampler = collect.NewTop(w.client, w.usage)
-		err = w.follow(ctx)
+		err = w.pollUntilDone(ctx)
 		w.sampler.Close()
 		if w.line.clear(); err == nil && ctx.Err() == nil {
-			last, err = w.explainPods(ctx)
+			last, err = w.collectPodsToExplain(ctx)
 		}
 	}
 	switch {
@@ -128,7 +128,7 @@ func (o *verifyOptions) newWatcher() (*watcher, error) {
 	pods.Sample, pods.Warn = 0, w.warn
 	pods.Making = func(pod *corev1.Pod) {
 		once.Do(func() {
-			w.tell(fmt.Sprintf("Keeping a debug pod on each node of the sampled pods until the watch ends, in namespace %s. Each lives at most %.0f minutes, and is then replaced. Use --access=api to avoid this.",
+			w.printStatus(fmt.Sprintf("Keeping a debug pod on each node of the sampled pods until the watch ends, in namespace %s. Each lives at most %.0f minutes, and is then replaced. Use --access=api to avoid this.",
 				pod.Namespace, nodepod.MaxLife.Minutes()))
 		})
 	}
@@ -137,8 +137,8 @@ func (o *verifyOptions) newWatcher() (*watcher, error) {
 	return w, nil
 }
 
-// tell prints a status message, unless the output is for programs and standard error is not a terminal.
-func (w *watcher) tell(text string) {
+// printStatus prints a status message, unless the output is for programs and standard error is not a terminal.
+func (w *watcher) printStatus(text string) {
 	if w.line.isTerminal || !w.forPrograms() {
 		w.line.above(render.Escape(text))
 	}
@@ -146,8 +146,8 @@ func (w *watcher) tell(text string) {
 
 func (w *watcher) warn(text string) { w.line.above("warning: " + render.Escape(text)) }
 
-// follow samples until the watch is done or ctx ends. Failed reads are retried for up to --timeout.
-func (w *watcher) follow(ctx context.Context) error {
+// pollUntilDone samples until the watch is done or ctx ends. Failed reads are retried for up to --timeout.
+func (w *watcher) pollUntilDone(ctx context.Context) error {
 	var failingSince time.Time
 	for {
 		begin := time.Now()
@@ -158,7 +158,7 @@ func (w *watcher) follow(ctx context.Context) error {
 		case err != nil && w.objects == nil:
 			return err
 		case collect.IsGone(err):
-			return w.deleted()
+			return w.deletedError()
 		case err != nil && failingSince.IsZero():
 			failingSince = begin
 			w.warn("a sample failed, trying again: " + err.Error())
@@ -174,44 +174,44 @@ func (w *watcher) follow(ctx context.Context) error {
 		if dry, _ := w.cluster.access.dry(); w.isOver(p) || dry {
 			return nil
 		}
-		w.report(p)
+		w.showProgress(p)
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-w.after(min(w.pause(p), p.Bound-p.Elapsed) - time.Since(begin)):
+		case <-w.after(min(w.nextInterval(p), p.Bound-p.Elapsed) - time.Since(begin)):
 		}
 	}
 }
 
-// report shows the progress: in place on a terminal, and otherwise as a line for each change and at least one a minute.
-func (w *watcher) report(p diagnose.WatchProgress) {
+// showProgress shows the progress: in place on a terminal, and otherwise as a line for each change and at least one a minute.
+func (w *watcher) showProgress(p diagnose.WatchProgress) {
 	const maxSilence = 55 * time.Second // leaves time for a reading
 	first := w.reported == nil
 	if first {
-		w.tell(p.Plan)
+		w.printStatus(p.Plan)
 	}
 	if p.Extension != "" && p.Extension != w.extension {
 		w.extension = p.Extension
-		w.tell(p.Extension)
+		w.printStatus(p.Extension)
 	}
 	w.line.say(p.Text)
 	p.Elapsed = max(p.Elapsed, time.Since(w.began)) // p.Elapsed does not advance while reads fail
 	changed := first || p.Phase != w.reported.Phase
-	if changed || p.Elapsed+w.pause(p)-w.reported.Elapsed >= maxSilence {
+	if changed || p.Elapsed+w.nextInterval(p)-w.reported.Elapsed >= maxSilence {
 		if w.reported = &p; !w.line.isTerminal {
-			w.tell(w.watch.Of.String() + ": " + p.Text)
+			w.printStatus(w.watch.Of.String() + ": " + p.Text)
 		}
 	}
 	// A short Job that starts before the recorder is not measured.
 	if w.jobHintDue = (w.jobHintDue || changed) && len(p.RunNow) > 0; w.jobHintDue && !w.sampler.RecorderIsStarting() {
 		w.jobHintDue = false
-		w.tell(hinted + "to start a Job now, run: " + w.cluster.command(p.RunNow))
+		w.printStatus(hinted + "to start a Job now, run: " + w.cluster.formatCommand(p.RunNow))
 	}
 }
 
-// pause returns the time until the next sample: short enough to give a short watch a trend, and to catch the start and end of a
+// nextInterval returns the time until the next sample: short enough to give a short watch a trend, and to catch the start and end of a
 // rollout.
-func (w *watcher) pause(p diagnose.WatchProgress) time.Duration {
+func (w *watcher) nextInterval(p diagnose.WatchProgress) time.Duration {
 	const minSamples, duringRollout = 12, 2 * time.Second
 	switch {
 	case p.Hurried:
@@ -224,7 +224,8 @@ func (w *watcher) pause(p diagnose.WatchProgress) time.Duration {
 	return w.interval
 }
 
-func (w *watcher) deleted() error {
+// deletedError returns the error for a subject that was deleted during the watch. For a pod, it suggests verifying its workload.
+func (w *watcher) deletedError() error {
 	err := fmt.Errorf("%s was deleted during the watch", w.watch.Of)
 	if pods, _ := w.objects.Pods(); w.watch.Of.IsPod() && len(pods) == 1 {
 		if owner, owned := workload.Of(&pods[0].ObjectMeta); owned {
@@ -245,19 +246,19 @@ func (w *watcher) readObjects(ctx context.Context) (s *snapshot.Snapshot, err er
 		}
 	}
 	if want.History != nil {
-		want.History.Used, want.History.Lost = func(server string) { w.tell("Reading history from " + server + ".") }, w.warn
+		want.History.Used, want.History.Lost = func(server string) { w.printStatus("Reading history from " + server + ".") }, w.warn
 	}
 	s, _, err = collect.Collect(ctx, w.client, want)
 	return s, err
 }
 
-// observe adds a reading of the objects to the watch, and samples the pods that it names.
+// observe adds a snapshot of the API objects to the watch, and samples the usage of the pods that the watch selects.
 func (w *watcher) observe(ctx context.Context, s *snapshot.Snapshot) error {
 	if err := w.seen.Observe(s); err != nil {
 		return err
 	}
 	if w.objects == nil {
-		w.unread = watchGaps(s.FailedReads())
+		w.unread = prefixWatchGaps(s.FailedReads())
 	}
 	w.objects = s
 	toRecord := w.seen.Record(s, w.usage.Runs)
@@ -274,7 +275,7 @@ func (w *watcher) observe(ctx context.Context, s *snapshot.Snapshot) error {
 	w.sampler.Follow(p.Sample)
 	switch reading, err := w.sampler.Read(ctx, time.Now()); {
 	case err == nil:
-		w.sampled, w.unsampled = w.sampled+1, watchGaps(reading.Snapshot.FailedReads())
+		w.sampled, w.unsampled = w.sampled+1, prefixWatchGaps(reading.Snapshot.FailedReads())
 		w.seen.Sample(reading.Snapshot)
 	case !errors.Is(ctx.Err(), context.Canceled):
 		w.unsampled = []snapshot.FailedRead{collect.FailedRead(diagnose.WatchGaps+"sample", "sample the pods", err)}
@@ -282,23 +283,23 @@ func (w *watcher) observe(ctx context.Context, s *snapshot.Snapshot) error {
 	return nil
 }
 
-// watchGaps moves failed reads to a path of their own, because the files that they name are read again at the end of the watch.
-func watchGaps(gaps []snapshot.FailedRead) []snapshot.FailedRead {
+// prefixWatchGaps prefixes the path of each failed read in place, because the files that they name are read again at the end of the watch.
+func prefixWatchGaps(gaps []snapshot.FailedRead) []snapshot.FailedRead {
 	for i := range gaps {
 		gaps[i].Path = diagnose.WatchGaps + gaps[i].Path
 	}
 	return gaps
 }
 
-// explainPods collects, as explain does, the pods on which the answer depends.
-func (w *watcher) explainPods(ctx context.Context) (*snapshot.Snapshot, error) {
-	want := collect.Request{Watched: &w.watch.Of, Bundle: w.saved != "" || w.holdsBundle()}
+// collectPodsToExplain collects, as explain does, the pods on which the answer depends.
+func (w *watcher) collectPodsToExplain(ctx context.Context) (*snapshot.Snapshot, error) {
+	want := collect.Request{Watched: &w.watch.Of, Bundle: w.saved != "" || w.embedsBundle()}
 	for _, name := range w.seen.Progress().Explain {
 		want.Pods = append(want.Pods, types.NamespacedName{Namespace: w.watch.Of.Namespace, Name: name})
 	}
 	s, _, _, err := w.cluster.read(ctx, want)
 	if collect.IsGone(err) {
-		return nil, w.deleted()
+		return nil, w.deletedError()
 	}
 	if err == nil {
 		w.seen.Inspect(s)

@@ -85,10 +85,10 @@ func NewCmdWhatIf(streams genericiooptions.IOStreams) *cobra.Command {
 	flags.StringSliceVar(&o.nodes, "node", nil, "Node to simulate. Separate several with commas, or repeat the flag")
 	flags.StringVarP(&o.selector, "selector", "l", "", "Label selector for the nodes to simulate")
 	flags.StringArrayVar(&o.set, "set", nil, "Simulate a kubelet setting: FIELD=VALUE or FIELD.KEY=VALUE of the KubeletConfiguration, or kubeletVersion=1.MINOR. Can be repeated")
-	mustRegister(cmd, "namespace", completeNamespaces(&o.sourceOptions))
-	mustRegister(cmd, "node", completeNodes(&o.sourceOptions))
-	mustRegister(cmd, "selector", cobra.NoFileCompletions)
-	mustRegister(cmd, "set", completeSettings)
+	mustRegisterCompletion(cmd, "namespace", completeNamespaces(&o.sourceOptions))
+	mustRegisterCompletion(cmd, "node", completeNodes(&o.sourceOptions))
+	mustRegisterCompletion(cmd, "selector", cobra.NoFileCompletions)
+	mustRegisterCompletion(cmd, "set", completeSettings)
 	return cmd
 }
 
@@ -108,7 +108,7 @@ func (o *WhatIfOptions) Complete(_ *cobra.Command, args []string) error {
 	if err := o.sourceOptions.complete(); err != nil {
 		return err
 	}
-	args = typedNames(args)
+	args = joinTypeAndNames(args)
 	for _, arg := range args {
 		if !strings.Contains(arg, "/") {
 			return fmt.Errorf("%q has no type: use pod/NAME, or pass a manifest with -f", arg)
@@ -137,7 +137,7 @@ func (o *WhatIfOptions) Validate(cmd *cobra.Command) error {
 		return err
 	}
 	o.cluster.output = o.outputOptions
-	if err := errors.Join(o.sourceOptions.validate(), o.manifests.validate(o.from), o.refuseTerminal(o.Out)); err != nil {
+	if err := errors.Join(o.sourceOptions.validate(), o.manifests.validate(o.from), o.rejectHTMLOnTerminal(o.Out)); err != nil {
 		return err
 	}
 	switch {
@@ -189,7 +189,7 @@ func (o *WhatIfOptions) Run(ctx context.Context) (err error) {
 		}
 		reports = append(reports, r)
 	}
-	o.cluster.connect(reports)
+	o.cluster.addConnectionTo(reports)
 	if err := o.write(o.Out, report.WhatIfReport, reports, len(pods) > 1); err != nil {
 		return err
 	}
@@ -250,7 +250,7 @@ func (o *WhatIfOptions) nodeNames(s *snapshot.Snapshot) ([]string, error) {
 		return nodes, err
 	}
 	if len(o.nodes) == 0 {
-		name, err := o.soleNode()
+		name, err := o.defaultNode()
 		return []string{name}, err
 	}
 	return o.namedNodes(), nil
@@ -286,7 +286,7 @@ func (o *WhatIfOptions) templates() ([]diagnose.Template, error) {
 	}
 	objects := files.Manifests()
 	found, err := diagnose.Templates(objects)
-	err = withUnrendered(err, files)
+	err = withRenderHint(err, files)
 	if err == nil && o.output == formatText {
 		noteSkippedKinds(o.ErrOut, objects, diagnose.HoldsPod)
 		if len(found) > 1 {
@@ -294,7 +294,7 @@ func (o *WhatIfOptions) templates() ([]diagnose.Template, error) {
 		}
 	}
 	for _, t := range found {
-		noteIgnored(o.ErrOut, t.File, t.Ignored)
+		noteUnknownFields(o.ErrOut, t.File, t.Ignored)
 		if o.namespaceFlag != "" {
 			t.Namespace = o.namespaceFlag
 		}

@@ -15,14 +15,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// typedNames converts TYPE NAME... to TYPE/NAME..., because kubectl accepts both.
-func typedNames(args []string) []string {
-	if len(args) < 2 || !isType(args[0]) {
+// joinTypeAndNames converts TYPE NAME... to TYPE/NAME..., because kubectl accepts both.
+func joinTypeAndNames(args []string) []string {
+	if len(args) < 2 || !isResourceType(args[0]) {
 		return args
 	}
 	var out []string
 	for _, name := range args[1:] {
-		if first, _, ok := strings.Cut(name, "/"); ok && isType(first) {
+		if first, _, ok := strings.Cut(name, "/"); ok && isResourceType(first) {
 			return args // the caller rejects this mix of forms
 		}
 		out = append(out, args[0]+"/"+name)
@@ -30,8 +30,9 @@ func typedNames(args []string) []string {
 	return out
 }
 
-func isType(word string) bool {
-	return resourceKind(word) != "" || isWorkload(word) || isNodeClaim(word)
+// isResourceType reports whether word names a supported type, such as pod, deploy or nodeclaim.
+func isResourceType(word string) bool {
+	return resourceKind(word) != "" || isWorkload(word) || isNodeClaimType(word)
 }
 
 // cutNamespaces takes the namespace out of NAMESPACE/NAME and TYPE/NAMESPACE/NAME, as reports print them, and stores it in namespace,
@@ -43,7 +44,7 @@ func cutNamespaces(args []string, namespace *string) ([]string, error) {
 		switch parts := strings.Split(arg, "/"); {
 		case slices.Contains(parts, ""):
 			continue
-		case len(parts) == 2 && !isType(parts[0]):
+		case len(parts) == 2 && !isResourceType(parts[0]):
 			named, out[i] = parts[0], parts[1]
 		case len(parts) == 3 && (resourceKind(parts[0]) == kindPod || isWorkload(parts[0])):
 			named, out[i] = parts[1], parts[0]+"/"+parts[2]
@@ -87,8 +88,8 @@ var missingFlagHints = []struct{ command, flags, hint string }{
 	{"placement", "l selector", "placement takes node names: use top nodes -l to find them"},
 }
 
-// unknownFlag adds a hint or the most similar flag to the error for an unknown flag.
-func unknownFlag(cmd *cobra.Command, err error) error {
+// withFlagHint adds a hint or the most similar flag to the error for an unknown flag.
+func withFlagHint(cmd *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
 	if !errors.As(err, &unknown) {
 		return usageErrorf(cmd, "%w", err)
@@ -112,8 +113,9 @@ func unknownFlag(cmd *cobra.Command, err error) error {
 	return errors.Join(append(lines, seeHelp(cmd.CommandPath()))...)
 }
 
-// unknownCommand puts cobra's suggestions on a line of their own. Without one, the word is taken for something to explain.
-func unknownCommand(err error, args []string) error {
+// withCommandHint rewrites cobra's error for an unknown command, with its suggestions on a separate line. If there are none, it suggests
+// passing the arguments to explain.
+func withCommandHint(err error, args []string) error {
 	text, near, _ := strings.Cut(err.Error(), "\n")
 	if !strings.HasPrefix(text, "unknown command ") {
 		return err
@@ -150,8 +152,8 @@ func seeHelp(command string) error {
 
 var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 
-// shellWords quotes and joins words for a POSIX shell.
-func shellWords(words []string) string {
+// shellJoin quotes and joins words for a POSIX shell.
+func shellJoin(words []string) string {
 	quoted := make([]string, len(words))
 	for i, word := range words {
 		if quoted[i] = word; !plainWord.MatchString(word) {

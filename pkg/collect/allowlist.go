@@ -16,7 +16,7 @@ const neighbour = "neighbour-"
 // the value; program has the settings of the enclosing pod or template.
 func prune(r *allowlist.Rule, value any, parent map[string]any, program *settings) any {
 	if r.Fields == nil && r.Filter != "empty" {
-		return filter(r.Filter, value, parent, program)
+		return applyFilter(r.Filter, value, parent, program)
 	}
 	switch v := value.(type) {
 	case []any:
@@ -50,8 +50,8 @@ func prune(r *allowlist.Rule, value any, parent map[string]any, program *setting
 	return nil
 }
 
-// filter applies one of the filters that allowlist.txt describes. A value of an unexpected type is dropped.
-func filter(name string, value any, parent map[string]any, program *settings) any {
+// applyFilter applies one of the filters that allowlist.txt describes. A value of an unexpected type is dropped.
+func applyFilter(name string, value any, parent map[string]any, program *settings) any {
 	text, isText := value.(string)
 	list, isList := value.([]any)
 	switch {
@@ -62,7 +62,7 @@ func filter(name string, value any, parent map[string]any, program *settings) an
 	case name == "stock" && isText:
 		reason, _ := parent["reason"].(string)
 		kind, _ := parent["type"].(string)
-		if text = stockMessage(text, reason, kind); text != "" {
+		if text = keepStandardMessage(text, reason, kind); text != "" {
 			return text
 		}
 	case name == "path" && isText:
@@ -79,7 +79,7 @@ func filter(name string, value any, parent map[string]any, program *settings) an
 			return kept
 		}
 	case name == "resizes" && isList:
-		return resizes(list)
+		return keepResizeEntries(list)
 	case name == "settings":
 		return redactConfigMapData(value)
 	case name == "topology":
@@ -87,15 +87,16 @@ func filter(name string, value any, parent map[string]any, program *settings) an
 	case name == "annotations":
 		return redactAnnotations(value)
 	case name == "hashed-annotations":
-		return replaceTexts(value, allowlist.HashedAnnotation)
+		return replaceStrings(value, allowlist.HashedAnnotation)
 	case name == "digest":
-		return replaceTexts(value, func(_, text string) string { return mask.Digest(text) })
+		return replaceStrings(value, func(_, text string) string { return mask.Digest(text) })
 	}
 	return nil
 }
 
-// replaceTexts replaces a text, or each value of a map. An empty map stays, because Karpenter hashes it.
-func replaceTexts(value any, replace func(key, text string) string) any {
+// replaceStrings applies replace to a string, or to each string in a map, and drops other values. An empty map stays, because Karpenter
+// hashes it.
+func replaceStrings(value any, replace func(key, text string) string) any {
 	switch value := value.(type) {
 	case string:
 		return replace("", value)
@@ -112,7 +113,8 @@ func replaceTexts(value any, replace func(key, text string) string) any {
 	return nil
 }
 
-// maskField masks a message as free text, so that a bundle holds no more of it than the rules see.
+// maskField masks secrets in a string field of parent. A message is masked as free text and truncated, so that a bundle has no more of it
+// than the rules see.
 func maskField(text string, parent map[string]any) string {
 	switch {
 	case parent["message"] != text:
@@ -123,8 +125,8 @@ func maskField(text string, parent map[string]any) string {
 	return mask.Message(text, mask.MaxMessageBytes)
 }
 
-// resizes keeps the entries of managedFields that an in-place resize wrote. They hold names of fields and containers, but no values.
-func resizes(entries []any) any {
+// keepResizeEntries keeps the entries of managedFields that an in-place resize wrote. They hold names of fields and containers, but no values.
+func keepResizeEntries(entries []any) any {
 	var out []any
 	for _, item := range entries {
 		if entry, _ := item.(map[string]any); entry["subresource"] == "resize" {
@@ -137,6 +139,7 @@ func resizes(entries []any) any {
 	return out
 }
 
+// redactAnnotations keeps only the allowlisted annotations, with secrets masked. It returns nil if none remain.
 func redactAnnotations(value any) any {
 	annotations, _ := value.(map[string]any)
 	for key, v := range annotations {
@@ -152,8 +155,9 @@ func redactAnnotations(value any) any {
 	return annotations
 }
 
-// stockMessage is a neighbour's message if Kubernetes wrote it from a fixed template, and otherwise "".
-func stockMessage(message, reason, conditionType string) string {
+// keepStandardMessage returns the masked message if its reason or condition type shows that Kubernetes wrote it from a fixed template, and
+// otherwise "".
+func keepStandardMessage(message, reason, conditionType string) string {
 	fromTemplate := allowlist.IsStockReason(reason) || allowlist.IsStockReason(conditionType)
 	if message == "" || !fromTemplate {
 		return ""

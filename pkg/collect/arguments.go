@@ -8,12 +8,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
-// locateArguments records which arguments of a pod's or a template's containers hold a setting, before redaction moves them.
-// original reports whether a list still has its arguments in place.
-func locateArguments(o map[string]any, original func(arguments []any, of string) bool) {
+// recordArgumentPositions appends to each container's command and args the positions of the arguments that contain a setting, before
+// redaction moves them. o is a pod or workload. original reports whether a list still has its arguments in place.
+func recordArgumentPositions(o map[string]any, original func(arguments []any, of string) bool) {
 	for _, field := range []string{"spec", "jobTemplate", "template"} {
 		if below, ok := o[field].(map[string]any); ok {
-			locateArguments(below, original)
+			recordArgumentPositions(below, original)
 		}
 	}
 	containers, _ := o["containers"].([]any)
@@ -22,7 +22,7 @@ func locateArguments(o map[string]any, original func(arguments []any, of string)
 		container, _ := item.(map[string]any)
 		for field, of := range map[string]string{"command": "", "args": programOf(container)} {
 			list, _ := container[field].([]any)
-			texts := textsOf(list)
+			texts := toStrings(list)
 			if len(list) == 0 || len(program.Locations(texts)) > 0 || !original(list, of) {
 				continue
 			}
@@ -39,7 +39,7 @@ func expandReferences(container map[string]any) {
 	command, _ := container["command"].([]any)
 	args, _ := container["args"].([]any)
 	env, _ := container["env"].([]any)
-	k := corev1.Container{Command: textsOf(command), Args: textsOf(args)}
+	k := corev1.Container{Command: toStrings(command), Args: toStrings(args)}
 	for _, item := range env {
 		variable, _ := item.(map[string]any)
 		value, _ := variable["value"].(string)
@@ -61,19 +61,20 @@ func expandReferences(container map[string]any) {
 
 // isUnredacted reports whether redaction would change an argument list. If not, an earlier release may already have redacted it.
 func isUnredacted(arguments []any, of string) bool {
-	return !slices.Equal(textsOf(sizing(arguments, of)), textsOf(arguments))
+	return !slices.Equal(toStrings(sizing(arguments, of)), toStrings(arguments))
 }
 
-// programOf is the program whose short options a container's arguments may have.
+// programOf identifies a container's program from its image and command, so that short options in its arguments can be recognized.
 func programOf(container map[string]any) string {
 	image, _ := container["image"].(string)
 	if command, ok := container["command"].([]any); ok {
-		return program.ProgramOf(image, textsOf(command))
+		return program.ProgramOf(image, toStrings(command))
 	}
 	return program.ProgramOf(image, nil)
 }
 
-func textsOf(list []any) []string {
+// toStrings converts a JSON array to strings, with "" for an item of another type.
+func toStrings(list []any) []string {
 	texts := make([]string, len(list))
 	for i, item := range list {
 		texts[i], _ = item.(string)

@@ -6,22 +6,21 @@ import (
 	"time"
 )
 
-// pending is a read that is under way.
-type pending struct {
+type pendingRequest struct {
 	path  string
 	since time.Time
 }
 
-// track records a read until done is called.
-func (c *Client) track(path string) (done func()) {
-	read := &pending{path, time.Now()}
+// trackRequest records a request as pending until done is called.
+func (c *Client) trackRequest(path string) (done func()) {
+	read := &pendingRequest{path, time.Now()}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.pending = append(c.pending, read)
 	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.pending = slices.DeleteFunc(c.pending, func(p *pending) bool { return p == read })
+		c.pending = slices.DeleteFunc(c.pending, func(p *pendingRequest) bool { return p == read })
 	}
 }
 
@@ -31,15 +30,15 @@ func (c *Client) Awaited(longerThan time.Duration) []string {
 	defer c.mu.Unlock()
 	var names []string
 	for _, read := range c.pending {
-		if name := resourceOf(read.path); time.Since(read.since) > longerThan && !slices.Contains(names, name) {
+		if name := describeRequestPath(read.path); time.Since(read.since) > longerThan && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
 	return names
 }
 
-// resourceOf names the target of a request, such as "limitranges" or "the kubelet of n1".
-func resourceOf(path string) string {
+// describeRequestPath names the target of a request, such as "limitranges" or "the kubelet of n1".
+func describeRequestPath(path string) string {
 	parts := strings.Split(strings.Trim(path, "/"), "/")
 	switch {
 	case parts[0] == "api" && len(parts) > 2:

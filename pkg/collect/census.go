@@ -36,14 +36,14 @@ type Census struct {
 	Earlier *snapshot.Snapshot
 }
 
-// counting is the state of a running census.
-type counting struct {
+// censusState is the state of a running scan of many pods.
+type censusState struct {
 	want   Census
 	census workload.Census
 	// on has the nodes that run selected pods.
 	on map[string]bool
 	// sample has some of those nodes, with their pods.
-	sample sample
+	sample sampledNodes
 	// known has the nodes that a previous scan read.
 	known map[string]bool
 	// only has the nodes of the selected NodePool; nil means all nodes.
@@ -57,8 +57,9 @@ type counting struct {
 // maxOwnerChains limits how many workloads have their owner chain read.
 const maxOwnerChains = 50
 
-// count lists the selected pods once. With all, it keeps every pod of the cluster, trimmed, for the scale-down rules.
-func (c *collector) count(ctx context.Context, all bool) {
+// countPods lists the selected pods once, and counts them by symptoms for a scan. With all, it keeps every pod of the cluster, trimmed, for
+// the scale-down rules.
+func (c *collector) countPods(ctx context.Context, all bool) {
 	n := c.counting
 	if n.want.Pods == nil && !all {
 		return
@@ -73,7 +74,7 @@ func (c *collector) count(ctx context.Context, all bool) {
 			n.only[name] = true
 		}
 	}
-	for _, name := range c.earlierNodes() {
+	for _, name := range c.previouslyScannedNodes() {
 		n.known[name] = true
 	}
 	namespace, query := "", url.Values{}
@@ -90,8 +91,8 @@ func (c *collector) count(ctx context.Context, all bool) {
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)*3/4)
 		defer cancel()
 	}
-	err := c.podsIn(required(ctx), namespace, query, func(l listed) error {
-		pod, err := n.decode(l, all)
+	err := c.listPodsIn(withoutIdleTimeout(ctx), namespace, query, func(l listed) error {
+		pod, err := n.decodeListedPod(l, all)
 		if err != nil {
 			return errNoPod
 		}
@@ -103,9 +104,9 @@ func (c *collector) count(ctx context.Context, all bool) {
 		if n.census.At.IsZero() {
 			n.census.At = c.client.serverTime()
 		}
-		if n.wants(pod) {
+		if n.selectsPod(pod) {
 			n.on[node] = true
-			sampled = n.samples(pod)
+			sampled = n.offerToSample(pod)
 			if n.census.Count(pod) {
 				pod = pod.DeepCopy() // the census keeps the original, and podBeside trims its argument
 			}
@@ -127,7 +128,7 @@ func (c *collector) count(ctx context.Context, all bool) {
 			return
 		}
 		n.census.Partial = true
-		c.gap("cluster/pods.json", err, "list pods of all namespaces")
+		c.recordGap("cluster/pods.json", err, "list pods of all namespaces")
 	}
 	c.putAll("pods", items)
 	if all {
@@ -141,10 +142,10 @@ func (c *collector) count(ctx context.Context, all bool) {
 	n.census.Close()
 }
 
-// decode decodes a listed pod. Unless all is set, it may skip the spec of a pod that is only counted.
-func (n *counting) decode(l listed, all bool) (*corev1.Pod, error) {
+// decodeListedPod decodes a listed pod. Unless all is set, it may skip the spec of a pod that is only counted.
+func (n *censusState) decodeListedPod(l listed, all bool) (*corev1.Pod, error) {
 	if !all {
-		pod, whole, err := l.podOutline()
+		pod, whole, err := l.decodePodOutline()
 		if err != nil || whole {
 			return pod, err
 		}
@@ -157,30 +158,31 @@ func (n *counting) decode(l listed, all bool) (*corev1.Pod, error) {
 }
 
 // needsSpec reports whether a pod may be kept: it is unhealthy, or its node was or will be read.
-func (n *counting) needsSpec(pod *corev1.Pod) bool {
+func (n *censusState) needsSpec(pod *corev1.Pod) bool {
 	if pod.DeletionTimestamp != nil || !workload.HealthOf(pod).Well() {
 		return true
 	}
-	return n.known[pod.Spec.NodeName] || (n.wants(pod) && n.samples(pod))
+	return n.known[pod.Spec.NodeName] || (n.selectsPod(pod) && n.offerToSample(pod))
 }
 
-// samples reports whether a wanted pod is kept because its node is in the sample.
-func (n *counting) samples(pod *corev1.Pod) bool {
-	return !n.known[pod.Spec.NodeName] && !hasEnded(pod.Status.Phase) && n.sample.admits(pod.Spec.NodeName, n.want.MostNodes)
+// offerToSample tries to add a pod's node to the sample, and reports whether the pod is kept as part of it. It skips terminated pods, and
+// nodes that a previous scan read.
+func (n *censusState) offerToSample(pod *corev1.Pod) bool {
+	return !n.known[pod.Spec.NodeName] && !isTerminalPhase(pod.Status.Phase) && n.sample.tryAdd(pod.Spec.NodeName, n.want.MostNodes)
 }
 
-// podsIn lists the pods of a namespace, or of all if it is "". If RBAC denies the cluster-wide list, it tries each namespace.
-func (c *collector) podsIn(ctx context.Context, namespace string, query url.Values, take func(listed) error) error {
+// listPodsIn lists the pods of a namespace, or of all if it is "". If RBAC denies the cluster-wide list, it tries each namespace.
+func (c *collector) listPodsIn(ctx context.Context, namespace string, query url.Values, take func(listed) error) error {
 	if namespace == "" {
 		err := c.client.each(ctx, "/api/v1/pods", query, protobuf, take)
 		if !hasStatus(err, http.StatusForbidden) {
-			return subjectError(err, "", "list pods of all namespaces")
+			return wrapRequestError(err, "", "list pods of all namespaces")
 		}
-		forbidden := subjectError(err, "", "list pods of all namespaces")
+		forbidden := wrapRequestError(err, "", "list pods of all namespaces")
 		names := c.client.names(ctx, "/api/v1/namespaces")
 		read := 0
 		for _, name := range names {
-			if err = c.podsIn(ctx, name, query, take); err == nil {
+			if err = c.listPodsIn(ctx, name, query, take); err == nil {
 				read++
 			}
 		}
@@ -189,21 +191,23 @@ func (c *collector) podsIn(ctx context.Context, namespace string, query url.Valu
 		}
 		return nil
 	}
-	if err := segments(namespace); err != nil {
+	if err := validatePathSegments(namespace); err != nil {
 		return err
 	}
 	err := c.client.each(ctx, "/api/v1/namespaces/"+url.PathEscape(namespace)+"/pods", query, protobuf, take)
-	return subjectError(err, "", fmt.Sprintf("list pods in namespace %q", namespace))
+	return wrapRequestError(err, "", fmt.Sprintf("list pods in namespace %q", namespace))
 }
 
-func (c *collector) earlierNodes() []string {
+// previouslyScannedNodes returns the nodes that were read by the scan that is being resumed, if any.
+func (c *collector) previouslyScannedNodes() []string {
 	if c.counting.want.Earlier == nil {
 		return nil
 	}
 	return c.counting.want.Earlier.ReadNodes()
 }
 
-func (n *counting) wants(pod *corev1.Pod) bool {
+// selectsPod reports whether a pod matches the scan's NodePool, namespace and label selector.
+func (n *censusState) selectsPod(pod *corev1.Pod) bool {
 	sel := n.want.Pods
 	if sel == nil {
 		return false
@@ -216,8 +220,9 @@ func (n *counting) wants(pod *corev1.Pod) bool {
 	return sel.Labels == nil || sel.Labels.Matches(labels.Set(pod.Labels))
 }
 
-// takeCensus stores the census with its example pods, and adds the most relevant nodes to those that are read.
-func (c *collector) takeCensus(ctx context.Context, nodes map[string]bool) error {
+// storeCensus stores a scan's pod counts and example pods, and reads their owners, policies and events. It adds the nodes that should be
+// read to nodes.
+func (c *collector) storeCensus(ctx context.Context, nodes map[string]bool) error {
 	<-c.removed
 	n := c.counting
 	if n.err != nil {
@@ -228,18 +233,18 @@ func (c *collector) takeCensus(ctx context.Context, nodes map[string]bool) error
 		if n.want.NodePool != "" {
 			selector = poolLabel + "=" + n.want.NodePool
 		}
-		_ = c.whole(required(ctx), "nodes", "/api/v1/nodes", selector)
+		_ = c.whole(withoutIdleTimeout(ctx), "nodes", "/api/v1/nodes", selector)
 	}
 	if n.want.Pods == nil {
 		return nil
 	}
 	if namespace := n.want.Pods.Namespace; namespace != "" {
-		c.namespace(ctx, namespace)
+		c.readNamespaceConstraints(ctx, namespace)
 	} else {
-		c.allPolicies(ctx)
+		c.readAllPolicies(ctx)
 	}
 	if n.want.NodePool == "" {
-		c.work.Go(func() { c.rejectedControllers(ctx, n.want.Pods.Namespace) })
+		c.work.Go(func() { c.readRejectedControllers(ctx, n.want.Pods.Namespace) })
 	}
 	keptPods := map[string]bool{}
 	owners := map[workload.Subject]bool{}
@@ -255,8 +260,8 @@ func (c *collector) takeCensus(ctx context.Context, nodes map[string]bool) error
 		}
 		if of := workload.SubjectOf(&pod.ObjectMeta); !owners[of] && len(owners) < maxOwnerChains {
 			owners[of] = true
-			c.owners(ctx, &pod.ObjectMeta)
-			c.namespace(ctx, pod.Namespace)
+			c.readOwnerChain(ctx, &pod.ObjectMeta)
+			c.readNamespaceConstraints(ctx, pod.Namespace)
 		}
 		if pod.Spec.NodeName == "" && !c.wasListed("nodes") {
 			_ = c.whole(ctx, "nodes", "/api/v1/nodes", "")
@@ -270,24 +275,24 @@ func (c *collector) takeCensus(ctx context.Context, nodes map[string]bool) error
 		return err
 	}
 	if len(keptPods) > 0 {
-		c.work.Go(func() { c.eventsAmong(ctx, n.want.Pods.Namespace, keptPods) })
+		c.work.Go(func() { c.readPodAndNodeEvents(ctx, n.want.Pods.Namespace, keptPods) })
 	}
-	n.chosen = n.worst()
+	n.chosen = n.chooseNodes()
 	for _, name := range n.chosen {
 		nodes[name] = true
 		c.putAll("pods", n.sample.pods[name])
 	}
 	if c.nodes.access == AccessExec {
-		c.execInAll(n.chosen, n.wants)
+		c.selectExecPods(n.chosen, n.selectsPod)
 	}
-	for _, name := range c.earlierNodes() {
+	for _, name := range c.previouslyScannedNodes() {
 		if !n.on[name] { // it no longer runs selected pods
 			continue
 		}
 		if err := n.want.Earlier.CopyNode(name, c.builder); err != nil {
 			return fmt.Errorf("earlier data of node %s: %w", name, err)
 		}
-		if !c.wasListed("nodes") && segments(name) == nil {
+		if !c.wasListed("nodes") && validatePathSegments(name) == nil {
 			c.work.Go(func() { // without the Node object, fixes for its pods are marked unchecked
 				if data, err := c.client.get(ctx, nodePath(name), nil); err == nil {
 					_ = c.keepAsked("nodes", types.NamespacedName{Name: name}, data)
@@ -298,6 +303,7 @@ func (c *collector) takeCensus(ctx context.Context, nodes map[string]bool) error
 	return nil
 }
 
+// wasListed reports whether a cluster-wide list of the resource has been attempted, even if it failed.
 func (c *collector) wasListed(resource string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -305,17 +311,18 @@ func (c *collector) wasListed(resource string) bool {
 	return known
 }
 
-// worst returns the nodes of the least healthy pods, taking each set of symptoms in turn, and then those of the sample.
-func (n *counting) worst() []string {
+// chooseNodes returns up to MostNodes nodes to read: those of the least healthy pods, taking each set of symptoms in turn, and then those
+// of the sample.
+func (n *censusState) chooseNodes() []string {
 	var names []string
 	add := func(name string) {
 		isNew := !n.known[name] && !slices.Contains(names, name)
-		if isNew && len(names) < n.want.MostNodes && segments(name) == nil {
+		if isNew && len(names) < n.want.MostNodes && validatePathSegments(name) == nil {
 			names = append(names, name)
 		}
 	}
 	for _, pod := range n.census.Kept() {
-		if !hasEnded(pod.Status.Phase) {
+		if !isTerminalPhase(pod.Status.Phase) {
 			add(pod.Spec.NodeName)
 		}
 	}
@@ -326,15 +333,15 @@ func (n *counting) worst() []string {
 	return names
 }
 
-// sample holds the pods of a stable subset of the nodes.
-type sample struct {
+// sampledNodes holds the pods of a stable subset of the nodes.
+type sampledNodes struct {
 	pods map[string]map[string]item // by node and name
 	last string                     // the node with the largest hash, once the sample is full
 }
 
-// admits reports whether a node is in the sample: the limit nodes whose names have the smallest hashes. A dropped node never returns, so the
-// sample has every pod of its nodes.
-func (s *sample) admits(node string, limit int) bool {
+// tryAdd adds a node if its name is among the limit names with the smallest hashes, and reports whether it is in the sample. A displaced
+// node never returns, so the sample has every pod of its nodes.
+func (s *sampledNodes) tryAdd(node string, limit int) bool {
 	switch {
 	case node == "" || limit <= 0:
 		return false
@@ -354,6 +361,7 @@ func (s *sample) admits(node string, limit int) bool {
 	return true
 }
 
+// compareHashes orders strings by their hashes, which gives a stable pseudo-random order.
 func compareHashes(a, b string) int { return cmp.Or(cmp.Compare(hash(a), hash(b)), cmp.Compare(a, b)) }
 
 func hash(text string) uint64 {
@@ -363,13 +371,13 @@ func hash(text string) uint64 {
 }
 
 // needsOnlyUsage reports whether a node has no unhealthy pod, so that only its CPU and memory usage is needed.
-func (n *counting) needsOnlyUsage(node string) bool {
+func (n *censusState) needsOnlyUsage(node string) bool {
 	return n != nil && !slices.Contains(n.chosen[:min(n.unhealthyNodes, len(n.chosen))], node)
 }
 
-// eventsAmong lists the events of a namespace, or of all, and keeps those of nodes and of the given pods. With a request for each pod, the
-// API server would read all events each time.
-func (c *collector) eventsAmong(ctx context.Context, namespace string, pods map[string]bool) {
+// readPodAndNodeEvents lists the events of a namespace, or of all, and keeps those of nodes and of the given pods. With a request for each
+// pod, the API server would read all events each time.
+func (c *collector) readPodAndNodeEvents(ctx context.Context, namespace string, pods map[string]bool) {
 	path, right := "/api/v1/events", "list events of all namespaces"
 	if namespace != "" {
 		path, right = "/api/v1/namespaces/"+url.PathEscape(namespace)+"/events", "list events in namespace "+namespace
@@ -392,6 +400,6 @@ func (c *collector) eventsAmong(ctx context.Context, namespace string, pods map[
 		return c.keep("events", raw)
 	})
 	if err != nil {
-		c.gap("cluster/events.json", err, right)
+		c.recordGap("cluster/events.json", err, right)
 	}
 }

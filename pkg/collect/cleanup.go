@@ -26,7 +26,7 @@ type Leftover struct {
 func Leftovers(ctx context.Context, client *Client, namespace string, remove bool) ([]Leftover, error) {
 	path, where := "/api/v1/pods", "all namespaces"
 	if namespace != "" {
-		if err := segments(namespace); err != nil {
+		if err := validatePathSegments(namespace); err != nil {
 			return nil, err
 		}
 		path, where = podsPath(namespace), "namespace "+namespace
@@ -38,7 +38,7 @@ func Leftovers(ctx context.Context, client *Client, namespace string, remove boo
 		if err := l.decode(&pod); err != nil {
 			return errors.New("a list item is not a pod")
 		}
-		if !nodepod.Ours(&pod) || pod.UID == "" || segments(pod.Namespace, pod.Name) != nil {
+		if !nodepod.Ours(&pod) || pod.UID == "" || validatePathSegments(pod.Namespace, pod.Name) != nil {
 			return nil
 		}
 		left := Leftover{Namespace: pod.Namespace, Name: pod.Name, Node: pod.Spec.NodeName, Phase: pod.Status.Phase}
@@ -56,7 +56,7 @@ func Leftovers(ctx context.Context, client *Client, namespace string, remove boo
 		found = append(found, left)
 		return nil
 	})
-	return found, subjectError(err, "no pods in "+where, "list pods in "+where)
+	return found, wrapRequestError(err, "no pods in "+where, "list pods in "+where)
 }
 
 // createDry asks the API server what it would make of a pod.

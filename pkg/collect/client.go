@@ -56,7 +56,7 @@ type Client struct {
 	date     time.Time
 	// slowest is the longest time that the API server took to begin a response.
 	slowest time.Duration
-	pending []*pending
+	pending []*pendingRequest
 	// loginErr is that of the last failed login, at loginAt.
 	loginErr error
 	loginAt  time.Time
@@ -130,17 +130,17 @@ func whole(data []byte, err error) ([]byte, error) {
 // getAs is get of one media type. The answer overwrites into, if that is large enough.
 func (c *Client) getAs(ctx context.Context, path string, query url.Values, accept string, into []byte) ([]byte, error) {
 	slot := c.slot
-	if policyOf(ctx).narrow {
+	if readPolicyFrom(ctx).narrow {
 		slot = c.narrowSlot
 	}
-	return c.repeat(ctx, func() ([]byte, time.Duration, error) {
+	return c.withRetries(ctx, func() ([]byte, time.Duration, error) {
 		select {
 		case slot <- struct{}{}:
 			defer func() { <-slot }()
 		case <-ctx.Done():
 			return nil, -1, c.unreached(ctx.Err(), false)
 		}
-		if err := c.failedLogin(); err != nil { // while this read waited for its slot
+		if err := c.recentLoginError(); err != nil { // while this read waited for its slot
 			return nil, -1, err
 		}
 		return c.exchange(ctx, http.MethodGet, path, query, http.Header{"Accept": {accept}}, nil, into)
@@ -174,13 +174,13 @@ func (c *Client) roundTrip(ctx context.Context, method, path string, query url.V
 	if len(query) > 0 {
 		target += "?" + query.Encode()
 	}
-	repeatable := method == http.MethodGet || changesNothing(path, query)
+	repeatable := method == http.MethodGet || hasNoSideEffects(path, query)
 	if repeatable {
-		defer c.track(path)()
+		defer c.trackRequest(path)()
 	} else {
-		ctx = required(ctx)
+		ctx = withoutIdleTimeout(ctx)
 	}
-	ctx, heard, stop := c.limitSilence(ctx)
+	ctx, heard, stop := c.startIdleTimer(ctx)
 	defer stop()
 	var sent atomic.Bool
 	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
@@ -200,7 +200,7 @@ func (c *Client) roundTrip(ctx context.Context, method, path string, query url.V
 		}
 		return c.unreached(err, sent)
 	}
-	resp, err := c.do(req, repeatable && !policyOf(ctx).costly)
+	resp, err := c.do(req, repeatable && !readPolicyFrom(ctx).costly)
 	if err != nil {
 		return nil, nil, failure(err, sent.Load())
 	}
@@ -277,7 +277,7 @@ func reasonOf(err error, right string) (reason, detail string) {
 		case refused && status.proxied && right == proxyRight:
 			return snapshot.ReasonForbidden, fmt.Sprintf("the kubelet rejects the API server, whose user needs the ClusterRole system:kubelet-api-admin (%s)", status)
 		case refused && !status.proxied:
-			return denial(status.message, right)
+			return describeForbidden(status.message, right)
 		case status.code == http.StatusNotFound:
 			return snapshot.ReasonNotFound, status.Error()
 		case status.code == http.StatusGatewayTimeout:

@@ -119,7 +119,7 @@ type collector struct {
 
 	nodes *nodeAccess
 	// counting is nil without a census.
-	counting *counting
+	counting *censusState
 	// unscheduled: a pod that was asked for found no node.
 	unscheduled bool
 	// unbound are the namespaces of those that lack a volume.
@@ -145,7 +145,7 @@ func newCollector(ctx context.Context, client *Client, want Request) *collector 
 	}
 	c.readsRemoval, c.readsReleases = want.Removal != NoRemoval, want.Releases
 	if want.Census != nil {
-		c.counting = &counting{want: *want.Census, on: map[string]bool{}, known: map[string]bool{}}
+		c.counting = &censusState{want: *want.Census, on: map[string]bool{}, known: map[string]bool{}}
 	}
 	return c
 }
@@ -160,8 +160,8 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 	subjectRead := make(chan struct{})
 	markSubjectRead := sync.OnceFunc(func() { close(subjectRead) })
 	defer markSubjectRead()
-	ctx = optional(ctx, patienceShare, subjectRead)
-	ctx = withPolicy(ctx, func(p *readPolicy) {
+	ctx = withIdleTimeout(ctx, patienceShare, subjectRead)
+	ctx = withReadPolicy(ctx, func(p *readPolicy) {
 		p.narrow = want.Census == nil && want.Removal == NoRemoval && len(want.Nodes) == 0 && want.NodeLabels == nil
 	})
 	c := newCollector(ctx, client, want)
@@ -174,7 +174,7 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 		case want.Removal != NoRemoval:
 			c.removal(ctx, want)
 		case want.Census != nil:
-			c.count(ctx, false)
+			c.countPods(ctx, false)
 		}
 	})
 	nodes := map[string]bool{}
@@ -187,15 +187,15 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 	chosen, err := c.resolve(ctx, want, nodes)
 	withHistory := chosen
 	if err == nil && want.Watched != nil {
-		withHistory, err = c.watched(ctx, *want.Watched)
+		withHistory, err = c.readWatchedObjects(ctx, *want.Watched)
 		if err == nil && want.EarlierFailures {
-			c.restartEvents(ctx, *want.Watched)
+			c.readRestartEvents(ctx, *want.Watched)
 		}
 	}
 	if len(want.Pods)+len(want.Templates)+len(want.Nodes) == 0 {
 		markSubjectRead()
 	}
-	if unknown := c.unknownNamespace(ctx, want); unknown != nil {
+	if unknown := c.checkNamespaceExists(ctx, want); unknown != nil {
 		err = unknown
 	}
 	switch {
@@ -205,14 +205,14 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 		return nil, nil, err
 	}
 	if len(want.Nodes) > 0 || want.NodeLabels != nil || want.Removal != NoRemoval {
-		c.permissions(ctx, metav1.NamespaceDefault)
+		c.readPermissions(ctx, metav1.NamespaceDefault)
 	}
 	for _, pod := range chosen {
-		c.work.Go(func() { c.podEvents(ctx, pod.name) })
-		c.work.Go(func() { c.peerRemovals(ctx, &pod.pod.ObjectMeta, len(want.Select.Workloads) > 0) })
-		c.owners(ctx, &pod.pod.ObjectMeta)
-		c.namespace(ctx, pod.name.Namespace)
-		c.notice(pod.name.Namespace, &pod.pod.Spec, &pod.pod.Status)
+		c.work.Go(func() { c.readPodEvents(ctx, pod.name) })
+		c.work.Go(func() { c.readPeerRemovals(ctx, &pod.pod.ObjectMeta, len(want.Select.Workloads) > 0) })
+		c.readOwnerChain(ctx, &pod.pod.ObjectMeta)
+		c.readNamespaceConstraints(ctx, pod.name.Namespace)
+		c.notePendingPod(pod.name.Namespace, &pod.pod.Spec, &pod.pod.Status)
 		if pod.node != "" {
 			c.nodes.subjects.add(pod.node, pod.name)
 		}
@@ -220,18 +220,18 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 	var mu sync.Mutex
 	var pods sync.WaitGroup
 	for _, pod := range slices.Compact(slices.SortedFunc(slices.Values(want.Pods), func(a, b types.NamespacedName) int { return strings.Compare(a.String(), b.String()) })) {
-		c.work.Go(func() { c.eventsOnce(ctx, pod) })
+		c.work.Go(func() { c.readPodEventsOnce(ctx, pod) })
 		pods.Go(func() {
-			node, err := c.pod(ctx, pod)
+			node, err := c.readNamedPod(ctx, pod)
 			if err != nil {
-				if c.fail(pod.String(), err); IsGone(err) && !want.Whole {
-					c.work.Go(func() { c.gonePod(ctx, pod, want.History != nil && want.History.Since > 0) })
+				if c.recordSubjectError(pod.String(), err); IsGone(err) && !want.Whole {
+					c.work.Go(func() { c.readDeletedPod(ctx, pod, want.History != nil && want.History.Since > 0) })
 				}
 				return
 			}
 			c.work.Go(func() {
-				c.eventsOnce(ctx, pod)
-				c.followEvents(ctx, pod)
+				c.readPodEventsOnce(ctx, pod)
+				c.readAttachConflicts(ctx, pod)
 			})
 			mu.Lock()
 			defer mu.Unlock()
@@ -243,8 +243,8 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 	}
 	for _, pod := range want.Templates {
 		pods.Go(func() {
-			if _, err := c.pod(ctx, pod); err != nil {
-				c.fail(pod.String(), err)
+			if _, err := c.readNamedPod(ctx, pod); err != nil {
+				c.recordSubjectError(pod.String(), err)
 			}
 		})
 	}
@@ -254,19 +254,19 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 			c.work.Go(func() { _ = c.whole(ctx, list.resource, list.path, "") })
 		}
 	}
-	c.claims(ctx, want.Removal == WholeCluster)
+	c.readVolumeClaims(ctx, want.Removal == WholeCluster)
 	objects := c.nodeObjects(ctx, nodes, want.Nodes)
 	markSubjectRead()
 	if err := c.missing(ctx, want); err != nil {
 		return nil, nil, err
 	}
 	if want.Removals {
-		c.work.Go(func() { c.goneNodes(ctx, want) })
+		c.work.Go(func() { c.readDeletedNodes(ctx, want) })
 	}
 	if want.History != nil {
-		c.work.Go(func() { c.history(ctx, want, withHistory, false) })
+		c.work.Go(func() { c.collectHistory(ctx, want, withHistory, false) })
 		if want.History.Peaks && want.History.Since > 0 {
-			c.work.Go(func() { c.history(ctx, want, nil, true) })
+			c.work.Go(func() { c.collectHistory(ctx, want, nil, true) })
 		}
 	}
 	tell := func(read int32) {
@@ -284,10 +284,10 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 	}
 	c.work.Wait()
 	c.wholePods.Wait()
-	c.work.Go(func() { c.usageOfUnmeasured(ctx) })
-	c.work.Go(func() { c.eventsOfFailedPods(ctx, want.Nodes) })
+	c.work.Go(func() { c.readFallbackMetrics(ctx) })
+	c.work.Go(func() { c.readFailedPodEvents(ctx, want.Nodes) })
 	c.work.Wait()
-	c.dra(ctx, objects)
+	c.readDRAObjects(ctx, objects)
 	if err := c.missing(ctx, want); err != nil {
 		return nil, nil, err
 	}

@@ -11,9 +11,9 @@ import (
 
 var ec2NodeClasses, aksNodeClasses = nodeclass.EC2.Resource, nodeclass.AKS.Resource
 
-// nodeClasses reads the kinds of NodeClass that NodeClaims use, if they are wanted or if a node has drifted from its class's image.
-func (c *collector) nodeClasses(ctx context.Context, wanted bool) {
-	claims := c.keptClaims()
+// readNodeClasses reads the kinds of NodeClass that NodeClaims use, if they are wanted or if a node has drifted from its class's image.
+func (c *collector) readNodeClasses(ctx context.Context, wanted bool) {
+	claims := c.storedNodeClaims()
 	for _, p := range nodeclass.Providers {
 		if slices.ContainsFunc(claims, func(claim karpenter.NodeClaim) bool {
 			drifted := claim.Condition(karpenter.ConditionDrifted)
@@ -33,8 +33,9 @@ var comparedPaths = map[string]struct{ resource, path string }{
 	"VerticalPodAutoscaler": {vpas, "/apis/autoscaling.k8s.io/v1/verticalpodautoscalers"},
 }
 
-// compared reads the objects of a kind with their pod templates.
-func (c *collector) compared(ctx context.Context, kind string) {
+// readComparedKind lists all objects of a kind, with their pod templates, for plan -f to compare with its files. It ignores kinds that are
+// not in comparedPaths.
+func (c *collector) readComparedKind(ctx context.Context, kind string) {
 	if list, known := comparedPaths[kind]; known {
 		c.settle(list.resource, c.list(ctx, list.resource, list.path, url.Values{}, ofNode))
 	}

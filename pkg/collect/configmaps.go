@@ -22,9 +22,9 @@ func (c *collector) readConfigMaps(ctx context.Context, node string) {
 	if !c.nodes.programs.inspect {
 		return
 	}
-	for _, pod := range c.askedPods(node) {
+	for _, pod := range c.selectedPodsOn(node) {
 		for _, k := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
-			if !c.nodes.programs.covers(k.Name) {
+			if !c.nodes.programs.selectsContainer(k.Name) {
 				continue
 			}
 			names := program.ConfigMapsOf(&pod.Spec, &k)
@@ -39,16 +39,16 @@ func (c *collector) readConfigMaps(ctx context.Context, node string) {
 // keys. A missing ConfigMap is not recorded as a gap.
 func (c *collector) readConfigMap(ctx context.Context, name types.NamespacedName, k *corev1.Container) {
 	path := "/api/v1/namespaces/" + url.PathEscape(name.Namespace) + "/" + program.ConfigMaps + "/" + url.PathEscape(name.Name)
-	if segments(name.Namespace, name.Name) != nil {
+	if validatePathSegments(name.Namespace, name.Name) != nil {
 		return
 	}
-	read, _ := c.asked.LoadOrStore(path, sharedRead(func() (whole configMap) {
+	read, _ := c.asked.LoadOrStore(path, onceValue(func() (whole configMap) {
 		data, err := c.client.get(ctx, path, nil)
 		if err == nil {
 			err = errors.Join(c.keepAsked(program.ConfigMaps, name, data), json.Unmarshal(data, &whole))
 		}
 		if err != nil && !hasStatus(err, http.StatusNotFound) {
-			c.gap(program.ConfigMapsFile, err, "get "+program.ConfigMaps+" in namespace "+name.Namespace)
+			c.recordGap(program.ConfigMapsFile, err, "get "+program.ConfigMaps+" in namespace "+name.Namespace)
 		}
 		return whole
 	}))
@@ -93,7 +93,7 @@ func withData(object json.RawMessage, values map[string]string) json.RawMessage 
 		return object
 	}
 	o, _ := decodeObject(object)
-	data := mapAt(o, "data")
+	data := nestedMap(o, "data")
 	for key, value := range values {
 		if text, _ := data[key].(string); text == "" && data != nil {
 			data[key] = value
@@ -129,7 +129,8 @@ func redactedValue(name, value string) string {
 	return kept
 }
 
-// redactConfigMapData keeps the keys that are sizing variables, and of any other key the lines that are settings.
+// redactConfigMapData reduces a ConfigMap's data to program settings. It keeps the keys that are known sizing variables, and of other keys
+// only the lines with a known setting.
 func redactConfigMapData(value any) any {
 	data, _ := value.(map[string]any)
 	kept := map[string]any{}

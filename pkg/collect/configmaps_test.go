@@ -77,7 +77,7 @@ func TestOnlyReferencedKeysAreKept(t *testing.T) {
 	from := func(name, key string) any {
 		return map[string]any{"name": name, "valueFrom": map[string]any{"configMapKeyRef": map[string]any{"name": "jvm", "key": key}}}
 	}
-	mapAt(s.objects["pods"][0], "spec")["containers"] = []any{
+	nestedMap(s.objects["pods"][0], "spec")["containers"] = []any{
 		map[string]any{"name": "app", "env": []any{from("JAVA_TOOL_OPTIONS", "java.opts"), from("PIN", "pin")}},
 		map[string]any{"name": "worker", "args": []any{"-Xmx$(HEAP)m", "-Xms$(WORD)", "--pin=$(PIN)"}, "env": []any{from("HEAP", "heap"), from("WORD", "word"), from("PIN", "pin")}},
 	}

@@ -37,7 +37,7 @@ func (c *collector) controllers(ctx context.Context, metrics bool) {
 		pods, err = c.keepControllers(data)
 	}
 	if err != nil {
-		c.gap("cluster/pods.json", err, "list pods of all namespaces")
+		c.recordGap("cluster/pods.json", err, "list pods of all namespaces")
 	}
 	if !metrics {
 		return
@@ -46,7 +46,7 @@ func (c *collector) controllers(ctx context.Context, metrics bool) {
 		err = c.metrics(ctx, pods)
 	}
 	if err != nil {
-		c.gap(karpenterMetrics, err, "list pods of all namespaces")
+		c.recordGap(karpenterMetrics, err, "list pods of all namespaces")
 	}
 }
 
@@ -88,7 +88,7 @@ func (c *collector) metrics(ctx context.Context, pods []corev1.Pod) error {
 	}
 	leader, err := c.leader(ctx, pods)
 	if err != nil {
-		c.gap(karpenterMetrics, err, "get leases.coordination.k8s.io/"+leaderLease+" in namespace "+pods[0].Namespace)
+		c.recordGap(karpenterMetrics, err, "get leases.coordination.k8s.io/"+leaderLease+" in namespace "+pods[0].Namespace)
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, kubeletTimeout)
@@ -99,7 +99,7 @@ func (c *collector) metrics(ctx context.Context, pods []corev1.Pod) error {
 		err = c.builder.Add(karpenterMetrics, promtext.Keep(data, price.Series...))
 	}
 	if err != nil {
-		c.gap(karpenterMetrics, err, "get pods/proxy in namespace "+leader.Namespace)
+		c.recordGap(karpenterMetrics, err, "get pods/proxy in namespace "+leader.Namespace)
 	}
 	return nil
 }

@@ -14,9 +14,9 @@ var authorizerReason = regexp.MustCompile(`User "([^"]*)" cannot .*? (?:at the c
 // grantable are words that mark a denial as a missing permission, in messages of RBAC and of GKE's and Azure's IAM.
 var grantable = []string{"rbac", "permission", "role", "opinion"}
 
-// denial returns the gap reason and detail for a Forbidden response. If an authorizer other than RBAC or IAM gave a reason, the
+// describeForbidden returns the gap reason and detail for a Forbidden response. If an authorizer other than RBAC or IAM gave a reason, the
 // detail says that no role helps, because such an authorizer runs before RBAC.
-func denial(message, right string) (reason, detail string) {
+func describeForbidden(message, right string) (reason, detail string) {
 	m := authorizerReason.FindStringSubmatch(message)
 	if m == nil {
 		return snapshot.ReasonForbidden, "needs " + right

@@ -70,14 +70,14 @@ func (p draPod) mayBeDriver() bool {
 	return registers && cdi
 }
 
-// dra reads the ResourceClaims of the pods on the given nodes, and the ResourceSlices of those nodes. Without a claim or a driver
+// readDRAObjects reads the ResourceClaims of the pods on the given nodes, and the ResourceSlices of those nodes. Without a claim or a driver
 // there, it makes no request.
-func (c *collector) dra(ctx context.Context, nodes map[string]nodeObject) {
+func (c *collector) readDRAObjects(ctx context.Context, nodes map[string]nodeObject) {
 	claims, using := map[types.NamespacedName]bool{}, map[string]bool{}
 	c.mu.Lock()
 	for _, it := range c.lists["pods"] {
 		var pod draPod
-		if !mentionsDRA(it.object) || json.Unmarshal(it.object, &pod) != nil || hasEnded(pod.Status.Phase) {
+		if !mentionsDRA(it.object) || json.Unmarshal(it.object, &pod) != nil || isTerminalPhase(pod.Status.Phase) {
 			continue
 		}
 		if _, read := nodes[pod.Spec.NodeName]; !read {
@@ -93,12 +93,12 @@ func (c *collector) dra(ctx context.Context, nodes map[string]nodeObject) {
 	}
 	c.mu.Unlock()
 	for name := range claims {
-		c.work.Go(func() { c.resourceClaim(ctx, name) })
+		c.work.Go(func() { c.readResourceClaim(ctx, name) })
 	}
 	for node := range using {
 		c.work.Go(func() {
 			query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", node).String()}}
-			c.draGap(resourceSlices, c.list(ctx, resourceSlices, draAPI+resourceSlices, query, own), "list resourceslices")
+			c.recordDRAGap(resourceSlices, c.list(ctx, resourceSlices, draAPI+resourceSlices, query, own), "list resourceslices")
 		})
 	}
 	if len(using) > 0 {
@@ -110,13 +110,15 @@ func (c *collector) dra(ctx context.Context, nodes map[string]nodeObject) {
 	c.work.Wait()
 }
 
-// mentionsDRA is a cheap text check that avoids decoding every pod in the cluster.
+// mentionsDRA reports whether a pod's JSON mentions a ResourceClaim or a CDI path. This cheap check avoids decoding every pod in the
+// cluster.
 func mentionsDRA(pod []byte) bool {
 	return bytes.Contains(pod, []byte("esourceClaim")) || bytes.Contains(pod, []byte("/cdi"))
 }
 
-func (c *collector) resourceClaim(ctx context.Context, name types.NamespacedName) {
-	if segments(name.Namespace, name.Name) != nil {
+// readResourceClaim fetches and stores a ResourceClaim, or records a gap.
+func (c *collector) readResourceClaim(ctx context.Context, name types.NamespacedName) {
+	if validatePathSegments(name.Namespace, name.Name) != nil {
 		return
 	}
 	data, err := c.client.get(ctx, draAPI+"namespaces/"+url.PathEscape(name.Namespace)+"/"+resourceClaims+"/"+url.PathEscape(name.Name), nil)
@@ -128,16 +130,17 @@ func (c *collector) resourceClaim(ctx context.Context, name types.NamespacedName
 		c.builder.Gap(snapshot.Gap{Path: path.Join("cluster", resourceClaims, name.Namespace, name.Name), Reason: snapshot.ReasonNotFound, Detail: "no such ResourceClaim"})
 		return
 	}
-	c.draGap(resourceClaims, err, "get resourceclaims in namespace "+name.Namespace)
+	c.recordDRAGap(resourceClaims, err, "get resourceclaims in namespace "+name.Namespace)
 }
 
-func (c *collector) draGap(resource string, err error, permission string) {
+// recordDRAGap records why a DRA resource could not be read, unless err is nil. A 404 means that the API is not served.
+func (c *collector) recordDRAGap(resource string, err error, permission string) {
 	switch file := "cluster/" + resource + ".json"; {
 	case err == nil:
 	case hasStatus(err, http.StatusNotFound):
 		c.builder.Gap(snapshot.Gap{Path: file, Reason: snapshot.ReasonRefused, Detail: "the API server does not serve resource.k8s.io/v1"})
 	default:
-		c.gap(file, err, permission)
+		c.recordGap(file, err, permission)
 	}
 }
 
@@ -158,6 +161,7 @@ func redactAttributes(value any) any {
 	return attributes
 }
 
+// isNumeric reports whether a JSON value is a number or a list of numbers.
 func isNumeric(value any) bool {
 	if list, ok := value.([]any); ok {
 		return !slices.ContainsFunc(list, func(item any) bool { return !isNumeric(item) })

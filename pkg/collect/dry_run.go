@@ -39,7 +39,7 @@ func DryRun(ctx context.Context, client *Client, want Request, server bool) (Pla
 		return Plan{}, err
 	}
 	for _, pod := range want.Pods {
-		node, err := c.pod(ctx, pod)
+		node, err := c.readNamedPod(ctx, pod)
 		if err != nil {
 			return Plan{}, err
 		}
@@ -59,7 +59,7 @@ func DryRun(ctx context.Context, client *Client, want Request, server bool) (Pla
 	}
 	nodes := slices.Sorted(maps.Keys(there))
 	for _, node := range nodes {
-		if err := segments(node); err != nil {
+		if err := validatePathSegments(node); err != nil {
 			return Plan{}, err
 		}
 	}
@@ -73,7 +73,7 @@ func DryRun(ctx context.Context, client *Client, want Request, server bool) (Pla
 		plan.Notes = append(plan.Notes, "Checking admission requires permission to create pods.")
 	}
 	for _, node := range nodes {
-		found, err := client.room(ctx, node)
+		found, err := client.fetchNodeCapacity(ctx, node)
 		note, none := roomNote(node, found, err)
 		if note != "" {
 			plan.Notes = append(plan.Notes, note)
@@ -109,7 +109,7 @@ func roomNote(node string, found nodeCapacity, err error) (note string, none boo
 	case err != nil:
 		return fmt.Sprintf("The free capacity of node %s is unknown; if the pod does not fit, it is recreated without requests.", node), false
 	case found.room.Full():
-		return fmt.Sprintf("On node %s no pod would be created: %v.", node, found.full()), true
+		return fmt.Sprintf("On node %s no pod would be created: %v.", node, found.podLimitError()), true
 	case !found.room.Fits():
 		return fmt.Sprintf("Node %s has only %s left, so the debug pod has no requests and is killed first if the node runs out of memory.", node, found.room.Left()), false
 	}
@@ -140,7 +140,7 @@ func (c *Client) viaNotes(ctx context.Context, nodes []string, via nodepod.Via, 
 	notes := []string{fmt.Sprintf("No pod would be created: a read-only shell script would run in the pods of --via=%s.", via)}
 	namespaces := map[string]bool{}
 	for _, node := range nodes {
-		pod, views, err := c.viaPod(ctx, node, via)
+		pod, views, err := c.findViaPod(ctx, node, via)
 		if err != nil {
 			_, why := failureOf(err)
 			notes = append(notes, fmt.Sprintf("Node %s: no pod can be used: %s.", node, why))

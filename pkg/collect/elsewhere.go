@@ -13,14 +13,14 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 )
 
-// unknownNamespace returns an error if the selected namespace does not exist. Listing its pods succeeds anyway, so a typo would look
+// checkNamespaceExists returns an error if the selected namespace does not exist. Listing its pods succeeds anyway, so a typo would look
 // like a healthy result. A namespace that the user cannot read is assumed to exist.
-func (c *collector) unknownNamespace(ctx context.Context, want Request) error {
+func (c *collector) checkNamespaceExists(ctx context.Context, want Request) error {
 	selection := want.Select
 	if want.Census != nil {
 		selection = want.Census.Pods
 	}
-	if selection == nil || selection.Namespace == "" || segments(selection.Namespace) != nil {
+	if selection == nil || selection.Namespace == "" || validatePathSegments(selection.Namespace) != nil {
 		return nil
 	}
 	c.mu.Lock()
@@ -33,21 +33,23 @@ func (c *collector) unknownNamespace(ctx context.Context, want Request) error {
 		return nil
 	}
 	err := c.client.getNamespace(ctx, selection.Namespace)
-	c.gapUnlessDenied("cluster/namespaces.json", err, "get namespaces")
-	return notANamespace(selection.Namespace, err)
+	c.recordGapUnlessDenied("cluster/namespaces.json", err, "get namespaces")
+	return namespaceNotFoundError(selection.Namespace, err)
 }
 
+// getNamespace requests a namespace and returns only the error.
 func (c *Client) getNamespace(ctx context.Context, name string) error {
 	_, err := c.get(ctx, "/api/v1/namespaces/"+url.PathEscape(name), nil)
 	return err
 }
 
-func (c *Client) unknownNamespace(ctx context.Context, name string) error {
-	return notANamespace(name, c.getNamespace(ctx, name))
+// checkNamespaceExists returns an error if the API server says that the namespace does not exist. It ignores other failures.
+func (c *Client) checkNamespaceExists(ctx context.Context, name string) error {
+	return namespaceNotFoundError(name, c.getNamespace(ctx, name))
 }
 
-// notANamespace is an error only if err says that the namespace does not exist.
-func notANamespace(name string, err error) error {
+// namespaceNotFoundError returns a "not found" error if err says that the namespace does not exist, and otherwise nil.
+func namespaceNotFoundError(name string, err error) error {
 	notFound := fmt.Sprintf("namespaces %q not found", name)
 	if status := (*statusError)(nil); errors.As(err, &status) && status.code == http.StatusNotFound && status.message == notFound {
 		return errors.New(notFound)
@@ -55,9 +57,9 @@ func notANamespace(name string, err error) error {
 	return nil
 }
 
-// has reports whether the named object exists under a list path and the user can read it.
-func (c *Client) has(ctx context.Context, list, name string) bool {
-	if segments(name) != nil {
+// objectExists reports whether the named object exists under a list path and the user can read it.
+func (c *Client) objectExists(ctx context.Context, list, name string) bool {
+	if validatePathSegments(name) != nil {
 		return false
 	}
 	_, err := c.get(ctx, list+"/"+url.PathEscape(name), nil)

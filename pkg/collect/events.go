@@ -8,37 +8,38 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// events reads the events of one object. Node events are in the default namespace.
-func (c *collector) events(ctx context.Context, namespace, kind, name string) {
+// readObjectEvents reads the events of one object. Node events are in the default namespace.
+func (c *collector) readObjectEvents(ctx context.Context, namespace, kind, name string) {
 	query := url.Values{"fieldSelector": {fields.Set{"involvedObject.kind": kind, "involvedObject.name": name}.AsSelector().String()}}
 	switch err := c.list(ctx, "events", "/api/v1/namespaces/"+url.PathEscape(namespace)+"/events", query, own); {
 	case err != nil && kind == "Node":
-		c.nodeGap(name, "cluster/events.json", err, "list events in namespace "+namespace)
+		c.recordNodeGap(name, "cluster/events.json", err, "list events in namespace "+namespace)
 	case err != nil:
-		c.gap("cluster/events.json", err, "list events in namespace "+namespace)
+		c.recordGap("cluster/events.json", err, "list events in namespace "+namespace)
 	}
 }
 
-// podEvents reads a pod's events, and after FailedAttachVolume the other users of its volumes.
-func (c *collector) podEvents(ctx context.Context, name types.NamespacedName) {
-	c.events(ctx, name.Namespace, "Pod", name.Name)
-	c.followEvents(ctx, name)
+// readPodEvents reads a pod's events, and after FailedAttachVolume the other users of its volumes.
+func (c *collector) readPodEvents(ctx context.Context, name types.NamespacedName) {
+	c.readObjectEvents(ctx, name.Namespace, "Pod", name.Name)
+	c.readAttachConflicts(ctx, name)
 }
 
-// eventsOnce reads a pod's events once per run. Concurrent callers wait for that read.
-func (c *collector) eventsOnce(ctx context.Context, name types.NamespacedName) {
-	if segments(name.Namespace, name.Name) == nil {
-		read, _ := c.asked.LoadOrStore("events of "+name.String(), sharedRead(func() bool {
-			c.events(ctx, name.Namespace, "Pod", name.Name)
+// readPodEventsOnce reads a pod's events once per run. Concurrent callers wait for that read.
+func (c *collector) readPodEventsOnce(ctx context.Context, name types.NamespacedName) {
+	if validatePathSegments(name.Namespace, name.Name) == nil {
+		read, _ := c.asked.LoadOrStore("events of "+name.String(), onceValue(func() bool {
+			c.readObjectEvents(ctx, name.Namespace, "Pod", name.Name)
 			return true
 		}))
 		read.(func() bool)()
 	}
 }
 
-// followEvents reads what the events of a pod refer to. The pod must have been read.
-func (c *collector) followEvents(ctx context.Context, name types.NamespacedName) {
+// readAttachConflicts reads the other users of a pod's volumes if it has a FailedAttachVolume event. The pod and its events must have been
+// read.
+func (c *collector) readAttachConflicts(ctx context.Context, name types.NamespacedName) {
 	if c.hasEvent(name, "FailedAttachVolume") {
-		c.volumeHolders(ctx, name)
+		c.readVolumeHolders(ctx, name)
 	}
 }

@@ -16,9 +16,9 @@ import (
 // maxExecPods bounds the pods in whose containers a table or a scan runs a command.
 const maxExecPods = 100
 
-// execInAll selects the wanted running pods for --access=exec, node by node, up to maxExecPods. A node whose pods do not all fit is
+// selectExecPods selects the wanted running pods for --access=exec, node by node, up to maxExecPods. A node whose pods do not all fit is
 // skipped, except the first, which is read in part.
-func (c *collector) execInAll(nodes []string, wanted func(*corev1.Pod) bool) {
+func (c *collector) selectExecPods(nodes []string, wanted func(*corev1.Pod) bool) {
 	on := map[string][]types.NamespacedName{}
 	c.mu.Lock()
 	pods := maps.Clone(c.lists["pods"])

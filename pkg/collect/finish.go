@@ -8,13 +8,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// finish writes the lists, and gaps for the data that was not requested.
+// finish adds the collected lists to the snapshot, and records gaps for the data that was not requested.
 func (c *collector) finish() error {
 	for resource, items := range c.lists {
 		if resource == "pods" {
 			maps.DeleteFunc(items, func(_ string, i item) bool { return isNodePod(i.object) })
 		}
-		if err := c.builder.Add("cluster/"+resource+".json", listOf(items)); err != nil {
+		if err := c.builder.Add("cluster/"+resource+".json", encodeList(items)); err != nil {
 			return err
 		}
 		if _, known := c.complete[resource]; !known { // otherwise the list is complete, or already has a gap
@@ -31,8 +31,8 @@ func (c *collector) finish() error {
 	return nil
 }
 
-// listOf joins items, which are compact JSON, into a List in the order of their keys.
-func listOf(items map[string]item) []byte {
+// encodeList joins items, which are compact JSON, into a List in the order of their keys.
+func encodeList(items map[string]item) []byte {
 	const head, end = `{"apiVersion":"v1","items":[`, `],"kind":"List"}` + "\n"
 	size := len(head) + len(end)
 	for _, it := range items {

@@ -43,8 +43,8 @@ func (c *Client) AllowForward(config *rest.Config) {
 	}
 }
 
-// forwarded dials connections to one port of a pod over a shared port-forward.
-type forwarded struct {
+// portForwarder dials connections to one port of a pod over a shared port-forward.
+type portForwarder struct {
 	open func() (httpstream.Connection, error)
 	port int
 
@@ -54,7 +54,7 @@ type forwarded struct {
 }
 
 // dial opens another connection. It honors ctx, which the port-forward library ignores.
-func (f *forwarded) dial(ctx context.Context, _, _ string) (net.Conn, error) {
+func (f *portForwarder) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	type result struct {
 		conn net.Conn
 		err  error
@@ -72,7 +72,8 @@ func (f *forwarded) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	}
 }
 
-func (f *forwarded) connect() (net.Conn, error) {
+// connect opens a new stream to the pod's port. The first call also opens the port-forward.
+func (f *portForwarder) connect() (net.Conn, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.conn == nil {
@@ -107,7 +108,7 @@ func (f *forwarded) connect() (net.Conn, error) {
 }
 
 // close closes the port-forward, and with it every dialed connection.
-func (f *forwarded) close() {
+func (f *portForwarder) close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.conn != nil {

@@ -53,8 +53,9 @@ type History struct {
 	Lost func(why string)
 }
 
-// history reads the history of the selected pods, or the peaks of all workloads. A failure is a gap.
-func (c *collector) history(ctx context.Context, want Request, chosen []selectedPod, peaks bool) {
+// collectHistory stores the Prometheus history of the selected pods or, with peaks, the peak usage of all workloads. A failure is recorded
+// as a gap.
+func (c *collector) collectHistory(ctx context.Context, want Request, chosen []selectedPod, peaks bool) {
 	h := want.History
 	if peaks {
 		<-c.removed // the pods name the namespaces
@@ -65,7 +66,7 @@ func (c *collector) history(ctx context.Context, want Request, chosen []selected
 	}
 	since, timeout := h.Since, implicitHistoryTimeout
 	if since == 0 {
-		if since = c.sinceKilled(want, chosen, until); since == 0 {
+		if since = c.lookbackForKills(want, chosen, until); since == 0 {
 			return
 		}
 	} else if end, ok := ctx.Deadline(); ok {
@@ -90,44 +91,45 @@ func (c *collector) history(ctx context.Context, want Request, chosen []selected
 	}
 	if err != nil {
 		reason, detail := reasonOf(err, "")
-		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: folder, Reason: reason, Detail: detail}, Request: h.request()})
-		h.lost("History is unavailable: " + cmp.Or(detail, string(reason)))
+		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: folder, Reason: reason, Detail: detail}, Request: h.requestName()})
+		h.notifyLost("History is unavailable: " + cmp.Or(detail, string(reason)))
 		return
 	}
 	for name, data := range answers.Files {
 		if err := c.builder.Add(folder+"/"+name, data); err != nil {
-			c.gap(folder+"/"+name, err, "")
+			c.recordGap(folder+"/"+name, err, "")
 		}
 	}
 	for name, err := range answers.Failed {
 		reason, detail := reasonOf(err, "")
-		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: folder + "/" + name, Reason: reason, Detail: detail}, Request: h.request()})
+		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: folder + "/" + name, Reason: reason, Detail: detail}, Request: h.requestName()})
 	}
 	if h.Used != nil {
 		h.Used(server)
 	}
 	if failed := len(answers.Failed); failed > 0 {
 		first := slices.Min(slices.Collect(maps.Keys(answers.Failed)))
-		h.lost(fmt.Sprintf("%d of %d history queries failed, so the report may be incomplete: %v", failed, failed+len(answers.Files)-1, answers.Failed[first]))
+		h.notifyLost(fmt.Sprintf("%d of %d history queries failed, so the report may be incomplete: %v", failed, failed+len(answers.Files)-1, answers.Failed[first]))
 	}
 }
 
-// request names the read for a FailedRead. It is "" without --since, so that implicit history does not count as a failed read.
-func (h *History) request() string {
+// requestName names the read for a FailedRead. It is "" without --since, so that implicit history does not count as a failed read.
+func (h *History) requestName() string {
 	if h.Since == 0 {
 		return ""
 	}
 	return "read history"
 }
 
-func (h *History) lost(why string) {
+// notifyLost calls the Lost callback with the reason for missing history, but only with --since.
+func (h *History) notifyLost(why string) {
 	if h.Lost != nil && h.Since > 0 {
 		h.Lost(why)
 	}
 }
 
-// sinceKilled returns the time range that covers the last kill of each container whose events have expired, or 0 if there is none.
-func (c *collector) sinceKilled(want Request, chosen []selectedPod, now time.Time) time.Duration {
+// lookbackForKills returns the time range that covers the last kill of each container whose events have expired, or 0 if there is none.
+func (c *collector) lookbackForKills(want Request, chosen []selectedPod, now time.Time) time.Duration {
 	const minRange, maxRange = 12 * time.Hour, 7 * 24 * time.Hour
 	if want.EarlierFailures {
 		return 24 * time.Hour
@@ -164,7 +166,8 @@ func wasKilled(end *corev1.ContainerStateTerminated) bool {
 	return end.Reason == "OOMKilled" || end.ExitCode == 137
 }
 
-// historySubjects select the pods that were read, and earlier pods of their workloads.
+// historySubjects returns the Prometheus selectors for the requested pods and for other pods of their workloads. It adds the UIDs of the
+// collected pods to uids.
 func (c *collector) historySubjects(want Request, chosen []selectedPod, uids map[types.UID]bool) []prometheus.Subject {
 	names := map[string][]string{} // by namespace
 	for _, pod := range want.Pods {
@@ -230,27 +233,27 @@ func (c *collector) historySubjects(want Request, chosen []selectedPod, uids map
 
 // readHistory queries the named server, or else the discovered ones until one has data for the pods.
 func (c *collector) readHistory(ctx context.Context, named *history.Server, ask history.Ask) (history.Answers, string, error) {
-	return askServers(ctx, c.client, named, c.nodes.access != AccessAPI, func(server history.Server) (history.Answers, error) { return history.Read(ctx, server, ask) })
+	return queryServers(ctx, c.client, named, c.nodes.access != AccessAPI, func(server history.Server) (history.Answers, error) { return history.Read(ctx, server, ask) })
 }
 
-// askServers queries the named server, or else the discovered ones until one answers, and returns its name. With forward, it falls back to a
+// queryServers queries the named server, or else the discovered ones until one answers, and returns its name. With forward, it falls back to a
 // port-forward if the API server's proxy is denied. That sends no credentials.
-func askServers[T any](ctx context.Context, client *Client, named *history.Server, forward bool, read func(history.Server) (T, error)) (T, string, error) {
+func queryServers[T any](ctx context.Context, client *Client, named *history.Server, forward bool, read func(history.Server) (T, error)) (T, string, error) {
 	var none T
 	if named != nil {
 		answer, err := read(client.withRequestPolicy(*named))
-		return answer, named.Name, at(named.Name, err)
+		return answer, named.Name, withServerName(named.Name, err)
 	}
-	services, err := client.historyServices(ctx)
+	services, err := client.findPrometheusServices(ctx)
 	if err != nil {
 		return none, "", err
 	}
 	var first error
 	for _, service := range services[:min(len(services), maxServers)] {
-		server := client.proxied(service)
+		server := client.serverViaProxy(service)
 		answer, err := read(server)
 		if forward && !service.TLS() && isProxyDenied(err) {
-			err = client.forwardTo(ctx, service, func(pod history.Server) error {
+			err = client.withPortForward(ctx, service, func(pod history.Server) error {
 				server = pod
 				answer, err = read(client.withRequestPolicy(pod))
 				return err
@@ -260,7 +263,7 @@ func askServers[T any](ctx context.Context, client *Client, named *history.Serve
 			return answer, server.Name, nil
 		}
 		// A server that failed may have the data, so its error matters more than another's empty result.
-		err = at(service.String(), err)
+		err = withServerName(service.String(), err)
 		moreRelevant := errors.Is(first, history.ErrNothing) && !errors.Is(err, history.ErrNothing)
 		if first == nil || moreRelevant {
 			first = err
@@ -277,28 +280,32 @@ func askServers[T any](ctx context.Context, client *Client, named *history.Serve
 	return none, "", first
 }
 
-// noProxyError names the missing RBAC permission.
-type noProxyError struct{ namespace string }
+// proxyDeniedError says that the user lacks the RBAC permission for services/proxy.
+type proxyDeniedError struct{ namespace string }
 
-func (e *noProxyError) Error() string { return "needs get services/proxy in namespace " + e.namespace }
+func (e *proxyDeniedError) Error() string {
+	return "needs get services/proxy in namespace " + e.namespace
+}
 
 // isProxyDenied reports whether a request through the API server's proxy was denied, so that a port-forward may still work.
 func isProxyDenied(err error) bool {
-	if errors.As(err, new(*noProxyError)) {
+	if errors.As(err, new(*proxyDeniedError)) {
 		return true
 	}
 	var status *history.StatusError
 	return errors.As(err, &status) && (status.Code == http.StatusUnauthorized || status.Code == http.StatusForbidden)
 }
 
-func at(server string, err error) error {
+// withServerName prefixes an error with the server's name. It returns nil if err is nil.
+func withServerName(server string, err error) error {
 	if err == nil {
 		return nil
 	}
 	return fmt.Errorf("%s: %w", server, err)
 }
 
-func (c *Client) historyServices(ctx context.Context) ([]history.Service, error) {
+// findPrometheusServices lists the Services that look like a Prometheus-compatible server, in order of preference.
+func (c *Client) findPrometheusServices(ctx context.Context) ([]history.Service, error) {
 	var services []corev1.Service
 	for _, selector := range history.Selectors() {
 		err := c.each(ctx, "/api/v1/services", url.Values{"labelSelector": {selector}}, protobuf, func(l listed) error {
@@ -323,18 +330,18 @@ func (c *Client) historyServices(ctx context.Context) ([]history.Service, error)
 	return history.Find(services), nil
 }
 
-// proxied reaches a Service through the API server's proxy, with the kubeconfig's credentials.
-func (c *Client) proxied(service history.Service) history.Server {
+// serverViaProxy returns a history server that queries a Service through the API server's proxy, with the kubeconfig's credentials.
+func (c *Client) serverViaProxy(service history.Service) history.Server {
 	return history.Server{
 		Name: service.String() + ", through the API server",
 		Get: func(ctx context.Context, path string, query url.Values) ([]byte, error) {
-			data, err := c.getAs(costly(ctx), service.Proxied()+path, query, "application/json", nil)
+			data, err := c.getAs(withSlowQueryPolicy(ctx), service.Proxied()+path, query, "application/json", nil)
 			var status *statusError
 			switch {
 			case errors.As(err, &status) && status.proxied:
 				return nil, &history.StatusError{Code: status.code, Text: status.message}
 			case hasStatus(err, http.StatusForbidden):
-				return nil, &noProxyError{service.Namespace}
+				return nil, &proxyDeniedError{service.Namespace}
 			}
 			return data, err
 		},

@@ -17,10 +17,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect/history"
 )
 
-// forwardTo opens a port-forward to a running pod of the Service, calls read, and closes the port-forward.
-func (c *Client) forwardTo(ctx context.Context, service history.Service, read func(history.Server) error) error {
+// withPortForward opens a port-forward to a running pod of the Service, calls read, and closes the port-forward.
+func (c *Client) withPortForward(ctx context.Context, service history.Service, read func(history.Server) error) error {
 	if c.forward == nil || len(service.Selector) == 0 {
-		return &noProxyError{service.Namespace}
+		return &proxyDeniedError{service.Namespace}
 	}
 	var behind *corev1.Pod
 	err := eachPod(ctx, c, podsPath(service.Namespace), url.Values{"labelSelector": {labels.Set(service.Selector).String()}}, func(pod *corev1.Pod) error {
@@ -36,7 +36,7 @@ func (c *Client) forwardTo(ctx context.Context, service history.Service, read fu
 		return errors.New("the Service has no running pod")
 	}
 	name := types.NamespacedName{Namespace: behind.Namespace, Name: behind.Name}
-	f := &forwarded{port: targetPort(behind, service.Port), open: func() (httpstream.Connection, error) { return c.forward(name) }}
+	f := &portForwarder{port: targetPort(behind, service.Port), open: func() (httpstream.Connection, error) { return c.forward(name) }}
 	defer f.close()
 	transport := &http.Transport{DialContext: f.dial}
 	defer transport.CloseIdleConnections()

@@ -14,12 +14,12 @@ import (
 func (c *Client) withRequestPolicy(server history.Server) history.Server {
 	get := server.Get
 	server.Get = func(ctx context.Context, path string, query url.Values) ([]byte, error) {
-		return c.repeat(ctx, func() ([]byte, time.Duration, error) {
+		return c.withRetries(ctx, func() ([]byte, time.Duration, error) {
 			data, err := get(ctx, path, query)
 			if status := (*history.StatusError)(nil); errors.As(err, &status) {
 				return nil, retryAfter(&http.Response{StatusCode: status.Code, Header: http.Header{"Retry-After": {status.RetryAfter}}}), err
 			}
-			if err != nil && ctx.Err() == nil && isDropped(err) {
+			if err != nil && ctx.Err() == nil && isConnectionDropped(err) {
 				return nil, firstBackoff, err
 			}
 			return data, -1, err

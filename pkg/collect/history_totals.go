@@ -29,7 +29,7 @@ func HistoryTotals(ctx context.Context, client *Client, want History, namespace 
 			return nil
 		})
 		if err != nil {
-			return nil, window, subjectError(err, "", "list namespaces")
+			return nil, window, wrapRequestError(err, "", "list namespaces")
 		}
 		slices.Sort(namespaces)
 	}
@@ -39,7 +39,7 @@ func HistoryTotals(ctx context.Context, client *Client, want History, namespace 
 	}
 	window = prometheus.NewWindow(until, want.Since)
 	var partial *prometheus.PartialError
-	totals, server, err := askServers(ctx, client, want.Server, false, func(server history.Server) (prometheus.Totals, error) {
+	totals, server, err := queryServers(ctx, client, want.Server, false, func(server history.Server) (prometheus.Totals, error) {
 		partial = nil
 		all := prometheus.Totals{}
 		hasData := false
@@ -63,7 +63,7 @@ func HistoryTotals(ctx context.Context, client *Client, want History, namespace 
 		want.Used(server)
 	}
 	if err == nil && partial != nil {
-		want.lost(partial.Error())
+		want.notifyLost(partial.Error())
 	}
 	return totals, window, err
 }

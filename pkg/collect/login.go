@@ -12,7 +12,7 @@ func (c *Client) LogIn(config *rest.Config) error {
 	if config.ExecProvider == nil {
 		return nil
 	}
-	authenticating, err := rest.HTTPWrappersForConfig(config, unsent{})
+	authenticating, err := rest.HTTPWrappersForConfig(config, noopRoundTripper{})
 	if err != nil {
 		return err
 	}
@@ -23,9 +23,9 @@ func (c *Client) LogIn(config *rest.Config) error {
 	return resp.Body.Close()
 }
 
-// unsent is a RoundTripper that returns 204 without sending the request.
-type unsent struct{}
+// noopRoundTripper is a RoundTripper that returns 204 without sending the request.
+type noopRoundTripper struct{}
 
-func (unsent) RoundTrip(req *http.Request) (*http.Response, error) {
+func (noopRoundTripper) RoundTrip(req *http.Request) (*http.Response, error) {
 	return &http.Response{Status: "204 No Content", StatusCode: http.StatusNoContent, Body: http.NoBody, Request: req}, nil
 }

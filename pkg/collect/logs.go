@@ -32,12 +32,12 @@ func (c *collector) readLogs(ctx context.Context, node string, kubeletErr error)
 	if !c.nodes.programs.inspect || kubeletErr != nil {
 		return
 	}
-	for _, pod := range c.askedPods(node) {
-		for _, s := range c.nodes.programs.statuses(pod) {
-			if segments(pod.Namespace, pod.Name, s.Name) != nil {
+	for _, pod := range c.selectedPodsOn(node) {
+		for _, s := range c.nodes.programs.selectedStatuses(pod) {
+			if validatePathSegments(pod.Namespace, pod.Name, s.Name) != nil {
 				continue
 			}
-			justCrashed := s.State.Terminated != nil && crashed(s)
+			justCrashed := s.State.Terminated != nil && hasCrashed(s)
 			if s.State.Running != nil || justCrashed {
 				c.work.Go(func() { c.readLog(ctx, pod, s, false) })
 			}
@@ -64,12 +64,14 @@ func (c *collector) readLog(ctx context.Context, pod *corev1.Pod, s corev1.Conta
 	if errors.Is(err, errLogGone) {
 		c.builder.Gap(snapshot.Gap{Path: file, Reason: snapshot.ReasonNotFound, Detail: err.Error()})
 	} else if hasStatus(err, http.StatusBadRequest) { // the container has no such run
-		c.gap(file, err, "")
+		c.recordGap(file, err, "")
 	} else if err != nil {
-		c.gap(file, err, logRight)
+		c.recordGap(file, err, logRight)
 	}
 }
 
+// scanLog fetches the tail of a container's log and matches it against known messages. It retries with fewer lines if the tail exceeds the
+// size limit.
 func (c *Client) scanLog(ctx context.Context, pod *corev1.Pod, container string, previous bool) (program.Log, error) {
 	ctx, cancel := context.WithTimeout(ctx, kubeletTimeout)
 	defer cancel()
@@ -96,7 +98,7 @@ func (c *Client) scanLog(ctx context.Context, pod *corev1.Pod, container string,
 
 // getText reads at most limit bytes of a response that is not an API object.
 func (c *Client) getText(ctx context.Context, path string, query url.Values, limit int64) ([]byte, error) {
-	return c.repeat(ctx, func() ([]byte, time.Duration, error) {
+	return c.withRetries(ctx, func() ([]byte, time.Duration, error) {
 		resp, text, err := c.roundTrip(ctx, http.MethodGet, path, query, http.Header{"Accept": {wholeObjects}}, nil, nil, limit)
 		if resp == nil {
 			return nil, -1, err

@@ -13,7 +13,7 @@ import (
 
 // LacksPod reports whether the API server returns 404 for a pod. Any other failure yields false.
 func LacksPod(ctx context.Context, client *Client, namespace, name string) bool {
-	if segments(namespace, name) != nil {
+	if validatePathSegments(namespace, name) != nil {
 		return false
 	}
 	_, err := client.get(ctx, podPath(namespace, name), nil)
@@ -46,17 +46,17 @@ func (c *Client) hasWorkload(ctx context.Context, ref workload.Ref) bool {
 		namespaces, _ := NamespacesOf(ctx, c, ref)
 		return len(namespaces) > 0
 	}
-	return segments(ref.Namespace) == nil && c.has(ctx, resourcePath(ref.Kind, ref.Namespace), ref.Name)
+	return validatePathSegments(ref.Namespace) == nil && c.objectExists(ctx, resourcePath(ref.Kind, ref.Namespace), ref.Name)
 }
 
 // ServiceSelector returns the labels by which a Service selects its pods.
 func ServiceSelector(ctx context.Context, client *Client, namespace, name string) (map[string]string, error) {
-	if err := segments(namespace, name); err != nil {
+	if err := validatePathSegments(namespace, name); err != nil {
 		return nil, err
 	}
 	data, err := client.get(ctx, "/api/v1/namespaces/"+url.PathEscape(namespace)+"/services/"+url.PathEscape(name), nil)
 	if err != nil {
-		return nil, subjectError(err, fmt.Sprintf("services %q not found in namespace %q", name, namespace), fmt.Sprintf("get services in namespace %q", namespace))
+		return nil, wrapRequestError(err, fmt.Sprintf("services %q not found in namespace %q", name, namespace), fmt.Sprintf("get services in namespace %q", namespace))
 	}
 	var service struct {
 		Spec struct {

@@ -22,34 +22,36 @@ const maxManagerDepth = 6
 // argoNamespaces are where Argo CD is usually installed. They are tried if Applications cannot be listed in all namespaces.
 var argoNamespaces = []string{"argocd", "openshift-gitops"}
 
-// managersOf reads, in the background, the custom resources that generate an object, and keeps their outlines. A failed read is not
+// readManagers reads, in the background, the custom resources that generate an object, and keeps their outlines. A failed read is not
 // a gap in the report: only a fix needs them, and the fix reports it.
-func (c *collector) managersOf(ctx context.Context, object *metav1.ObjectMeta, depth int) {
+func (c *collector) readManagers(ctx context.Context, object *metav1.ObjectMeta, depth int) {
 	if c.objectsOnly || depth == maxManagerDepth {
 		return
 	}
 	for _, ref := range values.References(object) {
-		if segments(ref.Name, cmp.Or(ref.Namespace, "any"), ref.GroupResource().Group) != nil || !c.first("manager "+ref.APIVersion+" "+ref.String()) {
+		if validatePathSegments(ref.Name, cmp.Or(ref.Namespace, "any"), ref.GroupResource().Group) != nil || !c.firstTime("manager "+ref.APIVersion+" "+ref.String()) {
 			continue
 		}
 		c.work.Go(func() {
-			source := c.manager(ctx, ref)
+			source := c.fetchManager(ctx, ref)
 			c.mu.Lock()
 			c.managers = append(c.managers, source)
 			c.mu.Unlock()
 			if !source.HoldsValues() || len(source.Parts) > 0 { // plain manifests are in Git, whatever applies their Application
-				c.managersOf(ctx, &source.Metadata, depth+1)
+				c.readManagers(ctx, &source.Metadata, depth+1)
 			}
 		})
 	}
 }
 
-func (c *collector) manager(ctx context.Context, ref objectref.Object) values.Source {
+// fetchManager fetches a custom resource that manages a workload, such as an Argo CD Application, and returns its outline. On failure, the
+// result's Unread says why.
+func (c *collector) fetchManager(ctx context.Context, ref objectref.Object) values.Source {
 	var source values.Source
 	var data []byte
-	api, resource, err := c.discover(ctx, ref)
+	api, resource, err := c.discoverResource(ctx, ref)
 	if err == nil {
-		data, err = c.customObject(ctx, api, resource, ref)
+		data, err = c.getCustomObject(ctx, api, resource, ref)
 	}
 	if err == nil {
 		source, err = values.FromObject(data)
@@ -68,8 +70,8 @@ func (c *collector) manager(ctx context.Context, ref objectref.Object) values.So
 
 var errNoManager = errors.New("it was not found in this cluster")
 
-// discover returns the path of the reference's API version, or else of the preferred one, and the resource of its kind.
-func (c *collector) discover(ctx context.Context, ref objectref.Object) (api string, resource metav1.APIResource, err error) {
+// discoverResource returns the path of the reference's API version, or else of the preferred one, and the resource of its kind.
+func (c *collector) discoverResource(ctx context.Context, ref objectref.Object) (api string, resource metav1.APIResource, err error) {
 	group, version, _ := strings.Cut(ref.APIVersion, "/")
 	api = "/apis/" + url.PathEscape(group)
 	if version == "" {
@@ -81,18 +83,20 @@ func (c *collector) discover(ctx context.Context, ref objectref.Object) (api str
 	}
 	var list metav1.APIResourceList
 	api += "/" + url.PathEscape(version)
-	if err = segments(version); err == nil {
+	if err = validatePathSegments(version); err == nil {
 		err = c.getJSON(ctx, api, nil, &list)
 	}
 	for _, r := range list.APIResources {
-		if r.Kind == ref.Kind && segments(r.Name) == nil { // a subresource has a slash
+		if r.Kind == ref.Kind && validatePathSegments(r.Name) == nil { // a subresource has a slash
 			return api, r, nil
 		}
 	}
 	return "", resource, cmp.Or(err, errNoManager)
 }
 
-func (c *collector) customObject(ctx context.Context, api string, resource metav1.APIResource, ref objectref.Object) ([]byte, error) {
+// getCustomObject fetches a custom resource. If its namespace is unknown, it searches all namespaces by name, and then Argo CD's usual
+// ones.
+func (c *collector) getCustomObject(ctx context.Context, api string, resource metav1.APIResource, ref objectref.Object) ([]byte, error) {
 	plural := "/" + url.PathEscape(resource.Name)
 	in := func(namespace string) ([]byte, error) {
 		return c.client.get(ctx, api+"/namespaces/"+url.PathEscape(namespace)+plural+"/"+url.PathEscape(ref.Name), nil)

@@ -23,7 +23,7 @@ const (
 func Names(ctx context.Context, client *Client, resource, namespace string) []string {
 	switch resource {
 	case Pods:
-		if segments(namespace) != nil {
+		if validatePathSegments(namespace) != nil {
 			return nil
 		}
 		return client.names(ctx, podsPath(namespace))
@@ -32,9 +32,9 @@ func Names(ctx context.Context, client *Client, resource, namespace string) []st
 	case NodePools:
 		return client.names(ctx, nodePoolsPath)
 	case Agents:
-		return client.agents(ctx)
+		return client.listViaCandidates(ctx)
 	}
-	if kind, ok := workload.Selectable(resource); ok && segments(namespace) == nil {
+	if kind, ok := workload.Selectable(resource); ok && validatePathSegments(namespace) == nil {
 		return client.names(ctx, resourcePath(kind, namespace))
 	}
 	return nil

@@ -25,8 +25,8 @@ const (
 // policies are the resources that limit a pod's requests and limits, or react to a change of them.
 var policies = []string{"limitranges", "resourcequotas", hpas}
 
-// groupPath is the path of a policy's API group.
-func groupPath(resource string) string {
+// policyAPIPath returns the API path prefix for LimitRanges, ResourceQuotas or HPAs.
+func policyAPIPath(resource string) string {
 	switch resource {
 	case hpas:
 		return "/apis/autoscaling/v2/"
@@ -36,52 +36,53 @@ func groupPath(resource string) string {
 	return "/api/v1/"
 }
 
-// namespace reads, in the background, the RBAC permissions and policies that a fix in the namespace is checked against.
-func (c *collector) namespace(ctx context.Context, name string) {
+// readNamespaceConstraints reads, in the background, the RBAC permissions and policies that a fix in the namespace is checked against.
+func (c *collector) readNamespaceConstraints(ctx context.Context, name string) {
 	if c.objectsOnly {
 		return
 	}
-	c.permissions(ctx, name)
+	c.readPermissions(ctx, name)
 	for _, resource := range policies {
-		c.policy(ctx, resource, name)
+		c.readNamespacePolicy(ctx, resource, name)
 	}
 }
 
-// policy lists a resource in one namespace, in the background.
-func (c *collector) policy(ctx context.Context, resource, namespace string) {
-	path := groupPath(resource) + "namespaces/" + url.PathEscape(namespace) + "/" + resource
+// readNamespacePolicy lists a namespace's LimitRanges, ResourceQuotas or HPAs in the background, unless they were already listed.
+func (c *collector) readNamespacePolicy(ctx context.Context, resource, namespace string) {
+	path := policyAPIPath(resource) + "namespaces/" + url.PathEscape(namespace) + "/" + resource
 	// wasListed would be wrong here: the scale-down collector lists HPAs concurrently, and RBAC may deny that list but allow this
 	// one.
-	if _, inAll := c.asked.Load(groupPath(resource) + resource); inAll || segments(namespace) != nil || !c.first(path) {
+	if _, inAll := c.asked.Load(policyAPIPath(resource) + resource); inAll || validatePathSegments(namespace) != nil || !c.firstTime(path) {
 		return
 	}
 	c.work.Go(func() {
 		if err := c.list(ctx, resource, path, nil, own); err != nil {
-			c.gap("cluster/"+resource+".json", err, "list "+resource+" in namespace "+namespace)
+			c.recordGap("cluster/"+resource+".json", err, "list "+resource+" in namespace "+namespace)
 		} else if len(c.itemsOf(resource, namespace)) == 0 { // else an empty namespace would look like one that was not listed
 			c.builder.Gap(snapshot.Gap{Path: "cluster/" + resource + "/" + namespace, Reason: snapshot.ReasonNotFound, Detail: "the namespace has none"})
 		}
 	})
 }
 
-// allPolicies lists each policy resource cluster-wide. If that fails, policy lists it in each relevant namespace.
-func (c *collector) allPolicies(ctx context.Context) {
+// readAllPolicies lists LimitRanges, ResourceQuotas and HPAs cluster-wide. If that fails, readNamespacePolicy lists them in each relevant
+// namespace.
+func (c *collector) readAllPolicies(ctx context.Context) {
 	var reading sync.WaitGroup
 	for _, resource := range policies {
 		reading.Go(func() {
-			if c.list(ctx, resource, groupPath(resource)+resource, nil, own) == nil {
+			if c.list(ctx, resource, policyAPIPath(resource)+resource, nil, own) == nil {
 				c.settle(resource, nil)
-				c.asked.Store(groupPath(resource)+resource, true)
+				c.asked.Store(policyAPIPath(resource)+resource, true)
 			}
 		})
 	}
 	reading.Wait()
 }
 
-// permissions records, in the background, the user's RBAC rules in a namespace, including cluster-wide ones. The API server does not
+// readPermissions records, in the background, the user's RBAC rules in a namespace, including cluster-wide ones. The API server does not
 // persist the review. A failure is not a gap: it only means that no fix is marked as forbidden.
-func (c *collector) permissions(ctx context.Context, namespace string) {
-	if segments(namespace) != nil || !c.first(rulesReviews+"/"+namespace) {
+func (c *collector) readPermissions(ctx context.Context, namespace string) {
+	if validatePathSegments(namespace) != nil || !c.firstTime(rulesReviews+"/"+namespace) {
 		return
 	}
 	c.work.Go(func() {

@@ -41,20 +41,20 @@ func (c *collector) nodeObjects(ctx context.Context, names map[string]bool, aske
 	found := map[string]nodeObject{}
 	for name := range names {
 		each.Go(func() {
-			if err := segments(name); err != nil {
-				c.fail(name, err)
+			if err := validatePathSegments(name); err != nil {
+				c.recordSubjectError(name, err)
 				return
 			}
 			object := nodeObject{asked: slices.Contains(asked, name)}
 			if object.asked {
-				object.data, object.err = c.getNode(required(ctx), name)
+				object.data, object.err = c.getNode(withoutIdleTimeout(ctx), name)
 			}
 			if hasStatus(object.err, http.StatusNotFound) {
-				c.fail(name, nodeGoneError(fmt.Sprintf("nodes %q not found", name)))
+				c.recordSubjectError(name, nodeGoneError(fmt.Sprintf("nodes %q not found", name)))
 				return
 			}
-			if err := object.err; err != nil && !hasAnyStatus(err) {
-				c.fail(name, subjectError(err, "", "get nodes"))
+			if err := object.err; err != nil && !isStatusError(err) {
+				c.recordSubjectError(name, wrapRequestError(err, "", "get nodes"))
 				return
 			}
 			mu.Lock()
@@ -82,8 +82,8 @@ func (c *collector) poolsFor(ctx context.Context, node []byte) {
 	if c.readsRemoval || json.Unmarshal(node, &object) != nil || object.Labels[karpenter.NodePoolLabel] == "" {
 		return
 	}
-	if c.first(NodePools) {
-		c.work.Go(func() { _, _ = c.pools(ctx) }) // a failure leaves a gap
+	if c.firstTime(NodePools) {
+		c.work.Go(func() { _, _ = c.readNodePools(ctx) }) // a failure leaves a gap
 	}
 }
 
@@ -97,7 +97,7 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 			object.data, object.err = c.getNode(ctx, name)
 		}
 		if object.err != nil {
-			c.nodeGap(name, "cluster/nodes.json", object.err, "get nodes")
+			c.recordNodeGap(name, "cluster/nodes.json", object.err, "get nodes")
 		} else {
 			c.poolsFor(ctx, object.data)
 		}
@@ -110,7 +110,7 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	}
 	needsOnlyUsage := c.counting.needsOnlyUsage(name)
 	if !needsOnlyUsage {
-		part.Go(func() { c.events(ctx, "default", "Node", name) })
+		part.Go(func() { c.readObjectEvents(ctx, "default", "Node", name) })
 	}
 	part.Go(func() {
 		if needsOnlyUsage { // its pods are there
@@ -123,7 +123,7 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 		}
 		if err := c.list(ctx, "pods", "/api/v1/pods", query, as); err != nil {
 			// A path of its own: the pods of other nodes may well be there.
-			c.gap("nodes/"+name+"/pods.json", err, "list pods of all namespaces")
+			c.recordGap("nodes/"+name+"/pods.json", err, "list pods of all namespaces")
 		}
 	})
 	asked := map[string]string{"configz.json": "configz", "stats-summary.json": "stats/summary"}
@@ -164,7 +164,7 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	}
 	all := c.nodeFiles(ctx, name, object.data, configz, silent)
 	if c.nodes.access != AccessAPI {
-		c.readPodsAgain(ctx, name)
+		c.refreshPods(ctx, name)
 	}
 	if !atOnce {
 		c.readLogs(ctx, name, silent)
@@ -177,12 +177,12 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	switch {
 	case all, counts:
 	case silent != nil:
-		c.gap("nodes/"+name+"/"+metricsFile, silent, proxyRight)
+		c.recordGap("nodes/"+name+"/"+metricsFile, silent, proxyRight)
 	default:
 		_, _ = c.kubelet(ctx, name, metricsFile, "metrics/cadvisor", trimMetrics)
 	}
 	if object.err != nil && object.asked && !c.told(name) {
-		c.fail(name, subjectError(object.err, "", "get nodes"))
+		c.recordSubjectError(name, wrapRequestError(object.err, "", "get nodes"))
 	}
 }
 
@@ -203,7 +203,7 @@ func (c *collector) kubelet(ctx context.Context, node, file, endpoint string, ke
 		err = c.builder.Add("nodes/"+node+"/"+file, data)
 	}
 	if err != nil {
-		c.gap("nodes/"+node+"/"+file, err, proxyRight)
+		c.recordGap("nodes/"+node+"/"+file, err, proxyRight)
 		return nil, err
 	}
 	c.mu.Lock()

@@ -27,7 +27,7 @@ type nodeAccess struct {
 	required bool
 	pods     *nodePods
 	scope    reader.Scope
-	pauses   pauses
+	pauses   sampleSchedule
 	asNeeded bool
 	mark     uint32
 	without  func(node, why string)
@@ -42,7 +42,7 @@ type nodeAccess struct {
 }
 
 func newNodeAccess(ctx context.Context, client *Client, want Request) *nodeAccess {
-	a := &nodeAccess{access: want.Access, required: want.AccessRequired, scope: scopeOf(want), pauses: pauses{sample: want.NodePods.Sample}, asNeeded: want.NodePods.AsNeeded && !want.Bundle, mark: want.NodePods.Mark, without: want.Without, execSlot: make(chan struct{}, 2*parallel), exec: map[string]func() []nodepod.Right{}}
+	a := &nodeAccess{access: want.Access, required: want.AccessRequired, scope: scopeOf(want), pauses: sampleSchedule{sample: want.NodePods.Sample}, asNeeded: want.NodePods.AsNeeded && !want.Bundle, mark: want.NodePods.Mark, without: want.Without, execSlot: make(chan struct{}, 2*parallel), exec: map[string]func() []nodepod.Right{}}
 	a.programs = newProgramAccess(want)
 	if want.Access == AccessNode {
 		a.pods = newNodePods(ctx, client, want.NodePods)
@@ -72,7 +72,7 @@ func (c *collector) nodeFiles(ctx context.Context, node string, object, configz 
 	var err error
 	switch c.nodes.access {
 	case AccessNode:
-		if c.sparesTimer(node) {
+		if c.shouldSkipDebugPod(node) {
 			c.missingNode(node, &refusedError{text: sparedTimer})
 			return false
 		}
@@ -110,7 +110,7 @@ func (c *collector) failedOnNode(path string, err error, request string) {
 func (c *collector) isFailedRead(err error) bool {
 	var refused *refusedError
 	impossible := errors.As(err, &refused) && refused.code == 0 // by the platform or on a full node
-	return err != nil && (isLinkFailure(err) || (c.nodes.required && !impossible))
+	return err != nil && (isConnectionFailure(err) || (c.nodes.required && !impossible))
 }
 
 // readNode reads a node by a node pod. It is an error only if that told nothing.
@@ -125,7 +125,7 @@ func (c *collector) readNode(ctx context.Context, node string, object []byte) er
 		pods.ResetsTimer(node)
 	}
 	o := c.options(node)
-	_, after := c.nodes.pauses.of(node)
+	_, after := c.nodes.pauses.forNode(node)
 	reading, kubelet, err := c.nodes.pods.read(ctx, node, after, o)
 	if len(reading.Samples)+len(reading.Once) == 0 {
 		return err
@@ -137,8 +137,8 @@ func (c *collector) readNode(ctx context.Context, node string, object []byte) er
 
 // options are what is read of a node.
 func (c *collector) options(node string) reader.Options {
-	o := reader.Options{Scope: c.nodes.scope, Programs: c.programsOn(node), Mark: c.nodes.mark}
-	o.Sample, _ = c.nodes.pauses.of(node)
+	o := reader.Options{Scope: c.nodes.scope, Programs: c.programsToInspect(node), Mark: c.nodes.mark}
+	o.Sample, _ = c.nodes.pauses.forNode(node)
 	if o.Scope == reader.Pods {
 		for _, name := range c.nodes.subjects.on(node) {
 			o.Pods = append(o.Pods, c.podUID(name))

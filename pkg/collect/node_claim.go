@@ -13,7 +13,7 @@ const NodeClaims = "nodeclaims.karpenter.sh"
 
 // NodeOfClaim is the status.nodeName of a NodeClaim, "" until its node has registered.
 func NodeOfClaim(ctx context.Context, client *Client, name string) (string, error) {
-	if err := segments(name); err != nil {
+	if err := validatePathSegments(name); err != nil {
 		return "", err
 	}
 	data, err := client.get(ctx, "/apis/karpenter.sh/v1/nodeclaims/"+url.PathEscape(name), nil)
@@ -21,7 +21,7 @@ func NodeOfClaim(ctx context.Context, client *Client, name string) (string, erro
 		return "", nodeGoneError(fmt.Sprintf("%s %q not found", NodeClaims, name))
 	}
 	if err != nil {
-		return "", subjectError(err, "", "get "+NodeClaims)
+		return "", wrapRequestError(err, "", "get "+NodeClaims)
 	}
 	var claim struct {
 		Status struct {

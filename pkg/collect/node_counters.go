@@ -22,15 +22,15 @@ const (
 	shortSeconds = 1   // in which some task waited for memory, since the cgroup was made
 )
 
-// pauses records how each node is sampled for rates: twice, or once if the kubelet's counters replace the first sample.
-type pauses struct {
+// sampleSchedule records how each node is sampled for rates: twice, or once if the kubelet's counters replace the first sample.
+type sampleSchedule struct {
 	mu     sync.Mutex
 	sample time.Duration
 	after  map[string]time.Time // of those read once, by node
 }
 
-// of returns the time between a node's two samples. For a single sample it returns 0, and the earliest time to take it.
-func (p *pauses) of(node string) (sample time.Duration, after time.Time) {
+// forNode returns the time between a node's two samples. For a single sample it returns 0, and the earliest time to take it.
+func (p *sampleSchedule) forNode(node string) (sample time.Duration, after time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if after, once := p.after[node]; once {
@@ -39,7 +39,8 @@ func (p *pauses) of(node string) (sample time.Duration, after time.Time) {
 	return p.sample, time.Time{}
 }
 
-func (p *pauses) once(node string, after time.Time) {
+// setSingleSample schedules only one sample of a node, to be taken after the given time.
+func (p *sampleSchedule) setSingleSample(node string, after time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.after == nil {
@@ -57,7 +58,7 @@ func (a *nodeAccess) readsCountersFirst() bool {
 // skipSecondSample skips a node's second sample if the kubelet has recent counters for all selected pods. The single sample is then delayed until one
 // interval after those counters, by the node's clock.
 func (c *collector) skipSecondSample(node string, configz, metrics []byte, received time.Time) {
-	sample, _ := c.nodes.pauses.of(node)
+	sample, _ := c.nodes.pauses.forNode(node)
 	groups, _ := kubeletstats.ReadPaths(string(metrics))
 	var now time.Time
 	for _, g := range groups {
@@ -75,12 +76,12 @@ func (c *collector) skipSecondSample(node string, configz, metrics []byte, recei
 		c.mu.Lock()
 		object := c.lists["pods"][name.Namespace+"/"+name.Name].object
 		c.mu.Unlock()
-		for _, path := range groupsOf(targetsOf(name, object, configz)) {
+		for _, path := range cgroupPathsOf(targetsOf(name, object, configz)) {
 			g, found := groups[path]
-			if !found || now.Sub(g.At) > maxCounterAge || shortOfMemory(g) {
+			if !found || now.Sub(g.At) > maxCounterAge || isShortOfMemory(g) {
 				return
 			}
-			if shortOfCPU(g) {
+			if isShortOfCPU(g) {
 				c.nodes.programs.delayed.Store(node, true)
 			}
 			if g.At.After(last) {
@@ -88,11 +89,11 @@ func (c *collector) skipSecondSample(node string, configz, metrics []byte, recei
 			}
 		}
 	}
-	c.nodes.pauses.once(node, received.Add(last.Add(sample).Sub(now)))
+	c.nodes.pauses.setSingleSample(node, received.Add(last.Add(sample).Sub(now)))
 }
 
-// groupsOf returns the cgroups of running containers and of their pods. Only those have rates.
-func groupsOf(targets []target) []string {
+// cgroupPathsOf returns the cgroups of running containers and of their pods. Only those have rates.
+func cgroupPathsOf(targets []target) []string {
 	var out []string
 	for _, t := range targets {
 		own := strings.TrimPrefix(t.folder, cgroupFolder)
@@ -101,12 +102,14 @@ func groupsOf(targets []target) []string {
 	return out
 }
 
-// shortOfCPU reports whether a cgroup was throttled in 5% of its periods, or waited for a CPU half as long as it ran.
-func shortOfCPU(g kubeletstats.Counters) bool {
+// isShortOfCPU reports whether a cgroup was throttled in 5% of its periods, or waited for a CPU half as long as it ran.
+func isShortOfCPU(g kubeletstats.Counters) bool {
 	return g.Throttled > g.Periods/20 || g.CPUWaiting > max(1, g.CPU/2)
 }
 
-func shortOfMemory(g kubeletstats.Counters) bool {
+// isShortOfMemory reports whether a cgroup uses at least 80% of its memory limit, and has either stalled on memory for a second or has no
+// PSI data.
+func isShortOfMemory(g kubeletstats.Counters) bool {
 	return g.Limit > 0 && g.Memory >= shortShare*g.Limit && !(g.MemoryWaiting < shortSeconds) // true for NaN: the kubelet reports no PSI
 }
 

@@ -71,7 +71,7 @@ func TestPauses(t *testing.T) {
 			if run.nodes.readsCountersFirst() {
 				run.skipSecondSample("n1", nil, []byte(c.metrics), now)
 			}
-			pause, after := run.nodes.pauses.of("n1")
+			pause, after := run.nodes.pauses.forNode("n1")
 			if pause != c.pause || pause == 0 && after.Sub(now) != c.wait {
 				t.Errorf("a pause of %s, or one sample in %s", pause, after.Sub(now))
 			}

@@ -61,7 +61,7 @@ func (c *collector) readContainers(ctx context.Context, node string, configz []b
 		c.mu.Unlock()
 		targets = append(targets, targetsOf(name, object, configz)...)
 	}
-	sample, after := c.nodes.pauses.of(node)
+	sample, after := c.nodes.pauses.forNode(node)
 	if len(targets) != 1 {
 		sample, after = 0, time.Time{} // a sample has one moment, which several containers do not share
 	}
@@ -78,7 +78,7 @@ func (c *collector) readContainers(ctx context.Context, node string, configz []b
 			}
 			c.nodes.execSlot <- struct{}{} // those that hold one end with ctx
 			defer func() { <-c.nodes.execSlot }()
-			readings[i], errs[i] = c.readContainer(ctx, t, configz, reader.Options{Sample: sample, Programs: c.programsIn(node, t, len(targets) == 1)})
+			readings[i], errs[i] = c.readContainer(ctx, t, configz, reader.Options{Sample: sample, Programs: c.programsForExec(node, t, len(targets) == 1)})
 		})
 	}
 	all.Wait()
@@ -109,7 +109,7 @@ func (c *collector) keepContainer(node string, t target, r reader.Reading, faile
 		}
 		read := snapshot.FailedRead{Gap: snapshot.Gap{Path: path.Join(base, "root", t.folder), Reason: reason, Detail: detail}}
 		inPlaceOfDebugPod := c.nodes.access != AccessExec
-		if isLinkFailure(failed) || (!inPlaceOfDebugPod && c.isFailedRead(failed)) {
+		if isConnectionFailure(failed) || (!inPlaceOfDebugPod && c.isFailedRead(failed)) {
 			read.Request = "exec in a container"
 		}
 		c.builder.FailedRead(read)
@@ -134,7 +134,7 @@ func (c *collector) keepContainer(node string, t target, r reader.Reading, faile
 			name := strings.TrimPrefix(strings.TrimPrefix(f.Path, cgroupFolder), own)
 			at := path.Join(base, folder, "root", t.folder, name)
 			if err := c.builder.Add(at, f.Data); err != nil {
-				c.gap(at, err, "")
+				c.recordGap(at, err, "")
 			}
 		}
 		missing(folder+"/root", snapshot.ReasonNotFound, wholeFolder)

@@ -87,7 +87,7 @@ func (t nodeTree) missing(name, reason, detail string) {
 
 func (t nodeTree) add(name string, data []byte) {
 	if err := t.builder.Add(t.base+name, maskNodeFile(name, data)); err != nil {
-		t.gap(t.base+name, err, "")
+		t.recordGap(t.base+name, err, "")
 		return
 	}
 	t.here[name] = true

@@ -19,30 +19,30 @@ var podControllers = []struct{ kind, resource, path string }{
 	{"ReplicationController", "replicationcontrollers", "/api/v1/replicationcontrollers"},
 }
 
-// forNodeGroups lists the controller kinds that pods refer to, and the DRA objects. Call it after listing the pods, or a new pod
+// readClusterAutoscalerInputs lists the controller kinds that pods refer to, and the DRA objects. Call it after listing the pods, or a new pod
 // would seem to have lost its controller.
-func (c *collector) forNodeGroups(ctx context.Context) {
+func (c *collector) readClusterAutoscalerInputs(ctx context.Context) {
 	var part sync.WaitGroup
 	defer part.Wait()
 	for _, list := range podControllers {
 		c.mu.Lock()
 		read := c.complete[list.resource]
 		c.mu.Unlock()
-		if !read && c.mentions("pods", `"kind":"`+list.kind+`"`) {
+		if !read && c.anyObjectContains("pods", `"kind":"`+list.kind+`"`) {
 			part.Go(func() { _ = c.whole(ctx, list.resource, list.path, "") })
 		}
 	}
 	if err := c.list(ctx, resourceSlices, draAPI+resourceSlices, nil, ofCluster); err != nil {
-		c.gapUnlessDenied("cluster/"+resourceSlices+".json", err, rightToList(resourceSlices))
+		c.recordGapUnlessDenied("cluster/"+resourceSlices+".json", err, rightToList(resourceSlices))
 		return
 	}
-	if c.settle(resourceSlices, nil); c.mentions(resourceSlices, `"nodeName"`) {
+	if c.settle(resourceSlices, nil); c.anyObjectContains(resourceSlices, `"nodeName"`) {
 		_ = c.whole(ctx, resourceClaims, draAPI+resourceClaims, "")
 	}
 }
 
-// mentions reports whether the JSON of any collected object of a resource contains the text.
-func (c *collector) mentions(resource, text string) bool {
+// anyObjectContains reports whether the JSON of any collected object of a resource contains the text.
+func (c *collector) anyObjectContains(resource, text string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, it := range c.lists[resource] {
@@ -53,8 +53,9 @@ func (c *collector) mentions(resource, text string) bool {
 	return false
 }
 
-// replicaSetBeside and jobBeside drop the pod spec before the costly redaction: a cluster can have tens of thousands of each.
-func replicaSetBeside(l listed) (string, json.RawMessage, error) {
+// trimReplicaSet returns the key and redacted JSON of a listed ReplicaSet. It drops the pod spec before the costly redaction, because a
+// cluster can have tens of thousands.
+func trimReplicaSet(l listed) (string, json.RawMessage, error) {
 	var set appsv1.ReplicaSet
 	if err := l.decode(&set); err != nil {
 		return "", nil, err
@@ -63,7 +64,8 @@ func replicaSetBeside(l listed) (string, json.RawMessage, error) {
 	return redactTyped(set, "replicasets")
 }
 
-func jobBeside(l listed) (string, json.RawMessage, error) {
+// trimJob returns the key and redacted JSON of a listed Job. It drops the pod spec before the costly redaction.
+func trimJob(l listed) (string, json.RawMessage, error) {
 	var job batchv1.Job
 	if err := l.decode(&job); err != nil {
 		return "", nil, err
@@ -72,6 +74,7 @@ func jobBeside(l listed) (string, json.RawMessage, error) {
 	return redactTyped(job, "jobs")
 }
 
+// redactTyped encodes an API object and redacts it as an item of a cluster-wide list.
 func redactTyped(object any, resource string) (key string, raw json.RawMessage, err error) {
 	if raw, err = json.Marshal(object); err == nil {
 		raw, key, err = redact(raw, resource, ofCluster)

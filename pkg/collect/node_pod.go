@@ -73,7 +73,7 @@ func newNodePods(ctx context.Context, client *Client, o NodePods) *nodePods {
 	p := &nodePods{NodePods: o, run: ctx, client: client, slot: make(chan struct{}, maxNodePods), denied: sync.OnceValue(func() []nodepod.Right {
 		return client.denied(ctx, o.Namespace, nodepod.Rights)
 	})}
-	p.left = p.warn
+	p.left = p.warnNotDeleted
 	return p
 }
 
@@ -100,7 +100,7 @@ func (p *nodePods) read(ctx context.Context, node string, after time.Time, want 
 		if err := waitUntil(ctx, after); err != nil {
 			return err
 		}
-		reading, err = p.client.readIn(ctx, at.namespace, at.pod, at.container, at.reader(want))
+		reading, err = p.client.readIn(ctx, at.namespace, at.pod, at.container, at.readerOptions(want))
 		return err
 	})
 	return reading, kubelet, err
@@ -126,11 +126,11 @@ type place struct {
 // is there. Ctx bounds the time until it runs.
 func (p *nodePods) with(ctx context.Context, run nodepod.Run, use func(place) error) error {
 	if p.Via != (nodepod.Via{}) {
-		return p.through(ctx, run.Node, use)
+		return p.withViaPod(ctx, run.Node, use)
 	}
 	var found nodeCapacity
 	var looked sync.WaitGroup
-	looked.Go(func() { found = p.look(ctx, run.Node) })
+	looked.Go(func() { found = p.checkCapacity(ctx, run.Node) })
 	denied := p.denied()
 	looked.Wait()
 	if found.platform.NoDebugPod { // before permissions, which would not help
@@ -140,7 +140,7 @@ func (p *nodePods) with(ctx context.Context, run nodepod.Run, use func(place) er
 		return &deniedError{denied, p.Namespace}
 	}
 	if found.room.Full() {
-		return found.full()
+		return found.podLimitError()
 	}
 	run.AsksNothing, run.Kubelet.Dir, run.SELinuxType = !found.room.Fits(), found.kubelet, found.platform.SELinuxType
 	run.Kubelet.Devices = run.Kubelet.Devices && found.devices
@@ -154,7 +154,7 @@ func (p *nodePods) with(ctx context.Context, run nodepod.Run, use func(place) er
 		case !errors.As(err, &refused):
 			return err
 		case refused.lack == corev1.ResourcePods:
-			return found.full()
+			return found.podLimitError()
 		case run.AsksNothing:
 			return err
 		default: // others were faster, or the kubelet counts what is not to be seen

@@ -15,9 +15,9 @@ import (
 // maxFailureReasons limits the event list requests, one per reason, because each makes the API server read all events.
 const maxFailureReasons = 4
 
-// eventsOfFailedPods reads the events about pods that the kubelets of some nodes rejected or evicted. Controllers delete such
+// readFailedPodEvents reads the events about pods that the kubelets of some nodes rejected or evicted. Controllers delete such
 // pods, so only events show how many there were. Nothing is requested for nodes without a sign of either.
-func (c *collector) eventsOfFailedPods(ctx context.Context, nodes []string) {
+func (c *collector) readFailedPodEvents(ctx context.Context, nodes []string) {
 	var reading sync.WaitGroup
 	for _, reason := range c.failureReasons(nodes) {
 		reading.Go(func() {
@@ -37,7 +37,7 @@ func (c *collector) eventsOfFailedPods(ctx context.Context, nodes []string) {
 				return err
 			})
 			if err != nil {
-				c.gap("cluster/events.json", err, "list events of all namespaces")
+				c.recordGap("cluster/events.json", err, "list events of all namespaces")
 			}
 		})
 	}

@@ -37,8 +37,8 @@ var (
 	errCreationUnknown  = errors.New("it is unknown whether it was created")
 )
 
-// isSame reports whether now is the debug pod that this run created: by UID, or by labels if the create response was lost.
-func isSame(pod, now *corev1.Pod) bool {
+// isSameDebugPod reports whether now is the debug pod that this run created: by UID, or by labels if the create response was lost.
+func isSameDebugPod(pod, now *corev1.Pod) bool {
 	if pod.UID != "" {
 		return now.UID == pod.UID
 	}
@@ -72,7 +72,7 @@ func (c *Client) removePod(ctx context.Context, pod *corev1.Pod) error {
 				return nil
 			}
 			last, pause = errCreationUnknown, pollInterval
-		case err == nil && !isSame(pod, now):
+		case err == nil && !isSameDebugPod(pod, now):
 			return nil
 		case err == nil:
 			created = true
@@ -91,6 +91,7 @@ func (c *Client) removePod(ctx context.Context, pod *corev1.Pod) error {
 	}
 }
 
+// deletePod sends one request to delete the pod with this UID, without a grace period.
 func (c *Client) deletePod(ctx context.Context, pod *corev1.Pod, uid types.UID) error {
 	ctx, cancel := context.WithTimeout(ctx, removal)
 	defer cancel()
@@ -101,8 +102,8 @@ func (c *Client) deletePod(ctx context.Context, pod *corev1.Pod, uid types.UID) 
 	return err
 }
 
-// warn warns of a debug pod that could not be deleted.
-func (p *nodePods) warn(pod *corev1.Pod, err error) {
+// warnNotDeleted warns of a debug pod that could not be deleted.
+func (p *nodePods) warnNotDeleted(pod *corev1.Pod, err error) {
 	if p.Warn == nil {
 		return
 	}

@@ -32,13 +32,13 @@ func (t *Top) Record(pods []corev1.Pod) map[string]error {
 	var nodes []string
 	for i := range pods {
 		node := pods[i].Spec.NodeName
-		if node == "" || segments(node) != nil {
+		if node == "" || validatePathSegments(node) != nil {
 			continue
 		}
 		if !slices.Contains(nodes, node) {
 			nodes = append(nodes, node)
 		}
-		if !hasEnded(pods[i].Status.Phase) {
+		if !isTerminalPhase(pods[i].Status.Phase) {
 			uids[node] = append(uids[node], cgroup.PodUID(&pods[i]))
 		}
 	}
@@ -63,7 +63,7 @@ func (t *Top) Record(pods []corev1.Pod) map[string]error {
 func (t *Top) RecorderIsStarting() bool {
 	return t.streams != nil && slices.ContainsFunc(t.streams.recorded, func(node string) bool {
 		n := t.streams.of[node]
-		return n != nil && n.pod != nil && !closed(n.pod.ready) && !closed(n.pod.ended)
+		return n != nil && n.pod != nil && !isClosed(n.pod.ready) && !isClosed(n.pod.ended)
 	})
 }
 
@@ -77,7 +77,7 @@ func (n *nodeStream) record(pods []string) error {
 	}
 	slices.Sort(pods)
 	n.recording.Store(&pods)
-	if p := n.pod; p != nil && closed(p.ended) {
+	if p := n.pod; p != nil && isClosed(p.ended) {
 		if n.drop(); !p.ran || p.age() <= youth {
 			n.failed, n.again = p.err, time.Now().Add(abstinence)
 		}
@@ -87,7 +87,7 @@ func (n *nodeStream) record(pods []string) error {
 		return n.failed
 	case n.pod == nil:
 		n.pod = n.open(recorderStart, nil)
-	case n.next != nil && closed(n.next.ready) && !closed(n.next.ended):
+	case n.next != nil && isClosed(n.next.ready) && !isClosed(n.next.ended):
 		n.pod.cancel()
 		n.pod, n.next = n.next, nil
 	case n.pod.age() > renewal: // the node has no capacity for a second debug pod
@@ -98,7 +98,7 @@ func (n *nodeStream) record(pods []string) error {
 	return nil
 }
 
-func closed(c <-chan struct{}) bool {
+func isClosed(c <-chan struct{}) bool {
 	select {
 	case <-c:
 		return true
@@ -120,9 +120,9 @@ type nodeRecorder struct {
 	processes   int
 }
 
-// detail decides what the next sample reads. Searching for processes is the most expensive step, so it is frequent only just after a
+// nextSampleDetail decides what the next sample reads. Searching for processes is the most expensive step, so it is frequent only just after a
 // start, when they change most.
-func (r *nodeRecorder) detail(pods []string, now time.Time) reader.Detail {
+func (r *nodeRecorder) nextSampleDetail(pods []string, now time.Time) reader.Detail {
 	const longestPause, processesPerInterval = 5 * time.Second, 32
 	changed := !slices.Equal(pods, r.pods)
 	searchDue := now.Sub(r.found) >= min(max(r.seen.Youngest/4, 2*recordInterval), longestPause)
@@ -142,7 +142,7 @@ func (r *nodeRecorder) sample(ctx context.Context, samples *reader.Samples, pods
 		return nil
 	}
 	now := time.Now()
-	d := r.detail(pods, now)
+	d := r.nextSampleDetail(pods, now)
 	reading, err := samples.Record(pods, d)
 	if err != nil || ctx.Err() != nil {
 		return err
@@ -153,7 +153,7 @@ func (r *nodeRecorder) sample(ctx context.Context, samples *reader.Samples, pods
 	}
 	files, processes := map[string][]byte{}, 0
 	for _, f := range sample.Files {
-		if files[f.Path] = f.Data; isStatus(f.Path) {
+		if files[f.Path] = f.Data; isProcStatusFile(f.Path) {
 			processes++
 		}
 	}
@@ -167,7 +167,7 @@ func (r *nodeRecorder) sample(ctx context.Context, samples *reader.Samples, pods
 	return nil
 }
 
-func isStatus(file string) bool { return path.Base(file) == "status" }
+func isProcStatusFile(file string) bool { return path.Base(file) == "status" }
 
 // redactRuns keeps only the runs in selected namespaces. It returns nil if the record is invalid.
 func redactRuns(data []byte, asked func(namespace string) bool) []byte {

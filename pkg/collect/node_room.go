@@ -28,8 +28,9 @@ type nodeCapacity struct {
 	platform platform.Platform
 }
 
-// room reads a node and its pods just before a debug pod is created. If RBAC denies that, the capacity is unknown and the kubelet decides.
-func (c *Client) room(ctx context.Context, node string) (nodeCapacity, error) {
+// fetchNodeCapacity reads a node and its pods, and returns its free capacity for a debug pod. If RBAC denies that, the capacity is unknown
+// and the kubelet decides.
+func (c *Client) fetchNodeCapacity(ctx context.Context, node string) (nodeCapacity, error) {
 	var object corev1.Node
 	data, err := c.get(ctx, nodePath(node), nil)
 	if err == nil {
@@ -43,7 +44,7 @@ func (c *Client) room(ctx context.Context, node string) (nodeCapacity, error) {
 	}
 	found := nodeCapacity{room: nodepod.NewRoom(&object), devices: deviceplugin.MayRunOn(&object), platform: platform.Of(&object)}
 	kubelet := kubeletdir.New(&object)
-	err = c.podsOf(ctx, "/api/v1/pods", node, func(pod *corev1.Pod) {
+	err = c.eachPodOnNode(ctx, "/api/v1/pods", node, func(pod *corev1.Pod) {
 		found.room.Take(pod)
 		found.agents.Add(pod)
 		kubelet.Add(pod)
@@ -55,10 +56,10 @@ func (c *Client) room(ctx context.Context, node string) (nodeCapacity, error) {
 	return found, nil
 }
 
-// look returns a node's free capacity. It warns if the debug pod has a critical priority and the node is or may be full, because the kubelet
-// would evict a pod for it.
-func (p *nodePods) look(ctx context.Context, node string) nodeCapacity {
-	found, err := p.client.room(ctx, node)
+// checkCapacity returns a node's free capacity. It warns if the debug pod has a critical priority and the node is or may be full, because
+// the kubelet would evict a pod for it.
+func (p *nodePods) checkCapacity(ctx context.Context, node string) nodeCapacity {
+	found, err := p.client.fetchNodeCapacity(ctx, node)
 	critical := nodepod.Critical(p.PriorityClass)
 	switch {
 	case !critical || p.Warn == nil || ctx.Err() != nil:
@@ -71,8 +72,8 @@ func (p *nodePods) look(ctx context.Context, node string) nodeCapacity {
 	return found
 }
 
-// podsOf calls take for each pod under a list path that is scheduled to the node.
-func (c *Client) podsOf(ctx context.Context, path, node string, take func(*corev1.Pod)) error {
+// eachPodOnNode calls take for each pod under a list path that is scheduled to the node.
+func (c *Client) eachPodOnNode(ctx context.Context, path, node string, take func(*corev1.Pod)) error {
 	query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", node).String()}, "resourceVersion": {"0"}}
 	return c.each(ctx, path, query, wholeObjects, func(l listed) error {
 		var pod corev1.Pod
@@ -87,8 +88,8 @@ func (c *Client) podsOf(ctx context.Context, path, node string, take func(*corev
 	})
 }
 
-// full is the error for a node at its pod limit.
-func (r nodeCapacity) full() error {
+// podLimitError is the error for a node at its pod limit.
+func (r nodeCapacity) podLimitError() error {
 	has := "the node has " + r.room.Maximum() + " and cannot start a debug pod"
 	if flags := r.agents.Flags(); flags != "" {
 		return fmt.Errorf("%s; %s reads its files through an existing pod", has, flags)

@@ -65,7 +65,7 @@ func (s *streams) left(pod *corev1.Pod, err error) {
 			}
 		}
 		if err != nil {
-			s.pods.warn(pod, err)
+			s.pods.warnNotDeleted(pod, err)
 		}
 	})
 }
@@ -220,7 +220,7 @@ func (n *nodeStream) open(start time.Duration, before *streamPod) *streamPod {
 		p.err = n.pods.with(starting, nodepod.Run{Node: n.node, Life: nodepod.MaxLife}, func(at place) error {
 			p.ran, p.kubelet = true, at.kubelet
 			o := reader.Options{Scope: reader.Table, Mark: n.pods.Mark, Records: n.runs != nil, Programs: reader.Programs{CommandLines: n.inspect}}
-			return n.pods.client.sampleIn(ctx, at.namespace, at.pod, at.container, at.reader(o), func(ctx context.Context, samples *reader.Samples) error {
+			return n.pods.client.sampleIn(ctx, at.namespace, at.pod, at.container, at.readerOptions(o), func(ctx context.Context, samples *reader.Samples) error {
 				return n.serve(ctx, p, samples)
 			})
 		})

@@ -12,22 +12,23 @@ import (
 
 const sparedTimer = "no debug pod was started, because it would restart consolidateAfter; use --access=node"
 
-// sparesTimer reports whether to skip the debug pod on a healthy Karpenter node, because it would restart consolidateAfter.
-func (c *collector) sparesTimer(name string) bool {
+// shouldSkipDebugPod reports whether to skip the debug pod on a healthy Karpenter node, because it would restart consolidateAfter. If so,
+// it calls the SparedTimer callback.
+func (c *collector) shouldSkipDebugPod(name string) bool {
 	pods, node := c.nodes.pods, c.nodeObject(name)
 	if pods.SparedTimer == nil || node == nil || node.Labels[poolLabel] == "" {
 		return false
 	}
-	if slices.ContainsFunc(node.Status.Conditions, isSymptom) || c.hasUnhealthyPod(name) {
+	if slices.ContainsFunc(node.Status.Conditions, isUnhealthyCondition) || c.hasUnhealthyPod(name) {
 		return false
 	}
 	pods.SparedTimer(name)
 	return true
 }
 
-// isSymptom reports whether a kubelet condition shows a problem. Other conditions are ignored, because node monitoring agents add
+// isUnhealthyCondition reports whether a kubelet condition shows a problem. Other conditions are ignored, because node monitoring agents add
 // some that are True for a healthy node.
-func isSymptom(c corev1.NodeCondition) bool {
+func isUnhealthyCondition(c corev1.NodeCondition) bool {
 	switch c.Type {
 	case corev1.NodeReady:
 		return c.Status != corev1.ConditionTrue

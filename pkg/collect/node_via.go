@@ -13,17 +13,17 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
 )
 
-// viaPod returns the running pod that --via selects on a node, and its containers that mount the node's files.
-func (c *Client) viaPod(ctx context.Context, node string, via nodepod.Via) (*corev1.Pod, []nodepod.View, error) {
+// findViaPod returns the running pod that --via selects on a node, and its containers that mount the node's files.
+func (c *Client) findViaPod(ctx context.Context, node string, via nodepod.Via) (*corev1.Pod, []nodepod.View, error) {
 	path := "/api/v1/pods"
 	if via.Namespace != "" {
-		if err := segments(via.Namespace); err != nil {
+		if err := validatePathSegments(via.Namespace); err != nil {
 			return nil, nil, err
 		}
 		path = podsPath(via.Namespace)
 	}
 	var found []*corev1.Pod
-	err := c.podsOf(ctx, path, node, func(pod *corev1.Pod) {
+	err := c.eachPodOnNode(ctx, path, node, func(pod *corev1.Pod) {
 		if via.Names(pod) && pod.Status.Phase == corev1.PodRunning {
 			found = append(found, pod)
 		}
@@ -39,7 +39,7 @@ func (c *Client) viaPod(ctx context.Context, node string, via nodepod.Via) (*cor
 		return nil, nil, fmt.Errorf("--via=%s exists in namespaces %s and %s: specify one", via, found[0].Namespace, found[1].Namespace)
 	}
 	pod := found[len(found)-1] // a DaemonSet may have two during a rollout
-	if err := segments(pod.Namespace, pod.Name); err != nil {
+	if err := validatePathSegments(pod.Namespace, pod.Name); err != nil {
 		return nil, nil, err
 	}
 	views := nodepod.Views(&pod.Spec)
@@ -49,16 +49,16 @@ func (c *Client) viaPod(ctx context.Context, node string, via nodepod.Via) (*cor
 	return pod, views, nil
 }
 
-// through calls use with the pod that --via names on the node, trying each container until one has a shell.
-func (p *nodePods) through(ctx context.Context, node string, use func(place) error) error {
-	pod, views, err := p.client.viaPod(ctx, node, p.Via)
+// withViaPod calls use with the pod that --via names on the node, trying each container until one has a shell.
+func (p *nodePods) withViaPod(ctx context.Context, node string, use func(place) error) error {
+	pod, views, err := p.client.findViaPod(ctx, node, p.Via)
 	if err != nil {
 		return err
 	}
 	if denied := p.client.denied(ctx, pod.Namespace, nodepod.ExecRights); len(denied) > 0 {
 		return &deniedError{denied, pod.Namespace}
 	}
-	found, _ := p.client.room(ctx, node) // on failure, the default kubelet directory is assumed
+	found, _ := p.client.fetchNodeCapacity(ctx, node) // on failure, the default kubelet directory is assumed
 	for _, view := range views {
 		err = use(place{namespace: pod.Namespace, pod: pod.Name, container: view.Container, root: view.Root, kubelet: nodepod.Kubelet{Dir: found.kubelet, Devices: found.devices}})
 		if !errors.Is(err, errNoShell) {
@@ -71,8 +71,8 @@ func (p *nodePods) through(ctx context.Context, node string, use func(place) err
 	return nil
 }
 
-// reader adds the root and kubelet directory of this place to the reader's options.
-func (at place) reader(o reader.Options) reader.Options {
+// readerOptions returns o with the paths at which this container sees the node's root and the kubelet's directory.
+func (at place) readerOptions(o reader.Options) reader.Options {
 	if at.of != "" {
 		return nodepod.Reader(string(at.of), at.kubelet, o)
 	}
@@ -80,8 +80,8 @@ func (at place) reader(o reader.Options) reader.Options {
 	return o
 }
 
-// agents returns, as --via values, the DaemonSets whose pods mount their node's files.
-func (c *Client) agents(ctx context.Context) []string {
+// listViaCandidates returns, as --via values, the DaemonSets whose pods mount their node's files.
+func (c *Client) listViaCandidates(ctx context.Context) []string {
 	var names []string
 	_ = c.each(ctx, "/apis/apps/v1/daemonsets", nil, wholeObjects, func(l listed) error {
 		var set appsv1.DaemonSet

@@ -16,9 +16,9 @@ const (
 	withProvisioners = karpenterGroup + "/v1alpha5"
 )
 
-// pools reads Karpenter's NodePools in the version that the API server serves, and returns that version's API path. Before Karpenter 0.32 it
-// reads Provisioners.
-func (c *collector) pools(ctx context.Context) (version string, err error) {
+// readNodePools reads Karpenter's NodePools in the version that the API server serves, and returns that version's API path. Before
+// Karpenter 0.32 it reads Provisioners.
+func (c *collector) readNodePools(ctx context.Context) (version string, err error) {
 	version = karpenterGroup + "/v1"
 	err = c.list(ctx, NodePools, nodePoolsPath, nil, ofCluster)
 	if hasStatus(err, http.StatusForbidden) { // RBAC also denies a resource that does not exist, but every user can read discovery

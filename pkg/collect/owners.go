@@ -15,22 +15,22 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// owners reads a pod's owner chain, whose templates and update strategies decide whether a fix reaches the pod.
-func (c *collector) owners(ctx context.Context, pod *metav1.ObjectMeta) {
-	c.controllerOf(ctx, pod)
-	c.vpaOf(ctx, pod)
+// readOwnerChain reads a pod's owner chain, whose templates and update strategies decide whether a fix reaches the pod.
+func (c *collector) readOwnerChain(ctx context.Context, pod *metav1.ObjectMeta) {
+	c.readController(ctx, pod)
+	c.readVPAs(ctx, pod)
 	// The pod's name and labels lead to its Deployment even if the ReplicaSet cannot be read.
 	if ref, owned := workload.Of(pod); owned {
-		c.owner(ctx, ref)
+		c.readOwner(ctx, ref)
 	}
 }
 
 const vpas = "verticalpodautoscalers"
 
-// vpaOf lists, in the background, the VerticalPodAutoscalers of a pod's namespace. In a cluster without VPA, RBAC denies that to
+// readVPAs lists, in the background, the VerticalPodAutoscalers of a pod's namespace. In a cluster without VPA, RBAC denies that to
 // most users, so a denial is a gap only if a VPA has updated the pod. If the list fails, that VPA is fetched by name, which needs
 // only get.
-func (c *collector) vpaOf(ctx context.Context, pod *metav1.ObjectMeta) {
+func (c *collector) readVPAs(ctx context.Context, pod *metav1.ObjectMeta) {
 	name, _ := workload.VPAUpdates(pod)
 	if metav1.GetControllerOfNoCopy(pod) != nil {
 		c.listVPAs(ctx, pod.Namespace, name, name != "" || pod.Annotations["vpaInPlaceUpdated"] != "")
@@ -39,26 +39,26 @@ func (c *collector) vpaOf(ctx context.Context, pod *metav1.ObjectMeta) {
 
 func (c *collector) listVPAs(ctx context.Context, namespace, name string, updated bool) {
 	path := "/apis/autoscaling.k8s.io/v1/namespaces/" + url.PathEscape(namespace) + "/" + vpas
-	if segments(namespace) != nil || !c.first(fmt.Sprint(path, name, updated)) {
+	if validatePathSegments(namespace) != nil || !c.firstTime(fmt.Sprint(path, name, updated)) {
 		return
 	}
 	c.work.Go(func() {
 		err := c.list(ctx, vpas, path, nil, own)
-		if err != nil && name != "" && segments(name) == nil {
+		if err != nil && name != "" && validatePathSegments(name) == nil {
 			var data []byte
 			if data, err = c.client.get(ctx, path+"/"+url.PathEscape(name), nil); err == nil {
 				err = c.keepAsked(vpas, types.NamespacedName{Namespace: namespace, Name: name}, data)
 			}
 		}
 		if err != nil && (updated || !refuses(err)) && !hasStatus(err, http.StatusNotFound) {
-			c.gap("cluster/"+vpas+".json", err, "list "+vpas+".autoscaling.k8s.io in namespace "+namespace)
+			c.recordGap("cluster/"+vpas+".json", err, "list "+vpas+".autoscaling.k8s.io in namespace "+namespace)
 		}
 	})
 }
 
-// controllerOf reads the controller of an object, and the custom resources that it is generated from.
-func (c *collector) controllerOf(ctx context.Context, object *metav1.ObjectMeta) {
-	c.managersOf(ctx, object, 0)
+// readController reads the controller of an object, and the custom resources that it is generated from.
+func (c *collector) readController(ctx context.Context, object *metav1.ObjectMeta) {
+	c.readManagers(ctx, object, 0)
 	by := metav1.GetControllerOfNoCopy(object)
 	if by == nil {
 		return
@@ -66,20 +66,20 @@ func (c *collector) controllerOf(ctx context.Context, object *metav1.ObjectMeta)
 	group, _, _ := strings.Cut(by.APIVersion, "/")
 	for _, kind := range append(workload.Kinds(), workload.CronJob) {
 		if kind.Kind == by.Kind && kind.Group == group {
-			c.owner(ctx, workload.Ref{Kind: kind, Namespace: object.Namespace, Name: by.Name})
+			c.readOwner(ctx, workload.Ref{Kind: kind, Namespace: object.Namespace, Name: by.Name})
 		}
 	}
 }
 
-// owner reads one workload in the background, then its controller. A deleted workload is not recorded as a gap.
-func (c *collector) owner(ctx context.Context, ref workload.Ref) {
+// readOwner reads one workload in the background, then its controller. A deleted workload is not recorded as a gap.
+func (c *collector) readOwner(ctx context.Context, ref workload.Ref) {
 	path := resourcePath(ref.Kind, ref.Namespace) + "/" + url.PathEscape(ref.Name)
-	if segments(ref.Namespace, ref.Name) != nil || !c.first(path) {
+	if validatePathSegments(ref.Namespace, ref.Name) != nil || !c.firstTime(path) {
 		return
 	}
 	c.work.Go(func() {
 		name := types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}
-		data := c.kept(ref.Kind.Resource, name)
+		data := c.storedObject(ref.Kind.Resource, name)
 		if data == nil {
 			var err error
 			if data, err = c.client.get(ctx, path, nil); err == nil {
@@ -87,21 +87,21 @@ func (c *collector) owner(ctx context.Context, ref workload.Ref) {
 			}
 			if err != nil {
 				if !hasStatus(err, http.StatusNotFound) {
-					c.gap("cluster/"+ref.Kind.Resource+".json", err, "get "+ref.Kind.QualifiedResource()+" in namespace "+ref.Namespace)
+					c.recordGap("cluster/"+ref.Kind.Resource+".json", err, "get "+ref.Kind.QualifiedResource()+" in namespace "+ref.Namespace)
 				}
 				return
 			}
 		}
 		var object metav1.PartialObjectMetadata
 		if json.Unmarshal(data, &object) == nil {
-			c.controllerOf(ctx, &object.ObjectMeta)
-			c.releaseOf(ctx, &object.ObjectMeta)
+			c.readController(ctx, &object.ObjectMeta)
+			c.readReleaseWorkloads(ctx, &object.ObjectMeta)
 		}
 	})
 }
 
-// kept is an object that was already read in full, or nil.
-func (c *collector) kept(resource string, name types.NamespacedName) []byte {
+// storedObject returns the JSON of an object that was already read in full, or nil.
+func (c *collector) storedObject(resource string, name types.NamespacedName) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if it := c.lists[resource][name.String()]; it.rank == own {
@@ -110,9 +110,9 @@ func (c *collector) kept(resource string, name types.NamespacedName) []byte {
 	return nil
 }
 
-// sharedRead starts a read when it is first called, and gives every caller its result. Unlike with sync.OnceValue, they wait on a channel,
+// onceValue returns a function that calls read once, and gives every caller its result. Unlike with sync.OnceValue, they wait on a channel,
 // which tests with a simulated clock need.
-func sharedRead[T any](read func() T) func() T {
+func onceValue[T any](read func() T) func() T {
 	var started atomic.Bool
 	var result T
 	done := make(chan struct{})
@@ -126,8 +126,8 @@ func sharedRead[T any](read func() T) func() T {
 	}
 }
 
-// first reports whether this is the run's first call with this key, so that each read happens once.
-func (c *collector) first(what string) bool {
+// firstTime reports whether this is the run's first call with this key, so that each read happens once.
+func (c *collector) firstTime(what string) bool {
 	_, asked := c.asked.LoadOrStore(what, true)
 	return !asked
 }

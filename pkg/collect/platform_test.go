@@ -25,7 +25,7 @@ func TestDenialThatNoRoleCanLift(t *testing.T) {
 		}
 	}
 	const inNamespace = `events is forbidden: User "ada" cannot list resource "events" in API group "" in the namespace "a": closed`
-	if reason, detail := denial(inNamespace, "list events"); reason != snapshot.ReasonForbidden || !strings.HasSuffix(detail, "(closed)") {
+	if reason, detail := describeForbidden(inNamespace, "list events"); reason != snapshot.ReasonForbidden || !strings.HasSuffix(detail, "(closed)") {
 		t.Errorf("a list: %s, %s", reason, detail)
 	}
 }

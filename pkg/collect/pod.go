@@ -16,24 +16,25 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// pod reads a pod that was asked for; node is the one it is on.
-func (c *collector) pod(ctx context.Context, name types.NamespacedName) (node string, err error) {
-	if err := segments(name.Namespace, name.Name); err != nil {
+// readNamedPod fetches and stores a pod that the user named, starts reading its owners and policies, and returns the name of its node. The
+// error for a missing pod suggests what may have been meant.
+func (c *collector) readNamedPod(ctx context.Context, name types.NamespacedName) (node string, err error) {
+	if err := validatePathSegments(name.Namespace, name.Name); err != nil {
 		return "", err
 	}
 	pods := "/api/v1/namespaces/" + url.PathEscape(name.Namespace) + "/pods"
-	c.namespace(ctx, name.Namespace)
-	data, err := c.client.get(required(ctx), pods+"/"+url.PathEscape(name.Name), nil)
+	c.readNamespaceConstraints(ctx, name.Namespace)
+	data, err := c.client.get(withoutIdleTimeout(ctx), pods+"/"+url.PathEscape(name.Name), nil)
 	if hasStatus(err, http.StatusNotFound) {
 		notFound := fmt.Sprintf("pods %q not found in namespace %q", name.Name, name.Namespace)
 		// Its events outlive it for an hour. An empty list records that it is gone, and not merely unread.
 		c.touch("pods")
-		c.work.Go(func() { c.eventsOnce(ctx, name) })
+		c.work.Go(func() { c.readPodEventsOnce(ctx, name) })
 		if others := c.client.namespacesWith(ctx, "/api/v1/pods", name.Name); len(others) > 0 {
 			notFound += "; it exists in namespace " + strings.Join(others, ", ")
-		} else if c.client.has(ctx, "/api/v1/nodes", name.Name) {
+		} else if c.client.objectExists(ctx, "/api/v1/nodes", name.Name) {
 			notFound += "; for the node, use node/" + name.Name
-		} else if c.client.has(ctx, resourcePath(workload.Deployment, name.Namespace), name.Name) {
+		} else if c.client.objectExists(ctx, resourcePath(workload.Deployment, name.Namespace), name.Name) {
 			notFound += "; for the Deployment, use deploy/" + name.Name
 		} else {
 			if near := workload.Nearest(c.client.names(ctx, pods), name.Name); len(near) > 0 {
@@ -44,7 +45,7 @@ func (c *collector) pod(ctx context.Context, name types.NamespacedName) (node st
 		return "", otherObjectError{podGoneError(notFound)}
 	}
 	if err != nil {
-		return "", subjectError(err, "", fmt.Sprintf("get pods in namespace %q", name.Namespace))
+		return "", wrapRequestError(err, "", fmt.Sprintf("get pods in namespace %q", name.Namespace))
 	}
 	var pod struct {
 		Metadata metav1.ObjectMeta `json:"metadata"`
@@ -65,20 +66,20 @@ func (c *collector) pod(ctx context.Context, name types.NamespacedName) (node st
 	if err := c.keepAsked("pods", name, data); err != nil {
 		return "", err
 	}
-	c.owners(ctx, &pod.Metadata)
-	c.work.Go(func() { c.peerRemovals(ctx, &pod.Metadata, false) })
+	c.readOwnerChain(ctx, &pod.Metadata)
+	c.work.Go(func() { c.readPeerRemovals(ctx, &pod.Metadata, false) })
 	if by := metav1.GetControllerOfNoCopy(&pod.Metadata); by != nil && by.Kind == "DaemonSet" && pod.Status.Phase == corev1.PodPending {
-		c.work.Go(func() { c.events(ctx, name.Namespace, by.Kind, by.Name) }) // of pods before it that failed
+		c.work.Go(func() { c.readObjectEvents(ctx, name.Namespace, by.Kind, by.Name) }) // of pods before it that failed
 	}
-	c.notice(name.Namespace, &corev1.PodSpec{NodeName: pod.Spec.NodeName, Volumes: pod.Spec.Volumes},
+	c.notePendingPod(name.Namespace, &corev1.PodSpec{NodeName: pod.Spec.NodeName, Volumes: pod.Spec.Volumes},
 		&corev1.PodStatus{Phase: pod.Status.Phase, Conditions: pod.Status.Conditions, InitContainerStatuses: pod.Status.InitContainerStatuses, ContainerStatuses: pod.Status.ContainerStatuses})
 	if pod.Spec.NodeName != "" {
-		return pod.Spec.NodeName, segments(pod.Spec.NodeName)
+		return pod.Spec.NodeName, validatePathSegments(pod.Spec.NodeName)
 	}
 	return pod.Spec.NodeName, err
 }
 
-// otherObjectError is for the name of a pod that another object has.
+// otherObjectError says that a pod was not found, but that another object has its name.
 type otherObjectError struct{ podGoneError }
 
 func (e otherObjectError) Unwrap() error { return e.podGoneError }
@@ -96,9 +97,9 @@ func onlyResizes(entries []metav1.ManagedFieldsEntry) (resizes []metav1.ManagedF
 	return resizes
 }
 
-// notice records whether a pod is unschedulable or may be waiting for a volume, so that the objects that explain it are
+// notePendingPod records whether a pod is unschedulable or may be waiting for a volume, so that the objects that explain it are
 // collected too.
-func (c *collector) notice(namespace string, spec *corev1.PodSpec, status *corev1.PodStatus) {
+func (c *collector) notePendingPod(namespace string, spec *corev1.PodSpec, status *corev1.PodStatus) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if mayWaitForVolume(spec, status) {
@@ -120,21 +121,21 @@ func mayWaitForVolume(spec *corev1.PodSpec, status *corev1.PodStatus) bool {
 	if spec.NodeName == "" || status.Phase != corev1.PodPending {
 		return false
 	}
-	if slices.ContainsFunc(status.InitContainerStatuses, pastCreation) || slices.ContainsFunc(status.ContainerStatuses, pastCreation) {
+	if slices.ContainsFunc(status.InitContainerStatuses, startWasAttempted) || slices.ContainsFunc(status.ContainerStatuses, startWasAttempted) {
 		return false
 	}
 	return slices.ContainsFunc(spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.Ephemeral != nil })
 }
 
-// pastCreation reports whether the kubelet has tried to start a container, which it does only after mounting the volumes.
-func pastCreation(s corev1.ContainerStatus) bool {
+// startWasAttempted reports whether the kubelet has tried to start a container, which it does only after mounting the volumes.
+func startWasAttempted(s corev1.ContainerStatus) bool {
 	waiting := s.State.Waiting
 	return waiting == nil || (waiting.Reason != "ContainerCreating" && waiting.Reason != "PodInitializing")
 }
 
-// claims reads the PersistentVolumeClaims and their events in namespaces where a pod waits for a volume, and the PersistentVolumes. With
-// alreadyListed it reads only the events.
-func (c *collector) claims(ctx context.Context, alreadyListed bool) {
+// readVolumeClaims reads the PersistentVolumeClaims and their events in namespaces where a pod waits for a volume, and the
+// PersistentVolumes. With alreadyListed it reads only the events.
+func (c *collector) readVolumeClaims(ctx context.Context, alreadyListed bool) {
 	for namespace := range c.unbound {
 		within := "/api/v1/namespaces/" + url.PathEscape(namespace)
 		c.work.Go(func() {
@@ -145,7 +146,7 @@ func (c *collector) claims(ctx context.Context, alreadyListed bool) {
 		}
 		c.work.Go(func() {
 			if err := c.list(ctx, "persistentvolumeclaims", within+"/persistentvolumeclaims", nil, own); err != nil {
-				c.gap("cluster/persistentvolumeclaims.json", err, "list persistentvolumeclaims in namespace "+namespace)
+				c.recordGap("cluster/persistentvolumeclaims.json", err, "list persistentvolumeclaims in namespace "+namespace)
 			}
 		})
 	}

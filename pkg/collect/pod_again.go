@@ -9,15 +9,15 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// readPodsAgain refreshes the selected pods on a node, because a container can be killed in the seconds that it takes to read the
-// node's files. If a pod is deleted, recreated or unreadable, the first copy is kept.
-func (c *collector) readPodsAgain(ctx context.Context, node string) {
+// refreshPods reads the selected pods on a node again, because a container can be killed in the seconds that it takes to read the node's
+// files. If a pod is deleted, recreated or unreadable, the first copy is kept.
+func (c *collector) refreshPods(ctx context.Context, node string) {
 	var each sync.WaitGroup
 	for _, name := range c.nodes.subjects.on(node) {
 		each.Go(func() {
 			data, err := c.client.get(ctx, "/api/v1/namespaces/"+url.PathEscape(name.Namespace)+"/pods/"+url.PathEscape(name.Name), nil)
 			if err == nil && c.replacePod(name, data) {
-				c.podEvents(ctx, name)
+				c.readPodEvents(ctx, name)
 			}
 		})
 	}

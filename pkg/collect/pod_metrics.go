@@ -24,8 +24,8 @@ const (
 	maxMetricsLists = 20
 )
 
-// usageOfUnmeasured falls back to the Metrics API for the selected pods whose node reported no usage.
-func (c *collector) usageOfUnmeasured(ctx context.Context) {
+// readFallbackMetrics falls back to the Metrics API for the selected pods whose node reported no usage.
+func (c *collector) readFallbackMetrics(ctx context.Context) {
 	var wanted []types.NamespacedName
 	for node := range c.unmeasured {
 		wanted = append(wanted, c.nodes.subjects.on(node)...)
@@ -34,22 +34,22 @@ func (c *collector) usageOfUnmeasured(ctx context.Context) {
 		c.mu.Lock()
 		for _, it := range c.lists["pods"] {
 			var pod corev1.Pod
-			if json.Unmarshal(it.object, &pod) == nil && c.unmeasured[pod.Spec.NodeName] && c.counting.wants(&pod) {
+			if json.Unmarshal(it.object, &pod) == nil && c.unmeasured[pod.Spec.NodeName] && c.counting.selectsPod(&pod) {
 				wanted = append(wanted, types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name})
 			}
 		}
 		c.mu.Unlock()
 	}
-	c.podMetrics(ctx, wanted)
+	c.readPodMetrics(ctx, wanted)
 }
 
-// podMetrics reads the pods' usage from the Metrics API, once per pod and run. The built-in view role allows that.
-func (c *collector) podMetrics(ctx context.Context, pods []types.NamespacedName) {
+// readPodMetrics reads the pods' usage from the Metrics API, once per pod and run. The built-in view role allows that.
+func (c *collector) readPodMetrics(ctx context.Context, pods []types.NamespacedName) {
 	ctx, cancel := context.WithTimeout(ctx, kubeletTimeout) // metrics-server may be down
 	defer cancel()
 	wanted, in := map[types.NamespacedName]bool{}, map[string][]string{}
 	for _, pod := range pods {
-		if segments(pod.Namespace) == nil && c.first(kubeletstats.PodMetrics+"/"+pod.String()) {
+		if validatePathSegments(pod.Namespace) == nil && c.firstTime(kubeletstats.PodMetrics+"/"+pod.String()) {
 			wanted[pod], in[pod.Namespace] = true, append(in[pod.Namespace], pod.Name)
 		}
 	}
@@ -64,7 +64,7 @@ func (c *collector) podMetrics(ctx context.Context, pods []types.NamespacedName)
 	}
 	if len(in) > maxMetricsLists {
 		if err := read("/pods", nil); !hasStatus(err, http.StatusForbidden) {
-			c.metricsGap(kubeletstats.PodMetrics, err, " of all namespaces")
+			c.recordMetricsGap(kubeletstats.PodMetrics, err, " of all namespaces")
 			return
 		}
 	}
@@ -80,22 +80,22 @@ func (c *collector) podMetrics(ctx context.Context, pods []types.NamespacedName)
 	}
 	reading.Wait()
 	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
-		c.metricsGap(kubeletstats.PodMetrics, errs[i], " in namespace "+namespaces[i])
+		c.recordMetricsGap(kubeletstats.PodMetrics, errs[i], " in namespace "+namespaces[i])
 	}
 }
 
-// metricsGap records why the Metrics API did not serve a resource.
-func (c *collector) metricsGap(resource string, err error, where string) {
+// recordMetricsGap records why the Metrics API did not serve a resource.
+func (c *collector) recordMetricsGap(resource string, err error, where string) {
 	switch file := "cluster/" + resource + ".json"; {
 	case hasStatus(err, http.StatusNotFound):
 		c.builder.Gap(snapshot.Gap{Path: file, Reason: snapshot.ReasonNotFound, Detail: "the cluster has no metrics-server"})
 	case err != nil:
-		c.gap(file, err, "list "+resource+where)
+		c.recordGap(file, err, "list "+resource+where)
 	}
 }
 
-// usage is what podMetrics has kept so far.
-func (c *collector) usage() map[kubeletstats.Cgroup]corev1.ResourceList {
+// storedPodMetrics returns the usage that has been read from the Metrics API so far, by container.
+func (c *collector) storedPodMetrics() map[kubeletstats.Cgroup]corev1.ResourceList {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var items []json.RawMessage

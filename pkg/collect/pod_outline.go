@@ -14,9 +14,9 @@ const (
 	fieldNodeName      = 10 // of the spec
 )
 
-// podOutline decodes only a pod's metadata, node name and status. The rest of the spec and managedFields are most of a pod's size,
+// decodePodOutline decodes only a pod's metadata, node name and status. The rest of the spec and managedFields are most of a pod's size,
 // and a scan rarely needs them. whole is true if nothing was skipped.
-func (l listed) podOutline() (pod *corev1.Pod, whole bool, err error) {
+func (l listed) decodePodOutline() (pod *corev1.Pod, whole bool, err error) {
 	pod = &corev1.Pod{}
 	if !l.protobuf {
 		return pod, true, l.decode(pod)
@@ -24,7 +24,7 @@ func (l listed) podOutline() (pod *corev1.Pod, whole bool, err error) {
 	err = eachField(l.data, func(number protowire.Number, field []byte) error {
 		switch number {
 		case fieldMetadata:
-			return pod.ObjectMeta.Unmarshal(before(field, fieldManagedFields))
+			return pod.ObjectMeta.Unmarshal(truncateAtField(field, fieldManagedFields))
 		case fieldSpec:
 			return eachField(field, func(number protowire.Number, field []byte) error {
 				if number == fieldNodeName {
@@ -40,8 +40,8 @@ func (l listed) podOutline() (pod *corev1.Pod, whole bool, err error) {
 	return pod, false, err
 }
 
-// before returns the part of a protobuf message that precedes a field. The API server writes fields in numeric order.
-func before(message []byte, field protowire.Number) []byte {
+// truncateAtField returns the part of a protobuf message that precedes a field. The API server writes fields in numeric order.
+func truncateAtField(message []byte, field protowire.Number) []byte {
 	for rest := message; len(rest) > 0; {
 		number, _, n := protowire.ConsumeField(rest)
 		if n < 0 {

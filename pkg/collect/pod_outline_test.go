@@ -20,8 +20,8 @@ func FuzzPodOutline(f *testing.F) {
 	}
 	f.Add(seed)
 	f.Fuzz(func(t *testing.T, data []byte) {
-		_, _, _ = listed{data, true}.podOutline()
-		_, _ = listed{data, true}.podHead()
+		_, _, _ = listed{data, true}.decodePodOutline()
+		_, _ = listed{data, true}.decodePodHead()
 
 		var pod corev1.Pod
 		if pod.Unmarshal(data) != nil {
@@ -33,10 +33,10 @@ func FuzzPodOutline(f *testing.F) {
 			return
 		}
 		want.ManagedFields, want.Spec = nil, corev1.PodSpec{NodeName: want.Spec.NodeName}
-		if got, _, err := (listed{sent, true}).podOutline(); err != nil || !equality.Semantic.DeepEqual(got, &want) {
+		if got, _, err := (listed{sent, true}).decodePodOutline(); err != nil || !equality.Semantic.DeepEqual(got, &want) {
 			t.Errorf("outline %v, %v; want %v", got, err, &want)
 		}
-		head, err := listed{sent, true}.podHead()
+		head, err := listed{sent, true}.decodePodHead()
 		if err != nil || head.Metadata.Name != want.Name || head.Metadata.Namespace != want.Namespace || head.Metadata.UID != want.UID ||
 			head.Spec.NodeName != want.Spec.NodeName || head.Status.Phase != want.Status.Phase {
 			t.Errorf("head %+v, %v; want that of %v", head, err, &want)

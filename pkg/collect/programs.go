@@ -38,16 +38,19 @@ func newProgramAccess(want Request) *programAccess {
 	}
 }
 
-func (a *programAccess) covers(container string) bool {
+// selectsContainer reports whether the processes of the named container are to be read.
+func (a *programAccess) selectsContainer(container string) bool {
 	return a.asked && (a.container == "" || a.container == container)
 }
 
-// statuses returns the statuses of a pod's selected containers.
-func (a *programAccess) statuses(pod *corev1.Pod) []corev1.ContainerStatus {
-	return slices.DeleteFunc(slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses), func(s corev1.ContainerStatus) bool { return !a.covers(s.Name) })
+// selectedStatuses returns the statuses of a pod's selected containers.
+func (a *programAccess) selectedStatuses(pod *corev1.Pod) []corev1.ContainerStatus {
+	return slices.DeleteFunc(slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses), func(s corev1.ContainerStatus) bool { return !a.selectsContainer(s.Name) })
 }
 
-func (a *programAccess) options(node string, ids []string) reader.Programs {
+// readerPrograms returns the reader's options for the processes of these pod UIDs and container IDs. Threads are read twice on a node where
+// a selected container is short of CPU.
+func (a *programAccess) readerPrograms(node string, ids []string) reader.Programs {
 	p := reader.Programs{IDs: ids, CommandLines: a.inspect}
 	if _, delayed := a.delayed.Load(node); delayed {
 		p.ThreadPause = threadPause
@@ -55,8 +58,8 @@ func (a *programAccess) options(node string, ids []string) reader.Programs {
 	return p
 }
 
-// askedPods decodes the selected pods on a node.
-func (c *collector) askedPods(node string) []*corev1.Pod {
+// selectedPodsOn decodes the selected pods on a node.
+func (c *collector) selectedPodsOn(node string) []*corev1.Pod {
 	if !c.nodes.programs.asked {
 		return nil
 	}
@@ -72,12 +75,12 @@ func (c *collector) askedPods(node string) []*corev1.Pod {
 	return pods
 }
 
-// programsOn selects the containers to inspect on a node. For a crashed container it selects a running replica on that node.
-func (c *collector) programsOn(node string) reader.Programs {
+// programsToInspect selects the containers to inspect on a node. For a crashed container it selects a running replica on that node.
+func (c *collector) programsToInspect(node string) reader.Programs {
 	a := c.nodes.programs
 	var ids []string
-	for _, pod := range c.askedPods(node) {
-		statuses := a.statuses(pod)
+	for _, pod := range c.selectedPodsOn(node) {
+		statuses := a.selectedStatuses(pod)
 		// The pod's UID also selects a container that restarts before the node is read.
 		whole := len(statuses) == len(pod.Spec.InitContainers)+len(pod.Spec.Containers) && len(pod.Spec.EphemeralContainers) == 0
 		if whole {
@@ -87,16 +90,16 @@ func (c *collector) programsOn(node string) reader.Programs {
 			switch {
 			case s.State.Running != nil && !whole:
 				ids = append(ids, cgroup.ContainerID(s.ContainerID))
-			case s.State.Running == nil && crashed(s):
-				ids = append(ids, c.replicaOn(node, pod, s.Name))
+			case s.State.Running == nil && hasCrashed(s):
+				ids = append(ids, c.replicaContainerID(node, pod, s.Name))
 			}
 		}
 	}
-	return a.options(node, ids)
+	return a.readerPrograms(node, ids)
 }
 
-// crashed reports whether a container's latest termination was an error.
-func crashed(s corev1.ContainerStatus) bool {
+// hasCrashed reports whether a container's latest termination was an error.
+func hasCrashed(s corev1.ContainerStatus) bool {
 	end := s.State.Terminated
 	if end == nil {
 		end = s.LastTerminationState.Terminated
@@ -104,8 +107,8 @@ func crashed(s corev1.ContainerStatus) bool {
 	return end != nil && (end.ExitCode != 0 || end.Reason == "OOMKilled")
 }
 
-// replicaOn returns the ID of the container in the first running replica on the node, or "".
-func (c *collector) replicaOn(node string, pod *corev1.Pod, container string) string {
+// replicaContainerID returns the ID of the container in the first running replica on the node, or "".
+func (c *collector) replicaContainerID(node string, pod *corev1.Pod, container string) string {
 	owner := metav1.GetControllerOfNoCopy(pod)
 	if owner == nil {
 		return ""
@@ -123,7 +126,7 @@ func (c *collector) replicaOn(node string, pod *corev1.Pod, container string) st
 		if json.Unmarshal(candidates[key], &replica) != nil || replica.Spec.NodeName != node || !program.StandsIn(&replica, pod, container) {
 			continue
 		}
-		for _, s := range c.nodes.programs.statuses(&replica) {
+		for _, s := range c.nodes.programs.selectedStatuses(&replica) {
 			if s.Name == container {
 				return cgroup.ContainerID(s.ContainerID)
 			}
@@ -132,12 +135,13 @@ func (c *collector) replicaOn(node string, pod *corev1.Pod, container string) st
 	return ""
 }
 
-// programsIn selects the processes of a container that a command runs in. Only a container that is read alone has the sample's clock.
-func (c *collector) programsIn(node string, t target, alone bool) reader.Programs {
-	if !c.nodes.programs.covers(t.container) {
+// programsForExec returns the reader's options for the processes of a container that is read by exec. Its threads are read twice only if it
+// is read alone, because only then does it have the sample's clock.
+func (c *collector) programsForExec(node string, t target, alone bool) reader.Programs {
+	if !c.nodes.programs.selectsContainer(t.container) {
 		return reader.Programs{}
 	}
-	p := c.nodes.programs.options(node, []string{t.id})
+	p := c.nodes.programs.readerPrograms(node, []string{t.id})
 	if !alone {
 		p.ThreadPause = 0
 	}
@@ -155,13 +159,13 @@ func (c *collector) keepProcesses(root string, t target, files []reader.File) {
 			continue
 		}
 		if err := c.builder.Add(at, maskNodeFile(at, f.Data)); err != nil {
-			c.gap(at, err, "")
+			c.recordGap(at, err, "")
 		}
 	}
 }
 
-// isContainerFile reports whether a file of a node is one that keepProcesses stores.
-func isContainerFile(file string) bool {
+// isContainerProcFile reports whether a path among a node's files is a /proc file that was read inside a container.
+func isContainerProcFile(file string) bool {
 	rest, inContainer := strings.CutPrefix(file, program.ContainerFolder(""))
 	_, inside, _ := strings.Cut(rest, "/")
 	return inContainer && strings.HasPrefix(inside, "proc/") && reader.Reads(inside)

@@ -26,7 +26,7 @@ func TestProgramsOnANode(t *testing.T) {
 			"shop/web-2": pod("web-2", "web", "n2", "running"), "shop/web-3": pod("web-3", "older", "n1", "running"),
 			"shop/web-4": pod("web-4", "web", "n1", "running"), "shop/web-5": pod("web-5", "web", "n1", "running"),
 		}
-		if got := c.programsOn("n1"); !slices.Equal(got.IDs, want) || got.CommandLines {
+		if got := c.programsToInspect("n1"); !slices.Equal(got.IDs, want) || got.CommandLines {
 			t.Errorf("container %q: %+v, want %v", container, got, want)
 		}
 	}
@@ -51,7 +51,7 @@ func TestProgramsByExec(t *testing.T) {
 	}
 	inside := "containers/" + containerID[:63] + "0/proc/1/"
 	for file, text := range map[string]string{"cmdline": "java MAIN -Xmx1g\n", "status": "Name:\tjava\n", "task/1/schedstat": "1 2 3\n"} {
-		if data, err := fs.ReadFile(snap.Node("n1").Files(), inside+file); string(data) != text || !isContainerFile(inside+file) {
+		if data, err := fs.ReadFile(snap.Node("n1").Files(), inside+file); string(data) != text || !isContainerProcFile(inside+file) {
 			t.Errorf("%s: %q, %v", file, data, err)
 		}
 	}

@@ -36,7 +36,7 @@ func redact(data []byte, resource string, as rank) (object json.RawMessage, key 
 		return nil, "", err
 	}
 	if as == own {
-		locateArguments(o, func([]any, string) bool { return true })
+		recordArgumentPositions(o, func([]any, string) bool { return true })
 	}
 	return redactObject(o, resource, as)
 }
@@ -129,7 +129,7 @@ func redactVariable(v map[string]any) {
 // sizing keeps the known programs and the sizing flags among a container's command or args, their locations, and the place of a
 // jar, main class or script. of is the program that they go to, if that is known.
 func sizing(arguments []any, of string) []any {
-	texts := textsOf(arguments)
+	texts := toStrings(arguments)
 	all := strings.Join(texts, " ")
 	command, words := program.ReduceFor(of, texts...)
 	words = append(words, otherJVMOptions(all)...)

@@ -11,11 +11,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// releaseOf reads, in the background, the other workloads of an object's Helm release in its namespace. A failure is not a gap in
+// readReleaseWorkloads reads, in the background, the other workloads of an object's Helm release in its namespace. A failure is not a gap in
 // the report: the fix does not claim to know what the chart renders, and its preview shows these workloads too.
-func (c *collector) releaseOf(ctx context.Context, object *metav1.ObjectMeta) {
+func (c *collector) readReleaseWorkloads(ctx context.Context, object *metav1.ObjectMeta) {
 	release := values.ReleaseOf(object)
-	if !c.readsReleases || release == "" || segments(object.Namespace) != nil || !c.first("release "+release+" in "+object.Namespace) {
+	if !c.readsReleases || release == "" || validatePathSegments(object.Namespace) != nil || !c.firstTime("release "+release+" in "+object.Namespace) {
 		return
 	}
 	query := url.Values{"labelSelector": {"app.kubernetes.io/managed-by=Helm"}}

@@ -74,17 +74,17 @@ const removalShare = 2
 // removal reads what decides whether nodes go, as much as is wanted.
 func (c *collector) removal(ctx context.Context, want Request) {
 	// These lists are the subject of the question, and large.
-	ctx = optional(ctx, removalShare, nil)
+	ctx = withIdleTimeout(ctx, removalShare, nil)
 	autoscaler := sync.OnceValue(func() bool { return c.autoscaler(ctx) })
 	var part sync.WaitGroup
 	defer part.Wait()
 	if want.Removal == WholeCluster {
 		part.Go(func() { autoscaler() })
-		part.Go(func() { _ = c.whole(ctx, hpas, groupPath(hpas)+hpas, "") }) // one would undo a fix that adds a replica
+		part.Go(func() { _ = c.whole(ctx, hpas, policyAPIPath(hpas)+hpas, "") }) // one would undo a fix that adds a replica
 	}
-	version, karpenter := c.pools(ctx)
+	version, karpenter := c.readNodePools(ctx)
 	if err := karpenter; err != nil && !hasStatus(err, http.StatusNotFound) {
-		c.fail(NodePools, subjectError(err, "", "list "+NodePools))
+		c.recordSubjectError(NodePools, wrapRequestError(err, "", "list "+NodePools))
 	}
 	served := !hasStatus(karpenter, http.StatusNotFound)
 	if want.Removal == BudgetsOnly {
@@ -100,13 +100,13 @@ func (c *collector) removal(ctx context.Context, want Request) {
 	if !served && !old && !autoscaled {
 		_ = c.whole(ctx, "poddisruptionbudgets", "/apis/policy/v1/poddisruptionbudgets", "") // a drain asks them too
 		if c.counting != nil {
-			c.count(ctx, false)
+			c.countPods(ctx, false)
 		}
 		return
 	}
 	for _, list := range cluster {
 		if list.resource == "pods" && c.counting != nil {
-			part.Go(func() { c.count(ctx, true) })
+			part.Go(func() { c.countPods(ctx, true) })
 			continue
 		}
 		if list.resource == "deployments" && want.Plan { // untrimmed: a plan lowers the requests in their templates
@@ -121,7 +121,7 @@ func (c *collector) removal(ctx context.Context, want Request) {
 		}
 	}
 	for _, kind := range want.Compared {
-		part.Go(func() { c.compared(ctx, kind) })
+		part.Go(func() { c.readComparedKind(ctx, kind) })
 	}
 	if autoscaled {
 		part.Go(func() { c.eventsBy(ctx, autoscalerSource) })
@@ -129,15 +129,15 @@ func (c *collector) removal(ctx context.Context, want Request) {
 	if served {
 		part.Go(func() {
 			_ = c.whole(ctx, "nodeclaims.karpenter.sh", version+"/nodeclaims", "")
-			c.nodeClasses(ctx, want.NodeClasses)
+			c.readNodeClasses(ctx, want.NodeClasses)
 		})
 	}
 	if h := want.History; h != nil && h.Since > 0 && !want.Removals {
 		if served {
-			part.Go(func() { c.controllerHistory(ctx, want, ofKarpenter, h.NodePools) })
+			part.Go(func() { c.readControllerHistory(ctx, want, ofKarpenter, h.NodePools) })
 		}
 		if autoscaled {
-			part.Go(func() { c.controllerHistory(ctx, want, ofAutoscaler, h.NodePools && !served) })
+			part.Go(func() { c.readControllerHistory(ctx, want, ofAutoscaler, h.NodePools && !served) })
 		}
 	}
 	// Both only add detail, so that a failure leaves no gap.
@@ -155,9 +155,9 @@ func (c *collector) removal(ctx context.Context, want Request) {
 		part.Go(func() { c.controllers(ctx, true) })
 	}
 	if part.Wait(); autoscaled {
-		c.forNodeGroups(ctx)
+		c.readClusterAutoscalerInputs(ctx)
 	}
-	c.emptiedNodes(ctx, want.NodeUsage)
+	c.readEmptiedNodeEvents(ctx, want.NodeUsage)
 }
 
 // budgets reads what the budgets of some pools, or of all, are counted over.
@@ -173,7 +173,7 @@ func (c *collector) budgets(ctx context.Context, version string, pools []string)
 	part.Go(func() { _ = c.whole(ctx, "nodes", "/api/v1/nodes", selector) })
 	part.Go(func() {
 		_ = c.whole(ctx, "nodeclaims.karpenter.sh", version+"/nodeclaims", selector)
-		c.shortLivedPods(ctx)
+		c.readPodsOfShortLivedNodes(ctx)
 	})
 	for _, kind := range []string{"NodePool", "NodeClaim"} {
 		part.Go(func() {
@@ -207,7 +207,7 @@ func (c *collector) settle(resource string, err error) {
 	case hasStatus(err, http.StatusNotFound):
 		c.builder.Gap(snapshot.Gap{Path: file, Reason: snapshot.ReasonNotFound, Detail: "the API server does not serve it"})
 	default:
-		c.gap(file, err, rightToList(resource))
+		c.recordGap(file, err, rightToList(resource))
 	}
 }
 
@@ -231,7 +231,7 @@ func (c *collector) eventsBy(ctx context.Context, component string) {
 
 func (c *collector) eventsOf(ctx context.Context, path, selector, right string) {
 	if err := c.list(ctx, "events", path, url.Values{"fieldSelector": {selector}}, own); err != nil {
-		c.gap("cluster/events.json", err, right)
+		c.recordGap("cluster/events.json", err, right)
 	}
 }
 
@@ -257,7 +257,7 @@ func (c *collector) autoscaler(ctx context.Context) bool {
 	case hasStatus(err, http.StatusNotFound):
 		c.builder.Gap(snapshot.Gap{Path: statusFile, Reason: snapshot.ReasonNotFound, Detail: "there is no such ConfigMap in " + namespace})
 	default:
-		c.gap(statusFile, err, "get configmaps/"+autoscalerStatus+" in namespace "+namespace)
+		c.recordGap(statusFile, err, "get configmaps/"+autoscalerStatus+" in namespace "+namespace)
 	}
 	return leased != "" // --write-status-configmap=false leaves only its arguments and events
 }
@@ -282,7 +282,7 @@ func (c *collector) leasedIn(ctx context.Context) string {
 	data, err := c.client.get(ctx, "/apis/coordination.k8s.io/v1/leases", url.Values{"fieldSelector": {"metadata.name=" + autoscalerSource}})
 	if err != nil {
 		if !hasStatus(err, http.StatusNotFound) {
-			c.gap("cluster/leases.json", err, "list leases.coordination.k8s.io of all namespaces")
+			c.recordGap("cluster/leases.json", err, "list leases.coordination.k8s.io of all namespaces")
 		}
 		return ""
 	}

@@ -45,42 +45,43 @@ type readPolicy struct {
 
 type readPolicyKey struct{}
 
-func policyOf(ctx context.Context) readPolicy {
+func readPolicyFrom(ctx context.Context) readPolicy {
 	p, _ := ctx.Value(readPolicyKey{}).(readPolicy)
 	return p
 }
 
-func withPolicy(ctx context.Context, change func(*readPolicy)) context.Context {
-	p := policyOf(ctx)
+// withReadPolicy returns a context with a modified copy of the read policy of ctx.
+func withReadPolicy(ctx context.Context, change func(*readPolicy)) context.Context {
+	p := readPolicyFrom(ctx)
 	change(&p)
 	return context.WithValue(ctx, readPolicyKey{}, p)
 }
 
-// optional gives reads an idle timeout of 1/share of the remaining time. The timeout starts once subjectRead is closed.
-func optional(ctx context.Context, share int, subjectRead <-chan struct{}) context.Context {
+// withIdleTimeout gives reads an idle timeout of 1/share of the remaining time. The timeout starts once subjectRead is closed.
+func withIdleTimeout(ctx context.Context, share int, subjectRead <-chan struct{}) context.Context {
 	end, ok := ctx.Deadline()
 	if !ok {
 		return ctx
 	}
-	return withPolicy(ctx, func(p *readPolicy) { p.patience, p.subjectRead = time.Until(end)/time.Duration(share), subjectRead })
+	return withReadPolicy(ctx, func(p *readPolicy) { p.patience, p.subjectRead = time.Until(end)/time.Duration(share), subjectRead })
 }
 
-// required removes the idle timeout, for reads without which there is no report.
-func required(ctx context.Context) context.Context {
-	return withPolicy(ctx, func(p *readPolicy) { p.patience = 0 })
+// withoutIdleTimeout removes the idle timeout, for reads without which there is no report.
+func withoutIdleTimeout(ctx context.Context) context.Context {
+	return withReadPolicy(ctx, func(p *readPolicy) { p.patience = 0 })
 }
 
-// costly marks a slow query that has its own time limit: it gets no idle timeout and is not hedged.
-func costly(ctx context.Context) context.Context {
-	return withPolicy(ctx, func(p *readPolicy) { p.patience, p.costly = 0, true })
+// withSlowQueryPolicy marks a slow query that has its own time limit: it gets no idle timeout and is not hedged.
+func withSlowQueryPolicy(ctx context.Context) context.Context {
+	return withReadPolicy(ctx, func(p *readPolicy) { p.patience, p.costly = 0, true })
 }
 
-// repeat runs a request without side effects and retries transient failures. attempt returns the server's Retry-After, or a negative
+// withRetries runs a request without side effects and retries transient failures. attempt returns the server's Retry-After, or a negative
 // duration if there is none.
-func (c *Client) repeat(ctx context.Context, attempt func() ([]byte, time.Duration, error)) ([]byte, error) {
+func (c *Client) withRetries(ctx context.Context, attempt func() ([]byte, time.Duration, error)) ([]byte, error) {
 	backoff, relogged := firstBackoff, false
 	for n := 1; ; n++ {
-		if err := c.failedLogin(); err != nil {
+		if err := c.recentLoginError(); err != nil {
 			return nil, err
 		}
 		data, wait, err := attempt()
@@ -93,9 +94,9 @@ func (c *Client) repeat(ctx context.Context, attempt func() ([]byte, time.Durati
 		case errors.As(err, &server) && server.login == loginRejected && !relogged && !c.serverTime().IsZero():
 			wait, relogged = 0, true // the token has expired during the run, and client-go has fetched another
 		case server != nil && server.login != loginOK:
-			c.stopLogins(err)
+			c.recordLoginError(err)
 			return nil, err
-		case wait < 0 && isPassing(err):
+		case wait < 0 && isTransient(err):
 			wait, backoff = backoff, 3*backoff
 		}
 		if wait < 0 || n >= limit {
@@ -109,8 +110,8 @@ func (c *Client) repeat(ctx context.Context, attempt func() ([]byte, time.Durati
 	}
 }
 
-// isPassing reports whether an error is transient, so that a retry may succeed.
-func isPassing(err error) bool {
+// isTransient reports whether an error is transient, so that a retry may succeed.
+func isTransient(err error) bool {
 	var server *serverError
 	var status *statusError
 	return errors.As(err, &server) && server.passing || errors.As(err, &status) && isUnavailable(status.code) || isOverloaded(err)
@@ -120,14 +121,14 @@ func isUnavailable(code int) bool {
 	return code == http.StatusBadGateway || code == http.StatusServiceUnavailable || code == http.StatusGatewayTimeout
 }
 
-// isDropped reports whether a connection was reset or closed. Windows has its own error number for a reset.
-func isDropped(err error) bool {
+// isConnectionDropped reports whether a connection was reset or closed. Windows has its own error number for a reset.
+func isConnectionDropped(err error) bool {
 	return utilnet.IsConnectionReset(err) || utilnet.IsProbableEOF(err) || utilnet.IsHTTP2ConnectionLost(err) || errors.Is(err, io.EOF) ||
 		errors.Is(err, io.ErrUnexpectedEOF) || strings.Contains(err.Error(), "forcibly closed")
 }
 
-// changesNothing reports whether a request that is not a GET can be repeated safely.
-func changesNothing(path string, query url.Values) bool {
+// hasNoSideEffects reports whether a request that is not a GET can be repeated safely.
+func hasNoSideEffects(path string, query url.Values) bool {
 	return query.Has("dryRun") || strings.HasPrefix(path, "/apis/authorization.k8s.io/")
 }
 
@@ -143,13 +144,15 @@ func retryAfter(resp *http.Response) time.Duration {
 	return time.Duration(seconds) * time.Second
 }
 
-func (c *Client) stopLogins(err error) {
+// recordLoginError records a failed login, so that reads fail at once for loginPause instead of running the credential plugin again.
+func (c *Client) recordLoginError(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.loginErr, c.loginAt = err, time.Now()
 }
 
-func (c *Client) failedLogin() error {
+// recentLoginError returns the error of a login that failed within the last loginPause, or nil.
+func (c *Client) recentLoginError() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if time.Since(c.loginAt) < loginPause {
@@ -166,9 +169,9 @@ func (c *Client) hedgeDelay() time.Duration {
 	return max(minHedge, 2*c.slowest)
 }
 
-// limitSilence returns a context that is canceled when an optional read has been idle for too long. Calling heard resets the timer.
-func (c *Client) limitSilence(ctx context.Context) (limited context.Context, heard, stop func()) {
-	p := policyOf(ctx)
+// startIdleTimer returns a context that is canceled when an optional read has been idle for too long. Calling heard resets the timer.
+func (c *Client) startIdleTimer(ctx context.Context) (limited context.Context, heard, stop func()) {
+	p := readPolicyFrom(ctx)
 	limited, cancel := context.WithCancelCause(ctx)
 	stop = func() { cancel(nil) }
 	if p.patience <= 0 {
@@ -268,6 +271,7 @@ func isRelayed(path string) bool {
 	return strings.Contains(path, "/proxy/") || strings.HasSuffix(path, "/log")
 }
 
+// noteLatency updates the slowest response time, if the API server itself answered.
 func (c *Client) noteLatency(took time.Duration, ofAPIServer bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -48,7 +48,7 @@ func (c *collector) choose(ctx context.Context, sel workload.Selection) ([]selec
 	var all selected
 	var whole podscope.Record
 	if len(sel.Workloads) == 0 {
-		c.namespace(ctx, sel.Namespace)
+		c.readNamespaceConstraints(ctx, sel.Namespace)
 		query := url.Values{}
 		if sel.Labels != nil && !sel.Labels.Empty() {
 			query.Set("labelSelector", sel.Labels.String())
@@ -62,23 +62,23 @@ func (c *collector) choose(ctx context.Context, sel workload.Selection) ([]selec
 		whole = append(whole, podscope.OfSelectors(sel))
 		switch byField := query.Has("fieldSelector"); { // which no pod matches that was never created
 		case all.total > 0 && !byField:
-			c.work.Go(func() { c.rejectedControllers(ctx, sel.Namespace) })
+			c.work.Go(func() { c.readRejectedControllers(ctx, sel.Namespace) })
 		case all.total > 0:
-		case !byField && c.mayHaveRejected(ctx, sel.Namespace, query.Has("labelSelector")):
+		case !byField && c.checkForRejectedPods(ctx, sel.Namespace, query.Has("labelSelector")):
 			c.touch("pods")
 		default:
 			return nil, &workload.NoPodsError{Selection: &sel, Why: workload.OtherValues(sel.Labels, c.labelsThere(ctx, sel))}
 		}
 	}
 	for _, ref := range sel.Workloads {
-		if segments(ref.Namespace) == nil {
+		if validatePathSegments(ref.Namespace) == nil {
 			// Listed first, so that what the events refer to is read together with the nodes. tracesIn reports a failure.
 			c.work.Go(func() { _, _ = c.listTraces(ctx, ref.Namespace, notOfNodes) })
 		}
 		if err := c.workload(ctx, ref, &all); err != nil {
-			c.fail(ref.String(), err)
+			c.recordSubjectError(ref.String(), err)
 			if ref.Kind.Kind == workload.Job.Kind && (IsGone(err) || errors.As(err, new(*workload.NoPodsError))) {
-				c.work.Go(func() { c.endedJob(ctx, ref) })
+				c.work.Go(func() { c.readEndedJobEvents(ctx, ref) })
 			}
 		} else {
 			whole = append(whole, podscope.OfWorkload(ref))
@@ -91,14 +91,14 @@ func (c *collector) choose(ctx context.Context, sel workload.Selection) ([]selec
 	}
 	all.cut(mostKept)
 	if len(all.pods) > max(sel.Most, 1) {
-		c.findSlowed(ctx, all.pods)
+		c.rankBySlowness(ctx, all.pods)
 	}
 	chosen := all.pods[:min(len(all.pods), max(sel.Most, 1))]
 	if err := c.keepSelected(all); err != nil {
 		return nil, err
 	}
 	for _, pod := range chosen {
-		asListed := c.kept("pods", pod.name)
+		asListed := c.storedObject("pods", pod.name)
 		c.wholePods.Go(func() { c.readWhole(ctx, pod, asListed) })
 	}
 	return chosen, nil
@@ -124,7 +124,7 @@ func (c *collector) keepSelected(all selected) error {
 // readWhole replaces a pod as it was listed by the same pod with all its fields. The listed one stays if the pod is gone or cannot be read,
 // and a later reading stays too.
 func (c *collector) readWhole(ctx context.Context, pod selectedPod, asListed []byte) {
-	if segments(pod.name.Namespace, pod.name.Name) != nil {
+	if validatePathSegments(pod.name.Namespace, pod.name.Name) != nil {
 		return
 	}
 	data, err := c.client.get(ctx, podPath(pod.name.Namespace, pod.name.Name), nil)
@@ -143,20 +143,20 @@ func (c *collector) readWhole(ctx context.Context, pod selectedPod, asListed []b
 // workload reads one workload with the ReplicaSets by which it has its pods, and
 // the pods.
 func (c *collector) workload(ctx context.Context, ref workload.Ref, all *selected) error {
-	if err := segments(ref.Namespace, ref.Name); err != nil {
+	if err := validatePathSegments(ref.Namespace, ref.Name); err != nil {
 		return err
 	}
 	if ref.Kind.IsCustom() {
-		return c.customWorkload(ctx, ref, all)
+		return c.readCustomWorkloadPods(ctx, ref, all)
 	}
-	c.namespace(ctx, ref.Namespace)
-	data, err := c.client.get(required(ctx), resourcePath(ref.Kind, ref.Namespace)+"/"+url.PathEscape(ref.Name), nil)
+	c.readNamespaceConstraints(ctx, ref.Namespace)
+	data, err := c.client.get(withoutIdleTimeout(ctx), resourcePath(ref.Kind, ref.Namespace)+"/"+url.PathEscape(ref.Name), nil)
 	if hasStatus(err, http.StatusNotFound) {
 		return &workload.NotFoundError{Ref: ref, Nearest: workload.Nearest(c.client.names(ctx, resourcePath(ref.Kind, ref.Namespace)), ref.Name),
 			Elsewhere: c.client.namespacesWith(ctx, apiPath(ref.Kind.APIVersion())+"/"+ref.Kind.Resource, ref.Name)}
 	}
 	if err != nil {
-		return subjectError(err, "", fmt.Sprintf("get %s in namespace %q", ref.Kind.QualifiedResource(), ref.Namespace))
+		return wrapRequestError(err, "", fmt.Sprintf("get %s in namespace %q", ref.Kind.QualifiedResource(), ref.Namespace))
 	}
 	var object workload.Object
 	if err := workload.Decode(data, &object); err != nil || object.UID == "" {
@@ -173,13 +173,13 @@ func (c *collector) workload(ctx context.Context, ref workload.Ref, all *selecte
 	}
 	owner := workload.Owner{Ref: ref, UID: object.UID}
 	through, indirect := ref.Kind.Through()
-	listSets := sharedRead(func() (err error) {
+	listSets := onceValue(func() (err error) {
 		var waitingJob string
 		if indirect {
-			owner.Sets, waitingJob, err = c.controlled(required(ctx), owner, through, query)
+			owner.Sets, waitingJob, err = c.controlled(withoutIdleTimeout(ctx), owner, through, query)
 		}
 		if waitingJob != "" {
-			c.work.Go(func() { c.events(ctx, ref.Namespace, through.Kind, waitingJob) }) // why its pod is not created
+			c.work.Go(func() { c.readObjectEvents(ctx, ref.Namespace, through.Kind, waitingJob) }) // why its pod is not created
 		}
 		return err
 	})
@@ -189,8 +189,8 @@ func (c *collector) workload(ctx context.Context, ref workload.Ref, all *selecte
 	if err = cmp.Or(listSets(), err); err != nil {
 		return err
 	}
-	if found := all.total - before; !indirect && (found == 0 || found < wantedPods(&object, data)) {
-		c.work.Go(func() { c.events(ctx, ref.Namespace, ref.Kind.Kind, ref.Name) }) // why the others are not created
+	if found := all.total - before; !indirect && (found == 0 || found < desiredPodCount(&object, data)) {
+		c.work.Go(func() { c.readObjectEvents(ctx, ref.Namespace, ref.Kind.Kind, ref.Name) }) // why the others are not created
 	}
 	if all.total == before {
 		return &workload.NoPodsError{Workload: ref, Why: object.WhyNoPods()}
@@ -212,13 +212,13 @@ func (c *collector) controlled(ctx context.Context, owner workload.Owner, kind w
 			return nil
 		}
 		sets[set.UID] = true
-		if kind.Kind == workload.Job.Kind && !set.CreationTimestamp.Before(&waiting.CreationTimestamp) && waitsForPod(l.data) {
+		if kind.Kind == workload.Job.Kind && !set.CreationTimestamp.Before(&waiting.CreationTimestamp) && jobWaitsForPod(l.data) {
 			waiting = set.ObjectMeta
 		}
 		return c.keep(kind.Resource, l.data)
 	})
 	if err != nil {
-		return nil, "", subjectError(err, "", fmt.Sprintf("list %s in namespace %q", kind.QualifiedResource(), owner.Ref.Namespace))
+		return nil, "", wrapRequestError(err, "", fmt.Sprintf("list %s in namespace %q", kind.QualifiedResource(), owner.Ref.Namespace))
 	}
 	return sets, waiting.Name, nil
 }
@@ -228,12 +228,12 @@ func (c *collector) controlled(ctx context.Context, owner workload.Owner, kind w
 func (c *collector) selectPods(ctx context.Context, namespace string, query url.Values, all *selected, wanted func(*metav1.ObjectMeta) bool) error {
 	path, where := "/api/v1/pods", "of all namespaces"
 	if namespace != "" {
-		if err := segments(namespace); err != nil {
+		if err := validatePathSegments(namespace); err != nil {
 			return err
 		}
 		path, where = "/api/v1/namespaces/"+url.PathEscape(namespace)+"/pods", fmt.Sprintf("in namespace %q", namespace)
 	}
-	err := eachPod(required(ctx), c.client, path, query, func(pod *corev1.Pod) error {
+	err := eachPod(withoutIdleTimeout(ctx), c.client, path, query, func(pod *corev1.Pod) error {
 		if !wanted(&pod.ObjectMeta) {
 			return nil
 		}
@@ -245,7 +245,7 @@ func (c *collector) selectPods(ctx context.Context, namespace string, query url.
 		}
 		return nil
 	})
-	return subjectError(err, "", "list pods "+where)
+	return wrapRequestError(err, "", "list pods "+where)
 }
 
 // cut leaves the worst.

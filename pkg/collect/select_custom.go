@@ -10,9 +10,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// customWorkload reads the pods of a controller of a [workload.Custom] kind. The controller object itself is not read.
-func (c *collector) customWorkload(ctx context.Context, ref workload.Ref, all *selected) error {
-	c.namespace(ctx, ref.Namespace)
+// readCustomWorkloadPods reads the pods of a controller of a [workload.Custom] kind. The controller object itself is not read.
+func (c *collector) readCustomWorkloadPods(ctx context.Context, ref workload.Ref, all *selected) error {
+	c.readNamespaceConstraints(ctx, ref.Namespace)
 	before := all.total
 	if err := c.selectPods(ctx, ref.Namespace, url.Values{}, all, workload.Owner{Ref: ref}.Owns); err != nil {
 		return err
@@ -25,7 +25,7 @@ func (c *collector) customWorkload(ctx context.Context, ref workload.Ref, all *s
 
 // ControlsPods reports whether ref is the controller of any pod.
 func ControlsPods(ctx context.Context, client *Client, ref workload.Ref) (found bool, err error) {
-	if err := segments(ref.Namespace); err != nil {
+	if err := validatePathSegments(ref.Namespace); err != nil {
 		return false, err
 	}
 	err = client.each(ctx, podsPath(ref.Namespace), nil, metadataOnly, func(l listed) error {
@@ -36,10 +36,10 @@ func ControlsPods(ctx context.Context, client *Client, ref workload.Ref) (found 
 		found = found || workload.Owner{Ref: ref}.Owns(&pod.ObjectMeta)
 		return nil
 	})
-	return found, subjectError(err, "", fmt.Sprintf("list pods in namespace %q", ref.Namespace))
+	return found, wrapRequestError(err, "", fmt.Sprintf("list pods in namespace %q", ref.Namespace))
 }
 
 // HasPod reports whether a pod exists and the user can read it.
 func HasPod(ctx context.Context, client *Client, namespace, name string) bool {
-	return segments(namespace) == nil && client.has(ctx, podsPath(namespace), name)
+	return validatePathSegments(namespace) == nil && client.objectExists(ctx, podsPath(namespace), name)
 }

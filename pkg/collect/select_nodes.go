@@ -25,7 +25,7 @@ func (c *collector) resolve(ctx context.Context, want Request, nodes map[string]
 		}
 	}
 	if want.Census != nil {
-		return nil, c.takeCensus(ctx, nodes)
+		return nil, c.storeCensus(ctx, nodes)
 	}
 	if want.Select == nil {
 		return nil, nil
@@ -47,7 +47,7 @@ const maxNodes = 5000
 func (c *collector) nodesWith(ctx context.Context, selector labels.Selector) ([]string, error) {
 	var names []string
 	query := url.Values{"labelSelector": {selector.String()}, "resourceVersion": {"0"}}
-	err := c.client.each(required(ctx), "/api/v1/nodes", query, metadataOnly, func(l listed) error {
+	err := c.client.each(withoutIdleTimeout(ctx), "/api/v1/nodes", query, metadataOnly, func(l listed) error {
 		var node metav1.PartialObjectMetadata
 		if err := l.decode(&node); err != nil {
 			return errors.New("a list item is not a node")
@@ -55,10 +55,10 @@ func (c *collector) nodesWith(ctx context.Context, selector labels.Selector) ([]
 		if names = append(names, node.Name); len(names) > maxNodes {
 			return fmt.Errorf("more than %d nodes have labels that match %q: select fewer", maxNodes, selector)
 		}
-		return segments(node.Name)
+		return validatePathSegments(node.Name)
 	})
 	if err != nil || len(names) > 0 {
-		return names, subjectError(err, "", "list nodes")
+		return names, wrapRequestError(err, "", "list nodes")
 	}
 	var there []labels.Set
 	c.client.metadata(ctx, "/api/v1/nodes", func(o *metav1.ObjectMeta) { there = append(there, o.Labels) })

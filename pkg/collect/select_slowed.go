@@ -27,12 +27,12 @@ const (
 	minAge     = time.Minute
 )
 
-// findSlowed queries the kubelets for throttled and CPU-starved pods, which the API server cannot show, and sorts pods accordingly. The
+// rankBySlowness queries the kubelets for throttled and CPU-starved pods, which the API server cannot show, and sorts pods accordingly. The
 // result is stored in the snapshot, so that a bundle gives the same order.
-func (c *collector) findSlowed(ctx context.Context, pods []selectedPod) {
+func (c *collector) rankBySlowness(ctx context.Context, pods []selectedPod) {
 	on := map[string]int{}
 	for _, pod := range pods {
-		if pod.node != "" && segments(pod.node) == nil && !hasEnded(pod.pod.Status.Phase) {
+		if pod.node != "" && validatePathSegments(pod.node) == nil && !isTerminalPhase(pod.pod.Status.Phase) {
 			on[pod.node]++
 		}
 	}
@@ -40,7 +40,7 @@ func (c *collector) findSlowed(ctx context.Context, pods []selectedPod) {
 	byCgroup := make([]map[kubeletstats.Cgroup]kubeletstats.Counters, min(len(nodes), maxRankingKubelets))
 	short, cancel := context.WithTimeout(ctx, rankingTimeout)
 	defer cancel()
-	short = withPolicy(short, func(p *readPolicy) { p.narrow = false }) // each response has megabytes
+	short = withReadPolicy(short, func(p *readPolicy) { p.narrow = false }) // each response has megabytes
 	var asking sync.WaitGroup
 	for i := range byCgroup {
 		asking.Go(func() {
@@ -72,11 +72,11 @@ func (c *collector) findSlowed(ctx context.Context, pods []selectedPod) {
 			}
 			continue
 		}
-		if s := slowness(byCgroup[i], pod.pod); s.Share > 0 {
+		if s := worstSlowness(byCgroup[i], pod.pod); s.Share > 0 {
 			found.Pods[pod.name.String()] = s
 		}
 	}
-	maps.Copy(found.Pods, c.nearLimits(ctx, unanswered))
+	maps.Copy(found.Pods, c.findPodsNearLimits(ctx, unanswered))
 	if data, err := json.Marshal(found); err == nil {
 		_ = c.builder.Add(workload.SlowedFile, data)
 	}
@@ -86,15 +86,15 @@ func (c *collector) findSlowed(ctx context.Context, pods []selectedPod) {
 	slices.SortFunc(pods, func(a, b selectedPod) int { return a.look.Compare(b.look) })
 }
 
-// nearLimits returns the pods with a container at 90% or more of its CPU or memory limit, according to the Metrics API.
-func (c *collector) nearLimits(ctx context.Context, pods []selectedPod) map[string]workload.Slowness {
+// findPodsNearLimits returns the pods with a container at 90% or more of its CPU or memory limit, according to the Metrics API.
+func (c *collector) findPodsNearLimits(ctx context.Context, pods []selectedPod) map[string]workload.Slowness {
 	const near = 0.9
 	names := make([]types.NamespacedName, len(pods))
 	for i, pod := range pods {
 		names[i] = pod.name
 	}
-	c.podMetrics(ctx, names)
-	usage, found := c.usage(), map[string]workload.Slowness{}
+	c.readPodMetrics(ctx, names)
+	usage, found := c.storedPodMetrics(), map[string]workload.Slowness{}
 	for _, pod := range pods {
 		switch cpu, memory, _ := kubeletstats.SharesOfLimits(usage, pod.pod); {
 		case memory >= near:
@@ -106,8 +106,8 @@ func (c *collector) nearLimits(ctx context.Context, pods []selectedPod) map[stri
 	return found
 }
 
-// slowness is the highest share, since its start, of throttled CFS periods or of time spent waiting for CPU in any of the pod's cgroups.
-func slowness(byCgroup map[kubeletstats.Cgroup]kubeletstats.Counters, pod *corev1.Pod) workload.Slowness {
+// worstSlowness is the highest share, since its start, of throttled CFS periods or of time spent waiting for CPU in any of the pod's cgroups.
+func worstSlowness(byCgroup map[kubeletstats.Cgroup]kubeletstats.Counters, pod *corev1.Pod) workload.Slowness {
 	var worst workload.Slowness
 	take := func(state string, part, of float64) {
 		if share := part / of; share > worst.Share { // false for NaN, an unknown counter

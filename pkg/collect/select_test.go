@@ -72,7 +72,7 @@ func workloadServer(t *testing.T) *server {
 	for kind, name := range map[string]string{"StatefulSet": "db", "DaemonSet": "agent", "Job": "import", "ReplicationController": "legacy"} {
 		object := spec(name)
 		if kind == "ReplicationController" {
-			mapAt(object, "spec")["selector"] = app(name)
+			nestedMap(object, "spec")["selector"] = app(name)
 		}
 		s.owned(strings.ToLower(kind)+"s", name, "", "", nil, object)
 		s.owned("pods", name+"-0", kind, name, app(name), onNode("n1", 0))

@@ -102,7 +102,7 @@ func (c *Client) unreached(err error, sent bool) error {
 		e.what, e.passing = "the connection to the API server was lost: "+innermost(err), true
 		e.lost = true
 	default:
-		e.what, e.passing = "cannot connect to the API server: "+innermost(err), isDropped(err)
+		e.what, e.passing = "cannot connect to the API server: "+innermost(err), isConnectionDropped(err)
 	}
 	return e
 }

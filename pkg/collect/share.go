@@ -36,7 +36,8 @@ func WriteRedacted(w io.Writer, s *snapshot.Snapshot) error {
 	return WriteRedactedFor(w, s, func(string) bool { return true })
 }
 
-// WriteRedactedFor is WriteRedacted for a report on some namespaces. Pods in other namespaces keep only the neighbour fields.
+// WriteRedactedFor writes a redacted bundle for a report on the namespaces that asked selects. Pods in other namespaces keep only a reduced
+// set of fields.
 func WriteRedactedFor(w io.Writer, s *snapshot.Snapshot, asked func(namespace string) bool) error {
 	return s.WriteArchiveOf(w, func(name string, data []byte) []byte {
 		top, rest, _ := strings.Cut(name, "/")
@@ -131,7 +132,7 @@ func redactItem(item json.RawMessage, resource string, asked func(string) bool) 
 		as = ofNode
 	}
 	if as == own {
-		locateArguments(o, isUnredacted)
+		recordArgumentPositions(o, isUnredacted)
 	}
 	object, _, _ := redactObject(o, resource, as)
 	return intake.Mask(object) // the fields that are kept whole
@@ -172,7 +173,7 @@ func redactNodeFile(name string, data []byte) []byte {
 
 // isCollectedFile reports whether a live run would have collected this file of a node.
 func isCollectedFile(file string, data []byte) bool {
-	return reader.Reads(file) || isContainerFile(file) || isKubeletConfig(data)
+	return reader.Reads(file) || isContainerProcFile(file) || isKubeletConfig(data)
 }
 
 // maskNodeFile masks the files of a node that hold free text.

@@ -90,12 +90,12 @@ type TopReading struct {
 // Read reads once. The error is about the reading as a whole.
 func (t *Top) Read(ctx context.Context, now time.Time) (TopReading, error) {
 	c := newCollector(ctx, t.client, Request{})
-	asked, left, err := t.nodesOf(ctx, c)
+	asked, left, err := t.chooseNodes(ctx, c)
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return TopReading{}, errInterrupted
 	}
 	if err == nil && len(asked) == 0 && t.want.Namespace != "" && !t.begun {
-		err = t.client.unknownNamespace(ctx, t.want.Namespace)
+		err = t.client.checkNamespaceExists(ctx, t.want.Namespace)
 	}
 	if err != nil {
 		return TopReading{}, err
@@ -109,7 +109,7 @@ func (t *Top) Read(ctx context.Context, now time.Time) (TopReading, error) {
 		for _, n := range asked {
 			names = append(names, n.name)
 		}
-		c.execInAll(names, func(*corev1.Pod) bool { return true })
+		c.selectExecPods(names, func(*corev1.Pod) bool { return true })
 	}
 	var mu sync.Mutex
 	used, noPods := map[string][]byte{}, map[string]error{}
@@ -126,7 +126,7 @@ func (t *Top) Read(ctx context.Context, now time.Time) (TopReading, error) {
 	}
 	c.work.Wait()
 	if c.kubeletFailed.Load() {
-		t.metrics(ctx, c)
+		t.readMetricsAPI(ctx, c)
 	}
 	t.once, t.begun = used, true // of nodes that are gone nothing is kept
 	if errors.Is(ctx.Err(), context.Canceled) {
@@ -145,7 +145,7 @@ func (t *Top) Read(ctx context.Context, now time.Time) (TopReading, error) {
 
 // DryRun is what a reading would make on the nodes, as [DryRun] tells it.
 func (t *Top) DryRun(ctx context.Context, server bool) (Plan, error) {
-	asked, _, err := t.nodesOf(ctx, newCollector(ctx, t.client, Request{}))
+	asked, _, err := t.chooseNodes(ctx, newCollector(ctx, t.client, Request{}))
 	if err != nil {
 		return Plan{}, err
 	}
@@ -196,7 +196,7 @@ func (t *Top) nodes(ctx context.Context, c *collector) ([]topNode, error) {
 			if err := l.decode(&node); err != nil {
 				return errors.New("a list item is not a node")
 			}
-			if err := segments(node.Name); err != nil {
+			if err := validatePathSegments(node.Name); err != nil {
 				return err
 			}
 			if nodes = append(nodes, topNode{name: node.Name}); len(nodes) > max(t.want.MostNodes, 1) {
@@ -205,12 +205,12 @@ func (t *Top) nodes(ctx context.Context, c *collector) ([]topNode, error) {
 			return c.keepNode(&node)
 		})
 		if err != nil {
-			return nil, subjectError(err, "", "list nodes")
+			return nil, wrapRequestError(err, "", "list nodes")
 		}
 		c.touch("nodes")
 	}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(t.want.Names))) {
-		err := segments(name)
+		err := validatePathSegments(name)
 		var node corev1.Node
 		if err == nil {
 			_, err = c.client.one(ctx, "/api/v1/nodes", name, &node)
@@ -219,7 +219,7 @@ func (t *Top) nodes(ctx context.Context, c *collector) ([]topNode, error) {
 			err = c.keepNode(&node)
 		}
 		if err != nil {
-			c.fail(name, subjectError(err, fmt.Sprintf("nodes %q not found", name), "get nodes"))
+			c.recordSubjectError(name, wrapRequestError(err, fmt.Sprintf("nodes %q not found", name), "get nodes"))
 			continue
 		}
 		nodes = append(nodes, topNode{name: name})
@@ -243,7 +243,7 @@ func (t *Top) nodes(ctx context.Context, c *collector) ([]topNode, error) {
 				c.touch("pods")
 			}
 			if err != nil {
-				c.gap("nodes/"+n.name+"/pods.json", err, "list pods of all namespaces")
+				c.recordGap("nodes/"+n.name+"/pods.json", err, "list pods of all namespaces")
 			}
 		})
 	}

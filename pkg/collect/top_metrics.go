@@ -7,8 +7,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 )
 
-// metrics reads the Metrics API in place of kubelets that did not answer. The built-in view role allows it for pods.
-func (t *Top) metrics(ctx context.Context, c *collector) {
+// readMetricsAPI reads the Metrics API in place of kubelets that did not answer. The built-in view role allows it for pods.
+func (t *Top) readMetricsAPI(ctx context.Context, c *collector) {
 	resource, path, where := kubeletstats.PodMetrics, "/pods", " of all namespaces"
 	switch {
 	case t.want.OfNodes:
@@ -16,7 +16,7 @@ func (t *Top) metrics(ctx context.Context, c *collector) {
 	case t.want.Namespace != "":
 		path, where = "/namespaces/"+url.PathEscape(t.want.Namespace)+"/pods", " in namespace "+t.want.Namespace
 	}
-	c.metricsGap(resource, c.list(ctx, resource, metricsAPI+path, t.labelled(), own), where)
+	c.recordMetricsGap(resource, c.list(ctx, resource, metricsAPI+path, t.labelled(), own), where)
 }
 
 // UsesMetricsAPI reports whether figures come from the Metrics API.

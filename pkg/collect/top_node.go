@@ -125,7 +125,7 @@ func (c *collector) keepAnswer(node string, f kubeletFile, data []byte, err erro
 		err = c.builder.Add(path, slices.Clone(data))
 	}
 	if err != nil {
-		c.gap(path, err, proxyRight)
+		c.recordGap(path, err, proxyRight)
 	}
 }
 

@@ -37,9 +37,10 @@ type listedPod struct {
 	bare     json.RawMessage
 }
 
-// nodesOf lists the subjects. It returns the nodes with the most pods, up to the limit, and the number of other nodes.
-func (t *Top) nodesOf(ctx context.Context, c *collector) (asked []topNode, left int, err error) {
-	nodes, err := t.subjects(ctx, c)
+// chooseNodes lists and stores the table's pods or nodes. It returns the nodes to read usage from, which are those with the most pods up to
+// the limit, and the number of other nodes.
+func (t *Top) chooseNodes(ctx context.Context, c *collector) (asked []topNode, left int, err error) {
+	nodes, err := t.listByNode(ctx, c)
 	slices.SortFunc(nodes, func(a, b topNode) int {
 		return cmp.Or(cmp.Compare(len(b.listed), len(a.listed)), cmp.Compare(a.name, b.name))
 	})
@@ -48,12 +49,12 @@ func (t *Top) nodesOf(ctx context.Context, c *collector) (asked []topNode, left 
 		for _, pod := range nodes[i].listed {
 			if i >= nodeLimit || pod.received.data == nil {
 				c.hold("pods", pod.key, pod.bare)
-			} else if err := nodes[i].take(c, pod.received); err != nil {
+			} else if err := nodes[i].addListedPod(c, pod.received); err != nil {
 				return nil, 0, err
 			}
 		}
 		if i < nodeLimit && len(nodes[i].pods) == 0 && !t.want.OfNodes {
-			if err := t.podsOf(ctx, c, &nodes[i]); err != nil {
+			if err := t.relistPods(ctx, c, &nodes[i]); err != nil {
 				return nil, 0, err
 			}
 		}
@@ -64,16 +65,17 @@ func (t *Top) nodesOf(ctx context.Context, c *collector) (asked []topNode, left 
 
 func (t *Top) maxNodes() int { return max(t.want.MostNodes, 1) }
 
-// take keeps the fields that the table needs of a pod whose node is read.
-func (n *topNode) take(c *collector, received listed) error {
+// addListedPod decodes a pod, adds it to the node, and stores the fields that the table needs.
+func (n *topNode) addListedPod(c *collector, received listed) error {
 	var pod corev1.Pod
 	if err := received.decode(&pod); err != nil {
 		return errNoPod
 	}
-	return n.takePod(c, &pod)
+	return n.addPod(c, &pod)
 }
 
-func (n *topNode) takePod(c *collector, pod *corev1.Pod) error {
+// addPod adds a pod's UID to the node, and stores the fields that the table needs.
+func (n *topNode) addPod(c *collector, pod *corev1.Pod) error {
 	object, err := json.Marshal(slimPod(pod))
 	if err != nil {
 		return err
@@ -83,56 +85,56 @@ func (n *topNode) takePod(c *collector, pod *corev1.Pod) error {
 	return nil
 }
 
-// podsOf lists the table's pods on one node again, this time as full objects.
-func (t *Top) podsOf(ctx context.Context, c *collector, n *topNode) error {
-	path, where, err := t.podList()
+// relistPods lists the table's pods on one node again, this time as full objects.
+func (t *Top) relistPods(ctx context.Context, c *collector, n *topNode) error {
+	path, where, err := t.podListPath()
 	if err != nil {
 		return err
 	}
 	query := t.labelled()
 	query.Set("fieldSelector", fields.OneTermEqualSelector("spec.nodeName", n.name).String())
 	query.Set("resourceVersion", "0")
-	return subjectError(eachPod(ctx, c.client, path, query, func(pod *corev1.Pod) error {
-		if nodepod.Ours(pod) || hasEnded(pod.Status.Phase) {
+	return wrapRequestError(eachPod(ctx, c.client, path, query, func(pod *corev1.Pod) error {
+		if nodepod.Ours(pod) || isTerminalPhase(pod.Status.Phase) {
 			return nil
 		}
-		return n.takePod(c, pod)
+		return n.addPod(c, pod)
 	}), "", "list pods "+where)
 }
 
-// podList returns the API path of the table's pods, and its scope in words.
-func (t *Top) podList() (path, where string, err error) {
+// podListPath returns the API path of the table's pods, and its scope in words.
+func (t *Top) podListPath() (path, where string, err error) {
 	if t.want.Namespace == "" {
 		return "/api/v1/pods", "of all namespaces", nil
 	}
-	return "/api/v1/namespaces/" + url.PathEscape(t.want.Namespace) + "/pods", fmt.Sprintf("in namespace %q", t.want.Namespace), segments(t.want.Namespace)
+	return "/api/v1/namespaces/" + url.PathEscape(t.want.Namespace) + "/pods", fmt.Sprintf("in namespace %q", t.want.Namespace), validatePathSegments(t.want.Namespace)
 }
 
-func hasEnded(phase corev1.PodPhase) bool {
+func isTerminalPhase(phase corev1.PodPhase) bool {
 	return phase == corev1.PodSucceeded || phase == corev1.PodFailed
 }
 
-// subjects reads the table's pods, grouped by node, or the selected nodes for a table of nodes.
-func (t *Top) subjects(ctx context.Context, c *collector) ([]topNode, error) {
+// listByNode reads the table's pods, grouped by node, or the selected nodes for a table of nodes.
+func (t *Top) listByNode(ctx context.Context, c *collector) ([]topNode, error) {
 	if t.want.OfNodes {
 		return t.nodes(ctx, c)
 	}
-	path, where, err := t.podList()
+	path, where, err := t.podListPath()
 	if err != nil {
 		return nil, err
 	}
 	table := podTable{nodeLimit: t.maxNodes(), containers: t.want.Containers, nodes: map[string]*topNode{}}
 	if len(t.want.Names) > 0 {
 		table.nodeLimit = len(t.want.Names)
-		err = t.named(ctx, c, path, table.add)
+		err = t.getNamedPods(ctx, c, path, table.add)
 	} else {
 		query := t.labelled()
 		if t.want.Node != "" {
 			query.Set("fieldSelector", fields.OneTermEqualSelector("spec.nodeName", t.want.Node).String())
 		}
-		err = subjectError(c.client.each(ctx, path, query, protobuf, func(l listed) error {
-			head, err := l.podHead()
-			if err != nil || head.Spec.NodeName == "" || hasEnded(head.Status.Phase) {
+		err = wrapRequestError(c.client.each(ctx, path, query, protobuf, func(l listed) error {
+			head, err := l.decodePodHead()
+			if err != nil || head.Spec.NodeName == "" || isTerminalPhase(head.Status.Phase) {
 				return err
 			}
 			return table.add(head, l)
@@ -142,26 +144,26 @@ func (t *Top) subjects(ctx context.Context, c *collector) ([]topNode, error) {
 		return nil, err
 	}
 	if t.want.Node != "" && len(table.nodes) == 0 {
-		err := segments(t.want.Node)
+		err := validatePathSegments(t.want.Node)
 		if err == nil {
 			_, err = c.client.get(ctx, nodePath(t.want.Node), nil)
 		}
-		noResponse := err != nil && !hasAnyStatus(err)
+		noResponse := err != nil && !isStatusError(err)
 		if hasStatus(err, http.StatusNotFound) || noResponse {
-			return nil, subjectError(err, fmt.Sprintf("nodes %q not found", t.want.Node), "get nodes")
+			return nil, wrapRequestError(err, fmt.Sprintf("nodes %q not found", t.want.Node), "get nodes")
 		}
 	}
 	c.touch("pods")
 	var nodes []topNode
 	for name, n := range table.nodes {
-		if name != "" && segments(name) == nil {
+		if name != "" && validatePathSegments(name) == nil {
 			nodes = append(nodes, *n)
 			continue
 		}
 		for _, pod := range n.listed { // pods without a valid node name
 			if pod.received.data == nil {
 				c.hold("pods", pod.key, pod.bare)
-			} else if err := n.take(c, pod.received); err != nil {
+			} else if err := n.addListedPod(c, pod.received); err != nil {
 				return nil, err
 			}
 		}
@@ -169,23 +171,23 @@ func (t *Top) subjects(ctx context.Context, c *collector) ([]topNode, error) {
 	return nodes, nil
 }
 
-// named gets pods by name, and records each failure.
-func (t *Top) named(ctx context.Context, c *collector, path string, add func(podHead, listed) error) error {
+// getNamedPods fetches each pod that the request names and passes it to add. A failed request is recorded, not returned.
+func (t *Top) getNamedPods(ctx context.Context, c *collector, path string, add func(podHead, listed) error) error {
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(t.want.Names))) {
-		err := segments(name)
+		err := validatePathSegments(name)
 		var data []byte
 		if err == nil {
 			var pod corev1.Pod
 			if data, err = c.client.one(ctx, path, name, &pod); err != nil {
-				err = subjectError(err, fmt.Sprintf("pods %q not found in namespace %q", name, t.want.Namespace), fmt.Sprintf("get pods in namespace %q", t.want.Namespace))
+				err = wrapRequestError(err, fmt.Sprintf("pods %q not found in namespace %q", name, t.want.Namespace), fmt.Sprintf("get pods in namespace %q", t.want.Namespace))
 			}
 		}
 		if err != nil {
-			c.fail(name, err)
+			c.recordSubjectError(name, err)
 			continue
 		}
 		received := listed{data: data}
-		head, err := received.podHead()
+		head, err := received.decodePodHead()
 		if err != nil {
 			return err
 		}
@@ -205,6 +207,7 @@ type podTable struct {
 	size       int
 }
 
+// add appends a pod to its node's group, unless it is a debug pod. It fails if the table exceeds the size limit.
 func (t *podTable) add(head podHead, received listed) error {
 	if t.containers || strings.HasPrefix(head.Metadata.Name, nodepod.NamePrefix) {
 		var pod corev1.Pod
@@ -215,7 +218,7 @@ func (t *podTable) add(head podHead, received listed) error {
 			return nil
 		}
 		if t.containers {
-			head.nameContainers(&pod)
+			head.setContainerNames(&pod)
 		}
 	}
 	n := t.nodes[head.Spec.NodeName]
@@ -269,8 +272,8 @@ type containerName struct {
 
 var errNoPod = errors.New("a list item is not a pod")
 
-// podHead decodes only these fields, which is much faster than decoding the pod.
-func (l listed) podHead() (podHead, error) {
+// decodePodHead decodes only a pod's namespace, name, UID, node and phase, which is much faster than decoding the whole pod.
+func (l listed) decodePodHead() (podHead, error) {
 	var head podHead
 	if !l.protobuf {
 		if json.Unmarshal(l.data, &head) != nil {
@@ -307,8 +310,8 @@ func (l listed) podHead() (podHead, error) {
 	return head, nil
 }
 
-// nameContainers records the containers that get a row: all except init containers that have completed.
-func (h *podHead) nameContainers(pod *corev1.Pod) {
+// setContainerNames records the containers that get a row: all except init containers that have completed.
+func (h *podHead) setContainerNames(pod *corev1.Pod) {
 	ended := map[string]bool{}
 	for _, s := range pod.Status.InitContainerStatuses {
 		ended[s.Name] = s.State.Terminated != nil && s.State.Terminated.ExitCode == 0
@@ -323,7 +326,7 @@ func (h *podHead) nameContainers(pod *corev1.Pod) {
 	}
 }
 
-// slimPod is what a table needs of a pod.
+// slimPod returns a copy of a pod with only the fields that a usage table needs.
 func slimPod(pod *corev1.Pod) *corev1.Pod {
 	slim := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID}}
 	for _, key := range []string{corev1.MirrorPodAnnotationKey, "kubernetes.io/config.hash"} {

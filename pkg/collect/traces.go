@@ -20,26 +20,27 @@ import (
 
 // This file reads the events that show who removed a pod. They outlive the pod, so they can be matched only by name.
 
-// traced is an event that package trace recognizes, with its JSON.
-type traced struct {
+// traceEvent is an event that can show who removed a pod or node, with its JSON.
+type traceEvent struct {
 	trace.Sign
 	raw []byte
 }
 
-func (t traced) object() workload.Subject {
+func (t traceEvent) involvedObject() workload.Subject {
 	of := t.Event.InvolvedObject
 	return workload.Subject{Kind: of.Kind, Namespace: of.Namespace, Name: of.Name}
 }
 
-func (t traced) pod() types.NamespacedName {
+// podKey returns the namespace and name of the pod that the event is about.
+func (t traceEvent) podKey() types.NamespacedName {
 	return types.NamespacedName{Namespace: t.Event.InvolvedObject.Namespace, Name: t.PodName()}
 }
 
-// listTraces lists the recognized events of a namespace, or of all, once per run. It uses one broad request, because the API server
-// reads all events whatever the selector.
-func (c *collector) listTraces(ctx context.Context, namespace, kinds string) ([]traced, error) {
+// listTraces lists the events that can show who removed a pod or node, in a namespace or in all, once per run. kinds is a field selector.
+// It uses one broad request, because the API server reads all events whatever the selector.
+func (c *collector) listTraces(ctx context.Context, namespace, kinds string) ([]traceEvent, error) {
 	type result struct {
-		all []traced
+		all []traceEvent
 		err error
 	}
 	path := "/api/v1/events"
@@ -47,7 +48,7 @@ func (c *collector) listTraces(ctx context.Context, namespace, kinds string) ([]
 		path = "/api/v1/namespaces/" + url.PathEscape(namespace) + "/events"
 	}
 	query := url.Values{"fieldSelector": {kinds + ",reason!=" + strings.Join(trace.Frequent(), ",reason!=")}}
-	read, _ := c.asked.LoadOrStore("traces of "+kinds+" in "+namespace, sharedRead(func() (r result) {
+	read, _ := c.asked.LoadOrStore("traces of "+kinds+" in "+namespace, onceValue(func() (r result) {
 		size := 0
 		r.err = c.client.each(ctx, path, query, wholeObjects, func(l listed) error {
 			var e corev1.Event
@@ -56,7 +57,7 @@ func (c *collector) listTraces(ctx context.Context, namespace, kinds string) ([]
 			}
 			e.ManagedFields = nil
 			if s, ok := trace.Of(&e); ok {
-				r.all, size = append(r.all, traced{s, bytes.Clone(l.data)}), size+len(l.data)
+				r.all, size = append(r.all, traceEvent{s, bytes.Clone(l.data)}), size+len(l.data)
 			}
 			if size > snapshot.MaxFileBytes {
 				return snapshot.ErrFileTooLarge
@@ -71,16 +72,17 @@ func (c *collector) listTraces(ctx context.Context, namespace, kinds string) ([]
 
 const notOfNodes = "involvedObject.kind!=Node,involvedObject.kind!=NodeClaim"
 
-// tracesIn returns the recognized events of a namespace's pods and workloads. A failure is recorded as a gap.
-func (c *collector) tracesIn(ctx context.Context, namespace string) []traced {
+// listPodTraces returns the events of a namespace's pods and workloads that can show who removed a pod. A failure is recorded as a gap.
+func (c *collector) listPodTraces(ctx context.Context, namespace string) []traceEvent {
 	all, err := c.listTraces(ctx, namespace, notOfNodes)
-	if err != nil && c.first("gap of the traces in "+namespace) {
-		c.gap("cluster/events.json", err, "list events in namespace "+namespace)
+	if err != nil && c.firstTime("gap of the traces in "+namespace) {
+		c.recordGap("cluster/events.json", err, "list events in namespace "+namespace)
 	}
 	return all
 }
 
-func (c *collector) keepTraces(all []traced, wanted func(traced) bool) {
+// keepTraces stores the wanted events in the snapshot.
+func (c *collector) keepTraces(all []traceEvent, wanted func(traceEvent) bool) {
 	for _, t := range all {
 		if wanted(t) {
 			_ = c.keep("events", t.raw) // it has been decoded as an event
@@ -88,19 +90,19 @@ func (c *collector) keepTraces(all []traced, wanted func(traced) bool) {
 	}
 }
 
-// peerRemovals reads the events that show why earlier pods of a pod's workload were removed. With allListed, a pod that was not
+// readPeerRemovals reads the events that show why earlier pods of a pod's workload were removed. With allListed, a pod that was not
 // collected counts as deleted.
-func (c *collector) peerRemovals(ctx context.Context, pod *metav1.ObjectMeta, allListed bool) {
+func (c *collector) readPeerRemovals(ctx context.Context, pod *metav1.ObjectMeta, allListed bool) {
 	var owners workload.Owners
 	owners.AddPod(pod)
 	w := workload.SubjectOf(pod)
-	if w.Kind == "Pod" || !c.first(fmt.Sprint("removals of ", w)) {
+	if w.Kind == "Pod" || !c.firstTime(fmt.Sprint("removals of ", w)) {
 		return
 	}
-	all := c.tracesIn(ctx, pod.Namespace)
+	all := c.listPodTraces(ctx, pod.Namespace)
 	removed := map[string]bool{}
 	for _, t := range all {
-		controller := t.object()
+		controller := t.involvedObject()
 		if controller.Kind == "Pod" {
 			controller, _ = owners.Controller(pod.Namespace, t.PodName())
 		}
@@ -108,42 +110,45 @@ func (c *collector) peerRemovals(ctx context.Context, pod *metav1.ObjectMeta, al
 			removed[t.PodName()] = true
 		}
 	}
-	c.removedPods(ctx, all, removed, func(o workload.Subject) bool { return owners.Workload(o) == w })
+	c.storeRemovalEvents(ctx, all, removed, func(o workload.Subject) bool { return owners.Workload(o) == w })
 }
 
 // showsRemoval reports whether an event shows that its pod was removed. A pod that is lost with its node leaves only its scheduling
 // event, so with allListed it is enough that the pod no longer exists.
-func (c *collector) showsRemoval(t traced, allListed bool) bool {
+func (c *collector) showsRemoval(t traceEvent, allListed bool) bool {
 	switch t.Role {
 	case trace.Removes, trace.Attempts, trace.Stops, trace.Deletes:
 		return true
 	case trace.Begins, trace.Fails:
-		return allListed && c.kept("pods", t.pod()) == nil
+		return allListed && c.storedObject("pods", t.podKey()) == nil
 	}
 	return false
 }
 
-// removedPods keeps the events of removed pods and their owners. It also reads their nodes' events if the cause is still open.
-func (c *collector) removedPods(ctx context.Context, all []traced, pods map[string]bool, isOwner func(workload.Subject) bool) {
+// storeRemovalEvents stores the events of removed pods and their owners. If these do not show the cause, it also reads the events of the
+// pods' nodes.
+func (c *collector) storeRemovalEvents(ctx context.Context, all []traceEvent, pods map[string]bool, isOwner func(workload.Subject) bool) {
 	if len(pods) == 0 {
 		return
 	}
-	c.keepTraces(all, func(t traced) bool { return pods[t.PodName()] || isOwner(t.object()) || t.Role == trace.Rescales })
+	c.keepTraces(all, func(t traceEvent) bool {
+		return pods[t.PodName()] || isOwner(t.involvedObject()) || t.Role == trace.Rescales
+	})
 	explained := map[types.NamespacedName]bool{}
 	for _, t := range all {
 		leavesOpen := t.Cause == trace.Deleted || t.Cause == trace.Unknown || t.Cause == trace.Tainted || t.Cause == trace.Drained
-		reusesName := t.Event.InvolvedObject.Kind == workload.StatefulSet.Kind || t.Event.InvolvedObject.Kind == "Pod" && isOrdinal(t.PodName())
+		reusesName := t.Event.InvolvedObject.Kind == workload.StatefulSet.Kind || t.Event.InvolvedObject.Kind == "Pod" && isStatefulSetPodName(t.PodName())
 		if (t.Role == trace.Deletes || t.Role == trace.Removes && !leavesOpen) && !reusesName {
-			explained[t.pod()] = true
+			explained[t.podKey()] = true
 		}
 	}
-	want := nodeWish{names: map[string]bool{}}
+	want := nodeTraceFilter{names: map[string]bool{}}
 	for _, t := range all {
 		switch {
 		case !pods[t.PodName()]:
 		case t.Actor == trace.Scheduler && t.Event.Related == nil && t.Node != "" && t.Detail != "":
-			c.work.Go(func() { c.preemptor(ctx, t.Node, types.UID(t.Detail)) })
-		case explained[t.pod()]:
+			c.work.Go(func() { c.readPreemptor(ctx, t.Node, types.UID(t.Detail)) })
+		case explained[t.podKey()]:
 		case t.Node != "":
 			want.names[t.Node] = true
 		case t.Role == trace.Fails:
@@ -151,27 +156,27 @@ func (c *collector) removedPods(ctx context.Context, all []traced, pods map[stri
 		}
 	}
 	c.preventions(ctx, all, pods)
-	c.nodeTraces(ctx, want)
+	c.readNodeTraces(ctx, want)
 }
 
 // preventions reads, in the background, the objects that a fix for an eviction edits or must not conflict with.
-func (c *collector) preventions(ctx context.Context, all []traced, pods map[string]bool) {
+func (c *collector) preventions(ctx context.Context, all []traceEvent, pods map[string]bool) {
 	for _, t := range all {
 		if !pods[t.PodName()] || c.objectsOnly {
 			continue
 		}
 		if !c.readsRemoval { // the scale-down collector lists those of all namespaces
-			c.policy(ctx, pdbs, t.pod().Namespace)
+			c.readNamespacePolicy(ctx, pdbs, t.podKey().Namespace)
 		}
 		if t.Actor == trace.VPA {
-			c.listVPAs(ctx, t.pod().Namespace, "", false)
+			c.listVPAs(ctx, t.podKey().Namespace, "", false)
 		}
 	}
 }
 
-// preemptor reads the preempting pod, which an event identifies only by UID. That only adds a name, so a failure is not a gap.
-func (c *collector) preemptor(ctx context.Context, node string, uid types.UID) {
-	if !c.first("preemptor " + string(uid)) {
+// readPreemptor reads the preempting pod, which an event identifies only by UID. That only adds a name, so a failure is not a gap.
+func (c *collector) readPreemptor(ctx context.Context, node string, uid types.UID) {
+	if !c.firstTime("preemptor " + string(uid)) {
 		return
 	}
 	_ = c.client.each(ctx, "/api/v1/pods", url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", node).String()}}, wholeObjects, func(l listed) error {
@@ -187,42 +192,42 @@ func (c *collector) preemptor(ctx context.Context, node string, uid types.UID) {
 	})
 }
 
-// isOrdinal reports whether a name looks like that of a StatefulSet pod, which successive pods reuse.
-func isOrdinal(pod string) bool {
+// isStatefulSetPodName reports whether a name looks like that of a StatefulSet pod, which successive pods reuse.
+func isStatefulSetPodName(pod string) bool {
 	owners := workload.PossibleOwners("", pod)
 	return len(owners) == 1 && owners[0].Kind.Kind == workload.StatefulSet.Kind
 }
 
-// gonePod reads the events of a deleted pod, and the workload that a fix would edit.
-func (c *collector) gonePod(ctx context.Context, name types.NamespacedName, withHistory bool) {
-	all := c.tracesIn(ctx, name.Namespace)
+// readDeletedPod reads the events of a deleted pod, and the workload that a fix would edit.
+func (c *collector) readDeletedPod(ctx context.Context, name types.NamespacedName, withHistory bool) {
+	all := c.listPodTraces(ctx, name.Namespace)
 	possible := workload.PossibleOwners(name.Namespace, name.Name)
-	if i := slices.IndexFunc(all, func(t traced) bool { return t.Pod == name.Name }); i >= 0 {
-		kind, _ := workload.KindOf(all[i].object().Kind)
+	if i := slices.IndexFunc(all, func(t traceEvent) bool { return t.Pod == name.Name }); i >= 0 {
+		kind, _ := workload.KindOf(all[i].involvedObject().Kind)
 		possible = slices.DeleteFunc(possible, func(r workload.Ref) bool {
 			return r.Kind.Kind != workload.Deployment.Kind || kind.Kind != workload.ReplicaSet.Kind
 		})
-		possible = append(possible, workload.Ref{Kind: kind, Namespace: name.Namespace, Name: all[i].object().Name})
+		possible = append(possible, workload.Ref{Kind: kind, Namespace: name.Namespace, Name: all[i].involvedObject().Name})
 	}
-	if !withHistory && !slices.ContainsFunc(all, func(t traced) bool { return t.PodName() == name.Name }) {
+	if !withHistory && !slices.ContainsFunc(all, func(t traceEvent) bool { return t.PodName() == name.Name }) {
 		return
 	}
 	for _, ref := range possible {
-		c.owner(ctx, ref)
+		c.readOwner(ctx, ref)
 	}
-	c.removedPods(ctx, all, map[string]bool{name.Name: true}, func(o workload.Subject) bool {
+	c.storeRemovalEvents(ctx, all, map[string]bool{name.Name: true}, func(o workload.Subject) bool {
 		return slices.ContainsFunc(possible, func(r workload.Ref) bool { return r.Kind.Kind == o.Kind && r.Name == o.Name })
 	})
 }
 
-// endedJob reads the events of a Job that has no pods or was deleted.
-func (c *collector) endedJob(ctx context.Context, ref workload.Ref) {
+// readEndedJobEvents reads the events of a Job that has no pods or was deleted.
+func (c *collector) readEndedJobEvents(ctx context.Context, ref workload.Ref) {
 	job := workload.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}
 	var owners workload.Owners
 	owners.Add(job)
 	c.touch("pods") // an empty list records that it has none
-	c.keepTraces(c.tracesIn(ctx, ref.Namespace), func(t traced) bool {
+	c.keepTraces(c.listPodTraces(ctx, ref.Namespace), func(t traceEvent) bool {
 		controller, _ := owners.Controller(ref.Namespace, t.PodName())
-		return t.object() == job || controller == job
+		return t.involvedObject() == job || controller == job
 	})
 }

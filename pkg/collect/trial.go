@@ -32,13 +32,13 @@ type Trials struct {
 // NewTrials returns a Trials. It makes no request.
 func NewTrials(client *Client) *Trials { return &Trials{client: client} }
 
-// Run sends the requests, in two round trips at most. Each gets a result.
+// Run sends the server-side dry runs concurrently, in two round trips at most, and returns a result for each.
 func (t *Trials) Run(ctx context.Context, requests []dryrun.Request) dryrun.Log {
 	commands := map[string]func() ([]byte, error){}
 	warnings := make([]warningLog, len(requests))
 	for i, r := range requests {
 		if r.Target == dryrun.Command {
-			commands[r.Key()] = sync.OnceValues(func() ([]byte, error) { return t.command(warnings[i].listen(ctx), r) })
+			commands[r.Key()] = sync.OnceValues(func() ([]byte, error) { return t.dryRunFirstEdit(warnings[i].attachTo(ctx), r) })
 		}
 	}
 	results := make(dryrun.Log, len(requests))
@@ -50,15 +50,15 @@ func (t *Trials) Run(ctx context.Context, requests []dryrun.Request) dryrun.Log 
 			var pod *dryrun.Pod
 			var err error
 			if r.Target == dryrun.NewPod {
-				pod, err = t.newPod(warnings[i].listen(ctx), r, commands[command.Key()])
+				pod, err = t.dryRunNewPod(warnings[i].attachTo(ctx), r, commands[command.Key()])
 			} else {
 				var data []byte
 				if data, err = commands[r.Key()](); err == nil && r.Object.Kind == "Pod" {
-					pod, err = admittedPod(data)
+					pod, err = parseAdmittedPod(data)
 				}
 			}
 			results[i] = dryrun.Result{Key: r.Key(), Target: r.Target, Object: r.Object, Pod: pod, Warnings: warnings[i]}
-			results[i].Verdict, results[i].Message = verdictOf(err)
+			results[i].Verdict, results[i].Message = dryRunVerdict(err)
 		})
 	}
 	all.Wait()
@@ -75,12 +75,12 @@ var patchTypes = map[change.Type]types.PatchType{
 	change.TypeMerge: types.MergePatchType, change.TypeJSON: types.JSONPatchType, change.TypeStrategic: types.StrategicMergePatchType,
 }
 
-// collectionOf is the path of the objects of one kind in a namespace.
-func collectionOf(o change.Object) (string, error) {
+// collectionPath is the path of the objects of one kind in a namespace.
+func collectionPath(o change.Object) (string, error) {
 	if goTypes[o.Kind] == nil {
 		return "", errors.New("a " + o.Kind + " has no pod template")
 	}
-	return apiPath(o.APIVersion) + "/namespaces/" + url.PathEscape(o.Namespace) + "/" + o.GroupResource().Resource, segments(o.Namespace, o.Name)
+	return apiPath(o.APIVersion) + "/namespaces/" + url.PathEscape(o.Namespace) + "/" + o.GroupResource().Resource, validatePathSegments(o.Namespace, o.Name)
 }
 
 // trialReadError is a failure of the GET before a dry run. It is never an admission denial, whatever its message says.
@@ -92,10 +92,10 @@ type trialReadError struct {
 func (e *trialReadError) Error() string { return e.right + ": " + e.err.Error() }
 func (e *trialReadError) Unwrap() error { return e.err }
 
-// live fetches the full, unredacted object, once.
-func (t *Trials) live(ctx context.Context, o change.Object) ([]byte, error) {
+// getLiveObject fetches the full, unredacted object, once.
+func (t *Trials) getLiveObject(ctx context.Context, o change.Object) ([]byte, error) {
 	read, _ := t.objects.LoadOrStore(o, sync.OnceValues(func() ([]byte, error) {
-		path, err := collectionOf(o)
+		path, err := collectionPath(o)
 		if err != nil {
 			return nil, err
 		}
@@ -108,9 +108,9 @@ func (t *Trials) live(ctx context.Context, o change.Object) ([]byte, error) {
 	return read.(func() ([]byte, error))()
 }
 
-// command dry-runs the first edit as kubectl would send it, and returns the object that the API server would store.
-func (t *Trials) command(ctx context.Context, r dryrun.Request) ([]byte, error) {
-	path, err := collectionOf(r.Object)
+// dryRunFirstEdit dry-runs the first edit as kubectl would send it, and returns the object that the API server would store.
+func (t *Trials) dryRunFirstEdit(ctx context.Context, r dryrun.Request) ([]byte, error) {
+	path, err := collectionPath(r.Object)
 	if err != nil {
 		return nil, err
 	}
@@ -119,9 +119,9 @@ func (t *Trials) command(ctx context.Context, r dryrun.Request) ([]byte, error) 
 		path = strings.TrimSuffix(path+"/"+url.PathEscape(e.Name)+"/"+e.Subresource, "/")
 		return t.client.dryRun(ctx, http.MethodPatch, path, string(patchTypes[e.Type]), e.Patch)
 	}
-	object, err := t.live(ctx, r.Object)
+	object, err := t.getLiveObject(ctx, r.Object)
 	if err == nil {
-		object, err = edited(object, r.Edits[:1])
+		object, err = applyEdits(object, r.Edits[:1])
 	}
 	if err != nil {
 		return nil, err
@@ -129,26 +129,26 @@ func (t *Trials) command(ctx context.Context, r dryrun.Request) ([]byte, error) 
 	return t.client.createDryRun(ctx, path, object)
 }
 
-// newPod dry-runs the creation of the pod that the edited object would produce. command is the dry run of the first edit, or nil.
+// dryRunNewPod dry-runs the creation of the pod that the edited object would produce. command is the dry run of the first edit, or nil.
 // Its result is preferred to a local patch, because admission may also mutate a workload.
-func (t *Trials) newPod(ctx context.Context, r dryrun.Request, command func() ([]byte, error)) (*dryrun.Pod, error) {
-	before, err := t.live(ctx, r.Object)
+func (t *Trials) dryRunNewPod(ctx context.Context, r dryrun.Request, command func() ([]byte, error)) (*dryrun.Pod, error) {
+	before, err := t.getLiveObject(ctx, r.Object)
 	if err != nil {
 		return nil, err
 	}
-	asked, err := edited(before, r.Edits)
+	asked, err := applyEdits(before, r.Edits)
 	if err != nil {
 		return nil, err
 	}
 	after := asked
 	if command != nil && r.Edits[0].CopyOf == "" { // a copy is sent after the read, so waiting for it would add a round trip
 		if stored, denied := command(); denied == nil {
-			if after, err = edited(stored, r.Edits[1:]); err != nil {
+			if after, err = applyEdits(stored, r.Edits[1:]); err != nil {
 				return nil, err
 			}
 		}
 	}
-	submitted, err := podOf(r, after)
+	submitted, err := buildDryRunPod(r, after)
 	if err != nil {
 		return nil, err
 	}
@@ -156,14 +156,15 @@ func (t *Trials) newPod(ctx context.Context, r dryrun.Request, command func() ([
 	if err != nil {
 		return nil, err
 	}
-	pod, err := admittedPod(admitted)
+	pod, err := parseAdmittedPod(admitted)
 	if err == nil {
 		markOverwritten(pod, templateOf(r.Object.Kind, before), templateOf(r.Object.Kind, asked), templateOf("Pod", admitted))
 	}
 	return pod, err
 }
 
-func edited(object []byte, edits []change.Edit) (_ []byte, err error) {
+// applyEdits applies the edits' patches to an object's JSON locally.
+func applyEdits(object []byte, edits []change.Edit) (_ []byte, err error) {
 	for _, e := range edits {
 		if e.CopyOf != "" {
 			e.Type = change.TypeStrategic
@@ -192,10 +193,11 @@ func (c *Client) createDryRun(ctx context.Context, path string, object []byte) (
 	return c.dryRun(ctx, http.MethodPost, path, "application/json", object)
 }
 
-// dryRun is the only request of a trial that is not a GET. It stores nothing, so it may be repeated.
+// dryRun sends a write request with dryRun=All and returns the response body. It stores nothing, so it may be retried. Trials sends no
+// other write request.
 func (c *Client) dryRun(ctx context.Context, method, path, contentType string, body []byte) ([]byte, error) {
 	header := http.Header{"Accept": {"application/json"}, "Content-Type": {contentType}}
-	return whole(c.repeat(ctx, func() ([]byte, time.Duration, error) {
+	return whole(c.withRetries(ctx, func() ([]byte, time.Duration, error) {
 		return c.exchange(ctx, method, path, url.Values{"dryRun": {"All"}}, header, body, nil)
 	}))
 }
@@ -208,8 +210,9 @@ func isPolicyDenial(message string) bool {
 	return strings.Contains(message, "denied the request") || strings.Contains(message, "denied request")
 }
 
-// verdictOf separates a denial by admission or validation from a request that did not get that far.
-func verdictOf(err error) (dryrun.Verdict, string) {
+// dryRunVerdict classifies the error of a dry run as admitted, denied by admission or validation, forbidden by RBAC, or failed. It also
+// returns the message or the missing permission.
+func dryRunVerdict(err error) (dryrun.Verdict, string) {
 	var status *statusError
 	if err == nil {
 		return dryrun.Admitted, ""

@@ -23,12 +23,12 @@ func templateOf(kind string, object []byte) map[string]any {
 	case "Pod":
 		return o
 	case "CronJob":
-		return mapAt(o, "spec", "jobTemplate", "spec", "template")
+		return nestedMap(o, "spec", "jobTemplate", "spec", "template")
 	}
-	return mapAt(o, "spec", "template")
+	return nestedMap(o, "spec", "template")
 }
 
-func mapAt(o map[string]any, path ...string) map[string]any {
+func nestedMap(o map[string]any, path ...string) map[string]any {
 	value, _, _ := unstructured.NestedFieldNoCopy(o, path...)
 	m, _ := value.(map[string]any)
 	return m
@@ -40,12 +40,12 @@ var addedLabels = []string{
 	"pod-template-generation", batchv1.JobNameLabel, batchv1.ControllerUidLabel, "job-name", "controller-uid",
 }
 
-// podOf is the pod that a controller would submit for an object. Its name is fixed, so that the API server's messages about two such
-// pods can be compared.
-func podOf(r dryrun.Request, object []byte) ([]byte, error) {
+// buildDryRunPod returns the JSON of the pod that a controller would submit for an object. Its name is fixed, so that the API server's
+// messages about two such pods can be compared.
+func buildDryRunPod(r dryrun.Request, object []byte) ([]byte, error) {
 	const maxPrefix = 50
 	template := templateOf(r.Object.Kind, object)
-	spec := mapAt(template, "spec")
+	spec := nestedMap(template, "spec")
 	if spec == nil {
 		return nil, errors.New("the " + r.Object.Kind + " has no pod template")
 	}
@@ -56,23 +56,23 @@ func podOf(r dryrun.Request, object []byte) ([]byte, error) {
 			labels[key] = value
 		}
 	}
-	maps.Copy(labels, mapAt(template, "metadata", "labels"))
+	maps.Copy(labels, nestedMap(template, "metadata", "labels"))
 	meta := map[string]any{
 		"name":      strings.TrimRight(r.Object.Name[:min(len(r.Object.Name), maxPrefix)], "-.") + "-dry-run",
-		"namespace": r.Object.Namespace, "generateName": r.Replica.GenerateName, "labels": labels, "annotations": mapAt(template, "metadata", "annotations"),
+		"namespace": r.Object.Namespace, "generateName": r.Replica.GenerateName, "labels": labels, "annotations": nestedMap(template, "metadata", "annotations"),
 	}
 	if owner := metav1.GetControllerOf(r.Replica); owner != nil {
 		owner.BlockOwnerDeletion = nil // it would need a permission on the owner's finalizers
 		meta["ownerReferences"] = []any{owner}
 	}
 	if r.Object.Kind == "StatefulSet" {
-		addClaims(spec, object, r.Replica.Name)
+		addClaimVolumes(spec, object, r.Replica.Name)
 	}
 	return json.Marshal(map[string]any{"apiVersion": "v1", "kind": "Pod", "metadata": meta, "spec": spec})
 }
 
-// addClaims gives a pod the volumes of a StatefulSet's claim templates, which replace volumes of the same name.
-func addClaims(spec map[string]any, statefulSet []byte, pod string) {
+// addClaimVolumes gives a pod the volumes of a StatefulSet's claim templates, which replace volumes of the same name.
+func addClaimVolumes(spec map[string]any, statefulSet []byte, pod string) {
 	var set struct {
 		Spec struct {
 			VolumeClaimTemplates []struct{ Metadata struct{ Name string } }
@@ -96,8 +96,8 @@ func nameOfItem(item any) string {
 	return name
 }
 
-// admittedPod extracts the requests and limits from the pod that a dry run returned.
-func admittedPod(data []byte) (*dryrun.Pod, error) {
+// parseAdmittedPod extracts the requests and limits from the pod that a dry run returned.
+func parseAdmittedPod(data []byte) (*dryrun.Pod, error) {
 	var pod struct{ Spec dryrun.Pod }
 	if data, err := intake.JSON(data); err != nil || json.Unmarshal(data, &pod) != nil || len(pod.Spec.Containers) == 0 {
 		return nil, errors.New("the API server's response is not a pod")
@@ -108,24 +108,24 @@ func admittedPod(data []byte) (*dryrun.Pod, error) {
 // markOverwritten records the environment variables and arguments that a fix changes but that the admitted pod lacks. A value that a
 // webhook only extends, for example to inject a Java agent, does not count.
 func markOverwritten(pod *dryrun.Pod, before, after, admitted map[string]any) {
-	old, asked, got := settingsIn(before), settingsIn(after), settingsIn(admitted)
+	old, asked, got := containerSettings(before), containerSettings(after), containerSettings(admitted)
 	for name, settings := range asked {
 		k := pod.Container(name)
 		for _, field := range slices.Sorted(maps.Keys(settings)) {
-			if value := settings[field]; k != nil && value != old[name][field] && !containsWords(got[name][field], value) {
+			if value := settings[field]; k != nil && value != old[name][field] && !containsAllWords(got[name][field], value) {
 				k.Overwritten = append(k.Overwritten, field)
 			}
 		}
 	}
 }
 
-func containsWords(text, words string) bool {
+func containsAllWords(text, words string) bool {
 	have := strings.Fields(text)
 	return !slices.ContainsFunc(strings.Fields(words), func(word string) bool { return !slices.Contains(have, word) })
 }
 
-// settingsIn has the command, the arguments and the variables of each container of a template, by field.
-func settingsIn(template map[string]any) map[string]map[string]string {
+// containerSettings returns the command, arguments and environment variables in a pod template, by container name and field.
+func containerSettings(template map[string]any) map[string]map[string]string {
 	type container struct {
 		Name          string
 		Command, Args []string

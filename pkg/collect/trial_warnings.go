@@ -14,11 +14,12 @@ type warningLog []string
 
 type warningLogKey struct{}
 
-// listen returns a context whose write requests record their warnings in the log.
-func (l *warningLog) listen(ctx context.Context) context.Context {
+// attachTo returns a context whose write requests record their warnings in the log.
+func (l *warningLog) attachTo(ctx context.Context) context.Context {
 	return context.WithValue(ctx, warningLogKey{}, l)
 }
 
+// noteWarnings stores the masked Warning headers of a write request's response in the context's warningLog, if it has one.
 func noteWarnings(ctx context.Context, method string, resp *http.Response) {
 	const maxWarnings = 10
 	log, listens := ctx.Value(warningLogKey{}).(*warningLog)

@@ -37,8 +37,8 @@ var beside = map[string]func(listed) (key string, object json.RawMessage, err er
 		node.ManagedFields, node.Status.Images, node.Status.VolumesInUse, node.Status.VolumesAttached = nil, nil, nil, nil
 		return redactTyped(node, "nodes")
 	},
-	"replicasets": replicaSetBeside,
-	"jobs":        jobBeside,
+	"replicasets": trimReplicaSet,
+	"jobs":        trimJob,
 }
 
 // podBeside keeps of a pod where it can run, what holds it there and what it requests: a subset of neighbour-pods in
@@ -106,13 +106,13 @@ func trimVolume(v *corev1.VolumeSource) {
 func trimStatus(s *corev1.PodStatus) corev1.PodStatus {
 	for i := range s.Conditions {
 		c := &s.Conditions[i]
-		c.Message = stockMessage(c.Message, c.Reason, string(c.Type))
+		c.Message = keepStandardMessage(c.Message, c.Reason, string(c.Type))
 	}
 	for _, list := range [][]corev1.ContainerStatus{s.InitContainerStatuses, s.ContainerStatuses} {
 		for i, c := range list {
 			for _, state := range []corev1.ContainerState{c.State, c.LastTerminationState} {
 				if state.Waiting != nil {
-					state.Waiting.Message = stockMessage(state.Waiting.Message, state.Waiting.Reason, "")
+					state.Waiting.Message = keepStandardMessage(state.Waiting.Message, state.Waiting.Reason, "")
 				}
 				if state.Terminated != nil {
 					state.Terminated.Message = ""
@@ -125,7 +125,7 @@ func trimStatus(s *corev1.PodStatus) corev1.PodStatus {
 		}
 	}
 	return corev1.PodStatus{
-		Phase: s.Phase, Reason: s.Reason, Message: stockMessage(s.Message, s.Reason, ""), Conditions: s.Conditions, QOSClass: s.QOSClass,
+		Phase: s.Phase, Reason: s.Reason, Message: keepStandardMessage(s.Message, s.Reason, ""), Conditions: s.Conditions, QOSClass: s.QOSClass,
 		StartTime: s.StartTime, NominatedNodeName: s.NominatedNodeName, ObservedGeneration: s.ObservedGeneration, Resize: s.Resize,
 		Resources: s.Resources, AllocatedResources: s.AllocatedResources,
 		ResourceClaimStatuses: s.ResourceClaimStatuses, ExtendedResourceClaimStatus: s.ExtendedResourceClaimStatus,

@@ -23,8 +23,8 @@ const (
 	maxShortLivedNodes = 5
 )
 
-// keptClaims returns the collected NodeClaims, sorted by name.
-func (c *collector) keptClaims() (out []karpenter.NodeClaim) {
+// storedNodeClaims returns the collected NodeClaims, sorted by name.
+func (c *collector) storedNodeClaims() (out []karpenter.NodeClaim) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, key := range slices.Sorted(maps.Keys(c.lists[NodeClaims])) {
@@ -36,12 +36,12 @@ func (c *collector) keptClaims() (out []karpenter.NodeClaim) {
 	return out
 }
 
-// shortLivedPods reads the pods of a few nodes with a short expireAfter, which matters only if they run services.
-func (c *collector) shortLivedPods(ctx context.Context) {
+// readPodsOfShortLivedNodes reads the pods of a few nodes with a short expireAfter, which matters only if they run services.
+func (c *collector) readPodsOfShortLivedNodes(ctx context.Context) {
 	var part sync.WaitGroup
 	defer part.Wait()
 	read := map[string]int{}
-	for _, claim := range c.keptClaims() {
+	for _, claim := range c.storedNodeClaims() {
 		pool := claim.Labels[poolLabel]
 		if !disruption.ExpiresSoon(claim.Spec) || claim.Status.NodeName == "" || read[pool] == maxShortLivedNodes {
 			continue
@@ -49,7 +49,7 @@ func (c *collector) shortLivedPods(ctx context.Context) {
 		read[pool]++
 		part.Go(func() {
 			if err := c.list(ctx, "pods", "/api/v1/pods", url.Values{"fieldSelector": {"spec.nodeName=" + claim.Status.NodeName}}, ofCluster); err != nil {
-				c.gap("cluster/pods.json", err, "list pods of all namespaces")
+				c.recordGap("cluster/pods.json", err, "list pods of all namespaces")
 			}
 		})
 	}
@@ -67,8 +67,9 @@ var (
 	ofAutoscaler = controllerMetrics{prometheus.AutoscalerIndexFile, prometheus.AutoscalerWindow, history.ReadAutoscaler}
 )
 
-// controllerHistory reads an autoscaler's metrics for --since. With announce, the user is told the server or why none answered.
-func (c *collector) controllerHistory(ctx context.Context, want Request, of controllerMetrics, announce bool) {
+// readControllerHistory stores the Prometheus history of an autoscaler or of deleted nodes for --since. With announce, it reports which
+// server answered, or why none did.
+func (c *collector) readControllerHistory(ctx context.Context, want Request, of controllerMetrics, announce bool) {
 	h := want.History
 	if end, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
@@ -76,7 +77,7 @@ func (c *collector) controllerHistory(ctx context.Context, want Request, of cont
 		defer cancel()
 	}
 	window := of.window(cmp.Or(h.Until, c.client.serverTime(), want.Now), h.Since)
-	files, server, err := askServers(ctx, c.client, h.Server, c.nodes.access != AccessAPI, func(server history.Server) (map[string][]byte, error) {
+	files, server, err := queryServers(ctx, c.client, h.Server, c.nodes.access != AccessAPI, func(server history.Server) (map[string][]byte, error) {
 		return of.read(ctx, server, window, h.Match)
 	})
 	for name, data := range files {
@@ -85,9 +86,9 @@ func (c *collector) controllerHistory(ctx context.Context, want Request, of cont
 	switch {
 	case err != nil:
 		reason, detail := reasonOf(err, "")
-		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: of.indexFile, Reason: reason, Detail: detail}, Request: h.request()})
+		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: of.indexFile, Reason: reason, Detail: detail}, Request: h.requestName()})
 		if announce {
-			h.lost("History is unavailable: " + cmp.Or(detail, string(reason)))
+			h.notifyLost("History is unavailable: " + cmp.Or(detail, string(reason)))
 		}
 	case announce && h.Used != nil:
 		h.Used(server)

@@ -18,9 +18,9 @@ import (
 // maxRejectedControllers limits how many controllers with rejected pods are read. For the rest, only the events are kept.
 const maxRejectedControllers = 100
 
-// rejectedControllers reads the controllers of a namespace, or of all, whose pods the API server rejected. Such pods are in no list,
+// readRejectedControllers reads the controllers of a namespace, or of all, whose pods the API server rejected. Such pods are in no list,
 // so the controllers are found by their events. It reports whether there are any, and whether listing events failed.
-func (c *collector) rejectedControllers(ctx context.Context, namespace string) (found, failed bool) {
+func (c *collector) readRejectedControllers(ctx context.Context, namespace string) (found, failed bool) {
 	path, right := "/api/v1/events", "list events of all namespaces"
 	if namespace != "" {
 		path, right = "/api/v1/namespaces/"+url.PathEscape(namespace)+"/events", "list events in namespace "+namespace
@@ -44,17 +44,17 @@ func (c *collector) rejectedControllers(ctx context.Context, namespace string) (
 		return nil
 	})
 	if err != nil {
-		c.gap("cluster/events.json", err, right)
+		c.recordGap("cluster/events.json", err, right)
 	}
 	var reading sync.WaitGroup
 	for i, of := range controllers {
 		reading.Go(func() {
-			if i < maxRejectedControllers && !c.readRejected(ctx, of) {
+			if i < maxRejectedControllers && !c.readControllerIfExists(ctx, of) {
 				return
 			}
 			for _, event := range events[of] {
 				if err := c.keep("events", event); err != nil {
-					c.gap("cluster/events.json", err, right)
+					c.recordGap("cluster/events.json", err, right)
 				}
 			}
 		})
@@ -63,17 +63,18 @@ func (c *collector) rejectedControllers(ctx context.Context, namespace string) (
 	return len(controllers) > 0, err != nil && !hasStatus(err, http.StatusNotFound)
 }
 
-// mayHaveRejected reads the rejected controllers of a selection without pods, and reports whether a snapshot is needed. A failed
-// read does not count for a label selector: matching nothing is then an error that suggests other values.
-func (c *collector) mayHaveRejected(ctx context.Context, namespace string, byLabel bool) bool {
-	found, failed := c.rejectedControllers(ctx, namespace)
+// checkForRejectedPods reads the controllers whose pods the API server rejected, and reports whether there are any or the read failed. A
+// selection without pods then still needs a snapshot. With byLabel a failed read does not count: matching nothing is then an error that
+// suggests other values.
+func (c *collector) checkForRejectedPods(ctx context.Context, namespace string, byLabel bool) bool {
+	found, failed := c.readRejectedControllers(ctx, namespace)
 	return found || (failed && !byLabel)
 }
 
-// readRejected reads a controller and its owners. It returns false if the controller was deleted or recreated since its events.
-func (c *collector) readRejected(ctx context.Context, of corev1.ObjectReference) (exists bool) {
+// readControllerIfExists reads a controller and its owners. It returns false if the controller was deleted or recreated since its events.
+func (c *collector) readControllerIfExists(ctx context.Context, of corev1.ObjectReference) (exists bool) {
 	kind, _ := workload.KindOf(of.Kind)
-	if segments(of.Namespace, of.Name) != nil {
+	if validatePathSegments(of.Namespace, of.Name) != nil {
 		return false
 	}
 	data, err := c.client.get(ctx, resourcePath(kind, of.Namespace)+"/"+url.PathEscape(of.Name), nil)
@@ -89,18 +90,18 @@ func (c *collector) readRejected(ctx context.Context, of corev1.ObjectReference)
 		err = c.keepAsked(kind.Resource, types.NamespacedName{Namespace: of.Namespace, Name: of.Name}, data)
 	}
 	if err != nil {
-		c.gap("cluster/"+kind.Resource+".json", err, "get "+kind.QualifiedResource()+" in namespace "+of.Namespace)
+		c.recordGap("cluster/"+kind.Resource+".json", err, "get "+kind.QualifiedResource()+" in namespace "+of.Namespace)
 		return true
 	}
-	c.controllerOf(ctx, &object.ObjectMeta)
+	c.readController(ctx, &object.ObjectMeta)
 	if object.Spec.Replicas == nil { // only a later event shows that a Job or DaemonSet has recovered
-		c.events(ctx, of.Namespace, of.Kind, of.Name)
+		c.readObjectEvents(ctx, of.Namespace, of.Kind, of.Name)
 	}
 	return true
 }
 
-// wantedPods returns a workload's desired number of pods, or 0 if it has none. data is its JSON.
-func wantedPods(o *workload.Object, data []byte) int {
+// desiredPodCount returns a workload's desired number of pods, or 0 if it has none. data is its JSON.
+func desiredPodCount(o *workload.Object, data []byte) int {
 	if o.Spec.Replicas != nil {
 		return int(*o.Spec.Replicas)
 	}
@@ -111,8 +112,8 @@ func wantedPods(o *workload.Object, data []byte) int {
 	return daemonSet.Status.DesiredNumberScheduled
 }
 
-// waitsForPod reports whether a Job has no active pod, and is neither finished nor suspended.
-func waitsForPod(data []byte) bool {
+// jobWaitsForPod reports whether a Job has no active pod, and is neither finished nor suspended.
+func jobWaitsForPod(data []byte) bool {
 	var job workload.Object
 	if workload.Decode(data, &job) != nil {
 		return false

@@ -11,16 +11,16 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// volumeHolders reads the other pods that use the claims of a pod whose volume cannot be attached, and their nodes. Usually the volume is
+// readVolumeHolders reads the other pods that use the claims of a pod whose volume cannot be attached, and their nodes. Usually the volume is
 // still attached to one of them.
-func (c *collector) volumeHolders(ctx context.Context, name types.NamespacedName) {
+func (c *collector) readVolumeHolders(ctx context.Context, name types.NamespacedName) {
 	c.mu.Lock()
 	known := c.holders[name.Namespace] || c.counting != nil // a census has read all pods
 	c.holders[name.Namespace] = true
 	c.mu.Unlock()
 	if !known {
 		if err := c.list(ctx, "pods", "/api/v1/namespaces/"+url.PathEscape(name.Namespace)+"/pods", url.Values{"resourceVersion": {"0"}}, ofNode); err != nil {
-			c.gap("cluster/pods.json", err, "list pods in namespace "+name.Namespace)
+			c.recordGap("cluster/pods.json", err, "list pods in namespace "+name.Namespace)
 			return
 		}
 	}
@@ -32,11 +32,11 @@ func (c *collector) volumeHolders(ctx context.Context, name types.NamespacedName
 		}
 	}
 	subject := pods[name.String()]
-	wanted := claimsOf(&subject)
+	wanted := pvcNames(&subject)
 	for _, pod := range pods {
 		node := pod.Spec.NodeName
-		onOtherNode := node != subject.Spec.NodeName && segments(node) == nil
-		sharesClaim := slices.ContainsFunc(claimsOf(&pod), func(claim string) bool { return slices.Contains(wanted, claim) })
+		onOtherNode := node != subject.Spec.NodeName && validatePathSegments(node) == nil
+		sharesClaim := slices.ContainsFunc(pvcNames(&pod), func(claim string) bool { return slices.Contains(wanted, claim) })
 		if !onOtherNode || !sharesClaim {
 			continue
 		}
@@ -46,7 +46,7 @@ func (c *collector) volumeHolders(ctx context.Context, name types.NamespacedName
 	}
 }
 
-func claimsOf(pod *corev1.Pod) []string {
+func pvcNames(pod *corev1.Pod) []string {
 	var out []string
 	for _, v := range pod.Spec.Volumes {
 		if v.PersistentVolumeClaim != nil {

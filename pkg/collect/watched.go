@@ -14,11 +14,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// watched reads a pod, or a workload with its revisions and pods, and nothing of their nodes. A workload without pods is no error: its
+// readWatchedObjects reads a pod, or a workload with its revisions and pods, and nothing of their nodes. A workload without pods is no error: its
 // rollout may be about to create them.
-func (c *collector) watched(ctx context.Context, ref workload.Ref) ([]selectedPod, error) {
+func (c *collector) readWatchedObjects(ctx context.Context, ref workload.Ref) ([]selectedPod, error) {
 	if ref.IsPod() {
-		_, err := c.pod(ctx, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name})
+		_, err := c.readNamedPod(ctx, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name})
 		return nil, err
 	}
 	var all selected
@@ -28,14 +28,14 @@ func (c *collector) watched(ctx context.Context, ref workload.Ref) ([]selectedPo
 	c.touch("pods")
 	all.cut(mostKept)
 	if ref.Kind.Kind == workload.StatefulSet.Kind || ref.Kind.Kind == workload.DaemonSet.Kind {
-		c.work.Go(func() { c.revisions(ctx, ref) })
+		c.work.Go(func() { c.readRevisions(ctx, ref) })
 	}
-	c.work.Go(func() { c.failedCreates(ctx, ref) })
+	c.work.Go(func() { c.readFailedCreateEvents(ctx, ref) })
 	return all.pods, c.keepSelected(all)
 }
 
-// failedCreates reads the FailedCreate events of a workload and of its ReplicaSets or Jobs.
-func (c *collector) failedCreates(ctx context.Context, ref workload.Ref) {
+// readFailedCreateEvents reads the FailedCreate events of a workload and of its ReplicaSets or Jobs.
+func (c *collector) readFailedCreateEvents(ctx context.Context, ref workload.Ref) {
 	query := url.Values{"fieldSelector": {"reason=FailedCreate"}}
 	err := c.client.each(ctx, "/api/v1/namespaces/"+url.PathEscape(ref.Namespace)+"/events", query, wholeObjects, func(l listed) error {
 		var e corev1.Event
@@ -45,12 +45,12 @@ func (c *collector) failedCreates(ctx context.Context, ref workload.Ref) {
 		return c.keep("events", l.data)
 	})
 	if err != nil {
-		c.gap("cluster/events.json", err, "list events in namespace "+ref.Namespace)
+		c.recordGap("cluster/events.json", err, "list events in namespace "+ref.Namespace)
 	}
 }
 
-// restartEvents reads the events that count the restarts of a workload's pods, including deleted pods. They can lengthen a watch.
-func (c *collector) restartEvents(ctx context.Context, ref workload.Ref) {
+// readRestartEvents reads the events that count the restarts of a workload's pods, including deleted pods. They can lengthen a watch.
+func (c *collector) readRestartEvents(ctx context.Context, ref workload.Ref) {
 	if ref.IsPod() || ref.Kind.IsCustom() {
 		return
 	}
@@ -69,7 +69,7 @@ func (c *collector) restartEvents(ctx context.Context, ref workload.Ref) {
 				return c.keep("events", l.data)
 			})
 			if err != nil {
-				c.gap("cluster/events.json", err, "list events in namespace "+ref.Namespace)
+				c.recordGap("cluster/events.json", err, "list events in namespace "+ref.Namespace)
 			}
 		})
 	}
@@ -85,12 +85,12 @@ func IsGone(err error) bool {
 	return errors.As(err, new(*workload.NotFoundError)) || errors.As(err, new(podGoneError))
 }
 
-// revisions reads the ControllerRevisions of a StatefulSet or DaemonSet.
-func (c *collector) revisions(ctx context.Context, ref workload.Ref) {
+// readRevisions reads the ControllerRevisions of a StatefulSet or DaemonSet.
+func (c *collector) readRevisions(ctx context.Context, ref workload.Ref) {
 	const resource = workload.ControllerRevisions
 	var object workload.Object
 	query := url.Values{}
-	if workload.Decode(c.kept(ref.Kind.Resource, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}), &object) == nil && object.Selects() != nil {
+	if workload.Decode(c.storedObject(ref.Kind.Resource, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}), &object) == nil && object.Selects() != nil {
 		query.Set("labelSelector", object.Selects().String())
 	}
 	err := c.client.each(ctx, "/apis/apps/v1/namespaces/"+url.PathEscape(ref.Namespace)+"/"+resource, query, wholeObjects, func(l listed) error {
@@ -101,7 +101,7 @@ func (c *collector) revisions(ctx context.Context, ref workload.Ref) {
 		return c.keep(resource, l.data)
 	})
 	if err != nil {
-		c.gap("cluster/"+resource+".json", err, "list "+resource+".apps in namespace "+ref.Namespace)
+		c.recordGap("cluster/"+resource+".json", err, "list "+resource+".apps in namespace "+ref.Namespace)
 	}
 }
 

@@ -27,5 +27,5 @@ func NamespacesOf(ctx context.Context, client *Client, ref workload.Ref) ([]stri
 		return nil
 	})
 	slices.Sort(namespaces)
-	return namespaces, subjectError(err, "", "list "+ref.Kind.QualifiedResource()+" of all namespaces")
+	return namespaces, wrapRequestError(err, "", "list "+ref.Kind.QualifiedResource()+" of all namespaces")
 }

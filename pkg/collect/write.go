@@ -20,8 +20,8 @@ func (c *Client) send(ctx context.Context, method, path string, query url.Values
 		}
 		header.Set("Content-Type", "application/json")
 	}
-	if changesNothing(path, query) {
-		return whole(c.repeat(ctx, func() ([]byte, time.Duration, error) {
+	if hasNoSideEffects(path, query) {
+		return whole(c.withRetries(ctx, func() ([]byte, time.Duration, error) {
 			return c.exchange(ctx, method, path, query, header, payload, nil)
 		}))
 	}

@@ -68,7 +68,7 @@ func WhatIf(s *snapshot.Snapshot, t Template, nodes []string, o WhatIfOptions) (
 	if err != nil {
 		return r, err
 	}
-	q.CheckFixes = func(findings []check.Finding) { settleFixes(s, findings) }
+	q.CheckFixes = func(findings []check.Finding) { finalizeFixes(s, findings) }
 	findings, answer := q.Answer()
 	r.Findings, r.Answer = check.Output(findings), answer
 	return withFailedReads(s, r), nil

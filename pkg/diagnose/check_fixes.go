@@ -17,9 +17,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// settleFixes is the last step for the fixes of every report, after their checks. Each remedy with edits gets an outcome, an undo and the
+// finalizeFixes is the last step for the fixes of every report, after their checks. Each remedy with edits gets an outcome, an undo and the
 // RBAC permissions that the user lacks. A remedy that failed its check loses its steps.
-func settleFixes(s *snapshot.Snapshot, findings []check.Finding) {
+func finalizeFixes(s *snapshot.Snapshot, findings []check.Finding) {
 	checkPodFixes(nil, findings) // reports of nodes and whatif have fixes for pods too
 	access := sync.OnceValue(func() facts.Access { return facts.ReadAccess(s) })
 	router := managed.NewRouter(s, allSteps(findings))
@@ -39,7 +39,7 @@ func settleFixes(s *snapshot.Snapshot, findings []check.Finding) {
 			if ofFile { // the file itself has the old values
 				r.Cautions = slices.DeleteFunc(slices.Clone(r.Cautions), func(c report.Caution) bool { return c.Kind == report.CautionNoUndo })
 			} else if len(r.Steps.Edits()) > 0 {
-				r = withOutcome(s, r, access())
+				r = withEditsChecked(s, r, access())
 			}
 			if r.Changes == nil {
 				r.Changes = fix.Changes(before, findings[i].Subject, r)
@@ -50,22 +50,22 @@ func settleFixes(s *snapshot.Snapshot, findings []check.Finding) {
 	}
 }
 
-// withSettledFixes adds the last step to a question that checks its own fixes.
-func withSettledFixes(s *snapshot.Snapshot, q check.Question) check.Question {
+// withFinalizedFixes returns q with a CheckFixes that runs its own checks and then finalizeFixes.
+func withFinalizedFixes(s *snapshot.Snapshot, q check.Question) check.Question {
 	checkFixes := q.CheckFixes
 	q.CheckFixes = func(findings []check.Finding) {
 		checkFixes(findings)
-		settleFixes(s, findings)
+		finalizeFixes(s, findings)
 	}
 	return q
 }
 
-// withOutcome completes the check of a remedy with edits: whether they apply, and which permissions the user lacks.
-func withOutcome(s *snapshot.Snapshot, r check.Remedy, access facts.Access) check.Remedy {
+// withEditsChecked completes the check of a remedy with edits: whether they apply, and which permissions the user lacks.
+func withEditsChecked(s *snapshot.Snapshot, r check.Remedy, access facts.Access) check.Remedy {
 	outcome := *cmp.Or(r.Check, &report.Check{Outcome: report.NotChecked, Reason: report.NotSimulated, Detail: "This kind of change is not simulated."})
-	outcome.Forbidden = fix.Forbidden(access, r.Steps)
+	outcome.Forbidden = fix.MissingPermissions(access, r.Steps)
 	var err error
-	if r.Steps, err = resolved(s, r.Steps); err != nil {
+	if r.Steps, err = withMergePatches(s, r.Steps); err != nil {
 		outcome = report.Check{Outcome: report.NotChecked, Reason: fix.EditDoesNotApply, Detail: "The patch does not apply: " + check.Clip(err.Error()) + ".", Forbidden: outcome.Forbidden}
 	}
 	r.Check = &outcome
@@ -81,8 +81,8 @@ func allSteps(findings []check.Finding) (all change.Steps) {
 	return all
 }
 
-// resolved gives each JSON patch the merge patch with the same effect, which -o patch prints.
-func resolved(s *snapshot.Snapshot, steps change.Steps) (change.Steps, error) {
+// withMergePatches gives each JSON patch the merge patch with the same effect, which -o patch prints.
+func withMergePatches(s *snapshot.Snapshot, steps change.Steps) (change.Steps, error) {
 	steps = slices.Clone(steps)
 	var errs []error
 	for i := range steps {

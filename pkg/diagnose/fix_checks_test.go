@@ -44,7 +44,7 @@ func TestFixChecksOfferToRaiseALimitRange(t *testing.T) {
 func TestFixChecksKeepTheRemediesOfLessEvidence(t *testing.T) {
 	const dir, pod = "930-vm-emulator-thread-makes-nine/", "virt-launcher-dpdk-vm-r6c2x"
 	same := func(a, b report.Remedy) bool {
-		return a.Summary == b.Summary && !check.Failed(check.ReopenRemedy(a)) && !check.Failed(check.ReopenRemedy(b))
+		return a.Summary == b.Summary && !check.Failed(check.RemedyFromReport(a)) && !check.Failed(check.RemedyFromReport(b))
 	}
 	unknown, replayed := leadingFinding(t, dir+"bundle", "vms", pod).Remedies, leadingFinding(t, dir+"bundle-used-node", "vms", pod).Remedies
 	if !slices.EqualFunc(unknown, replayed, same) {
@@ -58,7 +58,7 @@ func TestFixChecksKeepTheRemediesOfLessEvidence(t *testing.T) {
 func TestFixChecksFailAPolicyThatRejectsThePod(t *testing.T) {
 	f := leadingFinding(t, "932-nic-pulls-cpus-across-numa/bundle", "net", "dataplane-1")
 	first, last := f.Remedies[0], f.Remedies[len(f.Remedies)-1]
-	if len(first.Edits) > 0 || check.Failed(check.ReopenRemedy(first)) || !check.Failed(check.ReopenRemedy(last)) || last.Check.Reason != nodefix.PodWouldBeRejected {
+	if len(first.Edits) > 0 || check.Failed(check.RemedyFromReport(first)) || !check.Failed(check.RemedyFromReport(last)) || last.Check.Reason != nodefix.PodWouldBeRejected {
 		t.Errorf("remedies %+v", f.Remedies)
 	}
 }

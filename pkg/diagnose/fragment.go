@@ -11,8 +11,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// describeFragment names a subject without the placeholders for names that the input lacks. about is the usual form, with all names.
-func describeFragment(c *facts.Pod, subject report.Subject, about string) string {
+// fragmentSubjectText returns the display name of a subject, without the placeholders for names that a partial input lacks. If there are
+// none, it returns about, the usual form.
+func fragmentSubjectText(c *facts.Pod, subject report.Subject, about string) string {
 	var parts []string
 	switch {
 	case !strings.Contains(subject.Namespace+subject.Name+subject.Container, fragment.UnknownPrefix):
@@ -35,15 +36,15 @@ func describeFragment(c *facts.Pod, subject report.Subject, about string) string
 	return strings.Join(parts, ", ")
 }
 
-// describeUnseen names the fields that a partial pod lacks. They matter more than unread node data.
-func describeUnseen(c *facts.Pod, d *check.Draft) {
+// describeMissingFields sets d.Unread to the fields that a partial pod lacks, because they matter more than unread node data.
+func describeMissingFields(c *facts.Pod, d *check.Draft) {
 	if unseen := coverage.Unseen(c, d.Subject.Container); unseen != "" {
 		d.Unread = unseen + ": not in the input; kubectl get pod -o yaml has them"
 	}
 }
 
-// noteUnseen records the fields that a partial pod lacks as a gap.
-func noteUnseen(c *facts.Pod, r *report.Report) {
+// addMissingFieldsGap records the fields that a partial pod lacks as a gap.
+func addMissingFieldsGap(c *facts.Pod, r *report.Report) {
 	unseen := coverage.Unseen(c, r.Findings[r.LeadIndex()].Subject.Container)
 	if unseen == "" {
 		return
@@ -53,48 +54,51 @@ func noteUnseen(c *facts.Pod, r *report.Report) {
 
 // withoutUnknownNames clears placeholder names, so that no program mistakes one for a real name.
 func withoutUnknownNames(r report.Report) report.Report {
-	clearNames(&r.Metadata.Namespace, &r.Metadata.Name, &r.Metadata.Node)
+	clearPlaceholders(&r.Metadata.Namespace, &r.Metadata.Name, &r.Metadata.Node)
 	for i := range r.Findings {
-		clearSubject(&r.Findings[i].Subject)
+		clearSubjectPlaceholders(&r.Findings[i].Subject)
 		for _, remedy := range r.Findings[i].Remedies {
-			clearChanges(remedy.Changes)
+			clearChangePlaceholders(remedy.Changes)
 		}
 	}
-	clearAnswer(r.Answer)
+	clearAnswerPlaceholders(r.Answer)
 	if r.Scan == nil {
 		return r
 	}
 	for i := range r.Scan.Rows {
 		row := &r.Scan.Rows[i]
-		clearSubject(&row.Subject)
-		clearNames(&row.Owner)
-		clearAnswer(row.Answer)
+		clearSubjectPlaceholders(&row.Subject)
+		clearPlaceholders(&row.Owner)
+		clearAnswerPlaceholders(row.Answer)
 		for j := range row.Workloads {
-			clearSubject(&row.Workloads[j])
+			clearSubjectPlaceholders(&row.Workloads[j])
 		}
 		for j := range row.Examples {
-			clearNames(&row.Examples[j].Namespace, &row.Examples[j].Name, &row.Examples[j].Node)
+			clearPlaceholders(&row.Examples[j].Namespace, &row.Examples[j].Name, &row.Examples[j].Node)
 		}
 	}
 	return r
 }
 
-func clearAnswer(a *report.Answer) {
+func clearAnswerPlaceholders(a *report.Answer) {
 	if a != nil && a.Fix != nil {
-		clearChanges(a.Fix.Changes)
+		clearChangePlaceholders(a.Fix.Changes)
 	}
 }
 
-func clearChanges(changes []change.FieldChange) {
+func clearChangePlaceholders(changes []change.FieldChange) {
 	for i := range changes {
 		c := &changes[i]
-		clearNames(&c.Object.Namespace, &c.Object.Name, &c.Container)
+		clearPlaceholders(&c.Object.Namespace, &c.Object.Name, &c.Container)
 	}
 }
 
-func clearSubject(s *report.Subject) { clearNames(&s.Namespace, &s.Name, &s.Container) }
+func clearSubjectPlaceholders(s *report.Subject) {
+	clearPlaceholders(&s.Namespace, &s.Name, &s.Container)
+}
 
-func clearNames(names ...*string) {
+// clearPlaceholders empties each name that is a placeholder for one that the input lacks.
+func clearPlaceholders(names ...*string) {
 	for _, name := range names {
 		if fragment.IsUnknown(*name) {
 			*name = ""

@@ -17,10 +17,10 @@ import (
 
 // This file answers for nodes, NodeClaims and Jobs that are gone.
 
-// goneNode explains a node that the snapshot does not have. It returns false without a trace of its removal.
-func goneNode(s *snapshot.Snapshot, name string, o Options) (report.Report, bool) {
+// explainDeletedNode explains a node that the snapshot does not have. It returns false without a trace of its removal.
+func explainDeletedNode(s *snapshot.Snapshot, name string, o Options) (report.Report, bool) {
 	n := facts.NewNode(s, "", o.At)
-	log, history := removals.Read(s, n.At), o.removals(n)
+	log, history := removals.Read(s, n.At), o.removalHistory(n)
 	r, ok := log.GoneNode(name)
 	pods := log.OnNode(name)
 	if !ok || r.Unconfirmed {
@@ -31,7 +31,7 @@ func goneNode(s *snapshot.Snapshot, name string, o Options) (report.Report, bool
 	if !ok || r.Unconfirmed && !isKnownAbsent(s, name) {
 		return report.Report{}, false
 	}
-	return goneReport(n, report.NodeReport, termination.NodeRemoved(n, r, pods), name), true
+	return deletedObjectReport(n, report.NodeReport, termination.NodeRemoved(n, r, pods), name), true
 }
 
 // isKnownAbsent reports whether all nodes were listed, or the API server said that this one does not exist.
@@ -55,7 +55,7 @@ func GoneNodeClaim(s *snapshot.Snapshot, name string, o Options) (report.Report,
 	if r.Node != "" {
 		pods = log.OnNode(r.Node)
 	}
-	return goneReport(n, report.NodeReport, termination.NodeRemoved(n, r, pods), r.Node), true
+	return deletedObjectReport(n, report.NodeReport, termination.NodeRemoved(n, r, pods), r.Node), true
 }
 
 // EndedJobs explains each Job that a selection's errors report as missing or without pods. It returns the remaining errors.
@@ -87,13 +87,14 @@ func EndedJobs(s *snapshot.Snapshot, err error, o Options) ([]report.Report, err
 	if !ok {
 		return nil, err
 	}
-	return []report.Report{goneReport(n, report.PodReport, f, "")}, nil
+	return []report.Report{deletedObjectReport(n, report.PodReport, f, "")}, nil
 }
 
-// goneReport depends only on the reads for that node, because nothing is left to scale down or to measure.
-func goneReport(n *facts.Node, kind report.Kind, f check.Finding, node string) report.Report {
+// deletedObjectReport builds the report for a node, NodeClaim or Job that is gone, from one finding. Failed reads for other nodes or for
+// scale-down do not count, because nothing is left to scale down or to measure.
+func deletedObjectReport(n *facts.Node, kind report.Kind, f check.Finding, node string) report.Report {
 	findings, answer := questionOf(n.Snap, []check.Finding{f}).Answer()
-	return dependencies{nodes: []string{node}}.mark(n.Snap, report.Report{
+	return readDependencies{nodes: []string{node}}.markIncomplete(n.Snap, report.Report{
 		APIVersion: report.APIVersion,
 		Kind:       kind,
 		Metadata:   report.Metadata{Namespace: f.Subject.Namespace, Name: f.Subject.Name},
@@ -104,8 +105,8 @@ func goneReport(n *facts.Node, kind report.Kind, f check.Finding, node string) r
 	})
 }
 
-// removals returns the removals that the Prometheus history shows. It is nil unless the user requested a history.
-func (o Options) removals(n *facts.Node) *removals.History {
+// removalHistory returns the removals that the Prometheus history shows. It is nil unless the user requested a history.
+func (o Options) removalHistory(n *facts.Node) *removals.History {
 	h := o.History
 	if h == nil {
 		h = wholeHistory(n.Snap)

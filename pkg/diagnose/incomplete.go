@@ -18,21 +18,21 @@ import (
 // WatchGaps is the prefix of the paths of reads that failed during a watch, before its last snapshot.
 const WatchGaps = "watch/"
 
-// readUse is what a read is for.
-type readUse int
+// readPurpose is what a read is for.
+type readPurpose int
 
 const (
-	forAnything  readUse = iota
-	forFix               // builds or checks a fix
-	forUsage             // of pods, in place of a kubelet
-	forPools             // NodePools, which also bound the size of a fix
-	forBudgets           // what else the budgets of NodePools and node groups need
-	forScaleDown         // what else decides whether a node is removed
-	forFiles             // is compared with the files of plan -f, which reports what it could not check
+	forAnything  readPurpose = iota
+	forFix                   // builds or checks a fix
+	forUsage                 // of pods, in place of a kubelet
+	forPools                 // NodePools, which also bound the size of a fix
+	forBudgets               // what else the budgets of NodePools and node groups need
+	forScaleDown             // what else decides whether a node is removed
+	forFiles                 // is compared with the files of plan -f, which reports what it could not check
 )
 
 // readUses are by the file's name below cluster/, without its extension.
-var readUses = map[string]readUse{
+var readUses = map[string]readPurpose{
 	"limitranges": forFix, "resourcequotas": forFix, "horizontalpodautoscalers": forFix, "verticalpodautoscalers": forFix,
 	"dry-runs":                forFix,
 	"pods.metrics.k8s.io":     forUsage,
@@ -43,7 +43,8 @@ var readUses = map[string]readUse{
 	"ec2nodeclasses.karpenter.k8s.aws": forFiles, "aksnodeclasses.karpenter.azure.com": forFiles,
 }
 
-func useOf(g snapshot.FailedRead) readUse {
+// purposeOf returns what the data of a failed read is needed for, judging by its path.
+func purposeOf(g snapshot.FailedRead) readPurpose {
 	if path.Dir(g.Path) != "cluster" {
 		return forAnything
 	}
@@ -52,16 +53,16 @@ func useOf(g snapshot.FailedRead) readUse {
 
 // withFailedReads adds the failed reads that could have changed a report. If there are any, a healthy result becomes unknown.
 func withFailedReads(s *snapshot.Snapshot, r report.Report) report.Report {
-	return dependsOn(r).mark(s, r)
+	return readDependenciesOf(r).markIncomplete(s, r)
 }
 
 // FailedReadsOfEmptySelection lists, for a selection without a report, the failed reads that could hide a workload with rejected pods.
 func FailedReadsOfEmptySelection(s *snapshot.Snapshot) []report.FailedRead {
-	return dependencies{}.mark(s, report.Report{}).Incomplete
+	return readDependencies{}.markIncomplete(s, report.Report{}).Incomplete
 }
 
-// dependencies are the reads on which a report depends.
-type dependencies struct {
+// readDependencies are the reads on which a report depends.
+type readDependencies struct {
 	// anyNode is true if it is about all nodes that were read. Otherwise nodes names them.
 	anyNode bool
 	nodes   []string
@@ -72,8 +73,9 @@ type dependencies struct {
 	measured bool
 }
 
-func dependsOn(r report.Report) dependencies {
-	var d dependencies
+// readDependenciesOf returns which reads could have changed a report, based on its kind and findings.
+func readDependenciesOf(r report.Report) readDependencies {
+	var d readDependencies
 	d.fix = r.Plan != nil || slices.ContainsFunc(r.Findings, func(f report.Finding) bool {
 		return f.Severity != report.Info && slices.ContainsFunc(f.Remedies, func(fix report.Remedy) bool { return fix.Check != nil })
 	})
@@ -102,14 +104,15 @@ func dependsOn(r report.Report) dependencies {
 	return d
 }
 
-func (d dependencies) include(g snapshot.FailedRead) bool {
+// includes reports whether a failed read could have changed the report.
+func (d readDependencies) includes(g snapshot.FailedRead) bool {
 	g.Path = strings.TrimPrefix(g.Path, WatchGaps)
-	use := useOf(g)
+	use := purposeOf(g)
 	switch {
 	case g.Node != "" && !d.anyNode && !slices.Contains(d.nodes, g.Node):
 		return false
 	case g.Node != "" || use == forUsage:
-		return !d.measured || !failedRead(g).LacksPermission()
+		return !d.measured || !toReportedRead(g).LacksPermission()
 	case strings.HasPrefix(g.Path, program.LogsFolder+"/"):
 		return d.logs != "" && strings.HasPrefix(g.Path, d.logs+"/")
 	case use == forFiles:
@@ -126,17 +129,19 @@ func (d dependencies) include(g snapshot.FailedRead) bool {
 	return true
 }
 
-func (d dependencies) mark(s *snapshot.Snapshot, r report.Report) report.Report {
+// markIncomplete returns r with the relevant failed reads in Incomplete, merged by request and reason. If there are any, a healthy answer
+// becomes unknown, and a scan is marked incomplete.
+func (d readDependencies) markIncomplete(s *snapshot.Snapshot, r report.Report) report.Report {
 	type key struct {
 		request string
 		reason  report.GapFailure
 	}
 	index := map[key]int{}
 	for _, g := range slices.Concat(s.FailedReads(), s.FailedParses(), failedDryRuns(s, r)) {
-		if !d.include(g) {
+		if !d.includes(g) {
 			continue
 		}
-		read := failedRead(g)
+		read := toReportedRead(g)
 		i, known := index[key{read.Request, read.Reason}]
 		if !known {
 			i, r.Incomplete = len(r.Incomplete), append(r.Incomplete, read)
@@ -180,13 +185,14 @@ func failedDryRuns(s *snapshot.Snapshot, r report.Report) (reads []snapshot.Fail
 	return reads
 }
 
-func failedRead(g snapshot.FailedRead) report.FailedRead {
+// toReportedRead converts a snapshot's failed read to its form in a report. For an RBAC denial, the request is the missing permission.
+func toReportedRead(g snapshot.FailedRead) report.FailedRead {
 	const maxRequest, maxError = 200, 500
-	read := report.FailedRead{Request: g.Request, Reason: report.GapFailure(snapshot.Reason(&snapshot.GapError{Gap: g.Gap})), Error: check.Cut(g.Detail, maxError)}
+	read := report.FailedRead{Request: g.Request, Reason: report.GapFailure(snapshot.Reason(&snapshot.GapError{Gap: g.Gap})), Error: check.Truncate(g.Detail, maxError)}
 	// A bundle records a denial by RBAC as "needs" and the permission.
 	if permission, ok := strings.CutPrefix(g.Detail, "needs "); ok && g.Reason == snapshot.ReasonForbidden {
 		read.Request, read.Error = permission, ""
 	}
-	read.Request = check.Cut(read.Request, maxRequest)
+	read.Request = check.Truncate(read.Request, maxRequest)
 	return read
 }

@@ -16,7 +16,7 @@ func podTiers(r check.Ranking, healthy bool) []check.Tier {
 		current := f.Severity != report.Info && !f.Past
 		return current && (f.Code.Has(report.OutranksCPU) || termination.KilledByProbe(f))
 	})
-	return r.Each(func(f check.Finding) check.Tier {
+	return r.MapTiers(func(f check.Finding) check.Tier {
 		group, role := f.Code.Group(), f.Plays()
 		switch tier, problem := check.ProblemTier(f); {
 		case healthy && f.Code.Has(report.AllClear) && group == report.GroupMemory:
@@ -59,7 +59,7 @@ func watchTiers(r check.Ranking) []check.Tier {
 
 // placementTiers ranks problems first, and then findings that show how the node's CPUs are assigned.
 func placementTiers(r check.Ranking) []check.Tier {
-	return r.Each(func(f check.Finding) check.Tier {
+	return r.MapTiers(func(f check.Finding) check.Tier {
 		switch {
 		case f.Severity != report.Info:
 			return check.TierProblem

@@ -58,6 +58,7 @@ func manifestSubject(pod *corev1.Pod) report.Subject {
 	return subject
 }
 
+// manifestReport builds the report for a pod or template that exists only as a manifest, with the rules that need only its spec.
 func manifestReport(s *snapshot.Snapshot, pod *corev1.Pod, o Options) report.Report {
 	c, of := facts.NewPod(facts.NewNode(s, "", o.At), pod), manifestSubject(pod)
 	found := check.Apply(specRules, c)
@@ -73,7 +74,7 @@ func manifestReport(s *snapshot.Snapshot, pod *corev1.Pod, o Options) report.Rep
 	q := questionOf(s, found)
 	q.Tiers = func(r check.Ranking) []check.Tier { return podTiers(r, false) }
 	q.Describe = func(_ []check.Finding, _ int, d *check.Draft) {
-		d.About, d.Unread = describeFragment(c, d.Subject, d.About), coverage.SpecUnchecked
+		d.About, d.Unread = fragmentSubjectText(c, d.Subject, d.About), coverage.SpecUnchecked
 	}
 	findings, answer := q.Answer()
 	for i := range findings {
@@ -94,8 +95,8 @@ func manifestReport(s *snapshot.Snapshot, pod *corev1.Pod, o Options) report.Rep
 
 var specGap = report.Gap{Wanted: podsFile, Reason: "the input has only manifests", Costs: coverage.SpecUnchecked, Fix: "run the command against the cluster"}
 
-// manifests adds the rows of the pods and workloads that are only specs, and reports whether the input has any.
-func (c *scanner) manifests() bool {
+// scanManifests adds the rows of the pods and workloads that are only specs, and reports whether the input has any.
+func (c *scanner) scanManifests() bool {
 	templates, errs := c.s.Templates()
 	pods, _ := c.s.Pods()
 	for i := range pods {

@@ -27,7 +27,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		}
 	}
 	if known := s.NodeNames(); !slices.Contains(known, name) {
-		if r, ok := goneNode(s, name, o); ok {
+		if r, ok := explainDeletedNode(s, name, o); ok {
 			return r, nil
 		}
 		return report.Report{}, &facts.NotFoundError{What: "nodes", Name: name, Known: known}
@@ -42,7 +42,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		}
 		found, versions.Replay = restarted, changed.Versions().Replay
 	}
-	removal := o.removal(s, n.Gaps)
+	removal := o.scaleDownState(s, n.Gaps)
 	scaleDown := removal.explainer.AskNode(name, found)
 	versions.Karpenter = removal.Version()
 	if removal.Managed(name) {
@@ -50,7 +50,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 	}
 
 	q.Run, q.Try, q.CheckFixes = scaleDown.Findings, scaleDown.Try, scaleDown.CheckFixes
-	q.Combine = append(q.Combine, scaleDown.Combine, func(findings []check.Finding) []check.Finding { return podsBeforeMinor(n, findings) })
+	q.Combine = append(q.Combine, scaleDown.Combine, func(findings []check.Finding) []check.Finding { return demoteMinorFinding(n, findings) })
 	if removal.Restarts(name) || removal.Removed(name) {
 		q.Combine = append(q.Combine, nodes.ExpectNotReady)
 	}
@@ -62,14 +62,14 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		scaleDown.Describe(findings, lead, d)
 		placed = managers.Of(n).Placement(n.Pods)
 		gaps = n.Gaps.List() // what the rules of its pods lack is no gap of this report
-		if !supposed && showsPods(findings[lead]) {
+		if !supposed && podsOutrankLead(findings[lead]) {
 			if problems := podProblems(n); len(problems) > 0 {
-				describePods(n, problems, d)
+				describePodProblems(n, problems, d)
 			}
 		}
 		describeVersion(n, d)
 	}
-	findings, answer := withSettledFixes(s, q).Answer()
+	findings, answer := withFinalizedFixes(s, q).Answer()
 	return withFailedReads(s, withoutUnknownNames(report.Report{
 		APIVersion:    report.APIVersion,
 		Kind:          report.NodeReport,
@@ -93,7 +93,7 @@ func nodeQuestion(n *facts.Node) check.Question {
 			return found
 		},
 		Combine:    check.Combiners(n, nodeCombiners),
-		CheckFixes: func(findings []check.Finding) { settleFixes(n.Snap, findings) },
+		CheckFixes: func(findings []check.Finding) { finalizeFixes(n.Snap, findings) },
 		Tiers:      func(r check.Ranking) []check.Tier { return answers.NodeTiers(r, nil, false) },
 	}
 }

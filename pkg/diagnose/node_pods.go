@@ -13,18 +13,18 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// showsPods reports whether a node's pods matter more than its lead finding, because the node has no current fault of its own.
-func showsPods(lead check.Finding) bool {
+// podsOutrankLead reports whether a node's pods matter more than its lead finding, because the node has no current fault of its own.
+func podsOutrankLead(lead check.Finding) bool {
 	minor := lead.Past || lead.Code == report.NodeImpaired || lead.Code.Has(report.EndsPod)
 	return lead.Code.Has(report.Coverage) || (minor && lead.Severity == report.Info)
 }
 
-// describePods leads the answer about a node with the pods that were killed, evicted, rejected, misplaced or not started there:
-// they are why people ask. The findings, and so the exit status, stay those of the node.
-func describePods(n *facts.Node, problems []check.Finding, d *check.Draft) {
+// describePodProblems rewrites the answer about a node to show the pods that were killed, evicted, rejected, misplaced or not started
+// there, because they are why people ask. The findings, and so the exit status, stay those of the node.
+func describePodProblems(n *facts.Node, problems []check.Finding, d *check.Draft) {
 	const rows = 3
 	own := *d
-	d.Restate("pods in trouble")
+	d.SetState("pods in trouble")
 	d.Reason, d.Role, d.Figures, d.Status = report.PodsInTrouble, report.RoleCause, nil, ""
 	d.Headline = fmt.Sprintf("at least %d of %s affected", len(problems), check.Plural(len(n.Pods), "pod"))
 	if len(problems) == len(n.Pods) {
@@ -47,12 +47,12 @@ func describePods(n *facts.Node, problems []check.Finding, d *check.Draft) {
 		d.Figures = append(d.Figures, report.Figures(own.Figures).Top(report.MaxFigures-len(d.Figures))...)
 	}
 	worst := problems[0]
-	d.Proof = check.Proof(worst.Because)
+	d.Proof = check.EvidenceSources(worst.Because)
 	d.Remedies = []check.Remedy{{Summary: "Explain each pod to get its cause and fix, starting with the worst.", Steps: change.ExplainPod(worst.Subject.Namespace, worst.Subject.Name)}}
 }
 
-// podsBeforeMinor makes a minor cause, such as the lack of an autoscaler, a side note on a node whose pods have problems.
-func podsBeforeMinor(n *facts.Node, findings []check.Finding) []check.Finding {
+// demoteMinorFinding makes a minor cause, such as the lack of an autoscaler, a side note on a node whose pods have problems.
+func demoteMinorFinding(n *facts.Node, findings []check.Finding) []check.Finding {
 	i := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Code.Has(report.Minor) })
 	// A node that was checked leads anyway. The pods are asked on a copy, because their gaps are not the node's.
 	unchecked := slices.ContainsFunc(findings, func(f check.Finding) bool { return f.Code.Has(report.Coverage) && f.Code.Role() == report.RoleUnknown })
@@ -69,9 +69,9 @@ func podProblems(n *facts.Node) (out []check.Finding) {
 	ended := map[string]int{}
 	for i := range n.Pods {
 		pod := &n.Pods[i]
-		down := endedLately(n, pod) || waitsToStart(pod)
+		down := failedRecently(n, pod) || hasWaitingContainer(pod)
 		if down {
-			like := fmt.Sprint(facts.Active(pod), facts.Refused(pod.Status), pod.Status.Reason == facts.ReasonEvicted)
+			like := fmt.Sprint(facts.Active(pod), facts.RejectedByKubelet(pod.Status), pod.Status.Reason == facts.ReasonEvicted)
 			if ended[like]++; ended[like] > maxEnded {
 				continue
 			}
@@ -82,15 +82,15 @@ func podProblems(n *facts.Node) (out []check.Finding) {
 		unread.WithoutEvents = true
 		found := applyOnly(podRules, unread, func(code report.Code) bool { return code == report.NUMASplit || (down && code.Has(report.EndsPod)) })
 		if check.Order(found); len(found) > 0 && found[0].Severity != report.Info {
-			out = append(out, entitle(unread, found[:1])...)
+			out = append(out, setStatusTitles(unread, found[:1])...)
 		}
 	}
 	check.Order(out)
 	return out
 }
 
-// endedLately reports whether the pod or one of its containers failed within a day.
-func endedLately(n *facts.Node, pod *corev1.Pod) bool {
+// failedRecently reports whether the pod or one of its containers failed within a day.
+func failedRecently(n *facts.Node, pod *corev1.Pod) bool {
 	var last time.Time
 	for _, k := range facts.ContainersOf(pod) {
 		if end := k.End(); end != nil && end.ExitCode != 0 && end.FinishedAt.After(last) {
@@ -103,6 +103,7 @@ func endedLately(n *facts.Node, pod *corev1.Pod) bool {
 	return !last.IsZero() && n.At.Sub(last) < 24*time.Hour
 }
 
-func waitsToStart(pod *corev1.Pod) bool {
+// hasWaitingContainer reports whether a pod is active and has a container in the Waiting state.
+func hasWaitingContainer(pod *corev1.Pod) bool {
 	return facts.Active(pod) && slices.ContainsFunc(facts.ContainersOf(pod), func(k facts.Container) bool { return k.Status != nil && k.Status.State.Waiting != nil })
 }

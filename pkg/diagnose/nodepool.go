@@ -30,13 +30,13 @@ func Budgets(s *snapshot.Snapshot, name string, o Options) (report.Report, error
 // NodePools are the names of all NodePools, sorted, and then those of the
 // Cluster Autoscaler's node groups.
 func NodePools(s *snapshot.Snapshot, o Options) ([]string, error) {
-	return o.removal(s, &gap.Log{}).explainer.PoolNames()
+	return o.scaleDownState(s, &gap.Log{}).explainer.PoolNames()
 }
 
 func poolReport(s *snapshot.Snapshot, kind report.Kind, name string, o Options) (report.Report, error) {
-	q, err := o.removal(s, &gap.Log{}).explainer.AskPool(kind, name)
+	q, err := o.scaleDownState(s, &gap.Log{}).explainer.AskPool(kind, name)
 	if err != nil {
 		return report.Report{}, err
 	}
-	return withFailedReads(s, q.Report(withSettledFixes(s, q.Question).Answer())), nil
+	return withFailedReads(s, q.Report(withFinalizedFixes(s, q.Question).Answer())), nil
 }

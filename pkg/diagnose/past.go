@@ -49,7 +49,8 @@ func wholeHistory(s *snapshot.Snapshot) *History {
 	return s.Derived(key{}, func() any { return ReadHistory(s, 0, time.Time{}) }).(*History)
 }
 
-func (o Options) history(s *snapshot.Snapshot, gaps *gap.Log) *prometheus.History {
+// podHistory returns the Prometheus data of o.History, or else of the snapshot, and adds its gaps to the log. It is nil if there is none.
+func (o Options) podHistory(s *snapshot.Snapshot, gaps *gap.Log) *prometheus.History {
 	h := o.History
 	if h == nil {
 		h = wholeHistory(s)
@@ -60,7 +61,7 @@ func (o Options) history(s *snapshot.Snapshot, gaps *gap.Log) *prometheus.Histor
 
 // GonePods explains the deleted pods that had a problem according to the history, the worst first.
 func GonePods(s *snapshot.Snapshot, o Options) []report.Report {
-	h := o.history(s, &gap.Log{})
+	h := o.podHistory(s, &gap.Log{})
 	if h == nil {
 		return nil
 	}
@@ -70,7 +71,7 @@ func GonePods(s *snapshot.Snapshot, o Options) []report.Report {
 	}
 	var out []report.Report
 	for _, pod := range past.GonePods(h, pods) {
-		if r := gonePod(s, o, h, &pod); hadProblem(r) {
+		if r := explainByHistory(s, o, h, &pod); hadProblem(r) {
 			out = append(out, r)
 		}
 	}
@@ -80,7 +81,8 @@ func GonePods(s *snapshot.Snapshot, o Options) []report.Report {
 	return out
 }
 
-// hadProblem reports whether a deleted pod's report has more than its removal, which the finding of its workload lists.
+// hadProblem reports whether a deleted pod's report has an eviction, or a warning or critical finding other than its removal. The finding
+// of its workload already lists removals.
 func hadProblem(r report.Report) bool {
 	return slices.ContainsFunc(r.Findings, func(f report.Finding) bool {
 		return f.Severity != report.Info && (len(f.Removals) == 0 || f.Category() == report.CategoryEvicted)
@@ -89,10 +91,10 @@ func hadProblem(r report.Report) bool {
 
 // explainDeletedPod explains a pod that is only in the history or in events. It returns false if neither has it.
 func explainDeletedPod(s *snapshot.Snapshot, pods []corev1.Pod, namespace, name string, o Options) (report.Report, bool) {
-	if h := o.history(s, &gap.Log{}); h != nil {
+	if h := o.podHistory(s, &gap.Log{}); h != nil {
 		for _, pod := range past.GonePods(h, pods) {
 			if pod.Name == name && (namespace == "" || pod.Namespace == namespace) {
-				return gonePod(s, o, h, &pod), true
+				return explainByHistory(s, o, h, &pod), true
 			}
 		}
 	}
@@ -103,7 +105,7 @@ func explainDeletedPod(s *snapshot.Snapshot, pods []corev1.Pod, namespace, name 
 // listed.
 func (o Options) removalOf(n *facts.Node, namespace, name string) (removals.Record, bool) {
 	r, ok := removals.Read(n.Snap, n.At).Pod(namespace, name, "")
-	if past := o.removals(n).Select(func(r removals.Record) bool {
+	if past := o.removalHistory(n).Select(func(r removals.Record) bool {
 		return r.Subject.Name == name && (namespace == "" || r.Subject.Namespace == namespace)
 	}); len(past) > 0 {
 		r, ok = past[len(past)-1], true
@@ -158,7 +160,8 @@ func explainByEvents(s *snapshot.Snapshot, o Options, namespace, name string) (r
 	}), true
 }
 
-// withRemoval adds why a pod is gone to its problems. The kubelet's eviction is reported once.
+// withRemoval merges the finding on why a pod was removed into its other findings, and drops the healthy ones. The kubelet's eviction is
+// reported only once.
 func withRemoval(problems []check.Finding, gone check.Finding) []check.Finding {
 	problems = slices.DeleteFunc(problems, func(f check.Finding) bool { return f.Code.Role() == report.RoleHealthy })
 	if i := slices.IndexFunc(problems, func(f check.Finding) bool { return f.Category() == report.CategoryEvicted }); i >= 0 {
@@ -171,7 +174,8 @@ func withRemoval(problems []check.Finding, gone check.Finding) []check.Finding {
 	return append(problems, gone)
 }
 
-func gonePod(s *snapshot.Snapshot, o Options, h *prometheus.History, pod *corev1.Pod) report.Report {
+// explainByHistory builds the report for a deleted pod from its Prometheus history and the record of its removal.
+func explainByHistory(s *snapshot.Snapshot, o Options, h *prometheus.History, pod *corev1.Pod) report.Report {
 	n := facts.NewNode(s, pod.Spec.NodeName, o.At)
 	removal, removed := o.removalOf(n, pod.Namespace, pod.Name)
 	if len(pod.OwnerReferences) == 0 {
@@ -180,7 +184,7 @@ func gonePod(s *snapshot.Snapshot, o Options, h *prometheus.History, pod *corev1
 	existing, _ := s.Pods()
 	c := past.NewGonePod(facts.NewUnreadPod(n, pod), h, existing)
 	gaps := &gap.Log{}
-	o.history(s, gaps)
+	o.podHistory(s, gaps)
 	found := c.FindingsOfGone(o.Container)
 	if removed {
 		found = withRemoval(found, termination.Gone(n, removal))

@@ -89,14 +89,14 @@ func firstOf(findings []check.Finding) []check.Finding {
 func describePlacement(n *facts.Node, d *check.Draft) {
 	// Events have no bearing on who has which CPUs.
 	d.Gaps = gap.Without(d.Gaps, report.SourceEvents)
-	text, figures := managers.Of(n).CPUsHeld()
+	text, figures := managers.Of(n).ExclusiveCPUSummary()
 	switch {
 	case d.Severity != report.Info && len(d.Figures) > 0:
 		d.Figures = managers.Of(n).WithWholeMap(d.Figures)
 	case d.Severity != report.Info:
 		d.Figures = managers.Of(n).CPURows()
 	case text != "":
-		d.Restate("placed")
+		d.SetState("placed")
 		d.About, d.Headline, d.Figures, d.Remedies = "node "+n.Name, text, figures, nil
 	default:
 		if len(figures) > 0 && d.Code.Has(report.Coverage) {

@@ -20,9 +20,10 @@ type PlanFiles = plan.Files
 // PlanWorkload is a Deployment or a StatefulSet of [PlanFiles].
 type PlanWorkload = plan.Workload
 
-// PriceFile is a file for [RemovalOptions.Prices] with the instance types of the cluster's nodes, and the prices that are known.
+// PriceFile returns the text of a file for [RemovalOptions.Prices], with the instance types of the cluster's nodes and the prices that are
+// known.
 func PriceFile(s *snapshot.Snapshot, o Options) (string, error) {
-	c := o.removal(s, &gap.Log{})
+	c := o.scaleDownState(s, &gap.Log{})
 	if len(c.Nodes) == 0 {
 		return "", errors.Join(errors.New("no nodes were read; prices are for clusters with Karpenter or Cluster Autoscaler"), c.NodesErr)
 	}
@@ -38,9 +39,10 @@ func Plan(s *snapshot.Snapshot, p PlanOptions, o Options) (report.Report, error)
 	return planReport(s, p, o)
 }
 
+// planReport runs the scale-down simulation, and returns its report with the failed reads that could have changed it.
 func planReport(s *snapshot.Snapshot, p PlanOptions, o Options) (report.Report, error) {
 	o.Shrink.Since, o.Shrink.Until = cmp.Or(o.Shrink.Since, p.Since), cmp.Or(o.Shrink.Until, p.Until)
-	r, err := o.removal(s, &gap.Log{}).explainer.Plan(p)
+	r, err := o.scaleDownState(s, &gap.Log{}).explainer.Plan(p)
 	if err != nil {
 		return r, err
 	}

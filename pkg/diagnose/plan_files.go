@@ -28,19 +28,19 @@ type PlanObject = plan.Object
 // BudgetSource says how a NodePool of [RemovalOptions] was read from a file.
 type BudgetSource = scaledown.PoolSource
 
-// planFiles is [Plan] for files.
+// planFiles simulates applying the manifests of plan -f, and adds the findings that appear only after the change.
 func planFiles(s *snapshot.Snapshot, p PlanOptions, o Options) (report.Report, error) {
 	var change *plan.Change
-	p.Files, change = plan.Observed(p.Files)
+	p.Files, change = plan.TrackChange(p.Files)
 	r, err := planReport(s, p, o)
 	if err != nil || r.Plan.Applied == nil {
 		return r, err
 	}
-	ofPools, err := newInPools(s, change, p.Files.NodePools, o)
+	ofPools, err := addedPoolFindings(s, change, p.Files.NodePools, o)
 	if err != nil {
 		return r, err
 	}
-	r.Findings = append(r.Findings, slices.Concat(newInTemplates(s, change, o), newBlockers(change), ofPools)...)
+	r.Findings = append(r.Findings, slices.Concat(addedTemplateFindings(s, change, o), addedBlockers(change), ofPools)...)
 	var warnings report.Cautions
 	for _, f := range r.Findings {
 		kind := report.CautionSideEffect
@@ -58,8 +58,8 @@ func planFiles(s *snapshot.Snapshot, p PlanOptions, o Options) (report.Report, e
 	return r, nil
 }
 
-// newInTemplates applies the rules that need only a pod's spec.
-func newInTemplates(s *snapshot.Snapshot, change *plan.Change, o Options) (out []report.Finding) {
+// addedTemplateFindings returns the problems that a change introduces in pod templates, by the rules that need only a pod's spec.
+func addedTemplateFindings(s *snapshot.Snapshot, change *plan.Change, o Options) (out []report.Finding) {
 	find := func(pod *corev1.Pod) []report.Finding {
 		if pod == nil {
 			return nil
@@ -67,30 +67,30 @@ func newInTemplates(s *snapshot.Snapshot, change *plan.Change, o Options) (out [
 		return slices.DeleteFunc(manifestReport(s, pod, o).Findings, isInfo)
 	}
 	for _, t := range change.Templates() {
-		for _, f := range added(find(t.Before), find(t.After), func(f report.Finding) []string { return []string{f.Subject.Container} }) {
+		for _, f := range addedFindings(find(t.Before), find(t.After), func(f report.Finding) []string { return []string{f.Subject.Container} }) {
 			t.Of.Container = f.Subject.Container
-			out = append(out, restated(f, t.Of, fmt.Sprintf("%s: %s", objectName(t.Of), f.Summary)))
+			out = append(out, retargetFinding(f, t.Of, fmt.Sprintf("%s: %s", objectName(t.Of), f.Summary)))
 		}
 	}
 	return out
 }
 
-// newBlockers applies the rules of nodes. Whether pods fit elsewhere is left to the simulation.
-func newBlockers(change *plan.Change) (out []report.Finding) {
+// addedBlockers returns the scale-down blockers that a change introduces. Whether pods fit elsewhere is left to the simulation.
+func addedBlockers(change *plan.Change) (out []report.Finding) {
 	for probe := range change.Probes {
-		before, after := blockersIn(probe.Before), blockersIn(probe.After)
+		before, after := blockerFinder(probe.Before), blockerFinder(probe.After)
 		for _, node := range slices.Sorted(maps.Keys(probe.Workloads)) {
 			of := probe.Workloads[node]
-			for _, f := range added(before(node), after(node), func(f report.Finding) []string { return []string{f.Key} }) {
-				out = append(out, restated(f, of, fmt.Sprintf("The nodes of %s would be blocked from scale-down: %s.", objectName(of), f.Headline)))
+			for _, f := range addedFindings(before(node), after(node), func(f report.Finding) []string { return []string{f.Key} }) {
+				out = append(out, retargetFinding(f, of, fmt.Sprintf("The nodes of %s would be blocked from scale-down: %s.", objectName(of), f.Headline)))
 			}
 		}
 	}
 	return out
 }
 
-// blockersIn finds the lasting scale-down blockers that a node's pods cause.
-func blockersIn(c *scaledown.Cluster) func(node string) []report.Finding {
+// blockerFinder returns a function that finds the lasting scale-down blockers that a node's pods cause.
+func blockerFinder(c *scaledown.Cluster) func(node string) []report.Finding {
 	ofKarpenter, ofAutoscaler := karpenterrules.Of(c), autoscaler.Cluster{Cluster: c}
 	return func(node string) []report.Finding {
 		n := c.NodeNamed(node)
@@ -104,8 +104,8 @@ func blockersIn(c *scaledown.Cluster) func(node string) []report.Finding {
 	}
 }
 
-// newInPools applies the rules of settings and of budgets to each NodePool whose disruption block changes.
-func newInPools(s *snapshot.Snapshot, change *plan.Change, pools []karpenter.NodePool, o Options) (out []report.Finding, err error) {
+// addedPoolFindings returns the problems that a change introduces in the disruption settings and budgets of NodePools.
+func addedPoolFindings(s *snapshot.Snapshot, change *plan.Change, pools []karpenter.NodePool, o Options) (out []report.Finding, err error) {
 	before, after := change.Clusters()
 	var olds, news []karpenter.NodePool
 	for _, pool := range pools {
@@ -120,14 +120,15 @@ func newInPools(s *snapshot.Snapshot, change *plan.Change, pools []karpenter.Nod
 	was, errBefore := poolFindings(s, before, olds, o)
 	now, errAfter := poolFindings(s, after, news, o)
 	for _, pool := range news {
-		for _, f := range added(was[pool.Name], now[pool.Name], reasonsInKey) {
-			out = append(out, restated(f, f.Subject, f.Summary))
+		for _, f := range addedFindings(was[pool.Name], now[pool.Name], reasonsInKey) {
+			out = append(out, retargetFinding(f, f.Subject, f.Summary))
 		}
 	}
 	return out, cmp.Or(errBefore, errAfter)
 }
 
-// poolFindings judges budgets as they are written, so that the result does not depend on the hour.
+// poolFindings returns the problems in each NodePool's budgets and disruption settings, by pool name. Budgets are checked as they are
+// written, so that the result does not depend on the hour.
 func poolFindings(s *snapshot.Snapshot, c *scaledown.Cluster, pools []karpenter.NodePool, o Options) (map[string][]report.Finding, error) {
 	if len(pools) == 0 {
 		return nil, nil
@@ -150,7 +151,8 @@ func poolFindings(s *snapshot.Snapshot, c *scaledown.Cluster, pools []karpenter.
 	return out, nil
 }
 
-// reasonsInKey are the disruption reasons that a finding is about. A budget's index is no cause: it changes with the list.
+// reasonsInKey returns the disruption reasons in a finding's key. For a key that is a field path it returns one empty reason, because a
+// budget's index changes with the list.
 func reasonsInKey(f report.Finding) []string {
 	if strings.HasPrefix(f.Key, "spec.") {
 		return []string{""}
@@ -160,8 +162,8 @@ func reasonsInKey(f report.Finding) []string {
 
 func isInfo(f report.Finding) bool { return f.Severity == report.Info }
 
-// added returns the findings of after whose cause is new, or occurs more often than in before.
-func added(before, after []report.Finding, causes func(report.Finding) []string) (out []report.Finding) {
+// addedFindings returns the findings of after whose cause is new, or occurs more often than in before.
+func addedFindings(before, after []report.Finding, causes func(report.Finding) []string) (out []report.Finding) {
 	type cause struct {
 		code   report.Code
 		reason report.Reason
@@ -186,8 +188,8 @@ func added(before, after []report.Finding, causes func(report.Finding) []string)
 	return out
 }
 
-// restated rewrites a finding to be about an object in the files. It drops the remedies, whose commands would edit the cluster.
-func restated(f report.Finding, about report.Subject, summary string) report.Finding {
+// retargetFinding rewrites a finding to be about an object in the files. It drops the remedies, whose commands would edit the cluster.
+func retargetFinding(f report.Finding, about report.Subject, summary string) report.Finding {
 	out := report.NewFinding(f.Code, f.Confidence, about, summary, f.Because...)
 	out.Severity, out.Reason, out.Key = f.Severity, f.Reason, f.Key
 	return out

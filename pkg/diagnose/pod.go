@@ -75,7 +75,7 @@ func explainPod(s *snapshot.Snapshot, pod *corev1.Pod, o Options) (report.Report
 	}
 	r.Run = reportedRun(c, findings[r.LeadIndex()])
 	if c.IsFragment() {
-		noteUnseen(c, &r)
+		addMissingFieldsGap(c, &r)
 	}
 	return withFailedReads(s, withoutUnknownNames(r)), nil
 }
@@ -85,8 +85,8 @@ func podQuestion(c *facts.Pod, o Options) check.Question {
 	c.Only = o.Container
 	var history *prometheus.History
 	withHistory := check.Combiner[*facts.Pod]{Combine: func(c *facts.Pod, findings []check.Finding) []check.Finding {
-		if history = o.history(c.Snap, c.Gaps); history != nil {
-			findings = termination.WithHistory(c, past.Merge(c, findings, history), o.removals(c.Node))
+		if history = o.podHistory(c.Snap, c.Gaps); history != nil {
+			findings = termination.WithHistory(c, past.Merge(c, findings, history), o.removalHistory(c.Node))
 		}
 		check.Order(findings)
 		return findings
@@ -100,7 +100,7 @@ func podQuestion(c *facts.Pod, o Options) check.Question {
 		Combine: check.Combiners(c, slices.Concat(presentCombiners, []check.Combiner[*facts.Pod]{withHistory}, podCombiners)),
 		CheckFixes: func(findings []check.Finding) {
 			checkPodFixes(c, findings)
-			settleFixes(c.Snap, findings)
+			finalizeFixes(c.Snap, findings)
 			watch.Offer(c, findings, history)
 		},
 		Tiers: func(r check.Ranking) []check.Tier { return podTiers(r, coverage.Healthy(c, r.Findings)) },
@@ -109,7 +109,7 @@ func podQuestion(c *facts.Pod, o Options) check.Question {
 			describePod(c, findings, d)
 			showLocalTime(c, d, o.Zone)
 			if c.IsFragment() {
-				describeUnseen(c, d)
+				describeMissingFields(c, d)
 			}
 		},
 	}
@@ -130,8 +130,8 @@ func describePod(c *facts.Pod, findings []check.Finding, d *check.Draft) {
 	if coverage.Healthy(c, findings) {
 		coverage.DescribeHealthy(c, findings, d)
 	} else {
-		status := statusOf(c, d.Subject.Container)
-		d.Status = status.line(d.Heading(), d.KillsInHeadline)
+		status := statusReasonsOf(c, d.Subject.Container)
+		d.Status = status.statusLine(d.Heading(), d.KillsInHeadline)
 		for i, f := range findings { // the status has the exit code and the restarts
 			findings[i].Repeats = f.Repeats || !f.Lead && f.Subject == d.Subject && termination.RestatesStatus(f)
 		}
@@ -141,7 +141,7 @@ func describePod(c *facts.Pod, findings []check.Finding, d *check.Draft) {
 	if !c.Snap.Unnamed() && !fragment.IsUnknown(c.Object.Name) && !fragment.IsUnknown(c.Object.Namespace) {
 		d.Again = change.ExplainPod(c.Object.Namespace, c.Object.Name)
 	}
-	d.About = describeFragment(c, d.Subject, d.About)
+	d.About = fragmentSubjectText(c, d.Subject, d.About)
 	describeRemovals(d)
 	describeRun(c, d)
 }

@@ -28,8 +28,8 @@ import (
 // DefaultWait is how long explain --wait waits for a run to end.
 const DefaultWait = 10 * time.Minute
 
-// shownRun is the recorded run of a container. If no container is selected, it is the longest run of any.
-func shownRun(c *facts.Pod, container string) (shown lastrun.Run, found bool) {
+// runToShow is the recorded run of a container. If no container is selected, it is the longest run of any.
+func runToShow(c *facts.Pod, container string) (shown lastrun.Run, found bool) {
 	for _, k := range c.Containers() {
 		r, ok := lastrun.Of(c, k)
 		if ok && cmp.Or(container, c.Only, k.Name) == k.Name && (!found || r.Lasted() > shown.Lasted()) {
@@ -39,10 +39,10 @@ func shownRun(c *facts.Pod, container string) (shown lastrun.Run, found bool) {
 	return shown, found
 }
 
-// reportedRun is the run that the answer shows, nil for none.
+// reportedRun converts the recorded run of the lead finding's container to its form in a report. It returns nil if there is none.
 func reportedRun(c *facts.Pod, lead check.Finding) *report.Run {
 	const maxPoints = 120
-	r, ok := shownRun(c, lead.Subject.Container)
+	r, ok := runToShow(c, lead.Subject.Container)
 	if !ok {
 		return nil
 	}
@@ -57,23 +57,25 @@ func reportedRun(c *facts.Pod, lead check.Finding) *report.Run {
 	return out
 }
 
+// throttledShare returns the fraction of CFS periods in which a run was throttled, and false if no period was counted.
 func throttledShare(r lastrun.Run) (float64, bool) {
 	counters, _, _ := r.CPU()
 	return min(facts.Share(uint64(counters.Throttled), uint64(counters.Periods)), 1), counters.Periods > 0
 }
 
-// describeRun draws the recorded run in place of the uptime, or says why there is none.
+// describeRun adds a chart of the recorded run to the answer in place of the uptime, or says why there is none. If no recording was
+// attempted, it may suggest --wait.
 func describeRun(c *facts.Pod, d *check.Draft) {
 	record := lastrun.Record(c.Node)
 	if record == nil {
-		offerRun(c, d)
+		suggestWait(c, d)
 		return
 	}
 	var added []report.Figure
-	if r, ok := shownRun(c, d.Subject.Container); ok {
+	if r, ok := runToShow(c, d.Subject.Container); ok {
 		d.Figures = report.Figures(d.Figures).Without(report.FigureUptime)
 		added = append(added, runFigure(r))
-		if missed := missedBy(r.Source); missed != "" {
+		if missed := samplingCaveat(r.Source); missed != "" {
 			added = append(added, report.FigureNote.Row(missed))
 		}
 	} else if why := whyNoRun(record); why != "" {
@@ -82,7 +84,8 @@ func describeRun(c *facts.Pod, d *check.Draft) {
 	d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-len(added)), added...)
 }
 
-func missedBy(source runs.Source) string {
+// samplingCaveat returns a note on what the samples from a source miss, or "" for those of a debug pod.
+func samplingCaveat(source runs.Source) string {
 	switch source {
 	case runs.FromExec:
 		return "without a debug pod, the samples miss the first seconds and short spikes"
@@ -97,9 +100,9 @@ func missedBy(source runs.Source) string {
 func whyNoRun(record *runs.Record) string {
 	switch record.Stop {
 	case runs.TimeIsUp:
-		return "no run was sampled in " + check.Lasted(record.Waited)
+		return "no run was sampled in " + check.Duration(record.Waited)
 	case runs.Interrupted:
-		return "the wait was interrupted after " + check.Lasted(record.Waited)
+		return "the wait was interrupted after " + check.Duration(record.Waited)
 	case runs.NoNextRun:
 		return "the container will not run again"
 	case runs.RunsMissed:
@@ -108,11 +111,11 @@ func whyNoRun(record *runs.Record) string {
 	return ""
 }
 
-// runFigure draws memory over time, up to the limit.
+// runFigure returns a sparkline of a run's memory usage, scaled to its limit, with a summary of the run.
 func runFigure(r lastrun.Run) report.Figure {
 	const cells = 16
 	marks, top := []rune(report.RunLevels), max(r.MemoryLimit, r.Peak, 1)
-	levels := r.Levels(cells)
+	levels := r.IntervalPeaks(cells)
 	if !slices.ContainsFunc(levels, func(bytes uint64) bool { return bytes >= r.Peak-r.Peak/10 }) && r.End.Failed() {
 		levels[len(levels)-1] = r.Peak // the kernel saw it after the last sample
 	}
@@ -123,14 +126,15 @@ func runFigure(r lastrun.Run) report.Figure {
 	if r.End.Failed() {
 		picture.WriteString(report.RunFailed)
 	}
-	f := report.FigureRun.Row(strings.Join(runClauses(r), ", "))
+	f := report.FigureRun.Row(strings.Join(runSummaryParts(r), ", "))
 	f.Marks = picture.String()
 	return f
 }
 
-func runClauses(r lastrun.Run) []string {
+// runSummaryParts returns the phrases that summarize a run: its duration and end, its memory growth or peak, and its throttling.
+func runSummaryParts(r lastrun.Run) []string {
 	killed := r.End != nil && r.End.Reason == facts.ReasonOOMKilled
-	lasted := check.Lasted(max(r.Lasted().Round(time.Second), time.Second))
+	lasted := check.Duration(max(r.Lasted().Round(time.Second), time.Second))
 	switch {
 	case r.End == nil:
 		lasted = "still running after " + lasted
@@ -144,17 +148,17 @@ func runClauses(r lastrun.Run) []string {
 	}
 	out := []string{lasted}
 	if !r.FromStart() {
-		out = append(out, "the last "+check.Lasted(max(r.Lasted()-r.Age(r.Samples[0]), time.Second))+" recorded")
+		out = append(out, "the last "+check.Duration(max(r.Lasted()-r.Age(r.Samples[0]), time.Second))+" recorded")
 	}
 	shape := r.Shape()
 	if shape.PerSecond > 0 && (killed || shape.Kind == report.ShapeGrowth) {
-		out = append(out, memsize.Rate(shape.PerSecond))
+		out = append(out, memsize.FormatRate(shape.PerSecond))
 	} else if r.KilledFarBelowLimit() && !r.Exact {
 		out = append(out, "highest sample "+memsize.Text(r.Peak))
 	} else {
 		out = append(out, "peak "+memsize.Text(r.Peak))
 	}
-	if g, ok := r.Grower(); ok && killed {
+	if g, ok := r.LargestGrower(); ok && killed {
 		out = append(out, growerText(g))
 	}
 	if share, _ := throttledShare(r); share >= cputime.FrequentShare {
@@ -163,6 +167,7 @@ func runClauses(r lastrun.Run) []string {
 	return out
 }
 
+// growerText says how much of the memory growth was in one program, such as "80% in 4 php-fpm processes".
 func growerText(g lastrun.Grower) string {
 	part, name := "all", "the "+check.Clip(g.Name)+" process"
 	if g.Share < 0.95 {
@@ -174,8 +179,8 @@ func growerText(g lastrun.Grower) string {
 	return part + " in " + name
 }
 
-// offerRun suggests the command that records the next run, if a rule needs that data and the run is expected to end in time.
-func offerRun(c *facts.Pod, d *check.Draft) {
+// suggestWait suggests the command that records the next run, if a rule needs that data and the run is expected to end in time.
+func suggestWait(c *facts.Pod, d *check.Draft) {
 	const longest, backOff = 30 * time.Minute, 5 * time.Minute
 	at := slices.IndexFunc(c.Containers(), func(k facts.Container) bool { return k.Name == d.Subject.Container })
 	if d.RunShows == "" || at < 0 || len(d.Again) == 0 || c.IsFragment() {

@@ -25,8 +25,8 @@ func ReadRemoval(s *snapshot.Snapshot, o Options) *Removal {
 	return &Removal{Cluster: c, explainer: answers.Of(c)}
 }
 
-// removal returns o.Removal, or reads it if it is nil, and makes it record its gaps in the given log.
-func (o Options) removal(s *snapshot.Snapshot, gaps *gap.Log) *Removal {
+// scaleDownState returns the autoscaler state in o.Removal, or reads it if that is nil, and makes it record its gaps in the given log.
+func (o Options) scaleDownState(s *snapshot.Snapshot, gaps *gap.Log) *Removal {
 	r := o.Removal
 	if r == nil {
 		r = ReadRemoval(s, o)
@@ -44,31 +44,32 @@ func (r *Removal) Removed(node string) bool { return r.explainer.Removed(node) }
 // PoolResult is what the rules found of one NodePool or node group.
 type PoolResult = scaledown.PoolResult
 
-// Node applies the rules to one node. It finds nothing for a node that is not in the snapshot.
+// Node applies the scale-down rules to one node. It finds nothing for a node that is not in the snapshot.
 func (r *Removal) Node(name string) []report.Finding { return check.Output(r.explainer.OfNode(name)) }
 
 // NodePool applies the rules to one NodePool and its nodes. ok is false if there is no such pool.
 func (r *Removal) NodePool(name string) (result PoolResult, ok bool) {
-	return poolResult(r.explainer.OfNodePool(name))
+	return toPoolResult(r.explainer.OfNodePool(name))
 }
 
 // Budgets applies the rules of disruption budgets to one NodePool. ok is false if there is no such pool.
 func (r *Removal) Budgets(name string) (result PoolResult, ok bool) {
-	return poolResult(r.explainer.OfBudgets(name))
+	return toPoolResult(r.explainer.OfBudgets(name))
 }
 
 // NodeGroup applies the rules to a node group of Cluster Autoscaler and its nodes. The name is that in its status, or in the label of
 // the nodes. ok is false if there is no such group.
 func (r *Removal) NodeGroup(name string) (result PoolResult, ok bool) {
-	return poolResult(r.explainer.OfNodeGroup(name))
+	return toPoolResult(r.explainer.OfNodeGroup(name))
 }
 
 // GroupBudgets reports what limits the removal of a group's nodes, because Cluster Autoscaler has no budgets.
 func (r *Removal) GroupBudgets(name string) (result PoolResult, ok bool) {
-	return poolResult(r.explainer.OfGroupBudgets(name))
+	return toPoolResult(r.explainer.OfGroupBudgets(name))
 }
 
-func poolResult(found scaledown.PoolFindings, ok bool) (PoolResult, bool) {
+// toPoolResult converts a pool's findings to their form in a report, and passes ok through.
+func toPoolResult(found scaledown.PoolFindings, ok bool) (PoolResult, bool) {
 	found.PoolResult.Findings = check.Output(found.Findings)
 	return found.PoolResult, ok
 }

@@ -33,7 +33,7 @@ var (
 var (
 	// presentCombiners complete what is known of a pod now, and podCombiners see its history too.
 	presentCombiners = []check.Combiner[*facts.Pod]{coverage.WeighCgroupV1, lifecycle.StillWaiting, coverage.EvidenceMissing, {Combine: onlyContainer}, cpu.UnmeasuredQuota}
-	podCombiners     = []check.Combiner[*facts.Pod]{cpu.RecentPast, coverage.PodUsage, coverage.NodePressure, memory.ShowUntiedKill, termination.SlowedStart, evictions.SizeAfterEvictions, {Combine: entitle}}
+	podCombiners     = []check.Combiner[*facts.Pod]{cpu.RecentPast, coverage.PodUsage, coverage.NodePressure, memory.ShowUntiedKill, termination.SlowedStart, evictions.SizeAfterEvictions, {Combine: setStatusTitles}}
 	nodeCombiners    = []check.Combiner[*facts.Node]{nodes.Healthy, nodes.SilentAfterOOM, coverage.NodeUsage}
 )
 
@@ -49,6 +49,6 @@ func applyOnly[S any](rules []check.Rule[S], subject S, wanted func(report.Code)
 func questionOf(s *snapshot.Snapshot, found []check.Finding) check.Question {
 	return check.Question{
 		Run:        func() []check.Finding { return found },
-		CheckFixes: func(findings []check.Finding) { settleFixes(s, findings) },
+		CheckFixes: func(findings []check.Finding) { finalizeFixes(s, findings) },
 	}
 }

@@ -47,7 +47,7 @@ type scanner struct {
 	metrics facts.PodMetrics
 	// silent has the time since which each node is not ready. unreached has the pods on those nodes that show no other problem.
 	silent    map[string]time.Time
-	unreached map[string]*unreached
+	unreached map[string]*notReadyNodePods
 }
 
 // Scan finds what is wrong with many pods and nodes, the worst first.
@@ -61,11 +61,11 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 	if o.History == nil {
 		c.options.History = ReadHistory(s, 0, time.Time{})
 	}
-	c.findSilent()
+	c.findNotReadyNodes()
 	if scope.Pods != nil {
 		c.out.Of = scope.Pods.String()
-		hasManifests := c.manifests()
-		if err := c.pods(); err != nil && !(hasManifests && absent(err)) {
+		hasManifests := c.scanManifests()
+		if err := c.scanPods(); err != nil && !(hasManifests && absent(err)) {
 			if !scope.Nodes || !absent(err) {
 				return report.Report{}, err
 			}
@@ -80,8 +80,8 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 		return report.Report{}, fmt.Errorf("nodes: %w", err)
 	}
 	if scope.Nodes {
-		c.nodes()
-		names := c.pools()
+		c.scanNodes()
+		names := c.scanPools()
 		if scope.NodePool != "" && c.out.Nodes.Total == 0 && !slices.Contains(names, scope.NodePool) {
 			return report.Report{}, &facts.NotFoundError{What: "nodepools.karpenter.sh", Name: scope.NodePool, In: "what was read", Known: names}
 		}
@@ -101,9 +101,9 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 		Gaps:       c.gaps.List(),
 	}
 	r.Answer = scan.Answer(c.out.Rows)
-	needs := dependsOn(r)
+	needs := readDependenciesOf(r)
 	needs.budgets, needs.scaleDown = scope.Nodes, scope.Nodes
-	return needs.mark(s, withoutUnknownNames(r)), nil
+	return needs.markIncomplete(s, withoutUnknownNames(r)), nil
 }
 
 // scannedHost is a node whose pods are scanned.
@@ -113,7 +113,8 @@ type scannedHost struct {
 	gaps []report.Gap
 }
 
-func (c *scanner) host(name string) *scannedHost {
+// cachedHost returns the facts of a node, which are created on first use and shared by its pods.
+func (c *scanner) cachedHost(name string) *scannedHost {
 	if c.hosts[name] == nil {
 		c.hosts[name] = &scannedHost{Node: facts.NewNode(c.s, name, c.options.At)}
 		c.hosts[name].PodMetrics = c.metrics
@@ -121,8 +122,8 @@ func (c *scanner) host(name string) *scannedHost {
 	return c.hosts[name]
 }
 
-// report builds the part of a pod's report that a scan row needs, with the same ranking and fix as explain.
-func (h *scannedHost) report(pod *corev1.Pod, o Options) report.Report {
+// podReport builds the part of a pod's report that a scan row needs, with the same ranking and fix as explain.
+func (h *scannedHost) podReport(pod *corev1.Pod, o Options) report.Report {
 	q := podQuestion(facts.NewPod(h.Node, pod), o)
 	q.Gaps = func() []report.Gap {
 		if h.gaps == nil {
@@ -153,8 +154,8 @@ func (c *scanner) poolOf(node string) string {
 	return ""
 }
 
-// census returns the counts that a bundle stored when it kept only some pods, or else counts the pods.
-func (c *scanner) census(pods []corev1.Pod) *workload.Census {
+// loadCensus returns the counts that a bundle stored when it kept only some pods, or else counts the pods.
+func (c *scanner) loadCensus(pods []corev1.Pod) *workload.Census {
 	if data, err := c.s.File(workload.CensusFile); err == nil {
 		census := &workload.Census{}
 		err := json.Unmarshal(data, census)
@@ -179,12 +180,13 @@ func (c *scanner) census(pods []corev1.Pod) *workload.Census {
 	return census
 }
 
-func (c *scanner) pods() error {
+// scanPods counts the selected pods, groups those with problems, and adds a result for each group to the scan.
+func (c *scanner) scanPods() error {
 	pods, err := c.s.Pods()
 	if err != nil {
 		return facts.NoPodsError{Err: err}
 	}
-	census := c.census(pods)
+	census := c.loadCensus(pods)
 	byName := map[string]*corev1.Pod{}
 	for i := range pods {
 		if c.inScope(&pods[i]) && !c.s.IsManifest(&pods[i]) {
@@ -206,32 +208,33 @@ func (c *scanner) pods() error {
 			}
 		}
 		if len(of) > 0 {
-			c.judge(look, of)
+			c.explainGroup(look, of)
 		}
 	}
 	c.out.NotJudged += census.Left
 	if census.Left > 0 {
 		c.gaps.AddText(podsFile, check.Plural(census.Left, "pod")+" have too many different statuses to be grouped", "what is wrong with them", "a narrower selection: -n or -l")
 	}
-	c.measured(byName)
+	c.scanHealthyLookingPods(byName)
 	c.out.Missing = c.missingAccess()
 	return nil
 }
 
-// judge explains the sample pods of a group with the same status. A sample with another cause than the first counts as one pod.
-func (c *scanner) judge(look *workload.Look, pods []*corev1.Pod) {
+// explainGroup runs the rules on the example pods of a group with the same status, and adds the results to the scan. An example with
+// another cause than the first counts as one pod.
+func (c *scanner) explainGroup(look *workload.Look, pods []*corev1.Pod) {
 	firstKey := ""
 	for _, pod := range pods {
-		host := c.host(pod.Spec.NodeName)
-		r := host.report(pod, c.options)
+		host := c.cachedHost(pod.Spec.NodeName)
+		r := host.podReport(pod, c.options)
 		j := scan.Judged{
-			Report: r, Of: scan.SubjectOf(look.Of), Pods: look.Pods, Down: look.Down, Nodes: len(look.On), Since: c.since(look, pod), Last: look.Last,
+			Report: r, Of: scan.SubjectOf(look.Of), Pods: look.Pods, Down: look.Down, Nodes: len(look.On), Since: c.problemStart(look, pod), Last: look.Last,
 			Owner: c.ownerOf(pod.Labels, pod.Namespace), Pool: c.poolOf(pod.Spec.NodeName), Begins: c.isStarting(pod),
 		}
 		if since, silent := c.silent[pod.Spec.NodeName]; silent && scan.OfNode(r) {
 			j.Since = since
 			if c.scope.Nodes { // the node's row counts these pods, and the next sample stands for the rest
-				look = c.unreach(look, j.Owner)
+				look = c.attributeToNotReadyNodes(look, j.Owner)
 				continue
 			}
 		}
@@ -253,6 +256,7 @@ func (c *scanner) judge(look *workload.Look, pods []*corev1.Pod) {
 	}
 }
 
+// ownerOf returns the value of the label that --owner-label names, or else the namespace.
 func (c *scanner) ownerOf(labels map[string]string, namespace string) string {
 	return cmp.Or(labels[c.scope.OwnerLabel], namespace)
 }

@@ -18,10 +18,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// measured runs the rules on pods whose status looks healthy, but that have other evidence: their node was read or is being deleted, or an
-// event or their status shows a past failure. These are the rules of explain, so up to maxQuietPods a scan cannot miss what explain warns
-// about.
-func (c *scanner) measured(pods map[string]*corev1.Pod) {
+// scanHealthyLookingPods runs the rules on pods whose status looks healthy, but that have other evidence: their node was read or is being
+// deleted, or an event or their status shows a past failure. These are the rules of explain, so up to maxQuietPods a scan cannot miss what
+// explain warns about.
+func (c *scanner) scanHealthyLookingPods(pods map[string]*corev1.Pod) {
 	type group struct {
 		look *workload.Look
 		pods []*corev1.Pod
@@ -32,10 +32,10 @@ func (c *scanner) measured(pods map[string]*corev1.Pod) {
 	}
 	groups := map[key]*group{}
 	var order []*group
-	judged, measured := c.withEvidence(pods)
+	judged, measured := c.podsWithEvidence(pods)
 	for _, pod := range judged {
 		node := pod.Spec.NodeName
-		found := podQuestion(facts.NewPod(c.host(node).Node, pod), c.options).Findings()
+		found := podQuestion(facts.NewPod(c.cachedHost(node).Node, pod), c.options).Findings()
 		if measured[pod.Namespace+"/"+pod.Name] && slices.ContainsFunc(found, coverage.Unchecked) {
 			c.out.Pods.Measured-- // it has figures, but too few for the rules
 		}
@@ -55,12 +55,13 @@ func (c *scanner) measured(pods map[string]*corev1.Pod) {
 		g.look.On[node]++
 	}
 	for _, g := range order {
-		c.judge(g.look, g.pods)
+		c.explainGroup(g.look, g.pods)
 	}
 }
 
-// withEvidence returns the pods for measured, sorted by name, and the set of pods whose throttling was read. It also updates the counts.
-func (c *scanner) withEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, map[string]bool) {
+// podsWithEvidence returns, sorted by name, the pods whose status looks healthy but that have usage data, a past failure, or a node that
+// was read or is being deleted. It also returns the set of pods whose throttling was read, and updates the scan's counts.
+func (c *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, map[string]bool) {
 	nodes, quiet, measured, usageOnly := map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}
 	usage := top.ReadUsage(c.s, nil)
 	for _, node := range c.s.ReadNodes() {
@@ -74,7 +75,7 @@ func (c *scanner) withEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, map[
 			case r.Memory.Current != nil:
 				usageOnly[name] = true
 			}
-			quiet[r.Namespace+"/"+r.Name] = !standsOut(&r)
+			quiet[r.Namespace+"/"+r.Name] = !hasNotableUsage(&r)
 		}
 	}
 	metrics, _ := c.metrics()
@@ -141,8 +142,8 @@ const maxQuietPods = 100
 // nearlyFull is a share of a limit below the rules' thresholds, because a figure may count memory differently.
 const nearlyFull = 0.8
 
-// standsOut reports whether a pod's figures could lead to a finding about throttling or memory.
-func standsOut(r *report.TopPod) bool {
+// hasNotableUsage reports whether a pod's figures could lead to a finding about throttling or memory.
+func hasNotableUsage(r *report.TopPod) bool {
 	atLeast := func(share *float64, least float64) bool { return share != nil && *share >= least }
 	throttled := r.CPU.Throttled != nil && atLeast(r.CPU.Throttled.Share, cputime.ThrottledShare)
 	waitsForCPU := r.CPU.Waiting != nil && r.CPU.Waiting.Share >= cpu.WaitingShare

@@ -16,16 +16,16 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// unreached are the pods on a NotReady node that show no other problem.
-type unreached struct {
+// notReadyNodePods are the pods on a NotReady node that show no other problem.
+type notReadyNodePods struct {
 	pods      int
 	workloads []report.Subject
 	owners    []string
 }
 
-// findSilent finds the nodes that are not ready.
-func (c *scanner) findSilent() {
-	c.silent, c.unreached = map[string]time.Time{}, map[string]*unreached{}
+// findNotReadyNodes records since when each node has been NotReady, except for nodes that are being deleted.
+func (c *scanner) findNotReadyNodes() {
+	c.silent, c.unreached = map[string]time.Time{}, map[string]*notReadyNodePods{}
 	nodes, _ := c.s.Nodes()
 	for i := range nodes {
 		for _, cond := range nodes[i].Status.Conditions {
@@ -37,8 +37,8 @@ func (c *scanner) findSilent() {
 	}
 }
 
-// unreach attributes a group's pods on NotReady nodes to those nodes, and returns the group without them.
-func (c *scanner) unreach(look *workload.Look, owner string) *workload.Look {
+// attributeToNotReadyNodes attributes a group's pods on NotReady nodes to those nodes, and returns the group without them.
+func (c *scanner) attributeToNotReadyNodes(look *workload.Look, owner string) *workload.Look {
 	rest := *look
 	rest.On = map[string]int{}
 	for node, pods := range look.On {
@@ -49,7 +49,7 @@ func (c *scanner) unreach(look *workload.Look, owner string) *workload.Look {
 		rest.Pods, rest.Down = rest.Pods-pods, max(0, rest.Down-pods)
 		u := c.unreached[node]
 		if u == nil {
-			u = &unreached{}
+			u = &notReadyNodePods{}
 			c.unreached[node] = u
 		}
 		u.pods += pods
@@ -63,8 +63,8 @@ func (c *scanner) unreach(look *workload.Look, owner string) *workload.Look {
 	return &rest
 }
 
-// nodes checks the nodes that have an unhealthy condition, and those whose data was read.
-func (c *scanner) nodes() {
+// scanNodes checks the nodes that have an unhealthy condition, and those whose data was read.
+func (c *scanner) scanNodes() {
 	nodes, err := c.s.Nodes()
 	if err != nil && !absent(err) {
 		c.gaps.AddError("cluster/nodes.json", err, "which nodes are unhealthy", "")
@@ -84,26 +84,26 @@ func (c *scanner) nodes() {
 		if !known && conditionsHealthy(node) {
 			continue
 		}
-		c.node(node)
+		c.scanNode(node)
 	}
 	if len(nodes) == 0 && c.scope.NodePool == "" { // of which there are only files, such as a kubelet's log
 		for _, name := range read {
 			c.out.Nodes.Total++
 			c.out.Nodes.Measured++
-			c.node(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}})
+			c.scanNode(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}})
 		}
 	}
 }
 
-// node checks one node, of which only the name may be known.
-func (c *scanner) node(node *corev1.Node) {
+// scanNode runs the rules on one node, of which only the name may be known, and adds the result to the scan.
+func (c *scanner) scanNode(node *corev1.Node) {
 	var since time.Time
 	for _, cond := range node.Status.Conditions {
 		if (cond.Type == corev1.NodeReady) != (cond.Status == corev1.ConditionTrue) {
 			since = earliest(since, cond.LastTransitionTime.Time)
 		}
 	}
-	found, answer := nodeQuestion(c.host(node.Name).Node).Answer() // the rows of its pool say what keeps it
+	found, answer := nodeQuestion(c.cachedHost(node.Name).Node).Answer() // the rows of its pool say what keeps it
 	if len(found) == 0 {
 		return
 	}
@@ -138,8 +138,8 @@ func conditionsHealthy(node *corev1.Node) bool {
 	return isReady
 }
 
-// pools checks what blocks the scale-down of NodePools and node groups, and returns their names.
-func (c *scanner) pools() (names []string) {
+// scanPools checks what blocks the scale-down of NodePools and node groups, and returns their names.
+func (c *scanner) scanPools() (names []string) {
 	if c.options.Removal == nil {
 		c.options.Removal = ReadRemoval(c.s, c.options)
 	}
@@ -156,7 +156,7 @@ func (c *scanner) pools() (names []string) {
 			continue
 		}
 		if len(r.Findings) > 0 {
-			findings := check.Reopen(r.Findings)
+			findings := check.FromReport(r.Findings)
 			check.Mark(findings, r.LeadIndex()) // the pool's screen lists its causes in a table, but here each needs a row
 			r.Findings = check.Output(findings)
 		}

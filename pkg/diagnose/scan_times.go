@@ -9,9 +9,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// since is when the problem of a group of pods began. It is zero if only the latest occurrence is known.
-func (c *scanner) since(look *workload.Look, pod *corev1.Pod) time.Time {
-	if first := c.firstEvent(pod); !first.IsZero() {
+// problemStart is when the problem of a group of pods began. It is zero if only the latest occurrence is known.
+func (c *scanner) problemStart(look *workload.Look, pod *corev1.Pod) time.Time {
+	if first := c.firstProblemEventTime(pod); !first.IsZero() {
 		return earliest(look.Since, first)
 	}
 	const manyRestarts = 3 // the last restart then says nothing of when the problem began
@@ -50,8 +50,8 @@ func (c *scanner) isStarting(pod *corev1.Pod) bool {
 	return pod.Status.Phase == corev1.PodRunning && young
 }
 
-// firstEvent is the time of the first event that reports a problem of the pod.
-func (c *scanner) firstEvent(pod *corev1.Pod) time.Time {
+// firstProblemEventTime is the time of the first event that reports a problem of the pod.
+func (c *scanner) firstProblemEventTime(pod *corev1.Pod) time.Time {
 	var first time.Time
 	for _, e := range c.s.EventsFor("BackOff", "Unhealthy", "Failed", "FailedScheduling", "FailedMount", "FailedAttachVolume", "FailedCreatePodSandBox") {
 		of := e.InvolvedObject

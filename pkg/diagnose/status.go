@@ -24,7 +24,8 @@ type statusReasons struct {
 	exitUnseen bool
 }
 
-func statusOf(c *facts.Pod, container string) statusReasons {
+// statusReasonsOf returns the reasons in the status of a pod and of the named container, or else of the first container that has one.
+func statusReasonsOf(c *facts.Pod, container string) statusReasons {
 	s := statusReasons{pod: c.Object.Status.Reason}
 	for _, cond := range c.Object.Status.Conditions {
 		if cond.Type == corev1.PodScheduled && cond.Status == corev1.ConditionFalse {
@@ -50,8 +51,8 @@ func statusOf(c *facts.Pod, container string) statusReasons {
 	return s
 }
 
-// title is the reason that a finding explains, "" if the status has none for it.
-func (s statusReasons) title(f check.Finding) string {
+// titleFor returns the status reason that a finding explains, such as OOMKilled, or "" if there is none.
+func (s statusReasons) titleFor(f check.Finding) string {
 	switch category := f.Category(); {
 	case f.Plays() == report.RolePast, f.Code.Has(report.ChildProcess):
 	case category == report.CategoryOOMKill && s.terminated == "OOMKilled":
@@ -87,8 +88,8 @@ func (s statusReasons) restarts(killsInHeadline uint64) string {
 	return check.Plural(n, "restart")
 }
 
-// line is the Status line: the reasons, the exit code and the restarts, without the reason and the kills that the headline shows.
-func (s statusReasons) line(shown string, killsInHeadline uint64) string {
+// statusLine is the Status line: the reasons, the exit code and the restarts, without the reason and the kills that the headline shows.
+func (s statusReasons) statusLine(shown string, killsInHeadline uint64) string {
 	var parts []string
 	for _, reason := range []string{s.pod, s.waiting, s.terminated} {
 		if reason != "" && reason != shown && !slices.Contains(parts, reason) {
@@ -115,14 +116,14 @@ func (s statusReasons) line(shown string, killsInHeadline uint64) string {
 			parts = append(parts, restarts)
 		}
 	}
-	return check.Cut(strings.Join(parts, ", "), check.LongestHeadline)
+	return check.Truncate(strings.Join(parts, ", "), check.LongestHeadline)
 }
 
-// entitle sets the title of each of the pod's findings to the status reason that it explains.
-func entitle(c *facts.Pod, findings []check.Finding) []check.Finding {
+// setStatusTitles sets the title of each of the pod's findings to the status reason that it explains.
+func setStatusTitles(c *facts.Pod, findings []check.Finding) []check.Finding {
 	for i, f := range findings {
 		if f.Subject.Kind == "Pod" && (f.Severity != report.Info || f.Plays() == report.RoleCause) {
-			findings[i].Title = check.Cut(statusOf(c, f.Subject.Container).title(f), longestTitle)
+			findings[i].Title = check.Truncate(statusReasonsOf(c, f.Subject.Container).titleFor(f), longestTitle)
 		}
 	}
 	return findings

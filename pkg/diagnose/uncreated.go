@@ -36,6 +36,7 @@ func NotCreated(s *snapshot.Snapshot, sel workload.Selection, o Options) []repor
 	return out
 }
 
+// rejectionReport builds the report for a workload whose pods the API server rejects.
 func rejectionReport(n *facts.Node, r lifecycle.Refusal) report.Report {
 	findings, answer := questionOf(n.Snap, []check.Finding{lifecycle.NotCreated(n, r)}).Answer()
 	return report.Report{
@@ -61,7 +62,7 @@ func (c *scanner) addRejectedPods() {
 		}
 		report := rejectionReport(n, r)
 		c.judged = append(c.judged, scan.Judged{Report: report, Of: report.Findings[0].Subject, Pods: missing, Down: down, Last: r.At,
-			Owner: c.ownerOf(templates.of(r), r.Of.Namespace), NoPods: r.Wants > 0 && r.Has == 0})
+			Owner: c.ownerOf(templates.lookup(r), r.Of.Namespace), NoPods: r.Wants > 0 && r.Has == 0})
 	}
 }
 
@@ -75,7 +76,7 @@ func rejectionsOf(s *snapshot.Snapshot, n *facts.Node, sel workload.Selection) [
 	templates := templateLabels{s: s}
 	return slices.DeleteFunc(latestRejections(s, n, sel.Workloads), func(r lifecycle.Refusal) bool {
 		if byLabel {
-			if set := templates.of(r); set == nil || !sel.Labels.Matches(set) {
+			if set := templates.lookup(r); set == nil || !sel.Labels.Matches(set) {
 				return true
 			}
 		}
@@ -138,7 +139,7 @@ func latestRejections(s *snapshot.Snapshot, n *facts.Node, asked []workload.Ref)
 		}
 		return topLevelOwner(all, controller)
 	}
-	daemonSets := sync.OnceValue(func() map[types.NamespacedName]*appsv1.DaemonSet { return countedDaemonSets(s) })
+	daemonSets := sync.OnceValue(func() map[types.NamespacedName]*appsv1.DaemonSet { return upToDateDaemonSets(s) })
 	for _, e := range n.EventsOf(func(*corev1.Event) bool { return true }, workload.CreateFailures()...) {
 		kind, known := workload.KindOf(e.InvolvedObject.Kind)
 		at := facts.LastSeen(e)
@@ -147,10 +148,10 @@ func latestRejections(s *snapshot.Snapshot, n *facts.Node, asked []workload.Ref)
 		}
 		of := workload.Ref{Kind: kind, Namespace: e.InvolvedObject.Namespace, Name: e.InvolvedObject.Name}
 		object, _, _ := objectOf(all[kind.Kind], of)
-		if object != nil && lacksNoPod(object) {
+		if object != nil && needsNoMorePods(object) {
 			continue
 		}
-		r := lifecycle.Refusal{Of: subjectOf(of), By: of, Says: e.Message, At: at, SetLacksPods: isShortReplicaSet(kind, object),
+		r := lifecycle.Refusal{Of: subjectOf(of), By: of, Says: e.Message, At: at, SetLacksPods: isReplicaSetMissingPods(kind, object),
 			Because: []report.Evidence{facts.EventEvidence(e, "the controller's last attempt")}}
 		if kind.Kind == workload.DaemonSet.Kind {
 			if d := daemonSets()[types.NamespacedName{Namespace: of.Namespace, Name: of.Name}]; d != nil && !countDaemonPods(&r, d) {
@@ -162,9 +163,9 @@ func latestRejections(s *snapshot.Snapshot, n *facts.Node, asked []workload.Ref)
 	for _, k := range []workload.Kind{workload.Deployment, workload.ReplicaSet} {
 		for i := range all[k.Kind] {
 			o := &all[k.Kind][i]
-			if message := o.Refused(); message != "" && !lacksNoPod(o) {
+			if message := o.Refused(); message != "" && !needsNoMorePods(o) {
 				of := workload.Ref{Kind: k, Namespace: o.Namespace, Name: o.Name}
-				add(lifecycle.Refusal{Of: subjectOf(of), By: of, Says: message, SetLacksPods: isShortReplicaSet(k, o),
+				add(lifecycle.Refusal{Of: subjectOf(of), By: of, Says: message, SetLacksPods: isReplicaSetMissingPods(k, o),
 					Because: []report.Evidence{{Source: "api:" + k.Resource + "/" + o.Namespace + "/" + o.Name, Field: "status.conditions[ReplicaFailure]", Value: message}}})
 			}
 		}
@@ -189,9 +190,9 @@ func hasNoReadyPod(o *facts.Workload) bool {
 	return known && ready == 0
 }
 
-// countedDaemonSets are the DaemonSets whose status is up to date. An older controller writes no status while its pods are rejected, so the
+// upToDateDaemonSets are the DaemonSets whose status is up to date. An older controller writes no status while its pods are rejected, so the
 // zeros of a new DaemonSet mean nothing.
-func countedDaemonSets(s *snapshot.Snapshot) map[types.NamespacedName]*appsv1.DaemonSet {
+func upToDateDaemonSets(s *snapshot.Snapshot) map[types.NamespacedName]*appsv1.DaemonSet {
 	sets, _ := s.DaemonSets()
 	byName := map[types.NamespacedName]*appsv1.DaemonSet{}
 	for i := range sets {
@@ -211,8 +212,8 @@ func countDaemonPods(r *lifecycle.Refusal, d *appsv1.DaemonSet) (lacksPod bool) 
 	return r.Has < r.Wants || r.SetLacksPods
 }
 
-// isShortReplicaSet reports whether an object is a ReplicaSet whose status counts fewer pods than it wants.
-func isShortReplicaSet(kind workload.Kind, o *workload.Object) bool {
+// isReplicaSetMissingPods reports whether an object is a ReplicaSet whose status counts fewer pods than it wants.
+func isReplicaSetMissingPods(kind workload.Kind, o *workload.Object) bool {
 	if kind.Kind != workload.ReplicaSet.Kind || o == nil || o.Spec.Replicas == nil {
 		return false
 	}
@@ -220,8 +221,9 @@ func isShortReplicaSet(kind workload.Kind, o *workload.Object) bool {
 	return counted && has < int64(*o.Spec.Replicas)
 }
 
-// lacksNoPod reports whether a controller has stopped trying since a rejection: it has its replicas, is scaled to 0, or is a Job that is over.
-func lacksNoPod(o *workload.Object) bool {
+// needsNoMorePods reports whether a controller has stopped trying since a rejection: it has its replicas, is scaled to 0, or is a Job that
+// is over.
+func needsNoMorePods(o *workload.Object) bool {
 	if wants := o.Spec.Replicas; wants != nil {
 		has, _ := o.Count()
 		return has >= int64(*wants)
@@ -240,8 +242,8 @@ type templateLabels struct {
 	byKind map[string]map[string]labels.Set
 }
 
-// of is nil if the workload was not read.
-func (t *templateLabels) of(r lifecycle.Refusal) labels.Set {
+// lookup returns the pod template labels of a workload whose pods were rejected, or nil if the workload was not read.
+func (t *templateLabels) lookup(r lifecycle.Refusal) labels.Set {
 	ref := r.Of
 	if ref.Kind.Kind == workload.CronJob.Kind { // its Job has the pod template
 		ref = r.By

@@ -29,7 +29,7 @@ func BenchmarkFixCheck(b *testing.B) {
 				findings := podQuestion(c, Options{}).Findings()
 				explained := time.Now()
 				checkPodFixes(c, findings)
-				settleFixes(s, findings)
+				finalizeFixes(s, findings)
 				explaining, checking = explaining+explained.Sub(start), checking+time.Since(explained)
 			}
 			b.ReportMetric(100*checking.Seconds()/explaining.Seconds(), "%added")

@@ -49,7 +49,7 @@ type Wait struct {
 	followed []types.UID
 }
 
-// NewWait waits for a run in a pod or workload. container is "" for any.
+// NewWait returns a Wait for the next run of a container in a pod or workload. container is "" for any.
 func NewWait(of workload.Ref, container string) *Wait {
 	return &Wait{Runs: &runs.Recorder{}, of: of, container: container, ended: map[string]bool{}}
 }
@@ -86,16 +86,16 @@ type WaitProgress struct {
 
 // Observe records the subject and its pods, and returns the progress. left is the time that remains.
 func (w *Wait) Observe(s *snapshot.Snapshot, left time.Duration) (WaitProgress, error) {
-	object, pods, err := subjectOf(s, &w.of)
+	object, pods, err := findWorkloadAndPods(s, &w.of)
 	if err != nil {
 		return WaitProgress{}, err
 	}
 	n := facts.NewNode(s, "", time.Time{})
 	w.Runs.Observe(pods, n.At)
 	recorded := w.Runs.Runs()
-	w.observeEnds(n, pods, recorded)
-	live := w.follow(pods)
-	due, isDue := w.nextStart(n, object, live)
+	w.observeTerminations(n, pods, recorded)
+	live := w.selectPodsToRecord(pods)
+	due, isDue := w.timeToNextStart(n, object, live)
 
 	p := WaitProgress{Record: live, Hurried: len(live) == 0}
 	if object != nil && object.Rollout(s).Batch {
@@ -104,7 +104,7 @@ func (w *Wait) Observe(s *snapshot.Snapshot, left time.Duration) (WaitProgress, 
 		}
 		p.Hurried = true
 	}
-	noNextRun := len(live) == 0 && !startsPods(s, w.of, object, pods)
+	noNextRun := len(live) == 0 && !mayStartPod(s, w.of, object, pods)
 	if noNextRun && w.FollowOwner() {
 		noNextRun = false
 	}
@@ -112,7 +112,7 @@ func (w *Wait) Observe(s *snapshot.Snapshot, left time.Duration) (WaitProgress, 
 	for i := range recorded {
 		r := &recorded[i]
 		anotherFits := !noNextRun && left > r.Lasted()+max(due, 0) && r.Source == runs.FromNode
-		if w.isResult(pods, r) && (r.FromStart() || !anotherFits) {
+		if w.isAwaitedRun(pods, r) && (r.FromStart() || !anotherFits) {
 			p.Pod, peakKnown = r.Pod, r.Exact || r.Source != runs.FromNode
 		}
 	}
@@ -130,43 +130,45 @@ func (w *Wait) Observe(s *snapshot.Snapshot, left time.Duration) (WaitProgress, 
 	if isDue && due > left {
 		p.Late = due
 	}
-	w.describe(&p, n, live, recorded, due, isDue)
+	w.describeProgress(&p, n, live, recorded, due, isDue)
 	return p, nil
 }
 
-// counts reports whether the runs of a container are waited for.
-func (w *Wait) counts(container string) bool {
+// waitsForContainer reports whether the runs of a container are waited for.
+func (w *Wait) waitsForContainer(container string) bool {
 	if w.container != "" {
 		return container == w.container
 	}
 	return len(w.failing) == 0 || slices.Contains(w.failing, container)
 }
 
-// isAwaited reports whether the end of this container's run ends the wait. A pod's deletion does not, nor does the success of an init
+// exitEndsWait reports whether the end of this container's run ends the wait. A pod's deletion does not, nor does the success of an init
 // container that never failed.
-func (w *Wait) isAwaited(pod *corev1.Pod, k facts.Container, failed bool) bool {
+func (w *Wait) exitEndsWait(pod *corev1.Pod, k facts.Container, failed bool) bool {
 	named := w.container != "" || len(w.failing) > 0
 	stoppedFromOutside := pod.DeletionTimestamp != nil || (k.Sidecar && !facts.Active(pod))
-	return w.counts(k.Name) && !stoppedFromOutside && (failed || named || !k.Init)
+	return w.waitsForContainer(k.Name) && !stoppedFromOutside && (failed || named || !k.Init)
 }
 
-func (w *Wait) isResult(pods []corev1.Pod, r *runs.Run) bool {
+// isAwaitedRun reports whether a recorded run has ended, and is of a container whose exit ends the wait.
+func (w *Wait) isAwaitedRun(pods []corev1.Pod, r *runs.Run) bool {
 	i := slices.IndexFunc(pods, func(pod corev1.Pod) bool { return pod.UID == r.PodUID })
 	if i < 0 || r.End == nil {
 		return false
 	}
 	return slices.ContainsFunc(facts.ContainersOf(&pods[i]), func(k facts.Container) bool {
-		return k.Name == r.Container && w.isAwaited(&pods[i], k, r.End.Failed())
+		return k.Name == r.Container && w.exitEndsWait(&pods[i], k, r.End.Failed())
 	})
 }
 
-func hasFailed(k facts.Container) bool {
+// lastRunFailed reports whether a container's latest termination was an OOM kill or had a non-zero exit code.
+func lastRunFailed(k facts.Container) bool {
 	end := k.End()
 	return end != nil && (end.ExitCode != 0 || end.Reason == facts.ReasonOOMKilled)
 }
 
-// observeEnds notes the failing containers of the first reading, and afterwards counts the runs that ended without a sample.
-func (w *Wait) observeEnds(n *facts.Node, pods []corev1.Pod, recorded []runs.Run) {
+// observeTerminations notes the failing containers of the first reading, and afterwards counts the runs that ended without a sample.
+func (w *Wait) observeTerminations(n *facts.Node, pods []corev1.Pod, recorded []runs.Run) {
 	first := w.known == nil
 	if first {
 		w.known = map[types.UID]bool{}
@@ -188,9 +190,9 @@ func (w *Wait) observeEnds(n *facts.Node, pods []corev1.Pod, recorded []runs.Run
 			id := cgroup.ContainerID(cmp.Or(end.ContainerID, k.Status.ContainerID))
 			sampled := slices.ContainsFunc(recorded, func(r runs.Run) bool { return r.ContainerID == id })
 			switch {
-			case first && hasFailed(k):
+			case first && lastRunFailed(k):
 				w.failing = append(w.failing, k.Name)
-			case !first && !w.ended[id] && !sampled && w.wasFollowed(pod) && w.isAwaited(pod, k, hasFailed(k)):
+			case !first && !w.ended[id] && !sampled && w.wasFollowed(pod) && w.exitEndsWait(pod, k, lastRunFailed(k)):
 				w.missed++
 			}
 			w.ended[id] = true
@@ -203,11 +205,11 @@ func (w *Wait) wasFollowed(pod *corev1.Pod) bool {
 	return slices.Contains(w.followed, pod.UID) || (!w.known[pod.UID] && !facts.Active(pod))
 }
 
-// follow picks the pods to record. It keeps those that it has, and prefers those that fail or are new to healthy replicas.
-func (w *Wait) follow(pods []corev1.Pod) []corev1.Pod {
+// selectPodsToRecord picks the pods to record. It keeps those that it has, and prefers those that fail or are new to healthy replicas.
+func (w *Wait) selectPodsToRecord(pods []corev1.Pod) []corev1.Pod {
 	live := slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool { return !facts.Active(&pod) || pod.DeletionTimestamp != nil })
 	willRun := func(pod corev1.Pod) bool {
-		return !w.known[pod.UID] || slices.ContainsFunc(facts.ContainersOf(&pod), func(k facts.Container) bool { return w.counts(k.Name) && hasFailed(k) })
+		return !w.known[pod.UID] || slices.ContainsFunc(facts.ContainersOf(&pod), func(k facts.Container) bool { return w.waitsForContainer(k.Name) && lastRunFailed(k) })
 	}
 	if slices.ContainsFunc(live, willRun) {
 		live = slices.DeleteFunc(live, func(pod corev1.Pod) bool { return !willRun(pod) })
@@ -229,8 +231,8 @@ func (w *Wait) follow(pods []corev1.Pod) []corev1.Pod {
 	return live
 }
 
-// startsPods reports whether a subject without a live pod may get one.
-func startsPods(s *snapshot.Snapshot, of workload.Ref, object *facts.Workload, pods []corev1.Pod) bool {
+// mayStartPod reports whether a subject without a live pod may get one.
+func mayStartPod(s *snapshot.Snapshot, of workload.Ref, object *facts.Workload, pods []corev1.Pod) bool {
 	switch {
 	case of.IsPod():
 		return len(pods) > 0 && facts.Active(&pods[0]) && pods[0].DeletionTimestamp == nil
@@ -242,15 +244,15 @@ func startsPods(s *snapshot.Snapshot, of workload.Ref, object *facts.Workload, p
 	return r.Wanted > 0 && !jobIsOver
 }
 
-// nextStart is the time until the first of the pods restarts a container, or until the schedule of a CronJob starts a Job.
-func (w *Wait) nextStart(n *facts.Node, object *facts.Workload, live []corev1.Pod) (due time.Duration, known bool) {
+// timeToNextStart is the time until the first of the pods restarts a container, or until the schedule of a CronJob starts a Job.
+func (w *Wait) timeToNextStart(n *facts.Node, object *facts.Workload, live []corev1.Pod) (due time.Duration, known bool) {
 	if len(live) == 0 && object != nil {
 		next, ok := object.NextSchedule(n.Snap, n.At)
 		return next.Sub(n.At), ok
 	}
 	for i := range live {
 		for _, k := range facts.ContainersOf(&live[i]) {
-			if at, ok := termination.NextStart(k); ok && w.counts(k.Name) && (!known || at.Sub(n.At) < due) {
+			if at, ok := termination.NextStart(k); ok && w.waitsForContainer(k.Name) && (!known || at.Sub(n.At) < due) {
 				due, known = at.Sub(n.At), true
 			}
 		}
@@ -258,10 +260,11 @@ func (w *Wait) nextStart(n *facts.Node, object *facts.Workload, live []corev1.Po
 	return due, known
 }
 
-func (w *Wait) describe(p *WaitProgress, n *facts.Node, live []corev1.Pod, recorded []runs.Run, due time.Duration, isDue bool) {
+// describeProgress fills in the progress text and phase, the running pods, and for an idle CronJob the command that starts a Job.
+func (w *Wait) describeProgress(p *WaitProgress, n *facts.Node, live []corev1.Pod, recorded []runs.Run, due time.Duration, isDue bool) {
 	for i := range live {
 		for _, k := range facts.ContainersOf(&live[i]) {
-			if !k.Running() || !w.counts(k.Name) {
+			if !k.Running() || !w.waitsForContainer(k.Name) {
 				continue
 			}
 			p.Running = append(p.Running, live[i].Name)

@@ -50,12 +50,12 @@ func NewWatch(o WatchOptions) *Watch {
 
 // Observe records the subject, its pods and their history. An error means that the subject cannot be verified.
 func (w *Watch) Observe(s *snapshot.Snapshot) error {
-	o, pods, err := subjectOf(s, &w.log.Ref)
+	o, pods, err := findWorkloadAndPods(s, &w.log.Ref)
 	if err == nil {
 		err = w.log.Observe(s, o, pods)
 	}
 	if err == nil {
-		w.log.AddHistory(Options{}.history(s, &gap.Log{}))
+		w.log.AddHistory(Options{}.podHistory(s, &gap.Log{}))
 	}
 	return err
 }
@@ -94,7 +94,7 @@ type WatchProgress struct {
 	RunNow change.Steps
 }
 
-// Progress judges what was seen so far.
+// Progress evaluates the samples so far, and returns whether the watch is done, its status text, and the pods to read next.
 func (w *Watch) Progress() WatchProgress {
 	v := w.log.Judge()
 	p := WatchProgress{Done: v.Final, RolledOut: !w.log.RolledOut.IsZero(), Sample: w.log.ToSample(WatchedPods), Hurried: w.log.Hurried()}
@@ -116,8 +116,9 @@ func (w *Watch) AddTo(s *snapshot.Snapshot, interrupted bool) (*snapshot.Snapsho
 	return s.WithFile(workload.WatchFile, append(data, '\n'))
 }
 
-// subjectOf finds the subject, nil for a pod or a custom kind, and its pods. It completes the namespace.
-func subjectOf(s *snapshot.Snapshot, ref *workload.Ref) (*facts.Workload, []corev1.Pod, error) {
+// findWorkloadAndPods returns the workload that ref names and its pods, and fills in the namespace of ref. The workload is nil for a pod or
+// a custom kind.
+func findWorkloadAndPods(s *snapshot.Snapshot, ref *workload.Ref) (*facts.Workload, []corev1.Pod, error) {
 	if ref.IsPod() {
 		pods, err := s.Pods()
 		if err != nil {
@@ -156,7 +157,7 @@ func subjectOf(s *snapshot.Snapshot, ref *workload.Ref) (*facts.Workload, []core
 
 // Watched reports whether a fix worked, from the watch recorded in the snapshot. A snapshot without one is a watch of a single moment.
 func Watched(s *snapshot.Snapshot, o WatchOptions) (report.Report, error) {
-	if _, _, err := subjectOf(s, &o.Of); err != nil {
+	if _, _, err := findWorkloadAndPods(s, &o.Of); err != nil {
 		return report.Report{}, err
 	}
 	log, err := watch.Read(s, o.Of)
@@ -210,11 +211,12 @@ func (w *Watch) decidingPod(s *snapshot.Snapshot, v *watch.Verdict) (*facts.Pod,
 	return nil, questionOf(s, refused)
 }
 
-// watchQuestion is the question about the deciding pod, with the finding and the answer of the watch.
+// watchQuestion extends q, the diagnosis of one watched pod, so that its answer is the verdict of verify. If the fix made things worse, the
+// answer offers the undo.
 func watchQuestion(s *snapshot.Snapshot, c *facts.Pod, q check.Question, v *watch.Verdict, verification *report.Verification) check.Question {
 	q.Combine = append(q.Combine, func(findings []check.Finding) []check.Finding {
 		if findings = v.Add(c, findings); v.State == report.StateFixed && c != nil {
-			findings[len(findings)-1].Remedies = settleRemedies(c, v, findings)
+			findings[len(findings)-1].Remedies = rightsizingRemedies(c, v, findings)
 		}
 		return findings
 	})
@@ -232,13 +234,13 @@ func watchQuestion(s *snapshot.Snapshot, c *facts.Pod, q check.Question, v *watc
 		v.Describe(d)
 		d.Again = v.Command()
 		if c != nil && d.Severity != report.Info {
-			d.Status = statusOf(c, d.Subject.Container).line("", 0)
+			d.Status = statusReasonsOf(c, d.Subject.Container).statusLine("", 0)
 		}
 		if v.State != report.StateWorse {
 			return
 		}
 		undo := []check.Finding{{Remedies: []check.Remedy{v.Undo(s, c)}}}
-		settleFixes(s, undo)
+		finalizeFixes(s, undo)
 		undo[0].Remedies[0].Verify = v.Again()
 		d.Remedies, verification.Undo = undo[0].Remedies, &report.Undo{Command: undo[0].Remedies[0].Steps.String()}
 		if r := d.Remedies[0]; !r.Steps.Runnable() {
@@ -248,8 +250,9 @@ func watchQuestion(s *snapshot.Snapshot, c *facts.Pod, q check.Question, v *watc
 	return q
 }
 
-// settleRemedies are the fixes that bring the limits and requests down to what was measured. That of CPU leads if the fix was about CPU.
-func settleRemedies(c *facts.Pod, v *watch.Verdict, findings []check.Finding) []check.Remedy {
+// rightsizingRemedies returns the fixes that bring limits and requests down to the measured usage, with CPU first if the verified fix
+// raised CPU. It also removes the remedies of healthy findings.
+func rightsizingRemedies(c *facts.Pod, v *watch.Verdict, findings []check.Finding) []check.Remedy {
 	var cpuFixes []check.Remedy
 	for i, f := range findings {
 		if f.Reason == cputime.RequestDiffersFromUsage && v.SettlesCPU(f.Subject.Container) {

@@ -52,7 +52,7 @@ func (c *Cluster) Candidate(n *Node, class Class, now time.Time) (*Candidate, *B
 		case class == Eventual && b.Forgiven:
 		case class == Repairing && b.OfPod():
 			held = append(held, b)
-		case class == Repairing && repairsDespite(n, b.Check):
+		case class == Repairing && repairIgnoresCheck(n, b.Check):
 		default:
 			return nil, &b
 		}

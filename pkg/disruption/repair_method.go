@@ -53,6 +53,7 @@ func (c *Cluster) RepairPlanOf(n *Node, now time.Time) (plan RepairPlan, ok bool
 	return plan, true
 }
 
+// shorter returns the shorter of two durations, where nil means unlimited.
 func shorter(a, b *time.Duration) *time.Duration {
 	if a == nil || (b != nil && *b < *a) {
 		return b
@@ -60,9 +61,9 @@ func shorter(a, b *time.Duration) *time.Duration {
 	return a
 }
 
-// repairsDespite reports whether repair ignores a check that blocks every other method. A node that never became ready is repaired even
+// repairIgnoresCheck reports whether repair ignores a check that blocks every other method. A node that never became ready is repaired even
 // while pods are nominated to it.
-func repairsDespite(n *Node, check Check) bool {
+func repairIgnoresCheck(n *Node, check Check) bool {
 	fresh := n.Node != nil && n.Registered() && !n.Initialized()
 	switch check {
 	case CheckNodeDoNotDisrupt:
@@ -73,6 +74,8 @@ func repairsDespite(n *Node, check Check) bool {
 	return false
 }
 
+// repairFilter returns why Karpenter does not repair the candidate: it is healthy, has do-not-repair, or has protected pods and no time
+// limit for the drain.
 func (c *Cluster) repairFilter(candidate *Candidate) []Blocker {
 	if candidate.Repair == nil {
 		return []Blocker{{Check: CheckNotUnhealthy}}

@@ -56,8 +56,9 @@ var savedKinds = map[string]savedKind{
 	"NodeClaim":               {"nodeclaims.karpenter.sh", "karpenter.sh/v1", nil},
 }
 
-// keeps reports whether objects of a type are kept. The API group matters: Longhorn also has a kind Node, and HyperShift a NodePool.
-func keeps(t objectstream.Type) bool {
+// isSupportedType reports whether snapshots store objects of a type. The API group matters: Longhorn also has a kind Node, and HyperShift a
+// NodePool.
+func isSupportedType(t objectstream.Type) bool {
 	k, known := savedKinds[t.Kind]
 	if !known {
 		return false
@@ -66,7 +67,7 @@ func keeps(t objectstream.Type) bool {
 	if k.decoder == nil {
 		return t.APIVersion == "" || schema.FromAPIVersionAndKind(t.APIVersion, t.Kind).Group == want.Group
 	}
-	return !isOther(t.APIVersion, t.Kind, want)
+	return !isOtherType(t.APIVersion, t.Kind, want)
 }
 
 // builtList is a list that is put together from saved objects.
@@ -76,7 +77,7 @@ type builtList struct {
 	items    []byte
 	oversize bool
 	count    int
-	lost     loss
+	lost     skippedItems
 	from     map[string]int // the call of AddObjects that brought each object
 	// incomplete is the reason why the cluster may have more objects than the list.
 	incomplete string
@@ -119,22 +120,22 @@ func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 	}
 	added := Added{Kept: map[string]int{}, Other: map[string]int{}}
 	// An unreadable part without a kind may have held objects of any kind in the input, so it counts as a loss for each.
-	var unknown loss
+	var unknown skippedItems
 	affected := map[string]bool{}
 	if _, known := savedKinds[kind]; known {
 		affected[kind] = true
 	}
 	lists, err := objectstream.Read(r, objectstream.Type{APIVersion: savedKinds[kind].apiVersion, Kind: kind}, func(item objectstream.Item) error {
-		isManager := item.Kind != "" && !keeps(item.Type) && o.addManager(item)
+		isManager := item.Kind != "" && !isSupportedType(item.Type) && o.addManager(item)
 		switch {
 		case item.Kind == "":
 			return unknown.add(source, item, item.Err)
-		case !keeps(item.Type) && isOtherWorkload(item):
+		case !isSupportedType(item.Type) && isWorkloadManifest(item):
 			item.Kind = otherWorkloads
 		case isManager:
 			added.Kept[printable(cut(item.Kind, 63))]++
 			return nil
-		case !keeps(item.Type):
+		case !isSupportedType(item.Type):
 			added.Other[printable(cut(item.Kind, 63))]++
 			return nil
 		}
@@ -146,16 +147,16 @@ func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 		return added, err
 	}
 	for _, t := range lists {
-		if added.Lists = append(added.Lists, t.Kind); keeps(t) {
+		if added.Lists = append(added.Lists, t.Kind); isSupportedType(t) {
 			affected[t.Kind] = true
 		}
 	}
 	found := len(lists)+len(added.Kept)+len(added.Other) > 0
 	if !found && unknown.count == 0 {
-		unknown = loss{count: 1, first: []string{printable(source) + ": empty"}, nodes: map[string]bool{"": true}}
+		unknown = skippedItems{count: 1, first: []string{printable(source) + ": empty"}, nodes: map[string]bool{"": true}}
 	}
 	for kind := range affected {
-		o.list(kind).lost.join(&unknown)
+		o.ensureList(kind).lost.merge(&unknown)
 	}
 	if !found {
 		return added, fmt.Errorf("%w: %s", ErrNoObjects, unknown.first[0])
@@ -163,7 +164,8 @@ func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 	return added, nil
 }
 
-func (o *savedObjects) list(kind string) *builtList {
+// ensureList returns the list of a kind, and creates it if necessary.
+func (o *savedObjects) ensureList(kind string) *builtList {
 	if o.lists[kind] == nil {
 		o.lists[kind] = &builtList{from: map[string]int{}}
 		if k := savedKinds[kind]; k.decoder != nil {
@@ -173,8 +175,9 @@ func (o *savedObjects) list(kind string) *builtList {
 	return o.lists[kind]
 }
 
+// add decodes an item into the list of its kind, unless an earlier input had the same object. An unreadable item is recorded as skipped.
 func (o *savedObjects) add(source string, item objectstream.Item) error {
-	l := o.list(item.Kind)
+	l := o.ensureList(item.Kind)
 	key := item.Namespace + "/" + item.Name + "/" + objectstream.String(item.JSON, "metadata", "uid")
 	if call, seen := l.from[key]; seen && call != o.calls && item.Name != "" {
 		return nil
@@ -187,7 +190,7 @@ func (o *savedObjects) add(source string, item objectstream.Item) error {
 		return l.lost.add(source, item, err)
 	}
 	l.from[key] = o.calls
-	l.keep(raw)
+	l.appendJSON(raw)
 	switch item.Kind {
 	case "Node":
 		o.nodes[item.Name] = true
@@ -197,6 +200,7 @@ func (o *savedObjects) add(source string, item objectstream.Item) error {
 	return nil
 }
 
+// decode validates an item and returns its sanitized JSON, with kind and apiVersion filled in. A typed list also stores the decoded object.
 func (l *builtList) decode(item objectstream.Item) ([]byte, error) {
 	switch {
 	case l.count == maxListItems:
@@ -226,7 +230,8 @@ func (l *builtList) decode(item objectstream.Item) ([]byte, error) {
 
 const listHead, listEnd = `{"items":[`, "]}"
 
-func (l *builtList) keep(raw []byte) {
+// appendJSON counts an item and appends its JSON. Once the list exceeds the file size limit, all of its JSON is dropped.
+func (l *builtList) appendJSON(raw []byte) {
 	l.count++
 	if l.oversize = l.oversize || len(listHead)+len(l.items)+len(",")+len(raw)+len(listEnd) > MaxFileBytes; l.oversize {
 		l.items = nil
@@ -267,7 +272,7 @@ func (b *Builder) addLists() (map[string]any, error) {
 	for _, kind := range slices.Sorted(maps.Keys(b.objects.lists)) {
 		l, resource := b.objects.lists[kind], savedKinds[kind].resource
 		path := listPath(resource)
-		b.listGaps(l, path, kind == "Pod")
+		b.addListGaps(l, path, kind == "Pod")
 		if l.count == 0 && l.lost.count > 0 { // unreadable, which is not empty
 			decoded[resource] = fmt.Errorf("%s: %s", resource, &l.lost)
 			continue
@@ -288,32 +293,34 @@ func (b *Builder) addLists() (map[string]any, error) {
 		}
 	}
 	if b.objects.byHand {
-		b.coverageGaps(decoded)
+		b.addPartialListGaps(decoded)
 	}
 	return decoded, nil
 }
 
-func (b *Builder) listGaps(l *builtList, path string, pods bool) {
+// addListGaps records a gap for a list that has unreadable items or may be incomplete. For pods, it also records one for each affected
+// node.
+func (b *Builder) addListGaps(l *builtList, path string, pods bool) {
 	var nodes []string
 	if pods {
 		nodes = b.NodeNames()
 	}
 	if l.lost.count > 0 {
-		b.Gap(l.lost.gap(path))
+		b.Gap(l.lost.toGap(path))
 	} else if l.incomplete != "" {
 		b.Gap(Gap{Path: path, Reason: ReasonNotCollected, Detail: l.incomplete})
 	}
 	for _, node := range nodes {
-		if l.lost.onNode(node) {
-			b.Gap(l.lost.gap(nodePodsPath(node)))
+		if l.lost.affectsNode(node) {
+			b.Gap(l.lost.toGap(nodePodsPath(node)))
 		} else if l.incomplete != "" {
 			b.Gap(Gap{Path: nodePodsPath(node), Reason: ReasonNotCollected, Detail: l.incomplete})
 		}
 	}
 }
 
-// countsOf lists counts, such as "2 ConfigMap, 1 Service".
-func countsOf(counts map[string]int) string {
+// formatKindCounts lists counts, such as "2 ConfigMap, 1 Service".
+func formatKindCounts(counts map[string]int) string {
 	const maxKinds = 10
 	var parts []string
 	for _, kind := range slices.Sorted(maps.Keys(counts))[:min(len(counts), maxKinds)] {

@@ -16,7 +16,8 @@ func (s *Snapshot) Now() (now time.Time, recorded bool) {
 	return s.newest(), false
 }
 
-func (s *Snapshot) findNewest() time.Time {
+// findNewestTimestamp returns the latest timestamp in the pods, nodes and events.
+func (s *Snapshot) findNewestTimestamp() time.Time {
 	var last time.Time
 	take := func(times ...metav1.Time) {
 		for _, t := range times {
@@ -33,7 +34,7 @@ func (s *Snapshot) findNewest() time.Time {
 		}
 		for _, statuses := range [][]corev1.ContainerStatus{pods[i].Status.InitContainerStatuses, pods[i].Status.ContainerStatuses} {
 			for _, k := range statuses {
-				take(timeOf(k.State), timeOf(k.LastTerminationState))
+				take(containerStateTime(k.State), containerStateTime(k.LastTerminationState))
 			}
 		}
 	}
@@ -51,7 +52,8 @@ func (s *Snapshot) findNewest() time.Time {
 	return last
 }
 
-func timeOf(state corev1.ContainerState) metav1.Time {
+// containerStateTime returns when a running container started or a terminated one finished, or else zero.
+func containerStateTime(state corev1.ContainerState) metav1.Time {
 	switch {
 	case state.Running != nil:
 		return state.Running.StartedAt

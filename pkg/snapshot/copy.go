@@ -8,6 +8,7 @@ import (
 // CopyNode copies a node's files and gaps to a builder.
 func (s *Snapshot) CopyNode(name string, to *Builder) error { return s.copyBelow("nodes/"+name, to) }
 
+// copyBelow copies the files and gaps under a folder to a builder. "." copies all.
 func (s *Snapshot) copyBelow(below string, to *Builder) error {
 	paths, err := s.listBelow(below)
 	if err != nil {

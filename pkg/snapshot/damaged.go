@@ -23,44 +23,46 @@ const (
 	cpuFolder     = "sys/devices/system/cpu"
 )
 
-func damaged(bundlePath, detail string) error {
+func damagedFileError(bundlePath, detail string) error {
 	return &GapError{Gap{Path: bundlePath, Reason: ReasonUnreadable, Detail: detail}}
 }
 
-// checkKernelFile checks the file at a bundle path, whose path on the node is name.
+// checkKernelFile returns an error if a /proc or /sys file looks truncated or edited. at is its path in the bundle, and name its path on
+// the node.
 func (s *Snapshot) checkKernelFile(at, name string, data []byte) error {
-	if len(data) == 0 || !endsInNewline(name) {
+	if len(data) == 0 || !requiresFinalNewline(name) {
 		return nil
 	}
-	if !isTerminated(data) && !s.lacksNewlines(at) {
-		return damaged(at, "truncated: it does not end in a newline")
+	if !hasFinalNewline(data) && !s.siblingsLackNewlines(at) {
+		return damagedFileError(at, "truncated: it does not end in a newline")
 	}
 	if base := path.Base(name); base == "memory.max" || base == "memory.high" {
 		const smallestPage = 4096
 		limit, _ := strconv.ParseUint(string(bytes.TrimSpace(data)), 10, 64) // the file's parser reports invalid numbers
 		copiedFromManifest := limit%1000 == 0
 		if limit > smallestPage && limit%smallestPage != 0 && !copiedFromManifest {
-			return damaged(at, fmt.Sprintf("truncated or edited: %d bytes is not a whole number of pages", limit))
+			return damagedFileError(at, fmt.Sprintf("truncated or edited: %d bytes is not a whole number of pages", limit))
 		}
 	}
 	return nil
 }
 
-// endsInNewline reports whether the kernel always ends this file with a newline.
-func endsInNewline(name string) bool {
+// requiresFinalNewline reports whether the kernel always ends this file with a newline.
+func requiresFinalNewline(name string) bool {
 	if strings.HasPrefix(name, "proc/") {
 		return path.Base(name) != "cmdline"
 	}
 	return strings.HasPrefix(name, "sys/fs/cgroup/") || strings.HasPrefix(name, "sys/devices/system/")
 }
 
-// isTerminated allows for the NUL that some sysfs files have after their newline.
-func isTerminated(data []byte) bool {
+// hasFinalNewline reports whether data ends in a newline, ignoring the NUL that follows it in some sysfs files.
+func hasFinalNewline(data []byte) bool {
 	return bytes.HasSuffix(bytes.TrimRight(data, "\x00"), []byte("\n"))
 }
 
-// lacksNewlines reports whether the other files of a folder have no final newline either. A tool then stripped them all, as $(cat FILE) does.
-func (s *Snapshot) lacksNewlines(file string) bool {
+// siblingsLackNewlines reports whether the other files of a folder have no final newline either. A tool then stripped them all, as $(cat
+// FILE) does.
+func (s *Snapshot) siblingsLackNewlines(file string) bool {
 	const enough = 3
 	entries, _ := s.tree.ReadDir(path.Dir(file))
 	stripped := 0
@@ -72,7 +74,7 @@ func (s *Snapshot) lacksNewlines(file string) bool {
 		if err != nil || len(data) == 0 {
 			continue
 		}
-		if isTerminated(data) {
+		if hasFinalNewline(data) {
 			return false
 		}
 		if stripped++; stripped == enough {
@@ -92,7 +94,7 @@ func (n *Node) checkKernelLog(whole []byte) error {
 			return nil
 		}
 	}
-	return damaged(n.folder+"/"+kernelLogName, "empty: reading it was denied, or it was cleared")
+	return damagedFileError(n.folder+"/"+kernelLogName, "empty: reading it was denied, or it was cleared")
 }
 
 // isToolMessage reports whether a line comes from the tool that read the log, such as journalctl's "-- No entries --" or a dmesg
@@ -121,7 +123,7 @@ func (n *Node) checkLscpu(data []byte) error {
 	}
 	table, err := topology.FromLscpu(text)
 	if capacity := node.Status.Capacity.Cpu().Value(); err == nil && int64(len(table.CPUs)) < capacity {
-		return damaged(n.folder+"/"+lscpuName, fmt.Sprintf("%s lists %d CPUs, but the Node has %d", lscpuName, len(table.CPUs), capacity))
+		return damagedFileError(n.folder+"/"+lscpuName, fmt.Sprintf("%s lists %d CPUs, but the Node has %d", lscpuName, len(table.CPUs), capacity))
 	}
 	return nil
 }

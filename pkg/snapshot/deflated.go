@@ -20,7 +20,7 @@ type deflater struct {
 	out bytes.Buffer
 }
 
-// deflate cannot fail: the level is valid, and the output is in memory.
+// deflate returns a compressed copy of data. It cannot fail: the level is valid, and the output is in memory.
 func (d *deflater) deflate(data []byte) []byte {
 	d.out.Reset()
 	if d.w == nil {

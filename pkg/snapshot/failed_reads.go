@@ -28,7 +28,7 @@ func (s *Snapshot) FailedReads() []FailedRead {
 	return slices.Clone(s.gaps.failed)
 }
 
-// FailedRead notes a gap with its request.
+// FailedRead records that data is missing from the snapshot, with the request that failed.
 func (b *Builder) FailedRead(read FailedRead) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -47,8 +47,8 @@ func (s *Snapshot) WithFailedReads(reads []FailedRead) (*Snapshot, error) {
 	return b.Build(s.manifest)
 }
 
-// findFailed finds the failed reads among the gaps, which were parsed from data.
-func (x *gapIndex) findFailed(data []byte) error {
+// indexFailedReads records which of the gaps are failed requests. data is the gaps.json that they were parsed from.
+func (x *gapIndex) indexFailedReads(data []byte) error {
 	if bytes.Contains(data, []byte(`"request"`)) {
 		if err := kjson.UnmarshalCaseSensitivePreserveInts(data, &x.recorded); err != nil {
 			return harmless(err)
@@ -74,7 +74,7 @@ func (x *gapIndex) findFailed(data []byte) error {
 	return nil
 }
 
-// entry is a gap as it is stored.
+// entry returns gap i with the request and node that gaps.json records for it, if any.
 func (x *gapIndex) entry(i int) FailedRead {
 	if i >= len(x.recorded) {
 		return FailedRead{Gap: x.all[i]}
@@ -82,6 +82,7 @@ func (x *gapIndex) entry(i int) FailedRead {
 	return FailedRead{Gap: x.all[i], Request: x.recorded[i].Request, Node: x.recorded[i].Node}
 }
 
+// isFailedList reports whether a gap is for a list in cluster/ that was forbidden, timed out or was unreadable.
 func isFailedList(g Gap) bool {
 	failed := g.Reason == ReasonForbidden || g.Reason == ReasonTimeout || g.Reason == ReasonUnreadable
 	return failed && strings.HasPrefix(g.Path, "cluster/") && strings.Count(g.Path, "/") == 1 && path.Ext(g.Path) == ".json"

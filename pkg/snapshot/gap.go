@@ -183,7 +183,7 @@ func closest(gaps map[string]Gap, p string) (Gap, bool) {
 // Partial is the gap of a file that is there: it holds a part of what there is.
 // Nil where gaps.json does not name the file itself and no item of it is broken.
 func (s *Snapshot) Partial(path string) error {
-	if g, ok := s.lostOf(path); ok {
+	if g, ok := s.skippedItemsGap(path); ok {
 		return &GapError{g}
 	}
 	if s.gaps == nil {

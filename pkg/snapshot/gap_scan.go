@@ -5,25 +5,25 @@ import "bytes"
 // scanGaps is a fast path for the usual gaps.json, which has only plain strings but can name thousands of files. If it returns
 // false, the caller must use a full JSON parser.
 func scanGaps(data []byte) ([]Gap, bool) {
-	s := scanner{data: data}
-	if !s.take('[') {
+	s := gapScanner{data: data}
+	if !s.consume('[') {
 		return nil, false
 	}
 	gaps := make([]Gap, 0, bytes.Count(data, []byte("{")))
-	for !s.take(']') {
-		if (len(gaps) > 0 && !s.take(',')) || !s.take('{') {
+	for !s.consume(']') {
+		if (len(gaps) > 0 && !s.consume(',')) || !s.consume('{') {
 			return nil, false
 		}
 		var g Gap
-		for n := 0; !s.take('}'); n++ {
-			if n > 0 && !s.take(',') {
+		for n := 0; !s.consume('}'); n++ {
+			if n > 0 && !s.consume(',') {
 				return nil, false
 			}
-			key, ok := s.text()
-			if !ok || !s.take(':') {
+			key, ok := s.readString()
+			if !ok || !s.consume(':') {
 				return nil, false
 			}
-			value, ok := s.text()
+			value, ok := s.readString()
 			switch {
 			case !ok:
 				return nil, false
@@ -39,22 +39,22 @@ func scanGaps(data []byte) ([]Gap, bool) {
 		}
 		gaps = append(gaps, g)
 	}
-	s.space()
+	s.skipSpace()
 	return gaps, len(s.data) == 0
 }
 
-type scanner struct {
+type gapScanner struct {
 	data []byte
 	// last caches recently read strings, because most gaps repeat the same reasons.
 	last [4]string
 }
 
-func (s *scanner) space() { s.data = bytes.TrimLeft(s.data, " \t\r\n") }
+func (s *gapScanner) skipSpace() { s.data = bytes.TrimLeft(s.data, " \t\r\n") }
 
-// take skips whitespace, and consumes c if it is the next byte.
-func (s *scanner) take(c byte) bool {
+// consume skips whitespace, and consumes c if it is the next byte.
+func (s *gapScanner) consume(c byte) bool {
 	if len(s.data) > 0 && s.data[0] != c {
-		s.space()
+		s.skipSpace()
 	}
 	if len(s.data) == 0 || s.data[0] != c {
 		return false
@@ -63,9 +63,9 @@ func (s *scanner) take(c byte) bool {
 	return true
 }
 
-// text reads a JSON string of printable ASCII without escapes.
-func (s *scanner) text() ([]byte, bool) {
-	if !s.take('"') {
+// readString reads a JSON string of printable ASCII without escapes.
+func (s *gapScanner) readString() ([]byte, bool) {
+	if !s.consume('"') {
 		return nil, false
 	}
 	end := bytes.IndexByte(s.data, '"')
@@ -83,7 +83,7 @@ func (s *scanner) text() ([]byte, bool) {
 }
 
 // intern reuses the string of a text that was read recently.
-func (s *scanner) intern(text []byte) string {
+func (s *gapScanner) intern(text []byte) string {
 	i := len(text) % len(s.last)
 	if s.last[i] != string(text) {
 		s.last[i] = string(text)

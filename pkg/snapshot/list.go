@@ -32,9 +32,9 @@ type object[T any] interface {
 	metav1.Object
 }
 
-// objects returns a function that decodes a list of the bundle once, item by item, and records the items that it has to skip.
-func objects[T any, P object[T]](s *Snapshot, resource string, gv schema.GroupVersion, kind string) func() ([]T, error) {
-	var lost loss
+// lazyList returns a function that decodes a list of the bundle once, item by item, and records the items that it has to skip.
+func lazyList[T any, P object[T]](s *Snapshot, resource string, gv schema.GroupVersion, kind string) func() ([]T, error) {
+	var lost skippedItems
 	decode := func() ([]T, error) {
 		switch decoded := s.decoded[resource].(type) {
 		case []T:
@@ -55,12 +55,12 @@ func objects[T any, P object[T]](s *Snapshot, resource string, gv schema.GroupVe
 	}
 	read := sync.OnceValues(func() ([]T, error) {
 		items, err := decode()
-		if gap, ok := lost.after(listPath(resource), err); ok {
+		if gap, ok := lost.gapAfterRead(listPath(resource), err); ok {
 			s.seenLosses.Store(gap.Path, gap)
 		}
 		return items, err
 	})
-	s.losses[listPath(resource)] = func() (*loss, error) {
+	s.losses[listPath(resource)] = func() (*skippedItems, error) {
 		_, err := read()
 		return &lost, err
 	}
@@ -81,7 +81,7 @@ func listPath(resource string) string { return "cluster/" + resource + ".json" }
 // openList opens the list of a resource from a .json, .yaml or .yml file.
 func (s *Snapshot) openList(resource string) (io.ReadCloser, string, error) {
 	for _, name := range []string{listPath(resource), "cluster/" + resource + ".yaml", "cluster/" + resource + ".yml"} {
-		r, err := s.stream(name, objectstream.MaxBytes, objectstream.ErrTooLarge)
+		r, err := s.openStream(name, objectstream.MaxBytes, objectstream.ErrTooLarge)
 		switch {
 		case err == nil:
 			return r, name, nil
@@ -94,12 +94,12 @@ func (s *Snapshot) openList(resource string) (io.ReadCloser, string, error) {
 
 // decodeList reads the items of one kind. Input with nothing readable is an error, and so is input with only other kinds, such as an
 // API error: neither proves that there are no such objects. expected estimates the number of items, to avoid copying them.
-func decodeList[T any, P object[T]](r io.Reader, want schema.GroupVersionKind, lost *loss, expected int) ([]T, error) {
+func decodeList[T any, P object[T]](r io.Reader, want schema.GroupVersionKind, lost *skippedItems, expected int) ([]T, error) {
 	d := &decoder[T, P]{want: want, chunks: [][]T{make([]T, 0, expected)}}
 	assumed := objectstream.Type{APIVersion: want.GroupVersion().String(), Kind: want.Kind}
 	other := ""
 	lists, err := objectstream.Read(r, assumed, func(item objectstream.Item) error {
-		if isOther(item.APIVersion, item.Kind, want) {
+		if isOtherType(item.APIVersion, item.Kind, want) {
 			other = item.Kind
 			return nil
 		}
@@ -118,13 +118,13 @@ func decodeList[T any, P object[T]](r io.Reader, want schema.GroupVersionKind, l
 	case d.count > 0:
 	case lost.count > 0:
 		return nil, errors.New(lost.String())
-	case slices.ContainsFunc(lists, func(t objectstream.Type) bool { return !isOther(t.APIVersion, t.Kind, want) }):
+	case slices.ContainsFunc(lists, func(t objectstream.Type) bool { return !isOtherType(t.APIVersion, t.Kind, want) }):
 	case other != "":
 		return nil, fmt.Errorf("a %s, not a List of %ss", quote(other), want.Kind)
 	default:
 		return nil, fmt.Errorf("no List of %ss", want.Kind)
 	}
-	return d.items(), nil
+	return d.takeItems(), nil
 }
 
 // listDecoder is a decoder of any type.
@@ -173,9 +173,9 @@ func (d *decoder[T, P]) add(raw []byte) ([]byte, error) {
 	item := &(*chunk)[len(*chunk)-1]
 	var like reflect.Value
 	if d.count++; d.count > shareFrom {
-		like = reflect.ValueOf(d.similar(item)).Elem()
+		like = reflect.ValueOf(d.similarItem(item)).Elem()
 	}
-	size, _ := share(reflect.ValueOf(item).Elem(), like)
+	size, _ := shareMemory(reflect.ValueOf(item).Elem(), like)
 	if d.memory += size + int64(reflect.TypeFor[T]().Size()); d.memory > maxListMemory {
 		return nil, errListMemory
 	}
@@ -183,8 +183,9 @@ func (d *decoder[T, P]) add(raw []byte) ([]byte, error) {
 	return raw, nil
 }
 
-// similar is the earlier item that most likely has parts in common with this one.
-func (d *decoder[T, P]) similar(item *T) *T {
+// similarItem returns the earlier item that most likely has fields in common with this one: the last of the same controller, or else the
+// previous one. It remembers item for the next call.
+func (d *decoder[T, P]) similarItem(item *T) *T {
 	owner := metav1.GetControllerOfNoCopy(P(item))
 	if owner == nil {
 		return d.last
@@ -197,7 +198,8 @@ func (d *decoder[T, P]) similar(item *T) *T {
 	return sibling
 }
 
-func (d *decoder[T, P]) items() []T {
+// takeItems returns the decoded items as one slice, and resets the decoder.
+func (d *decoder[T, P]) takeItems() []T {
 	chunks, count := d.chunks, d.count
 	*d = decoder[T, P]{}
 	if len(chunks) == 1 {
@@ -214,8 +216,10 @@ func (d *decoder[T, P]) items() []T {
 	return items
 }
 
-func (d *decoder[T, P]) result() any { return d.items() }
+func (d *decoder[T, P]) result() any { return d.takeItems() }
 
+// decodeItem sanitizes and decodes one object, converts an old API version, and sets defaults. It returns the JSON, with missing quotes
+// repaired.
 func decodeItem[T any, P object[T]](raw []byte, item *T, want schema.GroupVersionKind) ([]byte, error) {
 	const maxRepairs = 20
 	for repairs := 0; ; repairs++ {
@@ -229,7 +233,7 @@ func decodeItem[T any, P object[T]](raw []byte, item *T, want schema.GroupVersio
 		if err = kjson.UnmarshalCaseSensitivePreserveInts(raw, item); err == nil {
 			break
 		}
-		if raw = withQuotes(raw, err); raw == nil || repairs == maxRepairs {
+		if raw = repairQuotes(raw, err); raw == nil || repairs == maxRepairs {
 			return nil, err
 		}
 		*item = *new(T)
@@ -253,9 +257,9 @@ func checkItem(raw []byte) error {
 	return CheckQuantities(raw)
 }
 
-// withQuotes quotes the number or boolean that err reports in a string field, because editing or redacting YAML by hand loses
+// repairQuotes quotes the number or boolean that err reports in a string field, because editing or redacting YAML by hand loses
 // quotes. It returns nil for any other error.
-func withQuotes(raw []byte, err error) []byte {
+func repairQuotes(raw []byte, err error) []byte {
 	var wrong *json.UnmarshalTypeError
 	if !errors.As(err, &wrong) || wrong.Offset > int64(len(raw)) {
 		return nil
@@ -282,8 +286,8 @@ var sameFields = map[string]string{
 	"policy/v1beta1": "policy/v1", "extensions/v1beta1": "apps/v1", "apps/v1beta1": "apps/v1", "apps/v1beta2": "apps/v1",
 }
 
-// isOther reports whether an item's kind or version differs from want. An empty kind or version counts as a match.
-func isOther(apiVersion, kind string, want schema.GroupVersionKind) bool {
+// isOtherType reports whether an item's kind or version differs from want. An empty kind or version counts as a match.
+func isOtherType(apiVersion, kind string, want schema.GroupVersionKind) bool {
 	otherKind := kind != "" && kind != want.Kind
 	otherVersion := apiVersion != "" && cmp.Or(sameFields[apiVersion], apiVersion) != want.GroupVersion().String()
 	return otherKind || otherVersion

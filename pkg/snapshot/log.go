@@ -43,8 +43,9 @@ func (n *Node) Log(name string) (io.ReadCloser, error) {
 	return io.NopCloser(bytes.NewReader(data)), nil
 }
 
+// streamLog opens a node's log without caching it, and masks secrets as it is read. An empty kernel log is an error.
 func (n *Node) streamLog(path, name string) (io.ReadCloser, error) {
-	log, err := n.s.stream(path, n.s.limits.totalBytes, ErrTooManyBytes)
+	log, err := n.s.openStream(path, n.s.limits.totalBytes, ErrTooManyBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = n.s.absence(path)
 	}
@@ -64,8 +65,8 @@ func (n *Node) streamLog(path, name string) (io.ReadCloser, error) {
 	}{mask.LogReader(in), log}, nil
 }
 
-// stream opens a file for streaming. In a bundle that is a directory, a file above maxBytes fails with tooLarge.
-func (s *Snapshot) stream(path string, maxBytes int64, tooLarge error) (io.ReadCloser, error) {
+// openStream opens a file for streaming. In a bundle that is a directory, a file above maxBytes fails with tooLarge.
+func (s *Snapshot) openStream(path string, maxBytes int64, tooLarge error) (io.ReadCloser, error) {
 	t, ok := s.tree.(*dirTree)
 	if !ok {
 		data, err := s.read(path)

@@ -11,8 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/objectstream"
 )
 
-// loss records the items of a list that could not be read.
-type loss struct {
+// skippedItems records the items of a list that could not be read.
+type skippedItems struct {
 	count int
 	first []string
 	// nodes has the nodes of the skipped pods. The empty name means any node.
@@ -22,7 +22,7 @@ type loss struct {
 const maxNamedLosses = 3
 
 // add records an unreadable item, unless err is nil. source names its file if that is not the list's own file.
-func (l *loss) add(source string, item objectstream.Item, err error) error {
+func (l *skippedItems) add(source string, item objectstream.Item, err error) error {
 	switch {
 	case err == nil:
 		return nil
@@ -47,7 +47,7 @@ func (l *loss) add(source string, item objectstream.Item, err error) error {
 	return nil
 }
 
-func (l *loss) join(other *loss) {
+func (l *skippedItems) merge(other *skippedItems) {
 	if l.nodes == nil {
 		l.nodes = map[string]bool{}
 	}
@@ -56,7 +56,7 @@ func (l *loss) join(other *loss) {
 	maps.Copy(l.nodes, other.nodes)
 }
 
-func (l *loss) String() string {
+func (l *skippedItems) String() string {
 	text := "skipped " + strings.Join(l.first, "; ")
 	if more := l.count - len(l.first); more > 0 {
 		text += fmt.Sprintf("; and %d more", more)
@@ -64,28 +64,29 @@ func (l *loss) String() string {
 	return text
 }
 
-func (l *loss) gap(path string) Gap {
+// toGap returns a gap for path that describes the skipped items.
+func (l *skippedItems) toGap(path string) Gap {
 	return Gap{Path: path, Reason: ReasonUnreadable, Detail: l.String()}
 }
 
-// after returns the gap for a list whose read ended with err. It returns false if no item was skipped, or if the list is missing.
-func (l *loss) after(path string, err error) (Gap, bool) {
+// gapAfterRead returns the gap for a list whose read ended with err. It returns false if no item was skipped, or if the list is missing.
+func (l *skippedItems) gapAfterRead(path string, err error) (Gap, bool) {
 	switch {
 	case err == nil:
-		return l.gap(path), l.count > 0
+		return l.toGap(path), l.count > 0
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, ErrNotCollected), errors.As(err, new(*GapError)):
 		return Gap{}, false
 	}
 	return Gap{Path: path, Reason: Reason(err), Detail: strings.TrimPrefix(err.Error(), path+": ")}, true
 }
 
-// onNode reports whether a lost pod may be one of the node's.
-func (l *loss) onNode(node string) bool { return l.nodes[node] || l.nodes[""] }
+// affectsNode reports whether a skipped pod may be one of the node's.
+func (l *skippedItems) affectsNode(node string) bool { return l.nodes[node] || l.nodes[""] }
 
 func nodePodsPath(node string) string { return "nodes/" + node + "/pods.json" }
 
-// lostOf returns the gap for a list, or for a node's pods, in which some items could not be read.
-func (s *Snapshot) lostOf(path string) (Gap, bool) {
+// skippedItemsGap returns the gap for a list, or for a node's pods, in which some items could not be read.
+func (s *Snapshot) skippedItemsGap(path string) (Gap, bool) {
 	list := path
 	node, ofNode := strings.CutPrefix(strings.TrimSuffix(path, "/pods.json"), "nodes/")
 	if ofNode = ofNode && path == nodePodsPath(node); ofNode {
@@ -99,10 +100,10 @@ func (s *Snapshot) lostOf(path string) (Gap, bool) {
 	if err != nil || lost.count == 0 {
 		return Gap{}, false
 	}
-	if ofNode && !lost.onNode(node) {
+	if ofNode && !lost.affectsNode(node) {
 		return Gap{}, false
 	}
-	return lost.gap(path), true
+	return lost.toGap(path), true
 }
 
 // Unreadable returns a gap for each list in cluster/ that is there but could not be read, as a whole or in part. It reads all lists.
@@ -117,7 +118,7 @@ func (s *Snapshot) Unreadable() []Gap {
 	for _, path := range slices.Sorted(maps.Keys(s.losses)) {
 		lost, err := s.losses[path]()
 		recorded := err != nil && slices.ContainsFunc(gaps, func(g Gap) bool { return g.Path == path })
-		if gap, ok := lost.after(path, err); ok && !recorded {
+		if gap, ok := lost.gapAfterRead(path, err); ok && !recorded {
 			gaps = append(gaps, gap)
 		}
 	}

@@ -163,7 +163,7 @@ func (s *Snapshot) CustomList(resource string) ([]byte, error) {
 	if data, ok := s.edited[resource]; ok {
 		return bytes.Clone(data), nil
 	}
-	data, name, err := s.listFile(resource)
+	data, name, err := s.readListFile(resource)
 	if err != nil {
 		return nil, err
 	}

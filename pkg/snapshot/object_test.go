@@ -60,10 +60,10 @@ func TestDecodeList(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			var lost loss
+			var lost skippedItems
 			pods, err := decodeList[corev1.Pod](strings.NewReader(test.json), podKind, &lost, 0)
 			if test.want != nil && test.err != "" && err == nil && lost.count == 1 && strings.Contains(lost.String(), test.err) {
-				lost = loss{}
+				lost = skippedItems{}
 			} else if test.err != "" {
 				if test.want != nil {
 					t.Fatalf("err = %v, %s; want only an item lost to %q", err, &lost, test.err)
@@ -137,7 +137,7 @@ func FuzzDecodeList(f *testing.F) {
 	f.Add([]byte(`{"items":[{"spec":{"overhead":{"cpu":"1e999999999"}}}]}`))
 	f.Add([]byte(`{"kind":"Status"}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		pods, err := decodeList[corev1.Pod](bytes.NewReader(data), podKind, &loss{}, 2)
+		pods, err := decodeList[corev1.Pod](bytes.NewReader(data), podKind, &skippedItems{}, 2)
 		if err == nil && pods == nil {
 			t.Error("neither a list nor an error")
 		}

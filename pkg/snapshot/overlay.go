@@ -28,7 +28,7 @@ func (s *Snapshot) With(edits ...change.Edit) (*Snapshot, error) {
 	maps.Copy(overlay.edited, s.edited)
 	overlay.rawIndexes = map[string]func() *rawIndex{}
 	for _, e := range edits {
-		if err := overlay.listOf(e.Object).apply(e); err != nil {
+		if err := overlay.editableListFor(e.Object).apply(e); err != nil {
 			return nil, fmt.Errorf("%s: %w", e.Object, err)
 		}
 		switch e.Kind {
@@ -42,7 +42,7 @@ func (s *Snapshot) With(edits ...change.Edit) (*Snapshot, error) {
 }
 
 // ObjectJSON returns one object of any list. The error is [ErrNoTarget] if the list lacks it.
-func (s *Snapshot) ObjectJSON(o change.Object) ([]byte, error) { return s.listOf(o).get(o) }
+func (s *Snapshot) ObjectJSON(o change.Object) ([]byte, error) { return s.editableListFor(o).get(o) }
 
 // editableList is a list of objects that is copied when it is changed.
 type editableList interface {
@@ -50,30 +50,31 @@ type editableList interface {
 	apply(change.Edit) error
 }
 
-func (s *Snapshot) listOf(o change.Object) editableList {
+// editableListFor returns the snapshot's list for an object's resource.
+func (s *Snapshot) editableListFor(o change.Object) editableList {
 	switch o.Resource() {
 	case "pods":
-		return typed(&s.pods)
+		return newTypedList(&s.pods)
 	case "nodes":
-		return typed(&s.nodeObjects)
+		return newTypedList(&s.nodeObjects)
 	case "replicasets":
-		return typed(&s.replicaSets)
+		return newTypedList(&s.replicaSets)
 	case "deployments":
-		return typed(&s.deployments)
+		return newTypedList(&s.deployments)
 	case "daemonsets":
-		return typed(&s.daemonSets)
+		return newTypedList(&s.daemonSets)
 	case "statefulsets":
-		return typed(&s.statefulSets)
+		return newTypedList(&s.statefulSets)
 	case "jobs":
-		return typed(&s.jobs)
+		return newTypedList(&s.jobs)
 	case "cronjobs":
-		return typed(&s.cronJobs)
+		return newTypedList(&s.cronJobs)
 	case "poddisruptionbudgets":
-		return typed(&s.pdbs)
+		return newTypedList(&s.pdbs)
 	case "persistentvolumes":
-		return typed(&s.volumes)
+		return newTypedList(&s.volumes)
 	case "persistentvolumeclaims":
-		return typed(&s.claims)
+		return newTypedList(&s.claims)
 	case "replicationcontrollers":
 		return rawList{s, o.Resource(), corev1.ReplicationController{}}
 	}
@@ -88,10 +89,11 @@ type namedObject[T any] interface {
 // typedList is one of the lists that the snapshot decodes.
 type typedList[T any, P namedObject[T]] struct{ read *func() ([]T, error) }
 
-func typed[T any, P namedObject[T]](read *func() ([]T, error)) editableList {
+func newTypedList[T any, P namedObject[T]](read *func() ([]T, error)) editableList {
 	return typedList[T, P]{read}
 }
 
+// find returns all items and the index of the object, which is -1 if it is missing.
 func (l typedList[T, P]) find(o change.Object) ([]T, int, error) {
 	items, err := (*l.read)()
 	for i := range items {
@@ -136,7 +138,7 @@ type rawIndex struct {
 	err    error
 }
 
-func (l rawList) index() *rawIndex {
+func (l rawList) buildIndex() *rawIndex {
 	data, err := l.s.CustomList(l.resource)
 	if err != nil {
 		return &rawIndex{err: errors.Join(ErrNoTarget, err)}
@@ -155,11 +157,12 @@ func (l rawList) index() *rawIndex {
 	return index
 }
 
+// find returns all items and the index of the object, which is -1 if it is missing.
 func (l rawList) find(o change.Object) ([]json.RawMessage, int, error) {
 	l.s.mu.Lock()
 	index := l.s.rawIndexes[l.resource]
 	if index == nil {
-		index = sync.OnceValue(l.index)
+		index = sync.OnceValue(l.buildIndex)
 		l.s.rawIndexes[l.resource] = index
 	}
 	l.s.mu.Unlock()

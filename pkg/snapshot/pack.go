@@ -32,7 +32,7 @@ func (s *Snapshot) WriteArchiveOf(w io.Writer, keep func(name string, data []byt
 			}
 			continue
 		}
-		data, err := s.stored(name)
+		data, err := s.readRawFile(name)
 		if err != nil {
 			return pathError("open", name, err)
 		}

@@ -19,26 +19,25 @@ const PageLink = "data:application/gzip;base64,"
 // ErrNoBundleInPage is returned for any HTML file without an embedded bundle.
 var ErrNoBundleInPage = errors.New("an HTML file without a bundle: it was not written by -o html, its bundle was left out or too large, or the file is truncated")
 
-// isPage reports whether the input starts with markup, after any byte order mark and whitespace, or with the MIME header of a page
+// isHTMLPage reports whether the input starts with markup, after any byte order mark and whitespace, or with the MIME header of a page
 // that a browser saved as a single file.
-func isPage(r *bufio.Reader) bool {
+func isHTMLPage(r *bufio.Reader) bool {
 	start, _ := r.Peek(512)
 	start = bytes.TrimSpace(bytes.TrimPrefix(start, []byte("\ufeff")))
-	return bytes.HasPrefix(start, []byte("<")) || isMail(start)
+	return bytes.HasPrefix(start, []byte("<")) || hasMIMEHeader(start)
 }
 
-// isMail reports whether the input starts with a MIME header.
-func isMail(start []byte) bool {
+func hasMIMEHeader(start []byte) bool {
 	return bytes.HasPrefix(start, []byte("From: ")) || bytes.HasPrefix(start, []byte("MIME-Version: "))
 }
 
-// readPage reads the bundle of the first link that has one.
+// readPage reads the bundle that an HTML report embeds in its download link.
 func readPage(r *bufio.Reader) (*Snapshot, error) {
-	if start, _ := r.Peek(512); isMail(start) {
-		r = bufio.NewReaderSize(&unquoted{r}, 1<<16)
+	if start, _ := r.Peek(512); hasMIMEHeader(start) {
+		r = bufio.NewReaderSize(&quotedPrintableReader{r}, 1<<16)
 	}
 	p := &pageScanner{r: r, left: MaxFileBytes}
-	link, err := p.link()
+	link, err := p.findBundleLink()
 	switch {
 	case err == io.EOF, errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, errPageTooLong):
 		return nil, ErrNoBundleInPage
@@ -71,8 +70,8 @@ func (p *pageScanner) next() (byte, error) {
 	return p.r.ReadByte()
 }
 
-// link finds the first download link and returns a reader of its base64 data.
-func (p *pageScanner) link() (io.Reader, error) {
+// findBundleLink finds the first download link and returns a reader of its base64 data.
+func (p *pageScanner) findBundleLink() (io.Reader, error) {
 	for {
 		if err := p.skipTo('<'); err != nil {
 			return nil, err
@@ -83,10 +82,10 @@ func (p *pageScanner) link() (io.Reader, error) {
 			}
 			continue
 		}
-		tag, end, err := p.name()
+		tag, end, err := p.readName()
 		for err == nil && end != '>' {
 			var value io.Reader
-			if value, end, err = p.attribute(tag, end); value != nil {
+			if value, end, err = p.readAttribute(tag, end); value != nil {
 				return value, nil
 			}
 		}
@@ -120,9 +119,9 @@ func (p *pageScanner) skipComment() error {
 	}
 }
 
-// name reads a tag or attribute name in lower case, and the byte that ends it. Long names are truncated, because none of them
+// readName reads a tag or attribute name in lower case, and the byte that ends it. Long names are truncated, because none of them
 // matters.
-func (p *pageScanner) name() (name string, end byte, err error) {
+func (p *pageScanner) readName() (name string, end byte, err error) {
 	const maxLength = 16
 	var b strings.Builder
 	for {
@@ -136,12 +135,12 @@ func (p *pageScanner) name() (name string, end byte, err error) {
 	}
 }
 
-// attribute reads a tag's next attribute. before is the byte that ended the previous token, and end the byte that ended this one.
+// readAttribute reads a tag's next attribute. before is the byte that ended the previous token, and end the byte that ended this one.
 // value is non-nil only for the href of a download link, and reads its base64 data.
-func (p *pageScanner) attribute(tag string, before byte) (value io.Reader, end byte, err error) {
+func (p *pageScanner) readAttribute(tag string, before byte) (value io.Reader, end byte, err error) {
 	name, end, err := "", before, error(nil)
 	for name == "" && end != '>' && err == nil {
-		name, end, err = p.name()
+		name, end, err = p.readName()
 	}
 	for isBlank(end) && err == nil { // before a = or the next attribute
 		if next, _ := p.r.Peek(1); len(next) == 0 || (next[0] != '=' && !isBlank(next[0])) {
@@ -159,14 +158,14 @@ func (p *pageScanner) attribute(tag string, before byte) (value io.Reader, end b
 	if err != nil || quote == '>' {
 		return nil, quote, err
 	}
-	v := &pageValue{p: p, quote: quote}
+	v := &attributeReader{p: p, quote: quote}
 	if quote != '"' && quote != '\'' {
 		v.quote = 0
 		if err := p.r.UnreadByte(); err != nil {
 			return nil, 0, err
 		}
 	}
-	if tag == "a" && name == "href" && v.has(PageLink) {
+	if tag == "a" && name == "href" && v.consumePrefix(PageLink) {
 		v.p = &pageScanner{r: p.r, left: int(^uint(0) >> 1)} // from here on, the archive's size limits apply
 		return v, 0, nil
 	}
@@ -176,16 +175,16 @@ func (p *pageScanner) attribute(tag string, before byte) (value io.Reader, end b
 
 func isBlank(c byte) bool { return strings.IndexByte(" \n\r\t\f", c) >= 0 }
 
-// pageValue reads an attribute value, skipping whitespace.
-type pageValue struct {
+// attributeReader reads an attribute value, skipping whitespace.
+type attributeReader struct {
 	p     *pageScanner
 	quote byte // 0: it has none, and ends at a blank
 	end   byte
 	ended bool
 }
 
-// has reports whether the value starts with prefix, ignoring case. It consumes the bytes that it compares.
-func (v *pageValue) has(prefix string) bool {
+// consumePrefix reports whether the value starts with prefix, ignoring case. It consumes the bytes that it compares.
+func (v *attributeReader) consumePrefix(prefix string) bool {
 	for i := range len(prefix) {
 		c, err := v.next()
 		if err != nil || c|0x20 != prefix[i]|0x20 {
@@ -195,14 +194,15 @@ func (v *pageValue) has(prefix string) bool {
 	return true
 }
 
-func (v *pageValue) endsAt(c byte) bool {
+func (v *attributeReader) endsAt(c byte) bool {
 	if v.quote != 0 {
 		return c == v.quote
 	}
 	return isBlank(c) || c == '>'
 }
 
-func (v *pageValue) next() (byte, error) {
+// next returns the value's next byte, or io.EOF at its end. It decodes percent escapes and skips whitespace.
+func (v *attributeReader) next() (byte, error) {
 	for !v.ended {
 		c, err := v.p.next()
 		switch {
@@ -214,7 +214,7 @@ func (v *pageValue) next() (byte, error) {
 			v.ended, v.end = true, c
 		case c == '%': // a browser may percent-encode a line break
 			ahead, _ := v.p.r.Peek(2)
-			if n, ok := hexByte(ahead); ok {
+			if n, ok := parseHexByte(ahead); ok {
 				_, _ = v.p.r.Discard(2)
 				c = n
 			}
@@ -226,7 +226,7 @@ func (v *pageValue) next() (byte, error) {
 	return 0, io.EOF
 }
 
-func (v *pageValue) Read(data []byte) (int, error) { return readBytes(data, v.next) }
+func (v *attributeReader) Read(data []byte) (int, error) { return readBytes(data, v.next) }
 
 // readBytes fills data by calling next for each byte.
 func readBytes(data []byte, next func() (byte, error)) (int, error) {
@@ -243,12 +243,12 @@ func readBytes(data []byte, next func() (byte, error)) (int, error) {
 	return len(data), nil
 }
 
-// unquoted decodes quoted-printable text: a trailing = continues a line, and =3D is an =. Other bytes pass through unchanged.
-type unquoted struct{ r *bufio.Reader }
+// quotedPrintableReader decodes quoted-printable text: a trailing = continues a line, and =3D is an =. Other bytes pass through unchanged.
+type quotedPrintableReader struct{ r *bufio.Reader }
 
-func (u *unquoted) Read(data []byte) (int, error) { return readBytes(data, u.next) }
+func (u *quotedPrintableReader) Read(data []byte) (int, error) { return readBytes(data, u.next) }
 
-func (u *unquoted) next() (byte, error) {
+func (u *quotedPrintableReader) next() (byte, error) {
 	for {
 		c, err := u.r.ReadByte()
 		if err != nil || c != '=' {
@@ -261,7 +261,7 @@ func (u *unquoted) next() (byte, error) {
 		case string(ahead) == "\r\n":
 			_, _ = u.r.Discard(2)
 		default:
-			if n, ok := hexByte(ahead); ok {
+			if n, ok := parseHexByte(ahead); ok {
 				_, _ = u.r.Discard(2)
 				return n, nil
 			}
@@ -270,7 +270,7 @@ func (u *unquoted) next() (byte, error) {
 	}
 }
 
-func hexByte(digits []byte) (byte, bool) {
+func parseHexByte(digits []byte) (byte, bool) {
 	n := 0
 	for _, d := range bytes.ToUpper(digits) {
 		at := strings.IndexByte("0123456789ABCDEF", d)

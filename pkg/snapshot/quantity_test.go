@@ -91,7 +91,7 @@ func TestCheckQuantitiesAgainstDecoding(t *testing.T) {
 
 func TestEndlessQuantityInAPod(t *testing.T) {
 	list := `{"items":[{"spec":{"containers":[{"resources":{"limits":{"cpu":"1e999999999"}}}]}}]}`
-	if _, err := decodeList[corev1.Pod](strings.NewReader(list), podKind, &loss{}, 0); err == nil || !strings.Contains(err.Error(), `line 1: a quantity out of range: "1e999999999"`) {
+	if _, err := decodeList[corev1.Pod](strings.NewReader(list), podKind, &skippedItems{}, 0); err == nil || !strings.Contains(err.Error(), `line 1: a quantity out of range: "1e999999999"`) {
 		t.Errorf("%v", err)
 	}
 }

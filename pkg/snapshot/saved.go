@@ -23,9 +23,9 @@ import (
 // maxSavedValues limits non-JSON input, whose parsed values take a few hundred times their size in memory.
 const maxSavedValues = 10_000_000
 
-// savedList converts a hand-saved file to a JSON list. A file with only other kinds, such as an API error, is rejected: it does not
+// toJSONList converts a hand-saved file to a JSON list. A file with only other kinds, such as an API error, is rejected: it does not
 // prove that the resource has no objects.
-func savedList(data []byte, resource string) ([]byte, error) {
+func toJSONList(data []byte, resource string) ([]byte, error) {
 	if n := bytes.Count(data, []byte("\n")) + bytes.Count(data, []byte(",")); n > maxSavedValues {
 		return nil, fmt.Errorf("a text of %d values: %w", n, ErrTooManyEntries)
 	}
@@ -37,10 +37,10 @@ func savedList(data []byte, resource string) ([]byte, error) {
 		slices.ContainsFunc(slices.Collect(maps.Values(savedKinds)), func(k savedKind) bool { return k.resource == resource }) {
 		return nil, fmt.Errorf("none of %s, but %s", resource, manifest.Kinds(objects))
 	}
-	return listOf(objects)
+	return marshalList(objects)
 }
 
-func listOf(objects []manifest.Object) ([]byte, error) {
+func marshalList(objects []manifest.Object) ([]byte, error) {
 	list := struct {
 		Items []json.RawMessage `json:"items"`
 	}{Items: []json.RawMessage{}}
@@ -50,8 +50,8 @@ func listOf(objects []manifest.Object) ([]byte, error) {
 	return json.Marshal(list)
 }
 
-// listFile reads the list of a resource from a .json, .yaml or .yml file, and converts it to JSON if necessary.
-func (s *Snapshot) listFile(resource string) (data []byte, name string, err error) {
+// readListFile reads the list of a resource from a .json, .yaml or .yml file, and converts it to JSON if necessary.
+func (s *Snapshot) readListFile(resource string) (data []byte, name string, err error) {
 	name = "cluster/" + resource + ".json"
 	data, err = s.file(name)
 	for _, end := range []string{".yaml", ".yml"} {
@@ -66,7 +66,7 @@ func (s *Snapshot) listFile(resource string) (data []byte, name string, err erro
 		return nil, name, err
 	}
 	if _, err := listItems(data); err != nil {
-		saved, savedErr := savedList(data, resource)
+		saved, savedErr := toJSONList(data, resource)
 		if savedErr != nil { // the decoder of a typed list has the more exact message
 			s.seenLosses.LoadOrStore(listPath(resource), Gap{Path: listPath(resource), Reason: ReasonUnreadable, Detail: harmless(savedErr).Error()})
 		}
@@ -86,10 +86,10 @@ const ClusterInfoDump = "kubectl cluster-info dump"
 // readObjects builds a snapshot from a single file of objects or a log.
 func readObjects(r io.Reader, name string) (*Snapshot, error) {
 	b := NewBuilder()
-	start := &startOf{needed: func() bool { return len(b.objects.lists) == 0 }}
+	start := &replayBuffer{needed: func() bool { return len(b.objects.lists) == 0 }}
 	added, err := b.AddObjects(io.TeeReader(r, start), name, "")
 	if errors.Is(err, ErrNoObjects) {
-		return readOtherText(io.MultiReader(bytes.NewReader(bytes.Join(start.parts, nil)), r), name, start.size > MaxFileBytes, err)
+		return readNonObjectText(io.MultiReader(bytes.NewReader(bytes.Join(start.parts, nil)), r), name, start.size > MaxFileBytes, err)
 	}
 	start.parts = nil
 	switch {
@@ -97,9 +97,9 @@ func readObjects(r io.Reader, name string) (*Snapshot, error) {
 		return nil, err
 	case len(b.objects.lists) > 0:
 	case len(added.Other) == 0 && slices.Contains(added.Lists, ""): // kubectl get of a namespace without pods: its List names no kind
-		b.objects.list("Pod")
+		b.objects.ensureList("Pod")
 	default:
-		return nil, &textError{"no pods, nodes or other supported objects, only " + cmp.Or(countsOf(added.Other), "empty lists of other kinds"), ErrNoObjects}
+		return nil, &textError{"no pods, nodes or other supported objects, only " + cmp.Or(formatKindCounts(added.Other), "empty lists of other kinds"), ErrNoObjects}
 	}
 	var m Manifest
 	if added.IsClusterInfoDump() {
@@ -114,14 +114,14 @@ func readObjects(r io.Reader, name string) (*Snapshot, error) {
 	return b.Build(m)
 }
 
-// startOf buffers the input, up to the file size limit, for as long as it may turn out to be a log.
-type startOf struct {
+// replayBuffer buffers the input, up to the file size limit, for as long as it may turn out to be a log.
+type replayBuffer struct {
 	needed func() bool
 	parts  [][]byte
 	size   int64
 }
 
-func (s *startOf) Write(p []byte) (int, error) {
+func (s *replayBuffer) Write(p []byte) (int, error) {
 	if s.size += int64(len(p)); s.size > MaxFileBytes || !s.needed() {
 		s.parts = nil
 	} else {
@@ -130,8 +130,8 @@ func (s *startOf) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// readOtherText reads a log, or explains why the text holds no objects.
-func readOtherText(r io.Reader, name string, tooLarge bool, noObjects error) (*Snapshot, error) {
+// readNonObjectText builds a snapshot from a kubelet or kernel log. For any other text, the error explains why it has no objects.
+func readNonObjectText(r io.Reader, name string, tooLarge bool, noObjects error) (*Snapshot, error) {
 	data, err := io.ReadAll(io.LimitReader(r, MaxFileBytes+1))
 	switch {
 	case err != nil:

@@ -17,8 +17,9 @@ func (b *Builder) SavedByHand() {
 	b.objects.byHand = true
 }
 
-// coverageGaps adds the gaps of lists that were saved by hand.
-func (b *Builder) coverageGaps(decoded map[string]any) {
+// addPartialListGaps marks lists that were saved by hand as possibly partial, unless the pods span several namespaces and include all
+// DaemonSet pods.
+func (b *Builder) addPartialListGaps(decoded map[string]any) {
 	pods, _ := decoded["pods"].([]corev1.Pod)
 	sets, _ := decoded["daemonsets"].([]appsv1.DaemonSet)
 	// kubectl lists one namespace or all.
@@ -35,7 +36,7 @@ func (b *Builder) coverageGaps(decoded map[string]any) {
 	}
 	if l := b.objects.lists["Pod"]; l != nil && !allNamespaces {
 		for _, node := range b.NodeNames() {
-			if gap.Path = nodePodsPath(node); !l.lost.onNode(node) {
+			if gap.Path = nodePodsPath(node); !l.lost.affectsNode(node) {
 				b.Gap(gap)
 			}
 		}

@@ -6,9 +6,9 @@ import (
 	"sync"
 )
 
-// share deduplicates memory: wherever v equals like, it makes v refer to like's data. Pods of a workload differ in little but names,
+// shareMemory deduplicates memory: wherever v equals like, it makes v refer to like's data. Pods of a workload differ in little but names,
 // times and addresses. It returns roughly how many bytes v does not share, and whether the two are equal. like may be invalid.
-func share(v, like reflect.Value) (size int64, equal bool) {
+func shareMemory(v, like reflect.Value) (size int64, equal bool) {
 	equal = like.IsValid()
 	switch v.Kind() {
 	case reflect.String:
@@ -21,7 +21,7 @@ func share(v, like reflect.Value) (size int64, equal bool) {
 		if equal {
 			to = like.Elem()
 		}
-		size, equal = share(v.Elem(), to)
+		size, equal = shareMemory(v.Elem(), to)
 		size += int64(v.Type().Elem().Size())
 	case reflect.Slice:
 		size, equal = shareSlice(v, like)
@@ -30,7 +30,7 @@ func share(v, like reflect.Value) (size int64, equal bool) {
 			return 0, equal && like.IsNil()
 		}
 		if equal = equal && v.Len() == like.Len() && reflect.DeepEqual(v.Interface(), like.Interface()); !equal {
-			size = mapSize(v)
+			size = estimateMapBytes(v)
 		}
 	case reflect.Struct:
 		return shareStruct(v, like)
@@ -44,6 +44,8 @@ func share(v, like reflect.Value) (size int64, equal bool) {
 	return size, false
 }
 
+// shareSlice makes the elements of v share memory with equal elements of like, and trims spare capacity. It returns the unshared bytes, and
+// whether the slices are equal.
 func shareSlice(v, like reflect.Value) (size int64, equal bool) {
 	equal = like.IsValid() && v.Len() == like.Len() && v.IsNil() == like.IsNil()
 	size = int64(v.Cap()) * int64(v.Type().Elem().Size())
@@ -55,7 +57,7 @@ func shareSlice(v, like reflect.Value) (size int64, equal bool) {
 		if like.IsValid() && i < like.Len() {
 			other = like.Index(i)
 		}
-		n, same := share(v.Index(i), other)
+		n, same := shareMemory(v.Index(i), other)
 		size, equal = size+n, equal && same
 	}
 	if spare := int64(v.Cap()-v.Len()) * int64(v.Type().Elem().Size()); !equal && like.IsValid() && spare > 0 { // the decoder doubles a slice as it grows
@@ -67,9 +69,11 @@ func shareSlice(v, like reflect.Value) (size int64, equal bool) {
 	return size, equal
 }
 
+// shareStruct makes the fields of v share memory with equal fields of like. It returns the unshared bytes, and whether the structs are
+// equal.
 func shareStruct(v, like reflect.Value) (size int64, equal bool) {
 	equal = like.IsValid()
-	if isOpaque(v.Type()) {
+	if hasUnexportedFields(v.Type()) {
 		return 0, equal && reflect.DeepEqual(v.Addr().Interface(), like.Addr().Interface())
 	}
 	for i := range v.NumField() {
@@ -77,7 +81,7 @@ func shareStruct(v, like reflect.Value) (size int64, equal bool) {
 		if like.IsValid() {
 			other = like.Field(i)
 		}
-		n, same := share(v.Field(i), other)
+		n, same := shareMemory(v.Field(i), other)
 		size, equal = size+n, equal && same
 	}
 	return size, equal
@@ -85,8 +89,8 @@ func shareStruct(v, like reflect.Value) (size int64, equal bool) {
 
 var opaque sync.Map // by reflect.Type
 
-// isOpaque reports whether a struct has unexported fields, as times and quantities do.
-func isOpaque(t reflect.Type) bool {
+// hasUnexportedFields reports whether a struct has unexported fields, as times and quantities do.
+func hasUnexportedFields(t reflect.Type) bool {
 	if is, known := opaque.Load(t); known {
 		return is.(bool)
 	}
@@ -98,7 +102,7 @@ func isOpaque(t reflect.Type) bool {
 	return is
 }
 
-func mapSize(v reflect.Value) int64 {
+func estimateMapBytes(v reflect.Value) int64 {
 	const leastSlots = 8
 	size := int64(max(v.Len(), leastSlots)) * int64(v.Type().Key().Size()+v.Type().Elem().Size())
 	if texts, ok := v.Interface().(map[string]string); ok {

@@ -46,9 +46,9 @@ type Snapshot struct {
 	manifest Manifest
 	gaps     *gapIndex // nil: the bundle has no gaps.json
 
-	decoded    map[string]any                   // lists that a builder has decoded, or their errors, by resource
-	losses     map[string]func() (*loss, error) // what each list loses to broken items, by path
-	seenLosses *sync.Map                        // the Gap of each list that was read and lost something, by path
+	decoded    map[string]any                           // lists that a builder has decoded, or their errors, by resource
+	losses     map[string]func() (*skippedItems, error) // what each list loses to broken items, by path
+	seenLosses *sync.Map                                // the Gap of each list that was read and lost something, by path
 
 	pods         func() ([]corev1.Pod, error)
 	nodeObjects  func() ([]corev1.Node, error)
@@ -123,7 +123,7 @@ func Read(r io.Reader, name string) (*Snapshot, error) {
 	switch {
 	case isArchive(in):
 		return ReadArchive(in)
-	case isPage(in):
+	case isHTMLPage(in):
 		return readPage(in)
 	}
 	return readObjects(in, name)
@@ -161,29 +161,29 @@ func newSnapshot(t tree, lim limits) (*Snapshot, error) {
 			return nil, fmt.Errorf("%s: %w", gapsName, err)
 		}
 		s.gaps = indexGaps(gaps)
-		if err := s.gaps.findFailed(data); err != nil {
+		if err := s.gaps.indexFailedReads(data); err != nil {
 			return nil, fmt.Errorf("%s: %w", gapsName, err)
 		}
 	}
 
-	s.losses = map[string]func() (*loss, error){}
-	s.pods = objects[corev1.Pod](s, "pods", corev1.SchemeGroupVersion, "Pod")
-	s.nodeObjects = objects[corev1.Node](s, "nodes", corev1.SchemeGroupVersion, "Node")
-	s.events = objects[corev1.Event](s, "events", corev1.SchemeGroupVersion, "Event")
-	s.replicaSets = objects[appsv1.ReplicaSet](s, "replicasets", appsv1.SchemeGroupVersion, "ReplicaSet")
-	s.deployments = objects[appsv1.Deployment](s, "deployments", appsv1.SchemeGroupVersion, "Deployment")
-	s.daemonSets = objects[appsv1.DaemonSet](s, "daemonsets", appsv1.SchemeGroupVersion, "DaemonSet")
-	s.statefulSets = objects[appsv1.StatefulSet](s, "statefulsets", appsv1.SchemeGroupVersion, "StatefulSet")
-	s.jobs = objects[batchv1.Job](s, "jobs", batchv1.SchemeGroupVersion, "Job")
-	s.cronJobs = objects[batchv1.CronJob](s, "cronjobs", batchv1.SchemeGroupVersion, "CronJob")
-	s.hpas = objects[autoscalingv2.HorizontalPodAutoscaler](s, "horizontalpodautoscalers", autoscalingv2.SchemeGroupVersion, "HorizontalPodAutoscaler")
-	s.limitRanges = objects[corev1.LimitRange](s, "limitranges", corev1.SchemeGroupVersion, "LimitRange")
-	s.quotas = objects[corev1.ResourceQuota](s, "resourcequotas", corev1.SchemeGroupVersion, "ResourceQuota")
-	s.pdbs = objects[policyv1.PodDisruptionBudget](s, "poddisruptionbudgets", policyv1.SchemeGroupVersion, "PodDisruptionBudget")
-	s.volumes = objects[corev1.PersistentVolume](s, "persistentvolumes", corev1.SchemeGroupVersion, "PersistentVolume")
-	s.claims = objects[corev1.PersistentVolumeClaim](s, "persistentvolumeclaims", corev1.SchemeGroupVersion, "PersistentVolumeClaim")
+	s.losses = map[string]func() (*skippedItems, error){}
+	s.pods = lazyList[corev1.Pod](s, "pods", corev1.SchemeGroupVersion, "Pod")
+	s.nodeObjects = lazyList[corev1.Node](s, "nodes", corev1.SchemeGroupVersion, "Node")
+	s.events = lazyList[corev1.Event](s, "events", corev1.SchemeGroupVersion, "Event")
+	s.replicaSets = lazyList[appsv1.ReplicaSet](s, "replicasets", appsv1.SchemeGroupVersion, "ReplicaSet")
+	s.deployments = lazyList[appsv1.Deployment](s, "deployments", appsv1.SchemeGroupVersion, "Deployment")
+	s.daemonSets = lazyList[appsv1.DaemonSet](s, "daemonsets", appsv1.SchemeGroupVersion, "DaemonSet")
+	s.statefulSets = lazyList[appsv1.StatefulSet](s, "statefulsets", appsv1.SchemeGroupVersion, "StatefulSet")
+	s.jobs = lazyList[batchv1.Job](s, "jobs", batchv1.SchemeGroupVersion, "Job")
+	s.cronJobs = lazyList[batchv1.CronJob](s, "cronjobs", batchv1.SchemeGroupVersion, "CronJob")
+	s.hpas = lazyList[autoscalingv2.HorizontalPodAutoscaler](s, "horizontalpodautoscalers", autoscalingv2.SchemeGroupVersion, "HorizontalPodAutoscaler")
+	s.limitRanges = lazyList[corev1.LimitRange](s, "limitranges", corev1.SchemeGroupVersion, "LimitRange")
+	s.quotas = lazyList[corev1.ResourceQuota](s, "resourcequotas", corev1.SchemeGroupVersion, "ResourceQuota")
+	s.pdbs = lazyList[policyv1.PodDisruptionBudget](s, "poddisruptionbudgets", policyv1.SchemeGroupVersion, "PodDisruptionBudget")
+	s.volumes = lazyList[corev1.PersistentVolume](s, "persistentvolumes", corev1.SchemeGroupVersion, "PersistentVolume")
+	s.claims = lazyList[corev1.PersistentVolumeClaim](s, "persistentvolumeclaims", corev1.SchemeGroupVersion, "PersistentVolumeClaim")
 	s.nodeNames = sync.OnceValue(s.listNodeNames)
-	s.newest = sync.OnceValue(s.findNewest)
+	s.newest = sync.OnceValue(s.findNewestTimestamp)
 	s.podsByNode, s.podsByOwner = sync.OnceValue(s.indexPods), sync.OnceValue(s.indexOwners)
 	s.eventsFor = sync.OnceValue(s.indexEvents)
 	s.nodesByName = sync.OnceValue(s.indexNodes)
@@ -228,7 +228,7 @@ func (s *Snapshot) read(path string) ([]byte, error) {
 			return data, nil
 		}
 	}
-	return s.stored(path)
+	return s.readRawFile(path)
 }
 
 // absence is the reason why there is nothing at a bundle path.

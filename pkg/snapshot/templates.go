@@ -22,7 +22,8 @@ const PastedText = "pasted text"
 // otherWorkloads is the kind under which the manifests of all other kinds with a pod template are kept, such as an Argo Rollout.
 const otherWorkloads = "PodTemplate"
 
-func isOtherWorkload(item objectstream.Item) bool {
+// isWorkloadManifest reports whether an item of any kind has a pod template but no UID, as in a manifest that was never applied.
+func isWorkloadManifest(item objectstream.Item) bool {
 	hasTemplate := bytes.Contains(item.JSON, []byte(`"template":{`)) && bytes.Contains(item.JSON, []byte(`"containers":[`))
 	return item.Err == nil && hasTemplate && objectstream.String(item.JSON, "metadata", "uid") == ""
 }
@@ -44,7 +45,8 @@ func (s *Snapshot) IsManifest(pod *corev1.Pod) bool {
 	return !slices.ContainsFunc(events, func(e corev1.Event) bool { return e.InvolvedObject.Name == pod.Name && e.InvolvedObject.Kind == "Pod" })
 }
 
-// mayHoldManifests is false for what was collected from a cluster.
+// mayHoldManifests reports whether the input may contain manifests that were never applied: it is pasted text, or shows no sign of having
+// been collected from a cluster.
 func (s *Snapshot) mayHoldManifests() bool {
 	if s.manifest.Tool == PastedText {
 		return true
@@ -67,7 +69,7 @@ func (s *Snapshot) Templates() (templates []corev1.Pod, errs []error) {
 			continue // Unreadable reports a list that is there
 		}
 		for _, item := range list.Items {
-			switch pod, err := templateOf(item); {
+			switch pod, err := podFromTemplate(item); {
 			case err != nil:
 				errs = append(errs, fmt.Errorf("%s %s: %w", printable(cut(objectstream.String(item, "kind"), 63)), printable(cut(objectstream.String(item, "metadata", "name"), 253)), harmless(err)))
 			case pod != nil:
@@ -78,8 +80,8 @@ func (s *Snapshot) Templates() (templates []corev1.Pod, errs []error) {
 	return templates, errs
 }
 
-// templateOf builds a pod from a workload's template. It returns nil for a workload that has a controller.
-func templateOf(item []byte) (*corev1.Pod, error) {
+// podFromTemplate builds a pod from a workload's template. It returns nil for a workload that has a controller.
+func podFromTemplate(item []byte) (*corev1.Pod, error) {
 	type templated struct{ Template *corev1.PodTemplateSpec }
 	var o struct {
 		metav1.TypeMeta

@@ -13,13 +13,16 @@ import (
 
 // WithValues returns the snapshot with this content for cluster/values.json, the outline of a chart's values. All else is shared with s.
 func (s *Snapshot) WithValues(outline []byte) *Snapshot {
-	return s.withAdded(values.GivenFile, outline)
+	return s.withOverlayFile(values.GivenFile, outline)
 }
 
 // WithDryRuns returns the snapshot with this content for cluster/dry-runs.json, the API server's checks of its fixes.
-func (s *Snapshot) WithDryRuns(results []byte) *Snapshot { return s.withAdded(dryrun.File, results) }
+func (s *Snapshot) WithDryRuns(results []byte) *Snapshot {
+	return s.withOverlayFile(dryrun.File, results)
+}
 
-func (s *Snapshot) withAdded(path string, data []byte) *Snapshot {
+// withOverlayFile returns a shallow copy of the snapshot in which path has this content. nil removes an earlier overlay.
+func (s *Snapshot) withOverlayFile(path string, data []byte) *Snapshot {
 	with := *s
 	with.added = map[string][]byte{}
 	maps.Copy(with.added, s.added)
@@ -29,8 +32,8 @@ func (s *Snapshot) withAdded(path string, data []byte) *Snapshot {
 	return &with
 }
 
-// stored reads a file as it is written to a bundle.
-func (s *Snapshot) stored(path string) ([]byte, error) {
+// readRawFile returns a file's content as it is written to a bundle, without masking. An overlay file takes precedence.
+func (s *Snapshot) readRawFile(path string) ([]byte, error) {
 	if data, ok := s.added[path]; ok {
 		return bytes.Clone(data), nil
 	}

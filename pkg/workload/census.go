@@ -56,10 +56,10 @@ type Look struct {
 	Judged []string `json:"judged"`
 
 	key    string
-	judged []kept
+	judged []examplePod
 }
 
-type kept struct {
+type examplePod struct {
 	health PodHealth
 	pod    *corev1.Pod
 }
@@ -127,9 +127,9 @@ func (c *Census) Count(pod *corev1.Pod) (held bool) {
 	if last.After(look.Last) {
 		look.Last = last
 	}
-	i, _ := slices.BinarySearchFunc(look.judged, health, func(k kept, h PodHealth) int { return k.health.Compare(h) })
+	i, _ := slices.BinarySearchFunc(look.judged, health, func(k examplePod, h PodHealth) int { return k.health.Compare(h) })
 	if held = i < MostJudged; held {
-		look.judged = slices.Insert(look.judged, i, kept{health, pod})
+		look.judged = slices.Insert(look.judged, i, examplePod{health, pod})
 		look.judged = look.judged[:min(len(look.judged), MostJudged)]
 	}
 	if len(c.Looks) > 2*maxLooks {
@@ -138,8 +138,8 @@ func (c *Census) Count(pod *corev1.Pod) (held bool) {
 	return held
 }
 
-// Close finalizes the Looks: it drops those of Jobs that later succeeded and the smallest beyond maxLooks, and sorts the rest, worst
-// first.
+// Close finalizes the groups of pods with the same symptoms. It drops those of Jobs that later succeeded and the smallest beyond maxLooks,
+// and sorts the rest, worst first.
 func (c *Census) Close() {
 	c.Looks = slices.DeleteFunc(c.Looks, func(l *Look) bool {
 		retried := c.done[l.Of] && l.judged[0].pod.Status.Phase != corev1.PodSucceeded
@@ -167,7 +167,7 @@ func (c *Census) Close() {
 	}
 }
 
-// Kept returns the example pods, starting with the worst of each Look.
+// Kept returns the example pods, starting with the least healthy pod of each group.
 func (c *Census) Kept() []*corev1.Pod {
 	var out []*corev1.Pod
 	for i := range MostJudged {
@@ -200,13 +200,13 @@ func symptomKey(pod *corev1.Pod) string {
 			case s.State.Waiting != nil:
 				state = s.State.Waiting.Reason + " " + normalizedMessage(s.State.Waiting.Message, pod)
 			case s.State.Terminated != nil:
-				state = ended(s.State.Terminated)
+				state = terminationKey(s.State.Terminated)
 			case !s.Ready:
 				state = "unready"
 			}
 			if last := s.LastTerminationState.Terminated; last != nil {
 				// A container in back-off alternates between terminated and waiting; both must give the same key.
-				state = strings.TrimSuffix(state, ended(last)) + " after " + ended(last)
+				state = strings.TrimSuffix(state, terminationKey(last)) + " after " + terminationKey(last)
 			}
 			if state != "" {
 				parts = append(parts, s.Name, state)
@@ -216,7 +216,7 @@ func symptomKey(pod *corev1.Pod) string {
 	return strings.Join(parts, "\x00")
 }
 
-// isProgressCondition reports whether the condition is True in a healthy pod.
+// isProgressCondition reports whether a condition is PodScheduled or Ready, which are True in a healthy pod.
 func isProgressCondition(c corev1.PodCondition) bool {
 	return c.Type == corev1.PodScheduled || c.Type == corev1.PodReady
 }
@@ -241,7 +241,8 @@ func normalizedMessage(message string, pod *corev1.Pod) string {
 	return message[:min(len(message), maxBytes)]
 }
 
-func ended(t *corev1.ContainerStateTerminated) string {
+// terminationKey joins a termination's reason and exit code.
+func terminationKey(t *corev1.ContainerStateTerminated) string {
 	return t.Reason + strconv.Itoa(int(t.ExitCode))
 }
 

@@ -58,7 +58,7 @@ func (o *Owners) AddPod(pod *metav1.ObjectMeta) {
 // workload's name can be the prefix of another's.
 func (o *Owners) Controller(namespace, pod string) (Subject, bool) {
 	const suffix = 5
-	parent, last := cutLast(pod)
+	parent, last := cutLastDash(pod)
 	if isNumber(last) {
 		if w, ok := o.byPrefix[[2]string{namespace, parent + "-"}]; ok && w.Kind != ReplicaSet.Kind && w.Kind != DaemonSet.Kind {
 			return w, true
@@ -73,7 +73,7 @@ func (o *Owners) Controller(namespace, pod string) (Subject, bool) {
 	if len(last) != suffix {
 		return Subject{}, false
 	}
-	if job, index := cutLast(parent); isNumber(index) && o.known[Subject{Job.Kind, namespace, job}] {
+	if job, index := cutLastDash(parent); isNumber(index) && o.known[Subject{Job.Kind, namespace, job}] {
 		return Subject{Job.Kind, namespace, job}, true
 	}
 	for _, kind := range []string{ReplicaSet.Kind, Job.Kind} { // a controller that was not read, or was deleted too
@@ -89,11 +89,11 @@ func (o *Owners) Workload(controller Subject) Subject {
 	if w, ok := o.parents[controller]; ok {
 		return w
 	}
-	name, hash := cutLast(controller.Name)
+	name, hash := cutLastDash(controller.Name)
 	var kinds []string
 	if _, scheduled := CronJobOf(controller.Name); scheduled && controller.Kind == Job.Kind {
 		kinds = []string{CronJob.Kind}
-	} else if controller.Kind == ReplicaSet.Kind && isHash(hash) {
+	} else if controller.Kind == ReplicaSet.Kind && isTemplateHash(hash) {
 		kinds = []string{Deployment.Kind, rolloutKind}
 	}
 	for _, kind := range kinds {
@@ -106,8 +106,8 @@ func (o *Owners) Workload(controller Subject) Subject {
 
 // PossibleOwners returns the workloads that could have generated this pod name.
 func PossibleOwners(namespace, pod string) []Ref {
-	parent, last := cutLast(pod)
-	name, hash := cutLast(parent)
+	parent, last := cutLastDash(pod)
+	name, hash := cutLastDash(parent)
 	_, scheduled := CronJobOf(parent)
 	const shortestHash = 8 // almost always
 	switch generatedName := len(last) == 5 && isGenerated(last); {
@@ -119,19 +119,21 @@ func PossibleOwners(namespace, pod string) []Ref {
 		return nil
 	case scheduled:
 		return []Ref{{Job, namespace, parent}}
-	case len(hash) >= shortestHash && isHash(hash) && name != "":
+	case len(hash) >= shortestHash && isTemplateHash(hash) && name != "":
 		return []Ref{{ReplicaSet, namespace, parent}, {Deployment, namespace, name}}
 	}
 	return []Ref{{ReplicaSet, namespace, parent}, {Job, namespace, parent}, {DaemonSet, namespace, parent}}
 }
 
-func cutLast(name string) (before, last string) {
+func cutLastDash(name string) (before, last string) {
 	i := strings.LastIndexByte(name, '-')
 	return name[:max(i, 0)], name[i+1:]
 }
 
 func isNumber(s string) bool { return s != "" && strings.Trim(s, "0123456789") == "" }
 
+// isGenerated reports whether s has only characters that Kubernetes uses in generated name suffixes.
 func isGenerated(s string) bool { return strings.Trim(s, strings.Trim(generated, "[]")) == "" }
 
-func isHash(s string) bool { return s != "" && len(s) <= 10 && isGenerated(s) }
+// isTemplateHash reports whether s could be a pod-template-hash.
+func isTemplateHash(s string) bool { return s != "" && len(s) <= 10 && isGenerated(s) }

@@ -68,9 +68,9 @@ func TestOneFunctionChoosesTheLead(t *testing.T) {
 			name, ok := n.(*ast.Ident)
 			switch {
 			case !ok:
-			case uses(p, name, "Lead") && function != "check.lead" && !definesTiers.MatchString(p.Fset.Position(n.Pos()).Filename):
+			case uses(p, name, "Lead") && function != "check.leadIndex" && !definesTiers.MatchString(p.Fset.Position(n.Pos()).Filename):
 				report(n, "chooses a lead; give the check.Question its Tiers")
-			case uses(p, name, "Mark") && function != "check.Answer" && function != "diagnose.pools": // which keeps the pool's lead
+			case uses(p, name, "Mark") && function != "check.Answer" && function != "diagnose.scanPools": // which keeps the pool's lead
 				report(n, "marks a lead; ask a check.Question")
 			}
 		})

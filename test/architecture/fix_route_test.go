@@ -14,16 +14,16 @@ import (
 // callers names, for each step of the route of a fix, the only functions that may take it. A name that ends in a dot is a package.
 var callers = map[string][]string{
 	"change.SetResources":    {"fix.", "plan."},
-	"change.EditArguments":   {"fix.edit"},
+	"change.EditArguments":   {"fix.templateEditSteps"},
 	"change.OrderContainers": {"fix."},
 	"change.InTemplate":      {"fix."},
 	"change.StrategicPatch":  {"fix.", "managed."},
-	"fix.followUpOf":         {"fix.EditTemplate", "fix.editTemplate", "fix.notRolledOut", "fix.withPending", "fix.unchanged"},
+	"fix.followUpOf":         {"fix.EditTemplate", "fix.planRollout", "fix.planNotRolledOut", "fix.withPendingChanges", "fix.planRestart"},
 	"fix.CheckChange":        {"diagnose.checkPodFixes"},
 	"managed.Route":          {"managed.Deliver"},
 	"fix.Undo":               {"managed.Deliver"},
-	"managed.Deliver":        {"diagnose.settleFixes", "plan.propose"},
-	"fix.Changes":            {"diagnose.settleFixes", "managed.inOperator"},
+	"managed.Deliver":        {"diagnose.finalizeFixes", "plan.fillPlan"},
+	"fix.Changes":            {"diagnose.finalizeFixes", "managed.routeToOperator"},
 }
 
 func TestEveryFixTakesOneRoute(t *testing.T) {
@@ -122,4 +122,4 @@ func TestRemedyIsOutputOnly(t *testing.T) {
 }
 
 // readsReports are the functions below the driver that take something from a finished remedy.
-var readsReports = []string{"fix.WantedDryRuns", "plan.propose"}
+var readsReports = []string{"fix.WantedDryRuns", "plan.fillPlan"}

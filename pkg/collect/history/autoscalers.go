@@ -14,16 +14,17 @@ import (
 
 // ReadKarpenter queries a server for Karpenter's counters. It returns the responses by bundle path, or an error if any query fails.
 func ReadKarpenter(ctx context.Context, server Server, w prometheus.Window, match []string) (map[string][]byte, error) {
-	return readController(ctx, server, prometheus.KarpenterIndexFile, w, prometheus.KarpenterQueries(w, match), prometheus.ReadKarpenter)
+	return readQuerySet(ctx, server, prometheus.KarpenterIndexFile, w, prometheus.KarpenterQueries(w, match), prometheus.ReadKarpenter)
 }
 
-// ReadAutoscaler does the same for Cluster Autoscaler.
+// ReadAutoscaler queries a server for Cluster Autoscaler's metrics. It returns the responses by bundle path, or an error if any query
+// fails.
 func ReadAutoscaler(ctx context.Context, server Server, w prometheus.Window, match []string) (map[string][]byte, error) {
-	return readController(ctx, server, prometheus.AutoscalerIndexFile, w, prometheus.AutoscalerQueries(w, match), prometheus.ReadAutoscaler)
+	return readQuerySet(ctx, server, prometheus.AutoscalerIndexFile, w, prometheus.AutoscalerQueries(w, match), prometheus.ReadAutoscaler)
 }
 
-// readController runs the queries and returns the responses and their index, but only if all succeed and parse accepts them.
-func readController[T any](ctx context.Context, server Server, indexFile string, w prometheus.Window, queries []prometheus.Query,
+// readQuerySet runs the queries and returns the responses and their index, but only if all succeed and parse accepts them.
+func readQuerySet[T any](ctx context.Context, server Server, indexFile string, w prometheus.Window, queries []prometheus.Query,
 	parse func(func(string) ([]byte, error), time.Duration, time.Time) (T, error)) (map[string][]byte, error) {
 	answers := queryAll(ctx, server, queries)
 	if len(answers.Failed) > 0 {

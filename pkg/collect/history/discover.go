@@ -13,8 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 )
 
-// found describes the series that a server has for a subject.
-type found struct {
+// seriesInfo describes the series that a server has for a subject.
+type seriesInfo struct {
 	// labels has the names of the pod labels, for each metric that the server has.
 	labels map[string]prometheus.Labels
 	// match selects the subject's cluster.
@@ -26,16 +26,16 @@ type found struct {
 }
 
 // findSeries discovers which metrics exist, and the names of their labels.
-func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.Subject) (found, error) {
+func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.Subject) (seriesInfo, error) {
 	series, warning, err := listSeries(ctx, server, ask.Window, subject)
 	probed := isUnsupported(err)
 	if probed {
 		series, warning, err = probeSeries(ctx, server, ask.Window, subject)
 	}
 	if err != nil {
-		return found{}, err
+		return seriesInfo{}, err
 	}
-	out, is := found{labels: map[string]prometheus.Labels{}, warning: warning}, subject.Matcher()
+	out, is := seriesInfo{labels: map[string]prometheus.Labels{}, warning: warning}, subject.Matcher()
 	pods := map[string]bool{}
 	for _, s := range series {
 		name := s["__name__"]
@@ -52,7 +52,7 @@ func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.
 	if probed {
 		for _, m := range prometheus.Metrics() {
 			for _, probe := range probes {
-				if labels, ok := out.labels[probe]; ok && exporter(probe) == exporter(m.Name) {
+				if labels, ok := out.labels[probe]; ok && exporterPrefix(probe) == exporterPrefix(m.Name) {
 					out.labels[m.Name] = labels
 				}
 			}
@@ -65,7 +65,7 @@ func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.
 
 // listSeries fetches the label sets of all metrics in one request, without reading samples.
 func listSeries(ctx context.Context, server Server, w prometheus.Window, subject prometheus.Subject) (series []map[string]string, warning string, err error) {
-	query := url.Values{"start": {seconds(w.From)}, "end": {seconds(w.Until)}, "limit": {strconv.Itoa(maxSeries)}}
+	query := url.Values{"start": {formatUnixSeconds(w.From)}, "end": {formatUnixSeconds(w.Until)}, "limit": {strconv.Itoa(maxSeries)}}
 	for _, labels := range prometheus.KnownLabels() {
 		query.Add("match[]", subject.All(labels))
 	}
@@ -90,8 +90,8 @@ func isUnsupported(err error) bool {
 // probes are the metrics that probeSeries queries. The labels found for one are assumed for all metrics of its exporter.
 var probes = []string{prometheus.Restarts, prometheus.PodInfo, prometheus.CPUSeconds, prometheus.WorkingSet}
 
-// exporter is "kube" for kube-state-metrics and "container" for the kubelet.
-func exporter(metric string) string {
+// exporterPrefix returns the first word of a metric's name: "kube" for kube-state-metrics and "container" for the kubelet.
+func exporterPrefix(metric string) string {
 	prefix, _, _ := strings.Cut(metric, "_")
 	return prefix
 }
@@ -102,10 +102,10 @@ func probeSeries(ctx context.Context, server Server, w prometheus.Window, subjec
 	answered := map[string]bool{}
 	for _, name := range probes {
 		for _, labels := range prometheus.KnownLabels() {
-			if answered[exporter(name)] {
+			if answered[exporterPrefix(name)] {
 				break
 			}
-			data, err := query(ctx, server, prometheus.Metric{Name: name}.Probe(subject, labels, w))
+			data, err := queryRange(ctx, server, prometheus.Metric{Name: name}.Probe(subject, labels, w))
 			if err != nil {
 				return nil, "", err
 			}
@@ -117,7 +117,7 @@ func probeSeries(ctx context.Context, server Server, w prometheus.Window, subjec
 			for _, s := range all {
 				if s.Labels != nil {
 					s.Labels["__name__"] = name
-					series, answered[exporter(name)] = append(series, s.Labels), true
+					series, answered[exporterPrefix(name)] = append(series, s.Labels), true
 				}
 			}
 		}

@@ -16,7 +16,7 @@ const maxNodes = 100
 // ReadNodes queries a server for deleted nodes and their pods. It returns the responses by bundle path, or an error if any query
 // fails.
 func ReadNodes(ctx context.Context, server Server, w prometheus.Window, nodes, match []string) (map[string][]byte, error) {
-	return readController(ctx, server, prometheus.NodesIndexFile, w, prometheus.NodeQueries(w, nodes, true, match),
+	return readQuerySet(ctx, server, prometheus.NodesIndexFile, w, prometheus.NodeQueries(w, nodes, true, match),
 		func(file func(string) ([]byte, error), since time.Duration, until time.Time) (*prometheus.Nodes, error) {
 			n, err := prometheus.ReadNodes(file, since, until)
 			if err == nil && len(n.Last) == 0 {
@@ -37,11 +37,11 @@ func (noNodesError) Is(target error) bool { return target == ErrNothing }
 
 // addNodes adds the history of the nodes on which a pod has ended.
 func (a Answers) addNodes(ctx context.Context, server Server, index prometheus.Index, match []string) {
-	nodes := a.leftNodes(index)
+	nodes := a.nodesOfEndedPods(index)
 	if len(nodes) == 0 {
 		return
 	}
-	files, err := readController(ctx, server, prometheus.NodesIndexFile, index.Window, prometheus.NodeQueries(index.Window, nodes, false, match), prometheus.ReadNodes)
+	files, err := readQuerySet(ctx, server, prometheus.NodesIndexFile, index.Window, prometheus.NodeQueries(index.Window, nodes, false, match), prometheus.ReadNodes)
 	if err != nil {
 		a.Failed[strings.TrimPrefix(prometheus.NodesIndexFile, prometheus.Folder+"/")] = err
 	}
@@ -50,8 +50,8 @@ func (a Answers) addNodes(ctx context.Context, server Server, index prometheus.I
 	}
 }
 
-// leftNodes returns the nodes of the pods whose series have ended, most recent first.
-func (a Answers) leftNodes(index prometheus.Index) []string {
+// nodesOfEndedPods returns the nodes of the pods whose series have ended, most recent first.
+func (a Answers) nodesOfEndedPods(index prometheus.Index) []string {
 	last := map[[3]string]time.Time{} // by node, pod and UID
 	for _, q := range index.Queries {
 		if q.Metric != prometheus.PodInfo {

@@ -134,6 +134,7 @@ func Read(ctx context.Context, server Server, ask Ask) (Answers, error) {
 	return out, nil
 }
 
+// queryAll runs range queries concurrently, and returns each response or error by file name.
 func queryAll(ctx context.Context, server Server, queries []prometheus.Query) Answers {
 	out := Answers{Files: map[string][]byte{}, Failed: map[string]error{}}
 	var mu sync.Mutex
@@ -143,7 +144,7 @@ func queryAll(ctx context.Context, server Server, queries []prometheus.Query) An
 		all.Go(func() {
 			slots <- struct{}{}
 			defer func() { <-slots }()
-			data, err := query(ctx, server, q)
+			data, err := queryRange(ctx, server, q)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
@@ -160,10 +161,11 @@ func queryAll(ctx context.Context, server Server, queries []prometheus.Query) An
 // successPrefix is how a successful response begins.
 var successPrefix = []byte(`{"status":"success","data":{"resultType":"matrix",`)
 
-func query(ctx context.Context, server Server, q prometheus.Query) ([]byte, error) {
+// queryRange runs one range query and returns the body of its successful response.
+func queryRange(ctx context.Context, server Server, q prometheus.Query) ([]byte, error) {
 	start, end := q.Range()
 	data, err := server.Get(ctx, "/api/v1/query_range", url.Values{
-		"query": {q.Query}, "start": {seconds(start)}, "end": {seconds(end)}, "step": {strconv.Itoa(q.StepSeconds)},
+		"query": {q.Query}, "start": {formatUnixSeconds(start)}, "end": {formatUnixSeconds(end)}, "step": {strconv.Itoa(q.StepSeconds)},
 	})
 	if err != nil {
 		return nil, withHint(err)
@@ -177,7 +179,7 @@ func query(ctx context.Context, server Server, q prometheus.Query) ([]byte, erro
 	return data, nil
 }
 
-func seconds(t time.Time) string { return strconv.FormatInt(t.Unix(), 10) }
+func formatUnixSeconds(t time.Time) string { return strconv.FormatInt(t.Unix(), 10) }
 
 // withHint adds a hint to an HTTP error.
 func withHint(err error) error {
@@ -222,7 +224,7 @@ func Sum(ctx context.Context, server Server, ask Ask, to prometheus.Totals) erro
 		h, err := prometheus.Read(func(path string) ([]byte, error) {
 			return answers.Files[strings.TrimPrefix(path, prometheus.Folder+"/")], nil
 		}, 0, time.Time{})
-		if err != nil && !isOnly(err, &partial) {
+		if err != nil && !isOnlyPartialError(err, &partial) {
 			return err
 		}
 		to.Add(h)
@@ -240,8 +242,8 @@ func Sum(ctx context.Context, server Server, ask Ask, to prometheus.Totals) erro
 	return nil
 }
 
-// isOnly reports whether err is a partial response and nothing else, and if so sets partial.
-func isOnly(err error, partial **prometheus.PartialError) bool {
+// isOnlyPartialError reports whether err is a partial response and nothing else, and if so sets partial.
+func isOnlyPartialError(err error, partial **prometheus.PartialError) bool {
 	for {
 		joined, ok := err.(interface{ Unwrap() []error })
 		if !ok {

@@ -10,15 +10,15 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// chart identifies a kind of server by the labels of its Service.
-type chart struct {
+// serviceSignature identifies a kind of server by the labels of its Service.
+type serviceSignature struct {
 	labels map[string]string
 	// path is the URL prefix of its API.
 	path string
 }
 
 // charts are in order of preference: the cluster's own Prometheus comes before servers that aggregate several.
-var charts = []chart{
+var charts = []serviceSignature{
 	{labels: map[string]string{"operated-prometheus": "true"}},
 	{labels: map[string]string{"app": "kube-prometheus-stack-prometheus"}},
 	{labels: map[string]string{"app": "rancher-monitoring-prometheus"}},
@@ -76,7 +76,7 @@ type Service struct {
 	Selector map[string]string
 }
 
-// String names it as reports do.
+// String returns "service NAMESPACE/NAME".
 func (s Service) String() string { return "service " + s.Namespace + "/" + s.Name }
 
 // OpenShift reports whether it is part of OpenShift's monitoring stack, which requires a bearer token.
@@ -110,7 +110,7 @@ func Find(services []corev1.Service) []Service {
 	}
 	var all []ranked
 	for _, s := range services {
-		rank := slices.IndexFunc(charts, func(c chart) bool {
+		rank := slices.IndexFunc(charts, func(c serviceSignature) bool {
 			for key, value := range c.labels {
 				if s.Labels[key] != value {
 					return false
@@ -142,6 +142,7 @@ func isOtherComponent(s corev1.Service) bool {
 	return false
 }
 
+// apiPort returns the port that most likely serves the Prometheus API, judging by its name or number.
 func apiPort(all []corev1.ServicePort) (corev1.ServicePort, bool) {
 	for _, want := range ports {
 		for _, p := range all {

@@ -35,7 +35,7 @@ func AtURL(address string, with Credentials) (Server, error) {
 		header = http.Header{}
 	}
 	if with.TokenFile != "" {
-		token, err := secret(with.TokenFile)
+		token, err := readCredentialFile(with.TokenFile)
 		if err != nil {
 			return Server{}, err
 		}
@@ -43,7 +43,7 @@ func AtURL(address string, with Credentials) (Server, error) {
 	}
 	user := base.User
 	if with.BasicFile != "" {
-		pair, err := secret(with.BasicFile)
+		pair, err := readCredentialFile(with.BasicFile)
 		if err != nil {
 			return Server{}, err
 		}
@@ -102,7 +102,7 @@ func Through(client *http.Client, name, root string, prepare func(*http.Request)
 			if prepare != nil {
 				prepare(req)
 			}
-			return answer(client, req)
+			return doRequest(client, req)
 		}
 		// POST first, because a query can exceed the length of a URL. Read-only proxies may reject it.
 		data, err := ask(http.MethodPost, root+path, query.Encode())
@@ -114,7 +114,8 @@ func Through(client *http.Client, name, root string, prepare func(*http.Request)
 	}}
 }
 
-func secret(file string) (string, error) {
+// readCredentialFile returns the single line of a token or password file.
+func readCredentialFile(file string) (string, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return "", err
@@ -126,8 +127,8 @@ func secret(file string) (string, error) {
 	return text, nil
 }
 
-// answer sends a request and returns the whole response body. A status other than 2xx is a [StatusError].
-func answer(client *http.Client, req *http.Request) ([]byte, error) {
+// doRequest sends a request and returns the whole response body. A status other than 2xx is a [StatusError].
+func doRequest(client *http.Client, req *http.Request) ([]byte, error) {
 	resp, err := client.Do(req)
 	if err != nil {
 		var wrapped *url.Error

@@ -24,7 +24,7 @@ func ParseLabels(pairs []string) (map[string]string, error) {
 	return labels, err
 }
 
-// ParseAnnotations is [ParseLabels] for annotations.
+// ParseAnnotations parses and validates KEY=VALUE pairs as annotations of a debug pod. The plugin's own annotation cannot be set.
 func ParseAnnotations(pairs []string) (map[string]string, error) {
 	annotations, err := parsePairs(pairs, Purpose)
 	if errs := apivalidation.ValidateAnnotations(annotations, field.NewPath("annotations")); len(errs) > 0 {

@@ -25,7 +25,7 @@ var policyAdvice = []struct {
 	{regexp.MustCompile(`priority[ _-]?class`), "set --node-pod-priority-class"},
 }
 
-// policyReason is the policy's own message.
+// policyReason returns an admission policy's own message, without the API server's "denied the request" prefix.
 func policyReason(message string) string {
 	if reason := strings.TrimSpace(policyPreamble.ReplaceAllString(message, "")); reason != "" {
 		return reason

@@ -53,14 +53,14 @@ func (r *Room) Take(pod *corev1.Pod) {
 	}
 	r.pods++
 	for name, quantity := range podresource.PodRequests(pod, podresource.PodResourcesOptions{UseStatusResources: true}) {
-		if n := amount(name, quantity); n > 0 {
+		if n := quantityValue(name, quantity); n > 0 {
 			r.taken[name] = max(r.taken[name]+n, r.taken[name]) // max guards against overflow
 		}
 	}
 }
 
-// amount returns millicores for CPU, and the plain value for other resources.
-func amount(name corev1.ResourceName, q resource.Quantity) int64 {
+// quantityValue returns millicores for CPU, and the plain value for other resources.
+func quantityValue(name corev1.ResourceName, q resource.Quantity) int64 {
 	if name == corev1.ResourceCPU {
 		return q.MilliValue()
 	}
@@ -87,23 +87,25 @@ func (r *Room) Maximum() string {
 }
 
 // Fits reports whether a debug pod's default requests fit.
-func (r *Room) Fits() bool { return len(r.lacks()) == 0 }
+func (r *Room) Fits() bool { return len(r.shortages()) == 0 }
 
-func (r *Room) lacks() []string {
+// shortages describes each resource of which too little is free for a debug pod, such as "100m of 2 cpu".
+func (r *Room) shortages() []string {
 	if r == nil {
 		return nil
 	}
 	var lacks []string
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
 		all, known := r.allocatable[name]
-		if left := amount(name, all) - r.taken[name]; known && left < amount(name, defaultResources()[name]) {
-			lacks = append(lacks, fmt.Sprintf("%s of %s %s", shown(name, max(left, 0)), shown(name, amount(name, all)), name))
+		if left := quantityValue(name, all) - r.taken[name]; known && left < quantityValue(name, defaultResources()[name]) {
+			lacks = append(lacks, fmt.Sprintf("%s of %s %s", formatQuantity(name, max(left, 0)), formatQuantity(name, quantityValue(name, all)), name))
 		}
 	}
 	return lacks
 }
 
-func shown(name corev1.ResourceName, n int64) string {
+// formatQuantity formats millicores of CPU, or bytes of another resource, as a quantity.
+func formatQuantity(name corev1.ResourceName, n int64) string {
 	if name == corev1.ResourceCPU {
 		return resource.NewMilliQuantity(n, resource.DecimalSI).String()
 	}
@@ -111,7 +113,7 @@ func shown(name corev1.ResourceName, n int64) string {
 }
 
 // Left describes the resources that are insufficient for a debug pod, or is "" if it fits.
-func (r *Room) Left() string { return strings.Join(r.lacks(), " and ") }
+func (r *Room) Left() string { return strings.Join(r.shortages(), " and ") }
 
 // Unadmitted returns the insufficient resource for which the kubelet rejected a pod, or "".
 func Unadmitted(pod *corev1.Pod) corev1.ResourceName {

@@ -51,7 +51,7 @@ func (v Via) String() string {
 	return path.Join(kind, v.Namespace, v.Name)
 }
 
-// viaOf names a pod by its DaemonSet, if it has one.
+// viaOf returns the Via that selects a pod: its DaemonSet if it has one, or else the pod itself.
 func viaOf(pod *corev1.Pod) Via {
 	if owner, ok := workload.Of(&pod.ObjectMeta); ok && owner.Kind.Kind == workload.DaemonSet.Kind {
 		return Via{true, pod.Namespace, owner.Name}
@@ -97,7 +97,7 @@ func Views(spec *corev1.PodSpec) []View {
 				continue
 			}
 			view := View{Container: c.Name, Root: strings.TrimSuffix(root, "/")}
-			lacks := func(file string) bool { return !shows(c.VolumeMounts, hostPaths, view.Root, file) }
+			lacks := func(file string) bool { return !mountsHostFile(c.VolumeMounts, hostPaths, view.Root, file) }
 			if slices.ContainsFunc(needed, lacks) {
 				continue
 			}
@@ -118,8 +118,8 @@ func Views(spec *corev1.PodSpec) []View {
 	return views
 }
 
-// shows reports whether a container has the node's file at the same path below root.
-func shows(mounts []corev1.VolumeMount, hostPaths map[string]string, root, file string) bool {
+// mountsHostFile reports whether a container has the node's file at the same path below root.
+func mountsHostFile(mounts []corev1.VolumeMount, hostPaths map[string]string, root, file string) bool {
 	at, shown := "", ""
 	for _, m := range mounts {
 		folder := path.Clean(m.MountPath)
@@ -158,7 +158,7 @@ func (a *Agents) Add(pod *corev1.Pod) {
 func (a Agents) Flags() string {
 	const maxFlags = 3
 	slices.SortFunc(a, func(a, b agent) int {
-		return cmp.Or(compareTrue(a.via.DaemonSet, b.via.DaemonSet), cmp.Compare(b.sees, a.sees), strings.Compare(a.via.String(), b.via.String()))
+		return cmp.Or(compareTrueFirst(a.via.DaemonSet, b.via.DaemonSet), cmp.Compare(b.sees, a.sees), strings.Compare(a.via.String(), b.via.String()))
 	})
 	var flags []string
 	for _, agent := range a[:min(len(a), maxFlags)] {
@@ -167,8 +167,7 @@ func (a Agents) Flags() string {
 	return strings.Join(flags, " or ")
 }
 
-// compareTrue puts true first.
-func compareTrue(a, b bool) int {
+func compareTrueFirst(a, b bool) int {
 	switch {
 	case a == b:
 		return 0

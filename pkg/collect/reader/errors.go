@@ -7,33 +7,29 @@ import (
 	"strings"
 )
 
-// blame attributes the tools' error messages to the files that they could not read.
-func (s *stream) blame(text string) {
+// attributeErrors assigns each line of the script's error output to the file that could not be read.
+func (s *stream) attributeErrors(text string) {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	switch {
 	case s.open != "":
-		s.failed(s.open, lines[len(lines)-1])
+		s.recordReadError(s.open, lines[len(lines)-1])
 		return
 	case len(lines) >= maxErrors:
 		s.unclear = "more files than are named"
 	}
 	for _, line := range lines {
-		if file, message := s.about(line); file != "." {
-			s.failed(file, message)
+		if file, message := s.parseErrorLine(line); file != "." {
+			s.recordReadError(file, message)
 		} else {
 			s.unclear = line
 		}
 	}
 }
 
-// about is the file that a message is about, and what it says of it:
-//
-//	head: PATH: Permission denied
-//	head: cannot open 'PATH' for reading: Permission denied
-//
-// A quoted name with a quote in it is written in more ways: there it is the folder. It is
-// "." where the message names no file.
-func (s *stream) about(line string) (file, message string) {
+// parseErrorLine splits a message such as "head: PATH: Permission denied" or "head: cannot open 'PATH' for reading: Permission denied" into
+// file and reason. For a quoted name that contains a quote it returns the folder, because tools escape it differently. file is "." if the
+// message names none.
+func (s *stream) parseErrorLine(line string) (file, message string) {
 	before, rest, ok := strings.Cut(line, s.mark+s.root+"/")
 	colon := strings.LastIndex(rest, ": ")
 	if !ok || colon < 0 {
@@ -52,8 +48,8 @@ func (s *stream) about(line string) (file, message string) {
 	return file, message
 }
 
-// failed records a read error. A file that vanished while it was read counts as nonexistent.
-func (s *stream) failed(file, message string) {
+// recordReadError records a read error. A file that vanished while it was read counts as nonexistent.
+func (s *stream) recordReadError(file, message string) {
 	i, opened := s.places[file]
 	goneInBusybox := message == "Input/output error" && opened && !s.cgroupSurvived(file, i)
 	gone := goneInBusybox || slices.Contains([]string{"No such file or directory", "No such device", "No such process"}, message)
@@ -62,7 +58,7 @@ func (s *stream) failed(file, message string) {
 		s.places[file] = -1
 	}
 	if !gone {
-		s.fail(Failure{Path: file, Message: message})
+		s.addFailure(Failure{Path: file, Message: message})
 	}
 }
 
@@ -77,7 +73,8 @@ func (s *stream) cgroupSurvived(file string, i int) bool {
 	return !strings.HasPrefix(file, groups+"/")
 }
 
-func (s *stream) fail(f Failure) {
+// addFailure appends a failure of the current sample to the result.
+func (s *stream) addFailure(f Failure) {
 	f.Sample = s.section
 	s.out.Failed = append(s.out.Failed, f)
 }

@@ -40,8 +40,8 @@ type Programs struct {
 	ThreadPause time.Duration
 }
 
-// files returns the path patterns that the script may send for the selected processes.
-func (p Programs) files() []string {
+// filePatterns returns the path patterns that the script may send for the selected processes.
+func (p Programs) filePatterns() []string {
 	if request(p.IDs) == "" {
 		return nil
 	}
@@ -52,18 +52,18 @@ func (p Programs) files() []string {
 	return files
 }
 
-// programScript defines what programs.sh needs.
+// programScript returns programs.sh, preceded by the shell variables that it needs.
 func (o Options) programScript() string {
 	p, reduce := o.Programs, ""
 	if p.CommandLines {
-		reduce = allowlist() + reduceRules
+		reduce = awkAllowlist() + reduceRules
 	}
 	return fmt.Sprintf("inspect='%s' thread_pause=%d most_programs=%d most_threads=%d most_command=%d\nreduce='%s'\n",
 		strings.ReplaceAll(request(p.IDs), " ", "|"), p.ThreadPause/time.Second, maxPrograms, maxThreads, maxCommandBytes, reduce) + programFunctions
 }
 
-// allowlist renders the table of known runtimes and their settings as an awk BEGIN block.
-func allowlist() string {
+// awkAllowlist renders the table of known runtimes and their settings as an awk BEGIN block.
+func awkAllowlist() string {
 	forms := map[program.Form]string{program.Option: "option", program.Joined: "joined", program.Switch: "switch"}
 	var b strings.Builder
 	set := func(array, value string, keys ...string) {

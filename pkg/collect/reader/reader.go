@@ -48,7 +48,7 @@ func (o Options) Command() []string { return []string{"sh", "-s", "--", o.Root} 
 
 // Script is the POSIX-shell script, with what it is to read.
 func (o Options) Script() string {
-	names := o.names()
+	names := o.filesToRead()
 	last := 0
 	if o.Sample > 0 {
 		last = 1
@@ -67,7 +67,7 @@ func (o Options) Script() string {
 	set("levels", names.levels)
 	set("asked", map[bool]string{true: "1"}[o.Scope == Table])
 	set("later", map[bool]string{true: "later"}[len(names.later) > 0])
-	for _, f := range names.functions() {
+	for _, f := range names.fileLists() {
 		// A name is a pattern of the shell, which it replaces by what is there.
 		fmt.Fprintf(&b, "%s() { :", f.name)
 		if len(f.files) > 0 {

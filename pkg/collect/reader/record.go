@@ -12,6 +12,7 @@ var recordFunctions string
 // recorded are the files of each cgroup in a sample of [Samples.Record].
 var recorded = []string{"cpu.max", "cpu.stat", "memory.current", "memory.events", "memory.max", "memory.peak", "memory.stat", "pids.current"}
 
+// recordScript returns record.sh, preceded by the list of cgroup files that it reads.
 func recordScript() string {
 	return fmt.Sprintf("recorded='%s'\n", strings.Join(recorded, "\n")) + recordFunctions
 }

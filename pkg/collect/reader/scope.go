@@ -28,8 +28,8 @@ const (
 
 const groups = "sys/fs/cgroup"
 
-// names lists the files of a scope, as names or as patterns that work in both the shell and [path.Match].
-type names struct {
+// scopeFiles lists the files of a scope, as names or as patterns that work in both the shell and [path.Match].
+type scopeFiles struct {
 	own      []string // of the cgroups of the pods asked for, and of those above all pods
 	beside   []string // of the cgroups of other pods, in each sample
 	later    []string // of the same, once
@@ -89,7 +89,7 @@ var (
 	process = []string{"cgroup", "oom_score", "oom_score_adj", "schedstat", "status"}
 )
 
-var lists = map[Scope]names{
+var lists = map[Scope]scopeFiles{
 	Whole: {
 		own: slices.Concat(counters, states), beside: counters, later: states, levels: "9",
 		changing: changing, once: machine, process: process, programs: []string{threadFiles, commandLines},
@@ -125,24 +125,25 @@ func (s Scope) Beside() []string {
 	return nil
 }
 
-// function is a named list of files for the script.
-type function struct {
+// fileList is a named list of files for the script.
+type fileList struct {
 	name  string
 	files []string
 }
 
-func (n names) functions() []function {
-	return []function{{"own", n.own}, {"beside", n.beside}, {"later", n.later}, {"changing", n.changing}, {"once", n.once}, {"process", n.process}}
+// fileLists returns each list of files with the name that the script uses for it.
+func (n scopeFiles) fileLists() []fileList {
+	return []fileList{{"own", n.own}, {"beside", n.beside}, {"later", n.later}, {"changing", n.changing}, {"once", n.once}, {"process", n.process}}
 }
 
-// names returns the files to read for these options, with kubelet files under the node's actual kubelet root directory.
-func (o Options) names() names {
+// filesToRead returns the files to read for these options, with kubelet files under the node's actual kubelet root directory.
+func (o Options) filesToRead() scopeFiles {
 	n := lists[o.Scope]
 	if o.Devices && len(n.process) > 0 {
 		n.checkpoint = deviceplugin.CheckpointPath
 		n.once = append(slices.Clip(n.once), deviceplugin.PCIDevices+"/*/numa_node", deviceplugin.NVIDIAGPUs+"/*/information")
 	}
-	n.programs = o.Programs.files()
+	n.programs = o.Programs.filePatterns()
 	if o.Records {
 		n.recorded, n.programs = recorded, o.Programs.recordedFiles()
 	}
@@ -164,22 +165,22 @@ func (o Options) names() names {
 
 // Reads reports whether any report uses a file of a node, with any kubelet root directory.
 func Reads(file string) bool {
-	all := Options{Scope: Whole, Devices: true}.names()
+	all := Options{Scope: Whole, Devices: true}.filesToRead()
 	all.programs = lists[Whole].programs
-	if all.reads(file) {
+	if all.includes(file) {
 		return true
 	}
 	inKubeletDir := strings.HasSuffix(file, "/kubelet/"+path.Base(file))
-	return inKubeletDir && lists[Whole].reads("var/lib/kubelet/"+path.Base(file))
+	return inKubeletDir && lists[Whole].includes("var/lib/kubelet/"+path.Base(file))
 }
 
-// reads reports whether a file matches one of the names.
-func (n names) reads(file string) bool {
+// includes reports whether a node's file matches one of the scope's patterns.
+func (n scopeFiles) includes(file string) bool {
 	folder, base := path.Split(file)
 	switch {
 	case strings.HasPrefix(folder, groups+"/") && (matchAny(n.own, base) || matchAny(n.beside, base) || matchAny(n.recorded, base)):
 		return true
-	case isProcess(folder) && matchAny(n.process, base):
+	case isProcessDir(folder) && matchAny(n.process, base):
 		return true
 	}
 	ofNode := file == n.checkpoint || matchAny(n.changing, file) || matchAny(n.once, file)
@@ -193,8 +194,8 @@ func matchAny(patterns []string, name string) bool {
 	})
 }
 
-// isProcess reports whether a folder is proc/PID/.
-func isProcess(folder string) bool {
+// isProcessDir reports whether a folder is proc/PID/.
+func isProcessDir(folder string) bool {
 	pid, ok := strings.CutPrefix(folder, "proc/")
 	return ok && len(pid) > 1 && strings.Trim(pid, "0123456789") == "/"
 }

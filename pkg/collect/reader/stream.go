@@ -105,7 +105,7 @@ const (
 type stream struct {
 	r       *bufio.Reader
 	now     func() time.Time
-	names   names
+	names   scopeFiles
 	mark    string
 	begins  []byte // what each line of the script's own begins with
 	root    string // where the node's file system is mounted
@@ -124,7 +124,7 @@ type stream struct {
 func newStream(r io.Reader, o Options, now func() time.Time) *stream {
 	mark := o.mark()
 	return &stream{
-		r: bufio.NewReaderSize(r, 64<<10), now: now, names: o.names(), mark: mark, begins: []byte("==> " + mark),
+		r: bufio.NewReaderSize(r, 64<<10), now: now, names: o.filesToRead(), mark: mark, begins: []byte("==> " + mark),
 		section: none, places: map[string]int{},
 	}
 }
@@ -342,7 +342,7 @@ func (s *stream) file(name string) error {
 		if !fs.ValidPath(file) || !utf8.ValidString(file) || strings.ContainsFunc(file, isControl) {
 			return nil
 		}
-		if !s.names.reads(file) {
+		if !s.names.includes(file) {
 			return damaged("a file that was not asked for: %s", name)
 		}
 	}
@@ -360,12 +360,12 @@ func (s *stream) file(name string) error {
 func (s *stream) keep(content []byte) {
 	switch {
 	case s.errors:
-		s.blame(string(content))
+		s.attributeErrors(string(content))
 		s.sure = len(*s.files())
 	case s.open == "":
 	case len(content) > maxFileBytes:
 		s.places[s.open] = -1
-		s.fail(Failure{Path: s.open, Message: fmt.Sprintf("it has more than %d MiB", maxFileBytes>>20), TooLarge: true})
+		s.addFailure(Failure{Path: s.open, Message: fmt.Sprintf("it has more than %d MiB", maxFileBytes>>20), TooLarge: true})
 	default:
 		files := s.files()
 		s.places[s.open] = len(*files)

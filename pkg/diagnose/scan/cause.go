@@ -50,7 +50,7 @@ type row struct {
 func (j *Judged) causes(at time.Time) []*row {
 	var out []*row
 	findings, lead := j.Report.Findings, j.Report.LeadIndex()
-	open := check.Reopen(findings)
+	open := check.FromReport(findings)
 	for i, f := range findings {
 		notable := f.Severity != report.Info || (i == lead && wastesMuch(j.Report.Pool, open[i]))
 		if !notable || (i != lead && redundant(findings, i, lead)) {
@@ -94,7 +94,7 @@ func (j *Judged) causes(at time.Time) []*row {
 	answer := *j.Report.Answer
 	if f.Code.Has(report.Coverage) && j.Report.Metadata.Node != "" {
 		d := check.DraftOf(open, lead)
-		d.Restate("not ready")
+		d.SetState("not ready")
 		d.Status, d.Gaps = answer.Status, j.Report.Gaps
 		answer = *check.NewAnswer(d)
 	}

@@ -58,7 +58,7 @@ func (c *tablePod) throttledMost(k cputime.Container) *report.TopThrottled {
 	out := report.TopThrottled{}
 	for i, l := range k.Levels {
 		own := l.Kind == cgroup.Container || l.Kind == cgroup.Pod
-		if _, known := l.HeldByQuota(); !known {
+		if _, known := l.ThrottledByQuota(); !known {
 			// The kubelet gives quotas to containers and pods, not above.
 			out.AtLeast = out.AtLeast || own
 			continue
@@ -72,11 +72,11 @@ func (c *tablePod) throttledMost(k cputime.Container) *report.TopThrottled {
 			continue
 		}
 		level, name := l.Kind, k.Name
-		repeats := i > 0 && cputime.OneConstraint(c.Pod, k.Levels[0], l)
+		repeats := i > 0 && cputime.PodQuotaMirrorsContainer(c.Pod, k.Levels[0], l)
 		if repeats {
 			level = cgroup.Container
 		} else if i > 0 && ratio > 0 {
-			if held, _ := cputime.HeldBack(c.Pod, k); held == facts.No {
+			if held, _ := cputime.ThrottledByParent(c.Pod, k); held == facts.No {
 				ratio = 0
 			}
 		}
@@ -170,7 +170,7 @@ func (c *tablePod) topNonReclaimable(own memcg.Group, groups []memcg.Group) *rep
 // repeatedBySlice names the container whose memory limit equals that of the pod's cgroup.
 func (c *tablePod) repeatedBySlice() (string, bool) {
 	for _, k := range c.Containers() {
-		if memcg.SliceRepeatsLimit(c.Pod, k) {
+		if memcg.PodLimitMirrorsContainer(c.Pod, k) {
 			return k.Name, true
 		}
 	}

@@ -186,7 +186,7 @@ func (n *tableNode) topCPUSets() (exclusive, shared *string) {
 	case !static:
 		none := ""
 		if online, ok := n.OnlineCPUs(); ok {
-			shared = check.Text(online)
+			shared = check.CPUSetText(online)
 		}
 		return &none, shared
 	case !ok:
@@ -198,6 +198,6 @@ func (n *tableNode) topCPUSets() (exclusive, shared *string) {
 				all = all.Union(set)
 			}
 		}
-		return check.Text(all), check.Text(state.Default)
+		return check.CPUSetText(all), check.CPUSetText(state.Default)
 	}
 }

@@ -30,10 +30,10 @@ func Match(nodes []*corev1.Node, groups []Group, complete bool) Matches {
 			workers = append(workers, node)
 		}
 	}
-	m.byPrefix(workers, groups)
+	m.matchByNamePrefix(workers, groups)
 	if complete {
-		m.byDeclaredType(m.unmatched(workers), groups)
-		m.bySize(m.unmatched(workers), groups)
+		m.matchByInstanceType(m.unmatched(workers), groups)
+		m.matchByGroupSize(m.unmatched(workers), groups)
 	}
 	return m
 }
@@ -52,8 +52,8 @@ func (m *Matches) unmatched(nodes []*corev1.Node) []*corev1.Node {
 	return slices.DeleteFunc(slices.Clone(nodes), func(node *corev1.Node) bool { return len(m.Ties[node.Name].Groups) > 0 })
 }
 
-// vacancy is how many nodes of a group are not matched yet. Without a status, only its maximum is known.
-func (m *Matches) vacancy(groups []Group, i int) int {
+// unmatchedCount is how many nodes of a group are not matched yet. Without a status, only its maximum is known.
+func (m *Matches) unmatchedCount(groups []Group, i int) int {
 	size := groups[i].Health.Total
 	if groups[i].Declared {
 		size = groups[i].Max
@@ -61,15 +61,15 @@ func (m *Matches) vacancy(groups []Group, i int) int {
 	return int(min(max(size, m.Counts[i])-m.Counts[i], 1<<30))
 }
 
-func typeOf(node *corev1.Node) string { return node.Labels[corev1.LabelInstanceTypeStable] }
+func instanceTypeOf(node *corev1.Node) string { return node.Labels[corev1.LabelInstanceTypeStable] }
 
 func (g Group) allowsType(node *corev1.Node) bool {
-	return g.InstanceType == "" || typeOf(node) == "" || strings.EqualFold(g.InstanceType, typeOf(node))
+	return g.InstanceType == "" || instanceTypeOf(node) == "" || strings.EqualFold(g.InstanceType, instanceTypeOf(node))
 }
 
-// stem is the part of a group's name with which many providers begin the names of its nodes. Gardener's Machine Controller Manager
+// nodeNamePrefix is the part of a group's name with which many providers begin the names of its nodes. Gardener's Machine Controller Manager
 // puts a namespace and a dot before it.
-func (g Group) stem() string {
+func (g Group) nodeNamePrefix() string {
 	name := shortName(g.Name)
 	return name[strings.LastIndex(name, ".")+1:]
 }
@@ -78,7 +78,7 @@ func (g Group) stem() string {
 func NamedAfter(node string, groups []Group) int {
 	best, length := -1, 0
 	for i := range groups {
-		stem := groups[i].stem()
+		stem := groups[i].nodeNamePrefix()
 		switch {
 		case stem == "" || !strings.HasPrefix(node, stem+"-"):
 		case len(stem) > length:
@@ -90,8 +90,9 @@ func NamedAfter(node string, groups []Group) int {
 	return best
 }
 
-// byPrefix skips a group with more such nodes than it has, because static nodes can be named alike.
-func (m *Matches) byPrefix(workers []*corev1.Node, groups []Group) {
+// matchByNamePrefix assigns each worker to the group that its name starts with. It skips a group with more such nodes than it lacks,
+// because static nodes can be named alike.
+func (m *Matches) matchByNamePrefix(workers []*corev1.Node, groups []Group) {
 	named := make([][]*corev1.Node, len(groups))
 	for _, node := range workers {
 		if i := NamedAfter(node.Name, groups); i >= 0 && groups[i].allowsType(node) {
@@ -99,7 +100,7 @@ func (m *Matches) byPrefix(workers []*corev1.Node, groups []Group) {
 		}
 	}
 	for i, nodes := range named {
-		if len(nodes) > m.vacancy(groups, i) {
+		if len(nodes) > m.unmatchedCount(groups, i) {
 			continue
 		}
 		for _, node := range nodes {
@@ -108,64 +109,67 @@ func (m *Matches) byPrefix(workers []*corev1.Node, groups []Group) {
 	}
 }
 
-// byDeclaredType matches a group that has as many unmatched nodes as there are of its instance type.
-func (m *Matches) byDeclaredType(workers []*corev1.Node, groups []Group) {
+// matchByInstanceType assigns the workers of an instance type to the only group that declares that type, if they are as many as the group
+// lacks.
+func (m *Matches) matchByInstanceType(workers []*corev1.Node, groups []Group) {
 	byType, claimed := map[string][]*corev1.Node{}, map[string]int{}
 	for _, node := range workers {
-		name := strings.ToLower(typeOf(node))
+		name := strings.ToLower(instanceTypeOf(node))
 		byType[name] = append(byType[name], node)
 	}
 	for i, g := range groups {
-		if m.vacancy(groups, i) > 0 {
+		if m.unmatchedCount(groups, i) > 0 {
 			claimed[strings.ToLower(g.InstanceType)]++
 		}
 	}
 	for i, g := range groups {
 		name := strings.ToLower(g.InstanceType)
-		if name != "" && claimed[name] == 1 && m.fills(groups, i, len(byType[name])) {
-			m.addCounted(byType[name], []int{i})
+		if name != "" && claimed[name] == 1 && m.fillsGroup(groups, i, len(byType[name])) {
+			m.addMatchedByCount(byType[name], []int{i})
 		}
 	}
 }
 
-// fills reports whether so many nodes are what a group lacks. For a declared group that is any size within its bounds.
-func (m *Matches) fills(groups []Group, i, nodes int) bool {
+// fillsGroup reports whether group i lacks exactly this number of nodes. For a group that only --nodes declares, any size within its bounds
+// matches.
+func (m *Matches) fillsGroup(groups []Group, i, nodes int) bool {
 	if groups[i].Declared {
-		return m.Counts[i] == 0 && int64(nodes) >= groups[i].Min && nodes <= m.vacancy(groups, i)
+		return m.Counts[i] == 0 && int64(nodes) >= groups[i].Min && nodes <= m.unmatchedCount(groups, i)
 	}
-	return nodes == m.vacancy(groups, i)
+	return nodes == m.unmatchedCount(groups, i)
 }
 
-func (m *Matches) addCounted(nodes []*corev1.Node, groups []int) {
+// addMatchedByCount assigns the nodes to the groups, and marks the match as inferred from node counts.
+func (m *Matches) addMatchedByCount(nodes []*corev1.Node, groups []int) {
 	for _, node := range nodes {
-		m.add(node, Tie{Groups: groups, Field: "metadata.labels[" + corev1.LabelInstanceTypeStable + "]", Value: typeOf(node), Counted: true})
+		m.add(node, Tie{Groups: groups, Field: "metadata.labels[" + corev1.LabelInstanceTypeStable + "]", Value: instanceTypeOf(node), Counted: true})
 	}
 }
 
-// bySize applies if the unmatched workers are exactly as many as the groups lack. Nodes of one shape are then taken for the group of
-// their number, if the shapes and the groups have the same sizes.
-func (m *Matches) bySize(workers []*corev1.Node, groups []Group) {
+// matchByGroupSize assigns the remaining workers if they are exactly as many as the groups lack. If splitting them by instance type, taints
+// or zone gives the groups' sizes, each part goes to the groups of its size.
+func (m *Matches) matchByGroupSize(workers []*corev1.Node, groups []Group) {
 	var vacant, sizes []int
 	total := 0
 	for i := range groups {
 		// If some nodes of a group bear its name, the others do too.
-		if free := m.vacancy(groups, i); free > 0 && m.Counts[i] == 0 {
+		if free := m.unmatchedCount(groups, i); free > 0 && m.Counts[i] == 0 {
 			vacant, sizes, total = append(vacant, i), append(sizes, free), total+free
 		}
 	}
 	switch {
 	case len(vacant) == 0:
 		return
-	case len(vacant) == 1 && m.fills(groups, vacant[0], len(workers)):
+	case len(vacant) == 1 && m.fillsGroup(groups, vacant[0], len(workers)):
 		if !slices.ContainsFunc(workers, func(node *corev1.Node) bool { return !groups[vacant[0]].allowsType(node) }) {
-			m.addCounted(workers, vacant)
+			m.addMatchedByCount(workers, vacant)
 		}
 		return
 	case groups[vacant[0]].Declared, total != len(workers):
 		return
 	}
-	for _, shape := range []func(*corev1.Node) string{typeOf, shapeOf, zonalShapeOf} {
-		if classes := classify(workers, shape); sameSizes(classes, sizes) {
+	for _, shape := range []func(*corev1.Node) string{instanceTypeOf, shapeOf, zonalShapeOf} {
+		if classes := groupNodesBy(workers, shape); sameSizes(classes, sizes) {
 			for _, class := range classes {
 				var candidates []int
 				for k, i := range vacant {
@@ -173,17 +177,17 @@ func (m *Matches) bySize(workers []*corev1.Node, groups []Group) {
 						candidates = append(candidates, i)
 					}
 				}
-				m.addCounted(class, candidates)
+				m.addMatchedByCount(class, candidates)
 			}
 			return
 		}
 	}
-	m.addCounted(workers, vacant)
+	m.addMatchedByCount(workers, vacant)
 }
 
 // shapeOf is what the nodes of a group usually share: the instance type and the taints that no controller set.
 func shapeOf(node *corev1.Node) string {
-	shape := []string{typeOf(node)}
+	shape := []string{instanceTypeOf(node)}
 	for _, t := range node.Spec.Taints {
 		if t.Key != ToBeDeletedTaint && t.Key != DeletionCandidateTaint && !strings.HasPrefix(t.Key, "node.kubernetes.io/") {
 			shape = append(shape, t.ToString())
@@ -197,7 +201,7 @@ func zonalShapeOf(node *corev1.Node) string {
 	return node.Labels[corev1.LabelTopologyZone] + " " + shapeOf(node)
 }
 
-func classify(nodes []*corev1.Node, shape func(*corev1.Node) string) [][]*corev1.Node {
+func groupNodesBy(nodes []*corev1.Node, shape func(*corev1.Node) string) [][]*corev1.Node {
 	classes := map[string][]*corev1.Node{}
 	for _, node := range nodes {
 		key := shape(node)

@@ -97,7 +97,7 @@ func ParseStatus(text []byte) (Status, error) {
 	if len(text) > maxStatus {
 		return Status{}, fmt.Errorf("%d bytes, more than a ConfigMap can hold", len(text))
 	}
-	text, namespace := described(text)
+	text, namespace := statusFromDescribe(text)
 	var wrapped struct {
 		Kind     string `yaml:"kind"`
 		Metadata struct {
@@ -112,7 +112,7 @@ func ParseStatus(text []byte) (Status, error) {
 	case plain == "Initializing":
 		return Status{}, ErrNothingYet
 	case strings.HasPrefix(plain, plainStart):
-		s := parsePlain(plain)
+		s := parseTextStatus(plain)
 		if s.Health.Status == "" && len(s.Groups) == 0 {
 			return Status{}, ErrNothingYet
 		}

@@ -16,11 +16,12 @@ var (
 	countIn    = regexp.MustCompile(`(\w+)=(\d{1,15})`)
 )
 
-// parsePlain parses that format: the conditions of the whole cluster, then a block for each node group. It skips unknown lines.
-func parsePlain(text string) Status {
+// parseTextStatus parses Cluster Autoscaler's plain-text status from before 1.30: the conditions of the whole cluster, then a block for
+// each node group. It skips unknown lines.
+func parseTextStatus(text string) Status {
 	s := Status{Running: "Running"}
 	head, rest, _ := strings.Cut(strings.TrimPrefix(text, plainStart), "\n")
-	s.Time = plainInstant(strings.TrimSuffix(strings.TrimSpace(head), ":"))
+	s.Time = parseGoTime(strings.TrimSuffix(strings.TrimSpace(head), ":"))
 	var aspect *Condition
 	for line := range strings.SplitSeq(rest, "\n") {
 		if name, ok := strings.CutPrefix(strings.TrimSpace(line), "Name:"); ok && len(s.Groups) < maxGroups {
@@ -33,7 +34,7 @@ func parsePlain(text string) Status {
 			for _, c := range countIn.FindAllStringSubmatch(line, -1) {
 				counts[c[1]], _ = strconv.ParseInt(c[2], 10, 64)
 			}
-			aspect = s.aspect(m[1], counts)
+			aspect = s.currentCondition(m[1], counts)
 			aspect.Status, aspect.Candidates = m[2], counts["candidates"]
 			continue
 		}
@@ -41,16 +42,17 @@ func parsePlain(text string) Status {
 		switch {
 		case aspect == nil:
 		case name == "LastProbeTime":
-			aspect.Probed = plainInstant(value)
+			aspect.Probed = parseGoTime(value)
 		case name == "LastTransitionTime":
-			aspect.Since = plainInstant(value)
+			aspect.Since = parseGoTime(value)
 		}
 	}
 	return s
 }
 
-// aspect returns a condition of the last node group, or of the cluster before the first group. The counts of a Health line are stored too.
-func (s *Status) aspect(kind string, counts map[string]int64) *Condition {
+// currentCondition returns the Health, ScaleUp or ScaleDown condition of the last parsed node group, or of the cluster before the first
+// group. For Health it also stores the counts.
+func (s *Status) currentCondition(kind string, counts map[string]int64) *Condition {
 	health, up, down := &s.Health, &s.ScaleUp, &s.ScaleDown
 	if len(s.Groups) > 0 {
 		g := &s.Groups[len(s.Groups)-1]
@@ -70,14 +72,15 @@ func (s *Status) aspect(kind string, counts map[string]int64) *Condition {
 	return &health.Condition
 }
 
-// plainInstant reads a time as Go prints it, with or without its monotonic clock.
-func plainInstant(text string) time.Time {
+// parseGoTime reads a time as Go prints it, with or without its monotonic clock.
+func parseGoTime(text string) time.Time {
 	text, _, _ = strings.Cut(strings.TrimSpace(text), " m=")
 	return instant(text)
 }
 
-// described extracts the status from the output of `kubectl describe configmap`.
-func described(text []byte) (status []byte, namespace string) {
+// statusFromDescribe extracts the status and namespace from the output of `kubectl describe configmap`. It returns any other text
+// unchanged.
+func statusFromDescribe(text []byte) (status []byte, namespace string) {
 	if !bytes.HasPrefix(text, []byte("Name:")) {
 		return text, ""
 	}

@@ -39,7 +39,7 @@ func leadingNumber(text string) (n int, rest string, ok bool) {
 	return n, text[end:], err == nil && n <= math.MaxInt16
 }
 
-// Release is the version as the table of features takes it.
+// Release converts v for lookups in the table of supported features. An unknown version or a guessed patch counts as the latest.
 func (v Version) Release() support.Version {
 	switch {
 	case v.Minor == 0:
@@ -68,7 +68,7 @@ const (
 	Gone
 )
 
-// Emptied follows simulator/cluster.go:findPlaceFor of each release.
+// Emptied returns how this version's scale-down simulation treats a node whose pods have moved (simulator/cluster.go:findPlaceFor).
 func (v Version) Emptied() Emptied {
 	switch {
 	case v.has(support.TaintsEmptiedNode):

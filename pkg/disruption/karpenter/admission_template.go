@@ -16,14 +16,15 @@ func TemplateViolations(pool *NodePool) []Violation {
 	}
 	spec := &pool.Spec.Template.Spec
 	for i, r := range spec.Requirements {
-		v.requirement(r, fmt.Sprintf("spec.template.spec.requirements[%d]", i))
+		v.checkRequirement(r, fmt.Sprintf("spec.template.spec.requirements[%d]", i))
 	}
-	v.taints(spec.Taints, "spec.template.spec.taints")
-	v.taints(spec.StartupTaints, "spec.template.spec.startupTaints")
+	v.checkTaints(spec.Taints, "spec.template.spec.taints")
+	v.checkTaints(spec.StartupTaints, "spec.template.spec.startupTaints")
 	return v.found
 }
 
-func (v *violations) requirement(r Requirement, path string) {
+// checkRequirement records each rule of the CRD that a NodePool requirement violates.
+func (v *violations) checkRequirement(r Requirement, path string) {
 	if r.Key == "" {
 		v.add(path+".key", "required")
 	}
@@ -39,7 +40,7 @@ func (v *violations) requirement(r Requirement, path string) {
 			v.add(path+".values", "fewer than minValues")
 		}
 	case corev1.NodeSelectorOpGt, corev1.NodeSelectorOpLt, "Gte", "Lte":
-		if len(r.Values) != 1 || !isNatural(r.Values[0]) {
+		if len(r.Values) != 1 || !isNonNegativeInt(r.Values[0]) {
 			v.add(path+".values", "must be one integer of at least 0 for the operator %s", r.Operator)
 		}
 	default:
@@ -47,12 +48,13 @@ func (v *violations) requirement(r Requirement, path string) {
 	}
 }
 
-func isNatural(text string) bool {
+func isNonNegativeInt(text string) bool {
 	n, err := strconv.ParseInt(text, 10, 64)
 	return err == nil && n >= 0
 }
 
-func (v *violations) taints(taints []corev1.Taint, path string) {
+// checkTaints records a violation for each taint without a key or with an invalid effect.
+func (v *violations) checkTaints(taints []corev1.Taint, path string) {
 	effects := []corev1.TaintEffect{corev1.TaintEffectNoSchedule, corev1.TaintEffectPreferNoSchedule, corev1.TaintEffectNoExecute}
 	for i, t := range taints {
 		if t.Key == "" {

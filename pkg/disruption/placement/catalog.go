@@ -15,18 +15,18 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
 
-// sample is an existing node that shows the size and labels of its instance type.
-type sample struct {
+// sampleNode is an existing node that shows the size and labels of its instance type.
+type sampleNode struct {
 	name                  string
 	labels                map[string]string // those that the type decides
 	managed               bool
 	capacity, allocatable vector
 }
 
-// surveyor describes instance types from their nominal sizes, their names and the nodes of the cluster.
-type surveyor struct {
+// catalogBuilder describes instance types from their nominal sizes, their names and the nodes of the cluster.
+type catalogBuilder struct {
 	*simulator
-	samples []*sample // by name
+	samples []*sampleNode // by name
 	zones   []string
 	// awsDomain is that of the instance labels of the AWS provider, or of EKS Auto Mode.
 	awsDomain string
@@ -34,30 +34,31 @@ type surveyor struct {
 
 // readCatalog lists the instance types that have a price. If that list is incomplete, a type without a name stands for the others.
 func (s *simulator) readCatalog() []*instanceType {
-	v := s.newSurveyor()
+	v := s.newCatalogBuilder()
 	prices := s.cluster.Types
 	if prices == nil {
 		prices = s.cluster.Prices
 	}
 	var out []*instanceType
 	for _, name := range slices.Sorted(maps.Keys(prices)) {
-		it := v.describe(name)
+		it := v.buildInstanceType(name)
 		if it.offerings = v.offerings(name, prices[name]); len(it.offerings) > 0 {
 			out = append(out, it)
 		}
 	}
-	hasUnpricedType := s.cluster.Types == nil && slices.ContainsFunc(v.samples, func(n *sample) bool { return n.managed && prices[n.name] == nil })
+	hasUnpricedType := s.cluster.Types == nil && slices.ContainsFunc(v.samples, func(n *sampleNode) bool { return n.managed && prices[n.name] == nil })
 	if len(prices) == 0 || hasUnpricedType {
-		it := v.describe("")
+		it := v.buildInstanceType("")
 		it.offerings = v.offerings("", disruption.Offerings{{Zone: "*", CapacityType: spotCapacity}: 0, {Zone: "*", CapacityType: onDemand}: 0})
 		out = append(out, it)
 	}
 	return out
 }
 
-func (s *simulator) newSurveyor() *surveyor {
-	v := &surveyor{simulator: s, awsDomain: "karpenter.k8s.aws/"}
-	byName, zones := map[string]*sample{}, map[string]bool{}
+// newCatalogBuilder collects the cluster's zones and one sample node of each instance type.
+func (s *simulator) newCatalogBuilder() *catalogBuilder {
+	v := &catalogBuilder{simulator: s, awsDomain: "karpenter.k8s.aws/"}
+	byName, zones := map[string]*sampleNode{}, map[string]bool{}
 	for _, h := range s.hosts {
 		labels := h.labels.Labels
 		if h.node.Managed() {
@@ -70,7 +71,7 @@ func (s *simulator) newSurveyor() *surveyor {
 		if have := byName[name]; have != nil && (have.managed || !h.node.Managed()) { // only a Karpenter node replaces an earlier sample
 			continue
 		}
-		n := &sample{name: name, labels: map[string]string{}, managed: h.node.Managed(), capacity: s.vectorOf(h.node.Node.Status.Capacity), allocatable: h.allocatable}
+		n := &sampleNode{name: name, labels: map[string]string{}, managed: h.node.Managed(), capacity: s.vectorOf(h.node.Node.Status.Capacity), allocatable: h.allocatable}
 		for key, value := range labels {
 			if isTypeLabel(key) {
 				n.labels[key] = value
@@ -93,12 +94,13 @@ func (s *simulator) newSurveyor() *surveyor {
 		}
 	}
 	v.zones = slices.Sorted(maps.Keys(zones))
-	v.samples = slices.SortedFunc(maps.Values(byName), func(a, b *sample) int { return cmp.Compare(a.name, b.name) })
+	v.samples = slices.SortedFunc(maps.Values(byName), func(a, b *sampleNode) int { return cmp.Compare(a.name, b.name) })
 	return v
 }
 
-// offerings are sorted by price. The zone "*" stands for those that the cluster uses.
-func (v *surveyor) offerings(name string, prices disruption.Offerings) []offering {
+// offerings returns the available offerings of an instance type, cheapest first. It expands the zone "*" to the zones that the cluster
+// uses.
+func (v *catalogBuilder) offerings(name string, prices disruption.Offerings) []offering {
 	var out []offering
 	for o, price := range prices {
 		zones := []string{o.Zone}
@@ -132,11 +134,13 @@ func familyOf(name string) string {
 	return name
 }
 
-func (v *surveyor) describe(name string) *instanceType {
+// buildInstanceType returns the labels and resources of an instance type: from a node of that type, or else estimated from its name, its
+// nominal size and similar nodes.
+func (v *catalogBuilder) buildInstanceType(name string) *instanceType {
 	it := &instanceType{name: name, labels: map[string]string{}}
 	size := v.known.Sizes[name]
-	relative := v.nearest(size.Cores, func(n *sample) bool { return familyOf(n.name) == familyOf(name) })
-	own := v.nearest(0, func(n *sample) bool { return n.name == name })
+	relative := v.nearestSample(size.Cores, func(n *sampleNode) bool { return familyOf(n.name) == familyOf(name) })
+	own := v.nearestSample(0, func(n *sampleNode) bool { return n.name == name })
 	if relative != nil {
 		for key, value := range relative.labels {
 			if isFamilyLabel(key) {
@@ -156,7 +160,7 @@ func (v *surveyor) describe(name string) *instanceType {
 		it.measured, it.labelled = true, own.managed
 		it.capacity, it.allocatable = slices.Clone(own.capacity), own.allocatable
 	} else {
-		v.estimate(it, size, relative)
+		v.estimateResources(it, size, relative)
 	}
 	it.capacity.add(v.resource(nodes), 1000)
 	return it
@@ -168,8 +172,9 @@ func isFamilyLabel(key string) bool {
 		"instance-encryption-in-transit-supported", "instance-gpu-name", "instance-gpu-manufacturer"}, name)
 }
 
-// nearest is the sample whose number of CPUs is closest to cores, of Karpenter's own nodes if there are any; nil where none passes.
-func (v *surveyor) nearest(cores float64, passes func(*sample) bool) (best *sample) {
+// nearestSample returns the sample node, among those that pass the filter, whose number of CPUs is closest to cores, or nil. It prefers
+// Karpenter's nodes.
+func (v *catalogBuilder) nearestSample(cores float64, passes func(*sampleNode) bool) (best *sampleNode) {
 	bestDistance := math.Inf(1)
 	for _, n := range v.samples {
 		if !passes(n) {
@@ -186,8 +191,9 @@ func (v *surveyor) nearest(cores float64, passes func(*sample) bool) (best *samp
 	return best
 }
 
-// sizeByName scales a node of the same EC2 family: large is 2 CPUs and xlarge 4. Smaller sizes and metal follow no rule.
-func (v *surveyor) sizeByName(name string, relative *sample) disruption.InstanceSize {
+// sizeByName estimates the size of an EC2 instance type by scaling a node of the same family: large is 2 CPUs and xlarge 4. It returns zero
+// for smaller sizes and metal, which follow no rule.
+func (v *catalogBuilder) sizeByName(name string, relative *sampleNode) disruption.InstanceSize {
 	cores, of := ec2Cores(name), ec2Cores(relative.name)
 	if cores == 0 || of*1000 != float64(relative.capacity.at(v.cpu)) {
 		return disruption.InstanceSize{}
@@ -211,7 +217,7 @@ func ec2Cores(name string) float64 {
 }
 
 // labelByName gives an EC2 instance type the labels that its name and nominal size imply.
-func (v *surveyor) labelByName(it *instanceType, nominal disruption.InstanceSize, cores float64) {
+func (v *catalogBuilder) labelByName(it *instanceType, nominal disruption.InstanceSize, cores float64) {
 	parts := ec2Name.FindStringSubmatch(it.name)
 	if parts == nil {
 		return
@@ -237,17 +243,17 @@ func (v *surveyor) labelByName(it *instanceType, nominal disruption.InstanceSize
 
 // usableShare is how much of its nominal memory a node reports as its capacity. The default is the AWS provider's
 // VM_MEMORY_OVERHEAD_PERCENT of 7.5%.
-func (v *surveyor) usableShare(n *sample) float64 {
+func (v *catalogBuilder) usableShare(n *sampleNode) float64 {
 	if share := float64(n.capacity.at(v.memory)) / 1000 / v.known.Sizes[n.name].MemoryBytes; share > 0.5 && share <= 1 {
 		return share
 	}
 	return 0.925
 }
 
-// estimate sizes a type of which the cluster has no node: its nominal size, less what the kubelet reserves on the node that is nearest
-// in size. Devices are those of a relative, a node of the same family.
-func (v *surveyor) estimate(it *instanceType, size disruption.InstanceSize, relative *sample) {
-	like := v.nearest(size.Cores, func(*sample) bool { return true })
+// estimateResources sets the capacity and allocatable of an instance type of which the cluster has no node: its nominal size, minus what
+// the kubelet reserves on the node nearest in size. Devices are copied from relative, a node of the same family.
+func (v *catalogBuilder) estimateResources(it *instanceType, size disruption.InstanceSize, relative *sampleNode) {
+	like := v.nearestSample(size.Cores, func(*sampleNode) bool { return true })
 	sized := like != nil && size.Cores > 0 && size.MemoryBytes > 0
 	for i, name := range v.names {
 		device := strings.Contains(string(name), "/")
@@ -281,7 +287,7 @@ func (v *surveyor) estimate(it *instanceType, size disruption.InstanceSize, rela
 
 // applyEKSDefaults corrects the estimate of a type of another size where the node has the defaults of EKS: the number of pods follows
 // from the network interfaces of the size, and the kubelet reserves 11Mi for each.
-func (v *surveyor) applyEKSDefaults(it *instanceType, like *sample) {
+func (v *catalogBuilder) applyEKSDefaults(it *instanceType, like *sampleNode) {
 	byCores := func(milli int64) int64 {
 		switch {
 		case milli <= 2000:
@@ -302,7 +308,7 @@ func (v *surveyor) applyEKSDefaults(it *instanceType, like *sample) {
 	it.allocatable.add(v.memory, (has-wants)*perPod)
 }
 
-// offeringOf is where and how a node was launched.
+// offeringOf returns the zone and capacity type in a node's labels.
 func offeringOf(labels map[string]string) disruption.Offering {
 	return disruption.Offering{Zone: labels[corev1.LabelTopologyZone], CapacityType: labels[karpenter.CapacityTypeLabel]}
 }

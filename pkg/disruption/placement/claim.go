@@ -10,22 +10,23 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/internal/requirement"
 )
 
-// claim is a new node in a trial. Each pod narrows its labels and instance types
+// claim is a new node in a scheduling simulation. Each pod narrows its labels and instance types
 // (pkg/controllers/provisioning/scheduling/nodeclaim.go).
 type claim struct {
 	*template
 	labels  requirement.Set // replaced, never changed: spots hold earlier ones
-	options []*option
+	options []*instanceOption
 	used    vector
 	ports   []hostPort
 	pods    []*resident
 }
 
-// joinClaim puts the pod on the emptiest new node that takes it, or else on another of the first NodePool that can launch one.
-func (t *trial) joinClaim(r *resident, at *rung, rules []rule) *claim {
+// placeOnNewNode puts the pod on the emptiest new node that fits it, or else on an additional node from the first NodePool that can launch
+// one. It returns nil if none can.
+func (t *trial) placeOnNewNode(r *resident, at *schedulingAttempt, rules []topologyRule) *claim {
 	slices.SortStableFunc(t.claims, func(a, b *claim) int { return len(a.pods) - len(b.pods) })
 	for _, c := range t.claims {
-		if t.add(c, r, at, rules).Kind == "" {
+		if t.addToClaim(c, r, at, rules).Kind == "" {
 			return c
 		}
 	}
@@ -50,28 +51,29 @@ func (t *trial) joinClaim(r *resident, at *rung, rules []rule) *claim {
 	return nil
 }
 
-func (t *trial) newClaim(of *template, r *resident, at *rung, rules []rule) (*claim, PoolRefusal) {
+// newClaim returns a new node of the NodePool with the pod on it, or why the NodePool cannot launch one.
+func (t *trial) newClaim(of *template, r *resident, at *schedulingAttempt, rules []topologyRule) (*claim, PoolRefusal) {
 	t.effort--
 	if taint := untolerated(of.taints, at.tolerations, true); taint != nil {
 		return nil, PoolRefusal{Kind: ByTaint, Key: taint.Key}
 	}
-	if _, _, conflict := of.labels.Narrow(at.asked, isProvided); conflict != "" {
+	if _, _, conflict := of.labels.Narrow(at.asked, isWellKnownLabel); conflict != "" {
 		return nil, PoolRefusal{Kind: ByNodeAffinity, Key: conflict}
 	}
 	c := &claim{template: of, labels: maps.Clone(of.labels), options: t.optionsOf(of)}
 	c.labels[corev1.LabelHostname] = requirement.In(fmt.Sprint("new node ", len(t.claims)))
-	exceeded := t.withinLimits(c, r)
-	refusal := t.add(c, r, at, rules)
+	exceeded := t.applyPoolLimits(c, r)
+	refusal := t.addToClaim(c, r, at, rules)
 	if exceeded != "" && (refusal.Kind == ByInstanceTypes || refusal.Kind == ByMinValues) {
-		if c.options = t.optionsOf(of); t.add(c, r, at, rules).Kind == "" {
+		if c.options = t.optionsOf(of); t.addToClaim(c, r, at, rules).Kind == "" {
 			refusal = PoolRefusal{Kind: ByLimits, Key: string(exceeded)}
 		}
 	}
 	return c, refusal
 }
 
-// withinLimits drops the instance types with more capacity than spec.limits leaves, and names a resource for which it dropped any.
-func (t *trial) withinLimits(c *claim, r *resident) (exceeded corev1.ResourceName) {
+// applyPoolLimits drops the instance types with more capacity than spec.limits leaves, and names a resource for which it dropped any.
+func (t *trial) applyPoolLimits(c *claim, r *resident) (exceeded corev1.ResourceName) {
 	if len(c.Spec.Limits) == 0 {
 		return ""
 	}
@@ -97,7 +99,7 @@ func (t *trial) withinLimits(c *claim, r *resident) (exceeded corev1.ResourceNam
 		}
 		t.left[c.template] = left
 	}
-	c.options = filter(c.options, func(o *option) bool {
+	c.options = filterOptions(c.options, func(o *instanceOption) bool {
 		for i, amount := range left {
 			if max(o.capacity.at(i), r.need.least.at(i)) > amount { // a type of unknown size has at least what the pod requests
 				exceeded = t.names[i]
@@ -109,8 +111,8 @@ func (t *trial) withinLimits(c *claim, r *resident) (exceeded corev1.ResourceNam
 	return exceeded
 }
 
-// add puts the pod on the claim, or returns why not and leaves the claim unchanged.
-func (t *trial) add(c *claim, r *resident, at *rung, rules []rule) (refusal PoolRefusal) {
+// addToClaim puts the pod on the claim, or returns why not and leaves the claim unchanged.
+func (t *trial) addToClaim(c *claim, r *resident, at *schedulingAttempt, rules []topologyRule) (refusal PoolRefusal) {
 	t.effort--
 	if taint := untolerated(c.taints, at.tolerations, true); taint != nil {
 		return PoolRefusal{Kind: ByTaint, Key: taint.Key}
@@ -118,7 +120,7 @@ func (t *trial) add(c *claim, r *resident, at *rung, rules []rule) (refusal Pool
 	if conflict(r.ports, c.ports, true) != nil {
 		return PoolRefusal{Kind: ByHostPort}
 	}
-	base, changed, excluded := c.labels.Narrow(at.asked, isProvided)
+	base, changed, excluded := c.labels.Narrow(at.asked, isWellKnownLabel)
 	if excluded != "" {
 		return PoolRefusal{Kind: ByNodeAffinity, Key: excluded}
 	}
@@ -129,28 +131,28 @@ func (t *trial) add(c *claim, r *resident, at *rung, rules []rule) (refusal Pool
 	used := slices.Clone(c.used)
 	used.addAll(r.need.most)
 	for _, volume := range volumes {
-		labels, byVolume, excluded := base.Narrow(volume, isProvided)
+		labels, byVolume, excluded := base.Narrow(volume, isWellKnownLabel)
 		if excluded != "" {
 			refusal = PoolRefusal{Kind: ByVolume, Key: excluded}
 			continue
 		}
 		var byRules []string
-		if labels, byRules, refusal = narrowByRules(labels, rules); refusal.Kind != "" {
+		if labels, byRules, refusal = narrowByTopology(labels, rules); refusal.Kind != "" {
 			continue
 		}
-		keys, market := slices.Concat(changed, byVolume, byRules), marketOf(labels)
+		keys, market := slices.Concat(changed, byVolume, byRules), offeringFilterOf(labels)
 		t.effort -= len(c.options) * (1 + len(keys)) / typesPerEffort
-		options := filter(c.options, func(o *option) bool {
+		options := filterOptions(c.options, func(o *instanceOption) bool {
 			if o.spare.lacks(used) >= 0 || conflict(r.ports, o.ports, true) != nil {
 				return false
 			}
-			return len(keys) == 0 || (o.meets(labels, keys) && o.offered(market))
+			return len(keys) == 0 || (o.meets(labels, keys) && o.hasOffering(market))
 		})
 		if len(options) == 0 {
 			refusal = PoolRefusal{Kind: ByInstanceTypes}
 			continue
 		}
-		if key := tooFewValues(options, labels, c.minValues); key != "" && !t.known.BestEffortMinValues {
+		if key := labelBelowMinValues(options, labels, c.minValues); key != "" && !t.known.BestEffortMinValues {
 			refusal = PoolRefusal{Kind: ByMinValues, Key: key}
 			continue
 		}
@@ -160,13 +162,14 @@ func (t *trial) add(c *claim, r *resident, at *rung, rules []rule) (refusal Pool
 	return refusal
 }
 
-// narrowByRules lets each rule choose among the same domains, as Karpenter does, so that two may exclude each other.
-func narrowByRules(labels requirement.Set, rules []rule) (narrowed requirement.Set, changed []string, refusal PoolRefusal) {
+// narrowByTopology restricts a new node's labels to the topology domains that the pod's spread and affinity rules allow, or returns the
+// rule that rejects it. As in Karpenter, each rule chooses among the same domains, so two may exclude each other.
+func narrowByTopology(labels requirement.Set, rules []topologyRule) (narrowed requirement.Set, changed []string, refusal PoolRefusal) {
 	narrowed = labels
 	for i := range rules {
 		rule := &rules[i]
-		domains := rule.choose(labels.Get(rule.key))
-		next, keys, excluded := narrowed.Narrow(requirement.Set{requirement.Stable(rule.key): requirement.In(domains...)}, isProvided)
+		domains := rule.chooseDomains(labels.Get(rule.key))
+		next, keys, excluded := narrowed.Narrow(requirement.Set{requirement.NormalizeLabel(rule.key): requirement.In(domains...)}, isWellKnownLabel)
 		if len(domains) == 0 || excluded != "" {
 			return nil, nil, PoolRefusal{Kind: rule.kind, Key: rule.key}
 		}
@@ -175,8 +178,8 @@ func narrowByRules(labels requirement.Set, rules []rule) (narrowed requirement.S
 	return narrowed, changed, PoolRefusal{}
 }
 
-// tooFewValues is the first label by name of which the options have fewer values than minValues asks for.
-func tooFewValues(options []*option, labels requirement.Set, minValues map[string]int) (short string) {
+// labelBelowMinValues is the first label by name of which the options have fewer values than minValues asks for.
+func labelBelowMinValues(options []*instanceOption, labels requirement.Set, minValues map[string]int) (short string) {
 	for key, least := range minValues {
 		if countValues(options, labels, key, least) < least && (short == "" || key < short) {
 			short = key
@@ -185,14 +188,15 @@ func tooFewValues(options []*option, labels requirement.Set, minValues map[strin
 	return short
 }
 
-// countValues counts up to enough. An instance type whose value is not known may have any.
-func countValues(options []*option, labels requirement.Set, key string, enough int) int {
+// countValues counts the distinct allowed values of a label among the instance types, and stops at enough. It returns enough if a type's
+// value is not known.
+func countValues(options []*instanceOption, labels requirement.Set, key string, enough int) int {
 	seen, allowed := map[string]bool{}, labels.Get(key)
 	for _, o := range options {
-		if !o.knows(key) {
+		if !o.knowsLabel(key) {
 			return enough
 		}
-		for value := range o.values(key) {
+		for value := range o.labelValues(key) {
 			if allowed.Allows(value) {
 				seen[value] = true
 			}
@@ -204,13 +208,13 @@ func countValues(options []*option, labels requirement.Set, key string, enough i
 	return len(seen)
 }
 
-// filter returns the list itself where nothing is dropped.
-func filter(options []*option, keep func(*option) bool) []*option {
+// filterOptions returns the options for which keep is true. It returns the same slice if none is dropped.
+func filterOptions(options []*instanceOption, keep func(*instanceOption) bool) []*instanceOption {
 	for i, o := range options {
 		if keep(o) {
 			continue
 		}
-		out := append(make([]*option, 0, len(options)-1), options[:i]...)
+		out := append(make([]*instanceOption, 0, len(options)-1), options[:i]...)
 		for _, o := range options[i+1:] {
 			if keep(o) {
 				out = append(out, o)

@@ -81,7 +81,7 @@ type Replacement struct {
 	// Estimated: the cluster has no node of the type, so that its allocatable resources are an estimate.
 	Estimated bool
 
-	option *option
+	option *instanceOption
 	claim  *claim
 }
 
@@ -94,14 +94,15 @@ func (p *Planner) Consolidate(n *disruption.Node) *Verdict {
 	return nil
 }
 
-// blocked is a verdict without a simulation.
-func (s *simulator) blocked(h *host) *Verdict {
-	standing := s.standingOf(h)
-	return &Verdict{Node: h.node, Blockers: standing.blockers, Reason: standing.reason(), NoBudget: h.pool != nil && s.ledgers()[h.pool].allowed[standing.reason()] == 0}
+// blockersVerdict returns a verdict with only the node's blockers and budget state, without simulating where its pods go.
+func (s *simulator) blockersVerdict(h *host) *Verdict {
+	standing := s.candidateStateOf(h)
+	return &Verdict{Node: h.node, Blockers: standing.blockers, Reason: standing.reason(), NoBudget: h.pool != nil && s.poolBudgets()[h.pool].allowed[standing.reason()] == 0}
 }
 
+// verdict simulates Karpenter's consolidation of one node, and returns the decision together with the node's blockers.
 func (s *simulator) verdict(h *host) *Verdict {
-	standing := s.standingOf(h)
+	standing := s.candidateStateOf(h)
 	v := &Verdict{Decision: Undecided}
 	switch doubts := s.unread(true); {
 	case len(doubts) > 0:
@@ -109,19 +110,20 @@ func (s *simulator) verdict(h *host) *Verdict {
 	case standing.empty:
 		v = &Verdict{Decision: Delete, Saving: standing.price, Priced: standing.priced}
 	default:
-		v, _ = s.decide([]*host{h}, true)
+		v, _ = s.computeConsolidation([]*host{h}, true)
 	}
 	if s.known.PDBsUnknown && v.Decision != Needed && !standing.empty {
 		v = &Verdict{Decision: Undecided, Doubts: append(v.Doubts, Doubt{nil, DoubtPDBs})}
 	}
-	b := s.blocked(h)
+	b := s.blockersVerdict(h)
 	v.Node, v.Blockers, v.Reason, v.NoBudget = b.Node, b.Blockers, b.Reason, b.NoBudget
 	return v
 }
 
-// decide follows pkg/controllers/disruption/consolidation.go:computeConsolidation. Without explain it fills in only what is needed to
-// execute the command.
-func (s *simulator) decide(leaving []*host, explain bool) (*Verdict, *trial) {
+// computeConsolidation decides whether the leaving nodes can be deleted, can be replaced by a cheaper node, or are needed
+// (pkg/controllers/disruption/consolidation.go:computeConsolidation). Without explain it fills in only what is needed to execute the
+// command.
+func (s *simulator) computeConsolidation(leaving []*host, explain bool) (*Verdict, *trial) {
 	if s.noPoolReady() || s.known.PoolsUnknown {
 		return &Verdict{Decision: Undecided, Doubts: []Doubt{{nil, DoubtPools}}}, nil
 	}
@@ -131,13 +133,13 @@ func (s *simulator) decide(leaving []*host, explain bool) (*Verdict, *trial) {
 	}
 	v := &Verdict{Decision: Needed, Priced: true}
 	for _, h := range leaving {
-		standing := s.standingOf(h)
+		standing := s.candidateStateOf(h)
 		request.pods = append(request.pods, standing.pods...)
 		v.Saving, v.Priced = v.Saving+standing.price, v.Priced && standing.priced
 	}
 	// A pod that spec.limits keeps pending gets no node until another leaves, so it stays part of the answer.
-	launching := explain && len(s.waiting) > 0 && len(s.try(trialRequest{maxNewNodes: anyNumber}).claims) > 0
-	t := s.try(request)
+	launching := explain && len(s.waiting) > 0 && len(s.runTrial(trialRequest{maxNewNodes: anyNumber}).claims) > 0
+	t := s.runTrial(request)
 	v.Need, v.NewNodes, v.Doubts = t.need, len(t.claims), t.doubts
 	switch {
 	case len(v.Doubts) > 0:
@@ -149,12 +151,12 @@ func (s *simulator) decide(leaving []*host, explain bool) (*Verdict, *trial) {
 	case len(t.claims) > 1:
 		v.Why = SeveralNodes
 	case len(t.claims) == 1:
-		s.replace(v, leaving, t.claims[0])
+		s.chooseReplacement(v, leaving, t.claims[0])
 	default:
 		v.Decision = Delete
 	}
 	if v.Decision != Needed {
-		s.weigh(v, leaving)
+		s.applyBalancedPolicy(v, leaving)
 	}
 	if len(v.Doubts) > 0 {
 		v.Decision, v.Why = Undecided, ""
@@ -175,7 +177,7 @@ func (s *simulator) decide(leaving []*host, explain bool) (*Verdict, *trial) {
 // dependsOnProvisioning reports whether the trial's result is due to pods other than those of the leaving nodes. launching is true if the
 // provisioner would launch a node even without the command.
 func (t *trial) dependsOnProvisioning(launching bool) bool {
-	if t.deletes() {
+	if t.fitsOnExistingNodes() {
 		return false
 	}
 	return t.need == nil || (launching && slices.ContainsFunc(t.claims, (*claim).hasOnlyWaitingPods))
@@ -185,76 +187,79 @@ func (c *claim) hasOnlyWaitingPods() bool {
 	return !slices.ContainsFunc(c.pods, func(r *resident) bool { return !r.waits })
 }
 
-// replace looks for a cheaper node among the instance types of which enough is known. If only the others could give one, it is a doubt.
-func (s *simulator) replace(v *Verdict, leaving []*host, c *claim) {
-	m := marketOf(c.labels)
+// chooseReplacement records in v the cheapest instance type that can replace the leaving nodes at a lower price, or why there is none. If
+// only types with missing data could, it records a doubt.
+func (s *simulator) chooseReplacement(v *Verdict, leaving []*host, c *claim) {
+	m := offeringFilterOf(c.labels)
 	spotToSpot := m.capacityTypes.Allows(spotCapacity) && !slices.ContainsFunc(leaving, func(h *host) bool { return offeringOf(h.labels.Labels).CapacityType != spotCapacity })
 	if spotToSpot {
 		m.capacityTypes = requirement.In(spotCapacity)
 	}
 	s.effort -= len(c.options)
-	cheaper := filter(c.options, func(o *option) bool { return o.worstPrice(m) < v.Saving })
+	cheaper := filterOptions(c.options, func(o *instanceOption) bool { return o.worstPrice(m) < v.Saving })
 	if len(leaving) > 1 {
-		cheaper = s.belowOwnTypes(cheaper, leaving, m)
+		cheaper = s.filterOutSameType(cheaper, leaving, m)
 	}
 	var doubt DoubtReason
 	keys := slices.Collect(maps.Keys(c.labels))
-	sure := filter(cheaper, func(o *option) bool {
-		why := doubtOf(o, c, keys, m)
+	sure := filterOptions(cheaper, func(o *instanceOption) bool {
+		why := missingTypeData(o, c, keys, m)
 		doubt = cmp.Or(doubt, why)
 		return why == ""
 	})
 	v.Cheaper = len(sure)
 	single := spotToSpot && len(leaving) == 1
-	switch v.Why = s.tooFew(sure, c, single); {
+	switch v.Why = s.whyNoReplacement(sure, c, single); {
 	case spotToSpot && !s.known.SpotToSpot:
 		v.Why = SpotToSpotOff
 	case !v.Priced:
 		v.Doubts = []Doubt{{nil, DoubtPrices}}
 	case v.Why == "":
 		// Karpenter would rather launch nothing than an on-demand node that was priced as spot.
-		if m.capacityTypes.Allows(spotCapacity) && m.capacityTypes.Allows(onDemand) && slices.ContainsFunc(sure, func(o *option) bool { return o.offered(market{m.zones, requirement.In(spotCapacity)}) }) {
+		if m.capacityTypes.Allows(spotCapacity) && m.capacityTypes.Allows(onDemand) && slices.ContainsFunc(sure, func(o *instanceOption) bool {
+			return o.hasOffering(offeringFilter{m.zones, requirement.In(spotCapacity)})
+		}) {
 			m.capacityTypes = requirement.In(spotCapacity)
 		}
-		v.Decision, v.Replacement = Replace, cheapestOf(sure, c, m)
+		v.Decision, v.Replacement = Replace, cheapestReplacement(sure, c, m)
 		v.Saving -= v.Replacement.Price
-	case doubt == DoubtPrices, doubt != "" && s.tooFew(cheaper, c, single) == "":
+	case doubt == DoubtPrices, doubt != "" && s.whyNoReplacement(cheaper, c, single) == "":
 		v.Doubts = []Doubt{{nil, doubt}}
 	case doubt != "":
-		v.Why = s.tooFew(cheaper, c, single)
+		v.Why = s.whyNoReplacement(cheaper, c, single)
 	}
 }
 
-// belowOwnTypes: several nodes are not replaced by one of their own types, or a dearer one, since deleting the others does as well
-// (pkg/controllers/disruption/multinodeconsolidation.go:filterOutSameInstanceType).
-func (s *simulator) belowOwnTypes(options []*option, leaving []*host, m market) []*option {
+// filterOutSameType drops the options that cost at least as much as a leaving node whose own instance type is an option, since deleting the
+// other nodes does as well (pkg/controllers/disruption/multinodeconsolidation.go:filterOutSameInstanceType).
+func (s *simulator) filterOutSameType(options []*instanceOption, leaving []*host, m offeringFilter) []*instanceOption {
 	limit := math.MaxFloat64
 	for _, h := range leaving {
 		name := h.labels.Labels[corev1.LabelInstanceTypeStable]
-		if price := s.standingOf(h).price; price < limit && slices.ContainsFunc(options, func(o *option) bool { return o.name == name }) {
+		if price := s.candidateStateOf(h).price; price < limit && slices.ContainsFunc(options, func(o *instanceOption) bool { return o.name == name }) {
 			limit = price
 		}
 	}
-	return filter(options, func(o *option) bool { return o.worstPrice(m) < limit })
+	return filterOptions(options, func(o *instanceOption) bool { return o.worstPrice(m) < limit })
 }
 
-// doubtOf names the data that is missing to launch the claim as this type, or is "".
-func doubtOf(o *option, c *claim, keys []string, m market) DoubtReason {
+// missingTypeData names the data that is missing to launch the claim as this type, or is "".
+func missingTypeData(o *instanceOption, c *claim, keys []string, m offeringFilter) DoubtReason {
 	switch {
 	case o.name == "":
 		return DoubtPrices
 	case slices.ContainsFunc(o.unknown, func(i int) bool { return c.used.at(i) > 0 }):
 		return DoubtSizes
-	case slices.ContainsFunc(keys, func(key string) bool { return !o.knows(key) }):
+	case slices.ContainsFunc(keys, func(key string) bool { return !o.knowsLabel(key) }):
 		return DoubtTypeLabels
-	case m.capacityTypes.Allows(reserved) && o.offered(market{m.zones, requirement.In(reserved)}):
+	case m.capacityTypes.Allows(reserved) && o.hasOffering(offeringFilter{m.zones, requirement.In(reserved)}):
 		return DoubtReserved
 	}
 	return ""
 }
 
-// tooFew is why the options do not suffice for a replacement, "" where they do.
-func (s *simulator) tooFew(options []*option, c *claim, singleSpot bool) Why {
+// whyNoReplacement is why the options do not suffice for a replacement, "" where they do.
+func (s *simulator) whyNoReplacement(options []*instanceOption, c *claim, singleSpot bool) Why {
 	minValues := c.minValues
 	if s.known.BestEffortMinValues {
 		minValues = map[string]int{}
@@ -265,7 +270,7 @@ func (s *simulator) tooFew(options []*option, c *claim, singleSpot bool) Why {
 	switch {
 	case len(options) == 0:
 		return NoCheaper
-	case tooFewValues(options, c.labels, minValues) != "":
+	case labelBelowMinValues(options, c.labels, minValues) != "":
 		return TooFewValues
 	case singleSpot && len(options) < MinSpotTypes:
 		return TooFewSpot
@@ -273,23 +278,23 @@ func (s *simulator) tooFew(options []*option, c *claim, singleSpot bool) Why {
 	return ""
 }
 
-// cheapestOf is nil where none of the options is offered.
-func cheapestOf(options []*option, c *claim, m market) (best *Replacement) {
+// cheapestReplacement returns the cheapest allowed offering among the options, or nil if there is none.
+func cheapestReplacement(options []*instanceOption, c *claim, m offeringFilter) (best *Replacement) {
 	for _, o := range options {
-		if at := o.cheapest(m); at != nil && (best == nil || at.price < best.Price) {
+		if at := o.cheapestOffering(m); at != nil && (best == nil || at.price < best.Price) {
 			best = &Replacement{NodePool: c.Name, InstanceType: o.name, Offering: at.Offering, Price: at.price, Estimated: !o.measured, option: o, claim: c}
 		}
 	}
 	return best
 }
 
-// weigh scores a command for each NodePool with the policy Balanced, by its share of the saving
-// (pkg/controllers/disruption/balanced.go:EvaluateBalancedMove).
-func (s *simulator) weigh(v *Verdict, leaving []*host) {
+// applyBalancedPolicy changes the verdict to Needed if a NodePool with the policy Balanced saves too little for the disruption, by its
+// share of the saving (pkg/controllers/disruption/balanced.go:EvaluateBalancedMove).
+func (s *simulator) applyBalancedPolicy(v *Verdict, leaving []*host) {
 	var total float64
 	shares := map[*pool]disruption.Totals{}
 	for _, h := range leaving {
-		standing := s.standingOf(h)
+		standing := s.candidateStateOf(h)
 		total += standing.price
 		if h.pool != nil && s.cluster.Rules.BalancedPolicy && h.pool.Disruption().ConsolidationPolicy == karpenter.Balanced {
 			shares[h.pool] = disruption.Totals{Cost: shares[h.pool].Cost + standing.price, Disruption: shares[h.pool].Disruption + standing.cost}
@@ -301,9 +306,9 @@ func (s *simulator) weigh(v *Verdict, leaving []*host) {
 			saving *= share.Cost / total
 		}
 		switch {
-		case !v.Priced || s.ledgers()[of].unpriced:
+		case !v.Priced || s.poolBudgets()[of].unpriced:
 			v.Doubts = addDoubt(v.Doubts, nil, DoubtPrices)
-		case !disruption.ScoreMove(saving, share.Disruption, s.ledgers()[of].Totals).Approved():
+		case !disruption.ScoreMove(saving, share.Disruption, s.poolBudgets()[of].Totals).Approved():
 			v.Decision, v.Why = Needed, BelowThreshold
 		}
 	}

@@ -39,8 +39,8 @@ func (p *Planner) reserveDaemonSets() {
 	}
 }
 
-// readDaemons counts for each DaemonSet the most that its template or a pod of it requests. One that is not in the list, or where the
-// list is not known, counts for every node.
+// readDaemons records each DaemonSet's constraints, and the highest requests of its template and its pods. A DaemonSet that is known only
+// from its pods is assumed to run on every node.
 func (p *Planner) readDaemons() {
 	of := map[[2]string]int{}
 	if p.known.DaemonSets != nil {

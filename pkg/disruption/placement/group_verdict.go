@@ -92,7 +92,7 @@ type Hold struct {
 	autoscaler.Blocker
 }
 
-// Barred reports whether any of the reasons applies.
+// Barred reports whether any of the reasons keeps Cluster Autoscaler from considering the node.
 func (v *GroupVerdict) Barred(reasons ...Why) bool {
 	return slices.ContainsFunc(v.Bars, func(why Why) bool { return slices.Contains(reasons, why) })
 }
@@ -112,7 +112,8 @@ func (v *GroupVerdict) Removable() bool { return !v.Kept() && len(v.Doubts) == 0
 // Autoscaler gives the verdicts on single nodes of a cluster as it is, by the rules with which a [Settlement] scales down.
 type Autoscaler struct{ settler *settler }
 
-// Autoscaler prepares a cluster as [Planner.With] takes it. Pending pods get their nodes first.
+// Autoscaler returns a simulator of Cluster Autoscaler for a variant of the cluster, see [Planner.With]. It schedules the pending pods
+// first.
 func (p *Planner) Autoscaler(cluster *disruption.Cluster, known Known) *Autoscaler {
 	s := &settler{simulator: p.With(cluster, known).simulator()}
 	if len(s.unread(false)) == 0 {
@@ -121,22 +122,27 @@ func (p *Planner) Autoscaler(cluster *disruption.Cluster, known Known) *Autoscal
 	return &Autoscaler{s}
 }
 
-// Verdict is that on a node of the cluster as a member of the group, which need not be one of Known.Groups.
+// Verdict returns whether Cluster Autoscaler would remove the node as a member of the group, and why not. The group need not be one of
+// Known.Groups.
 func (a *Autoscaler) Verdict(n *disruption.Node, g *NodeGroup) *GroupVerdict {
-	return a.settler.explain(g, a.settler.hostOf[n])
+	return a.settler.groupVerdict(g, a.settler.hostOf[n])
 }
 
-// autoscalerAlone reports whether Cluster Autoscaler scales the cluster and Karpenter does not.
-func (p *Planner) autoscalerAlone() bool { return len(p.known.Groups) > 0 && len(p.cluster.Pools) == 0 }
-
-// expendable pods take no room in Cluster Autoscaler's view (core/static_autoscaler.go). They do in Karpenter's.
-func (p *Planner) expendable(pod *corev1.Pod) bool {
-	return p.autoscalerAlone() && autoscaler.IsExpendable(pod, p.known.Groups[0].Settings)
+// hasOnlyClusterAutoscaler reports whether Cluster Autoscaler scales the cluster and Karpenter does not.
+func (p *Planner) hasOnlyClusterAutoscaler() bool {
+	return len(p.known.Groups) > 0 && len(p.cluster.Pools) == 0
 }
 
-// explain applies the rules, and simulates the drain even if a pod blocks the node, to show whether removing that blocker would free it.
-func (s *settler) explain(g *NodeGroup, h *host) *GroupVerdict {
-	v := s.applyRules(g, h)
+// isExpendable reports whether the pod takes no room in the simulation, because Cluster Autoscaler ignores its low priority
+// (core/static_autoscaler.go). It is false in a cluster with Karpenter, which counts such pods.
+func (p *Planner) isExpendable(pod *corev1.Pod) bool {
+	return p.hasOnlyClusterAutoscaler() && autoscaler.IsExpendable(pod, p.known.Groups[0].Settings)
+}
+
+// groupVerdict returns Cluster Autoscaler's verdict on a node. It simulates the drain even if a pod blocks the node, to show whether
+// removing that blocker would free it.
+func (s *settler) groupVerdict(g *NodeGroup, h *host) *GroupVerdict {
+	v := s.checkEligibility(g, h)
 	if v.Barred(NotUnderutilized) {
 		return v
 	}
@@ -145,12 +151,12 @@ func (s *settler) explain(g *NodeGroup, h *host) *GroupVerdict {
 	}
 	request := s.drainRequest(g, h)
 	request.explain = true
-	t := s.try(request)
+	t := s.runTrial(request)
 	v.Doubts = t.doubts
 	// Most doubts are about further constraints, which cannot make a pod fit.
 	mayFit := slices.ContainsFunc(t.doubts, func(d Doubt) bool { return d.Why == DoubtEffort || d.Why == DoubtNamespaces || d.Why == DoubtOdd })
 	switch {
-	case t.deletes():
+	case t.fitsOnExistingNodes():
 		v.Moves = t.moves()
 	case t.need == nil:
 		v.Doubts = addDoubt(v.Doubts, nil, DoubtOthers)
@@ -158,7 +164,7 @@ func (s *settler) explain(g *NodeGroup, h *host) *GroupVerdict {
 		v.Need, v.Doubts = t.need, nil
 		if v.Need.Constraint.Kind == BySpread && request.emptied != autoscaler.Gone {
 			request.emptied, request.explain = autoscaler.Gone, false
-			v.EmptiedNodeCounts = s.try(request).deletes()
+			v.EmptiedNodeCounts = s.runTrial(request).fitsOnExistingNodes()
 		}
 	}
 	if s.known.PDBsUnknown {
@@ -167,24 +173,26 @@ func (s *settler) explain(g *NodeGroup, h *host) *GroupVerdict {
 	return v
 }
 
+// drainRequest returns the request to simulate Cluster Autoscaler moving the pods off a node.
 func (s *settler) drainRequest(g *NodeGroup, h *host) trialRequest {
-	return trialRequest{leaving: []*host{h}, pods: s.podRulesOf(g, h).moving, scheduler: true, autoscaler: true, emptied: g.Settings.Version.Emptied()}
+	return trialRequest{leaving: []*host{h}, pods: s.evaluatePods(g, h).moving, scheduler: true, autoscaler: true, emptied: g.Settings.Version.Emptied()}
 }
 
-// countsEmptied reports whether a leaving host is still a domain of the group, one without pods.
-func (t *trial) countsEmptied(g *group) bool {
+// countsDrainedNode reports whether a node that is being removed still counts as an empty topology domain for the constraint.
+func (t *trial) countsDrainedNode(g *group) bool {
 	if g.kind != BySpread {
 		return true
 	}
 	return t.emptied == autoscaler.Stays || (t.emptied == autoscaler.StaysTainted && !g.honorsTaints)
 }
 
-// applyRules gives the verdict as far as it does not depend on where pods fit.
-func (s *settler) applyRules(g *NodeGroup, h *host) *GroupVerdict {
-	rules, node := s.podRulesOf(g, h), h.node.Node
+// checkEligibility returns Cluster Autoscaler's verdict on a node from its flags, minimum sizes, utilization and blocking pods, without
+// simulating where the pods fit.
+func (s *settler) checkEligibility(g *NodeGroup, h *host) *GroupVerdict {
+	rules, node := s.evaluatePods(g, h), h.node.Node
 	v := rules.verdict
 	bar := func(why Why, applies bool) {
-		if applies && !beingRemoved(h) {
+		if applies && !isBeingRemoved(h) {
 			v.Bars = append(v.Bars, why)
 		}
 	}
@@ -209,12 +217,13 @@ func (s *settler) applyRules(g *NodeGroup, h *host) *GroupVerdict {
 	case len(v.Bars)+len(v.Holds) > 0:
 	case why != "":
 		v.Bars = []Why{why}
-	case g.Retained == nil && g.overdue(node, s.known.Now):
+	case g.Retained == nil && g.isRemovalOverdue(node, s.known.Now):
 		v.Bars = []Why{Overdue}
 	}
 	return &v
 }
 
+// capacityWithout returns the cluster's total capacity without one node, or infinity if not all nodes are known.
 func (s *settler) capacityWithout(leaving *host) (cores, memoryGiB float64) {
 	if s.known.NodesUnknown {
 		return math.Inf(1), math.Inf(1)
@@ -230,7 +239,7 @@ func (s *settler) capacityWithout(leaving *host) (cores, memoryGiB float64) {
 }
 
 // countsForTotals reports whether a host counts for --cores-total, --memory-total and --gpu-total.
-func countsForTotals(h *host) bool { return !h.gone && h.node.Node != nil && !beingRemoved(h) }
+func countsForTotals(h *host) bool { return !h.gone && h.node.Node != nil && !isBeingRemoved(h) }
 
 func (s *settler) gpusWithout(leaving *host, kind string) (sum int64) {
 	s.spend(len(s.hosts))
@@ -244,8 +253,8 @@ func (s *settler) gpusWithout(leaving *host, kind string) (sum int64) {
 	return sum
 }
 
-// podRules is the part of a verdict that changes only when a host gets more pods.
-type podRules struct {
+// podEvaluation is the part of a verdict that changes only when a host gets more pods.
+type podEvaluation struct {
 	residents int
 	verdict   GroupVerdict
 	busy      bool
@@ -255,18 +264,20 @@ type podRules struct {
 // rulesEffort is what summing a pod's requests and applying the rules to it costs.
 const rulesEffort = 40
 
-func (s *settler) podRulesOf(g *NodeGroup, h *host) *podRules {
+// evaluatePods returns a node's utilization, its blocking pods and the pods that must move, by Cluster Autoscaler's rules. The result is
+// cached until the node gets more pods.
+func (s *settler) evaluatePods(g *NodeGroup, h *host) *podEvaluation {
 	if known := s.podRules[h]; known != nil && known.residents == len(h.residents) && known.verdict.Group == g {
 		return known
 	}
 	s.spend(rulesEffort * len(h.residents))
-	rules := &podRules{residents: len(h.residents), verdict: GroupVerdict{Node: h.node, Group: g}}
+	rules := &podEvaluation{residents: len(h.residents), verdict: GroupVerdict{Node: h.node, Group: g}}
 	v, node := &rules.verdict, h.node.Node
 	objects := g.Controllers
 	if objects.PDBs = s.cluster.PDBs.Matching; s.known.PDBsUnknown {
 		objects.PDBs = nil
 	}
-	marked := g.MarksCurrent && isCandidate(h) // which says nothing of pods that arrive later
+	marked := g.MarksCurrent && hasDeletionCandidateTaint(h) // which says nothing of pods that arrive later
 	for _, r := range h.residents {
 		v.Pods, marked = append(v.Pods, r.pod), marked && r.pod.Spec.NodeName == node.Name
 		if r.on == h && !disruption.IsStaticPod(r.pod) && autoscaler.NeedsPlace(r.pod, g.Settings, s.known.Now) {
@@ -289,13 +300,13 @@ func (s *settler) podRulesOf(g *NodeGroup, h *host) *podRules {
 		v.Overruled, rules.busy = rules.busy || len(v.Holds) < holds, false
 	}
 	if s.podRules == nil {
-		s.podRules = map[*host]*podRules{}
+		s.podRules = map[*host]*podEvaluation{}
 	}
 	s.podRules[h] = rules
 	return rules
 }
 
-// addHolds applies the autoscaler's rules to a pod, and then those of the eviction API.
+// addHolds records in v each rule of Cluster Autoscaler, and then of the Eviction API, that blocks the pod's eviction.
 func (v *GroupVerdict) addHolds(pod *corev1.Pod, objects autoscaler.Objects, now time.Time) {
 	budgeted := false
 	for _, b := range autoscaler.Holds(pod, v.Group.Settings, objects, now) {
@@ -317,13 +328,13 @@ func (v *GroupVerdict) addHolds(pod *corev1.Pod, objects autoscaler.Objects, now
 	}
 }
 
-// beingRemoved nodes no longer count for the size of their group.
-func beingRemoved(h *host) bool {
+// isBeingRemoved reports whether the node has Cluster Autoscaler's ToBeDeleted taint. It then no longer counts for the size of its group.
+func isBeingRemoved(h *host) bool {
 	_, _, tainted := autoscaler.TaintOf(h.node.Node, autoscaler.ToBeDeletedTaint)
 	return tainted
 }
 
-func isCandidate(h *host) bool {
+func hasDeletionCandidateTaint(h *host) bool {
 	_, _, tainted := autoscaler.TaintOf(h.node.Node, autoscaler.DeletionCandidateTaint)
 	return tainted
 }
@@ -332,7 +343,8 @@ func isCandidate(h *host) bool {
 // takes the rest.
 const LateRemoval = 30 * time.Minute
 
-func (g *NodeGroup) overdue(node *corev1.Node, now time.Time) bool {
+// isRemovalOverdue reports whether Cluster Autoscaler tainted the node for removal so long ago that it should be gone.
+func (g *NodeGroup) isRemovalOverdue(node *corev1.Node, now time.Time) bool {
 	if !g.Observed.IsZero() {
 		now = g.Observed
 	}

@@ -51,9 +51,9 @@ func isProviderDomain(domain string) bool {
 	return domain == "eks.amazonaws.com" || (strings.HasPrefix(domain, "karpenter.") && domain != "karpenter.sh")
 }
 
-// isProvided reports whether the provider sets a label, so that a pod may ask for it though the NodePool does not name it
+// isWellKnownLabel reports whether the provider sets a label, so that a pod may ask for it though the NodePool does not name it
 // (pkg/apis/v1/labels.go:WellKnownLabels, and what the providers add).
-func isProvided(key string) bool {
+func isWellKnownLabel(key string) bool {
 	switch key {
 	case corev1.LabelTopologyZone, corev1.LabelTopologyRegion, corev1.LabelOSStable, corev1.LabelWindowsBuild, karpenter.CapacityTypeLabel, zoneIDLabel:
 		return true
@@ -63,8 +63,8 @@ func isProvided(key string) bool {
 
 const zoneIDLabel = "topology.k8s.aws/zone-id"
 
-// knows reports whether the type's value of a label is known, including that it has none or that the label is not one of the type.
-func (it *instanceType) knows(key string) bool {
+// knowsLabel reports whether the type's value of a label is known, including that it has none or that the label is not one of the type.
+func (it *instanceType) knowsLabel(key string) bool {
 	if _, has := it.labels[key]; has || !isTypeLabel(key) {
 		return key != zoneIDLabel
 	}
@@ -77,28 +77,29 @@ func isAccelerator(name string) bool {
 
 // meets reports whether the type may satisfy the requirements of the keys. Zone and capacity type are matters of its offerings.
 func (it *instanceType) meets(set requirement.Set, keys []string) bool {
-	return !slices.ContainsFunc(keys, func(key string) bool { return it.fails(key, set[key]) })
+	return !slices.ContainsFunc(keys, func(key string) bool { return it.violates(key, set[key]) })
 }
 
 func (it *instanceType) meetsAll(set requirement.Set) bool {
 	for key, allowed := range set {
-		if it.fails(key, allowed) {
+		if it.violates(key, allowed) {
 			return false
 		}
 	}
 	return true
 }
 
-func (it *instanceType) fails(key string, allowed requirement.Values) bool {
-	if !isTypeLabel(key) || !it.knows(key) {
+// violates reports whether the instance type is known not to satisfy the requirement on a label.
+func (it *instanceType) violates(key string, allowed requirement.Values) bool {
+	if !isTypeLabel(key) || !it.knowsLabel(key) {
 		return false
 	}
 	value, has := it.labels[key]
 	return !allowed.Admits(value, has)
 }
 
-// values are those that the type has of a label, some more than once.
-func (it *instanceType) values(key string) iter.Seq[string] {
+// labelValues yields the instance type's value of a label, or the zone or capacity type of each of its offerings. Values may repeat.
+func (it *instanceType) labelValues(key string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		if value, has := it.labels[key]; has {
 			yield(value)
@@ -115,23 +116,23 @@ func (it *instanceType) values(key string) iter.Seq[string] {
 	}
 }
 
-// market is the offerings that requirements allow.
-type market struct{ zones, capacityTypes requirement.Values }
+// offeringFilter is the zones and capacity types that requirements allow.
+type offeringFilter struct{ zones, capacityTypes requirement.Values }
 
-func marketOf(set requirement.Set) market {
-	return market{set.Get(corev1.LabelTopologyZone), set.Get(karpenter.CapacityTypeLabel)}
+func offeringFilterOf(set requirement.Set) offeringFilter {
+	return offeringFilter{set.Get(corev1.LabelTopologyZone), set.Get(karpenter.CapacityTypeLabel)}
 }
 
-func (m *market) has(o *offering) bool {
+func (m *offeringFilter) allows(o *offering) bool {
 	return m.capacityTypes.Allows(o.CapacityType) && m.zones.Allows(o.Zone)
 }
 
-func (it *instanceType) offered(m market) bool { return it.cheapest(m) != nil }
+func (it *instanceType) hasOffering(m offeringFilter) bool { return it.cheapestOffering(m) != nil }
 
-// cheapest is nil where the type is not offered.
-func (it *instanceType) cheapest(m market) *offering {
+// cheapestOffering returns the cheapest offering that m allows, or nil.
+func (it *instanceType) cheapestOffering(m offeringFilter) *offering {
 	for i := range it.offerings {
-		if m.has(&it.offerings[i]) {
+		if m.allows(&it.offerings[i]) {
 			return &it.offerings[i]
 		}
 	}
@@ -140,7 +141,7 @@ func (it *instanceType) cheapest(m market) *offering {
 
 // worstPrice is the highest possible price of a launch: that of the most expensive zone, for the capacity type that the provider prefers
 // (pkg/cloudprovider/types.go:WorstLaunchPrice).
-func (it *instanceType) worstPrice(m market) float64 {
+func (it *instanceType) worstPrice(m offeringFilter) float64 {
 	for _, capacityType := range [...]string{reserved, spotCapacity, onDemand} {
 		if !m.capacityTypes.Allows(capacityType) {
 			continue

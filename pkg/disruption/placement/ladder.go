@@ -11,43 +11,44 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/internal/requirement"
 )
 
-// ladder is the scheduling constraints of a pod, from all of them down to the required ones. Karpenter takes a preference for a
-// requirement, and drops one only when not even a new node satisfies the pod (pkg/controllers/provisioning/scheduling/preferences.go).
-type ladder struct {
-	rungs  []*rung
+// relaxationPlan lists the attempts to schedule a pod, from all of its constraints down to the required ones. Karpenter treats a preference
+// as a requirement, and drops one only when not even a new node satisfies the pod (pkg/controllers/provisioning/scheduling/preferences.go).
+type relaxationPlan struct {
+	rungs  []*schedulingAttempt
 	class  *class
 	doubts []DoubtReason
 }
 
-type ladderKey struct {
+type relaxationKey struct {
 	rules     string
 	scheduler bool
 }
 
-// rung is one attempt to schedule a pod.
-type rung struct {
+// schedulingAttempt is the constraints of a pod in one attempt to schedule it.
+type schedulingAttempt struct {
 	*selection
 	groups []*group
 }
 
-// selection is a rung's tolerations and node affinity, which do not depend on other pods.
+// selection is the tolerations and node affinity of one scheduling attempt, which do not depend on other pods.
 type selection struct {
 	tolerations []corev1.Toleration
 	required    requirement.Set
 	asked       requirement.Set // with the heaviest preference
-	results     []nodeAnswer    // by the index of a host
+	results     []nodeMatch     // by the index of a host
 }
 
-type nodeAnswer uint8
+type nodeMatch uint8
 
 const (
-	notAsked nodeAnswer = iota
+	notAsked nodeMatch = iota
 	selected
 	tainted
 	mislabelled
 )
 
-func (sel *selection) ask(h *host) nodeAnswer {
+// matchNode returns whether the node passes the tolerations and node affinity, or which of them it fails. The result is cached.
+func (sel *selection) matchNode(h *host) nodeMatch {
 	for len(sel.results) <= h.index {
 		sel.results = append(sel.results, notAsked)
 	}
@@ -64,26 +65,28 @@ func (sel *selection) ask(h *host) nodeAnswer {
 	return sel.results[h.index]
 }
 
-func (s *simulator) ladderOf(r *resident, scheduler bool) *ladder {
+// relaxationPlanOf returns the pod's scheduling attempts, for kube-scheduler if scheduler is true and else for Karpenter. Pods with equal
+// constraints share one cached result.
+func (s *simulator) relaxationPlanOf(r *resident, scheduler bool) *relaxationPlan {
 	own := &r.ladders[0]
 	if scheduler {
 		own = &r.ladders[1]
 	}
 	if *own == nil {
 		if r.rules == "" {
-			r.rules = rulesOf(r.pod)
+			r.rules = constraintsKey(r.pod)
 		}
-		key := ladderKey{r.rules, scheduler}
+		key := relaxationKey{r.rules, scheduler}
 		if s.ladders[key] == nil {
-			s.ladders[key] = s.newLadder(r.pod, scheduler)
+			s.ladders[key] = s.newRelaxationPlan(r.pod, scheduler)
 		}
 		*own = s.ladders[key]
 	}
 	return *own
 }
 
-// rulesOf is a cache key made of all fields that newLadder reads.
-func rulesOf(pod *corev1.Pod) string {
+// constraintsKey returns a cache key made of the pod's namespace and scheduling constraints: all fields that newRelaxationPlan reads.
+func constraintsKey(pod *corev1.Pod) string {
 	spec := corev1.PodSpec{NodeSelector: pod.Spec.NodeSelector, Affinity: pod.Spec.Affinity, Tolerations: pod.Spec.Tolerations,
 		TopologySpreadConstraints: pod.Spec.TopologySpreadConstraints, ResourceClaims: pod.Spec.ResourceClaims}
 	text, err := spec.Marshal()
@@ -100,7 +103,7 @@ func rulesOf(pod *corev1.Pod) string {
 	return string(text)
 }
 
-// constraints are those of a pod that are left at a rung.
+// constraints are the scheduling constraints of a pod that have not been relaxed yet.
 type constraints struct {
 	terms                      []requirement.Set
 	nodePreferences            []corev1.PreferredSchedulingTerm
@@ -114,14 +117,15 @@ type constraints struct {
 // maxRungs bounds the preferences and node selector terms of one pod.
 const maxRungs = 64
 
-func (s *simulator) newLadder(pod *corev1.Pod, scheduler bool) *ladder {
-	l := &ladder{class: s.classOf(pod)}
+// newRelaxationPlan builds the pod's scheduling attempts, each with one more constraint relaxed, and records what cannot be simulated.
+func (s *simulator) newRelaxationPlan(pod *corev1.Pod, scheduler bool) *relaxationPlan {
+	l := &relaxationPlan{class: s.classOf(pod)}
 	c := s.constraintsOf(pod, scheduler)
 	if scheduler {
-		c.toleratePreferred()
+		c.toleratePreferNoSchedule()
 	}
 	for {
-		r := &rung{selection: s.selectionOf(c), groups: slices.Concat(c.required, c.affinities, c.antiAffinities)}
+		r := &schedulingAttempt{selection: s.selectionOf(c), groups: slices.Concat(c.required, c.affinities, c.antiAffinities)}
 		for _, spread := range c.spreads {
 			r.groups = append(r.groups, s.spreadGroup(pod, spread, c, scheduler))
 		}
@@ -146,6 +150,7 @@ func (s *simulator) newLadder(pod *corev1.Pod, scheduler bool) *ladder {
 	return l
 }
 
+// constraintsOf collects the pod's scheduling constraints. It omits preferences for kube-scheduler, and if Karpenter ignores them.
 func (s *simulator) constraintsOf(pod *corev1.Pod, scheduler bool) *constraints {
 	prefers := !scheduler && !s.known.IgnorePreferences
 	c := &constraints{terms: nodeTerms(pod), tolerations: pod.Spec.Tolerations}
@@ -203,20 +208,20 @@ func (s *simulator) relax(c *constraints) bool {
 		last := len(c.spreads) - 1
 		c.spreads[soft] = c.spreads[last]
 		c.spreads = c.spreads[:last]
-	case !c.toleratesPreferred && slices.ContainsFunc(s.templates, (*template).prefersNoPods):
-		c.toleratePreferred()
+	case !c.toleratesPreferred && slices.ContainsFunc(s.templates, (*template).hasPreferNoScheduleTaint):
+		c.toleratePreferNoSchedule()
 	default:
 		return false
 	}
 	return true
 }
 
-func (c *constraints) toleratePreferred() {
+func (c *constraints) toleratePreferNoSchedule() {
 	c.tolerations = append(slices.Clip(c.tolerations), corev1.Toleration{Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectPreferNoSchedule})
 	c.toleratesPreferred = true
 }
 
-// selectionOf returns one selection for all rungs with equal constraints, so that they share its cached results.
+// selectionOf returns the tolerations and node affinity of c. Equal constraints get the same object, so that they share its cached results.
 func (s *simulator) selectionOf(c *constraints) *selection {
 	sel := &selection{tolerations: c.tolerations, required: c.terms[0], asked: c.terms[0]}
 	if len(c.nodePreferences) > 0 {

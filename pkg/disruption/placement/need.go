@@ -69,18 +69,19 @@ type PoolRefusal struct {
 	Key      string
 }
 
-func (t *trial) explainNeed(r *resident, at *rung) *Need {
+// explainNoFit returns the constraints that keep the pod off the remaining nodes, each with its number of nodes, the closest miss first.
+func (t *trial) explainNoFit(r *resident, at *schedulingAttempt) *Need {
 	need := &Need{Pod: r.pod}
-	rules := t.rules(r, at)
+	rules := t.topologyRules(r, at)
 	t.spend(len(t.hosts))
 	for _, h := range t.hosts {
 		if h.leaving || h.gone || h.node.MarkedForDeletion() {
 			continue
 		}
-		if t.looksPast(h, r) {
+		if t.skipsLaunchingHost(h, r) {
 			continue
 		}
-		c := t.constraintOf(h, r, at, rules)
+		c := t.rejectingConstraint(h, r, at, rules)
 		i := slices.IndexFunc(need.All, func(o Constraint) bool { return o.Kind == c.Kind && o.Key == c.Key && o.Preferred == c.Preferred })
 		if i < 0 {
 			need.All = append(need.All, c)
@@ -100,12 +101,13 @@ func (t *trial) explainNeed(r *resident, at *rung) *Need {
 	return need
 }
 
-func (t *trial) constraintOf(h *host, r *resident, at *rung, rules []rule) Constraint {
+// rejectingConstraint returns the first constraint that keeps the pod off a node, with its details.
+func (t *trial) rejectingConstraint(h *host, r *resident, at *schedulingAttempt, rules []topologyRule) Constraint {
 	c := Constraint{Kind: ByUnschedulable, Nodes: 1, Example: h.node}
 	if h.closed {
 		return c
 	}
-	rejection := t.rejects(h, r, at, rules)
+	rejection := t.checkFit(h, r, at, rules)
 	switch c.Kind = rejection.kind; c.Kind {
 	case "":
 		c.Kind = ByUninitialized
@@ -134,11 +136,11 @@ func (t *trial) constraintOf(h *host, r *resident, at *rung, rules []rule) Const
 	return c
 }
 
-// refusals asks every NodePool for a node for the pod alone.
-func (t *trial) refusals(r *resident, at *rung) []PoolRefusal {
+// poolRejections returns why each NodePool that cannot launch a node for the pod alone fails to.
+func (t *trial) poolRejections(r *resident, at *schedulingAttempt) []PoolRefusal {
 	var out []PoolRefusal
 	for _, of := range t.templates {
-		if _, refusal := t.newClaim(of, r, at, t.rules(r, at)); refusal.Kind != "" {
+		if _, refusal := t.newClaim(of, r, at, t.topologyRules(r, at)); refusal.Kind != "" {
 			refusal.NodePool = of.Name
 			out = append(out, refusal)
 		}

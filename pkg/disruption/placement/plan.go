@@ -32,11 +32,11 @@ func (p *Planner) plan(a *Answer, n *disruption.Node, move []*corev1.Pod) {
 			request.pods = append(request.pods, r)
 		}
 	}
-	t := s.try(request)
+	t := s.runTrial(request)
 	if a.Doubts = t.doubts; len(a.Doubts) > 0 {
 		return
 	}
-	if t.deletes() {
+	if t.fitsOnExistingNodes() {
 		a.Moves, a.Outcome = t.moves(), ProbablyRemovable
 		return
 	}
@@ -45,7 +45,7 @@ func (p *Planner) plan(a *Answer, n *disruption.Node, move []*corev1.Pod) {
 	if !ofKarpenter || !slices.ContainsFunc(p.targets, func(t *target) bool { return t.protected }) {
 		return
 	}
-	if t = s.try(request); t.deletes() && len(t.doubts) == 0 {
+	if t = s.runTrial(request); t.fitsOnExistingNodes() && len(t.doubts) == 0 {
 		for _, m := range t.moves() {
 			if s.hostOf[m.To].protected && !slices.Contains(a.Protected, m.To) {
 				a.Protected = append(a.Protected, m.To)

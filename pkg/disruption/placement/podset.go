@@ -19,7 +19,8 @@ type podSet struct {
 	counting []*group
 }
 
-// podSetOf finds the pods once for all terms that select the same.
+// podSetOf returns the pods that an affinity term selects, for a pod in the namespace own. Terms that select the same share one cached
+// result.
 func (s *simulator) podSetOf(own string, term corev1.PodAffinityTerm) *podSet {
 	namespaces := term.Namespaces
 	if len(namespaces) == 0 && term.NamespaceSelector == nil {
@@ -34,7 +35,7 @@ func (s *simulator) podSetOf(own string, term corev1.PodAffinityTerm) *podSet {
 	s.topology.sets[key] = set
 	byLabels, _ := inNamespace.Requirements()
 	set.unsure = slices.ContainsFunc(byLabels, func(r labels.Requirement) bool { return r.Key() != corev1.LabelMetadataName })
-	candidates := s.mayMatch(selector)
+	candidates := s.candidatePods(selector)
 	if !s.spend(len(candidates)) {
 		return set
 	}
@@ -53,7 +54,7 @@ func (s *simulator) podSetOf(own string, term corev1.PodAffinityTerm) *podSet {
 	return set
 }
 
-// selectorOf selects nothing where the selector is absent or invalid.
+// selectorOf parses a label selector. An absent or invalid one selects nothing.
 func selectorOf(selector *metav1.LabelSelector) labels.Selector {
 	parsed, err := metav1.LabelSelectorAsSelector(selector)
 	if err != nil {
@@ -62,8 +63,8 @@ func selectorOf(selector *metav1.LabelSelector) labels.Selector {
 	return parsed
 }
 
-// mayMatch are the pods with the rarest of the labels that the selector asks for.
-func (s *simulator) mayMatch(selector labels.Selector) []*resident {
+// candidatePods returns a superset of the pods that the selector matches: those with the rarest label that it requires.
+func (s *simulator) candidatePods(selector labels.Selector) []*resident {
 	requirements, selectable := selector.Requirements()
 	if !selectable {
 		return nil
@@ -75,7 +76,7 @@ func (s *simulator) mayMatch(selector labels.Selector) []*resident {
 		}
 		var having []*resident
 		for _, value := range r.Values().List() {
-			having = append(having, s.podsWith(r.Key())[value]...)
+			having = append(having, s.podsByLabel(r.Key())[value]...)
 		}
 		if len(having) < len(best) {
 			best = having
@@ -84,8 +85,8 @@ func (s *simulator) mayMatch(selector labels.Selector) []*resident {
 	return best
 }
 
-// podsWith are the pods that have a label, by its value.
-func (s *simulator) podsWith(key string) map[string][]*resident {
+// podsByLabel are the pods that have a label, by its value.
+func (s *simulator) podsByLabel(key string) map[string][]*resident {
 	byValue := s.topology.labelled[key]
 	if byValue == nil && s.spend(len(s.residents)) {
 		byValue = map[string][]*resident{}

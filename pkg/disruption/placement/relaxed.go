@@ -33,28 +33,29 @@ func (p *Planner) Excluding(n *disruption.Node) *Exclusion {
 	own := s.templates[at]
 	defer func() { s.templates[at] = own }()
 	for i, r := range own.Spec.Template.Spec.Requirements {
-		if s.templates[at] = s.widened(own, i); s.templates[at] == nil {
+		if s.templates[at] = s.withoutSizeRequirement(own, i); s.templates[at] == nil {
 			continue
 		}
-		v, _ := s.decide([]*host{h}, false)
+		v, _ := s.computeConsolidation([]*host{h}, false)
 		if v.Decision != Replace || v.Replacement.NodePool != own.Name {
 			continue
 		}
-		if value, has := v.Replacement.option.labels[requirement.Stable(r.Key)]; has && !requirement.Of(r.NodeSelectorRequirement).Allows(value) {
+		if value, has := v.Replacement.option.labels[requirement.NormalizeLabel(r.Key)]; has && !requirement.Of(r.NodeSelectorRequirement).Allows(value) {
 			return &Exclusion{i, value, v.Replacement, v.Saving}
 		}
 	}
 	return nil
 }
 
-// widened is the template without one of its requirements; nil unless that is about size.
-func (s *simulator) widened(of *template, index int) *template {
+// withoutSizeRequirement returns the NodePool's template without the requirement at index, or nil unless that restricts the instance size.
+// A list of instance types is widened to their families.
+func (s *simulator) withoutSizeRequirement(of *template, index int) *template {
 	if wider, known := of.wider[index]; known {
 		return wider
 	}
 	requirements := of.Spec.Template.Spec.Requirements
 	r := requirements[index]
-	key, allowed := requirement.Stable(r.Key), requirement.Set{}
+	key, allowed := requirement.NormalizeLabel(r.Key), requirement.Set{}
 	_, name, _ := strings.Cut(key, "/")
 	switch {
 	case key == corev1.LabelInstanceTypeStable && r.Operator == corev1.NodeSelectorOpIn:
@@ -69,7 +70,7 @@ func (s *simulator) widened(of *template, index int) *template {
 		return nil
 	}
 	for i, other := range requirements {
-		if i != index && requirement.Stable(other.Key) == key {
+		if i != index && requirement.NormalizeLabel(other.Key) == key {
 			allowed.Add(key, requirement.Of(other.NodeSelectorRequirement))
 		}
 	}
@@ -91,8 +92,8 @@ func (p *Planner) AfterTimers(n *disruption.Node) (destinations []*disruption.No
 	if h == nil {
 		return nil, nil
 	}
-	t := s.try(trialRequest{leaving: []*host{h}, pods: s.standingOf(h).pods, explain: true})
-	if !t.deletes() || len(t.doubts) > 0 {
+	t := s.runTrial(trialRequest{leaving: []*host{h}, pods: s.candidateStateOf(h).pods, explain: true})
+	if !t.fitsOnExistingNodes() || len(t.doubts) > 0 {
 		return nil, t.need
 	}
 	for _, m := range t.moves() {

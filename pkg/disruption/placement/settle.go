@@ -80,10 +80,12 @@ const (
 	settleEffortPerNode = 600_000
 )
 
-// Settle repeats Karpenter's methods in its order until none finds anything to do. The planner is not changed.
+// Settle simulates the autoscalers, with Karpenter's disruption methods in its order, until nothing is left to do. The planner is not
+// changed.
 func (p *Planner) Settle() *Settlement { return p.SettleVariant(p.cluster, p.known) }
 
-// SettleVariant settles a variant of the cluster, as [Planner.With] takes it.
+// SettleVariant simulates the autoscalers on an edited copy of the cluster until nothing is left to do. See [Planner.With] for the
+// arguments.
 func (p *Planner) SettleVariant(cluster *disruption.Cluster, known Known) *Settlement {
 	return p.settle(cluster, known, max(maxSettleEffort, settleEffortPerNode*len(cluster.Nodes)))
 }
@@ -91,18 +93,19 @@ func (p *Planner) SettleVariant(cluster *disruption.Cluster, known Known) *Settl
 // SettleWithin is [Planner.Settle] with a lower limit of work, in the unit of [Settlement.Effort].
 func (p *Planner) SettleWithin(effort int) *Settlement { return p.settle(p.cluster, p.known, effort) }
 
+// settle simulates the autoscalers on the cluster until nothing is left to do, or the effort reaches limit.
 func (p *Planner) settle(cluster *disruption.Cluster, known Known, limit int) *Settlement {
-	return p.settler(cluster, known, limit).first()
+	return p.newSettler(cluster, known, limit).firstRun()
 }
 
-func (p *Planner) settler(cluster *disruption.Cluster, known Known, limit int) *settler {
-	s := &settler{simulator: p.With(cluster, known).simulator(), limit: limit, tried: map[*host]*standing{}, stuck: map[*host]bool{}}
-	s.before, s.groups = s.sizes(), s.readGroups()
+func (p *Planner) newSettler(cluster *disruption.Cluster, known Known, limit int) *settler {
+	s := &settler{simulator: p.With(cluster, known).simulator(), limit: limit, tried: map[*host]*candidateState{}, stuck: map[*host]bool{}}
+	s.before, s.groups = s.poolSizes(), s.readGroups()
 	return s
 }
 
-// first is the run that also pays for the preparation.
-func (s *settler) first() *Settlement {
+// firstRun runs the simulation, and adds the one-time cost of its setup to the reported effort.
+func (s *settler) firstRun() *Settlement {
 	out := s.run()
 	out.Effort += prepareEffort * len(s.residents)
 	return out
@@ -121,6 +124,7 @@ func (s *Settlement) Continue(at time.Time) *Settlement {
 	return s.sim.run()
 }
 
+// run schedules the pending pods, then repeats both autoscalers' passes until nothing is left to do or the effort is spent.
 func (s *settler) run() *Settlement {
 	s.effort = s.limit
 	out := &Settlement{sim: s, Doubts: s.unread(true)}
@@ -132,12 +136,12 @@ func (s *settler) run() *Settlement {
 	}
 	if out.Simulated = len(out.Doubts) == 0; out.Simulated {
 		s.provision()
-		for s.effort > 0 && (s.pass() || s.scaleDown()) {
+		for s.effort > 0 && (s.runDisruptionPass() || s.scaleDown()) {
 		}
 		out.Commands, out.Doubts, out.Bounded = slices.Clip(s.commands), s.doubts, s.effort <= 0
 		out.Pending, out.LeftOut = s.pending, s.leftOut
 	}
-	settled := s.sizes()
+	settled := s.poolSizes()
 	for _, of := range s.pools {
 		out.Pools = append(out.Pools, PoolSizes{of.Name, s.before[of], settled[of]})
 	}
@@ -157,7 +161,7 @@ func (s *Settlement) Verdicts() []*Verdict {
 		if h.gone || !h.node.Managed() {
 			continue
 		}
-		v := s.sim.blocked(h)
+		v := s.sim.blockersVerdict(h)
 		if len(v.Blockers) == 0 && !v.NoBudget {
 			v = s.sim.verdict(h)
 		}
@@ -166,6 +170,7 @@ func (s *Settlement) Verdicts() []*Verdict {
 	return out
 }
 
+// verdictEffort returns the effort budget for the verdicts on the nodes that remain after the simulation.
 func (s *settler) verdictEffort() int { return max(maxEffort, s.limit/3) }
 
 // Used is what counts for the limits of a NodePool once the cluster has settled.
@@ -190,12 +195,13 @@ func (s *Settlement) LacksInstanceTypes(nodePool string) bool {
 	})
 }
 
+// settler executes the autoscalers' commands on a simulated cluster until nothing is left to do.
 type settler struct {
 	*simulator
 	limit    int // of effort
 	before   map[*pool]Size
 	groups   []*nodeGroup
-	podRules map[*host]*podRules
+	podRules map[*host]*podEvaluation
 	commands []Command
 	doubts   []Doubt // of the last pass, and of provisioning
 	pending  []*corev1.Pod
@@ -204,15 +210,15 @@ type settler struct {
 	lasting []Doubt
 	// tried are the candidates that single-node consolidation left, with the pods that they had. In a large cluster they are tried again
 	// only when nothing else is left to do: removing other nodes seldom makes room for their pods.
-	tried map[*host]*standing
+	tried map[*host]*candidateState
 	// batch is the one that multi-node consolidation left last, skipped for the same reason.
-	batch []*standing
+	batch []*candidateState
 }
 
 // largeCluster is the number of nodes from which candidates that already failed are postponed.
 const largeCluster = 100
 
-func (s *settler) sizes() map[*pool]Size {
+func (s *settler) poolSizes() map[*pool]Size {
 	members := map[*pool][]*host{}
 	for _, h := range s.hosts {
 		if h.pool != nil && h.node.Managed() {
@@ -226,7 +232,7 @@ func (s *settler) sizes() map[*pool]Size {
 	return out
 }
 
-// sizeOf counts the hosts that are left.
+// sizeOf returns the number, CPUs and cost of the hosts that have not been removed.
 func (s *settler) sizeOf(hosts []*host) (size Size) {
 	for _, h := range hosts {
 		if h.gone {

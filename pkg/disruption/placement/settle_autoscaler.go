@@ -41,15 +41,15 @@ func (s *Settlement) GroupVerdicts() (out []*GroupVerdict) {
 	for _, g := range s.sim.groups {
 		for _, h := range g.hosts {
 			if !h.gone {
-				out = append(out, s.sim.explain(&g.NodeGroup, h))
+				out = append(out, s.sim.groupVerdict(&g.NodeGroup, h))
 			}
 		}
 	}
 	return out
 }
 
-// member is a host of a node group.
-type member struct {
+// groupMember is a host of a node group.
+type groupMember struct {
 	*host
 	group *nodeGroup
 }
@@ -62,19 +62,19 @@ func (s *settler) scaleDown() (removed bool) {
 			break
 		}
 		// The pods of the nodes before it may have landed here.
-		if v := s.applyRules(&m.group.NodeGroup, m.host); len(v.Bars)+len(v.Holds) > 0 {
+		if v := s.checkEligibility(&m.group.NodeGroup, m.host); len(v.Bars)+len(v.Holds) > 0 {
 			continue
 		}
 		request := s.drainRequest(&m.group.NodeGroup, m.host)
 		request.scored = true
-		t := s.try(request)
-		if request.scored = false; !t.deletes() {
-			t = s.try(request)
+		t := s.runTrial(request)
+		if request.scored = false; !t.fitsOnExistingNodes() {
+			t = s.runTrial(request)
 		}
-		if s.note(t.doubts); !t.deletes() || len(t.doubts) > 0 {
+		if s.addDoubts(t.doubts); !t.fitsOnExistingNodes() || len(t.doubts) > 0 {
 			continue
 		}
-		if !beingRemoved(m.host) {
+		if !isBeingRemoved(m.host) {
 			m.group.Removable--
 		}
 		s.execute(ScaleDown, t.leaving, t)
@@ -84,33 +84,33 @@ func (s *settler) scaleDown() (removed bool) {
 }
 
 // candidates are the hosts that no rule blocks, in the autoscaler's order: empty ones, then those that it has marked before.
-func (s *settler) candidates() (out []member) {
+func (s *settler) candidates() (out []groupMember) {
 	for _, g := range s.groups {
 		for _, h := range g.hosts {
 			if h.gone || s.effort <= 0 {
 				continue
 			}
-			if v := s.applyRules(&g.NodeGroup, h); len(v.Bars)+len(v.Holds) == 0 {
-				out = append(out, member{h, g})
+			if v := s.checkEligibility(&g.NodeGroup, h); len(v.Bars)+len(v.Holds) == 0 {
+				out = append(out, groupMember{h, g})
 			}
 		}
 	}
-	rank := func(m member) int {
+	rank := func(m groupMember) int {
 		switch {
 		case len(s.podRules[m.host].moving) == 0:
 			return 0
-		case m.unneeded || isCandidate(m.host):
+		case m.unneeded || hasDeletionCandidateTaint(m.host):
 			return 1
 		}
 		return 2
 	}
-	slices.SortStableFunc(out, func(a, b member) int { return cmp.Or(rank(a)-rank(b), len(a.residents)-len(b.residents)) })
+	slices.SortStableFunc(out, func(a, b groupMember) int { return cmp.Or(rank(a)-rank(b), len(a.residents)-len(b.residents)) })
 	return out
 }
 
-// markUnneeded finds the candidates that can all go together, as core/scaledown/planner does: each one's pods take their place, and
-// their share of a PodDisruptionBudget, before the next is tried. It leaves the pods where they were.
-func (s *settler) markUnneeded() (unneeded []member) {
+// markUnneeded marks and returns the candidates that Cluster Autoscaler can remove together, as core/scaledown/planner does: the pods of
+// each use up capacity and PodDisruptionBudgets before the next is tried. It then puts the pods back.
+func (s *settler) markUnneeded() (unneeded []groupMember) {
 	candidates := s.candidates()
 	for _, h := range s.hosts {
 		h.unneeded = false
@@ -130,8 +130,8 @@ func (s *settler) markUnneeded() (unneeded []member) {
 		}) {
 			continue
 		}
-		t := s.try(request)
-		if s.note(t.doubts); !t.deletes() || len(t.doubts) > 0 {
+		t := s.runTrial(request)
+		if s.addDoubts(t.doubts); !t.fitsOnExistingNodes() || len(t.doubts) > 0 {
 			continue
 		}
 		for _, pdb := range pdbs {
@@ -145,8 +145,8 @@ func (s *settler) markUnneeded() (unneeded []member) {
 			}
 		}
 		m.gone, m.unneeded, unneeded = true, true, append(unneeded, m)
-		s.updateRoom(m.host)
-		undo = append(undo, func() { m.gone = false; s.updateRoom(m.host) })
+		s.updateFreeResources(m.host)
+		undo = append(undo, func() { m.gone = false; s.updateFreeResources(m.host) })
 	}
 	for _, step := range slices.Backward(undo) {
 		step()
@@ -157,9 +157,9 @@ func (s *settler) markUnneeded() (unneeded []member) {
 // scoreEffort is how many hosts are scored for one unit of effort.
 const scoreEffort = 4
 
-// bestHost follows the two scores of kube-scheduler that decide over scale-down: it avoids the candidate taint, and then takes the
-// least allocated host.
-func (t *trial) bestHost(r *resident, at *rung, rules []rule) (best *host) {
+// bestHost returns the fitting node that kube-scheduler would prefer, or nil. It uses the two scores that matter for scale-down: avoiding
+// the deletion candidate taint, and then least allocated.
+func (t *trial) bestHost(r *resident, at *schedulingAttempt, rules []topologyRule) (best *host) {
 	cpu, memory := r.need.most.at(t.cpu), r.need.most.at(t.memory)
 	t.effort -= len(t.room) / scoreEffort
 	var highest float64
@@ -175,7 +175,7 @@ func (t *trial) bestHost(r *resident, at *rung, rules []rule) (best *host) {
 		if best != nil && score <= highest {
 			continue
 		}
-		if t.effort--; t.rejects(h, r, at, rules).kind == "" {
+		if t.effort--; t.checkFit(h, r, at, rules).kind == "" {
 			best, highest = h, score
 		}
 	}

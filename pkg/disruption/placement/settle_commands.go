@@ -71,7 +71,7 @@ func (s *settler) remove(h *host) {
 	if h.gone = true; h.pool != nil {
 		h.pool.used.subtract(h.capacity)
 	}
-	s.updateRoom(h)
+	s.updateFreeResources(h)
 }
 
 // launch adds a node that is ready, with its DaemonSets.
@@ -98,6 +98,7 @@ func (s *settler) launch(r *Replacement) *host {
 	return s.addLaunched(t, r.option.capacity)
 }
 
+// addLaunched adds a newly launched node to the simulation, to its NodePool's usage and to the topology indexes.
 func (s *settler) addLaunched(t *target, capacity vector) *host {
 	h := s.addHost(t)
 	h.launched, h.capacity = true, capacity

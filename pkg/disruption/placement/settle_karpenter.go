@@ -14,11 +14,11 @@ import (
 // budgets.
 func (s *settler) provision() {
 	command := Command{Step: Provisioning}
-	alone := s.autoscalerAlone()
-	t := s.try(trialRequest{maxNewNodes: anyNumber, scheduler: alone, autoscaler: alone, scored: alone})
+	alone := s.hasOnlyClusterAutoscaler()
+	t := s.runTrial(trialRequest{maxNewNodes: anyNumber, scheduler: alone, autoscaler: alone, scored: alone})
 	launched := map[*claim]*host{}
 	for _, c := range t.claims {
-		r := launchable(c)
+		r := cheapestLaunch(c)
 		if r == nil {
 			s.lasting = addDoubt(s.lasting, c.pods[0].pod, DoubtOthers)
 			continue
@@ -50,21 +50,21 @@ func (s *settler) provision() {
 	}
 }
 
-// launchable is the cheapest node for a claim, nil where too little is known of its instance types.
-func launchable(c *claim) *Replacement {
-	m, keys := marketOf(c.labels), slices.Collect(maps.Keys(c.labels))
-	return cheapestOf(filter(c.options, func(o *option) bool { return doubtOf(o, c, keys, m) == "" }), c, m)
+// cheapestLaunch is the cheapest node for a claim, nil where too little is known of its instance types.
+func cheapestLaunch(c *claim) *Replacement {
+	m, keys := offeringFilterOf(c.labels), slices.Collect(maps.Keys(c.labels))
+	return cheapestReplacement(filterOptions(c.options, func(o *instanceOption) bool { return missingTypeData(o, c, keys, m) == "" }), c, m)
 }
 
-// drift replaces the node that drifted first, by as many nodes as its pods need and at any price
-// (pkg/controllers/disruption/drift.go).
-func (s *settler) drift() bool {
+// replaceDriftedNode replaces one drifted node with as many nodes as its pods need, at any price, and reports whether it did. Empty nodes
+// come first, then the earliest to drift (pkg/controllers/disruption/drift.go).
+func (s *settler) replaceDriftedNode() bool {
 	var hosts []*host
 	for _, h := range s.hosts {
 		if !h.isDriftCandidate() || s.stuck[h] {
 			continue
 		}
-		if s.standingOf(h); s.ledgers()[h.pool].allowed[karpenter.Drifted] > 0 && !slices.ContainsFunc(h.held, func(b disruption.Blocker) bool { return !b.Forgiven }) {
+		if s.candidateStateOf(h); s.poolBudgets()[h.pool].allowed[karpenter.Drifted] > 0 && !slices.ContainsFunc(h.held, func(b disruption.Blocker) bool { return !b.Forgiven }) {
 			hosts = append(hosts, h)
 		}
 	}
@@ -75,10 +75,10 @@ func (s *settler) drift() bool {
 		return cmp.Or(min(len(a.standing.pods), 1)-min(len(b.standing.pods), 1), since(a).Compare(since(b)))
 	})
 	for _, h := range hosts {
-		t := s.try(trialRequest{leaving: []*host{h}, pods: h.standing.pods, maxNewNodes: anyNumber})
+		t := s.runTrial(trialRequest{leaving: []*host{h}, pods: h.standing.pods, maxNewNodes: anyNumber})
 		var replacements []*Replacement
 		for _, c := range t.claims {
-			replacements = append(replacements, launchable(c))
+			replacements = append(replacements, cheapestLaunch(c))
 		}
 		if slices.Contains(replacements, nil) {
 			t.doubts = addDoubt(t.doubts, nil, DoubtPrices)
@@ -88,7 +88,7 @@ func (s *settler) drift() bool {
 			return true
 		}
 		s.stuck[h] = true
-		s.note(t.doubts)
+		s.addDoubts(t.doubts)
 	}
 	return false
 }
@@ -101,29 +101,30 @@ func (h *host) isDriftCandidate() bool {
 	return h.node.NodeClaim.IsTrue(karpenter.ConditionDrifted) && !h.pool.IsStatic()
 }
 
-func (s *settler) note(doubts []Doubt) {
+func (s *settler) addDoubts(doubts []Doubt) {
 	for _, d := range doubts {
 		s.doubts = addDoubt(s.doubts, d.Pod, d.Why)
 	}
 }
 
-// retry makes the candidates that failed eligible again.
-func (s *settler) retry() {
+// resetFailedCandidates makes the candidates that failed eligible again.
+func (s *settler) resetFailedCandidates() {
 	clear(s.tried)
 	clear(s.stuck)
 	s.batch = nil
 }
 
-// pass carries out the command of the first method that has one, and reports whether another pass may find more.
-func (s *settler) pass() bool {
+// runDisruptionPass executes the command of the first of Karpenter's disruption methods that has one, and reports whether another pass may
+// find more.
+func (s *settler) runDisruptionPass() bool {
 	s.doubts = slices.Clone(s.lasting)
 	var empty, occupied []*host
 	for _, h := range s.hosts {
 		if h.gone || h.pool == nil {
 			continue
 		}
-		switch standing := s.standingOf(h); {
-		case len(standing.blockers) > 0, s.ledgers()[h.pool].allowed[standing.reason()] == 0:
+		switch standing := s.candidateStateOf(h); {
+		case len(standing.blockers) > 0, s.poolBudgets()[h.pool].allowed[standing.reason()] == 0:
 		case standing.empty:
 			empty = append(empty, h)
 		default:
@@ -131,32 +132,34 @@ func (s *settler) pass() bool {
 		}
 	}
 	if len(empty) > 0 {
-		s.execute(Emptiness, s.withinBudgets(inOrder(empty), karpenter.Empty), nil)
+		s.execute(Emptiness, s.withinBudgets(sortCandidates(empty), karpenter.Empty), nil)
 		return true
 	}
 	if len(s.hosts) < largeCluster {
-		s.retry()
+		s.resetFailedCandidates()
 	}
 	postponed := len(s.tried)+len(s.stuck) > 0 || s.batch != nil
 	s.spend(queueEffort * len(occupied))
-	if occupied = inOrder(occupied); s.drift() || s.multiNode(occupied) || s.singleNode(occupied) {
+	if occupied = sortCandidates(occupied); s.replaceDriftedNode() || s.consolidateMultiNode(occupied) || s.consolidateSingleNode(occupied) {
 		return true
 	}
-	s.retry()
+	s.resetFailedCandidates()
 	return postponed
 }
 
-// inOrder sorts candidates whose standing is known. Karpenter breaks ties at random, and this by name.
-func inOrder(hosts []*host) []*host {
+// sortCandidates sorts hosts in place into the order in which Karpenter tries them. Their candidate state must be computed already. Ties,
+// which Karpenter breaks at random, are broken by name.
+func sortCandidates(hosts []*host) []*host {
 	slices.SortFunc(hosts, func(a, b *host) int { return cmp.Or(cmp.Compare(a.standing.order, b.standing.order), a.index-b.index) })
 	return hosts
 }
 
+// withinBudgets returns the first hosts of each NodePool, as many as its disruption budgets allow for the reason.
 func (s *settler) withinBudgets(hosts []*host, reason karpenter.Reason) []*host {
 	var out []*host
 	taken := map[*pool]int{}
 	for _, h := range hosts {
-		if taken[h.pool] < s.ledgers()[h.pool].allowed[reason] {
+		if taken[h.pool] < s.poolBudgets()[h.pool].allowed[reason] {
 			taken[h.pool]++
 			out = append(out, h)
 		}
@@ -167,15 +170,15 @@ func (s *settler) withinBudgets(hosts []*host, reason karpenter.Reason) []*host 
 // maxMultiNodeCandidates is how many nodes multi-node consolidation looks at.
 const maxMultiNodeCandidates = 101
 
-// multiNode finds by binary search the longest prefix of the candidates that at most one node can replace
-// (pkg/controllers/disruption/multinodeconsolidation.go).
-func (s *settler) multiNode(candidates []*host) bool {
+// consolidateMultiNode consolidates the longest prefix of the candidates that at most one node can replace, found by binary search, and
+// reports whether there was one (pkg/controllers/disruption/multinodeconsolidation.go).
+func (s *settler) consolidateMultiNode(candidates []*host) bool {
 	hosts := s.withinBudgets(candidates, karpenter.Underutilized)
 	hosts = hosts[:min(len(hosts), maxMultiNodeCandidates)]
 	if len(hosts) < 2 {
 		return false
 	}
-	first := []*standing{hosts[0].standing, hosts[1].standing}
+	first := []*candidateState{hosts[0].standing, hosts[1].standing}
 	if slices.Equal(s.batch, first) {
 		return false
 	}
@@ -183,7 +186,7 @@ func (s *settler) multiNode(candidates []*host) bool {
 	var plan *trial
 	for low, high := 1, len(hosts)-1; low <= high; {
 		last := (low + high) / 2
-		if v, t := s.decide(hosts[:last+1], false); v.Decision == Delete || v.Decision == Replace {
+		if v, t := s.computeConsolidation(hosts[:last+1], false); v.Decision == Delete || v.Decision == Replace {
 			best, plan, low = v, t, last+1
 		} else {
 			high = last - 1
@@ -197,8 +200,9 @@ func (s *settler) multiNode(candidates []*host) bool {
 	return true
 }
 
-// singleNode takes the NodePools in turns (pkg/controllers/disruption/singlenodeconsolidation.go).
-func (s *settler) singleNode(candidates []*host) bool {
+// consolidateSingleNode deletes or replaces the first candidate that allows it, taking the NodePools in turns, and reports whether there
+// was one (pkg/controllers/disruption/singlenodeconsolidation.go).
+func (s *settler) consolidateSingleNode(candidates []*host) bool {
 	var turns [][]*host
 	seen := map[*pool]int{}
 	for _, h := range candidates {
@@ -212,13 +216,13 @@ func (s *settler) singleNode(candidates []*host) bool {
 		if s.tried[h] == h.standing {
 			continue
 		}
-		v, t := s.decide([]*host{h}, false)
+		v, t := s.computeConsolidation([]*host{h}, false)
 		if v.Decision == Delete || v.Decision == Replace {
 			s.execute(SingleNode, t.leaving, t, v.Replacement)
 			return true
 		}
 		s.tried[h] = h.standing
-		s.note(v.Doubts)
+		s.addDoubts(v.Doubts)
 	}
 	return false
 }

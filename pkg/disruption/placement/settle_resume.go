@@ -10,17 +10,17 @@ import (
 // includes the receiver's commands. The variant may edit pods, nodes and NodePools, and append pending pods; one that differs in more is
 // settled from the start. The receiver is not changed.
 func (s *Settlement) Resume(cluster *disruption.Cluster, known Known) *Settlement {
-	next := s.sim.settler(cluster, known, s.sim.limit)
-	if next.matches(s.sim) {
+	next := s.sim.newSettler(cluster, known, s.sim.limit)
+	if next.canResumeFrom(s.sim) {
 		next.copyHosts(s.sim)
-		next.copyResidents(s.sim)
+		next.copyPodPlacements(s.sim)
 		next.commands = slices.Clip(s.sim.commands)
 	}
-	return next.first()
+	return next.firstRun()
 }
 
-// matches reports whether the hosts, pods and node groups of a new settler have the indexes of those of an old one.
-func (s *settler) matches(old *settler) bool {
+// canResumeFrom reports whether the hosts, pods and node groups of a new settler have the indexes of those of an old one.
+func (s *settler) canResumeFrom(old *settler) bool {
 	if len(old.hosts) < len(s.hosts) || len(s.residents) < len(old.residents) {
 		return false
 	}
@@ -34,6 +34,7 @@ func (s *settler) matches(old *settler) bool {
 		})
 }
 
+// copyHosts repeats in s the node launches and removals of an earlier simulation.
 func (s *settler) copyHosts(old *settler) {
 	for _, was := range old.hosts[len(s.hosts):] {
 		s.addLaunched(was.target, was.capacity)
@@ -49,7 +50,8 @@ func (s *settler) copyHosts(old *settler) {
 	}
 }
 
-func (s *settler) copyResidents(old *settler) {
+// copyPodPlacements moves each pod to the node that it had at the end of an earlier simulation.
+func (s *settler) copyPodPlacements(old *settler) {
 	for i, was := range old.hosts {
 		h := s.hosts[i]
 		for _, arrived := range was.residents[len(h.residents):] {

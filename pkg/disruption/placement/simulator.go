@@ -20,23 +20,23 @@ type simulator struct {
 	hosts  []*host
 	hostOf map[*disruption.Node]*host
 	// room is by the index of a host, and negative for one that takes no pods now. Most hosts fail a pod by it alone.
-	room     []room
+	room     []freeResources
 	starting []*host // not initialized: tried last
 
 	residents []*resident
 	waiting   []*resident // pending pods and those of nodes that are being deleted: part of every trial
 	leftOut   []Doubt     // the pending pods that are not among them
 
-	ladders     map[ladderKey]*ladder
+	ladders     map[relaxationKey]*relaxationPlan
 	selections  map[string]*selection
 	topology    topology
 	catalog     []*instanceType
-	templates   []*template       // by weight
-	ledgerCache map[*pool]*ledger // nil: see ledgers
+	templates   []*template           // by weight
+	ledgerCache map[*pool]*poolBudget // nil: see ledgers
 	trials      int
 }
 
-type room struct{ cpu, memory int64 }
+type freeResources struct{ cpu, memory int64 }
 
 // host is a node in the simulation.
 type host struct {
@@ -57,7 +57,7 @@ type host struct {
 	// unneeded: Cluster Autoscaler has marked it as a candidate, so that kube-scheduler prefers other hosts.
 	unneeded bool
 
-	standing *standing // nil: not asked for since its pods changed
+	standing *candidateState // nil: not asked for since its pods changed
 	// held are the blockers of the node and its pods, which consolidation never moves; nil until heldKnown.
 	held      []disruption.Blocker
 	heldKnown bool
@@ -74,22 +74,23 @@ type resident struct {
 	index         int  // in simulator.residents
 	storage       storage
 
-	ladders    [2]*ladder // for Karpenter and for kube-scheduler
+	ladders    [2]*relaxationPlan // for Karpenter and for kube-scheduler
 	selectedBy []*podSet
 	repelledBy []*group // the required anti-affinities of other pods that select it
 	repels     []*group // its own
 
 	// trial is the last one in which it moved, and to where that put it.
 	trial int
-	to    spot
+	to    podLocation
 }
 
+// simulator returns the simulation state of the planner's nodes, pods and instance types, and builds it on first use.
 func (p *Planner) simulator() *simulator {
 	if p.sim != nil {
 		return p.sim
 	}
 	s := &simulator{Planner: p, cpu: p.resource(corev1.ResourceCPU), memory: p.resource(corev1.ResourceMemory),
-		hostOf: map[*disruption.Node]*host{}, ladders: map[ladderKey]*ladder{}, selections: map[string]*selection{}}
+		hostOf: map[*disruption.Node]*host{}, ladders: map[relaxationKey]*relaxationPlan{}, selections: map[string]*selection{}}
 	p.sim = s
 	for _, t := range p.targets {
 		s.addHost(t)
@@ -104,9 +105,9 @@ func (p *Planner) simulator() *simulator {
 		}
 	}
 	for _, pod := range p.known.Pending {
-		if disruption.IsReschedulable(pod) && len(pod.Spec.SchedulingGates) == 0 && !p.expendable(pod) {
+		if disruption.IsReschedulable(pod) && len(pod.Spec.SchedulingGates) == 0 && !p.isExpendable(pod) {
 			// Karpenter leaves out a pending pod whose claims are not usable, or that claims devices.
-			r := s.addResident(pod, nil)
+			r := s.addPod(pod, nil)
 			switch {
 			case len(pod.Spec.ResourceClaims) > 0:
 				s.leftOut = append(s.leftOut, Doubt{pod, DoubtDevices})
@@ -117,7 +118,7 @@ func (p *Planner) simulator() *simulator {
 			}
 		}
 	}
-	s.rankResidents()
+	s.rankPods()
 	s.catalog = s.readCatalog()
 	s.templates = s.readTemplates()
 	s.readAntiAffinities()
@@ -141,8 +142,8 @@ func (s *simulator) addHost(t *target) *host {
 	}
 	h.closed = n.MarkedForDeletion() || h.hasUnreliableData() || h.isUnschedulable()
 	for _, pod := range n.Pods {
-		if !isTerminal(pod) && !s.expendable(pod) {
-			r := s.addResident(pod, h)
+		if !isTerminal(pod) && !s.isExpendable(pod) {
+			r := s.addPod(pod, h)
 			h.residents = append(h.residents, r)
 			h.attached += r.storage.attached
 		}
@@ -150,8 +151,8 @@ func (s *simulator) addHost(t *target) *host {
 	if !t.initialized && !h.closed {
 		s.starting = append(s.starting, h)
 	}
-	s.hosts, s.room, s.hostOf[n] = append(s.hosts, h), append(s.room, room{}), h
-	s.updateRoom(h)
+	s.hosts, s.room, s.hostOf[n] = append(s.hosts, h), append(s.room, freeResources{}), h
+	s.updateFreeResources(h)
 	return h
 }
 
@@ -170,14 +171,16 @@ func (h *host) isUnschedulable() bool {
 	return h.node.Node.Spec.Unschedulable || (notReady && !h.rebooting)
 }
 
-func (s *simulator) addResident(pod *corev1.Pod, on *host) *resident {
+// addPod registers a pod in the simulation. on is its node, or nil if it is pending.
+func (s *simulator) addPod(pod *corev1.Pod, on *host) *resident {
 	r := &resident{pod: pod, facts: s.factsOf(pod), on: on, index: len(s.residents), reschedulable: disruption.IsReschedulable(pod), storage: s.volumes.storageOf(pod)}
 	s.residents = append(s.residents, r)
 	return r
 }
 
-// rankResidents puts the largest first (pkg/controllers/provisioning/scheduling/queue.go).
-func (s *simulator) rankResidents() {
+// rankPods gives each pod its position in the scheduling queue, the largest requests first, and fills s.waiting in that order
+// (pkg/controllers/provisioning/scheduling/queue.go).
+func (s *simulator) rankPods() {
 	sorted := slices.Clone(s.residents)
 	for i, r := range sorted {
 		r.rank = i
@@ -195,31 +198,34 @@ func (s *simulator) rankResidents() {
 	}
 }
 
-func (s *simulator) updateRoom(h *host) {
+// updateFreeResources refreshes the cached free CPU and memory of a host. They are negative if it accepts no pods now.
+func (s *simulator) updateFreeResources(h *host) {
 	takesPods := !h.closed && !h.leaving && !h.gone
 	if !takesPods || !h.initialized {
-		s.room[h.index] = room{-1, -1}
+		s.room[h.index] = freeResources{-1, -1}
 		return
 	}
-	s.room[h.index] = room{h.spare.at(s.cpu), h.spare.at(s.memory)}
+	s.room[h.index] = freeResources{h.spare.at(s.cpu), h.spare.at(s.memory)}
 }
 
-// occupy allocates a pod's resources on the host, and release reverts the last allocation.
+// occupy allocates a pod's requests, host ports and volumes on the host.
 func (s *simulator) occupy(h *host, r *resident) {
 	h.spare.subtract(r.need.most)
 	h.taken = append(h.taken, r.ports...)
 	h.attached += r.storage.attached
-	s.updateRoom(h)
+	s.updateFreeResources(h)
 }
 
+// release frees a pod's requests, host ports and volumes on the host. The pod must be the last one that was allocated there.
 func (s *simulator) release(h *host, r *resident) {
 	h.spare.addAll(r.need.most)
 	h.taken = h.taken[:len(h.taken)-len(r.ports)]
 	h.attached -= r.storage.attached
-	s.updateRoom(h)
+	s.updateFreeResources(h)
 }
 
-// taints are those that Karpenter counts: not those that a node loses once it has started (pkg/controllers/state/statenode.go:Taints).
+// taints returns the node's taints as Karpenter counts them, without those that a starting node will lose
+// (pkg/controllers/state/statenode.go:Taints).
 func (t *target) taints() []corev1.Taint {
 	n := t.node
 	var taints []corev1.Taint

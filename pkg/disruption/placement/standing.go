@@ -8,8 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
 
-// standing is a host's state as a disruption candidate, with its current pods.
-type standing struct {
+// candidateState is a host's state as a disruption candidate, with its current pods.
+type candidateState struct {
 	blockers []disruption.Blocker
 	pods     []*resident // those that have to move
 	empty    bool
@@ -19,7 +19,7 @@ type standing struct {
 	order    float64 // candidates are tried in ascending order
 }
 
-func (s *standing) reason() karpenter.Reason {
+func (s *candidateState) reason() karpenter.Reason {
 	if s.empty {
 		return karpenter.Empty
 	}
@@ -29,13 +29,14 @@ func (s *standing) reason() karpenter.Reason {
 // coreHour orders nodes without a price by their size; no saving is computed from it.
 const coreHour = 0.04
 
-func (s *simulator) standingOf(h *host) *standing {
+// candidateStateOf returns a host's blockers, pods to move, price and disruption cost. The result is cached until its pods change.
+func (s *simulator) candidateStateOf(h *host) *candidateState {
 	if h.standing != nil {
 		return h.standing
 	}
 	rules, node := s.cluster.Rules, *h.node
 	node.Pods = nil
-	out := &standing{}
+	out := &candidateState{}
 	for _, r := range h.residents {
 		if node.Pods = append(node.Pods, r.pod); r.reschedulable {
 			out.pods = append(out.pods, r)
@@ -56,15 +57,15 @@ func (s *simulator) standingOf(h *host) *standing {
 	}
 	out.blockers = slices.Clip(h.held)
 	if h.pool != nil && node.Managed() {
-		out.blockers = append(out.blockers, s.filtered(h, out)...)
+		out.blockers = append(out.blockers, s.methodBlockers(h, out)...)
 	}
 	h.standing = out
 	return out
 }
 
-// filtered returns why the applicable disruption method skips the host. It uses the timer and not the condition Consolidatable, which would
+// methodBlockers returns why the applicable disruption method skips the host. It uses the timer and not the condition Consolidatable, which would
 // not reflect an edit of the NodePool.
-func (s *simulator) filtered(h *host, of *standing) []disruption.Blocker {
+func (s *simulator) methodBlockers(h *host, of *candidateState) []disruption.Blocker {
 	methods := disruption.Methods(s.cluster.Rules)
 	method := methods[slices.IndexFunc(methods, func(m disruption.Method) bool { return m.Reason == of.reason() })]
 	out := slices.DeleteFunc(s.cluster.Filter(method, &disruption.Candidate{Node: h.node, Pool: h.pool.NodePool, Empty: of.empty}),
@@ -76,20 +77,20 @@ func (s *simulator) filtered(h *host, of *standing) []disruption.Blocker {
 	return out
 }
 
-// ledger is a NodePool's totals and remaining budgets during a pass.
-type ledger struct {
+// poolBudget is a NodePool's totals and remaining budgets during a pass.
+type poolBudget struct {
 	disruption.Totals
 	unpriced bool // Totals.Cost lacks a node
 	// allowed is how many nodes the budgets leave for a command.
 	allowed map[karpenter.Reason]int
 }
 
-// ledgers are computed once until a command is carried out.
-func (s *simulator) ledgers() map[*pool]*ledger {
+// poolBudgets returns each NodePool's remaining allowed disruptions and cost totals. The result is cached until a command is executed.
+func (s *simulator) poolBudgets() map[*pool]*poolBudget {
 	if s.ledgerCache != nil {
 		return s.ledgerCache
 	}
-	s.ledgerCache = map[*pool]*ledger{}
+	s.ledgerCache = map[*pool]*poolBudget{}
 	members := map[*pool][]*host{}
 	for _, h := range s.hosts {
 		if !h.gone && h.pool != nil && h.node.Managed() {
@@ -98,13 +99,13 @@ func (s *simulator) ledgers() map[*pool]*ledger {
 	}
 	s.spend(len(s.hosts) + len(s.pools))
 	for _, of := range s.pools {
-		l := &ledger{allowed: map[karpenter.Reason]int{}}
+		l := &poolBudget{allowed: map[karpenter.Reason]int{}}
 		s.ledgerCache[of] = l
 		total, consuming := 0, 0
 		for _, h := range members[of] {
 			total, consuming = total+h.usage.Total, consuming+len(h.usage.Consumers)
 			if of.Disruption().ConsolidationPolicy == karpenter.Balanced {
-				standing := s.standingOf(h)
+				standing := s.candidateStateOf(h)
 				l.Cost, l.Disruption, l.unpriced = l.Cost+standing.price, l.Disruption+standing.cost, l.unpriced || !standing.priced
 			}
 		}

@@ -44,7 +44,7 @@ func (p *Planner) newTarget(n *disruption.Node) *target {
 	}
 	t.readAllocatable(p)
 	for _, pod := range n.Pods {
-		if isTerminal(pod) || p.expendable(pod) {
+		if isTerminal(pod) || p.isExpendable(pod) {
 			continue
 		}
 		facts := p.factsOf(pod)

@@ -19,20 +19,20 @@ type template struct {
 	labels    requirement.Set
 	minValues map[string]int
 	// options are its instance types; nil until optionsKnown.
-	options      []*option
+	options      []*instanceOption
 	optionsKnown bool
 	domains      map[string][]string
 	wider        map[int]*template // see widened
 }
 
-// option is an instance type in a NodePool, with the DaemonSets that would run on it.
-type option struct {
+// instanceOption is an instance type in a NodePool, with the DaemonSets that would run on it.
+type instanceOption struct {
 	*instanceType
 	overhead, spare vector
 	ports           []hostPort
 }
 
-// readTemplates orders the NodePools by weight, and equal ones by name, descending, as Karpenter does.
+// readTemplates returns a node template for each NodePool that can launch nodes, in Karpenter's order: descending by weight, then by name.
 func (s *simulator) readTemplates() []*template {
 	sample := map[*pool]*host{}
 	region := ""
@@ -52,7 +52,7 @@ func (s *simulator) readTemplates() []*template {
 			karpenter.RegisteredLabel: "true", karpenter.InitializedLabel: "true", spec.NodeClassRef.Group + "/" + strings.ToLower(spec.NodeClassRef.Kind): spec.NodeClassRef.Name})
 		for _, r := range spec.Requirements {
 			t.labels.Add(r.Key, requirement.Of(r.NodeSelectorRequirement))
-			if key := requirement.Stable(r.Key); r.MinValues != nil {
+			if key := requirement.NormalizeLabel(r.Key); r.MinValues != nil {
 				t.minValues[key] = max(t.minValues[key], *r.MinValues)
 			}
 		}
@@ -81,11 +81,12 @@ func (of *template) weight() int32 {
 	return *of.Spec.Weight
 }
 
-func (of *template) prefersNoPods() bool {
+func (of *template) hasPreferNoScheduleTaint() bool {
 	return slices.ContainsFunc(of.taints, func(t corev1.Taint) bool { return t.Effect == corev1.TaintEffectPreferNoSchedule })
 }
 
-func (s *simulator) optionsOf(of *template) []*option {
+// optionsOf returns the instance types that a NodePool can launch, each with its DaemonSet overhead. The result is cached.
+func (s *simulator) optionsOf(of *template) []*instanceOption {
 	if of.optionsKnown {
 		return of.options
 	}
@@ -94,7 +95,7 @@ func (s *simulator) optionsOf(of *template) []*option {
 	terms := make([][]requirement.Set, len(s.daemons))
 	for i, d := range s.daemons {
 		for _, term := range d.anyOf {
-			if _, _, conflict := of.labels.Narrow(term, isProvided); conflict == "" && untolerated(of.taints, d.tolerations, false) == nil {
+			if _, _, conflict := of.labels.Narrow(term, isWellKnownLabel); conflict == "" && untolerated(of.taints, d.tolerations, false) == nil {
 				terms[i] = append(terms[i], term)
 			}
 		}
@@ -102,12 +103,12 @@ func (s *simulator) optionsOf(of *template) []*option {
 	keys := slices.Collect(maps.Keys(of.labels))
 	s.spend(len(s.catalog) * (1 + len(s.daemons)))
 	for _, it := range s.catalog {
-		if !it.meets(of.labels, keys) || !it.offered(marketOf(of.labels)) {
+		if !it.meets(of.labels, keys) || !it.hasOffering(offeringFilterOf(of.labels)) {
 			continue
 		}
-		o := &option{instanceType: it, spare: slices.Clone(it.allocatable)}
+		o := &instanceOption{instanceType: it, spare: slices.Clone(it.allocatable)}
 		for i, d := range s.daemons {
-			if slices.ContainsFunc(terms[i], func(term requirement.Set) bool { return it.meetsAll(term) && it.offered(marketOf(term)) }) {
+			if slices.ContainsFunc(terms[i], func(term requirement.Set) bool { return it.meetsAll(term) && it.hasOffering(offeringFilterOf(term)) }) {
 				o.overhead.addAll(d.most)
 				o.ports = append(o.ports, d.ports...)
 			}
@@ -130,7 +131,7 @@ func (s *simulator) domainsOf(of *template, key string) []string {
 	if domains = allowed.Only(); domains == nil {
 		seen := map[string]bool{}
 		for _, it := range s.catalog {
-			for value := range it.values(key) {
+			for value := range it.labelValues(key) {
 				if value != "" && allowed.Allows(value) {
 					seen[value] = true
 				}

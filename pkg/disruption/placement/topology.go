@@ -41,10 +41,12 @@ type group struct {
 	allHosts bool
 }
 
+// affinityGroup returns the topology group that counts the pods for a pod affinity or anti-affinity term.
 func (s *simulator) affinityGroup(pod *corev1.Pod, kind ConstraintKind, term corev1.PodAffinityTerm) *group {
 	return &group{kind: kind, key: term.TopologyKey, pods: s.podSetOf(pod.Namespace, term), tolerations: pod.Spec.Tolerations}
 }
 
+// spreadGroup returns the topology group that counts the pods for a topology spread constraint.
 func (s *simulator) spreadGroup(pod *corev1.Pod, spread corev1.TopologySpreadConstraint, c *constraints, scheduler bool) *group {
 	selector := spread.LabelSelector.DeepCopy()
 	for _, key := range spread.MatchLabelKeys {
@@ -83,7 +85,7 @@ func (s *simulator) readAntiAffinities() {
 			continue
 		}
 		if r.rules == "" {
-			r.rules = rulesOf(r.pod)
+			r.rules = constraintsKey(r.pod)
 		}
 		if byRules[r.rules] == nil {
 			for _, term := range a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
@@ -107,8 +109,8 @@ func (s *simulator) readAntiAffinities() {
 	}
 }
 
-// hostsBy are the hosts that have a label, by its value.
-func (s *simulator) hostsBy(key string) map[string][]*host {
+// hostsByLabel are the hosts that have a label, by its value.
+func (s *simulator) hostsByLabel(key string) map[string][]*host {
 	byValue := s.topology.domains[key]
 	if byValue == nil {
 		byValue = map[string][]*host{}
@@ -122,8 +124,8 @@ func (s *simulator) hostsBy(key string) map[string][]*host {
 	return byValue
 }
 
-// admits reports whether the host and its pods count for the group.
-func (g *group) admits(h *host) bool {
+// includesHost reports whether the host and its pods count for the topology constraint, by its node affinity and taints policies.
+func (g *group) includesHost(h *host) bool {
 	if g.anyOf == nil && !g.honorsTaints {
 		return true
 	}
@@ -147,8 +149,8 @@ func (g *group) excludesTaints(taints []corev1.Taint) bool {
 	return g.honorsTaints && untolerated(taints, g.tolerations, true) != nil
 }
 
-// admitsClaim is admits for a new node, with its labels at the time.
-func (g *group) admitsClaim(at spot) bool {
+// includesClaim reports whether a new node, with its labels at the time of placement, counts for the topology constraint.
+func (g *group) includesClaim(at podLocation) bool {
 	if g.excludesTaints(at.claim.taints) {
 		return false
 	}
@@ -158,8 +160,8 @@ func (g *group) admitsClaim(at spot) bool {
 	})
 }
 
-// count fills the group for the trial, when a pod first needs it.
-func (t *trial) count(g *group) {
+// countPodsByDomain fills g.counts with the matching pods in each topology domain, once per trial.
+func (t *trial) countPodsByDomain(g *group) {
 	if g.trial == t.id {
 		return
 	}
@@ -169,7 +171,7 @@ func (t *trial) count(g *group) {
 	}
 	clear(g.counts)
 	if g.allHosts = t.autoscaler && g.kind == BySpread; g.key != corev1.LabelHostname || g.allHosts {
-		t.listDomains(g)
+		t.addEmptyDomains(g)
 	}
 	counted := g.owners
 	if g.kind != ByOthersAntiAffinity {
@@ -181,15 +183,16 @@ func (t *trial) count(g *group) {
 	for _, r := range counted {
 		switch {
 		case r.trial == t.id:
-			g.record(r.to)
+			g.countPod(r.to)
 		case r.on != nil && (r.pod.DeletionTimestamp == nil || g.kind == ByOthersAntiAffinity):
-			g.record(spot{host: r.on})
+			g.countPod(podLocation{host: r.on})
 		}
 	}
 }
 
-// listDomains adds those of the nodes that stay and those that NodePools could launch in: an empty zone counts for the skew.
-func (t *trial) listDomains(g *group) {
+// addEmptyDomains adds to g.counts, with a count of 0, the topology domains of the remaining nodes and those that NodePools could launch
+// in: an empty zone counts for the skew.
+func (t *trial) addEmptyDomains(g *group) {
 	taintsMatter := g.kind != BySpread || g.honorsTaints
 	for _, of := range t.templates {
 		if t.scheduler || (taintsMatter && untolerated(of.taints, g.tolerations, true) != nil) {
@@ -202,7 +205,7 @@ func (t *trial) listDomains(g *group) {
 	if g.kind == ByOthersAntiAffinity && !t.scheduler && !t.known.PoolsUnknown {
 		return // Karpenter knows no other domains there, and puts no pod in one
 	}
-	for domain, hosts := range t.hostsBy(g.key) {
+	for domain, hosts := range t.hostsByLabel(g.key) {
 		t.spend(countEffort)
 		if _, listed := g.counts[domain]; !listed && slices.ContainsFunc(hosts, func(h *host) bool { return t.isDomain(g, h) }) {
 			g.counts[domain] = 0
@@ -215,25 +218,26 @@ func (t *trial) isDomain(g *group, h *host) bool {
 	if h.gone || h.node.Node == nil {
 		return false
 	}
-	if t.autoscaler && h.leaving && !t.countsEmptied(g) {
+	if t.autoscaler && h.leaving && !t.countsDrainedNode(g) {
 		return false
 	}
 	// For kube-scheduler a node that is drained is still a domain.
 	if !t.scheduler && (h.leaving || h.node.MarkedForDeletion()) {
 		return false
 	}
-	return g.admits(h)
+	return g.includesHost(h)
 }
 
-// record counts a pod where it is. On a new node whose domain is still open, an anti-affinity counts for all and the others for none.
-func (g *group) record(at spot) {
+// countPod increments the count of the topology domain in which a pod is placed. If a new node's domain is not decided yet, an
+// anti-affinity counts in every possible domain, and other constraints in none.
+func (g *group) countPod(at podLocation) {
 	switch {
 	case at.host != nil:
-		if domain, has := at.host.labels.Labels[g.key]; has && g.admits(at.host) {
+		if domain, has := at.host.labels.Labels[g.key]; has && g.includesHost(at.host) {
 			g.counts[domain]++
 		}
 	case at.claim != nil:
-		if !g.admitsClaim(at) {
+		if !g.includesClaim(at) {
 			return
 		}
 		if domains := at.labels.Get(g.key).Only(); len(domains) == 1 || g.kind == ByPodAntiAffinity || g.kind == ByOthersAntiAffinity {
@@ -244,8 +248,8 @@ func (g *group) record(at spot) {
 	}
 }
 
-// rule is a group as it stands for one pod.
-type rule struct {
+// topologyRule is a topology spread, affinity or anti-affinity constraint, evaluated for one pod.
+type topologyRule struct {
 	*group
 	own requirement.Values // the domains that the pod may be in
 	// maxCount is, for a topology spread, the highest count at which a domain still accepts the pod.
@@ -254,12 +258,13 @@ type rule struct {
 	first bool
 }
 
-// rules are the pod's own constraints at a rung, and the anti-affinities of others.
-func (t *trial) rules(r *resident, at *rung) []rule {
+// topologyRules returns the pod's own spread and affinity constraints in one attempt, and the anti-affinities of other pods that select it.
+// The next call reuses the slice.
+func (t *trial) topologyRules(r *resident, at *schedulingAttempt) []topologyRule {
 	out := t.scratch[:0]
 	for _, groups := range [][]*group{at.groups, r.repelledBy} {
 		for _, g := range groups {
-			t.count(g)
+			t.countPodsByDomain(g)
 			out = append(out, g.ruleFor(r, at.required.Get(g.key)))
 		}
 	}
@@ -267,8 +272,9 @@ func (t *trial) rules(r *resident, at *rung) []rule {
 	return out
 }
 
-func (g *group) ruleFor(r *resident, own requirement.Values) rule {
-	out := rule{group: g, own: own}
+// ruleFor evaluates the constraint for one pod with the current counts. own are the domains that the pod's node affinity allows.
+func (g *group) ruleFor(r *resident, own requirement.Values) topologyRule {
+	out := topologyRule{group: g, own: own}
 	switch g.kind {
 	case BySpread:
 		out.maxCount = g.globalMinimum(own) + g.maxSkew
@@ -305,7 +311,7 @@ func (g *group) globalMinimum(own requirement.Values) int {
 }
 
 // allows reports whether the pod may go into a domain.
-func (r *rule) allows(domain string) bool {
+func (r *topologyRule) allows(domain string) bool {
 	count, listed := r.counts[domain]
 	switch {
 	case !listed && r.key != corev1.LabelHostname:
@@ -318,9 +324,9 @@ func (r *rule) allows(domain string) bool {
 	return count == 0 && r.own.Allows(domain)
 }
 
-// choose are the domains that a new node is narrowed to; none where the pod cannot go there. Of equals Karpenter takes any, and this the
-// first by name.
-func (r *rule) choose(open requirement.Values) []string {
+// chooseDomains returns the domains in open that a new node is restricted to for the pod, or none if the pod fits in none. Karpenter breaks
+// ties at random, and this by name.
+func (r *topologyRule) chooseDomains(open requirement.Values) []string {
 	domains := open.Only()
 	if domains == nil {
 		domains = slices.Sorted(maps.Keys(r.counts))

@@ -35,7 +35,7 @@ type trial struct {
 	trialRequest
 	id int
 
-	placed []placed
+	placed []placedPod
 	claims []*claim
 	// failed is a pod that must move and found no place at all; homeless the first pod that found none on the hosts that stay.
 	failed, homeless *resident
@@ -45,16 +45,16 @@ type trial struct {
 
 	left     map[*template]vector // of the limits
 	counting []*podSet
-	scratch  []rule
+	scratch  []topologyRule
 }
 
-type placed struct {
+type placedPod struct {
 	*resident
-	at spot
+	at podLocation
 }
 
-// spot is a host, or a claim with its labels at the time.
-type spot struct {
+// podLocation is where a pod is placed: an existing node, or a new one with its labels at the time.
+type podLocation struct {
 	host   *host
 	claim  *claim
 	labels requirement.Set
@@ -68,8 +68,9 @@ const (
 	typesPerEffort = 2
 )
 
-// try leaves the simulator as it was.
-func (s *simulator) try(request trialRequest) *trial {
+// runTrial simulates scheduling the request's pods and all waiting pods without the leaving nodes. It undoes the placements before it
+// returns.
+func (s *simulator) runTrial(request trialRequest) *trial {
 	s.trials++
 	t := &trial{simulator: s, trialRequest: request, id: s.trials}
 	if !s.spend(queueEffort * (len(request.pods) + len(s.waiting))) {
@@ -91,10 +92,10 @@ func (s *simulator) try(request trialRequest) *trial {
 	}
 	slices.SortFunc(queue, func(a, b *resident) int { return a.rank - b.rank })
 	for _, r := range queue {
-		r.trial, r.to = t.id, spot{}
+		r.trial, r.to = t.id, podLocation{}
 	}
 	t.setLeaving(true)
-	t.drain(queue)
+	t.scheduleQueue(queue)
 	for _, p := range slices.Backward(t.placed) {
 		if p.at.host != nil {
 			s.release(p.at.host, p.resident)
@@ -110,9 +111,9 @@ func (s *simulator) try(request trialRequest) *trial {
 	return t
 }
 
-// doubtsOf are what a pod has that is not modelled.
+// doubtsOf returns the reasons why the pod's scheduling cannot be simulated exactly.
 func (s *simulator) doubtsOf(r *resident, scheduler bool) []DoubtReason {
-	out := slices.Clip(s.ladderOf(r, scheduler).doubts)
+	out := slices.Clip(s.relaxationPlanOf(r, scheduler).doubts)
 	if r.storage.unknown {
 		out = append(out, DoubtVolume)
 	}
@@ -128,12 +129,13 @@ func (s *simulator) doubtsOf(r *resident, scheduler bool) []DoubtReason {
 func (t *trial) setLeaving(leaving bool) {
 	for _, h := range t.leaving {
 		h.leaving = leaving
-		t.updateRoom(h)
+		t.updateFreeResources(h)
 	}
 }
 
-// drain tries the pods that fail again as long as others succeed: one may wait for the pod that it has an affinity to.
-func (t *trial) drain(queue []*resident) {
+// scheduleQueue schedules the pods in order. It retries failed pods with topology constraints as long as others succeed, because one may
+// wait for the pod that it has an affinity to.
+func (t *trial) scheduleQueue(queue []*resident) {
 	for {
 		var again []*resident
 		for _, r := range queue {
@@ -141,15 +143,15 @@ func (t *trial) drain(queue []*resident) {
 			case t.effort <= 0, len(t.claims) > t.maxNewNodes, t.failed != nil:
 				return
 			case t.schedule(r):
-			case len(t.ladderOf(r, t.scheduler).rungs[0].groups) > 0:
+			case len(t.relaxationPlanOf(r, t.scheduler).rungs[0].groups) > 0:
 				again = append(again, r)
 			default:
-				t.fail(r)
+				t.recordUnschedulable(r)
 			}
 		}
 		if len(again) == len(queue) {
 			for _, r := range again {
-				t.fail(r)
+				t.recordUnschedulable(r)
 			}
 			return
 		}
@@ -157,47 +159,50 @@ func (t *trial) drain(queue []*resident) {
 	}
 }
 
-// fail: a pending pod that stays pending stops no command, nor does any waiting pod stop the provisioner.
-func (t *trial) fail(r *resident) {
+// recordUnschedulable marks the trial as failed because the pod fits nowhere. It ignores a pod that was already pending, which stops no
+// command, and every pod if no node is leaving.
+func (t *trial) recordUnschedulable(r *resident) {
 	if r.on == nil || t.failed != nil || len(t.leaving) == 0 {
 		return
 	}
 	t.failed, t.homeless = r, r
-	if rungs := t.ladderOf(r, t.scheduler).rungs; t.explain && t.owns(r) {
-		t.need = t.explainNeed(r, rungs[len(rungs)-1])
-		t.need.Pools = t.refusals(r, rungs[len(rungs)-1])
+	if rungs := t.relaxationPlanOf(r, t.scheduler).rungs; t.explain && t.isOnLeavingNode(r) {
+		t.need = t.explainNoFit(r, rungs[len(rungs)-1])
+		t.need.Pools = t.poolRejections(r, rungs[len(rungs)-1])
 	}
 }
 
-// owns reports whether the pod is one of the request's.
-func (t *trial) owns(r *resident) bool { return r.on != nil && r.on.leaving }
+// isOnLeavingNode reports whether the pod runs on a node that the trial removes.
+func (t *trial) isOnLeavingNode(r *resident) bool { return r.on != nil && r.on.leaving }
 
-// schedule tries at each rung the hosts, then the new nodes of this trial, then another new node.
+// schedule places the pod, relaxing its preferences one at a time, and reports whether it fit. Each attempt tries the existing nodes, then
+// the trial's new nodes, then another new node.
 func (t *trial) schedule(r *resident) bool {
-	for _, at := range t.ladderOf(r, t.scheduler).rungs {
-		rules := t.rules(r, at)
-		if h := t.firstHost(r, at, rules); h != nil {
-			t.putOn(h, r, at)
+	for _, at := range t.relaxationPlanOf(r, t.scheduler).rungs {
+		rules := t.topologyRules(r, at)
+		if h := t.findHost(r, at, rules); h != nil {
+			t.placeOnHost(h, r, at)
 			return true
 		}
 		if t.scheduler {
 			continue
 		}
-		if c := t.joinClaim(r, at, rules); c != nil {
+		if c := t.placeOnNewNode(r, at, rules); c != nil {
 			if t.homeless == nil {
 				t.homeless = r
 			}
-			if t.explain && t.need == nil && t.owns(r) {
-				t.need = t.explainNeed(r, at)
+			if t.explain && t.need == nil && t.isOnLeavingNode(r) {
+				t.need = t.explainNoFit(r, at)
 			}
-			t.put(r, spot{claim: c, labels: c.labels})
+			t.recordPlacement(r, podLocation{claim: c, labels: c.labels})
 			return true
 		}
 	}
 	return false
 }
 
-func (t *trial) firstHost(r *resident, at *rung, rules []rule) *host {
+// findHost returns the first existing node that fits the pod, or the best one in a scored trial, or nil. Uninitialized nodes come last.
+func (t *trial) findHost(r *resident, at *schedulingAttempt, rules []topologyRule) *host {
 	if t.scored {
 		return t.bestHost(r, at, rules)
 	}
@@ -208,20 +213,20 @@ func (t *trial) firstHost(r *resident, at *rung, rules []rule) *host {
 			continue
 		}
 		t.effort--
-		if h := t.hosts[i]; t.rejects(h, r, at, rules).kind == "" {
+		if h := t.hosts[i]; t.checkFit(h, r, at, rules).kind == "" {
 			return h
 		}
 	}
 	for _, h := range t.starting {
-		if t.effort--; !h.leaving && !t.looksPast(h, r) && t.rejects(h, r, at, rules).kind == "" {
+		if t.effort--; !h.leaving && !t.skipsLaunchingHost(h, r) && t.checkFit(h, r, at, rules).kind == "" {
 			return h
 		}
 	}
 	return nil
 }
 
-// looksPast reports whether a host is launching, and so no target for a pod that consolidation would move.
-func (t *trial) looksPast(h *host, r *resident) bool {
+// skipsLaunchingHost reports whether a host is launching, and so no target for a pod that consolidation would move.
+func (t *trial) skipsLaunchingHost(h *host, r *resident) bool {
 	return !h.initialized && !r.waits && t.known.Passing.Nodes[h.node.Name()]
 }
 
@@ -232,9 +237,10 @@ type rejection struct {
 	group    *group
 }
 
-// rejects is the fit check of a pod on an existing node (pkg/controllers/provisioning/scheduling/existingnode.go:CanAdd).
-func (t *trial) rejects(h *host, r *resident, at *rung, rules []rule) rejection {
-	switch at.ask(h) {
+// checkFit returns the first check that keeps the pod off an existing node, or the zero value if it fits
+// (pkg/controllers/provisioning/scheduling/existingnode.go:CanAdd).
+func (t *trial) checkFit(h *host, r *resident, at *schedulingAttempt, rules []topologyRule) rejection {
+	switch at.matchNode(h) {
 	case tainted:
 		return rejection{kind: ByTaint}
 	case mislabelled:
@@ -272,46 +278,49 @@ func (t *trial) rejects(h *host, r *resident, at *rung, rules []rule) rejection 
 // manyVolumes is the count above which a node may be at its attachment limit. The real limit is in its CSINode, which is not read.
 const manyVolumes = 20
 
-func (t *trial) putOn(h *host, r *resident, at *rung) {
-	if t.owns(r) {
+// placeOnHost puts the pod on an existing node. For an evicted pod, it fails the trial if the node is not initialized, and records a doubt
+// if kube-scheduler might reject the pod there.
+func (t *trial) placeOnHost(h *host, r *resident, at *schedulingAttempt) {
+	if t.isOnLeavingNode(r) {
 		switch {
 		case !h.initialized:
 			// Karpenter plans onto a node that is starting, and then gives the command up.
 			t.failed, t.homeless = r, r
 			if t.explain {
-				t.need = t.explainNeed(r, at)
+				t.need = t.explainNoFit(r, at)
 			}
 		case r.storage.attached > 0 && h.attached+r.storage.attached > manyVolumes:
 			t.doubts = addDoubt(t.doubts, r.pod, DoubtAttachments)
 		case !h.launched && (r.pod.Spec.Affinity != nil || r.pod.Spec.NodeSelector != nil):
-			if match, err := t.ladderOf(r, t.scheduler).class.strict.Match(h.node.Node); err != nil || !match {
+			if match, err := t.relaxationPlanOf(r, t.scheduler).class.strict.Match(h.node.Node); err != nil || !match {
 				t.doubts = addDoubt(t.doubts, r.pod, DoubtScheduler)
 			}
 		}
 	}
 	t.occupy(h, r)
-	t.put(r, spot{host: h})
+	t.recordPlacement(r, podLocation{host: h})
 }
 
-func (t *trial) put(r *resident, at spot) {
+// recordPlacement stores where the pod was placed, and updates the topology counts that include it.
+func (t *trial) recordPlacement(r *resident, at podLocation) {
 	r.to = at
-	t.placed = append(t.placed, placed{r, at})
+	t.placed = append(t.placed, placedPod{r, at})
 	for _, set := range r.selectedBy {
 		for _, g := range set.counting {
-			g.record(at)
+			g.countPod(at)
 		}
 	}
 	for _, g := range r.repels {
 		if g.trial == t.id {
-			g.record(at)
+			g.countPod(at)
 		}
 	}
 }
 
-// deletes reports whether all pods found a place on the hosts that stay.
-func (t *trial) deletes() bool { return t.failed == nil && len(t.claims) == 0 }
+// fitsOnExistingNodes reports whether all pods found a place on the hosts that stay.
+func (t *trial) fitsOnExistingNodes() bool { return t.failed == nil && len(t.claims) == 0 }
 
-// moves are those of the request's pods to existing nodes.
+// moves returns the pods of the leaving nodes that were placed on existing nodes, each with its destination.
 func (t *trial) moves() []Move {
 	var out []Move
 	for _, p := range t.placed {

@@ -33,7 +33,7 @@ func ReadRates(text string) (rates Rates, isRates bool, err error) {
 		if name != PerCPU && name != PerGiB {
 			break
 		}
-		value, err := dollars(number)
+		value, err := parsePrice(number)
 		if err != nil {
 			return nil, true, err
 		}
@@ -65,6 +65,7 @@ func takeRates(types disruption.InstanceTypes) (rates Rates) {
 	return rates
 }
 
+// validate returns an error if an offering has only one of the per-CPU and per-GiB rates.
 func (r Rates) validate() error {
 	for name, other := range map[string]string{PerCPU: PerGiB, PerGiB: PerCPU} {
 		for o := range r[name] {

@@ -13,7 +13,8 @@ var sizeColumns = []string{"cpu_cores", "memory_gib"}
 // largestSize is far above any instance type's CPUs and GiB, and below its bytes.
 const largestSize = 1 << 17
 
-// addSize follows addRow. One line of an instance type is enough to give its size.
+// addSize stores the instance size in a row's optional cpu_cores and memory_gib columns. addRow must have accepted the row. One row of an
+// instance type is enough to give its size.
 func addSize(sizes map[string]disruption.InstanceSize, t table, r row) error {
 	cells, values := make([]string, len(sizeColumns)), make([]float64, len(sizeColumns))
 	for i, at := range t.sizeAt {

@@ -38,6 +38,7 @@ type row struct {
 	cells []string
 }
 
+// readTable parses a price file into rows, and detects its separator and its optional header.
 func readTable(text string) (table, error) {
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
@@ -58,8 +59,8 @@ func readTable(text string) (table, error) {
 		}
 		t := table{rows: rows, at: []int{instanceType, zone, capacityType, usdPerHour}}
 		for i, r := range rows {
-			if at := header(r.cells, columns); at != nil {
-				t.rows, t.at, t.named, t.sizeAt = rows[i+1:], at, true, header(r.cells, sizeColumns)
+			if at := columnIndexes(r.cells, columns); at != nil {
+				t.rows, t.at, t.named, t.sizeAt = rows[i+1:], at, true, columnIndexes(r.cells, sizeColumns)
 				return t, nil
 			}
 		}
@@ -73,7 +74,7 @@ func readTable(text string) (table, error) {
 	return best, nil
 }
 
-// readRows leaves out rows without content.
+// readRows parses CSV text with the separator. It trims the cells, and drops trailing empty cells and empty rows.
 func readRows(text string, separator rune) ([]row, error) {
 	in := csv.NewReader(strings.NewReader(text))
 	in.Comma, in.FieldsPerRecord, in.TrimLeadingSpace = separator, -1, true
@@ -99,11 +100,11 @@ func readRows(text string, separator rune) ([]row, error) {
 	}
 }
 
-// header says where each of the columns is if cells name them all.
-func header(cells, columns []string) []int {
+// columnIndexes returns the index in cells of each column name, or nil if one is missing.
+func columnIndexes(cells, columns []string) []int {
 	at := make([]int, len(columns))
 	for i, want := range columns {
-		at[i] = slices.IndexFunc(cells, func(cell string) bool { return plain(cell) == plain(want) })
+		at[i] = slices.IndexFunc(cells, func(cell string) bool { return normalizeWord(cell) == normalizeWord(want) })
 		if at[i] < 0 {
 			return nil
 		}
@@ -111,8 +112,8 @@ func header(cells, columns []string) []int {
 	return at
 }
 
-// plain lowercases a word and removes its separators.
-func plain(word string) string {
+// normalizeWord lowercases a word and removes its separators.
+func normalizeWord(word string) string {
 	return wordSeparators.Replace(strings.ToLower(word))
 }
 
@@ -121,6 +122,7 @@ var wordSeparators = strings.NewReplacer(" ", "", "_", "", "-", "")
 // capacityTypes are those of Karpenter by their plain words; any other word is a mistake, or means that the columns are in another order.
 var capacityTypes = map[string]string{"ondemand": "on-demand", "spot": "spot", "reserved": "reserved"}
 
+// addRow validates a row of a price file, and adds its price to types.
 func addRow(types disruption.InstanceTypes, t table, r row) error {
 	cell := func(column int) string {
 		if at := t.at[column]; at < len(r.cells) {
@@ -136,11 +138,11 @@ func addRow(types disruption.InstanceTypes, t table, r row) error {
 			return fmt.Errorf("%.80q: %s is empty", strings.Join(r.cells, ","), name)
 		}
 	}
-	capacity := capacityTypes[plain(cell(capacityType))]
+	capacity := capacityTypes[normalizeWord(cell(capacityType))]
 	if capacity == "" {
 		return fmt.Errorf("capacity type %.40q: want on-demand, spot or reserved", cell(capacityType))
 	}
-	value, err := dollars(cell(usdPerHour))
+	value, err := parsePrice(cell(usdPerHour))
 	if err != nil {
 		return err
 	}
@@ -155,7 +157,9 @@ func addRow(types disruption.InstanceTypes, t table, r row) error {
 // thousands matches a number whose comma may separate thousands or decimals.
 var thousands = regexp.MustCompile(`^[1-9][0-9]{0,2},[0-9]{3}$`)
 
-func dollars(text string) (float64, error) {
+// parsePrice parses an hourly price, with an optional "$" or "USD" and a decimal point or comma. It rejects a comma that could separate
+// thousands.
+func parsePrice(text string) (float64, error) {
 	number := strings.TrimSpace(strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(text), "$"), "USD"))
 	if thousands.MatchString(number) {
 		return 0, fmt.Errorf("%.40q may be %s or %s dollars an hour: write it with a decimal point", text, strings.Replace(number, ",", ".", 1), strings.Replace(number, ",", "", 1))

@@ -229,7 +229,7 @@ func (c RuleCase) mismatches(f report.Finding) (wrong []string) {
 // Malformed lists what no report may have, whatever it is about.
 func Malformed(findings []report.Finding) []string {
 	var wrong []string
-	sorted := check.Reopen(findings)
+	sorted := check.FromReport(findings)
 	check.Order(sorted)
 	for i := range sorted {
 		if got := findings[i]; sorted[i].Code != got.Code || sorted[i].Subject != got.Subject {

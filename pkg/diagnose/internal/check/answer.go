@@ -29,10 +29,10 @@ type Draft struct {
 	Again change.Steps
 }
 
-// DraftOf drafts the answer that findings[lead] gives.
+// DraftOf returns the draft of an answer about findings[lead].
 func DraftOf(findings []Finding, lead int) Draft {
 	f := findings[lead]
-	d := Draft{Finding: f, About: SubjectText(f.Subject), Proof: Proof(f.Because)}
+	d := Draft{Finding: f, About: SubjectText(f.Subject), Proof: EvidenceSources(f.Because)}
 	d.State, d.Role, d.Past = f.Happened(), f.Plays(), false
 	d.Headline, d.Figures = strings.TrimPrefix(HeadlineOf(f), f.Subject.Container+" "), slices.Clip(f.Figures)
 	for i, other := range findings {
@@ -43,8 +43,8 @@ func DraftOf(findings []Finding, lead int) Draft {
 	return d
 }
 
-// Restate sets another state, with the title that belongs to it.
-func (d *Draft) Restate(state string) { d.State, d.Title = state, "" }
+// SetState sets the state and clears the title, so that the new state's default title is shown.
+func (d *Draft) SetState(state string) { d.State, d.Title = state, "" }
 
 // ShowFirst puts a figure first and keeps as many others as fit.
 func (d *Draft) ShowFirst(figure report.Figure) {
@@ -86,7 +86,7 @@ func HeadlineOf(f Finding) string {
 	return entry.Title
 }
 
-// SubjectText names a subject as a headline does.
+// SubjectText formats a subject for a headline, such as "shop/web, container app" or "node n1".
 func SubjectText(s report.Subject) string {
 	name := s.Name
 	if s.Namespace != "" {
@@ -105,20 +105,20 @@ func SubjectText(s report.Subject) string {
 	return name
 }
 
-// Proof names the first few sources of evidence, each once.
-func Proof(because []report.Evidence) string {
+// EvidenceSources lists the first three distinct sources of the evidence, such as "pod status, kernel log".
+func EvidenceSources(because []report.Evidence) string {
 	const maxSources = 3
 	var seen, names []string
 	for _, e := range because {
 		if source := sourceName(e.Source); source != "" && !slices.Contains(seen, source) && len(names) < maxSources {
-			seen, names = append(seen, source), append(names, partName(source, e.Field))
+			seen, names = append(seen, source), append(names, withObjectPart(source, e.Field))
 		}
 	}
 	return strings.Join(names, ", ")
 }
 
-// partName adds to a pod or node which part of it was read: spec, status or metadata.
-func partName(source, field string) string {
+// withObjectPart appends to the source name "pod" or "node" the part that field is in, as in "pod status". Other names are unchanged.
+func withObjectPart(source, field string) string {
 	if source != "pod" && source != "node" {
 		return source
 	}

@@ -13,7 +13,7 @@ type Finding struct {
 	KillsInHeadline uint64
 }
 
-// NewFinding takes the severity from the catalogue.
+// NewFinding returns a finding with the severity that the catalogue gives its code.
 func NewFinding(code report.Code, confidence report.Confidence, subject report.Subject, summary string, because ...report.Evidence) Finding {
 	return Finding{Finding: report.NewFinding(code, confidence, subject, summary, because...)}
 }
@@ -38,12 +38,13 @@ func (f Finding) Output() report.Finding {
 	return f.Finding
 }
 
-// Reopen is the reverse of [Output], for a question that builds on the reports of others.
-func Reopen(findings []report.Finding) []Finding {
+// FromReport converts a report's findings back to the form that rules use, for a question that builds on other reports. It reverses
+// [Output].
+func FromReport(findings []report.Finding) []Finding {
 	out := make([]Finding, len(findings))
 	for i, f := range findings {
 		for _, r := range f.Remedies {
-			out[i].Remedies = append(out[i].Remedies, ReopenRemedy(r).WithInstead(r.Instead...)...)
+			out[i].Remedies = append(out[i].Remedies, RemedyFromReport(r).WithInstead(r.Instead...)...)
 		}
 		f.Remedies = nil
 		out[i].Finding = f

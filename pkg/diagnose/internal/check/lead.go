@@ -15,8 +15,8 @@ type Ranking struct {
 	Tried []bool
 }
 
-// Each gives every finding its tier.
-func (r Ranking) Each(tier func(Finding) Tier) []Tier {
+// MapTiers calls tier for each finding, and returns the results in the same order.
+func (r Ranking) MapTiers(tier func(Finding) Tier) []Tier {
 	out := make([]Tier, len(r.Findings))
 	for i, f := range r.Findings {
 		out[i] = tier(f)

@@ -16,7 +16,7 @@ func Order(findings []Finding) {
 			cmp.Compare(a.Severity.Rank(), b.Severity.Rank()),
 			cmp.Compare(relevanceRank(a), relevanceRank(b)),
 			cmp.Compare(a.Confidence.Rank(), b.Confidence.Rank()),
-			cmp.Compare(position(a.Code), position(b.Code)),
+			cmp.Compare(catalogueRank(a.Code), catalogueRank(b.Code)),
 			cmp.Compare(b.Harm, a.Harm),
 			cmp.Compare(a.Code.Position(), b.Code.Position()),
 			cmp.Compare(a.Subject.Kind, b.Subject.Kind),
@@ -37,8 +37,8 @@ func Order(findings []Finding) {
 
 var throttlingPosition = slices.IndexFunc(report.Catalogue(), func(e report.Entry) bool { return e.Traits&report.Throttling != 0 })
 
-// position is a code's place in the catalogue. Codes whose harm is comparable share one.
-func position(code report.Code) int {
+// catalogueRank is a code's place in the catalogue. Codes whose harm is comparable share one.
+func catalogueRank(code report.Code) int {
 	if code.Has(report.Throttling) {
 		return throttlingPosition
 	}
@@ -67,7 +67,8 @@ func Explains(cause, effect Finding) bool {
 	return slices.Contains(cause.Explains, effect.Code) && !otherObject && !otherContainer
 }
 
-// Mark sets Lead, Repeats, Alike and Consequence, so that every format shows each cause once.
+// Mark flags the lead finding, and the findings that repeat or follow from another, so that every format shows each cause once. It sets
+// Lead, Repeats, Alike and Consequence.
 func Mark(findings []Finding, lead int) {
 	if len(findings) == 0 {
 		return
@@ -86,7 +87,7 @@ func Mark(findings []Finding, lead int) {
 		object.Container = ""
 		f.Consequence = slices.ContainsFunc(causes, func(cause Finding) bool { return Explains(cause, *f) })
 		for _, earlier := range shown[object] {
-			if alike(earlier, f) {
+			if isSameInOtherContainer(earlier, f) {
 				f.Repeats = true
 				if f.Plays() != report.RoleHealthy && !slices.Contains(earlier.Alike, f.Subject.Container) {
 					earlier.Alike = append(earlier.Alike, f.Subject.Container)
@@ -101,18 +102,18 @@ func Mark(findings []Finding, lead int) {
 	for i := range findings {
 		if i != lead {
 			show(&findings[i])
-			findings[i].Repeats = findings[i].Repeats || redundant(findings[lead], findings[i])
+			findings[i].Repeats = findings[i].Repeats || isRedundant(findings[lead], findings[i])
 		}
 	}
 	for i := range findings {
-		if f := &findings[i]; len(f.Alike) == 1 && slices.ContainsFunc(f.Figures, namesOthers) {
+		if f := &findings[i]; len(f.Alike) == 1 && slices.ContainsFunc(f.Figures, isOthersFigure) {
 			f.Alike = nil // the figure names it
 		}
 	}
 }
 
-// redundant reports whether a finding restates the lead, or offers a fix that the lead makes pointless.
-func redundant(lead, f Finding) bool {
+// isRedundant reports whether a finding restates the lead, or offers a fix that the lead makes pointless.
+func isRedundant(lead, f Finding) bool {
 	tunesBudgets := f.Code.Has(report.Budgeted) && f.Code.Role() == report.RoleContext
 	switch {
 	case f.Code == report.InitContainerHoldsCPUs:
@@ -131,10 +132,11 @@ func redundant(lead, f Finding) bool {
 	return false
 }
 
-func namesOthers(f report.Figure) bool { return f.Kind == report.FigureOthers }
+// isOthersFigure reports whether a figure is the one that lists other containers or pods with the same problem.
+func isOthersFigure(f report.Figure) bool { return f.Kind == report.FigureOthers }
 
-// alike reports whether the same happened to two containers of one pod, whatever the numbers.
-func alike(a, b *Finding) bool {
+// isSameInOtherContainer reports whether two findings have the same code, reason, key and severity, but are about different containers.
+func isSameInOtherContainer(a, b *Finding) bool {
 	sameIdentity := a.Code == b.Code && a.Reason == b.Reason && a.Key == b.Key
 	return sameIdentity && a.Severity == b.Severity && differentContainers(a.Subject, b.Subject)
 }

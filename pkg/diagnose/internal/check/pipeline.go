@@ -40,16 +40,17 @@ func (q Question) Ranked() ([]Finding, int) {
 	}
 	// An outcome can demote a finding, so the choice is repeated until the lead is one that was tried.
 	ranking := Ranking{Findings: findings, Tried: make([]bool, len(findings))}
-	lead := q.lead(ranking)
+	lead := q.leadIndex(ranking)
 	for q.Try != nil && !ranking.Tried[lead] {
 		q.Try(findings, lead)
 		ranking.Tried[lead] = true
-		lead = q.lead(ranking)
+		lead = q.leadIndex(ranking)
 	}
 	return findings, lead
 }
 
-// Answer runs all steps. The answer is nil if there are no findings.
+// Answer runs the rules, checks and ranks the fixes, and builds the answer from the lead finding. The answer is nil if there are no
+// findings.
 func (q Question) Answer() ([]Finding, *report.Answer) {
 	findings, lead := q.Ranked()
 	if lead < 0 {
@@ -73,7 +74,8 @@ func (q Question) Answer() ([]Finding, *report.Answer) {
 	return findings, NewAnswer(d)
 }
 
-func (q Question) lead(r Ranking) int {
+// leadIndex returns the index of the finding that the answer is about, which is 0 if the question has no tiers.
+func (q Question) leadIndex(r Ranking) int {
 	if q.Tiers == nil {
 		return 0
 	}

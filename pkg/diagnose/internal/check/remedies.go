@@ -20,6 +20,7 @@ const (
 	failed
 )
 
+// assuranceOf ranks a remedy by the outcome of its check. Lower is better.
 func assuranceOf(r Remedy) assurance {
 	switch {
 	case Failed(r):
@@ -40,8 +41,8 @@ func Failed(r Remedy) bool { return r.Check != nil && r.Check.Outcome == report.
 // IsNodeSearch reports whether a remedy only asks which other node would admit the pod.
 func IsNodeSearch(r Remedy) bool { return r.Steps.Runs("kubectl", "noderes", "whatif") }
 
-// checkable reports whether some check covers this kind of remedy. None covers advice or a program's setting.
-func checkable(r Remedy) bool {
+// isCheckable reports whether some check covers this kind of remedy. None covers advice or a program's setting.
+func isCheckable(r Remedy) bool {
 	simulated := r.Check != nil && r.Check.Reason != report.NotSimulated
 	return IsNodeSearch(r) || (simulated && len(r.Settings) == 0)
 }
@@ -51,7 +52,8 @@ func ChangesKubelet(r Remedy) bool {
 	return slices.ContainsFunc(r.Steps.Edits(), func(e change.Edit) bool { return e.Kind == change.KubeletKind })
 }
 
-func actionable(r Remedy) bool { return len(r.Steps)+len(r.Settings) > 0 }
+// isActionable reports whether a remedy has steps or settings, and is not only advice.
+func isActionable(r Remedy) bool { return len(r.Steps)+len(r.Settings) > 0 }
 
 // rankRemedies orders the remedies of a finding by their checks. A remedy that no check covers keeps the place that its
 // rule gave it. Afterwards the first remedy is what the answer starts with, and it has not failed.
@@ -74,18 +76,18 @@ func rankRemedies(f *Finding) {
 	}
 	usable, alternatives := splitAlternatives(usable)
 	// A change of the kubelet affects every pod on the node, so no check moves it ahead of a change of the pod.
-	sortAmong(usable, func(r Remedy) bool { return checkable(r) && ChangesKubelet(r) })
-	sortAmong(usable, func(r Remedy) bool { return checkable(r) && !ChangesKubelet(r) })
-	if i, afterAdvice := best(usable); !afterAdvice {
+	sortMatching(usable, func(r Remedy) bool { return isCheckable(r) && ChangesKubelet(r) })
+	sortMatching(usable, func(r Remedy) bool { return isCheckable(r) && !ChangesKubelet(r) })
+	if i, afterAdvice := firstActionable(usable); !afterAdvice {
 		usable = slices.Concat(usable[i:i+1], usable[:i], usable[i+1:])
 	}
 	// The short fix of the finding describes the remedy that its rule put first.
 	first := &usable[0]
-	outranked := actionable(preferred) && !first.Steps.Equal(preferred.Steps)
+	outranked := isActionable(preferred) && !first.Steps.Equal(preferred.Steps)
 	if displaced := Failed(preferred) || outranked; displaced && first.Short == "" {
 		first.Short = "run explain on it"
 	}
-	f.Remedies = slices.Concat(confirmation(*f, usable), usable, alternatives, failures)
+	f.Remedies = slices.Concat(confirmationStep(*f, usable), usable, alternatives, failures)
 }
 
 // splitAlternatives separates the remedies that can lead from those that are only offered instead.
@@ -103,9 +105,9 @@ func splitAlternatives(usable []Remedy) (leading, alternatives []Remedy) {
 	return leading, alternatives
 }
 
-// confirmation returns a step that confirms the cause before a destructive fix. It is nil if two sources already prove the cause.
-func confirmation(f Finding, usable []Remedy) []Remedy {
-	i, _ := best(usable)
+// confirmationStep returns a step that confirms the cause before a destructive fix. It is nil if two sources already prove the cause.
+func confirmationStep(f Finding, usable []Remedy) []Remedy {
+	i, _ := firstActionable(usable)
 	steps := usable[i].Steps.Confirmation()
 	sources := map[string]bool{}
 	for _, e := range f.Because {
@@ -118,8 +120,8 @@ func confirmation(f Finding, usable []Remedy) []Remedy {
 	return []Remedy{{Summary: strings.TrimRight(usable[i].Summary, ":.") + ". The fix cannot be undone, so confirm the cause first.", Short: usable[0].Short, Steps: steps}}
 }
 
-// sortAmong orders some of the remedies by assurance, and leaves the others in their places.
-func sortAmong(remedies []Remedy, among func(Remedy) bool) {
+// sortMatching sorts the remedies that among selects by the outcome of their checks, and leaves the others in their places.
+func sortMatching(remedies []Remedy, among func(Remedy) bool) {
 	ranked := slices.DeleteFunc(slices.Clone(remedies), func(r Remedy) bool { return !among(r) })
 	slices.SortStableFunc(ranked, func(a, b Remedy) int { return cmp.Compare(assuranceOf(a), assuranceOf(b)) })
 	for i, r := range remedies {
@@ -129,10 +131,10 @@ func sortAmong(remedies []Remedy, among func(Remedy) bool) {
 	}
 }
 
-// best returns the index of the first remedy with steps or settings, or else 0. afterAdvice is set if the advice before it should be shown
-// first, because those steps are risky, only query other nodes or are not needed.
-func best(usable []Remedy) (i int, afterAdvice bool) {
-	i = max(0, slices.IndexFunc(usable, actionable))
+// firstActionable returns the index of the first remedy with steps or settings, or else 0. afterAdvice is set if the advice before it
+// should be shown first, because those steps are risky, only query other nodes or are not needed.
+func firstActionable(usable []Remedy) (i int, afterAdvice bool) {
+	i = max(0, slices.IndexFunc(usable, isActionable))
 	r, advice := usable[i], usable[0]
 	applicable := r.Steps.Runnable() || len(r.Settings) > 0
 	riskier := applicable && r.Cautions.Risky() && !advice.Cautions.Risky()
@@ -149,7 +151,7 @@ func FixOf(remedies []Remedy) *report.Fix {
 		return nil
 	}
 	usable, alternatives := splitAlternatives(usable)
-	i, afterAdvice := best(usable)
+	i, afterAdvice := firstActionable(usable)
 	r := usable[i]
 	fix := new(r.Output().AsFix())
 	fix.Cautions, fix.YAML, fix.Verify, fix.Guessed = r.Cautions.Essential(), r.Steps.Snippet(), r.Verify, r.Guessed

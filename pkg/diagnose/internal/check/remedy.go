@@ -36,7 +36,7 @@ type Remedy struct {
 // Instead is a remedy that is offered as an alternative to the fix. Its summary must stand alone.
 func Instead(summary string) Remedy { return Remedy{Summary: summary, Alternative: true} }
 
-// NoChange is the conclusion that nothing has to be changed.
+// NoChange returns a remedy which says that nothing has to be changed.
 func NoChange(summary string) Remedy { return Remedy{Summary: summary, NoChange: true} }
 
 // Alternatives returns [Instead] of each summary that is not empty.
@@ -57,18 +57,19 @@ func (r Remedy) WithInstead(summaries ...string) []Remedy {
 // Warn adds a caution.
 func (r *Remedy) Warn(kind report.CautionKind, text string) { r.Cautions = r.Cautions.Warn(kind, text) }
 
-// Output is the only place that fills a [report.Remedy].
+// Output converts the remedy to its form in a report, and derives the command and patch from its steps. No other code fills a
+// [report.Remedy].
 func (r Remedy) Output() report.Remedy {
 	return report.Remedy{
 		Summary: r.Summary, Short: r.Short, Effect: r.Effect, Alternative: r.Alternative, NoChange: r.NoChange, Guessed: r.Guessed,
 		Cut: r.Cut, Steps: r.Steps, Settings: r.Settings, Cautions: r.Cautions, Risk: r.Risk, Budgets: r.Budgets, Week: r.Week, Verify: r.Verify,
 		Check: r.Check, Changes: r.Changes, Undo: r.Undo, Values: r.Values, Release: r.Release.Name, ReleaseID: r.Release, Routed: r.Routed,
-		Command: r.Steps.String(), Patch: r.Steps.PatchText(), Edits: r.Steps.Edits(), Procedure: procedure(r), Caution: r.Cautions.String(),
+		Command: r.Steps.String(), Patch: r.Steps.PatchText(), Edits: r.Steps.Edits(), Procedure: manualProcedure(r), Caution: r.Cautions.String(),
 	}
 }
 
-// ReopenRemedy is the reverse of [Remedy.Output].
-func ReopenRemedy(r report.Remedy) Remedy {
+// RemedyFromReport converts a report's remedy back to the form that rules use. It reverses [Remedy.Output].
+func RemedyFromReport(r report.Remedy) Remedy {
 	return Remedy{
 		Summary: r.Summary, Short: r.Short, Effect: r.Effect, Alternative: r.Alternative, NoChange: r.NoChange, Guessed: r.Guessed,
 		Cut: r.Cut, Steps: r.Steps, Settings: r.Settings, Cautions: r.Cautions, Risk: r.Risk, Budgets: r.Budgets, Week: r.Week, Verify: r.Verify,
@@ -76,8 +77,8 @@ func ReopenRemedy(r report.Remedy) Remedy {
 	}
 }
 
-// procedure lists the steps of a remedy if one of them is manual. Settings come first, because the commands restart the program.
-func procedure(r Remedy) (out []report.Step) {
+// manualProcedure lists the steps of a remedy if one of them is manual. Settings come first, because the commands restart the program.
+func manualProcedure(r Remedy) (out []report.Step) {
 	if r.Settings = report.ManualSettings(r.Settings); len(r.Settings) == 0 && !r.Steps.HasManual() {
 		return nil
 	}

@@ -34,7 +34,7 @@ func TestOutputKeepsEveryField(t *testing.T) {
 	}
 	r.Steps = change.ExplainNode("n1")
 	out := r.Output()
-	if back := ReopenRemedy(out); !reflect.DeepEqual(back, r) || out.Command != r.Steps.String() {
+	if back := RemedyFromReport(out); !reflect.DeepEqual(back, r) || out.Command != r.Steps.String() {
 		t.Errorf("%+v became %+v, with the command %q", r, back, out.Command)
 	}
 }

@@ -20,7 +20,7 @@ type Combiner[S any] struct {
 	Combine func(S, []Finding) []Finding
 }
 
-// Combiners binds such rules to their subject, for [Question.Combine].
+// Combiners binds each [Combiner] to the subject, and returns the functions for [Question.Combine].
 func Combiners[S any](subject S, rules []Combiner[S]) []func([]Finding) []Finding {
 	out := make([]func([]Finding) []Finding, len(rules))
 	for i, r := range rules {
@@ -43,7 +43,7 @@ func Registry[S any](lists ...*[]Rule[S]) func(find func(S) []Finding, codes ...
 	return RegistryOf(func(s S) S { return s }, lists...)
 }
 
-// RegistryOf is [Registry] for rules about a package's own view of the subject.
+// RegistryOf returns a function that adds a rule to the lists, in catalogue order. The rule receives the subject as converted by view.
 func RegistryOf[S, V any](view func(S) V, lists ...*[]Rule[S]) func(find func(V) []Finding, codes ...report.Code) {
 	return func(find func(V) []Finding, codes ...report.Code) {
 		for _, list := range lists {

@@ -15,7 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 )
 
-// Percent of a ratio, with one decimal where it is not whole.
+// Percent formats a ratio as a percentage with at most one decimal, such as "12.5%".
 func Percent(ratio float64) string {
 	return TrimZeros(strconv.FormatFloat(ratio*100, 'f', 1, 64)) + "%"
 }
@@ -46,6 +46,7 @@ func Bytes(b uint64) string {
 	return TrimZeros(strconv.FormatFloat(v, 'f', 2, 64)) + units[i]
 }
 
+// TrimZeros removes the trailing zeros after a decimal point, and the point if nothing follows it.
 func TrimZeros(s string) string {
 	if strings.Contains(s, ".") {
 		s = strings.TrimRight(strings.TrimRight(s, "0"), ".")
@@ -65,6 +66,7 @@ func Cores(c float64) string {
 	return strconv.FormatFloat(milli, 'f', 0, 64) + "m"
 }
 
+// UTC formats a time as RFC 3339 in UTC, or returns "an unknown time" if it is zero.
 func UTC(t time.Time) string {
 	if t.IsZero() {
 		return "an unknown time"
@@ -72,8 +74,8 @@ func UTC(t time.Time) string {
 	return t.UTC().Format(time.RFC3339)
 }
 
-// Cut truncates untrusted text to a number of characters.
-func Cut(s string, most int) string {
+// Truncate shortens untrusted text to a number of characters, and appends an ellipsis if it was longer.
+func Truncate(s string, most int) string {
 	if len(s) <= most {
 		return s
 	}
@@ -105,12 +107,12 @@ func Headline(s string) string {
 			kept := string([]rune(s)[:LongestHeadline-1])
 			return kept[:max(strings.LastIndexByte(kept, ' '), 0)] + "…"
 		}
-		s = strings.Replace(s, longest, CutInside(longest, max(n-over-1, maxWordLength)), 1)
+		s = strings.Replace(s, longest, TruncateMiddle(longest, max(n-over-1, maxWordLength)), 1)
 	}
 }
 
-// CutInside elides the middle of a message. Wrapped errors have their cause at the end, so most of the end is kept.
-func CutInside(s string, most int) string {
+// TruncateMiddle elides the middle of a message. Wrapped errors have their cause at the end, so most of the end is kept.
+func TruncateMiddle(s string, most int) string {
 	r := []rune(s)
 	if len(r) <= most {
 		return s
@@ -120,10 +122,10 @@ func CutInside(s string, most int) string {
 }
 
 // Clip truncates a message from the API to 400 characters.
-func Clip(s string) string { return Cut(s, 400) }
+func Clip(s string) string { return Truncate(s, 400) }
 
-// Sentence capitalizes the first letter.
-func Sentence(s string) string {
+// Capitalize converts the first letter to upper case.
+func Capitalize(s string) string {
 	if s == "" {
 		return s
 	}
@@ -141,6 +143,7 @@ func Plural[N int | int64 | uint64](n N, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
+// Join formats items as an English list: "a, b and c".
 func Join(items []string) string {
 	switch len(items) {
 	case 0:
@@ -152,11 +155,13 @@ func Join(items []string) string {
 	}
 }
 
-func Text(s cpuset.Set) *string {
+// CPUSetText returns a pointer to the set in list format, such as "0-3,8".
+func CPUSetText(s cpuset.Set) *string {
 	t := s.String()
 	return &t
 }
 
+// Verb returns the singular form if n is 1, and otherwise the plural form.
 func Verb(n int, one, many string) string {
 	if n == 1 {
 		return one
@@ -164,8 +169,8 @@ func Verb(n int, one, many string) string {
 	return many
 }
 
-// BothBytes shows a size with its exact value.
-func BothBytes(b uint64) string { return fmt.Sprintf("%s (%d bytes)", Bytes(b), b) }
+// BytesWithExact formats a size both rounded and exactly, such as "1Ki (1024 bytes)".
+func BytesWithExact(b uint64) string { return fmt.Sprintf("%s (%d bytes)", Bytes(b), b) }
 
 // CountedAmount converts a quantity to the unit that the kubelet and scheduler sum: millicores for CPU.
 func CountedAmount(name corev1.ResourceName, q resource.Quantity) int64 {
@@ -185,6 +190,7 @@ func QuantityOrNone(list corev1.ResourceList, name corev1.ResourceName) string {
 // Absolute is a duration without its sign.
 func Absolute(d time.Duration) time.Duration { return max(d, -d) }
 
+// Noun returns word, with an "s" appended unless n is 1.
 func Noun(n int, word string) string {
 	if n == 1 {
 		return word
@@ -192,8 +198,8 @@ func Noun(n int, word string) string {
 	return word + "s"
 }
 
-// Lasted formats a duration in its two largest units.
-func Lasted(d time.Duration) string {
+// Duration formats a duration coarsely, such as "45 s", "12 min", "3 h 5 min" or "2 d 4 h".
+func Duration(d time.Duration) string {
 	switch {
 	case d < time.Minute:
 		return fmt.Sprintf("%d s", int(d.Seconds()))
@@ -216,11 +222,12 @@ func Times(n uint64) string {
 // LongestHeadline is the longest headline that fits an 80-column terminal.
 const LongestHeadline = 78
 
+// Sentences joins the non-empty parts with spaces.
 func Sentences(parts ...string) string {
 	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), " ")
 }
 
-// CutAtWord truncates a message like [Cut], but after a whole word unless that drops more than half.
+// CutAtWord truncates a message like [Truncate], but after a whole word unless that drops more than half.
 func CutAtWord(s string, most int) string {
 	r := []rune(s)
 	if len(r) <= most {
@@ -230,5 +237,5 @@ func CutAtWord(s string, most int) string {
 	if end := strings.LastIndexByte(kept, ' '); end > len(kept)/2 {
 		return strings.TrimRight(kept[:end], " ,:;") + "…"
 	}
-	return Cut(s, most)
+	return Truncate(s, most)
 }

@@ -19,7 +19,7 @@ func NearLimitFinding(m inuse.Memory, subject report.Subject, who string) (check
 	}
 	held, share := m.Held-m.Swappable, min(m.Share(), 1)
 	left := check.Bytes(m.Limit - min(held, m.Limit))
-	kind, amount := "unreclaimable", check.BothBytes(held)
+	kind, amount := "unreclaimable", check.BytesWithExact(held)
 	headline := left + " of memory remains before an OOM kill"
 	switch {
 	case m.Basis == inuse.PartlyUnreclaimable:
@@ -40,7 +40,7 @@ func NearLimitFinding(m inuse.Memory, subject report.Subject, who string) (check
 		because = m.Because
 	}
 	f := check.NewFinding(report.MemoryNearLimit, m.Most, subject, fmt.Sprintf("%s %s %s, %s of its limit of %s. That is %s.",
-		check.Sentence(who), verb, amount, check.Percent(share), check.BothBytes(m.Limit), kind))
+		check.Capitalize(who), verb, amount, check.Percent(share), check.BytesWithExact(m.Limit), kind))
 	f.Because = append(append(f.Because, m.LimitBecause...), because...)
 	f.Headline, f.Harm = headline, share
 	f.Arithmetic = strings.TrimPrefix(fmt.Sprintf("%s; %d / %d = %s", m.Arithmetic, held, m.Limit, check.Percent(m.Share())), "; ")

@@ -22,7 +22,7 @@ func TestWarningsOfARuntimeAreNoCause(t *testing.T) {
 		{"rpc error: code = Unknown desc = ", "rpc error: code = Unknown desc ="},
 		{"plain words", "plain words"},
 	} {
-		if got := facts.CauseIn(m[0]); got != m[1] {
+		if got := facts.InnermostError(m[0]); got != m[1] {
 			t.Errorf("%s\n%s", m[0], got)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 // Access is the permissions of the user who collected a snapshot, from SelfSubjectRulesReviews.
 type Access []authorizationv1.SelfSubjectRulesReview
 
-// ReadAccess is empty if the snapshot has no reviews.
+// ReadAccess returns the user's permissions from the snapshot's SelfSubjectRulesReviews, or nil if it has none.
 func ReadAccess(s *snapshot.Snapshot) Access {
 	if s == nil {
 		return nil

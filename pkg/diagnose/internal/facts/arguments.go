@@ -21,7 +21,7 @@ type Argument struct {
 func ArgumentsOf(s *snapshot.Snapshot, k *corev1.Container) (out []Argument) {
 	add := func(field, of string, words []string) {
 		locations := program.Locations(words)
-		if len(locations) == 0 && argumentsInPlace(s, k) {
+		if len(locations) == 0 && hasOriginalArgumentIndexes(s, k) {
 			locations = program.Locate(of, words)
 		}
 		for _, l := range locations {
@@ -33,8 +33,9 @@ func ArgumentsOf(s *snapshot.Snapshot, k *corev1.Container) (out []Argument) {
 	return out
 }
 
-// argumentsInPlace reports whether redaction has left a container's arguments in their places, as in a pasted manifest.
-func argumentsInPlace(s *snapshot.Snapshot, k *corev1.Container) bool {
+// hasOriginalArgumentIndexes reports whether a container's arguments are still at their original indexes after redaction, as in a pasted
+// manifest.
+func hasOriginalArgumentIndexes(s *snapshot.Snapshot, k *corev1.Container) bool {
 	words := slices.Concat(k.Command, k.Args)
 	emptied := k.Command != nil && len(k.Command) == 0
 	if emptied || slices.Contains(words, program.Omitted) || slices.Contains(words, program.Main) {

@@ -27,7 +27,7 @@ func (c *Pod) HasSharedCPUs(container string) bool {
 	return c.Object.Annotations["cpu-shared.crio.io/"+container] == "enable" && c.onCRIO()
 }
 
-// SetByCRIO reports whether CRI-O does not take a cgroup file of the pod from its spec.
+// SetByCRIO reports whether the pod's annotations make CRI-O override a cgroup file, cpu.weight or cpu.max.
 func (c *Pod) SetByCRIO(file string) bool {
 	switch file {
 	case "cpu.weight":

@@ -31,8 +31,8 @@ type Denial struct {
 // namesAmounts matches the words of a policy about requests or limits.
 var namesAmounts = lazyregexp.New(`(?i)memory|cpu|limit|resources|\bqos\b|\bsize|[0-9][MG]i\b`)
 
-// AboutAmounts reports whether the denial names requests or limits as its reason.
-func (d Denial) AboutAmounts() bool {
+// ConcernsResources reports whether the denial names requests or limits as its reason.
+func (d Denial) ConcernsResources() bool {
 	ownWords := d.Reason == "" || d.Reason == "InvalidPodTemplate" || d.Reason == "AdmissionPolicyDenied" || d.Reason == "WebhookDenied"
 	return d.ByQuota || d.ByLimitRange || d.Reason == "QuotaRequiresResources" || (ownWords && namesAmounts().MatchString(d.Says))
 }
@@ -48,8 +48,8 @@ var CreationErrors = signatures.Load("pod-creation")
 // denialPrefix is what a controller and the API server put before a policy's own words.
 var denialPrefix = lazyregexp.New(`^.{0,1000}?denied (?:the )?request: ?|^.{0,700}?" is (?:forbidden|invalid): `)
 
-// DenialOf parses a message of the API server, or a controller's event that quotes one.
-func DenialOf(message string) Denial {
+// ParseDenial parses a message of the API server, or a controller's event that quotes one.
+func ParseDenial(message string) Denial {
 	message = strings.Join(strings.Fields(message), " ")
 	d := Denial{By: "the API server", Says: cmp.Or(denialPrefix().ReplaceAllString(message, ""), message)}
 	m, ok := CreationErrors.Match(strings.TrimSuffix(message, d.Says)) // a policy's own words can look like any other cause

@@ -14,7 +14,7 @@ func TestDenialOf(t *testing.T) {
 		`Internal error occurred: failed calling webhook "a.example.com": EOF`: {
 			By: "the API server", Says: `Internal error occurred: failed calling webhook "a.example.com": EOF`, Reason: "WebhookUnavailable"},
 	} {
-		got := DenialOf(message)
+		got := ParseDenial(message)
 		if want.Fix = got.Fix; got != want || got.Fix == "" {
 			t.Errorf("%s\ngot  %+v\nwant %+v", message, got, want)
 		}

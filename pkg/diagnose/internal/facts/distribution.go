@@ -12,7 +12,7 @@ import (
 
 func (n *Node) IsRKE() bool { return platform.IsRKE(n.Described()) }
 
-// RuntimeName is from the Node, or else from the ID of a container on it; "" if neither was read.
+// RuntimeName returns the name of the container runtime, from the Node's status or else a container ID. It is "" if neither was read.
 func (n *Node) RuntimeName() string {
 	id := ""
 	if node := n.Described(); node != nil {
@@ -27,6 +27,7 @@ func (n *Node) RuntimeName() string {
 	return name
 }
 
+// RuntimeUnit returns the systemd unit that runs the container runtime.
 func (n *Node) RuntimeUnit() string {
 	switch runtime := n.RuntimeName(); {
 	case strings.HasPrefix(n.KubeletUnit(), "snap.microk8s."):

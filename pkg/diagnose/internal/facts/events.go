@@ -30,7 +30,7 @@ func (c *Pod) PodEvents(reasons ...string) []corev1.Event {
 	}, reasons...)
 }
 
-// EventsOf selects events, oldest first by their last time.
+// EventsOf returns the snapshot's events that have one of the reasons and satisfy match, ordered by their last occurrence.
 func (n *Node) EventsOf(match func(*corev1.Event) bool, reasons ...string) []corev1.Event {
 	var out []corev1.Event
 	for _, e := range n.Snap.EventsFor(reasons...) {

@@ -60,7 +60,7 @@ func Filter(pod *corev1.Pod, node Fit) []Misfit {
 	for _, short := range node.Insufficient(pod) {
 		out = append(out, Misfit{Predicate: NodeResources, Insufficient: short})
 	}
-	if !Selects(pod, node.Node) {
+	if !MatchesNodeAffinity(pod, node.Node) {
 		out = append(out, Misfit{Predicate: NodeAffinity})
 	}
 	if name := pod.Spec.NodeName; kubelet && name != "" && name != node.Node.Name {
@@ -69,21 +69,23 @@ func Filter(pod *corev1.Pod, node Fit) []Misfit {
 	if port, holder := PortConflict(pod, node.Pods); holder != nil {
 		out = append(out, Misfit{Predicate: NodePorts, Port: port, Holder: holder})
 	}
-	if taint, found := node.profile.untolerated(pod, node.Node); found {
+	if taint, found := node.profile.untoleratedTaint(pod, node.Node); found {
 		out = append(out, Misfit{Predicate: TaintToleration, Taint: taint})
 	}
 	if kubelet {
 		return out
 	}
-	separated := func(other *corev1.Pod) bool { return avoids(pod, other, node.Node) || avoids(other, pod, node.Node) }
+	separated := func(other *corev1.Pod) bool {
+		return hasAntiAffinityTo(pod, other, node.Node) || hasAntiAffinityTo(other, pod, node.Node)
+	}
 	if i := slices.IndexFunc(node.Pods, separated); i >= 0 {
 		out = append(out, Misfit{Predicate: InterPodAffinity, Holder: node.Pods[i]})
 	}
 	return out
 }
 
-// Replicas returns how many copies of a pod fit on the node, and why one more does not.
-func Replicas(pod *corev1.Pod, node Fit) (int64, Misfit) {
+// ReplicasThatFit returns how many copies of a pod fit on the node, and why one more does not.
+func ReplicasThatFit(pod *corev1.Pod, node Fit) (int64, Misfit) {
 	misfits := Filter(pod, node)
 	if i := slices.IndexFunc(misfits, func(m Misfit) bool { return m.Predicate != NodeResources }); i >= 0 {
 		return 0, misfits[i] // a smaller request would not help
@@ -93,15 +95,15 @@ func Replicas(pod *corev1.Pod, node Fit) (int64, Misfit) {
 		if port, holder := PortConflict(pod, []*corev1.Pod{pod}); holder != nil {
 			return 1, Misfit{Predicate: NodePorts, Port: port, Holder: pod}
 		}
-		if node.profile == schedulerProfile && avoids(pod, pod, node.Node) {
+		if node.profile == schedulerProfile && hasAntiAffinityTo(pod, pod, node.Node) {
 			return 1, Misfit{Predicate: InterPodAffinity, Holder: pod}
 		}
 	}
 	return count, Misfit{Predicate: NodeResources, Insufficient: short}
 }
 
-// Selects reports whether a node matches the pod's nodeSelector and required node affinity.
-func Selects(pod *corev1.Pod, node *corev1.Node) bool {
+// MatchesNodeAffinity reports whether a node matches the pod's nodeSelector and required node affinity.
+func MatchesNodeAffinity(pod *corev1.Pod, node *corev1.Node) bool {
 	match, err := nodeaffinity.GetRequiredNodeAffinity(pod).Match(node)
 	return err == nil && match
 }
@@ -122,13 +124,14 @@ func UntoleratedTaint(pod *corev1.Pod, node *corev1.Node) (corev1.Taint, bool) {
 	return scheduling.FindMatchingUntoleratedTaint(klog.Background(), taints, pod.Spec.Tolerations, hard, false)
 }
 
-// Eligible reports whether the scheduler considers a node for a pod: [Filter] without what depends on the node's pods.
+// Eligible reports whether a pod tolerates a node's taints and selects its labels. Unlike [Filter], it ignores the node's other pods.
 func Eligible(pod *corev1.Pod, node *corev1.Node) bool {
 	_, tainted := UntoleratedTaint(pod, node)
-	return !tainted && Selects(pod, node)
+	return !tainted && MatchesNodeAffinity(pod, node)
 }
 
-func (p profile) untolerated(pod *corev1.Pod, node *corev1.Node) (corev1.Taint, bool) {
+// untoleratedTaint returns a taint that keeps the pod off the node. The kubelet considers only NoExecute taints.
+func (p filterProfile) untoleratedTaint(pod *corev1.Pod, node *corev1.Node) (corev1.Taint, bool) {
 	if p == schedulerProfile {
 		return UntoleratedTaint(pod, node)
 	}
@@ -136,9 +139,9 @@ func (p profile) untolerated(pod *corev1.Pod, node *corev1.Node) (corev1.Taint, 
 	return scheduling.FindMatchingUntoleratedTaint(klog.Background(), node.Spec.Taints, pod.Spec.Tolerations, noExecute, false)
 }
 
-// avoids reports whether a pod's anti-affinity keeps it off a node that runs another pod. A term with matchLabelKeys is left
+// hasAntiAffinityTo reports whether a pod's anti-affinity keeps it off a node that runs another pod. A term with matchLabelKeys is left
 // out: it selects by labels such as the revision hash, which a replacement pod does not share.
-func avoids(pod, other *corev1.Pod, node *corev1.Node) bool {
+func hasAntiAffinityTo(pod, other *corev1.Pod, node *corev1.Node) bool {
 	return slices.ContainsFunc(AntiAffinity(pod), func(term corev1.PodAffinityTerm) bool {
 		_, inDomain := node.Labels[term.TopologyKey]
 		return inDomain && len(term.MatchLabelKeys)+len(term.MismatchLabelKeys) == 0 && TermMatches(&term, pod, other)
@@ -169,8 +172,9 @@ func TermMatches(term *corev1.PodAffinityTerm, of, other *corev1.Pod) bool {
 	return len(term.Namespaces) == 0 && other.Namespace == of.Namespace
 }
 
-// NearerThan prefers a node that a smaller request would fit, and among those the one with most free.
-func (m Misfit) NearerThan(other Misfit) bool {
+// CloserToFitThan reports whether m is easier to resolve than other: only m is a resource shortage, or both lack the same resource and m
+// has more of it free.
+func (m Misfit) CloserToFitThan(other Misfit) bool {
 	if m.Predicate != other.Predicate {
 		return m.Predicate == NodeResources
 	}

@@ -58,7 +58,7 @@ func TestFilterProfiles(t *testing.T) {
 			}
 			expect("scheduler", facts.SchedulerFit(node, others), c.scheduler)
 			expect("kubelet", facts.KubeletFit(node, others, facts.SchedulerRequests), c.kubelet)
-			if got, _ := facts.Replicas(pod, facts.SchedulerFit(node, others)); got != c.replicas {
+			if got, _ := facts.ReplicasThatFit(pod, facts.SchedulerFit(node, others)); got != c.replicas {
 				t.Errorf("%d replicas, want %d", got, c.replicas)
 			}
 		})

@@ -32,7 +32,7 @@ func (e *NotFoundError) Error() string {
 		msg += "; it has " + strings.Join(e.Known, ", ")
 	default:
 		some := e.Known[:most]
-		if near := nearest(e.Known, e.Name); len(near) > 0 {
+		if near := similarNames(e.Known, e.Name); len(near) > 0 {
 			some = near
 		}
 		msg += fmt.Sprintf("; it has %d, among them %s", len(e.Known), strings.Join(some, ", "))
@@ -40,8 +40,8 @@ func (e *NotFoundError) Error() string {
 	return msg
 }
 
-// nearest returns the known names most similar to name, ignoring a namespace prefix.
-func nearest(known []string, name string) []string {
+// similarNames returns the known names most similar to name, ignoring a namespace prefix.
+func similarNames(known []string, name string) []string {
 	full := map[string]string{}
 	var names []string
 	for _, k := range known {
@@ -68,6 +68,7 @@ func (e *AmbiguousError) Error() string {
 	return fmt.Sprintf("%s %q exist in several namespaces: %s; choose one with -n", e.What, e.Name, strings.Join(e.Namespaces, ", "))
 }
 
+// FindPod returns the only pod with the name, or an error if there is none or several. An empty namespace matches any.
 func FindPod(pods []corev1.Pod, namespace, name string) (*corev1.Pod, error) {
 	var found []*corev1.Pod
 	var known, elsewhere []string

@@ -18,39 +18,39 @@ type Fit struct {
 	Pods []*corev1.Pod
 	Used map[corev1.ResourceName]int64
 
-	profile  profile
+	profile  filterProfile
 	requests func(*corev1.Pod) corev1.ResourceList
 	// external are extended resources that something other than the node provides.
 	external []corev1.ResourceName
 }
 
-// profile is the component whose filters apply.
-type profile int
+// filterProfile selects whose filters apply: the scheduler's or the kubelet's.
+type filterProfile int
 
 const (
-	schedulerProfile profile = iota
+	schedulerProfile filterProfile = iota
 	kubeletProfile
 )
 
-// SchedulerRequests is what the scheduler counts of a pod.
+// SchedulerRequests returns a pod's total requests as the scheduler computes them.
 func SchedulerRequests(pod *corev1.Pod) corev1.ResourceList {
 	return resourcehelper.PodRequests(pod, resourcehelper.PodResourcesOptions{UseStatusResources: true})
 }
 
 // SchedulerFit is a node with its active pods, for the scheduler's filters.
 func SchedulerFit(node *corev1.Node, pods []*corev1.Pod) Fit {
-	return Fit{Node: node, profile: schedulerProfile, requests: SchedulerRequests}.with(pods)
+	return Fit{Node: node, profile: schedulerProfile, requests: SchedulerRequests}.withPods(pods)
 }
 
 // KubeletFit is a node with its active pods, for the kubelet's admission. The kubelet counts requests by its own version and
 // feature gates, so the caller says how.
 func KubeletFit(node *corev1.Node, pods []*corev1.Pod, requests func(*corev1.Pod) corev1.ResourceList) Fit {
-	return Fit{Node: node, profile: kubeletProfile, requests: requests}.with(pods)
+	return Fit{Node: node, profile: kubeletProfile, requests: requests}.withPods(pods)
 }
 
 // Emptied is the node with only its static and DaemonSet pods. A pod that does not fit there never fits this machine type.
 func (f Fit) Emptied() Fit {
-	return f.with(slices.DeleteFunc(slices.Clone(f.Pods), func(p *corev1.Pod) bool { return !IsDaemon(p) }))
+	return f.withPods(slices.DeleteFunc(slices.Clone(f.Pods), func(p *corev1.Pod) bool { return !IsDaemon(p) }))
 }
 
 // IsDaemon reports whether a pod belongs to its node: a static pod, or one of a DaemonSet.
@@ -59,7 +59,8 @@ func IsDaemon(pod *corev1.Pod) bool {
 	return IsStatic(pod) || (owner != nil && owner.Kind == "DaemonSet")
 }
 
-func (f Fit) with(pods []*corev1.Pod) Fit {
+// withPods returns a copy of f that has exactly these pods, with their requests summed in Used.
+func (f Fit) withPods(pods []*corev1.Pod) Fit {
 	f.Pods, f.Used = pods, map[corev1.ResourceName]int64{}
 	for _, pod := range pods {
 		for name, q := range f.requests(pod) {
@@ -104,6 +105,7 @@ func (f Fit) CapacityFor(pod *corev1.Pod) (int64, Insufficient) {
 	return least, by
 }
 
+// demands returns the requested, used and allocatable amount of each resource that a pod needs, whether or not it fits.
 func (f Fit) demands(pod *corev1.Pod) []Insufficient {
 	var out []Insufficient
 	if most, ok := f.Node.Status.Allocatable[corev1.ResourcePods]; ok {
@@ -116,7 +118,7 @@ func (f Fit) demands(pod *corev1.Pod) []Insufficient {
 		// The kubelet ignores an extended resource that its node does not advertise. The scheduler finds none of it there.
 		_, advertised := f.Node.Status.Allocatable[name]
 		ignoredIfAbsent := f.profile == kubeletProfile || slices.Contains(f.external, name)
-		if !advertised && IsDevice(name) && ignoredIfAbsent {
+		if !advertised && IsExtendedResource(name) && ignoredIfAbsent {
 			continue
 		}
 		if need := check.CountedAmount(name, wanted[name]); need > 0 {

@@ -7,7 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// PortConflict is the first host port of the pod that another pod has.
+// PortConflict returns the pod's first host port that one of the others already uses, and that other pod.
 func PortConflict(pod *corev1.Pod, others []*corev1.Pod) (string, *corev1.Pod) {
 	for _, want := range hostPorts(pod) {
 		for _, p := range others {

@@ -24,7 +24,7 @@ type HPA struct {
 // HPAs index HorizontalPodAutoscalers by their workload.
 type HPAs map[objectref.Object]*HPA
 
-// ReadHPAs returns those that were read, and an error if there may be more.
+// ReadHPAs indexes the snapshot's HPAs by workload. It also returns an error if the list may be incomplete.
 func ReadHPAs(s *snapshot.Snapshot) (HPAs, error) {
 	all, err := s.HorizontalPodAutoscalers()
 	out := HPAs{}
@@ -39,13 +39,13 @@ func (all HPAs) Put(hpa *autoscalingv2.HorizontalPodAutoscaler) {
 	all[objectref.Object{Kind: hpa.Spec.ScaleTargetRef.Kind, Namespace: hpa.Namespace, Name: hpa.Spec.ScaleTargetRef.Name}] = &HPA{hpa}
 }
 
-// Of is nil if the workload has none.
+// Of returns the HPA that scales a workload, or nil.
 func (all HPAs) Of(o objectref.Object) *HPA {
 	o.APIVersion = ""
 	return all[o]
 }
 
-// Bounds are minReplicas and maxReplicas. An earlier release did not collect them.
+// Bounds returns minReplicas and maxReplicas. known is false for snapshots from an earlier release, which did not collect them.
 func (h *HPA) Bounds() (least, most int, known bool) {
 	least, most = max(int(ptr.Deref(h.Spec.MinReplicas, 1)), 1), int(h.Spec.MaxReplicas)
 	return least, max(least, most), most > 0
@@ -65,8 +65,9 @@ func (h *HPA) Target(container string, r corev1.ResourceName) (share float64, wa
 	return share, watched
 }
 
-// ScalingPoints name the usage at which the HPA adds replicas, for each target that differs between two pods.
-func (h *HPA) ScalingPoints(was, now *corev1.Pod) (out []string) {
+// DescribeScalingChanges describes how changing a pod's requests moves the usage at which the HPA adds replicas, such as "400m of cpu per
+// pod instead of 200m".
+func (h *HPA) DescribeScalingChanges(was, now *corev1.Pod) (out []string) {
 	for _, t := range UtilizationTargets(h.HorizontalPodAutoscaler) {
 		if before, after := t.ScalingPoint(was), t.ScalingPoint(now); before != after && before > 0 && after > 0 {
 			from, to := Quantity(t.Resource, before), Quantity(t.Resource, after)
@@ -112,10 +113,10 @@ func (h *HPA) Settle(pod *corev1.Pod, from int, load Load) Forecast {
 		return out
 	}
 	for range maxHPARounds {
-		next := h.round(pod, out.Replicas, load)
+		next := h.reconcileOnce(pod, out.Replicas, load)
 		next.Replicas = min(max(next.Replicas, least), most)
-		scaleUpDisabled := next.Replicas > out.Replicas && disabled(h.rules(true))
-		scaleDownDisabled := next.Replicas < out.Replicas && disabled(h.rules(false))
+		scaleUpDisabled := next.Replicas > out.Replicas && isScalingDisabled(h.scalingRules(true))
+		scaleDownDisabled := next.Replicas < out.Replicas && isScalingDisabled(h.scalingRules(false))
 		if next.Unknown || scaleUpDisabled || scaleDownDisabled {
 			next.Replicas = out.Replicas
 		}
@@ -127,8 +128,8 @@ func (h *HPA) Settle(pod *corev1.Pod, from int, load Load) Forecast {
 	return out
 }
 
-// round is one decision of the controller, before the bounds.
-func (h *HPA) round(pod *corev1.Pod, replicas int, load Load) (out Forecast) {
+// reconcileOnce computes the desired replicas of one HPA controller iteration, before minReplicas and maxReplicas apply.
+func (h *HPA) reconcileOnce(pod *corev1.Pod, replicas int, load Load) (out Forecast) {
 	targets, floor := UtilizationTargets(h.HorizontalPodAutoscaler), 0
 	if len(targets) < len(h.Spec.Metrics) {
 		floor = load.Replicas
@@ -152,9 +153,9 @@ func (h *HPA) round(pod *corev1.Pod, replicas int, load Load) (out Forecast) {
 			then = max(then, now)
 		}
 		wanted := replicas
-		if ratio := math.Floor(then) / float64(t.Percent); ratio > 1+tolerance(h.rules(true)) && t.Resource != corev1.ResourceCPU {
+		if ratio := math.Floor(then) / float64(t.Percent); ratio > 1+tolerance(h.scalingRules(true)) && t.Resource != corev1.ResourceCPU {
 			wanted = math.MaxInt32
-		} else if ratio > 1+tolerance(h.rules(true)) || ratio < 1-tolerance(h.rules(false)) {
+		} else if ratio > 1+tolerance(h.scalingRules(true)) || ratio < 1-tolerance(h.scalingRules(false)) {
 			wanted = int(min(math.Ceil(ratio*float64(replicas)), math.MaxInt32))
 		}
 		if wanted > out.Replicas || out.Resource == "" {
@@ -165,7 +166,8 @@ func (h *HPA) round(pod *corev1.Pod, replicas int, load Load) (out Forecast) {
 	return out
 }
 
-func (h *HPA) rules(up bool) autoscalingv2.HPAScalingRules {
+// scalingRules returns spec.behavior.scaleUp if up is set, and otherwise scaleDown.
+func (h *HPA) scalingRules(up bool) autoscalingv2.HPAScalingRules {
 	behavior := ptr.Deref(h.Spec.Behavior, autoscalingv2.HorizontalPodAutoscalerBehavior{})
 	if up {
 		return ptr.Deref(behavior.ScaleUp, autoscalingv2.HPAScalingRules{})
@@ -173,7 +175,7 @@ func (h *HPA) rules(up bool) autoscalingv2.HPAScalingRules {
 	return ptr.Deref(behavior.ScaleDown, autoscalingv2.HPAScalingRules{})
 }
 
-func disabled(rules autoscalingv2.HPAScalingRules) bool {
+func isScalingDisabled(rules autoscalingv2.HPAScalingRules) bool {
 	return ptr.Deref(rules.SelectPolicy, "") == autoscalingv2.DisabledPolicySelect
 }
 

@@ -27,6 +27,7 @@ type utilizationTarget struct {
 	Percent   int32
 }
 
+// UtilizationTargets returns the HPA's averageUtilization targets, or the default of 80% CPU if it has no metrics.
 func UtilizationTargets(hpa *autoscalingv2.HorizontalPodAutoscaler) (out []utilizationTarget) {
 	if len(hpa.Spec.Metrics) == 0 {
 		return []utilizationTarget{{Resource: corev1.ResourceCPU, Percent: 80}} // the API server's default
@@ -49,7 +50,7 @@ func (t utilizationTarget) ScalingPoint(pod *corev1.Pod) int64 {
 
 // request is what the target is a percentage of, in millicores or bytes. It is 0 if a container has none.
 func (t utilizationTarget) request(pod *corev1.Pod) int64 {
-	request := check.CountedAmount(t.Resource, PodLevel(&pod.Spec).Requests[t.Resource])
+	request := check.CountedAmount(t.Resource, PodLevelResources(&pod.Spec).Requests[t.Resource])
 	if request == 0 || t.container != "" {
 		request = 0
 		for _, k := range ContainersOf(pod) {

@@ -17,9 +17,9 @@ import (
 const kernelLogPurpose = "which limit an OOM kill hit, when, and what used the memory"
 
 func (n *Node) readKernelLog() (kernlog.Log, error) {
-	log, err := n.parseLog("kernel.log")
+	log, err := n.parseOOMLog("kernel.log")
 	path := "nodes/" + n.Name + "/kernel.log"
-	if why := uninformative(log); err == nil && why != "" {
+	if why := whyLogIsInconclusive(log); err == nil && why != "" {
 		err = &snapshot.GapError{Gap: snapshot.Gap{Path: path, Reason: snapshot.ReasonUnreadable, Detail: why}}
 	}
 	if err != nil {
@@ -30,13 +30,13 @@ func (n *Node) readKernelLog() (kernlog.Log, error) {
 		n.Gaps.AddText(path, strings.Join(doubts, "; "), kernelLogPurpose, "the whole output of dmesg, or of journalctl -k -o short-iso-precise")
 	}
 	if log.ClockJumped {
-		n.Gaps.AddText(path, clockJump(log), "when the kills happened that have no date", "nothing: the node was suspended or paused, or its time was set")
+		n.Gaps.AddText(path, describeClockJump(log), "when the kills happened that have no date", "nothing: the node was suspended or paused, or its time was set")
 	}
 	return log, nil
 }
 
-// uninformative returns why a log without OOM kills does not prove that there were none.
-func uninformative(log kernlog.Log) string {
+// whyLogIsInconclusive returns why a log without OOM kills does not prove that there were none.
+func whyLogIsInconclusive(log kernlog.Log) string {
 	switch {
 	case len(log.Kills)+len(log.NoKillable)+len(log.Notes)+len(log.UserKills)+log.Missed > 0:
 	case log.Lines > 0 && log.Unread == log.Lines:
@@ -47,12 +47,12 @@ func uninformative(log kernlog.Log) string {
 	return ""
 }
 
-// clockJump describes a mismatch between the log's clock and the containers' timestamps.
-func clockJump(log kernlog.Log) string {
+// describeClockJump describes a mismatch between the log's clock and the containers' timestamps.
+func describeClockJump(log kernlog.Log) string {
 	if log.ClockError == 0 {
 		return "it dates a kill outside its container's run, so its dates are not used"
 	}
-	return fmt.Sprintf("its clock is off by %s, so kills are dated by their containers' ends", check.Lasted(log.ClockError.Abs()))
+	return fmt.Sprintf("its clock is off by %s, so kills are dated by their containers' ends", check.Duration(log.ClockError.Abs()))
 }
 
 // logLimitations lists the limitations of a kernel log that was read.
@@ -73,7 +73,8 @@ func logLimitations(log kernlog.Log) []string {
 	return doubts
 }
 
-// KilledSinceStatus reports whether the kernel has killed the whole of a container that the status, which is older, shows as running.
+// KilledSinceStatus reports whether the kernel log shows an OOM kill of all processes in a container that the older pod status still shows
+// as running.
 func (c *Pod) KilledSinceStatus(k Container) bool {
 	if !k.Running() || k.Status.ContainerID == "" {
 		return false
@@ -89,6 +90,7 @@ type UserKill struct {
 	File string // kernel.log or kubelet.log
 }
 
+// readUserKills returns the kills by userspace OOM killers in the kernel and kubelet logs.
 func (n *Node) readUserKills() []UserKill {
 	var out []UserKill
 	if log, err := n.KernelLog(); err == nil {
@@ -96,7 +98,7 @@ func (n *Node) readUserKills() []UserKill {
 			out = append(out, UserKill{k, "kernel.log"})
 		}
 	}
-	if log, err := n.parseLog("kubelet.log"); err == nil {
+	if log, err := n.parseOOMLog("kubelet.log"); err == nil {
 		for _, k := range log.UserKills {
 			out = append(out, UserKill{k, "kubelet.log"})
 		}
@@ -104,13 +106,14 @@ func (n *Node) readUserKills() []UserKill {
 	return out
 }
 
-func (n *Node) parseLog(name string) (kernlog.Log, error) {
+// parseOOMLog parses the OOM kills in the node's log file with that name.
+func (n *Node) parseOOMLog(name string) (kernlog.Log, error) {
 	f, err := n.Files.Log(name)
 	if err != nil {
 		return kernlog.Log{}, err
 	}
 	defer f.Close()
-	return kernlog.Parse(f, n.clock())
+	return kernlog.Parse(f, n.kernelLogClock())
 }
 
 // noPodKilled reports whether the cgroup of all pods counts no OOM kill. Its counter outlives the pods.
@@ -124,8 +127,8 @@ func (n *Node) noPodKilled() bool {
 	return err == nil && counted && kills == 0
 }
 
-// clock converts the kernel log's timestamps to wall time.
-func (n *Node) clock() kernlog.Clock {
+// kernelLogClock returns the reference times, from samples and container statuses, that convert kernel log timestamps to wall time.
+func (n *Node) kernelLogClock() kernlog.Clock {
 	c := kernlog.Clock{Captured: n.Snap.Manifest().CapturedAt, NoPodKilled: n.noPodKilled()}
 	samples := n.Files.Samples()
 	for i := len(samples) - 1; i >= 0 && c.Wall.IsZero(); i-- {

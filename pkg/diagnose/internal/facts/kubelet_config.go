@@ -53,7 +53,7 @@ func (n *Node) KubeletConfig() (data []byte, file string, err error) {
 	return nil, "", err
 }
 
-// addConfigFile merges a file's settings into config.
+// addConfigFile merges a KubeletConfiguration file into config. It returns false if the file is unreadable or of another kind.
 func (n *Node) addConfigFile(config map[string]any, file string) bool {
 	data, err := fs.ReadFile(n.FS, file)
 	if err != nil {
@@ -96,6 +96,7 @@ func mergePatch(config, over map[string]any) {
 	}
 }
 
+// readConfig loads the kubelet's configuration into n. On failure, it records a gap and uses the defaults.
 func (n *Node) readConfig() {
 	if n.Name == "" {
 		n.ConfigErr = ErrNoNode

@@ -36,6 +36,7 @@ func (n *Node) OnNode(path string) string {
 	return path
 }
 
+// readLoggedDir returns the kubelet root directory that the kubelet's log names, or "".
 func (n *Node) readLoggedDir() string {
 	log, _ := n.Files.File("kubelet.log")
 	return kubeletdir.InLog(log)

@@ -36,7 +36,7 @@ var (
 	LosesKubepods = KubeletFault{"can delete the kubepods cgroup at startup", "1.25.0", []string{"1.32.0"}}
 )
 
-// Fault describes the bug's affected and fixed versions if this kubelet has it, and is "" otherwise or if the version is unknown.
+// Fault describes a known bug and the version that fixes it. It returns "" if this kubelet's version is unaffected or unknown.
 func (n *Node) Fault(f KubeletFault) string {
 	if n.Object == nil {
 		return ""

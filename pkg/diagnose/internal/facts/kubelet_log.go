@@ -16,8 +16,9 @@ import (
 // KlogHead matches a klog header, after any journald prefix, and captures the severity and the time.
 var KlogHead = regexp.MustCompile(`^.{0,100}?\b([IWEF])([0-9]{4} [0-9]{2}:[0-9]{2}:[0-9]{2})[0-9.]* +[0-9]+ [\w.-]+:[0-9]+\] `)
 
-// OldestFirst yields the newest lines of a log, up to enough bytes, in chronological order. Log viewers often list the newest first.
-func OldestFirst(data []byte, enough int) iter.Seq[string] {
+// LogTail yields the newest lines of a log in chronological order, because log viewers often list the newest first. enough is the maximum
+// size in bytes.
+func LogTail(data []byte, enough int) iter.Seq[string] {
 	const look = 16 << 10 // at either end, for a line that has a time
 	first, last := "", ""
 	for line := range bytes.SplitSeq(data[:min(look, len(data))], []byte("\n")) {
@@ -46,7 +47,7 @@ func (n *Node) readKubeletLogTail() []string {
 	data, _ := n.Files.File("kubelet.log")
 	var out []string
 	var end time.Time
-	for _, line := range slices.Backward(slices.Collect(OldestFirst(data, most))) {
+	for _, line := range slices.Backward(slices.Collect(LogTail(data, most))) {
 		if at, ok := n.loggedAt(line); ok {
 			if end.IsZero() {
 				end = at
@@ -79,7 +80,7 @@ func (n *Node) loggedAt(line string) (time.Time, bool) {
 	return at, err == nil
 }
 
-// KubeletSays quotes a line of the kubelet log as evidence.
-func KubeletSays(line, means string) report.Evidence {
+// KubeletLogEvidence quotes a line of the kubelet log as evidence.
+func KubeletLogEvidence(line, means string) report.Evidence {
 	return report.Evidence{Source: "kubelet:log", Value: check.Clip(line), Means: means}
 }

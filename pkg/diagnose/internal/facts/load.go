@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// HighLoad is the node's load average of the last minute, where it is more than twice its CPUs.
+// HighLoad returns a report row with the node's 1-minute load average, and reports whether that exceeds twice its CPU count.
 func (n *Node) HighLoad() (report.Figure, report.Evidence, bool) {
 	if n.Object == nil {
 		return report.Figure{}, report.Evidence{}, false

@@ -47,16 +47,16 @@ const (
 	prometheusOperator = "the Prometheus Operator"
 )
 
-// ManagerOf reads the markers of an object and of one of its pods. Either may be nil. Charts and operators label their
-// pods too, which matters if the workload was not read.
+// ManagerOf detects the tool or operator that manages an object, such as Helm, from its metadata and that of one of its pods. Either may be
+// nil. Charts and operators label their pods too, which matters if the workload was not read.
 func ManagerOf(object *metav1.ObjectMeta, pod *corev1.Pod) Manager {
 	all := markers{object: object}
 	if pod != nil {
 		all.pod = &pod.ObjectMeta
 	}
-	m := all.manager()
+	m := all.detectManager()
 	if m.release == "" && m.Tool != OLM {
-		m.Owner = WrittenBy(object) // otherwise the tool applies that resource too
+		m.Owner = CustomResourceOwner(object) // otherwise the tool applies that resource too
 	}
 	if m.Owner != nil {
 		m.editable = all.editableParent(m.Owner, object.Name)
@@ -65,7 +65,7 @@ func ManagerOf(object *metav1.ObjectMeta, pod *corev1.Pod) Manager {
 	return m
 }
 
-// Manager is what applies the pod's workload.
+// Manager returns the tool or operator that manages the pod's workload, such as Helm or Argo CD.
 func (c *Pod) Manager() Manager {
 	if o := WorkloadOf(c); o != nil {
 		return ManagerOf(o.Meta, c.Object)
@@ -98,20 +98,20 @@ func (m Manager) Source(object string) string {
 	case m.builtIn:
 		return "a NodePool of your own, because EKS Auto Mode's built-in " + object + " can only be enabled or disabled"
 	case m.Tool == OLM:
-		return m.place() + ", because OLM would revert a change of " + object
+		return m.editLocation() + ", because OLM would revert a change of " + object
 	case m.editable != "":
-		return m.place() + ", from which " + object + " is generated"
+		return m.editLocation() + ", from which " + object + " is generated"
 	}
-	return m.place() + ", which manages " + object
+	return m.editLocation() + ", which manages " + object
 }
 
-// place names where the manager reads the object's definition.
-func (m Manager) place() string {
+// editLocation names where the manager reads the object's definition, such as "the values of Helm release shop".
+func (m Manager) editLocation() string {
 	switch {
 	case m.Tool == OLM:
 		return "spec.config of the operator's Subscription"
 	case m.Owner != nil:
-		return m.name()
+		return m.displayName()
 	case m.Tool == Flux && m.InValues:
 		return "spec.values of " + m.release
 	case m.InValues:
@@ -123,7 +123,9 @@ func (m Manager) place() string {
 }
 
 // KindAndName names an object in a sentence. Both parts can come from untrusted input.
-func KindAndName(kind, name string) string { return check.Cut(kind, 60) + " " + check.Cut(name, 80) }
+func KindAndName(kind, name string) string {
+	return check.Truncate(kind, 60) + " " + check.Truncate(name, 80)
+}
 
 // Warning is the caution for a kubectl command that edits the object. It is empty if nothing manages it.
 func (m Manager) Warning(object string) report.Cautions {
@@ -136,7 +138,7 @@ func (m Manager) Warning(object string) report.Cautions {
 	case m.SyncsManifests():
 		advice = "change it in Git too, or the next sync reverts it."
 	}
-	return report.Warn(report.CautionReverted, fmt.Sprintf("%s manages %s: %s", check.Sentence(m.name()), object, advice))
+	return report.Warn(report.CautionReverted, fmt.Sprintf("%s manages %s: %s", check.Capitalize(m.displayName()), object, advice))
 }
 
 // EditedIn is the place of a manual step. Unlike [Manager.Source], it gives no reason.
@@ -144,11 +146,11 @@ func (m Manager) EditedIn(object string) string {
 	if m.builtIn {
 		return "a copy of " + object + " with another name"
 	}
-	return m.place()
+	return m.editLocation()
 }
 
-// Redirect is the caution for an edit whose command is withheld: it says where to make the change. It is empty if nothing manages
-// the object.
+// Redirect returns a warning that says where to edit a managed object, for a fix that offers no kubectl command. It is empty if nothing
+// manages the object.
 func (m Manager) Redirect(object string) report.Cautions {
 	otherwise := ", or it is reverted."
 	switch {
@@ -162,18 +164,20 @@ func (m Manager) Redirect(object string) report.Cautions {
 	return report.Warn(report.CautionReverted, "Make the change in "+m.Source(object)+otherwise)
 }
 
-func (m Manager) name() string {
+// displayName names the manager in a sentence: the owning resource, else the release, else the tool.
+func (m Manager) displayName() string {
 	if m.Owner != nil {
 		return cmp.Or(m.editable, KindAndName(m.Owner.Kind, m.Owner.Name))
 	}
 	return cmp.Or(m.release, m.Tool)
 }
 
-// SourceOf is [Origin.Source] of the pod's workload.
+// SourceOf describes where to edit a managed workload, such as the values of its Helm release. It is "" if nothing is known to revert a
+// change made with kubectl.
 func (c *Pod) SourceOf(o *Workload) string {
 	if o.Kind == "Job" { // a Job inherits the labels of a tool that never applied it
 		m := ManagerOf(o.Meta, c.Object)
-		m.Owner = WrittenBy(o.Meta)
+		m.Owner = CustomResourceOwner(o.Meta)
 		return m.Source(o.Title())
 	}
 	return sourcesOf(c.Node).OriginOf(o.Meta, c.Object).Source(o.Title())
@@ -182,13 +186,13 @@ func (c *Pod) SourceOf(o *Workload) string {
 // editableParent names the object to edit where an owner is immutable or has no resources, and is empty for other owners.
 func (all markers) editableParent(owner *metav1.OwnerReference, object string) string {
 	group, _, _ := strings.Cut(owner.APIVersion, "/")
-	name := check.Cut(owner.Name, 80)
+	name := check.Truncate(owner.Name, 80)
 	switch group + "/" + owner.Kind {
 	case "serving.knative.dev/Revision":
-		if service := all.first("serving.knative.dev/service"); service != "" {
+		if service := all.firstValue("serving.knative.dev/service"); service != "" {
 			return "Knative Service " + service
 		}
-		if configuration := all.first("serving.knative.dev/configuration"); configuration != "" {
+		if configuration := all.firstValue("serving.knative.dev/configuration"); configuration != "" {
 			return "Knative Configuration " + configuration
 		}
 		return "the Knative Service of Revision " + name
@@ -196,32 +200,32 @@ func (all markers) editableParent(owner *metav1.OwnerReference, object string) s
 		return "the infrastructure.parametersRef of Gateway " + name
 	case "flagger.app/Canary":
 		if target, isPrimary := strings.CutSuffix(object, "-primary"); isPrimary {
-			return fmt.Sprintf("%s, the target of Canary %s", check.Cut(target, 80), name)
+			return fmt.Sprintf("%s, the target of Canary %s", check.Truncate(target, 80), name)
 		}
 	}
 	return ""
 }
 
-// WrittenBy is the custom resource that owns an object, nil for none. Not every operator marks its reference as the controller.
-func WrittenBy(m *metav1.ObjectMeta) *metav1.OwnerReference {
+// CustomResourceOwner is the custom resource that owns an object, nil for none. Not every operator marks its reference as the controller.
+func CustomResourceOwner(m *metav1.ObjectMeta) *metav1.OwnerReference {
 	if m == nil {
 		return nil
 	}
 	if o := metav1.GetControllerOfNoCopy(m); o != nil {
-		if builtIn(o) {
+		if isBuiltInOwner(o) {
 			return nil
 		}
 		return o
 	}
-	if i := slices.IndexFunc(m.OwnerReferences, func(o metav1.OwnerReference) bool { return !builtIn(&o) }); i >= 0 {
+	if i := slices.IndexFunc(m.OwnerReferences, func(o metav1.OwnerReference) bool { return !isBuiltInOwner(&o) }); i >= 0 {
 		return &m.OwnerReferences[i]
 	}
 	return nil
 }
 
-// builtIn reports whether an owner is of a group without a dot, as all of Kubernetes' own controllers of pods are.
+// isBuiltInOwner reports whether an owner is of a group without a dot, as all of Kubernetes' own controllers of pods are.
 // Groups below k8s.io, such as the Gateway API's, have controllers elsewhere.
-func builtIn(o *metav1.OwnerReference) bool {
+func isBuiltInOwner(o *metav1.OwnerReference) bool {
 	group, _, grouped := strings.Cut(o.APIVersion, "/")
 	return !grouped || !strings.Contains(group, ".")
 }
@@ -237,8 +241,9 @@ var podCreators = []struct{ label, value, where string }{
 	{"spark-role", "", "the settings of the Spark application"},
 }
 
-// MadeBy names where to configure a pod that a known program, such as GitLab Runner, creates without a controller. It is "" otherwise.
-func MadeBy(pod *corev1.Pod) string {
+// CreatorConfigLocation names where to configure a pod that a known program, such as GitLab Runner, creates without a controller. It is ""
+// otherwise.
+func CreatorConfigLocation(pod *corev1.Pod) string {
 	if metav1.GetControllerOfNoCopy(pod) != nil {
 		return ""
 	}

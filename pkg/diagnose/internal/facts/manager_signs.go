@@ -17,8 +17,9 @@ const (
 	releaseName = "meta.helm.sh/release-name"
 )
 
-// sign is how a tool marks the objects that it applies. One of keys or writers must match, and the function also must agree if it is set.
-type sign struct {
+// toolSignature describes how a tool marks the objects that it applies. One of keys or writers must match, and so must the predicate in the
+// field also, if it is set.
+type toolSignature struct {
 	tool string
 	// keys are labels or annotations, as KEY or KEY=VALUE. writers are field managers; a trailing * matches any suffix.
 	keys, writers []string
@@ -43,7 +44,7 @@ var (
 )
 
 // signs are tried in order, so a tool comes before Helm, whose charts it renders or installs.
-var signs = []sign{
+var signs = []toolSignature{
 	{tool: ArgoCD, keys: argoKeys, title: "Argo CD Application NAME", nameIn: argoKeys,
 		source: "argoproj/argo-cd, docs/user-guide/resource_tracking.md"},
 	{tool: Flux, keys: []string{"helm.toolkit.fluxcd.io/name"}, title: "Flux HelmRelease NAME", nameIn: []string{"helm.toolkit.fluxcd.io/name"}, chart: true,
@@ -95,15 +96,15 @@ var signs = []sign{
 		source: "strimzi/strimzi-kafka-operator, operator-common/src/main/java/io/strimzi/operator/common/model/Labels.java"},
 }
 
-func (s sign) matches(all markers) bool {
+func (s toolSignature) matches(all markers) bool {
 	return (all.has(s.keys...) || all.writtenBy(s.writers...)) && (s.also == nil || s.also(all))
 }
 
-// manager is the tool of the first sign that matches, or else any that the label managed-by names.
-func (all markers) manager() Manager {
-	if i := slices.IndexFunc(signs, func(s sign) bool { return s.matches(all) }); i >= 0 {
+// detectManager returns the first known tool whose labels, annotations or field managers match, or else the one in the managed-by label.
+func (all markers) detectManager() Manager {
+	if i := slices.IndexFunc(signs, func(s toolSignature) bool { return s.matches(all) }); i >= 0 {
 		s := signs[i]
-		name, _, _ := strings.Cut(all.first(s.nameIn...), ":") // a tracking ID continues with the object
+		name, _, _ := strings.Cut(all.firstValue(s.nameIn...), ":") // a tracking ID continues with the object
 		m := Manager{Tool: s.tool, Name: name, InValues: s.chart, Operator: s.operator}
 		m.release = strings.Replace(s.title, " NAME", strings.TrimRight(" "+name, " "), 1)
 		if s.tool == Helm && name == "" {
@@ -115,15 +116,17 @@ func (all markers) manager() Manager {
 		}
 		return m
 	}
-	by := all.first(managedBy)
+	by := all.firstValue(managedBy)
 	if copied := by == Helm && !all.notGenerated(); by != "" && !copied && !strings.EqualFold(by, "kubectl") && !strings.EqualFold(by, "kustomize") {
-		return Manager{Tool: check.Cut(by, 40)}
+		return Manager{Tool: check.Truncate(by, 40)}
 	}
 	return Manager{}
 }
 
+// hasChart reports whether a label or annotation shows that the object comes from a Helm chart.
 func (all markers) hasChart() bool { return all.has(chartKeys...) }
 
+// hasRelease reports whether the object or its pod has Helm's release-name annotation.
 func (all markers) hasRelease() bool { return all.has(releaseName) }
 
 // lacksRelease reports whether an object shows that no release owns it. Helm does not annotate hooks, and a controller copies only
@@ -135,7 +138,7 @@ func (all markers) lacksRelease() bool {
 // notGenerated is false for an object that an operator writes. The operator may copy the markers of a chart, or install one itself,
 // and it reverts an upgrade either way. An owner that is no controller counts only if there is no release.
 func (all markers) notGenerated() bool {
-	owner := WrittenBy(all.object)
+	owner := CustomResourceOwner(all.object)
 	if owner == nil {
 		return true
 	}
@@ -162,12 +165,12 @@ func (all markers) metas() []*metav1.ObjectMeta {
 	return slices.DeleteFunc([]*metav1.ObjectMeta{all.object, all.pod}, func(m *metav1.ObjectMeta) bool { return m == nil })
 }
 
-// values are those of a label or annotation.
+// values returns the values of a label or annotation on the object and on its pod.
 func (all markers) values(key string) (out []string) {
 	for _, m := range all.metas() {
 		for _, marks := range []map[string]string{m.Labels, m.Annotations} {
 			if value, ok := marks[key]; ok {
-				out = append(out, check.Cut(value, 80))
+				out = append(out, check.Truncate(value, 80))
 			}
 		}
 	}
@@ -183,8 +186,8 @@ func (all markers) has(markers ...string) bool {
 	})
 }
 
-// first is the first value of any of the keys.
-func (all markers) first(keys ...string) (value string) {
+// firstValue returns the first non-empty value among the labels and annotations with these keys.
+func (all markers) firstValue(keys ...string) (value string) {
 	for _, key := range keys {
 		value = cmp.Or(value, cmp.Or(all.values(key)...))
 	}

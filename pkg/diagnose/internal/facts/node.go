@@ -100,7 +100,7 @@ func NewNode(s *snapshot.Snapshot, name string, at time.Time) *Node {
 	n.LastOfKubelet = sync.OnceValue(n.readKubeletLogTail)
 	n.readObjects()
 	n.readSamples()
-	n.readTree()
+	n.readCgroupTree()
 	n.readConfig()
 	n.Rules = n.Rules.With(n.Config)
 	n.CPUState = sync.OnceValues(n.readCPUState)
@@ -129,6 +129,7 @@ func (n *Node) Supposing(set Settings, config kubeletconfig.Config) *Node {
 // newestKubelet stands in for a version that is not known.
 const newestKubelet = "v1.38.0"
 
+// readObjects loads the Node, its pods and the events from the snapshot, and selects the rules for the kubelet's version.
 func (n *Node) readObjects() {
 	var err error
 	if n.Object, err = n.Snap.NodeNamed(n.Name); err != nil {
@@ -153,6 +154,8 @@ func (n *Node) readObjects() {
 	}
 }
 
+// readSamples sets the node's first and last sample and the time between them, or its only sample. It records a gap if the times of two
+// samples are unusable.
 func (n *Node) readSamples() {
 	samples := n.Files.Samples()
 	if len(samples) == 1 && samples[0].HasTime {
@@ -182,7 +185,8 @@ func (n *Node) readSamples() {
 	n.First, n.Last, n.WallUsec = &first, &last, uint64(wall.Microseconds())
 }
 
-func (n *Node) readTree() {
+// readCgroupTree detects the cgroup version and finds the kubepods hierarchy, or records a gap.
+func (n *Node) readCgroupTree() {
 	if n.Name == "" {
 		n.TreeErr = ErrNoNode
 		return
@@ -218,6 +222,7 @@ func (n *Node) readTree() {
 
 var errNoTree = errors.New("the directory is not a cgroup hierarchy")
 
+// readCPUState reads the CPU Manager's checkpoint.
 func (n *Node) readCPUState() (checkpoint.CPUState, error) {
 	data, err := fs.ReadFile(n.FS, n.OnNode(CPUStatePath))
 	if err != nil {
@@ -225,12 +230,13 @@ func (n *Node) readCPUState() (checkpoint.CPUState, error) {
 		return checkpoint.CPUState{}, notReadError{err}
 	}
 	state, err := checkpoint.ReadCPU(data)
-	n.nameContainers(&state)
+	n.resolveContainerIDs(&state)
 	return state, err
 }
 
-// nameContainers resolves the container IDs by which kubelets before 1.18 keyed their checkpoint.
-func (n *Node) nameContainers(state *checkpoint.CPUState) {
+// resolveContainerIDs converts checkpoint entries keyed by container ID, as kubelets before 1.18 wrote them, to entries keyed by pod UID
+// and container name.
+func (n *Node) resolveContainerIDs(state *checkpoint.CPUState) {
 	if len(state.ContainerIDs) == 0 {
 		return
 	}
@@ -268,6 +274,7 @@ type notReadError struct{ error }
 
 func (e notReadError) Unwrap() error { return e.error }
 
+// readMemoryState reads the Memory Manager's checkpoint.
 func (n *Node) readMemoryState() (checkpoint.MemoryState, error) {
 	data, err := fs.ReadFile(n.FS, n.OnNode(MemoryStatePath))
 	if err != nil {

@@ -34,6 +34,7 @@ func (n *Node) ReadAt(path string) metav1.Time {
 	return metav1.Time{}
 }
 
+// ConfigEvidence quotes a field of the kubelet's configuration, or the --set value that overrides it.
 func (n *Node) ConfigEvidence(field, value, means string) report.Evidence {
 	source := n.ConfigSource()
 	if n.Supposed.Has(field) {
@@ -42,6 +43,7 @@ func (n *Node) ConfigEvidence(field, value, means string) report.Evidence {
 	return report.Evidence{Source: source, Field: field, Value: value, Means: means}
 }
 
+// APIEvidence quotes a field of the Node object.
 func (n *Node) APIEvidence(field, value, means string) report.Evidence {
 	return report.Evidence{Source: "api:nodes/" + n.Name, Field: field, Value: value, Means: means}
 }

@@ -73,7 +73,8 @@ func (n *Node) HasDocker() bool {
 	return n.Object != nil && strings.HasPrefix(n.Object.Status.NodeInfo.ContainerRuntimeVersion, "docker://")
 }
 
-// SingleProcessOOMKill is false on cgroup v2 unless it is set. cri-dockerd leaves it off whatever the kubelet asks for.
+// SingleProcessOOMKill reports whether an OOM kill on cgroup v2 terminates one process instead of the whole container. That is always so
+// with cri-dockerd, which never sets memory.oom.group.
 func (n *Node) SingleProcessOOMKill() bool {
 	if n.HasDocker() {
 		return true

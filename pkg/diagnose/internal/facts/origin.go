@@ -29,11 +29,12 @@ type Origin struct {
 
 // OriginOf follows an object's owners to the top. object is nil if only its pod was read. Otherwise pod may be nil.
 func (all Sources) OriginOf(object *metav1.ObjectMeta, pod *corev1.Pod) Origin {
-	return all.walk(object, pod, map[*values.Source]bool{})
+	return all.traceOrigin(object, pod, map[*values.Source]bool{})
 }
 
-// walk visits each source once: an Application can apply itself, and a bundle can have any cycle.
-func (all Sources) walk(object *metav1.ObjectMeta, pod *corev1.Pod, visited map[*values.Source]bool) Origin {
+// traceOrigin follows an object's owners and deployers to build its Origin. It visits each source once: an Application can apply itself,
+// and a bundle can have any cycle.
+func (all Sources) traceOrigin(object *metav1.ObjectMeta, pod *corev1.Pod, visited map[*values.Source]bool) Origin {
 	o := Origin{Applied: cmp.Or(object, &metav1.ObjectMeta{}), Manager: ManagerOf(object, pod), Labels: map[string]string{}}
 	if pod != nil {
 		maps.Copy(o.Labels, pod.Labels)
@@ -42,7 +43,7 @@ func (all Sources) walk(object *metav1.ObjectMeta, pod *corev1.Pod, visited map[
 		}
 	}
 	for followsOwners := !o.Manager.OwnerIsGenerated(); followsOwners; {
-		owner := all.referredBy(o.Applied, func(s *values.Source) bool { return !s.HoldsValues() && !visited[s] })
+		owner := all.findReferenced(o.Applied, func(s *values.Source) bool { return !s.HoldsValues() && !visited[s] })
 		if owner == nil {
 			break
 		}
@@ -52,21 +53,21 @@ func (all Sources) walk(object *metav1.ObjectMeta, pod *corev1.Pod, visited map[
 		}
 	}
 	maps.Copy(o.Labels, o.Applied.Labels)
-	if o.Deployer = all.referredBy(o.Applied, (*values.Source).HoldsValues); !o.DeployerWasRead() {
+	if o.Deployer = all.findReferenced(o.Applied, (*values.Source).HoldsValues); !o.DeployerWasRead() {
 		return o
 	}
-	if o.Charts = o.Deployer.ChartsOf(o.Labels, o.renderedAs(pod)); len(o.Charts) > 0 && !visited[o.Deployer] {
+	if o.Charts = o.Deployer.ChartsOf(o.Labels, o.releaseNameFromLabels(pod)); len(o.Charts) > 0 && !visited[o.Deployer] {
 		visited[o.Deployer] = true
-		if parent := all.walk(&o.Deployer.Metadata, nil, visited); parent.Manager.Known() || parent.Generator != nil {
+		if parent := all.traceOrigin(&o.Deployer.Metadata, nil, visited); parent.Manager.Known() || parent.Generator != nil {
 			o.Parent = &parent
 		}
 	}
 	return o
 }
 
-// renderedAs is the release name in the labels that a chart gave the object, "" if they do not show it. If Argo CD tracks by label, it
+// releaseNameFromLabels is the release name in the labels that a chart gave the object, "" if they do not show it. If Argo CD tracks by label, it
 // overwrites the instance label with the Application's name, but not that of the pods.
-func (o Origin) renderedAs(pod *corev1.Pod) string {
+func (o Origin) releaseNameFromLabels(pod *corev1.Pod) string {
 	var ofPod string
 	if pod != nil && o.Generator == nil {
 		ofPod = cmp.Or(pod.Labels[instance], pod.Labels["release"])
@@ -78,7 +79,8 @@ func (o Origin) renderedAs(pod *corev1.Pod) string {
 	return cmp.Or(ofPod, own, o.Applied.Labels["release"])
 }
 
-func (all Sources) referredBy(m *metav1.ObjectMeta, wanted func(*values.Source) bool) *values.Source {
+// findReferenced returns the first custom resource that an object's metadata refers to and that satisfies wanted, or nil.
+func (all Sources) findReferenced(m *metav1.ObjectMeta, wanted func(*values.Source) bool) *values.Source {
 	for _, ref := range values.References(m) {
 		for i := range all.Managers {
 			if s := &all.Managers[i]; s.Is(ref) && wanted(s) {
@@ -109,26 +111,26 @@ func (o Origin) ValuesInGit() bool {
 	return o.Manager.Tool == ArgoCD && o.Deployer != nil && o.Deployer.External && slices.ContainsFunc(o.Charts, hasFiles)
 }
 
-// Top names the first place where an edit is not overwritten.
-func (o Origin) Top() string {
+// EditLocation names the first place where an edit is not overwritten.
+func (o Origin) EditLocation() string {
 	switch {
 	case o.Parent != nil && !o.ValuesInGit():
-		return o.Parent.Top()
+		return o.Parent.EditLocation()
 	case o.Generator != nil && !o.Manager.Known():
 		return KindAndName(o.Generator.Object.Kind, o.Generator.Object.Name)
 	case o.Manager.Tool == ArgoCD && o.DeployerWasRead() && o.FromChart() && !o.ValuesInGit():
 		return "the values of " + o.Manager.release
 	}
-	return o.Manager.place()
+	return o.Manager.editLocation()
 }
 
-// Source is [Manager.Source] for the top of the chain.
+// Source describes where to edit an object so that none of its owners and tools reverts the change. It is "" if nothing manages it.
 func (o Origin) Source(object string) string {
 	generatorWasRead := o.Generator != nil && o.Generator.Unread == ""
 	if o.Manager.OwnerIsGenerated() || (o.Parent == nil && !generatorWasRead) {
 		return o.Manager.Source(object)
 	}
-	return o.Top() + ", which manages " + object
+	return o.EditLocation() + ", which manages " + object
 }
 
 var sourcesOf = OfNode(func(n *Node) Sources {

@@ -38,6 +38,7 @@ type Pod struct {
 	memo memo
 }
 
+// NewPod returns the facts of a pod on a node, and looks up its cgroups.
 func NewPod(n *Node, pod *corev1.Pod) *Pod {
 	c := &Pod{Node: n, Object: pod, UID: cgroup.PodUID(pod), GroupsErr: n.TreeErr}
 	switch {
@@ -86,7 +87,7 @@ type Container struct {
 	Status  *corev1.ContainerStatus // nil: the API has none
 }
 
-// Field names the container's place in the pod's spec or status.
+// Field returns the container's field path, such as "spec.containers[app]". list is "spec" or "status".
 func (k Container) Field(list string) string {
 	kind := "containers"
 	if k.Init {
@@ -129,21 +130,22 @@ func (o LimitOwner) String() string {
 	return [...]string{PodLimit: "the pod's", OwnLimit: "its own", DefaultLimit: "its namespace's default"}[o]
 }
 
-// OfContainer reports whether the limit is a container's, not the pod's.
-func OfContainer(whose LimitOwner) bool { return whose != PodLimit }
+// IsContainerLimit reports whether the limit is a container's, not the pod's.
+func IsContainerLimit(whose LimitOwner) bool { return whose != PodLimit }
 
 // DefaultLimit reports whether the API server took the limit from a LimitRange.
 func (c *Pod) DefaultLimit(container string, resource corev1.ResourceName) bool {
-	return c.byLimitRange(container, resource, "limit")
+	return c.setByLimitRange(container, resource, "limit")
 }
 
 // DefaultRequest reports whether the API server took a container's request from a LimitRange.
 func (c *Pod) DefaultRequest(container string, resource corev1.ResourceName) bool {
-	return c.byLimitRange(container, resource, "request")
+	return c.setByLimitRange(container, resource, "request")
 }
 
-// byLimitRange parses the API server's annotation, such as "LimitRanger plugin set: cpu, memory limit for container app".
-func (c *Pod) byLimitRange(container string, resource corev1.ResourceName, kind string) bool {
+// setByLimitRange reports whether a LimitRange set a container's "request" or "limit", according to the API server's annotation, such as
+// "LimitRanger plugin set: cpu, memory limit for container app".
+func (c *Pod) setByLimitRange(container string, resource corev1.ResourceName, kind string) bool {
 	_, set, _ := strings.Cut(c.Object.Annotations["kubernetes.io/limit-ranger"], "plugin set: ")
 	for part := range strings.SplitSeq(set, "; ") {
 		for _, of := range []string{"container ", "init container "} {
@@ -186,7 +188,7 @@ func StatusOf(statuses []corev1.ContainerStatus, name string) *corev1.ContainerS
 // Running reports whether the container's status is running.
 func (k Container) Running() bool { return k.Status != nil && k.Status.State.Running != nil }
 
-// End is the container's last termination: its current state, or else lastState.
+// End returns the container's terminated state, or else that of lastState, or nil.
 func (k Container) End() *corev1.ContainerStateTerminated {
 	if k.Status == nil {
 		return nil
@@ -305,9 +307,9 @@ func (c *Pod) SubgroupUnread(name string) bool {
 	return err != nil
 }
 
-// IsDevice reports whether a resource is an extended one, which a device plugin
+// IsExtendedResource reports whether a resource is an extended one, which a device plugin
 // may serve.
-func IsDevice(name corev1.ResourceName) bool {
+func IsExtendedResource(name corev1.ResourceName) bool {
 	domain, _, ok := strings.Cut(string(name), "/")
 	return ok && domain != "kubernetes.io" && !strings.HasSuffix(domain, ".kubernetes.io")
 }

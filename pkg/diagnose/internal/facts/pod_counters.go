@@ -6,7 +6,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 )
 
-// OwnCadvisor is Cadvisor without the cgroups of the node's other pods.
+// OwnCadvisor returns the cAdvisor counters of this pod's cgroups, by cgroup path.
 func (c *Pod) OwnCadvisor() (map[string]kubeletstats.Counters, error) {
 	_, err := c.Cadvisor()
 	return ownCounters(c), err

@@ -17,7 +17,7 @@ type Pending struct {
 	Unseen bool
 }
 
-// PendingFor compares a pod with its workload's template.
+// PendingFor returns the changes in the workload's template that a pod does not have yet.
 func (c *Pod) PendingFor(pod *corev1.Pod, o *Workload) Pending {
 	if o.Spec == nil || o.Kind == "Job" || o.Kind == "CronJob" {
 		return Pending{}
@@ -32,7 +32,7 @@ func (c *Pod) PendingFor(pod *corev1.Pod, o *Workload) Pending {
 	if neverChanged := o.Meta.Generation == 1; revision == UnknownRevision && neverChanged {
 		return Pending{}
 	}
-	before := withoutAdditions(&pod.Spec, o.Spec)
+	before := inferPodTemplate(&pod.Spec, o.Spec)
 	if o.Deployment != nil && revision == OutdatedRevision {
 		before = &FindNamed(c.Snap.ReplicaSets, pod.Namespace, metav1.GetControllerOfNoCopy(pod).Name).Spec.Template.Spec
 	}
@@ -40,14 +40,15 @@ func (c *Pod) PendingFor(pod *corev1.Pod, o *Workload) Pending {
 	return Pending{Fields: fields, Unseen: revision == OutdatedRevision && len(fields) == 0}
 }
 
-// withoutAdditions is the template, with the pod's value wherever the pod lacks what the template sets. Admission and controllers add
-// containers, variables, volumes and tolerations to a pod, and those look the same as items removed from the template.
-func withoutAdditions(pod, template *corev1.PodSpec) *corev1.PodSpec {
+// inferPodTemplate approximates the template that a pod was created from: the current one, with the pod's values for the fields that it
+// sets. Containers, variables, volumes and tolerations that only the pod has are ignored, because those added by admission or controllers
+// look the same as items removed from the template.
+func inferPodTemplate(pod, template *corev1.PodSpec) *corev1.PodSpec {
 	out := template.DeepCopy()
-	out.InitContainers, out.Containers = asInPod(out.InitContainers, pod), asInPod(out.Containers, pod)
+	out.InitContainers, out.Containers = containersWithPodValues(out.InitContainers, pod), containersWithPodValues(out.Containers, pod)
 	maps.DeleteFunc(out.NodeSelector, func(key, value string) bool { return pod.NodeSelector[key] != value })
-	out.Tolerations = shared(out.Tolerations, pod.Tolerations)
-	out.Volumes = shared(out.Volumes, pod.Volumes)
+	out.Tolerations = commonItems(out.Tolerations, pod.Tolerations)
+	out.Volumes = commonItems(out.Volumes, pod.Volumes)
 	if out.ServiceAccountName != "" {
 		out.ServiceAccountName = pod.ServiceAccountName
 	}
@@ -60,29 +61,32 @@ func withoutAdditions(pod, template *corev1.PodSpec) *corev1.PodSpec {
 	return out
 }
 
-func asInPod(containers []corev1.Container, pod *corev1.PodSpec) (out []corev1.Container) {
+// containersWithPodValues returns the template containers that the pod also has, with the pod's values. It omits variables, mounts and
+// resources that only the pod has.
+func containersWithPodValues(containers []corev1.Container, pod *corev1.PodSpec) (out []corev1.Container) {
 	for _, k := range containers {
 		running := ContainerIn(pod, k.Name)
 		if running == nil {
 			continue
 		}
 		k.Image, k.Command, k.Args = running.Image, running.Command, running.Args
-		k.Env, k.EnvFrom, k.VolumeMounts = shared(k.Env, running.Env), shared(k.EnvFrom, running.EnvFrom), shared(k.VolumeMounts, running.VolumeMounts)
+		k.Env, k.EnvFrom, k.VolumeMounts = commonItems(k.Env, running.Env), commonItems(k.EnvFrom, running.EnvFrom), commonItems(k.VolumeMounts, running.VolumeMounts)
 		k.LivenessProbe, k.ReadinessProbe, k.StartupProbe = running.LivenessProbe, running.ReadinessProbe, running.StartupProbe
-		k.Resources.Requests, k.Resources.Limits = sameKeys(k.Resources.Requests, running.Resources.Requests), sameKeys(k.Resources.Limits, running.Resources.Limits)
+		k.Resources.Requests, k.Resources.Limits = restrictToTemplateKeys(k.Resources.Requests, running.Resources.Requests), restrictToTemplateKeys(k.Resources.Limits, running.Resources.Limits)
 		out = append(out, k)
 	}
 	return out
 }
 
-// shared are the items of a template that the pod has too.
-func shared[T any](ofTemplate, ofPod []T) []T {
+// commonItems returns the items of ofTemplate that are also in ofPod. It modifies ofTemplate.
+func commonItems[T any](ofTemplate, ofPod []T) []T {
 	return slices.DeleteFunc(ofTemplate, func(item T) bool {
 		return !slices.ContainsFunc(ofPod, func(other T) bool { return equality.Semantic.DeepEqual(item, other) })
 	})
 }
 
-func sameKeys(ofTemplate, ofPod corev1.ResourceList) corev1.ResourceList {
+// restrictToTemplateKeys returns the pod's amounts of the resources that the template also sets.
+func restrictToTemplateKeys(ofTemplate, ofPod corev1.ResourceList) corev1.ResourceList {
 	out := maps.Clone(ofPod)
 	maps.DeleteFunc(out, func(name corev1.ResourceName, _ resource.Quantity) bool {
 		_, set := ofTemplate[name]

@@ -20,7 +20,7 @@ func (c *Pod) Unrequested(name corev1.ResourceName) (int64, bool) {
 	return max(fit.Free(name), 0), true
 }
 
-// CandidateNodes are the nodes that the pod may be scheduled to, its present one first.
+// CandidateNodes returns the nodes that pod may be scheduled to, the current one first. If pinned is set, it returns only the current one.
 func (c *Pod) CandidateNodes(pod *corev1.Pod, pinned bool) []*corev1.Node {
 	var out []*corev1.Node
 	if own := c.Node.Object; own != nil && (pinned || Eligible(pod, own)) {
@@ -45,14 +45,15 @@ var externalResources = OfPod(func(c *Pod) (out []corev1.ResourceName) {
 		return nil
 	}
 	for name := range SchedulerRequests(c.Object) {
-		if _, advertised := c.Node.Object.Status.Allocatable[name]; !advertised && IsDevice(name) {
+		if _, advertised := c.Node.Object.Status.Allocatable[name]; !advertised && IsExtendedResource(name) {
 			out = append(out, name)
 		}
 	}
 	return out
 })
 
-// FitOn returns a node's fit without the pods in gone. known is false if its allocatable or its pods were not read.
+// FitOn returns the scheduler's view of a node and its active pods, except those in gone. known is false if its allocatable or its pods
+// were not read.
 func (c *Pod) FitOn(node *corev1.Node, gone ...*corev1.Pod) (fit Fit, known bool) {
 	if node == nil || node.Status.Allocatable.Memory().IsZero() || node.Status.Allocatable.Cpu().IsZero() {
 		return Fit{}, false

@@ -16,8 +16,10 @@ const (
 	OutdatedRevision
 )
 
+// Revision returns whether this pod was created from the workload's current template or an older one.
 func (c *Pod) Revision(o *Workload) RevisionState { return c.RevisionOf(c.Object, o) }
 
+// RevisionOf returns whether pod was created from the workload's current template or an older one.
 func (c *Pod) RevisionOf(pod *corev1.Pod, o *Workload) RevisionState {
 	var its, newest string
 	switch {

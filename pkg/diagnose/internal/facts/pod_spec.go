@@ -29,8 +29,8 @@ func (c *Pod) ContainerNamed(name string) (Container, bool) {
 	return Container{}, false
 }
 
-// Above are the wanted amounts that exceed a bound.
-func Above(want, bounds corev1.ResourceList) corev1.ResourceList {
+// ResourcesAbove are the wanted amounts that exceed a bound.
+func ResourcesAbove(want, bounds corev1.ResourceList) corev1.ResourceList {
 	out := corev1.ResourceList{}
 	for name, q := range want {
 		if bound, ok := bounds[name]; ok && q.Cmp(bound) > 0 {
@@ -67,8 +67,8 @@ func ContainerIn(spec *corev1.PodSpec, name string) *corev1.Container {
 	return nil
 }
 
-// PodLevel are the resources that the containers of a spec share.
-func PodLevel(spec *corev1.PodSpec) corev1.ResourceRequirements {
+// PodLevelResources returns spec.resources, or the zero value if it is not set.
+func PodLevelResources(spec *corev1.PodSpec) corev1.ResourceRequirements {
 	if spec.Resources == nil {
 		return corev1.ResourceRequirements{}
 	}
@@ -86,6 +86,7 @@ func StartAllowance(k *corev1.Container) time.Duration {
 	return time.Duration(min(max(seconds, 0), year)) * time.Second
 }
 
+// Covers reports whether has contains at least the amount of every resource in want.
 func Covers(has, want corev1.ResourceList) bool {
 	for name, q := range want {
 		if q.Cmp(has[name]) > 0 {
@@ -101,6 +102,7 @@ func IsStatic(pod *corev1.Pod) bool {
 	return mirror
 }
 
+// IsBare reports whether a pod has no controller and is not a static pod.
 func IsBare(pod *corev1.Pod) bool { return metav1.GetControllerOfNoCopy(pod) == nil && !IsStatic(pod) }
 
 // MaySwap reports whether the kubelet lets a container use swap (GetContainerSwapBehavior).
@@ -121,7 +123,7 @@ func (c *Pod) OnWindows() bool {
 	return declared || selected || scheduled
 }
 
-// Grows reports whether the new pod requests more of anything.
-func Grows(old, changed *corev1.Pod) bool {
+// RequestsMore reports whether the new pod requests more of anything.
+func RequestsMore(old, changed *corev1.Pod) bool {
 	return !Covers(SchedulerRequests(old), SchedulerRequests(changed))
 }

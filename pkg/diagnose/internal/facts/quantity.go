@@ -15,7 +15,8 @@ func RoundingUnit(name corev1.ResourceName) int64 {
 	return 1
 }
 
-// Quantity is the inverse of [check.CountedAmount].
+// Quantity converts an amount, in millicores for CPU and otherwise in base units, to a quantity. It is the inverse of
+// [check.CountedAmount].
 func Quantity(name corev1.ResourceName, amount int64) resource.Quantity {
 	if name == corev1.ResourceCPU {
 		return *resource.NewMilliQuantity(amount, resource.DecimalSI)

@@ -62,7 +62,7 @@ func (r Readings) Name() string {
 	return r.Timed()
 }
 
-// Timed is Name with the interval's length.
+// Timed describes the interval with its length, such as "the 5s sample".
 func (r Readings) Timed() string {
 	switch long := check.Usec(float64(r.Usec)); {
 	case r.Kubelet == nil:
@@ -90,8 +90,8 @@ func (r Readings) Scaled(count uint64, other Readings) uint64 {
 	return uint64(float64(count) * float64(r.Usec) / float64(other.Usec))
 }
 
-// Grew is the increase of a counter between a cgroup file and the kubelet's reading, which is in seconds. It returns false if that is
-// unknown or the counter was reset.
+// Grew returns the increase of a time counter between its value in a cgroup file, in microseconds, and the kubelet's reading, in seconds.
+// It returns false if that is unknown or the counter was reset.
 func (r Readings) Grew(file uint64, told float64) (uint64, bool) {
 	kubelet, ok := kubeletstats.Usec(told)
 	if r.Later {

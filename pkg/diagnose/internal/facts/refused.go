@@ -11,27 +11,27 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Refused reports whether the kubelet rejected the pod at admission, by the status reason or the message's prefix.
-func Refused(s corev1.PodStatus) bool {
+// RejectedByKubelet reports whether the kubelet rejected the pod at admission, by the status reason or the message's prefix.
+func RejectedByKubelet(s corev1.PodStatus) bool {
 	switch s.Reason {
 	case "TopologyAffinityError", "SMTAlignmentError", "EmptyPodSharedPoolError", "UnexpectedAdmissionError", "NodeAffinity", "NodeName", "NodePorts", "TaintToleration", "UnexpectedPredicateFailureType", "PodOSNotSupported", "AppArmor", "NodeShutdown",
 		"SysctlForbidden", "NoNewPrivs", "InvalidNodeInfo", "PodOSSelectorNodeLabelDoesNotMatch", "SupplementalGroupsPolicyNotSupported",
 		"InitContainerRestartPolicyForbidden", "PodLevelResourcesNotSupported", "PerPodPIDLimitNotSupported", "SecurityProfileOCIUnsupported", "PodFeatureUnsupported", "SysctlUnsupported", "UnknownReason":
 		return true
 	}
-	if RefusalReason(s) != s.Reason {
+	if RejectionReason(s) != s.Reason {
 		return true
 	}
 	return strings.HasPrefix(s.Reason, "OutOf") || (s.Reason != "" && strings.HasPrefix(s.Message, "Pod was rejected"))
 }
 
-// ManagersLacked reports whether the CPU or Memory Manager rejected a pod for lack of resources. Before 1.38 the reason was
+// RejectedForManagerShortage reports whether the CPU or Memory Manager rejected a pod for lack of resources. Before 1.38 the reason was
 // UnexpectedAdmissionError. Since then it is OutOfcpu or OutOfmemory, and only the message distinguishes it from the fit check.
-func ManagersLacked(s corev1.PodStatus) bool {
+func RejectedForManagerShortage(s corev1.PodStatus) bool {
 	if s.Reason != "UnexpectedAdmissionError" && !strings.HasPrefix(s.Reason, "OutOf") {
 		return false
 	}
-	return slices.Contains([]report.Reason{InsufficientCPUs, cpuAllocationFailed}, ManagerError(s.Message)) || ByMemoryManager(s.Message)
+	return slices.Contains([]report.Reason{InsufficientCPUs, cpuAllocationFailed}, ManagerError(s.Message)) || IsMemoryManagerError(s.Message)
 }
 
 // legacyReasons maps the reasons of kubelets before 1.20 and 1.2 to their current names.
@@ -49,8 +49,8 @@ var legacyMessages = map[string]string{
 	"Pod cannot be started due to host port conflict": "NodePorts", "Pod cannot be started due to node selector mismatch": "NodeAffinity", "Pod cannot be started due to exceeded capacity": OutOfCapacity,
 }
 
-// RefusalReason returns the reason of a rejection by its name since 1.20.
-func RefusalReason(s corev1.PodStatus) string {
+// RejectionReason returns status.reason, with the rejections of kubelets before 1.20 translated to their current names.
+func RejectionReason(s corev1.PodStatus) string {
 	return cmp.Or(legacyReasons[s.Reason], legacyMessages[strings.TrimSuffix(s.Message, ".")], s.Reason)
 }
 
@@ -73,8 +73,8 @@ func ManagerError(message string) report.Reason {
 	return m.Reason
 }
 
-// ByMemoryManager reports whether a rejection's message is the Memory Manager's.
-func ByMemoryManager(message string) bool {
+// IsMemoryManagerError reports whether a rejection's message is the Memory Manager's.
+func IsMemoryManagerError(message string) bool {
 	return slices.Contains([]report.Reason{NUMAGroupConflict, InsufficientMemory, memoryManagerError}, ManagerError(message))
 }
 

@@ -18,12 +18,14 @@ type Sharer struct {
 	Container string
 }
 
-// SharersOf is [Sources.Sharers] for a container of the pod.
+// SharersOf returns the containers in other workloads of the Helm release that seem to take their resources from the same values key as
+// this container.
 func (c *Pod) SharersOf(container string) []Sharer {
 	return sourcesOf(c.Node).Sharers(c.Snap, WorkloadOf(c), container)
 }
 
-// Sharers are the containers that have the same resources as one of a workload, and no other key in the given values that fits better.
+// Sharers returns the containers in other workloads of the Helm release that seem to use the same key of --values as this container: they
+// have equal resources, and no other key fits them better.
 func (all Sources) Sharers(s *snapshot.Snapshot, o *Workload, container string) (sharers []Sharer) {
 	if o == nil || o.Spec == nil || len(all.Given) == 0 {
 		return nil
@@ -34,7 +36,7 @@ func (all Sources) Sharers(s *snapshot.Snapshot, o *Workload, container string) 
 	}
 	var given values.Outline
 	for _, name := range []string{"", o.Meta.Annotations["meta.helm.sh/release-name"], release} {
-		if outline, ok := all.GivenFor(name); ok {
+		if outline, ok := all.ValuesFor(name); ok {
 			given = outline
 		}
 	}
@@ -62,6 +64,7 @@ func (all Sources) Sharers(s *snapshot.Snapshot, o *Workload, container string) 
 	return sharers
 }
 
+// valuesTarget describes one of the workload's containers for the search for its key in Helm values.
 func (o *Workload) valuesTarget(container string) values.Target {
 	labels := map[string]string{}
 	maps.Copy(labels, o.Template.Labels)

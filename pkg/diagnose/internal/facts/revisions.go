@@ -98,7 +98,7 @@ func RolloutOfPod(pod *corev1.Pod) Rollout {
 	}
 	for _, k := range ContainersOf(pod) { // the kubelet may not have seen the resize yet
 		reportsResources := k.Running() && k.Status.Resources != nil
-		if pod.Generation > 1 && reportsResources && !Covers(k.Status.Resources.Limits, resizable(k.Resources.Limits)) {
+		if pod.Generation > 1 && reportsResources && !Covers(k.Status.Resources.Limits, cpuAndMemoryOnly(k.Resources.Limits)) {
 			r.Updated = 0
 		}
 	}
@@ -120,7 +120,8 @@ func RolloutOfPods(pods []corev1.Pod) Rollout {
 	return r
 }
 
-func resizable(list corev1.ResourceList) corev1.ResourceList {
+// cpuAndMemoryOnly returns the resources of a list that can be resized in place.
+func cpuAndMemoryOnly(list corev1.ResourceList) corev1.ResourceList {
 	return corev1.ResourceList{corev1.ResourceCPU: *list.Cpu(), corev1.ResourceMemory: *list.Memory()}
 }
 
@@ -149,7 +150,7 @@ func (o *Workload) Rollout(s *snapshot.Snapshot) Rollout {
 		set := o.ReplicaSet
 		r = Rollout{Revision: onlyRevision, Wanted: ptr.Deref(set.Spec.Replicas, 1), Updated: set.Status.Replicas, Ready: set.Status.AvailableReplicas}
 		observed, pods = set.Status.ObservedGeneration, set.Status.Replicas
-		r.Updated -= min(o.outdatedPods(s), r.Updated)
+		r.Updated -= min(o.countOutdatedPods(s), r.Updated)
 	}
 	if observed < o.Meta.Generation {
 		return Rollout{Wanted: max(r.Wanted, 1)}
@@ -163,7 +164,8 @@ func (o *Workload) Rollout(s *snapshot.Snapshot) Rollout {
 	return r
 }
 
-func (o *Workload) outdatedPods(s *snapshot.Snapshot) (n int32) {
+// countOutdatedPods counts the active pods of a bare ReplicaSet whose limits differ from its template.
+func (o *Workload) countOutdatedPods(s *snapshot.Snapshot) (n int32) {
 	pods, _ := s.Pods()
 	for i := range pods {
 		if pod := &pods[i]; metav1.IsControlledBy(pod, o.Meta) && Active(pod) && o.LimitsPredate(pod) {
@@ -223,7 +225,7 @@ func (o *Workload) jobs(s *snapshot.Snapshot) []*batchv1.Job {
 	return out
 }
 
-// templateID identifies a template of a kind that keeps no revisions.
+// templateID returns a hash that identifies a pod template, for a kind that keeps no revisions.
 func templateID(spec *corev1.PodSpec) string {
 	hash := fnv.New64a()
 	_ = json.NewEncoder(hash).Encode(spec) // API types always encode
@@ -255,7 +257,7 @@ type Revision struct {
 	Created time.Time
 }
 
-// Revisions are those that were read, the newest first.
+// Revisions returns the workload's templates from its ReplicaSets, ControllerRevisions or Jobs in the snapshot, newest first.
 func (o *Workload) Revisions(s *snapshot.Snapshot) []Revision {
 	var all []Revision
 	if o.Kind == workload.CronJob.Kind {

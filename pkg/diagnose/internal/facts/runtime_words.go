@@ -33,8 +33,8 @@ func WithoutWarnings(message string) string {
 	return strings.Join(errors, "\n")
 }
 
-// CauseIn is the cause in a message of a container runtime or a plugin, without the layers that passed it on.
-func CauseIn(message string) string {
+// InnermostError is the cause in a message of a container runtime or a plugin, without the layers that passed it on.
+func InnermostError(message string) string {
 	message, _, _ = strings.Cut(WithoutWarnings(message), ", failed to clean up sandbox")
 	for _, at := range slices.Backward(errorPrefixes.FindAllStringIndex(message, -1)) {
 		const empty = "\\\":.,] \n"

@@ -23,7 +23,7 @@ func (c *Pod) Siblings(container string) []*Pod {
 	index := replicasOf(c.Node)
 	healthy, ok := index.measured[key]
 	if !ok {
-		healthy = index.measure(c.Node, key)
+		healthy = index.findHealthy(c.Node, key)
 	}
 	out := slices.DeleteFunc(slices.Clone(healthy), func(p *Pod) bool { return p.Object.UID == c.Object.UID })
 	return out[:min(len(out), maxSiblings)]
@@ -35,7 +35,7 @@ type replicaKey struct {
 	container string
 }
 
-// replicaIndex is shared by all pods of a node.
+// replicaIndex caches the healthy replicas of workloads, and their nodes. All pods of a node share it.
 type replicaIndex struct {
 	measured map[replicaKey][]*Pod // the first healthy replicas whose cgroups were read
 	nodes    map[string]*Node
@@ -55,8 +55,8 @@ func neverTerminated(p *corev1.Pod, container string) bool {
 	})
 }
 
-// measure finds and caches the healthy replicas. It keeps one more than needed, because the caller's own pod may be among them.
-func (r replicaIndex) measure(from *Node, key replicaKey) []*Pod {
+// findHealthy finds and caches the healthy replicas. It keeps one more than needed, because the caller's own pod may be among them.
+func (r replicaIndex) findHealthy(from *Node, key replicaKey) []*Pod {
 	var out []*Pod
 	for _, p := range from.Snap.Replicas(key.of) {
 		name := p.Spec.NodeName
@@ -77,8 +77,8 @@ func (r replicaIndex) measure(from *Node, key replicaKey) []*Pod {
 	return out
 }
 
-// HealthyReplicas formats a number of siblings.
-func HealthyReplicas(n int) string {
+// HealthyReplicasText returns "its healthy replica" or "its N healthy replicas".
+func HealthyReplicasText(n int) string {
 	if n == 1 {
 		return "its healthy replica"
 	}

@@ -11,7 +11,8 @@ type Sources struct {
 	Given, Managers []values.Source
 }
 
-// ReadSources treats a damaged file as absent: a fix then names no key.
+// ReadSources reads the outlines of Helm values and custom resources from a snapshot. It treats a damaged file as absent: a fix then names
+// no key.
 func ReadSources(s *snapshot.Snapshot) Sources {
 	read := func(file string) []values.Source {
 		data, err := s.File(file)
@@ -24,8 +25,8 @@ func ReadSources(s *snapshot.Snapshot) Sources {
 	return Sources{read(values.GivenFile), read(values.ManagersFile)}
 }
 
-// GivenFor returns the --values given for a release. For "" it returns those given without a release name.
-func (all Sources) GivenFor(release string) (values.Outline, bool) {
+// ValuesFor returns the --values given for a release. For "" it returns those given without a release name.
+func (all Sources) ValuesFor(release string) (values.Outline, bool) {
 	for _, s := range all.Given {
 		if s.Release == release && len(s.Parts) == 1 {
 			return s.Parts[0].Outline, true

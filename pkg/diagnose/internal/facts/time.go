@@ -13,6 +13,7 @@ func NoClockGap() report.Gap {
 		Costs: "ages: the newest timestamp in the objects is used as the current time"}
 }
 
+// setClock defaults n.At to the snapshot's time, and records a gap if that is only inferred from the objects' timestamps.
 func (n *Node) setClock() {
 	now, recorded := n.Snap.Now()
 	if n.At.IsZero() {

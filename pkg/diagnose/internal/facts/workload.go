@@ -39,6 +39,7 @@ type Workload struct {
 	ReplicaSet *appsv1.ReplicaSet
 }
 
+// Title returns the kind and name, such as "Deployment web".
 func (o *Workload) Title() string { return o.Kind + " " + o.Name }
 
 // ReplacesAllPods reports whether a change of the template reaches every pod with no further step.
@@ -149,7 +150,7 @@ func resolveWorkload(pod *corev1.Pod, find func(workload.Ref) *Workload) *Worklo
 	}
 	// Without the label pod-template-hash, the ReplicaSet's owner or its name identifies the Deployment.
 	if w.Meta != nil {
-		if by := metav1.GetControllerOfNoCopy(w.Meta); by != nil && by.Kind == workload.Deployment.Kind && builtIn(by) {
+		if by := metav1.GetControllerOfNoCopy(w.Meta); by != nil && by.Kind == workload.Deployment.Kind && isBuiltInOwner(by) {
 			return get(workload.Deployment, by.Name)
 		}
 	} else if hash := strings.LastIndexByte(ref.Name, '-'); hash > 0 {
@@ -240,7 +241,7 @@ func cronJobOf(pod *corev1.Pod, job *Workload) string {
 		return ""
 	}
 	if job.Meta != nil {
-		if by := metav1.GetControllerOfNoCopy(job.Meta); by != nil && by.Kind == "CronJob" && builtIn(by) {
+		if by := metav1.GetControllerOfNoCopy(job.Meta); by != nil && by.Kind == "CronJob" && isBuiltInOwner(by) {
 			return by.Name
 		}
 		return ""

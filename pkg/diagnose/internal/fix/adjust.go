@@ -24,49 +24,52 @@ func CheckChange(r check.Remedy) []check.Remedy {
 	if !ok || in.pod.Snap == nil {
 		return []check.Remedy{r}
 	}
-	first := in.judge()
-	return append(checked(r, first), first.releasing()...)
+	first := in.evaluate()
+	return append(checkedRemedies(r, first), first.rolloutAlternatives()...)
 }
 
-func checked(r check.Remedy, first verdict) []check.Remedy {
+// checkedRemedies returns r with the result of its check. If its verdict fails, alternatives or advice on what to change first come before
+// it.
+func checkedRemedies(r check.Remedy, first verdict) []check.Remedy {
 	if first.plan.delivery == unknownDelivery {
 		if first.unchecked != nil {
-			r.Check = first.outcome(r.Check)
+			r.Check = first.checkResult(r.Check)
 		}
-		return []check.Remedy{first.underHPA(r)}
+		return []check.Remedy{first.withHPAWarnings(r)}
 	}
-	return append(alternatives(r, first), confirmed(first, func(v verdict) check.Remedy { return v.withCheck(r) })...)
+	return append(alternatives(r, first), remediesAfterDryRun(first, func(v verdict) check.Remedy { return v.withCheck(r) })...)
 }
 
-// confirmed returns the remedy of a verdict after the API server's dry run. If that is denied, the remedy is preceded by the nearest one
-// that passes, or else by what has to change first.
-func confirmed(v verdict, remedy func(verdict) check.Remedy) []check.Remedy {
-	asked, instead := onServer(v)
+// remediesAfterDryRun checks v against the API server's dry runs and converts it to a remedy. If they reject it, it is preceded by the
+// nearest fix that passes, or else by advice on what to change first.
+func remediesAfterDryRun(v verdict, remedy func(verdict) check.Remedy) []check.Remedy {
+	asked, instead := checkOnServer(v)
 	switch {
 	case v.rejected != nil, asked.rejected == nil:
 		return []check.Remedy{remedy(asked)}
 	case instead != nil:
-		return []check.Remedy{instead.adjusted(asked.rejected), remedy(asked)}
+		return []check.Remedy{instead.adjustedRemedy(asked.rejected), remedy(asked)}
 	}
-	first, blocked := asked.unblocking()
+	first, blocked := asked.unblockAdmissionRemedy()
 	if !blocked {
-		first = check.Remedy{Summary: asked.precondition(), Short: "change the admission policy"}
+		first = check.Remedy{Summary: asked.preconditionText(), Short: "change the admission policy"}
 		if d := asked.server.denial; d != nil && d.ByQuota {
 			first.Short = "raise the quota"
-		} else if d != nil && d.MayConcernUser && !d.AboutAmounts() {
+		} else if d != nil && d.MayConcernUser && !d.ConcernsResources() {
 			first.Summary += " If the policy denies only your user, --check=local prints the command anyway."
 		}
 	}
 	return []check.Remedy{first, remedy(asked)}
 }
 
-// alternatives returns remedies that pass the check when the requested one does not, the best first.
+// alternatives returns what to offer if the requested remedy fails the local checks, the best first: adjusted values, a raised LimitRange
+// or ResourceQuota, or advice on what to change first.
 func alternatives(asked check.Remedy, first verdict) []check.Remedy {
-	v, bound := settle(first)
+	v, bound := adjustToFit(first)
 	var out []check.Remedy
 	if v.rejected == nil && bound != nil {
 		// A policy that denies this size also denies the full one, whatever LimitRange or quota is raised.
-		if out = confirmed(v, func(v verdict) check.Remedy { return v.adjusted(bound) }); len(out) > 1 {
+		if out = remediesAfterDryRun(v, func(v verdict) check.Remedy { return v.adjustedRemedy(bound) }); len(out) > 1 {
 			return out
 		}
 	}
@@ -74,31 +77,32 @@ func alternatives(asked check.Remedy, first verdict) []check.Remedy {
 	if fullSize || first.rejected == nil {
 		return out
 	}
-	raising, mayEdit, ok := raisingPolicy(asked, first)
+	raising, mayEdit, ok := raisePolicyRemedy(asked, first)
 	switch {
 	case ok && check.Failed(raising) && len(out) == 0 && raising.Check.Reason != DeniedByAdmission:
-		return []check.Remedy{{Summary: check.Sentences(raising.Check.Detail, "Correct that first.", v.precondition())}, raising}
+		return []check.Remedy{{Summary: check.Sentences(raising.Check.Detail, "Correct that first.", v.preconditionText())}, raising}
 	case ok && check.Failed(raising) && len(out) == 0:
-		return []check.Remedy{{Summary: v.precondition()}, raising}
+		return []check.Remedy{{Summary: v.preconditionText()}, raising}
 	case ok && check.Failed(raising):
 		return append(out, raising)
 	case !ok && len(out) == 0:
-		return []check.Remedy{{Summary: v.precondition()}}
+		return []check.Remedy{{Summary: v.preconditionText()}}
 	case !ok:
 		return out
 	case len(out) == 0, mayEdit && !v.stillDoubles(bound):
 		return append([]check.Remedy{raising}, out...)
 	}
 	if raising.Check.Reason != DeniedByAdmission { // which has cut the size
-		_, _, wanted := first.intent.target(bound.Resource)
+		_, _, wanted := first.intent.resourceChange(bound.Resource)
 		amount := facts.Quantity(bound.Resource, wanted)
 		out[0].Summary = check.Sentences(out[0].Summary, fmt.Sprintf("If that is not enough, %s and set %s.", raising.Short, &amount))
 	}
 	return append(out, raising)
 }
 
-// adjusted is the remedy for a verdict whose values a bound has changed from those that the rule requested.
-func (v verdict) adjusted(bound *policy.Violation) check.Remedy {
+// adjustedRemedy returns the checked remedy for a fix that was adjusted to avoid a violation. If the fix is admissible, its check names
+// that violation.
+func (v verdict) adjustedRemedy(bound *policy.Violation) check.Remedy {
 	r := v.plan.remedy() // what the rule added is about the values that it asked for
 	r.Short = v.intent.shortFix(v.plan)
 	if r = v.withCheck(r); r.Check.Outcome == report.Admissible {
@@ -110,11 +114,11 @@ func (v verdict) adjusted(bound *policy.Violation) check.Remedy {
 // withCheck stores the verdict as the remedy's check, and removes a command that would do harm.
 func (v verdict) withCheck(r check.Remedy) check.Remedy {
 	if v.rejected != nil {
-		return check.Remedy{Summary: v.intent.withValues(r.Summary), Check: &report.Check{Outcome: report.Fails, Reason: v.rejected.Reason, Detail: sentence(v.rejected), DryRun: v.server.state()}}
+		return check.Remedy{Summary: v.intent.withValues(r.Summary), Check: &report.Check{Outcome: report.Fails, Reason: v.rejected.Reason, Detail: violationSentence(v.rejected), DryRun: v.server.state()}}
 	}
 	r.Warn(report.CautionPrecondition, v.server.caution)
 	r.Cautions = r.Cautions.And(v.server.serverWarnings())
-	r.Summary = check.Sentences(r.Summary, v.qosChange())
+	r.Summary = check.Sentences(r.Summary, v.qosChangeText())
 	if v.unplaced != nil {
 		needs := "another"
 		if v.tooLarge {
@@ -122,30 +126,30 @@ func (v verdict) withCheck(r check.Remedy) check.Remedy {
 		}
 		r.Summary = check.Sentences(r.Summary, fmt.Sprintf("The new pod needs %s node: %s.", needs, v.unplaced))
 		v.unchecked = notChecked(NeedsAnotherNode, "The new pod fits on none of the nodes that were read.")
-		if harmful := !v.oldPodSurvives || v.tooLarge; harmful && !autoProvisioned(v.intent.pod, v.result) {
+		if harmful := !v.oldPodSurvives || v.tooLarge; harmful && !canProvisionNode(v.intent.pod, v.result) {
 			// The command would remove the old pod for one that may stay Pending, or start a rollout that cannot finish.
 			r.Summary = check.Sentences(r.Summary, fmt.Sprintf("Once there is one, set %s.", v.intent.want))
 			r.Steps = r.Steps.Manual()
 		}
 	}
-	r.Check = v.outcome(r.Check)
-	r.Check.OldPodsGoFirst = r.Steps.Runnable() && v.oldPodsGoFirst()
+	r.Check = v.checkResult(r.Check)
+	r.Check.OldPodsGoFirst = r.Steps.Runnable() && v.deletesOldPodsFirst()
 	r.Check.OldPodAdmitted = r.Check.OldPodsGoFirst && v.server.oldPodAdmitted
 	if len(r.Steps.Edits()) > 0 || r.Steps.Runnable() {
-		r.Check.Unchecked = v.uncheckedRisk()
+		r.Check.Unchecked = v.uncheckedDeletionWarning()
 	}
-	return v.withEffects(r)
+	return v.withSideEffectWarnings(r)
 }
 
-// outcome is the check of a pod that nothing rejects. byRule is the result of the rule's own replay, nil if it ran none. If that showed the
-// fix to work on this node, the result holds even if other checks could not run.
-func (v verdict) outcome(byRule *report.Check) *report.Check {
+// checkResult builds the reported check of a fix that nothing rejects. byRule is the result of the rule's own replay, or nil. If that
+// showed the fix to work on this node, the outcome is Clears even if other checks could not run.
+func (v verdict) checkResult(byRule *report.Check) *report.Check {
 	out := *cmp.Or(v.unchecked, &report.Check{Outcome: report.Admissible})
 	if v.intent.shrinks {
 		out = *notChecked(report.NotSimulated, "Whether the application works with less is not known.")
 	}
 	out.Passed, out.DryRun = v.passed, v.server.state()
-	if passed := v.server.passed(); passed != "" {
+	if passed := v.server.passedCheck(); passed != "" {
 		out.Passed = slices.Concat([]report.CheckName{passed}, v.passed)
 	}
 	if cured := byRule != nil && byRule.Outcome == report.Clears; cured && v.unplaced == nil && !v.notReplayed {
@@ -162,8 +166,8 @@ func (v verdict) outcome(byRule *report.Check) *report.Check {
 	return &out
 }
 
-// precondition says what has to change before a rejected fix can pass.
-func (v verdict) precondition() string {
+// preconditionText explains why the fix is rejected, and what the user must change first.
+func (v verdict) preconditionText() string {
 	first := "Change that first"
 	switch v.rejected.Reason {
 	case NodeAllocatable, HostPortInUse, PodAntiAffinity, KubeletRejects:
@@ -176,29 +180,30 @@ func (v verdict) precondition() string {
 	if v.intent.want.Empty() {
 		return check.Sentences(v.intent.summary, "A new pod would be rejected now:", v.rejected.String()+".")
 	}
-	return fmt.Sprintf("%s %s, then %s.", sentence(v.rejected), first, v.nextStep())
+	return fmt.Sprintf("%s %s, then %s.", violationSentence(v.rejected), first, v.actionText())
 }
 
-// nextStep is the fix in words, for a remedy that says what must come before it.
-func (v verdict) nextStep() string {
+// actionText describes the fix as a clause: "recreate the pod", or "set" and the new values.
+func (v verdict) actionText() string {
 	if v.plan.applies.Empty() {
 		return "recreate the pod"
 	}
 	return "set " + v.plan.applies.String()
 }
 
-// settle returns the verdict of the fix to show, and the violation that made it differ from the first, nil if it does not.
-func settle(first verdict) (verdict, *policy.Violation) {
-	v, bound := withRatio(first), first.rejected
+// adjustToFit adjusts a fix whose pod is rejected or fits on no node, by raising a request, deleting the old pod first or lowering the
+// values. It returns the verdict to show, and the violation that forced the adjustment, or nil if none succeeded or was needed.
+func adjustToFit(first verdict) (verdict, *policy.Violation) {
+	v, bound := raiseRequestForRatio(first), first.rejected
 	if v.rejected != nil {
-		nearest, ok := accepted(v)
+		nearest, ok := findAcceptedVariant(v)
 		if !ok {
 			return v, nil
 		}
 		v, bound = nearest, v.rejected
 	}
-	if v.unplaced != nil && !autoProvisioned(v.intent.pod, v.result) {
-		if alone, ok := withoutCopy(v); ok && alone.rejected == nil && alone.unplaced == nil {
+	if v.unplaced != nil && !canProvisionNode(v.intent.pod, v.result) {
+		if alone, ok := evaluateWithoutCopy(v); ok && alone.rejected == nil && alone.unplaced == nil {
 			return alone, v.unplaced
 		}
 		// Another node may have more, so a lower value is preferred only if it is most of the way, or if the command would be withheld.
@@ -206,41 +211,43 @@ func settle(first verdict) (verdict, *policy.Violation) {
 		if v.oldPodSurvives && !v.tooLarge {
 			share = 0.5
 		}
-		if placed, ok := lower(v, v.unplaced, share, func(v verdict) *policy.Violation { return cmp.Or(v.rejected, v.unplaced) }); ok {
+		if placed, ok := findLargestAccepted(v, v.unplaced, share, func(v verdict) *policy.Violation { return cmp.Or(v.rejected, v.unplaced) }); ok {
 			return placed, v.unplaced
 		}
 	}
 	return v, bound
 }
 
-// accepted tries the same values without a copy beside the old pod, then lower values.
-func accepted(v verdict) (verdict, bool) {
+// findAcceptedVariant looks for a variant of a rejected fix that passes the local checks. It first tries to replace the pod instead of
+// copying it, and then lower values.
+func findAcceptedVariant(v verdict) (verdict, bool) {
 	attempts := []verdict{v}
-	if alone, ok := withoutCopy(v); ok {
+	if alone, ok := evaluateWithoutCopy(v); ok {
 		if attempts = append(attempts, alone); alone.rejected == nil {
 			return alone, true
 		}
 	}
 	for _, attempt := range attempts {
-		if lowered, ok := lower(attempt, attempt.rejected, 0, func(v verdict) *policy.Violation { return v.rejected }); ok {
+		if lowered, ok := findLargestAccepted(attempt, attempt.rejected, 0, func(v verdict) *policy.Violation { return v.rejected }); ok {
 			return lowered, true
 		}
 	}
 	return v, false
 }
 
-// withoutCopy is the fix with the old pod deleted first. ok is false if it has no copy beside a running pod.
-func withoutCopy(v verdict) (alone verdict, ok bool) {
+// evaluateWithoutCopy checks the fix again with the old pod deleted first. ok is false unless the fix creates a copy of an active pod.
+func evaluateWithoutCopy(v verdict) (alone verdict, ok bool) {
 	if v.plan.delivery != asCopy || !facts.Active(v.intent.pod.Object) {
 		return v, false
 	}
 	in := v.intent
 	in.noCopy = true
-	return withRatio(in.judge()), true
+	return raiseRequestForRatio(in.evaluate()), true
 }
 
-// withRatio raises a request as far as a maxLimitRequestRatio demands for the new limit.
-func withRatio(v verdict) verdict {
+// raiseRequestForRatio checks a fix that violates a LimitRange's maxLimitRequestRatio again, with the lowest request that the new limit
+// allows. Other verdicts are returned unchanged.
+func raiseRequestForRatio(v verdict) verdict {
 	if v.rejected == nil || v.rejected.Reason != policy.LimitRangeRatio {
 		return v
 	}
@@ -251,18 +258,18 @@ func withRatio(v verdict) verdict {
 		return v
 	}
 	request := facts.RoundedUp(name, least)
-	if _, named := in.want.Own.Requests[name]; named && !in.lowered && !in.sizesSettings() { // the rule's summary has another request
+	if _, named := in.want.Own.Requests[name]; named && !in.lowered && !in.hasSizedSettings() { // the rule's summary has another request
 		in.summary = fmt.Sprintf("Raise limits.%s to %s.", name, &limit)
 	}
 	in.want.Own.Requests = facts.Merged(in.want.Own.Requests, corev1.ResourceList{name: request})
 	in.summary += fmt.Sprintf(" LimitRange %s then requires a request of %s.", by, &request)
-	raised := in.judge()
+	raised := in.evaluate()
 	raised.intent = v.intent // lower values need another request
 	return raised
 }
 
-// sizes are the smaller amounts of one resource that are worth trying, as numbers of steps.
-type sizes struct {
+// sizeRange is the range of smaller values to try for one request or limit. least and most are numbers of steps.
+type sizeRange struct {
 	intent            intent
 	name              corev1.ResourceName
 	kind              string // "limit" or "request"
@@ -273,13 +280,13 @@ type sizes struct {
 
 // smallerSizes returns the amounts to try below the requested one. Each adds at least 10% to the current amount, and at least share of the
 // requested increase: less is not worth a restart.
-func (v verdict) smallerSizes(name corev1.ResourceName, share float64) (sizes, bool) {
+func (v verdict) smallerSizes(name corev1.ResourceName, share float64) (sizeRange, bool) {
 	in := v.intent
-	kind, now, wanted := in.target(name)
+	kind, now, wanted := in.resourceChange(name)
 	if in.newPod || wanted <= now {
-		return sizes{}, false
+		return sizeRange{}, false
 	}
-	s := sizes{intent: in, name: name, kind: kind, step: facts.RoundingUnit(name)}
+	s := sizeRange{intent: in, name: name, kind: kind, step: facts.RoundingUnit(name)}
 	wholeCPUs := name == corev1.ResourceCPU && now%1000 == 0 && wanted%1000 == 0
 	if s.exclusive = wholeCPUs && v.result.Status.QOSClass == corev1.PodQOSGuaranteed && in.pod.Config.CPUManagerPolicy == "static"; s.exclusive {
 		s.step = 1000
@@ -288,23 +295,25 @@ func (v verdict) smallerSizes(name corev1.ResourceName, share float64) (sizes, b
 	return s, true
 }
 
-// cutTo judges the fix with a smaller amount, which a bound has made necessary.
-func cutTo(s sizes, steps int64, summary string, by *policy.Violation) verdict {
+// evaluateSize runs the local checks on the fix with its resource capped at steps times s.step. A fix with settings that were sized for the
+// full amount stays rejected, with the violation by.
+func evaluateSize(s sizeRange, steps int64, summary string, by *policy.Violation) verdict {
 	lowered := s.intent
-	lowered.want, lowered.summary = capped(lowered.want, corev1.ResourceList{s.name: facts.Quantity(s.name, steps*s.step)}), summary
-	if lowered.lowered = true; lowered.sizesSettings() {
+	lowered.want, lowered.summary = capResources(lowered.want, corev1.ResourceList{s.name: facts.Quantity(s.name, steps*s.step)}), summary
+	if lowered.lowered = true; lowered.hasSizedSettings() {
 		return verdict{intent: lowered, rejected: by}
 	}
-	return withRatio(lowered.judge())
+	return raiseRequestForRatio(lowered.evaluate())
 }
 
-// sizesSettings reports whether the fix also sets variables, program settings or a volume, which were sized for the full amount.
-func (in intent) sizesSettings() bool {
+// hasSizedSettings reports whether the fix also sets variables, program settings or a volume, which were sized for the full amount.
+func (in intent) hasSizedSettings() bool {
 	return len(in.want.Env)+len(in.program.Settings) > 0 || in.want.Volume != ""
 }
 
-// lower finds the largest amount of the violated resource that is accepted.
-func lower(v verdict, bound *policy.Violation, share float64, violation func(verdict) *policy.Violation) (verdict, bool) {
+// findLargestAccepted lowers the resource that bound names to the largest amount for which violation returns nil, and returns that verdict.
+// It returns false if no such amount keeps at least share of the requested increase.
+func findLargestAccepted(v verdict, bound *policy.Violation, share float64, violation func(verdict) *policy.Violation) (verdict, bool) {
 	s, ok := v.smallerSizes(bound.Resource, share)
 	if !ok {
 		return v, false
@@ -312,7 +321,7 @@ func lower(v verdict, bound *policy.Violation, share float64, violation func(ver
 	least := s.least
 	try := func(steps int64, by *policy.Violation) verdict {
 		amount := facts.Quantity(s.name, steps*s.step)
-		return cutTo(s, steps, fmt.Sprintf("Raise %ss.%s to %s, the most that %s allows.", s.kind, s.name, &amount, by.By), by)
+		return evaluateSize(s, steps, fmt.Sprintf("Raise %ss.%s to %s, the most that %s allows.", s.kind, s.name, &amount, by.By), by)
 	}
 	// All bounds but the kubelet's are monotonic: with full-pcpus-only it admits 2 and 4 CPUs, but not 3.
 	gaps := func(by *policy.Violation) bool { return s.exclusive && by.Reason == KubeletRejects }
@@ -334,11 +343,11 @@ func lower(v verdict, bound *policy.Violation, share float64, violation func(ver
 	return v, false
 }
 
-// target returns which field the intent sets for a resource (the limit, or else the request), with the current and the new amount.
-func (in intent) target(name corev1.ResourceName) (kind string, now, wanted int64) {
-	want, has := in.want.Pod, facts.PodLevel(&in.pod.Object.Spec)
+// resourceChange returns which field the intent sets for a resource (the limit, or else the request), with the current and the new amount.
+func (in intent) resourceChange(name corev1.ResourceName) (kind string, now, wanted int64) {
+	want, has := in.want.Pod, facts.PodLevelResources(&in.pod.Object.Spec)
 	if k, ok := in.pod.ContainerNamed(in.want.Container); ok && in.want.OfContainer() {
-		want, has = in.want.Own, InForce(in.pod, k)
+		want, has = in.want.Own, EffectiveResources(in.pod, k)
 	}
 	if q, ok := want.Limits[name]; ok {
 		return "limit", check.CountedAmount(name, has.Limits[name]), check.CountedAmount(name, q)
@@ -346,11 +355,11 @@ func (in intent) target(name corev1.ResourceName) (kind string, now, wanted int6
 	return "request", check.CountedAmount(name, has.Requests[name]), check.CountedAmount(name, want.Requests[name])
 }
 
-// capped lowers every amount of the change to a bound.
-func capped(want change.Resources, bounds corev1.ResourceList) change.Resources {
+// capResources returns a copy of want in which no request or limit exceeds bounds.
+func capResources(want change.Resources, bounds corev1.ResourceList) change.Resources {
 	for _, list := range []*corev1.ResourceList{&want.Own.Requests, &want.Own.Limits, &want.Pod.Requests, &want.Pod.Limits} {
 		*list = facts.Merged(*list, nil)
-		for name := range facts.Above(*list, bounds) {
+		for name := range facts.ResourcesAbove(*list, bounds) {
 			(*list)[name] = bounds[name]
 		}
 	}

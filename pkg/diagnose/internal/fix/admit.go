@@ -21,19 +21,20 @@ type localAdmission struct {
 	pod *corev1.Pod
 }
 
-// admissionIn reads the LimitRanges of a namespace. If they were not read, their defaults are inferred from the pod.
-func admissionIn(s *snapshot.Snapshot, namespace string, pod *corev1.Pod) localAdmission {
+// newLocalAdmission returns the admission model with the LimitRanges of a namespace. If they were not read, their defaults are inferred
+// from the pod, which may be nil.
+func newLocalAdmission(s *snapshot.Snapshot, namespace string, pod *corev1.Pod) localAdmission {
 	ranges, err := s.LimitRanges()
 	a := localAdmission{ranges: inNamespace(ranges, namespace), pod: pod}
 	if unread := err != nil || s.Partial("cluster/limitranges.json") != nil; unread && len(a.ranges) == 0 && pod != nil {
-		_, defaults := withoutDefaults(pod)
+		_, defaults := splitLimitRangeDefaults(pod)
 		a.ranges = []corev1.LimitRange{{Spec: corev1.LimitRangeSpec{Limits: []corev1.LimitRangeItem{defaults}}}}
 	}
 	return a
 }
 
-// withoutDefaults splits a pod's spec into what its author wrote, and the amounts that a LimitRange set.
-func withoutDefaults(pod *corev1.Pod) (*corev1.PodSpec, corev1.LimitRangeItem) {
+// splitLimitRangeDefaults returns a copy of the pod's spec without the requests and limits that a LimitRange set, and those defaults.
+func splitLimitRangeDefaults(pod *corev1.Pod) (*corev1.PodSpec, corev1.LimitRangeItem) {
 	c, spec := facts.NewUnreadPod(nil, pod), pod.Spec.DeepCopy()
 	defaults := corev1.LimitRangeItem{Type: corev1.LimitTypeContainer, Default: corev1.ResourceList{}, DefaultRequest: corev1.ResourceList{}}
 	for _, k := range slices.Concat(spec.InitContainers, spec.Containers) {
@@ -53,39 +54,39 @@ func withoutDefaults(pod *corev1.Pod) (*corev1.PodSpec, corev1.LimitRangeItem) {
 	return spec, defaults
 }
 
-// admit is the spec of the pod that is created from a template.
+// admit returns the spec of a pod created from the template, with default requests and limits and injected containers.
 func (a localAdmission) admit(template corev1.PodTemplateSpec) *corev1.PodSpec {
 	pod := &corev1.Pod{Spec: *template.Spec.DeepCopy()}
-	policy.Default(pod, a.ranges)
+	policy.ApplyDefaults(pod, a.ranges)
 	if a.pod != nil {
-		inject(&pod.Spec, template.Annotations, a.pod)
+		addInjectedContainers(&pod.Spec, template.Annotations, a.pod)
 	}
 	return &pod.Spec
 }
 
-// Admitted are the requests and limits of a container in the workload's template, with the defaults that a new pod gets now. It is
-// false if the template was not read or lacks the container.
-func Admitted(c *facts.Pod, container string) (corev1.ResourceRequirements, bool) {
+// DefaultedResources returns the requests and limits of a container in the workload's template, with the defaults that a new pod gets now.
+// It returns false if the template was not read or lacks the container.
+func DefaultedResources(c *facts.Pod, container string) (corev1.ResourceRequirements, bool) {
 	k := c.Template(container)
 	if k == nil {
 		return corev1.ResourceRequirements{}, false
 	}
 	pod := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Resources: *k.Resources.DeepCopy()}}}}
-	policy.Default(pod, presentRanges(c))
+	policy.ApplyDefaults(pod, currentLimitRanges(c))
 	return pod.Spec.Containers[0].Resources, true
 }
 
-// presentRanges are the LimitRanges whose defaults the next pod gets.
-func presentRanges(c *facts.Pod) []corev1.LimitRange {
+// currentLimitRanges returns the LimitRanges of the pod's namespace, or one inferred from the pod if they were not read.
+func currentLimitRanges(c *facts.Pod) []corev1.LimitRange {
 	if c.Snap == nil {
 		return nil
 	}
-	return admissionIn(c.Snap, c.Object.Namespace, c.Object).ranges
+	return newLocalAdmission(c.Snap, c.Object.Namespace, c.Object).ranges
 }
 
-// newDefaults are the amounts that a LimitRange gives the container of the next pod, where this pod has others.
-func (in intent) newDefaults() corev1.ResourceRequirements {
-	admitted, ok := Admitted(in.pod, in.want.Container)
+// changedDefaults returns the LimitRange defaults that the container would get in a new pod, and that differ from its values in this pod.
+func (in intent) changedDefaults() corev1.ResourceRequirements {
+	admitted, ok := DefaultedResources(in.pod, in.want.Container)
 	if !ok || in.restores {
 		return corev1.ResourceRequirements{}
 	}
@@ -102,15 +103,15 @@ func (in intent) newDefaults() corev1.ResourceRequirements {
 	return admitted
 }
 
-// pinned adds to the change each request that the edit would alter as a side effect. A request that a template lacks defaults to the limit,
-// before any LimitRange applies, so a new limit changes it.
-func (in intent) pinned(template *corev1.PodSpec) intent {
+// withRequestsPreserved adds to the intent the current value of each request that the edit would change as a side effect. A request that a
+// template lacks defaults to the limit, before any LimitRange applies, so a new limit changes it.
+func (in intent) withRequestsPreserved(template *corev1.PodSpec) intent {
 	if template == nil || in.restores || facts.ContainerIn(template, in.want.Container) == nil {
 		return in
 	}
 	edited := template.DeepCopy()
-	applyTo(edited, in.want)
-	a := admissionIn(in.pod.Snap, in.pod.Object.Namespace, in.pod.Object)
+	applyResources(edited, in.want)
+	a := newLocalAdmission(in.pod.Snap, in.pod.Object.Namespace, in.pod.Object)
 	before := facts.ResourcesIn(a.admit(corev1.PodTemplateSpec{Spec: *template}), in.want.Container)
 	after := facts.ResourcesIn(a.admit(corev1.PodTemplateSpec{Spec: *edited}), in.want.Container)
 	for _, name := range slices.Sorted(maps.Keys(before.Requests)) {

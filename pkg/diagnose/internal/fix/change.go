@@ -27,84 +27,88 @@ func Change(c *facts.Pod, container, summary string, requests, limits corev1.Res
 	return intent{pod: c, want: containerChange(c, container, requests, limits), summary: summary}.remedy()
 }
 
-// ChangePod sets the resources that all containers of the pod share.
+// ChangePod returns a fix that sets pod-level requests and limits.
 func ChangePod(c *facts.Pod, summary string, requests, limits corev1.ResourceList) check.Remedy {
-	want := change.Resources{Pod: corev1.ResourceRequirements{Requests: withLimits(c, requests, limits), Limits: limits}}
+	want := change.Resources{Pod: corev1.ResourceRequirements{Requests: requestsKeepingQOS(c, requests, limits), Limits: limits}}
 	return intent{pod: c, want: want, summary: summary}.remedy()
 }
 
-// ChangeVolume gives an emptyDir volume another sizeLimit.
+// ChangeVolume returns a fix that sets the sizeLimit of an emptyDir volume.
 func ChangeVolume(c *facts.Pod, volume, summary string, size resource.Quantity) check.Remedy {
 	return intent{pod: c, want: change.Resources{Volume: volume, SizeLimit: size}, summary: summary}.remedy()
 }
 
-// Configure is Change for an edit that also, or only, sets environment variables or an emptyDir.
+// Configure returns a fix that applies want. Unlike [Change], it can also set environment variables, probes or an emptyDir volume.
 func Configure(c *facts.Pod, summary string, want change.Resources) check.Remedy {
-	return intent{pod: c, want: configured(c, want), summary: summary}.remedy()
+	return intent{pod: c, want: withImpliedResources(c, want), summary: summary}.remedy()
 }
 
-// configured completes the amounts of a change as [containerChange] does.
-func configured(c *facts.Pod, want change.Resources) change.Resources {
+// withImpliedResources adds to want the requests and limits that must change with it, such as the requests that keep a pod Guaranteed.
+func withImpliedResources(c *facts.Pod, want change.Resources) change.Resources {
 	amounts := containerChange(c, want.Container, want.Own.Requests, want.Own.Limits)
 	want.Init, want.Own, want.Pod = amounts.Init, amounts.Own, amounts.Pod
 	return want
 }
 
-// Completed adds the amounts that [Change] sets together with these, so that a summary can name them.
-func Completed(c *facts.Pod, container string, amounts corev1.ResourceRequirements) corev1.ResourceRequirements {
+// CompleteResources returns amounts plus the requests and limits that [Change] would set with them, so that a summary can name them all.
+func CompleteResources(c *facts.Pod, container string, amounts corev1.ResourceRequirements) corev1.ResourceRequirements {
 	return containerChange(c, container, amounts.Requests, amounts.Limits).Own
 }
 
-// Recreate is Change for values that take effect at pod admission: it never resizes in place, and its values are not lowered.
+// Recreate returns a fix that sets a container's requests and limits in a new pod, for values that take effect at pod admission. Unlike
+// [Change], it never resizes in place, and its values are not lowered.
 func Recreate(c *facts.Pod, container, summary string, requests, limits corev1.ResourceList) check.Remedy {
 	return intent{pod: c, want: containerChange(c, container, requests, limits), summary: summary, newPod: true}.remedy()
 }
 
-// Shrink is Recreate with lower requests and limits for a pod that runs well. No check shows that its application works with
-// less, so the remedy never counts as checked, and keeps the place that its rule gives it.
+// Shrink returns a fix that recreates a healthy pod with a container's requests and limits lowered to amounts. No check shows that the
+// application works with less, so the fix never counts as checked, and keeps the rank that its rule gives it.
 func Shrink(c *facts.Pod, container, summary string, amounts corev1.ResourceList) check.Remedy {
 	return intent{pod: c, want: containerChange(c, container, amounts, amounts), summary: summary, newPod: true, shrinks: true}.remedy()
 }
 
-// Restart recreates the pod unchanged, together with the others of its workload where a rollout does that.
+// Restart returns a fix that recreates the pod unchanged, by a rollout restart of its whole workload where possible.
 func Restart(c *facts.Pod, summary string) check.Remedy {
 	return intent{pod: c, summary: summary, newPod: true, allReplicas: true}.remedy()
 }
 
-// Remake recreates only this pod, unchanged.
-func Remake(c *facts.Pod, summary string) check.Remedy {
+// RestartPod returns a fix that recreates only this pod, unchanged.
+func RestartPod(c *facts.Pod, summary string) check.Remedy {
 	return intent{pod: c, summary: summary, newPod: true}.remedy()
 }
 
+// containerChange builds the change of a container's requests and limits. It adds the values that must change with them, so that the pod
+// stays valid and a Guaranteed pod stays Guaranteed.
 func containerChange(c *facts.Pod, container string, requests, limits corev1.ResourceList) change.Resources {
 	k, _ := c.ContainerNamed(container)
 	// The API server rejects a request above its limit.
-	limits = facts.Merged(facts.Above(requests, k.Resources.Limits), limits)
+	limits = facts.Merged(facts.ResourcesAbove(requests, k.Resources.Limits), limits)
 	if sizedByRequests(c) {
 		requests = facts.Merged(requests, limits)
 	}
 	want := change.Resources{Container: container, Init: k.Init, Own: corev1.ResourceRequirements{Requests: requests, Limits: limits}}
 	if shared := c.Object.Spec.Resources; shared != nil {
-		more := facts.Above(limits, shared.Limits)
-		want.Pod = corev1.ResourceRequirements{Requests: withLimits(c, facts.Above(requests, shared.Requests), more), Limits: more}
+		more := facts.ResourcesAbove(limits, shared.Limits)
+		want.Pod = corev1.ResourceRequirements{Requests: requestsKeepingQOS(c, facts.ResourcesAbove(requests, shared.Requests), more), Limits: more}
 	} else {
-		want.Own.Requests = withLimits(c, requests, limits)
+		want.Own.Requests = requestsKeepingQOS(c, requests, limits)
 	}
 	return want
 }
 
-// withLimits keeps a Guaranteed workload Guaranteed: its requests follow its limits.
-func withLimits(c *facts.Pod, requests, limits corev1.ResourceList) corev1.ResourceList {
-	if presentClass(c) != corev1.PodQOSGuaranteed {
+// requestsKeepingQOS returns the requests to set. For a Guaranteed workload, it fills in missing ones from limits, so that it stays
+// Guaranteed.
+func requestsKeepingQOS(c *facts.Pod, requests, limits corev1.ResourceList) corev1.ResourceList {
+	if nextPodQOSClass(c) != corev1.PodQOSGuaranteed {
 		return requests
 	}
 	return facts.Merged(limits, requests)
 }
 
-// presentClass is the QoS class of the next pod without a fix. The template may have changed since this pod was created.
-func presentClass(c *facts.Pod) corev1.PodQOSClass {
+// nextPodQOSClass returns the QoS class that a new pod would have without a fix. The template may have changed since this pod was created.
+func nextPodQOSClass(c *facts.Pod) corev1.PodQOSClass {
 	if o := facts.WorkloadOf(c); o != nil && o.Spec != nil && c.Revision(o) != facts.CurrentRevision {
-		return resultOf(c, plan{delivery: fromTemplate}, presentRanges(c)).Status.QOSClass
+		return predictPod(c, plan{delivery: fromTemplate}, currentLimitRanges(c)).Status.QOSClass
 	}
 	return alloc.QOSClass(c.Object, c.Rules)
 }
@@ -129,7 +133,7 @@ type intent struct {
 	// releases: the fix may release a held rollout, with all else that the template has.
 	releases bool
 	// policies replace those of the namespace, for a fix that edits them too.
-	policies *policies
+	policies *namespacePolicies
 	// admitted replaces the predicted amounts of the new pod.
 	admitted *dryrun.Pod
 }
@@ -175,6 +179,7 @@ func notChecked(reason report.Reason, format string, args ...any) *report.Check 
 	return &report.Check{Outcome: report.NotChecked, Reason: reason, Detail: fmt.Sprintf(format, args...)}
 }
 
+// remedy plans the change and returns it as an unchecked remedy, which keeps the intent for [CheckChange].
 func (in intent) remedy() check.Remedy {
 	p := in.plan()
 	r := p.remedy()
@@ -187,7 +192,7 @@ func (in intent) remedy() check.Remedy {
 	return r
 }
 
-// shortFix names a change that differs from the usual fix of the findings that it is used for.
+// shortFix returns the fix in a few words, such as "remove the CPU limit", or "" if the finding's usual label applies.
 func (in intent) shortFix(p plan) string {
 	switch want := in.want; {
 	case p.short != "":
@@ -208,11 +213,11 @@ func (p plan) remedy() check.Remedy {
 
 // plan works out how to apply the change at the source of the pod's spec, or why that is not possible.
 func (in intent) plan() plan {
-	p, ok := in.withoutEdit()
+	p, ok := in.planWithoutEdit()
 	if !ok {
-		p = in.atSource()
+		p = in.planAtSource()
 	}
-	if p = in.withPending(p); !p.made && !p.avoidsRelease {
+	if p = in.withPendingChanges(p); !p.made && !p.avoidsRelease {
 		p.settings = slices.Clone(in.program.Settings)
 	}
 	for i := range p.settings {
@@ -221,58 +226,61 @@ func (in intent) plan() plan {
 	return p
 }
 
-func (in intent) atSource() plan {
+// planAtSource plans the change in the place that the pod's spec comes from, such as a manifest, the bare pod, an injector, a VPA or a
+// workload's template.
+func (in intent) planAtSource() plan {
 	c := in.pod
-	switch unseen := in.unseen(); {
+	switch unseen := in.missingInput(); {
 	case c.IsManifest() && in.want.Empty() && in.program.Restart:
 		return plan{summary: in.summary}
 	case c.IsManifest():
-		return plan{summary: in.pinned(in.template()).setIn("the manifest"), unchecked: notChecked(report.NotSimulated, "The input has no cluster to check the change against.")}
+		return plan{summary: in.withRequestsPreserved(in.templateSpec()).summaryWithPlaceAndValues("the manifest"), unchecked: notChecked(report.NotSimulated, "The input has no cluster to check the change against.")}
 	case unseen != "":
 		return plan{summary: in.summary, unchecked: notChecked(report.NotSimulated, "The input does not show %s.", unseen),
 			cautions: report.Warn(report.CautionPrecondition, "There is no command, because the input does not show "+unseen+".")}
 	case in.want.Empty() && len(in.program.Arguments) == 0:
-		return in.unchanged()
+		return in.planRestart()
 	}
 	if _, ok := c.ContainerNamed(in.want.Container); !ok && in.want.OfContainer() {
 		return plan{summary: in.summary, unchecked: notChecked(EditDoesNotApply, "The pod has no container %s.", in.want.Container)}
 	}
 	controller := metav1.GetControllerOfNoCopy(c.Object)
 	if machine := c.VirtualMachine(); machine != "" && in.want.OfContainer() {
-		return plan{summary: changeOfMachine(machine, in.want, in.summary), unchecked: unknownOwner(controller)}
+		return plan{summary: kubeVirtAdvice(machine, in.want, in.summary), unchecked: unknownOwnerCheck(controller)}
 	}
 	if facts.IsStatic(c.Object) {
-		return plan{summary: in.setIn("the pod's manifest on node " + c.Object.Spec.NodeName),
+		return plan{summary: in.summaryWithPlaceAndValues("the pod's manifest on node " + c.Object.Spec.NodeName),
 			unchecked: notChecked(StaticPod, "The kubelet creates a static pod from a file that was not read.")}
 	}
-	if where := facts.MadeBy(c.Object); where != "" {
-		return plan{summary: in.setIn(where + ", which creates each pod"), delivery: fromPodSpec, applies: in.want}
+	if where := facts.CreatorConfigLocation(c.Object); where != "" {
+		return plan{summary: in.summaryWithPlaceAndValues(where + ", which creates each pod"), delivery: fromPodSpec, applies: in.want}
 	}
 	if controller == nil {
 		if where := c.Manager().Source("the pod"); where != "" {
 			edit := change.SetResources(change.Pod(c.Object.Namespace, c.Object.Name), in.want)
-			return plan{summary: in.pasteIn(where), steps: edit.InSource(), delivery: fromPodSpec, applies: in.want}
+			return plan{summary: in.summaryWithPlace(where), steps: edit.InSource(), delivery: fromPodSpec, applies: in.want}
 		}
-		return in.barePod()
+		return in.planBarePod()
 	}
 	o := facts.WorkloadOf(c)
 	if o == nil {
-		return in.ofForeignOwner(controller)
+		return in.planCustomOwner(controller)
 	}
 	if by, ok := injectorOf(c.Object, in.want.Container); ok {
-		return in.injectedBy(by, o)
+		return in.planInjectedContainer(by, o)
 	}
-	if p, ok := in.autoscaled(o); ok {
+	if p, ok := in.planVPAChange(o); ok {
 		return p
 	}
 	if o.Kind == "Job" {
-		return in.pinned(in.template()).job(o)
+		return in.withRequestsPreserved(in.templateSpec()).planJob(o)
 	}
-	return in.inTemplate(o)
+	return in.planTemplateChange(o)
 }
 
-// unseen names what a command depends on, or would overwrite, and a fragment does not show.
-func (in intent) unseen() string {
+// missingInput names the part of the pod that a command depends on or would overwrite, but that partial input does not show. It returns ""
+// if nothing is missing.
+func (in intent) missingInput() string {
 	switch c, container := in.pod, in.want.Container; {
 	case c.Unseen(fragment.Owner):
 		return "the pod's owner"
@@ -284,8 +292,8 @@ func (in intent) unseen() string {
 	return ""
 }
 
-// setIn is the summary of a fix that has no command.
-func (in intent) setIn(where string) string {
+// summaryWithPlaceAndValues returns the summary followed by where to make the change and which values to set, for a fix without a command.
+func (in intent) summaryWithPlaceAndValues(where string) string {
 	return fmt.Sprintf("%s Make this change in %s: %s.", in.summary, where, in.want)
 }
 
@@ -305,13 +313,13 @@ func SummaryWithValues(r check.Remedy) string {
 	return r.Summary
 }
 
-// pasteIn is the summary of a fix whose edit is shown as YAML.
-func (in intent) pasteIn(where string) string {
+// summaryWithPlace returns the summary followed by where to make the change, for a fix whose edit is shown as YAML.
+func (in intent) summaryWithPlace(where string) string {
 	return fmt.Sprintf("%s Make this change in %s.", in.summary, where)
 }
 
-// applyTo makes the change in a pod's spec.
-func applyTo(spec *corev1.PodSpec, want change.Resources) {
+// applyResources writes the requests and limits of want to spec, and removes the limit that want.NoLimit names.
+func applyResources(spec *corev1.PodSpec, want change.Resources) {
 	write := func(to *corev1.ResourceRequirements, from corev1.ResourceRequirements) {
 		to.Requests, to.Limits = facts.Merged(to.Requests, from.Requests), facts.Merged(to.Limits, from.Limits)
 	}

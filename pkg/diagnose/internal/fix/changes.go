@@ -23,7 +23,7 @@ func Changes(s *snapshot.Snapshot, subject report.Subject, r check.Remedy) (out 
 	for _, setting := range report.ManualSettings(r.Settings) {
 		out = append(out, change.FieldChange{Field: setting.Name, Old: setting.Was, New: setting.Value})
 	}
-	store := podFallback{stored{s}, subject}
+	store := podFallbackStore{snapshotStore{s}, subject}
 	for _, step := range r.Steps {
 		if step.Sets != nil {
 			out = append(out, *step.Sets)
@@ -31,7 +31,7 @@ func Changes(s *snapshot.Snapshot, subject report.Subject, r check.Remedy) (out 
 		for _, e := range step.Edits {
 			fields := change.Steps{{Edits: []change.Edit{e}}}.Changes(store)
 			if ofPod, ok := podChanges(s, store.podOf(e.Object), e); ok {
-				fields = append(slices.DeleteFunc(fields, isAmount), ofPod...)
+				fields = append(slices.DeleteFunc(fields, isContainerResourceChange), ofPod...)
 			}
 			out = append(out, fields...)
 		}
@@ -39,37 +39,38 @@ func Changes(s *snapshot.Snapshot, subject report.Subject, r check.Remedy) (out 
 	return out
 }
 
-// changesOfPod are the changes of a fix that has no edits, as the next pod will show them.
+// changesOfPod lists the old and new values of the pod's fields that the intent changes, for a fix that has no edits.
 func (in intent) changesOfPod() []change.FieldChange {
 	pod := in.pod.Object
-	steps, store := change.SetResources(change.Pod(pod.Namespace, pod.Name), in.want), podFallback{stored: stored{in.pod.Snap}}
+	steps, store := change.SetResources(change.Pod(pod.Namespace, pod.Name), in.want), podFallbackStore{snapshotStore: snapshotStore{in.pod.Snap}}
 	if in.pod.IsManifest() {
-		return steps.Changes(manifestPod{store, pod})
+		return steps.Changes(manifestPodStore{store, pod})
 	}
 	return steps.Changes(store)
 }
 
-// manifestPod is a store with the pod of a manifest's template, which the snapshot does not list.
-type manifestPod struct {
-	podFallback
+// manifestPodStore is a store with the pod of a manifest's template, which the snapshot does not list.
+type manifestPodStore struct {
+	podFallbackStore
 	pod *corev1.Pod
 }
 
-func (m manifestPod) ObjectJSON(change.Object) ([]byte, error) { return json.Marshal(m.pod) }
+func (m manifestPodStore) ObjectJSON(change.Object) ([]byte, error) { return json.Marshal(m.pod) }
 
-// podFallback uses the subject pod in place of its workload's template, if that was not read. The pod's values are the ones in effect, but
+// podFallbackStore uses the subject pod in place of its workload's template, if that was not read. The pod's values are the ones in effect, but
 // an undo must not use them: admission may have changed them.
-type podFallback struct {
-	stored
+type podFallbackStore struct {
+	snapshotStore
 	subject report.Subject
 }
 
-func (p podFallback) standsIn(o change.Object) bool {
+// usesPodFor reports whether the subject pod substitutes for the template of workload o, because that template was not read.
+func (p podFallbackStore) usesPodFor(o change.Object) bool {
 	return !p.hasPodSpec(o) && p.podOf(o) != nil
 }
 
 // podOf returns the subject pod if it belongs to workload o.
-func (p podFallback) podOf(o change.Object) *corev1.Pod {
+func (p podFallbackStore) podOf(o change.Object) *corev1.Pod {
 	if p.s == nil || p.subject.Kind != "Pod" {
 		return nil
 	}
@@ -83,13 +84,14 @@ func (p podFallback) podOf(o change.Object) *corev1.Pod {
 	return pod
 }
 
-func (p podFallback) ObjectJSON(o change.Object) ([]byte, error) {
-	if !p.standsIn(o) {
-		return p.stored.ObjectJSON(o)
+// ObjectJSON returns the stored object or, if the workload's template was not read, an object with the subject pod as its template.
+func (p podFallbackStore) ObjectJSON(o change.Object) ([]byte, error) {
+	if !p.usesPodFor(o) {
+		return p.snapshotStore.ObjectJSON(o)
 	}
-	pod, err := p.stored.ObjectJSON(change.Pod(p.subject.Namespace, p.subject.Name))
-	if asked := p.podOf(o); err == nil && withAmountsInForce(asked) != asked {
-		pod, err = json.Marshal(withAmountsInForce(asked))
+	pod, err := p.snapshotStore.ObjectJSON(change.Pod(p.subject.Namespace, p.subject.Name))
+	if asked := p.podOf(o); err == nil && withoutInfeasibleResize(asked) != asked {
+		pod, err = json.Marshal(withoutInfeasibleResize(asked))
 	}
 	if err != nil {
 		return nil, err
@@ -97,21 +99,22 @@ func (p podFallback) ObjectJSON(o change.Object) ([]byte, error) {
 	return json.Marshal(change.InTemplate(o, json.RawMessage(pod)))
 }
 
-func (p podFallback) Exact(o change.Object, path []string, value any) bool {
-	if p.standsIn(o) {
+// Exact reports whether the stored value at path is complete and unredacted, so that it can be shown as the old value.
+func (p podFallbackStore) Exact(o change.Object, path []string, value any) bool {
+	if p.usesPodFor(o) {
 		o = change.Pod(p.subject.Namespace, p.subject.Name)
 	}
-	if value == nil && p.unseen(o, path) {
+	if value == nil && p.mayBeOmitted(o, path) {
 		return false
 	}
 	if options, _ := value.(string); options != "" && slices.Contains(path, "env") { // their order matters to an undo, but not to a reader
-		return !strings.Contains(options, program.Omitted) && unredacted(options)
+		return !strings.Contains(options, program.Omitted) && isUnredacted(options)
 	}
-	return p.stored.Exact(o, path, value)
+	return p.snapshotStore.Exact(o, path, value)
 }
 
-// unseen reports whether a field may be absent only because the object is a fragment of a pod.
-func (p podFallback) unseen(o change.Object, path []string) bool {
+// mayBeOmitted reports whether a field may be absent only because the object is a fragment of a pod.
+func (p podFallbackStore) mayBeOmitted(o change.Object, path []string) bool {
 	if p.s == nil || o.Kind != "Pod" {
 		return false
 	}

@@ -53,11 +53,11 @@ type verdict struct {
 	// passed are the checks that ran on data that was read, and accepted the pod.
 	passed    []report.CheckName
 	unchecked *report.Check
-	server    admission
+	server    serverCheck
 }
 
-// judge predicts the pod that the fix produces, and passes it through admission, the scheduler's fit and the kubelet.
-func (in intent) judge() verdict {
+// evaluate plans the fix, predicts the resulting pod, and checks it against the local models of admission, the scheduler and the kubelet.
+func (in intent) evaluate() verdict {
 	c := in.pod
 	v := verdict{intent: in, plan: in.plan()}
 	if v.plan.delivery == unknownDelivery {
@@ -68,18 +68,18 @@ func (in intent) judge() verdict {
 	if in.policies != nil {
 		ns = *in.policies
 	}
-	if ns.unread != nil && in.keepsAmounts() {
+	if ns.unread != nil && in.isNonResourceChange() {
 		v.recordUnchecked(notChecked(report.NotSimulated, "The change leaves the pod's requests and limits as they are."))
 	}
 	v.recordUnchecked(ns.unread)
 	v.recordUnchecked(v.plan.unchecked)
-	v.result = resultOf(c, v.plan, ns.ranges)
+	v.result = predictPod(c, v.plan, ns.ranges)
 	if in.admitted != nil {
-		setAdmitted(&v.result.Spec, in.admitted)
+		copyAdmittedResources(&v.result.Spec, in.admitted)
 		v.result.Status.QOSClass = "" // it would decide
 		v.result.Status.QOSClass = alloc.QOSClass(v.result, c.Rules)
 	}
-	r := replacement(c, v.plan, v.result)
+	r := quotaReplacement(c, v.plan, v.result)
 	v.replacement = r
 	unscheduled := c.Object.Spec.NodeName == ""
 	nothingToLose := unscheduled || !facts.Active(c.Object)
@@ -89,27 +89,27 @@ func (in intent) judge() verdict {
 	}
 	v.passed = slices.Clone(ns.read)
 	if c.OnFargate() { // the new pod gets a new node
-		v.rejected = beyondFargate(v.result)
+		v.rejected = fargateViolation(v.result)
 		return v
 	}
 	copied, pendingChanged := v.plan.delivery == asCopy, unscheduled && !v.plan.applies.Empty()
 	if v.placementChanges() {
-		v.scheduleElsewhere()
-	} else if copied || pendingChanged || facts.Grows(c.Object, v.result) {
-		v.schedule(r.Surge)
+		v.checkNewPlacement()
+	} else if copied || pendingChanged || facts.RequestsMore(c.Object, v.result) {
+		v.checkScheduling(r.Surge)
 	}
 	replacedChanged := v.plan.delivery != inPlace && !in.want.Empty()
 	if readmitted := copied || replacedChanged; readmitted && v.rejected == nil && v.unplaced == nil {
-		v.admit()
+		v.checkKubeletAdmission()
 	}
 	return v
 }
 
-func (v verdict) limitRangeViolation(ns policies) *policy.Violation {
+func (v verdict) limitRangeViolation(ns namespacePolicies) *policy.Violation {
 	if c := v.intent.pod; v.plan.delivery == inPlace {
 		return policy.LimitRangesOfResize(v.result, c.Object, ns.ranges, c.ServerMinor())
 	}
-	return policy.LimitRanges(v.result, ns.ranges)
+	return policy.CheckLimitRanges(v.result, ns.ranges)
 }
 
 // recordUnchecked records why a check could not run. The first reason is the one that is reported.
@@ -123,9 +123,9 @@ func (v *verdict) recordUnchecked(why *report.Check) {
 	}
 }
 
-// resultOf is the new pod as the API server would store it. It starts from the old pod, which has the injected containers and
-// the overhead that a template lacks.
-func resultOf(c *facts.Pod, p plan, ranges []corev1.LimitRange) *corev1.Pod {
+// predictPod returns the pod that the plan produces, as the API server would store it. It starts from the old pod, which has the injected
+// containers and the overhead that a template lacks.
+func predictPod(c *facts.Pod, p plan, ranges []corev1.LimitRange) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: c.Object.ObjectMeta, Spec: *c.Object.Spec.DeepCopy()}
 	pod.UID += "-new"
 	o := facts.WorkloadOf(c)
@@ -139,12 +139,12 @@ func resultOf(c *facts.Pod, p plan, ranges []corev1.LimitRange) *corev1.Pod {
 			}
 		}
 	}
-	if fromOwner && changesPlacement(c, o) {
+	if fromOwner && templateChangesPlacement(c, o) {
 		pod.Spec.NodeSelector, pod.Spec.Affinity = o.Spec.NodeSelector, o.Spec.Affinity
 		pod.Spec.Tolerations = slices.Concat(pod.Spec.Tolerations, o.Spec.Tolerations)
 	}
-	applyTo(&pod.Spec, p.applies)
-	policy.Default(pod, ranges)
+	applyResources(&pod.Spec, p.applies)
+	policy.ApplyDefaults(pod, ranges)
 	if fromOwner && c.Revision(o) != facts.OutdatedRevision {
 		// Amounts that the old pod has beyond its template came from admission, which will add them again.
 		for _, k := range c.Containers() {
@@ -159,8 +159,9 @@ func resultOf(c *facts.Pod, p plan, ranges []corev1.LimitRange) *corev1.Pod {
 	return pod
 }
 
-func replacement(c *facts.Pod, p plan, result *corev1.Pod) policy.Replacement {
-	old := &corev1.Pod{Spec: withAmountsInForce(c.Object).Spec, Status: corev1.PodStatus{QOSClass: alloc.QOSClass(c.Object, c.Rules)}}
+// quotaReplacement returns the old and the new pod, and how many of each the plan removes and creates, for the ResourceQuota check.
+func quotaReplacement(c *facts.Pod, p plan, result *corev1.Pod) policy.Replacement {
+	old := &corev1.Pod{Spec: withoutInfeasibleResize(c.Object).Spec, Status: corev1.PodStatus{QOSClass: alloc.QOSClass(c.Object, c.Rules)}}
 	r := policy.Replacement{Old: old, New: result, Created: 1, InPlace: p.delivery == inPlace}
 	switch {
 	case p.delivery == byRollout:
@@ -177,8 +178,9 @@ func replacement(c *facts.Pod, p plan, result *corev1.Pod) policy.Replacement {
 	return r
 }
 
-// admit replays the kubelet of the pod's node. The scheduler does not know NUMA nodes or cores, so it may choose that node again.
-func (v *verdict) admit() {
+// checkKubeletAdmission records in v whether the resource managers on the pod's current node admit the new pod. The scheduler does not know
+// NUMA nodes or cores, so it may choose that node again.
+func (v *verdict) checkKubeletAdmission() {
 	c := v.intent.pod
 	managersOff := c.ConfigErr == nil && !hasStaticManager(c)
 	if v.result.Status.QOSClass != corev1.PodQOSGuaranteed || c.Node.Name == "" || managersOff {
@@ -213,8 +215,8 @@ func (v *verdict) admit() {
 	}
 }
 
-// qosChange states a change of the QoS class, "" if there is none.
-func (v verdict) qosChange() string {
+// qosChangeText returns a sentence on how the fix changes the pod's QoS class, or "" if it does not.
+func (v verdict) qosChangeText() string {
 	c := v.intent.pod
 	// By the spec, as the new class is: a class that only the status has is not changed by the fix.
 	if before := alloc.QOSClass(&corev1.Pod{Spec: c.Object.Spec}, c.Rules); v.result != nil && v.result.Status.QOSClass != before {
@@ -223,10 +225,11 @@ func (v verdict) qosChange() string {
 	return ""
 }
 
-func sentence(v *policy.Violation) string { return check.Sentence(v.String()) + "." }
+func violationSentence(v *policy.Violation) string { return check.Capitalize(v.String()) + "." }
 
-// keepsAmounts reports whether the change is only of probes, variables or volumes, which no LimitRange or ResourceQuota bounds.
-func (in intent) keepsAmounts() bool {
+// isNonResourceChange reports whether the intent changes probes, variables, arguments or volumes, but no request or limit. No LimitRange or
+// ResourceQuota bounds such a change.
+func (in intent) isNonResourceChange() bool {
 	amounts := change.Resources{Own: in.want.Own, Pod: in.want.Pod, NoLimit: in.want.NoLimit}
 	return amounts.Empty() && (!in.want.Empty() || len(in.program.Arguments) > 0)
 }

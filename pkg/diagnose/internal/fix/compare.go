@@ -14,7 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// storedWorkload is nil unless the object is a workload whose template was read.
+// storedWorkload returns workload o from the snapshot, or nil if o is not a workload or its template was not read.
 func storedWorkload(s *snapshot.Snapshot, o change.Object) *facts.Workload {
 	if kind, isWorkload := workload.Selectable(o.Kind); isWorkload {
 		for w := range facts.WorkloadsOfKind(s, kind) {
@@ -46,7 +46,7 @@ func podChanges(s *snapshot.Snapshot, pod *corev1.Pod, e change.Edit) (out []cha
 	if err != nil {
 		return nil, false
 	}
-	a := admissionIn(s, e.Namespace, pod)
+	a := newLocalAdmission(s, e.Namespace, pod)
 	was, now := a.admit(before), a.admit(after)
 	for _, k := range slices.Concat(was.InitContainers, was.Containers) {
 		next := facts.ContainerIn(now, k.Name)
@@ -58,8 +58,8 @@ func podChanges(s *snapshot.Snapshot, pod *corev1.Pod, e change.Edit) (out []cha
 			written = *r
 		}
 		for _, c := range slices.Concat(argumentChanges(s, facts.ContainerIn(w.Spec, k.Name), *next),
-			amountChanges("limits.", written.Limits, k.Resources.Limits, next.Resources.Limits),
-			amountChanges("requests.", written.Requests, k.Resources.Requests, next.Resources.Requests)) {
+			resourceListChanges("limits.", written.Limits, k.Resources.Limits, next.Resources.Limits),
+			resourceListChanges("requests.", written.Requests, k.Resources.Requests, next.Resources.Requests)) {
 			c.Object, c.Container = e.Object, k.Name
 			out = append(out, c)
 		}
@@ -67,7 +67,8 @@ func podChanges(s *snapshot.Snapshot, pod *corev1.Pod, e change.Edit) (out []cha
 	return out, true
 }
 
-// argumentChanges names each changed argument by its setting. Both values are parsed from the arguments themselves.
+// argumentChanges lists the program settings whose arguments differ between the stored and the edited container. Both values are parsed
+// from the arguments themselves.
 func argumentChanges(s *snapshot.Snapshot, stored *corev1.Container, edited corev1.Container) (out []change.FieldChange) {
 	if stored == nil {
 		return nil
@@ -85,7 +86,9 @@ func argumentChanges(s *snapshot.Snapshot, stored *corev1.Container, edited core
 	return out
 }
 
-func amountChanges(prefix string, written, before, after corev1.ResourceList) (out []change.FieldChange) {
+// resourceListChanges lists the resources that differ between before and after. An old value is marked as a default if written, the list in
+// the template, lacks it.
+func resourceListChanges(prefix string, written, before, after corev1.ResourceList) (out []change.FieldChange) {
 	text := func(list corev1.ResourceList, name corev1.ResourceName) string {
 		if q, set := list[name]; set {
 			return q.String()
@@ -103,6 +106,6 @@ func amountChanges(prefix string, written, before, after corev1.ResourceList) (o
 	return out
 }
 
-func isAmount(c change.FieldChange) bool {
+func isContainerResourceChange(c change.FieldChange) bool {
 	return c.Container != "" && (strings.HasPrefix(c.Field, "limits.") || strings.HasPrefix(c.Field, "requests."))
 }

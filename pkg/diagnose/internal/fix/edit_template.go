@@ -36,7 +36,7 @@ func AnnotationPatch(key, value string) TemplatePatch {
 	}}
 }
 
-// RemoveNodeName lets the scheduler place the pods.
+// RemoveNodeName returns a patch that removes nodeName from a template, so that the scheduler places the pods.
 func RemoveNodeName() TemplatePatch {
 	return TemplatePatch{func(o change.Object) change.Steps {
 		return change.JSONPatch(o, change.Op{Op: "remove", Path: "/spec/template/spec/nodeName"})
@@ -111,8 +111,8 @@ func AnnotateTemplate(w *facts.Workload, key, value string) change.Steps {
 	return AnnotationPatch(key, value).build(w.Object)
 }
 
-// ReachesPods reports whether a template edit among the edits replaces all pods of a workload. One that was not read has the default
-// update strategy.
+// ReachesPods reports whether a template change rolls out to all pods of a workload, by itself or because one of the edits resumes the
+// rollout. A workload that was not read is assumed to have the default update strategy.
 func ReachesPods(w *facts.Workload, edits []change.Edit) bool {
 	if w == nil || w.Meta == nil || w.ReplacesAllPods() {
 		return true

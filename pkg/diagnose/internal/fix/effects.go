@@ -13,8 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// withEffects adds what the kubelet and other controllers do once a fix that passed its checks is applied.
-func (v verdict) withEffects(r check.Remedy) check.Remedy {
+// withSideEffectWarnings adds warnings about what follows from applying the fix, such as restarts and the reactions of autoscalers.
+func (v verdict) withSideEffectWarnings(r check.Remedy) check.Remedy {
 	c := v.intent.pod
 	if len(r.Steps) == 0 || v.result == nil {
 		return r
@@ -26,16 +26,17 @@ func (v verdict) withEffects(r check.Remedy) check.Remedy {
 	case inPlace:
 		r.Warn(report.CautionRestart, v.resizeWarning())
 	}
-	if c.OnFargate() && facts.Grows(c.Object, v.result) {
+	if c.OnFargate() && facts.RequestsMore(c.Object, v.result) {
 		r.Warn(report.CautionSideEffect, "Fargate sizes and bills the pod's machine by its requests.")
 	}
-	if name, controlled := v.intent.overriddenRequest(); controlled && v.plan.delivery == byRollout {
+	if name, controlled := v.intent.overridingVPA(); controlled && v.plan.delivery == byRollout {
 		r.Warn(report.CautionSideEffect, fmt.Sprintf("%s %s keeps setting the request; only the limit comes from the template.", vpaKind, name))
 	}
-	return v.underHPA(r)
+	return v.withHPAWarnings(r)
 }
 
-// rolloutWarning says which pods a new template replaces. It is empty if none, or if the fix warns of the only one already.
+// rolloutWarning returns a warning about the pods that a template change restarts. It returns "" if it restarts none, or if warned already
+// covers a StatefulSet's only pod.
 func rolloutWarning(o *facts.Workload, warned report.Cautions) string {
 	paused := o.Deployment != nil && o.Deployment.Spec.Paused
 	unread := o.Meta == nil && slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet"}, o.Kind)
@@ -62,7 +63,7 @@ func (v verdict) applierWarning() string {
 		return ""
 	}
 	var amounts []string
-	if !v.intent.sizesSettings() && !want.OfProbes() {
+	if !v.intent.hasSizedSettings() && !want.OfProbes() {
 		for side, list := range map[string]corev1.ResourceList{"requests.": want.Own.Requests, "limits.": want.Own.Limits} {
 			for name := range list {
 				amounts = append(amounts, side+string(name))
@@ -74,10 +75,10 @@ func (v verdict) applierWarning() string {
 		return ""
 	}
 	return fmt.Sprintf("Field manager %s applies %s server-side. Make this change in its manifest too, or its next apply can fail with a conflict or revert the change.",
-		check.Cut(check.Join(managers), maxQuoted), o.Title())
+		check.Truncate(check.Join(managers), maxQuoted), o.Title())
 }
 
-// resizeWarning is empty unless the container's resizePolicy restarts it for a resource that changes.
+// resizeWarning returns a warning if the container's resizePolicy restarts it for this resize, and "" otherwise.
 func (v verdict) resizeWarning() string {
 	old, resized := facts.ContainerIn(&v.intent.pod.Object.Spec, v.intent.want.Container), facts.ContainerIn(&v.result.Spec, v.intent.want.Container)
 	if old == nil {

@@ -47,21 +47,22 @@ func CheckReplicas(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 		}
 		title, least := hpaKind+" "+hpa.Name, int64(ptr.Deref(hpa.Spec.MinReplicas, 1))
 		switch {
-		case replicas == 0 && least > 0 && facts.WrittenBy(&hpa.ObjectMeta) == nil: // an HPA leaves 0 replicas alone; KEDA, which owns one, does not
+		case replicas == 0 && least > 0 && facts.CustomResourceOwner(&hpa.ObjectMeta) == nil: // an HPA leaves 0 replicas alone; KEDA, which owns one, does not
 			continue
 		case replicas == 0, replicas < least, hpa.Spec.MaxReplicas == 0: // an earlier release did not collect the bounds
 			return check.Remedy{Summary: r.Summary, Check: &report.Check{Outcome: report.Fails, Reason: ResetByHPA, Detail: title + " would reset the replicas."}}
 		case replicas == least:
 			continue
 		}
-		steps, advice := raiseBounds(hpa, replicas)
+		steps, advice := raiseHPABounds(hpa, replicas)
 		r.Steps, r.Summary = slices.Concat(r.Steps[:i], steps, r.Steps[i+1:]), check.Sentences(r.Summary, advice)
 	}
 	return r
 }
 
-// raiseBounds raises minReplicas, and maxReplicas if needed. An HPA removes idle replicas above minReplicas.
-func raiseBounds(hpa *autoscalingv2.HorizontalPodAutoscaler, replicas int64) (steps change.Steps, advice string) {
+// raiseHPABounds returns the patch that raises minReplicas, and maxReplicas if needed, and its explanation. An HPA removes idle replicas
+// above minReplicas.
+func raiseHPABounds(hpa *autoscalingv2.HorizontalPodAutoscaler, replicas int64) (steps change.Steps, advice string) {
 	spec, fields := map[string]any{"minReplicas": replicas}, "minReplicas"
 	if replicas > int64(hpa.Spec.MaxReplicas) {
 		spec["maxReplicas"], fields = replicas, "minReplicas and maxReplicas"
@@ -112,8 +113,9 @@ func scaleTargets(c *facts.Pod) []change.Object {
 	return out
 }
 
-// underHPA warns if the new requests change the usage at which an HPA scales. An HPA's utilization is usage divided by the request.
-func (v verdict) underHPA(r check.Remedy) check.Remedy {
+// withHPAWarnings warns if the fix changes the usage at which an HPA scales, or lets a quota keep it below maxReplicas, or if HPAs were not
+// read. An HPA's utilization is usage divided by the request.
+func (v verdict) withHPAWarnings(r check.Remedy) check.Remedy {
 	c, o := v.intent.pod, facts.WorkloadOf(v.intent.pod)
 	if v.result == nil { // a controller that is not modelled creates the pod
 		v.result = changedPod(c.Object, v.intent.want)
@@ -123,15 +125,15 @@ func (v verdict) underHPA(r check.Remedy) check.Remedy {
 		hpa = cmp.Or(hpa, facts.HPAOf(c.Snap, target))
 	}
 	if hpa != nil {
-		r.Warn(report.CautionAvailability, v.quotaAtMaximum(hpa))
+		r.Warn(report.CautionAvailability, v.hpaQuotaWarning(hpa))
 	}
-	if !facts.Grows(c.Object, v.result) && !facts.Grows(v.result, c.Object) {
+	if !facts.RequestsMore(c.Object, v.result) && !facts.RequestsMore(v.result, c.Object) {
 		return r
 	}
 	if hpa == nil {
 		scalable := o != nil && slices.Contains([]string{"Deployment", "StatefulSet", "ReplicaSet", "ReplicationController"}, o.Kind)
 		all, err := c.Snap.HorizontalPodAutoscalers()
-		if unread := err != nil || !listed(c, facts.HPAResource, len(inNamespace(all, c.Object.Namespace))); scalable && unread {
+		if unread := err != nil || !isListComplete(c, facts.HPAResource, len(inNamespace(all, c.Object.Namespace))); scalable && unread {
 			return noteHPAsUnread(r)
 		}
 		return r

@@ -78,8 +78,8 @@ func (by injector) resources(before corev1.ResourceRequirements, annotations map
 	return corev1.ResourceRequirements{Requests: read(by.requests, before.Requests), Limits: read(by.limits, before.Limits)}
 }
 
-// inject adds to a spec the containers that known webhooks added to an earlier pod.
-func inject(spec *corev1.PodSpec, annotations map[string]string, earlier *corev1.Pod) {
+// addInjectedContainers adds to a spec the containers that known webhooks added to an earlier pod.
+func addInjectedContainers(spec *corev1.PodSpec, annotations map[string]string, earlier *corev1.Pod) {
 	for _, k := range slices.Concat(earlier.Spec.InitContainers, earlier.Spec.Containers) {
 		if by, injected := injectorOf(earlier, k.Name); injected && facts.ContainerIn(spec, k.Name) == nil {
 			spec.Containers = append(spec.Containers, corev1.Container{Name: k.Name, Resources: by.resources(k.Resources, annotations)})
@@ -102,25 +102,25 @@ func (by injector) annotations(amounts corev1.ResourceRequirements) map[string]s
 	return values
 }
 
-// injectedBy plans a change of an injected container's resources: in annotations, or else in the injector's configuration.
-func (in intent) injectedBy(by injector, o *facts.Workload) plan {
+// planInjectedContainer plans a change of an injected container's resources: in annotations, or else in the injector's configuration.
+func (in intent) planInjectedContainer(by injector, o *facts.Workload) plan {
 	if by.where != "" {
-		return plan{summary: in.setIn(by.where), delivery: fromPodSpec, applies: in.want}
+		return plan{summary: in.summaryWithPlaceAndValues(by.where), delivery: fromPodSpec, applies: in.want}
 	}
 	want, values := in.want.Own, by.annotations(in.want.Own)
 	onlyAmounts := len(in.want.Env) == 0 && !in.want.OfProbes() && in.want.Volume == "" && in.want.NoLimit == ""
 	if !onlyAmounts || len(values) < len(want.Requests)+len(want.Limits) {
-		return plan{summary: in.setIn("the configuration of the webhook that injects container " + in.want.Container), delivery: fromPodSpec, applies: in.want}
+		return plan{summary: in.summaryWithPlaceAndValues("the configuration of the webhook that injects container " + in.want.Container), delivery: fromPodSpec, applies: in.want}
 	}
 	old := *facts.ResourcesIn(&in.pod.Object.Spec, in.want.Container)
 	present := old
 	if o.Template != nil {
 		present = by.resources(old, o.Template.Annotations)
 	}
-	raisedSince := len(facts.Above(present.Limits, old.Limits))+len(facts.Above(present.Requests, old.Requests)) > 0
+	raisedSince := len(facts.ResourcesAbove(present.Limits, old.Limits))+len(facts.ResourcesAbove(present.Requests, old.Requests)) > 0
 	enough := facts.Covers(present.Limits, want.Limits) && (len(want.Limits) > 0 || facts.Covers(present.Requests, want.Requests))
 	if raisedSince && enough {
-		p := notRolledOut(in.pod, o, fmt.Sprintf("%s already has annotations that give container %s %s.", o.Title(), in.want.Container, change.Resources{Own: present}))
+		p := planNotRolledOut(in.pod, o, fmt.Sprintf("%s already has annotations that give container %s %s.", o.Title(), in.want.Container, change.Resources{Own: present}))
 		p.made = true
 		return p
 	}
@@ -140,5 +140,5 @@ func (in intent) injectedBy(by injector, o *facts.Workload) plan {
 		return plan{summary: fmt.Sprintf("Set the pod annotations {%s} in %s. %s", strings.Join(pairs, ", "), where, in.summary), steps: edit.InSource(), delivery: byRollout, applies: in.want}
 	}
 	in.summary += " The container is injected: its resources are annotations of the pod's template."
-	return in.editTemplate(o, edit)
+	return in.planRollout(o, edit)
 }

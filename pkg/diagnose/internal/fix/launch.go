@@ -24,11 +24,11 @@ func MostMemory(c *facts.Pod) (bytes int64, of string) {
 		return autopilotMemory, "an Autopilot pod"
 	}
 	present := c.Node.Object.Status.Allocatable.Memory().Value()
-	pool := poolOf(c)
+	pool := nodePoolOf(c)
 	if !growsOnDemand(c, pool) {
 		return present, c.Node.Name
 	}
-	if largest := launchable(c, pool); largest > 0 {
+	if largest := maxNodeMemory(c, pool); largest > 0 {
 		return max(largest, present), "the largest node of NodePool " + pool.Name
 	}
 	return 0, ""
@@ -44,8 +44,8 @@ func growsOnDemand(c *facts.Pod, pool *karpenter.NodePool) bool {
 	return c.Node.Object.Labels[karpenter.NodePoolLabel] != "" && (pool == nil || !pool.IsStatic())
 }
 
-// poolOf is the NodePool of the pod's node, nil if it was not read.
-func poolOf(c *facts.Pod) *karpenter.NodePool {
+// nodePoolOf is the NodePool of the pod's node, nil if it was not read.
+func nodePoolOf(c *facts.Pod) *karpenter.NodePool {
 	name := c.Node.Object.Labels[karpenter.NodePoolLabel]
 	if name == "" || c.Snap == nil {
 		return nil
@@ -64,8 +64,8 @@ func poolOf(c *facts.Pod) *karpenter.NodePool {
 // memoryLabels hold an instance's memory in MiB.
 var memoryLabels = []string{"karpenter.k8s.aws/instance-memory", "eks.amazonaws.com/instance-memory", "karpenter.azure.com/sku-memory"}
 
-// launchable is the allocatable memory of the largest node that a pool's requirements and limits allow, 0 if they show no bound.
-func launchable(c *facts.Pod, pool *karpenter.NodePool) int64 {
+// maxNodeMemory is the allocatable memory of the largest node that a pool's requirements and limits allow, 0 if they show no bound.
+func maxNodeMemory(c *facts.Pod, pool *karpenter.NodePool) int64 {
 	if pool == nil {
 		return 0
 	}
@@ -80,7 +80,7 @@ func launchable(c *facts.Pod, pool *karpenter.NodePool) int64 {
 		if slices.Contains(memoryLabels, r.Key) && boundsAbove {
 			bounds = append(bounds, int64(float64(largestNumber(r.Values)<<20)*usable))
 		} else if r.Key == corev1.LabelInstanceTypeStable && r.Operator == corev1.NodeSelectorOpIn {
-			bounds = append(bounds, largestOfTypes(c, r.Values))
+			bounds = append(bounds, maxMemoryOfInstanceTypes(c, r.Values))
 		}
 	}
 	if bounds = slices.DeleteFunc(bounds, func(bytes int64) bool { return bytes <= 0 }); len(bounds) == 0 {
@@ -98,8 +98,8 @@ func largestNumber(values []string) (largest int64) {
 	return largest
 }
 
-// largestOfTypes is 0 unless a node of each instance type was read.
-func largestOfTypes(c *facts.Pod, types []string) (largest int64) {
+// maxMemoryOfInstanceTypes returns the largest allocatable memory among the instance types, or 0 unless a node of each type was read.
+func maxMemoryOfInstanceTypes(c *facts.Pod, types []string) (largest int64) {
 	nodes, _ := c.Snap.Nodes()
 	for _, name := range types {
 		i := slices.IndexFunc(nodes, func(n corev1.Node) bool { return n.Labels[corev1.LabelInstanceTypeStable] == name })

@@ -24,7 +24,7 @@ func RaiseLimit(c *facts.Pod, container, summary string, name corev1.ResourceNam
 	if _, follows := in.want.Own.Requests[name]; follows {
 		changed := changedPod(c.Object, in.want)
 		fit, known := c.FitOn(c.Node.Object)
-		mayFit := !known || len(fit.Insufficient(changed)) == 0 || autoProvisioned(c, changed)
+		mayFit := !known || len(fit.Insufficient(changed)) == 0 || canProvisionNode(c, changed)
 		if mayFit || hasStaticManager(c) || in.resizesInPlace() {
 			in.summary = check.Sentences(in.summary, "The request follows, so that the pod stays Guaranteed.")
 			return in.remedy()
@@ -55,11 +55,11 @@ func RemoveLimit(c *facts.Pod, container, summary string, name corev1.ResourceNa
 	}
 	in := intent{pod: c, want: change.Resources{Container: container, Init: k.Init, NoLimit: name}, summary: summary}
 	pod := changedPod(c.Object, in.want)
-	policy.Default(pod, ns.ranges)
+	policy.ApplyDefaults(pod, ns.ranges)
 	if _, defaulted := facts.ResourcesIn(&pod.Spec, container).Limits[name]; defaulted {
 		return check.Remedy{}, false
 	}
-	v := in.judge()
+	v := in.evaluate()
 	return in.remedy(), v.rejected == nil && v.plan.delivery != unknownDelivery
 }
 

@@ -15,16 +15,16 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// policies are the LimitRanges and ResourceQuotas of a namespace.
-type policies struct {
+// namespacePolicies are the LimitRanges and ResourceQuotas of a namespace.
+type namespacePolicies struct {
 	ranges []corev1.LimitRange
 	quotas []corev1.ResourceQuota
 	read   []report.CheckName
 	unread *report.Check
 }
 
-// hardOf returns the hard limits of a quota. It is nil if p is nil or the quota was not read.
-func (p *policies) hardOf(quota string) corev1.ResourceList {
+// hardLimits returns the hard limits of a quota. It is nil if p is nil or the quota was not read.
+func (p *namespacePolicies) hardLimits(quota string) corev1.ResourceList {
 	if p == nil {
 		return nil
 	}
@@ -36,18 +36,18 @@ func (p *policies) hardOf(quota string) corev1.ResourceList {
 	return nil
 }
 
-var policiesOf = facts.OfPod(func(c *facts.Pod) policies {
+var policiesOf = facts.OfPod(func(c *facts.Pod) namespacePolicies {
 	namespace := c.Object.Namespace
 	ranges, errRanges := c.Snap.LimitRanges()
 	quotas, errQuotas := c.Snap.ResourceQuotas()
-	p := policies{ranges: inNamespace(ranges, namespace), quotas: inNamespace(quotas, namespace)}
-	if errRanges == nil && listed(c, "limitranges", len(p.ranges)) {
+	p := namespacePolicies{ranges: inNamespace(ranges, namespace), quotas: inNamespace(quotas, namespace)}
+	if errRanges == nil && isListComplete(c, "limitranges", len(p.ranges)) {
 		p.read = append(p.read, report.CheckLimitRanges)
 	} else {
 		p.unread = notChecked(LimitRangeUnreadable, "LimitRanges in %s were not read.", namespace)
 		p.unread.Unrecorded = errors.Is(errRanges, snapshot.ErrNotCollected) || errors.Is(errRanges, fs.ErrNotExist)
 	}
-	if errQuotas == nil && listed(c, "resourcequotas", len(p.quotas)) {
+	if errQuotas == nil && isListComplete(c, "resourcequotas", len(p.quotas)) {
 		p.read = append(p.read, report.CheckResourceQuotas)
 	} else {
 		p.unread = cmp.Or(p.unread, notChecked(ResourceQuotaUnreadable, "ResourceQuotas in %s were not read.", namespace))
@@ -55,10 +55,10 @@ var policiesOf = facts.OfPod(func(c *facts.Pod) policies {
 	return p
 })
 
-// listed reports whether a list is complete for the pod's namespace. A live run lists only the namespaces of the selected pods, and records
-// those that are empty. Older bundles show this only by their RBAC reviews, which were made in the same namespaces, and for a node also in
-// "default".
-func listed(c *facts.Pod, resource string, items int) bool {
+// isListComplete reports whether a list is complete for the pod's namespace. A live run lists only the namespaces of the selected pods, and
+// records those that are empty. Older bundles show this only by their RBAC reviews, which were made in the same namespaces, and for a node
+// also in "default".
+func isListComplete(c *facts.Pod, resource string, items int) bool {
 	if recorded := recordedAsListed(c, resource, items); recorded || !listedByNamespace(c, resource) {
 		return recorded
 	}

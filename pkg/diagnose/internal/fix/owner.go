@@ -14,11 +14,11 @@ import (
 // runsOnce are the owner kinds that represent a single run, such as builds and CI jobs.
 var runsOnce = map[string]bool{"Build": true, "TaskRun": true, "PipelineRun": true, "Workflow": true, "EphemeralRunner": true}
 
-// ofForeignOwner plans a change of a pod whose controller is not a built-in workload. It has an edit only if the owner or the chart's
+// planCustomOwner plans a change of a pod whose controller is not a built-in workload. It has an edit only if the owner or the chart's
 // values were read, so that the key can be found.
-func (in intent) ofForeignOwner(controller *metav1.OwnerReference) plan {
-	c, where := in.pod, foreignOwner(in.pod, controller)
-	p := plan{summary: in.setIn(where), unchecked: unknownOwner(controller)}
+func (in intent) planCustomOwner(controller *metav1.OwnerReference) plan {
+	c, where := in.pod, customOwnerSource(in.pod, controller)
+	p := plan{summary: in.summaryWithPlaceAndValues(where), unchecked: unknownOwnerCheck(controller)}
 	sources := facts.ReadSources(c.Snap)
 	owner := sources.OriginOf(&c.Object.ObjectMeta, nil).Generator
 	ownerRead, hasValues := owner != nil && owner.Unread == "", c.Manager().InValues && len(sources.Given) > 0
@@ -28,8 +28,8 @@ func (in intent) ofForeignOwner(controller *metav1.OwnerReference) plan {
 	return p
 }
 
-// foreignOwner names where a controller other than a built-in workload gets the pod's spec.
-func foreignOwner(c *facts.Pod, o *metav1.OwnerReference) string {
+// customOwnerSource names where a controller other than a built-in workload gets the pod's spec.
+func customOwnerSource(c *facts.Pod, o *metav1.OwnerReference) string {
 	meta := &c.Object.ObjectMeta
 	m := c.Manager()
 	appliesOwner := !m.Operator || strings.HasSuffix(o.Kind, "Set")
@@ -48,6 +48,7 @@ func foreignOwner(c *facts.Pod, o *metav1.OwnerReference) string {
 	return fmt.Sprintf("%s %s, which creates the pod", o.Kind, o.Name)
 }
 
-func unknownOwner(o *metav1.OwnerReference) *report.Check {
+// unknownOwnerCheck returns the NotChecked result for a pod whose controller is not modelled.
+func unknownOwnerCheck(o *metav1.OwnerReference) *report.Check {
 	return notChecked(UnknownOwner, "How the controller of %s %s creates its pods is not known.", o.Kind, o.Name)
 }

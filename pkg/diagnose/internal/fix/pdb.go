@@ -39,7 +39,7 @@ func PDBFor(pod *facts.Pod, w *facts.Workload) (existing string, create change.S
 	known := unread == nil && invalid == nil && recordedAsListed(pod, "poddisruptionbudgets", len(all))
 	ready, _ := w.ReadyPods()
 	replicas, _ := w.Replicas()
-	if byOperator := facts.WrittenBy(w.Meta) != nil; !known || byOperator || int(ready) < replicas || !OnlyMatchLabels(w.Selector) {
+	if byOperator := facts.CustomResourceOwner(w.Meta) != nil; !known || byOperator || int(ready) < replicas || !OnlyMatchLabels(w.Selector) {
 		return "", nil
 	}
 	selector := labels.SelectorFromSet(w.Selector.MatchLabels)

@@ -29,12 +29,12 @@ var pendingOf = facts.OfPod(func(c *facts.Pod) facts.Pending {
 // pendingInRollout is pendingOf for all replicas that the fix replaces.
 var pendingInRollout = facts.OfPod(func(c *facts.Pod) facts.Pending {
 	all, o := pendingOf(c), facts.WorkloadOf(c)
-	compared := map[string]bool{revisionLabels(c.Object): facts.Active(c.Object)}
-	for _, p := range replacedWith(c, o) {
-		if compared[revisionLabels(p)] {
+	compared := map[string]bool{revisionHash(c.Object): facts.Active(c.Object)}
+	for _, p := range replacedReplicas(c, o) {
+		if compared[revisionHash(p)] {
 			continue
 		}
-		compared[revisionLabels(p)] = true
+		compared[revisionHash(p)] = true
 		its := c.PendingFor(p, o)
 		all.Unseen = all.Unseen || its.Unseen
 		for _, d := range its.Fields {
@@ -46,17 +46,18 @@ var pendingInRollout = facts.OfPod(func(c *facts.Pod) facts.Pending {
 	return all
 })
 
-// replacedWith are the replicas that a fix of the template replaces.
-func replacedWith(c *facts.Pod, o *facts.Workload) []*corev1.Pod {
+// replacedReplicas returns the pods that a fix of the template replaces: all replicas in a rollout, and otherwise those that fail like this
+// pod.
+func replacedReplicas(c *facts.Pod, o *facts.Workload) []*corev1.Pod {
 	if o.ReplacesAllPods() || o.Deployment != nil {
 		return facts.ReplicasOf(c)
 	}
 	return failingAlike(c)
 }
 
-// withPending warns of the other template changes that the new pods get. If the steps would release those from a blocked rollout, it
-// returns a plan that does not.
-func (in intent) withPending(p plan) plan {
+// withPendingChanges adds a warning about other template changes that the plan would roll out too. If a blocked rollout holds those back,
+// it may instead return a plan that leaves the rollout blocked.
+func (in intent) withPendingChanges(p plan) plan {
 	c, o := in.pod, facts.WorkloadOf(in.pod)
 	if o == nil || len(p.steps) == 0 {
 		return p
@@ -66,18 +67,18 @@ func (in intent) withPending(p plan) plan {
 	switch {
 	case p.delivery == byRollout:
 		pending, held = pendingInRollout(c), followUpOf(c, o).releases
-	case (p.delivery == fromPodSpec || p.delivery == fromTemplate) && p.steps.Effect() == change.Deletes && holdsUntilDeleted(o) != "":
-		pending, held = pendingOf(c), holdsUntilDeleted(o)
+	case (p.delivery == fromPodSpec || p.delivery == fromTemplate) && p.steps.Effect() == change.Deletes && manualRolloutCause(o) != "":
+		pending, held = pendingOf(c), manualRolloutCause(o)
 	}
-	others := slices.DeleteFunc(slices.Clone(pending.Fields), in.sets)
+	others := slices.DeleteFunc(slices.Clone(pending.Fields), in.changesField)
 	if len(others) == 0 && !pending.Unseen {
 		return p
 	}
 	list := describePending(others, pending.Unseen, len(o.Spec.InitContainers)+len(o.Spec.Containers) > 1)
-	onlyTheSize := !pending.Unseen && !slices.ContainsFunc(others, func(d facts.Difference) bool { return !in.sizes(d) })
+	onlyTheSize := !pending.Unseen && !slices.ContainsFunc(others, func(d facts.Difference) bool { return !in.isSizingDifference(d) })
 	switch {
 	case held != "" && !onlyTheSize && !in.releases:
-		return in.withoutRelease(fmt.Sprintf("%s holds back %s.", held, list), p.made)
+		return in.planWithoutRollout(fmt.Sprintf("%s holds back %s.", held, list), p.made)
 	case held != "":
 		p.cautions = p.cautions.Warn(report.CautionSideEffect, "This also rolls out "+list+".")
 	case len(others) > 0:
@@ -86,8 +87,8 @@ func (in intent) withPending(p plan) plan {
 	return p
 }
 
-// sets reports whether a difference is in a field that the fix is about, so that the answer names its value anyway.
-func (in intent) sets(d facts.Difference) bool {
+// changesField reports whether the fix itself sets the field of d, so that the answer names its value anyway.
+func (in intent) changesField(d facts.Difference) bool {
 	want := in.want
 	switch {
 	case d.Container == "":
@@ -103,16 +104,17 @@ func (in intent) sets(d facts.Difference) bool {
 	case d.Field == "args", d.Field == "command":
 		return len(in.program.Arguments)+len(in.program.Made) > 0
 	}
-	return (len(in.program.Made) > 0 && in.isSetting(d)) || slices.ContainsFunc(want.Env, func(e corev1.EnvVar) bool { return d.Field == "env "+e.Name })
+	return (len(in.program.Made) > 0 && in.isSettingDifference(d)) || slices.ContainsFunc(want.Env, func(e corev1.EnvVar) bool { return d.Field == "env "+e.Name })
 }
 
-// sizes reports whether a difference is in the size of the container or of its program. The rules have built the fix on these values.
-func (in intent) sizes(d facts.Difference) bool {
-	return (d.Kind == facts.OfResources && d.Container == in.want.Container) || in.isSetting(d)
+// isSizingDifference reports whether d is in the container's resources or in a setting that sizes its program. The rules have built the fix
+// on these values.
+func (in intent) isSizingDifference(d facts.Difference) bool {
+	return (d.Kind == facts.OfResources && d.Container == in.want.Container) || in.isSettingDifference(d)
 }
 
-// isSetting reports whether a difference is in a variable or an argument that sizes the container's program.
-func (in intent) isSetting(d facts.Difference) bool {
+// isSettingDifference reports whether a difference is in a variable or an argument that sizes the container's program.
+func (in intent) isSettingDifference(d facts.Difference) bool {
 	c := in.pod
 	template, running := c.Template(d.Container), facts.ContainerIn(&c.Object.Spec, d.Container)
 	if d.Container != in.want.Container || template == nil || running == nil {
@@ -126,13 +128,14 @@ func (in intent) isSetting(d facts.Difference) bool {
 	})
 }
 
+// describePending lists in words the template changes that are not rolled out yet. unseen adds a mention of changes that were not read.
 func describePending(fields []facts.Difference, unseen, nameContainers bool) string {
 	const maxName = 200
 	var texts []string
 	for _, d := range fields {
-		text := check.Cut(d.Field, maxName)
+		text := check.Truncate(d.Field, maxName)
 		if d.Kind == facts.OfResources || d.Kind == facts.OfImage {
-			text += fmt.Sprintf(" %s instead of %s", check.Cut(cmp.Or(d.New, change.None), maxName), check.Cut(cmp.Or(d.Old, change.None), maxName))
+			text += fmt.Sprintf(" %s instead of %s", check.Truncate(cmp.Or(d.New, change.None), maxName), check.Truncate(cmp.Or(d.Old, change.None), maxName))
 		} else {
 			text = "a change of " + text
 		}
@@ -147,22 +150,23 @@ func describePending(fields []facts.Difference, unseen, nameContainers bool) str
 	return check.Join(texts)
 }
 
-// withoutRelease is the fix that leaves a blocked rollout alone: an in-place resize of the failing pods if possible, or else only advice.
-func (in intent) withoutRelease(holds string, made bool) plan {
+// planWithoutRollout plans a fix that leaves a blocked rollout alone: an in-place resize of the failing pods if possible, or else only
+// advice. holds is the sentence that says what blocks it.
+func (in intent) planWithoutRollout(holds string, made bool) plan {
 	c := in.pod
 	// A size that was computed for the template's settings does not suit a pod with others.
-	needsSettings := len(in.program.Arguments)+len(in.program.Settings) > 0 || slices.ContainsFunc(pendingOf(c).Fields, in.isSetting)
+	needsSettings := len(in.program.Arguments)+len(in.program.Settings) > 0 || slices.ContainsFunc(pendingOf(c).Fields, in.isSettingDifference)
 	if in.newPod || in.want.Empty() || needsSettings || in.resizeBlocker() != "" {
 		return plan{summary: check.Sentences(holds, "A fix of this pod would roll that out too, so first finish that rollout or revert the template."),
 			short: "finish the held rollout", avoidsRelease: true, made: made}
 	}
-	p, pods := in.resize(), 1
+	p, pods := in.planResize(), 1
 	own := facts.ResourcesIn(&c.Object.Spec, in.want.Container)
 	for _, other := range resizablePeers(c) {
 		peer := in
 		peer.pod = other
 		if sameSize := equality.Semantic.DeepEqual(facts.ResourcesIn(&other.Object.Spec, in.want.Container), own); sameSize && peer.resizeBlocker() == "" {
-			p.steps, pods = p.steps.Then(peer.resize().steps), pods+1
+			p.steps, pods = p.steps.Then(peer.planResize().steps), pods+1
 		}
 	}
 	p.summary = check.Sentences(p.summary, holds, fmt.Sprintf("So this resizes %s in place, which lasts until the rollout goes on.", check.Plural(pods, "pod")))
@@ -181,8 +185,9 @@ var resizablePeers = facts.OfPod(func(c *facts.Pod) (peers []*facts.Pod) {
 	return peers
 })
 
-// releasing returns the alternative to a fix that avoids a blocked rollout: the usual fix, which unblocks it.
-func (v verdict) releasing() []check.Remedy {
+// rolloutAlternatives returns the usual fix, which unblocks a rollout, as an alternative to a fix that leaves the rollout blocked. It
+// returns nil for any other fix.
+func (v verdict) rolloutAlternatives() []check.Remedy {
 	if !v.plan.avoidsRelease {
 		return nil
 	}
@@ -190,7 +195,7 @@ func (v verdict) releasing() []check.Remedy {
 	in.releases = true
 	r := in.remedy()
 	r.Intent = nil
-	remedies := checked(r, in.judge())
+	remedies := checkedRemedies(r, in.evaluate())
 	for i := range remedies {
 		remedies[i].Alternative = true
 		remedies[i].Summary = check.Sentences("If the held changes are ready, roll them out with the fix (-o wide has the steps).", remedies[i].Summary)

@@ -7,8 +7,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// Forbidden lists the permissions that the user is known to lack for the commands of a fix, such as "patch pods/resize".
-func Forbidden(a facts.Access, steps change.Steps) []string {
+// MissingPermissions lists the permissions that the user is known to lack for the commands of a fix, such as "patch pods/resize".
+func MissingPermissions(a facts.Access, steps change.Steps) []string {
 	var out []string
 	for _, step := range steps {
 		if len(step.Pipeline) == 0 {

@@ -32,12 +32,12 @@ func TestForbiddenNamesWhatIsKnownToBeDenied(t *testing.T) {
 		{change.Cordon("n1").Manual(), nil},
 		{change.Delete(change.Pod("unreviewed", "p")), nil},
 	} {
-		if got := Forbidden((facts.Access{review}), c.steps); !slices.Equal(got, c.want) {
+		if got := MissingPermissions((facts.Access{review}), c.steps); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", c.steps, got, c.want)
 		}
 	}
 	review.Status.Incomplete = true
-	if got := Forbidden((facts.Access{review}), resize); got != nil {
+	if got := MissingPermissions((facts.Access{review}), resize); got != nil {
 		t.Errorf("an incomplete review forbids %q", got)
 	}
 }

@@ -15,36 +15,37 @@ import (
 // maxRaisedBounds is how many values of LimitRanges and ResourceQuotas one fix raises.
 const maxRaisedBounds = 6
 
-// relaxed checks the fix again after raising each maximum that rejects it. ok is false if it is still rejected.
-func relaxed(first verdict) (v verdict, bounds []policy.Bound, ok bool) {
-	v = withRatio(first)
+// evaluateWithRaisedBounds checks the fix again after raising each LimitRange or ResourceQuota maximum that rejects it, and returns those
+// maxima. ok is false if it is still rejected, or if none was raised.
+func evaluateWithRaisedBounds(first verdict) (v verdict, bounds []policy.Bound, ok bool) {
+	v = raiseRequestForRatio(first)
 	in, ns := first.intent, policiesOf(first.intent.pod)
 	for tries := 0; v.rejected != nil && v.rejected.Bound != nil && tries < maxRaisedBounds; tries++ {
 		b := *v.rejected.Bound
-		if i := slices.IndexFunc(bounds, b.Same); i >= 0 {
+		if i := slices.IndexFunc(bounds, b.SameField); i >= 0 {
 			bounds[i].Needed = b.Needed
 		} else {
 			bounds = append(bounds, b)
 		}
 		ns.ranges, ns.quotas = b.Raised(ns.ranges, ns.quotas)
 		in.policies = &ns
-		v = withRatio(in.judge())
+		v = raiseRequestForRatio(in.evaluate())
 	}
 	return v, bounds, v.rejected == nil && len(bounds) > 0
 }
 
-// raisingPolicy is the fix that keeps the requested values, and first raises the LimitRanges and ResourceQuotas that reject them. It fails
+// raisePolicyRemedy is the fix that keeps the requested values, and first raises the LimitRanges and ResourceQuotas that reject them. It fails
 // its check if the API server denies it. mayEdit is false if the user is known to lack the permission, or a tool would revert the edit.
-func raisingPolicy(asked check.Remedy, first verdict) (r check.Remedy, mayEdit, ok bool) {
-	v, bounds, ok := relaxed(first)
+func raisePolicyRemedy(asked check.Remedy, first verdict) (r check.Remedy, mayEdit, ok bool) {
+	v, bounds, ok := evaluateWithRaisedBounds(first)
 	if !ok || first.intent.want.Empty() {
 		return r, false, false
 	}
-	v, instead := onServer(v)
+	v, instead := checkOnServer(v)
 	if instead != nil { // a policy allows less, so the bounds need not rise as far
 		lowered := instead.intent
 		lowered.policies = nil
-		if r, mayEdit, ok = raisingPolicy(lowered.plan().remedy(), lowered.judge()); ok && r.Check.Outcome == report.Admissible {
+		if r, mayEdit, ok = raisePolicyRemedy(lowered.plan().remedy(), lowered.evaluate()); ok && r.Check.Outcome == report.Admissible {
 			r.Check.Reason, r.Check.Detail = v.rejected.Reason, check.Sentences(r.Check.Detail, "Adjusted: "+v.rejected.String()+".")
 		}
 		return r, mayEdit, ok
@@ -59,9 +60,9 @@ func raisingPolicy(asked check.Remedy, first verdict) (r check.Remedy, mayEdit, 
 	var changes, obstacles []string
 	permitted := true
 	for _, b := range bounds {
-		edits, changes = edits.Then(raiseBound(b)), append(changes, b.Change())
+		edits, changes = edits.Then(raiseBound(b)), append(changes, b.DescribeIncrease())
 		if v.plan.delivery == inPlace || v.plan.delivery == asCopy { // no controller retries these
-			edits = edits.Then(awaitBound(b))
+			edits = edits.Then(waitForQuotaSteps(b))
 		}
 		allowed, title := facts.AccessOf(v.intent.pod.Node).Allowed("patch", b.Object(), ""), b.Kind+" "+b.Meta.Name
 		permitted = permitted && allowed == facts.Yes
@@ -93,11 +94,11 @@ func raisingPolicy(asked check.Remedy, first verdict) (r check.Remedy, mayEdit, 
 // stillDoubles reports whether a fix that a bound has lowered still doubles the resource. That is worth trying before a namespace's policy
 // is changed.
 func (v verdict) stillDoubles(bound *policy.Violation) bool {
-	_, now, lowered := v.intent.target(bound.Resource)
+	_, now, lowered := v.intent.resourceChange(bound.Resource)
 	return lowered/2 >= now
 }
 
-// raiseBound is the edit that sets the needed value.
+// raiseBound returns the patch that raises a ResourceQuota's hard limit or a LimitRange's max to b.Needed.
 func raiseBound(b policy.Bound) change.Steps {
 	if b.Kind == policy.QuotaKind {
 		return change.MergePatch(b.Object(), change.Field(b.Needed.String(), "spec", "hard", string(b.Key)))
@@ -107,8 +108,9 @@ func raiseBound(b policy.Bound) change.Steps {
 		change.Op{Op: "replace", Path: item + "max/" + strings.ReplaceAll(string(b.Key), "/", "~1"), Value: b.Needed.String()})
 }
 
-// awaitBound waits until admission uses the raised value: it reads a quota's status, which a controller updates.
-func awaitBound(b policy.Bound) change.Steps {
+// waitForQuotaSteps returns the command that waits until a ResourceQuota's status has the raised value, or nil for a LimitRange. Admission
+// reads that status, which a controller updates.
+func waitForQuotaSteps(b policy.Bound) change.Steps {
 	if b.Kind != policy.QuotaKind {
 		return nil
 	}

@@ -17,16 +17,17 @@ import (
 // generousStart is the time to allow for a start of unknown length. It costs nothing, because the first success ends the wait.
 const generousStart = 10 * time.Minute
 
-// MoreTime is the fix that lets a container finish starting.
-func MoreTime(p exits.ProbeFailure, c *facts.Pod, k facts.Container) check.Remedy {
+// ExtendStartupTime returns a fix that gives a container more time to start: it extends or adds a startup probe, or else delays the
+// liveness probe.
+func ExtendStartupTime(p exits.ProbeFailure, c *facts.Pod, k facts.Container) check.Remedy {
 	allowed := facts.StartAllowance(&k.Container)
 	wanted := max(generousStart, 3*allowed)
 	want := change.Resources{Container: k.Name}
 	var summary string
-	if port, ok := p.Port(); k.StartupProbe != nil {
+	if port, ok := p.RefusedPort(); k.StartupProbe != nil {
 		period := time.Duration(max(cmp.Or(k.StartupProbe.PeriodSeconds, 10), 1)) * time.Second
 		want.StartupProbe = &corev1.Probe{PeriodSeconds: int32(period.Seconds()), FailureThreshold: int32((wanted + period - 1) / period)}
-		summary = fmt.Sprintf("Let the startupProbe wait %s: %d failures × %s.", check.Lasted(wanted), want.StartupProbe.FailureThreshold, period)
+		summary = fmt.Sprintf("Let the startupProbe wait %s: %d failures × %s.", check.Duration(wanted), want.StartupProbe.FailureThreshold, period)
 	} else if ok {
 		want.StartupProbe = &corev1.Probe{ProbeHandler: corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: port}}, FailureThreshold: int32(wanted.Seconds() / 10)}
 		summary = fmt.Sprintf("Add a startupProbe. It holds off the liveness probe until port %s is open, for up to %d × 10s.", port.String(), want.StartupProbe.FailureThreshold)
@@ -34,15 +35,16 @@ func MoreTime(p exits.ProbeFailure, c *facts.Pod, k facts.Container) check.Remed
 		// A snapshot has no commands, headers or queries of probes, so the handler cannot be copied.
 		wanted = max(generousStart/2, 3*allowed)
 		want.LivenessProbe = &corev1.Probe{InitialDelaySeconds: int32(wanted.Seconds())}
-		summary = fmt.Sprintf("Delay the liveness probe by %s. In the manifest, prefer a startupProbe with the same check.", check.Lasted(wanted))
+		summary = fmt.Sprintf("Delay the liveness probe by %s. In the manifest, prefer a startupProbe with the same check.", check.Duration(wanted))
 	}
 	r := Configure(c, summary, want)
-	r.Effect = fmt.Sprintf("The probes now allow %s to start. How long the start takes is unknown, because it never finished.", check.Lasted(allowed))
+	r.Effect = fmt.Sprintf("The probes now allow %s to start. How long the start takes is unknown, because it never finished.", check.Duration(allowed))
 	return r
 }
 
-// LongerTimeout lets a costly liveness probe finish, and runs it rarely enough to leave half of the time free.
-func LongerTimeout(c *facts.Pod, k facts.Container) check.Remedy {
+// RaiseLivenessTimeout returns a fix that raises timeoutSeconds so that a slow liveness probe finishes, and periodSeconds so that it runs
+// at most half of the time.
+func RaiseLivenessTimeout(c *facts.Pod, k facts.Container) check.Remedy {
 	const least, most = 30, 3600
 	now := k.LivenessProbe
 	timeout := max(4*min(now.TimeoutSeconds, most), least)
@@ -51,6 +53,6 @@ func LongerTimeout(c *facts.Pod, k facts.Container) check.Remedy {
 	r := Configure(c, summary, change.Resources{Container: k.Name, LivenessProbe: &corev1.Probe{TimeoutSeconds: timeout, PeriodSeconds: period}})
 	r.Effect = "How long the command needs is unknown, because it timed out. An HTTP probe would cost almost nothing."
 	hang := time.Duration(min(cmp.Or(now.FailureThreshold, 3), most)) * time.Duration(min(period, 24*most)) * time.Second
-	r.Warn(report.CautionSideEffect, fmt.Sprintf("A container that hangs is then restarted only after about %s.", check.Lasted(hang)))
+	r.Warn(report.CautionSideEffect, fmt.Sprintf("A container that hangs is then restarted only after about %s.", check.Duration(hang)))
 	return r
 }

@@ -12,21 +12,21 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
 
-// autoProvisioned reports whether Fargate, Autopilot or the NodePool of the present node can launch a node for the next pod. There
+// canProvisionNode reports whether Fargate, Autopilot or the NodePool of the present node can launch a node for the next pod. There
 // is no catalog of instance types, so sizes are multiples of the present node.
-func autoProvisioned(c *facts.Pod, next *corev1.Pod) bool {
+func canProvisionNode(c *facts.Pod, next *corev1.Pod) bool {
 	if sizedByRequests(c) {
 		return true
 	}
 	if c.Node.Object == nil {
 		return false
 	}
-	pool, need := poolOf(c), shareOfNode(c, next)
-	if !growsOnDemand(c, pool) || (pool != nil && !hasRoom(pool, c.Node.Object, need)) {
+	pool, need := nodePoolOf(c), neededNodeShare(c, next)
+	if !growsOnDemand(c, pool) || (pool != nil && !hasRoomForNode(pool, c.Node.Object, need)) {
 		return false
 	}
 	allows := func(requirements []corev1.NodeSelectorRequirement) bool {
-		return !slices.ContainsFunc(requirements, func(r corev1.NodeSelectorRequirement) bool { return tooSmall(c, r, need) })
+		return !slices.ContainsFunc(requirements, func(r corev1.NodeSelectorRequirement) bool { return allowsOnlySmallerNodes(c, r, need) })
 	}
 	var required []corev1.NodeSelectorRequirement
 	if pool != nil {
@@ -45,30 +45,31 @@ func autoProvisioned(c *facts.Pod, next *corev1.Pod) bool {
 	return allows(required) && slices.ContainsFunc(terms, func(t corev1.NodeSelectorTerm) bool { return allows(t.MatchExpressions) })
 }
 
-// share is an amount of CPU and memory as multiples of what the present node has.
-type share struct{ cpu, memory float64 }
+// nodeShare is an amount of CPU and memory as multiples of what the present node has.
+type nodeShare struct{ cpu, memory float64 }
 
-func (s share) most() float64 { return max(s.cpu, s.memory) }
+func (s nodeShare) most() float64 { return max(s.cpu, s.memory) }
 
-// shareOfNode is the requests of a pod plus a node's daemons, as multiples of the present node's allocatable.
-func shareOfNode(c *facts.Pod, next *corev1.Pod) share {
+// neededNodeShare is the requests of a pod plus a node's daemons, as multiples of the present node's allocatable.
+func neededNodeShare(c *facts.Pod, next *corev1.Pod) nodeShare {
 	pods := []*corev1.Pod{next}
 	if fit, known := c.FitOn(c.Node.Object, c.Object); known {
 		pods = append(pods, fit.Emptied().Pods...)
 	}
-	var sum share
+	var sum nodeShare
 	for _, pod := range pods {
 		s := shareOf(facts.SchedulerRequests(pod), c.Node.Object)
-		sum = share{sum.cpu + s.cpu, sum.memory + s.memory}
+		sum = nodeShare{sum.cpu + s.cpu, sum.memory + s.memory}
 	}
 	return sum
 }
 
-func shareOf(amounts corev1.ResourceList, node *corev1.Node) share {
+// shareOf returns the CPU and memory in amounts as multiples of the node's allocatable.
+func shareOf(amounts corev1.ResourceList, node *corev1.Node) nodeShare {
 	of := func(name corev1.ResourceName) float64 {
 		return ratio(amountOf(amounts, name), amountOf(node.Status.Allocatable, name))
 	}
-	return share{of(corev1.ResourceCPU), of(corev1.ResourceMemory)}
+	return nodeShare{of(corev1.ResourceCPU), of(corev1.ResourceMemory)}
 }
 
 func amountOf(list corev1.ResourceList, name corev1.ResourceName) float64 {
@@ -76,7 +77,7 @@ func amountOf(list corev1.ResourceList, name corev1.ResourceName) float64 {
 	return q.AsApproximateFloat64()
 }
 
-// ratio is 0 if the whole is not known.
+// ratio returns part / whole, or 0 if whole is not positive, which means unknown.
 func ratio(part, whole float64) float64 {
 	if whole <= 0 {
 		return 0
@@ -84,15 +85,15 @@ func ratio(part, whole float64) float64 {
 	return part / whole
 }
 
-// nextSize rounds a multiple up to a power of two, because instance sizes double.
-func nextSize(multiple float64) float64 { return math.Exp2(math.Ceil(math.Log2(multiple))) }
+// roundUpToPowerOfTwo rounds a multiple up to a power of two, because instance sizes double.
+func roundUpToPowerOfTwo(multiple float64) float64 { return math.Exp2(math.Ceil(math.Log2(multiple))) }
 
-// hasRoom reports whether a pool's limits leave room for one more node of the needed size.
-func hasRoom(pool *karpenter.NodePool, present *corev1.Node, need share) bool {
+// hasRoomForNode reports whether a pool's limits leave room for one more node of the needed size.
+func hasRoomForNode(pool *karpenter.NodePool, present *corev1.Node, need nodeShare) bool {
 	capacity := facts.Merged(present.Status.Allocatable, present.Status.Capacity)
 	for name, added := range map[corev1.ResourceName]float64{
-		corev1.ResourceCPU:    nextSize(need.most()) * amountOf(capacity, corev1.ResourceCPU),
-		corev1.ResourceMemory: nextSize(need.most()) * amountOf(capacity, corev1.ResourceMemory),
+		corev1.ResourceCPU:    roundUpToPowerOfTwo(need.most()) * amountOf(capacity, corev1.ResourceCPU),
+		corev1.ResourceMemory: roundUpToPowerOfTwo(need.most()) * amountOf(capacity, corev1.ResourceMemory),
 		"nodes":               1,
 	} {
 		if _, limited := pool.Spec.Limits[name]; limited && amountOf(pool.Status.Resources, name)+added > amountOf(pool.Spec.Limits, name) {
@@ -108,14 +109,14 @@ var (
 	typeLabels = []string{corev1.LabelInstanceTypeStable, corev1.LabelInstanceType, "karpenter.azure.com/sku-name"}
 )
 
-// tooSmall reports whether a requirement bounds the size of a node, and allows none that is known to be large enough.
-func tooSmall(c *facts.Pod, r corev1.NodeSelectorRequirement, need share) bool {
+// allowsOnlySmallerNodes reports whether a requirement bounds the size of a node, and allows none that is known to be large enough.
+func allowsOnlySmallerNodes(c *facts.Pod, r corev1.NodeSelectorRequirement, need nodeShare) bool {
 	node := c.Node.Object
 	if slices.Contains(memoryLabels, r.Key) {
-		return exceeds(r, node, amountOf(node.Status.Allocatable, corev1.ResourceMemory)/(1<<20), need.memory)
+		return exceedsRequirement(r, node, amountOf(node.Status.Allocatable, corev1.ResourceMemory)/(1<<20), need.memory)
 	}
 	if slices.Contains(cpuLabels, r.Key) {
-		return exceeds(r, node, amountOf(node.Status.Allocatable, corev1.ResourceCPU), need.most())
+		return exceedsRequirement(r, node, amountOf(node.Status.Allocatable, corev1.ResourceCPU), need.most())
 	}
 	ofSize := slices.Contains(sizeLabels, r.Key)
 	if r.Operator != corev1.NodeSelectorOpIn || (!ofSize && !slices.Contains(typeLabels, r.Key)) {
@@ -136,9 +137,9 @@ func tooSmall(c *facts.Pod, r corev1.NodeSelectorRequirement, need share) bool {
 	})
 }
 
-// exceeds reports whether a node that is multiple times as large violates a requirement on a numeric label. unlabelled is the value to use
-// if the node lacks the label.
-func exceeds(r corev1.NodeSelectorRequirement, node *corev1.Node, unlabelled, multiple float64) bool {
+// exceedsRequirement reports whether a node that is multiple times as large violates a requirement on a numeric label. unlabelled is the
+// value to use if the node lacks the label.
+func exceedsRequirement(r corev1.NodeSelectorRequirement, node *corev1.Node, unlabelled, multiple float64) bool {
 	present, err := strconv.ParseFloat(node.Labels[r.Key], 64)
 	if err != nil {
 		present = unlabelled
@@ -148,9 +149,9 @@ func exceeds(r corev1.NodeSelectorRequirement, node *corev1.Node, unlabelled, mu
 	case corev1.NodeSelectorOpIn:
 		return present*multiple > bound
 	case corev1.NodeSelectorOpLt:
-		return present*nextSize(multiple) >= bound
+		return present*roundUpToPowerOfTwo(multiple) >= bound
 	case "Lte":
-		return present*nextSize(multiple) > bound
+		return present*roundUpToPowerOfTwo(multiple) > bound
 	default:
 		return false
 	}

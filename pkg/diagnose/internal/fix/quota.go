@@ -15,7 +15,7 @@ import (
 )
 
 // quotaViolation checks the rollout against the quotas, together with the other workloads that the same Helm values resize.
-func (v verdict) quotaViolation(ns policies) *policy.Violation {
+func (v verdict) quotaViolation(ns namespacePolicies) *policy.Violation {
 	if len(ns.quotas) == 0 {
 		return nil
 	}
@@ -24,32 +24,34 @@ func (v verdict) quotaViolation(ns policies) *policy.Violation {
 	if v.plan.delivery == byRollout {
 		for _, other := range c.SharersOf(v.plan.applies.Container) {
 			if other.Namespace == c.Object.Namespace {
-				quotas, titles = policy.Charged(quotas, v.replacementOf(other, ns.ranges)), append(titles, other.Title())
+				quotas, titles = policy.QuotasAfter(quotas, v.replacementOf(other, ns.ranges)), append(titles, other.Title())
 			}
 		}
 	}
-	violation := policy.Quotas(v.replacement, quotas)
+	violation := policy.CheckQuotas(v.replacement, quotas)
 	if violation != nil && violation.Bound != nil && len(titles) > 0 {
 		violation.Detail += ", counting " + check.Join(slices.Compact(titles))
 	}
 	return violation
 }
 
+// replacementOf returns the pods that are charged to quotas if the fix also resizes another workload, which shares its Helm values.
 func (v verdict) replacementOf(other facts.Sharer, ranges []corev1.LimitRange) policy.Replacement {
 	want := v.plan.applies
 	want.Container = other.Container
 	old := &corev1.Pod{Spec: *other.Spec.DeepCopy()}
 	r := policy.Replacement{Old: old, New: changedPod(old, want)}
 	for _, pod := range []*corev1.Pod{r.Old, r.New} {
-		policy.Default(pod, ranges)
+		policy.ApplyDefaults(pod, ranges)
 		pod.Status.QOSClass = alloc.QOSClass(pod, v.intent.pod.Rules)
 	}
 	r.Created, _, _ = rolloutCounts(other.Workload)
 	return r
 }
 
-// quotaAtMaximum warns if the quotas allow fewer replicas after the fix, and fewer than the HPA's maxReplicas.
-func (v verdict) quotaAtMaximum(hpa *autoscalingv2.HorizontalPodAutoscaler) string {
+// hpaQuotaWarning returns a warning if the quotas allow fewer replicas after the fix than before, and fewer than the HPA's maxReplicas.
+// Otherwise it returns "".
+func (v verdict) hpaQuotaWarning(hpa *autoscalingv2.HorizontalPodAutoscaler) string {
 	ns := policiesOf(v.intent.pod)
 	if v.intent.policies != nil {
 		ns = *v.intent.policies
@@ -60,7 +62,7 @@ func (v verdict) quotaAtMaximum(hpa *autoscalingv2.HorizontalPodAutoscaler) stri
 	_, present, _ := rolloutCounts(facts.WorkloadOf(v.intent.pod))
 	most := int(hpa.Spec.MaxReplicas)
 	violation := func(pod *corev1.Pod, replicas int) *policy.Violation {
-		return policy.Quotas(policy.Replacement{Old: v.replacement.Old, New: pod, Removed: present, Created: replicas}, ns.quotas)
+		return policy.CheckQuotas(policy.Replacement{Old: v.replacement.Old, New: pod, Removed: present, Created: replicas}, ns.quotas)
 	}
 	holds := func(pod *corev1.Pod) int {
 		return sort.Search(most, func(n int) bool { return violation(pod, n+1) != nil })

@@ -17,15 +17,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// recreateBare plans a new pod for one without a controller. The command creates a copy and deletes nothing: lines that are pasted
-// together all run, so a deletion would go ahead after the API server rejected the copy. why says why it is not resized.
-func (in intent) recreateBare(why string) plan {
+// planRecreateBarePod plans a new pod for one without a controller: a copy, or manual steps if a copy would conflict with it. The command
+// deletes nothing, because pasted lines all run, even after the API server rejects the copy. why says why the pod is not resized.
+func (in intent) planRecreateBarePod(why string) plan {
 	c, pod := in.pod, in.pod.Object
 	summary := in.summary
 	if why != "" {
 		summary = fmt.Sprintf("%s This needs a new pod: %s.", summary, why)
 	}
-	harm := harmOfCopy(pod)
+	harm := copyConflict(pod)
 	if harm == "" && in.noCopy {
 		harm = "would not fit"
 	}
@@ -45,19 +45,21 @@ func (in intent) recreateBare(why string) plan {
 	name := copyName(pod.Name, func(name string) bool {
 		return c.Snap != nil && facts.FindNamed(c.Snap.Pods, pod.Namespace, name) != nil
 	})
-	p.steps, p.cautions = copyOf(pod, name, p.node, in.want)
+	p.steps, p.cautions = copyPodSteps(pod, name, p.node, in.want)
 	return p
 }
 
-// CopyOn is the command that recreates a terminated pod under another name, bound to a node.
-func CopyOn(pod *corev1.Pod, node string) (steps change.Steps, cautions report.Cautions) {
+// CopyToNode is the command that recreates a terminated pod under another name, bound to a node.
+func CopyToNode(pod *corev1.Pod, node string) (steps change.Steps, cautions report.Cautions) {
 	pod = pod.DeepCopy()
 	pod.Spec.NodeName = "" // so that the patch names the node even if it is the same
-	return copyOf(pod, copyName(pod.Name, func(string) bool { return false }), node, change.Resources{})
+	return copyPodSteps(pod, copyName(pod.Name, func(string) bool { return false }), node, change.Resources{})
 }
 
-func copyOf(pod *corev1.Pod, name, node string, want change.Resources) (steps change.Steps, cautions report.Cautions) {
-	spec := differing(pod, want).Spec()
+// copyPodSteps returns the command, and its caution, that creates a copy of the pod with a new name and with want applied. The copy is
+// bound to node, unless that is "".
+func copyPodSteps(pod *corev1.Pod, name, node string, want change.Resources) (steps change.Steps, cautions report.Cautions) {
+	spec := withoutUnchangedResources(pod, want).Spec()
 	if node == "" && pod.Spec.NodeName != "" {
 		spec["nodeName"] = nil
 	} else if node != pod.Spec.NodeName {
@@ -83,8 +85,8 @@ func keepsNode(c *facts.Pod, copied *corev1.Pod) bool {
 	return known && len(facts.Filter(copied, fit)) == 0
 }
 
-// harmOfCopy describes the conflict between this pod and a running copy, or returns "" if none is known.
-func harmOfCopy(pod *corev1.Pod) string {
+// copyConflict describes the conflict between this pod and a running copy, or returns "" if none is known.
+func copyConflict(pod *corev1.Pod) string {
 	if !facts.Active(pod) {
 		return ""
 	}
@@ -100,7 +102,7 @@ func harmOfCopy(pod *corev1.Pod) string {
 	}
 	for _, v := range pod.Spec.Volumes {
 		writableClaim := v.PersistentVolumeClaim != nil && !v.PersistentVolumeClaim.ReadOnly
-		if !perPod(v) && (writable[v.Name] || writableClaim) {
+		if !isPerPodVolume(v) && (writable[v.Name] || writableClaim) {
 			return "would share volume " + v.Name
 		}
 	}
@@ -117,7 +119,7 @@ func harmOfCopy(pod *corev1.Pod) string {
 	return ""
 }
 
-// copyName is the name with the lowest free number from 2 on. It stays within 63 characters, as a Job's name must.
+// copyName returns name with the first suffix -2, -3 and so on that is not taken. It stays within 63 characters, as a Job's name must.
 func copyName(name string, taken func(string) bool) string {
 	const longest = 63
 	for n := 2; ; n++ {
@@ -128,15 +130,16 @@ func copyName(name string, taken func(string) bool) string {
 	}
 }
 
-// job plans a change of a Job, whose template is immutable.
-func (in intent) job(o *facts.Workload) plan {
+// planJob plans a change of a Job. Its template is immutable, so the plan edits its source, resizes the pod in place, or calls for a new
+// Job.
+func (in intent) planJob(o *facts.Workload) plan {
 	c := in.pod
 	edit := change.SetResources(o.Object, in.want).Manual()
 	if where := c.SourceOf(o); where != "" {
-		return plan{summary: in.pasteIn(where), steps: edit.InSource(), delivery: fromTemplate, applies: in.want}
+		return plan{summary: in.summaryWithPlace(where), steps: edit.InSource(), delivery: fromTemplate, applies: in.want}
 	}
 	if !in.newPod && c.Object.Spec.RestartPolicy == corev1.RestartPolicyOnFailure && in.resizeBlocker() == "" {
-		p := in.resize()
+		p := in.planResize()
 		p.summary += " This resizes only this pod: change the Job's manifest too."
 		return p
 	}
@@ -149,7 +152,7 @@ func (in intent) job(o *facts.Workload) plan {
 		return c.Type == batchv1.JobFailed || (c.Type == batchv1.JobComplete && lostProcess)
 	})
 	if !needsRerun || o.Spec == nil || ptr.Deref(o.Job.Spec.ManualSelector, false) {
-		return plan{summary: in.setIn("a new Job (the template of this one is immutable)"), steps: edit, delivery: fromTemplate, applies: in.want}
+		return plan{summary: in.summaryWithPlaceAndValues("a new Job (the template of this one is immutable)"), steps: edit, delivery: fromTemplate, applies: in.want}
 	}
 	// The API server generates the selector and these labels, and rejects those of another Job.
 	generated := map[string]any{}
@@ -166,12 +169,13 @@ func (in intent) job(o *facts.Workload) plan {
 		steps: change.Copy(o.Object, name, metadata, spec), delivery: fromTemplate, applies: in.want}
 }
 
-// MoveManifest says how a static pod is recreated.
-func MoveManifest(pod *corev1.Pod) string {
+// StaticPodAdvice returns the sentence that tells the user how to recreate a static pod.
+func StaticPodAdvice(pod *corev1.Pod) string {
 	return fmt.Sprintf("It is a static pod, of which kubectl deletes only the mirror: move its manifest away on node %s, and back when it is gone.", pod.Spec.NodeName)
 }
 
-// deletionCaution completes a sentence about deleting a pod with the data that is lost.
+// deletionCaution returns a caution that starts with the text in deletes. It warns of data loss if the pod has an emptyDir volume, and
+// otherwise of a restart.
 func deletionCaution(deletes string, pod *corev1.Pod) report.Cautions {
 	if slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.EmptyDir != nil }) {
 		return report.Warn(report.CautionDataLoss, deletes+" and its emptyDir data.")
@@ -179,8 +183,8 @@ func deletionCaution(deletes string, pod *corev1.Pod) report.Cautions {
 	return report.Warn(report.CautionRestart, deletes+".")
 }
 
-// perPod reports whether each pod gets its own instance of the volume.
-func perPod(v corev1.Volume) bool {
+// isPerPodVolume reports whether each pod gets its own instance of the volume.
+func isPerPodVolume(v corev1.Volume) bool {
 	scratch := v.EmptyDir != nil || v.Ephemeral != nil
 	fromAPI := v.ConfigMap != nil || v.Secret != nil || v.DownwardAPI != nil
 	projected := fromAPI || v.Projected != nil || v.Image != nil

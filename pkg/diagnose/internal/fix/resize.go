@@ -13,25 +13,26 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// barePod plans a change of a pod without a controller: in place if possible.
-func (in intent) barePod() plan {
+// planBarePod plans a change of a pod without a controller: in place if possible.
+func (in intent) planBarePod() plan {
 	if in.newPod {
-		return in.recreateBare("")
+		return in.planRecreateBarePod("")
 	}
 	if why := in.resizeBlocker(); why != "" {
-		return in.recreateBare(why)
+		return in.planRecreateBarePod(why)
 	}
-	return in.resize()
+	return in.planResize()
 }
 
-func (in intent) resize() plan {
+// planResize plans an in-place resize of the pod, without checking that one is possible.
+func (in intent) planResize() plan {
 	pod := in.pod.Object
-	return plan{summary: in.summary, steps: change.Resize(change.Pod(pod.Namespace, pod.Name), differing(pod, in.want)), delivery: inPlace, applies: in.want}
+	return plan{summary: in.summary, steps: change.Resize(change.Pod(pod.Namespace, pod.Name), withoutUnchangedResources(pod, in.want)), delivery: inPlace, applies: in.want}
 }
 
-// differing drops the amounts that a pod already has from a patch. Unlike a template, a pod has explicit requests, so none would default to
-// a new limit. If nothing differs, the change is returned as it is.
-func differing(pod *corev1.Pod, want change.Resources) change.Resources {
+// withoutUnchangedResources drops from want the requests and limits that the pod already has, unless nothing would remain. Unlike a
+// template, a pod has explicit requests, so none would default to a new limit.
+func withoutUnchangedResources(pod *corev1.Pod, want change.Resources) change.Resources {
 	without := func(amounts, present corev1.ResourceList) corev1.ResourceList {
 		amounts = maps.Clone(amounts)
 		maps.DeleteFunc(amounts, func(name corev1.ResourceName, q resource.Quantity) bool {
@@ -44,7 +45,7 @@ func differing(pod *corev1.Pod, want change.Resources) change.Resources {
 		return corev1.ResourceRequirements{Requests: without(amounts.Requests, present.Requests), Limits: without(amounts.Limits, present.Limits)}
 	}
 	out := want
-	out.Pod = rest(want.Pod, facts.PodLevel(&pod.Spec))
+	out.Pod = rest(want.Pod, facts.PodLevelResources(&pod.Spec))
 	if present := facts.ResourcesIn(&pod.Spec, want.Container); present != nil {
 		out.Own = rest(want.Own, *present)
 	}
@@ -82,13 +83,13 @@ func (in intent) resizeBlocker() string {
 		return "only CPU and memory can be resized"
 	case c.OnWindows():
 		return "Windows pods cannot be resized"
-	case !reportsResources(c) || predatesResize(c) || c.OnFargate():
+	case !statusReportsResources(c) || predatesResize(c) || c.OnFargate():
 		return "its node does not support in-place resize"
 	case k.Init && (!k.Sidecar || c.KubeletMinor() < 33):
 		return "an init container cannot be resized"
 	case c.Object.Spec.Resources != nil && c.Rules.Minor < 36:
 		return "pod-level resources cannot be resized"
-	case guaranteed && cpu && cpusPinned(c), guaranteed && memory && memoryPinned(c):
+	case guaranteed && cpu && cpuManagerForbidsResize(c), guaranteed && memory && memoryManagerForbidsResize(c):
 		return "the kubelet's static CPU or memory policy forbids a resize"
 	case resizeForbidden(c):
 		return "your RBAC permissions do not include pods/resize"
@@ -100,7 +101,7 @@ func (in intent) resizeBlocker() string {
 	if why := memoryResizeBlocker(c, resized, want.Container); why != "" {
 		return why
 	}
-	if fit, known := c.FitOn(c.Node.Object, c.Object); known && facts.Grows(c.Object, resized) && len(fit.Insufficient(resized)) > 0 {
+	if fit, known := c.FitOn(c.Node.Object, c.Object); known && facts.RequestsMore(c.Object, resized) && len(fit.Insufficient(resized)) > 0 {
 		return "the larger request does not fit on node " + c.Node.Name
 	}
 	return ""
@@ -130,16 +131,16 @@ func restartsOnResize(k *corev1.Container, name corev1.ResourceName) bool {
 	return slices.Contains(k.ResizePolicy, corev1.ContainerResizePolicy{ResourceName: name, RestartPolicy: corev1.RestartContainer})
 }
 
-// changedPod is a pod that has the change and no status yet.
+// changedPod returns a copy of the pod with the requests and limits of want, and without a status.
 func changedPod(pod *corev1.Pod, want change.Resources) *corev1.Pod {
 	out := &corev1.Pod{ObjectMeta: pod.ObjectMeta, Spec: *pod.Spec.DeepCopy()}
-	applyTo(&out.Spec, want)
+	applyResources(&out.Spec, want)
 	return out
 }
 
-// reportsResources is how the API server recognises a node that can resize a pod: by the
-// status of its first running container (isPodResizeRequestSupported).
-func reportsResources(c *facts.Pod) bool {
+// statusReportsResources reports whether the status of the first running container has resources, or no container runs. This is how the API
+// server recognises a node that can resize a pod (isPodResizeRequestSupported).
+func statusReportsResources(c *facts.Pod) bool {
 	for _, s := range c.Object.Status.ContainerStatuses {
 		if s.State.Running != nil {
 			return s.Resources != nil
@@ -166,13 +167,13 @@ func resizeForbidden(c *facts.Pod) bool {
 	return facts.AccessOf(c.Node).Allowed("patch", change.Pod(c.Object.Namespace, c.Object.Name), "resize") == facts.No
 }
 
-// cpusPinned reports whether the CPU Manager forbids a resize of a Guaranteed pod's CPUs.
-func cpusPinned(c *facts.Pod) bool {
+// cpuManagerForbidsResize reports whether the CPU Manager forbids a resize of a Guaranteed pod's CPUs.
+func cpuManagerForbidsResize(c *facts.Pod) bool {
 	return c.Config.CPUManagerPolicy == "static" && !c.Gate("InPlacePodVerticalScalingExclusiveCPUs")
 }
 
-// memoryPinned is [cpusPinned] for the Memory Manager.
-func memoryPinned(c *facts.Pod) bool {
+// memoryManagerForbidsResize reports whether the Memory Manager forbids a resize of a Guaranteed pod's memory.
+func memoryManagerForbidsResize(c *facts.Pod) bool {
 	return c.Config.MemoryManagerPolicy == "Static" && !c.Gate("InPlacePodVerticalScalingExclusiveMemory")
 }
 
@@ -186,8 +187,9 @@ func ResizeInfeasible(c *facts.Pod) bool {
 		})
 }
 
-// InForce returns the amounts that a fix starts from: the container's spec, or its status if a resize is infeasible.
-func InForce(c *facts.Pod, k facts.Container) corev1.ResourceRequirements {
+// EffectiveResources returns the requests and limits that a fix starts from: those in the container's spec, or in its status if a resize is
+// infeasible.
+func EffectiveResources(c *facts.Pod, k facts.Container) corev1.ResourceRequirements {
 	if k.Status == nil || k.Status.Resources == nil || !ResizeInfeasible(c) {
 		return k.Resources
 	}
@@ -195,15 +197,16 @@ func InForce(c *facts.Pod, k facts.Container) corev1.ResourceRequirements {
 	return corev1.ResourceRequirements{Requests: facts.Merged(k.Resources.Requests, actual.Requests), Limits: facts.Merged(k.Resources.Limits, actual.Limits)}
 }
 
-// withAmountsInForce is the pod without an infeasible resize, which changed neither its template nor what a quota is charged.
-func withAmountsInForce(pod *corev1.Pod) *corev1.Pod {
+// withoutInfeasibleResize returns a copy of the pod with an infeasible resize reverted, or the pod itself if it has none. Such a resize
+// changed neither its template nor what a quota is charged.
+func withoutInfeasibleResize(pod *corev1.Pod) *corev1.Pod {
 	c := facts.NewUnreadPod(nil, pod)
 	if !ResizeInfeasible(c) {
 		return pod
 	}
 	pod = pod.DeepCopy()
 	for _, k := range c.Containers() {
-		*facts.ResourcesIn(&pod.Spec, k.Name) = InForce(c, k)
+		*facts.ResourcesIn(&pod.Spec, k.Name) = EffectiveResources(c, k)
 	}
 	return pod
 }

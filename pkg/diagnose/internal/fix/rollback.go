@@ -34,16 +34,16 @@ type Regression struct {
 // Resources are always restored by value: kubectl rollout undo would also revert arguments and variables that a snapshot does not show.
 func Rollback(s *snapshot.Snapshot, g Regression, c *facts.Pod) check.Remedy {
 	o := g.Workload
-	r := check.Remedy{Summary: "Restore " + restoredFields(g.Fields) + "."}
+	r := check.Remedy{Summary: "Restore " + describeRestoredFields(g.Fields) + "."}
 	if want, ok := oldResources(g.Fields); ok && c != nil {
 		return intent{pod: c, want: want, summary: r.Summary, restores: true}.remedy()
 	}
-	if denied := g.violation(s); denied != nil {
-		older, ok := g.newestAdmitted(s)
+	if denied := g.rollbackViolation(s); denied != nil {
+		older, ok := g.newestAdmissibleRollback(s)
 		if !ok {
 			return check.Remedy{Summary: fmt.Sprintf("No earlier revision has requests and limits that would be admitted: %s. Choose new values.", denied)}
 		}
-		g, r.Summary = older, fmt.Sprintf("Restore %s. The previous revision would be rejected: %s.", restoredFields(older.Fields), denied)
+		g, r.Summary = older, fmt.Sprintf("Restore %s. The previous revision would be rejected: %s.", describeRestoredFields(older.Fields), denied)
 	}
 	patch, restorable := restoringPatch(o, g.Fields)
 	if where := facts.ManagerOf(o.Meta, &corev1.Pod{ObjectMeta: o.Template.ObjectMeta}).Source(o.Title()); where != "" {
@@ -53,7 +53,7 @@ func Rollback(s *snapshot.Snapshot, g Regression, c *facts.Pod) check.Remedy {
 	}
 	switch {
 	case g.canUndoRollout():
-		r.Summary = fmt.Sprintf("Roll back to revision %d, which restores %s.", g.Revision, restoredFields(g.Fields))
+		r.Summary = fmt.Sprintf("Roll back to revision %d, which restores %s.", g.Revision, describeRestoredFields(g.Fields))
 		r.Steps = change.Rollout("undo", o.Object).Flags("--to-revision=" + strconv.FormatInt(g.Revision, 10))
 		r.Warn(report.CautionRollout, "It replaces the pods, and also reverts any change of arguments and variables, which were not read.")
 	case restorable:
@@ -64,21 +64,21 @@ func Rollback(s *snapshot.Snapshot, g Regression, c *facts.Pod) check.Remedy {
 		return r
 	}
 	if c != nil {
-		p := intent{pod: c, summary: r.Summary}.editTemplate(o, r.Steps)
+		p := intent{pod: c, summary: r.Summary}.planRollout(o, r.Steps)
 		r.Summary, r.Steps, r.Cautions = p.summary, p.steps, r.Cautions.And(p.cautions)
 	}
 	return r
 }
 
-// violation is why a pod with the restored requests and limits would be rejected, nil if it would not or none are restored.
-func (g Regression) violation(s *snapshot.Snapshot) *policy.Violation {
-	if !slices.ContainsFunc(g.Fields, ofResources) {
+// rollbackViolation is why a pod with the restored requests and limits would be rejected, nil if it would not or none are restored.
+func (g Regression) rollbackViolation(s *snapshot.Snapshot) *policy.Violation {
+	if !slices.ContainsFunc(g.Fields, isResourceDifference) {
 		return nil
 	}
 	pod := &corev1.Pod{Spec: *g.Workload.Template.Spec.DeepCopy()}
 	for _, d := range g.Fields {
 		r := facts.ResourcesIn(&pod.Spec, d.Container)
-		if !ofResources(d) || r == nil {
+		if !isResourceDifference(d) || r == nil {
 			continue
 		}
 		list := &r.Requests
@@ -90,28 +90,31 @@ func (g Regression) violation(s *snapshot.Snapshot) *policy.Violation {
 			*list = facts.Merged(*list, corev1.ResourceList{d.Resource: old})
 		}
 	}
-	ranges := admissionIn(s, g.Workload.Namespace, nil).ranges
-	policy.Default(pod, ranges)
-	return cmp.Or(policy.Validate(pod), policy.LimitRanges(pod, ranges))
+	ranges := newLocalAdmission(s, g.Workload.Namespace, nil).ranges
+	policy.ApplyDefaults(pod, ranges)
+	return cmp.Or(policy.Validate(pod), policy.CheckLimitRanges(pod, ranges))
 }
 
-// newestAdmitted restores the same resources from the newest older revision whose amounts pass the LimitRanges.
-func (g Regression) newestAdmitted(s *snapshot.Snapshot) (Regression, bool) {
+// newestAdmissibleRollback returns a Regression that restores the same resources from the newest older revision whose values pass the
+// LimitRanges, or false if there is none.
+func (g Regression) newestAdmissibleRollback(s *snapshot.Snapshot) (Regression, bool) {
 	unrelated := func(d facts.Difference) bool {
-		return !ofResources(d) || !slices.ContainsFunc(g.Fields, func(f facts.Difference) bool { return f.Container == d.Container && f.Resource == d.Resource })
+		return !isResourceDifference(d) || !slices.ContainsFunc(g.Fields, func(f facts.Difference) bool { return f.Container == d.Container && f.Resource == d.Resource })
 	}
-	rest := slices.DeleteFunc(slices.Clone(g.Fields), ofResources)
+	rest := slices.DeleteFunc(slices.Clone(g.Fields), isResourceDifference)
 	for _, revision := range g.Older {
 		amounts := slices.DeleteFunc(facts.Differences(revision.Spec, &g.Workload.Template.Spec), unrelated)
-		if older := (Regression{Workload: g.Workload, Fields: slices.Concat(amounts, rest)}); len(amounts) > 0 && older.violation(s) == nil {
+		if older := (Regression{Workload: g.Workload, Fields: slices.Concat(amounts, rest)}); len(amounts) > 0 && older.rollbackViolation(s) == nil {
 			return older, true
 		}
 	}
 	return g, false
 }
 
-func ofResources(d facts.Difference) bool { return d.Kind == facts.OfResources }
+func isResourceDifference(d facts.Difference) bool { return d.Kind == facts.OfResources }
 
+// canUndoRollout reports whether to use kubectl rollout undo: the revision exists, no other change must stay, the workload is not paused,
+// and more than resources must be restored.
 func (g Regression) canUndoRollout() bool {
 	if g.Revision == 0 || g.Others {
 		return false
@@ -120,14 +123,15 @@ func (g Regression) canUndoRollout() bool {
 	return !paused && slices.ContainsFunc(g.Fields, func(d facts.Difference) bool { return d.Kind != facts.OfResources })
 }
 
-func restoredFields(fields []facts.Difference) string {
+// describeRestoredFields names up to three fields, with the old values of resources and images, and counts the rest.
+func describeRestoredFields(fields []facts.Difference) string {
 	const maxNamed = 3
 	var names []string
 	for _, d := range fields[:min(len(fields), maxNamed)] {
 		if d.Kind > facts.OfImage {
-			names = append(names, check.Cut(d.Field, 60))
+			names = append(names, check.Truncate(d.Field, 60))
 		} else {
-			names = append(names, d.Field+": "+cmp.Or(check.Cut(d.Old, 120), "none"))
+			names = append(names, d.Field+": "+cmp.Or(check.Truncate(d.Old, 120), "none"))
 		}
 	}
 	if more := len(fields) - maxNamed; more > 0 {
@@ -177,6 +181,7 @@ func restoringPatch(o *facts.Workload, fields []facts.Difference) (change.Steps,
 	return change.StrategicPatch(o.Object, change.InTemplate(o.Object, change.Field(spec, "spec"))), true
 }
 
+// restoreField writes the old image, request or limit of d into the patch of a container.
 func restoreField(container map[string]any, d facts.Difference) {
 	if d.Kind == facts.OfImage {
 		container["image"] = d.Old

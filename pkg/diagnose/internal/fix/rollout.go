@@ -19,8 +19,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// followUp is the extra steps that roll a changed template out to a pod. It has none if the controller does that by itself.
-type followUp struct {
+// rolloutFollowUp is the extra steps that roll a changed template out to a pod. It has none if the controller does that by itself.
+type rolloutFollowUp struct {
 	steps change.Steps
 	// why explains the steps, and byHand replaces them in a fix without commands.
 	why, byHand string
@@ -31,26 +31,29 @@ type followUp struct {
 	releases string
 }
 
-func followUpOf(c *facts.Pod, o *facts.Workload) followUp {
+// followUpOf returns the extra steps that bring a template change to the pod, such as resuming a Deployment or deleting pods. There are
+// none if the controller does that by itself.
+func followUpOf(c *facts.Pod, o *facts.Workload) rolloutFollowUp {
 	switch {
 	case o.Kind == "CronJob":
-		return nextJob(c, o)
+		return cronJobFollowUp(c, o)
 	case o.Deployment != nil && o.Deployment.Spec.Paused:
-		return followUp{steps: change.Resume(o.Object), why: "The Deployment is paused, so its rollout must be resumed.", byHand: "Then resume the paused Deployment.",
+		return rolloutFollowUp{steps: change.Resume(o.Object), why: "The Deployment is paused, so its rollout must be resumed.", byHand: "Then resume the paused Deployment.",
 			cautions: report.Warn(report.CautionSideEffect, "Resuming also rolls out every other change made while it was paused."),
 			releases: "The pause of " + o.Title()}
 	case o.Kind == "StatefulSet":
-		return statefulSetRollout(c, o)
+		return statefulSetFollowUp(c, o)
 	case c.Ended():
-		return followUp{}
-	case holdsUntilDeleted(o) != "":
-		return deletingFailed(c, o)
+		return rolloutFollowUp{}
+	case manualRolloutCause(o) != "":
+		return deleteFailingPodsFollowUp(c, o)
 	}
-	return followUp{}
+	return rolloutFollowUp{}
 }
 
-// holdsUntilDeleted names what keeps a workload's pods on their template until they are deleted, or is "".
-func holdsUntilDeleted(o *facts.Workload) string {
+// manualRolloutCause names why a workload updates its pods only when they are deleted: it uses OnDelete, or is a ReplicaSet. It returns the
+// subject of a sentence, or "" for other workloads.
+func manualRolloutCause(o *facts.Workload) string {
 	switch {
 	case o.DaemonSet != nil && o.DaemonSet.Spec.UpdateStrategy.Type == appsv1.OnDeleteDaemonSetStrategyType,
 		o.StatefulSet != nil && o.StatefulSet.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType:
@@ -61,9 +64,9 @@ func holdsUntilDeleted(o *facts.Workload) string {
 	return ""
 }
 
-// deletingFailed deletes the failing pods of a workload that does not replace pods by itself. Other Ready replicas are left to the user,
-// because they must not all be deleted at once.
-func deletingFailed(c *facts.Pod, o *facts.Workload) followUp {
+// deleteFailingPodsFollowUp returns the steps that delete the failing pods of a workload that does not replace pods by itself. Other Ready
+// replicas, except a DaemonSet's, are left to the user, because they must not all be deleted at once.
+func deleteFailingPodsFollowUp(c *facts.Pod, o *facts.Workload) rolloutFollowUp {
 	why, pods := "With updateStrategy OnDelete only a deleted pod is replaced.", []*corev1.Pod{c.Object}
 	if o.OnlyReplicates() {
 		why = "A " + o.Kind + " does not replace its running pods."
@@ -81,8 +84,8 @@ func deletingFailed(c *facts.Pod, o *facts.Workload) followUp {
 		}
 	}
 	slices.SortFunc(pods, func(a, b *corev1.Pod) int { return strings.Compare(a.Name, b.Name) })
-	f := deleting(why, pods...)
-	if f.releases = holdsUntilDeleted(o); len(later) > 0 {
+	f := deletePodsFollowUp(why, pods...)
+	if f.releases = manualRolloutCause(o); len(later) > 0 {
 		rest := fmt.Sprintf("When all pods are Ready again, delete %s too, one at a time.", check.Join(later))
 		f.why, f.byHand = check.Sentences(f.why, rest), check.Sentences(f.byHand, rest)
 	}
@@ -94,7 +97,7 @@ var failingAlike = facts.OfPod(func(c *facts.Pod) []*corev1.Pod {
 	own := lastFailures(c.Object)
 	return slices.DeleteFunc(slices.Clone(facts.ReplicasOf(c)), func(p *corev1.Pod) bool {
 		alike := slices.ContainsFunc(lastFailures(p), func(f containerFailure) bool { return slices.Contains(own, f) })
-		return p != c.Object && (!alike || p.DeletionTimestamp != nil || revisionLabels(p) != revisionLabels(c.Object))
+		return p != c.Object && (!alike || p.DeletionTimestamp != nil || revisionHash(p) != revisionHash(c.Object))
 	})
 })
 
@@ -103,6 +106,7 @@ type containerFailure struct {
 	exitCode          int32
 }
 
+// lastFailures returns the last termination of each container, if its exit code was not 0.
 func lastFailures(pod *corev1.Pod) (failures []containerFailure) {
 	for _, k := range facts.ContainersOf(pod) {
 		if end := k.End(); end != nil && end.ExitCode != 0 {
@@ -112,10 +116,11 @@ func lastFailures(pod *corev1.Pod) (failures []containerFailure) {
 	return failures
 }
 
-// nextJob brings a change to a CronJob's next Job. With concurrencyPolicy Forbid, none starts while the present one keeps retrying.
-func nextJob(c *facts.Pod, o *facts.Workload) followUp {
+// cronJobFollowUp explains that a CronJob's next Job gets the change. It adds a step that deletes the current Job if that keeps failing
+// and, with concurrencyPolicy Forbid, blocks the next one.
+func cronJobFollowUp(c *facts.Pod, o *facts.Workload) rolloutFollowUp {
 	const repeated = 2
-	f := followUp{why: "The next Job of " + o.Title() + " gets the change."}
+	f := rolloutFollowUp{why: "The next Job of " + o.Title() + " gets the change."}
 	if o.Meta == nil {
 		return f
 	}
@@ -145,8 +150,9 @@ func jobIsOver(job *batchv1.Job) bool {
 	})
 }
 
-func deleting(why string, pods ...*corev1.Pod) followUp {
-	f := followUp{why: fmt.Sprintf("%s Delete %s the change.", why, check.Verb(len(pods), "the pod, so that its replacement gets", "the pods, so that their replacements get"))}
+// deletePodsFollowUp returns one command that deletes the pods, with its explanation and cautions. pods must not be empty.
+func deletePodsFollowUp(why string, pods ...*corev1.Pod) rolloutFollowUp {
+	f := rolloutFollowUp{why: fmt.Sprintf("%s Delete %s the change.", why, check.Verb(len(pods), "the pod, so that its replacement gets", "the pods, so that their replacements get"))}
 	var names []string
 	var edits []change.Edit
 	for _, p := range pods {
@@ -161,25 +167,27 @@ func deleting(why string, pods ...*corev1.Pod) followUp {
 	return f
 }
 
-func statefulSetRollout(c *facts.Pod, o *facts.Workload) followUp {
+// statefulSetFollowUp returns the steps that bring a template change to a StatefulSet's failing pods: lowering its partition, and deleting
+// the pods that it would not replace.
+func statefulSetFollowUp(c *facts.Pod, o *facts.Workload) rolloutFollowUp {
 	set := o.StatefulSet
 	if set == nil {
 		set = &appsv1.StatefulSet{}
 	}
 	strategy := set.Spec.UpdateStrategy
 	if strategy.Type == appsv1.OnDeleteStatefulSetStrategyType {
-		return deletingFailed(c, o)
+		return deleteFailingPodsFollowUp(c, o)
 	}
 	if strategy.Type == appsv1.RecreateStatefulSetStrategyType { // it deletes all pods, whether they are ready or not
-		return followUp{}
+		return rolloutFollowUp{}
 	}
-	var f followUp
-	index, partition := indexIn(set, c.Object), int32(0)
+	var f rolloutFollowUp
+	index, partition := statefulSetPodIndex(set, c.Object), int32(0)
 	if strategy.RollingUpdate != nil {
 		partition = ptr.Deref(strategy.RollingUpdate.Partition, 0)
 	}
 	for _, p := range failingAlike(c) {
-		if other := indexIn(set, p); other >= 0 && index >= 0 {
+		if other := statefulSetPodIndex(set, p); other >= 0 && index >= 0 {
 			index = min(index, other)
 		}
 	}
@@ -187,10 +195,10 @@ func statefulSetRollout(c *facts.Pod, o *facts.Workload) followUp {
 		return change.MergePatch(o.Object, change.Field(to, "spec", "updateStrategy", "rollingUpdate", "partition"))
 	}
 	if index >= 0 && index < partition {
-		f = followUp{steps: setPartition(index), why: fmt.Sprintf("Its partition of %d keeps pod %s on the old revision.", partition, podAt(set, index)),
+		f = rolloutFollowUp{steps: setPartition(index), why: fmt.Sprintf("Its partition of %d keeps pod %s on the old revision.", partition, statefulSetPodName(set, index)),
 			releases: fmt.Sprintf("The partition of %d in %s", partition, o.Title()),
 			byHand:   fmt.Sprintf("Also lower its partition from %d to %d.", partition, index),
-			cautions: report.Warn(report.CautionRestart, fmt.Sprintf("Lowering the partition to %d updates pod %s and all above it.", index, podAt(set, index)))}
+			cautions: report.Warn(report.CautionRestart, fmt.Sprintf("Lowering the partition to %d updates pod %s and all above it.", index, statefulSetPodName(set, index)))}
 		partition = index
 	}
 	unready := blockingPods(c, o, partition, false)
@@ -201,11 +209,11 @@ func statefulSetRollout(c *facts.Pod, o *facts.Workload) followUp {
 		// Without this field the controller recreates a deleted pod from the old revision (newVersionedStatefulSetPod).
 		f.steps = setPartition(0)
 	}
-	d := deleting("A StatefulSet does not replace a pod that is not ready.", unready...)
+	d := deletePodsFollowUp("A StatefulSet does not replace a pod that is not ready.", unready...)
 	if unseen := int(set.Status.Replicas-set.Status.ReadyReplicas) - len(unready); unseen > 0 && len(facts.ReplicasOf(c)) < int(set.Status.Replicas) && partition == 0 {
 		d.why += fmt.Sprintf(" Delete its %s too.", check.Plural(unseen, "other unready pod"))
 	}
-	return followUp{f.steps.Then(d.steps), check.Sentences(f.why, d.why), check.Sentences(f.byHand, d.byHand), d.cautions.And(f.cautions), d.cautionsByHand.And(f.cautions), f.releases}
+	return rolloutFollowUp{f.steps.Then(d.steps), check.Sentences(f.why, d.why), check.Sentences(f.byHand, d.byHand), d.cautions.And(f.cautions), d.cautionsByHand.And(f.cautions), f.releases}
 }
 
 // blockingPods are a StatefulSet's unready pods with an index of at least from. Each blocks the rollout, and with OrderedReady the creation
@@ -213,7 +221,7 @@ func statefulSetRollout(c *facts.Pod, o *facts.Workload) followUp {
 func blockingPods(c *facts.Pod, o *facts.Workload, from int32, always bool) []*corev1.Pod {
 	var out []*corev1.Pod
 	for _, p := range facts.ReplicasOf(c) {
-		inRollout := from == 0 || indexIn(o.StatefulSet, p) >= from
+		inRollout := from == 0 || statefulSetPodIndex(o.StatefulSet, p) >= from
 		blocks := !facts.PodReady(p) && inRollout && p.DeletionTimestamp == nil
 		if p == c.Object {
 			blocks = always || !facts.PodReady(p)
@@ -229,8 +237,8 @@ func blockingPods(c *facts.Pod, o *facts.Workload, from int32, always bool) []*c
 	return out
 }
 
-// indexIn is a pod's ordinal counted from the first of its StatefulSet, which is what a partition refers to; -1 if it has none.
-func indexIn(set *appsv1.StatefulSet, pod *corev1.Pod) int32 {
+// statefulSetPodIndex is a pod's ordinal counted from the first of its StatefulSet, which is what a partition refers to; -1 if it has none.
+func statefulSetPodIndex(set *appsv1.StatefulSet, pod *corev1.Pod) int32 {
 	ordinal, err := strconv.ParseInt(pod.Name[strings.LastIndexByte(pod.Name, '-')+1:], 10, 32)
 	if err != nil {
 		return -1
@@ -241,20 +249,20 @@ func indexIn(set *appsv1.StatefulSet, pod *corev1.Pod) int32 {
 	return int32(ordinal)
 }
 
-// podAt is the inverse of [indexIn].
-func podAt(set *appsv1.StatefulSet, index int32) string {
+// statefulSetPodName returns the name of the pod at an index that is counted from the StatefulSet's first ordinal.
+func statefulSetPodName(set *appsv1.StatefulSet, index int32) string {
 	if set.Spec.Ordinals != nil {
 		index += set.Spec.Ordinals.Start
 	}
 	return fmt.Sprintf("%s-%d", set.Name, index)
 }
 
-// stalled explains why an automatic rollout has not replaced the pod, and where to look.
-func stalled(c *facts.Pod, o *facts.Workload) plan {
+// planStalledRollout returns a plan that explains why an automatic rollout has not replaced the pod, with a command to investigate it.
+func planStalledRollout(c *facts.Pod, o *facts.Workload) plan {
 	if o.Deployment != nil {
 		for _, cond := range o.Deployment.Status.Conditions {
 			if cond.Type == appsv1.DeploymentReplicaFailure && cond.Status == corev1.ConditionTrue {
-				return plan{summary: fmt.Sprintf("Its new pods are rejected: %s.", strings.TrimSuffix(check.Cut(cond.Message, 200), ".")),
+				return plan{summary: fmt.Sprintf("Its new pods are rejected: %s.", strings.TrimSuffix(check.Truncate(cond.Message, 200), ".")),
 					short: "unblock the rollout", steps: change.Describe(o.Object)}
 			}
 		}
@@ -266,20 +274,20 @@ func stalled(c *facts.Pod, o *facts.Workload) plan {
 	return plan{summary: "Its rollout has not replaced this pod yet.", short: "wait for the rollout", steps: change.Rollout("status", o.Object).Flags("--watch=false")}
 }
 
-// unchanged plans to recreate the pod as it is.
-func (in intent) unchanged() plan {
+// planRestart plans to recreate the pod with an unchanged spec, by a rollout restart, a deletion or a copy.
+func (in intent) planRestart() plan {
 	c := in.pod
 	o := facts.WorkloadOf(c)
 	restartable := o != nil && slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet"}, o.Kind)
 	switch {
 	case facts.IsStatic(c.Object):
-		return plan{summary: check.Sentences(in.summary, MoveManifest(c.Object))}
+		return plan{summary: check.Sentences(in.summary, StaticPodAdvice(c.Object))}
 	case facts.IsBare(c.Object):
-		return in.recreateBare("")
+		return in.planRecreateBarePod("")
 	case restartable && in.allReplicas && len(followUpOf(c, o).steps) == 0:
 		return plan{summary: in.summary, steps: change.Rollout("restart", o.Object), delivery: byRollout}
 	}
-	d := deleting("", c.Object)
+	d := deletePodsFollowUp("", c.Object)
 	return plan{summary: in.summary, cautions: d.cautions, steps: d.steps, delivery: fromPodSpec}
 }
 

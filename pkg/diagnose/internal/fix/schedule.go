@@ -11,8 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// schedule checks that the new pods fit on the nodes that were read.
-func (v *verdict) schedule(surge bool) {
+// checkScheduling records in v whether the new pods fit on the nodes that were read. With surge, the old pod still occupies its node.
+func (v *verdict) checkScheduling(surge bool) {
 	c, o := v.intent.pod, facts.WorkloadOf(v.intent.pod)
 	perNode := o != nil && o.Kind == "DaemonSet"
 	bound := v.plan.delivery == inPlace || v.plan.node != "" || c.NamedNode() != ""
@@ -35,7 +35,7 @@ func (v *verdict) schedule(surge bool) {
 		if !known {
 			continue
 		}
-		n, by := facts.Replicas(v.result, fit)
+		n, by := facts.ReplicasThatFit(v.result, fit)
 		if affinityIgnored := bound && by.Predicate == facts.InterPodAffinity; by.ExcludesNode() || affinityIgnored {
 			// The pod is on this node in spite of that, or its replacement bypasses the scheduler.
 			by = facts.Misfit{Predicate: facts.NodeResources}
@@ -51,7 +51,7 @@ func (v *verdict) schedule(surge bool) {
 				needed++
 			}
 		}
-		if nearestNode == "" || by.NearerThan(nearest) {
+		if nearestNode == "" || by.CloserToFitThan(nearest) {
 			nearest, nearestNode = by, node.Name
 		}
 	}
@@ -61,34 +61,35 @@ func (v *verdict) schedule(surge bool) {
 	case slots >= max(needed, 1):
 		v.passed = append(v.passed, report.CheckScheduler)
 	case pinned:
-		v.rejected = violation(nearest, nearestNode)
+		v.rejected = schedulingViolation(nearest, nearestNode)
 	default:
-		v.unplaced, v.tooLarge = violation(nearest, nearestNode), tooLarge
+		v.unplaced, v.tooLarge = schedulingViolation(nearest, nearestNode), tooLarge
 	}
 }
 
-// changesPlacement reports whether the template selects other nodes than the pod did. A DaemonSet's pod stays on its node, or has no
-// successor.
-func changesPlacement(c *facts.Pod, o *facts.Workload) bool {
+// templateChangesPlacement reports whether the template's nodeSelector or affinity differs from the pod's. It is false for a DaemonSet,
+// whose pod stays on its node or has no successor.
+func templateChangesPlacement(c *facts.Pod, o *facts.Workload) bool {
 	return o.Kind != "DaemonSet" && slices.ContainsFunc(pendingOf(c).Fields, func(d facts.Difference) bool {
 		return d.Field == "nodeSelector" || d.Field == "affinity"
 	})
 }
 
+// placementChanges reports whether the new pod comes from a template whose nodeSelector or affinity differs from the old pod's.
 func (v *verdict) placementChanges() bool {
 	c, usesTemplate := v.intent.pod, v.plan.delivery == fromTemplate || v.plan.delivery == byRollout
-	return usesTemplate && facts.WorkloadOf(c) != nil && changesPlacement(c, facts.WorkloadOf(c))
+	return usesTemplate && facts.WorkloadOf(c) != nil && templateChangesPlacement(c, facts.WorkloadOf(c))
 }
 
-// scheduleElsewhere is [verdict.schedule] for a template that selects other nodes than the running pod did.
-func (v *verdict) scheduleElsewhere() {
+// checkNewPlacement records in v whether the new pods can be scheduled, for a template that selects other nodes than the running pod did.
+func (v *verdict) checkNewPlacement() {
 	c, o := v.intent.pod, facts.WorkloadOf(v.intent.pod)
 	if len(c.CandidateNodes(v.result, false)) > 0 {
-		v.schedule(v.replacement.Surge)
+		v.checkScheduling(v.replacement.Surge)
 		return
 	}
 	for _, p := range facts.ReplicasOf(c) {
-		if isUnschedulable(p) && len(c.PendingFor(p, o).Fields) == 0 && !autoProvisioned(c, v.result) {
+		if isUnschedulable(p) && len(c.PendingFor(p, o).Fields) == 0 && !canProvisionNode(c, v.result) {
 			v.rejected = &policy.Violation{Reason: RolloutUnschedulable, By: "the rollout of " + o.Title(),
 				Detail: "is stuck: pod " + p.Name + " of the present template is Unschedulable"}
 			return
@@ -103,8 +104,9 @@ func isUnschedulable(pod *corev1.Pod) bool {
 	})
 }
 
-// violation describes a misfit that depends on the node's pods.
-func violation(m facts.Misfit, node string) *policy.Violation {
+// schedulingViolation converts the reason why a pod does not fit on a node to a violation: a host port in use, anti-affinity or
+// insufficient resources.
+func schedulingViolation(m facts.Misfit, node string) *policy.Violation {
 	v := &policy.Violation{Reason: NodeAllocatable, Resource: m.Resource, By: "node " + node}
 	switch m.Predicate {
 	case facts.NodePorts:

@@ -36,8 +36,8 @@ const (
 	outcomeDeniedAtAnySize
 )
 
-// admission is what the API server's dry runs show of a fix. The zero value is a fix that it did not see.
-type admission struct {
+// serverCheck is the result of the API server's dry runs of a fix. The zero value means that there were none.
+type serverCheck struct {
 	outcome serverOutcome
 	// denial explains either kind of denial, and denied is the request that showed it.
 	denial *facts.Denial
@@ -61,8 +61,9 @@ type admission struct {
 	searching bool
 }
 
-// passed names the check that an admitted pod has passed. A dry run that a quota denies returns no pod, even if the denial is ignored.
-func (a admission) passed() report.CheckName {
+// passedCheck returns the name of the check that the pod passed, or "" if it was not admitted. A dry run that a quota denies returns no
+// pod, even if the denial is ignored, so it shows only that the policies passed.
+func (a serverCheck) passedCheck() report.CheckName {
 	switch {
 	case a.outcome != outcomeAdmitted:
 		return ""
@@ -72,7 +73,7 @@ func (a admission) passed() report.CheckName {
 	return report.CheckAPIServer
 }
 
-// dryRunState is what a report keeps of an admission. Its fields are exported, so that callers can still compare reports.
+// dryRunState is what a report keeps of the API server's check. Its fields are exported, so that callers can still compare reports.
 type dryRunState struct {
 	Before, After *dryrun.Pod
 	Object        change.Object
@@ -80,7 +81,7 @@ type dryRunState struct {
 	Searching     bool
 }
 
-func (a admission) state() dryRunState {
+func (a serverCheck) state() dryRunState {
 	return dryRunState{a.before, a.after, a.object, a.wanted, a.searching}
 }
 
@@ -90,17 +91,17 @@ func WantedDryRuns(r *report.Report) []dryrun.Request {
 		return nil
 	}
 	for _, remedy := range r.Findings[r.LeadIndex()].Remedies { // until the search ends, another remedy may lead
-		if s := stateOf(remedy.Check); s.Searching && len(s.Wanted) > 0 {
+		if s := dryRunStateOf(remedy.Check); s.Searching && len(s.Wanted) > 0 {
 			return s.Wanted
 		}
 	}
 	if r.Answer.Fix == nil {
 		return nil
 	}
-	return stateOf(r.Answer.Fix.Check).Wanted
+	return dryRunStateOf(r.Answer.Fix.Check).Wanted
 }
 
-func stateOf(c *report.Check) dryRunState {
+func dryRunStateOf(c *report.Check) dryRunState {
 	if c == nil {
 		return dryRunState{}
 	}
@@ -116,9 +117,9 @@ var dryRunsOf = facts.OfPod(func(c *facts.Pod) dryrun.Log {
 	return dryrun.Decode(data)
 })
 
-// dryRun is the request for the new pod of a fix. It is false if the fix has no edits that lead to that pod, or the user may not
-// create one.
-func (v verdict) dryRun() (dryrun.Request, bool) {
+// dryRunRequest builds the dry-run request for the new pod of a fix. It returns false if the fix neither edits the pod or its workload, nor
+// has the workload recreate the pod.
+func (v verdict) dryRunRequest() (dryrun.Request, bool) {
 	c := v.intent.pod
 	r := dryrun.Request{Target: dryrun.NewPod, Object: change.Pod(c.Object.Namespace, c.Object.Name), Replica: &c.Object.ObjectMeta}
 	if o := facts.WorkloadOf(c); o != nil && v.plan.delivery != inPlace {
@@ -135,8 +136,9 @@ func (v verdict) dryRun() (dryrun.Request, bool) {
 	return r, len(r.Edits) > 0 || recreatesUnchanged
 }
 
-// targets are the requests that check a fix: those that it, or its controller, would make, and that the user may make.
-func (v verdict) targets(r dryrun.Request) (targets []dryrun.Target) {
+// dryRunTargets returns the dry runs that apply to the fix and that RBAC does not deny: the creation of the new pod, the fix's own command,
+// or both.
+func (v verdict) dryRunTargets(r dryrun.Request) (targets []dryrun.Target) {
 	access := facts.AccessOf(v.intent.pod.Node)
 	if v.plan.delivery != inPlace && v.mayCreatePods() {
 		targets = append(targets, dryrun.NewPod)
@@ -161,37 +163,38 @@ func (v verdict) mayCreatePods() bool {
 	return facts.AccessOf(c.Node).Allowed("create", change.Pod(c.Object.Namespace, ""), "") != facts.No
 }
 
-// ask looks up the results of a fix's dry runs, optionally only for some targets, and lists those that have not run yet.
-func (v verdict) ask(only ...dryrun.Target) admission {
-	r, ok := v.dryRun()
+// evaluateDryRuns evaluates the recorded results of the fix's dry runs, optionally only for some targets, and lists those that have not run
+// yet. It sends no request.
+func (v verdict) evaluateDryRuns(only ...dryrun.Target) serverCheck {
+	r, ok := v.dryRunRequest()
 	if !ok {
-		return admission{}
+		return serverCheck{}
 	}
-	a := admission{object: r.Object}
+	a := serverCheck{object: r.Object}
 	if len(r.Edits) > 0 {
 		a.object = r.Edits[0].Object
 	}
-	for _, r.Target = range v.targets(r) {
+	for _, r.Target = range v.dryRunTargets(r) {
 		if len(only) > 0 && !slices.Contains(only, r.Target) {
 			continue
 		}
-		result := a.find(v.intent.pod, r)
+		result := a.findOrQueue(v.intent.pod, r)
 		if r.Target == dryrun.NewPod {
 			control := r
 			control.Edits = nil
-			a.judgePod(v, result, a.find(v.intent.pod, control))
-			if a.judgeReplicas(v, r.Object); len(only) == 0 {
+			a.recordPodResult(v, result, a.findOrQueue(v.intent.pod, control))
+			if a.checkQuotaForReplicas(v, r.Object); len(only) == 0 {
 				a.probeQuotas(v, r)
 			}
 		} else if result != nil && a.outcome != outcomeDeniedForSize {
-			a.judgeCommand(v, result)
+			a.recordCommandResult(v, result)
 		}
 	}
 	return a
 }
 
-// find returns the result of a request, or nil after it has noted the request as wanted.
-func (a *admission) find(c *facts.Pod, r dryrun.Request) *dryrun.Result {
+// findOrQueue returns the recorded result of a dry run. If there is none, it adds the request to a.wanted and returns nil.
+func (a *serverCheck) findOrQueue(c *facts.Pod, r dryrun.Request) *dryrun.Result {
 	result := dryRunsOf(c).Find(r)
 	if result == nil {
 		a.wanted = append(a.wanted, r)
@@ -199,8 +202,9 @@ func (a *admission) find(c *facts.Pod, r dryrun.Request) *dryrun.Result {
 	return result
 }
 
-// judgePod evaluates the dry run of the new pod. control, the dry run of the unchanged pod, shows whether the fix causes a denial.
-func (a *admission) judgePod(v verdict, result, control *dryrun.Result) {
+// recordPodResult sets the outcome from the dry run of the new pod. control, the dry run of the unchanged pod, shows whether the fix causes
+// a denial.
+func (a *serverCheck) recordPodResult(v verdict, result, control *dryrun.Result) {
 	if control == nil {
 		return
 	}
@@ -215,12 +219,12 @@ func (a *admission) judgePod(v verdict, result, control *dryrun.Result) {
 		a.record(result)
 		return
 	}
-	d := facts.DenialOf(result.Message)
+	d := facts.ParseDenial(result.Message)
 	if d.ByLimitRange && deniedByPolicy(control) { // the LimitRange hides the policy that comes after it
-		d = facts.DenialOf(control.Message)
+		d = facts.ParseDenial(control.Message)
 	}
-	if a.setAside(v, d) {
-		a.warn(result)
+	if a.dismissDenial(v, d) {
+		a.recordWarnings(result)
 		return
 	}
 	a.outcome, a.denial, a.denied = outcomeDeniedForSize, &d, dryrun.NewPod
@@ -228,67 +232,70 @@ func (a *admission) judgePod(v verdict, result, control *dryrun.Result) {
 		return
 	}
 	// Of several webhooks that deny a pod, the API server reports the fastest.
-	ofControl := facts.DenialOf(control.Message)
+	ofControl := facts.ParseDenial(control.Message)
 	if otherRule := ofControl.By == d.By && ofControl.Says != d.Says; !otherRule && !a.deniesPresentSize(v) {
 		a.outcome = outcomeDeniedAtAnySize
 	}
 }
 
-// deniedByPolicy reports whether a dry run was denied by anything but a bound that a fix can raise.
+// deniedByPolicy reports whether a dry run was denied by anything but a ResourceQuota or LimitRange, which a fix can raise.
 func deniedByPolicy(result *dryrun.Result) bool {
 	if result.Verdict != dryrun.Denied {
 		return false
 	}
-	d := facts.DenialOf(result.Message)
+	d := facts.ParseDenial(result.Message)
 	return !d.ByQuota && !d.ByLimitRange
 }
 
-// admitsUnchanged reports whether the control shows that a pod of the present template can take the place of the one that runs.
+// admitsUnchanged reports whether control, the dry run of the unchanged pod, was admitted, or was denied by a quota that has room once the
+// old pod is gone.
 func (v verdict) admitsUnchanged(control *dryrun.Result) bool {
 	if control.Verdict != dryrun.Denied {
 		return control.Verdict == dryrun.Admitted
 	}
-	return exceeded(facts.DenialOf(control.Message)).Fits(policy.Replacement{Old: v.replacement.Old, Removed: 1, Created: 1}, nil)
+	return exceededQuota(facts.ParseDenial(control.Message)).Fits(policy.Replacement{Old: v.replacement.Old, Removed: 1, Created: 1}, nil)
 }
 
-func exceeded(d facts.Denial) policy.Exceeded {
+// exceededQuota returns the requested, used and limited amounts from a ResourceQuota's denial.
+func exceededQuota(d facts.Denial) policy.Exceeded {
 	return policy.Exceeded{Requested: d.Requested, Used: d.Used, Limited: d.Limited}
 }
 
-// judgeCommand evaluates the dry run of the fix's own request. Only a resize returns a pod.
-func (a *admission) judgeCommand(v verdict, result *dryrun.Result) {
+// recordCommandResult records the denial or the warnings from the dry run of the fix's own command. Only a resize also returns an admitted
+// pod.
+func (a *serverCheck) recordCommandResult(v verdict, result *dryrun.Result) {
 	resizes := v.plan.delivery == inPlace
 	a.unanswered = a.unanswered || result.Verdict == dryrun.Forbidden || result.Verdict == dryrun.Failed
 	switch {
 	case result.Verdict == dryrun.Denied:
-		if d := facts.DenialOf(result.Message); !resizes || !a.setAside(v, d) {
+		if d := facts.ParseDenial(result.Message); !resizes || !a.dismissDenial(v, d) {
 			a.outcome, a.denial, a.denied = outcomeDeniedForSize, &d, dryrun.Command
 		}
 	case resizes:
-		a.before = resourcesOf(&v.intent.pod.Object.Spec)
+		a.before = toDryRunPod(&v.intent.pod.Object.Spec)
 		a.record(result)
 	default:
-		a.warn(result)
+		a.recordWarnings(result)
 	}
 }
 
 // record stores the result of a dry run that was not denied.
-func (a *admission) record(result *dryrun.Result) {
+func (a *serverCheck) record(result *dryrun.Result) {
 	a.unanswered = result.Verdict != dryrun.Admitted
 	switch {
 	case result.Verdict == dryrun.Admitted && result.Pod != nil:
 		a.outcome, a.after = outcomeAdmitted, result.Pod
-		a.warn(result)
+		a.recordWarnings(result)
 	case result.Verdict == dryrun.Forbidden:
-		a.unknown = "The dry run needs the permission to " + check.Cut(result.Message, maxQuoted) + "."
+		a.unknown = "The dry run needs the permission to " + check.Truncate(result.Message, maxQuoted) + "."
 	default:
-		a.failure = new(facts.DenialOf(result.Message))
-		a.unknown = "The dry run failed: " + strings.TrimSuffix(check.Cut(result.Message, maxQuoted), ".") + "."
+		a.failure = new(facts.ParseDenial(result.Message))
+		a.unknown = "The dry run failed: " + strings.TrimSuffix(check.Truncate(result.Message, maxQuoted), ".") + "."
 	}
 }
 
-// warn keeps the API server's warnings. It repeats those about a pod for the workload's template.
-func (a *admission) warn(result *dryrun.Result) {
+// recordWarnings stores up to three distinct warnings from dry runs. The API server repeats those about a pod for the workload's template.
+func (a *serverCheck) recordWarnings(result *dryrun.Result) {
 	const maxWarnings = 3
 	for _, text := range result.Warnings {
 		if !slices.Contains(a.warnings, text) && len(a.warnings) < maxWarnings {
@@ -297,11 +304,11 @@ func (a *admission) warn(result *dryrun.Result) {
 	}
 }
 
-// setAside ignores a denial that will not apply to the real pod, because the old pod is gone by then or the fix raises the bound.
-// ResourceQuota is the last admission plugin, so a pod that it denies has passed every other policy.
-func (a *admission) setAside(v verdict, d facts.Denial) bool {
+// dismissDenial reports whether a denial will not apply to the real pod, because the old pod is gone by then or the fix raises the bound,
+// and updates a if so. ResourceQuota is the last admission plugin, so a pod that it denies counts as admitted.
+func (a *serverCheck) dismissDenial(v verdict, d facts.Denial) bool {
 	switch raised := v.intent.policies; {
-	case d.ByQuota && exceeded(d).Fits(v.replacement, raised.hardOf(d.Quota)):
+	case d.ByQuota && exceededQuota(d).Fits(v.replacement, raised.hardLimits(d.Quota)):
 		a.outcome = outcomeAdmitted
 		return true
 	case d.ByLimitRange && raised != nil:
@@ -313,31 +320,32 @@ func (a *admission) setAside(v verdict, d facts.Denial) bool {
 
 // deniesPresentSize reports whether the unchanged pod is denied for its size, as after a policy was tightened: a much smaller pod passes.
 // Such a policy denies the controller too.
-func (a *admission) deniesPresentSize(v verdict) bool {
+func (a *serverCheck) deniesPresentSize(v verdict) bool {
 	const fraction = 8
-	name, ok := v.intent.mostRaised()
-	r, _ := v.dryRun()
+	name, ok := v.intent.mostRaisedResource()
+	r, _ := v.dryRunRequest()
 	if !ok || r.Object.Kind == "Pod" {
 		return false
 	}
-	_, now, _ := v.intent.target(name)
+	_, now, _ := v.intent.resourceChange(name)
 	unit := facts.RoundingUnit(name)
 	small := corev1.ResourceList{name: facts.Quantity(name, max(now/fraction/unit, 1)*unit)}
 	want := change.Resources{Container: v.intent.want.Container, Init: v.intent.want.Init, Own: corev1.ResourceRequirements{Requests: small, Limits: small}}
 	r.Edits = change.SetResources(r.Object, want).Edits()
-	result := a.find(v.intent.pod, r)
-	return result != nil && (result.Verdict == dryrun.Admitted || (result.Verdict == dryrun.Denied && facts.DenialOf(result.Message).ByQuota))
+	result := a.findOrQueue(v.intent.pod, r)
+	return result != nil && (result.Verdict == dryrun.Admitted || (result.Verdict == dryrun.Denied && facts.ParseDenial(result.Message).ByQuota))
 }
 
 // maxQuoted is the number of characters of a message that a screen shows.
 const maxQuoted = 240
 
-func quoted(d *facts.Denial) string {
-	return `"` + strings.TrimSuffix(check.Cut(d.Says, maxQuoted), ".") + `"`
+// quoteDenial returns the denial's message, truncated and in double quotes.
+func quoteDenial(d *facts.Denial) string {
+	return `"` + strings.TrimSuffix(check.Truncate(d.Says, maxQuoted), ".") + `"`
 }
 
 // violation converts the denial to a policy violation that bounds the fix.
-func (a admission) violation(name corev1.ResourceName) *policy.Violation {
+func (a serverCheck) violation(name corev1.ResourceName) *policy.Violation {
 	if a.replicas > 0 {
 		detail := fmt.Sprintf("has no room for %d pods of that size: it allows %s, and %s is used", a.replicas, a.denial.Limited, a.denial.Used)
 		return &policy.Violation{Reason: DeniedByAdmission, Resource: name, By: a.denial.By, Detail: detail}
@@ -346,12 +354,12 @@ func (a admission) violation(name corev1.ResourceName) *policy.Violation {
 	if a.denied == dryrun.Command {
 		what = "the change of " + a.object.Kind + " " + a.object.Name
 	}
-	return &policy.Violation{Reason: DeniedByAdmission, Resource: name, By: a.denial.By, Detail: "denies " + what + ": " + quoted(a.denial)}
+	return &policy.Violation{Reason: DeniedByAdmission, Resource: name, By: a.denial.By, Detail: "denies " + what + ": " + quoteDenial(a.denial)}
 }
 
 // describe says which checks the new pod passed, and which did not run.
-func (a admission) describe(passed []report.CheckName) string {
-	switch a.passed() {
+func (a serverCheck) describe(passed []report.CheckName) string {
+	switch a.passedCheck() {
 	case report.CheckAPIServer:
 		return report.PassedText(passed)
 	case report.CheckAdmissionPolicies:

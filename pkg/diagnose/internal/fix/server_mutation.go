@@ -19,26 +19,27 @@ import (
 // mutator names whatever changes a pod on admission. The API server does not say which webhook or policy did.
 const mutator = "a mutating webhook or policy"
 
-// withAdmission adds the API server's answer to a verdict. A pod that admission has changed is checked again as it was admitted.
-func withAdmission(v verdict, answer admission) verdict {
+// withServerCheck adds the result of the dry runs to a verdict, which may reject it. A pod that admission has changed unexpectedly is
+// checked again with the admitted values.
+func withServerCheck(v verdict, answer serverCheck) verdict {
 	if answer.outcome == outcomeDeniedForSize {
-		name, _ := v.intent.mostRaised()
+		name, _ := v.intent.mostRaisedResource()
 		v.server, v.rejected = answer, answer.violation(name)
 		return v
 	}
 	if answer.after == nil {
 		v.server = answer
-		return v.withBlocker()
+		return v.withOutageCheck()
 	}
-	predicted := amountsOf(resourcesOf(&v.result.Spec))
-	if v.rejected = v.overwritten(answer.after, predicted); v.rejected != nil {
+	predicted := resourceValues(toDryRunPod(&v.result.Spec))
+	if v.rejected = v.overwriteViolation(answer.after, predicted); v.rejected != nil {
 		return v
 	}
-	if unforeseen := answer.unforeseen(predicted); len(unforeseen) > 0 {
-		answer.caution = check.Sentences(answer.caution, fmt.Sprintf("%s sets %s.", check.Sentence(mutator), check.Join(unforeseen)))
+	if unforeseen := answer.unexpectedChanges(predicted); len(unforeseen) > 0 {
+		answer.caution = check.Sentences(answer.caution, fmt.Sprintf("%s sets %s.", check.Capitalize(mutator), check.Join(unforeseen)))
 		in := v.intent
 		in.admitted = answer.after
-		again := in.judge()
+		again := in.evaluate()
 		again.intent, again.plan = v.intent, v.plan
 		v = again
 	}
@@ -46,56 +47,56 @@ func withAdmission(v verdict, answer admission) verdict {
 	return v
 }
 
-// overwritten returns a violation if admission reverts the main change of the fix, so that the command would only restart the pods.
-func (v verdict) overwritten(admitted *dryrun.Pod, predicted map[amountField]string) *policy.Violation {
+// overwriteViolation returns a violation if admission reverts the main change of the fix, so that the command would only restart the pods.
+func (v verdict) overwriteViolation(admitted *dryrun.Pod, predicted map[resourceField]string) *policy.Violation {
 	want := v.intent.want
 	violation := func(name corev1.ResourceName, detail string) *policy.Violation {
 		return &policy.Violation{Reason: OverwrittenByAdmission, Resource: name, By: mutator, Detail: detail}
 	}
 	if k := admitted.Container(want.Container); k != nil && len(k.Overwritten) > 0 {
-		return violation("", "overwrites "+check.Cut(check.Join(k.Overwritten), maxQuoted)+" in every new pod")
+		return violation("", "overwrites "+check.Truncate(check.Join(k.Overwritten), maxQuoted)+" in every new pod")
 	}
-	present, got := amountsOf(resourcesOf(&v.intent.pod.Object.Spec)), amountsOf(admitted)
+	present, got := resourceValues(toDryRunPod(&v.intent.pod.Object.Spec)), resourceValues(admitted)
 	for _, f := range v.intent.mainFields() {
 		if got[f] == predicted[f] {
 			continue
 		}
-		now, asked, gets := f.amount(present), f.amount(predicted), f.amount(got)
-		// As in [lower], less than a tenth is not worth a restart, and a setting was sized for the full amount.
-		useless := gets == now || (asked > now && gets > 0 && (gets < now+now/10 || (gets < asked && v.intent.sizesSettings())))
+		now, asked, gets := f.numberIn(present), f.numberIn(predicted), f.numberIn(got)
+		// As in [findLargestAccepted], less than a tenth is not worth a restart, and a setting was sized for the full amount.
+		useless := gets == now || (asked > now && gets > 0 && (gets < now+now/10 || (gets < asked && v.intent.hasSizedSettings())))
 		if useless {
-			return violation(f.name, fmt.Sprintf("sets %s to %s in every new pod, instead of %s", f, f.text(got), f.text(predicted)))
+			return violation(f.name, fmt.Sprintf("sets %s to %s in every new pod, instead of %s", f, f.textIn(got), f.textIn(predicted)))
 		}
 	}
 	return nil
 }
 
 // mainFields are the limits that a fix sets or removes, and the requests that it sets without a limit.
-func (in intent) mainFields() (fields []amountField) {
+func (in intent) mainFields() (fields []resourceField) {
 	container, want := in.want.Container, in.want.Own
 	if !in.want.OfContainer() {
 		container, want = "", in.want.Pod
 	}
 	for _, name := range slices.Sorted(maps.Keys(facts.Merged(want.Requests, want.Limits))) {
 		if _, limit := want.Limits[name]; name != in.want.NoLimit {
-			fields = append(fields, amountField{container, limit, name})
+			fields = append(fields, resourceField{container, limit, name})
 		}
 	}
 	if in.want.NoLimit != "" {
-		fields = append(fields, amountField{container, true, in.want.NoLimit})
+		fields = append(fields, resourceField{container, true, in.want.NoLimit})
 	}
 	return fields
 }
 
-// unforeseen names the amounts that change with the fix, but differently than the local model predicts.
-func (a admission) unforeseen(predicted map[amountField]string) (texts []string) {
+// unexpectedChanges describes each request or limit that changes with the fix in the dry runs, but to another value than predicted.
+func (a serverCheck) unexpectedChanges(predicted map[resourceField]string) (texts []string) {
 	if a.before == nil {
 		return nil
 	}
-	before, after := amountsOf(a.before), amountsOf(a.after)
+	before, after := resourceValues(a.before), resourceValues(a.after)
 	for _, f := range differingFields(before, after) {
 		if after[f] != predicted[f] {
-			texts = append(texts, f.String()+" to "+f.text(after))
+			texts = append(texts, f.String()+" to "+f.textIn(after))
 		}
 	}
 	return texts
@@ -103,11 +104,11 @@ func (a admission) unforeseen(predicted map[amountField]string) (texts []string)
 
 // AsAdmitted corrects the requests and limits in a remedy's Changes to the difference between the pods that the API server admitted.
 func AsAdmitted(r check.Remedy) check.Remedy {
-	s := stateOf(r.Check)
+	s := dryRunStateOf(r.Check)
 	if s.Before == nil || s.After == nil || len(r.Steps) == 0 {
 		return r
 	}
-	before, after := amountsOf(s.Before), amountsOf(s.After)
+	before, after := resourceValues(s.Before), resourceValues(s.After)
 	changes := slices.Clone(r.Changes)
 	all := maps.Clone(before)
 	maps.Copy(all, after)
@@ -115,10 +116,10 @@ func AsAdmitted(r check.Remedy) check.Remedy {
 		i := slices.IndexFunc(changes, func(c change.FieldChange) bool { return c.Container == f.container && c.Field == f.String() })
 		switch changed := before[f] != after[f]; {
 		case changed && i < 0:
-			changes = append(changes, change.FieldChange{Object: s.Object, Container: f.container, Field: f.String(), Old: f.text(before), New: f.text(after)})
+			changes = append(changes, change.FieldChange{Object: s.Object, Container: f.container, Field: f.String(), Old: f.textIn(before), New: f.textIn(after)})
 		case changed:
-			changes[i].Old, changes[i].New = f.text(before), f.text(after)
-		case i >= 0 && changes[i].New != f.text(after):
+			changes[i].Old, changes[i].New = f.textIn(before), f.textIn(after)
+		case i >= 0 && changes[i].New != f.textIn(after):
 			changes = slices.Delete(changes, i, i+1)
 		}
 	}
@@ -126,15 +127,15 @@ func AsAdmitted(r check.Remedy) check.Remedy {
 	return r
 }
 
-// amountField is a request or limit of a container, or of the pod if container is empty.
-type amountField struct {
+// resourceField is a request or limit of a container, or of the pod if container is empty.
+type resourceField struct {
 	container string
 	limit     bool
 	name      corev1.ResourceName
 }
 
-// String is its name in Changes.
-func (f amountField) String() string {
+// String returns the field's name as a list of changes shows it, such as "limits.memory".
+func (f resourceField) String() string {
 	text := "requests." + string(f.name)
 	if f.limit {
 		text = "limits." + string(f.name)
@@ -145,28 +146,29 @@ func (f amountField) String() string {
 	return text
 }
 
-func (f amountField) text(amounts map[amountField]string) string {
+// textIn returns the field's value in amounts, or [change.None] if it is not set.
+func (f resourceField) textIn(amounts map[resourceField]string) string {
 	if text, ok := amounts[f]; ok {
 		return text
 	}
 	return change.None
 }
 
-// amount is 0 for a field that is not set.
-func (f amountField) amount(amounts map[amountField]string) int64 {
+// numberIn returns the field's value in amounts as a number, or 0 if it is not set.
+func (f resourceField) numberIn(amounts map[resourceField]string) int64 {
 	q, _ := resource.ParseQuantity(amounts[f])
 	return check.CountedAmount(f.name, q)
 }
 
-// amountsOf has all requests and limits of a pod, in their canonical form.
-func amountsOf(pod *dryrun.Pod) map[amountField]string {
-	out := map[amountField]string{}
+// resourceValues returns all requests and limits of a pod and its containers, as canonical quantity strings.
+func resourceValues(pod *dryrun.Pod) map[resourceField]string {
+	out := map[resourceField]string{}
 	add := func(container string, r corev1.ResourceRequirements) {
 		for name, q := range r.Requests {
-			out[amountField{container, false, name}] = q.String()
+			out[resourceField{container, false, name}] = q.String()
 		}
 		for name, q := range r.Limits {
-			out[amountField{container, true, name}] = q.String()
+			out[resourceField{container, true, name}] = q.String()
 		}
 	}
 	if pod.Resources != nil {
@@ -178,20 +180,20 @@ func amountsOf(pod *dryrun.Pod) map[amountField]string {
 	return out
 }
 
-func sortedFields(amounts map[amountField]string) []amountField {
-	return slices.SortedFunc(maps.Keys(amounts), func(a, b amountField) int {
+func sortedFields(amounts map[resourceField]string) []resourceField {
+	return slices.SortedFunc(maps.Keys(amounts), func(a, b resourceField) int {
 		return cmp.Or(cmp.Compare(a.container, b.container), cmp.Compare(a.String(), b.String()))
 	})
 }
 
-func differingFields(a, b map[amountField]string) []amountField {
+func differingFields(a, b map[resourceField]string) []resourceField {
 	all := maps.Clone(a)
 	maps.Copy(all, b)
-	return slices.DeleteFunc(sortedFields(all), func(f amountField) bool { return a[f] == b[f] })
+	return slices.DeleteFunc(sortedFields(all), func(f resourceField) bool { return a[f] == b[f] })
 }
 
-// resourcesOf reduces a spec to what is kept of an admitted pod.
-func resourcesOf(spec *corev1.PodSpec) *dryrun.Pod {
+// toDryRunPod reduces a spec to its container names, requests and limits, for comparison with the result of a dry run.
+func toDryRunPod(spec *corev1.PodSpec) *dryrun.Pod {
 	pod := &dryrun.Pod{Resources: spec.Resources}
 	for _, k := range slices.Concat(spec.InitContainers, spec.Containers) {
 		pod.Containers = append(pod.Containers, dryrun.Container{Name: k.Name, Resources: k.Resources})
@@ -199,8 +201,8 @@ func resourcesOf(spec *corev1.PodSpec) *dryrun.Pod {
 	return pod
 }
 
-// setAdmitted gives the containers of a predicted pod the amounts that the API server gave them.
-func setAdmitted(spec *corev1.PodSpec, admitted *dryrun.Pod) {
+// copyAdmittedResources overwrites the requests and limits in spec with those of the pod that the API server admitted.
+func copyAdmittedResources(spec *corev1.PodSpec, admitted *dryrun.Pod) {
 	spec.Resources = admitted.Resources
 	for _, k := range slices.Concat(admitted.InitContainers, admitted.Containers) {
 		if r := facts.ResourcesIn(spec, k.Name); r != nil {

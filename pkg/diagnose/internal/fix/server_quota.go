@@ -14,10 +14,10 @@ import (
 // A dry run creates one pod, but a rollout replaces all. This file checks the others against a quota that is known only from denials.
 
 // probeQuotas requests a dry run of one pod as large as all new pods together, if the quotas were not read. A denial reveals their figures.
-func (a *admission) probeQuotas(v verdict, r dryrun.Request) {
+func (a *serverCheck) probeQuotas(v verdict, r dryrun.Request) {
 	replicas, want := int64(v.replacement.Created), v.plan.applies
 	denied := a.outcome == outcomeDeniedForSize || a.outcome == outcomeDeniedAtAnySize
-	if denied || replicas < 2 || len(want.Own.Requests)+len(want.Own.Limits) == 0 || slices.Contains(v.passed, report.CheckResourceQuotas) || !v.oldPodsGoFirst() {
+	if denied || replicas < 2 || len(want.Own.Requests)+len(want.Own.Limits) == 0 || slices.Contains(v.passed, report.CheckResourceQuotas) || !v.deletesOldPodsFirst() {
 		return
 	}
 	all := corev1.ResourceList{}
@@ -27,11 +27,12 @@ func (a *admission) probeQuotas(v verdict, r dryrun.Request) {
 		all[name] = q
 	}
 	r.Edits = change.SetResources(r.Object, change.Resources{Container: want.Container, Init: want.Init, Own: corev1.ResourceRequirements{Requests: all, Limits: all}}).Edits()
-	a.find(v.intent.pod, r)
+	a.findOrQueue(v.intent.pod, r)
 }
 
-// judgeReplicas denies an admitted pod if the figures from any dry run of its workload show no room for all replicas.
-func (a *admission) judgeReplicas(v verdict, workload change.Object) {
+// checkQuotaForReplicas changes the outcome from admitted to denied if a quota that is known only from the workload's denied dry runs has
+// no room for all new replicas.
+func (a *serverCheck) checkQuotaForReplicas(v verdict, workload change.Object) {
 	if a.outcome != outcomeAdmitted || v.replacement.Created < 2 {
 		return
 	}
@@ -40,7 +41,7 @@ func (a *admission) judgeReplicas(v verdict, workload change.Object) {
 		if result.Object != workload || result.Target != dryrun.NewPod || result.Verdict != dryrun.Denied {
 			continue
 		}
-		if d := facts.DenialOf(result.Message); d.ByQuota && listed.hardOf(d.Quota) == nil && !exceeded(d).For(v.result).Fits(v.replacement, nil) {
+		if d := facts.ParseDenial(result.Message); d.ByQuota && listed.hardLimits(d.Quota) == nil && !exceededQuota(d).WithRequestsOf(v.result).Fits(v.replacement, nil) {
 			a.outcome, a.denial, a.denied, a.replicas = outcomeDeniedForSize, &d, dryrun.NewPod, v.replacement.Created
 			return
 		}

@@ -14,37 +14,37 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/dryrun"
 )
 
-// maxSearchRequests bounds the dry runs after a denial. The last one is reserved for [search.confirm].
+// maxSearchRequests bounds the dry runs after a denial. The last one is reserved for [sizeSearch.confirm].
 const maxSearchRequests = 8
 
-// onServer checks a fix that passed the local checks with the API server's dry runs. If it is denied, asked is the rejected verdict, and
+// checkOnServer checks a fix that passed the local checks with the API server's dry runs. If it is denied, asked is the rejected verdict, and
 // instead is the nearest fix that passes, or nil.
-func onServer(v verdict) (asked verdict, instead *verdict) {
+func checkOnServer(v verdict) (asked verdict, instead *verdict) {
 	if v.rejected != nil {
 		return v, nil
 	}
-	if v = withAdmission(v, v.ask()); v.server.outcome != outcomeDeniedForSize {
+	if v = withServerCheck(v, v.evaluateDryRuns()); v.server.outcome != outcomeDeniedForSize {
 		return v, nil
 	}
 	if len(v.server.wanted) > 0 { // so far, only the unchanged pod is known to be denied
 		return v, nil
 	}
-	s := search{denied: v}
+	s := sizeSearch{denied: v}
 	instead = s.run()
 	v.server.wanted, v.server.searching = s.wanted, true
 	// Helm or a GitOps controller makes that request, and a policy may well allow it to them.
 	if aboutTheUser := v.server.denied == dryrun.Command && !v.plan.steps.Runnable() && instead == nil; aboutTheUser {
 		denied := v.server
-		v.rejected, v.server = nil, v.ask(dryrun.NewPod)
-		v.server.caution = fmt.Sprintf("%s denies this change when you make it: %s.", check.Sentence(denied.denial.By), quoted(denied.denial))
+		v.rejected, v.server = nil, v.evaluateDryRuns(dryrun.NewPod)
+		v.server.caution = fmt.Sprintf("%s denies this change when you make it: %s.", check.Capitalize(denied.denial.By), quoteDenial(denied.denial))
 		v.server.wanted, v.server.searching = denied.wanted, true
-		return withAdmission(v, v.server), nil
+		return withServerCheck(v, v.server), nil
 	}
 	return v, instead
 }
 
-// search looks for the largest size that the API server admits. It stops at the first dry run that has no result yet.
-type search struct {
+// sizeSearch looks for the largest size that the API server admits. It stops at the first dry run that has no result yet.
+type sizeSearch struct {
 	denied   verdict
 	requests int
 	wanted   []dryrun.Request
@@ -52,14 +52,16 @@ type search struct {
 	stopped bool
 }
 
-func (s *search) run() *verdict {
-	name, raises := s.denied.intent.mostRaised()
+// run returns the admitted fix that is nearest to the denied one: it tries a request equal to the limit, then bisects smaller sizes. It
+// returns nil if none passes, or if a dry run has no result yet.
+func (s *sizeSearch) run() *verdict {
+	name, raises := s.denied.intent.mostRaisedResource()
 	if !raises {
 		return nil
 	}
 	from := s.denied
-	if equal, ok := from.intent.keepingEqual(name); ok {
-		v, passes := s.try(withRatio(equal.judge()))
+	if equal, ok := from.intent.withRequestEqualToLimit(name); ok {
+		v, passes := s.try(raiseRequestForRatio(equal.evaluate()))
 		if passes {
 			return s.confirm(v)
 		}
@@ -73,9 +75,9 @@ func (s *search) run() *verdict {
 	}
 	var best *verdict
 	low, high := sizes.least-1, sizes.most+1 // the largest size that passed, and the smallest that did not
-	next := namedSizes(from.server.denial.Says, sizes)
+	next := sizesFromDenial(from.server.denial.Says, sizes)
 	for s.requests < maxSearchRequests-1 && low+1 < high && !s.stopped {
-		steps := roundestBetween(low, high, sizes.grains())
+		steps := roundestBetween(low, high, sizes.roundingUnits())
 		if next = slices.DeleteFunc(next, func(n int64) bool { return n <= low || n >= high }); len(next) > 0 {
 			steps = next[0]
 		} else if lastChance := best == nil && s.requests == maxSearchRequests-2; lastChance {
@@ -86,7 +88,7 @@ func (s *search) run() *verdict {
 		if from.server.denial.ByQuota {
 			summary = fmt.Sprintf("Raise %ss.%s to %s, the most that %s allows.", sizes.kind, name, &amount, from.rejected.By)
 		}
-		if v, passes := s.try(cutTo(sizes, steps, summary, from.rejected)); passes {
+		if v, passes := s.try(evaluateSize(sizes, steps, summary, from.rejected)); passes {
 			best, low = &v, steps
 		} else {
 			high = steps
@@ -98,44 +100,46 @@ func (s *search) run() *verdict {
 	return s.confirm(*best)
 }
 
-// try repeats only the request that was denied.
-func (s *search) try(v verdict) (_ verdict, passes bool) {
+// try checks a candidate with only the kind of dry run that denied the original fix. It stops the search if that result is missing or
+// inconclusive.
+func (s *sizeSearch) try(v verdict) (_ verdict, passes bool) {
 	if v.rejected != nil {
 		return v, false
 	}
 	s.requests++
-	answer := v.ask(s.denied.server.denied)
+	answer := v.evaluateDryRuns(s.denied.server.denied)
 	if s.stopped = len(answer.wanted) > 0 || answer.unanswered; s.stopped {
 		s.wanted = answer.wanted
 		return v, false
 	}
-	v = withAdmission(v, answer)
+	v = withServerCheck(v, answer)
 	return v, v.rejected == nil && answer.outcome != outcomeDeniedAtAnySize
 }
 
-// confirm checks a size with all dry runs, not only the one that was denied.
-func (s *search) confirm(v verdict) *verdict {
-	v = withAdmission(v, v.ask())
+// confirm checks a candidate with all dry runs, not only the one that was denied. It returns nil if it is rejected or a result is missing.
+func (s *sizeSearch) confirm(v verdict) *verdict {
+	v = withServerCheck(v, v.evaluateDryRuns())
 	if s.wanted = v.server.wanted; len(s.wanted) > 0 || v.rejected != nil {
 		return nil
 	}
 	return &v
 }
 
-// mostRaised is the resource that a fix raises by the largest factor.
-func (in intent) mostRaised() (name corev1.ResourceName, ok bool) {
+// mostRaisedResource is the resource that a fix raises by the largest factor.
+func (in intent) mostRaisedResource() (name corev1.ResourceName, ok bool) {
 	all := facts.Merged(facts.Merged(in.want.Own.Requests, in.want.Own.Limits), facts.Merged(in.want.Pod.Requests, in.want.Pod.Limits))
 	most := 1.0
 	for _, candidate := range slices.Sorted(maps.Keys(all)) {
-		if _, now, wanted := in.target(candidate); float64(wanted) > most*float64(now) {
+		if _, now, wanted := in.resourceChange(candidate); float64(wanted) > most*float64(now) {
 			name, most = candidate, float64(wanted)/float64(max(now, 1))
 		}
 	}
 	return name, name != ""
 }
 
-// keepingEqual lets the request follow the limit, as many policies demand. It is false unless the fix would separate the two.
-func (in intent) keepingEqual(name corev1.ResourceName) (intent, bool) {
+// withRequestEqualToLimit returns the intent with the request set to the new limit, as many policies demand. It returns false unless the
+// two are equal now and the fix would make them differ.
+func (in intent) withRequestEqualToLimit(name corev1.ResourceName) (intent, bool) {
 	present := facts.ResourcesIn(&in.pod.Object.Spec, in.want.Container)
 	limit, raised := in.want.Own.Limits[name]
 	if !raised || present == nil || !present.Requests[name].Equal(present.Limits[name]) || in.want.Own.Requests[name].Equal(limit) {
@@ -148,8 +152,9 @@ func (in intent) keepingEqual(name corev1.ResourceName) (intent, bool) {
 
 var quantityInText = lazyregexp.New(`\b[0-9]{1,13}(?:\.[0-9]{1,3})?(?:[KMGT]i?|m)?\b`)
 
-// namedSizes returns the largest size in range that a denial names, which is usually the maximum, and the next size, to confirm that.
-func namedSizes(message string, sizes sizes) []int64 {
+// sizesFromDenial returns two sizes to try, in steps: the largest quantity in the message that is in range, which is usually the maximum,
+// and the next size, to confirm that.
+func sizesFromDenial(message string, sizes sizeRange) []int64 {
 	var named int64
 	for _, word := range quantityInText().FindAllString(message, -1) {
 		q, err := resource.ParseQuantity(word)
@@ -160,8 +165,8 @@ func namedSizes(message string, sizes sizes) []int64 {
 	return []int64{named, named + 1}
 }
 
-// grains are the round units in which a maximum is usually written, as numbers of steps, the largest first.
-func (s sizes) grains() []int64 {
+// roundingUnits are the round units in which a maximum is usually written, as numbers of steps, the largest first.
+func (s sizeRange) roundingUnits() []int64 {
 	grains, first := []int64{1}, int64(2)
 	if s.name == corev1.ResourceCPU && !s.exclusive {
 		grains, first = []int64{1, 10, 50, 100}, 500
@@ -173,7 +178,8 @@ func (s sizes) grains() []int64 {
 	return grains
 }
 
-// roundestBetween bisects on round numbers, so that a few dry runs find a round maximum exactly. Both bounds are excluded.
+// roundestBetween returns a number near the middle of low and high, both excluded, that is a multiple of the largest possible grain.
+// Bisecting on such numbers finds a round maximum in a few dry runs.
 func roundestBetween(low, high int64, grains []int64) int64 {
 	middle := low + (high-low)/2
 	for _, grain := range grains {

@@ -20,9 +20,9 @@ type Program struct {
 	Restart bool
 }
 
-// Tune is [Configure] for an edit that includes a program's settings. want may be empty except for the container name.
+// Tune returns a fix that changes a program's settings and applies want, which may be empty except for the container name.
 func Tune(c *facts.Pod, summary string, want change.Resources, program Program) check.Remedy {
-	in := intent{pod: c, want: configured(c, want), summary: summary, program: program}
+	in := intent{pod: c, want: withImpliedResources(c, want), summary: summary, program: program}
 	if in.want.Empty() && program.Restart {
 		in.newPod, in.allReplicas = true, true
 	}
@@ -41,16 +41,16 @@ func SetsProgram(r check.Remedy) bool {
 	return !p.made && (len(p.applies.Env) > 0 || inWords)
 }
 
-// Managed reports whether a tool or an operator would overwrite an edit of the pod's workload.
-func Managed(c *facts.Pod) bool {
+// IsManaged reports whether a tool or an operator would overwrite an edit of the pod's workload.
+func IsManaged(c *facts.Pod) bool {
 	o := facts.WorkloadOf(c)
-	return facts.MadeBy(c.Object) != "" || (o != nil && c.SourceOf(o) != "")
+	return facts.CreatorConfigLocation(c.Object) != "" || (o != nil && c.SourceOf(o) != "")
 }
 
 // EditableArguments are the arguments of a container that a command can replace in the workload's template.
 func EditableArguments(c *facts.Pod, container string) []facts.Argument {
 	template := c.Template(container)
-	if template == nil || c.IsManifest() || Managed(c) {
+	if template == nil || c.IsManifest() || IsManaged(c) {
 		return nil
 	}
 	if _, injected := injectorOf(c.Object, container); injected || facts.WorkloadOf(c).Kind == "Job" {
@@ -59,19 +59,21 @@ func EditableArguments(c *facts.Pod, container string) []facts.Argument {
 	return facts.ArgumentsOf(c.Snap, template)
 }
 
-// withoutEdit plans a fix that edits no object. ok is false for any other fix.
-func (in intent) withoutEdit() (p plan, ok bool) {
+// planWithoutEdit plans a fix of only program settings that the template already has, or that the user changes by hand without a restart
+// step. ok is false for any other fix.
+func (in intent) planWithoutEdit() (p plan, ok bool) {
 	switch program := in.program; {
 	case !in.want.Empty() || len(program.Arguments) > 0:
 		return p, false
 	case len(program.Made) > 0:
-		return in.alreadyIn(facts.WorkloadOf(in.pod), program.Made), true
+		return in.planAlreadyInTemplate(facts.WorkloadOf(in.pod), program.Made), true
 	}
-	needsRestart := in.program.Restart && !runsToCompletion(in.pod) // the next run reads the ConfigMap
+	needsRestart := in.program.Restart && !isEndedOrJobPod(in.pod) // the next run reads the ConfigMap
 	return plan{summary: in.summary}, len(in.program.Settings) > 0 && !needsRestart
 }
 
-func runsToCompletion(c *facts.Pod) bool {
+// isEndedOrJobPod reports whether the pod has terminated, or belongs to a Job or CronJob.
+func isEndedOrJobPod(c *facts.Pod) bool {
 	o := facts.WorkloadOf(c)
 	return c.Ended() || (o != nil && slices.Contains([]string{"Job", "CronJob"}, o.Kind))
 }

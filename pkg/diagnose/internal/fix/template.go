@@ -15,30 +15,32 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// template is the spec that the fix edits. Where the workload was not read, the pod stands in for it, without its defaults.
-func (in intent) template() *corev1.PodSpec {
+// templateSpec returns the pod spec of the workload's template, or nil without a workload. If the template was not read, it returns the
+// pod's own spec without LimitRange defaults.
+func (in intent) templateSpec() *corev1.PodSpec {
 	switch o := facts.WorkloadOf(in.pod); {
 	case o == nil || in.pod.Snap == nil:
 		return nil
 	case o.Spec != nil:
 		return o.Spec
 	}
-	spec, _ := withoutDefaults(withAmountsInForce(in.pod.Object))
+	spec, _ := splitLimitRangeDefaults(withoutInfeasibleResize(in.pod.Object))
 	return spec
 }
 
-// inTemplate plans a change of the pod template of a workload.
-func (in intent) inTemplate(o *facts.Workload) plan {
+// planTemplateChange plans the parts of the change that the workload's template lacks. If it has them all, the plan explains why the pod
+// does not.
+func (in intent) planTemplateChange(o *facts.Workload) plan {
 	c := in.pod
 	if o.Spec == nil {
-		if newer := in.newerReplica(); newer != "" {
-			return leftOver(c, fmt.Sprintf("%s already has the fix, as pod %s shows.", o.Title(), newer))
+		if newer := in.fixedReplicaName(); newer != "" {
+			return planDeleteOldPod(c, fmt.Sprintf("%s already has the fix, as pod %s shows.", o.Title(), newer))
 		}
-		in = in.pinned(in.template())
-		return in.editTemplate(o, change.SetResources(o.Object, in.want))
+		in = in.withRequestsPreserved(in.templateSpec())
+		return in.planRollout(o, change.SetResources(o.Object, in.want))
 	}
 	if in.want.OfContainer() && facts.ResourcesIn(o.Spec, in.want.Container) == nil {
-		return plan{summary: in.setIn(fmt.Sprintf("the configuration of the admission webhook that adds container %s, which is not in the template of %s", in.want.Container, o.Title())),
+		return plan{summary: in.summaryWithPlaceAndValues(fmt.Sprintf("the configuration of the admission webhook that adds container %s, which is not in the template of %s", in.want.Container, o.Title())),
 			unchecked: notChecked(EditDoesNotApply, "The template of %s has no container %s.", o.Title(), in.want.Container)}
 	}
 	missing, has := in.diffTemplate(o)
@@ -48,40 +50,41 @@ func (in intent) inTemplate(o *facts.Workload) plan {
 		}
 	}
 	if missing.Empty() && len(in.program.Arguments) == 0 {
-		return in.alreadyIn(o, has)
+		return in.planAlreadyInTemplate(o, has)
 	}
 	if len(has) > 0 && (c.Revision(o) == facts.OutdatedRevision || len(in.program.Made) > 0) {
 		in.summary += fmt.Sprintf(" The template already has %s.", check.Join(has))
 	}
 	in.want = missing
-	in = in.pinned(o.Spec)
-	return in.editTemplate(o, in.edit(o))
+	in = in.withRequestsPreserved(o.Spec)
+	return in.planRollout(o, in.templateEditSteps(o))
 }
 
-// edit is the command that changes a template that was read. With arguments, it is the difference between the template and an
-// edited copy.
-func (in intent) edit(o *facts.Workload) change.Steps {
+// templateEditSteps returns the command that makes the change in a template that was read. If arguments change, its patch is the difference
+// between the template and an edited copy.
+func (in intent) templateEditSteps(o *facts.Workload) change.Steps {
 	if len(in.program.Arguments) == 0 {
 		return change.SetResources(o.Object, in.want)
 	}
 	before := facts.WithArgumentsInPlace(in.pod.Snap, o.Spec)
 	after := before.DeepCopy()
-	applyTo(after, in.want)
+	applyResources(after, in.want)
 	for _, a := range in.program.Arguments {
 		(*facts.ArgumentList(facts.ContainerIn(after, in.want.Container), a.Field))[a.Index] = a.Text
 	}
 	return change.EditArguments(o.Object, before, after)
 }
 
-// editTemplate adds the steps that roll a template edit out to the pod, or says where to make the edit if a command would be reverted.
-func (in intent) editTemplate(o *facts.Workload, edit change.Steps) plan {
+// planRollout returns a plan with a template edit and the steps that roll it out to the pod. If a tool would revert a command, the plan
+// says where to make the edit instead.
+func (in intent) planRollout(o *facts.Workload, edit change.Steps) plan {
 	next := followUpOf(in.pod, o)
 	p := plan{summary: check.Sentences(in.summary, next.why), cautions: next.cautions, steps: edit.Then(next.steps), delivery: byRollout, applies: in.want}
 	if where := in.pod.SourceOf(o); where != "" {
 		if patch := in.pod.PostRendererOf(o, in.want.Container); patch != "" && len(in.want.Own.Requests)+len(in.want.Own.Limits) > 0 {
 			where = patch + ", which overrides the values"
 		}
-		p.summary, p.steps = in.pasteIn(where), edit.InSource()
+		p.summary, p.steps = in.summaryWithPlace(where), edit.InSource()
 		if next.byHand != "" {
 			p.steps = p.steps.Then(change.ByHand(next.byHand))
 		}
@@ -92,7 +95,7 @@ func (in intent) editTemplate(o *facts.Workload, edit change.Steps) plan {
 	if o.Spec == nil {
 		p.unchecked = notChecked(OwnerUnreadable, "%s was not read, so its template and update strategy are not known.", o.Title())
 		if o.Kind == "CronJob" { // only the Job's name says that there is one
-			p.summary, p.steps = in.setIn(o.Title()+", which by its name created the Job"), edit.Manual()
+			p.summary, p.steps = in.summaryWithPlaceAndValues(o.Title()+", which by its name created the Job"), edit.Manual()
 		}
 	}
 	return p
@@ -129,10 +132,10 @@ func (in intent) diffTemplate(o *facts.Workload) (missing change.Resources, has 
 			Limits: split(want.Limits, now.Limits, facts.Merged(defaults.Limits, template.Limits), "limit")}
 	}
 	missing = in.want
-	missing.Pod = both(in.want.Pod, facts.PodLevel(&c.Object.Spec), facts.PodLevel(o.Spec), corev1.ResourceRequirements{})
+	missing.Pod = both(in.want.Pod, facts.PodLevelResources(&c.Object.Spec), facts.PodLevelResources(o.Spec), corev1.ResourceRequirements{})
 	if in.want.OfContainer() {
 		running, _ := c.ContainerNamed(in.want.Container)
-		missing.Own = both(in.want.Own, InForce(c, running), *facts.ResourcesIn(o.Spec, in.want.Container), in.newDefaults())
+		missing.Own = both(in.want.Own, EffectiveResources(c, running), *facts.ResourcesIn(o.Spec, in.want.Container), in.changedDefaults())
 		missing.Env = slices.DeleteFunc(slices.Clone(in.want.Env), func(e corev1.EnvVar) bool {
 			set := slices.Contains(facts.ContainerIn(o.Spec, in.want.Container).Env, e)
 			if set {
@@ -149,7 +152,7 @@ func (in intent) diffTemplate(o *facts.Workload) (missing change.Resources, has 
 				missing.LivenessProbe, has = nil, append(has, fmt.Sprintf("a probe timeout of %ds", k.LivenessProbe.TimeoutSeconds))
 			}
 		} else if in.want.OfProbes() && facts.StartAllowance(k) >= facts.StartAllowance(&corev1.Container{StartupProbe: in.want.StartupProbe, LivenessProbe: in.want.LivenessProbe}) {
-			missing.StartupProbe, missing.LivenessProbe, has = nil, nil, append(has, "probes that allow "+check.Lasted(facts.StartAllowance(k))+" to start")
+			missing.StartupProbe, missing.LivenessProbe, has = nil, nil, append(has, "probes that allow "+check.Duration(facts.StartAllowance(k))+" to start")
 		}
 	}
 	for _, v := range o.Spec.Volumes {
@@ -166,16 +169,17 @@ func (in intent) diffTemplate(o *facts.Workload) (missing change.Resources, has 
 	return missing, has
 }
 
-// alreadyIn explains why a template that has the fix has not reached the pod.
-func (in intent) alreadyIn(o *facts.Workload, has []string) plan {
-	if len(in.program.Made) == 0 && in.sameAsPod() {
-		return intent{pod: in.pod, summary: in.summary, newPod: true}.unchanged()
+// planAlreadyInTemplate plans the next step if the template already has the change: it recreates the pod, or explains why the change has
+// not reached it. The parameter has lists the values found.
+func (in intent) planAlreadyInTemplate(o *facts.Workload, has []string) plan {
+	if len(in.program.Made) == 0 && in.podHasValues() {
+		return intent{pod: in.pod, summary: in.summary, newPod: true}.planRestart()
 	}
 	c, alreadyFixed := in.pod, fmt.Sprintf("%s already has %s.", o.Title(), check.Join(has))
-	p, made := notRolledOut(c, o, alreadyFixed), c.Revision(o) != facts.CurrentRevision
-	if noRollout := c.Revision(o) != facts.OutdatedRevision && !runsToCompletion(c); noRollout && in.metByNewDefault() {
+	p, made := planNotRolledOut(c, o, alreadyFixed), c.Revision(o) != facts.CurrentRevision
+	if noRollout := c.Revision(o) != facts.OutdatedRevision && !isEndedOrJobPod(c); noRollout && in.metByNewDefault() {
 		summary := fmt.Sprintf("Recreate the pod. The LimitRange's defaults have changed, so a new pod gets %s.", check.Join(has))
-		p, made = intent{pod: c, summary: summary, allReplicas: true}.unchanged(), true
+		p, made = intent{pod: c, summary: summary, allReplicas: true}.planRestart(), true
 		if p.short = "recreate the pod"; p.delivery == fromPodSpec {
 			p.delivery = fromTemplate
 		}
@@ -185,16 +189,18 @@ func (in intent) alreadyIn(o *facts.Workload, has []string) plan {
 	return p
 }
 
-// metByNewDefault reports whether an amount that the template already has comes from a default that is newer than the pod.
+// metByNewDefault reports whether a request or limit that the fix sets has a LimitRange default that changed after the pod was created.
 func (in intent) metByNewDefault() bool {
 	overlap := func(want, defaults corev1.ResourceList) bool {
 		return len(facts.Merged(want, defaults)) < len(want)+len(defaults)
 	}
-	defaults := in.newDefaults()
+	defaults := in.changedDefaults()
 	return overlap(in.want.Own.Limits, defaults.Limits) || overlap(in.want.Own.Requests, defaults.Requests)
 }
 
-func notRolledOut(c *facts.Pod, o *facts.Workload, alreadyFixed string) plan {
+// planNotRolledOut explains why a pod lacks a fix that its template has, and plans the next step, such as finishing the rollout.
+// alreadyFixed is the first sentence of the summary.
+func planNotRolledOut(c *facts.Pod, o *facts.Workload, alreadyFixed string) plan {
 	switch {
 	case o.Kind == "CronJob":
 		if next := followUpOf(c, o); len(next.steps) > 0 {
@@ -202,7 +208,7 @@ func notRolledOut(c *facts.Pod, o *facts.Workload, alreadyFixed string) plan {
 		}
 		return plan{summary: alreadyFixed + " Its next Job gets that.", short: "wait for the next Job", delivery: fromTemplate}
 	case c.Ended():
-		return leftOver(c, alreadyFixed)
+		return planDeleteOldPod(c, alreadyFixed)
 	case c.Revision(o) == facts.CurrentRevision:
 		return plan{summary: alreadyFixed + " The pod is of that revision, so an admission webhook or an in-place resize changed it: correct the value there.",
 			short: "check the webhook or resize",
@@ -212,26 +218,27 @@ func notRolledOut(c *facts.Pod, o *facts.Workload, alreadyFixed string) plan {
 	if len(next.steps) > 0 {
 		return plan{summary: check.Sentences(alreadyFixed, next.why), short: "finish the rollout", cautions: next.cautions, steps: next.steps, delivery: byRollout}
 	}
-	p := stalled(c, o)
+	p := planStalledRollout(c, o)
 	p.summary = check.Sentences(alreadyFixed, p.summary)
 	return p
 }
 
-// sameAsPod reports whether the pod's spec has the values already, so that only a new pod is wanted.
-func (in intent) sameAsPod() bool {
+// podHasValues reports whether the pod's spec has the values already, so that only a new pod is wanted.
+func (in intent) podHasValues() bool {
 	spec := in.pod.Object.Spec.DeepCopy()
-	applyTo(spec, in.want)
+	applyResources(spec, in.want)
 	onlyAmounts := in.want.Volume == "" && len(in.want.Env) == 0 && !in.want.OfProbes()
 	return onlyAmounts && equality.Semantic.DeepEqual(*spec, in.pod.Object.Spec)
 }
 
-func leftOver(c *facts.Pod, alreadyFixed string) plan {
+// planDeleteOldPod plans to delete a terminated pod from before the fix. alreadyFixed is the first sentence of the summary.
+func planDeleteOldPod(c *facts.Pod, alreadyFixed string) plan {
 	return plan{summary: alreadyFixed + " This pod is left over from before: delete it.", short: "delete the old pod",
 		cautions: report.Warn(report.CautionDataLoss, "Its logs are deleted with it."), steps: change.Delete(change.Pod(c.Object.Namespace, c.Object.Name))}
 }
 
-// newerReplica names the workload's newest pod if it is of another revision and has the fix that this terminated pod lacks.
-func (in intent) newerReplica() string {
+// fixedReplicaName names the workload's newest pod if it is of another revision and has the fix that this terminated pod lacks.
+func (in intent) fixedReplicaName() string {
 	c := in.pod
 	has := func(pod *corev1.Pod) bool {
 		r := facts.ResourcesIn(&pod.Spec, in.want.Container)
@@ -240,13 +247,14 @@ func (in intent) newerReplica() string {
 	if !c.Ended() || has(c.Object) {
 		return ""
 	}
-	if newest := c.NewestReplica(); revisionLabels(newest) != revisionLabels(c.Object) && has(newest) {
+	if newest := c.NewestReplica(); revisionHash(newest) != revisionHash(c.Object) && has(newest) {
 		return newest.Name
 	}
 	return ""
 }
 
-func revisionLabels(p *corev1.Pod) string {
+// revisionHash returns the pod's labels pod-template-hash and controller-revision-hash, concatenated.
+func revisionHash(p *corev1.Pod) string {
 	return p.Labels[appsv1.DefaultDeploymentUniqueLabelKey] + p.Labels[appsv1.ControllerRevisionHashLabelKey]
 }
 

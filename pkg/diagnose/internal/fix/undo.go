@@ -22,12 +22,14 @@ import (
 
 // Undoer computes the undo of fixes that are applied one after the other, starting from a snapshot.
 type Undoer struct {
-	store  stored
+	store  snapshotStore
 	ledger *change.Ledger
 }
 
 // NewUndoer returns an Undoer. A nil snapshot counts as empty.
-func NewUndoer(s *snapshot.Snapshot) Undoer { return Undoer{stored{s}, change.NewLedger(stored{s})} }
+func NewUndoer(s *snapshot.Snapshot) Undoer {
+	return Undoer{snapshotStore{s}, change.NewLedger(snapshotStore{s})}
+}
 
 // Undo returns how to revert a fix, nil if it changes nothing. It adds a caution for whatever cannot be reverted.
 func (u Undoer) Undo(steps change.Steps, cautions report.Cautions, settings ...report.Setting) (*report.Undo, report.Cautions) {
@@ -44,7 +46,7 @@ func (u Undoer) Undo(steps change.Steps, cautions report.Cautions, settings ...r
 	}
 	cautions = cautions.Warn(report.CautionNoUndo, strings.Join(undo.Unknown, " "))
 	back := u.store.withoutReplacedPods(steps, undo.Steps)
-	back, order := u.store.inOrder(steps, back)
+	back, order := u.store.orderUndo(steps, back)
 	out.Command, out.Edits, out.Condition = back.String(), back.Edits(), check.Sentences(append(undo.Conditions, order)...)
 	return out, cautions
 }
@@ -69,14 +71,14 @@ func manualUndo(steps change.Steps, settings []report.Setting) (text string) {
 	return text
 }
 
-// stored is the [change.Store] of a snapshot.
-type stored struct{ s *snapshot.Snapshot }
+// snapshotStore is the [change.Store] of a snapshot.
+type snapshotStore struct{ s *snapshot.Snapshot }
 
-// withoutReplacedPods drops the patches of pods that the rollout of the fix has deleted. Their template restores them.
-func (st stored) withoutReplacedPods(fix, undo change.Steps) change.Steps {
+// withoutReplacedPods removes from undo the patches of pods that the fix's rollout deletes. Restoring their template covers them.
+func (st snapshotStore) withoutReplacedPods(fix, undo change.Steps) change.Steps {
 	rolled := map[change.Object]bool{}
 	for _, e := range fix.Edits() {
-		if e.RollsOut() && restores(undo, e.Object) {
+		if e.RollsOut() && restoresWorkload(undo, e.Object) {
 			rolled[e.Object] = true
 		}
 	}
@@ -94,15 +96,15 @@ func (st stored) withoutReplacedPods(fix, undo change.Steps) change.Steps {
 	})
 }
 
-// restores reports whether an undo restores a workload. It does not if the fix left the template unchanged.
-func restores(undo change.Steps, o change.Object) bool {
+// restoresWorkload reports whether undo edits or rolls back workload o. It does not if the fix left the template unchanged.
+func restoresWorkload(undo change.Steps, o change.Object) bool {
 	return slices.ContainsFunc(undo, func(step change.Step) bool {
 		editsObject := len(step.Edits) > 0 && step.Edits[0].Object == o
 		return editsObject || change.Rollout("undo", o).Equal(change.Steps{step})
 	})
 }
 
-func (st stored) ObjectJSON(o change.Object) ([]byte, error) {
+func (st snapshotStore) ObjectJSON(o change.Object) ([]byte, error) {
 	switch {
 	case st.s == nil:
 		return nil, snapshot.ErrNoTarget
@@ -112,7 +114,7 @@ func (st stored) ObjectJSON(o change.Object) ([]byte, error) {
 	return st.s.ObjectJSON(o)
 }
 
-func (st stored) kubeletConfig(node string) ([]byte, error) {
+func (st snapshotStore) kubeletConfig(node string) ([]byte, error) {
 	files := st.s.Node(node)
 	data, _, err := (&facts.Node{Files: files, FS: files.Files()}).KubeletConfig() // NewNode would read all of its files
 	var served struct{ KubeletConfig json.RawMessage }
@@ -123,7 +125,7 @@ func (st stored) kubeletConfig(node string) ([]byte, error) {
 }
 
 // Exact reports whether a stored value is complete, judging by what the collector keeps. Saved files are treated like collected ones.
-func (st stored) Exact(o change.Object, path []string, value any) bool {
+func (st snapshotStore) Exact(o change.Object, path []string, value any) bool {
 	field, parent := path[len(path)-1], ""
 	if len(path) > 1 {
 		parent = path[len(path)-2]
@@ -140,25 +142,25 @@ func (st stored) Exact(o change.Object, path []string, value any) bool {
 		return allowlist.KeepsAnnotation(field)
 	case parent == "env" && field == "value": // of several options, some may be dropped or in another order
 		singleOption := isText && text != "" && !strings.ContainsAny(text, " ,")
-		return singleOption && !strings.Contains(text, program.Omitted) && unredacted(value)
+		return singleOption && !strings.Contains(text, program.Omitted) && isUnredacted(value)
 	case field == "command", field == "args", parent == "httpGet":
 		return false
 	case value == nil:
 		return field != "template"
 	}
-	return unredacted(map[string]any{field: value})
+	return isUnredacted(map[string]any{field: value})
 }
 
-// unredacted reports whether nothing in a value can have been masked or reduced.
-func unredacted(value any) bool {
+// isUnredacted reports whether nothing in a value can have been masked or reduced.
+func isUnredacted(value any) bool {
 	switch v := value.(type) {
 	case string:
 		return !strings.Contains(v, mask.Masked)
 	case []any:
-		return !slices.ContainsFunc(v, func(item any) bool { return !unredacted(item) })
+		return !slices.ContainsFunc(v, func(item any) bool { return !isUnredacted(item) })
 	case map[string]any:
 		for field, below := range v {
-			if allowlist.Reduces(field) || !unredacted(below) {
+			if allowlist.Reduces(field) || !isUnredacted(below) {
 				return false
 			}
 		}
@@ -166,14 +168,15 @@ func unredacted(value any) bool {
 	return true
 }
 
-// hasPodSpec is false for a workload of a cluster-wide list, whose template has only its metadata.
-func (st stored) hasPodSpec(o change.Object) bool {
+// hasPodSpec reports whether the pod spec of workload o was read, and is true for other kinds. In a cluster-wide list, a template has only
+// its metadata.
+func (st snapshotStore) hasPodSpec(o change.Object) bool {
 	_, isWorkload := workload.Selectable(o.Kind)
 	return !isWorkload || storedWorkload(st.s, o) != nil
 }
 
 // Refuses returns why ValidatePodResize would reject the inverse of a resize, or "".
-func (st stored) Refuses(edit, inverse change.Edit) string {
+func (st snapshotStore) Refuses(edit, inverse change.Edit) string {
 	if edit.Subresource != "resize" {
 		return ""
 	}

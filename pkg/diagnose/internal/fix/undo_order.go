@@ -9,19 +9,20 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
 )
 
-// inOrder moves the steps that would block a rollback to the end: a lower quota, a pause and a partition. condition explains that order.
-func (st stored) inOrder(fix, undo change.Steps) (ordered change.Steps, condition string) {
+// orderUndo moves the undo steps that would block a rollback to the end: a lower quota, a pause and a partition. Where possible, it adds a
+// wait for the rollback before them. condition explains that order.
+func (st snapshotStore) orderUndo(fix, undo change.Steps) (ordered change.Steps, condition string) {
 	var first, last change.Steps
 	var rolledBack []change.Object
 	for _, step := range undo {
-		if slices.ContainsFunc(step.Edits, stopsRollout) {
+		if slices.ContainsFunc(step.Edits, mayBlockRollout) {
 			last = append(last, step)
 			continue
 		}
 		first = append(first, step)
 	}
 	for _, e := range fix.Edits() {
-		if e.RollsOut() && restores(first, e.Object) && !slices.Contains(rolledBack, e.Object) {
+		if e.RollsOut() && restoresWorkload(first, e.Object) && !slices.Contains(rolledBack, e.Object) {
 			rolledBack = append(rolledBack, e.Object)
 		}
 	}
@@ -31,7 +32,7 @@ func (st stored) inOrder(fix, undo change.Steps) (ordered change.Steps, conditio
 	// kubectl cannot wait for a workload that replaces no pod by itself, nor for a change that is made in a source.
 	canWait := !first.HasManual() && last.Runnable() && !slices.ContainsFunc(rolledBack, func(o change.Object) bool {
 		w := storedWorkload(st.s, o)
-		return w != nil && (holdsUntilDeleted(w) != "" || (w.StatefulSet != nil && w.StatefulSet.Spec.UpdateStrategy.Type == appsv1.RecreateStatefulSetStrategyType))
+		return w != nil && (manualRolloutCause(w) != "" || (w.StatefulSet != nil && w.StatefulSet.Spec.UpdateStrategy.Type == appsv1.RecreateStatefulSetStrategyType))
 	})
 	if !canWait {
 		return first.Then(last), "Make the last change only after the pods have the old values again."
@@ -45,7 +46,8 @@ func (st stored) inOrder(fix, undo change.Steps) (ordered change.Steps, conditio
 	return first.Then(last), "What follows kubectl rollout status runs only once the rollback has finished."
 }
 
-func stopsRollout(e change.Edit) bool {
+// mayBlockRollout reports whether an edit changes a ResourceQuota, a Deployment's paused field or a StatefulSet's partition.
+func mayBlockRollout(e change.Edit) bool {
 	holds := (e.Kind == "Deployment" && e.Touches("paused")) || (e.Kind == "StatefulSet" && e.Touches("partition"))
 	return e.Kind == policy.QuotaKind || holds
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 )
 
-// changeOfMachine describes how to change a KubeVirt pod's resources. KubeVirt derives those of container compute from the guest,
+// kubeVirtAdvice describes how to change a KubeVirt pod's resources. KubeVirt derives those of container compute from the guest,
 // and those of the others from its own configuration. A running instance is immutable.
-func changeOfMachine(machine string, in change.Resources, summary string) string {
+func kubeVirtAdvice(machine string, in change.Resources, summary string) string {
 	if in.Container != "compute" {
 		return fmt.Sprintf("Set %s in supportContainerResources of the KubeVirt object, and restart machine %s. %s", in, machine, summary)
 	}

@@ -62,10 +62,10 @@ type listedVPA struct {
 	}
 }
 
-// targeting names the VerticalPodAutoscaler that applies to the workload's next pod, "" for none. As in the admission controller, that is
+// activeVPAName names the VerticalPodAutoscaler that applies to the workload's next pod, "" for none. As in the admission controller, that is
 // the oldest one that is not Off, and then the first by name. noted is the VPA that updated this pod, and counts unless the list rules it
 // out.
-func targeting(c *facts.Pod, noted string) string {
+func activeVPAName(c *facts.Pod, noted string) string {
 	const listName = "verticalpodautoscalers"
 	var list struct{ Items []listedVPA }
 	if c.Snap == nil {
@@ -97,10 +97,10 @@ func targeting(c *facts.Pod, noted string) string {
 	}).Metadata.Name
 }
 
-// vpaOf is nil if no VerticalPodAutoscaler is known to size the workload's next pod.
+// vpaOf returns the VerticalPodAutoscaler that sizes the container in the workload's next pod, or nil if none is known.
 func vpaOf(c *facts.Pod, container string) *vpa {
 	name, updates := workload.VPAUpdates(&c.Object.ObjectMeta)
-	name = targeting(c, name)
+	name = activeVPAName(c, name)
 	k, known := c.ContainerNamed(container)
 	if name == "" || !known || k.Init {
 		return nil
@@ -126,7 +126,7 @@ func readVPA(c *facts.Pod, name string) *vpa {
 		Metadata metav1.ObjectMeta
 		Spec     *vpaSpec
 	}
-	if data, err := (stored{c.Snap}).ObjectJSON(v.Object); err == nil && json.Unmarshal(data, &object) == nil && object.Spec != nil {
+	if data, err := (snapshotStore{c.Snap}).ObjectJSON(v.Object); err == nil && json.Unmarshal(data, &object) == nil && object.Spec != nil {
 		v.spec, v.meta = object.Spec, object.Metadata
 	}
 	return v
@@ -135,7 +135,7 @@ func readVPA(c *facts.Pod, name string) *vpa {
 // StopVPAEvictions completes a remedy that sets updateMode: Initial. It adds no edit unless the pod's VerticalPodAutoscaler was read.
 func StopVPAEvictions(c *facts.Pod, r check.Remedy) check.Remedy {
 	const mode = "Initial"
-	v := readVPA(c, targeting(c, ""))
+	v := readVPA(c, activeVPAName(c, ""))
 	switch {
 	case v.spec == nil:
 		return r
@@ -157,8 +157,9 @@ func (v *vpa) controls(name corev1.ResourceName) (request, limit bool) {
 	return request, request && v.policy.ControlledValues != "RequestsOnly"
 }
 
-// bounds names the policy fields to set so that the VPA chooses request. It may need both, because minAllowed must not exceed maxAllowed.
-func (v *vpa) bounds(name corev1.ResourceName, now, request resource.Quantity) []string {
+// boundsToSet returns which of "minAllowed" and "maxAllowed" to set so that the VPA chooses request. It may need both, because minAllowed
+// must not exceed maxAllowed.
+func (v *vpa) boundsToSet(name corev1.ResourceName, now, request resource.Quantity) []string {
 	moved, opposite, bound, direction := "minAllowed", "maxAllowed", v.policy.MaxAllowed, 1
 	if request.Cmp(now) < 0 {
 		moved, opposite, bound, direction = "maxAllowed", "minAllowed", v.policy.MinAllowed, -1
@@ -172,8 +173,9 @@ func (v *vpa) bounds(name corev1.ResourceName, now, request resource.Quantity) [
 	return []string{moved}
 }
 
-// edit sets bounds in a container's policy. A patch replaces the list, so it has the other entries too if they were read.
-func (v *vpa) edit(container string, bounds map[string]corev1.ResourceList) change.Steps {
+// patchBounds returns the patch that sets minAllowed or maxAllowed in a container's policy. It replaces the list of policies, so it has the
+// other entries too if they were read.
+func (v *vpa) patchBounds(container string, bounds map[string]corev1.ResourceList) change.Steps {
 	entry := map[string]any{}
 	maps.Copy(entry, v.policy.fields) // an entry of its own replaces that of "*"
 	entry["containerName"] = container
@@ -191,9 +193,9 @@ func (v *vpa) edit(container string, bounds map[string]corev1.ResourceList) chan
 	return change.MergePatch(v.Object, change.Field(list, "spec", "resourcePolicy", "containerPolicies"))
 }
 
-// autoscaled plans a change of values that a VerticalPodAutoscaler overwrites in every new pod. The VPA decides the request, and
+// planVPAChange plans a change of values that a VerticalPodAutoscaler overwrites in every new pod. The VPA decides the request, and
 // scales a limit that it controls with it. ok is false if all of the change belongs in the template.
-func (in intent) autoscaled(o *facts.Workload) (p plan, ok bool) {
+func (in intent) planVPAChange(o *facts.Workload) (p plan, ok bool) {
 	v, want := vpaOf(in.pod, in.want.Container), in.want.Own
 	if v == nil {
 		return p, false
@@ -212,7 +214,7 @@ func (in intent) autoscaled(o *facts.Workload) (p plan, ok bool) {
 		case limited && !wanted.Equal(limit), !setsRequest, request.IsZero(): // no request moves a limit that is the template's
 			continue
 		}
-		for _, field := range v.bounds(name, now, request) {
+		for _, field := range v.boundsToSet(name, now, request) {
 			bounds[field] = facts.Merged(bounds[field], corev1.ResourceList{name: request})
 			settings = append(settings, fmt.Sprintf("%s.%s: %s", field, name, &request))
 		}
@@ -223,8 +225,8 @@ func (in intent) autoscaled(o *facts.Workload) (p plan, ok bool) {
 	if len(settings) == 0 {
 		return p, false
 	}
-	p = plan{steps: v.edit(k.Name, bounds).Manual(), delivery: fromPodSpec, applies: applies, summary: fmt.Sprintf(
-		"%s To apply it, set %s for container %s in the containerPolicies of %s %s, which overrides the template, then recreate the pod.", in.summary, check.Join(settings), k.Name, vpaKind, check.Cut(v.Name, 80))}
+	p = plan{steps: v.patchBounds(k.Name, bounds).Manual(), delivery: fromPodSpec, applies: applies, summary: fmt.Sprintf(
+		"%s To apply it, set %s for container %s in the containerPolicies of %s %s, which overrides the template, then recreate the pod.", in.summary, check.Join(settings), k.Name, vpaKind, check.Truncate(v.Name, 80))}
 	if where := facts.ReadSources(in.pod.Snap).OriginOf(&v.meta, nil).Source(facts.KindAndName(vpaKind, v.Name)); where != "" {
 		p.summary, p.steps = fmt.Sprintf("%s Make this change in %s.", p.summary, where), p.steps.InSource()
 	}
@@ -241,12 +243,12 @@ func (in intent) autoscaled(o *facts.Workload) (p plan, ok bool) {
 	return p, true
 }
 
-// overriddenRequest names the VerticalPodAutoscaler that overwrites a request which the change writes into the template.
-func (in intent) overriddenRequest() (name string, ok bool) {
+// overridingVPA names the VerticalPodAutoscaler that overwrites a request which the change writes into the template.
+func (in intent) overridingVPA() (name string, ok bool) {
 	if v := vpaOf(in.pod, in.want.Container); v != nil {
 		for r := range in.want.Own.Requests {
 			if request, _ := v.controls(r); request {
-				return check.Cut(v.Name, 80), true
+				return check.Truncate(v.Name, 80), true
 			}
 		}
 	}

@@ -43,11 +43,12 @@ type proposal struct {
 	// lifts is the blocker, or with forNeed the need, that it was made for. Lower requests have a sizing instead.
 	lifts   scaledown.Cause
 	forNeed bool
-	sizing  *sizing
+	sizing  *rightsizing
 	// next is the fix to use in its place if it does not help.
 	next *proposal
 }
 
+// summary returns "target: action", which also identifies the proposal.
 func (f *proposal) summary() string { return f.target + ": " + f.action }
 
 // candidates turns the fixes in the table of blockers into proposals for one world, each once.
@@ -58,6 +59,7 @@ type candidates struct {
 	bySummary map[string]*proposal
 }
 
+// candidatesAt returns the builder of proposals for the cluster as it is in outcome o.
 func (s *search) candidatesAt(o *outcome) *candidates {
 	fixer := scaledown.NewFixer(&o.world.Overlay)
 	fixer.Sizes, fixer.Windows = map[string]int{}, s.Windows
@@ -70,8 +72,9 @@ func (s *search) candidatesAt(o *outcome) *candidates {
 	return &candidates{facts: s.facts, fixer: fixer, byBlock: map[scaledown.BlockID][]*proposal{}, bySummary: map[string]*proposal{}}
 }
 
-// of returns the proposals that lift a block, the most routine first. A block that ends by itself has none.
-func (c *candidates) of(b scaledown.Block, isNeed bool) []*proposal {
+// proposalsFor returns the proposals that remove a blocker, the most routine first, and caches them. A blocker that ends by itself has
+// none.
+func (c *candidates) proposalsFor(b scaledown.Block, isNeed bool) []*proposal {
 	if !b.Until.IsZero() || b.Blocker().Fixes == nil {
 		return nil
 	}
@@ -100,7 +103,8 @@ func (c *candidates) of(b scaledown.Block, isNeed bool) []*proposal {
 	return all
 }
 
-// proposalOf is nil for advice, and for an edit whose effect is not simulated or that the cluster's provider would revert.
+// proposalOf converts a fix option to a proposal and assigns its tier. It returns nil for advice without edits, and for an edit whose
+// effect is not simulated or that the cluster's provider would revert.
 func (c *candidates) proposalOf(option scaledown.FixOption) *proposal {
 	edits := option.Steps.Edits()
 	deletesPod := slices.ContainsFunc(edits, func(e change.Edit) bool { return e.Kind == "Pod" && e.Type == change.TypeDelete })
@@ -108,14 +112,14 @@ func (c *candidates) proposalOf(option scaledown.FixOption) *proposal {
 	if len(edits) == 0 || deletesPod || rejected || scaledown.EditsAddon(c.facts, option.Steps) {
 		return nil
 	}
-	r := scaledown.ToWriter(c.facts, option.Remedy)
+	r := scaledown.RedirectToSource(c.facts, option.Remedy)
 	f := &proposal{advice: r.Summary, risk: cmp.Or(r.Risk, report.Protection), cautions: r.Cautions,
 		target: cmp.Or(option.Target, edits[len(edits)-1].Object.String()), action: cmp.Or(option.Action, r.Short, strings.TrimSuffix(r.Summary, ".")),
 		steps: func(*world) change.Steps { return r.Steps }}
 	f.setting = f.risk.Rank() <= report.ClusterSetting.Rank() && scaledown.OnlySettings(c.facts, edits)
 	if option.Rebuild != nil {
 		f.steps = func(w *world) change.Steps {
-			return scaledown.ToWriter(c.facts, check.Remedy{Steps: option.Rebuild(&w.Overlay)}).Steps
+			return scaledown.RedirectToSource(c.facts, check.Remedy{Steps: option.Rebuild(&w.Overlay)}).Steps
 		}
 	}
 	if onlyPods := edits[len(edits)-1].Kind == "Pod"; onlyPods && len(edits) == 1 { // its siblings get fixes of their own
@@ -131,7 +135,8 @@ func (c *candidates) proposalOf(option scaledown.FixOption) *proposal {
 	return f
 }
 
-func appendNew(fixes []*proposal, more ...*proposal) []*proposal {
+// appendUnique appends the proposals whose target and action are not in fixes yet.
+func appendUnique(fixes []*proposal, more ...*proposal) []*proposal {
 	fixes = slices.Clip(fixes)
 	for _, f := range more {
 		if !slices.ContainsFunc(fixes, func(have *proposal) bool { return have.target == f.target && have.action == f.action }) {

@@ -43,8 +43,9 @@ type Workload struct {
 // maxReplicas bounds the pods that one file adds.
 const maxReplicas = 50_000
 
-// tryFiles makes the files the plan's only step.
-func (s *search) tryFiles(out *report.Plan) (*outcome, error) {
+// simulateFiles applies the manifests of -f to the simulated cluster, records them in out as the plan's only step, and returns the
+// resulting forecast.
+func (s *search) simulateFiles(out *report.Plan) (*outcome, error) {
 	w := s.start.world
 	applied := &report.PlanApplied{Unchecked: slices.Concat(s.Files.Unchecked, uncheckedOthers(s.facts.Snap, s.Files.Others))}
 	changes := []string{}
@@ -66,15 +67,15 @@ func (s *search) tryFiles(out *report.Plan) (*outcome, error) {
 	}
 	s.usage = readUsage(s.facts, s.Options)
 	s.hpas, s.hpasErr = facts.ReadHPAs(s.facts.Snap)
-	workloads, harms := s.scaledBy(s.Files)
+	workloads, harms := s.applyHPAs(s.Files)
 	var cautions report.Cautions
 	for i, l := range workloads {
-		if note, grows := s.followHPA(&l, applied); grows {
+		if note, grows := s.scaleByHPA(&l, applied); grows {
 			harms = append(harms, note)
 		} else {
 			cautions = cautions.Warn(report.CautionSideEffect, note)
 		}
-		harms = append(belowUsage(&s.usage, &l, s.workloads[workloadName(l.Ref)], s.podsOf[workloadName(l.Ref)], applied), harms...)
+		harms = append(belowUsageWarnings(&s.usage, &l, s.workloads[workloadName(l.Ref)], s.podsOf[workloadName(l.Ref)], applied), harms...)
 		exists, err := w.rollOut(l)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", workloadName(l.Ref), err)
@@ -96,9 +97,9 @@ func (s *search) tryFiles(out *report.Plan) (*outcome, error) {
 		*c = Change{files: s.Files, facts: s.facts, before: s.start.world, after: w}
 	}
 	old := s.start.world.Cluster.Pools
-	w.drift(old, compareClasses(s.facts.Snap, &w, old, s.Files.NodeClasses, applied), applied)
-	after := s.settle(w)
-	removed := after.removed()
+	w.markDrifted(old, compareClasses(s.facts.Snap, &w, old, s.Files.NodeClasses, applied), applied)
+	after := s.simulate(w)
+	removed := after.removedNodes()
 	for i, d := range applied.Drift {
 		applied.Drift[i].Remaining = len(slices.DeleteFunc(slices.Clone(d.Nodes), func(name string) bool { return removed[name] != nil }))
 	}
@@ -109,14 +110,14 @@ func (s *search) tryFiles(out *report.Plan) (*outcome, error) {
 	}
 	slices.Sort(applied.Pending)
 	risk := s.filesRisk(after)
-	if text := s.interruptions(after); text != "" {
+	if text := s.spotWarning(after); text != "" {
 		risk, harms = report.Interruptions, append(harms, text)
 	}
-	harms = append(harms, s.warnings(after)...)
+	harms = append(harms, s.fileWarnings(after)...)
 	for _, text := range harms {
 		cautions = cautions.Warn(report.CautionAvailability, text)
 	}
-	out.Steps, out.Applied = []report.PlanStep{completed(report.PlanStep{Changes: changes, Risk: risk, Warnings: cautions}, s.start, after)}, applied
+	out.Steps, out.Applied = []report.PlanStep{withSimulatedResult(report.PlanStep{Changes: changes, Risk: risk, Warnings: cautions}, s.start, after)}, applied
 	switch saving := s.saving(s.start, after); {
 	case saving <= -s.least || len(applied.Drift)+len(applied.MayDrift)+len(applied.Pending)+len(harms) > 0:
 		out.Severity = report.Warning
@@ -157,8 +158,8 @@ func (w *world) rollOut(l Workload) (exists bool, err error) {
 		if i < len(old) {
 			was = old[i]
 		}
-		pod := l.pod(i, was)
-		if touched = append(touched[:min(len(touched), 1)], pod); was != nil && was.Spec.NodeName != "" && needsNoMore(pod, was) {
+		pod := l.newPod(i, was)
+		if touched = append(touched[:min(len(touched), 1)], pod); was != nil && was.Spec.NodeName != "" && fitsOldNode(pod, was) {
 			pod.Spec.NodeName, stays[was] = was.Spec.NodeName, pod
 		} else {
 			w.Known.Pending = append(w.Known.Pending, pod)
@@ -180,8 +181,9 @@ func (w *world) rollOut(l Workload) (exists bool, err error) {
 	return len(old) > 0, nil
 }
 
-// pod is a healthy replica. It keeps the name, labels, volumes and priority of the one that it replaces, if any.
-func (l *Workload) pod(i int, was *corev1.Pod) *corev1.Pod {
+// newPod builds the i-th replica from the template, as a running pod. It keeps the name, labels, volumes and priority of the pod that it
+// replaces, if any.
+func (l *Workload) newPod(i int, was *corev1.Pod) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: l.Namespace, Name: fmt.Sprintf("%s-%d", l.Name, i), Labels: map[string]string{}, Annotations: l.Template.Annotations,
 		OwnerReferences: []metav1.OwnerReference{{APIVersion: l.Kind.APIVersion(), Kind: l.Kind.Kind, Name: l.Name, Controller: new(true)}}},
 		Spec: *l.Template.Spec.DeepCopy(), Status: corev1.PodStatus{Phase: corev1.PodRunning}}
@@ -204,8 +206,9 @@ func (l *Workload) pod(i int, was *corev1.Pod) *corev1.Pod {
 	return pod
 }
 
-// needsNoMore reports whether the node of the old pod takes the new one.
-func needsNoMore(pod, was *corev1.Pod) bool {
+// fitsOldNode reports whether pod can run on the node of the pod that it replaces: it requests no more, loses no toleration and adds no
+// scheduling constraint.
+func fitsOldNode(pod, was *corev1.Pod) bool {
 	before := podresource.PodRequests(was, podresource.PodResourcesOptions{})
 	for name, q := range podresource.PodRequests(pod, podresource.PodResourcesOptions{}) {
 		if q.Cmp(before[name]) > 0 {

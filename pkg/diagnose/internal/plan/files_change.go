@@ -22,14 +22,14 @@ type Change struct {
 	before, after world
 }
 
-// Observed returns a copy of the files, and the Change that [Make] fills in when it applies them.
-func Observed(files *Files) (*Files, *Change) {
+// TrackChange returns a copy of the files, and the Change that [Make] fills in when it applies them.
+func TrackChange(files *Files) (*Files, *Change) {
 	observed := *files
 	observed.change = &Change{}
 	return &observed, observed.change
 }
 
-// Clusters are the whole cluster, before any autoscaler has reacted.
+// Clusters returns the whole cluster before and after the files are applied. No autoscaler has reacted yet.
 func (c *Change) Clusters() (before, after *scaledown.Cluster) {
 	return c.facts, c.facts.With(c.after.Overlay)
 }
@@ -40,18 +40,18 @@ type Template struct {
 	Before, After *corev1.Pod
 }
 
-// Templates are those of the files.
+// Templates returns a sample pod before and after the change for each object in the files that has a pod template.
 func (c *Change) Templates() (out []Template) {
-	running, stored := c.before.samples(), facts.ReadWorkloads(c.facts.Snap)
+	running, stored := c.before.samplePods(), facts.ReadWorkloads(c.facts.Snap)
 	specs := map[string]*corev1.PodSpec{}
 	for _, w := range stored {
 		specs[w.String()] = w.Spec
 	}
 	add := func(l Workload, was *corev1.PodSpec) {
-		t := Template{Of: report.Subject{Kind: l.Kind.Kind, Namespace: l.Namespace, Name: l.Name}, After: l.pod(0, nil)}
+		t := Template{Of: report.Subject{Kind: l.Kind.Kind, Namespace: l.Namespace, Name: l.Name}, After: l.newPod(0, nil)}
 		if was != nil {
 			l.Template.Spec = *was
-			t.Before = l.pod(0, nil)
+			t.Before = l.newPod(0, nil)
 		}
 		out = append(out, t)
 	}
@@ -88,7 +88,7 @@ func (c *Change) Probes(yield func(Probe) bool) {
 	type pair struct{ before, after *corev1.Pod }
 	var rounds []map[string]pair
 	used := map[string]int{}
-	before, after, hosts := c.before.samples(), c.after.samples(), c.before.autoscaled()
+	before, after, hosts := c.before.samplePods(), c.after.samplePods(), c.before.autoscaledNodes()
 	for _, l := range c.files.Workloads {
 		if pod := after[workloadName(l.Ref)]; pod != nil {
 			withVolumes := *pod // the simulation keeps those of the old pod
@@ -98,9 +98,9 @@ func (c *Change) Probes(yield func(Probe) bool) {
 	for _, owner := range slices.Sorted(maps.Keys(after)) {
 		p := pair{before[owner], after[owner]}
 		if p.before == nil {
-			p.before = unprotected(p.after)
+			p.before = unprotectedCopy(p.after)
 		}
-		if c.before.protection(p.before) == c.after.protection(p.after) {
+		if c.before.protectionKey(p.before) == c.after.protectionKey(p.after) {
 			continue
 		}
 		if host := hostFor(p.after, hosts, used); host != "" {
@@ -116,20 +116,22 @@ func (c *Change) Probes(yield func(Probe) bool) {
 		for host, p := range round {
 			olds[host], news[host], probe.Workloads[host] = p.before, p.after, subjectOf(p.after)
 		}
-		probe.Before, probe.After = c.facts.With(c.before.alone(olds)), c.facts.With(c.after.alone(news))
+		probe.Before, probe.After = c.facts.With(c.before.withOnlyPods(olds)), c.facts.With(c.after.withOnlyPods(news))
 		if !yield(probe) {
 			return
 		}
 	}
 }
 
-// unprotected stands for a new workload before the change. The rules then find on both sides that its controller does not exist yet.
-func unprotected(pod *corev1.Pod) *corev1.Pod {
+// unprotectedCopy returns a copy of the pod without labels, annotations and volumes. It represents a new workload before the change, so
+// that the rules report its missing controller on both sides.
+func unprotectedCopy(pod *corev1.Pod) *corev1.Pod {
 	plain := *pod
 	plain.Labels, plain.Annotations, plain.Spec.Volumes = nil, nil, nil
 	return &plain
 }
 
+// subjectOf returns the pod's workload as the subject of a report, or the pod itself if it has none.
 func subjectOf(pod *corev1.Pod) report.Subject {
 	if ref, owned := workload.Of(&pod.ObjectMeta); owned {
 		return report.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}
@@ -137,9 +139,9 @@ func subjectOf(pod *corev1.Pod) report.Subject {
 	return report.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}
 }
 
-// samples are one pod of each workload, if possible on a node that an autoscaler may remove.
-func (w *world) samples() map[string]*corev1.Pod {
-	out, hosts := map[string]*corev1.Pod{}, w.autoscaled()
+// samplePods returns one pod for each workload name, if possible from a node that an autoscaler may remove.
+func (w *world) samplePods() map[string]*corev1.Pod {
+	out, hosts := map[string]*corev1.Pod{}, w.autoscaledNodes()
 	for pod := range w.Pods {
 		owner := scaledown.WorkloadName(pod)
 		if known := out[owner]; known == nil || (hosts[known.Spec.NodeName] == nil && hosts[pod.Spec.NodeName] != nil) {
@@ -149,8 +151,8 @@ func (w *world) samples() map[string]*corev1.Pod {
 	return out
 }
 
-// autoscaled are the nodes of NodePools and node groups that are in service, by name.
-func (w *world) autoscaled() map[string]*disruption.Node {
+// autoscaledNodes returns the nodes of NodePools and node groups that are not being deleted, by name.
+func (w *world) autoscaledNodes() map[string]*disruption.Node {
 	inGroup := map[string]bool{}
 	for _, g := range w.Known.Groups {
 		for _, name := range g.Nodes {
@@ -166,8 +168,9 @@ func (w *world) autoscaled() map[string]*disruption.Node {
 	return out
 }
 
-// protection is all of a pod that the rules of blockers read.
-func (w *world) protection(pod *corev1.Pod) string {
+// protectionKey encodes what can protect a pod from eviction (PodDisruptionBudgets, local volumes and autoscaler annotations) as a string
+// for comparison.
+func (w *world) protectionKey(pod *corev1.Pod) string {
 	var parts []string
 	for _, pdb := range w.Cluster.PDBs.Matching(pod) {
 		parts = append(parts, fmt.Sprint("PDB ", pdb.Name, pdb.Status.DisruptionsAllowed > 0, pdb.Status.DesiredHealthy < pdb.Status.ExpectedPods))
@@ -181,7 +184,8 @@ func (w *world) protection(pod *corev1.Pod) string {
 	return fmt.Sprint(parts, autoscalerAnnotations(pod.Annotations))
 }
 
-// hostFor is the pod's node, or for a new pod the least used one that its node selector allows. It is "" if that is not autoscaled.
+// hostFor returns the name of the pod's node, or "" if that is not in hosts. For an unscheduled pod it returns the least used host,
+// preferring those that match its node selector.
 func hostFor(pod *corev1.Pod, hosts map[string]*disruption.Node, used map[string]int) (host string) {
 	if pod.Spec.NodeName != "" {
 		if hosts[pod.Spec.NodeName] == nil {
@@ -200,8 +204,8 @@ func hostFor(pod *corev1.Pod, hosts map[string]*disruption.Node, used map[string
 	return host
 }
 
-// alone gives each named node only its pod.
-func (w world) alone(pods map[string]*corev1.Pod) scaledown.Overlay {
+// withOnlyPods returns an overlay without pending pods, in which each node named in pods runs only the pod given for it.
+func (w world) withOnlyPods(pods map[string]*corev1.Pod) scaledown.Overlay {
 	w.Known.Pending = nil
 	w.MapNodes(func(n *disruption.Node) *disruption.Node {
 		pod, isHost := pods[n.Name()]

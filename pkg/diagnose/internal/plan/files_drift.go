@@ -17,13 +17,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// drifting collects the nodes of one NodePool that drift, and the fields that cause it.
-type drifting struct {
+// driftedNodes collects the nodes of one NodePool that drift, and the fields that cause it.
+type driftedNodes struct {
 	nodes               []*disruption.Node
 	fields, classFields []string
 }
 
-func (d *drifting) add(n *disruption.Node, fields, classFields []string) {
+func (d *driftedNodes) add(n *disruption.Node, fields, classFields []string) {
 	d.nodes, d.fields, d.classFields = append(d.nodes, n), union(d.fields, fields), union(d.classFields, classFields)
 }
 
@@ -33,8 +33,9 @@ func union(a, b []string) []string {
 	return slices.Compact(all)
 }
 
-// drift marks the nodes that the new NodePools and NodeClasses drift. old are the NodePools of the cluster.
-func (w *world) drift(old map[string]*karpenter.NodePool, classes map[karpenter.NodeClassRef]nodeclass.Difference, applied *report.PlanApplied) {
+// markDrifted sets the Drifted condition on the nodes that the changed NodePools and NodeClasses drift, and records certain and possible
+// drift in applied. old are the NodePools before the change.
+func (w *world) markDrifted(old map[string]*karpenter.NodePool, classes map[karpenter.NodeClassRef]nodeclass.Difference, applied *report.PlanApplied) {
 	members := map[string][]*disruption.Node{}
 	for _, n := range w.Cluster.Nodes {
 		if name, _ := n.NodePool(); n.Managed() && !n.MarkedForDeletion() && old[name] != nil {
@@ -44,7 +45,7 @@ func (w *world) drift(old map[string]*karpenter.NodePool, classes map[karpenter.
 	marked := map[*disruption.Node]bool{}
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		pool := w.Cluster.Pools[name]
-		certain, possible := driftOf(old[name], pool, classes[classOf(pool)], members[name])
+		certain, possible := driftOf(old[name], pool, classes[nodeClassRefOf(pool)], members[name])
 		if len(certain.nodes) > 0 {
 			applied.Drift = append(applied.Drift, w.describeDrift(pool, certain, len(members[name])))
 		}
@@ -67,15 +68,16 @@ func (w *world) drift(old map[string]*karpenter.NodePool, classes map[karpenter.
 	})
 }
 
-// classOf has no group, which the kind implies.
-func classOf(pool *karpenter.NodePool) karpenter.NodeClassRef {
+// nodeClassRefOf returns the kind and name of the pool's NodeClass. It omits the API group, which the kind implies.
+func nodeClassRefOf(pool *karpenter.NodePool) karpenter.NodeClassRef {
 	ref := pool.Spec.Template.Spec.NodeClassRef
 	return karpenter.NodeClassRef{Kind: ref.Kind, Name: ref.Name}
 }
 
-// driftOf leaves out the nodes that have drifted already.
-func driftOf(old, pool *karpenter.NodePool, class nodeclass.Difference, nodes []*disruption.Node) (certain, possible drifting) {
-	hashed := hashedChanges(&old.Spec.Template, &pool.Spec.Template)
+// driftOf returns the nodes that certainly or possibly drift when a NodePool or its NodeClass changes. It skips nodes that have drifted
+// already.
+func driftOf(old, pool *karpenter.NodePool, class nodeclass.Difference, nodes []*disruption.Node) (certain, possible driftedNodes) {
+	hashed := changedHashFields(&old.Spec.Template, &pool.Spec.Template)
 	for _, n := range nodes {
 		causes := slices.Clone(hashed)
 		before := disruption.Unsatisfied(n.Labels(), old.Spec.Template.Spec.Requirements)
@@ -98,10 +100,11 @@ func driftOf(old, pool *karpenter.NodePool, class nodeclass.Difference, nodes []
 	return certain, possible
 }
 
-// describeDrift adds the pace that the budgets allow a pool of total nodes, and what moves or holds the drift up.
-func (w *world) describeDrift(pool *karpenter.NodePool, d drifting, total int) report.PlanDrift {
+// describeDrift summarizes the drift in a pool of total nodes: which workloads move, what blocks the replacement, and the pace that the
+// disruption budgets allow.
+func (w *world) describeDrift(pool *karpenter.NodePool, d driftedNodes, total int) report.PlanDrift {
 	out := report.PlanDrift{NodePool: pool.Name, Fields: d.fields, NodeClassFields: d.classFields}
-	if ref := classOf(pool); len(d.classFields) > 0 {
+	if ref := nodeClassRefOf(pool); len(d.classFields) > 0 {
 		out.NodeClass = ref.Kind + " " + ref.Name
 	}
 	moves, holds := map[string]bool{}, map[string]bool{}
@@ -122,7 +125,7 @@ func (w *world) describeDrift(pool *karpenter.NodePool, d drifting, total int) r
 		}
 	}
 	out.Moves, out.HeldBy = slices.Sorted(maps.Keys(moves)), slices.Sorted(maps.Keys(holds))
-	if at, allowed := scaledown.Opens(pool, karpenter.Drifted, total, w.Known.Now); allowed > 0 {
+	if at, allowed := scaledown.NextAllowedDisruption(pool, karpenter.Drifted, total, w.Known.Now); allowed > 0 {
 		out.Starts, out.AtOnce = metav1.NewTime(at), min(allowed, len(d.nodes))
 		out.Batches = (len(d.nodes) + out.AtOnce - 1) / out.AtOnce
 	}
@@ -148,9 +151,9 @@ func (w *world) driftBlockers(n *disruption.Node) (names []string) {
 	return names
 }
 
-// hashedChanges are the fields that differ of those in the NodePool's hash, which drift every node (pkg/apis/v1/nodepool.go:Hash).
-// The hash tells an empty list or map from an absent one, and ignores order.
-func hashedChanges(a, b *karpenter.NodeClaimTemplate) (fields []string) {
+// changedHashFields returns the changed template fields that are part of the NodePool's hash, and so drift every node
+// (pkg/apis/v1/nodepool.go:Hash). The hash distinguishes an empty list or map from an absent one, and ignores order.
+func changedHashFields(a, b *karpenter.NodeClaimTemplate) (fields []string) {
 	same := equality.Semantic.DeepEqual
 	sameTaints := func(a, b []corev1.Taint) bool {
 		return (a == nil) == (b == nil) && same(sortedTaints(a), sortedTaints(b))
@@ -158,7 +161,7 @@ func hashedChanges(a, b *karpenter.NodeClaimTemplate) (fields []string) {
 	sameMap := func(a, b map[string]string) bool { return (a == nil) == (b == nil) && maps.Equal(a, b) }
 	for field, equal := range map[string]bool{
 		"metadata.labels":             sameMap(a.Metadata.Labels, b.Metadata.Labels),
-		"metadata.annotations":        sameMap(asCollected(a.Metadata.Annotations), asCollected(b.Metadata.Annotations)),
+		"metadata.annotations":        sameMap(hashAnnotations(a.Metadata.Annotations), hashAnnotations(b.Metadata.Annotations)),
 		"spec.taints":                 sameTaints(a.Spec.Taints, b.Spec.Taints),
 		"spec.startupTaints":          sameTaints(a.Spec.StartupTaints, b.Spec.StartupTaints),
 		"spec.nodeClassRef":           a.Spec.NodeClassRef == b.Spec.NodeClassRef,
@@ -177,7 +180,8 @@ func sortedTaints(taints []corev1.Taint) []corev1.Taint {
 	return slices.SortedFunc(slices.Values(taints), func(a, b corev1.Taint) int { return cmp.Compare(a.ToString(), b.ToString()) })
 }
 
-func asCollected(annotations map[string]string) map[string]string {
+// hashAnnotations returns a copy of the annotations with the values hashed as in a snapshot, so that the two can be compared.
+func hashAnnotations(annotations map[string]string) map[string]string {
 	out := maps.Clone(annotations)
 	for key, value := range out {
 		out[key] = allowlist.HashedAnnotation(key, value)

@@ -27,12 +27,13 @@ type Object struct {
 	JSON []byte
 }
 
-// compareClasses compares each NodeClass of the files that keeps nodes with the cluster's. old are the NodePools of the cluster.
+// compareClasses returns how each NodeClass of the files that nodes use differs from the cluster's, and records incomplete comparisons in
+// applied. old are the NodePools before the change.
 func compareClasses(s *snapshot.Snapshot, w *world, old map[string]*karpenter.NodePool, classes []Object, applied *report.PlanApplied) map[karpenter.NodeClassRef]nodeclass.Difference {
 	used := map[karpenter.NodeClassRef]bool{}
 	for _, n := range w.Cluster.Nodes {
-		if name, _ := n.NodePool(); n.Managed() && old[name] != nil && classOf(old[name]) == classOf(w.Cluster.Pools[name]) {
-			used[classOf(w.Cluster.Pools[name])] = true
+		if name, _ := n.NodePool(); n.Managed() && old[name] != nil && nodeClassRefOf(old[name]) == nodeClassRefOf(w.Cluster.Pools[name]) {
+			used[nodeClassRefOf(w.Cluster.Pools[name])] = true
 		}
 	}
 	stored := map[*nodeclass.Provider]func() (map[string]*nodeclass.Class, error){}
@@ -59,7 +60,7 @@ func compareClasses(s *snapshot.Snapshot, w *world, old map[string]*karpenter.No
 	return differences
 }
 
-// compareClass says why the difference is not complete, if so.
+// compareClass returns how a NodeClass from a file differs from the stored one. why is set if the comparison failed or is incomplete.
 func compareClass(stored func() (map[string]*nodeclass.Class, error), class Object) (d nodeclass.Difference, why string) {
 	provider := nodeclass.Of(class.Kind)
 	if provider == nil {
@@ -83,12 +84,13 @@ func compareClass(stored func() (map[string]*nodeclass.Class, error), class Obje
 	return d, ""
 }
 
-// uncheckedOthers are the objects that differ from the cluster's in what concerns nodes, or that cannot be compared.
+// uncheckedOthers returns an entry for each object of a kind that is not simulated, unless its scheduling-related fields equal those in the
+// cluster.
 func uncheckedOthers(s *snapshot.Snapshot, objects []Object) (out []report.PlanUnchecked) {
 	for _, o := range objects {
 		why := "this kind is not simulated, and it is new or was not read"
 		if stored, err := s.ObjectJSON(o.Object); err == nil {
-			if equality.Semantic.DeepEqual(footprint(stored), footprint(o.JSON)) {
+			if equality.Semantic.DeepEqual(schedulingFields(stored), schedulingFields(o.JSON)) {
 				continue
 			}
 			why = "it has changed, and this kind is not simulated"
@@ -98,18 +100,18 @@ func uncheckedOthers(s *snapshot.Snapshot, objects []Object) (out []report.PlanU
 	return out
 }
 
-// templated is any object that has a pod template.
-type templated struct {
+// objectWithTemplate is any object that has a pod template.
+type objectWithTemplate struct {
 	Spec struct {
 		Parallelism *int32
 		Template    *corev1.PodTemplateSpec
-		JobTemplate *templated
+		JobTemplate *objectWithTemplate
 	}
 }
 
-// templateOf is nil for an object without one. parallelism is that of a Job.
+// templateOf decodes the pod template of a JSON object, or returns nil if it has none. parallelism is that of a Job, and defaults to 1.
 func templateOf(object []byte) (template *corev1.PodTemplateSpec, parallelism int32) {
-	t := &templated{}
+	t := &objectWithTemplate{}
 	if json.Unmarshal(object, t) != nil {
 		return nil, 0
 	}
@@ -119,13 +121,14 @@ func templateOf(object []byte) (template *corev1.PodTemplateSpec, parallelism in
 	return t.Spec.Template, 1
 }
 
-// footprint is what an object means to nodes: the resources and constraints of its pods, or else its whole spec.
-func footprint(object []byte) any {
+// schedulingFields extracts, for comparison, the resources and scheduling constraints of a JSON object's pods, or its whole spec if it has
+// no pod template.
+func schedulingFields(object []byte) any {
 	template, parallelism := templateOf(object)
 	if template == nil {
 		var whole struct{ Spec any }
 		_ = json.Unmarshal(object, &whole) // it has been parsed before
-		return withAmounts(whole.Spec)
+		return parseQuantities(whole.Spec)
 	}
 	spec := &template.Spec
 	resources := map[string]corev1.ResourceRequirements{}
@@ -136,16 +139,16 @@ func footprint(object []byte) any {
 		spec.PriorityClassName, spec.RuntimeClassName, spec.ResourceClaims, autoscalerAnnotations(template.Annotations)}
 }
 
-// withAmounts gives quantities one spelling.
-func withAmounts(value any) any {
+// parseQuantities replaces in place each quantity in a decoded JSON value with a resource.Quantity, so that "1" and "1000m" compare equal.
+func parseQuantities(value any) any {
 	switch value := value.(type) {
 	case []any:
 		for i := range value {
-			value[i] = withAmounts(value[i])
+			value[i] = parseQuantities(value[i])
 		}
 	case map[string]any:
 		for key := range value {
-			value[key] = withAmounts(value[key])
+			value[key] = parseQuantities(value[key])
 		}
 	case string, float64:
 		const longest = 32

@@ -14,8 +14,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// scaledBy are the workloads of the files, and with their present template those of which the files have only the HPA.
-func (s *search) scaledBy(files *Files) (all []Workload, unknown []string) {
+// applyHPAs stores the HPAs of the files, and returns the files' workloads plus the existing workloads that those HPAs target. unknown has
+// a warning for each HPA that cannot be simulated.
+func (s *search) applyHPAs(files *Files) (all []Workload, unknown []string) {
 	all = slices.Clone(files.Workloads)
 	for i := range files.HPAs {
 		hpa := &files.HPAs[i]
@@ -37,11 +38,12 @@ func (s *search) scaledBy(files *Files) (all []Workload, unknown []string) {
 	return all, unknown
 }
 
-// followHPA gives a workload the replicas at which its HPA settles. grows is set if the HPA adds some, or may.
-func (s *search) followHPA(l *Workload, applied *report.PlanApplied) (note string, grows bool) {
+// scaleByHPA sets the workload's replicas to the number at which its HPA settles, records that in applied, and returns a note about it.
+// grows is true if the HPA adds replicas, or may.
+func (s *search) scaleByHPA(l *Workload, applied *report.PlanApplied) (note string, grows bool) {
 	name := workloadName(l.Ref)
 	pods := slices.DeleteFunc(slices.Clone(s.podsOf[name]), func(pod *corev1.Pod) bool { return pod.DeletionTimestamp != nil })
-	hpa, pod := s.hpas.Of(facts.ObjectOf(l.Ref)), s.withInjected(l, pods)
+	hpa, pod := s.hpas.Of(facts.ObjectOf(l.Ref)), s.podWithInjectedContainers(l, pods)
 	resized := len(pods) > 0 && !sameRequests(pods[0], pod)
 	if hpa == nil {
 		if s.hpasErr != nil && resized {
@@ -57,7 +59,7 @@ func (s *search) followHPA(l *Workload, applied *report.PlanApplied) (note strin
 	if unchanged := from == len(pods) && !resized && !edited; from < 0 || unchanged {
 		return "", false
 	}
-	f := hpa.Settle(pod, from, loadOf(pods, s.usage.sampled))
+	f := hpa.Settle(pod, from, loadOf(pods, s.usage.sampledUsage))
 	l.Replicas = new(int32(f.Replicas))
 	replicas := report.PlanReplicas{Workload: name, HPA: hpa.Name, Now: len(pods)}
 	if !f.Unknown {
@@ -93,13 +95,14 @@ func describeForecast(hpa *facts.HPA, f facts.Forecast, name string, now int) st
 	return text
 }
 
-// withInjected is a new pod of the workload, with the containers that admission added to the present ones. An HPA counts them too.
-func (s *search) withInjected(l *Workload, pods []*corev1.Pod) *corev1.Pod {
-	pod, was := l.pod(0, nil), s.workloads[workloadName(l.Ref)]
+// podWithInjectedContainers returns a new pod of the workload, with the containers that admission added to its current pods. An HPA counts
+// them too.
+func (s *search) podWithInjectedContainers(l *Workload, pods []*corev1.Pod) *corev1.Pod {
+	pod, was := l.newPod(0, nil), s.workloads[workloadName(l.Ref)]
 	if was == nil || len(pods) == 0 || len(was.Template.Spec.Containers) == 0 {
 		return pod
 	}
-	own := slices.Concat(running(pod), running(&corev1.Pod{Spec: was.Template.Spec}))
+	own := slices.Concat(longRunningContainers(pod), longRunningContainers(&corev1.Pod{Spec: was.Template.Spec}))
 	for _, c := range facts.ContainersOf(pods[0]) {
 		switch {
 		case slices.Contains(own, c.Name):

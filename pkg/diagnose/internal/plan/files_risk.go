@@ -19,15 +19,15 @@ const spot = "spot"
 func (s *search) filesRisk(after *outcome) report.Risk {
 	risk := report.PodsMove
 	for i := range s.Files.Workloads {
-		risk = higher(risk, s.rolloutRisk(&s.Files.Workloads[i]))
+		risk = higherRisk(risk, s.rolloutRisk(&s.Files.Workloads[i]))
 	}
 	for _, pdb := range s.Files.PDBs {
 		was, now := s.start.world.PDB(pdb.Namespace, pdb.Name), after.world.PDB(pdb.Namespace, pdb.Name)
 		if was == nil || now.Status.DisruptionsAllowed <= was.Status.DisruptionsAllowed {
 			continue
 		}
-		if risk = higher(risk, report.WeakerPDB); now.Status.DesiredHealthy == 0 {
-			risk = higher(risk, report.Downtime)
+		if risk = higherRisk(risk, report.WeakerPDB); now.Status.DesiredHealthy == 0 {
+			risk = higherRisk(risk, report.Downtime)
 		}
 	}
 	return risk
@@ -38,7 +38,7 @@ func (s *search) rolloutRisk(l *Workload) report.Risk {
 	if len(pods) == 0 {
 		return report.PodsMove
 	}
-	pod := s.withInjected(l, pods)
+	pod := s.podWithInjectedContainers(l, pods)
 	before, after := amountsOf(podresource.PodRequests(pods[0], podresource.PodResourcesOptions{})), amountsOf(podresource.PodRequests(pod, podresource.PodResourcesOptions{}))
 	switch {
 	case of != nil && of.Template.Annotations[karpenter.DoNotDisruptAnnotation] != "" && pod.Annotations[karpenter.DoNotDisruptAnnotation] == "":
@@ -51,15 +51,15 @@ func (s *search) rolloutRisk(l *Workload) report.Risk {
 	return report.PodsMove
 }
 
-func higher(a, b report.Risk) report.Risk {
+func higherRisk(a, b report.Risk) report.Risk {
 	if b.Rank() > a.Rank() {
 		return b
 	}
 	return a
 }
 
-// interruptions warns of the NodePools and workloads that the files allow on spot nodes. It is "" without any.
-func (s *search) interruptions(after *outcome) string {
+// spotWarning returns a warning that names the NodePools and workloads that the files newly allow on spot nodes, or "" if there are none.
+func (s *search) spotWarning(after *outcome) string {
 	names := map[string]bool{}
 	for i := range s.Files.NodePools {
 		pool := &s.Files.NodePools[i]

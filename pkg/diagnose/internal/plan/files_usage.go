@@ -13,19 +13,19 @@ import (
 // nearLimit is the share of a limit from which memory-near-limit would be reported after the change.
 const nearLimit = 0.9
 
-// belowUsage warns of each limit and memory request that the files lower below what a replica uses. A lower memory limit without a
-// measurement is not checked.
-func belowUsage(u *usage, l *Workload, stored *facts.Workload, pods []*corev1.Pod, applied *report.PlanApplied) (out []string) {
+// belowUsageWarnings returns a warning for each limit and memory request that the files lower below a replica's usage, or for a memory
+// limit close to it. A lower memory limit without a measurement is recorded in applied as unchecked.
+func belowUsageWarnings(u *usage, l *Workload, stored *facts.Workload, pods []*corev1.Pod, applied *report.PlanApplied) (out []string) {
 	if len(pods) == 0 || (l.Replicas != nil && *l.Replicas == 0) {
 		return nil
 	}
-	most := (&demand{peaks: u.peaks(pods[0])}).most(u)
-	next, old := l.pod(0, nil), pods[0]
+	most := (&demand{peaks: u.peaks(pods[0])}).highestUsageFunc(u)
+	next, old := l.newPod(0, nil), pods[0]
 	if stored != nil && stored.Spec != nil { // a VerticalPodAutoscaler may have given the pods more than their template
-		old = (&Workload{Template: corev1.PodTemplateSpec{Spec: *stored.Spec}}).pod(0, nil)
+		old = (&Workload{Template: corev1.PodTemplateSpec{Spec: *stored.Spec}}).newPod(0, nil)
 	}
-	for _, name := range running(next) {
-		c, was := anyContainer(next, name), anyContainer(old, name)
+	for _, name := range longRunningContainers(next) {
+		c, was := containerOrInitNamed(next, name), containerOrInitNamed(old, name)
 		if was == nil {
 			continue
 		}
@@ -62,8 +62,8 @@ func belowUsage(u *usage, l *Workload, stored *facts.Workload, pods []*corev1.Po
 	return out
 }
 
-// anyContainer also finds sidecars. It is nil if the pod has none of the name.
-func anyContainer(pod *corev1.Pod, name string) *corev1.Container {
+// containerOrInitNamed returns the pod's container, sidecar or init container with the name, or nil.
+func containerOrInitNamed(pod *corev1.Pod, name string) *corev1.Container {
 	all := slices.Concat(pod.Spec.Containers, pod.Spec.InitContainers)
 	if i := slices.IndexFunc(all, func(c corev1.Container) bool { return c.Name == name }); i >= 0 {
 		return &all[i]
@@ -71,7 +71,7 @@ func anyContainer(pod *corev1.Pod, name string) *corev1.Container {
 	return nil
 }
 
-// lowersLimit is also true for a first limit. A limit of 0 is none.
+// lowersLimit reports whether next has a lower limit of the resource than was, or adds one. A limit of 0 counts as none.
 func lowersLimit(was, next *corev1.Container, r corev1.ResourceName) bool {
 	old, limit := was.Resources.Limits[r], next.Resources.Limits[r]
 	return !limit.IsZero() && (old.IsZero() || limit.Cmp(old) < 0)

@@ -16,18 +16,19 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 )
 
-// warnings name the harm of the files that the size of the cluster does not show, and what of them was not simulated.
-func (s *search) warnings(after *outcome) (out []string) {
+// fileWarnings returns warnings about effects of the files that the cluster's size does not show: NodePools that cannot launch nodes,
+// untolerated taints, and pods that were not simulated.
+func (s *search) fileWarnings(after *outcome) (out []string) {
 	for i := range s.Files.NodePools {
 		pool := &s.Files.NodePools[i]
-		out = slices.Concat(out, s.launchBlockers(pool, after), s.untoleratedTaints(pool, after))
+		out = slices.Concat(out, s.launchWarnings(pool, after), s.taintWarnings(pool, after))
 	}
-	return append(out, s.notScheduled(after)...)
+	return append(out, s.unsimulatedPodWarnings(after)...)
 }
 
-// launchBlockers warn if a NodePool would launch no node at all: its requirements exclude every instance type, or it is above a new or
-// lower limit once it has settled.
-func (s *search) launchBlockers(pool *karpenter.NodePool, after *outcome) (out []string) {
+// launchWarnings returns warnings if a changed NodePool could launch no node: its requirements exclude every instance type, or it ends up
+// above a new or lower limit.
+func (s *search) launchWarnings(pool *karpenter.NodePool, after *outcome) (out []string) {
 	if after.LacksInstanceTypes(pool.Name) && !s.start.LacksInstanceTypes(pool.Name) {
 		out = append(out, fmt.Sprintf("No instance type with a known price meets the requirements of NodePool %s, so it may launch no node, not even a replacement.", pool.Name))
 	}
@@ -45,8 +46,8 @@ func (s *search) launchBlockers(pool *karpenter.NodePool, after *outcome) (out [
 	return out
 }
 
-// untoleratedTaints warn of each new taint of a NodePool that keeps pods which run on its nodes off their replacements.
-func (s *search) untoleratedTaints(pool *karpenter.NodePool, after *outcome) (out []string) {
+// taintWarnings returns a warning for each new taint of a NodePool that pods on its current nodes do not tolerate.
+func (s *search) taintWarnings(pool *karpenter.NodePool, after *outcome) (out []string) {
 	old := s.start.world.Cluster.Pools[pool.Name]
 	if old == nil {
 		return nil
@@ -75,8 +76,8 @@ func (s *search) untoleratedTaints(pool *karpenter.NodePool, after *outcome) (ou
 	return out
 }
 
-// notScheduled warn of each workload of the files whose new pods the simulator left out.
-func (s *search) notScheduled(after *outcome) (out []string) {
+// unsimulatedPodWarnings returns a warning for each workload of the files whose new pods the simulator left out.
+func (s *search) unsimulatedPodWarnings(after *outcome) (out []string) {
 	before := map[*corev1.Pod]bool{}
 	for _, d := range s.start.LeftOut {
 		before[d.Pod] = true

@@ -69,8 +69,8 @@ var stayTexts = map[report.Reason]string{
 	staysHPA: "HPA would add replicas", staysLimitRange: "a LimitRange forbids less", staysNoSaving: "lowering frees no node",
 }
 
-// sizing is what a plan may do with the requests of a workload.
-type sizing struct {
+// rightsizing is the decision on a workload's requests: the fix that lowers them, or why they stay unchanged.
+type rightsizing struct {
 	*demand
 	fix      *proposal // nil: nothing
 	requests []report.PlanRequest
@@ -83,27 +83,28 @@ type sizing struct {
 	worth float64
 }
 
-// left reports whether no earlier step has made the fix.
-func (z *sizing) left(w *world) bool { return !slices.Contains(w.Rolled, z.object) }
+// isUnapplied reports whether no earlier step has changed the workload's pod spec in w.
+func (z *rightsizing) isUnapplied(w *world) bool { return !slices.Contains(w.Rolled, z.object) }
 
-// findOversized decides on the requests of every workload that has idle ones on the searched nodes.
+// findOversized finds the workloads on the searched nodes that request more than they use, and stores in s the fixes that lower their
+// requests.
 func (s *search) findOversized() {
 	if !s.usageRead {
 		s.usage, s.usageRead = readUsage(s.facts, s.Options), true
 		s.hpas, s.hpasErr = facts.ReadHPAs(s.facts.Snap)
 	}
 	s.demands = s.usage.demands(s.searchedNodes())
-	s.oversized, s.sizings, s.oversizedOn = nil, map[change.Object]*sizing{}, map[string][]*sizing{}
+	s.oversized, s.sizings, s.oversizedOn = nil, map[change.Object]*rightsizing{}, map[string][]*rightsizing{}
 	for _, d := range s.demands.all {
 		if d.idle <= 0 {
 			break
 		}
-		z := s.size(d)
+		z := s.rightsize(d)
 		if s.sizings[d.object] = z; z.fix != nil {
 			s.oversized = append(s.oversized, z)
 		}
 	}
-	slices.SortStableFunc(s.oversized, func(a, b *sizing) int { return cmp.Compare(b.worth, a.worth) })
+	slices.SortStableFunc(s.oversized, func(a, b *rightsizing) int { return cmp.Compare(b.worth, a.worth) })
 	for _, z := range s.oversized {
 		for _, n := range z.on {
 			s.oversizedOn[n.Name()] = append(s.oversizedOn[n.Name()], z)
@@ -116,7 +117,7 @@ func (s *search) searchedNodes() []*disruption.Node {
 	inGroups := map[string]bool{}
 	for _, g := range w.Known.Groups {
 		for _, name := range g.Nodes {
-			inGroups[name] = s.searches(g.Name)
+			inGroups[name] = s.includesPool(g.Name)
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(w.Cluster.Nodes), func(n *disruption.Node) bool {
@@ -124,16 +125,17 @@ func (s *search) searchedNodes() []*disruption.Node {
 		if n.Node == nil {
 			return true
 		}
-		inPool := n.Managed() && s.searches(pool)
+		inPool := n.Managed() && s.includesPool(pool)
 		return !inGroups[n.Node.Name] && !inPool
 	})
 }
 
-func (s *search) size(d *demand) *sizing {
-	z := &sizing{demand: d, peaks: true, covered: math.MaxInt64}
+// rightsize returns the fix that lowers a workload's CPU and memory requests toward its usage, or the reasons why they stay unchanged.
+func (s *search) rightsize(d *demand) *rightsizing {
+	z := &rightsizing{demand: d, peaks: true, covered: math.MaxInt64}
 	name := d.object.String()
 	of, pods := s.workloads[name], s.podsOf[name]
-	why := leftAlone(d.object, of, pods)
+	why := reasonNotToResize(d.object, of, pods)
 	if why == "" && scaledown.IsAddon(s.facts, d.object) {
 		why = staysAddon
 	}
@@ -148,7 +150,7 @@ func (s *search) size(d *demand) *sizing {
 		requests := corev1.ResourceList{}
 		for i, r := range sized {
 			from, p := c.Resources.Requests[r], d.peaks[peakKey{c.Name, r}]
-			to, used, why := s.lower(d, pods, &c, r)
+			to, used, why := s.lowerRequest(d, pods, &c, r)
 			if why != "" {
 				if has := from.AsApproximateFloat64(); has > largest[i] || z.stays[i] == "" {
 					z.stays[i], largest[i] = why, has
@@ -158,7 +160,7 @@ func (s *search) size(d *demand) *sizing {
 			requests[r], freed[i] = to, freed[i]+from.AsApproximateFloat64()-to.AsApproximateFloat64()
 			containerNamed(resized, c.Name).Resources.Requests[r] = to
 			z.peaks, z.covered = z.peaks && p.daily, min(z.covered, p.Covered)
-			z.requests = append(z.requests, report.PlanRequest{Workload: name, Container: c.Name, Resource: string(r), From: from.String(), To: to.String(), Used: used.String(), Basis: s.usage.basis(p)})
+			z.requests = append(z.requests, report.PlanRequest{Workload: name, Container: c.Name, Resource: string(r), From: from.String(), To: to.String(), Used: used.String(), Basis: s.usage.describeBasis(p)})
 		}
 		if len(requests) > 0 {
 			remedy.Steps = remedy.Steps.Then(change.SetResources(d.object, change.Resources{Container: c.Name, Own: corev1.ResourceRequirements{Requests: requests}}))
@@ -167,7 +169,7 @@ func (s *search) size(d *demand) *sizing {
 	if len(remedy.Steps) == 0 {
 		return z
 	}
-	if !s.keepsReplicas(d, pods, resized, &remedy) {
+	if !s.hpaKeepsReplicas(d, pods, resized, &remedy) {
 		z.stays = [...]report.Reason{staysHPA, staysHPA}
 		return z
 	}
@@ -177,26 +179,26 @@ func (s *search) size(d *demand) *sizing {
 		}
 	}
 	for _, n := range d.on {
-		z.worth += s.worthOf(n) * shareOf(freed, amountsOf(n.Node.Status.Allocatable))
+		z.worth += s.nodeCost(n) * largestShare(freed, amountsOf(n.Node.Status.Allocatable))
 	}
 	risk := report.LowerRequests
 	if of.RolloutCausesDowntime() {
 		risk = report.Downtime
 		remedy.Warn(report.CautionAvailability, name+" is down while it restarts.")
 	}
-	remedy = scaledown.ToWriter(s.facts, remedy)
+	remedy = scaledown.RedirectToSource(s.facts, remedy)
 	z.fix = &proposal{target: name, action: "lower requests", sizing: z, lifts: scaledown.Cause{Object: name}, forNeed: true, risk: risk, cautions: remedy.Cautions, steps: func(*world) change.Steps { return remedy.Steps }}
 	return z
 }
 
-// leftAlone is why no request of a workload is lowered, or "".
-func leftAlone(object change.Object, of *facts.Workload, pods []*corev1.Pod) report.Reason {
+// reasonNotToResize returns why none of a workload's requests may be lowered, or "" if they may.
+func reasonNotToResize(object change.Object, of *facts.Workload, pods []*corev1.Pod) report.Reason {
 	switch {
 	case object.Kind != workload.Deployment.Kind && object.Kind != workload.StatefulSet.Kind:
 		return staysKind
 	case of == nil || len(of.Template.Spec.Containers) == 0 || len(pods) == 0:
 		return staysUnread
-	case facts.WrittenBy(of.Meta) != nil:
+	case facts.CustomResourceOwner(of.Meta) != nil:
 		return staysOperator
 	case !of.ReplacesAllPods():
 		return staysNoRollout
@@ -213,16 +215,16 @@ func leftAlone(object change.Object, of *facts.Workload, pods []*corev1.Pod) rep
 			return c.LastTerminationState.Terminated != nil && c.LastTerminationState.Terminated.Reason == "OOMKilled"
 		}):
 			return staysKilled
-		case !scaledown.HasReady(pod, corev1.ConditionTrue):
+		case !scaledown.HasReadyStatus(pod, corev1.ConditionTrue):
 			return staysUnready
 		}
 	}
 	return ""
 }
 
-// lower is the new request of a container and the most that a replica uses, or why the request stays. One that equals its limit may be
-// what makes the pod Guaranteed.
-func (s *search) lower(d *demand, pods []*corev1.Pod, c *corev1.Container, r corev1.ResourceName) (to, used resource.Quantity, stays report.Reason) {
+// lowerRequest returns a container's lowered request and the highest usage of any replica, or why the request must stay. A request that
+// equals its limit stays, because it may make the pod Guaranteed.
+func (s *search) lowerRequest(d *demand, pods []*corev1.Pod, c *corev1.Container, r corev1.ResourceName) (to, used resource.Quantity, stays report.Reason) {
 	request, p := c.Resources.Requests[r], d.peaks[peakKey{c.Name, r}]
 	limit, limited := c.Resources.Limits[r]
 	switch {
@@ -234,7 +236,7 @@ func (s *search) lower(d *demand, pods []*corev1.Pod, c *corev1.Container, r cor
 	}):
 		return to, used, staysNoRequest
 	}
-	most, stays := s.busiest(pods, c.Name, r, p)
+	most, stays := s.highestUsage(pods, c.Name, r, p)
 	m, has := bySample, request.AsApproximateFloat64()
 	if p.daily {
 		m = byPeak
@@ -253,19 +255,20 @@ func (s *search) lower(d *demand, pods []*corev1.Pod, c *corev1.Container, r cor
 		stays = staysHPA
 	case m.farAbove*most > has || to.AsApproximateFloat64() > worthwhile*has:
 		stays = staysUsed
-	case s.rejected(d.object.Namespace, r, to, limit):
+	case s.violatesLimitRange(d.object.Namespace, r, to, limit):
 		stays = staysLimitRange
 	}
 	return to, used, stays
 }
 
-// busiest is the most that a container of any replica uses. Without a day's history it needs a sample of each, once it has warmed up.
-func (s *search) busiest(pods []*corev1.Pod, container string, r corev1.ResourceName, p peak) (most float64, stays report.Reason) {
+// highestUsage returns the container's highest usage in any replica, or why that is unknown. Without a day of history, every replica must
+// have warmed up and have a sample.
+func (s *search) highestUsage(pods []*corev1.Pod, container string, r corev1.ResourceName, p peak) (most float64, stays report.Reason) {
 	most = p.Peak
 	now, _ := s.facts.Snap.Now()
 	warm := now.Add(-warmedUp)
 	for _, pod := range pods {
-		used, measured := s.usage.sampled(pod, container, r)
+		used, measured := s.usage.sampledUsage(pod, container, r)
 		status := facts.StatusOf(pod.Status.ContainerStatuses, container)
 		restarted := status != nil && status.State.Running != nil && status.State.Running.StartedAt.After(warm)
 		switch most = max(most, used); {
@@ -279,8 +282,9 @@ func (s *search) busiest(pods []*corev1.Pod, container string, r corev1.Resource
 	return most, ""
 }
 
-// keepsReplicas reports whether the workload's HPA, if any, adds no replica at the highest known usage. It warns of its new threshold.
-func (s *search) keepsReplicas(d *demand, pods []*corev1.Pod, resized *corev1.Pod, r *check.Remedy) bool {
+// hpaKeepsReplicas reports whether the workload's HPA, if any, adds no replica with the resized requests at the highest known usage. It
+// adds a warning about the new scaling threshold to r.
+func (s *search) hpaKeepsReplicas(d *demand, pods []*corev1.Pod, resized *corev1.Pod, r *check.Remedy) bool {
 	hpa := s.hpas.Of(d.object)
 	if hpa == nil {
 		if s.hpasErr != nil {
@@ -288,12 +292,12 @@ func (s *search) keepsReplicas(d *demand, pods []*corev1.Pod, resized *corev1.Po
 		}
 		return true
 	}
-	points := hpa.ScalingPoints(pods[0], resized)
+	points := hpa.DescribeScalingChanges(pods[0], resized)
 	least, most, known := hpa.Bounds()
 	if pinned := known && least == most; len(points) == 0 || pinned {
 		return true
 	}
-	if f := hpa.Settle(resized, len(pods), loadOf(pods, d.most(&s.usage))); f.Unknown || f.Replicas > len(pods) {
+	if f := hpa.Settle(resized, len(pods), loadOf(pods, d.highestUsageFunc(&s.usage))); f.Unknown || f.Replicas > len(pods) {
 		return false
 	}
 	r.Warn(report.CautionSideEffect, fmt.Sprintf("HPA %s/%s needs no more than its %s at this usage, but will add some above %s.",
@@ -301,7 +305,8 @@ func (s *search) keepsReplicas(d *demand, pods []*corev1.Pod, resized *corev1.Po
 	return true
 }
 
-func (s *search) rejected(namespace string, r corev1.ResourceName, request, limit resource.Quantity) bool {
+// violatesLimitRange reports whether a LimitRange in the namespace forbids the request, by its min or maxLimitRequestRatio.
+func (s *search) violatesLimitRange(namespace string, r corev1.ResourceName, request, limit resource.Quantity) bool {
 	ranges, _ := s.facts.Snap.LimitRanges()
 	return slices.ContainsFunc(ranges, func(lr corev1.LimitRange) bool {
 		return lr.Namespace == namespace && slices.ContainsFunc(lr.Spec.Limits, func(item corev1.LimitRangeItem) bool {
@@ -321,8 +326,8 @@ func containerNamed(pod *corev1.Pod, name string) *corev1.Container {
 	return nil
 }
 
-// shareOf is that of the resource of which most is freed.
-func shareOf(freed, allocatable amounts) (share float64) {
+// largestShare returns freed as a fraction of allocatable, for the resource where that fraction is largest.
+func largestShare(freed, allocatable amounts) (share float64) {
 	for i, whole := range allocatable {
 		if whole > 0 {
 			share = max(share, freed[i]/whole)
@@ -331,7 +336,7 @@ func shareOf(freed, allocatable amounts) (share float64) {
 	return share
 }
 
-// roundUp gives millicores or MiB; if coarse, multiples of 50m or 64Mi, and never 0.
+// roundUp rounds cores up to millicores, or bytes up to MiB. If coarse is set, it rounds up to a nonzero multiple of 50m or 64Mi.
 func roundUp(r corev1.ResourceName, amount float64, coarse bool) resource.Quantity {
 	unit, step, least, suffix := 1e-3, 50.0, 1.0, "m"
 	if r == corev1.ResourceMemory {
@@ -343,8 +348,9 @@ func roundUp(r corev1.ResourceName, amount float64, coarse bool) resource.Quanti
 	return resource.MustParse(fmt.Sprintf("%.0f%s", min(math.Ceil(max(amount/unit/step-1e-6, least))*step, 1e12), suffix))
 }
 
-// describeSizing adds lower requests to a step as one change, with their table and common warnings. It returns their measurement.
-func (s *search) describeSizing(all []*sizing, r *report.PlanStep) (usage string) {
+// describeSizing adds the lowered requests to a plan step as one change, with their table and common warnings. It returns a description of
+// where the usage data came from.
+func (s *search) describeSizing(all []*rightsizing, r *report.PlanStep) (usage string) {
 	peaks, sampled, covered := false, false, time.Duration(math.MaxInt64)
 	for _, z := range all {
 		r.Requests = append(r.Requests, z.requests...)
@@ -358,7 +364,7 @@ func (s *search) describeSizing(all []*sizing, r *report.PlanStep) (usage string
 	}
 	cautions, usage := report.Warn(report.CautionRestart, "Restarts "+subject+"."), s.usage.source
 	if peaks {
-		usage = s.usage.pastSource()
+		usage = s.usage.describeHistory()
 	}
 	switch {
 	case sampled && s.usage.past == nil:

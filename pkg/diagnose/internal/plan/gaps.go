@@ -15,7 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// noteGaps says what was not read or not simulated.
+// noteGaps records in the cluster's gap log what the plan could not read or simulate.
 func (s *search) noteGaps(now placement.Size, last *outcome, plan *report.Plan) {
 	c, known := s.facts, &s.start.world.Known
 	for _, list := range []struct {
@@ -38,7 +38,7 @@ func (s *search) noteGaps(now placement.Size, last *outcome, plan *report.Plan) 
 		unpriced = "costs leave out " + check.Plural(now.Unpriced, "node") + " without a price"
 	}
 	if len(s.start.Pools) > 0 {
-		s.noteKarpenter()
+		s.noteKarpenterGaps()
 	}
 	if slices.ContainsFunc(s.start.Pools, func(p placement.PoolSizes) bool { return p.Now.Unpriced > 0 }) {
 		source, unpriced = scaledown.MetricsFile, unpriced+", and replacements are not simulated"
@@ -50,9 +50,9 @@ func (s *search) noteGaps(now placement.Size, last *outcome, plan *report.Plan) 
 		c.Gaps.AddText(source, "no price for "+check.Plural(now.Unpriced, "node"), unpriced, prices)
 	}
 	if len(known.Groups) > 0 {
-		s.noteAutoscaler(last, plan)
+		s.noteAutoscalerGaps(last, plan)
 	}
-	s.noteWorkloads(plan)
+	s.noteWorkloadGaps(plan)
 	for _, d := range slices.Concat(s.start.Doubts, last.Doubts, s.doubts) {
 		costs, fix := "the plan may keep nodes that can be replaced or deleted: "+string(d.Why), ""
 		switch {
@@ -69,7 +69,8 @@ func (s *search) noteGaps(now placement.Size, last *outcome, plan *report.Plan) 
 	}
 }
 
-func (s *search) noteKarpenter() {
+// noteKarpenterGaps records a gap if the DaemonSets were not read, and one if Karpenter is not running.
+func (s *search) noteKarpenterGaps() {
 	c := s.facts
 	if s.start.world.Known.DaemonSets == nil {
 		c.Gaps.AddText("cluster/daemonsets.json", "not read", "every DaemonSet that has a pod is assumed to run on every node", "list daemonsets")
@@ -79,7 +80,8 @@ func (s *search) noteKarpenter() {
 	}
 }
 
-func (s *search) noteAutoscaler(last *outcome, plan *report.Plan) {
+// noteAutoscalerGaps records gaps for Cluster Autoscaler's unknown flags, a stale status, and nodes that it keeps for an unknown reason.
+func (s *search) noteAutoscalerGaps(last *outcome, plan *report.Plan) {
 	c, a := s.facts, s.facts.Autoscaler()
 	if !a.FlagsKnown {
 		c.Gaps.AddText("Cluster Autoscaler flags", "its command line was not found", "the default flags of Cluster Autoscaler are assumed", "pass --autoscaler-args")
@@ -93,7 +95,7 @@ func (s *search) noteAutoscaler(last *outcome, plan *report.Plan) {
 	if slices.ContainsFunc(plan.Kept, func(k report.PlanKept) bool { return k.Reason == report.Reason(placement.NotACandidate) }) {
 		next := "run explain node"
 		if slices.ContainsFunc(last.GroupVerdicts(), func(v *placement.GroupVerdict) bool {
-			return !a.FlagsKnown && v.Barred(placement.NotACandidate) && scaledown.HeldByHiddenFlag(c, v) != nil
+			return !a.FlagsKnown && v.Barred(placement.NotACandidate) && scaledown.PodBlockedByLocalStorage(c, v) != nil
 		}) {
 			next = "their pods have local storage, so check whether --" + autoscaler.FlagSkipLocalStorage + " is true"
 		}
@@ -101,8 +103,9 @@ func (s *search) noteAutoscaler(last *outcome, plan *report.Plan) {
 	}
 }
 
-// noteWorkloads leaves out the lists that were not asked for: without usage, the plan says that it holds at current requests.
-func (s *search) noteWorkloads(plan *report.Plan) {
+// noteWorkloadGaps records gaps for the usage data and workload lists that could not be read. It skips lists that were not requested:
+// without usage, the plan says that it assumes current requests.
+func (s *search) noteWorkloadGaps(plan *report.Plan) {
 	if err := s.usage.pastErr; err != nil && (s.Since > 0 || s.usage.past != nil) {
 		const costs, fix = "without a complete history, memory requests stay", "a Prometheus that can be read: --prometheus URL"
 		s.facts.Gaps.AddError(prometheus.PeaksFolder, err, costs, fix)

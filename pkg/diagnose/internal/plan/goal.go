@@ -20,13 +20,13 @@ type goal struct {
 
 // goals yields what to search for, from the most to the least wanted. The first goal that has a step is the result.
 func (s *search) goals(yield func(goal) bool) {
-	anySaving := scaledown.AnySaving(s.start.now())
+	anySaving := scaledown.MinSaving(s.start.initialSize())
 	if s.node != "" {
 		if !yield(goal{start: s.start, minSaving: anySaving, maxTier: lastResort}) {
 			return
 		}
-		for wait := range s.waitsOfNode {
-			if !yield(goal{start: s.future(wait), wait: wait, minSaving: anySaving, maxTier: lastResort}) {
+		for wait := range s.nodeWaitTimes {
+			if !yield(goal{start: s.forecastAt(wait), wait: wait, minSaving: anySaving, maxTier: lastResort}) {
 				return
 			}
 		}
@@ -34,11 +34,11 @@ func (s *search) goals(yield func(goal) bool) {
 	}
 	for _, maxTier := range []tier{unusual, lastResort} {
 		for _, wait := range append([]moment{{}}, s.laterMoments()...) {
-			if !wait.at.IsZero() && (s.exhausted() || !s.staysUntil(wait)) {
+			if !wait.at.IsZero() && (s.exhausted() || !s.sizeUnchangedUntil(wait)) {
 				break
 			}
 			for _, minSaving := range []float64{s.minStepSaving, anySaving} {
-				if !yield(goal{start: s.future(wait), wait: wait, minSaving: minSaving, maxTier: maxTier}) {
+				if !yield(goal{start: s.forecastAt(wait), wait: wait, minSaving: minSaving, maxTier: maxTier}) {
 					return
 				}
 			}
@@ -46,14 +46,15 @@ func (s *search) goals(yield func(goal) bool) {
 	}
 }
 
-// staysUntil reports whether waiting alone leaves the cluster's size as it is. Otherwise the steps would be credited with that change.
-func (s *search) staysUntil(wait moment) bool {
-	e := s.effect(s.start, s.future(wait))
+// sizeUnchangedUntil reports whether waiting alone leaves the cluster's size as it is. Otherwise the steps would be credited with that change.
+func (s *search) sizeUnchangedUntil(wait moment) bool {
+	e := s.effect(s.start, s.forecastAt(wait))
 	return e.Known && math.Abs(e.Saving) < s.least
 }
 
-// waitsOfNode yields when the node's own windows and timers have ended, and when the plans start that wait.
-func (s *search) waitsOfNode(yield func(moment) bool) {
+// nodeWaitTimes yields the later times at which to try to free the searched node: when its own budget windows and timers end, and when each
+// delayed plan of a pool starts.
+func (s *search) nodeWaitTimes(yield func(moment) bool) {
 	if until := s.movesAt(s.start).waiting[s.node]; !until.IsZero() && !yield(moment{at: until.UTC()}) {
 		return
 	}
@@ -64,8 +65,8 @@ func (s *search) waitsOfNode(yield func(moment) bool) {
 	}
 }
 
-// reaches reports whether a move, which led from one outcome to another, is a step toward the goal. o may be nil.
-func (s *search) reaches(from *outcome, m *move, o *outcome) bool {
+// reachesGoal reports whether move m, which led from outcome from to o, frees the searched node or saves enough for a step. o may be nil.
+func (s *search) reachesGoal(from *outcome, m *move, o *outcome) bool {
 	e := s.effect(from, o)
 	switch {
 	case !e.Known || e.AddsPending:
@@ -75,7 +76,7 @@ func (s *search) reaches(from *outcome, m *move, o *outcome) bool {
 	case s.node != "" && m.unblocks:
 		return e.EndsSmaller() && (o.Removed(s.node) || s.removableAlone(o))
 	case s.node != "":
-		return o.Removed(s.node) && s.saves(from, o)
+		return o.Removed(s.node) && s.savesEnough(from, o)
 	}
 	// A saving on other nodes than the intended ones may hang on the order in which the autoscaler happens to act. That is no reason
 	// to give up a protection, and a small one that removes no node may be no more than a shift in the packing.
@@ -83,8 +84,8 @@ func (s *search) reaches(from *outcome, m *move, o *outcome) bool {
 	return e.Saving >= s.goal.minSaving && (!needsOwnNode || o.removesAny(m.nodes))
 }
 
-// saves reports whether an outcome, which may be nil, saves enough for a step.
-func (s *search) saves(from, o *outcome) bool {
+// savesEnough reports whether o, compared with from, saves at least the goal's minimum. o may be nil.
+func (s *search) savesEnough(from, o *outcome) bool {
 	e := s.effect(from, o)
 	return e.Worthwhile && e.Saving >= s.goal.minSaving
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 )
 
-// noteGroups says which nodes of Cluster Autoscaler's node groups were not identified.
-func noteGroups(c *scaledown.Cluster) {
+// noteGroupGaps records gaps for the nodes that could not be matched to a node group of Cluster Autoscaler.
+func noteGroupGaps(c *scaledown.Cluster) {
 	status := c.Autoscaler().Status.Groups
 	if len(status) == 0 {
 		return
@@ -20,24 +20,25 @@ func noteGroups(c *scaledown.Cluster) {
 	}
 	for i, g := range groups[:min(len(groups), len(status))] {
 		if total := status[i].Health.Total; int64(len(g.Nodes)) < total {
-			c.Gaps.AddText("nodes of node groups", fmt.Sprintf("the status counts %d in %s, and %d were identified", total, check.Cut(g.Name, 200), len(g.Nodes)), costs, "")
+			c.Gaps.AddText("nodes of node groups", fmt.Sprintf("the status counts %d in %s, and %d were identified", total, check.Truncate(g.Name, 200), len(g.Nodes)), costs, "")
 		}
 	}
-	noteUngrouped(c)
+	noteUngroupedNodes(c)
 }
 
-// noteUngrouped names the worker nodes that no autoscaler removes, such as those of a group that was dropped from its configuration.
-func noteUngrouped(c *scaledown.Cluster) {
+// noteUngroupedNodes records a gap that names the worker nodes that no autoscaler manages, such as those of a group that was dropped from
+// its configuration.
+func noteUngroupedNodes(c *scaledown.Cluster) {
 	gaps := c.Gaps
 	c.NoteIn(&gap.Log{}) // those of a node's explanation are not the plan's
 	var names []string
 	for _, state := range c.Nodes {
-		if n := c.NodeOf(state); n.NotKarpenters() && n.Autoscaled() == nil && !scaledown.ControlPlane(state.Node) {
+		if n := c.NodeOf(state); n.NotKarpenters() && n.Autoscaled() == nil && !scaledown.IsControlPlane(state.Node) {
 			names = append(names, state.Name())
 		}
 	}
 	if c.NoteIn(gaps); len(names) > 0 {
 		c.Gaps.AddText("nodes outside the node groups", "other nodes account for the whole size of each group",
-			fmt.Sprintf("no autoscaler removes %s in no node group, which the plan leaves out: %s", check.Plural(len(names), "node"), scaledown.Some(names)), "")
+			fmt.Sprintf("no autoscaler removes %s in no node group, which the plan leaves out: %s", check.Plural(len(names), "node"), scaledown.JoinFirstFew(names)), "")
 	}
 }

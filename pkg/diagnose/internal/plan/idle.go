@@ -40,7 +40,7 @@ func (a *amounts) add(b amounts) {
 	}
 }
 
-func (a amounts) reported() report.PlanAmount {
+func (a amounts) toPlanAmount() report.PlanAmount {
 	return report.PlanAmount{CPUs: math.Round(min(a[0], 1e12)*1000) / 1000, MemoryBytes: uint64(min(a[1], 1<<62))}
 }
 
@@ -57,10 +57,11 @@ type demand struct {
 	mostIdle int
 }
 
-// most is the peak of a container's workload, or its own sample if that is higher.
-func (d *demand) most(u *usage) func(*corev1.Pod, string, corev1.ResourceName) (float64, bool) {
+// highestUsageFunc returns a function that gives a container's highest known usage: the historical peak of its workload, or its own sample
+// if that is higher.
+func (d *demand) highestUsageFunc(u *usage) func(*corev1.Pod, string, corev1.ResourceName) (float64, bool) {
 	return func(pod *corev1.Pod, container string, r corev1.ResourceName) (float64, bool) {
-		used, measured := u.sampled(pod, container, r)
+		used, measured := u.sampledUsage(pod, container, r)
 		p, known := d.peaks[peakKey{container, r}]
 		return max(used, p.Peak), measured || known
 	}
@@ -74,6 +75,7 @@ type demands struct {
 	unmeasured int
 }
 
+// demands sums the requests and usage of each workload on the nodes, and sorts the workloads by their unused requests, largest first.
 func (u *usage) demands(nodes []*disruption.Node) (out demands) {
 	byObject := map[change.Object]*demand{}
 	var allocatable amounts
@@ -94,7 +96,7 @@ func (u *usage) demands(nodes []*disruption.Node) (out demands) {
 			}
 			requested := amountsOf(podresource.PodRequests(pod, podresource.PodResourcesOptions{}))
 			out.requested.add(requested)
-			if d.on = append(d.on, n); !d.measure(u, pod, requested) {
+			if d.on = append(d.on, n); !d.addMeasuredPod(u, pod, requested) {
 				out.unmeasured++
 			}
 		}
@@ -112,12 +114,12 @@ func (u *usage) demands(nodes []*disruption.Node) (out demands) {
 	return out
 }
 
-// measure adds a pod if all its usage is known.
-func (d *demand) measure(u *usage, pod *corev1.Pod, requested amounts) (measured bool) {
+// addMeasuredPod adds a pod's requests and usage to d if the usage of all its containers is known, and reports whether it did.
+func (d *demand) addMeasuredPod(u *usage, pod *corev1.Pod, requested amounts) (measured bool) {
 	var used amounts
-	most, containers := d.most(u), running(pod)
+	most, containers := d.highestUsageFunc(u), longRunningContainers(pod)
 	for i, r := range sized {
-		if used[i], measured = sumOf(containers, func(name string) (float64, bool) { return most(pod, name, r) }); !measured {
+		if used[i], measured = sumUsage(containers, func(name string) (float64, bool) { return most(pod, name, r) }); !measured {
 			return false
 		}
 	}
@@ -133,9 +135,9 @@ const (
 	minListedShare = 0.05
 )
 
-// requests sums up requests and usage, and says what the steps do with the most idle workloads.
-func (s *search) requests(steps []step) *report.PlanRequests {
-	out := &report.PlanRequests{Requested: s.demands.requested.reported()}
+// summarizeRequests returns the total requests and usage, and what the steps do with the workloads that have the most unused requests.
+func (s *search) summarizeRequests(steps []step) *report.PlanRequests {
+	out := &report.PlanRequests{Requested: s.demands.requested.toPlanAmount()}
 	var requested, used amounts
 	measured := 0
 	for _, d := range s.demands.all {
@@ -143,21 +145,22 @@ func (s *search) requests(steps []step) *report.PlanRequests {
 		used.add(d.used)
 		measured, out.Peaks = measured+d.measured, out.Peaks || len(d.peaks) > 0
 		if d.idle >= minListedShare && len(out.Workloads) < maxListed {
-			out.Workloads = append(out.Workloads, s.listed(d, steps))
+			out.Workloads = append(out.Workloads, s.workloadRow(d, steps))
 		}
 	}
 	if measured == 0 {
 		return out
 	}
-	out.Source, out.Unmeasured, out.Requested, out.Used = s.usage.source, s.demands.unmeasured, requested.reported(), new(used.reported())
+	out.Source, out.Unmeasured, out.Requested, out.Used = s.usage.source, s.demands.unmeasured, requested.toPlanAmount(), new(used.toPlanAmount())
 	if out.Peaks {
-		out.Source = s.usage.pastSource()
+		out.Source = s.usage.describeHistory()
 	}
 	return out
 }
 
-func (s *search) listed(d *demand, steps []step) report.PlanWorkload {
-	out := report.PlanWorkload{Kind: d.object.Kind, Namespace: d.object.Namespace, Name: d.object.Name, Pods: d.measured, Requested: d.requested.reported(), Used: d.used.reported()}
+// workloadRow returns a workload's row in the plan: its requests, its usage, and the step that lowers the requests or why none does.
+func (s *search) workloadRow(d *demand, steps []step) report.PlanWorkload {
+	out := report.PlanWorkload{Kind: d.object.Kind, Namespace: d.object.Namespace, Name: d.object.Name, Pods: d.measured, Requested: d.requested.toPlanAmount(), Used: d.used.toPlanAmount()}
 	if hpa := s.hpas.Of(d.object); hpa != nil {
 		out.HPA = hpa.Name
 	}
@@ -190,7 +193,7 @@ func IdleFigures(c *scaledown.Cluster, pool string) []report.Figure {
 	}
 	amount := func(a amounts) string {
 		if sized[d.mostIdle] == corev1.ResourceMemory {
-			return check.Bytes(a.reported().MemoryBytes) + " of memory"
+			return check.Bytes(a.toPlanAmount().MemoryBytes) + " of memory"
 		}
 		return check.TrimZeros(strconv.FormatFloat(a[0], 'f', 1, 64)) + " CPUs"
 	}
@@ -207,7 +210,7 @@ func IdleCPU(c *scaledown.Cluster, pods []*corev1.Pod) (used string, idle bool) 
 	u := readUsage(c, Options{})
 	var sum, requested float64
 	for _, pod := range pods {
-		own, measured := sumOf(running(pod), func(name string) (float64, bool) { return u.sampled(pod, name, corev1.ResourceCPU) })
+		own, measured := sumUsage(longRunningContainers(pod), func(name string) (float64, bool) { return u.sampledUsage(pod, name, corev1.ResourceCPU) })
 		if !measured {
 			return "", false
 		}

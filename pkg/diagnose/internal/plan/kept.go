@@ -13,13 +13,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// kept groups the nodes that are left by why they stay, the largest group first.
-func (s *search) kept(o *outcome) []report.PlanKept {
+// keptNodesByCause counts the nodes that remain in o by the reason that they are not removed, the largest count first.
+func (s *search) keptNodesByCause(o *outcome) []report.PlanKept {
 	counts := map[report.PlanKept]int{}
 	fixer := s.candidatesAt(o).fixer
 	ofKarpenter, inGroups := o.verdicts()
 	for _, v := range ofKarpenter {
-		for _, cause := range causesOf(fixer, v) {
+		for _, cause := range karpenterCauses(fixer, v) {
 			counts[cause]++
 		}
 	}
@@ -42,8 +42,8 @@ func (s *search) kept(o *outcome) []report.PlanKept {
 	return out
 }
 
-// causesOf are why a node of Karpenter's stays, each once.
-func causesOf(fixer *scaledown.Fixer, v *placement.Verdict) (causes []report.PlanKept) {
+// karpenterCauses returns the distinct reasons why Karpenter does not remove a node.
+func karpenterCauses(fixer *scaledown.Fixer, v *placement.Verdict) (causes []report.PlanKept) {
 	pool, _ := v.Node.NodePool()
 	if v.NoBudget {
 		causes = append(causes, report.PlanKept{Reason: report.Reason(scaledown.CheckBudget), Key: "NodePool " + pool, Detail: "allows 0 for " + string(v.Reason)})
@@ -58,7 +58,7 @@ func causesOf(fixer *scaledown.Fixer, v *placement.Verdict) (causes []report.Pla
 		}
 	}
 	if len(causes) == 0 {
-		causes = append(causes, neededFor(v, pool))
+		causes = append(causes, causeWithoutBlocker(v, pool))
 	}
 	if unblocked := len(v.Blockers) == 0 && !v.NoBudget; unblocked && v.Node.Managed() && v.Node.NodeClaim.IsTrue(karpenter.ConditionDrifted) {
 		causes = append(causes, report.PlanKept{Reason: report.Reason(scaledown.CheckNotReplaced), Key: "NodePool " + pool, Detail: "explain nodepool says why"})
@@ -66,8 +66,8 @@ func causesOf(fixer *scaledown.Fixer, v *placement.Verdict) (causes []report.Pla
 	return causes
 }
 
-// neededFor is the cause of a node that nothing blocks.
-func neededFor(v *placement.Verdict, pool string) report.PlanKept {
+// causeWithoutBlocker returns why Karpenter keeps a node that has no blocker: its pods need it, or it was not simulated.
+func causeWithoutBlocker(v *placement.Verdict, pool string) report.PlanKept {
 	cause := report.PlanKept{Reason: report.Reason(v.Why), Key: "NodePool " + pool}
 	switch {
 	case len(v.Doubts) > 0 && v.Doubts[0].Why == placement.DoubtOthers:
@@ -77,13 +77,13 @@ func neededFor(v *placement.Verdict, pool string) report.PlanKept {
 	case v.Decision != placement.Needed:
 		cause.Reason = notSimulated // the simulation was bounded
 	default:
-		return withNeed(cause, v.Need)
+		return withConstraint(cause, v.Need)
 	}
 	return cause
 }
 
-// withNeed adds the constraint that keeps a pod off the other nodes.
-func withNeed(cause report.PlanKept, need *placement.Need) report.PlanKept {
+// withConstraint returns cause with the scheduling constraint that keeps a pod off the other nodes, if there is one.
+func withConstraint(cause report.PlanKept, need *placement.Need) report.PlanKept {
 	if need == nil || need.Constraint.Kind == "" {
 		return cause
 	}
@@ -94,7 +94,7 @@ func withNeed(cause report.PlanKept, need *placement.Need) report.PlanKept {
 	return cause
 }
 
-// groupCauses are why a node of a node group stays, each once.
+// groupCauses returns the distinct reasons why Cluster Autoscaler does not remove a node.
 func groupCauses(v *placement.GroupVerdict) (causes []report.PlanKept) {
 	group := "node group " + v.Group.Name
 	for _, why := range v.Bars {
@@ -119,7 +119,7 @@ func groupCauses(v *placement.GroupVerdict) (causes []report.PlanKept) {
 	case len(v.Doubts) > 0:
 		return []report.PlanKept{{Reason: notSimulated, Key: group, Detail: string(v.Doubts[0].Why)}}
 	}
-	return []report.PlanKept{withNeed(report.PlanKept{Reason: report.Reason(placement.NoPlace), Key: group}, v.Need)}
+	return []report.PlanKept{withConstraint(report.PlanKept{Reason: report.Reason(placement.NoPlace), Key: group}, v.Need)}
 }
 
 const notSimulated = report.Reason(scaledown.CheckNotSimulated)

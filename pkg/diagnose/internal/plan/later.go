@@ -22,7 +22,8 @@ type moment struct {
 	summary string
 }
 
-// laterMoments are when a closed budget opens, and when the last timer and the last timed annotation end.
+// laterMoments returns the next few times at which blockers end by themselves: when a disruption budget opens, and when the last
+// consolidateAfter timer and the last timed do-not-disrupt annotation expire.
 func (s *search) laterMoments() []moment {
 	now := s.start.world.Known.Now
 	moments, ends := map[time.Time]moment{}, map[disruption.Check]time.Time{}
@@ -38,7 +39,7 @@ func (s *search) laterMoments() []moment {
 		name, _ := v.Node.NodePool()
 		if key := [2]string{name, string(v.Reason)}; v.NoBudget && !asked[key] {
 			asked[key] = true
-			at, _ := scaledown.Opens(s.start.world.Cluster.Pools[name], v.Reason, 1, now)
+			at, _ := scaledown.NextAllowedDisruption(s.start.world.Cluster.Pools[name], v.Reason, 1, now)
 			add(moment{at: at, summary: "the budget window of NodePool " + name + " ends"})
 		}
 		for _, b := range v.Blockers {
@@ -53,21 +54,22 @@ func (s *search) laterMoments() []moment {
 	return sorted[:min(len(sorted), maxLaterMoments)]
 }
 
-// future is the forecast without a change at a later moment, or for the zero moment now.
-func (p *Planner) future(m moment) *outcome {
+// forecastAt returns the cached forecast for the unedited cluster at a later time. The zero moment means now.
+func (p *Planner) forecastAt(m moment) *outcome {
 	if m.at.IsZero() {
 		return p.start
 	}
 	if p.futures[m.at] == nil {
 		w := p.start.world
 		w.Known.Now = m.at
-		p.futures[m.at] = p.settle(w)
+		p.futures[m.at] = p.simulate(w)
 	}
 	return p.futures[m.at]
 }
 
-// later continues the forecast from the start at each later moment.
-func (s *search) later() (out []report.PlanLater) {
+// laterSavings returns the later times at which the cluster shrinks without any change, with its size then. It advances the clock of the
+// initial forecast.
+func (s *search) laterSavings() (out []report.PlanLater) {
 	size := s.start.size
 	for _, m := range s.laterMoments() {
 		then := s.start.Continue(m.at)

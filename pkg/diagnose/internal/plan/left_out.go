@@ -7,8 +7,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 )
 
-// useless names the protections that are left after the steps, and whose removal would save nothing more.
-func (r *result) useless(last *outcome) (targets []string) {
+// protectionsWithoutSaving names the objects that still protect nodes after the plan's steps, but whose removal would save nothing more.
+func (r *result) protectionsWithoutSaving(last *outcome) (targets []string) {
 	if r.bounded || r.goal.start != r.start {
 		return nil
 	}
@@ -20,25 +20,28 @@ func (r *result) useless(last *outcome) (targets []string) {
 	return slices.Compact(slices.Sorted(slices.Values(targets)))
 }
 
-// noteLeftOut names what explain node has a fix for, and the plan has no step.
-func (r *result) noteLeftOut(last *outcome) {
+// noteOmittedFixes records gaps for the fixes that explain node offers but the plan omits: small savings, last resorts, and fixes for nodes
+// that must wait.
+func (r *result) noteOmittedFixes(last *outcome) {
 	const leftOut = "left out"
 	moves, gaps := r.movesAt(last), r.facts.Gaps
-	if slices.ContainsFunc(moves.moves, func(m *move) bool { return r.failed[trial{last, m.key}] >= scaledown.AnySaving(r.start.now()) }) {
+	if slices.ContainsFunc(moves.moves, func(m *move) bool {
+		return r.failed[attemptKey{last, m.key}] >= scaledown.MinSaving(r.start.initialSize())
+	}) {
 		gaps.AddText("fixes with small savings", leftOut, "the plan leaves out a fix of explain that saves less than its minimum for a step", "")
 	}
-	if nodes := r.freedBy(last, slices.Concat(byLevel(moves.moves, lastResort)...)); len(nodes) > 0 {
+	if nodes := r.nodesFreedBy(last, slices.Concat(groupByLevel(moves.moves, lastResort)...)); len(nodes) > 0 {
 		gaps.AddText("fixes of last resort", leftOut,
-			"the plan leaves out fixes that only shorten a timer, or that lift a protection which may have a good reason; explain node shows them for "+scaledown.Some(nodes), "")
+			"the plan leaves out fixes that only shorten a timer, or that lift a protection which may have a good reason; explain node shows them for "+scaledown.JoinFirstFew(nodes), "")
 	}
 	if nodes := slices.Sorted(slices.Values(moves.postponed)); len(nodes) > 0 {
 		gaps.AddText("fixes of nodes that wait for a time", leftOut,
-			"the plan leaves out fixes for nodes that a budget window, a timer or a timed annotation protects now; explain node shows them for "+scaledown.Some(nodes), "")
+			"the plan leaves out fixes for nodes that a budget window, a timer or a timed annotation protects now; explain node shows them for "+scaledown.JoinFirstFew(nodes), "")
 	}
 }
 
-// freedBy returns the sorted names of the nodes that any of the moves is meant for and removes.
-func (s *search) freedBy(from *outcome, moves []*move) []string {
+// nodesFreedBy simulates each move, and returns the sorted names of the targeted nodes that are then removed.
+func (s *search) nodesFreedBy(from *outcome, moves []*move) []string {
 	freed := map[string]bool{}
 	for _, m := range moves {
 		if s.effort.Spent > s.limit {

@@ -17,7 +17,7 @@ import (
 // maxFixesPerNode bounds the fixes that a plan makes to free one node. A question about that node has no such limit.
 const maxFixesPerNode = 5
 
-// move is a candidate for a step.
+// move is a set of fixes that the search tries together, as a candidate for one step of the plan.
 type move struct {
 	fixes []*proposal
 	level level
@@ -40,7 +40,7 @@ type level struct {
 }
 
 func levelOf(fixes []*proposal) level {
-	l := level{risk: riskOf(fixes)}
+	l := level{risk: highestRisk(fixes)}
 	for _, f := range fixes {
 		l.tier, l.needsOwner = max(l.tier, f.tier), l.needsOwner || !f.setting
 	}
@@ -57,7 +57,7 @@ func (l level) compare(other level) int {
 	return cmp.Or(cmp.Compare(l.tier, other.tier), rank(l)-rank(other))
 }
 
-func riskOf(fixes []*proposal) report.Risk {
+func highestRisk(fixes []*proposal) report.Risk {
 	return slices.MaxFunc(fixes, func(a, b *proposal) int { return a.risk.Rank() - b.risk.Rank() }).risk
 }
 
@@ -66,8 +66,9 @@ func (m *move) liftsProtection() bool {
 	return m.level.needsOwner && (m.level.tier > routine || m.level.risk.Rank() > report.LowerRequests.Rank())
 }
 
-// changes is what a saving is divided by. Lower requests are one change, however many workloads get them.
-func (m *move) changes() float64 {
+// changeCount returns the number of changes, by which the move's saving is divided for ranking. A divisible move, such as lower requests
+// for many workloads, counts as one.
+func (m *move) changeCount() float64 {
 	if m.divisible {
 		return 1
 	}
@@ -85,8 +86,8 @@ func newMove(fixes []*proposal) *move {
 	return &move{fixes: fixes, level: levelOf(fixes), key: strings.Join(summaries, "\n"), nodes: map[string]bool{}}
 }
 
-// unite makes one move of many, which takes a few simulations however many they are.
-func unite(moves []*move) *move {
+// mergeMoves combines moves into one divisible move, which takes only a few simulations however many they are.
+func mergeMoves(moves []*move) *move {
 	all := &move{level: moves[0].level, key: fmt.Sprint("all of ", moves[0].level), nodes: map[string]bool{}, divisible: true, parts: moves}
 	seen := map[*proposal]bool{}
 	for _, m := range moves {
@@ -101,8 +102,8 @@ func unite(moves []*move) *move {
 	return all
 }
 
-// mover collects the moves of one outcome, each once.
-type mover struct {
+// moveCollector collects the moves of one outcome, each once.
+type moveCollector struct {
 	*search
 	*candidates
 	world *world
@@ -116,36 +117,38 @@ type mover struct {
 	postponed []string
 }
 
-// movesAt collects the fixes for each node that is left, together where it takes several.
-func (s *search) movesAt(from *outcome) *mover {
+// movesAt returns the sorted candidate moves for the nodes that remain in an outcome, and caches them. Fixes that a node needs together
+// form one move.
+func (s *search) movesAt(from *outcome) *moveCollector {
 	if s.movers[from] != nil {
 		return s.movers[from]
 	}
-	m := &mover{search: s, candidates: s.candidatesAt(from), world: &from.world, byKey: map[string]*move{}, protections: map[*proposal]bool{}, waiting: map[string]time.Time{}}
+	m := &moveCollector{search: s, candidates: s.candidatesAt(from), world: &from.world, byKey: map[string]*move{}, protections: map[*proposal]bool{}, waiting: map[string]time.Time{}}
 	ofKarpenter, inGroups := from.verdicts()
 	for _, v := range ofKarpenter {
-		if pool, _ := v.Node.NodePool(); s.covers(pool, v.Node) && from.world.Cluster.Pools[pool] != nil {
+		if pool, _ := v.Node.NodePool(); s.includesNode(pool, v.Node) && from.world.Cluster.Pools[pool] != nil {
 			m.addKarpenterNode(v)
 		}
 	}
 	for _, v := range inGroups {
-		if s.covers(v.Group.Name, v.Node) {
+		if s.includesNode(v.Group.Name, v.Node) {
 			blocks, needs := m.fixer.GroupBlocks(v)
 			m.addNode(v.Node, blocks, needs)
 		}
 	}
-	m.addRequests()
+	m.addLowerRequestMoves()
 	slices.SortFunc(m.moves, func(a, b *move) int {
-		return cmp.Or(a.level.compare(b.level), cmp.Compare(b.worth/b.changes(), a.worth/a.changes()), cmp.Compare(a.key, b.key))
+		return cmp.Or(a.level.compare(b.level), cmp.Compare(b.worth/b.changeCount(), a.worth/a.changeCount()), cmp.Compare(a.key, b.key))
 	})
 	s.movers[from] = m
 	return m
 }
 
-func (m *mover) addKarpenterNode(v *placement.Verdict) {
-	dead := m.of(scaledown.Block{Check: scaledown.CheckDeadNode, Node: v.Node}, false)
+// addKarpenterNode adds the moves that could free a node that Karpenter manages.
+func (m *moveCollector) addKarpenterNode(v *placement.Verdict) {
+	dead := m.proposalsFor(scaledown.Block{Check: scaledown.CheckDeadNode, Node: v.Node}, false)
 	if len(dead) > 0 {
-		m.add(dead, v.Node)
+		m.addMove(dead, v.Node)
 	}
 	// Replacing a drifted node saves nothing, so only a question about that node looks for it.
 	if blocks, drifted := m.fixer.DriftBlocks(v); drifted && m.node != "" && len(blocks) > 0 {
@@ -155,13 +158,14 @@ func (m *mover) addKarpenterNode(v *placement.Verdict) {
 	m.addNode(v.Node, m.fixer.Blocks(v), m.fixer.Needs(v))
 }
 
-// addNode adds the fixes that lift all blocks of a node: the first fix of each block, then the second of each, and so on.
-func (m *mover) addNode(n *disruption.Node, blocks, needs []scaledown.Block) {
+// addNode adds the moves that remove all blockers of a node: the first fix of each blocker, then the second of each, and so on. A node with
+// a timed blocker is recorded as waiting instead.
+func (m *moveCollector) addNode(n *disruption.Node, blocks, needs []scaledown.Block) {
 	var lists [][]*proposal
 	var until time.Time
 	longest, liftable := 1, true
 	for _, b := range blocks {
-		if list := m.of(b, false); len(list) > 0 {
+		if list := m.proposalsFor(b, false); len(list) > 0 {
 			lists, longest = append(lists, list), max(longest, len(list))
 		} else if liftable = liftable && !b.Until.IsZero(); b.Until.After(until) {
 			until = b.Until
@@ -179,18 +183,19 @@ func (m *mover) addNode(n *disruption.Node, blocks, needs []scaledown.Block) {
 	}
 	var helping [][]*proposal
 	for _, b := range needs {
-		helping = append(helping, m.of(b, true))
+		helping = append(helping, m.proposalsFor(b, true))
 	}
 	for i := range longest {
 		var lifting []*proposal
 		for _, list := range lists {
-			lifting = appendNew(lifting, list[min(i, len(list)-1)])
+			lifting = appendUnique(lifting, list[min(i, len(list)-1)])
 		}
-		m.addWithHelp(n, lifting, helping)
+		m.addCombinations(n, lifting, helping)
 	}
 }
 
-func (m *mover) noteProtections(lists [][]*proposal, waits bool) {
+// noteProtections records the routine fix of each list if it removes a protection, and whether the node also waits for a timer or window.
+func (m *moveCollector) noteProtections(lists [][]*proposal, waits bool) {
 	for _, list := range lists {
 		if f := cmp.Or(list[0].next, list[0]); f.tier == routine && f.risk.Rank() > report.LowerRequests.Rank() {
 			m.protections[f] = m.protections[f] || waits
@@ -198,70 +203,74 @@ func (m *mover) noteProtections(lists [][]*proposal, waits bool) {
 	}
 }
 
-// addWithHelp adds the fixes that unblock a node: alone, with each fix for one of its needs, and with a routine fix for every need.
-func (m *mover) addWithHelp(n *disruption.Node, lifting []*proposal, helping [][]*proposal) {
+// addCombinations adds moves for the fixes that unblock a node (lifting): alone, with each fix that helps its pods move (helping), and with
+// a routine fix from every helping list.
+func (m *moveCollector) addCombinations(n *disruption.Node, lifting []*proposal, helping [][]*proposal) {
 	each, blocked := slices.Concat(helping...), len(lifting) > 0
 	oversized := m.oversizedOn[n.Name()]
-	if i := slices.IndexFunc(oversized, func(z *sizing) bool { return z.worth >= m.minStepSaving && z.left(m.world) }); i >= 0 && blocked {
+	if i := slices.IndexFunc(oversized, func(z *rightsizing) bool { return z.worth >= m.minStepSaving && z.isUnapplied(m.world) }); i >= 0 && blocked {
 		each = append(each, oversized[i].fix)
 	}
 	if blocked && m.limits.postpone {
-		each, helping = slices.DeleteFunc(each, func(f *proposal) bool { return f.risk.Rank() <= riskOf(lifting).Rank() }), nil
+		each, helping = slices.DeleteFunc(each, func(f *proposal) bool { return f.risk.Rank() <= highestRisk(lifting).Rank() }), nil
 	}
 	all := lifting
 	for _, list := range helping {
 		if len(list) > 0 && list[0].tier == routine {
-			all = appendNew(all, list[0])
+			all = appendUnique(all, list[0])
 		}
 	}
 	sets := [][]*proposal{lifting, all}
 	for _, f := range each {
-		sets = append(sets, appendNew(lifting, f))
+		sets = append(sets, appendUnique(lifting, f))
 	}
 	for i, fixes := range sets {
 		if len(fixes) > 0 && (i == 0 && m.node != "" || len(fixes) <= maxFixesPerNode) {
-			added := m.add(fixes, n)
+			added := m.addMove(fixes, n)
 			added.unblocks = added.unblocks || i == 0
 		}
 	}
 }
 
-// addRequests adds all oversized workloads as one move, and again with those whose rollout causes downtime. They make room for the
-// pods of any node.
-func (m *mover) addRequests() {
+// addLowerRequestMoves adds one move that lowers the requests of the oversized workloads, and another that includes those whose rollout
+// causes downtime. They make room for the pods of any node.
+func (m *moveCollector) addLowerRequestMoves() {
 	for _, risk := range []report.Risk{report.LowerRequests, report.Downtime} {
 		one := &move{level: level{needsOwner: true, risk: risk}, key: "requests " + string(risk), nodes: map[string]bool{}, divisible: true}
 		for _, z := range m.oversized {
-			if z.fix.risk.Rank() <= risk.Rank() && z.left(m.world) {
+			if z.fix.risk.Rank() <= risk.Rank() && z.isUnapplied(m.world) {
 				one.fixes = append(one.fixes, z.fix)
-				m.meantFor(one, z.on...)
+				m.addTargetNodes(one, z.on...)
 			}
 		}
-		if len(one.fixes) > 0 && riskOf(one.fixes) == risk {
+		if len(one.fixes) > 0 && highestRisk(one.fixes) == risk {
 			m.moves = append(m.moves, one)
 		}
 	}
 }
 
-func (m *mover) add(fixes []*proposal, n *disruption.Node) *move {
+// addMove finds or adds the move with these fixes, and makes n one of its target nodes.
+func (m *moveCollector) addMove(fixes []*proposal, n *disruption.Node) *move {
 	one := newMove(fixes)
 	if m.byKey[one.key] == nil {
 		m.byKey[one.key], m.moves = one, append(m.moves, one)
 	}
-	m.meantFor(m.byKey[one.key], n)
+	m.addTargetNodes(m.byKey[one.key], n)
 	return m.byKey[one.key]
 }
 
-func (m *mover) meantFor(one *move, nodes ...*disruption.Node) {
+// addTargetNodes records that a move aims to free the nodes, and adds their cost to its worth.
+func (m *moveCollector) addTargetNodes(one *move, nodes ...*disruption.Node) {
 	for _, n := range nodes {
 		if !one.nodes[n.Name()] {
 			one.nodes[n.Name()] = true
-			one.worth += m.worthOf(n)
+			one.worth += m.nodeCost(n)
 		}
 	}
 }
 
-func (p *Planner) worthOf(n *disruption.Node) float64 {
+// nodeCost returns a node's cost in the unit of savings: dollars an hour, or CPUs if no price is known.
+func (p *Planner) nodeCost(n *disruption.Node) float64 {
 	var size placement.Size
 	if n.Node != nil {
 		size.Cores = n.Node.Status.Capacity.Cpu().AsApproximateFloat64()

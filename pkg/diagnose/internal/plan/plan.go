@@ -50,23 +50,23 @@ const (
 	effortPerPod = 50_000
 )
 
-// Make plans, and notes in the cluster's gaps what narrows the plan.
+// Make builds the scale-down plan, or evaluates o.Files if set. It records missing data and omitted fixes in the cluster's gap log.
 func Make(c *scaledown.Cluster, o Options) (*report.Plan, error) {
 	if err := checkWindows(c.Karpenter.Pools, o.Windows); err != nil {
 		return nil, err
 	}
-	noteGroups(c)
-	s := planSearch(c, o)
-	now := s.start.now()
+	noteGroupGaps(c)
+	s := newPlanSearch(c, o)
+	now := s.start.initialSize()
 	out := &report.Plan{Now: scaledown.SizeOf(now), Steps: []report.PlanStep{}}
 	last := s.start
 	if s.start.Simulated {
 		out.Settled = new(scaledown.SizeOf(s.start.size))
 		var err error
 		if o.Files != nil {
-			last, err = s.tryFiles(out)
+			last, err = s.simulateFiles(out)
 		} else {
-			last = s.solve().propose(out)
+			last = s.solve().fillPlan(out)
 		}
 		if err != nil {
 			return nil, err
@@ -76,37 +76,37 @@ func Make(c *scaledown.Cluster, o Options) (*report.Plan, error) {
 				out.SavesShare = new(math.Round((whole-s.measure(last.size))/whole*1e4)/1e4 + 0)
 			}
 		}
-		out.Kept = s.kept(last)
-		out.Estimated = s.start.estimated() || last.estimated()
+		out.Kept = s.keptNodesByCause(last)
+		out.Estimated = s.start.usesEstimatedSizes() || last.usesEstimatedSizes()
 	}
-	out.Pools = pools(s.start, last)
+	out.Pools = poolRows(s.start, last)
 	s.noteGaps(now, last, out)
 	if s.start.Simulated && o.Files == nil {
-		out.Later = s.later() // last, for it moves the start's clock
+		out.Later = s.laterSavings() // last, for it moves the start's clock
 	}
 	out.Bounded = s.bounded || last.Bounded
 	return out, s.err
 }
 
-// planSearch has a budget and a forecast of its own, which the cluster's rules do not see.
-func planSearch(c *scaledown.Cluster, o Options) *search {
+// newPlanSearch returns the search for the plan command. It has its own effort budget and forecast, which the cluster's rules do not share.
+func newPlanSearch(c *scaledown.Cluster, o Options) *search {
 	effort := &scaledown.Effort{Limit: max(minEffort, effortPerPod*len(c.Pods))}
 	p := newPlanner(c, o, effort, scaledown.Forecast(new(scaledown.OverlayOf(c)), nil, effort))
 	return p.newSearch(question{pools: strings.Join(o.NodePools, "\n")}, effort.Limit)
 }
 
-// propose fills in the steps and returns where they lead.
-func (r *result) propose(out *report.Plan) *outcome {
+// fillPlan writes the result's steps, commands and savings to out, and returns the outcome after the last step.
+func (r *result) fillPlan(out *report.Plan) *outcome {
 	at, undoer := r.start, fix.NewUndoer(r.facts.Snap)
 	var all change.Steps
 	for _, st := range r.steps {
 		all = all.Then(st.steps)
 	}
-	router, settings := managed.NewRouter(r.facts.Snap, all), settingSteps(r.steps)
+	router, settings := managed.NewRouter(r.facts.Snap, all), countSettingSteps(r.steps)
 	for i, st := range r.steps {
-		described, usage := r.describe(st.fixes)
+		described, usage := r.describeFixes(st.fixes)
 		out.Usage = cmp.Or(usage, out.Usage)
-		st.steps = r.printable(at, st)
+		st.steps = r.safeSteps(at, st)
 		routed, located := router.Deliver(report.Subject{}, check.Remedy{Steps: st.steps, Cautions: described.Warnings}, undoer)
 		manual := slices.DeleteFunc(routed.Output().Procedure, func(step report.Step) bool { return step.Manual == "" })
 		if beyondYAML := slices.ContainsFunc(manual, func(step report.Step) bool { return step.YAML == "" }); routed.Routed || beyondYAML {
@@ -118,7 +118,7 @@ func (r *result) propose(out *report.Plan) *outcome {
 		if wait := r.goal.wait; !wait.at.IsZero() {
 			described.From, described.Warnings = new(metav1.NewTime(wait.at)), r.waitWarning(wait).And(described.Warnings)
 		}
-		out.Steps, out.Severity, at = append(out.Steps, completed(described, at, st.outcome)), report.Info, st.outcome
+		out.Steps, out.Severity, at = append(out.Steps, withSimulatedResult(described, at, st.outcome)), report.Info, st.outcome
 	}
 	afterSettings := r.start
 	if settings > 0 {
@@ -128,13 +128,14 @@ func (r *result) propose(out *report.Plan) *outcome {
 	if settings < len(r.steps) {
 		out.OwnersSave = new(scaledown.Saving(afterSettings.size, at.size))
 	}
-	out.Requests, out.NoSaving = r.requests(r.steps), r.useless(at)
-	r.noteLeftOut(at)
+	out.Requests, out.NoSaving = r.summarizeRequests(r.steps), r.protectionsWithoutSaving(at)
+	r.noteOmittedFixes(at)
 	return at
 }
 
-// printable withholds the commands of a step that can lose a pod for good, because scripts run those of a plan.
-func (r *result) printable(from *outcome, st step) change.Steps {
+// safeSteps returns the commands of a step, or manual instructions if it can lose a pod permanently, because scripts run the commands of a
+// plan.
+func (r *result) safeSteps(from *outcome, st step) change.Steps {
 	if !slices.ContainsFunc(st.fixes, func(f *proposal) bool { return f.irreplaceable }) {
 		return st.steps
 	}
@@ -157,9 +158,10 @@ func (s *search) changedBudgets(before, after *outcome) (out []report.PlanBudget
 	return out
 }
 
-// describe fills in the changes, risk, warnings and requests of a step. usage is the measurement by which it lowers requests, if it does.
-func (s *search) describe(fixes []*proposal) (r report.PlanStep, usage string) {
-	var lowered []*sizing
+// describeFixes returns a plan step with the changes, risk, warnings and requests of the fixes. usage names the source of the usage data if
+// they lower requests.
+func (s *search) describeFixes(fixes []*proposal) (r report.PlanStep, usage string) {
+	var lowered []*rightsizing
 	for _, f := range fixes {
 		if f.sizing != nil {
 			lowered = append(lowered, f.sizing)
@@ -170,15 +172,16 @@ func (s *search) describe(fixes []*proposal) (r report.PlanStep, usage string) {
 	if len(lowered) > 0 {
 		usage = s.describeSizing(lowered, &r)
 	}
-	r.Risk, r.Warnings = riskOf(fixes), r.Warnings.And(warningsOf(fixes))
+	r.Risk, r.Warnings = highestRisk(fixes), r.Warnings.And(warningsOf(fixes))
 	return r, usage
 }
 
-// completed adds to a step what follows from its simulation. A pod that nothing recreates is down for good.
-func completed(r report.PlanStep, before, after *outcome) report.PlanStep {
-	lost := losses(before, after)
+// withSimulatedResult returns the step with its summary, resulting size, saving and eviction warnings. Evicting a pod that nothing
+// recreates raises its risk to downtime.
+func withSimulatedResult(r report.PlanStep, before, after *outcome) report.PlanStep {
+	lost := evictionWarnings(before, after)
 	if lost.Has(report.CautionDataLoss) {
-		r.Risk = higher(r.Risk, report.Downtime)
+		r.Risk = higherRisk(r.Risk, report.Downtime)
 	}
 	r.Summary, r.After, r.Saves = strings.Join(r.Changes, "; "), scaledown.SizeOf(after.size), scaledown.Saving(before.size, after.size)
 	r.Warnings = lost.And(r.Warnings)
@@ -186,11 +189,11 @@ func completed(r report.PlanStep, before, after *outcome) report.PlanStep {
 	return r
 }
 
-// losses warn of the pods that do not survive the nodes that a step adds to those removed.
-func losses(before, after *outcome) (cautions report.Cautions) {
-	earlier := before.removed()
+// evictionWarnings warns of Job pods and pods without a controller on the nodes that are removed in after but not in before.
+func evictionWarnings(before, after *outcome) (cautions report.Cautions) {
+	earlier := before.removedNodes()
 	var bare, jobs []string
-	for name, n := range after.removed() {
+	for name, n := range after.removedNodes() {
 		for _, pod := range n.Pods {
 			if earlier[name] != nil || !facts.Active(pod) {
 				continue
@@ -203,16 +206,16 @@ func losses(before, after *outcome) (cautions report.Cautions) {
 		}
 	}
 	if slices.Sort(bare); len(bare) > 0 {
-		cautions = cautions.Warn(report.CautionDataLoss, fmt.Sprintf("Evicts %s without a controller, which nothing recreates: %s.", check.Plural(len(bare), "pod"), scaledown.Some(bare)))
+		cautions = cautions.Warn(report.CautionDataLoss, fmt.Sprintf("Evicts %s without a controller, which nothing recreates: %s.", check.Plural(len(bare), "pod"), scaledown.JoinFirstFew(bare)))
 	}
 	if slices.Sort(jobs); len(jobs) > 0 {
-		cautions = cautions.Warn(report.CautionRestart, fmt.Sprintf("Evicts %s, whose work starts over: %s.", check.Plural(len(jobs), "running Job pod"), scaledown.Some(jobs)))
+		cautions = cautions.Warn(report.CautionRestart, fmt.Sprintf("Evicts %s, whose work starts over: %s.", check.Plural(len(jobs), "running Job pod"), scaledown.JoinFirstFew(jobs)))
 	}
 	return cautions
 }
 
-// removed are by name.
-func (o *outcome) removed() map[string]*disruption.Node {
+// removedNodes returns the nodes that the forecast removes, by name.
+func (o *outcome) removedNodes() map[string]*disruption.Node {
 	out := map[string]*disruption.Node{}
 	for _, c := range o.Commands {
 		for _, n := range c.Removed {
@@ -222,14 +225,16 @@ func (o *outcome) removed() map[string]*disruption.Node {
 	return out
 }
 
-func (o *outcome) estimated() bool {
+// usesEstimatedSizes reports whether the forecast launches a node whose allocatable resources are an estimate.
+func (o *outcome) usesEstimatedSizes() bool {
 	return slices.ContainsFunc(o.Commands, func(c placement.Command) bool {
 		return slices.ContainsFunc(c.Launched, func(r placement.Replacement) bool { return r.Estimated })
 	})
 }
 
-// pools are those of the last outcome, which has any that a file adds.
-func pools(start, last *outcome) []report.PlanPool {
+// poolRows returns the size of each NodePool and node group: now, without any change, and after the plan. It lists the pools of last, which
+// include any that a file adds.
+func poolRows(start, last *outcome) []report.PlanPool {
 	out := []report.PlanPool{}
 	for i, pool := range slices.Concat(last.Pools, last.Groups) {
 		p, before := report.PlanPool{Name: pool.Name, NodeGroup: i >= len(last.Pools), Now: scaledown.SizeOf(pool.Now)}, start.Pools

@@ -190,7 +190,7 @@ func TestBudgetStaysClosedForDrift(t *testing.T) {
 	}
 	after := scaledown.Read(edited, now, &gap.Log{}, scaledown.Options{Prices: c.Karpenter.Prices})
 	for reason, want := range map[karpenter.Reason]int{karpenter.Underutilized: 1, karpenter.Empty: 1, karpenter.Drifted: 0} {
-		if _, got := scaledown.Opens(after.Karpenter.Pools["p"], reason, 3, now); got != want {
+		if _, got := scaledown.NextAllowedDisruption(after.Karpenter.Pools["p"], reason, 3, now); got != want {
 			t.Errorf("%s: %d allowed, want %d", reason, got, want)
 		}
 	}
@@ -259,10 +259,10 @@ func TestSearchIsComplete(t *testing.T) {
 }
 
 func TestSearchStopsAtItsLimitAndSaysSo(t *testing.T) {
-	s := planSearch(blocked(4).read(t), Options{})
+	s := newPlanSearch(blocked(4).read(t), Options{})
 	s.limit = 0
 	r := s.solve()
-	if useless := r.useless(s.start); !s.bounded || len(r.steps)+len(useless) > 0 {
+	if useless := r.protectionsWithoutSaving(s.start); !s.bounded || len(r.steps)+len(useless) > 0 {
 		t.Errorf("bounded %t, %d steps, %d useless", s.bounded, len(r.steps), len(useless))
 	}
 }
@@ -274,7 +274,7 @@ func TestResumedSearchKeepsItsPromise(t *testing.T) {
 	w := world{scaledown.OverlayOf(c)}
 	for _, step := range plan.Steps {
 		var err error
-		if w, err = w.with(step.Edits); err != nil {
+		if w, err = w.withEdits(step.Edits); err != nil {
 			t.Fatal(err)
 		}
 	}

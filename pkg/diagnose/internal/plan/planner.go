@@ -68,7 +68,7 @@ type question struct {
 	brief       bool // see limits
 }
 
-// NewPlanner shares the forecast and the budget of effort of the cluster's rules.
+// NewPlanner returns a planner that shares the forecast and the effort budget of the cluster's rules.
 func NewPlanner(c *scaledown.Cluster) *Planner {
 	return newPlanner(c, Options{}, scaledown.EffortOf(c), c.Settlement())
 }
@@ -86,8 +86,8 @@ func newPlanner(c *scaledown.Cluster, o Options, effort *scaledown.Effort, forec
 			p.podsOf[workloadName(ref)] = append(p.podsOf[workloadName(ref)], pod)
 		}
 	}
-	p.start = p.counted(w, forecast)
-	now := p.start.now()
+	p.start = p.newOutcome(w, forecast)
+	now := p.start.initialSize()
 	p.measure = scaledown.Measure(now)
 	average := p.measure(now) / float64(max(now.Nodes, 1))
 	p.least = max(average/10, 1e-6)
@@ -99,7 +99,8 @@ func newPlanner(c *scaledown.Cluster, o Options, effort *scaledown.Effort, forec
 // in a small cluster as many as pass over searchObjects pods and nodes.
 const minSearches, searchObjects = 8, 8_000
 
-// solve searches with half of the effort that is left, so that later questions get some too.
+// solve returns the search result for a question, and caches it. Each search gets half of the remaining effort, so that later questions get
+// some too.
 func (p *Planner) solve(q question) *result {
 	if p.results[q] == nil {
 		if p.started++; p.started > max(minSearches, searchObjects/(1+len(p.facts.Pods)+len(p.facts.Nodes))) {
@@ -118,7 +119,7 @@ func (p *Planner) StepsFor(pools []string) (steps []Step, bounded bool) {
 	r := p.solve(question{pools: strings.Join(pools, "\n"), brief: p.limits.brief})
 	at := r.goal.start
 	for _, st := range r.steps {
-		steps, at = append(steps, r.advice(at, st)), st.outcome
+		steps, at = append(steps, r.toStep(at, st)), st.outcome
 	}
 	return steps, r.bounded
 }
@@ -128,7 +129,7 @@ func (p *Planner) StepsFor(pools []string) (steps []Step, bounded bool) {
 func (p *Planner) StepFor(node string) (step *Step, bounded bool) {
 	switch r := p.solve(question{node: node}); {
 	case len(r.steps) > 0:
-		return new(r.advice(r.goal.start, r.steps[0])), false
+		return new(r.toStep(r.goal.start, r.steps[0])), false
 	case r.goal.start != p.start && r.goal.start.Removed(node):
 		return &Step{Starts: r.goal.wait.at}, false
 	default:
@@ -150,17 +151,19 @@ type outcome struct {
 // complete reports whether the simulation ran to its end. o may be nil.
 func (o *outcome) complete() bool { return o != nil && o.Complete() }
 
-// now is the size before anything is simulated.
-func (o *outcome) now() placement.Size {
+// initialSize returns the size of the cluster before the simulation.
+func (o *outcome) initialSize() placement.Size {
 	now, _ := scaledown.Sizes(o.Settlement.Settlement)
 	return now
 }
 
-func (p *Planner) settle(w world) *outcome {
-	return p.counted(w, scaledown.Forecast(&w.Overlay, nil, p.effort))
+// simulate runs the autoscalers on w until they have nothing left to do.
+func (p *Planner) simulate(w world) *outcome {
+	return p.newOutcome(w, scaledown.Forecast(&w.Overlay, nil, p.effort))
 }
 
-func (p *Planner) counted(w world, forecast *scaledown.Settlement) *outcome {
+// newOutcome wraps a forecast in an outcome, counts the simulation and reports progress.
+func (p *Planner) newOutcome(w world, forecast *scaledown.Settlement) *outcome {
 	o := &outcome{world: w, Settlement: forecast, size: settledSize(forecast.Settlement)}
 	o.verdicts = sync.OnceValues(func() ([]*placement.Verdict, []*placement.GroupVerdict) { return o.Verdicts(), o.GroupVerdicts() })
 	if p.simulations++; p.Progress != nil && p.err == nil {
@@ -174,7 +177,7 @@ func settledSize(s *placement.Settlement) placement.Size {
 	return settled
 }
 
-// effect is what the judge says of the edits between two outcomes. to may be nil.
+// effect returns the saving and the freed nodes of outcome to, compared with from. It is empty if to is nil.
 func (p *Planner) effect(from, to *outcome) scaledown.Effect {
 	if to == nil {
 		return scaledown.Effect{}

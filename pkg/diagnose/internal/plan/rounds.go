@@ -19,9 +19,9 @@ func (s *search) rounds(at *outcome, taken int) iter.Seq[[]*move] {
 		all := s.movesAt(at).moves
 		var later [][]*move
 		for tier := routine; tier <= s.goal.maxTier; tier++ {
-			for _, moves := range byLevel(all, tier) {
+			for _, moves := range groupByLevel(all, tier) {
 				if many := len(moves) > s.limits.singleMoves || taken >= maxSingleSteps; many && s.node == "" {
-					moves = []*move{unite(moves)}
+					moves = []*move{mergeMoves(moves)}
 				}
 				fresh := slices.DeleteFunc(slices.Clone(moves), func(m *move) bool { return s.limits.postpone && s.triedBefore[m.key] })
 				if later = append(later, moves); !yield(fresh) {
@@ -39,13 +39,13 @@ func (s *search) rounds(at *outcome, taken int) iter.Seq[[]*move] {
 			}
 		}
 		if s.node != "" {
-			s.plannedPaths(yield)
+			s.movesFromPlans(yield)
 		}
 	}
 }
 
-// byLevel splits the sorted moves of a tier.
-func byLevel(moves []*move, of tier) (levels [][]*move) {
+// groupByLevel returns the moves of one tier, in groups of equal level. The moves must be sorted.
+func groupByLevel(moves []*move, of tier) (levels [][]*move) {
 	for i, m := range moves {
 		if m.level.tier != of {
 			continue
@@ -58,8 +58,8 @@ func byLevel(moves []*move, of tier) (levels [][]*move) {
 	return levels
 }
 
-// followUps yields, for each of the first unblocking moves, that move together with each that its nodes get afterwards. A blocked node
-// is not simulated, so what else it needs shows only once its blockers are lifted.
+// followUps yields, for the first few unblocking moves, their combinations with the moves that their nodes need next. A blocked node is not
+// simulated, so what else it needs shows only once its blockers are removed.
 func (s *search) followUps(at *outcome, of tier) iter.Seq[[]*move] {
 	return func(yield func([]*move) bool) {
 		left := map[tier]int{}
@@ -68,7 +68,7 @@ func (s *search) followUps(at *outcome, of tier) iter.Seq[[]*move] {
 				continue
 			}
 			left[first.level.tier]++
-			for _, moves := range byLevel(s.joinedWith(at, first), of) {
+			for _, moves := range groupByLevel(s.combineWithFollowUps(at, first), of) {
 				if !yield(moves) {
 					return
 				}
@@ -77,14 +77,16 @@ func (s *search) followUps(at *outcome, of tier) iter.Seq[[]*move] {
 	}
 }
 
-func (s *search) joinedWith(at *outcome, first *move) []*move {
+// combineWithFollowUps simulates first, and returns its combination with each further move that then applies to the same nodes. The result
+// is cached.
+func (s *search) combineWithFollowUps(at *outcome, first *move) []*move {
 	joined, known := s.joined[first]
 	if known {
 		return joined
 	}
-	if lifted := s.try(at, first.fixes); lifted.complete() {
+	if lifted := s.simulateFixes(at, first.fixes); lifted.complete() {
 		for _, second := range s.movesAt(lifted).moves {
-			m := newMove(appendNew(first.fixes, second.fixes...))
+			m := newMove(appendUnique(first.fixes, second.fixes...))
 			affordable := len(m.fixes) <= max(maxFixesPerNode, len(first.fixes)+1)
 			if !second.divisible && second.sharesNode(first) && affordable && s.movesAt(at).byKey[m.key] == nil {
 				m.nodes, m.worth = first.nodes, first.worth
@@ -107,9 +109,9 @@ func (m *move) sharesNode(other *move) bool {
 	return false
 }
 
-// plannedPaths yields the steps of each plan that removes the search's node, which may be a side effect of fixes for other nodes: the
-// step that removes it, and then all steps up to that one.
-func (s *search) plannedPaths(yield func([]*move) bool) {
+// movesFromPlans yields two moves for each pool's plan that removes the searched node, possibly as a side effect: the step that removes it,
+// and then all steps up to that one.
+func (s *search) movesFromPlans(yield func([]*move) bool) {
 	for r := range s.plans() {
 		last := slices.IndexFunc(r.steps, func(st step) bool { return st.Removed(s.node) })
 		if last < 0 || r.goal.start != s.goal.start {

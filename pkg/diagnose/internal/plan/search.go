@@ -21,14 +21,14 @@ type search struct {
 
 	demands demands
 	// sizings are of the workloads with idle requests. oversized are those with a fix, the largest first; oversizedOn by their nodes.
-	sizings     map[change.Object]*sizing
-	oversized   []*sizing
-	oversizedOn map[string][]*sizing
+	sizings     map[change.Object]*rightsizing
+	oversized   []*rightsizing
+	oversizedOn map[string][]*rightsizing
 
-	movers map[*outcome]*mover
+	movers map[*outcome]*moveCollector
 	joined map[*move][]*move
 	// failed has the saving of each move that was tried and is no step, so that only a goal which asks for less tries it again.
-	failed map[trial]float64
+	failed map[attemptKey]float64
 	// triedBefore are the keys of the moves that were tried before the last step.
 	triedBefore map[string]bool
 	// doubts are those of the moves that were tried, each kind once: one may have saved more than was simulated.
@@ -39,7 +39,8 @@ type search struct {
 	bounded bool
 }
 
-type trial struct {
+// attemptKey identifies a move that was tried from an outcome.
+type attemptKey struct {
 	from *outcome
 	key  string
 }
@@ -58,23 +59,25 @@ type result struct {
 
 func (p *Planner) newSearch(q question, limit int) *search {
 	s := &search{Planner: p, node: q.node, brief: q.brief, goal: goal{start: p.start}, limit: limit, bounded: p.start.Bounded,
-		movers: map[*outcome]*mover{}, joined: map[*move][]*move{}, failed: map[trial]float64{}}
+		movers: map[*outcome]*moveCollector{}, joined: map[*move][]*move{}, failed: map[attemptKey]float64{}}
 	if q.pools != "" {
 		s.pools = strings.Split(q.pools, "\n")
 	}
 	return s
 }
 
-// searches is false for a pool with high turnover, because every step adds evictions.
-func (s *search) searches(pool string) bool {
+// includesPool reports whether the search may propose fixes for a pool. It excludes pools with high turnover, because every step adds
+// evictions.
+func (s *search) includesPool(pool string) bool {
 	return (len(s.pools) == 0 || slices.Contains(s.pools, pool)) && !scaledown.Churns(s.facts, pool)
 }
 
-// covers reports whether the search makes moves for a node of a pool.
-func (s *search) covers(pool string, n *disruption.Node) bool {
-	return (s.node == "" || s.node == n.Name()) && s.searches(pool)
+// includesNode reports whether the search makes moves for a node of a pool.
+func (s *search) includesNode(pool string, n *disruption.Node) bool {
+	return (s.node == "" || s.node == n.Name()) && s.includesPool(pool)
 }
 
+// exhausted reports whether the search has used up its effort or was cancelled. In the first case it marks the search as bounded.
 func (s *search) exhausted() bool {
 	s.bounded = s.bounded || s.effort.Spent > s.limit
 	return s.effort.Spent > s.limit || s.err != nil
@@ -92,7 +95,7 @@ func (s *search) solve() *result {
 		if s.node != "" && s.goal.start.Removed(s.node) { // waiting is enough
 			return &result{search: s}
 		}
-		if steps := s.run(); len(steps) > 0 {
+		if steps := s.findSteps(); len(steps) > 0 {
 			return &result{s, steps}
 		}
 	}
@@ -100,41 +103,43 @@ func (s *search) solve() *result {
 	return &result{search: s}
 }
 
-// mayFreeNode is false if the search's node goes anyway, or if its pool must not get more evictions.
+// mayFreeNode reports whether a fix for the searched node is worth looking for. It is not if the node is removed anyway, has no pool, or
+// its pool must not get more evictions.
 func (s *search) mayFreeNode() bool {
 	pool := scaledown.PoolOf(s.facts, s.node)
-	return pool != "" && s.searches(pool) && !s.start.Removed(s.node)
+	return pool != "" && s.includesPool(pool) && !s.start.Removed(s.node)
 }
 
-// run returns the steps toward the goal. A node takes one.
-func (s *search) run() (steps []step) {
+// findSteps greedily chooses steps toward the current goal. A search for one node returns at most one step.
+func (s *search) findSteps() (steps []step) {
 	s.triedBefore = map[string]bool{}
 	for at := s.goal.start; at.complete() && !s.exhausted(); {
-		m, after := s.next(at, len(steps))
+		m, after := s.nextMove(at, len(steps))
 		if m == nil {
 			break
 		}
 		if s.node != "" {
-			return []step{s.trimmedPath(m, after)}
+			return []step{s.minimalStep(m, after)}
 		}
 		steps, at = append(steps, step{m.fixes, after}), after
 	}
-	return s.tidy(steps)
+	return s.simplifySteps(steps)
 }
 
-// next is the best move of the first round that has one; nil if none does.
-func (s *search) next(at *outcome, taken int) (*move, *outcome) {
+// nextMove returns the best move, with its outcome, from the first round of candidates in which one reaches the goal. It returns nil if
+// none does.
+func (s *search) nextMove(at *outcome, taken int) (*move, *outcome) {
 	var tried []*move
 	for moves := range s.rounds(at, taken) {
 		if s.brief && taken > 0 && slices.ContainsFunc(moves, func(m *move) bool { return m.divisible }) {
 			break
 		}
-		best, after := s.best(at, moves)
+		best, after := s.bestMove(at, moves)
 		if tried = append(tried, moves...); best == nil && !s.exhausted() {
 			continue
 		}
 		for _, m := range tried {
-			_, failed := s.failed[trial{at, m.key}]
+			_, failed := s.failed[attemptKey{at, m.key}]
 			for _, part := range append(m.parts, m) {
 				s.triedBefore[part.key] = s.triedBefore[part.key] || failed || len(m.parts) > 0
 			}
@@ -144,62 +149,65 @@ func (s *search) next(at *outcome, taken int) (*move, *outcome) {
 	return nil, nil
 }
 
-// best is the move that saves the most for each change. For a node it is the first that frees it, which has the fewest changes.
-func (s *search) best(from *outcome, moves []*move) (best *move, after *outcome) {
+// bestMove simulates the moves and returns the one that saves the most per change. For a node it returns the first that frees it, which has
+// the fewest changes.
+func (s *search) bestMove(from *outcome, moves []*move) (best *move, after *outcome) {
 	var most float64
 	for _, m := range moves {
-		cannotWin := best != nil && (s.node != "" || m.worth/m.changes() <= most)
+		cannotWin := best != nil && (s.node != "" || m.worth/m.changeCount() <= most)
 		if cannotWin || s.exhausted() {
 			break
 		}
-		if m, o := s.tryMove(from, m); m != nil && (best == nil || s.saving(from, o)/m.changes() > most) {
-			best, after, most = m, o, s.saving(from, o)/m.changes()
+		if m, o := s.tryMove(from, m); m != nil && (best == nil || s.saving(from, o)/m.changeCount() > most) {
+			best, after, most = m, o, s.saving(from, o)/m.changeCount()
 		}
 	}
 	return best, after
 }
 
-// tryMove is the move, or the part of a divisible one that is needed; nil if it does not reach the goal.
+// tryMove simulates a move and returns it with its outcome, or nil if it does not reach the goal. A divisible move is reduced to the fixes
+// that are needed.
 func (s *search) tryMove(from *outcome, m *move) (*move, *outcome) {
-	key := trial{from, m.key}
+	key := attemptKey{from, m.key}
 	if saving, failed := s.failed[key]; failed && saving < s.goal.minSaving {
 		return nil, nil
 	}
 	part := *m
-	o := s.try(from, m.fixes)
+	o := s.simulateFixes(from, m.fixes)
 	if o == nil && m.divisible {
-		part.fixes = applicable(from.world, m.fixes)
-		o = s.try(from, part.fixes)
+		part.fixes = applicableFixes(from.world, m.fixes)
+		o = s.simulateFixes(from, part.fixes)
 	}
 	if o != nil {
-		s.note(o.Doubts)
+		s.addDoubts(o.Doubts)
 	}
-	if !s.reaches(from, m, o) {
+	if !s.reachesGoal(from, m, o) {
 		if s.failed[key] = s.saving(from, o); s.failed[key] >= s.goal.minSaving {
 			s.failed[key] = 0 // it did not fail for its saving
 		}
 		return nil, nil
 	}
 	if m.divisible {
-		part.fixes, o = s.fewest(from, part.fixes, o)
-		part.fixes, o = s.withoutIdleParts(from, &part, o)
+		part.fixes, o = s.shortestPrefix(from, part.fixes, o)
+		part.fixes, o = s.dropUnusedFixes(from, &part, o)
 	}
 	return &part, o
 }
 
-// try is nil where the fixes cannot be applied.
-func (s *search) try(from *outcome, fixes []*proposal) *outcome {
-	w, steps, ok := apply(from.world, fixes)
+// simulateFixes applies the fixes to an outcome's cluster and returns the new forecast, or nil if they cannot be applied.
+func (s *search) simulateFixes(from *outcome, fixes []*proposal) *outcome {
+	w, steps, ok := applyFixes(from.world, fixes)
 	if !ok {
 		return nil
 	}
-	o := s.counted(w, scaledown.Forecast(&w.Overlay, from.Settlement, s.effort))
+	o := s.newOutcome(w, scaledown.Forecast(&w.Overlay, from.Settlement, s.effort))
 	o.steps, s.bounded = steps, s.bounded || o.Bounded
 	return o
 }
 
-// apply makes the very edits that a step prints. ok is false where one cannot be made.
-func apply(w world, fixes []*proposal) (_ world, all change.Steps, ok bool) {
+// applyFixes returns w after the fixes, and their steps. It applies exactly the edits that the plan prints. ok is false if one cannot be
+// applied.
+func applyFixes(w world, fixes []*proposal) (_ world, all change.Steps, ok bool) {
 	var edits []change.Edit
 	for i, f := range fixes {
 		steps := f.steps(&w)
@@ -218,7 +226,7 @@ func apply(w world, fixes []*proposal) (_ world, all change.Steps, ok bool) {
 		// Only the steps for a NodePool depend on earlier ones. The others share a pass over the pods.
 		if all, edits = append(all, steps...), append(edits, steps.Edits()...); ofPool || i == len(fixes)-1 {
 			var err error
-			if w, err = w.with(edits); err != nil {
+			if w, err = w.withEdits(edits); err != nil {
 				return w, nil, false
 			}
 			edits = nil
@@ -227,17 +235,18 @@ func apply(w world, fixes []*proposal) (_ world, all change.Steps, ok bool) {
 	return w, all, true
 }
 
-// applicable leaves out each fix that conflicts with an earlier one.
-func applicable(w world, fixes []*proposal) (out []*proposal) {
+// applicableFixes returns the fixes without those that conflict with an earlier one.
+func applicableFixes(w world, fixes []*proposal) (out []*proposal) {
 	for _, f := range fixes {
-		if next, _, ok := apply(w, []*proposal{f}); ok {
+		if next, _, ok := applyFixes(w, []*proposal{f}); ok {
 			w, out = next, append(out, f)
 		}
 	}
 	return out
 }
 
-func (s *search) note(doubts []placement.Doubt) {
+// addDoubts records the simulation's doubts, one for each reason.
+func (s *search) addDoubts(doubts []placement.Doubt) {
 	for _, d := range doubts {
 		if !slices.ContainsFunc(s.doubts, func(have placement.Doubt) bool { return have.Why == d.Why }) {
 			s.doubts = append(s.doubts, d)

@@ -19,16 +19,16 @@ type Step struct {
 	Starts time.Time
 }
 
-// advice describes a step that follows an outcome.
-func (r *result) advice(from *outcome, st step) Step {
-	described, _ := r.describe(st.fixes)
-	described = completed(described, from, st.outcome)
+// toStep converts a step of the search into a [Step], with its summary and its effect compared with from.
+func (r *result) toStep(from *outcome, st step) Step {
+	described, _ := r.describeFixes(st.fixes)
+	described = withSimulatedResult(described, from, st.outcome)
 	out := Step{Remedy: check.Remedy{Steps: st.steps, Risk: described.Risk, Cautions: described.Warnings}, Effect: r.effect(from, st.outcome),
 		Starts: cmp.Or(st.world.Starts(), r.goal.wait.at)}
 	if first := st.fixes[0]; len(described.Changes) > 1 {
-		out.Summary = "Make these changes together: " + check.Join(byTarget(st.fixes)) + "."
+		out.Summary = "Make these changes together: " + check.Join(describeByTarget(st.fixes)) + "."
 	} else {
-		out.Summary, out.Short = cmp.Or(first.advice, check.Sentence(described.Summary)+"."), first.action
+		out.Summary, out.Short = cmp.Or(first.advice, check.Capitalize(described.Summary)+"."), first.action
 	}
 	for _, needs := range []bool{false, true} {
 		for _, f := range st.fixes {
@@ -40,8 +40,9 @@ func (r *result) advice(from *outcome, st step) Step {
 	return out
 }
 
-// byTarget names each object of a step once, with all of its changes. Workloads whose requests are lowered are counted.
-func byTarget(fixes []*proposal) (out []string) {
+// describeByTarget returns "object (change; change)" for each object that the fixes edit. Workloads whose requests are lowered share one
+// entry.
+func describeByTarget(fixes []*proposal) (out []string) {
 	var targets, lowered []string
 	actions := map[string][]string{}
 	for _, f := range fixes {

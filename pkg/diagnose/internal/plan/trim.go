@@ -5,12 +5,13 @@ import "slices"
 // halvings is how often the fixes of a move are halved in the search for the fewest.
 const halvings = 4
 
-// fewest is about the shortest start of the fixes that saves as much as all of them.
-func (s *search) fewest(from *outcome, fixes []*proposal, all *outcome) ([]*proposal, *outcome) {
+// shortestPrefix finds, by a bounded binary search, the shortest prefix of the fixes that saves about as much as all of them, and returns
+// it with its outcome.
+func (s *search) shortestPrefix(from *outcome, fixes []*proposal, all *outcome) ([]*proposal, *outcome) {
 	low, high, best := 0, len(fixes), all
 	for i := 0; i < halvings && high-low > 1 && s.err == nil; i++ {
 		middle := (low + high) / 2
-		if o := s.try(from, fixes[:middle]); s.asGood(from, o, all) {
+		if o := s.simulateFixes(from, fixes[:middle]); s.savesAboutAsMuch(from, o, all) {
 			high, best = middle, o
 		} else {
 			low = middle
@@ -19,8 +20,8 @@ func (s *search) fewest(from *outcome, fixes []*proposal, all *outcome) ([]*prop
 	return fixes[:high:high], best
 }
 
-// withoutIdleParts drops the fixes of a united move that are meant only for nodes that stay.
-func (s *search) withoutIdleParts(from *outcome, m *move, after *outcome) ([]*proposal, *outcome) {
+// dropUnusedFixes drops the fixes of a merged move whose target nodes all remain, unless that lowers the saving.
+func (s *search) dropUnusedFixes(from *outcome, m *move, after *outcome) ([]*proposal, *outcome) {
 	used := map[*proposal]bool{}
 	for _, part := range m.parts {
 		for _, f := range part.fixes {
@@ -29,48 +30,49 @@ func (s *search) withoutIdleParts(from *outcome, m *move, after *outcome) ([]*pr
 	}
 	fewer := slices.DeleteFunc(slices.Clone(m.fixes), func(f *proposal) bool { return !used[f] && f.sizing == nil })
 	if len(fewer) > 0 && len(fewer) < len(m.fixes) {
-		if o := s.try(from, fewer); s.asGood(from, o, after) {
+		if o := s.simulateFixes(from, fewer); s.savesAboutAsMuch(from, o, after) {
 			return fewer, o
 		}
 	}
 	return m.fixes, after
 }
 
-// asGood allows for the differences that come from the order of packing.
-func (s *search) asGood(from, o, as *outcome) bool {
-	return s.saves(from, o) && s.saving(o, as) < max(s.goal.minSaving, s.saving(from, as)/50)
+// savesAboutAsMuch reports whether o saves enough for a step, and nearly as much as the other outcome. The tolerance covers differences
+// that come from the order of packing.
+func (s *search) savesAboutAsMuch(from, o, as *outcome) bool {
+	return s.savesEnough(from, o) && s.saving(o, as) < max(s.goal.minSaving, s.saving(from, as)/50)
 }
 
 // maxTrimmedPath is the most fixes for a node of which each is tried without.
 const maxTrimmedPath = 8
 
-// trimmedPath drops the fixes of a move that only other nodes than the search's need.
-func (s *search) trimmedPath(m *move, after *outcome) step {
+// minimalStep returns the move as a step, without the fixes that are not needed to free the searched node.
+func (s *search) minimalStep(m *move, after *outcome) step {
 	path := step{m.fixes, after}
 	for i := len(m.fixes) - 1; i >= 0 && !m.unblocks && len(m.fixes) <= maxTrimmedPath && len(path.fixes) > 1 && !s.exhausted(); i-- {
 		without := slices.Delete(slices.Clone(path.fixes), i, i+1)
-		if o := s.try(s.goal.start, without); s.reaches(s.goal.start, m, o) {
+		if o := s.simulateFixes(s.goal.start, without); s.reachesGoal(s.goal.start, m, o) {
 			path = step{without, o}
 		}
 	}
 	return path
 }
 
-// settingSteps counts the first steps, which need no workload's owner.
-func settingSteps(steps []step) int {
+// countSettingSteps counts the leading steps that change only NodePool or autoscaler settings, and so need no workload's owner.
+func countSettingSteps(steps []step) int {
 	if i := slices.IndexFunc(steps, func(st step) bool { return levelOf(st.fixes).needsOwner }); i >= 0 {
 		return i
 	}
 	return len(steps)
 }
 
-// tidy drops the fixes that are not needed, gathers all lower requests in the first step that has any, and gives the steps that change
-// their own outcomes.
-func (s *search) tidy(steps []step) (out []step) {
+// simplifySteps drops the fixes that are not needed, gathers all lowered requests in the first step that has any, and simulates the changed
+// steps again.
+func (s *search) simplifySteps(steps []step) (out []step) {
 	// The steps that only change settings may be all that gets applied, so a later step does not make one of them unnecessary.
-	settings, needed := settingSteps(steps), map[*proposal]bool{}
-	kept := s.neededOf(nil, steps[:settings])
-	for _, f := range s.neededOf(kept, steps[settings:]) {
+	settings, needed := countSettingSteps(steps), map[*proposal]bool{}
+	kept := s.appendNeededFixes(nil, steps[:settings])
+	for _, f := range s.appendNeededFixes(kept, steps[settings:]) {
 		needed[f] = true
 	}
 	lists, first := make([][]*proposal, len(steps)), -1
@@ -97,17 +99,18 @@ func (s *search) tidy(steps []step) (out []step) {
 			continue
 		}
 		if !same {
-			o = s.try(at, fixes)
+			o = s.simulateFixes(at, fixes)
 		}
-		if s.saves(at, o) {
+		if s.savesEnough(at, o) {
 			out, at, fixes = append(out, step{fixes, o}), o, nil
 		}
 	}
 	return out
 }
 
-// neededOf adds the fixes of some steps to those before them, but for each without which they save as much. It tries the last first.
-func (s *search) neededOf(before []*proposal, steps []step) []*proposal {
+// appendNeededFixes appends the fixes of steps to before, omitting each fix without which the saving is the same. It tries to omit the last
+// one first.
+func (s *search) appendNeededFixes(before []*proposal, steps []step) []*proposal {
 	kept := slices.Clip(before)
 	for _, st := range steps {
 		kept = append(kept, st.fixes...)
@@ -120,7 +123,7 @@ func (s *search) neededOf(before []*proposal, steps []step) []*proposal {
 			continue // it was chosen for what it adds
 		}
 		without := slices.Delete(slices.Clone(kept), i, i+1)
-		if o := s.try(s.goal.start, without); o.complete() && s.saving(o, last.outcome) < s.goal.minSaving {
+		if o := s.simulateFixes(s.goal.start, without); o.complete() && s.saving(o, last.outcome) < s.goal.minSaving {
 			kept = without
 		}
 	}

@@ -32,7 +32,8 @@ type usage struct {
 	err, pastErr error
 }
 
-// readUsage takes the Metrics API, or else the kubelets' summaries that a bundle has.
+// readUsage reads container usage from the Metrics API, or else from the kubelet summaries in a bundle, and the peaks from Prometheus if
+// there are any.
 func readUsage(c *scaledown.Cluster, o Options) usage {
 	s := c.Snap
 	now, _ := s.Now()
@@ -43,7 +44,7 @@ func readUsage(c *scaledown.Cluster, o Options) usage {
 		u.err = cmp.Or(u.err, unread)
 		u.source, u.sample = "one sample of the kubelets' stats at "+at, map[kubeletstats.Cgroup]corev1.ResourceList{}
 		for _, name := range s.NodeNames() {
-			maps.Copy(u.sample, summarized(s.Node(name)))
+			maps.Copy(u.sample, usageFromSummary(s.Node(name)))
 		}
 	}
 	if u.past, u.pastErr = prometheus.ReadPeaks(s.File, o.Since, o.Until); u.past != nil {
@@ -57,8 +58,9 @@ func readUsage(c *scaledown.Cluster, o Options) usage {
 	return u
 }
 
-// summarized is empty where the node has no summary: its pods then count as not measured.
-func summarized(n *snapshot.Node) map[kubeletstats.Cgroup]corev1.ResourceList {
+// usageFromSummary returns each container's CPU and memory usage from the kubelet's stats summary. Without a summary it is empty, and the
+// node's pods count as not measured.
+func usageFromSummary(n *snapshot.Node) map[kubeletstats.Cgroup]corev1.ResourceList {
 	data, err := n.File("stats-summary.json")
 	if err != nil {
 		return nil
@@ -80,8 +82,8 @@ func summarized(n *snapshot.Node) map[kubeletstats.Cgroup]corev1.ResourceList {
 	return out
 }
 
-// sampled is in cores or bytes.
-func (u *usage) sampled(pod *corev1.Pod, container string, r corev1.ResourceName) (used float64, measured bool) {
+// sampledUsage returns a container's usage of a resource in the current sample, in cores or bytes.
+func (u *usage) sampledUsage(pod *corev1.Pod, container string, r corev1.ResourceName) (used float64, measured bool) {
 	q, measured := u.sample[kubeletstats.Cgroup{Namespace: pod.Namespace, Pod: pod.Name, Container: container}][r]
 	return max(q.AsApproximateFloat64(), 0), measured
 }
@@ -101,7 +103,7 @@ type peakKey struct {
 // day allows for the steps at both ends of a window, which do not count as covered.
 const day = 23 * time.Hour
 
-// peaks are those of the containers of a workload that the history has.
+// peaks returns the historical CPU and memory peaks of each container, over all past and present replicas of the pod's workload.
 func (u *usage) peaks(pod *corev1.Pod) map[peakKey]peak {
 	if len(u.pastPods[pod.Namespace]) == 0 {
 		return nil
@@ -118,7 +120,7 @@ func (u *usage) peaks(pod *corev1.Pod) map[peakKey]peak {
 		}
 	}
 	out := map[peakKey]peak{}
-	for _, container := range running(pod) {
+	for _, container := range longRunningContainers(pod) {
 		if used, ok := u.past.CPUUsage(pods, container); ok {
 			out[peakKey{container, corev1.ResourceCPU}] = peak{used, used.Covered >= day && !u.past.Partial}
 		}
@@ -129,23 +131,24 @@ func (u *usage) peaks(pod *corev1.Pod) map[peakKey]peak {
 	return out
 }
 
-// basis names the measurement behind a peak.
-func (u *usage) basis(p peak) string {
+// describeBasis names the measurement behind a peak: "one sample", or "peak of" and the duration covered.
+func (u *usage) describeBasis(p peak) string {
 	if !p.daily {
 		return "one sample"
 	}
 	if length := u.past.Until.Sub(u.past.From); p.Covered >= length-3*u.past.Step {
 		p.Covered = length
 	}
-	return "peak of " + check.Lasted(p.Covered)
+	return "peak of " + check.Duration(p.Covered)
 }
 
-func (u *usage) pastSource() string {
+// describeHistory returns a phrase with the source and time range of the usage history.
+func (u *usage) describeHistory() string {
 	return "peaks in Prometheus from " + check.UTC(u.past.From) + " to " + check.UTC(u.past.Until)
 }
 
-// running are the names of a pod's containers and sidecars.
-func running(pod *corev1.Pod) (names []string) {
+// longRunningContainers returns the names of a pod's containers and sidecars.
+func longRunningContainers(pod *corev1.Pod) (names []string) {
 	for i := range pod.Spec.Containers {
 		names = append(names, pod.Spec.Containers[i].Name)
 	}
@@ -164,9 +167,9 @@ func loadOf(pods []*corev1.Pod, used func(*corev1.Pod, string, corev1.ResourceNa
 		for _, pod := range pods {
 			names := []string{container}
 			if container == "" {
-				names = running(pod)
+				names = longRunningContainers(pod)
 			}
-			if own, measured := sumOf(names, func(name string) (float64, bool) { return used(pod, name, r) }); measured {
+			if own, measured := sumUsage(names, func(name string) (float64, bool) { return used(pod, name, r) }); measured {
 				sum, count = sum+own, count+1
 			}
 		}
@@ -174,8 +177,8 @@ func loadOf(pods []*corev1.Pod, used func(*corev1.Pod, string, corev1.ResourceNa
 	}}
 }
 
-// sumOf is measured only if every container is.
-func sumOf(containers []string, used func(string) (float64, bool)) (sum float64, measured bool) {
+// sumUsage adds up the usage of the containers. measured is true only if there are containers and each has a measurement.
+func sumUsage(containers []string, used func(string) (float64, bool)) (sum float64, measured bool) {
 	for _, name := range containers {
 		own, measured := used(name)
 		if !measured {

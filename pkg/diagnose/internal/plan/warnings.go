@@ -44,7 +44,7 @@ func warningsOf(fixes []*proposal) (out report.Cautions) {
 			out = append(out, slices.DeleteFunc(a.cautions, func(c report.Caution) bool { return slices.Contains(out, c) })...)
 			continue
 		}
-		out = append(out, report.Caution{Kind: a.cautions[0].Kind, Text: a.cautions[0].Text + " A similar warning applies to " + scaledown.Some(a.targets[1:]) + "."})
+		out = append(out, report.Caution{Kind: a.cautions[0].Kind, Text: a.cautions[0].Text + " A similar warning applies to " + scaledown.JoinFirstFew(a.targets[1:]) + "."})
 	}
 	return out
 }

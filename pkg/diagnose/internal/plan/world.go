@@ -8,7 +8,8 @@ import (
 // world is the cluster after the steps so far.
 type world struct{ scaledown.Overlay }
 
-func (w world) with(edits []change.Edit) (_ world, err error) {
+// withEdits returns a copy of w with the edits applied.
+func (w world) withEdits(edits []change.Edit) (_ world, err error) {
 	w.Overlay, err = w.With(edits)
 	return w, err
 }

@@ -172,7 +172,7 @@ func (s *Autoscaler) Logs() change.Steps {
 // shown is the evidence that it runs.
 func (s *Autoscaler) shown() report.Evidence {
 	if s.StatusErr == nil {
-		return report.Evidence{Source: s.StatusSource(), Field: "status.autoscalerStatus", Value: check.Cut(s.Status.Running, 60), Means: "Cluster Autoscaler last updated this status at " + check.UTC(s.Status.Time)}
+		return report.Evidence{Source: s.StatusSource(), Field: "status.autoscalerStatus", Value: check.Truncate(s.Status.Running, 60), Means: "Cluster Autoscaler last updated this status at " + check.UTC(s.Status.Time)}
 	}
 	return s.controller
 }
@@ -200,7 +200,7 @@ func (c *Cluster) NoteAutoscaler() {
 		c.NoteStatus("node group membership, minimum size and state are unknown")
 	}
 	if s.Stale(c.At) {
-		c.Gaps.AddText("current Cluster Autoscaler status", "last updated at "+check.UTC(s.Status.Time)+", "+Span(c.At.Sub(s.Status.Time))+" ago; Cluster Autoscaler may not be running", "node group sizes and states may be out of date", "check that the Cluster Autoscaler pod is running")
+		c.Gaps.AddText("current Cluster Autoscaler status", "last updated at "+check.UTC(s.Status.Time)+", "+FormatDuration(c.At.Sub(s.Status.Time))+" ago; Cluster Autoscaler may not be running", "node group sizes and states may be out of date", "check that the Cluster Autoscaler pod is running")
 	}
 	if !s.FlagsKnown {
 		reason := "no Cluster Autoscaler pod or Deployment was found"
@@ -222,7 +222,7 @@ func (c *Cluster) NoteAutoscaler() {
 		invalid = append(invalid, flag)
 	}
 	if len(invalid) > 0 {
-		c.Gaps.AddText("invalid Cluster Autoscaler flags", "cannot parse the value of "+Some(distinct(invalid)), "their defaults were assumed", "")
+		c.Gaps.AddText("invalid Cluster Autoscaler flags", "cannot parse the value of "+JoinFirstFew(sortedUnique(invalid)), "their defaults were assumed", "")
 	}
 }
 
@@ -241,10 +241,10 @@ func (c *Cluster) NoteStatus(costs string) {
 // Setting is the evidence of a flag: as given, or its default.
 func (s *Autoscaler) Setting(flag, value, means string) report.Evidence {
 	if text, ok := s.stated[flag]; ok {
-		return report.Evidence{Source: "flag:--autoscaler-args", Field: "--" + flag, Value: check.Cut(text, 60), Means: means}
+		return report.Evidence{Source: "flag:--autoscaler-args", Field: "--" + flag, Value: check.Truncate(text, 60), Means: means}
 	}
 	if text, ok := s.Settings.Set[flag]; ok {
-		return report.Evidence{Source: s.controller.Source, Field: "--" + flag, Value: check.Cut(text, 60), Means: means}
+		return report.Evidence{Source: s.controller.Source, Field: "--" + flag, Value: check.Truncate(text, 60), Means: means}
 	}
 	source := s.controller.Source
 	if !s.FlagsKnown {
@@ -281,7 +281,7 @@ func AutoscalerEvent(e corev1.Event) bool {
 // NodeGroups are the names of the Cluster Autoscaler's node groups as they can
 // be asked for: their last part where that is of one group alone.
 func (c *Cluster) NodeGroups() []string {
-	return distinct(shortNames(c.Autoscaler().Status.Groups))
+	return sortedUnique(shortNames(c.Autoscaler().Status.Groups))
 }
 
 // shortNames are in the order of the groups.
@@ -315,7 +315,7 @@ func (c *Cluster) AutoscalerNote() string {
 	if errors.Is(s.StatusErr, fs.ErrNotExist) {
 		return fmt.Sprintf("Cluster Autoscaler is running (%s), but neither a status nor a --nodes argument names its node groups: explain a node, or pass --autoscaler-args nodes=MIN:MAX:NAME", shown)
 	}
-	return fmt.Sprintf("Cluster Autoscaler is running (%s) and has no disruption budgets; its node groups are listed in %s: %s", shown, StatusFile, check.Cut(s.StatusErr.Error(), 200))
+	return fmt.Sprintf("Cluster Autoscaler is running (%s) and has no disruption budgets; its node groups are listed in %s: %s", shown, StatusFile, check.Truncate(s.StatusErr.Error(), 200))
 }
 
 // GroupNamed finds a group by its whole name, or by the last part of it.

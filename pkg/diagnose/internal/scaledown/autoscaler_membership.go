@@ -25,7 +25,7 @@ type Membership struct {
 	node *Node
 }
 
-// Autoscaled is nil where nothing ties the node to the Cluster Autoscaler.
+// Autoscaled returns the node's membership in a node group of Cluster Autoscaler, or nil if nothing indicates one. It is computed once.
 func (n *Node) Autoscaled() *Membership {
 	n.in.Once(&n.membershipFound, func() { n.membership = n.findMembership() })
 	return n.membership
@@ -44,7 +44,7 @@ func (n *Node) findMembership() *Membership {
 	c.Gaps.AddError("cluster/pods.json", n.OwnPodsErr(), "other pods that block scale-down are unknown", "collect pods (list) of all namespaces")
 	c.Gaps.AddError("cluster/poddisruptionbudgets.json", c.PDBsErr, "PodDisruptionBudgets that block scale-down, or make a kube-system pod evictable, are unknown", "collect poddisruptionbudgets (list) of all namespaces")
 	c.Gaps.AddError("cluster/events.json", c.EventsErr, "a scale-down cooldown after a scale-up or a failed scale-down cannot be detected", "collect events (list) of all namespaces")
-	n.noteControllers()
+	n.noteUnreadControllers()
 	if a.Belongs != report.Proven {
 		c.Gaps.AddText("node group membership", "no API object records it; only the node's provider ID and labels indicate it", "that Cluster Autoscaler manages the node is "+string(a.Belongs)+", as are the findings that depend on it", "compare with the node groups configured in Cluster Autoscaler")
 	}
@@ -57,7 +57,7 @@ func (a *Membership) match() bool {
 	found := a.matchByName() || a.matchByCount()
 	for _, key := range []string{autoscaler.ToBeDeletedTaint, autoscaler.DeletionCandidateTaint} {
 		if taint, _, ok := autoscaler.TaintOf(node, key); ok {
-			a.Belongs, a.Tie = report.Proven, a.node.Field("spec.taints", check.Cut(taint.ToString(), 200), "only the Cluster Autoscaler sets this taint, on nodes of its groups")
+			a.Belongs, a.Tie = report.Proven, a.node.Field("spec.taints", check.Truncate(taint.ToString(), 200), "only the Cluster Autoscaler sets this taint, on nodes of its groups")
 			return true
 		}
 	}
@@ -68,7 +68,8 @@ func (a *Membership) match() bool {
 	return found
 }
 
-// matchByName takes the group that the node's provider ID, labels, name or instance type indicate.
+// matchByName sets the node's group, or candidate groups, from its provider ID, labels, name or instance type, and reports whether any
+// matched.
 func (a *Membership) matchByName() bool {
 	groups := a.Status.Groups
 	tie, tied := a.matches.Ties[a.node.State.Node.Name]
@@ -93,7 +94,7 @@ func (a *Membership) matchByName() bool {
 				means = fmt.Sprintf("the number of such nodes matches %d node groups", len(tie.Groups))
 			}
 		}
-		a.Belongs, a.Tie = report.Likely, a.node.Field(tie.Field, check.Cut(tie.Value, 200), check.Cut(means, 300))
+		a.Belongs, a.Tie = report.Likely, a.node.Field(tie.Field, check.Truncate(tie.Value, 200), check.Truncate(means, 300))
 		if tie.Exact {
 			a.Belongs = report.Proven
 		}
@@ -110,10 +111,10 @@ func (a *Membership) matchByCount() bool {
 	if a.StatusErr != nil {
 		// Without a status, a worker is assumed to be in a group, unless other nodes match the declared ones.
 		othersMatch := len(a.matches.Ties) > 0
-		if !ControlPlane(a.node.State.Node) && !othersMatch {
+		if !IsControlPlane(a.node.State.Node) && !othersMatch {
 			a.Belongs = report.Likely
 		}
-		return !ControlPlane(a.node.State.Node) || !othersMatch
+		return !IsControlPlane(a.node.State.Node) || !othersMatch
 	}
 	if len(a.Status.Groups) == 0 {
 		return false
@@ -128,7 +129,7 @@ func (a *Membership) matchByCount() bool {
 		return false // other nodes fill every group
 	}
 	total := a.Status.Health.Total
-	if len(a.Status.Groups) == 1 && (inGroups == total || !ControlPlane(a.node.State.Node)) {
+	if len(a.Status.Groups) == 1 && (inGroups == total || !IsControlPlane(a.node.State.Node)) {
 		a.Group = &a.Status.Groups[0]
 	}
 	counts := report.Evidence{Source: a.StatusSource(), Field: "status.clusterWide.health.nodeCounts.registered.total", Value: fmt.Sprint(total),
@@ -142,8 +143,8 @@ func (a *Membership) matchByCount() bool {
 	return true
 }
 
-// ControlPlane reports whether the node has a control plane role. Such a node is rarely in a node group.
-func ControlPlane(node *corev1.Node) bool { return autoscaler.IsControlPlane(node) }
+// IsControlPlane reports whether the node has a control plane role. Such a node is rarely in a node group.
+func IsControlPlane(node *corev1.Node) bool { return autoscaler.IsControlPlane(node) }
 
 // Unmanaged reports whether the autoscalers' objects were read, and neither autoscaler is known to manage the node.
 func (n *Node) Unmanaged() bool {

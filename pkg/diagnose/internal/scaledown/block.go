@@ -33,7 +33,7 @@ type Block struct {
 	Until time.Time
 }
 
-// Blocker is the row of the block's check.
+// Blocker returns the entry for the block's check in the table of blockers.
 func (b Block) Blocker() Blocker { return blockers[b.Check] }
 
 // Object names what has to change for the block to end.
@@ -55,14 +55,14 @@ func (b Block) Object() string {
 	return ""
 }
 
-// Cause is the block as a list shows it.
+// Cause converts the block to an entry in a list of causes, named after its workload or PodDisruptionBudget.
 func (b Block) Cause() Cause {
 	row := b.Blocker()
 	cause := Cause{Code: row.Code, Key: b.Key, Name: row.Name, Object: b.Object(), Ends: row.Ends, Until: b.Until}
 	subject := b.Key
 	switch {
 	case len(b.PDBs) > 1:
-		subject = check.Cut(cause.Object, 200)
+		subject = check.Truncate(cause.Object, 200)
 	case len(b.PDBs) == 1:
 		cause.Key = b.PDBs[0].Namespace + "/" + b.PDBs[0].Name
 		subject = PDBName(cause.Key, b.PDBs[0])
@@ -95,6 +95,7 @@ func (f *Fixer) BlocksOf(n *disruption.Node, failed []disruption.Blocker) (block
 	return blocks
 }
 
+// addBlock appends b, or merges its pods into an existing block with the same check and PodDisruptionBudgets.
 func addBlock(blocks []Block, b Block) []Block {
 	i := slices.IndexFunc(blocks, func(have Block) bool {
 		return len(b.PDBs) > 0 && have.Check == b.Check && slices.Equal(have.PDBs, b.PDBs)
@@ -111,7 +112,7 @@ func (f *Fixer) Blocks(v *placement.Verdict) (blocks []Block) {
 	if pool := f.poolOf(v.Node); v.NoBudget && pool != nil {
 		blocks = append(blocks, f.budgetBlock(v.Node, pool, v.Reason))
 	}
-	return append(blocks, f.withHidden(f.BlocksOf(v.Node, v.Blockers))...)
+	return append(blocks, f.withHiddenPDBs(f.BlocksOf(v.Node, v.Blockers))...)
 }
 
 // DriftBlocks are all that keeps Karpenter from replacing a drifted node. ok is false for any other node.
@@ -120,19 +121,21 @@ func (f *Fixer) DriftBlocks(v *placement.Verdict) (blocks []Block, ok bool) {
 	if pool == nil || !v.Node.NodeClaim.IsTrue(karpenter.ConditionDrifted) {
 		return nil, false
 	}
-	if at, allowed := Opens(pool, karpenter.Drifted, f.sizeOf(pool), f.Known.BudgetTime(pool.Name)); allowed == 0 || at.After(f.Known.BudgetTime(pool.Name)) {
+	if at, allowed := NextAllowedDisruption(pool, karpenter.Drifted, f.poolSize(pool), f.Known.BudgetTime(pool.Name)); allowed == 0 || at.After(f.Known.BudgetTime(pool.Name)) {
 		blocks = append(blocks, f.budgetBlock(v.Node, pool, karpenter.Drifted))
 	}
 	failed := slices.DeleteFunc(slices.Clone(v.Blockers), func(b disruption.Blocker) bool {
 		return b.Forgiven || BlockerOf(b.Check).Code.Has(report.ConsolidationOnly)
 	})
-	return append(blocks, f.withHidden(f.BlocksOf(v.Node, failed))...), true
+	return append(blocks, f.withHiddenPDBs(f.BlocksOf(v.Node, failed))...), true
 }
 
+// budgetBlock returns the block for disruption budgets that allow no disruption for the reason, with the time at which they next do, if
+// any.
 func (f *Fixer) budgetBlock(n *disruption.Node, pool *karpenter.NodePool, reason karpenter.Reason) Block {
 	key := [2]string{pool.Name, string(reason)}
 	if _, known := f.opens[key]; !known {
-		f.opens[key], _ = Opens(pool, reason, f.sizeOf(pool), f.Known.Now)
+		f.opens[key], _ = NextAllowedDisruption(pool, reason, f.poolSize(pool), f.Known.Now)
 	}
 	b := Block{Check: CheckBudget, Node: n, Pool: pool, Key: string(reason)}
 	if f.opens[key].After(f.Known.Now) {
@@ -141,7 +144,8 @@ func (f *Fixer) budgetBlock(n *disruption.Node, pool *karpenter.NodePool, reason
 	return b
 }
 
-func (f *Fixer) withHidden(blocks []Block) []Block {
+// withHiddenPDBs adds the PodDisruptionBudgets that would block each do-not-disrupt pod once its annotation is removed.
+func (f *Fixer) withHiddenPDBs(blocks []Block) []Block {
 	for _, b := range slices.Clone(blocks) {
 		if b.Check != Check(disruption.CheckPodDoNotDisrupt) || len(b.Pods) == 0 {
 			continue
@@ -153,8 +157,8 @@ func (f *Fixer) withHidden(blocks []Block) []Block {
 	return blocks
 }
 
-// Needs are what may keep one of Karpenter's nodes once nothing blocks it. Those that take a simulation are known only for a node
-// without blockers.
+// Needs returns the settings and scheduling constraints that may keep a Karpenter node even without blockers. Those that take a simulation
+// are known only for a node without blockers.
 func (f *Fixer) Needs(v *placement.Verdict) (needs []Block) {
 	pool := f.poolOf(v.Node)
 	if pool == nil {

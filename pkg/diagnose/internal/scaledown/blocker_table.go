@@ -82,7 +82,7 @@ var blockers = map[Check]Blocker{
 	Check(disruption.CheckInQueue):              {Name: "being disrupted"},
 	Check(disruption.CheckDeleting):             {Name: "being deleted"},
 	Check(disruption.CheckNoNode):               {Name: "not registered"},
-	CheckDeadNode:                               {Name: "unreachable or never initialized", Fixes: (*Fixer).deleteDead},
+	CheckDeadNode:                               {Name: "unreachable or never initialized", Fixes: (*Fixer).deleteDeadNode},
 	CheckNotReplaced:                            {Name: "drifted, but not replaced"},
 
 	// Karpenter: checks that only choose among its disruption methods.
@@ -104,17 +104,17 @@ var blockers = map[Check]Blocker{
 	Check(disruption.CheckSeveralPDBs): {Code: report.SeveralPDBs, Name: "a pod has several PDBs", NameOf: "overlapping %s", Ends: "only one selects the pod",
 		Headline: "overlapping PodDisruptionBudgets block %s", Fixes: (*Fixer).dropDuplicatePDBs},
 	Check(autoscaler.NotSafeToEvict): {Code: report.CAPodNotSafeToEvict, Name: "safe-to-evict is false", NameOf: "safe-to-evict=false on %s",
-		Ends: annotationRemoved, Headline: "safe-to-evict annotations on pods block %s", Fixes: (*Fixer).release},
+		Ends: annotationRemoved, Headline: "safe-to-evict annotations on pods block %s", Fixes: (*Fixer).allowPodEviction},
 	Check(autoscaler.OnCompletion): {Code: report.CAPodNotSafeToEvict, Name: "a pod runs to completion", NameOf: "safe-to-evict=on-completion on %s",
-		Ends: "the pod completes", Fixes: (*Fixer).release},
+		Ends: "the pod completes", Fixes: (*Fixer).allowPodEviction},
 	Check(autoscaler.NotReplicated): {Code: report.CAPodWithoutController, Name: "a pod has no controller", NameOf: "no known controller: %s",
-		Ends: "it is marked safe to evict", Headline: "pods without a known controller block %s", Fixes: (*Fixer).release},
+		Ends: "it is marked safe to evict", Headline: "pods without a known controller block %s", Fixes: (*Fixer).allowPodEviction},
 	Check(autoscaler.ControllerNotFound): {Code: report.CAPodWithoutController, Name: "a pod's controller is missing", NameOf: "missing controller of %s",
-		Ends: "the pod is gone", Fixes: (*Fixer).release},
+		Ends: "the pod is gone", Fixes: (*Fixer).allowPodEviction},
 	Check(autoscaler.UnmovableSystemPod): {Code: report.CASystemPodWithoutPDB, Name: "kube-system pod without a PDB", NameOf: "no PDB for %s",
-		Ends: "a PDB selects the pod", Headline: "kube-system pods without a PodDisruptionBudget block %s", Fixes: (*Fixer).release},
+		Ends: "a PDB selects the pod", Headline: "kube-system pods without a PodDisruptionBudget block %s", Fixes: (*Fixer).allowPodEviction},
 	Check(autoscaler.LocalStorage): {Code: report.CALocalStorage, Name: "a pod has local storage", NameOf: "local storage of %s",
-		Ends: "it is marked safe to evict", Headline: "pods with local storage block %s", Fixes: (*Fixer).releaseLocalStorage},
+		Ends: "it is marked safe to evict", Headline: "pods with local storage block %s", Fixes: (*Fixer).allowLocalStorageEviction},
 	Check(autoscaler.MinReplicasReached): {Name: "too few replicas"},
 
 	// Cluster Autoscaler: the node, its group and the cluster.
@@ -138,7 +138,7 @@ var blockers = map[Check]Blocker{
 	Check(placement.SpotToSpotOff):  {Code: report.SpotToSpotBarred, Name: "spot-to-spot is disabled", Fixes: (*Fixer).enableSpotToSpot},
 	Check(placement.TooFewSpot):     {Code: report.SpotToSpotBarred, Name: "too few cheaper spot types"},
 	Check(placement.BelowThreshold): {Code: report.BalancedScoreBelow, Name: "saves too little for Balanced", Fixes: (*Fixer).consolidateUnderutilized},
-	CheckBudgetOfOne:                {Code: report.BudgetOneBarsMultiNode, Name: "a disruption budget of 1", Fixes: (*Fixer).allowTwo},
+	CheckBudgetOfOne:                {Code: report.BudgetOneBarsMultiNode, Name: "a disruption budget of 1", Fixes: (*Fixer).allowTwoDisruptions},
 	CheckPreference:                 {Name: "a scheduling preference", Fixes: (*Fixer).ignorePreferences},
 	CheckNotSimulated:               {Name: "not simulated"},
 

@@ -40,18 +40,19 @@ func HasDrifted(c *Cluster, node string) bool {
 	return n != nil && n.State.NodeClaim != nil && n.State.NodeClaim.IsTrue(karpenter.ConditionDrifted)
 }
 
-// DriftReplaces reports whether a finding is about a drifted node of a pool in which several nodes, and a tenth of all, have drifted.
-func DriftReplaces(pool *report.PoolSummary, f check.Finding) bool {
+// IsWidespreadDrift reports whether a finding is about a drifted node of a pool in which several nodes, and a tenth of all, have drifted.
+func IsWidespreadDrift(pool *report.PoolSummary, f check.Finding) bool {
 	return Drifted([]check.Finding{f}) && pool.Drifted > 1 && 10*pool.Drifted >= pool.Now.Nodes
 }
 
-// Consolidates reports whether only consolidation would remove the node. Drift and drains do so even if it is needed.
-func Consolidates(findings []check.Finding) bool {
+// DependsOnConsolidation reports whether only consolidation would remove the node. Drift and drains do so even if it is needed.
+func DependsOnConsolidation(findings []check.Finding) bool {
 	return !Drifted(findings) && !check.Has(findings, report.NodeCordoned)
 }
 
-// OnlyConsolidation reports whether a finding does not keep a drifted node. Drift needs a place for the pods, at any price.
-func OnlyConsolidation(f check.Finding) bool {
+// BlocksOnlyConsolidation reports whether a finding prevents consolidation but not the replacement of a drifted node. Drift needs a place
+// for the pods, at any price.
+func BlocksOnlyConsolidation(f check.Finding) bool {
 	aboutSaving := f.Code.Has(report.Need) && f.Code != report.PodsFitNowhere
 	return f.Code.Has(report.ConsolidationOnly) || aboutSaving
 }
@@ -67,8 +68,8 @@ const ReasonEndlessCooldown report.Reason = "CooldownKeepsRestarting"
 // StopsScaleDown reports whether no other fix frees a node while the finding lasts.
 func StopsScaleDown(f check.Finding) bool { return f.Reason == ReasonEndlessCooldown }
 
-// Simulated reports whether the fixes of a finding are checked by running the rules again.
-func Simulated(f check.Finding) bool {
+// HasSimulatedFixes reports whether the fixes of a finding are checked by running the rules again.
+func HasSimulatedFixes(f check.Finding) bool {
 	heldDrain := f.Code == report.DrainStuck && (f.Reason == "PodAnnotated" || f.Reason == "PDBPreventsEviction")
 	return heldDrain || f.Code.Has(report.Simulated|report.Budgeted|report.Need)
 }

@@ -16,8 +16,8 @@ import (
 
 const budgetsPath = "/spec/disruption/budgets"
 
-// BudgetPatch is the patch that gives a NodePool a changed week. Every fix of budgets is built by it. It has no steps if the list stays
-// the same, and the patch fails if an entry that it edits is no longer the one that was read.
+// BudgetPatch returns the JSON patch that changes a NodePool's disruption budgets to a new weekly schedule. Every fix of budgets uses it.
+// It has no steps if the list stays the same, and the patch fails if an entry that it edits has changed since it was read.
 func BudgetPatch(pool *karpenter.NodePool, rules karpenter.Rules, changed week.Week) (change.Steps, error) {
 	written, err := changed.Write()
 	if err != nil {
@@ -50,8 +50,9 @@ func BudgetPatch(pool *karpenter.NodePool, rules karpenter.Rules, changed week.W
 	return change.JSONPatch(change.NodePool(pool.Name), ops...), nil
 }
 
+// fieldOps returns the JSON patch operations that turn the budget at path from before into after.
 func fieldOps(path string, before, after *week.Entry) (ops []change.Op) {
-	old, now := fieldsOf(before), fieldsOf(after)
+	old, now := budgetFields(before), budgetFields(after)
 	for _, name := range slices.Concat([]string{"nodes", "reasons", "schedule", "duration"}, slices.Sorted(maps.Keys(before.Unknown))) {
 		op := change.Op{Op: "replace", Path: path + "/" + strings.NewReplacer("~", "~0", "/", "~1").Replace(name), Value: now[name]}
 		switch {
@@ -67,7 +68,8 @@ func fieldOps(path string, before, after *week.Entry) (ops []change.Op) {
 	return ops
 }
 
-func fieldsOf(e *week.Entry) map[string]any {
+// budgetFields returns the fields that are set in a disruption budget, by their JSON names.
+func budgetFields(e *week.Entry) map[string]any {
 	fields := map[string]any{"nodes": e.Nodes}
 	if e.Reasons != nil {
 		fields["reasons"] = e.Reasons
@@ -88,7 +90,7 @@ func budgetEntry(e *week.Entry) report.BudgetEntry {
 	return report.BudgetEntry{Nodes: e.Nodes, Reasons: ReasonNames(e.Reasons), Schedule: e.ScheduleText(), Duration: e.DurationText}
 }
 
-// ReasonNames keeps the difference between no list and an empty one.
+// ReasonNames converts disruption reasons to strings. A nil list stays nil, and an empty one stays empty.
 func ReasonNames(reasons []karpenter.Reason) []string {
 	if reasons == nil {
 		return nil
@@ -133,7 +135,7 @@ func WithBudgets(c *Cluster, r check.Remedy) check.Remedy {
 // There is no list if a budget keeps an unknown field, which a pasted list would drop.
 func BudgetChange(c *Cluster, pool, edited *karpenter.NodePool) (budgets []report.BudgetEntry, rows []report.WeekChange) {
 	before, after := week.Of(pool, c.Release.Rules), week.Of(edited, c.Release.Rules)
-	sameEntry := func(a, b week.Entry) bool { return reflect.DeepEqual(fieldsOf(&a), fieldsOf(&b)) }
+	sameEntry := func(a, b week.Entry) bool { return reflect.DeepEqual(budgetFields(&a), budgetFields(&b)) }
 	if len(after.Entries) > week.MaxEntries || slices.EqualFunc(before.Entries, after.Entries, sameEntry) {
 		return nil, nil
 	}
@@ -148,8 +150,9 @@ func BudgetChange(c *Cluster, pool, edited *karpenter.NodePool) (budgets []repor
 	return budgets, rows
 }
 
-// Raise gives the reasons another value in the weekly budgets that are too low. Every other reason and time stays as it is.
-func Raise(w week.Week, reasons []karpenter.Reason, value week.Value, tooLow func(*week.Entry) bool) week.Week {
+// RaiseBudgets returns the schedule with value as the limit for the reasons, in each weekly budget that tooLow selects. Every other reason
+// and time stays as it is.
+func RaiseBudgets(w week.Week, reasons []karpenter.Reason, value week.Value, tooLow func(*week.Entry) bool) week.Week {
 	for i := range w.Entries {
 		e := &w.Entries[i]
 		raised := slices.DeleteFunc(slices.Clone(reasons), func(r karpenter.Reason) bool { return !e.AppliesTo(r) })

@@ -87,8 +87,8 @@ type Cluster struct {
 	continues func() *Settlement
 }
 
-// Read takes a snapshot as it is at a moment. Objects that are missing leave a
-// gap when a rule asks for them, not here.
+// Read builds the Cluster from a snapshot, evaluated at the given time. Missing objects are recorded as gaps when a rule needs them, not
+// here.
 func Read(s *snapshot.Snapshot, at time.Time, gaps *gap.Log, o Options) *Cluster {
 	c := &Cluster{options: o, Snap: s, At: at, Gaps: gaps, Zone: o.Zone, Ahead: o.Ahead, nodes: map[*disruption.Node]*Node{}, effort: &Effort{}, turnovers: &turnovers{},
 		recovering: map[*policyv1.PodDisruptionBudget]bool{}}
@@ -113,15 +113,16 @@ func Read(s *snapshot.Snapshot, at time.Time, gaps *gap.Log, o Options) *Cluster
 	if c.PDBs, c.PDBsErr = s.PodDisruptionBudgets(); c.PDBsErr == nil {
 		c.PDBsErr = s.Partial("cluster/poddisruptionbudgets.json")
 	}
-	c.join()
+	c.buildModel()
 	return c
 }
 
-// join relates the objects to each other.
-func (c *Cluster) join() {
+// buildModel links the nodes to their NodeClaims and pods, indexes the PodDisruptionBudgets, and reads Karpenter's prices, version,
+// NodePools and settings.
+func (c *Cluster) buildModel() {
 	o := c.options
 	nodes, _ := c.Snap.Nodes()
-	claims, err := Custom(c.Snap, "nodeclaims.karpenter.sh", karpenter.DecodeNodeClaims)
+	claims, err := DecodeCustomList(c.Snap, "nodeclaims.karpenter.sh", karpenter.DecodeNodeClaims)
 	c.ClaimsErr = err
 	c.Nodes, c.Unlaunched = disruption.Join(nodes, claims, c.Pods)
 	if c.Matching, err = disruption.NewPDBs(c.PDBs); err != nil {
@@ -156,9 +157,9 @@ func (c *Cluster) Once(l *Cached, find func()) {
 // NoteIn sets the log in which gaps are recorded from now on.
 func (c *Cluster) NoteIn(gaps *gap.Log) { c.Gaps = gaps }
 
-// Custom decodes a list of Karpenter's objects. Those that can be read are
-// returned together with the error of the others.
-func Custom[T any](s *snapshot.Snapshot, resource string, decode func([]byte) ([]T, error)) ([]T, error) {
+// DecodeCustomList decodes a list of custom resources from the snapshot. The objects that can be decoded are returned together with the
+// error for the others.
+func DecodeCustomList[T any](s *snapshot.Snapshot, resource string, decode func([]byte) ([]T, error)) ([]T, error) {
 	data, err := s.CustomList(resource)
 	if err != nil {
 		return nil, err
@@ -177,7 +178,7 @@ func (c *Cluster) EventsOn(kind, name string) []corev1.Event {
 		}
 	}
 	for _, i := range c.eventsOf[[2]string{kind, name}] {
-		if !c.outdated(&c.Events[i]) {
+		if !c.isEventOutdated(&c.Events[i]) {
 			out = append(out, c.Events[i])
 		}
 	}

@@ -14,7 +14,7 @@ func (n *Node) Consolidation() *placement.Verdict {
 		n.verdict = n.in.Planner().Consolidate(n.State)
 	}
 	if n.verdict != nil {
-		n.noteUnread(len(n.verdict.Moves) > 0)
+		n.notePlacementGaps(len(n.verdict.Moves) > 0)
 	}
 	return n.verdict
 }

@@ -64,10 +64,12 @@ func (a ConstrainedPod) improvedBy(bar *floor.Bar, free bool) bool {
 	case free != a.Free:
 		return free
 	}
-	return less(bar, a.Bar)
+	return isCloserToFitting(bar, a.Bar)
 }
 
-func less(a, b *floor.Bar) bool {
+// isCloserToFitting reports whether a violates its constraint by less than b: by excess skew for two topology spreads, and otherwise by
+// matching pods.
+func isCloserToFitting(a, b *floor.Bar) bool {
 	if a.Constraint.Kind == floor.TopologySpread && b.Constraint.Kind == floor.TopologySpread {
 		return a.Skew-a.Constraint.MaxSkew < b.Skew-b.Constraint.MaxSkew
 	}
@@ -82,15 +84,15 @@ func (c *Cluster) podTopology() *floor.Topology {
 	return c.topology
 }
 
-// Arithmetic is the test that target fails.
+// Arithmetic returns, as text, the skew or anti-affinity calculation that keeps the pod off the Target node.
 func (a ConstrainedPod) Arithmetic() string {
 	c := a.Bar.Constraint
-	domain := check.Cut(a.Bar.Domain, 100)
+	domain := check.Truncate(a.Bar.Domain, 100)
 	switch {
 	case c.Kind == floor.AntiAffinity:
 		return fmt.Sprintf("%s=%s has %s matching the anti-affinity, more than 0", c.Key, domain, check.Plural(int(a.Bar.Count), "pod"))
 	case a.Bar.Own != "":
-		own := check.Cut(a.Bar.Own, 100)
+		own := check.Truncate(a.Bar.Own, 100)
 		return fmt.Sprintf("%d with the pod in %s - %d at most left in %s = %d > maxSkew %d", a.Bar.Skew+a.Bar.OwnCount, domain, a.Bar.OwnCount, own, a.Bar.Skew, c.MaxSkew)
 	}
 	return fmt.Sprintf("%d with the pod - 0 on a new node that Karpenter could launch = %d > maxSkew %d", a.Bar.Skew, a.Bar.Skew, c.MaxSkew)
@@ -102,14 +104,14 @@ func (a ConstrainedPod) Evidence() []report.Evidence {
 	if a.Bar.Inverse && a.Bar.Other != nil {
 		bearer, means = a.Bar.Other, "its constraint; it selects pod "+PodName(a.Pod.Pod)
 	}
-	value := fmt.Sprintf("%s, selects %s", c.Key, check.Cut(c.Selector(), 200))
+	value := fmt.Sprintf("%s, selects %s", c.Key, check.Truncate(c.Selector(), 200))
 	if c.Kind == floor.TopologySpread {
-		value = fmt.Sprintf("%s, maxSkew %d, DoNotSchedule, selects %s", c.Key, c.MaxSkew, check.Cut(c.Selector(), 200))
+		value = fmt.Sprintf("%s, maxSkew %d, DoNotSchedule, selects %s", c.Key, c.MaxSkew, check.Truncate(c.Selector(), 200))
 	}
 	of := fmt.Sprintf("has the fewest matching pods of the %s passing every other check: %d", check.Plural(a.Barred, "node"), a.Bar.Count)
 	if a.Bar.Other != nil {
 		of += ", such as " + PodName(a.Bar.Other)
 	}
 	return []report.Evidence{PodField(bearer, c.Path, value, means),
-		{Source: "api:nodes/" + a.Target.Node.Name, Field: "metadata.labels[" + c.Key + "]", Value: check.Cut(a.Bar.Domain, 200), Means: of}}
+		{Source: "api:nodes/" + a.Target.Node.Name, Field: "metadata.labels[" + c.Key + "]", Value: check.Truncate(a.Bar.Domain, 200), Means: of}}
 }

@@ -17,7 +17,7 @@ import (
 //
 // Deprecated: Use the remedies of a report, which are checked.
 func (c *Cluster) InTemplate(pod *corev1.Pod, spec any, r report.Remedy) report.Remedy {
-	out := c.PatchTemplate(pod, spec, check.ReopenRemedy(r)).Output()
+	out := c.PatchTemplate(pod, spec, check.RemedyFromReport(r)).Output()
 	out.Instead = r.Instead
 	return out
 }
@@ -26,7 +26,7 @@ func (c *Cluster) InTemplate(pod *corev1.Pod, spec any, r report.Remedy) report.
 //
 // Deprecated: Use the remedies of a report, which are checked.
 func (c *Cluster) Annotate(all []PodAnnotation, r report.Remedy) report.Remedy {
-	out := c.AnnotatePods(all, check.ReopenRemedy(r)).Output()
+	out := c.AnnotatePods(all, check.RemedyFromReport(r)).Output()
 	out.Instead = r.Instead
 	return out
 }

@@ -26,7 +26,7 @@ func (n *Node) Plan() drain.Plan {
 			o.PDBs = func(p *corev1.Pod) []*policyv1.PodDisruptionBudget { return n.in.Matching.Matching(p) }
 		}
 		if sets, err := n.in.Snap.DaemonSets(); err == nil && n.in.Snap.Partial("cluster/daemonsets.json") == nil {
-			o.HasDaemonSet = LookUp(sets, func(s *appsv1.DaemonSet) (string, string) { return s.Namespace, s.Name })
+			o.HasDaemonSet = ExistsFunc(sets, func(s *appsv1.DaemonSet) (string, string) { return s.Namespace, s.Name })
 		}
 		o.Minor = ServerMinor(n.in)
 		plan := drain.PlanOf(n.State.Pods, o)
@@ -38,7 +38,7 @@ func (n *Node) Plan() drain.Plan {
 // ServerMinor is the minor version of the API server, 0 where it is not known.
 func ServerMinor(c *Cluster) uint { return drain.MinorOf(c.Snap.Manifest().Server) }
 
-// PodName is how a pod is named in a sentence.
+// PodName returns the pod's namespace/name.
 func PodName(p *corev1.Pod) string { return p.Namespace + "/" + p.Name }
 
 func (n *Node) PodNamed(namespace, name string) *corev1.Pod {
@@ -52,7 +52,8 @@ func (n *Node) PodNamed(namespace, name string) *corev1.Pod {
 
 var cloudNodeMessages = signatures.Load("cloud-node")
 
-// MachineGone is the last event that says that the node's machine is not there any more.
+// MachineGone returns the latest event that says that the node's cloud instance no longer exists, and whether there is one within
+// [LastDrain].
 func (n *Node) MachineGone() (corev1.Event, bool) {
 	event, ok := n.LastEvent(func(e corev1.Event) bool { return cloudNodeMessages.Is(e.Message, "MachineGone") })
 	return event, ok && n.in.At.Sub(facts.LastSeen(event)) < LastDrain
@@ -89,8 +90,8 @@ func (n *Node) DeletionOverdue() bool {
 	return len(o.Finalizers) > 0 && n.in.At.Sub(o.DeletionTimestamp.Time) >= nodeDeletionTimeout
 }
 
-// Budgeted are the pods that PodDisruptionBudgets keep on a node that is not Karpenter's: by the Cluster Autoscaler's verdict, and by
-// the eviction API where a person would drain it.
+// Budgeted returns the pods whose PodDisruptionBudgets block the removal of a node that is not Karpenter's: by Cluster Autoscaler's rules,
+// and by the Eviction API's if a person would drain it.
 func (n *Node) Budgeted() []drain.Held {
 	a := n.Considered()
 	if a == nil {

@@ -34,7 +34,7 @@ func Judge(c *Cluster, without, with *Settlement) Effect {
 	measure := Measure(now)
 	e := Effect{Known: true, Saves: Saving(before, after), Saving: measure(before) - measure(after),
 		AddsPending: len(with.Pending) > len(without.Pending), Shrinks: before.Nodes < now.Nodes}
-	e.Worthwhile = e.Saving >= AnySaving(now) && !e.AddsPending
+	e.Worthwhile = e.Saving >= MinSaving(now) && !e.AddsPending
 	// A forecast also removes nodes that it has launched itself.
 	for _, n := range c.Nodes {
 		switch name := n.Name(); {
@@ -49,12 +49,12 @@ func Judge(c *Cluster, without, with *Settlement) Effect {
 	return e
 }
 
-// AnySaving is the smallest saving that is more than a rounding error, in a cluster of some size: a thousandth of its average node.
-func AnySaving(now placement.Size) float64 {
+// MinSaving is the smallest saving that is more than a rounding error, in a cluster of some size: a thousandth of its average node.
+func MinSaving(now placement.Size) float64 {
 	return max(Measure(now)(now)/float64(max(now.Nodes, 1))/1000, 1e-8)
 }
 
-// HourlySaving is nil unless the edits save at least a dollar a month.
+// HourlySaving returns the saving in dollars an hour, or nil if it is unknown or below a dollar a month.
 func (e Effect) HourlySaving() *float64 {
 	if cost := e.Saves.HourlyCost; cost != nil && *cost*report.HoursPerMonth >= 1 {
 		return cost

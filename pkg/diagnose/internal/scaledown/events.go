@@ -14,14 +14,14 @@ import (
 // EventEvidence is an event with its age, and what it means.
 func (c *Cluster) EventEvidence(e corev1.Event, means string) report.Evidence {
 	seen := facts.LastSeen(e)
-	says := "last seen " + Span(c.At.Sub(seen)) + " ago"
+	says := "last seen " + FormatDuration(c.At.Sub(seen)) + " ago"
 	if e.Count > 1 {
 		says += fmt.Sprintf(" (count %d, not a rate)", e.Count)
 	}
-	return report.Evidence{Source: "api:events/" + e.Namespace + "/" + e.Name, Field: "message", Value: check.Cut(e.Message, 400), Means: says + "; " + means, At: metav1.NewTime(seen)}
+	return report.Evidence{Source: "api:events/" + e.Namespace + "/" + e.Name, Field: "message", Value: check.Truncate(e.Message, 400), Means: says + "; " + means, At: metav1.NewTime(seen)}
 }
 
-// Since is how long ago a moment is, in words.
+// Since formats a start time as "since TIME (for DURATION)".
 func (c *Cluster) Since(t metav1.Time) string {
 	if t.IsZero() {
 		return "since an unknown time"
@@ -29,5 +29,5 @@ func (c *Cluster) Since(t metav1.Time) string {
 	if t.After(c.At) {
 		return "since " + check.UTC(t.Time)
 	}
-	return fmt.Sprintf("since %s (for %s)", check.UTC(t.Time), Span(c.At.Sub(t.Time)))
+	return fmt.Sprintf("since %s (for %s)", check.UTC(t.Time), FormatDuration(c.At.Sub(t.Time)))
 }

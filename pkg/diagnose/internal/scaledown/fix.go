@@ -29,7 +29,7 @@ type FixOption struct {
 	Rebuild func(*Overlay) change.Steps
 }
 
-// Remedies are the fixes as a finding has them.
+// Remedies returns the remedy of each fix option.
 func Remedies(fixes ...FixOption) (out []check.Remedy) {
 	for _, f := range fixes {
 		out = append(out, f.Remedy)
@@ -37,11 +37,11 @@ func Remedies(fixes ...FixOption) (out []check.Remedy) {
 	return out
 }
 
-// Fixes lists the fixes for the cluster as it is.
-func Fixes(c *Cluster) *Overlay { return FixerOf(c).Overlay }
+// BaseOverlay returns the shared overlay of the cluster as it is, whose methods build fixes.
+func BaseOverlay(c *Cluster) *Overlay { return FixerOf(c).Overlay }
 
-// Scales reports whether an edit sets the replicas of a workload, directly or by the minimum of its HorizontalPodAutoscaler.
-func Scales(e change.Edit) bool {
+// SetsReplicas reports whether an edit sets the replicas of a workload, directly or by the minimum of its HorizontalPodAutoscaler.
+func SetsReplicas(e change.Edit) bool {
 	var hpa autoscalingv2.HorizontalPodAutoscaler
 	if e.Subresource == "scale" {
 		return true
@@ -51,11 +51,11 @@ func Scales(e change.Edit) bool {
 
 const hpaKind = "HorizontalPodAutoscaler"
 
-// replaceable reports whether a built-in controller recreates the evicted pod at no loss of work. That is not so for the pod of a Job or
+// isReplaceable reports whether a built-in controller recreates the evicted pod at no loss of work. That is not so for the pod of a Job or
 // of an operator.
-func (o *Overlay) replaceable(pod *corev1.Pod) bool {
+func (o *Overlay) isReplaceable(pod *corev1.Pod) bool {
 	w, ok := o.in.workloadOf(pod)
-	return ok && !RunsToCompletion(pod) && facts.WrittenBy(w.Meta) == nil
+	return ok && !RunsToCompletion(pod) && facts.CustomResourceOwner(w.Meta) == nil
 }
 
 // ExposesIrreplaceable reports whether edits lift the protection of a pod that belongs to a Job, an operator or no controller.
@@ -63,9 +63,9 @@ func (o *Overlay) ExposesIrreplaceable(edits []change.Edit) bool {
 	return slices.ContainsFunc(edits, func(e change.Edit) bool {
 		if e.Kind == "PodDisruptionBudget" {
 			pdb := o.PDB(e.Namespace, e.Name)
-			return pdb != nil && !o.editable(pdb, o.Selected(pdb))
+			return pdb != nil && !o.isPDBEditable(pdb, o.Selected(pdb))
 		}
-		return e.Kind == "Pod" && slices.ContainsFunc(o.podsIn(e.Namespace), func(pod *corev1.Pod) bool { return pod.Name == e.Name && !o.replaceable(pod) })
+		return e.Kind == "Pod" && slices.ContainsFunc(o.podsIn(e.Namespace), func(pod *corev1.Pod) bool { return pod.Name == e.Name && !o.isReplaceable(pod) })
 	})
 }
 

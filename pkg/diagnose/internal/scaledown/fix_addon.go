@@ -20,8 +20,8 @@ func IsAddon(c *Cluster, o change.Object) bool {
 	return w != nil && w.Meta != nil && w.Meta.Labels["addonmanager.kubernetes.io/mode"] == "Reconcile"
 }
 
-// OfAddon reports whether the pod belongs to such a workload.
-func OfAddon(c *Cluster, pod *corev1.Pod) bool {
+// IsAddonPod reports whether the pod belongs to a workload that the cluster's provider reconciles.
+func IsAddonPod(c *Cluster, pod *corev1.Pod) bool {
 	w, _ := c.workloadOf(pod)
 	return IsAddon(c, w.Object)
 }
@@ -61,7 +61,7 @@ var systemTaints = append([]string{"CriticalAddonsOnly"}, platform.ControlPlaneR
 func (o *Overlay) TolerateSystemTaint(need *placement.Need) (fix FixOption, ok bool) {
 	pod, c := need.Pod, need.Constraint
 	reserved := c.Kind == placement.ByTaint && slices.Contains(systemTaints, c.Key)
-	if !reserved || pod.Namespace != metav1.NamespaceSystem || !o.replaceable(pod) {
+	if !reserved || pod.Namespace != metav1.NamespaceSystem || !o.isReplaceable(pod) {
 		return fix, false
 	}
 	// A patch replaces the whole list. Admission adds the entries with a time limit again.
@@ -77,7 +77,7 @@ func (o *Overlay) TolerateSystemTaint(need *placement.Need) (fix FixOption, ok b
 }
 
 func (f *Fixer) tolerateSystemTaint(b Block) []FixOption {
-	return optional(f.TolerateSystemTaint(b.Group.Need))
+	return fixIf(f.TolerateSystemTaint(b.Group.Need))
 }
 
 const defaultTolerationSeconds = 300

@@ -18,7 +18,7 @@ type PodAnnotation struct {
 	Key, Value string
 }
 
-// Annotations gives each of the pods the same annotation.
+// Annotations returns a [PodAnnotation] with the same key and value for each pod.
 func Annotations(pods []*corev1.Pod, key, value string) []PodAnnotation {
 	out := make([]PodAnnotation, len(pods))
 	for i, pod := range pods {
@@ -39,7 +39,7 @@ func (c *Cluster) AnnotatePods(all []PodAnnotation, r check.Remedy) check.Remedy
 	for _, a := range all {
 		w, _ := c.workloadOf(a.Pod)
 		switch {
-		case facts.WrittenBy(&a.Pod.ObjectMeta) != nil: // its operator writes the pod itself
+		case facts.CustomResourceOwner(&a.Pod.ObjectMeta) != nil: // its operator writes the pod itself
 			sources = sources.Then(change.AnnotatePods(a.Pod.Namespace, []string{a.Pod.Name}, a.Key, a.Value).InSource())
 			r.Cautions = r.Cautions.And(facts.ManagerOf(&a.Pod.ObjectMeta, nil).Redirect("its pods"))
 			continue
@@ -58,7 +58,7 @@ func (c *Cluster) AnnotatePods(all []PodAnnotation, r check.Remedy) check.Remedy
 				continue // the rollout from the changed source replaces the pod
 			}
 		default:
-			unreached = append(unreached, check.Cut(ControllerOf(a.Pod).String(), 120))
+			unreached = append(unreached, check.Truncate(ControllerOf(a.Pod).String(), 120))
 		}
 		same := command{a.Pod.Namespace, a.Key, a.Value}
 		if pods[same] == nil {
@@ -71,18 +71,20 @@ func (c *Cluster) AnnotatePods(all []PodAnnotation, r check.Remedy) check.Remedy
 	}
 	r.Steps = r.Steps.Then(sources)
 	if len(restarted) > 0 {
-		r.Warn(report.CautionRestart, "Changing the template restarts the pods of "+Some(distinct(restarted))+".")
+		r.Warn(report.CautionRestart, "Changing the template restarts the pods of "+JoinFirstFew(sortedUnique(restarted))+".")
 	}
 	if len(held) > 0 {
-		r.Warn(report.CautionPrecondition, "The rollout of "+Some(distinct(held))+" is paused or manual, so a replacement pod may not get this change.")
+		r.Warn(report.CautionPrecondition, "The rollout of "+JoinFirstFew(sortedUnique(held))+" is paused or manual, so a replacement pod may not get this change.")
 	}
 	if injected {
 		r.Warn(report.CautionPrecondition, "A webhook most likely adds this annotation, because the pods of several workloads have it and their templates do not. New pods get it again until you change that webhook.")
 	}
 	if len(unreached) > 0 {
-		r.Warn(report.CautionPrecondition, "New pods of "+Some(distinct(unreached))+" do not get this change unless you also edit its pod template.")
+		r.Warn(report.CautionPrecondition, "New pods of "+JoinFirstFew(sortedUnique(unreached))+" do not get this change unless you also edit its pod template.")
 	}
 	return r
 }
 
-func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
+func sortedUnique(names []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}

@@ -30,11 +30,11 @@ func (c *Cluster) KarpenterDeployment() (*appsv1.Deployment, corev1.Container) {
 // Deployment was not read, or where a flag or a reference decides the setting.
 func (c *Cluster) setKarpenterVariable(name, flag, value string, r check.Remedy) check.Remedy {
 	d, container := c.KarpenterDeployment()
-	if d == nil || setIndirectly(container, name, flag) {
+	if d == nil || isSetIndirectly(container, name, flag) {
 		return r
 	}
 	patch := change.Field([]any{map[string]any{"name": container.Name, "env": []corev1.EnvVar{{Name: name, Value: value}}}}, "containers")
-	return c.editTemplate(c.deployment(d), fix.PodSpecPatch(patch), r)
+	return c.editTemplate(c.workloadOfDeployment(d), fix.PodSpecPatch(patch), r)
 }
 
 // GatesWith is the controller's FEATURE_GATES with one more gate enabled.
@@ -44,39 +44,43 @@ func (c *Cluster) GatesWith(gate string) string {
 	return strings.Join(append(kept, gate+"=true"), ",")
 }
 
-// EnableSpotToSpot turns the feature gate on. It is advice where no command can.
+// EnableSpotToSpot returns the fix that enables Karpenter's feature gate SpotToSpotConsolidation. It is only advice if no command can set
+// the gate.
 func (o *Overlay) EnableSpotToSpot() FixOption {
 	const gate = "SpotToSpotConsolidation"
 	how, settable := HowToSet(o.in, support.SpotToSpot, "true")
 	if !settable {
 		return FixOption{Remedy: check.NoChange("The node stays: " + ProviderOf(o.in, support.Karpenter).Name + " has no setting for " + gate + ".")}
 	}
-	return settingFix("enable "+gate, o.in.setKarpenterVariable("FEATURE_GATES", "feature-gates", o.in.GatesWith(gate), check.Remedy{
-		Summary:  check.Sentence(how) + ".",
+	return karpenterSettingFix("enable "+gate, o.in.setKarpenterVariable("FEATURE_GATES", "feature-gates", o.in.GatesWith(gate), check.Remedy{
+		Summary:  check.Capitalize(how) + ".",
 		Cautions: report.Warn(report.CautionSideEffect, "This affects every NodePool, and cheaper spot types may be interrupted more often.")}))
 }
 
-// IgnorePreferences stops Karpenter from treating preferences as required. It is advice where no command can.
+// IgnorePreferences returns the fix that sets PREFERENCE_POLICY=Ignore, so that Karpenter stops treating scheduling preferences as
+// required. It is only advice if no command can set that.
 func (o *Overlay) IgnorePreferences() FixOption {
 	how, settable := HowToSet(o.in, support.PreferencePolicy, "Ignore")
 	if !settable || o.Known.IgnorePreferences {
 		return FixOption{Remedy: check.Remedy{Summary: "Remove the preferred affinity or ScheduleAnyway spread from the workload, if its replicas can share a node or a zone."}}
 	}
-	return settingFix("PREFERENCE_POLICY=Ignore", o.in.setKarpenterVariable("PREFERENCE_POLICY", "preference-policy", "Ignore", check.Remedy{
-		Summary:  check.Sentence(how) + ", so that preferred affinities and ScheduleAnyway spreads keep no node.",
+	return karpenterSettingFix("PREFERENCE_POLICY=Ignore", o.in.setKarpenterVariable("PREFERENCE_POLICY", "preference-policy", "Ignore", check.Remedy{
+		Summary:  check.Capitalize(how) + ", so that preferred affinities and ScheduleAnyway spreads keep no node.",
 		Cautions: report.Warn(report.CautionAvailability, "The setting affects every workload: replicas may then share a node or a zone.")}))
 }
 
 func (f *Fixer) enableSpotToSpot(Block) []FixOption  { return []FixOption{f.EnableSpotToSpot()} }
 func (f *Fixer) ignorePreferences(Block) []FixOption { return []FixOption{f.IgnorePreferences()} }
 
-func settingFix(action string, r check.Remedy) FixOption {
+// karpenterSettingFix wraps a remedy that changes a setting of Karpenter's controller in a fix option.
+func karpenterSettingFix(action string, r check.Remedy) FixOption {
 	r.Risk = report.ClusterSetting
 	return FixOption{Remedy: r, Target: "Karpenter", Action: action, Planned: len(r.Steps) > 0, CoversAll: true}
 }
 
-// setIndirectly reports whether a flag or a reference may decide a setting in place of its variable's value.
-func setIndirectly(container corev1.Container, variable, flag string) bool {
+// isSetIndirectly reports whether a flag, valueFrom or envFrom may decide a setting instead of the literal value of its environment
+// variable.
+func isSetIndirectly(container corev1.Container, variable, flag string) bool {
 	byFlag := slices.ContainsFunc(slices.Concat(container.Command, container.Args), func(arg string) bool { return strings.Contains(arg, flag) })
 	byReference := slices.ContainsFunc(container.Env, func(e corev1.EnvVar) bool { return e.Name == variable && e.ValueFrom != nil })
 	return byFlag || byReference || len(container.EnvFrom) > 0

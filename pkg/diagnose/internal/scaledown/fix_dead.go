@@ -19,14 +19,15 @@ const deadAfter = time.Hour
 // abandonedAfter is how long an empty node may fail to initialize before deleting it comes before finding out why.
 const abandonedAfter = 24 * time.Hour
 
-// DeleteDead deletes the NodeClaim of a node whose kubelet has long stopped reporting, or that is empty and has long failed to
-// initialize. Such a node costs money, and Karpenter never removes it. ok is false for any other node, and for one that somebody preserves.
+// DeleteDead returns the fix that deletes the NodeClaim of a node that has long been unreachable, or that is empty and has long failed to
+// initialize. Such a node costs money, and Karpenter never removes it. ok is false for any other node, and for one with do-not-disrupt or
+// do-not-repair.
 func (o *Overlay) DeleteDead(n *disruption.Node) (fix FixOption, ok bool) {
 	if n.Node == nil || n.NodeClaim == nil || n.MarkedForDeletion() {
 		return fix, false
 	}
 	preserved := n.Node.Annotations[karpenter.DoNotDisruptAnnotation] != "" || n.Node.Annotations[karpenter.DoNotRepairAnnotation] != ""
-	state := o.deadState(n)
+	state := o.deadNodeReason(n)
 	if preserved || state == "" {
 		return fix, false
 	}
@@ -37,21 +38,22 @@ func (o *Overlay) DeleteDead(n *disruption.Node) (fix FixOption, ok bool) {
 		Cautions: report.Warn(report.CautionDataLoss, "The instance of "+n.Node.Name+" is terminated, with its logs and local data.")}}, true
 }
 
-func (f *Fixer) deleteDead(b Block) []FixOption { return optional(f.DeleteDead(b.Node)) }
+// deleteDeadNode returns the fix that deletes a long unreachable or never initialized node, if the block's node is one.
+func (f *Fixer) deleteDeadNode(b Block) []FixOption { return fixIf(f.DeleteDead(b.Node)) }
 
-// deadState is empty for a node that may still work.
-func (o *Overlay) deadState(n *disruption.Node) string {
+// deadNodeReason returns why a node counts as dead, such as "has been unreachable for 2h", or "" if it may still work.
+func (o *Overlay) deadNodeReason(n *disruption.Node) string {
 	for _, c := range n.Node.Status.Conditions {
 		unreachable := c.Type == corev1.NodeReady && c.Status == corev1.ConditionUnknown && !c.LastTransitionTime.IsZero()
 		if age := o.in.At.Sub(c.LastTransitionTime.Time); unreachable && age >= deadAfter {
-			return "has been unreachable for " + Span(age.Truncate(time.Minute))
+			return "has been unreachable for " + FormatDuration(age.Truncate(time.Minute))
 		}
 	}
 	// A later --at does not show that the node failed to initialize until then.
 	age := o.in.Snap.Manifest().CapturedAt.Sub(n.Node.CreationTimestamp.Time)
 	abandoned := !n.Initialized() && !n.Node.CreationTimestamp.IsZero() && age >= abandonedAfter
 	if abandoned && o.in.PodsErr == nil && !slices.ContainsFunc(n.Pods, disruption.IsReschedulable) {
-		return "is empty, and has not initialized in " + Span(age.Truncate(time.Minute))
+		return "is empty, and has not initialized in " + FormatDuration(age.Truncate(time.Minute))
 	}
 	return ""
 }

@@ -21,7 +21,7 @@ func LongerExpiry(pool *karpenter.NodePool, provider support.Provider) check.Rem
 	if after <= disruption.ShortExpiry {
 		return check.Remedy{Summary: "Lower terminationGracePeriod and raise expireAfter: the provider limits their sum.", Short: "raise expireAfter"}
 	}
-	text := Span(after)
+	text := FormatDuration(after)
 	return check.Remedy{
 		Summary: fmt.Sprintf("Raise expireAfter to %s. If some pods need short-lived nodes, give the services a NodePool of their own instead.", text), Short: "raise expireAfter",
 		Steps:    change.MergePatch(change.NodePool(pool.Name), change.Field(text, "spec", "template", "spec", "expireAfter")),

@@ -13,14 +13,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// autoscalerDeployment finds where Cluster Autoscaler's Deployment takes another flag. w is nil if it was not read or has no flags of
-// its own.
+// autoscalerDeployment returns Cluster Autoscaler's Deployment, the index of its container, and the field (args or command) to append a
+// flag to. w is nil if it was not read, an operator owns it, or it has no flags of its own.
 func (c *Cluster) autoscalerDeployment() (w *facts.Workload, container int, field string) {
 	deployments, _ := c.Snap.Deployments()
 	for i := range deployments {
 		d := &deployments[i]
 		container, is := autoscaler.IsController(d.Spec.Template.Labels, d.Spec.Template.Spec.Containers)
-		if !is || facts.WrittenBy(&d.ObjectMeta) != nil {
+		if !is || facts.CustomResourceOwner(&d.ObjectMeta) != nil {
 			continue
 		}
 		field, words := "args", d.Spec.Template.Spec.Containers[container].Args
@@ -28,7 +28,7 @@ func (c *Cluster) autoscalerDeployment() (w *facts.Workload, container int, fiel
 			field, words = "command", d.Spec.Template.Spec.Containers[container].Command
 		}
 		if len(words) > 0 && strings.HasPrefix(words[len(words)-1], "--") { // not a script
-			return c.deployment(d), container, field
+			return c.workloadOfDeployment(d), container, field
 		}
 	}
 	return nil, 0, ""
@@ -47,8 +47,8 @@ func SetAutoscalerFlag(c *Cluster, flag string, was, value any, r check.Remedy) 
 // maxThreshold is the highest utilization threshold that gets a command, in tenths. Above it, little room is left for load.
 const maxThreshold = 7
 
-// raiseThreshold offers each tenth above the node's utilization. A higher threshold can free more nodes than this one. For an
-// empty node, the smallest threshold is enough.
+// raiseThreshold returns fixes that raise Cluster Autoscaler's utilization threshold, one for each tenth above the node's utilization,
+// because a higher one can free other nodes too. For an empty node, the smallest threshold is enough.
 func (f *Fixer) raiseThreshold(b Block) (fixes []FixOption) {
 	u := b.Group.Utilization
 	if u.Resource == "" || u.Ratio >= 1 {
@@ -59,7 +59,7 @@ func (f *Fixer) raiseThreshold(b Block) (fixes []FixOption) {
 		r := check.Remedy{Summary: "To scale down busier nodes, " + how + ".", Risk: report.ClusterSetting,
 			Cautions: report.Warn(report.CautionSideEffect, "This applies to every node whose node group does not override the threshold.")}
 		if u.Threshold == 0 && u.Ratio == 0 {
-			r.Summary = check.Sentence(how) + ". Only nodes below the threshold are scaled down."
+			r.Summary = check.Capitalize(how) + ". Only nodes below the threshold are scaled down."
 		}
 		return FixOption{Remedy: r, Target: autoscalerTarget, Action: fmt.Sprint("utilization threshold ", value), Planned: true, CoversAll: true}, settable
 	}
@@ -72,7 +72,7 @@ func (f *Fixer) raiseThreshold(b Block) (fixes []FixOption) {
 	if len(fixes) > 0 {
 		return fixes
 	}
-	return optional(option(math.Floor(u.Ratio*100+1+1e-9) / 100))
+	return fixIf(option(math.Floor(u.Ratio*100+1+1e-9) / 100))
 }
 
 const autoscalerTarget = "Cluster Autoscaler"
@@ -80,23 +80,24 @@ const autoscalerTarget = "Cluster Autoscaler"
 // manyWorkloads is the number of workloads from which one flag is better than an edit of each.
 const manyWorkloads = 4
 
-// releaseLocalStorage turns the rule about local storage off if it holds many workloads, and otherwise releases the block's pods.
-func (f *Fixer) releaseLocalStorage(b Block) []FixOption {
+// allowLocalStorageEviction returns the fix that sets --skip-nodes-with-local-storage=false if local storage blocks many workloads, and
+// otherwise a fix for only the block's pods.
+func (f *Fixer) allowLocalStorageEviction(b Block) []FixOption {
 	names := f.emptyDirWorkloads()
 	if len(names) < manyWorkloads || f.AtInjector(b.Holds[0], b.Group.Holds) != nil {
-		return f.release(b)
+		return f.allowPodEviction(b)
 	}
 	r := SetAutoscalerFlag(f.in, autoscaler.FlagSkipLocalStorage, true, false, check.Remedy{Risk: report.Protection,
 		Summary:  "Set --" + autoscaler.FlagSkipLocalStorage + "=false in Cluster Autoscaler.",
-		Cautions: report.Warn(report.CautionDataLoss, "Every pod can then lose its emptyDir and hostPath data in a scale-down. Now that affects "+Some(names)+".")})
+		Cautions: report.Warn(report.CautionDataLoss, "Every pod can then lose its emptyDir and hostPath data in a scale-down. Now that affects "+JoinFirstFew(names)+".")})
 	if len(r.Steps) == 0 || EditsAddon(f.in, r.Steps) {
-		return f.release(b)
+		return f.allowPodEviction(b)
 	}
 	return []FixOption{{Remedy: r, Target: autoscalerTarget, Action: "evict pods with local storage", Planned: true, CoversAll: true}}
 }
 
-// emptyDirWorkloads are those that local storage keeps from being evicted. There are none if one of them has more to lose than the
-// emptyDirs of a replica.
+// emptyDirWorkloads returns the names of the workloads whose local storage blocks their eviction. It returns nil if any of them would lose
+// more than the emptyDirs of a replica.
 func (f *Fixer) emptyDirWorkloads() []string {
 	if f.emptyDir != nil {
 		return *f.emptyDir
@@ -114,6 +115,6 @@ func (f *Fixer) emptyDirWorkloads() []string {
 			}
 		}
 	}
-	*f.emptyDir = distinct(names)
+	*f.emptyDir = sortedUnique(names)
 	return *f.emptyDir
 }

@@ -36,11 +36,11 @@ const (
 // pods that each node repeats. It includes the changes that the node's other blockers need.
 func LargerMachines(a *Membership) (check.Remedy, bool) {
 	c, v := a.node.in, a.Verdict()
-	if !a.tooSmall(v) {
+	if !a.needsLargerMachines(v) {
 		return check.Remedy{}, false
 	}
 	name := corev1.ResourceName(v.Need.Constraint.Key)
-	r, actions, ok := Fixes(c).releaseAll(v.Holds)
+	r, actions, ok := BaseOverlay(c).allowAllEvictions(v.Holds)
 	o, err := OverlayOf(c).With(r.Steps.Edits())
 	if !ok || err != nil {
 		return r, false
@@ -62,7 +62,9 @@ func LargerMachines(a *Membership) (check.Remedy, bool) {
 	return r, true
 }
 
-func (a *Membership) tooSmall(v *placement.GroupVerdict) bool {
+// needsLargerMachines reports whether a node of a small group stays for lack of CPU or memory elsewhere, and the cause is an add-on's pod
+// or a large share of per-node pods.
+func (a *Membership) needsLargerMachines(v *placement.GroupVerdict) bool {
 	if v.Need == nil || len(v.Bars) > 0 || len(v.Group.Nodes) > smallGroup {
 		return false
 	}
@@ -73,11 +75,12 @@ func (a *Membership) tooSmall(v *placement.GroupVerdict) bool {
 	overhead := slices.ContainsFunc(v.Utilization.Parts, func(p autoscaler.Part) bool {
 		return p.Resource == name && float64(p.OfNode) >= heavyOverhead*float64(p.Allocatable)
 	})
-	return overhead || OfAddon(a.node.in, v.Need.Pod)
+	return overhead || IsAddonPod(a.node.in, v.Need.Pod)
 }
 
-// releaseAll joins the planned fixes of all holds. ok is false if one has none.
-func (o *Overlay) releaseAll(holds []placement.Hold) (all check.Remedy, actions []string, ok bool) {
+// allowAllEvictions combines the routine fixes of all blocking pods into one remedy, and lists their actions. ok is false if a pod has no
+// such fix.
+func (o *Overlay) allowAllEvictions(holds []placement.Hold) (all check.Remedy, actions []string, ok bool) {
 	targets := map[string][]string{}
 	for _, h := range holds {
 		if heldByPDB(h) {
@@ -98,7 +101,8 @@ func (o *Overlay) releaseAll(holds []placement.Hold) (all check.Remedy, actions 
 	return all, actions, true
 }
 
-// growUntilRemovable finds by how many thousandths the other nodes of the group must grow for the node to be removed, up to a limit.
+// growUntilRemovable returns how much more of a resource, in milli-units and at most limit, each other node of the group needs for the node
+// to become removable.
 func (o Overlay) growUntilRemovable(a *Membership, name corev1.ResourceName, limit int64) (extra int64, ok bool) {
 	v, known := a.Verdict(), GroupsOf(o.in).Known()
 	group := v.Group

@@ -23,14 +23,14 @@ type holdFix struct {
 	key, value string
 }
 
-// Release is one fix for all pods that a rule of Cluster Autoscaler holds, because a node stays as long as one of them blocks. all are
-// the holds of every rule. PodDisruptionBudgets have their own fixes.
+// Release returns one fix that lets Cluster Autoscaler evict all pods in held, which one of its rules blocks, because a node stays as long
+// as any of them does. all has the blocking pods of every rule. PodDisruptionBudgets have their own fixes.
 func (o *Overlay) Release(held, all []placement.Hold) FixOption {
-	if i := slices.IndexFunc(held, asksToFinish); i >= 0 {
+	if i := slices.IndexFunc(held, mustRunToCompletion); i >= 0 {
 		return FixOption{Remedy: check.Remedy{Summary: fmt.Sprintf("Wait for pod %s to complete. It asks not to be evicted, and would lose its work.", PodName(held[i].Pod)), Short: "wait for the pod to complete"}}
 	}
 	for _, h := range held {
-		if h.Reason == autoscaler.ControllerNotFound && Lookalike(metav1.GetControllerOf(h.Pod)) {
+		if h.Reason == autoscaler.ControllerNotFound && IsCustomController(metav1.GetControllerOf(h.Pod)) {
 			advice := "Wait for pod " + PodName(h.Pod) + " to end"
 			if how, ok := HowToSet(o.in, autoscaler.FlagSkipCustomControllers, "false"); ok {
 				advice += ", or " + how
@@ -45,8 +45,8 @@ func (o *Overlay) Release(held, all []placement.Hold) FixOption {
 	out := FixOption{Target: WorkloadName(held[0].Pod), Planned: true}
 	var annotations []PodAnnotation
 	for _, h := range held {
-		one := o.releaseOne(h)
-		if rules := overruled(h.Pod, all); len(rules) > 1 && one.Steps.Effect() != change.Deletes {
+		one := o.evictionFixFor(h)
+		if rules := holdsLiftedBySafeToEvict(h.Pod, all); len(rules) > 1 && one.Steps.Effect() != change.Deletes {
 			one = allowEvictionDespite(h.Pod, rules)
 		}
 		if one.key != "" {
@@ -55,7 +55,7 @@ func (o *Overlay) Release(held, all []placement.Hold) FixOption {
 			out.Steps = out.Steps.Then(one.Steps)
 		}
 		out.Summary, out.Action, out.Cautions = one.Summary, one.Action, out.Cautions.And(one.Cautions)
-		out.Planned, out.Risk = out.Planned && one.Planned && o.replaceable(h.Pod), Riskier(out.Risk, one.Risk)
+		out.Planned, out.Risk = out.Planned && one.Planned && o.isReplaceable(h.Pod), Riskier(out.Risk, one.Risk)
 	}
 	if len(held) > 1 {
 		out.Summary = fmt.Sprintf("If the %d pods are safe to evict, let Cluster Autoscaler evict them.", len(held))
@@ -64,20 +64,26 @@ func (o *Overlay) Release(held, all []placement.Hold) FixOption {
 	return out
 }
 
-func (f *Fixer) release(b Block) []FixOption { return []FixOption{f.Release(b.Holds, b.Group.Holds)} }
+// allowPodEviction returns the fix that lets Cluster Autoscaler evict the block's pods.
+func (f *Fixer) allowPodEviction(b Block) []FixOption {
+	return []FixOption{f.Release(b.Holds, b.Group.Holds)}
+}
 
-// Lookalike reports whether a controller that was not found only has the kind of a built-in one, as a Job of Volcano does. It may well exist.
-func Lookalike(controller *metav1.OwnerReference) bool {
+// IsCustomController reports whether the owner is outside the built-in workload APIs, even if its kind has a built-in name, as Volcano's
+// Job does. Such a controller may exist although it was not found.
+func IsCustomController(controller *metav1.OwnerReference) bool {
 	return !slices.Contains([]string{"v1", "apps/v1", "batch/v1"}, controller.APIVersion)
 }
 
-// asksToFinish reports whether the pod is protected and ends by itself, as that of a Job does.
-func asksToFinish(h placement.Hold) bool {
+// mustRunToCompletion reports whether the pod is protected and ends by itself, as that of a Job does.
+func mustRunToCompletion(h placement.Hold) bool {
 	protectedJob := h.Pod.Annotations[autoscaler.SafeToEvict] == "false" && ControllerOf(h.Pod).Exists() && RunsToCompletion(h.Pod)
 	return h.Reason == autoscaler.OnCompletion || protectedJob
 }
 
-func (o *Overlay) releaseOne(h placement.Hold) holdFix {
+// evictionFixFor returns the fix for one pod that a rule of Cluster Autoscaler blocks: an annotation, a new PodDisruptionBudget, or the
+// pod's deletion.
+func (o *Overlay) evictionFixFor(h placement.Hold) holdFix {
 	name := PodName(h.Pod)
 	switch h.Reason {
 	case autoscaler.NotSafeToEvict:
@@ -92,18 +98,18 @@ func (o *Overlay) releaseOne(h placement.Hold) holdFix {
 			names = append(names, v.Name)
 		}
 		return holdFix{FixOption{Action: "evict with emptyDir", Planned: !hasHostPath(h), Remedy: check.Remedy{Summary: fmt.Sprintf("If the local data of pod %s is disposable, list its volumes in safe-to-evict-local-volumes.", name),
-			Risk: report.Protection, Cautions: losesData(h)}}, autoscaler.SafeLocalVolumes, strings.Join(names, ",")}
+			Risk: report.Protection, Cautions: dataLossWarning(h)}}, autoscaler.SafeLocalVolumes, strings.Join(names, ",")}
 	case autoscaler.UnmovableSystemPod:
 		if fix, ok := o.createPDB(h.Pod); ok {
 			fix.Planned = fix.Planned && h.Until.IsZero() // else it passes by itself
 			return holdFix{FixOption: fix}
 		}
-		return allowEviction(h.Pod, report.Warn(report.CautionAvailability, "A single replica is unavailable until its replacement is ready."))
+		return safeToEvictFix(h.Pod, report.Warn(report.CautionAvailability, "A single replica is unavailable until its replacement is ready."))
 	case autoscaler.ControllerNotFound:
 		return holdFix{FixOption: FixOption{Remedy: check.Remedy{Summary: fmt.Sprintf("Delete pod %s if it is no longer needed: no annotation overrides a missing controller.", name),
 			Steps: change.Delete(change.Pod(h.Pod.Namespace, h.Pod.Name)), Risk: report.Protection, Cautions: report.Warn(report.CautionDataLoss, "Nothing recreates the pod.")}}}
 	}
-	return allowEviction(h.Pod, evicted(h.Pod))
+	return safeToEvictFix(h.Pod, evictionWarning(h.Pod))
 }
 
 // hasHostPath reports whether some of the local data is meant to outlive the pod.
@@ -112,53 +118,57 @@ func hasHostPath(h placement.Hold) bool {
 }
 
 // Disposable reports whether evicting a held pod loses no more than the emptyDirs of a replica.
-func (o *Overlay) Disposable(h placement.Hold) bool { return !hasHostPath(h) && o.replaceable(h.Pod) }
+func (o *Overlay) Disposable(h placement.Hold) bool { return !hasHostPath(h) && o.isReplaceable(h.Pod) }
 
-func losesData(h placement.Hold) report.Cautions {
+// dataLossWarning warns that the pod's workload loses the data in its local volumes at each eviction.
+func dataLossWarning(h placement.Hold) report.Cautions {
 	var names []string
 	for _, v := range h.Volumes {
-		names = append(names, check.Cut(v.Name, 70))
+		names = append(names, check.Truncate(v.Name, 70))
 	}
-	return report.Warn(report.CautionDataLoss, fmt.Sprintf("%s loses the data in %s at each eviction.", WorkloadName(h.Pod), Some(names)))
+	return report.Warn(report.CautionDataLoss, fmt.Sprintf("%s loses the data in %s at each eviction.", WorkloadName(h.Pod), JoinFirstFew(names)))
 }
 
-func evicted(pod *corev1.Pod) report.Cautions {
+// evictionWarning warns that the pod is evicted with its node, and that it is not recreated if it has no owner.
+func evictionWarning(pod *corev1.Pod) report.Cautions {
 	if len(pod.OwnerReferences) == 0 {
 		return report.Warn(report.CautionDataLoss, "The pod is evicted with the node and will not be recreated.")
 	}
 	return report.Warn(report.CautionRestart, "The pod is evicted with the node.")
 }
 
-// overruled are the holds of the pod that the annotation safe-to-evict lifts.
-func overruled(pod *corev1.Pod, all []placement.Hold) []placement.Hold {
+// holdsLiftedBySafeToEvict returns the blockers of the pod that the annotation safe-to-evict=true would override.
+func holdsLiftedBySafeToEvict(pod *corev1.Pod, all []placement.Hold) []placement.Hold {
 	return slices.DeleteFunc(slices.Clone(all), func(h placement.Hold) bool {
 		return h.Pod != pod || h.Over || heldByPDB(h)
 	})
 }
 
-// allowEvictionDespite is one annotation for all the rules that hold the pod, with the warnings of each.
+// allowEvictionDespite returns one safe-to-evict=true fix for all rules that block the pod, with the warnings of each.
 func allowEvictionDespite(pod *corev1.Pod, rules []placement.Hold) holdFix {
-	fix := allowEviction(pod, evicted(pod))
+	fix := safeToEvictFix(pod, evictionWarning(pod))
 	fix.Planned = !slices.ContainsFunc(rules, hasHostPath)
 	for _, h := range rules {
 		if h.Reason == autoscaler.LocalStorage {
-			fix.Cautions = fix.Cautions.And(losesData(h))
+			fix.Cautions = fix.Cautions.And(dataLossWarning(h))
 		}
 	}
 	return fix
 }
 
-func allowEviction(pod *corev1.Pod, cautions report.Cautions) holdFix {
+// safeToEvictFix returns the fix that annotates the pod with safe-to-evict=true.
+func safeToEvictFix(pod *corev1.Pod, cautions report.Cautions) holdFix {
 	return holdFix{FixOption{Action: "safe-to-evict=true", Remedy: check.Remedy{Summary: fmt.Sprintf("If pod %s is safe to evict, annotate it safe-to-evict=true.", PodName(pod)),
 		Risk: report.Protection, Cautions: cautions}}, autoscaler.SafeToEvict, "true"}
 }
 
-// createPDB allows one pod of a kube-system workload to be unavailable. Without the workload's selector it goes by one of the pod's
-// labels, and is not planned. It has the workload's name, because two PodDisruptionBudgets on one pod would block its eviction.
+// createPDB returns the fix that creates a PodDisruptionBudget with maxUnavailable: 1 for a kube-system pod. Without the workload's
+// selector it selects by one of the pod's labels, and is not routine. It has the workload's name, because two PodDisruptionBudgets on one
+// pod would block its eviction.
 func (o *Overlay) createPDB(pod *corev1.Pod) (option FixOption, ok bool) {
 	option = FixOption{Action: "create a PDB", Remedy: check.Remedy{Summary: fmt.Sprintf("Create a PodDisruptionBudget for pod %s.", PodName(pod)), Risk: report.NewPDB}}
 	w, _ := o.in.workloadOf(pod)
-	key, value, labelled := Telling(pod.Labels)
+	key, value, labelled := AppLabel(pod.Labels)
 	selector, name := map[string]string{key: value}, w.Name
 	switch {
 	case rollsOut(w) && fix.OnlyMatchLabels(w.Selector):
@@ -169,7 +179,7 @@ func (o *Overlay) createPDB(pod *corev1.Pod) (option FixOption, ok bool) {
 		return option, false
 	}
 	if !rollsOut(w) {
-		name = budgetName(value)
+		name = pdbNameFromLabel(value)
 	} else if len(o.in.replicasOf(w.Object)) == 1 {
 		option.Risk = report.Downtime
 		option.Warn(report.CautionAvailability, w.String()+" has a single replica, which is down while it moves.")
@@ -178,8 +188,8 @@ func (o *Overlay) createPDB(pod *corev1.Pod) (option FixOption, ok bool) {
 	return option, true
 }
 
-// budgetName turns a label value into a valid name for a PodDisruptionBudget.
-func budgetName(value string) string {
+// pdbNameFromLabel turns a label value into a valid name for a PodDisruptionBudget.
+func pdbNameFromLabel(value string) string {
 	out := []byte("pdb-")
 	for _, r := range []byte(value) {
 		switch {

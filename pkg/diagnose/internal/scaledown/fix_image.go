@@ -33,8 +33,8 @@ type ec2NodeClass struct {
 // imageRelease is the version of an alias in the name of an Amazon Linux or Bottlerocket image.
 var imageRelease = regexp.MustCompile(`-(v\d{8}|v\d+\.\d+\.\d+)(?:-[0-9a-f]+)?$`)
 
-// pinned is the class's alias with the release that @latest resolves to now; "" if that is not known, or it has no such alias.
-func (c ec2NodeClass) pinned() string {
+// pinnedAlias is the class's alias with the release that @latest resolves to now; "" if that is not known, or it has no such alias.
+func (c ec2NodeClass) pinnedAlias() string {
 	if len(c.Spec.Terms) != 1 {
 		return ""
 	}
@@ -58,8 +58,8 @@ func (c ec2NodeClass) hasVersion() bool {
 	return len(c.Spec.Terms) == 1 && strings.Contains(c.Spec.Terms[0].Alias, "@v")
 }
 
-// PinImage applies if the image drifts, and is not pinned already. It is an edit for an EC2NodeClass that was read, and advice for any
-// other class.
+// PinImage returns the remedy that pins a NodePool's node image, or nil if the drift reason is not the image or it is pinned already. It is
+// an edit for an EC2NodeClass that was read, and advice for any other class.
 func PinImage(c *Cluster, pool *karpenter.NodePool, reason string) []check.Remedy {
 	if !isImageDrift(reason) {
 		return nil
@@ -70,7 +70,7 @@ func PinImage(c *Cluster, pool *karpenter.NodePool, reason string) []check.Remed
 		return advice
 	}
 	const resource = "ec2nodeclasses.karpenter.k8s.aws"
-	classes, err := Custom(c.Snap, resource, func(data []byte) ([]ec2NodeClass, error) {
+	classes, err := DecodeCustomList(c.Snap, resource, func(data []byte) ([]ec2NodeClass, error) {
 		var list struct{ Items []ec2NodeClass }
 		err := json.Unmarshal(data, &list)
 		return list.Items, err
@@ -82,12 +82,12 @@ func PinImage(c *Cluster, pool *karpenter.NodePool, reason string) []check.Remed
 	if i >= 0 && classes[i].hasVersion() {
 		return nil
 	}
-	if i < 0 || classes[i].pinned() == "" {
-		advice[0].Summary = "Pin the image version in spec.amiSelectorTerms of EC2NodeClass " + check.Cut(ref.Name, 80) + ", so that a new release drifts no node."
+	if i < 0 || classes[i].pinnedAlias() == "" {
+		advice[0].Summary = "Pin the image version in spec.amiSelectorTerms of EC2NodeClass " + check.Truncate(ref.Name, 80) + ", so that a new release drifts no node."
 		return advice
 	}
 	const path = "/spec/amiSelectorTerms/0/alias"
-	class, alias := classes[i], classes[i].pinned()
+	class, alias := classes[i], classes[i].pinnedAlias()
 	return []check.Remedy{{
 		Summary: "Pin the image to " + alias + ", which @latest selects now.", Short: "pin the image",
 		Steps: change.JSONPatch(change.Object{APIVersion: "karpenter.k8s.aws/v1", Kind: ref.Kind, Name: ref.Name},

@@ -21,7 +21,7 @@ func (*Fixer) restorePoolLabel(b Block) []FixOption {
 	return restoreLabels(b.Node, []string{karpenter.NodePoolLabel}, check.Remedy{Summary: "Restore the node's NodePool label.", Effect: "the node belongs to its NodePool again"})
 }
 
-// restoreLabels copies the labels that a Node lacks from its NodeClaim. There is no fix unless the NodeClaim has them all.
+// restoreLabels returns the fix that copies the labels that a Node lacks from its NodeClaim, or nil unless the NodeClaim has them all.
 func restoreLabels(n *disruption.Node, labels []string, r check.Remedy) []FixOption {
 	if n.Node == nil || n.NodeClaim == nil {
 		return nil

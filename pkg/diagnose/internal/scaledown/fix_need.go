@@ -16,7 +16,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// loosenSpread lets another domain take the pods of a workload that the node has.
+// loosenSpread returns the fix that relaxes the topology spread constraint that keeps a pod on its node: a higher maxSkew for Karpenter, or
+// nodeTaintsPolicy: Honor for Cluster Autoscaler.
 func (f *Fixer) loosenSpread(b Block) []FixOption {
 	pod, name := b.Pods[0], WorkloadName(b.Pods[0])
 	if b.Group != nil {
@@ -41,7 +42,7 @@ func (f *Fixer) loosenSpread(b Block) []FixOption {
 	}
 	action := fmt.Sprint("raise maxSkew to ", skew)
 	return f.placementFix(pod, action, SpreadPatch(pod, b.Key, "maxSkew", skew), check.Remedy{Short: action,
-		Summary: fmt.Sprintf("If availability allows, raise maxSkew of the topology spread over %s to %d.", check.Cut(b.Key, 100), skew),
+		Summary: fmt.Sprintf("If availability allows, raise maxSkew of the topology spread over %s to %d.", check.Truncate(b.Key, 100), skew),
 		Effect:  "ScheduleAnyway alone may not help: by default Karpenter treats it as required if a new node could satisfy it"})
 }
 
@@ -51,11 +52,11 @@ func (f *Fixer) removeNodeSelector(b Block) []FixOption {
 	if !selected {
 		return nil
 	}
-	return f.placementFix(pod, "remove nodeSelector "+check.Cut(b.Key, 100), change.Field(nil, "nodeSelector", b.Key), check.Remedy{
-		Summary: fmt.Sprintf("If %s can run elsewhere, remove its nodeSelector %s=%s.", WorkloadName(pod), check.Cut(b.Key, 100), check.Cut(value, 60))})
+	return f.placementFix(pod, "remove nodeSelector "+check.Truncate(b.Key, 100), change.Field(nil, "nodeSelector", b.Key), check.Remedy{
+		Summary: fmt.Sprintf("If %s can run elsewhere, remove its nodeSelector %s=%s.", WorkloadName(pod), check.Truncate(b.Key, 100), check.Truncate(value, 60))})
 }
 
-// placementFix loosens a scheduling constraint in the template of a pod's workload.
+// placementFix returns a fix that loosens a scheduling constraint by applying the patch spec to the template of the pod's workload.
 func (f *Fixer) placementFix(pod *corev1.Pod, action string, spec any, r check.Remedy) []FixOption {
 	r.Risk = report.Scheduling
 	return []FixOption{{Remedy: f.in.PatchTemplate(pod, spec, r), Target: WorkloadName(pod), Action: action}}
@@ -76,7 +77,8 @@ func (f *Fixer) longTimerRuns() bool {
 	return *f.longTimer
 }
 
-// shortenConsolidateAfter lets the nodes that would take the pods do so now, if they are of one NodePool. A short timer is waited for.
+// shortenConsolidateAfter returns the fix that lowers consolidateAfter so that other nodes can take the node's pods now. It returns nil if
+// they are in several NodePools, or the timer is short enough to wait for.
 func (f *Fixer) shortenConsolidateAfter(b Block) []FixOption {
 	destinations, _ := f.simulator().AfterTimers(b.Node)
 	if len(destinations) == 0 {
@@ -93,9 +95,9 @@ func (f *Fixer) shortenConsolidateAfter(b Block) []FixOption {
 	if quiet(latest) < time.Second {
 		return nil
 	}
-	fix := poolFix(pool.Name, "consolidateAfter "+Span(quiet(latest)), check.Remedy{
-		Summary:  fmt.Sprintf("Set consolidateAfter in NodePool %s to %s or less, the time since the last pod event on node %s.", pool.Name, Span(quiet(latest)), latest.Name()),
-		Steps:    setInPool(pool.Name, fmt.Sprintf("%ds", int64(quiet(latest)/time.Second)), "disruption", "consolidateAfter"),
+	fix := poolFix(pool.Name, "consolidateAfter "+FormatDuration(quiet(latest)), check.Remedy{
+		Summary:  fmt.Sprintf("Set consolidateAfter in NodePool %s to %s or less, the time since the last pod event on node %s.", pool.Name, FormatDuration(quiet(latest)), latest.Name()),
+		Steps:    patchPoolSpec(pool.Name, fmt.Sprintf("%ds", int64(quiet(latest)/time.Second)), "disruption", "consolidateAfter"),
 		Short:    "shorten consolidateAfter",
 		Effect:   "those nodes become consolidation destinations, and all of this node's pods fit in the simulation",
 		Cautions: report.Warn(report.CautionRestart, "Every node in the NodePool without a pod event for that long becomes consolidatable."),

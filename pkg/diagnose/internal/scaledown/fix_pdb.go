@@ -19,7 +19,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// PDBFixes are those for a PodDisruptionBudget that allows no eviction of the held pods. byPolicy says that whoever evicts them
+// PDBFixes returns the fixes for a PodDisruptionBudget that allows no eviction of the held pods. byPolicy is true if whoever evicts them
 // follows its unhealthyPodEvictionPolicy.
 func (o *Overlay) PDBFixes(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod, byPolicy bool) (fixes []FixOption) {
 	s := pdb.Status
@@ -30,12 +30,12 @@ func (o *Overlay) PDBFixes(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod
 		}
 	}
 	if by := operatorOf(pdb); by != nil {
-		return append(by.fixes(operatorBudget{o, pdb, held}), fixes...)
+		return append(by.fixes(blockingPDB{o, pdb, held}), fixes...)
 	}
 	selected := o.Selected(pdb)
 	// A plan leaves a budget with unhealthy pods alone: it does its job.
-	planned := s.CurrentHealthy >= s.ExpectedPods && s.DesiredHealthy >= s.ExpectedPods && o.editable(pdb, selected)
-	more, weaker := o.addReplica(pdb, held, selected), o.allowOne(pdb, held)
+	planned := s.CurrentHealthy >= s.ExpectedPods && s.DesiredHealthy >= s.ExpectedPods && o.isPDBEditable(pdb, selected)
+	more, weaker := o.addReplica(pdb, held, selected), o.allowOneUnavailable(pdb, held)
 	changes := slices.Concat(more, weaker)
 	if len(more) > 0 && len(more[0].Steps.Edits()) > 0 && !more[0].Planned {
 		changes = slices.Concat(weaker, more) // another replica of a database is no harmless change
@@ -45,12 +45,13 @@ func (o *Overlay) PDBFixes(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod
 		fixes = append(fixes, fix)
 	}
 	if byPolicy {
-		return append(fixes, o.evictUnready(pdb, held)...)
+		return append(fixes, o.allowUnreadyEviction(pdb, held)...)
 	}
-	return append(fixes, o.releaseUnready(pdb, held)...)
+	return append(fixes, o.markUnreadySafeToEvict(pdb, held)...)
 }
 
-// relaxPDB knows that Cluster Autoscaler reads only disruptionsAllowed, also for a pod that is not ready. A drain does not.
+// relaxPDB returns the fixes for the block's PodDisruptionBudget. Unlike a drain, Cluster Autoscaler reads only disruptionsAllowed, even
+// for a pod that is not ready.
 func (f *Fixer) relaxPDB(b Block) []FixOption {
 	if len(b.PDBs) == 0 {
 		return nil
@@ -69,15 +70,16 @@ func (f *Fixer) dropDuplicatePDBs(b Block) []FixOption {
 	return f.DropDuplicates(ofPods...)
 }
 
-// editable reports whether a plan may change the budget: it has no owner, and its pods are replicas.
-func (o *Overlay) editable(pdb *policyv1.PodDisruptionBudget, selected []*corev1.Pod) bool {
+// isPDBEditable reports whether a plan may change the budget: it has no owner, and its pods are replicas.
+func (o *Overlay) isPDBEditable(pdb *policyv1.PodDisruptionBudget, selected []*corev1.Pod) bool {
 	if len(pdb.OwnerReferences) > 0 || len(selected) == 0 {
 		return false
 	}
 	return o.allReplaceable(selected) && !slices.ContainsFunc(selected, func(pod *corev1.Pod) bool { return !hasScale(pod) })
 }
 
-// addReplica scales the budget's only workload to one more than an integer minAvailable.
+// addReplica returns the fix that scales a PodDisruptionBudget's only workload to one more than its integer minAvailable, or nil if that
+// does not apply.
 func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, held, selected []*corev1.Pod) []FixOption {
 	s := pdb.Status
 	fixedMinimum := pdb.Spec.MinAvailable != nil && pdb.Spec.MinAvailable.String() == fmt.Sprint(s.DesiredHealthy)
@@ -96,8 +98,8 @@ func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, held, selected [
 		Summary: fmt.Sprintf("Scale the workload to %d replicas, one more than minAvailable: %d.", replicas, s.DesiredHealthy),
 		Effect:  "with all replicas healthy, the PodDisruptionBudget allows 1 eviction"}}
 	w, _ := o.in.workloadOf(pod)
-	if owner := facts.WrittenBy(w.Meta); owner != nil {
-		option.Summary = fmt.Sprintf("Configure %s %s for %d replicas, one more than minAvailable: %d. Its operator would revert a direct scale.", owner.Kind, check.Cut(owner.Name, 80), replicas, s.DesiredHealthy)
+	if owner := facts.CustomResourceOwner(w.Meta); owner != nil {
+		option.Summary = fmt.Sprintf("Configure %s %s for %d replicas, one more than minAvailable: %d. Its operator would revert a direct scale.", owner.Kind, check.Truncate(owner.Name, 80), replicas, s.DesiredHealthy)
 		option.Steps = change.OpenEditor(change.Object{APIVersion: owner.APIVersion, Kind: owner.Kind, Namespace: pdb.Namespace, Name: owner.Name})
 		return []FixOption{option}
 	}
@@ -122,12 +124,12 @@ func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, held, selected [
 	return []FixOption{option}
 }
 
-// allowOne changes the budget to allow one unavailable pod. Pods without a scale subresource need an integer minAvailable, because
-// maxUnavailable and percentages depend on the expected number of replicas
-// (Kubernetes 1.37, pkg/controller/disruption: getExpectedPodCount).
-func (o *Overlay) allowOne(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod) []FixOption {
+// allowOneUnavailable returns the fix that makes a PodDisruptionBudget allow one unavailable pod. Pods without a scale subresource need an
+// integer minAvailable, because maxUnavailable and percentages depend on the expected number of replicas (Kubernetes 1.37,
+// pkg/controller/disruption: getExpectedPodCount).
+func (o *Overlay) allowOneUnavailable(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod) []FixOption {
 	s, scaled := pdb.Status, len(held) == 0 || slices.ContainsFunc(held, hasScale)
-	if syncFailed(pdb) != nil { // its status has no numbers
+	if syncFailedCondition(pdb) != nil { // its status has no numbers
 		s.ExpectedPods, s.CurrentHealthy, _ = o.countSelected(pdb)
 		scaled = false
 	}
@@ -159,12 +161,13 @@ func (o *Overlay) allowOne(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod
 	return []FixOption{fix}
 }
 
-// evictUnready allows the eviction of the held pods that are not ready.
-func (o *Overlay) evictUnready(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod) []FixOption {
+// allowUnreadyEviction returns the fix that sets unhealthyPodEvictionPolicy: AlwaysAllow if some held pods are not ready. Before Kubernetes
+// 1.27, the fix deletes those pods instead.
+func (o *Overlay) allowUnreadyEviction(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod) []FixOption {
 	var names []string
 	var deletions change.Steps
 	for _, pod := range held {
-		if HasReady(pod, corev1.ConditionFalse) {
+		if HasReadyStatus(pod, corev1.ConditionFalse) {
 			names, deletions = append(names, PodName(pod)), deletions.Then(change.Delete(change.Pod(pod.Namespace, pod.Name)))
 		}
 	}
@@ -173,16 +176,16 @@ func (o *Overlay) evictUnready(pdb *policyv1.PodDisruptionBudget, held []*corev1
 	case len(names) == 0 || AlwaysAllow(pdb):
 		return nil
 	case minor > 0 && minor < minorWithPolicy:
-		return []FixOption{{Remedy: check.Remedy{Summary: fmt.Sprintf("Delete %s (not ready). A PodDisruptionBudget blocks eviction, not deletion.", Some(names)),
+		return []FixOption{{Remedy: check.Remedy{Summary: fmt.Sprintf("Delete %s (not ready). A PodDisruptionBudget blocks eviction, not deletion.", JoinFirstFew(names)),
 			Steps: deletions, Risk: report.WeakerPDB, Cautions: report.Warn(report.CautionDataLoss, "A pod without a controller is not recreated.")}}}
 	}
-	return []FixOption{{Target: "PDB " + pdb.Namespace + "/" + pdb.Name, Action: "evict unready pods", Remedy: check.Remedy{Summary: "Set unhealthyPodEvictionPolicy: AlwaysAllow to allow eviction of unready pods: " + Some(names) + ".",
+	return []FixOption{{Target: "PDB " + pdb.Namespace + "/" + pdb.Name, Action: "evict unready pods", Remedy: check.Remedy{Summary: "Set unhealthyPodEvictionPolicy: AlwaysAllow to allow eviction of unready pods: " + JoinFirstFew(names) + ".",
 		Steps: change.MergePatch(PDBObject(pdb), change.Field(policyv1.AlwaysAllow, "spec", "unhealthyPodEvictionPolicy")),
 		Risk:  report.WeakerPDB, Effect: "these pods no longer block the node"}}}
 }
 
-// DropDuplicates keeps the strictest of PodDisruptionBudgets with the same selector, because the eviction API rejects a pod that has
-// several. There is no such fix where the selectors differ, or where an operator would recreate one.
+// DropDuplicates returns the fix that deletes all but the strictest of a pod's PodDisruptionBudgets, because the Eviction API rejects a pod
+// that has several. It returns nil if their selectors differ, or an operator would recreate one.
 func (o *Overlay) DropDuplicates(ofPods ...[]*policyv1.PodDisruptionBudget) []FixOption {
 	fix := FixOption{Action: "delete the duplicate", Planned: true, Remedy: check.Remedy{Risk: report.WeakerPDB}}
 	var dropped, kept []string
@@ -197,14 +200,14 @@ func (o *Overlay) DropDuplicates(ofPods ...[]*policyv1.PodDisruptionBudget) []Fi
 			return cmp.Compare(b.Status.DesiredHealthy, a.Status.DesiredHealthy)
 		})
 		if name := all[0].Namespace + "/" + all[0].Name; !slices.Contains(kept, name) {
-			kept, fix.Planned = append(kept, name), fix.Planned && o.editable(all[0], o.Selected(all[0]))
+			kept, fix.Planned = append(kept, name), fix.Planned && o.isPDBEditable(all[0], o.Selected(all[0]))
 			for _, pdb := range all[1:] {
 				fix.Steps, dropped = fix.Steps.Then(change.Delete(PDBObject(pdb))), append(dropped, pdb.Namespace+"/"+pdb.Name)
 			}
 		}
 	}
 	fix.Target = "PDB " + strings.Join(dropped, ",")
-	fix.Summary = fmt.Sprintf("Delete the duplicate %s %s.", check.Noun(len(dropped), "PodDisruptionBudget"), Some(dropped))
-	fix.Warn(report.CautionSideEffect, fmt.Sprintf("Only %s then protects the pods, with the same selector and at least as strictly.", Some(kept)))
+	fix.Summary = fmt.Sprintf("Delete the duplicate %s %s.", check.Noun(len(dropped), "PodDisruptionBudget"), JoinFirstFew(dropped))
+	fix.Warn(report.CautionSideEffect, fmt.Sprintf("Only %s then protects the pods, with the same selector and at least as strictly.", JoinFirstFew(kept)))
 	return []FixOption{fix}
 }

@@ -23,9 +23,9 @@ func (n *Node) FitRemedies(pod placement.Pod) []check.Remedy {
 		const others = "the pod then passes this scheduling check and the earlier ones; later checks were not simulated"
 		switch {
 		case r.Check == placement.Taints && r.Taint != nil:
-			out = append(out, n.in.PatchTemplate(pod.Pod, nil, check.Remedy{Summary: fmt.Sprintf("If %s can run on those nodes, let it tolerate the taint %s.", WorkloadName(pod.Pod), check.Cut(r.Taint.Key, 100)), Effect: others}))
+			out = append(out, n.in.PatchTemplate(pod.Pod, nil, check.Remedy{Summary: fmt.Sprintf("If %s can run on those nodes, let it tolerate the taint %s.", WorkloadName(pod.Pod), check.Truncate(r.Taint.Key, 100)), Effect: others}))
 		case r.Check == placement.NodeAffinity && r.Label != "":
-			out = append(out, n.in.PatchTemplate(pod.Pod, withoutSelector(pod.Pod, r.Label), check.Remedy{Summary: fmt.Sprintf("Remove nodeSelector %s=%s from %s.", check.Cut(r.Label, 100), check.Cut(r.Value, 60), WorkloadName(pod.Pod)), Effect: others}))
+			out = append(out, n.in.PatchTemplate(pod.Pod, removeSelectorPatch(pod.Pod, r.Label), check.Remedy{Summary: fmt.Sprintf("Remove nodeSelector %s=%s from %s.", check.Truncate(r.Label, 100), check.Truncate(r.Value, 60), WorkloadName(pod.Pod)), Effect: others}))
 		}
 	}
 	if len(out) == 0 {
@@ -34,16 +34,16 @@ func (n *Node) FitRemedies(pod placement.Pod) []check.Remedy {
 	return out
 }
 
-// withoutSelector is the patch that removes a label from the pod's nodeSelector, nil where it is not from there.
-func withoutSelector(pod *corev1.Pod, label string) any {
+// removeSelectorPatch returns the patch that removes a label from the pod's nodeSelector, or nil if the label is not in it.
+func removeSelectorPatch(pod *corev1.Pod, label string) any {
 	if _, ok := pod.Spec.NodeSelector[label]; !ok {
 		return nil
 	}
 	return change.Field(nil, "nodeSelector", label)
 }
 
-// RoomInZone are the remedies for a pod that its volume confines to a zone.
-func RoomInZone(zone string) []check.Remedy {
+// ZonalVolumeRemedies are the remedies for a pod that its volume confines to a zone.
+func ZonalVolumeRemedies(zone string) []check.Remedy {
 	return []check.Remedy{{Summary: fmt.Sprintf("To free the node, make room for the pod on another node in %s.", zone)},
 		check.Instead("To move the pod to another zone, copy its data to a new volume there.")}
 }

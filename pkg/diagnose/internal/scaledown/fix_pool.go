@@ -17,20 +17,22 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-func setInPool(pool string, value any, path ...string) change.Steps {
+// patchPoolSpec returns the merge patch that sets the field at path below a NodePool's spec.
+func patchPoolSpec(pool string, value any, path ...string) change.Steps {
 	return change.MergePatch(change.NodePool(pool), change.Field(change.Field(value, path...), "spec"))
 }
 
+// poolFix wraps a remedy that edits a NodePool in a routine fix option.
 func poolFix(pool, action string, r check.Remedy) FixOption {
 	r.Risk = report.PodsMove
 	return FixOption{Remedy: r, Target: "NodePool " + pool, Action: action, Planned: true}
 }
 
-// consolidateUnderutilized replaces the policy WhenEmpty or Balanced.
+// consolidateUnderutilized returns the fix that changes consolidationPolicy from WhenEmpty or Balanced to WhenEmptyOrUnderutilized.
 func (*Fixer) consolidateUnderutilized(b Block) []FixOption {
 	pool := b.Pool
 	r := check.Remedy{Summary: "Set consolidationPolicy: WhenEmptyOrUnderutilized, so that nodes with pods can be consolidated.",
-		Steps:    setInPool(pool.Name, karpenter.WhenEmptyOrUnderutilized, "disruption", "consolidationPolicy"),
+		Steps:    patchPoolSpec(pool.Name, karpenter.WhenEmptyOrUnderutilized, "disruption", "consolidationPolicy"),
 		Effect:   "nodes with pods become consolidation candidates; their removal then depends on free capacity and prices",
 		Cautions: report.Warn(report.CautionRestart, "Consolidation then evicts and reschedules running pods.")}
 	if pool.Disruption().ConsolidationPolicy == karpenter.Balanced {
@@ -40,18 +42,19 @@ func (*Fixer) consolidateUnderutilized(b Block) []FixOption {
 	return []FixOption{poolFix(pool.Name, string(karpenter.WhenEmptyOrUnderutilized), r)}
 }
 
-// enableConsolidation replaces consolidateAfter: Never.
+// enableConsolidation returns the fix that changes consolidateAfter from Never to 5m.
 func (*Fixer) enableConsolidation(b Block) []FixOption {
 	return []FixOption{poolFix(b.Pool.Name, "consolidateAfter 5m, not Never", check.Remedy{
 		Summary:  "Set consolidateAfter to a duration, such as 5m.",
-		Steps:    setInPool(b.Pool.Name, "5m", "disruption", "consolidateAfter"),
+		Steps:    patchPoolSpec(b.Pool.Name, "5m", "disruption", "consolidateAfter"),
 		Effect:   "each node's timer then starts at its last pod event; drift, expiration and repair are not affected",
 		Cautions: report.Warn(report.CautionRestart, "Every node without a pod event for that long becomes a candidate immediately, subject to disruption budgets and other blockers."),
 	})}
 }
 
-// raiseLimit makes room for a node of the blocked one's size: a limit counts the capacity of nodes, not the requests of pods. A node
-// that is being replaced no longer counts, so a limit that its own NodePool exceeds only has to cover what that has.
+// raiseLimit returns the fix that raises a NodePool's spec.limits to fit another node of the blocked one's size: limits count node
+// capacity, not pod requests. A node that is being replaced no longer counts, so a limit that its own NodePool exceeds only has to cover
+// the current capacity.
 func (f *Fixer) raiseLimit(b Block) []FixOption {
 	pool, limits := b.Pool, corev1.ResourceList{}
 	for name, limit := range pool.Spec.Limits {
@@ -70,7 +73,7 @@ func (f *Fixer) raiseLimit(b Block) []FixOption {
 	}
 	field, value := check.Join(fields), check.Join(values)
 	return []FixOption{poolFix(pool.Name, "raise "+field+" to "+value, check.Remedy{Summary: fmt.Sprintf("Raise spec.%s of NodePool %s to %s or more, so that Karpenter can launch a replacement node.", field, pool.Name, value),
-		Steps: setInPool(pool.Name, limits, "limits"), Effect: "the limit then allows a replacement node",
+		Steps: patchPoolSpec(pool.Name, limits, "limits"), Effect: "the limit then allows a replacement node",
 		Cautions: report.Warn(report.CautionSideEffect, fmt.Sprintf("NodePool %s can then grow to the new limit.", pool.Name))})}
 }
 
@@ -89,7 +92,7 @@ func (f *Fixer) Used(pool *karpenter.NodePool, name corev1.ResourceName) resourc
 	return sum.DeepCopy()
 }
 
-// CapacityOf is what a node counts for a limit of its NodePool.
+// CapacityOf returns how much of a resource the node counts toward its NodePool's spec.limits.
 func CapacityOf(n *disruption.Node, name corev1.ResourceName) resource.Quantity {
 	switch {
 	case name == "nodes":
@@ -106,15 +109,16 @@ func (f *Fixer) allowCheaperType(b Block) []FixOption {
 		return nil
 	}
 	if excluded := f.simulator().Excluding(b.Node); excluded != nil {
-		return optional(AllowCheaperType(b.Pool, excluded))
+		return fixIf(AllowCheaperType(b.Pool, excluded))
 	}
 	return nil
 }
 
-// AllowCheaperType widens the requirement that excludes a cheaper replacement. ok is false for an operator that cannot be widened.
+// AllowCheaperType returns the fix that widens the NodePool requirement that excludes a cheaper replacement. ok is false if the
+// requirement's operator cannot be widened.
 func AllowCheaperType(pool *karpenter.NodePool, x *placement.Exclusion) (fix FixOption, ok bool) {
 	r := pool.Spec.Template.Spec.Requirements[x.Index]
-	values, ok := allowing(r.NodeSelectorRequirement, x.Value)
+	values, ok := valuesAllowing(r.NodeSelectorRequirement, x.Value)
 	path := fmt.Sprintf("/spec/template/spec/requirements/%d", x.Index)
 	ops := []change.Op{{Op: "test", Path: path + "/key", Value: r.Key}, {Op: "replace", Path: path + "/values", Value: values}}
 	if len(values) == 0 {
@@ -125,8 +129,8 @@ func AllowCheaperType(pool *karpenter.NodePool, x *placement.Exclusion) (fix Fix
 		Cautions: report.Warn(report.CautionSideEffect, "Karpenter may then use this size for any pod of the NodePool.")}), ok
 }
 
-// allowing are the values with which a requirement also allows one more.
-func allowing(r corev1.NodeSelectorRequirement, value string) ([]string, bool) {
+// valuesAllowing returns the requirement's values, changed so that it also allows value, and false if its operator does not permit that.
+func valuesAllowing(r corev1.NodeSelectorRequirement, value string) ([]string, bool) {
 	number, err := strconv.Atoi(value)
 	switch r.Operator {
 	case corev1.NodeSelectorOpIn:

@@ -17,8 +17,8 @@ import (
 
 const askOwner = "Ask the workload's owner first."
 
-// UnprotectPods removes do-not-disrupt from all pods at once, because a node stays as long as one has it.
-// Static pods, pods without a controller and pods that run to completion get advice of their own and no command.
+// UnprotectPods returns the fix that removes do-not-disrupt from all pods at once, because a node stays as long as one has it. Static pods,
+// pods without a controller and pods that run to completion get separate advice and no command.
 func (o *Overlay) UnprotectPods(pods []*corev1.Pod) []FixOption {
 	var controlled []*corev1.Pod
 	var names []string
@@ -46,7 +46,7 @@ func (o *Overlay) UnprotectPods(pods []*corev1.Pod) []FixOption {
 		return manual
 	}
 	r := o.in.AnnotatePods(Annotations(controlled, karpenter.DoNotDisruptAnnotation, ""), check.Remedy{
-		Summary:  fmt.Sprintf("Remove the annotation from %s %s once %s safe to move.", check.Noun(len(names), "pod"), Some(names), check.Verb(len(names), "it is", "they are")),
+		Summary:  fmt.Sprintf("Remove the annotation from %s %s once %s safe to move.", check.Noun(len(names), "pod"), JoinFirstFew(names), check.Verb(len(names), "it is", "they are")),
 		Effect:   check.Verb(len(names), "this pod no longer blocks its node", "these pods no longer block their node"),
 		Risk:     report.Protection,
 		Cautions: report.Warn(report.CautionPrecondition, askOwner)})
@@ -57,10 +57,11 @@ func (o *Overlay) UnprotectPods(pods []*corev1.Pod) []FixOption {
 	return append([]FixOption{{Remedy: r, Target: WorkloadName(controlled[0]), Action: "remove do-not-disrupt", Planned: o.allReplaceable(pods)}}, manual...)
 }
 
+// unprotectPods returns the fixes that remove karpenter.sh/do-not-disrupt from the block's pods.
 func (f *Fixer) unprotectPods(b Block) []FixOption { return f.UnprotectPods(b.Pods) }
 
 func (o *Overlay) allReplaceable(pods []*corev1.Pod) bool {
-	return !slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return !o.replaceable(pod) })
+	return !slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return !o.isReplaceable(pod) })
 }
 
 // InheritsDoNotDisrupt reports whether the template of the node's NodePool has the annotation.
@@ -70,7 +71,8 @@ func (o *Overlay) InheritsDoNotDisrupt(n *disruption.Node) bool {
 	return pool != nil && pool.Spec.Template.Metadata.Annotations[karpenter.DoNotDisruptAnnotation] == "true"
 }
 
-// UnprotectNode removes do-not-disrupt from one of Karpenter's nodes. That is not planned if every replacement has the annotation too.
+// UnprotectNode returns the fixes that remove do-not-disrupt from a Karpenter node, and from its NodePool's template if that has it. In
+// that case they are not routine, because every replacement has the annotation too.
 func (o *Overlay) UnprotectNode(n *disruption.Node) []FixOption {
 	const key = karpenter.DoNotDisruptAnnotation
 	annotated := change.NodeClaim(n.NodeClaim.Name)
@@ -84,12 +86,14 @@ func (o *Overlay) UnprotectNode(n *disruption.Node) []FixOption {
 	pool, _ := n.NodePool()
 	own.Planned = false
 	return []FixOption{own, {Remedy: check.Remedy{Summary: "Remove the annotation from the NodePool template too, so that new nodes do not inherit it.",
-		Steps: setInPool(pool, nil, "template", "metadata", "annotations", key), Effect: "existing nodes keep the annotation", Risk: report.Protection,
+		Steps: patchPoolSpec(pool, nil, "template", "metadata", "annotations", key), Effect: "existing nodes keep the annotation", Risk: report.Protection,
 		Cautions: report.Warn(report.CautionRestart, "The template hash changes, so every node in the NodePool drifts (NodePoolDrifted).")}}}
 }
 
+// unprotectNode returns the fixes that remove karpenter.sh/do-not-disrupt from the block's node.
 func (f *Fixer) unprotectNode(b Block) []FixOption { return f.UnprotectNode(b.Node) }
 
+// enableScaleDown returns the fix that removes the scale-down-disabled annotation from the block's node.
 func (*Fixer) enableScaleDown(b Block) []FixOption {
 	return []FixOption{unannotateNode(change.Node(b.Node.Name()), autoscaler.ScaleDownDisabled, "remove scale-down-disabled", "the blocker clears at the next scan")}
 }
@@ -99,7 +103,8 @@ func unannotateNode(o change.Object, key, action, effect string) FixOption {
 		Remedy: check.Remedy{Summary: "Remove the annotation from the node.", Steps: change.RemoveAnnotation(o, key), Effect: effect, Risk: report.Protection}}
 }
 
-// BehindAnnotation is what would block a pod without its do-not-disrupt. Karpenter asks no PodDisruptionBudget about a pod that has it.
+// BehindAnnotation returns the blockers that a pod would have without its do-not-disrupt annotation. Karpenter checks no
+// PodDisruptionBudget for a pod that has it.
 func (o *Overlay) BehindAnnotation(pod *corev1.Pod) []disruption.Blocker {
 	without := *pod
 	without.Annotations = maps.Clone(pod.Annotations)

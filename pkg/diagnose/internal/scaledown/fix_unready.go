@@ -12,9 +12,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// releaseUnready is for unready pods that the eviction API would accept. Cluster Autoscaler reads only disruptionsAllowed, unless a pod
-// has safe-to-evict. The template stays as it is, so that it still spares the nodes of ready replicas.
-func (o *Overlay) releaseUnready(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod) []FixOption {
+// markUnreadySafeToEvict returns the fix that sets safe-to-evict=true on unready pods that the Eviction API would accept. Without it,
+// Cluster Autoscaler reads only disruptionsAllowed. The template is not changed, so the nodes of ready replicas stay protected.
+func (o *Overlay) markUnreadySafeToEvict(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod) []FixOption {
 	satisfied := pdb.Status.DesiredHealthy > 0 && pdb.Status.CurrentHealthy >= pdb.Status.DesiredHealthy
 	evictsUnready := AlwaysAllow(pdb) || satisfied
 	if len(held) == 0 || !evictsUnready {
@@ -22,12 +22,12 @@ func (o *Overlay) releaseUnready(pdb *policyv1.PodDisruptionBudget, held []*core
 	}
 	var names, qualified []string
 	for _, pod := range held {
-		if !HasReady(pod, corev1.ConditionFalse) || !o.replaceable(pod) || pod.Annotations[autoscaler.SafeToEvict] != "" {
+		if !HasReadyStatus(pod, corev1.ConditionFalse) || !o.isReplaceable(pod) || pod.Annotations[autoscaler.SafeToEvict] != "" {
 			return nil
 		}
 		names, qualified = append(names, pod.Name), append(qualified, PodName(pod))
 	}
-	return []FixOption{{Target: "Pod " + strings.Join(qualified, ","), Action: "safe-to-evict=true", Remedy: check.Remedy{Summary: "Let Cluster Autoscaler evict " + Some(qualified) + " (not ready).",
+	return []FixOption{{Target: "Pod " + strings.Join(qualified, ","), Action: "safe-to-evict=true", Remedy: check.Remedy{Summary: "Let Cluster Autoscaler evict " + JoinFirstFew(qualified) + " (not ready).",
 		Steps: change.AnnotatePods(pdb.Namespace, names, autoscaler.SafeToEvict, "true"), Risk: report.PodsMove, Effect: "the PodDisruptionBudget still protects ready pods",
 		Cautions: report.Warn(report.CautionSideEffect, "An evicted pod loses its local data, and blocks its next node until it is ready.")}}}
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// ToWriter withholds the commands for objects that Helm, GitOps or an operator would change back. Their edits stay, to be made in the
-// source that a warning names.
-func ToWriter(c *Cluster, r check.Remedy) check.Remedy {
+// RedirectToSource replaces the commands for objects that Helm, GitOps or an operator would revert with edits to make in their source, and
+// adds a warning that names it.
+func RedirectToSource(c *Cluster, r check.Remedy) check.Remedy {
 	r.Steps = slices.Clone(r.Steps)
 	for i, step := range r.Steps {
 		if len(step.Edits) == 0 || step.Edits[0].Type == change.TypeCreate {
@@ -29,7 +29,8 @@ func ToWriter(c *Cluster, r check.Remedy) check.Remedy {
 	return r
 }
 
-// managerOf knows the kinds that scale-down fixes edit, but for pods, see [Cluster.Annotate].
+// managerOf returns the tool that manages an object, such as Helm, GitOps or an operator. It supports the kinds that scale-down fixes edit,
+// except pods: see [Cluster.AnnotatePods].
 func (c *Cluster) managerOf(o change.Object) facts.Manager {
 	switch o.Kind {
 	case "NodePool":
@@ -37,11 +38,11 @@ func (c *Cluster) managerOf(o change.Object) facts.Manager {
 			return facts.ManagerOf(&pool.ObjectMeta, nil)
 		}
 	case "PodDisruptionBudget":
-		if pdb := Fixes(c).PDB(o.Namespace, o.Name); pdb != nil {
+		if pdb := BaseOverlay(c).PDB(o.Namespace, o.Name); pdb != nil {
 			return facts.ManagerOf(&pdb.ObjectMeta, nil)
 		}
 	case hpaKind:
-		if hpa := c.hpa(o); hpa != nil {
+		if hpa := c.findHPA(o); hpa != nil {
 			return facts.ManagerOf(&hpa.ObjectMeta, nil)
 		}
 	case workload.Deployment.Kind, workload.StatefulSet.Kind, workload.DaemonSet.Kind:

@@ -60,12 +60,13 @@ func (f *Fixer) Options(b Block) []FixOption {
 	return nil
 }
 
-// Remedies are the options as a finding has them.
+// Remedies returns the remedies that remove a blocker, best first.
 func (f *Fixer) Remedies(b Block) []check.Remedy { return Remedies(f.Options(b)...) }
 
-// ForWorkload extends the protection of one pod to all replicas of its workload, which a plan changes together.
+// ForWorkload extends a block on one protected pod to all replicas of its workload, which a plan changes together. It returns any other
+// block unchanged.
 func (f *Fixer) ForWorkload(b Block) Block {
-	if !f.ofWorkload(b) {
+	if !f.appliesToWorkload(b) {
 		return b
 	}
 	pod := b.Pods[0]
@@ -95,8 +96,8 @@ func (f *Fixer) ForWorkload(b Block) Block {
 	return b
 }
 
-// ofWorkload reports whether a block is the protection of a pod that has a built-in controller.
-func (f *Fixer) ofWorkload(b Block) bool {
+// appliesToWorkload reports whether a block is the protection of a pod that has a built-in controller.
+func (f *Fixer) appliesToWorkload(b Block) bool {
 	if len(b.Pods) == 0 || !b.Blocker().Code.Has(report.CoversAllPods) {
 		return false
 	}
@@ -110,14 +111,14 @@ type BlockID struct {
 	object, key, detail string
 }
 
-// ID identifies a block after [Fixer.ForWorkload], without the work of extending it.
+// ID returns a key that is equal for blocks with the same fixes after [Fixer.ForWorkload], without the cost of calling it.
 func (f *Fixer) ID(b Block) BlockID {
 	id := BlockID{check: b.Check, object: b.Object(), key: b.Key}
 	switch {
-	case f.ofWorkload(b):
+	case f.appliesToWorkload(b):
 	case len(b.PDBs) > 0: // only unready pods have fixes of their own
 		for _, pod := range b.Pods {
-			if HasReady(pod, corev1.ConditionFalse) {
+			if HasReadyStatus(pod, corev1.ConditionFalse) {
 				id.detail += pod.Name + " "
 			}
 		}
@@ -136,8 +137,8 @@ func (f *Fixer) poolOf(n *disruption.Node) *karpenter.NodePool {
 	return f.Cluster.Pools[name]
 }
 
-// sizeOf is at least 1, because every percentage of no nodes is 0.
-func (f *Fixer) sizeOf(pool *karpenter.NodePool) int { return max(f.Sizes[pool.Name], 1) }
+// poolSize returns the pool's number of nodes, but at least 1, because every percentage of no nodes is 0.
+func (f *Fixer) poolSize(pool *karpenter.NodePool) int { return max(f.Sizes[pool.Name], 1) }
 
 func (f *Fixer) pdbNamed(name types.NamespacedName) *policyv1.PodDisruptionBudget {
 	if f.pdbs == nil {
@@ -162,8 +163,8 @@ func (f *Fixer) simulator() *placement.Planner {
 	return f.planner
 }
 
-// optional is the list for a fix that may not apply.
-func optional(fix FixOption, ok bool) []FixOption {
+// fixIf returns a list with only fix if ok is true, and nil otherwise.
+func fixIf(fix FixOption, ok bool) []FixOption {
 	if !ok {
 		return nil
 	}

@@ -16,8 +16,9 @@ const MostAlike = 2
 // holds. A pool may have thousands of nodes that are held by the same few causes.
 const MostOfNodes = 24
 
-// FoldFor folds the findings of the nodes of a pool or a node group.
-func FoldFor(owner report.Subject, findings []check.Finding) []check.Finding {
+// CollapseFindings keeps the first few findings of each code about the nodes of a pool, and replaces the rest with one summary finding
+// about owner.
+func CollapseFindings(owner report.Subject, findings []check.Finding) []check.Finding {
 	byCode := map[report.Code][]check.Finding{}
 	var codes []report.Code
 	for _, f := range findings {
@@ -39,7 +40,7 @@ func FoldFor(owner report.Subject, findings []check.Finding) []check.Finding {
 			out = append(out, of...)
 			continue
 		}
-		out = append(append(out, of[:keep]...), folded(owner, of[:keep], of[keep:]))
+		out = append(append(out, of[:keep]...), summaryFinding(owner, of[:keep], of[keep:]))
 	}
 	return out
 }
@@ -60,7 +61,8 @@ func distinctFirst(findings []check.Finding) (sorted []check.Finding, distinct i
 	return append(first, again...), len(first)
 }
 
-func folded(owner report.Subject, listed, rest []check.Finding) check.Finding {
+// summaryFinding returns one finding about owner that summarizes rest, the findings of one code that are not listed individually.
+func summaryFinding(owner report.Subject, listed, rest []check.Finding) check.Finding {
 	var names []string
 	confidence, severity := report.Proven, report.Info
 	for _, f := range rest {
@@ -70,19 +72,19 @@ func folded(owner report.Subject, listed, rest []check.Finding) check.Finding {
 			severity = f.Severity
 		}
 	}
-	names = distinct(names) // a node can have several findings of one code
+	names = sortedUnique(names) // a node can have several findings of one code
 	others := len(slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		return slices.ContainsFunc(listed, func(f check.Finding) bool { return f.Subject.Name == name })
 	}))
 	entry, _ := report.Lookup(rest[0].Code)
 	f := check.NewFinding(rest[0].Code, confidence, owner,
-		fmt.Sprintf("The same finding applies to %s of %s %s besides the %d listed individually (%s): %s.", check.Plural(others, "other object"), owner.Kind, owner.Name, len(listed), entry.Title, Some(names)))
+		fmt.Sprintf("The same finding applies to %s of %s %s besides the %d listed individually (%s): %s.", check.Plural(others, "other object"), owner.Kind, owner.Name, len(listed), entry.Title, JoinFirstFew(names)))
 	f.Severity, f.Headline = severity, check.Plural(others, "more node")+" like "+listed[0].Subject.Name
 	if others == 0 {
-		f.Summary = fmt.Sprintf("There are %s of this kind (%s) on %s.", check.Plural(len(rest), "more finding"), entry.Title, Some(names))
+		f.Summary = fmt.Sprintf("There are %s of this kind (%s) on %s.", check.Plural(len(rest), "more finding"), entry.Title, JoinFirstFew(names))
 		f.Headline = check.Plural(len(rest), "more finding") + " like that of " + listed[0].Subject.Name
 	}
-	f.Because, f.Passing = OfSome(rest), !slices.ContainsFunc(rest, func(other check.Finding) bool { return !other.Passing })
+	f.Because, f.Passing = SampleEvidence(rest), !slices.ContainsFunc(rest, func(other check.Finding) bool { return !other.Passing })
 	if _, causes := distinctFirst(rest); causes == 1 {
 		f.Reason, f.Key, f.ShortFix = rest[0].Reason, rest[0].Key, rest[0].ShortFix
 	}
@@ -90,15 +92,15 @@ func folded(owner report.Subject, listed, rest []check.Finding) check.Finding {
 	return f
 }
 
-// OfSome returns the first evidence of the first few findings, each with its summary.
-func OfSome(findings []check.Finding) []report.Evidence {
+// SampleEvidence returns the first evidence of the first few findings, each with its summary.
+func SampleEvidence(findings []check.Finding) []report.Evidence {
 	var out []report.Evidence
 	for _, f := range findings[:min(len(findings), MostNamed)] {
 		if len(f.Because) == 0 {
 			f.Because = []report.Evidence{{Source: "api:nodes/" + f.Subject.Name, Field: "metadata.name", Value: f.Subject.Name}}
 		}
 		e := f.Because[0]
-		e.Value, e.Means = check.Cut(e.Value, 200), check.Cut(f.Summary, 300)
+		e.Value, e.Means = check.Truncate(e.Value, 200), check.Truncate(f.Summary, 300)
 		out = append(out, e)
 	}
 	return out

@@ -49,7 +49,7 @@ const (
 
 func (c *Cluster) effortBySize() int { return effortPerObject * (len(c.Pods) + len(c.Nodes)) }
 
-// EffortOf is the budget that the cluster shares with its variants.
+// EffortOf returns the simulation budget that the cluster shares with its edited copies, and sets its limits on first use.
 func EffortOf(c *Cluster) *Effort {
 	if c.effort.Limit == 0 {
 		c.effort.PerForecast = max(minForecastEffort, c.effortBySize())
@@ -115,7 +115,8 @@ func (c *Cluster) Settlement() *Settlement {
 	return c.settlement
 }
 
-// AfterFix is [Cluster.After] for edits that only lift blockers, so that the variant's forecast may continue the cluster's.
+// AfterFix returns the cluster with edits applied that only remove blockers. Unlike with [Cluster.After], its forecast may resume from that
+// of c.
 func AfterFix(c *Cluster, edits []change.Edit) (*Cluster, error) {
 	after, err := c.After(edits)
 	if err == nil {

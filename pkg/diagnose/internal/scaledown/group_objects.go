@@ -15,8 +15,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// controllers are the lookups of the autoscaler's rules, for the lists that were read completely.
-func controllers(c *Cluster) (o autoscaler.Objects) {
+// controllerLookups returns the functions by which Cluster Autoscaler's rules look up a pod's controller, for the lists that were read
+// completely.
+func controllerLookups(c *Cluster) (o autoscaler.Objects) {
 	whole := func(list string, err error) bool { return err == nil && c.Snap.Partial("cluster/"+list+".json") == nil }
 	if sets, err := c.Snap.ReplicaSets(); whole("replicasets", err) {
 		replicas := map[[2]string]*int32{}
@@ -34,13 +35,13 @@ func controllers(c *Cluster) (o autoscaler.Objects) {
 		o.Replicas = replicasOfDeployments(c)
 	}
 	if sets, err := c.Snap.DaemonSets(); whole("daemonsets", err) {
-		o.HasDaemonSet = LookUp(sets, func(s *appsv1.DaemonSet) (string, string) { return s.Namespace, s.Name })
+		o.HasDaemonSet = ExistsFunc(sets, func(s *appsv1.DaemonSet) (string, string) { return s.Namespace, s.Name })
 	}
 	if sets, err := c.Snap.StatefulSets(); whole("statefulsets", err) {
-		o.HasStatefulSet = LookUp(sets, func(s *appsv1.StatefulSet) (string, string) { return s.Namespace, s.Name })
+		o.HasStatefulSet = ExistsFunc(sets, func(s *appsv1.StatefulSet) (string, string) { return s.Namespace, s.Name })
 	}
 	if jobs, err := c.Snap.Jobs(); whole("jobs", err) {
-		o.HasJob = LookUp(jobs, func(j *batchv1.Job) (string, string) { return j.Namespace, j.Name })
+		o.HasJob = ExistsFunc(jobs, func(j *batchv1.Job) (string, string) { return j.Namespace, j.Name })
 	}
 	var legacy corev1.ReplicationControllerList
 	if data, err := c.Snap.CustomList("replicationcontrollers"); whole("replicationcontrollers", err) && json.Unmarshal(data, &legacy) == nil {
@@ -56,8 +57,8 @@ func controllers(c *Cluster) (o autoscaler.Objects) {
 	return o
 }
 
-// noteControllers leaves a gap for a list of controllers of the node's pods that was requested in vain.
-func (n *Node) noteControllers() {
+// noteUnreadControllers records a gap for each kind of controller of the node's pods whose list was requested but could not be read.
+func (n *Node) noteUnreadControllers() {
 	for _, pod := range n.State.Pods {
 		owner := metav1.GetControllerOfNoCopy(pod)
 		if owner == nil || !slices.Contains([]string{"ReplicaSet", "StatefulSet", "Job", "ReplicationController"}, owner.Kind) {
@@ -71,8 +72,8 @@ func (n *Node) noteControllers() {
 	}
 }
 
-// replicasOfDeployments stands in for ReplicaSets that were not listed. Outside of a rollout, one has the replicas of its
-// Deployment.
+// replicasOfDeployments returns a lookup of a ReplicaSet's replicas by its Deployment, for when ReplicaSets were not listed. Outside of a
+// rollout, both have the same number.
 func replicasOfDeployments(c *Cluster) func(namespace, name string) (int32, bool) {
 	deployments, _ := c.Snap.Deployments()
 	replicas := map[[2]string]*int32{}

@@ -48,19 +48,20 @@ func GroupsOf(c *Cluster) *Groups {
 		// What the autoscaler did before the edits says nothing of the nodes that they unblock.
 		base := GroupsOf(c.base).common
 		g.common.Controllers, g.common.Devices, g.common.Retained = base.Controllers, base.Devices, base.Retained
-		g.read()
+		g.assignNodes()
 		return g
 	}
-	g.common.Controllers, g.common.Devices = controllers(c), devicePools(c)
-	g.read()
-	g.common.Retained = g.retained()
+	g.common.Controllers, g.common.Devices = controllerLookups(c), devicePools(c)
+	g.assignNodes()
+	g.common.Retained = g.retainedNodes()
 	for i := range g.All {
 		g.All[i].Retained = g.common.Retained
 	}
 	return g
 }
 
-func (g *Groups) read() {
+// assignNodes builds g.All from Cluster Autoscaler's status, and assigns each autoscaled node to its group or to [Unmatched].
+func (g *Groups) assignNodes() {
 	c, status := g.in, g.in.Autoscaler().Status.Groups
 	if len(status) == 0 || c.TooManyTies(status) {
 		return
@@ -77,7 +78,7 @@ func (g *Groups) read() {
 		case m.inKnownGroup():
 			group := g.of[m.Group]
 			group.Nodes = append(group.Nodes, n.Node.Name)
-		case m != nil && m.Belongs != report.Possible && !ControlPlane(n.Node):
+		case m != nil && m.Belongs != report.Possible && !IsControlPlane(n.Node):
 			unmatched.Nodes = append(unmatched.Nodes, n.Node.Name)
 		}
 	}
@@ -112,11 +113,12 @@ func (a *Membership) Verdict() *placement.GroupVerdict {
 		n.groupVerdict = g.verdict(a)
 	}
 	if v := n.groupVerdict; !v.Barred(placement.NotUnderutilized) {
-		n.noteUnread(len(v.Moves) > 0)
+		n.notePlacementGaps(len(v.Moves) > 0)
 	}
 	return n.groupVerdict
 }
 
+// verdict simulates what Cluster Autoscaler does with the member's node as its only candidate.
 func (g *Groups) verdict(m *Membership) *placement.GroupVerdict {
 	group := g.of[m.Group]
 	if group == nil || m.Belongs == report.Possible {
@@ -146,8 +148,9 @@ func (g *Groups) verdict(m *Membership) *placement.GroupVerdict {
 // for a node that it has ordered.
 const noticeDelay = 20 * time.Minute
 
-// retained are the nodes that the simulation removes although the autoscaler has had the time to, and has not.
-func (g *Groups) retained() map[string]placement.Why {
+// retainedNodes returns, by name, the nodes that the simulation would remove but that Cluster Autoscaler has kept although it had the time
+// to remove them.
+func (g *Groups) retainedNodes() map[string]placement.Why {
 	c, a := g.in, g.in.Autoscaler()
 	out, quiet := map[string]placement.Why{}, g.common.Observed.Add(-noticeDelay)
 	down := a.Status.ScaleDown
@@ -207,8 +210,9 @@ func GroupsNamed(c *Cluster, name string) (out []*autoscaler.Group) {
 	return out
 }
 
-// Unblocked reports whether the node is that of a variant whose edits lift every rule that held its pods.
-func Unblocked(n *Node) bool {
+// UnblockedByEdits reports whether the node is in an edited copy of the cluster, and the edits removed all of Cluster Autoscaler's blockers
+// on its pods.
+func UnblockedByEdits(n *Node) bool {
 	if n.in.base == nil || n.Considered() == nil || len(n.Considered().Verdict().Holds) > 0 {
 		return false
 	}
@@ -216,8 +220,9 @@ func Unblocked(n *Node) bool {
 	return before != nil && len(before.Verdict().Holds) > 0
 }
 
-// HeldByHiddenFlag is a pod that would keep its node if --skip-nodes-with-local-storage were true against the assumption, or nil.
-func HeldByHiddenFlag(c *Cluster, v *placement.GroupVerdict) *corev1.Pod {
+// PodBlockedByLocalStorage returns a pod that would block its node if --skip-nodes-with-local-storage were true, contrary to the assumed
+// flags, or nil.
+func PodBlockedByLocalStorage(c *Cluster, v *placement.GroupVerdict) *corev1.Pod {
 	strict := c.Autoscaler().Settings
 	strict.SkipLocalStorage = true
 	for _, pod := range v.Pods {

@@ -45,8 +45,8 @@ type injectedVolume struct {
 	name string
 }
 
-// addedBy is the injector of a pod's volume, or nil if the volume is the workload's own or its origin is not known.
-func (c *Cluster) addedBy(pod *corev1.Pod, v corev1.Volume) *Injector {
+// volumeInjector is the injector of a pod's volume, or nil if the volume is the workload's own or its origin is not known.
+func (c *Cluster) volumeInjector(pod *corev1.Pod, v corev1.Volume) *Injector {
 	w, _ := c.workloadOf(pod)
 	inTemplate := w.Spec != nil && slices.ContainsFunc(w.Spec.Volumes, func(own corev1.Volume) bool { return own.Name == v.Name })
 	if v.EmptyDir == nil || inTemplate {
@@ -75,7 +75,7 @@ func (c *Cluster) injectedWorkloads() map[injectedVolume]map[string]bool {
 			if v.EmptyDir == nil || v.EmptyDir.Medium == corev1.StorageMediumMemory {
 				continue
 			}
-			if key := (injectedVolume{c.addedBy(pod, v), v.Name}); key.by != nil {
+			if key := (injectedVolume{c.volumeInjector(pod, v), v.Name}); key.by != nil {
 				if c.injected[key] == nil {
 					c.injected[key] = map[string]bool{}
 				}
@@ -89,14 +89,14 @@ func (c *Cluster) injectedWorkloads() map[injectedVolume]map[string]bool {
 // sharedInjector is the injector of a pod's volume, if other workloads have that volume too. A volume of a single workload has none:
 // its template may only be newer than its pods.
 func (c *Cluster) sharedInjector(pod *corev1.Pod, v corev1.Volume) *Injector {
-	if by := c.addedBy(pod, v); by != nil && len(c.injectedWorkloads()[injectedVolume{by, v.Name}]) > 1 {
+	if by := c.volumeInjector(pod, v); by != nil && len(c.injectedWorkloads()[injectedVolume{by, v.Name}]) > 1 {
 		return by
 	}
 	return nil
 }
 
-// InjectorOf is nil unless all volumes by which local storage holds a pod are injected. Of several injectors, it is one that has a
-// setting, because that can list the volumes of the others too.
+// InjectorOf returns the webhook that injected a pod's blocking local volumes, or nil unless all are injected. Of several injectors it
+// prefers one with a setting for annotations, because that can list the volumes of the others too.
 func InjectorOf(c *Cluster, h placement.Hold) (by *Injector) {
 	for _, v := range h.Volumes {
 		of := c.sharedInjector(h.Pod, v)
@@ -147,25 +147,27 @@ func AnnotationIsInjected(c *Cluster, pod *corev1.Pod, key string) bool {
 	return c.annotated[key] >= beyondCoincidence
 }
 
-// AtInjector returns the injector whose setting releases a hold, or nil. all are the holds of the node.
+// AtInjector returns the sidecar injector whose configuration can make the blocked pod evictable, or nil. all are the blocking pods of the
+// node.
 func (o *Overlay) AtInjector(h placement.Hold, all []placement.Hold) *Injector {
 	by := InjectorOf(o.in, h)
 	if by == nil || by.setting == "" || !Supports(o.in, support.SafeLocalVolumes) {
 		return nil
 	}
-	if !o.takesInjectedList(h.Pod) || len(overruled(h.Pod, all)) > 1 {
+	if !o.canUseInjectedVolumeList(h.Pod) || len(holdsLiftedBySafeToEvict(h.Pod, all)) > 1 {
 		return nil
 	}
 	return by
 }
 
-// takesInjectedList reports whether a pod is a replica without a list of its own, which the injector's would replace.
-func (o *Overlay) takesInjectedList(pod *corev1.Pod) bool {
-	return pod.Annotations[autoscaler.SafeLocalVolumes] == "" && o.replaceable(pod)
+// canUseInjectedVolumeList reports whether a pod is a replaceable replica without its own safe-to-evict-local-volumes annotation, which the
+// injector would overwrite.
+func (o *Overlay) canUseInjectedVolumeList(pod *corev1.Pod) bool {
+	return pod.Annotations[autoscaler.SafeLocalVolumes] == "" && o.isReplaceable(pod)
 }
 
-// ReleaseInjected lists an injector's volumes as safe to evict: on the running pods, and in the injector for new ones. Every other
-// volume stays protected.
+// ReleaseInjected returns the fix that lists an injector's volumes as safe to evict: on the running pods, and in the injector for new ones.
+// Every other volume stays protected.
 func (o *Overlay) ReleaseInjected(by *Injector) FixOption {
 	var volumes []string
 	pods, injects := map[string][]string{}, by.Name+" injects"
@@ -176,7 +178,7 @@ func (o *Overlay) ReleaseInjected(by *Injector) FixOption {
 	}
 	for _, n := range o.Cluster.Nodes {
 		for _, pod := range n.Pods {
-			if pod.Annotations[by.mark] == "" || !facts.Active(pod) || !disruption.IsReschedulable(pod) || !o.takesInjectedList(pod) {
+			if pod.Annotations[by.mark] == "" || !facts.Active(pod) || !disruption.IsReschedulable(pod) || !o.canUseInjectedVolumeList(pod) {
 				continue
 			}
 			pods[pod.Namespace] = append(pods[pod.Namespace], pod.Name)
@@ -187,12 +189,12 @@ func (o *Overlay) ReleaseInjected(by *Injector) FixOption {
 			}
 		}
 	}
-	volumes = distinct(volumes)
+	volumes = sortedUnique(volumes)
 	value := strings.Join(volumes, ",")
 	r := check.Remedy{Summary: fmt.Sprintf("List the volumes that %s as safe to evict, on the running pods and in the injector.", injects),
 		Short: "list " + by.Name + "'s volumes", Risk: report.Protection}
 	for _, namespace := range slices.Sorted(maps.Keys(pods)) {
-		r.Steps = r.Steps.Then(change.AnnotatePods(namespace, distinct(pods[namespace]), autoscaler.SafeLocalVolumes, value))
+		r.Steps = r.Steps.Then(change.AnnotatePods(namespace, sortedUnique(pods[namespace]), autoscaler.SafeLocalVolumes, value))
 	}
 	r.Steps = r.Steps.Then(change.SetByHand(by.place, fmt.Sprintf("%s[%q]", by.setting, autoscaler.SafeLocalVolumes), "", value))
 	r.Warn(report.CautionSideEffect, "The injector gives this list to every new pod, also of a Job, and replaces a list that the pod has itself.")

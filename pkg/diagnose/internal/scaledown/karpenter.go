@@ -42,7 +42,7 @@ type Options struct {
 
 // readPools decodes the NodePools and applies the API server's defaults, which a manifest lacks.
 func (c *Cluster) readPools(instead []karpenter.NodePool) {
-	pools, err := Custom(c.Snap, "nodepools.karpenter.sh", karpenter.DecodeNodePools)
+	pools, err := DecodeCustomList(c.Snap, "nodepools.karpenter.sh", karpenter.DecodeNodePools)
 	c.PoolsErr = err
 	for _, p := range pools {
 		if raw, err := karpenter.WithDefaults(p.Raw, c.Release.Rules); err == nil {
@@ -71,7 +71,7 @@ func (c *Cluster) NodePools() []string {
 // NodePoolsError says why not all NodePools are known; nil where they are.
 func (c *Cluster) NodePoolsError() error { return c.PoolsErr }
 
-// RulesName names the rules that were applied.
+// RulesName names the version of Karpenter whose behavior is simulated, such as "karpenter 1.8 rules".
 func (c *Cluster) RulesName() string {
 	return fmt.Sprintf("karpenter 1.%d rules", c.Release.Rules.Minor)
 }
@@ -103,7 +103,7 @@ func (c *Cluster) KarpenterStopped() bool {
 		return false
 	}
 	for i := range c.Pods {
-		if _, is := controllerContainer(c.Pods[i].Labels, c.Pods[i].Spec.Containers); is && HasReady(&c.Pods[i], corev1.ConditionTrue) {
+		if _, is := controllerContainer(c.Pods[i].Labels, c.Pods[i].Spec.Containers); is && HasReadyStatus(&c.Pods[i], corev1.ConditionTrue) {
 			return false
 		}
 	}

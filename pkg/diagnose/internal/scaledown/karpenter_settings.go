@@ -24,7 +24,7 @@ func (c *Cluster) applySettings() {
 	c.Release.Rules, c.Karpenter.Rules = rules, rules
 	if rules.RepairByMethod {
 		gates, _, _ := c.ControllerSetting("AWS_FEATURE_GATES", "aws-feature-gates")
-		reboot := gateIn(gates, "RebootForRepair")
+		reboot := isGateEnabled(gates, "RebootForRepair")
 		c.Karpenter.RepairPolicies = disruption.AWSMethodPolicies(reboot)
 	}
 }
@@ -39,11 +39,11 @@ func (c *Cluster) FeatureGate(name string) (on bool, proof report.Evidence, know
 	if !ok {
 		return false, proof, false
 	}
-	return gateIn(text, name), proof, true
+	return isGateEnabled(text, name), proof, true
 }
 
-// gateIn reports whether a gate is on in a list such as a=true,b=false.
-func gateIn(list, name string) bool {
+// isGateEnabled reports whether a gate is on in a list such as a=true,b=false.
+func isGateEnabled(list, name string) bool {
 	for _, part := range strings.Split(list, ",") {
 		if key, value, _ := strings.Cut(strings.TrimSpace(part), "="); key == name {
 			return strings.EqualFold(value, "true")
@@ -72,11 +72,11 @@ func (c *Cluster) ControllerSetting(variable, flag string) (value string, proof 
 					arg += " " + v
 				}
 			}
-			return v, report.Evidence{Source: k.Source, Field: "args", Value: check.Cut(arg, 300), Means: "Karpenter controller setting"}, true
+			return v, report.Evidence{Source: k.Source, Field: "args", Value: check.Truncate(arg, 300), Means: "Karpenter controller setting"}, true
 		}
 		for _, e := range k.Container.Env {
 			if e.Name == variable && e.ValueFrom == nil {
-				return e.Value, report.Evidence{Source: k.Source, Field: "env." + variable, Value: check.Cut(e.Value, 300), Means: "Karpenter controller setting"}, true
+				return e.Value, report.Evidence{Source: k.Source, Field: "env." + variable, Value: check.Truncate(e.Value, 300), Means: "Karpenter controller setting"}, true
 			}
 		}
 	}

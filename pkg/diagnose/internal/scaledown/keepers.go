@@ -32,12 +32,13 @@ type Keeper struct {
 
 func (k Keeper) String() string {
 	if k.Hold == "" {
-		return check.Cut(k.Name, 120)
+		return check.Truncate(k.Name, 120)
 	}
-	return fmt.Sprintf("%s (%s)", check.Cut(k.Name, 120), k.Hold)
+	return fmt.Sprintf("%s (%s)", check.Truncate(k.Name, 120), k.Hold)
 }
 
-// Keepers are the workloads with pods to move on a node, by name. There are none if they are many, or not known.
+// Keepers returns the workloads whose pods would have to leave the node, sorted by name. It returns nil if there are more than maxKeepers,
+// or the pods are not known.
 func Keepers(n *Node, v report.NodeVerdict) (out []Keeper) {
 	if n.OwnPodsErr() != nil {
 		return nil
@@ -53,7 +54,7 @@ func Keepers(n *Node, v report.NodeVerdict) (out []Keeper) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		k := Keeper{Name: name, Pods: byName[name], Hold: deviceOf(byName[name][0])}
+		k := Keeper{Name: name, Pods: byName[name], Hold: deviceRequestText(byName[name][0])}
 		stuck := slices.ContainsFunc(k.Pods, func(pod *corev1.Pod) bool { return PodName(pod) == v.NeededBy })
 		if k.Hold == "" && stuck && !n.lacksOnlyCapacity() {
 			k.Hold = v.Constraint
@@ -75,19 +76,19 @@ func (n *Node) lacksOnlyCapacity() bool {
 	return need == nil || need.Constraint.Kind == placement.ByResources || need.Constraint.Kind == placement.ByConsolidateAfter
 }
 
-// deviceOf describes the pod's request of an extended resource, such as a GPU.
-func deviceOf(pod *corev1.Pod) string {
+// deviceRequestText describes the pod's request of an extended resource, such as a GPU.
+func deviceRequestText(pod *corev1.Pod) string {
 	requests := podresource.PodRequests(pod, podresource.PodResourcesOptions{})
 	for _, name := range slices.Sorted(maps.Keys(requests)) {
-		if q := requests[name]; facts.IsDevice(name) && q.Sign() > 0 {
-			return "requests " + check.Cut(string(name), 60) + ": " + q.String()
+		if q := requests[name]; facts.IsExtendedResource(name) && q.Sign() > 0 {
+			return "requests " + check.Truncate(string(name), 60) + ": " + q.String()
 		}
 	}
 	return ""
 }
 
-// GoesWhenEmpty reports whether the autoscaler removes the node once it has no pod to move.
-func GoesWhenEmpty(n *Node) bool {
+// IsRemovedWhenEmpty reports whether the autoscaler removes the node once it has no pod to move.
+func IsRemovedWhenEmpty(n *Node) bool {
 	if a := n.Considered(); a != nil {
 		v := a.Verdict()
 		onlyBusy := !slices.ContainsFunc(v.Bars, func(why placement.Why) bool { return why != placement.NotUnderutilized })
@@ -102,12 +103,12 @@ func GoesWhenEmpty(n *Node) bool {
 	if pool == nil || pool.IsStatic() || !pool.Disruption().ConsolidateAfter.Set {
 		return false
 	}
-	_, allowed := Opens(pool, karpenter.Empty, 1, n.in.At)
+	_, allowed := NextAllowedDisruption(pool, karpenter.Empty, 1, n.in.At)
 	return allowed > 0 && n.State.Node != nil && n.State.Node.Annotations[karpenter.DoNotDisruptAnnotation] != "true"
 }
 
-// UserScales reports whether the pod belongs to a Deployment or StatefulSet that is no part of the cluster's own software.
-func UserScales(c *Cluster, pod *corev1.Pod) bool {
+// IsUserScalable reports whether the pod belongs to a Deployment or StatefulSet that is no part of the cluster's own software.
+func IsUserScalable(c *Cluster, pod *corev1.Pod) bool {
 	w, _ := c.workloadOf(pod)
 	scalable := w.Kind == workload.Deployment.Kind || w.Kind == workload.StatefulSet.Kind
 	return scalable && pod.Namespace != metav1.NamespaceSystem && !IsAddon(c, w.Object)

@@ -49,12 +49,12 @@ func (c *Cluster) LastChange() Change {
 		}
 		if n.NodeClaim != nil {
 			there[[2]string{"NodeClaim", n.NodeClaim.Name}] = true
-			changesOf(n.NodeClaim, saw)
+			visitClaimChanges(n.NodeClaim, saw)
 		}
 	}
 	for _, claim := range c.Unlaunched {
 		there[[2]string{"NodeClaim", claim.Name}] = true
-		changesOf(claim, saw)
+		visitClaimChanges(claim, saw)
 	}
 	for i := range c.Pods {
 		p := &c.Pods[i]
@@ -79,7 +79,9 @@ func (c *Cluster) LastChange() Change {
 	return *last
 }
 
-func changesOf(claim *karpenter.NodeClaim, saw func(at time.Time, source, field, value, means string)) {
+// visitClaimChanges calls saw for each timestamped change of a NodeClaim: its creation, initialization, disruption, deletion and last pod
+// event.
+func visitClaimChanges(claim *karpenter.NodeClaim, saw func(at time.Time, source, field, value, means string)) {
 	source := "api:nodeclaims.karpenter.sh/" + claim.Name
 	at := claim.CreationTimestamp.Time
 	saw(at, source, "metadata.creationTimestamp", check.UTC(at), "a new NodeClaim")

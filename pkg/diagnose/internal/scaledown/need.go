@@ -35,20 +35,21 @@ var constraintKinds = map[placement.ConstraintKind]struct{ name, field string }{
 	placement.ByMinValues:          {"minValues of", ""},
 }
 
-// ConstraintName is such as "preferred anti-affinity on hostname".
+// ConstraintName returns the display name of a scheduling constraint, such as "preferred anti-affinity on hostname".
 func ConstraintName(c placement.Constraint) string {
 	key := c.Key
 	if key == corev1.LabelHostname || key == corev1.LabelTopologyZone {
 		_, key, _ = strings.Cut(key, "/")
 	}
-	name := strings.TrimSpace(constraintKinds[c.Kind].name + " " + check.Cut(key, 100))
+	name := strings.TrimSpace(constraintKinds[c.Kind].name + " " + check.Truncate(key, 100))
 	if c.Preferred {
 		return "preferred " + name
 	}
 	return name
 }
 
-func amountOf(c placement.Constraint, thousandths int64) string {
+// formatAmount formats milli-units of the constraint's resource. A negative amount is shown as 0.
+func formatAmount(c placement.Constraint, thousandths int64) string {
 	return Readable(corev1.ResourceName(c.Key), max(0, thousandths))
 }
 
@@ -60,8 +61,8 @@ func NoPlaceText(need *placement.Need) (headline, detail string) {
 	case "":
 		rest = " has no other node to move to"
 	case placement.ByResources:
-		rest = " fits on no other node: insufficient " + check.Cut(c.Key, 40)
-		detail = fmt.Sprintf(" requests %s: %s, and no other node has more than %s free.", check.Cut(c.Key, 40), amountOf(c, c.Requested), amountOf(c, c.Free))
+		rest = " fits on no other node: insufficient " + check.Truncate(c.Key, 40)
+		detail = fmt.Sprintf(" requests %s: %s, and no other node has more than %s free.", check.Truncate(c.Key, 40), formatAmount(c, c.Requested), formatAmount(c, c.Free))
 		if c.Key == string(corev1.ResourcePods) {
 			rest, detail = " fits on no other node: too many pods", " cannot move, because other nodes are at their pod limit."
 		}
@@ -84,7 +85,7 @@ func ConstraintsText(need *placement.Need) string {
 	for _, c := range need.All[:min(len(need.All), MostNamed)] {
 		text := ConstraintName(c)
 		if c.Kind == placement.ByResources {
-			text = fmt.Sprintf("%s %s requested, at most %s free", c.Key, amountOf(c, c.Requested), amountOf(c, c.Free))
+			text = fmt.Sprintf("%s %s requested, at most %s free", c.Key, formatAmount(c, c.Requested), formatAmount(c, c.Free))
 		}
 		out = append(out, check.Plural(c.Nodes, "node")+": "+text)
 	}
@@ -97,10 +98,10 @@ func ConstraintsText(need *placement.Need) string {
 // NeedEvidence is what keeps a pod of the node off the other nodes, and the arithmetic if that is a resource.
 func NeedEvidence(n *Node, need *placement.Need) (because []report.Evidence, sum string) {
 	for _, c := range need.All[:min(len(need.All), MostNamed)] {
-		value := strings.TrimSpace(constraintKinds[c.Kind].name + " " + check.Cut(c.Key, 100))
+		value := strings.TrimSpace(constraintKinds[c.Kind].name + " " + check.Truncate(c.Key, 100))
 		means := fmt.Sprintf("excludes %s, such as %s", check.Plural(c.Nodes, "node"), c.Example.Name())
 		if c.Kind == placement.ByResources {
-			value = c.Key + " " + amountOf(c, c.Requested)
+			value = c.Key + " " + formatAmount(c, c.Requested)
 		}
 		if field := constraintKinds[c.Kind].field; field != "" {
 			because = append(because, PodField(need.Pod, field, value, means))
@@ -113,7 +114,7 @@ func NeedEvidence(n *Node, need *placement.Need) (because []report.Evidence, sum
 		allocatable := c.Example.Node.Status.Allocatable[corev1.ResourceName(c.Key)]
 		because = append(because, report.Evidence{Source: "api:nodes/" + c.Example.Name(), Field: "status.allocatable." + c.Key, Value: allocatable.String(), Means: "the node with the most that is free"})
 		sum = fmt.Sprintf("%s on %s: %s allocatable - %s requested by its pods and by those placed earlier = %s < %s", c.Key, c.Example.Name(),
-			amountOf(c, allocatable.MilliValue()), amountOf(c, allocatable.MilliValue()-c.Free), amountOf(c, c.Free), amountOf(c, c.Requested))
+			formatAmount(c, allocatable.MilliValue()), formatAmount(c, allocatable.MilliValue()-c.Free), formatAmount(c, c.Free), formatAmount(c, c.Requested))
 	}
 	if len(because) == 0 {
 		because = append(because, PodField(need.Pod, "spec.nodeName", n.State.Name(), "no other node remains for the pod"))
@@ -136,7 +137,7 @@ func LargestRequests(pods []*corev1.Pod, name corev1.ResourceName) []report.Figu
 		if name == corev1.ResourceCPU {
 			amount = check.Cores(float64(sums[owner]) / 1000)
 		}
-		parts = append(parts, check.Cut(owner, 100)+" requests "+amount)
+		parts = append(parts, check.Truncate(owner, 100)+" requests "+amount)
 	}
 	if len(parts) == 0 {
 		return nil

@@ -25,7 +25,7 @@ type Node struct {
 	membershipFound Cached
 }
 
-// NodeOf is made once for each node.
+// NodeOf returns the [Node] that wraps n, and creates it on first use.
 func (c *Cluster) NodeOf(n *disruption.Node) *Node {
 	if c.nodes[n] == nil {
 		c.nodes[n] = &Node{in: c, State: n}
@@ -33,7 +33,7 @@ func (c *Cluster) NodeOf(n *disruption.Node) *Node {
 	return c.nodes[n]
 }
 
-// NodeNamed is nil where the API server's object of the node is not known.
+// NodeNamed returns the node with the name, or nil if its API object is not known.
 func (c *Cluster) NodeNamed(name string) *Node {
 	if c.byName == nil {
 		c.byName = map[string]int{}
@@ -60,7 +60,7 @@ func (n *Node) Subject() report.Subject {
 	return report.Subject{Kind: "Node", Name: n.State.Node.Name}
 }
 
-// Title is the subject as a sentence begins with it.
+// Title returns the node's kind and name, such as "Node a", for the start of a sentence.
 func (n *Node) Title() string {
 	s := n.Subject()
 	return s.Kind + " " + s.Name
@@ -115,6 +115,7 @@ func (n *Node) LastEvent(is func(corev1.Event) bool) (last corev1.Event, ok bool
 	return last, ok
 }
 
+// PodField returns evidence that quotes a field of the pod.
 func PodField(p *corev1.Pod, field, value, means string) report.Evidence {
 	return report.Evidence{Source: "api:pods/" + p.Namespace + "/" + p.Name, Field: field, Value: value, Means: means}
 }

@@ -42,115 +42,118 @@ type operator struct {
 type operatorAdvice struct {
 	// by limits the advice to some evictors. when is a further condition, and followed the sign that the advice was taken already.
 	by             evictor
-	when, followed func(operatorBudget) bool
+	when, followed func(blockingPDB) bool
 	fix, instead   string
-	switches       []operatorSwitch
+	switches       []operatorSetting
 	caution        report.Caution
 }
 
-// operatorSwitch is a setting with its value. An empty place is the budget's owner.
-type operatorSwitch struct{ place, field, old, value string }
+// operatorSetting is a setting with its value. An empty place is the budget's owner.
+type operatorSetting struct{ place, field, old, value string }
 
-// operatorBudget is a budget with the pods that it holds on one node.
-type operatorBudget struct {
+// blockingPDB is an operator's PodDisruptionBudget with the pods that it blocks on one node.
+type blockingPDB struct {
 	*Overlay
 	pdb  *policyv1.PodDisruptionBudget
 	held []*corev1.Pod
 }
 
-func matching(pattern string) func() *regexp.Regexp {
+// lazyRegexp returns a function that compiles the pattern on first use.
+func lazyRegexp(pattern string) func() *regexp.Regexp {
 	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
 }
 
 var movesOnlyInstance = report.Caution{Kind: report.CautionAvailability, Text: "The database is down while its only instance moves."}
 
 var operators = []operator{
-	{name: "KubeVirt", pattern: matching(`^kubevirt\.io/|/kubevirt-(?:disruption|migration)`), source: "https://github.com/kubevirt/kubevirt/blob/main/docs/handling-eviction-requests.md",
+	{name: "KubeVirt", pattern: lazyRegexp(`^kubevirt\.io/|/kubevirt-(?:disruption|migration)`), source: "https://github.com/kubevirt/kubevirt/blob/main/docs/handling-eviction-requests.md",
 		advice: []operatorAdvice{
 			{by: byAutoscaler, fix: "Migrate the virtual machine (virtctl migrate), or drain the node: only an eviction starts a live migration, and the autoscaler tries none."},
 			{fix: "Migrate the virtual machine; with evictionStrategy LiveMigrate a drain does so automatically. Stop a VM that cannot migrate (virtctl stop)."}}},
-	{name: "CloudNativePG", pattern: matching(`^postgresql\.cnpg\.io/`), source: "https://github.com/cloudnative-pg/cloudnative-pg/blob/main/docs/src/kubernetes_upgrade.md",
+	{name: "CloudNativePG", pattern: lazyRegexp(`^postgresql\.cnpg\.io/`), source: "https://github.com/cloudnative-pg/cloudnative-pg/blob/main/docs/src/kubernetes_upgrade.md",
 		advice: []operatorAdvice{
-			{when: onlyInstance("cnpg.io/cluster"), fix: "CloudNativePG cannot switch over a single instance (kubectl cnpg status). If a downtime is acceptable, disable its PodDisruptionBudget.",
-				switches: []operatorSwitch{{field: "spec.enablePDB", old: "true", value: "false"}}, caution: movesOnlyInstance,
+			{when: isOnlyInstance("cnpg.io/cluster"), fix: "CloudNativePG cannot switch over a single instance (kubectl cnpg status). If a downtime is acceptable, disable its PodDisruptionBudget.",
+				switches: []operatorSetting{{field: "spec.enablePDB", old: "true", value: "false"}}, caution: movesOnlyInstance,
 				instead: "To avoid the downtime, set spec.instances to 2, and then cordon the node."},
-			{by: byAutoscaler, when: named("-primary"), fix: "Cordon the node: CloudNativePG then switches the primary to a healthy replica (kubectl cnpg status). The autoscaler does not trigger that.",
+			{by: byAutoscaler, when: hasNameSuffix("-primary"), fix: "Cordon the node: CloudNativePG then switches the primary to a healthy replica (kubectl cnpg status). The autoscaler does not trigger that.",
 				instead: "To let the autoscaler evict a primary, set spec.enablePDB: false. Each eviction then causes a failover."},
 			{fix: "Restore the replicas of the Cluster (kubectl cnpg status). CloudNativePG switches the primary only to a healthy replica on another node.",
 				instead: "If a downtime is acceptable, set spec.enablePDB: false."}}},
-	{name: "Zalando Postgres Operator", pattern: matching(`^acid\.zalan\.do/|/postgres-[\w-]+-pdb$`), selects: []string{"spilo-role", "cluster-name", "critical-operation"},
+	{name: "Zalando Postgres Operator", pattern: lazyRegexp(`^acid\.zalan\.do/|/postgres-[\w-]+-pdb$`), selects: []string{"spilo-role", "cluster-name", "critical-operation"},
 		source: "https://github.com/zalando/postgres-operator/blob/master/docs/administrator.md#pod-disruption-budgets",
 		advice: []operatorAdvice{
-			{when: named("-critical-op-pdb"), fix: "Wait for the operation, such as a major version upgrade, for which the pods have the label critical-operation=true."},
-			{when: onlyInstance("cluster-name"), fix: "Run a second Postgres instance, then switch the primary to it (patronictl switchover).",
-				switches: []operatorSwitch{{place: "the postgresql resource", field: "spec.numberOfInstances", old: "1", value: "2"}},
+			{when: hasNameSuffix("-critical-op-pdb"), fix: "Wait for the operation, such as a major version upgrade, for which the pods have the label critical-operation=true."},
+			{when: isOnlyInstance("cluster-name"), fix: "Run a second Postgres instance, then switch the primary to it (patronictl switchover).",
+				switches: []operatorSetting{{place: "the postgresql resource", field: "spec.numberOfInstances", old: "1", value: "2"}},
 				instead:  "To let every primary be evicted, set enable_pod_disruption_budget: false in the operator's configuration."},
 			{fix: "Switch the Postgres primary to a replica on another node (patronictl switchover).",
 				instead: "To let every primary be evicted, set enable_pod_disruption_budget: false in the operator's configuration."}}},
-	{name: "Crunchy Postgres", pattern: matching(`^postgres-operator\.crunchydata\.com/`), source: "https://github.com/CrunchyData/postgres-operator/blob/main/internal/controller/postgrescluster/pod_disruption_budget.go",
+	{name: "Crunchy Postgres", pattern: lazyRegexp(`^postgres-operator\.crunchydata\.com/`), source: "https://github.com/CrunchyData/postgres-operator/blob/main/internal/controller/postgrescluster/pod_disruption_budget.go",
 		advice: []operatorAdvice{
-			{when: requiresAll, fix: "Lower minAvailable of the instance set or of PgBouncer in the PostgresCluster to one less than its replicas."}}},
-	{name: "Altinity ClickHouse Operator", pattern: matching(`^clickhouse(?:-keeper)?\.altinity\.com/`), source: "https://github.com/Altinity/clickhouse-operator/blob/master/pkg/model/common/creator/pdb.go",
+			{when: requiresAllPods, fix: "Lower minAvailable of the instance set or of PgBouncer in the PostgresCluster to one less than its replicas."}}},
+	{name: "Altinity ClickHouse Operator", pattern: lazyRegexp(`^clickhouse(?:-keeper)?\.altinity\.com/`), source: "https://github.com/Altinity/clickhouse-operator/blob/master/pkg/model/common/creator/pdb.go",
 		advice: []operatorAdvice{
-			{when: requiresAll, fix: "Allow one unavailable ClickHouse pod.", switches: []operatorSwitch{{field: "spec.configuration.clusters[].pdbMaxUnavailable", value: "1"}},
+			{when: requiresAllPods, fix: "Allow one unavailable ClickHouse pod.", switches: []operatorSetting{{field: "spec.configuration.clusters[].pdbMaxUnavailable", value: "1"}},
 				caution: report.Caution{Kind: report.CautionAvailability, Text: "A shard without a second replica is down while its pod moves."}}}},
-	{name: "Elastic Cloud on Kubernetes", pattern: matching(`^elasticsearch\.k8s\.elastic\.co/`), source: "https://elastic.co/guide/en/cloud-on-k8s/current/k8s-pod-disruption-budget.html",
+	{name: "Elastic Cloud on Kubernetes", pattern: lazyRegexp(`^elasticsearch\.k8s\.elastic\.co/`), source: "https://elastic.co/guide/en/cloud-on-k8s/current/k8s-pod-disruption-budget.html",
 		advice: []operatorAdvice{
 			{fix: "Restore the Elasticsearch cluster to green. Its default PodDisruptionBudget allows the eviction of a data node only then.",
 				instead: "If spec.podDisruptionBudget replaces the default, lower its minAvailable."}}},
-	{name: "Rook", pattern: matching(`/rook-ceph-(?:osd|mon|mds|mgr|rgw)`), source: "https://github.com/rook/rook/blob/master/design/ceph/ceph-managed-disruptionbudgets.md",
+	{name: "Rook", pattern: lazyRegexp(`/rook-ceph-(?:osd|mon|mds|mgr|rgw)`), source: "https://github.com/rook/rook/blob/master/design/ceph/ceph-managed-disruptionbudgets.md",
 		advice: []operatorAdvice{
-			{when: func(b operatorBudget) bool { return strings.HasPrefix(b.pdb.Name, "rook-ceph-osd") },
+			{when: func(b blockingPDB) bool { return strings.HasPrefix(b.pdb.Name, "rook-ceph-osd") },
 				fix: "Check ceph status. Rook allows the next drain once the drained OSDs are back and all placement groups are active+clean."},
 			{fix: "Check ceph status. Rook allows an eviction once the other daemons of this kind are up."}}},
-	{name: "Longhorn", pattern: matching(`^longhorn-system/instance-manager`), source: "https://longhorn.io/docs/latest/high-availability/k8s-cluster-autoscaler/",
+	{name: "Longhorn", pattern: lazyRegexp(`^longhorn-system/instance-manager`), source: "https://longhorn.io/docs/latest/high-availability/k8s-cluster-autoscaler/",
 		advice: []operatorAdvice{
 			{by: byAutoscaler, followed: markedSafeToEvict, fix: "Let Longhorn keep only the PodDisruptionBudgets that its volumes need. The setting is experimental.",
-				switches: []operatorSwitch{{place: "Longhorn's settings", field: "kubernetes-cluster-autoscaler-enabled", old: "false", value: "true"}},
+				switches: []operatorSetting{{place: "Longhorn's settings", field: "kubernetes-cluster-autoscaler-enabled", old: "false", value: "true"}},
 				caution:  report.Caution{Kind: report.CautionSideEffect, Text: "Longhorn rebuilds the replicas of each removed node."},
 				instead:  "For this node alone, move the pods that use its volumes, then the replicas (in Longhorn, disable scheduling and set Eviction Requested)."},
 			{fix: "Move the pods that use Longhorn volumes on the node, then the replicas (in Longhorn, disable scheduling and set Eviction Requested). An attached volume or a last healthy replica blocks the drain, depending on Node Drain Policy."}}},
-	{name: "Strimzi", pattern: matching(`^kafka\.strimzi\.io/|^core\.strimzi\.io/`), source: "https://github.com/strimzi/drain-cleaner#legacy-mode",
+	{name: "Strimzi", pattern: lazyRegexp(`^kafka\.strimzi\.io/|^core\.strimzi\.io/`), source: "https://github.com/strimzi/drain-cleaner#legacy-mode",
 		advice: []operatorAdvice{
-			{by: byAutoscaler, when: all(requiresAll, named("-kafka"), legacyDrainCleaner),
+			{by: byAutoscaler, when: allOf(requiresAllPods, hasNameSuffix("-kafka"), hasLegacyDrainCleaner),
 				fix:      "Take Drain Cleaner out of its legacy mode, and allow one unavailable broker. The autoscaler tries no eviction under maxUnavailable: 0, so Drain Cleaner is never called.",
-				switches: []operatorSwitch{{place: "the Deployment of Drain Cleaner", field: "env " + denyEviction, old: "false", value: "true"}, strimziBudget("kafka")}},
-			{by: byDrain, when: all(requiresAll, legacyDrainCleaner), fix: "Wait: Drain Cleaner has Strimzi roll each pod whose eviction is tried. If that takes long, read the log of Strimzi's operator."},
-			{when: all(requiresAll, named("-kafka")), fix: "Allow one unavailable broker. If that is allowed already, a broker's pod is missing.", switches: []operatorSwitch{strimziBudget("kafka")},
+				switches: []operatorSetting{{place: "the Deployment of Drain Cleaner", field: "env " + denyEviction, old: "false", value: "true"}, strimziMaxUnavailable("kafka")}},
+			{by: byDrain, when: allOf(requiresAllPods, hasLegacyDrainCleaner), fix: "Wait: Drain Cleaner has Strimzi roll each pod whose eviction is tried. If that takes long, read the log of Strimzi's operator."},
+			{when: allOf(requiresAllPods, hasNameSuffix("-kafka")), fix: "Allow one unavailable broker. If that is allowed already, a broker's pod is missing.", switches: []operatorSetting{strimziMaxUnavailable("kafka")},
 				caution: report.Caution{Kind: report.CautionAvailability, Text: "A topic whose min.insync.replicas equals its replication factor is unavailable while a broker moves."}},
-			{when: all(requiresAll, named("-zookeeper")), fix: "Allow one unavailable ZooKeeper pod. If that is allowed already, a pod is missing.", switches: []operatorSwitch{strimziBudget("zookeeper")}},
-			{when: requiresAll, fix: "Set maxUnavailable: 1 in template.podDisruptionBudget of the Strimzi resource."}}},
-	{name: "OpenShift", pattern: matching(`^openshift-[\w-]+/[\w-]+-guard-pdb$`),
+			{when: allOf(requiresAllPods, hasNameSuffix("-zookeeper")), fix: "Allow one unavailable ZooKeeper pod. If that is allowed already, a pod is missing.", switches: []operatorSetting{strimziMaxUnavailable("zookeeper")}},
+			{when: requiresAllPods, fix: "Set maxUnavailable: 1 in template.podDisruptionBudget of the Strimzi resource."}}},
+	{name: "OpenShift", pattern: lazyRegexp(`^openshift-[\w-]+/[\w-]+-guard-pdb$`),
 		source: "https://github.com/openshift/library-go/blob/master/pkg/operator/staticpod/controller/guard/guard_controller.go",
 		advice: []operatorAdvice{{fix: "Find out why the control plane pod on another node is not ready. OpenShift allows one disruption at a time."}}},
 }
 
 const denyEviction = "STRIMZI_DENY_EVICTION"
 
-// strimziBudget has no old value: Strimzi turns it into a minAvailable, which a missing pod makes look like maxUnavailable: 0.
-func strimziBudget(component string) operatorSwitch {
-	return operatorSwitch{field: "spec." + component + ".template.podDisruptionBudget.maxUnavailable", value: "1"}
+// strimziMaxUnavailable returns the setting maxUnavailable: 1 for a Strimzi component. It has no old value: Strimzi turns it into a
+// minAvailable, which a missing pod makes look like maxUnavailable: 0.
+func strimziMaxUnavailable(component string) operatorSetting {
+	return operatorSetting{field: "spec." + component + ".template.podDisruptionBudget.maxUnavailable", value: "1"}
 }
 
-func all(conditions ...func(operatorBudget) bool) func(operatorBudget) bool {
-	return func(b operatorBudget) bool {
-		return !slices.ContainsFunc(conditions, func(holds func(operatorBudget) bool) bool { return !holds(b) })
+func allOf(conditions ...func(blockingPDB) bool) func(blockingPDB) bool {
+	return func(b blockingPDB) bool {
+		return !slices.ContainsFunc(conditions, func(holds func(blockingPDB) bool) bool { return !holds(b) })
 	}
 }
 
-func named(suffix string) func(operatorBudget) bool {
-	return func(b operatorBudget) bool { return strings.HasSuffix(b.pdb.Name, suffix) }
+func hasNameSuffix(suffix string) func(blockingPDB) bool {
+	return func(b blockingPDB) bool { return strings.HasSuffix(b.pdb.Name, suffix) }
 }
 
-// requiresAll holds if the budget allows no eviction even with every pod healthy.
-func requiresAll(b operatorBudget) bool {
+// requiresAllPods reports whether the PodDisruptionBudget allows no eviction even with every pod healthy.
+func requiresAllPods(b blockingPDB) bool {
 	s := b.pdb.Status
 	return s.ExpectedPods > 0 && s.DesiredHealthy >= s.ExpectedPods
 }
 
-// onlyInstance holds if no other active pod has the held pod's controller and its value of a label. A connection pooler has that label too.
-func onlyInstance(label string) func(operatorBudget) bool {
-	return func(b operatorBudget) bool {
+// isOnlyInstance returns a condition that is true if no other active pod shares the blocked pod's controller and its value of the label.
+// The controller matters because a connection pooler has that label too.
+func isOnlyInstance(label string) func(blockingPDB) bool {
+	return func(b blockingPDB) bool {
 		if len(b.held) == 0 || b.held[0].Labels[label] == "" || b.in.PodsErr != nil {
 			return false
 		}
@@ -161,11 +164,12 @@ func onlyInstance(label string) func(operatorBudget) bool {
 	}
 }
 
-func markedSafeToEvict(b operatorBudget) bool {
+func markedSafeToEvict(b blockingPDB) bool {
 	return slices.ContainsFunc(b.held, func(pod *corev1.Pod) bool { return pod.Annotations[autoscaler.SafeToEvict] == "true" })
 }
 
-func legacyDrainCleaner(b operatorBudget) bool {
+// hasLegacyDrainCleaner reports whether Strimzi's Drain Cleaner runs in legacy mode, with STRIMZI_DENY_EVICTION=false.
+func hasLegacyDrainCleaner(b blockingPDB) bool {
 	allows := func(c corev1.Container) bool {
 		return slices.ContainsFunc(c.Env, func(e corev1.EnvVar) bool { return e.Name == denyEviction && e.Value == "false" })
 	}
@@ -177,10 +181,10 @@ func legacyDrainCleaner(b operatorBudget) bool {
 	return false
 }
 
-// operatorOf is nil unless a known operator writes the budget.
+// operatorOf returns the known operator that manages the PodDisruptionBudget, or nil.
 func operatorOf(pdb *policyv1.PodDisruptionBudget) *operator {
 	i := slices.IndexFunc(operators, func(o operator) bool {
-		return o.pattern().MatchString(pdb.Namespace+"/"+pdb.Name) && o.hasSelector(pdb)
+		return o.pattern().MatchString(pdb.Namespace+"/"+pdb.Name) && o.matchesSelector(pdb)
 	})
 	for _, owner := range pdb.OwnerReferences {
 		if i < 0 {
@@ -193,11 +197,13 @@ func operatorOf(pdb *policyv1.PodDisruptionBudget) *operator {
 	return &operators[i]
 }
 
-func (o *operator) hasSelector(pdb *policyv1.PodDisruptionBudget) bool {
+// matchesSelector reports whether the PodDisruptionBudget selects by one of the operator's labels, or the operator requires none.
+func (o *operator) matchesSelector(pdb *policyv1.PodDisruptionBudget) bool {
 	return o.selects == nil || slices.ContainsFunc(o.selects, func(label string) bool { return pdb.Spec.Selector != nil && pdb.Spec.Selector.MatchLabels[label] != "" })
 }
 
-func (b operatorBudget) evictor() evictor {
+// evictor returns what would evict the blocked pods: a drain, Karpenter or Cluster Autoscaler.
+func (b blockingPDB) evictor() evictor {
 	if len(b.held) == 0 {
 		return byDrain
 	}
@@ -212,7 +218,7 @@ func (b operatorBudget) evictor() evictor {
 	return byDrain
 }
 
-func (a operatorAdvice) applies(b operatorBudget) bool {
+func (a operatorAdvice) applies(b blockingPDB) bool {
 	switch {
 	case a.by != 0 && a.by&b.evictor() == 0, a.when != nil && !a.when(b):
 		return false
@@ -221,7 +227,7 @@ func (a operatorAdvice) applies(b operatorBudget) bool {
 }
 
 // fixes are those of the operator's first advice that applies; none if its settings already allow an eviction.
-func (o *operator) fixes(b operatorBudget) []FixOption {
+func (o *operator) fixes(b blockingPDB) []FixOption {
 	i := slices.IndexFunc(o.advice, func(a operatorAdvice) bool { return a.applies(b) })
 	if i < 0 {
 		return nil
@@ -229,8 +235,8 @@ func (o *operator) fixes(b operatorBudget) []FixOption {
 	a := o.advice[i]
 	r := check.Remedy{Summary: a.fix, Effect: "see " + o.source}
 	owner := "the resource that owns the PodDisruptionBudget"
-	if ref := facts.WrittenBy(&b.pdb.ObjectMeta); ref != nil {
-		owner = check.Cut(ref.Kind+" "+b.pdb.Namespace+"/"+ref.Name, 200)
+	if ref := facts.CustomResourceOwner(&b.pdb.ObjectMeta); ref != nil {
+		owner = check.Truncate(ref.Kind+" "+b.pdb.Namespace+"/"+ref.Name, 200)
 	}
 	for _, s := range a.switches {
 		if s.place == "" {

@@ -67,7 +67,7 @@ func (o Overlay) With(edits []change.Edit) (Overlay, error) {
 	ofPods := map[change.Object][]change.Edit{} // by pod, or by the workload of the pods
 	for _, e := range edits {
 		var err error
-		template, ofTemplate := templateEdit(e)
+		template, ofTemplate := podEditFromTemplate(e)
 		flag := fix.AppendedArgument(e)
 		switch replicas, scales := e.Replicas(); {
 		case e.Kind == "Pod":
@@ -78,7 +78,7 @@ func (o Overlay) With(edits []change.Edit) (Overlay, error) {
 			err = o.editHPA(e)
 		case (ofTemplate || flag != "") && !fix.ReachesPods(o.in.allWorkloads()[e.Object], edits):
 		case flag != "":
-			o.addFlag(e.Object, flag)
+			o.addAutoscalerFlag(e.Object, flag)
 		case ofTemplate: // only its pods matter, so the workload need not have been read
 			if ofPods[e.Object] = append(ofPods[e.Object], template); editsSpec(template) {
 				o.Rolled = append(slices.Clip(o.Rolled), e.Object)
@@ -101,7 +101,7 @@ func (o Overlay) With(edits []change.Edit) (Overlay, error) {
 	return o, err
 }
 
-func patched[T any](object *T, e change.Edit) (*T, error) {
+func patchedCopy[T any](object *T, e change.Edit) (*T, error) {
 	out := new(T)
 	data, err := json.Marshal(object)
 	if err == nil {
@@ -140,8 +140,8 @@ func (o *Overlay) editPool(e change.Edit) error {
 	o.SetPool(&pool)
 	// Budgets that never allowed a reason are evaluated in the window that the edit opens.
 	for _, reason := range []karpenter.Reason{karpenter.Underutilized, karpenter.Empty, karpenter.Drifted} {
-		if at, _ := Opens(&pool, reason, 1, o.Known.Now); at.After(o.Known.Now) {
-			if _, before := Opens(was, reason, 1, o.Known.Now); before == 0 {
+		if at, _ := NextAllowedDisruption(&pool, reason, 1, o.Known.Now); at.After(o.Known.Now) {
+			if _, before := NextAllowedDisruption(was, reason, 1, o.Known.Now); before == 0 {
 				moments := map[string]time.Time{}
 				maps.Copy(moments, o.Known.BudgetsAt)
 				moments[e.Name], o.Known.BudgetsAt = at, moments
@@ -152,7 +152,8 @@ func (o *Overlay) editPool(e change.Edit) error {
 	return nil
 }
 
-// Starts is when the last window opens that the edits have opened; zero if they take effect now.
+// Starts returns when the edits take full effect, which is the start of the last budget window that they opened. It is zero if they take
+// effect now.
 func (o *Overlay) Starts() (last time.Time) {
 	for _, at := range o.Known.BudgetsAt {
 		if at.After(last) {
@@ -179,9 +180,9 @@ func (o *Overlay) editNode(e change.Edit) error {
 			}
 			edited.Marked, err = true, nil
 		case e.Kind == "Node" && n.Node != nil && n.Node.Name == e.Name:
-			edited.Node, err = patched(n.Node, e)
+			edited.Node, err = patchedCopy(n.Node, e)
 		case e.Kind == "NodeClaim" && n.NodeClaim != nil && n.NodeClaim.Name == e.Name:
-			edited.NodeClaim, err = patched(n.NodeClaim, e)
+			edited.NodeClaim, err = patchedCopy(n.NodeClaim, e)
 		default:
 			return n
 		}
@@ -232,7 +233,7 @@ func (o *Overlay) Pods(yield func(*corev1.Pod) bool) {
 	}
 }
 
-// editController takes Karpenter's settings from its edited Deployment.
+// editController applies e if it edits Karpenter's Deployment, and reads Karpenter's settings from the result.
 func (o *Overlay) editController(e change.Edit) (err error) {
 	d, _ := o.in.KarpenterDeployment()
 	if d == nil || e.Kind != "Deployment" {
@@ -241,14 +242,14 @@ func (o *Overlay) editController(e change.Edit) (err error) {
 	if e.Namespace != d.Namespace || e.Name != d.Name {
 		return nil
 	}
-	if o.controller, err = patched(cmp.Or(o.controller, d), e); err == nil {
-		o.settings().readSettings(&o.Known)
+	if o.controller, err = patchedCopy(cmp.Or(o.controller, d), e); err == nil {
+		o.clusterWithEditedController().readSettings(&o.Known)
 	}
 	return err
 }
 
-// addFlag takes Cluster Autoscaler's settings from its Deployment, if that is the workload which got another argument.
-func (o *Overlay) addFlag(target change.Object, flag string) {
+// addAutoscalerFlag adds a flag to the simulated settings of Cluster Autoscaler, if target is its Deployment.
+func (o *Overlay) addAutoscalerFlag(target change.Object, flag string) {
 	if w, _, _ := o.in.autoscalerDeployment(); w != nil && w.Object == target {
 		edited := *cmp.Or(o.autoscaler, o.in.Autoscaler())
 		edited.args = append(slices.Clip(edited.args), flag)
@@ -257,8 +258,8 @@ func (o *Overlay) addFlag(target change.Object, flag string) {
 	}
 }
 
-// settings is the cluster with the edited Deployment as Karpenter's only controller.
-func (o *Overlay) settings() *Cluster {
+// clusterWithEditedController returns a copy of the cluster that reads Karpenter's settings from its edited Deployment, if there is one.
+func (o *Overlay) clusterWithEditedController() *Cluster {
 	c := *o.in
 	if d := o.controller; d != nil {
 		if container, ok := controllerContainer(d.Spec.Template.Labels, d.Spec.Template.Spec.Containers); ok {
@@ -268,8 +269,8 @@ func (o *Overlay) settings() *Cluster {
 	return &c
 }
 
-// templateEdit is what a patch of a workload's template does to each of its pods, which have the same shape.
-func templateEdit(e change.Edit) (change.Edit, bool) {
+// podEditFromTemplate converts a patch of a workload's pod template into the same patch for its pods. It returns false for any other edit.
+func podEditFromTemplate(e change.Edit) (change.Edit, bool) {
 	var patch struct {
 		Spec struct{ Template json.RawMessage }
 	}
@@ -285,16 +286,17 @@ func editsSpec(e change.Edit) bool {
 	return json.Unmarshal(e.Patch, &patch) == nil && patch.Spec != nil
 }
 
-// patchedPod encodes only the part of the pod that the edit of a template can change.
+// patchedPod returns a copy of the pod after an edit of it or of its template. For a template, it encodes only the fields that the edit can
+// change.
 func patchedPod(pod *corev1.Pod, e change.Edit) (*corev1.Pod, error) {
 	if e.Kind == "Pod" {
-		return patched(pod, e)
+		return patchedCopy(pod, e)
 	}
 	template, spec := &corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: pod.Labels, Annotations: pod.Annotations}}, editsSpec(e)
 	if spec {
 		template.Spec = pod.Spec
 	}
-	template, err := patched(template, e)
+	template, err := patchedCopy(template, e)
 	rolled := *pod
 	if rolled.Labels, rolled.Annotations = template.Labels, template.Annotations; spec {
 		rolled.Spec = template.Spec

@@ -20,7 +20,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// PDB is nil where there is no such PodDisruptionBudget.
+// PDB returns the PodDisruptionBudget with the namespace and name, or nil.
 func (o *Overlay) PDB(namespace, name string) *policyv1.PodDisruptionBudget {
 	for i := range o.PDBs {
 		if o.PDBs[i].Name == name && o.PDBs[i].Namespace == namespace {
@@ -30,7 +30,8 @@ func (o *Overlay) PDB(namespace, name string) *policyv1.PodDisruptionBudget {
 	return nil
 }
 
-// editPDB gives a PodDisruptionBudget whose numbers change the status that its controller would.
+// editPDB creates, deletes or patches a PodDisruptionBudget in the overlay, and recomputes its status if minAvailable or maxUnavailable
+// changes.
 func (o *Overlay) editPDB(e change.Edit) error {
 	was := o.PDB(e.Namespace, e.Name)
 	switch {
@@ -46,16 +47,16 @@ func (o *Overlay) editPDB(e change.Edit) error {
 	case was == nil:
 		return snapshot.ErrNoTarget
 	case e.Type == change.TypeDelete:
-		o.ownPDBs()
+		o.copyPDBsOnWrite()
 		o.PDBs = slices.DeleteFunc(o.PDBs, func(pdb policyv1.PodDisruptionBudget) bool { return pdb.Name == e.Name && pdb.Namespace == e.Namespace })
 		return nil
 	}
-	pdb, err := patched(was, e)
+	pdb, err := patchedCopy(was, e)
 	if err != nil {
 		return err
 	}
 	if pdb.Spec.MinAvailable.String() != was.Spec.MinAvailable.String() || pdb.Spec.MaxUnavailable.String() != was.Spec.MaxUnavailable.String() {
-		o.recount(pdb, 0)
+		o.updatePDBStatus(pdb, 0)
 	}
 	o.storePDB(*pdb)
 	return nil
@@ -69,20 +70,20 @@ func (o *Overlay) PutPDB(pdb policyv1.PodDisruptionBudget) error {
 		}
 	}
 	pdb.Status = policyv1.PodDisruptionBudgetStatus{}
-	o.recount(&pdb, 0)
+	o.updatePDBStatus(&pdb, 0)
 	o.storePDB(pdb)
 	return o.indexPDBs()
 }
 
-// ownPDBs copies the list before its first change since it was indexed.
-func (o *Overlay) ownPDBs() {
+// copyPDBsOnWrite copies the list before its first change since it was indexed.
+func (o *Overlay) copyPDBsOnWrite() {
 	if !o.pdbsEdited {
 		o.PDBs, o.pdbsEdited = slices.Clone(o.PDBs), true
 	}
 }
 
 func (o *Overlay) storePDB(pdb policyv1.PodDisruptionBudget) {
-	o.ownPDBs()
+	o.copyPDBsOnWrite()
 	if stored := o.PDB(pdb.Namespace, pdb.Name); stored != nil {
 		*stored = pdb
 	} else {
@@ -101,11 +102,11 @@ func (o *Overlay) indexPDBs() (err error) {
 
 // editHPA scales the target of a HorizontalPodAutoscaler up to its minReplicas.
 func (o *Overlay) editHPA(e change.Edit) error {
-	was := o.in.hpa(e.Object)
+	was := o.in.findHPA(e.Object)
 	if was == nil {
 		return snapshot.ErrNoTarget
 	}
-	hpa, err := patched(was, e)
+	hpa, err := patchedCopy(was, e)
 	if err != nil || hpa.Spec.MinReplicas == nil {
 		return err
 	}
@@ -116,16 +117,17 @@ func (o *Overlay) editHPA(e change.Edit) error {
 	return nil
 }
 
-// scaleUp counts the new replicas of a workload as healthy, and as pods that need a node.
+// scaleUp simulates scaling a workload up: it adds the new replicas as pending pods, and counts them as healthy in their
+// PodDisruptionBudgets.
 func (o *Overlay) scaleUp(target change.Object, to int64) {
 	replicas, pods := int32(min(to, math.MaxInt32)), o.podsOf(target)
 	if len(pods) == 0 {
 		return
 	}
 	for _, matching := range o.Cluster.PDBs.Matching(pods[0]) {
-		o.ownPDBs()
+		o.copyPDBsOnWrite()
 		if pdb := o.PDB(matching.Namespace, matching.Name); pdb != nil {
-			o.recount(pdb, replicas)
+			o.updatePDBStatus(pdb, replicas)
 		}
 	}
 	const maxAdded = 10 // a fix adds one, unless the status is of other pods than those that were read
@@ -161,16 +163,16 @@ func (o *Overlay) podsIn(namespace string) []*corev1.Pod {
 	})
 }
 
-// recount computes the status of a PodDisruptionBudget, with at least so many replicas.
-func (o *Overlay) recount(pdb *policyv1.PodDisruptionBudget, replicas int32) {
+// updatePDBStatus recomputes pdb.Status. If replicas exceeds the expected pods, the additional ones count as healthy.
+func (o *Overlay) updatePDBStatus(pdb *policyv1.PodDisruptionBudget, replicas int32) {
 	expected, healthy, scalable := pdb.Status.ExpectedPods, pdb.Status.CurrentHealthy, true
-	if expected == 0 || syncFailed(pdb) != nil {
+	if expected == 0 || syncFailedCondition(pdb) != nil {
 		expected, healthy, scalable = o.countSelected(pdb)
 	}
 	if replicas > expected {
 		expected, healthy = replicas, healthy+replicas-expected
 	}
-	pdb.Status = statusOf(pdb, expected, healthy, scalable)
+	pdb.Status = computePDBStatus(pdb, expected, healthy, scalable)
 }
 
 // Selected are the pods of a PodDisruptionBudget.
@@ -194,16 +196,16 @@ func (o *Overlay) countSelected(pdb *policyv1.PodDisruptionBudget) (expected, he
 		expected, scalable = expected+1, scalable && hasScale(pod)
 		// The pods that a simulation creates have no conditions.
 		simulated := len(pod.Status.Conditions) == 0 && pod.Status.Phase == corev1.PodRunning
-		if HasReady(pod, corev1.ConditionTrue) || simulated || slices.Contains(o.added, pod) {
+		if HasReadyStatus(pod, corev1.ConditionTrue) || simulated || slices.Contains(o.added, pod) {
 			healthy++
 		}
 	}
 	return expected, healthy, scalable
 }
 
-// statusOf is what the disruption controller writes (Kubernetes 1.37, pkg/controller/disruption).
-// It allows nothing where it needs a number of replicas and has none.
-func statusOf(pdb *policyv1.PodDisruptionBudget, expected, healthy int32, scalable bool) policyv1.PodDisruptionBudgetStatus {
+// computePDBStatus returns the status that the disruption controller would write (Kubernetes 1.37, pkg/controller/disruption). It allows no
+// disruption if it needs a number of replicas and the pods have no scale.
+func computePDBStatus(pdb *policyv1.PodDisruptionBudget, expected, healthy int32, scalable bool) policyv1.PodDisruptionBudgetStatus {
 	status := policyv1.PodDisruptionBudgetStatus{ObservedGeneration: max(1, pdb.Generation), ExpectedPods: expected, CurrentHealthy: healthy}
 	value := cmp.Or(pdb.Spec.MaxUnavailable, pdb.Spec.MinAvailable)
 	n, err := intstr.GetScaledValueFromIntOrPercent(value, int(expected), true)

@@ -17,7 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 )
 
-// IsPassing is [passing.Within]. Without a capture time an age is only a lower bound, so no state is known to be passing.
+// IsPassing reports whether a state that began at since is still within its usual duration, and so transient. Without a capture time an age
+// is only a lower bound, so the result is false.
 func (c *Cluster) IsPassing(usual time.Duration, since time.Time) bool {
 	now, recorded := c.Snap.Now()
 	timed := recorded || !c.At.Equal(now)
@@ -41,16 +42,18 @@ func (c *Cluster) Launching(n *disruption.Node) bool {
 func (c *Cluster) Recovering(pdb *policyv1.PodDisruptionBudget) bool {
 	known, ok := c.recovering[pdb]
 	if !ok {
-		known = c.findRecovering(pdb)
+		known = c.computeRecovering(pdb)
 		c.recovering[pdb] = known
 	}
 	return known
 }
 
-func (c *Cluster) findRecovering(pdb *policyv1.PodDisruptionBudget) bool {
+// computeRecovering reports whether a PodDisruptionBudget began to block recently, and only because its pods are being replaced.
+// [Cluster.Recovering] caches the result.
+func (c *Cluster) computeRecovering(pdb *policyv1.PodDisruptionBudget) bool {
 	s := pdb.Status
 	blocked := meta.FindStatusCondition(s.Conditions, policyv1.DisruptionAllowedCondition)
-	if s.DisruptionsAllowed > 0 || s.DesiredHealthy >= s.ExpectedPods || syncFailed(pdb) != nil {
+	if s.DisruptionsAllowed > 0 || s.DesiredHealthy >= s.ExpectedPods || syncFailedCondition(pdb) != nil {
 		return false
 	}
 	if blocked == nil || !c.IsPassing(passing.Rollout, blocked.LastTransitionTime.Time) {
@@ -67,7 +70,7 @@ func (c *Cluster) findRecovering(pdb *policyv1.PodDisruptionBudget) bool {
 
 // failsToStart reports whether a pod is not Ready, and more than a normal start explains.
 func (c *Cluster) failsToStart(pod *corev1.Pod) bool {
-	if !facts.Active(pod) || pod.DeletionTimestamp != nil || HasReady(pod, corev1.ConditionTrue) {
+	if !facts.Active(pod) || pod.DeletionTimestamp != nil || HasReadyStatus(pod, corev1.ConditionTrue) {
 		return false
 	}
 	failed := func(s corev1.ContainerStatus) bool {
@@ -85,8 +88,8 @@ func (c *Cluster) IsNewJob(pod *corev1.Pod) bool {
 	return owner != nil && owner.Kind == "Job" && c.IsPassing(passing.NewJob, pod.CreationTimestamp.Time)
 }
 
-// passingStates are those that the simulation looks past.
-func (c *Cluster) passingStates() placement.Passing {
+// transientStates returns the launching nodes and recovering PodDisruptionBudgets, which the simulation does not treat as blockers.
+func (c *Cluster) transientStates() placement.Passing {
 	out := placement.Passing{Nodes: map[string]bool{}, PDBs: map[types.NamespacedName]bool{}}
 	for _, n := range c.Nodes {
 		if c.Launching(n) {

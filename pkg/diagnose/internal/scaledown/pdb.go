@@ -24,11 +24,11 @@ func (n *Node) PDBFinding(pdb *policyv1.PodDisruptionBudget, pods []string, besi
 	lasts, confidence := pdbOutlook(pdb)
 	f := check.NewFinding(report.PDBBlocks, confidence, n.Subject(),
 		fmt.Sprintf("%s is blocked by PodDisruptionBudget %s/%s, which allows 0 disruptions (%d of %d expected pods healthy, %d desired) and selects %s; %s%s.",
-			n.Title(), pdb.Namespace, pdb.Name, s.CurrentHealthy, s.ExpectedPods, s.DesiredHealthy, Some(pods), lasts, besides))
+			n.Title(), pdb.Namespace, pdb.Name, s.CurrentHealthy, s.ExpectedPods, s.DesiredHealthy, JoinFirstFew(pods), lasts, besides))
 	f.Because = PDBEvidence(pdb)
 	f.Key = pdb.Namespace + "/" + pdb.Name
 	switch {
-	case syncFailed(pdb) != nil:
+	case syncFailedCondition(pdb) != nil:
 		f.Reason = policyv1.SyncFailedReason
 	case s.CurrentHealthy < s.ExpectedPods && s.DesiredHealthy < s.ExpectedPods:
 		f.Reason, f.ShortFix = "UnhealthyPods", "fix the unready pods"
@@ -41,10 +41,10 @@ func (n *Node) PDBFinding(pdb *policyv1.PodDisruptionBudget, pods []string, besi
 	if s.ExpectedPods > 0 {
 		f.Figures = []report.Figure{{Name: "pods", Text: fmt.Sprintf("%d of %d healthy, %d required", s.CurrentHealthy, s.ExpectedPods, s.DesiredHealthy)}}
 	}
-	if text := n.awaited(pdb); text != "" {
+	if text := n.unreadyPodText(pdb); text != "" {
 		f.Figures = append(f.Figures, report.FigureCause.Row(text))
 	}
-	if failed := syncFailed(pdb); failed != nil {
+	if failed := syncFailedCondition(pdb); failed != nil {
 		f.Headline = fmt.Sprintf("PodDisruptionBudget %s/%s allows 0 disruptions (SyncFailed)", pdb.Namespace, pdb.Name)
 		f.Figures = append(f.Figures, report.FigureMessage.Row(check.Clip(failed.Message)))
 	}
@@ -66,7 +66,7 @@ func (n *Node) PDBFinding(pdb *policyv1.PodDisruptionBudget, pods []string, besi
 	if len(f.Remedies) == 0 {
 		f.Remedies = []check.Remedy{{Summary: "Find out why the pods of the PodDisruptionBudget are not ready. It allows an eviction once they are ready.",
 			Steps: change.Describe(PDBObject(pdb))}}
-		if pod := n.unplaced(pdb); pod != nil && s.CurrentHealthy >= s.DesiredHealthy {
+		if pod := n.unscheduledPodOf(pdb); pod != nil && s.CurrentHealthy >= s.DesiredHealthy {
 			f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Find out why pod %s is Pending: eviction is allowed once it runs. If a drain cordoned all other nodes, uncordon one.", pod.Name),
 				Steps: change.ExplainPod(pod.Namespace, pod.Name)}}
 		}
@@ -74,8 +74,8 @@ func (n *Node) PDBFinding(pdb *policyv1.PodDisruptionBudget, pods []string, besi
 	return f
 }
 
-// unplaced is a pod that the budget counts and that has no node.
-func (n *Node) unplaced(pdb *policyv1.PodDisruptionBudget) *corev1.Pod {
+// unscheduledPodOf returns a pod that the PodDisruptionBudget selects and that has no node, or nil.
+func (n *Node) unscheduledPodOf(pdb *policyv1.PodDisruptionBudget) *corev1.Pod {
 	pods, err := n.in.Snap.Pods()
 	if err != nil {
 		return nil
@@ -92,8 +92,8 @@ func (n *Node) unplaced(pdb *policyv1.PodDisruptionBudget) *corev1.Pod {
 func pdbOutlook(pdb *policyv1.PodDisruptionBudget) (string, report.Confidence) {
 	s := pdb.Status
 	switch {
-	case syncFailed(pdb) != nil:
-		return fmt.Sprintf("the disruption controller cannot compute its status, and allows no eviction until it can (%s)", cmp.Or(check.Cut(syncFailed(pdb).Message, 200), "SyncFailed")), report.Proven
+	case syncFailedCondition(pdb) != nil:
+		return fmt.Sprintf("the disruption controller cannot compute its status, and allows no eviction until it can (%s)", cmp.Or(check.Truncate(syncFailedCondition(pdb).Message, 200), "SyncFailed")), report.Proven
 	case s.ObservedGeneration == 0 && s.ExpectedPods == 0 && s.DesiredHealthy == 0:
 		return "its status was never populated, so the 0 may only mean that no controller has counted the pods", report.Likely
 	case pdb.Generation > s.ObservedGeneration && s.ObservedGeneration > 0:
@@ -103,14 +103,14 @@ func pdbOutlook(pdb *policyv1.PodDisruptionBudget) (string, report.Confidence) {
 	case s.DesiredHealthy >= s.ExpectedPods:
 		return "it blocks eviction even with every pod healthy, until you add replicas or change its spec", report.Proven
 	case s.CurrentHealthy < s.ExpectedPods:
-		return fmt.Sprintf("it allows an eviction once %s", moreHealthy(int64(s.DesiredHealthy)+1-int64(s.CurrentHealthy))), report.Proven
+		return fmt.Sprintf("it allows an eviction once %s", moreHealthyText(int64(s.DesiredHealthy)+1-int64(s.CurrentHealthy))), report.Proven
 	}
 	return "it allows an eviction once the evictions in progress complete", report.Proven
 }
 
-// syncFailed is the condition of a budget that allows no eviction because it
+// syncFailedCondition is the condition of a budget that allows no eviction because it
 // cannot be computed (Kubernetes 1.37, pkg/controller/disruption: failSafe).
-func syncFailed(pdb *policyv1.PodDisruptionBudget) *metav1.Condition {
+func syncFailedCondition(pdb *policyv1.PodDisruptionBudget) *metav1.Condition {
 	i := slices.IndexFunc(pdb.Status.Conditions, func(c metav1.Condition) bool {
 		return c.Type == policyv1.DisruptionAllowedCondition && c.Status == metav1.ConditionFalse && c.Reason == policyv1.SyncFailedReason
 	})
@@ -120,7 +120,7 @@ func syncFailed(pdb *policyv1.PodDisruptionBudget) *metav1.Condition {
 	return &pdb.Status.Conditions[i]
 }
 
-func moreHealthy(n int64) string {
+func moreHealthyText(n int64) string {
 	if n == 1 {
 		return "1 more pod is healthy"
 	}
@@ -140,15 +140,15 @@ func PDBEvidence(pdb *policyv1.PodDisruptionBudget) []report.Evidence {
 	if v := pdb.Spec.MaxUnavailable; v != nil {
 		out = append(out, field("spec.maxUnavailable", v.String(), ""))
 	}
-	selector, means := check.Cut(metav1.FormatLabelSelector(pdb.Spec.Selector), 300), "the pods that it protects"
+	selector, means := check.Truncate(metav1.FormatLabelSelector(pdb.Spec.Selector), 300), "the pods that it protects"
 	if pdb.Spec.Selector != nil && len(pdb.Spec.Selector.MatchLabels)+len(pdb.Spec.Selector.MatchExpressions) == 0 {
 		selector, means = "{}", "empty: every pod of its namespace"
 	}
 	return append(out, field("spec.selector", selector, means))
 }
 
-// awaited names the pod that must become ready before the budget allows an eviction, and why it is not ready.
-func (n *Node) awaited(pdb *policyv1.PodDisruptionBudget) string {
+// unreadyPodText names the pod that must become ready before the budget allows an eviction, and why it is not ready.
+func (n *Node) unreadyPodText(pdb *policyv1.PodDisruptionBudget) string {
 	s := pdb.Status
 	unready := n.in.unreadyPodOf(pdb)
 	if unready == nil || s.CurrentHealthy >= s.ExpectedPods {
@@ -164,9 +164,9 @@ func unreadyReason(pod *corev1.Pod) string {
 		case c.Ready, c.State.Terminated != nil && c.State.Terminated.ExitCode == 0:
 			continue
 		case c.State.Waiting != nil && c.State.Waiting.Reason == "CrashLoopBackOff" && last != nil:
-			return fmt.Sprintf("is in CrashLoopBackOff (%s, exit code %d)", cmp.Or(check.Cut(last.Reason, 30), "Error"), last.ExitCode)
+			return fmt.Sprintf("is in CrashLoopBackOff (%s, exit code %d)", cmp.Or(check.Truncate(last.Reason, 30), "Error"), last.ExitCode)
 		case c.State.Waiting != nil && c.State.Waiting.Reason != "":
-			return "cannot start: " + check.Cut(c.State.Waiting.Reason, 60)
+			return "cannot start: " + check.Truncate(c.State.Waiting.Reason, 60)
 		}
 	}
 	return "is not ready"
@@ -177,7 +177,7 @@ func (c *Cluster) unreadyPodOf(pdb *policyv1.PodDisruptionBudget) *corev1.Pod {
 	for i := range c.Pods {
 		pod := &c.Pods[i]
 		ended := pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
-		if pod.Namespace != pdb.Namespace || ended || !HasReady(pod, corev1.ConditionFalse) {
+		if pod.Namespace != pdb.Namespace || ended || !HasReadyStatus(pod, corev1.ConditionFalse) {
 			continue
 		}
 		if slices.Contains(c.Matching.Matching(pod), pdb) {
@@ -187,10 +187,12 @@ func (c *Cluster) unreadyPodOf(pdb *policyv1.PodDisruptionBudget) *corev1.Pod {
 	return nil
 }
 
-func HasReady(pod *corev1.Pod, status corev1.ConditionStatus) bool {
+// HasReadyStatus reports whether the pod's Ready condition has the status.
+func HasReadyStatus(pod *corev1.Pod, status corev1.ConditionStatus) bool {
 	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == status })
 }
 
+// AlwaysAllow reports whether the unhealthyPodEvictionPolicy is AlwaysAllow.
 func AlwaysAllow(pdb *policyv1.PodDisruptionBudget) bool {
 	return pdb.Spec.UnhealthyPodEvictionPolicy != nil && *pdb.Spec.UnhealthyPodEvictionPolicy == policyv1.AlwaysAllow
 }
@@ -206,12 +208,13 @@ func hasScale(pod *corev1.Pod) bool {
 	return owner != nil && !slices.Contains([]string{"DaemonSet", "Job", "Node"}, owner.Kind)
 }
 
-// PDBName is how a list of causes calls the PodDisruptionBudget with a key. Those that an operator writes go by the kind of their owner.
+// PDBName returns the display name of the PodDisruptionBudget whose namespace/name is key. One that an operator manages is named after its
+// owner's kind or the operator.
 func PDBName(key string, pdb *policyv1.PodDisruptionBudget) string {
 	if pdb != nil && len(pdb.OwnerReferences) > 0 {
 		owner := pdb.OwnerReferences[0]
 		group, _, _ := strings.Cut(owner.APIVersion, "/")
-		return check.Cut(fmt.Sprintf("PDBs of %s.%s objects", owner.Kind, group), 120)
+		return check.Truncate(fmt.Sprintf("PDBs of %s.%s objects", owner.Kind, group), 120)
 	}
 	if pdb != nil && operatorOf(pdb) != nil {
 		return "PDBs of " + operatorOf(pdb).name

@@ -10,16 +10,17 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/support"
 )
 
-// Elsewhere is whether kube-scheduler could place the pods of a node that is not Karpenter's on the nodes that stay. It knows nothing
-// of what else blocks the node. Karpenter's nodes have [Node.Consolidation].
+// Elsewhere simulates whether kube-scheduler could place the node's pods on the remaining nodes, and ignores other blockers. For
+// Karpenter's nodes, use [Node.Consolidation].
 func (n *Node) Elsewhere() *placement.Answer {
 	answer := n.in.Planner().Of(n.State)
-	n.noteUnread(len(answer.Moves) > 0)
+	n.notePlacementGaps(len(answer.Moves) > 0)
 	return answer
 }
 
-// noteUnread leaves gaps for the lists that the placement of the node's pods depends on.
-func (n *Node) noteUnread(moves bool) {
+// notePlacementGaps records gaps for the unread lists that the placement of the node's pods depends on: volumes, and DaemonSets if moves is
+// true.
+func (n *Node) notePlacementGaps(moves bool) {
 	if moves {
 		_, err := n.in.Snap.DaemonSets()
 		n.in.Gaps.AddError("cluster/daemonsets.json", err, "the requests of DaemonSet pods that are not yet running on other nodes are not counted", "collect daemonsets (list) of all namespaces")
@@ -57,14 +58,15 @@ func (c *Cluster) VolumesOf(pod *corev1.Pod) (out []*corev1.PersistentVolume) {
 	return out
 }
 
-// PlacementInputs is what placement looks at beside the nodes and their pods.
+// PlacementInputs returns the simulator's inputs other than nodes and their pods: settings, pending pods, DaemonSets, volumes, and which
+// lists are unknown.
 func (c *Cluster) PlacementInputs() placement.Known {
 	if c.base != nil {
 		return c.overlay.Known
 	}
 	known := placement.Known{Now: c.At, NodesUnknown: c.NodesErr != nil, NodeClaimsUnknown: c.ClaimsErr != nil, PodsUnknown: c.PodsErr != nil, PoolsUnknown: c.PoolsErr != nil}
 	c.readSettings(&known)
-	known.Passing = c.passingStates()
+	known.Passing = c.transientStates()
 	known.Sizes, known.Available, known.PDBsUnknown = c.Metrics.Sizes, c.Metrics.Available, c.PDBsErr != nil
 	for i := range c.Pods {
 		if c.Pods[i].Spec.NodeName == "" {
@@ -93,7 +95,7 @@ func (c *Cluster) readSettings(known *placement.Known) {
 	known.SpotToSpot, _, _ = c.FeatureGate("SpotToSpotConsolidation")
 }
 
-// Planner finds places for pods on the nodes of the cluster.
+// Planner returns the cluster's scheduling simulator, and creates it on first use.
 func (c *Cluster) Planner() *placement.Planner {
 	switch {
 	case c.planner != nil:

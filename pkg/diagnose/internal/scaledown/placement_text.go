@@ -17,7 +17,7 @@ import (
 // maxReasons is how many reasons are listed for a pod.
 const maxReasons = 5
 
-// AndOthers counts pods beside the one that is named.
+// AndOthers returns " (and N other pods)", or "" if n is 0.
 func AndOthers(n int) string {
 	if n == 0 {
 		return ""
@@ -25,7 +25,8 @@ func AndOthers(n int) string {
 	return fmt.Sprintf(" (and %s)", check.Plural(n, "other pod"))
 }
 
-func FitsNone(nodes int) string {
+// FitsNowhereText returns the phrase that says that a pod fits on none of the other nodes.
+func FitsNowhereText(nodes int) string {
 	switch nodes {
 	case 0:
 		return "has no other node to move to"
@@ -35,7 +36,7 @@ func FitsNone(nodes int) string {
 	return fmt.Sprintf("fits on none of the %d other nodes", nodes)
 }
 
-// ReasonsText are the reasons of nodes, folded: "5 nodes: cpu 2 wanted, at most 1.3 free".
+// ReasonsText lists why nodes reject a pod, such as "5 nodes: cpu 2 requested, at most 1.3 free".
 func ReasonsText(reasons []placement.Reason) string {
 	if len(reasons) == 0 {
 		return "no other node remains"
@@ -55,26 +56,26 @@ func ReasonText(r placement.Reason) string {
 	case placement.Resources:
 		return fmt.Sprintf("%s %s requested, at most %s free", r.Resource, Thousandths(r.Resource, r.Need), Thousandths(r.Resource, r.Free))
 	case placement.Taints:
-		return "taint " + check.Cut(r.Taint.ToString(), 150) + " not tolerated"
+		return "taint " + check.Truncate(r.Taint.ToString(), 150) + " not tolerated"
 	case placement.HostPorts:
 		return fmt.Sprintf("hostPort %d in use", r.Port)
 	case placement.NodeAffinity:
 		if r.Label != "" {
-			return fmt.Sprintf("not %s=%s", check.Cut(r.Label, 100), check.Cut(r.Value, 100))
+			return fmt.Sprintf("not %s=%s", check.Truncate(r.Label, 100), check.Truncate(r.Value, 100))
 		}
 		return "required node affinity does not match"
 	case placement.VolumeZone:
-		return fmt.Sprintf("volume %s can be attached in %s only", check.Cut(r.Volume, 100), Some(r.Zones))
+		return fmt.Sprintf("volume %s can be attached in %s only", check.Truncate(r.Volume, 100), JoinFirstFew(r.Zones))
 	}
 	return r.Check.String()
 }
 
-// NoFitEvidence is what shows that a pod has no place, and its sum.
+// NoFitEvidence returns the evidence that a pod fits on no other node, and the calculation as text.
 func NoFitEvidence(pod placement.Pod) (because []report.Evidence, sum string) {
 	var sums []string
 	for _, r := range pod.Reasons[:min(len(pod.Reasons), maxReasons)] {
 		if r.Check != placement.Resources {
-			because = append(because, report.Evidence{Source: "api:nodes/" + r.Example.Name(), Field: fieldOf(r.Check), Value: ReasonText(r), Means: fmt.Sprintf("applies to %s for pod %s", check.Plural(r.Nodes, "node"), PodName(pod.Pod))})
+			because = append(because, report.Evidence{Source: "api:nodes/" + r.Example.Name(), Field: nodeFieldOf(r.Check), Value: ReasonText(r), Means: fmt.Sprintf("applies to %s for pod %s", check.Plural(r.Nodes, "node"), PodName(pod.Pod))})
 			continue
 		}
 		need, free := Thousandths(r.Resource, r.Need), Thousandths(r.Resource, r.Free)
@@ -89,7 +90,8 @@ func NoFitEvidence(pod placement.Pod) (because []report.Evidence, sum string) {
 	return because, PodName(pod.Pod) + ": " + strings.Join(sums, "; ")
 }
 
-func fieldOf(check placement.Check) string {
+// nodeFieldOf returns the field of a node that a scheduling check reads, for evidence.
+func nodeFieldOf(check placement.Check) string {
 	switch check {
 	case placement.Uninitialized:
 		return "metadata.labels[karpenter.sh/initialized]"
@@ -117,13 +119,13 @@ func MovesText(moves []placement.Move) string {
 	return text
 }
 
-// MovesEvidence is each move, and the room on each target.
+// MovesEvidence returns evidence for the first simulated pod moves, and a calculation of the free capacity on their target nodes.
 func MovesEvidence(moves []placement.Move) (because []report.Evidence, sum string) {
 	var targets []*disruption.Node
 	come := map[*disruption.Node][]*corev1.Pod{}
 	for i, m := range moves {
 		if i < maxMoves {
-			cpu, memory := requested(m.Pod, corev1.ResourceCPU), requested(m.Pod, corev1.ResourceMemory)
+			cpu, memory := podRequest(m.Pod, corev1.ResourceCPU), podRequest(m.Pod, corev1.ResourceMemory)
 			because = append(because, PodField(m.Pod, "spec.containers[].resources.requests", "cpu "+cpu.String()+", memory "+memory.String(), "the simulation moves the pod to node "+m.To.Name()))
 		}
 		if come[m.To] == nil {
@@ -133,7 +135,7 @@ func MovesEvidence(moves []placement.Move) (because []report.Evidence, sum strin
 	}
 	var sums []string
 	for _, t := range targets[:min(len(targets), maxMoves)] {
-		sums = append(sums, "node "+t.Name()+": "+room(t, come[t], corev1.ResourceCPU)+", "+room(t, come[t], corev1.ResourceMemory))
+		sums = append(sums, "node "+t.Name()+": "+freeCapacityText(t, come[t], corev1.ResourceCPU)+", "+freeCapacityText(t, come[t], corev1.ResourceMemory))
 	}
 	if more := len(targets) - maxMoves; more > 0 {
 		sums = append(sums, check.Plural(more, "more node"))
@@ -141,22 +143,22 @@ func MovesEvidence(moves []placement.Move) (because []report.Evidence, sum strin
 	return because, strings.Join(sums, "; ")
 }
 
-// room is what pods request against what their target has left.
-func room(target *disruption.Node, pods []*corev1.Pod, name corev1.ResourceName) string {
+// freeCapacityText describes how much of a resource the target node has free, and how much the incoming pods request.
+func freeCapacityText(target *disruption.Node, pods []*corev1.Pod, name corev1.ResourceName) string {
 	free := target.Node.Status.Allocatable[name].DeepCopy()
 	has, used, wanted := free.DeepCopy(), resource.Quantity{}, resource.Quantity{}
 	for _, p := range target.Pods {
 		if p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed {
-			used.Add(requested(p, name))
+			used.Add(podRequest(p, name))
 		}
 	}
 	for _, p := range pods {
-		wanted.Add(requested(p, name))
+		wanted.Add(podRequest(p, name))
 	}
 	free.Sub(used)
 	return fmt.Sprintf("%s %s allocatable - %s requested there = %s, %s incoming", name, has.String(), used.String(), free.String(), wanted.String())
 }
 
-func requested(pod *corev1.Pod, name corev1.ResourceName) resource.Quantity {
+func podRequest(pod *corev1.Pod, name corev1.ResourceName) resource.Quantity {
 	return podresource.PodRequests(pod, podresource.PodResourcesOptions{UseStatusResources: true})[name]
 }

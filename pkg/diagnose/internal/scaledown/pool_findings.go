@@ -5,8 +5,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// CoveredByNeed reports whether a finding about the NodePool adds nothing to the need that leads.
-func CoveredByNeed(lead, f check.Finding) bool {
+// RepeatsLead reports whether f, a finding about a NodePool's limit or budget, only repeats why the leading finding says that a node is
+// needed.
+func RepeatsLead(lead, f check.Finding) bool {
 	switch f.Code {
 	case report.NodePoolLimitReached:
 		return lead.Code == report.PodsFitNowhere && lead.Reason == "LimitsExceeded"
@@ -16,7 +17,7 @@ func CoveredByNeed(lead, f check.Finding) bool {
 	return false
 }
 
-// HoldsForWholePool reports whether the headline of a finding about one node is true of its pool as it stands.
-func HoldsForWholePool(f check.Finding) bool {
+// AppliesToWholePool reports whether the headline of a finding about one node is also true of its pool, without rewording.
+func AppliesToWholePool(f check.Finding) bool {
 	return f.Reason == "ExcludedByRequirement" || f.Code == report.CAMinSize
 }

@@ -53,7 +53,8 @@ func (c *Cluster) readPrices() {
 	}
 }
 
-// findPrice tries Karpenter's metrics, the stated prices, the node's label and the stated rates. source is zero if none has one.
+// findPrice returns a node's hourly price from the first source that has one: Karpenter's metrics, the user's prices, the node's label, or
+// the user's rates. source is zero if none does.
 func (c *Cluster) findPrice(n *disruption.Node) (_ float64, source report.Evidence) {
 	const means = "hourly price of the node's offering"
 	name, offering := offeringOf(n)
@@ -85,7 +86,8 @@ func PriceEvidence(n *Node) report.Evidence {
 var spotLabels = map[string]string{"eks.amazonaws.com/capacityType": "SPOT", "node.kubernetes.io/lifecycle": "spot", "node-lifecycle": "spot",
 	"cloud.google.com/gke-spot": "true", "cloud.google.com/gke-preemptible": "true", "kubernetes.azure.com/scalesetpriority": "spot"}
 
-// offeringOf takes a node that is not Karpenter's for on-demand, unless a label marks it as spot.
+// offeringOf returns a node's instance type, zone and capacity type. A node that is not Karpenter's counts as on-demand, unless a label
+// marks it as spot.
 func offeringOf(n *disruption.Node) (instanceType string, o disruption.Offering) {
 	labels := n.Labels()
 	o = disruption.Offering{Zone: labels[corev1.LabelTopologyZone], CapacityType: labels[karpenter.CapacityTypeLabel]}
@@ -133,7 +135,7 @@ func PriceFile(c *Cluster) string {
 	nodes, capacityTypes := map[line][]*disruption.Node{}, map[string]bool{}
 	for _, n := range c.Nodes {
 		name, o := offeringOf(n)
-		controlPlane := n.Node != nil && ControlPlane(n.Node)
+		controlPlane := n.Node != nil && IsControlPlane(n.Node)
 		if controlPlane || !slices.Contains([]string{"on-demand", "spot", "reserved"}, o.CapacityType) {
 			continue
 		}
@@ -162,7 +164,8 @@ func PriceFile(c *Cluster) string {
 	return out.String()
 }
 
-// pricesByZone has "" for a missing price, and only the zone "*" if all zones have the same.
+// pricesByZone returns the nodes' hourly price in each zone as text, or "" where it is unknown. If all zones have the same price, the only
+// key is "*".
 func (c *Cluster) pricesByZone(nodes []*disruption.Node) map[string]string {
 	prices := map[string]string{}
 	for _, n := range nodes {
@@ -175,13 +178,13 @@ func (c *Cluster) pricesByZone(nodes []*disruption.Node) map[string]string {
 		}
 		prices[zone] = cmp.Or(prices[zone], text)
 	}
-	if all := distinct(slices.Collect(maps.Values(prices))); len(all) == 1 {
+	if all := sortedUnique(slices.Collect(maps.Values(prices))); len(all) == 1 {
 		return map[string]string{"*": all[0]}
 	}
 	return prices
 }
 
-// isLabelValue keeps separators, quotes and formulas out of the file.
+// isLabelValue reports whether text is a valid, non-empty label value. That keeps separators, quotes and formulas out of the price file.
 func isLabelValue(text string) bool {
 	return text != "" && len(validation.IsValidLabelValue(text)) == 0
 }
@@ -199,7 +202,7 @@ func SupplyPrices() check.Remedy {
 	return check.Remedy{Summary: "Print a price file for this cluster, fill it in, and pass it in --prices.", Steps: change.Plugin("plan", "-o", "prices")}
 }
 
-// SizeOf is a size as a report has it.
+// SizeOf converts a size from the simulator to its rounded form in a report.
 func SizeOf(s placement.Size) report.PlanSize {
 	out := report.PlanSize{Nodes: s.Nodes, CPUs: Rounded(s.Cores)}
 	switch cost := Rounded(s.Cost); {
@@ -221,8 +224,8 @@ func Saving(before, after placement.Size) report.PlanSize {
 	return SizeOf(saves)
 }
 
-// Measure ranks the sizes that a cluster of the size now can reach. It counts dollars, with the average price of a CPU for nodes that
-// have none; or CPUs if no price is known. No report shows it.
+// Measure returns a function that scores a cluster size for comparison. The score is in dollars, with unpriced nodes at the average price
+// per CPU in now, or in CPUs if no price is known. No report shows it.
 func Measure(now placement.Size) func(placement.Size) float64 {
 	priced := now.Cores - now.UnpricedCores
 	if now.Unpriced > 0 && (now.Cost == 0 || priced <= 0) {
@@ -244,7 +247,7 @@ func CostText(s report.PlanSize) string {
 	return ""
 }
 
-// Rounded drops the noise of summing prices.
+// Rounded rounds to six decimals, which removes the floating-point noise of summed prices.
 func Rounded(v float64) float64 { return math.Round(v*1e6)/1e6 + 0 }
 
 // Monthly is an hourly cost in whole dollars a month, such as "$1,234/month".

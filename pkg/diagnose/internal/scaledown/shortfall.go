@@ -24,7 +24,7 @@ type Shortfall struct {
 	claimed, actual, daemons, request resource.Quantity
 }
 
-// ShortfallOf compares the pod with the newest node of a NodePool that shows a shortfall. It is nil without one.
+// ShortfallOf returns the shortfall on the newest node of a NodePool whose NodeClaim has room for the pod while its Node does not, or nil.
 func ShortfallOf(nodes []*disruption.Node, pool string, pod *corev1.Pod) (newest *Shortfall) {
 	for _, n := range nodes {
 		if name, _ := n.NodePool(); name != pool || n.Node == nil || n.NodeClaim == nil {
@@ -40,7 +40,7 @@ func ShortfallOf(nodes []*disruption.Node, pool string, pod *corev1.Pod) (newest
 
 // ShortfallOfClaim is [ShortfallOf] for the NodePool of the NodeClaim that Karpenter nominated for the pod.
 func ShortfallOfClaim(s *snapshot.Snapshot, claim string, pod *corev1.Pod) *Shortfall {
-	claims, _ := Custom(s, "nodeclaims.karpenter.sh", karpenter.DecodeNodeClaims)
+	claims, _ := DecodeCustomList(s, "nodeclaims.karpenter.sh", karpenter.DecodeNodeClaims)
 	if len(claims) == 0 {
 		return nil
 	}
@@ -51,9 +51,10 @@ func ShortfallOfClaim(s *snapshot.Snapshot, claim string, pod *corev1.Pod) *Shor
 	return ShortfallOf(joined, claim[:max(0, len(claim)-suffix)], pod)
 }
 
+// shortfallOn returns the shortfall of the first resource for which the pod fits the NodeClaim's allocatable but not the Node's, or nil.
 func shortfallOn(n *disruption.Node, pod *corev1.Pod) *Shortfall {
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory, corev1.ResourceEphemeralStorage} {
-		s := &Shortfall{Pod: pod, Resource: name, node: n, claimed: n.NodeClaim.Status.Allocatable[name], actual: n.Node.Status.Allocatable[name], request: requested(pod, name)}
+		s := &Shortfall{Pod: pod, Resource: name, node: n, claimed: n.NodeClaim.Status.Allocatable[name], actual: n.Node.Status.Allocatable[name], request: podRequest(pod, name)}
 		if s.request.Sign() <= 0 || s.actual.Sign() <= 0 || s.claimed.Cmp(s.actual) <= 0 {
 			continue
 		}
@@ -62,35 +63,37 @@ func shortfallOn(n *disruption.Node, pod *corev1.Pod) *Shortfall {
 		for _, other := range n.Pods {
 			daemon := disruption.IsDaemonSetPod(other)
 			if facts.Active(other) && (daemon || disruption.IsStaticPod(other)) {
-				s.daemons.Add(requested(other, name))
+				s.daemons.Add(podRequest(other, name))
 			}
 			if facts.Active(other) && daemon {
-				expected.Add(requested(other, name))
+				expected.Add(podRequest(other, name))
 			}
 		}
-		if expected.Cmp(s.claimed) <= 0 && s.request.MilliValue() > s.room() {
+		if expected.Cmp(s.claimed) <= 0 && s.request.MilliValue() > s.availableMilli() {
 			return s
 		}
 	}
 	return nil
 }
 
-// room is what the Node has for other than DaemonSet pods, in thousandths.
-func (s *Shortfall) room() int64 { return s.actual.MilliValue() - s.daemons.MilliValue() }
+// availableMilli returns the Node's allocatable minus the requests of DaemonSet and static pods, in milli-units.
+func (s *Shortfall) availableMilli() int64 { return s.actual.MilliValue() - s.daemons.MilliValue() }
 
-func (s *Shortfall) amount(q resource.Quantity) string { return Readable(s.Resource, q.MilliValue()) }
+func (s *Shortfall) formatQuantity(q resource.Quantity) string {
+	return Readable(s.Resource, q.MilliValue())
+}
 
 // Text compares the three amounts in a sentence.
 func (s *Shortfall) Text() string {
 	return fmt.Sprintf("With the DaemonSets it needs %s %s. A NodeClaim has %s allocatable, but its Node only %s.",
-		Readable(s.Resource, s.request.MilliValue()+s.daemons.MilliValue()), s.Resource, s.amount(s.claimed), s.amount(s.actual))
+		Readable(s.Resource, s.request.MilliValue()+s.daemons.MilliValue()), s.Resource, s.formatQuantity(s.claimed), s.formatQuantity(s.actual))
 }
 
 // Evidence quotes the pod, the NodeClaim and the Node.
 func (s *Shortfall) Evidence() []report.Evidence {
 	field := "status.allocatable." + string(s.Resource)
 	return []report.Evidence{
-		PodField(s.Pod, "spec.containers[].resources.requests."+string(s.Resource), s.request.String(), "the DaemonSet pods request another "+s.amount(s.daemons)),
+		PodField(s.Pod, "spec.containers[].resources.requests."+string(s.Resource), s.request.String(), "the DaemonSet pods request another "+s.formatQuantity(s.daemons)),
 		{Source: "api:nodeclaims.karpenter.sh/" + s.node.NodeClaim.Name, Field: field, Value: s.claimed.String(), Means: "Karpenter's estimate, by which it launches a node for the pod"},
 		{Source: "api:nodes/" + s.node.Node.Name, Field: field, Value: s.actual.String(), Means: "what the kubelet reports, by which the scheduler rejects the pod"},
 	}
@@ -102,7 +105,7 @@ func (s *Shortfall) Remedies() []check.Remedy {
 	ref, missing := s.node.NodeClaim.Spec.NodeClassRef, Readable(s.Resource, s.claimed.MilliValue()-s.actual.MilliValue())
 	where := "the kubelet settings of the node class"
 	if ref.Kind == "EC2NodeClass" {
-		where = "spec.kubelet of EC2NodeClass " + check.Cut(ref.Name, 80)
+		where = "spec.kubelet of EC2NodeClass " + check.Truncate(ref.Name, 80)
 	}
 	declare := check.Remedy{Short: "declare the reservation",
 		Summary:  fmt.Sprintf("Declare the missing %s of %s as systemReserved in %s, and remove any reservation from the user data.", missing, s.Resource, where),
@@ -111,9 +114,9 @@ func (s *Shortfall) Remedies() []check.Remedy {
 	if s.Resource == corev1.ResourceMemory && ref.Kind == "EC2NodeClass" {
 		declare.Summary = fmt.Sprintf("Raise Karpenter's VM_MEMORY_OVERHEAD_PERCENT to cover the missing %s. If the user data reserves it, move that to systemReserved in %s.", missing, where)
 	}
-	if s.room() <= 0 {
+	if s.availableMilli() <= 0 {
 		return []check.Remedy{declare}
 	}
 	return []check.Remedy{declare, {Short: "lower the request", Alternative: true,
-		Summary: fmt.Sprintf("Lower requests.%s of %s to at most %s.", s.Resource, WorkloadName(s.Pod), Thousandths(s.Resource, s.room()))}}
+		Summary: fmt.Sprintf("Lower requests.%s of %s to at most %s.", s.Resource, WorkloadName(s.Pod), Thousandths(s.Resource, s.availableMilli()))}}
 }

@@ -16,7 +16,8 @@ func Settable(c *Cluster, f support.Feature) bool {
 	return ok
 }
 
-// HowToSet is an imperative clause for the cluster's provider. ok is false if the setting cannot be changed there.
+// HowToSet returns an instruction for setting an autoscaler feature to value at the cluster's provider. ok is false if the setting cannot
+// be changed there.
 func HowToSet(c *Cluster, f support.Feature, value string) (advice string, ok bool) {
 	return ProviderOf(c, f.Of()).HowToSet(versionOf(c, f.Of()), f, value)
 }
@@ -29,7 +30,8 @@ func LogOf(c *Cluster, of support.Autoscaler) string {
 	return "the " + string(of) + " log"
 }
 
-// ProviderOf is the zero value unless the cluster shows a provider's signs and no controller of the autoscaler.
+// ProviderOf returns the cloud provider that hosts the autoscaler. It is the zero value if none is detected, or the autoscaler's controller
+// runs in the cluster.
 func ProviderOf(c *Cluster, of support.Autoscaler) support.Provider {
 	switch {
 	case of == support.ClusterAutoscaler:

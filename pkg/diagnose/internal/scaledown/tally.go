@@ -61,7 +61,7 @@ func (t *Tally) Keep(code report.Code, summary string) {
 	t.others[report.PoolCause{Code: code, Summary: summary}]++
 }
 
-// Sort puts first the findings of the causes that block the most nodes, because [FoldFor] keeps the first of each code.
+// Sort puts first the findings of the causes that block the most nodes, because [CollapseFindings] keeps the first of each code.
 func (t *Tally) Sort(found []check.Finding) {
 	type example struct {
 		code      report.Code
@@ -80,14 +80,14 @@ func (t *Tally) Sort(found []check.Finding) {
 // Size is that of the nodes that were added.
 func (t *Tally) Size() report.PlanSize { return SizeOf(t.size) }
 
-// Summary has no forecast yet. The blocker of the most freeable nodes comes first in blocking.
+// Summary returns the pool's summary, without a forecast, and its blockers, the one with the most freeable nodes first.
 func (t *Tally) Summary() (out *report.PoolSummary, blocking []Blocking) {
 	out = &report.PoolSummary{Now: t.Size(), Nodes: t.nodes, Drifted: t.Drifted}
 	for _, b := range t.blocking {
 		blocking = append(blocking, *b)
 	}
 	slices.SortFunc(blocking, func(a, b Blocking) int {
-		return cmp.Or(b.Nodes-a.Nodes, severity(a.Code)-severity(b.Code), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(b.Nodes-a.Nodes, severityRank(a.Code)-severityRank(b.Code), cmp.Compare(a.Name, b.Name))
 	})
 	for _, b := range blocking {
 		out.Causes = append(out.Causes, report.PoolCause{Code: b.Code, Summary: b.Name, Nodes: b.Nodes, Needed: b.Nodes - b.Freeable, Object: b.Object})
@@ -103,13 +103,13 @@ func (t *Tally) Summary() (out *report.PoolSummary, blocking []Blocking) {
 	return out, blocking
 }
 
-func severity(code report.Code) int {
+func severityRank(code report.Code) int {
 	entry, _ := report.Lookup(code)
 	return entry.Severity.Rank()
 }
 
-// Use is what the node has, what its pods request, and what the Metrics API measured.
-func Use(n *Node) (cpu, memory report.NodeUse) {
+// NodeUsage returns the node's allocatable, requested and measured CPU and memory. The measurement is from the Metrics API.
+func NodeUsage(n *Node) (cpu, memory report.NodeUse) {
 	if n.State.Node == nil {
 		return cpu, memory
 	}

@@ -24,7 +24,7 @@ type turnovers struct {
 	groupHistoryErr error
 }
 
-// TurnoverOf returns that of a NodePool, or else of a node group. It is nil for a NodePool from a file.
+// TurnoverOf returns how often the nodes of the named NodePool or node group are replaced. It is nil for a NodePool from a file.
 func TurnoverOf(c *Cluster, pool string) *turnover.Pool {
 	if c.Karpenter.Pools[pool] == nil {
 		return groupTurnover(c, pool)
@@ -52,7 +52,7 @@ func historyMissed(c *Cluster, err error) bool {
 	return err != nil && (!absent || c.options.Since > 0)
 }
 
-// groupTurnover is the highest of the groups that a name stands for, or nil.
+// groupTurnover returns the highest turnover among the node groups that a name refers to, or nil.
 func groupTurnover(c *Cluster, name string) *turnover.Pool {
 	all := c.Autoscaler().Status.Groups
 	if name == "" || len(all) == 0 || c.TooManyTies(all) {
@@ -91,7 +91,7 @@ func UncountedTurnover(c *Cluster, group string) string {
 		c.Gaps.AddError(prometheus.AutoscalerFolder, err, costs, "a Prometheus that scrapes Cluster Autoscaler: --since 24h --prometheus URL")
 		return prefix + "no history of Cluster Autoscaler's metrics was read."
 	case t.Uncounted != "":
-		c.Gaps.AddText("history of node group "+check.Cut(group, 200), t.Uncounted, costs, "")
+		c.Gaps.AddText("history of node group "+check.Truncate(group, 200), t.Uncounted, costs, "")
 		return prefix + t.Uncounted + "."
 	}
 	return ""
@@ -103,16 +103,16 @@ func Churns(c *Cluster, pool string) bool {
 	return t != nil && t.High && t.Reason != turnover.Empty
 }
 
-// Disruptions lists counts by reason, such as "14 Underutilized, 2 Empty".
-func Disruptions(counts map[report.Reason]int) string {
+// DisruptionsText lists counts by reason, such as "14 Underutilized, 2 Empty".
+func DisruptionsText(counts map[report.Reason]int) string {
 	var parts []string
-	for _, reason := range turnover.Reasons(counts) {
+	for _, reason := range turnover.ReasonsByFrequency(counts) {
 		parts = append(parts, fmt.Sprintf("%d %s", counts[reason], reason))
 	}
 	return strings.Join(parts, ", ")
 }
 
-// AddTurnover completes the summary of a NodePool or a node group.
+// AddTurnover adds a pool's turnover and its removed nodes by reason to its summary, if there is anything to report.
 func AddTurnover(c *Cluster, pool string, to *report.PoolSummary) {
 	t := TurnoverOf(c, pool)
 	if t == nil {

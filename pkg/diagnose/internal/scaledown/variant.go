@@ -23,7 +23,7 @@ func (c *Cluster) After(edits []change.Edit) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	after := c.variant(&o)
+	after := c.copyWithOverlay(&o)
 	after.rescheduled = c.rescheduled || slices.ContainsFunc(edits, func(e change.Edit) bool { return e.Type == change.TypeStrategic || e.Kind == "NodePool" })
 	for _, e := range o.others {
 		if after.Snap, err = after.Snap.With(e); err != nil {
@@ -37,24 +37,25 @@ func (c *Cluster) After(edits []change.Edit) (*Cluster, error) {
 // With returns the cluster with the edits of an overlay. Its simulations do not count against the limit of c.
 func (c *Cluster) With(o Overlay) *Cluster {
 	o.others = nil
-	after := c.variant(&o)
+	after := c.copyWithOverlay(&o)
 	after.rescheduled, after.effort = true, &Effort{}
 	return after
 }
 
-func (c *Cluster) variant(o *Overlay) *Cluster {
+// copyWithOverlay returns a shallow copy of the cluster with the overlay's objects, an empty gap log and no cached simulations.
+func (c *Cluster) copyWithOverlay(o *Overlay) *Cluster {
 	after := *c
 	after.Gaps, after.base, after.nodes, after.overlay = &gap.Log{}, c, map[*disruption.Node]*Node{}, o
 	after.planner, after.settlement, after.topology, after.groups, after.fixer, after.bars = nil, nil, nil, nil, nil, 0
 	after.continues = nil
 	after.Karpenter, after.Nodes, after.PDBs, after.Matching = o.Cluster, o.Cluster.Nodes, o.PDBs, o.Cluster.PDBs
-	after.karpenters, after.autoscaler = o.settings().controllers(), cmp.Or(o.autoscaler, c.autoscaler)
+	after.karpenters, after.autoscaler = o.clusterWithEditedController().controllers(), cmp.Or(o.autoscaler, c.autoscaler)
 	return &after
 }
 
-// outdated reports whether an event is Karpenter's report of a blocker, which the objects of a variant show again if it remains, or
-// a scheduling result that the edits can change.
-func (c *Cluster) outdated(e *corev1.Event) bool {
+// isEventOutdated reports whether simulated edits make a Karpenter event obsolete: DisruptionBlocked after any edit, since the objects show
+// a remaining blocker again, and Unconsolidatable after an edit that affects scheduling.
+func (c *Cluster) isEventOutdated(e *corev1.Event) bool {
 	switch e.Reason {
 	case "DisruptionBlocked":
 		return c.base != nil

@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 )
 
-// Instant is a moment in UTC, and in the viewer's zone where one was asked for.
+// Instant formats t in UTC, and also in the viewer's time zone if one is set.
 func (c *Cluster) Instant(t time.Time) string {
 	if c.Zone == nil || t.IsZero() {
 		return check.UTC(t)
@@ -28,14 +28,13 @@ func (c *Cluster) ClockZone() *time.Location {
 	return c.Zone
 }
 
-// ZoneName is its city: "Seoul" of Asia/Seoul.
+// ZoneName returns the city of the viewer's time zone, such as "Seoul" for Asia/Seoul.
 func (c *Cluster) ZoneName() string {
 	name := c.ClockZone().String()
 	return strings.ReplaceAll(name[strings.LastIndex(name, "/")+1:], "_", " ")
 }
 
-// Clock is a moment as a headline has it: by the clock, with its date where that is
-// more than a day away.
+// Clock formats t as a time of day in the viewer's time zone, with the date if it is more than a day away.
 func (c *Cluster) Clock(t time.Time) string {
 	layout := "15:04 "
 	if t.Sub(c.At).Abs() > 24*time.Hour {
@@ -44,8 +43,8 @@ func (c *Cluster) Clock(t time.Time) string {
 	return t.In(c.ClockZone()).Format(layout) + c.ZoneName()
 }
 
-// Some lists the first few names and counts the rest.
-func Some(names []string) string {
+// JoinFirstFew lists the first few names and counts the rest.
+func JoinFirstFew(names []string) string {
 	const most = 6
 	if len(names) == 0 {
 		return "none"
@@ -56,8 +55,8 @@ func Some(names []string) string {
 	return strings.Join(names[:most], ", ") + " and " + check.Plural(len(names)-most, "other")
 }
 
-// Span formats a duration to the second, without trailing zero units.
-func Span(d time.Duration) string {
+// FormatDuration formats a duration to the second, without trailing zero units.
+func FormatDuration(d time.Duration) string {
 	text := d.Round(time.Second).String()
 	if rest, ok := strings.CutSuffix(text, "m0s"); ok {
 		text = rest + "m"
@@ -109,8 +108,8 @@ type Controller struct {
 	Created time.Time
 }
 
-// Telling returns the label that best identifies a pod's application.
-func Telling(labels map[string]string) (key, value string, ok bool) {
+// AppLabel returns the label that best identifies a pod's application.
+func AppLabel(labels map[string]string) (key, value string, ok bool) {
 	for _, key := range []string{"app.kubernetes.io/name", "k8s-app", "app"} {
 		if labels[key] != "" {
 			return key, labels[key], true
@@ -124,8 +123,8 @@ func Telling(labels map[string]string) (key, value string, ok bool) {
 	return "", "", false
 }
 
-// LookUp looks up objects by namespace and name.
-func LookUp[T any](items []T, key func(*T) (namespace, name string)) func(namespace, name string) bool {
+// ExistsFunc returns a function that reports whether items has an object with a namespace and name.
+func ExistsFunc[T any](items []T, key func(*T) (namespace, name string)) func(namespace, name string) bool {
 	there := make(map[[2]string]bool, len(items))
 	for i := range items {
 		namespace, name := key(&items[i])
@@ -134,8 +133,8 @@ func LookUp[T any](items []T, key func(*T) (namespace, name string)) func(namesp
 	return func(namespace, name string) bool { return there[[2]string{namespace, name}] }
 }
 
-// OfPods builds a clause about one pod by its name, or about several by their number.
-func OfPods(names []string, one, several string) string {
+// PodsClause builds a clause about one pod by its name, or about several by their number.
+func PodsClause(names []string, one, several string) string {
 	if len(names) == 1 {
 		return "pod " + names[0] + " " + one
 	}

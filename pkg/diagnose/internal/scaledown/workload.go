@@ -48,7 +48,7 @@ func (c *Cluster) WorkloadOf(pod *corev1.Pod) (w Workload, ok bool) {
 	return Workload{of.Object, of.Meta, of.Template}, ok
 }
 
-// workloadOf is empty for a pod whose controller is of no built-in kind.
+// workloadOf returns the workload that controls the pod. If that is of no built-in kind, w is empty and ok is false.
 func (c *Cluster) workloadOf(pod *corev1.Pod) (w *facts.Workload, ok bool) {
 	w = c.allWorkloads().Of(pod)
 	return cmp.Or(w, &facts.Workload{}), w != nil
@@ -74,8 +74,8 @@ func (c *Cluster) replicasOf(o change.Object) []*corev1.Pod {
 	return c.replicas[o]
 }
 
-// hpa is nil where the HorizontalPodAutoscaler was not read.
-func (c *Cluster) hpa(o change.Object) *autoscalingv2.HorizontalPodAutoscaler {
+// findHPA returns the HorizontalPodAutoscaler that o names, or nil if it was not read.
+func (c *Cluster) findHPA(o change.Object) *autoscalingv2.HorizontalPodAutoscaler {
 	all, _ := c.Snap.HorizontalPodAutoscalers()
 	for i := range all {
 		if all[i].Namespace == o.Namespace && all[i].Name == o.Name {
@@ -109,7 +109,7 @@ func (c *Cluster) PatchTemplate(pod *corev1.Pod, spec any, r check.Remedy) check
 	return r
 }
 
-// editTemplate takes the route of a fix, which knows what else a rollout needs.
+// editTemplate adds a patch of the workload's pod template to r. It uses [fix.EditTemplate], which adds what else the rollout needs.
 func (c *Cluster) editTemplate(w *facts.Workload, patch fix.TemplatePatch, r check.Remedy) check.Remedy {
 	pod := &corev1.Pod{}
 	if replicas := c.replicasOf(w.Object); len(replicas) > 0 {
@@ -120,12 +120,12 @@ func (c *Cluster) editTemplate(w *facts.Workload, patch fix.TemplatePatch, r che
 	return fix.EditTemplate(facts.NewUnreadPod(&facts.Node{Snap: c.Snap}, pod), w, patch, r)
 }
 
-func (c *Cluster) deployment(d *appsv1.Deployment) *facts.Workload {
+func (c *Cluster) workloadOfDeployment(d *appsv1.Deployment) *facts.Workload {
 	return c.allWorkloads()[facts.ObjectOf(workload.Ref{Kind: workload.Deployment, Namespace: d.Namespace, Name: d.Name})]
 }
 
-// SpreadPatch sets a field of the pod's topology spread constraint with a key. It is nil where the key, by which
-// a patch merges, does not identify one constraint.
+// SpreadPatch returns the patch that sets a field of the pod's topology spread constraint with the topology key. It is nil unless exactly
+// one constraint has that key, by which patches merge.
 func SpreadPatch(pod *corev1.Pod, key, field string, value any) any {
 	var matching []any
 	for _, c := range pod.Spec.TopologySpreadConstraints {
@@ -139,8 +139,8 @@ func SpreadPatch(pod *corev1.Pod, key, field string, value any) any {
 	return change.Field(matching, "topologySpreadConstraints")
 }
 
-// Sentences joins those that are not empty, each once.
-func Sentences(all ...string) string {
+// JoinSentences joins the strings with spaces, and skips empty and repeated ones.
+func JoinSentences(all ...string) string {
 	var out []string
 	for _, s := range all {
 		if s != "" && !slices.Contains(out, s) {
@@ -150,21 +150,23 @@ func Sentences(all ...string) string {
 	return strings.Join(out, " ")
 }
 
-// OwnerName groups pods that run to completion by the kind of their owner, since each has another one.
+// OwnerName returns the display name of the pod's workload. Pods that run to completion share a name, such as "Job pods in ci", because
+// each has a different owner.
 func OwnerName(pod *corev1.Pod) string {
 	if ControllerOf(pod).Kind == "Node" {
 		return "static pod " + pod.Namespace + "/" + strings.TrimSuffix(pod.Name, "-"+pod.Spec.NodeName)
 	}
 	if c := ControllerOf(pod); c.Exists() && RunsToCompletion(pod) {
-		return check.Cut(c.Kind, 60) + " pods in " + pod.Namespace
+		return check.Truncate(c.Kind, 60) + " pods in " + pod.Namespace
 	}
 	return WorkloadName(pod)
 }
 
-// SourceName is [OwnerName], but groups the pods that an operator writes itself by the kind of their owner.
+// SourceName returns the display name of the pod's workload as [OwnerName] does, but names the pods that an operator creates directly after
+// their owner's kind.
 func SourceName(pod *corev1.Pod) string {
-	if owner := facts.WrittenBy(&pod.ObjectMeta); owner != nil && owner.Kind != "Node" && !RunsToCompletion(pod) {
-		return check.Cut(owner.Kind, 60) + " pods in " + pod.Namespace
+	if owner := facts.CustomResourceOwner(&pod.ObjectMeta); owner != nil && owner.Kind != "Node" && !RunsToCompletion(pod) {
+		return check.Truncate(owner.Kind, 60) + " pods in " + pod.Namespace
 	}
 	return OwnerName(pod)
 }

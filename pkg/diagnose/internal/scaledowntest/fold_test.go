@@ -174,5 +174,5 @@ func TestSettled(t *testing.T) {
 }
 
 func fold(pool report.Subject, findings []report.Finding) []report.Finding {
-	return check.Output(scaledown.FoldFor(pool, check.Reopen(findings)))
+	return check.Output(scaledown.CollapseFindings(pool, check.FromReport(findings)))
 }

@@ -38,7 +38,7 @@ func quietFor(d time.Duration) func(*corev1.Node, *karpenter.NodeClaim) {
 
 func consolidateAfter(d time.Duration) func(*karpenter.NodePool) {
 	return func(p *karpenter.NodePool) {
-		p.Spec.Disruption.ConsolidateAfter = karpenter.NillableDuration{Duration: d, Set: true, Text: scaledown.Span(d)}
+		p.Spec.Disruption.ConsolidateAfter = karpenter.NillableDuration{Duration: d, Set: true, Text: scaledown.FormatDuration(d)}
 	}
 }
 

@@ -154,7 +154,7 @@ func (v *Verdict) changeFigure() []report.Figure {
 	several := slices.ContainsFunc(v.log.Pods, func(p Pod) bool { return len(p.Containers) > 1 })
 	var parts []string
 	for _, d := range v.changes[:min(len(v.changes), maxNamed)] {
-		text := check.Cut(d.Field, 60)
+		text := check.Truncate(d.Field, 60)
 		if d.Kind <= facts.OfImage {
 			text += " " + shortValue(d.Old) + " to " + shortValue(d.New)
 		}
@@ -171,5 +171,5 @@ func (v *Verdict) changeFigure() []report.Figure {
 
 // shortValue is an amount, or an image without its registry and path.
 func shortValue(value string) string {
-	return cmp.Or(check.Cut(value[strings.LastIndexByte(value, '/')+1:], 40), "none")
+	return cmp.Or(check.Truncate(value[strings.LastIndexByte(value, '/')+1:], 40), "none")
 }

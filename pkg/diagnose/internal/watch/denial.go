@@ -38,7 +38,7 @@ func (l *Log) observeDenial(s *snapshot.Snapshot, pods []corev1.Pod) {
 	if message == "" {
 		return
 	}
-	l.denial, l.Rollout.Refused = facts.DenialOf(message), message
+	l.denial, l.Rollout.Refused = facts.ParseDenial(message), message
 	if l.deniedAt = (time.Time{}); event != nil {
 		l.deniedAt = facts.LastSeen(*event)
 	}
@@ -102,8 +102,8 @@ func (v *Verdict) denied() bool {
 // deniedFor reports whether a changed field can be what a policy denies.
 func (v *Verdict) deniedFor(d facts.Difference) bool {
 	if d.Kind == facts.OfResources {
-		return v.log.denial.AboutAmounts()
+		return v.log.denial.ConcernsResources()
 	}
 	resized := slices.ContainsFunc(v.changes, func(o facts.Difference) bool { return o.Kind == facts.OfResources })
-	return !resized || !v.log.denial.AboutAmounts()
+	return !resized || !v.log.denial.ConcernsResources()
 }

@@ -66,7 +66,7 @@ func (v *Verdict) headline() string {
 		if v.end != nil {
 			return "OOMKilled again under a higher limit, after growing " + perMinute(g)
 		}
-		return fmt.Sprintf("memory grows %s, and reaches the limit in %s", perMinute(g), check.Lasted(g.Left))
+		return fmt.Sprintf("memory grows %s, and reaches the limit in %s", perMinute(g), check.Duration(g.Left))
 	case ProcessOOMKilled:
 		return "a process was OOM-killed, and the container kept running"
 	case Thrashing:
@@ -77,14 +77,14 @@ func (v *Verdict) headline() string {
 		return "stopped being Ready after the rollout"
 	}
 	if e := v.end; e != nil && e.Container != "" {
-		return fmt.Sprintf("terminated with %s, exit code %d, after %s", cmp.Or(e.Reason, "no reason"), e.ExitCode, check.Lasted(e.Lasted()))
+		return fmt.Sprintf("terminated with %s, exit code %d, after %s", cmp.Or(e.Reason, "no reason"), e.ExitCode, check.Duration(e.Lasted()))
 	}
 	return "failed with " + cmp.Or(cmp.Or(v.end, &End{}).Reason, v.jobFailure())
 }
 
 func perMinute(g Growth) string { return memsize.Text(uint64(g.PerSecond*60)) + " a minute" }
 
-func (v *Verdict) covered() string { return check.Lasted(v.Watched + v.Stored) }
+func (v *Verdict) covered() string { return check.Duration(v.Watched + v.Stored) }
 
 func (v *Verdict) unmeasured() string {
 	if len(v.Container.Samples) > 0 || v.Container.Stored != nil {
@@ -159,7 +159,7 @@ func (v *Verdict) evidence() []report.Evidence {
 
 // Describe turns the draft of the leading finding into the answer of the watch.
 func (v *Verdict) Describe(d *check.Draft) {
-	d.Restate(v.State)
+	d.SetState(v.State)
 	d.Reason, d.Title = v.Reason, v.title()
 	all := v.Containers()
 	if v.Reason == RolloutStuck && v.Pod == nil && v.log.denial.By != "" {
@@ -190,7 +190,7 @@ func (v *Verdict) Describe(d *check.Draft) {
 // showDenial quotes the policy, in place of a message that begins with the controller's and the API server's prefixes.
 func (v *Verdict) showDenial(d *check.Draft) {
 	const maxQuoted = 300
-	message := report.FigureMessage.Row(check.Cut(v.log.denial.Says, maxQuoted))
+	message := report.FigureMessage.Row(check.Truncate(v.log.denial.Says, maxQuoted))
 	d.Figures = slices.DeleteFunc(slices.Clone(d.Figures), func(f report.Figure) bool { return f.Kind == report.FigureMessage })
 	d.ShowFirst(message)
 }
@@ -222,7 +222,7 @@ func (v *Verdict) unmeasuredFigure() []report.Figure {
 func (v *Verdict) title() string {
 	switch {
 	case v.State != report.StateFixed, v.before.failure != nil:
-		return check.Sentence(strings.ReplaceAll(v.State, "-", " "))
+		return check.Capitalize(strings.ReplaceAll(v.State, "-", " "))
 	case v.Reason == Completed:
 		return "Completed"
 	}
@@ -273,13 +273,13 @@ func (v *Verdict) timeFigure() []report.Figure {
 	}
 	text := Duration(v.Watched)
 	if v.Stored > 0 {
-		text += " and " + check.Lasted(v.Stored) + " of history"
+		text += " and " + check.Duration(v.Stored) + " of history"
 	}
 	if v.log.Interrupted {
 		text += ", then interrupted"
 	}
 	if v.before.lasted() > 0 {
-		text += "; it used to fail after " + check.Lasted(v.before.lasted())
+		text += "; it used to fail after " + check.Duration(v.before.lasted())
 	} else if v.before.failure == nil {
 		text += "; no earlier failure is known. If there was one, watch twice as long as it took, with --for"
 	}

@@ -137,7 +137,7 @@ func (v *Verdict) Add(c *facts.Pod, findings []check.Finding) []check.Finding {
 		if wall == 0 {
 			m.Window = cputime.Lifetime
 		}
-		return append(findings, cpulimit.Finding(c, m.For(c, cputime.Container{Container: k})))
+		return append(findings, cpulimit.Finding(c, m.WithContainer(c, cputime.Container{Container: k})))
 	case explained:
 		return findings
 	}
@@ -163,7 +163,7 @@ func (v *Verdict) finding(code report.Code, confidence report.Confidence) check.
 			subject.Container = v.Container.Name
 		}
 	}
-	f := check.NewFinding(code, confidence, subject, check.Sentence(v.headline())+".", v.evidence()...)
+	f := check.NewFinding(code, confidence, subject, check.Capitalize(v.headline())+".", v.evidence()...)
 	f.Headline, f.Reason, f.Key = check.Headline(v.headline()), v.Reason, key
 	return f
 }
@@ -205,7 +205,7 @@ func (v *Verdict) unexplained(c *facts.Pod) check.Finding {
 func (v *Verdict) addLeak(c *facts.Pod, findings []check.Finding) []check.Finding {
 	f, g := v.finding(report.MemoryNearLimit, report.Proven), v.growth
 	f.CapCause(report.Likely)
-	f.Figures = []report.Figure{report.FigureCause.Row("Most likely a leak: the growth has not slowed down in " + check.Lasted(g.Span))}
+	f.Figures = []report.Figure{report.FigureCause.Row("Most likely a leak: the growth has not slowed down in " + check.Duration(g.Span))}
 	f.Arithmetic = fmt.Sprintf("(%d − %d) / %.0f bytes/s = %.0f s until the limit", v.Container.MemoryLimit, g.Now, g.PerSecond, g.Left.Seconds())
 	for i, other := range findings {
 		if other.Code.Group() != report.GroupMemory || other.Plays() != report.RoleCause || other.Subject.Container != v.Container.Name {

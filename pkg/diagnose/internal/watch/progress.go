@@ -53,7 +53,7 @@ func (v *Verdict) Extension() string {
 	}
 	why := "the usage that can be read shows no trend sooner"
 	if v.Needed == neededAfter(v.before.lasted()) {
-		why = "it used to fail after " + check.Lasted(v.before.lasted())
+		why = "it used to fail after " + check.Duration(v.before.lasted())
 	}
 	if v.Needed-v.Stored > l.Budget() {
 		return fmt.Sprintf("A watch of %s can show a failure, but no fix. That takes --for %s, because %s.", Duration(l.Budget()), Duration(roundUp(v.Needed)), why)
@@ -71,7 +71,7 @@ func (v *Verdict) progress() string {
 		text = "the resize is pending"
 	}
 	if p := v.log.blockingPod(); p != nil && p.Waiting != "" {
-		text += ", " + check.Cut(p.Waiting, 40)
+		text += ", " + check.Truncate(p.Waiting, 40)
 	}
 	return text
 }

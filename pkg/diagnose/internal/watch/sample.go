@@ -135,7 +135,7 @@ func read(c *facts.Pod, k facts.Container, m inuse.Memory) reading {
 	if len(exits.MemoryVolumes(c)) > 0 { // anonymous memory leaves them out
 		r.Held = m.Total
 	}
-	r.kills, _ = inuse.KillsIn(c, k)
+	r.kills, _ = inuse.OOMKillCount(c, k)
 	counters, ok := inuse.Counters(c, k.Status.ContainerID)
 	if !ok || k.Status.ContainerID == "" {
 		r.CPUs, _, _ = inuse.CPUOf(c, k)
@@ -155,8 +155,8 @@ func (r *reading) readGroup(c *facts.Pod, k facts.Container, g cgroup.Group) {
 	}
 	// A kill of the whole container reaches its status.
 	events := memcg.ReadEvents(c.Node, g)
-	if whole, _ := events.InTree("oom_group_kill"); whole == 0 {
-		r.kills, _ = events.InTree("oom_kill")
+	if whole, _ := events.SubtreeCount("oom_group_kill"); whole == 0 {
+		r.kills, _ = events.SubtreeCount("oom_kill")
 	}
 	if pressure, err := g.Pressure("memory"); err == nil && pressure.Some != nil {
 		r.StalledUsec = pressure.Some.Total

@@ -249,7 +249,7 @@ func TestDenialBlamesResourcesOnlyIfItNamesThem(t *testing.T) {
 		`failed calling webhook "limits.example.com": connection refused`:                                     report.StateFailing,
 	} {
 		l := raised(3*time.Minute, nil)
-		l.Pods, l.RolledOut, l.denial = nil, time.Time{}, facts.DenialOf(message)
+		l.Pods, l.RolledOut, l.denial = nil, time.Time{}, facts.ParseDenial(message)
 		l.Rollout = facts.Rollout{Revision: "new", Wanted: 1, Refused: message}
 		if v := l.Judge(); v.State != want || v.Reason != RolloutStuck || !v.Final {
 			t.Errorf("%s: %s, %s", message, v.State, v.Reason)

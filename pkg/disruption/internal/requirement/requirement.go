@@ -20,12 +20,12 @@ type Values struct {
 // Any allows every value.
 var Any = Values{except: true, low: math.MinInt, high: math.MaxInt}
 
-// In allows the values; without any, only a node without the label.
+// In returns a requirement that allows only the values. Without any, it allows only nodes that lack the label.
 func In(values ...string) Values {
 	return Values{list: slices.Compact(slices.Sorted(slices.Values(values))), low: math.MinInt, high: math.MaxInt}
 }
 
-// Of reads one requirement.
+// Of returns the label values that a node selector requirement allows.
 func Of(r corev1.NodeSelectorRequirement) Values {
 	v := Any
 	bound := 0 // as for a value that is no number: the API server admits none
@@ -54,8 +54,8 @@ func Of(r corev1.NodeSelectorRequirement) Values {
 	return v
 }
 
-// And is what both allow.
-func (v Values) And(other Values) Values {
+// Intersect returns the values that both v and other allow.
+func (v Values) Intersect(other Values) Values {
 	low, high := max(v.low, other.low), min(v.high, other.high)
 	switch {
 	case low > high:
@@ -103,7 +103,8 @@ func (v Values) Only() []string {
 	return v.list
 }
 
-func (v Values) none() bool { return !v.except && len(v.list) == 0 }
+// isEmpty reports whether no value is allowed.
+func (v Values) isEmpty() bool { return !v.except && len(v.list) == 0 }
 
 func (v Values) equal(other Values) bool {
 	sameBounds := v.low == other.low && v.high == other.high
@@ -113,11 +114,11 @@ func (v Values) equal(other Values) bool {
 // Set holds requirements by the stable names of their labels.
 type Set map[string]Values
 
-// Add narrows the set in place.
+// Add intersects the set's requirement on a label with v, in place.
 func (s Set) Add(key string, v Values) {
-	key = Stable(key)
+	key = NormalizeLabel(key)
 	if existing, ok := s[key]; ok {
-		v = v.And(existing)
+		v = v.Intersect(existing)
 	}
 	s[key] = v
 }
@@ -168,8 +169,8 @@ func (s Set) Narrow(by Set, provided func(key string) bool) (narrowed Set, chang
 		both := asked
 		var conflicts bool
 		if defined {
-			both = existing.And(asked)
-			conflicts = both.none() && !(asked.AllowsAbsence() && existing.AllowsAbsence())
+			both = existing.Intersect(asked)
+			conflicts = both.isEmpty() && !(asked.AllowsAbsence() && existing.AllowsAbsence())
 		} else {
 			conflicts = !asked.AllowsAbsence() && !provided(key)
 		}
@@ -197,8 +198,8 @@ var Renamed = map[string]string{
 	corev1.LabelInstanceType:            corev1.LabelInstanceTypeStable,
 }
 
-// Stable returns the current name of a label.
-func Stable(key string) string {
+// NormalizeLabel returns the current name of a deprecated node label, and any other key unchanged.
+func NormalizeLabel(key string) string {
 	if stable, ok := Renamed[key]; ok {
 		return stable
 	}

@@ -9,10 +9,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/lastrun"
 )
 
-// fromRecordedRun measures the recorded run that matches the container's last termination. It is not used once the current run has lasted
-// twice as long.
-func fromRecordedRun(c *facts.Pod, k facts.Container) (Measurement, bool) {
-	r, ok := lastrun.OfEnd(c, k)
+// measureRecordedRun measures CPU throttling in the recorded run that matches the container's last failure. It returns false if that run
+// was not throttled, or once the current run has lasted twice as long.
+func measureRecordedRun(c *facts.Pod, k facts.Container) (Measurement, bool) {
+	r, ok := lastrun.OfLastTermination(c, k)
 	if !ok || !r.End.Failed() {
 		return Measurement{}, false
 	}
@@ -28,12 +28,12 @@ func fromRecordedRun(c *facts.Pod, k facts.Container) (Measurement, bool) {
 	wall = max(wall, time.Duration(min(float64(counters.Periods)*float64(limit.Period), 1e15))*time.Microsecond)
 	m := FromCounters(EarlierRuns, counters, wall, limit,
 		r.Evidence("nr_throttled", fmt.Sprint(counters.Throttled), fmt.Sprintf("of %d periods, with %d µs used in %s", counters.Periods, counters.UsageUsec, wall.Round(time.Second))))
-	return m.For(c, Container{Container: k}), m.Limited() && m.Throttles()
+	return m.WithContainer(c, Container{Container: k}), m.Limited() && m.Throttles()
 }
 
 // busyInRecordedRun reports whether the recorded run that matches the container's last termination was CPU-bound.
 func busyInRecordedRun(c *facts.Pod, k facts.Container) (b Busy, busy bool) {
-	r, ok := lastrun.OfEnd(c, k)
+	r, ok := lastrun.OfLastTermination(c, k)
 	if !ok {
 		return Busy{}, false
 	}
@@ -48,16 +48,16 @@ func busyInRecordedRun(c *facts.Pod, k facts.Container) (b Busy, busy bool) {
 	return b, share >= busyShare
 }
 
-// fromPodUsage infers throttling if the pod's cgroup has no quota, because another container has no limit. The pod's CPU time survives
+// inferFromPodUsage infers throttling if the pod's cgroup has no quota, because another container has no limit. The pod's CPU time survives
 // restarts: if it matches what the limit allows for the runs, and the pod also waited for CPU, the runs were throttled.
-func fromPodUsage(c *facts.Pod, k facts.Container) (Measurement, bool) {
+func inferFromPodUsage(c *facts.Pod, k facts.Container) (Measurement, bool) {
 	limit := k.Resources.Limits.Cpu().AsApproximateFloat64()
 	if c.GroupsErr != nil || k.Status == nil || limit <= 0 || QuotaDisabled(c) || !readBetweenRuns(c, k) {
 		return Measurement{}, false
 	}
-	ran, known := secondsRun(c, k)
-	used, measured := podShare(c, k, usedUsec)
-	busy, _ := podShare(c, k, busyUsec)
+	ran, known := totalRunSeconds(c, k)
+	used, measured := podCounterWithoutOthers(c, k, usageUsec)
+	busy, _ := podCounterWithoutOthers(c, k, busyUsec)
 	if waits := float64(busy-min(busy, used)) / 1e6; !known || !measured || waits < busyShare*ran {
 		return Measurement{}, false
 	}
@@ -69,7 +69,8 @@ func fromPodUsage(c *facts.Pod, k facts.Container) (Measurement, bool) {
 	return m, m.Throttles()
 }
 
-func usedUsec(g cgroup.Group) (uint64, bool) {
+// usageUsec returns a cgroup's total CPU time, usage_usec of cpu.stat.
+func usageUsec(g cgroup.Group) (uint64, bool) {
 	stat, err := g.CPUStat()
 	used, ok := stat.UsageUsec()
 	return min(used, 1<<62), err == nil && ok

@@ -90,7 +90,7 @@ func Counters(periods, throttled, throttledSeconds, usageSeconds float64) cgroup
 	return c
 }
 
-// QuotaFor is the quota of a limit in CPUs.
+// QuotaFor converts a CPU limit in cores to a CFS quota, using the kubelet's CFS period.
 func QuotaFor(c *facts.Pod, cpus float64) cgroup.CPUMax {
 	period := cmp.Or(uint64(max(c.Config.CPUCFSQuotaPeriod.Microseconds(), 0)), cgroup.DefaultPeriodUsec)
 	return cgroup.CPUMax{Quota: uint64(math.Round(min(max(cpus, 0), 1<<20) * float64(period))), Period: period}
@@ -143,7 +143,7 @@ func (m Measurement) Steady() bool {
 	return !m.Intermittent() && (m.AtLimit() || m.Ratio >= ReachesQuota)
 }
 
-// Reason classifies whether the limit slows a program enough to fail its probes. It is empty without counters.
+// Reason classifies throttling as sustained, which can make probes fail, or occasional. It is empty if only recent usage is known.
 func (m Measurement) Reason() report.Reason {
 	switch {
 	case m.Window == RecentUsage:
@@ -171,8 +171,8 @@ func (m Measurement) Harm() float64 {
 	return harm
 }
 
-// Counts is "3 of 10 periods (30%)" and the window.
-func (m Measurement) Counts() string {
+// CountsText formats the throttled periods and their time window, such as "3 of 10 periods (30%) at the peak".
+func (m Measurement) CountsText() string {
 	when := "since its cgroup was created"
 	switch m.Window {
 	case Sample:
@@ -185,7 +185,7 @@ func (m Measurement) Counts() string {
 	return fmt.Sprintf("%d of %s (%s) %s", m.Throttled, check.Plural(m.Periods, "period"), check.Percent(m.Ratio), when)
 }
 
-// Arithmetic derives the ratios from the counters.
+// Arithmetic returns text that shows how the throttling ratio, quota usage and mean stall follow from the counters.
 func (m Measurement) Arithmetic() string {
 	if m.Periods == 0 {
 		return ""
@@ -200,8 +200,9 @@ func (m Measurement) Arithmetic() string {
 	return text
 }
 
-// For sets the measured container. Totals count only the periods in which it ran, so its uptime becomes their wall time.
-func (m Measurement) For(c *facts.Pod, k Container) Measurement {
+// WithContainer returns a copy of the measurement that belongs to container k. Lifetime totals count only the periods in which it ran, so
+// its uptime becomes their wall time.
+func (m Measurement) WithContainer(c *facts.Pod, k Container) Measurement {
 	m.Container = k
 	hasUptime := k.Running() && !k.Status.State.Running.StartedAt.IsZero()
 	if m.Window != Lifetime || !m.HasUsage || !hasUptime {

@@ -23,9 +23,9 @@ const (
 // leastWait is the share of time below which an average of PSI is noise.
 const leastWait = 0.001
 
-// Recurrence judges a container whose sample shows no throttling.
+// Recurrence uses PSI to decide whether throttling that appears in a container's lifetime counters, but not in its sample, still recurs.
 func (l *Level) Recurrence() Recurrence {
-	if !l.quietAfterThrottling() || l.noRecentWait() {
+	if !l.throttledOnlyBeforeSample() || l.noRecentWait() {
 		return Over
 	}
 	life := l.Lifetime
@@ -45,7 +45,7 @@ func (l *Level) Recurrence() Recurrence {
 	usual := waited.Seconds() / l.uptime().Seconds()
 	recent, _ := l.WaitAfterStart()
 	switch {
-	case byQuota && beyondStartup && recent >= 0.25*usual, byQuota && l.waitsAsUsual(p.Some, usual):
+	case byQuota && beyondStartup && recent >= 0.25*usual, byQuota && l.recentWaitMatchesLifetime(p.Some, usual):
 		return Recurs
 	case l.throttledTime() < waited/4: // most waiting has another cause
 		return Over
@@ -55,8 +55,8 @@ func (l *Level) Recurrence() Recurrence {
 	return Over
 }
 
-// quietAfterThrottling reports that the totals show throttling by the present quota, and the sample does not.
-func (l *Level) quietAfterThrottling() bool {
+// throttledOnlyBeforeSample reports whether the lifetime counters show throttling by the current quota, and the sample does not.
+func (l *Level) throttledOnlyBeforeSample() bool {
 	if l.Kind != cgroup.Container || !l.Limited() || l.RateErr != nil {
 		return false
 	}
@@ -74,9 +74,9 @@ func (l *Level) throttledTime() time.Duration {
 	return time.Duration(min(float64(l.Lifetime.Throttled)*float64(l.Max.Period), math.MaxInt64/2000)) * time.Microsecond
 }
 
-// waitsAsUsual reports whether a PSI average is near the lifetime share of waiting. The averages decay within minutes, so if only startup
-// was throttled they are less than half of that share.
-func (l *Level) waitsAsUsual(some *cgroup.PressureLine, usual float64) bool {
+// recentWaitMatchesLifetime reports whether a PSI average is near the lifetime share of waiting. The averages decay within minutes, so if
+// only startup was throttled they are less than half of that share.
+func (l *Level) recentWaitMatchesLifetime(some *cgroup.PressureLine, usual float64) bool {
 	const leastPeriods, leastShare = 30, 0.6
 	age := l.uptime()
 	near := func(percent float64, window time.Duration) bool {

@@ -15,15 +15,16 @@ import (
 var Measurements = facts.OfPod(func(c *facts.Pod) []Measurement {
 	var out []Measurement
 	for _, k := range c.Containers() {
-		if m, ok := measure(c, k); ok {
+		if m, ok := measureContainer(c, k); ok {
 			out = append(out, m)
 		}
 	}
 	return out
 })
 
-func measure(c *facts.Pod, k facts.Container) (Measurement, bool) {
-	if m, ok := fromRecordedRun(c, k); ok {
+// measureContainer measures a container's CPU throttling from the best available source. It returns false without a quota or usable data.
+func measureContainer(c *facts.Pod, k facts.Container) (Measurement, bool) {
+	if m, ok := measureRecordedRun(c, k); ok {
 		return m, true
 	}
 	read := Containers(c)
@@ -31,41 +32,43 @@ func measure(c *facts.Pod, k facts.Container) (Measurement, bool) {
 		if !read[i].Own().Limited() {
 			return Measurement{}, false
 		}
-		return fromRunOrEarlierRuns(c, read[i]), true
+		return measureCurrentOrEarlierRuns(c, read[i]), true
 	}
 	if len(read) > 0 { // it is down beside others that run
-		m, ok := fromPodUsage(c, k)
-		return m.For(c, Container{Container: k}), ok
+		m, ok := inferFromPodUsage(c, k)
+		return m.WithContainer(c, Container{Container: k}), ok
 	}
-	for _, source := range []func(*facts.Pod, facts.Container) (Measurement, bool){fromTotals, fromEarlierRuns, fromPodUsage, fromUsage} {
+	for _, source := range []func(*facts.Pod, facts.Container) (Measurement, bool){measureTotals, measureEarlierRuns, inferFromPodUsage, measureRecentUsage} {
 		if m, ok := source(c, k); ok {
-			return m.For(c, Container{Container: k}), m.Limited()
+			return m.WithContainer(c, Container{Container: k}), m.Limited()
 		}
 	}
 	return Measurement{}, false
 }
 
-// Meters are the cgroups whose counters reflect a container's own limit. In a pod with one container, the pod's cgroup has the same quota,
-// with unaligned periods.
-func Meters(c *facts.Pod, k Container) []*Level {
-	if OneConstraint(c, k.Own(), k.Levels[1]) && !c.OwnsCPUs(c.UID, k.Name) {
+// LimitLevels returns the cgroups whose counters reflect a container's own CPU limit: its own and, in a pod with one container, the pod's,
+// which has the same quota with unaligned periods.
+func LimitLevels(c *facts.Pod, k Container) []*Level {
+	if PodQuotaMirrorsContainer(c, k.Own(), k.Levels[1]) && !c.OwnsCPUs(c.UID, k.Name) {
 		return k.Levels[:2]
 	}
 	return k.Levels[:1]
 }
 
-// fromCgroups measures the one of [Meters] that shows the most throttling.
-func fromCgroups(c *facts.Pod, k Container) Measurement {
+// measureCgroups returns the measurement of the most throttled cgroup among [LimitLevels].
+func measureCgroups(c *facts.Pod, k Container) Measurement {
 	worst := k.Own().Measure()
-	for _, l := range Meters(c, k) {
+	for _, l := range LimitLevels(c, k) {
 		if m := l.Measure(); m.Throttles() && m.Ratio > worst.Ratio {
 			worst = m
 		}
 	}
-	return worst.For(c, k)
+	return worst.WithContainer(c, k)
 }
 
-func fromTotals(c *facts.Pod, k facts.Container) (Measurement, bool) {
+// measureTotals measures throttling from a container's lifetime counters in cAdvisor or cgroup v1, and records a gap because one reading
+// does not show current throttling.
+func measureTotals(c *facts.Pod, k facts.Container) (Measurement, bool) {
 	all := Totals(c)
 	i := slices.IndexFunc(all, func(t Total) bool { return t.Container.Name == k.Name })
 	if i < 0 {
@@ -81,8 +84,9 @@ func fromTotals(c *facts.Pod, k facts.Container) (Measurement, bool) {
 	return m, m.HasBandwidth || m.Max.Max
 }
 
-// fromEarlierRuns reads the pod's cgroup, which outlives the cgroup of its only container and has the same quota.
-func fromEarlierRuns(c *facts.Pod, k facts.Container) (Measurement, bool) {
+// measureEarlierRuns measures throttling in the past runs of a pod's only container. It reads the pod's cgroup, which outlives the
+// container's and has the same quota.
+func measureEarlierRuns(c *facts.Pod, k facts.Container) (Measurement, bool) {
 	if c.GroupsErr != nil || len(c.Containers()) != 1 || !readBetweenRuns(c, k) {
 		return Measurement{}, false
 	}
@@ -91,14 +95,14 @@ func fromEarlierRuns(c *facts.Pod, k facts.Container) (Measurement, bool) {
 	return m, m.Periods >= cgroup.SurePeriods
 }
 
-// fromRunOrEarlierRuns measures the current run, or the earlier runs if it began after the last sample and has no CFS period yet.
-func fromRunOrEarlierRuns(c *facts.Pod, k Container) Measurement {
-	own := fromCgroups(c, k)
+// measureCurrentOrEarlierRuns measures the current run, or the earlier runs if it began after the last sample and has no CFS period yet.
+func measureCurrentOrEarlierRuns(c *facts.Pod, k Container) Measurement {
+	own := measureCgroups(c, k)
 	if own.Periods > 0 || !k.Running() {
 		return own
 	}
-	if earlier, ok := fromEarlierRuns(c, k.Container); ok && earlier.Limited() {
-		return earlier.For(c, Container{Container: k.Container})
+	if earlier, ok := measureEarlierRuns(c, k.Container); ok && earlier.Limited() {
+		return earlier.WithContainer(c, Container{Container: k.Container})
 	}
 	return own
 }
@@ -119,8 +123,8 @@ func readBetweenRuns(c *facts.Pod, k facts.Container) bool {
 	return last.HasTime && !k.Status.State.Running.StartedAt.Time.Before(last.Time)
 }
 
-// fromUsage compares the kubelet's or the Metrics API's recent average with limits.cpu.
-func fromUsage(c *facts.Pod, k facts.Container) (Measurement, bool) {
+// measureRecentUsage compares the kubelet's or the Metrics API's recent average with limits.cpu.
+func measureRecentUsage(c *facts.Pod, k facts.Container) (Measurement, bool) {
 	if QuotaDisabled(c) {
 		return Measurement{}, false
 	}
@@ -140,7 +144,7 @@ func fromUsage(c *facts.Pod, k facts.Container) (Measurement, bool) {
 // QuotaDisabled reports whether the kubelet is known not to enforce CPU limits.
 func QuotaDisabled(c *facts.Pod) bool { return c.ConfigErr == nil && !c.Config.CPUCFSQuota }
 
-// FromKubelet measures the time between two readings of the kubelet's counters, or else takes the totals of the last.
+// FromKubelet measures CPU throttling between two readings of the kubelet's counters, or else from the lifetime totals of the last reading.
 func FromKubelet(p kubeletstats.Pair) Measurement {
 	var limit cgroup.CPUMax
 	if quota, period, ok := p.Last.CPUMax(); ok {

@@ -20,9 +20,9 @@ type Busy struct {
 	Evidence []report.Evidence
 }
 
-// BusyOf reports whether a container spends its runs on a CPU or waiting for one. The pod's cgroup outlives the runs, so the answer
-// is the same in back-off as while the container runs.
-func BusyOf(c *facts.Pod, k facts.Container) (Busy, bool) {
+// CPUBound reports, with evidence, whether a container spends at least half of its time on a CPU or waiting for one. The pod's cgroup
+// outlives the runs, so the answer is the same in back-off as while the container runs.
+func CPUBound(c *facts.Pod, k facts.Container) (Busy, bool) {
 	if b, busy := busyInRecordedRun(c, k); busy {
 		return b, true
 	}
@@ -50,13 +50,15 @@ func BusyOf(c *facts.Pod, k facts.Container) (Busy, bool) {
 	return Busy{}, false
 }
 
+// busyText formats a clause such as "runs or waits for a CPU 80% of the time".
 func busyText(verb string, share float64) string {
 	return fmt.Sprintf("%s for a CPU %.0f%% of the time", verb, 100*min(share, 1))
 }
 
+// busyInAllRuns reports whether a container was CPU-bound on average over all its runs, according to the pod's cgroup.
 func busyInAllRuns(c *facts.Pod, k facts.Container) (Busy, bool) {
-	ran, known := secondsRun(c, k)
-	busy, ok := podShare(c, k, busyUsec)
+	ran, known := totalRunSeconds(c, k)
+	busy, ok := podCounterWithoutOthers(c, k, busyUsec)
 	share := float64(busy) / 1e6 / ran
 	if !known || !ok || share < busyShare {
 		return Busy{}, false
@@ -65,8 +67,8 @@ func busyInAllRuns(c *facts.Pod, k facts.Container) (Busy, bool) {
 	return Busy{busyText("ran or waited", share), []report.Evidence{c.FileEvidence(c.Groups.Pod.File("cpu.stat"), "usage_usec + time waited", fmt.Sprint(busy), means)}}, true
 }
 
-// secondsRun is the length of all runs of a container. It takes every earlier run to be as long as the last one.
-func secondsRun(c *facts.Pod, k facts.Container) (float64, bool) {
+// totalRunSeconds estimates how long a container has run across all restarts, assuming that every earlier run was as long as the last one.
+func totalRunSeconds(c *facts.Pod, k facts.Container) (float64, bool) {
 	if len(c.Object.Spec.InitContainers) > 0 && !k.Init && k.Status.RestartCount < 2 {
 		return 0, false // init containers may account for the pod's CPU time
 	}
@@ -84,8 +86,9 @@ func secondsRun(c *facts.Pod, k facts.Container) (float64, bool) {
 	return ran, ran >= 1
 }
 
-// podShare is a counter of the pod's cgroup minus that of the other running containers.
-func podShare(c *facts.Pod, k facts.Container, counter func(cgroup.Group) (uint64, bool)) (uint64, bool) {
+// podCounterWithoutOthers estimates a container's counter across restarts: the value of the pod's cgroup minus those of the other running
+// containers.
+func podCounterWithoutOthers(c *facts.Pod, k facts.Container, counter func(cgroup.Group) (uint64, bool)) (uint64, bool) {
 	total, ok := counter(c.Groups.Pod)
 	for _, other := range Containers(c) {
 		if theirs, known := counter(other.Own().Group); other.Name != k.Name {

@@ -12,9 +12,9 @@ const RequestDiffersFromUsage report.Reason = "RequestDiffersFromUsage"
 // SettleFigure is the kind of the figure with that request.
 const SettleFigure report.FigureKind = "settle"
 
-// HeldByQuota reports whether at least ThrottledShare of the periods were throttled; [Measurement.Throttles] decides whether that matters.
+// ThrottledByQuota reports whether at least ThrottledShare of the periods were throttled; [Measurement.Throttles] decides whether that matters.
 // known is false without counters, or if there was throttling in too few periods to judge.
-func (l *Level) HeldByQuota() (held, known bool) {
+func (l *Level) ThrottledByQuota() (held, known bool) {
 	t, _ := l.RateOrLifetime()
 	switch {
 	case l.MaxErr == nil && l.Max.Max:
@@ -41,9 +41,9 @@ func (k *Container) QuotaWait() float64 {
 	return sum
 }
 
-// HeldBack reports whether a parent cgroup's quota throttled the container. cpu.stat.local counts that (Linux 6.12 has it,
+// ThrottledByParent reports whether a parent cgroup's quota throttled the container. cpu.stat.local counts that (Linux 6.12 has it,
 // 6.1 does not); PSI counts waiting for any reason.
-func HeldBack(c *facts.Pod, k Container) (facts.Answer, []report.Evidence) {
+func ThrottledByParent(c *facts.Pod, k Container) (facts.Answer, []report.Evidence) {
 	if local, ok := c.GrowthOf(k.Own().Group, facts.LocalThrottled); ok {
 		if local.Share() >= ThrottledShare {
 			return facts.Yes, local.Evidence(c.Node, "throttled run-queue time under a quota, its own or one above, summed over CPUs")
@@ -62,8 +62,8 @@ func HeldBack(c *facts.Pod, k Container) (facts.Answer, []report.Evidence) {
 	return facts.Unknown, nil
 }
 
-// OneConstraint reports whether the pod's quota is only the container's own: it has the same value, and no other container runs.
-func OneConstraint(c *facts.Pod, own, pod *Level) bool {
+// PodQuotaMirrorsContainer reports whether the pod's cgroup has the same CPU quota as the container's, and no other container runs.
+func PodQuotaMirrorsContainer(c *facts.Pod, own, pod *Level) bool {
 	sameQuota := own.Limited() && pod.Limited() && own.Max == pod.Max
 	if pod.Kind != cgroup.Pod || !sameQuota {
 		return false

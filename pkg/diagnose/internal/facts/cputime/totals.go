@@ -33,6 +33,7 @@ var Totals = facts.OfPod(func(c *facts.Pod) []Total {
 	return kubeletTotals(c)
 })
 
+// kubeletTotals returns the lifetime CPU counters of each running container from the kubelet's cAdvisor metrics.
 func kubeletTotals(c *facts.Pod) []Total {
 	groups, err := c.OwnCadvisor()
 	if err != nil {
@@ -61,15 +62,16 @@ func kubeletTotals(c *facts.Pod) []Total {
 		}
 		if g, ok := byID[cgroup.ContainerID(k.Status.ContainerID)]; ok {
 			limit := FromKubelet(kubeletstats.Pair{Last: g}).Max
-			own := totalOf(c, k, Counters(g.Periods, g.Throttled, g.ThrottledSeconds, g.CPU), limit, kubeletEvidence(g, limit.Period > 0))
+			own := lifetimeMeasurement(c, k, Counters(g.Periods, g.Throttled, g.ThrottledSeconds, g.CPU), limit, kubeletEvidence(g, limit.Period > 0))
 			out = append(out, Total{own, pod, "the debug pod, which takes two samples"})
 		}
 	}
 	return out
 }
 
-// totalOf takes the quota from limits.cpu if the source lacks it.
-func totalOf(c *facts.Pod, k facts.Container, counters cgroup.CPUCounters, limit cgroup.CPUMax, evidence []report.Evidence) Measurement {
+// lifetimeMeasurement builds a container's measurement from its lifetime counters. It takes the quota from limits.cpu if the source lacks
+// it.
+func lifetimeMeasurement(c *facts.Pod, k facts.Container, counters cgroup.CPUCounters, limit cgroup.CPUMax, evidence []report.Evidence) Measurement {
 	if spec := k.Resources.Limits.Cpu(); limit.Period == 0 && !spec.IsZero() {
 		limit = QuotaFor(c, spec.AsApproximateFloat64())
 		evidence = append(evidence, c.PodField(k.Field("spec")+".resources.limits.cpu", spec.String(), "the quota, which the counters lack"))
@@ -79,6 +81,7 @@ func totalOf(c *facts.Pod, k facts.Container, counters cgroup.CPUCounters, limit
 	return m
 }
 
+// kubeletEvidence quotes cAdvisor's CPU usage and throttling series, and optionally the quota and period.
 func kubeletEvidence(g kubeletstats.Counters, withQuota bool) []report.Evidence {
 	all := [][2]string{
 		{kubeletstats.Quota, "quota in µs, of each period"},
@@ -125,13 +128,13 @@ var V1Totals = facts.OfPod(func(c *facts.Pod) []Total {
 			continue
 		}
 		if counters, limit, evidence := readV1(c, g); len(evidence) > 0 {
-			out = append(out, Total{totalOf(c, k, counters, limit, evidence), pod, "a second reading of cpu.stat, a few seconds later"})
+			out = append(out, Total{lifetimeMeasurement(c, k, counters, limit, evidence), pod, "a second reading of cpu.stat, a few seconds later"})
 		}
 	}
 	return out
 })
 
-// readV1 returns no evidence if neither the quota nor the counters were read.
+// readV1 reads the CPU counters and quota of a cgroup v1 group. The evidence is empty if neither could be read.
 func readV1(c *facts.Pod, g cgroup.V1Group) (counters cgroup.CPUCounters, limit cgroup.CPUMax, evidence []report.Evidence) {
 	quote := func(file, field string, value any, means string) {
 		evidence = append(evidence, c.FileEvidence(g.File(file), field, fmt.Sprint(value), means))

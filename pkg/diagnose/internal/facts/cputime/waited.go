@@ -24,9 +24,9 @@ func WaitedInAllRuns(c *facts.Pod, k facts.Container) (Waited, bool) {
 	if c.GroupsErr != nil || c.Ended() || k.End() == nil {
 		return Waited{}, false
 	}
-	ran, known := secondsRun(c, k)
-	used, hasUsage := podShare(c, k, usedUsec)
-	waited, hasPressure := podShare(c, k, waitedUsec)
+	ran, known := totalRunSeconds(c, k)
+	used, hasUsage := podCounterWithoutOthers(c, k, usageUsec)
+	waited, hasPressure := podCounterWithoutOthers(c, k, waitedUsec)
 	if !known || !hasUsage || !hasPressure {
 		return Waited{}, false
 	}
@@ -54,6 +54,7 @@ func WaitedInAllRuns(c *facts.Pod, k facts.Container) (Waited, bool) {
 // ShortShare is the share of time that a container must wait for a CPU before that explains a failing probe.
 const ShortShare = 0.5
 
+// waitedUsec returns the total time in which a thread of the cgroup waited for a CPU, from cpu.pressure.
 func waitedUsec(g cgroup.Group) (uint64, bool) {
 	p, err := g.Pressure("cpu")
 	if err != nil || p.Some == nil {

@@ -18,7 +18,8 @@ const (
 	SIGKILL = 137
 )
 
-// Figures are the rows with the time at which a container terminated and the length of its last run.
+// Figures returns report rows with the time at which a container terminated and the length of its last run. how labels the time, and after
+// is appended to it.
 func Figures(c *facts.Pod, k facts.Container, how, after string) []report.Figure {
 	end := k.End()
 	if end.FinishedAt.IsZero() {
@@ -26,7 +27,7 @@ func Figures(c *facts.Pod, k facts.Container, how, after string) []report.Figure
 	}
 	out := []report.Figure{{Kind: report.FigureKilled, Name: how, Text: c.Clocks([]time.Time{end.FinishedAt.Time}) + after}}
 	if end.StartedAt.Unix() > 0 && !end.FinishedAt.Before(&end.StartedAt) {
-		text := check.Lasted(end.FinishedAt.Sub(end.StartedAt.Time))
+		text := check.Duration(end.FinishedAt.Sub(end.StartedAt.Time))
 		if k.Status.RestartCount > 0 {
 			text += " in the last run"
 		}

@@ -25,8 +25,8 @@ type HookFailure struct {
 	Figures []report.Figure
 }
 
-// HookFailed finds the failure in the container's status, or else in its events.
-func HookFailed(c *facts.Pod, k facts.Container) (HookFailure, bool) {
+// FindHookFailure returns the failure of a container's postStart hook, from its status or else its events.
+func FindHookFailure(c *facts.Pod, k facts.Container) (HookFailure, bool) {
 	const means = "the postStart hook failed"
 	if k.Status == nil || k.Lifecycle == nil || k.Lifecycle.PostStart == nil {
 		return HookFailure{}, false

@@ -55,8 +55,9 @@ type ProbeFailure struct {
 	Pod *corev1.Pod
 }
 
-// ProbeFailed finds a probe failure in the container's last run, or else in an earlier one.
-func ProbeFailed(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) (ProbeFailure, bool) {
+// FindProbeFailure returns the liveness or startup probe failure that events record for the container's last run, or else for an earlier
+// one.
+func FindProbeFailure(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) (ProbeFailure, bool) {
 	p := ProbeFailure{Pod: c.Object, CPULimit: *k.Resources.Limits.Cpu()}
 	for _, e := range ContainerEvents(c, k, "Killing") {
 		if m, _ := Stops.Match(e.Message); m.Reason == LivenessProbeFailed || m.Reason == StartupProbeFailed || m.Reason == "ProbeFailed" {
@@ -71,7 +72,7 @@ func ProbeFailed(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerm
 	if p.Stopped == nil && p.Failed == nil {
 		return p, false
 	}
-	p.Reason = whichProbe(k, p.Stopped, p.Failed)
+	p.Reason = failedProbeReason(k, p.Stopped, p.Failed)
 	failedInRun := p.Failed != nil && DuringRun(end, facts.LastSeen(*p.Failed))
 	if p.Stopped != nil {
 		p.InRun = failedInRun || DuringRun(end, facts.LastSeen(*p.Stopped))
@@ -83,7 +84,7 @@ func ProbeFailed(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerm
 	if p.stale(end) {
 		return p, false
 	}
-	p.early = p.InRun && !p.answered() && p.beforeFirstPass(k, end)
+	p.early = p.InRun && !p.gotResponse() && p.stoppedBeforeFirstPass(k, end)
 	const startupWindow = 5 * time.Minute
 	refused := p.Failed != nil && probeResults.Is(p.Failed.Message, "ConnectionRefused")
 	unprotectedStart := k.StartupProbe == nil && end.FinishedAt.Sub(end.StartedAt.Time) < startupWindow
@@ -109,9 +110,9 @@ func DuringRun(end *corev1.ContainerStateTerminated, t time.Time) bool {
 	return !t.Before(end.StartedAt.Time) && !t.After(end.FinishedAt.Add(2*time.Second))
 }
 
-// beforeFirstPass reports whether the kubelet stopped the container so soon that no probe can have passed. The first probe runs after
+// stoppedBeforeFirstPass reports whether the kubelet stopped the container so soon that no probe can have passed. The first probe runs after
 // initialDelaySeconds, and then failureThreshold probes must fail, periodSeconds apart.
-func (p ProbeFailure) beforeFirstPass(k facts.Container, end *corev1.ContainerStateTerminated) bool {
+func (p ProbeFailure) stoppedBeforeFirstPass(k facts.Container, end *corev1.ContainerStateTerminated) bool {
 	if k.StartupProbe != nil || p.Probe == nil || end.StartedAt.IsZero() {
 		return false
 	}
@@ -123,8 +124,8 @@ func (p ProbeFailure) beforeFirstPass(k facts.Container, end *corev1.ContainerSt
 	return stopped.Sub(end.StartedAt.Time) < time.Duration(seconds)*time.Second
 }
 
-// answered reports whether the program responded to the probe, even with an error, or the probe is misconfigured.
-func (p ProbeFailure) answered() bool {
+// gotResponse reports whether the program responded to the probe, even with an error, or the probe is misconfigured.
+func (p ProbeFailure) gotResponse() bool {
 	if p.Failed == nil {
 		return false
 	}
@@ -146,11 +147,11 @@ func (p ProbeFailure) path() string {
 	if p.Probe == nil || p.Probe.HTTPGet == nil {
 		return ""
 	}
-	return check.Cut(cmp.Or(p.Probe.HTTPGet.Path, "/"), 60)
+	return check.Truncate(cmp.Or(p.Probe.HTTPGet.Path, "/"), 60)
 }
 
-// Answer returns the probe's last result, "" if no event records it, and the fix for it.
-func (p ProbeFailure) Answer() (text, fix string) {
+// ResultAndFix returns the probe's last result, "" if no event records it, and the fix for it.
+func (p ProbeFailure) ResultAndFix() (text, fix string) {
 	fix = "Check the log for why the probe failed. If the container was only slow, raise the probe's timeoutSeconds."
 	if p.Failed == nil {
 		return "", fix
@@ -161,7 +162,7 @@ func (p ProbeFailure) Answer() (text, fix string) {
 	}
 	text = strings.TrimSpace(p.Failed.Message[m[1]:])
 	if code, ok := strings.CutPrefix(text, "HTTP probe failed with statuscode: "); ok {
-		code = check.Cut(code, 3)
+		code = check.Truncate(code, 3)
 		path := p.path()
 		switch {
 		case path != "" && slices.Contains([]string{"401", "403", "404"}, code):
@@ -194,10 +195,10 @@ var probeResultPrefix = regexp.MustCompile(`probe (?:failed: |errored(?: and res
 
 // Fix is what to do about the probe.
 func (p ProbeFailure) Fix() string {
-	_, fix := p.Answer()
+	_, fix := p.ResultAndFix()
 	switch {
 	case p.portAdvice() != "":
-	case p.Reason == StartupProbeFailed && !p.answered():
+	case p.Reason == StartupProbeFailed && !p.gotResponse():
 		return "Check the log for how far startup got. If the container only needs more time, raise startupProbe.failureThreshold."
 	case p.refusedSoon:
 		return "Check the log for why the container was not listening yet. If it only needs more time to start, add a startupProbe."
@@ -207,9 +208,9 @@ func (p ProbeFailure) Fix() string {
 	return fix
 }
 
-// Figure shows the probe's last result.
+// Figure returns report rows with the probe's last result and, if it may be the cause, a low CPU limit.
 func (p ProbeFailure) Figure() []report.Figure {
-	text, _ := p.Answer()
+	text, _ := p.ResultAndFix()
 	if text == "" {
 		return nil
 	}
@@ -230,7 +231,7 @@ func (p ProbeFailure) suggestsSlowness() bool {
 	if p.early || p.refusedSoon || p.Slow() {
 		return true
 	}
-	return p.Reason == StartupProbeFailed && !p.answered()
+	return p.Reason == StartupProbeFailed && !p.gotResponse()
 }
 
 // connectionRefused reports whether nothing listened on the probe's port.
@@ -263,8 +264,8 @@ func (p ProbeFailure) result() report.Reason {
 // TimedOut reports whether the probe's last failure was a timeout without a known cause.
 func (p ProbeFailure) TimedOut() bool { return p.result() == "Timeout" }
 
-// whichProbe determines whether the liveness or the startup probe failed, from the events or else the spec.
-func whichProbe(k facts.Container, stopped, failed *corev1.Event) report.Reason {
+// failedProbeReason determines whether the liveness or the startup probe failed, from the events or else the spec.
+func failedProbeReason(k facts.Container, stopped, failed *corev1.Event) report.Reason {
 	if stopped != nil {
 		if m, _ := Stops.Match(stopped.Message); m.Reason != "ProbeFailed" {
 			return m.Reason

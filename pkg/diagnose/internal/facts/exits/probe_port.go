@@ -36,7 +36,7 @@ func (p ProbeFailure) portAdvice() string {
 		return ""
 	}
 	return fmt.Sprintf("Check the probe's port: it cannot connect to %d, and the pod declares %s. If the port is correct, check the log for a failed startup.",
-		port, check.Cut(check.Join(declared), 60))
+		port, check.Truncate(check.Join(declared), 60))
 }
 
 // ShortFix is the fix in a few words, "" if the last failure suggests none.

@@ -10,9 +10,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// FailedStart returns the probe that restarts a container, or is about to, although it has never passed in that run.
-// With current, it is about the present run and not the last one.
-func FailedStart(c *facts.Pod, k facts.Container, current bool) (ProbeFailure, bool) {
+// FindNeverPassedProbe returns the failure of a probe that has not passed since the container started, and that restarted it or is about
+// to. It examines the running container if current is set, and otherwise the last run.
+func FindNeverPassedProbe(c *facts.Pod, k facts.Container, current bool) (ProbeFailure, bool) {
 	end := k.End()
 	if current && k.Running() {
 		end = &corev1.ContainerStateTerminated{StartedAt: k.Status.State.Running.StartedAt}
@@ -21,7 +21,7 @@ func FailedStart(c *facts.Pod, k facts.Container, current bool) (ProbeFailure, b
 	if end == nil {
 		return ProbeFailure{}, false
 	}
-	p, ok := ProbeFailed(c, k, end)
+	p, ok := FindProbeFailure(c, k, end)
 	if !ok || p.Probe == nil || !p.MayLackCPU() {
 		return p, false
 	}
@@ -33,11 +33,12 @@ func FailedStart(c *facts.Pod, k facts.Container, current bool) (ProbeFailure, b
 	return p, neverPassed || shortRun
 }
 
-// MayLackCPU is false where the probe's result shows a cause that CPU time does not change, such as a wrong path.
+// MayLackCPU reports whether a CPU shortage could explain the failure. It is false if the probe's result shows another cause, such as a
+// wrong path.
 func (p ProbeFailure) MayLackCPU() bool {
 	switch p.result() {
 	case "", "Timeout", "SlowCommand", "ConnectTimeout", "ConnectionRefused", "ConnectionClosed", "GRPCConnectFailed", "DatabaseNotReady":
-		return !p.answered() && p.portAdvice() == ""
+		return !p.gotResponse() && p.portAdvice() == ""
 	}
 	return false
 }
@@ -55,8 +56,8 @@ func (p ProbeFailure) ExecIsCostly() bool {
 	return p.result() == "SlowCommand" || (p.TimedOut() && p.Probe.TimeoutSeconds >= longSeconds)
 }
 
-// Port returns the port that refused the probe's connection to the pod's IP address.
-func (p ProbeFailure) Port() (intstr.IntOrString, bool) {
+// RefusedPort returns the port that refused the probe's connection to the pod's IP address.
+func (p ProbeFailure) RefusedPort() (intstr.IntOrString, bool) {
 	if !p.connectionRefused() || !p.targetsPodIP() {
 		return intstr.IntOrString{}, false
 	}
@@ -71,7 +72,8 @@ func (p ProbeFailure) Port() (intstr.IntOrString, bool) {
 	return intstr.IntOrString{}, false
 }
 
-// targetsPodIP is false for a probe with a host of its own, which a snapshot does not keep.
+// targetsPodIP reports whether the failure message names no loopback address. It uses the message because a snapshot does not keep the
+// probe's host field.
 func (p ProbeFailure) targetsPodIP() bool {
 	for _, host := range []string{"127.0.0.1:", "[::1]:", "localhost:"} {
 		if strings.Contains(p.Failed.Message, host) {

@@ -23,7 +23,7 @@ func MemoryOf(c *facts.Pod, k facts.Container) (Memory, bool) {
 		return Memory{}, false
 	}
 	var best Memory
-	for _, read := range []func(*facts.Pod, facts.Container) Memory{byV2, byV1, byCadvisor, bySummary, byMetricsAPI} {
+	for _, read := range []func(*facts.Pod, facts.Container) Memory{memoryFromCgroupV2, memoryFromCgroupV1, memoryFromCadvisor, memoryFromStatsSummary, memoryFromMetricsAPI} {
 		if m := read(c, k); m.Basis > best.Basis {
 			best = m
 		}
@@ -32,15 +32,16 @@ func MemoryOf(c *facts.Pod, k facts.Container) (Memory, bool) {
 		}
 	}
 	if best.LimitBecause == nil {
-		best.limitFromSpec(c, k)
+		best.setLimitFromSpec(c, k)
 	}
 	best.Total = max(best.Total, best.Anon+best.Cache+best.Slab)
 	best.Cache -= min(best.Cache, best.Shared)
 	return best, best.Total > 0
 }
 
-// limitFromSpec takes the limit from the spec instead of memory.max. A resize may not have reached the cgroup, so it is never proven.
-func (m *Memory) limitFromSpec(c *facts.Pod, k facts.Container) {
+// setLimitFromSpec sets the limit from the spec instead of memory.max. It caps the confidence at Likely, because a resize may not have
+// reached the cgroup.
+func (m *Memory) setLimitFromSpec(c *facts.Pod, k facts.Container) {
 	if own := memcg.OwnLimits(k); len(own) > 0 {
 		m.Limit = own[0]
 		m.LimitBecause = []report.Evidence{c.PodField(k.Field("spec")+".resources.limits.memory", k.Resources.Limits.Memory().String(), "")}
@@ -60,8 +61,9 @@ const (
 	workingSet = "the working set, which includes active page cache"
 )
 
-// takeStat records the keys of memory.stat. cgroup v1 has other names for anon and file, and prefixes hierarchical sums with total_.
-func (m *Memory) takeStat(c *facts.Pod, file string, stat cgroup.MemoryStat) {
+// setFromStat sets the anonymous, cache, shared and slab amounts from memory.stat. cgroup v1 has other names for anon and file, and
+// prefixes hierarchical sums with total_.
+func (m *Memory) setFromStat(c *facts.Pod, file string, stat cgroup.MemoryStat) {
 	for _, part := range []struct {
 		to    *uint64
 		means string
@@ -74,7 +76,7 @@ func (m *Memory) takeStat(c *facts.Pod, file string, stat cgroup.MemoryStat) {
 	} {
 		for _, key := range part.keys {
 			if amount, ok := stat.Get(key); ok {
-				m.take(part.to, amount, c.FileEvidence(file, key, "", part.means))
+				m.setAmount(part.to, amount, c.FileEvidence(file, key, "", part.means))
 				break
 			}
 		}
@@ -83,22 +85,22 @@ func (m *Memory) takeStat(c *facts.Pod, file string, stat cgroup.MemoryStat) {
 	active, _ := stat.Get("active_anon")
 	inactive, _ := stat.Get("inactive_anon")
 	if _, told := stat.Get("shmem"); !told && m.Shared == 0 && active+inactive > m.Anon {
-		m.take(&m.Shared, min(active+inactive-m.Anon, m.Cache), c.FileEvidence(file, "active_anon + inactive_anon − rss", "", shared))
+		m.setAmount(&m.Shared, min(active+inactive-m.Anon, m.Cache), c.FileEvidence(file, "active_anon + inactive_anon − rss", "", shared))
 	}
 }
 
-func byV2(c *facts.Pod, k facts.Container) Memory {
+func memoryFromCgroupV2(c *facts.Pod, k facts.Container) Memory {
 	g, ok := c.ContainerGroup(k.Name)
 	if !ok {
 		return Memory{}
 	}
-	return OfGroup(c, memcg.ReadGroup(c, g, "container "+k.Name, k.Name, memcg.Events{}))
+	return MemoryOfGroup(c, memcg.ReadGroup(c, g, "container "+k.Name, k.Name, memcg.Events{}))
 }
 
-// OfGroup measures a container's or the pod's cgroup. Only this source shows all unreclaimable memory, and swap.
-func OfGroup(c *facts.Pod, g memcg.Group) (m Memory) {
+// MemoryOfGroup measures a container's or the pod's cgroup. Only this source shows all unreclaimable memory, and swap.
+func MemoryOfGroup(c *facts.Pod, g memcg.Group) (m Memory) {
 	if g.CurrentErr == nil {
-		m.take(&m.Total, g.Current, c.FileEvidence(g.Group.File("memory.current"), "", "", all))
+		m.setAmount(&m.Total, g.Current, c.FileEvidence(g.Group.File("memory.current"), "", "", all))
 	}
 	if g.LimitErr == nil {
 		m.LimitBecause = []report.Evidence{c.FileEvidence(g.Group.File("memory.max"), "", g.Limit.String(), g.Who)}
@@ -108,10 +110,10 @@ func OfGroup(c *facts.Pod, g memcg.Group) (m Memory) {
 	}
 	held, ok := g.Stat.Held()
 	if g.StatErr == nil {
-		m.takeStat(c, g.Group.File("memory.stat"), g.Stat)
+		m.setFromStat(c, g.Group.File("memory.stat"), g.Stat)
 	}
 	if g.StatErr != nil || !ok {
-		return m.estimated(Usage)
+		return m.withEstimatedHeld(Usage)
 	}
 	m.Held, m.Basis, m.Most, m.Arithmetic = held.Bytes, Unreclaimable, report.Proven, held.Arithmetic
 	if held.Floor {
@@ -145,8 +147,8 @@ func v1Group(c *facts.Pod, k facts.Container) (g cgroup.V1Group, own, ok bool) {
 	return pod, false, ok && c.OnlyContainerName() == k.Name
 }
 
-// KillsIn counts the OOM-killed processes of a container that is still running, from cgroup v1 or the kubelet.
-func KillsIn(c *facts.Pod, k facts.Container) (uint64, report.Evidence) {
+// OOMKillCount counts the OOM-killed processes of a container that is still running, from cgroup v1 or the kubelet.
+func OOMKillCount(c *facts.Pod, k facts.Container) (uint64, report.Evidence) {
 	const means = "of the current container"
 	if !k.Running() || k.Status.ContainerID == "" {
 		return 0, report.Evidence{}
@@ -161,18 +163,18 @@ func KillsIn(c *facts.Pod, k facts.Container) (uint64, report.Evidence) {
 	return kills, report.Evidence{Source: facts.CadvisorSource, Field: "container_oom_events_total", Value: fmt.Sprint(kills), Means: means}
 }
 
-func byV1(c *facts.Pod, k facts.Container) (m Memory) {
+func memoryFromCgroupV1(c *facts.Pod, k facts.Container) (m Memory) {
 	g, _, ok := v1Group(c, k)
 	if !ok {
 		return m
 	}
 	if total, err := g.MemoryUsage(); err == nil {
-		m.take(&m.Total, total, c.FileEvidence(g.File("memory.usage_in_bytes"), "", "", all))
+		m.setAmount(&m.Total, total, c.FileEvidence(g.File("memory.usage_in_bytes"), "", "", all))
 	}
 	if stat, err := g.MemoryStat(); err == nil {
-		m.takeStat(c, g.File("memory.stat"), stat)
+		m.setFromStat(c, g.File("memory.stat"), stat)
 	}
-	return m.estimated(Usage)
+	return m.withEstimatedHeld(Usage)
 }
 
 // Counters returns the kubelet's counters for a container ID, or for the pod's cgroup if id is "".
@@ -189,20 +191,20 @@ func Counters(c *facts.Pod, id string) (kubeletstats.Counters, bool) {
 	return kubeletstats.Counters{}, false
 }
 
-func byCadvisor(c *facts.Pod, k facts.Container) (m Memory) {
+func memoryFromCadvisor(c *facts.Pod, k facts.Container) (m Memory) {
 	g, ok := Counters(c, k.Status.ContainerID)
 	if !ok || k.Status.ContainerID == "" {
 		return m
 	}
 	if held, ok := kubeletstats.Whole(g.Anon); ok && held > 0 {
 		total, _ := kubeletstats.Whole(g.Memory)
-		m.take(&m.Anon, held, report.Evidence{Source: facts.CadvisorSource, Field: "container_memory_rss", Means: anon + " of container " + k.Name})
-		m.take(&m.Total, total, report.Evidence{Source: facts.CadvisorSource, Field: "container_memory_usage_bytes", Means: all})
+		m.setAmount(&m.Anon, held, report.Evidence{Source: facts.CadvisorSource, Field: "container_memory_rss", Means: anon + " of container " + k.Name})
+		m.setAmount(&m.Total, total, report.Evidence{Source: facts.CadvisorSource, Field: "container_memory_usage_bytes", Means: all})
 	}
-	return m.estimated(Usage)
+	return m.withEstimatedHeld(Usage)
 }
 
-func bySummary(c *facts.Pod, k facts.Container) (m Memory) {
+func memoryFromStatsSummary(c *facts.Pod, k facts.Container) (m Memory) {
 	stats, _ := c.Stats()
 	pod, _ := stats.Pod(c.UID)
 	for _, of := range pod.Containers {
@@ -211,13 +213,13 @@ func bySummary(c *facts.Pod, k facts.Container) (m Memory) {
 		}
 		take := func(to, amount *uint64, field, means string) {
 			if amount != nil {
-				m.take(to, *amount, report.Evidence{Source: nodepressure.StatsSource, Field: fmt.Sprintf("pods[%s].containers[%s].memory.%s", c.Object.Name, k.Name, field), Means: means})
+				m.setAmount(to, *amount, report.Evidence{Source: nodepressure.StatsSource, Field: fmt.Sprintf("pods[%s].containers[%s].memory.%s", c.Object.Name, k.Name, field), Means: means})
 			}
 		}
 		take(&m.Anon, of.Memory.RSS, "rssBytes", anon)
 		take(&m.Total, of.Memory.WorkingSet, "workingSetBytes", "includes active page cache")
 	}
-	return m.estimated(WorkingSet)
+	return m.withEstimatedHeld(WorkingSet)
 }
 
 // Text describes the total usage, the limit if it is not 0, and the significant parts of the usage.
@@ -246,8 +248,8 @@ func (m Memory) Text(limit uint64) string {
 	return text
 }
 
-// OfPod returns usage figures for the first two containers of a pod, or for the container named only.
-func OfPod(c *facts.Pod, only string) (figures []report.Figure, because []report.Evidence) {
+// PodFigures returns report rows with the CPU and memory usage of up to two containers. If only is set, it selects the container by name.
+func PodFigures(c *facts.Pod, only string) (figures []report.Figure, because []report.Evidence) {
 	const most = 2
 	var memory, cpu []string
 	for _, k := range c.Containers() {
@@ -285,5 +287,5 @@ func CPUOf(c *facts.Pod, k facts.Container) (float64, report.Evidence, bool) {
 			return float64(*of.CPU.NanoCores) / 1e9, report.Evidence{Source: nodepressure.StatsSource, Field: "cpu.usageNanoCores", Value: fmt.Sprint(*of.CPU.NanoCores), Means: "the average of the last 10 to 15 seconds"}, true
 		}
 	}
-	return cpuByMetricsAPI(c, k)
+	return cpuFromMetricsAPI(c, k)
 }

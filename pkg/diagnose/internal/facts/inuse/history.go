@@ -13,9 +13,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// StoredMemory is a container's peak in the history and its last value, each against the limit that it had then. The last value is
+// MemoryFromHistory returns a container's peak and last memory usage in Prometheus, each with the limit that it had then. The last value is
 // not measured if the container was gone before the history ends.
-func StoredMemory(c *facts.Pod, k facts.Container, h *prometheus.History) (peak, last Memory) {
+func MemoryFromHistory(c *facts.Pod, k facts.Container, h *prometheus.History) (peak, last Memory) {
 	pod := types.NamespacedName{Namespace: c.Object.Namespace, Name: c.Object.Name}
 	metric := prometheus.Anon
 	highest, ok := h.Highest(metric, pod, k.Name, h.From, h.Until)
@@ -31,17 +31,17 @@ func StoredMemory(c *facts.Pod, k facts.Container, h *prometheus.History) (peak,
 		if metric == prometheus.WorkingSet {
 			amount, means = &m.Total, workingSet
 		}
-		m.take(amount, storedBytes(p.Value), report.Evidence{Source: "prometheus:" + metric, Field: "memory", Means: means, At: metav1.NewTime(p.At())})
+		m.setAmount(amount, clampBytes(p.Value), report.Evidence{Source: "prometheus:" + metric, Field: "memory", Means: means, At: metav1.NewTime(p.At())})
 		if limit, stored := h.Limit(string(corev1.ResourceMemory), pod, k.Name, p.At()); stored {
-			m.Limit = storedBytes(limit)
+			m.Limit = clampBytes(limit)
 		} else {
-			m.limitFromSpec(c, k)
+			m.setLimitFromSpec(c, k)
 		}
-		return m.estimated(WorkingSet)
+		return m.withEstimatedHeld(WorkingSet)
 	}
 	peak = at(highest, h.From)
 	for _, life := range h.Lives(metric, pod, k.Name) {
-		peak.Flat = peak.Flat || plateau(life, peak.Held, peak.Limit)
+		peak.Flat = peak.Flat || endsInPlateau(life, peak.Held, peak.Limit)
 		if end := life.Points[len(life.Points)-1]; h.Until.Sub(end.At()) <= h.Silence() {
 			last = at(end, end.At())
 		}
@@ -49,18 +49,19 @@ func StoredMemory(c *facts.Pod, k facts.Container, h *prometheus.History) (peak,
 	return peak, last
 }
 
-func storedBytes(value float64) uint64 {
+// clampBytes converts a Prometheus sample to a bounded byte count, 0 if it is negative or NaN.
+func clampBytes(value float64) uint64 {
 	if !(value > 0) { // NaN too
 		return 0
 	}
 	return uint64(min(value, 1<<60))
 }
 
-// plateau reports whether a run stayed at about the peak for its last hour.
-func plateau(life prometheus.Life, peak, limit uint64) bool {
+// endsInPlateau reports whether a run stayed at about the peak for its last hour.
+func endsInPlateau(life prometheus.Life, peak, limit uint64) bool {
 	last := life.Points[len(life.Points)-1].At()
 	for _, p := range slices.Backward(life.Points) {
-		if !NeverHigher(peak, storedBytes(p.Value), limit) {
+		if !IsFlatBelowLimit(peak, clampBytes(p.Value), limit) {
 			return false
 		}
 		if last.Sub(p.At()) >= time.Hour {

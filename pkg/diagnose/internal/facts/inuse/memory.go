@@ -50,7 +50,7 @@ const (
 	Unreclaimable
 )
 
-// Share is the share of the limit that swapping cannot free, 0 without a limit.
+// Share returns the memory that can be neither reclaimed nor swapped out as a fraction of the limit, 0 without a limit.
 func (m Memory) Share() float64 {
 	if m.Limit == 0 {
 		return 0
@@ -73,19 +73,22 @@ func (m Memory) NearLimit() facts.Answer {
 	return facts.No
 }
 
-// NeverHigher reports whether a peak is about the same as a usage, and left some of the limit free.
-func NeverHigher(peak, usage, limit uint64) bool { return peak <= min(usage+limit/50, limit/100*97) }
+// IsFlatBelowLimit reports whether peak exceeds usage by at most 2% of the limit, and is at most 97% of the limit.
+func IsFlatBelowLimit(peak, usage, limit uint64) bool {
+	return peak <= min(usage+limit/50, limit/100*97)
+}
 
-// take records an amount with its evidence, unless it is 0 or implausibly large.
-func (m *Memory) take(to *uint64, amount uint64, e report.Evidence) {
+// setAmount stores an amount in *to and appends its evidence, unless it is 0 or implausibly large.
+func (m *Memory) setAmount(to *uint64, amount uint64, e report.Evidence) {
 	if amount > 0 && amount < 1<<60 {
 		*to, e.Value = amount, fmt.Sprint(amount)
 		m.Because = append(m.Because, e)
 	}
 }
 
-// estimated derives Held from the amounts of a source that does not show unreclaimable memory. total is the basis of Total.
-func (m Memory) estimated(total Basis) Memory {
+// withEstimatedHeld returns a copy in which Held, the unreclaimable memory, is estimated as anonymous plus shared memory, or else as Total.
+// total says what Total measures.
+func (m Memory) withEstimatedHeld(total Basis) Memory {
 	switch {
 	case m.Anon > 0:
 		m.Held, m.Basis, m.Most = m.Anon+m.Shared, Anonymous, report.Likely

@@ -11,8 +11,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// fromMetricsAPI is a container's usage as kubectl top shows it. The kubelet's own figures are newer, and take precedence.
-func fromMetricsAPI(c *facts.Pod, k facts.Container, name corev1.ResourceName, means string) (resource.Quantity, report.Evidence, bool) {
+// usageFromMetricsAPI returns a container's usage as kubectl top shows it. It returns false if the kubelet has statistics for the pod,
+// because those are newer.
+func usageFromMetricsAPI(c *facts.Pod, k facts.Container, name corev1.ResourceName, means string) (resource.Quantity, report.Evidence, bool) {
 	stats, _ := c.Stats()
 	if _, reported := stats.Pod(c.UID); reported {
 		return resource.Quantity{}, report.Evidence{}, false
@@ -28,14 +29,14 @@ func fromMetricsAPI(c *facts.Pod, k facts.Container, name corev1.ResourceName, m
 	}, ok && amount.Sign() >= 0
 }
 
-func byMetricsAPI(c *facts.Pod, k facts.Container) (m Memory) {
-	if amount, e, ok := fromMetricsAPI(c, k, corev1.ResourceMemory, workingSet); ok {
-		m.take(&m.Total, uint64(amount.Value()), e)
+func memoryFromMetricsAPI(c *facts.Pod, k facts.Container) (m Memory) {
+	if amount, e, ok := usageFromMetricsAPI(c, k, corev1.ResourceMemory, workingSet); ok {
+		m.setAmount(&m.Total, uint64(amount.Value()), e)
 	}
-	return m.estimated(WorkingSet)
+	return m.withEstimatedHeld(WorkingSet)
 }
 
-func cpuByMetricsAPI(c *facts.Pod, k facts.Container) (float64, report.Evidence, bool) {
-	amount, e, ok := fromMetricsAPI(c, k, corev1.ResourceCPU, "the average between metrics-server's last two scrapes")
+func cpuFromMetricsAPI(c *facts.Pod, k facts.Container) (float64, report.Evidence, bool) {
+	amount, e, ok := usageFromMetricsAPI(c, k, corev1.ResourceCPU, "the average between metrics-server's last two scrapes")
 	return amount.AsApproximateFloat64(), e, ok
 }

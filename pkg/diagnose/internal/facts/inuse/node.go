@@ -13,8 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// OfNode returns the figures of a node's CPU and memory usage.
-func OfNode(n *facts.Node) (figures []report.Figure, because []report.Evidence) {
+// NodeFigures returns report rows with a node's CPU and memory usage, and their evidence.
+func NodeFigures(n *facts.Node) (figures []report.Figure, because []report.Evidence) {
 	add := func(name string, used, all float64, text string, e ...report.Evidence) {
 		if all > 0 {
 			share := min(used/all, 1)
@@ -36,7 +36,7 @@ func OfNode(n *facts.Node) (figures []report.Figure, because []report.Evidence) 
 	if m, all := stats.Node.Memory, uint64(max(capacity.Memory().Value(), 0)); m != nil && m.WorkingSet != nil {
 		add("memory", float64(*m.WorkingSet), float64(all), fmt.Sprintf("%s of %s in use now (working set)", check.Bytes(*m.WorkingSet), check.Bytes(all)), told("node.memory.workingSetBytes", *m.WorkingSet))
 	}
-	if f, e, ok := forPods(n); ok {
+	if f, e, ok := lowAllocatableFigure(n); ok {
 		figures, because = append(figures, f), append(because, e...)
 	}
 	if load, e, ok := n.HighLoad(); ok {
@@ -66,8 +66,8 @@ func NearlyFull(n *facts.Node) bool {
 	return all > 0 && float64(*stats.Node.Memory.WorkingSet) > (1-little)*all
 }
 
-// forPods explains where a node's memory goes if less than three quarters of it is allocatable.
-func forPods(n *facts.Node) (report.Figure, []report.Evidence, bool) {
+// lowAllocatableFigure explains where a node's memory goes if less than three quarters of it is allocatable.
+func lowAllocatableFigure(n *facts.Node) (report.Figure, []report.Evidence, bool) {
 	if n.Object == nil {
 		return report.Figure{}, nil, false
 	}

@@ -63,6 +63,8 @@ func Of(c *facts.Pod, k facts.Container) (Run, bool) {
 	return best, best.Run != nil
 }
 
+// rank scores how informative a run is; higher is better. In order of weight: it failed, it terminated, it was recorded from its start, and
+// it ran in this pod.
 func (r Run) rank() (rank int) {
 	for _, better := range []bool{r.End.Failed(), r.End != nil, r.FromStart(), r.Own} {
 		if rank *= 2; better {
@@ -90,9 +92,9 @@ func ranInReplica(c *facts.Pod, k facts.Container, r Run) bool {
 	})
 }
 
-// OfEnd returns the recorded run that matches the container's last termination: the same run, or one with the same exit after a similar
-// time. Any other run is no evidence of why the container terminated.
-func OfEnd(c *facts.Pod, k facts.Container) (Run, bool) {
+// OfLastTermination returns the recorded run that matches the container's last termination: the same run, or one with the same exit after a
+// similar time. Any other run is no evidence of why the container terminated.
+func OfLastTermination(c *facts.Pod, k facts.Container) (Run, bool) {
 	const similar, slack = 3, 5 * time.Second
 	r, ok := Of(c, k)
 	end := k.End()
@@ -132,8 +134,9 @@ type Grower struct {
 	Share float64
 }
 
-// Grower returns the group of processes whose memory grew most.
-func (r Run) Grower() (Grower, bool) {
+// LargestGrower returns the group of same-named processes whose memory grew most. It returns false if processes explain less than half of
+// the run's growth.
+func (r Run) LargestGrower() (Grower, bool) {
 	grown, counts, total := map[string]uint64{}, map[string]int{}, uint64(0)
 	for _, p := range r.Processes {
 		bytes := p.Anon - min(p.Anon, p.AnonBefore)

@@ -27,8 +27,8 @@ type Shape struct {
 	Because   []report.Evidence
 }
 
-// highest is the peak usage up to an age. It smooths out the sawtooth of garbage collection.
-func (r Run) highest(age time.Duration) uint64 {
+// peakUntil is the peak usage up to an age. It smooths out the sawtooth of garbage collection.
+func (r Run) peakUntil(age time.Duration) uint64 {
 	most := r.Samples[0].Held
 	for _, s := range r.Samples {
 		if r.Age(s) <= age {
@@ -38,8 +38,8 @@ func (r Run) highest(age time.Duration) uint64 {
 	return most
 }
 
-// typical is the highest usage between two ages, 0 without a sample.
-func (r Run) typical(from, to time.Duration) (most uint64) {
+// peakBetween returns the highest memory usage between two times since the run's start, 0 without a sample.
+func (r Run) peakBetween(from, to time.Duration) (most uint64) {
 	for _, s := range r.Samples {
 		if age := r.Age(s); age >= from && age <= to {
 			most = max(most, s.Held)
@@ -65,10 +65,11 @@ func (r Run) unsampledRise(sampled Shape) Shape {
 	case r.Exact || len(r.Samples) < leastSamples: // with the kernel's peak, another limit must have caused the kill
 		return Shape{}
 	}
-	return r.explained(Shape{Kind: report.ShapeSpike, From: r.Last().Held, Over: gap, Unsampled: true})
+	return r.withPeakEvidence(Shape{Kind: report.ShapeSpike, From: r.Last().Held, Over: gap, Unsampled: true})
 }
 
-// Shape judges the samples of a killed run against its limit, because the recorded peak may have missed the last rise.
+// Shape classifies the run's memory usage as a spike, steady growth, a level or startup. For an OOM-killed run it also considers the limit,
+// because the samples may have missed the last rise.
 func (r Run) Shape() Shape {
 	if r.KilledFarBelowLimit() {
 		return r.unsampledRise(r.sampledShape())
@@ -78,7 +79,7 @@ func (r Run) Shape() Shape {
 
 const leastSamples, leastSpan = 4, 10 * time.Second
 
-// sampledShape compares the usage at some ages with the peak.
+// sampledShape classifies the run's memory usage as a spike, steady growth, a level or startup, from its samples alone.
 func (r Run) sampledShape() Shape {
 	begin, end := r.Age(r.Samples[0]), r.Age(r.Last())
 	if len(r.Samples) < leastSamples || r.Peak == 0 {
@@ -86,24 +87,24 @@ func (r Run) sampledShape() Shape {
 	}
 	span := end - begin
 	at := func(share float64) time.Duration { return begin + time.Duration(share*float64(span)) }
-	half, late := r.highest(at(0.5)), r.highest(at(0.75))
+	half, late := r.peakUntil(at(0.5)), r.peakUntil(at(0.75))
 	// A run that was recorded late has grown from more than zero.
 	rise := r.Peak - min(r.Peak, r.Samples[0].Held)
 	pastStartup := end >= Startup || (r.probed && r.WasReady)
 	if r.probed && !r.WasReady && r.FromStart() {
 		pastStartup = false
 	}
-	base, flatFrom := r.typical(at(0.7), at(0.85)), r.typical(at(0.3), at(0.5))
+	base, flatFrom := r.peakBetween(at(0.7), at(0.85)), r.peakBetween(at(0.3), at(0.5))
 	flatBeforeEnd := base > 0 && flatFrom > 0 && base <= flatFrom+r.Peak/20
 	step := max(rise/8, r.Peak/50)
 
 	var s Shape
 	switch {
-	case span >= leastSpan && flatBeforeEnd && base <= r.Peak/4*3 && r.typical(at(0.85), end) >= r.highest(at(0.85)):
+	case span >= leastSpan && flatBeforeEnd && base <= r.Peak/4*3 && r.peakBetween(at(0.85), end) >= r.peakUntil(at(0.85)):
 		s = Shape{Kind: report.ShapeSpike, From: base, Over: max(end-r.lastAtMost(base+r.Peak/20), time.Second)}
 	case span >= leastSpan && half >= r.Peak-r.Peak/50:
-		return r.explained(Shape{Kind: report.ShapeLevel, From: half, Over: end - r.firstAtLeast(r.Peak-r.Peak/50)})
-	case pastStartup && span >= leastSpan && steady(late-half, r.highest(end)-late, step):
+		return r.withPeakEvidence(Shape{Kind: report.ShapeLevel, From: half, Over: end - r.firstAtLeast(r.Peak-r.Peak/50)})
+	case pastStartup && span >= leastSpan && isSteadyGrowth(late-half, r.peakUntil(end)-late, step):
 		s = Shape{Kind: report.ShapeGrowth, From: half, Over: end - at(0.5)}
 	case !pastStartup && r.FromStart() && r.End != nil:
 		s = Shape{Kind: report.ShapeStartup, Over: max(r.Lasted(), time.Second)}
@@ -111,14 +112,15 @@ func (r Run) sampledShape() Shape {
 		return Shape{}
 	}
 	s.PerSecond = float64(r.Peak-min(r.Peak, s.From)) / s.Over.Seconds()
-	return r.explained(s)
+	return r.withPeakEvidence(s)
 }
 
-// steady reports whether two equal spans each grew noticeably, and by a similar amount.
-func steady(first, second, least uint64) bool {
+// isSteadyGrowth reports whether two equal spans each grew noticeably, and by a similar amount.
+func isSteadyGrowth(first, second, least uint64) bool {
 	return min(first, second) >= least/2 && first+second >= least && max(first, second) <= 3*min(first, second)
 }
 
+// lastAtMost returns the run's age at the last sample whose memory usage was at most bytes, or 0.
 func (r Run) lastAtMost(bytes uint64) (age time.Duration) {
 	for _, s := range r.Samples {
 		if s.Held <= bytes {
@@ -128,6 +130,7 @@ func (r Run) lastAtMost(bytes uint64) (age time.Duration) {
 	return age
 }
 
+// firstAtLeast returns the run's age at the first sample whose memory usage reached bytes, or else at the last sample.
 func (r Run) firstAtLeast(bytes uint64) time.Duration {
 	for _, s := range r.Samples {
 		if s.Held >= bytes {
@@ -137,13 +140,15 @@ func (r Run) firstAtLeast(bytes uint64) time.Duration {
 	return r.Age(r.Last())
 }
 
-func (r Run) explained(s Shape) Shape {
+// withPeakEvidence returns the shape with the run's peak memory usage as its evidence.
+func (r Run) withPeakEvidence(s Shape) Shape {
 	means := fmt.Sprintf("the highest of %d samples; %d bytes %s before the end", len(r.Samples), s.From, s.Over.Round(100*time.Millisecond))
 	s.Because = []report.Evidence{r.Evidence("peak", fmt.Sprint(r.Peak), means)}
 	return s
 }
 
-// Points are the highest samples of at most n equal parts of the run, and the last sample.
+// Points downsamples the run for a chart: the sample with the most memory in each of at most n equal intervals, and the last one, with CPU
+// usage and throttling.
 func (r Run) Points(n int) []report.RunPoint {
 	width := r.Last().Millis/int64(n) + 1
 	var kept []runs.Sample
@@ -157,23 +162,23 @@ func (r Run) Points(n int) []report.RunPoint {
 	}
 	points := make([]report.RunPoint, len(kept))
 	for i, s := range kept {
-		points[i] = report.RunPoint{Seconds: rounded(r.Age(s).Seconds()), Bytes: s.Held}
+		points[i] = report.RunPoint{Seconds: roundToThousandths(r.Age(s).Seconds()), Bytes: s.Held}
 		if i == 0 || s.CPU == nil || kept[i-1].CPU == nil || s.CPU.UsageUsec < kept[i-1].CPU.UsageUsec {
 			continue
 		}
 		before := kept[i-1]
-		points[i].CPUs = new(rounded(float64(s.CPU.UsageUsec-before.CPU.UsageUsec) / 1000 / float64(s.Millis-before.Millis)))
+		points[i].CPUs = new(roundToThousandths(float64(s.CPU.UsageUsec-before.CPU.UsageUsec) / 1000 / float64(s.Millis-before.Millis)))
 		if periods := s.CPU.Periods - before.CPU.Periods; periods > 0 {
-			points[i].Throttled = new(rounded(min(max(float64(s.CPU.Throttled-before.CPU.Throttled)/float64(periods), 0), 1)))
+			points[i].Throttled = new(roundToThousandths(min(max(float64(s.CPU.Throttled-before.CPU.Throttled)/float64(periods), 0), 1)))
 		}
 	}
 	return points
 }
 
-func rounded(v float64) float64 { return math.Round(v*1000) / 1000 }
+func roundToThousandths(v float64) float64 { return math.Round(v*1000) / 1000 }
 
-// Levels are the highest usage in each of at most n equal parts of the samples. A part without a sample repeats the one before.
-func (r Run) Levels(n int) []uint64 {
+// IntervalPeaks are the highest usage in each of at most n equal parts of the samples. A part without a sample repeats the one before.
+func (r Run) IntervalPeaks(n int) []uint64 {
 	n = min(n, len(r.Samples))
 	levels, width := make([]uint64, n), r.Last().Millis/int64(n)+1
 	sampled := make([]bool, n)

@@ -52,8 +52,9 @@ type Host struct {
 	PodsUnknown bool
 }
 
-// Host returns the state of the running kubelet or, if running is false, of one that has yet to start with this configuration.
-func (n *Node) Host(running bool) (Host, error) {
+// ManagerState returns the state of the CPU, Memory and Topology Manager for an admission replay: that of the running kubelet or, if
+// running is false, of one that has yet to start with this configuration.
+func (n *Node) ManagerState(running bool) (Host, error) {
 	_, podsErr := n.Snap.Pods()
 	h := Host{PodsUnknown: podsErr != nil}
 	allNone := n.Config.CPUManagerPolicy == "none" && n.Config.MemoryManagerPolicy == "None" && n.Config.TopologyManagerPolicy == "none"
@@ -66,13 +67,13 @@ func (n *Node) Host(running bool) (Host, error) {
 		return Host{}, err
 	}
 	if h.PodsUnknown {
-		h.Pods = holders(h.Recorded)
+		h.Pods = podsFromCheckpoints(h.Recorded)
 	}
 	return h, nil
 }
 
-// holders builds placeholder pods from the checkpoints, which have only pod UIDs and container names.
-func holders(s node.State) []node.Pod {
+// podsFromCheckpoints builds placeholder pods from the checkpoints, which have only pod UIDs and container names.
+func podsFromCheckpoints(s node.State) []node.Pod {
 	containers := map[string]map[string]bool{}
 	add := func(uid, name string) {
 		if containers[uid] == nil {
@@ -118,7 +119,7 @@ type Admission struct {
 
 // Admit replays the whole admission of a pod, as if the pods in gone had terminated.
 func (n *Node) Admit(h Host, pod *corev1.Pod, gone ...types.UID) (a Admission, err error) {
-	if a.Pressure = n.pressure(pod); len(a.Pressure) > 0 {
+	if a.Pressure = n.rejectingConditions(pod); len(a.Pressure) > 0 {
 		return a, nil
 	}
 	if !h.Unmanaged {
@@ -127,7 +128,7 @@ func (n *Node) Admit(h Host, pod *corev1.Pod, gone ...types.UID) (a Admission, e
 			return a, err
 		}
 	}
-	a.Misfits, a.FitKnown = n.Misfits(pod, n.Others(pod, gone...), n.Requests())
+	a.Misfits, a.FitKnown = n.Misfits(pod, n.OtherActivePods(pod, gone...), n.Requests())
 	if a.FitKnown && h.PodsUnknown { // labels and taints can be judged without the other pods, but sums cannot
 		a.FitKnown = slices.ContainsFunc(a.Misfits, func(m facts.Misfit) bool { return m.Predicate != facts.NodeResources })
 	}
@@ -159,10 +160,10 @@ func MisfitReason(m facts.Misfit) string {
 	return string(m.Predicate)
 }
 
-// RejectionInPlaceOf is the [Admission.Rejection] of a pod that comes after the old one has terminated. old may be nil. The error says
-// what the replay lacks.
+// RejectionInPlaceOf returns the reason for which the kubelet would reject pod after old has terminated, or "" if it would admit it. old
+// may be nil. The error names the data that the replay lacks.
 func (n *Node) RejectionInPlaceOf(pod, old *corev1.Pod) (string, error) {
-	h, err := n.Host(true)
+	h, err := n.ManagerState(true)
 	if err == nil && !h.Unmanaged {
 		_, err = h.Start()
 	}

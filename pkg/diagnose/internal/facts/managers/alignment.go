@@ -15,8 +15,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Alignment lists what a pod has on each NUMA node. It is nil for a pod that has neither devices nor CPUs from another allocator.
-func Alignment(c *facts.Pod) []report.Figure {
+// AlignmentFigures returns report rows with a pod's exclusive CPUs, memory and devices on each NUMA node. It is nil unless the pod has
+// devices, or CPUs from an allocator other than the kubelet.
+func AlignmentFigures(c *facts.Pod) []report.Figure {
 	n := Of(c.Node)
 	devices, pinned := n.DevicesOf(c.Object, ""), PinnedContainers(c)
 	if len(devices) == 0 && !slices.ContainsFunc(pinned, func(p Pinned) bool { return p.By != Kubelet }) {
@@ -47,11 +48,11 @@ func Alignment(c *facts.Pod) []report.Figure {
 		if memory[node.ID] {
 			parts = append(parts, "memory")
 		}
-		if parts = append(parts, countsOn(devices, node.ID)...); len(parts) > 0 {
+		if parts = append(parts, deviceCountTexts(devices, node.ID)...); len(parts) > 0 {
 			out = append(out, report.Figure{Name: numaName(node.ID), Text: strings.Join(parts, ", ")})
 		}
 	}
-	if parts := countsOn(devices, noNUMANode); len(parts) > 0 {
+	if parts := deviceCountTexts(devices, noNUMANode); len(parts) > 0 {
 		out = append(out, report.Figure{Name: "devices", Text: strings.Join(parts, ", ") + " with no known NUMA node"})
 	}
 	const most = 4
@@ -66,18 +67,19 @@ func numaName(id int) string { return fmt.Sprintf("NUMA %d", id) }
 // noNUMANode stands for the NUMA node of devices that have none.
 const noNUMANode = -1
 
-func countsOn(devices []Device, node int) []string {
+// deviceCountTexts formats the number of devices of each resource on a NUMA node, such as "2 nvidia.com/gpu".
+func deviceCountTexts(devices []Device, node int) []string {
 	var out []string
 	for group := range byResource(devices) {
-		if _, all := usage(group, node); all > 0 {
+		if _, all := countDevices(group, node); all > 0 {
 			out = append(out, fmt.Sprintf("%d %s", all, check.Clip(group[0].Resource)))
 		}
 	}
 	return out
 }
 
-// usage counts the devices of a NUMA node.
-func usage(devices []Device, node int) (held, all int) {
+// countDevices returns the number of allocated devices and of all devices on a NUMA node.
+func countDevices(devices []Device, node int) (held, all int) {
 	for _, d := range devices {
 		if slices.Contains(d.Nodes, node) || (node == noNUMANode && len(d.Nodes) == 0) {
 			all++
@@ -94,7 +96,7 @@ func (n *Node) MachineMap() []report.Figure {
 		return nil
 	}
 	nodes := m.topology.NUMANodes
-	if len(nodes) > 4 || slices.ContainsFunc(nodes, func(node topology.NUMANode) bool { return len(m.cores(node)) > mapCells }) {
+	if len(nodes) > 4 || slices.ContainsFunc(nodes, func(node topology.NUMANode) bool { return len(m.drawCores(node)) > mapCells }) {
 		return n.machineTable(m)
 	}
 	out := m.Figures(nodes)
@@ -110,18 +112,19 @@ func (n *Node) MachineMap() []report.Figure {
 	for group := range byResource(n.AllDevices()) {
 		var parts []string
 		for _, node := range nodes {
-			if held, all := usage(group, node.ID); all > 0 {
+			if held, all := countDevices(group, node.ID); all > 0 {
 				parts = append(parts, fmt.Sprintf("%d of %d on NUMA %d", all-held, all, node.ID))
 			}
 		}
-		out = append(out, freeFigure(group, parts))
+		out = append(out, freeDevicesFigure(group, parts))
 	}
 	return append(out, report.Figure{Name: "legend", Text: "one character per CPU; spaces separate cores"})
 }
 
-// freeFigure completes the counts of a resource with its devices that have no known NUMA node.
-func freeFigure(devices []Device, parts []string) report.Figure {
-	if held, all := usage(devices, noNUMANode); all > 0 {
+// freeDevicesFigure returns the report row of one resource's free devices: the counts per NUMA node in parts, then those without a known
+// NUMA node.
+func freeDevicesFigure(devices []Device, parts []string) report.Figure {
+	if held, all := countDevices(devices, noNUMANode); all > 0 {
 		where := "without NUMA affinity"
 		if slices.ContainsFunc(devices, func(d Device) bool { return d.Unplaced }) {
 			where = "on unknown NUMA nodes"
@@ -144,25 +147,25 @@ func (n *Node) machineTable(m CPUMap) []report.Figure {
 		taken := size - m.unassigned(node.CPUs).Size()
 		parts := []string{fmt.Sprintf("CPUs %d/%d", taken, size)}
 		if m.rest == unknownUse {
-			parts[0] = fmt.Sprintf("%s (%s)", check.Plural(size, "CPU"), check.Cut(node.CPUs.String(), 24))
+			parts[0] = fmt.Sprintf("%s (%s)", check.Plural(size, "CPU"), check.Truncate(node.CPUs.String(), 24))
 		}
 		if used, all, ok := n.memoryOn(node.ID); ok {
 			parts = append(parts, fmt.Sprintf("memory %.0f/%.0fGi", float64(used)/(1<<30), float64(all)/(1<<30)))
 		}
 		for group := range byResource(n.AllDevices()) {
-			if held, all := usage(group, node.ID); all > 0 {
-				parts = append(parts, fmt.Sprintf("%s %d/%d", check.Cut(path.Base(group[0].Resource), 20), held, all))
+			if held, all := countDevices(group, node.ID); all > 0 {
+				parts = append(parts, fmt.Sprintf("%s %d/%d", check.Truncate(path.Base(group[0].Resource), 20), held, all))
 			}
 		}
 		full := (taken*cells + size - 1) / max(size, 1)
-		out = append(out, report.Figure{Name: numaName(node.ID), Marks: strings.Repeat("#", full) + strings.Repeat(m.restMark(), cells-full), Text: strings.Join(parts, ", ")})
+		out = append(out, report.Figure{Name: numaName(node.ID), Marks: strings.Repeat("#", full) + strings.Repeat(m.unassignedMark(), cells-full), Text: strings.Join(parts, ", ")})
 	}
 	if len(nodes) > mostRows {
 		out = append(out, report.FigureOthers.Row(fmt.Sprintf("%d more NUMA nodes: -o wide", len(nodes)-mostRows)))
 	}
 	for group := range byResource(n.AllDevices()) {
-		if _, all := usage(group, noNUMANode); all > 0 {
-			out = append(out, freeFigure(group, nil))
+		if _, all := countDevices(group, noNUMANode); all > 0 {
+			out = append(out, freeDevicesFigure(group, nil))
 		}
 	}
 	return out

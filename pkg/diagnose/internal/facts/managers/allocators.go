@@ -50,7 +50,7 @@ var OtherAllocatorOn = facts.OfNode(func(n *facts.Node) OtherAllocator {
 			if claim, ok := CPUClaimOf(c, k); ok {
 				return OtherAllocator{DRADriver, claim.Because(), true}
 			}
-			if by := allocatorIn(k.Image); by != Kubelet && k.Running() {
+			if by := allocatorOfImage(k.Image); by != Kubelet && k.Running() {
 				return OtherAllocator{by, c.PodField(k.Field("spec")+".image", k.Image, "assigns CPUs to the node's containers"), true}
 			}
 		}
@@ -61,7 +61,8 @@ var OtherAllocatorOn = facts.OfNode(func(n *facts.Node) OtherAllocator {
 	return suggested
 })
 
-func allocatorIn(image string) Allocator {
+// allocatorOfImage returns the CPU allocator that an image name suggests, or Kubelet for any other image.
+func allocatorOfImage(image string) Allocator {
 	switch {
 	case strings.Contains(image, "dra-driver-cpu"):
 		return DRADriver
@@ -71,6 +72,7 @@ func allocatorIn(image string) Allocator {
 	return Kubelet
 }
 
+// nriAnnotation returns the pod's alphabetically first annotation key for an NRI resource policy, or "".
 func nriAnnotation(pod *corev1.Pod) (first string) {
 	for key := range pod.Annotations {
 		if strings.Contains(key, ".resource-policy.nri.io") && (first == "" || key < first) {
@@ -88,8 +90,8 @@ type Observed struct {
 	File string
 }
 
-// Observe reads the cpuset of a running container's cgroup.
-func Observe(c *facts.Pod, k facts.Container) (Observed, bool) {
+// ReadCPUSet reads the cpuset of a running container's cgroup.
+func ReadCPUSet(c *facts.Pod, k facts.Container) (Observed, bool) {
 	if !k.Running() {
 		return Observed{}, false
 	}
@@ -98,7 +100,7 @@ func Observe(c *facts.Pod, k facts.Container) (Observed, bool) {
 	return Observed{c, k, set, file}, ok && err == nil
 }
 
-// Because quotes the file.
+// Because quotes the container's cpuset file as evidence.
 func (o Observed) Because() report.Evidence {
 	return o.Pod.FileEvidence(o.File, "", o.CPUs.String(), "the cpuset of container "+o.Name+" of pod "+o.Pod.Object.Name)
 }
@@ -117,7 +119,7 @@ var allObserved = facts.OfNode(func(n *facts.Node) []Observed {
 	for i := range n.Pods {
 		c := facts.NewPod(quiet, &n.Pods[i])
 		for _, k := range c.Containers() {
-			if o, ok := Observe(c, k); ok && facts.Active(c.Object) {
+			if o, ok := ReadCPUSet(c, k); ok && facts.Active(c.Object) {
 				out = append(out, o)
 			}
 		}
@@ -125,7 +127,7 @@ var allObserved = facts.OfNode(func(n *facts.Node) []Observed {
 	return out
 })
 
-// Neighbors are the other containers that may run on one of its CPUs. compared is how many were read.
+// Neighbors returns the node's other containers whose cpusets overlap this one, and the number of containers compared.
 func (o Observed) Neighbors() (sharing []Observed, compared int) {
 	for _, other := range allObserved(o.Pod.Node) {
 		if other.Pod.UID == o.Pod.UID && other.Name == o.Name {
@@ -146,7 +148,7 @@ func Confined(c *facts.Pod, k facts.Container) (Observed, Allocator, bool) {
 	}
 	quiet := *c
 	quiet.Node = withoutGaps(c.Node)
-	o, read := Observe(&quiet, k)
+	o, read := ReadCPUSet(&quiet, k)
 	if !read {
 		return Observed{}, Kubelet, false
 	}
@@ -169,9 +171,9 @@ func Confined(c *facts.Pod, k facts.Container) (Observed, Allocator, bool) {
 	return o, Unidentified, slices.ContainsFunc(allObserved(c.Node), func(other Observed) bool { return other.CPUs != o.CPUs })
 }
 
-// pinnedByOther finds exclusive CPUs that the kubelet did not assign: those of a claim, or no more than the container requests and
+// pinnedByOtherAllocator finds exclusive CPUs that the kubelet did not assign: those of a claim, or no more than the container requests and
 // in no other container's cpuset.
-func pinnedByOther(c *facts.Pod, k facts.Container) (Pinned, bool) {
+func pinnedByOtherAllocator(c *facts.Pod, k facts.Container) (Pinned, bool) {
 	o, by, confined := Confined(c, k)
 	if !confined || by == CRIO {
 		return Pinned{}, false

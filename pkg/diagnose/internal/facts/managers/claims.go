@@ -89,8 +89,9 @@ func readList[T any](s *snapshot.Snapshot, name string) ([]T, error) {
 	return list.Items, nil
 }
 
-// number is the first of the named attributes that the device has, in any domain. A list begins with the device's own NUMA node.
-func (d sliceDevice) number(names ...string) (int, bool) {
+// intAttribute returns the value of the first of the named attributes that the device has, in any domain. For a list it returns the first
+// item, which is the device's own NUMA node.
+func (d sliceDevice) intAttribute(names ...string) (int, bool) {
 	for _, name := range names {
 		for _, key := range slices.Sorted(maps.Keys(d.Attributes)) {
 			switch a := d.Attributes[key]; {
@@ -161,12 +162,12 @@ func (c Claim) Evidence(field, value, means string) report.Evidence {
 func ClaimsOf(n *facts.Node, pod *corev1.Pod, k facts.Container) []Claim {
 	var out []Claim
 	for _, use := range k.Resources.Claims {
-		out = append(out, claimNamed(n, pod.Namespace, claimName(pod, use.Name), use.Request))
+		out = append(out, lookupClaim(n, pod.Namespace, claimName(pod, use.Name), use.Request))
 	}
 	if s := pod.Status.ExtendedResourceClaimStatus; s != nil {
 		for _, m := range s.RequestMappings {
 			if m.ContainerName == k.Name {
-				out = append(out, claimNamed(n, pod.Namespace, s.ResourceClaimName, m.RequestName))
+				out = append(out, lookupClaim(n, pod.Namespace, s.ResourceClaimName, m.RequestName))
 			}
 		}
 	}
@@ -177,15 +178,15 @@ func ClaimsOf(n *facts.Node, pod *corev1.Pod, k facts.Container) []Claim {
 func PodClaims(n *facts.Node, pod *corev1.Pod) []Claim {
 	var out []Claim
 	for _, c := range pod.Spec.ResourceClaims {
-		out = append(out, claimNamed(n, pod.Namespace, claimName(pod, c.Name), ""))
+		out = append(out, lookupClaim(n, pod.Namespace, claimName(pod, c.Name), ""))
 	}
 	if s := pod.Status.ExtendedResourceClaimStatus; s != nil {
-		out = append(out, claimNamed(n, pod.Namespace, s.ResourceClaimName, ""))
+		out = append(out, lookupClaim(n, pod.Namespace, s.ResourceClaimName, ""))
 	}
 	return out
 }
 
-// claimName is the object's name, or the pod's own name for a claim that is not generated yet.
+// claimName resolves an entry of spec.resourceClaims to the name of its ResourceClaim, or to POD-ENTRY if that is not generated yet.
 func claimName(pod *corev1.Pod, entry string) string {
 	for _, c := range pod.Spec.ResourceClaims {
 		if c.Name == entry && c.ResourceClaimName != nil {
@@ -200,7 +201,8 @@ func claimName(pod *corev1.Pod, entry string) string {
 	return pod.Name + "-" + entry
 }
 
-func claimNamed(n *facts.Node, namespace, name, request string) Claim {
+// lookupClaim returns a ResourceClaim from the snapshot, with the devices allocated to one of its requests, or to all if request is "".
+func lookupClaim(n *facts.Node, namespace, name, request string) Claim {
 	c := Claim{Namespace: namespace, Name: name}
 	object := draOf(n).claims[namespace+"/"+name]
 	if object == nil {
@@ -260,8 +262,8 @@ func CPUClaimOf(c *facts.Pod, k facts.Container) (CPUClaim, bool) {
 			if r.Driver != cpuDriver {
 				continue
 			}
-			out.Claim, out.Count = claim, out.Count+claim.cpusOf(r)
-			if id, ok := draOf(c.Node).devices[draDeviceID{r.Driver, r.Pool, r.Device}].number("cpuID"); ok {
+			out.Claim, out.Count = claim, out.Count+claim.cpuCount(r)
+			if id, ok := draOf(c.Node).devices[draDeviceID{r.Driver, r.Pool, r.Device}].intAttribute("cpuID"); ok {
 				out.CPUs.Add(id)
 			}
 		}
@@ -272,7 +274,8 @@ func CPUClaimOf(c *facts.Pod, k facts.Container) (CPUClaim, bool) {
 	return out, out.Count > 0
 }
 
-func (c Claim) cpusOf(r allocatedDevice) int {
+// cpuCount returns the number of CPUs that an allocated DRA device represents: its consumed or requested capacity, or else 1.
+func (c Claim) cpuCount(r allocatedDevice) int {
 	amount, grouped := r.ConsumedCapacity[cpuCapacity]
 	for _, request := range c.requests {
 		if !grouped && request.Name == r.Request {
@@ -285,7 +288,7 @@ func (c Claim) cpusOf(r allocatedDevice) int {
 	return int(min(max(amount.Value(), 0), cpuset.MaxCPUs))
 }
 
-// Because quotes the allocation.
+// Because quotes the CPUs in the claim's status.allocation as evidence.
 func (c CPUClaim) Because() report.Evidence {
 	value := check.Plural(c.Count, "CPU")
 	if !c.CPUs.IsEmpty() {

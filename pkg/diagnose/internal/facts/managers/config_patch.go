@@ -21,6 +21,7 @@ func (n *Node) WithConfigPatch(patch []byte) *Node {
 	return after
 }
 
+// applyPatch returns a copy of the node with a JSON merge patch applied to its kubelet configuration, or nil on failure.
 func (n *Node) applyPatch(patch []byte) *Node {
 	var fields map[string]json.RawMessage
 	data, _, err := n.KubeletConfig()

@@ -65,7 +65,7 @@ const (
 // Figure draws a NUMA node with one character per CPU and a space between cores, or as a usage bar if that is too wide.
 func (m CPUMap) Figure(node topology.NUMANode) report.Figure {
 	f := report.Figure{Name: fmt.Sprintf("NUMA %d", node.ID)}
-	if marks := m.cores(node); len(marks) <= mapCells {
+	if marks := m.drawCores(node); len(marks) <= mapCells {
 		f.Marks, f.Text = marks, m.legend(node.CPUs, true)
 		return f
 	}
@@ -96,7 +96,7 @@ func (m CPUMap) Row() (report.Figure, bool) {
 	var cpus cpuset.Set
 	for _, node := range m.topology.NUMANodes {
 		cpus = cpus.Union(node.CPUs)
-		nodes = append(nodes, m.cores(node))
+		nodes = append(nodes, m.drawCores(node))
 		ids = append(ids, node.ID)
 	}
 	f := report.Figure{Name: "CPUs", Marks: strings.Join(nodes, " | ")}
@@ -107,12 +107,12 @@ func (m CPUMap) Row() (report.Figure, bool) {
 	return f, len(f.Marks) <= mapCells
 }
 
-// cores draws the cores of a NUMA node, separated by spaces.
-func (m CPUMap) cores(node topology.NUMANode) string {
+// drawCores draws the cores of a NUMA node, separated by spaces.
+func (m CPUMap) drawCores(node topology.NUMANode) string {
 	var out []string
 	for _, core := range m.topology.Cores {
 		if on := core.CPUs.Intersection(node.CPUs); !on.IsEmpty() {
-			out = append(out, m.marks(on))
+			out = append(out, m.drawCPUs(on))
 		}
 	}
 	return strings.Join(out, " ")
@@ -152,11 +152,12 @@ func (m CPUMap) legend(cpus cpuset.Set, numbered bool) string {
 		held = held.Difference(m.holders[i].CPUs)
 	}
 	add("other letters", check.Plural(len(here)-len(shown), "more pod"), held)
-	add(m.restMark(), m.rest, m.unassigned(cpus))
+	add(m.unassignedMark(), m.rest, m.unassigned(cpus))
 	return strings.Join(out, ", ")
 }
 
-func (m CPUMap) restMark() string {
+// unassignedMark returns the map character for CPUs that are neither reserved nor known to be exclusive.
+func (m CPUMap) unassignedMark() string {
 	if m.rest == unknownUse {
 		return "?"
 	}
@@ -186,8 +187,8 @@ func (m CPUMap) Figures(nodes []topology.NUMANode) []report.Figure {
 	return out
 }
 
-// CPUsHeld summarizes the exclusive and free CPUs, and draws the machine. The text is "" if they are unknown.
-func (n *Node) CPUsHeld() (string, []report.Figure) {
+// ExclusiveCPUSummary summarizes the exclusive and free CPUs, and draws the machine. The text is "" if they are unknown.
+func (n *Node) ExclusiveCPUSummary() (string, []report.Figure) {
 	m := n.CPUMap()
 	_, read := n.CPUCheckpoint()
 	held := cpuset.Set{}
@@ -220,15 +221,15 @@ func (n *Node) CPUsHeld() (string, []report.Figure) {
 // idleFigures show CPUs that are allocated although no container is known to run on them.
 func (n *Node) idleFigures() []report.Figure {
 	inits, unlisted := n.HeldForInits(), cpuset.Set{}
-	for _, h := range n.Unlisted() {
+	for _, h := range n.UnlistedCPUHolders() {
 		unlisted = unlisted.Union(h.CPUs)
 	}
 	var parts []string
 	if !inits.IsEmpty() {
-		parts = append(parts, fmt.Sprintf("finished init containers hold %s until their pods are deleted; to avoid this, give them a fractional CPU request", cpuIDs(inits)))
+		parts = append(parts, fmt.Sprintf("finished init containers hold %s until their pods are deleted; to avoid this, give them a fractional CPU request", formatCPUs(inits)))
 	}
 	if !unlisted.IsEmpty() {
-		parts = append(parts, fmt.Sprintf("unlisted pods hold %s; if those were deleted, the next admission or a kubelet restart releases the allocation", cpuIDs(unlisted)))
+		parts = append(parts, fmt.Sprintf("unlisted pods hold %s; if those were deleted, the next admission or a kubelet restart releases the allocation", formatCPUs(unlisted)))
 	}
 	if len(parts) == 0 {
 		return nil
@@ -236,12 +237,13 @@ func (n *Node) idleFigures() []report.Figure {
 	return []report.Figure{report.FigureNote.Row(strings.Join(parts, "; "))}
 }
 
-// cpuIDs counts the CPUs too, because a single ID reads like a count.
-func cpuIDs(set cpuset.Set) string {
+// formatCPUs formats a set as "2 CPUs (ID 4-5)". It includes the count because a single ID reads like one.
+func formatCPUs(set cpuset.Set) string {
 	return fmt.Sprintf("%s (ID %s)", check.Plural(set.Size(), "CPU"), set)
 }
 
-// CPURows draws the CPU map in the few lines that an answer has left beside a problem and its fix.
+// CPURows returns a compact CPU map, to show beside a finding. It is nil without a topology, or if exclusive CPUs are neither assigned nor
+// known to be available.
 func (n *Node) CPURows() []report.Figure {
 	m := n.CPUMap()
 	if m.topology == nil || (m.rest != freeUse && len(m.holders) == 0) {
@@ -272,7 +274,7 @@ func (n *Node) CPUMap() CPUMap {
 		return CPUMap{}
 	}
 	reserved, _ := n.ReservedCPUs()
-	m := NewCPUMap(topo, reserved, n.holders())
+	m := NewCPUMap(topo, reserved, n.cpuHolders())
 	_, read := n.CPUCheckpoint()
 	switch static, known := n.StaticCPU(); {
 	case !known, static && !read, !static && n.TreeErr != nil && OtherAllocatorOn(n.Node).Runs:
@@ -289,7 +291,7 @@ func (n *Node) HoldersFigures() []report.Figure {
 		return nil // cgroups show only some of the holders
 	}
 	var out []report.Figure
-	all := n.holders()
+	all := n.cpuHolders()
 	for i, h := range all {
 		const most = 4
 		if i == most-2 && len(all) >= most {
@@ -300,7 +302,8 @@ func (n *Node) HoldersFigures() []report.Figure {
 	return out
 }
 
-func (n *Node) holders() []CPUHolder {
+// cpuHolders returns the pods that have exclusive CPUs, including those that only the checkpoint lists.
+func (n *Node) cpuHolders() []CPUHolder {
 	var holders []CPUHolder
 	for i := range n.Pods {
 		c := facts.NewPod(withoutGaps(n.Node), &n.Pods[i])
@@ -315,10 +318,11 @@ func (n *Node) holders() []CPUHolder {
 			holders = append(holders, CPUHolder{c.Object.Namespace + "/" + c.Object.Name, all})
 		}
 	}
-	return append(holders, n.Unlisted()...)
+	return append(holders, n.UnlistedCPUHolders()...)
 }
 
-func (m CPUMap) marks(cpus cpuset.Set) string {
+// drawCPUs returns one map character for each CPU of a set.
+func (m CPUMap) drawCPUs(cpus cpuset.Set) string {
 	var b strings.Builder
 	for id := range cpus.All() {
 		b.WriteString(m.mark(id))
@@ -326,6 +330,7 @@ func (m CPUMap) marks(cpus cpuset.Set) string {
 	return b.String()
 }
 
+// mark returns a CPU's map character: its holder's letter, R if it is reserved, and otherwise "." or "?".
 func (m CPUMap) mark(cpu int) string {
 	for i, h := range m.holders {
 		if h.CPUs.Contains(cpu) {
@@ -335,11 +340,11 @@ func (m CPUMap) mark(cpu int) string {
 	if m.reserved.Contains(cpu) {
 		return "R"
 	}
-	return m.restMark()
+	return m.unassignedMark()
 }
 
-// Unlisted are the pods in the checkpoint that the snapshot lacks.
-func (n *Node) Unlisted() []CPUHolder {
+// UnlistedCPUHolders returns the pods that have CPUs in the CPU Manager's checkpoint, but are not in the snapshot.
+func (n *Node) UnlistedCPUHolders() []CPUHolder {
 	state, ok := n.CPUCheckpoint()
 	if !ok {
 		return nil
@@ -355,7 +360,7 @@ func (n *Node) Unlisted() []CPUHolder {
 			all = all.Union(set)
 		}
 		if !known[uid] {
-			out = append(out, CPUHolder{"UID " + check.Cut(uid, 9), all})
+			out = append(out, CPUHolder{"UID " + check.Truncate(uid, 9), all})
 		}
 	}
 	return out

@@ -45,14 +45,14 @@ func (n *Node) NotePositionGaps(devices []Device) {
 			n.Gaps.AddText("resourceslices of "+check.Clip(d.Resource), "the driver publishes no known attribute for the device's NUMA node", costs, "")
 		} else if d.Unplaced {
 			n.NoteDeviceGaps([]string{check.Clip(d.Resource)})
-		} else if nodes, _, ok := n.pciNodes(d.ID); ok && len(nodes) == 0 {
+		} else if nodes, _, ok := n.pciNUMANodes(d.ID); ok && len(nodes) == 0 {
 			n.Gaps.AddText(n.FilePath(deviceplugin.PCIDevices+"/*/numa_node"), "numa_node is -1: the firmware or hypervisor reports no NUMA node", costs, "")
 		}
 	}
 }
 
-// Unread names the devices, claims and NUMA alignment of a pod that the snapshot does not show, and records the gaps.
-func Unread(c *facts.Pod) []string {
+// UnreadAllocations names the devices, claims and NUMA alignment of a pod that the snapshot does not show, and records the gaps.
+func UnreadAllocations(c *facts.Pod) []string {
 	n := Of(c.Node)
 	var out []string
 	for _, name := range requestedDevices(c.Object) {
@@ -72,7 +72,7 @@ func Unread(c *facts.Pod) []string {
 	}
 	for _, k := range c.Containers() {
 		if claim, ok := CPUClaimOf(c, k); ok && k.Running() {
-			if _, read := Observe(c, k); !read {
+			if _, read := ReadCPUSet(c, k); !read {
 				out = append(out, "the cpuset of ResourceClaim "+claim.Name)
 			}
 		}
@@ -97,6 +97,7 @@ func alignmentUnread(c *facts.Pod) bool {
 	return err != nil
 }
 
+// servedByClaim reports whether a DRA ResourceClaim provides the pod's extended resource with that name.
 func servedByClaim(pod *corev1.Pod, name string) bool {
 	s := pod.Status.ExtendedResourceClaimStatus
 	return s != nil && slices.ContainsFunc(s.RequestMappings, func(m corev1.ContainerExtendedResourceRequest) bool { return m.ResourceName == name })

@@ -22,7 +22,8 @@ type DeviceLayout struct {
 // maxLayouts covers 16 devices on 2 NUMA nodes, 8 on 4, or 3 on 8.
 const maxLayouts = 200
 
-// DeviceLayouts are all possibilities for the devices that a pod requests; none if they are too many, or the devices were not read.
+// DeviceLayouts returns every way in which the unlocated devices of a pod's resources may be spread over the NUMA nodes. It is nil if there
+// are too many ways, or the devices were not read.
 func (n *Node) DeviceLayouts(pod *corev1.Pod) []DeviceLayout {
 	topo, err := n.Topology()
 	if err != nil || !n.plugins().complete || n.plugins().saved != nil {
@@ -36,7 +37,7 @@ func (n *Node) DeviceLayouts(pod *corev1.Pod) []DeviceLayout {
 	for _, name := range n.UnknownDevices(pod) {
 		var next []DeviceLayout
 		for _, l := range layouts {
-			ways := l.placing(name, nodes)
+			ways := l.expandResource(name, nodes)
 			if next = append(next, ways...); len(ways) == 0 || len(next) > maxLayouts {
 				return nil
 			}
@@ -46,8 +47,8 @@ func (n *Node) DeviceLayouts(pod *corev1.Pod) []DeviceLayout {
 	return layouts
 }
 
-// placing returns one layout for each way to spread the unplaced devices of a resource over the NUMA nodes.
-func (l DeviceLayout) placing(name string, nodes []int) []DeviceLayout {
+// expandResource returns one layout for each way to spread the unplaced devices of a resource over the NUMA nodes.
+func (l DeviceLayout) expandResource(name string, nodes []int) []DeviceLayout {
 	unplaced, located := 0, false
 	for _, d := range l.plugins().all {
 		if d.Resource == name && d.Unplaced {
@@ -67,15 +68,17 @@ func (l DeviceLayout) placing(name string, nodes []int) []DeviceLayout {
 				parts = append(parts, fmt.Sprintf("%d on NUMA %d", count, nodes[i]))
 			}
 		}
-		out = append(out, l.with(name, positions, strings.Join(parts, " + ")))
+		out = append(out, l.withPositions(name, positions, strings.Join(parts, " + ")))
 	}
 	if !located {
-		out = append(out, l.with(name, nil, "no NUMA affinity"))
+		out = append(out, l.withPositions(name, nil, "no NUMA affinity"))
 	}
 	return out
 }
 
-func (l DeviceLayout) with(name string, positions []int, text string) DeviceLayout {
+// withPositions returns a copy of the layout in which a resource's unplaced devices are on the NUMA nodes in positions, one each. text
+// describes that assumption.
+func (l DeviceLayout) withPositions(name string, positions []int, text string) DeviceLayout {
 	plugins := l.plugins()
 	plugins.all = slices.Clone(plugins.all)
 	for i := range plugins.all {

@@ -86,7 +86,7 @@ func AsksDevices(pod *corev1.Pod) bool {
 	for _, list := range [][]corev1.Container{pod.Spec.InitContainers, pod.Spec.Containers} {
 		for i := range list {
 			for name := range list[i].Resources.Limits {
-				if facts.IsDevice(name) {
+				if facts.IsExtendedResource(name) {
 					return true
 				}
 			}

@@ -11,8 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// Others returns the node's active pods, except pod and those in gone.
-func (n *Node) Others(pod *corev1.Pod, gone ...types.UID) []*corev1.Pod {
+// OtherActivePods returns the node's active pods, except pod and those in gone.
+func (n *Node) OtherActivePods(pod *corev1.Pod, gone ...types.UID) []*corev1.Pod {
 	var others []*corev1.Pod
 	for i := range n.Pods {
 		p := &n.Pods[i]
@@ -46,9 +46,9 @@ func (n *Node) Misfits(pod *corev1.Pod, others []*corev1.Pod, requests Requests)
 	return misfits, uncountable == "" || len(misfits) > 0
 }
 
-// pressure returns the conditions for which the kubelet rejects a pod. Under pressure it admits only critical pods. Under memory
+// rejectingConditions returns the conditions for which the kubelet rejects a pod. Under pressure it admits only critical pods. Under memory
 // pressure alone it also admits those that are not BestEffort, or that tolerate it (eviction_manager.go, Admit).
-func (n *Node) pressure(pod *corev1.Pod) (conditions []corev1.NodeConditionType) {
+func (n *Node) rejectingConditions(pod *corev1.Pod) (conditions []corev1.NodeConditionType) {
 	if n.Object == nil || IsCritical(pod) {
 		return nil
 	}

@@ -19,7 +19,8 @@ type InitHold struct {
 	Because     []report.Evidence
 }
 
-// InitHoldOf returns the InitHold of an active pod.
+// InitHoldOf returns the exclusive CPUs that remain allocated to a pod's completed init containers, and that its app containers do not
+// reuse.
 func InitHoldOf(c *facts.Pod) (InitHold, bool) {
 	h := InitHold{Pod: c}
 	for _, k := range c.Containers() {
@@ -41,12 +42,12 @@ func InitHoldOf(c *facts.Pod) (InitHold, bool) {
 	return h, !h.CPUs.IsEmpty() && !h.Apps.IsEmpty()
 }
 
-// Text names the containers that hold the CPUs.
+// Text says which CPUs stay allocated to a completed init container of the pod.
 func (h InitHold) Text() string {
 	return fmt.Sprintf("%s %s %s allocated to a completed init container of %s", check.Noun(h.CPUs.Size(), "CPU"), h.CPUs, check.Verb(h.CPUs.Size(), "stays", "stay"), h.Pod.Object.Name)
 }
 
-// InitHolds are those of all pods of the node.
+// InitHolds returns, for each active pod that has any, the exclusive CPUs that remain allocated to completed init containers.
 func (n *Node) InitHolds() []InitHold {
 	var out []InitHold
 	for i := range n.Pods {
@@ -60,6 +61,7 @@ func (n *Node) InitHolds() []InitHold {
 	return out
 }
 
+// readInitContainerCPUs returns all CPUs that remain allocated only to completed init containers.
 func (n *Node) readInitContainerCPUs() cpuset.Set {
 	var all cpuset.Set
 	for _, h := range n.InitHolds() {

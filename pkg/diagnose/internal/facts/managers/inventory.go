@@ -36,7 +36,7 @@ type Device struct {
 // DeviceHolder is a container of an active pod. Container is "" for a claim of the whole pod.
 type DeviceHolder struct{ Namespace, Pod, Container string }
 
-// Because quotes the device's position.
+// Because quotes the device's ID and NUMA nodes as evidence.
 func (d Device) Because() report.Evidence {
 	means := "no NUMA affinity"
 	if len(d.Nodes) > 0 {
@@ -55,11 +55,12 @@ type pluginDevices struct {
 	err   error
 }
 
+// readPluginDevices reads the devices of device plugins from a saved PodResources response, or else from the device manager's checkpoint.
 func (n *Node) readPluginDevices() pluginDevices {
 	if data, err := n.Files.File("podresources.json"); err == nil {
 		r, err := podresources.Read(data)
 		if err == nil {
-			return fromPodResources(r)
+			return devicesFromPodResources(r)
 		}
 		n.Gaps.AddError("nodes/"+n.Name+"/podresources.json", err, "the NUMA affinity of the node's devices", "")
 	}
@@ -71,12 +72,12 @@ func (n *Node) readPluginDevices() pluginDevices {
 	if err != nil {
 		return pluginDevices{err: err}
 	}
-	return pluginDevices{all: n.fromCheckpoint(state), complete: true}
+	return pluginDevices{all: n.devicesFromCheckpoint(state), complete: true}
 }
 
 type deviceKey struct{ resource, id string }
 
-func fromPodResources(r *podresources.Resources) pluginDevices {
+func devicesFromPodResources(r *podresources.Resources) pluginDevices {
 	devices := map[deviceKey]*Device{}
 	for _, d := range r.Devices {
 		devices[deviceKey{d.Resource, d.ID}] = &Device{Device: d, Source: PodResourcesSource}
@@ -102,8 +103,8 @@ func sortedDevices(devices map[deviceKey]*Device) []Device {
 	return out
 }
 
-// fromCheckpoint lists the healthy devices and those in use. The checkpoint has the NUMA nodes only of allocated ones.
-func (n *Node) fromCheckpoint(state deviceplugin.Checkpoint) []Device {
+// devicesFromCheckpoint lists the healthy devices and those in use. The checkpoint has the NUMA nodes only of allocated ones.
+func (n *Node) devicesFromCheckpoint(state deviceplugin.Checkpoint) []Device {
 	pods := map[string]*corev1.Pod{}
 	for i := range n.Pods {
 		pods[cgroup.PodUID(&n.Pods[i])] = &n.Pods[i]
@@ -122,7 +123,7 @@ func (n *Node) fromCheckpoint(state deviceplugin.Checkpoint) []Device {
 		if pod := pods[e.PodUID]; pod != nil && facts.Active(pod) {
 			holders = []DeviceHolder{{pod.Namespace, pod.Name, e.ContainerName}}
 		} else if pod == nil && (n.PodsErr != nil || listErr != nil) {
-			holders = []DeviceHolder{{Pod: "UID " + check.Cut(e.PodUID, 9), Container: e.ContainerName}}
+			holders = []DeviceHolder{{Pod: "UID " + check.Truncate(e.PodUID, 9), Container: e.ContainerName}}
 		}
 		for _, node := range slices.Sorted(maps.Keys(e.DeviceIDs)) {
 			for _, id := range e.DeviceIDs[node] {
@@ -131,18 +132,19 @@ func (n *Node) fromCheckpoint(state deviceplugin.Checkpoint) []Device {
 					continue
 				}
 				devices[key] = cmp.Or(devices[key], &Device{Device: podresources.Device{Resource: e.ResourceName, ID: id}, Source: source})
-				devices[key].record(node, holders)
+				devices[key].addAllocation(node, holders)
 			}
 		}
 	}
 	all := sortedDevices(devices)
 	for group := range byResource(all) {
-		n.locate(group)
+		n.locateFreeDevices(group)
 	}
 	return all
 }
 
-func (d *Device) record(node int, holders []DeviceHolder) {
+// addAllocation adds the NUMA node and holders of a checkpoint entry to the device, and marks its position as known.
+func (d *Device) addAllocation(node int, holders []DeviceHolder) {
 	d.Unplaced = false
 	if node != deviceplugin.NoAffinity && !slices.Contains(d.Nodes, node) {
 		d.Nodes = append(d.Nodes, node)
@@ -168,15 +170,15 @@ func byResource(all []Device) iter.Seq[[]Device] {
 	}
 }
 
-// locate sets the NUMA nodes of a resource's free devices from sysfs, unless the allocated ones show that the plugin reports others.
-func (n *Node) locate(devices []Device) {
+// locateFreeDevices sets the NUMA nodes of a resource's free devices from sysfs, unless the allocated ones show that the plugin reports others.
+func (n *Node) locateFreeDevices(devices []Device) {
 	var confirmed, contradicted, withAffinity, withoutAffinity bool
 	for _, d := range devices {
 		if d.Unplaced {
 			continue
 		}
 		withAffinity, withoutAffinity = withAffinity || len(d.Nodes) > 0, withoutAffinity || len(d.Nodes) == 0
-		if nodes, _, ok := n.pciNodes(d.ID); ok && slices.Equal(nodes, d.Nodes) {
+		if nodes, _, ok := n.pciNUMANodes(d.ID); ok && slices.Equal(nodes, d.Nodes) {
 			confirmed = true
 		} else if ok {
 			contradicted = true
@@ -187,7 +189,7 @@ func (n *Node) locate(devices []Device) {
 		if !d.Unplaced {
 			continue
 		}
-		switch nodes, file, ok := n.pciNodes(d.ID); {
+		switch nodes, file, ok := n.pciNUMANodes(d.ID); {
 		case ok && !contradicted:
 			d.Nodes, d.Unplaced, d.Inferred, d.Source = nodes, false, !confirmed, n.Source(file)
 		case withoutAffinity && !withAffinity:
@@ -196,9 +198,9 @@ func (n *Node) locate(devices []Device) {
 	}
 }
 
-// pciNodes reads numa_node of a device whose ID is a PCI address, as with SR-IOV, or the UUID of an NVIDIA GPU. Replicas of a
+// pciNUMANodes reads numa_node of a device whose ID is a PCI address, as with SR-IOV, or the UUID of an NVIDIA GPU. Replicas of a
 // shared GPU have the suffix ::N.
-func (n *Node) pciNodes(id string) (nodes []int, file string, ok bool) {
+func (n *Node) pciNUMANodes(id string) (nodes []int, file string, ok bool) {
 	address := strings.ToLower(id)
 	if uuid, _, _ := strings.Cut(id, "::"); strings.HasPrefix(uuid, "GPU-") {
 		address = n.gpus()[uuid]
@@ -243,7 +245,7 @@ func (n *Node) draDevices() []Device {
 		key := deviceKey{id.driver, id.pool + "/" + id.name}
 		if devices[key] == nil {
 			d := &Device{Device: podresources.Device{Resource: id.driver, ID: id.name}, DRA: true, Source: "api:resourceslices"}
-			node, known := published[id].number("numaNode", "numaNodeID", "numa")
+			node, known := published[id].intAttribute("numaNode", "numaNodeID", "numa")
 			if d.Unplaced = !known || node > 63; !d.Unplaced && node >= 0 {
 				d.Nodes = []int{node}
 			}

@@ -7,8 +7,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// StartVerb completes "the kubelet …", in a tense that depends on whether it is running now.
-func (n *Node) StartVerb() string {
+// StartFailureVerb returns "would not start" for hypothetical settings, "would fail to restart" for a running kubelet, and otherwise "does
+// not start".
+func (n *Node) StartFailureVerb() string {
 	if len(n.Supposed) > 0 {
 		return "would not start"
 	}
@@ -18,8 +19,9 @@ func (n *Node) StartVerb() string {
 	return "does not start"
 }
 
-// When completes a headline about a kubelet that fails to start. A running kubelet fails only at its next restart.
-func (n *Node) When() string {
+// StartFailureSuffix returns the end of a headline about a kubelet that fails to start, such as " at its next start": a running kubelet
+// fails only then. It is "" if the kubelet is already down.
+func (n *Node) StartFailureSuffix() string {
 	if _, up, _ := n.Ready(); !up && len(n.Supposed) == 0 {
 		return ""
 	}
@@ -45,7 +47,7 @@ func (n *Node) LogEvidence(message string) []report.Evidence {
 	if found == "" {
 		return nil
 	}
-	return []report.Evidence{facts.KubeletSays(found, "the kubelet's own log confirms this")}
+	return []report.Evidence{facts.KubeletLogEvidence(found, "the kubelet's own log confirms this")}
 }
 
 // StartConfidence is the confidence of a predicted start failure. It is lower if the kubelet is running with this configuration, or if its

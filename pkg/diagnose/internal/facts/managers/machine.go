@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+// CPUsSource returns the evidence source of the node's CPU list: lscpu or sysfs.
 func (n *Node) CPUsSource() string {
 	if topo, err := n.Topology(); err == nil && topo.Source == "lscpu" {
 		return "node:lscpu -p"
@@ -41,13 +42,13 @@ func (n *Node) IsolatedCPUs() (cpuset.Set, report.Evidence, bool) {
 	if err != nil {
 		return cpuset.Set{}, report.Evidence{}, false
 	}
-	set, text, ok := isolcpus(string(line))
+	set, text, ok := parseIsolcpus(string(line))
 	return set, n.FileEvidence("proc/cmdline", "isolcpus", text, "isolated by the kernel command line"), ok
 }
 
-// isolcpus parses the last isolcpus=[flag,…]list of a kernel command line. Flags other than domain do not affect load balancing
+// parseIsolcpus parses the last isolcpus=[flag,…]list of a kernel command line. Flags other than domain do not affect load balancing
 // (kernel-parameters.txt).
-func isolcpus(cmdline string) (set cpuset.Set, text string, ok bool) {
+func parseIsolcpus(cmdline string) (set cpuset.Set, text string, ok bool) {
 	for _, word := range strings.Fields(cmdline) {
 		list, found := strings.CutPrefix(word, "isolcpus=")
 		if !found {

@@ -23,7 +23,7 @@ type Pinned struct {
 // ExclusiveCPUs are those of a container in the checkpoint. If that was not read, or the kubelet does not assign them, they
 // are the cpuset of its cgroup.
 func ExclusiveCPUs(c *facts.Pod, k facts.Container) (Pinned, bool) {
-	if p, ok := pinnedByOther(c, k); ok {
+	if p, ok := pinnedByOtherAllocator(c, k); ok {
 		return p, true
 	}
 	if !CheckpointUnread(c.Node) {
@@ -60,8 +60,8 @@ func PinnedContainers(c *facts.Pod) []Pinned {
 	return out
 }
 
-// PinnedOn returns the pinned containers whose CPUs all exist in the topology.
-func PinnedOn(c *facts.Pod, topo *topology.Topology) []Pinned {
+// PinnedInTopology returns the pinned containers whose CPUs all exist in the topology.
+func PinnedInTopology(c *facts.Pod, topo *topology.Topology) []Pinned {
 	all := topo.AllCPUs()
 	return slices.DeleteFunc(PinnedContainers(c), func(k Pinned) bool { return !k.CPUs.IsSubsetOf(all) })
 }

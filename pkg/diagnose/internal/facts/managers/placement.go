@@ -15,7 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// PlacementOf is the node's placement with this pod's containers only.
+// PlacementOf returns the report section with the CPUs, NUMA memory and devices assigned to one pod, or nil if nothing is known.
 func PlacementOf(c *facts.Pod) *report.Placement {
 	if c.Node.Name == "" {
 		return nil
@@ -53,25 +53,26 @@ func (n *Node) Placement(pods []corev1.Pod) *report.Placement {
 	return p
 }
 
+// placementCPUs returns the node's CPU sets for the report, such as the reserved, shared and free ones. It is nil if none is known.
 func (n *Node) placementCPUs() *report.PlacementCPUs {
 	out := &report.PlacementCPUs{}
 	if topo, err := n.Topology(); err == nil {
-		out.All = check.Text(topo.AllCPUs())
+		out.All = check.CPUSetText(topo.AllCPUs())
 		if isolated, _, ok := n.IsolatedCPUs(); ok {
-			out.Isolated = check.Text(isolated)
+			out.Isolated = check.CPUSetText(isolated)
 		}
 	}
 	if online, ok := n.OnlineCPUs(); ok {
-		out.Online = check.Text(online)
+		out.Online = check.CPUSetText(online)
 	}
 	reserved, reservedKnown := n.ReservedCPUs()
 	if reservedKnown {
-		out.Reserved = check.Text(reserved)
+		out.Reserved = check.CPUSetText(reserved)
 	}
 	if state, ok := n.CPUCheckpoint(); ok && state.PolicyName == "static" {
-		out.Shared = check.Text(state.Default)
+		out.Shared = check.CPUSetText(state.Default)
 		if reservedKnown {
-			out.Free = check.Text(state.Default.Difference(reserved))
+			out.Free = check.CPUSetText(state.Default.Difference(reserved))
 		}
 	}
 	if *out == (report.PlacementCPUs{}) {
@@ -80,6 +81,7 @@ func (n *Node) placementCPUs() *report.PlacementCPUs {
 	return out
 }
 
+// placementNUMA returns the CPUs, distances and memory of each NUMA node for the report.
 func (n *Node) placementNUMA() []report.NUMANode {
 	topo, err := n.Topology()
 	if err != nil {
@@ -95,7 +97,7 @@ func (n *Node) placementNUMA() []report.NUMANode {
 			r.Distances = node.Distances
 		}
 		if stateKnown && reservedKnown && state.PolicyName == "static" {
-			r.FreeCPUs = check.Text(state.Default.Difference(reserved).Intersection(node.CPUs))
+			r.FreeCPUs = check.CPUSetText(state.Default.Difference(reserved).Intersection(node.CPUs))
 		}
 		if memErr == nil {
 			if s, ok := mem.MachineState[node.ID]; ok {
@@ -110,19 +112,20 @@ func (n *Node) placementNUMA() []report.NUMANode {
 	return out
 }
 
+// placementContainers returns the CPUs and NUMA memory assigned to each of a pod's containers for the report.
 func placementContainers(c *facts.Pod) []report.PlacementContainer {
 	state, stateKnown := c.CPUCheckpoint()
 	var out []report.PlacementContainer
 	for _, k := range c.Containers() {
 		p := report.PlacementContainer{Namespace: c.Object.Namespace, Pod: c.Object.Name, Container: k.Name, UID: c.UID, Init: k.Init}
 		if set, owns := c.OwnedCPUs(c.UID, k.Name); owns {
-			p.CPUs, p.Exclusive, p.NUMANodes = check.Text(set), true, c.NUMANodesOf(set)
+			p.CPUs, p.Exclusive, p.NUMANodes = check.CPUSetText(set), true, c.NUMANodesOf(set)
 			p.Source = c.Source(facts.CPUStatePath)
 		} else if listed, ok := podResourcesCPUs(c, k.Name); ok && !stateKnown {
-			p.CPUs, p.Exclusive, p.NUMANodes, p.Source = check.Text(listed), true, c.NUMANodesOf(listed), PodResourcesSource
+			p.CPUs, p.Exclusive, p.NUMANodes, p.Source = check.CPUSetText(listed), true, c.NUMANodesOf(listed), PodResourcesSource
 			c.Gaps.AddText(c.FilePath(facts.CPUStatePath)+" (PodResources instead)", "the checkpoint was not read", "the shared pool and the CPUs of regular init containers, which PodResources does not report", "the debug pod")
 		} else if stateKnown && state.PolicyName == "static" && !k.Finished() {
-			p.CPUs, p.Source = check.Text(state.Default), c.Source(facts.CPUStatePath)
+			p.CPUs, p.Source = check.CPUSetText(state.Default), c.Source(facts.CPUStatePath)
 		}
 		p.Memory = c.MemoryBlocks(c.UID, k.Name)
 		if live, file, ok := c.LiveCPUs(k.Name); ok {
@@ -131,7 +134,7 @@ func placementContainers(c *facts.Pod) []report.PlacementContainer {
 				p.CPUs, p.Exclusive, p.NUMANodes, p.Source = &live, true, c.NUMANodesOf(own), c.Source(file)
 			}
 		}
-		attribute(c, k, &p)
+		addAllocatorDetails(c, k, &p)
 		if p.CPUs != nil || p.Live != nil || len(p.Memory) > 0 {
 			out = append(out, p)
 		}
@@ -139,17 +142,17 @@ func placementContainers(c *facts.Pod) []report.PlacementContainer {
 	return out
 }
 
-// attribute adds the allocator other than the kubelet that set a container's cpuset, and the container's memory nodes.
-func attribute(c *facts.Pod, k facts.Container, p *report.PlacementContainer) {
+// addAllocatorDetails records in p which allocator other than the kubelet set a container's cpuset, and the container's memory nodes.
+func addAllocatorDetails(c *facts.Pod, k facts.Container, p *report.PlacementContainer) {
 	if o, by, confined := Confined(c, k); confined {
-		_, p.Exclusive = pinnedByOther(c, k)
-		p.CPUs, p.NUMANodes, p.Source, p.SetBy = check.Text(o.CPUs), c.NUMANodesOf(o.CPUs), c.Source(o.File), string(by)
+		_, p.Exclusive = pinnedByOtherAllocator(c, k)
+		p.CPUs, p.NUMANodes, p.Source, p.SetBy = check.CPUSetText(o.CPUs), c.NUMANodesOf(o.CPUs), c.Source(o.File), string(by)
 	} else if c.Partitioned() || c.HasSharedCPUs(k.Name) {
 		p.SetBy = string(CRIO)
 	}
 	if g, ok := c.ContainerGroup(k.Name); ok && (p.Exclusive || p.SetBy != "") {
 		if mems, err := g.CPUSetMemsEffective(); err == nil {
-			p.LiveMemoryNodes = check.Text(mems)
+			p.LiveMemoryNodes = check.CPUSetText(mems)
 		}
 	}
 }
@@ -170,7 +173,7 @@ func exclusiveByCgroup(c *facts.Pod, name, live string) (cpuset.Set, bool) {
 	return set, err == nil && set.Size() < topo.NumCPUs
 }
 
-// TopologyEvidence quotes the NUMA node that the topology gives for a set of CPUs.
+// TopologyEvidence quotes a NUMA node's CPU list as evidence, and mentions the container's CPUs, own.
 func (n *Node) TopologyEvidence(topo *topology.Topology, node topology.NUMANode, own cpuset.Set) report.Evidence {
 	source := n.Source(fmt.Sprintf("sys/devices/system/node/node%d/cpulist", node.ID))
 	if topo.Source == topology.Lscpu {

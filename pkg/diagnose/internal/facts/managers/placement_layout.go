@@ -80,7 +80,7 @@ func (n *Node) cpuUses() func(int) report.PlacementCPU {
 		}
 		for _, k := range c.Containers() {
 			set, _ := c.OwnedCPUs(c.UID, k.Name)
-			if p, ok := pinnedByOther(c, k); ok {
+			if p, ok := pinnedByOtherAllocator(c, k); ok {
 				set = p.CPUs
 			}
 			for id := range set.All() {

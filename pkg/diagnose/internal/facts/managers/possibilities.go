@@ -21,14 +21,15 @@ type Possibilities struct {
 	Admitted, Rejected []Possibility
 }
 
-// Open reports whether the pod could be rejected for devices that were not located.
-func (p Possibilities) Open() bool {
+// MayReject reports whether the pod could be rejected for devices that were not located.
+func (p Possibilities) MayReject() bool {
 	return len(p.Resources) > 0 && (len(p.Rejected) > 0 || len(p.Admitted) == 0)
 }
 
-// Possibilities replays a pod with each layout. It has none if they cannot all be run.
-func (n *Node) Possibilities(m ReplayInput, pod *corev1.Pod, gone ...types.UID) Possibilities {
-	p := Possibilities{Resources: slices.DeleteFunc(n.UnknownDevices(pod), n.Lacks)}
+// ReplayDeviceLayouts replays a pod's admission with each possible NUMA layout of its unlocated devices. The result has no replays unless
+// all of them could be run.
+func (n *Node) ReplayDeviceLayouts(m ReplayInput, pod *corev1.Pod, gone ...types.UID) Possibilities {
+	p := Possibilities{Resources: slices.DeleteFunc(n.UnknownDevices(pod), n.LacksResource)}
 	if policy := m.Config.Kubelet.TopologyManagerPolicy; len(p.Resources) == 0 || policy == "none" || policy == "" {
 		return Possibilities{}
 	}
@@ -51,11 +52,11 @@ func (n *Node) Possibilities(m ReplayInput, pod *corev1.Pod, gone ...types.UID) 
 
 // DependsOnUnlocatedDevices reports whether the admission of a pod cannot be decided, because the NUMA nodes of devices are unknown.
 func (n *Node) DependsOnUnlocatedDevices(m ReplayInput, pod *corev1.Pod, gone ...types.UID) bool {
-	return m.Config.Kubelet.TopologyManagerPolicy != "best-effort" && n.Possibilities(m, pod, gone...).Open()
+	return m.Config.Kubelet.TopologyManagerPolicy != "best-effort" && n.ReplayDeviceLayouts(m, pod, gone...).MayReject()
 }
 
-// Lacks reports whether the Node does not advertise an extended resource. The kubelet then ignores it, but the scheduler does not.
-func (n *Node) Lacks(name string) bool {
+// LacksResource reports whether the Node does not advertise an extended resource. The kubelet then ignores it, but the scheduler does not.
+func (n *Node) LacksResource(name string) bool {
 	if n.Object == nil || len(n.Object.Status.Allocatable) == 0 {
 		return false
 	}

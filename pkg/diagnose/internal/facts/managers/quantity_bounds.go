@@ -73,7 +73,7 @@ func ValidAmounts(field string, list corev1.ResourceList) error {
 			return tooMuch(field, name, q)
 		case q.Sign() < 0:
 			return fmt.Errorf("%s[%s] %s is negative", field, check.Clip(string(name)), q.String())
-		case facts.IsDevice(name) && q.MilliValue()%1000 != 0:
+		case facts.IsExtendedResource(name) && q.MilliValue()%1000 != 0:
 			return fmt.Errorf("%s[%s] %s is not a whole number", field, check.Clip(string(name)), q.String())
 		}
 	}

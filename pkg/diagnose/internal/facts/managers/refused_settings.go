@@ -10,8 +10,8 @@ import (
 // ConfigErrors are the messages of a kubelet that rejects its configuration.
 var ConfigErrors = signatures.Load("kubelet-config")
 
-// RefusedSetting summarizes in one clause the setting that a kubelet's message rejects.
-func RefusedSetting(message string) string {
+// ConfigErrorHeadline summarizes in one clause the setting that a kubelet's message rejects.
+func ConfigErrorHeadline(message string) string {
 	m, _ := ConfigErrors.Match(message)
 	return cmp.Or(m.Headline, "the kubelet rejects its configuration")
 }

@@ -22,6 +22,7 @@ type MemorySum struct {
 	Terms       []string // of given
 }
 
+// Arithmetic returns text that shows the sum of reservedMemory beside the total reservation that it must equal.
 func (u MemorySum) Arithmetic() string {
 	given := "0"
 	if len(u.Terms) > 0 {
@@ -63,6 +64,7 @@ func MemorySums(given []kubeletconfig.MemoryReservation, reserved map[corev1.Res
 	return out
 }
 
+// ReservationEvidence quotes each kubelet setting that contributes to the total reservation of one memory type.
 func (n *Node) ReservationEvidence(u MemorySum) []report.Evidence {
 	var out []report.Evidence
 	for _, t := range u.Reserved.Terms {

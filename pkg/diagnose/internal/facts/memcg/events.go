@@ -24,7 +24,7 @@ func ReadEvents(n *facts.Node, g cgroup.Group) Events {
 	return e
 }
 
-// Counter reads one key; ok is false where file or key is missing.
+// Counter returns one counter of a memory events file. It returns false if err, the file's read error, is set or the key is missing.
 func Counter(e cgroup.MemoryEvents, err error, key string) (uint64, bool) {
 	if err != nil {
 		return 0, false
@@ -32,17 +32,19 @@ func Counter(e cgroup.MemoryEvents, err error, key string) (uint64, bool) {
 	return e.Get(key)
 }
 
-func (e Events) InTree(key string) (uint64, bool) { return Counter(e.tree, e.TreeErr, key) }
+// SubtreeCount returns a counter of memory.events, which includes descendant cgroups.
+func (e Events) SubtreeCount(key string) (uint64, bool) { return Counter(e.tree, e.TreeErr, key) }
 
-func (e Events) InLocal(key string) (uint64, bool) { return Counter(e.Local, e.LocalErr, key) }
+// LocalCount returns a counter of memory.events.local, which excludes descendant cgroups.
+func (e Events) LocalCount(key string) (uint64, bool) { return Counter(e.Local, e.LocalErr, key) }
 
 // Killed is a lower bound of the processes that were OOM-killed in the cgroup and its descendants. It is nil if unknown.
 func (e Events) Killed() *uint64 {
-	kills, ok := e.InTree("oom_kill")
+	kills, ok := e.SubtreeCount("oom_kill")
 	if !ok {
 		return nil
 	}
-	if groups, ok := e.InTree("oom_group_kill"); ok && groups <= kills {
+	if groups, ok := e.SubtreeCount("oom_group_kill"); ok && groups <= kills {
 		kills = LeastKilled(kills, groups)
 	}
 	return &kills

@@ -55,10 +55,10 @@ func (m Group) Limited() bool { return m.LimitErr == nil && !m.Limit.Max && m.Li
 
 // Count reads an event counter from memory.events.local, or else from memory.events, which includes descendants. local says which.
 func (m Group) Count(key string) (value uint64, local, ok bool) {
-	if value, ok = m.Events.InLocal(key); ok {
+	if value, ok = m.Events.LocalCount(key); ok {
 		return value, true, true
 	}
-	value, ok = m.Events.InTree(key)
+	value, ok = m.Events.SubtreeCount(key)
 	return value, false, ok
 }
 

@@ -9,16 +9,16 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// SliceRepeatsLimit reports whether the pod cgroup's memory limit is just this container's: it has the same value, and no other container
+// PodLimitMirrorsContainer reports whether the pod cgroup's memory limit is just this container's: it has the same value, and no other container
 // runs at the same time.
-func SliceRepeatsLimit(c *facts.Pod, k facts.Container) bool {
+func PodLimitMirrorsContainer(c *facts.Pod, k facts.Container) bool {
 	limit, _ := c.MemoryLimit()
-	return SliceRepeatsLimitOf(c, k, limit)
+	return LimitMirrorsContainer(c, k, limit)
 }
 
-// SliceRepeatsLimitOf does the same for a limit that the pod's cgroup had earlier, 0 if none or unknown. A pod with one container
-// always has that container's limit, also before a resize.
-func SliceRepeatsLimitOf(c *facts.Pod, k facts.Container, limit uint64) bool {
+// LimitMirrorsContainer reports whether limit, a current or earlier memory limit of the pod's cgroup, is just this container's. limit is 0
+// if none or unknown. A pod with one container always has that container's limit, also before a resize.
+func LimitMirrorsContainer(c *facts.Pod, k facts.Container, limit uint64) bool {
 	own := OwnLimits(k)
 	if len(own) == 0 {
 		return false

@@ -36,8 +36,8 @@ func noSwap(n *facts.Node) bool {
 	return n.ConfigErr == nil && n.Config.MemorySwapBehavior != string(cgroup.LimitedSwap)
 }
 
-// swapRoomOf is bounded by the cgroup's swap limit and the node's free swap. A kernel without swap accounting has no such limit, and its
-// files are absent.
+// swapRoomOf returns how many more bytes one cgroup can swap out, given its swap limit and the node's free swap. A kernel without swap
+// accounting has no such limit, and its files are absent.
 func swapRoomOf(n *facts.Node, g cgroup.Group) (room uint64, known bool) {
 	info, infoErr := cgroup.ReadMeminfo(n.FS)
 	if total, ok := info["SwapTotal"]; infoErr == nil && ok && total == 0 {

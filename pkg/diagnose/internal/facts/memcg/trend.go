@@ -15,7 +15,8 @@ type Peak struct {
 	Because []report.Evidence
 }
 
-// PeakOf subtracts the current page cache from memory.peak. That underestimates a peak that occurred before the cache filled.
+// PeakOf estimates a cgroup's peak unreclaimable memory as memory.peak minus the current page cache. That underestimates a peak that
+// occurred before the cache filled.
 func PeakOf(c *facts.Pod, g cgroup.Group) (Peak, bool) {
 	peak, errPeak := g.MemoryPeak()
 	current, errCurrent := g.MemoryCurrent()
@@ -47,7 +48,8 @@ type Trend struct {
 	Because   []report.Evidence
 }
 
-// TrendOf reads the container's cgroup. The status lags behind a restart, so the pod's cgroup is used if it has only this container.
+// TrendOf returns how a container's unreclaimable memory changed between the two samples. The status lags behind a restart, so the pod's
+// cgroup is used if its only container is not shown as running.
 func TrendOf(c *facts.Pod, k facts.Container) (Trend, bool) {
 	if c.GroupsErr != nil || c.First == nil || c.WallUsec == 0 {
 		return Trend{}, false
@@ -84,8 +86,8 @@ func (t Trend) PerSecond() float64 { return float64(t.Grew()) / t.Over.Seconds()
 // Growing reports whether growth exceeds the normal fluctuation of an idle allocator.
 func (t Trend) Growing() bool { return t.Grew() >= 512<<10 }
 
-// Left is the time until a limit is reached at this rate, at most a year.
-func (t Trend) Left(limit uint64) time.Duration {
+// TimeToLimit is the time until a limit is reached at this rate, at most a year.
+func (t Trend) TimeToLimit(limit uint64) time.Duration {
 	const year = 365 * 24 * time.Hour
 	if t.Grew() == 0 {
 		return year

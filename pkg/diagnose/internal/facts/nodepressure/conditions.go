@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// ThresholdNames are the signals that the kubelet acts on.
+// ThresholdNames returns the signals that have an eviction threshold, except allocatableMemory.available.
 func ThresholdNames(n *facts.Node) []string {
 	thresholds, _ := n.Config.EvictionThresholds()
 	var out []string
@@ -21,8 +21,8 @@ func ThresholdNames(n *facts.Node) []string {
 	return out
 }
 
-// ActsOn reports whether the kubelet has a threshold for a signal, or may have one where its configuration is not known.
-func ActsOn(n *facts.Node, signal string) bool {
+// MayEvictOn reports whether the kubelet has a threshold for a signal, or may have one where its configuration is not known.
+func MayEvictOn(n *facts.Node, signal string) bool {
 	return n.ConfigErr != nil || slices.Contains(ThresholdNames(n), signal)
 }
 
@@ -38,8 +38,8 @@ func ConditionOf(signal string) corev1.NodeConditionType {
 	}
 }
 
-// Condition quotes the node's pressure condition for a signal, if it is True.
-func Condition(n *facts.Node, signal string) (report.Evidence, bool) {
+// ConditionEvidence quotes the node's pressure condition for a signal, if it is True.
+func ConditionEvidence(n *facts.Node, signal string) (report.Evidence, bool) {
 	if n.Object == nil {
 		return report.Evidence{}, false
 	}
@@ -53,11 +53,11 @@ func Condition(n *facts.Node, signal string) (report.Evidence, bool) {
 	return report.Evidence{}, false
 }
 
-// Reported lists the node's pressure conditions that are True.
-func Reported(n *facts.Node) []string {
+// ActiveConditions lists the node's pressure conditions that are True.
+func ActiveConditions(n *facts.Node) []string {
 	var out []string
 	for _, signal := range []string{SignalMemory, "nodefs.available", SignalPIDs} {
-		if _, ok := Condition(n, signal); ok {
+		if _, ok := ConditionEvidence(n, signal); ok {
 			out = append(out, string(ConditionOf(signal)))
 		}
 	}

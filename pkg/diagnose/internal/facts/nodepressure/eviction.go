@@ -18,9 +18,9 @@ import (
 // Disk reports whether the eviction was for disk space or inodes.
 func (t Eviction) Disk() bool { return t.Resource == "ephemeral-storage" || t.Resource == "inodes" }
 
-// Filled reports whether the pod used enough to account for the shortfall, and at least 5% of the threshold. Otherwise evicting it does not
-// relieve the pressure, and something else caused it.
-func (t Eviction) Filled() bool {
+// PodCausedPressure reports whether the pod used enough to account for the shortfall, and at least 5% of the threshold. Otherwise evicting
+// it does not relieve the pressure, and something else caused it.
+func (t Eviction) PodCausedPressure() bool {
 	threshold, err1 := resource.ParseQuantity(t.Threshold)
 	available, err2 := resource.ParseQuantity(t.Available)
 	if err1 != nil || err2 != nil {
@@ -35,8 +35,8 @@ func (t Eviction) Filled() bool {
 	return used > 0 && used >= threshold.Value()-available.Value() && used >= threshold.Value()/20
 }
 
-// Largest is the container, or the pod, that used most of those above their request.
-func (t Eviction) Largest() (eviction.Consumer, bool) {
+// LargestConsumer is the container, or the pod, that used most of those above their request.
+func (t Eviction) LargestConsumer() (eviction.Consumer, bool) {
 	var out eviction.Consumer
 	var most resource.Quantity
 	for _, k := range t.Consumers {
@@ -51,7 +51,7 @@ func (t Eviction) Largest() (eviction.Consumer, bool) {
 func (t Eviction) Headline() string {
 	switch t.Kind {
 	case eviction.NodeLow:
-		return "the node was low on " + PlainResource(t.Resource)
+		return "the node was low on " + ResourceDisplayName(t.Resource)
 	case eviction.NodeCondition:
 		return "rejected because the node had " + strings.Join(strings.Fields(t.Conditions), " and ")
 	case eviction.EmptyDirLimit, eviction.PodStorageLimit, eviction.ContainerStorageLimit:
@@ -60,13 +60,13 @@ func (t Eviction) Headline() string {
 	return "the kubelet's eviction message was not recognized"
 }
 
-// PlainResource is the everyday name of an eviction resource.
-func PlainResource(name string) string {
+// ResourceDisplayName is the everyday name of an eviction resource.
+func ResourceDisplayName(name string) string {
 	return cmp.Or(map[string]string{"ephemeral-storage": "disk space", "pids": "PIDs"}[name], name)
 }
 
-// Amount formats a quantity from the kubelet's message as a size or a count.
-func (t Eviction) Amount(text string) string {
+// FormatAmount formats a quantity from the kubelet's message as a size or a count.
+func (t Eviction) FormatAmount(text string) string {
 	if q, err := resource.ParseQuantity(text); err == nil && (t.Resource == "pids" || t.Resource == "inodes") {
 		return fmt.Sprint(q.Value())
 	}
@@ -92,9 +92,9 @@ type Eviction struct {
 	Done bool
 }
 
-// Evicted returns the pod's last eviction by the kubelet. Other components also use the reason Evicted, so only the kubelet's wording
+// LastEviction returns the pod's last eviction by the kubelet. Other components also use the reason Evicted, so only the kubelet's wording
 // counts.
-func Evicted(c *facts.Pod) (Eviction, bool) {
+func LastEviction(c *facts.Pod) (Eviction, bool) {
 	var t Eviction
 	events := c.PodEvents(facts.ReasonEvicted)
 	for i := range slices.Backward(events) {
@@ -108,7 +108,7 @@ func Evicted(c *facts.Pod) (Eviction, bool) {
 		t.Done = true
 		// Kubelets 1.8 to 1.10 name an exceeded limit only in the event.
 		said := eviction.ParseMessage(s.Message)
-		disk, full := Condition(c.Node, "nodefs.available")
+		disk, full := ConditionEvidence(c.Node, "nodefs.available")
 		conditionUnnamed := said.Kind == eviction.NodeCondition && !strings.Contains(s.Message, "[")
 		if conditionUnnamed && full && !disk.At.After(c.Object.CreationTimestamp.Time) {
 			said.Conditions = string(corev1.NodeDiskPressure) // kubelet 1.4 has the same words for its disk
@@ -126,18 +126,18 @@ func Evicted(c *facts.Pod) (Eviction, bool) {
 		if condition != nil && t.Event == nil {
 			t.Message, t.Text = eviction.ParseMessage(condition.Message), condition.Message
 		}
-		exitedAfterEvent := !LastEnd(c).Before(t.At.Add(-time.Second)) && LastEnd(c).Sub(t.At) < 5*time.Minute
+		exitedAfterEvent := !LastTerminationTime(c).Before(t.At.Add(-time.Second)) && LastTerminationTime(c).Sub(t.At) < 5*time.Minute
 		t.Done = t.Kind != eviction.Unknown && (condition != nil || exitedAfterEvent)
 	}
 	if t.Done && t.At.IsZero() && condition != nil {
 		t.At = condition.LastTransitionTime.Time
 	}
-	nameSubject(c, &t)
+	inferVolumeOrContainer(c, &t)
 	return t, t.Done || t.Event != nil
 }
 
-// LastEnd is when the pod's last container terminated, zero if unknown.
-func LastEnd(c *facts.Pod) (at time.Time) {
+// LastTerminationTime is when the pod's last container terminated, zero if unknown.
+func LastTerminationTime(c *facts.Pod) (at time.Time) {
 	for _, k := range c.Containers() {
 		if k.Status != nil && k.Status.State.Terminated != nil && k.Status.State.Terminated.FinishedAt.After(at) {
 			at = k.Status.State.Terminated.FinishedAt.Time
@@ -146,8 +146,9 @@ func LastEnd(c *facts.Pod) (at time.Time) {
 	return at
 }
 
-// nameSubject finds the volume or container whose limit was exceeded, if the kubelet does not name it.
-func nameSubject(c *facts.Pod, t *Eviction) {
+// inferVolumeOrContainer sets the volume or container whose storage limit was exceeded, from the pod spec, if the kubelet's message does
+// not name it.
+func inferVolumeOrContainer(c *facts.Pod, t *Eviction) {
 	same := func(q *resource.Quantity) bool {
 		limit, err := resource.ParseQuantity(t.Limit)
 		if q == nil || q.IsZero() {
@@ -190,8 +191,8 @@ func Disruption(c *facts.Pod) *corev1.PodCondition {
 	return nil
 }
 
-// What names the resource that ran low, or the limit that was exceeded.
-func (t Eviction) What() string {
+// CauseText names the resource that ran low, or the limit that was exceeded.
+func (t Eviction) CauseText() string {
 	switch t.Kind {
 	case eviction.NodeLow:
 		text := "the node was low on " + t.Resource
@@ -230,8 +231,8 @@ func (t Eviction) ConsumersText() string {
 	return check.Join(parts)
 }
 
-// Statless reports whether the kubelet had no statistics for the pod. Only then does its event lack the starved_resource annotation.
-func (t Eviction) Statless() bool {
+// LackedPodStats reports whether the kubelet had no statistics for the pod. Only then does its event lack the starved_resource annotation.
+func (t Eviction) LackedPodStats() bool {
 	if t.Event == nil || t.Kind != eviction.NodeLow {
 		return false
 	}

@@ -33,7 +33,7 @@ func (f Fired) Signal() string {
 	return f.Signals[0]
 }
 
-// Name is the signal, or the possible ones.
+// Name names the eviction signal for a sentence: "A", "most likely A" or "A or B".
 func (f Fired) Name() string {
 	if f.Inferred {
 		return "most likely " + f.Signal()
@@ -44,8 +44,9 @@ func (f Fired) Name() string {
 // DefaultShares are the kubelet's default thresholds for disks.
 var DefaultShares = map[string]float64{"nodefs.available": 0.1, "nodefs.inodesFree": 0.05, "imagefs.available": 0.15, "imagefs.inodesFree": 0.05}
 
-// FiredBy finds the signal: by the threshold that the message quotes, then by the node's layout, then by its present state.
-func FiredBy(n *facts.Node, t Eviction) Fired {
+// IdentifySignal finds the signal that triggered an eviction: by the threshold that the message quotes, then by the node's layout, then by
+// its current state.
+func IdentifySignal(n *facts.Node, t Eviction) Fired {
 	if t.Kind != eviction.NodeLow {
 		return Fired{}
 	}
@@ -58,18 +59,18 @@ func FiredBy(n *facts.Node, t Eviction) Fired {
 			return unenforced || !slices.Contains(possible, x.Signal)
 		})
 	}
-	quoted, unknown := quotedAmong(n, thresholds, t.Threshold)
+	quoted, unknown := thresholdsMatchingAmount(n, thresholds, t.Threshold)
 	f := Fired{Signals: possible}
 	// If no threshold can be the quoted one, the configuration has changed since.
 	if left := firstNonEmpty(quoted, unknown); len(left) > 0 {
 		f.Signals = slices.DeleteFunc(possible, func(s string) bool {
 			return !slices.ContainsFunc(left, func(x kubeletconfig.EvictionThreshold) bool { return x.Signal == s })
 		})
-	} else if s, ok := byDefaultShare(n, t); ok {
+	} else if s, ok := signalByDefaultThreshold(n, t); ok {
 		f.Signals, f.Inferred = []string{s}, true
 	}
 	if len(f.Signals) > 1 {
-		f.choose(n, t)
+		f.narrowSignals(n, t)
 	}
 	if i := slices.IndexFunc(quoted, func(x kubeletconfig.EvictionThreshold) bool { return slices.Contains(f.Signals, x.Signal) }); i >= 0 {
 		f.Threshold = &quoted[i]
@@ -84,8 +85,8 @@ func firstNonEmpty[T any](a, b []T) []T {
 	return b
 }
 
-// signalsOf leaves out containerfs: it is always the same filesystem as nodefs or imagefs, and the kubelet overwrites its
-// thresholds with those of that one (UpdateContainerFsThresholds).
+// signalsOf returns the eviction signals of a resource. It omits containerfs, which is always the same filesystem as nodefs or imagefs, and
+// whose thresholds the kubelet overwrites with those of that one (UpdateContainerFsThresholds).
 func signalsOf(resource string) []string {
 	if resource == string(corev1.ResourceMemory) {
 		return []string{SignalMemory, SignalAllocatable}
@@ -93,8 +94,8 @@ func signalsOf(resource string) []string {
 	return slices.DeleteFunc(eviction.Signals(resource), func(s string) bool { return strings.HasPrefix(s, "containerfs.") })
 }
 
-// quotedAmong returns the thresholds that equal the amount in the eviction message, and those whose amount cannot be computed.
-func quotedAmong(n *facts.Node, thresholds []kubeletconfig.EvictionThreshold, amount string) (quoted, unknown []kubeletconfig.EvictionThreshold) {
+// thresholdsMatchingAmount returns the thresholds that equal the amount in the eviction message, and those whose amount cannot be computed.
+func thresholdsMatchingAmount(n *facts.Node, thresholds []kubeletconfig.EvictionThreshold, amount string) (quoted, unknown []kubeletconfig.EvictionThreshold) {
 	q, err := resource.ParseQuantity(amount)
 	if err != nil {
 		return nil, thresholds
@@ -116,8 +117,8 @@ func quotedAmong(n *facts.Node, thresholds []kubeletconfig.EvictionThreshold, am
 	return quoted, unknown
 }
 
-// byDefaultShare recognizes a default threshold by its share of the disk.
-func byDefaultShare(n *facts.Node, t Eviction) (string, bool) {
+// signalByDefaultThreshold returns the disk signal whose default percentage threshold equals the amount in the eviction message.
+func signalByDefaultThreshold(n *facts.Node, t Eviction) (string, bool) {
 	q, err := resource.ParseQuantity(t.Threshold)
 	if err != nil || t.Resource != string(corev1.ResourceEphemeralStorage) {
 		return "", false
@@ -132,8 +133,8 @@ func byDefaultShare(n *facts.Node, t Eviction) (string, bool) {
 	return "", false
 }
 
-// choose decides between two signals whose thresholds do not tell them apart.
-func (f *Fired) choose(n *facts.Node, t Eviction) {
+// narrowSignals reduces two candidate signals to one, if both measure the same thing or one is now clearly lower.
+func (f *Fired) narrowSignals(n *facts.Node, t Eviction) {
 	stats, _ := n.Stats()
 	disks, known := eviction.DisksOf(stats)
 	oneDisk := known && disks == eviction.OneDisk
@@ -145,8 +146,8 @@ func (f *Fired) choose(n *facts.Node, t Eviction) {
 		f.Signals = f.Signals[:1] // both measure the same
 		return
 	}
-	a, okA := Measured(n, f.Signals[0])
-	b, okB := Measured(n, f.Signals[1])
+	a, okA := CurrentSignal(n, f.Signals[0])
+	b, okB := CurrentSignal(n, f.Signals[1])
 	if !okA || !okB || min(a.Capacity, b.Capacity) <= 0 {
 		return
 	}
@@ -173,8 +174,8 @@ func nothingReserved(n *facts.Node, t Eviction) bool {
 	return n.Object.Status.Capacity.Memory().Value()-n.Object.Status.Allocatable.Memory().Value() <= q.Value()
 }
 
-// Measured returns the current value of a signal.
-func Measured(n *facts.Node, signal string) (Signal, bool) {
+// CurrentSignal returns the current value of a signal.
+func CurrentSignal(n *facts.Node, signal string) (Signal, bool) {
 	for _, s := range Signals(n) {
 		if s.Name == signal {
 			return s, true
@@ -185,7 +186,7 @@ func Measured(n *facts.Node, signal string) (Signal, bool) {
 
 // Capacity is the total that a percentage threshold refers to.
 func Capacity(n *facts.Node, signal string) (int64, bool) {
-	if s, ok := Measured(n, signal); ok {
+	if s, ok := CurrentSignal(n, signal); ok {
 		return s.Capacity, true
 	}
 	name, inStatus := map[string]corev1.ResourceName{SignalMemory: corev1.ResourceMemory, "nodefs.available": corev1.ResourceEphemeralStorage}[signal]

@@ -56,6 +56,7 @@ func Signals(n *facts.Node) []Signal {
 	return out
 }
 
+// signalRank returns a sort key that puts memory.available first, allocatableMemory.available second and other signals last.
 func signalRank(name string) int {
 	order := []string{SignalMemory, SignalAllocatable}
 	if i := slices.Index(order, name); i >= 0 {
@@ -161,14 +162,15 @@ func (p Pressure) Near() bool {
 	return p.margin() < p.Capacity/50
 }
 
+// Met reports whether the signal is below its eviction threshold.
 func (p Pressure) Met() bool { return p.margin() < 0 }
 
-// Amount formats a value in the signal's unit.
-func (p Signal) Amount(v int64) string {
+// FormatAmount formats a value in the signal's unit.
+func (p Signal) FormatAmount(v int64) string {
 	switch {
 	case p.Name == SignalPIDs:
 		return fmt.Sprintf("%d PIDs", v)
-	case p.Inodes():
+	case p.CountsInodes():
 		return fmt.Sprintf("%d inodes", v)
 	case v < 0:
 		return "−" + check.Bytes(uint64(-v))
@@ -177,7 +179,7 @@ func (p Signal) Amount(v int64) string {
 	}
 }
 
-func (p Signal) Inodes() bool {
+func (p Signal) CountsInodes() bool {
 	return p.Name == "nodefs.inodesFree" || p.Name == "imagefs.inodesFree" || p.Name == "containerfs.inodesFree"
 }
 
@@ -191,7 +193,7 @@ func (p Pressure) Text() string {
 	if p.Met() {
 		side, gap = "below", -gap
 	}
-	return fmt.Sprintf("%s is %s, %s %s the %s threshold of %s", p.Name, p.Amount(p.Available), p.Amount(gap), side, kind, p.Threshold.Quantity(p.Capacity))
+	return fmt.Sprintf("%s is %s, %s %s the %s threshold of %s", p.Name, p.FormatAmount(p.Available), p.FormatAmount(gap), side, kind, p.Threshold.Quantity(p.Capacity))
 }
 
 // Thresholds compares every known signal with its thresholds, in the order in which the kubelet would act: crossed thresholds first, and
@@ -216,7 +218,7 @@ func Thresholds(n *facts.Node) []Pressure {
 	slices.SortStableFunc(out, func(a, b Pressure) int {
 		switch {
 		case a.Met() != b.Met():
-			return boolRank(b.Met()) - boolRank(a.Met())
+			return boolToInt(b.Met()) - boolToInt(a.Met())
 		case signalRank(a.Name) != signalRank(b.Name):
 			return signalRank(a.Name) - signalRank(b.Name)
 		}
@@ -225,7 +227,7 @@ func Thresholds(n *facts.Node) []Pressure {
 	return out
 }
 
-func boolRank(b bool) int {
+func boolToInt(b bool) int {
 	if b {
 		return 1
 	}

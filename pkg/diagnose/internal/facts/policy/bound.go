@@ -30,13 +30,13 @@ func (b Bound) Object() objectref.Object {
 	return objectref.Object{APIVersion: "v1", Kind: b.Kind, Namespace: b.Meta.Namespace, Name: b.Meta.Name}
 }
 
-// Same reports whether both are about one field of one object.
-func (b Bound) Same(other Bound) bool {
+// SameField reports whether both are about one field of one object.
+func (b Bound) SameField(other Bound) bool {
 	return b.Object() == other.Object() && b.Key == other.Key && b.Item == other.Item
 }
 
-// Change describes the raise, as in "the memory maximum of LimitRange caps from 1Gi to 2Gi".
-func (b Bound) Change() string {
+// DescribeIncrease describes the raise, as in "the memory maximum of LimitRange caps from 1Gi to 2Gi".
+func (b Bound) DescribeIncrease() string {
 	field := string(b.Key) + " of"
 	if b.Kind == limitRangeKind {
 		field = "the " + string(b.Key) + " maximum of"
@@ -44,26 +44,26 @@ func (b Bound) Change() string {
 	return fmt.Sprintf("%s %s %s from %s to %s", field, b.Kind, b.Meta.Name, &b.Now, &b.Needed)
 }
 
-// Raised returns copies of a namespace's policies that have the needed value.
+// Raised returns copies of the LimitRanges and ResourceQuotas in which this maximum is raised to b.Needed.
 func (b Bound) Raised(ranges []corev1.LimitRange, quotas []corev1.ResourceQuota) ([]corev1.LimitRange, []corev1.ResourceQuota) {
 	ranges, quotas = slices.Clone(ranges), slices.Clone(quotas)
 	for i := range ranges {
 		if b.Kind == limitRangeKind && ranges[i].Name == b.Meta.Name && b.Item < len(ranges[i].Spec.Limits) {
 			ranges[i] = *ranges[i].DeepCopy()
-			replace(ranges[i].Spec.Limits[b.Item].Max, b.Key, b.Needed)
+			setIfPresent(ranges[i].Spec.Limits[b.Item].Max, b.Key, b.Needed)
 		}
 	}
 	for i := range quotas {
 		if b.Kind == QuotaKind && quotas[i].Name == b.Meta.Name {
 			quotas[i] = *quotas[i].DeepCopy()
-			replace(quotas[i].Spec.Hard, b.Key, b.Needed)
-			replace(quotas[i].Status.Hard, b.Key, b.Needed)
+			setIfPresent(quotas[i].Spec.Hard, b.Key, b.Needed)
+			setIfPresent(quotas[i].Status.Hard, b.Key, b.Needed)
 		}
 	}
 	return ranges, quotas
 }
 
-func replace(list corev1.ResourceList, key corev1.ResourceName, value resource.Quantity) {
+func setIfPresent(list corev1.ResourceList, key corev1.ResourceName, value resource.Quantity) {
 	if _, ok := list[key]; ok {
 		list[key] = value
 	}

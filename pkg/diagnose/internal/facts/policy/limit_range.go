@@ -11,18 +11,18 @@ import (
 	resourcehelper "k8s.io/component-helpers/resource"
 )
 
-// LimitRanges checks a defaulted pod against the LimitRanges of its namespace.
-func LimitRanges(pod *corev1.Pod, ranges []corev1.LimitRange) *Violation {
+// CheckLimitRanges returns a defaulted pod's first violation of the LimitRanges, or nil.
+func CheckLimitRanges(pod *corev1.Pod, ranges []corev1.LimitRange) *Violation {
 	return limitRanges(pod, nil, ranges)
 }
 
 // minorCheckingOnlyChanges is the first version whose LimitRanger skips the values that a resize leaves alone (PodValidateLimitFunc).
 const minorCheckingOnlyChanges = 38
 
-// LimitRangesOfResize is [LimitRanges] for an in-place resize of a stored pod, on an API server of that minor version.
+// LimitRangesOfResize is [CheckLimitRanges] for an in-place resize of a stored pod, on an API server of that minor version.
 func LimitRangesOfResize(pod, stored *corev1.Pod, ranges []corev1.LimitRange, minor uint) *Violation {
 	if minor < minorCheckingOnlyChanges {
-		return LimitRanges(pod, ranges)
+		return CheckLimitRanges(pod, ranges)
 	}
 	return limitRanges(pod, stored, ranges)
 }
@@ -53,7 +53,7 @@ func limitRanges(pod, stored *corev1.Pod, ranges []corev1.LimitRange) *Violation
 func subjectsOf(pod *corev1.Pod, of corev1.LimitType) (subjects []corev1.ResourceRequirements) {
 	switch of {
 	case corev1.LimitTypeContainer:
-		for _, c := range containers(pod) {
+		for _, c := range allContainers(pod) {
 			subjects = append(subjects, c.Resources)
 		}
 	case corev1.LimitTypePod:
@@ -75,7 +75,7 @@ func withoutUnchanged(item corev1.LimitRangeItem, now, before corev1.ResourceReq
 }
 
 func limitRangeViolation(item corev1.LimitRangeItem, r corev1.ResourceRequirements) *Violation {
-	for _, name := range sorted(item.Min) {
+	for _, name := range sortedNames(item.Min) {
 		least := item.Min[name]
 		request, requested := r.Requests[name]
 		limit, limited := r.Limits[name]
@@ -84,7 +84,7 @@ func limitRangeViolation(item corev1.LimitRangeItem, r corev1.ResourceRequiremen
 			return &Violation{Reason: LimitRangeMin, Resource: name, Detail: fmt.Sprintf("requires at least %s of %s", &least, name)}
 		}
 	}
-	for _, name := range sorted(item.Max) {
+	for _, name := range sortedNames(item.Max) {
 		most, request := item.Max[name], r.Requests[name]
 		if limit, limited := r.Limits[name]; !limited || limit.Cmp(most) > 0 || request.Cmp(most) > 0 {
 			v := &Violation{Reason: LimitRangeMax, Resource: name, Detail: fmt.Sprintf("requires a %s limit of at most %s", name, &most)}
@@ -94,7 +94,7 @@ func limitRangeViolation(item corev1.LimitRangeItem, r corev1.ResourceRequiremen
 			return v
 		}
 	}
-	for _, name := range sorted(item.MaxLimitRequestRatio) {
+	for _, name := range sortedNames(item.MaxLimitRequestRatio) {
 		ratio, request, limit := item.MaxLimitRequestRatio[name], r.Requests[name], r.Limits[name]
 		if request.IsZero() || limit.IsZero() || exceedsRatio(limit, request, ratio) {
 			return &Violation{Reason: LimitRangeRatio, Resource: name, Detail: fmt.Sprintf("requires a %s limit of at most %g times the request", name, ratio.AsApproximateFloat64())}
@@ -125,6 +125,6 @@ func LeastRequest(name corev1.ResourceName, limit resource.Quantity, ranges []co
 	return least, by
 }
 
-func containerRequests(pod *corev1.Pod) corev1.ResourceList {
+func sumContainerRequests(pod *corev1.Pod) corev1.ResourceList {
 	return resourcehelper.AggregateContainerRequests(pod, resourcehelper.PodResourcesOptions{})
 }

@@ -37,26 +37,26 @@ type Violation struct {
 // String is the sentence without its full stop.
 func (v *Violation) String() string { return v.By + " " + v.Detail }
 
-// Default fills in requests and limits as the API server does for a new pod: a missing request is the limit,
+// ApplyDefaults fills in requests and limits as the API server does for a new pod: a missing request is the limit,
 // and what is still missing comes from the LimitRanges.
-func Default(pod *corev1.Pod, ranges []corev1.LimitRange) {
-	for _, c := range containers(pod) {
-		fill(&c.Resources.Requests, c.Resources.Limits)
+func ApplyDefaults(pod *corev1.Pod, ranges []corev1.LimitRange) {
+	for _, c := range allContainers(pod) {
+		addMissing(&c.Resources.Requests, c.Resources.Limits)
 		for i := range ranges {
 			for _, item := range ranges[i].Spec.Limits {
 				if item.Type == corev1.LimitTypeContainer {
-					fill(&c.Resources.Limits, item.Default)
-					fill(&c.Resources.Requests, item.DefaultRequest)
+					addMissing(&c.Resources.Limits, item.Default)
+					addMissing(&c.Resources.Requests, item.DefaultRequest)
 				}
 			}
 		}
 	}
 }
 
-// Validate finds a request above its limit.
+// Validate returns a violation if a container requests more than its limit, or all containers request more than the pod-level resources.
 func Validate(pod *corev1.Pod) *Violation {
-	for _, c := range containers(pod) {
-		for _, name := range sorted(c.Resources.Requests) {
+	for _, c := range allContainers(pod) {
+		for _, name := range sortedNames(c.Resources.Requests) {
 			request := c.Resources.Requests[name]
 			if limit, ok := c.Resources.Limits[name]; ok && request.Cmp(limit) > 0 {
 				return &Violation{Reason: RequestAboveLimit, Resource: name, By: "the API server", Detail: fmt.Sprintf("rejects a %s request of %s above the limit of %s in container %s", name, &request, &limit, c.Name)}
@@ -66,9 +66,9 @@ func Validate(pod *corev1.Pod) *Violation {
 	if pod.Spec.Resources == nil {
 		return nil
 	}
-	sum := containerRequests(pod)
+	sum := sumContainerRequests(pod)
 	for _, shared := range []corev1.ResourceList{pod.Spec.Resources.Requests, pod.Spec.Resources.Limits} {
-		for _, name := range sorted(shared) {
+		for _, name := range sortedNames(shared) {
 			if most, asked := shared[name], sum[name]; asked.Cmp(most) > 0 {
 				return &Violation{Reason: RequestAboveLimit, Resource: name, By: "the API server", Detail: fmt.Sprintf("rejects container requests of %s %s above the pod's %s", &asked, name, &most)}
 			}
@@ -77,7 +77,8 @@ func Validate(pod *corev1.Pod) *Violation {
 	return nil
 }
 
-func containers(pod *corev1.Pod) []*corev1.Container {
+// allContainers returns pointers to a pod's init and app containers.
+func allContainers(pod *corev1.Pod) []*corev1.Container {
 	var out []*corev1.Container
 	for _, list := range [][]corev1.Container{pod.Spec.InitContainers, pod.Spec.Containers} {
 		for i := range list {
@@ -87,7 +88,7 @@ func containers(pod *corev1.Pod) []*corev1.Container {
 	return out
 }
 
-func fill(list *corev1.ResourceList, defaults corev1.ResourceList) {
+func addMissing(list *corev1.ResourceList, defaults corev1.ResourceList) {
 	for name, q := range defaults {
 		if _, ok := (*list)[name]; !ok {
 			if *list == nil {
@@ -98,9 +99,11 @@ func fill(list *corev1.ResourceList, defaults corev1.ResourceList) {
 	}
 }
 
-func sorted(list corev1.ResourceList) []corev1.ResourceName { return slices.Sorted(maps.Keys(list)) }
+func sortedNames(list corev1.ResourceList) []corev1.ResourceName {
+	return slices.Sorted(maps.Keys(list))
+}
 
-func times(q resource.Quantity, n int) resource.Quantity {
+func multiply(q resource.Quantity, n int) resource.Quantity {
 	q = q.DeepCopy()
 	q.Mul(int64(n)) // a product beyond int64 is kept as a decimal
 	return q

@@ -26,12 +26,12 @@ type Replacement struct {
 	InPlace bool
 }
 
-// Quotas checks a replacement against the ResourceQuotas of its namespace.
-func Quotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
+// CheckQuotas returns the first violation of the ResourceQuotas that replacing or resizing pods would cause, or nil.
+func CheckQuotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 	if len(quotas) == 0 {
 		return nil
 	}
-	before, after := usage(r.Old), usage(r.New)
+	before, after := quotaUsage(r.Old), quotaUsage(r.New)
 	for i := range quotas {
 		q := &quotas[i]
 		if !inScope(r.New, q) {
@@ -41,7 +41,7 @@ func Quotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 		if len(hard) == 0 {
 			hard = q.Spec.Hard
 		}
-		for _, key := range sorted(hard) {
+		for _, key := range sortedNames(hard) {
 			name := corev1.ResourceName(strings.TrimPrefix(strings.TrimPrefix(string(key), "requests."), "limits."))
 			if c := containerWithoutValue(r.New, key, name); c != "" {
 				return &Violation{Reason: QuotaNeedsValue, Resource: name, By: "ResourceQuota " + q.Name, Detail: fmt.Sprintf("requires %s in container %s", key, c)}
@@ -52,7 +52,7 @@ func Quotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 			}
 			most, needed := hard[key], q.Status.Used[key].DeepCopy()
 			if inScope(r.Old, q) {
-				needed.Sub(times(before[key], r.Removed))
+				needed.Sub(multiply(before[key], r.Removed))
 			}
 			if needed.Sign() < 0 {
 				needed = resource.Quantity{}
@@ -61,7 +61,7 @@ func Quotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 				needed.Add(each)
 				needed.Sub(before[key])
 			}
-			if needed.Add(times(each, r.Created)); needed.Cmp(most) > 0 {
+			if needed.Add(multiply(each, r.Created)); needed.Cmp(most) > 0 {
 				detail := fmt.Sprintf("allows %s of %s, and the namespace would use %s", &most, key, &needed)
 				if r.Recurs {
 					detail += " with the surge pod of a rollout"
@@ -76,9 +76,9 @@ func Quotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 	return nil
 }
 
-// Charged returns the quotas with their usage after another workload's pods were replaced.
-func Charged(quotas []corev1.ResourceQuota, r Replacement) []corev1.ResourceQuota {
-	before, after := usage(r.Old), usage(r.New)
+// QuotasAfter returns copies of the quotas whose status.used includes the increase from replacing a workload's pods.
+func QuotasAfter(quotas []corev1.ResourceQuota, r Replacement) []corev1.ResourceQuota {
+	before, after := quotaUsage(r.Old), quotaUsage(r.New)
 	quotas = slices.Clone(quotas)
 	for i := range quotas {
 		q := &quotas[i]
@@ -88,8 +88,8 @@ func Charged(quotas []corev1.ResourceQuota, r Replacement) []corev1.ResourceQuot
 		q.Status.Used = q.Status.Used.DeepCopy()
 		for key, used := range q.Status.Used {
 			if each := after[key]; each.Cmp(before[key]) > 0 {
-				used.Add(times(each, r.Created))
-				used.Sub(times(before[key], r.Created))
+				used.Add(multiply(each, r.Created))
+				used.Sub(multiply(before[key], r.Created))
 				q.Status.Used[key] = used
 			}
 		}
@@ -100,11 +100,11 @@ func Charged(quotas []corev1.ResourceQuota, r Replacement) []corev1.ResourceQuot
 // Exceeded are the figures with which a quota denied one more pod, each as "limits.memory=1Gi,pods=1".
 type Exceeded struct{ Requested, Used, Limited string }
 
-// For returns the figures as if another pod had been denied.
-func (e Exceeded) For(pod *corev1.Pod) Exceeded {
+// WithRequestsOf returns a copy of the quota denial whose requested amounts are those of another pod.
+func (e Exceeded) WithRequestsOf(pod *corev1.Pod) Exceeded {
 	var requested []string
-	charged := usage(pod)
-	for _, key := range sorted(parseFigures(e.Limited)) {
+	charged := quotaUsage(pod)
+	for _, key := range sortedNames(parseResourceList(e.Limited)) {
 		each := charged[key]
 		requested = append(requested, string(key)+"="+each.String())
 	}
@@ -112,10 +112,11 @@ func (e Exceeded) For(pod *corev1.Pod) Exceeded {
 	return e
 }
 
-// Fits reports whether the figures show room for a replacement. raised are the hard limits that the fix sets first, or nil.
+// Fits reports whether the quota has room to replace the pods, judging by the amounts in its denial. raised are the hard limits that the
+// fix sets first, or nil.
 func (e Exceeded) Fits(r Replacement, raised corev1.ResourceList) bool {
-	requested, used, limited := parseFigures(e.Requested), parseFigures(e.Used), parseFigures(e.Limited)
-	before := usage(r.Old)
+	requested, used, limited := parseResourceList(e.Requested), parseResourceList(e.Used), parseResourceList(e.Limited)
+	before := quotaUsage(r.Old)
 	for key, each := range requested {
 		inUse, known := used[key]
 		most, bounded := limited[key]
@@ -131,10 +132,10 @@ func (e Exceeded) Fits(r Replacement, raised corev1.ResourceList) bool {
 			return false
 		}
 		// A quota that uses less than the old pods do does not count them. The denial of a resize has only the increase.
-		if freed := times(before[key], r.Removed); freed.Cmp(inUse) <= 0 && !r.InPlace {
+		if freed := multiply(before[key], r.Removed); freed.Cmp(inUse) <= 0 && !r.InPlace {
 			all.Sub(freed)
 		}
-		if all.Add(times(each, r.Created)); all.Cmp(most) > 0 {
+		if all.Add(multiply(each, r.Created)); all.Cmp(most) > 0 {
 			return false
 		}
 	}
@@ -144,8 +145,8 @@ func (e Exceeded) Fits(r Replacement, raised corev1.ResourceList) bool {
 // figure matches KEY=QUANTITY. It excludes exponents, which can make quantity parsing extremely slow.
 var figure = lazyregexp.New(`^([^=\s]{1,320})=([0-9]{1,19}(?:\.[0-9]{1,9})?(?:[numk]|[KMGTPE]i?)?)$`)
 
-// parseFigures returns nil if any figure is malformed.
-func parseFigures(text string) corev1.ResourceList {
+// parseResourceList parses text such as "limits.memory=1Gi,pods=1". It returns nil if any item is malformed.
+func parseResourceList(text string) corev1.ResourceList {
 	list := corev1.ResourceList{}
 	for part := range strings.SplitSeq(text, ",") {
 		m := figure().FindStringSubmatch(part)
@@ -161,8 +162,8 @@ func parseFigures(text string) corev1.ResourceList {
 	return list
 }
 
-// usage is what one running pod is charged, by the keys of spec.hard.
-func usage(pod *corev1.Pod) corev1.ResourceList {
+// quotaUsage is what one running pod is charged, by the keys of spec.hard.
+func quotaUsage(pod *corev1.Pod) corev1.ResourceList {
 	one := *resource.NewQuantity(1, resource.DecimalSI)
 	out := corev1.ResourceList{corev1.ResourcePods: one, "count/pods": one}
 	for name, q := range resourcehelper.PodRequests(pod, resourcehelper.PodResourcesOptions{}) {
@@ -184,7 +185,7 @@ func containerWithoutValue(pod *corev1.Pod, key, name corev1.ResourceName) strin
 	if (name != corev1.ResourceCPU && name != corev1.ResourceMemory) || resourcehelper.IsPodLevelResourcesSet(pod) {
 		return ""
 	}
-	for _, c := range containers(pod) {
+	for _, c := range allContainers(pod) {
 		list := c.Resources.Requests
 		if key == "limits."+name {
 			list = c.Resources.Limits
@@ -204,10 +205,10 @@ func inScope(pod *corev1.Pod, q *corev1.ResourceQuota) bool {
 	if q.Spec.ScopeSelector != nil {
 		terms = append(terms, q.Spec.ScopeSelector.MatchExpressions...)
 	}
-	return !slices.ContainsFunc(terms, func(t corev1.ScopedResourceSelectorRequirement) bool { return !matches(pod, t) })
+	return !slices.ContainsFunc(terms, func(t corev1.ScopedResourceSelectorRequirement) bool { return !matchesScope(pod, t) })
 }
 
-func matches(pod *corev1.Pod, t corev1.ScopedResourceSelectorRequirement) bool {
+func matchesScope(pod *corev1.Pod, t corev1.ScopedResourceSelectorRequirement) bool {
 	switch t.ScopeName {
 	case corev1.ResourceQuotaScopeTerminating:
 		return pod.Spec.ActiveDeadlineSeconds != nil
@@ -218,7 +219,7 @@ func matches(pod *corev1.Pod, t corev1.ScopedResourceSelectorRequirement) bool {
 	case corev1.ResourceQuotaScopeNotBestEffort:
 		return pod.Status.QOSClass != corev1.PodQOSBestEffort
 	case corev1.ResourceQuotaScopeCrossNamespacePodAffinity:
-		return crossNamespace(pod.Spec.Affinity)
+		return hasCrossNamespaceAffinity(pod.Spec.Affinity)
 	case corev1.ResourceQuotaScopePriorityClass:
 		class := pod.Spec.PriorityClassName
 		switch t.Operator {
@@ -235,7 +236,7 @@ func matches(pod *corev1.Pod, t corev1.ScopedResourceSelectorRequirement) bool {
 	return false
 }
 
-func crossNamespace(a *corev1.Affinity) bool {
+func hasCrossNamespaceAffinity(a *corev1.Affinity) bool {
 	if a == nil {
 		return false
 	}

@@ -46,8 +46,8 @@ func Unlisted(c *facts.Pod, k facts.Container) []cgroup.Process {
 	return out
 }
 
-// Scored returns the processes of a running container whose memory and oom_score_adj were read.
-func Scored(c *facts.Pod, k facts.Container) []cgroup.Process {
+// WithOOMScores returns the processes of a running container whose memory and oom_score_adj were read.
+func WithOOMScores(c *facts.Pod, k facts.Container) []cgroup.Process {
 	if !k.Running() {
 		return nil
 	}
@@ -57,7 +57,7 @@ func Scored(c *facts.Pod, k facts.Container) []cgroup.Process {
 // OOMScoreAdjs returns the distinct oom_score_adj values of a running container's processes.
 func OOMScoreAdjs(c *facts.Pod, k facts.Container) []int {
 	var out []int
-	for _, p := range Scored(c, k) {
+	for _, p := range WithOOMScores(c, k) {
 		out = append(out, p.OOMScoreAdj)
 	}
 	slices.Sort(out)

@@ -9,8 +9,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
-// Owner is the row whose settings and texts apply: the application if it runs on the runtime that was seen, else the runtime.
-func (p *Profile) Owner() program.Runtime {
+// AppOrRuntime returns the entry of the program table whose settings apply: the application's if it runs on the detected runtime, and
+// otherwise the runtime's.
+func (p *Profile) AppOrRuntime() program.Runtime {
 	if p.App.Name != "" && p.App.RunsOn == p.Runtime.Name {
 		return p.App
 	}
@@ -20,7 +21,7 @@ func (p *Profile) Owner() program.Runtime {
 // allProcesses are those that run now, here or in the replica, and those at the last OOM kill.
 func (p *Profile) allProcesses() []Process {
 	kill, _ := p.LastKill()
-	if from := p.Running(); from != nil {
+	if from := p.ProcessSource(); from != nil {
 		return slices.Concat(from.Processes, kill.Processes)
 	}
 	return kill.Processes
@@ -30,7 +31,7 @@ func (p *Profile) allProcesses() []Process {
 func (p *Profile) recognizeApp() {
 	image, processes := p.Container.Image, p.allProcesses()
 	signs := []func(*program.Runtime) bool{
-		func(r *program.Runtime) bool { return p.logged(r.Logged) },
+		func(r *program.Runtime) bool { return p.hasLogged(r.Logged) },
 		func(r *program.Runtime) bool { return slices.Contains(r.Programs, p.Program) },
 		func(r *program.Runtime) bool {
 			return slices.ContainsFunc(processes, func(process Process) bool {
@@ -38,10 +39,10 @@ func (p *Profile) recognizeApp() {
 			})
 		},
 		func(r *program.Runtime) bool {
-			return slices.ContainsFunc(r.Options, func(o program.Options) bool { return p.inSpec(o.Name) && !sharedWithRuntime(r, o) }) ||
-				slices.ContainsFunc(r.Settings, func(s program.Setting) bool { return s.Form == program.Variable && p.inSpec(s.Name) })
+			return slices.ContainsFunc(r.Options, func(o program.Options) bool { return p.hasEnv(o.Name) && !sharedWithRuntime(r, o) }) ||
+				slices.ContainsFunc(r.Settings, func(s program.Setting) bool { return s.Form == program.Variable && p.hasEnv(s.Name) })
 		},
-		func(r *program.Runtime) bool { return r.HasImage(image) && p.imageShowsApp(*r) },
+		func(r *program.Runtime) bool { return r.HasImage(image) && p.runsImageApp(*r) },
 	}
 	rows := program.Runtimes()
 	for _, shows := range signs {
@@ -55,8 +56,8 @@ func (p *Profile) recognizeApp() {
 	}
 }
 
-// logged reports whether the current or the last run wrote a message.
-func (p *Profile) logged(reason program.Reason) bool {
+// hasLogged reports whether the log of the current or the last run has the known message with that reason.
+func (p *Profile) hasLogged(reason program.Reason) bool {
 	if reason == "" {
 		return false
 	}
@@ -65,8 +66,8 @@ func (p *Profile) logged(reason program.Reason) bool {
 	return now == Set || before == Set
 }
 
-// applies reports whether the container has one of the programs to which a flag is restricted.
-func (p *Profile) applies(f program.Flag) bool {
+// flagApplies reports whether a flag is valid for any program, or for one that the container runs.
+func (p *Profile) flagApplies(f program.Flag) bool {
 	if len(f.Programs) == 0 {
 		return true
 	}
@@ -79,29 +80,31 @@ func (p *Profile) applies(f program.Flag) bool {
 	return slices.ContainsFunc(f.Programs, func(name string) bool { return slices.Contains(names, name) })
 }
 
+// sharedWithRuntime reports whether an application's options variable is also one of its underlying runtime.
 func sharedWithRuntime(r *program.Runtime, o program.Options) bool {
 	return slices.ContainsFunc(program.Lookup(r.Base()).Options, func(base program.Options) bool { return base.Name == o.Name })
 }
 
-// imageCounts reports whether the container can be assumed to run the program of its image. An image also has other programs, such
+// runsImageProgram reports whether the container can be assumed to run the program of its image. An image also has other programs, such
 // as a shell, a client or a backup tool.
-func (p *Profile) imageCounts(r program.Runtime) bool {
+func (p *Profile) runsImageProgram(r program.Runtime) bool {
 	k := p.Container
 	named := program.Parse(slices.Concat(k.Command, k.Args)...).Programs
 	if slices.ContainsFunc(named, func(name string) bool { return program.RowOf(name).Base() == r.Base() }) {
 		return true
 	}
-	return k.Command == nil && !p.isChore(r)
+	return k.Command == nil && !p.isOneOffTask(r)
 }
 
-// imageShowsApp is [Profile.imageCounts] for an application. If its runtime was seen, a custom command is assumed to be a start script.
-func (p *Profile) imageShowsApp(r program.Runtime) bool {
-	runtimeSeen := p.Basis > ByImage && !p.isChore(r)
-	return runtimeSeen || p.imageCounts(r)
+// runsImageApp reports whether the container can be assumed to run the application of its image. If the runtime was detected, a custom
+// command is assumed to be a start script.
+func (p *Profile) runsImageApp(r program.Runtime) bool {
+	runtimeSeen := p.Basis > ByImage && !p.isOneOffTask(r)
+	return runtimeSeen || p.runsImageProgram(r)
 }
 
-// isChore reports whether the container is an init container, or a hook or Job with arguments for a server's image.
-func (p *Profile) isChore(r program.Runtime) bool {
+// isOneOffTask reports whether the container is an init container, or a hook or Job with arguments for a server's image.
+func (p *Profile) isOneOffTask(r program.Runtime) bool {
 	k := p.Container
 	if k.Init && !k.Sidecar {
 		return true

@@ -12,8 +12,8 @@ import (
 
 // This file decides whether a command may change a setting. That requires knowing its current value, its source and its overrides.
 
-// variable returns the last entry with a name, which is the one in effect.
-func variable(env []corev1.EnvVar, name string) (corev1.EnvVar, bool) {
+// lookupEnv returns the last entry with a name, which is the one in effect.
+func lookupEnv(env []corev1.EnvVar, name string) (corev1.EnvVar, bool) {
 	for _, e := range slices.Backward(env) {
 		if e.Name == name {
 			return e, true
@@ -22,45 +22,47 @@ func variable(env []corev1.EnvVar, name string) (corev1.EnvVar, bool) {
 	return corev1.EnvVar{}, false
 }
 
-func (p *Profile) inSpec(name string) bool {
-	_, ok := variable(p.Container.Env, name)
+// hasEnv reports whether the container's env in the pod spec defines a variable.
+func (p *Profile) hasEnv(name string) bool {
+	_, ok := lookupEnv(p.Container.Env, name)
 	return ok
 }
 
-// Definitions are a variable's entries in the pod spec and in the workload's template, which a command edits and which may be newer.
-func (p *Profile) Definitions(name string) []corev1.EnvVar {
+// EnvDefinitions are a variable's entries in the pod spec and in the workload's template, which a command edits and which may be newer.
+func (p *Profile) EnvDefinitions(name string) []corev1.EnvVar {
 	var out []corev1.EnvVar
-	if e, ok := variable(p.Container.Env, name); ok {
+	if e, ok := lookupEnv(p.Container.Env, name); ok {
 		out = append(out, e)
 	}
 	if t := p.Pod.Template(p.Container.Name); t != nil {
-		if e, ok := variable(t.Env, name); ok {
+		if e, ok := lookupEnv(t.Env, name); ok {
 			out = append(out, e)
 		}
 	}
 	return out
 }
 
-// referenced reports whether a variable's value comes from another object or field.
-func (p *Profile) referenced(name string) bool {
-	return slices.ContainsFunc(p.Definitions(name), func(e corev1.EnvVar) bool { return e.ValueFrom != nil })
+// usesValueFrom reports whether a variable's value comes from another object or field.
+func (p *Profile) usesValueFrom(name string) bool {
+	return slices.ContainsFunc(p.EnvDefinitions(name), func(e corev1.EnvVar) bool { return e.ValueFrom != nil })
 }
 
 // SetElsewhere reports whether a variable is known to have a value that the pod spec does not show.
 func (p *Profile) SetElsewhere(name string) bool {
 	o, _ := program.OptionsNamed(name)
-	onlyInLog := !p.inSpec(name) && p.logged(o.Logged)
-	return p.referenced(name) || p.inConfigMap(name) || onlyInLog
+	onlyInLog := !p.hasEnv(name) && p.hasLogged(o.Logged)
+	return p.usesValueFrom(name) || p.inConfigMap(name) || onlyInLog
 }
 
-// UnreadOptions reports whether the pod spec takes variables that may hold the runtime's flags from an object that was not read.
-func (p *Profile) UnreadOptions() bool {
-	return p.unreadEnvFrom() || len(p.unreadVariables()) > 0
+// HasUnreadOptions reports whether the pod spec takes variables that may hold the runtime's flags from an object that was not read.
+func (p *Profile) HasUnreadOptions() bool {
+	return p.hasUnreadEnvFrom() || len(p.unreadVariables()) > 0
 }
 
-// HiddenOptions reports whether there are signs of flags that were not seen.
-func (p *Profile) HiddenOptions() bool {
-	return p.UnreadOptions() || slices.ContainsFunc(p.Runtime.Options, func(o program.Options) bool { return p.SetElsewhere(o.Name) })
+// MayHaveHiddenOptions reports whether the runtime may get flags from an unread object, or from a variable that is set outside the pod
+// spec.
+func (p *Profile) MayHaveHiddenOptions() bool {
+	return p.HasUnreadOptions() || slices.ContainsFunc(p.Runtime.Options, func(o program.Options) bool { return p.SetElsewhere(o.Name) })
 }
 
 // CommandLineKnown reports whether the runtime's command line was read, or is the container's command in the pod spec.
@@ -72,22 +74,22 @@ func (p *Profile) CommandLineKnown() bool {
 	return command.Direct && p.Runtime.Launcher != nil && slices.Contains(p.Runtime.Programs, command.Programs[0])
 }
 
-// Observed reports whether a flag of the JVM or Node.js is known to be in effect. For nil, it reports whether it is known that none is.
-func (p *Profile) Observed(f *Flag) bool {
+// IsKnownEffective reports whether a flag of the JVM or Node.js is known to be in effect. For nil, it reports whether it is known that none is.
+func (p *Profile) IsKnownEffective(f *Flag) bool {
 	// A size in any place overrides a percentage.
-	beats := func(place rank) bool { return f != nil && f.Bytes > 0 && f.rank > place }
+	beats := func(place flagPrecedence) bool { return f != nil && f.Bytes > 0 && f.rank > place }
 	for _, o := range p.Runtime.Options {
 		if o.Overrides && p.SetElsewhere(o.Name) {
 			return false
 		}
-		if !o.Script && p.referenced(o.Name) && !p.inConfigMap(o.Name) && !beats(inScript) {
+		if !o.Script && p.usesValueFrom(o.Name) && !p.inConfigMap(o.Name) && !beats(inScript) {
 			return false
 		}
 	}
 	switch {
 	case f == nil:
-		return p.CommandLineKnown() && !p.UnreadOptions()
-	case p.mayYieldToSize(*f):
+		return p.CommandLineKnown() && !p.HasUnreadOptions()
+	case p.mayBeOverriddenByXmx(*f):
 		return false
 	case f.rank == inScript, f.rank == inMountedFile: // no script was seen to pass it on
 		return p.readByApp(*f)
@@ -95,18 +97,18 @@ func (p *Profile) Observed(f *Flag) bool {
 	return beats(onCommandLine) || p.CommandLineKnown()
 }
 
-// mayYieldToSize reports whether a flag sizes the JVM's heap only in the absence of -Xmx, and -Xmx is not known to be absent.
-func (p *Profile) mayYieldToSize(f Flag) bool {
+// mayBeOverriddenByXmx reports whether a flag sizes the JVM's heap only in the absence of -Xmx, and -Xmx is not known to be absent.
+func (p *Profile) mayBeOverriddenByXmx(f Flag) bool {
 	yields := []program.Role{program.HeapPercent, program.HeapFraction, program.SmallHeapPercent}
 	_, size := p.Flag(program.HeapMax)
 	// The log shows the heap sizes of a variable that only the image sets, so such a variable hides none.
-	mayBeSet := size == Set || !p.CommandLineKnown() || p.UnreadOptions()
+	mayBeSet := size == Set || !p.CommandLineKnown() || p.HasUnreadOptions()
 	return p.Runtime.Name == program.JVM && slices.Contains(yields, f.Role) && mayBeSet
 }
 
-// readByApp reports whether the application's own start script is known to read the place of a flag.
+// readByApp reports whether the application's start script is known to read the variable or file that contains a flag.
 func (p *Profile) readByApp(f Flag) bool {
-	app := p.Owner()
+	app := p.AppOrRuntime()
 	if app.RunsOn == "" || !app.Verified.Confirmed() {
 		return false
 	}
@@ -115,7 +117,8 @@ func (p *Profile) readByApp(f Flag) bool {
 	return f.rank == inMountedFile || slices.ContainsFunc(app.Options, replacesOwn) || slices.ContainsFunc(app.Settings, isOwn)
 }
 
-// CanSet reports whether a command may set a variable that is a setting itself, such as GOMEMLIMIT.
+// CanSet reports whether a fix can safely set a setting's own environment variable, such as GOMEMLIMIT: the program reads it, and no other
+// source is known or suspected to set it.
 func (p *Profile) CanSet(s program.Setting) bool {
 	if s.Form != program.Variable || !s.Verified.Confirmed() || p.SetElsewhere(s.Name) {
 		return false
@@ -125,21 +128,21 @@ func (p *Profile) CanSet(s program.Setting) bool {
 			return f.Source == Env // an assignment in a shell command overrides the environment
 		}
 	}
-	reads := p.Basis > ByImage && slices.ContainsFunc(slices.Concat(p.Runtime.Settings, p.Owner().Settings), func(own program.Setting) bool { return own.Name == s.Name })
-	return reads && !p.inSpec(s.Name) && !p.unreadEnvFrom()
+	reads := p.Basis > ByImage && slices.ContainsFunc(slices.Concat(p.Runtime.Settings, p.AppOrRuntime().Settings), func(own program.Setting) bool { return own.Name == s.Name })
+	return reads && !p.hasEnv(s.Name) && !p.hasUnreadEnvFrom()
 }
 
-// Overwrites warns that setting a variable may replace a value from outside the pod spec.
-func (p *Profile) Overwrites(name string) report.Cautions {
+// OverwriteWarning warns that setting a variable may replace a value from outside the pod spec.
+func (p *Profile) OverwriteWarning(name string) report.Cautions {
 	source := "the image"
-	if p.unreadEnvFrom() {
+	if p.hasUnreadEnvFrom() {
 		source = "the image or envFrom"
 	}
 	text := fmt.Sprintf("If %s sets %s, this replaces that value.", source, name)
 	switch {
 	case p.SetElsewhere(name):
 		text = fmt.Sprintf("%s is set outside the pod spec. Change it there, or its other options are lost.", name)
-	case p.inSpec(name):
+	case p.hasEnv(name):
 		return nil
 	case program.HoldsOptions(name):
 		text = fmt.Sprintf("If %s sets %s, repeat its options, or they are lost.", source, name)

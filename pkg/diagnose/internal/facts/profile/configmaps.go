@@ -64,8 +64,8 @@ func (p *Profile) expanded() corev1.Container {
 	return program.Expand(p.Container.Container, p.readKey)
 }
 
-// unreadEnvFrom reports whether the container takes variables from a Secret, or from a ConfigMap that was not read.
-func (p *Profile) unreadEnvFrom() bool {
+// hasUnreadEnvFrom reports whether the container takes variables from a Secret, or from a ConfigMap that was not read.
+func (p *Profile) hasUnreadEnvFrom() bool {
 	return slices.ContainsFunc(p.Container.EnvFrom, func(from corev1.EnvFromSource) bool {
 		if from.ConfigMapRef == nil || from.Prefix != "" {
 			return true
@@ -125,7 +125,7 @@ func (p *Profile) noteSecrets() {
 // fileFlags are the program's settings in the mounted ConfigMaps. Within a file, the last line wins. The order of several files or inputs
 // is not known, so the largest value has precedence.
 func (p *Profile) fileFlags() []Flag {
-	row, _ := p.Row()
+	row, _ := p.TableEntry()
 	var out []Flag
 	for _, mount := range program.MountsOf(&p.Pod.Object.Spec, &p.Container.Container) {
 		data, _ := p.configMap(mount.ConfigMap)
@@ -148,7 +148,7 @@ func (p *Profile) fileFlags() []Flag {
 
 // noteUnreadConfigMaps records a gap if a ConfigMap that may configure a known program could not be read.
 func (p *Profile) noteUnreadConfigMaps() {
-	row, _ := p.Row()
+	row, _ := p.TableEntry()
 	if row.Name == "" || p.Pod.Snap == nil {
 		return
 	}

@@ -23,26 +23,27 @@ type Value struct {
 
 // Effective returns a setting's value: what was seen, else the application's default, else its runtime's.
 func (p *Profile) Effective(s program.Setting) Value {
-	row, _ := p.Row()
+	row, _ := p.TableEntry()
 	for _, f := range slices.Backward(p.Flags) {
 		if sameSetting(f.Setting, s) {
 			return Value{Source: f.Source, Flag: &f, Text: f.Value, Bytes: f.Bytes, Number: f.Number}
 		}
 	}
 	if row.Name == "" {
-		row = p.Owner()
+		row = p.AppOrRuntime()
 	}
 	for _, r := range []program.Runtime{row, program.Lookup(row.Base())} {
 		for _, sizer := range []program.Sizer{r.Memory, r.AtStart, r.CPU} {
 			if sameSetting(sizer.Setting, s) && sizer.Follows != "" && !p.bypassesScript(r, sizer) {
-				return defaultOf(r, sizer)
+				return defaultValue(r, sizer)
 			}
 		}
 	}
 	return Value{}
 }
 
-func defaultOf(r program.Runtime, sizer program.Sizer) Value {
+// defaultValue returns the value that a setting has by default in an application or runtime.
+func defaultValue(r program.Runtime, sizer program.Sizer) Value {
 	v := Value{Source: RuntimeDefault, Default: sizer}
 	if r.RunsOn != "" {
 		v.Source = AppDefault
@@ -66,11 +67,13 @@ func (p *Profile) bypassesScript(r program.Runtime, sizer program.Sizer) bool {
 		return false
 	}
 	notPassed := p.CommandLineKnown() && !r.SizesItself
-	return notPassed || slices.ContainsFunc(r.Options, p.disabled)
+	return notPassed || slices.ContainsFunc(r.Options, p.scriptIgnores)
 }
 
-// disabled reports whether the start script ignores a variable, because another one is set.
-func (p *Profile) disabled(o program.Options) bool { return slices.ContainsFunc(o.Unless, p.inSpec) }
+// scriptIgnores reports whether the start script ignores a variable, because another one is set.
+func (p *Profile) scriptIgnores(o program.Options) bool {
+	return slices.ContainsFunc(o.Unless, p.hasEnv)
+}
 
 // AtCap is what the program does when it reaches the value of a setting.
 func (p *Profile) AtCap(s program.Setting) program.AtCap {
@@ -82,12 +85,12 @@ func (p *Profile) AtCap(s program.Setting) program.AtCap {
 	return s.AtCap
 }
 
-// Preferred is the setting to recommend for a role if none is set: the variable of this image's start script, else the application's first
+// PreferredSetting is the setting to recommend for a role if none is set: the variable of this image's start script, else the application's first
 // setting that works in any image, else the runtime's.
-func (p *Profile) Preferred(role program.Role) (program.Setting, bool) {
-	row, _ := p.Row()
+func (p *Profile) PreferredSetting(role program.Role) (program.Setting, bool) {
+	row, _ := p.TableEntry()
 	if row.Name == "" {
-		row = p.Owner()
+		row = p.AppOrRuntime()
 	}
 	var general []program.Setting
 	for _, s := range slices.Concat(row.Settings, program.Lookup(row.Base()).Settings) {
@@ -105,12 +108,12 @@ func (p *Profile) Preferred(role program.Role) (program.Setting, bool) {
 	return general[0], true
 }
 
-// OwnOptions is the variable through which the application's start script takes the runtime's flags.
-func (p *Profile) OwnOptions() (program.Options, bool) {
-	app := p.Owner()
+// AppOptionsVariable is the variable through which the application's start script takes the runtime's flags.
+func (p *Profile) AppOptionsVariable() (program.Options, bool) {
+	app := p.AppOrRuntime()
 	for _, o := range app.Options {
 		forImage := len(o.Images) == 0 || program.IsImage(p.Container.Image, o.Images)
-		if app.RunsOn != "" && forImage && !p.disabled(o) {
+		if app.RunsOn != "" && forImage && !p.scriptIgnores(o) {
 			return o, true
 		}
 	}
@@ -119,7 +122,7 @@ func (p *Profile) OwnOptions() (program.Options, bool) {
 
 // HeapFor is the largest heap that suits a memory limit, 0 if the limit is too small for any.
 func (p *Profile) HeapFor(limit uint64) uint64 {
-	if own := p.Owner().Memory; own.Role == program.HeapMax {
+	if own := p.AppOrRuntime().Memory; own.Role == program.HeapMax {
 		return own.Amount(p.Runtime.Name, limit)
 	}
 	return program.HeapFor(p.Runtime.Name, limit)

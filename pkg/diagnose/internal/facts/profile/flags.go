@@ -46,7 +46,7 @@ type Flag struct {
 	Computed bool
 	Evidence report.Evidence
 
-	rank rank
+	rank flagPrecedence
 }
 
 // Text is the flag as it is written in its source.
@@ -60,11 +60,11 @@ func (f Flag) Text() string {
 	return f.String()
 }
 
-// rank is the precedence of a place.
-type rank int
+// flagPrecedence orders the places where a flag can be set. A higher value overrides a lower one.
+type flagPrecedence int
 
 const (
-	inVariable rank = iota
+	inVariable flagPrecedence = iota
 	inOptions
 	inMountedFile
 	inScript // a variable that a start script may put on the command line
@@ -73,13 +73,13 @@ const (
 	inOverride
 )
 
-// InSpec returns the sizing flags that a container's spec has for any runtime.
-func InSpec(c *facts.Pod, k facts.Container) []Flag {
+// FlagsInSpec returns the sizing flags that a container's spec has for any runtime.
+func FlagsInSpec(c *facts.Pod, k facts.Container) []Flag {
 	return (&Profile{Pod: c, Container: k}).specFlags()
 }
 
-// Suggests reports whether a container's spec alone points to a runtime.
-func Suggests(k facts.Container, runtime program.Name) bool {
+// SpecSuggestsRuntime reports whether a container's image, arguments or environment indicate a runtime.
+func SpecSuggestsRuntime(k facts.Container, runtime program.Name) bool {
 	flags := program.Parse(slices.Concat(k.Command, k.Args)...).Flags
 	for _, e := range k.Env {
 		if f, ok := program.ParseVariable(e.Name, e.Value); ok {
@@ -106,19 +106,19 @@ type Heap struct {
 // FollowsLimit reports whether a larger limit goes to the heap.
 func (h Heap) FollowsLimit() bool { return h.Percent > 0 || (h.Flag != nil && h.Flag.Computed) }
 
-// Heap is the ceiling under a memory limit, 0 for none. It is false unless a flag determines it, or a documented default that
-// the resident size does not contradict.
+// Heap returns the maximum heap size under a memory limit, which is 0 for no limit. It returns false unless a flag determines the size, or
+// a documented default that the resident memory does not contradict.
 func (p *Profile) Heap(limit uint64) (Heap, bool) {
 	h, ok := p.ConfiguredHeap(limit)
 	const usualOffHeap = 256 << 20
-	if ok && h.Flag == nil && p.Resident() > h.Bytes+max(usualOffHeap, h.Bytes/2) {
+	if ok && h.Flag == nil && p.MaxResident() > h.Bytes+max(usualOffHeap, h.Bytes/2) {
 		return Heap{}, false
 	}
 	return h, ok
 }
 
-// Resident is the most anonymous memory that a process of the runtime was seen to hold, now or at the last OOM kill.
-func (p *Profile) Resident() (largest uint64) {
+// MaxResident is the most anonymous memory that a process of the runtime was seen to hold, now or at the last OOM kill.
+func (p *Profile) MaxResident() (largest uint64) {
 	kill, _ := p.LastKill()
 	for _, process := range slices.Concat(p.Processes, kill.Processes) {
 		if process.Runtime == p.Runtime.Name {
@@ -189,14 +189,15 @@ func (p *Profile) ConfiguredHeap(limit uint64) (Heap, bool) {
 	return h, h.Bytes > 0 && limit > 0
 }
 
+// specCommand is a container's parsed command or args, with the path of that field.
 type specCommand struct {
 	program.Command
 	field string
 }
 
-// specCommand parses the container's command and args as one line. A short option depends on the name of its program, which only
+// parseSpecCommand parses the container's command and args as one line. A short option depends on the name of its program, which only
 // the image may have. A launcher's name is not assumed, because a script may come between it and the args.
-func (p *Profile) specCommand() []specCommand {
+func (p *Profile) parseSpecCommand() []specCommand {
 	k := p.Container
 	k.Container = p.expanded()
 	line := k.Command
@@ -211,13 +212,13 @@ func (p *Profile) specCommand() []specCommand {
 // specFlags are the pod spec's flags for any runtime, from lowest to highest precedence.
 func (p *Profile) specFlags() []Flag {
 	var out []Flag
-	add := func(f program.Flag, source Source, field, variable string, at rank) {
+	add := func(f program.Flag, source Source, field, variable string, at flagPrecedence) {
 		out = append(out, Flag{Flag: f, Source: source, Variable: variable, rank: at, Evidence: p.Pod.PodField(field, f.String(), "sizes the program")})
 	}
 	env := p.expanded().Env
 	// addEnv adds the flags that parse finds in a variable.
-	addEnv := func(name string, at rank, parse func(name, value string) []program.Flag) {
-		e, _ := variable(env, name)
+	addEnv := func(name string, at flagPrecedence, parse func(name, value string) []program.Flag) {
+		e, _ := lookupEnv(env, name)
 		for _, f := range parse(name, e.Value) {
 			add(f, Env, fmt.Sprintf("%s.env[%s]", p.Container.Field("spec"), name), name, at)
 		}
@@ -230,23 +231,23 @@ func (p *Profile) specFlags() []Flag {
 	for _, r := range program.Runtimes() {
 		for _, s := range slices.Backward(r.Settings) {
 			if s.Form == program.Variable {
-				addEnv(s.Name, map[bool]rank{true: inScript}[s.Script], parseVariable)
+				addEnv(s.Name, map[bool]flagPrecedence{true: inScript}[s.Script], parseVariable)
 			}
 		}
 		for _, o := range r.Options {
-			if !p.disabled(o) {
-				addEnv(o.Name, rankOf(o), program.ParseOptions)
+			if !p.scriptIgnores(o) {
+				addEnv(o.Name, precedenceOf(o), program.ParseOptions)
 			}
 		}
 	}
-	for _, list := range p.specCommand() {
+	for _, list := range p.parseSpecCommand() {
 		for _, f := range list.Flags {
-			if p.applies(f) {
+			if p.flagApplies(f) {
 				add(f, Args, list.field, "", inArgs)
 			}
 		}
 	}
-	return byRank(out)
+	return sortByPrecedence(out)
 }
 
 func parseVariable(name, value string) []program.Flag {
@@ -256,7 +257,8 @@ func parseVariable(name, value string) []program.Flag {
 	return nil
 }
 
-func rankOf(o program.Options) rank {
+// precedenceOf returns the precedence of the flags in an options variable.
+func precedenceOf(o program.Options) flagPrecedence {
 	switch {
 	case o.Script:
 		return inScript
@@ -266,13 +268,15 @@ func rankOf(o program.Options) rank {
 	return inOptions
 }
 
-func byRank(flags []Flag) []Flag {
+// sortByPrecedence sorts flags in place from lowest to highest precedence, and returns them.
+func sortByPrecedence(flags []Flag) []Flag {
 	slices.SortStableFunc(flags, func(a, b Flag) int { return cmp.Compare(a.rank, b.rank) })
 	return flags
 }
 
-// commandLine finds the process that has the program's flags: the largest, or else one of its kind, as workers may be retitled.
-func (p *Profile) commandLine() (Process, bool) {
+// processWithFlags returns the runtime's largest process with sizing flags, or else its largest one whose command line was read. Workers
+// may have overwritten theirs.
+func (p *Profile) processWithFlags() (Process, bool) {
 	var first *Process
 	for _, process := range p.Processes {
 		otherProgram := process.Runtime == "" && process.Name != p.Processes[0].Name
@@ -290,28 +294,29 @@ func (p *Profile) commandLine() (Process, bool) {
 	return *first, true
 }
 
+// readFlags fills Flags and Ignored from the log, the pod spec, mounted ConfigMaps and the command line of the running process.
 func (p *Profile) readFlags() {
 	const noEffect = "has no effect, because it follows the jar, main class or script"
-	flags := byRank(slices.Concat(p.loggedFlags(), p.specFlags(), p.fileFlags()))
-	for _, list := range p.specCommand() {
+	flags := sortByPrecedence(slices.Concat(p.loggedFlags(), p.specFlags(), p.fileFlags()))
+	for _, list := range p.parseSpecCommand() {
 		for _, f := range list.Ignored {
 			p.Ignored = append(p.Ignored, Flag{Flag: f, Source: Args, Evidence: p.Pod.PodField(list.field, f.String(), noEffect)})
 		}
 	}
-	if from := p.Running(); from != nil {
-		if process, ok := from.commandLine(); ok {
+	if from := p.ProcessSource(); from != nil {
+		if process, ok := from.processWithFlags(); ok {
 			// gunicorn overwrites its command line if setproctitle is installed, and its process name with it.
-			p.CommandLineRead = !p.Runtime.Retitles && !p.Owner().Retitles && !retitled(process.Name)
+			p.CommandLineRead = !p.Runtime.Retitles && !p.AppOrRuntime().Retitles && !isRetitled(process.Name)
 			for _, f := range process.command.Ignored {
 				p.Ignored = append(p.Ignored, Flag{Flag: f, Source: CommandLine, Evidence: from.processEvidence(process, "cmdline", "", f.String(), noEffect)})
 				flags = slices.DeleteFunc(flags, func(s Flag) bool { return s.rank == inArgs && s.String() == f.String() })
 			}
-			flags = p.withCommandLine(flags, from, process)
+			flags = p.mergeProcessFlags(flags, from, process)
 		}
 	}
-	p.Flags = slices.DeleteFunc(flags, p.foreign)
+	p.Flags = slices.DeleteFunc(flags, p.ignoresFlag)
 	for i, f := range p.Flags {
-		if f.Source == CommandLine && f.Role == program.HeapMax && p.computes(f.Bytes) {
+		if f.Source == CommandLine && f.Role == program.HeapMax && p.derivesHeapFromLimit(f.Bytes) {
 			p.Flags[i].Computed = true
 		}
 	}
@@ -320,18 +325,18 @@ func (p *Profile) readFlags() {
 	}
 }
 
-// foreign reports whether the program does not read a flag.
-func (p *Profile) foreign(f Flag) bool {
+// ignoresFlag reports whether the program does not read a flag.
+func (p *Profile) ignoresFlag(f Flag) bool {
 	// Go, OpenMP and other libraries can be in any process, so only the flags of another interpreter or server are dropped.
 	runtimeSpecific := f.Runtime != "" && f.Runtime != program.OpenMP
 	ofOtherRuntime := p.Basis > BySetting && runtimeSpecific && f.Runtime != p.Runtime.Name
-	return ofOtherRuntime || !p.applies(f.Flag) || slices.Contains(p.Owner().Ignores, f.Variable)
+	return ofOtherRuntime || !p.flagApplies(f.Flag) || slices.Contains(p.AppOrRuntime().Ignores, f.Variable)
 }
 
-// computes reports whether the application derives a heap of about that size from the limit.
-func (p *Profile) computes(heap uint64) bool {
+// derivesHeapFromLimit reports whether the application derives a heap of about that size from the limit.
+func (p *Profile) derivesHeapFromLimit(heap uint64) bool {
 	const tolerance = 12 // percent of the limit, as the share depends on the node's role and on the limit's size
-	app, limit := p.Owner(), p.Container.Resources.Limits.Memory().AsApproximateFloat64()
+	app, limit := p.AppOrRuntime(), p.Container.Resources.Limits.Memory().AsApproximateFloat64()
 	usual := app.Memory.DefaultPercent()
 	if !app.SizesItself || usual == 0 || limit == 0 {
 		return app.SizesItself
@@ -339,38 +344,40 @@ func (p *Profile) computes(heap uint64) bool {
 	return math.Abs(100*float64(heap)/limit-usual) <= tolerance
 }
 
-// loggedFlags are the heap sizes in the options that a JVM echoes at startup. They are the only trace of an ENV of the image or of a
-// buildpack's launcher, and they outlive the process.
+// loggedFlags returns the heap flags that a JVM echoes at startup, or the GOMAXPROCS that a Go program logs. They are the only trace of an
+// ENV of the image or of a buildpack's launcher, and they outlive the process.
 func (p *Profile) loggedFlags() []Flag {
 	if p.Runtime.Name == program.Go {
-		return p.loggedProcs()
+		return p.loggedGOMAXPROCS()
 	}
 	if p.Runtime.Name != program.JVM {
 		return nil
 	}
 	var out []Flag
-	if f, ok := p.loggedFlag(program.JVMOptionsPickedUp); ok {
+	if f, ok := p.loggedHeapFlag(program.JVMOptionsPickedUp); ok {
 		out = append(out, f)
 	}
-	if f, ok := p.loggedFlag(program.JVMOverridePickedUp); ok && !p.inSpec("_JAVA_OPTIONS") {
+	if f, ok := p.loggedHeapFlag(program.JVMOverridePickedUp); ok && !p.hasEnv("_JAVA_OPTIONS") {
 		f.rank = inOverride
 		out = append(out, f)
 	}
 	return out
 }
 
-// loggedProcs is the GOMAXPROCS that automaxprocs chose or found in the current run.
-func (p *Profile) loggedProcs() []Flag {
+// loggedGOMAXPROCS is the GOMAXPROCS that automaxprocs chose or found in the current run.
+func (p *Profile) loggedGOMAXPROCS() []Flag {
 	log := p.CurrentLog()
 	m, _ := log.Find(program.GoMaxProcs)
 	f, ok := program.ParseVariable("GOMAXPROCS", strconv.FormatFloat(m.Numbers["procs"], 'f', -1, 64))
-	if !ok || f.Number == 0 || p.inSpec(f.Name) {
+	if !ok || f.Number == 0 || p.hasEnv(f.Name) {
 		return nil
 	}
 	return []Flag{{Flag: f, Source: CommandLine, Computed: true, Evidence: log.Evidence(m, "the program runs with "+f.String())}}
 }
 
-func (p *Profile) loggedFlag(reason program.Reason) (Flag, bool) {
+// loggedHeapFlag returns the heap flag in a JVM's "Picked up" log message. It skips one that the pod spec also sets, unless it comes from
+// _JAVA_OPTIONS.
+func (p *Profile) loggedHeapFlag(reason program.Reason) (Flag, bool) {
 	forms := map[string]string{"heapKiB": "-Xmx%sk", "heapMiB": "-Xmx%sm", "heapGiB": "-Xmx%sg", "heapPercent": "-XX:MaxRAMPercentage=%s", "heapFraction": "-XX:MaxRAMFraction=%s"}
 	for _, log := range []Log{p.CurrentLog(), p.LastLog()} {
 		m, _ := log.Find(reason)
@@ -387,12 +394,14 @@ func (p *Profile) loggedFlag(reason program.Reason) (Flag, bool) {
 	return Flag{}, false
 }
 
-func retitled(name string) bool {
+// isRetitled reports whether a process seems to have overwritten its name, because that contains a colon or a space.
+func isRetitled(name string) bool {
 	return slices.ContainsFunc([]byte(name), func(b byte) bool { return b == ':' || b == ' ' })
 }
 
-// withCommandLine attributes each flag of a process to the place in the pod spec that has it, if any.
-func (p *Profile) withCommandLine(spec []Flag, from *Profile, process Process) []Flag {
+// mergeProcessFlags merges the flags of a running process into those of the spec, ordered by precedence. A flag that both have keeps its
+// source in the spec.
+func (p *Profile) mergeProcessFlags(spec []Flag, from *Profile, process Process) []Flag {
 	var seen []Flag
 	for _, f := range process.command.Flags {
 		flag := Flag{Flag: f, Source: CommandLine, Evidence: from.processEvidence(process, "cmdline", "", f.String(),
@@ -412,5 +421,5 @@ func (p *Profile) withCommandLine(spec []Flag, from *Profile, process Process) [
 		droppedByScript := s.rank == inScript && p.CommandLineRead
 		return passed || droppedByScript
 	})
-	return byRank(append(spec, seen...))
+	return sortByPrecedence(append(spec, seen...))
 }

@@ -38,7 +38,7 @@ func (p *Profile) CurrentLog() Log {
 	return p.readLog(false)
 }
 
-// LastLog is the log of the run that Container.End describes. If it was not read, the termination message is used.
+// LastLog returns the known messages in the log of the last terminated run. If that log was not read, it uses the termination message.
 func (p *Profile) LastLog() Log {
 	k := p.Container
 	end := k.End()

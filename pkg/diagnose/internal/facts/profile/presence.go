@@ -31,14 +31,14 @@ func presenceOf(seen, read bool) Presence {
 	return Unread
 }
 
-// flagsRead reports whether every place that can hold a flag of the program was read.
-func (p *Profile) flagsRead() bool {
-	return p.CommandLineKnown() && !p.HiddenOptions() && p.Owner().File.Name == ""
+// allFlagSourcesRead reports whether every place that can hold a flag of the program was read.
+func (p *Profile) allFlagSourcesRead() bool {
+	return p.CommandLineKnown() && !p.MayHaveHiddenOptions() && p.AppOrRuntime().File.Name == ""
 }
 
-// Presence says whether the setting was seen, and otherwise whether its default applies.
+// Presence returns Set if the setting was seen, Unset if every place that can set it was read, and otherwise Unread.
 func (s Sizing) Presence() Presence {
-	return presenceOf(s.Flag != nil, s.Profile.flagsRead() && s.Profile.RowWith(s.Setting).File.Name == "")
+	return presenceOf(s.Flag != nil, s.Profile.allFlagSourcesRead() && s.Profile.TableEntryFor(s.Setting).File.Name == "")
 }
 
 // Flag returns the flag that is in effect for a role.
@@ -48,14 +48,14 @@ func (p *Profile) Flag(role program.Role) (Flag, Presence) {
 			return f, Set
 		}
 	}
-	return Flag{}, presenceOf(false, p.flagsRead())
+	return Flag{}, presenceOf(false, p.allFlagSourcesRead())
 }
 
 // HeapIn is the heap that another spec of the container sets, such as that of an earlier revision. It is false if that sets none.
 func (p *Profile) HeapIn(spec corev1.Container) (Heap, bool) {
 	other := *p
 	other.Container.Container = spec
-	other.Flags = slices.DeleteFunc(other.specFlags(), p.foreign)
+	other.Flags = slices.DeleteFunc(other.specFlags(), p.ignoresFlag)
 	heap, known := other.ConfiguredHeap(uint64(max(spec.Resources.Limits.Memory().Value(), 0)))
 	return heap, known && heap.Flag != nil
 }

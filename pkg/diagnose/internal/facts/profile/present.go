@@ -9,8 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// Present is the program as the workload's template configures it now. The pod is the evidence, but a fix edits the template, which
-// someone may have changed since. It is p itself if the template has the same settings and limits.
+// Present returns the profile as the workload's current template configures it, or p itself if that has the same settings and limits. The
+// pod is the evidence, but a fix edits the template, which someone may have changed since.
 func (p *Profile) Present() *Profile {
 	template := p.Pod.Template(p.Container.Name)
 	if p.Before != nil || template == nil {
@@ -23,37 +23,37 @@ func (p *Profile) Present() *Profile {
 	next := *p
 	next.Before, next.Container.Container = p, *template
 	was, now := p.specFlags(), next.specFlags()
-	added := slices.DeleteFunc(slices.Clone(now), func(f Flag) bool { return slices.ContainsFunc(was, f.equals) || p.foreign(f) })
+	added := slices.DeleteFunc(slices.Clone(now), func(f Flag) bool { return slices.ContainsFunc(was, f.equals) || p.ignoresFlag(f) })
 	next.Flags = slices.DeleteFunc(slices.Clone(p.Flags), func(f Flag) bool {
 		// Without the revisions, a flag that only the pod has may come from a webhook.
-		edited := revision == facts.OutdatedRevision || slices.ContainsFunc(added, f.samePlace)
+		edited := revision == facts.OutdatedRevision || slices.ContainsFunc(added, f.sameNameAndSource)
 		return edited && slices.ContainsFunc(was, f.equals) && !slices.ContainsFunc(now, f.equals)
 	})
 	if len(added) == 0 && len(next.Flags) == len(p.Flags) {
 		next.Container = p.Container
 	}
 	for _, f := range added {
-		if i := slices.IndexFunc(p.Flags, f.samePlace); i >= 0 { // what was observed of the place still holds
+		if i := slices.IndexFunc(p.Flags, f.sameNameAndSource); i >= 0 { // what was observed of the place still holds
 			f.Observed, f.rank = p.Flags[i].Observed, p.Flags[i].rank
 		}
 		next.Flags = append(next.Flags, f)
 	}
-	next.Flags = byRank(next.Flags)
+	next.Flags = sortByPrecedence(next.Flags)
 	next.Container.Resources.Limits = facts.Merged(p.Container.Resources.Limits, template.Resources.Limits)
-	if len(next.Edits()) == 0 {
+	if len(next.TemplateChanges()) == 0 {
 		return p
 	}
 	return &next
 }
 
-func (f Flag) samePlace(other Flag) bool {
+func (f Flag) sameNameAndSource(other Flag) bool {
 	return f.Name == other.Name && f.Source == other.Source && f.Variable == other.Variable
 }
 
-func (f Flag) equals(other Flag) bool { return f.samePlace(other) && f.Value == other.Value }
+func (f Flag) equals(other Flag) bool { return f.sameNameAndSource(other) && f.Value == other.Value }
 
-// Edits names the settings and limits in which the template differs from the pod's own profile, [Profile.Before].
-func (p *Profile) Edits() (out []string) {
+// TemplateChanges names the settings and limits in which the template differs from the pod's own profile, [Profile.Before].
+func (p *Profile) TemplateChanges() (out []string) {
 	if p.Before == nil {
 		return nil
 	}
@@ -63,7 +63,7 @@ func (p *Profile) Edits() (out []string) {
 		}
 	}
 	for _, f := range p.Before.Flags {
-		if !slices.ContainsFunc(p.Flags, f.samePlace) {
+		if !slices.ContainsFunc(p.Flags, f.sameNameAndSource) {
 			out = append(out, "no "+f.Name)
 		}
 	}
@@ -75,8 +75,9 @@ func (p *Profile) Edits() (out []string) {
 	return out
 }
 
-// Successor returns the template's flag with the same role as f, a flag of [Profile.Before]. It is nil if there is none.
-func (p *Profile) Successor(f *Flag) *Flag {
+// TemplateFlagFor returns the current template's flag with the same role as f, a flag of the pod, or nil if it has none. It returns f if
+// the template is unchanged.
+func (p *Profile) TemplateFlagFor(f *Flag) *Flag {
 	if p.Before == nil || f == nil {
 		return f
 	}

@@ -66,6 +66,7 @@ func processesOf(c *facts.Pod, k facts.Container) []Process {
 	return readProcesses(c, "", procs.Of(c, k))
 }
 
+// readProcesses adds the status and command line from /proc to each process whose memory is known, and returns them largest first.
 func readProcesses(c *facts.Pod, root string, list []cgroup.Process) []Process {
 	var out []Process
 	for _, read := range list {
@@ -88,6 +89,7 @@ func readProcesses(c *facts.Pod, root string, list []cgroup.Process) []Process {
 	return largestFirst(out)
 }
 
+// parseStatus sets the memory sizes and parent from /proc/PID/status, and detects a Go program by its signal handlers.
 func (p *Process) parseStatus(status string) {
 	sizes := map[string]*uint64{"RssAnon": &p.Anon, "RssFile": &p.File, "RssShmem": &p.Shmem, "VmHWM": &p.PeakRSS, "VmSize": &p.Virtual}
 	for line := range strings.Lines(status) {
@@ -110,7 +112,8 @@ func (p *Process) parseStatus(status string) {
 	}
 }
 
-// setCommand also recognizes an interpreter whose process is named after its script or its main thread.
+// setCommand stores the command line and detects the runtime and program from it, because an interpreter's process may be named after its
+// script or main thread.
 func (p *Process) setCommand(command program.Command) {
 	p.command, p.commandRead = command, true
 	for i, name := range command.Programs {
@@ -161,6 +164,7 @@ func (p *Profile) LastKill() (Kill, bool) {
 	return Kill{}, false
 }
 
+// newKill converts a kernel OOM report. Its processes are the report's task list if complete is set, and otherwise only the victims.
 func newKill(kill kernlog.Kill, complete bool) Kill {
 	var list []Process
 	add := func(p Process) {
@@ -184,8 +188,8 @@ func newKill(kill kernlog.Kill, complete bool) Kill {
 	return Kill{kill, largestFirst(list), complete}
 }
 
-// Pool returns the processes that have the name of the largest one and at least a quarter of its size: a server's workers.
+// WorkerPool returns the processes that have the name of the largest one and at least a quarter of its size: a server's workers.
 // The list must be ordered largest first.
-func Pool(processes []Process) []Process {
-	return slices.DeleteFunc(slices.Clone(processes), func(p Process) bool { return p.Name != processes[0].Name || !significant(p, processes) })
+func WorkerPool(processes []Process) []Process {
+	return slices.DeleteFunc(slices.Clone(processes), func(p Process) bool { return p.Name != processes[0].Name || !isMajorProcess(p, processes) })
 }

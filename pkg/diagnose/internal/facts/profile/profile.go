@@ -69,11 +69,11 @@ func Of(c *facts.Pod, k facts.Container) *Profile {
 	if known[k.Name] == nil {
 		p := &Profile{Pod: c, Container: k, Processes: processesOf(c, k), Replica: recordedProfile(c, k)}
 		if len(p.Processes) == 0 && p.Replica == nil {
-			if p.Replica = laterRun(c, k); p.Replica == nil {
+			if p.Replica = restartedProfile(c, k); p.Replica == nil {
 				p.Replica = replicaOf(c, k)
 			}
 		}
-		p.recognize()
+		p.detectProgram()
 		p.readFlags()
 		p.noteUnreadConfigMaps()
 		p.noteSecrets()
@@ -92,8 +92,8 @@ func Named(c *facts.Pod, container string) *Profile {
 	return &Profile{Pod: c, Runtime: program.Lookup("")}
 }
 
-// Running is the profile whose processes were observed: its replica if it has one, else this one, else nil.
-func (p *Profile) Running() *Profile {
+// ProcessSource returns the profile whose processes were observed: the replica's if there is one, else p if it has processes, else nil.
+func (p *Profile) ProcessSource() *Profile {
 	if len(p.Processes) > 0 && p.Replica == nil {
 		return p
 	}
@@ -106,9 +106,11 @@ func (p *Profile) PodGroup() (g cgroup.Group, alone, ok bool) {
 	return p.Pod.Groups.Pod, len(p.Pod.Containers()) == 1, p.Pod.GroupsErr == nil
 }
 
-func (p *Profile) recognize() {
+// detectProgram sets the runtime, program and application from the strongest evidence: processes, the OOM report, the log, the spec, then
+// the image.
+func (p *Profile) detectProgram() {
 	p.Runtime = program.Lookup("")
-	for _, by := range []func() bool{p.byProcess, p.byOOMReport, p.byLog, p.bySetting, p.byImage} {
+	for _, by := range []func() bool{p.detectFromProcesses, p.detectFromOOMReport, p.detectFromLog, p.detectFromSpec, p.detectFromImage} {
 		if by() {
 			break
 		}
@@ -124,21 +126,24 @@ func (p *Profile) recognize() {
 	p.recognizeApp()
 }
 
-func (p *Profile) is(name program.Name, basis Basis, because report.Evidence) bool {
+// setRuntime records the detected runtime with its evidence. It always returns true.
+func (p *Profile) setRuntime(name program.Name, basis Basis, because report.Evidence) bool {
 	p.Runtime, p.Basis, p.Because = program.Lookup(name), basis, []report.Evidence{because}
 	return true
 }
 
-// significant reports whether a process is large enough to stand for the container, unlike a Go or Python wrapper of another program.
-func significant(process Process, all []Process) bool { return process.RSS >= all[0].RSS/4 }
+// isMajorProcess reports whether a process has at least a quarter of the RSS of all[0], the largest. That excludes a Go or Python wrapper
+// of another program.
+func isMajorProcess(process Process, all []Process) bool { return process.RSS >= all[0].RSS/4 }
 
-func (p *Profile) byProcess() bool {
-	from := p.Running()
+// detectFromProcesses sets the runtime from the largest recognized process, and reports whether it did.
+func (p *Profile) detectFromProcesses() bool {
+	from := p.ProcessSource()
 	if from == nil {
 		return false
 	}
 	for _, process := range from.Processes {
-		if process.Runtime == "" || !significant(process, from.Processes) {
+		if process.Runtime == "" || !isMajorProcess(process, from.Processes) {
 			continue
 		}
 		p.Program = process.Program
@@ -146,12 +151,13 @@ func (p *Profile) byProcess() bool {
 		if process.Runtime == program.Go {
 			means += "; its signal handlers (SigCgt) are those of the Go runtime"
 		}
-		return p.is(process.Runtime, ByProcess, from.processEvidence(process, "status", "Name", check.Clip(process.Name), means))
+		return p.setRuntime(process.Runtime, ByProcess, from.processEvidence(process, "status", "Name", check.Clip(process.Name), means))
 	}
 	return false
 }
 
-func (p *Profile) byOOMReport() bool {
+// detectFromOOMReport sets the runtime from the processes at the container's last OOM kill, and reports whether it did.
+func (p *Profile) detectFromOOMReport() bool {
 	if p.Container.End() == nil {
 		return false
 	}
@@ -160,9 +166,9 @@ func (p *Profile) byOOMReport() bool {
 		return false
 	}
 	for _, process := range kill.Processes {
-		if process.Runtime != "" && significant(process, kill.Processes) {
+		if process.Runtime != "" && isMajorProcess(process, kill.Processes) {
 			p.Program = process.Program
-			return p.is(process.Runtime, ByOOMReport, report.Evidence{
+			return p.setRuntime(process.Runtime, ByOOMReport, report.Evidence{
 				Source: "kernel:log", Field: fmt.Sprintf("line %d", kill.Line), Value: "task=" + check.Clip(process.Name), Means: "a process of container " + p.Container.Name + " at its last OOM kill",
 			})
 		}
@@ -170,40 +176,43 @@ func (p *Profile) byOOMReport() bool {
 	return false
 }
 
-func (p *Profile) byLog() bool {
+// detectFromLog sets the runtime from a known message in the container's log, and reports whether it did.
+func (p *Profile) detectFromLog() bool {
 	for _, log := range []Log{p.LastLog(), p.CurrentLog()} {
 		for _, m := range log.Matches {
 			if name := m.Signature().Runtime; name != "" {
 				if m.Reason == program.WorkerBooted {
 					p.Program = "gunicorn"
 				}
-				return p.is(name, ByLog, log.Evidence(m, "a message of "+string(name)))
+				return p.setRuntime(name, ByLog, log.Evidence(m, "a message of "+string(name)))
 			}
 		}
 	}
 	return false
 }
 
-func (p *Profile) bySetting() bool {
+// detectFromSpec sets the runtime from the executable or the flags in the container's spec, and reports whether it did.
+func (p *Profile) detectFromSpec() bool {
 	field, line := "command", p.Container.Command
 	if line == nil { // entrypoints run their arguments
 		field, line = "args", p.Container.Args
 	}
 	if command := program.Parse(line...); command.Direct {
 		runtime, _, _ := program.Recognize(command.Programs[0])
-		return p.is(runtime, BySetting, p.Pod.PodField(p.Container.Field("spec")+"."+field, command.Programs[0], "the container's executable"))
+		return p.setRuntime(runtime, BySetting, p.Pod.PodField(p.Container.Field("spec")+"."+field, command.Programs[0], "the container's executable"))
 	}
 	for _, f := range slices.Backward(p.specFlags()) {
 		if f.Runtime != "" {
-			return p.is(f.Runtime, BySetting, f.Evidence)
+			return p.setRuntime(f.Runtime, BySetting, f.Evidence)
 		}
 	}
 	return false
 }
 
-func (p *Profile) byImage() bool {
+// detectFromImage sets the language runtime that the image name suggests, and reports whether it did.
+func (p *Profile) detectFromImage() bool {
 	r, _ := program.OfImage(p.Container.Image)
-	return program.Lookup(r.Base()).Language && p.imageCounts(r) && p.is(r.Base(), ByImage, p.imageEvidence(r.Base()))
+	return program.Lookup(r.Base()).Language && p.runsImageProgram(r) && p.setRuntime(r.Base(), ByImage, p.imageEvidence(r.Base()))
 }
 
 func (p *Profile) imageEvidence(name program.Name) report.Evidence {

@@ -157,7 +157,7 @@ func TestHeapFromTheImageEnvironment(t *testing.T) {
 
 func TestLastKill(t *testing.T) {
 	kill, ok := profileOf(bundletest.Recorded("smt2-k612/bundle", "shop", "oom")(t)).LastKill()
-	if !ok || !kill.Complete || kill.Processes[0].RSS < 100<<20 || kill.Processes[0].RSS > 140<<20 || len(Pool(kill.Processes)) != 1 {
+	if !ok || !kill.Complete || kill.Processes[0].RSS < 100<<20 || kill.Processes[0].RSS > 140<<20 || len(WorkerPool(kill.Processes)) != 1 {
 		t.Errorf("under a limit of 128Mi: %+v", kill.Processes)
 	}
 }

@@ -18,7 +18,7 @@ func recordedProfile(c *facts.Pod, k facts.Container) *Profile {
 		return nil
 	}
 	p := &Profile{Pod: c, Container: k, Processes: ProcessesIn(r), run: r}
-	p.recognize()
+	p.detectProgram()
 	p.readFlags()
 	return p
 }

@@ -50,6 +50,7 @@ func replicaOf(c *facts.Pod, k facts.Container) *Profile {
 	return found
 }
 
+// runningProfile returns the profile of the named container, or nil if none of its processes were read.
 func runningProfile(c *facts.Pod, container string) *Profile {
 	for _, k := range c.Containers() {
 		if k.Name == container && len(processesOf(c, k)) > 0 {
@@ -59,9 +60,9 @@ func runningProfile(c *facts.Pod, container string) *Profile {
 	return nil
 }
 
-// laterRun finds a container that restarted between the reading of its pod and of its node. Only in a pod with one container
-// can a cgroup that the status does not name be attributed.
-func laterRun(c *facts.Pod, k facts.Container) *Profile {
+// restartedProfile returns the profile of a container that restarted between the reading of its pod and of its node, or nil. Only in a pod
+// with one container can a cgroup that the status does not name be attributed.
+func restartedProfile(c *facts.Pod, k facts.Container) *Profile {
 	alone := len(c.Containers()) <= 1 && len(c.Object.Spec.EphemeralContainers) == 0
 	if c.Node.Name == "" || k.Status == nil || !alone {
 		return nil
@@ -74,7 +75,7 @@ func laterRun(c *facts.Pod, k facts.Container) *Profile {
 		return nil
 	}
 	p := &Profile{Pod: c, Container: k, Processes: later}
-	p.recognize()
+	p.detectProgram()
 	p.readFlags()
 	return p
 }

@@ -54,10 +54,11 @@ func (p *Profile) OfProcess(name string) *Profile {
 	return other
 }
 
-// Row is the program's row of the table. It has no name if the program is not known. guess is set if only the image suggests it.
-func (p *Profile) Row() (row program.Runtime, guess bool) {
+// TableEntry returns the entry of the program table for the container's program. It has no name if the program is unknown. guess is set if
+// only the image suggests it.
+func (p *Profile) TableEntry() (row program.Runtime, guess bool) {
 	if p.Runtime.Name != "" && p.Basis != ByImage {
-		return p.Owner(), false
+		return p.AppOrRuntime(), false
 	}
 	all := p.allProcesses()
 	if i := slices.IndexFunc(all, func(process Process) bool { return program.RowOf(process.Program).Spawns }); i >= 0 && p.Basis != ByProcess {
@@ -68,20 +69,21 @@ func (p *Profile) Row() (row program.Runtime, guess bool) {
 	}
 	if row, _ = program.OfImage(p.Container.Image); p.App.Name != "" {
 		row = p.App
-	} else if !p.imageCounts(row) {
+	} else if !p.runsImageProgram(row) {
 		return program.Lookup(""), false
 	}
 	return row, true
 }
 
-// RowWith is the row whose syntax and configuration file apply to a setting.
-func (p *Profile) RowWith(s program.Setting) program.Runtime {
+// TableEntryFor returns the entry of the program table whose syntax and configuration file apply to a setting: the application's, unless
+// only its runtime has the setting.
+func (p *Profile) TableEntryFor(s program.Setting) program.Runtime {
 	has := func(r program.Runtime) bool {
 		return slices.ContainsFunc(r.Settings, func(own program.Setting) bool { return own.Name == s.Name })
 	}
-	row, _ := p.Row()
+	row, _ := p.TableEntry()
 	if row.Name == "" {
-		row = p.Owner()
+		row = p.AppOrRuntime()
 	}
 	if base := program.Lookup(row.Base()); !has(row) && has(base) {
 		return base
@@ -91,16 +93,17 @@ func (p *Profile) RowWith(s program.Setting) program.Runtime {
 
 // SizedByHeap reports whether the runtime's heap ceiling is the setting to change, and not one of the application's own.
 func (p *Profile) SizedByHeap() bool {
-	own := p.Owner().Memory
+	own := p.AppOrRuntime().Memory
 	return own.Name == "" || own.Role == program.HeapMax
 }
 
-// Memory is the setting that sizes the program's memory. It is false for the number of workers if there is only one.
+// Memory returns the setting that sizes the program's memory. It returns false if there is none, or if it is a worker count and only one
+// worker runs.
 func (p *Profile) Memory() (Sizing, bool) {
-	if s, ok := p.sizing(func(r program.Runtime) program.Sizer { return r.AtStart }, program.NodeMemory); ok && s.ByNode() && p.killedAtOnce() {
+	if s, ok := p.resolveSizing(func(r program.Runtime) program.Sizer { return r.AtStart }, program.NodeMemory); ok && s.DefaultsToNodeSize() && p.oomKilledAtStartup() {
 		return s, true
 	}
-	s, ok := p.sizing(func(r program.Runtime) program.Sizer { return r.Memory }, program.NodeMemory)
+	s, ok := p.resolveSizing(func(r program.Runtime) program.Sizer { return r.Memory }, program.NodeMemory)
 	if s.Role == program.Workers {
 		const parentAndTwo = 3
 		seen := len(p.Processes)
@@ -113,8 +116,8 @@ func (p *Profile) Memory() (Sizing, bool) {
 	return s, ok
 }
 
-// killedAtOnce reports whether the last run filled, within seconds, a limit in which a server normally starts.
-func (p *Profile) killedAtOnce() bool {
+// oomKilledAtStartup reports whether the last run was OOM-killed within seconds, despite a limit in which a server normally starts.
+func (p *Profile) oomKilledAtStartup() bool {
 	const enough, seconds = 192 << 20, 5 * time.Second
 	end := p.Container.End()
 	if end == nil || end.Reason != facts.ReasonOOMKilled {
@@ -125,14 +128,14 @@ func (p *Profile) killedAtOnce() bool {
 
 // CPU is the setting that decides how many threads or workers run at once.
 func (p *Profile) CPU() (Sizing, bool) {
-	s, ok := p.sizing(func(r program.Runtime) program.Sizer { return r.CPU }, program.NodeCPUs)
+	s, ok := p.resolveSizing(func(r program.Runtime) program.Sizer { return r.CPU }, program.NodeCPUs)
 	s.counts = true
 	return s, ok
 }
 
 // Workers is the setting that counts the program's worker processes.
 func (p *Profile) Workers() (Sizing, bool) {
-	s, ok := p.sizing(func(r program.Runtime) program.Sizer {
+	s, ok := p.resolveSizing(func(r program.Runtime) program.Sizer {
 		for _, s := range []program.Sizer{r.Memory, r.CPU} {
 			if s.Role == program.Workers {
 				return s
@@ -148,10 +151,10 @@ func (p *Profile) Workers() (Sizing, bool) {
 	return s, ok
 }
 
-// sizing returns the application's sizer, or else its runtime's. node is the node resource that the default follows in versions that do not
-// read their cgroup.
-func (p *Profile) sizing(of func(program.Runtime) program.Sizer, node program.Follows) (Sizing, bool) {
-	row, guess := p.Row()
+// resolveSizing returns the setting that of selects for the application, or else for its runtime, with its current value. node is the node
+// resource that the default follows in versions that do not read their cgroup.
+func (p *Profile) resolveSizing(of func(program.Runtime) program.Sizer, node program.Follows) (Sizing, bool) {
+	row, guess := p.TableEntry()
 	base := program.Lookup(row.Base())
 	s := Sizing{Sizer: of(row), Program: cmp.Or(string(row.Name), p.Program, "The program"), Because: p.Because, Guess: guess, Fills: row.Bounded || base.Bounded, Profile: p, runtime: base.Name}
 	if s.Name == "" {
@@ -177,14 +180,14 @@ func (p *Profile) sizing(of func(program.Runtime) program.Sizer, node program.Fo
 		if s.Flag, s.Because = f, append(slices.Clip(s.Because), f.Evidence); f.Name != s.Name && (!s.Script || f.Source != CommandLine) {
 			s.Setting = f.Setting
 		}
-	} else if preferred, ok := p.Preferred(s.Role); ok && len(preferred.Images)+len(s.Images) > 0 {
+	} else if preferred, ok := p.PreferredSetting(s.Role); ok && len(preferred.Images)+len(s.Images) > 0 {
 		s.Setting = preferred
 	}
 	return s, true
 }
 
-// present is the size or count that was seen, 0 for none or for a word such as "auto".
-func (s Sizing) present() uint64 {
+// currentValue is the size or count that was seen, 0 for none or for a word such as "auto".
+func (s Sizing) currentValue() uint64 {
 	if s.Flag == nil {
 		return 0
 	}
@@ -194,8 +197,8 @@ func (s Sizing) present() uint64 {
 // Unlimited reports whether the setting was seen with a value that removes its cap.
 func (s Sizing) Unlimited() bool { return s.ZeroIsUnlimited && s.Flag != nil && s.Flag.Value == "0" }
 
-// KeepsServing reports whether the program goes on working when it reaches a lower value. The count that replaces an open-file
-// limit is the usual one, which the program is not expected to reach.
+// KeepsServing reports whether the setting is safe to lower, because the program keeps working when it reaches the value. That includes the
+// usual count in place of one derived from the open-file limit, which the program is not expected to reach.
 func (s Sizing) KeepsServing() bool {
 	restoresUsualCount := s.Follows == program.OpenFiles && s.Count > 0
 	return restoresUsualCount || s.Profile.AtCap(s.Setting).KeepsServing()
@@ -206,42 +209,42 @@ func (s Sizing) Confirmed() bool { return s.Profile.Confirms(s.Setting) }
 
 // Confirms reports whether a fix may give a setting a value.
 func (p *Profile) Confirms(s program.Setting) bool {
-	if row, _ := p.Row(); row.Name != "" {
+	if row, _ := p.TableEntry(); row.Name != "" {
 		return row.Confirms(s)
 	}
-	return p.Owner().Confirms(s)
+	return p.AppOrRuntime().Confirms(s)
 }
 
-// ByNode reports whether the default follows the node's memory, CPUs or open-file limit, and no other value was seen.
-func (s Sizing) ByNode() bool {
+// DefaultsToNodeSize reports whether the default follows the node's memory, CPUs or open-file limit, and no other value was seen.
+func (s Sizing) DefaultsToNodeSize() bool {
 	followsNode := s.Follows == program.NodeMemory || s.Follows == program.NodeCPUs || s.Follows == program.OpenFiles
-	return s.present() == 0 && followsNode
+	return s.currentValue() == 0 && followsNode
 }
 
-// inFile reports whether advice should point to the configuration file.
-func (s Sizing) inFile() bool {
+// belongsInConfigFile reports whether advice should point to the configuration file.
+func (s Sizing) belongsInConfigFile() bool {
 	if s.Flag != nil {
 		return s.Flag.Source == ConfigMap && s.Flag.Variable == ""
 	}
-	return s.Form != program.Variable && s.Profile.RowWith(s.Setting).File.Name != ""
+	return s.Form != program.Variable && s.Profile.TableEntryFor(s.Setting).File.Name != ""
 }
 
-// Label is the setting's name where it is to be set.
+// Label returns the setting's name for advice: its configuration file key, or else its flag or variable.
 func (s Sizing) Label() string {
-	if s.inFile() && s.Form != program.Joined {
+	if s.belongsInConfigFile() && s.Form != program.Joined {
 		return s.FileKey()
 	}
 	return cmp.Or(s.Setting.Label, s.Name)
 }
 
-// Origin is a clause that says what determines the present value.
-func (s Sizing) Origin() string {
+// OriginText is a clause that says what determines the present value.
+func (s Sizing) OriginText() string {
 	follows := map[program.Follows]string{
 		program.NodeMemory: "follows the node's memory", program.NodeCPUs: "follows the node's CPUs", program.OpenFiles: "follows the open-file limit",
 		program.Limit: "follows the container's limit", program.Unbounded: "is unlimited", program.Fixed: "is " + cmp.Or(s.Default, "fixed"),
 	}[s.Follows]
 	switch {
-	case s.present() > 0, s.Unlimited():
+	case s.currentValue() > 0, s.Unlimited():
 		return fmt.Sprintf("%s runs with %s", s.Program, s.Flag.Text())
 	case follows == "":
 		return fmt.Sprintf("%s is sized by %s", s.Program, s.Label())
@@ -249,13 +252,14 @@ func (s Sizing) Origin() string {
 	return fmt.Sprintf("%s's %s %s by default", s.Program, s.Label(), follows)
 }
 
-// Fit is the value that suits a limit. It is false if none can be computed, or if the present one is no larger.
-func (s Sizing) Fit(limit uint64) (string, bool) {
+// ValueForLimit returns the formatted value to recommend for a limit. It returns false if none can be computed, or if the current value is
+// no larger.
+func (s Sizing) ValueForLimit(limit uint64) (string, bool) {
 	amount := limit
 	if !s.counts {
 		amount = cmp.Or(s.Amount(s.runtime, limit), s.halved())
 	}
-	smallEnough := s.present() > 0 && s.present() <= amount
+	smallEnough := s.currentValue() > 0 && s.currentValue() <= amount
 	if unknown := amount == 0 || s.Waits; unknown || smallEnough || !s.Confirmed() {
 		return "", false
 	}
@@ -267,17 +271,19 @@ func (s Sizing) halved() uint64 {
 	if s.Unit > 0 || !s.KeepsServing() {
 		return 0
 	}
-	return s.present() / 2
+	return s.currentValue() / 2
 }
 
 // MayBeLower reports whether the setting was not seen, and may already be below the value that fits.
-func (s Sizing) MayBeLower() bool { return s.Flag == nil && !s.ByNode() }
+func (s Sizing) MayBeLower() bool { return s.Flag == nil && !s.DefaultsToNodeSize() }
 
 // AtMinimum reports whether a size cannot be lowered to fit a limit.
 func (s Sizing) AtMinimum(limit uint64) bool {
 	isSize := !s.counts && s.Minimum > 0 && s.Role != program.HeapMax
-	return isSize && s.Amount(s.runtime, limit) == 0 && s.present() <= uint64(s.Minimum)
+	return isSize && s.Amount(s.runtime, limit) == 0 && s.currentValue() <= uint64(s.Minimum)
 }
 
-// Exceeds reports whether the setting may be above a number of threads or workers.
-func (s Sizing) Exceeds(count uint64) bool { return s.present() == 0 || s.present() > count }
+// MayExceed reports whether the setting may be above a number of threads or workers.
+func (s Sizing) MayExceed(count uint64) bool {
+	return s.currentValue() == 0 || s.currentValue() > count
+}

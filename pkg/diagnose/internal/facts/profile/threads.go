@@ -44,8 +44,9 @@ func (a Activity) Busy(share float64) int {
 	return n
 }
 
-// readings returns the two readings of the threads. With one sample, the first is among the files that are read once.
-func (p *Profile) readings() (first func(file string) ([]byte, error), last fs.FS, wall time.Duration) {
+// threadSamples returns access to two readings of the threads' /proc files, and the time between them. With one sample, the first reading
+// is among the files that are read once.
+func (p *Profile) threadSamples() (first func(file string) ([]byte, error), last fs.FS, wall time.Duration) {
 	n := p.Pod.Node
 	if n.First != nil {
 		return func(file string) ([]byte, error) { return fs.ReadFile(n.First.Files, file) }, n.Last.Files, time.Duration(n.WallUsec) * time.Microsecond
@@ -63,9 +64,10 @@ func (p *Profile) readings() (first func(file string) ([]byte, error), last fs.F
 	return first, n.Only.Files, n.Only.Uptime - uptime
 }
 
-// Activity compares two readings of /proc/PID/task/TID/schedstat. It is false if no thread was read twice.
+// Activity returns how long each thread ran and waited for a CPU between two readings of /proc/PID/task/TID/schedstat. It returns false if
+// no thread was read twice.
 func (p *Profile) Activity() (Activity, bool) {
-	first, last, wall := p.readings()
+	first, last, wall := p.threadSamples()
 	if wall <= 0 {
 		return Activity{}, false
 	}
@@ -90,7 +92,8 @@ func (p *Profile) Activity() (Activity, bool) {
 	return a, len(a.Threads) > 0
 }
 
-// parseSchedstat is false for "0 0 0", which a kernel without scheduler statistics writes.
+// parseSchedstat parses a thread's run and wait times. It returns false on an error, and for "0 0 0", which a kernel without scheduler
+// statistics writes.
 func parseSchedstat(data []byte, err error) (Thread, bool) {
 	fields := strings.Fields(string(data))
 	if err != nil || len(fields) != 3 {

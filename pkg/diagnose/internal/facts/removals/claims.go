@@ -18,20 +18,20 @@ const RepairToleration = 10 * time.Minute
 // NotInterrupted is the detail of a forceful termination if the node's events show no interruption.
 const NotInterrupted = "NotInterrupted"
 
-// claim is a NodeClaim, which may be gone.
-type claim struct {
+// nodeClaim has the events of a Karpenter NodeClaim that was removed or is being removed.
+type nodeClaim struct {
 	name  string
-	signs signs
+	signs timeline
 	pool  *karpenter.NodePool
 	// spec is the claim's own, or else its NodePool's, or nil.
 	spec *karpenter.NodeClaimSpec
 	// launched and removed are zero if they are not known. reason is the event that announces the removal.
 	launched, removed time.Time
 	reason            *Sign
-	node              *node
+	node              *nodeTimeline
 }
 
-func (c *claim) poolName() string {
+func (c *nodeClaim) poolName() string {
 	if c.pool == nil {
 		return ""
 	}
@@ -40,7 +40,7 @@ func (c *claim) poolName() string {
 
 // NodePool returns the pool that a record names, or nil.
 func (l *Log) NodePool(name string) *karpenter.NodePool {
-	if i := slices.IndexFunc(l.claims, func(c *claim) bool { return c.poolName() == name }); i >= 0 {
+	if i := slices.IndexFunc(l.claims, func(c *nodeClaim) bool { return c.poolName() == name }); i >= 0 {
 		return l.claims[i].pool
 	}
 	return nil
@@ -61,7 +61,8 @@ func Expired(spec karpenter.NodeClaimSpec, launched, removed time.Time) bool {
 	return spec.ExpireAfter.Set && removed.Sub(launched) >= spec.ExpireAfter.Duration-min(spec.ExpireAfter.Duration/4, 5*time.Minute)
 }
 
-func decoded[T any](l *Log, resource string, decode func([]byte) ([]T, error)) []T {
+// decodeList decodes a list of custom resources from the snapshot, ignoring errors.
+func decodeList[T any](l *Log, resource string, decode func([]byte) ([]T, error)) []T {
 	data, err := l.snap.CustomList(resource)
 	if err != nil {
 		return nil
@@ -70,8 +71,9 @@ func decoded[T any](l *Log, resource string, decode func([]byte) ([]T, error)) [
 	return all
 }
 
+// readClaims finds the NodeClaims whose events show a removal, and links each to its NodePool and node.
 func (l *Log) readClaims() {
-	byName := map[string]*claim{}
+	byName := map[string]*nodeClaim{}
 	for object, all := range l.signs {
 		if c := newClaim(object, all); c != nil {
 			byName[c.name] = c
@@ -81,7 +83,7 @@ func (l *Log) readClaims() {
 		return
 	}
 	pools := map[string]*karpenter.NodePool{}
-	for _, pool := range decoded(l, "nodepools.karpenter.sh", karpenter.DecodeNodePools) {
+	for _, pool := range decodeList(l, "nodepools.karpenter.sh", karpenter.DecodeNodePools) {
 		pools[PoolPrefix(pool.Name)] = &pool
 	}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
@@ -90,26 +92,26 @@ func (l *Log) readClaims() {
 			c.spec = &c.pool.Spec.Template.Spec
 		}
 		if s, ok := c.signs.last(trace.Names, always, forever); ok {
-			join(c, l.nodes[s.Node])
+			linkClaimToNode(c, l.nodes[s.Node])
 		}
 		l.claims = append(l.claims, c)
 	}
-	for _, object := range decoded(l, "nodeclaims.karpenter.sh", karpenter.DecodeNodeClaims) {
+	for _, object := range decodeList(l, "nodeclaims.karpenter.sh", karpenter.DecodeNodeClaims) {
 		if c := byName[object.Name]; c != nil {
 			c.spec, c.launched = &object.Spec, object.CreationTimestamp.Time
-			join(c, l.nodes[object.Status.NodeName])
+			linkClaimToNode(c, l.nodes[object.Status.NodeName])
 		}
 	}
-	slices.SortStableFunc(l.claims, func(a, b *claim) int { return a.removed.Compare(b.removed) })
-	l.joinByTime()
+	slices.SortStableFunc(l.claims, func(a, b *nodeClaim) int { return a.removed.Compare(b.removed) })
+	l.linkClaimsByTime()
 }
 
-// newClaim is nil unless the signs show that a NodeClaim was removed.
-func newClaim(object workload.Subject, all signs) *claim {
+// newClaim builds a NodeClaim from its events. It returns nil for another kind, or if they show no removal.
+func newClaim(object workload.Subject, all timeline) *nodeClaim {
 	if object.Kind != "NodeClaim" {
 		return nil
 	}
-	c := &claim{name: object.Name, signs: all}
+	c := &nodeClaim{name: object.Name, signs: all}
 	if s, ok := all.first(trace.Begins, always, forever); ok {
 		c.launched = s.At
 	}
@@ -123,32 +125,32 @@ func newClaim(object workload.Subject, all signs) *claim {
 	return c
 }
 
-func join(c *claim, n *node) {
+func linkClaimToNode(c *nodeClaim, n *nodeTimeline) {
 	if n != nil {
 		c.node, n.claim = n, c
 	}
 }
 
-// joinByTime pairs a node and a NodeClaim if each matches only the other. Karpenter writes its events for both at once.
-func (l *Log) joinByTime() {
-	suitors := map[*claim][]*node{}
-	candidates := map[*node]int{}
+// linkClaimsByTime pairs a node and a NodeClaim if each matches only the other. Karpenter writes its events for both at once.
+func (l *Log) linkClaimsByTime() {
+	suitors := map[*nodeClaim][]*nodeTimeline{}
+	candidates := map[*nodeTimeline]int{}
 	for _, n := range l.nodes {
-		for _, c := range l.claimsOf(n) {
+		for _, c := range l.candidateClaims(n) {
 			suitors[c], candidates[n] = append(suitors[c], n), candidates[n]+1
 		}
 	}
 	for c, nodes := range suitors {
 		if len(nodes) == 1 && candidates[nodes[0]] == 1 {
-			join(c, nodes[0])
+			linkClaimToNode(c, nodes[0])
 		}
 	}
 }
 
-// claimsOf returns the NodeClaims that may belong to the node, by the time and reason of their removal.
-func (l *Log) claimsOf(n *node) (out []*claim) {
+// candidateClaims returns the NodeClaims that may belong to the node, by the time and reason of their removal.
+func (l *Log) candidateClaims(n *nodeTimeline) (out []*nodeClaim) {
 	if n.claim != nil {
-		return []*claim{n.claim}
+		return []*nodeClaim{n.claim}
 	}
 	i := slices.IndexFunc(n.signs, func(s Sign) bool { return s.Actor == trace.Karpenter })
 	if i < 0 {
@@ -162,7 +164,7 @@ func (l *Log) claimsOf(n *node) (out []*claim) {
 	} else if !n.gone.IsZero() {
 		until = n.gone
 	}
-	first, _ := slices.BinarySearchFunc(l.claims, begin.At.Add(-time.Second), func(c *claim, t time.Time) int { return c.removed.Compare(t) })
+	first, _ := slices.BinarySearchFunc(l.claims, begin.At.Add(-time.Second), func(c *nodeClaim, t time.Time) int { return c.removed.Compare(t) })
 	for _, c := range l.claims[first:] {
 		if c.removed.After(until) {
 			break
@@ -174,44 +176,48 @@ func (l *Log) claimsOf(n *node) (out []*claim) {
 	return out
 }
 
-// termination is Karpenter's drain of a node for which it has announced no reason: expiration, repair, or a deletion by a client.
-func (l *Log) termination(n *node) []episode {
+// terminationEpisodes returns Karpenter's drain of a node, if any, with a cause inferred for when it announced none: expiration, repair, or
+// a deletion by a client.
+func (l *Log) terminationEpisodes(n *nodeTimeline) []episode {
 	s, ok := n.signs.first(trace.Terminates, always, forever)
 	if !ok {
 		return nil
 	}
-	v := verdictOf(s)
+	v := attributionOf(s)
 	v.cause, v.detail = trace.Deleted, NotInterrupted
-	claims := l.claimsOf(n)
-	if len(claims) > 0 && !slices.ContainsFunc(claims, func(c *claim) bool { return !c.expiredAt(s.At) }) {
-		v = claims[0].expiry(v)
-	} else if failed, ok := n.failedAt(s.At); ok && s.At.Sub(failed.At) >= RepairToleration {
+	claims := l.candidateClaims(n)
+	if len(claims) > 0 && !slices.ContainsFunc(claims, func(c *nodeClaim) bool { return !c.expiredAt(s.At) }) {
+		v = claims[0].attributeToExpiry(v)
+	} else if failed, ok := n.activeFailure(s.At); ok && s.At.Sub(failed.At) >= RepairToleration {
 		v.cause, v.detail = trace.Unhealthy, failed.Detail
-		v = v.atMost(report.Likely).with(failed.evidence())
+		v = v.capConfidence(report.Likely).withEvidence(failed.evidence())
 	}
-	e := n.episodeFrom(s.At, v, inferred, func(Sign) bool { return false })
+	e := n.newEpisode(s.At, v, inferred, func(Sign) bool { return false })
 	e.from = s.At.Add(-skew)
 	return []episode{e}
 }
 
-func (c *claim) expiredAt(t time.Time) bool { return c.spec != nil && Expired(*c.spec, c.launched, t) }
+func (c *nodeClaim) expiredAt(t time.Time) bool {
+	return c.spec != nil && Expired(*c.spec, c.launched, t)
+}
 
-func (c *claim) expiry(v verdict) verdict {
+// attributeToExpiry returns v with the NodeClaim's expireAfter as the likely cause.
+func (c *nodeClaim) attributeToExpiry(v attribution) attribution {
 	v.cause, v.detail = trace.Expired, c.spec.ExpireAfter.Text
 	because := report.Evidence{Source: "api:nodeclaims.karpenter.sh/" + c.name, Field: "spec.expireAfter", Value: v.detail}
 	if c.pool != nil && c.spec == &c.pool.Spec.Template.Spec {
 		because = report.Evidence{Source: "api:nodepools.karpenter.sh/" + c.pool.Name, Field: "spec.template.spec.expireAfter", Value: v.detail}
 	}
-	v = v.atMost(report.Likely).with(because)
+	v = v.capConfidence(report.Likely).withEvidence(because)
 	if s, ok := c.signs.first(trace.Begins, always, forever); ok {
-		v = v.with(s.evidence())
+		v = v.withEvidence(s.evidence())
 	}
 	return v
 }
 
 // NodeClaim is the record of a NodeClaim that is gone or is being removed. Its Node is empty if no trace links the two.
 func (l *Log) NodeClaim(name string) (Record, bool) {
-	i := slices.IndexFunc(l.claims, func(c *claim) bool { return c.name == name })
+	i := slices.IndexFunc(l.claims, func(c *nodeClaim) bool { return c.name == name })
 	if i < 0 {
 		return Record{}, false
 	}
@@ -222,20 +228,21 @@ func (l *Log) NodeClaim(name string) (Record, bool) {
 		r, known = l.Node(c.node.name)
 	}
 	if !known {
-		r.set(c.removed, c.verdict())
+		r.setAttribution(c.removed, c.attribute())
 	}
 	r.Subject, r.NodeClaim, r.Pool = report.Subject{Kind: "NodeClaim", Name: name}, name, c.poolName()
 	return r, true
 }
 
-func (c *claim) verdict() verdict {
+// attribute returns who removed the NodeClaim and why: the announced reason, else expiration, else a deletion.
+func (c *nodeClaim) attribute() attribution {
 	if c.reason != nil {
-		return verdictOf(*c.reason)
+		return attributionOf(*c.reason)
 	}
 	s, _ := c.signs.first(trace.Terminates, always, forever)
-	v := verdictOf(s)
+	v := attributionOf(s)
 	if v.cause = trace.Deleted; c.expiredAt(c.removed) {
-		return c.expiry(v)
+		return c.attributeToExpiry(v)
 	}
 	return v
 }

@@ -29,9 +29,9 @@ func (l *Log) combinedDeletion(controller workload.Subject, at time.Time) (Sign,
 	return Sign{}, false
 }
 
-// byController says why a controller deleted a pod.
-func (l *Log) byController(r *Record, deleted Sign) verdict {
-	v := verdictOf(deleted)
+// attributeToController returns why a controller deleted a pod, such as a rollout, a scale-in or a failed Job.
+func (l *Log) attributeToController(r *Record, deleted Sign) attribution {
+	v := attributionOf(deleted)
 	w := l.owners.Workload(r.Controller)
 	v.actor, v.cause = w.Kind, trace.DeletedByOwner
 	switch r.Controller.Kind {
@@ -39,25 +39,26 @@ func (l *Log) byController(r *Record, deleted Sign) verdict {
 		v.actor = workload.Job.Kind
 		if end, ok := l.endOfJob(r.Controller, deleted.At.Add(-together)); ok && end.Cause != trace.Completed {
 			v.cause = end.Cause
-			return v.with(end.Because...)
+			return v.withEvidence(end.Because...)
 		}
 	case workload.StatefulSet.Kind:
-		v = l.byStatefulSet(v, r, deleted.At)
+		v = l.refineForStatefulSet(v, r, deleted.At)
 	case workload.ReplicaSet.Kind:
-		v = l.byReplicaSet(v, w, r.Controller, deleted.At)
+		v = l.refineForReplicaSet(v, w, r.Controller, deleted.At)
 	}
 	if v.cause == trace.ScaledIn {
-		v = l.byHPA(v, w, deleted.At)
+		v = l.refineForHPA(v, w, deleted.At)
 	}
 	return v
 }
 
-// byStatefulSet distinguishes a scale-in from a rollout, in which a pod of the same name is created afterwards.
-func (l *Log) byStatefulSet(v verdict, r *Record, at time.Time) verdict {
+// refineForStatefulSet returns v with the cause of a StatefulSet's pod deletion: a rollout if a pod of the same name was created
+// afterwards, or a scale-in if its ordinal is beyond the replicas.
+func (l *Log) refineForStatefulSet(v attribution, r *Record, at time.Time) attribution {
 	name := r.Subject.Name
 	if slices.ContainsFunc(l.signs[r.Controller].between(at, at.Add(drainTime)), func(s Sign) bool { return s.Role == trace.Creates && s.Pod == name }) {
 		v.cause = trace.Rollout
-		return v.atMost(report.Likely)
+		return v.capConfidence(report.Likely)
 	}
 	ordinal, err := strconv.Atoi(name[strings.LastIndexByte(name, '-')+1:])
 	set := l.objects[r.Controller].StatefulSet
@@ -81,8 +82,9 @@ func revisionOf(set facts.Workload) int {
 	return n
 }
 
-// byReplicaSet distinguishes a rollout from a scale-in, in which no other ReplicaSet takes over.
-func (l *Log) byReplicaSet(v verdict, w, set workload.Subject, at time.Time) verdict {
+// refineForReplicaSet returns v with the cause of a ReplicaSet's pod deletion: a rollout if another ReplicaSet of workload w took over, or
+// else a scale-in.
+func (l *Log) refineForReplicaSet(v attribution, w, set workload.Subject, at time.Time) attribution {
 	if w == set {
 		if _, read := l.objects[set]; read {
 			v.cause = trace.ScaledIn
@@ -96,14 +98,14 @@ func (l *Log) byReplicaSet(v verdict, w, set workload.Subject, at time.Time) ver
 		}
 	}
 	if down != nil {
-		v = v.with(down.evidence())
+		v = v.withEvidence(down.evidence())
 	}
-	if next, because, ok := l.successor(w, set, at); ok {
+	if next, because, ok := l.successorReplicaSet(w, set, at); ok {
 		v.cause = trace.Rollout
 		if n := revisionOf(l.objects[workload.Subject{Kind: set.Kind, Namespace: set.Namespace, Name: next}]); n > 0 {
 			v.detail = strconv.Itoa(n)
 		}
-		return v.with(because)
+		return v.withEvidence(because)
 	}
 	if down != nil {
 		v.cause, v.detail = trace.ScaledIn, down.Size
@@ -111,8 +113,8 @@ func (l *Log) byReplicaSet(v verdict, w, set workload.Subject, at time.Time) ver
 	return v
 }
 
-// successor is the ReplicaSet that was replacing another at a moment.
-func (l *Log) successor(w, set workload.Subject, at time.Time) (string, report.Evidence, bool) {
+// successorReplicaSet is the ReplicaSet that was replacing another at a moment.
+func (l *Log) successorReplicaSet(w, set workload.Subject, at time.Time) (string, report.Evidence, bool) {
 	own := l.objects[set]
 	isNewer := func(name string) bool {
 		return revisionOf(l.objects[workload.Subject{Kind: set.Kind, Namespace: set.Namespace, Name: name}]) > revisionOf(own)
@@ -140,13 +142,14 @@ func (l *Log) successor(w, set workload.Subject, at time.Time) (string, report.E
 	return "", report.Evidence{}, false
 }
 
+// scaledToZero reports whether an event shows that workload w scaled a ReplicaSet to 0 at about that time.
 func (l *Log) scaledToZero(w, set workload.Subject, at time.Time) bool {
 	down, ok := l.signs[w].last(trace.ScalesDown, at.Add(-skew), at.Add(time.Second))
 	return ok && down.Set == set.Name && down.Size == "0"
 }
 
-// byHPA names the workload's HPA as the actor, if it set that size just before.
-func (l *Log) byHPA(v verdict, w workload.Subject, at time.Time) verdict {
+// refineForHPA returns v with the workload's HPA as the actor of a scale-in, if the HPA set that replica count just before.
+func (l *Log) refineForHPA(v attribution, w workload.Subject, at time.Time) attribution {
 	name := w.Name // the usual one, if the HPAs were not read
 	hpa := facts.HPAOf(l.snap, objectref.Object{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name})
 	if hpa != nil {
@@ -160,9 +163,9 @@ func (l *Log) byHPA(v verdict, w workload.Subject, at time.Time) verdict {
 	}
 	v.actor = trace.HPA
 	if hpa == nil {
-		v = v.atMost(report.Likely)
+		v = v.capConfidence(report.Likely)
 	}
-	return v.with(s.evidence())
+	return v.withEvidence(s.evidence())
 }
 
 // Job is the record of how a Job ended, from its condition or its events.
@@ -182,6 +185,7 @@ func (l *Log) Job(namespace, name string) (Record, bool) {
 	return l.endOfJob(workload.Subject{Kind: workload.Job.Kind, Namespace: namespace, Name: name}, always)
 }
 
+// endOfJob returns how a Job failed or completed at or after from, according to its conditions or else its events.
 func (l *Log) endOfJob(job workload.Subject, from time.Time) (Record, bool) {
 	r := Record{Removal: report.Removal{Subject: subjectOf(job), Workload: subjectOf(l.owners.Workload(job))}, Controller: job}
 	object := l.objects[job].Job
@@ -190,7 +194,7 @@ func (l *Log) endOfJob(job workload.Subject, from time.Time) (Record, bool) {
 		for _, c := range object.Status.Conditions {
 			failed := c.Type == batchv1.JobFailed || c.Type == batchv1.JobFailureTarget
 			if failed && c.Status == corev1.ConditionTrue && c.Reason != "" && !c.LastTransitionTime.Time.Before(from) {
-				r.set(c.LastTransitionTime.Time, verdict{actor: workload.Job.Kind, cause: report.Reason(c.Reason), confidence: report.Proven, because: []report.Evidence{{
+				r.setAttribution(c.LastTransitionTime.Time, attribution{actor: workload.Job.Kind, cause: report.Reason(c.Reason), confidence: report.Proven, because: []report.Evidence{{
 					Source: "api:jobs/" + job.Namespace + "/" + job.Name, Field: "status.conditions[" + string(c.Type) + "]", Value: c.Reason, At: c.LastTransitionTime}}})
 				if s, ok := l.signs[job].last(trace.Ends, c.LastTransitionTime.Time, forever); ok {
 					r.Because = append(r.Because, s.evidence())
@@ -203,8 +207,8 @@ func (l *Log) endOfJob(job workload.Subject, from time.Time) (Record, bool) {
 	if !ok || object != nil && s.Event.InvolvedObject.UID != object.UID {
 		return Record{}, false
 	}
-	v := verdictOf(s)
+	v := attributionOf(s)
 	v.actor = workload.Job.Kind
-	r.set(s.At, v)
+	r.setAttribution(s.At, v)
 	return r, true
 }

@@ -31,7 +31,7 @@ func CauseInMetrics(reason string) (report.Reason, bool) {
 }
 
 // statusReasons are the values of kube_pod_status_reason that name an actor.
-var statusReasons = map[string]verdict{
+var statusReasons = map[string]attribution{
 	"evicted":               {actor: trace.Kubelet, cause: trace.NodePressure},
 	"shutdown":              {actor: trace.Kubelet, cause: trace.Shutdown},
 	"nodelost":              {cause: trace.NodeLost},
@@ -47,7 +47,8 @@ type History struct {
 	Pods []Record
 }
 
-// WithHistory joins the history of pods and that of their nodes. Either can be nil, but not both. unread says why the nodes are missing.
+// WithHistory returns the pod removals in a Prometheus history, merged with those that events show. Either pods or nodes can be nil, but
+// not both. unread says why the nodes are missing.
 func (l *Log) WithHistory(pods *prometheus.History, nodes *prometheus.Nodes, unread string) *History {
 	h := &History{log: l, nodes: nodes}
 	var stays []prometheus.Stay
@@ -80,7 +81,7 @@ func (l *Log) WithHistory(pods *prometheus.History, nodes *prometheus.Nodes, unr
 		}
 		w := l.owners.Workload(r.Controller)
 		r.Workload, r.Unconfirmed = subjectOf(w), !h.Ended(s.Last)
-		r.set(s.Last, h.judge(s, peers[w]).with(evidence(prometheus.PodInfo, "pod="+s.Pod.Name, "last sample", s.Last)))
+		r.setAttribution(s.Last, h.attributeRemoval(s, peers[w]).withEvidence(metricEvidence(prometheus.PodInfo, "pod="+s.Pod.Name, "last sample", s.Last)))
 		if r.Cause == trace.Unknown && r.Node != "" {
 			r.Unread = unread
 		}
@@ -93,7 +94,7 @@ func (l *Log) WithHistory(pods *prometheus.History, nodes *prometheus.Nodes, unr
 	return h
 }
 
-func evidence(metric, field, value string, at time.Time) report.Evidence {
+func metricEvidence(metric, field, value string, at time.Time) report.Evidence {
 	return report.Evidence{Source: "prometheus:" + metric, Field: field, Value: value, At: metav1.NewTime(at)}
 }
 
@@ -105,11 +106,11 @@ func (h *History) controllerOf(s prometheus.Stay) workload.Subject {
 	return controller
 }
 
-// judge finds the cause of a removal: from the pod's status, else a rollout of its workload, else its node.
-func (h *History) judge(s prometheus.Stay, peers []prometheus.Stay) verdict {
+// attributeRemoval finds the cause of a removal: from the pod's status, else a rollout of its workload, else its node.
+func (h *History) attributeRemoval(s prometheus.Stay, peers []prometheus.Stay) attribution {
 	if v, ok := statusReasons[strings.ToLower(s.Reason)]; ok {
 		v.confidence = report.Likely
-		return v.with(evidence(prometheus.PodReason, "reason", s.Reason, s.Last))
+		return v.withEvidence(metricEvidence(prometheus.PodReason, "reason", s.Reason, s.Last))
 	}
 	// A pod that a drain removes is replaced from the same ReplicaSet.
 	var newer *prometheus.Stay
@@ -124,23 +125,24 @@ func (h *History) judge(s prometheus.Stay, peers []prometheus.Stay) verdict {
 		}
 	}
 	if newer != nil && !replaced && s.OwnerKind == workload.ReplicaSet.Kind && h.log.owners.Workload(h.controllerOf(s)).Kind == workload.Deployment.Kind {
-		return verdict{actor: workload.Deployment.Kind, cause: trace.Rollout, confidence: report.Likely,
-			because: []report.Evidence{evidence(prometheus.PodInfo, "created_by_name", newer.OwnerName, newer.First)}}
+		return attribution{actor: workload.Deployment.Kind, cause: trace.Rollout, confidence: report.Likely,
+			because: []report.Evidence{metricEvidence(prometheus.PodInfo, "created_by_name", newer.OwnerName, newer.First)}}
 	}
-	if v, ok := h.nodeAt(s.Node, s.Last); ok {
+	if v, ok := h.attributeToNode(s.Node, s.Last); ok {
 		return v
 	}
-	return verdict{cause: trace.Unknown, confidence: report.Likely}
+	return attribution{cause: trace.Unknown, confidence: report.Likely}
 }
 
-// nodeAt is what was happening to a node when a series ended: its strongest taint, or else its deletion.
-func (h *History) nodeAt(name string, end time.Time) (verdict, bool) {
+// attributeToNode explains a removal at time end by the node's most significant taint then, or else by the node's deletion. It returns
+// false if neither applies.
+func (h *History) attributeToNode(name string, end time.Time) (attribution, bool) {
 	if h.nodes == nil || name == "" {
-		return verdict{}, false
+		return attribution{}, false
 	}
 	last, seen := h.nodes.Last[name]
 	gone := seen && h.nodes.Ended(last) && last.Sub(end) <= drainTime+h.Step && end.Sub(last) <= 2*time.Minute+h.Step
-	var v verdict
+	var v attribution
 	least, began := -1, end
 	for _, t := range h.nodes.Taints[name] {
 		sign, rank, known := trace.OfTaint(t.Key, t.Value)
@@ -148,23 +150,23 @@ func (h *History) nodeAt(name string, end time.Time) (verdict, bool) {
 		recent := gone || sign.Role == trace.Removes || end.Sub(t.First) <= EventTTL+h.Step
 		if known && during && recent && (least < 0 || rank < least) {
 			least, began = rank, t.First
-			v = verdict{actor: sign.Actor, cause: sign.Cause, confidence: report.Likely, because: []report.Evidence{evidence(prometheus.NodeTaint, "node="+name, t.Key, t.First)}}
+			v = attribution{actor: sign.Actor, cause: sign.Cause, confidence: report.Likely, because: []report.Evidence{metricEvidence(prometheus.NodeTaint, "node="+name, t.Key, t.First)}}
 		}
 	}
 	if least < 0 {
-		v = verdict{cause: trace.NodeDeleted, confidence: report.Likely}
+		v = attribution{cause: trace.NodeDeleted, confidence: report.Likely}
 	}
 	if v.actor == trace.Karpenter {
-		v = h.withReason(v, began, end)
+		v = h.withKarpenterReason(v, began, end)
 	}
 	if gone {
-		v = v.with(evidence(prometheus.NodeInfo, "node="+name, "last sample", last))
+		v = v.withEvidence(metricEvidence(prometheus.NodeInfo, "node="+name, "last sample", last))
 	}
 	return v, least >= 0 || gone
 }
 
-// withReason adds Karpenter's reason, if it counted only one during the drain. Its counter names no node.
-func (h *History) withReason(v verdict, from, until time.Time) verdict {
+// withKarpenterReason adds Karpenter's reason, if it counted only one during the drain. Its counter names no node.
+func (h *History) withKarpenterReason(v attribution, from, until time.Time) attribution {
 	var found *prometheus.Disrupted
 	var cause report.Reason
 	for _, d := range h.nodes.Disruptions {
@@ -183,13 +185,13 @@ func (h *History) withReason(v verdict, from, until time.Time) verdict {
 	if v.cause = cause; strings.EqualFold(found.Reason, "spot_interrupted") {
 		v.detail = Spot
 	}
-	return v.with(evidence(prometheus.ClaimsDisrupted, "reason", found.Reason, found.At))
+	return v.withEvidence(metricEvidence(prometheus.ClaimsDisrupted, "reason", found.Reason, found.At))
 }
 
 // Spot is the detail of an interruption that reclaimed spot capacity.
 const Spot = "Spot"
 
-// Node is the record of a node whose series have ended.
+// Node returns the removal record of a node whose Prometheus series have ended.
 func (h *History) Node(name string) (Record, bool) {
 	if h == nil || h.nodes == nil {
 		return Record{}, false
@@ -199,8 +201,8 @@ func (h *History) Node(name string) (Record, bool) {
 		return Record{}, false
 	}
 	r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Node", Name: name}, Node: name}, FromHistory: true}
-	v, _ := h.nodeAt(name, last)
-	r.set(last, v)
+	v, _ := h.attributeToNode(name, last)
+	r.setAttribution(last, v)
 	return r, true
 }
 

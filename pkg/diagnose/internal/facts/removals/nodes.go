@@ -14,12 +14,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// node has the traces of one node. Its methods accept nil, for a node without any.
-type node struct {
+// nodeTimeline has the events of one node and the removal episodes derived from them. Its lookups accept nil, for a node without events.
+type nodeTimeline struct {
 	name   string
 	object *corev1.Node // nil if it is gone or was not read
-	signs  signs
-	claim  *claim
+	signs  timeline
+	claim  *nodeClaim
 	// gone is when it was deleted, or zero.
 	gone     time.Time
 	episodes []episode
@@ -27,44 +27,49 @@ type node struct {
 	end *episode
 }
 
-// strength orders the episodes that overlap. A shutdown, a failure and a deletion follow most other causes.
-type strength int
+// episodeRank orders overlapping episodes; the lowest value is the strongest explanation. A shutdown, a failure and a deletion follow most
+// other causes.
+type episodeRank int
 
 const (
-	announced strength = iota // an actor says that it removes the node
-	inferred                  // Karpenter terminates it without saying why
-	observed                  // a cordon or a shutdown
+	announced episodeRank = iota // an actor says that it removes the node
+	inferred                     // Karpenter terminates it without saying why
+	observed                     // a cordon or a shutdown
 	consequence
 )
 
 // episode is a period in which pods were removed from a node for one cause.
 type episode struct {
-	verdict
-	strength strength
+	attribution
+	strength episodeRank
 	// at is when it began. from is earlier, because the kubelet reports a cordon late.
 	from, at, until time.Time
 }
 
 func (e episode) covers(t time.Time) bool { return !t.Before(e.from) && !t.After(e.until) }
 
-// ofPod is the verdict for a pod that stopped during the episode. It is never proven, because anyone may have deleted the pod.
-func (e episode) ofPod(stopped time.Time) verdict {
+// attributePod returns the episode's actor and cause for a pod that stopped during it. The result is never proven, because anyone may have
+// deleted the pod.
+func (e episode) attributePod(stopped time.Time) attribution {
 	if e.strength >= observed && stopped.Sub(e.at) > drainTime {
-		return e.atMost(report.Possible)
+		return e.capConfidence(report.Possible)
 	}
-	return e.atMost(report.Likely)
+	return e.capConfidence(report.Likely)
 }
 
-// episodeAt is the strongest episode at a moment, and of equal ones the latest.
-func (n *node) episodeAt(t time.Time) (episode, bool) {
-	return n.strongest(func(e episode) bool { return e.covers(t) && e.cause != trace.Empty })
+// episodeAt returns the drain or other episode that best explains a pod's removal from the node at time t. Of equally strong ones, it
+// returns the latest.
+func (n *nodeTimeline) episodeAt(t time.Time) (episode, bool) {
+	return n.strongestEpisode(func(e episode) bool { return e.covers(t) && e.cause != trace.Empty })
 }
 
-func (n *node) episodeOf(actor string, t time.Time) (episode, bool) {
-	return n.strongest(func(e episode) bool { return e.covers(t) && e.actor == actor })
+// episodeByActor returns the strongest episode in which an actor was removing pods from the node at time t.
+func (n *nodeTimeline) episodeByActor(actor string, t time.Time) (episode, bool) {
+	return n.strongestEpisode(func(e episode) bool { return e.covers(t) && e.actor == actor })
 }
 
-func (n *node) strongest(fits func(episode) bool) (found episode, ok bool) {
+// strongestEpisode returns the matching episode with the most direct evidence of its cause, and of equal ones the latest.
+func (n *nodeTimeline) strongestEpisode(fits func(episode) bool) (found episode, ok bool) {
 	if n == nil {
 		return episode{}, false
 	}
@@ -76,8 +81,8 @@ func (n *node) strongest(fits func(episode) bool) (found episode, ok bool) {
 	return found, ok
 }
 
-// failedAt returns the first failed condition from which the node had not recovered at time t.
-func (n *node) failedAt(t time.Time) (Sign, bool) {
+// activeFailure returns the first failed condition from which the node had not recovered at time t.
+func (n *nodeTimeline) activeFailure(t time.Time) (Sign, bool) {
 	if n == nil {
 		return Sign{}, false
 	}
@@ -95,11 +100,12 @@ func (n *node) failedAt(t time.Time) (Sign, bool) {
 	return failed[0], true
 }
 
+// readNodes builds the timeline of each node that events mention: its NodeClaim, its drains and its removal.
 func (l *Log) readNodes() {
 	add := func(name string) {
 		if l.nodes[name] == nil {
 			object, _ := l.snap.NodeNamed(name)
-			l.nodes[name] = &node{name: name, object: object, signs: l.signs[workload.Subject{Kind: "Node", Name: name}]}
+			l.nodes[name] = &nodeTimeline{name: name, object: object, signs: l.signs[workload.Subject{Kind: "Node", Name: name}]}
 		}
 	}
 	for object, all := range l.signs {
@@ -118,16 +124,17 @@ func (l *Log) readNodes() {
 		}
 	}
 	l.readClaims()
-	actors := l.silentActors()
+	actors := l.findSilentDrainers()
 	for _, n := range l.nodes {
-		n.episodes = slices.Concat(n.announcements(), l.termination(n), n.cordons(actors), n.losses())
+		n.episodes = slices.Concat(n.announcedEpisodes(), l.terminationEpisodes(n), n.cordonEpisodes(actors), n.deletionEpisodes())
 		slices.SortStableFunc(n.episodes, func(a, b episode) int { return a.at.Compare(b.at) })
-		n.findEnd()
+		n.setFinalEpisode()
 	}
 }
 
-// findEnd picks the first of the strongest episodes that lasted until the node was deleted, or are still in progress.
-func (n *node) findEnd() {
+// setFinalEpisode sets n.end to the episode that removed the node: the first of the strongest ones that lasted until its deletion, or are
+// still in progress.
+func (n *nodeTimeline) setFinalEpisode() {
 	for i, e := range n.episodes {
 		lasts := e.covers(n.gone) || n.gone.IsZero() && e.until.Equal(forever)
 		if lasts && (n.end == nil || e.strength < n.end.strength) {
@@ -136,10 +143,10 @@ func (n *node) findEnd() {
 	}
 }
 
-// episodeFrom builds an episode that lasts until the node is deleted, or until a later sign matches ends.
-func (n *node) episodeFrom(at time.Time, v verdict, s strength, ends func(Sign) bool) episode {
+// newEpisode builds an episode that lasts until the node is deleted, or until a later sign matches ends.
+func (n *nodeTimeline) newEpisode(at time.Time, v attribution, s episodeRank, ends func(Sign) bool) episode {
 	const podGC = 2 * time.Minute // the pods of a deleted node are collected after 40 s
-	e := episode{verdict: v, strength: s, from: at.Add(-together), at: at, until: forever}
+	e := episode{attribution: v, strength: s, from: at.Add(-together), at: at, until: forever}
 	for _, later := range n.signs.between(at, forever) {
 		if later.Role == trace.Vanishes {
 			e.until = later.At.Add(podGC)
@@ -157,7 +164,8 @@ func isUncordon(s Sign) bool { return s.Role == trace.Cancels && s.Actor == "" }
 
 func isRecovery(s Sign) bool { return s.Role == trace.Recovers && s.Detail == "" }
 
-func (n *node) announcements() (out []episode) {
+// announcedEpisodes returns an episode for each removal or shutdown that an event of the node or its NodeClaim announces.
+func (n *nodeTimeline) announcedEpisodes() (out []episode) {
 	all := n.signs
 	if n.claim != nil {
 		all = slices.Concat(all, n.claim.signs)
@@ -170,24 +178,25 @@ func (n *node) announcements() (out []episode) {
 		if s.Cause == trace.Shutdown {
 			strength, ends = observed, isRecovery
 		}
-		e := n.episodeFrom(s.At, verdictOf(s), strength, ends)
+		e := n.newEpisode(s.At, attributionOf(s), strength, ends)
 		// An interruption has several events, of which only one names its kind.
 		if i := slices.IndexFunc(out, func(o episode) bool { return o.cause == e.cause && o.actor == e.actor && o.until.Equal(e.until) }); i < 0 {
 			out = append(out, e)
 		} else if out[i].detail == "" && e.detail != "" {
-			out[i].verdict = e.verdict
+			out[i].attribution = e.attribution
 		}
 	}
 	return out
 }
 
-// actors is the evidence of components that drain a node without recording an event.
-type actors struct {
+// drainerEvidence is the evidence of components that drain a node without recording an event.
+type drainerEvidence struct {
 	// handler is a workload of the termination handler, and upgrade a node that an upgrade of its EKS node group has tainted.
 	handler, upgrade []report.Evidence
 }
 
-func (l *Log) silentActors() (a actors) {
+// findSilentDrainers looks for a node termination handler and an EKS node group upgrade, which drain nodes without recording an event.
+func (l *Log) findSilentDrainers() (a drainerEvidence) {
 	var handlers []workload.Subject
 	for w := range l.objects {
 		if w.Kind != workload.ReplicaSet.Kind && strings.Contains(w.Name, "termination-handler") {
@@ -208,6 +217,7 @@ func (l *Log) silentActors() (a actors) {
 	return a
 }
 
+// strongestTaint returns the known taint that best identifies who is removing a node.
 func strongestTaint(taints []corev1.Taint) (found trace.Taint, ok bool) {
 	least := 0
 	for _, t := range taints {
@@ -218,11 +228,11 @@ func strongestTaint(taints []corev1.Taint) (found trace.Taint, ok bool) {
 	return found, ok
 }
 
-// cordons returns the drains that a cordon suggests.
-func (n *node) cordons(a actors) (out []episode) {
+// cordonEpisodes returns the drains that a cordon suggests.
+func (n *nodeTimeline) cordonEpisodes(a drainerEvidence) (out []episode) {
 	add := func(at time.Time, actor string, because report.Evidence) {
 		if len(out) == 0 || !out[len(out)-1].covers(at) { // a kubelet that restarts reports the cordon again
-			e := n.episodeFrom(at, verdict{cause: trace.Drained, confidence: report.Likely, because: []report.Evidence{because}}, observed, isUncordon)
+			e := n.newEpisode(at, attribution{cause: trace.Drained, confidence: report.Likely, because: []report.Evidence{because}}, observed, isUncordon)
 			e.from = at.Add(-skew)
 			out = append(out, e)
 		}
@@ -241,16 +251,16 @@ func (n *node) cordons(a actors) (out []episode) {
 		}
 	}
 	for i := range out {
-		n.explainCordon(&out[i], a)
+		n.inferCordonCause(&out[i], a)
 	}
 	return out
 }
 
-// explainCordon infers the purpose of a drain from the signs before and after it.
-func (n *node) explainCordon(e *episode, a actors) {
+// inferCordonCause sets the actor and cause of a drain, such as a rebalance, reboot or upgrade, from the evidence around its cordon.
+func (n *nodeTimeline) inferCordonCause(e *episode, a drainerEvidence) {
 	const reaction = 2 * time.Minute // of a handler that polls
 	if warned, ok := n.signs.last(trace.Warns, e.at.Add(-reaction), e.at.Add(together)); ok {
-		e.cause, e.actor, e.verdict.because = trace.Rebalanced, cmp.Or(e.actor, warned.Actor), slices.Concat([]report.Evidence{warned.evidence()}, e.because, a.handler)
+		e.cause, e.actor, e.attribution.because = trace.Rebalanced, cmp.Or(e.actor, warned.Actor), slices.Concat([]report.Evidence{warned.evidence()}, e.because, a.handler)
 		if len(a.handler) > 0 {
 			e.actor = trace.TerminationHandler
 		}
@@ -260,25 +270,25 @@ func (n *node) explainCordon(e *episode, a actors) {
 		return
 	}
 	if rebooted, ok := n.signs.first(trace.Reboots, e.at, e.until); ok {
-		e.cause, e.verdict.because = trace.Rebooted, append(e.because, rebooted.evidence())
+		e.cause, e.attribution.because = trace.Rebooted, append(e.because, rebooted.evidence())
 	}
 	if n.object != nil {
 		text := n.object.Annotations[trace.KuredReboot]
 		if needed, err := time.Parse(time.RFC3339, text); err == nil && needed.Sub(e.at).Abs() <= drainTime {
 			e.actor, e.cause = trace.Kured, trace.Rebooted
-			e.verdict = e.with(report.Evidence{Source: "api:nodes/" + n.name, Field: "metadata.annotations[" + trace.KuredReboot + "]", Value: text})
+			e.attribution = e.withEvidence(report.Evidence{Source: "api:nodes/" + n.name, Field: "metadata.annotations[" + trace.KuredReboot + "]", Value: text})
 			return
 		}
 	}
 	if len(a.upgrade) > 0 && e.cause == trace.Drained && n.mayBeInNodeGroup() {
 		const drainFirst = 90 * time.Second // EKS cordons a node a minute after it has evicted the pods
 		e.actor, e.cause, e.from = trace.EKS, trace.Upgraded, e.at.Add(-drainFirst)
-		e.verdict = e.with(a.upgrade...)
+		e.attribution = e.withEvidence(a.upgrade...)
 	}
 }
 
 // mayBeInNodeGroup reports whether the node has the taint of an EKS upgrade, or was deleted by the cloud controller and not by Karpenter.
-func (n *node) mayBeInNodeGroup() bool {
+func (n *nodeTimeline) mayBeInNodeGroup() bool {
 	if n.object != nil {
 		t, ok := strongestTaint(n.object.Spec.Taints)
 		return ok && t.Actor == trace.EKS
@@ -287,18 +297,18 @@ func (n *node) mayBeInNodeGroup() bool {
 	return !ofKarpenter && slices.ContainsFunc(n.signs, func(s Sign) bool { return s.Actor == trace.CloudController })
 }
 
-// losses returns the deletions of the node. Each begins when the node failed, if it did.
-func (n *node) losses() (out []episode) {
+// deletionEpisodes returns the deletions of the node. Each begins when the node failed, if it did.
+func (n *nodeTimeline) deletionEpisodes() (out []episode) {
 	for _, s := range n.signs {
 		if s.Role != trace.Vanishes {
 			continue
 		}
-		v, at := verdictOf(s), s.At
-		if failed, ok := n.failedAt(s.At); ok && failed.Detail == "" {
+		v, at := attributionOf(s), s.At
+		if failed, ok := n.activeFailure(s.At); ok && failed.Detail == "" {
 			v.cause, v.detail, at = trace.NodeLost, NotReady, failed.At
-			v = v.with(failed.evidence())
+			v = v.withEvidence(failed.evidence())
 		}
-		e := n.episodeFrom(s.At, v, consequence, isRecovery)
+		e := n.newEpisode(s.At, v, consequence, isRecovery)
 		e.at = at
 		if last := len(out) - 1; last < 0 || !out[last].covers(s.At) {
 			out = append(out, e)
@@ -318,21 +328,21 @@ func (l *Log) Node(name string) (Record, bool) {
 	r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Node", Name: name}, Node: name}}
 	_, registeredAgain := n.signs.last(trace.Recovers, n.gone.Add(time.Second), forever)
 	r.Unconfirmed = n.gone.IsZero() || registeredAgain
-	r.set(n.end.at, n.end.verdict)
+	r.setAttribution(n.end.at, n.end.attribution)
 	if s, ok := n.signs.last(trace.Vanishes, always, forever); ok && n.end.strength != consequence {
-		r.Because = n.end.with(s.evidence()).because
+		r.Because = n.end.withEvidence(s.evidence()).because
 	}
-	l.addNode(&r)
+	l.addNodeDetails(&r)
 	if r.Cause == trace.Empty || r.Cause == trace.ScaleDown {
-		l.addEmptier(&r, n)
+		l.setEmptiedBy(&r, n)
 	}
 	return r, true
 }
 
-// addEmptier finds what made a node unneeded: a drain before its removal, or else what removed its last pod.
-func (l *Log) addEmptier(r *Record, n *node) {
+// setEmptiedBy records in r what made a node unneeded: a drain before its removal, or else what removed its last pod.
+func (l *Log) setEmptiedBy(r *Record, n *nodeTimeline) {
 	before := r.At.Add(-skew) // an autoscaler cordons the node itself
-	if e, ok := n.strongest(func(e episode) bool { return e.strength == observed && e.at.Before(before) && e.covers(r.At.Time) }); ok {
+	if e, ok := n.strongestEpisode(func(e episode) bool { return e.strength == observed && e.at.Before(before) && e.covers(r.At.Time) }); ok {
 		r.EmptiedBy, r.EmptiedActor, r.Because = e.cause, e.actor, slices.Concat(r.Because, e.because)
 		return
 	}
@@ -354,13 +364,13 @@ func (l *Log) HasNode(name string) bool {
 	return object != nil
 }
 
-// Announced returns the last event in which Karpenter or another actor reports that it is removing a node.
-func (l *Log) Announced(name string) (Sign, bool) {
+// LastRemovalEvent returns the last event in which Karpenter or another actor reports that it is removing a node.
+func (l *Log) LastRemovalEvent(name string) (Sign, bool) {
 	return l.signs[workload.Subject{Kind: "Node", Name: name}].last(trace.Removes, always, forever)
 }
 
-// lastSeen returns the node's latest event, which proves that it existed.
-func (l *Log) lastSeen(name string) (e corev1.Event, ok bool) {
+// lastNodeEvent returns the node's latest event, which proves that it existed.
+func (l *Log) lastNodeEvent(name string) (e corev1.Event, ok bool) {
 	events, _ := l.snap.Events()
 	for _, other := range events {
 		if of := other.InvolvedObject; of.Kind == "Node" && of.Name == name && (!ok || facts.LastSeen(other).After(facts.LastSeen(e))) {
@@ -370,13 +380,14 @@ func (l *Log) lastSeen(name string) (e corev1.Event, ok bool) {
 	return e, ok
 }
 
-// GoneNode is [Log.Node] for a node that is known not to exist. Any event of it then shows that it was removed.
+// GoneNode returns the removal record of a node that the caller knows no longer exists. Any event of it then shows that it was removed,
+// even if the cause is unknown.
 func (l *Log) GoneNode(name string) (Record, bool) {
 	if r, ok := l.Node(name); ok {
 		return r, true
 	}
-	e, ok := l.lastSeen(name)
+	e, ok := l.lastNodeEvent(name)
 	r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Node", Name: name}, Node: name}, Unconfirmed: true}
-	r.set(facts.LastSeen(e), verdict{cause: trace.Unknown, confidence: report.Likely, because: []report.Evidence{facts.EventEvidence(e, "the node's last event")}})
+	r.setAttribution(facts.LastSeen(e), attribution{cause: trace.Unknown, confidence: report.Likely, because: []report.Evidence{facts.EventEvidence(e, "the node's last event")}})
 	return r, ok
 }

@@ -15,22 +15,23 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// life is one of the pods that had a name. A StatefulSet gives the same name to each replacement.
-type life struct {
+// podInstance is one of the successive pods with the same name, with its events. A StatefulSet gives the same name to each replacement.
+type podInstance struct {
 	uid    types.UID
 	object *corev1.Pod // nil if it is gone
-	signs  signs
+	signs  timeline
 	// born and stopped are zero if they are not known.
 	born, stopped time.Time
 }
 
-// livesOf divides the signs of a name among its pods. A sign without a UID goes to the pod that stopped, or else ran, at that time.
-func (l *Log) livesOf(name workload.Subject, all signs) []*life {
-	var lives []*life
-	byUID := map[types.UID]*life{}
-	lifeOf := func(uid types.UID) *life {
+// splitByPodInstance groups the events of a pod name by UID. An event without a UID goes to the pod that stopped, or else ran, at that
+// time.
+func (l *Log) splitByPodInstance(name workload.Subject, all timeline) []*podInstance {
+	var lives []*podInstance
+	byUID := map[types.UID]*podInstance{}
+	lifeOf := func(uid types.UID) *podInstance {
 		if byUID[uid] == nil {
-			byUID[uid] = &life{uid: uid}
+			byUID[uid] = &podInstance{uid: uid}
 			lives = append(lives, byUID[uid])
 		}
 		return byUID[uid]
@@ -61,7 +62,7 @@ func (l *Log) livesOf(name workload.Subject, all signs) []*life {
 	for _, s := range all {
 		p := byUID[uidOf(s)]
 		if uidOf(s) == "" {
-			if p = lifeAt(lives, s); p == nil {
+			if p = podInstanceAt(lives, s); p == nil {
 				p = lifeOf("")
 			}
 		}
@@ -73,7 +74,9 @@ func (l *Log) livesOf(name workload.Subject, all signs) []*life {
 	return lives
 }
 
-func lifeAt(lives []*life, s Sign) (found *life) {
+// podInstanceAt returns the pod that an event without a UID most likely refers to: the one that stopped then, or else the newest one
+// created before. It may be nil.
+func podInstanceAt(lives []*podInstance, s Sign) (found *podInstance) {
 	for _, p := range lives {
 		if !p.stopped.IsZero() && p.stopped.Sub(s.At).Abs() <= together {
 			return p
@@ -89,16 +92,17 @@ func lifeAt(lives []*life, s Sign) (found *life) {
 	return found
 }
 
-func (l *Log) recordsOf(name workload.Subject, all signs) (out []Record) {
+// podRecords returns a record for each pod with this name whose events show a removal.
+func (l *Log) podRecords(name workload.Subject, all timeline) (out []Record) {
 	controller := l.controllerOf(name, all)
-	for _, p := range l.livesOf(name, all) {
+	for _, p := range l.splitByPodInstance(name, all) {
 		r := Record{Removal: report.Removal{Subject: subjectOf(name), Node: l.nodeOf(p)}, UID: p.uid, Controller: controller}
 		r.Running = p.object != nil && p.object.DeletionTimestamp == nil && facts.Active(p.object)
 		if controller.Name != "" {
 			r.Workload = subjectOf(l.owners.Workload(controller))
 		}
-		if l.judge(&r, p) {
-			l.addNode(&r)
+		if l.attributeRemoval(&r, p) {
+			l.addNodeDetails(&r)
 			out = append(out, r)
 		}
 	}
@@ -106,7 +110,7 @@ func (l *Log) recordsOf(name workload.Subject, all signs) (out []Record) {
 }
 
 // controllerOf finds a pod's controller: from the Pod object, from the controller's event that names it, or from its name.
-func (l *Log) controllerOf(name workload.Subject, all signs) workload.Subject {
+func (l *Log) controllerOf(name workload.Subject, all timeline) workload.Subject {
 	if pod := l.present[name]; pod != nil {
 		if by := metav1.GetControllerOfNoCopy(pod); by != nil && by.Kind != "Node" {
 			return workload.Subject{Kind: by.Kind, Namespace: name.Namespace, Name: by.Name}
@@ -114,14 +118,14 @@ func (l *Log) controllerOf(name workload.Subject, all signs) workload.Subject {
 		return workload.Subject{}
 	}
 	if i := slices.IndexFunc(all, func(s Sign) bool { return s.Pod != "" }); i >= 0 {
-		return objectOf(all[i])
+		return involvedObject(all[i])
 	}
 	controller, _ := l.owners.Controller(name.Namespace, name.Name)
 	return controller
 }
 
 // nodeOf finds a pod's node. A dead kubelet writes no event, but the node controller marks a node and its pods NotReady together.
-func (l *Log) nodeOf(p *life) string {
+func (l *Log) nodeOf(p *podInstance) string {
 	if p.object != nil && p.object.Spec.NodeName != "" {
 		return p.object.Spec.NodeName
 	}
@@ -136,15 +140,16 @@ func (l *Log) nodeOf(p *life) string {
 	}
 	name := ""
 	for _, s := range l.failures.between(marked.At.Add(-together), marked.At.Add(together)) {
-		if name != "" && name != objectOf(s).Name {
+		if name != "" && name != involvedObject(s).Name {
 			return ""
 		}
-		name = objectOf(s).Name
+		name = involvedObject(s).Name
 	}
 	return name
 }
 
-func (l *Log) addNode(r *Record) {
+// addNodeDetails sets a record's NodeClaim and NodePool, and notes unread node events if the cause depends on them.
+func (l *Log) addNodeDetails(r *Record) {
 	if n := l.nodes[r.Node]; n != nil && n.claim != nil {
 		r.NodeClaim, r.Pool = n.claim.name, n.claim.poolName()
 	}
@@ -153,47 +158,47 @@ func (l *Log) addNode(r *Record) {
 	}
 }
 
-// judge sets who removed a pod, and reports whether anything shows that it was removed.
-func (l *Log) judge(r *Record, p *life) bool {
+// attributeRemoval records in r who removed a pod and why, and reports whether anything shows that it was removed.
+func (l *Log) attributeRemoval(r *Record, p *podInstance) bool {
 	// An event after a pod terminated is not its cause: a pod that a shutdown terminated is deleted for a taint minutes later.
 	until := forever
 	if !p.stopped.IsZero() {
 		until = p.stopped.Add(skew)
 	}
-	deleted, byOwner := p.deletion(until)
-	if own, ok := p.ownTrace(until, deleted, byOwner); ok {
-		l.byOwnTrace(r, own)
+	deleted, byOwner := p.controllerDeletion(until)
+	if own, ok := p.removalEvent(until, deleted, byOwner); ok {
+		l.attributeFromPodEvent(r, own)
 		return true
 	}
 	if byOwner && !r.Running {
-		r.set(deleted.At, l.byController(r, deleted))
+		r.setAttribution(deleted.At, l.attributeToController(r, deleted))
 		return true
 	}
 	if r.Running || p.object != nil && p.object.DeletionTimestamp == nil && p.stopped.IsZero() {
 		return false
 	}
 	if p.stopped.IsZero() {
-		return l.withoutKubelet(r, p)
+		return l.attributeWithoutStopEvent(r, p)
 	}
 	stop, _ := p.signs.first(trace.Stops, p.stopped, forever)
 	if e, ok := l.nodes[r.Node].episodeAt(p.stopped); ok {
-		r.set(p.stopped, e.ofPod(p.stopped).with(stop.evidence()))
+		r.setAttribution(p.stopped, e.attributePod(p.stopped).withEvidence(stop.evidence()))
 	} else if late, ok := p.signs.first(trace.Removes, always, forever); ok {
-		l.byOwnTrace(r, late)
+		l.attributeFromPodEvent(r, late)
 	} else if combined, ok := l.combinedDeletion(r.Controller, p.stopped); ok {
-		r.set(p.stopped, l.byController(r, combined).atMost(report.Likely).with(stop.evidence()))
+		r.setAttribution(p.stopped, l.attributeToController(r, combined).capConfidence(report.Likely).withEvidence(stop.evidence()))
 	} else if p.object != nil && p.object.DeletionTimestamp == nil {
 		return false // it has ended, and its status says why
 	} else {
-		r.set(p.stopped, verdict{cause: trace.Unknown, confidence: report.Likely, because: []report.Evidence{stop.evidence()}})
+		r.setAttribution(p.stopped, attribution{cause: trace.Unknown, confidence: report.Likely, because: []report.Evidence{stop.evidence()}})
 		_, replaced := l.signs[r.Controller].first(trace.Creates, p.stopped.Add(-together), p.stopped.Add(drainTime))
 		r.Unconfirmed = !replaced
 	}
 	return true
 }
 
-// deletion returns the controller's deletion of the pod. It is false if that only cleaned up a terminated pod.
-func (p *life) deletion(until time.Time) (Sign, bool) {
+// controllerDeletion returns the controller's deletion of the pod. It is false if that only cleaned up a terminated pod.
+func (p *podInstance) controllerDeletion(until time.Time) (Sign, bool) {
 	deleted, ok := p.signs.first(trace.Deletes, always, until)
 	if !ok {
 		return Sign{}, false
@@ -202,8 +207,9 @@ func (p *life) deletion(until time.Time) (Sign, bool) {
 	return deleted, !ended
 }
 
-// ownTrace is the first removal, or else the last attempt that can have succeeded. A controller's deletion before it takes precedence.
-func (p *life) ownTrace(until time.Time, deleted Sign, byOwner bool) (Sign, bool) {
+// removalEvent returns the pod's first event of a removal, or else of the last attempt that can have succeeded. It returns false if the
+// controller's deletion takes precedence.
+func (p *podInstance) removalEvent(until time.Time, deleted Sign, byOwner bool) (Sign, bool) {
 	if s, ok := p.signs.first(trace.Removes, always, until); ok {
 		return s, !byOwner || s.At.Sub(deleted.At) <= together
 	}
@@ -217,9 +223,9 @@ func (p *life) ownTrace(until time.Time, deleted Sign, byOwner bool) (Sign, bool
 	return s, !failed && !outlived && !overtaken
 }
 
-// byOwnTrace takes the actor from the pod's event, and fills in missing details from its node.
-func (l *Log) byOwnTrace(r *Record, own Sign) {
-	v, n := verdictOf(own), l.nodes[r.Node]
+// attributeFromPodEvent sets the actor and cause of r from the pod's own event, and fills in missing details from its node.
+func (l *Log) attributeFromPodEvent(r *Record, own Sign) {
+	v, n := attributionOf(own), l.nodes[r.Node]
 	e, during := n.episodeAt(own.At)
 	switch {
 	case own.Actor == trace.Scheduler:
@@ -229,18 +235,18 @@ func (l *Log) byOwnTrace(r *Record, own Sign) {
 	case own.Actor == trace.TaintManager:
 		v = l.withTaint(v, r.Node, own.At)
 	case own.Actor == trace.Karpenter && (own.Cause == trace.Deleted || own.Cause == trace.Unknown):
-		if e, ok := n.episodeOf(trace.Karpenter, own.At); ok && e.cause != trace.Unknown {
-			v = e.verdict.with(v.because...)
+		if e, ok := n.episodeByActor(trace.Karpenter, own.At); ok && e.cause != trace.Unknown {
+			v = e.attribution.withEvidence(v.because...)
 		}
 	case own.Actor == trace.TerminationHandler && during && (e.actor == own.Actor || e.cause == trace.Rebalanced):
-		v = v.with(e.because...)
+		v = v.withEvidence(e.because...)
 		v.cause, v.detail = e.cause, e.detail
 	}
 	r.Own = &own
-	r.set(own.At, v)
+	r.setAttribution(own.At, v)
 }
 
-// preemptor names the pod that needed the room, which the message has as a UID or a name.
+// preemptor returns the namespace/name of the preempting pod, which the event has as a UID or a name. It is "" if unknown.
 func (l *Log) preemptor(s Sign) string {
 	if pod := l.byUID[types.UID(s.Detail)]; pod != nil && s.Detail != "" && s.Event.Related == nil {
 		return pod.Namespace + "/" + pod.Name
@@ -255,10 +261,10 @@ func (l *Log) preemptor(s Sign) string {
 }
 
 // withTaint adds the taint that evicted a pod: NotReady, or the NoExecute taints that the node had then and still has.
-func (l *Log) withTaint(v verdict, name string, at time.Time) verdict {
-	if failed, ok := l.nodes[name].failedAt(at); ok && failed.Detail == "" {
+func (l *Log) withTaint(v attribution, name string, at time.Time) attribution {
+	if failed, ok := l.nodes[name].activeFailure(at); ok && failed.Detail == "" {
 		v.detail = NotReady
-		return v.with(failed.evidence())
+		return v.withEvidence(failed.evidence())
 	}
 	object, _ := l.snap.NodeNamed(name)
 	if object == nil {
@@ -267,7 +273,7 @@ func (l *Log) withTaint(v verdict, name string, at time.Time) verdict {
 	for _, t := range object.Spec.Taints {
 		if t.Effect == corev1.TaintEffectNoExecute && (t.TimeAdded == nil || !t.TimeAdded.After(at.Add(together))) {
 			v.detail = cmp.Or(v.detail, t.Key)
-			v = v.with(report.Evidence{Source: "api:nodes/" + name, Field: "spec.taints", Value: t.Key, Means: "effect NoExecute"})
+			v = v.withEvidence(report.Evidence{Source: "api:nodes/" + name, Field: "spec.taints", Value: t.Key, Means: "effect NoExecute"})
 		}
 	}
 	return v
@@ -276,8 +282,9 @@ func (l *Log) withTaint(v verdict, name string, at time.Time) verdict {
 // NotReady is the detail of a removal from a node that was not ready.
 const NotReady = "NotReady"
 
-// withoutKubelet judges a pod that no kubelet has stopped. It was removed if its node is gone.
-func (l *Log) withoutKubelet(r *Record, p *life) bool {
+// attributeWithoutStopEvent fills in r for a missing pod that no kubelet reported stopping. It reports whether the removal or failure of
+// its node explains that.
+func (l *Log) attributeWithoutStopEvent(r *Record, p *podInstance) bool {
 	n := l.nodes[r.Node]
 	i := slices.IndexFunc(p.signs, func(s Sign) bool { return s.Role == trace.Begins || s.Role == trace.Fails })
 	if i < 0 || p.object != nil {
@@ -290,11 +297,11 @@ func (l *Log) withoutKubelet(r *Record, p *life) bool {
 			return false
 		}
 		confidence, ran := l.ranUntil(r, p, seen.At, n.end.at)
-		r.set(slices.MaxFunc([]time.Time{n.end.at, seen.At}, time.Time.Compare), n.end.verdict.atMost(confidence).with(seen.evidence()))
+		r.setAttribution(slices.MaxFunc([]time.Time{n.end.at, seen.At}, time.Time.Compare), n.end.attribution.capConfidence(confidence).withEvidence(seen.evidence()))
 		return ran
 	}
 	if marked, ok := p.signs.last(trace.Fails, always, forever); ok {
-		r.set(marked.At, verdict{cause: trace.NodeLost, detail: NotReady, confidence: report.Possible, because: []report.Evidence{marked.evidence()}})
+		r.setAttribution(marked.At, attribution{cause: trace.NodeLost, detail: NotReady, confidence: report.Possible, because: []report.Evidence{marked.evidence()}})
 		r.Unconfirmed = true
 		return true
 	}
@@ -303,7 +310,7 @@ func (l *Log) withoutKubelet(r *Record, p *life) bool {
 
 // ranUntil judges whether a pod that was seen once still ran at the end of its node. The kubelet records no stop of containers that have
 // exited or never started, so only the controller shows an earlier end.
-func (l *Log) ranUntil(r *Record, p *life, seen, end time.Time) (confidence report.Confidence, ran bool) {
+func (l *Log) ranUntil(r *Record, p *podInstance, seen, end time.Time) (confidence report.Confidence, ran bool) {
 	if _, marked := p.signs.last(trace.Fails, end.Add(-together), forever); marked {
 		return report.Likely, true
 	}

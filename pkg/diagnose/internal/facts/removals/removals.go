@@ -50,14 +50,14 @@ type Record struct {
 	FromHistory bool
 }
 
-// Sign is a trace with the time at which it occurred.
+// Sign is one occurrence of an event, classified by its role in the removal of a pod or node.
 type Sign struct {
 	trace.Sign
 	At time.Time
 }
 
-// verdict is an actor and a cause, with their evidence.
-type verdict struct {
+// attribution is who removed a pod or node and why, with the evidence.
+type attribution struct {
 	actor      string
 	cause      report.Reason
 	detail     string
@@ -65,8 +65,9 @@ type verdict struct {
 	because    []report.Evidence
 }
 
-func verdictOf(s Sign) verdict {
-	return verdict{s.Actor, s.Cause, s.Detail, report.Proven, []report.Evidence{s.evidence()}}
+// attributionOf returns the actor and cause that an event names, as proven.
+func attributionOf(s Sign) attribution {
+	return attribution{s.Actor, s.Cause, s.Detail, report.Proven, []report.Evidence{s.evidence()}}
 }
 
 func (s Sign) evidence() report.Evidence {
@@ -75,33 +76,33 @@ func (s Sign) evidence() report.Evidence {
 	return e
 }
 
-// with adds evidence without changing that of a verdict which other records share.
-func (v verdict) with(more ...report.Evidence) verdict {
+// withEvidence returns a copy with more evidence. The original, which other records may share, is unchanged.
+func (v attribution) withEvidence(more ...report.Evidence) attribution {
 	v.because = slices.Concat(v.because, more)
 	return v
 }
 
-func (v verdict) atMost(most report.Confidence) verdict {
+func (v attribution) capConfidence(most report.Confidence) attribution {
 	if most.Rank() > v.confidence.Rank() {
 		v.confidence = most
 	}
 	return v
 }
 
-func (r *Record) set(at time.Time, v verdict) {
+func (r *Record) setAttribution(at time.Time, v attribution) {
 	r.At, r.Actor, r.Cause, r.Detail, r.Confidence, r.Because = metav1.NewTime(at), v.actor, v.cause, v.detail, v.confidence, v.because
 }
 
-// ByOwner reports whether the workload's own controller deleted the pod.
-func (r Record) ByOwner() bool {
+// DeletedByController reports whether the workload's own controller deleted the pod.
+func (r Record) DeletedByController() bool {
 	return r.Cause == trace.Rollout || r.Cause == trace.ScaledIn || r.Cause == trace.DeletedByOwner || r.Actor == workload.Job.Kind
 }
 
-// signs are sorted by time.
-type signs []Sign
+// timeline is a list of classified events, sorted by time.
+type timeline []Sign
 
-// last is the latest sign with the role in a time range, which includes its ends.
-func (all signs) last(role trace.Role, from, until time.Time) (Sign, bool) {
+// last returns the latest event with the role in an inclusive time range.
+func (all timeline) last(role trace.Role, from, until time.Time) (Sign, bool) {
 	for _, s := range slices.Backward(all.between(from, until)) {
 		if s.Role == role {
 			return s, true
@@ -110,8 +111,8 @@ func (all signs) last(role trace.Role, from, until time.Time) (Sign, bool) {
 	return Sign{}, false
 }
 
-// first is the earliest such sign.
-func (all signs) first(role trace.Role, from, until time.Time) (Sign, bool) {
+// first returns the earliest event with the role in an inclusive time range.
+func (all timeline) first(role trace.Role, from, until time.Time) (Sign, bool) {
 	for _, s := range all.between(from, until) {
 		if s.Role == role {
 			return s, true
@@ -120,7 +121,7 @@ func (all signs) first(role trace.Role, from, until time.Time) (Sign, bool) {
 	return Sign{}, false
 }
 
-func (all signs) between(from, until time.Time) signs {
+func (all timeline) between(from, until time.Time) timeline {
 	index := func(t time.Time) int {
 		i, _ := slices.BinarySearchFunc(all, t, func(s Sign, t time.Time) int { return s.At.Compare(t) })
 		return i
@@ -137,7 +138,7 @@ type Log struct {
 	snap *snapshot.Snapshot
 	at   time.Time
 	// signs are by object. Those of a controller that name a pod are also among the pod's.
-	signs  map[workload.Subject]signs
+	signs  map[workload.Subject]timeline
 	owners workload.Owners
 	// objects are the workloads that were read, and sets the ReplicaSets of each Deployment.
 	objects map[workload.Subject]facts.Workload
@@ -145,29 +146,30 @@ type Log struct {
 	present map[workload.Subject]*corev1.Pod
 	byUID   map[types.UID]*corev1.Pod
 	// failures are the moments at which any node became not ready.
-	failures signs
+	failures timeline
 	unread   map[string]string
 
-	claims []*claim
-	nodes  map[string]*node
+	claims []*nodeClaim
+	nodes  map[string]*nodeTimeline
 
 	pods       []Record
 	byWorkload map[workload.Subject][]Record
 	byNode     map[string][]Record
 }
 
-// Read returns the log of a snapshot, which is computed once for each moment.
+// Read returns the pod and node removals that a snapshot shows up to a time. The result is cached for each time.
 func Read(s *snapshot.Snapshot, at time.Time) *Log {
 	type key struct{ at int64 }
-	return s.Derived(key{at.UnixNano()}, func() any { return read(s, at) }).(*Log)
+	return s.Derived(key{at.UnixNano()}, func() any { return buildLog(s, at) }).(*Log)
 }
 
-func read(s *snapshot.Snapshot, at time.Time) *Log {
-	l := &Log{snap: s, at: at, signs: map[workload.Subject]signs{}, nodes: map[string]*node{}, unread: map[string]string{},
+// buildLog derives the pod and node removals from a snapshot's events up to a time.
+func buildLog(s *snapshot.Snapshot, at time.Time) *Log {
+	l := &Log{snap: s, at: at, signs: map[workload.Subject]timeline{}, nodes: map[string]*nodeTimeline{}, unread: map[string]string{},
 		objects: map[workload.Subject]facts.Workload{}, sets: map[workload.Subject][]facts.Workload{}, present: map[workload.Subject]*corev1.Pod{}, byUID: map[types.UID]*corev1.Pod{},
 		byWorkload: map[workload.Subject][]Record{}, byNode: map[string][]Record{}}
-	l.readObjects()
-	l.readSigns()
+	l.indexObjects()
+	l.indexEvents()
 	for _, read := range s.FailedReads() {
 		if read.Node != "" && read.Path == "cluster/events.json" {
 			l.unread[read.Node] = "the events of nodes: " + cmp.Or(read.Detail, string(read.Reason))
@@ -176,7 +178,7 @@ func read(s *snapshot.Snapshot, at time.Time) *Log {
 	l.readNodes()
 	for object, all := range l.signs {
 		if object.Kind == "Pod" {
-			l.pods = append(l.pods, l.recordsOf(object, all)...)
+			l.pods = append(l.pods, l.podRecords(object, all)...)
 		}
 	}
 	Sort(l.pods)
@@ -196,7 +198,8 @@ func Sort(all []Record) {
 	})
 }
 
-func (l *Log) readObjects() {
+// indexObjects indexes the snapshot's workloads and pods, and their owners.
+func (l *Log) indexObjects() {
 	for _, kind := range append(workload.Kinds(), workload.CronJob) {
 		for w := range facts.WorkloadsOfKind(l.snap, kind) {
 			l.objects[workload.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}] = w
@@ -215,7 +218,8 @@ func (l *Log) readObjects() {
 	}
 }
 
-func (l *Log) readSigns() {
+// indexEvents classifies the snapshot's events up to the log's time, and stores them by object in time order.
+func (l *Log) indexEvents() {
 	events, _ := l.snap.Events()
 	for i := range events {
 		s, ok := trace.Of(&events[i])
@@ -225,7 +229,7 @@ func (l *Log) readSigns() {
 		// A repeated event records only its first and last time.
 		for _, at := range slices.CompactFunc([]time.Time{facts.FirstSeen(events[i]), facts.LastSeen(events[i])}, time.Time.Equal) {
 			if !at.Truncate(time.Second).After(l.at) {
-				l.add(Sign{s, at.Truncate(time.Second)})
+				l.indexEvent(Sign{s, at.Truncate(time.Second)})
 			}
 		}
 	}
@@ -238,8 +242,9 @@ func (l *Log) readSigns() {
 	slices.SortStableFunc(l.failures, byTime)
 }
 
-func (l *Log) add(s Sign) {
-	object := objectOf(s)
+// indexEvent stores an event under its involved object, and also under the pod that its message names.
+func (l *Log) indexEvent(s Sign) {
+	object := involvedObject(s)
 	if object.Name == "" {
 		return
 	}
@@ -257,8 +262,8 @@ func (l *Log) add(s Sign) {
 	}
 }
 
-// objectOf is the object of a sign. Some actors give a node a namespace.
-func objectOf(s Sign) workload.Subject {
+// involvedObject returns the object of an event, without the namespace that some actors give a Node or NodeClaim.
+func involvedObject(s Sign) workload.Subject {
 	of := s.Event.InvolvedObject
 	if of.Kind == "Node" || of.Kind == "NodeClaim" {
 		of.Namespace = ""
@@ -300,8 +305,8 @@ func (l *Log) WorkloadOf(pod *corev1.Pod) report.Subject {
 	return report.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}
 }
 
-// Object is a workload that was read, or nil.
-func (l *Log) Object(w report.Subject) *facts.Workload {
+// WorkloadObject is a workload that was read, or nil.
+func (l *Log) WorkloadObject(w report.Subject) *facts.Workload {
 	if o, ok := l.objects[workload.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}]; ok {
 		return &o
 	}

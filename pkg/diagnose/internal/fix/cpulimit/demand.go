@@ -23,6 +23,7 @@ type demand struct {
 	busyThreads int
 }
 
+// demandOf combines a throttling measurement with the container's usable CPUs and thread activity.
 func demandOf(c *facts.Pod, m cputime.Measurement) demand {
 	k := m.Container
 	d := demand{Measurement: m, cpus: cputime.UsableCPUs(c, k.Name)}
@@ -47,16 +48,16 @@ func demandOf(c *facts.Pod, m cputime.Measurement) demand {
 	return d
 }
 
-// used is the average usage in CPUs: over wall time where that is known, else over the periods in which it ran.
-func (d demand) used() float64 {
+// averageUsage is the average usage in CPUs: over wall time where that is known, else over the periods in which it ran.
+func (d demand) averageUsage() float64 {
 	if d.WallUsec > 0 {
 		return d.UsedCPUs
 	}
 	return d.UsedOfQuota * d.Limit()
 }
 
-// atOnce is how many CPUs the threads needed at the same time, with the arithmetic. It is 0 if unknown.
-func (d demand) atOnce() (int, string) {
+// concurrentCPUs estimates how many CPUs the threads needed at the same time, 0 if unknown. It also returns the calculation as text.
+func (d demand) concurrentCPUs() (int, string) {
 	const clockSkew = 0.1
 	t, wanted, how := d.Throttle, 0.0, ""
 	switch {
@@ -93,11 +94,11 @@ func (d demand) atOnce() (int, string) {
 // ordinaryStep is a limit, in CPUs, that is modest on any node.
 const ordinaryStep = 4
 
-// step is the limit to set, in whole CPUs. enough is false if the threads may need even more.
-func (d demand) step() (cpus int, enough bool) {
+// proposedLimit is the limit to set, in whole CPUs. enough is false if the threads may need even more.
+func (d demand) proposedLimit() (cpus int, enough bool) {
 	above := int(min(d.Limit(), 1<<16)) + 1
-	n, _ := d.atOnce()
-	_, fits, tooMany := d.fewerThreads()
+	n, _ := d.concurrentCPUs()
+	_, fits, tooMany := d.oversizedPool()
 	switch most := max(ordinaryStep, 4*int(math.Ceil(min(d.Limit(), 1<<16)))); {
 	case n == 0:
 		cpus = max(above, int(math.Ceil(2*min(d.Limit(), 1<<16))))
@@ -113,28 +114,28 @@ func (d demand) step() (cpus int, enough bool) {
 	return max(n, above), true
 }
 
-// fewerThreads finds an oversized thread pool, and the size that fits: average usage fits the limit, but far more threads run at once.
+// oversizedPool finds an oversized thread pool, and the size that fits: average usage fits the limit, but far more threads run at once.
 // Below one CPU even a single thread exhausts the quota, so the limit must rise too; that is worthwhile only for a known pool that is too
 // large for an ordinary raise. A pool that busy-waits is the cause at any usage.
-func (d demand) fewerThreads() (pool threadPool, fits int, ok bool) {
+func (d demand) oversizedPool() (pool threadPool, fits int, ok bool) {
 	fits = max(int(min(d.Limit(), 1<<16)), 1)
-	n, _ := d.atOnce()
+	n, _ := d.concurrentCPUs()
 	pool, ok = d.threads.poolAbove(fits, n, d.cpus)
 	// OpenMP may start a thread for each core, which is half of the CPUs, and not all are runnable at every moment.
 	if wholePoolRuns := n >= d.cpus/3 && n >= ordinaryStep*fits; pool.spins && wholePoolRuns && d.Limit() >= 1 {
 		return pool, fits, true
 	}
-	if d.Steady() || n < max(2*fits, fits+2) || !d.workFits(fits) {
+	if d.Steady() || n < max(2*fits, fits+2) || !d.usageFitsThreads(fits) {
 		return threadPool{}, 0, false
 	}
 	knownLargePool := n > ordinaryStep && pool.condition == ""
 	return pool, fits, ok && (d.Limit() >= 1 || knownLargePool)
 }
 
-// workFits reports whether so many threads can deliver the average usage.
-func (d demand) workFits(threads int) bool {
+// usageFitsThreads reports whether the average usage is known, and at most 80% of one CPU for each thread.
+func (d demand) usageFitsThreads(threads int) bool {
 	const headroom = 0.8
-	return d.HasUsage && d.used() <= headroom*float64(threads)
+	return d.HasUsage && d.averageUsage() <= headroom*float64(threads)
 }
 
 // Keys of the causes, for scan and JSON.
@@ -150,15 +151,16 @@ type cause struct {
 	confidence report.Confidence
 }
 
+// cause classifies the throttling as steady demand, bursts or too many threads, with an explanation and a confidence.
 func (d demand) cause() cause {
-	n, _ := d.atOnce()
+	n, _ := d.concurrentCPUs()
 	threads := check.Plural(n, "thread")
-	pool, _, tooMany := d.fewerThreads()
+	pool, _, tooMany := d.oversizedPool()
 	if tooMany {
 		threads += " (" + pool.origin + ")"
 	} else if p, ok := d.threads.poolAbove(int(math.Ceil(min(d.Limit(), 1<<16))), 0, d.cpus); ok && n > 1 {
 		threads += " (" + p.origin + ")"
-	} else if d.threadPerCPU() {
+	} else if d.hasThreadPerCPU() {
 		threads += " (most likely one for each of the node's CPUs)"
 	}
 	if n == d.cpus && n > 1 && d.threads.Parallel() != n {
@@ -193,8 +195,8 @@ func (d demand) cause() cause {
 	return cause{bursts, fmt.Sprintf("Bursts. %s run at once and spend %s.", threads, lasts), sure}
 }
 
-// threadPerCPU reports whether the busy threads are as many as the usable CPUs, with or without a main thread.
-func (d demand) threadPerCPU() bool {
+// hasThreadPerCPU reports whether the busy threads are as many as the usable CPUs, with or without a main thread.
+func (d demand) hasThreadPerCPU() bool {
 	matches := d.busyThreads == d.cpus || d.busyThreads == d.cpus+1
 	return d.busyThreads >= ordinaryStep && matches && float64(d.cpus) > d.Limit()
 }

@@ -15,13 +15,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Finding reports a measurement that throttles: as cpu-quota-throttled for steady demand, otherwise as cpu-quota-burst-throttled.
+// Finding builds the finding for measured throttling, with its cause and fixes: cpu-quota-throttled for steady demand, otherwise
+// cpu-quota-burst-throttled.
 func Finding(c *facts.Pod, m cputime.Measurement) check.Finding {
 	code := report.CPUQuotaBurstThrottled
 	if m.Steady() {
 		code = report.CPUQuotaThrottled
 	}
-	f := check.NewFinding(code, m.Ceiling, c.Subject(m.Container.Name), summary(c, m), m.Evidence()...)
+	f := check.NewFinding(code, m.Ceiling, c.Subject(m.Container.Name), throttlingSummary(c, m), m.Evidence()...)
 	Describe(c, &f, m, limitName(c, m.Container.Name))
 	f.Reason = m.Reason()
 
@@ -30,7 +31,7 @@ func Finding(c *facts.Pod, m cputime.Measurement) check.Finding {
 	f.Key, f.Because, f.Remedies = cause.key, append(f.Because, d.threads.Evidence...), d.remedies(c)
 	f.Figures = slices.Insert(f.Figures, min(1, len(f.Figures)), report.FigureCause.Row(cause.text))
 	f.CapCause(cause.confidence)
-	if pool, _, tooMany := d.fewerThreads(); tooMany && d.threads.canSet(pool) {
+	if pool, _, tooMany := d.oversizedPool(); tooMany && d.threads.canSet(pool) {
 		f.ShortFix = "run fewer threads"
 	}
 	return f
@@ -65,7 +66,8 @@ func Describe(c *facts.Pod, f *check.Finding, m cputime.Measurement, by string) 
 	}
 }
 
-func summary(c *facts.Pod, m cputime.Measurement) string {
+// throttlingSummary returns the finding's summary: how much the container or pod is throttled, and by which limit.
+func throttlingSummary(c *facts.Pod, m cputime.Measurement) string {
 	name := m.Container.Name
 	if m.Window == cputime.RecentUsage {
 		return fmt.Sprintf("Container %s uses %s, which is its limit of %s; its throttling counters were not read.", name, check.Cores(m.UsedCPUs), m.Container.Resources.Limits.Cpu())
@@ -89,11 +91,11 @@ func summary(c *facts.Pod, m cputime.Measurement) string {
 	} else if l != nil && l.Kind == cgroup.Pod {
 		limit += ", counted at " + l.Label()
 	}
-	return fmt.Sprintf("%s %s throttled in %s by %s; %s.", who, verb, m.Counts(), limit, pattern(m))
+	return fmt.Sprintf("%s %s throttled in %s by %s; %s.", who, verb, m.CountsText(), limit, describeUsagePattern(m))
 }
 
-// pattern says why the measurement is or is not [cputime.Measurement.Steady].
-func pattern(m cputime.Measurement) string {
+// describeUsagePattern returns a clause that says whether the quota is used steadily or in bursts, and how much of it.
+func describeUsagePattern(m cputime.Measurement) string {
 	used := check.Percent(m.UsedOfQuota) + " of the quota of those periods"
 	switch usageKnown := m.HasUsage && m.Limited(); {
 	case !usageKnown && m.Steady():
@@ -111,7 +113,7 @@ func pattern(m cputime.Measurement) string {
 		used, check.Usec(float64(m.Max.Quota)), check.Usec(float64(m.Max.Period)))
 }
 
-// limitName is the field that limits a container.
+// limitName names the source of a container's CPU limit: its own field, a LimitRange default or the pod-level limit.
 func limitName(c *facts.Pod, container string) string {
 	switch _, whose := c.LimitField(container, corev1.ResourceCPU); whose {
 	case facts.OwnLimit:

@@ -29,16 +29,16 @@ func (d demand) remedies(c *facts.Pod) []check.Remedy {
 	if now := specLimit(c, d.Container.Name); d.Window == cputime.HistoryPeak && now > 1.01*d.Limit() {
 		return []check.Remedy{check.NoChange(fmt.Sprintf("No change is needed if that is enough: limits.cpu is now %s.", check.Cores(now)))}
 	}
-	if step, _ := d.step(); specLimit(c, d.Container.Name) >= float64(step) {
+	if step, _ := d.proposedLimit(); specLimit(c, d.Container.Name) >= float64(step) {
 		return []check.Remedy{{Summary: fmt.Sprintf("Check why the limit of %s in the pod's spec is not in effect. A resize may be pending.", check.Cores(specLimit(c, d.Container.Name))),
 			Steps: change.Describe(change.Pod(c.Object.Namespace, c.Object.Name))}}
 	}
-	pool, n, tooMany := d.fewerThreads()
+	pool, n, tooMany := d.oversizedPool()
 	settable := tooMany && d.threads.canSet(pool)
 	var instead []check.Remedy
 	if tooMany && !settable {
 		instead = []check.Remedy{d.poolAlternative(pool, n)}
-	} else if atOnce, _ := d.atOnce(); !tooMany {
+	} else if atOnce, _ := d.concurrentCPUs(); !tooMany {
 		instead = d.threads.smoothing(atOnce, d.Limit())
 	}
 	raise := d.raiseRemedy(c, len(instead) == 0)
@@ -56,7 +56,7 @@ func (d demand) remedies(c *facts.Pod) []check.Remedy {
 	}
 	out := []check.Remedy{raise, remove}
 	// A limit for the bursts would cap nothing if it is all CPUs, and little if it is many times the usage.
-	if step, enough := d.step(); removable && !d.Steady() && enough && (step >= d.cpus && d.cpus > 0 || step > ordinaryStep && float64(step) > 4*d.Limit()) {
+	if step, enough := d.proposedLimit(); removable && !d.Steady() && enough && (step >= d.cpus && d.cpus > 0 || step > ordinaryStep && float64(step) > 4*d.Limit()) {
 		out[0], out[1] = remove, raise
 	}
 	if len(instead) == 0 {
@@ -67,10 +67,10 @@ func (d demand) remedies(c *facts.Pod) []check.Remedy {
 
 // raiseRemedy is one step to a limit that the runnable threads cannot reach. With namesPool, it mentions a pool that is larger still.
 func (d demand) raiseRemedy(c *facts.Pod, namesPool bool) check.Remedy {
-	step, enough := d.step()
-	n, how := d.atOnce()
+	step, enough := d.proposedLimit()
+	n, how := d.concurrentCPUs()
 	summary := fmt.Sprintf("Raise limits.cpu, so that %s can run without throttling.", check.Plural(step, "thread"))
-	effect := check.Sentence(how) + "."
+	effect := check.Capitalize(how) + "."
 	var resized threadPool
 	switch {
 	case n == 0:
@@ -125,9 +125,9 @@ func (p threadPool) env(n int) []corev1.EnvVar {
 func (d demand) poolAlternative(pool threadPool, n int) check.Remedy {
 	switch variables := check.Join(pool.variables); {
 	case pool.sizing != nil && d.Limit() < 1:
-		return setting.Fit(*pool.sizing, 1).Instead("With a limit of 1 CPU")
+		return setting.Fit(*pool.sizing, 1).AsAlternative("With a limit of 1 CPU")
 	case pool.sizing != nil:
-		return setting.Fit(*pool.sizing, uint64(n)).Instead("To keep the limit")
+		return setting.Fit(*pool.sizing, uint64(n)).AsAlternative("To keep the limit")
 	case d.Limit() < 1:
 		return check.Instead(fmt.Sprintf("To need only 1 CPU, set %s to 1 and limits.cpu to 1.", variables))
 	case pool.condition != "":
@@ -155,19 +155,19 @@ func (d demand) poolSetting(pool threadPool, n int) check.Remedy {
 }
 
 func (d demand) poolEffect(n int) string {
-	if !d.workFits(n) {
+	if !d.usageFitsThreads(n) {
 		return fmt.Sprintf("Idle OpenMP threads busy-wait, so they spend any quota. %d × %s cannot exceed the quota of %s. If the work is still too slow, raise limits.cpu and the threads together.",
 			n, check.Usec(float64(d.Max.Period)), check.Usec(float64(d.Max.Quota)))
 	}
 	return fmt.Sprintf("%d × %s cannot exceed the quota of %s, and can deliver the average usage of %s. A burst takes about as long, but no longer stops every thread.",
-		n, check.Usec(float64(d.Max.Period)), check.Usec(float64(d.Max.Quota)), check.Cores(d.used()))
+		n, check.Usec(float64(d.Max.Period)), check.Usec(float64(d.Max.Quota)), check.Cores(d.averageUsage()))
 }
 
 // poolRemedy sizes a pool to the limit, and raises a limit that is too low for one thread.
 func (d demand) poolRemedy(c *facts.Pod, pool threadPool, n int) check.Remedy {
 	if d.Limit() < 1 {
 		return setLimit(c, d.Container.Name, fmt.Sprintf("Set %s to 1 and raise limits.cpu to 1 CPU, which one thread cannot exceed.", check.Join(pool.variables)),
-			fmt.Sprintf("One thread can deliver the average usage of %s, and a burst ends sooner than it does under the present quota.", check.Cores(d.used())), 1, pool.env(1)...)
+			fmt.Sprintf("One thread can deliver the average usage of %s, and a burst ends sooner than it does under the present quota.", check.Cores(d.averageUsage())), 1, pool.env(1)...)
 	}
 	summary := fmt.Sprintf("Set %s to %d, so that its threads fit the limit.", check.Join(pool.variables), n)
 	r := fix.Configure(c, summary, change.Resources{Container: d.Container.Name, Env: pool.env(n)})
@@ -197,7 +197,7 @@ func setLimit(c *facts.Pod, container, summary, effect string, cpus float64, env
 	}
 	var r check.Remedy
 	switch _, whose := c.LimitField(container, corev1.ResourceCPU); {
-	case container != "" && facts.OfContainer(whose):
+	case container != "" && facts.IsContainerLimit(whose):
 		r = fix.RaiseLimit(c, container, summary, corev1.ResourceCPU, Quantity(cpus), env...)
 	case specLimit(c, "") > 0:
 		r = fix.ChangePod(c, summary, nil, corev1.ResourceList{corev1.ResourceCPU: Quantity(cpus)})
@@ -205,7 +205,7 @@ func setLimit(c *facts.Pod, container, summary, effect string, cpus float64, env
 		// The pod's limit is the sum of its containers': the one that uses most gets what is missing.
 		busiest, used := "", -1.0
 		for _, k := range cputime.Containers(c) {
-			if m := k.Own().Measure().For(c, k); m.UsedCPUs > used {
+			if m := k.Own().Measure().WithContainer(c, k); m.UsedCPUs > used {
 				busiest, used = k.Name, m.UsedCPUs
 			}
 		}
@@ -220,7 +220,7 @@ func setLimit(c *facts.Pod, container, summary, effect string, cpus float64, env
 
 // specLimit is the limit that the spec names, which may be above the one in force.
 func specLimit(c *facts.Pod, container string) float64 {
-	if _, whose := c.LimitField(container, corev1.ResourceCPU); container != "" && facts.OfContainer(whose) {
+	if _, whose := c.LimitField(container, corev1.ResourceCPU); container != "" && facts.IsContainerLimit(whose) {
 		for _, k := range c.Containers() {
 			if k.Name == container {
 				return k.Resources.Limits.Cpu().AsApproximateFloat64()

@@ -122,7 +122,7 @@ func (r Threads) canSet(pool threadPool) bool {
 // warned adds the risk of setting the pool's variables.
 func (r Threads) warned(fix check.Remedy, pool threadPool) check.Remedy {
 	for _, name := range pool.variables {
-		fix.Cautions = fix.Cautions.And(r.profile.Overwrites(name))
+		fix.Cautions = fix.Cautions.And(r.profile.OverwriteWarning(name))
 	}
 	return fix
 }
@@ -150,8 +150,8 @@ func (r Threads) poolAbove(n, atOnce, cpus int) (threadPool, bool) {
 	case r.runtime == program.Python && perCPU && r.setting(openMPThreads) == 0:
 		// Python's own threads run one at a time, so those that run together are a library's. OpenBLAS and MKL read this variable too.
 		return threadPool{variables: []string{openMPThreads}, origin: "native libraries start one per CPU", spins: true}, true
-	case known && !s.Guess && s.ByNode() && cpus > n:
-		return threadPool{variables: []string{s.Name}, origin: s.Origin(), sizing: &s}, true
+	case known && !s.Guess && s.DefaultsToNodeSize() && cpus > n:
+		return threadPool{variables: []string{s.Name}, origin: s.OriginText(), sizing: &s}, true
 	case (r.runtime == "" || !r.observed) && !r.notGo && perCPU && atOnce >= cpus/2 && len(r.settings) == 0:
 		return threadPool{variables: []string{goThreads}, origin: fmt.Sprintf("the node has %d CPUs", cpus), condition: "If it is a Go program"}, true
 	}
@@ -188,7 +188,7 @@ func (r Threads) smoothing(atOnce int, limit float64) []check.Remedy {
 	}
 	fits := uint64(max(limit, 1))
 	s, known := r.profile.CPU()
-	if !known || !s.Exceeds(fits) {
+	if !known || !s.MayExceed(fits) {
 		return nil
 	}
 	// It does not end the throttling, so it has no command.

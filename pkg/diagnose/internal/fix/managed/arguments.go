@@ -12,7 +12,7 @@ import (
 var argumentKeys = map[string]string{"cluster-autoscaler-9.": "extraArgs"}
 
 // argumentKey returns the chart's key and value for an edit that appends a flag. ok is false for any other edit, or an unknown chart.
-func (o *object) argumentKey(edits []change.Edit) (key, value string, ok bool) {
+func (o *managedObject) argumentKey(edits []change.Edit) (key, value string, ok bool) {
 	if len(edits) == 0 {
 		return "", "", false
 	}

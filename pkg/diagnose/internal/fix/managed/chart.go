@@ -12,10 +12,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// chart is the change that a remedy makes in the values of one release.
-type chart struct {
+// releaseChange is the change that a remedy makes in the values of one release.
+type releaseChange struct {
 	// object is the first one of the release that the remedy edits.
-	object *object
+	object *managedObject
 	// file is where the user saves the new values. The steps of several releases can alternate, so each has its own.
 	file string
 	// given are the values from --values, if hasGiven is set.
@@ -44,52 +44,54 @@ type chart struct {
 	touched bool
 }
 
-func (x *routing) chartOf(o *object) *chart {
-	i := slices.IndexFunc(x.charts, func(c *chart) bool { return c.object.releaseID() == o.releaseID() })
+// releaseChangeFor finds or adds the change of the object's release, and marks it as touched by the current step.
+func (x *routing) releaseChangeFor(o *managedObject) *releaseChange {
+	i := slices.IndexFunc(x.charts, func(c *releaseChange) bool { return c.object.releaseID() == o.releaseID() })
 	if i < 0 {
-		c := &chart{object: o, file: fixFile}
+		c := &releaseChange{object: o, file: fixFile}
 		if len(x.charts) > 0 {
 			c.file = fmt.Sprintf("fix-%d.yaml", len(x.charts)+1)
 		}
-		c.given, c.hasGiven = x.given(o)
+		c.given, c.hasGiven = x.userValues(o)
 		i, x.charts = len(x.charts), append(x.charts, c)
 	}
 	x.charts[i].touched = true
 	return x.charts[i]
 }
 
-// inChart returns the step with the YAML or the instructions for its edit.
-func (x *routing) inChart(step change.Step, o *object, d difference) change.Steps {
-	c := x.chartOf(o)
+// routeToValues translates an edit of an object from a chart into Helm values, and records them for its release. It returns steps with the
+// YAML to add, or with manual instructions.
+func (x *routing) routeToValues(step change.Step, o *managedObject, d editParts) change.Steps {
+	c := x.releaseChangeFor(o)
 	first := len(c.set) == 0
-	l := locator{routing: x, chart: c, object: o, resizes: len(d.resizes) > 0}
+	l := keyLocator{routing: x, chart: c, object: o, resizes: len(d.resizes) > 0}
 	for _, r := range d.resizes {
-		l.resize(r)
+		l.setResources(r)
 	}
-	l.counts(d.counts)
-	l.annotations(d.annotations)
-	if l.settings(append(d.settings, x.settingsOf(o)...)) && len(d.settings) > 0 {
+	l.setCounts(d.counts)
+	l.setPodAnnotations(d.annotations)
+	if l.setProgramSettings(append(d.settings, x.settingsOf(o)...)) && len(d.settings) > 0 {
 		step = withoutVariables(step)
 	}
 	if key, value, known := o.argumentKey(step.Edits); known {
-		l.byHand("Set %s to %q in %s.", key, value, c.place())
+		l.addManualStep("Set %s to %q in %s.", key, value, c.valuesLocation())
 	} else if d.other {
-		l.byHand("Make the change to %s in %s. The key depends on the chart.", o.Kind+" "+o.Name, c.place())
+		l.addManualStep("Make the change to %s in %s. The key depends on the chart.", o.Kind+" "+o.Name, c.valuesLocation())
 	}
-	l.overrides()
-	l.meetDrift()
+	l.extractTargetPathKeys()
+	l.reportKubectlEdits()
 	c.set, c.undo, c.manual = values.Merge(c.set, l.set), values.Merge(l.undo, c.undo), append(c.manual, l.manual...)
 	sentences := l.manual
 	switch step.YAML = change.ValuesYAML(l.set); {
 	case step.YAML != "":
 		sentences = slices.Insert(sentences, 0, x.pasteInstruction(c, first))
 	case l.unfound:
-		sentence, command := x.howToFind(c)
+		sentence, command := x.findKeyInstruction(c)
 		sentences, step.Aid = slices.Insert(sentences, 0, sentence), command
 	case len(sentences) == 0 && len(step.Edits) == 0:
 		return nil
 	case len(sentences) == 0:
-		sentences = []string{"Make the change in " + c.place() + "."}
+		sentences = []string{"Make the change in " + c.valuesLocation() + "."}
 	}
 	step.Instruction = sentences[0]
 	steps := change.Steps{step}
@@ -99,8 +101,8 @@ func (x *routing) inChart(step change.Step, o *object, d difference) change.Step
 	return steps
 }
 
-// settingsOf are the remedy's settings, if the object has the subject's container.
-func (x *routing) settingsOf(o *object) (all []setting) {
+// settingsOf returns the program settings that the remedy changes, or nil if the object lacks the subject's container.
+func (x *routing) settingsOf(o *managedObject) (all []setting) {
 	container := x.subject.Container
 	if containers := o.template.Spec.Containers; container == "" && len(containers) == 1 {
 		container = containers[0].Name
@@ -114,17 +116,20 @@ func (x *routing) settingsOf(o *object) (all []setting) {
 	return all
 }
 
-func (c *chart) byHelm() bool { return c.object.Manager.Tool == facts.Helm }
+// isManagedByHelm reports whether Helm itself manages the release, and not a tool such as Argo CD or Flux.
+func (c *releaseChange) isManagedByHelm() bool { return c.object.Manager.Tool == facts.Helm }
 
-func (x *routing) pasteInstruction(c *chart, first bool) string {
+// pasteInstruction returns the sentence that tells the user where to put the values YAML. first is true for the release's first block of
+// YAML.
+func (x *routing) pasteInstruction(c *releaseChange, first bool) string {
 	own, printed := "your own values file", " (-o values prints it)"
 	if len(x.releases()) > 1 {
-		own, printed = own+" for release "+check.Cut(cmp.Or(c.object.releaseID().String(), "RELEASE"), 120), ""
+		own, printed = own+" for release "+check.Truncate(cmp.Or(c.object.releaseID().String(), "RELEASE"), 120), ""
 	}
 	switch {
-	case !c.byHelm():
-		return "Merge this into " + c.place() + ":"
-	case c.lacksEdits():
+	case !c.isManagedByHelm():
+		return "Merge this into " + c.valuesLocation() + ":"
+	case c.upgradeMayRevertEdits():
 		return "Add this to " + own + ":"
 	case first:
 		return "Add this to " + own + ", so that it lasts. To apply it now, also save it as " + c.file + printed + ":"
@@ -132,13 +137,13 @@ func (x *routing) pasteInstruction(c *chart, first bool) string {
 	return "Merge this into " + c.file + ":"
 }
 
-// howToFind says why no key is named, with the command that finds it if there is one.
-func (x *routing) howToFind(c *chart) (string, change.Steps) {
+// findKeyInstruction explains why the key in the chart's values is unknown and how to find it, with a command if there is one.
+func (x *routing) findKeyInstruction(c *releaseChange) (string, change.Steps) {
 	o, why := c.object, ""
 	switch {
 	case o.Deployer == nil:
 	case o.Deployer.Unread != "":
-		why = fmt.Sprintf("The %s was not read: %s.", o.Deployer.Object.Kind, check.Cut(o.Deployer.Unread, 120))
+		why = fmt.Sprintf("The %s was not read: %s.", o.Deployer.Object.Kind, check.Truncate(o.Deployer.Unread, 120))
 	case len(o.Charts) > 1:
 		why = "Several sources of the Application may render " + o.title() + "."
 	case o.Manager.Tool == facts.ArgoCD && !o.ValuesInGit(), !o.Deployer.External:
@@ -153,15 +158,16 @@ func (x *routing) howToFind(c *chart) (string, change.Steps) {
 		argument = cmp.Or(cmp.Or(names...), "RELEASE") + "=-"
 	}
 	if !o.hasRelease() {
-		return check.Sentences(why, "To find the key in "+c.place()+", add --values for the chart's values.yaml, then for each of your files."), nil
+		return check.Sentences(why, "To find the key in "+c.valuesLocation()+", add --values for the chart's values.yaml, then for each of your files."), nil
 	}
 	release := o.helmRelease()
-	return check.Sentences(why, "Find the chart's key. This prints the values to apply:"), change.HelmValues(release.Name, release.Namespace, x.again().Flags("--values", argument))
+	return check.Sentences(why, "Find the chart's key. This prints the values to apply:"), change.HelmValues(release.Name, release.Namespace, x.rerunCommand().Flags("--values", argument))
 }
 
-func (c *chart) result() report.Values {
-	in := c.inline()
-	v := report.Values{Release: c.object.release(), ReleaseID: c.object.releaseID(), Object: in.object, Field: in.field.String(), AppliedFrom: in.appliedFrom, Uncertain: c.uncertain,
+// reportValues returns the release's keys, new values and undo as a report shows them.
+func (c *releaseChange) reportValues() report.Values {
+	in := c.findInlineValues()
+	v := report.Values{Release: c.object.releaseName(), ReleaseID: c.object.releaseID(), Object: in.object, Field: in.field.String(), AppliedFrom: in.appliedFrom, Uncertain: c.uncertain,
 		YAML: change.ValuesYAML(c.set), Undo: change.ValuesYAML(c.undo), Manual: c.manual}
 	for _, key := range c.keys {
 		if !slices.Contains(v.Keys, key.String()) {
@@ -169,7 +175,7 @@ func (c *chart) result() report.Values {
 		}
 	}
 	if v.Undo != "" {
-		v.UndoCondition = c.undoCondition()
+		v.UndoCondition = c.undoInstruction()
 	}
 	return v
 }

@@ -16,17 +16,17 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 )
 
-// difference is an edit, split into the parts that have a key of their own in values.
-type difference struct {
-	resizes     []resize
+// editParts is an edit, split into the parts that each have a key in Helm values.
+type editParts struct {
+	resizes     []containerResize
 	settings    []setting
-	counts      []count
+	counts      []countChange
 	annotations map[string]any // nil removes one
 	// other is set if it also changes fields that are not searched, such as a probe.
 	other bool
 }
 
-type resize struct {
+type containerResize struct {
 	container string
 	old, new  corev1.ResourceRequirements
 }
@@ -39,35 +39,37 @@ type setting struct {
 	index    int
 }
 
-// count is a number of replicas, or a bound of a PodDisruptionBudget. nil is unset.
-type count struct {
+// countChange is the old and new value of a replica count, or of a PodDisruptionBudget's bound. nil is unset.
+type countChange struct {
 	kind     values.Kind
 	old, new *intstr.IntOrString
 }
 
-func (d difference) searchable() bool {
+// isSearchable reports whether the edit has a part whose key can be searched for in Helm values.
+func (d editParts) isSearchable() bool {
 	return len(d.resizes)+len(d.settings)+len(d.counts)+len(d.annotations) > 0
 }
 
-func (o *object) difference(e change.Edit) (d difference) {
+// splitEdit splits an edit of the object into its changes of resources, program settings, counts and pod annotations.
+func (o *managedObject) splitEdit(e change.Edit) (d editParts) {
 	var patch values.Tree
 	if e.Type == change.TypeJSON || json.Unmarshal(e.Patch, &patch) != nil {
-		return difference{other: true}
+		return editParts{other: true}
 	}
 	if template := templateIn(e.Object, patch); template != nil {
-		return o.templateDifference(template)
+		return o.splitTemplatePatch(template)
 	}
 	spec, _ := patch["spec"].(values.Tree)
-	var after fields
+	var after objectFields
 	_ = json.Unmarshal(e.Patch, &after) // a field of another type is left unset, and counts as other
 	for _, field := range slices.Sorted(maps.Keys(spec)) {
 		if old, isCount := o.counts()[values.Kind(field)]; !isCount {
 			d.other = true
 		} else if changed := after.counts()[values.Kind(field)]; !equality.Semantic.DeepEqual(old, changed) {
-			d.counts = append(d.counts, count{values.Kind(field), old, changed})
+			d.counts = append(d.counts, countChange{values.Kind(field), old, changed})
 		}
 	}
-	d.other = d.other || !d.searchable()
+	d.other = d.other || !d.isSearchable()
 	return d
 }
 
@@ -88,13 +90,15 @@ func templateIn(o change.Object, patch values.Tree) values.Tree {
 	return patch
 }
 
-func (o *object) templateDifference(patch values.Tree) (d difference) {
+// splitTemplatePatch applies a patch to a copy of the pod template, and returns the resources, program settings and annotations that it
+// changes.
+func (o *managedObject) splitTemplatePatch(patch values.Tree) (d editParts) {
 	var after corev1.PodTemplateSpec
 	before, _ := json.Marshal(&o.template)
 	encoded, _ := json.Marshal(patch)
 	patched, err := strategicpatch.StrategicMergePatch(before, encoded, &after)
 	if err != nil || json.Unmarshal(patched, &after) != nil {
-		return difference{other: true}
+		return editParts{other: true}
 	}
 	if metadata, _ := patch["metadata"].(values.Tree); metadata != nil {
 		d.annotations, _ = metadata["annotations"].(values.Tree)
@@ -102,10 +106,10 @@ func (o *object) templateDifference(patch values.Tree) (d difference) {
 	for _, old := range slices.Concat(o.template.Spec.InitContainers, o.template.Spec.Containers) {
 		k := facts.ContainerIn(&after.Spec, old.Name)
 		if k == nil {
-			return difference{other: true}
+			return editParts{other: true}
 		}
 		if !equality.Semantic.DeepEqual(old.Resources, k.Resources) {
-			d.resizes = append(d.resizes, resize{old.Name, old.Resources, k.Resources})
+			d.resizes = append(d.resizes, containerResize{old.Name, old.Resources, k.Resources})
 		}
 		for _, variable := range k.Env {
 			if slices.ContainsFunc(old.Env, func(e corev1.EnvVar) bool { return equality.Semantic.DeepEqual(e, variable) }) {
@@ -123,15 +127,15 @@ func (o *object) templateDifference(patch values.Tree) (d difference) {
 // changedSettings lists the settings that a variable gives new values. The old ones may be in another variable, which it overrides.
 func changedSettings(k corev1.Container, variable corev1.EnvVar) (changed []setting) {
 	for _, s := range values.SettingsOf(variable.Name, variable.Value) {
-		if old := presentValue(k, variable.Name, s.Name); old != s.Value {
+		if old := currentSettingValue(k, variable.Name, s.Name); old != s.Value {
 			changed = append(changed, setting{container: k.Name, name: s.Name, old: old, new: s.Value, variable: variable.Name})
 		}
 	}
 	return changed
 }
 
-// presentValue is a setting's value in a container's spec, "" if it has none. The named variable takes precedence.
-func presentValue(k corev1.Container, variable, name string) (value string) {
+// currentSettingValue is a setting's value in a container's spec, "" if it has none. The named variable takes precedence.
+func currentSettingValue(k corev1.Container, variable, name string) (value string) {
 	var all, preferred []values.Setting
 	for _, e := range k.Env {
 		if all = append(all, values.SettingsOf(e.Name, e.Value)...); e.Name == variable {

@@ -15,8 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// editedAmounts are the requests and limits that kubectl has set in a container.
-func (o *object) editedAmounts(container string) (fields []string) {
+// kubectlResourceFields returns the names of a container's requests and limits that kubectl has set, such as "limits.memory".
+func (o *managedObject) kubectlResourceFields(container string) (fields []string) {
 	for _, e := range o.drift {
 		if e.Container == container && e.IsAmount() {
 			fields = append(fields, e.Field)
@@ -25,9 +25,10 @@ func (o *object) editedAmounts(container string) (fields []string) {
 	return fields
 }
 
-// keepAmounts records that the new values include all of a container's requests and limits, which supersedes kubectl's edits of them.
-func (l *locator) keepAmounts(r resize) {
-	for _, field := range l.object.editedAmounts(r.container) {
+// supersedeResourceEdits records that the new values replace kubectl's edits of a container's requests and limits, and whether they
+// conflict with them.
+func (l *keyLocator) supersedeResourceEdits(r containerResize) {
+	for _, field := range l.object.kubectlResourceFields(r.container) {
 		side, name, _ := strings.Cut(field, ".")
 		old, changed := r.old.Limits, r.new.Limits
 		if side == "requests" {
@@ -38,22 +39,23 @@ func (l *locator) keepAmounts(r resize) {
 	}
 }
 
-// meetDrift warns of the kubectl edits that the next upgrade affects, except those that the values already have.
-func (l *locator) meetDrift() {
+// reportKubectlEdits warns of the kubectl edits that the fix replaces or that an upgrade may revert, and records those that the values
+// lack.
+func (l *keyLocator) reportKubectlEdits() {
 	o := l.object
-	unkept := slices.DeleteFunc(slices.Clone(o.drift), func(e writers.Edit) bool { return slices.Contains(l.kept, e) || l.inValues(e) })
+	unkept := slices.DeleteFunc(slices.Clone(o.drift), func(e writers.Edit) bool { return slices.Contains(l.kept, e) || l.valuesIncludeEdit(e) })
 	if len(l.kept) > 0 {
-		l.remedy.Warn(report.CautionOverwrite, fmt.Sprintf("kubectl has set %s. The values of this fix replace that edit.", o.describe(l.kept)))
+		l.remedy.Warn(report.CautionOverwrite, fmt.Sprintf("kubectl has set %s. The values of this fix replace that edit.", o.describeEdits(l.kept)))
 	}
 	if len(unkept) > 0 {
-		l.chart.unkept = append(l.chart.unkept, o.describe(unkept))
+		l.chart.unkept = append(l.chart.unkept, o.describeEdits(unkept))
 		l.warnOfDrift(o, unkept)
 	}
 }
 
-// compareImage records whether a container may run a different image than the values specify. A release revision has the running image only
+// recordImageDrift records whether a container may run a different image than the values specify. A release revision has the running image only
 // if Helm owns that field.
-func (l *locator) compareImage(container string, inValues values.Entry) {
+func (l *keyLocator) recordImageDrift(container string, inValues values.Entry) {
 	o, image := l.object, writers.Edit{Container: container, Field: "image"}
 	k := facts.ContainerIn(&o.template.Spec, container)
 	if k == nil || slices.Contains(o.drift, image) {
@@ -63,33 +65,33 @@ func (l *locator) compareImage(container string, inValues values.Entry) {
 	applied, patched := o.helmMethods()
 	takenFromHelm := len(owners) > 0 && (applied || patched)
 	switch differs := inValues.HasOtherTag(k.Image); {
-	case slices.ContainsFunc(owners, isHelm):
+	case slices.ContainsFunc(owners, isHelmFieldManager):
 		l.chart.otherImage = l.chart.otherImage || differs
 	case differs, takenFromHelm:
-		l.chart.running = append(l.chart.running, o.describe([]writers.Edit{image}))
+		l.chart.running = append(l.chart.running, o.describeEdits([]writers.Edit{image}))
 	}
 }
 
-// lacksEdits reports whether an upgrade with the release's values could revert a change that was made without Helm.
-func (c *chart) lacksEdits() bool { return len(c.unkept)+len(c.running) > 0 }
+// upgradeMayRevertEdits reports whether an upgrade with the release's values could revert a change that was made without Helm.
+func (c *releaseChange) upgradeMayRevertEdits() bool { return len(c.unkept)+len(c.running) > 0 }
 
-// inValues reports whether the given values have what kubectl set, so that an upgrade neither conflicts with it nor reverts it.
-func (l *locator) inValues(e writers.Edit) bool {
+// valuesIncludeEdit reports whether the given values have what kubectl set, so that an upgrade neither conflicts with it nor reverts it.
+func (l *keyLocator) valuesIncludeEdit(e writers.Edit) bool {
 	o := l.object
 	switch {
 	case e.IsAmount():
-		target := o.target(e.Container)
+		target := o.searchTarget(e.Container)
 		m := l.chart.given.Resources(target)
 		k := facts.ContainerIn(&o.template.Spec, e.Container)
 		return k != nil && m.Sure && m.Entries[0].Equals(k.Resources)
 	case e == writers.Edit{Field: string(values.Replicas)} && o.Spec.Replicas != nil:
-		return l.chart.given.Field(o.target(""), values.Replicas, o.Spec.Replicas.String()).Sure
+		return l.chart.given.Field(o.searchTarget(""), values.Replicas, o.Spec.Replicas.String()).Sure
 	}
 	return false
 }
 
-// warnOfDrift warns how the managing tool treats edits that are not in the object's source.
-func (x *routing) warnOfDrift(o *object, edits []writers.Edit) {
+// warnOfDrift warns that the managing tool's next apply, sync or upgrade may revert these kubectl edits, or conflict with them.
+func (x *routing) warnOfDrift(o *managedObject, edits []writers.Edit) {
 	if len(edits) == 0 || !o.Manager.Known() {
 		return
 	}
@@ -105,11 +107,11 @@ func (x *routing) warnOfDrift(o *object, edits []writers.Edit) {
 	default:
 		outcome = "an upgrade fails with a conflict, and " + forceConflicts + " reverts that"
 	}
-	x.remedy.Warn(report.CautionOverwrite, fmt.Sprintf("kubectl has set %s. If the source has another value, %s.", o.describe(edits), outcome))
+	x.remedy.Warn(report.CautionOverwrite, fmt.Sprintf("kubectl has set %s. If the source has another value, %s.", o.describeEdits(edits), outcome))
 }
 
 // upgradeByHand is the manual step that replaces an upgrade command which would conflict with a kubectl edit, or revert it.
-func (c *chart) upgradeByHand() change.Steps {
+func (c *releaseChange) upgradeByHand() change.Steps {
 	upgrade := "Then upgrade the release as you usually do."
 	if applied, patched := c.object.helmMethods(); applied && !patched && c.conflicts {
 		upgrade = "Then upgrade the release as you usually do, with " + forceConflicts + "."
@@ -124,20 +126,20 @@ func (c *chart) upgradeByHand() change.Steps {
 	return change.ByHand(check.Sentences(edited, running, upgrade))
 }
 
-// describe lists edits, with the values that the user needs in order to keep them.
-func (o *object) describe(edits []writers.Edit) string {
+// describeEdits names up to four edited fields of the object, with the image and replica count that the user needs in order to keep them.
+func (o *managedObject) describeEdits(edits []writers.Edit) string {
 	const mostNamed = 4
 	var names []string
 	for _, e := range edits[:min(len(edits), mostNamed)] {
-		name, k := check.Cut(e.Field, 80), facts.ContainerIn(&o.template.Spec, e.Container)
+		name, k := check.Truncate(e.Field, 80), facts.ContainerIn(&o.template.Spec, e.Container)
 		switch {
 		case e.Field == "image" && k != nil:
-			name += " " + check.Cut(k.Image, 200)
+			name += " " + check.Truncate(k.Image, 200)
 		case e.Field == string(values.Replicas) && o.Generator == nil && o.Spec.Replicas != nil:
 			name += " " + o.Spec.Replicas.String()
 		}
 		if e.Container != "" && len(o.template.Spec.InitContainers)+len(o.template.Spec.Containers) > 1 {
-			name += " (container " + check.Cut(e.Container, 63) + ")"
+			name += " (container " + check.Truncate(e.Container, 63) + ")"
 		}
 		names = append(names, name)
 	}

@@ -17,10 +17,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// object is what a fix edits, with all that manages it.
-type object struct {
+// managedObject is an API object that a fix edits, with the tools and owners that manage it.
+type managedObject struct {
 	change.Object
-	fields
+	objectFields
 	// template is empty for an object without pods.
 	template corev1.PodTemplateSpec
 	facts.Origin
@@ -28,8 +28,8 @@ type object struct {
 	drift []writers.Edit
 }
 
-// fields are those that a fix may change, of any kind.
-type fields struct {
+// objectFields are the fields that a fix may change, decoded from an object of any kind.
+type objectFields struct {
 	Metadata metav1.ObjectMeta
 	Spec     struct {
 		Template    corev1.PodTemplateSpec
@@ -40,7 +40,8 @@ type fields struct {
 	}
 }
 
-func (f fields) counts() map[values.Kind]*intstr.IntOrString {
+// counts returns replicas, minReplicas, minAvailable and maxUnavailable, each nil if it is unset.
+func (f objectFields) counts() map[values.Kind]*intstr.IntOrString {
 	return map[values.Kind]*intstr.IntOrString{
 		values.Replicas: f.Spec.Replicas, values.MinReplicas: f.Spec.MinReplicas, values.MinAvailable: f.Spec.MinAvailable, values.MaxUnavailable: f.Spec.MaxUnavailable,
 	}
@@ -50,36 +51,38 @@ func (r *Router) podOf(subject report.Subject) *facts.Pod {
 	if subject.Kind != "Pod" {
 		return nil
 	}
-	return r.asFacts(facts.FindNamed(r.snap.Pods, subject.Namespace, subject.Name))
+	return r.podFacts(facts.FindNamed(r.snap.Pods, subject.Namespace, subject.Name))
 }
 
-func (r *Router) asFacts(pod *corev1.Pod) *facts.Pod {
+// podFacts wraps a pod in a [facts.Pod] without data from its node. It returns nil for nil.
+func (r *Router) podFacts(pod *corev1.Pod) *facts.Pod {
 	if pod == nil {
 		return nil
 	}
 	return facts.NewUnreadPod(&facts.Node{Snap: r.snap}, pod)
 }
 
-// objectOf returns the object of a step that belongs in a source, and nil for any other step. subject is the report's pod, if it has one.
-func (r *Router) objectOf(step change.Step, subject *facts.Pod) *object {
+// objectOf loads the object that a step edits if the edit must be made in its source, such as a chart or Git, and returns nil otherwise.
+// subject is the report's pod, if it has one.
+func (r *Router) objectOf(step change.Step, subject *facts.Pod) *managedObject {
 	if !step.InSource || len(step.Edits) == 0 {
 		return nil
 	}
 	target := step.Edits[0].Object
 	if target.Kind == "Pod" {
-		return r.read(target, r.asFacts(facts.FindNamed(r.snap.Pods, target.Namespace, target.Name)))
+		return r.loadObject(target, r.podFacts(facts.FindNamed(r.snap.Pods, target.Namespace, target.Name)))
 	}
 	if subject != nil && subject.Workload() != nil && subject.Workload().Object == target {
-		return r.read(target, subject)
+		return r.loadObject(target, subject)
 	}
-	return r.read(target, r.asFacts(cmp.Or(r.snap.Replicas(workload.Subject{Kind: target.Kind, Namespace: target.Namespace, Name: target.Name})...)))
+	return r.loadObject(target, r.podFacts(cmp.Or(r.snap.Replicas(workload.Subject{Kind: target.Kind, Namespace: target.Namespace, Name: target.Name})...)))
 }
 
-// read loads the target from the snapshot, and fills in missing parts from the pod, which may be nil.
-func (r *Router) read(target change.Object, pod *facts.Pod) *object {
-	o := &object{Object: target}
+// loadObject loads the target from the snapshot, and fills in missing parts from the pod, which may be nil.
+func (r *Router) loadObject(target change.Object, pod *facts.Pod) *managedObject {
+	o := &managedObject{Object: target}
 	if data, err := r.snap.ObjectJSON(target); err == nil {
-		_ = json.Unmarshal(data, &o.fields) // a NodePool's template is of another type, and stays empty
+		_ = json.Unmarshal(data, &o.objectFields) // a NodePool's template is of another type, and stays empty
 	}
 	if o.template = o.Spec.Template; target.Kind == "CronJob" {
 		o.template = o.Spec.JobTemplate.Spec.Template
@@ -87,7 +90,7 @@ func (r *Router) read(target change.Object, pod *facts.Pod) *object {
 	var podObject *corev1.Pod
 	if pod != nil {
 		if podObject = pod.Object; len(o.template.Spec.Containers) == 0 {
-			o.template = asTemplate(pod)
+			o.template = templateFromPod(pod)
 		}
 	}
 	meta := &o.Metadata
@@ -102,8 +105,8 @@ func (r *Router) read(target change.Object, pod *facts.Pod) *object {
 	return o
 }
 
-// asTemplate is a pod without the defaults of a LimitRange, which no chart has set.
-func asTemplate(pod *facts.Pod) corev1.PodTemplateSpec {
+// templateFromPod converts a pod to a template, without the defaults of a LimitRange, which no chart has set.
+func templateFromPod(pod *facts.Pod) corev1.PodTemplateSpec {
 	t := corev1.PodTemplateSpec{ObjectMeta: pod.Object.ObjectMeta, Spec: *pod.Object.Spec.DeepCopy()}
 	for _, name := range facts.ContainerNames(pod.Object) {
 		r := facts.ResourcesIn(&t.Spec, name)
@@ -119,11 +122,12 @@ func asTemplate(pod *facts.Pod) corev1.PodTemplateSpec {
 	return t
 }
 
-func (o *object) release() string { return o.Manager.Name }
+func (o *managedObject) releaseName() string { return o.Manager.Name }
 
-// releaseID has the namespace of the release or HelmRelease, whose objects can be in others.
-func (o *object) releaseID() report.ReleaseID {
-	id := report.ReleaseID{Tool: o.Manager.Tool, Name: o.release()}
+// releaseID identifies the object's release. Its namespace is that of the release or HelmRelease, which can differ from the object's, and
+// is empty for Argo CD.
+func (o *managedObject) releaseID() report.ReleaseID {
+	id := report.ReleaseID{Tool: o.Manager.Tool, Name: o.releaseName()}
 	if m := o.Applied; id.Tool != facts.ArgoCD {
 		id.Namespace = cmp.Or(m.Labels["helm.toolkit.fluxcd.io/namespace"], m.Annotations["meta.helm.sh/release-namespace"], m.Namespace)
 	}
@@ -131,22 +135,22 @@ func (o *object) releaseID() report.ReleaseID {
 }
 
 // title names the object that the tool applies: the generator if it was read, else the object itself.
-func (o *object) title() string {
+func (o *managedObject) title() string {
 	if o.Generator != nil && o.Generator.Unread == "" {
 		return facts.KindAndName(o.Generator.Object.Kind, o.Generator.Object.Name)
 	}
 	return facts.KindAndName(o.Kind, o.Name)
 }
 
-// target describes a container, or the whole object if container is "", for a search in chart values.
-func (o *object) target(container string) values.Target {
+// searchTarget describes a container, or the whole object if container is "", for a search in chart values.
+func (o *managedObject) searchTarget(container string) values.Target {
 	labels := o.Labels
-	t := values.Target{Kind: o.Kind, Name: o.Name, Release: cmp.Or(labels["app.kubernetes.io/instance"], o.release()), Labels: labels, Container: container}
+	t := values.Target{Kind: o.Kind, Name: o.Name, Release: cmp.Or(labels["app.kubernetes.io/instance"], o.releaseName()), Labels: labels, Container: container}
 	if o.Generator != nil {
 		t.Owner = o.Generator.Object.Kind
 	}
 	for i, k := range slices.Concat(o.template.Spec.InitContainers, o.template.Spec.Containers) {
-		t.Containers = append(t.Containers, values.Container{Name: k.Name, Image: k.Image, Init: i < len(o.template.Spec.InitContainers), Resources: k.Resources, Edited: o.editedAmounts(k.Name)})
+		t.Containers = append(t.Containers, values.Container{Name: k.Name, Image: k.Image, Init: i < len(o.template.Spec.InitContainers), Resources: k.Resources, Edited: o.kubectlResourceFields(k.Name)})
 	}
 	return t
 }

@@ -17,13 +17,13 @@ import (
 const unknownField = "Make the change in %s. Its field is not known, because %s."
 
 // hasUnreadOperator reports whether the object comes from a custom resource that the data do not include.
-func (o *object) hasUnreadOperator() bool {
+func (o *managedObject) hasUnreadOperator() bool {
 	return o.Generator == nil && o.Manager.Owner != nil && !o.Manager.OwnerIsGenerated()
 }
 
-// inOperator moves an edit of resources to a field of the operator's custom resource. It has a command only if no tool manages that
+// routeToOperator moves an edit of resources to a field of the operator's custom resource. It has a command only if no tool manages that
 // resource.
-func (x *routing) inOperator(step change.Step, o *object, d difference) change.Steps {
+func (x *routing) routeToOperator(step change.Step, o *managedObject, d editParts) change.Steps {
 	owner := o.Generator
 	title := facts.KindAndName(owner.Object.Kind, owner.Object.Name)
 	manual := func(format string, args ...any) change.Steps {
@@ -31,7 +31,7 @@ func (x *routing) inOperator(step change.Step, o *object, d difference) change.S
 		return change.Steps{step}
 	}
 	if owner.Unread != "" {
-		return manual(unknownField, title, check.Cut(owner.Unread, 120))
+		return manual(unknownField, title, check.Truncate(owner.Unread, 120))
 	}
 	if o.Manager.Owner != nil { // its own owner was not read
 		return manual("Make the change in %s.", o.Manager.Source(title))
@@ -40,7 +40,7 @@ func (x *routing) inOperator(step change.Step, o *object, d difference) change.S
 		return manual("Make the change in the spec of %s.", title)
 	}
 	r, part := d.resizes[0], owner.Parts[0]
-	target := o.target(r.container)
+	target := o.searchTarget(r.container)
 	target.InOwner = true
 	m := part.Outline.Resources(target)
 	found := report.Values{Object: &owner.Object, Uncertain: !m.Sure}
@@ -62,9 +62,9 @@ func (x *routing) inOperator(step change.Step, o *object, d difference) change.S
 	}
 	x.remedy.Changes = fix.Changes(x.snap, x.subject, x.remedy) // the container's fields, which read better than the resource's
 	field := part.Field.Child(m.Entries[0].Path...)
-	steps, undo := patchAt(owner.Object, field, r.old, r.new), patchAt(owner.Object, field, r.new, m.Entries[0].Block())
+	steps, undo := patchResourcesAt(owner.Object, field, r.old, r.new), patchResourcesAt(owner.Object, field, r.new, m.Entries[0].Block())
 	if o.Manager.Known() {
-		steps = x.inSourceOf(o, steps.InSource().UndoneBy(undo.Manual()), field, title)
+		steps = x.routeToOperatorSource(o, steps.InSource().UndoneBy(undo.Manual()), field, title)
 	} else {
 		steps = steps.UndoneBy(undo)
 		x.remedy.Summary = check.Sentences(x.remedy.Summary, "Its field is "+field.String()+".")
@@ -75,17 +75,19 @@ func (x *routing) inOperator(step change.Step, o *object, d difference) change.S
 	return steps
 }
 
-// inSourceOf describes a patch of an operator's resource that another tool would revert.
-func (x *routing) inSourceOf(o *object, steps change.Steps, field values.Path, title string) change.Steps {
+// routeToOperatorSource makes the steps tell the user to change an operator's custom resource in its source, because the tool that manages
+// it would revert a patch.
+func (x *routing) routeToOperatorSource(o *managedObject, steps change.Steps, field values.Path, title string) change.Steps {
 	if o.Manager.SyncsManifests() && !field.InList() {
-		return steps.In(asKustomizePatch(o.Manager, o.Generator.Object))
+		return steps.In(manifestLocation(o.Manager, o.Generator.Object))
 	}
 	steps[0].Instruction = fmt.Sprintf("Change %s in %s.", field, o.Manager.Source(title))
 	return steps
 }
 
-// patchAt turns one block of resources into another. A merge patch would replace a list, so a block in one gets a JSON patch.
-func patchAt(o change.Object, field values.Path, from, to corev1.ResourceRequirements) change.Steps {
+// patchResourcesAt returns the patch that changes the requests and limits at a field of o. A merge patch would replace a list, so a field
+// inside one gets a JSON patch.
+func patchResourcesAt(o change.Object, field values.Path, from, to corev1.ResourceRequirements) change.Steps {
 	block := values.Replacing(from, to)
 	if !field.InList() {
 		return change.MergePatch(o, field.Nest(block))

@@ -10,8 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// inline is the field of an Application, ApplicationSet or HelmRelease in which values are changed.
-type inline struct {
+// inlineValues is the field of an Application, ApplicationSet or HelmRelease in which values are changed.
+type inlineValues struct {
 	// object is nil if it was not read.
 	object *change.Object
 	title  string
@@ -22,7 +22,7 @@ type inline struct {
 }
 
 // inlineField is the field of the Application or HelmRelease that takes the change, nil if it is not known.
-func (c *chart) inlineField() values.Path {
+func (c *releaseChange) inlineField() values.Path {
 	switch o := c.object; {
 	case c.field != nil:
 		return c.field
@@ -34,18 +34,19 @@ func (c *chart) inlineField() values.Path {
 	return nil
 }
 
-// inline finds the object and field in which a change of values is not reverted.
-func (c *chart) inline() inline {
+// findInlineValues returns the Application, ApplicationSet or HelmRelease and its field in which to change the values, with cautions if
+// something reverts an edit there.
+func (c *releaseChange) findInlineValues() inlineValues {
 	o := c.object
-	in := inline{title: o.Manager.Release(), field: c.inlineField()}
+	in := inlineValues{title: o.Manager.Release(), field: c.inlineField()}
 	if o.DeployerWasRead() {
 		in.object = &o.Deployer.Object
 	}
 	if in.field == nil || o.Parent == nil {
 		return in
 	}
-	in.appliedFrom = o.Parent.Top()
-	if owner := facts.WrittenBy(&o.Deployer.Metadata); owner != nil && owner.Kind == "ApplicationSet" {
+	in.appliedFrom = o.Parent.EditLocation()
+	if owner := facts.CustomResourceOwner(&o.Deployer.Metadata); owner != nil && owner.Kind == "ApplicationSet" {
 		in.object = &change.Object{APIVersion: owner.APIVersion, Kind: owner.Kind, Namespace: o.Deployer.Object.Namespace, Name: owner.Name}
 		in.title, in.field = facts.KindAndName(owner.Kind, owner.Name), values.Path{"spec", "template"}.Child(in.field...)
 		in.cautions = report.Warn(report.CautionSideEffect, fmt.Sprintf("%s reverts an edit of the Application. Its template also serves its other Applications.", in.title))
@@ -62,9 +63,9 @@ func (c *chart) inline() inline {
 	return in
 }
 
-// place names the values that a change goes into.
-func (c *chart) place() string {
-	switch o, in := c.object, c.inline(); {
+// valuesLocation describes where the user changes the release's values, such as a field of a HelmRelease or a file in Git.
+func (c *releaseChange) valuesLocation() string {
+	switch o, in := c.object, c.findInlineValues(); {
 	case in.appliedFrom != "":
 		return in.field.String() + " of " + in.title + ", in " + in.appliedFrom
 	case in.field != nil:
@@ -77,8 +78,9 @@ func (c *chart) place() string {
 	return "the values of " + c.object.Manager.Release()
 }
 
-// overrides moves the keys that a HelmRelease takes from a targetPath out of the YAML, where they would have no effect.
-func (l *locator) overrides() {
+// extractTargetPathKeys replaces the new values that a HelmRelease takes from a targetPath of valuesFrom with manual steps, because they
+// would have no effect in the YAML.
+func (l *keyLocator) extractTargetPathKeys() {
 	if l.object.Deployer == nil {
 		return
 	}
@@ -92,17 +94,18 @@ func (l *locator) overrides() {
 		key := fmt.Sprintf("key %s of %s %s/%s", o.Key, o.Kind, l.object.Deployer.Object.Namespace, o.Name)
 		switch {
 		case value == nil:
-			l.byHand("Remove the item with targetPath %s from valuesFrom of %s, and any default of that key.", o.Path, l.object.Manager.Release())
+			l.addManualStep("Remove the item with targetPath %s from valuesFrom of %s, and any default of that key.", o.Path, l.object.Manager.Release())
 			l.chart.undoByHand = append(l.chart.undoByHand, "Restore the item of valuesFrom.")
 		case fmt.Sprint(value) != fmt.Sprint(old):
-			l.byHand("Set %s to %v. It is the targetPath %s, which overrides spec.values.", key, value, o.Path)
+			l.addManualStep("Set %s to %v. It is the targetPath %s, which overrides spec.values.", key, value, o.Path)
 			l.chart.undoByHand = append(l.chart.undoByHand, fmt.Sprintf("Set %s back to %v.", key, old))
 		}
 	}
 }
 
-// warnOfNull covers the two ways in which a null fails to remove a key.
-func (x *routing) warnOfNull(c *chart) {
+// warnOfNull warns that a null in the new values may fail to remove its key: if the chart has no default for it, or if client-side apply
+// drops it.
+func (x *routing) warnOfNull(c *releaseChange) {
 	if !values.HasNull(c.set) {
 		return
 	}

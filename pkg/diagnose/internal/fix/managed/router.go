@@ -25,7 +25,7 @@ type Router struct {
 	releases func() map[report.ReleaseID]bool
 }
 
-// NewRouter takes the steps of all fixes in the report. The snapshot may be nil.
+// NewRouter returns a Router for one report. all are the steps of all its fixes. The snapshot may be nil.
 func NewRouter(s *snapshot.Snapshot, all change.Steps) *Router {
 	r := &Router{snap: s, sources: sync.OnceValue(func() facts.Sources { return facts.ReadSources(s) })}
 	r.releases = sync.OnceValue(func() map[report.ReleaseID]bool {
@@ -46,7 +46,7 @@ type routing struct {
 	subject report.Subject
 	remedy  check.Remedy
 	// charts are the releases that it changes, in the order of their first steps.
-	charts []*chart
+	charts []*releaseChange
 	// editsPods is set once a step has changed a workload in a chart, which also routes the settings.
 	editsPods bool
 }
@@ -68,7 +68,7 @@ func (r *Router) Route(subject report.Subject, remedy check.Remedy) (check.Remed
 	}
 	var steps change.Steps
 	for _, step := range remedy.Steps {
-		steps = steps.Then(x.step(step, r.objectOf(step, pod)))
+		steps = steps.Then(x.routeStep(step, r.objectOf(step, pod)))
 		for _, c := range x.charts {
 			if c.touched {
 				c.touched, c.end = false, len(steps)
@@ -76,21 +76,21 @@ func (r *Router) Route(subject report.Subject, remedy check.Remedy) (check.Remed
 		}
 	}
 	if len(remedy.Settings) > 0 && pod != nil && !x.editsPods {
-		first := x.settingsOnly(pod)
+		first := x.routeSettings(pod)
 		for _, c := range x.charts {
 			c.end += len(first)
 		}
 		steps = first.Then(steps)
 	}
-	slices.SortStableFunc(x.charts, func(a, b *chart) int { return cmp.Compare(a.end, b.end) })
+	slices.SortStableFunc(x.charts, func(a, b *releaseChange) int { return cmp.Compare(a.end, b.end) })
 	for _, c := range slices.Backward(x.charts) {
-		steps = slices.Insert(steps, c.end, x.applying(c)...)
-		x.remedy.Cautions = x.remedy.Cautions.And(c.inline().cautions)
+		steps = slices.Insert(steps, c.end, x.upgradeSteps(c)...)
+		x.remedy.Cautions = x.remedy.Cautions.And(c.findInlineValues().cautions)
 		x.warnOfNull(c)
 	}
 	var located []report.Values
 	for _, c := range x.charts {
-		if v := c.result(); len(v.Keys) > 0 {
+		if v := c.reportValues(); len(v.Keys) > 0 {
 			located = append(located, v)
 		}
 	}
@@ -113,65 +113,68 @@ func (r *Router) editsOnlyValues(steps change.Steps, pod *facts.Pod) (found bool
 		switch o := r.objectOf(step, pod); {
 		case o != nil && o.FromChart() && o.Manager.Tool == facts.Helm:
 			found = true
-		case step.InSource, len(step.Edits) > 0 && r.read(step.Edits[0].Object, pod).Manager.Known():
+		case step.InSource, len(step.Edits) > 0 && r.loadObject(step.Edits[0].Object, pod).Manager.Known():
 			return false
 		}
 	}
 	return found
 }
 
-func (x *routing) step(step change.Step, o *object) change.Steps {
+// routeStep redirects a step to where its object is defined: Helm values, an operator's custom resource or a synced manifest. Other steps
+// are returned unchanged.
+func (x *routing) routeStep(step change.Step, o *managedObject) change.Steps {
 	if o == nil {
 		return change.Steps{step}
 	}
-	d := o.difference(step.Edits[0])
+	d := o.splitEdit(step.Edits[0])
 	if o.FromChart() {
 		x.editsPods = x.editsPods || len(o.template.Spec.Containers) > 0
-		return x.inChart(step, o, d)
+		return x.routeToValues(step, o, d)
 	}
 	x.warnOfDrift(o, o.drift)
 	switch {
 	case o.Manager.Tool == facts.OLM: // the Subscription does not have the fields of the ClusterServiceVersion
 	case o.Generator != nil && x.subject.Kind != "": // a plan keeps the edits that it simulated
-		return x.inOperator(step, o, d)
+		return x.routeToOperator(step, o, d)
 	case o.hasUnreadOperator() && step.IsManual() && x.subject.Kind != "":
 		// YAML for the workload's container would not fit the operator's resource.
 		step.Instruction = fmt.Sprintf(unknownField, facts.KindAndName(o.Manager.Owner.Kind, o.Manager.Owner.Name), "it was not read")
 	case o.Manager.SyncsManifests():
-		return change.Steps{step}.In(asKustomizePatch(o.Manager, step.Edits[0].Object))
+		return change.Steps{step}.In(manifestLocation(o.Manager, step.Edits[0].Object))
 	}
 	return change.Steps{step}
 }
 
-func asKustomizePatch(m facts.Manager, o change.Object) string {
+// manifestLocation describes the object's manifest as the place to edit, and mentions that -o patch prints a Kustomize patch.
+func manifestLocation(m facts.Manager, o change.Object) string {
 	return "the manifest of " + o.Kind + " " + o.Name + " that " + m.Tool + " applies; -o patch prints it as a Kustomize patch"
 }
 
-// settingsOnly routes a fix that changes nothing but settings of the program.
-func (x *routing) settingsOnly(pod *facts.Pod) change.Steps {
+// routeSettings redirects the remedy's program settings to the source of the pod's workload. It returns steps only if that is a chart.
+func (x *routing) routeSettings(pod *facts.Pod) change.Steps {
 	target := change.Pod(pod.Object.Namespace, pod.Object.Name)
 	if w := pod.Workload(); w != nil {
 		target = w.Object
 	}
-	o := x.read(target, pod)
+	o := x.loadObject(target, pod)
 	switch {
 	case o.FromChart():
-		return x.inChart(change.Step{Effect: change.Modifies, Transient: true}, o, difference{})
+		return x.routeToValues(change.Step{Effect: change.Modifies, Transient: true}, o, editParts{})
 	case o.Manager.Known():
-		x.placeSettings(o.Source(target.Kind + " " + target.Name))
+		x.addSourceToSettings(o.Source(target.Kind + " " + target.Name))
 	}
 	return nil
 }
 
-// placeSettings says where to make the settings that have no key.
-func (x *routing) placeSettings(place string) {
+// addSourceToSettings notes in each program setting of the remedy that it must be changed through place.
+func (x *routing) addSourceToSettings(place string) {
 	for i := range x.remedy.Settings {
-		through(&x.remedy.Settings[i], place)
+		addSourceToSetting(&x.remedy.Settings[i], place)
 	}
 }
 
-// through adds to a setting's manual step that the change must be made in source, which would otherwise revert it.
-func through(s *report.Setting, source string) {
+// addSourceToSetting adds to a setting's manual step that the change must be made in source, which would otherwise revert it.
+func addSourceToSetting(s *report.Setting, source string) {
 	if s.Instruction != "" {
 		s.Instruction = check.Sentences(s.Instruction, "Do that through "+source+".")
 	}
@@ -199,18 +202,18 @@ func (r *Router) valuesNames(id report.ReleaseID) []string {
 	return append(names, id.String())
 }
 
-// given returns the values that the user gave for an object's release.
-func (x *routing) given(o *object) (values.Outline, bool) {
+// userValues returns the values that the user passed with --values for an object's release.
+func (x *routing) userValues(o *managedObject) (values.Outline, bool) {
 	for _, name := range slices.Backward(x.valuesNames(o.releaseID())) {
-		if outline, ok := x.sources().GivenFor(name); ok {
+		if outline, ok := x.sources().ValuesFor(name); ok {
 			return outline, true
 		}
 	}
 	return nil, false
 }
 
-// again is the command that produced the remedy. A plan has no subject.
-func (x *routing) again() change.Steps {
+// rerunCommand returns the explain, verify or plan command that produced the remedy. A plan has no subject.
+func (x *routing) rerunCommand() change.Steps {
 	pod := x.podOf(x.subject)
 	_, err := x.snap.File(workload.WatchFile)
 	kind, isWorkload := workload.Selectable(x.subject.Kind)

@@ -24,29 +24,30 @@ const (
 )
 
 // helmRelease is the release as the helm command names it. Flux keeps it in the namespace of its HelmRelease by default.
-func (o *object) helmRelease() change.HelmRelease {
+func (o *managedObject) helmRelease() change.HelmRelease {
 	m, storage := o.Applied, ""
 	if o.Deployer != nil {
 		storage = o.Deployer.StorageNamespace
 	}
 	return change.HelmRelease{
-		Name:      cmp.Or(m.Annotations["meta.helm.sh/release-name"], o.release()),
+		Name:      cmp.Or(m.Annotations["meta.helm.sh/release-name"], o.releaseName()),
 		Namespace: cmp.Or(storage, m.Labels["helm.toolkit.fluxcd.io/namespace"], m.Annotations["meta.helm.sh/release-namespace"], m.Namespace, "NAMESPACE"),
 	}
 }
 
 // hasRelease reports whether helm get values finds the object's values. Argo CD and Pulumi can render a chart without a release.
-func (o *object) hasRelease() bool {
+func (o *managedObject) hasRelease() bool {
 	tool := o.Manager.Tool
 	return tool == facts.Helm || tool == facts.Flux || (tool != facts.ArgoCD && o.Applied.Annotations["meta.helm.sh/release-name"] != "")
 }
 
-func isHelm(manager string) bool { return strings.HasPrefix(manager, "helm") }
+func isHelmFieldManager(manager string) bool { return strings.HasPrefix(manager, "helm") }
 
-// helmMethods reports how Helm has written the object. Only Helm 4 applies server-side.
-func (o *object) helmMethods() (applied, patched bool) {
+// helmMethods reports whether managedFields show that Helm wrote the object by server-side apply, by client-side patch, or both. Only Helm
+// 4 applies server-side.
+func (o *managedObject) helmMethods() (applied, patched bool) {
 	for _, e := range o.Applied.ManagedFields {
-		if isHelm(e.Manager) {
+		if isHelmFieldManager(e.Manager) {
 			applies := e.Operation == metav1.ManagedFieldsOperationApply
 			applied, patched = applied || applies, patched || !applies
 		}
@@ -54,23 +55,24 @@ func (o *object) helmMethods() (applied, patched bool) {
 	return applied, patched
 }
 
-// applying returns the steps that apply the values. There are none for tools that apply them automatically.
-func (x *routing) applying(c *chart) change.Steps {
+// upgradeSteps returns the steps that apply a release's new values, usually a preview and helm upgrade, and adds their warnings to the
+// remedy. There are none if a key is uncertain, or a tool applies the values automatically.
+func (x *routing) upgradeSteps(c *releaseChange) change.Steps {
 	switch {
 	case c.uncertain || len(c.keys) == 0:
 		return nil
 	case c.object.Manager.Tool == facts.Rendered:
 		return change.ByHand("Render and apply the chart as you did before. No Helm release owns " + c.object.title() + ".")
-	case !c.byHelm():
+	case !c.isManagedByHelm():
 		return nil
-	case c.lacksEdits():
+	case c.upgradeMayRevertEdits():
 		if len(c.running) > 0 {
 			x.remedy.Warn(report.CautionOverwrite, "The values may lack "+check.Join(c.running)+". An upgrade without it replaces the image or fails with a conflict.")
 		}
 		return c.upgradeByHand()
 	}
 	release, fill := c.object.helmRelease(), []string{"CHART with the chart that you installed"}
-	if release.Version = c.version(); release.Version == "" {
+	if release.Version = c.chartVersion(); release.Version == "" {
 		fill = append(fill, "INSTALLED with its version in helm list")
 	}
 	if c.otherImage {
@@ -78,10 +80,10 @@ func (x *routing) applying(c *chart) change.Steps {
 		x.remedy.Warn(report.CautionPrecondition, "The values have another image tag than "+c.object.title()+", as after an upgrade that failed before it was applied.")
 	}
 	command := release.Upgrade(c.file)
-	if numbers := x.longNumbers(c); len(numbers) > 0 {
+	if numbers := x.largeIntegerAssignments(c); len(numbers) > 0 {
 		command = command.Flags("--set", strings.Join(numbers, ","))
 	}
-	switch c.flag = c.methodFlag(); c.flag {
+	switch c.flag = c.serverSideApplyFlag(); c.flag {
 	case clientSide:
 		x.remedy.Warn(report.CautionSideEffect, "The release keeps client-side apply until you upgrade it with --server-side=true.")
 	case forceConflicts:
@@ -95,8 +97,9 @@ func (x *routing) applying(c *chart) change.Steps {
 	return preview.Then(change.ByHand("If the preview shows only the changes that you want, upgrade the release in the same way:").Showing(command))
 }
 
-// longNumbers are the assignments that keep integers from becoming floats. It warns of those that the command cannot repeat.
-func (x *routing) longNumbers(c *chart) []string {
+// largeIntegerAssignments returns the --set assignments that keep Helm from rendering large integers as floats. It warns of those that the
+// command cannot repeat.
+func (x *routing) largeIntegerAssignments(c *releaseChange) []string {
 	const mostNamed = 4
 	assignments, byHand := c.given.LongNumbers(c.keys)
 	if c.otherImage { // the given values are those of another revision
@@ -115,8 +118,9 @@ func (x *routing) longNumbers(c *chart) []string {
 	return assignments
 }
 
-// methodFlag is the flag that Helm 4's server-side apply needs for this upgrade. Helm 3 has neither flag.
-func (c *chart) methodFlag() string {
+// serverSideApplyFlag returns --server-side=false or --force-conflicts if Helm 4's server-side apply needs one for this upgrade, and
+// otherwise "". Helm 3 has neither flag.
+func (c *releaseChange) serverSideApplyFlag() string {
 	switch applied, patched := c.object.helmMethods(); {
 	case !applied:
 		return ""
@@ -128,12 +132,12 @@ func (c *chart) methodFlag() string {
 	return ""
 }
 
-// undoCondition says how to apply the undo's values.
-func (c *chart) undoCondition() string {
+// undoInstruction says how to apply the undo's values.
+func (c *releaseChange) undoInstruction() string {
 	applied, _ := c.object.helmMethods()
 	again := "Save them as " + c.file + " and run the same upgrade"
 	switch {
-	case !c.byHelm() || c.lacksEdits():
+	case !c.isManagedByHelm() || c.upgradeMayRevertEdits():
 		return check.Sentences(c.undoByHand...)
 	case !applied || !values.HasNull(c.undo) || c.flag == clientSide:
 	case c.flag == "":
@@ -144,8 +148,8 @@ func (c *chart) undoCondition() string {
 	return again + ". Take the fix out of your own values file."
 }
 
-// version is the installed version of the chart. It is "" if the object's label may be that of a subchart.
-func (c *chart) version() string {
+// chartVersion is the installed version of the chart. It is "" if the object's label may be that of a subchart.
+func (c *releaseChange) chartVersion() string {
 	name, version := values.Chart(c.object.Applied.Labels)
 	mayBeSubchart := func(key values.Path) bool {
 		return key[0] == "global" || slices.ContainsFunc(key[:len(key)-1], func(segment string) bool { return strings.EqualFold(segment, name) })

@@ -27,37 +27,38 @@ type Advice struct {
 	Assumed bool
 }
 
-// Exhausted computes a new size for the memory area that a log message reports as full. It is false for other messages, or if there is no
-// size to start from.
-func Exhausted(p *profile.Profile, log profile.Log, reason program.Reason) (Advice, bool) {
+// ExhaustionAdvice returns the cause and the fix for a memory area that a log message reports as full, such as the heap or /dev/shm. It
+// returns false for other messages, or if there is no size to start from.
+func ExhaustionAdvice(p *profile.Profile, log profile.Log, reason program.Reason) (Advice, bool) {
 	m, _ := log.Find(reason)
 	limit := Bytes(p.Container.Resources.Limits)
 	switch {
 	case reason == program.SharedMemoryFull:
-		return sharedMemory(p, limit, uint64(m.Numbers["bytes"]))
+		return sharedMemoryAdvice(p, limit, uint64(m.Numbers["bytes"]))
 	case program.Match{Reason: reason}.Signature().Runtime != p.Runtime.Name:
 	case reason == program.JVMHeapFull, reason == program.NodeJSHeapFull, reason == program.DotNetHeapFull:
-		return heapFull(p, log, limit)
+		return heapFullAdvice(p, log, limit)
 	case reason == program.JVMDirectMemoryFull:
-		return jvmPool(p, program.DirectMemory, "direct buffers", limit, uint64(m.Numbers["limitBytes"]))
+		return jvmPoolAdvice(p, program.DirectMemory, "direct buffers", limit, uint64(m.Numbers["limitBytes"]))
 	case reason == program.JVMMetaspaceFull:
-		return jvmPool(p, program.Metaspace, "Metaspace", limit, 0)
+		return jvmPoolAdvice(p, program.Metaspace, "Metaspace", limit, 0)
 	case reason == program.PHPMemoryLimit:
-		return scriptMemory(p, limit, uint64(m.Numbers["limitBytes"]))
+		return phpMemoryAdvice(p, limit, uint64(m.Numbers["limitBytes"]))
 	}
 	return Advice{}, false
 }
 
-// peakOf is the most that the container used in any run. The pod's cgroup has that even while the container is down.
-func peakOf(p *profile.Profile) (memcg.Peak, bool) {
+// peakUsage returns the container's peak memory in any run. It reads the pod's cgroup, which has that even while the container is down, and
+// returns false if other containers share it.
+func peakUsage(p *profile.Profile) (memcg.Peak, bool) {
 	if g, alone, ok := p.PodGroup(); ok && alone {
 		return memcg.PeakOf(p.Pod, g)
 	}
 	return memcg.Peak{}, false
 }
 
-// ceiling is the maximum size of the heap that ran out.
-type ceiling struct {
+// heapCeiling is the maximum size of the heap that ran out.
+type heapCeiling struct {
 	profile.Heap
 	text    string
 	because []report.Evidence
@@ -71,35 +72,37 @@ type ceiling struct {
 	observed bool
 }
 
-func ceilingOf(p *profile.Profile, log profile.Log, limit uint64) ceiling {
+// estimateHeapCeiling returns the maximum size of the heap that ran out, with its evidence: from a flag, a default, the last GC in the log,
+// or peak usage.
+func estimateHeapCeiling(p *profile.Profile, log profile.Log, limit uint64) heapCeiling {
 	heap, known := p.ConfiguredHeap(limit)
-	h := ceiling{Heap: heap, observed: p.Observed(heap.Flag)}
-	peak, measured := peakOf(p)
+	h := heapCeiling{Heap: heap, observed: p.IsKnownEffective(heap.Flag)}
+	peak, measured := peakUsage(p)
 	gc, _ := log.Find(program.NodeJSLastGC)
 	lastGC := uint64(min(gc.Numbers["usedMiB"], largest/Mi)) * Mi
 	if known && heap.Flag != nil {
 		// A heap that ended at about that size shows that nothing overrides the flag.
 		endedAtFlag := lastGC >= heap.Bytes/4*3 && lastGC <= heap.Bytes/4*5
 		h.observed = h.observed || endedAtFlag
-		h.text, h.because = fmt.Sprintf("%s (%s)", Text(heap.Bytes), strings.TrimSuffix(setting.Source(*heap.Flag), ",")), []report.Evidence{heap.Flag.Evidence}
+		h.text, h.because = fmt.Sprintf("%s (%s)", Text(heap.Bytes), strings.TrimSuffix(setting.DescribeFlag(*heap.Flag), ",")), []report.Evidence{heap.Flag.Evidence}
 		// A heap of that size was never filled, so the unread command line sets a smaller one.
 		overridable := heap.Flag.Source == profile.Env && heap.Flag.Form != program.Variable && heap.Flag.Variable != javaOverride
 		unconfirmed, neverFilled := !h.observed && !p.CommandLineRead, measured && peak.Bytes < heap.Bytes/2
 		if overridable && unconfirmed && neverFilled {
-			h.text = fmt.Sprintf("under %s, the peak usage, so a flag in the image most likely overrides %s", Text(peak.Bytes), setting.Source(*heap.Flag))
+			h.text = fmt.Sprintf("under %s, the peak usage, so a flag in the image most likely overrides %s", Text(peak.Bytes), setting.DescribeFlag(*heap.Flag))
 			h.Bytes, h.because, h.overridden = peak.Bytes, append(h.because, peak.Because...), true
 		}
 		return h
 	}
 	if known && heap.OfApp {
 		h.text, h.because = fmt.Sprintf("%s, the default of %s", Text(heap.Bytes), p.App.Name), p.Because
-		h.unread = p.UnreadOptions()
-		h.observed = p.App.Verified.Confirmed() && !p.HiddenOptions()
+		h.unread = p.HasUnreadOptions()
+		h.observed = p.App.Verified.Confirmed() && !p.MayHaveHiddenOptions()
 		return h
 	}
 	if known {
 		h.text, h.assumed = Text(heap.Bytes)+" by default", !measured
-		h.unread = p.UnreadOptions() && peak.Bytes < heap.Bytes/4*3
+		h.unread = p.HasUnreadOptions() && peak.Bytes < heap.Bytes/4*3
 		h.because, h.observed = peak.Because, h.observed && measured
 		if used := peak.Bytes / 4 * 3; used > heap.Bytes+32*Mi {
 			h.Bytes, h.text, h.observed = used, "about "+Text(used)+", judging by peak usage", false
@@ -122,15 +125,16 @@ func ceilingOf(p *profile.Profile, log profile.Log, limit uint64) ceiling {
 	return h
 }
 
-// heapFull raises the heap to what fits in the limit. It raises the limit too only if that increase is too small.
-func heapFull(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) {
-	runtime, now := p.Runtime.Name, ceilingOf(p, log, limit)
+// heapFullAdvice explains a full heap, with a fix that raises it to what fits in the memory limit. The fix raises the limit too if the heap
+// would grow by less than half.
+func heapFullAdvice(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) {
+	runtime, now := p.Runtime.Name, estimateHeapCeiling(p, log, limit)
 	followsNode := limit == 0 && now.Flag == nil
 	if now.Bytes == 0 || followsNode {
 		return Advice{}, false
 	}
 	if now.unread {
-		return Advice{Cause: "The heap's ceiling is unknown: variables from a ConfigMap or Secret may set it", Because: now.because, Remedies: []check.Remedy{FindHeap(p)}, Assumed: true}, true
+		return Advice{Cause: "The heap's ceiling is unknown: variables from a ConfigMap or Secret may set it", Because: now.because, Remedies: []check.Remedy{PrintHeapEnvRemedy(p)}, Assumed: true}, true
 	}
 	a := Advice{Cause: "The heap is capped at " + now.text, Because: now.because, Assumed: now.Flag == nil || now.overridden}
 	heap, raised := p.HeapFor(limit), uint64(0)
@@ -139,14 +143,14 @@ func heapFull(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) 
 		a.Cause += fmt.Sprintf("; limits.memory is %s", Quantity(limit))
 		a.Arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", Text(limit), Text(limit-heap), p.Runtime.OffHeap, Text(heap))
 	}
-	if text, because, ok := Misplaced(p); ok {
+	if text, because, ok := DescribeIgnoredHeapFlag(p); ok {
 		a.Cause, a.Because = a.Cause+". "+text, append(slices.Clip(a.Because), because)
 	}
 	if heap < now.Bytes/2*3 {
 		heap = RoundUp(max(2*now.Bytes, 128*Mi))
-		if maximum := uint64(p.Owner().Memory.Maximum); maximum > 0 && heap > maximum {
+		if maximum := uint64(p.AppOrRuntime().Memory.Maximum); maximum > 0 && heap > maximum {
 			if heap = maximum; now.Bytes > maximum/10*9 {
-				a.Arithmetic, a.Remedies = "", []check.Remedy{{Summary: fmt.Sprintf("Spread the load over more replicas. %s should not have a heap above %s.", p.Owner().Name, Text(maximum))}}
+				a.Arithmetic, a.Remedies = "", []check.Remedy{{Summary: fmt.Sprintf("Spread the load over more replicas. %s should not have a heap above %s.", p.AppOrRuntime().Name, Text(maximum))}}
 				return a, true
 			}
 		}
@@ -160,44 +164,45 @@ func heapFull(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) 
 	dotNetDefault, computed := runtime == program.DotNet && now.Flag == nil, now.Flag != nil && now.Flag.Computed
 	growsWithLimit := computed || (now.OfApp && now.FollowsLimit())
 	if dotNetDefault || (growsWithLimit && raised > 0) {
-		raised, a.Arithmetic = StepOn(p.Pod, limit), ""
+		raised, a.Arithmetic = NextLimitOnNode(p.Pod, limit), ""
 		a.Remedies = []check.Remedy{fix.Configure(p.Pod, "Raise limits.memory. The heap grows with it.", change.Resources{Container: p.Container.Name, Own: Resources(p.Container.Resources, raised)})}
 	} else {
-		a.Remedies = largerHeap(p, now, heap, goal, limit, raised)
+		a.Remedies = largerHeapRemedies(p, now, heap, goal, limit, raised)
 	}
 	a.Remedies[0].Guessed = raised > limit
 	a.Remedies[0].Warn(report.CautionNote, "If the larger heap fills too, look for a leak in a heap dump.")
 	return a, true
 }
 
-// largerHeap sets the heap in the place that determines it now, or most likely does.
-func largerHeap(p *profile.Profile, now ceiling, heap uint64, goal string, limit, raised uint64) []check.Remedy {
+// largerHeapRemedies returns fixes that set the heap in the place that determines it now, or most likely does. raised is the new memory
+// limit, or 0 to keep the limit.
+func largerHeapRemedies(p *profile.Profile, now heapCeiling, heap uint64, goal string, limit, raised uint64) []check.Remedy {
 	s, _ := p.Runtime.Setting(program.HeapMax)
 	_, misplaced := p.IgnoredHeap()
 	jvm := p.Runtime.Name == program.JVM
 	// The heap that filled was within the limit, so whatever set it, an override of that size cannot shrink it.
 	cannotShrink := jvm && limit > 0 && heap >= limit
 	edit := setHeap(p, now.Heap, heap, now.observed)
-	mayOverride := p.App.Name == "" && !fix.Managed(p.Pod)
+	mayOverride := p.App.Name == "" && !fix.IsManaged(p.Pod)
 	switch {
 	case misplaced:
 	case cannotShrink && !now.observed && mayOverride:
-		edit = setJVM(p, nil, heapRoles(), setting.Sized(s, heap))
+		edit = setJVMOptions(p, nil, heapRoles(), setting.Sized(s, heap))
 	case now.overridden && !jvm:
-		edit = setting.In(p, setting.InEntrypoint, setting.Sized(s, heap))
+		edit = setting.Manual(p, setting.InEntrypoint, setting.Sized(s, heap))
 	case now.hidden:
-		edit = setting.In(p, "the node command line, which overrides NODE_OPTIONS", setting.Sized(s, heap))
+		edit = setting.Manual(p, "the node command line, which overrides NODE_OPTIONS", setting.Sized(s, heap))
 	case now.assumed && jvm && p.App.Name == "":
 		// Unlike an override, a percentage cannot shrink a larger heap that the image sets.
 		percent, _ := p.Runtime.Setting(program.HeapPercent)
 		edit = setting.InVariable(p, "JAVA_TOOL_OPTIONS", nil, setting.Option{Setting: percent, Value: fmt.Sprintf("%d.0", (heap*100+Mi)/max(raised, limit))}).OnlyIf(false)
 	}
-	remedies := []check.Remedy{Apply(p, edit.Raising(), goal, raised)}
+	remedies := []check.Remedy{SettingRemedy(p, edit.AsIncrease(), goal, raised)}
 	runtimeDefault := now.Flag == nil && !now.OfApp && p.Runtime.HeapPercent > 0
 	if followsLimit := now.FollowsLimit() || runtimeDefault; raised == 0 && followsLimit && !misplaced {
 		// The default heap is about the same under all smaller limits.
 		need := Need{Limit: max(2*min(limit, largest), Gi), Why: "the heap grows with it."}
-		remedies = Choice{Edit: edit.Raising(), Goal: goal, Leads: true, Need: &need, If: "To leave the heap options as they are"}.Remedies(p)
+		remedies = Choice{Edit: edit.AsIncrease(), Goal: goal, Leads: true, Need: &need, If: "To leave the heap options as they are"}.Remedies(p)
 	}
 	assumedDefault := !now.observed && now.Flag == nil && !now.hidden
 	if assumedDefault && !misplaced && !cannotShrink {
@@ -206,8 +211,9 @@ func largerHeap(p *profile.Profile, now ceiling, heap uint64, goal string, limit
 	return remedies
 }
 
-// Misplaced describes a heap flag that has no effect, unless another one sets the heap.
-func Misplaced(p *profile.Profile) (string, report.Evidence, bool) {
+// DescribeIgnoredHeapFlag explains a heap flag that has no effect because of its position on the command line. It returns false if there is
+// none, or if another flag sets the heap.
+func DescribeIgnoredHeapFlag(p *profile.Profile) (string, report.Evidence, bool) {
 	f, ok := p.IgnoredHeap()
 	if _, other := p.Flag(f.Role); !ok || other == profile.Set {
 		return "", report.Evidence{}, false
@@ -215,8 +221,8 @@ func Misplaced(p *profile.Profile) (string, report.Evidence, bool) {
 	return fmt.Sprintf("%s has no effect, because it follows %s", f, p.Runtime.Launcher.Main), f.Evidence, true
 }
 
-// FindHeap is the remedy that prints the container's variables that size the heap.
-func FindHeap(p *profile.Profile) check.Remedy {
+// PrintHeapEnvRemedy is the remedy that prints the container's variables that size the heap.
+func PrintHeapEnvRemedy(p *profile.Profile) check.Remedy {
 	pod := p.Pod.Object
 	command := []string{"exec", pod.Name, "-c", p.Container.Name, "--", "printenv"}
 	for _, o := range slices.Concat(p.Runtime.Options, p.App.Options) {
@@ -234,8 +240,9 @@ func FindHeap(p *profile.Profile) check.Remedy {
 	}
 }
 
-// jvmPool raises the cap of a pool outside the JVM's heap, and the limit by as much.
-func jvmPool(p *profile.Profile, role program.Role, what string, limit, logged uint64) (Advice, bool) {
+// jvmPoolAdvice explains a full pool outside the JVM's heap, with a fix that raises its cap and, if needed, the memory limit by as much.
+// logged is the cap from the log, or 0.
+func jvmPoolAdvice(p *profile.Profile, role program.Role, what string, limit, logged uint64) (Advice, bool) {
 	var a Advice
 	var flag *profile.Flag
 	s, _ := p.Runtime.Setting(role)
@@ -243,24 +250,24 @@ func jvmPool(p *profile.Profile, role program.Role, what string, limit, logged u
 	a.Cause = fmt.Sprintf("The JVM caps %s at %s", what, Text(now))
 	if f, presence := p.Flag(role); presence == profile.Set && f.Bytes > 0 {
 		now, flag, a.Because = min(f.Bytes, largest), &f, []report.Evidence{f.Evidence}
-		a.Cause = fmt.Sprintf("The JVM caps %s at %s (%s)", what, Text(now), setting.Source(f))
+		a.Cause = fmt.Sprintf("The JVM caps %s at %s (%s)", what, Text(now), setting.DescribeFlag(f))
 	}
 	if now == 0 {
 		return a, false
 	}
 	size, raised := RoundUp(max(2*now, min(4*now, 256*Mi))), uint64(0)
 	goal := fmt.Sprintf("Raise the cap to %s.", Text(size))
-	if peak, ok := peakOf(p); limit > 0 && (!ok || WithHeadroom(peak.Bytes+size-now) > limit) {
+	if peak, ok := peakUsage(p); limit > 0 && (!ok || WithHeadroom(peak.Bytes+size-now) > limit) {
 		raised = RoundUp(limit + size - now)
 		goal = "Raise the cap, and limits.memory to hold it."
 		a.Arithmetic = fmt.Sprintf("limit %s + (%s − %s) ≈ %s", Text(limit), Text(size), Text(now), Text(raised))
 	}
-	a.Remedies = []check.Remedy{Apply(p, setJVM(p, flag, nil, setting.Sized(s, size)).OnlyIf(p.Observed(flag)).Raising(), goal, raised)}
+	a.Remedies = []check.Remedy{SettingRemedy(p, setJVMOptions(p, flag, nil, setting.Sized(s, size)).OnlyIf(p.IsKnownEffective(flag)).AsIncrease(), goal, raised)}
 	return a, true
 }
 
-// scriptMemory doubles PHP's memory limit per script, and raises the container's limit if that would not fit.
-func scriptMemory(p *profile.Profile, limit, logged uint64) (Advice, bool) {
+// phpMemoryAdvice returns advice to double PHP's memory limit per script, and to raise the container's limit if that would not fit.
+func phpMemoryAdvice(p *profile.Profile, limit, logged uint64) (Advice, bool) {
 	s, ok := p.Runtime.Setting(program.ScriptMemory)
 	if !ok || logged == 0 {
 		return Advice{}, false
@@ -276,7 +283,7 @@ func scriptMemory(p *profile.Profile, limit, logged uint64) (Advice, bool) {
 		raised = WithHeadroom(size)
 		goal = fmt.Sprintf("Raise %s, and limits.memory to hold it.", s.Name)
 	}
-	a.Remedies = []check.Remedy{Warn(Apply(p, setting.Set(p, setting.Sized(s, size)).Raising(), goal, raised), "Each PHP process may use that much.")}
+	a.Remedies = []check.Remedy{Warn(SettingRemedy(p, setting.Set(p, setting.Sized(s, size)).AsIncrease(), goal, raised), "Each PHP process may use that much.")}
 	return a, true
 }
 
@@ -286,7 +293,8 @@ const DevShm = "/dev/shm"
 // defaultShm is the size that container runtimes give it.
 const defaultShm = 64 * Mi
 
-// DevShmFull explains a SIGBUS by the pod's shared memory, which outlives the container: it equals the size of the default /dev/shm.
+// DevShmFull returns advice to enlarge /dev/shm if the pod's shared memory is about the default size of 64Mi. That explains a SIGBUS,
+// because shared memory outlives the container.
 func DevShmFull(p *profile.Profile) (Advice, bool) {
 	c := p.Pod
 	if c.GroupsErr != nil || len(exits.MemoryVolumes(c)) > 0 {
@@ -297,14 +305,15 @@ func DevShmFull(p *profile.Profile) (Advice, bool) {
 	if err != nil || shmem < defaultShm-Mi || shmem > defaultShm+Mi {
 		return Advice{}, false
 	}
-	a, ok := sharedMemory(p, Bytes(p.Container.Resources.Limits), 0)
+	a, ok := sharedMemoryAdvice(p, Bytes(p.Container.Resources.Limits), 0)
 	a.Cause = fmt.Sprintf("Most likely %s is full: the pod holds %s of shared memory, and %s", DevShm, Text(shmem), a.Cause)
 	a.Because = []report.Evidence{c.FileEvidence(c.Groups.Pod.File("memory.stat"), "shmem", fmt.Sprint(shmem), "tmpfs and shared memory of the pod")}
 	return a, ok
 }
 
-// sharedMemory mounts a larger /dev/shm. failed is the size of the segment that did not fit, if the log has it.
-func sharedMemory(p *profile.Profile, limit, failed uint64) (Advice, bool) {
+// sharedMemoryAdvice returns advice to enlarge /dev/shm and, if needed, the memory limit. failed is the size of the segment that did not
+// fit, if the log has it.
+func sharedMemoryAdvice(p *profile.Profile, limit, failed uint64) (Advice, bool) {
 	c, k := p.Pod, p.Container
 	want := change.Resources{Container: k.Name, Volume: "dev-shm", MountPath: DevShm}
 	now := uint64(defaultShm)
@@ -334,7 +343,7 @@ func sharedMemory(p *profile.Profile, limit, failed uint64) (Advice, bool) {
 	if want.MountPath == "" {
 		goal = fmt.Sprintf("Raise the sizeLimit of volume %s to %s", want.Volume, Quantity(size))
 	}
-	if peak, ok := peakOf(p); limit > 0 && (!ok || WithHeadroom(peak.Bytes)+size > limit) {
+	if peak, ok := peakUsage(p); limit > 0 && (!ok || WithHeadroom(peak.Bytes)+size > limit) {
 		want.Own = Resources(k.Resources, RoundUp(limit+size-now))
 		goal += ", and raise limits.memory to hold it"
 	} else if limit > 0 {

@@ -35,8 +35,8 @@ func ScalePercentages(p *profile.Profile, heap profile.Heap, limit, raised uint6
 	switch {
 	case f.Source == profile.Env:
 		return setting.InVariable(p, f.Variable, nil, options...), true
-	case f.Source == profile.CommandLine && p.Runtime.Name == program.JVM && p.Observed(f):
-		return setJVM(p, f, nil, options...), true // no command edits an image
+	case f.Source == profile.CommandLine && p.Runtime.Name == program.JVM && p.IsKnownEffective(f):
+		return setJVMOptions(p, f, nil, options...), true // no command edits an image
 	}
 	return setting.InPlaceOf(p, f, options...), true
 }

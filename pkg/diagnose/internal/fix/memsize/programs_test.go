@@ -108,7 +108,7 @@ func TestProgramsAcceptCommands(t *testing.T) {
 		return func(p *profile.Profile) setting.Edit {
 			s, _ := p.Runtime.Setting(role)
 			f, _ := p.Flag(role)
-			return setJVM(p, &f, nil, setting.Sized(s, size)).OnlyIf(p.Observed(&f))
+			return setJVMOptions(p, &f, nil, setting.Sized(s, size)).OnlyIf(p.IsKnownEffective(&f))
 		}
 	}
 	procs := func(p *profile.Profile) setting.Edit {

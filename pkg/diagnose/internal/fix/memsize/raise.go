@@ -31,7 +31,7 @@ type Replicas struct {
 	Peak  uint64
 }
 
-// Headroom is the need of a container that is near its limit but was not killed.
+// Headroom returns a Need of 1.5 times the limit, and at least 16Mi more, for a container that is near its limit but was not killed.
 func Headroom(limit uint64) Need {
 	return Need{Limit: max(limit/2*3, limit+fix.WholeSteps), Why: "the new limit leaves headroom above the current usage."}
 }
@@ -41,8 +41,8 @@ func Headroom(limit uint64) Need {
 func Raise(c *facts.Pod, k facts.Container, podLevel bool, need Need) (check.Remedy, bool) {
 	shared := c.Object.Spec.Resources != nil && !c.Object.Spec.Resources.Limits.Memory().IsZero()
 	_, whose := c.LimitField(k.Name, corev1.ResourceMemory)
-	podLevel = shared && (podLevel || !facts.OfContainer(whose))
-	now, field := fix.InForce(c, k), "limits.memory"
+	podLevel = shared && (podLevel || !facts.IsContainerLimit(whose))
+	now, field := fix.EffectiveResources(c, k), "limits.memory"
 	if podLevel {
 		now, field = *c.Object.Spec.Resources, "the pod-level limits.memory"
 	}
@@ -53,10 +53,10 @@ func Raise(c *facts.Pod, k facts.Container, podLevel bool, need Need) (check.Rem
 	guess, demandUnknown := need.Limit == 0, fmt.Sprintf("demand above %s is unknown.", now.Limits.Memory())
 	want, measured := RoundUp(need.Limit), need.Limit > limit
 	if want <= limit {
-		want = StepOn(c, limit)
+		want = NextLimitOnNode(c, limit)
 	}
-	if replicas := healthyReplicas(c, k.Name, need.Replicas); guess && !podLevel && replicas.Count > 0 {
-		peaked := fmt.Sprintf("%s peaked at %s.", facts.HealthyReplicas(replicas.Count), check.Bytes(replicas.Peak))
+	if replicas := healthyReplicaPeak(c, k.Name, need.Replicas); guess && !podLevel && replicas.Count > 0 {
+		peaked := fmt.Sprintf("%s peaked at %s.", facts.HealthyReplicasText(replicas.Count), check.Bytes(replicas.Peak))
 		if replicas.Peak > limit {
 			want, need.Why, measured = WithHeadroom(replicas.Peak), peaked, true
 		} else { // this replica is not like them
@@ -72,7 +72,7 @@ func Raise(c *facts.Pod, k facts.Container, podLevel bool, need Need) (check.Rem
 		case !CanRaise(c, limit):
 			summary := fmt.Sprintf("%s almost all allocatable memory of %s.", larger, of)
 			if need.Why != "" {
-				summary += " " + check.Sentence(need.Why)
+				summary += " " + check.Capitalize(need.Why)
 			}
 			return check.Remedy{Summary: summary}, true
 		}
@@ -80,9 +80,9 @@ func Raise(c *facts.Pod, k facts.Container, podLevel bool, need Need) (check.Rem
 	}
 	amounts := Resources(now, want)
 	if !podLevel {
-		amounts = fix.Completed(c, k.Name, forTemplate(c, k.Name, now, want, guess))
+		amounts = fix.CompleteResources(c, k.Name, resourcesForTemplate(c, k.Name, now, want, guess))
 	}
-	summary := fmt.Sprintf("Raise %s. %s", field, check.Sentence(cmp.Or(need.Why, demandUnknown)))
+	summary := fmt.Sprintf("Raise %s. %s", field, check.Capitalize(cmp.Or(need.Why, demandUnknown)))
 	if need.If != "" { // the screen shows no changes for an alternative
 		summary = fmt.Sprintf("%s, raise %s to %s.", need.If, field, amounts.Limits.Memory())
 	}
@@ -103,9 +103,10 @@ func CanRaise(c *facts.Pod, limit uint64) bool {
 	return node == 0 || (node > limit && node-limit >= limit/5)
 }
 
-// forTemplate is [Resources] for the workload's template, which may have changed since the pod was created. now are the pod's amounts.
-func forTemplate(c *facts.Pod, container string, now corev1.ResourceRequirements, want uint64, guess bool) corev1.ResourceRequirements {
-	next, ok := fix.Admitted(c, container)
+// resourcesForTemplate returns the memory request and limit to set in the workload's template for a limit of want. It respects changes of
+// the template since the pod was created. now are the pod's values, and guess means that want was not measured.
+func resourcesForTemplate(c *facts.Pod, container string, now corev1.ResourceRequirements, want uint64, guess bool) corev1.ResourceRequirements {
+	next, ok := fix.DefaultedResources(c, container)
 	if !ok {
 		return Resources(now, want)
 	}
@@ -129,8 +130,9 @@ func forTemplate(c *facts.Pod, container string, now corev1.ResourceRequirements
 	return corev1.ResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceMemory: *now.Limits.Memory()}, Limits: memory(want)}
 }
 
-// healthyReplicas adds the replicas whose cgroups were read. One that reached its limit is left out, because page cache fills any limit.
-func healthyReplicas(c *facts.Pod, container string, stored Replicas) Replicas {
+// healthyReplicaPeak returns the number and peak memory of healthy replicas, from stored and from the cgroups that were read. A replica
+// that reached its limit is left out, because page cache fills any limit.
+func healthyReplicaPeak(c *facts.Pod, container string, stored Replicas) Replicas {
 	var read Replicas
 	for _, s := range c.Siblings(container) {
 		for _, g := range s.Groups.Containers {

@@ -1,7 +1,7 @@
 package memsize
 
-// Rate is a growth in bytes per second, as "8Mi/s", or by the minute if it is slow.
-func Rate(perSecond float64) string {
+// FormatRate formats bytes per second as "8Mi/s", or per minute below 1Mi/s.
+func FormatRate(perSecond float64) string {
 	per, bytes := "/s", uint64(min(max(perSecond, 0), largest/60))
 	if bytes < Mi {
 		per, bytes = "/min", bytes*60

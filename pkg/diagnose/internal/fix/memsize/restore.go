@@ -9,14 +9,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
-// LiftCap reverts a heap cap in the pod spec that made the program run out of heap. before is the earlier heap, 0 if the image set it. With
+// RestoreHeap reverts a heap cap in the pod spec that made the program run out of heap. before is the earlier heap, 0 if the image set it. With
 // raise, the limit rises too, because the earlier heap alone would bring back the OOM kill.
-func LiftCap(p *profile.Profile, now profile.Heap, before uint64, raise bool) check.Remedy {
+func RestoreHeap(p *profile.Profile, now profile.Heap, before uint64, raise bool) check.Remedy {
 	limit, raised := Bytes(p.Container.Resources.Limits), uint64(0)
 	heap, goal := before, fmt.Sprintf("Restore the heap of %s.", Text(before))
 	switch {
 	case before == 0:
-		raised = StepOn(p.Pod, limit)
+		raised = NextLimitOnNode(p.Pod, limit)
 		heap = p.HeapFor(raised)
 		goal = fmt.Sprintf("Raise the heap to %s, and limits.memory to %s to hold it. The pod spec does not show the earlier heap.", Text(heap), Quantity(raised))
 	case raise && limit > 0 && LimitForHeap(p, before) > limit:
@@ -27,9 +27,9 @@ func LiftCap(p *profile.Profile, now profile.Heap, before uint64, raise bool) ch
 	edit := setHeap(p, now, heap, true)
 	if f := now.Flag; f.Source == profile.Env && f.Form != program.Variable {
 		s := heapSetting(p, f)
-		edit = setting.InVariable(p, f.Variable, heapRoles(), append(companions(p, s, now.Bytes, heap), setting.Sized(s, heap))...)
+		edit = setting.InVariable(p, f.Variable, heapRoles(), append(dependentOptions(p, s, now.Bytes, heap), setting.Sized(s, heap))...)
 	}
-	r := Apply(p, edit.Raising(), goal, raised)
+	r := SettingRemedy(p, edit.AsIncrease(), goal, raised)
 	r.Guessed = before == 0
 	return r
 }

@@ -12,8 +12,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Apply makes an edit of the program's settings, and sets the container's memory limit too unless limit is 0.
-func Apply(p *profile.Profile, e setting.Edit, goal string, limit uint64) check.Remedy {
+// SettingRemedy returns a fix that makes an edit of the program's settings, and sets the container's memory limit too unless limit is 0.
+// goal is its summary.
+func SettingRemedy(p *profile.Profile, e setting.Edit, goal string, limit uint64) check.Remedy {
 	var resources corev1.ResourceRequirements
 	if limit > 0 {
 		resources = Resources(p.Container.Resources, limit)
@@ -34,10 +35,11 @@ type Choice struct {
 	If string
 }
 
-// Remedies are the fix and its alternative.
+// Remedies returns the edit of the setting and, if one is possible, the higher memory limit. The edit comes first if Leads is set and the
+// edit is reliable.
 func (ch Choice) Remedies(p *profile.Profile) []check.Remedy {
 	c, k := p.Pod, p.Container
-	edit := Apply(p, ch.Edit, ch.Goal, 0)
+	edit := SettingRemedy(p, ch.Edit, ch.Goal, 0)
 	if node := Allocatable(c); ch.Need == nil || (node > 0 && ch.Need.Limit > node) {
 		return []check.Remedy{edit}
 	}
@@ -54,10 +56,10 @@ func (ch Choice) Remedies(p *profile.Profile) []check.Remedy {
 		return []check.Remedy{edit, raise}
 	}
 	raise.Short = cmp.Or(raise.Short, "raise the memory limit")
-	return []check.Remedy{raise, ch.Edit.Instead(StayAt(PresentLimit(p, Bytes(k.Resources.Limits))))}
+	return []check.Remedy{raise, ch.Edit.AsAlternative(StayAt(PresentLimit(p, Bytes(k.Resources.Limits))))}
 }
 
-// StayAt introduces an alternative to a higher limit.
+// StayAt returns a phrase such as "To stay at 1Gi", which introduces an alternative to a higher limit.
 func StayAt(limit uint64) string { return fmt.Sprintf("To stay at %s", Text(limit)) }
 
 // Warn adds a side-effect caution to a remedy.

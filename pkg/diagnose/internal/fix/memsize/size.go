@@ -23,16 +23,17 @@ const (
 	largest = 1 << 56
 )
 
-// Step is the limit to try where demand is unknown. It is generous, because each failed attempt costs a rollout and a limit that
+// NextLimit is the limit to try where demand is unknown. It is generous, because each failed attempt costs a rollout and a limit that
 // is too high is easy to measure and lower: 8 times up to 512Mi, 4 times up to 2Gi, and twice beyond.
-func Step(limit uint64) uint64 {
+func NextLimit(limit uint64) uint64 {
 	limit = min(limit, largest)
 	return max(min(8*limit, 512*Mi), min(4*limit, 2*Gi), 2*limit, 64*Mi)
 }
 
-// StepOn is [Step], capped at half of the node's memory or twice the limit, whichever is larger.
-func StepOn(c *facts.Pod, limit uint64) uint64 {
-	step := Step(limit)
+// NextLimitOnNode returns the higher memory limit to try where demand is unknown, capped at half of the node's memory or twice the limit,
+// whichever is larger.
+func NextLimitOnNode(c *facts.Pod, limit uint64) uint64 {
+	step := NextLimit(limit)
 	if node := Allocatable(c); node > 0 {
 		step = min(step, max(2*min(limit, largest), RoundDown(node/2)))
 	}
@@ -51,7 +52,8 @@ func Allocatable(c *facts.Pod) uint64 {
 	return uint64(max(bytes, 0))
 }
 
-// PresentLimit is the limit to size a setting for: the one that was reached, or the template's if that has been raised since.
+// PresentLimit returns the memory limit to size a setting for: the template's if it was raised after the pod was created, and otherwise
+// filled, the limit that was reached.
 func PresentLimit(p *profile.Profile, filled uint64) uint64 {
 	if present := p.Present(); present != p && Bytes(present.Container.Resources.Limits) > Bytes(p.Container.Resources.Limits) {
 		return Bytes(present.Container.Resources.Limits)
@@ -90,7 +92,7 @@ func Text(bytes uint64) string {
 	return check.Bytes(bytes)
 }
 
-// PartOf is "127.05 of 128Mi", or with both units where they differ.
+// PartOf formats two sizes as "127.05 of 128Mi", or with both units where they differ.
 func PartOf(part, whole uint64) string {
 	a, b := check.Bytes(part), check.Bytes(whole)
 	if unit := strings.TrimLeft(b, "0123456789."); strings.TrimLeft(a, "0123456789.") == unit {
@@ -102,7 +104,7 @@ func PartOf(part, whole uint64) string {
 // HeapFor is the largest heap that leaves a runtime enough memory outside it, 0 if the limit is too small for any.
 func HeapFor(runtime program.Name, limit uint64) uint64 { return program.HeapFor(runtime, limit) }
 
-// LimitFor is the inverse of [HeapFor].
+// LimitFor returns the memory limit that holds a heap and the runtime's memory outside it. It is the inverse of [HeapFor].
 func LimitFor(runtime program.Name, heap uint64) uint64 {
 	heap = min(heap, largest)
 	if runtime == program.Go {

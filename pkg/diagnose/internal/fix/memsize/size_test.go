@@ -10,7 +10,7 @@ import (
 
 func TestStep(t *testing.T) {
 	for limit, want := range map[uint64]uint64{4: 64, 16: 128, 64: 512, 128: 512, 256: 1024, 1024: 2048, 8192: 16384} {
-		if got := Step(limit*Mi) / Mi; got != want {
+		if got := NextLimit(limit*Mi) / Mi; got != want {
 			t.Errorf("after %dMi comes %dMi, want %dMi", limit, got, want)
 		}
 	}

@@ -11,9 +11,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// DeleteForPolicy is DrainAndDelete for a checkpoint written under another policy. A node without a shell needs a debug pod to delete it,
-// which runs only once the kubelet's old settings are restored.
-func DeleteForPolicy(n *managers.Node, file string) []check.Remedy {
+// PolicyChangeRemedies returns the fix that deletes a kubelet checkpoint written under another policy. A node without a shell needs a debug
+// pod for that, which runs only once the kubelet's old settings are restored.
+func PolicyChangeRemedies(n *managers.Node, file string) []check.Remedy {
 	if steps := DeleteByPod(n.Node, file); steps != nil {
 		if kubeletDown(n) {
 			return []check.Remedy{{
@@ -23,11 +23,12 @@ func DeleteForPolicy(n *managers.Node, file string) []check.Remedy {
 			}}
 		}
 	}
-	return DrainAndDelete(n, file)
+	return CheckpointRemedies(n, file)
 }
 
-// DrainAndDelete is the fix for a checkpoint that the kubelet rejects.
-func DrainAndDelete(n *managers.Node, file string) []check.Remedy {
+// CheckpointRemedies returns the fix that deletes a rejected checkpoint and restarts the kubelet. It drains the node first, unless the
+// kubelet is down.
+func CheckpointRemedies(n *managers.Node, file string) []check.Remedy {
 	keep := "keep CPUs that the kubelet can then assign to other pods"
 	if file == "/"+facts.MemoryStatePath {
 		keep = "stay on NUMA nodes whose memory the kubelet can then allocate to other pods"
@@ -48,7 +49,7 @@ func DrainAndDelete(n *managers.Node, file string) []check.Remedy {
 	return []check.Remedy{WhileDrained(n.Node, fmt.Sprintf("Delete %s on the drained node, so that the kubelet writes a new checkpoint.", at), DeleteCheckpoint(n.Node, at))}
 }
 
-// DeleteCheckpoint is [DeleteAndRestart], or a manual step on a node without a shell.
+// DeleteCheckpoint returns the command that deletes the file and restarts the kubelet, or a manual step on a node without a shell.
 func DeleteCheckpoint(n *facts.Node, file string) change.Steps {
 	if steps := DeleteAndRestart(n, file); steps != nil && steps.Barred() == "" {
 		return steps
@@ -56,6 +57,7 @@ func DeleteCheckpoint(n *facts.Node, file string) change.Steps {
 	return change.ByHand("Delete " + file + " on the node, and restart the kubelet.").Destructive(ReadFile(n, file))
 }
 
+// kubeletDown reports whether the node is known not to be Ready.
 func kubeletDown(n *managers.Node) bool {
 	_, up, known := n.Ready()
 	return known && !up

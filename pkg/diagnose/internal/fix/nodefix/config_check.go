@@ -71,8 +71,9 @@ func CheckConfig(n *managers.Node, r *check.Remedy, judge func(after *managers.N
 	r.Check = judge(after)
 }
 
-// CheckGone is [CheckConfig] for a finding that follows from the configuration alone.
-func CheckGone(n *managers.Node, r *check.Remedy, gone func(after *managers.Node) bool) {
+// CheckResolved simulates a remedy's edit of the kubelet's configuration, and sets r.Check by whether gone reports the finding as resolved.
+// It is for findings that follow from the configuration alone.
+func CheckResolved(n *managers.Node, r *check.Remedy, gone func(after *managers.Node) bool) {
 	CheckConfig(n, r, func(after *managers.Node) *report.Check {
 		if !gone(after) {
 			return NotChecked(FindingRemains, "Simulated: this edit alone does not resolve the finding.")
@@ -86,11 +87,12 @@ func CheckGone(n *managers.Node, r *check.Remedy, gone func(after *managers.Node
 	})
 }
 
-// CheckStart is [CheckConfig] for a fault that stops the kubelet.
+// CheckStart simulates a remedy's edit of the kubelet's configuration, and sets r.Check by whether it removes the fault that keeps the
+// kubelet from starting.
 func CheckStart(n *managers.Node, r *check.Remedy, fault managers.StartFault) {
 	if !slices.Contains(n.StartFaults(), fault) {
 		r.Check = NotChecked(ReplayUnavailable, "The replay of the kubelet's start does not cover this error.")
 		return
 	}
-	CheckGone(n, r, func(after *managers.Node) bool { return !slices.Contains(after.StartFaults(), fault) })
+	CheckResolved(n, r, func(after *managers.Node) bool { return !slices.Contains(after.StartFaults(), fault) })
 }

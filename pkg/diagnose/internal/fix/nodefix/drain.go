@@ -13,8 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// WhileDrained runs steps on a node between a drain and an uncordon. A manual step after the drain keeps pasted commands from running if
-// the drain failed.
+// WhileDrained returns a remedy that drains the node, runs the steps, and uncordons it unless it was cordoned before. A manual step after
+// the drain keeps pasted commands from running if the drain failed.
 func WhileDrained(n *facts.Node, summary string, steps change.Steps) check.Remedy {
 	r := Drain(n, summary, "")
 	if steps.Runnable() {
@@ -27,7 +27,7 @@ func WhileDrained(n *facts.Node, summary string, steps change.Steps) check.Remed
 	return r
 }
 
-// Drain empties the node, with the flags that kubectl needs for its pods. A caution replaces the general warning.
+// Drain returns a remedy with kubectl drain and the flags that the node's pods need. caution, if set, replaces the general warning.
 func Drain(n *facts.Node, summary, caution string) check.Remedy {
 	pods := make([]*corev1.Pod, len(n.Pods))
 	for i := range n.Pods {

@@ -12,14 +12,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// ConfigRemedies fix a configuration that the kubelet rejects with a message, wherever that was read. The result is
-// false for an unknown message.
+// ConfigRemedies returns the fixes for a kubelet's error message about its configuration. For an unknown message, it returns general advice
+// and false.
 func ConfigRemedies(n *managers.Node, message string) ([]check.Remedy, bool) {
 	_, known := managers.ConfigErrors.Match(message)
 	return FaultRemedies(n, managers.StartFault{Message: message}), known
 }
 
-// FaultRemedies fix a setting that stops the kubelet.
+// FaultRemedies returns the fixes for a setting that keeps the kubelet from starting.
 func FaultRemedies(n *managers.Node, fault managers.StartFault) []check.Remedy {
 	settings, arguments := n.KubeletSettings()
 	supposed := n.Supposed.Has(fault.Field)

@@ -9,7 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// onNetworkPod builds a step for the CNI plugin's pod or, if that pod is not known, a step that finds it.
+// onNetworkPod returns a function that calls step with a node's CNI plugin pod. If that pod is not known, its remedy lists the node's pods
+// instead.
 func onNetworkPod(step func(*corev1.Pod) check.Remedy) func(*facts.Node) check.Remedy {
 	return func(n *facts.Node) check.Remedy {
 		if n.Snap != nil {
@@ -17,7 +18,7 @@ func onNetworkPod(step func(*corev1.Pod) check.Remedy) func(*facts.Node) check.R
 				return step(pod)
 			}
 		}
-		return ShowsPods(n)
+		return ListPodsRemedy(n)
 	}
 }
 

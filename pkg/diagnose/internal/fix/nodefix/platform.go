@@ -13,7 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// Shell runs commands as root on the node, in the way that its platform offers. Where there is none the step is barred.
+// Shell returns the step that runs scripts as root on the node, in the way that its platform offers, such as SSH. If there is none, the
+// step only gives the reason.
 func Shell(n *facts.Node, effect change.Effect, scripts ...string) change.Steps {
 	p, script := n.Platform(), strings.Join(scripts, "; ")
 	host := strings.TrimPrefix(p.User+"@"+n.Name, "@")
@@ -44,7 +45,7 @@ func OnPlatform(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 			why = platform.Of(node).Name + " manages the kubelet's configuration, so this needs another kind of node."
 		}
 	}
-	if len(r.Steps) > 0 && (s.Unnamed() || hasUnknownName(r.Steps)) {
+	if len(r.Steps) > 0 && (s.Unnamed() || hasPlaceholderName(r.Steps)) {
 		if r.Steps.Runs("sudo") && !r.Steps.Runs("kubectl") {
 			r.Warn(report.CautionPrecondition, "Run this on the node.")
 			return r
@@ -57,7 +58,8 @@ func OnPlatform(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 	return check.Remedy{Summary: r.Summary, Short: r.Short, Alternative: r.Alternative, Effect: r.Effect, Cautions: report.Warn(report.CautionPrecondition, why)}
 }
 
-func hasUnknownName(steps change.Steps) bool {
+// hasPlaceholderName reports whether a step uses a placeholder for a name or namespace that the input did not show.
+func hasPlaceholderName(steps change.Steps) bool {
 	return slices.ContainsFunc(steps, func(step change.Step) bool {
 		inEdit := slices.ContainsFunc(step.Edits, func(e change.Edit) bool { return fragment.IsUnknown(e.Name) || fragment.IsUnknown(e.Namespace) })
 		return inEdit || slices.ContainsFunc(slices.Concat(step.Pipeline...), func(arg string) bool { return strings.Contains(arg, fragment.UnknownPrefix) })

@@ -18,10 +18,10 @@ func RestartKubelet(n *facts.Node) change.Steps {
 	if n.IsTalos() {
 		return talosctl(n, change.Modifies, "service", "kubelet", "restart").Transient()
 	}
-	return Shell(n, change.Modifies, restartKubelet(n)).Transient()
+	return Shell(n, change.Modifies, restartKubeletScript(n)).Transient()
 }
 
-// EnableKubelet is the command that starts a kubelet now and with the machine.
+// EnableKubelet returns the command that starts the kubelet now and at every boot. On Talos and RKE it only restarts the kubelet.
 func EnableKubelet(n *facts.Node) change.Steps {
 	if n.IsTalos() || n.IsRKE() {
 		return RestartKubelet(n)
@@ -29,8 +29,8 @@ func EnableKubelet(n *facts.Node) change.Steps {
 	return Shell(n, change.Modifies, "systemctl enable --now "+n.KubeletUnit()).UndoneBy(Shell(n, change.Modifies, "systemctl disable --now "+n.KubeletUnit()))
 }
 
-// restartKubelet is the shell command to run on the node. RKE runs its kubelet in Docker.
-func restartKubelet(n *facts.Node) string {
+// restartKubeletScript returns the shell command that restarts the kubelet on this node. RKE runs its kubelet in Docker.
+func restartKubeletScript(n *facts.Node) string {
 	if n.IsRKE() {
 		return "docker restart kubelet"
 	}
@@ -46,7 +46,7 @@ func DeleteAndRestart(n *facts.Node, file string) change.Steps {
 	if n.IsTalos() {
 		return nil
 	}
-	return Shell(n, change.Deletes, change.Line("rm", file), restartKubelet(n)).Destructive(ReadFile(n, file))
+	return Shell(n, change.Deletes, change.Line("rm", file), restartKubeletScript(n)).Destructive(ReadFile(n, file))
 }
 
 // DeleteByPod is the command that deletes a file through a debug pod, which needs a running kubelet. It is nil if the node has a shell.
@@ -77,8 +77,8 @@ func ReadKubeletLog(n *facts.Node) change.Steps {
 	return Shell(n, change.Reads, fmt.Sprintf("journalctl -u %s -n 50 --no-pager", n.KubeletUnit()))
 }
 
-// ReadKills is the command that shows the kernel's OOM kill reports.
-func ReadKills(n *facts.Node) change.Steps {
+// ReadOOMKills is the command that shows the kernel's OOM kill reports.
+func ReadOOMKills(n *facts.Node) change.Steps {
 	const reports = " | sed -n /oom-killer/,/Killed/p"
 	if n.IsTalos() {
 		return talosctl(n, change.Reads, "dmesg")
@@ -86,8 +86,8 @@ func ReadKills(n *facts.Node) change.Steps {
 	return Shell(n, change.Reads, "dmesg -T"+reports)
 }
 
-// LastBoot is the command that shows the end of the previous boot's kernel log.
-func LastBoot(n *facts.Node) change.Steps {
+// ReadLastBootLog is the command that shows the end of the previous boot's kernel log.
+func ReadLastBootLog(n *facts.Node) change.Steps {
 	if n.IsTalos() {
 		return talosctl(n, change.Reads, "dmesg")
 	}
@@ -133,11 +133,11 @@ func expandPlaceholders(n *facts.Node, template string) string {
 	).Replace(template)
 }
 
-// RenewsCredentials is the fix for a kubelet certificate that the API server rejects. kubeadm issues a new one; other
+// RenewCredentialsRemedy is the fix for a kubelet certificate that the API server rejects. kubeadm issues a new one; other
 // distributions renew it themselves and only need a kubelet restart.
-func RenewsCredentials(n *facts.Node) check.Remedy {
+func RenewCredentialsRemedy(n *facts.Node) check.Remedy {
 	if rejoinAdvice(n) != "" {
-		return RestartsKubelet(n)
+		return RestartKubeletRemedy(n)
 	}
 	return check.Remedy{Steps: change.Run(change.Modifies, "kubeadm", "kubeconfig", "user", "--org", "system:nodes", "--client-name", "system:node:"+n.Name).To("kubelet.conf").Irreversible("A certificate cannot be revoked.")}
 }

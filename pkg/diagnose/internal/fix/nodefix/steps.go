@@ -9,20 +9,20 @@ import (
 
 // nodeSteps are the commands that a signature can name. They depend on the node's distribution.
 var nodeSteps = map[string]func(*facts.Node) check.Remedy{
-	"ListPods":                 ShowsPods,
-	"ExplainNode":              ExplainsNode,
-	"RestartKubelet":           RestartsKubelet,
-	"EnableKubelet":            EnablesKubelet,
-	"ReadKubeletLog":           ReadsKubeletLog,
-	"RestartRuntime":           RestartsRuntime,
-	"RestartRuntimeAndKubelet": RestartsRuntimeAndKubelet,
-	"RepairRuntime":            RepairsRuntime,
-	"ShareMounts":              sharesMounts,
-	"RenewCredentials":         RenewsCredentials,
+	"ListPods":                 ListPodsRemedy,
+	"ExplainNode":              ExplainNodeRemedy,
+	"RestartKubelet":           RestartKubeletRemedy,
+	"EnableKubelet":            EnableKubeletRemedy,
+	"ReadKubeletLog":           ReadKubeletLogRemedy,
+	"RestartRuntime":           RestartRuntimeRemedy,
+	"RestartRuntimeAndKubelet": RestartRuntimeAndKubeletRemedy,
+	"RepairRuntime":            RepairRuntimeRemedy,
+	"ShareMounts":              shareMountsRemedy,
+	"RenewCredentials":         RenewCredentialsRemedy,
 	"ExplainNetworkPod":        explainNetworkPod,
 	"DeleteNetworkPod":         deleteNetworkPod,
 	"ReadNetworkLog":           readNetworkLog,
-	"ReadUnreadKills":          readUnreadKills,
+	"ReadUnreadKills":          readOOMKillsRemedy,
 	"ListCSRs":                 func(*facts.Node) check.Remedy { return check.Remedy{Steps: change.Inspect("", "get", "csr")} },
 	"CreateJoinToken": func(*facts.Node) check.Remedy {
 		return check.Remedy{Steps: change.Run(change.Modifies, "kubeadm", "token", "create", "--print-join-command").Transient()} // the token expires
@@ -33,16 +33,16 @@ var nodeSteps = map[string]func(*facts.Node) check.Remedy{
 	"DeleteNodePassword": func(n *facts.Node) check.Remedy {
 		return check.Remedy{Steps: change.Delete(change.Object{APIVersion: "v1", Kind: "Secret", Namespace: "kube-system", Name: n.Name + ".node-password.k3s"})}
 	},
-	"ReadKills":    func(n *facts.Node) check.Remedy { return check.Remedy{Steps: ReadKills(n)} },
-	"ReadLastBoot": func(n *facts.Node) check.Remedy { return check.Remedy{Steps: LastBoot(n)} },
+	"ReadKills":    func(n *facts.Node) check.Remedy { return check.Remedy{Steps: ReadOOMKills(n)} },
+	"ReadLastBoot": func(n *facts.Node) check.Remedy { return check.Remedy{Steps: ReadLastBootLog(n)} },
 }
 
-// readUnreadKills shows the kernel's reports of OOM kills, unless they were collected.
-func readUnreadKills(n *facts.Node) check.Remedy {
+// readOOMKillsRemedy returns a remedy that shows the kernel's OOM kill reports, or an empty one if the snapshot already has some.
+func readOOMKillsRemedy(n *facts.Node) check.Remedy {
 	if log, err := n.KernelLog(); err == nil && len(log.Kills) > 0 {
 		return check.Remedy{}
 	}
-	return check.Remedy{Steps: ReadKills(n)}
+	return check.Remedy{Steps: ReadOOMKills(n)}
 }
 
 // RemedyFor is the fix of a matched signature on this node.
@@ -56,47 +56,50 @@ func RemedyFor(n *facts.Node, m signatures.Match) check.Remedy {
 	return r
 }
 
-// TopMemory lists the node's pods by their memory.
+// TopMemory returns the command that lists the node's pods by memory usage.
 func TopMemory(n *facts.Node) change.Steps {
 	return change.Plugin("top", "pods", "--sort-by", "memory", "--node", n.Name)
 }
 
-// ShowsPods lists the pods of a node, among them its plugins.
-func ShowsPods(n *facts.Node) check.Remedy {
+// ListPodsRemedy returns a remedy that lists the pods of a node, among them its plugins.
+func ListPodsRemedy(n *facts.Node) check.Remedy {
 	return check.Remedy{Steps: change.Inspect("", "get", "pods", "-A", "-o", "wide", "--field-selector", "spec.nodeName="+n.Name)}
 }
 
-func RestartsKubelet(n *facts.Node) check.Remedy { return check.Remedy{Steps: RestartKubelet(n)} }
+func RestartKubeletRemedy(n *facts.Node) check.Remedy { return check.Remedy{Steps: RestartKubelet(n)} }
 
-func EnablesKubelet(n *facts.Node) check.Remedy { return check.Remedy{Steps: EnableKubelet(n)} }
+func EnableKubeletRemedy(n *facts.Node) check.Remedy { return check.Remedy{Steps: EnableKubelet(n)} }
 
-func ReadsKubeletLog(n *facts.Node) check.Remedy { return check.Remedy{Steps: ReadKubeletLog(n)} }
+func ReadKubeletLogRemedy(n *facts.Node) check.Remedy { return check.Remedy{Steps: ReadKubeletLog(n)} }
 
-func RestartsRuntime(n *facts.Node) check.Remedy {
+func RestartRuntimeRemedy(n *facts.Node) check.Remedy {
 	return check.Remedy{Steps: RestartRuntime(n), Cautions: runtimeCautions(n)}
 }
 
-// RestartsRuntimeAndKubelet restarts both, with a single command if that restarts the other too.
-func RestartsRuntimeAndKubelet(n *facts.Node) check.Remedy {
-	r := RestartsRuntime(n)
+// RestartRuntimeAndKubeletRemedy returns a remedy that restarts the container runtime and the kubelet, with one command if that restarts
+// both.
+func RestartRuntimeAndKubeletRemedy(n *facts.Node) check.Remedy {
+	r := RestartRuntimeRemedy(n)
 	if kubelet := RestartKubelet(n); !n.IsTalos() && !kubelet.Equal(r.Steps) {
 		r.Steps = r.Steps.Then(kubelet)
 	}
 	return r
 }
 
-// RepairsRuntime reads the log of the container runtime, and starts it again. Where that takes a reboot, or the runtime is not known, it only reads.
-func RepairsRuntime(n *facts.Node) check.Remedy {
+// RepairRuntimeRemedy returns a remedy that shows the container runtime's log and restarts the runtime. If that takes a reboot, or the
+// runtime is not known, it only shows the log.
+func RepairRuntimeRemedy(n *facts.Node) check.Remedy {
 	if n.IsTalos() || n.Described() == nil {
 		return check.Remedy{Steps: ReadRuntimeLog(n)}
 	}
 	return check.Remedy{Steps: ReadRuntimeLog(n).Then(RestartRuntime(n)), Cautions: runtimeCautions(n)}
 }
 
-func sharesMounts(n *facts.Node) check.Remedy {
+// shareMountsRemedy returns a remedy that sets shared propagation on all mounts of the node.
+func shareMountsRemedy(n *facts.Node) check.Remedy {
 	return check.Remedy{Steps: Shell(n, change.Modifies, "mount --make-rshared /").Irreversible("The earlier propagation of each mount was not read; a reboot restores it.")}
 }
 
-func ExplainsNode(n *facts.Node) check.Remedy {
+func ExplainNodeRemedy(n *facts.Node) check.Remedy {
 	return check.Remedy{Steps: change.ExplainNode(n.Name)}
 }

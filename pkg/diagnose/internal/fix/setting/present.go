@@ -11,8 +11,8 @@ import (
 
 // This file compares an edit with a template that someone has changed since the pod was created.
 
-// main is the option that the edit is for. The others only have to change with it.
-func (e Edit) main() Option {
+// primaryOption is the option that the edit is for. The others only have to change with it.
+func (e Edit) primaryOption() Option {
 	for _, o := range e.options {
 		if !slices.ContainsFunc(e.options, func(other Option) bool { return slices.Contains(other.Companions, o.Name) }) {
 			return o
@@ -21,8 +21,8 @@ func (e Edit) main() Option {
 	return e.options[0]
 }
 
-// amount is the size or count that a setting has in a profile, 0 if it is unknown or unlimited.
-func amount(p *profile.Profile, s program.Setting) float64 {
+// numericValue is the size or count that a setting has in a profile, 0 if it is unknown or unlimited.
+func numericValue(p *profile.Profile, s program.Setting) float64 {
 	if s.Role == program.HeapMax { // a percentage sets it too
 		heap, _ := p.ConfiguredHeap(uint64(max(p.Container.Resources.Limits.Memory().Value(), 0)))
 		return float64(heap.Bytes)
@@ -31,16 +31,16 @@ func amount(p *profile.Profile, s program.Setting) float64 {
 	return max(float64(v.Bytes), v.Number)
 }
 
-// alreadyMade reports whether the template's setting already reaches the edit's value, within 10%, which is not worth a restart. With
+// isAlreadyInTemplate reports whether the template's setting already reaches the edit's value, within 10%, which is not worth a restart. With
 // resizes, the edit comes with a new limit, so a changed limit alone does not count.
-func (e Edit) alreadyMade(resizes bool) bool {
-	o := e.main()
+func (e Edit) isAlreadyInTemplate(resizes bool) bool {
+	o := e.primaryOption()
 	target, parsed := program.Location{Name: o.Name, Text: o.Value}.Flag()
 	if e.profile.Before == nil || !parsed {
 		return false
 	}
-	want, now := max(float64(target.Bytes), target.Number), amount(e.profile, o.Setting)
-	if unchanged := now == amount(e.profile.Before, o.Setting); now == 0 || (unchanged && (resizes || e.limitChange() <= 0)) {
+	want, now := max(float64(target.Bytes), target.Number), numericValue(e.profile, o.Setting)
+	if unchanged := now == numericValue(e.profile.Before, o.Setting); now == 0 || (unchanged && (resizes || e.limitChange() <= 0)) {
 		return false
 	}
 	if e.verb == "raise" {
@@ -49,9 +49,9 @@ func (e Edit) alreadyMade(resizes bool) bool {
 	return now <= want*1.1
 }
 
-// resource is the one whose limit the setting is sized for.
+// resource returns the resource whose limit the setting is sized for: CPU for a count of threads or CPUs, and otherwise memory.
 func (e Edit) resource() corev1.ResourceName {
-	if slices.Contains([]program.Role{program.CPUs, program.Threads, program.GCThreads}, e.main().Role) {
+	if slices.Contains([]program.Role{program.CPUs, program.Threads, program.GCThreads}, e.primaryOption().Role) {
 		return corev1.ResourceCPU
 	}
 	return corev1.ResourceMemory

@@ -16,35 +16,38 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Remedy makes the edit, and sets the container's resources too unless they are empty. goal is a sentence that states the purpose.
+// Remedy returns a fix that makes the edit, and sets the container's resources too unless they are empty. goal is a sentence that states
+// the purpose.
 func (e Edit) Remedy(goal string, resources corev1.ResourceRequirements) check.Remedy {
 	if !e.HasValue() {
-		goal = check.Sentences(goal, check.Sentence(e.Clause())+".")
+		goal = check.Sentences(goal, check.Capitalize(e.Clause())+".")
 	}
-	return e.remedy(goal, resources)
+	return e.buildRemedy(goal, resources)
 }
 
-func (e Edit) remedy(summary string, resources corev1.ResourceRequirements) check.Remedy {
+// buildRemedy returns the fix that makes the edit and sets the resources, with a command where possible, and warns of its risks. It leaves
+// the setting alone if the template already has it, or has a lower limit that the fix does not change.
+func (e Edit) buildRemedy(summary string, resources corev1.ResourceRequirements) check.Remedy {
 	c, want := e.profile.Pod, change.Resources{Container: e.profile.Container.Name, Own: resources}
 	resizes := !want.Empty()
 	var r check.Remedy
 	switch {
-	case e.alreadyMade(resizes):
-		return fix.Tune(c, summary, want, fix.Program{Made: e.profile.Edits()})
+	case e.isAlreadyInTemplate(resizes):
+		return fix.Tune(c, summary, want, fix.Program{Made: e.profile.TemplateChanges()})
 	case e.limitChange() < 0 && !resizes:
 		limit := e.profile.Container.Resources.Limits[e.resource()]
 		return check.Remedy{Summary: fmt.Sprintf("Check a pod of the new template first. Its %s limit is now only %s, so this pod does not show the right value for %s.",
-			e.resource(), &limit, cmp.Or(e.main().Label, e.main().Name))}
+			e.resource(), &limit, cmp.Or(e.primaryOption().Label, e.primaryOption().Name))}
 	case !e.HasValue() && !resizes:
 		r = check.Remedy{Summary: summary}
 	case !e.HasValue():
 		r = fix.Configure(c, summary, want)
-		r.Steps = change.ByHand(check.Sentence(e.Clause()) + ".").Then(r.Steps)
+		r.Steps = change.ByHand(check.Capitalize(e.Clause()) + ".").Then(r.Steps)
 	case len(e.arguments) == 0 && len(e.env) > 0:
 		want.Env = e.env
 		r = fix.Configure(c, check.Sentences(summary, e.note), want)
 	default:
-		r = fix.Tune(c, summary, want, fix.Program{Settings: e.settings(), Arguments: e.arguments, Restart: e.editsConfigMap()})
+		r = fix.Tune(c, summary, want, fix.Program{Settings: e.reportSettings(), Arguments: e.arguments, Restart: e.editsConfigMap()})
 	}
 	if dropped := e.HasValue() && len(r.Steps) > 0 && !fix.SetsProgram(r); dropped {
 		return r
@@ -55,10 +58,10 @@ func (e Edit) remedy(summary string, resources corev1.ResourceRequirements) chec
 	return e.withRisks(r)
 }
 
-// Instead is the edit as the alternative to another fix. intro says what it achieves: "To stay at 1Gi". The screen shows only the
-// summary of an alternative, so that has the risk too.
-func (e Edit) Instead(intro string) check.Remedy {
-	r := e.Because("").remedy(check.Sentences(intro+", "+e.Clause()+".", strings.Join(e.risks(), " ")), corev1.ResourceRequirements{})
+// AsAlternative returns the edit as an alternative to another fix. intro says what it achieves: "To stay at 1Gi". The screen shows only the
+// summary of an alternative, so that has the risks too.
+func (e Edit) AsAlternative(intro string) check.Remedy {
+	r := e.WithNote("").buildRemedy(check.Sentences(intro+", "+e.Clause()+".", strings.Join(e.risks(), " ")), corev1.ResourceRequirements{})
 	r.Alternative = true
 	return r
 }
@@ -100,31 +103,33 @@ func (e Edit) inFile() bool {
 	if e.inConfigMap() {
 		return e.seen.Variable == "" && e.seen.Form != program.Joined
 	}
-	return e.where == "" && e.options[0].Form != program.Variable && e.row().File.Name != ""
+	return e.where == "" && e.options[0].Form != program.Variable && e.owningProgram().File.Name != ""
 }
 
-func (e Edit) row() program.Runtime { return e.profile.RowWith(e.options[0].Setting) }
+// owningProgram returns the entry in the table of programs that defines the edit's first setting.
+func (e Edit) owningProgram() program.Runtime { return e.profile.TableEntryFor(e.options[0].Setting) }
 
-func (e Edit) place() string {
+// location names where the edit is made, such as a variable, a configuration file or the program's arguments.
+func (e Edit) location() string {
 	if e.where == "" && e.inFile() {
-		return e.row().File.Name
+		return e.owningProgram().File.Name
 	}
 	return cmp.Or(e.where, "the program's arguments")
 }
 
-// text formats an option as an argument or as a line of a file. An existing line keeps its spelling.
-func (e Edit) text(o Option) string {
-	if f := e.present(o); f != nil && f.Written != "" && f.Form != program.Variable {
+// formatOption formats an option as an argument or as a line of a file. An existing line keeps its spelling.
+func (e Edit) formatOption(o Option) string {
+	if f := e.currentFlag(o); f != nil && f.Written != "" && f.Form != program.Variable {
 		return program.Rewrite(f.Written, f.Value, o.Value)
 	}
 	if !e.inFile() {
-		return e.row().AsArgument(o.Setting, o.Value)
+		return e.owningProgram().AsArgument(o.Setting, o.Value)
 	}
-	return e.row().AsLine(o.Setting, o.Value)
+	return e.owningProgram().AsLine(o.Setting, o.Value)
 }
 
-// present is the flag that an option replaces, if that was seen.
-func (e Edit) present(o Option) *profile.Flag {
+// currentFlag returns the existing flag that an option replaces, or nil if none was found or it is in another variable.
+func (e Edit) currentFlag(o Option) *profile.Flag {
 	f := e.profile.Effective(o.Setting).Flag
 	if f == nil || f.Name != o.Name {
 		return nil
@@ -148,31 +153,31 @@ func (e Edit) Clause() string {
 		case !e.HasValue():
 			texts = append(texts, cmp.Or(o.Label, o.Name))
 		case e.inFile():
-			texts = append(texts, "'"+e.text(o)+"'")
+			texts = append(texts, "'"+e.formatOption(o)+"'")
 		default:
-			texts = append(texts, e.text(o))
+			texts = append(texts, e.formatOption(o))
 		}
 	}
 	switch {
 	case !e.HasValue():
-		return fmt.Sprintf("%s %s in %s", e.verb, check.Join(texts), e.place())
+		return fmt.Sprintf("%s %s in %s", e.verb, check.Join(texts), e.location())
 	case e.inFile() || e.options[0].Form == program.Variable:
-		return fmt.Sprintf("set %s in %s%s", check.Join(texts), e.place(), e.condition)
+		return fmt.Sprintf("set %s in %s%s", check.Join(texts), e.location(), e.condition)
 	}
-	return fmt.Sprintf("set %s in %s%s", strings.Join(texts, " "), e.place(), e.condition)
+	return fmt.Sprintf("set %s in %s%s", strings.Join(texts, " "), e.location(), e.condition)
 }
 
 // instruction is the manual step. For a ConfigMap it quotes the old and the new line.
 func (e Edit) instruction() string {
 	if !e.inConfigMap() {
-		return check.Sentence(e.Clause()) + "."
+		return check.Capitalize(e.Clause()) + "."
 	}
 	var parts []string
 	for _, o := range e.options {
-		if f := e.present(o); f != nil && f.Source == profile.ConfigMap {
-			parts = append(parts, fmt.Sprintf("replace '%s' with '%s'", f.Written, e.text(o)))
+		if f := e.currentFlag(o); f != nil && f.Source == profile.ConfigMap {
+			parts = append(parts, fmt.Sprintf("replace '%s' with '%s'", f.Written, e.formatOption(o)))
 		} else {
-			parts = append(parts, fmt.Sprintf("add '%s'", e.text(o)))
+			parts = append(parts, fmt.Sprintf("add '%s'", e.formatOption(o)))
 		}
 	}
 	return fmt.Sprintf("In %s, %s.", e.where, check.Join(parts))
@@ -182,14 +187,15 @@ var sourceNames = map[profile.Source]string{
 	profile.Env: "env", profile.Args: "args", profile.ConfigMap: "configMap", profile.CommandLine: "image",
 }
 
-func (e Edit) settings() []report.Setting {
+// reportSettings describes each option for the report, with its old and new value and where to change it.
+func (e Edit) reportSettings() []report.Setting {
 	var out []report.Setting
 	for _, o := range e.options {
-		s := report.Setting{Name: cmp.Or(o.Label, o.Name), Value: o.Value, Argument: e.row().AsArgument(o.Setting, o.Value), Where: e.place(), Instruction: e.instruction()}
+		s := report.Setting{Name: cmp.Or(o.Label, o.Name), Value: o.Value, Argument: e.owningProgram().AsArgument(o.Setting, o.Value), Where: e.location(), Instruction: e.instruction()}
 		if e.inConfigMap() {
-			s.Argument, s.Source = e.text(o), sourceNames[profile.ConfigMap]
+			s.Argument, s.Source = e.formatOption(o), sourceNames[profile.ConfigMap]
 		}
-		if f := e.present(o); f != nil {
+		if f := e.currentFlag(o); f != nil {
 			s.Source, s.Was, s.Old, s.In = sourceNames[f.Source], f.Value, cmp.Or(f.Written, f.Text()), f.Variable
 			if f.Source == profile.ConfigMap {
 				s.In = f.ConfigMap + "/" + f.Key
@@ -200,8 +206,8 @@ func (e Edit) settings() []report.Setting {
 	return out
 }
 
-// Source names a flag and where it was found.
-func Source(f profile.Flag) string {
+// DescribeFlag formats a flag and where it was found, such as "-Xmx1g in JAVA_OPTS".
+func DescribeFlag(f profile.Flag) string {
 	switch {
 	case f.Source == profile.ConfigMap:
 		return f.Text() + " in ConfigMap " + f.ConfigMap

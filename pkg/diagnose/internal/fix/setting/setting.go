@@ -23,7 +23,7 @@ type Option struct {
 	Value string
 }
 
-// Sized is a setting with a size.
+// Sized returns the option that sets s to a size in bytes, in the format of that setting.
 func Sized(s program.Setting, bytes uint64) Option { return Option{s, s.Value(bytes)} }
 
 // Edit is a change of a program's settings in one place. Its present values are those of the workload's template.
@@ -52,11 +52,11 @@ const (
 	InEntrypoint = "the image's entrypoint"
 )
 
-// Set changes a setting where it is in effect now, together with further ones in the same place.
+// Set returns an edit that sets the options in the place where the first one is in effect now.
 func Set(p *profile.Profile, options ...Option) Edit {
 	p = p.Present()
 	s, f := options[0], p.Effective(options[0].Setting).Flag
-	options = append(slices.Clip(options), largerCompanions(p, s)...)
+	options = append(slices.Clip(options), loweredDependents(p, s)...)
 	envDecides := f == nil || f.Source == profile.Env || s.Script
 	switch {
 	case f != nil && (f.Source == profile.ConfigMap || f.Source == profile.Args):
@@ -68,11 +68,12 @@ func Set(p *profile.Profile, options ...Option) Edit {
 	case f != nil && f.Source == profile.CommandLine:
 		return InPlaceOf(p, f, options...)
 	}
-	return In(p, "", options...)
+	return Manual(p, "", options...)
 }
 
-// largerCompanions lowers related counts that exceed the new value, because the program would not start with them.
-func largerCompanions(p *profile.Profile, o Option) []Option {
+// loweredDependents returns options that lower related counts to the value of o where they exceed it, because the program would not start
+// otherwise.
+func loweredDependents(p *profile.Profile, o Option) []Option {
 	count, err := strconv.ParseFloat(o.Value, 64)
 	var out []Option
 	for _, name := range o.Companions {
@@ -83,14 +84,14 @@ func largerCompanions(p *profile.Profile, o Option) []Option {
 	return out
 }
 
-// In is a manual edit in the named place.
-func In(p *profile.Profile, where string, options ...Option) Edit {
+// Manual returns an edit that the user makes by hand. where names the place, and is "" for the program's arguments or configuration file.
+func Manual(p *profile.Profile, where string, options ...Option) Edit {
 	return Edit{profile: p.Present(), options: options, where: where, verb: "lower"}
 }
 
 // InPlaceOf changes settings where a flag was seen: in a ConfigMap, in the container's args or on the image's command line.
 func InPlaceOf(p *profile.Profile, f *profile.Flag, options ...Option) Edit {
-	e := In(p, InEntrypoint, options...)
+	e := Manual(p, InEntrypoint, options...)
 	switch e.seen = f; f.Source {
 	case profile.ConfigMap:
 		e.where = "ConfigMap " + f.ConfigMap + ", key " + f.Key
@@ -98,7 +99,7 @@ func InPlaceOf(p *profile.Profile, f *profile.Flag, options ...Option) Edit {
 			e.where = "a copy of the immutable " + e.where
 		}
 	case profile.Args:
-		e.where, e.arguments = inArgs, e.located()
+		e.where, e.arguments = inArgs, e.argumentEdits()
 	default:
 		if p.Container.Command != nil { // it replaces the entrypoint
 			e.where = "the container's command or its start script"
@@ -107,8 +108,8 @@ func InPlaceOf(p *profile.Profile, f *profile.Flag, options ...Option) Edit {
 	return e
 }
 
-// located returns the arguments to replace in the template. It is nil unless every option has one.
-func (e Edit) located() []change.Argument {
+// argumentEdits returns the template's arguments rewritten with the new values, or nil unless every option has an editable argument.
+func (e Edit) argumentEdits() []change.Argument {
 	var out []change.Argument
 	editable := fix.EditableArguments(e.profile.Pod, e.profile.Container.Name)
 	slices.Reverse(editable) // the last one counts
@@ -129,8 +130,8 @@ func (e Edit) located() []change.Argument {
 
 // asVariables sets variables that are settings themselves, such as GOMEMLIMIT.
 func asVariables(p *profile.Profile, f *profile.Flag, options []Option) Edit {
-	e := In(p, inEnv, options...)
-	e.seen, e.variable, e.cautions = f, options[0].Name, p.Overwrites(options[0].Name)
+	e := Manual(p, inEnv, options...)
+	e.seen, e.variable, e.cautions = f, options[0].Name, p.OverwriteWarning(options[0].Name)
 	for _, o := range options {
 		// Adding a variable with a known risk may need others that no command sets.
 		riskyAddition := f == nil && o.Risk != ""
@@ -143,14 +144,14 @@ func asVariables(p *profile.Profile, f *profile.Flag, options []Option) Edit {
 // variable, so one that has others is left to the user: a command would drop them.
 func InVariable(p *profile.Profile, variable string, replaced []program.Role, options ...Option) Edit {
 	p = p.Present()
-	e := In(p, variable, options...)
-	e.variable, e.cautions = variable, p.Overwrites(variable)
+	e := Manual(p, variable, options...)
+	e.variable, e.cautions = variable, p.OverwriteWarning(variable)
 	if f := p.Effective(options[len(options)-1].Setting).Flag; f != nil && f.Variable == variable {
 		e.seen = f
 	}
 	holder, _ := program.OptionsNamed(variable)
 	e.withheld = !holder.Verified.Confirmed() || p.SetElsewhere(variable)
-	words, complete := wordsOf(p, variable)
+	words, complete := optionsInVariable(p, variable)
 	if !complete || p.SetElsewhere(variable) {
 		e.where += ", keeping its other options"
 	}
@@ -169,9 +170,10 @@ func InVariable(p *profile.Profile, variable string, replaced []program.Role, op
 	return e
 }
 
-// wordsOf returns the options in a variable, and whether that is all of them.
-func wordsOf(p *profile.Profile, variable string) (words []string, complete bool) {
-	for _, e := range p.Definitions(variable) {
+// optionsInVariable returns the options in an environment variable. It returns nil and false if the value was not read in full, or has
+// options that may be secret.
+func optionsInVariable(p *profile.Profile, variable string) (words []string, complete bool) {
+	for _, e := range p.EnvDefinitions(variable) {
 		words = strings.Fields(e.Value)
 		// Anything but a sizing flag is the mark of a redaction, or may be a secret that must not be printed.
 		if len(words) == 0 || slices.ContainsFunc(words, func(word string) bool {
@@ -183,18 +185,18 @@ func wordsOf(p *profile.Profile, variable string) (words []string, complete bool
 	return words, true
 }
 
-// Fit gives the setting that sizes a program the value that suits a limit. Without such a value, the edit only names it.
+// Fit returns the edit that sizes a program's setting for a limit. If no value suits the limit, the edit only names the setting.
 func Fit(s profile.Sizing, limit uint64) Edit {
-	value, fits := s.Fit(limit)
+	value, fits := s.ValueForLimit(limit)
 	e := Set(s.Profile, Option{s.Setting, value})
 	unseenHeapFlag := s.Flag == nil && s.Form != program.Variable && s.Role == program.HeapMax
-	if own, ok := s.Profile.OwnOptions(); ok && unseenHeapFlag {
-		e = In(s.Profile, own.Name, e.options...)
-	} else if runtime := s.Profile.Runtime; e.where == "" && runtime.Launcher != nil && s.Profile.RowWith(s.Setting).Name == runtime.Name {
-		e = In(s.Profile, runtime.Options[0].Name, e.options...)
+	if own, ok := s.Profile.AppOptionsVariable(); ok && unseenHeapFlag {
+		e = Manual(s.Profile, own.Name, e.options...)
+	} else if runtime := s.Profile.Runtime; e.where == "" && runtime.Launcher != nil && s.Profile.TableEntryFor(s.Setting).Name == runtime.Name {
+		e = Manual(s.Profile, runtime.Options[0].Name, e.options...)
 	}
 	if s.How != "" && (fits || !strings.Contains(s.How, "VALUE")) {
-		e = In(s.Profile, "", e.options...)
+		e = Manual(s.Profile, "", e.options...)
 		e.how = strings.ReplaceAll(s.How, "VALUE", value)
 	}
 	switch {
@@ -214,20 +216,20 @@ func (e Edit) OnlyIf(observed bool) Edit {
 	return e
 }
 
-// Otherwise adds the variables of another edit, as a fallback if the arguments cannot be patched.
-func (e Edit) Otherwise(other Edit) Edit {
+// WithFallback adds the variables of another edit, as a fallback if the arguments cannot be patched.
+func (e Edit) WithFallback(other Edit) Edit {
 	e.env, e.note, e.cautions = other.env, other.note, other.cautions
 	return e
 }
 
-// Because adds a sentence that says why the command sets that variable.
-func (e Edit) Because(note string) Edit {
+// WithNote returns the edit with a sentence that explains the choice of the environment variable.
+func (e Edit) WithNote(note string) Edit {
 	e.note = note
 	return e
 }
 
-// Raising marks an edit whose value is higher than the present one.
-func (e Edit) Raising() Edit {
+// AsIncrease marks an edit whose value is higher than the present one.
+func (e Edit) AsIncrease() Edit {
 	e.verb = "raise"
 	return e
 }
@@ -235,7 +237,7 @@ func (e Edit) Raising() Edit {
 // HasCommand reports whether a command can make the edit.
 func (e Edit) HasCommand() bool { return e.HasValue() && len(e.env)+len(e.arguments) > 0 }
 
-// HasValue is false if no value was computed, or if the setting is not verified in the table of programs.
+// HasValue reports whether every option has a computed value, and a setting that is verified in the table of programs.
 func (e Edit) HasValue() bool {
 	return !slices.ContainsFunc(e.options, func(o Option) bool { return o.Value == "" || !e.profile.Confirms(o.Setting) })
 }

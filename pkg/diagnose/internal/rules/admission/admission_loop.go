@@ -143,7 +143,7 @@ func (n *nodeView) goneRefused(g refusedGroup, known map[string]bool) []goneRefu
 
 // refusedByKubelet says whether the kubelet refused the pod before it ran.
 func refusedByKubelet(p *corev1.Pod) bool {
-	return p.Status.Phase == corev1.PodFailed && p.Status.Reason != facts.ReasonEvicted && facts.Refused(p.Status) && !everStarted(p)
+	return p.Status.Phase == corev1.PodFailed && p.Status.Reason != facts.ReasonEvicted && facts.RejectedByKubelet(p.Status) && !everStarted(p)
 }
 
 // admissionLoop speaks of a controller that keeps creating pods which the
@@ -233,7 +233,7 @@ func (n *nodeView) loop(g refusedGroup, subject report.Subject) (check.Finding, 
 	f.Arithmetic = fmt.Sprintf("%d rejected pods of one controller", count)
 	f.Reason, f.Key = rejectionIdentity(last.Status)
 	f.Headline = fmt.Sprintf("%s of %s %s rejected%s", check.Plural(count, "pod"), g.owner.Kind, g.owner.Name, within(g.first, g.last))
-	f.Figures = []report.Figure{report.FigureCause.Row(check.Cut(reasonCounts(reasons), 70))}
+	f.Figures = []report.Figure{report.FigureCause.Row(check.Truncate(reasonCounts(reasons), 70))}
 	cleanup := check.Remedy{
 		Summary: "Then delete the failed pods.",
 		Steps:   deleteFailedPods(g.namespace, last.Spec.NodeName),

@@ -40,7 +40,7 @@ type misfit struct {
 // false without the node object, whose allocatable and taints it goes by, and
 // where nothing but the sums could tell and they do not hold an amount.
 func (n *nodeView) fitCheck(pod *corev1.Pod, source string, gone ...types.UID) (misfits []misfit, known bool) {
-	return n.fitAmong(pod, source, n.managers.Others(pod, gone...), n.managers.Requests())
+	return n.fitAmong(pod, source, n.managers.OtherActivePods(pod, gone...), n.managers.Requests())
 }
 
 // fitAmong is fitCheck beside these pods.
@@ -287,9 +287,9 @@ func (n *nodeView) predicateRemedies(m misfit, pod *corev1.Pod) []check.Remedy {
 		}
 		if len(lacks) == 1 {
 			summary, instead := "Restore the label if the node should have it.", ""
-			if o := facts.WrittenBy(&pod.ObjectMeta); o != nil {
+			if o := facts.CustomResourceOwner(&pod.ObjectMeta); o != nil {
 				summary = "Label the node if it should run these pods."
-				instead = fmt.Sprintf("Change the selector in the source of %s %s, which assigns its pods to the node directly.", o.Kind, check.Cut(o.Name, 80))
+				instead = fmt.Sprintf("Change the selector in the source of %s %s, which assigns its pods to the node directly.", o.Kind, check.Truncate(o.Name, 80))
 			}
 			out = append(out, check.Remedy{Summary: summary,
 				Steps: change.Label(change.Node(n.Name), map[string]string{lacks[0]: pod.Spec.NodeSelector[lacks[0]]})}.WithInstead(instead)...)

@@ -103,9 +103,9 @@ func notBegun(c *podView) []check.Finding {
 		return nil
 	}
 	f := check.NewFinding(report.KubeletWouldHang, report.Likely, c.Subject(""),
-		fmt.Sprintf("The kubelet on %s responds, but has not picked up the pod for %s. It hangs on this pod or another.", c.Node.Name, check.Lasted(waits)))
+		fmt.Sprintf("The kubelet on %s responds, but has not picked up the pod for %s. It hangs on this pod or another.", c.Node.Name, check.Duration(waits)))
 	f.Reason, f.ShortFix = "PodNotPickedUp", "read the kubelet's log"
-	f.Headline = fmt.Sprintf("the kubelet has not picked up the pod for %s", check.Lasted(waits))
+	f.Headline = fmt.Sprintf("the kubelet has not picked up the pod for %s", check.Duration(waits))
 	if _, up, known := c.Node.Ready(); !known || !up {
 		return nil // that is told of as such
 	}

@@ -52,7 +52,7 @@ func (c *podView) refusedAgain() (because []report.Evidence, again, proven bool)
 	switch {
 	case proven:
 		return append(because, held...), true, true
-	case len(held) > 0 && c.Object.Status.Reason != "UnexpectedAdmissionError" && !facts.ManagersLacked(c.Object.Status) && c.heldAll():
+	case len(held) > 0 && c.Object.Status.Reason != "UnexpectedAdmissionError" && !facts.RejectedForManagerShortage(c.Object.Status) && c.heldAll():
 		return held, true, false
 	}
 	return nil, false, false

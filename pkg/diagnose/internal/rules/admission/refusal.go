@@ -131,7 +131,7 @@ func (n *nodeView) refusals(a *admissionReplay, subject report.Subject) []check.
 	case reason == "EmptyPodSharedPoolError":
 		subject.Container = ""
 		out = append(out, n.podPoolEmpty(a, subject))
-	case facts.ByMemoryManager(a.result.Message):
+	case facts.IsMemoryManagerError(a.result.Message):
 		out = append(out, n.memoryRefused(a, container, subject))
 	case facts.ManagerError(a.result.Message) == facts.InsufficientCPUs:
 		out = append(out, n.cpusExhausted(a, container, subject))

@@ -47,7 +47,7 @@ func deviceRefused(pod *corev1.Pod) (deviceRefusal, bool) {
 	if s, ok := ReadShortage(words); ok {
 		// The fit check uses the node's allocatable, which is 0 until the device plugin registers.
 		d := deviceRefusal{cause: devicesAbsent, shortFix: "check the device plugin", resource: corev1.ResourceName(s.Resource), asked: int64(s.Requested)}
-		return d, facts.IsDevice(d.resource) && s.Capacity == 0
+		return d, facts.IsExtendedResource(d.resource) && s.Capacity == 0
 	}
 	m, ok := deviceManagerErrors.Match(words)
 	d := deviceRefusal{cause: m.Reason, shortFix: m.ShortFix, resource: corev1.ResourceName(m.Key), pluginError: m.Values["error"]}
@@ -71,14 +71,14 @@ func devicesOf(pod *corev1.Pod) map[corev1.ResourceName]int64 {
 	out := map[corev1.ResourceName]int64{}
 	for i := range pod.Spec.Containers {
 		for name, q := range pod.Spec.Containers[i].Resources.Limits {
-			if facts.IsDevice(name) && q.Value() > 0 {
+			if facts.IsExtendedResource(name) && q.Value() > 0 {
 				out[name] += q.Value()
 			}
 		}
 	}
 	for i := range pod.Spec.InitContainers {
 		for name, q := range pod.Spec.InitContainers[i].Resources.Limits {
-			if facts.IsDevice(name) && q.Value() > 0 {
+			if facts.IsExtendedResource(name) && q.Value() > 0 {
 				out[name] = max(out[name], q.Value())
 			}
 		}
@@ -265,7 +265,7 @@ func (c *podView) deviceRemedies(d deviceRefusal, s deviceState) []check.Remedy 
 	if devicePluginErrors.Is(d.pluginError, "SchedulerMismatch") {
 		look.Summary += " The plugin seems to disagree with its scheduler, so check the pod's schedulerName."
 	}
-	look.Steps = nodefix.SeeDevicePlugin(c.Node.Name, c.Pods, d.resource).Steps
+	look.Steps = nodefix.DevicePluginLogRemedy(c.Node.Name, c.Pods, d.resource).Steps
 	cordon := check.Remedy{Summary: "Cordon the node until its devices work again. Look for the error in the device plugin's log and the kernel log.", Steps: change.Cordon(c.Node.Name)}
 	if c.host.cordoned(c.Node.Name) {
 		return []check.Remedy{look}

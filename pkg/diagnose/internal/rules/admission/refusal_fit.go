@@ -19,12 +19,12 @@ import (
 
 // byFitCheck reports whether the kubelet's fit check rejected a pod.
 func byFitCheck(s corev1.PodStatus) bool {
-	reason := facts.RefusalReason(s)
+	reason := facts.RejectionReason(s)
 	switch reason {
 	case "NodeAffinity", "NodeName", "NodePorts", "TaintToleration", "PodOSNotSupported":
 		return true
 	}
-	return strings.HasPrefix(reason, "OutOf") && !facts.ManagersLacked(s)
+	return strings.HasPrefix(reason, "OutOf") && !facts.RejectedForManagerShortage(s)
 }
 
 // fitsNow is a rejection by a fit check that the pod would pass now.
@@ -33,7 +33,7 @@ const fitsNow report.Reason = "FitsNow"
 // fitRefused explains a rejection by the kubelet's fit check, from the current requests if they still cause it, or else from its message.
 func (c *podView) fitRefused() []check.Finding {
 	s := c.Object.Status
-	s.Reason = facts.RefusalReason(s)
+	s.Reason = facts.RejectionReason(s)
 	source := "api:pods/" + c.Object.Namespace + "/" + c.Object.Name
 	pod := managers.KubeletPod(c.Object).Pod
 	if misfits, known := c.host.fitCheck(pod, source); known {
@@ -107,7 +107,9 @@ func (c *podView) fitRefused() []check.Finding {
 
 // hasAdmittedPods reports whether any admitted pod of the node was read. Rejected pods say nothing about its free capacity.
 func (c *podView) hasAdmittedPods() bool {
-	return slices.ContainsFunc(c.Pods, func(p corev1.Pod) bool { return p.Status.Phase != corev1.PodFailed || !facts.Refused(p.Status) })
+	return slices.ContainsFunc(c.Pods, func(p corev1.Pod) bool {
+		return p.Status.Phase != corev1.PodFailed || !facts.RejectedByKubelet(p.Status)
+	})
 }
 
 // explainUnregistered explains a rejection for a resource that the kubelet had not registered yet, and that the node has now.
@@ -140,7 +142,7 @@ func (c *podView) neverFits(f *check.Finding, m misfit) ([]check.Remedy, bool) {
 	if !isCPUOrMemory(m.resource) {
 		return nil, false
 	}
-	most := facts.KubeletFit(c.Node.Object, c.managers.Others(c.Object), c.managers.CountedRequests).Emptied().Free(m.resource)
+	most := facts.KubeletFit(c.Node.Object, c.managers.OtherActivePods(c.Object), c.managers.CountedRequests).Emptied().Free(m.resource)
 	if m.requested <= most || most <= 0 {
 		return nil, false
 	}

@@ -121,7 +121,7 @@ func sizeText(name corev1.ResourceName, q resource.Quantity) string {
 	if name == corev1.ResourceCPU {
 		return q.String() + " CPU"
 	}
-	if facts.IsDevice(name) {
+	if facts.IsExtendedResource(name) {
 		return q.String() + " " + string(name)
 	}
 	return q.String() + " of " + string(name)
@@ -130,7 +130,7 @@ func sizeText(name corev1.ResourceName, q resource.Quantity) string {
 // resized is a remedy that gives a container another request, and a limit that equals
 // it likewise: at the pod's owner, or in words where a file has the pod.
 func (a *admissionReplay) resized(container string, name corev1.ResourceName, q resource.Quantity, summary string) check.Remedy {
-	changeable := name == corev1.ResourceCPU || name == corev1.ResourceMemory || name == corev1.ResourceEphemeralStorage || facts.IsDevice(name)
+	changeable := name == corev1.ResourceCPU || name == corev1.ResourceMemory || name == corev1.ResourceEphemeralStorage || facts.IsExtendedResource(name)
 	if a.object == nil || !changeable {
 		return check.Remedy{Summary: summary}
 	}
@@ -155,7 +155,7 @@ var replacing = []string{"CloneSet", "StatefulSet", "DaemonSet"}
 func (c *podView) afresh() check.Remedy {
 	pod := c.Object
 	if facts.IsStatic(pod) {
-		return check.Remedy{Summary: fix.MoveManifest(pod)}
+		return check.Remedy{Summary: fix.StaticPodAdvice(pod)}
 	}
 	if owner := metav1.GetControllerOf(pod); owner != nil {
 		if _, known := workload.Of(&pod.ObjectMeta); !known && !slices.Contains(replacing, owner.Kind) {
@@ -168,7 +168,7 @@ func (c *podView) afresh() check.Remedy {
 		return check.Remedy{Summary: summary, Cautions: report.Warn(report.CautionDataLoss, "Deleting the failed pod also deletes its status and logs."),
 			Steps: change.Delete(change.Pod(pod.Namespace, pod.Name))}
 	}
-	return fix.Remake(c.Pod, "Recreate the pod. The kubelet does not retry a rejected pod.")
+	return fix.RestartPod(c.Pod, "Recreate the pod. The kubelet does not retry a rejected pod.")
 }
 
 // AllNodesSelector selects the nodes that can be asked.
@@ -233,7 +233,7 @@ func canBeMadeOn(pod *corev1.Pod) bool {
 
 // makeOn makes a refused pod again on a node that would take it.
 func makeOn(pod *corev1.Pod, node string) check.Remedy {
-	steps, cautions := fix.CopyOn(pod, node)
+	steps, cautions := fix.CopyToNode(pod, node)
 	return check.Remedy{Summary: fmt.Sprintf("Recreate the pod on %s.", node), Steps: steps, Cautions: cautions}
 }
 
@@ -294,13 +294,13 @@ func (a *admissionReplay) admittedByNow(n *nodeView) []check.Remedy {
 	}
 	r := check.Remedy{Summary: fmt.Sprintf("Recreate the pod. Node %s would admit it now.", n.Name), Effect: replayedEffect}
 	if facts.IsStatic(a.object.Object) {
-		r.Summary = fmt.Sprintf("Node %s would admit the pod now. %s", n.Name, fix.MoveManifest(a.object.Object))
+		r.Summary = fmt.Sprintf("Node %s would admit the pod now. %s", n.Name, fix.StaticPodAdvice(a.object.Object))
 	} else if !a.object.Replaced() && metav1.GetControllerOfNoCopy(a.object.Object) != nil {
 		return nil
 	} else if owner := metav1.GetControllerOf(a.object.Object); owner != nil {
 		r.Summary = fmt.Sprintf("Node %s would admit the pod now, and its %s creates a replacement.", n.Name, owner.Kind)
 	} else {
-		r = fix.Remake(a.object, r.Summary)
+		r = fix.RestartPod(a.object, r.Summary)
 		r.Effect, r.Check = replayedEffect, a.admitted()
 	}
 	return []check.Remedy{r}

@@ -37,7 +37,7 @@ var missingCPUs = regexp.MustCompile(`requested=([0-9]{1,9}), available=([0-9]{1
 
 // rejectionFromStatus explains a rejection from the pod's status alone, when no replay reproduces it.
 func (c *podView) rejectionFromStatus(now string) []check.Finding {
-	reason, words := facts.RefusalReason(c.Object.Status), c.refusedWords()
+	reason, words := facts.RejectionReason(c.Object.Status), c.refusedWords()
 	failure := facts.ManagerError(words)
 	code, confidence, text, headline := report.Code(""), report.Proven, "", ""
 	switch {
@@ -79,7 +79,7 @@ func (c *podView) rejectionFromStatus(now string) []check.Finding {
 	if code == report.TopologyAffinityRefused {
 		f.Figures, then = c.alignedRequestFigures(), "lower the requests to fit one NUMA node, or set topologyManagerPolicy=best-effort"
 		if m, err := c.managers.ReplayInput(); err == nil {
-			if p := c.managers.Possibilities(m, managers.KubeletPod(c.Object).Pod); len(p.Rejected) > 0 {
+			if p := c.managers.ReplayDeviceLayouts(m, managers.KubeletPod(c.Object).Pod); len(p.Rejected) > 0 {
 				f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("probably the unallocated %s, whose NUMA nodes are unknown: the replay rejects the pod with %s", check.Join(p.Resources), layoutsText(p.Rejected))))
 			}
 		}
@@ -152,7 +152,7 @@ func (c *podView) alignedRequestFigures() []report.Figure {
 	if len(asks) == 0 {
 		return nil
 	}
-	text := check.Cut(strings.Join(asks, ", "), 100)
+	text := check.Truncate(strings.Join(asks, ", "), 100)
 	if c.ConfigErr == nil {
 		text += ", under policy " + c.Config.TopologyManagerPolicy
 	}

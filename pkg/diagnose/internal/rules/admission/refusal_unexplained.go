@@ -26,14 +26,14 @@ func everStarted(pod *corev1.Pod) bool {
 
 // rejectionIdentity is the reason and key of a finding about a rejected pod.
 func rejectionIdentity(s corev1.PodStatus) (report.Reason, string) {
-	reason := facts.RefusalReason(s)
+	reason := facts.RejectionReason(s)
 	name, outOf := strings.CutPrefix(reason, "OutOf")
 	switch {
 	case outOf && slices.Contains([]string{"cpu", "memory", "pods"}, name):
 		return report.Reason(reason), name
 	case outOf:
 		return "OutOfResource", check.Clip(name)
-	case facts.Refused(corev1.PodStatus{Reason: reason}):
+	case facts.RejectedByKubelet(corev1.PodStatus{Reason: reason}):
 		return report.Reason(reason), ""
 	}
 	return "UnknownReason", check.Clip(reason)

@@ -27,7 +27,7 @@ func init() {
 // refused says whether the kubelet refused the pod, at once or after a restart.
 func (c *podView) refused() bool {
 	s := c.Object.Status
-	if s.Phase != corev1.PodFailed || s.Reason == facts.ReasonEvicted || !facts.Refused(s) {
+	if s.Phase != corev1.PodFailed || s.Reason == facts.ReasonEvicted || !facts.RejectedByKubelet(s) {
 		return false
 	}
 	return !everStarted(c.Object) || strings.HasPrefix(s.Message, "Pod was rejected")
@@ -280,7 +280,7 @@ func (c *podView) readmitted(m managers.ReplayInput, admitted *admissionReplay, 
 // sameAnswer says whether the replay gives the status's reason, and its message
 // as far as that has figures. Other versions word it otherwise.
 func (c *podView) sameAnswer(a *admissionReplay) bool {
-	lacked := facts.ManagersLacked(c.Object.Status) && facts.ManagersLacked(corev1.PodStatus{Reason: a.result.Reason, Message: a.result.Message})
+	lacked := facts.RejectedForManagerShortage(c.Object.Status) && facts.RejectedForManagerShortage(corev1.PodStatus{Reason: a.result.Reason, Message: a.result.Message})
 	if a.result.Admit || a.result.Reason != c.Object.Status.Reason && !lacked {
 		return false
 	}

@@ -207,7 +207,7 @@ func (c *podView) recreates(remedies []check.Remedy, changes resizeChanges) {
 	}
 	requests, limits := changes.wanted()
 	if metav1.GetControllerOf(c.Object) == nil {
-		r := fix.Remake(c.Pod, remedies[i].Summary)
+		r := fix.RestartPod(c.Pod, remedies[i].Summary)
 		r.Effect = remedies[i].Effect
 		remedies[i] = r
 		return

@@ -147,7 +147,7 @@ func (w resourceHints) amountOf(v uint64) string {
 
 func (w resourceHints) text() string { return w.amountOf(w.need) }
 
-func (w resourceHints) isDevice() bool { return facts.IsDevice(corev1.ResourceName(w.name)) }
+func (w resourceHints) isDevice() bool { return facts.IsExtendedResource(corev1.ResourceName(w.name)) }
 
 // label names the resource in a figure.
 func (w resourceHints) label() string {

@@ -131,7 +131,7 @@ func (c *podView) justTerminated() []string {
 	var out []string
 	for i := range c.Pods {
 		p := &c.Pods[i]
-		if facts.Active(p) || p.UID == c.Object.UID || facts.Refused(p.Status) {
+		if facts.Active(p) || p.UID == c.Object.UID || facts.RejectedByKubelet(p.Status) {
 			continue
 		}
 		if held := c.managers.CountedRequests(p)[corev1.ResourceName(short.Resource)]; counted && short.Resource != string(corev1.ResourcePods) && held.IsZero() {

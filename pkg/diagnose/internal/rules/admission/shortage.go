@@ -45,7 +45,7 @@ func (s Shortage) amount(n uint64) string {
 	case s.Resource == "cpu":
 		return check.Cores(float64(n) / 1000)
 	case s.Resource == "memory":
-		return check.BothBytes(n) + " of memory"
+		return check.BytesWithExact(n) + " of memory"
 	case s.Resource == "ephemeral-storage", strings.HasPrefix(s.Resource, corev1.ResourceHugePagesPrefix):
 		return check.Bytes(n) + " of " + s.Resource
 	}

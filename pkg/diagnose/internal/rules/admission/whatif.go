@@ -320,7 +320,7 @@ func (q *whatIf) place(t trial, name string, init bool) report.WhatIfContainer {
 	c := report.WhatIfContainer{Name: name, Init: init}
 	if t.admissionReplay == nil || t.from.Config.Kubelet.CPUManagerPolicy != "static" {
 		if topo, err := q.now.Topology(); err == nil {
-			c.CPUs = check.Text(topo.AllCPUs())
+			c.CPUs = check.CPUSetText(topo.AllCPUs())
 		}
 	}
 	if t.admissionReplay == nil {
@@ -329,7 +329,7 @@ func (q *whatIf) place(t trial, name string, init bool) report.WhatIfContainer {
 	uid := string(q.pod.UID)
 	if t.from.Config.Kubelet.CPUManagerPolicy == "static" {
 		set, own := t.node.CPU.Get(uid, name)
-		c.CPUs, c.Exclusive = check.Text(set), own
+		c.CPUs, c.Exclusive = check.CPUSetText(set), own
 		c.NUMANodes = q.now.NUMANodesOf(set)
 	}
 	for _, b := range t.node.Memory.Get(uid, name) {

@@ -60,7 +60,7 @@ func question(r report.Report, nodes []nodeAnswer, was *corev1.Pod, args []strin
 			return findings
 		},
 		Tiers: func(ranking check.Ranking) []check.Tier {
-			return ranking.Each(func(f check.Finding) check.Tier {
+			return ranking.MapTiers(func(f check.Finding) check.Tier {
 				if f.Code == report.WouldBeAdmittedNow {
 					return 0 // one node that admits the pod is enough
 				}
@@ -112,7 +112,7 @@ func describeWhatIf(findings []check.Finding, nodes []nodeAnswer, was *corev1.Po
 	if kubeletFails := admitting == 0 && out.Subject.Kind == "Node"; i < 0 || kubeletFails {
 		return // no node's answer is known, or the kubelet would not start
 	}
-	out.Restate(code.State())
+	out.SetState(code.State())
 	if admitting == 0 {
 		out.Remedies = nearestFix(byProspect(nodes), out.Remedies)
 	} else if was == nil || !canBeMadeOn(was) {

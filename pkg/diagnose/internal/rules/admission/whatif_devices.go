@@ -47,7 +47,7 @@ func (q *whatIf) undecided(fact report.WhatIf, without trial, w world) (report.W
 	if rejectedAnyway {
 		return fact, nil, false
 	}
-	p := q.changed.managers.Possibilities(w.ReplayInput, q.pod)
+	p := q.changed.managers.ReplayDeviceLayouts(w.ReplayInput, q.pod)
 	f := check.NewFinding(report.EvidenceMissing, report.Proven, q.subject(), "",
 		report.Evidence{Source: q.source, Field: "spec.containers[].resources", Value: check.Join(p.Resources), Means: "requested, and not located"})
 	switch claims := q.changed.managers.ClaimedBy(q.pod); {
@@ -71,7 +71,7 @@ func (q *whatIf) undecided(fact report.WhatIf, without trial, w world) (report.W
 		return fact, findings, true
 	case !without.admitted():
 		return fact, nil, false // the fit check rejects it in any case
-	case p.Open():
+	case p.MayReject():
 		q.changed.managers.NoteDeviceGaps(p.Resources)
 		f.Reason, f.Figures = "DevicePositionUnknown", layoutFigures(p)
 		f.Headline = check.Headline("admission depends on the NUMA nodes of " + check.Join(p.Resources))
@@ -91,7 +91,7 @@ func (q *whatIf) undecided(fact report.WhatIf, without trial, w world) (report.W
 
 // agreedPlaces are the containers' places if every layout of the devices gives the same.
 func (q *whatIf) agreedPlaces(t trial, w world) (trial, bool) {
-	all := q.changed.managers.Possibilities(w.ReplayInput, q.pod).Admitted
+	all := q.changed.managers.ReplayDeviceLayouts(w.ReplayInput, q.pod).Admitted
 	if len(all) == 0 {
 		return t, true
 	}

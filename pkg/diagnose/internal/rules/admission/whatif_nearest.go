@@ -92,7 +92,7 @@ func (s *search) try(w world, pod *corev1.Pod, text string) bool {
 		return false
 	}
 	t, err := s.run(s.changed, w, pod)
-	if err != nil || !t.admitted() || s.changed.managers.Possibilities(w.ReplayInput, pod).Open() {
+	if err != nil || !t.admitted() || s.changed.managers.ReplayDeviceLayouts(w.ReplayInput, pod).MayReject() {
 		return false
 	}
 	if text != "" {
@@ -142,7 +142,7 @@ func (s *search) with(container string, name corev1.ResourceName, q resource.Qua
 
 // cpus are those of the container, where the refusal is for CPUs.
 func (s *search) cpus(container string) (milli int64, ok bool) {
-	if a := s.refused.admissionReplay; a != nil && facts.ByMemoryManager(a.result.Message) {
+	if a := s.refused.admissionReplay; a != nil && facts.IsMemoryManagerError(a.result.Message) {
 		return 0, false
 	}
 	q, has := s.request(container, corev1.ResourceCPU)
@@ -313,7 +313,7 @@ func (s *search) withoutPods() {
 			return
 		}
 		t, err := s.run(s.changed, w, s.pod, p.UID)
-		if err != nil || !t.admitted() || s.changed.managers.Possibilities(w.ReplayInput, s.pod, p.UID).Open() {
+		if err != nil || !t.admitted() || s.changed.managers.ReplayDeviceLayouts(w.ReplayInput, s.pod, p.UID).MayReject() {
 			continue
 		}
 		s.note(t, "the removal of pod "+p.Namespace+"/"+p.Name)
@@ -359,7 +359,7 @@ func (s *search) otherSettings() {
 			continue
 		}
 		t, err := q.run(q.changed, w, q.pod)
-		if err != nil || !t.admitted() || c.Value != "best-effort" && q.changed.managers.Possibilities(w.ReplayInput, q.pod).Open() {
+		if err != nil || !t.admitted() || c.Value != "best-effort" && q.changed.managers.ReplayDeviceLayouts(w.ReplayInput, q.pod).MayReject() {
 			continue
 		}
 		text := "setting " + c.String() + " and a kubelet restart"

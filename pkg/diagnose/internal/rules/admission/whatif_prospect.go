@@ -33,10 +33,10 @@ func (q *whatIf) prospect() prospect {
 		}
 	}
 	if q.pod.Spec.NodeName == "" && !p.excluded {
-		p.excluded = slices.ContainsFunc(facts.Filter(q.pod, facts.SchedulerFit(n.Object, n.managers.Others(q.pod))), func(m facts.Misfit) bool { return m.Predicate != facts.NodeResources })
+		p.excluded = slices.ContainsFunc(facts.Filter(q.pod, facts.SchedulerFit(n.Object, n.managers.OtherActivePods(q.pod))), func(m facts.Misfit) bool { return m.Predicate != facts.NodeResources })
 	}
 	for _, name := range slices.Sorted(maps.Keys(devicesOf(q.pod))) {
-		if n.managers.Lacks(string(name)) {
+		if n.managers.LacksResource(string(name)) {
 			p.lacks = append(p.lacks, string(name))
 		}
 	}

@@ -82,7 +82,7 @@ func (q *whatIf) replicas(t trial, w world) *report.WhatIfReplicas {
 			return out
 		}
 	}
-	pods := append(q.changed.managers.Others(q.pod), q.pod)
+	pods := append(q.changed.managers.OtherActivePods(q.pod), q.pod)
 	for admitted := 1; ; admitted++ {
 		if admitted == q.wanted {
 			out.Admitted = &admitted

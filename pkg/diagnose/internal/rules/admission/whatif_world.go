@@ -23,7 +23,7 @@ type world struct {
 // removed as one has to; then the pods are admitted again in the order of their
 // creation. A *node.StartError: that kubelet does not start.
 func (q *whatIf) world(n *nodeView) (world, error) {
-	h, err := n.managers.Host(n == q.now)
+	h, err := n.managers.ManagerState(n == q.now)
 	w := world{Host: h}
 	if err != nil || h.Unmanaged {
 		return w, err

@@ -60,12 +60,12 @@ func (a *Node) unneeded() (check.Finding, bool) {
 		return check.Finding{}, false
 	}
 	f := check.NewFinding(report.CACooldown, report.Likely, a.Subject(),
-		fmt.Sprintf("%s has been unneeded since %s and is scaled down after %s, at %s (in %s), unless something else blocks it.", a.Title(), check.UTC(since), scaledown.Span(length), a.Instant(until), scaledown.Span(until.Sub(a.At))),
+		fmt.Sprintf("%s has been unneeded since %s and is scaled down after %s, at %s (in %s), unless something else blocks it.", a.Title(), check.UTC(since), scaledown.FormatDuration(length), a.Instant(until), scaledown.FormatDuration(until.Sub(a.At))),
 		a.Field("spec.taints", taint.ToString(), "when the Cluster Autoscaler found it unneeded, in seconds since 1970: "+check.UTC(since)),
-		a.Setting(flag, scaledown.Span(length), "how long a node must be unneeded; a node group can override this"))
+		a.Setting(flag, scaledown.FormatDuration(length), "how long a node must be unneeded; a node group can override this"))
 	f.Headline = "scale-down is due at " + a.Clock(until) + " if the node remains unneeded"
 	f.Reason, f.Figures = "NotUnneededLongEnough", a.overruled()
-	f.Arithmetic = fmt.Sprintf("%s + %s = %s", check.UTC(since), scaledown.Span(length), check.UTC(until))
+	f.Arithmetic = fmt.Sprintf("%s + %s = %s", check.UTC(since), scaledown.FormatDuration(length), check.UTC(until))
 	return f, true
 }
 
@@ -86,15 +86,15 @@ func (c Cluster) pausing() (check.Finding, bool) {
 		confidence = report.Possible // only the group that was changed pauses
 	}
 	f := check.NewFinding(report.CACooldown, confidence, report.Subject{Kind: "ClusterAutoscaler", Name: "cluster-autoscaler"},
-		fmt.Sprintf("Scale-down is in cooldown until %s (%s more): %s at %s, and Cluster Autoscaler waits %s after that.", c.Instant(last.until()), scaledown.Span(last.until().Sub(c.At)), last.what, check.UTC(last.from), scaledown.Span(last.length)),
-		last.proof, s.Setting(last.flag, scaledown.Span(last.length), "length of the cooldown"))
+		fmt.Sprintf("Scale-down is in cooldown until %s (%s more): %s at %s, and Cluster Autoscaler waits %s after that.", c.Instant(last.until()), scaledown.FormatDuration(last.until().Sub(c.At)), last.what, check.UTC(last.from), scaledown.FormatDuration(last.length)),
+		last.proof, s.Setting(last.flag, scaledown.FormatDuration(last.length), "length of the cooldown"))
 	f.Headline = "scale-down is in cooldown until " + c.Clock(last.until()) + ", because " + last.what
 	f.Reason, f.Key = "ScaleDownInCooldown", last.flag
 	if last.flag == autoscaler.FlagDelayAfterAdd {
 		f.Figures = []report.Figure{report.FigureNote.Row("Each further scale-up restarts the cooldown.")}
 		c.describeEndless(&f)
 	}
-	f.Arithmetic = fmt.Sprintf("%s + %s = %s", check.UTC(last.from), scaledown.Span(last.length), check.UTC(last.until()))
+	f.Arithmetic = fmt.Sprintf("%s + %s = %s", check.UTC(last.from), scaledown.FormatDuration(last.length), check.UTC(last.until()))
 	return f, true
 }
 
@@ -108,7 +108,7 @@ func (c Cluster) pauses() []pause {
 		if !scaledown.AutoscalerEvent(e) || seen.After(c.At) {
 			continue
 		}
-		p := pause{from: seen, message: e.Message, proof: c.EventEvidence(e, "by the Cluster Autoscaler ("+check.Cut(e.Reason, 60)+")")}
+		p := pause{from: seen, message: e.Message, proof: c.EventEvidence(e, "by the Cluster Autoscaler ("+check.Truncate(e.Reason, 60)+")")}
 		switch {
 		case e.Reason == "TriggeredScaleUp" || strings.HasPrefix(e.Reason, "ScaledUp"):
 			p.what, p.flag, p.length = "a scale-up occurred", autoscaler.FlagDelayAfterAdd, s.Settings.DelayAfterAdd
@@ -131,5 +131,5 @@ func (c Cluster) pauses() []pause {
 // Unneeded is how long the node has to be unneeded before it goes, and where that stands.
 func (a *Node) Unneeded() (time.Duration, report.Evidence) {
 	length := a.Settings.UnneededTime
-	return length, a.Setting(autoscaler.FlagUnneededTime, scaledown.Span(length), "how long a node must be unneeded; a node group can override this")
+	return length, a.Setting(autoscaler.FlagUnneededTime, scaledown.FormatDuration(length), "how long a node must be unneeded; a node group can override this")
 }

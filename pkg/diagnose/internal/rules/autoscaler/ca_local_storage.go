@@ -23,13 +23,13 @@ func caLocalStorage(a *Node) []check.Finding {
 	}
 	var texts []string
 	for _, h := range pods {
-		texts = append(texts, fmt.Sprintf("%s/%s (%s)", h.pod.Namespace, h.pod.Name, scaledown.Some(volumeTexts(h.blockers[0].Volumes))))
+		texts = append(texts, fmt.Sprintf("%s/%s (%s)", h.pod.Namespace, h.pod.Name, scaledown.JoinFirstFew(volumeTexts(h.blockers[0].Volumes))))
 	}
 	f := a.podsFinding(report.CALocalStorage, a.FlagConfidence(autoscaler.FlagSkipLocalStorage),
-		scaledown.OfPods(podNames(pods), "uses local storage (emptyDir or hostPath)", "use local storage (emptyDir or hostPath)"),
-		fmt.Sprintf("%s is blocked by %s with local storage: %s.", a.kept(), check.Plural(len(pods), "pod"), scaledown.Some(texts)), pods,
+		scaledown.PodsClause(podNames(pods), "uses local storage (emptyDir or hostPath)", "use local storage (emptyDir or hostPath)"),
+		fmt.Sprintf("%s is blocked by %s with local storage: %s.", a.kept(), check.Plural(len(pods), "pod"), scaledown.JoinFirstFew(texts)), pods,
 		func(h heldPod) report.Evidence {
-			return scaledown.PodField(h.pod, "spec.volumes", scaledown.Some(volumeTexts(h.blockers[0].Volumes)), "the data would be lost with the node, so Cluster Autoscaler does not evict the pod")
+			return scaledown.PodField(h.pod, "spec.volumes", scaledown.JoinFirstFew(volumeTexts(h.blockers[0].Volumes)), "the data would be lost with the node, so Cluster Autoscaler does not evict the pod")
 		})
 	f.Because = append(f.Because, a.Setting(autoscaler.FlagSkipLocalStorage, "true", "whether local storage blocks scale-down"))
 	by := scaledown.InjectorOf(a.Cluster.Cluster, placement.Hold{Pod: pods[0].pod, Blocker: pods[0].blockers[0]})
@@ -49,9 +49,9 @@ func volumeTexts(volumes []corev1.Volume) []string {
 	for _, v := range volumes {
 		kind := "emptyDir"
 		if v.HostPath != nil {
-			kind = "hostPath " + check.Cut(v.HostPath.Path, 100)
+			kind = "hostPath " + check.Truncate(v.HostPath.Path, 100)
 		}
-		out = append(out, check.Cut(v.Name, 70)+": "+kind)
+		out = append(out, check.Truncate(v.Name, 70)+": "+kind)
 	}
 	return out
 }

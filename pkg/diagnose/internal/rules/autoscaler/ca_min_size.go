@@ -84,7 +84,7 @@ func caMinReplicas(a *Node) []check.Finding {
 	}
 	flag, least, workload := autoscaler.FlagMinReplicaCount, a.Settings.MinReplicaCount, scaledown.WorkloadName(pods[0].pod)
 	f := check.NewFinding(report.CAMinSize, a.Belongs, a.Subject(),
-		fmt.Sprintf("%s is not scaled down: with --%s=%d, Cluster Autoscaler evicts no pod of a ReplicaSet with fewer replicas: %s.", a.kept(), flag, least, scaledown.Some(podNames(pods))),
+		fmt.Sprintf("%s is not scaled down: with --%s=%d, Cluster Autoscaler evicts no pod of a ReplicaSet with fewer replicas: %s.", a.kept(), flag, least, scaledown.JoinFirstFew(podNames(pods))),
 		a.Setting(flag, fmt.Sprint(least), "the least replicas of a ReplicaSet whose pods are evicted"), a.Tie)
 	f.Headline = check.Headline(fmt.Sprintf("%s has fewer replicas than --%s=%d", workload, flag, least))
 	f.Reason, f.Key, f.ShortFix = report.Reason(autoscaler.MinReplicasReached), workload, "add a replica"
@@ -104,7 +104,7 @@ func (c Cluster) groupMinSize(g autoscaler.Group) check.Finding {
 		confidence = report.Likely
 	}
 	f := check.NewFinding(report.CAMinSize, confidence, GroupSubject(g),
-		fmt.Sprintf("Node group %s is at its minimum size: the target is %d nodes and the minimum is %d, so no node is scaled down, even an empty one.", check.Cut(g.Name, 200), g.Size(), g.Min),
+		fmt.Sprintf("Node group %s is at its minimum size: the target is %d nodes and the minimum is %d, so no node is scaled down, even an empty one.", check.Truncate(g.Name, 200), g.Size(), g.Min),
 		c.groupField(g, "health.cloudProviderTarget", fmt.Sprint(g.Size()), "the target size at the cloud provider"),
 		c.groupField(g, "health.minSize", fmt.Sprint(g.Min), "its minimum"))
 	f.Headline = fmt.Sprintf("the node group is at its minimum size of %s", check.Plural(g.Min, "node"))
@@ -112,26 +112,26 @@ func (c Cluster) groupMinSize(g autoscaler.Group) check.Finding {
 	f.Arithmetic = fmt.Sprintf("%d target - %d minimum = %d removable", g.Size(), g.Min, g.Room())
 	how, _ := scaledown.HowToSet(c.Cluster, support.GroupMinSize, fmt.Sprint(g.Min-1))
 	how = strings.ReplaceAll(how, support.GroupMaximum, fmt.Sprint(g.Max))
-	f.Remedies = []check.Remedy{{Summary: check.Sentence(how) + ".",
+	f.Remedies = []check.Remedy{{Summary: check.Capitalize(how) + ".",
 		Effect: "with a minimum of " + fmt.Sprint(g.Min-1) + " one node can be scaled down"}}
 	return f
 }
 
 func GroupSubject(g autoscaler.Group) report.Subject {
-	return report.Subject{Kind: "NodeGroup", Name: check.Cut(g.Name, 250)}
+	return report.Subject{Kind: "NodeGroup", Name: check.Truncate(g.Name, 250)}
 }
 
 // groupField is evidence from the autoscaler's status.
 func (c Cluster) groupField(g autoscaler.Group, field, value, means string) report.Evidence {
 	if g.Declared {
 		e := c.Autoscaler().Setting(autoscaler.FlagNodes, "", "declares the node group; "+check.Plural(g.Health.Total, "node")+" matched it")
-		e.Value = fmt.Sprintf("%d:%d:%s", g.Min, g.Max, check.Cut(g.Name, 200))
+		e.Value = fmt.Sprintf("%d:%d:%s", g.Min, g.Max, check.Truncate(g.Name, 200))
 		return e
 	}
-	return report.Evidence{Source: c.Autoscaler().StatusSource(), Field: "status.nodeGroups[" + check.Cut(g.Name, 200) + "]." + field, Value: value, Means: means}
+	return report.Evidence{Source: c.Autoscaler().StatusSource(), Field: "status.nodeGroups[" + check.Truncate(g.Name, 200) + "]." + field, Value: value, Means: means}
 }
 
 // groupText is a group with its sizes.
 func groupText(g autoscaler.Group) string {
-	return fmt.Sprintf("%s (target %d nodes, minimum %d, maximum %d)", check.Cut(g.Name, 200), g.Size(), g.Min, g.Max)
+	return fmt.Sprintf("%s (target %d nodes, minimum %d, maximum %d)", check.Truncate(g.Name, 200), g.Size(), g.Min, g.Max)
 }

@@ -59,7 +59,7 @@ func caNotUnderutilized(a *Node) []check.Finding {
 	f.Because = append(f.Because, a.Setting(u.ThresholdFlag, number(u.Threshold), "nodes above this utilization are not scaled down; a node group can override this"), a.Tie)
 	f.Arithmetic += fmt.Sprintf("; the highest applies, %s ≥ %s", share(u.Ratio), share(u.Threshold))
 	if u.GPULabel != "" {
-		f.Because = append(f.Because, a.Field("metadata.labels["+u.GPULabel+"]", check.Cut(a.State.Node.Labels[u.GPULabel], 100), "on a GPU node only GPU utilization counts"))
+		f.Because = append(f.Because, a.Field("metadata.labels["+u.GPULabel+"]", check.Truncate(a.State.Node.Labels[u.GPULabel], 100), "on a GPU node only GPU utilization counts"))
 	}
 	if f.Cap(a.FlagConfidence(u.ThresholdFlag)); a.Unpublished(u.ThresholdFlag) {
 		f.Figures = append(f.Figures, report.FigureNote.Row("The threshold is assumed. "+scaledown.ProviderOf(a.Cluster.Cluster, support.ClusterAutoscaler).Name+" also removes busier nodes."))

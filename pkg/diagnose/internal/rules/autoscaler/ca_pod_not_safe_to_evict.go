@@ -22,8 +22,8 @@ func caPodNotSafeToEvict(a *Node) []check.Finding {
 		return nil
 	}
 	return []check.Finding{a.podsFinding(report.CAPodNotSafeToEvict, report.Proven,
-		scaledown.OfPods(podNames(pods), "is annotated as not safe to evict", "are annotated as not safe to evict"),
-		fmt.Sprintf("%s is blocked by %s with the annotation %s: %s.", a.kept(), check.Plural(len(pods), "pod"), autoscaler.SafeToEvict, scaledown.Some(podNames(pods))), pods,
+		scaledown.PodsClause(podNames(pods), "is annotated as not safe to evict", "are annotated as not safe to evict"),
+		fmt.Sprintf("%s is blocked by %s with the annotation %s: %s.", a.kept(), check.Plural(len(pods), "pod"), autoscaler.SafeToEvict, scaledown.JoinFirstFew(podNames(pods))), pods,
 		func(h heldPod) report.Evidence {
 			means := "blocks scale-down until the annotation or the pod is removed"
 			if h.blockers[0].Reason == autoscaler.OnCompletion {

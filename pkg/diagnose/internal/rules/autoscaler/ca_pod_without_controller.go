@@ -38,15 +38,15 @@ func caPodWithoutController(a *Node) []check.Finding {
 	}
 	f := a.podsFinding(report.CAPodWithoutController, confidence,
 		remadeByNobody(pods),
-		fmt.Sprintf("%s is blocked by %s: %s.", a.kept(), what, scaledown.Some(podNames(pods))), pods,
+		fmt.Sprintf("%s is blocked by %s: %s.", a.kept(), what, scaledown.JoinFirstFew(podNames(pods))), pods,
 		func(h heldPod) report.Evidence {
 			b := h.blockers[0]
 			controller := metav1.GetControllerOf(h.pod)
 			switch {
 			case controller == nil:
 				return scaledown.PodField(h.pod, "metadata.ownerReferences", "(no controller)", "the pod would not be recreated, so Cluster Autoscaler never evicts it")
-			case b.Reason == autoscaler.ControllerNotFound && scaledown.Lookalike(controller):
-				return scaledown.PodField(h.pod, "metadata.ownerReferences", controller.Kind+" "+controller.Name, "of "+check.Cut(controller.APIVersion, 100)+"; Cluster Autoscaler finds no built-in "+controller.Kind+" of that name")
+			case b.Reason == autoscaler.ControllerNotFound && scaledown.IsCustomController(controller):
+				return scaledown.PodField(h.pod, "metadata.ownerReferences", controller.Kind+" "+controller.Name, "of "+check.Truncate(controller.APIVersion, 100)+"; Cluster Autoscaler finds no built-in "+controller.Kind+" of that name")
 			case b.Reason == autoscaler.ControllerNotFound:
 				return scaledown.PodField(h.pod, "metadata.ownerReferences", controller.Kind+" "+controller.Name, "no longer exists, so the pod would not be recreated")
 			}
@@ -60,19 +60,19 @@ func caPodWithoutController(a *Node) []check.Finding {
 func remadeByNobody(pods []heldPod) string {
 	kinds := map[string]bool{}
 	for _, h := range pods {
-		if c := metav1.GetControllerOf(h.pod); c != nil && (h.blockers[0].Reason == autoscaler.NotReplicated || scaledown.Lookalike(c)) {
+		if c := metav1.GetControllerOf(h.pod); c != nil && (h.blockers[0].Reason == autoscaler.NotReplicated || scaledown.IsCustomController(c)) {
 			kinds[c.Kind] = true
 			continue
 		}
-		return scaledown.OfPods(podNames(pods), "has no controller", "have no controller")
+		return scaledown.PodsClause(podNames(pods), "has no controller", "have no controller")
 	}
 	of := "custom controllers"
 	for kind := range kinds {
 		if len(kinds) == 1 {
-			of = check.Cut(kind, 40)
+			of = check.Truncate(kind, 40)
 		}
 	}
-	return scaledown.OfPods(podNames(pods), "is owned by "+of+", unknown to Cluster Autoscaler", "are owned by "+of+", unknown to Cluster Autoscaler")
+	return scaledown.PodsClause(podNames(pods), "is owned by "+of+", unknown to Cluster Autoscaler", "are owned by "+of+", unknown to Cluster Autoscaler")
 }
 
 // strongest is the surer of two confidences: one pod that holds for sure is enough.

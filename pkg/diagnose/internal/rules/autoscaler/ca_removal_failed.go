@@ -30,19 +30,19 @@ func caRemovalFailed(a *Node) []check.Finding {
 	if !ok || a.At.Sub(facts.LastSeen(event)) > failureValidity {
 		return nil
 	}
-	age := scaledown.Span(a.At.Sub(facts.LastSeen(event)))
+	age := scaledown.FormatDuration(a.At.Sub(facts.LastSeen(event)))
 	why := a.whyFailed(event.Message)
 	failure, recognized := removalErrors.Match(why)
 	drainFailed := recognized && (failure.Step == "readLog" || failure.Reason == "EvictionRejected")
-	if drainFailed && scaledown.Unblocked(a.Node) {
+	if drainFailed && scaledown.UnblockedByEdits(a.Node) {
 		return nil // the simulated fix lifts what failed the drain
 	}
 	f := check.NewFinding(report.CARemovalFailed, report.Proven, a.Subject(),
-		fmt.Sprintf("The Cluster Autoscaler tried to remove %s at %s and failed: %s.", a.Title(), check.UTC(facts.LastSeen(event)), strings.TrimSuffix(check.Cut(why, 300), ".")),
+		fmt.Sprintf("The Cluster Autoscaler tried to remove %s at %s and failed: %s.", a.Title(), check.UTC(facts.LastSeen(event)), strings.TrimSuffix(check.Truncate(why, 300), ".")),
 		a.EventEvidence(event, "Cluster Autoscaler retries once the node has been unneeded long enough"))
-	f.Headline = "scale-down failed " + age + " ago: " + check.Cut(why, 90)
+	f.Headline = "scale-down failed " + age + " ago: " + check.Truncate(why, 90)
 	if event.Count > 2 && !event.FirstTimestamp.IsZero() {
-		f.Headline = fmt.Sprintf("scale-down failed %d times in %s: %s", event.Count, check.Lasted(facts.LastSeen(event).Sub(event.FirstTimestamp.Time)), check.Cut(why, 90))
+		f.Headline = fmt.Sprintf("scale-down failed %d times in %s: %s", event.Count, check.Duration(facts.LastSeen(event).Sub(event.FirstTimestamp.Time)), check.Truncate(why, 90))
 	}
 	what := "Fix the error in the message. Cluster Autoscaler selected the node but could not remove it."
 	see := change.Describe(change.Node(a.State.Node.Name))

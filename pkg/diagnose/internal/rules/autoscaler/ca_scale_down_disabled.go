@@ -48,6 +48,6 @@ func (c Cluster) scaleDownOff() (check.Finding, bool) {
 	if !settable {
 		how = "check --autoscaler-args: the provider has no such setting"
 	}
-	f.Remedies = []check.Remedy{{Summary: check.Sentence(how) + "."}}
+	f.Remedies = []check.Remedy{{Summary: check.Capitalize(how) + "."}}
 	return f, true
 }

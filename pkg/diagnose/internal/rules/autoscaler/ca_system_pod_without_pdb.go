@@ -32,19 +32,19 @@ func caSystemPodWithoutPDB(a *Node) []check.Finding {
 	confidence := a.FlagConfidence(autoscaler.FlagSkipSystemPods)
 	kept, lasts := "is blocked by", "each blocks scale-down until a PodDisruptionBudget selects it or the pod is removed"
 	if timeout := a.Settings.SystemPodTimeout; timeout > 0 {
-		lasts = fmt.Sprintf("each blocks scale-down for %s after the pod's creation", scaledown.Span(timeout))
+		lasts = fmt.Sprintf("each blocks scale-down for %s after the pod's creation", scaledown.FormatDuration(timeout))
 		if a.Tag == "" {
 			confidence = check.Weaker(confidence, report.Likely)
 			lasts += " since 1.33, and indefinitely in older versions"
 		}
 		if over == len(pods) {
 			confidence, kept = report.Possible, "may be blocked by"
-			lasts = fmt.Sprintf("since 1.33 each blocks scale-down for only %s after the pod's creation, which has elapsed; an older version, or a longer --%s, still blocks", scaledown.Span(timeout), autoscaler.FlagSystemPodTimeout)
+			lasts = fmt.Sprintf("since 1.33 each blocks scale-down for only %s after the pod's creation, which has elapsed; an older version, or a longer --%s, still blocks", scaledown.FormatDuration(timeout), autoscaler.FlagSystemPodTimeout)
 		}
 	}
 	f := a.podsFinding(report.CASystemPodWithoutPDB, confidence,
-		scaledown.OfPods(podNames(pods), "has no PodDisruptionBudget", "in kube-system have no PodDisruptionBudget"),
-		fmt.Sprintf("%s %s %s in kube-system without a PodDisruptionBudget: %s; %s.", a.kept(), kept, check.Plural(len(pods), "pod"), scaledown.Some(podNames(pods)), lasts), pods,
+		scaledown.PodsClause(podNames(pods), "has no PodDisruptionBudget", "in kube-system have no PodDisruptionBudget"),
+		fmt.Sprintf("%s %s %s in kube-system without a PodDisruptionBudget: %s; %s.", a.kept(), kept, check.Plural(len(pods), "pod"), scaledown.JoinFirstFew(podNames(pods)), lasts), pods,
 		func(h heldPod) report.Evidence {
 			b := h.blockers[0]
 			means := "no PodDisruptionBudget selects the pod, and it is not a DaemonSet or static pod"
@@ -58,7 +58,7 @@ func caSystemPodWithoutPDB(a *Node) []check.Finding {
 	}
 	f.Because = append(f.Because, a.Setting(autoscaler.FlagSkipSystemPods, "true", "whether kube-system pods block scale-down"))
 	if a.Settings.SystemPodTimeout > 0 {
-		f.Because = append(f.Because, a.Setting(autoscaler.FlagSystemPodTimeout, scaledown.Span(a.Settings.SystemPodTimeout), "how long, since 1.33"))
+		f.Because = append(f.Because, a.Setting(autoscaler.FlagSystemPodTimeout, scaledown.FormatDuration(a.Settings.SystemPodTimeout), "how long, since 1.33"))
 	}
 	return []check.Finding{f}
 }

@@ -31,12 +31,12 @@ func caUnready(a *Node) []check.Finding {
 }
 
 func (a *Node) nodeUnready() (check.Finding, bool) {
-	why := check.Cut(autoscaler.Unready(a.State.Node), 200)
+	why := check.Truncate(autoscaler.Unready(a.State.Node), 200)
 	if why == "" {
 		return check.Finding{}, false
 	}
-	flag := a.Setting(autoscaler.FlagUnreadyTime, scaledown.Span(a.Settings.UnreadyTime), "how long an unready node must be unneeded; a node group can override this")
-	text := fmt.Sprintf("is not ready (%s), and is scaled down only after being unneeded for %s, instead of %s", why, scaledown.Span(a.Settings.UnreadyTime), scaledown.Span(a.Settings.UnneededTime))
+	flag := a.Setting(autoscaler.FlagUnreadyTime, scaledown.FormatDuration(a.Settings.UnreadyTime), "how long an unready node must be unneeded; a node group can override this")
+	text := fmt.Sprintf("is not ready (%s), and is scaled down only after being unneeded for %s, instead of %s", why, scaledown.FormatDuration(a.Settings.UnreadyTime), scaledown.FormatDuration(a.Settings.UnneededTime))
 	confidence := a.FlagConfidence(autoscaler.FlagUnreadyTime)
 	if !a.Settings.UnreadyEnabled {
 		flag = a.Setting(autoscaler.FlagUnreadyEnabled, "true", "whether nodes that are not ready are removed")
@@ -49,13 +49,13 @@ func (a *Node) nodeUnready() (check.Finding, bool) {
 	for _, c := range a.State.Node.Status.Conditions {
 		ill := c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue || c.Type != corev1.NodeReady && c.Status == corev1.ConditionTrue
 		if ill && (c.Type == corev1.NodeReady || c.Type == corev1.NodeDiskPressure || c.Type == corev1.NodeNetworkUnavailable) {
-			proof = a.Field("status.conditions["+string(c.Type)+"]", string(c.Status), check.Cut(c.Reason, 100)+", "+a.Since(c.LastTransitionTime))
+			proof = a.Field("status.conditions["+string(c.Type)+"]", string(c.Status), check.Truncate(c.Reason, 100)+", "+a.Since(c.LastTransitionTime))
 			proof.At = c.LastTransitionTime
 			break
 		}
 	}
 	f := check.NewFinding(report.CAUnready, check.Weaker(confidence, a.Belongs), a.Subject(), a.kept()+" "+text+".", proof, flag, a.Tie)
-	f.Headline = fmt.Sprintf("the node is not ready, so scale-down waits %s instead of %s", scaledown.Span(a.Settings.UnreadyTime), scaledown.Span(a.Settings.UnneededTime))
+	f.Headline = fmt.Sprintf("the node is not ready, so scale-down waits %s instead of %s", scaledown.FormatDuration(a.Settings.UnreadyTime), scaledown.FormatDuration(a.Settings.UnneededTime))
 	f.Reason = "NodeUnready"
 	if !a.Settings.UnreadyEnabled {
 		f.Headline = "the node is not ready, and scale-down of unready nodes is disabled"

@@ -75,14 +75,14 @@ func (c Cluster) describeEndless(f *check.Finding) {
 		return
 	}
 	f.Severity, f.Reason, f.ShortFix = report.Warning, scaledown.ReasonEndlessCooldown, "shorten the cooldown"
-	f.Headline = "scale-ups have kept scale-down in cooldown for " + scaledown.Span(lasted)
-	cause := fmt.Sprintf("Scale-ups are at most %s apart, and each stops scale-down for %s.", scaledown.Span(ups.longestGap), scaledown.Span(s.DelayAfterAdd))
+	f.Headline = "scale-ups have kept scale-down in cooldown for " + scaledown.FormatDuration(lasted)
+	cause := fmt.Sprintf("Scale-ups are at most %s apart, and each stops scale-down for %s.", scaledown.FormatDuration(ups.longestGap), scaledown.FormatDuration(s.DelayAfterAdd))
 	f.Summary, f.Figures = f.Summary+" "+cause, []report.Figure{report.FigureCause.Row(cause)}
 	f.Because = append(f.Because, first.proof)
 	if !ownGroupGrew {
 		f.Remedies = c.setFlag(autoscaler.FlagDelayTypeLocal, false, true, "so that a scale-up pauses only its own node group")
 	}
-	shorter := c.setFlag(autoscaler.FlagDelayAfterAdd, scaledown.Span(s.DelayAfterAdd), scaledown.Span((ups.longestGap / 2).Truncate(10*time.Second)), "so that the cooldown ends between scale-ups")
+	shorter := c.setFlag(autoscaler.FlagDelayAfterAdd, scaledown.FormatDuration(s.DelayAfterAdd), scaledown.FormatDuration((ups.longestGap / 2).Truncate(10*time.Second)), "so that the cooldown ends between scale-ups")
 	for _, r := range shorter {
 		r.Alternative = len(f.Remedies) > 0
 		f.Remedies = append(f.Remedies, r)
@@ -98,7 +98,7 @@ func (c Cluster) setFlag(flag string, was, value any, purpose string) []check.Re
 	if !ok {
 		return nil
 	}
-	return []check.Remedy{scaledown.SetAutoscalerFlag(c.Cluster, flag, was, value, check.Remedy{Summary: check.Sentence(how) + ", " + purpose + ".", Risk: report.ClusterSetting})}
+	return []check.Remedy{scaledown.SetAutoscalerFlag(c.Cluster, flag, was, value, check.Remedy{Summary: check.Capitalize(how) + ", " + purpose + ".", Risk: report.ClusterSetting})}
 }
 
 // EndlessCooldown returns the finding of a cooldown that scale-ups keep restarting. No forecast knows when that ends.

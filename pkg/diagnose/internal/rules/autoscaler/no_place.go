@@ -74,11 +74,11 @@ func noPlace(a *Node) []check.Finding {
 		if f.Remedies = a.constraintRemedies(); len(f.Remedies) > 0 {
 			break
 		}
-		advise("If %s can run on those nodes, let it tolerate the taint %s.", workload, check.Cut(c.Key, 100))
+		advise("If %s can run on those nodes, let it tolerate the taint %s.", workload, check.Truncate(c.Key, 100))
 	case placement.ByNodeAffinity:
 		f.Reason, f.Key, f.ShortFix = "NodeAffinity", c.Key, "loosen the node selector"
 		f.Remedies = a.constraintRemedies()
-		advise("To free the node, let %s run on nodes with another value of %s.", workload, check.Cut(c.Key, 100))
+		advise("To free the node, let %s run on nodes with another value of %s.", workload, check.Truncate(c.Key, 100))
 	default:
 		f.Reason, f.Key, f.ShortFix = "NoOtherNode", c.Key, "add capacity for the pod"
 		f.Remedies = []check.Remedy{check.NoChange(fmt.Sprintf("The node can only be scaled down if %s runs with fewer scheduling constraints.", workload))}
@@ -133,9 +133,9 @@ func (a *Node) emptiedNodeCounts(f *check.Finding) {
 // confinedByVolume names the volume that ties the pod to its zone or to the node.
 func (a *Node) confinedByVolume(f *check.Finding) {
 	pod, key := a.verdict.Need.Pod, a.verdict.Need.Constraint.Key
-	place := cmp.Or(check.Cut(a.State.Node.Labels[key], 100), "its zone")
+	place := cmp.Or(check.Truncate(a.State.Node.Labels[key], 100), "its zone")
 	f.Headline = check.Headline(fmt.Sprintf("a volume confines pod %s to %s, where no other node fits", scaledown.PodName(pod), place))
-	f.Remedies = scaledown.RoomInZone(place)
+	f.Remedies = scaledown.ZonalVolumeRemedies(place)
 	if key == corev1.LabelHostname {
 		place, f.Reason, f.ShortFix = a.State.Name(), "LocalVolume", "move the local volume"
 		f.Remedies = []check.Remedy{{Summary: "Only if the data is disposable, delete the PersistentVolumeClaim and the pod: the next pod gets a new volume on another node.",

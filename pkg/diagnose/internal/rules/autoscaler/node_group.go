@@ -48,7 +48,7 @@ func (c Cluster) groupOpen(g autoscaler.Group) check.Finding {
 		confidence = report.Likely
 	}
 	f := check.NewFinding(report.BudgetsOpen, confidence, GroupSubject(g),
-		fmt.Sprintf("Node group %s can scale down by %d of %d nodes, to its minimum of %d. Cluster Autoscaler has no disruption budgets: across the cluster it removes at most %d nodes at once, and drains at most %d.", check.Cut(g.Name, 200), g.Room(), g.Size(), g.Min, atOnce, min(drained, atOnce)),
+		fmt.Sprintf("Node group %s can scale down by %d of %d nodes, to its minimum of %d. Cluster Autoscaler has no disruption budgets: across the cluster it removes at most %d nodes at once, and drains at most %d.", check.Truncate(g.Name, 200), g.Room(), g.Size(), g.Min, atOnce, min(drained, atOnce)),
 		c.groupField(g, "health.cloudProviderTarget", fmt.Sprint(g.Size()), "the target size at the cloud provider"),
 		c.groupField(g, "health.minSize", fmt.Sprint(g.Min), "its minimum; its maximum is "+fmt.Sprint(g.Max)),
 		c.groupField(g, "scaleDown.candidates", fmt.Sprint(g.ScaleDown.Candidates), "nodes that it found unneeded"),
@@ -66,12 +66,12 @@ func (c Cluster) NodeGroup(name string, groups []*autoscaler.Group, find func(*s
 	c.Gaps.AddError("cluster/nodes.json", c.NodesErr, "which nodes are in the node group is not known", "list nodes")
 	c.Gaps.AddError("cluster/pods.json", c.PodsErr, "pods that block scale-down are unknown", "collect pods (list) of all namespaces")
 	if c.TooManyTies(c.Autoscaler().Status.Groups) {
-		c.Gaps.AddText("nodes of node group "+check.Cut(name, 200), "there are too many nodes and node groups to match", "node-level blockers are unknown; explain a single node", "")
+		c.Gaps.AddText("nodes of node group "+check.Truncate(name, 200), "there are too many nodes and node groups to match", "node-level blockers are unknown; explain a single node", "")
 		return result
 	}
 	subject := GroupSubject(*groups[0])
 	if len(groups) > 1 {
-		subject.Name = check.Cut(name, 250)
+		subject.Name = check.Truncate(name, 250)
 	}
 	var tally scaledown.Tally
 	var members []*Node
@@ -96,7 +96,7 @@ func (c Cluster) NodeGroup(name string, groups []*autoscaler.Group, find func(*s
 		decisive, moot = append(decisive, d...), append(moot, m...)
 	}
 	tally.Sort(decisive)
-	result.Findings = append(result.Findings, scaledown.FoldFor(subject, append(decisive, moot...))...)
+	result.Findings = append(result.Findings, scaledown.CollapseFindings(subject, append(decisive, moot...))...)
 	if complete && len(members) > 0 {
 		result.Summary, result.Blocking = tally.Summary()
 		c.forecast(&result, subject, members)
@@ -117,7 +117,7 @@ func (c Cluster) members(g *autoscaler.Group) (out []*Node) {
 		}
 	}
 	if int64(len(out)) < g.Health.Total {
-		c.Gaps.AddText("nodes of node group "+check.Cut(g.Name, 200), fmt.Sprintf("the status counts %d, and %d were identified by provider ID or labels", g.Health.Total, len(out)), "blockers on the other nodes are unknown", "")
+		c.Gaps.AddText("nodes of node group "+check.Truncate(g.Name, 200), fmt.Sprintf("the status counts %d, and %d were identified by provider ID or labels", g.Health.Total, len(out)), "blockers on the other nodes are unknown", "")
 	}
 	return out
 }
@@ -126,7 +126,7 @@ func (c Cluster) members(g *autoscaler.Group) (out []*Node) {
 func (c Cluster) notMatched(g *autoscaler.Group, matched int) (check.Finding, bool) {
 	var candidates []string
 	for _, node := range c.Nodes {
-		if a := c.Cluster.NodeOf(node).Autoscaled(); a != nil && a.Group == nil && !scaledown.ControlPlane(node.Node) {
+		if a := c.Cluster.NodeOf(node).Autoscaled(); a != nil && a.Group == nil && !scaledown.IsControlPlane(node.Node) {
 			candidates = append(candidates, node.Name())
 		}
 	}
@@ -144,11 +144,11 @@ func (c Cluster) notMatched(g *autoscaler.Group, matched int) (check.Finding, bo
 		why = "The list of all nodes was not read."
 	}
 	f := check.NewFinding(report.ShrinkBlockerUnknown, report.Possible, GroupSubject(*g),
-		fmt.Sprintf("What keeps node group %s is not known: %s. %s", check.Cut(g.Name, 200), headline, why),
+		fmt.Sprintf("What keeps node group %s is not known: %s. %s", check.Truncate(g.Name, 200), headline, why),
 		c.groupField(*g, "health.nodeCounts.registered.total", fmt.Sprint(g.Health.Total), fmt.Sprintf("%d were identified", matched)))
 	f.Reason, f.Headline, f.Figures = "NodesNotMatched", headline, []report.Figure{report.FigureCause.Row(why)}
 	if len(candidates) > 0 {
-		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Explain the %s that can be in the group: %s.", check.Noun(len(candidates), "node"), scaledown.Some(candidates)),
+		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Explain the %s that can be in the group: %s.", check.Noun(len(candidates), "node"), scaledown.JoinFirstFew(candidates)),
 			Steps: change.Plugin(append([]string{"explain", "node"}, candidates[:min(len(candidates), scaledown.MostNamed)]...)...)}}
 	}
 	return f, true
@@ -213,7 +213,7 @@ func (c Cluster) forecast(result *scaledown.PoolFindings, subject report.Subject
 	first := members[slices.IndexFunc(summary.Nodes, func(v report.NodeVerdict) bool { return v.Name == names[0] })]
 	_, setting := first.Unneeded()
 	f := check.NewFinding(report.ProbablyRemovable, report.Likely, subject,
-		fmt.Sprintf("No known blocker applies to %s of node group %s, each taken alone: %s.", check.Plural(len(names), "node"), subject.Name, scaledown.Some(names)),
+		fmt.Sprintf("No known blocker applies to %s of node group %s, each taken alone: %s.", check.Plural(len(names), "node"), subject.Name, scaledown.JoinFirstFew(names)),
 		c.groupField(*first.Group, "scaleDown.candidates", fmt.Sprint(first.Group.ScaleDown.Candidates), "nodes that it found unneeded"), setting)
 	f.Headline = "no known blocker on " + check.Plural(len(names), "node")
 	result.Findings = append(result.Findings, f)

@@ -32,7 +32,7 @@ func (a *Node) hangs() []check.Finding {
 	if silentSince(a.State.Node, since) {
 		f := check.NewFinding(report.DrainStuck, report.Likely, a.Subject(),
 			fmt.Sprintf("Cluster Autoscaler has been removing %s %s, and its kubelet has stopped reporting, but the Node object remains: the cloud controller manager should delete it.", "node "+a.State.Name(), a.Since(metav1.NewTime(since))),
-			a.Field("spec.taints", check.Cut(taint.ToString(), 200), "set when scale-down began"), a.Field("status.conditions[Ready]", "Unknown", "the kubelet stopped reporting"))
+			a.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when scale-down began"), a.Field("status.conditions[Ready]", "Unknown", "the kubelet stopped reporting"))
 		f.Headline = "Cluster Autoscaler removed the instance, but the Node object remains"
 		f.Reason, f.ShortFix = "MachineGone", "delete the Node object"
 		f.Remedies = []check.Remedy{{Summary: "Confirm that the instance is terminated, then delete the Node. If this happens to every node, no cloud controller manager is running.",
@@ -58,8 +58,8 @@ func (a *Node) hangs() []check.Finding {
 	}
 	f := check.NewFinding(report.DrainStuck, report.Likely, a.Subject(),
 		fmt.Sprintf("Cluster Autoscaler has been removing %s %s, which normally takes minutes; remaining: %s.", "node "+a.State.Name(), a.Since(metav1.NewTime(since)), what),
-		a.Field("spec.taints", check.Cut(taint.ToString(), 200), "set when scale-down began, and removed if it fails"))
-	f.Headline = "scale-down began " + scaledown.Span(age) + " ago, but the node still exists"
+		a.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when scale-down began, and removed if it fails"))
+	f.Headline = "scale-down began " + scaledown.FormatDuration(age) + " ago, but the node still exists"
 	f.Reason, f.ShortFix = "RemovalOverdue", "read the autoscaler's log"
 	f.Figures = []report.Figure{{Name: "remaining", Text: what}}
 	see := check.Remedy{Summary: "Check " + a.log() + " and the cloud provider to see why the instance is not terminated.", Steps: a.Logs()}
@@ -88,10 +88,10 @@ func (a *Node) refilled(taint corev1.Taint, since time.Time) (check.Finding, boo
 		f := check.NewFinding(report.DrainStuck, report.Likely, a.Subject(),
 			fmt.Sprintf("Cluster Autoscaler has been removing node %s %s, but pod %s was created at %s and tolerates its taint, so each evicted pod's replacement can return to the node.",
 				a.State.Name(), a.Since(metav1.NewTime(since)), name, check.UTC(pod.CreationTimestamp.Time)),
-			scaledown.PodField(pod, fmt.Sprintf("spec.tolerations[%d]", i), "operator: Exists", "tolerates "+taint.Key), a.Field("spec.taints", check.Cut(taint.ToString(), 200), "set when scale-down began"))
+			scaledown.PodField(pod, fmt.Sprintf("spec.tolerations[%d]", i), "operator: Exists", "tolerates "+taint.Key), a.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when scale-down began"))
 		f.Reason, f.Key, f.ShortFix = "PodsReturn", workload, "narrow the toleration"
 		f.Headline = check.Headline("evicted pods of " + workload + " return to the node")
-		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("Pod %s tolerates the taint %s. Scale-down began %s ago.", name, taint.Key, scaledown.Span(a.At.Sub(since))))}
+		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("Pod %s tolerates the taint %s. Scale-down began %s ago.", name, taint.Key, scaledown.FormatDuration(a.At.Sub(since))))}
 		f.Remedies = []check.Remedy{a.PatchTemplate(pod, nil, check.Remedy{Summary: fmt.Sprintf("Replace that toleration in %s with tolerations for the specific taints that it needs.", workload)})}
 		return f, true
 	}
@@ -130,10 +130,10 @@ func removedByAutoscaler(a *Node) check.Finding {
 	}
 	f := check.NewFinding(report.AlreadyDisrupting, report.Proven, a.Subject(),
 		fmt.Sprintf("%s is being removed by the Cluster Autoscaler%s: it evicts the pods and then deletes the instance, or removes the taint if that fails.", a.Title(), when),
-		a.Field("spec.taints", check.Cut(taint.ToString(), 200), "set when the Cluster Autoscaler begins to remove the node"))
+		a.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when the Cluster Autoscaler begins to remove the node"))
 	f.Headline = "Cluster Autoscaler is scaling down the node"
 	if !since.IsZero() && !since.After(a.At) {
-		f.Headline += ", started " + scaledown.Span(a.At.Sub(since)) + " ago"
+		f.Headline += ", started " + scaledown.FormatDuration(a.At.Sub(since)) + " ago"
 	}
 	return f
 }

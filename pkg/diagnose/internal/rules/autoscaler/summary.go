@@ -20,7 +20,7 @@ func (a *Node) Summary(found []check.Finding) *report.NodeVerdict {
 	}
 	v := a.verdict
 	out := &report.NodeVerdict{Name: a.State.Name(), InstanceType: a.State.Node.Labels[corev1.LabelInstanceTypeStable], Verdict: report.FateUnknown}
-	out.CPU, out.Memory = scaledown.Use(a.Node)
+	out.CPU, out.Memory = scaledown.NodeUsage(a.Node)
 	if price, known := a.Cluster.Karpenter.Price(a.State); known {
 		out.HourlyCost = &price
 	}
@@ -90,7 +90,7 @@ func (a *Node) count(t *scaledown.Tally, summary report.NodeVerdict, found []che
 	switch v := a.verdict; {
 	case a.Goes():
 	case v.Barred(placement.NotUnderutilized):
-		t.Keep(report.CANotUnderutilized, fmt.Sprintf("needed: requests of %s above the threshold of %s", check.Cut(string(v.Utilization.Resource), 60), share(v.Utilization.Threshold)))
+		t.Keep(report.CANotUnderutilized, fmt.Sprintf("needed: requests of %s above the threshold of %s", check.Truncate(string(v.Utilization.Resource), 60), share(v.Utilization.Threshold)))
 	case v.Barred(placement.MinSizeReached):
 		t.Keep(report.CAMinSize, "needed: the minimum size of the node group")
 	case v.Need != nil && (v.Need.Constraint.Kind == placement.ByResources || v.Need.Constraint.Kind == ""):

@@ -72,10 +72,10 @@ func (a *Node) probablyRemovable() check.Finding {
 	}
 	confidence, group := report.Possible, "unless its node group is at its minimum, which is not known,"
 	if a.Group != nil {
-		confidence, group = report.Likely, fmt.Sprintf("and node group %s can scale down by %s, so", check.Cut(a.Group.Name, 200), check.Plural(a.Group.Room(), "node"))
+		confidence, group = report.Likely, fmt.Sprintf("and node group %s can scale down by %s, so", check.Truncate(a.Group.Name, 200), check.Plural(a.Group.Room(), "node"))
 	}
 	f := check.NewFinding(report.ProbablyRemovable, confidence, a.Subject(),
-		fmt.Sprintf("No known blocker applies to %s: %s, %s Cluster Autoscaler will probably remove it once it has been unneeded for %s.", "node "+a.State.Name(), what, group, scaledown.Span(length)), append(because, setting, a.Tie)...)
+		fmt.Sprintf("No known blocker applies to %s: %s, %s Cluster Autoscaler will probably remove it once it has been unneeded for %s.", "node "+a.State.Name(), what, group, scaledown.FormatDuration(length)), append(because, setting, a.Tie)...)
 	f.Headline, f.Arithmetic, f.Figures = headline, sum, a.overruled()
 	if cost, known := a.Cluster.Karpenter.Price(a.State); known {
 		f.Figures = append(f.Figures, report.FigureNote.Row("Removing the node saves "+scaledown.Monthly(cost)+"."))
@@ -85,7 +85,7 @@ func (a *Node) probablyRemovable() check.Finding {
 		f.Headline += ", unless its group is at minimum size"
 	}
 	if _, _, marked := autoscaler.TaintOf(a.State.Node, autoscaler.DeletionCandidateTaint); !marked && a.Writes() && a.Status.ScaleDown.Status != "" {
-		f.Figures = append(f.Figures, report.FigureNote.Row("Cluster Autoscaler has not marked the node as a candidate. If it stays for another "+scaledown.Span(length)+", read the autoscaler's log: other candidates or a hidden setting may keep it."))
+		f.Figures = append(f.Figures, report.FigureNote.Row("Cluster Autoscaler has not marked the node as a candidate. If it stays for another "+scaledown.FormatDuration(length)+", read the autoscaler's log: other candidates or a hidden setting may keep it."))
 	}
 	return f
 }
@@ -106,7 +106,7 @@ func (a *Node) notSimulated(d placement.Doubt) check.Finding {
 	f := check.NewFinding(report.ShrinkBlockerUnknown, report.Possible, a.Subject(),
 		fmt.Sprintf("No known blocker applies to node %s, but whether its pods fit on other nodes is not known: %s.", a.State.Name(), why), proof)
 	f.Reason, f.Headline = "NotSimulated", "no known blocker, but the pods' new places were not simulated"
-	f.Figures = []report.Figure{report.FigureCause.Row(check.Sentence(why) + ".")}
+	f.Figures = []report.Figure{report.FigureCause.Row(check.Capitalize(why) + ".")}
 	return f
 }
 
@@ -119,10 +119,10 @@ func (a *Node) overdue() check.Finding {
 		length = max(length, a.Settings.UnreadyTime)
 	}
 	f := check.NewFinding(report.ShrinkBlockerUnknown, report.Likely, a.Subject(),
-		fmt.Sprintf("%s has been unneeded since %s, for %s instead of %s. No known blocker applies, but Cluster Autoscaler does not remove it.", a.Title(), check.UTC(since), scaledown.Span(age), scaledown.Span(length)),
-		a.Field("spec.taints", check.Cut(taint.ToString(), 200), "when Cluster Autoscaler found it unneeded: "+check.UTC(since)), setting, a.Tie)
+		fmt.Sprintf("%s has been unneeded since %s, for %s instead of %s. No known blocker applies, but Cluster Autoscaler does not remove it.", a.Title(), check.UTC(since), scaledown.FormatDuration(age), scaledown.FormatDuration(length)),
+		a.Field("spec.taints", check.Truncate(taint.ToString(), 200), "when Cluster Autoscaler found it unneeded: "+check.UTC(since)), setting, a.Tie)
 	f.Reason, f.State, f.Role, f.ShortFix = "RemovalOverdue", "stays", report.RoleCause, "read the autoscaler's log"
-	f.Headline = fmt.Sprintf("unneeded for %s, but scale-down was due after %s", scaledown.Span(age.Truncate(time.Minute)), scaledown.Span(length))
+	f.Headline = fmt.Sprintf("unneeded for %s, but scale-down was due after %s", scaledown.FormatDuration(age.Truncate(time.Minute)), scaledown.FormatDuration(length))
 	f.Figures = []report.Figure{report.FigureCause.Row("No blocker shows in the cluster; Cluster Autoscaler does not act.")}
 	f.Remedies = []check.Remedy{{Summary: "Search " + a.log() + " for the node.", Steps: a.Logs()}}
 	if !a.Hosted {
@@ -134,7 +134,7 @@ func (a *Node) overdue() check.Finding {
 // notACandidate: the simulation removes the node, and the autoscaler has long said that it finds none to remove.
 func (a *Node) notACandidate() check.Finding {
 	down := a.Status.ScaleDown
-	age := scaledown.Span(a.Snap.Manifest().CapturedAt.Sub(down.Since).Truncate(time.Minute))
+	age := scaledown.FormatDuration(a.Snap.Manifest().CapturedAt.Sub(down.Since).Truncate(time.Minute))
 	f := check.NewFinding(report.ShrinkBlockerUnknown, report.Likely, a.Subject(),
 		fmt.Sprintf("No known blocker applies to node %s, but Cluster Autoscaler has reported no candidates since %s.", a.State.Name(), check.UTC(down.Since)),
 		report.Evidence{Source: a.StatusSource(), Field: "status.clusterWide.scaleDown.status", Value: down.Status, Means: "since " + check.UTC(down.Since)}, a.Tie)
@@ -142,10 +142,10 @@ func (a *Node) notACandidate() check.Finding {
 	f.Headline = "no known blocker, but Cluster Autoscaler has had no candidates for " + age
 	cause, fix := "A setting that the cluster does not show may keep the node, such as "+a.likelySetting()+".", "Look up the autoscaler's settings at your provider, and pass them in --autoscaler-args. Its log names the reason for each node."
 	if a.Hosted {
-		fix = "Search " + a.log() + " for the node. " + check.Sentence(scaledown.ProviderOf(a.Cluster.Cluster, support.ClusterAutoscaler).Settings) + "."
+		fix = "Search " + a.log() + " for the node. " + check.Capitalize(scaledown.ProviderOf(a.Cluster.Cluster, support.ClusterAutoscaler).Settings) + "."
 	}
 	if g := a.Unfilled(); g != nil {
-		f.Reason, f.Key = "TargetSizeMismatch", check.Cut(g.Name, 200)
+		f.Reason, f.Key = "TargetSizeMismatch", check.Truncate(g.Name, 200)
 		f.Headline = fmt.Sprintf("a node group's target size is %d, but it has %s", g.Target, check.Plural(g.Health.Total, "node"))
 		f.Because = append(f.Because, a.groupField(*g, "health.cloudProviderTarget", fmt.Sprint(g.Target), fmt.Sprintf("%d nodes are registered, and no scale-up is in progress", g.Health.Total)))
 		cause = fmt.Sprintf("If Cluster Autoscaler cannot correct the target of %s, it skips scale-down. It has had no candidates for %s.", f.Key, age)
@@ -153,7 +153,7 @@ func (a *Node) notACandidate() check.Finding {
 	}
 	f.Summary, f.Figures = f.Summary+" "+cause, []report.Figure{report.FigureCause.Row(cause)}
 	f.Remedies = []check.Remedy{{Summary: fix, Steps: a.Logs()}}
-	suspected := a.Unfilled() == nil && scaledown.HeldByHiddenFlag(a.Cluster.Cluster, a.verdict) != nil
+	suspected := a.Unfilled() == nil && scaledown.PodBlockedByLocalStorage(a.Cluster.Cluster, a.verdict) != nil
 	if how, ok := a.howToSet(autoscaler.FlagSkipLocalStorage, false); ok && suspected {
 		f.Remedies = append(f.Remedies, check.Instead("If that setting is true and no pod's local data matters, "+how+"."))
 	}
@@ -162,7 +162,7 @@ func (a *Node) notACandidate() check.Finding {
 
 // likelySetting is the first flag whose other value would keep the node.
 func (a *Node) likelySetting() string {
-	if pod := scaledown.HeldByHiddenFlag(a.Cluster.Cluster, a.verdict); pod != nil {
+	if pod := scaledown.PodBlockedByLocalStorage(a.Cluster.Cluster, a.verdict); pod != nil {
 		return "--" + autoscaler.FlagSkipLocalStorage + "=true, for pod " + scaledown.PodName(pod)
 	}
 	if len(a.verdict.Expired) > 0 {

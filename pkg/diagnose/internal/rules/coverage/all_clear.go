@@ -47,7 +47,7 @@ func DescribeHealthy(c *facts.Pod, findings []check.Finding, d *check.Draft) {
 	for _, f := range findings {
 		because = append(because, f.Because[:min(1, len(f.Because))]...)
 	}
-	d.Proof = check.Proof(because)
+	d.Proof = check.EvidenceSources(because)
 	if i := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Reason == cputime.RequestDiffersFromUsage }); i >= 0 {
 		d.Figures = append(d.Figures, findings[i].Figures[len(findings[i].Figures)-1])
 	}
@@ -78,7 +78,7 @@ func DescribeUnchecked(c *facts.Pod, findings []check.Finding, d *check.Draft) {
 	capAllClear(c, findings, d)
 	requestDiffers := d.Reason == cputime.RequestDiffersFromUsage
 	withdraw := func(headline string) {
-		d.Restate(report.EvidenceMissing.State())
+		d.SetState(report.EvidenceMissing.State())
 		d.Role, d.Reason, d.Headline = report.RoleUnknown, check.ReasonNotChecked, headline
 		d.Cap(report.Likely)
 	}
@@ -104,9 +104,9 @@ func DescribeUnchecked(c *facts.Pod, findings []check.Finding, d *check.Draft) {
 		return
 	}
 	if len(d.Figures) == 0 {
-		d.Figures = managers.Alignment(c)
+		d.Figures = managers.AlignmentFigures(c)
 	}
-	unread := managers.Unread(c)
+	unread := managers.UnreadAllocations(c)
 	if slices.ContainsFunc(cputime.Containers(c), lacksPressure) {
 		unread = append(unread, "CPU contention")
 	}

@@ -67,7 +67,7 @@ func noteNodeRestart(c *facts.Pod, f *check.Finding) {
 		f.Reason, f.Role, f.State, f.Headline = "NodeRestarted", report.RolePast, "restarted", "terminated when its node or the container runtime restarted"
 		f.Cap(report.Likely)
 		f.Figures = []report.Figure{{Name: "time", Text: c.Clocks([]time.Time{end.FinishedAt.Time})}}
-		f.Remedies = []check.Remedy{{Summary: "If the restart was not planned, read the end of the previous boot's kernel log.", Steps: nodefix.LastBoot(c.Node)}}
+		f.Remedies = []check.Remedy{{Summary: "If the restart was not planned, read the end of the previous boot's kernel log.", Steps: nodefix.ReadLastBootLog(c.Node)}}
 		for _, e := range c.EventsOf(c.IsNodeEvent, "Rebooted") {
 			if facts.LastSeen(e).Sub(end.FinishedAt.Time).Abs() < 5*time.Minute {
 				f.Headline, f.Because = "terminated when its node rebooted", append(f.Because, facts.EventEvidence(e, "at that time"))
@@ -115,7 +115,7 @@ func endedWithoutCause(c *facts.Pod) check.Finding {
 		append([]report.Evidence{c.PodField("status.phase", string(c.Object.Status.Phase), c.Object.Status.Reason)}, endsEvidence(c)...)...)
 	f.Reason, f.Headline = "TerminatedWithoutCause", "the pod terminated, and the available data do not show why"
 	if says := strings.Trim(c.Object.Status.Reason+": "+c.Object.Status.Message, ": "); says != "" {
-		f.Headline = check.Cut(says, check.LongestHeadline)
+		f.Headline = check.Truncate(says, check.LongestHeadline)
 		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(says))}
 	}
 	if bad := c.FailedContainers(); len(bad) > 0 {

@@ -62,7 +62,7 @@ func podUsage(c *facts.Pod, findings []check.Finding) []check.Finding {
 	if f == nil {
 		return findings
 	}
-	figures, because := inuse.OfPod(c, c.Only)
+	figures, because := inuse.PodFigures(c, c.Only)
 	looksHealthy := c.PodReady() && len(c.FailedContainers()) == 0
 	if addUsage(f, figures, because) && Unchecked(*f) && looksHealthy {
 		f.Severity, f.Remedies = report.Info, nil
@@ -83,7 +83,7 @@ func nodeUsage(n *facts.Node, findings []check.Finding) []check.Finding {
 		return findings
 	}
 	f := &findings[i]
-	figures, because := inuse.OfNode(n)
+	figures, because := inuse.NodeFigures(n)
 	if _, ready, _ := n.Ready(); addUsage(f, figures, because) && ready && f.Code != report.NodeHealthy {
 		f.Severity, f.Remedies = report.Info, nil
 		if h, ok := diagnosis.HintOfNode(n); ok {
@@ -99,7 +99,7 @@ func nodePressure(c *facts.Pod, findings []check.Finding) []check.Finding {
 	if i < 0 || !c.PodReady() || eviction.Critical(c.Object) {
 		return findings
 	}
-	if f, pressures := &findings[i], nodepressure.Reported(c.Node); len(pressures) > 0 {
+	if f, pressures := &findings[i], nodepressure.ActiveConditions(c.Node); len(pressures) > 0 {
 		f.Reason, f.State, f.Headline = "NodePressure", "may be evicted", check.Headline("its node reports "+check.Join(pressures))
 		f.Because = append(f.Because, c.APIEvidence("status.conditions["+pressures[0]+"]", "True", "the kubelet evicts pods until the pressure ends"))
 		f.Remedies = []check.Remedy{{Summary: "Check what uses the node's resources.", Steps: change.ExplainNode(c.Node.Name)}}

@@ -90,7 +90,7 @@ func (c *Pod) waits(k Container) (Contention, bool) {
 	w := Contention{Container: k, sure: true}
 	unread, throttled := false, false
 	for i, l := range k.Levels {
-		switch held, known := l.HeldByQuota(); {
+		switch held, known := l.ThrottledByQuota(); {
 		case held:
 			throttled = true
 		case !known && (i == 0 || l.Limited()):

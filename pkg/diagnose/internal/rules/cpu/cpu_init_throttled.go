@@ -82,7 +82,7 @@ func (c *Pod) startThrottled(k Container) (time.Duration, bool) {
 func (c *Pod) runningInitThrottled(m Measurement) check.Finding {
 	name := m.Container.Name
 	f := check.NewFinding(report.CPUInitThrottled, m.Ceiling, c.Subject(name),
-		fmt.Sprintf("Init container %s is throttled in %s: its limit of %s delays the pod's start, and has no effect afterwards.", name, m.Counts(), check.Cores(m.Limit())), m.Evidence()...)
+		fmt.Sprintf("Init container %s is throttled in %s: its limit of %s delays the pod's start, and has no effect afterwards.", name, m.CountsText(), check.Cores(m.Limit())), m.Evidence()...)
 	f.Arithmetic, f.Harm, f.Remedies = m.Arithmetic(), m.Harm(), c.startRemedies(name)
 	return f
 }

@@ -23,7 +23,7 @@ func cpuLimitBelowNodeCPUs(c *Pod) []check.Finding {
 		if !own.Limited() || own.StatErr == nil || c.Node.Object == nil {
 			continue
 		}
-		if pod := k.Levels[1]; pod.StatErr == nil && cputime.OneConstraint(c.Pod, own, pod) {
+		if pod := k.Levels[1]; pod.StatErr == nil && cputime.PodQuotaMirrorsContainer(c.Pod, own, pod) {
 			continue // the pod's counters are those of the same limit
 		}
 		cpus := c.Node.Object.Status.Capacity.Cpu().Value()

@@ -101,7 +101,7 @@ func (c *Pod) notThrottled(k Container) (facts.Answer, check.Finding) {
 		case !measured, sampled && cputime.TooFew(t):
 			return facts.Unknown, check.Finding{}
 		case sampled && m.Throttles():
-			if held, _ := cputime.HeldBack(c.Pod, k); i > 0 && held == facts.No {
+			if held, _ := cputime.ThrottledByParent(c.Pod, k); i > 0 && held == facts.No {
 				continue
 			}
 			return facts.No, check.Finding{}
@@ -160,9 +160,9 @@ func (c *Pod) addJavaNote(k Container, f *check.Finding) {
 
 func countText(m Measurement) string {
 	if !m.Limited() {
-		return "throttled in " + m.Counts()
+		return "throttled in " + m.CountsText()
 	}
-	return fmt.Sprintf("its limit of %s was reached in %s", check.Cores(m.Limit()), m.Counts())
+	return fmt.Sprintf("its limit of %s was reached in %s", check.Cores(m.Limit()), m.CountsText())
 }
 
 // usedText says how far the use is from the limit; "" where it was read once.

@@ -28,19 +28,19 @@ func cpuParentThrottled(c *Pod) []check.Finding {
 		}
 		var worst Measurement
 		for _, l := range k.Levels[1:] {
-			if m := l.Measure(); m.Throttles() && m.Ratio > worst.Ratio && !cputime.OneConstraint(c.Pod, own, l) {
+			if m := l.Measure(); m.Throttles() && m.Ratio > worst.Ratio && !cputime.PodQuotaMirrorsContainer(c.Pod, own, l) {
 				worst = m
 			}
 		}
 		if worst.Level == nil {
 			continue
 		}
-		held, because := cputime.HeldBack(c.Pod, k)
+		held, because := cputime.ThrottledByParent(c.Pod, k)
 		if held == facts.No {
 			continue
 		}
 		f := check.NewFinding(report.CPUParentThrottled, worst.Ceiling, c.Subject(k.Name),
-			fmt.Sprintf("Container %s is throttled by %s, which was throttled in %s; its own quota does not throttle it.", k.Name, worst.Level.Label(), worst.Counts()),
+			fmt.Sprintf("Container %s is throttled by %s, which was throttled in %s; its own quota does not throttle it.", k.Name, worst.Level.Label(), worst.CountsText()),
 			slices.Concat(worst.Evidence(), own.Evidence(), because)...)
 		if held != facts.Yes {
 			f.Cap(report.Likely)
@@ -49,7 +49,7 @@ func cpuParentThrottled(c *Pod) []check.Finding {
 		if worst.Level.Kind == cgroup.Pod {
 			by, f.Because = "the pod-level limit", append(f.Because, c.sharersEvidence(k)...)
 		}
-		cpulimit.Describe(c.Pod, &f, worst.For(c.Pod, k), by)
+		cpulimit.Describe(c.Pod, &f, worst.WithContainer(c.Pod, k), by)
 		f.Harm *= c.waitingShare(k) // the parent's counters are the same for all its containers
 		f.Because = append(f.Because, c.scaledEvidence(worst.Level)...)
 		f.Remedies = c.parentRemedies(worst)

@@ -17,7 +17,7 @@ import (
 func (c *Pod) quotaArithmetic(m Measurement) string {
 	parts := slices.Concat([]string{m.Arithmetic()}, c.threadsText(m), c.metersText(m))
 	for _, above := range c.throttledAbove(m) {
-		parts = append(parts, fmt.Sprintf("its parent, %s, throttles as well, in %s, at %s", above.Label(), above.Measure().Counts(), above.Max))
+		parts = append(parts, fmt.Sprintf("its parent, %s, throttles as well, in %s, at %s", above.Label(), above.Measure().CountsText(), above.Max))
 	}
 	return strings.Join(slices.Concat(parts, c.unusedText(m), c.waitText(m)), "; ")
 }
@@ -52,7 +52,7 @@ func (c *Pod) threadsText(m Measurement) []string {
 // wait.
 func (c *Pod) metersText(m Measurement) []string {
 	var parts []string
-	for _, l := range cputime.Meters(c.Pod, m.Container) {
+	for _, l := range cputime.LimitLevels(c.Pod, m.Container) {
 		if t := l.Measure(); t.Throttles() {
 			parts = append(parts, fmt.Sprintf("%s %d of %d periods, %s each", l.Label(), t.Throttled, t.Periods, check.Usec(t.MeanStallUsec)))
 		}

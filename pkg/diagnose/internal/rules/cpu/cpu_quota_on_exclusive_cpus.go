@@ -35,7 +35,7 @@ func cpuQuotaOnExclusiveCPUs(c *Pod) []check.Finding {
 		}
 		summary := fmt.Sprintf("Container %s has exclusive CPUs and still has a CFS quota (%d µs in each %d µs)", k.Name, m.Max.Quota, m.Max.Period)
 		if m.Periods > 0 {
-			summary += "; it was throttled in " + m.Counts()
+			summary += "; it was throttled in " + m.CountsText()
 		}
 		f := check.NewFinding(report.CPUQuotaOnExclusiveCPUs, report.Proven, c.Subject(k.Name), summary+".", append(m.Evidence(), c.OwnershipEvidence(k.Name)...)...)
 		f.Headline = "has exclusive CPUs and still has a CFS quota"

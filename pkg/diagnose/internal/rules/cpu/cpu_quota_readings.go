@@ -16,13 +16,13 @@ import (
 func (c *Pod) quotaReadings(m Measurement) []report.Evidence {
 	k := m.Container
 	var out []report.Evidence
-	for _, l := range slices.Concat(cputime.Meters(c.Pod, k), c.throttledAbove(m)) {
+	for _, l := range slices.Concat(cputime.LimitLevels(c.Pod, k), c.throttledAbove(m)) {
 		if l != m.Level {
 			out = append(out, l.Evidence()...)
 		}
 	}
 	switch _, whose := c.LimitField(k.Name, corev1.ResourceCPU); {
-	case !facts.OfContainer(whose):
+	case !facts.IsContainerLimit(whose):
 		out = append(out, c.PodField("spec.resources.limits.cpu", check.QuantityOrNone(c.Object.Spec.Resources.Limits, corev1.ResourceCPU),
 			"container "+k.Name+" has no limit, so its cgroup gets the pod-level limit"))
 	case m.Level.Assumed:
@@ -33,7 +33,7 @@ func (c *Pod) quotaReadings(m Measurement) []report.Evidence {
 
 // throttledAbove are the levels above a container that throttle by another limit.
 func (c *Pod) throttledAbove(m Measurement) []*Level {
-	above := m.Container.Levels[len(cputime.Meters(c.Pod, m.Container)):]
+	above := m.Container.Levels[len(cputime.LimitLevels(c.Pod, m.Container)):]
 	return slices.DeleteFunc(slices.Clone(above), func(l *Level) bool { return !l.Measure().Throttles() })
 }
 

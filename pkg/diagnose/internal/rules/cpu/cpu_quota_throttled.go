@@ -52,7 +52,7 @@ func (c *Pod) throttled() []Measurement {
 // killedWhileThrottled reports whether the throttling of earlier runs explains why the container is not running.
 func (c *Pod) killedWhileThrottled(m Measurement) bool {
 	k := m.Container.Container
-	p, failed := exits.ProbeFailed(c.Pod, k, k.End())
+	p, failed := exits.FindProbeFailure(c.Pod, k, k.End())
 	if m.Reason() != check.ReasonSustainedThrottling {
 		return false
 	}
@@ -70,7 +70,7 @@ func (c *Pod) gaveUp(k facts.Container) bool {
 	if _, signalled := facts.SignalOf(end.ExitCode); signalled || end.FinishedAt.Sub(end.StartedAt.Time) < leastRun {
 		return false
 	}
-	_, busy := cputime.BusyOf(c.Pod, k)
+	_, busy := cputime.CPUBound(c.Pod, k)
 	return busy
 }
 

@@ -61,12 +61,12 @@ func (c *Pod) recentWait(k Container) (share float64, when string, evidence []re
 
 func (c *Pod) withdrawAsMayRecur(k Container, f *check.Finding) {
 	own := k.Own()
-	totals := own.Totals().For(c.Pod, k)
+	totals := own.Totals().WithContainer(c.Pod, k)
 	f.Headline = fmt.Sprintf("throttled in %s of CFS periods since start, but not in this sample", check.Percent(totals.Ratio))
 	f.Figures = quietFigures(totals)
 	var evidence []report.Evidence
 	if share, window := own.WaitAfterStart(); window > 0 {
-		text := fmt.Sprintf("%s of the last %s, for a CPU", check.Percent(share), check.Lasted(window))
+		text := fmt.Sprintf("%s of the last %s, for a CPU", check.Percent(share), check.Duration(window))
 		f.Figures = append(f.Figures, report.Figure{Name: "waiting", Share: &share, Text: text})
 		evidence = append(evidence, c.FileEvidence(own.Group.File("cpu.pressure"), fmt.Sprintf("some avg%.0f", window.Seconds()), check.Percent(share), "share of the time in which a thread waited, for any cause"))
 	}

@@ -21,13 +21,13 @@ func cpuSandboxThrottled(c *Pod) []check.Finding {
 	switch m := l.Measure(); {
 	case m.Throttles():
 		f := check.NewFinding(report.CPUParentThrottled, m.Ceiling, c.Subject(""),
-			fmt.Sprintf("The pod's sandbox, in which all of its containers run, was throttled in %s by the pod's limit of %s.", m.Counts(), check.Cores(m.Limit())), m.Evidence()...)
+			fmt.Sprintf("The pod's sandbox, in which all of its containers run, was throttled in %s by the pod's limit of %s.", m.CountsText(), check.Cores(m.Limit())), m.Evidence()...)
 		cpulimit.Describe(c.Pod, &f, m, "the pod's total CPU limit")
 		f.Remedies = c.sandboxRemedies(m)
 		return []check.Finding{f}
 	case l.MaxErr == nil && (l.Max.Max || sampledEnough(m)):
 		return []check.Finding{check.NewFinding(report.CPUNotThrottled, report.Proven, c.Subject(""),
-			fmt.Sprintf("The pod's sandbox, in which all of its containers run, is not throttled: %s.", m.Counts()), m.Evidence()...)}
+			fmt.Sprintf("The pod's sandbox, in which all of its containers run, is not throttled: %s.", m.CountsText()), m.Evidence()...)}
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ func (c *Pod) settle(k Container, f *check.Finding) {
 	if c.Object.Spec.Resources != nil || c.OwnsCPUs(c.UID, k.Name) || c.starved(k) {
 		return
 	}
-	peak := max(t.UsedCPUs, k.Own().Totals().For(c.Pod, k).UsedCPUs)
+	peak := max(t.UsedCPUs, k.Own().Totals().WithContainer(c.Pod, k).UsedCPUs)
 	request, limit := k.Resources.Requests.Cpu().AsApproximateFloat64(), k.Resources.Limits.Cpu().AsApproximateFloat64()
 	guaranteed := alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSGuaranteed
 	factor := 1.25

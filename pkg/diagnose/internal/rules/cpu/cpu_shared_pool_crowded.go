@@ -97,7 +97,7 @@ func (c *Pod) waitingKnown(k Container) bool {
 // heldAnywhere says whether a quota throttles the container.
 func (c *Pod) heldAnywhere(k Container) bool {
 	return slices.ContainsFunc(k.Levels, func(l *Level) bool {
-		held, _ := l.HeldByQuota()
+		held, _ := l.ThrottledByQuota()
 		return held
 	})
 }

@@ -38,7 +38,7 @@ func (c *Pod) stoppedByProbeLately(k facts.Container) bool {
 		return false
 	}
 	outlived := k.Running() && c.At.Sub(k.Status.State.Running.StartedAt.Time) > 2*end.FinishedAt.Sub(end.StartedAt.Time)
-	p, failed := exits.ProbeFailed(c.Pod, k, end)
+	p, failed := exits.FindProbeFailure(c.Pod, k, end)
 	return failed && p.MayLackCPU() && !outlived
 }
 
@@ -46,7 +46,7 @@ func (c *Pod) starvedEarlierFinding(k facts.Container, w cputime.Waited, whose s
 	request := requestText(k.Resources.Requests.Cpu())
 	f := check.NewFinding(report.CPUStarvedByWeight, report.Likely, c.Subject(k.Name), fmt.Sprintf(
 		"Container %s requests %s. In about %s of runs, it waited for a CPU %s of the time and used %s. No quota explains that.",
-		k.Name, request, check.Lasted(w.Ran), check.Percent(w.Share), check.Cores(w.Used)), w.Evidence...)
+		k.Name, request, check.Duration(w.Ran), check.Percent(w.Share), check.Cores(w.Used)), w.Evidence...)
 	f.Headline, f.Harm, f.Arithmetic = fmt.Sprintf("waited for a CPU %.0f%% of the time behind other containers", 100*w.Share), w.Share, w.Arithmetic
 	cause, confidence := fmt.Sprintf("It requests %s. The node may have been busy then.", request), report.Possible
 	if t, known := c.Host.Time(); known && t.used >= busyShare*t.cpus {

@@ -25,7 +25,7 @@ func cpuThrottleHistoryOnly(c *Pod) []check.Finding {
 		}
 	}
 	for _, k := range c.CPU() {
-		own, totals := k.Own(), k.Own().Totals().For(c.Pod, k)
+		own, totals := k.Own(), k.Own().Totals().WithContainer(c.Pod, k)
 		if !wasThrottled(totals) {
 			continue
 		}
@@ -57,7 +57,7 @@ func wasThrottled(m Measurement) bool { return m.Conclusive() && cputime.Signifi
 
 func (c *Pod) throttledEarlier(totals Measurement, confidence report.Confidence, now string, because []report.Evidence) check.Finding {
 	name := totals.Container.Name
-	f := check.NewFinding(report.CPUThrottleHistoryOnly, confidence, c.Subject(name), fmt.Sprintf("Container %s was throttled in %s, but %s.", name, totals.Counts(), now), because...)
+	f := check.NewFinding(report.CPUThrottleHistoryOnly, confidence, c.Subject(name), fmt.Sprintf("Container %s was throttled in %s, but %s.", name, totals.CountsText(), now), because...)
 	f.Arithmetic, f.Harm = totals.Arithmetic(), totals.Harm()
 	f.Remedies = []check.Remedy{{Summary: "Run this again while the container is slow.", Effect: "Only a sample under load shows whether the limit throttles it."}}
 	return f

@@ -116,9 +116,9 @@ func memoryFacts(g cgroup.Group, events memcg.Events) *report.MemoryFacts {
 			f.WorkingSet = present(cgroup.WorkingSet(*f.Current, stat))
 		}
 	}
-	get := events.InLocal
+	get := events.LocalCount
 	if events.Group.FS != nil && events.LocalErr != nil {
-		get = events.InTree
+		get = events.SubtreeCount
 	}
 	if events.Group.FS != nil {
 		f.OOM, f.OOMKill, f.OOMGroupKill = present(get("oom")), present(get("oom_kill")), present(get("oom_group_kill"))

@@ -40,12 +40,12 @@ func Evidence(p drain.Plan) []report.Evidence {
 	}
 	for i, pod := range p.Emptied {
 		if i < scaledown.MostNamed {
-			out = append(out, scaledown.PodField(pod, "spec.volumes", "emptyDir "+scaledown.Some(cutAll(drain.EmptyDirs(pod))), "lost with the pod: a drain needs "+p.EmptyDirFlag))
+			out = append(out, scaledown.PodField(pod, "spec.volumes", "emptyDir "+scaledown.JoinFirstFew(cutAll(drain.EmptyDirs(pod))), "lost with the pod: a drain needs "+p.EmptyDirFlag))
 		}
 	}
 	for i, h := range p.Held {
 		if i < scaledown.MostNamed {
-			out = append(out, scaledown.PodField(h.Pod, "metadata.labels", check.Cut(labelText(h.Pod.Labels), 200), "selected by "+scaledown.Some(pdbNames(h.PDBs))+", so the eviction API rejects it"))
+			out = append(out, scaledown.PodField(h.Pod, "metadata.labels", check.Truncate(labelText(h.Pod.Labels), 200), "selected by "+scaledown.JoinFirstFew(pdbNames(h.PDBs))+", so the eviction API rejects it"))
 		}
 	}
 	for i, pod := range p.KeptDaemonSet {
@@ -64,7 +64,7 @@ func controllerText(pod *corev1.Pod) string {
 }
 
 func labelText(labels map[string]string) string {
-	if key, value, ok := scaledown.Telling(labels); ok {
+	if key, value, ok := scaledown.AppLabel(labels); ok {
 		return key + "=" + value
 	}
 	return "(none)"
@@ -72,7 +72,7 @@ func labelText(labels map[string]string) string {
 
 func cutAll(texts []string) []string {
 	for i := range texts {
-		texts[i] = check.Cut(texts[i], 70)
+		texts[i] = check.Truncate(texts[i], 70)
 	}
 	return texts
 }
@@ -97,14 +97,14 @@ func namesOf(pods []*corev1.Pod) []string {
 func (n *Node) Effect(p drain.Plan) string {
 	text := fmt.Sprintf("evicts %s", check.Plural(len(p.Evicted), "pod"))
 	if len(p.Evicted) > 0 {
-		text += ": " + scaledown.Some(namesOf(p.Evicted))
+		text += ": " + scaledown.JoinFirstFew(namesOf(p.Evicted))
 	}
 	if kept := append(append([]*corev1.Pod{}, p.KeptDaemonSet...), p.KeptStatic...); len(kept) > 0 {
-		text += fmt.Sprintf("; leaves %d DaemonSet and %d static pods on the node: %s", len(p.KeptDaemonSet), len(p.KeptStatic), scaledown.Some(namesOf(kept)))
+		text += fmt.Sprintf("; leaves %d DaemonSet and %d static pods on the node: %s", len(p.KeptDaemonSet), len(p.KeptStatic), scaledown.JoinFirstFew(namesOf(kept)))
 	}
 	var waits, refused []string
 	for _, h := range p.Held {
-		name := h.Pod.Namespace + "/" + h.Pod.Name + " (" + scaledown.Some(pdbNames(h.PDBs)) + ")"
+		name := h.Pod.Namespace + "/" + h.Pod.Name + " (" + scaledown.JoinFirstFew(pdbNames(h.PDBs)) + ")"
 		if h.Several() {
 			refused = append(refused, name)
 		} else {
@@ -112,10 +112,10 @@ func (n *Node) Effect(p drain.Plan) string {
 		}
 	}
 	if len(waits) > 0 {
-		text += fmt.Sprintf("; waits until --timeout for %s whose PodDisruptionBudget allows no eviction: %s", check.Plural(len(waits), "pod"), scaledown.Some(waits))
+		text += fmt.Sprintf("; waits until --timeout for %s whose PodDisruptionBudget allows no eviction: %s", check.Plural(len(waits), "pod"), scaledown.JoinFirstFew(waits))
 	}
 	if len(refused) > 0 {
-		text += fmt.Sprintf("; fails on %s with multiple PodDisruptionBudgets: %s", check.Plural(len(refused), "pod"), scaledown.Some(refused))
+		text += fmt.Sprintf("; fails on %s with multiple PodDisruptionBudgets: %s", check.Plural(len(refused), "pod"), scaledown.JoinFirstFew(refused))
 	}
 	for _, queue := range n.oneByOne(p) {
 		text += "; " + queue
@@ -160,11 +160,11 @@ func Losses(p drain.Plan) report.Cautions {
 		case p.EmptyDirFlag:
 			var texts []string
 			for _, pod := range p.Emptied {
-				texts = append(texts, pod.Namespace+"/"+pod.Name+" ("+scaledown.Some(cutAll(drain.EmptyDirs(pod)))+")")
+				texts = append(texts, pod.Namespace+"/"+pod.Name+" ("+scaledown.JoinFirstFew(cutAll(drain.EmptyDirs(pod)))+")")
 			}
-			out = out.Warn(report.CautionDataLoss, fmt.Sprintf("A drain with %s deletes the emptyDir data of %s: %s.", flag, check.Plural(len(p.Emptied), "pod"), scaledown.Some(texts)))
+			out = out.Warn(report.CautionDataLoss, fmt.Sprintf("A drain with %s deletes the emptyDir data of %s: %s.", flag, check.Plural(len(p.Emptied), "pod"), scaledown.JoinFirstFew(texts)))
 		case drain.Force:
-			out = out.Warn(report.CautionDataLoss, fmt.Sprintf("A drain with %s permanently deletes %s without a controller: %s.", flag, check.Plural(len(p.Lost), "pod"), scaledown.Some(namesOf(p.Lost))))
+			out = out.Warn(report.CautionDataLoss, fmt.Sprintf("A drain with %s permanently deletes %s without a controller: %s.", flag, check.Plural(len(p.Lost), "pod"), scaledown.JoinFirstFew(namesOf(p.Lost))))
 		}
 	}
 	return out

@@ -65,8 +65,8 @@ func (n *Node) DrainFails() []check.Finding {
 		return n.talosDrain()
 	}
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
-		fmt.Sprintf("The controller that updates or removes %s cannot drain it: %s.", n.Title(), check.Clip(event.Message)), n.EventEvidence(event, "by "+check.Cut(event.Source.Component, 60)))
-	f.Headline = "the drain failed: " + check.Cut(event.Message, 60)
+		fmt.Sprintf("The controller that updates or removes %s cannot drain it: %s.", n.Title(), check.Clip(event.Message)), n.EventEvidence(event, "by "+check.Truncate(event.Source.Component, 60)))
+	f.Headline = "the drain failed: " + check.Truncate(event.Message, 60)
 	m, _ := drainErrors.Match(event.Message)
 	f.Reason = m.Reason
 	if pod := m.Values["pod"]; pod != "" {
@@ -97,13 +97,13 @@ func (n *Node) talosDrain() []check.Finding {
 	line, pod, why := string(found[len(found)-1][0]), string(found[len(found)-1][1]), string(found[len(found)-1][2])
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(), fmt.Sprintf("Talos cannot drain %s: %s.", n.Title(), check.Clip(line)),
 		report.Evidence{Source: "node:kernel.log", Field: "last line of the drain", Value: check.Clip(line), Means: "Talos drains the node before an upgrade or a reboot"})
-	f.Headline = "Talos cannot evict pod " + check.Cut(pod, 100)
+	f.Headline = "Talos cannot evict pod " + check.Truncate(pod, 100)
 	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(why))}
 	f.Remedies = []check.Remedy{{Summary: "Find the PodDisruptionBudget that allows 0 disruptions. The usual causes are an unhealthy pod or a single replica.", Steps: change.Inspect("", "get", "poddisruptionbudgets", "-A")}}
 	f.Reason = "DrainFailed"
 	if drainErrors.Is(why, "EvictedPodMoved") {
 		f.Reason, f.ShortFix = "EvictedPodMoved", "reboot the node"
-		f.Headline = "Talos waits for pod " + check.Cut(pod, 100) + ", which has already moved to another node"
+		f.Headline = "Talos waits for pod " + check.Truncate(pod, 100) + ", which has already moved to another node"
 		f.Remedies = []check.Remedy{{Summary: "Reboot the node, then upgrade it without another drain. Update Talos, which should not wait for a pod that has moved.", Steps: change.Run(change.Modifies, "talosctl", "-n", o.Name, "reboot").Irreversible("The containers that a reboot stops cannot be restored."),
 			Cautions: report.Warn(report.CautionRestart, "The pods that are still on the node restart.")}}
 	}

@@ -24,9 +24,9 @@ func (n *Node) NotGone(idle bool) []check.Finding {
 	if !n.DeletionOverdue() {
 		return nil
 	}
-	late := scaledown.Span(n.At.Sub(o.DeletionTimestamp.Time))
+	late := scaledown.FormatDuration(n.At.Sub(o.DeletionTimestamp.Time))
 	i := max(0, slices.Index(o.Finalizers, karpenterFinalizer))
-	finalizer := check.Cut(o.Finalizers[i], 80)
+	finalizer := check.Truncate(o.Finalizers[i], 80)
 	if f, gone := n.FinalizerFinding(finalizer); gone {
 		return []check.Finding{f}
 	}
@@ -34,14 +34,14 @@ func (n *Node) NotGone(idle bool) []check.Finding {
 	deleted := n.Field("metadata.deletionTimestamp", check.UTC(o.DeletionTimestamp.Time), "when deletion of the Node was requested")
 	deleted.At = *o.DeletionTimestamp
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
-		fmt.Sprintf("%s was deleted %s ago but still exists: the API server keeps it until its finalizers are removed: %s.", n.Title(), late, scaledown.Some(o.Finalizers)),
-		n.Field("metadata.finalizers", check.Cut(strings.Join(o.Finalizers, ", "), 300), "the API server keeps the node until they are removed"), deleted)
+		fmt.Sprintf("%s was deleted %s ago but still exists: the API server keeps it until its finalizers are removed: %s.", n.Title(), late, scaledown.JoinFirstFew(o.Finalizers)),
+		n.Field("metadata.finalizers", check.Truncate(strings.Join(o.Finalizers, ", "), 300), "the API server keeps the node until they are removed"), deleted)
 	f.Headline = "deleted " + late + " ago, but finalizer " + finalizer + " remains"
 	f.Reason, f.Key, f.ShortFix = "Finalizer", finalizer, "check the finalizer"
 	off := check.Remedy{Steps: change.RemoveFinalizers(change.Node(o.Name)),
 		Cautions: report.Warn(report.CautionPrecondition, "Removing the finalizer skips its cleanup. Confirm that the instance is terminated at the cloud provider.")}
 	if others := slices.Delete(slices.Clone(o.Finalizers), i, i+1); len(others) > 0 {
-		off.Warn(report.CautionSideEffect, "The command also removes "+check.Clip(scaledown.Some(others))+".")
+		off.Warn(report.CautionSideEffect, "The command also removes "+check.Clip(scaledown.JoinFirstFew(others))+".")
 	}
 	switch {
 	case owner == "":
@@ -72,7 +72,7 @@ func (n *Node) PodsNotGone() []check.Finding {
 	}
 	slices.SortStableFunc(late, func(a, b *corev1.Pod) int { return a.DeletionTimestamp.Compare(b.DeletionTimestamp.Time) })
 	first := late[0]
-	span := scaledown.Span(n.At.Sub(first.DeletionTimestamp.Time))
+	span := scaledown.FormatDuration(n.At.Sub(first.DeletionTimestamp.Time))
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
 		fmt.Sprintf("%s is cordoned, and a drain waits for %s stuck in Terminating. The oldest is %s, deleted %s ago.", n.Title(), check.Plural(len(late), "pod"), scaledown.PodName(first), span))
 	for _, p := range late[:min(len(late), scaledown.MostPods)] {
@@ -83,8 +83,8 @@ func (n *Node) PodsNotGone() []check.Finding {
 	f.Headline = "a drain waits for pod " + scaledown.PodName(first) + ", stuck in Terminating for " + span
 	f.Reason = "PodsTerminating"
 	if len(first.Finalizers) > 0 {
-		f.Figures = []report.Figure{{Name: "finalizer", Text: check.Cut(first.Finalizers[0], 80)}}
-		f.Because = append(f.Because, scaledown.PodField(first, "metadata.finalizers", check.Cut(strings.Join(first.Finalizers, ", "), 200), "the API server keeps the pod until they are removed"))
+		f.Figures = []report.Figure{{Name: "finalizer", Text: check.Truncate(first.Finalizers[0], 80)}}
+		f.Because = append(f.Because, scaledown.PodField(first, "metadata.finalizers", check.Truncate(strings.Join(first.Finalizers, ", "), 200), "the API server keeps the pod until they are removed"))
 	}
 	f.Remedies = []check.Remedy{{Summary: "Find out why the pod is stuck in Terminating.", Steps: change.ExplainPod(first.Namespace, first.Name)}}
 	if n.State.ReadyStatus() == corev1.ConditionUnknown {

@@ -80,7 +80,7 @@ func notManaged(n *Node) []check.Finding {
 	f.Arithmetic = fmt.Sprintf("%s = %d evicted + %d of DaemonSets + %d static", check.Plural(len(n.State.Pods), "pod"), len(plan.Evicted), len(plan.KeptDaemonSet), len(plan.KeptStatic))
 	f.Remedies = []check.Remedy{{Summary: "To remove the node, drain it first.", NoChange: true, Effect: n.Effect(plan), Cautions: Losses(plan)}}
 	if resource, namespace, machine, ok := machineOf(n.State.Node); ok {
-		f.Headline = "the node is removed only together with Machine " + check.Cut(machine, 80)
+		f.Headline = "the node is removed only together with Machine " + check.Truncate(machine, 80)
 		f.Reason = "Machine"
 		f.Remedies = []check.Remedy{{Summary: "To remove the node, scale its MachineSet down by one. If you only delete the Machine, the MachineSet replaces it.",
 			Steps: change.InspectNamed(namespace, "get", []string{resource, machine})}}

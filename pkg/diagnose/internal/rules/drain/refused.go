@@ -35,14 +35,14 @@ func (n *Node) Refused() []check.Finding {
 			}
 		}
 		f := check.NewFinding(report.SeveralPDBs, report.Proven, report.Subject{Kind: "Pod", Namespace: h.Pod.Namespace, Name: h.Pod.Name},
-			fmt.Sprintf("%s cannot be drained of pod %s: %d PodDisruptionBudgets select it, %s, and the eviction API always rejects such a pod.", n.Title(), name, len(h.PDBs), scaledown.Some(names)), because...)
+			fmt.Sprintf("%s cannot be drained of pod %s: %d PodDisruptionBudgets select it, %s, and the eviction API always rejects such a pod.", n.Title(), name, len(h.PDBs), scaledown.JoinFirstFew(names)), because...)
 		f.Headline = fmt.Sprintf("%d PodDisruptionBudgets select the pod, so it cannot be evicted", len(h.PDBs))
 		f.Key = strings.Join(names, ",")
-		f.Remedies = []check.Remedy{{Summary: "Make only one PodDisruptionBudget select the pod: narrow the selectors of " + scaledown.Some(names) + ".",
+		f.Remedies = []check.Remedy{{Summary: "Make only one PodDisruptionBudget select the pod: narrow the selectors of " + scaledown.JoinFirstFew(names) + ".",
 			Steps: change.Inspect(h.Pod.Namespace, "get", "poddisruptionbudgets"), Effect: "the remaining PodDisruptionBudget then decides"}, check.Instead("If they are duplicates, delete all but one.")}
 		if n.Considered() != nil { // a blocker of the node, whose fix is simulated
 			f.Subject, f.Headline = n.Subject(), check.Headline(fmt.Sprintf("%d PodDisruptionBudgets select pod %s, so it cannot be evicted", len(h.PDBs), name))
-			f.Remedies = append(scaledown.Remedies(scaledown.Fixes(n.Cluster).DropDuplicates(h.PDBs)...), f.Remedies...)
+			f.Remedies = append(scaledown.Remedies(scaledown.BaseOverlay(n.Cluster).DropDuplicates(h.PDBs)...), f.Remedies...)
 		}
 		reported := slices.ContainsFunc(out, func(other check.Finding) bool { return other.Subject == f.Subject && other.Key == f.Key })
 		if !reported && len(out) < scaledown.MostPods {

@@ -28,19 +28,19 @@ func diskExhausted(n *facts.Node) []check.Finding {
 	f := check.NewFinding(report.DiskExhausted, report.Proven, n.Subject(), "", s.Evidence...)
 	f.Key = s.Name
 	f.Headline = "the node's disk is full"
-	if s.Inodes() {
+	if s.CountsInodes() {
 		f.Headline = "the node's disk has no free inodes, so no files can be created"
 	}
 	if roomy, ok := freeSpaceOf(n, s); ok {
-		f.Figures = []report.Figure{{Name: "space", Text: roomy.Amount(roomy.Available) + " free, but new files also need inodes"}}
+		f.Figures = []report.Figure{{Name: "space", Text: roomy.FormatAmount(roomy.Available) + " free, but new files also need inodes"}}
 		f.Because = append(f.Because, roomy.Evidence...)
 	}
-	f.Summary = fmt.Sprintf("%s is %s of %s. Anything that creates a file on this node fails, including probes and container starts.", s.Name, s.Amount(s.Available), s.Amount(s.Capacity))
-	if !nodepressure.ActsOn(n, s.Name) {
+	f.Summary = fmt.Sprintf("%s is %s of %s. Anything that creates a file on this node fails, including probes and container starts.", s.Name, s.FormatAmount(s.Available), s.FormatAmount(s.Capacity))
+	if !nodepressure.MayEvictOn(n, s.Name) {
 		f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("the kubelet has no eviction threshold for %s, so it evicts no pods", s.Name)))
 		f.Because = append(f.Because, n.ConfigEvidence("evictionHard", check.Join(nodepressure.ThresholdNames(n)), "no threshold for "+s.Name))
 	}
-	f.Remedies = append(unguardedDiskRemedies(n, s.Inodes()), check.Remedy{
+	f.Remedies = append(unguardedDiskRemedies(n, s.CountsInodes()), check.Remedy{
 		Summary: fmt.Sprintf("Set an evictionHard threshold for %s, so that the kubelet deletes unused images and evicts pods in time.", s.Name),
 		Effect:  "Setting evictionHard replaces all defaults, so list every signal that you need.",
 	})
@@ -54,7 +54,7 @@ func pidsExhausted(n *facts.Node) []check.Finding {
 		if s.Name != nodepressure.SignalPIDs || s.Capacity == 0 || s.Available >= s.Capacity/onePercent {
 			continue
 		}
-		if _, pressed := nodepressure.Condition(n, nodepressure.SignalPIDs); pressed || signalsMeasured(n, corev1.NodePIDPressure) {
+		if _, pressed := nodepressure.ConditionEvidence(n, nodepressure.SignalPIDs); pressed || signalsMeasured(n, corev1.NodePIDPressure) {
 			return nil
 		}
 		f := check.NewFinding(report.PIDsLimitReached, report.Proven, n.Subject(), fmt.Sprintf(
@@ -100,7 +100,7 @@ func podDiskExhausted(c *facts.Pod) []check.Finding {
 // exhaustedSignal returns the first disk signal that is nearly zero while the kubelet reports no disk pressure.
 func exhaustedSignal(n *facts.Node) (nodepressure.Signal, bool) {
 	const onePerMille = 1000
-	if _, pressed := nodepressure.Condition(n, "nodefs.available"); pressed {
+	if _, pressed := nodepressure.ConditionEvidence(n, "nodefs.available"); pressed {
 		return nodepressure.Signal{}, false
 	}
 	for _, p := range nodepressure.Thresholds(n) {

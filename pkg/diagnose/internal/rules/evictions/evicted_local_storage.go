@@ -23,7 +23,7 @@ func init() { podRule(evictedLocalStorage, report.EvictedLocalStorage) }
 // emptyDir volume, limits.ephemeral-storage of one container, or of all together
 // (kubelet 1.34 to 1.38, localStorageEviction).
 func evictedLocalStorage(c *facts.Pod) []check.Finding {
-	t, ok := nodepressure.Evicted(c)
+	t, ok := nodepressure.LastEviction(c)
 	if !ok || !t.Done {
 		return nil
 	}
@@ -97,7 +97,7 @@ func evictedLocalStorage(c *facts.Pod) []check.Finding {
 	if !t.At.IsZero() {
 		summary += " at " + check.UTC(t.At)
 	}
-	f := check.NewFinding(report.EvictedLocalStorage, report.Proven, subject, fmt.Sprintf("%s: %s (%s count). The pod exceeded its own limit; the node was not short of disk or memory.", summary, t.What(), counted))
+	f := check.NewFinding(report.EvictedLocalStorage, report.Proven, subject, fmt.Sprintf("%s: %s (%s count). The pod exceeded its own limit; the node was not short of disk or memory.", summary, t.CauseText(), counted))
 	f.Reason = "EphemeralStorageLimit"
 	if t.Kind == eviction.EmptyDirLimit {
 		f.Reason, f.Key = "EmptyDirSizeLimit", t.Volume

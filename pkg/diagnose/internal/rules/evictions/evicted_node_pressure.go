@@ -29,7 +29,7 @@ func init() { podRule(evictedNodePressure, report.EvictedNodePressure) }
 // 1.37, eviction manager). Only a pod that has ended was evicted; the
 // event alone is an attempt.
 func evictedNodePressure(c *facts.Pod) []check.Finding {
-	t, ok := nodepressure.Evicted(c)
+	t, ok := nodepressure.LastEviction(c)
 	if !ok {
 		return namesakeEvicted(c)
 	}
@@ -49,7 +49,7 @@ func namesakeEvicted(c *facts.Pod) []check.Finding {
 	for _, e := range slices.Backward(events) {
 		t := nodepressure.Eviction{Message: eviction.ParseMessage(e.Message), At: facts.LastSeen(e)}
 
-		f := check.NewFinding(report.EvictedNodePressure, report.Likely, c.Subject(""), fmt.Sprintf("The previous pod with this name was evicted at %s: %s.", check.UTC(t.At), t.What()),
+		f := check.NewFinding(report.EvictedNodePressure, report.Likely, c.Subject(""), fmt.Sprintf("The previous pod with this name was evicted at %s: %s.", check.UTC(t.At), t.CauseText()),
 			facts.EventEvidence(e, "event for a pod with the same name and a different UID"))
 		f.Severity, f.State, f.Headline, f.Figures = report.Info, "made anew", "the previous pod was evicted: "+t.Headline(), evictionFigures(c, t)
 		if n := evictionCount(c); n > 1 {
@@ -74,7 +74,7 @@ func evictedFinding(c *facts.Pod, t nodepressure.Eviction) check.Finding {
 	if !t.At.IsZero() {
 		summary += " at " + check.UTC(t.At)
 	}
-	summary += ": " + t.What()
+	summary += ": " + t.CauseText()
 	if who := t.ConsumersText(); who != "" {
 		summary += "; " + who
 	}
@@ -83,7 +83,7 @@ func evictedFinding(c *facts.Pod, t nodepressure.Eviction) check.Finding {
 		summary += "; " + rank
 	}
 	f := check.NewFinding(report.EvictedNodePressure, report.Proven, c.Subject(""), summary+". This was not an OOM kill.")
-	signal := nodepressure.FiredBy(c.Node, t).Signal()
+	signal := nodepressure.IdentifySignal(c.Node, t).Signal()
 	f.Reason, f.Key = facts.ReasonEvicted, cmp.Or(t.Resource, t.Conditions)
 	if t.Kind == eviction.Unknown {
 		f.Cap(report.Likely)
@@ -99,19 +99,19 @@ func evictedFinding(c *facts.Pod, t nodepressure.Eviction) check.Finding {
 	if t.Resource == string(corev1.ResourceMemory) && len(t.Consumers) == 0 && t.Threshold != "" && signal != nodepressure.SignalAllocatable && alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSGuaranteed {
 		f.Remedies = []check.Remedy{{Summary: "Free memory on the node. A Guaranteed pod is evicted only because of other usage, such as system services."}, check.Instead("To have other pods evicted first, raise the pod's priority."), check.Instead("If the eviction threshold is higher than the node needs, lower it.")}
 	}
-	if since := clearedAt(c.Node, corev1.NodeConditionType(t.Conditions)); since.After(c.Object.CreationTimestamp.Time) && len(nodepressure.Reported(c.Node)) == 0 {
+	if since := clearedAt(c.Node, corev1.NodeConditionType(t.Conditions)); since.After(c.Object.CreationTimestamp.Time) && len(nodepressure.ActiveConditions(c.Node)) == 0 {
 		f.Figures = append(f.Figures, report.FigureNote.Row("the pressure cleared at "+c.Clocks([]time.Time{since})))
 		f.Remedies = []check.Remedy{{Summary: "Delete this pod and recreate it, unless its controller already has. The node accepts pods again; if the pressure returns, check what fills the node.", Steps: change.Delete(change.Pod(c.Object.Namespace, c.Object.Name))}}
 		if metav1.GetControllerOfNoCopy(c.Object) == nil { // deleting it would lose its spec
-			f.Remedies[0] = fix.Remake(c, "Recreate this pod: the node accepts pods again. If the pressure returns, check what fills the node.")
+			f.Remedies[0] = fix.RestartPod(c, "Recreate this pod: the node accepts pods again. If the pressure returns, check what fills the node.")
 		}
 	}
-	if _, still := nodepressure.Condition(c.Node, nodepressure.SignalMemory); still && t.Resource == string(corev1.ResourceMemory) && signal != nodepressure.SignalAllocatable {
+	if _, still := nodepressure.ConditionEvidence(c.Node, nodepressure.SignalMemory); still && t.Resource == string(corev1.ResourceMemory) && signal != nodepressure.SignalAllocatable {
 		if beside, ok := memoryOutsidePods(c.Node); ok {
 			f.Figures, f.Because, f.Remedies = append(f.Figures, beside.figure), append(f.Because, beside.evidence), append([]check.Remedy{beside.remedy}, f.Remedies...)
 		}
 	}
-	if lower, because, ok := strictThreshold(c.Node, nodepressure.FiredBy(c.Node, t).Signals...); ok {
+	if lower, because, ok := strictThreshold(c.Node, nodepressure.IdentifySignal(c.Node, t).Signals...); ok {
 		if _, sized := requestUse(c, t); sized && !t.Disk() {
 			lower.Alternative = true
 		}
@@ -137,7 +137,7 @@ func withRequest(c *facts.Pod, t nodepressure.Eviction, remedies []check.Remedy)
 		return remedies
 	case !t.Disk():
 		remedies = slices.DeleteFunc(remedies, func(r check.Remedy) bool { return len(r.Steps) == 0 && !r.Alternative })
-	case !t.Filled() && (t.Threshold != "" || !wroteMuch(c, t)):
+	case !t.PodCausedPressure() && (t.Threshold != "" || !wroteMuch(c, t)):
 		return append(remedies, diskRequestInstead(c, t)...)
 	}
 	return append(request, remedies...)
@@ -147,7 +147,7 @@ func withRequest(c *facts.Pod, t nodepressure.Eviction, remedies []check.Remedy)
 func wroteMuch(c *facts.Pod, t nodepressure.Eviction) bool {
 	disk, _ := nodepressure.Capacity(c.Node, "nodefs.available")
 	much := max(1<<30, disk/100)
-	k, ok := t.Largest()
+	k, ok := t.LargestConsumer()
 	used, err := resource.ParseQuantity(k.Usage)
 	return ok && err == nil && used.Value() >= much
 }
@@ -164,24 +164,24 @@ func evictionFigures(c *facts.Pod, t nodepressure.Eviction) []report.Figure {
 	if grace := c.Object.Spec.TerminationGracePeriodSeconds; atHardThreshold(c, t) && grace != nil && *grace > 1 {
 		out = append(out, report.Figure{Name: "grace", Text: fmt.Sprintf("1s instead of the pod's %ds, because the threshold is hard", *grace)})
 	}
-	if k, ok := t.Largest(); ok {
-		text := fmt.Sprintf("%s by %s, which requested %s", t.Amount(k.Usage), k.Name, t.Amount(k.Request))
+	if k, ok := t.LargestConsumer(); ok {
+		text := fmt.Sprintf("%s by %s, which requested %s", t.FormatAmount(k.Usage), k.Name, t.FormatAmount(k.Request))
 		if k.Pod {
-			text = fmt.Sprintf("%s, with a request of %s", t.Amount(k.Usage), t.Amount(k.Request))
+			text = fmt.Sprintf("%s, with a request of %s", t.FormatAmount(k.Usage), t.FormatAmount(k.Request))
 		}
 		if unit := counted[t.Resource]; unit != "" {
-			text = fmt.Sprintf("%s %s by %s", t.Amount(k.Usage), unit, k.Name)
+			text = fmt.Sprintf("%s %s by %s", t.FormatAmount(k.Usage), unit, k.Name)
 		}
 		for _, other := range t.Consumers {
 			if size, err := resource.ParseQuantity(other.Usage); err == nil && other.Name != k.Name && size.Value() >= 256<<20 {
-				text += fmt.Sprintf("; %s by %s, which requested %s", t.Amount(other.Usage), other.Name, t.Amount(other.Request))
+				text += fmt.Sprintf("; %s by %s, which requested %s", t.FormatAmount(other.Usage), other.Name, t.FormatAmount(other.Request))
 				break
 			}
 		}
 		most := atMost(c, t)
 		if t.Disk() && !k.Pod && hasEmptyDir(c) {
 			text += "; emptyDir usage is additional and not reported"
-		} else if t.Disk() && (t.Threshold != "" && !most.Filled() || t.Threshold == "" && !wroteMuch(c, most)) {
+		} else if t.Disk() && (t.Threshold != "" && !most.PodCausedPressure() || t.Threshold == "" && !wroteMuch(c, most)) {
 			if used, _ := resource.ParseQuantity(k.Usage); used.Value() < 10<<20 && t.Resource != "inodes" {
 				text += ": too little to have filled the disk"
 			} else {
@@ -269,11 +269,11 @@ func evictionRemedies(n *facts.Node, t nodepressure.Eviction) []check.Remedy {
 			Effect:   "Pods below their request are evicted only after all pods above theirs.",
 			Cautions: report.Warn(report.CautionSideEffect, "The evicted pod may not be the one that filled the node: the kubelet ranks by priority and usage above the request, not by size."),
 		}}
-		if lower, ok := reservationRemedy(n); ok && nodepressure.FiredBy(n, t).Signal() == nodepressure.SignalAllocatable {
+		if lower, ok := reservationRemedy(n); ok && nodepressure.IdentifySignal(n, t).Signal() == nodepressure.SignalAllocatable {
 			out = append(out, lower)
 		}
 		return out
-	case onOwnImageDisk(n, nodepressure.FiredBy(n, t)):
+	case onOwnImageDisk(n, nodepressure.IdentifySignal(n, t)):
 		return imageDiskRemedies(n)
 	case t.Disk():
 		if disk, freed := freedSince(n, t); freed {
@@ -298,8 +298,8 @@ const evictionGrace = 30 * time.Second
 
 // ownDoing is what to do about a pod that held most of what was missing of a resource that nobody can ask for.
 func ownDoing(t nodepressure.Eviction) ([]check.Remedy, bool) {
-	k, ok := t.Largest()
-	if !ok || !t.Filled() {
+	k, ok := t.LargestConsumer()
+	if !ok || !t.PodCausedPressure() {
 		return nil, false
 	}
 	switch t.Resource {

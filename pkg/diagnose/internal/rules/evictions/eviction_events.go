@@ -50,7 +50,7 @@ func evictionEvidence(c *facts.Pod, t nodepressure.Eviction) []report.Evidence {
 	if t.Kind == eviction.NodeLow {
 		out = append(out, thresholdEvidence(c, t)...)
 		for _, signal := range eviction.Signals(t.Resource)[:min(1, len(eviction.Signals(t.Resource)))] {
-			if e, ok := nodepressure.Condition(c.Node, signal); ok {
+			if e, ok := nodepressure.ConditionEvidence(c.Node, signal); ok {
 				out = append(out, e)
 			}
 		}
@@ -61,7 +61,7 @@ func evictionEvidence(c *facts.Pod, t nodepressure.Eviction) []report.Evidence {
 // thresholdEvidence is the threshold of the configuration that the message
 // names.
 func thresholdEvidence(c *facts.Pod, t nodepressure.Eviction) []report.Evidence {
-	x := nodepressure.FiredBy(c.Node, t).Threshold
+	x := nodepressure.IdentifySignal(c.Node, t).Threshold
 	if x == nil {
 		return nil
 	}
@@ -74,7 +74,7 @@ func thresholdEvidence(c *facts.Pod, t nodepressure.Eviction) []report.Evidence 
 
 // atHardThreshold says whether the kubelet gave the pod no time of its own to end.
 func atHardThreshold(c *facts.Pod, t nodepressure.Eviction) bool {
-	x := nodepressure.FiredBy(c.Node, t).Threshold
+	x := nodepressure.IdentifySignal(c.Node, t).Threshold
 	return x != nil && !x.Soft
 }
 
@@ -90,7 +90,7 @@ func rank(c *facts.Pod, t nodepressure.Eviction) (string, []report.Evidence) {
 		}
 	}
 	switch {
-	case t.Statless():
+	case t.LackedPodStats():
 		return "the event has no starved_resource annotation, so the kubelet had no stats for the pod, and such pods are evicted first regardless of usage", nil
 	case len(t.Consumers) > 0:
 		return "the kubelet evicts pods above their request first, then by lower priority, then by larger excess", nil

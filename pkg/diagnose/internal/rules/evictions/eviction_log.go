@@ -45,7 +45,7 @@ func lastRound(n *facts.Node) (r loggedRound, ok bool) {
 
 // addReclaimOutcome adds the outcome of the attempt to a finding.
 func addReclaimOutcome(n *facts.Node, f *check.Finding, r loggedRound) {
-	f.Because = append(f.Because, facts.KubeletSays(r.line, "the kubelet started reclaiming"))
+	f.Because = append(f.Because, facts.KubeletLogEvidence(r.line, "the kubelet started reclaiming"))
 	if r.pod != "" {
 		f.Figures = append(f.Figures, report.Figure{Name: "evicted", Text: "pod " + r.pod})
 	}
@@ -64,8 +64,8 @@ func evictedByLog(n *facts.Node) []check.Finding {
 	if !ok || len(n.EventsOf(n.IsNodeEvent, "EvictionThresholdMet")) > 0 || len(nodeEvictions(n)) > 0 {
 		return nil
 	}
-	f := check.NewFinding(report.EvictedNodePressure, report.Likely, n.Subject(), "The node was low on "+nodepressure.PlainResource(r.Resource)+" at the end of the kubelet log.")
-	f.Severity, f.State, f.Headline = report.Info, "was short", "the node was low on "+nodepressure.PlainResource(r.Resource)+", according to the kubelet log"
+	f := check.NewFinding(report.EvictedNodePressure, report.Likely, n.Subject(), "The node was low on "+nodepressure.ResourceDisplayName(r.Resource)+" at the end of the kubelet log.")
+	f.Severity, f.State, f.Headline = report.Info, "was short", "the node was low on "+nodepressure.ResourceDisplayName(r.Resource)+", according to the kubelet log"
 	f.Remedies = evictionRemedies(n, r.Eviction)
 	addReclaimOutcome(n, &f, r)
 	return []check.Finding{f}

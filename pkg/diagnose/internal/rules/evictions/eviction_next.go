@@ -74,11 +74,11 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 		n.Gaps.AddText("nodes/"+n.Name+"/stats-summary.json", fmt.Sprintf("the usage of %s is unknown, including %s", check.Plural(len(q.unknown), "pod"), q.unknown[0]),
 			"another pod may be evicted before this one", facts.KubeletFix(statsErr(n), "/stats/summary"))
 	}
-	f.Headline = fmt.Sprintf("the node has %s; it evicts below %s", freeText(n, p), p.Amount(p.Level))
-	f.Figures = []report.Figure{{Name: "signal", Text: fmt.Sprintf("%s: %s of %s", p.Name, p.Amount(p.Available), p.Amount(p.Capacity))}, {Name: "rank", Text: "this pod is evicted first, because it " + why(p, next)}}
+	f.Headline = fmt.Sprintf("the node has %s; it evicts below %s", freeText(n, p), p.FormatAmount(p.Level))
+	f.Figures = []report.Figure{{Name: "signal", Text: fmt.Sprintf("%s: %s of %s", p.Name, p.FormatAmount(p.Available), p.FormatAmount(p.Capacity))}, {Name: "rank", Text: "this pod is evicted first, because it " + why(p, next)}}
 	f.Because = append(f.Because, p.Evidence...)
 	f.Because = append(f.Because, n.ConfigEvidence(p.Threshold.Field, p.Threshold.Text, thresholdMeans(n, p)))
-	if condition, ok := nodepressure.Condition(n, p.Name); ok {
+	if condition, ok := nodepressure.ConditionEvidence(n, p.Name); ok {
 		f.Because = append(f.Because, condition)
 	}
 	f.Because = append(f.Because, rankEvidence(p, q)...)
@@ -89,7 +89,7 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 	}
 	if p.Threshold.MinReclaim != "" {
 		f.Because = append(f.Because, n.ConfigEvidence("evictionMinimumReclaim["+p.Threshold.Signal+"]", p.Threshold.MinReclaim,
-			"once met, the threshold stays met until "+p.Amount(p.Threshold.Until(p.Capacity))+" is free"))
+			"once met, the threshold stays met until "+p.FormatAmount(p.Threshold.Until(p.Capacity))+" is free"))
 	}
 	if !q.measured {
 		n.Gaps.AddError("nodes/"+n.Name+"/stats-summary.json", statsErr(n), "the ranking uses cgroup stats instead of the kubelet's stats", facts.KubeletFix(statsErr(n), "/stats/summary"))
@@ -100,8 +100,8 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 	}}
 	f.Remedies = append(requestOfNext(newBarePod(n, pod), p, next), f.Remedies...)
 	if nodepressure.ConditionOf(p.Name) == corev1.NodeDiskPressure && p.Met() {
-		disk := diskRemedies(n, p.Inodes())
-		if !p.Inodes() && onImageDisk(n, p) {
+		disk := diskRemedies(n, p.CountsInodes())
+		if !p.CountsInodes() && onImageDisk(n, p) {
 			disk[0].Summary = "Enlarge the disk that holds the runtime's root directory. It stores images and writable container layers."
 			disk = disk[0].WithInstead("Move the runtime's root directory to a larger disk.")
 		}
@@ -184,9 +184,9 @@ func resourceOf(signal string) string {
 
 // freeText says how much of what is free.
 func freeText(n *facts.Node, p nodepressure.Pressure) string {
-	free := p.Amount(p.Available)
+	free := p.FormatAmount(p.Available)
 	switch {
-	case p.Name == nodepressure.SignalPIDs || p.Inodes():
+	case p.Name == nodepressure.SignalPIDs || p.CountsInodes():
 		return free + " free"
 	case p.Name == nodepressure.SignalAllocatable:
 		return free + " of allocatable memory free"
@@ -218,19 +218,19 @@ func why(p nodepressure.Pressure, c eviction.Candidate) string {
 	case p.Name == nodepressure.SignalPIDs:
 		return fmt.Sprintf("has priority %d and %s", c.Priority(), check.Plural(c.Usage, "process"))
 	case c.Exceeds() && c.Request == 0:
-		return fmt.Sprintf("uses %s and requests none (priority %d)", p.Amount(c.Usage), c.Priority())
+		return fmt.Sprintf("uses %s and requests none (priority %d)", p.FormatAmount(c.Usage), c.Priority())
 	case c.Exceeds():
-		return fmt.Sprintf("uses %s, %s above its request of %s (priority %d)", p.Amount(c.Usage), p.Amount(c.Excess()), p.Amount(c.Request), c.Priority())
+		return fmt.Sprintf("uses %s, %s above its request of %s (priority %d)", p.FormatAmount(c.Usage), p.FormatAmount(c.Excess()), p.FormatAmount(c.Request), c.Priority())
 	default:
-		return fmt.Sprintf("uses %s of its request of %s (priority %d)", p.Amount(c.Usage), p.Amount(c.Request), c.Priority())
+		return fmt.Sprintf("uses %s of its request of %s (priority %d)", p.FormatAmount(c.Usage), p.FormatAmount(c.Request), c.Priority())
 	}
 }
 
 func thresholdMeans(n *facts.Node, p nodepressure.Pressure) string {
-	means := fmt.Sprintf("hard threshold of %s, with a 1s grace period", p.Amount(p.Level))
+	means := fmt.Sprintf("hard threshold of %s, with a 1s grace period", p.FormatAmount(p.Level))
 	if p.Threshold.Soft {
 		means = fmt.Sprintf("soft threshold of %s, which must be met for %s; the pod's grace period applies, up to evictionMaxPodGracePeriod (%ds)",
-			p.Amount(p.Level), p.Threshold.Grace, n.Config.EvictionMaxPodGracePeriod)
+			p.FormatAmount(p.Level), p.Threshold.Grace, n.Config.EvictionMaxPodGracePeriod)
 	}
 	if p.Name == nodepressure.SignalAllocatable {
 		means += "; it also applies to the kubepods cgroup"

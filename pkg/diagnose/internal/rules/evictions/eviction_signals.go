@@ -77,7 +77,7 @@ func evictionRequest(n *facts.Node, pod *corev1.Pod, s nodepressure.Signal) int6
 	switch {
 	case s.Name == nodepressure.SignalMemory || s.Name == nodepressure.SignalAllocatable:
 		return eviction.Request(pod, corev1.ResourceMemory, n.Gate("PodLevelResources"))
-	case s.Inodes() || s.Name == nodepressure.SignalPIDs:
+	case s.CountsInodes() || s.Name == nodepressure.SignalPIDs:
 		return 0
 	default:
 		return eviction.Request(pod, corev1.ResourceEphemeralStorage, n.Gate("PodLevelResources"))
@@ -139,7 +139,7 @@ func tellThresholds(n *facts.Node, f *check.Finding, signal string) {
 		f.Figures = append(f.Figures, below)
 	}
 	if lower, because, ok := strictThreshold(n, eviction.Signals(resource)...); ok {
-		f.Headline = "the kubelet evicts pods for " + nodepressure.PlainResource(resource) + " at an unusually high threshold"
+		f.Headline = "the kubelet evicts pods for " + nodepressure.ResourceDisplayName(resource) + " at an unusually high threshold"
 		f.Remedies, f.Because = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}, append(f.Because, because)
 	}
 }

@@ -27,7 +27,7 @@ const maxUsage = 1 << 56
 // unknown, or if the resource cannot be requested.
 func usageToRequest(t nodepressure.Eviction) (k eviction.Consumer, used int64, whose string) {
 	name := corev1.ResourceName(t.Resource)
-	k, named := t.Largest()
+	k, named := t.LargestConsumer()
 	usage, err := resource.ParseQuantity(k.Usage)
 	if requestable := name == corev1.ResourceMemory || name == corev1.ResourceEphemeralStorage; !named || err != nil || !requestable {
 		return k, 0, ""

@@ -32,7 +32,7 @@ func TestRepeatedEvictionsOfAStatefulSetPod(t *testing.T) {
 				b.Events[len(b.Events)-1].InvolvedObject.UID = uid
 			}
 			found := findings(b, false)
-			i := check.Index(check.Reopen(found), report.EvictedNodePressure)
+			i := check.Index(check.FromReport(found), report.EvictedNodePressure)
 			if i < 0 {
 				t.Fatalf("no eviction in %+v", found)
 			}

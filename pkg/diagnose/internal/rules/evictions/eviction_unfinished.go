@@ -44,7 +44,7 @@ func nodeEvictionUnfinished(n *facts.Node) []check.Finding {
 }
 
 func unfinished(c *facts.Pod) (check.Finding, bool) {
-	t, ok := nodepressure.Evicted(c)
+	t, ok := nodepressure.LastEviction(c)
 	if !ok || t.Done || c.Ended() || t.Kind == eviction.NodeCondition {
 		return check.Finding{}, false
 	}
@@ -65,7 +65,7 @@ func unfinished(c *facts.Pod) (check.Finding, bool) {
 	if underWay {
 		state = later + "the eviction is still in progress"
 	}
-	summary := fmt.Sprintf("The kubelet started evicting the pod%s because %s, but %s", began, t.What(), state)
+	summary := fmt.Sprintf("The kubelet started evicting the pod%s because %s, but %s", began, t.CauseText(), state)
 	if len(exceeded) > 0 {
 		summary += "; the runtime did not kill the pod in time (ExceededGracePeriod)"
 	}
@@ -73,7 +73,7 @@ func unfinished(c *facts.Pod) (check.Finding, bool) {
 	f.Headline, f.Figures = "the kubelet tried to evict the pod, but it is still running", evictionFigures(c, t)
 	cause := t.Headline()
 	if t.Kind == eviction.NodeLow {
-		f.Headline = "the kubelet tried to evict the pod for " + nodepressure.PlainResource(t.Resource) + ", but it is not evicted yet"
+		f.Headline = "the kubelet tried to evict the pod for " + nodepressure.ResourceDisplayName(t.Resource) + ", but it is not evicted yet"
 	}
 	if t.Kind == eviction.EmptyDirLimit {
 		cause = fmt.Sprintf("volume %s exceeded its sizeLimit of %s", t.Volume, asLimit(t.Limit))

@@ -18,14 +18,14 @@ func signalFigure(n *facts.Node, t nodepressure.Eviction) (report.Figure, bool) 
 	if t.Available == "" {
 		return thresholdsFigure(n, t.Resource)
 	}
-	fired := nodepressure.FiredBy(n, t)
-	text := fmt.Sprintf("%s, below the threshold of %s", t.Amount(t.Available), t.Amount(t.Threshold))
+	fired := nodepressure.IdentifySignal(n, t)
+	text := fmt.Sprintf("%s, below the threshold of %s", t.FormatAmount(t.Available), t.FormatAmount(t.Threshold))
 	if len(fired.Signals) > 0 {
 		text = fired.Name() + ": " + text
 	}
 	// The reader compares the value with what free and df show, which is another pool.
-	if other, ok := nodepressure.Measured(n, nodepressure.SignalMemory); ok && fired.Signal() == nodepressure.SignalAllocatable {
-		text += fmt.Sprintf("; the node itself has %s available now", other.Amount(other.Available))
+	if other, ok := nodepressure.CurrentSignal(n, nodepressure.SignalMemory); ok && fired.Signal() == nodepressure.SignalAllocatable {
+		text += fmt.Sprintf("; the node itself has %s available now", other.FormatAmount(other.Available))
 	} else if onOwnImageDisk(n, fired) {
 		text += "; imagefs is a separate disk"
 	}
@@ -41,18 +41,18 @@ func onOwnImageDisk(n *facts.Node, fired nodepressure.Fired) bool {
 
 // shortage says what was short, and whether that is something other than the node's own memory or disk.
 func shortage(n *facts.Node, t nodepressure.Eviction) (text string, other bool) {
-	switch fired := nodepressure.FiredBy(n, t); {
+	switch fired := nodepressure.IdentifySignal(n, t); {
 	case fired.Signal() == nodepressure.SignalAllocatable:
 		return "pods used up the node's allocatable memory", true
 	case onOwnImageDisk(n, fired):
-		return "the image filesystem was low on " + nodepressure.PlainResource(t.Resource), true
+		return "the image filesystem was low on " + nodepressure.ResourceDisplayName(t.Resource), true
 	}
 	return t.Headline(), false
 }
 
 // addSignal adds what the choice of the signal rests on. A headline that goes beyond the kubelet's message is only as sure as that.
 func addSignal(n *facts.Node, f *check.Finding, t nodepressure.Eviction) {
-	fired := nodepressure.FiredBy(n, t)
+	fired := nodepressure.IdentifySignal(n, t)
 	if len(fired.Signals) == 0 {
 		return
 	}
@@ -62,7 +62,7 @@ func addSignal(n *facts.Node, f *check.Finding, t nodepressure.Eviction) {
 	}
 	if len(fired.Evidence) == 2 {
 		a, b := fired.Evidence[0], fired.Evidence[1]
-		f.Arithmetic = fmt.Sprintf("now %s is %s of %s, and %s is %s of %s", a.Name, a.Amount(a.Available), a.Amount(a.Capacity), b.Name, b.Amount(b.Available), b.Amount(b.Capacity))
+		f.Arithmetic = fmt.Sprintf("now %s is %s of %s, and %s is %s of %s", a.Name, a.FormatAmount(a.Available), a.FormatAmount(a.Capacity), b.Name, b.FormatAmount(b.Available), b.FormatAmount(b.Capacity))
 	}
 	if _, other := shortage(n, t); other && fired.Inferred {
 		f.Cap(report.Likely)
@@ -82,8 +82,8 @@ func imageDiskRemedies(n *facts.Node) []check.Remedy {
 
 // reservationRemedy is for a node that had memory to spare when its pods reached the allocatable.
 func reservationRemedy(n *facts.Node) (check.Remedy, bool) {
-	node, okNode := nodepressure.Measured(n, nodepressure.SignalMemory)
-	pods, okPods := nodepressure.Measured(n, nodepressure.SignalAllocatable)
+	node, okNode := nodepressure.CurrentSignal(n, nodepressure.SignalMemory)
+	pods, okPods := nodepressure.CurrentSignal(n, nodepressure.SignalAllocatable)
 	unused := node.Available - pods.Available
 	if spare := unused > 0 && unused >= node.Capacity/10; !okNode || !okPods || !spare {
 		return check.Remedy{}, false

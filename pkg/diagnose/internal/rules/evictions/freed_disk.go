@@ -20,8 +20,8 @@ type freedDisk struct {
 
 func freedSince(n *facts.Node, t nodepressure.Eviction) (freedDisk, bool) {
 	then, err := resource.ParseQuantity(t.Available)
-	now, measured := nodepressure.Measured(n, "nodefs.available")
-	if t.Resource != string(corev1.ResourceEphemeralStorage) || err != nil || !measured || onOwnImageDisk(n, nodepressure.FiredBy(n, t)) {
+	now, measured := nodepressure.CurrentSignal(n, "nodefs.available")
+	if t.Resource != string(corev1.ResourceEphemeralStorage) || err != nil || !measured || onOwnImageDisk(n, nodepressure.IdentifySignal(n, t)) {
 		return freedDisk{}, false
 	}
 	const noticeable = 20 // a twentieth of the disk
@@ -35,10 +35,10 @@ func freedSince(n *facts.Node, t nodepressure.Eviction) (freedDisk, bool) {
 
 // describe adds the size of the disk, and what the evicted pod may have had on it.
 func (d freedDisk) describe(c *facts.Pod, t nodepressure.Eviction, f *check.Finding) {
-	size := d.now.Amount(d.now.Capacity)
+	size := d.now.FormatAmount(d.now.Capacity)
 	f.Figures = append(f.Figures, report.Figure{Name: "disk", Text: fmt.Sprintf("%s in all; %s were freed since, so its usage now does not show what filled it", size, check.Bytes(d.bytes))})
 	f.Because = check.Dedupe(append(f.Because, d.now.Evidence...))
-	arithmetic := fmt.Sprintf("%s available now − %s at the eviction = %s freed", d.now.Amount(d.now.Available), t.Amount(t.Available), check.Bytes(d.bytes))
+	arithmetic := fmt.Sprintf("%s available now − %s at the eviction = %s freed", d.now.FormatAmount(d.now.Available), t.FormatAmount(t.Available), check.Bytes(d.bytes))
 	if f.Arithmetic != "" {
 		arithmetic = f.Arithmetic + "; " + arithmetic
 	}
@@ -47,14 +47,14 @@ func (d freedDisk) describe(c *facts.Pod, t nodepressure.Eviction, f *check.Find
 	if hasEmptyDir(c) {
 		f.Remedies[0].Summary += " The pod's emptyDir was on this disk, and may have held the freed space."
 		f.Remedies = f.Remedies[0].WithInstead("Replace the emptyDir with a persistent or generic ephemeral volume.")
-	} else if t.Filled() {
+	} else if t.PodCausedPressure() {
 		f.Remedies = f.Remedies[:1]
 	}
 }
 
 func (d freedDisk) remedies() []check.Remedy {
 	return check.Remedy{
-		Short: "use larger node disks", Summary: fmt.Sprintf("Use node disks larger than %s.", d.now.Amount(d.now.Capacity)),
+		Short: "use larger node disks", Summary: fmt.Sprintf("Use node disks larger than %s.", d.now.FormatAmount(d.now.Capacity)),
 		Effect: "The kubelet deletes unused images before it evicts, and the files of a pod after it.",
 	}.WithInstead("Set limits.ephemeral-storage on the pods that write much, so that they cannot fill the disk.")
 }

@@ -28,7 +28,7 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 	var because []report.Evidence
 	for i := range n.Pods {
 		c := newBarePod(n, &n.Pods[i])
-		t, ok := nodepressure.Evicted(c)
+		t, ok := nodepressure.LastEviction(c)
 		if !ok || !t.Done || t.Kind != eviction.NodeLow {
 			continue
 		}
@@ -40,7 +40,7 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 			}
 		}
 		if t.At.IsZero() {
-			t.At = nodepressure.LastEnd(c)
+			t.At = nodepressure.LastTerminationTime(c)
 			undated = undated || t.At.IsZero()
 		}
 		if t.At.After(newest.At) || newest.Resource == "" {
@@ -60,7 +60,7 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 		when = ", most recently at " + check.UTC(newest.At)
 	}
 	f := check.NewFinding(report.EvictedNodePressure, report.Proven, n.Subject(), fmt.Sprintf(
-		"The kubelet evicted %s%s: %s; %s%s.", check.Plural(len(names), "pod"), when, newest.What(), check.Join(names[:min(rows, len(names))]), more), because...)
+		"The kubelet evicted %s%s: %s; %s%s.", check.Plural(len(names), "pod"), when, newest.CauseText(), check.Join(names[:min(rows, len(names))]), more), because...)
 	short, _ := shortage(n, newest)
 	f.Headline = fmt.Sprintf("%s evicted because %s", check.Plural(len(names), "pod"), short)
 	addSignal(n, &f, newest)
@@ -79,7 +79,7 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 		f.Figures = append(f.Figures, imageGCFigure)
 	}
 	f.Remedies = evictionRemedies(n, newest)
-	if lower, because, ok := strictThreshold(n, nodepressure.FiredBy(n, newest).Signals...); ok {
+	if lower, because, ok := strictThreshold(n, nodepressure.IdentifySignal(n, newest).Signals...); ok {
 		f.Remedies, f.Because = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}, append(f.Because, because)
 	}
 	if most, ok := mostMemory(n); ok && f.State == "low on memory" {
@@ -106,7 +106,7 @@ func markPast(n *facts.Node, f *check.Finding, newest nodepressure.Eviction, und
 		}
 	}
 	last := slices.MaxFunc(signs, time.Time.Compare)
-	if diagnosis.MarkAge(n, f, last); f.Past && len(nodepressure.Reported(n)) > 0 {
+	if diagnosis.MarkAge(n, f, last); f.Past && len(nodepressure.ActiveConditions(n)) > 0 {
 		f.Severity = report.Info
 	}
 }
@@ -135,7 +135,7 @@ func markOngoing(n *facts.Node, f *check.Finding, newest nodepressure.Eviction, 
 	if len(signals) == 0 {
 		return
 	}
-	condition, now := nodepressure.Condition(n, signals[0])
+	condition, now := nodepressure.ConditionEvidence(n, signals[0])
 	if !now {
 		return
 	}

@@ -48,7 +48,7 @@ func nodeMemoryShort(n *facts.Node) []check.Finding {
 
 // evictsForMemory reports whether the kubelet evicts for memory pressure, which another finding covers.
 func evictsForMemory(n *facts.Node) bool {
-	if _, pressed := nodepressure.Condition(n, nodepressure.SignalMemory); pressed {
+	if _, pressed := nodepressure.ConditionEvidence(n, nodepressure.SignalMemory); pressed {
 		return true
 	}
 	for _, p := range nodepressure.Thresholds(n) {

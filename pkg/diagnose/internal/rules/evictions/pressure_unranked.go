@@ -24,7 +24,7 @@ import (
 func pressureUnranked(n *facts.Node) []check.Finding {
 	var out []check.Finding
 	for _, signal := range []string{nodepressure.SignalMemory, "nodefs.available", nodepressure.SignalPIDs} {
-		condition, ok := nodepressure.Condition(n, signal)
+		condition, ok := nodepressure.ConditionEvidence(n, signal)
 		if !ok || signalsMeasured(n, nodepressure.ConditionOf(signal)) {
 			continue
 		}
@@ -48,8 +48,8 @@ func pressureUnranked(n *facts.Node) []check.Finding {
 				f.Figures = append(f.Figures, holds)
 			}
 			if short, other, ok := fullerDisk(n); ok {
-				f.Headline = fmt.Sprintf("DiskPressure: only %s free on %s", short.Amount(short.Available), diskNames[short.Name])
-				f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("%s is free on %s, which is a separate filesystem", other.Amount(other.Available), diskNames[other.Name])))
+				f.Headline = fmt.Sprintf("DiskPressure: only %s free on %s", short.FormatAmount(short.Available), diskNames[short.Name])
+				f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("%s is free on %s, which is a separate filesystem", other.FormatAmount(other.Available), diskNames[other.Name])))
 				f.Because = append(f.Because, short.Evidence...)
 			}
 			if e, ok := imageGCEvent(n); ok {
@@ -82,7 +82,7 @@ func pressureUnranked(n *facts.Node) []check.Finding {
 		tellThresholds(n, &f, signal)
 		if i := slices.IndexFunc(nodepressure.Signals(n), func(s nodepressure.Signal) bool { return s.Name == signal }); i >= 0 && len(f.Figures) == 0 && !reclaimsInodes(n) {
 			p := nodepressure.Pressure{Signal: nodepressure.Signals(n)[i]}
-			f.Figures, f.Because = []report.Figure{{Name: "free", Text: p.Amount(p.Available) + " of " + p.Amount(p.Capacity)}}, append(f.Because, p.Evidence...)
+			f.Figures, f.Because = []report.Figure{{Name: "free", Text: p.FormatAmount(p.Available) + " of " + p.FormatAmount(p.Capacity)}}, append(f.Because, p.Evidence...)
 			if nodepressure.ConditionOf(signal) == corev1.NodeDiskPressure && float64(p.Available) > nodepressure.DefaultShares["imagefs.available"]*float64(p.Capacity) {
 				f.State, f.Headline = "disk pressure", "the node rejects new pods, although free space is above the default thresholds"
 				f.Figures = append(f.Figures, report.FigureCause.Row("possibly inodes, another disk, a custom threshold, or pressure that cleared in the last 5m"))
@@ -111,13 +111,13 @@ func addPressureHistory(n *facts.Node, f *check.Finding, signal string, since ti
 	if signal == nodepressure.SignalMemory {
 		refuses = "new BestEffort pods"
 	}
-	f.Figures = append(f.Figures, report.Figure{Name: "duration", Text: fmt.Sprintf("%s, since %s; the node rejects %s", check.Lasted(max(n.At.Sub(since), 0)), n.Clocks([]time.Time{since}), refuses)})
+	f.Figures = append(f.Figures, report.Figure{Name: "duration", Text: fmt.Sprintf("%s, since %s; the node rejects %s", check.Duration(max(n.At.Sub(since), 0)), n.Clocks([]time.Time{since}), refuses)})
 }
 
 // reclaimsInodes reports whether inodes are short, or the kubelet's last reclaim attempt was for inodes.
 func reclaimsInodes(n *facts.Node) bool {
 	if slices.ContainsFunc(nodepressure.Signals(n), func(s nodepressure.Signal) bool {
-		return s.Inodes() && float64(s.Available) < nodepressure.DefaultShares[s.Name]*float64(s.Capacity)
+		return s.CountsInodes() && float64(s.Available) < nodepressure.DefaultShares[s.Name]*float64(s.Capacity)
 	}) {
 		return true
 	}
@@ -144,7 +144,7 @@ func imageGCFailing(n *facts.Node) []check.Finding {
 	f.Reason, f.ShortFix = "ImageGCFailed", "restart the runtime"
 	f.State, f.Headline = "images stay", "the kubelet cannot delete unused images (ImageGCFailed)"
 	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(last.Message))}
-	f.Remedies = []check.Remedy{nodefix.RestartsRuntimeAndKubelet(n)}
+	f.Remedies = []check.Remedy{nodefix.RestartRuntimeAndKubeletRemedy(n)}
 	f.Remedies[0].Summary = "Restart the container runtime, then the kubelet. The kubelet gets image and disk stats from the runtime."
 	return []check.Finding{f}
 }
@@ -202,9 +202,9 @@ func evictedLately(n *facts.Node) []check.Finding {
 	if t.Kind != eviction.NodeLow {
 		return nil
 	}
-	f := check.NewFinding(report.EvictedNodePressure, report.Likely, n.Subject(), fmt.Sprintf("The node was low on %s, most recently at %s. The kubelet reclaimed unused resources or evicted pods, and the node conditions show that the pressure has cleared.", nodepressure.PlainResource(t.Resource), check.UTC(facts.LastSeen(last))),
+	f := check.NewFinding(report.EvictedNodePressure, report.Likely, n.Subject(), fmt.Sprintf("The node was low on %s, most recently at %s. The kubelet reclaimed unused resources or evicted pods, and the node conditions show that the pressure has cleared.", nodepressure.ResourceDisplayName(t.Resource), check.UTC(facts.LastSeen(last))),
 		facts.EventEvidence(last, "the kubelet started reclaiming"))
-	f.State, f.Headline = "was short", fmt.Sprintf("the node was low on %s; the pressure has cleared", nodepressure.PlainResource(t.Resource))
+	f.State, f.Headline = "was short", fmt.Sprintf("the node was low on %s; the pressure has cleared", nodepressure.ResourceDisplayName(t.Resource))
 	f.Figures = []report.Figure{{Name: "last", Text: n.Clocks([]time.Time{facts.LastSeen(last)})}}
 	if e, ok := imageGCEvent(n); ok && t.Disk() {
 		f.Because, f.Figures = append(f.Because, e), append(f.Figures, imageGCFigure)

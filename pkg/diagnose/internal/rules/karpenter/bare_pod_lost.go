@@ -41,11 +41,11 @@ func barePodLost(n *nodeCase) []check.Finding {
 		return nil
 	}
 	f := check.NewFinding(report.BarePodLost, report.Proven, n.Subject(),
-		fmt.Sprintf("%s on %s without a controller would be lost with the node: %s; Karpenter disrupts nodes with such pods.", check.Plural(len(names), "pod"), n.Title(), scaledown.Some(names)), because...)
+		fmt.Sprintf("%s on %s without a controller would be lost with the node: %s; Karpenter disrupts nodes with such pods.", check.Plural(len(names), "pod"), n.Title(), scaledown.JoinFirstFew(names)), because...)
 	f.Remedies = remedies
 	if len(remedies) == 0 {
 		f.Remedies = []check.Remedy{{Summary: "Run " + check.Verb(len(names), "the pod", "the pods") + " under a controller: do-not-disrupt does not stop expireAfter."}}
 	}
-	f.Headline = scaledown.OfPods(names, "has no controller and will not be recreated", "have no controller and will not be recreated")
+	f.Headline = scaledown.PodsClause(names, "has no controller and will not be recreated", "have no controller and will not be recreated")
 	return []check.Finding{f}
 }

@@ -53,7 +53,7 @@ func (p *Pool) budgetFact(i int) report.Budget {
 		fact.Schedule = *b.Schedule
 	}
 	if b.Duration != nil {
-		fact.Duration = scaledown.Span(b.Duration.Duration)
+		fact.Duration = scaledown.FormatDuration(b.Duration.Duration)
 	}
 	if b.Reasons != nil {
 		reasons := []string{}

@@ -26,7 +26,7 @@ func BudgetInvalid(p *Pool) []check.Finding {
 			f = check.NewFinding(report.BudgetInvalid, report.Proven, p.Subject(),
 				fmt.Sprintf("NodePool %s allows 0 disruptions for every reason at all times: schedule %q of budgets[%d] is invalid, and one invalid disruption budget blocks all disruption.", p.Object.Name, schedule, i),
 				p.Field(budgetPath(i, "schedule"), schedule, b.ScheduleError().Error()))
-			f.Headline = fmt.Sprintf("invalid disruption budget schedule %q blocks all disruption", check.Cut(schedule, 30))
+			f.Headline = fmt.Sprintf("invalid disruption budget schedule %q blocks all disruption", check.Truncate(schedule, 30))
 			f.Reason, f.Key = "InvalidSchedule", budgetPath(i, "")
 			repair := p.repairSchedule(i)
 			repair.Warn(report.CautionPrecondition, "The API server accepts an invalid schedule, and no NodePool condition reports it.")
@@ -35,7 +35,7 @@ func BudgetInvalid(p *Pool) []check.Finding {
 			f = check.NewFinding(report.BudgetInvalid, report.Proven, p.Subject(),
 				fmt.Sprintf("NodePool %s allows 0 disruptions for every reason while budgets[%d] is active: nodes value %q is invalid.", p.Object.Name, i, b.Nodes),
 				p.Field(budgetPath(i, "nodes"), b.Nodes, b.NodesError().Error()))
-			f.Headline = fmt.Sprintf("invalid nodes value %q in disruption budget [%d] blocks all disruption", check.Cut(b.Nodes, 20), i)
+			f.Headline = fmt.Sprintf("invalid nodes value %q in disruption budget [%d] blocks all disruption", check.Truncate(b.Nodes, 20), i)
 			f.Reason, f.Key, f.ShortFix = "InvalidNodes", budgetPath(i, ""), "fix the number of nodes"
 			f.Remedies = []check.Remedy{{Summary: "Set nodes to a percentage or an integer below 2147483648.", Steps: p.openEditor()}}
 		default:

@@ -31,7 +31,7 @@ func budgetNeverFires(p *Pool) []check.Finding {
 		f := check.NewFinding(report.BudgetNeverFires, report.Proven, p.Subject(),
 			fmt.Sprintf("Schedule %q in budgets[%d] of NodePool %s matches no date, so Karpenter treats the disruption budget as always active: nodes %q applies at all times.", *b.Schedule, i, p.Object.Name, b.Nodes),
 			p.Field(budgetPath(i, "schedule"), *b.Schedule, "matches no date"))
-		f.Headline = fmt.Sprintf("schedule %q never matches, so its budget of %s always applies", check.Cut(*b.Schedule, 30), check.Cut(b.Nodes, 12))
+		f.Headline = fmt.Sprintf("schedule %q never matches, so its budget of %s always applies", check.Truncate(*b.Schedule, 30), check.Truncate(b.Nodes, 12))
 		f.Key = budgetPath(i, "")
 		f.Remedies = []check.Remedy{{Summary: "Use a day that exists in that month.", Steps: p.openEditor()}, check.Instead("If the disruption budget is not needed, remove it.")}
 		out = append(out, f)
@@ -113,9 +113,9 @@ func budgetLocalTime(p *Pool) []check.Finding {
 	}
 	f := check.NewFinding(report.BudgetLocalTime, report.Proven, p.Subject(),
 		fmt.Sprintf("The budget schedules of NodePool %s are in UTC and shift by %s in %s local time when the clocks change, within a day before %s: %s.", p.Object.Name,
-			scaledown.Span(time.Duration(max(other-offset, offset-other))*time.Second), p.Zone, check.UTC(shift), p.budgetTexts(moving)),
+			scaledown.FormatDuration(time.Duration(max(other-offset, offset-other))*time.Second), p.Zone, check.UTC(shift), p.budgetTexts(moving)),
 		p.BudgetEvidence(moving, "")...)
-	f.Headline = fmt.Sprintf("disruption budget windows shift by %s when the clocks change in %s", scaledown.Span(time.Duration(max(other-offset, offset-other))*time.Second), p.ZoneName())
+	f.Headline = fmt.Sprintf("disruption budget windows shift by %s when the clocks change in %s", scaledown.FormatDuration(time.Duration(max(other-offset, offset-other))*time.Second), p.ZoneName())
 	f.Remedies = []check.Remedy{{Summary: "To keep local hours all year, write the budgets with --block or --allow-only, which cover both seasons."}}
 	return []check.Finding{f}
 }

@@ -72,7 +72,7 @@ func stretchOf(e *week.Entry) (s stretch, ok bool) {
 }
 
 func (p *Pool) hourRange(i int, e *week.Entry, s stretch) check.Finding {
-	length := scaledown.Span(e.Duration.Duration)
+	length := scaledown.FormatDuration(e.Duration.Duration)
 	headline := fmt.Sprintf("a range of hours stretches the window of budgets[%d]", i)
 	if !e.Dated {
 		headline += " to " + p.timesText(e.Times)
@@ -81,7 +81,7 @@ func (p *Pool) hourRange(i int, e *week.Entry, s stretch) check.Finding {
 	_, first := s.once.Starts()
 	lastStart := time.Duration(first[0]+len(hours)-1)*time.Hour + time.Duration(minutes[len(minutes)-1])*time.Minute
 	end := p.At.Truncate(24 * time.Hour).Add(lastStart + e.Duration.Duration).In(p.ClockZone()).Format("15:04")
-	f := p.mismatch(i, "HourRange", headline, fmt.Sprintf("each hour of %q starts a window of %s, and the last one ends at %s %s", check.Cut(*e.Schedule, 60), length, end, p.ZoneName()),
+	f := p.mismatch(i, "HourRange", headline, fmt.Sprintf("each hour of %q starts a window of %s, and the last one ends at %s %s", check.Truncate(*e.Schedule, 60), length, end, p.ZoneName()),
 		p.Field(budgetPath(i, "schedule"), *e.Schedule, "each start opens a window of "+length))
 	if !s.clear() {
 		if 2*e.Duration.Duration < s.span {
@@ -132,9 +132,9 @@ func (p *Pool) blocksForGood(e *week.Entry) bool {
 }
 
 func (p *Pool) neverCloses(i int, e *week.Entry) check.Finding {
-	length := scaledown.Span(e.Duration.Duration)
+	length := scaledown.FormatDuration(e.Duration.Duration)
 	f := p.mismatch(i, "NeverCloses", fmt.Sprintf("the window of budgets[%d] never closes, so %s always applies", i, e.Value),
-		fmt.Sprintf("%q starts it again before its %s are over", check.Cut(*e.Schedule, 60), length),
+		fmt.Sprintf("%q starts it again before its %s are over", check.Truncate(*e.Schedule, 60), length),
 		p.Field(budgetPath(i, "duration"), e.DurationText, "lasts until the next start"))
 	f.Remedies = p.shorten(i, e)
 	return f
@@ -171,10 +171,10 @@ func (p *Pool) unknownField(i int, e *week.Entry) check.Finding {
 	if name == "" {
 		name = slices.Min(slices.Collect(maps.Keys(e.Unknown)))
 	} else {
-		detail += ", and the schedule is in UTC, not in " + check.Cut(e.Unknown[name], 40)
+		detail += ", and the schedule is in UTC, not in " + check.Truncate(e.Unknown[name], 40)
 	}
-	f := p.mismatch(i, "UnknownField", fmt.Sprintf("budgets[%d] sets %s, a field that Karpenter does not have", i, check.Cut(name, 40)), detail,
-		p.Field(budgetPath(i, name), check.Cut(e.Unknown[name], 200), "is not a field of the NodePool CRD"))
+	f := p.mismatch(i, "UnknownField", fmt.Sprintf("budgets[%d] sets %s, a field that Karpenter does not have", i, check.Truncate(name, 40)), detail,
+		p.Field(budgetPath(i, name), check.Truncate(e.Unknown[name], 200), "is not a field of the NodePool CRD"))
 	f.ShortFix = "remove the field"
 	f.Remedies = []check.Remedy{{Summary: "Remove the field and write the schedule in UTC.", Steps: p.openEditor()}}
 	if own, ok := p.withoutUnknown(p.Week(), i); ok {
@@ -199,7 +199,7 @@ func (p *Pool) removeUnknownFields(w week.Week) (edit weekEdit, found bool) {
 // withoutUnknown removes the unknown fields of an entry. It fails for a time zone that it cannot turn into a schedule in UTC.
 func (p *Pool) withoutUnknown(w week.Week, i int) (weekEdit, bool) {
 	e := w.Entries[i]
-	names, field := check.Cut(check.Join(slices.Sorted(maps.Keys(e.Unknown))), 80), zoneField(&e)
+	names, field := check.Truncate(check.Join(slices.Sorted(maps.Keys(e.Unknown))), 80), zoneField(&e)
 	zone, unknown := e.Unknown[field], len(e.Unknown) > 0
 	e.Unknown = nil
 	if field == "" {

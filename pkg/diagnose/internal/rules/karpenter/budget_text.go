@@ -72,7 +72,7 @@ func (p *Pool) budgetText(i int) string {
 	if b.Schedule != nil {
 		text += fmt.Sprintf(" at %q", *b.Schedule)
 		if b.Duration != nil {
-			text += " for " + scaledown.Span(b.Duration.Duration)
+			text += " for " + scaledown.FormatDuration(b.Duration.Duration)
 		}
 	}
 	if b.Reasons != nil {
@@ -128,7 +128,7 @@ func (p *Pool) BudgetEvidence(indexes []int, means string) []report.Evidence {
 			}
 			schedule := *b.Schedule
 			if b.Duration != nil {
-				schedule += " + " + scaledown.Span(b.Duration.Duration)
+				schedule += " + " + scaledown.FormatDuration(b.Duration.Duration)
 			}
 			out = append(out, p.Field(budgetPath(i, ""), b.Nodes+" at "+schedule, says))
 			continue
@@ -152,7 +152,7 @@ func (p *Pool) blockingEvents(states []ReasonState) []report.Evidence {
 			seen := facts.LastSeen(e)
 			says := "last seen at " + check.UTC(seen)
 			if age := p.At.Sub(seen); age >= 0 {
-				says += ", " + scaledown.Span(age) + " ago"
+				says += ", " + scaledown.FormatDuration(age) + " ago"
 			}
 			if e.Count > 1 {
 				says += fmt.Sprintf("; x%d is neither a rate nor a node count", e.Count)

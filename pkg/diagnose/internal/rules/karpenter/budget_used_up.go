@@ -31,7 +31,7 @@ func (p *Pool) UsedUp(states []ReasonState) []check.Finding {
 		}
 		f := check.NewFinding(report.BudgetUsedUp, report.Proven, p.Subject(),
 			fmt.Sprintf("NodePool %s allows %d for %s, and %s %s the whole disruption budget: %s.", p.Object.Name, first.Allowance.Allowed, named(group),
-				check.Plural(len(names), "node"), takes(len(names)), scaledown.Some(names)),
+				check.Plural(len(names), "node"), takes(len(names)), scaledown.JoinFirstFew(names)),
 			p.BudgetEvidence(first.Allowance.DecidedBy, fmt.Sprintf("allows %d of %s", first.Allowance.Allowed, check.Plural(first.Usage.Total, "node")))...)
 		for i, c := range first.Usage.Consumers {
 			if i == most {
@@ -54,7 +54,7 @@ func (p *Pool) UsedUp(states []ReasonState) []check.Finding {
 			budget = "budget for " + named(group)
 		}
 		f.Headline = check.Headline(budget + " is used up: " + busy(first.Usage.Consumers))
-		f.Remedies = []check.Remedy{{Summary: "Check node " + check.Cut(first.Usage.Consumers[0].Node.Name(), 80) + ": a node uses the budget until it is gone or Ready again.",
+		f.Remedies = []check.Remedy{{Summary: "Check node " + check.Truncate(first.Usage.Consumers[0].Node.Name(), 80) + ": a node uses the budget until it is gone or Ready again.",
 			Steps: change.ExplainNode(first.Usage.Consumers[0].Node.Name())}}
 		out = append(out, f)
 	}

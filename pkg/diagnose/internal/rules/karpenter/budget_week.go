@@ -41,7 +41,7 @@ func (p *Pool) nextDates(e *week.Entry) (dates []string) {
 	const maxDates = 3
 	for at, more := p.At, true; more && len(dates) < maxDates; at, more = e.NextChange(at) {
 		if window, open := e.Current(at); open && !window.From.IsZero() && !window.To.IsZero() {
-			dates = append(dates, window.From.In(p.ClockZone()).Format("Mon 2 Jan 2006 15:04")+" for "+scaledown.Span(window.To.Sub(window.From)))
+			dates = append(dates, window.From.In(p.ClockZone()).Format("Mon 2 Jan 2006 15:04")+" for "+scaledown.FormatDuration(window.To.Sub(window.From)))
 		}
 	}
 	return dates
@@ -60,7 +60,7 @@ func (p *Pool) weekNotes() (notes []string) {
 		notes = append(notes, fmt.Sprintf("A budget is not a rate: while budgets[%d] is active, the next node is disrupted as soon as one is done.", i))
 	}
 	if age, ok := p.expiresDespiteBudgets(); ok {
-		notes = append(notes, fmt.Sprintf("Expiration ignores budgets: nodes are deleted after %s (expireAfter).", scaledown.Span(age)))
+		notes = append(notes, fmt.Sprintf("Expiration ignores budgets: nodes are deleted after %s (expireAfter).", scaledown.FormatDuration(age)))
 	}
 	return notes
 }

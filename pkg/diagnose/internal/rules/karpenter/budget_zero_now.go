@@ -99,7 +99,7 @@ func (p *Pool) budgetTexts(indexes []int) string {
 	for _, i := range indexes {
 		out = append(out, p.budgetText(i))
 	}
-	return scaledown.Some(out)
+	return scaledown.JoinFirstFew(out)
 }
 
 // grouped puts states together that the same budgets decide, until the same
@@ -153,7 +153,7 @@ func (p *Pool) zeroRemedies(states []ReasonState) []check.Remedy {
 	if consolidates := blocks(karpenter.Underutilized) && !p.WithoutPods && p.PodsErr == nil && !p.OnlyEmpty(); !consolidates {
 		return []check.Remedy{wait, {Summary: "To allow disruptions sooner, lower the duration of that budget.", Steps: p.openEditor(), Alternative: true}}
 	}
-	open := p.remedy(weekEdit{scaledown.Raise(p.Week(), []karpenter.Reason{karpenter.Underutilized}, week.Default, func(e *week.Entry) bool {
+	open := p.remedy(weekEdit{scaledown.RaiseBudgets(p.Week(), []karpenter.Reason{karpenter.Underutilized}, week.Default, func(e *week.Entry) bool {
 		return e.Value == week.Zero && e.Times.Has(week.MinuteOf(p.At))
 	}), "Allow 10% for Underutilized during the window."})
 	open.Effect, open.Risk = p.evaluated(p.budgetsAfter(open), p.At), report.PodsMove

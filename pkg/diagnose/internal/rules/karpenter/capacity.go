@@ -105,7 +105,7 @@ func (p *Pool) floorFact(pool *floor.Pool, f floor.Floor) report.NodeFloor {
 		fact.Of = f.Label
 		var parts []string
 		for _, v := range f.Values[:min(len(f.Values), scaledown.MostNamed)] {
-			parts = append(parts, fmt.Sprintf("%d for %s (%s)", v.Nodes, check.Cut(v.Value, 100), check.Plural(v.Pods, "pod")))
+			parts = append(parts, fmt.Sprintf("%d for %s (%s)", v.Nodes, check.Truncate(v.Value, 100), check.Plural(v.Pods, "pod")))
 		}
 		if n := len(f.Values) - scaledown.MostNamed; n > 0 {
 			parts = append(parts, check.Plural(n, "other value"))
@@ -115,7 +115,7 @@ func (p *Pool) floorFact(pool *floor.Pool, f floor.Floor) report.NodeFloor {
 	default:
 		fact.Of = workloads(f.Pods)
 		fact.Arithmetic = fmt.Sprintf("%s, at most %d per node%s", check.Plural(len(f.Pods), "pod"), f.Constraint.MaxSkew, holding(f.Bound, "hold", plainCount))
-		fact.Because = append(fact.Because, scaledown.PodField(first, f.Constraint.Path, fmt.Sprintf("%s, selects %s", f.Constraint.Key, check.Cut(f.Constraint.Selector(), 200)), "the same for all of these pods"))
+		fact.Because = append(fact.Because, scaledown.PodField(first, f.Constraint.Path, fmt.Sprintf("%s, selects %s", f.Constraint.Key, check.Truncate(f.Constraint.Selector(), 200)), "the same for all of these pods"))
 	}
 	return fact
 }
@@ -160,5 +160,5 @@ func workloads(pods []*corev1.Pod) string {
 		}
 	}
 	slices.Sort(names)
-	return scaledown.Some(names)
+	return scaledown.JoinFirstFew(names)
 }

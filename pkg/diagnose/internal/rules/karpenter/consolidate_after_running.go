@@ -54,9 +54,9 @@ func consolidateAfterRunning(n *nodeCase) []check.Finding {
 	}
 	f := check.NewFinding(report.ConsolidateAfterRunning, confidence, n.Subject(),
 		fmt.Sprintf("%s becomes consolidatable at %s, in %s, unless a pod is added or removed first: consolidateAfter is %s, and %s at %s%s.",
-			n.Title(), check.UTC(timer.Ends), scaledown.Span(timer.Remaining(n.At)), after.Text, start, check.UTC(timer.Start), contradicts),
+			n.Title(), check.UTC(timer.Ends), scaledown.FormatDuration(timer.Remaining(n.At)), after.Text, start, check.UTC(timer.Start), contradicts),
 		append([]report.Evidence{n.pool.Field("spec.disruption.consolidateAfter", after.Text, "how long a node must go without a pod being added or removed")}, because...)...)
-	f.Arithmetic = fmt.Sprintf("%s + %s = %s; %s - %s = %s of %s passed", check.UTC(timer.Start), after.Text, check.UTC(timer.Ends), check.UTC(n.At), check.UTC(timer.Start), scaledown.Span(n.At.Sub(timer.Start)), after.Text)
+	f.Arithmetic = fmt.Sprintf("%s + %s = %s; %s - %s = %s of %s passed", check.UTC(timer.Start), after.Text, check.UTC(timer.Ends), check.UTC(n.At), check.UTC(timer.Start), scaledown.FormatDuration(n.At.Sub(timer.Start)), after.Text)
 	if e, ok := n.resetByDebugPod(); ok {
 		f.Reason, f.Because = "DebugPod", append(f.Because, n.EventEvidence(e, "a debug pod of this plugin was on the node at lastPodEventTime"))
 		f.Figures = []report.Figure{report.FigureCause.Row("The debug pod of an earlier kubectl noderes run restarted the timer.")}
@@ -69,11 +69,11 @@ func consolidateAfterRunning(n *nodeCase) []check.Finding {
 		}
 		f.Figures = append(f.Figures, restarts)
 	}
-	longer := "at least " + scaledown.Span(timer.Remaining(n.At)) + " left"
+	longer := "at least " + scaledown.FormatDuration(timer.Remaining(n.At)) + " left"
 	if timer.Remaining(n.At) >= time.Hour {
 		longer = "not before " + n.Clock(timer.Ends)
 	}
-	f.Headline = fmt.Sprintf("only %s of consolidateAfter (%s) has elapsed; %s", scaledown.Span(n.At.Sub(timer.Start)), scaledown.Span(after.Duration), longer)
+	f.Headline = fmt.Sprintf("only %s of consolidateAfter (%s) has elapsed; %s", scaledown.FormatDuration(n.At.Sub(timer.Start)), scaledown.FormatDuration(after.Duration), longer)
 	return []check.Finding{f}
 }
 
@@ -136,19 +136,19 @@ func (n *nodeCase) explainGaps(f *check.Finding, after time.Duration) {
 		longest = max(longest, events[i].at.Sub(events[i-1].at))
 	}
 	first, last := events[0], events[len(events)-1]
-	f.Arithmetic += fmt.Sprintf("; the longest interval between the %d known pod events from %s to %s was %s", len(events), check.UTC(first.at), check.UTC(last.at), scaledown.Span(longest))
+	f.Arithmetic += fmt.Sprintf("; the longest interval between the %d known pod events from %s to %s was %s", len(events), check.UTC(first.at), check.UTC(last.at), scaledown.FormatDuration(longest))
 	if longest >= after {
 		return
 	}
-	f.Arithmetic += fmt.Sprintf(", less than %s", scaledown.Span(after))
+	f.Arithmetic += fmt.Sprintf(", less than %s", scaledown.FormatDuration(after))
 	if longest < 2*time.Second {
 		return
 	}
 	shorter := (longest - time.Second).Round(time.Second)
 	f.Remedies = []check.Remedy{{
-		Summary:  fmt.Sprintf("Set consolidateAfter below the longest interval between pod events (%s).", scaledown.Span(longest)),
+		Summary:  fmt.Sprintf("Set consolidateAfter below the longest interval between pod events (%s).", scaledown.FormatDuration(longest)),
 		Steps:    n.pool.set(fmt.Sprintf("%ds", int64(shorter.Seconds())), "disruption", "consolidateAfter"),
-		Effect:   fmt.Sprintf("with %s the timer would have elapsed once between the known pod events", scaledown.Span(shorter)),
+		Effect:   fmt.Sprintf("with %s the timer would have elapsed once between the known pod events", scaledown.FormatDuration(shorter)),
 		Cautions: report.Warn(report.CautionSideEffect, "This applies to every node in the NodePool, and may make others consolidation candidates."),
 	}, check.Instead(moveShortLived)}
 }

@@ -61,10 +61,10 @@ func (n *nodeCase) deletionLate(d disruption.Drain) []check.Finding {
 // karpenterNotRunning reports a deletion that cannot finish, because only Karpenter removes its finalizers.
 func (n *nodeCase) karpenterNotRunning(d disruption.Drain) *check.Finding {
 	claim := n.State.NodeClaim
-	late := scaledown.Span(n.At.Sub(d.Started))
+	late := scaledown.FormatDuration(n.At.Sub(d.Started))
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
 		fmt.Sprintf("%s was deleted %s ago, but Karpenter is not running to drain it and terminate its instance.", n.Title(), late),
-		n.claimField("metadata.finalizers", check.Cut(strings.Join(claim.Finalizers, ", "), 200), "Karpenter removes the finalizer once the instance is terminated"))
+		n.claimField("metadata.finalizers", check.Truncate(strings.Join(claim.Finalizers, ", "), 200), "Karpenter removes the finalizer once the instance is terminated"))
 	f.Headline = "deleted " + late + " ago, but Karpenter is not running to terminate the node"
 	f.Reason, f.ShortFix = "KarpenterNotRunning", "start Karpenter"
 	f.Remedies = []check.Remedy{{Summary: "Start Karpenter to finish the deletion. If it is uninstalled, remove its finalizers from the NodeClaim and the Node, and terminate the instance yourself.",
@@ -98,12 +98,12 @@ func (n *nodeCase) notEvicted(d disruption.Drain) *check.Finding {
 		return nil
 	}
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
-		fmt.Sprintf("%s has been draining %s, but its pods are not evicted although no PodDisruptionBudget or annotation protects them: %s.", n.Title(), n.Since(metav1.NewTime(d.Started)), scaledown.Some(names)),
+		fmt.Sprintf("%s has been draining %s, but its pods are not evicted although no PodDisruptionBudget or annotation protects them: %s.", n.Title(), n.Since(metav1.NewTime(d.Started)), scaledown.JoinFirstFew(names)),
 		because[:min(len(because), scaledown.MostPods)]...)
 	if event, ok := n.LastEvent(func(e corev1.Event) bool { return e.Reason == "FailedDraining" }); ok {
 		f.Because = append(f.Because, n.EventEvidence(event, "the event counts the pods but does not name their blockers"))
 	}
-	f.Headline = "draining for " + scaledown.Span(n.At.Sub(d.Started)) + ", but Karpenter has not evicted " + scaledown.OfPods(names, "", "")
+	f.Headline = "draining for " + scaledown.FormatDuration(n.At.Sub(d.Started)) + ", but Karpenter has not evicted " + scaledown.PodsClause(names, "", "")
 	f.Reason, f.ShortFix = "PodsNotEvicted", "restart Karpenter"
 	f.Headline = strings.TrimSpace(f.Headline)
 	f.Remedies = []check.Remedy{{
@@ -129,7 +129,7 @@ func (n *nodeCase) notDetached(d disruption.Drain) *check.Finding {
 	if waits.Status == metav1.ConditionTrue || waits.Reason != "AwaitingVolumeDetachment" || n.At.Sub(waits.LastTransitionTime.Time) < lateDetach {
 		return nil
 	}
-	late := scaledown.Span(n.At.Sub(waits.LastTransitionTime.Time))
+	late := scaledown.FormatDuration(n.At.Sub(waits.LastTransitionTime.Time))
 	proof := n.claimField("status.conditions["+karpenter.ConditionVolumesDetached+"]", string(waits.Status)+" "+waits.Reason, "Karpenter keeps the instance until its VolumeAttachments are deleted")
 	proof.At = waits.LastTransitionTime
 	because := []report.Evidence{proof}
@@ -138,7 +138,7 @@ func (n *nodeCase) notDetached(d disruption.Drain) *check.Finding {
 	if recorded {
 		because = append(because, n.EventEvidence(event, "the remaining VolumeAttachments"))
 		if names := strings.Split(attachments.FindStringSubmatch(event.Message)[1], ", "); names[0] != "" {
-			names[0] = check.Cut(names[0], 100)
+			names[0] = check.Truncate(names[0], 100)
 			which, steps, named = "VolumeAttachment "+names[0], change.InspectNamed("", "describe", []string{"volumeattachments", names[0]}), true
 			if len(names) > 1 {
 				which += " and others"
@@ -172,7 +172,7 @@ func (n *nodeCase) drainedNotDeleted(d disruption.Drain) *check.Finding {
 	if n.PodsErr != nil || n.State.Node == nil || n.At.Sub(since) < lateInstance {
 		return nil
 	}
-	late := scaledown.Span(n.At.Sub(since))
+	late := scaledown.FormatDuration(n.At.Sub(since))
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
 		fmt.Sprintf("%s is being deleted and has had no pods to evict %s, but still exists: a volume may be attached, or its instance may be failing to terminate.", n.Title(), n.Since(metav1.NewTime(since))))
 	f.Headline = "drained for " + late + ", but the node still exists"
@@ -180,8 +180,8 @@ func (n *nodeCase) drainedNotDeleted(d disruption.Drain) *check.Finding {
 	f.Remedies = []check.Remedy{{Summary: "Check for remaining VolumeAttachments, and check " + scaledown.LogOf(n.Cluster.Cluster, support.Karpenter) + " for failed calls to terminate the instance.", Steps: change.Inspect("", "get", "volumeattachments")}}
 	if volumes := n.State.Node.Status.VolumesAttached; len(volumes) > 0 {
 		name := string(volumes[0].Name)
-		name = check.Cut(name[strings.LastIndexAny(name, "^/")+1:], 80)
-		f.Because = append(f.Because, n.Field("status.volumesAttached", check.Cut(string(volumes[0].Name), 200), "the volume is still attached; Karpenter keeps the instance until it is detached"))
+		name = check.Truncate(name[strings.LastIndexAny(name, "^/")+1:], 80)
+		f.Because = append(f.Because, n.Field("status.volumesAttached", check.Truncate(string(volumes[0].Name), 200), "the volume is still attached; Karpenter keeps the instance until it is detached"))
 		f.Summary = fmt.Sprintf("%s is being deleted and has had no pods to evict %s, but Karpenter is waiting for volume %s to detach.", n.Title(), n.Since(metav1.NewTime(since)), name)
 		f.Headline = "drained, but volume " + name + " is still attached after " + late
 		f.Reason, f.ShortFix = "AwaitingVolumeDetachment", "detach the volume"
@@ -204,8 +204,8 @@ func (n *nodeCase) notTerminated() *check.Finding {
 	proof := n.claimField("status.conditions["+karpenter.ConditionInstanceTerminating+"]", "True", "Karpenter has asked the provider to terminate the instance, and waits until it is gone")
 	proof.At = asked
 	f := check.NewFinding(report.DrainStuck, report.Proven, n.Subject(),
-		fmt.Sprintf("%s is drained, and its instance %s has been terminating %s; Karpenter keeps the node until the cloud provider confirms termination.", n.Title(), check.Cut(claim.Status.ProviderID, 100), n.Since(asked)), proof)
-	f.Headline = "drained, but the instance has been terminating for " + scaledown.Span(n.At.Sub(asked.Time))
+		fmt.Sprintf("%s is drained, and its instance %s has been terminating %s; Karpenter keeps the node until the cloud provider confirms termination.", n.Title(), check.Truncate(claim.Status.ProviderID, 100), n.Since(asked)), proof)
+	f.Headline = "drained, but the instance has been terminating for " + scaledown.FormatDuration(n.At.Sub(asked.Time))
 	f.Reason, f.ShortFix = "InstanceTerminating", "check the instance"
 	f.Remedies = []check.Remedy{{
 		Summary: "Check the instance at the cloud provider, and " + scaledown.LogOf(n.Cluster.Cluster, support.Karpenter) + " for denied calls. Look for a missing permission or termination protection.",

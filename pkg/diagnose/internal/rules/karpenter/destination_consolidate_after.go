@@ -38,9 +38,9 @@ func (n *nodeCase) destinationConsolidateAfter(need *placement.Need, protected [
 	}
 	f := check.NewFinding(report.DestinationConsolidateAfter, report.Likely, n.Subject(),
 		fmt.Sprintf("The pods on node %s fit only by using %s that %s within consolidateAfter and so %s no pods from consolidation: %s.", n.State.Name(), check.Plural(len(protected), "node"),
-			check.Verb(len(protected), "is still", "are still"), check.Verb(len(protected), "accepts", "accept"), scaledown.Some(texts)), because...)
+			check.Verb(len(protected), "is still", "are still"), check.Verb(len(protected), "accepts", "accept"), scaledown.JoinFirstFew(texts)), because...)
 	f.Arithmetic = fmt.Sprintf("the simulation places all pods only with %s; the first timer elapses at %s, in %s, the last in %s, unless a pod is added or removed first",
-		check.Verb(len(protected), "this node", "these nodes"), check.UTC(first), scaledown.Span(first.Sub(n.At)), scaledown.Span(last.Sub(n.At)))
+		check.Verb(len(protected), "this node", "these nodes"), check.UTC(first), scaledown.FormatDuration(first.Sub(n.At)), scaledown.FormatDuration(last.Sub(n.At)))
 	f.Headline = "the pods fit only on nodes whose consolidateAfter has not elapsed"
 	until := last
 	if n.podsToMove() == 1 {

@@ -62,7 +62,7 @@ func (p *Pool) allowedBy(d turnover.Disruption) string {
 	case len(a.DecidedBy) == 0:
 		return "with no budget in force"
 	default:
-		return fmt.Sprintf("allowed by budgets[%d]=%s", a.DecidedBy[0], check.Cut(p.Spec.Budgets[a.DecidedBy[0]].Nodes, 12))
+		return fmt.Sprintf("allowed by budgets[%d]=%s", a.DecidedBy[0], check.Truncate(p.Spec.Budgets[a.DecidedBy[0]].Nodes, 12))
 	}
 }
 

@@ -27,7 +27,7 @@ type doubt struct {
 // no known NodeClaim. Karpenter's methods leave out a node without one
 // (Karpenter 1.14, pkg/controllers/state/statenode.go: ValidateNodeDisruptable).
 func (n *nodeCase) unclaimed() []doubt {
-	sign := n.Field("metadata.labels["+karpenter.NodePoolLabel+"]", check.Cut(n.State.Node.Labels[karpenter.NodePoolLabel], 100), "marks a Karpenter node")
+	sign := n.Field("metadata.labels["+karpenter.NodePoolLabel+"]", check.Truncate(n.State.Node.Labels[karpenter.NodePoolLabel], 100), "marks a Karpenter node")
 	if n.State.Node.Labels[karpenter.NodePoolLabel] == "" {
 		sign = n.Field("spec.taints", scaledown.UnregisteredTaint, "marks an unregistered Karpenter node")
 	}
@@ -38,7 +38,7 @@ func (n *nodeCase) unclaimed() []doubt {
 	case n.ClaimsErr != nil:
 		text = "it looks like a Karpenter node, but its NodeClaim, which records its state and last pod event, could not be read"
 	}
-	return []doubt{{text: text, evidence: []report.Evidence{sign, n.Field("spec.providerID", cmp.Or(check.Cut(n.State.Node.Spec.ProviderID, 100), "(absent)"), "links a NodeClaim to its node")}}}
+	return []doubt{{text: text, evidence: []report.Evidence{sign, n.Field("spec.providerID", cmp.Or(check.Truncate(n.State.Node.Spec.ProviderID, 100), "(absent)"), "links a NodeClaim to its node")}}}
 }
 
 // doubts lists the missing information about a node without a known blocker.
@@ -68,12 +68,12 @@ func (n *nodeCase) doubts() []doubt {
 	}
 	policy := n.pool.Object.Disruption().ConsolidationPolicy
 	if !n.Release.Rules.KnowsPolicy(policy) {
-		add("%s do not support consolidationPolicy %q", n.RulesName(), check.Cut(string(policy), 60))
+		add("%s do not support consolidationPolicy %q", n.RulesName(), check.Truncate(string(policy), 60))
 	}
 	for _, b := range n.left() {
 		if b.Check == disruption.CheckInstanceTypeNotFound {
-			out = append(out, doubt{text: fmt.Sprintf("Karpenter's metrics list no instance type %s, and consolidation skips nodes of unknown type", check.Cut(n.State.Labels()["node.kubernetes.io/instance-type"], 60)),
-				evidence: []report.Evidence{n.Field("metadata.labels[node.kubernetes.io/instance-type]", check.Cut(n.State.Labels()["node.kubernetes.io/instance-type"], 60), "not among the offerings in Karpenter's metrics")}})
+			out = append(out, doubt{text: fmt.Sprintf("Karpenter's metrics list no instance type %s, and consolidation skips nodes of unknown type", check.Truncate(n.State.Labels()["node.kubernetes.io/instance-type"], 60)),
+				evidence: []report.Evidence{n.Field("metadata.labels[node.kubernetes.io/instance-type]", check.Truncate(n.State.Labels()["node.kubernetes.io/instance-type"], 60), "not among the offerings in Karpenter's metrics")}})
 		}
 	}
 	s, known := n.pool.stateOf(n.disruptionReason())

@@ -75,12 +75,12 @@ func drainStuck(n *nodeCase) []check.Finding {
 	ends, endless := n.endless()
 	switch {
 	case drain.Err != nil:
-		ends = "the deadline is unknown: " + check.Cut(drain.Err.Error(), 200)
+		ends = "the deadline is unknown: " + check.Truncate(drain.Err.Error(), 200)
 	case !drain.Ends.IsZero():
 		ends = fmt.Sprintf("the drain is forced at %s, when terminationGracePeriod elapses", check.UTC(drain.Ends))
 	}
 	f := check.NewFinding(report.DrainStuck, report.Proven, n.Subject(),
-		fmt.Sprintf("%s has been draining %s, and eviction is blocked for %s; %s. Meanwhile the node counts against every disruption budget of its NodePool.", n.Title(), n.Since(*n.State.NodeClaim.DeletionTimestamp), scaledown.Some(texts), ends))
+		fmt.Sprintf("%s has been draining %s, and eviction is blocked for %s; %s. Meanwhile the node counts against every disruption budget of its NodePool.", n.Title(), n.Since(*n.State.NodeClaim.DeletionTimestamp), scaledown.JoinFirstFew(texts), ends))
 	e := n.claimField("metadata.deletionTimestamp", check.UTC(drain.Started), "the drain began")
 	e.At = *n.State.NodeClaim.DeletionTimestamp
 	f.Because = append([]report.Evidence{e}, because...)
@@ -97,7 +97,7 @@ func drainStuck(n *nodeCase) []check.Finding {
 		f.Reason, f.Key = "PDBPreventsEviction", pdbs[0].String()
 	}
 	f.Remedies = append(f.Remedies, n.unblockDrain(budgeted, pdbs)...)
-	f.Headline = "draining for " + scaledown.Span(age) + "; " + scaledown.OfPods(held, "cannot be evicted", "cannot be evicted")
+	f.Headline = "draining for " + scaledown.FormatDuration(age) + "; " + scaledown.PodsClause(held, "cannot be evicted", "cannot be evicted")
 	if drain.Err == nil && drain.Ends.IsZero() {
 		f.Figures = []report.Figure{report.FigureNote.Row(endless)}
 	}
@@ -127,7 +127,7 @@ func (n *nodeCase) evictable(pod *corev1.Pod, b disruption.Blocker) bool {
 	if pod.Status.Phase == corev1.PodPending {
 		return true
 	}
-	ready := scaledown.HasReady(pod, corev1.ConditionTrue)
+	ready := scaledown.HasReadyStatus(pod, corev1.ConditionTrue)
 	pdb := n.pdbNamed(b.PDBs[0].Namespace, b.PDBs[0].Name)
 	if ready || pdb == nil || len(n.Karpenter.PDBs.Matching(pod)) > 1 {
 		return false
@@ -138,7 +138,7 @@ func (n *nodeCase) evictable(pod *corev1.Pod, b disruption.Blocker) bool {
 // hold says what holds a pod that should be evicted.
 func (n *nodeCase) hold(pod *corev1.Pod, b disruption.Blocker) (by string, proof report.Evidence) {
 	if b.Check == disruption.CheckPodDoNotDisrupt {
-		value := check.Cut(pod.Annotations[karpenter.DoNotDisruptAnnotation], 100)
+		value := check.Truncate(pod.Annotations[karpenter.DoNotDisruptAnnotation], 100)
 		return fmt.Sprintf("%s: %q", karpenter.DoNotDisruptAnnotation, value), scaledown.PodField(pod, doNotDisruptField, value, "the drain does not evict the pod, and waits for it")
 	}
 	var names []string
@@ -167,7 +167,7 @@ func (n *nodeCase) unblockDrain(pods []*corev1.Pod, pdbs []types.NamespacedName)
 		out = n.PDBFinding(pdb, names, "").Remedies
 	}
 	return append(out, check.Remedy{
-		Summary:  fmt.Sprintf("Delete %s %s to bypass the PodDisruptionBudget.", check.Verb(len(pods), "pod", "pods"), scaledown.Some(names)),
+		Summary:  fmt.Sprintf("Delete %s %s to bypass the PodDisruptionBudget.", check.Verb(len(pods), "pod", "pods"), scaledown.JoinFirstFew(names)),
 		Steps:    deletions,
 		Effect:   "the drain no longer waits for " + check.Verb(len(pods), "this pod", "these pods"),
 		Cautions: report.Warn(report.CautionAvailability, "This causes the downtime that the PodDisruptionBudget is meant to prevent."),
@@ -178,7 +178,7 @@ func (n *nodeCase) unblockDrain(pods []*corev1.Pod, pdbs []types.NamespacedName)
 func (n *nodeCase) endless() (clause, figure string) {
 	name, _ := n.State.NodePool()
 	if pool := n.Karpenter.Pools[name]; pool != nil && pool.Spec.Template.Spec.TerminationGracePeriod != nil {
-		lasts := scaledown.Span(pool.Spec.Template.Spec.TerminationGracePeriod.Duration)
+		lasts := scaledown.FormatDuration(pool.Spec.Template.Spec.TerminationGracePeriod.Duration)
 		return fmt.Sprintf("the drain has no deadline: the NodeClaim has no terminationGracePeriod, and the %s in NodePool %s applies only to newer NodeClaims", lasts, name),
 			fmt.Sprintf("The drain never times out: terminationGracePeriod in NodePool %s (%s) applies only to newer NodeClaims.", name, lasts)
 	}
@@ -188,7 +188,7 @@ func (n *nodeCase) endless() (clause, figure string) {
 func (n *nodeCase) terminationEvidence() report.Evidence {
 	claim := n.State.NodeClaim
 	if text, ok := claim.Annotations[karpenter.TerminationTimestampAnnotation]; ok {
-		return n.claimField("metadata.annotations["+karpenter.TerminationTimestampAnnotation+"]", check.Cut(text, 60), "when all pods are deleted regardless of blockers")
+		return n.claimField("metadata.annotations["+karpenter.TerminationTimestampAnnotation+"]", check.Truncate(text, 60), "when all pods are deleted regardless of blockers")
 	}
-	return n.claimField("spec.terminationGracePeriod", scaledown.Span(claim.Spec.TerminationGracePeriod.Duration), "time from deletion until all pods are deleted regardless of blockers")
+	return n.claimField("spec.terminationGracePeriod", scaledown.FormatDuration(claim.Spec.TerminationGracePeriod.Duration), "time from deletion until all pods are deleted regardless of blockers")
 }

@@ -71,9 +71,9 @@ func driftLoop(p *Pool) []check.Finding {
 		}
 		f := check.NewFinding(report.DriftLoop, report.Likely, p.Subject(),
 			fmt.Sprintf("New nodes of NodePool %s drift again quickly: NodeClaim %s drifted %s after creation (%s), and %s. Replacing the nodes does not stop the drift.",
-				p.Object.Name, late.claim.Name, scaledown.Span(late.age()), check.Cut(late.reason, 60), how), because...)
-		f.Headline = fmt.Sprintf("new nodes drift %s after creation (%s)", scaledown.Span(late.age()), check.Cut(late.reason, 40))
-		f.Key = check.Cut(late.reason, 60)
+				p.Object.Name, late.claim.Name, scaledown.FormatDuration(late.age()), check.Truncate(late.reason, 60), how), because...)
+		f.Headline = fmt.Sprintf("new nodes drift %s after creation (%s)", scaledown.FormatDuration(late.age()), check.Truncate(late.reason, 40))
+		f.Key = check.Truncate(late.reason, 60)
 		f.Remedies = []check.Remedy{{
 			Summary: "Compare the NodeClass with the new NodeClaim and fix the mismatch. Until then, a disruption budget of 0 for Drifted stops the replacements.",
 			Steps:   change.Describe(change.NodeClaim(late.claim.Name)),
@@ -85,7 +85,7 @@ func driftLoop(p *Pool) []check.Finding {
 
 func (p *Pool) driftedAt(d drifted) report.Evidence {
 	return report.Evidence{Source: "api:nodeclaims.karpenter.sh/" + d.claim.Name, Field: "status.conditions[" + karpenter.ConditionDrifted + "]", Value: cmp.Or(d.reason, "True"),
-		Means: fmt.Sprintf("created at %s, drifted %s later", check.UTC(d.claim.CreationTimestamp.Time), scaledown.Span(d.age())), At: d.at}
+		Means: fmt.Sprintf("created at %s, drifted %s later", check.UTC(d.claim.CreationTimestamp.Time), scaledown.FormatDuration(d.age())), At: d.at}
 }
 
 // ofProvider reports whether a drift reason comes from the cloud provider and not from a change of the NodePool.

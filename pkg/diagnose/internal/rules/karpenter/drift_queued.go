@@ -39,20 +39,20 @@ func driftQueued(n *nodeCase) []check.Finding {
 	because = append(because, n.driftEvidence(reason)...)
 	queue, sums, proof := n.driftQueue()
 	f := check.NewFinding(report.DriftQueued, confidence, n.Subject(),
-		fmt.Sprintf("%s is due for replacement because it is drifted (%s) %s; %s.", n.Title(), check.Cut(reason, 60), when, queue), append(because, proof...)...)
+		fmt.Sprintf("%s is due for replacement because it is drifted (%s) %s; %s.", n.Title(), check.Truncate(reason, 60), when, queue), append(because, proof...)...)
 	f.Arithmetic = sums
-	f.Key = check.Cut(reason, 60)
-	f.Headline = "drifted (" + check.Cut(reason, 40) + ") and waiting for replacement"
+	f.Key = check.Truncate(reason, 60)
+	f.Headline = "drifted (" + check.Truncate(reason, 40) + ") and waiting for replacement"
 	if n.leftOutOfDrift() {
 		f.Reason = "EmptyNodeSkipped"
-		f.Headline = "drifted (" + check.Cut(reason, 40) + "), but this Karpenter version skips empty nodes"
+		f.Headline = "drifted (" + check.Truncate(reason, 40) + "), but this Karpenter version skips empty nodes"
 		f.Remedies = []check.Remedy{{Summary: "Delete the NodeClaim.", Steps: change.Delete(change.NodeClaim(claim.Name)),
 			Cautions: report.Warn(report.CautionAvailability, "The node is drained and its instance terminated; no replacement is launched first.")},
 			check.Instead("For all such nodes, upgrade Karpenter to 1.5.4, 1.6.2 or later.")}
 	}
 	if n.driftAllowed() && n.lacksRoom() {
 		f.Reason = "NodeLimitReached"
-		f.Headline = "drifted (" + check.Cut(reason, 40) + "), but spec.limits.nodes prevents a replacement"
+		f.Headline = "drifted (" + check.Truncate(reason, 40) + "), but spec.limits.nodes prevents a replacement"
 		f.Remedies = n.pool.roomForReplacement()
 	}
 	return []check.Finding{f}
@@ -120,8 +120,8 @@ func (n *nodeCase) driftEvidence(reason string) []report.Evidence {
 	switch disruption.DriftReason(reason) {
 	case disruption.NodePoolDrifted:
 		field := "metadata.annotations[" + karpenter.NodePoolHashAnnotation + "]"
-		return []report.Evidence{n.claimField(field, cmp.Or(check.Cut(claim.Annotations[karpenter.NodePoolHashAnnotation], 80), "(absent)"), "hash of the template at creation"),
-			pool.Field(field, cmp.Or(check.Cut(pool.Object.Annotations[karpenter.NodePoolHashAnnotation], 80), "(absent)"), "hash of the current template")}
+		return []report.Evidence{n.claimField(field, cmp.Or(check.Truncate(claim.Annotations[karpenter.NodePoolHashAnnotation], 80), "(absent)"), "hash of the template at creation"),
+			pool.Field(field, cmp.Or(check.Truncate(pool.Object.Annotations[karpenter.NodePoolHashAnnotation], 80), "(absent)"), "hash of the current template")}
 	case disruption.RequirementsDrifted:
 		var out []report.Evidence
 		requirements := pool.Object.Spec.Template.Spec.Requirements
@@ -132,7 +132,7 @@ func (n *nodeCase) driftEvidence(reason string) []report.Evidence {
 			}
 			for _, r := range requirements {
 				if r.Key == key && len(out) < scaledown.MostPods {
-					out = append(out, pool.Field("spec.template.spec.requirements["+check.Cut(key, 80)+"]", fmt.Sprintf("%s %s", r.Operator, scaledown.Some(r.Values)), "the NodeClaim's label is "+check.Cut(value, 80)))
+					out = append(out, pool.Field("spec.template.spec.requirements["+check.Truncate(key, 80)+"]", fmt.Sprintf("%s %s", r.Operator, scaledown.JoinFirstFew(r.Values)), "the NodeClaim's label is "+check.Truncate(value, 80)))
 				}
 			}
 		}
@@ -157,7 +157,7 @@ func (n *nodeCase) driftQueue() (text, sums string, because []report.Evidence) {
 		return "allowed disruptions are unknown because the nodes were not read", "", because
 	}
 	if _, blocker := n.Karpenter.Candidate(n.State, disruption.Eventual, n.At); blocker != nil {
-		return "a blocker must be removed first (" + check.Cut(blocker.Text, 200) + ")", sums, because
+		return "a blocker must be removed first (" + check.Truncate(blocker.Text, 200) + ")", sums, because
 	}
 	if n.PodsErr != nil || n.PDBsErr != nil {
 		return "whether a pod blocks it is unknown", sums, because

@@ -40,9 +40,9 @@ func expiryIgnoresBudget(n *nodeCase) []check.Finding {
 	age := claim.Spec.ExpireAfter
 	ends := "PodDisruptionBudgets can block its drain indefinitely, because there is no terminationGracePeriod"
 	if tgp := claim.Spec.TerminationGracePeriod; tgp != nil {
-		ends = fmt.Sprintf("PodDisruptionBudgets can block its drain for %s at most (terminationGracePeriod)", scaledown.Span(tgp.Duration))
+		ends = fmt.Sprintf("PodDisruptionBudgets can block its drain for %s at most (terminationGracePeriod)", scaledown.FormatDuration(tgp.Duration))
 	}
-	when := fmt.Sprintf("expires at %s, in %s", check.UTC(at), scaledown.Span(at.Sub(n.At)))
+	when := fmt.Sprintf("expires at %s, in %s", check.UTC(at), scaledown.FormatDuration(at.Sub(n.At)))
 	confidence := report.Proven
 	switch {
 	case deleted != nil && deleted.Sub(at) < time.Minute:
@@ -52,7 +52,7 @@ func expiryIgnoresBudget(n *nodeCase) []check.Finding {
 		when = fmt.Sprintf("expired at %s, and has been terminating since %s", check.UTC(at), check.UTC(deleted.Time))
 		confidence = report.Likely
 	case !at.After(n.At):
-		when = fmt.Sprintf("expired at %s, %s ago, and is deleted when Karpenter next reconciles it", check.UTC(at), scaledown.Span(n.At.Sub(at)))
+		when = fmt.Sprintf("expired at %s, %s ago, and is deleted when Karpenter next reconciles it", check.UTC(at), scaledown.FormatDuration(n.At.Sub(at)))
 		if n.At.Sub(at) > patience && n.At.Equal(n.Snap.Manifest().CapturedAt) {
 			when += ", which is overdue: Karpenter may not be running"
 		}
@@ -92,7 +92,7 @@ func (n *nodeCase) expiresFirst(expiry *check.Finding, found []check.Finding) {
 		return
 	}
 	expiry.Role, expiry.Reason = report.RoleCause, "ExpiresBeforeBlockerEnds"
-	expiry.Headline = fmt.Sprintf("expires at %s (expireAfter %s), regardless of disruption budgets", n.Clock(at), scaledown.Span(claim.Spec.ExpireAfter.Duration))
+	expiry.Headline = fmt.Sprintf("expires at %s (expireAfter %s), regardless of disruption budgets", n.Clock(at), scaledown.FormatDuration(claim.Spec.ExpireAfter.Duration))
 	expiry.Remedies = []check.Remedy{check.NoChange("Karpenter launches no replacement first, so the pods are Pending until a new node is ready.")}
 }
 
@@ -155,8 +155,8 @@ func (p *Pool) expiryOfPool() []check.Finding {
 		return nil
 	}
 	f := check.NewFinding(report.ExpiryIgnoresBudget, report.Proven, p.Subject(),
-		fmt.Sprintf("Nodes of NodePool %s are deleted %s after creation, at any time and in any number: expiration ignores disruption budgets.", p.Object.Name, scaledown.Span(age.Duration)),
+		fmt.Sprintf("Nodes of NodePool %s are deleted %s after creation, at any time and in any number: expiration ignores disruption budgets.", p.Object.Name, scaledown.FormatDuration(age.Duration)),
 		p.Field("spec.template.spec.expireAfter", age.Text, "applies to new NodeClaims; existing ones keep their value"))
-	f.Headline = "nodes expire after " + scaledown.Span(age.Duration) + " (expireAfter), regardless of disruption budgets"
+	f.Headline = "nodes expire after " + scaledown.FormatDuration(age.Duration) + " (expireAfter), regardless of disruption budgets"
 	return []check.Finding{f}
 }

@@ -43,7 +43,7 @@ func (p *Pool) ofNodes(others func(*scaledown.Node) []check.Finding, nodes *scal
 	}
 	nodes.Sort(found)
 	p.adviseOnDrift(found)
-	return append(scaledown.FoldFor(p.Subject(), found), p.together(verdicts)...)
+	return append(scaledown.CollapseFindings(p.Subject(), found), p.together(verdicts)...)
 }
 
 func saidOfPools(codes []report.Code) bool {
@@ -111,9 +111,9 @@ func (p *Pool) inOne(code report.Code, of []check.Finding) check.Finding {
 		headline = "the data does not show whether %d of %d nodes can be consolidated"
 		text = "For %d of the %s of NodePool %s, the data does not show whether Karpenter can remove them: %s."
 	}
-	f := check.NewFinding(code, confidence, p.Subject(), fmt.Sprintf(text, len(of), check.Plural(len(p.Members), "node"), p.Object.Name, scaledown.Some(names)))
+	f := check.NewFinding(code, confidence, p.Subject(), fmt.Sprintf(text, len(of), check.Plural(len(p.Members), "node"), p.Object.Name, scaledown.JoinFirstFew(names)))
 	f.Headline = fmt.Sprintf(headline, len(of), len(p.Members))
-	f.Because = scaledown.OfSome(of)
+	f.Because = scaledown.SampleEvidence(of)
 	f.Remedies = []check.Remedy{remedy}
 	return f
 }

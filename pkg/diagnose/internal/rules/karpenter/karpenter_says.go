@@ -46,7 +46,7 @@ func (n *nodeCase) byEvents() (check.Finding, bool) {
 		return check.Finding{}, false
 	}
 	f := check.NewFinding(code, report.Likely, n.Subject(),
-		fmt.Sprintf("Karpenter reported a blocker for %s %s ago: %s.", lowerTitle(n), scaledown.Span(age), m.Headline),
+		fmt.Sprintf("Karpenter reported a blocker for %s %s ago: %s.", lowerTitle(n), scaledown.FormatDuration(age), m.Headline),
 		n.EventEvidence(event, "Karpenter reports only the first blocker"))
 	m.Describe(&f)
 	f.Remedies = []check.Remedy{{Summary: m.Fix, Steps: n.describeNamed(m)}}

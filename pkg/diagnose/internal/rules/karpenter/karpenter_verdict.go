@@ -61,7 +61,7 @@ func parseStatement(e corev1.Event) *statement {
 	if statementReasons[m.Reason] == "" {
 		return nil
 	}
-	return &statement{Event: e, why: statementReasons[m.Reason], count: check.Cut(m.Values["count"], 10), pod: m.Values["object"]}
+	return &statement{Event: e, why: statementReasons[m.Reason], count: check.Truncate(m.Values["count"], 10), pod: m.Values["object"]}
 }
 
 // podCalled is the node's pod with a namespace/name, nil without one.
@@ -116,5 +116,5 @@ func (n *nodeCase) blockedSince(verdict time.Time) bool {
 func (n *nodeCase) verdictEvidence(e corev1.Event) report.Evidence {
 	seen := facts.LastSeen(e)
 	return report.Evidence{Source: "api:events/" + e.Namespace + "/" + e.Name, Field: "message", Value: check.Clip(e.Message), At: metav1.NewTime(seen),
-		Means: fmt.Sprintf("last seen %s ago; Karpenter deduplicates this event for up to 15m", scaledown.Span(n.At.Sub(seen)))}
+		Means: fmt.Sprintf("last seen %s ago; Karpenter deduplicates this event for up to 15m", scaledown.FormatDuration(n.At.Sub(seen)))}
 }

@@ -48,7 +48,7 @@ func (n *nodeCase) constrained(d *need) []check.Finding {
 
 func (n *nodeCase) volumeZone(d *need) check.Finding {
 	f := n.needFinding(report.VolumeZone, d)
-	zone := check.Cut(n.State.Labels()[d.Constraint.Key], 100)
+	zone := check.Truncate(n.State.Labels()[d.Constraint.Key], 100)
 	if zone == "" {
 		zone = "its zone"
 	}
@@ -60,6 +60,6 @@ func (n *nodeCase) volumeZone(d *need) check.Finding {
 			f.Because = append([]report.Evidence{{Source: "api:persistentvolumes/" + v.Name, Field: "spec.nodeAffinity", Value: zone, Means: "where the volume is"}}, f.Because...)
 		}
 	}
-	f.Remedies = scaledown.RoomInZone(zone)
+	f.Remedies = scaledown.ZonalVolumeRemedies(zone)
 	return f
 }

@@ -28,7 +28,7 @@ func (n *nodeCase) reasonFinding(d *need) check.Finding {
 		f = n.needFinding(report.NeedsSeveralReplacements, d)
 		if pod, key := n.prefersApart(); pod != nil {
 			f.Reason, f.Key, preferred = "PreferredAntiAffinity", scaledown.WorkloadName(pod), true
-			f.Summary += fmt.Sprintf(" The pods of %s prefer to spread on %s, which Karpenter treats as required if new nodes could satisfy it.", f.Key, check.Cut(key, 100))
+			f.Summary += fmt.Sprintf(" The pods of %s prefer to spread on %s, which Karpenter treats as required if new nodes could satisfy it.", f.Key, check.Truncate(key, 100))
 		}
 	case placement.SpotToSpotOff:
 		f = n.needFinding(report.SpotToSpotBarred, d)
@@ -97,7 +97,7 @@ func (n *nodeCase) excludedByRequirement(f *check.Finding, d *need) {
 	if !ok {
 		return
 	}
-	rule := check.Cut(fmt.Sprintf("%s %s %v", r.Key, r.Operator, r.Values), 100)
+	rule := check.Truncate(fmt.Sprintf("%s %s %v", r.Key, r.Operator, r.Values), 100)
 	f.Reason, f.Key, f.Title, f.ShortFix = "ExcludedByRequirement", r.Key, "", "allow smaller instances"
 	f.Headline = "a NodePool requirement excludes every cheaper instance type that fits"
 	f.Summary += fmt.Sprintf(" Without requirement %s, it would be replaced by %s, saving %s.", rule, x.Replacement.InstanceType, scaledown.Monthly(x.Saving))

@@ -77,7 +77,7 @@ func (n *nodeCase) describeDrift(found []check.Finding) {
 			f.Severity, f.Role = report.Info, report.RoleContext
 		}
 		if grace := n.State.NodeClaim.Spec.TerminationGracePeriod; f.Code == report.DriftQueued && grace != nil && slices.ContainsFunc(n.blockers, disruption.Blocker.OfPod) {
-			f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("Protected pods delay its drain by up to %s (terminationGracePeriod), and are then deleted.", scaledown.Span(grace.Duration))))
+			f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("Protected pods delay its drain by up to %s (terminationGracePeriod), and are then deleted.", scaledown.FormatDuration(grace.Duration))))
 		}
 	}
 }

@@ -39,7 +39,7 @@ func nodeRebooting(n *nodeCase) []check.Finding {
 	if c.Reason == rebootIssued {
 		stage, headline = "its instance is rebooting, and Karpenter replaces it unless it is Ready within 20m", "Karpenter is rebooting the node"
 	}
-	e := n.claimField("status.conditions["+karpenter.ConditionRebooting+"]", cmp.Or(check.Cut(c.Reason, 60), "True"), cmp.Or(check.Cut(c.Message, 200), "the node is rebooted in place"))
+	e := n.claimField("status.conditions["+karpenter.ConditionRebooting+"]", cmp.Or(check.Truncate(c.Reason, 60), "True"), cmp.Or(check.Truncate(c.Message, 200), "the node is rebooted in place"))
 	e.At = c.LastTransitionTime
 	f := check.NewFinding(report.NodeRebooting, report.Proven, n.Subject(),
 		fmt.Sprintf("%s is being repaired by a reboot %s: %s; meanwhile Karpenter does not disrupt it, and it counts against every disruption budget of its NodePool.", n.Title(), n.Since(c.LastTransitionTime), stage), e)

@@ -21,7 +21,7 @@ func (c *Cluster) Summary(n *scaledown.Node) *report.NodeVerdict {
 func (n *nodeCase) summary() report.NodeVerdict {
 	v, labels := n.verdict(), n.State.Labels()
 	out := report.NodeVerdict{Name: n.State.Name(), InstanceType: labels[corev1.LabelInstanceTypeStable], CapacityType: labels[karpenter.CapacityTypeLabel], Verdict: v.fate}
-	out.CPU, out.Memory = scaledown.Use(n.Node)
+	out.CPU, out.Memory = scaledown.NodeUsage(n.Node)
 	if price, known := n.Karpenter.Price(n.State); known {
 		out.HourlyCost = &price
 	}

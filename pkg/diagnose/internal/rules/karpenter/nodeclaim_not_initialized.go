@@ -40,11 +40,11 @@ func nodeClaimNotInitialized(n *nodeCase) []check.Finding {
 			continue
 		}
 		since = n.Since(condition.LastTransitionTime)
-		e := n.claimField("status.conditions["+name+"]", strings.TrimSpace(fmt.Sprintf("%s %s: %s", condition.Status, condition.Reason, check.Cut(condition.Message, 300))), "what Karpenter waits for")
+		e := n.claimField("status.conditions["+name+"]", strings.TrimSpace(fmt.Sprintf("%s %s: %s", condition.Status, condition.Reason, check.Truncate(condition.Message, 300))), "what Karpenter waits for")
 		e.At = condition.LastTransitionTime
 		because = append([]report.Evidence{e}, because...)
 		if len(held) == 0 && condition.Message != "" {
-			held = []string{check.Cut(condition.Message, 200)}
+			held = []string{check.Truncate(condition.Message, 200)}
 		}
 		break
 	}
@@ -121,7 +121,7 @@ func (n *nodeCase) leftTaints() []corev1.Taint {
 // awaits is what the objects themselves show to be missing.
 func (n *nodeCase) awaits() (held []string, because []report.Evidence) {
 	if n.State.Node == nil {
-		return []string{"no node has joined"}, []report.Evidence{n.claimField("status.nodeName", cmp.Or(n.State.NodeClaim.Status.NodeName, "(absent)"), "no Node has its providerID "+check.Cut(n.State.NodeClaim.Status.ProviderID, 100))}
+		return []string{"no node has joined"}, []report.Evidence{n.claimField("status.nodeName", cmp.Or(n.State.NodeClaim.Status.NodeName, "(absent)"), "no Node has its providerID "+check.Truncate(n.State.NodeClaim.Status.ProviderID, 100))}
 	}
 	if !n.State.Registered() {
 		held = append(held, "the node's registration")

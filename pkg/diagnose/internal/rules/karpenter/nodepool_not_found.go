@@ -52,16 +52,16 @@ func nodePoolNotFound(n *nodeCase) []check.Finding {
 			goes = "but the garbage collector deletes its NodeClaim, which the NodePool owned, regardless of disruption budgets"
 		}
 		f := check.NewFinding(report.NodePoolNotFound, report.Proven, n.Subject(),
-			fmt.Sprintf("%s belongs to NodePool %s, which no longer exists: Karpenter does not disrupt it, %s.", n.Title(), check.Cut(name, 100), goes),
-			report.Evidence{Source: "api:nodepools.karpenter.sh", Field: "metadata.name", Value: scaledown.Some(n.NodePools()), Means: "the existing NodePools"})
-		f.Headline = "NodePool " + check.Cut(name, 63) + " no longer exists"
+			fmt.Sprintf("%s belongs to NodePool %s, which no longer exists: Karpenter does not disrupt it, %s.", n.Title(), check.Truncate(name, 100), goes),
+			report.Evidence{Source: "api:nodepools.karpenter.sh", Field: "metadata.name", Value: scaledown.JoinFirstFew(n.NodePools()), Means: "the existing NodePools"})
+		f.Headline = "NodePool " + check.Truncate(name, 63) + " no longer exists"
 		f.Reason, f.Key = "NodePoolDeleted", name
 		f.Because = append(f.Because, n.quote(disruptionBlocked, karpenter.BlockedEvent(karpenter.NodePoolNotFound(name), n.Release.Rules))...)
 		f.Remedies = []check.Remedy{{Summary: "If the node is no longer wanted, delete its NodeClaim.", Steps: change.Delete(change.NodeClaim(n.State.NodeClaim.Name)),
 			Cautions: report.Warn(report.CautionAvailability, "The node is drained and its instance terminated; no replacement is launched first.")},
 			check.Instead("To keep the node, recreate its NodePool.")}
 		if owner != "" {
-			f.Because = append(f.Because, n.claimField("metadata.ownerReferences", "NodePool "+check.Cut(name, 100)+" "+check.Cut(owner, 60), "the owner was deleted, so the NodeClaim is garbage-collected"))
+			f.Because = append(f.Because, n.claimField("metadata.ownerReferences", "NodePool "+check.Truncate(name, 100)+" "+check.Truncate(owner, 60), "the owner was deleted, so the NodeClaim is garbage-collected"))
 			f.Remedies[0].Summary = "To choose the time yourself, delete the NodeClaim. Recreating the NodePool does not prevent garbage collection: its UID differs."
 		}
 		return []check.Finding{f}
@@ -72,7 +72,7 @@ func nodePoolNotFound(n *nodeCase) []check.Finding {
 		n.EventEvidence(event, "Karpenter reports this both for a deleted NodePool and when it cannot list instance types"))
 	for _, c := range n.pool.Object.Status.Conditions {
 		if c.Status != "True" && len(f.Because) < scaledown.MostPods {
-			f.Because = append(f.Because, n.pool.Field("status.conditions["+c.Type+"]", string(c.Status)+" "+c.Reason, check.Cut(c.Message, 200)))
+			f.Because = append(f.Because, n.pool.Field("status.conditions["+c.Type+"]", string(c.Status)+" "+c.Reason, check.Truncate(c.Message, 200)))
 		}
 	}
 	f.Remedies = []check.Remedy{{Summary: "Check the NodePool's NodeClass and " + scaledown.LogOf(n.Cluster.Cluster, support.Karpenter) + ".", Steps: change.Describe(change.NodePool(name))}}

@@ -48,7 +48,7 @@ func unmet(message string) (constraint, bool) {
 }
 
 func (c constraint) String() string {
-	return fmt.Sprintf("%s on %s", c.kind, check.Cut(strings.TrimPrefix(c.key, "kubernetes.io/"), 60))
+	return fmt.Sprintf("%s on %s", c.kind, check.Truncate(strings.TrimPrefix(c.key, "kubernetes.io/"), 60))
 }
 
 // loosen is what to do about it. Karpenter puts no pods of DaemonSets on the

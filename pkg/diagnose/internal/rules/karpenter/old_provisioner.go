@@ -60,7 +60,7 @@ func (n *nodeCase) provisionerKeeps(p *provisioner) (check.Finding, bool) {
 			stay++
 		}
 	}
-	name := check.Cut(p.Metadata.Name, 60)
+	name := check.Truncate(p.Metadata.Name, 60)
 	source := "api:provisioners.karpenter.sh/" + name
 	patch := change.Field(map[string]any{"ttlSecondsAfterEmpty": nil, "consolidation": change.Field(true, "enabled")}, "spec")
 	turnOn := check.Remedy{Summary: "Enable consolidation so that Karpenter removes empty and underutilized nodes.",
@@ -99,13 +99,13 @@ func (n *nodeCase) doNotEvict() (check.Finding, bool) {
 	if len(marked) == 0 {
 		return check.Finding{}, false
 	}
-	f := check.NewFinding(report.PodDoNotDisrupt, report.Proven, n.Subject(), fmt.Sprintf("%s is blocked by pods annotated %s: %s.", n.Title(), doNotEvict, scaledown.Some(names)))
+	f := check.NewFinding(report.PodDoNotDisrupt, report.Proven, n.Subject(), fmt.Sprintf("%s is blocked by pods annotated %s: %s.", n.Title(), doNotEvict, scaledown.JoinFirstFew(names)))
 	for i, p := range marked {
 		if i < scaledown.MostPods {
 			f.Because = append(f.Because, scaledown.PodField(p, "metadata.annotations["+doNotEvict+"]", "true", "Karpenter removes no node with such a pod"))
 		}
 	}
-	f.Headline = scaledown.OfPods(names, "is annotated karpenter.sh/do-not-evict", "are annotated karpenter.sh/do-not-evict")
+	f.Headline = scaledown.PodsClause(names, "is annotated karpenter.sh/do-not-evict", "are annotated karpenter.sh/do-not-evict")
 	f.Reason, f.Key = "DoNotEvict", scaledown.WorkloadName(marked[0])
 	f.Remedies = []check.Remedy{n.AnnotatePods(scaledown.Annotations(marked, doNotEvict, ""), check.Remedy{Summary: "Once the pod is safe to move, remove the annotation from the pod and its template."})}
 	return f, true
@@ -129,7 +129,7 @@ func ofProvisioner(n *nodeCase) []check.Finding {
 	if n.PDBsErr == nil && len(n.Plan().Held) > 0 {
 		return nil // a PodDisruptionBudget blocks it, which has its own finding
 	}
-	made := report.Evidence{Source: "api:nodes/" + n.State.Name(), Field: "metadata.labels[" + scaledown.ProvisionerLabel + "]", Value: check.Cut(name, 100), Means: "launched by a Karpenter version that predates NodePools"}
+	made := report.Evidence{Source: "api:nodes/" + n.State.Name(), Field: "metadata.labels[" + scaledown.ProvisionerLabel + "]", Value: check.Truncate(name, 100), Means: "launched by a Karpenter version that predates NodePools"}
 	if p := n.provisionerNamed(name); p != nil {
 		if f, ok := n.provisionerKeeps(p); ok {
 			f.Because = append(f.Because, made)

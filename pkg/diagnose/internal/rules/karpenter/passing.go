@@ -19,8 +19,8 @@ func (n *nodeCase) markPassing(found []check.Finding) []check.Finding {
 		switch f.Code {
 		case report.NodeClaimNotInitialized:
 			if n.Launching(n.State) {
-				f.Headline = fmt.Sprintf("launched %s ago, and still starting", scaledown.Span(max(0, n.At.Sub(n.State.NodeClaim.CreationTimestamp.Time))))
-				passing.Wait(f, "Wait: a new node takes a few minutes to join and initialize. If it takes longer than "+scaledown.Span(passing.Join)+", run this again.")
+				f.Headline = fmt.Sprintf("launched %s ago, and still starting", scaledown.FormatDuration(max(0, n.At.Sub(n.State.NodeClaim.CreationTimestamp.Time))))
+				passing.Wait(f, "Wait: a new node takes a few minutes to join and initialize. If it takes longer than "+scaledown.FormatDuration(passing.Join)+", run this again.")
 			}
 		case report.PodDoNotDisrupt:
 			if n.onlyNewJobs() {

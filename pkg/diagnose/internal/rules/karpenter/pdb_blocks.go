@@ -30,7 +30,7 @@ func pdbBlocks(n *nodeCase) []check.Finding {
 		f := n.PDBFinding(pdb, pods[key], n.driftsAnyway())
 		f.Because = append(f.Because, n.blockedEvent("["+pdb.Namespace+"/"+pdb.Name+"]")...)
 		if forgiven {
-			f.Because = append(f.Because, n.claimField("spec.terminationGracePeriod", scaledown.Span(n.State.NodeClaim.Spec.TerminationGracePeriod.Duration), "lets drift proceed despite the blocker; consolidation is still blocked"))
+			f.Because = append(f.Because, n.claimField("spec.terminationGracePeriod", scaledown.FormatDuration(n.State.NodeClaim.Spec.TerminationGracePeriod.Duration), "lets drift proceed despite the blocker; consolidation is still blocked"))
 		}
 		out = append(out, f)
 	}

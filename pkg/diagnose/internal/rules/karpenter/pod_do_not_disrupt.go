@@ -42,7 +42,7 @@ func podDoNotDisrupt(n *nodeCase) []check.Finding {
 		switch {
 		case !protection.Forever:
 			until = "until " + check.UTC(protection.Until)
-			means = fmt.Sprintf("counted from the pod's start at %s: expires at %s, in %s", check.UTC(pod.Status.StartTime.Time), check.UTC(protection.Until), scaledown.Span(protection.Until.Sub(n.At)))
+			means = fmt.Sprintf("counted from the pod's start at %s: expires at %s, in %s", check.UTC(pod.Status.StartTime.Time), check.UTC(protection.Until), scaledown.FormatDuration(protection.Until.Sub(n.At)))
 			if protection.Until.After(last) {
 				last = protection.Until
 			}
@@ -53,7 +53,7 @@ func podDoNotDisrupt(n *nodeCase) []check.Finding {
 			forever++
 		}
 		if len(because) < scaledown.MostPods {
-			because = append(because, scaledown.PodField(pod, doNotDisruptField, check.Cut(protection.Value, 100), means))
+			because = append(because, scaledown.PodField(pod, doNotDisruptField, check.Truncate(protection.Value, 100), means))
 		}
 		names = append(names, scaledown.PodName(pod))
 		pods = append(pods, pod)
@@ -68,13 +68,13 @@ func podDoNotDisrupt(n *nodeCase) []check.Finding {
 		confidence = report.Likely // durations are known from 1.12 on
 	}
 	f := check.NewFinding(report.PodDoNotDisrupt, confidence, n.Subject(),
-		fmt.Sprintf("%s is blocked by %s with karpenter.sh/do-not-disrupt: %s; %s%s.", n.Title(), check.Plural(len(texts), "pod"), scaledown.Some(texts), ends, n.driftsAnyway()), because...)
-	f.Headline = scaledown.OfPods(names, "is annotated karpenter.sh/do-not-disrupt", "are annotated karpenter.sh/do-not-disrupt")
+		fmt.Sprintf("%s is blocked by %s with karpenter.sh/do-not-disrupt: %s; %s%s.", n.Title(), check.Plural(len(texts), "pod"), scaledown.JoinFirstFew(texts), ends, n.driftsAnyway()), because...)
+	f.Headline = scaledown.PodsClause(names, "is annotated karpenter.sh/do-not-disrupt", "are annotated karpenter.sh/do-not-disrupt")
 	if forever == 0 {
 		f.Headline += ", which expires at " + n.Clock(last)
 	}
 	if blockers[0].Forgiven {
-		f.Because = append(f.Because, n.claimField("spec.terminationGracePeriod", scaledown.Span(n.State.NodeClaim.Spec.TerminationGracePeriod.Duration), "lets drift proceed despite the blocker; consolidation is still blocked"))
+		f.Because = append(f.Because, n.claimField("spec.terminationGracePeriod", scaledown.FormatDuration(n.State.NodeClaim.Spec.TerminationGracePeriod.Duration), "lets drift proceed despite the blocker; consolidation is still blocked"))
 	}
 	f.Because = append(f.Because, n.blockedEvent("pod has \"karpenter.sh/do-not-disrupt\" annotation")...)
 	if len(pods) > 0 {
@@ -90,7 +90,7 @@ func (n *nodeCase) driftsAnyway() string {
 	if claim == nil || claim.Spec.TerminationGracePeriod == nil || !claim.IsTrue(karpenter.ConditionDrifted) {
 		return ""
 	}
-	return fmt.Sprintf("; drift still replaces the node, because its drain is forced after %s (terminationGracePeriod)", scaledown.Span(claim.Spec.TerminationGracePeriod.Duration))
+	return fmt.Sprintf("; drift still replaces the node, because its drain is forced after %s (terminationGracePeriod)", scaledown.FormatDuration(claim.Spec.TerminationGracePeriod.Duration))
 }
 
 const doNotDisruptField = "metadata.annotations[" + karpenter.DoNotDisruptAnnotation + "]"
@@ -110,15 +110,15 @@ func doNotDisruptIgnored(n *nodeCase) []check.Finding {
 			continue
 		}
 		names = append(names, scaledown.PodName(pod))
-		texts = append(texts, fmt.Sprintf("%s/%s (%q)", pod.Namespace, pod.Name, check.Cut(protection.Value, 60)))
+		texts = append(texts, fmt.Sprintf("%s/%s (%q)", pod.Namespace, pod.Name, check.Truncate(protection.Value, 60)))
 		if len(because) < scaledown.MostPods {
-			because = append(because, scaledown.PodField(pod, doNotDisruptField, fmt.Sprintf("%q", check.Cut(protection.Value, 100)), check.Cut(protection.Err.Error(), 200)))
+			because = append(because, scaledown.PodField(pod, doNotDisruptField, fmt.Sprintf("%q", check.Truncate(protection.Value, 100)), check.Truncate(protection.Err.Error(), 200)))
 		}
 		pods = append(pods, pod)
 	}
 	if value, ok := n.State.Annotations()[karpenter.DoNotDisruptAnnotation]; ok && value != "true" {
-		texts = append(texts, fmt.Sprintf("the node itself (%q)", check.Cut(value, 60)))
-		because = append(because, n.Field(doNotDisruptField, fmt.Sprintf("%q", check.Cut(value, 100)), "only \"true\" is valid on a node"))
+		texts = append(texts, fmt.Sprintf("the node itself (%q)", check.Truncate(value, 60)))
+		because = append(because, n.Field(doNotDisruptField, fmt.Sprintf("%q", check.Truncate(value, 100)), "only \"true\" is valid on a node"))
 	}
 	if len(texts) == 0 {
 		return nil
@@ -128,15 +128,15 @@ func doNotDisruptIgnored(n *nodeCase) []check.Finding {
 		allowed = `not "true", and this Karpenter version does not support durations`
 	}
 	f := check.NewFinding(report.DoNotDisruptIgnored, report.Proven, n.Subject(),
-		fmt.Sprintf("karpenter.sh/do-not-disrupt has no effect on %s where its value is %s: %s.", n.Title(), allowed, scaledown.Some(texts)), because...)
+		fmt.Sprintf("karpenter.sh/do-not-disrupt has no effect on %s where its value is %s: %s.", n.Title(), allowed, scaledown.JoinFirstFew(texts)), because...)
 	f.Headline = "Karpenter ignores the node's invalid do-not-disrupt value"
 	if len(names) > 0 {
-		f.Headline = scaledown.OfPods(names, "has", "have") + " an invalid do-not-disrupt value, which is ignored"
+		f.Headline = scaledown.PodsClause(names, "has", "have") + " an invalid do-not-disrupt value, which is ignored"
 	}
 	if len(pods) > 0 {
 		f.Reason, f.Key = "PodAnnotated", scaledown.WorkloadName(pods[0])
 		f.Remedies = []check.Remedy{n.AnnotatePods(scaledown.Annotations(pods, karpenter.DoNotDisruptAnnotation, "true"), check.Remedy{
-			Summary: fmt.Sprintf("Set the value to \"true\" if %s to be protected.", scaledown.OfPods(names, "is", "are")),
+			Summary: fmt.Sprintf("Set the value to \"true\" if %s to be protected.", scaledown.PodsClause(names, "is", "are")),
 			Effect:  check.Verb(len(pods), "the pod then protects ", "the pods then protect ") + n.Title()})}
 	} else if n.State.Node != nil {
 		f.Reason = "NodeAnnotated"

@@ -58,10 +58,10 @@ func podEventNotRecorded(n *nodeCase) []check.Finding {
 	e := scaledown.PodField(last.pod, "status", last.what+" at "+check.UTC(last.at), "did not reset the consolidateAfter timer")
 	e.At = metav1.NewTime(last.at)
 	f := check.NewFinding(report.PodEventNotRecorded, report.Likely, n.Subject(),
-		fmt.Sprintf("%s %s consolidatable %s too early: pod %s/%s %s at %s, later than the recorded %s (%s).", n.Title(), counts, scaledown.Span(apart), last.pod.Namespace, last.pod.Name, last.what, check.UTC(last.at), check.UTC(recorded), why),
+		fmt.Sprintf("%s %s consolidatable %s too early: pod %s/%s %s at %s, later than the recorded %s (%s).", n.Title(), counts, scaledown.FormatDuration(apart), last.pod.Namespace, last.pod.Name, last.what, check.UTC(last.at), check.UTC(recorded), why),
 		n.claimField("status.lastPodEventTime", check.UTC(recorded), "what consolidateAfter counts from"), e)
-	f.Arithmetic = fmt.Sprintf("%s - %s = %s; consolidatable from %s instead of %s", check.UTC(last.at), check.UTC(recorded), scaledown.Span(apart), check.UTC(timer.Ends), check.UTC(last.at.Add(after)))
-	f.Headline = "Karpenter missed a pod event, so the consolidateAfter timer started " + scaledown.Span(apart) + " too early"
+	f.Arithmetic = fmt.Sprintf("%s - %s = %s; consolidatable from %s instead of %s", check.UTC(last.at), check.UTC(recorded), scaledown.FormatDuration(apart), check.UTC(timer.Ends), check.UTC(last.at.Add(after)))
+	f.Headline = "Karpenter missed a pod event, so the consolidateAfter timer started " + scaledown.FormatDuration(apart) + " too early"
 	return []check.Finding{f}
 }
 

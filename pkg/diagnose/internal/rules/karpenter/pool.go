@@ -51,7 +51,7 @@ func (p *Pool) withUnread(findings []check.Finding) []check.Finding {
 	}{{"nodes", "nodes", p.NodesErr}, {"NodeClaims", "nodeclaims.karpenter.sh", p.ClaimsErr}, {"pods", "pods", p.PodsErr}} {
 		if list.err != nil {
 			unread = append(unread, list.name)
-			because = append(because, report.Evidence{Source: "api:" + list.resource, Field: "items", Value: "(not read)", Means: check.Cut(list.err.Error(), 200)})
+			because = append(because, report.Evidence{Source: "api:" + list.resource, Field: "items", Value: "(not read)", Means: check.Truncate(list.err.Error(), 200)})
 		}
 	}
 	open := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Code == report.BudgetsOpen })

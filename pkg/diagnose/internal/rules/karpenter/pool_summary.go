@@ -57,7 +57,7 @@ func needName(f check.Finding, v report.NodeVerdict) string {
 		return "needed: pods fit on no other node, no spot-to-spot replacement"
 	}
 	if f.Reason == "ExcludedByRequirement" {
-		return "needed: requirement " + check.Cut(f.Key, 100) + " excludes cheaper types"
+		return "needed: requirement " + check.Truncate(f.Key, 100) + " excludes cheaper types"
 	}
 	return "needed: pods fit on no other node, no cheaper replacement"
 }

@@ -66,7 +66,7 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 	if v := n.outcome(); v.Priced {
 		f.Figures = []report.Figure{{Name: "saving", Text: scaledown.Monthly(v.Saving) + " (simulated)"}}
 		if v.Replacement != nil {
-			f.Arithmetic = scaledown.Sentences(fmt.Sprintf("$%s - $%s = $%s an hour.", dollars(scaledown.Rounded(v.Saving+v.Replacement.Price)), dollars(v.Replacement.Price), dollars(scaledown.Rounded(v.Saving))), sum)
+			f.Arithmetic = scaledown.JoinSentences(fmt.Sprintf("$%s - $%s = $%s an hour.", dollars(scaledown.Rounded(v.Saving+v.Replacement.Price)), dollars(v.Replacement.Price), dollars(scaledown.Rounded(v.Saving))), sum)
 		}
 	}
 	if empty := n.staysAfter(); empty != nil {
@@ -78,7 +78,7 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 	}
 	if c.headline != "" {
 		f.Title, f.Headline = "Not removed yet", c.headline
-		f.Figures = append([]report.Figure{report.FigureNote.Row(check.Sentence(outlook) + ".")}, f.Figures...)
+		f.Figures = append([]report.Figure{report.FigureNote.Row(check.Capitalize(outlook) + ".")}, f.Figures...)
 		f.Remedies = []check.Remedy{{Summary: "Check " + scaledown.LogOf(n.Cluster.Cluster, support.Karpenter) + " for this node, and for timeouts or failed validations of consolidation."}}
 	}
 	return f
@@ -136,16 +136,16 @@ func (n *nodeCase) drainSticks() (text string, because []report.Evidence) {
 		for _, key := range b.PDBs {
 			names = append(names, key.String())
 		}
-		because = append(because, report.Evidence{Source: "api:pods/" + b.Pod.String(), Field: "metadata.labels", Value: scaledown.Some(names), Means: "PodDisruptionBudgets that select the pod; this Karpenter version checks each, but the eviction API rejects a pod with more than one"})
+		because = append(because, report.Evidence{Source: "api:pods/" + b.Pod.String(), Field: "metadata.labels", Value: scaledown.JoinFirstFew(names), Means: "PodDisruptionBudgets that select the pod; this Karpenter version checks each, but the eviction API rejects a pod with more than one"})
 	}
 	if len(pods) == 0 {
 		return "", nil
 	}
 	ends := "indefinitely, as there is no terminationGracePeriod"
 	if tgp := n.State.NodeClaim.Spec.TerminationGracePeriod; tgp != nil {
-		ends = "for " + scaledown.Span(tgp.Duration) + " (terminationGracePeriod)"
+		ends = "for " + scaledown.FormatDuration(tgp.Duration) + " (terminationGracePeriod)"
 	}
-	return fmt.Sprintf("; its drain may then wait %s, because more than one PodDisruptionBudget selects %s, which the eviction API rejects", ends, scaledown.Some(pods)), because
+	return fmt.Sprintf("; its drain may then wait %s, because more than one PodDisruptionBudget selects %s, which the eviction API rejects", ends, scaledown.JoinFirstFew(pods)), because
 }
 
 // costNothing counts the pods of an empty node that would have to be moved if
@@ -161,7 +161,7 @@ func (n *nodeCase) costNothing() (pods int, because []report.Evidence) {
 		}
 		cost := fmt.Sprintf("eviction cost %.4g, no more than 0", disruption.EvictionCost(p, n.Release.Rules))
 		annotation, value := disruption.StatedCost(p, n.Release.Rules)
-		e := scaledown.PodField(p, "metadata.annotations["+annotation+"]", check.Cut(value, 60), cost)
+		e := scaledown.PodField(p, "metadata.annotations["+annotation+"]", check.Truncate(value, 60), cost)
 		if e.Value == "" && p.Spec.Priority != nil {
 			e = scaledown.PodField(p, "spec.priority", fmt.Sprint(*p.Spec.Priority), cost)
 		}
@@ -198,14 +198,14 @@ func (n *nodeCase) contradicted() contradiction {
 	switch since := Later(ends, n.LastChange().At); {
 	case refused:
 		c.because = append(c.because, n.EventEvidence(e, "the objects do not show this blocker, or it has since cleared"))
-		c.clause = fmt.Sprintf("; but at %s Karpenter reported %q, which the objects do not show", check.UTC(facts.LastSeen(e)), check.Cut(e.Message, 200))
-		c.headline = "the objects show no blocker, but Karpenter reported one " + scaledown.Span(n.At.Sub(facts.LastSeen(e))) + " ago"
+		c.clause = fmt.Sprintf("; but at %s Karpenter reported %q, which the objects do not show", check.UTC(facts.LastSeen(e)), check.Truncate(e.Message, 200))
+		c.headline = "the objects show no blocker, but Karpenter reported one " + scaledown.FormatDuration(n.At.Sub(facts.LastSeen(e))) + " ago"
 	case (condition == nil || condition.Status != metav1.ConditionTrue) && n.At.Sub(ends) >= time.Minute:
 		c.clause = fmt.Sprintf(", once it sets the Consolidatable condition, which is missing although consolidateAfter elapsed at %s", check.UTC(ends))
 		c.headline = "no known blocker, but Karpenter has not marked the node Consolidatable"
 	case n.At.Sub(since) > patience && n.open(n.At.Add(-patience)):
-		c.clause = fmt.Sprintf("; but Karpenter has not acted since %s (for %s) although it retries every 5m, so there may be another blocker", check.UTC(since), scaledown.Span(n.At.Sub(since)))
-		c.headline = "no known blocker, but Karpenter has not acted for " + scaledown.Span(n.At.Sub(since).Truncate(time.Minute))
+		c.clause = fmt.Sprintf("; but Karpenter has not acted since %s (for %s) although it retries every 5m, so there may be another blocker", check.UTC(since), scaledown.FormatDuration(n.At.Sub(since)))
+		c.headline = "no known blocker, but Karpenter has not acted for " + scaledown.FormatDuration(n.At.Sub(since).Truncate(time.Minute))
 	default:
 		return c
 	}

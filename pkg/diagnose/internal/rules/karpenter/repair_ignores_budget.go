@@ -55,7 +55,7 @@ func repairIgnoresBudget(n *nodeCase) []check.Finding {
 	if known {
 		f.Because = append(f.Because, proof)
 	}
-	f.Arithmetic = fmt.Sprintf("%s + %s (policy of the AWS provider) = %s; ceil(20%% of %d nodes) = %d may be unhealthy, %d are", check.UTC(repair.Since), scaledown.Span(repair.Policy.Toleration), check.UTC(repair.At), breaker.Nodes, breaker.Allowed, breaker.Unhealthy)
+	f.Arithmetic = fmt.Sprintf("%s + %s (policy of the AWS provider) = %s; ceil(20%% of %d nodes) = %d may be unhealthy, %d are", check.UTC(repair.Since), scaledown.FormatDuration(repair.Policy.Toleration), check.UTC(repair.At), breaker.Nodes, breaker.Allowed, breaker.Unhealthy)
 	f.Headline = fmt.Sprintf("%s=%s since %s; node repair will replace the node", repair.Policy.Type, repair.Policy.Status, n.Clock(repair.Since))
 	f.Key = string(repair.Policy.Type)
 	if !known {

@@ -47,7 +47,7 @@ func repairQueued(n *nodeCase) []check.Finding {
 		f.Because = append(f.Because, proof)
 	}
 	f.Because = append(f.Because, held.because...)
-	f.Arithmetic = fmt.Sprintf("%s + %s (policy of the AWS provider) = %s%s", check.UTC(plan.Since), scaledown.Span(plan.Policy.Toleration), check.UTC(plan.At), held.sum)
+	f.Arithmetic = fmt.Sprintf("%s + %s (policy of the AWS provider) = %s%s", check.UTC(plan.Since), scaledown.FormatDuration(plan.Policy.Toleration), check.UTC(plan.At), held.sum)
 	f.Headline = fmt.Sprintf("%s=%s since %s and queued for repair", plan.Policy.Type, plan.Policy.Status, n.Clock(plan.Since))
 	f.Key = string(plan.Policy.Type)
 	switch {
@@ -64,7 +64,7 @@ func repairQueued(n *nodeCase) []check.Finding {
 func (n *nodeCase) repairText(plan disruption.RepairPlan) string {
 	ends, after := "with no time limit", ""
 	if plan.Drain != nil {
-		ends, after = "for "+scaledown.Span(*plan.Drain)+" at most", ", and then deletes the remaining pods"
+		ends, after = "for "+scaledown.FormatDuration(*plan.Drain)+" at most", ", and then deletes the remaining pods"
 	}
 	if plan.Reboot {
 		return "Karpenter evicts its pods, respecting PodDisruptionBudgets, " + ends + ", and reboots the instance"
@@ -99,7 +99,7 @@ func (n *nodeCase) repairHeld(plan disruption.RepairPlan) held {
 			remedies: []check.Remedy{{Summary: "Remove the annotation once you no longer need to preserve the node.", Steps: change.RemoveAnnotation(change.Node(n.State.Node.Name), key)}}}
 	case blocker.Check == disruption.CheckNodePoolNotFound && n.PoolsErr != nil:
 	default:
-		return held{text: "but another blocker must clear first (" + check.Cut(blocker.Text, 200) + ")", reason: "Blocked", headline: check.Cut(blocker.Text, 60)}
+		return held{text: "but another blocker must clear first (" + check.Truncate(blocker.Text, 200) + ")", reason: "Blocked", headline: check.Truncate(blocker.Text, 60)}
 	}
 	if n.pool == nil || !n.pool.NodesKnown() {
 		return held{text: "whether the disruption budgets and other nodes allow the repair is not known"}

@@ -47,21 +47,21 @@ func severalPDBs(n *nodeCase) []check.Finding {
 			because = append(because, scaledown.PDBEvidence(pdb)...)
 		}
 		held = append(held, b.Pod.String())
-		texts = append(texts, fmt.Sprintf("pod %s by %s", b.Pod, scaledown.Some(names)))
+		texts = append(texts, fmt.Sprintf("pod %s by %s", b.Pod, scaledown.JoinFirstFew(names)))
 		if len(remedies) < scaledown.MostNamed {
 			remedies = append(remedies, check.Remedy{
-				Summary: fmt.Sprintf("Make only one PodDisruptionBudget select pod %s: narrow the selectors of %s. If they are duplicates, keep only one.", b.Pod, scaledown.Some(names)),
+				Summary: fmt.Sprintf("Make only one PodDisruptionBudget select pod %s: narrow the selectors of %s. If they are duplicates, keep only one.", b.Pod, scaledown.JoinFirstFew(names)),
 				Steps:   change.Inspect(b.Pod.Namespace, "get", "poddisruptionbudgets"),
 				Effect:  "the remaining PodDisruptionBudget then decides",
 			})
 		}
 	}
 	f := check.NewFinding(report.SeveralPDBs, report.Proven, n.Subject(),
-		fmt.Sprintf("%s is blocked by pods that more than one PodDisruptionBudget selects; the eviction API always rejects such pods: %s.", n.Title(), scaledown.Some(texts)), because...)
+		fmt.Sprintf("%s is blocked by pods that more than one PodDisruptionBudget selects; the eviction API always rejects such pods: %s.", n.Title(), scaledown.JoinFirstFew(texts)), because...)
 	f.Because = append(f.Because, n.blockedEvent("multiple PDBs")...)
 	f.Remedies = append(remediesFor(n, disruption.CheckSeveralPDBs, pods...), remedies...)
 	f.Key = n.overlappingPDBs()
-	f.Headline = scaledown.OfPods(held, "has", "have") + " multiple PodDisruptionBudgets and cannot be evicted"
+	f.Headline = scaledown.PodsClause(held, "has", "have") + " multiple PodDisruptionBudgets and cannot be evicted"
 	return []check.Finding{f}
 }
 

@@ -33,10 +33,10 @@ func (n *nodeView) cpuStateFinding(fault managers.StartFault) check.Finding {
 	state, _ := n.CPUState()
 	all := state.AllCPUs()
 	f := check.NewFinding(report.KubeletCheckpointInvalid, report.Proven, n.Subject(),
-		fmt.Sprintf("The CPU manager's checkpoint /%s does not match the hardware and configuration, so the kubelet %s: %s.", facts.CPUStatePath, n.managers.StartVerb(), fault.Message),
+		fmt.Sprintf("The CPU manager's checkpoint /%s does not match the hardware and configuration, so the kubelet %s: %s.", facts.CPUStatePath, n.managers.StartFailureVerb(), fault.Message),
 		n.FileEvidence(facts.CPUStatePath, "defaultCpuSet", state.Default.String(), "the shared pool; the kubelet's message: "+fault.Message+"; invalid state, please drain node and remove policy state file"))
 	f.Reason, f.Key = "CheckpointMismatch", fault.Field
-	f.Headline = "cpu_manager_state does not match the node" + n.managers.When()
+	f.Headline = "cpu_manager_state does not match the node" + n.managers.StartFailureSuffix()
 	missing := cpuset.Set{}
 	reserved, reservedKnown := n.managers.ReservedCPUs()
 	if topo, err := n.Topology(); err == nil {
@@ -67,10 +67,10 @@ func (n *nodeView) cpuStateFinding(fault managers.StartFault) check.Finding {
 	}
 	f.Because = append(f.Because, n.managers.LogEvidence(fault.Message)...)
 	f.Because = append(f.Because, n.ReadyEvidence()...)
-	f.Remedies = nodefix.DrainAndDelete(n.managers, "/"+facts.CPUStatePath)
+	f.Remedies = nodefix.CheckpointRemedies(n.managers, "/"+facts.CPUStatePath)
 	twice, _ := n.overlaps()
 	if whole, split := n.wholeReserved(); split && !n.Rules.GroupsByOwnSize && !twice.Intersection(reserved).IsEmpty() {
-		f.Headline = "a pod holds reserved CPUs, which stops the kubelet" + n.managers.When()
+		f.Headline = "a pod holds reserved CPUs, which stops the kubelet" + n.managers.StartFailureSuffix()
 		f.Remedies[0].Summary = fmt.Sprintf("Reserve whole cores (reservedSystemCPUs: %q), or the problem recurs. ", whole) + f.Remedies[0].Summary
 		f.Remedies[0].Steps = n.reserveCPUs(whole).Then(f.Remedies[0].Steps)
 		f.Reason, f.ShortFix = "ReservedCPUsAssigned", "reserve whole cores"
@@ -108,9 +108,9 @@ func (n *nodeView) machineCPUs() cpuset.Set {
 
 func (n *nodeView) memoryStateFinding(fault managers.StartFault) check.Finding {
 	f := check.NewFinding(report.KubeletCheckpointInvalid, report.Proven, n.Subject(),
-		fmt.Sprintf("The memory manager's checkpoint /%s does not match the hardware and configuration, so the kubelet %s: %s.", facts.MemoryStatePath, n.managers.StartVerb(), fault.Message))
+		fmt.Sprintf("The memory manager's checkpoint /%s does not match the hardware and configuration, so the kubelet %s: %s.", facts.MemoryStatePath, n.managers.StartFailureVerb(), fault.Message))
 	f.Reason, f.Key = "CheckpointMismatch", fault.Field
-	f.Headline = "memory_manager_state does not match the node" + n.managers.When()
+	f.Headline = "memory_manager_state does not match the node" + n.managers.StartFailureSuffix()
 	f.Because = n.managers.MachineStateDiffers()
 	if len(f.Because) == 0 {
 		state, _ := n.MemoryState()
@@ -119,7 +119,7 @@ func (n *nodeView) memoryStateFinding(fault managers.StartFault) check.Finding {
 	f.Because[0].Means += "; the kubelet's message: " + fault.Message
 	f.Because = append(f.Because, n.managers.LogEvidence(fault.Message)...)
 	f.Because = append(f.Because, n.ReadyEvidence()...)
-	f.Remedies = nodefix.DrainAndDelete(n.managers, "/"+facts.MemoryStatePath)
+	f.Remedies = nodefix.CheckpointRemedies(n.managers, "/"+facts.MemoryStatePath)
 	n.weakenState(&f, fault, false)
 	return f
 }

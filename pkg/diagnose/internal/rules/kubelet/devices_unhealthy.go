@@ -20,7 +20,7 @@ func devicesUnhealthy(n *nodeView) []check.Finding {
 	var out []check.Finding
 	for _, name := range managers.SortedNames(n.Object.Status.Capacity) {
 		all, healthy := n.Object.Status.Capacity[name], n.Object.Status.Allocatable[name]
-		if !facts.IsDevice(name) || all.Value() <= 0 || healthy.Cmp(all) >= 0 {
+		if !facts.IsExtendedResource(name) || all.Value() <= 0 || healthy.Cmp(all) >= 0 {
 			continue
 		}
 		f := check.NewFinding(report.DevicesUnhealthy, report.Proven, n.Subject(),
@@ -29,7 +29,7 @@ func devicesUnhealthy(n *nodeView) []check.Finding {
 			n.APIEvidence("status.allocatable["+string(name)+"]", healthy.String(), "healthy devices"))
 		f.Key = string(name)
 		f.Headline = fmt.Sprintf("%d of %s %s not allocatable", all.Value()-healthy.Value(), all.String(), name)
-		f.Remedies = []check.Remedy{nodefix.SeeDevicePlugin(n.Name, n.Pods, name)}
+		f.Remedies = []check.Remedy{nodefix.DevicePluginLogRemedy(n.Name, n.Pods, name)}
 		out = append(out, f)
 	}
 	return out

@@ -26,7 +26,7 @@ func ignoredSetting(n *nodeView) []check.Finding {
 			n.ConfigEvidence(name, "set", "not a KubeletConfiguration field"))
 		f.Severity, f.State = report.Warning, "setting ignored"
 		f.Reason, f.Key = "SettingIgnored", name
-		f.Headline = fmt.Sprintf("the kubelet ignores the unknown field %s", check.Cut(name, 30))
+		f.Headline = fmt.Sprintf("the kubelet ignores the unknown field %s", check.Truncate(name, 30))
 		settings, arguments := n.KubeletSettings()
 		r := check.Remedy{Summary: fmt.Sprintf("Rename the field to %s in %s, then restart the kubelet.", m.Meant, settings), Steps: n.renameSetting(m.Field, m.Meant).Then(nodefix.RestartKubelet(n.Node))}
 		if m.Meant == "" {

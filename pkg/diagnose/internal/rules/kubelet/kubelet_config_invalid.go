@@ -28,14 +28,14 @@ func kubeletConfigInvalid(n *nodeView) []check.Finding {
 			whose = "the proposed"
 		}
 		f := check.NewFinding(report.KubeletConfigInvalid, n.managers.StartConfidence(), n.Subject(),
-			fmt.Sprintf("The kubelet %s with %s configuration: %s.", n.managers.StartVerb(), whose, strings.TrimSuffix(check.Clip(fault.Message), ".")),
+			fmt.Sprintf("The kubelet %s with %s configuration: %s.", n.managers.StartFailureVerb(), whose, strings.TrimSuffix(check.Clip(fault.Message), ".")),
 			n.ConfigEvidence(fault.Field, check.Clip(cmp.Or(fault.Value, "as configured")), "the kubelet's message: "+check.Clip(fault.Message)))
 		f.Because = append(f.Because, n.managers.LogEvidence(fault.Message)...)
 		f.Because = append(f.Because, n.ReadyEvidence()...)
 		f.Reason, f.Key = managers.ConfigReason(fault.Message), fault.Field
 		// The kubelet rejects the setting before it reads a checkpoint.
 		f.Explains = []report.Code{report.KubeletCheckpointInvalid}
-		f.Headline = "the kubelet rejects " + cmp.Or(fault.Field, "its configuration") + n.managers.When()
+		f.Headline = "the kubelet rejects " + cmp.Or(fault.Field, "its configuration") + n.managers.StartFailureSuffix()
 		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(fault.Message))}
 		f.Remedies = nodefix.FaultRemedies(n.managers, fault)
 		out = append(out, f)

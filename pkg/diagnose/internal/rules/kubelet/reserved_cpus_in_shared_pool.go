@@ -147,7 +147,7 @@ func (n *nodeView) reservedFinding(r reservedPool, subject report.Subject, summa
 		Cautions: report.Warn(report.CautionPrecondition, "If exclusive containers then take the whole pool, other pods "+
 			"get no cpuset and can run on all CPUs, including exclusive ones, and the kubelet's next start fails: default cpuset cannot be empty."),
 	}}
-	nodefix.CheckGone(n.managers, &f.Remedies[0], func(after *managers.Node) bool {
+	nodefix.CheckResolved(n.managers, &f.Remedies[0], func(after *managers.Node) bool {
 		_, shared := nodeOf(after.Node).reservedPool()
 		return !shared
 	})

@@ -45,8 +45,8 @@ func reservedMemoryMismatch(n *nodeView) []check.Finding {
 	if len(wrong) == 0 { // a reservation of nothing at all
 		texts = append(texts, "reservedMemory and the node's memory reservation are both zero, but the Static policy requires reserved memory")
 	}
-	f.Summary = fmt.Sprintf("The kubelet %s: %s.", n.managers.StartVerb(), check.Join(texts))
-	f.Headline = "no memory is reserved" + n.managers.When()
+	f.Summary = fmt.Sprintf("The kubelet %s: %s.", n.managers.StartFailureVerb(), check.Join(texts))
+	f.Headline = "no memory is reserved" + n.managers.StartFailureSuffix()
 	if len(wrong) > 0 {
 		u := wrong[0]
 		f.Key = string(u.Name)

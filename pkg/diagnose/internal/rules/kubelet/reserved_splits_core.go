@@ -58,7 +58,7 @@ func reservedSplitsCore(n *nodeView) []check.Finding {
 		Effect:   fmt.Sprintf("Allocatable would be %s, and all of it could be exclusive.", check.Plural(usable, "CPU")),
 		Cautions: report.Warn(report.CautionPrecondition, "The kubelet may not start with the old cpu_manager_state."),
 	}}
-	nodefix.CheckGone(n.managers, &f.Remedies[0], func(after *managers.Node) bool { return len(reservedSplitsCore(nodeOf(after.Node))) == 0 })
+	nodefix.CheckResolved(n.managers, &f.Remedies[0], func(after *managers.Node) bool { return len(reservedSplitsCore(nodeOf(after.Node))) == 0 })
 	return []check.Finding{f}
 }
 

@@ -31,7 +31,7 @@ func tooManyNUMANodes(n *nodeView) []check.Finding {
 			allowed = "8"
 		}
 		f := check.NewFinding(report.TooManyNUMANodes, n.managers.StartConfidence(), n.Subject(),
-			fmt.Sprintf("The kubelet %s: the machine has %d NUMA nodes, but Topology Manager policy %s allows %s.", n.managers.StartVerb(), count, fault.Value, allowed),
+			fmt.Sprintf("The kubelet %s: the machine has %d NUMA nodes, but Topology Manager policy %s allows %s.", n.managers.StartFailureVerb(), count, fault.Value, allowed),
 			n.managers.NUMANodesEvidence(topo),
 			n.ConfigEvidence("topologyManagerPolicy", fault.Value, "the kubelet's message: "+fault.Message))
 		limit := n.ConfigEvidence("topologyManagerPolicyOptions.max-allowable-numa-nodes", allowed, "")

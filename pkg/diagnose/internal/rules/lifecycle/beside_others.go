@@ -61,7 +61,7 @@ func antiAffinityConflict(c *facts.Pod) (detail, bool) {
 		return detail{}, false
 	}
 	first := holders[0].pod
-	d := detail{figures: []report.Figure{report.FigureCause.Row(check.Cut("anti-affinity with "+names(texts, 3), maxReasonLength/2))},
+	d := detail{figures: []report.Figure{report.FigureCause.Row(check.Truncate("anti-affinity with "+names(texts, 3), maxReasonLength/2))},
 		because: []report.Evidence{c.PodField("spec.affinity.podAntiAffinity", key, "not beside "+first.Namespace+"/"+first.Name)}}
 	if theirs {
 		d.because = []report.Evidence{{Source: "api:pods/" + first.Namespace + "/" + first.Name, Field: "spec.affinity.podAntiAffinity", Value: key, Means: "not beside this pod"}}
@@ -107,7 +107,7 @@ func podAffinityTargets(c *facts.Pod) (detail, bool) {
 		because := []report.Evidence{c.PodField("spec.affinity.podAffinity", selects, "pods that have to be in the same "+term.TopologyKey)}
 		switch {
 		case len(at) > 0:
-			return detail{figures: []report.Figure{report.FigureCause.Row(check.Cut("pod affinity requires a node with "+names(at, 3), maxReasonLength/2))}, because: because,
+			return detail{figures: []report.Figure{report.FigureCause.Row(check.Truncate("pod affinity requires a node with "+names(at, 3), maxReasonLength/2))}, because: because,
 				remedy: check.Remedy{Summary: "Free capacity on the nodes of those pods, or make the pod affinity preferred."}}, true
 		case allPodsKnown(c) && !facts.TermMatches(&term, c.Object, c.Object): // the first pod of a self-affine group may run anywhere
 			return detail{headline: fmt.Sprintf("its affinity wants it beside a pod with %s, and none runs", selects), because: because,

@@ -38,6 +38,6 @@ func additionalNetwork(c *facts.Pod, w Wait) (headline string, r check.Remedy, b
 		r.Steps = change.Inspect(c.Object.Namespace, "get", which, "-o", "yaml")
 	}
 	r.Summary = "The cluster's own network is fine. Check whether the node has the device or interface that the NetworkAttachmentDefinition names, and whether its plugin is in /opt/cni/bin."
-	return check.Cut(fmt.Sprintf("the further network %s cannot be given to it", name), check.LongestHeadline), r,
+	return check.Truncate(fmt.Sprintf("the further network %s cannot be given to it", name), check.LongestHeadline), r,
 		[]report.Evidence{c.PodField("metadata.annotations["+networksAnnotation+"]", networks, "its networks besides the cluster's"), facts.EventEvidence(added[i], "the cluster's network was there")}, true
 }

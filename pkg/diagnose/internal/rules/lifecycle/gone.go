@@ -65,7 +65,7 @@ func ByEvents(c *facts.Pod, deleted bool) []check.Finding {
 			break
 		}
 		found[i].State = "gone"
-		found[i].Headline = check.Cut("it never started: "+found[i].Headline, check.LongestHeadline)
+		found[i].Headline = check.Truncate("it never started: "+found[i].Headline, check.LongestHeadline)
 	}
 	return found
 }

@@ -56,7 +56,7 @@ func imageNotPulled(c *facts.Pod, w Wait) check.Finding {
 	default:
 		d.key = image
 	}
-	if image != "" && !strings.Contains(facts.CauseIn(w.message), image) {
+	if image != "" && !strings.Contains(facts.InnermostError(w.message), image) {
 		d.figures = append(d.figures, report.Figure{Name: "image", Text: image})
 	}
 	if d.reason == imageAccessDenied || d.reason == imageNotFound {
@@ -177,7 +177,7 @@ func wrongPlatform(c *facts.Pod, d detail, message string) detail {
 		d.headline = "its image is for Windows, and the node runs Linux"
 		d.remedy.Summary = "Select Windows nodes in the pod template (nodeSelector kubernetes.io/os: windows)."
 	case info.Architecture != "":
-		d.headline = "its image is not built for the node's architecture, " + check.Cut(info.Architecture, 20)
+		d.headline = "its image is not built for the node's architecture, " + check.Truncate(info.Architecture, 20)
 	}
 	return d
 }

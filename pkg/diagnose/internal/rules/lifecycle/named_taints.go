@@ -30,7 +30,7 @@ func withTaints(c *facts.Pod, message string) string {
 			continue
 		}
 		all = append(all, taint)
-		if facts.Selects(c.Object, &nodes[i]) {
+		if facts.MatchesNodeAffinity(c.Object, &nodes[i]) {
 			selected = append(selected, taint)
 		}
 	}

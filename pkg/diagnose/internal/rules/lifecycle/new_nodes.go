@@ -110,7 +110,7 @@ func newNodeOf(c *facts.Pod, w Wait) (n newNode) {
 			n.headline, n.shortFix = "each new node is smaller than its NodeClaim", n.remedy.Short
 		}
 	} else if m := grownGroup().FindStringSubmatch(text); m != nil && !nodeCreatedSince(c, *says) {
-		n.headline = fmt.Sprintf("a new node was requested %s ago and has not joined", check.Lasted(c.At.Sub(facts.LastSeen(*says))))
+		n.headline = fmt.Sprintf("a new node was requested %s ago and has not joined", check.Duration(c.At.Sub(facts.LastSeen(*says))))
 		n.remedy = check.Remedy{Summary: fmt.Sprintf("Check with the cloud provider why the new instance of node group %s did not launch, or in its log why it has not joined.", m[1])}
 	}
 	return n

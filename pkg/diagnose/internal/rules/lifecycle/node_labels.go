@@ -87,7 +87,7 @@ func selectedTainted(c *facts.Pod, selected []corev1.Node) (detail, bool) {
 	}
 	n := &selected[0]
 	out := detail{reason: untoleratedTaint, key: first.Key, shortFix: "add a toleration", headline: fmt.Sprintf("%s, which it selects, has a taint that it does not tolerate", n.Name),
-		figures: []report.Figure{{Name: "taint", Text: check.Cut(first.ToString(), maxReasonLength/2)}},
+		figures: []report.Figure{{Name: "taint", Text: check.Truncate(first.ToString(), maxReasonLength/2)}},
 		because: []report.Evidence{{Source: "api:nodes/" + n.Name, Field: "spec.taints", Value: first.ToString(), Means: "the pod has no toleration for it"}},
 		remedy:  check.Remedy{Summary: fmt.Sprintf("If the pod is meant for it, give its template a toleration for %s; else select another node.", first.Key)}}
 	if len(selected) > 1 {
@@ -103,7 +103,7 @@ func missingNodeLabel(c *facts.Pod) (detail, bool) {
 	if !ok {
 		return detail{}, false
 	}
-	if selected := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !facts.Selects(c.Object, &n) }); len(selected) > 0 {
+	if selected := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !facts.MatchesNodeAffinity(c.Object, &n) }); len(selected) > 0 {
 		return selectedTainted(c, selected) // by now one has them
 	}
 	demands := requiredLabels(c.Object)
@@ -118,7 +118,7 @@ func missingNodeLabel(c *facts.Pod) (detail, bool) {
 		for _, d := range demands {
 			texts = append(texts, d.text())
 		}
-		return detail{reason: nodeAffinityMismatch, key: strings.Join(texts, ", "), shortFix: matchLabels, headline: "no node has all the labels that it selects", figures: []report.Figure{{Name: "selector", Text: check.Cut(strings.Join(texts, ", ")+": each is on some node, but no node has all", maxReasonLength/2)}},
+		return detail{reason: nodeAffinityMismatch, key: strings.Join(texts, ", "), shortFix: matchLabels, headline: "no node has all the labels that it selects", figures: []report.Figure{{Name: "selector", Text: check.Truncate(strings.Join(texts, ", ")+": each is on some node, but no node has all", maxReasonLength/2)}},
 			because: []report.Evidence{c.PodField("spec.nodeSelector", check.Clip(strings.Join(texts, ", ")), "what its node has to have")},
 			remedy:  check.Remedy{Summary: "Add all of these labels to one node, or remove one from the pod template.", Steps: listLabels(c)}}, true
 	}
@@ -139,7 +139,7 @@ func missingNodeLabel(c *facts.Pod) (detail, bool) {
 	}
 	out.remedy = labelRemedy(c, nodes, d, has)
 	if len(has) > 0 {
-		out.figures = []report.Figure{{Name: "labels", Text: check.Cut(fmt.Sprintf("nodes have %s: %s", key, strings.Join(has, ", ")), maxReasonLength/2)}}
+		out.figures = []report.Figure{{Name: "labels", Text: check.Truncate(fmt.Sprintf("nodes have %s: %s", key, strings.Join(has, ", ")), maxReasonLength/2)}}
 	}
 	return out, true
 }

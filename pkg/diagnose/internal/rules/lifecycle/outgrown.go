@@ -38,13 +38,13 @@ func exceedsEveryNode(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName,
 		return "", fmt.Sprintf("%s; %s has %s, and %s can be used", asks, n.Name, quantity(name, all), quantity(name, check.CountedAmount(name, n.Status.Allocatable[name]))), inspectDevicePlugin(c, n.Name, name)
 	}
 	if n, why, fix := ineligibleLargeNode(c, name, wants); n != nil {
-		if facts.IsDevice(name) {
-			headline = check.Cut(fmt.Sprintf("%s, which has %s, %s", n.Name, name, why), check.LongestHeadline)
+		if facts.IsExtendedResource(name) {
+			headline = check.Truncate(fmt.Sprintf("%s, which has %s, %s", n.Name, name, why), check.LongestHeadline)
 		}
 		return headline, fmt.Sprintf("%s; %s has %s, and %s", asks, n.Name, quantity(name, check.CountedAmount(name, n.Status.Allocatable[name])), why), fix
 	}
 	if most > 0 {
-		return check.Cut(fmt.Sprintf("the pod requests %s, and its eligible nodes have at most %s", sized(name, wants), quantity(name, most)), check.LongestHeadline),
+		return check.Truncate(fmt.Sprintf("the pod requests %s, and its eligible nodes have at most %s", sized(name, wants), quantity(name, most)), check.LongestHeadline),
 			fmt.Sprintf("%s; the largest node has %s for pods other than its daemons", asks, quantity(name, most)),
 			check.Remedy{Summary: fmt.Sprintf("Request less %s, or add a larger node: the pod fits none of the current nodes, even when empty.", name)}
 	}
@@ -56,7 +56,7 @@ func exceedsEveryNode(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName,
 	if name == corev1.ResourceEphemeralStorage {
 		return "", text, check.Remedy{Summary: "Take the request for ephemeral-storage out: these kubelets do not count it (before 1.10 only with the feature gate LocalStorageCapacityIsolation, later unless localStorageCapacityIsolation is false)."}
 	}
-	headline = check.Cut(fmt.Sprintf("no eligible node offers %s", name), check.LongestHeadline)
+	headline = check.Truncate(fmt.Sprintf("no eligible node offers %s", name), check.LongestHeadline)
 	if at := nodeWithIdlePlugin(c, rooms, name); at != "" {
 		return headline, fmt.Sprintf("%s; %s offers none, though a device plugin runs there", asks, at), inspectDevicePlugin(c, at, name)
 	}
@@ -74,7 +74,7 @@ func ineligibleLargeNode(c *facts.Pod, name corev1.ResourceName, wants int64) (n
 		if check.CountedAmount(name, n.Status.Allocatable[name]) < wants {
 			continue
 		}
-		if !facts.Selects(c.Object, n) {
+		if !facts.MatchesNodeAffinity(c.Object, n) {
 			return n, "does not have the labels that it selects", check.Remedy{Summary: fmt.Sprintf("Make the pod template select %s too, or remove its node selector.", n.Name), Steps: listLabels(c)}
 		}
 		taint, barred := facts.UntoleratedTaint(c.Object, n)

@@ -51,7 +51,7 @@ func NotCreated(n *facts.Node, r Refusal) check.Finding {
 	says := controllerErrorPrefix().ReplaceAllString(r.Says, "")
 	f := check.NewFinding(report.PodNotCreated, report.Proven, subject, fmt.Sprintf("The API server rejects pods of %s: %s.", r.Of, strings.TrimSuffix(check.Clip(says), ".")), r.Because...)
 	cause := diagnosis.Cause{Reason: "FailedCreate", ShortFix: "see the API error", Remedy: check.Remedy{Summary: "Correct what the message names."},
-		Headline: check.Cut(strings.TrimSuffix(forbidden().ReplaceAllString(says, ""), "."), check.LongestHeadline)}
+		Headline: check.Truncate(strings.TrimSuffix(forbidden().ReplaceAllString(says, ""), "."), check.LongestHeadline)}
 	if m, ok := facts.CreationErrors.Match(says); ok {
 		cause = diagnosis.CauseOf(n, m)
 		cause.Remedy.Steps = inspectRejection(m.Step, r.Of.Namespace, says)
@@ -64,9 +64,9 @@ func NotCreated(n *facts.Node, r Refusal) check.Finding {
 	} else if r.Wants > 0 {
 		f.Figures = append(f.Figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%d of %d exist", r.Has, r.Wants)})
 	}
-	f.Figures = append(f.Figures, report.FigureMessage.Row(check.Cut(says, maxMessageLength)))
+	f.Figures = append(f.Figures, report.FigureMessage.Row(check.Truncate(says, maxMessageLength)))
 	if !r.At.IsZero() {
-		f.Figures = append(f.Figures, report.Figure{Name: "last try", Text: check.Lasted(n.At.Sub(r.At)) + " ago"})
+		f.Figures = append(f.Figures, report.Figure{Name: "last try", Text: check.Duration(n.At.Sub(r.At)) + " ago"})
 	}
 	return f
 }

@@ -49,7 +49,7 @@ func volumeNotMounted(c *facts.Pod, w Wait) check.Finding {
 	}
 	if says := volumeInLog(c, w.message); says != "" {
 		w.message = says
-		w.because = append(slices.Clip(w.because), facts.KubeletSays(says, "the kubelet's message about the volume"))
+		w.because = append(slices.Clip(w.because), facts.KubeletLogEvidence(says, "the kubelet's message about the volume"))
 	}
 	return w.finding(c, w.Code, whyNotMounted(c, w.message))
 }
@@ -104,7 +104,7 @@ func waitsForVolume(c *facts.Pod, message string) (headline string, r check.Reme
 		return "the kubelet does not mount the token of its service account", check.Remedy{
 			Summary: "The kubelet mounts this volume itself. Check its log, or delete the pod to retry.", Steps: nodefix.ReadKubeletLog(c.Node)}
 	}
-	headline = check.Cut(fmt.Sprintf("its volume %s is not there in time", name), check.LongestHeadline)
+	headline = check.Truncate(fmt.Sprintf("its volume %s is not there in time", name), check.LongestHeadline)
 	i := slices.IndexFunc(c.Object.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == name })
 	if i < 0 {
 		return headline, check.Remedy{Summary: "Check the kubelet's log for why the volume is not mounted.", Steps: nodefix.ReadKubeletLog(c.Node)}
@@ -112,7 +112,7 @@ func waitsForVolume(c *facts.Pod, message string) (headline string, r check.Reme
 	switch v := c.Object.Spec.Volumes[i]; {
 	case isClaim(v):
 		if twin := mountedDuplicate(c, v, message); twin != "" {
-			return check.Cut(fmt.Sprintf("its volume %s is the same claim as %s, and not mounted again", name, twin), check.LongestHeadline),
+			return check.Truncate(fmt.Sprintf("its volume %s is the same claim as %s, and not mounted again", name, twin), check.LongestHeadline),
 				check.Remedy{Summary: fmt.Sprintf("Name the claim in one volume of the pod template, and mount that one wherever %s is mounted now.", name)}
 		}
 		of := namedVolume(c, message)
@@ -122,7 +122,7 @@ func waitsForVolume(c *facts.Pod, message string) (headline string, r check.Reme
 			}
 		}
 		if len(c.PodEvents("SuccessfulAttachVolume")) > 0 && of.claim != nil {
-			headline = check.Cut(fmt.Sprintf("its volume %s is attached, and not mounted in time", name), check.LongestHeadline)
+			headline = check.Truncate(fmt.Sprintf("its volume %s is attached, and not mounted in time", name), check.LongestHeadline)
 		}
 		return headline, inspectStorage(c, of)
 	case v.ConfigMap != nil:
@@ -132,7 +132,7 @@ func waitsForVolume(c *facts.Pod, message string) (headline string, r check.Reme
 	case v.NFS != nil:
 		return headline, inspectNFS(v.NFS)
 	case v.CSI != nil:
-		r = nodefix.ShowsPods(c.Node)
+		r = nodefix.ListPodsRemedy(c.Node)
 		r.Summary = fmt.Sprintf("Check whether the pod of the storage driver %s runs on the node, and what it logs.", v.CSI.Driver)
 		return headline, r
 	}
@@ -168,7 +168,7 @@ func sandboxNotCreated(c *facts.Pod, w Wait) check.Finding {
 	}
 	if w.cause == nodeRestarted {
 		d := detail{shortFix: "recreate the pod", confidence: report.Likely,
-			remedy: fix.Remake(c, "Recreate the pod to get a new sandbox. If that does not start either, its events and the kubelet's log say why.")}
+			remedy: fix.RestartPod(c, "Recreate the pod to get a new sandbox. If that does not start either, its events and the kubelet's log say why.")}
 		for _, k := range c.Containers() {
 			if facts.LostWithNode(k.End()) {
 				d.because = append(d.because, c.EndEvidence(k, "its runtime found it dead, and has no exit code for it"))
@@ -179,7 +179,7 @@ func sandboxNotCreated(c *facts.Pod, w Wait) check.Finding {
 	d := whyNoSandbox(c, w)
 	if pod, trouble := c.NetworkPod(); trouble != "" && networkError.MatchString(w.message) {
 		name := pod.Namespace + "/" + pod.Name
-		d.figures = append(d.figures, report.Figure{Name: "plugin", Text: check.Cut(name+" "+trouble, maxReasonLength/2)})
+		d.figures = append(d.figures, report.Figure{Name: "plugin", Text: check.Truncate(name+" "+trouble, maxReasonLength/2)})
 		d.because = append(d.because, report.Evidence{Source: "api:pods/" + name, Field: "status.containerStatuses", Value: check.Clip(trouble), Means: "the network plugin's pod on the node"})
 	}
 	return w.finding(c, w.Code, d)
@@ -198,7 +198,7 @@ func whyNoSandbox(c *facts.Pod, w Wait) detail {
 	case known:
 		return detailOf(cause)
 	case networkError.MatchString(w.message):
-		remedy := nodefix.ShowsPods(c.Node)
+		remedy := nodefix.ListPodsRemedy(c.Node)
 		remedy.Summary = fmt.Sprintf("Check that the network plugin runs on %s.", c.Object.Spec.NodeName)
 		return detail{shortFix: "check the network plugin", remedy: remedy}
 	}

@@ -81,7 +81,7 @@ func podUnschedulable(c *facts.Pod, w Wait) check.Finding {
 	fs, node := failuresOf(c, w.message), newNodeOf(c, w)
 	d, remedies := whyUnschedulable(c, w, fs, node)
 	if node.says != "" {
-		d.figures = slices.Insert(d.figures, 0, report.Figure{Name: "nodes", Text: check.Cut(node.says, maxReasonLength/2)})
+		d.figures = slices.Insert(d.figures, 0, report.Figure{Name: "nodes", Text: check.Truncate(node.says, maxReasonLength/2)})
 	}
 	d.because = slices.Concat(node.because, d.because)
 	f := w.finding(c, w.Code, d)
@@ -110,7 +110,7 @@ func whyUnschedulable(c *facts.Pod, w Wait, fs failures, node newNode) (detail, 
 		var first []check.Remedy
 		d, first = fs.withDetail(c, d)
 		remedies = append(first, remedies...)
-		if room.never != "" && len(first) == 0 && !facts.IsDevice(room.never) {
+		if room.never != "" && len(first) == 0 && !facts.IsExtendedResource(room.never) {
 			d = d.identified(facts.ExceedsAllocatable, string(room.never), "add a larger node")
 		}
 		if brief := fs.brief(node); brief != "" && node.headline != "" {
@@ -119,7 +119,7 @@ func whyUnschedulable(c *facts.Pod, w Wait, fs failures, node newNode) (detail, 
 	}
 	if selects := selectedLabels(c); selects != "" && len(remedies) == 0 && fs.leads(nodeAffinityMismatch) {
 		d.key = selects
-		d.figures = append(d.figures, report.Figure{Name: "selector", Text: check.Cut(selects, maxReasonLength/2)})
+		d.figures = append(d.figures, report.Figure{Name: "selector", Text: check.Truncate(selects, maxReasonLength/2)})
 	}
 	if node.remedy.Summary != "" {
 		remedies = append([]check.Remedy{node.remedy}, remedies...)

@@ -128,7 +128,7 @@ func describeStates(c *facts.Pod, fs failures, states []nodeState) (figures []re
 		case s.taint.Key == corev1.TaintNodeNotReady:
 			remedies = []check.Remedy{{Summary: fmt.Sprintf("Wait for node %s, or see why it is not ready.", s.node), Steps: change.ExplainNode(s.node)}}
 			if said := notReadyMessage(c, s.node); said != "" {
-				figures = append(figures, report.Figure{Name: "kubelet", Text: check.Cut(said, maxReasonLength/2)})
+				figures = append(figures, report.Figure{Name: "kubelet", Text: check.Truncate(said, maxReasonLength/2)})
 				if withoutNetwork.MatchString(said) {
 					remedies[0].Summary = "Install a network plugin, or see why its pods do not run: until then no node is ready."
 				}
@@ -219,7 +219,7 @@ func eligibleNodes(c *facts.Pod) (out []facts.Fit, states []nodeState) {
 	}
 	for i := range nodes {
 		n := &nodes[i]
-		if !facts.Selects(c.Object, n) {
+		if !facts.MatchesNodeAffinity(c.Object, n) {
 			continue
 		}
 		if taint, barred := facts.UntoleratedTaint(c.Object, n); barred {
@@ -336,13 +336,13 @@ func pendingResize(c *facts.Pod, node string, name corev1.ResourceName) (pod, as
 // inspectDevicePlugin is the advice to inspect the device plugin of a resource on a node.
 func inspectDevicePlugin(c *facts.Pod, node string, name corev1.ResourceName) check.Remedy {
 	pods, _ := c.Snap.PodsOf(node)
-	return nodefix.SeeDevicePlugin(node, pods, name)
+	return nodefix.DevicePluginLogRemedy(node, pods, name)
 }
 
 // nodeWithIdlePlugin is a node on which the resource's device plugin runs and offers nothing.
 func nodeWithIdlePlugin(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName) string {
 	for _, r := range rooms {
-		if pods, err := c.Snap.PodsOf(r.Node.Name); err == nil && facts.IsDevice(name) && facts.DevicePlugin(pods, name) != nil {
+		if pods, err := c.Snap.PodsOf(r.Node.Name); err == nil && facts.IsExtendedResource(name) && facts.DevicePlugin(pods, name) != nil {
 			return r.Node.Name
 		}
 	}
@@ -373,7 +373,7 @@ func amountText(name corev1.ResourceName, v int64) string {
 func unhealthy(rooms []facts.Fit, name corev1.ResourceName) (node *corev1.Node, all int64) {
 	for _, r := range rooms {
 		has := check.CountedAmount(name, r.Node.Status.Capacity[name])
-		if facts.IsDevice(name) && has > all && has > check.CountedAmount(name, r.Node.Status.Allocatable[name]) {
+		if facts.IsExtendedResource(name) && has > all && has > check.CountedAmount(name, r.Node.Status.Allocatable[name]) {
 			node, all = r.Node, has
 		}
 	}

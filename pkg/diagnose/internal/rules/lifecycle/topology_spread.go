@@ -49,7 +49,7 @@ func spreadOver(c *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []corev1
 		n := &nodes[i]
 		value, ok := n.Labels[s.TopologyKey]
 		_, barred := facts.UntoleratedTaint(c.Object, n)
-		excludedByAffinity := honors(s.NodeAffinityPolicy, corev1.NodeInclusionPolicyHonor) && !facts.Selects(c.Object, n)
+		excludedByAffinity := honors(s.NodeAffinityPolicy, corev1.NodeInclusionPolicyHonor) && !facts.MatchesNodeAffinity(c.Object, n)
 		excludedByTaint := honors(s.NodeTaintsPolicy, corev1.NodeInclusionPolicyIgnore) && barred
 		if !ok || excludedByAffinity || excludedByTaint {
 			continue
@@ -119,7 +119,7 @@ func spreadDetail(c *facts.Pod, s *corev1.TopologySpreadConstraint, counts, may 
 	}
 	where := names(may, 2)
 	d := detail{
-		figures: []report.Figure{{Name: "spread", Text: check.Cut(fmt.Sprintf("%s; maxSkew %d", strings.Join(counts, ", "), s.MaxSkew), maxReasonLength/2)}},
+		figures: []report.Figure{{Name: "spread", Text: check.Truncate(fmt.Sprintf("%s; maxSkew %d", strings.Join(counts, ", "), s.MaxSkew), maxReasonLength/2)}},
 		because: []report.Evidence{c.PodField("spec.topologySpreadConstraints["+s.TopologyKey+"]", fmt.Sprintf("maxSkew %d", s.MaxSkew), "pods by "+s.TopologyKey+": "+strings.Join(counts, ", "))},
 	}
 	switch {

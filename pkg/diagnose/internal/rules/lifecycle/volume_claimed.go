@@ -36,7 +36,7 @@ func unusableClaim(c *facts.Pod, message string) (detail, bool) {
 		if !ok {
 			d.remedy = check.Remedy{Summary: "Create it, or correct its name in the pod template. These are there:", Steps: listClaims(c)}
 		}
-		d.headline = check.Cut("there is no PersistentVolumeClaim "+m[1], check.LongestHeadline)
+		d.headline = check.Truncate("there is no PersistentVolumeClaim "+m[1], check.LongestHeadline)
 		return d.identified(pvcNotFound, m[1], "create the PVC"), true
 	}
 	if claimFree.MatchString(message) {
@@ -47,7 +47,7 @@ func unusableClaim(c *facts.Pod, message string) (detail, bool) {
 		return orUnbound(d), true
 	}
 	if m := notItsOwner().FindStringSubmatch(message); m != nil {
-		return detail{reason: "EphemeralPVCConflict", shortFix: "rename the volume", headline: check.Cut(fmt.Sprintf("the claim %s of its volume belongs to something else", m[1]), check.LongestHeadline),
+		return detail{reason: "EphemeralPVCConflict", shortFix: "rename the volume", headline: check.Truncate(fmt.Sprintf("the claim %s of its volume belongs to something else", m[1]), check.LongestHeadline),
 			remedy: check.Remedy{Summary: "Rename that PVC or the pod's volume. The PVC of an ephemeral volume is created automatically, with the name POD-VOLUME.",
 				Steps: change.InspectNamed(namespace, "get", []string{"persistentvolumeclaim", m[1]}, "-o", "yaml")}}, true
 	}
@@ -84,7 +84,7 @@ func volumeAffinityConflict(c *facts.Pod, message string) (detail, bool) {
 	default:
 		d.headline = fmt.Sprintf("its volume is in %s, and the node in %s", check.Join(values[:min(len(values), 3)]), at)
 	}
-	d.headline = check.Cut(d.headline, check.LongestHeadline)
+	d.headline = check.Truncate(d.headline, check.LongestHeadline)
 	return d, true
 }
 
@@ -114,7 +114,7 @@ func inspectStorage(c *facts.Pod, of volumeRef) check.Remedy {
 		at := of.stored.Spec.CSI.VolumeAttributes
 		return inspectNFS(&corev1.NFSVolumeSource{Server: at["server"], Path: cmp.Or(at["share"], "its share")})
 	case driver != "":
-		r := nodefix.ShowsPods(c.Node)
+		r := nodefix.ListPodsRemedy(c.Node)
 		r.Summary = fmt.Sprintf("Check whether the pod of the storage driver %s runs on the node, and what it logs.", driver)
 		return r
 	case of.claim != nil && of.claim.Status.Phase == corev1.ClaimBound:

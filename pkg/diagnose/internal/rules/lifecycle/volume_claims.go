@@ -65,7 +65,7 @@ func unboundClaim(c *facts.Pod) (detail, bool) {
 		}
 		best, rank = matched(c, m), i
 		best.because = []report.Evidence{facts.EventEvidence(e, "of claim "+e.InvolvedObject.Name)}
-		best.figures = []report.Figure{{Name: "claim", Text: check.Cut(e.InvolvedObject.Name+": "+provisionerErrorPrefix().ReplaceAllString(e.Message, ""), maxReasonLength/2)}}
+		best.figures = []report.Figure{{Name: "claim", Text: check.Truncate(e.InvolvedObject.Name+": "+provisionerErrorPrefix().ReplaceAllString(e.Message, ""), maxReasonLength/2)}}
 	}
 	if rank < len(order) && best.reason != "NoStorageClass" {
 		return best, true
@@ -153,7 +153,7 @@ func unmatchedClaim(c *facts.Pod, names []string) (detail, bool) {
 		wants = size.String() + ", and names no StorageClass"
 	}
 	d := detail{reason: unboundPVC, key: class, shortFix: "bind the PVC", because: []report.Evidence{{Source: "api:persistentvolumeclaims/" + claim.Namespace + "/" + claim.Name, Field: "status.phase", Value: cmp.Or(string(claim.Status.Phase), "Pending"), Means: "requests " + wants}},
-		figures: []report.Figure{{Name: "claim", Text: check.Cut(fmt.Sprintf("%s requests %s", claim.Name, wants), maxReasonLength/2)}},
+		figures: []report.Figure{{Name: "claim", Text: check.Truncate(fmt.Sprintf("%s requests %s", claim.Name, wants), maxReasonLength/2)}},
 		remedy: check.Remedy{Summary: fmt.Sprintf("Create a PersistentVolume of class %s with %s at least, or check why the provisioner created none.", cmp.Or(class, `""`), size.String()),
 			Steps: change.Inspect("", "get", "persistentvolumes,storageclasses")}}
 	if !named {
@@ -161,7 +161,7 @@ func unmatchedClaim(c *facts.Pod, names []string) (detail, bool) {
 	}
 	for _, key := range provisionerAnnotations {
 		if by := claim.Annotations[key]; by != "" {
-			d.headline = check.Cut(fmt.Sprintf("%s has not provisioned a volume for PVC %s", by, claim.Name), check.LongestHeadline)
+			d.headline = check.Truncate(fmt.Sprintf("%s has not provisioned a volume for PVC %s", by, claim.Name), check.LongestHeadline)
 			d.remedy = check.Remedy{Summary: fmt.Sprintf("Check whether the pods of %s run, and what they log.", by), Steps: listAllPods(c)}
 			return d.identified("ExternalProvisioning", by, "check the provisioner"), true
 		}
@@ -170,9 +170,9 @@ func unmatchedClaim(c *facts.Pod, names []string) (detail, bool) {
 	if err != nil {
 		return d, true
 	}
-	d.headline = check.Cut(fmt.Sprintf("no volume is free for its claim %s", claim.Name), check.LongestHeadline)
+	d.headline = check.Truncate(fmt.Sprintf("no volume is free for its claim %s", claim.Name), check.LongestHeadline)
 	if claim.Spec.VolumeName != "" && !slices.ContainsFunc(volumes, func(v corev1.PersistentVolume) bool { return v.Name == claim.Spec.VolumeName }) {
-		d.headline = check.Cut(fmt.Sprintf("there is no volume %s, which its claim names", claim.Spec.VolumeName), check.LongestHeadline)
+		d.headline = check.Truncate(fmt.Sprintf("there is no volume %s, which its claim names", claim.Spec.VolumeName), check.LongestHeadline)
 		d.remedy = check.Remedy{Summary: "Create that PersistentVolume, or recreate the PVC with an existing volumeName or none.", Steps: change.Inspect("", "get", "persistentvolumes")}
 		return d.identified("PersistentVolumeNotFound", claim.Spec.VolumeName, "create the volume"), true
 	}
@@ -183,11 +183,11 @@ func unmatchedClaim(c *facts.Pod, names []string) (detail, bool) {
 		}
 		if bars := bindingMismatches(v, claim); len(bars) == 1 {
 			if its := cmp.Or(v.Spec.StorageClassName, v.Annotations[corev1.BetaStorageClassAnnotation]); !named && its != "" {
-				d.headline = check.Cut(fmt.Sprintf("its claim %s names no StorageClass, and there is no default one", claim.Name), check.LongestHeadline)
+				d.headline = check.Truncate(fmt.Sprintf("its claim %s names no StorageClass, and there is no default one", claim.Name), check.LongestHeadline)
 				d.remedy.Summary = fmt.Sprintf("Make a StorageClass the default, or recreate the PVC with a storageClassName. Volume %s is free in class %s.", v.Name, its)
 				return d.identified("NoStorageClass", "", "set a StorageClass"), true
 			}
-			d.headline, d.remedy = check.Cut(bars[0].headline, check.LongestHeadline), bars[0].remedy
+			d.headline, d.remedy = check.Truncate(bars[0].headline, check.LongestHeadline), bars[0].remedy
 			d.because = append(d.because, report.Evidence{Source: "api:persistentvolumes/" + v.Name, Field: "status.phase", Value: string(v.Status.Phase)})
 			return d.identified("VolumeMismatch", v.Name, "match the PVC to its PV"), true
 		}

@@ -215,8 +215,8 @@ func driverNotRunning(c *facts.Pod, message string) (d detail, ok bool) {
 	}
 	driver := cmp.Or(m[1], m[2], m[3])
 	d = d.identified("CSIDriverNotRegistered", driver, "check the CSI driver")
-	d.headline = check.Cut(fmt.Sprintf("the storage driver %s does not run on the node", driver), check.LongestHeadline)
-	d.remedy = nodefix.ShowsPods(c.Node)
+	d.headline = check.Truncate(fmt.Sprintf("the storage driver %s does not run on the node", driver), check.LongestHeadline)
+	d.remedy = nodefix.ListPodsRemedy(c.Node)
 	d.remedy.Summary = "Check why its pod does not run there: it may not tolerate the node's taints."
 	pods, err := c.Snap.Pods()
 	if err != nil {
@@ -233,12 +233,12 @@ func driverNotRunning(c *facts.Pod, message string) (d detail, ok bool) {
 			continue
 		}
 		d.because = []report.Evidence{{Source: "api:pods/" + p.Namespace + "/" + p.Name, Field: "status.phase", Value: string(p.Status.Phase), Means: "the driver's pod on the node"}}
-		d.figures = []report.Figure{{Name: "driver", Text: check.Cut(fmt.Sprintf("pod %s/%s is on the node", p.Namespace, p.Name), maxReasonLength/2)}}
+		d.figures = []report.Figure{{Name: "driver", Text: check.Truncate(fmt.Sprintf("pod %s/%s is on the node", p.Namespace, p.Name), maxReasonLength/2)}}
 		d.remedy = check.Remedy{Summary: "Check why its pod there is not ready.", Steps: change.ExplainPod(p.Namespace, p.Name)}
 		if slices.ContainsFunc(p.Status.Conditions, func(s corev1.PodCondition) bool {
 			return s.Type == corev1.PodReady && s.Status == corev1.ConditionTrue
 		}) {
-			d.headline = check.Cut(fmt.Sprintf("the kubelet does not know the storage driver %s", driver), check.LongestHeadline)
+			d.headline = check.Truncate(fmt.Sprintf("the kubelet does not know the storage driver %s", driver), check.LongestHeadline)
 			d.remedy = deletePod(p, "The driver's pod is running. If this persists, delete that pod so that it registers with the kubelet again.")
 		}
 		return d, true
@@ -250,7 +250,7 @@ func driverNotRunning(c *facts.Pod, message string) (d detail, ok bool) {
 		d.remedy = check.Remedy{Summary: "No pod of it is in the cluster: install the driver, with its add-on or chart. Removed by an upgrade, it comes back so too.", Steps: change.Inspect("", "get", "csidrivers")}
 		return d, true
 	}
-	d.figures = []report.Figure{{Name: "driver", Text: check.Cut(fmt.Sprintf("pod %s/%s runs on %s, none on %s", elsewhere.Namespace, elsewhere.Name, elsewhere.Spec.NodeName, c.Object.Spec.NodeName), maxReasonLength/2)}}
+	d.figures = []report.Figure{{Name: "driver", Text: check.Truncate(fmt.Sprintf("pod %s/%s runs on %s, none on %s", elsewhere.Namespace, elsewhere.Name, elsewhere.Spec.NodeName, c.Object.Spec.NodeName), maxReasonLength/2)}}
 	d.remedy = check.Remedy{Summary: "Its DaemonSet leaves the node out: let it tolerate the node's taints, and correct its node selector.", Steps: change.Inspect(elsewhere.Namespace, "get", "daemonsets")}
 	if c.Node.Object != nil {
 		if taint, barred := facts.UntoleratedTaint(elsewhere, c.Node.Object); barred {

@@ -91,8 +91,8 @@ func (t zonalClaim) evidence() []report.Evidence {
 
 // conflictingVolumes explains two volumes of a pod whose node affinities exclude each other.
 func conflictingVolumes(a, b zonalClaim) detail {
-	return detail{headline: check.Cut(fmt.Sprintf("its volumes are apart: one %s, one %s", a.where(), b.where()), check.LongestHeadline), because: append(a.evidence(), b.evidence()...),
-		figures: []report.Figure{{Name: "volumes", Text: check.Cut(fmt.Sprintf("of claim %s %s, of claim %s %s", a.claim.Name, a.where(), b.claim.Name, b.where()), maxReasonLength/2)}},
+	return detail{headline: check.Truncate(fmt.Sprintf("its volumes are apart: one %s, one %s", a.where(), b.where()), check.LongestHeadline), because: append(a.evidence(), b.evidence()...),
+		figures: []report.Figure{{Name: "volumes", Text: check.Truncate(fmt.Sprintf("of claim %s %s, of claim %s %s", a.claim.Name, a.where(), b.claim.Name, b.where()), maxReasonLength/2)}},
 		remedy: check.Remedy{Summary: "Recreate the PVC whose data you can discard or copy. A StorageClass with volumeBindingMode: WaitForFirstConsumer puts both where the pod is.",
 			Cautions: report.Warn(report.CautionDataLoss, "A new PVC starts without the old one's data.")}}
 }
@@ -100,7 +100,7 @@ func conflictingVolumes(a, b zonalClaim) detail {
 // whyOutOfReach explains why the pod cannot run on the nodes that can reach its volume. bars is false if only resources can be the cause.
 func whyOutOfReach(c *facts.Pod, t zonalClaim, nodes []corev1.Node) (d detail, bars bool) {
 	there := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !slices.Contains(t.values, placeLabel(&n, t.key)) })
-	d = detail{because: t.evidence(), figures: []report.Figure{{Name: "volume", Text: check.Cut(fmt.Sprintf("of claim %s is %s", t.claim.Name, t.where()), maxReasonLength/2)}}}
+	d = detail{because: t.evidence(), figures: []report.Figure{{Name: "volume", Text: check.Truncate(fmt.Sprintf("of claim %s is %s", t.claim.Name, t.where()), maxReasonLength/2)}}}
 	switch {
 	case t.key == corev1.LabelHostname && len(there) == 0:
 		d.headline = fmt.Sprintf("its volume is tied to node %s, and there is none of that name", t.place())
@@ -114,7 +114,7 @@ func whyOutOfReach(c *facts.Pod, t zonalClaim, nodes []corev1.Node) (d detail, b
 	case len(there) == 0:
 		d.headline = fmt.Sprintf("its volume is %s, where the cluster has no node", t.where())
 		d.remedy = check.Remedy{Summary: fmt.Sprintf("Add a node %s.", t.where()), Cautions: report.Warn(report.CautionPrecondition, "An autoscaler needs a node group in that zone alone to choose it.")}
-	case !slices.ContainsFunc(there, func(n corev1.Node) bool { return facts.Selects(c.Object, &n) }):
+	case !slices.ContainsFunc(there, func(n corev1.Node) bool { return facts.MatchesNodeAffinity(c.Object, &n) }):
 		d.headline = fmt.Sprintf("its volume is %s, which its node selector excludes", t.where())
 		d.remedy = check.Remedy{Summary: fmt.Sprintf("Make the pod select %s, or recreate the PVC so that its volume is provisioned where the pod can run.", t.place()), Cautions: report.Warn(report.CautionDataLoss, "A new PVC starts without the old one's data.")}
 	default:
@@ -134,7 +134,7 @@ func outOfReachFor(c *facts.Pod, t zonalClaim, there []corev1.Node, d detail) (d
 		}
 	}
 	if len(states) > 0 && len(there) > 1 {
-		d.figures = append(d.figures, report.Figure{Name: "nodes", Text: check.Cut(strings.Join(states, ", "), maxReasonLength/2)})
+		d.figures = append(d.figures, report.Figure{Name: "nodes", Text: check.Truncate(strings.Join(states, ", "), maxReasonLength/2)})
 	}
 	d.remedy = check.Remedy{Summary: fmt.Sprintf("Free capacity on the nodes %s, or add one there. The volume is available only there.", t.where())}
 	if t.key == corev1.LabelHostname {
@@ -213,8 +213,8 @@ func newNodeInOtherZone(c *facts.Pod) (detail, bool) {
 		return detail{}, false
 	}
 	at := placeLabel(&n, t.key)
-	d := detail{headline: check.Cut(fmt.Sprintf("its volume is %s, but Karpenter launches its node in %s", t.where(), at), check.LongestHeadline),
-		figures: []report.Figure{{Name: "node", Text: check.Cut(fmt.Sprintf("%s is in %s", n.Name, at), maxReasonLength/2)}},
+	d := detail{headline: check.Truncate(fmt.Sprintf("its volume is %s, but Karpenter launches its node in %s", t.where(), at), check.LongestHeadline),
+		figures: []report.Figure{{Name: "node", Text: check.Truncate(fmt.Sprintf("%s is in %s", n.Name, at), maxReasonLength/2)}},
 		because: append(t.evidence(), facts.EventEvidence(*says, "the nominated node"))}
 	d.remedy = check.Remedy{Summary: fmt.Sprintf("Have its pod template select the volume's zone (%s: %s) until Karpenter is up to date: it finds that zone by itself then.", t.key, t.place())}
 	if hasAlternativeNodeTerms(c.Object.Spec.Affinity) {

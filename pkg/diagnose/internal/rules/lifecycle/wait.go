@@ -248,9 +248,9 @@ func (w Wait) Finding(c *facts.Pod, code report.Code) check.Finding {
 
 func (w Wait) nodeOnItsWay(c *facts.Pod, code report.Code) check.Finding {
 	d := detail{reason: "WaitingForNewNode", shortFix: "wait for the new node", headline: "a node is on its way for it, as is usual",
-		figures: []report.Figure{{Name: "node", Text: check.Cut(w.comes, maxReasonLength/2)}}}
+		figures: []report.Figure{{Name: "node", Text: check.Truncate(w.comes, maxReasonLength/2)}}}
 	if waited := c.At.Sub(w.since); waited > passing.Join {
-		d.headline = "a new node is launching for it, and is taking unusually long: " + check.Lasted(waited)
+		d.headline = "a new node is launching for it, and is taking unusually long: " + check.Duration(waited)
 		if m := newNodeClaim().FindStringSubmatch(w.comes); m != nil {
 			d.remedy = inspectNodeClaim(m[1])
 		}
@@ -283,19 +283,19 @@ func (w Wait) finding(c *facts.Pod, code report.Code, d detail) check.Finding {
 		}
 	}
 	f.Figures = report.Figures(d.figures).Top(maxFigures)
-	says, quoted := facts.CauseIn(cmp.Or(w.says, w.message)), w.cause == "" && w.message != ""
+	says, quoted := facts.InnermostError(cmp.Or(w.says, w.message)), w.cause == "" && w.message != ""
 	if d.headline == "" {
 		line, _, _ := strings.Cut(says, "\n")
-		f.Headline, quoted = check.Cut(line, maxHeadlineReason), true
+		f.Headline, quoted = check.Truncate(line, maxHeadlineReason), true
 		if len(text) <= maxHeadlineReason {
 			f.Headline, quoted = strings.TrimSuffix(text, "."), false
 		}
 	}
 	if quoted {
-		f.Figures = append(f.Figures, report.FigureMessage.Row(check.CutInside(says, maxReasonLength)))
+		f.Figures = append(f.Figures, report.FigureMessage.Row(check.TruncateMiddle(says, maxReasonLength)))
 	}
 	if code == w.Code && !w.since.IsZero() && len(f.Figures) <= maxFigures {
-		f.Figures = append(f.Figures, report.Figure{Name: "waiting", Text: fmt.Sprintf("since %s, for %s", c.Clocks([]time.Time{w.since}), check.Lasted(c.At.Sub(w.since)))})
+		f.Figures = append(f.Figures, report.Figure{Name: "waiting", Text: fmt.Sprintf("since %s, for %s", c.Clocks([]time.Time{w.since}), check.Duration(c.At.Sub(w.since)))})
 	}
 	return f
 }
@@ -329,5 +329,5 @@ func (w Wait) lasts(c *facts.Pod) string {
 	if w.since.IsZero() || c.At.Before(w.since) {
 		return ""
 	}
-	return " for " + check.Lasted(c.At.Sub(w.since))
+	return " for " + check.Duration(c.At.Sub(w.since))
 }

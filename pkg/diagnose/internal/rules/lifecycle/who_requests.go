@@ -65,7 +65,7 @@ func largestRequests(r facts.Fit, name corev1.ResourceName) (f report.Figure, ok
 	if more := len(holders) - most; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}
-	return report.Figure{Name: "used by", Text: check.Cut(text, maxReasonLength/2)}, true
+	return report.Figure{Name: "used by", Text: check.Truncate(text, maxReasonLength/2)}, true
 }
 
 // preemptionInProgress explains a pod that waits for the victims of its preemption to terminate.
@@ -81,11 +81,11 @@ func preemptionInProgress(c *facts.Pod) (detail, bool) {
 			continue
 		}
 		name := p.Namespace + "/" + p.Name
-		d := detail{headline: check.Cut(fmt.Sprintf("preempted pod %s on %s is still terminating", name, node), check.LongestHeadline),
+		d := detail{headline: check.Truncate(fmt.Sprintf("preempted pod %s on %s is still terminating", name, node), check.LongestHeadline),
 			because: []report.Evidence{c.PodField("status.nominatedNodeName", node, "where the scheduler preempts pods"),
 				{Source: "api:pods/" + name, Field: "metadata.deletionTimestamp", Value: check.UTC(p.DeletionTimestamp.Time), Means: "when its grace period is over"}}}
 		if left := p.DeletionTimestamp.Sub(c.At); left > 0 {
-			d.figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("its grace period ends in %s", check.Lasted(left)))}
+			d.figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("its grace period ends in %s", check.Duration(left)))}
 			d.remedy = check.Remedy{Summary: "Wait for it, or give that workload a shorter terminationGracePeriodSeconds."}
 		} else {
 			d.remedy = check.Remedy{Summary: fmt.Sprintf("Check why %s has not terminated after its grace period.", name), Steps: change.ExplainPod(p.Namespace, p.Name)}

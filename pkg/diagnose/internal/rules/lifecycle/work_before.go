@@ -60,7 +60,7 @@ func inspectService(c *facts.Pod, what, host string) check.Remedy {
 
 // initContainerRuns explains a long-running init container. Many wait for a Service.
 func initContainerRuns(c *facts.Pod, w Wait) check.Finding {
-	lasts := check.Lasted(c.At.Sub(w.since))
+	lasts := check.Duration(c.At.Sub(w.since))
 	if w.remedy.Summary != "" {
 		return w.finding(c, w.Code, detail{shortFix: "check what it waits for", headline: fmt.Sprintf("%s, for %s so far", w.message, lasts)})
 	}
@@ -190,9 +190,9 @@ func waitsWithoutEvent(c *facts.Pod) []Wait {
 	if _, err := c.Snap.Events(); err != nil {
 		return nil
 	}
-	message := fmt.Sprintf("not started for %s, and no event is left that says why", check.Lasted(c.At.Sub(since)))
+	message := fmt.Sprintf("not started for %s, and no event is left that says why", check.Duration(c.At.Sub(since)))
 	if unseen {
-		message = fmt.Sprintf("the kubelet of %s has not begun with it for %s", check.Cut(c.Object.Spec.NodeName, 40), check.Lasted(c.At.Sub(since)))
+		message = fmt.Sprintf("the kubelet of %s has not begun with it for %s", check.Truncate(c.Object.Spec.NodeName, 40), check.Duration(c.At.Sub(since)))
 	}
 	if last, ok := lastWarning(c); ok { // of a reason that is not known here
 		message = last.Reason + ": " + last.Message

@@ -241,7 +241,7 @@ func onlyCandidate(c *facts.Pod, kill kernlog.Kill, k facts.Container, end *core
 // if the pod's counters were read, because they decide.
 func endedWithBareKill(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) bool {
 	e := oomOf(c)
-	if _, counted := e.Slice.InTree("oom_kill"); counted || end.ExitCode != exits.SIGKILL {
+	if _, counted := e.Slice.SubtreeCount("oom_kill"); counted || end.ExitCode != exits.SIGKILL {
 		return false
 	}
 	fits := slices.ContainsFunc(e.lone, func(kill loneKill) bool {

@@ -82,7 +82,7 @@ var (
 func (u full) cause() cause {
 	why := u.firstCause()
 	why.runShows = u.runShows(why)
-	if text, because, ok := memsize.Misplaced(u.Profile); ok && !u.podLevel {
+	if text, because, ok := memsize.DescribeIgnoredHeapFlag(u.Profile); ok && !u.podLevel {
 		why.remark(text)
 		why.because = append(slices.Clip(why.because), because)
 	}
@@ -212,7 +212,7 @@ func (u full) toStay(clause string) check.Remedy {
 
 // more is the need of a container whose demand is unknown.
 func (u full) more() memsize.Need {
-	if held := u.limit + u.swapped; memsize.WithHeadroom(held) > memsize.StepOn(u.Pod, u.limit) {
+	if held := u.limit + u.swapped; memsize.WithHeadroom(held) > memsize.NextLimitOnNode(u.Pod, u.limit) {
 		return memsize.Need{Limit: memsize.WithHeadroom(held), Why: fmt.Sprintf("including swap, the container already used %s.", check.Bytes(held))}
 	}
 	if !u.killed && !u.stalled {

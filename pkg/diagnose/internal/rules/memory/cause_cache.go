@@ -96,7 +96,7 @@ func sharedBuffers(u full) (cause, bool) {
 	// Shared memory that fills the limit is evidence of the pool, even if its size was not seen.
 	choice := memsize.Choice{Edit: setting.Set(u.Profile, setting.Sized(s, fits)), Goal: "Give the buffer pool a quarter of the limit.", Leads: true, Need: &memsize.Need{}, If: "To keep its size"}
 	if seen {
-		why.text, why.because = setting.Source(flag)+" is too large for the limit", append(slices.Clip(why.because), flag.Evidence)
+		why.text, why.because = setting.DescribeFlag(flag)+" is too large for the limit", append(slices.Clip(why.because), flag.Evidence)
 		choice.Need = needOfCache(flag.Bytes)
 	}
 	why.remedies = choice.Remedies(u.Profile)
@@ -117,16 +117,16 @@ func cacheTooLarge(u full) (cause, bool) {
 		return cause{}, false
 	}
 	why := cause{reason: reasonCacheExceedsLimit, shortFix: "shrink the cache", because: []report.Evidence{flag.Evidence},
-		text: fmt.Sprintf("%s lets the cache grow to %s, and the program needs memory beyond that", setting.Source(flag), memsize.Text(flag.Bytes))}
+		text: fmt.Sprintf("%s lets the cache grow to %s, and the program needs memory beyond that", setting.DescribeFlag(flag), memsize.Text(flag.Bytes))}
 	if minimum := uint64(flag.Minimum); fits < minimum {
-		raised := max(memsize.RoundUp(2*minimum), memsize.StepOn(u.Pod, u.limit))
+		raised := max(memsize.RoundUp(2*minimum), memsize.NextLimitOnNode(u.Pod, u.limit))
 		why.shortFix = "raise the memory limit"
 		if flag.Bytes <= raised/2 {
 			why.remedies = u.raise(memsize.Need{Limit: raised, Why: fmt.Sprintf("the cache cannot be smaller than %s.", memsize.Text(minimum))})
 			return why, true
 		}
 		goal := "Raise limits.memory, and give the cache half of it."
-		why.remedies = []check.Remedy{memsize.Apply(u.Profile, setting.Set(u.Profile, setting.Sized(flag.Setting, raised/2)), goal, raised)}
+		why.remedies = []check.Remedy{memsize.SettingRemedy(u.Profile, setting.Set(u.Profile, setting.Sized(flag.Setting, raised/2)), goal, raised)}
 		return why, true
 	}
 	why.arithmetic = fmt.Sprintf("50%% of %s = %s", memsize.Text(u.limit), memsize.Text(fits))

@@ -15,7 +15,7 @@ import (
 // capLeads reports whether a lower heap may be the first fix. A cap is a bet that the live data fit, and a program that loses it fails
 // at every start. Neither -Xms nor a long run says how much is live.
 func (u full) capLeads(heap, capped uint64) bool {
-	maximum := uint64(u.Owner().Memory.Maximum)
+	maximum := uint64(u.AppOrRuntime().Memory.Maximum)
 	aboveDocumentedMaximum := maximum > 0 && heap > maximum
 	return u.liveDataFit(capped) || aboveDocumentedMaximum || !memsize.CanRaise(u.Pod, u.limit)
 }
@@ -65,7 +65,7 @@ func (u full) keepHeap(heap profile.Heap, raised uint64) (check.Remedy, bool) {
 	} else {
 		edit = memsize.SetHeap(u.Profile, heap, size)
 	}
-	r := memsize.Apply(u.Profile, edit, goal, raised)
+	r := memsize.SettingRemedy(u.Profile, edit, goal, raised)
 	if !isPercentage && heap.Percent > 0 && !edit.Reliable() {
 		// An option that was not read may set a larger heap, which a fixed size would shrink.
 		r = u.raise(memsize.Need{Limit: raised, Why: "an option that was not read may set the heap size."})[0]
@@ -83,13 +83,13 @@ func (u full) raiseWithHeap(why string) (check.Remedy, bool) {
 	if !isFixed || heap.Bytes < u.limit/2 || heap.Bytes >= u.limit || u.podLevel || !u.heapFills() {
 		return check.Remedy{}, false
 	}
-	raised, node := memsize.StepOn(u.Pod, u.limit), memsize.Allocatable(u.Pod)
+	raised, node := memsize.NextLimitOnNode(u.Pod, u.limit), memsize.Allocatable(u.Pod)
 	size := memsize.RoundDown(uint64(float64(heap.Bytes) / float64(u.limit) * float64(raised)))
-	edit := memsize.SetHeap(u.Profile, heap, size).Raising()
+	edit := memsize.SetHeap(u.Profile, heap, size).AsIncrease()
 	if tooLarge := node > 0 && raised > node; tooLarge || size <= heap.Bytes || !edit.Reliable() {
 		return check.Remedy{}, false
 	}
-	r := memsize.Apply(u.Profile, edit, "Raise limits.memory, and the heap with it. "+why, raised)
+	r := memsize.SettingRemedy(u.Profile, edit, "Raise limits.memory, and the heap with it. "+why, raised)
 	r.Guessed = true
 	return r, true
 }

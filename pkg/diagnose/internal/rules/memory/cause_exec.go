@@ -71,7 +71,7 @@ func execCopy(u full) (cause, bool) {
 	}
 	// The copy was still loading, so the original is the better measure, unless that may have been loading too.
 	if copies := max(atOnce, uint64(len(entered))); original > second.Private()/4*5 && !u.neverReady() && original < u.limit {
-		need.Limit = min(memsize.WithHeadroom(saturated(application, copies*original)), memsize.StepOn(u.Pod, u.limit))
+		need.Limit = min(memsize.WithHeadroom(saturated(application, copies*original)), memsize.NextLimitOnNode(u.Pod, u.limit))
 		need.Why = "it has to hold the application and its copies."
 		why.arithmetic = fmt.Sprintf("%s + %d × %s + 25%% ≈ %s", memsize.Text(application), copies, memsize.Text(original), memsize.Text(need.Limit))
 	}

@@ -18,7 +18,7 @@ import (
 
 // growsAsBefore reports whether the current run grows at a rate that would end it after about as long as the killed one.
 func (u full) growsAsBefore() bool {
-	expected := u.trend.Age + u.trend.Left(u.limit)
+	expected := u.trend.Age + u.trend.TimeToLimit(u.limit)
 	pastStartup, similar := u.life > 0 && !u.shortRun(), expected >= u.life/3 && expected/3 <= u.life
 	growing := u.sampled && u.trend.Growing()
 	return growing && pastStartup && similar
@@ -42,13 +42,13 @@ func unboundedGrowth(u full) (cause, bool) {
 	t, tool := u.trend, cmp.Or(u.Runtime.Profiler, "a heap profiler")
 	either := u.leakOrCache()
 	why := cause{reason: reasonUnboundedGrowth, shortFix: "find the memory leak", confidence: report.Likely, because: t.Because,
-		text: fmt.Sprintf("%s: usage grows %s, from %s now to the limit in about %s", either, rate(t), memsize.Text(t.Now), check.Lasted(t.Left(u.limit))),
+		text: fmt.Sprintf("%s: usage grows %s, from %s now to the limit in about %s", either, rate(t), memsize.Text(t.Now), check.Duration(t.TimeToLimit(u.limit))),
 		arithmetic: fmt.Sprintf("(%d − %d) / %.1f s = %.0f bytes/s; (%d − %d) / %.0f = %.0f s",
-			t.Now, t.Before, t.Over.Seconds(), t.PerSecond(), u.limit, t.Now, t.PerSecond(), t.Left(u.limit).Seconds()),
+			t.Now, t.Before, t.Over.Seconds(), t.PerSecond(), u.limit, t.Now, t.PerSecond(), t.TimeToLimit(u.limit).Seconds()),
 		remedies: []check.Remedy{findGrowth(tool)},
 	}
 	if !u.killed {
-		why.text = fmt.Sprintf("%s: usage has grown %s since the start %s ago", either, rate(t), check.Lasted(t.Age))
+		why.text = fmt.Sprintf("%s: usage has grown %s since the start %s ago", either, rate(t), check.Duration(t.Age))
 	}
 	if u.killed || float64(t.Now) >= nearLimit*float64(u.limit) { // with room left, the present limit is the test
 		why.remedies, why.shortFix = append(u.experiment("it was a cache", "find it with "+tool), why.remedies...), "raise the limit as a test"
@@ -94,7 +94,7 @@ func growing(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
 		return check.Finding{}, false
 	}
 	k := profile.Named(c, m.Container).Container
-	if t, ok := memcg.TrendOf(c, k); !ok || !t.Steady() || t.Left(m.Limit.Bytes) > ever {
+	if t, ok := memcg.TrendOf(c, k); !ok || !t.Steady() || t.TimeToLimit(m.Limit.Bytes) > ever {
 		return check.Finding{}, false
 	}
 	u := fullNow(c, m.Container, m.Limit.Bytes)
@@ -102,17 +102,17 @@ func growing(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
 	if _, grows := unboundedGrowth(u); !grows || fits {
 		return check.Finding{}, false
 	}
-	t, left := u.trend, u.trend.Left(u.limit)
+	t, left := u.trend, u.trend.TimeToLimit(u.limit)
 	f := check.NewFinding(report.MemoryNearLimit, report.Likely, c.Subject(k.Name), fmt.Sprintf(
 		"Container %s uses %s of its limit of %s and grows %s, as it has on average since it started %s ago. At that rate it is OOM-killed in %s.",
-		k.Name, check.BothBytes(t.Now), check.BothBytes(u.limit), rate(t), check.Lasted(t.Age), check.Lasted(left)),
+		k.Name, check.BytesWithExact(t.Now), check.BytesWithExact(u.limit), rate(t), check.Duration(t.Age), check.Duration(left)),
 		c.FileEvidence(m.Group.File("memory.max"), "", m.Limit.String(), m.Who))
-	f.Headline = fmt.Sprintf("memory grows steadily; at this rate, an OOM kill in %s", check.Lasted(left))
+	f.Headline = fmt.Sprintf("memory grows steadily; at this rate, an OOM kill in %s", check.Duration(left))
 	share := min(float64(t.Now)/float64(u.limit), 1)
 	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: memsize.PartOf(t.Now, u.limit) + " now (unreclaimable)"}}
 	why, early := u.cause(), t.Age < warmUp && left/2 > t.Age // a short run says little about a much longer time
 	if early && why.reason == reasonUnboundedGrowth {
-		why.text = fmt.Sprintf("Usage has grown %s since the start %s ago: too early to tell a leak from warm-up", rate(t), check.Lasted(t.Age))
+		why.text = fmt.Sprintf("Usage has grown %s since the start %s ago: too early to tell a leak from warm-up", rate(t), check.Duration(t.Age))
 		why.shortFix, why.remedies = "check again later", []check.Remedy{{Summary: "Watch whether the usage levels off.", Steps: watch.Command(watch.PodRef(c), 0)}}
 	}
 	why.because, f.Harm = append(why.because, t.Because...), share
@@ -141,6 +141,6 @@ func flat(c *facts.Pod, name string, limit uint64) bool {
 	}
 	peak, measured := memcg.PeakOf(c, g)
 	ceiling, _ := bounded(p, limit)
-	levelsOff := t.Left(limit) >= lasts || (ceiling && t.Grew() <= limit/500)
-	return measured && inuse.NeverHigher(peak.Bytes, t.Now, limit) && levelsOff
+	levelsOff := t.TimeToLimit(limit) >= lasts || (ceiling && t.Grew() <= limit/500)
+	return measured && inuse.IsFlatBelowLimit(peak.Bytes, t.Now, limit) && levelsOff
 }

@@ -46,7 +46,7 @@ func heapTooLarge(u full) (cause, bool) {
 		return u.unseenHeap(), true
 	}
 	why := cause{reason: reasonHeapExceedsLimit, shortFix: "fit the heap to the limit", because: append(slices.Clip(u.Because), heap.Flag.Evidence)}
-	switch source := setting.Source(*heap.Flag); {
+	switch source := setting.DescribeFlag(*heap.Flag); {
 	case heap.Bytes == u.limit:
 		why.text = source + " gives the whole limit to the heap"
 	case heap.Bytes > u.limit:
@@ -54,7 +54,7 @@ func heapTooLarge(u full) (cause, bool) {
 	default:
 		why.text = fmt.Sprintf("%s allows a heap of %s, which leaves only %s for off-heap memory", source, memsize.Text(heap.Bytes), memsize.Text(u.limit-heap.Bytes))
 	}
-	mayBeOverridden := heap.Percent > 0 && u.UnreadOptions()
+	mayBeOverridden := heap.Percent > 0 && u.HasUnreadOptions()
 	why.confidence = provenIf(u.CommandLineRead && !mayBeOverridden)
 
 	// Someone may have changed the heap in the template since. A higher limit has to hold that, and a cap that was made stays.
@@ -75,7 +75,7 @@ func heapTooLarge(u full) (cause, bool) {
 	}
 	why.arithmetic, why.remedies = u.limitArithmetic(heap.Bytes, raised), []check.Remedy{kept}
 	if fits > 0 {
-		why.remedies = append(why.remedies, memsize.SetHeap(u.Profile, heap, fits).Instead(memsize.StayAt(present)))
+		why.remedies = append(why.remedies, memsize.SetHeap(u.Profile, heap, fits).AsAlternative(memsize.StayAt(present)))
 		u.warnOfCap(&why.remedies[1], fits)
 	}
 	return why, true
@@ -91,9 +91,9 @@ func (u full) unseenHeap() cause {
 	switch size := s.FixedSize(); {
 	case size > fits && s.Flag == nil:
 		choice.Need = u.needOfHeap(size)
-		why.text = fmt.Sprintf("%s, which is too large for the limit; its command line was not read", s.Origin())
-	case s.ByNode():
-		choice.Need, why.text = nil, s.Origin()+"; its command line was not read"
+		why.text = fmt.Sprintf("%s, which is too large for the limit; its command line was not read", s.OriginText())
+	case s.DefaultsToNodeSize():
+		choice.Need, why.text = nil, s.OriginText()+"; its command line was not read"
 	default:
 		why.runDecides = true // a size needs a higher limit, and a percentage has to be lowered too
 	}
@@ -109,13 +109,13 @@ func (u full) withHeapFix(why cause, heap profile.Heap, choice memsize.Choice) c
 	fits := u.HeapFor(limit)
 	choice.Goal = fmt.Sprintf("Cap the heap at %s, which leaves the rest of the limit for off-heap memory.", memsize.Text(fits))
 	if fits == 0 { // the runtime alone needs the limit
-		limit = memsize.StepOn(u.Pod, u.limit)
+		limit = memsize.NextLimitOnNode(u.Pod, u.limit)
 		if fits = u.HeapFor(limit); choice.Need != nil || fits == 0 {
 			why.shortFix, why.remedies = "raise the memory limit", u.raise(*cmp.Or(choice.Need, &memsize.Need{}))
 			return why
 		}
 		goal := "Raise limits.memory, and cap the heap to fit it."
-		why.remedies = []check.Remedy{memsize.Apply(u.Profile, memsize.SetHeap(u.Profile, heap, fits), goal, limit)}
+		why.remedies = []check.Remedy{memsize.SettingRemedy(u.Profile, memsize.SetHeap(u.Profile, heap, fits), goal, limit)}
 	} else {
 		choice.Edit = memsize.SetHeap(u.Profile, heap, fits)
 		why.remedies = choice.Remedies(u.Profile)
@@ -141,7 +141,7 @@ func (u full) limitArithmetic(heap, limit uint64) string {
 func (u full) needOfHeap(heap uint64) *memsize.Need {
 	initial, _ := u.Flag(program.HeapInitial)
 	_, preTouch := u.Flag(program.PreTouch)
-	touchedAtStart := preTouch == profile.Set && memsize.LimitForHeap(u.Profile, initial.Bytes) > memsize.StepOn(u.Pod, u.limit)
+	touchedAtStart := preTouch == profile.Set && memsize.LimitForHeap(u.Profile, initial.Bytes) > memsize.NextLimitOnNode(u.Pod, u.limit)
 	if heap/2 > u.limit && !touchedAtStart {
 		return &memsize.Need{Why: fmt.Sprintf("a ceiling of %s does not show how much the program needs, so let verify measure it.", memsize.Text(heap))}
 	}
@@ -158,15 +158,15 @@ func offHeap(u full) (cause, bool) {
 	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", confidence: report.Likely, because: append(slices.Clip(u.Because), heap.Flag.Evidence)}
 	by := heap.Flag.String()
 	if u.Runtime.Name == program.Go { // a soft limit, which live data exceed
-		raised := memsize.StepOn(u.Pod, u.limit)
+		raised := memsize.NextLimitOnNode(u.Pod, u.limit)
 		why.reason, why.text = reasonLiveHeap, fmt.Sprintf("Usage exceeded %s, so it is live data, not garbage", by)
 		goal := "Raise limits.memory, and GOMEMLIMIT with it."
-		why.remedies = []check.Remedy{memsize.Apply(u.Profile, memsize.SetHeap(u.Profile, heap, memsize.HeapFor(program.Go, raised)).Raising(), goal, raised)}
+		why.remedies = []check.Remedy{memsize.SettingRemedy(u.Profile, memsize.SetHeap(u.Profile, heap, memsize.HeapFor(program.Go, raised)).AsIncrease(), goal, raised)}
 		why.remedies[0].Guessed = true
 		return why, true
 	}
 	rest := u.limit - heap.Bytes
-	raised := min(memsize.RoundUp(heap.Bytes+memsize.Step(rest)), memsize.StepOn(u.Pod, u.limit))
+	raised := min(memsize.RoundUp(heap.Bytes+memsize.NextLimit(rest)), memsize.NextLimitOnNode(u.Pod, u.limit))
 	why.text = fmt.Sprintf("The heap is at most %s (%s), so %s need more than %s", memsize.Text(heap.Bytes), by, u.Runtime.OffHeap, memsize.Text(rest))
 	why.arithmetic = fmt.Sprintf("heap %s + off-heap %s, up from %s = limit %s", memsize.Text(heap.Bytes), memsize.Text(raised-heap.Bytes), memsize.Text(rest), memsize.Text(raised))
 	why.remedies = u.raise(memsize.Need{Limit: raised, Why: "leave the heap as it is."})
@@ -191,19 +191,19 @@ func heapNotSeen(u full) (cause, bool) {
 		text: fmt.Sprintf("No heap option was seen. If the default heap of %s applies, off-heap memory filled the rest", memsize.Text(byDefault.Bytes))}
 	if _, plausible := u.Heap(u.limit); !plausible {
 		why.reason, why.confidence = "", report.Possible
-		why.text = fmt.Sprintf("The heap's ceiling is unknown: %s held %s, so an option that was not seen may set it", u.name(), memsize.Text(u.Resident()))
+		why.text = fmt.Sprintf("The heap's ceiling is unknown: %s held %s, so an option that was not seen may set it", u.name(), memsize.Text(u.MaxResident()))
 	}
 	var need memsize.Need
-	if s, _ := u.Memory(); memsize.DefaultHeapFollows(u.Profile, u.limit, memsize.StepOn(u.Pod, u.limit)) {
+	if s, _ := u.Memory(); memsize.DefaultHeapGrows(u.Profile, u.limit, memsize.NextLimitOnNode(u.Pod, u.limit)) {
 		need.Why = fmt.Sprintf("the heap grows with it, unless %s is set.", s.Label())
 	}
-	why.remedies = append(u.raise(need), memsize.FindHeap(u.Profile))
+	why.remedies = append(u.raise(need), memsize.PrintHeapEnvRemedy(u.Profile))
 	return why, true
 }
 
 // ownSoftLimit: a Go program that derives GOMEMLIMIT from the limit has collected its garbage before it is killed.
 func ownSoftLimit(u full) (cause, bool) {
-	app := u.Owner()
+	app := u.AppOrRuntime()
 	_, limited := u.Heap(u.limit)
 	derivesLimit := u.Runtime.Name == program.Go && app.SizesItself && !limited
 	if !u.killed || !derivesLimit || !u.heapFills() {
@@ -218,7 +218,7 @@ func (u full) goLimit() (string, bool) {
 	heap := memsize.HeapFor(program.Go, u.limit)
 	_, limited := u.Heap(u.limit)
 	derived := slices.ContainsFunc(u.Container.Env, func(e corev1.EnvVar) bool { return e.Name == "GOMEMLIMIT" && e.ValueFrom != nil })
-	if hasLimit := limited || derived || u.Owner().SizesItself; u.Runtime.Name != program.Go || hasLimit {
+	if hasLimit := limited || derived || u.AppOrRuntime().SizesItself; u.Runtime.Name != program.Go || hasLimit {
 		return "", false
 	}
 	if heap == 0 || u.podLevel || !u.heapFills() {
@@ -237,7 +237,7 @@ func goIgnoresLimit(u full) (cause, bool) {
 	if _, ok := u.goLimit(); !ok || (mayBeStarting && !lazy) {
 		return cause{}, false
 	}
-	if row, _ := u.Row(); row.GrowsWith != "" && !lazy && len(u.Processes) == 0 {
+	if row, _ := u.TableEntry(); row.GrowsWith != "" && !lazy && len(u.Processes) == 0 {
 		return cause{}, false // its live data are known to grow, and no run shows that they fit
 	}
 	limit := memsize.PresentLimit(u.Profile, u.limit)

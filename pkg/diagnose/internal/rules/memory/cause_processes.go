@@ -23,8 +23,8 @@ func forkCopy(u full) (cause, bool) {
 	why := cause{reason: reasonForkCopy, shortFix: "raise the memory limit", confidence: provenIf(u.killed)}
 	var need uint64
 	if all := u.family(); len(all) >= 2 && all[1].Private() > u.limit/20*11 {
-		size, copies := all[0].Private(), uint64(len(profile.Pool(all)))
-		need = min(size*copies, memsize.Step(u.limit))
+		size, copies := all[0].Private(), uint64(len(profile.WorkerPool(all)))
+		need = min(size*copies, memsize.NextLimit(u.limit))
 		why.text = fmt.Sprintf("%s forked with %s in use, and copy-on-write duplicated the pages that changed", u.name(), memsize.Text(size))
 		why.arithmetic = fmt.Sprintf("%d processes × %s + 25%% ≈ %s", copies, memsize.Text(size), memsize.Text(memsize.WithHeadroom(need)))
 	} else if m, saving := u.saving(); saving && u.killed && len(u.processes) == 0 {
@@ -70,7 +70,7 @@ func (u full) pool() (pool, bool) {
 		if u.fill.largest() == kernelMember {
 			w.each += u.fill.kernel / uint64(len(all))
 		}
-		if uint64(len(profile.Pool(all)))*w.each < u.limit/2 || w.each > u.limit/5*3 {
+		if uint64(len(profile.WorkerPool(all)))*w.each < u.limit/2 || w.each > u.limit/5*3 {
 			return w, false // they are not what filled the limit, or only one of them did
 		}
 		w.each -= min(u.sharedWithParent(all), w.parent) / 2 // a worker may yet write to the other half
@@ -109,7 +109,7 @@ func (u full) workerSetting(w pool) (program.Setting, bool) {
 	if s, ok := u.App.Setting(program.Workers); ok && w.server == string(u.App.RunsOn) {
 		return s, true
 	}
-	row, _ := u.program().Row()
+	row, _ := u.program().TableEntry()
 	s, ok := u.program().Workers()
 	appliesToServer := row.Spawns || len(s.Programs) == 0 || slices.Contains(s.Programs, w.server)
 	if ok && !s.Guess && appliesToServer {
@@ -145,7 +145,7 @@ func workersPerCPU(u full) (cause, bool) {
 	switch own, sized := u.program().Workers(); {
 	case sized && own.Follows == program.Limit:
 		perCPU = false
-	case sized && !own.Guess && own.ByNode():
+	case sized && !own.Guess && own.DefaultsToNodeSize():
 		s, known, perCPU = own.Setting, true, true
 	}
 	// A companion is in a configuration file, which is not read, and the server does not start with fewer workers than that.
@@ -213,7 +213,7 @@ func manyWorkers(u full) (cause, bool) {
 		why.text = fmt.Sprintf("%d %s processes of up to %s each share the limit", w.workers, u.holders()[0].name(), memsize.Text(w.each))
 		// They were killed while they grew, so their sizes are a lower bound.
 		all := memsize.WithHeadroom(w.workers*w.each + w.parent)
-		if measured := w.grown && known && all > u.limit; measured || all > memsize.StepOn(u.Pod, u.limit) {
+		if measured := w.grown && known && all > u.limit; measured || all > memsize.NextLimitOnNode(u.Pod, u.limit) {
 			need = memsize.Need{Limit: all, Why: fmt.Sprintf("it has to hold %d workers.", w.workers)}
 			why.arithmetic = fmt.Sprintf("%d × %s + %s + 25%% ≈ %s", w.workers, memsize.Text(w.each), memsize.Text(w.parent), memsize.Text(all))
 		}

@@ -37,7 +37,7 @@ func (u full) sizing() (profile.Sizing, bool) {
 func (u full) settingInstead() []check.Remedy {
 	s, ok := u.sizing()
 	isHeap := s.Role == program.HeapMax && !u.podLevel
-	row, _ := u.program().Row()
+	row, _ := u.program().TableEntry()
 	// GOMEMLIMIT has an alternative of its own, because it does not bound live data.
 	heapFilled := u.killed && u.heapFills() && u.Runtime.Name != program.Go
 	alreadyFew := s.Flag == nil && s.Unit == 0 && s.Follows == program.Limit
@@ -47,7 +47,7 @@ func (u full) settingInstead() []check.Remedy {
 	case s.AtMinimum(u.limit), alreadyFew && u.Container.Resources.Limits.Cpu().Value() == 1:
 		return nil
 	case ok, isHeap && heapFilled:
-		return []check.Remedy{setting.Fit(s, u.limit).Instead(memsize.StayAt(u.limit))}
+		return []check.Remedy{setting.Fit(s, u.limit).AsAlternative(memsize.StayAt(u.limit))}
 	}
 	return nil
 }
@@ -69,10 +69,10 @@ func (u full) bySetting(choice memsize.Choice) []check.Remedy {
 // is never proven, and the setting leads only if the address space or the number of threads matches the default.
 func sizedByNode(u full) (cause, bool) {
 	s, ok := u.sizing()
-	if byNode := ok && s.ByNode(); !byNode || !u.fill.mayBeAnon() || !u.filled() {
+	if byNode := ok && s.DefaultsToNodeSize(); !byNode || !u.fill.mayBeAnon() || !u.filled() {
 		return cause{}, false
 	}
-	why := cause{reason: reasonSizedByNode, shortFix: "set " + s.Label(), confidence: report.Likely, because: s.Because, text: s.Origin()}
+	why := cause{reason: reasonSizedByNode, shortFix: "set " + s.Label(), confidence: report.Likely, because: s.Because, text: s.OriginText()}
 	edit, virtual, matches := setting.Fit(s, u.limit), u.virtual(), false
 	switch s.Follows {
 	case program.NodeMemory:
@@ -152,13 +152,13 @@ func poolTooLarge(u full) (cause, bool) {
 	if s.Share > 0 {
 		choice.Goal = fmt.Sprintf("Give %s %d%% of the limit.", s.Label(), s.Share)
 	}
-	_, fits := s.Fit(u.limit)
+	_, fits := s.ValueForLimit(u.limit)
 	switch seenTooLarge := s.Flag != nil && s.Flag.Bytes > u.limit/5*3; {
 	case s.Unlimited():
-		why.reason, why.text = reasonUnboundedCache, setting.Source(*s.Flag)+" removes the cap, so it most likely fills any limit"
+		why.reason, why.text = reasonUnboundedCache, setting.DescribeFlag(*s.Flag)+" removes the cap, so it most likely fills any limit"
 		choice.Goal = fmt.Sprintf("Cap %s.", s.Label())
 	case seenTooLarge && (fits || !s.Confirmed()):
-		why.text, choice.Need = setting.Source(*s.Flag)+" leaves too little of the limit for the rest of the program", needOfCache(s.Flag.Bytes)
+		why.text, choice.Need = setting.DescribeFlag(*s.Flag)+" leaves too little of the limit for the rest of the program", needOfCache(s.Flag.Bytes)
 	case s.Flag == nil && named && u.mayBeFullCache(s):
 		why.text = fmt.Sprintf("Most likely %s's %s is too large for the limit", s.Program, s.Label())
 		// Only a value up to the default is sure not to enlarge a cache that nobody has set.
@@ -196,7 +196,7 @@ func sessionMemory(u full) (cause, bool) {
 		text: fmt.Sprintf("%s holds %s outside the shared pool, and each sort or hash may use %s", h.name(), memsize.Text(u.fill.anon), s.Name)}
 	now := p.Effective(s)
 	if now.Flag != nil {
-		why.text = fmt.Sprintf("%s holds %s outside the shared pool: %s applies to each sort or hash", h.name(), memsize.Text(u.fill.anon), setting.Source(*now.Flag))
+		why.text = fmt.Sprintf("%s holds %s outside the shared pool: %s applies to each sort or hash", h.name(), memsize.Text(u.fill.anon), setting.DescribeFlag(*now.Flag))
 		why.because = append(slices.Clip(why.because), now.Flag.Evidence)
 	}
 	largeSession := largest.HasParts && largest.Private() >= 6*usual

@@ -16,7 +16,7 @@ import (
 // withRun adds the recording of a run that was killed as the last one was. It replaces the trend of the current run, which is a
 // measurement after the event and depends on the moment.
 func (u full) withRun() full {
-	r, ok := lastrun.OfEnd(u.Pod, u.Container)
+	r, ok := lastrun.OfLastTermination(u.Pod, u.Container)
 	if !ok || u.life == 0 {
 		return u
 	}
@@ -49,7 +49,7 @@ func recordedGrowth(u full) (cause, bool) {
 	}
 	tool := cmp.Or(u.Runtime.Profiler, "a heap profiler")
 	why := cause{reason: reasonUnboundedGrowth, shortFix: "raise the limit as a test", confidence: report.Likely, because: u.shape.Because,
-		text:       fmt.Sprintf("%s: usage grew steadily, by %s, until the kill", u.leakOrCache(), memsize.Rate(u.shape.PerSecond)),
+		text:       fmt.Sprintf("%s: usage grew steadily, by %s, until the kill", u.leakOrCache(), memsize.FormatRate(u.shape.PerSecond)),
 		arithmetic: fmt.Sprintf("from %d bytes in %.1f s = %.0f bytes/s", u.shape.From, u.shape.Over.Seconds(), u.shape.PerSecond),
 		remedies:   append(u.experiment("it was a cache", "find it with "+tool), findGrowth(tool))}
 	if _, sized := u.sizing(); sized {
@@ -65,9 +65,9 @@ func (u full) byShape(needs string) string {
 		if s.Unsampled {
 			return fmt.Sprintf("Most likely a spike: usage was %s at the last sample, and the rise to the limit was not sampled", memsize.Text(s.From))
 		}
-		return fmt.Sprintf("A spike: usage was flat at %s, and then reached the limit within %s", memsize.Text(s.From), check.Lasted(s.Over))
+		return fmt.Sprintf("A spike: usage was flat at %s, and then reached the limit within %s", memsize.Text(s.From), check.Duration(s.Over))
 	case report.ShapeLevel:
-		return fmt.Sprintf("%s: it stayed at the limit for %s before the kill", needs, check.Lasted(s.Over))
+		return fmt.Sprintf("%s: it stayed at the limit for %s before the kill", needs, check.Duration(s.Over))
 	case report.ShapeStartup:
 		if !u.finishes() {
 			return needs + " at startup: usage rose from the start until the kill"

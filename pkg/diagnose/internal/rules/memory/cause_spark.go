@@ -27,7 +27,7 @@ func (u full) sparkHeap(role string) (uint64, report.Evidence) {
 		return heap.Bytes, heap.Flag.Evidence
 	}
 	name := "SPARK_" + strings.ToUpper(role) + "_MEMORY"
-	for _, e := range u.Definitions(name) {
+	for _, e := range u.EnvDefinitions(name) {
 		if flags := program.ParseOptions("JAVA_TOOL_OPTIONS", "-Xmx"+e.Value); len(flags) == 1 && flags[0].Bytes >= memsize.Mi {
 			return flags[0].Bytes, u.Pod.PodField(u.Container.Field("spec")+".env["+name+"]", flags[0].Value, "sizes the heap")
 		}

@@ -22,7 +22,7 @@ func containerStartFailed(c *facts.Pod) []check.Finding {
 		if end == nil || !exits.StartFailed(c, k) || startOOM(c, k) {
 			continue
 		}
-		message := facts.CauseIn(end.Message)
+		message := facts.InnermostError(end.Message)
 		f := check.NewFinding(report.ContainerStartFailed, report.Proven, c.Subject(k.Name),
 			fmt.Sprintf("The runtime created container %s but failed to start it, most recently at %s: %s.", k.Name, check.UTC(end.FinishedAt.Time), strings.TrimSuffix(check.Clip(message), ".")),
 			c.EndEvidence(k, check.Clip(end.Message)))
@@ -37,7 +37,7 @@ func containerStartFailed(c *facts.Pod) []check.Finding {
 		}
 		if message != "" {
 			const longest = 200
-			f.Figures = []report.Figure{report.FigureMessage.Row(check.CutInside(message, longest))}
+			f.Figures = []report.Figure{report.FigureMessage.Row(check.TruncateMiddle(message, longest))}
 		}
 		diagnosis.LimitTooSmall(c, k.Name, end.Message, &f)
 		out = append(out, f)
@@ -62,6 +62,6 @@ func startedSince(c *facts.Pod, failed []check.Finding) []check.Finding {
 
 // startOOM reports whether a start failed for lack of memory, which container-start-oom covers.
 func startOOM(c *facts.Pod, k facts.Container) bool {
-	ooms, _ := oomOf(c).Slice.InTree("oom")
+	ooms, _ := oomOf(c).Slice.SubtreeCount("oom")
 	return ooms > 0 || saidOOM(k)
 }

@@ -39,7 +39,7 @@ func containerStartOOM(c *facts.Pod) []check.Finding {
 			continue
 		}
 		said := saidOOM(k)
-		ooms, known := e.Slice.InTree("oom")
+		ooms, known := e.Slice.SubtreeCount("oom")
 		if (!known || ooms == 0) && !said {
 			if volume, ok := mayFill(c, k); ok && diedUnexplained(c, k) {
 				out = append(out, volumeMayFill(c, k, volume))
@@ -73,7 +73,7 @@ func containerStartOOM(c *facts.Pod) []check.Finding {
 		}
 		f := check.NewFinding(report.ContainerStartOOM, report.Proven, c.Subject(k.Name),
 			fmt.Sprintf("Container %s %s: before it runs, the pod already uses %s of its memory limit of %s (%s), including %s of tmpfs%s.",
-				k.Name, cannotStart(k), check.Bytes(current), check.BothBytes(limit), check.Percent(float64(current)/float64(limit)), check.BothBytes(shmem), volumesText(c, ", in ")))
+				k.Name, cannotStart(k), check.Bytes(current), check.BytesWithExact(limit), check.Percent(float64(current)/float64(limit)), check.BytesWithExact(shmem), volumesText(c, ", in ")))
 		f.Reason = reasonVolumeFull
 		if float64(shmem) < tmpfsShare*float64(limit) {
 			f.Reason = reasonPodFull
@@ -216,7 +216,7 @@ func startLimitTooLow(c *facts.Pod, k facts.Container) check.Finding {
 // diedUnexplained reports whether the runtime's first process died without an error message, as it does at a
 // memory limit, and the counters that would tell were not read.
 func diedUnexplained(c *facts.Pod, k facts.Container) bool {
-	_, counted := oomOf(c).Slice.InTree("oom")
+	_, counted := oomOf(c).Slice.SubtreeCount("oom")
 	_, died := facts.StartKills.Match(k.End().Message)
 	return died && !counted
 }

@@ -41,7 +41,7 @@ type sigkillCause struct {
 // explains: a failed probe, a stop whose grace period ran out, an eviction, or
 // a signal from elsewhere.
 func exit137NotOOM(c *facts.Pod) []check.Finding {
-	if s := c.Object.Status; s.Phase == corev1.PodFailed && facts.Refused(s) && s.Reason != "NodeShutdown" {
+	if s := c.Object.Status; s.Phase == corev1.PodFailed && facts.RejectedByKubelet(s) && s.Reason != "NodeShutdown" {
 		return nil // a restarted kubelet did not take the pod again, as its refusal says
 	}
 	var out []check.Finding
@@ -92,7 +92,7 @@ func exit137NotOOM(c *facts.Pod) []check.Finding {
 			}
 			f.Headline, cause.fix = "SIGKILL from an unknown sender, not an OOM kill", "Check the container's last log lines, then look on the node for a process that sends SIGKILL."
 		}
-		if t, _ := nodepressure.Evicted(c); t.Done {
+		if t, _ := nodepressure.LastEviction(c); t.Done {
 			f.Severity, f.Headline = report.Info, "" // the finding of the eviction tells the cause and what helps
 		}
 		f.Remedies = []check.Remedy{fix.LastLog(c, k.Name, cause.fix)}
@@ -122,13 +122,13 @@ func noOOMKill(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTermin
 	if e.ofID(id) || e.sandboxKilled(end) {
 		return facts.No, nil
 	}
-	kills, counted := e.Slice.InTree("oom_kill")
+	kills, counted := e.Slice.SubtreeCount("oom_kill")
 	if counted && kills == 0 {
 		return facts.Yes, eventsEvidence(c.Node, e.Slice, false, "the pod's cgroup", "oom_kill", "oom", "max")
 	}
 	if scope, ok := e.Scopes[k.Name]; ok && !counted {
 		// The scope of the container that ended, if it is still there.
-		if n, ok := scope.InTree("oom_kill"); ok && n == 0 && !k.Running() && cgroup.ContainerID(k.Status.ContainerID) == id {
+		if n, ok := scope.SubtreeCount("oom_kill"); ok && n == 0 && !k.Running() && cgroup.ContainerID(k.Status.ContainerID) == id {
 			return facts.Yes, eventsEvidence(c.Node, scope, false, "the container's cgroup", "oom_kill", "oom", "max")
 		}
 	}
@@ -197,7 +197,7 @@ func whoKilled(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTermin
 		}
 		return cause, true
 	}
-	if hook, failed := exits.HookFailed(c, k); failed {
+	if hook, failed := exits.FindHookFailure(c, k); failed {
 		return sigkillCause{reason: "FailedPostStartHook", shortFix: exits.HookShortFix, deaf: true, sure: hook.InRun, headline: exits.HookHeadline, fix: exits.HookFix, figures: hook.Figures,
 			text:     "the postStart hook failed, the container ignored SIGTERM, and SIGKILL followed after the grace period",
 			evidence: []report.Evidence{hook.Evidence, graceEvidence}}, true
@@ -205,7 +205,7 @@ func whoKilled(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTermin
 	if s, ok := exits.RestartedForChange(c, k, end); ok {
 		return sigkillCause{reason: s.Reason, shortFix: s.ShortFix, text: s.Headline, headline: s.Headline, fix: s.Fix, sure: s.Sure, evidence: []report.Evidence{s.Event}}, true
 	}
-	if p, failed := exits.ProbeFailed(c, k, end); failed {
+	if p, failed := exits.FindProbeFailure(c, k, end); failed {
 		cause := sigkillCause{reason: "ProbeFailed", key: exits.ProbeKind(p.Reason), shortFix: "check the failing probe", deaf: p.InRun, sure: p.InRun, headline: "the " + p.Name() + " failed", fix: p.Fix(), figures: p.Figure(),
 			text: "the " + p.Name() + " failed, the container ignored SIGTERM, and SIGKILL followed after the grace period"}
 		if p.Stopped != nil && exits.DuringRun(end, facts.LastSeen(*p.Stopped)) {
@@ -262,7 +262,7 @@ func endedByKubelet(c *facts.Pod) (sigkillCause, bool) {
 		}
 	}
 	text, fix := "", "No change to the container is needed: the kubelet terminated the whole pod."
-	switch t, _ := nodepressure.Evicted(c); {
+	switch t, _ := nodepressure.LastEviction(c); {
 	case t.Done, s.Reason == facts.ReasonEvicted:
 		text = "the kubelet evicted the pod"
 	case s.Reason == "DeadlineExceeded":

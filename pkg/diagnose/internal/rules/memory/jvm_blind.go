@@ -119,7 +119,7 @@ func jvmIgnoresLimit(u full) (cause, bool) {
 	if !ok || heap == 0 {
 		return cause{}, false
 	}
-	why := cause{reason: reasonJVMIgnoresLimit, shortFix: "fit the heap to the limit", confidence: provenIf(!b.inferred && u.CommandLineRead && !u.UnreadOptions()),
+	why := cause{reason: reasonJVMIgnoresLimit, shortFix: "fit the heap to the limit", confidence: provenIf(!b.inferred && u.CommandLineRead && !u.HasUnreadOptions()),
 		because: []report.Evidence{b.because},
 		text:    fmt.Sprintf("The JVM most likely does not detect the limit, and sizes its heap at %g%% of node memory, %s", b.percent, check.Bytes(b.heap))}
 	newer := "JDK 25 or later"
@@ -128,18 +128,18 @@ func jvmIgnoresLimit(u full) (cause, bool) {
 	}
 	upgrade := check.Instead(fmt.Sprintf("To let the heap follow the limit, use %s.", newer))
 	capped := memsize.SetHeap(u.Profile, profile.Heap{}, heap)
-	if raised := memsize.StepOn(u.Pod, u.limit); !u.capLeads(0, heap) && !u.servedLong() {
+	if raised := memsize.NextLimitOnNode(u.Pod, u.limit); !u.capLeads(0, heap) && !u.servedLong() {
 		larger := u.HeapFor(raised)
 		goal := "Raise limits.memory and cap the heap. Without a cap, the heap would fill any limit."
 		why.shortFix = "raise the limit, cap the heap"
-		why.remedies = []check.Remedy{memsize.Apply(u.Profile, memsize.SetHeap(u.Profile, profile.Heap{}, larger), goal, raised), capped.Instead(memsize.StayAt(u.limit)), upgrade}
+		why.remedies = []check.Remedy{memsize.SettingRemedy(u.Profile, memsize.SetHeap(u.Profile, profile.Heap{}, larger), goal, raised), capped.AsAlternative(memsize.StayAt(u.limit)), upgrade}
 		why.remedies[0].Guessed = true
 		u.warnOfCap(&why.remedies[0], larger)
 		u.warnOfCap(&why.remedies[1], heap)
 		return why, true
 	}
 	goal := fmt.Sprintf("Cap the heap at %s. It would fill a higher limit too.", memsize.Text(heap))
-	why.remedies = []check.Remedy{memsize.Apply(u.Profile, capped, goal, 0), upgrade}
+	why.remedies = []check.Remedy{memsize.SettingRemedy(u.Profile, capped, goal, 0), upgrade}
 	u.warnOfCap(&why.remedies[0], heap)
 	return why, true
 }

@@ -30,7 +30,7 @@ func (s signs) strong() bool { return s.named || s.scored == facts.Yes }
 func signsOf(pod *corev1.Pod, n *facts.Node, k facts.Container, kill kernlog.Kill) (s signs) {
 	s.named = slices.ContainsFunc(programsOf(k), func(name string) bool { return isProcessOf(kill.Task, name) })
 	if runtime, name, _ := program.OfProcess(kill.Task); !s.named && runtime != program.Go {
-		s.named = profile.Suggests(k, runtime)
+		s.named = profile.SpecSuggestsRuntime(k, runtime)
 	} else if !s.named {
 		s.named = program.RowOf(name).HasImage(k.Image) // Go programs share no process name
 	}

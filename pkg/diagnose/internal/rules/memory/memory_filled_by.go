@@ -129,7 +129,7 @@ func addsUp(c *facts.Pod, f *fill, k facts.Container, kill podKill) bool {
 	if !kill.Truncated || f.limit > 0 && f.kernel > f.limit/2 {
 		return true
 	}
-	if own := memcg.OwnLimits(k); f.limit == 0 && len(own) > 0 && (kill.limit.Level == cgroup.Container || memcg.SliceRepeatsLimit(c, k)) && f.total <= own[0]+own[0]/10 {
+	if own := memcg.OwnLimits(k); f.limit == 0 && len(own) > 0 && (kill.limit.Level == cgroup.Container || memcg.PodLimitMirrorsContainer(c, k)) && f.total <= own[0]+own[0]/10 {
 		f.limit = own[0]
 	}
 	return near(*f)
@@ -253,7 +253,7 @@ func fillFindings(c *facts.Pod, f fill) []check.Finding {
 			of = fmt.Sprintf(" (%s of the %s limit)", check.Percent(float64(k.bytes)/float64(f.limit)), check.Bytes(f.limit))
 		}
 		finding := check.NewFinding(k.code, report.Proven, c.Subject(f.subject),
-			fmt.Sprintf("%s: %s of %s is %s%s, %s.", check.Sentence(f.where), check.Bytes(k.bytes), check.Bytes(f.total), k.text, of, f.when))
+			fmt.Sprintf("%s: %s of %s is %s%s, %s.", check.Capitalize(f.where), check.Bytes(k.bytes), check.Bytes(f.total), k.text, of, f.when))
 		for _, part := range []struct {
 			field string
 			bytes uint64

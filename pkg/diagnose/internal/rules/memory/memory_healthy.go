@@ -25,7 +25,7 @@ func memoryHealthy(c *facts.Pod) []check.Finding {
 	}
 	e := oomOf(c)
 	for _, key := range []string{"oom", "oom_kill", "high"} {
-		n, inPod := e.Slice.InTree(key)
+		n, inPod := e.Slice.SubtreeCount(key)
 		if n > 0 {
 			return nil
 		}
@@ -33,7 +33,7 @@ func memoryHealthy(c *facts.Pod) []check.Finding {
 			if _, stands := c.ContainerGroup(k.Name); !stands {
 				continue
 			}
-			if n, known := e.Scopes[k.Name].InTree(key); n > 0 || !known && !inPod {
+			if n, known := e.Scopes[k.Name].SubtreeCount(key); n > 0 || !known && !inPod {
 				return nil
 			}
 		}
@@ -97,7 +97,7 @@ func memoryTrouble(c *facts.Pod) bool {
 
 // podNearLimit judges the pod's own cgroup, which holds all its containers and what their earlier runs left behind.
 func podNearLimit(c *facts.Pod) facts.Answer {
-	m := inuse.OfGroup(c, memcg.ReadGroup(c, c.Groups.Pod, "the pod's cgroup", "", oomOf(c).Slice))
+	m := inuse.MemoryOfGroup(c, memcg.ReadGroup(c, c.Groups.Pod, "the pod's cgroup", "", oomOf(c).Slice))
 	if limit, limited := c.MemoryLimit(); limited {
 		m.Limit = limit
 	}
@@ -136,10 +136,10 @@ func memoryWell(c *facts.Pod, name string, g cgroup.Group) (string, []report.Evi
 	}
 	because = append(because, c.FileEvidence(g.File("memory.max"), "", limit.String(), "the container's limit"))
 	if limit.Max {
-		return fmt.Sprintf("container %s uses %s and has no limit", name, check.BothBytes(current)), because, true
+		return fmt.Sprintf("container %s uses %s and has no limit", name, check.BytesWithExact(current)), because, true
 	}
 	group := memcg.ReadGroup(c, g, "container "+name, name, memcg.Events{})
-	m := inuse.OfGroup(c, group)
+	m := inuse.MemoryOfGroup(c, group)
 	held, text := current, "in use"
 	if h, _ := group.Stat.Held(); m.Basis == inuse.Unreclaimable && m.Held <= current {
 		held, text = m.Held, "unreclaimable"
@@ -156,6 +156,6 @@ func memoryWell(c *facts.Pod, name string, g cgroup.Group) (string, []report.Evi
 		}
 		text += " and flat"
 	}
-	return fmt.Sprintf("container %s uses %s of its limit of %s (%s), %s %s", name, check.BothBytes(current), check.BothBytes(limit.Bytes),
+	return fmt.Sprintf("container %s uses %s of its limit of %s (%s), %s %s", name, check.BytesWithExact(current), check.BytesWithExact(limit.Bytes),
 		check.Percent(float64(current)/float64(limit.Bytes)), check.Bytes(held), text), because, true
 }

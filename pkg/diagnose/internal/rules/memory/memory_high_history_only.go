@@ -31,7 +31,7 @@ func memoryHighHistoryOnly(c *facts.Pod) []check.Finding {
 		if high, err := m.Group.MemoryHigh(); err == nil {
 			f.Because = append(f.Because, c.FileEvidence(m.Group.File("memory.high"), "", high.String(), m.Who))
 			if !high.Max {
-				name += " of " + check.BothBytes(high.Bytes)
+				name += " of " + check.BytesWithExact(high.Bytes)
 				f.Headline = fmt.Sprintf("throttled %s at memory.high of %s", check.Plural(times, "time"), check.Bytes(high.Bytes))
 			}
 		}

@@ -140,9 +140,9 @@ func highSummary(m memcg.Group, high cgroup.Limit, highErr error, times, grown u
 	var b strings.Builder
 	limit := "memory.high, whose value was not read"
 	if highErr == nil {
-		limit = fmt.Sprintf("memory.high of %s", check.BothBytes(high.Bytes))
+		limit = fmt.Sprintf("memory.high of %s", check.BytesWithExact(high.Bytes))
 	}
-	fmt.Fprintf(&b, "%s is throttled by %s", check.Sentence(m.Who), limit)
+	fmt.Fprintf(&b, "%s is throttled by %s", check.Capitalize(m.Who), limit)
 	if times > 0 {
 		fmt.Fprintf(&b, ": its tasks were forced into reclaim %s", check.Plural(times, "time"))
 		if sampled {
@@ -153,7 +153,7 @@ func highSummary(m memcg.Group, high cgroup.Limit, highErr error, times, grown u
 		fmt.Fprintf(&b, "; for %s %s at least one thread waited for memory, and for %s all threads did", check.Percent(psi.some), psi.over, check.Percent(psi.full))
 	}
 	if m.CurrentErr == nil {
-		fmt.Fprintf(&b, ". Current usage is %s", check.BothBytes(m.Current))
+		fmt.Fprintf(&b, ". Current usage is %s", check.BytesWithExact(m.Current))
 		if leftKnown {
 			fmt.Fprintf(&b, ", of which %s is reclaimable", check.Bytes(left))
 		}

@@ -72,7 +72,7 @@ func nearLimitWithCause(c *facts.Pod, m inuse.Memory, container, who string) (ch
 
 // groupNearLimit adds what only a cgroup shows: its trend and its events.
 func groupNearLimit(c *facts.Pod, g memcg.Group) (check.Finding, bool) {
-	m := inuse.OfGroup(c, g)
+	m := inuse.MemoryOfGroup(c, g)
 	if m.Basis == inuse.Usage && m.NearLimit() == facts.Unknown {
 		c.Gaps.AddError(c.FilePath(g.Group.File("memory.stat")), g.StatErr, "whether the memory usage of "+g.Who+" is harmless page cache", "")
 	}
@@ -98,11 +98,11 @@ func groupNearLimit(c *facts.Pod, g memcg.Group) (check.Finding, bool) {
 func oomWithoutKill(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
 	const often = 100
 	ooms, _, _ := m.Count("oom")
-	if kills, known := m.Events.InTree("oom_kill"); !m.Limited() || m.IsPod(c) || !known || kills > 0 || ooms < often {
+	if kills, known := m.Events.SubtreeCount("oom_kill"); !m.Limited() || m.IsPod(c) || !known || kills > 0 || ooms < often {
 		return check.Finding{}, false
 	}
 	headline := fmt.Sprintf("%s at the %s limit, with no OOM kill", check.Times(ooms), check.Bytes(m.Limit.Bytes))
-	f := check.NewFinding(report.MemoryNearLimit, report.Likely, c.Subject(m.Container), check.Sentence(m.Who)+" ran out of memory "+headline+".",
+	f := check.NewFinding(report.MemoryNearLimit, report.Likely, c.Subject(m.Container), check.Capitalize(m.Who)+" ran out of memory "+headline+".",
 		append(memoryCount(c, m, "oom", "OOMs"), memoryCount(c, m, "oom_kill", "kills")...)...)
 	f.Reason = "OOMWithoutKill"
 	f.State, f.Headline = "out of memory", "ran out of memory "+headline
@@ -119,7 +119,7 @@ func oomWithoutKill(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
 // in the kernel log.
 func oomKnown(c *facts.Pod, m memcg.Group) bool {
 	for _, key := range []string{"oom", "oom_kill"} {
-		if n, ok := m.Events.InTree(key); ok && n > 0 {
+		if n, ok := m.Events.SubtreeCount(key); ok && n > 0 {
 			return true
 		}
 	}

@@ -91,7 +91,7 @@ func thrash(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
 		over, times = "during a sample of "+check.Usec(float64(c.WallUsec)), grown
 	}
 	f.Summary = fmt.Sprintf("%s reached its limit of %s %s %s without an OOM kill, and %s of reclaimed %s was read again",
-		check.Sentence(m.Who), check.BothBytes(m.Limit.Bytes), check.Plural(times, "time"), over, check.Bytes(r.bytes), what)
+		check.Capitalize(m.Who), check.BytesWithExact(m.Limit.Bytes), check.Plural(times, "time"), over, check.Bytes(r.bytes), what)
 	if psiKnown {
 		f.Summary += fmt.Sprintf("; for %s %s at least one thread waited for memory", check.Percent(psi.some), psi.over)
 	}
@@ -195,7 +195,7 @@ func thrashBetweenSamples(c *facts.Pod, m memcg.Group, r refaults) (check.Findin
 	reread, share := min(r.lifetime, math.MaxUint64/memcg.PageSize)*memcg.PageSize, float64(psi.Some.Total)/float64(busy)
 	f := check.NewFinding(report.MemoryReclaimThrash, report.Likely, c.Subject(m.Container), fmt.Sprintf(
 		"%s was idle during the sample. Since its start it has read %s again after reclaim at its limit of %s, and waiting for memory added %s to its CPU time.",
-		check.Sentence(m.Who), check.Bytes(reread), check.BothBytes(m.Limit.Bytes), check.Percent(share)),
+		check.Capitalize(m.Who), check.Bytes(reread), check.BytesWithExact(m.Limit.Bytes), check.Percent(share)),
 		c.FileEvidence(m.Group.File("memory.pressure"), "some total", fmt.Sprint(psi.Some.Total), "µs spent waiting for memory since the cgroup was created"),
 		c.FileEvidence(m.Group.File("cpu.stat"), "usage_usec", fmt.Sprint(busy), "µs of CPU used since then"))
 	f.Because = append(f.Because, m.StatEvidence(c, "workingset_refault_file", "pages read again after reclaim", "pgmajfault", "major faults, which read from disk")...)

@@ -26,7 +26,7 @@ func memoryGroups(c *facts.Pod) []memcg.Group {
 	}
 	only := ""
 	for _, k := range c.Containers() {
-		if memcg.SliceRepeatsLimit(c, k) {
+		if memcg.PodLimitMirrorsContainer(c, k) {
 			only = k.Name
 		}
 	}

@@ -114,9 +114,9 @@ func volumeRoom(c *facts.Pod, limit uint64) string {
 	case !bounded:
 		text += " Without a sizeLimit, a volume can fill the pod's whole memory limit."
 	case may >= limit:
-		text += fmt.Sprintf(" %s can grow to %s and the memory limit is %s, so the memory limit is reached before sizeLimit.", check.Sentence(them), check.Bytes(may), check.Bytes(limit))
+		text += fmt.Sprintf(" %s can grow to %s and the memory limit is %s, so the memory limit is reached before sizeLimit.", check.Capitalize(them), check.Bytes(may), check.Bytes(limit))
 	default:
-		text += fmt.Sprintf(" %s can grow to %s, which leaves %s of the limit for everything else.", check.Sentence(them), check.Bytes(may), check.Bytes(limit-may))
+		text += fmt.Sprintf(" %s can grow to %s, which leaves %s of the limit for everything else.", check.Capitalize(them), check.Bytes(may), check.Bytes(limit-may))
 	}
 	return text
 }

@@ -20,8 +20,8 @@ func nestedCgroupOOM(c *facts.Pod) []check.Finding {
 	var out []check.Finding
 	seen := map[string]bool{}
 	for _, n := range e.Nested {
-		oom, _ := n.InLocal("oom")
-		kills, _ := n.InLocal("oom_kill")
+		oom, _ := n.LocalCount("oom")
+		kills, _ := n.LocalCount("oom_kill")
 		if oom == 0 && kills == 0 {
 			continue
 		}
@@ -36,7 +36,7 @@ func nestedCgroupOOM(c *facts.Pod) []check.Finding {
 		if err == nil {
 			size = "(none set)"
 			if !limit.Max {
-				size = "of " + check.BothBytes(limit.Bytes)
+				size = "of " + check.BytesWithExact(limit.Bytes)
 			}
 			because = append(because, c.FileEvidence(n.Group.File("memory.max"), "", limit.String(), "the nested cgroup's limit"))
 		}
@@ -45,7 +45,7 @@ func nestedCgroupOOM(c *facts.Pod) []check.Finding {
 			because = append(because, eventsEvidence(c.Node, scope, true, "container "+name, "oom_kill")...)
 		}
 		confidence := report.Proven
-		if own, ok := e.Scopes[name].InLocal("oom"); !ok || own > 0 || oom == 0 {
+		if own, ok := e.Scopes[name].LocalCount("oom"); !ok || own > 0 || oom == 0 {
 			confidence = report.Likely
 		}
 		f := check.NewFinding(report.NestedCgroupOOM, confidence, c.Subject(name),
@@ -66,7 +66,7 @@ func nestedCgroupOOM(c *facts.Pod) []check.Finding {
 		kill := v.kills[len(v.kills)-1]
 		size := "of unknown size"
 		if kill.HasLimit {
-			size = "of " + check.BothBytes(kill.LimitKB*1024)
+			size = "of " + check.BytesWithExact(kill.LimitKB*1024)
 		}
 		f := check.NewFinding(report.NestedCgroupOOM, v.confidence, c.Subject(v.container.Name),
 			fmt.Sprintf("%s in nested cgroup %q of container %s hit that cgroup's memory limit %s. The container's limit was not reached.",

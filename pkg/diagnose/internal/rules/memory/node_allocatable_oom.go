@@ -19,7 +19,7 @@ func allocatableOOM(n *facts.Node, kills []nodeKill) []check.Finding {
 	for _, g := range groupsOfAllPods(n, kills) {
 		events := memcg.Events{Group: g}
 		events.Local, events.LocalErr = g.MemoryEventsLocal()
-		oom, _ := events.InLocal("oom")
+		oom, _ := events.LocalCount("oom")
 		mine := slices.DeleteFunc(slices.Clone(kills), func(k nodeKill) bool { return !sameGroup(k.OOMMemcg, g.Path) })
 		if oom == 0 && len(mine) == 0 {
 			continue
@@ -74,7 +74,7 @@ func allocatableFinding(n *facts.Node, events memcg.Events, kills []nodeKill) ch
 	size := "unknown size"
 	f.Headline = "the pods together hit the node allocatable memory limit"
 	if limit > 0 {
-		size = check.BothBytes(limit)
+		size = check.BytesWithExact(limit)
 		f.Headline += " of " + check.Bytes(limit)
 	}
 	f.Summary = fmt.Sprintf("The pods under %s together reached its memory limit of %s and triggered an OOM kill; the node itself still had free memory", g.Path, size)

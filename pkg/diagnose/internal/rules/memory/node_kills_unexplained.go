@@ -44,6 +44,6 @@ func nodeKillsUnexplained(n *facts.Node) []check.Finding {
 	if last.Time.HasWall {
 		f.Figures = append(f.Figures, report.Figure{Name: "last", Text: n.Clocks([]time.Time{last.Time.Wall})})
 	}
-	f.Remedies = []check.Remedy{{Summary: "Get the full OOM reports from the kernel log. They name the limit and the pod.", Steps: nodefix.ReadKills(n)}}
+	f.Remedies = []check.Remedy{{Summary: "Get the full OOM reports from the kernel log. They name the limit and the pod.", Steps: nodefix.ReadOOMKills(n)}}
 	return []check.Finding{f}
 }

@@ -247,7 +247,7 @@ func globalOOM(n *facts.Node, kills []nodeKill, explained bool) []check.Finding 
 		if victims := victimsOf(events); victims != "" {
 			f.Figures = append(f.Figures, report.Figure{Name: "victims", Text: victims})
 		}
-		f.Remedies = append([]check.Remedy{{Summary: "Check the kernel's OOM reports to find which processes used the memory.", Steps: nodefix.ReadKills(n)}}, nodeOOMRemedies(n)...)
+		f.Remedies = append([]check.Remedy{{Summary: "Check the kernel's OOM reports to find which processes used the memory.", Steps: nodefix.ReadOOMKills(n)}}, nodeOOMRemedies(n)...)
 		return []check.Finding{f}
 	}
 	last := kills[len(kills)-1]
@@ -282,8 +282,8 @@ func globalOOM(n *facts.Node, kills []nodeKill, explained bool) []check.Finding 
 			Summary: fmt.Sprintf("Run fewer OOM-protected pods on the node: processes with oom_score_adj %d (Guaranteed and critical pods) used %s. Check that their pods still exist.", spared.adj, check.Bytes(spared.bytes)),
 		}}, f.Remedies...)
 	}
-	if last.Task == "" || len(last.Tasks) == 0 && len(limitHolder(n, largest.Kill)) == 0 && nodepressure.ActsOn(n, nodepressure.SignalMemory) {
-		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Find the largest consumer in the kernel's full OOM report and limit it.", Steps: nodefix.ReadKills(n)}, check.Instead("If no process is too large, add node memory and set systemReserved."))
+	if last.Task == "" || len(last.Tasks) == 0 && len(limitHolder(n, largest.Kill)) == 0 && nodepressure.MayEvictOn(n, nodepressure.SignalMemory) {
+		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Find the largest consumer in the kernel's full OOM report and limit it.", Steps: nodefix.ReadOOMKills(n)}, check.Instead("If no process is too large, add node memory and set systemReserved."))
 	}
 	describeUnfreed(n, last.Kill, &f)
 	return []check.Finding{f}
@@ -393,7 +393,7 @@ func nodeOOMRemedies(n *facts.Node) []check.Remedy {
 // evictForMemory gives a kubelet a threshold for memory that has none, as evictionHard replaces the defaults as a whole: K3s names
 // there those of disks alone.
 func evictForMemory(n *facts.Node) []check.Remedy {
-	if nodepressure.ActsOn(n, nodepressure.SignalMemory) {
+	if nodepressure.MayEvictOn(n, nodepressure.SignalMemory) {
 		return nil
 	}
 	settings, _ := n.KubeletSettings()

@@ -41,7 +41,7 @@ func findOwnLimit(c *facts.Pod, v oomVerdict) (ownLimit, bool) {
 		}
 	}
 	for _, e := range oomOf(c).Above {
-		if oom, ok := e.InLocal("oom"); ok && oom > 0 && cgroup.ParsePath(e.Group.Path).Level == cgroup.Other {
+		if oom, ok := e.LocalCount("oom"); ok && oom > 0 && cgroup.ParsePath(e.Group.Path).Level == cgroup.Other {
 			l := ownLimit{group: e.Group.Path}
 			if limit, err := e.Group.MemoryMax(); err == nil && !limit.Max {
 				l.bytes = limit.Bytes
@@ -65,7 +65,7 @@ func (l ownLimit) met() string {
 	if _, ok := l.container(); ok {
 		return "is itself a container and hit its memory limit" + l.size()
 	}
-	return fmt.Sprintf("runs in cgroup %s and hit its limit%s", check.Cut(path.Base(l.group), 30), l.size())
+	return fmt.Sprintf("runs in cgroup %s and hit its limit%s", check.Truncate(path.Base(l.group), 30), l.size())
 }
 
 // lxcPattern are containers of LXC: numbered ones as Proxmox has them, and the named ones of LXD and Incus.

@@ -96,7 +96,7 @@ func nodePodKills(n *facts.Node) []check.Finding {
 	if last.gone != "" {
 		f.Remedies = []check.Remedy{{Summary: "Raise limits.memory in that pod's workload. To find the pod's name, search the kubelet log for its UID, " + last.gone + "."}}
 	} else if last.explain == nil {
-		f.Remedies = []check.Remedy{{Summary: "Find the cgroup in the kernel's full OOM report and raise its limit. The cgroup path contains a pod UID or a service name.", Steps: nodefix.ReadKills(n)}}
+		f.Remedies = []check.Remedy{{Summary: "Find the cgroup in the kernel's full OOM report and raise its limit. The cgroup path contains a pod UID or a service name.", Steps: nodefix.ReadOOMKills(n)}}
 	}
 	return []check.Finding{f}
 }

@@ -59,7 +59,7 @@ func (o numaOOM) cause() string {
 	if o.reason == reasonMemoryPolicy {
 		by = "its memory policy"
 	}
-	text := fmt.Sprintf("%s needed memory, and %s allows only %s", check.Sentence(o.restricted), by, o.nodes)
+	text := fmt.Sprintf("%s needed memory, and %s allows only %s", check.Capitalize(o.restricted), by, o.nodes)
 	if o.reason == reasonPinnedNeighbor {
 		text += ". The kernel chose the victim among all processes that may use that memory"
 	}

@@ -155,9 +155,9 @@ func metLimit(c *facts.Pod, v oomVerdict) uint64 {
 // include kills at other limits, or if several containers were killed and their exits do not add up to the kills.
 func deaths(c *facts.Pod, v oomVerdict) (uint64, bool) {
 	e := oomOf(c)
-	ooms, okO := e.Slice.InTree("oom")
-	kills, okK := e.Slice.InTree("oom_kill")
-	if groups, ok := e.Slice.InTree("oom_group_kill"); ok && groups > 0 {
+	ooms, okO := e.Slice.SubtreeCount("oom")
+	kills, okK := e.Slice.SubtreeCount("oom_kill")
+	if groups, ok := e.Slice.SubtreeCount("oom_group_kill"); ok && groups > 0 {
 		kills = groups
 	}
 	if counted := okO && okK; !counted || kills == 0 || kills > ooms {

@@ -36,7 +36,7 @@ func TestLasted(t *testing.T) {
 	for d, want := range map[time.Duration]string{
 		6 * time.Second: "6 s", 5*time.Minute + 30*time.Second: "5 min", 65 * time.Minute: "1 h 5 min", 3 * time.Hour: "3 h", 49 * time.Hour: "2 d 1 h",
 	} {
-		if got := check.Lasted(d); got != want {
+		if got := check.Duration(d); got != want {
 			t.Errorf("%s: %q, want %q", d, got, want)
 		}
 	}

@@ -47,7 +47,7 @@ func peakBelowLimit(c *facts.Pod, k facts.Container) (report.Figure, report.Evid
 // endedAtPeak reports whether a container exited by SIGKILL in a pod whose peak reached its limit, and nothing else explains it.
 func endedAtPeak(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) bool {
 	e := oomOf(c)
-	if _, counted := e.Slice.InTree("oom_kill"); counted || end.ExitCode != exits.SIGKILL || end.Reason != "Error" {
+	if _, counted := e.Slice.SubtreeCount("oom_kill"); counted || end.ExitCode != exits.SIGKILL || end.Reason != "Error" {
 		return false
 	}
 	if e.logWouldShow(end) || maybeStopped(c, k) {

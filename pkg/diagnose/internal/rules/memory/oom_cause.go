@@ -26,7 +26,7 @@ func metGroup(c *facts.Pod, v oomVerdict) (string, bool) {
 		}
 	}
 	for _, g := range oomOf(c).Above {
-		if oom, ok := g.InLocal("oom"); ok && oom > 0 {
+		if oom, ok := g.LocalCount("oom"); ok && oom > 0 {
 			return g.Group.Path, true
 		}
 	}
@@ -42,7 +42,7 @@ func remaining(c *facts.Pod, v oomVerdict) string {
 	} else {
 		out = append(out, "the container has no memory limit")
 	}
-	if limit, ok := c.MemoryLimit(); ok && !memcg.SliceRepeatsLimit(c, k) {
+	if limit, ok := c.MemoryLimit(); ok && !memcg.PodLimitMirrorsContainer(c, k) {
 		left = append(left, "the pod's limit of "+check.Bytes(limit))
 	}
 	left = append(left, "the node allocatable limit", "the node's memory")
@@ -92,14 +92,14 @@ func catchNextOOM(c *facts.Pod) []check.Remedy {
 func apartFromEviction(c *facts.Pod, v oomVerdict) []report.Evidence {
 	var out []report.Evidence
 	end := v.container.End()
-	if t, ok := nodepressure.Evicted(c); ok && t.Kind != eviction.NodeCondition && t.Event != nil && end != nil && !end.FinishedAt.IsZero() {
+	if t, ok := nodepressure.LastEviction(c); ok && t.Kind != eviction.NodeCondition && t.Event != nil && end != nil && !end.FinishedAt.IsZero() {
 		order := "before"
 		if end.FinishedAt.After(t.At) {
 			order = "after"
 		}
 		out = append(out, facts.EventEvidence(*t.Event, fmt.Sprintf("unrelated: the OOM kill at %s came %s the eviction, and an eviction never sets reason OOMKilled", check.UTC(end.FinishedAt.Time), order)))
 	}
-	if e, ok := nodepressure.Condition(c.Node, nodepressure.SignalMemory); ok && (v.limit == limitContainer || v.limit == limitPod) {
+	if e, ok := nodepressure.ConditionEvidence(c.Node, nodepressure.SignalMemory); ok && (v.limit == limitContainer || v.limit == limitPod) {
 		e.Means = "node condition; the kill was at a pod or container limit, which free node memory cannot prevent"
 		out = append(out, e)
 	}

@@ -150,8 +150,8 @@ func (e oomEvidence) covers(end *corev1.ContainerStateTerminated) bool {
 // of the pod was met so many times, and nothing was killed. CRI-O gives that reason for
 // both (conmon, check_cgroup2_oom).
 func (e oomEvidence) spared(end *corev1.ContainerStateTerminated) (met uint64, ok bool) {
-	kills, counted := e.Slice.InTree("oom_kill")
-	met, _ = e.Slice.InTree("oom")
+	kills, counted := e.Slice.SubtreeCount("oom_kill")
+	met, _ = e.Slice.SubtreeCount("oom")
 	return met, counted && kills == 0 && met > 0 && end != nil && end.Reason == facts.ReasonOOMKilled && len(e.kills) == 0
 }
 
@@ -159,7 +159,7 @@ func (e oomEvidence) spared(end *corev1.ContainerStateTerminated) (met uint64, o
 func (e oomEvidence) standingOOMs() uint64 {
 	var sum uint64
 	for _, s := range e.Scopes {
-		n, _ := s.InTree("oom")
+		n, _ := s.SubtreeCount("oom")
 		sum += n
 	}
 	return sum
@@ -189,9 +189,9 @@ func killEvidence(k podKill, means string) report.Evidence {
 // eventsEvidence quotes counters of a group's memory.events.
 func eventsEvidence(n *facts.Node, e memcg.Events, local bool, who string, keys ...string) []report.Evidence {
 	var out []report.Evidence
-	file, get := "memory.events", e.InTree
+	file, get := "memory.events", e.SubtreeCount
 	if local {
-		file, get = "memory.events.local", e.InLocal
+		file, get = "memory.events.local", e.LocalCount
 	}
 	for _, key := range keys {
 		v, ok := get(key)

@@ -64,7 +64,7 @@ func oomFigures(c *facts.Pod, v oomVerdict) []report.Figure {
 		out = append(out, report.FigureNote.Row(text))
 	}
 	if life := lifeOf(c, v); life > 0 {
-		out = append(out, report.FigureUptime.Row(check.Lasted(life)+" in the last run"))
+		out = append(out, report.FigureUptime.Row(check.Duration(life)+" in the last run"))
 	}
 	if text := runningSinceKill(c, v); text != "" {
 		out = append(out, report.FigureNote.Row(text))
@@ -100,7 +100,7 @@ func runningSinceKill(c *facts.Pod, v oomVerdict) string {
 		return ""
 	}
 	if runs := c.At.Sub(v.container.Status.State.Running.StartedAt.Time); runs > long {
-		return fmt.Sprintf("running for %s without another OOM kill", check.Lasted(runs))
+		return fmt.Sprintf("running for %s without another OOM kill", check.Duration(runs))
 	}
 	return ""
 }

@@ -147,11 +147,11 @@ func limitText(c *facts.Pod, v oomVerdict) (string, []report.Evidence) {
 		text, because := "unknown size", []report.Evidence(nil)
 		readings := limitReadings(c, v)
 		if i := slices.IndexFunc(readings, func(r limitReading) bool { return r.met }); i >= 0 {
-			text = check.BothBytes(readings[i].bytes)
+			text = check.BytesWithExact(readings[i].bytes)
 		}
 		if resizedSinceKill(c, v) {
 			if text = "unknown size"; metLimit(c, v) > 0 {
-				text = check.BothBytes(metLimit(c, v))
+				text = check.BytesWithExact(metLimit(c, v))
 			}
 		}
 		for _, r := range readings {
@@ -189,7 +189,7 @@ func limitReadings(c *facts.Pod, v oomVerdict) []limitReading {
 	}
 	if c.GroupsErr == nil {
 		if l, err := c.Groups.Pod.MemoryMax(); err == nil {
-			out = append(out, limitReading{l.Bytes, !l.Max && (v.limit == limitPod || memcg.SliceRepeatsLimit(c, k)),
+			out = append(out, limitReading{l.Bytes, !l.Max && (v.limit == limitPod || memcg.PodLimitMirrorsContainer(c, k)),
 				c.FileEvidence(c.Groups.Pod.File("memory.max"), "", l.String(), "the pod's cgroup")})
 		}
 	}
@@ -211,7 +211,7 @@ func allocatableLimit(c *facts.Pod, v oomVerdict) (string, []report.Evidence) {
 			continue
 		}
 		if l, err := e.Group.MemoryMax(); err == nil && !l.Max {
-			return fmt.Sprintf("%s of %s", check.BothBytes(l.Bytes), e.Group.Path),
+			return fmt.Sprintf("%s of %s", check.BytesWithExact(l.Bytes), e.Group.Path),
 				[]report.Evidence{c.FileEvidence(e.Group.File("memory.max"), "", l.String(), "capacity minus kubeReserved and systemReserved")}
 		}
 	}
@@ -228,16 +228,16 @@ func killLimitEvidence(k podKill) report.Evidence {
 // killCounts are the pod's totals, which outlive its containers.
 func killCounts(e oomEvidence, k facts.Container) string {
 	var parts []string
-	ooms, okO := e.Slice.InTree("oom")
-	kills, okK := e.Slice.InTree("oom_kill")
+	ooms, okO := e.Slice.SubtreeCount("oom")
+	kills, okK := e.Slice.SubtreeCount("oom_kill")
 	switch {
 	case okO && okK && (kills > 0 || len(e.of(k.Name)) == 0):
 		parts = append(parts, fmt.Sprintf("the pod's cgroup counts %s and %s", check.Plural(ooms, "OOM"), check.Plural(kills, "kill")))
 	case len(e.of(k.Name)) > 0:
 		parts = append(parts, fmt.Sprintf("the kernel log has %s", check.Plural(len(e.of(k.Name)), "kill")))
 	default:
-		if o, ok := e.Scopes[k.Name].InTree("oom"); ok {
-			n, _ := e.Scopes[k.Name].InTree("oom_kill")
+		if o, ok := e.Scopes[k.Name].SubtreeCount("oom"); ok {
+			n, _ := e.Scopes[k.Name].SubtreeCount("oom_kill")
 			parts = append(parts, fmt.Sprintf("the container's cgroup counts %s and %s", check.Plural(o, "OOM"), check.Plural(n, "kill")))
 		}
 	}
@@ -283,8 +283,8 @@ func countEvidence(c *facts.Pod, e oomEvidence, k facts.Container) []report.Evid
 
 // killArithmetic takes the double count of group kills apart.
 func killArithmetic(e oomEvidence) string {
-	kills, ok := e.Slice.InTree("oom_kill")
-	groups, okG := e.Slice.InTree("oom_group_kill")
+	kills, ok := e.Slice.SubtreeCount("oom_kill")
+	groups, okG := e.Slice.SubtreeCount("oom_group_kill")
 	if !ok || !okG || groups == 0 || groups > kills {
 		return ""
 	}

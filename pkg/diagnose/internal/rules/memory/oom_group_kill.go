@@ -14,15 +14,15 @@ func init() { podRule(oomGroupKill, report.OOMGroupKill) }
 // die together, and why oom_kill counts more than died.
 func oomGroupKill(c *facts.Pod) []check.Finding {
 	e := oomOf(c)
-	groups, ok := e.Slice.InTree("oom_group_kill")
+	groups, ok := e.Slice.SubtreeCount("oom_group_kill")
 	if !ok || groups == 0 {
 		return nil
 	}
-	kills, _ := e.Slice.InTree("oom_kill")
+	kills, _ := e.Slice.SubtreeCount("oom_kill")
 	if kills < groups {
 		return nil // no kernel counts so
 	}
-	ooms, _ := e.Slice.InTree("oom")
+	ooms, _ := e.Slice.SubtreeCount("oom")
 	name := ""
 	if v := oomVictims(c, e); len(v) == 1 {
 		name = v[0].Name

@@ -119,7 +119,7 @@ func oomVictims(c *facts.Pod, e oomEvidence) []facts.Container {
 		if exits.StartFailed(c, k) {
 			continue // its present trouble is container-start-oom
 		}
-		kills, _ := e.Scopes[k.Name].InTree("oom_kill")
+		kills, _ := e.Scopes[k.Name].SubtreeCount("oom_kill")
 		ended := k.End()
 		if _, spared := e.spared(ended); spared {
 			continue // its reason is oom-reason-stale
@@ -132,7 +132,7 @@ func oomVictims(c *facts.Pod, e oomEvidence) []facts.Container {
 	if len(out) > 0 {
 		return out
 	}
-	if counted, ok := e.Slice.InTree("oom_kill"); !ok || counted == 0 || counted <= nestedKills(c, e, "") {
+	if counted, ok := e.Slice.SubtreeCount("oom_kill"); !ok || counted == 0 || counted <= nestedKills(c, e, "") {
 		return nil
 	}
 	var killed []facts.Container
@@ -190,8 +190,8 @@ func nestedKills(c *facts.Pod, e oomEvidence, name string) uint64 {
 				continue
 			}
 		}
-		if oom, _ := n.InLocal("oom"); oom > 0 {
-			kills, _ := n.InLocal("oom_kill")
+		if oom, _ := n.LocalCount("oom"); oom > 0 {
+			kills, _ := n.LocalCount("oom_kill")
 			sum += kills
 		}
 	}
@@ -239,7 +239,7 @@ func limitOfKill(c *facts.Pod, kill podKill, k facts.Container) (oomLimit, strin
 		}
 		return limitContainer, "the kernel names the container's cgroup"
 	case cgroup.Pod:
-		if memcg.SliceRepeatsLimitOf(c, k, kill.limitBytes()) || kill.limitBytes() == 0 && memcg.SliceRepeatsLimit(c, k) {
+		if memcg.LimitMirrorsContainer(c, k, kill.limitBytes()) || kill.limitBytes() == 0 && memcg.PodLimitMirrorsContainer(c, k) {
 			return limitContainer, "the kernel names the pod's cgroup, which has the same limit but fills first because it also contains the sandbox"
 		}
 		return limitPod, "the kernel names the pod's cgroup"
@@ -301,12 +301,12 @@ func limitFromCounters(c *facts.Pod, e oomEvidence, v *oomVerdict) {
 	v.confidence = report.Proven
 	note := func(ev ...report.Evidence) { v.because = append(v.because, ev...) }
 
-	if oom, ok := scope.InLocal("oom"); ok && oom > 0 {
+	if oom, ok := scope.LocalCount("oom"); ok && oom > 0 {
 		v.limit, v.why = limitContainer, "the container's oom counter increased"
 		note(eventsEvidence(c.Node, scope, true, "container "+k.Name, "oom", "oom_kill")...)
 		return
 	}
-	if oom, ok := scope.InTree("oom"); ok && oom > 0 && scope.LocalErr != nil {
+	if oom, ok := scope.SubtreeCount("oom"); ok && oom > 0 && scope.LocalErr != nil {
 		// Without memory.events.local the count may be that of a group below.
 		v.limit, v.why = limitContainer, "the container's oom counter increased, and it has no nested cgroups"
 		if hasNested(c, k.Name) {
@@ -315,9 +315,9 @@ func limitFromCounters(c *facts.Pod, e oomEvidence, v *oomVerdict) {
 		note(eventsEvidence(c.Node, scope, false, "container "+k.Name, "oom", "oom_kill")...)
 		return
 	}
-	sliceOOM, hasLocal := e.Slice.InLocal("oom")
-	treeOOM, hasTree := e.Slice.InTree("oom")
-	treeKills, _ := e.Slice.InTree("oom_kill")
+	sliceOOM, hasLocal := e.Slice.LocalCount("oom")
+	treeOOM, hasTree := e.Slice.SubtreeCount("oom")
+	treeKills, _ := e.Slice.SubtreeCount("oom_kill")
 	// OOMs of containers that stand are told by their own counters: this one's
 	// has not moved.
 	standing := e.standingOOMs()
@@ -348,7 +348,7 @@ func limitFromCounters(c *facts.Pod, e oomEvidence, v *oomVerdict) {
 		note(c.FileEvidence(e.Slice.Group.File("memory.max"), "", "max", "no limit"))
 	case hasLocal && sliceOOM > 0:
 		note(eventsEvidence(c.Node, e.Slice, true, "the pod's cgroup", "oom", "oom_kill")...)
-		if memcg.SliceRepeatsLimit(c, k) {
+		if memcg.PodLimitMirrorsContainer(c, k) {
 			v.limit, v.why = limitContainer, "the OOM is counted in the pod's cgroup, which has the same limit but fills first because it also contains the sandbox"
 			return
 		}
@@ -363,7 +363,7 @@ func limitFromCounters(c *facts.Pod, e oomEvidence, v *oomVerdict) {
 		switch {
 		case hasLocal:
 			v.limit, v.why = limitContainer, "the OOM was counted in a deleted container cgroup, not at the pod level"
-		case memcg.SliceRepeatsLimit(c, k):
+		case memcg.PodLimitMirrorsContainer(c, k):
 			v.limit, v.why = limitContainer, fmt.Sprintf("the OOM was counted in the pod, whose only limit is the container's %s", check.Bytes(limit))
 		case !limited:
 			v.limit, v.why = limitContainer, "the OOM was counted in the pod, whose cgroup has no limit"
@@ -409,7 +409,7 @@ func otherVictimsOf(c *facts.Pod, e oomEvidence, k facts.Container) bool {
 func limitAbove(c *facts.Pod, e oomEvidence, v *oomVerdict) {
 	v.confidence = report.Likely
 	for _, g := range e.Above {
-		if oom, ok := g.InLocal("oom"); ok && oom > 0 {
+		if oom, ok := g.LocalCount("oom"); ok && oom > 0 {
 			v.limit, v.why = limitAllocatable, "the pod counts kills but no OOM at its own levels, and the oom counter of "+g.Group.Path+" increased"
 			if level := cgroup.ParsePath(g.Group.Path).Level; level != cgroup.QOS && level != cgroup.Kubepods {
 				v.limit = limitAbovePods // the kubelet sets no limit there

@@ -83,7 +83,7 @@ func staleByTime(c *facts.Pod, k facts.Container) (check.Finding, bool) {
 		c.EndEvidence(k, "the runtime reports OOMKilled after any OOM kill in the container's lifetime"), killEvidence(last, "the latest OOM kill in this container"))
 	f.Arithmetic = fmt.Sprintf("%s − %s = %s", check.UTC(end.FinishedAt.Time), check.UTC(last.Time.Wall), end.FinishedAt.Sub(last.Time.Wall).Round(time.Second))
 	f.Reason = "EarlierKill"
-	f.Headline = fmt.Sprintf("exited %s after its last OOM kill, for another reason", check.Lasted(end.FinishedAt.Sub(last.Time.Wall)))
+	f.Headline = fmt.Sprintf("exited %s after its last OOM kill, for another reason", check.Duration(end.FinishedAt.Sub(last.Time.Wall)))
 	f.Remedies = []check.Remedy{fix.LastLog(c, k.Name, "Check whether a probe, a pod deletion or an eviction stopped the container. The earlier OOM kill is unrelated.")}
 	return f, true
 }

@@ -35,7 +35,7 @@ func oomScoreAdjDiffers(c *facts.Pod) []check.Finding {
 		if err != nil {
 			continue
 		}
-		own := procs.Scored(c, k)
+		own := procs.WithOOMScores(c, k)
 		var other []cgroup.Process
 		startedRight := slices.ContainsFunc(own, func(p cgroup.Process) bool { return p.OOMScoreAdj == want })
 		for _, p := range own {

@@ -61,7 +61,7 @@ func oomVictimChild(c *facts.Pod) []check.Finding {
 func lostProcesses(c *facts.Pod, k facts.Container) uint64 {
 	e := oomOf(c)
 	scope, stands := e.Scopes[k.Name]
-	kills, ok := scope.InTree("oom_kill")
+	kills, ok := scope.SubtreeCount("oom_kill")
 	if !k.Running() {
 		return 0
 	}
@@ -71,7 +71,7 @@ func lostProcesses(c *facts.Pod, k facts.Container) uint64 {
 	if !stands || !ok {
 		return 0
 	}
-	if groups, known := scope.InTree("oom_group_kill"); known && groups > 0 {
+	if groups, known := scope.SubtreeCount("oom_group_kill"); known && groups > 0 {
 		return 0 // the whole container died: this cgroup is not of a survivor
 	}
 	return kills - min(kills, nestedKills(c, e, k.Name))
@@ -99,7 +99,7 @@ func livesOn(c *facts.Pod, v oomVerdict) bool {
 		return false // the status lags behind the log
 	}
 	lost := lostProcesses(c, v.container)
-	all, known := oomOf(c).Slice.InTree("oom_kill")
+	all, known := oomOf(c).Slice.SubtreeCount("oom_kill")
 	return lost > 0 && v.limit != limitNested && (!known || all == lost)
 }
 
@@ -115,7 +115,7 @@ func victimByCounter(c *facts.Pod, k facts.Container) (check.Finding, bool) {
 	if c.GroupsErr == nil {
 		return check.Finding{}, false
 	}
-	kills, counted := inuse.KillsIn(c, k)
+	kills, counted := inuse.OOMKillCount(c, k)
 	if kills == 0 {
 		return check.Finding{}, false
 	}

@@ -50,7 +50,7 @@ func serviceFinding(n *facts.Node, group string, kills []nodeKill) check.Finding
 	}
 	f := check.NewFinding(report.ServiceMemoryLimitOOM, confidenceOf(kills), n.Subject(), fmt.Sprintf(
 		"%s, which belongs to no pod, was killed at the memory limit%s of cgroup %s (%s in the kernel log%s). The node still had free memory, and no pod caused the kill",
-		check.Sentence(last.process()), size, group, check.Plural(len(kills), "OOM"), when))
+		check.Capitalize(last.process()), size, group, check.Plural(len(kills), "OOM"), when))
 	victim := cmp.Or(last.Task, "a process")
 	f.Reason = "ServiceLimit"
 	f.Headline = fmt.Sprintf("%s hit its service's memory limit%s", victim, size)
@@ -78,7 +78,7 @@ func serviceFinding(n *facts.Node, group string, kills []nodeKill) check.Finding
 		f.Remedies = []check.Remedy{r.raise(n.Name, limit)}
 		return f
 	}
-	f.Figures = []report.Figure{{Name: "cgroup", Text: check.Cut(path.Base(group), 64)}}
+	f.Figures = []report.Figure{{Name: "cgroup", Text: check.Truncate(path.Base(group), 64)}}
 	f.Remedies = raiseUnit(n, group, limit)
 	return f
 }

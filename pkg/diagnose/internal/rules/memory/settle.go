@@ -120,7 +120,7 @@ func (s sizing) describe(c *facts.Pod, f *check.Finding) {
 	k := s.container
 	share := min(float64(s.peak.Bytes)/float64(s.limit), 1)
 	running := max(c.Snap.Manifest().CapturedAt.Sub(k.Status.State.Running.StartedAt.Time), 0)
-	uptime := check.Lasted(running)
+	uptime := check.Duration(running)
 	text := fmt.Sprintf("%s of limits.memory: %s", memsize.Text(s.peak.Bytes), k.Resources.Limits.Memory())
 	if len(c.Containers()) > 1 {
 		text += " in " + k.Name

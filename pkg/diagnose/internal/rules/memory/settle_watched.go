@@ -56,7 +56,7 @@ func settleWatched(c *facts.Pod, k facts.Container, d watch.Demand, enough uint6
 		r.Warn(report.CautionPrecondition, "The peak is that of one run: other input, or a heap that follows the limit, may need more.")
 		return r
 	}
-	return memsize.Warn(r, "The peak covers only a watch of %s, so wait until the workload has seen its highest load.", check.Lasted(d.Over))
+	return memsize.Warn(r, "The peak covers only a watch of %s, so wait until the workload has seen its highest load.", check.Duration(d.Over))
 }
 
 // holds is the limit for a peak and for the files in use. A limit below those files thrashes instead of killing, so they count

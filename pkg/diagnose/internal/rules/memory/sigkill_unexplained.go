@@ -27,7 +27,7 @@ func unexplained(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerm
 	f.Remedies = catchNextOOM(c)
 	f.Remedies[0].Summary = "Collect a bundle soon after the next kill. The kernel log records OOM kills, and probe and stop events last for an hour."
 	if _, err := c.KernelLog(); err != nil {
-		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Check the kernel log for an OOM kill and the limit that caused it.", Steps: nodefix.ReadKills(c.Node)})
+		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Check the kernel log for an OOM kill and the limit that caused it.", Steps: nodefix.ReadOOMKills(c.Node)})
 	}
 	if maybeStopped(c, k) || oomOf(c).logWouldShow(end) {
 		return f
@@ -74,7 +74,7 @@ func nodeShort(c *facts.Pod, end *corev1.ContainerStateTerminated) (report.Evide
 	if c.Snap.Manifest().CapturedAt.Sub(end.FinishedAt.Time) > time.Hour {
 		return report.Evidence{}, false
 	}
-	if e, ok := nodepressure.Condition(c.Node, nodepressure.SignalMemory); ok {
+	if e, ok := nodepressure.ConditionEvidence(c.Node, nodepressure.SignalMemory); ok {
 		e.Means = "reports MemoryPressure"
 		return e, true
 	}

@@ -52,7 +52,7 @@ func swapLimit(c *facts.Pod, k facts.Container, g cgroup.Group) (check.Finding, 
 	if usedErr == nil {
 		f.Because = append(f.Because, c.FileEvidence(g.File("memory.swap.current"), "", fmt.Sprint(used), "current swap usage"))
 	}
-	f.Summary = fmt.Sprintf("Container %s has a swap limit of %s", k.Name, check.BothBytes(limit.Bytes))
+	f.Summary = fmt.Sprintf("Container %s has a swap limit of %s", k.Name, check.BytesWithExact(limit.Bytes))
 	if usedErr == nil {
 		f.Summary += fmt.Sprintf(" and uses %s of it", check.Bytes(used))
 	}

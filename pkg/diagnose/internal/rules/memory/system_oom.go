@@ -62,7 +62,7 @@ func systemOOMNear(c *facts.Pod, at time.Time) []corev1.Event {
 // endedWithNodeOOM reports whether a container exited by SIGKILL at a SystemOOM event, with no other known cause. The runtime does
 // not report every such kill as OOMKilled. It is false if the pod's counters were read, because they decide.
 func endedWithNodeOOM(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) bool {
-	if _, counted := oomOf(c).Slice.InTree("oom_kill"); counted || end.ExitCode != exits.SIGKILL || len(systemOOMNear(c, end.FinishedAt.Time)) == 0 {
+	if _, counted := oomOf(c).Slice.SubtreeCount("oom_kill"); counted || end.ExitCode != exits.SIGKILL || len(systemOOMNear(c, end.FinishedAt.Time)) == 0 {
 		return false
 	}
 	cause, found := whoKilled(c, k, end)

@@ -165,7 +165,7 @@ func oomdFinding(c *facts.Pod, kill oomdKill) check.Finding {
 	f.Because = append(f.Because, line)
 	confidence := report.Likely
 	e := oomOf(c)
-	kills, counted := e.Slice.InTree("oom_kill")
+	kills, counted := e.Slice.SubtreeCount("oom_kill")
 	f.Because = append(f.Because, eventsEvidence(c.Node, e.Slice, false, "kernel OOM kills in the pod's cgroup", "oom_kill")...)
 	for _, k := range c.Containers() {
 		if end := k.End(); end != nil && (k.Name == kill.container || kill.container == "" && oomdEnded(end, kill)) {

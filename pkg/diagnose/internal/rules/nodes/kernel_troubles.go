@@ -59,7 +59,7 @@ func nodeKernelMemory(n *Node) []check.Finding {
 		}
 		f := check.NewFinding(report.NodeImpaired, report.Likely, n.Subject(), fmt.Sprintf("By the node's kernel log, %s.", trouble.headline), line)
 		f.Reason, f.Headline = trouble.reason, trouble.headline
-		f.Figures = []report.Figure{report.FigureMessage.Row(check.Cut(note.Text, 140))}
+		f.Figures = []report.Figure{report.FigureMessage.Row(check.Truncate(note.Text, 140))}
 		f.Remedies = []check.Remedy{{Summary: trouble.fix}}
 		out = append(out, f)
 	}
@@ -71,7 +71,7 @@ func nodeKernelMemory(n *Node) []check.Finding {
 		f.Severity, f.Headline = report.Info, headline // a container's trouble, not the node's
 		f.Reason = "NoKillableProcess"
 		diagnosis.MarkAge(n.Node, &f, last.Time.Wall)
-		f.Remedies = []check.Remedy{{Summary: "Raise the limit of the cgroup that the kernel's report names: its processes have oom_score_adj -1000, and hang at it.", Steps: nodefix.ReadKills(n.Node)}}
+		f.Remedies = []check.Remedy{{Summary: "Raise the limit of the cgroup that the kernel's report names: its processes have oom_score_adj -1000, and hang at it.", Steps: nodefix.ReadOOMKills(n.Node)}}
 		out = append(out, f)
 	}
 	return out

@@ -54,7 +54,7 @@ func kubeletComplains(n *Node) []check.Finding {
 		for j, logged := 0, 0; j < len(lines) && times < again; j++ {
 			if reasons[j] == t.Reason {
 				logged++
-				times, words, last = max(times, logged), lines[j], facts.KubeletSays(lines[j], "what it complains of")
+				times, words, last = max(times, logged), lines[j], facts.KubeletLogEvidence(lines[j], "what it complains of")
 			}
 		}
 		// In a short excerpt, the user chose each line, so one occurrence counts.
@@ -66,7 +66,7 @@ func kubeletComplains(n *Node) []check.Finding {
 		f := check.NewFinding(report.NodeImpaired, report.Likely, n.Subject(), "By the words of the node's kubelet, "+m.Headline+".", last)
 		f.Severity = report.Info
 		diagnosis.CauseOf(n.Node, m).Describe(&f)
-		f.Figures = []report.Figure{report.FigureMessage.Row(check.CutInside(facts.CauseIn(facts.KlogHead.ReplaceAllString(words, "")), 200))}
+		f.Figures = []report.Figure{report.FigureMessage.Row(check.TruncateMiddle(facts.InnermostError(facts.KlogHead.ReplaceAllString(words, "")), 200))}
 		if m := loggedPod().FindStringSubmatch(words); m != nil {
 			f.Figures = append(f.Figures, report.Figure{Name: "pod", Text: m[1]})
 		}

@@ -24,7 +24,7 @@ type logEntry struct {
 func (s logEntry) known() bool { return s.words != "" }
 
 func (s logEntry) evidence(means string) report.Evidence {
-	return facts.KubeletSays(s.line, means)
+	return facts.KubeletLogEvidence(s.line, means)
 }
 
 // kubeletLog holds the last unresolved problem of each kind in a kubelet log.
@@ -149,7 +149,7 @@ func (n *Node) readLog() kubeletLog {
 		n.Unit = unitIn(data[:min(maxLogBytes, len(data))])
 	}
 	r := logReader{node: n.Name}
-	for line := range facts.OldestFirst(data, maxLogBytes) {
+	for line := range facts.LogTail(data, maxLogBytes) {
 		r.read(line)
 	}
 	return r.result()

@@ -63,7 +63,7 @@ func TestReadLog(t *testing.T) {
 		{"not registered", []string{`E1120 09:58:12.1    42 kubelet.go:2448] "Error getting node" err="node \"n1\" not found"`}, `unheard: not registered: node "n1" not found`},
 	} {
 		r := logReader{node: "n1"}
-		for line := range facts.OldestFirst([]byte(strings.Join(c.lines, "\n")), maxLogBytes) {
+		for line := range facts.LogTail([]byte(strings.Join(c.lines, "\n")), maxLogBytes) {
 			r.read(line)
 		}
 		log := r.result()

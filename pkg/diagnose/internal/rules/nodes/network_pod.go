@@ -43,7 +43,7 @@ func (n *Node) noNetwork(f *check.Finding) {
 	}
 	tell := func(p *corev1.Pod, text, field, means string) {
 		name := p.Namespace + "/" + p.Name
-		f.Figures = append([]report.Figure{{Name: "pod", Text: check.Cut(name+" "+text, 200)}}, f.Figures...)
+		f.Figures = append([]report.Figure{{Name: "pod", Text: check.Truncate(name+" "+text, 200)}}, f.Figures...)
 		f.Because = append(f.Because, report.Evidence{Source: "api:pods/" + name, Field: field, Value: check.Clip(text), Means: means})
 	}
 	whole := n.Snap.Partial("cluster/pods.json") == nil

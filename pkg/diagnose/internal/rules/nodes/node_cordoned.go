@@ -113,22 +113,22 @@ func nodeCordoned(n *Node) []check.Finding {
 		}
 		f.Remedies[0] = check.Remedy{Summary: "Wait: that controller uncordons or removes the node itself. If it takes long, check its log for a pod that cannot be evicted."}
 		if p := n.upgradePod(); key == "" && p != nil && p.Status.Phase == corev1.PodFailed {
-			f.Figures = append(f.Figures, report.Figure{Name: "failing", Text: check.Cut(p.Namespace+"/"+p.Name, 150)})
+			f.Figures = append(f.Figures, report.Figure{Name: "failing", Text: check.Truncate(p.Namespace+"/"+p.Name, 150)})
 			f.Remedies[0] = check.Remedy{Summary: "Check why the upgrade fails there: the node is uncordoned when it succeeds. If its plan is gone, uncordon the node yourself.",
 				Steps: change.Inspect(p.Namespace, "logs", p.Name, "--all-containers", "--tail", "50")}
 		}
 		if reason := n.Object.Annotations["machineconfiguration.openshift.io/reason"]; state == "Degraded" && reason != "" {
-			f.Figures = append(f.Figures, report.Figure{Name: "failing", Text: check.Cut(reason, 150)})
+			f.Figures = append(f.Figures, report.Figure{Name: "failing", Text: check.Truncate(reason, 150)})
 			f.Remedies[0] = check.Remedy{Summary: "Fix the error that the operator reports. It retries, and then uncordons the node.", Steps: change.Inspect("", "get", "machineconfigpools")}
 		}
 	}
 	if events := n.EventsOf(func(e *corev1.Event) bool { return e.InvolvedObject.Kind == "Node" && e.InvolvedObject.Name == n.Name }, "NodeNotSchedulable"); len(events) > 0 {
 		last := events[len(events)-1]
-		f.Figures = append(f.Figures, report.Figure{Name: "duration", Text: check.Lasted(n.At.Sub(facts.LastSeen(last)))})
+		f.Figures = append(f.Figures, report.Figure{Name: "duration", Text: check.Duration(n.At.Sub(facts.LastSeen(last)))})
 		f.Because = append(f.Because, facts.EventEvidence(last, "when its kubelet noticed"))
 	}
 	if stay := n.ownPods(); len(stay) > 0 && n.PodsErr == nil {
-		f.Figures = append(f.Figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%s remaining: %s", check.Plural(len(stay), "pod"), check.Cut(strings.Join(stay, ", "), 100))})
+		f.Figures = append(f.Figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%s remaining: %s", check.Plural(len(stay), "pod"), check.Truncate(strings.Join(stay, ", "), 100))})
 	}
 	drainedByHand := who == "" && !n.onlyControlPlane()
 	if stops := n.drainBlockers(); stops != "" && n.PodsErr == nil && drainedByHand {
@@ -137,7 +137,7 @@ func nodeCordoned(n *Node) []check.Finding {
 	}
 	if !n.NoClock && passing.Within(passing.Drain, n.cordonedAt(), n.At) {
 		passing.Mark(&f)
-		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: fmt.Sprintf("Wait if a drain is in progress: the node was cordoned %s ago.", check.Lasted(max(0, n.At.Sub(n.cordonedAt()))))})
+		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: fmt.Sprintf("Wait if a drain is in progress: the node was cordoned %s ago.", check.Duration(max(0, n.At.Sub(n.cordonedAt()))))})
 	}
 	return []check.Finding{f}
 }

@@ -98,9 +98,9 @@ func (n *Node) stillStarting(cond corev1.NodeCondition, f *check.Finding) bool {
 		return false
 	case age < passing.NodeStart:
 		f.Figures = append([]report.Figure{report.FigureCause.Row(f.Headline)}, f.Figures...)
-		f.Headline = fmt.Sprintf("it joined %s ago and is not ready yet", check.Lasted(age))
+		f.Headline = fmt.Sprintf("it joined %s ago and is not ready yet", check.Duration(age))
 	case since < starts && justStarted.MatchString(cond.Message):
-		f.Headline = fmt.Sprintf("its kubelet started %s ago and is not ready yet", check.Lasted(since))
+		f.Headline = fmt.Sprintf("its kubelet started %s ago and is not ready yet", check.Duration(since))
 	default:
 		return false
 	}
@@ -165,7 +165,7 @@ func (n *Node) startErrorMeans(words string) (report.Code, diagnosis.Cause, []ch
 		return code, cause, cause.Remedies()
 	}
 	if remedies, isSetting := nodefix.ConfigRemedies(managers.Of(n.Node), words); isSetting || known {
-		return report.KubeletConfigInvalid, diagnosis.Cause{Reason: "ConfigRejected", Headline: managers.RefusedSetting(words)}, remedies
+		return report.KubeletConfigInvalid, diagnosis.Cause{Reason: "ConfigRejected", Headline: managers.ConfigErrorHeadline(words)}, remedies
 	}
 	return report.NodeNotReady, diagnosis.Cause{Reason: "KubeletStartFailed", ShortFix: "check the kubelet's log", Headline: "the kubelet exits at startup"},
 		[]check.Remedy{{Summary: "Fix the error in the message, then restart the kubelet.", Steps: nodefix.RestartKubelet(n.Node)}}
@@ -183,13 +183,13 @@ func (n *Node) rejectedCheckpoint(m signatures.Match, words string) (diagnosis.C
 	cause := diagnosis.Cause{Reason: m.Reason, Key: name, Headline: name + " " + m.Values["problem"]}
 	switch m.Reason {
 	case "PolicyChanged":
-		return cause, nodefix.DeleteForPolicy(managers.Of(n.Node), file)
+		return cause, nodefix.PolicyChangeRemedies(managers.Of(n.Node), file)
 	case "MachineStateChanged":
 		cause.Headline = "memory_manager_state " + m.Values["problem"]
-		return cause, append(nodefix.DrainAndDelete(managers.Of(n.Node), file), check.Remedy{
+		return cause, append(nodefix.CheckpointRemedies(managers.Of(n.Node), file), check.Remedy{
 			Summary: "Delete the file after each boot, before the kubelet starts.", Effect: "The kernel reserves a different amount of each NUMA node's memory at every boot, and the kubelet compares exactly."})
 	}
-	return cause, nodefix.DrainAndDelete(managers.Of(n.Node), file)
+	return cause, nodefix.CheckpointRemedies(managers.Of(n.Node), file)
 }
 
 // reservedCgroup matches the error of a kubelet that cannot enforce a reservation on its cgroup.
@@ -272,7 +272,7 @@ func (n *Node) unreachable(cond corev1.NodeCondition, log kubeletLog, since stri
 	}
 	if log.lastError != "" {
 		f.Figures = append(f.Figures, report.Figure{Name: "log", Text: check.Clip(log.lastError)})
-		f.Because = append(f.Because, facts.KubeletSays(log.lastError, "its last error"))
+		f.Because = append(f.Because, facts.KubeletLogEvidence(log.lastError, "its last error"))
 	}
 	n.addOutageContext(&f, cond)
 	n.Gaps.AddFailure("nodes/"+n.Name+"/kubelet.log", report.FailureNotCollected, "", "why the kubelet does not answer", "the kubelet's log, from the node itself")
@@ -299,7 +299,7 @@ func (n *Node) addOutageContext(f *check.Finding, cond corev1.NodeCondition) {
 		}
 	}
 	if len(others) > 0 {
-		f.Headline = fmt.Sprintf("it has not answered since %s, nor %s", check.UTC(at), check.Cut(otherNodes(others), 20))
+		f.Headline = fmt.Sprintf("it has not answered since %s, nor %s", check.UTC(at), check.Truncate(otherNodes(others), 20))
 		f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("%d of %s stopped reporting at the same time", len(others)+1, check.Plural(len(nodes), "node"))))
 		f.Remedies[0].Summary = "Look for what these nodes share, not for each: the network or load balancer between them and the API server, a zone, a certificate. Their kubelets' logs name it."
 	}
@@ -315,7 +315,7 @@ func (n *Node) addOutageContext(f *check.Finding, cond corev1.NodeCondition) {
 		return
 	}
 	last := events[len(events)-1]
-	f.Figures = append(f.Figures, report.Figure{Name: "event", Text: check.Cut(fmt.Sprintf("%s %s: %s", facts.LastSeen(last).UTC().Format("15:04 UTC"), last.Reason, last.Message), 200)})
+	f.Figures = append(f.Figures, report.Figure{Name: "event", Text: check.Truncate(fmt.Sprintf("%s %s: %s", facts.LastSeen(last).UTC().Format("15:04 UTC"), last.Reason, last.Message), 200)})
 	f.Because = append(f.Because, facts.EventEvidence(last, "the last warning about the node before it fell silent"))
 	nodeWideOOM := last.Reason == "SystemOOM" || (last.Reason == "OOMKilling" && !strings.Contains(last.Message, "Memory cgroup"))
 	if n.Replayed(last) {

@@ -116,7 +116,7 @@ func (c *Pod) Quiet() []check.Finding {
 		return nil
 	}
 	text := check.Join(absent)
-	f := check.NewFinding(report.NothingHappened, report.Likely, c.Subject(""), fmt.Sprintf("%s of the pod %s recorded %s.", check.Sentence(text), check.Verb(len(absent), "is", "are"), c.since()), because...)
+	f := check.NewFinding(report.NothingHappened, report.Likely, c.Subject(""), fmt.Sprintf("%s of the pod %s recorded %s.", check.Capitalize(text), check.Verb(len(absent), "is", "are"), c.since()), because...)
 	f.Headline = text + " " + c.since()
 	if known < cells*9/10 {
 		f.Cap(report.Possible)

@@ -265,9 +265,9 @@ func (c *Pod) killEvidence(container string, last end) []report.Evidence {
 	if last.peak.Value > 0 {
 		means := "its highest recorded memory usage"
 		if last.limit != noLimitReached {
-			means = fmt.Sprintf("its memory was at the limit of %s", check.BothBytes(uint64(last.size)))
+			means = fmt.Sprintf("its memory was at the limit of %s", check.BytesWithExact(uint64(last.size)))
 		}
-		out = append(out, report.Evidence{Source: source(last.peak.metric), Field: "memory", Value: check.BothBytes(uint64(last.peak.Value)), Means: means, At: metav1.NewTime(last.peak.At())})
+		out = append(out, report.Evidence{Source: source(last.peak.metric), Field: "memory", Value: check.BytesWithExact(uint64(last.peak.Value)), Means: means, At: metav1.NewTime(last.peak.At())})
 	}
 	return out
 }

@@ -129,7 +129,7 @@ func (c *Pod) basis(n need, count int) string {
 		}
 	}
 	covered := c.History.Until.Sub(c.History.From) * time.Duration(known) / cells
-	text := fmt.Sprintf("This is based on %s of this pod", check.Lasted(covered.Round(time.Minute)))
+	text := fmt.Sprintf("This is based on %s of this pod", check.Duration(covered.Round(time.Minute)))
 	if n.pods > 1 {
 		text += fmt.Sprintf(" and on %s with the same spec", check.Plural(n.pods-1, "pod"))
 	}

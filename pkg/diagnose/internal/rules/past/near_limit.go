@@ -22,7 +22,7 @@ func nearMemoryLimit(c *Pod) []check.Finding {
 		if !c.Over() && (measuredNow || oomKilled) {
 			continue
 		}
-		peak, last := inuse.StoredMemory(c.Pod, k, c.History)
+		peak, last := inuse.MemoryFromHistory(c.Pod, k, c.History)
 		f, near := diagnosis.NearLimitFinding(peak, c.Subject(k.Name), "container "+k.Name)
 		if !near || slices.ContainsFunc(c.ends(k.Name), func(e end) bool { return e.oom }) {
 			continue

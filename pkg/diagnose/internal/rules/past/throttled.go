@@ -119,8 +119,8 @@ func (c *Pod) throttledBy(cgroup, subject string) (check.Finding, bool) {
 	if m.Limited() {
 		limit += " of " + check.Cores(m.Limit())
 	}
-	f.State, f.Headline = "was throttled", fmt.Sprintf("throttled for %s %s by %s", check.Lasted(s.lasted), c.since(), limit)
-	f.Summary += fmt.Sprintf(" The peak was at %s. Throttling lasted %s %s, in %s of the periods.", c.clock(s.worst.Until), check.Lasted(s.lasted), c.since(), check.Percent(rounded(s.all.Ratio())))
+	f.State, f.Headline = "was throttled", fmt.Sprintf("throttled for %s %s by %s", check.Duration(s.lasted), c.since(), limit)
+	f.Summary += fmt.Sprintf(" The peak was at %s. Throttling lasted %s %s, in %s of the periods.", c.clock(s.worst.Until), check.Duration(s.lasted), c.since(), check.Percent(rounded(s.all.Ratio())))
 	f.Harm = s.all.Ratio() * c.shareOfWindow(s.lasted)
 
 	joined := c.History.Join(shares, cells)

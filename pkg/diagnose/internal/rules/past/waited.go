@@ -33,9 +33,9 @@ func waitedForCPU(c *Pod) []check.Finding {
 		}
 		f := check.NewFinding(report.CPUStarvedByWeight, report.Possible, c.Subject(container), fmt.Sprintf(
 			"A thread of container %s waited for a CPU for %s of the time over %s %s, at worst %s (%s), and was not throttled: other containers used the CPUs, or it has more threads than CPUs.",
-			container, check.Percent(rounded(s.all.Ratio())), check.Lasted(s.lasted), c.since(), check.Percent(rounded(s.worst.Ratio())), c.clock(s.worst.Until)))
+			container, check.Percent(rounded(s.all.Ratio())), check.Duration(s.lasted), c.since(), check.Percent(rounded(s.worst.Ratio())), c.clock(s.worst.Until)))
 		f.Severity, f.State, f.Harm = report.Info, "waited for CPU", s.all.Ratio()*c.shareOfWindow(s.lasted)
-		f.Headline = fmt.Sprintf("waited for a CPU for %s %s, without being throttled", check.Lasted(s.lasted), c.since())
+		f.Headline = fmt.Sprintf("waited for a CPU for %s %s, without being throttled", check.Duration(s.lasted), c.since())
 		f.Because = []report.Evidence{{Source: source(prometheus.CPUWaiting), Field: "waited", Value: fmt.Sprintf("+%.0f", s.all.Part), Means: fmt.Sprintf("seconds of %.0f in which some thread waited", s.all.Whole)}}
 		joined := c.History.Join(shares, cells)
 		f.Figures, f.Course = c.strip("waited", "", func(cell int) rune { return shareMark(joined[cell], minWaitShare) })

@@ -72,7 +72,7 @@ func sharedPIDs(n *facts.Node, p cgroup.PIDs) check.Finding {
 	remedy := check.Remedy{Summary: "Find the pod with the highest pids.current, and set podPidsLimit so that one pod cannot use all PIDs."}
 	means := "task limit for all pods: the node's limit minus reserved PIDs"
 	if g.Path != n.Tree.Kubepods {
-		who, together, means = "the node", check.Sentence(groupName(n, g)), "task limit for everything in this cgroup"
+		who, together, means = "the node", check.Capitalize(groupName(n, g)), "task limit for everything in this cgroup"
 		if isNodeContainer(g) {
 			remedy = nodeContainerPIDs(n)
 		}

@@ -171,7 +171,7 @@ func pidsFinding(c *facts.Pod, chain []pidsLevel, v pidsVerdict) check.Finding {
 	case !v.refused:
 		f.Cap(report.Likely)
 		f.Headline = fmt.Sprintf("uses all %d processes and threads that its PID limit allows", *l.Current)
-		f.Summary = fmt.Sprintf("%s is at its PID limit (%s, %s), so the next fork will fail", check.Sentence(l.who), check.Plural(*l.Current, "task"), limit)
+		f.Summary = fmt.Sprintf("%s is at its PID limit (%s, %s), so the next fork will fail", check.Capitalize(l.who), check.Plural(*l.Current, "task"), limit)
 	default:
 		if !v.sure || isAbovePod(c, l) && v.local && len(rejected) == 0 {
 			f.Cap(report.Likely)
@@ -181,7 +181,7 @@ func pidsFinding(c *facts.Pod, chain []pidsLevel, v pidsVerdict) check.Finding {
 		if l.Limited() {
 			f.Headline += fmt.Sprintf(" at a PID limit of %d processes and threads", l.Max.Bytes)
 		}
-		f.Summary = fmt.Sprintf("%s reached its PID limit (%s): %s rejected%s", check.Sentence(l.who), limit, forks(count), since)
+		f.Summary = fmt.Sprintf("%s reached its PID limit (%s): %s rejected%s", check.Capitalize(l.who), limit, forks(count), since)
 		if l.Peak != nil {
 			f.Summary += fmt.Sprintf(", the peak was %d tasks", *l.Peak)
 		}
@@ -336,7 +336,7 @@ func refusedInGone(c *facts.Pod) []check.Finding {
 		return nil
 	}
 	f := check.NewFinding(report.PIDsLimitReached, report.Proven, c.Subject(c.OnlyContainerName()),
-		fmt.Sprintf("%s rejected at the PID limit of a container that no longer exists. The pod's cgroup counts them, but no remaining container cgroup does.", check.Sentence(forks(gone))))
+		fmt.Sprintf("%s rejected at the PID limit of a container that no longer exists. The pod's cgroup counts them, but no remaining container cgroup does.", check.Capitalize(forks(gone))))
 	f.Headline = forks(gone) + " rejected in a container that no longer exists"
 	level := pidsLevel{PIDs: pod, who: "the pod"}
 	f.Because = append(pidsEvidence(c, level, false, "rejected forks, including descendants"), pidsEvidence(c, level, true, "rejected forks at this cgroup's limit")...)

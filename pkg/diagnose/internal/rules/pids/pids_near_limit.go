@@ -44,7 +44,7 @@ func nearLimitFinding(c *facts.Pod, l pidsLevel) check.Finding {
 	left := l.Max.Bytes - min(*l.Current, l.Max.Bytes)
 	origin, remedies, because := pidsOrigin(c, l)
 	f := check.NewFinding(report.PIDsNearLimit, report.Proven, c.Subject(l.container), fmt.Sprintf(
-		"%s has %s and a PID limit of %d (pids.max), above which forks fail; %s.", check.Sentence(l.who), check.Plural(*l.Current, "task"), l.Max.Bytes, origin))
+		"%s has %s and a PID limit of %d (pids.max), above which forks fail; %s.", check.Capitalize(l.who), check.Plural(*l.Current, "task"), l.Max.Bytes, origin))
 	f.Headline = fmt.Sprintf("the PID limit allows only %d more processes or threads", left)
 	share := float64(*l.Current) / float64(l.Max.Bytes)
 	f.Figures = []report.Figure{{Name: "tasks", Share: &share, Text: fmt.Sprintf("%d of %d are in use", *l.Current, l.Max.Bytes)}}

@@ -23,7 +23,7 @@ func init() {
 // than its CPUs.
 func deviceNUMAMismatch(c *podView) []check.Finding {
 	if c.Object.Status.Phase == corev1.PodRunning {
-		managers.Unread(c.Pod) // for its gaps
+		managers.UnreadAllocations(c.Pod) // for its gaps
 		c.managers.NotePositionGaps(c.managers.DevicesOf(c.Object, ""))
 	}
 	topo, err := c.Topology()
@@ -31,7 +31,7 @@ func deviceNUMAMismatch(c *podView) []check.Finding {
 		return nil
 	}
 	var out []check.Finding
-	for _, k := range managers.PinnedOn(c.Pod, topo) {
+	for _, k := range managers.PinnedInTopology(c.Pod, topo) {
 		nodes := nodeIDs(numaNodesWith(topo, k.CPUs))
 		far := c.farDevices(k, nodes)
 		if len(far) == 0 {
@@ -63,7 +63,7 @@ func deviceNUMAMismatch(c *podView) []check.Finding {
 			f.Remedies = []check.Remedy{{Summary: "The Topology Manager does not align DRA devices. Request the CPUs in the same ResourceClaim with the dra.cpu driver, and constrain both to one NUMA node.",
 				Cautions: report.Warn(report.CautionPrecondition, "That driver needs cpuManagerPolicy: none.")}}
 		}
-		if figures := managers.Alignment(c.Pod); len(figures) > 0 {
+		if figures := managers.AlignmentFigures(c.Pod); len(figures) > 0 {
 			f.Figures = figures
 		}
 		out = append(out, f)

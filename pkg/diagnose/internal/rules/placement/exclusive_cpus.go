@@ -107,7 +107,7 @@ func (c *podView) ownersBeside(name string) []report.Figure {
 	if len(texts) == 0 {
 		return nil
 	}
-	text := "container " + check.Cut(check.Join(texts), 100)
+	text := "container " + check.Truncate(check.Join(texts), 100)
 	if helper {
 		text += "; a fractional request would use the shared pool"
 	}

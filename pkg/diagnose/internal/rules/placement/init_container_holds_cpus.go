@@ -58,5 +58,5 @@ func refusedByManagers(c *podView) bool {
 	case "UnexpectedAdmissionError", "SMTAlignmentError", "TopologyAffinityError":
 		return true
 	}
-	return facts.ManagersLacked(c.Object.Status)
+	return facts.RejectedForManagerShortage(c.Object.Status)
 }

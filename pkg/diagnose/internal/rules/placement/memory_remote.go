@@ -40,7 +40,7 @@ func memoryRemote(c *podView) []check.Finding {
 		return nil
 	}
 	var out []check.Finding
-	for _, k := range managers.PinnedOn(c.Pod, topo) {
+	for _, k := range managers.PinnedInTopology(c.Pod, topo) {
 		near := nodeIDs(numaNodesWith(topo, k.CPUs))
 		if f, bound := c.memoryBoundElsewhere(topo, k, near); bound {
 			out = append(out, f)

@@ -33,7 +33,7 @@ func numaSplit(c *podView) []check.Finding {
 		return nil
 	}
 	var out []check.Finding
-	for _, k := range managers.PinnedOn(c.Pod, topo) {
+	for _, k := range managers.PinnedInTopology(c.Pod, topo) {
 		nodes := numaNodesWith(topo, k.CPUs)
 		if on := c.deviceNodes(k); len(nodes) < 2 || len(on) > 1 && !slices.ContainsFunc(nodeIDs(nodes), func(id int) bool { return !slices.Contains(on, id) }) {
 			continue // one node, or beside devices that lie on several themselves
@@ -189,7 +189,7 @@ func numaAligned(c *podView) []check.Finding {
 		return nil
 	}
 	var out []check.Finding
-	for _, k := range managers.PinnedOn(c.Pod, topo) {
+	for _, k := range managers.PinnedInTopology(c.Pod, topo) {
 		nodes := numaNodesWith(topo, k.CPUs)
 		if len(nodes) != 1 {
 			continue

@@ -27,10 +27,10 @@ func (c *podView) claimDrift(k facts.Container, claim managers.CPUClaim) []check
 	if !k.Running() {
 		return nil
 	}
-	o, read := managers.Observe(c.Pod, k)
+	o, read := managers.ReadCPUSet(c.Pod, k)
 	f := check.NewFinding(report.CPUSetDrift, report.Proven, c.Subject(k.Name), "", claim.Because())
 	f.Key = claim.Name
-	promised := fmt.Sprintf("ResourceClaim %s has %s", check.Cut(claim.Name, 63), claim.Because().Value)
+	promised := fmt.Sprintf("ResourceClaim %s has %s", check.Truncate(claim.Name, 63), claim.Because().Value)
 	if read {
 		f.Because = append(f.Because, o.Because())
 		f.Summary = fmt.Sprintf("Container %s runs on CPUs %s, and %s.", k.Name, o.CPUs, promised)
@@ -187,7 +187,7 @@ func claimNotAllocated(c *podView) []check.Finding {
 			fmt.Sprintf("The pod is bound to %s, but its ResourceClaim %s %s, so the kubelet cannot start it.", c.Node.Name, claim.Name, state),
 			claim.Evidence("status.allocation", "absent", "the scheduler sets it before it binds a pod"), c.PodField("spec.nodeName", c.Node.Name, ""))
 		f.Reason, f.Key, f.ShortFix = "ResourceClaimNotReserved", claim.Name, "remove spec.nodeName"
-		f.Headline, f.Remedies = fmt.Sprintf("ResourceClaim %s %s", check.CutInside(claim.Name, 40), state), []check.Remedy{{Summary: fix}}
+		f.Headline, f.Remedies = fmt.Sprintf("ResourceClaim %s %s", check.TruncateMiddle(claim.Name, 40), state), []check.Remedy{{Summary: fix}}
 		return []check.Finding{f}
 	}
 	return nil

@@ -72,7 +72,7 @@ func nodeReplayed(n *nodeView) []check.Finding {
 	if e.invalid != nil {
 		f.Summary += fmt.Sprintf(" The kubelet would still reject the checkpoint at its next start (%s).", check.Clip(e.invalid.Error()))
 	}
-	if left := len(n.managers.Unlisted()); left > 0 {
+	if left := len(n.managers.UnlistedCPUHolders()); left > 0 {
 		f.Summary += fmt.Sprintf(" The checkpoint also has entries for %s missing from the collected data.", check.Plural(left, "pod"))
 		f.Cap(report.Likely)
 	}

@@ -24,7 +24,7 @@ func smtSiblingShared(c *podView) []check.Finding {
 		return nil
 	}
 	state, _ := c.CPUCheckpoint()
-	pinned := managers.PinnedOn(c.Pod, topo)
+	pinned := managers.PinnedInTopology(c.Pod, topo)
 	var pod cpuset.Set
 	for _, k := range pinned {
 		pod = pod.Union(k.CPUs)

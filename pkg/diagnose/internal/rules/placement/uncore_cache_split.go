@@ -26,7 +26,7 @@ func uncoreCacheSplit(c *podView) []check.Finding {
 		return nil
 	}
 	var out []check.Finding
-	for _, k := range managers.PinnedOn(c.Pod, topo) {
+	for _, k := range managers.PinnedInTopology(c.Pod, topo) {
 		var parts []string
 		touched, least := 0, 0
 		for _, n := range numaNodesWith(topo, k.CPUs) {

@@ -85,10 +85,10 @@ func backOffTimes(c *facts.Pod, f *check.Finding, k facts.Container, rule kubele
 	if ranBefore(c, k) {
 		f.Reason, f.ShortFix = "InitContainerRerun", "recreate the pod"
 		f.Headline = "a completed init container is rerun while the app containers are running"
-		anew := fix.Remake(c, "Recreate the pod, and exclude Kubernetes containers from node cleanup such as docker system prune. Old kubelets rerun an init container that was deleted.")
+		anew := fix.RestartPod(c, "Recreate the pod, and exclude Kubernetes containers from node cleanup such as docker system prune. Old kubelets rerun an init container that was deleted.")
 		f.Remedies = []check.Remedy{anew}
 	}
-	if hook, failed := exits.HookFailed(c, k); failed && end != nil && end.ExitCode != exits.SIGKILL {
+	if hook, failed := exits.FindHookFailure(c, k); failed && end != nil && end.ExitCode != exits.SIGKILL {
 		f.Headline, f.Figures = exits.HookHeadline, hook.Figures
 		f.Reason, f.ShortFix = "FailedPostStartHook", exits.HookShortFix
 		f.Because = append(f.Because, hook.Evidence)
@@ -145,7 +145,7 @@ func backOffTimes(c *facts.Pod, f *check.Finding, k facts.Container, rule kubele
 	if !next.After(c.At) {
 		state = fmt.Sprintf("the next restart was due at %s, before the data was collected (%s)", check.UTC(next), check.UTC(c.At))
 	}
-	evicted, isEvicted := nodepressure.Evicted(c)
+	evicted, isEvicted := nodepressure.LastEviction(c)
 	if f.Headline == "" && said && next.After(c.At) && !isEvicted {
 		f.Headline = fmt.Sprintf("the next restart is at %s UTC", next.UTC().Format("15:04"))
 	}

@@ -54,7 +54,7 @@ func Gone(n *facts.Node, r removals.Record) check.Finding {
 	}
 	f.Figures = append(preemptorFigure(n, r), timeFigure(n, r))
 	if r.Node != "" {
-		f.Figures = append(f.Figures, report.Figure{Name: "node", Text: check.Cut(r.Node, 253)})
+		f.Figures = append(f.Figures, report.Figure{Name: "node", Text: check.Truncate(r.Node, 253)})
 	}
 	f.Figures = append(f.Figures, missingFigure(r)...)
 	if r.Own != nil && r.Actor == trace.Kubelet {
@@ -71,7 +71,7 @@ func Gone(n *facts.Node, r removals.Record) check.Finding {
 // sizeByWorkload refers to the workload's answer, because a request is sized and checked with a pod that exists.
 func sizeByWorkload(n *facts.Node, r removals.Record) []check.Remedy {
 	kind, _ := workload.KindOf(r.Workload.Kind)
-	replicas, _ := logOf(n).Object(r.Workload).Replicas()
+	replicas, _ := logOf(n).WorkloadObject(r.Workload).Replicas()
 	if replicas == 0 || len(eviction.ParseMessage(r.Own.Event.Message).Consumers) == 0 {
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 // JobEnded explains a Job that has no pods, or that is gone itself. It returns false if there is nothing to add to its status.
 func JobEnded(n *facts.Node, r removals.Record) (check.Finding, bool) {
 	log := logOf(n)
-	job := log.Object(r.Subject)
+	job := log.WorkloadObject(r.Subject)
 	failed := r.Cause != trace.Completed && r.Cause != trace.Suspended
 	if !failed && job != nil {
 		return check.Finding{}, false
@@ -35,7 +35,7 @@ func JobEnded(n *facts.Node, r removals.Record) (check.Finding, bool) {
 		text += ", and was deleted"
 	}
 	f := removalFinding(report.JobEnded, r.Subject, r, fmt.Sprintf("Job %s has no pods: %s (%s).", r.Subject.Name, text, r.Cause))
-	f.Reason, f.Title, f.Headline = r.Cause, check.Cut(string(r.Cause), 40), check.Headline(text)
+	f.Reason, f.Title, f.Headline = r.Cause, check.Truncate(string(r.Cause), 40), check.Headline(text)
 	f.Remedies = []check.Remedy{{Summary: "Find out why the Job's pods failed, and run it again."}}
 	if known := preventions[r.Cause]; known != nil {
 		f.Remedies[0].Summary = known[0]
@@ -45,7 +45,7 @@ func JobEnded(n *facts.Node, r removals.Record) (check.Finding, bool) {
 	}
 	var pods []removals.Record
 	for _, pod := range log.OfWorkload(r.Workload) {
-		if pod.Controller == r.Controller && (pod.Own != nil || pod.ByOwner()) {
+		if pod.Controller == r.Controller && (pod.Own != nil || pod.DeletedByController()) {
 			pods = append(pods, pod)
 		}
 	}

@@ -49,8 +49,8 @@ func jobHeldBySidecar(c *facts.Pod) []check.Finding {
 	if end.ExitCode != 0 {
 		how = fmt.Sprintf("exited with code %d", end.ExitCode)
 	}
-	f.Headline = check.Cut(fmt.Sprintf("%s %s, but this sidecar is still running", work.Name, how), check.LongestHeadline)
-	f.Figures = []report.Figure{{Name: "exited", Text: fmt.Sprintf("%s, %s ago", c.Clocks([]time.Time{end.FinishedAt.Time}), check.Lasted(c.At.Sub(end.FinishedAt.Time)))}}
+	f.Headline = check.Truncate(fmt.Sprintf("%s %s, but this sidecar is still running", work.Name, how), check.LongestHeadline)
+	f.Figures = []report.Figure{{Name: "exited", Text: fmt.Sprintf("%s, %s ago", c.Clocks([]time.Time{end.FinishedAt.Time}), check.Duration(c.At.Sub(end.FinishedAt.Time)))}}
 	fix := "Move the sidecar to initContainers with restartPolicy: Always (Kubernetes 1.29+), so that the kubelet stops it when the other containers exit."
 	if strings.Contains(sidecar.Name+sidecar.Image, "istio") {
 		fix = "Set ENABLE_NATIVE_SIDECARS on istiod (Kubernetes 1.29+), or disable injection for Jobs with the label sidecar.istio.io/inject: \"false\"."

@@ -30,7 +30,7 @@ func runShows(c *facts.Pod, k facts.Container) string {
 		return ""
 	}
 	measured := slices.ContainsFunc(cputime.Measurements(c), func(m cputime.Measurement) bool { return m.Container.Name == k.Name && m.Conclusive() })
-	if _, busy := cputime.BusyOf(c, k); measured || (c.GroupsErr == nil && !busy) {
+	if _, busy := cputime.CPUBound(c, k); measured || (c.GroupsErr == nil && !busy) {
 		return ""
 	}
 	return "whether limits.cpu throttles it"

@@ -17,7 +17,7 @@ import (
 // NodeRemoved explains a node or a NodeClaim that is gone. pods are the records of all that ran on it.
 func NodeRemoved(n *facts.Node, r removals.Record, pods []removals.Record) check.Finding {
 	pods = slices.DeleteFunc(slices.Clone(pods), func(pod removals.Record) bool {
-		leftEarlier := pod.ByOwner() || pod.At.Time.Before(r.At.Add(-leftWithin))
+		leftEarlier := pod.DeletedByController() || pod.At.Time.Before(r.At.Add(-leftWithin))
 		return leftEarlier || pod.Controller.Kind == workload.DaemonSet.Kind
 	})
 	text := summaryOf(r)

@@ -45,8 +45,8 @@ func nodeNotReady(c *facts.Pod) []check.Finding {
 		f.Headline = "the node has been unreachable since " + since
 	} else {
 		f.Summary = fmt.Sprintf("Node %s has been NotReady since %s. Services send no traffic to its pods, regardless of their state.", c.Node.Name, since)
-		f.Headline = fmt.Sprintf("node %s has been NotReady since %s", check.Cut(c.Node.Name, 30), since)
-		f.Figures = []report.Figure{report.FigureMessage.Row(check.Cut(cond.Message, 200))}
+		f.Headline = fmt.Sprintf("node %s has been NotReady since %s", check.Truncate(c.Node.Name, 30), since)
+		f.Figures = []report.Figure{report.FigureMessage.Row(check.Truncate(cond.Message, 200))}
 		f.Remedies[0].Summary = "Find out why the node is NotReady. The pod is healthy and becomes Ready when the node does."
 	}
 	if !started {
@@ -59,7 +59,7 @@ func nodeNotReady(c *facts.Pod) []check.Finding {
 		f.Figures = append(f.Figures, report.Figure{Name: "next", Text: text})
 	}
 	if !unreachable && !c.NoClock && passing.Within(passing.NodeStart, c.Node.Object.CreationTimestamp.Time, c.At) {
-		f.Headline, f.Figures = fmt.Sprintf("node %s is still starting", check.Cut(c.Node.Name, 30)), nil
+		f.Headline, f.Figures = fmt.Sprintf("node %s is still starting", check.Truncate(c.Node.Name, 30)), nil
 		passing.Wait(&f, "Wait: a new node takes a few minutes to become Ready.")
 	}
 	if by, why, removing := nodeBeingRemoved(c); removing {
@@ -146,7 +146,7 @@ func nodeBeingRemoved(c *facts.Pod) (by string, why []report.Evidence, removing 
 			by = " by Karpenter"
 		}
 	}
-	if s, ok := logOf(c.Node).Announced(node.Name); ok && s.Actor == trace.Karpenter {
+	if s, ok := logOf(c.Node).LastRemovalEvent(node.Name); ok && s.Actor == trace.Karpenter {
 		if by = " by Karpenter"; s.Cause != trace.Unknown {
 			by += ", reason: " + strings.ToLower(string(s.Cause))
 		}

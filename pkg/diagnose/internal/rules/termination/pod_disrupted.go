@@ -56,7 +56,7 @@ func terminatedByStatus(c *facts.Pod) []check.Finding {
 			remedy.Steps = change.Delete(change.Pod(c.Object.Namespace, c.Object.Name))
 			remedy.Warn(report.CautionDataLoss, "Deleting the pod also deletes its status and logs.")
 		} else if !facts.IsStatic(c.Object) {
-			remedy = fix.Remake(c, remedy.Summary+" No controller recreates it.")
+			remedy = fix.RestartPod(c, remedy.Summary+" No controller recreates it.")
 		}
 	}
 	f.Remedies = []check.Remedy{remedy}

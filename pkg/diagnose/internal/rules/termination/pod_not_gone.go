@@ -37,10 +37,10 @@ func podNotGone(c *facts.Pod) []check.Finding {
 	if unreachableCondition(c) != nil && len(podDisrupted(c)) > 0 { // pod-disrupted reports the unreachable node
 		return nil
 	}
-	late := check.Lasted(c.At.Sub(since.Time))
+	late := check.Duration(c.At.Sub(since.Time))
 	f := check.NewFinding(report.PodNotGone, report.Proven, c.Subject(""), "", c.PodField("metadata.deletionTimestamp", check.UTC(since.Time), "the deletion deadline"))
 	f.Figures = []report.Figure{{Name: "overdue", Text: fmt.Sprintf("deletion was due at %s, %s ago", c.Clocks([]time.Time{since.Time}), late)}}
-	name := check.Cut(c.Object.Spec.NodeName, 40)
+	name := check.Truncate(c.Object.Spec.NodeName, 40)
 	pod := change.Pod(c.Object.Namespace, c.Object.Name)
 	force := check.Remedy{Steps: change.Delete(pod).Flags("--force", "--grace-period=0"), Cautions: report.Warn(report.CautionDataLoss, "If the machine is still running, the old containers keep running alongside the replacement pod.")}
 	switch {
@@ -55,7 +55,7 @@ func podNotGone(c *facts.Pod) []check.Finding {
 		f.Because = append(f.Because, c.APIEvidence("status.conditions[Ready]", string(corev1.ConditionUnknown), unreachableCondition(c).Message))
 		lostWithNode(c, &f, force)
 	case len(c.Object.Finalizers) > 0 && !anyRunning(c):
-		f.Headline = check.Cut("blocked by finalizer "+c.Object.Finalizers[0], check.LongestHeadline)
+		f.Headline = check.Truncate("blocked by finalizer "+c.Object.Finalizers[0], check.LongestHeadline)
 		f.Because = append(f.Because, c.PodField("metadata.finalizers", strings.Join(c.Object.Finalizers, ", "), "the API server keeps the pod until these are removed"))
 		advice := "Check why the finalizer's controller does not remove it. If that controller no longer exists, remove the finalizer:"
 		if owner := facts.FinalizerOwner(c.Object.Finalizers[0]); owner != "" {
@@ -66,7 +66,7 @@ func podNotGone(c *facts.Pod) []check.Finding {
 	case sinceNodeRecovered(c) > 0 && sinceNodeRecovered(c) < recoveryTime:
 		f.Reason, f.ShortFix = "NodeRecovering", "wait"
 		f.Cap(report.Likely)
-		f.Headline = fmt.Sprintf("the node recovered %s ago and has not terminated the pod yet", check.Lasted(sinceNodeRecovered(c)))
+		f.Headline = fmt.Sprintf("the node recovered %s ago and has not terminated the pod yet", check.Duration(sinceNodeRecovered(c)))
 		f.Remedies = []check.Remedy{{Summary: "Wait a few minutes while the kubelet cleans up pods deleted during the outage. If the pod remains, check the kubelet log.", Steps: nodefix.ReadKubeletLog(c.Node)}}
 	default:
 		f.Reason = "KubeletPending"
@@ -100,7 +100,7 @@ func lostWithNode(c *facts.Pod, f *check.Finding, force check.Remedy) {
 	force.Summary = "Restore the node, and the deletion completes. If the machine is permanently off, force-delete the pod."
 	owner := metav1.GetControllerOfNoCopy(c.Object)
 	if other := replacement(c, owner); other != nil {
-		f.Figures = append(f.Figures, report.FigureNote.Row(check.Cut(fmt.Sprintf("replaced by %s on %s", other.Name, other.Spec.NodeName), 150)))
+		f.Figures = append(f.Figures, report.FigureNote.Row(check.Truncate(fmt.Sprintf("replaced by %s on %s", other.Name, other.Spec.NodeName), 150)))
 		force.Summary = "Wait: the deletion completes when the node recovers or is deleted. If the machine is permanently off, force-delete the pod."
 	} else if owner != nil && owner.Kind == "StatefulSet" {
 		f.Figures = append(f.Figures, report.Figure{Name: "next", Text: "the StatefulSet creates no replacement until this pod is deleted"})
@@ -147,11 +147,11 @@ func explainKubeletDelay(c *facts.Pod, f *check.Finding) {
 		f.Because = append(f.Because, facts.EventEvidence(last, "the kubelet failed to stop the pod"))
 	} else if line := lastErrorOfPod(c); line != "" {
 		message = line
-		f.Because = append(f.Because, facts.KubeletSays(line, "the latest error for the pod"))
+		f.Because = append(f.Because, facts.KubeletLogEvidence(line, "the latest error for the pod"))
 	}
 	if message != "" {
-		f.Headline = check.Cut(facts.CauseIn(message), check.LongestHeadline)
-		f.Figures = append([]report.Figure{report.FigureMessage.Row(check.Clip(facts.CauseIn(message)))}, f.Figures...)
+		f.Headline = check.Truncate(facts.InnermostError(message), check.LongestHeadline)
+		f.Figures = append([]report.Figure{report.FigureMessage.Row(check.Clip(facts.InnermostError(message)))}, f.Figures...)
 		f.Remedies = []check.Remedy{{Summary: "Fix the error that the kubelet reports on the node. The kubelet retries automatically.", Steps: nodefix.ReadKubeletLog(c.Node)}}
 		if cause, known := diagnosis.Recognize(c.Node, message, teardownErrors, diagnosis.NetworkErrors, diagnosis.RuntimeErrors); known {
 			cause.Describe(f)

@@ -38,7 +38,7 @@ func probeFailing(c *facts.Pod) []check.Finding {
 		switch {
 		case k.StartupProbe != nil && status.Started != nil && !*status.Started:
 			if ran >= passing.Probes {
-				out = append(out, failing(c, k, exits.StartupProbeFailed, k.StartupProbe, fmt.Sprintf("has run for %s without passing its startup probe", check.Lasted(ran)), report.Proven))
+				out = append(out, failing(c, k, exits.StartupProbeFailed, k.StartupProbe, fmt.Sprintf("has run for %s without passing its startup probe", check.Duration(ran)), report.Proven))
 			}
 		case k.ReadinessProbe != nil && !status.Ready:
 			if ran >= passing.Probes && (ran >= readyBy(k.ReadinessProbe) || len(probeEvents(c, k, exits.ReadinessProbeFailed)) > 0) {
@@ -92,7 +92,7 @@ func failing(c *facts.Pod, k facts.Container, reason report.Reason, probe *corev
 		p := exits.ProbeFailure{Reason: reason, Failed: &events[len(events)-1], Probe: probe, Pod: c.Object, CPULimit: *k.Resources.Limits.Cpu()}
 		f.Figures, f.Because = p.Figure(), append(f.Because, p.Evidence()...)
 		f.ShortFix = p.ShortFix()
-		if text, answered := p.Answer(); text != "" {
+		if text, answered := p.ResultAndFix(); text != "" {
 			fix = answered
 		}
 		if p.TimedOut() {
@@ -104,7 +104,7 @@ func failing(c *facts.Pod, k facts.Container, reason report.Reason, probe *corev
 			f.Because = append(f.Because, c.PodField(fmt.Sprintf("%s.%sProbe.timeoutSeconds", k.Field("spec"), name), fmt.Sprint(timeout), "how long the probe waits for a response"))
 		}
 		const longest = 200
-		f.Figures = append(f.Figures, report.FigureMessage.Row(check.CutInside(p.Failed.Message, longest)))
+		f.Figures = append(f.Figures, report.FigureMessage.Row(check.TruncateMiddle(p.Failed.Message, longest)))
 	}
 	if hint := imageHint(k, atProbe); hint != "" {
 		fix += " " + hint

@@ -18,7 +18,7 @@ func init() { podRule(programEnded, report.ProgramEnded) }
 
 // programEnded reports a container whose program chose its exit code: one that is terminated, or one that runs and keeps exiting.
 func programEnded(c *facts.Pod) []check.Finding {
-	_, evicted := nodepressure.Evicted(c)
+	_, evicted := nodepressure.LastEviction(c)
 	if evicted || c.Object.DeletionTimestamp != nil || len(podDisrupted(c)) > 0 {
 		return nil
 	}
@@ -42,7 +42,7 @@ func programEnded(c *facts.Pod) []check.Finding {
 		if _, exhausted := exitResourceError(c, k); exhausted {
 			continue // program-lacked-memory
 		}
-		probe, probeFailed := exits.ProbeFailed(c, k, end)
+		probe, probeFailed := exits.FindProbeFailure(c, k, end)
 		if probeFailed && probe.InRun {
 			continue // restarted-by-probe
 		}

@@ -55,7 +55,7 @@ func programLackedMemory(c *facts.Pod) []check.Finding {
 
 // fixExhausted computes the size that the exhausted resource needs, or else gives the signature's general advice.
 func fixExhausted(c *facts.Pod, k facts.Container, logged resourceError, f *check.Finding) {
-	if a, ok := memsize.Exhausted(profile.Of(c, k), logged.log, program.Reason(logged.Reason)); ok {
+	if a, ok := memsize.ExhaustionAdvice(profile.Of(c, k), logged.log, program.Reason(logged.Reason)); ok {
 		f.Figures = slices.Insert(f.Figures, 1, report.FigureCause.Row(a.Cause))
 		f.Because, f.Arithmetic, f.Remedies = append(f.Because, a.Because...), a.Arithmetic, a.Remedies
 		if f.CapCause(report.Proven); a.Assumed {
@@ -75,7 +75,7 @@ func fixExhausted(c *facts.Pod, k facts.Container, logged resourceError, f *chec
 	}
 	f.Remedies = []check.Remedy{fix.LastLog(c, k.Name, advice)}
 	if limit := memsize.Bytes(k.Resources.Limits); logged.Reason == "ChildKilled" && limit > 0 {
-		want := memsize.Resources(k.Resources, memsize.StepOn(c, limit))
+		want := memsize.Resources(k.Resources, memsize.NextLimitOnNode(c, limit))
 		f.Remedies = []check.Remedy{fix.Change(c, k.Name, fmt.Sprintf("Raise limits.memory to %s, or start fewer processes at once. The kernel kills one of them when the limit is reached.", want.Limits.Memory()), want.Requests, want.Limits)}
 	}
 }

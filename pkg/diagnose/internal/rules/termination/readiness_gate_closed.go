@@ -35,10 +35,10 @@ func readinessGateClosed(c *facts.Pod) []check.Finding {
 		if set {
 			message, state = strings.Trim(cond.Reason+": "+cond.Message, ": "), string(cond.Status)
 		}
-		f := check.NewFinding(report.ReadinessGateClosed, report.Proven, c.Subject(""), fmt.Sprintf("The pod's containers are ready, but readiness gate %s is not satisfied (%s), so the pod receives no traffic.", check.Cut(name, 100), state),
+		f := check.NewFinding(report.ReadinessGateClosed, report.Proven, c.Subject(""), fmt.Sprintf("The pod's containers are ready, but readiness gate %s is not satisfied (%s), so the pod receives no traffic.", check.Truncate(name, 100), state),
 			c.PodField("status.conditions["+name+"]", state, message), c.PodField("status.conditions[Ready]", string(ready.Status), ready.Message))
-		f.Headline = check.Cut("the containers are ready, but a readiness gate blocks traffic to the pod", check.LongestHeadline)
-		f.Figures = []report.Figure{{Name: "gate", Text: check.Cut(name, 100)}, report.FigureMessage.Row(check.Clip(message))}
+		f.Headline = check.Truncate("the containers are ready, but a readiness gate blocks traffic to the pod", check.LongestHeadline)
+		f.Figures = []report.Figure{{Name: "gate", Text: check.Truncate(name, 100)}, report.FigureMessage.Row(check.Clip(message))}
 		f.Remedies = []check.Remedy{{Summary: "Check the controller that sets this condition."}}
 		if strings.Contains(name, "elbv2") || strings.Contains(name, "load-balancer") {
 			f.Remedies[0].Summary = "Check the target's health in the load balancer, the firewall rules, and the load balancer controller's log. The gate passes when the health check does."

@@ -31,7 +31,7 @@ type preventer struct {
 }
 
 func newPreventer(n *facts.Node, r removals.Record) preventer {
-	p := preventer{Record: r, owner: logOf(n).Object(r.Workload), pool: logOf(n).NodePool(r.Pool)}
+	p := preventer{Record: r, owner: logOf(n).WorkloadObject(r.Workload), pool: logOf(n).NodePool(r.Pool)}
 	if w := p.owner; w != nil {
 		pod := &corev1.Pod{ObjectMeta: w.Template.ObjectMeta, Spec: w.Template.Spec}
 		pod.Namespace, pod.OwnerReferences = w.Namespace, []metav1.OwnerReference{{APIVersion: w.APIVersion, Kind: w.Kind, Name: w.Name, Controller: new(true)}}

@@ -129,7 +129,7 @@ func auditLog(r removals.Record) check.Remedy {
 	if r.Subject.Kind == "Pod" {
 		request = "delete or eviction request"
 	}
-	return check.Remedy{Summary: fmt.Sprintf("Search the API server's audit log for the %s of %s %s, which has the user.", request, strings.ToLower(r.Subject.Kind), check.Cut(r.Subject.Name, 253))}
+	return check.Remedy{Summary: fmt.Sprintf("Search the API server's audit log for the %s of %s %s, which has the user.", request, strings.ToLower(r.Subject.Kind), check.Truncate(r.Subject.Name, 253))}
 }
 
 // nodeAdvice is the next step for a node that is gone.

@@ -28,7 +28,7 @@ func actorOf(r removals.Record) string {
 	if name, ok := actorNames[r.Actor]; ok || r.Actor == "" {
 		return name
 	}
-	return "its " + check.Cut(r.Actor, 30)
+	return "its " + check.Truncate(r.Actor, 30)
 }
 
 // phrase is a removal in words: a verb, which the actor follows, and why. detailed replaces why if the record has a detail.
@@ -86,7 +86,7 @@ func phraseOf(r removals.Record) (p phrase, actor string) {
 	}
 	switch {
 	case r.Actor == trace.Scheduler:
-		return phrase{verb: "preempted", why: "by " + check.Cut(cmp.Or(r.Detail, "a higher-priority pod"), 100)}, ""
+		return phrase{verb: "preempted", why: "by " + check.Truncate(cmp.Or(r.Detail, "a higher-priority pod"), 100)}, ""
 	case r.Cause == trace.Interrupted && r.Detail == removals.Spot:
 		p.why = "after a spot interruption"
 	case r.Cause == trace.Deleted && r.Detail == removals.NotInterrupted && ofPod:
@@ -106,9 +106,9 @@ func phraseOf(r removals.Record) (p phrase, actor string) {
 	case r.Cause == trace.NodeDeleted && ofPod:
 		p = phrase{verb: "deleted", why: "with its node"}
 	case p.verb == "" && r.Actor == "Job":
-		p = phrase{verb: "deleted", why: "for " + check.Cut(string(r.Cause), 40)}
+		p = phrase{verb: "deleted", why: "for " + check.Truncate(string(r.Cause), 40)}
 	case p.detailed != "" && r.Detail != "":
-		p.why = fmt.Sprintf(p.detailed, check.Cut(r.Detail, 100))
+		p.why = fmt.Sprintf(p.detailed, check.Truncate(r.Detail, 100))
 	}
 	return p, actor
 }
@@ -231,7 +231,7 @@ func shortPod(r removals.Record) string {
 	if suffix, ok := strings.CutPrefix(name, r.Controller.Name); ok && r.Controller.Name != r.Workload.Name {
 		name = r.Workload.Name + "-…" + suffix
 	}
-	return check.CutInside(name, 32)
+	return check.TruncateMiddle(name, 32)
 }
 
 // shortNode leaves out the domain, unless the name is an address.
@@ -239,5 +239,5 @@ func shortNode(name string) string {
 	if host, _, _ := strings.Cut(name, "."); strings.Trim(host, "0123456789") != "" {
 		name = host
 	}
-	return check.Cut(name, 63)
+	return check.Truncate(name, 63)
 }

@@ -25,10 +25,10 @@ func restartedByProbe(c *facts.Pod) []check.Finding {
 		if end == nil || wasKilled(end) || exits.StartFailed(c, k) {
 			continue
 		}
-		if _, failed := exits.HookFailed(c, k); failed {
+		if _, failed := exits.FindHookFailure(c, k); failed {
 			continue // crash-loop-backoff reports it
 		}
-		p, ok := exits.ProbeFailed(c, k, end)
+		p, ok := exits.FindProbeFailure(c, k, end)
 		inLastRun, inEarlierRun := ok && p.InRun, ok && !p.InRun
 		if !inLastRun && end.ExitCode == exitSIGTERM && !endedOrDeleted(c) {
 			out = append(out, sigtermFinding(c, k, end))

@@ -77,11 +77,11 @@ func stillStarting(c *facts.Pod, k facts.Container, f *check.Finding, shortage *
 	if f.Reason == exits.ReadinessProbeFailed {
 		return false
 	}
-	p, starting := exits.FailedStart(c, k, f.Code == report.ProbeFailing)
+	p, starting := exits.FindNeverPassedProbe(c, k, f.Code == report.ProbeFailing)
 	if !starting || (p.Slow() && shortage != nil) {
 		return false // more CPU ends the timeouts, whether or not it has started
 	}
-	busy, ok := cputime.BusyOf(c, k)
+	busy, ok := cputime.CPUBound(c, k)
 	if !ok && shortage == nil {
 		return false
 	}
@@ -97,7 +97,7 @@ func stillStarting(c *facts.Pod, k facts.Container, f *check.Finding, shortage *
 	cause := report.FigureCause.Row(fmt.Sprintf("The probe allows %.0fs to start, and startup is CPU-bound: the container %s.", allowed.Seconds(), busy.Text))
 	f.Figures = slices.Concat([]report.Figure{cause}, report.Figures(p.Figure()).Without(report.FigureCPU), report.Figures(f.Figures).Without(report.FigureCPU, report.FigureProbe, report.FigureUptime, report.FigureMessage, report.FigureTimeout))
 	f.Because = append(f.Because, busy.Evidence...)
-	first := []check.Remedy{fix.MoreTime(p, c, k)}
+	first := []check.Remedy{fix.ExtendStartupTime(p, c, k)}
 	f.Key, f.ShortFix = "SlowStart", "allow more time to start"
 	switch {
 	case f.Code != report.ProbeFailing:
@@ -107,7 +107,7 @@ func stillStarting(c *facts.Pod, k facts.Container, f *check.Finding, shortage *
 		left := allowed - c.At.Sub(k.Status.State.Running.StartedAt.Time)
 		if left > allowed/3 {
 			f.Headline, f.ShortFix = "is still starting, within the time that its startup probe allows", "wait for the start"
-			f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Wait: the startup probe allows %s more. To start faster, give the container more CPU.", check.Lasted(left))}}
+			f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Wait: the startup probe allows %s more. To start faster, give the container more CPU.", check.Duration(left))}}
 			return true
 		}
 	default:
@@ -123,7 +123,7 @@ func stillStarting(c *facts.Pod, k facts.Container, f *check.Finding, shortage *
 
 // slowedByCPU gives a probe that fails while its container is short of CPU the cause and the fix of that shortage.
 func slowedByCPU(c *facts.Pod, k facts.Container, f, shortage *check.Finding) {
-	p, _ := exits.FailedStart(c, k, f.Code == report.ProbeFailing)
+	p, _ := exits.FindNeverPassedProbe(c, k, f.Code == report.ProbeFailing)
 	if !p.MayLackCPU() {
 		return
 	}
@@ -183,5 +183,5 @@ func costlyProbe(c *facts.Pod, k facts.Container, f *check.Finding) check.Remedy
 	cause := report.FigureCause.Row("The slow exec probe shares " + quota + " with the application.")
 	f.Figures, f.ShortFix = report.Figures(slices.Insert(f.Figures, 0, cause)).Top(report.MaxFigures), "raise timeoutSeconds"
 	f.CapCause(report.Likely)
-	return fix.LongerTimeout(c, k)
+	return fix.RaiseLivenessTimeout(c, k)
 }

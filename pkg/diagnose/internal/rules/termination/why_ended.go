@@ -105,7 +105,7 @@ func exitAdvice(c *facts.Pod, f *check.Finding, k facts.Container, end *corev1.C
 	}
 	if c.Node.Object != nil {
 		if arch := c.Node.Object.Status.NodeInfo.Architecture; arch != "" && arch != "amd64" {
-			return fmt.Sprintf("Check the log for why the process exited immediately. \"exec format error\" means that the image is not built for %s.", check.Cut(arch, 20))
+			return fmt.Sprintf("Check the log for why the process exited immediately. \"exec format error\" means that the image is not built for %s.", check.Truncate(arch, 20))
 		}
 	}
 	return otherwise

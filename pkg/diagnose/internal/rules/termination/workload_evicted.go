@@ -65,7 +65,7 @@ func earlierPods(c *facts.Pod, all []removals.Record) []removals.Record {
 		case workload.DaemonSet.Kind: // its pods go with their nodes
 			return itself || !slices.Contains([]report.Reason{trace.Preempted, trace.NodePressure, trace.Resized, trace.DeletedByOwner}, r.Cause)
 		case workload.Job.Kind: // its pods end, and are deleted later
-			return itself || r.Own == nil && !r.ByOwner()
+			return itself || r.Own == nil && !r.DeletedByController()
 		}
 		return itself || r.Unconfirmed
 	})
@@ -77,7 +77,7 @@ func removedPods(c *facts.Pod, all []removals.Record, from, until time.Time, whe
 	}
 	// What the workload's own controller does is no disruption. History cannot tell its scale-in from any other deletion.
 	disruptions := slices.DeleteFunc(slices.Clone(all), func(r removals.Record) bool {
-		return r.ByOwner() || r.FromHistory && r.Actor == "" && r.Cause == trace.Unknown
+		return r.DeletedByController() || r.FromHistory && r.Actor == "" && r.Cause == trace.Unknown
 	})
 	groups := byCause(disruptions)
 	if len(groups) == 0 {

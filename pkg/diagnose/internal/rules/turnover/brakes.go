@@ -88,10 +88,10 @@ func (p churning) longerTimer() []check.Remedy {
 	if after <= p.object.Disruption().ConsolidateAfter.Duration {
 		return nil
 	}
-	text := scaledown.Span(after)
+	text := scaledown.FormatDuration(after)
 	idle := min(p.Idle, float64(p.Nodes[turnover.Underutilized]+p.Nodes[turnover.Empty])*float64(after)/float64(p.Window()))
 	return p.checked(check.Remedy{
-		Summary: fmt.Sprintf("Raise consolidateAfter to %s. A node now lasts about %s.", text, scaledown.Span(p.lifetime().Round(time.Minute))), Short: "raise consolidateAfter",
+		Summary: fmt.Sprintf("Raise consolidateAfter to %s. A node now lasts about %s.", text, scaledown.FormatDuration(p.lifetime().Round(time.Minute))), Short: "raise consolidateAfter",
 		Steps:    p.set(text, "disruption", "consolidateAfter"),
 		Effect:   "a node is consolidated only after " + text + " without a pod being added or removed",
 		Cautions: report.Warn(report.CautionSideEffect, "Empty nodes are also kept for "+text+"."),
@@ -135,7 +135,7 @@ func (p churning) nightly(reason karpenter.Reason) []check.Remedy {
 		r := check.Remedy{
 			Summary: fmt.Sprintf("Allow %s only from %s to %s %s, with a budget.", reason, opens.Format("15:04"), closes.Format("15:04"), p.cluster.ZoneName()), Short: "add a budget window",
 			Steps:  steps,
-			Effect: fmt.Sprintf("the budgets allow %s for %s a week instead of %s", reason, scaledown.Span(open), scaledown.Span(before)),
+			Effect: fmt.Sprintf("the budgets allow %s for %s a week instead of %s", reason, scaledown.FormatDuration(open), scaledown.FormatDuration(before)),
 		}
 		if reason != karpenter.Drifted {
 			return p.checked(r, p.Idle*(1-float64(open)/float64(before)))

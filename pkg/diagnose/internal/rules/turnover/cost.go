@@ -11,7 +11,7 @@ import (
 
 // checked validates a brake and simulates its cost. idle is the mean number of nodes that it keeps between a removal and the next launch.
 func (p churning) checked(r check.Remedy, idle float64) []check.Remedy {
-	r = scaledown.ToWriter(p.cluster, r)
+	r = scaledown.RedirectToSource(p.cluster, r)
 	after, err := p.cluster.After(r.Steps.Edits())
 	if err == nil {
 		var violations []karpenter.Violation

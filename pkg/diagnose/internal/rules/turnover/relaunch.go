@@ -42,9 +42,9 @@ func (p churning) explainRelaunches(f *check.Finding) (cause string) {
 		f.CapCause(report.Likely) // a drain can leave no trace
 		name, wait := p.timer()
 		if p.timerRaised() {
-			return fmt.Sprintf("the load returned within %s of each removal", scaledown.Span(p.LongestGap))
+			return fmt.Sprintf("the load returned within %s of each removal", scaledown.FormatDuration(p.LongestGap))
 		}
-		return fmt.Sprintf("%s is %s, and the load returns within %s of a removal", name, scaledown.Span(wait), scaledown.Span(p.LongestGap))
+		return fmt.Sprintf("%s is %s, and the load returns within %s of a removal", name, scaledown.FormatDuration(wait), scaledown.FormatDuration(p.LongestGap))
 	}
 	cause = "Each node is launched for pod " + scaledown.PodName(pod) + ", which stays Pending."
 	if s := scaledown.ShortfallOf(p.cluster.Nodes, p.NodePool, pod); s != nil {
@@ -147,24 +147,24 @@ func (p churning) outlastCycle() []check.Remedy {
 	if i >= 0 {
 		longer = pauses[i]
 	}
-	text := scaledown.Span(longer)
-	r := check.Remedy{Summary: fmt.Sprintf("Raise %s from %s to %s, so that a node outlasts the pause of its load.", name, scaledown.Span(wait), text), Short: "raise " + name,
+	text := scaledown.FormatDuration(longer)
+	r := check.Remedy{Summary: fmt.Sprintf("Raise %s from %s to %s, so that a node outlasts the pause of its load.", name, scaledown.FormatDuration(wait), text), Short: "raise " + name,
 		Cautions: report.Warn(report.CautionSideEffect, "Every unneeded node is then kept for "+text+".")}
 	if !p.NodeGroup {
 		r.Steps = p.set(text, "disruption", "consolidateAfter")
 		return p.checked(r, p.Idle)
 	}
 	how, settable := scaledown.HowToSet(p.cluster, support.Feature(autoscaler.FlagUnneededTime), text)
-	switch r.Steps = scaledown.SetAutoscalerFlag(p.cluster, autoscaler.FlagUnneededTime, scaledown.Span(wait), text, check.Remedy{}).Steps; {
+	switch r.Steps = scaledown.SetAutoscalerFlag(p.cluster, autoscaler.FlagUnneededTime, scaledown.FormatDuration(wait), text, check.Remedy{}).Steps; {
 	case !settable:
 		return []check.Remedy{{Summary: fmt.Sprintf("Raise the node group's minimum size to %d while the load recurs: the provider has no setting for the timer.", p.Size), Short: "raise the minimum size"}}
 	case r.Steps == nil:
 		r.Summary = fmt.Sprintf("To let a node outlast the pause of its load, %s.", how)
 	default:
 		if source := scaledown.SourceOf(p.cluster, r.Steps.Edits()[0].Object); source != "" {
-			r.Steps = change.SetByHand(source, name, scaledown.Span(wait), text)
+			r.Steps = change.SetByHand(source, name, scaledown.FormatDuration(wait), text)
 		}
-		r.Check = &report.Check{Outcome: report.Clears, Detail: fmt.Sprintf("Compared with the %s: the longest pause was %s, so none of the %d nodes would have been added again.", p.Source, scaledown.Span(wait+p.LongestGap), p.Relaunched)}
+		r.Check = &report.Check{Outcome: report.Clears, Detail: fmt.Sprintf("Compared with the %s: the longest pause was %s, so none of the %d nodes would have been added again.", p.Source, scaledown.FormatDuration(wait+p.LongestGap), p.Relaunched)}
 	}
-	return []check.Remedy{scaledown.ToWriter(p.cluster, r)}
+	return []check.Remedy{scaledown.RedirectToSource(p.cluster, r)}
 }

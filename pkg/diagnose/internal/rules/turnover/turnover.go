@@ -47,7 +47,7 @@ func Combine(c *scaledown.Cluster, pool string) func([]check.Finding) []check.Fi
 
 func (p churning) finding() check.Finding {
 	rate := fmt.Sprintf("%s replacements per node and day", number(p.PerDay))
-	window := scaledown.Span(p.Window())
+	window := scaledown.FormatDuration(p.Window())
 	confidence, because := report.Likely, p.Removals
 	reasonInferred := p.Source != turnover.FromHistory && (p.Reason == turnover.Deleted || p.Reason == turnover.Expired)
 	// No event names the group of a removed node.
@@ -57,7 +57,7 @@ func (p churning) finding() check.Finding {
 	switch {
 	case p.Source == turnover.FromHistory && p.NodeGroup:
 		because = []report.Evidence{{Source: "prometheus:" + p.Metric, At: p.Until, Value: check.Plural(p.disrupted(), "removal"),
-			Means: fmt.Sprintf("in %s; a scale-up followed %d of them within %s", window, p.Replaced, scaledown.Span(turnover.Soon))}}
+			Means: fmt.Sprintf("in %s; a scale-up followed %d of them within %s", window, p.Replaced, scaledown.FormatDuration(turnover.Soon))}}
 	case p.Source == turnover.FromHistory:
 		because = append([]report.Evidence{{Source: "prometheus:karpenter_nodeclaims_disrupted_total", Field: "nodepool=" + p.NodePool, At: p.Until,
 			Value: "+" + strconv.Itoa(p.disrupted()), Means: fmt.Sprintf("in %s; %s launched, and %s evicted in all NodePools", window, check.Plural(p.Launched, "node"), check.Plural(p.Drained, "pod"))}}, because...)
@@ -66,8 +66,8 @@ func (p churning) finding() check.Finding {
 		last := p.Evictions[n-1].Event
 		because = append(because[:len(because):len(because)], facts.EventEvidence(*last, "pod "+last.InvolvedObject.Name+", the last of "+strconv.Itoa(n)))
 	}
-	headline := fmt.Sprintf("%s disrupted in %s: %s", check.Plural(p.disrupted(), "node"), window, scaledown.Disruptions(p.Nodes))
-	if reasons := turnover.Reasons(p.Nodes); len(reasons) == 1 {
+	headline := fmt.Sprintf("%s disrupted in %s: %s", check.Plural(p.disrupted(), "node"), window, scaledown.DisruptionsText(p.Nodes))
+	if reasons := turnover.ReasonsByFrequency(p.Nodes); len(reasons) == 1 {
 		headline = fmt.Sprintf("%s disrupted in %s (%s)", check.Plural(p.disrupted(), "node"), window, reasons[0])
 	}
 	subject, title, withheld := report.Subject{Kind: "NodePool", Name: p.NodePool}, "NodePool", " Fixes that add evictions are withheld."
@@ -81,8 +81,8 @@ func (p churning) finding() check.Finding {
 	arithmetic := fmt.Sprintf("%s / %s × 24h / %s = %s", check.Plural(p.Replaced, "replacement"), check.Plural(max(p.Size, 1), "node"), window, number(p.PerDay))
 	if p.ByExpiry {
 		age := p.object.Spec.Template.Spec.ExpireAfter
-		headline = fmt.Sprintf("expireAfter: %s evicts %s %s times a day", scaledown.Span(age.Duration), check.Plural(len(p.Services), "service"), number(p.PerDay))
-		arithmetic = fmt.Sprintf("24h / %s = %s", scaledown.Span(age.Duration), number(p.PerDay))
+		headline = fmt.Sprintf("expireAfter: %s evicts %s %s times a day", scaledown.FormatDuration(age.Duration), check.Plural(len(p.Services), "service"), number(p.PerDay))
+		arithmetic = fmt.Sprintf("24h / %s = %s", scaledown.FormatDuration(age.Duration), number(p.PerDay))
 		because = append([]report.Evidence{p.field("spec.template.spec.expireAfter", age.Text, "each node is drained at this age, regardless of disruption budgets")}, because...)
 	}
 	if len(because) == 0 {
@@ -132,7 +132,7 @@ func (p churning) cause() string {
 			return fmt.Sprintf("consolidation, while InsufficientCapacityError failed %d of its launches", p.Stockouts)
 		}
 		if after := p.object.Disruption().ConsolidateAfter; after.Set && !p.slowed() {
-			return "consolidation, with consolidateAfter: " + scaledown.Span(after.Duration)
+			return "consolidation, with consolidateAfter: " + scaledown.FormatDuration(after.Duration)
 		}
 		return "consolidation"
 	case turnover.Drifted:
@@ -142,12 +142,12 @@ func (p churning) cause() string {
 		if len(p.Drift) == 0 {
 			return "drift; what drifted is not recorded"
 		}
-		return "drift: " + check.Cut(scaledown.Some(p.Drift), 100)
+		return "drift: " + check.Truncate(scaledown.JoinFirstFew(p.Drift), 100)
 	case turnover.Expired:
 		return "expiration, which no disruption budget can limit"
 	case turnover.Interrupted:
 		if p.unrelatedToSpot() {
-			return "interruptions (" + scaledown.Some(p.Interruptions) + "), which no disruption budget can limit"
+			return "interruptions (" + scaledown.JoinFirstFew(p.Interruptions) + "), which no disruption budget can limit"
 		}
 		return "interruptions, which no disruption budget can limit"
 	case turnover.Unhealthy:
@@ -157,7 +157,7 @@ func (p churning) cause() string {
 		return "node repair, which no disruption budget can limit"
 	}
 	if len(p.OtherLabels) > 0 {
-		return "a reason that this version does not know: " + check.Cut(scaledown.Some(p.OtherLabels), 100)
+		return "a reason that this version does not know: " + check.Truncate(scaledown.JoinFirstFew(p.OtherLabels), 100)
 	}
 	return "forceful deletion, which no disruption budget can limit"
 }
@@ -208,11 +208,11 @@ func (p churning) recurrence() report.Figure {
 	}
 	kind := "node"
 	if p.Type != "" {
-		kind = check.Cut(p.Type, 40)
+		kind = check.Truncate(p.Type, 40)
 	}
 	switch {
 	case p.Relaunched >= turnover.LeastLoops:
-		return report.Figure{Name: "loop", Text: fmt.Sprintf("a new %s followed a removal within %s, %d times", kind, scaledown.Span(turnover.Soon), p.Relaunched)}
+		return report.Figure{Name: "loop", Text: fmt.Sprintf("a new %s followed a removal within %s, %d times", kind, scaledown.FormatDuration(turnover.Soon), p.Relaunched)}
 	case p.Loops >= turnover.LeastLoops:
 		return report.Figure{Name: "loop", Text: fmt.Sprintf("%d removals only led to the next %s", p.Loops, kind)}
 	}

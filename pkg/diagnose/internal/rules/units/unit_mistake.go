@@ -72,7 +72,7 @@ func (m mistake) name() string {
 func mistakeFinding(c *facts.Pod, container, who string, all []mistake) check.Finding {
 	f := check.NewFinding(report.UnitMistake, all[0].confidence, c.Subject(container), "")
 	for _, m := range all {
-		text := fmt.Sprintf("%s has %s %q: %s", check.Sentence(who), m.name(), m.value, m.is)
+		text := fmt.Sprintf("%s has %s %q: %s", check.Capitalize(who), m.name(), m.value, m.is)
 		if m.meant != "" {
 			text += fmt.Sprintf("; the intended value is probably %q", m.meant)
 		}
@@ -241,7 +241,7 @@ func decimalMistake(c *facts.Pod, r corev1.ResourceRequirements, field string, k
 		return mistake{}, false
 	}
 	number, _ := decimalSize(*size)
-	for _, f := range profile.InSpec(c, *k) {
+	for _, f := range profile.FlagsInSpec(c, *k) {
 		if f.Bytes == uint64(number.inBinary()) {
 			m.beside = []report.Evidence{c.PodField(f.Evidence.Field, f.String(), fmt.Sprintf("uses binary units: %d bytes, more than the limit", f.Bytes))}
 			return m, true

@@ -15,7 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// CheckWish rejects a wish that no list of budgets can meet.
+// CheckWish returns an error if the disruption schedule that the user requested cannot be expressed as budgets of the pool.
 func (c *Cluster) CheckWish(pool string, wish *week.Wish) error {
 	if !slices.Contains(c.NodePools(), pool) && slices.Contains(c.NodeGroups(), pool) {
 		return fmt.Errorf("%s is a node group of Cluster Autoscaler, which has no disruption budgets", pool)
@@ -31,7 +31,8 @@ func (c *Cluster) CheckWish(pool string, wish *week.Wish) error {
 	return nil
 }
 
-// describeBudgets adds what the budgets allow and have allowed, and hides the findings that repeat or contradict it.
+// describeBudgets adds the currently allowed and the recent disruptions to the draft, and hides the findings that repeat or contradict the
+// answer.
 func describeBudgets(kind report.Kind, pool scaledown.PoolFindings, findings []check.Finding, d *check.Draft) {
 	// A list of causes has the budgets that matter, and an answer about open budgets says what they allow.
 	listed := pool.Summary != nil && len(pool.Summary.Causes) > 1
@@ -59,8 +60,9 @@ func describeBudgets(kind report.Kind, pool scaledown.PoolFindings, findings []c
 	}
 }
 
-// fixInFile drops the commands that would edit the cluster's NodePool, where the findings are about one from a file.
-func (c *Cluster) fixInFile(findings []check.Finding, pool string) []check.Finding {
+// redirectFixesToFile replaces the commands that would edit the cluster's NodePool with manual edits of its manifest, for a NodePool that
+// was read from a file.
+func (c *Cluster) redirectFixesToFile(findings []check.Finding, pool string) []check.Finding {
 	for i := range findings {
 		f := &findings[i]
 		f.Remedies = slices.Clone(f.Remedies) // findings can share them
@@ -87,8 +89,9 @@ func (c *Cluster) fixInFile(findings []check.Finding, pool string) []check.Findi
 	return findings
 }
 
-// zoneOf is a zone with all changes of its clocks within a timeline.
-func zoneOf(zone *time.Location, pool scaledown.PoolFindings) *report.Zone {
+// timeZoneOf returns the time zone with each of its UTC offsets during the pool's timeline or calendar. It returns nil without a zone or a
+// time range.
+func timeZoneOf(zone *time.Location, pool scaledown.PoolFindings) *report.Zone {
 	var from, to time.Time
 	if n := len(pool.Timeline); n > 0 {
 		from, to = pool.Timeline[0].From.Time, pool.Timeline[n-1].To.Time

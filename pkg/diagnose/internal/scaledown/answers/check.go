@@ -27,6 +27,7 @@ const (
 	karpenterVariantObjects = 10_000
 )
 
+// variantLimit returns how many distinct sets of edits one command may simulate, which depends on the cluster's size.
 func (c *Cluster) variantLimit() int {
 	objects := variantObjects
 	if len(c.Karpenter.Pools) > 0 || !c.Autoscaler().Runs() {
@@ -43,8 +44,9 @@ type variant struct {
 	*Cluster
 }
 
-// after returns the cluster with some edits. Many nodes have the same fix, so recent variants are kept as far as their size allows.
-func (c *Cluster) after(edits []change.Edit) (*Cluster, error) {
+// withEdits returns the cluster with the edits applied, or errTooManyFixes at the limit of simulations. Many nodes have the same fix, so
+// recent results are cached as far as their size allows.
+func (c *Cluster) withEdits(edits []change.Edit) (*Cluster, error) {
 	encoded, err := json.Marshal(edits)
 	if err != nil {
 		return nil, err
@@ -67,12 +69,12 @@ func (c *Cluster) after(edits []change.Edit) (*Cluster, error) {
 	return c.variants[len(c.variants)-1].Cluster, nil
 }
 
-// scope is what a fix has to achieve beyond ending its finding.
-type scope int
+// fixGoal is what a fix has to achieve beyond ending its finding.
+type fixGoal int
 
 const (
 	// forSubject: to free the finding's node, if it has one.
-	forSubject scope = iota
+	forSubject fixGoal = iota
 	// forPool: to make the cluster smaller.
 	forPool
 )
@@ -89,8 +91,8 @@ func (c *Cluster) checkOtherFixes(about report.Subject, findings []check.Finding
 }
 
 // checkFix checks the remedies of a finding in order, up to the first that does not fail, which is the one that is shown.
-func (c *Cluster) checkFix(about report.Subject, f *check.Finding, shown bool, goal scope) {
-	if !scaledown.Simulated(*f) {
+func (c *Cluster) checkFix(about report.Subject, f *check.Finding, shown bool, goal fixGoal) {
+	if !scaledown.HasSimulatedFixes(*f) {
 		return
 	}
 	ofOtherNode := f.Subject.Kind == "Node" && about.Kind != "Node" && goal == forSubject
@@ -108,7 +110,7 @@ func (c *Cluster) checkFix(about report.Subject, f *check.Finding, shown bool, g
 			remedy.Check = &report.Check{Outcome: report.NotChecked, Reason: scaledown.ReasonTooManyFixes,
 				Detail: "In a cluster of this size, a pool's report does not check the fixes of single nodes. To check this one, run: " + change.ExplainNode(about.Name).String()}
 		default:
-			remedy.Check = c.simulate(about, *f, remedy.Steps.Edits(), goal)
+			remedy.Check = c.simulateFix(about, *f, remedy.Steps.Edits(), goal)
 		}
 		if shown && len(remedy.Steps) > 0 && !check.Failed(*remedy) {
 			shown = false
@@ -116,9 +118,9 @@ func (c *Cluster) checkFix(about report.Subject, f *check.Finding, shown bool, g
 	}
 }
 
-// simulate applies the edits and runs the rules again.
-func (c *Cluster) simulate(about report.Subject, f check.Finding, edits []change.Edit, goal scope) *report.Check {
-	after, err := c.after(edits)
+// simulateFix applies the edits, runs the rules again, and returns whether that resolves finding f and frees nodes.
+func (c *Cluster) simulateFix(about report.Subject, f check.Finding, edits []change.Edit, goal fixGoal) *report.Check {
+	after, err := c.withEdits(edits)
 	switch {
 	case errors.Is(err, errTooManyFixes):
 		return &report.Check{Outcome: report.NotChecked, Reason: scaledown.ReasonTooManyFixes,
@@ -138,31 +140,32 @@ func (c *Cluster) simulate(about report.Subject, f check.Finding, edits []change
 	}
 	check.Order(found)
 
-	out := remains(f, found)
+	out := checkResolved(f, found)
 	if about.Kind == "Node" && out.Outcome == report.Clears && scaledown.Blocks(f) {
 		c.checkNode(after, about.Name, f, found, out)
 	}
 	if goal == forPool && out.Outcome == report.Clears {
 		c.checkPool(after, out)
 	}
-	c.noteAssumptions(out, edits, scaledown.Fixes(after.Cluster).Starts())
+	c.noteAssumptions(out, edits, scaledown.BaseOverlay(after.Cluster).Starts())
 	return out
 }
 
-// noteAssumptions says what the simulation of some edits assumed. starts is the later time at which it was run, if any.
+// noteAssumptions prefixes the check's detail with what the simulation assumed: a later start time, if starts is set, and that a new
+// replica is ready.
 func (c *Cluster) noteAssumptions(out *report.Check, edits []change.Edit, starts time.Time) {
 	text := "Simulated"
 	if !starts.IsZero() {
 		out.From, text = new(metav1.NewTime(starts)), text+" from "+c.Clock(starts)
 	}
-	if slices.ContainsFunc(edits, scaledown.Scales) {
+	if slices.ContainsFunc(edits, scaledown.SetsReplicas) {
 		text += " with the new replica ready"
 	}
 	out.Detail = text + ": " + out.Detail
 }
 
-// remains says whether the finding is gone, and what else blocks.
-func remains(f check.Finding, found []check.Finding) *report.Check {
+// checkResolved returns a check that says whether f is absent from the findings after a fix, and which other blockers remain.
+func checkResolved(f check.Finding, found []check.Finding) *report.Check {
 	out := &report.Check{Outcome: report.Clears, Detail: "the change removes this blocker."}
 	if !scaledown.Blocks(f) || f.Code.Has(report.Need) {
 		out.Detail = "the change removes this cause."
@@ -173,7 +176,7 @@ func remains(f check.Finding, found []check.Finding) *report.Check {
 		if scaledown.Persists(f, left) {
 			out.Outcome, out.Reason, out.Detail = report.Fails, "StillBlocked", "the change does not resolve this."
 		}
-		bypassed := drifted && scaledown.OnlyConsolidation(left)
+		bypassed := drifted && scaledown.BlocksOnlyConsolidation(left)
 		if !scaledown.Blocks(left) || bypassed || slices.Contains(out.Remaining, left.Code) {
 			continue
 		}

@@ -11,14 +11,16 @@ import (
 // freesNode reports whether a checked fix makes a node removable, whether or not that saves anything. c may be nil.
 func freesNode(c *report.Check) bool { return c != nil && (len(c.Frees) > 0 || c.ShrinksAnyway) }
 
-// frees is [freesNode] for the fix of a finding.
-func frees(f check.Finding) bool { return freesNode(check.ShownCheck(f)) }
+// fixFreesNode reports whether the finding's displayed fix was checked and makes a node removable.
+func fixFreesNode(f check.Finding) bool { return freesNode(check.ShownCheck(f)) }
 
+// effectOf returns what the forecast of the edited cluster saves and frees, compared with that of c.
 func (c *Cluster) effectOf(after *Cluster) scaledown.Effect {
 	return scaledown.Judge(c.Cluster, c.Settlement(), after.Settlement())
 }
 
-// checkNode says what becomes of a node after a fix that ends the finding f. found is what the rules then find of it.
+// checkNode records in out whether a node is removed or still needed after a fix that resolves f. found are the node's findings after the
+// fix.
 func (c *Cluster) checkNode(after *Cluster, name string, f check.Finding, found []check.Finding, out *report.Check) {
 	v := after.verdictOf(name, found)
 	if v == nil || v.Verdict == report.FateLeaving {
@@ -84,7 +86,7 @@ func (c *Cluster) describeFreed(out *report.Check, name string, after *report.No
 	}
 }
 
-// checkPool says what a fix does to the size of the cluster. Pods move between pools, so all of them count.
+// checkPool records in out how many nodes a fix frees and what it saves. Pods move between pools, so all pools count.
 func (c *Cluster) checkPool(after *Cluster, out *report.Check) {
 	e := c.effectOf(after)
 	switch {

@@ -27,7 +27,7 @@ type Cluster struct {
 	checked  map[string]bool
 }
 
-// Of simulates nothing yet.
+// Of returns a Cluster that answers questions about shared. It simulates nothing until it is asked.
 func Of(shared *scaledown.Cluster) *Cluster {
 	return &Cluster{Cluster: shared, karpenter: karpenter.Of(shared), autoscaler: autoscaler.Cluster{Cluster: shared},
 		planner: sync.OnceValue(func() *plan.Planner { return plan.NewPlanner(shared) }), checked: map[string]bool{}}
@@ -39,14 +39,17 @@ func Codes() []report.Code {
 }
 
 // OfNode applies the rules to one node. It finds nothing where the API server's object of it is not known.
-func (c *Cluster) OfNode(name string) []check.Finding { return c.toWriters(c.node(name)) }
+func (c *Cluster) OfNode(name string) []check.Finding {
+	return c.redirectManagedFixes(c.nodeFindings(name))
+}
 
-func (c *Cluster) node(name string) []check.Finding {
+// nodeFindings runs all scale-down rules on a node, and adds its autoscaler's verdict.
+func (c *Cluster) nodeFindings(name string) []check.Finding {
 	n := c.NodeNamed(name)
 	if n == nil {
 		return c.karpenter.Awaited(name)
 	}
-	found := c.find(n)
+	found := c.runNodeRules(n)
 	if !n.NotKarpenters() {
 		return c.karpenter.Conclude(n, found)
 	}
@@ -56,40 +59,41 @@ func (c *Cluster) node(name string) []check.Finding {
 	return found
 }
 
-// toWriters withholds, in place, the commands that Helm, GitOps or an operator would undo.
-func (c *Cluster) toWriters(findings []check.Finding) []check.Finding {
+// redirectManagedFixes replaces, in place, the commands that Helm, GitOps or an operator would revert with edits of their source, and drops
+// the edits of provider add-ons.
+func (c *Cluster) redirectManagedFixes(findings []check.Finding) []check.Finding {
 	for i := range findings {
 		f := &findings[i]
 		f.Remedies = scaledown.WithoutAddonEdits(c.Cluster, f.Remedies) // a copy: findings can share them
 		for j, remedy := range f.Remedies {
-			f.Remedies[j] = scaledown.ToWriter(c.Cluster, remedy)
+			f.Remedies[j] = scaledown.RedirectToSource(c.Cluster, remedy)
 		}
 	}
 	return findings
 }
 
-// find applies every rule to a node, without a verdict.
-func (c *Cluster) find(n *scaledown.Node) []check.Finding {
-	found := append(c.karpenter.Find(n), c.drain(n)...)
+// runNodeRules applies every rule to a node, without a verdict.
+func (c *Cluster) runNodeRules(n *scaledown.Node) []check.Finding {
+	found := append(c.karpenter.Find(n), c.drainFindings(n)...)
 	if a := c.autoscaler.NodeOf(n); a != nil {
 		found = append(found, a.Find()...)
 	}
 	return found
 }
 
-func (c *Cluster) drain(n *scaledown.Node) []check.Finding { return drain.Find(c.Cluster, n) }
+func (c *Cluster) drainFindings(n *scaledown.Node) []check.Finding { return drain.Find(c.Cluster, n) }
 
 // OfNodePool applies the rules to one NodePool and its nodes. ok is false where there is no such pool.
 func (c *Cluster) OfNodePool(name string) (result scaledown.PoolFindings, ok bool) {
-	result, ok = c.karpenter.NodePool(name, c.drain)
-	c.toWriters(result.Findings)
+	result, ok = c.karpenter.NodePool(name, c.drainFindings)
+	c.redirectManagedFixes(result.Findings)
 	return result, ok
 }
 
 // OfBudgets applies the rules of disruption budgets to one NodePool. ok is false where there is no such pool.
 func (c *Cluster) OfBudgets(name string) (result scaledown.PoolFindings, ok bool) {
 	result, ok = c.karpenter.Budgets(name)
-	c.toWriters(result.Findings)
+	c.redirectManagedFixes(result.Findings)
 	return result, ok
 }
 
@@ -100,8 +104,8 @@ func (c *Cluster) OfNodeGroup(name string) (result scaledown.PoolFindings, ok bo
 	if len(groups) == 0 {
 		return scaledown.PoolFindings{}, false
 	}
-	result = c.autoscaler.NodeGroup(name, groups, func(n *scaledown.Node) []check.Finding { return c.autoscaler.NodeOf(n).Conclude(c.find(n)) })
-	c.toWriters(result.Findings)
+	result = c.autoscaler.NodeGroup(name, groups, func(n *scaledown.Node) []check.Finding { return c.autoscaler.NodeOf(n).Conclude(c.runNodeRules(n)) })
+	c.redirectManagedFixes(result.Findings)
 	return result, true
 }
 

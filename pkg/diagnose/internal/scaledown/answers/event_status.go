@@ -19,7 +19,7 @@ func eventStatus(s *snapshot.Snapshot, at time.Time, kind, name string, findings
 	var last *corev1.Event
 	for _, e := range s.EventsFor("DisruptionBlocked", "Unconsolidatable") {
 		aboutObject := e.InvolvedObject.Kind == kind && e.InvolvedObject.Name == name
-		if !aboutObject || contradicted(e, findings) {
+		if !aboutObject || isEventOutdated(e, findings) {
 			continue
 		}
 		if last == nil || facts.LastSeen(*e).After(facts.LastSeen(*last)) {
@@ -32,13 +32,13 @@ func eventStatus(s *snapshot.Snapshot, at time.Time, kind, name string, findings
 	const threeLines = 185
 	text := last.Reason + ": " + last.Message
 	if age := at.Sub(facts.LastSeen(*last)); age >= time.Minute {
-		text = check.Lasted(age) + " ago, " + text
+		text = check.Duration(age) + " ago, " + text
 	}
 	return check.CutAtWord(text, threeLines)
 }
 
-// contradicted reports whether an event names a blocker that the objects no longer show.
-func contradicted(e *corev1.Event, findings []check.Finding) bool {
+// isEventOutdated reports whether an event names a blocker that the objects no longer show.
+func isEventOutdated(e *corev1.Event, findings []check.Finding) bool {
 	code, known := karpenter.ReportedCode(e.Message)
 	return known && !slices.ContainsFunc(findings, func(f check.Finding) bool {
 		return f.Code == code || (isNeed(f) && code.Has(report.Need))

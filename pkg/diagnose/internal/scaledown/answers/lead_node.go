@@ -9,22 +9,22 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// NodeTiers answer: what is wrong with this node, and if nothing is, will its autoscaler remove it? With supposed settings, the
-// question is what a restart of the kubelet would do. v is nil unless an autoscaler manages the node.
+// NodeTiers returns the ranking tier of each finding about a node: problems first, then whether its autoscaler will remove it. supposed
+// means that the question is what a kubelet restart with other settings would do. v is nil unless an autoscaler manages the node.
 func NodeTiers(r check.Ranking, v *report.NodeVerdict, supposed bool) []check.Tier {
-	inDrain := draining(r.Findings)
+	inDrain := isDrainBlocked(r.Findings)
 	freeable := v != nil && v.Unblocked == report.FateDeleted && slices.ContainsFunc(r.Findings, func(f check.Finding) bool {
 		return f.Code.Has(report.Liftable) && f.Subject.Kind == "Node" && f.Plays() == report.RoleCause
 	})
 	drifted := scaledown.Drifted(r.Findings)
 	settingsAccepted := supposed && r.Findings[0].Severity == report.Info
-	beingRemoved := inDrain || freeable || slices.ContainsFunc(r.Findings, removable)
-	tiers := r.Each(func(f check.Finding) check.Tier {
+	beingRemoved := inDrain || freeable || slices.ContainsFunc(r.Findings, isRemovableFinding)
+	tiers := r.MapTiers(func(f check.Finding) check.Tier {
 		scaleDown, role := f.Code.Group() == report.GroupShrinking, f.Plays()
 		switch tier, problem := check.ProblemTier(f); {
 		case settingsAccepted && f.Code.Has(report.Decisive) && f.Code.Group() == report.GroupAdmission:
 			return check.TierUrgent
-		case cordoned(f) && beingRemoved:
+		case isCordonFinding(f) && beingRemoved:
 			return check.TierOpen // the user knows of the cordon, and needs to know what blocks the removal
 		case f.Code.Has(report.Churn):
 			return check.TierLast // see weighChurn
@@ -32,7 +32,7 @@ func NodeTiers(r check.Ranking, v *report.NodeVerdict, supposed bool) []check.Ti
 			return tier
 		case inDrain && f.Code.Has(report.BlocksEviction):
 			return check.TierOver
-		case removable(f):
+		case isRemovableFinding(f):
 			return check.TierDecisive + 1 // not while it is rebooting
 		case scaleDown && f.Code.Has(report.Decisive):
 			return check.TierDecisive
@@ -58,45 +58,47 @@ func NodeTiers(r check.Ranking, v *report.NodeVerdict, supposed bool) []check.Ti
 		return check.TierRest
 	})
 	if v != nil {
-		weighCordon(r, tiers)
+		rankCordon(r, tiers)
 	}
 	if v != nil && v.Verdict == report.FateBlocked {
-		weighBlockers(r, tiers, v)
+		rankBlockers(r, tiers, v)
 	}
-	if i := slices.IndexFunc(r.Findings, hasStep); i >= 0 {
+	if i := slices.IndexFunc(r.Findings, hasPlannedFix); i >= 0 {
 		tiers[i] = check.TierFrees
 	}
-	return weighChurn(r, tiers, "Node")
+	return rankTurnover(r, tiers, "Node")
 }
 
-func cordoned(f check.Finding) bool { return f.Code == report.NodeCordoned }
+func isCordonFinding(f check.Finding) bool { return f.Code == report.NodeCordoned }
 
-func removable(f check.Finding) bool { return f.Code == report.ProbablyRemovable }
+func isRemovableFinding(f check.Finding) bool { return f.Code == report.ProbablyRemovable }
 
+// isNeed reports whether the finding says that a node is needed because its pods have nowhere better to run.
 func isNeed(f check.Finding) bool { return f.Code.Has(report.Need) }
 
-// draining reports whether a node is cordoned, and has a pod that cannot be evicted.
-func draining(findings []check.Finding) bool {
-	return slices.ContainsFunc(findings, cordoned) && check.HasTrait(findings, report.BlocksEviction)
+// isDrainBlocked reports whether a node is cordoned, and has a pod that cannot be evicted.
+func isDrainBlocked(findings []check.Finding) bool {
+	return slices.ContainsFunc(findings, isCordonFinding) && check.HasTrait(findings, report.BlocksEviction)
 }
 
-// weighCordon puts a blocker before the cordon if its fix frees the node. A cordon stays first while a drain or a controller is at work.
-func weighCordon(r check.Ranking, tiers []check.Tier) {
+// rankCordon changes tiers so that a blocker ranks before the cordon if its fix frees the node. A cordon stays first while a drain or a
+// controller is at work.
+func rankCordon(r check.Ranking, tiers []check.Tier) {
 	lead := r.Findings[check.Lead(r.Findings, tiers)]
-	if !cordoned(lead) || nodes.CordonEnds(lead) {
+	if !isCordonFinding(lead) || nodes.CordonEnds(lead) {
 		return
 	}
 	for i, f := range r.Findings {
-		if scaledown.Blocks(f) && !f.Passing && (!r.Tried[i] || frees(f)) {
+		if scaledown.Blocks(f) && !f.Passing && (!r.Tried[i] || fixFreesNode(f)) {
 			tiers[i] = check.TierFrees
 			return
 		}
 	}
 }
 
-// weighChurn puts high turnover before all that keeps nodes, and after a critical problem. A fault or a lasting blocker of the node that
-// was asked about also comes first: that node is not among those that are replaced.
-func weighChurn(r check.Ranking, tiers []check.Tier, asked string) []check.Tier {
+// rankTurnover ranks a finding of high node turnover before all scale-down blockers, and after a critical problem. A fault or a lasting
+// blocker of the node in question also comes first, because that node is not among those being replaced.
+func rankTurnover(r check.Ranking, tiers []check.Tier, asked string) []check.Tier {
 	i := slices.IndexFunc(r.Findings, func(f check.Finding) bool { return f.Code.Has(report.Churn) })
 	if i < 0 {
 		return tiers
@@ -113,9 +115,10 @@ func weighChurn(r check.Ranking, tiers []check.Tier, asked string) []check.Tier 
 	return tiers
 }
 
-// weighBlockers puts a blocker before the need of a blocked node, unless its fix frees nothing and the node is needed regardless.
-func weighBlockers(r check.Ranking, tiers []check.Tier, v *report.NodeVerdict) {
-	i, consolidates := check.Lead(r.Findings, tiers), scaledown.Consolidates(r.Findings)
+// rankBlockers changes tiers so that a node's blocker ranks before the finding that the node is needed, unless the blocker's fix frees
+// nothing and the node is needed regardless.
+func rankBlockers(r check.Ranking, tiers []check.Tier, v *report.NodeVerdict) {
+	i, consolidates := check.Lead(r.Findings, tiers), scaledown.DependsOnConsolidation(r.Findings)
 	if isNeed(r.Findings[i]) {
 		i = slices.IndexFunc(r.Findings, func(f check.Finding) bool { return scaledown.Blocks(f) && !isNeed(f) && !f.Passing })
 		if i < 0 || (!consolidates && r.Findings[i].Severity == report.Info) {
@@ -123,7 +126,7 @@ func weighBlockers(r check.Ranking, tiers []check.Tier, v *report.NodeVerdict) {
 		}
 	}
 	blocker := r.Findings[i]
-	freesNothing := r.Tried[i] && !frees(blocker)
+	freesNothing := r.Tried[i] && !fixFreesNode(blocker)
 	neededRegardless := consolidates && v.Unblocked == report.FateNeeded
 	futile := freesNothing && neededRegardless && blocker.Code.Has(report.Liftable)
 	if need := slices.IndexFunc(r.Findings, isNeed); need >= 0 && futile && scaledown.Blocks(blocker) {

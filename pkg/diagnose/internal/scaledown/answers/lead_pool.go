@@ -12,11 +12,11 @@ import (
 // maxCandidates is how many blockers of a NodePool are simulated to find the one that leads.
 const maxCandidates = check.TierSpacing
 
-// poolTiers answer: what keeps this pool from scaling down?
+// poolTiers returns the ranking tier of each finding about a pool, so that its faults or what keeps it from scaling down come first.
 func poolTiers(r check.Ranking, kind report.Kind, about report.Subject, pool scaledown.PoolFindings) []check.Tier {
 	tiers := faultTiers(r, kind)
-	if asksSize(r.Findings, kind, pool) {
-		weighPool(r, tiers, about, pool)
+	if isAnswerAboutSize(r.Findings, kind, pool) {
+		rankPoolBlockers(r, tiers, about, pool)
 	}
 	return tiers
 }
@@ -24,7 +24,7 @@ func poolTiers(r check.Ranking, kind report.Kind, about report.Subject, pool sca
 // faultTiers rank the findings of a pool without a simulation. For a budget report, mistakes in the budgets count too.
 func faultTiers(r check.Ranking, kind report.Kind) []check.Tier {
 	open := slices.ContainsFunc(r.Findings, func(f check.Finding) bool { return f.Code.Role() == report.RoleHealthy })
-	tiers := r.Each(func(f check.Finding) check.Tier {
+	tiers := r.MapTiers(func(f check.Finding) check.Tier {
 		if kind == report.BudgetReport && f.Code.Has(report.Decisive) {
 			return check.TierProblem - 1 // what happened inside a window is why people ask
 		}
@@ -49,11 +49,11 @@ func faultTiers(r check.Ranking, kind report.Kind) []check.Tier {
 		}
 		return check.TierRest
 	})
-	return weighChurn(r, tiers, "NodePool")
+	return rankTurnover(r, tiers, "NodePool")
 }
 
-// asksSize reports whether the answer about a pool is about its size, because no fault of the pool comes first.
-func asksSize(findings []check.Finding, kind report.Kind, pool scaledown.PoolFindings) bool {
+// isAnswerAboutSize reports whether the answer about a pool is about its size, because no fault of the pool comes first.
+func isAnswerAboutSize(findings []check.Finding, kind report.Kind, pool scaledown.PoolFindings) bool {
 	if pool.Summary == nil || slices.ContainsFunc(findings, scaledown.StopsScaleDown) {
 		return false
 	}
@@ -61,11 +61,12 @@ func asksSize(findings []check.Finding, kind report.Kind, pool scaledown.PoolFin
 	return lead.Passing || scaledown.AboutSize(lead)
 }
 
-// weighPool puts first the finding with the first step of the pool's plan, or without a plan the blocker of the most nodes whose fix
-// frees any. That is unless the autoscaler is about to remove more nodes than that, or every node is needed.
-func weighPool(r check.Ranking, tiers []check.Tier, about report.Subject, pool scaledown.PoolFindings) {
+// rankPoolBlockers changes tiers so that the finding with the first step of the pool's plan ranks first, or without a plan the most
+// widespread blocker whose fix frees a node. It does not if the autoscaler is about to remove more nodes than that, or every node is
+// needed.
+func rankPoolBlockers(r check.Ranking, tiers []check.Tier, about report.Subject, pool scaledown.PoolFindings) {
 	shrinks := 0
-	if i := slices.IndexFunc(r.Findings, removable); i >= 0 {
+	if i := slices.IndexFunc(r.Findings, isRemovableFinding); i >= 0 {
 		if tiers[i] = check.TierRemovable; pool.Summary.Settled != nil {
 			shrinks = pool.Summary.Now.Nodes - pool.Summary.Settled.Nodes
 		}
@@ -73,20 +74,20 @@ func weighPool(r check.Ranking, tiers []check.Tier, about report.Subject, pool s
 			tiers[i] = check.TierShrinks
 		}
 	}
-	if i := slices.IndexFunc(r.Findings, hasStep); i >= 0 {
-		if tiers[i] = check.TierFrees; outweighed(r.Findings[i], len(check.ShownCheck(r.Findings[i]).Frees), shrinks) {
+	if i := slices.IndexFunc(r.Findings, hasPlannedFix); i >= 0 {
+		if tiers[i] = check.TierFrees; isOutweighedByRemoval(r.Findings[i], len(check.ShownCheck(r.Findings[i]).Frees), shrinks) {
 			tiers[i] = check.TierBlocks
 		}
 		return
 	}
-	if i := slices.IndexFunc(r.Findings, func(f check.Finding) bool { return scaledown.DriftReplaces(pool.Summary, f) }); i >= 0 {
+	if i := slices.IndexFunc(r.Findings, func(f check.Finding) bool { return scaledown.IsWidespreadDrift(pool.Summary, f) }); i >= 0 {
 		tiers[i] = min(tiers[i], check.TierWaits)
 	}
 	lasting := false // an earlier blocker stays
-	blocking := weighPassing(r, tiers, pool.Blocking)
+	blocking := rankTransientBlockers(r, tiers, pool.Blocking)
 	for position, b := range blocking[:min(len(blocking), maxCandidates)] {
-		i := findingOf(r.Findings, b)
-		if i < 0 || outweighed(r.Findings[i], b.Nodes, shrinks) {
+		i := findingIndex(r.Findings, b)
+		if i < 0 || isOutweighedByRemoval(r.Findings[i], b.Nodes, shrinks) {
 			continue
 		}
 		if b.Freeable == 0 && r.Findings[i].Subject != about {
@@ -96,7 +97,7 @@ func weighPool(r check.Ranking, tiers []check.Tier, about report.Subject, pool s
 		futile := c != nil && c.Reason == scaledown.ReasonFreesNothing
 		outlasted := lasting && b.Code == report.ConsolidateAfterRunning // waiting does not help while the other blocker stays
 		switch {
-		case !r.Tried[i], frees(r.Findings[i]), !futile && b.Freeable > 0 && !outlasted:
+		case !r.Tried[i], fixFreesNode(r.Findings[i]), !futile && b.Freeable > 0 && !outlasted:
 			tiers[i] = min(tiers[i], check.TierFrees+check.Tier(position))
 		case b.Freeable > 0, !futile:
 			tiers[i], lasting = min(tiers[i], check.TierBlocks+check.Tier(position)), true
@@ -107,22 +108,23 @@ func weighPool(r check.Ranking, tiers []check.Tier, about report.Subject, pool s
 		i := slices.IndexFunc(r.Findings, func(f check.Finding) bool {
 			return isNeed(f) && slices.ContainsFunc(f.Remedies[:min(1, len(f.Remedies))], func(fix check.Remedy) bool { return scaledown.Simulable(f, fix) })
 		})
-		if i >= 0 && (!r.Tried[i] || frees(r.Findings[i])) {
+		if i >= 0 && (!r.Tried[i] || fixFreesNode(r.Findings[i])) {
 			tiers[i] = min(tiers[i], check.TierNeedEnds)
 		}
 	}
 }
 
-// outweighed reports whether the removal that the autoscaler is about to make matters more than a blocker of some nodes. That
+// isOutweighedByRemoval reports whether the removal that the autoscaler is about to make matters more than a blocker of some nodes. That
 // removal is over in minutes, so it never outweighs a warning.
-func outweighed(blocker check.Finding, nodes, shrinks int) bool {
+func isOutweighedByRemoval(blocker check.Finding, nodes, shrinks int) bool {
 	return blocker.Severity == report.Info && nodes <= shrinks
 }
 
-// weighPassing returns the blockers that last. A passing one that alone keeps some node comes before the nodes that are needed anyway.
-func weighPassing(r check.Ranking, tiers []check.Tier, all []scaledown.Blocking) (lasting []scaledown.Blocking) {
+// rankTransientBlockers ranks each transient blocker that alone keeps a node before the nodes that are needed anyway, and returns the
+// blockers that are not transient.
+func rankTransientBlockers(r check.Ranking, tiers []check.Tier, all []scaledown.Blocking) (lasting []scaledown.Blocking) {
 	for _, b := range all {
-		switch i := findingOf(r.Findings, b); {
+		switch i := findingIndex(r.Findings, b); {
 		case i < 0 || !r.Findings[i].Passing:
 			lasting = append(lasting, b)
 		case b.Freeable > 0 && b.Code.Has(report.Liftable):
@@ -132,8 +134,8 @@ func weighPassing(r check.Ranking, tiers []check.Tier, all []scaledown.Blocking)
 	return lasting
 }
 
-// findingOf is the finding that is closest to a blocker; -1 without any.
-func findingOf(findings []check.Finding, b scaledown.Blocking) int {
+// findingIndex returns the index of the finding that best matches a blocker, or -1.
+func findingIndex(findings []check.Finding, b scaledown.Blocking) int {
 	closest := -1
 	for i, f := range findings {
 		switch {

@@ -26,20 +26,20 @@ type NodeQuestion struct {
 	listed []scaledown.Cause
 }
 
-// AskNode adds the findings about a node's scale-down to the others.
+// AskNode runs the scale-down rules on a node, and returns a question with their findings appended to others.
 func (c *Cluster) AskNode(name string, others []check.Finding) *NodeQuestion {
 	q := &NodeQuestion{in: c, about: report.Subject{Kind: "Node", Name: name}, found: append(others, c.OfNode(name)...)}
 	q.verdict = sync.OnceValue(func() *report.NodeVerdict { return c.verdictOf(name, q.found) })
 	return q
 }
 
-// Findings are those of all rules.
+// Findings returns the findings of all rules about the node.
 func (q *NodeQuestion) Findings() []check.Finding { return q.found }
 
 // Combine adds the turnover of the node's pool, and the autoscaler's own titles.
 func (q *NodeQuestion) Combine(findings []check.Finding) []check.Finding {
 	c, name := q.in, q.about.Name
-	return entitle(c.Managed(name))(turnover.Combine(c.Cluster, scaledown.PoolOf(c.Cluster, name))(findings))
+	return titleSetter(c.Managed(name))(turnover.Combine(c.Cluster, scaledown.PoolOf(c.Cluster, name))(findings))
 }
 
 // Tiers rank the findings, see [NodeTiers].
@@ -48,47 +48,48 @@ func (q *NodeQuestion) Tiers(r check.Ranking, supposed bool) []check.Tier {
 	return NodeTiers(r, q.verdict(), supposed)
 }
 
-// Try checks the fixes of findings[i]. If the node stays after them, the search's fix for it goes to the finding that it lifts.
+// Try checks the fixes of findings[i]. If they do not free the node, it searches once for a fix that does, and attaches it to the finding
+// that it resolves.
 func (q *NodeQuestion) Try(findings []check.Finding, i int) {
 	c, name := q.in, q.about.Name
 	c.checkFix(q.about, &findings[i], true, forSubject)
-	if !q.staysDespite(findings[i]) || q.searched {
+	if !q.nodeStaysAfterFix(findings[i]) || q.searched {
 		return
 	}
 	q.searched = true
 	step, bounded := c.planner().StepFor(name)
 	if bounded {
-		c.noteBounded("explain this node alone, or run plan")
+		c.noteSearchLimit("explain this node alone, or run plan")
 	}
 	switch {
 	case step == nil:
 	case len(step.Steps) == 0:
 		if len(c.blockers(name, findings)) > 1 { // a single blocker says itself when it ends
-			putFirst(&findings[i], c.onlyWait(name, step.Starts))
-			findings[i].Remedies = asAlternatives(findings[i].Remedies)
+			prependRemedies(&findings[i], c.waitRemedy(name, step.Starts))
+			findings[i].Remedies = markAlternatives(findings[i].Remedies)
 		}
-	case removable(findings[i]):
-		putFirst(&findings[i], afterWaiting(c.nodeFix(name, *step))...)
+	case isRemovableFinding(findings[i]):
+		prependRemedies(&findings[i], withWaitFirst(c.nodeFix(name, *step))...)
 	default:
-		putFirst(&findings[liftedBy(*step, findings, i)], c.nodeFix(name, *step))
+		prependRemedies(&findings[findingIndexForStep(*step, findings, i)], c.nodeFix(name, *step))
 	}
 }
 
-// onlyWait is the answer for a node with several blockers that the forecast removes from some time on.
-func (c *Cluster) onlyWait(node string, from time.Time) check.Remedy {
+// waitRemedy returns the "Nothing to do" remedy for a node with several blockers that the autoscaler can remove from the given time on.
+func (c *Cluster) waitRemedy(node string, from time.Time) check.Remedy {
 	if scaledown.HasDrifted(c.Cluster, node) {
 		return check.NoChange("Nothing to do: Karpenter can replace the drifted node from " + c.Clock(from) + ". What is left then blocks only consolidation.")
 	}
 	return check.NoChange("Nothing to do: the autoscaler can remove the node from " + c.Clock(from) + ".")
 }
 
-// staysDespite reports whether the forecast keeps the node, and the finding's own fix does not change that.
-func (q *NodeQuestion) staysDespite(f check.Finding) bool {
+// nodeStaysAfterFix reports whether the forecast keeps the node, and the finding's own fix does not change that.
+func (q *NodeQuestion) nodeStaysAfterFix(f check.Finding) bool {
 	v := q.verdict()
 	switch {
 	case v == nil, f.Severity == report.Critical:
 		return false
-	case removable(f):
+	case isRemovableFinding(f):
 		s := q.in.Settlement()
 		return s.Complete() && !s.Removed(v.Name)
 	}
@@ -97,9 +98,9 @@ func (q *NodeQuestion) staysDespite(f check.Finding) bool {
 	return scaledown.Blocks(f) && !freed && (v.Verdict == report.FateBlocked || v.Verdict == report.FateNeeded)
 }
 
-// afterWaiting is for a node that can be removed alone, but that the forecast keeps. The autoscaler may choose another order, so
-// waiting comes before a fix that changes more than settings.
-func afterWaiting(fix check.Remedy) []check.Remedy {
+// withWaitFirst returns fix, preceded by the advice to wait if it changes more than settings. It is for a node that is removable alone but
+// that the forecast keeps, because the autoscaler may choose another order.
+func withWaitFirst(fix check.Remedy) []check.Remedy {
 	if fix.Risk.Rank() <= report.ClusterSetting.Rank() {
 		return []check.Remedy{fix}
 	}
@@ -107,8 +108,8 @@ func afterWaiting(fix check.Remedy) []check.Remedy {
 	return []check.Remedy{{Summary: "Wait until the autoscaler has removed the other nodes. It may remove this one instead."}, fix}
 }
 
-// asAlternatives keeps the first remedy as the answer. The others stay in the finding for -o wide.
-func asAlternatives(remedies []check.Remedy) []check.Remedy {
+// markAlternatives drops advice without steps, and marks every remedy after the first as an alternative, which -o wide shows.
+func markAlternatives(remedies []check.Remedy) []check.Remedy {
 	remedies = slices.DeleteFunc(remedies, func(r check.Remedy) bool { return len(r.Steps) == 0 && !r.NoChange })
 	for i := range remedies[1:] {
 		remedies[i+1].Alternative = true
@@ -119,7 +120,7 @@ func asAlternatives(remedies []check.Remedy) []check.Remedy {
 // CheckFixes checks the fixes of the findings that do not lead.
 func (q *NodeQuestion) CheckFixes(findings []check.Finding) { q.in.checkOtherFixes(q.about, findings) }
 
-// Describe gives the answer one verdict and one action.
+// Describe rewrites the draft answer so that it has one scale-down verdict and one action, and hides the findings that repeat it.
 func (q *NodeQuestion) Describe(findings []check.Finding, lead int, d *check.Draft) {
 	c, name := q.in, q.about.Name
 	c.describeScaleDown(name, findings, lead, d)
@@ -127,19 +128,20 @@ func (q *NodeQuestion) Describe(findings []check.Finding, lead int, d *check.Dra
 		return
 	}
 	blockers := c.blockers(name, findings)
-	foldBlockers(blockers, findings, lead, d)
+	hideCoveredBlockers(blockers, findings, lead, d)
 	c.withholdFutileFix(name, findings, d)
-	c.nameKeepers(*q.verdict(), d)
+	c.addNodeWorkloads(*q.verdict(), d)
 	retitleFreed(c.Managed(name), d)
 	describeNoSaving(d)
 	fix := check.FixOf(d.Remedies)
 	if freed := fix != nil && freesNode(fix.Check); scaledown.Blocks(d.Finding) && (freed || !isNeed(d.Finding)) && q.verdict().Verdict == report.FateBlocked {
-		q.listed = c.decisive(name, blockers)
+		q.listed = c.relevantBlockers(name, blockers)
 	}
 }
 
-// decisive drops what blocks only consolidation from the blockers of a drifted node, which Karpenter replaces without that.
-func (c *Cluster) decisive(node string, blockers []scaledown.Cause) []scaledown.Cause {
+// relevantBlockers returns the node's blockers. For a drifted node it omits those that block only consolidation, which do not prevent its
+// replacement, unless there are no others.
+func (c *Cluster) relevantBlockers(node string, blockers []scaledown.Cause) []scaledown.Cause {
 	ofDrift := slices.DeleteFunc(slices.Clone(blockers), func(b scaledown.Cause) bool {
 		otherBudget := b.Code.Has(report.PoolWide) && b.Key != "" && b.Key != string(karpenter.Drifted)
 		return b.Code.Has(report.ConsolidationOnly) || otherBudget
@@ -150,7 +152,7 @@ func (c *Cluster) decisive(node string, blockers []scaledown.Cause) []scaledown.
 	return blockers
 }
 
-// Verdict is that of the report. It is nil unless an autoscaler manages the node.
+// Verdict returns the node's scale-down verdict with its blockers, for the report. It is nil unless an autoscaler manages the node.
 func (q *NodeQuestion) Verdict(findings []check.Finding) *report.NodeVerdict {
 	v := q.in.verdictOf(q.about.Name, findings)
 	for _, cause := range q.listed {
@@ -163,7 +165,7 @@ func (q *NodeQuestion) Verdict(findings []check.Finding) *report.NodeVerdict {
 	return v
 }
 
-// verdictOf is nil unless an autoscaler manages the node.
+// verdictOf returns the node's scale-down verdict, or nil unless an autoscaler manages the node.
 func (c *Cluster) verdictOf(name string, found []check.Finding) *report.NodeVerdict {
 	n := c.NodeNamed(name)
 	if n == nil {
@@ -175,7 +177,7 @@ func (c *Cluster) verdictOf(name string, found []check.Finding) *report.NodeVerd
 	return c.karpenter.Summary(n)
 }
 
-// blockers names what blocks a node that has a verdict.
+// blockers returns what blocks the removal of a node, which an autoscaler must manage.
 func (c *Cluster) blockers(name string, found []check.Finding) []scaledown.Cause {
 	n := c.NodeNamed(name)
 	if a := c.autoscaler.NodeOf(n); a != nil {
@@ -184,7 +186,8 @@ func (c *Cluster) blockers(name string, found []check.Finding) []scaledown.Cause
 	return c.karpenter.Blockers(n)
 }
 
-// withholdFutileFix keeps a fix that does not free a node out of the answer. That of a cordoned node is for its drain.
+// withholdFutileFix replaces the draft's fix with advice if it does not free the node. A cordoned node keeps its fix, which is for its
+// drain.
 func (c *Cluster) withholdFutileFix(name string, found []check.Finding, d *check.Draft) {
 	v := c.verdictOf(name, found)
 	if v == nil || v.Verdict == report.FateLeaving {

@@ -10,20 +10,21 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// foldBlockers keeps the screen from repeating what the answer about a node covers, and from offering fixes that free nothing.
-func foldBlockers(blockers []scaledown.Cause, findings []check.Finding, lead int, d *check.Draft) {
+// hideCoveredBlockers marks as repeats the findings that the answer about a node already covers, or whose fixes would free nothing. If the
+// node is needed regardless, it lists the blockers in a note.
+func hideCoveredBlockers(blockers []scaledown.Cause, findings []check.Finding, lead int, d *check.Draft) {
 	if !scaledown.Blocks(findings[lead]) {
 		return
 	}
 	fix := check.FixOf(d.Remedies)
 	freed := fix != nil && freesNode(fix.Check)
-	needed := d.Code.Has(report.Need) && scaledown.Consolidates(findings) && !freed
+	needed := d.Code.Has(report.Need) && scaledown.DependsOnConsolidation(findings) && !freed
 	for i, f := range findings {
 		// Several blockers are one list, and a single one that does not lead is a note or is lifted too.
 		listed := slices.ContainsFunc(blockers, func(c scaledown.Cause) bool { return c.Code == f.Code }) && (len(blockers) > 1 || freed)
 		mootNeed := f.Code.Has(report.Need) && (freed || f.Consequence)
 		settled := scaledown.Blocks(f) && (needed || listed || mootNeed)
-		if i != lead && (scaledown.CoveredByNeed(findings[lead], f) || settled) {
+		if i != lead && (scaledown.RepeatsLead(findings[lead], f) || settled) {
 			findings[i].Repeats = true
 		}
 	}
@@ -32,11 +33,11 @@ func foldBlockers(blockers []scaledown.Cause, findings []check.Finding, lead int
 		for _, cause := range blockers {
 			names = append(names, cause.Name)
 		}
-		d.Figures = append(slices.Clip(d.Figures), report.FigureNote.Row("The node would be needed even without "+check.Verb(len(names), "this blocker: ", "these blockers: ")+scaledown.Some(names)+"."))
+		d.Figures = append(slices.Clip(d.Figures), report.FigureNote.Row("The node would be needed even without "+check.Verb(len(names), "this blocker: ", "these blockers: ")+scaledown.JoinFirstFew(names)+"."))
 	}
 }
 
-// describeNoSaving says first that the shown fix saves nothing, if so.
+// describeNoSaving adds a first row to the draft if its fix saves nothing compared with doing nothing.
 func describeNoSaving(d *check.Draft) {
 	fix := check.FixOf(d.Remedies)
 	if fix == nil || fix.Check == nil || !fix.Check.ShrinksAnyway {
@@ -44,7 +45,7 @@ func describeNoSaving(d *check.Draft) {
 	}
 	text := "None: the forecast is no smaller with the fix."
 	if others := fix.Check.RemovedAnyway; len(others) > 0 {
-		text = "None: without the fix, the autoscaler removes " + scaledown.Some(others) + " instead."
+		text = "None: without the fix, the autoscaler removes " + scaledown.JoinFirstFew(others) + " instead."
 	}
 	d.ShowFirst(report.Figure{Name: "saving", Text: text + " Apply the fix only if you need the blocked node itself removed."})
 }
@@ -56,7 +57,7 @@ func withholdFutileFix(node report.NodeVerdict, blockers []scaledown.Cause, d *c
 		return
 	}
 	freesNothing := fix.Check != nil && !freesNode(fix.Check)
-	if !freesNothing || !scaledown.Simulated(d.Finding) || !scaledown.Blocks(d.Finding) {
+	if !freesNothing || !scaledown.HasSimulatedFixes(d.Finding) || !scaledown.Blocks(d.Finding) {
 		return
 	}
 	advice := check.Remedy{Summary: "No tested change frees the node. -o wide shows the fix for each blocker."}
@@ -78,10 +79,11 @@ func withholdFutileFix(node report.NodeVerdict, blockers []scaledown.Cause, d *c
 	d.Remedies = []check.Remedy{advice}
 }
 
-// describeScaleDown words an answer about a node where its scale-down or its drain is part of it.
+// describeScaleDown adds Karpenter's latest event and notes on a cordon or a queued disruption to the draft answer about a node, and hides
+// the findings that this makes redundant.
 func (c *Cluster) describeScaleDown(name string, findings []check.Finding, lead int, d *check.Draft) {
 	if d.Code.Group() == report.GroupShrinking {
-		blocked := d.Role == report.RoleCause && !removable(d.Finding)
+		blocked := d.Role == report.RoleCause && !isRemovableFinding(d.Finding)
 		for i, f := range findings {
 			allClear := f.Code.Has(report.Coverage) && f.Code.Role() == report.RoleHealthy
 			undecided := f.Code.Group() == report.GroupShrinking && f.Code.Role() == report.RoleUnknown
@@ -103,7 +105,7 @@ func (c *Cluster) describeScaleDown(name string, findings []check.Finding, lead 
 
 // describeCordon treats the cordon of a node whose drain is blocked as a step of that drain, not as a second problem to undo.
 func describeCordon(findings []check.Finding, d *check.Draft) {
-	i := slices.IndexFunc(findings, cordoned)
+	i := slices.IndexFunc(findings, isCordonFinding)
 	stuck := d.Code.Has(report.Blocker) && d.Severity == report.Critical
 	if i < 0 || !stuck && !d.Code.Has(report.BlocksEviction) {
 		return

@@ -16,8 +16,8 @@ func keptByPods(f check.Finding) bool {
 	return scaledown.Blocks(f) && f.Code.Has(report.Need|report.PoolWide|report.ConsolidationOnly)
 }
 
-// nameKeepers adds the few workloads that keep a node to its answer, and says if an idle one is all that does.
-func (c *Cluster) nameKeepers(v report.NodeVerdict, d *check.Draft) {
+// addNodeWorkloads adds to the draft the few workloads that keep a node in use, and a note if there is only one and it is idle.
+func (c *Cluster) addNodeWorkloads(v report.NodeVerdict, d *check.Draft) {
 	if !keptByPods(d.Finding) {
 		return
 	}
@@ -30,16 +30,17 @@ func (c *Cluster) nameKeepers(v report.NodeVerdict, d *check.Draft) {
 	if !d.Code.Has(report.Need) || held { // a lack of capacity lists the largest requests already
 		addFigure(d, report.Figure{Name: "runs", Text: "only " + keepersText(keepers)})
 	}
-	if len(keepers) > 1 || !scaledown.UserScales(c.Cluster, keepers[0].Pods[0]) {
+	if len(keepers) > 1 || !scaledown.IsUserScalable(c.Cluster, keepers[0].Pods[0]) {
 		return
 	}
-	if used, idle := plan.IdleCPU(c.Cluster, keepers[0].Pods); idle && scaledown.GoesWhenEmpty(n) {
-		addFigure(d, report.Figure{Name: "idle", Text: fmt.Sprintf("%s uses %s CPU here in one sample. Scaled to 0, it leaves the node empty, and the autoscaler removes it.", check.Cut(keepers[0].Name, 120), used)})
+	if used, idle := plan.IdleCPU(c.Cluster, keepers[0].Pods); idle && scaledown.IsRemovedWhenEmpty(n) {
+		addFigure(d, report.Figure{Name: "idle", Text: fmt.Sprintf("%s uses %s CPU here in one sample. Scaled to 0, it leaves the node empty, and the autoscaler removes it.", check.Truncate(keepers[0].Name, 120), used)})
 	}
 }
 
-// namePoolKeepers names the workloads that alone keep at least a third of a pool's nodes. In a pool of up to three, that is one node.
-func (c *Cluster) namePoolKeepers(pool *report.PoolSummary, lead check.Finding, d *check.Draft) {
+// addPoolWorkload adds to the draft the workload that alone keeps at least a third of a pool's nodes in use, if any. In a pool of up to
+// three, that is one node.
+func (c *Cluster) addPoolWorkload(pool *report.PoolSummary, lead check.Finding, d *check.Draft) {
 	if !keptByPods(lead) {
 		return
 	}

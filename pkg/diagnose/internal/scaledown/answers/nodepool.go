@@ -28,7 +28,7 @@ func (c *Cluster) PoolNames() ([]string, error) {
 		return nil, errors.New("no Karpenter NodePools were found; " + note)
 	}
 	if err := c.NodePoolsError(); err != nil {
-		return nil, unread(c.Snap, err)
+		return nil, noNodePoolsError(c.Snap, err)
 	}
 	return nil, nil
 }
@@ -65,9 +65,9 @@ func (c *Cluster) noSuchPool(name string) error {
 	groups := c.NodeGroups()
 	if err := c.NodePoolsError(); err != nil && len(groups) == 0 {
 		if note := c.AutoscalerNote(); note != "" {
-			return fmt.Errorf("%w; %s", unread(c.Snap, err), note)
+			return fmt.Errorf("%w; %s", noNodePoolsError(c.Snap, err), note)
 		}
-		return unread(c.Snap, err)
+		return noNodePoolsError(c.Snap, err)
 	}
 	what := "nodepools.karpenter.sh"
 	if len(groups) > 0 {
@@ -76,7 +76,7 @@ func (c *Cluster) noSuchPool(name string) error {
 	return &facts.NotFoundError{What: what, Name: name, In: "the collected data", Known: append(c.NodePools(), groups...)}
 }
 
-// Report completes the answer to the question.
+// Report builds the pool's report from the findings and the answer.
 func (q *PoolQuestion) Report(findings []check.Finding, answer *report.Answer) report.Report {
 	c, pool := q.in, q.pool
 	var prices string
@@ -94,7 +94,7 @@ func (q *PoolQuestion) Report(findings []check.Finding, answer *report.Answer) r
 		Budgets:    pool.Budgets,
 		Timeline:   pool.Timeline,
 		Calendar:   pool.Calendar,
-		Zone:       zoneOf(c.Zone, pool),
+		Zone:       timeZoneOf(c.Zone, pool),
 		Capacity:   pool.Capacity,
 		Pool:       pool.Summary,
 		Gaps:       c.Gaps.List(),
@@ -102,20 +102,21 @@ func (q *PoolQuestion) Report(findings []check.Finding, answer *report.Answer) r
 	}
 }
 
+// poolQuestion returns the pipeline steps that combine, check, rank and describe the findings about a pool.
 func (c *Cluster) poolQuestion(kind report.Kind, name string, pool scaledown.PoolFindings) check.Question {
 	about := report.Subject{Kind: "NodePool", Name: name}
 	withPlan := func(findings []check.Finding) []check.Finding {
-		if len(findings) == 0 || !asksSize(findings, kind, pool) {
+		if len(findings) == 0 || !isAnswerAboutSize(findings, kind, pool) {
 			return findings
 		}
 		return c.withPlan(name, pool.Summary, findings)
 	}
 	q := check.Question{
 		Run:     func() []check.Finding { return pool.Findings },
-		Combine: []func([]check.Finding) []check.Finding{turnover.Combine(c.Cluster, name), entitle(slices.Contains(c.NodePools(), name)), withPlan},
+		Combine: []func([]check.Finding) []check.Finding{turnover.Combine(c.Cluster, name), titleSetter(slices.Contains(c.NodePools(), name)), withPlan},
 		Try: func(findings []check.Finding, i int) {
 			goal := forSubject
-			if asksSize(findings, kind, pool) {
+			if isAnswerAboutSize(findings, kind, pool) {
 				goal = forPool
 			}
 			c.checkFix(about, &findings[i], true, goal)
@@ -126,7 +127,7 @@ func (c *Cluster) poolQuestion(kind report.Kind, name string, pool scaledown.Poo
 		Describe:   c.poolDescriber(kind, name, pool),
 	}
 	if c.Stated(name) {
-		q.Combine = append(q.Combine, func(findings []check.Finding) []check.Finding { return c.fixInFile(findings, name) })
+		q.Combine = append(q.Combine, func(findings []check.Finding) []check.Finding { return c.redirectFixesToFile(findings, name) })
 	}
 	return q
 }
@@ -150,7 +151,7 @@ func (c *Cluster) poolDescriber(kind report.Kind, name string, pool scaledown.Po
 		retitleFreed(byKarpenter, d)
 		if pool.Summary != nil {
 			describePool(title, pool.Summary, findings, lead, d)
-			c.namePoolKeepers(pool.Summary, findings[lead], d)
+			c.addPoolWorkload(pool.Summary, findings[lead], d)
 			if scaledown.NeededNodes(pool.Summary) > 0 && len(d.Figures) < report.MaxFigures && !d.Code.Has(report.Churn) {
 				d.Figures = append(d.Figures, plan.IdleFigures(c.Cluster, name)...)
 			}
@@ -165,8 +166,8 @@ func (c *Cluster) poolDescriber(kind report.Kind, name string, pool scaledown.Po
 	}
 }
 
-// unread says why there are no NodePools.
-func unread(s *snapshot.Snapshot, err error) error {
+// noNodePoolsError turns the error from reading NodePools into one that tells the user why there are none.
+func noNodePoolsError(s *snapshot.Snapshot, err error) error {
 	if gap := s.Partial("cluster/nodepools.karpenter.sh.json"); gap != nil && errors.Is(err, fs.ErrNotExist) {
 		const absent = "there are no NodePools: the API server serves no nodepools.karpenter.sh in version v1, so Karpenter is not installed, or older than 1.0"
 		switch _, err := s.File(scaledown.StatusFile); {

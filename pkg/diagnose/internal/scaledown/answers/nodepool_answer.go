@@ -15,17 +15,17 @@ import (
 func describePool(about string, pool *report.PoolSummary, findings []check.Finding, lead int, out *check.Draft) {
 	of := func(nodes int) string { return fmt.Sprintf("%d of %s", nodes, check.Plural(pool.Now.Nodes, "node")) }
 	f := findings[lead]
-	blocked := blockedBy(pool, f.Code)
+	blocked := countBlockedNodes(pool, f.Code)
 	headline := ""
 	switch format := scaledown.HeadlineFor(f.Code); {
 	case format != "" && blocked > 0:
 		headline, out.Figures = fmt.Sprintf(format, of(blocked)), nil
-	case scaledown.HoldsForWholePool(f):
+	case scaledown.AppliesToWholePool(f):
 		headline = f.Headline
 	case f.Code.Has(report.Need) && scaledown.NeededNodes(pool) > 0:
 		needed := scaledown.NeededNodes(pool)
 		headline, out.Figures = of(needed)+check.Verb(needed, " is", " are")+" needed with current requests and settings", nil
-		if hasStep(f) && f.Subject.Kind == "Node" {
+		if hasPlannedFix(f) && f.Subject.Kind == "Node" {
 			headline = of(needed) + check.Verb(needed, " stays", " stay") + " because of current requests and settings"
 		}
 		if f.Subject.Kind == "Node" && mayFreeNodes(out.Remedies) {
@@ -34,9 +34,9 @@ func describePool(about string, pool *report.PoolSummary, findings []check.Findi
 		if !mayFreeNodes(out.Remedies) {
 			out.Remedies = []check.Remedy{check.NoChange("The pool can only shrink if its pods run with lower requests or fewer scheduling constraints.")}
 		}
-	case scaledown.DriftReplaces(pool, f) && f.Reason == "":
+	case scaledown.IsWidespreadDrift(pool, f) && f.Reason == "":
 		headline = fmt.Sprintf("%s are drifted (%s) and waiting for replacement", of(pool.Drifted), f.Key)
-	case removable(f):
+	case isRemovableFinding(f):
 		headline, out.Figures = "no known blocker on "+of(scaledown.CountNodes(pool, func(v report.NodeVerdict) bool {
 			removed := v.Verdict == report.FateDeleted || v.Verdict == report.FateReplaced
 			return removed && v.StaysAfter == "" && len(v.Blockers) == 0
@@ -59,14 +59,15 @@ func describePool(about string, pool *report.PoolSummary, findings []check.Findi
 		listed := slices.ContainsFunc(pool.Causes, func(c report.PoolCause) bool { return c.Code == other.Code })
 		moot := other.Code.Has(report.Liftable) && other.Role == report.RoleContext
 		summarized := listed || moot || other.Code.Has(report.Need|report.InPoolSummary)
-		if i != lead && (summarized || scaledown.CoveredByNeed(f, other)) {
+		if i != lead && (summarized || scaledown.RepeatsLead(f, other)) {
 			findings[i].Repeats = true
 		}
 	}
 }
 
-// blockedBy counts the nodes with a blocker, but no more than the table of causes, which lists a node group's needed node under its need.
-func blockedBy(pool *report.PoolSummary, code report.Code) int {
+// countBlockedNodes counts the pool's nodes that have a blocker with the code. The count is capped at that in the table of causes, which
+// lists a node group's needed node as needed instead.
+func countBlockedNodes(pool *report.PoolSummary, code report.Code) int {
 	blocked := scaledown.CountNodes(pool, func(v report.NodeVerdict) bool { return slices.Contains(v.Blockers, code) })
 	listed := 0
 	for _, cause := range pool.Causes {
@@ -111,7 +112,8 @@ func poolSizeText(pool *report.PoolSummary) string {
 	return text + "; expected to scale down to " + size(*pool.Settled)
 }
 
-// isSmaller is false for a pool that launches nodes for pending pods.
+// isSmaller reports whether after has fewer nodes than now, or as many at a lower or unknown cost. It is false for a pool that launches
+// nodes for pending pods.
 func isSmaller(after, now report.PlanSize) bool {
 	if priced := after.HourlyCost != nil && now.HourlyCost != nil; priced && after.Nodes == now.Nodes {
 		return *after.HourlyCost < *now.HourlyCost
@@ -119,20 +121,21 @@ func isSmaller(after, now report.PlanSize) bool {
 	return after.Nodes <= now.Nodes
 }
 
-// turnoverNote is empty if turnover is high, because a finding then has the counts.
+// turnoverNote returns a sentence that counts the pool's disrupted nodes by reason. It is empty if turnover is high, because a finding then
+// has the counts.
 func turnoverNote(t *report.Turnover) string {
 	switch {
 	case t == nil || t.High:
 		return ""
 	case t.Source == turnover.FromEvents:
-		return "Nodes disrupted recently, by reason: " + scaledown.Disruptions(t.Nodes) + "."
+		return "Nodes disrupted recently, by reason: " + scaledown.DisruptionsText(t.Nodes) + "."
 	}
 	uncounted := ""
 	if t.Nodes[turnover.Empty] > 0 {
 		uncounted = " Empty nodes count only if the last hour's events show launches after them."
 	}
 	if t.Nodes[turnover.ScaleDown] > 0 {
-		uncounted = " A removal counts only if a scale-up follows within " + scaledown.Span(turnover.Soon) + "."
+		uncounted = " A removal counts only if a scale-up follows within " + scaledown.FormatDuration(turnover.Soon) + "."
 	}
-	return fmt.Sprintf("Disrupted in %s: %s. Turnover is not high.%s", scaledown.Span(t.Until.Sub(t.From.Time)), cmp.Or(scaledown.Disruptions(t.Nodes), "no nodes"), uncounted)
+	return fmt.Sprintf("Disrupted in %s: %s. Turnover is not high.%s", scaledown.FormatDuration(t.Until.Sub(t.From.Time)), cmp.Or(scaledown.DisruptionsText(t.Nodes), "no nodes"), uncounted)
 }

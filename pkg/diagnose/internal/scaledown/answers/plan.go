@@ -20,14 +20,14 @@ func (c *Cluster) Plan(p plan.Options) (report.Report, error) {
 	switch err := c.NodePoolsError(); {
 	case len(pools) > 0:
 	case err != nil:
-		return report.Report{}, unread(c.Snap, err)
+		return report.Report{}, noNodePoolsError(c.Snap, err)
 	default:
 		return report.Report{}, errors.New("the cluster has no Karpenter NodePool and no Cluster Autoscaler node group")
 	}
 	asked := p.NodePools
 	p.NodePools = nil
 	for _, name := range asked {
-		named := c.planned(name)
+		named := c.resolvePoolName(name)
 		if p.NodePools = append(p.NodePools, named...); len(named) == 0 {
 			return report.Report{}, &facts.NotFoundError{What: "nodepools.karpenter.sh", Name: name, In: "what was read", Known: pools}
 		}
@@ -61,8 +61,8 @@ func (c *Cluster) Plan(p plan.Options) (report.Report, error) {
 	}, nil
 }
 
-// planned are the NodePools or node groups of a plan that a name stands for.
-func (c *Cluster) planned(name string) (names []string) {
+// resolvePoolName returns the names of the simulated NodePools or node groups that a name from the user refers to.
+func (c *Cluster) resolvePoolName(name string) (names []string) {
 	if slices.Contains(c.NodePools(), name) || slices.Contains(c.NodeGroups(), name) {
 		return []string{name}
 	}

@@ -12,13 +12,13 @@ import (
 
 // withPlan makes the first step of a pool's plan the fix of the finding that it lifts, and gives each cause the saving of its step.
 func (c *Cluster) withPlan(pool string, summary *report.PoolSummary, findings []check.Finding) []check.Finding {
-	names := c.planned(pool)
+	names := c.resolvePoolName(pool)
 	if len(names) == 0 {
 		return findings
 	}
 	steps, bounded := c.planner().StepsFor(names)
 	if bounded && len(steps) == 0 {
-		c.noteBounded("run plan for the pool")
+		c.noteSearchLimit("run plan for the pool")
 	}
 	if len(steps) == 0 {
 		return findings
@@ -27,21 +27,21 @@ func (c *Cluster) withPlan(pool string, summary *report.PoolSummary, findings []
 	first := steps[0]
 	// The findings of a pool's nodes are folded, so that of the step's blocker may be missing.
 	for _, node := range first.Effect.Frees[:min(len(first.Effect.Frees), maxCandidates)] {
-		if slices.ContainsFunc(findings, func(f check.Finding) bool { return lifts(first, f) }) {
+		if slices.ContainsFunc(findings, func(f check.Finding) bool { return stepResolves(first, f) }) {
 			break
 		}
 		own := c.OfNode(node)
-		if i := slices.IndexFunc(own, func(f check.Finding) bool { return lifts(first, f) }); i >= 0 {
-			findings = append(findings, entitle(c.Managed(node))(own)[i])
+		if i := slices.IndexFunc(own, func(f check.Finding) bool { return stepResolves(first, f) }); i >= 0 {
+			findings = append(findings, titleSetter(c.Managed(node))(own)[i])
 		}
 	}
-	i := liftedBy(first, findings, -1)
+	i := findingIndexForStep(first, findings, -1)
 	if i < 0 {
 		return findings
 	}
-	if own := findings[i]; !lifts(first, own) { // an answer's fix should end what its headline names
+	if own := findings[i]; !stepResolves(first, own) { // an answer's fix should end what its headline names
 		c.checkFix(report.Subject{Kind: "NodePool", Name: pool}, &own, true, forPool)
-		if frees(own) && !check.ShownCheck(own).ShrinksAnyway {
+		if fixFreesNode(own) && !check.ShownCheck(own).ShrinksAnyway {
 			findings[i] = own
 			return findings
 		}
@@ -50,11 +50,11 @@ func (c *Cluster) withPlan(pool string, summary *report.PoolSummary, findings []
 	fix.Check = &report.Check{Outcome: report.Clears, Reason: scaledown.ReasonPlanStep}
 	c.describeSaving(fix.Check, first.Effect)
 	c.noteAssumptions(fix.Check, first.Steps.Edits(), first.Starts)
-	putFirst(&findings[i], fix)
+	prependRemedies(&findings[i], fix)
 	return findings
 }
 
-// nodeFix is the search's step for a node as a checked fix.
+// nodeFix converts the step that the search found for a node into a remedy with its check filled in.
 func (c *Cluster) nodeFix(node string, step plan.Step) check.Remedy {
 	fix := step.Remedy
 	fix.Check = &report.Check{Outcome: report.Clears, Reason: scaledown.ReasonPlanStep}
@@ -66,7 +66,8 @@ func (c *Cluster) nodeFix(node string, step plan.Step) check.Remedy {
 	return fix
 }
 
-func (c *Cluster) noteBounded(advice string) {
+// noteSearchLimit records a gap that the search stopped at its effort limit, with advice on what to run instead.
+func (c *Cluster) noteSearchLimit(advice string) {
 	c.Gaps.AddText("further fixes", "not searched", "the search stopped at its limit of effort, so a fix may be missing: "+advice, "")
 }
 
@@ -74,8 +75,8 @@ func isBlocker(cause scaledown.Cause) bool {
 	return cause.Code.Has(report.Blocker) && !cause.Code.Has(report.Need)
 }
 
-// lifts reports whether a step ends what a finding reports.
-func lifts(step plan.Step, f check.Finding) bool {
+// stepResolves reports whether a plan step removes the blocker that a finding reports.
+func stepResolves(step plan.Step, f check.Finding) bool {
 	onFreedNode := f.Subject.Kind != "Node" || slices.Contains(step.Effect.Frees, f.Subject.Name)
 	return scaledown.Blocks(f) && slices.ContainsFunc(step.Lifts, func(l scaledown.Cause) bool {
 		sameObject := l.Key == "" || f.Key == l.Key || f.Code.Has(report.Budgeted) && slices.Contains(strings.Split(f.Key, ","), l.Key)
@@ -84,15 +85,16 @@ func lifts(step plan.Step, f check.Finding) bool {
 	})
 }
 
-// liftedBy chooses the finding that a step answers: a blocker that it lifts, a need that it ends, or else what keeps the nodes that it
-// frees. tried is preferred among equals. The result is the root cause of that finding, or tried if there is none.
-func liftedBy(step plan.Step, findings []check.Finding, tried int) int {
+// findingIndexForStep returns the index of the finding to attach a step to: a blocker that it removes, a need that it ends, or else what
+// keeps the nodes that it frees. That finding's root cause takes its place, if it has one. tried is preferred among equals, and is the
+// fallback.
+func findingIndexForStep(step plan.Step, findings []check.Finding, tried int) int {
 	keeps := func(f check.Finding) bool {
 		return scaledown.Blocks(f) && slices.Contains(step.Effect.Frees, f.Subject.Name)
 	}
 	for _, is := range []func(check.Finding) bool{
-		func(f check.Finding) bool { return lifts(step, f) && !isNeed(f) },
-		func(f check.Finding) bool { return lifts(step, f) },
+		func(f check.Finding) bool { return stepResolves(step, f) && !isNeed(f) },
+		func(f check.Finding) bool { return stepResolves(step, f) },
 		func(f check.Finding) bool { return isNeed(f) && keeps(f) },
 		func(f check.Finding) bool { return isNeed(f) && scaledown.Blocks(f) },
 		keeps, scaledown.Blocks,
@@ -129,8 +131,9 @@ func addSavings(causes []report.PoolCause, steps []plan.Step) {
 	}
 }
 
-// putFirst makes some remedies the finding's first, and drops those that they repeat. The end of a scheduled pause stays ahead.
-func putFirst(f *check.Finding, first ...check.Remedy) {
+// prependRemedies puts remedies at the front of the finding's list, and drops their duplicates. The advice to wait for a budget window to
+// end stays first.
+func prependRemedies(f *check.Finding, first ...check.Remedy) {
 	if f.Code == report.BudgetZeroNow && len(f.Remedies) > 0 && f.Remedies[0].NoChange && !first[0].NoChange {
 		first, f.Remedies = slices.Concat(f.Remedies[:1], first), f.Remedies[1:]
 	}
@@ -140,8 +143,8 @@ func putFirst(f *check.Finding, first ...check.Remedy) {
 	f.Remedies = slices.Concat(first, slices.DeleteFunc(slices.Clone(f.Remedies), repeated))
 }
 
-// hasStep reports whether the fix of a finding comes from the search.
-func hasStep(f check.Finding) bool {
+// hasPlannedFix reports whether the fix of a finding comes from the search.
+func hasPlannedFix(f check.Finding) bool {
 	c := check.ShownCheck(f)
 	return c != nil && (c.Reason == scaledown.ReasonPlanStep || c.Reason == scaledown.ReasonAllBlockers)
 }

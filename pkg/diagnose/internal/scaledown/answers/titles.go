@@ -5,8 +5,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// entitle uses each autoscaler's own term for a node that it does not remove.
-func entitle(byKarpenter bool) func([]check.Finding) []check.Finding {
+// titleSetter returns a function that titles untitled findings with the autoscaler's own term for a node that it does not remove.
+func titleSetter(byKarpenter bool) func([]check.Finding) []check.Finding {
 	return func(findings []check.Finding) []check.Finding {
 		for i, f := range findings {
 			switch entry, _ := report.Lookup(f.Code); {
@@ -23,7 +23,7 @@ func entitle(byKarpenter bool) func([]check.Finding) []check.Finding {
 	}
 }
 
-// retitleFreed keeps "Still needed" from standing above a fix that frees nodes.
+// retitleFreed replaces the draft's title "Still needed" with the autoscaler's title for a blocked node, if its fix frees nodes.
 func retitleFreed(byKarpenter bool, d *check.Draft) {
 	fix := check.FixOf(d.Remedies)
 	if fix == nil || !freesNode(fix.Check) || !isNeed(d.Finding) {

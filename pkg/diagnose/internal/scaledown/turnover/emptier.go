@@ -17,8 +17,9 @@ type Emptier struct {
 	Because []report.Evidence
 }
 
-// findEmptier looks for a cause that emptied at least half of the nodes. A scale-in and the end of a Job are pauses of the load.
-func (p *Pool) findEmptier(log *removals.Log, lives []*life) {
+// findEmptier sets p.Emptier if turnover is high and one cause emptied at least half of the nodes that were removed as unneeded. A scale-in
+// and the end of a Job do not count, because they are pauses of the load.
+func (p *Pool) findEmptier(log *removals.Log, lives []*nodeLifecycle) {
 	if !p.High {
 		return
 	}
@@ -41,7 +42,7 @@ func (p *Pool) findEmptier(log *removals.Log, lives []*life) {
 			last[r.EmptiedBy] = r
 		}
 	}
-	if causes := Reasons(counts); len(causes) > 0 && 2*counts[causes[0]] >= unneeded {
+	if causes := ReasonsByFrequency(counts); len(causes) > 0 && 2*counts[causes[0]] >= unneeded {
 		r := last[causes[0]]
 		p.Emptier = &Emptier{Cause: r.EmptiedBy, Actor: r.EmptiedActor, Nodes: counts[r.EmptiedBy], Of: unneeded, Because: r.Because}
 	}

@@ -19,11 +19,11 @@ const (
 	maxQuoted = 3
 )
 
-// countEvents counts what the events and the NodeClaims show. Many removals alone are not high turnover: a rollout and a scale-down
-// have them too. They must recur.
-func (p *Pool) countEvents(lives []*life, at time.Time) {
+// countEvents counts the pool's recent launches and removals from events and NodeClaims, and decides whether turnover is high. Removals
+// must recur to count as high, because a rollout and a scale-down have many too.
+func (p *Pool) countEvents(lives []*nodeLifecycle, at time.Time) {
 	from := at.Add(-eventTTL)
-	var removals, launches []*life
+	var removals, launches []*nodeLifecycle
 	for _, l := range lives {
 		if l.event != nil && l.node == nil && l.removed.Before(from) { // this API server keeps events for longer
 			from = l.removed
@@ -48,36 +48,38 @@ func (p *Pool) countEvents(lives []*life, at time.Time) {
 		}
 	}
 	slices.Sort(p.Drift)
-	slices.SortStableFunc(removals, func(a, b *life) int { return a.removed.Compare(b.removed) })
-	slices.SortStableFunc(launches, func(a, b *life) int { return a.launched.Compare(b.launched) })
-	p.Launched, p.Size, p.Type = len(launches), peak(lives, from, p.Recorded), commonType(launches)
+	slices.SortStableFunc(removals, func(a, b *nodeLifecycle) int { return a.removed.Compare(b.removed) })
+	slices.SortStableFunc(launches, func(a, b *nodeLifecycle) int { return a.launched.Compare(b.launched) })
+	p.Launched, p.Size, p.Type = len(launches), peakNodeCount(lives, from, p.Recorded), commonInstanceType(launches)
 
 	for _, l := range removals {
-		p.Recent = append(p.Recent, l.disruption())
+		p.Recent = append(p.Recent, l.toDisruption())
 	}
-	p.judgeEvictions(lives, removals, launches)
+	p.checkEvictionRate(lives, removals, launches)
 	if !p.High && p.Nodes[Empty] > 0 && !p.shrank(lives, removals) {
-		p.judgeRelaunches(findLoops(Empty, removals, launches), p.Nodes[Empty], hourlyThreshold)
+		p.checkRelaunchRate(findLoops(Empty, removals, launches), p.Nodes[Empty], hourlyThreshold)
 	}
 }
 
-// judgeRelaunches is for nodes that are removed as unneeded, which is a loop only if a launch follows soon.
-func (p *Pool) judgeRelaunches(l loops, removed int, least float64) {
+// checkRelaunchRate marks turnover as high if unneeded nodes were repeatedly removed and soon launched again, at a daily rate per node that
+// reaches least.
+func (p *Pool) checkRelaunchRate(l replacementLoops, removed int, least float64) {
 	if l.relaunched < LeastLoops {
 		return
 	}
-	if p.judge(l.reason, removed, least); p.High {
+	if p.markHighIfAtLeast(l.reason, removed, least); p.High {
 		p.LastLoop = l.last
 		p.Loops, p.Relaunched, p.Removals = l.relaunched, l.relaunched, l.quoted
 		p.LongestGap, p.ShortestLife, p.Idle = l.longestGap, cmp.Or(l.shortestLife, Soon), float64(l.absent)/float64(p.Window())
 	}
 }
 
-// judgeEvictions is for the reasons that move pods.
-func (p *Pool) judgeEvictions(lives, removals, launches []*life) {
-	var most loops
-	for _, reason := range Reasons(p.Nodes) {
-		if l := findLoops(reason, removals, launches); p.evicts(reason) && l.count > most.count {
+// checkEvictionRate marks turnover as high if removals for a reason that evicts pods recur often enough, and the pool did not simply
+// shrink.
+func (p *Pool) checkEvictionRate(lives, removals, launches []*nodeLifecycle) {
+	var most replacementLoops
+	for _, reason := range ReasonsByFrequency(p.Nodes) {
+		if l := findLoops(reason, removals, launches); p.countsAsTurnover(reason) && l.count > most.count {
 			most = l
 		}
 	}
@@ -85,7 +87,7 @@ func (p *Pool) judgeEvictions(lives, removals, launches []*life) {
 	if most.count < LeastLoops || p.shrank(lives, removals) {
 		return
 	}
-	p.judge(most.reason, p.Nodes[most.reason], hourlyThreshold)
+	p.markHighIfAtLeast(most.reason, p.Nodes[most.reason], hourlyThreshold)
 	if most.reason == Underutilized && most.relaunched > 0 {
 		gaps := most.relaunched
 		if !p.Recorded {
@@ -95,19 +97,19 @@ func (p *Pool) judgeEvictions(lives, removals, launches []*life) {
 	}
 }
 
-// shrank reports whether too few nodes followed those that were removed. Consolidation that merges two nodes into one, again and again,
-// launches half as many as it removes.
-func (p *Pool) shrank(lives, removals []*life) bool {
+// shrank reports whether the pool scaled down instead of replacing nodes, with fewer than two launches for three removals. Consolidation
+// that repeatedly merges two nodes into one launches half as many as it removes.
+func (p *Pool) shrank(lives, removals []*nodeLifecycle) bool {
 	if p.Recorded {
 		return 3*p.Launched < 2*len(removals)
 	}
-	return 3*p.Launched < 2*len(removals) && slices.ContainsFunc(lives, func(l *life) bool {
+	return 3*p.Launched < 2*len(removals) && slices.ContainsFunc(lives, func(l *nodeLifecycle) bool {
 		return l.node != nil && l.removed.IsZero() && l.launched.Before(removals[0].removed)
 	})
 }
 
-// peak is the largest number of nodes since a moment. Without the launches of the nodes that are gone, it is the number now.
-func peak(lives []*life, from time.Time, recorded bool) int {
+// peakNodeCount is the largest number of nodes since a moment. Without the launches of the nodes that are gone, it is the number now.
+func peakNodeCount(lives []*nodeLifecycle, from time.Time, recorded bool) int {
 	type step struct {
 		at time.Time
 		by int
@@ -138,7 +140,8 @@ func peak(lives []*life, from time.Time, recorded bool) int {
 	return most
 }
 
-func commonType(launches []*life) (name string) {
+// commonInstanceType returns the instance type of the launched nodes that still exist, or "" if they differ.
+func commonInstanceType(launches []*nodeLifecycle) (name string) {
 	for _, l := range launches {
 		if l.node == nil {
 			continue
@@ -152,8 +155,8 @@ func commonType(launches []*life) (name string) {
 	return name
 }
 
-// loops are the removals for one reason that did not settle anything.
-type loops struct {
+// replacementLoops counts the removals for one reason that were soon followed by a launch, or that removed a recent replacement.
+type replacementLoops struct {
 	reason report.Reason
 	// count is all of them, and relaunched those after which pending pods needed a new node. absent is the time between the two.
 	count, relaunched  int
@@ -166,11 +169,13 @@ type loops struct {
 	quoted       []report.Evidence
 }
 
-func findLoops(reason report.Reason, removals, launches []*life) loops {
-	out := loops{reason: reason}
+// findLoops counts the removals for a reason that a launch soon followed, or that removed a recent replacement. Both lists must be sorted
+// by time.
+func findLoops(reason report.Reason, removals, launches []*nodeLifecycle) replacementLoops {
+	out := replacementLoops{reason: reason}
 	// A node that expired or drifted is always replaced, so only the removal of its replacement is a loop.
 	relaunches := slices.Contains([]report.Reason{Underutilized, Interrupted, Unhealthy, Empty, ScaleDown}, reason)
-	launches = slices.DeleteFunc(slices.Clone(launches), func(l *life) bool { return l.replaces != "" })
+	launches = slices.DeleteFunc(slices.Clone(launches), func(l *nodeLifecycle) bool { return l.replaces != "" })
 	var first, lastLaunch time.Time
 	for _, l := range removals {
 		if l.reason != reason {

@@ -23,13 +23,13 @@ type Eviction struct {
 	pool     string
 }
 
-// evictionsIn are those among the records, the oldest first.
+// evictionsIn returns Karpenter's pod evictions in the log, the oldest first.
 func evictionsIn(log *removals.Log) (out []Eviction) {
 	for _, r := range log.Pods() {
 		if r.Own == nil || r.Actor != trace.Karpenter || r.Own.Event.Reason != facts.ReasonEvicted {
 			continue
 		}
-		e := Eviction{Event: r.Own.Event, At: r.At.Time, Reason: stated(r.Own.Cause), workload: r.Workload, pool: r.Pool}
+		e := Eviction{Event: r.Own.Event, At: r.At.Time, Reason: emptyIfUnknown(r.Own.Cause), workload: r.Workload, pool: r.Pool}
 		if e.workload.Name == "" {
 			e.workload = r.Subject
 		}
@@ -38,8 +38,8 @@ func evictionsIn(log *removals.Log) (out []Eviction) {
 	return out
 }
 
-// stated is empty for a cause that the event does not give.
-func stated(cause report.Reason) report.Reason {
+// emptyIfUnknown returns cause, or "" if it is [trace.Unknown].
+func emptyIfUnknown(cause report.Reason) report.Reason {
 	if cause == trace.Unknown {
 		return ""
 	}
@@ -51,12 +51,12 @@ const drainTime = 15 * time.Minute
 
 // poolOf is the NodePool from which a pod was evicted, which its event does not say. Unless its node shows it, it is that of the nearest
 // removal for the same reason, preferably one in which the workload runs now. removed are sorted by time.
-func poolOf(e Eviction, runsIn []string, removed []*life) string {
+func poolOf(e Eviction, runsIn []string, removed []*nodeLifecycle) string {
 	if e.pool != "" {
 		return e.pool
 	}
-	first, _ := slices.BinarySearchFunc(removed, e.At.Add(-drainTime), func(l *life, t time.Time) int { return l.removed.Compare(t) })
-	var own, other *life
+	first, _ := slices.BinarySearchFunc(removed, e.At.Add(-drainTime), func(l *nodeLifecycle, t time.Time) int { return l.removed.Compare(t) })
+	var own, other *nodeLifecycle
 	for _, l := range removed[first:] {
 		if l.removed.Sub(e.At) > drainTime {
 			break

@@ -43,9 +43,9 @@ func ReadGroups(s *snapshot.Snapshot, groups []autoscaler.Group, history *promet
 	var out []*Pool
 	for _, g := range groups {
 		ups := scaleUps[g.Name]
-		attribute(removed, g, ups, at)
+		assignRemovalsToGroup(removed, g, ups, at)
 		p := &Pool{Turnover: report.Turnover{NodePool: g.Name, NodeGroup: true}}
-		own := slices.DeleteFunc(slices.Clone(removed), func(l *life) bool { return l.pool != g.Name })
+		own := slices.DeleteFunc(slices.Clone(removed), func(l *nodeLifecycle) bool { return l.pool != g.Name })
 		p.countScaling(own, ups, int(g.Size()), at)
 		p.findEmptier(removals.Read(s, at), own)
 		out = append(out, p)
@@ -53,16 +53,16 @@ func ReadGroups(s *snapshot.Snapshot, groups []autoscaler.Group, history *promet
 	if history != nil {
 		h := newGroupHistory(history, groups)
 		for i, g := range groups {
-			h.count(out[i], g)
+			h.updateTurnover(out[i], g)
 		}
 	}
 	return out
 }
 
 // readScaling returns the scale-ups by group and the removed nodes, both sorted by time.
-func readScaling(events []corev1.Event, at time.Time) (scaleUps map[string][]scaleUp, removals []*life) {
+func readScaling(events []corev1.Event, at time.Time) (scaleUps map[string][]scaleUp, removals []*nodeLifecycle) {
 	scaleUps = map[string][]scaleUp{}
-	byNode, failed := map[string]*life{}, map[string]time.Time{}
+	byNode, failed := map[string]*nodeLifecycle{}, map[string]time.Time{}
 	for i := range events {
 		e := &events[i]
 		seen, name := facts.LastSeen(*e), e.InvolvedObject.Name
@@ -78,7 +78,7 @@ func readScaling(events []corev1.Event, at time.Time) (scaleUps map[string][]sca
 		case e.Reason == "ScaleDownFailed" && seen.After(failed[name]):
 			failed[name] = seen
 		case e.Reason == "ScaleDown" && (byNode[name] == nil || seen.Before(byNode[name].removed)):
-			byNode[name] = &life{name: name, removed: seen, reason: ScaleDown, event: e}
+			byNode[name] = &nodeLifecycle{name: name, removed: seen, reason: ScaleDown, event: e}
 		}
 	}
 	for name, l := range byNode {
@@ -86,7 +86,9 @@ func readScaling(events []corev1.Event, at time.Time) (scaleUps map[string][]sca
 			removals = append(removals, l)
 		}
 	}
-	slices.SortFunc(removals, func(a, b *life) int { return cmp.Or(a.removed.Compare(b.removed), strings.Compare(a.name, b.name)) })
+	slices.SortFunc(removals, func(a, b *nodeLifecycle) int {
+		return cmp.Or(a.removed.Compare(b.removed), strings.Compare(a.name, b.name))
+	})
 	for name, ups := range scaleUps {
 		slices.SortStableFunc(ups, func(a, b scaleUp) int { return a.at.Compare(b.at) })
 		scaleUps[name] = slices.CompactFunc(ups, func(a, b scaleUp) bool { return a.to == b.to && a.at.Sub(b.at).Abs() <= sameScan })
@@ -94,15 +96,15 @@ func readScaling(events []corev1.Event, at time.Time) (scaleUps map[string][]sca
 	return scaleUps, removals
 }
 
-// attribute assigns removals without a known group to g. If g shrank by n nodes between two scale-ups, it gets up to n of the removals
-// in that interval.
-func attribute(removals []*life, g autoscaler.Group, ups []scaleUp, at time.Time) {
+// assignRemovalsToGroup assigns removals without a known group to g. If g shrank by n nodes between two scale-ups, it gets up to n of the
+// removals in that interval.
+func assignRemovalsToGroup(removals []*nodeLifecycle, g autoscaler.Group, ups []scaleUp, at time.Time) {
 	for i, up := range ups {
 		next := scaleUp{at: at, from: int(g.Size())}
 		if i+1 < len(ups) {
 			next = ups[i+1]
 		}
-		byTime := func(l *life, t time.Time) int { return l.removed.Compare(t) }
+		byTime := func(l *nodeLifecycle, t time.Time) int { return l.removed.Compare(t) }
 		first, _ := slices.BinarySearchFunc(removals, up.at, byTime)
 		end, _ := slices.BinarySearchFunc(removals, next.at, byTime)
 		missing := up.to - next.from
@@ -119,17 +121,18 @@ func attribute(removals []*life, g autoscaler.Group, ups []scaleUp, at time.Time
 	}
 }
 
-// countScaling applies the thresholds of NodePools to a node group. A group that only grows or only shrinks has no loops.
-func (p *Pool) countScaling(removals []*life, ups []scaleUp, size int, at time.Time) {
+// countScaling counts a node group's removals and scale-ups from events, and decides by the thresholds of NodePools whether turnover is
+// high. It never is for a group that only grows or only shrinks.
+func (p *Pool) countScaling(removals []*nodeLifecycle, ups []scaleUp, size int, at time.Time) {
 	from := at.Add(-eventTTL)
 	if len(removals) > 0 && removals[0].removed.Before(from) {
 		from = removals[0].removed
 	}
 	p.setRange(FromEvents, from, at)
 	p.Size, p.Recorded = size, true
-	var launches []*life
+	var launches []*nodeLifecycle
 	for _, up := range ups {
-		launches = append(launches, &life{launched: up.at})
+		launches = append(launches, &nodeLifecycle{launched: up.at})
 		p.Launched, p.Size = p.Launched+max(0, up.to-up.from), max(p.Size, up.to)
 	}
 	if len(removals) == 0 {
@@ -141,5 +144,5 @@ func (p *Pool) countScaling(removals []*life, ups []scaleUp, size int, at time.T
 			l.launched = ups[i-1].at
 		}
 	}
-	p.judgeRelaunches(findLoops(ScaleDown, removals, launches), len(removals), hourlyThreshold)
+	p.checkRelaunchRate(findLoops(ScaleDown, removals, launches), len(removals), hourlyThreshold)
 }

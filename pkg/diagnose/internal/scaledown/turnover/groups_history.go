@@ -31,8 +31,9 @@ func newGroupHistory(h *prometheus.Autoscaler, groups []autoscaler.Group) groupH
 	return out
 }
 
-// count replaces the counts of the events, unless only those are high. If the metrics cannot, Uncounted says why.
-func (h groupHistory) count(p *Pool, g autoscaler.Group) {
+// updateTurnover replaces p's counts from events with counts from Cluster Autoscaler's metrics, unless only the events show high turnover.
+// If the metrics give no counts for the group, it sets p.Uncounted to the reason.
+func (h groupHistory) updateTurnover(p *Pool, g autoscaler.Group) {
 	past := Pool{Turnover: report.Turnover{NodePool: g.Name, NodeGroup: true}, Recorded: true}
 	var resizes []prometheus.Resize
 	peak, ofGroup := h.Peaks[g.Name]
@@ -45,7 +46,7 @@ func (h groupHistory) count(p *Pool, g autoscaler.Group) {
 	case g.Name == h.only:
 		resizes, past.Size, past.Metric = h.Cluster, peakBefore(int(g.Size()), h.Cluster), prometheus.NodesScaledDown
 	default:
-		p.Uncounted = fmt.Sprintf("Cluster Autoscaler's removals (%d) name no group without its flag --emit-per-nodegroup-metrics", -sum(h.removals))
+		p.Uncounted = fmt.Sprintf("Cluster Autoscaler's removals (%d) name no group without its flag --emit-per-nodegroup-metrics", -netNodeChange(h.removals))
 		return
 	}
 	past.setRange(FromHistory, h.From, h.Until)
@@ -64,14 +65,14 @@ func (h groupHistory) removedByOthers(r prometheus.Resize) bool {
 	return i == len(h.removals) || h.removals[i].At.After(r.At.Add(h.Step))
 }
 
-func sum(resizes []prometheus.Resize) (nodes int) {
+func netNodeChange(resizes []prometheus.Resize) (nodes int) {
 	for _, r := range resizes {
 		nodes += r.By
 	}
 	return nodes
 }
 
-// peakBefore is the largest size on the way to the present one.
+// peakBefore returns the largest size that a group had, given its current size and the resizes that led to it.
 func peakBefore(size int, resizes []prometheus.Resize) int {
 	peak := size
 	for _, r := range slices.Backward(resizes) {
@@ -81,18 +82,19 @@ func peakBefore(size int, resizes []prometheus.Resize) int {
 	return peak
 }
 
-// countResizes rates only the removals that a scale-up soon follows: a group that shrinks between distant peaks works as intended.
+// countResizes counts a node group's launches and removals from its size changes, and decides whether turnover is high. Only removals that
+// a scale-up soon follows count: a group that shrinks between distant peaks works as intended.
 func (p *Pool) countResizes(resizes []prometheus.Resize, step time.Duration) {
-	var removals, launches []*life
+	var removals, launches []*nodeLifecycle
 	var lastLaunch time.Time
 	removed := 0
 	// Within one step, the removal is taken to be the first: --scale-down-delay-after-add makes the other order unlikely.
 	for _, r := range slices.SortedStableFunc(slices.Values(resizes), func(a, b prometheus.Resize) int { return cmp.Or(a.At.Compare(b.At), a.By-b.By) }) {
 		if r.By > 0 {
-			launches, lastLaunch, p.Launched = append(launches, &life{launched: r.At}), r.At, p.Launched+r.By
+			launches, lastLaunch, p.Launched = append(launches, &nodeLifecycle{launched: r.At}), r.At, p.Launched+r.By
 			continue
 		}
-		removals, removed = append(removals, &life{launched: lastLaunch, removed: r.At, reason: ScaleDown, others: -r.By - 1}), removed-r.By
+		removals, removed = append(removals, &nodeLifecycle{launched: lastLaunch, removed: r.At, reason: ScaleDown, others: -r.By - 1}), removed-r.By
 	}
 	if removed == 0 {
 		return
@@ -101,6 +103,6 @@ func (p *Pool) countResizes(resizes []prometheus.Resize, step time.Duration) {
 	l := findLoops(ScaleDown, removals, launches)
 	if replaced := min(l.followed, p.Launched); replaced >= 2*p.Size {
 		l.longestGap, l.shortestLife = l.longestGap+step, l.shortestLife+step
-		p.judgeRelaunches(l, replaced, threshold)
+		p.checkRelaunchRate(l, replaced, threshold)
 	}
 }

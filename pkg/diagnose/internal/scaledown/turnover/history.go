@@ -13,7 +13,8 @@ import (
 // failedLaunches are the values of the label reason of karpenter_nodeclaims_disrupted_total for NodeClaims that never ran a pod.
 var failedLaunches = []string{"insufficient_capacity", "nodeclass_not_ready", "registration_timeout", "launch_timeout", "liveness"}
 
-// countHistory replaces the counts of the events, unless only those are high: a long time range hides turnover that has just begun.
+// countHistory replaces the counts from events with counts from Karpenter's metrics, unless only the events show high turnover: a long time
+// range hides turnover that has just begun.
 func (p *Pool) countHistory(h *prometheus.Karpenter) {
 	counts := cmp.Or(h.Pools[p.NodePool], &prometheus.NodePoolCounts{})
 	past := *p
@@ -34,7 +35,7 @@ func (p *Pool) countHistory(h *prometheus.Karpenter) {
 		if reason == Interrupted {
 			past.Interruptions = append(past.Interruptions, strings.ToLower(label))
 		}
-		if past.Nodes[reason] += nodes; p.evicts(reason) {
+		if past.Nodes[reason] += nodes; p.countsAsTurnover(reason) {
 			evicting += nodes
 		}
 	}
@@ -47,8 +48,8 @@ func (p *Pool) countHistory(h *prometheus.Karpenter) {
 	past.Drift = slices.Compact(past.Drift)
 	// In a short time range, one rollout would reach the rate.
 	if replaced := min(evicting, past.Launched); replaced >= max(LeastLoops, 2*past.Size) {
-		reasons := Reasons(past.Nodes)
-		past.judge(reasons[slices.IndexFunc(reasons, p.evicts)], replaced, threshold)
+		reasons := ReasonsByFrequency(past.Nodes)
+		past.markHighIfAtLeast(reasons[slices.IndexFunc(reasons, p.countsAsTurnover)], replaced, threshold)
 	}
 	if past.Reason != p.Reason {
 		past.Loops, past.Relaunched, past.Removals = 0, 0, nil

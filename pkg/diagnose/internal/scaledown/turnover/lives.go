@@ -17,8 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// life is what is known of a NodeClaim, which may be gone.
-type life struct {
+// nodeLifecycle is what is known of the launch and removal of a NodeClaim or a node, which may be gone.
+type nodeLifecycle struct {
 	name, pool string
 	node       *disruption.Node // nil if it is gone
 	// launched and removed are zero if they are not known, or have not happened.
@@ -38,7 +38,8 @@ type life struct {
 // becameTrue matches the event for a condition of a NodeClaim, whose reason is the condition's type.
 var becameTrue = regexp.MustCompile(`-> True, Reason: (\w{1,60})`)
 
-func (l *life) note(e *corev1.Event) {
+// recordEvent updates l from a NodeClaim event about its launch, drift, removal or lack of capacity.
+func (l *nodeLifecycle) recordEvent(e *corev1.Event) {
 	at := facts.FirstSeen(*e)
 	launch := func() {
 		if l.announced = true; l.launched.IsZero() || at.Before(l.launched) {
@@ -63,12 +64,12 @@ func (l *life) note(e *corev1.Event) {
 		launch()
 		l.replaces = cmp.Or(s.Cause, l.replaces)
 	case s.Role == trace.Removes, s.Role == trace.Terminates:
-		remove(stated(s.Cause))
+		remove(emptyIfUnknown(s.Cause))
 	}
 }
 
-// exists adds what the NodeClaim itself records.
-func (l *life) exists(n *disruption.Node, at time.Time) {
+// recordNodeClaim updates l with the creation, drift and deletion that an existing NodeClaim shows.
+func (l *nodeLifecycle) recordNodeClaim(n *disruption.Node, at time.Time) {
 	claim := n.NodeClaim
 	l.node, l.launched = n, claim.CreationTimestamp.Time
 	if claim.IsTrue(karpenter.ConditionDrifted) {
@@ -85,7 +86,7 @@ func (l *life) exists(n *disruption.Node, at time.Time) {
 }
 
 // forcefulReason infers why a node was removed without a disruption event: expiration and repair record none.
-func (l *life) forcefulReason(pool *karpenter.NodePool) report.Reason {
+func (l *nodeLifecycle) forcefulReason(pool *karpenter.NodePool) report.Reason {
 	spec := pool.Spec.Template.Spec
 	if l.node != nil {
 		spec = l.node.NodeClaim.Spec
@@ -101,32 +102,32 @@ func (l *life) forcefulReason(pool *karpenter.NodePool) report.Reason {
 	return Deleted
 }
 
-// readLives returns the NodeClaims of all NodePools, by name.
-func readLives(in Input) []*life {
-	pools, lives := map[string]string{}, map[string]*life{}
+// readLifecycles returns the launch and removal of each existing or recently deleted NodeClaim of the NodePools, sorted by name.
+func readLifecycles(in Input) []*nodeLifecycle {
+	pools, lives := map[string]string{}, map[string]*nodeLifecycle{}
 	for _, name := range slices.Sorted(maps.Keys(in.Pools)) {
 		pools[removals.PoolPrefix(name)] = name
 	}
-	of := func(name string) *life {
+	of := func(name string) *nodeLifecycle {
 		if lives[name] == nil {
-			lives[name] = &life{name: name, pool: pools[removals.ClaimPrefix(name)]}
+			lives[name] = &nodeLifecycle{name: name, pool: pools[removals.ClaimPrefix(name)]}
 		}
 		return lives[name]
 	}
 	events, _ := in.Snap.Events()
 	for i := range events {
 		if e := &events[i]; e.InvolvedObject.Kind == "NodeClaim" && !facts.FirstSeen(*e).After(in.At) {
-			of(e.InvolvedObject.Name).note(e)
+			of(e.InvolvedObject.Name).recordEvent(e)
 		}
 	}
 	for _, n := range in.Nodes {
 		if pool, ok := n.NodePool(); ok && n.NodeClaim != nil && !n.NodeClaim.CreationTimestamp.After(in.At) {
 			l := of(n.NodeClaim.Name)
 			l.pool = pool
-			l.exists(n, in.At)
+			l.recordNodeClaim(n, in.At)
 		}
 	}
-	var out []*life
+	var out []*nodeLifecycle
 	for _, name := range slices.Sorted(maps.Keys(lives)) {
 		l := lives[name]
 		if in.Pools[l.pool] == nil {
@@ -140,7 +141,7 @@ func readLives(in Input) []*life {
 	return out
 }
 
-func (l *life) disruption() Disruption {
+func (l *nodeLifecycle) toDisruption() Disruption {
 	d := Disruption{NodeClaim: l.name, At: l.removed, Reason: l.reason,
 		Evidence: report.Evidence{Source: "api:nodeclaims.karpenter.sh/" + l.name, Field: "metadata.deletionTimestamp", Value: l.removed.UTC().Format(time.RFC3339)}}
 	if l.event != nil {

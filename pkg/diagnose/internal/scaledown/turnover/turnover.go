@@ -124,14 +124,14 @@ func (p *Pool) Window() time.Duration { return p.Until.Sub(p.From.Time) }
 
 // Read returns the turnover of each NodePool.
 func Read(in Input) map[string]*Pool {
-	out, lives := map[string]*Pool{}, map[string][]*life{}
-	var removed []*life
-	for _, l := range readLives(in) {
+	out, lives := map[string]*Pool{}, map[string][]*nodeLifecycle{}
+	var removed []*nodeLifecycle
+	for _, l := range readLifecycles(in) {
 		if lives[l.pool] = append(lives[l.pool], l); !l.removed.IsZero() {
 			removed = append(removed, l)
 		}
 	}
-	slices.SortStableFunc(removed, func(a, b *life) int { return a.removed.Compare(b.removed) })
+	slices.SortStableFunc(removed, func(a, b *nodeLifecycle) int { return a.removed.Compare(b.removed) })
 	for name := range in.Pools {
 		out[name] = &Pool{Turnover: report.Turnover{NodePool: name}}
 	}
@@ -139,46 +139,50 @@ func Read(in Input) map[string]*Pool {
 	addEvictions(in, log, out, removed)
 	for name, pool := range in.Pools {
 		p := out[name]
-		p.findServices(pool, lives[name])
+		p.findExpiringWorkloads(pool, lives[name])
 		p.countEvents(lives[name], in.At)
 		p.findEmptier(log, lives[name])
 		if in.History != nil {
 			p.countHistory(in.History)
 		}
-		p.judgeExpiry(pool, in.At)
+		p.checkExpiryRate(pool, in.At)
 	}
 	return out
 }
 
-// evicts reports whether removals for a reason count toward high turnover. A short expireAfter is deliberate on nodes that run only Jobs.
-func (p *Pool) evicts(reason report.Reason) bool {
+// countsAsTurnover reports whether removals for a reason count toward high turnover. A short expireAfter is deliberate on nodes that run
+// only Jobs.
+func (p *Pool) countsAsTurnover(reason report.Reason) bool {
 	return reason != Empty && (reason != Expired || len(p.Services) > 0)
 }
 
-// judge sets High if the rate reaches a threshold.
-func (p *Pool) judge(reason report.Reason, replaced int, least float64) {
+// markHighIfAtLeast marks turnover as high for the reason if the replacements per node and day reach least.
+func (p *Pool) markHighIfAtLeast(reason report.Reason, replaced int, least float64) {
 	perDay := float64(replaced) / float64(max(p.Size, 1)) * float64(day) / float64(p.Window())
 	if perDay >= least {
-		p.High, p.Reason, p.Replaced, p.PerDay, p.Threshold = true, reason, replaced, tenths(perDay), least
+		p.High, p.Reason, p.Replaced, p.PerDay, p.Threshold = true, reason, replaced, roundToTenth(perDay), least
 	}
 }
 
-func tenths(v float64) float64 { return math.Round(v*10) / 10 }
+func roundToTenth(v float64) float64 { return math.Round(v*10) / 10 }
 
 func (p *Pool) setRange(source string, from, until time.Time) {
 	p.Source, p.From, p.Until = source, metav1.NewTime(from), metav1.NewTime(until)
 }
 
-// Reasons are those of the counts, the most frequent first.
-func Reasons(counts map[report.Reason]int) []report.Reason {
+// ReasonsByFrequency returns the keys of counts, the most frequent first.
+func ReasonsByFrequency(counts map[report.Reason]int) []report.Reason {
 	return slices.SortedFunc(maps.Keys(counts), func(a, b report.Reason) int { return cmp.Or(counts[b]-counts[a], cmp.Compare(a, b)) })
 }
 
-func isService(kind string) bool {
+// isLongRunningKind reports whether kind is Deployment, StatefulSet or ReplicaSet.
+func isLongRunningKind(kind string) bool {
 	return slices.Contains([]string{workload.Deployment.Kind, workload.StatefulSet.Kind, workload.ReplicaSet.Kind}, kind)
 }
 
-func (p *Pool) findServices(pool *karpenter.NodePool, lives []*life) {
+// findExpiringWorkloads sets p.Services to the long-running workloads on nodes with a short expireAfter, and p.Next to the first of those
+// nodes to expire.
+func (p *Pool) findExpiringWorkloads(pool *karpenter.NodePool, lives []*nodeLifecycle) {
 	var next time.Time
 	seen := map[report.Subject]bool{}
 	if disruption.ExpiresSoon(pool.Spec.Template.Spec) {
@@ -192,7 +196,7 @@ func (p *Pool) findServices(pool *karpenter.NodePool, lives []*life) {
 		}
 		for _, pod := range l.node.Pods {
 			ref, _ := workload.Of(&pod.ObjectMeta)
-			if !isService(ref.Kind.Kind) || !disruption.IsReschedulable(pod) {
+			if !isLongRunningKind(ref.Kind.Kind) || !disruption.IsReschedulable(pod) {
 				continue
 			}
 			seen[report.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}] = true
@@ -208,21 +212,22 @@ func compareSubjects(a, b report.Subject) int {
 	return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Kind, b.Kind))
 }
 
-// judgeExpiry needs no events, which are gone long before the next node expires. The pool must be old enough for a replacement to
-// have expired too.
-func (p *Pool) judgeExpiry(pool *karpenter.NodePool, at time.Time) {
+// checkExpiryRate marks turnover as high if a short expireAfter keeps evicting long-running workloads. It needs no events, which are gone
+// long before the next node expires. The pool must be old enough for a replacement to have expired too.
+func (p *Pool) checkExpiryRate(pool *karpenter.NodePool, at time.Time) {
 	spec := pool.Spec.Template.Spec
 	expiredTwice := !pool.CreationTimestamp.IsZero() && at.Sub(pool.CreationTimestamp.Time) >= 2*spec.ExpireAfter.Duration
 	if !disruption.ExpiresSoon(spec) || len(p.Services) == 0 || !expiredTwice {
 		return
 	}
 	otherCause := p.High && p.Reason != Expired && p.Reason != Deleted
-	if perDay := tenths(float64(day) / float64(spec.ExpireAfter.Duration)); !otherCause || perDay > p.PerDay {
+	if perDay := roundToTenth(float64(day) / float64(spec.ExpireAfter.Duration)); !otherCause || perDay > p.PerDay {
 		p.High, p.ByExpiry, p.Reason, p.PerDay, p.Threshold = true, true, Expired, perDay, threshold
 	}
 }
 
-func addEvictions(in Input, log *removals.Log, pools map[string]*Pool, removed []*life) {
+// addEvictions assigns each of Karpenter's pod evictions to its NodePool in pools, and counts them by workload.
+func addEvictions(in Input, log *removals.Log, pools map[string]*Pool, removed []*nodeLifecycle) {
 	evictions := evictionsIn(log)
 	if len(evictions) == 0 {
 		return
@@ -247,7 +252,7 @@ func addEvictions(in Input, log *removals.Log, pools map[string]*Pool, removed [
 		if counts[p] == nil {
 			counts[p] = map[report.Subject]int{}
 		}
-		if e.Reason == Deleted && isService(w.Kind) && !placed[w] {
+		if e.Reason == Deleted && isLongRunningKind(w.Kind) && !placed[w] {
 			p.displaced = append(p.displaced, w)
 		}
 		counts[p][w]++
