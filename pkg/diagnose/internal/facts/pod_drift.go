@@ -22,12 +22,13 @@ func (c *Pod) PendingFor(pod *corev1.Pod, o *Workload) Pending {
 	if o.Spec == nil || o.Kind == "Job" || o.Kind == "CronJob" {
 		return Pending{}
 	}
+	// A paused Deployment counts no updated pod once anything in its template has changed.
+	d := o.Deployment
+	counted := d != nil && d.Status.ObservedGeneration > 0 && d.Status.ObservedGeneration >= d.Generation && d.Status.Replicas > 0
+	changedWhilePaused := counted && d.Spec.Paused && d.Status.UpdatedReplicas == 0
 	revision := c.RevisionOf(pod, o)
 	if revision == CurrentRevision {
-		// A paused Deployment counts no updated pod once anything in its template has changed.
-		d := o.Deployment
-		counted := d != nil && d.Status.ObservedGeneration > 0 && d.Status.ObservedGeneration >= d.Generation && d.Status.Replicas > 0
-		return Pending{Unseen: counted && d.Spec.Paused && d.Status.UpdatedReplicas == 0}
+		return Pending{Unseen: changedWhilePaused}
 	}
 	if neverChanged := o.Meta.Generation == 1; revision == UnknownRevision && neverChanged {
 		return Pending{}
@@ -37,7 +38,7 @@ func (c *Pod) PendingFor(pod *corev1.Pod, o *Workload) Pending {
 		before = &FindNamed(c.Snap.ReplicaSets, pod.Namespace, metav1.GetControllerOfNoCopy(pod).Name).Spec.Template.Spec
 	}
 	fields := Differences(before, o.Spec)
-	return Pending{Fields: fields, Unseen: revision == OutdatedRevision && len(fields) == 0}
+	return Pending{Fields: fields, Unseen: (revision == OutdatedRevision || changedWhilePaused) && len(fields) == 0}
 }
 
 // inferPodTemplate approximates the template that a pod was created from: the current one, with the pod's values for the fields that it

@@ -50,6 +50,7 @@ func TestPausedDeploymentIsResumedUnlessItHoldsBackAChange(t *testing.T) {
 // A snapshot keeps no annotations or variables of a template, so only the status shows that the template has changed.
 func TestPausedDeploymentWithAnUnseenChangeIsNotResumed(t *testing.T) {
 	w := pausedSpread("app")
+	w.Deployments[0].Generation = 2
 	w.Deployments[0].Status = appsv1.DeploymentStatus{ObservedGeneration: 2, Replicas: 3, UpdatedReplicas: 0}
 	if fix := firstFix(t, w.explain(t, "n0").Findings, report.TopologySpreadFloor); strings.Contains(fix.Command, "rollout resume") {
 		t.Errorf("the command releases the held change: %s", fix.Command)
