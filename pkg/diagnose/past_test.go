@@ -73,7 +73,7 @@ func TestPast(t *testing.T) {
 		{
 			name: "killed three times at its own limit", since: 12 * time.Hour,
 			world: truth.World{Pods: []truth.Pod{web(512*mebi, 0, killedAt(60, 9, full), killedAt(9, 5.5, full), killedAt(5.5, 2, full), steady(2))}},
-			code:  report.ContainerMemoryLimitOOM, says: []string{"3 kills since 22:00 UTC at its memory limit of 512Mi", "at 08:00 UTC", "512Mi before the kill", "2Gi"},
+			code:  report.ContainerMemoryLimitOOM, says: []string{"3 kills since 2026-12-21 22:00 UTC at its memory limit of 512Mi", "at 08:00 UTC", "512Mi before the kill", "2Gi"},
 		},
 		{
 			name: "a kill between two scrapes, by a spike that nobody saw", since: 12 * time.Hour,
@@ -120,7 +120,7 @@ func TestPast(t *testing.T) {
 				Throttled: func(at time.Time) float64 { return map[bool]float64{true: 0.9}[at.Hour() == 2 || at.Hour() == 3] },
 				Waiting:   func(at time.Time) float64 { return map[bool]float64{true: 0.6}[at.Hour() == 2 || at.Hour() == 3] },
 			})}},
-			code: report.CPUQuotaThrottled, says: []string{"2 h", "limit of 500m", "90%", "limits.cpu to 1 "}, silent: []report.Code{report.CPUStarvedByWeight},
+			code: report.CPUQuotaThrottled, says: []string{"2 h", "limit of 500m", "90%", "--limits=cpu=1 "}, silent: []report.Code{report.CPUStarvedByWeight},
 		},
 		{
 			name: "throttled while it started, for a minute", since: 12 * time.Hour,
@@ -244,7 +244,7 @@ func TestPastOfGonePod(t *testing.T) {
 		fixes []string
 	}{
 		{"its successor has more", []truth.Pod{there, gone}, []string{"newer pods have a memory limit of 512Mi", "newer pods have a cpu limit of 1"}},
-		{"no pod is there", []truth.Pod{gone}, []string{"limits.memory to 1Gi", "limits.cpu to 1 "}},
+		{"no pod is there", []truth.Pod{gone}, []string{"limits: {memory: 1Gi}", "limits: {cpu: 1}"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s, err := worlds.Snapshot(t.Context(), truth.World{Pods: c.pods, Every: time.Minute}, "web-.+", 48*time.Hour, morning, morning)
@@ -255,7 +255,7 @@ func TestPastOfGonePod(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if len(r.Findings) != 2 || r.Findings[0].Code != report.ContainerMemoryLimitOOM || !strings.Contains(fmt.Sprint(r.Answer.Figures), "last seen at 14:00 UTC") {
+			if len(r.Findings) != 2 || r.Findings[0].Code != report.ContainerMemoryLimitOOM || !strings.Contains(fmt.Sprint(r.Answer.Figures), "last seen at 2026-12-21 14:00 UTC") {
 				t.Fatalf("%+v", r.Findings)
 			}
 			for i, want := range c.fixes {

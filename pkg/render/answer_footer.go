@@ -27,30 +27,31 @@ func (p *page) nextStep(a report.Answer, terse bool) {
 	recordsFirst := a.Record != nil && a.Record.Decides && a.Fix != nil
 	switch {
 	case a.Unread != "" && a.UnreadCommand == "":
-		p.list("Missing", []string{p.missingText(a, terse)})
+		p.list("Missing", []string{p.missingText(a, "", terse)})
 		if !recordsFirst {
 			p.runOffer(a.Record, true)
 		}
 	case recordsFirst:
 		p.list("Missing", []string{a.Unread})
 	case a.Unread != "": // the data that exist already come before a wait for the next run
-		p.list("Next", []string{a.Unread + ". To get that data, run:"})
+		p.list("Next", []string{p.missingText(a, ". To read, run:", terse)})
 		p.command(a.UnreadCommand)
 	default:
 		p.runOffer(a.Record, terse)
 	}
 }
 
-func (p *page) missingText(a report.Answer, terse bool) string {
+// missingText names the missing data, followed by end. A terse one has only the action, or is cut to one line.
+func (p *page) missingText(a report.Answer, end string, terse bool) string {
 	if !terse {
-		return a.Unread
+		return a.Unread + end
 	}
-	return cmp.Or(a.UnreadAction, p.firstLine(a.Unread))
+	return cmp.Or(a.UnreadAction, p.firstLine(a.Unread, len(end))) + end
 }
 
-// firstLine cuts a text to what fits beside a label.
-func (p *page) firstLine(text string) string {
-	room := p.room(2 + labelCells)
+// firstLine cuts a text to what fits beside a label, with some cells to spare.
+func (p *page) firstLine(text string, spare int) string {
+	room := p.room(2+labelCells) - spare
 	if lipgloss.Width(Escape(text)) <= room {
 		return text
 	}

@@ -128,7 +128,7 @@ func causes(n int) report.Report {
 
 func TestThirtyCausesFitOneScreen(t *testing.T) {
 	text := answerText(t, causes(30), Style{Width: 80, Unicode: true})
-	if !strings.Contains(text, "add -o wide to see 27 more findings\n") || strings.Count(text, "Repair ") != 2 {
+	if !strings.Contains(text, "-o wide shows 27 more findings\n") || strings.Count(text, "Repair ") != 2 {
 		t.Errorf("got\n%s", text)
 	}
 	if lines := strings.Count(text, "\n"); lines > 24 {

@@ -161,7 +161,7 @@ func (x *routing) findKeyInstruction(c *releaseChange) (string, change.Steps) {
 		return check.Sentences(why, "To find the key in "+c.valuesLocation()+", add --values for the chart's values.yaml, then for each of your files."), nil
 	}
 	release := o.helmRelease()
-	return check.Sentences(why, "Find the chart's key. This prints the values to apply:"), change.HelmValues(release.Name, release.Namespace, x.rerunCommand().Flags("--values", argument))
+	return check.Sentences(why, "Print the Helm values to apply:"), change.HelmValues(release.Name, release.Namespace, x.rerunCommand().Flags("--values", argument))
 }
 
 // reportValues returns the release's keys, new values and undo as a report shows them.

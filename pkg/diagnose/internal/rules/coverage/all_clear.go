@@ -96,7 +96,7 @@ func DescribeUnchecked(c *facts.Pod, findings []check.Finding, d *check.Draft) {
 		withdraw("no memory problem; CPU throttling was not checked")
 		d.Title, d.Remedies = check.TitlePartlyChecked, nil // a lower limit is an option, not a fix
 		if slices.ContainsFunc(cputime.Containers(c), hasTooFewPeriods) {
-			d.Unread, d.UnreadFlag = "the CPU sample has too few CFS periods to judge throttling", "--sample=60s"
+			d.Unread, d.UnreadFlag = "a longer CPU sample: this one has too few CFS periods", "--sample=60s"
 		}
 		return
 	}

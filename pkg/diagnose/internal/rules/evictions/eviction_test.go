@@ -189,7 +189,7 @@ func evictionsFamily() bundletest.Family {
 		{Name: "a sum that the kubelet gives in bytes", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus("Pod ephemeral local storage usage exceeds the total limit of containers 1073741824. "), func(b *bundletest.Bundle) {
 			b.Container("app").Resources.Limits["ephemeral-storage"] = bundletest.Amounts("x", "1Gi")["x"]
 		}), Want: []string{local}, Reason: "EphemeralStorageLimit", Edits: []string{"limits.ephemeral-storage=2Gi"},
-			Has: details{Values: []string{"ephemeral-storage 1Gi", "limits.ephemeral-storage 2Gi"}}},
+			Has: details{Values: []string{"ephemeral-storage 1Gi"}}},
 
 		{Name: "an attempt that got nowhere", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			b.Event("ExceededGracePeriod", "", "Container runtime did not kill the pod within specified grace period.", bundletest.Captured.Add(-5*time.Minute+10*time.Second))

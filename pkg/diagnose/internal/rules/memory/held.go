@@ -91,7 +91,7 @@ func heldAs(k kernlog.Kill, name string) uint64 {
 // killed names the victims of a kill, which must have at least one.
 func killed(k kernlog.Kill) string {
 	if more := len(k.Victims) - 1; more > 0 {
-		return fmt.Sprintf("%s and %d more, killed together", quoteName(k.Victims[0].Comm), more)
+		return fmt.Sprintf("%s and %d other %s", quoteName(k.Victims[0].Comm), more, check.Verb(more, "process", "processes"))
 	}
 	return quoteName(k.Victims[0].Comm)
 }

@@ -84,7 +84,7 @@ func allocatableFinding(n *facts.Node, events memcg.Events, kills []nodeKill) ch
 	f.Because = append(f.Because, victimOf(n, &f, kills)...)
 	f.Summary += "."
 	f.Remedies = []check.Remedy{{
-		Summary: "Bring pod memory limits closer to requests.",
+		Summary: "Raise the memory requests of this node's pods to their peak usage, so that the scheduler puts fewer of them on one node.",
 		Effect:  "The limit is capacity minus kubeReserved and systemReserved. The hard eviction threshold also applies to it (allocatableMemory.available).",
 	}, check.Instead("To evict pods before the kernel kills them, raise the eviction threshold."), check.Instead("If the system needs less, lower systemReserved.")}
 	return f

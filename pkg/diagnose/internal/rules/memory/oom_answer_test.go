@@ -21,8 +21,11 @@ func TestClocks(t *testing.T) {
 		return moment
 	}
 	kills := []time.Time{at("2026-11-29 23:58:00"), at("2026-11-30 06:44:05"), at("2026-11-30 06:44:50"), at("2026-11-30 07:00:00")}
+	if got := (&facts.Node{At: at("2026-11-30 07:05:00")}).Clocks(kills[1:]); got != "06:44  07:00 UTC" {
+		t.Errorf("on the same day: %q", got)
+	}
 	for now, want := range map[string]string{
-		"2026-11-30 07:05:00": "23:58  06:44  07:00 UTC",
+		"2026-11-30 07:05:00": "2026-11-29 23:58  2026-11-30 06:44  07:00 UTC",
 		"2026-12-01 07:05:00": "2026-11-29 23:58  2026-11-30 06:44  07:00 UTC",
 	} {
 		c := &facts.Pod{Node: &facts.Node{At: at(now)}}

@@ -321,7 +321,8 @@ func requestHeld(c *facts.Pod, v oomVerdict) []check.Remedy {
 		return nil
 	}
 	amount := memsize.Quantity(memsize.RoundUp(held))
-	return []check.Remedy{fix.Change(c, v.container.Name, fmt.Sprintf("Raise requests.memory from %s to cover the %s that the container used, so that it is scheduled on a node with enough memory.", asked, check.Bytes(held)),
+	// A resize in place, or a request that is cut to fit this node, would leave the pod where the memory ran out.
+	return []check.Remedy{fix.Recreate(c, v.container.Name, fmt.Sprintf("Raise requests.memory to cover the %s that the container used, so that it is scheduled on a node with enough memory.", check.Bytes(held)),
 		corev1.ResourceList{corev1.ResourceMemory: *amount}, nil)}
 }
 

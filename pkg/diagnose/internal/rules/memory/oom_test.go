@@ -129,7 +129,7 @@ func oomLimitsFamily() bundletest.Family {
 			b.Status("app").Resources = b.Container("app").Resources.DeepCopy()
 			b.Container("app").Resources.Limits[corev1.ResourceMemory] = bundletest.Amounts("memory", "64Gi")[corev1.ResourceMemory]
 			b.Pod().Status.Conditions = append(b.Pod().Status.Conditions, corev1.PodCondition{Type: corev1.PodResizePending, Status: corev1.ConditionTrue, Reason: corev1.PodReasonInfeasible})
-		}, Want: []string{container}, Has: details{Values: []string{"64Gi 512Mi"}}},
+		}, Want: []string{container}, Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Has: details{Values: []string{"64Gi 128Mi"}}},
 
 		{Name: "an oom at the pod's cgroup, which has no limit", On: bundletest.OOMPod, Edit: bundletest.InOrder(withoutLog, func(b *bundletest.Bundle) { b.Put(bundletest.PodGroup, "memory.max", "max") }), Loose: true, Not: []string{"pod-memory-limit-oom@app proven"}},
 
