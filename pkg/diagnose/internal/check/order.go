@@ -150,7 +150,12 @@ func sameCause(earlier, f *Finding) bool {
 	if len(f.Remedies) > 0 && len(f.Remedies[0].Steps) > 0 {
 		return len(earlier.Remedies) > 0 && earlier.Remedies[0].Steps.Equal(f.Remedies[0].Steps)
 	}
-	return earlier.Code != f.Code && earlier.Happened() == f.Happened() && f.Code.Group() != report.GroupShrinking
+	otherKills := isProvenKillOnNode(earlier) && isProvenKillOnNode(f) // one kill has only one proven cause
+	return earlier.Code != f.Code && earlier.Happened() == f.Happened() && f.Code.Group() != report.GroupShrinking && !otherKills
+}
+
+func isProvenKillOnNode(f *Finding) bool {
+	return f.Subject.Kind == "Node" && f.Category() == report.CategoryOOMKill && f.Confidence == report.Proven
 }
 
 func differentContainers(a, b report.Subject) bool {

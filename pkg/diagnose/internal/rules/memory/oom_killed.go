@@ -219,9 +219,9 @@ func limitFromLog(c *facts.Pod, v *oomVerdict) bool {
 func limitOfKill(c *facts.Pod, kill podKill, k facts.Container) (oomLimit, string) {
 	switch kill.Constraint {
 	case kernlog.ConstraintCpuset:
-		return limitNUMA, "only NUMA " + nodesText(kill.MemsAllowed) + " allowed (cpuset.mems)"
+		return limitNUMA, "restricted to NUMA " + nodesText(kill.MemsAllowed) + " (cpuset.mems)"
 	case kernlog.ConstraintMemoryPolicy:
-		return limitNUMA, "only NUMA " + nodesText(kill.Nodemask) + " allowed (memory policy)"
+		return limitNUMA, "restricted to NUMA " + nodesText(kill.Nodemask) + " (memory policy)"
 	}
 	if kill.OOMMemcg == "" {
 		if kill.Constraint == kernlog.ConstraintMemcg && len(memcg.OwnLimits(k)) > 0 {
@@ -254,11 +254,11 @@ func limitOfKill(c *facts.Pod, kill podKill, k facts.Container) (oomLimit, strin
 func nodesText(list string) string {
 	switch {
 	case list == "" || list == "(null)":
-		return "nodes not named in the log were"
+		return "nodes not named in the log"
 	case strings.ContainsAny(list, ",-"):
-		return "nodes " + list + " were"
+		return "nodes " + list
 	}
-	return "node " + list + " was"
+	return "node " + list
 }
 
 // beyondNode says whether the container's own limit is more than its node has, so that it can never be met.
