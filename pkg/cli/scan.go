@@ -173,8 +173,8 @@ func (o *ScanOptions) Complete(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-// normalizeArgs treats a lone "pods" or "nodes" as what to scan, and converts TYPE NAME to TYPE/NAME. As names, types would hide every
-// row.
+// normalizeArgs treats a lone "pods" or "nodes" as what to scan, and converts TYPE NAME to TYPE/NAME. Otherwise a type would be taken for a
+// name, and match no row.
 func (o *ScanOptions) normalizeArgs(args []string) []string {
 	if len(args) != 1 || resourceKind(args[0]) == "" {
 		return joinTypeAndNames(args)

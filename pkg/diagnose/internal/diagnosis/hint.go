@@ -56,7 +56,7 @@ func atMemoryLimit(c *facts.Pod, k facts.Container) (Hint, bool) {
 	const near = 0.85
 	m, _ := inuse.MemoryOf(c, k)
 	limit := k.Resources.Limits.Memory()
-	share := m.Share()
+	share := m.UnreclaimableShare()
 	onlyTotalKnown := m.Basis <= inuse.WorkingSet && m.Cache == 0
 	return Hint{"UsageNearMemoryLimit", "near its limit", fmt.Sprintf("uses %s of limits.memory: %s, including page cache", check.Percent(share), limit), report.Likely,
 		readInside(c, k, "memory", "Check memory.stat. Page cache is reclaimable; if anon or rss is near the limit, raise limits.memory."),

@@ -17,7 +17,7 @@ func NearLimitFinding(m inuse.Memory, subject report.Subject, who string) (check
 	if m.NearLimit() != facts.Yes {
 		return check.Finding{}, false
 	}
-	held, share := m.Held-m.Swappable, min(m.Share(), 1)
+	held, share := m.Held-m.Swappable, min(m.UnreclaimableShare(), 1)
 	left := check.Bytes(m.Limit - min(held, m.Limit))
 	kind, amount := "unreclaimable", check.BytesWithExact(held)
 	headline := left + " of memory remains before an OOM kill"
@@ -43,7 +43,7 @@ func NearLimitFinding(m inuse.Memory, subject report.Subject, who string) (check
 		check.Capitalize(who), verb, amount, check.Percent(share), check.BytesWithExact(m.Limit), kind))
 	f.Because = append(append(f.Because, m.LimitBecause...), because...)
 	f.Headline, f.Harm = headline, share
-	f.Arithmetic = strings.TrimPrefix(fmt.Sprintf("%s; %d / %d = %s", m.Arithmetic, held, m.Limit, check.Percent(m.Share())), "; ")
+	f.Arithmetic = strings.TrimPrefix(fmt.Sprintf("%s; %d / %d = %s", m.Arithmetic, held, m.Limit, check.Percent(m.UnreclaimableShare())), "; ")
 	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: memsize.PartOf(held, m.Limit) + " now (" + kind + ")"}}
 	return f, true
 }

@@ -26,8 +26,8 @@ func storedWorkload(s *snapshot.Snapshot, o change.Object) *facts.Workload {
 	return nil
 }
 
-// podChanges applies an edit to a workload's template, and compares the arguments, requests and limits of the pods that are
-// admitted before and after. pod is one of the workload's, or nil. It is false for an edit of anything else.
+// podChanges applies an edit to a workload's template, and compares the arguments, requests and limits of the pods that are admitted before
+// and after. pod is one of the workload's, or nil. ok is false if the edit is not of such a template.
 func podChanges(s *snapshot.Snapshot, pod *corev1.Pod, e change.Edit) (out []change.FieldChange, ok bool) {
 	if !e.Opaque && !e.Touches("template") {
 		return nil, false

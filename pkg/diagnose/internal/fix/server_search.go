@@ -152,8 +152,8 @@ func (in intent) withRequestEqualToLimit(name corev1.ResourceName) (intent, bool
 
 var quantityInText = lazyregexp.New(`\b[0-9]{1,13}(?:\.[0-9]{1,3})?(?:[KMGT]i?|m)?\b`)
 
-// sizesFromDenial returns two sizes to try, in steps: the largest quantity in the message that is in range, which is usually the maximum,
-// and the next size, to confirm that.
+// sizesFromDenial returns two sizes to try, as multiples of the range's step: the largest quantity in the message that is in range, which
+// is usually the maximum, and one step more, to confirm that.
 func sizesFromDenial(message string, sizes sizeRange) []int64 {
 	var named int64
 	for _, word := range quantityInText().FindAllString(message, -1) {

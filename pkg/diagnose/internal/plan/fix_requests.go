@@ -83,8 +83,8 @@ type rightsizing struct {
 	worth float64
 }
 
-// isUnapplied reports whether no earlier step has changed the workload's pod spec in w.
-func (z *rightsizing) isUnapplied(w *world) bool { return !slices.Contains(w.Rolled, z.object) }
+// podSpecUnchangedIn reports whether no earlier step has changed the workload's pod spec in w.
+func (z *rightsizing) podSpecUnchangedIn(w *world) bool { return !slices.Contains(w.Rolled, z.object) }
 
 // findOversized finds the workloads on the searched nodes that request more than they use, and stores in s the fixes that lower their
 // requests.

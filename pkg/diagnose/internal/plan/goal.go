@@ -33,7 +33,7 @@ func (s *search) goals(yield func(goal) bool) {
 		return
 	}
 	for _, maxTier := range []tier{unusual, lastResort} {
-		for _, wait := range append([]moment{{}}, s.laterMoments()...) {
+		for _, wait := range append([]moment{{}}, s.nextBlockerExpiries()...) {
 			if !wait.at.IsZero() && (s.exhausted() || !s.sizeUnchangedUntil(wait)) {
 				break
 			}

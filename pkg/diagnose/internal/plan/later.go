@@ -22,9 +22,9 @@ type moment struct {
 	summary string
 }
 
-// laterMoments returns the next few times at which blockers end by themselves: when a disruption budget opens, and when the last
+// nextBlockerExpiries returns the next few times at which blockers end by themselves: when a disruption budget opens, and when the last
 // consolidateAfter timer and the last timed do-not-disrupt annotation expire.
-func (s *search) laterMoments() []moment {
+func (s *search) nextBlockerExpiries() []moment {
 	now := s.start.world.Known.Now
 	moments, ends := map[time.Time]moment{}, map[disruption.Check]time.Time{}
 	add := func(m moment) {
@@ -71,7 +71,7 @@ func (p *Planner) forecastAt(m moment) *outcome {
 // initial forecast.
 func (s *search) laterSavings() (out []report.PlanLater) {
 	size := s.start.size
-	for _, m := range s.laterMoments() {
+	for _, m := range s.nextBlockerExpiries() {
 		then := s.start.Continue(m.at)
 		if settled := settledSize(then); !then.Bounded && s.measure(size)-s.measure(settled) >= s.least {
 			out, size = append(out, report.PlanLater{At: metav1.NewTime(m.at), Summary: m.summary, Settled: scaledown.SizeOf(settled)}), settled

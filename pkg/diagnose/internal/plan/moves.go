@@ -208,7 +208,7 @@ func (m *moveCollector) noteProtections(lists [][]*proposal, waits bool) {
 func (m *moveCollector) addCombinations(n *disruption.Node, lifting []*proposal, helping [][]*proposal) {
 	each, blocked := slices.Concat(helping...), len(lifting) > 0
 	oversized := m.oversizedOn[n.Name()]
-	if i := slices.IndexFunc(oversized, func(z *rightsizing) bool { return z.worth >= m.minStepSaving && z.isUnapplied(m.world) }); i >= 0 && blocked {
+	if i := slices.IndexFunc(oversized, func(z *rightsizing) bool { return z.worth >= m.minStepSaving && z.podSpecUnchangedIn(m.world) }); i >= 0 && blocked {
 		each = append(each, oversized[i].fix)
 	}
 	if blocked && m.limits.postpone {
@@ -238,7 +238,7 @@ func (m *moveCollector) addLowerRequestMoves() {
 	for _, risk := range []report.Risk{report.LowerRequests, report.Downtime} {
 		one := &move{level: level{needsOwner: true, risk: risk}, key: "requests " + string(risk), nodes: map[string]bool{}, divisible: true}
 		for _, z := range m.oversized {
-			if z.fix.risk.Rank() <= risk.Rank() && z.isUnapplied(m.world) {
+			if z.fix.risk.Rank() <= risk.Rank() && z.podSpecUnchangedIn(m.world) {
 				one.fixes = append(one.fixes, z.fix)
 				m.addTargetNodes(one, z.on...)
 			}

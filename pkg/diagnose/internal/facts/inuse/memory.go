@@ -50,8 +50,8 @@ const (
 	Unreclaimable
 )
 
-// Share returns the memory that can be neither reclaimed nor swapped out as a fraction of the limit, 0 without a limit.
-func (m Memory) Share() float64 {
+// UnreclaimableShare returns the memory that can be neither reclaimed nor swapped out as a fraction of the limit, 0 without a limit.
+func (m Memory) UnreclaimableShare() float64 {
 	if m.Limit == 0 {
 		return 0
 	}

@@ -50,9 +50,9 @@ func (n *Node) LogEvidence(message string) []report.Evidence {
 	return []report.Evidence{facts.KubeletLogEvidence(found, "the kubelet's own log confirms this")}
 }
 
-// StartConfidence is the confidence of a predicted start failure. It is lower if the kubelet is running with this configuration, or if its
+// StartFailureConfidence is the confidence of a predicted start failure. It is lower if the kubelet is running with this configuration, or if its
 // version has no exact rules.
-func (n *Node) StartConfidence() report.Confidence {
+func (n *Node) StartFailureConfidence() report.Confidence {
 	_, up, known := n.Ready()
 	runsWithConfig := known && up && n.Config.Served
 	if runsWithConfig || !n.RulesExact {

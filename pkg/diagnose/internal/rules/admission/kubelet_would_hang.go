@@ -31,7 +31,7 @@ func nodeWouldHang(n *nodeView) []check.Finding {
 		if fault.Kind != managers.WouldHang {
 			continue
 		}
-		f := check.NewFinding(report.KubeletWouldHang, n.managers.StartConfidence(), n.Subject(),
+		f := check.NewFinding(report.KubeletWouldHang, n.managers.StartFailureConfidence(), n.Subject(),
 			"The kubelet hangs at startup: it loops forever while distributing the reserved CPUs across NUMA nodes.",
 			n.ConfigEvidence("cpuManagerPolicyOptions", fault.Value, "the remainder is assigned in whole groups, and no NUMA node has a group left"))
 		field, value := managers.CPUReservationField(&n.Config)
@@ -125,7 +125,7 @@ func (n *nodeView) readmissionHangs() []check.Finding {
 }
 
 func (n *nodeView) crashFinding(p *corev1.Pod, crash error) check.Finding {
-	confidence := n.managers.StartConfidence()
+	confidence := n.managers.StartFailureConfidence()
 	what := "would hang, so no later pod on the node would be admitted"
 	var panics *hint.Crash
 	if errors.As(crash, &panics) {

@@ -27,7 +27,7 @@ func kubeletConfigInvalid(n *nodeView) []check.Finding {
 		if n.Supposed.Has(fault.Field) {
 			whose = "the proposed"
 		}
-		f := check.NewFinding(report.KubeletConfigInvalid, n.managers.StartConfidence(), n.Subject(),
+		f := check.NewFinding(report.KubeletConfigInvalid, n.managers.StartFailureConfidence(), n.Subject(),
 			fmt.Sprintf("The kubelet %s with %s configuration: %s.", n.managers.StartFailureVerb(), whose, strings.TrimSuffix(check.Clip(fault.Message), ".")),
 			n.ConfigEvidence(fault.Field, check.Clip(cmp.Or(fault.Value, "as configured")), "the kubelet's message: "+check.Clip(fault.Message)))
 		f.Because = append(f.Because, n.managers.LogEvidence(fault.Message)...)

@@ -34,7 +34,7 @@ func reservedMemoryMismatch(n *nodeView) []check.Finding {
 	if err != nil {
 		return nil
 	}
-	f := check.NewFinding(report.ReservedMemoryMismatch, n.managers.StartConfidence(), n.Subject(), "")
+	f := check.NewFinding(report.ReservedMemoryMismatch, n.managers.StartFailureConfidence(), n.Subject(), "")
 	var texts, sums []string
 	wrong := unequalReservations(n.Config.ReservedMemory, reservation)
 	for _, u := range wrong {

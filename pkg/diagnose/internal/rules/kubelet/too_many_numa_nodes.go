@@ -30,7 +30,7 @@ func tooManyNUMANodes(n *nodeView) []check.Finding {
 		if !set {
 			allowed = "8"
 		}
-		f := check.NewFinding(report.TooManyNUMANodes, n.managers.StartConfidence(), n.Subject(),
+		f := check.NewFinding(report.TooManyNUMANodes, n.managers.StartFailureConfidence(), n.Subject(),
 			fmt.Sprintf("The kubelet %s: the machine has %d NUMA nodes, but Topology Manager policy %s allows %s.", n.managers.StartFailureVerb(), count, fault.Value, allowed),
 			n.managers.NUMANodesEvidence(topo),
 			n.ConfigEvidence("topologyManagerPolicy", fault.Value, "the kubelet's message: "+fault.Message))
