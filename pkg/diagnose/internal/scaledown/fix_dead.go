@@ -35,7 +35,7 @@ func (o *Overlay) DeleteDead(n *disruption.Node) (fix FixOption, ok bool) {
 	return FixOption{Target: claim.String(), Action: "delete the dead node", Planned: true, Remedy: check.Remedy{
 		Summary: "Delete the node " + n.Node.Name + " by its NodeClaim: it " + state + ".", Short: "delete the NodeClaim",
 		Steps: change.Delete(claim), Risk: report.Protection,
-		Cautions: report.Warn(report.CautionDataLoss, "The instance of "+n.Node.Name+" is terminated, with its logs and local data.")}}, true
+		Cautions: report.Warn(report.CautionDataLoss, "This terminates the instance of "+n.Node.Name+", with its logs and local data.")}}, true
 }
 
 // deleteDeadNode returns the fix that deletes a long unreachable or never initialized node, if the block's node is one.

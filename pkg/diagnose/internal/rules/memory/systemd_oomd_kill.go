@@ -181,7 +181,7 @@ func oomdFinding(c *facts.Pod, kill oomdKill) check.Finding {
 		f.Remedies[0].Summary = "Find the source of memory pressure on the node. An OOMConfig document in the machine configuration controls when and what Talos kills."
 	} else if names := containersWithoutLimit(c); kill.Killer == kernlog.TalosOOM && len(names) > 0 {
 		f.ShortFix = "set limits.memory"
-		f.Remedies[0].Summary = fmt.Sprintf("Set limits.memory on %s. By default Talos kills only pods in which a container or init container has no memory limit.", check.Join(names))
+		f.Remedies[0].Summary = fmt.Sprintf("Set limits.memory on %s %s. By default Talos kills only pods in which a container or init container has no memory limit.", check.Noun(len(names), "container"), check.Join(names))
 	}
 	return f
 }
@@ -193,7 +193,7 @@ func killerRemedies(n *facts.Node, killer kernlog.Killer) []check.Remedy {
 		remedy.Steps = nodefix.Shell(n, change.Modifies, script).UndoneBy(nodefix.Shell(n, change.Modifies, killers[killer].undo...))
 	}
 	remedy.Effect = "Kubelet eviction and kernel limits then apply, and both record a reason in the pod's status."
-	remedy.Warn(report.CautionSideEffect, "This does not remove the memory pressure. Find the thrashing workload, and raise its limit or add node memory.")
+	remedy.Warn(report.CautionSideEffect, "This does not remove the memory pressure. Find the workload that causes it, and raise its limit or add node memory.")
 	return remedy.WithInstead(killers[killer].instead)
 }
 
