@@ -161,6 +161,9 @@ func (v *Verdict) evidence() []report.Evidence {
 func (v *Verdict) Describe(d *check.Draft) {
 	d.SetState(v.State)
 	d.Reason, d.Title = v.Reason, v.title()
+	if v.Reason == Interrupted {
+		d.Gaps = nil // the headline says what was not read, and why
+	}
 	all := v.Containers()
 	if v.Reason == RolloutStuck && v.Pod == nil && v.log.denial.By != "" {
 		v.showDenial(d)
