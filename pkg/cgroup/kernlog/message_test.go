@@ -9,7 +9,7 @@ import (
 
 func TestParseOOMKill(t *testing.T) {
 	const memcg = "CONSTRAINT_MEMCG,nodemask=(null),cpuset=c,mems_allowed=0-1,oom_memcg=/p,task_memcg=/p/c"
-	full := oomKill{constraint: ConstraintMemcg, memsAllowed: "0-1", oomMemcg: "/p", taskMemcg: "/p/c", task: "eat", pid: 7, uid: 8, complete: true}
+	full := oomKill{constraint: ConstraintMemcg, cpuset: "c", memsAllowed: "0-1", oomMemcg: "/p", taskMemcg: "/p/c", task: "eat", pid: 7, uid: 8, complete: true}
 	with := func(change func(*oomKill)) oomKill {
 		k := full
 		change(&k)
@@ -22,23 +22,23 @@ func TestParseOOMKill(t *testing.T) {
 		memcg + "/x,task=longer than a name,task=eat,pid=7,uid=8": with(func(k *oomKill) { k.taskMemcg = "/p/c/x,task=longer than a name" }),
 		memcg + ",task=eat) (,pid=7,uid=8":                        with(func(k *oomKill) { k.task = "eat) (" }),
 		"CONSTRAINT_MEMORY_POLICY,nodemask=0-1,3,cpuset=/,mems_allowed=0-1,3,global_oom,task_memcg=/,task=eat,pid=7,uid=8": {
-			constraint: ConstraintMemoryPolicy, nodemask: "0-1,3", memsAllowed: "0-1,3", global: true, taskMemcg: "/", task: "eat", pid: 7, uid: 8, complete: true},
+			constraint: ConstraintMemoryPolicy, nodemask: "0-1,3", cpuset: "/", memsAllowed: "0-1,3", global: true, taskMemcg: "/", task: "eat", pid: 7, uid: 8, complete: true},
 		"CONSTRAINT_NONE,nodemask=(null),cpuset=a,mems_allowed=9,oom_memcgx,mems_allowed=0,global_oom,task_memcg=/x,task=eat,pid=7,uid=8": {
-			constraint: ConstraintNone, memsAllowed: "0", global: true, taskMemcg: "/x", task: "eat", pid: 7, uid: 8, complete: true},
+			constraint: ConstraintNone, cpuset: "a,mems_allowed=9,oom_memcgx", memsAllowed: "0", global: true, taskMemcg: "/x", task: "eat", pid: 7, uid: 8, complete: true},
 		// A cgroup that is named like a field.
 		"CONSTRAINT_MEMCG,nodemask=(null),cpuset=c,mems_allowed=0,oom_memcg=/a,task_memcg=/b,task_memcg=/a,task_memcg=/b/c,task=eat,pid=7,uid=8": {
-			constraint: ConstraintMemcg, memsAllowed: "0", oomMemcg: "/a,task_memcg=/b", taskMemcg: "/a,task_memcg=/b/c", task: "eat", pid: 7, uid: 8, complete: true},
+			constraint: ConstraintMemcg, cpuset: "c", memsAllowed: "0", oomMemcg: "/a,task_memcg=/b", taskMemcg: "/a,task_memcg=/b/c", task: "eat", pid: 7, uid: 8, complete: true},
 		// Cut off by the length of a record, a terminal or a pager.
-		memcg:                                {constraint: ConstraintMemcg, memsAllowed: "0-1", oomMemcg: "/p", taskMemcg: "/p"},
-		memcg + ".scope":                     {constraint: ConstraintMemcg, memsAllowed: "0-1", oomMemcg: "/p", taskMemcg: "/p/c.scope"},
-		memcg + ",task=eat,pid=7":            {constraint: ConstraintMemcg, memsAllowed: "0-1", oomMemcg: "/p", taskMemcg: "/p/c"},
+		memcg:                                {constraint: ConstraintMemcg, cpuset: "c", memsAllowed: "0-1", oomMemcg: "/p", taskMemcg: "/p"},
+		memcg + ".scope":                     {constraint: ConstraintMemcg, cpuset: "c", memsAllowed: "0-1", oomMemcg: "/p", taskMemcg: "/p/c.scope"},
+		memcg + ",task=eat,pid=7":            {constraint: ConstraintMemcg, cpuset: "c", memsAllowed: "0-1", oomMemcg: "/p", taskMemcg: "/p/c"},
 		"CONSTRAINT_MEMCG,nodemask=":         {constraint: ConstraintMemcg},
 		"CONSTRAINT_MEMCG,node…,pid=7,uid=8": {constraint: ConstraintMemcg},
-		"CONSTRAINT_MEMCG,nodemask=(null),cpuset=c,mems_allowed=0,oom_memcg=/p/q":       {constraint: ConstraintMemcg, memsAllowed: "0"},
-		"CONSTRAINT_MEMCG,nodemask=(null),cpuset=c,mems_allowed=0,oom_memcg=/p/q.slice": {constraint: ConstraintMemcg, memsAllowed: "0", oomMemcg: "/p/q.slice"},
+		"CONSTRAINT_MEMCG,nodemask=(null),cpuset=c,mems_allowed=0,oom_memcg=/p/q":       {constraint: ConstraintMemcg, cpuset: "c", memsAllowed: "0"},
+		"CONSTRAINT_MEMCG,nodemask=(null),cpuset=c,mems_allowed=0,oom_memcg=/p/q.slice": {constraint: ConstraintMemcg, cpuset: "c", memsAllowed: "0", oomMemcg: "/p/q.slice"},
 		"CONSTRAINT_NEW,nodemask=(null),cpuset=c":                                       {},
 		"": {},
-		memcg + ",task=eat,pid=99999999999999999999,uid=8": {constraint: ConstraintMemcg, memsAllowed: "0-1", oomMemcg: "/p", taskMemcg: "/p/c"},
+		memcg + ",task=eat,pid=99999999999999999999,uid=8": {constraint: ConstraintMemcg, cpuset: "c", memsAllowed: "0-1", oomMemcg: "/p", taskMemcg: "/p/c"},
 	} {
 		if diff := cmp.Diff(want, parseOOMKill([]byte(text)), cmp.AllowUnexported(oomKill{})); diff != "" {
 			t.Errorf("%q (-want +got)\n%s", text, diff)

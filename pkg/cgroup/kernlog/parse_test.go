@@ -130,6 +130,7 @@ func TestSampleBlocks(t *testing.T) {
 		{Kill: with(func(k *Kill) {
 			k.Time, k.Line, k.PID = uptime(140268227*time.Microsecond), 6, 361
 			k.Constraint, k.MemsAllowed, k.Global, k.TaskMemcg = ConstraintCpuset, "1", true, pod9+"/cri-containerd-a9.scope"
+			k.InvokedIn = "cri-containerd-a9.scope"
 			k.Victims = []Victim{victim(361, "eat", 1943900, 413304, 0, 1548, 892, 500)}
 		})},
 		{Tasks: 1, Kill: with(func(k *Kill) {
@@ -151,6 +152,7 @@ func TestSampleBlocks(t *testing.T) {
 		{Kill: with(func(k *Kill) {
 			k.Time, k.Line, k.PID = uptime(147484847*time.Microsecond), 6, 308
 			k.Constraint, k.MemsAllowed, k.Global, k.TaskMemcg = ConstraintCpuset, "1", true, pod9+"/cri-containerd-a9.scope"
+			k.InvokedIn = "cri-containerd-a9.scope"
 			k.Victims = []Victim{victim(308, "eat", 1943900, 434184, 4, 1552, 936, 500)}
 		})},
 		{Kill: with(func(k *Kill) {
