@@ -120,7 +120,7 @@ func TestPast(t *testing.T) {
 				Throttled: func(at time.Time) float64 { return map[bool]float64{true: 0.9}[at.Hour() == 2 || at.Hour() == 3] },
 				Waiting:   func(at time.Time) float64 { return map[bool]float64{true: 0.6}[at.Hour() == 2 || at.Hour() == 3] },
 			})}},
-			code: report.CPUQuotaThrottled, says: []string{"2 h", "limit of 500m", "90%", "--limits=cpu=1 "}, silent: []report.Code{report.CPUStarvedByWeight},
+			code: report.CPUQuotaThrottled, says: []string{"2 h", "limit of 500m", "90%", "Field:limits.cpu Old:500m New:1 "}, silent: []report.Code{report.CPUStarvedByWeight},
 		},
 		{
 			name: "throttled while it started, for a minute", since: 12 * time.Hour,

@@ -111,20 +111,23 @@ func TestPullRequestOnANodeClass(t *testing.T) {
 	for _, c := range []struct {
 		name, user, old, with string
 		status                int
-		firstLine             string
+		firstLine, field      string
 	}{
-		{"unchanged", "ci", "", "", 0, "drifts no node"},
-		{"another password in userData", "ci", "hush-one", "hush-two", 2, "1 node of aws (userData)"},
-		{"a default of Azure written out", "ci", `"podPidsLimit"`, `"cpuCFSQuota":true,"podPidsLimit"`, 0, "drifts no node"},
-		{"another kubelet setting on Azure", "ci", `"podPidsLimit":100`, `"podPidsLimit":200`, 2, "1 node of azure (kubelet)"},
-		{"an annotation of a template", "ci", `note":"hush`, `note":"hush2`, 2, "1 node of aws (metadata.annotations)"},
-		{"the limit of a CronJob", "ci", `"1Gi"`, `"2Gi"`, 1, "CronJob default/report"},
-		{"no permission for the classes", "without-classes", "", "", 1, "EC2NodeClass aws, AKSNodeClass azure"},
+		{"unchanged", "ci", "", "", 0, "drifts no node", ""},
+		{"another password in userData", "ci", "hush-one", "hush-two", 2, "1 node of NodePool aws", "userData"},
+		{"a default of Azure written out", "ci", `"podPidsLimit"`, `"cpuCFSQuota":true,"podPidsLimit"`, 0, "drifts no node", ""},
+		{"another kubelet setting on Azure", "ci", `"podPidsLimit":100`, `"podPidsLimit":200`, 2, "1 node of NodePool azure", "kubelet"},
+		{"an annotation of a template", "ci", `note":"hush`, `note":"hush2`, 2, "1 node of NodePool aws", "metadata.annotations"},
+		{"the limit of a CronJob", "ci", `"1Gi"`, `"2Gi"`, 1, "CronJob default/report", ""},
+		{"no permission for the classes", "without-classes", "", "", 1, "EC2NodeClass aws, AKSNodeClass azure", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			status, comment := s.checkChange(t, c.user, strings.Replace(applied, c.old, c.with, 1))
 			if first, _, _ := strings.Cut(comment, "\n"); status != c.status || !strings.Contains(first, c.firstLine) {
 				t.Errorf("status %d, want %d and %q in the first line:\n%s", status, c.status, c.firstLine, comment)
+			}
+			if !strings.Contains(comment, c.field) {
+				t.Errorf("the comment does not name %s:\n%s", c.field, comment)
 			}
 		})
 	}

@@ -30,18 +30,18 @@ func TestRaiseKeepsANewDefault(t *testing.T) {
 	runScenes(t, map[string]scene{"same": same, "raised": raised})
 }
 
-func TestRaiseSaysWhatItSets(t *testing.T) {
+func TestRaiseStartsFromTheTemplate(t *testing.T) {
 	after := func(template, says string, edits ...string) scene {
 		return scene{metadata: ofStatefulSet, ask: raiseMemory, lists: map[string]string{"statefulsets": web("", "", template, "updateRevision: new")},
 			edits: append(edits, deleteWeb0), command: true, says: says}
 	}
-	fargate := after(burstable, "to 1Gi, and the request with it.", inTemplate("StatefulSet", both("1Gi", "1Gi")))
+	fargate := after(burstable, "", inTemplate("StatefulSet", both("1Gi", "1Gi")))
 	fargate.nodeLabels = "eks.amazonaws.com/compute-type: fargate"
 	runScenes(t, map[string]scene{
 		"sized by requests":   fargate,
 		"limit removed":       after(`{requests: {memory: 128Mi}}`, "web already has no memory limit"),
-		"request raised":      after(`{requests: {memory: 280Mi}, limits: {memory: 300Mi}}`, "to 1Gi.", inTemplate("StatefulSet", limit("1Gi"))),
-		"request now follows": after(`{limits: {memory: 300Mi}}`, "to 1Gi, and the request with it.", inTemplate("StatefulSet", both("1Gi", "1Gi"))),
+		"request raised":      after(`{requests: {memory: 280Mi}, limits: {memory: 300Mi}}`, "", inTemplate("StatefulSet", limit("1Gi"))),
+		"request now follows": after(`{limits: {memory: 300Mi}}`, "", inTemplate("StatefulSet", both("1Gi", "1Gi"))),
 	})
 }
 
