@@ -33,6 +33,8 @@ type Process struct {
 	Parent  int
 	Threads int
 	PeakRSS uint64
+	// NotGo is set if the process's signal handlers were read, and are not those of a Go program.
+	NotGo bool
 
 	command     program.Command
 	commandRead bool
@@ -103,10 +105,12 @@ func (p *Process) parseStatus(status string) {
 		case key == "PPid":
 			p.Parent, _ = strconv.Atoi(value)
 		case key == "SigCgt":
-			if mask, err := strconv.ParseUint(value, 16, 64); err == nil && program.CatchesLikeGo(mask) && p.Threads > 1 {
-				if p.Runtime != program.Go {
-					p.Runtime, p.Program = program.Go, ""
-				}
+			mask, err := strconv.ParseUint(value, 16, 64)
+			if err != nil || p.Runtime == program.Go {
+				continue
+			}
+			if p.NotGo = !program.CatchesLikeGo(mask) || p.Threads <= 1; !p.NotGo {
+				p.Runtime, p.Program = program.Go, ""
 			}
 		}
 	}

@@ -1,9 +1,7 @@
 package cpulimit
 
 import (
-	"bytes"
 	"fmt"
-	"io/fs"
 	"math"
 	"slices"
 	"strings"
@@ -57,10 +55,7 @@ func ThreadsOf(c *facts.Pod, k facts.Container) Threads {
 		r.count = tasksIn(g)
 		r.Evidence = slices.Insert(r.Evidence, 0, c.FileEvidence(g.File("pids.current"), "", fmt.Sprint(r.count), "processes and threads that share the quota"))
 	}
-	if len(p.Processes) > 0 && r.runtime != program.Go {
-		status, _ := fs.ReadFile(c.FS, fmt.Sprintf("proc/%d/status", p.Processes[0].PID))
-		r.notGo = bytes.Contains(status, []byte("SigCgt:"))
-	}
+	r.notGo = len(p.Processes) > 0 && r.runtime != program.Go && p.Processes[0].NotGo
 	for _, f := range slices.Backward(p.Flags) {
 		sizes := f.Role == program.CPUs || f.Role == program.Threads || f.Role == program.Workers
 		if sizes && !slices.ContainsFunc(r.settings, func(s profile.Flag) bool { return s.Name == f.Name }) {
