@@ -31,14 +31,17 @@ func LogTail(data []byte, enough int) iter.Seq[string] {
 			last = string(m[2])
 		}
 	}
-	spansNewYear := strings.HasPrefix(first, "1231") && strings.HasPrefix(last, "0101")
-	if first <= last || spansNewYear {
+	spansNewYear := isDecember(first) && isJanuary(last) || isJanuary(first) && isDecember(last) // the times have no year
+	if inOrder := first <= last; inOrder != spansNewYear {
 		return strings.SplitSeq(string(data[max(0, len(data)-enough):]), "\n")
 	}
 	all := strings.Split(string(data[:min(enough, len(data))]), "\n")
 	slices.Reverse(all)
 	return slices.Values(all)
 }
+
+func isJanuary(klogTime string) bool  { return strings.HasPrefix(klogTime, "01") }
+func isDecember(klogTime string) bool { return strings.HasPrefix(klogTime, "12") }
 
 // readKubeletLogTail returns the last ten minutes of the kubelet log, newest first, up to a few thousand lines. It is empty if the log ended
 // days before the node was read.
