@@ -223,7 +223,7 @@ func (c *scanner) scanPods() error {
 // explainGroup runs the rules on the example pods of a group with the same status, and adds the results to the scan. An example with
 // another cause than the first counts as one pod.
 func (c *scanner) explainGroup(look *workload.Look, pods []*corev1.Pod) {
-	firstKey := ""
+	firstKey, firstIndex := "", len(c.judged)
 	for _, pod := range pods {
 		host := c.cachedHost(pod.Spec.NodeName)
 		r := host.podReport(pod, c.options)
@@ -245,7 +245,7 @@ func (c *scanner) explainGroup(look *workload.Look, pods []*corev1.Pod) {
 		case key == firstKey:
 			continue
 		default:
-			first := &c.judged[len(c.judged)-1]
+			first := &c.judged[firstIndex]
 			j.Pods, j.Down, j.Nodes = 1, min(first.Down, 1), min(len(look.On), 1)
 			first.Pods, first.Down = first.Pods-j.Pods, first.Down-j.Down
 		}
