@@ -86,10 +86,11 @@ func ReadOOMKills(n *facts.Node) change.Steps {
 	return Shell(n, change.Reads, "dmesg -T"+reports)
 }
 
-// ReadLastBootLog is the command that shows the end of the previous boot's kernel log.
+// ReadLastBootLog is the command that shows the end of the previous boot's kernel log. It is nil for Talos, whose dmesg shows only the
+// current boot.
 func ReadLastBootLog(n *facts.Node) change.Steps {
 	if n.IsTalos() {
-		return talosctl(n, change.Reads, "dmesg")
+		return nil
 	}
 	return Shell(n, change.Reads, "journalctl -k -b -1 -n 50 --no-pager")
 }

@@ -33,8 +33,7 @@ var nodeSteps = map[string]func(*facts.Node) check.Remedy{
 	"DeleteNodePassword": func(n *facts.Node) check.Remedy {
 		return check.Remedy{Steps: change.Delete(change.Object{APIVersion: "v1", Kind: "Secret", Namespace: "kube-system", Name: n.Name + ".node-password.k3s"})}
 	},
-	"ReadKills":    func(n *facts.Node) check.Remedy { return check.Remedy{Steps: ReadOOMKills(n)} },
-	"ReadLastBoot": func(n *facts.Node) check.Remedy { return check.Remedy{Steps: ReadLastBootLog(n)} },
+	"ReadKills": func(n *facts.Node) check.Remedy { return check.Remedy{Steps: ReadOOMKills(n)} },
 }
 
 // readOOMKillsRemedy returns a remedy that shows the kernel's OOM kill reports, or an empty one if the snapshot already has some.
