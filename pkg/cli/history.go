@@ -150,7 +150,7 @@ func parseDurationFlag(flag, text string) (time.Duration, error) {
 	}
 	length, err := time.ParseDuration(written)
 	if err != nil || length <= 0 || length > maxRange {
-		return 0, fmt.Errorf("%s=%q must be a duration from 1m to 31d, such as 24h or 7d", flag, text)
+		return 0, fmt.Errorf("%s=%q must be a positive duration of at most 31d, such as 24h or 7d", flag, text)
 	}
 	return length, nil
 }

@@ -34,7 +34,11 @@ func (p *page) nextStep(a report.Answer, terse bool) {
 	case recordsFirst:
 		p.list("Missing", []string{a.Unread})
 	case a.Unread != "": // the data that exist already come before a wait for the next run
-		p.list("Next", []string{p.missingText(a, ". To read, run:", terse)})
+		label := "Next"
+		if a.Fix != nil && FixLabel(*a.Fix, a.State) == label { // the fix is the next step
+			label = "Missing"
+		}
+		p.list(label, []string{p.missingText(a, ". To read, run:", terse)})
 		p.command(a.UnreadCommand)
 	default:
 		p.runOffer(a.Record, terse)

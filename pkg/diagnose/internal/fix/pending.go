@@ -192,7 +192,7 @@ func (v verdict) rolloutAlternatives() []check.Remedy {
 		return nil
 	}
 	in := v.intent
-	in.releases = true
+	in.releases, in.summary = true, "" // the leading fix has the summary
 	r := in.remedy()
 	r.Intent = nil
 	remedies := checkedRemedies(r, in.evaluate())

@@ -39,12 +39,16 @@ func warningsOf(fixes []*proposal) (out report.Cautions) {
 			}
 		}
 	}
-	for _, a := range order {
+	for i, a := range order {
 		if len(a.cautions) < minAlike {
 			out = append(out, slices.DeleteFunc(a.cautions, func(c report.Caution) bool { return slices.Contains(out, c) })...)
 			continue
 		}
-		out = append(out, report.Caution{Kind: a.cautions[0].Kind, Text: a.cautions[0].Text + " A similar warning applies to " + scaledown.JoinFirstFew(a.targets[1:]) + "."})
+		caution := a.cautions[0]
+		if lastOfTargets := i+1 == len(order) || !slices.Equal(order[i+1].targets, a.targets); lastOfTargets {
+			caution.Text += " Similar warnings apply to " + scaledown.JoinFirstFew(a.targets[1:]) + "."
+		}
+		out = append(out, caution)
 	}
 	return out
 }

@@ -97,7 +97,7 @@ func (f *Fixer) shortenConsolidateAfter(b Block) []FixOption {
 	}
 	fix := poolFix(pool.Name, "consolidateAfter "+FormatDuration(quiet(latest)), check.Remedy{
 		Summary:  fmt.Sprintf("Set consolidateAfter in NodePool %s to %s or less, the time since the last pod event on node %s.", pool.Name, FormatDuration(quiet(latest)), latest.Name()),
-		Steps:    patchPoolSpec(pool.Name, fmt.Sprintf("%ds", int64(quiet(latest)/time.Second)), "disruption", "consolidateAfter"),
+		Steps:    patchPoolSpec(pool.Name, FormatDuration(quiet(latest)), "disruption", "consolidateAfter"),
 		Short:    "shorten consolidateAfter",
 		Effect:   "those nodes become consolidation destinations, and all of this node's pods fit in the simulation",
 		Cautions: report.Warn(report.CautionRestart, "Every node in the NodePool without a pod event for that long becomes consolidatable."),

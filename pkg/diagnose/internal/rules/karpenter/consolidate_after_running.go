@@ -147,7 +147,7 @@ func (n *nodeCase) explainGaps(f *check.Finding, after time.Duration) {
 	shorter := (longest - time.Second).Round(time.Second)
 	f.Remedies = []check.Remedy{{
 		Summary:  fmt.Sprintf("Set consolidateAfter below the longest interval between pod events (%s).", scaledown.FormatDuration(longest)),
-		Steps:    n.pool.set(fmt.Sprintf("%ds", int64(shorter.Seconds())), "disruption", "consolidateAfter"),
+		Steps:    n.pool.set(scaledown.FormatDuration(shorter), "disruption", "consolidateAfter"),
 		Effect:   fmt.Sprintf("with %s the timer would have elapsed once between the known pod events", scaledown.FormatDuration(shorter)),
 		Cautions: report.Warn(report.CautionSideEffect, "This applies to every node in the NodePool, and may make others consolidation candidates."),
 	}, check.Instead(moveShortLived)}
