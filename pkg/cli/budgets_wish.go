@@ -18,16 +18,17 @@ type windowOptions struct {
 	reasons          []string
 }
 
-var wishReasons = []string{string(karpenter.Underutilized), string(karpenter.Drifted), string(karpenter.Empty), string(karpenter.Unhealthy)}
+// budgetReasons are the values of --reasons. The first two are its default.
+var budgetReasons = []string{string(karpenter.Underutilized), string(karpenter.Drifted), string(karpenter.Empty), string(karpenter.Unhealthy)}
 
 func (o *windowOptions) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.Var(repeatedFlag{&o.block, "string"}, "block", "Write budgets that block disruption in this window of --timezone, such as 'weekdays 9am-5pm' or 'Dec 20 - Jan 5'. Can be repeated")
 	flags.Var(repeatedFlag{&o.allowOnly, "string"}, "allow-only", "Write budgets that block disruption outside this window of --timezone, such as 'Sun 04:00-10:00'. Can be repeated")
-	flags.StringSliceVar(&o.reasons, "reasons", slices.Clone(wishReasons[:2]), "Disruption reasons that --block and --allow-only apply to, or all")
+	flags.StringSliceVar(&o.reasons, "reasons", slices.Clone(budgetReasons[:2]), "Disruption reasons that --block and --allow-only apply to, or all")
 	mustRegisterCompletion(cmd, "block", cobra.NoFileCompletions)
 	mustRegisterCompletion(cmd, "allow-only", cobra.NoFileCompletions)
-	mustRegisterCompletion(cmd, "reasons", cobra.FixedCompletions(wishReasons, cobra.ShellCompDirectiveNoFileComp))
+	mustRegisterCompletion(cmd, "reasons", cobra.FixedCompletions(budgetReasons, cobra.ShellCompDirectiveNoFileComp))
 }
 
 // hasWindows reports whether --block or --allow-only is set.
@@ -61,11 +62,11 @@ func (o *windowOptions) parse() (*week.Wish, error) {
 			wish.Reasons = append(wish.Reasons, karpenter.Empty, karpenter.Underutilized, karpenter.Drifted)
 			continue
 		}
-		i := slices.IndexFunc(wishReasons, func(reason string) bool { return strings.EqualFold(reason, strings.TrimSpace(name)) })
+		i := slices.IndexFunc(budgetReasons, func(reason string) bool { return strings.EqualFold(reason, strings.TrimSpace(name)) })
 		if i < 0 {
 			return nil, fmt.Errorf("--reasons: %q is not a reason that budgets limit: use Underutilized, Drifted, Empty or all", name)
 		}
-		wish.Reasons = append(wish.Reasons, karpenter.Reason(wishReasons[i]))
+		wish.Reasons = append(wish.Reasons, karpenter.Reason(budgetReasons[i]))
 	}
 	if wish.Reasons = week.Sorted(wish.Reasons); len(wish.Reasons) == 0 {
 		return nil, errors.New("--reasons is empty: use Underutilized, Drifted or Empty")

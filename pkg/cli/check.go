@@ -45,8 +45,8 @@ func (o *checkOptions) validate() error {
 	return nil
 }
 
-// applyToBundle hides a bundle's recorded dry runs if --check=local is set.
-func (o *checkOptions) applyToBundle(s *snapshot.Snapshot) *snapshot.Snapshot {
+// hideDryRunsIfLocal returns the snapshot without its recorded server-side dry runs if --check=local is set, and otherwise unchanged.
+func (o *checkOptions) hideDryRunsIfLocal(s *snapshot.Snapshot) *snapshot.Snapshot {
 	if s == nil || o.mode != checkLocal {
 		return s
 	}
@@ -56,9 +56,9 @@ func (o *checkOptions) applyToBundle(s *snapshot.Snapshot) *snapshot.Snapshot {
 	return s.WithDryRuns(dryrun.Log{}.Encode())
 }
 
-// checkOnServer dry-runs the reports' first fixes and returns the snapshot with the results. A failed dry run is a result too, so
-// there is no error.
-func (o *clusterOptions) checkOnServer(ctx context.Context, client *collect.Client, s *snapshot.Snapshot) *snapshot.Snapshot {
+// dryRunFixes sends server-side dry runs for the first fix of each report, and returns the snapshot with their results added.
+// It returns no error, because a failed dry run is recorded as a result.
+func (o *clusterOptions) dryRunFixes(ctx context.Context, client *collect.Client, s *snapshot.Snapshot) *snapshot.Snapshot {
 	const (
 		// maxRounds allows for searching for a smaller size, and for trying the next fix after a denial.
 		maxRounds = 20
@@ -78,22 +78,22 @@ func (o *clusterOptions) checkOnServer(ctx context.Context, client *collect.Clie
 	line := newProgressLine(o.errOut())
 	defer line.clear()
 	defer showSlowRequests(ctx, client, line)()
-	trials := collect.NewTrials(client)
+	dryRunner := collect.NewTrials(client)
 	var log dryrun.Log
 	for range maxRounds {
 		wanted := diagnose.WantedDryRuns(o.check.reports(s))
 		if len(wanted) == 0 {
 			break
 		}
-		log = append(log, trials.Run(ctx, wanted[:min(len(wanted), maxPerRound)])...)
+		log = append(log, dryRunner.Run(ctx, wanted[:min(len(wanted), maxPerRound)])...)
 		s = s.WithDryRuns(log.Encode())
 	}
 	return s
 }
 
-// podReportsFunc returns a function that explains the pods that a request names or selects. It ignores errors, which the command
-// reports.
-func podReportsFunc(want collect.Request, options diagnose.Options, history func(*snapshot.Snapshot) *diagnose.History) func(*snapshot.Snapshot) []report.Report {
+// podReportsFunc returns a function that builds a report for each pod that the request names or selects. That function skips pods
+// that cannot be diagnosed, because the command reports those errors later.
+func podReportsFunc(request collect.Request, options diagnose.Options, history func(*snapshot.Snapshot) *diagnose.History) func(*snapshot.Snapshot) []report.Report {
 	return func(s *snapshot.Snapshot) (reports []report.Report) {
 		if options.History == nil {
 			options.History = history(s)
@@ -103,12 +103,12 @@ func podReportsFunc(want collect.Request, options diagnose.Options, history func
 				reports = append(reports, r)
 			}
 		}
-		for _, pod := range want.Pods {
+		for _, pod := range request.Pods {
 			explain(pod.Namespace, pod.Name)
 		}
-		if want.Select != nil {
-			found, _ := diagnose.Select(s, *want.Select)
-			for _, pod := range found.Pods[:min(len(found.Pods), want.Select.Most)] {
+		if request.Select != nil {
+			found, _ := diagnose.Select(s, *request.Select)
+			for _, pod := range found.Pods[:min(len(found.Pods), request.Select.Most)] {
 				explain(pod.Namespace, pod.Name)
 			}
 		}

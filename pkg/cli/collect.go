@@ -231,7 +231,7 @@ func (o *CollectOptions) Run(ctx context.Context) error {
 		return err
 	}
 	o.check.reports = podReportsFunc(o.want, diagnose.Options{}, o.history.read)
-	s = o.checkOnServer(ctx, client, s)
+	s = o.dryRunFixes(ctx, client, s)
 	if err := writeBundle(s, o.output); err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ import (
 func (o *clusterOptions) addConnectionFlags(cmd *cobra.Command) {
 	flags := cmd.PersistentFlags()
 	var connection pflag.FlagSet
-	o.flags().AddFlags(&connection)
+	o.configFlags().AddFlags(&connection)
 	connection.VisitAll(func(f *pflag.Flag) { setFlagGroup(&connection, connectionFlags, f.Name) })
 	flags.AddFlagSet(&connection)
 	o.contextFlag = flags.Lookup("context")
@@ -43,13 +43,13 @@ func (o *clusterOptions) addConnectionFlags(cmd *cobra.Command) {
 			return withPrefix(entries(&config), toComplete), cobra.ShellCompDirectiveNoFileComp
 		})
 	}
-	addVerbosity(cmd)
+	addVerbosityFlag(cmd)
 	setFlagGroup(flags, connectionFlags, "v")
 	o.errOut = cmd.ErrOrStderr
 }
 
-// acceptKubectlFlags adds to every command the kubectl global flags that it does not use, hidden and without effect. As in kubectl,
-// a shell alias can then select a cluster or a namespace for all commands.
+// acceptKubectlFlags adds each kubectl global flag that a command lacks as a hidden flag without effect. This lets a shell alias pass
+// flags such as --context or --namespace to every command, as in kubectl.
 func acceptKubectlFlags(root *cobra.Command) {
 	var flags pflag.FlagSet
 	genericclioptions.NewConfigFlags(false).AddFlags(&flags)
@@ -68,9 +68,9 @@ func acceptKubectlFlags(root *cobra.Command) {
 	visit(root)
 }
 
-// flags returns the kubectl connection flags. They are created on first use, because several commands share the options and Go
-// callers can run them without a command.
-func (o *clusterOptions) flags() *genericclioptions.ConfigFlags {
+// configFlags returns kubectl's connection flags. It creates them on first use, because several commands share these options and Go
+// callers can use the options without a cobra command.
+func (o *clusterOptions) configFlags() *genericclioptions.ConfigFlags {
 	if o.connection == nil {
 		o.connection = genericclioptions.NewConfigFlags(false)
 		o.connection.Namespace = nil
@@ -80,13 +80,13 @@ func (o *clusterOptions) flags() *genericclioptions.ConfigFlags {
 }
 
 func (o *clusterOptions) kubeconfigLoader() clientcmd.ClientConfig {
-	return o.flags().ToRawKubeConfigLoader()
+	return o.configFlags().ToRawKubeConfigLoader()
 }
 
 // restConfig loads the client config as kubectl does, except that a missing kubeconfig is an error instead of a request to
 // localhost:8080.
 func (o *clusterOptions) restConfig() (*rest.Config, error) {
-	for _, pair := range *o.flags().ImpersonateUserExtra {
+	for _, pair := range *o.configFlags().ImpersonateUserExtra {
 		// ConfigFlags drops such a value, and the request would be made as a different user.
 		if key, _, ok := strings.Cut(pair, "="); !ok || key == "" {
 			return nil, fmt.Errorf("--as-user-extra=%q is not KEY=VALUE", pair)
@@ -114,11 +114,11 @@ func (o *clusterOptions) restConfig() (*rest.Config, error) {
 	return config, nil
 }
 
-// addVerbosity adds kubectl's -v: from 6 on client-go logs each request.
-func addVerbosity(cmd *cobra.Command) {
-	var of flag.FlagSet
-	klog.InitFlags(&of)
-	level := of.Lookup("v")
+// addVerbosityFlag adds kubectl's -v flag. At level 6 and above, client-go logs each request.
+func addVerbosityFlag(cmd *cobra.Command) {
+	var klogFlags flag.FlagSet
+	klog.InitFlags(&klogFlags)
+	level := klogFlags.Lookup("v")
 	cmd.PersistentFlags().VarP(&verbosityFlag{level.Value}, "v", "v", "Log API requests to standard error: 6 logs URLs, 8 also logs bodies")
 	mustRegisterCompletion(cmd, "v", cobra.NoFileCompletions)
 }

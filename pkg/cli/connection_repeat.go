@@ -12,10 +12,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// flagsToRepeat returns the connection flags to repeat in printed commands. If no flag selects a cluster, it uses the context recorded in
-// the bundle.
+// flagsToRepeat returns this run's connection flags, to be added to the commands that the plugin suggests. If no flag selects a
+// cluster, the result has the context that the bundle recorded. The value of --token is never included.
 func (o *clusterOptions) flagsToRepeat() (c change.Connection) {
-	f := o.flags()
+	f := o.configFlags()
 	add := func(name string, values ...string) {
 		for _, value := range values {
 			if value != "" {
@@ -56,8 +56,8 @@ func (o *clusterOptions) formatCommand(steps change.Steps) string {
 	return o.flagsToRepeat().Apply(steps.String())
 }
 
-// addConnectionTo adds the connection flags of this run to the commands in the reports.
-func (o *clusterOptions) addConnectionTo(reports []report.Report) {
+// addConnectionFlagsToReports adds this run's connection flags, such as --context, to the commands that the reports suggest.
+func (o *clusterOptions) addConnectionFlagsToReports(reports []report.Report) {
 	c := o.flagsToRepeat()
 	for i := range reports {
 		reports[i].Connect(c)
@@ -66,16 +66,17 @@ func (o *clusterOptions) addConnectionTo(reports []report.Report) {
 
 // overridesCluster reports whether a flag replaces the cluster of the context.
 func (o *clusterOptions) overridesCluster() bool {
-	return ptr.Deref(o.flags().APIServer, "") != "" || ptr.Deref(o.flags().ClusterName, "") != ""
+	return ptr.Deref(o.configFlags().APIServer, "") != "" || ptr.Deref(o.configFlags().ClusterName, "") != ""
 }
 
-// contextName is the context for a bundle to record, or "" if none identifies the cluster.
+// contextName returns the name of the kubeconfig context in use, for recording in a bundle. It returns "" if the kubeconfig cannot be
+// read or a flag overrides the context's cluster.
 func (o *clusterOptions) contextName() string {
 	raw, err := o.kubeconfigLoader().RawConfig()
 	if err != nil || o.overridesCluster() {
 		return ""
 	}
-	return cmp.Or(ptr.Deref(o.flags().Context, ""), raw.CurrentContext)
+	return cmp.Or(ptr.Deref(o.configFlags().Context, ""), raw.CurrentContext)
 }
 
 // isSafeContextName reports whether name is printable and at most 253 bytes long, so that an untrusted bundle cannot use it to disguise a

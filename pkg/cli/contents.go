@@ -44,29 +44,30 @@ func describeBundle(s *snapshot.Snapshot) string {
 }
 
 // formatCount returns a number with its noun, such as "1 pod" or "3 pods".
-func formatCount(n int, what string) string {
+func formatCount(n int, noun string) string {
 	if n != 1 {
-		what += "s"
+		noun += "s"
 	}
-	return fmt.Sprintf("%d %s", n, what)
+	return fmt.Sprintf("%d %s", n, noun)
 }
 
-// formatNames returns "nodes a, b", or a count and the first names if they do not fit on a line.
-func formatNames(what string, names []string) string {
+// formatNames returns a noun with its names, such as "nodes a, b", or "9 nodes, such as a, b" if the list is too long.
+// names must not be empty.
+func formatNames(noun string, names []string) string {
 	room, shown := maxListedBytes-len(names[0]), names[:1]
 	for _, name := range names[1:] {
 		if room -= len(name) + 2; room < 0 {
-			return fmt.Sprintf("%s, such as %s", formatCount(len(names), what), strings.Join(shown, ", "))
+			return fmt.Sprintf("%s, such as %s", formatCount(len(names), noun), strings.Join(shown, ", "))
 		}
 		shown = append(shown, name)
 	}
 	if len(names) > 1 {
-		what += "s"
+		noun += "s"
 	}
-	return what + " " + strings.Join(names, ", ")
+	return noun + " " + strings.Join(names, ", ")
 }
 
-// errNoSubject is the error for --from without an object to explain. It lists the bundle's contents.
+// errNoSubject returns the error for running explain --from without naming an object. The error summarizes the bundle's contents.
 func errNoSubject(cmd *cobra.Command, from string, s *snapshot.Snapshot) error {
 	return errors.Join(errors.New("specify what to explain: pod NAME, node NAME, nodepool NAME, or \"pods\" for the least healthy pods"),
 		fmt.Errorf("--from=%s has %s", from, describeBundle(s)), seeHelp(cmd.CommandPath()))

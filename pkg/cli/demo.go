@@ -47,7 +47,7 @@ func (o *DemoOptions) Run(context.Context) error {
 	var b strings.Builder
 	width := helpWidth(o.Out)
 	for _, r := range demo.All() {
-		fmt.Fprintf(&b, "--from demo/%s\n%s\n%s\n", r.Name, wrapText("", "", r.About, width), twoColumns(shownBy(r), terminalWidth(o.Out)))
+		fmt.Fprintf(&b, "--from demo/%s\n%s\n%s\n", r.Name, wrapText("", "", r.About, width), formatTwoColumns(shownBy(r), terminalWidth(o.Out)))
 	}
 	fmt.Fprintf(&b, "Examples (--from demo means demo/%s):\n", demo.Default)
 	for _, example := range []string{

@@ -93,7 +93,7 @@ func (o *explainOptions) explainIn(ctx context.Context, s *snapshot.Snapshot, ki
 		return err
 	}
 	if len(reports) > 0 {
-		o.cluster.addConnectionTo(reports)
+		o.cluster.addConnectionFlagsToReports(reports)
 		if err := o.write(o.Out, kind, reports, len(names) > 1); err != nil {
 			return err
 		}
@@ -138,7 +138,7 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 					return cmd.Help()
 				}
 				var err error
-				if args, err = pod.impliedSubject(cmd); err != nil {
+				if args, err = pod.defaultArgsForInput(cmd); err != nil {
 					return err
 				} else if len(args) == 0 {
 					return pod.execute(cmd, nil)

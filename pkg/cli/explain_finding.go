@@ -54,7 +54,8 @@ func newCmdExplainFinding(o *explainOptions) *cobra.Command {
 	}
 }
 
-// explainFindings describes each code, reason or alert. It continues after an unknown word.
+// explainFindings prints the documentation for each word, which is a finding code, a Kubernetes reason or an alert name.
+// It continues after an unknown word, and returns the errors for all unknown words at the end.
 func explainFindings(streams genericiooptions.IOStreams, words []string, format string) error {
 	var errs []error
 	for i, word := range words {
@@ -89,6 +90,7 @@ func explainFindings(streams genericiooptions.IOStreams, words []string, format 
 	return errors.Join(errs...)
 }
 
+// errUnknownFinding returns the error for a word that is no finding code, reason or alert name, with the closest matches.
 func errUnknownFinding(word string) error {
 	err := fmt.Errorf("no finding has the code or reason %q", word)
 	near := slices.Concat(workload.Nearest(findingCodes(), strings.ToLower(word)), workload.Nearest(report.KubernetesReasons(), word), workload.Nearest(alertNames(), word))
@@ -98,7 +100,7 @@ func errUnknownFinding(word string) error {
 	return err
 }
 
-// writeFindingPage writes the summary of a page in the default format, and the whole page in any other.
+// writeFindingPage prints the documentation page of a finding code: a summary in the default output format, or else the whole page.
 func writeFindingPage(w io.Writer, code, page, format string) error {
 	page = strings.Replace(page, " · ", ", ", 1)
 	style := render.Style{Width: helpWidth(w)}
@@ -117,13 +119,13 @@ func writeFindingPage(w io.Writer, code, page, format string) error {
 	return err
 }
 
-// listFindings writes a row for each code, wrapped on a terminal only.
+// listFindings prints a table of finding codes and their meanings. Rows are wrapped only on a terminal.
 func listFindings(w io.Writer, entries []report.Entry) error {
 	rows := [][2]string{{"CODE", "MEANING"}}
 	for _, e := range entries {
 		rows = append(rows, [2]string{string(e.Code), e.Title})
 	}
-	_, err := fmt.Fprintf(w, "%s\n%s", twoColumns(rows, terminalWidth(w)), wrapText("", "", "For details, run: "+commandName+" explain finding CODE", helpWidth(w)))
+	_, err := fmt.Fprintf(w, "%s\n%s", formatTwoColumns(rows, terminalWidth(w)), wrapText("", "", "For details, run: "+commandName+" explain finding CODE", helpWidth(w)))
 	return err
 }
 

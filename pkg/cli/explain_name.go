@@ -21,7 +21,7 @@ import (
 func (o *ExplainPodOptions) explainBareName(cmd *cobra.Command, arg string) error {
 	err := o.Complete(cmd, []string{arg})
 	if err == nil && len(o.names) == 1 {
-		err = o.selectWorkloadOfName(cmd.Context(), o.names[0])
+		err = o.fallBackToWorkload(cmd.Context(), o.names[0])
 	}
 	if err == nil {
 		err = o.validateAndRun(cmd)
@@ -35,8 +35,8 @@ func (o *ExplainPodOptions) explainBareName(cmd *cobra.Command, arg string) erro
 	return err
 }
 
-// selectWorkloadOfName replaces a pod that does not exist by the workload of the same name, if there is one.
-func (o *ExplainPodOptions) selectWorkloadOfName(ctx context.Context, name string) error {
+// fallBackToWorkload selects the workload with the given name if no pod has that name. It fails if several workloads have the name.
+func (o *ExplainPodOptions) fallBackToWorkload(ctx context.Context, name string) error {
 	if err := o.explainOptions.validate(); err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func (o *ExplainPodOptions) selectWorkloadOfName(ctx context.Context, name strin
 	if err != nil {
 		return err
 	}
-	if lacks, err := o.lacksPod(ctx, namespace, name); !lacks {
+	if lacks, err := o.isPodMissing(ctx, namespace, name); !lacks {
 		return err
 	}
 	refs, err := o.workloadsNamed(ctx, namespace, name)
@@ -52,7 +52,7 @@ func (o *ExplainPodOptions) selectWorkloadOfName(ctx context.Context, name strin
 	case len(refs) == 0:
 		return err
 	case len(refs) > 1:
-		return fmt.Errorf("several workloads are named %q: specify %s", name, strings.Join(argumentsOf(refs), " or "))
+		return fmt.Errorf("several workloads are named %q: specify %s", name, strings.Join(workloadArgs(refs), " or "))
 	}
 	if o.selection == nil {
 		o.selection = &workload.Selection{Namespace: o.namespace, Most: o.maxPods}
@@ -62,17 +62,19 @@ func (o *ExplainPodOptions) selectWorkloadOfName(ctx context.Context, name strin
 }
 
 // namespaceToSearch returns the namespace in which to look up a name, or "" for all namespaces.
-func (o *ExplainPodOptions) namespaceToSearch(asked string) (string, error) {
+func (o *ExplainPodOptions) namespaceToSearch(requested string) (string, error) {
 	switch {
 	case o.allNamespaces:
 		return "", nil
 	case o.from != "":
-		return asked, nil
+		return requested, nil
 	}
-	return o.cluster.namespace(asked)
+	return o.cluster.namespace(requested)
 }
 
-func (o *ExplainPodOptions) lacksPod(ctx context.Context, namespace, name string) (bool, error) {
+// isPodMissing reports whether the named pod is absent from the --from input or the cluster. An empty namespace means all namespaces.
+// In a live cluster the result is then true, because a pod cannot be fetched by name without its namespace.
+func (o *ExplainPodOptions) isPodMissing(ctx context.Context, namespace, name string) (bool, error) {
 	if o.from != "" {
 		s, err := o.open()
 		if err != nil {
@@ -119,15 +121,16 @@ func (o *ExplainPodOptions) workloadsNamed(ctx context.Context, namespace, name 
 	return collect.ExistingWorkloads(ctx, client, candidates), nil
 }
 
-// argumentsOf formats each workload as a TYPE/NAME argument.
-func argumentsOf(refs []workload.Ref) (args []string) {
+// workloadArgs formats each workload as a TYPE/NAME argument.
+func workloadArgs(refs []workload.Ref) (args []string) {
 	for _, ref := range refs {
 		args = append(args, ref.Argument())
 	}
 	return args
 }
 
-// hintForUnsupportedType returns, as an error, a command that explains the pods behind an unsupported object, or nil if it finds none.
+// hintForUnsupportedType suggests an explain command for an object of an unsupported type: for the pods of a Service, or for workloads
+// with the same name. It returns the suggestion as an error, or nil if there is none.
 func (o *ExplainPodOptions) hintForUnsupportedType(ctx context.Context, object *unsupportedTypeError) error {
 	namespace, err := o.namespaceToSearch(object.namespace)
 	if err != nil || o.explainOptions.validate() != nil {
@@ -145,7 +148,7 @@ func (o *ExplainPodOptions) hintForUnsupportedType(ctx context.Context, object *
 	return errors.Join(lines...)
 }
 
-// hintForService returns, as an error, the command that explains the pods that a Service selects, or why there is none.
+// hintForService returns an error that suggests the explain command for a Service's pods, or that says why no command can be suggested.
 func (o *ExplainPodOptions) hintForService(ctx context.Context, namespace, name string) error {
 	client, err := o.cluster.client()
 	if err != nil {

@@ -20,7 +20,7 @@ func isNodeClaimType(resource string) bool {
 	return slices.Contains([]string{"nodeclaim", "nodeclaims"}, strings.TrimSuffix(strings.ToLower(resource), ".karpenter.sh"))
 }
 
-// nodeOfClaim is the name of the node that a NodeClaim launched.
+// nodeOfClaim returns the name of a NodeClaim's node, from the --from input or the cluster. It fails if the claim has no node yet.
 func (o *sourceOptions) nodeOfClaim(ctx context.Context, name string) (string, error) {
 	lookUp := o.nodeOfClaimInBundle
 	if o.from == "" {
@@ -33,6 +33,7 @@ func (o *sourceOptions) nodeOfClaim(ctx context.Context, name string) (string, e
 	return node, err
 }
 
+// nodeOfClaim fetches a NodeClaim from the cluster and returns the name of its node, or "" if it has none yet.
 func (o *clusterOptions) nodeOfClaim(ctx context.Context, name string) (string, error) {
 	client, err := o.client()
 	if err != nil {

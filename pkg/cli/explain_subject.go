@@ -17,12 +17,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// fewPods is the largest number of pods in an input for which all are explained when none is named.
-const fewPods = 5
+// maxDefaultPods is the most pods that an input may have for explain to cover all of them when no pod is named.
+const maxDefaultPods = 5
 
-// impliedSubject returns the default arguments for --from without a subject: none if the input has only a few pods and perhaps their
-// nodes, or else its only NodePool or node.
-func (o *ExplainPodOptions) impliedSubject(cmd *cobra.Command) ([]string, error) {
+// defaultArgsForInput chooses the arguments for explain --from when the user names no object. It returns none, meaning all pods, if
+// the input has only a few pods and their nodes. Without pods, it names the input's only NodePool or node. Other inputs are an error.
+func (o *ExplainPodOptions) defaultArgsForInput(cmd *cobra.Command) ([]string, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
@@ -34,12 +34,12 @@ func (o *ExplainPodOptions) impliedSubject(cmd *cobra.Command) ([]string, error)
 	pods, _ := s.Pods()
 	nodes, _ := s.Nodes()
 	pools, _ := diagnose.NodePools(s, diagnose.Options{})
-	otherNode := slices.ContainsFunc(nodes, func(n corev1.Node) bool {
+	hasNodeWithoutPods := slices.ContainsFunc(nodes, func(n corev1.Node) bool {
 		return !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Spec.NodeName == n.Name })
 	})
 	switch {
 	case len(s.ReadNodes()) > 0: // a bundle of a node may be about the node or about a pod
-	case len(pods) > 0 && len(pods) <= fewPods && !otherNode && len(pools) == 0:
+	case len(pods) > 0 && len(pods) <= maxDefaultPods && !hasNodeWithoutPods && len(pools) == 0:
 		return nil, nil
 	case len(pods) == 0 && len(pools) == 1:
 		return []string{"nodepool/" + pools[0]}, nil
@@ -59,7 +59,7 @@ func findingHint(name string) error {
 	return fmt.Errorf("to read what %s means, run: %s", name, change.Plugin("explain", "finding", name))
 }
 
-// findNamespace resolves -A for named workloads, which must all be in one namespace.
+// findNamespace searches all namespaces for the named workloads, for -A. It fails unless they are all in exactly one namespace.
 func (o *ExplainPodOptions) findNamespace(ctx context.Context, refs []workload.Ref) (string, error) {
 	client, err := o.cluster.client()
 	if err != nil {
@@ -89,7 +89,7 @@ func (o *ExplainPodOptions) findNamespace(ctx context.Context, refs []workload.R
 // reportField matches a template that reads a report's field at the top of the document.
 var reportField = regexp.MustCompile(`[={] ?\$?\.?(answer|findings|gaps|metadata)\b`)
 
-// printItemsHint suggests .items[*] if the JSONPath template was written for one report, and so prints nothing for a list.
+// printItemsHint suggests .items[*] if the JSONPath template expects a single report and would print nothing for a list of reports.
 func (o *ExplainPodOptions) printItemsHint() {
 	m := reportField.FindStringSubmatch(o.output)
 	if m != nil && strings.HasPrefix(o.output, formatJSONPath) && !strings.Contains(o.output, "items") {

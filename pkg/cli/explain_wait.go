@@ -36,6 +36,7 @@ func (o *waitOptions) addFlag(cmd *cobra.Command) {
 	mustRegisterCompletion(cmd, "wait", cobra.NoFileCompletions)
 }
 
+// complete parses the value of --wait into the time limit.
 func (o *waitOptions) complete() (err error) {
 	switch o.flag {
 	case "", "false":
@@ -47,7 +48,7 @@ func (o *waitOptions) complete() (err error) {
 	return err
 }
 
-// validateWait requires exactly one pod or workload. With --from nothing is awaited, so the bundle must already have a recorded run.
+// validateWait checks that --wait is used with exactly one pod or workload. With --from, the bundle must already have a recorded run.
 func (o *ExplainPodOptions) validateWait(cmd *cobra.Command) error {
 	if o.wait.limit == 0 {
 		return nil
@@ -86,46 +87,46 @@ type runWaiter struct {
 	access   collect.Access
 	nodePods collect.NodePods
 	line     *progressLine
-	seen     *diagnose.Wait
+	observer *diagnose.Wait
 	began    time.Time
-	// told has the topics of the one-time messages already shown. Without a terminal, phase and reported are the last phase printed
-	// and its time.
-	told              map[string]bool
+	// shownTopics has the topics of the one-time messages that were already shown.
+	shownTopics map[string]bool
+	// phase is the last phase printed without a terminal, and reported is when it was printed.
 	phase             string
 	reported, sampled time.Time
 }
 
-// collectWithNextRun reads the cluster, records the container's next run, and reads the cluster again. If the wait is interrupted, it uses
-// the first snapshot.
+// collectWithNextRun implements --wait: it reads the cluster, records the container's next run, and reads the cluster again, unless
+// the wait was interrupted. It returns the last snapshot with the run added, the errors by object name, and the client.
 func (o *ExplainPodOptions) collectWithNextRun(ctx context.Context, want collect.Request) (*snapshot.Snapshot, map[string]error, *collect.Client, error) {
-	of := workload.Ref{Kind: workload.Pod}
+	subject := workload.Ref{Kind: workload.Pod}
 	if want.Select != nil {
-		of = want.Select.Workloads[0]
+		subject = want.Select.Workloads[0]
 	} else {
-		of.Namespace, of.Name = want.Pods[0].Namespace, want.Pods[0].Name
+		subject.Namespace, subject.Name = want.Pods[0].Namespace, want.Pods[0].Name
 	}
 	first, failed, client, err := o.cluster.read(ctx, want)
-	lacksOnlyPods := errors.As(errors.Join(err, failed[of.String()]), new(*workload.NoPodsError))
+	lacksOnlyPods := errors.As(errors.Join(err, failed[subject.String()]), new(*workload.NoPodsError))
 	if o.cluster.interrupted || (err != nil || len(failed) > 0) && !lacksOnlyPods {
 		return first, failed, client, err
 	}
-	if err == nil && o.container != "" && !hasContainer(first, of.Namespace, o.container) && !lacksOnlyPods {
+	if err == nil && o.container != "" && !hasContainer(first, subject.Namespace, o.container) && !lacksOnlyPods {
 		return first, failed, client, nil // the report has the error
 	}
 	firstErr := err
-	w := &runWaiter{ExplainPodOptions: o, client: client, line: newProgressLine(o.ErrOut), seen: diagnose.NewWait(of, o.container), began: time.Now(), told: map[string]bool{}}
+	w := &runWaiter{ExplainPodOptions: o, client: client, line: newProgressLine(o.ErrOut), observer: diagnose.NewWait(subject, o.container), began: time.Now(), shownTopics: map[string]bool{}}
 	if err == nil {
 		w.showPreliminaryAnswer(first, want)
 	}
-	p, err := w.recordRun(ctx)
+	progress, err := w.recordRun(ctx)
 	if err != nil {
 		return nil, nil, nil, err
 	}
 	waited := time.Since(w.began)
 	s := first
-	if nothingNew := len(w.seen.Runs.Runs()) == 0 && waited < waitPause; p.Stop != runs.Interrupted && !nothingNew {
-		if last, lost, err := w.collectAfterRun(ctx, want, p.Pod); err == nil {
-			s, failed, firstErr = last, lost, nil
+	if nothingNew := len(w.observer.Runs.Runs()) == 0 && waited < waitPause; progress.Stop != runs.Interrupted && !nothingNew {
+		if last, lastFailed, err := w.collectAfterRun(ctx, want, progress.Pod); err == nil {
+			s, failed, firstErr = last, lastFailed, nil
 		} else {
 			w.warn("the answer is from before the run, because the second reading failed: " + err.Error())
 		}
@@ -133,7 +134,7 @@ func (o *ExplainPodOptions) collectWithNextRun(ctx context.Context, want collect
 	if firstErr != nil {
 		return nil, nil, nil, firstErr
 	}
-	s, err = w.seen.AddTo(s, p.Stop, waited)
+	s, err = w.observer.AddTo(s, progress.Stop, waited)
 	return s, failed, w.client, err
 }
 
@@ -141,16 +142,17 @@ func (o *ExplainPodOptions) collectWithNextRun(ctx context.Context, want collect
 func hasContainer(s *snapshot.Snapshot, namespace, name string) bool {
 	pods, _ := s.Pods()
 	return slices.ContainsFunc(pods, func(pod corev1.Pod) bool {
-		named := func(k corev1.Container) bool { return k.Name == name }
+		named := func(container corev1.Container) bool { return container.Name == name }
 		return pod.Namespace == namespace && slices.ContainsFunc(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers), named)
 	})
 }
 
-// collectAfterRun reads the cluster after the run. If the named pod was replaced, it also reads the replacement.
-func (w *runWaiter) collectAfterRun(ctx context.Context, want collect.Request, ran string) (*snapshot.Snapshot, map[string]error, error) {
-	replaced := want.Select == nil && ran != "" && ran != want.Pods[0].Name
+// collectAfterRun reads the cluster again after the recorded run, and returns the snapshot and the errors by object name.
+// If the run took place in a replacement of the requested pod, it also reads that replacement.
+func (w *runWaiter) collectAfterRun(ctx context.Context, want collect.Request, recordedPod string) (*snapshot.Snapshot, map[string]error, error) {
+	replaced := want.Select == nil && recordedPod != "" && recordedPod != want.Pods[0].Name
 	if replaced {
-		want.Pods = append(slices.Clip(want.Pods), types.NamespacedName{Namespace: want.Pods[0].Namespace, Name: ran})
+		want.Pods = append(slices.Clip(want.Pods), types.NamespacedName{Namespace: want.Pods[0].Namespace, Name: recordedPod})
 	}
 	s, failed, _, err := w.cluster.read(ctx, want)
 	if err != nil {
@@ -158,7 +160,7 @@ func (w *runWaiter) collectAfterRun(ctx context.Context, want collect.Request, r
 	}
 	if replaced && len(failed) == 1 {
 		if collect.IsGone(failed[want.Pods[0].String()]) {
-			w.wait.replacement = ran
+			w.wait.replacement = recordedPod
 			w.printStatus(hinted + "pod " + want.Pods[0].Name + " is gone, so this explains its replacement")
 		}
 		if w.wait.replacement != "" || failed[want.Pods[0].String()] == nil {
@@ -182,7 +184,7 @@ func (w *runWaiter) showPreliminaryAnswer(s *snapshot.Snapshot, want collect.Req
 	}
 }
 
-// printStatus prints a status message, unless the output is for programs and standard error is not a terminal.
+// printStatus prints a status message, unless the output format is machine-readable and standard error is not a terminal.
 func (w *runWaiter) printStatus(text string) {
 	if w.line.isTerminal || !w.forPrograms() {
 		w.line.above(render.Escape(text))
@@ -191,21 +193,21 @@ func (w *runWaiter) printStatus(text string) {
 
 func (w *runWaiter) warn(text string) { w.line.above("warning: " + render.Escape(text)) }
 
-// firstMention marks a message topic as shown, and reports whether this is the first time.
-func (w *runWaiter) firstMention(topic string) bool {
-	first := !w.told[topic]
-	w.told[topic] = true
+// showOnce reports whether the message for this topic has not been shown yet, and marks it as shown.
+func (w *runWaiter) showOnce(topic string) bool {
+	first := !w.shownTopics[topic]
+	w.shownTopics[topic] = true
 	return first
 }
 
 // recordRun samples the container's next run. It returns when the wait is over and its debug pods are deleted.
-func (w *runWaiter) recordRun(ctx context.Context) (p diagnose.WaitProgress, err error) {
+func (w *runWaiter) recordRun(ctx context.Context) (progress diagnose.WaitProgress, err error) {
 	if w.access, w.nodePods, err = w.cluster.access.complete(w.cluster.timeout); err != nil {
-		return p, err
+		return progress, err
 	}
 	if w.client == nil {
 		if w.client, err = w.cluster.client(); err != nil {
-			return p, err
+			return progress, err
 		}
 	}
 	ctx, stop := untilSignal(ctx)
@@ -225,13 +227,14 @@ func (w *runWaiter) recordRun(ctx context.Context) (p diagnose.WaitProgress, err
 		})
 	}
 	defer w.line.clear()
-	sampler := collect.NewTop(w.client, collect.TopRequest{Access: w.access, NodePods: w.nodePods, Runs: w.seen.Runs, Inspect: !w.cluster.access.noInspect})
+	sampler := collect.NewTop(w.client, collect.TopRequest{Access: w.access, NodePods: w.nodePods, Runs: w.observer.Runs, Inspect: !w.cluster.access.noInspect})
 	defer sampler.Close()
 	return w.poll(ctx, sampler)
 }
 
-// poll reads the subject until the wait is over. Failed reads are retried for up to --timeout.
-func (w *runWaiter) poll(ctx context.Context, sampler *collect.Top) (p diagnose.WaitProgress, err error) {
+// poll reads the pod or workload repeatedly, samples its containers and shows progress until the wait ends.
+// Failed reads are retried for up to --timeout.
+func (w *runWaiter) poll(ctx context.Context, sampler *collect.Top) (progress diagnose.WaitProgress, err error) {
 	var failingSince time.Time
 	for {
 		begin, left := time.Now(), w.wait.limit-time.Since(w.began)
@@ -239,34 +242,34 @@ func (w *runWaiter) poll(ctx context.Context, sampler *collect.Top) (p diagnose.
 		switch {
 		case ctx.Err() != nil:
 		case err == nil:
-			p, failingSince = next, time.Time{}
-		case collect.IsGone(err) && w.seen.FollowOwner():
+			progress, failingSince = next, time.Time{}
+		case collect.IsGone(err) && w.observer.FollowOwner():
 			continue
 		case collect.IsGone(err):
-			p.Stop = runs.NoNextRun
+			progress.Stop = runs.NoNextRun
 		case failingSince.IsZero():
 			failingSince = begin
 			w.warn("a reading failed, trying again: " + err.Error())
 		case time.Since(failingSince) >= w.cluster.timeout:
 			w.warn("the wait ended early: " + err.Error())
-			p.Stop = runs.Interrupted
+			progress.Stop = runs.Interrupted
 		}
 		switch {
 		case ctx.Err() != nil:
-			p.Stop = runs.Interrupted
-		case p.Stop == "" && left <= 0:
-			p.Stop = runs.TimeIsUp
+			progress.Stop = runs.Interrupted
+		case progress.Stop == "" && left <= 0:
+			progress.Stop = runs.TimeIsUp
 		}
-		if p.Stop != "" {
-			return p, nil
+		if progress.Stop != "" {
+			return progress, nil
 		}
-		w.showProgress(p)
-		w.sampleWithoutDebugPod(ctx, p, sampler.Record(p.Record))
-		if len(p.RunNow) > 0 && !sampler.RecorderIsStarting() && w.firstMention("job") {
-			w.printStatus(hinted + "to start a Job now, run: " + w.cluster.formatCommand(p.RunNow))
+		w.showProgress(progress)
+		w.sampleWithoutDebugPod(ctx, progress, sampler.Record(progress.Record))
+		if len(progress.RunNow) > 0 && !sampler.RecorderIsStarting() && w.showOnce("job") {
+			w.printStatus(hinted + "to start a Job now, run: " + w.cluster.formatCommand(progress.RunNow))
 		}
 		pause := waitPause
-		if p.Hurried {
+		if progress.Hurried {
 			pause /= 2
 		}
 		select {
@@ -283,22 +286,22 @@ var waitPause = 2 * time.Second
 func (w *runWaiter) pollOnce(ctx context.Context, left time.Duration) (diagnose.WaitProgress, error) {
 	ctx, cancel := context.WithTimeout(ctx, w.cluster.timeout)
 	defer cancel()
-	s, _, err := collect.Collect(ctx, w.client, collect.Request{Watched: new(w.seen.Subject()), ObjectsOnly: true, Now: time.Now()})
+	s, _, err := collect.Collect(ctx, w.client, collect.Request{Watched: new(w.observer.Subject()), ObjectsOnly: true, Now: time.Now()})
 	if err != nil {
 		return diagnose.WaitProgress{}, err
 	}
-	return w.seen.Observe(s, left)
+	return w.observer.Observe(s, left)
 }
 
-// showProgress shows the progress: in place on a terminal, and otherwise as a line for each change and at least one a minute.
+// showProgress updates the progress line on a terminal. Without a terminal, it prints a line when the phase changes, and once a minute.
 func (w *runWaiter) showProgress(p diagnose.WaitProgress) {
 	if p.Phase == "" {
 		return
 	}
-	if w.firstMention("plan") {
-		w.printStatus(fmt.Sprintf("Recording the next run of %s for at most %s. Ctrl-C prints what is known.", w.seen.Subject(), w.wait.limit))
+	if w.showOnce("plan") {
+		w.printStatus(fmt.Sprintf("Recording the next run of %s for at most %s. Ctrl-C prints what is known.", w.observer.Subject(), w.wait.limit))
 	}
-	if p.Late > 0 && w.firstMention("late") {
+	if p.Late > 0 && w.showOnce("late") {
 		w.printStatus(fmt.Sprintf("%sthe next start is due in %s, after the end of the wait", hinted, p.Late.Round(time.Second)))
 	}
 	w.line.say(p.Text)
@@ -308,8 +311,8 @@ func (w *runWaiter) showProgress(p diagnose.WaitProgress) {
 	}
 }
 
-// sampleWithoutDebugPod samples the running pods on nodes that no debug pod records, by exec or through the API only. Each sample
-// takes several requests, so they become less frequent as the wait goes on.
+// sampleWithoutDebugPod samples running pods by exec or through the API if their node has no debug pod. unrecorded maps each such node
+// to the reason. A sample takes several requests, so samples become less frequent as the wait goes on.
 func (w *runWaiter) sampleWithoutDebugPod(ctx context.Context, p diagnose.WaitProgress, unrecorded map[string]error) {
 	want := collect.Request{Access: collect.AccessExec, NodePods: collect.NodePods{Mark: w.nodePods.Mark}, Container: w.container, Inspect: !w.cluster.access.noInspect, Now: time.Now()}
 	if w.access == collect.AccessAPI {
@@ -318,7 +321,7 @@ func (w *runWaiter) sampleWithoutDebugPod(ctx context.Context, p diagnose.WaitPr
 	for i := range p.Record {
 		pod := &p.Record[i]
 		why := unrecorded[pod.Spec.NodeName]
-		if why != nil && w.firstMention("access") {
+		if why != nil && w.showOnce("access") {
 			w.printStatus(fmt.Sprintf("%sno debug pod records node %s, so the samples miss the start of a run and short spikes: %v", hinted, pod.Spec.NodeName, why))
 		}
 		if why != nil && slices.Contains(p.Running, pod.Name) {
@@ -336,6 +339,6 @@ func (w *runWaiter) sampleWithoutDebugPod(ctx context.Context, p diagnose.WaitPr
 	ctx, cancel := context.WithTimeout(ctx, w.cluster.timeout)
 	defer cancel()
 	if s, _, err := collect.Collect(ctx, w.client, want); err == nil { // the report shows what was not sampled
-		w.seen.Sample(s)
+		w.observer.Sample(s)
 	}
 }

@@ -10,22 +10,23 @@ import (
 // summaryLines bounds the summary of a finding's page at 80 columns. The first paragraph of a section is kept even if it is longer.
 const summaryLines = 22
 
-// findingSummary is the Markdown of a page's title, and of as much of its Meaning and Fix as fits. fixIsCut says that the Fix has more.
+// findingSummary shortens a finding's Markdown page to its title and as many paragraphs of its Meaning and Fix sections as fit in
+// summaryLines. fixIsCut reports whether part of the Fix section was left out.
 func findingSummary(page string) (summary string, fixIsCut bool) {
 	title, _, _ := strings.Cut(page, "\n## ")
-	meaning, _ := paragraphsOf(page, "Meaning")
-	fix, hasSubsections := paragraphsOf(page, "Fix")
-	join := func(ofMeaning, ofFix int) string {
-		return strings.Join(slices.Concat([]string{title, "## Meaning"}, meaning[:ofMeaning], []string{"## Fix"}, fix[:ofFix]), "\n\n") + "\n"
+	meaning, _ := sectionParagraphs(page, "Meaning")
+	fix, hasSubsections := sectionParagraphs(page, "Fix")
+	join := func(meaningCount, fixCount int) string {
+		return strings.Join(slices.Concat([]string{title, "## Meaning"}, meaning[:meaningCount], []string{"## Fix"}, fix[:fixCount]), "\n\n") + "\n"
 	}
-	ofMeaning, ofFix := min(1, len(meaning)), min(1, len(fix))
-	for ofFix < len(fix) && fitsSummary(join(ofMeaning, ofFix+1)) {
-		ofFix++
+	meaningCount, fixCount := min(1, len(meaning)), min(1, len(fix))
+	for fixCount < len(fix) && fitsSummary(join(meaningCount, fixCount+1)) {
+		fixCount++
 	}
-	for ofMeaning < len(meaning) && fitsSummary(join(ofMeaning+1, ofFix)) {
-		ofMeaning++
+	for meaningCount < len(meaning) && fitsSummary(join(meaningCount+1, fixCount)) {
+		meaningCount++
 	}
-	return join(ofMeaning, ofFix), hasSubsections || ofFix < len(fix)
+	return join(meaningCount, fixCount), hasSubsections || fixCount < len(fix)
 }
 
 // fitsSummary reports whether the Markdown renders in at most summaryLines lines at 80 columns.
@@ -35,8 +36,9 @@ func fitsSummary(markdown string) bool {
 	return err == nil && strings.Count(text.String(), "\n") <= summaryLines
 }
 
-// paragraphsOf splits a section, up to its first subsection, into paragraphs. It never splits inside a code block or after a colon.
-func paragraphsOf(page, heading string) (paragraphs []string, hasSubsections bool) {
+// sectionParagraphs returns the paragraphs of the Markdown section with this heading, up to its first subsection.
+// It never splits inside a code block or after a colon.
+func sectionParagraphs(page, heading string) (paragraphs []string, hasSubsections bool) {
 	_, section, _ := strings.Cut(page, "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	section, _, hasSubsections = strings.Cut(section, "\n### ")

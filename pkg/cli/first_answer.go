@@ -16,8 +16,8 @@ import (
 // second allows for a slow connection or login.
 var firstAnswerWaits = []time.Duration{600 * time.Millisecond, 5 * time.Second}
 
-// showFirstAnswer shows a preliminary answer above the progress line, from API data only, while the debug pod starts. The returned
-// function stops it.
+// showFirstAnswer starts a background diagnosis from API data only, and prints its headline on the terminal while the debug pod starts.
+// The returned function cancels the diagnosis and waits for it to end.
 func showFirstAnswer(ctx context.Context, client *collect.Client, want collect.Request, line *progressLine) (stop func()) {
 	if !line.isTerminal || want.Access != collect.AccessNode {
 		return func() {}
@@ -41,10 +41,10 @@ func showFirstAnswer(ctx context.Context, client *collect.Client, want collect.R
 // fetchFirstAnswer collects a snapshot with short timeouts and returns the answer for its first problem. It returns nil if there is none or
 // every attempt fails.
 func fetchFirstAnswer(ctx context.Context, client *collect.Client, want collect.Request) *report.Answer {
-	for _, wait := range firstAnswerWaits {
-		soon, end := context.WithTimeout(ctx, wait)
-		s, failed, err := collect.Collect(soon, client, want)
-		end()
+	for _, timeout := range firstAnswerWaits {
+		attemptCtx, cancel := context.WithTimeout(ctx, timeout)
+		s, failed, err := collect.Collect(attemptCtx, client, want)
+		cancel()
 		if err == nil && len(failed) == 0 {
 			return firstProblem(s, want)
 		}
@@ -52,7 +52,7 @@ func fetchFirstAnswer(ctx context.Context, client *collect.Client, want collect.
 	return nil
 }
 
-// firstProblem is the answer for the first pod or node that has a problem, or nil.
+// firstProblem diagnoses the requested pods and nodes, and returns the first answer that is more severe than Info, or nil.
 func firstProblem(s *snapshot.Snapshot, want collect.Request) *report.Answer {
 	pods := want.Pods
 	if want.Select != nil {

@@ -21,8 +21,9 @@ var commandGroups = []commandGroup{
 	{"How do I work without a cluster?", []string{"collect", "demo"}},
 }
 
-// commandList lists a command's subcommands for a terminal of this width, or for a pipe if the width is 0.
-func commandList(cmd *cobra.Command, width int) string {
+// formatSubcommands formats the list of subcommands for the help. The root's subcommands are grouped by the question that they answer.
+// width is the terminal's width, or 0 for a pipe.
+func formatSubcommands(cmd *cobra.Command, width int) string {
 	var groups []commandGroup
 	if !cmd.HasParent() {
 		groups = commandGroups
@@ -45,14 +46,14 @@ func commandList(cmd *cobra.Command, width int) string {
 	for _, c := range others {
 		add(c)
 	}
-	all := "Available Commands:\n" + twoColumns(rows, width)
+	all := "Available Commands:\n" + formatTwoColumns(rows, width)
 	switch {
 	case len(groups) == 0:
 		return all
 	case width == 0:
 		// Scripts parse the first word of each line under "Available Commands" as a command, so in a pipe the questions get their
 		// own section.
-		return "Commands by question:\n" + twoColumns(index, 0) + "\n" + all
+		return "Commands by question:\n" + formatTwoColumns(index, 0) + "\n" + all
 	}
 	var text strings.Builder
 	for i, row := range alignColumns(rows, width) {

@@ -36,7 +36,7 @@ func TestHelpGroupsEachCommandOnce(t *testing.T) {
 		t.Errorf("in a pipe: %v, want %v", got, want)
 	}
 	for _, width := range []int{40, 80} {
-		sections := strings.Split(commandList(root, width), "\n\n")
+		sections := strings.Split(formatSubcommands(root, width), "\n\n")
 		if got := names(strings.Join(sections, "\n")); !slices.Equal(got, want) || len(sections) != len(commandGroups)+1 {
 			t.Fatalf("at width %d: %q", width, sections)
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// helpWidth is the terminal's width up to 120, or 80 if w is not a terminal.
+// helpWidth returns the width for help text: the terminal's width up to 120, or 80 if w is not a terminal.
 func helpWidth(w io.Writer) int {
 	if width := terminalWidth(w); width > 0 {
 		return min(width, 120)
@@ -16,16 +16,16 @@ func helpWidth(w io.Writer) int {
 	return 80
 }
 
-// wrapText wraps text between words. The first line starts with lead, and the others with indent. Width 0 wraps nothing.
-func wrapText(lead, indent, text string, width int) string {
-	return wrapWords(lead, indent, strings.Fields(text), width)
+// wrapText wraps text between words. The first line starts with prefix, and the others with indent. A width of 0 disables wrapping.
+func wrapText(prefix, indent, text string, width int) string {
+	return wrapWords(prefix, indent, strings.Fields(text), width)
 }
 
-// wrapWords joins words into lines of the given width, and never splits a word. The first line starts with lead, and the others with
+// wrapWords joins words into lines of the given width, and never splits a word. The first line starts with prefix, and the others with
 // indent.
-func wrapWords(lead, indent string, words []string, width int) string {
+func wrapWords(prefix, indent string, words []string, width int) string {
 	var b strings.Builder
-	line, space := lead, ""
+	line, space := prefix, ""
 	for _, word := range words {
 		overflows := width > 0 && len(line)+len(space)+len(word) > width
 		breakGainsRoom := space != "" || len(line) > len(indent)
@@ -38,8 +38,8 @@ func wrapWords(lead, indent string, words []string, width int) string {
 	return b.String() + strings.TrimRight(line, " ") + "\n"
 }
 
-// twoColumns aligns names and wraps their descriptions. A long name does not widen the column for the others.
-func twoColumns(rows [][2]string, width int) string {
+// formatTwoColumns formats rows as a table of names and wrapped descriptions. A very long name does not widen the first column.
+func formatTwoColumns(rows [][2]string, width int) string {
 	return strings.Join(alignColumns(rows, width), "")
 }
 
@@ -69,7 +69,7 @@ func flagRows(flags *pflag.FlagSet) [][2]string {
 	return rows
 }
 
-// wrapParagraphs wraps each paragraph of a description. One that starts with a tab is a command, and stays as it is.
+// wrapParagraphs wraps each paragraph of text. A paragraph that starts with a tab is a command, and is left unchanged.
 func wrapParagraphs(text string, width int) string {
 	var out []string
 	for paragraph := range strings.SplitSeq(strings.TrimSpace(text), "\n\n") {

@@ -39,7 +39,7 @@ func TestHelpFits(t *testing.T) {
 		}
 		for _, width := range []int{40, 80} {
 			text := cmd.Long + " " + cmd.Example + " " + cmd.Flags().FlagUsages()
-			laidOut := wrapParagraphs(cmd.Long, width) + strings.ReplaceAll(wrapExamples(cmd.Example, width), " \\\n", "\n") + twoColumns(flagRows(cmd.Flags()), width)
+			laidOut := wrapParagraphs(cmd.Long, width) + strings.ReplaceAll(wrapExamples(cmd.Example, width), " \\\n", "\n") + formatTwoColumns(flagRows(cmd.Flags()), width)
 			words := func(s string) []string {
 				return slices.DeleteFunc(strings.Fields(s), func(w string) bool { return w == "#" })
 			}

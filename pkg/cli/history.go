@@ -28,7 +28,7 @@ type historyOptions struct {
 	sinceFlag, untilFlag string
 	url                  string
 	headers, match       []string
-	with                 history.Credentials
+	credentials          history.Credentials
 
 	since time.Duration // 0 without --since
 	until time.Time
@@ -43,9 +43,9 @@ func (o *historyOptions) addFlags(cmd *cobra.Command) {
 	flags.StringVar(&o.untilFlag, "until", "", "With --since, the end of the time range (RFC 3339) instead of now")
 	flags.StringVar(&o.url, "prometheus", "", "Prometheus-compatible URL. Default: $"+prometheusVariable+", then auto-discovery; \"none\" disables it. Without --since, it is queried only for a kill that the node no longer records")
 	flags.StringArrayVar(&o.headers, "prometheus-header", nil, "HTTP header for --prometheus, as NAME=VALUE, such as X-Scope-OrgID=prod. Can be repeated")
-	flags.StringVar(&o.with.TokenFile, "prometheus-token-file", "", "File with a bearer token for --prometheus")
-	flags.StringVar(&o.with.BasicFile, "prometheus-basic-auth-file", "", "File with USER:PASSWORD for --prometheus")
-	flags.StringVar(&o.with.CAFile, "prometheus-ca-file", "", "File with the CA certificates to trust for --prometheus")
+	flags.StringVar(&o.credentials.TokenFile, "prometheus-token-file", "", "File with a bearer token for --prometheus")
+	flags.StringVar(&o.credentials.BasicFile, "prometheus-basic-auth-file", "", "File with USER:PASSWORD for --prometheus")
+	flags.StringVar(&o.credentials.CAFile, "prometheus-ca-file", "", "File with the CA certificates to trust for --prometheus")
 	flags.StringArrayVar(&o.match, "prometheus-match", nil, "Query only series with this label, as NAME=VALUE, such as cluster=prod. Can be repeated")
 	setFlagGroup(flags, historyFlags, "until", "prometheus", "prometheus-header", "prometheus-token-file", "prometheus-basic-auth-file", "prometheus-ca-file", "prometheus-match")
 	for _, name := range []string{"since", "until", "prometheus", "prometheus-header", "prometheus-match"} {
@@ -53,6 +53,7 @@ func (o *historyOptions) addFlags(cmd *cobra.Command) {
 	}
 }
 
+// complete parses and validates --since and --until.
 func (o *historyOptions) complete() error {
 	if o.sinceFlag == "" {
 		if o.untilFlag != "" {
@@ -78,7 +79,8 @@ func (o *historyOptions) complete() error {
 	return nil
 }
 
-// request returns the history to collect, or nil if it is disabled. Without --since, Prometheus is queried only on demand.
+// request builds the Prometheus history request from the flags and the environment. It returns nil if Prometheus is disabled.
+// Without --since, Prometheus is queried only on demand.
 func (o *historyOptions) request() (*collect.History, error) {
 	if o.url == noPrometheus {
 		return nil, nil
@@ -99,20 +101,20 @@ func (o *historyOptions) request() (*collect.History, error) {
 		return nil, nil
 	}
 	if address == "" {
-		if len(o.headers) > 0 || o.with.TokenFile+o.with.BasicFile+o.with.CAFile != "" {
+		if len(o.headers) > 0 || o.credentials.TokenFile+o.credentials.BasicFile+o.credentials.CAFile != "" {
 			return nil, errors.New("headers and credentials require --prometheus=URL: they are never sent to a discovered server")
 		}
 		return want, nil
 	}
-	o.with.Header = http.Header{}
+	o.credentials.Header = http.Header{}
 	for _, pair := range o.headers {
 		name, value, ok := strings.Cut(pair, "=")
 		if !ok || name == "" {
 			return nil, fmt.Errorf("--prometheus-header=%q is not NAME=VALUE", pair)
 		}
-		o.with.Header.Add(name, value)
+		o.credentials.Header.Add(name, value)
 	}
-	server, err := history.AtURL(address, o.with)
+	server, err := history.AtURL(address, o.credentials)
 	if err != nil {
 		return nil, fmt.Errorf("--prometheus: %w", err)
 	}
@@ -140,15 +142,15 @@ func (o *historyOptions) withSinceHint(err error) error {
 // parseDurationFlag parses a positive duration of up to 31 days. It also accepts days, such as 7d.
 func parseDurationFlag(flag, text string) (time.Duration, error) {
 	const maxRange = 31 * 24 * time.Hour
-	written := text
+	goDuration := text
 	if days, ok := strings.CutSuffix(text, "d"); ok {
 		var n int
 		if _, err := fmt.Sscanf(days+"!", "%d!", &n); err != nil || n > 31 {
 			n = 0
 		}
-		written = fmt.Sprintf("%dh", 24*n)
+		goDuration = fmt.Sprintf("%dh", 24*n)
 	}
-	length, err := time.ParseDuration(written)
+	length, err := time.ParseDuration(goDuration)
 	if err != nil || length <= 0 || length > maxRange {
 		return 0, fmt.Errorf("%s=%q must be a positive duration of at most 31d, such as 24h or 7d", flag, text)
 	}

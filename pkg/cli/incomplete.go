@@ -14,8 +14,8 @@ import (
 
 var errInterrupted = errors.New("interrupted")
 
-// checkComplete returns an error under --fail-on if a report is incomplete, because a check that did not run has not passed.
-// Otherwise it warns if the output format cannot show that.
+// checkComplete passes the failed reads of all reports to checkFailedReads. With --fail-on they can be an error, because a check that
+// did not run has not passed. Otherwise they are printed as warnings if the output format omits them.
 func (o *outputOptions) checkComplete(reports []report.Report, hasFinding bool) error {
 	var reads []report.FailedRead
 	for _, r := range reports {
@@ -24,11 +24,11 @@ func (o *outputOptions) checkComplete(reports []report.Report, hasFinding bool) 
 	return o.checkFailedReads(reads, hasFinding, o.showsFailedReads())
 }
 
-// checkFailedReads returns the failed reads as an error under --fail-on, unless hasFinding is set or --ignore-forbidden accepts them all.
-// Otherwise it prints them as warnings. shown is true if the output already lists them.
+// checkFailedReads returns the failed reads as an error under --fail-on, unless a finding already fails the command (hasFinding) or
+// --ignore-forbidden accepts them all. Otherwise it prints them as warnings, unless the output already lists them (shown).
 func (o *outputOptions) checkFailedReads(reads []report.FailedRead, hasFinding, shown bool) error {
 	if o.failOn != "" && !hasFinding {
-		if !o.ignoreForbidden || !onlyForbidden(reads) {
+		if !o.ignoreForbidden || !allForbidden(reads) {
 			if onScreen := shown && slices.Contains([]string{formatText, formatWide}, o.output); onScreen && len(reads) > 0 {
 				return failOnError(reads)
 			}
@@ -56,15 +56,16 @@ func (o *outputOptions) withIgnoredReads(reports []report.Report) []report.Repor
 	return reports
 }
 
-// failOnError explains the exit status below a report that already lists the failed reads.
+// failOnError returns the short --fail-on error for an incomplete report whose output already lists the failed reads.
 func failOnError(reads []report.FailedRead) error {
-	if onlyForbidden(reads) {
+	if allForbidden(reads) {
 		return errors.New("--fail-on needs a complete report; add --ignore-forbidden to accept missing permissions")
 	}
 	return errors.New("--fail-on needs a complete report")
 }
 
-func onlyForbidden(reads []report.FailedRead) bool {
+// allForbidden reports whether every read failed for lack of permission.
+func allForbidden(reads []report.FailedRead) bool {
 	return !slices.ContainsFunc(reads, func(read report.FailedRead) bool { return !read.LacksPermission() })
 }
 

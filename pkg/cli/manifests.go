@@ -21,16 +21,16 @@ type manifestOptions struct {
 	recursive bool
 }
 
-// addFlags adds -f, -k and -R. kind is the type name of -f in the help.
-func (o *manifestOptions) addFlags(cmd *cobra.Command, kind, usage string) {
+// addFlags adds -f, -k and -R. typeName and usage describe -f in the help.
+func (o *manifestOptions) addFlags(cmd *cobra.Command, typeName, usage string) {
 	flags := cmd.Flags()
-	flags.VarP(repeatedFlag{&o.files, kind}, "filename", "f", usage+". A file, a directory, or - for standard input. Can be repeated")
+	flags.VarP(repeatedFlag{&o.files, typeName}, "filename", "f", usage+". A file, a directory, or - for standard input. Can be repeated")
 	flags.VarP(kustomizeFlag{repeatedFlag{&o.files, "string"}}, "kustomize", "k", "Build this kustomization directory, without remote bases or plugins, and read it like --filename")
 	flags.BoolVarP(&o.recursive, "recursive", "R", false, "Read directories given with --filename recursively, and build their overlays")
 	mustRegisterCompletion(cmd, "kustomize", cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs))
 }
 
-// validate rejects standard input for both -f and --from.
+// validate returns an error if -f and --from would both read standard input.
 func (o *manifestOptions) validate(from string) error {
 	if from == "-" && slices.Contains(o.files, "-") {
 		return errors.New("--filename and --from cannot both read standard input: save one input to a file")
@@ -38,12 +38,12 @@ func (o *manifestOptions) validate(from string) error {
 	return nil
 }
 
-// read parses the files. With budgets, it also accepts bare blocks of disruption budgets.
-func (o *manifestOptions) read(in io.Reader, budgets bool) (*fileset.Files, error) {
-	return fileset.Read(fileset.Options{Names: o.files, In: in, Recursive: o.recursive, Budgets: budgets})
+// read parses the files of -f and -k. If allowBareBudgets is set, a file may also hold disruption budgets without their NodePool.
+func (o *manifestOptions) read(in io.Reader, allowBareBudgets bool) (*fileset.Files, error) {
+	return fileset.Read(fileset.Options{Names: o.files, In: in, Recursive: o.recursive, Budgets: allowBareBudgets})
 }
 
-// withRenderHint adds advice on rendering to an error about a missing object, if some files must first be rendered by another tool.
+// withRenderHint extends an error about a missing object with advice on rendering, if an input needs a tool such as Helm to render it.
 func withRenderHint(err error, files *fileset.Files) error {
 	if err == nil || len(files.Unrendered) == 0 {
 		return err
@@ -63,14 +63,14 @@ func noteSkippedKinds(w io.Writer, objects []manifest.Object, supported func(kin
 	}
 }
 
-// noteUnknownFields prints a note that lists unknown fields.
-func noteUnknownFields(w io.Writer, place string, fields []string) {
+// noteUnknownFields prints a note that lists up to five unknown fields of a manifest. location says where the manifest came from.
+func noteUnknownFields(w io.Writer, location string, fields []string) {
 	const maxFields = 5
 	if len(fields) > maxFields {
 		fields = append(fields[:maxFields:maxFields], fmt.Sprintf("%d more", len(fields)-maxFields))
 	}
 	if len(fields) > 0 {
-		fmt.Fprintf(w, "note: %s: ignoring unknown fields: %s\n", render.Escape(place), render.Escape(strings.Join(fields, ", ")))
+		fmt.Fprintf(w, "note: %s: ignoring unknown fields: %s\n", render.Escape(location), render.Escape(strings.Join(fields, ", ")))
 	}
 }
 

@@ -6,7 +6,7 @@ import "runtime/debug"
 // other's settings.
 var tunesCollector = true
 
-// setGCPercent makes the garbage collector trade CPU time for memory, until restore is called.
+// setGCPercent sets the garbage collection target percentage until restore is called. It does nothing in tests.
 func setGCPercent(percent int) (restore func()) {
 	if !tunesCollector {
 		return func() {}

@@ -9,28 +9,28 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/render"
 )
 
-// printMessage writes an error, a warning or a note, which may quote untrusted text. In a pipe it is one line, so that grep finds it.
+// printMessage prints an error, warning or note, and escapes any untrusted text in it. It wraps only on a terminal, so that grep works.
 func printMessage(w io.Writer, text string) {
 	fmt.Fprint(w, wrapMessage(render.Escape(text), terminalWidth(w)))
 }
 
-// unbroken matches what stays on one line, so that it can be pasted: a command with the rest of the message, a path with spaces up to its
-// colon, quoted text, and a word with the flags that follow it.
-var unbroken = regexp.MustCompile(`kubectl (?:noderes |-).*|(?:--[\w-]+=)?[~.]*/[^:"]*: |(?:"[^"]*"|\B'[^']*'|\S)+(?: --?\w\S*)*`)
+// unbreakableText matches text that must stay on one line so that it can be pasted: a command with the rest of the message, a path
+// with spaces up to its colon, quoted text, and a word with the flags that follow it.
+var unbreakableText = regexp.MustCompile(`kubectl (?:noderes |-).*|(?:--[\w-]+=)?[~.]*/[^:"]*: |(?:"[^"]*"|\B'[^']*'|\S)+(?: --?\w\S*)*`)
 
-// wrapMessage wraps between words, and ends the line. Width 0 wraps nothing.
+// wrapMessage wraps text without splitting commands, paths or quoted text, and adds a final newline. A width of 0 disables wrapping.
 func wrapMessage(text string, width int) string {
 	if width == 0 || len(text) <= width {
 		return text + "\n"
 	}
-	words := unbroken.FindAllString(text, -1)
+	words := unbreakableText.FindAllString(text, -1)
 	for i, word := range words {
 		words[i] = strings.TrimSpace(word)
 	}
 	return wrapWords("", "  ", words, width)
 }
 
-// noResourcesMessage is kubectl's message for an empty list.
+// noResourcesMessage returns kubectl's message for an empty list.
 func noResourcesMessage(namespace string) string {
 	if namespace == "" {
 		return "No resources found"

@@ -24,8 +24,8 @@ type poolSet struct {
 	sources map[string]diagnose.BudgetSource
 }
 
-// readNodePools reads the NodePools of -f as the API server would store them, and skips other kinds. unread lists those whose
-// budgets depend on Terraform expressions.
+// readNodePools reads the NodePools in the -f files, with API server defaults applied, and skips other kinds.
+// unread lists the NodePools that cannot be checked, because their budgets depend on Terraform expressions.
 func (o *BudgetsOptions) readNodePools() (sets []poolSet, unread []report.FailedRead, err error) {
 	files, err := o.manifests.read(o.In, true)
 	if err != nil {
@@ -60,20 +60,20 @@ func (o *BudgetsOptions) readNodePools() (sets []poolSet, unread []report.Failed
 	return sets, unread, nil
 }
 
-// addNodePool parses a NodePool and adds it to the first set that has none of that name, or to a new set. A duplicate within one overlay is
-// an error.
+// addNodePool parses a NodePool and adds it to the first set that has no NodePool of that name, or to a new set.
+// A duplicate name within one kustomize overlay is an error.
 func (o *BudgetsOptions) addNodePool(sets []poolSet, object fileset.Object) ([]poolSet, error) {
 	if err := object.FillUnknown([]byte(neutralNodePool)); err != nil {
 		return nil, err
 	}
-	from := diagnose.BudgetSource{ValuesKey: object.ValuesKey, Overlay: object.Overlay}
+	source := diagnose.BudgetSource{ValuesKey: object.ValuesKey, Overlay: object.Overlay}
 	pool, ignored, err := parseNodePool(object.Object, o.karpenter.version)
 	if err != nil {
 		var found bool
 		if pool, found = parseBudgetsOnly(object.Object, o.karpenter.version); !found {
 			return nil, err
 		}
-		from.Invalid = err.Error()
+		source.Invalid = err.Error()
 	}
 	// Unknown fields of a budget are reported as findings, so the note omits them.
 	noteUnknownFields(o.ErrOut, object.Place, slices.DeleteFunc(ignored, func(field string) bool { return strings.HasPrefix(field, "spec.disruption.budgets[") }))
@@ -83,47 +83,48 @@ func (o *BudgetsOptions) addNodePool(sets []poolSet, object fileset.Object) ([]p
 		if !taken {
 			break
 		}
-		if other.Overlay == from.Overlay {
+		if other.Overlay == source.Overlay {
 			return nil, fmt.Errorf("duplicate NodePool %s", pool.Name)
 		}
 	}
 	if i == len(sets) {
 		sets = append(sets, poolSet{sources: map[string]diagnose.BudgetSource{}})
 	}
-	sets[i].pools, sets[i].sources[pool.Name] = append(sets[i].pools, pool), from
+	sets[i].pools, sets[i].sources[pool.Name] = append(sets[i].pools, pool), source
 	return sets, nil
 }
 
 // neutralNodePool has placeholder values that trigger no rule, for fields that are unknown or invalid.
 const neutralNodePool = `{"apiVersion":"karpenter.sh/v1","kind":"NodePool","spec":{"template":{"spec":{"expireAfter":"Never"}},"disruption":{"consolidateAfter":"0s"}}}`
 
-// parseBudgetsOnly returns a NodePool with only the budgets of an invalid one. found is false if it has no budgets, or they are invalid
-// too.
+// parseBudgetsOnly extracts the name and disruption budgets of an invalid NodePool into a placeholder NodePool, so that the budgets
+// can still be checked. found is false if there are no budgets, or they are invalid too.
 func parseBudgetsOnly(object manifest.Object, version string) (pool karpenter.NodePool, found bool) {
-	var written, alone map[string]any
-	if json.Unmarshal(object.JSON, &written) != nil || json.Unmarshal([]byte(neutralNodePool), &alone) != nil {
+	var original, placeholder map[string]any
+	if json.Unmarshal(object.JSON, &original) != nil || json.Unmarshal([]byte(neutralNodePool), &placeholder) != nil {
 		return pool, false
 	}
 	path := []string{"spec", "disruption", "budgets"}
-	budgets, _, _ := unstructured.NestedFieldNoCopy(written, path...)
-	if budgets == nil || unstructured.SetNestedField(alone, budgets, path...) != nil {
+	budgets, _, _ := unstructured.NestedFieldNoCopy(original, path...)
+	if budgets == nil || unstructured.SetNestedField(placeholder, budgets, path...) != nil {
 		return pool, false
 	}
-	alone["metadata"] = map[string]any{"name": object.Name}
-	object.JSON, _ = json.Marshal(alone) // it was decoded from JSON
+	placeholder["metadata"] = map[string]any{"name": object.Name}
+	object.JSON, _ = json.Marshal(placeholder) // it was decoded from JSON
 	pool, _, err := parseNodePool(object, version)
 	return pool, err == nil
 }
 
-// parseNodePool defaults and validates a NodePool as the API server does. The error lists every violation, and ignored the unknown fields.
-func parseNodePool(object manifest.Object, version string) (pool karpenter.NodePool, ignored []string, err error) {
+// parseNodePool defaults and validates a NodePool as the API server would for this Karpenter version, and also returns the paths of
+// its unknown fields. The error lists every violation in spec.disruption.
+func parseNodePool(object manifest.Object, version string) (pool karpenter.NodePool, unknownFields []string, err error) {
 	if object.APIVersion == "karpenter.sh/v1beta1" {
 		return pool, nil, errors.New("karpenter.sh/v1beta1 was removed in Karpenter 1.1: use karpenter.sh/v1, change consolidationPolicy WhenUnderutilized to WhenEmptyOrUnderutilized, move expireAfter to spec.template.spec, and replace apiVersion with group in nodeClassRef")
 	}
 	if err := snapshot.CheckQuantities(object.JSON); err != nil {
 		return pool, nil, err
 	}
-	if ignored, err = manifest.CheckFields(object.JSON, "", pool); err != nil {
+	if unknownFields, err = manifest.CheckFields(object.JSON, "", pool); err != nil {
 		return pool, nil, err
 	}
 	rules := karpenter.DefaultRules()
@@ -148,7 +149,7 @@ func parseNodePool(object manifest.Object, version string) (pool karpenter.NodeP
 	if err == nil && pool.Name == "" {
 		err = errors.New("the NodePool has no name")
 	}
-	return pool, ignored, err
+	return pool, unknownFields, err
 }
 
 // invalidNodePoolError returns an error that lists the violations, or nil if there are none.

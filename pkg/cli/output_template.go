@@ -33,7 +33,7 @@ func isTemplateFormat(output string) bool {
 	return slices.Contains(templateFormats, name)
 }
 
-// withTemplate joins the value of --template to the output format.
+// withTemplate combines --output and --template into one value, such as "go-template=TEMPLATE".
 func withTemplate(output, template string) (string, error) {
 	switch {
 	case template == "":
@@ -46,7 +46,8 @@ func withTemplate(output, template string) (string, error) {
 	return "", fmt.Errorf("--template cannot be used with --output=%s; use --output=go-template or --output=jsonpath", output)
 }
 
-// templatePrinter parses the template of an output format, so that a bad one is reported before the cluster is read.
+// templatePrinter returns a function that prints a document in a jsonpath, go-template or custom-columns output format.
+// It parses the template immediately, so that an invalid template is reported before the cluster is read.
 func templatePrinter(output string, noHeaders bool) (func(io.Writer, any) error, error) {
 	name, template, _ := strings.Cut(output, "=")
 	name, inFile := strings.CutSuffix(name, fromFile)
@@ -81,6 +82,7 @@ func templatePrinter(output string, noHeaders bool) (func(io.Writer, any) error,
 	return func(w io.Writer, document any) error { return render.JSONPath(w, document, template) }, nil
 }
 
+// columnsPrinter parses and validates a custom-columns specification. inFile selects the syntax of custom-columns-file.
 func columnsPrinter(spec string, inFile bool) (printer *get.CustomColumnsPrinter, err error) {
 	if inFile {
 		printer, err = get.NewCustomColumnsPrinterFromTemplate(strings.NewReader(spec), nil)

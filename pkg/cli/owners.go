@@ -15,8 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// cutCustomControllers removes custom controllers from the arguments, such as the database/main that scan prints for an operator's pods.
-// NAMESPACE/POD has the same form, so both are looked up, and a pod of that name wins. namespace is the value of -n.
+// cutCustomControllers splits args into references to custom controllers, such as database/main, and the remaining arguments.
+// KIND/NAME looks the same as NAMESPACE/POD, so both are looked up, and an existing pod wins. namespace is the value of -n.
 func (o *sourceOptions) cutCustomControllers(args []string, namespace string) (owners []workload.Ref, rest []string, err error) {
 	for _, arg := range args {
 		word, name, _ := strings.Cut(arg, "/")
@@ -45,7 +45,7 @@ func (o *sourceOptions) cutCustomControllers(args []string, namespace string) (o
 	return owners, rest, nil
 }
 
-// isUnsupportedType reports whether a word is one of the common types that control no pods.
+// isUnsupportedType reports whether word names a common resource type that controls no pods, such as svc or configmap.
 func isUnsupportedType(word string) bool {
 	const types = "svc service hpa horizontalpodautoscaler vpa verticalpodautoscaler pdb poddisruptionbudget ing ingress ingresses cm configmap secret " +
 		"pvc persistentvolumeclaim pv persistentvolume ns namespace sa serviceaccount quota resourcequota limitrange ep endpoint event"
@@ -66,7 +66,8 @@ func (e *unsupportedTypeError) isService() bool {
 	return slices.Contains([]string{"svc", "service", "services"}, strings.ToLower(e.resource))
 }
 
-// errNotAType explains why WORD/NAME was not accepted as TYPE/NAME.
+// errNotAType returns the error for an argument word/name in which word is not a supported resource type.
+// If the argument looks like a file path or a misspelled type, the error suggests a correction.
 func (o *sourceOptions) errNotAType(word, name, namespace string) error {
 	if slices.Contains([]string{".yaml", ".yml", ".json", ".txt", ".gz", ".html"}, path.Ext(name)) {
 		return fmt.Errorf("to read a file, run: %s", change.Plugin("explain", "pods", "--from", word+"/"+name))
@@ -87,9 +88,9 @@ func (o *sourceOptions) errNotAType(word, name, namespace string) error {
 	return fmt.Errorf("if %q is a type, it must be a pod, workload, node, nodeclaim or nodepool, or %q must control a pod%s", word, name, where)
 }
 
-// lookUpPodOrController reports whether an argument WORD/NAME names a pod, as NAMESPACE/POD, or else a controller of pods, as KIND/NAME. It
-// looks for the pod only if orPod is set.
-func (o *sourceOptions) lookUpPodOrController(ref workload.Ref, orPod bool) (isPod, isOwner bool, err error) {
+// lookUpPodOrController resolves an ambiguous argument WORD/NAME, with WORD in ref.Kind. It reports whether the argument names a pod
+// (NAMESPACE/POD) or else a controller of pods (KIND/NAME). It looks for the pod only if tryPod is set.
+func (o *sourceOptions) lookUpPodOrController(ref workload.Ref, tryPod bool) (isPod, isOwner bool, err error) {
 	if err := errors.Join(o.complete(), o.validate()); err != nil {
 		return false, false, err
 	}
@@ -99,7 +100,7 @@ func (o *sourceOptions) lookUpPodOrController(ref workload.Ref, orPod bool) (isP
 			return false, false, err
 		}
 		pods, _ := s.Pods() // the command reports an input without pods later
-		isPod = orPod && slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Namespace == ref.Kind.Kind && p.Name == ref.Name })
+		isPod = tryPod && slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Namespace == ref.Kind.Kind && p.Name == ref.Name })
 		return isPod, !isPod && slices.ContainsFunc(pods, func(p corev1.Pod) bool { return workload.Owner{Ref: ref}.Owns(&p.ObjectMeta) }), nil
 	}
 	if ref.Namespace, err = o.cluster.namespace(ref.Namespace); err != nil {
@@ -111,17 +112,17 @@ func (o *sourceOptions) lookUpPodOrController(ref workload.Ref, orPod bool) (isP
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), o.cluster.timeout)
 	defer cancel()
-	if orPod && collect.HasPod(ctx, client, ref.Kind.Kind, ref.Name) {
+	if tryPod && collect.HasPod(ctx, client, ref.Kind.Kind, ref.Name) {
 		return true, false, nil
 	}
 	isOwner, err = collect.ControlsPods(ctx, client, ref)
-	if orPod && ctx.Err() == nil { // the pod's own error says more, such as a missing permission
+	if tryPod && ctx.Err() == nil { // the pod's own error says more, such as a missing permission
 		err = nil
 	}
 	return false, isOwner, err
 }
 
-// withTypeHint appends to a command's error the hint, if any, that an argument may have been meant as TYPE/NAME.
+// withTypeHint appends o.typeHint, which says that an argument may have been meant as TYPE/NAME, to the error of a failed command.
 func (o *sourceOptions) withTypeHint(err error) error {
 	if err == nil || errors.Is(err, errFinding) {
 		return err
@@ -129,8 +130,8 @@ func (o *sourceOptions) withTypeHint(err error) error {
 	return errors.Join(err, o.typeHint)
 }
 
-// customKindWithSameName looks for a custom controller with the kind and name of a workload that was not found. Some operators have
-// kinds with built-in names, such as StatefulSet.
+// customKindWithSameName returns the custom controller that has the same kind and name as the built-in workload that err reports as
+// not found, if one exists. Some operators define kinds with built-in names, such as StatefulSet.
 func (o *sourceOptions) customKindWithSameName(err error) (workload.Ref, bool) {
 	var missing *workload.NotFoundError
 	if !errors.As(err, &missing) || missing.Ref.Kind.IsCustom() {

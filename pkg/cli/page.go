@@ -29,21 +29,21 @@ func (o *outputOptions) isHTML() bool { return strings.EqualFold(o.output, forma
 // embedsBundle reports whether the output embeds the collected data.
 func (o *outputOptions) embedsBundle() bool { return o.isHTML() && !o.noBundle }
 
-// redactSnapshot redacts a snapshot as a live run would, so that an HTML page quotes no secret from it. A snapshot that cannot be archived
-// is returned unchanged; the page then says so and embeds no bundle.
+// redactSnapshot returns a copy of the snapshot with secrets redacted, so that an HTML page cannot quote them. If the snapshot cannot
+// be archived, it is returned unchanged; the page then says so and embeds no bundle.
 func redactSnapshot(s *snapshot.Snapshot) *snapshot.Snapshot {
 	var archive bytes.Buffer
 	if collect.WriteRedacted(&archive, s) != nil {
 		return s
 	}
-	kept, err := snapshot.ReadArchive(&archive)
+	redacted, err := snapshot.ReadArchive(&archive)
 	if err != nil {
 		return s
 	}
-	return kept
+	return redacted
 }
 
-// writeHTML writes reports as an HTML file, with the data that they were made from.
+// writeHTML writes the reports as an HTML page. Unless --no-bundle is set, the page embeds the snapshot that they were built from.
 func (o *outputOptions) writeHTML(w io.Writer, reports []report.Report, selection *report.Selection) error {
 	options := page.Options{Selection: selection}
 	if o.data != nil && o.embedsBundle() {
@@ -65,15 +65,15 @@ func (o *outputOptions) writeHTML(w io.Writer, reports []report.Report, selectio
 	return page.Write(w, reports, options)
 }
 
-// newPageBundle redacts and archives a snapshot for embedding in an HTML page, and describes its contents. asked selects the namespaces
-// that the page is about.
-func newPageBundle(s *snapshot.Snapshot, asked func(namespace string) bool) *page.Bundle {
+// newPageBundle redacts and archives a snapshot for embedding in an HTML page, and describes its contents.
+// inScope selects the namespaces that the page is about. An archive above the size limit is left out.
+func newPageBundle(s *snapshot.Snapshot, inScope func(namespace string) bool) *page.Bundle {
 	b := &page.Bundle{Holds: describeBundle(s), CapturedAt: s.Manifest().CapturedAt}
 	if nodes := s.ReadNodes(); len(nodes) > 0 {
 		b.Files = formatNames("node", nodes)
 	}
 	archive := &archiveBuffer{limit: page.MostBundle}
-	if err := collect.WriteRedactedFor(archive, s, asked); err != nil {
+	if err := collect.WriteRedactedFor(archive, s, inScope); err != nil {
 		b.Unpacked = err.Error()
 		return b
 	}
@@ -126,7 +126,7 @@ func argsToReproduce(reports []report.Report) []string {
 	return words
 }
 
-// nonEmptyFlags returns the pairs of flag and value whose value is not empty.
+// nonEmptyFlags takes alternating flag names and values, and returns them without the flags whose value is empty.
 func nonEmptyFlags(pairs ...string) []string {
 	var words []string
 	for i := 0; i < len(pairs); i += 2 {

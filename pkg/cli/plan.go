@@ -111,7 +111,7 @@ func (o *planOptions) run(ctx context.Context) (err error) {
 			return err
 		}
 		options.Files, want.Compared = &input.files, input.kinds
-		want.NodeClasses = len(input.files.NodeClasses)+len(input.waiting) > 0
+		want.NodeClasses = len(input.files.NodeClasses)+len(input.unresolved) > 0
 	}
 	if o.from == "" && o.history.since > 0 {
 		if want.History, err = o.history.request(); err != nil {

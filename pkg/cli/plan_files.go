@@ -27,17 +27,17 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// planInput is what plan -f has read. waiting has the objects with Terraform expressions, which are filled in from the cluster
-// later.
+// planInput is the parsed input of plan -f. unresolved has the objects with Terraform expressions, which are filled in from the
+// cluster later.
 type planInput struct {
-	files   diagnose.PlanFiles
-	waiting []fileset.Object
-	kinds   []string
+	files      diagnose.PlanFiles
+	unresolved []fileset.Object
+	kinds      []string
 }
 
 // readFiles reads the manifests of -f, and keeps the objects that affect nodes or resources.
 func (o *planOptions) readFiles() (*planInput, error) {
-	read, err := o.manifests.read(o.In, false)
+	parsed, err := o.manifests.read(o.In, false)
 	if err != nil {
 		return nil, err
 	}
@@ -47,10 +47,10 @@ func (o *planOptions) readFiles() (*planInput, error) {
 		}
 	}
 	in, seen := &planInput{}, map[[3]string]fileset.Object{}
-	for _, u := range read.Unrendered {
+	for _, u := range parsed.Unrendered {
 		in.addUnchecked(u.Name, u.Advice())
 	}
-	for _, object := range read.Objects {
+	for _, object := range parsed.Objects {
 		if meant := suggestKind(object.Kind); meant != "" {
 			return nil, object.Wrap(fmt.Errorf("unknown kind %s: did you mean %s?", object.Kind, meant))
 		}
@@ -61,18 +61,18 @@ func (o *planOptions) readFiles() (*planInput, error) {
 			object.Namespace = ""
 		}
 		key := [3]string{object.Kind, object.Namespace, object.Name}
-		switch other, twice := seen[key]; {
-		case twice && other.Overlay != "" && object.Overlay != "" && other.Overlay != object.Overlay:
+		switch other, duplicate := seen[key]; {
+		case duplicate && other.Overlay != "" && object.Overlay != "" && other.Overlay != object.Overlay:
 			return nil, fmt.Errorf("the overlays %s and %s both have %s %s: name the one for this cluster with -k", other.Overlay, object.Overlay, object.Kind, object.Name)
-		case (twice || object.Name == "") && planRoleOf(object.Object) != comparedKind:
+		case (duplicate || object.Name == "") && planRoleOf(object.Object) != comparedKind:
 			return nil, object.Wrap(errors.New("each object needs a name of its own"))
 		}
 		if seen[key] = object; !slices.Contains(in.kinds, object.Kind) {
 			in.kinds = append(in.kinds, object.Kind)
 		}
 		if dependsOnExpression(&object) {
-			in.addUnchecked(referenceOf(object.Object).String(), object.UnknownAdvice())
-			in.waiting = append(in.waiting, object)
+			in.addUnchecked(objectRef(object.Object).String(), object.UnknownAdvice())
+			in.unresolved = append(in.unresolved, object)
 		} else if err := o.addObject(in, object.Object); err != nil {
 			return nil, err
 		}
@@ -85,7 +85,7 @@ func dependsOnExpression(o *fileset.Object) bool {
 	return o.DependsOnExpression("spec") || o.DependsOnExpression("metadata", "name") || o.DependsOnExpression("metadata", "namespace")
 }
 
-func referenceOf(o manifest.Object) change.Object {
+func objectRef(o manifest.Object) change.Object {
 	return change.Object{APIVersion: o.APIVersion, Kind: o.Kind, Namespace: o.Namespace, Name: o.Name}
 }
 
@@ -97,39 +97,40 @@ func (in *planInput) addUnchecked(object, why string) {
 // addUnresolvedObjects adds the objects with Terraform expressions that exist in the cluster, using the cluster's values for the
 // expressions. They stay listed as unchecked, because only their literal fields are checked.
 func (o *planOptions) addUnresolvedObjects(in *planInput, s *snapshot.Snapshot) {
-	for _, object := range in.waiting {
-		stored, err := s.ObjectJSON(referenceOf(object.Object))
+	for _, object := range in.unresolved {
+		stored, err := s.ObjectJSON(objectRef(object.Object))
 		if err != nil || object.DependsOnExpression("metadata", "name") || object.FillUnknown(stored) != nil {
 			continue
 		}
 		if err := o.addObject(in, object.Object); err != nil {
-			in.addUnchecked(referenceOf(object.Object).String(), err.Error())
+			in.addUnchecked(objectRef(object.Object).String(), err.Error())
 		}
 	}
 }
 
-// addObject decodes an object and adds it to the input, which is unchanged after an error.
+// addObject validates a manifest and adds it to the plan's input according to its kind. After an error, the input is unchanged.
 func (o *planOptions) addObject(in *planInput, object manifest.Object) error {
 	files := in.files
-	var ignored []string
+	var unknownFields []string
 	err := snapshot.CheckQuantities(object.JSON)
 	switch role := planRoleOf(object); {
 	case err != nil:
 	case role == classKind:
-		files.NodeClasses, err = append(files.NodeClasses, diagnose.PlanObject{Object: referenceOf(object), JSON: object.JSON}), validateNodeClass(object)
+		files.NodeClasses, err = append(files.NodeClasses, diagnose.PlanObject{Object: objectRef(object), JSON: object.JSON}), validateNodeClass(object)
 	case role == comparedKind:
-		files.Others = append(files.Others, diagnose.PlanObject{Object: referenceOf(object), JSON: object.JSON})
+		files.Others = append(files.Others, diagnose.PlanObject{Object: objectRef(object), JSON: object.JSON})
 	default:
-		ignored, err = o.addSimulatedObject(&files, object)
+		unknownFields, err = o.addSimulatedObject(&files, object)
 	}
 	if err != nil {
 		return object.Wrap(err)
 	}
 	in.files = files
-	noteUnknownFields(o.ErrOut, object.Place, ignored)
+	noteUnknownFields(o.ErrOut, object.Place, unknownFields)
 	return nil
 }
 
+// validateNodeClass returns an error if a NodeClass cannot be decoded or is only a patch. It accepts the kinds of unknown providers.
 func validateNodeClass(object manifest.Object) error {
 	provider := nodeclass.Of(object.Kind)
 	if provider == nil {
@@ -143,66 +144,67 @@ func validateNodeClass(object manifest.Object) error {
 }
 
 // addSimulatedObject decodes and validates a NodePool, PodDisruptionBudget, HPA, Deployment or StatefulSet, and appends it to files.
-// ignored lists its unknown fields.
-func (o *planOptions) addSimulatedObject(files *diagnose.PlanFiles, object manifest.Object) (ignored []string, err error) {
+// It returns the paths of the object's unknown fields.
+func (o *planOptions) addSimulatedObject(files *diagnose.PlanFiles, object manifest.Object) (unknownFields []string, err error) {
 	switch object.Kind {
 	case "NodePool":
-		pool, ignored, err := parseNodePool(object, o.karpenter.version)
+		pool, unknownFields, err := parseNodePool(object, o.karpenter.version)
 		if err == nil {
 			err = validatePlannedPool(&pool)
 		}
 		files.NodePools = append(files.NodePools, pool)
-		return ignored, err
+		return unknownFields, err
 	case "PodDisruptionBudget":
-		pdb, ignored, err := decodeManifest[policyv1.PodDisruptionBudget](object)
+		pdb, unknownFields, err := decodeManifest[policyv1.PodDisruptionBudget](object)
 		if err == nil {
 			err = validatePDB(pdb.Spec)
 		}
 		pdb.Namespace = object.Namespace
 		files.PDBs = append(files.PDBs, pdb)
-		return ignored, err
+		return unknownFields, err
 	case "HorizontalPodAutoscaler":
-		hpa, ignored, err := decodeHPA(object)
+		hpa, unknownFields, err := decodeHPA(object)
 		hpa.Namespace = object.Namespace
 		files.HPAs = append(files.HPAs, hpa)
-		return ignored, err
+		return unknownFields, err
 	}
-	l := diagnose.PlanWorkload{Ref: workload.Ref{Kind: workload.Deployment, Namespace: object.Namespace, Name: object.Name}}
+	planned := diagnose.PlanWorkload{Ref: workload.Ref{Kind: workload.Deployment, Namespace: object.Namespace, Name: object.Name}}
 	if object.Kind == "Deployment" {
 		var d appsv1.Deployment
-		d, ignored, err = decodeManifest[appsv1.Deployment](object)
-		l.Replicas, l.Template = d.Spec.Replicas, d.Spec.Template
+		d, unknownFields, err = decodeManifest[appsv1.Deployment](object)
+		planned.Replicas, planned.Template = d.Spec.Replicas, d.Spec.Template
 	} else {
 		var s appsv1.StatefulSet
-		s, ignored, err = decodeManifest[appsv1.StatefulSet](object)
-		l.Kind, l.Replicas, l.Template = workload.StatefulSet, s.Spec.Replicas, s.Spec.Template
+		s, unknownFields, err = decodeManifest[appsv1.StatefulSet](object)
+		planned.Kind, planned.Replicas, planned.Template = workload.StatefulSet, s.Spec.Replicas, s.Spec.Template
 	}
-	if err == nil && len(l.Template.Spec.Containers) == 0 {
+	if err == nil && len(planned.Template.Spec.Containers) == 0 {
 		err = errors.New("the pod template has no containers: give the whole object, not a patch")
 	}
-	files.Workloads = append(files.Workloads, l)
-	return ignored, err
+	files.Workloads = append(files.Workloads, planned)
+	return unknownFields, err
 }
 
 // decodeHPA decodes and validates an HPA. It converts autoscaling/v1, which has only a target for CPU, to v2.
-func decodeHPA(object manifest.Object) (hpa autoscalingv2.HorizontalPodAutoscaler, ignored []string, err error) {
+func decodeHPA(object manifest.Object) (hpa autoscalingv2.HorizontalPodAutoscaler, unknownFields []string, err error) {
 	if object.APIVersion == autoscalingv1.SchemeGroupVersion.String() {
 		var old autoscalingv1.HorizontalPodAutoscaler
-		old, ignored, err = decodeManifest[autoscalingv1.HorizontalPodAutoscaler](object)
+		old, unknownFields, err = decodeManifest[autoscalingv1.HorizontalPodAutoscaler](object)
 		hpa.Name, hpa.Spec.MinReplicas, hpa.Spec.MaxReplicas = old.Name, old.Spec.MinReplicas, old.Spec.MaxReplicas
 		hpa.Spec.ScaleTargetRef = autoscalingv2.CrossVersionObjectReference(old.Spec.ScaleTargetRef)
 		if percent := old.Spec.TargetCPUUtilizationPercentage; percent != nil {
 			hpa.Spec.Metrics = []autoscalingv2.MetricSpec{{Resource: &autoscalingv2.ResourceMetricSource{Name: corev1.ResourceCPU, Target: autoscalingv2.MetricTarget{AverageUtilization: percent}}}}
 		}
 	} else {
-		hpa, ignored, err = decodeManifest[autoscalingv2.HorizontalPodAutoscaler](object)
+		hpa, unknownFields, err = decodeManifest[autoscalingv2.HorizontalPodAutoscaler](object)
 	}
 	if err == nil && (hpa.Spec.ScaleTargetRef.Name == "" || hpa.Spec.MaxReplicas < max(ptr.Deref(hpa.Spec.MinReplicas, 1), 1)) {
 		err = errors.New("the API server would reject this HorizontalPodAutoscaler: it needs a scaleTargetRef, and maxReplicas of at least minReplicas and 1")
 	}
-	return hpa, ignored, err
+	return hpa, unknownFields, err
 }
 
+// validatePlannedPool returns an error if a NodePool from plan -f has no spec.template or an invalid one.
 func validatePlannedPool(pool *karpenter.NodePool) error {
 	if spec := pool.Spec.Template.Spec; spec.NodeClassRef == (karpenter.NodeClassRef{}) && spec.Requirements == nil {
 		return errors.New("the NodePool has no spec.template: give the whole object, not a patch")
@@ -228,13 +230,13 @@ func validatePDB(spec policyv1.PodDisruptionBudgetSpec) error {
 	return nil
 }
 
-// decodeManifest decodes an object into T. ignored lists its unknown fields.
-func decodeManifest[T any](object manifest.Object) (decoded T, ignored []string, err error) {
+// decodeManifest decodes an object into T, and also returns the paths of its unknown fields.
+func decodeManifest[T any](object manifest.Object) (decoded T, unknownFields []string, err error) {
 	if err = snapshot.CheckQuantities(object.JSON); err == nil {
-		ignored, err = manifest.CheckFields(object.JSON, "", decoded)
+		unknownFields, err = manifest.CheckFields(object.JSON, "", decoded)
 	}
 	if err == nil {
 		err = json.Unmarshal(object.JSON, &decoded)
 	}
-	return decoded, ignored, err
+	return decoded, unknownFields, err
 }

@@ -13,7 +13,7 @@ const maxPastedPrices = 4 << 20
 // priceLine matches a row of a price table or a Karpenter metric. A block of pasted text without one is unrelated.
 var priceLine = regexp.MustCompile(`(?mi)^karpenter_|[,;|\t][ "]*(?:on[ _-]?demand|spot|reserved)[ "]*[,;|\t]|[,;|\t].*[,;|\t].*[,;|\t][ "$]*[0-9]`)
 
-// parsePrices reads a price file, which may be pasted text. Several tables are read as one, so that a duplicate is an error.
+// parsePrices parses a price file, which may be pasted text. It merges all tables in the text, and fails on a duplicate entry.
 func parsePrices(data []byte) (price.Metrics, error) {
 	text, err := unwrap.Decode(data)
 	if err != nil {

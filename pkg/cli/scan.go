@@ -173,8 +173,8 @@ func (o *ScanOptions) Complete(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-// normalizeArgs treats a lone "pods" or "nodes" as what to scan, and converts TYPE NAME to TYPE/NAME. Otherwise a type would be taken for a
-// name, and match no row.
+// normalizeArgs converts TYPE NAME to TYPE/NAME. It consumes a lone type, such as "pods" or "nodes", and sets --nodes unless the type
+// is pod. Without this, the type would be taken for a name and match no row.
 func (o *ScanOptions) normalizeArgs(args []string) []string {
 	if len(args) != 1 || resourceKind(args[0]) == "" {
 		return joinTypeAndNames(args)
@@ -227,8 +227,8 @@ func useLongTimeout(cmd *cobra.Command) {
 	_ = flag.Value.Set(flag.DefValue)
 }
 
-// openResumed opens the bundle of --resume. It returns nil if that does not exist yet.
-func (o *ScanOptions) openResumed() (*snapshot.Snapshot, error) {
+// openResumeBundle opens the bundle that --resume names. It returns nil if the flag is unset or the bundle does not exist yet.
+func (o *ScanOptions) openResumeBundle() (*snapshot.Snapshot, error) {
 	if o.resume == "" {
 		return nil, nil
 	}
@@ -304,7 +304,7 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	if o.cluster.access.access == string(collect.AccessNode) && !o.maxNodesFlag.Changed {
 		want.Census.MostNodes = defaultDebugPodNodes
 	}
-	if want.Census.Earlier, err = o.openResumed(); err != nil {
+	if want.Census.Earlier, err = o.openResumeBundle(); err != nil {
 		return fmt.Errorf("--resume: %w", err)
 	}
 	s, _, err := o.read(ctx, want)
@@ -316,8 +316,8 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	known := r.Scan.Pods.Total+r.Scan.Manifests+len(r.Scan.Rows) > 0 || o.scope.Nodes
-	if !known && o.namespaceInferred {
+	foundObjects := r.Scan.Pods.Total+r.Scan.Manifests+len(r.Scan.Rows) > 0 || o.scope.Nodes
+	if !foundObjects && o.namespaceInferred {
 		return fmt.Errorf("%q is neither a type that scan supports nor a namespace with pods", o.namespaceFlag)
 	}
 	scan.Keep(&r, o.filter)
@@ -343,8 +343,8 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 		return err
 	}
 	switch {
-	case o.forPrograms() || len(r.Scan.Rows) > 0 || (r.Scan.Incomplete && !known):
-	case !known:
+	case o.forPrograms() || len(r.Scan.Rows) > 0 || (r.Scan.Incomplete && !foundObjects):
+	case !foundObjects:
 		printMessage(o.ErrOut, noResourcesMessage(o.scope.Pods.Namespace))
 	case len(o.filter.Names) > 0 || o.filter.Owner != "":
 		printMessage(o.ErrOut, hinted+"no row matches: either no problem was found, or nothing has that name")
@@ -352,7 +352,7 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	return o.checkFailOn([]report.Report{r})
 }
 
-// includesNodes reports whether nodes are scanned: on request, or with all pods of the cluster.
+// includesNodes reports whether the scan covers nodes: with --nodes, for a NodePool, or when it covers all pods of the cluster.
 func (o *ScanOptions) includesNodes() bool {
 	if o.nodes || o.scope.NodePool != "" {
 		return true

@@ -10,7 +10,7 @@ import (
 // scanOrders are the values of scan's --sort-by, the default first.
 var scanOrders = []string{"severity", "name", "pods", "reason", "age"}
 
-// sortScan orders the rows, and their findings with them. Equal rows stay in order of severity.
+// sortScan sorts the rows of a scan report by a --sort-by column, and keeps r.Findings in the same order. Ties stay in severity order.
 func sortScan(r *report.Report, by string) {
 	compare := map[string]func(a, b report.ScanRow) int{
 		"name": func(a, b report.ScanRow) int {

@@ -164,7 +164,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	if err := o.values.checkOneRelease(reports); err != nil {
 		return err
 	}
-	o.cluster.addConnectionTo(reports)
+	o.cluster.addConnectionFlagsToReports(reports)
 	list := report.NewList(report.PodReport, reports)
 	list.Selection = &report.Selection{
 		Of: found.Of, Pods: max(len(pods), len(manifests)), Explained: len(reports),

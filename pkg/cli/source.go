@@ -108,8 +108,8 @@ func (o *sourceOptions) read(ctx context.Context, want collect.Request) (*snapsh
 		want.Releases = len(o.values.args) > 0
 		want.KeepInterrupted = !want.Plan && o.saved == "" // a plan from a part of the cluster is of no use
 		s, failed, client, err := o.readLive(ctx, want)
-		if s = o.values.addTo(s); err == nil && !o.cluster.interrupted {
-			s = o.cluster.checkOnServer(ctx, client, s)
+		if s = o.values.addToSnapshot(s); err == nil && !o.cluster.interrupted {
+			s = o.cluster.dryRunFixes(ctx, client, s)
 		}
 		if err == nil && o.saved != "" && len(failed) == 0 { // of all subjects or not at all
 			o.unsaved = writeBundle(s, o.saved)
@@ -122,7 +122,7 @@ func (o *sourceOptions) read(ctx context.Context, want collect.Request) (*snapsh
 	if err == nil && o.cluster.output.isHTML() {
 		s = redactSnapshot(s)
 	}
-	return o.values.addTo(o.cluster.check.applyToBundle(s)), nil, err
+	return o.values.addToSnapshot(o.cluster.check.hideDryRunsIfLocal(s)), nil, err
 }
 
 func (o *sourceOptions) readLive(ctx context.Context, want collect.Request) (*snapshot.Snapshot, map[string]error, *collect.Client, error) {
@@ -200,5 +200,5 @@ func (o *sourceOptions) open() (s *snapshot.Snapshot, err error) {
 		printDumpSummary(o.errOut(), s, read, o.at)
 		warnUnreadable(o.errOut(), s)
 	}
-	return s, withAcceptedForms(err)
+	return s, withAcceptedFormats(err)
 }

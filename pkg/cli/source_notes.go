@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// warnUnreadable warns of the input's objects that could not be decoded, once for each cause.
+// warnUnreadable prints a warning for each distinct error that kept objects in the input from being decoded.
 func warnUnreadable(w io.Writer, s *snapshot.Snapshot) {
 	var causes []string
 	lists := map[string][]string{}
@@ -27,29 +27,29 @@ func warnUnreadable(w io.Writer, s *snapshot.Snapshot) {
 	}
 }
 
-// printDumpSummary prints what was read from another tool's dump, what was skipped, and which time is used as now.
-func printDumpSummary(w io.Writer, s *snapshot.Snapshot, read dump.Summary, at time.Time) {
+// printDumpSummary prints notes on another tool's dump: what was read, what was skipped, and the time that the diagnosis treats as now.
+func printDumpSummary(w io.Writer, s *snapshot.Snapshot, summary dump.Summary, at time.Time) {
 	defer func() {
-		for _, note := range read.Notes {
+		for _, note := range summary.Notes {
 			printMessage(w, hinted+note)
 		}
-		for _, warning := range read.Warnings {
+		for _, warning := range summary.Warnings {
 			printMessage(w, "warning: "+warning)
 		}
 	}()
-	if read.Layout == "" {
+	if summary.Layout == "" {
 		return
 	}
-	text := fmt.Sprintf("read %s: %s, %s, %s", read.Layout, formatListCount(s.Pods, "pod"), formatListCount(s.Nodes, "node"), formatListCount(s.Events, "event"))
+	text := fmt.Sprintf("read %s: %s, %s, %s", summary.Layout, formatListCount(s.Pods, "pod"), formatListCount(s.Nodes, "node"), formatListCount(s.Events, "event"))
 	if n := len(s.ReadNodes()); n > 0 {
 		text += ", files of " + formatCount(n, "node")
 	}
 	var skipped []string
-	if read.Skipped > 0 {
-		skipped = append(skipped, formatCount(read.Skipped, "other file"))
+	if summary.Skipped > 0 {
+		skipped = append(skipped, formatCount(summary.Skipped, "other file"))
 	}
-	if read.Links > 0 {
-		skipped = append(skipped, formatCount(read.Links, "link"))
+	if summary.Links > 0 {
+		skipped = append(skipped, formatCount(summary.Links, "link"))
 	}
 	if len(skipped) > 0 {
 		text += "; skipped " + strings.Join(skipped, " and ")
@@ -62,8 +62,8 @@ func printDumpSummary(w io.Writer, s *snapshot.Snapshot, read dump.Summary, at t
 	switch {
 	case !at.IsZero():
 		lines = append(lines, hinted+"evaluating at "+at.Format(time.RFC3339)+", from --at")
-	case read.TimeFrom != "":
-		lines = append(lines, hinted+"evaluating at "+s.Manifest().CapturedAt.Format(time.RFC3339)+", from "+read.TimeFrom)
+	case summary.TimeFrom != "":
+		lines = append(lines, hinted+"evaluating at "+s.Manifest().CapturedAt.Format(time.RFC3339)+", from "+summary.TimeFrom)
 	default:
 		lines = append(lines, hinted+"the input does not record when it was taken, so ages may be too short; set the time with --at")
 	}
@@ -73,16 +73,16 @@ func printDumpSummary(w io.Writer, s *snapshot.Snapshot, read dump.Summary, at t
 }
 
 // formatListCount formats the number of items in a list, and distinguishes a missing list from an empty one.
-func formatListCount[T any](list func() ([]T, error), what string) string {
+func formatListCount[T any](list func() ([]T, error), noun string) string {
 	items, err := list()
 	if err != nil {
-		return "no list of " + what + "s"
+		return "no list of " + noun + "s"
 	}
-	return formatCount(len(items), what)
+	return formatCount(len(items), noun)
 }
 
-// withAcceptedForms adds what --from accepts to the error of an unknown input.
-func withAcceptedForms(err error) error {
+// withAcceptedFormats appends the list of formats that --from accepts if err says that the input was not recognized.
+func withAcceptedFormats(err error) error {
 	if !errors.Is(err, dump.ErrUnknown) {
 		return err
 	}

@@ -46,8 +46,9 @@ func (o *TopPodsOptions) printHistory(ctx context.Context) error {
 	return errMissing
 }
 
-// readHistoryTotals returns the totals of the time range, from the bundle or from Prometheus.
-func (o *TopPodsOptions) readHistoryTotals(ctx context.Context, incomplete func(why string)) (prometheus.Totals, prometheus.Window, error) {
+// readHistoryTotals returns the pods' usage totals for the --since range, from the bundle or from Prometheus.
+// It calls onIncomplete with the reason if only part of the history could be read.
+func (o *TopPodsOptions) readHistoryTotals(ctx context.Context, onIncomplete func(why string)) (prometheus.Totals, prometheus.Window, error) {
 	if o.from != "" {
 		s, err := o.open()
 		if err != nil {
@@ -56,7 +57,7 @@ func (o *TopPodsOptions) readHistoryTotals(ctx context.Context, incomplete func(
 		pods, _ := s.Pods() // needed only to tell apart same-named pods of several clusters
 		h, err := prometheus.ReadOf(s.File, o.history.since, o.history.until, workload.UIDs(pods))
 		if h != nil && err != nil {
-			incomplete(err.Error())
+			onIncomplete(err.Error())
 		} else if err != nil {
 			return nil, prometheus.Window{}, fmt.Errorf("the bundle has no history; use collect --since to include it: %w", err)
 		}
@@ -71,7 +72,7 @@ func (o *TopPodsOptions) readHistoryTotals(ctx context.Context, incomplete func(
 	if want == nil {
 		return nil, prometheus.Window{}, errors.New("--since needs a Prometheus, and $" + prometheusVariable + " is none")
 	}
-	want.Lost = incomplete
+	want.Lost = onIncomplete
 	client, err := o.cluster.client()
 	if err != nil {
 		return nil, prometheus.Window{}, err

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// general is the annotation of flags that `options` describes instead of each command's help. Its value is their group.
-const general = "noderes_general"
+// flagGroupAnnotation marks the flags that `options` describes instead of each command's help. Its value is the flag's group.
+const flagGroupAnnotation = "noderes_general"
 
 // The flag groups of `options`. A command's help names its flags from the first four.
 const (
@@ -25,12 +25,12 @@ const (
 var flagGroups = []string{inputFlags, outputFlags, historyFlags, autoscalerFlags, debugPodFlags, connectionFlags}
 
 // flagGroupOf returns the group under which the options command lists a flag, or "" if it has none.
-func flagGroupOf(f *pflag.Flag) string { return strings.Join(f.Annotations[general], "") }
+func flagGroupOf(f *pflag.Flag) string { return strings.Join(f.Annotations[flagGroupAnnotation], "") }
 
 // setFlagGroup moves flags from the command's help to a group in the output of the options command.
 func setFlagGroup(flags *pflag.FlagSet, group string, names ...string) {
 	for _, name := range names {
-		flags.Lookup(name).Annotations = map[string][]string{general: {group}}
+		flags.Lookup(name).Annotations = map[string][]string{flagGroupAnnotation: {group}}
 	}
 }
 
@@ -53,26 +53,26 @@ func printUsage(cmd *cobra.Command) error {
 	return nil
 }
 
-// writeUsage lists the subcommands, the command's own flags, those it inherits, and how it is called.
+// writeUsage prints the usage part of a command's help: subcommands, flags, syntax, and a pointer to the shared flags.
 func writeUsage(w io.Writer, cmd *cobra.Command) {
 	width := helpWidth(w)
 	if cmd.HasAvailableSubCommands() {
-		fmt.Fprintln(w, commandList(cmd, terminalWidth(w)))
+		fmt.Fprintln(w, formatSubcommands(cmd, terminalWidth(w)))
 	}
-	own, others, connects := pflag.NewFlagSet("", pflag.ContinueOnError), []string{}, false
+	own, sharedFlags, hasConnectionFlags := pflag.NewFlagSet("", pflag.ContinueOnError), []string{}, false
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		switch group := flagGroupOf(f); {
 		case f.Hidden:
 		case group == "":
 			own.AddFlag(f)
 		case group == connectionFlags, group == debugPodFlags:
-			connects = true
+			hasConnectionFlags = true
 		case !strings.HasPrefix(f.Name, "prometheus-"): // which --prometheus stands for
-			others = append(others, "--"+f.Name)
+			sharedFlags = append(sharedFlags, "--"+f.Name)
 		}
 	})
 	if own.HasFlags() {
-		fmt.Fprintf(w, "Flags:\n%s\n", twoColumns(flagRows(own), width))
+		fmt.Fprintf(w, "Flags:\n%s\n", formatTwoColumns(flagRows(own), width))
 	}
 	fmt.Fprintln(w, "Usage:")
 	if cmd.Runnable() {
@@ -85,8 +85,8 @@ func writeUsage(w io.Writer, cmd *cobra.Command) {
 		fmt.Fprintf(w, "  %s COMMAND\n\n", cmd.CommandPath())
 		fmt.Fprint(w, wrapText("", "", fmt.Sprintf("Use \"%s COMMAND --help\" for more about a command.", cmd.CommandPath()), width))
 	}
-	if connects {
-		named := strings.TrimPrefix(strings.Join(others, ", ")+" and ", " and ")
+	if hasConnectionFlags {
+		named := strings.TrimPrefix(strings.Join(sharedFlags, ", ")+" and ", " and ")
 		fmt.Fprint(w, "\n"+wrapText("", "", fmt.Sprintf("Use \"%s options\" for %sthe connection flags.", commandName, named), width))
 	}
 }
@@ -102,7 +102,7 @@ func newCmdOptions(out io.Writer) *cobra.Command {
 			for _, group := range flagGroups {
 				flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 				addFlagsOfGroup(flags, cmd.Root(), group)
-				sections = append(sections, group+":\n"+twoColumns(flagRows(flags), helpWidth(out)))
+				sections = append(sections, group+":\n"+formatTwoColumns(flagRows(flags), helpWidth(out)))
 			}
 			_, err := fmt.Fprintf(out, "Flags that several commands share. A command's help names those it takes.\n\n%s", strings.Join(sections, "\n"))
 			return err
@@ -110,14 +110,14 @@ func newCmdOptions(out io.Writer) *cobra.Command {
 	}
 }
 
-// addFlagsOfGroup adds the flags of a group that a command or its subcommands have.
-func addFlagsOfGroup(to *pflag.FlagSet, cmd *cobra.Command, group string) {
+// addFlagsOfGroup adds to dst every visible flag of cmd and its subcommands that belongs to the given help group.
+func addFlagsOfGroup(dst *pflag.FlagSet, cmd *cobra.Command, group string) {
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		if flagGroupOf(f) == group && !f.Hidden && to.Lookup(f.Name) == nil {
-			to.AddFlag(f)
+		if flagGroupOf(f) == group && !f.Hidden && dst.Lookup(f.Name) == nil {
+			dst.AddFlag(f)
 		}
 	})
 	for _, sub := range cmd.Commands() {
-		addFlagsOfGroup(to, sub, group)
+		addFlagsOfGroup(dst, sub, group)
 	}
 }

@@ -44,21 +44,22 @@ func splitValuesArg(arg string) (release, file string) {
 	return m[1], m[2]
 }
 
-// validate rejects a second reader of standard input. others are the files of the command's other flags.
-func (o *valuesOptions) validate(others ...string) error {
+// validate returns an error if --values reads standard input twice, or if otherFiles, the files of other flags, read it too.
+func (o *valuesOptions) validate(otherFiles ...string) error {
 	readers := 0
 	for _, arg := range o.args {
 		if _, file := splitValuesArg(arg); file == "-" {
 			readers++
 		}
 	}
-	if readers > 1 || (readers == 1 && slices.Contains(others, "-")) {
+	if readers > 1 || (readers == 1 && slices.Contains(otherFiles, "-")) {
 		return errors.New("standard input can be read only once: save the values to a file")
 	}
 	return nil
 }
 
-// read parses the files and reduces them to an outline, so that errors in them are reported before any cluster is read.
+// read parses and merges the --values files of each Helm release, and stores their reduced form in o.outline.
+// It is called early, so that errors in the files are reported before the cluster is read.
 func (o *valuesOptions) read(in io.Reader) error {
 	if o.outline != nil {
 		return nil
@@ -84,6 +85,7 @@ func (o *valuesOptions) read(in io.Reader) error {
 	return nil
 }
 
+// readValues parses a Helm values file. If file is "-", it reads from in.
 func readValues(in io.Reader, file string) (values.Tree, error) {
 	if file != "-" {
 		f, err := os.Open(file)
@@ -103,35 +105,36 @@ func readValues(in io.Reader, file string) (values.Tree, error) {
 	return values.Parse(data)
 }
 
-// addTo returns the snapshot with the Helm values of --values, if set, in place of any that it was saved with.
-func (o *valuesOptions) addTo(s *snapshot.Snapshot) *snapshot.Snapshot {
+// addToSnapshot returns the snapshot with its Helm values replaced by those of --values. Without that flag, it returns s unchanged.
+func (o *valuesOptions) addToSnapshot(s *snapshot.Snapshot) *snapshot.Snapshot {
 	if s == nil || o.outline == nil {
 		return s
 	}
 	return s.WithValues(o.outline)
 }
 
-// checkOneRelease fails if one --values argument was used for the pods of several Helm releases, because it can belong to only one.
+// checkOneRelease returns an error if a single --values argument matches the fixes of several Helm releases, because a values file
+// belongs to only one release.
 func (o *valuesOptions) checkOneRelease(reports []report.Report) error {
-	served := map[string]map[report.ReleaseID]bool{} // by the name in the argument
+	releasesByArg := map[string]map[report.ReleaseID]bool{} // by the name in the argument
 	for _, arg := range o.args {
 		name, _ := splitValuesArg(arg)
-		served[name] = map[report.ReleaseID]bool{}
+		releasesByArg[name] = map[report.ReleaseID]bool{}
 	}
 	for _, r := range reports {
 		for _, f := range r.Findings {
 			for _, remedy := range f.Remedies {
 				id := remedy.ReleaseID
 				names := []string{id.String(), id.Name, ""}
-				if i := slices.IndexFunc(names, func(name string) bool { return served[name] != nil }); i >= 0 && id.Name != "" {
-					served[names[i]][id] = true
+				if i := slices.IndexFunc(names, func(name string) bool { return releasesByArg[name] != nil }); i >= 0 && id.Name != "" {
+					releasesByArg[names[i]][id] = true
 				}
 			}
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(served)) {
+	for _, name := range slices.Sorted(maps.Keys(releasesByArg)) {
 		var releases []string
-		for id := range served[name] {
+		for id := range releasesByArg[name] {
 			releases = append(releases, id.String())
 		}
 		if slices.Sort(releases); len(releases) > 1 {

@@ -43,6 +43,7 @@ func NewCmdVerify(streams genericiooptions.IOStreams) *cobra.Command {
 	return newCmdVerify(streams, time.After)
 }
 
+// newCmdVerify builds the verify command. after is time.After, except in tests.
 func newCmdVerify(streams genericiooptions.IOStreams, after func(time.Duration) <-chan time.Time) *cobra.Command {
 	o := &verifyOptions{after: after}
 	o.IOStreams, o.cluster = streams, &clusterOptions{}
@@ -167,8 +168,8 @@ func (o *verifyOptions) Validate() error {
 	return o.explainOptions.validate()
 }
 
-// checkNextFix dry-runs on the API server the fix that the answer suggests next.
-func (o *verifyOptions) checkNextFix(ctx context.Context, s *snapshot.Snapshot) *snapshot.Snapshot {
+// dryRunNextFix sends a server-side dry run of the fix that verify will suggest next, and returns the snapshot with the result added.
+func (o *verifyOptions) dryRunNextFix(ctx context.Context, s *snapshot.Snapshot) *snapshot.Snapshot {
 	client, err := o.cluster.client()
 	if err != nil {
 		return s
@@ -177,10 +178,10 @@ func (o *verifyOptions) checkNextFix(ctx context.Context, s *snapshot.Snapshot) 
 		r, _ := diagnose.Watched(s, o.watch) // without an answer it wants no dry run
 		return []report.Report{r}
 	}
-	return o.cluster.checkOnServer(ctx, client, s)
+	return o.cluster.dryRunFixes(ctx, client, s)
 }
 
-// Run watches the subject, or opens the bundle of a watch, and reports.
+// Run watches the pod or workload, or loads a recorded watch with --from, and prints whether the fix worked.
 func (o *verifyOptions) Run(ctx context.Context) (err error) {
 	defer o.withUnsaved(&err)
 	if err := o.readValues(); err != nil {
@@ -190,7 +191,7 @@ func (o *verifyOptions) Run(ctx context.Context) (err error) {
 	if o.watch.Of.Namespace = o.namespace; o.from != "" {
 		s, _, err = o.read(ctx, collect.Request{})
 	} else if s, err = o.watchCluster(ctx); err == nil {
-		if s = o.checkNextFix(ctx, o.values.addTo(s)); o.saved != "" {
+		if s = o.dryRunNextFix(ctx, o.values.addToSnapshot(s)); o.saved != "" {
 			o.unsaved = writeBundle(s, o.saved)
 		}
 	}

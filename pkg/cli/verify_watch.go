@@ -24,15 +24,15 @@ import (
 // watcher polls the subject of verify.
 type watcher struct {
 	*verifyOptions
-	client  *collect.Client
-	usage   collect.TopRequest
-	sampler *collect.Top
-	line    *progressLine
-	seen    *diagnose.Watch
+	client   *collect.Client
+	usage    collect.TopRequest
+	sampler  *collect.Top
+	line     *progressLine
+	observer *diagnose.Watch
 	// objects is the latest reading of the subject, nil before the first.
-	objects *snapshot.Snapshot
-	sampled int
-	began   time.Time
+	objects     *snapshot.Snapshot
+	sampleCount int
+	began       time.Time
 	// reported is the progress that was last written as a line, nil before the first.
 	reported  *diagnose.WatchProgress
 	extension string
@@ -42,7 +42,8 @@ type watcher struct {
 	jobHintDue bool
 }
 
-// watchCluster watches until there is an answer, and returns the snapshot that has it.
+// watchCluster polls the pod or workload until verify has an answer, the time limit passes, or the user interrupts.
+// It returns the last snapshot, with the watch's observations, recorded runs and failed reads added.
 func (o *verifyOptions) watchCluster(ctx context.Context) (*snapshot.Snapshot, error) {
 	w, err := o.newWatcher()
 	if err != nil {
@@ -56,11 +57,11 @@ func (o *verifyOptions) watchCluster(ctx context.Context) (*snapshot.Snapshot, e
 	if !w.line.isTerminal {
 		w.line.w = cancelingWriter{w.line.w, cancel}
 	}
-	if of := o.watch.Of; of.Kind.IsCustom() {
-		w.printStatus(hinted + "the rollout of " + of.String() + " is not known, so its present pods count as new ones")
+	if subject := o.watch.Of; subject.Kind.IsCustom() {
+		w.printStatus(hinted + "the rollout of " + subject.String() + " is not known, so its present pods count as new ones")
 	}
 	var last *snapshot.Snapshot
-	for done := false; !done; done = err != nil || ctx.Err() != nil || w.isOver(w.seen.Progress()) {
+	for done := false; !done; done = err != nil || ctx.Err() != nil || w.isOver(w.observer.Progress()) {
 		w.sampler = collect.NewTop(w.client, w.usage)
 		err = w.pollUntilDone(ctx)
 		w.sampler.Close()
@@ -86,7 +87,7 @@ func (o *verifyOptions) watchCluster(ctx context.Context) (*snapshot.Snapshot, e
 			return nil, err
 		}
 	}
-	return w.seen.AddTo(last, ctx.Err() != nil)
+	return w.observer.AddTo(last, ctx.Err() != nil)
 }
 
 // cancelingWriter cancels the watch when a write fails, as when piped to head, so that the debug pods are deleted.
@@ -103,8 +104,7 @@ func (w cancelingWriter) Write(data []byte) (int, error) {
 	return n, err
 }
 
-// isOver reports whether the watch is done or past its time limit by the local clock. The progress itself uses the API server's
-// clock.
+// isOver reports whether the watch is done or has passed its time limit. It uses the local clock, whereas p uses the API server's.
 func (w *watcher) isOver(p diagnose.WatchProgress) bool {
 	return p.Done || time.Since(w.began) >= p.Bound+w.interval
 }
@@ -113,31 +113,31 @@ func (o *verifyOptions) newWatcher() (*watcher, error) {
 	if o.cluster.timeout <= 0 {
 		return nil, fmt.Errorf("--timeout=%s must be greater than 0", o.cluster.timeout)
 	}
-	access, pods, err := o.cluster.access.complete(o.cluster.timeout)
+	access, debugPods, err := o.cluster.access.complete(o.cluster.timeout)
 	if err != nil {
 		return nil, err
 	}
 	if o.watch.Of.Namespace, err = o.cluster.namespace(o.namespace); err != nil {
 		return nil, err
 	}
-	w := &watcher{verifyOptions: o, line: newProgressLine(o.ErrOut), seen: diagnose.NewWatch(o.watch), began: time.Now()}
+	w := &watcher{verifyOptions: o, line: newProgressLine(o.ErrOut), observer: diagnose.NewWatch(o.watch), began: time.Now()}
 	if w.client, err = o.cluster.client(); err != nil {
 		return nil, err
 	}
 	var once sync.Once
-	pods.Sample, pods.Warn = 0, w.warn
-	pods.Making = func(pod *corev1.Pod) {
+	debugPods.Sample, debugPods.Warn = 0, w.warn
+	debugPods.Making = func(pod *corev1.Pod) {
 		once.Do(func() {
 			w.printStatus(fmt.Sprintf("Keeping a debug pod on each node of the sampled pods until the watch ends, in namespace %s. Each lives at most %.0f minutes, and is then replaced. Use --access=api to avoid this.",
 				pod.Namespace, nodepod.MaxLife.Minutes()))
 		})
 	}
-	w.usage = collect.TopRequest{Namespace: o.watch.Of.Namespace, Containers: true, MostNodes: diagnose.WatchedPods, Access: access, NodePods: pods,
+	w.usage = collect.TopRequest{Namespace: o.watch.Of.Namespace, Containers: true, MostNodes: diagnose.WatchedPods, Access: access, NodePods: debugPods,
 		Runs: &runs.Recorder{}, Inspect: !o.cluster.access.noInspect}
 	return w, nil
 }
 
-// printStatus prints a status message, unless the output is for programs and standard error is not a terminal.
+// printStatus prints a status message, unless the output format is machine-readable and standard error is not a terminal.
 func (w *watcher) printStatus(text string) {
 	if w.line.isTerminal || !w.forPrograms() {
 		w.line.above(render.Escape(text))
@@ -163,14 +163,14 @@ func (w *watcher) pollUntilDone(ctx context.Context) error {
 			failingSince = begin
 			w.warn("a sample failed, trying again: " + err.Error())
 		case err != nil && time.Since(failingSince) >= w.cluster.timeout:
-			return fmt.Errorf("the watch of %s ended without an answer (%s): %w", w.watch.Of, w.seen.Progress().Text, err)
+			return fmt.Errorf("the watch of %s ended without an answer (%s): %w", w.watch.Of, w.observer.Progress().Text, err)
 		case err == nil:
 			failingSince = time.Time{}
 			if err := w.observe(ctx, s); err != nil {
 				return err
 			}
 		}
-		p := w.seen.Progress()
+		p := w.observer.Progress()
 		if dry, _ := w.cluster.access.dry(); w.isOver(p) || dry {
 			return nil
 		}
@@ -183,7 +183,7 @@ func (w *watcher) pollUntilDone(ctx context.Context) error {
 	}
 }
 
-// showProgress shows the progress: in place on a terminal, and otherwise as a line for each change and at least one a minute.
+// showProgress updates the progress line on a terminal. Without a terminal, it prints a line when the phase changes, and once a minute.
 func (w *watcher) showProgress(p diagnose.WatchProgress) {
 	const maxSilence = 55 * time.Second // leaves time for a reading
 	first := w.reported == nil
@@ -209,8 +209,8 @@ func (w *watcher) showProgress(p diagnose.WatchProgress) {
 	}
 }
 
-// nextInterval returns the time until the next sample: short enough to give a short watch a trend, and to catch the start and end of a
-// rollout.
+// nextInterval returns the time until the next sample. It is shorter than --interval where needed to catch the start and end of a
+// rollout, or to take enough samples in a short watch.
 func (w *watcher) nextInterval(p diagnose.WatchProgress) time.Duration {
 	const minSamples, duringRollout = 12, 2 * time.Second
 	switch {
@@ -235,7 +235,7 @@ func (w *watcher) deletedError() error {
 	return err
 }
 
-// readObjects reads the subject and its pods, and the first time their events and history.
+// readObjects reads the watched pod or workload and its pods from the API. The first call also reads their events and history.
 func (w *watcher) readObjects(ctx context.Context) (s *snapshot.Snapshot, err error) {
 	ctx, cancel := context.WithTimeout(ctx, w.cluster.timeout)
 	defer cancel()
@@ -254,19 +254,19 @@ func (w *watcher) readObjects(ctx context.Context) (s *snapshot.Snapshot, err er
 
 // observe adds a snapshot of the API objects to the watch, and samples the usage of the pods that the watch selects.
 func (w *watcher) observe(ctx context.Context, s *snapshot.Snapshot) error {
-	if err := w.seen.Observe(s); err != nil {
+	if err := w.observer.Observe(s); err != nil {
 		return err
 	}
 	if w.objects == nil {
 		w.unread = prefixWatchGaps(s.FailedReads())
 	}
 	w.objects = s
-	toRecord := w.seen.Record(s, w.usage.Runs)
-	p := w.seen.Progress()
+	toRecord := w.observer.Record(s, w.usage.Runs)
+	p := w.observer.Progress()
 	if dry, _ := w.cluster.access.dry(); !dry && !p.Done {
 		w.sampler.Record(toRecord) // where it fails, the samples below are the fallback
 	}
-	doneWithoutSamples := p.Done && w.sampled == 0
+	doneWithoutSamples := p.Done && w.sampleCount == 0
 	if dry, _ := w.cluster.access.dry(); dry || len(p.Sample) == 0 || doneWithoutSamples {
 		return nil
 	}
@@ -275,15 +275,16 @@ func (w *watcher) observe(ctx context.Context, s *snapshot.Snapshot) error {
 	w.sampler.Follow(p.Sample)
 	switch reading, err := w.sampler.Read(ctx, time.Now()); {
 	case err == nil:
-		w.sampled, w.unsampled = w.sampled+1, prefixWatchGaps(reading.Snapshot.FailedReads())
-		w.seen.Sample(reading.Snapshot)
+		w.sampleCount, w.unsampled = w.sampleCount+1, prefixWatchGaps(reading.Snapshot.FailedReads())
+		w.observer.Sample(reading.Snapshot)
 	case !errors.Is(ctx.Err(), context.Canceled):
 		w.unsampled = []snapshot.FailedRead{collect.FailedRead(diagnose.WatchGaps+"sample", "sample the pods", err)}
 	}
 	return nil
 }
 
-// prefixWatchGaps prefixes the path of each failed read in place, because the files that they name are read again at the end of the watch.
+// prefixWatchGaps prepends diagnose.WatchGaps to the path of each failed read, in place. This separates failures during the watch
+// from the final read of the same files.
 func prefixWatchGaps(gaps []snapshot.FailedRead) []snapshot.FailedRead {
 	for i := range gaps {
 		gaps[i].Path = diagnose.WatchGaps + gaps[i].Path
@@ -291,10 +292,10 @@ func prefixWatchGaps(gaps []snapshot.FailedRead) []snapshot.FailedRead {
 	return gaps
 }
 
-// collectPodsToExplain collects, as explain does, the pods on which the answer depends.
+// collectPodsToExplain collects a full snapshot, as the explain command does, of the pods that verify's answer depends on.
 func (w *watcher) collectPodsToExplain(ctx context.Context) (*snapshot.Snapshot, error) {
 	want := collect.Request{Watched: &w.watch.Of, Bundle: w.saved != "" || w.embedsBundle()}
-	for _, name := range w.seen.Progress().Explain {
+	for _, name := range w.observer.Progress().Explain {
 		want.Pods = append(want.Pods, types.NamespacedName{Namespace: w.watch.Of.Namespace, Name: name})
 	}
 	s, _, _, err := w.cluster.read(ctx, want)
@@ -302,7 +303,7 @@ func (w *watcher) collectPodsToExplain(ctx context.Context) (*snapshot.Snapshot,
 		return nil, w.deletedError()
 	}
 	if err == nil {
-		w.seen.Inspect(s)
+		w.observer.Inspect(s)
 	}
 	return s, err
 }

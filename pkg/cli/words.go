@@ -35,26 +35,26 @@ func isResourceType(word string) bool {
 	return resourceKind(word) != "" || isWorkload(word) || isNodeClaimType(word)
 }
 
-// cutNamespaces takes the namespace out of NAMESPACE/NAME and TYPE/NAMESPACE/NAME, as reports print them, and stores it in namespace,
-// which holds the value of -n. A word that is a type is never taken for a namespace in NAMESPACE/NAME.
+// cutNamespaces strips the namespace from NAMESPACE/NAME and TYPE/NAMESPACE/NAME arguments, the forms that reports print.
+// It stores the namespace in *namespace, and fails if that already holds a different one. TYPE/NAME is left unchanged.
 func cutNamespaces(args []string, namespace *string) ([]string, error) {
 	out := slices.Clone(args)
 	for i, arg := range args {
-		var named string
+		var argNamespace string
 		switch parts := strings.Split(arg, "/"); {
 		case slices.Contains(parts, ""):
 			continue
 		case len(parts) == 2 && !isResourceType(parts[0]):
-			named, out[i] = parts[0], parts[1]
+			argNamespace, out[i] = parts[0], parts[1]
 		case len(parts) == 3 && (resourceKind(parts[0]) == kindPod || isWorkload(parts[0])):
-			named, out[i] = parts[1], parts[0]+"/"+parts[2]
+			argNamespace, out[i] = parts[1], parts[0]+"/"+parts[2]
 		default:
 			continue
 		}
-		if *namespace != "" && *namespace != named {
+		if *namespace != "" && *namespace != argNamespace {
 			return nil, fmt.Errorf("%q is not in namespace %q: all names must be in one namespace", arg, *namespace)
 		}
-		*namespace = named
+		*namespace = argNamespace
 	}
 	return out, nil
 }
@@ -88,7 +88,7 @@ var missingFlagHints = []struct{ command, flags, hint string }{
 	{"placement", "l selector", "placement takes node names: use top nodes -l to find them"},
 }
 
-// withFlagHint adds a hint or the most similar flag to the error for an unknown flag.
+// withFlagHint extends the error for an unknown flag with advice on what to use instead, or with the most similar flag.
 func withFlagHint(cmd *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
 	if !errors.As(err, &unknown) {
@@ -96,9 +96,9 @@ func withFlagHint(cmd *cobra.Command, err error) error {
 	}
 	lines, name := []error{err}, unknown.GetSpecifiedName()
 	path := strings.TrimPrefix(cmd.CommandPath(), commandName+" ")
-	for _, i := range missingFlagHints {
-		if (path == i.command || strings.HasPrefix(path, i.command+" ")) && slices.Contains(strings.Fields(i.flags), name) {
-			return errors.Join(err, errors.New(i.hint), seeHelp(cmd.CommandPath()))
+	for _, entry := range missingFlagHints {
+		if (path == entry.command || strings.HasPrefix(path, entry.command+" ")) && slices.Contains(strings.Fields(entry.flags), name) {
+			return errors.Join(err, errors.New(entry.hint), seeHelp(cmd.CommandPath()))
 		}
 	}
 	var names []string
@@ -124,13 +124,13 @@ func withCommandHint(err error, args []string) error {
 	if _, names, ok := strings.Cut(near, "this?"); ok {
 		lines = append(lines, didYouMean(strings.Join(strings.Fields(names), " or ")))
 	} else if strings.HasSuffix(text, strconv.Quote(commandName)) {
-		lines = append(lines, fmt.Errorf("to explain it, run: %s", change.Plugin("explain").Flags(withoutToken(args)...)))
+		lines = append(lines, fmt.Errorf("to explain it, run: %s", change.Plugin("explain").Flags(maskToken(args)...)))
 	}
 	return errors.Join(append(lines, seeHelp(commandName))...)
 }
 
-// withoutToken replaces the value of --token, which is never printed.
-func withoutToken(args []string) []string {
+// maskToken returns a copy of args with the value of --token replaced by a placeholder, so that it is never printed.
+func maskToken(args []string) []string {
 	out := slices.Clone(args)
 	for i, arg := range args {
 		if strings.HasPrefix(arg, "--token=") {
@@ -144,7 +144,7 @@ func withoutToken(args []string) []string {
 
 func didYouMean(what string) error { return fmt.Errorf("did you mean %s?", what) }
 
-// seeHelp returns kubectl's usual pointer to --help.
+// seeHelp returns kubectl's usual "See '... --help'" line as an error, to be joined to another error.
 func seeHelp(command string) error {
 	//lint:ignore ST1005 it is a line of its own
 	return fmt.Errorf("See '%s --help' for usage and examples", command)

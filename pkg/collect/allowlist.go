@@ -12,8 +12,8 @@ import (
 // neighbour prefixes the sections for objects that were not asked about.
 const neighbour = "neighbour-"
 
-// prune reduces a value in place to what the rule allows and returns it, or nil if nothing is kept. parent is the object that holds
-// the value; program has the settings of the enclosing pod or template.
+// prune redacts a JSON value in place to the fields that the allowlist rule permits. It returns the result, or nil if nothing is kept.
+// parent is the object that contains the value; program holds the settings of the enclosing pod or template.
 func prune(r *allowlist.Rule, value any, parent map[string]any, program *settings) any {
 	if r.Fields == nil && r.Filter != "empty" {
 		return applyFilter(r.Filter, value, parent, program)
@@ -50,7 +50,8 @@ func prune(r *allowlist.Rule, value any, parent map[string]any, program *setting
 	return nil
 }
 
-// applyFilter applies one of the filters that allowlist.txt describes. A value of an unexpected type is dropped.
+// applyFilter redacts a value with the named filter of allowlist.txt, and returns the result. It returns nil to drop the value, as it
+// does for an unknown filter or a value of an unexpected type.
 func applyFilter(name string, value any, parent map[string]any, program *settings) any {
 	text, isText := value.(string)
 	list, isList := value.([]any)
@@ -125,7 +126,8 @@ func maskField(text string, parent map[string]any) string {
 	return mask.Message(text, mask.MaxMessageBytes)
 }
 
-// keepResizeEntries keeps the entries of managedFields that an in-place resize wrote. They hold names of fields and containers, but no values.
+// keepResizeEntries returns the managedFields entries that an in-place resize wrote, or nil if there are none.
+// They are safe to keep, because they name fields and containers but hold no values.
 func keepResizeEntries(entries []any) any {
 	var out []any
 	for _, item := range entries {

@@ -8,12 +8,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
-// recordArgumentPositions appends to each container's command and args the positions of the arguments that contain a setting, before
-// redaction moves them. o is a pod or workload. original reports whether a list still has its arguments in place.
-func recordArgumentPositions(o map[string]any, original func(arguments []any, of string) bool) {
+// recordArgumentPositions appends markers to each container's command and args that record which arguments hold a setting, because
+// redaction will shift them. o is a pod or workload. isOriginal reports whether a list has not been redacted yet.
+func recordArgumentPositions(o map[string]any, isOriginal func(arguments []any, of string) bool) {
 	for _, field := range []string{"spec", "jobTemplate", "template"} {
-		if below, ok := o[field].(map[string]any); ok {
-			recordArgumentPositions(below, original)
+		if child, ok := o[field].(map[string]any); ok {
+			recordArgumentPositions(child, isOriginal)
 		}
 	}
 	containers, _ := o["containers"].([]any)
@@ -23,7 +23,7 @@ func recordArgumentPositions(o map[string]any, original func(arguments []any, of
 		for field, of := range map[string]string{"command": "", "args": programOf(container)} {
 			list, _ := container[field].([]any)
 			texts := toStrings(list)
-			if len(list) == 0 || len(program.Locations(texts)) > 0 || !original(list, of) {
+			if len(list) == 0 || len(program.Locations(texts)) > 0 || !isOriginal(list, of) {
 				continue
 			}
 			for _, l := range program.Locate(of, texts) {
@@ -34,34 +34,36 @@ func recordArgumentPositions(o map[string]any, original func(arguments []any, of
 	}
 }
 
-// expandReferences replaces each $(VAR) whose value is in the container's spec, before redaction removes that value.
+// expandReferences expands $(VAR) in a container's command, args and env in place, before redaction removes the variables' values.
+// Only variables with a literal value in the container's spec are expanded.
 func expandReferences(container map[string]any) {
 	command, _ := container["command"].([]any)
 	args, _ := container["args"].([]any)
 	env, _ := container["env"].([]any)
-	k := corev1.Container{Command: toStrings(command), Args: toStrings(args)}
+	typed := corev1.Container{Command: toStrings(command), Args: toStrings(args)}
 	for _, item := range env {
 		variable, _ := item.(map[string]any)
 		value, _ := variable["value"].(string)
-		k.Env = append(k.Env, corev1.EnvVar{Name: nameOfItem(item), Value: value})
+		typed.Env = append(typed.Env, corev1.EnvVar{Name: nameOfItem(item), Value: value})
 	}
-	k = program.Expand(k, func(program.DataKey) (string, bool) { return "", false })
-	for i, text := range k.Command {
+	typed = program.Expand(typed, func(program.DataKey) (string, bool) { return "", false })
+	for i, text := range typed.Command {
 		command[i] = text
 	}
-	for i, text := range k.Args {
+	for i, text := range typed.Args {
 		args[i] = text
 	}
-	for i, e := range k.Env {
+	for i, e := range typed.Env {
 		if variable, ok := env[i].(map[string]any); ok && e.Value != "" {
 			variable["value"] = e.Value
 		}
 	}
 }
 
-// isUnredacted reports whether redaction would change an argument list. If not, an earlier release may already have redacted it.
-func isUnredacted(arguments []any, of string) bool {
-	return !slices.Equal(toStrings(sizing(arguments, of)), toStrings(arguments))
+// isUnredacted reports whether redaction would change an argument list. If it would not, the list may have been redacted already by an
+// earlier release.
+func isUnredacted(arguments []any, programName string) bool {
+	return !slices.Equal(toStrings(sizing(arguments, programName)), toStrings(arguments))
 }
 
 // programOf identifies a container's program from its image and command, so that short options in its arguments can be recognized.

@@ -24,7 +24,7 @@ func (c *Client) trackRequest(path string) (done func()) {
 	}
 }
 
-// Awaited names the resources whose requests have been pending for more than longerThan, oldest first.
+// Awaited returns the names of the resources whose requests have been pending for more than longerThan, oldest first.
 func (c *Client) Awaited(longerThan time.Duration) []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

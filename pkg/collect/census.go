@@ -40,15 +40,15 @@ type Census struct {
 type censusState struct {
 	want   Census
 	census workload.Census
-	// on has the nodes that run selected pods.
-	on map[string]bool
+	// nodesWithPods has the nodes that run selected pods.
+	nodesWithPods map[string]bool
 	// sample has some of those nodes, with their pods.
 	sample sampledNodes
-	// known has the nodes that a previous scan read.
-	known map[string]bool
-	// only has the nodes of the selected NodePool; nil means all nodes.
-	only map[string]bool
-	err  error
+	// scannedBefore has the nodes that a previous scan read.
+	scannedBefore map[string]bool
+	// poolNodes has the nodes of the selected NodePool; nil means all nodes.
+	poolNodes map[string]bool
+	err       error
 	// chosen are the nodes to read. The first unhealthyNodes of them have unhealthy pods.
 	chosen         []string
 	unhealthyNodes int
@@ -57,28 +57,28 @@ type censusState struct {
 // maxOwnerChains limits how many workloads have their owner chain read.
 const maxOwnerChains = 50
 
-// countPods lists the selected pods once, and counts them by symptoms for a scan. With all, it keeps every pod of the cluster, trimmed, for
-// the scale-down rules.
-func (c *collector) countPods(ctx context.Context, all bool) {
-	n := c.counting
-	if n.want.Pods == nil && !all {
+// countPods lists the pods for a scan, counts the selected pods by symptom, and stores the pods of sampled nodes.
+// If keepAll is set, it stores a trimmed copy of every pod in the cluster, which the scale-down rules need.
+func (c *collector) countPods(ctx context.Context, keepAll bool) {
+	state := c.counting
+	if state.want.Pods == nil && !keepAll {
 		return
 	}
-	if n.want.NodePool != "" {
-		n.only = map[string]bool{}
-		names, err := c.nodesWith(ctx, labels.SelectorFromSet(labels.Set{poolLabel: n.want.NodePool}))
-		if n.err = err; err != nil {
+	if state.want.NodePool != "" {
+		state.poolNodes = map[string]bool{}
+		names, err := c.nodesWith(ctx, labels.SelectorFromSet(labels.Set{poolLabel: state.want.NodePool}))
+		if state.err = err; err != nil {
 			return
 		}
 		for _, name := range names {
-			n.only[name] = true
+			state.poolNodes[name] = true
 		}
 	}
 	for _, name := range c.previouslyScannedNodes() {
-		n.known[name] = true
+		state.scannedBefore[name] = true
 	}
 	namespace, query := "", url.Values{}
-	if sel := n.want.Pods; sel != nil && !all {
+	if sel := state.want.Pods; sel != nil && !keepAll {
 		namespace = sel.Namespace
 		if sel.Labels != nil && !sel.Labels.Empty() {
 			query.Set("labelSelector", sel.Labels.String())
@@ -92,60 +92,60 @@ func (c *collector) countPods(ctx context.Context, all bool) {
 		defer cancel()
 	}
 	err := c.listPodsIn(withoutIdleTimeout(ctx), namespace, query, func(l listed) error {
-		pod, err := n.decodeListedPod(l, all)
+		pod, err := state.decodeListedPod(l, keepAll)
 		if err != nil {
 			return errNoPod
 		}
 		if nodepod.Ours(pod) {
 			return nil
 		}
-		pod.ManagedFields = onlyResizes(pod.ManagedFields)
+		pod.ManagedFields = resizeEntries(pod.ManagedFields)
 		name, node, sampled := pod.Namespace+"/"+pod.Name, pod.Spec.NodeName, false
-		if n.census.At.IsZero() {
-			n.census.At = c.client.serverTime()
+		if state.census.At.IsZero() {
+			state.census.At = c.client.serverTime()
 		}
-		if n.selectsPod(pod) {
-			n.on[node] = true
-			sampled = n.offerToSample(pod)
-			if n.census.Count(pod) {
+		if state.selectsPod(pod) {
+			state.nodesWithPods[node] = true
+			sampled = state.trySampleNode(pod)
+			if state.census.Count(pod) {
 				pod = pod.DeepCopy() // the census keeps the original, and podBeside trims its argument
 			}
 		}
-		if !all && !sampled && !n.known[node] {
+		if !keepAll && !sampled && !state.scannedBefore[node] {
 			return nil
 		}
 		raw, err := podBeside(pod)
-		if all || n.known[node] {
+		if keepAll || state.scannedBefore[node] {
 			items[name] = item{raw, ofCluster}
 		} else {
-			n.sample.pods[node][name] = item{raw, ofCluster}
+			state.sample.pods[node][name] = item{raw, ofCluster}
 		}
 		return err
 	})
 	if err != nil {
-		if n.census.Pods == 0 {
-			n.err = err
+		if state.census.Pods == 0 {
+			state.err = err
 			return
 		}
-		n.census.Partial = true
+		state.census.Partial = true
 		c.recordGap("cluster/pods.json", err, "list pods of all namespaces")
 	}
 	c.putAll("pods", items)
-	if all {
+	if keepAll {
 		c.mu.Lock()
 		c.complete["pods"] = err == nil
 		c.mu.Unlock()
 	}
-	if n.want.Pods != nil {
-		n.census.Of = n.want.Pods.String()
+	if state.want.Pods != nil {
+		state.census.Of = state.want.Pods.String()
 	}
-	n.census.Close()
+	state.census.Close()
 }
 
-// decodeListedPod decodes a listed pod. Unless all is set, it may skip the spec of a pod that is only counted.
-func (n *censusState) decodeListedPod(l listed, all bool) (*corev1.Pod, error) {
-	if !all {
-		pod, whole, err := l.decodePodOutline()
+// decodeListedPod decodes a pod of a list response. Unless keepAll is set, it may skip the spec of a pod that is only counted.
+func (n *censusState) decodeListedPod(l listed, keepAll bool) (*corev1.Pod, error) {
+	if !keepAll {
+		pod, whole, err := l.decodePartialPod()
 		if err != nil || whole {
 			return pod, err
 		}
@@ -157,24 +157,26 @@ func (n *censusState) decodeListedPod(l listed, all bool) (*corev1.Pod, error) {
 	return &pod, l.decode(&pod)
 }
 
-// needsSpec reports whether a pod may be kept: it is unhealthy, or its node was or will be read.
+// needsSpec reports whether the scan may store a pod and so needs its spec: the pod is unhealthy or terminating, or its node was
+// scanned before or is sampled. It may add the pod's node to the sample.
 func (n *censusState) needsSpec(pod *corev1.Pod) bool {
 	if pod.DeletionTimestamp != nil || !workload.HealthOf(pod).Well() {
 		return true
 	}
-	return n.known[pod.Spec.NodeName] || (n.selectsPod(pod) && n.offerToSample(pod))
+	return n.scannedBefore[pod.Spec.NodeName] || (n.selectsPod(pod) && n.trySampleNode(pod))
 }
 
-// offerToSample tries to add a pod's node to the sample, and reports whether the pod is kept as part of it. It skips terminated pods, and
-// nodes that a previous scan read.
-func (n *censusState) offerToSample(pod *corev1.Pod) bool {
-	return !n.known[pod.Spec.NodeName] && !isTerminalPhase(pod.Status.Phase) && n.sample.tryAdd(pod.Spec.NodeName, n.want.MostNodes)
+// trySampleNode tries to add a pod's node to the sample of nodes to read, and reports whether the node is in the sample.
+// It returns false for a terminated pod, and for a node that a previous scan read.
+func (n *censusState) trySampleNode(pod *corev1.Pod) bool {
+	return !n.scannedBefore[pod.Spec.NodeName] && !isTerminalPhase(pod.Status.Phase) && n.sample.tryAdd(pod.Spec.NodeName, n.want.MostNodes)
 }
 
-// listPodsIn lists the pods of a namespace, or of all if it is "". If RBAC denies the cluster-wide list, it tries each namespace.
-func (c *collector) listPodsIn(ctx context.Context, namespace string, query url.Values, take func(listed) error) error {
+// listPodsIn calls visit for each pod of a namespace, or of all namespaces if it is "". If RBAC denies the cluster-wide list, it lists
+// the namespaces one by one.
+func (c *collector) listPodsIn(ctx context.Context, namespace string, query url.Values, visit func(listed) error) error {
 	if namespace == "" {
-		err := c.client.each(ctx, "/api/v1/pods", query, protobuf, take)
+		err := c.client.each(ctx, "/api/v1/pods", query, protobuf, visit)
 		if !hasStatus(err, http.StatusForbidden) {
 			return wrapRequestError(err, "", "list pods of all namespaces")
 		}
@@ -182,7 +184,7 @@ func (c *collector) listPodsIn(ctx context.Context, namespace string, query url.
 		names := c.client.names(ctx, "/api/v1/namespaces")
 		read := 0
 		for _, name := range names {
-			if err = c.listPodsIn(ctx, name, query, take); err == nil {
+			if err = c.listPodsIn(ctx, name, query, visit); err == nil {
 				read++
 			}
 		}
@@ -194,7 +196,7 @@ func (c *collector) listPodsIn(ctx context.Context, namespace string, query url.
 	if err := validatePathSegments(namespace); err != nil {
 		return err
 	}
-	err := c.client.each(ctx, "/api/v1/namespaces/"+url.PathEscape(namespace)+"/pods", query, protobuf, take)
+	err := c.client.each(ctx, "/api/v1/namespaces/"+url.PathEscape(namespace)+"/pods", query, protobuf, visit)
 	return wrapRequestError(err, "", fmt.Sprintf("list pods in namespace %q", namespace))
 }
 
@@ -212,7 +214,7 @@ func (n *censusState) selectsPod(pod *corev1.Pod) bool {
 	if sel == nil {
 		return false
 	}
-	inPool := n.only == nil || n.only[pod.Spec.NodeName]
+	inPool := n.poolNodes == nil || n.poolNodes[pod.Spec.NodeName]
 	inNamespace := sel.Namespace == "" || sel.Namespace == pod.Namespace
 	if !inPool || !inNamespace {
 		return false
@@ -220,35 +222,35 @@ func (n *censusState) selectsPod(pod *corev1.Pod) bool {
 	return sel.Labels == nil || sel.Labels.Matches(labels.Set(pod.Labels))
 }
 
-// storeCensus stores a scan's pod counts and example pods, and reads their owners, policies and events. It adds the nodes that should be
-// read to nodes.
-func (c *collector) storeCensus(ctx context.Context, nodes map[string]bool) error {
+// storeCensus stores a scan's pod counts and example pods, and reads their owners, policies and events.
+// It also chooses the nodes whose usage or files should be read, and adds them to nodesToRead.
+func (c *collector) storeCensus(ctx context.Context, nodesToRead map[string]bool) error {
 	<-c.removed
-	n := c.counting
-	if n.err != nil {
-		return n.err
+	state := c.counting
+	if state.err != nil {
+		return state.err
 	}
-	if n.want.Nodes && !c.wasListed("nodes") {
+	if state.want.Nodes && !c.wasListed("nodes") {
 		selector := ""
-		if n.want.NodePool != "" {
-			selector = poolLabel + "=" + n.want.NodePool
+		if state.want.NodePool != "" {
+			selector = poolLabel + "=" + state.want.NodePool
 		}
 		_ = c.whole(withoutIdleTimeout(ctx), "nodes", "/api/v1/nodes", selector)
 	}
-	if n.want.Pods == nil {
+	if state.want.Pods == nil {
 		return nil
 	}
-	if namespace := n.want.Pods.Namespace; namespace != "" {
+	if namespace := state.want.Pods.Namespace; namespace != "" {
 		c.readNamespaceConstraints(ctx, namespace)
 	} else {
 		c.readAllPolicies(ctx)
 	}
-	if n.want.NodePool == "" {
-		c.work.Go(func() { c.readRejectedControllers(ctx, n.want.Pods.Namespace) })
+	if state.want.NodePool == "" {
+		c.work.Go(func() { c.readRejectedControllers(ctx, state.want.Pods.Namespace) })
 	}
 	keptPods := map[string]bool{}
 	owners := map[workload.Subject]bool{}
-	for _, pod := range n.census.Kept() {
+	for _, pod := range state.census.Kept() {
 		keptPods[pod.Namespace+"/"+pod.Name] = true
 		pod.TypeMeta = kinds["pods"]
 		raw, err := json.Marshal(pod)
@@ -258,8 +260,8 @@ func (c *collector) storeCensus(ctx context.Context, nodes map[string]bool) erro
 		if err != nil {
 			return err
 		}
-		if of := workload.SubjectOf(&pod.ObjectMeta); !owners[of] && len(owners) < maxOwnerChains {
-			owners[of] = true
+		if owner := workload.SubjectOf(&pod.ObjectMeta); !owners[owner] && len(owners) < maxOwnerChains {
+			owners[owner] = true
 			c.readOwnerChain(ctx, &pod.ObjectMeta)
 			c.readNamespaceConstraints(ctx, pod.Namespace)
 		}
@@ -267,7 +269,7 @@ func (c *collector) storeCensus(ctx context.Context, nodes map[string]bool) erro
 			_ = c.whole(ctx, "nodes", "/api/v1/nodes", "")
 		}
 	}
-	data, err := json.Marshal(&n.census)
+	data, err := json.Marshal(&state.census)
 	if err == nil {
 		err = c.builder.Add(workload.CensusFile, data)
 	}
@@ -275,21 +277,21 @@ func (c *collector) storeCensus(ctx context.Context, nodes map[string]bool) erro
 		return err
 	}
 	if len(keptPods) > 0 {
-		c.work.Go(func() { c.readPodAndNodeEvents(ctx, n.want.Pods.Namespace, keptPods) })
+		c.work.Go(func() { c.readPodAndNodeEvents(ctx, state.want.Pods.Namespace, keptPods) })
 	}
-	n.chosen = n.chooseNodes()
-	for _, name := range n.chosen {
-		nodes[name] = true
-		c.putAll("pods", n.sample.pods[name])
+	state.chosen = state.chooseNodes()
+	for _, name := range state.chosen {
+		nodesToRead[name] = true
+		c.putAll("pods", state.sample.pods[name])
 	}
 	if c.nodes.access == AccessExec {
-		c.selectExecPods(n.chosen, n.selectsPod)
+		c.selectExecPods(state.chosen, state.selectsPod)
 	}
 	for _, name := range c.previouslyScannedNodes() {
-		if !n.on[name] { // it no longer runs selected pods
+		if !state.nodesWithPods[name] { // it no longer runs selected pods
 			continue
 		}
-		if err := n.want.Earlier.CopyNode(name, c.builder); err != nil {
+		if err := state.want.Earlier.CopyNode(name, c.builder); err != nil {
 			return fmt.Errorf("earlier data of node %s: %w", name, err)
 		}
 		if !c.wasListed("nodes") && validatePathSegments(name) == nil {
@@ -311,12 +313,12 @@ func (c *collector) wasListed(resource string) bool {
 	return known
 }
 
-// chooseNodes returns up to MostNodes nodes to read: those of the least healthy pods, taking each set of symptoms in turn, and then those
-// of the sample.
+// chooseNodes returns up to MostNodes nodes for the scan to read: first the nodes of the unhealthy example pods, then the sampled nodes.
+// It skips nodes that a previous scan read.
 func (n *censusState) chooseNodes() []string {
 	var names []string
 	add := func(name string) {
-		isNew := !n.known[name] && !slices.Contains(names, name)
+		isNew := !n.scannedBefore[name] && !slices.Contains(names, name)
 		if isNew && len(names) < n.want.MostNodes && validatePathSegments(name) == nil {
 			names = append(names, name)
 		}
@@ -339,8 +341,8 @@ type sampledNodes struct {
 	last string                     // the node with the largest hash, once the sample is full
 }
 
-// tryAdd adds a node if its name is among the limit names with the smallest hashes, and reports whether it is in the sample. A displaced
-// node never returns, so the sample has every pod of its nodes.
+// tryAdd offers a node to the sample, which keeps the limit nodes whose names have the smallest hashes. It reports whether the node is
+// in the sample. An evicted node can never return, so the sample has all pods of each of its nodes.
 func (s *sampledNodes) tryAdd(node string, limit int) bool {
 	switch {
 	case node == "" || limit <= 0:
@@ -375,21 +377,21 @@ func (n *censusState) needsOnlyUsage(node string) bool {
 	return n != nil && !slices.Contains(n.chosen[:min(n.unhealthyNodes, len(n.chosen))], node)
 }
 
-// readPodAndNodeEvents lists the events of a namespace, or of all, and keeps those of nodes and of the given pods. With a request for each
-// pod, the API server would read all events each time.
+// readPodAndNodeEvents lists the events of a namespace, or of all namespaces, and keeps those about nodes and the given pods.
+// It uses a single list, because a request per pod would make the API server read all events each time.
 func (c *collector) readPodAndNodeEvents(ctx context.Context, namespace string, pods map[string]bool) {
-	path, right := "/api/v1/events", "list events of all namespaces"
+	path, permission := "/api/v1/events", "list events of all namespaces"
 	if namespace != "" {
-		path, right = "/api/v1/namespaces/"+url.PathEscape(namespace)+"/events", "list events in namespace "+namespace
+		path, permission = "/api/v1/namespaces/"+url.PathEscape(namespace)+"/events", "list events in namespace "+namespace
 	}
 	err := c.client.each(ctx, path, nil, protobuf, func(l listed) error {
 		var event corev1.Event
 		if err := l.decode(&event); err != nil {
 			return fmt.Errorf("a list item is not an event: %w", err)
 		}
-		of := event.InvolvedObject
-		aboutKeptPod := of.Kind == "Pod" && pods[of.Namespace+"/"+of.Name]
-		if of.Kind != "Node" && !aboutKeptPod {
+		involved := event.InvolvedObject
+		aboutKeptPod := involved.Kind == "Pod" && pods[involved.Namespace+"/"+involved.Name]
+		if involved.Kind != "Node" && !aboutKeptPod {
 			return nil
 		}
 		event.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Event"}
@@ -400,6 +402,6 @@ func (c *collector) readPodAndNodeEvents(ctx context.Context, namespace string, 
 		return c.keep("events", raw)
 	})
 	if err != nil {
-		c.recordGap("cluster/events.json", err, right)
+		c.recordGap("cluster/events.json", err, permission)
 	}
 }

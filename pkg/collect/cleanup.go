@@ -46,7 +46,7 @@ func Leftovers(ctx context.Context, client *Client, namespace string, remove boo
 			left.Age = max(now.Sub(pod.CreationTimestamp.Time), 0)
 		}
 		if remove {
-			ctx, cancel := context.WithTimeout(ctx, removal)
+			ctx, cancel := context.WithTimeout(ctx, removalTimeout)
 			defer cancel()
 			if err := client.removePod(ctx, &pod); err != nil {
 				_, detail := reasonOf(err, removalRights)

@@ -153,7 +153,7 @@ func (c *Client) exchange(ctx context.Context, method, path string, query url.Va
 	if resp == nil {
 		return nil, -1, err
 	}
-	noteWarnings(ctx, method, resp)
+	recordWarnings(ctx, method, resp)
 	proxied := strings.Contains(path, "/proxy/")
 	wrong := c.answerError(resp, data, proxied)
 	c.count(resp, len(data), !proxied && !errors.As(wrong, new(*serverError)))

@@ -145,7 +145,7 @@ func newCollector(ctx context.Context, client *Client, want Request) *collector 
 	}
 	c.readsRemoval, c.readsReleases = want.Removal != NoRemoval, want.Releases
 	if want.Census != nil {
-		c.counting = &censusState{want: *want.Census, on: map[string]bool{}, known: map[string]bool{}}
+		c.counting = &censusState{want: *want.Census, nodesWithPods: map[string]bool{}, scannedBefore: map[string]bool{}}
 	}
 	return c
 }

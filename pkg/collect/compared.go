@@ -11,14 +11,15 @@ import (
 
 var ec2NodeClasses, aksNodeClasses = nodeclass.EC2.Resource, nodeclass.AKS.Resource
 
-// readNodeClasses reads the kinds of NodeClass that NodeClaims use, if they are wanted or if a node has drifted from its class's image.
-func (c *collector) readNodeClasses(ctx context.Context, wanted bool) {
+// readNodeClasses lists the NodeClass kinds that NodeClaims refer to, if requested is set.
+// EC2NodeClasses are also listed whenever a NodeClaim has drifted with the reason AMIDrift.
+func (c *collector) readNodeClasses(ctx context.Context, requested bool) {
 	claims := c.storedNodeClaims()
 	for _, p := range nodeclass.Providers {
 		if slices.ContainsFunc(claims, func(claim karpenter.NodeClaim) bool {
 			drifted := claim.Condition(karpenter.ConditionDrifted)
 			imageDrift := p == nodeclass.EC2 && drifted != nil && drifted.Reason == "AMIDrift"
-			return imageDrift || (wanted && claim.Spec.NodeClassRef.Kind == p.Kind)
+			return imageDrift || (requested && claim.Spec.NodeClassRef.Kind == p.Kind)
 		}) {
 			_ = c.whole(ctx, p.Resource, "/apis/"+p.Group+"/"+p.Version+"/"+p.Plural, "")
 		}

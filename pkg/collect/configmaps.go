@@ -23,21 +23,21 @@ func (c *collector) readConfigMaps(ctx context.Context, node string) {
 		return
 	}
 	for _, pod := range c.selectedPodsOn(node) {
-		for _, k := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
-			if !c.nodes.programs.selectsContainer(k.Name) {
+		for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+			if !c.nodes.programs.selectsContainer(container.Name) {
 				continue
 			}
-			names := program.ConfigMapsOf(&pod.Spec, &k)
+			names := program.ConfigMapsOf(&pod.Spec, &container)
 			for _, name := range names[:min(len(names), maxConfigMaps)] {
-				c.readConfigMap(ctx, types.NamespacedName{Namespace: pod.Namespace, Name: name}, &k)
+				c.readConfigMap(ctx, types.NamespacedName{Namespace: pod.Namespace, Name: name}, &container)
 			}
 		}
 	}
 }
 
-// readConfigMap reads a ConfigMap once, in the background, and keeps only its settings, with those that a container takes from other
-// keys. A missing ConfigMap is not recorded as a gap.
-func (c *collector) readConfigMap(ctx context.Context, name types.NamespacedName, k *corev1.Container) {
+// readConfigMap fetches a ConfigMap once, in the background, and stores a redacted copy with only its known program settings and the
+// keys that this container uses as settings. A missing ConfigMap is not recorded as a failure.
+func (c *collector) readConfigMap(ctx context.Context, name types.NamespacedName, container *corev1.Container) {
 	path := "/api/v1/namespaces/" + url.PathEscape(name.Namespace) + "/" + program.ConfigMaps + "/" + url.PathEscape(name.Name)
 	if validatePathSegments(name.Namespace, name.Name) != nil {
 		return
@@ -53,11 +53,11 @@ func (c *collector) readConfigMap(ctx context.Context, name types.NamespacedName
 		return whole
 	}))
 	c.work.Go(func() {
-		settings := read.(func() configMap)().settingsFor(k)
+		settings := read.(func() configMap)().settingsFor(container)
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if it, kept := c.lists[program.ConfigMaps][name.String()]; kept {
-			c.lists[program.ConfigMaps][name.String()] = item{withData(it.object, settings), it.rank}
+			c.lists[program.ConfigMaps][name.String()] = item{withConfigMapData(it.object, settings), it.rank}
 		}
 	})
 }
@@ -67,28 +67,29 @@ type configMap struct {
 	Data     map[string]string
 }
 
-// settingsFor reduces the keys that only a container's spec shows to be settings, as it would the variables that get them.
-func (m configMap) settingsFor(k *corev1.Container) map[string]string {
+// settingsFor returns the ConfigMap entries that a container uses as program settings, through environment variables or $(VAR)
+// references. The key names alone do not reveal that use. The values are redacted or validated like those of the variables.
+func (m configMap) settingsFor(container *corev1.Container) map[string]string {
 	read := func(key program.DataKey) (string, bool) {
 		value, has := m.Data[key.Key]
 		return value, has && key.ConfigMap == m.Metadata.Name
 	}
 	kept := map[string]string{}
-	for _, e := range program.Indirect(k) {
-		if value, key := program.FromConfigMap(k, e.Name, read); key.Key != "" && sizesProgram(e.Name) {
+	for _, e := range program.Indirect(container) {
+		if value, key := program.FromConfigMap(container, e.Name, read); key.Key != "" && sizesProgram(e.Name) {
 			kept[key.Key] = redactedValue(e.Name, value)
 		}
 	}
-	for _, r := range program.ReferencesOf(k) {
-		if value, key := program.FromConfigMap(k, r.Variable, read); key.Key != "" && r.Accepts(value) {
+	for _, r := range program.ReferencesOf(container) {
+		if value, key := program.FromConfigMap(container, r.Variable, read); key.Key != "" && r.Accepts(value) {
 			kept[key.Key] = value
 		}
 	}
 	return kept
 }
 
-// withData adds to a redacted ConfigMap the values that it lacks.
-func withData(object json.RawMessage, values map[string]string) json.RawMessage {
+// withConfigMapData returns the JSON of a redacted ConfigMap with the given values added to its data. Non-empty entries are kept.
+func withConfigMapData(object json.RawMessage, values map[string]string) json.RawMessage {
 	if len(values) == 0 {
 		return object
 	}
@@ -103,18 +104,19 @@ func withData(object json.RawMessage, values map[string]string) json.RawMessage 
 	return object
 }
 
-// redactConfigMaps redacts a bundle's list of ConfigMaps as a live run does for these pods.
-func redactConfigMaps(data []byte, pods []corev1.Pod, asked func(string) bool) []byte {
-	return redactItems(data, func(item json.RawMessage) json.RawMessage {
+// redactConfigMaps redacts a bundle's ConfigMap list in the same way as a live run, keeping the settings that these pods use.
+// inScope reports whether a namespace was selected.
+func redactConfigMaps(data []byte, pods []corev1.Pod, inScope func(string) bool) []byte {
+	return mapListItems(data, func(item json.RawMessage) json.RawMessage {
 		var whole configMap
-		kept := redactItem(item, program.ConfigMaps, asked)
-		if kept == nil || json.Unmarshal(item, &whole) != nil || !asked(whole.Metadata.Namespace) {
+		kept := redactItem(item, program.ConfigMaps, inScope)
+		if kept == nil || json.Unmarshal(item, &whole) != nil || !inScope(whole.Metadata.Namespace) {
 			return kept
 		}
 		for i := range pods {
 			if pod := &pods[i]; pod.Namespace == whole.Metadata.Namespace {
-				for _, k := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
-					kept = withData(kept, whole.settingsFor(&k))
+				for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+					kept = withConfigMapData(kept, whole.settingsFor(&container))
 				}
 			}
 		}
@@ -122,6 +124,7 @@ func redactConfigMaps(data []byte, pods []corev1.Pod, asked func(string) bool) [
 	})
 }
 
+// redactedValue returns what remains of an environment variable's value after redaction.
 func redactedValue(name, value string) string {
 	variable := map[string]any{"name": name, "value": value}
 	redactVariable(variable)
@@ -129,8 +132,8 @@ func redactedValue(name, value string) string {
 	return kept
 }
 
-// redactConfigMapData reduces a ConfigMap's data to program settings. It keeps the keys that are known sizing variables, and of other keys
-// only the lines with a known setting.
+// redactConfigMapData reduces a ConfigMap's data to program settings. It keeps keys that are named like known sizing variables, such as
+// GOMAXPROCS. Other keys are treated as config files, of which only the lines with a known setting are kept.
 func redactConfigMapData(value any) any {
 	data, _ := value.(map[string]any)
 	kept := map[string]any{}

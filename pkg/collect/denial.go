@@ -14,12 +14,12 @@ var authorizerReason = regexp.MustCompile(`User "([^"]*)" cannot .*? (?:at the c
 // grantable are words that mark a denial as a missing permission, in messages of RBAC and of GKE's and Azure's IAM.
 var grantable = []string{"rbac", "permission", "role", "opinion"}
 
-// describeForbidden returns the gap reason and detail for a Forbidden response. If an authorizer other than RBAC or IAM gave a reason, the
-// detail says that no role helps, because such an authorizer runs before RBAC.
-func describeForbidden(message, right string) (reason, detail string) {
+// describeForbidden returns the reason and detail to record for a Forbidden response. Normally the detail names the missing permission.
+// If an authorizer other than RBAC or IAM denied the request, it says that no role would help, because that authorizer runs first.
+func describeForbidden(message, permission string) (reason, detail string) {
 	m := authorizerReason.FindStringSubmatch(message)
 	if m == nil {
-		return snapshot.ReasonForbidden, "needs " + right
+		return snapshot.ReasonForbidden, "needs " + permission
 	}
 	explanation := strings.TrimSpace(m[2])
 	if m[1] != "" {
@@ -27,12 +27,12 @@ func describeForbidden(message, right string) (reason, detail string) {
 	}
 	lower := strings.ToLower(explanation)
 	if !strings.Contains(lower, "[denied by") && slices.ContainsFunc(grantable, func(word string) bool { return strings.Contains(lower, word) }) {
-		return snapshot.ReasonForbidden, "needs " + right
+		return snapshot.ReasonForbidden, "needs " + permission
 	}
 	// Rules treat a list with ReasonRefused as not requested rather than missing, so it is used only for the kubelet proxy.
 	reason = snapshot.ReasonForbidden
-	if right == proxyRight {
+	if permission == proxyRight {
 		reason = snapshot.ReasonRefused
 	}
-	return reason, "the cluster's policy denies " + right + ", whatever the role (" + explanation + ")"
+	return reason, "the cluster's policy denies " + permission + ", whatever the role (" + explanation + ")"
 }

@@ -41,6 +41,7 @@ type draPod struct {
 	}
 }
 
+// claimNames returns the names of the ResourceClaims that the pod's spec and status refer to.
 func (p draPod) claimNames() (names []string) {
 	for _, claim := range p.Spec.ResourceClaims {
 		if claim.ResourceClaimName != nil {
@@ -70,10 +71,10 @@ func (p draPod) mayBeDriver() bool {
 	return registers && cdi
 }
 
-// readDRAObjects reads the ResourceClaims of the pods on the given nodes, and the ResourceSlices of those nodes. Without a claim or a driver
-// there, it makes no request.
+// readDRAObjects reads the ResourceClaims of the pods on the given nodes, the ResourceSlices of those nodes, and the DeviceClasses.
+// It makes no request unless one of the pods has a claim or looks like a DRA driver.
 func (c *collector) readDRAObjects(ctx context.Context, nodes map[string]nodeObject) {
-	claims, using := map[types.NamespacedName]bool{}, map[string]bool{}
+	claims, nodesUsingDRA := map[types.NamespacedName]bool{}, map[string]bool{}
 	c.mu.Lock()
 	for _, it := range c.lists["pods"] {
 		var pod draPod
@@ -88,20 +89,20 @@ func (c *collector) readDRAObjects(ctx context.Context, nodes map[string]nodeObj
 			claims[types.NamespacedName{Namespace: pod.Metadata.Namespace, Name: name}] = true
 		}
 		if len(names) > 0 || pod.mayBeDriver() {
-			using[pod.Spec.NodeName] = true
+			nodesUsingDRA[pod.Spec.NodeName] = true
 		}
 	}
 	c.mu.Unlock()
 	for name := range claims {
 		c.work.Go(func() { c.readResourceClaim(ctx, name) })
 	}
-	for node := range using {
+	for node := range nodesUsingDRA {
 		c.work.Go(func() {
 			query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", node).String()}}
 			c.recordDRAGap(resourceSlices, c.list(ctx, resourceSlices, draAPI+resourceSlices, query, own), "list resourceslices")
 		})
 	}
-	if len(using) > 0 {
+	if len(nodesUsingDRA) > 0 {
 		c.work.Go(func() {
 			err := c.list(ctx, deviceClasses, draAPI+deviceClasses, nil, own)
 			c.settle(deviceClasses, err)
@@ -116,7 +117,7 @@ func mentionsDRA(pod []byte) bool {
 	return bytes.Contains(pod, []byte("esourceClaim")) || bytes.Contains(pod, []byte("/cdi"))
 }
 
-// readResourceClaim fetches and stores a ResourceClaim, or records a gap.
+// readResourceClaim fetches and stores a ResourceClaim, or records why it could not be read.
 func (c *collector) readResourceClaim(ctx context.Context, name types.NamespacedName) {
 	if validatePathSegments(name.Namespace, name.Name) != nil {
 		return

@@ -37,7 +37,7 @@ func (c *collector) checkNamespaceExists(ctx context.Context, want Request) erro
 	return namespaceNotFoundError(selection.Namespace, err)
 }
 
-// getNamespace requests a namespace and returns only the error.
+// getNamespace sends a GET request for a namespace, and discards the response body.
 func (c *Client) getNamespace(ctx context.Context, name string) error {
 	_, err := c.get(ctx, "/api/v1/namespaces/"+url.PathEscape(name), nil)
 	return err
@@ -57,20 +57,21 @@ func namespaceNotFoundError(name string, err error) error {
 	return nil
 }
 
-// objectExists reports whether the named object exists under a list path and the user can read it.
-func (c *Client) objectExists(ctx context.Context, list, name string) bool {
+// objectExists reports whether the named object exists and the user can read it. listPath is its collection, such as /api/v1/nodes.
+func (c *Client) objectExists(ctx context.Context, listPath, name string) bool {
 	if validatePathSegments(name) != nil {
 		return false
 	}
-	_, err := c.get(ctx, list+"/"+url.PathEscape(name), nil)
+	_, err := c.get(ctx, listPath+"/"+url.PathEscape(name), nil)
 	return err == nil
 }
 
-// namespacesWith returns up to three namespaces that have an object of this name, or none if the cluster-wide list is denied.
-func (c *Client) namespacesWith(ctx context.Context, list, name string) (namespaces []string) {
+// namespacesWithObject returns up to three namespaces that have an object of this name. It returns none if the cluster-wide list at
+// listPath is denied.
+func (c *Client) namespacesWithObject(ctx context.Context, listPath, name string) (namespaces []string) {
 	const maxNamespaces = 3
 	query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("metadata.name", name).String()}, "resourceVersion": {"0"}}
-	_ = c.each(ctx, list, query, metadataOnly, func(l listed) error { // it only adds a hint
+	_ = c.each(ctx, listPath, query, metadataOnly, func(l listed) error { // it only adds a hint
 		var object metav1.PartialObjectMetadata
 		if l.decode(&object) == nil && object.Name == name {
 			namespaces = append(namespaces, object.Namespace)

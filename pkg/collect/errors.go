@@ -12,24 +12,24 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// recordGap records why a file is missing. If right names the RBAC permission of the request, the gap can also count as a failed read,
-// which makes a report incomplete.
-func (c *collector) recordGap(path string, err error, right string) {
-	c.builder.FailedRead(newFailedRead(path, err, right))
+// recordGap records in the snapshot why the file at path is missing. If permission names the request's RBAC permission, the gap can
+// also count as a failed read, which makes a report incomplete.
+func (c *collector) recordGap(path string, err error, permission string) {
+	c.builder.FailedRead(newFailedRead(path, err, permission))
 }
 
-// recordNodeGap records why a list is missing that was needed only to explain one node.
-func (c *collector) recordNodeGap(node, path string, err error, right string) {
-	g := newFailedRead(path, err, right)
+// recordNodeGap is like recordGap, but for data that was needed only to explain the given node.
+func (c *collector) recordNodeGap(node, path string, err error, permission string) {
+	g := newFailedRead(path, err, permission)
 	g.Node = node
 	c.builder.FailedRead(g)
 }
 
 // recordGapUnlessDenied records why a file is missing, unless the request was denied or the resource does not exist. Use it for resources
 // that most users may not read, or that most clusters do not serve.
-func (c *collector) recordGapUnlessDenied(path string, err error, right string) {
+func (c *collector) recordGapUnlessDenied(path string, err error, permission string) {
 	if err != nil && !refuses(err) {
-		c.recordGap(path, err, right)
+		c.recordGap(path, err, permission)
 	}
 }
 
@@ -38,13 +38,13 @@ func FailedRead(path, request string, err error) snapshot.FailedRead {
 	return newFailedRead(path, err, request)
 }
 
-// newFailedRead converts an error to a record of why path is missing. It names right as the failed request, unless the data does not exist
-// or is unavailable by policy.
-func newFailedRead(path string, err error, right string) snapshot.FailedRead {
+// newFailedRead converts an error to a record of why path is missing from the snapshot. The record names permission as the failed
+// request, unless the data does not exist or a policy makes it unavailable.
+func newFailedRead(path string, err error, permission string) snapshot.FailedRead {
 	g := snapshot.FailedRead{Gap: snapshot.Gap{Path: path}}
-	g.Reason, g.Detail = reasonOf(err, right)
+	g.Reason, g.Detail = reasonOf(err, permission)
 	if unavailable := g.Reason == snapshot.ReasonNotFound || g.Reason == snapshot.ReasonRefused || errors.Is(err, errNoSeries); !unavailable {
-		g.Request = right
+		g.Request = permission
 	}
 	return g
 }
@@ -62,21 +62,21 @@ func (c *collector) recordSubjectError(subject string, err error) {
 	c.failed[subject] = err
 }
 
-// wrapRequestError adds the request or its missing permission, right, to the error of reading a named object or a list. notFound is the
-// message for a 404. It returns nil if err is nil.
-func wrapRequestError(err error, notFound, right string) error {
+// wrapRequestError adds the request's RBAC permission, such as "list pods", to its error, as the permission needed or as the request
+// that failed. notFound, if set, replaces the message of a 404. It returns nil if err is nil.
+func wrapRequestError(err error, notFound, permission string) error {
 	var server *serverError
 	switch {
 	case errors.As(err, &server) && server.lost:
-		return fmt.Errorf("%w (request: %s)", err, right)
+		return fmt.Errorf("%w (request: %s)", err, permission)
 	case notFound != "" && hasStatus(err, http.StatusNotFound):
 		return errors.New(notFound)
 	case hasStatus(err, http.StatusForbidden):
-		return fmt.Errorf("%w (needed: %s)", err, right)
+		return fmt.Errorf("%w (needed: %s)", err, permission)
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("timed out (request: %s; %s)", right, seeTimeout)
+		return fmt.Errorf("timed out (request: %s; %s)", permission, seeTimeout)
 	case isStatusError(err) && !refuses(err):
-		return fmt.Errorf("%w (request: %s); try again", err, right)
+		return fmt.Errorf("%w (request: %s); try again", err, permission)
 	}
 	return err
 }

@@ -19,7 +19,7 @@ func (c *collector) readObjectEvents(ctx context.Context, namespace, kind, name 
 	}
 }
 
-// readPodEvents reads a pod's events, and after FailedAttachVolume the other users of its volumes.
+// readPodEvents reads a pod's events. If one is FailedAttachVolume, it also reads the other users of the pod's volumes.
 func (c *collector) readPodEvents(ctx context.Context, name types.NamespacedName) {
 	c.readObjectEvents(ctx, name.Namespace, "Pod", name.Name)
 	c.readAttachConflicts(ctx, name)

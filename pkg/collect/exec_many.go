@@ -16,34 +16,34 @@ import (
 // maxExecPods bounds the pods in whose containers a table or a scan runs a command.
 const maxExecPods = 100
 
-// selectExecPods selects the wanted running pods for --access=exec, node by node, up to maxExecPods. A node whose pods do not all fit is
-// skipped, except the first, which is read in part.
-func (c *collector) selectExecPods(nodes []string, wanted func(*corev1.Pod) bool) {
-	on := map[string][]types.NamespacedName{}
+// selectExecPods chooses the pods that --access=exec reads: the running pods that match the filter, node by node, up to maxExecPods.
+// A node whose pods do not all fit is skipped, except the first node, which is read in part.
+func (c *collector) selectExecPods(nodes []string, filter func(*corev1.Pod) bool) {
+	podsByNode := map[string][]types.NamespacedName{}
 	c.mu.Lock()
 	pods := maps.Clone(c.lists["pods"])
 	c.mu.Unlock()
 	for _, key := range slices.Sorted(maps.Keys(pods)) {
 		var pod corev1.Pod
-		if json.Unmarshal(pods[key].object, &pod) == nil && pod.Status.Phase == corev1.PodRunning && wanted(&pod) {
-			on[pod.Spec.NodeName] = append(on[pod.Spec.NodeName], types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name})
+		if json.Unmarshal(pods[key].object, &pod) == nil && pod.Status.Phase == corev1.PodRunning && filter(&pod) {
+			podsByNode[pod.Spec.NodeName] = append(podsByNode[pod.Spec.NodeName], types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name})
 		}
 	}
 	left := maxExecPods
 	for i, node := range nodes {
-		if len(on[node]) > left && i > 0 {
+		if len(podsByNode[node]) > left && i > 0 {
 			c.builder.Gap(snapshot.Gap{Path: "nodes/" + node + "/root", Reason: snapshot.ReasonRefused,
 				Detail: fmt.Sprintf("--access=exec reads at most %d pods: narrow the selection with -n or -l", maxExecPods)})
 			continue
 		}
-		for _, pod := range on[node][:min(len(on[node]), left)] {
+		for _, pod := range podsByNode[node][:min(len(podsByNode[node]), left)] {
 			c.nodes.subjects.add(node, pod)
 			left--
 		}
 	}
 }
 
-// ExecGaps returns one line on why --access=exec could not read some containers, or "".
+// ExecGaps returns a one-line explanation of why --access=exec could not read some containers, or "" if there was no such failure.
 func (r TopReading) ExecGaps() string {
 	gaps, _ := r.Snapshot.Gaps()
 	first, n := "", 0

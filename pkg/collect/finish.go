@@ -8,7 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// finish adds the collected lists to the snapshot, and records gaps for the data that was not requested.
+// finish writes the collected lists to the snapshot, without debug pods, and marks all other data as not requested.
 func (c *collector) finish() error {
 	for resource, items := range c.lists {
 		if resource == "pods" {

@@ -53,7 +53,8 @@ type portForwarder struct {
 	last int
 }
 
-// dial opens another connection. It honors ctx, which the port-forward library ignores.
+// dial opens a connection to the pod's port, for use as an http.Transport's DialContext. It returns when ctx ends, although the
+// port-forward library ignores contexts.
 func (f *portForwarder) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	type result struct {
 		conn net.Conn
@@ -88,19 +89,19 @@ func (f *portForwarder) connect() (net.Conn, error) {
 	header.Set(corev1.StreamType, corev1.StreamTypeError)
 	header.Set(corev1.PortHeader, strconv.Itoa(f.port))
 	header.Set(corev1.PortForwardRequestIDHeader, strconv.Itoa(f.last))
-	failed, err := f.conn.CreateStream(header)
+	errorStream, err := f.conn.CreateStream(header)
 	if err != nil {
 		return nil, err
 	}
-	failed.Close() // nothing is written to it
+	errorStream.Close() // nothing is written to it
 	header.Set(corev1.StreamType, corev1.StreamTypeData)
 	data, err := f.conn.CreateStream(header)
 	if err != nil {
 		return nil, err
 	}
-	conn := &forwardedConn{Stream: data, remove: func() { f.conn.RemoveStreams(failed, data) }}
+	conn := &forwardedConn{Stream: data, remove: func() { f.conn.RemoveStreams(errorStream, data) }}
 	go func() {
-		if message, _ := io.ReadAll(io.LimitReader(failed, 1<<10)); len(message) > 0 {
+		if message, _ := io.ReadAll(io.LimitReader(errorStream, 1<<10)); len(message) > 0 {
 			conn.fail(errors.New(strings.TrimSpace(string(message))))
 		}
 	}()

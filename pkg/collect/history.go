@@ -53,8 +53,8 @@ type History struct {
 	Lost func(why string)
 }
 
-// collectHistory stores the Prometheus history of the selected pods or, with peaks, the peak usage of all workloads. A failure is recorded
-// as a gap.
+// collectHistory queries Prometheus and stores the history of the selected pods or, if peaks is set, the peak usage of all workloads.
+// A failure is recorded in the snapshot instead of being returned.
 func (c *collector) collectHistory(ctx context.Context, want Request, chosen []selectedPod, peaks bool) {
 	h := want.History
 	if peaks {
@@ -113,7 +113,8 @@ func (c *collector) collectHistory(ctx context.Context, want Request, chosen []s
 	}
 }
 
-// requestName names the read for a FailedRead. It is "" without --since, so that implicit history does not count as a failed read.
+// requestName returns the request to name in a FailedRead for history. It is "" without --since, so that a query that the user did
+// not ask for does not make the report incomplete.
 func (h *History) requestName() string {
 	if h.Since == 0 {
 		return ""
@@ -128,7 +129,8 @@ func (h *History) notifyLost(why string) {
 	}
 }
 
-// lookbackForKills returns the time range that covers the last kill of each container whose events have expired, or 0 if there is none.
+// lookbackForKills returns how far back to query Prometheus without --since: far enough to cover each container's last kill whose
+// events have expired, or 24 hours for want.EarlierFailures. It returns 0 if no query is needed.
 func (c *collector) lookbackForKills(want Request, chosen []selectedPod, now time.Time) time.Duration {
 	const minRange, maxRange = 12 * time.Hour, 7 * 24 * time.Hour
 	if want.EarlierFailures {
@@ -149,11 +151,11 @@ func (c *collector) lookbackForKills(want Request, chosen []selectedPod, now tim
 	since := time.Duration(0)
 	for i := range pods {
 		for _, status := range pods[i].Status.ContainerStatuses {
-			end := status.LastTerminationState.Terminated
-			if end == nil || !wasKilled(end) {
+			terminated := status.LastTerminationState.Terminated
+			if terminated == nil || !wasKilled(terminated) {
 				continue
 			}
-			if ago := now.Sub(end.FinishedAt.Time); ago > eventTTL && ago < maxRange*3/4 {
+			if ago := now.Sub(terminated.FinishedAt.Time); ago > eventTTL && ago < maxRange*3/4 {
 				since = max(since, minRange, ago*5/4)
 			}
 		}
@@ -205,14 +207,14 @@ func (c *collector) historySubjects(want Request, chosen []selectedPod, uids map
 		var pod metav1.PartialObjectMetadata
 		if json.Unmarshal(c.lists["pods"][name.String()].object, &pod) == nil {
 			uids[pod.UID] = true
-			if alike := workload.PeerNames(&pod.ObjectMeta); alike != "" && !slices.Contains(peers[name.Namespace], alike) {
-				peers[name.Namespace] = append(peers[name.Namespace], alike)
+			if peerPattern := workload.PeerNames(&pod.ObjectMeta); peerPattern != "" && !slices.Contains(peers[name.Namespace], peerPattern) {
+				peers[name.Namespace] = append(peers[name.Namespace], peerPattern)
 			}
 			continue
 		}
 		for _, ref := range workload.PossibleOwners(name.Namespace, name.Name) { // the peers of a deleted pod show a rollout
-			if alike := workload.PodNames(ref); ref.Kind.Kind == workload.Deployment.Kind && !slices.Contains(peers[name.Namespace], alike) {
-				peers[name.Namespace] = append(peers[name.Namespace], alike)
+			if peerPattern := workload.PodNames(ref); ref.Kind.Kind == workload.Deployment.Kind && !slices.Contains(peers[name.Namespace], peerPattern) {
+				peers[name.Namespace] = append(peers[name.Namespace], peerPattern)
 			}
 		}
 	}
@@ -231,17 +233,18 @@ func (c *collector) historySubjects(want Request, chosen []selectedPod, uids map
 	return out
 }
 
-// readHistory queries the named server, or else the discovered ones until one has data for the pods.
+// readHistory queries the named Prometheus server or, if named is nil, the discovered servers until one has data for the pods.
+// It also returns the name of the server that answered.
 func (c *collector) readHistory(ctx context.Context, named *history.Server, ask history.Ask) (history.Answers, string, error) {
 	return queryServers(ctx, c.client, named, c.nodes.access != AccessAPI, func(server history.Server) (history.Answers, error) { return history.Read(ctx, server, ask) })
 }
 
-// queryServers queries the named server, or else the discovered ones until one answers, and returns its name. With forward, it falls back to a
-// port-forward if the API server's proxy is denied. That sends no credentials.
-func queryServers[T any](ctx context.Context, client *Client, named *history.Server, forward bool, read func(history.Server) (T, error)) (T, string, error) {
+// queryServers calls read on the named server or, if named is nil, on each discovered server until one answers, and returns the result
+// and that server's name. With allowForward, a denied API server proxy request falls back to a port-forward, which sends no credentials.
+func queryServers[T any](ctx context.Context, client *Client, named *history.Server, allowForward bool, read func(history.Server) (T, error)) (T, string, error) {
 	var none T
 	if named != nil {
-		answer, err := read(client.withRequestPolicy(*named))
+		answer, err := read(client.withRetryPolicy(*named))
 		return answer, named.Name, withServerName(named.Name, err)
 	}
 	services, err := client.findPrometheusServices(ctx)
@@ -252,10 +255,10 @@ func queryServers[T any](ctx context.Context, client *Client, named *history.Ser
 	for _, service := range services[:min(len(services), maxServers)] {
 		server := client.serverViaProxy(service)
 		answer, err := read(server)
-		if forward && !service.TLS() && isProxyDenied(err) {
+		if allowForward && !service.TLS() && isProxyDenied(err) {
 			err = client.withPortForward(ctx, service, func(pod history.Server) error {
 				server = pod
-				answer, err = read(client.withRequestPolicy(pod))
+				answer, err = read(client.withRetryPolicy(pod))
 				return err
 			})
 		}

@@ -22,25 +22,25 @@ func (c *Client) withPortForward(ctx context.Context, service history.Service, r
 	if c.forward == nil || len(service.Selector) == 0 {
 		return &proxyDeniedError{service.Namespace}
 	}
-	var behind *corev1.Pod
+	var backend *corev1.Pod
 	err := eachPod(ctx, c, podsPath(service.Namespace), url.Values{"labelSelector": {labels.Set(service.Selector).String()}}, func(pod *corev1.Pod) error {
-		if behind == nil && pod.Status.Phase == corev1.PodRunning {
-			behind = pod
+		if backend == nil && pod.Status.Phase == corev1.PodRunning {
+			backend = pod
 		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	if behind == nil {
+	if backend == nil {
 		return errors.New("the Service has no running pod")
 	}
-	name := types.NamespacedName{Namespace: behind.Namespace, Name: behind.Name}
-	f := &portForwarder{port: targetPort(behind, service.Port), open: func() (httpstream.Connection, error) { return c.forward(name) }}
+	name := types.NamespacedName{Namespace: backend.Namespace, Name: backend.Name}
+	f := &portForwarder{port: targetPort(backend, service.Port), open: func() (httpstream.Connection, error) { return c.forward(name) }}
 	defer f.close()
 	transport := &http.Transport{DialContext: f.dial}
 	defer transport.CloseIdleConnections()
-	root := fmt.Sprintf("http://%s:%d%s", behind.Name, f.port, service.Path)
+	root := fmt.Sprintf("http://%s:%d%s", backend.Name, f.port, service.Path)
 	err = read(history.Through(&http.Client{Transport: transport}, "pod "+name.String()+", by a port-forward", root, nil))
 	if err != nil && strings.Contains(err.Error(), "cannot create resource \"pods/portforward\"") {
 		return fmt.Errorf("needs get services/proxy or create pods/portforward in namespace %s", service.Namespace)
@@ -51,8 +51,8 @@ func (c *Client) withPortForward(ctx context.Context, service history.Service, r
 // targetPort resolves a Service port to the pod's port number.
 func targetPort(pod *corev1.Pod, port corev1.ServicePort) int {
 	if port.TargetPort.Type == intstr.String {
-		for _, k := range pod.Spec.Containers {
-			for _, p := range k.Ports {
+		for _, container := range pod.Spec.Containers {
+			for _, p := range container.Ports {
 				if p.Name == port.TargetPort.StrVal {
 					return int(p.ContainerPort)
 				}

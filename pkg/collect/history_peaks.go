@@ -12,8 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// peakSubjects selects all pods of the namespaces in which a Deployment or StatefulSet runs. It adds a few pod UIDs per namespace to
-// uids, which is enough to identify the cluster.
+// peakSubjects returns a Prometheus selector for all pods of each namespace that runs a Deployment or StatefulSet.
+// It adds a few pod UIDs per namespace to uids, which is enough to tell this cluster's series from those of other clusters.
 func (c *collector) peakSubjects(match []string, uids map[types.UID]bool) (out []prometheus.Subject) {
 	const few = 3
 	c.mu.Lock()

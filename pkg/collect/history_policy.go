@@ -10,8 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect/history"
 )
 
-// withRequestPolicy applies the API server retry policy to a history server that is not reached through the API server's proxy.
-func (c *Client) withRequestPolicy(server history.Server) history.Server {
+// withRetryPolicy wraps a Prometheus server that is reached directly, so that its requests are retried like those to the API server.
+func (c *Client) withRetryPolicy(server history.Server) history.Server {
 	get := server.Get
 	server.Get = func(ctx context.Context, path string, query url.Values) ([]byte, error) {
 		return c.withRetries(ctx, func() ([]byte, time.Duration, error) {

@@ -6,8 +6,8 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// LogIn runs the kubeconfig's credential plugin, if it has one, and sends nothing. client-go keeps the credentials for all later requests.
-// As in kubectl it has no time limit, because it may wait for a browser or a second factor.
+// LogIn runs the kubeconfig's credential plugin, if there is one, without sending a request. client-go caches the credentials.
+// As in kubectl, there is no time limit, because the plugin may wait for a browser or a second factor.
 func (c *Client) LogIn(config *rest.Config) error {
 	if config.ExecProvider == nil {
 		return nil

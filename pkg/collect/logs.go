@@ -26,8 +26,8 @@ var logTails = []int{1000, 100, 10}
 
 var errLogGone = errors.New("the kubelet no longer has this log")
 
-// readLogs reads, in the background, the log tails of the selected containers on a node. It reads nothing if the kubelet failed with
-// kubeletErr. A pod's status decides which run is the current and which the previous one, so call it after the last reading of the pods.
+// readLogs reads, in the background, the log tails of the selected containers on a node. It does nothing if kubeletErr is set.
+// Call it after the pods were last read, because their status decides which run is current and which is previous.
 func (c *collector) readLogs(ctx context.Context, node string, kubeletErr error) {
 	if !c.nodes.programs.inspect || kubeletErr != nil {
 		return
@@ -48,7 +48,8 @@ func (c *collector) readLogs(ctx context.Context, node string, kubeletErr error)
 	}
 }
 
-// readLog reads a container's log and stores only the matched signatures. No response text reaches the snapshot, even on an error.
+// readLog reads a container's current or previous log, and stores only which known messages it contains.
+// No text of the response reaches the snapshot, even on an error.
 func (c *collector) readLog(ctx context.Context, pod *corev1.Pod, s corev1.ContainerStatus, previous bool) {
 	c.nodes.programs.logSlot <- struct{}{} // cannot block forever: slot holders end with ctx
 	defer func() { <-c.nodes.programs.logSlot }()
@@ -111,11 +112,11 @@ func (c *Client) getText(ctx context.Context, path string, query url.Values, lim
 	})
 }
 
-// redactLog re-encodes a stored log scan for sharing. It returns nil if the scan is invalid or its namespace was not selected.
-func redactLog(name string, data []byte, asked func(namespace string) bool) []byte {
+// redactLog re-encodes a stored log scan for sharing. It returns nil if the scan is invalid or inScope rejects its namespace.
+func redactLog(name string, data []byte, inScope func(namespace string) bool) []byte {
 	namespace, _, _ := strings.Cut(strings.TrimPrefix(name, program.LogsFolder+"/"), "/")
 	log, err := program.ParseLog(data)
-	if err != nil || !asked(namespace) {
+	if err != nil || !inScope(namespace) {
 		return nil
 	}
 	return log.JSON()

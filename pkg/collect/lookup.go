@@ -37,6 +37,7 @@ func ExistingWorkloads(ctx context.Context, client *Client, candidates []workloa
 	return existing
 }
 
+// hasWorkload reports whether the workload exists and the user can read it. A custom kind counts as existing if it controls a pod.
 func (c *Client) hasWorkload(ctx context.Context, ref workload.Ref) bool {
 	switch {
 	case ref.Kind.IsCustom():

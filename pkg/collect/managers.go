@@ -22,8 +22,8 @@ const maxManagerDepth = 6
 // argoNamespaces are where Argo CD is usually installed. They are tried if Applications cannot be listed in all namespaces.
 var argoNamespaces = []string{"argocd", "openshift-gitops"}
 
-// readManagers reads, in the background, the custom resources that generate an object, and keeps their outlines. A failed read is not
-// a gap in the report: only a fix needs them, and the fix reports it.
+// readManagers follows, in the background, the chain of custom resources that manage an object, such as an Argo CD Application, and
+// stores a summary of each. A failed read does not make the report incomplete: only fixes need this data, and they report the failure.
 func (c *collector) readManagers(ctx context.Context, object *metav1.ObjectMeta, depth int) {
 	if c.objectsOnly || depth == maxManagerDepth {
 		return
@@ -44,8 +44,8 @@ func (c *collector) readManagers(ctx context.Context, object *metav1.ObjectMeta,
 	}
 }
 
-// fetchManager fetches a custom resource that manages a workload, such as an Argo CD Application, and returns its outline. On failure, the
-// result's Unread says why.
+// fetchManager fetches a custom resource that manages a workload, such as an Argo CD Application, and returns a summary of its values.
+// On failure, the result's Unread field says why.
 func (c *collector) fetchManager(ctx context.Context, ref objectref.Object) values.Source {
 	var source values.Source
 	var data []byte
@@ -70,7 +70,8 @@ func (c *collector) fetchManager(ctx context.Context, ref objectref.Object) valu
 
 var errNoManager = errors.New("it was not found in this cluster")
 
-// discoverResource returns the path of the reference's API version, or else of the preferred one, and the resource of its kind.
+// discoverResource uses API discovery to find the API path and the resource for a reference's kind.
+// If the reference has no version, the group's preferred version is used.
 func (c *collector) discoverResource(ctx context.Context, ref objectref.Object) (api string, resource metav1.APIResource, err error) {
 	group, version, _ := strings.Cut(ref.APIVersion, "/")
 	api = "/apis/" + url.PathEscape(group)
@@ -94,18 +95,18 @@ func (c *collector) discoverResource(ctx context.Context, ref objectref.Object) 
 	return "", resource, cmp.Or(err, errNoManager)
 }
 
-// getCustomObject fetches a custom resource. If its namespace is unknown, it searches all namespaces by name, and then Argo CD's usual
-// ones.
+// getCustomObject fetches a custom resource. If its namespace is unknown, it searches all namespaces by name, and then tries the
+// namespaces in which Argo CD is usually installed.
 func (c *collector) getCustomObject(ctx context.Context, api string, resource metav1.APIResource, ref objectref.Object) ([]byte, error) {
 	plural := "/" + url.PathEscape(resource.Name)
-	in := func(namespace string) ([]byte, error) {
+	getIn := func(namespace string) ([]byte, error) {
 		return c.client.get(ctx, api+"/namespaces/"+url.PathEscape(namespace)+plural+"/"+url.PathEscape(ref.Name), nil)
 	}
 	switch {
 	case !resource.Namespaced:
 		return c.client.get(ctx, api+plural+"/"+url.PathEscape(ref.Name), nil)
 	case ref.Namespace != "":
-		return in(ref.Namespace)
+		return getIn(ref.Namespace)
 	}
 	var list struct{ Items []json.RawMessage }
 	err := c.getJSON(ctx, api+plural, url.Values{"fieldSelector": {"metadata.name=" + ref.Name}}, &list)
@@ -113,7 +114,7 @@ func (c *collector) getCustomObject(ctx context.Context, api string, resource me
 		return list.Items[0], nil
 	}
 	for _, namespace := range argoNamespaces {
-		if data, err := in(namespace); err == nil {
+		if data, err := getIn(namespace); err == nil {
 			return data, nil
 		}
 	}
@@ -128,7 +129,7 @@ func (c *collector) getJSON(ctx context.Context, path string, query url.Values, 
 	return err
 }
 
-// redactValues re-encodes stored manager outlines, which drops all unknown fields.
+// redactValues decodes and re-encodes a bundle's summaries of Helm values and managing resources, which drops all unknown fields.
 func redactValues(data []byte) []byte {
 	sources, err := values.Decode(data)
 	if err != nil {

@@ -25,7 +25,7 @@ const (
 // policies are the resources that limit a pod's requests and limits, or react to a change of them.
 var policies = []string{"limitranges", "resourcequotas", hpas}
 
-// policyAPIPath returns the API path prefix for LimitRanges, ResourceQuotas or HPAs.
+// policyAPIPath returns the API path prefix for LimitRanges, ResourceQuotas, HPAs or PodDisruptionBudgets.
 func policyAPIPath(resource string) string {
 	switch resource {
 	case hpas:
@@ -58,7 +58,7 @@ func (c *collector) readNamespacePolicy(ctx context.Context, resource, namespace
 	c.work.Go(func() {
 		if err := c.list(ctx, resource, path, nil, own); err != nil {
 			c.recordGap("cluster/"+resource+".json", err, "list "+resource+" in namespace "+namespace)
-		} else if len(c.itemsOf(resource, namespace)) == 0 { // else an empty namespace would look like one that was not listed
+		} else if len(c.storedInNamespace(resource, namespace)) == 0 { // else an empty namespace would look like one that was not listed
 			c.builder.Gap(snapshot.Gap{Path: "cluster/" + resource + "/" + namespace, Reason: snapshot.ReasonNotFound, Detail: "the namespace has none"})
 		}
 	})
@@ -79,8 +79,8 @@ func (c *collector) readAllPolicies(ctx context.Context) {
 	reading.Wait()
 }
 
-// readPermissions records, in the background, the user's RBAC rules in a namespace, including cluster-wide ones. The API server does not
-// persist the review. A failure is not a gap: it only means that no fix is marked as forbidden.
+// readPermissions stores, in the background, the user's RBAC rules in a namespace, using a SelfSubjectRulesReview, which the API server
+// does not persist. A failure is ignored: it only means that no fix is marked as forbidden.
 func (c *collector) readPermissions(ctx context.Context, namespace string) {
 	if validatePathSegments(namespace) != nil || !c.firstTime(rulesReviews+"/"+namespace) {
 		return

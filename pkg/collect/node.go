@@ -160,7 +160,7 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 		silent = nil
 	}
 	if len(metrics) > 0 && !atOnce {
-		c.skipSecondSample(name, configz, metrics, received)
+		c.useSingleSampleIfPossible(name, configz, metrics, received)
 	}
 	all := c.nodeFiles(ctx, name, object.data, configz, silent)
 	if c.nodes.access != AccessAPI {

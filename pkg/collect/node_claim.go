@@ -11,7 +11,7 @@ import (
 // NodeClaims is the resource of Karpenter's NodeClaims.
 const NodeClaims = "nodeclaims.karpenter.sh"
 
-// NodeOfClaim is the status.nodeName of a NodeClaim, "" until its node has registered.
+// NodeOfClaim fetches a NodeClaim and returns its status.nodeName, which is "" until its node has registered.
 func NodeOfClaim(ctx context.Context, client *Client, name string) (string, error) {
 	if err := validatePathSegments(name); err != nil {
 		return "", err

@@ -29,8 +29,9 @@ type sampleSchedule struct {
 	after  map[string]time.Time // of those read once, by node
 }
 
-// forNode returns the time between a node's two samples. For a single sample it returns 0, and the earliest time to take it.
-func (p *sampleSchedule) forNode(node string) (sample time.Duration, after time.Time) {
+// forNode returns the interval between a node's two samples. If the node is sampled only once, it returns 0 and the earliest time for
+// that sample.
+func (p *sampleSchedule) forNode(node string) (interval time.Duration, after time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if after, once := p.after[node]; once {
@@ -49,50 +50,51 @@ func (p *sampleSchedule) setSingleSample(node string, after time.Time) {
 	p.after[node] = after
 }
 
-// readsCountersFirst reports whether the kubelet's counters are read before a node's files: for pod reports, unless the user set a sample interval.
+// readsCountersFirst reports whether the kubelet's counters are read before a node's files, so that they can replace the first sample.
+// That is the case for pod reports, unless the user set a sample interval.
 func (a *nodeAccess) readsCountersFirst() bool {
 	readsPodFiles := a.access != AccessAPI && a.scope == reader.Pods
 	return readsPodFiles && (a.asNeeded || a.pauses.sample == 0)
 }
 
-// skipSecondSample skips a node's second sample if the kubelet has recent counters for all selected pods. The single sample is then delayed until one
-// interval after those counters, by the node's clock.
-func (c *collector) skipSecondSample(node string, configz, metrics []byte, received time.Time) {
-	sample, _ := c.nodes.pauses.forNode(node)
+// useSingleSampleIfPossible schedules one sample of a node instead of two if the kubelet's recent counters for all selected pods can
+// serve as the first, and no pod is short of memory. That sample is taken one interval after the counters, by the node's clock.
+func (c *collector) useSingleSampleIfPossible(node string, configz, metrics []byte, received time.Time) {
+	interval, _ := c.nodes.pauses.forNode(node)
 	groups, _ := kubeletstats.ReadPaths(string(metrics))
-	var now time.Time
+	var nodeNow time.Time
 	for _, g := range groups {
-		if g.At.After(now) {
-			now = g.At
+		if g.At.After(nodeNow) {
+			nodeNow = g.At
 		}
 	}
-	server := c.client.serverTime()
-	staleOrSkewed := !server.IsZero() && server.Sub(now).Abs() > maxCounterAge
-	if sample == 0 || now.IsZero() || staleOrSkewed {
+	serverNow := c.client.serverTime()
+	staleOrSkewed := !serverNow.IsZero() && serverNow.Sub(nodeNow).Abs() > maxCounterAge
+	if interval == 0 || nodeNow.IsZero() || staleOrSkewed {
 		return
 	}
-	last := now.Add(-sample)
+	last := nodeNow.Add(-interval)
 	for _, name := range c.nodes.subjects.on(node) {
 		c.mu.Lock()
 		object := c.lists["pods"][name.Namespace+"/"+name.Name].object
 		c.mu.Unlock()
 		for _, path := range cgroupPathsOf(targetsOf(name, object, configz)) {
 			g, found := groups[path]
-			if !found || now.Sub(g.At) > maxCounterAge || isShortOfMemory(g) {
+			if !found || nodeNow.Sub(g.At) > maxCounterAge || isShortOfMemory(g) {
 				return
 			}
 			if isShortOfCPU(g) {
-				c.nodes.programs.delayed.Store(node, true)
+				c.nodes.programs.cpuStarvedNodes.Store(node, true)
 			}
 			if g.At.After(last) {
 				last = g.At
 			}
 		}
 	}
-	c.nodes.pauses.setSingleSample(node, received.Add(last.Add(sample).Sub(now)))
+	c.nodes.pauses.setSingleSample(node, received.Add(last.Add(interval).Sub(nodeNow)))
 }
 
-// cgroupPathsOf returns the cgroups of running containers and of their pods. Only those have rates.
+// cgroupPathsOf returns the cgroup paths of the target containers and of their pods, which are the cgroups that rates are computed for.
 func cgroupPathsOf(targets []target) []string {
 	var out []string
 	for _, t := range targets {

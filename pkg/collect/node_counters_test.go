@@ -69,7 +69,7 @@ func TestPauses(t *testing.T) {
 			}
 			run.version(t.Context()) // tells the time
 			if run.nodes.readsCountersFirst() {
-				run.skipSecondSample("n1", nil, []byte(c.metrics), now)
+				run.useSingleSampleIfPossible("n1", nil, []byte(c.metrics), now)
 			}
 			pause, after := run.nodes.pauses.forNode("n1")
 			if pause != c.pause || pause == 0 && after.Sub(now) != c.wait {

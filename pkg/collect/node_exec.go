@@ -119,14 +119,14 @@ func (c *collector) keepContainer(node string, t target, r reader.Reading, faile
 	if err != nil {
 		return false
 	}
-	c.keepProcesses(base+"/root", t, r.Once)
+	c.storeContainerProcFiles(base+"/root", t, r.Once)
 	timed := false
 	for k, sample := range r.Samples {
 		if !sample.Whole {
 			continue
 		}
 		folder := fmt.Sprintf("samples/%d", k)
-		c.keepProcesses(base+"/"+folder+"/root", t, sample.Files)
+		c.storeContainerProcFiles(base+"/"+folder+"/root", t, sample.Files)
 		for _, f := range sample.Files {
 			if !strings.HasPrefix(f.Path, cgroupFolder) {
 				continue

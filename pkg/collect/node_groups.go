@@ -74,7 +74,7 @@ func trimJob(l listed) (string, json.RawMessage, error) {
 	return redactTyped(job, "jobs")
 }
 
-// redactTyped encodes an API object and redacts it as an item of a cluster-wide list.
+// redactTyped encodes a typed API object and redacts it as an item of a cluster-wide list. It returns the item's key and JSON.
 func redactTyped(object any, resource string) (key string, raw json.RawMessage, err error) {
 	if raw, err = json.Marshal(object); err == nil {
 		raw, key, err = redact(raw, resource, ofCluster)

@@ -89,7 +89,7 @@ func (p *nodePods) read(ctx context.Context, node string, after time.Time, want 
 	}
 	life := nodepod.MaxLife
 	if end, ok := ctx.Deadline(); ok {
-		life = time.Until(end) + removal
+		life = time.Until(end) + removalTimeout
 	}
 	ctx, cancel := withReserve(ctx)
 	defer cancel()
@@ -340,7 +340,7 @@ func (c *Client) getPod(ctx context.Context, namespace, name string) (*corev1.Po
 
 // getPodNow is getPod without waiting for other requests, nor long.
 func (c *Client) getPodNow(ctx context.Context, namespace, name string) (*corev1.Pod, error) {
-	ctx, cancel := context.WithTimeout(ctx, removal)
+	ctx, cancel := context.WithTimeout(ctx, removalTimeout)
 	defer cancel()
 	data, err := c.send(ctx, http.MethodGet, podPath(namespace, name), nil, nil)
 	return decodePod(data, err)

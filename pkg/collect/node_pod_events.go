@@ -15,8 +15,8 @@ import (
 // maxFailureReasons limits the event list requests, one per reason, because each makes the API server read all events.
 const maxFailureReasons = 4
 
-// readFailedPodEvents reads the events about pods that the kubelets of some nodes rejected or evicted. Controllers delete such
-// pods, so only events show how many there were. Nothing is requested for nodes without a sign of either.
+// readFailedPodEvents reads the events of pods that the given nodes rejected or evicted. Controllers delete such pods, so only events
+// show how many there were. It sends no request unless the nodes have a failed pod or met an eviction threshold.
 func (c *collector) readFailedPodEvents(ctx context.Context, nodes []string) {
 	var reading sync.WaitGroup
 	for _, reason := range c.failureReasons(nodes) {

@@ -18,16 +18,16 @@ import (
 )
 
 const (
-	// removal is how long a debug pod's deletion is retried once the API server answers. It also extends past the run's end, so that an
-	// interrupt does not leave the pod behind.
-	removal = 3 * time.Second
+	// removalTimeout is how long a debug pod's deletion is retried once the API server answers. It also extends past the run's end, so
+	// that an interrupt does not leave the pod behind.
+	removalTimeout = 3 * time.Second
 	// removalRights are the RBAC permissions that removePod needs.
 	removalRights = "get and delete pods"
 )
 
 // remove deletes a debug pod, even after the run was canceled.
 func (p *nodePods) remove(pod *corev1.Pod) error {
-	ctx, cancel := outlasting(p.run, removal)
+	ctx, cancel := outlasting(p.run, removalTimeout)
 	defer cancel()
 	return p.client.removePod(ctx, pod)
 }
@@ -37,28 +37,29 @@ var (
 	errCreationUnknown  = errors.New("it is unknown whether it was created")
 )
 
-// isSameDebugPod reports whether now is the debug pod that this run created: by UID, or by labels if the create response was lost.
-func isSameDebugPod(pod, now *corev1.Pod) bool {
+// isSameDebugPod reports whether current is the debug pod that this run created. It compares UIDs, or labels if the response to the
+// create request was lost.
+func isSameDebugPod(pod, current *corev1.Pod) bool {
 	if pod.UID != "" {
-		return now.UID == pod.UID
+		return current.UID == pod.UID
 	}
-	return nodepod.Ours(now) && now.Labels[nodepod.RunID] == pod.Labels[nodepod.RunID]
+	return nodepod.Ours(current) && current.Labels[nodepod.RunID] == pod.Labels[nodepod.RunID]
 }
 
 // removePod deletes a debug pod without a grace period and waits until it is gone. Another pod of the same name is left alone. It retries an
 // unreachable API server until ctx ends.
 func (c *Client) removePod(ctx context.Context, pod *corev1.Pod) error {
 	created := pod.UID != ""
-	absent := 0
-	var last error
+	notFoundCount := 0
+	var lastErr error
 	var answered time.Time // of the API server's first response
 	if created {
-		last = cmp.Or(c.deletePod(ctx, pod, pod.UID), errStillTerminating)
+		lastErr = cmp.Or(c.deletePod(ctx, pod, pod.UID), errStillTerminating)
 	}
 
 	const pollInterval = 300 * time.Millisecond
-	for pause := pollInterval / 16; ; pause = min(2*pause, removal/2) { // capped, so that a retry fits after the run's end
-		now, err := c.getPodNow(ctx, pod.Namespace, pod.Name)
+	for pause := pollInterval / 16; ; pause = min(2*pause, removalTimeout/2) { // capped, so that a retry fits after the run's end
+		current, err := c.getPodNow(ctx, pod.Namespace, pod.Name)
 		if err == nil || refuses(err) {
 			pause = min(pause, pollInterval)
 			if answered.IsZero() {
@@ -68,36 +69,36 @@ func (c *Client) removePod(ctx context.Context, pod *corev1.Pod) error {
 		switch {
 		case hasStatus(err, http.StatusNotFound):
 			// A create request whose response was lost may still succeed.
-			if absent++; created || absent > 3 {
+			if notFoundCount++; created || notFoundCount > 3 {
 				return nil
 			}
-			last, pause = errCreationUnknown, pollInterval
-		case err == nil && !isSameDebugPod(pod, now):
+			lastErr, pause = errCreationUnknown, pollInterval
+		case err == nil && !isSameDebugPod(pod, current):
 			return nil
 		case err == nil:
 			created = true
-			last = cmp.Or(c.deletePod(ctx, pod, now.UID), errStillTerminating)
-		case ctx.Err() == nil || last == nil:
-			last = err
+			lastErr = cmp.Or(c.deletePod(ctx, pod, current.UID), errStillTerminating)
+		case ctx.Err() == nil || lastErr == nil:
+			lastErr = err
 		}
-		if !answered.IsZero() && time.Since(answered) > removal {
-			return last
+		if !answered.IsZero() && time.Since(answered) > removalTimeout {
+			return lastErr
 		}
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
-			return last
+			return lastErr
 		}
 	}
 }
 
 // deletePod sends one request to delete the pod with this UID, without a grace period.
 func (c *Client) deletePod(ctx context.Context, pod *corev1.Pod, uid types.UID) error {
-	ctx, cancel := context.WithTimeout(ctx, removal)
+	ctx, cancel := context.WithTimeout(ctx, removalTimeout)
 	defer cancel()
-	now := int64(0)
+	noGrace := int64(0)
 	_, err := c.send(ctx, http.MethodDelete, podPath(pod.Namespace, pod.Name), nil, metav1.DeleteOptions{
-		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "DeleteOptions"}, GracePeriodSeconds: &now, Preconditions: &metav1.Preconditions{UID: &uid},
+		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "DeleteOptions"}, GracePeriodSeconds: &noGrace, Preconditions: &metav1.Preconditions{UID: &uid},
 	})
 	return err
 }

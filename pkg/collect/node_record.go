@@ -24,9 +24,9 @@ const (
 	recorderStart = time.Minute
 )
 
-// Record samples the containers of these pods in the background, for [TopRequest.Runs], until it is called with other pods. The node
-// of a terminated pod keeps its debug pod, because the next pod may start there. Call it every few seconds: it also renews the debug
-// pods. It returns the nodes that are not recorded, with the reason.
+// Record samples the containers of these pods in the background into [TopRequest.Runs], until it is called with other pods.
+// Call it every few seconds, because it also renews the debug pods. The node of a terminated pod keeps its debug pod, because the next
+// pod may start there. Record returns the nodes that cannot be recorded, each with the reason.
 func (t *Top) Record(pods []corev1.Pod) map[string]error {
 	failed, uids := map[string]error{}, map[string][]string{}
 	var nodes []string
@@ -49,7 +49,7 @@ func (t *Top) Record(pods []corev1.Pod) map[string]error {
 	for _, node := range nodes {
 		err := errNoRecorder
 		if t.streams != nil {
-			err = t.streams.of[node].record(uids[node])
+			err = t.streams.of[node].ensureRecording(uids[node])
 		}
 		if err != nil {
 			_, why := failureOf(err)
@@ -59,7 +59,7 @@ func (t *Top) Record(pods []corev1.Pod) map[string]error {
 	return failed
 }
 
-// RecorderIsStarting reports whether a debug pod of [Top.Record] does not sample yet, so that a short run would be missed.
+// RecorderIsStarting reports whether a debug pod of [Top.Record] is still starting, so that a short container run would be missed.
 func (t *Top) RecorderIsStarting() bool {
 	return t.streams != nil && slices.ContainsFunc(t.streams.recorded, func(node string) bool {
 		n := t.streams.of[node]
@@ -69,14 +69,14 @@ func (t *Top) RecorderIsStarting() bool {
 
 var errNoRecorder = errors.New("it needs --access=node")
 
-// record sets the pods to record and keeps a debug pod running, without waiting for it to start. n is nil for a node beyond the
-// limit on debug pods.
-func (n *nodeStream) record(pods []string) error {
+// ensureRecording sets the pods to record on the node, and starts or renews its debug pod as needed, without waiting for it.
+// It returns an error if a debug pod failed recently, or if n is nil, which means that the limit on debug pods is reached.
+func (n *nodeStream) ensureRecording(podUIDs []string) error {
 	if n == nil {
 		return errMostPods
 	}
-	slices.Sort(pods)
-	n.recording.Store(&pods)
+	slices.Sort(podUIDs)
+	n.recording.Store(&podUIDs)
 	if p := n.pod; p != nil && isClosed(p.ended) {
 		if n.drop(); !p.ran || p.age() <= youth {
 			n.failed, n.again = p.err, time.Now().Add(abstinence)
@@ -120,8 +120,8 @@ type nodeRecorder struct {
 	processes   int
 }
 
-// nextSampleDetail decides what the next sample reads. Searching for processes is the most expensive step, so it is frequent only just after a
-// start, when they change most.
+// nextSampleDetail decides which optional steps the next sample performs: locating cgroups, searching for processes and reading their
+// status. The search is the most expensive, so it is frequent only just after a container starts, when processes change most.
 func (r *nodeRecorder) nextSampleDetail(pods []string, now time.Time) reader.Detail {
 	const longestPause, processesPerInterval = 5 * time.Second, 32
 	changed := !slices.Equal(pods, r.pods)
@@ -142,8 +142,8 @@ func (r *nodeRecorder) sample(ctx context.Context, samples *reader.Samples, pods
 		return nil
 	}
 	now := time.Now()
-	d := r.nextSampleDetail(pods, now)
-	reading, err := samples.Record(pods, d)
+	detail := r.nextSampleDetail(pods, now)
+	reading, err := samples.Record(pods, detail)
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
@@ -158,10 +158,10 @@ func (r *nodeRecorder) sample(ctx context.Context, samples *reader.Samples, pods
 		}
 	}
 	r.pods, r.seen = pods, r.into.AddNode(runs.NodeSample{Node: r.node, Uptime: sample.Begin.Uptime, Pods: pods, Files: files})
-	if d.Find {
+	if detail.Find {
 		r.found, r.tasks = now, r.seen.Tasks
 	}
-	if d.Find || d.Status {
+	if detail.Find || detail.Status {
 		r.read, r.processes = now, processes
 	}
 	return nil
@@ -169,12 +169,12 @@ func (r *nodeRecorder) sample(ctx context.Context, samples *reader.Samples, pods
 
 func isProcStatusFile(file string) bool { return path.Base(file) == "status" }
 
-// redactRuns keeps only the runs in selected namespaces. It returns nil if the record is invalid.
-func redactRuns(data []byte, asked func(namespace string) bool) []byte {
+// redactRuns removes from a bundle's recorded container runs those whose namespace inScope rejects. It returns nil if data is invalid.
+func redactRuns(data []byte, inScope func(namespace string) bool) []byte {
 	record, err := runs.Parse(data)
 	if err != nil {
 		return nil
 	}
-	record.Runs = slices.DeleteFunc(record.Runs, func(r runs.Run) bool { return !asked(r.Namespace) })
+	record.Runs = slices.DeleteFunc(record.Runs, func(r runs.Run) bool { return !inScope(r.Namespace) })
 	return record.JSON()
 }

@@ -72,8 +72,8 @@ func (p *nodePods) checkCapacity(ctx context.Context, node string) nodeCapacity 
 	return found
 }
 
-// eachPodOnNode calls take for each pod under a list path that is scheduled to the node.
-func (c *Client) eachPodOnNode(ctx context.Context, path, node string, take func(*corev1.Pod)) error {
+// eachPodOnNode lists the pods at an API path, such as /api/v1/pods, and calls visit for each pod that is scheduled to the node.
+func (c *Client) eachPodOnNode(ctx context.Context, path, node string, visit func(*corev1.Pod)) error {
 	query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", node).String()}, "resourceVersion": {"0"}}
 	return c.each(ctx, path, query, wholeObjects, func(l listed) error {
 		var pod corev1.Pod
@@ -83,12 +83,12 @@ func (c *Client) eachPodOnNode(ctx context.Context, path, node string, take func
 		if json.Unmarshal(l.data, &pod) != nil {
 			return errors.New("a list item is not a pod")
 		}
-		take(&pod)
+		visit(&pod)
 		return nil
 	})
 }
 
-// podLimitError is the error for a node at its pod limit.
+// podLimitError returns the error for a node that is too full to start a debug pod. It suggests --via where that could help.
 func (r nodeCapacity) podLimitError() error {
 	has := "the node has " + r.room.Maximum() + " and cannot start a debug pod"
 	if flags := r.agents.Flags(); flags != "" {

@@ -55,7 +55,7 @@ func newStreams(client *Client, o NodePods) *streams {
 // go: what refuses may change its mind. It is told of in the end, not amid a table.
 func (s *streams) left(pod *corev1.Pod, err error) {
 	s.work.Go(func() {
-		pause := removal
+		pause := removalTimeout
 		for last := s.run.Err() != nil; err != nil && !last; err = s.pods.remove(pod) {
 			select {
 			case <-time.After(pause):

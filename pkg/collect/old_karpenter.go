@@ -18,27 +18,27 @@ const (
 
 // readNodePools reads Karpenter's NodePools in the version that the API server serves, and returns that version's API path. Before
 // Karpenter 0.32 it reads Provisioners.
-func (c *collector) readNodePools(ctx context.Context) (version string, err error) {
-	version = karpenterGroup + "/v1"
+func (c *collector) readNodePools(ctx context.Context) (apiPath string, err error) {
+	apiPath = karpenterGroup + "/v1"
 	err = c.list(ctx, NodePools, nodePoolsPath, nil, ofCluster)
 	if hasStatus(err, http.StatusForbidden) { // RBAC also denies a resource that does not exist, but every user can read discovery
-		if _, absent := c.client.get(ctx, karpenterGroup, nil); hasStatus(absent, http.StatusNotFound) {
-			err = absent
+		if _, groupErr := c.client.get(ctx, karpenterGroup, nil); hasStatus(groupErr, http.StatusNotFound) {
+			err = groupErr
 		}
 	} else if hasStatus(err, http.StatusNotFound) {
-		switch served, unknown := c.karpenterVersions(ctx); {
-		case unknown != nil && !refuses(unknown):
-			err = unknown
+		switch served, discoveryErr := c.karpenterVersions(ctx); {
+		case discoveryErr != nil && !refuses(discoveryErr):
+			err = discoveryErr
 		case strings.Contains(served, "/v1beta1 "):
-			version = karpenterGroup + "/v1beta1"
-			err = c.list(ctx, NodePools, version+"/nodepools", nil, ofCluster)
+			apiPath = karpenterGroup + "/v1beta1"
+			err = c.list(ctx, NodePools, apiPath+"/nodepools", nil, ofCluster)
 		case strings.Contains(served, "/v1alpha5 "):
-			version = withProvisioners
-			_ = c.whole(ctx, provisioners, version+"/provisioners", "")
+			apiPath = withProvisioners
+			_ = c.whole(ctx, provisioners, apiPath+"/provisioners", "")
 		}
 	}
 	c.settle(NodePools, err)
-	return version, err
+	return apiPath, err
 }
 
 // karpenterVersions returns the served group versions of karpenter.sh, each followed by a space.

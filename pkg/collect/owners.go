@@ -15,7 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// readOwnerChain reads a pod's owner chain, whose templates and update strategies decide whether a fix reaches the pod.
+// readOwnerChain reads, in the background, a pod's controllers, their owners and the namespace's VPAs.
+// Their templates and update strategies decide whether a fix reaches the pod.
 func (c *collector) readOwnerChain(ctx context.Context, pod *metav1.ObjectMeta) {
 	c.readController(ctx, pod)
 	c.readVPAs(ctx, pod)
@@ -27,9 +28,7 @@ func (c *collector) readOwnerChain(ctx context.Context, pod *metav1.ObjectMeta) 
 
 const vpas = "verticalpodautoscalers"
 
-// readVPAs lists, in the background, the VerticalPodAutoscalers of a pod's namespace. In a cluster without VPA, RBAC denies that to
-// most users, so a denial is a gap only if a VPA has updated the pod. If the list fails, that VPA is fetched by name, which needs
-// only get.
+// readVPAs lists, in the background, the VerticalPodAutoscalers in a pod's namespace, if the pod has a controller.
 func (c *collector) readVPAs(ctx context.Context, pod *metav1.ObjectMeta) {
 	name, _ := workload.VPAUpdates(pod)
 	if metav1.GetControllerOfNoCopy(pod) != nil {
@@ -37,9 +36,11 @@ func (c *collector) readVPAs(ctx context.Context, pod *metav1.ObjectMeta) {
 	}
 }
 
-func (c *collector) listVPAs(ctx context.Context, namespace, name string, updated bool) {
+// listVPAs lists a namespace's VerticalPodAutoscalers in the background. If that fails, it fetches the named VPA, which needs only get.
+// Without VPA installed, RBAC denies most users, so a denial is recorded only if a VPA has updated the pod (podWasUpdated).
+func (c *collector) listVPAs(ctx context.Context, namespace, name string, podWasUpdated bool) {
 	path := "/apis/autoscaling.k8s.io/v1/namespaces/" + url.PathEscape(namespace) + "/" + vpas
-	if validatePathSegments(namespace) != nil || !c.firstTime(fmt.Sprint(path, name, updated)) {
+	if validatePathSegments(namespace) != nil || !c.firstTime(fmt.Sprint(path, name, podWasUpdated)) {
 		return
 	}
 	c.work.Go(func() {
@@ -50,28 +51,29 @@ func (c *collector) listVPAs(ctx context.Context, namespace, name string, update
 				err = c.keepAsked(vpas, types.NamespacedName{Namespace: namespace, Name: name}, data)
 			}
 		}
-		if err != nil && (updated || !refuses(err)) && !hasStatus(err, http.StatusNotFound) {
+		if err != nil && (podWasUpdated || !refuses(err)) && !hasStatus(err, http.StatusNotFound) {
 			c.recordGap("cluster/"+vpas+".json", err, "list "+vpas+".autoscaling.k8s.io in namespace "+namespace)
 		}
 	})
 }
 
-// readController reads the controller of an object, and the custom resources that it is generated from.
+// readController reads, in the background, an object's built-in controller and the custom resources that manage the object.
 func (c *collector) readController(ctx context.Context, object *metav1.ObjectMeta) {
 	c.readManagers(ctx, object, 0)
-	by := metav1.GetControllerOfNoCopy(object)
-	if by == nil {
+	controller := metav1.GetControllerOfNoCopy(object)
+	if controller == nil {
 		return
 	}
-	group, _, _ := strings.Cut(by.APIVersion, "/")
+	group, _, _ := strings.Cut(controller.APIVersion, "/")
 	for _, kind := range append(workload.Kinds(), workload.CronJob) {
-		if kind.Kind == by.Kind && kind.Group == group {
-			c.readOwner(ctx, workload.Ref{Kind: kind, Namespace: object.Namespace, Name: by.Name})
+		if kind.Kind == controller.Kind && kind.Group == group {
+			c.readOwner(ctx, workload.Ref{Kind: kind, Namespace: object.Namespace, Name: controller.Name})
 		}
 	}
 }
 
-// readOwner reads one workload in the background, then its controller. A deleted workload is not recorded as a gap.
+// readOwner reads a workload in the background, and then its own controller and the other workloads of its Helm release.
+// A deleted workload is not recorded as a failure.
 func (c *collector) readOwner(ctx context.Context, ref workload.Ref) {
 	path := resourcePath(ref.Kind, ref.Namespace) + "/" + url.PathEscape(ref.Name)
 	if validatePathSegments(ref.Namespace, ref.Name) != nil || !c.firstTime(path) {
@@ -110,8 +112,7 @@ func (c *collector) storedObject(resource string, name types.NamespacedName) []b
 	return nil
 }
 
-// onceValue returns a function that calls read once, and gives every caller its result. Unlike with sync.OnceValue, they wait on a channel,
-// which tests with a simulated clock need.
+// onceValue is like sync.OnceValue, except that concurrent callers wait on a channel, which tests with a simulated clock require.
 func onceValue[T any](read func() T) func() T {
 	var started atomic.Bool
 	var result T
@@ -127,7 +128,7 @@ func onceValue[T any](read func() T) func() T {
 }
 
 // firstTime reports whether this is the run's first call with this key, so that each read happens once.
-func (c *collector) firstTime(what string) bool {
-	_, asked := c.asked.LoadOrStore(what, true)
+func (c *collector) firstTime(key string) bool {
+	_, asked := c.asked.LoadOrStore(key, true)
 	return !asked
 }

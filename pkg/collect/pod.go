@@ -30,7 +30,7 @@ func (c *collector) readNamedPod(ctx context.Context, name types.NamespacedName)
 		// Its events outlive it for an hour. An empty list records that it is gone, and not merely unread.
 		c.touch("pods")
 		c.work.Go(func() { c.readPodEventsOnce(ctx, name) })
-		if others := c.client.namespacesWith(ctx, "/api/v1/pods", name.Name); len(others) > 0 {
+		if others := c.client.namespacesWithObject(ctx, "/api/v1/pods", name.Name); len(others) > 0 {
 			notFound += "; it exists in namespace " + strings.Join(others, ", ")
 		} else if c.client.objectExists(ctx, "/api/v1/nodes", name.Name) {
 			notFound += "; for the node, use node/" + name.Name
@@ -84,11 +84,11 @@ type otherObjectError struct{ podGoneError }
 
 func (e otherObjectError) Unwrap() error { return e.podGoneError }
 
-// NamesOtherObject lets a command leave out hints about deleted pods.
+// NamesOtherObject is a marker method. Commands check for it to omit their hints about deleted pods.
 func (otherObjectError) NamesOtherObject() {}
 
-// onlyResizes copies the entries that tell when a pod was resized in place. The others are large, and no rule reads them.
-func onlyResizes(entries []metav1.ManagedFieldsEntry) (resizes []metav1.ManagedFieldsEntry) {
+// resizeEntries returns the managedFields entries of in-place resizes. The other entries are large, and the diagnosis does not use them.
+func resizeEntries(entries []metav1.ManagedFieldsEntry) (resizes []metav1.ManagedFieldsEntry) {
 	for _, entry := range entries {
 		if entry.Subresource == "resize" {
 			resizes = append(resizes, entry)
@@ -116,7 +116,7 @@ func (c *collector) notePendingPod(namespace string, spec *corev1.PodSpec, statu
 	}
 }
 
-// mayWaitForVolume reports whether a pod with claims is scheduled, and none of its containers has started.
+// mayWaitForVolume reports whether a pod may be waiting for a volume: it is scheduled, uses a PVC, and has started no container.
 func mayWaitForVolume(spec *corev1.PodSpec, status *corev1.PodStatus) bool {
 	if spec.NodeName == "" || status.Phase != corev1.PodPending {
 		return false
@@ -133,8 +133,8 @@ func startWasAttempted(s corev1.ContainerStatus) bool {
 	return waiting == nil || (waiting.Reason != "ContainerCreating" && waiting.Reason != "PodInitializing")
 }
 
-// readVolumeClaims reads the PersistentVolumeClaims and their events in namespaces where a pod waits for a volume, and the
-// PersistentVolumes. With alreadyListed it reads only the events.
+// readVolumeClaims reads the PersistentVolumeClaims and their events in each namespace where a pod waits for a volume, and all
+// PersistentVolumes. If alreadyListed says that the claims and volumes were listed cluster-wide, it reads only the events.
 func (c *collector) readVolumeClaims(ctx context.Context, alreadyListed bool) {
 	for namespace := range c.unbound {
 		within := "/api/v1/namespaces/" + url.PathEscape(namespace)

@@ -32,14 +32,14 @@ func (c *collector) replacePod(name types.NamespacedName, data []byte) bool {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var before, now struct {
+	var stored, fresh struct {
 		Metadata struct{ UID types.UID }
 		Status   json.RawMessage
 	}
-	if json.Unmarshal(c.lists["pods"][key].object, &before) != nil || json.Unmarshal(object, &now) != nil {
+	if json.Unmarshal(c.lists["pods"][key].object, &stored) != nil || json.Unmarshal(object, &fresh) != nil {
 		return false
 	}
-	if before.Metadata.UID != now.Metadata.UID || string(before.Status) == string(now.Status) {
+	if stored.Metadata.UID != fresh.Metadata.UID || string(stored.Status) == string(fresh.Status) {
 		return false
 	}
 	c.lists["pods"][key] = item{object, own}

@@ -24,7 +24,8 @@ const (
 	maxMetricsLists = 20
 )
 
-// readFallbackMetrics falls back to the Metrics API for the selected pods whose node reported no usage.
+// readFallbackMetrics reads pod usage from the Metrics API for the nodes where neither the kubelet nor a debug pod reported usage.
+// It covers the selected pods and, in a scan, all scanned pods on those nodes.
 func (c *collector) readFallbackMetrics(ctx context.Context) {
 	var wanted []types.NamespacedName
 	for node := range c.unmeasured {
@@ -43,14 +44,15 @@ func (c *collector) readFallbackMetrics(ctx context.Context) {
 	c.readPodMetrics(ctx, wanted)
 }
 
-// readPodMetrics reads the pods' usage from the Metrics API, once per pod and run. The built-in view role allows that.
+// readPodMetrics reads the pods' usage from the Metrics API, which the built-in view role allows, and skips pods that were read before.
+// It sends one list per namespace. For many namespaces, it tries a cluster-wide list first.
 func (c *collector) readPodMetrics(ctx context.Context, pods []types.NamespacedName) {
 	ctx, cancel := context.WithTimeout(ctx, kubeletTimeout) // metrics-server may be down
 	defer cancel()
-	wanted, in := map[types.NamespacedName]bool{}, map[string][]string{}
+	wanted, namesByNamespace := map[types.NamespacedName]bool{}, map[string][]string{}
 	for _, pod := range pods {
 		if validatePathSegments(pod.Namespace) == nil && c.firstTime(kubeletstats.PodMetrics+"/"+pod.String()) {
-			wanted[pod], in[pod.Namespace] = true, append(in[pod.Namespace], pod.Name)
+			wanted[pod], namesByNamespace[pod.Namespace] = true, append(namesByNamespace[pod.Namespace], pod.Name)
 		}
 	}
 	read := func(path string, query url.Values) error {
@@ -62,18 +64,18 @@ func (c *collector) readPodMetrics(ctx context.Context, pods []types.NamespacedN
 			return c.keep(kubeletstats.PodMetrics, l.data)
 		})
 	}
-	if len(in) > maxMetricsLists {
+	if len(namesByNamespace) > maxMetricsLists {
 		if err := read("/pods", nil); !hasStatus(err, http.StatusForbidden) {
 			c.recordMetricsGap(kubeletstats.PodMetrics, err, " of all namespaces")
 			return
 		}
 	}
-	namespaces := slices.Sorted(maps.Keys(in))
+	namespaces := slices.Sorted(maps.Keys(namesByNamespace))
 	errs := make([]error, len(namespaces))
 	var reading sync.WaitGroup
 	for i, namespace := range namespaces {
 		query := url.Values{}
-		if names := in[namespace]; len(names) == 1 {
+		if names := namesByNamespace[namespace]; len(names) == 1 {
 			query.Set("fieldSelector", fields.OneTermEqualSelector("metadata.name", names[0]).String())
 		}
 		reading.Go(func() { errs[i] = read("/namespaces/"+url.PathEscape(namespace)+"/pods", query) })
@@ -84,7 +86,7 @@ func (c *collector) readPodMetrics(ctx context.Context, pods []types.NamespacedN
 	}
 }
 
-// recordMetricsGap records why the Metrics API did not serve a resource.
+// recordMetricsGap records in the snapshot why a Metrics API read failed, if err is not nil. where is the scope, such as " in namespace x".
 func (c *collector) recordMetricsGap(resource string, err error, where string) {
 	switch file := "cluster/" + resource + ".json"; {
 	case hasStatus(err, http.StatusNotFound):

@@ -14,9 +14,9 @@ const (
 	fieldNodeName      = 10 // of the spec
 )
 
-// decodePodOutline decodes only a pod's metadata, node name and status. The rest of the spec and managedFields are most of a pod's size,
-// and a scan rarely needs them. whole is true if nothing was skipped.
-func (l listed) decodePodOutline() (pod *corev1.Pod, whole bool, err error) {
+// decodePartialPod decodes only the metadata, node name and status of a protobuf pod, because the other fields are most of its size and a
+// scan rarely needs them. A JSON pod is decoded completely, and whole is then true.
+func (l listed) decodePartialPod() (pod *corev1.Pod, whole bool, err error) {
 	pod = &corev1.Pod{}
 	if !l.protobuf {
 		return pod, true, l.decode(pod)

@@ -20,7 +20,7 @@ func FuzzPodOutline(f *testing.F) {
 	}
 	f.Add(seed)
 	f.Fuzz(func(t *testing.T, data []byte) {
-		_, _, _ = listed{data, true}.decodePodOutline()
+		_, _, _ = listed{data, true}.decodePartialPod()
 		_, _ = listed{data, true}.decodePodHead()
 
 		var pod corev1.Pod
@@ -33,7 +33,7 @@ func FuzzPodOutline(f *testing.F) {
 			return
 		}
 		want.ManagedFields, want.Spec = nil, corev1.PodSpec{NodeName: want.Spec.NodeName}
-		if got, _, err := (listed{sent, true}).decodePodOutline(); err != nil || !equality.Semantic.DeepEqual(got, &want) {
+		if got, _, err := (listed{sent, true}).decodePartialPod(); err != nil || !equality.Semantic.DeepEqual(got, &want) {
 			t.Errorf("outline %v, %v; want %v", got, err, &want)
 		}
 		head, err := listed{sent, true}.decodePodHead()

@@ -22,25 +22,25 @@ const threadPause = 2 * time.Second
 
 // programAccess configures what a run reads about the processes in the selected containers.
 type programAccess struct {
-	// asked is false for a scan or a table, which select no specific container.
-	asked     bool
+	// enabled is false for a scan or a table, which select no specific container.
+	enabled   bool
 	inspect   bool
 	container string // "" for all
-	// delayed has the nodes where the kubelet reports such a container as throttled or waiting for a CPU.
-	delayed sync.Map
-	logSlot chan struct{}
+	// cpuStarvedNodes has the nodes where the kubelet reports a selected container as throttled or waiting for a CPU.
+	cpuStarvedNodes sync.Map
+	logSlot         chan struct{}
 }
 
 func newProgramAccess(want Request) *programAccess {
 	return &programAccess{
-		asked: want.Census == nil && (len(want.Pods) > 0 || want.Select != nil), inspect: want.Inspect, container: want.Container,
+		enabled: want.Census == nil && (len(want.Pods) > 0 || want.Select != nil), inspect: want.Inspect, container: want.Container,
 		logSlot: make(chan struct{}, parallel/2),
 	}
 }
 
 // selectsContainer reports whether the processes of the named container are to be read.
 func (a *programAccess) selectsContainer(container string) bool {
-	return a.asked && (a.container == "" || a.container == container)
+	return a.enabled && (a.container == "" || a.container == container)
 }
 
 // selectedStatuses returns the statuses of a pod's selected containers.
@@ -48,19 +48,19 @@ func (a *programAccess) selectedStatuses(pod *corev1.Pod) []corev1.ContainerStat
 	return slices.DeleteFunc(slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses), func(s corev1.ContainerStatus) bool { return !a.selectsContainer(s.Name) })
 }
 
-// readerPrograms returns the reader's options for the processes of these pod UIDs and container IDs. Threads are read twice on a node where
-// a selected container is short of CPU.
-func (a *programAccess) readerPrograms(node string, ids []string) reader.Programs {
+// processOptions returns the options for reading the processes of the given pod UIDs and container IDs on a node. If a selected container
+// on that node is short of CPU, thread statistics are read twice, with a pause in between.
+func (a *programAccess) processOptions(node string, ids []string) reader.Programs {
 	p := reader.Programs{IDs: ids, CommandLines: a.inspect}
-	if _, delayed := a.delayed.Load(node); delayed {
+	if _, delayed := a.cpuStarvedNodes.Load(node); delayed {
 		p.ThreadPause = threadPause
 	}
 	return p
 }
 
-// selectedPodsOn decodes the selected pods on a node.
+// selectedPodsOn returns the selected pods on a node, or nil if this run does not read container processes.
 func (c *collector) selectedPodsOn(node string) []*corev1.Pod {
-	if !c.nodes.programs.asked {
+	if !c.nodes.programs.enabled {
 		return nil
 	}
 	var pods []*corev1.Pod
@@ -75,27 +75,28 @@ func (c *collector) selectedPodsOn(node string) []*corev1.Pod {
 	return pods
 }
 
-// programsToInspect selects the containers to inspect on a node. For a crashed container it selects a running replica on that node.
+// programsToInspect returns the options for reading the processes of the selected containers on a node. A crashed container has no
+// processes, so the same container of a running replica on that node is read instead.
 func (c *collector) programsToInspect(node string) reader.Programs {
-	a := c.nodes.programs
+	access := c.nodes.programs
 	var ids []string
 	for _, pod := range c.selectedPodsOn(node) {
-		statuses := a.selectedStatuses(pod)
+		statuses := access.selectedStatuses(pod)
 		// The pod's UID also selects a container that restarts before the node is read.
-		whole := len(statuses) == len(pod.Spec.InitContainers)+len(pod.Spec.Containers) && len(pod.Spec.EphemeralContainers) == 0
-		if whole {
+		allSelected := len(statuses) == len(pod.Spec.InitContainers)+len(pod.Spec.Containers) && len(pod.Spec.EphemeralContainers) == 0
+		if allSelected {
 			ids = append(ids, cgroup.PodUID(pod))
 		}
 		for _, s := range statuses {
 			switch {
-			case s.State.Running != nil && !whole:
+			case s.State.Running != nil && !allSelected:
 				ids = append(ids, cgroup.ContainerID(s.ContainerID))
 			case s.State.Running == nil && hasCrashed(s):
 				ids = append(ids, c.replicaContainerID(node, pod, s.Name))
 			}
 		}
 	}
-	return a.readerPrograms(node, ids)
+	return access.processOptions(node, ids)
 }
 
 // hasCrashed reports whether a container's latest termination was an error.
@@ -107,7 +108,7 @@ func hasCrashed(s corev1.ContainerStatus) bool {
 	return end != nil && (end.ExitCode != 0 || end.Reason == "OOMKilled")
 }
 
-// replicaContainerID returns the ID of the container in the first running replica on the node, or "".
+// replicaContainerID returns the ID of the named container in the first running replica of pod on the node, or "" if there is none.
 func (c *collector) replicaContainerID(node string, pod *corev1.Pod, container string) string {
 	owner := metav1.GetControllerOfNoCopy(pod)
 	if owner == nil {
@@ -135,31 +136,32 @@ func (c *collector) replicaContainerID(node string, pod *corev1.Pod, container s
 	return ""
 }
 
-// programsForExec returns the reader's options for the processes of a container that is read by exec. Its threads are read twice only if it
-// is read alone, because only then does it have the sample's clock.
-func (c *collector) programsForExec(node string, t target, alone bool) reader.Programs {
+// programsForExec returns the options for reading a container's processes through exec. Threads are read twice only if the container is the
+// node's only exec target, because a sample stores the timestamps of only one container.
+func (c *collector) programsForExec(node string, t target, onlyTarget bool) reader.Programs {
 	if !c.nodes.programs.selectsContainer(t.container) {
 		return reader.Programs{}
 	}
-	p := c.nodes.programs.readerPrograms(node, []string{t.id})
-	if !alone {
+	p := c.nodes.programs.processOptions(node, []string{t.id})
+	if !onlyTarget {
 		p.ThreadPause = 0
 	}
 	return p
 }
 
-// keepProcesses stores the /proc files read inside a container separately from the node's /proc, because their PIDs differ.
-func (c *collector) keepProcesses(root string, t target, files []reader.File) {
+// storeContainerProcFiles stores the /proc files that were read inside a container in a folder of that container below root.
+// They are kept apart from the node's /proc, because the PIDs differ.
+func (c *collector) storeContainerProcFiles(root string, t target, files []reader.File) {
 	for _, f := range files {
-		at := path.Join(root, program.ContainerFolder(t.id), f.Path)
+		dest := path.Join(root, program.ContainerFolder(t.id), f.Path)
 		switch {
 		case f.Path == "proc/uptime":
-			at = path.Join(root, f.Path)
+			dest = path.Join(root, f.Path)
 		case !strings.HasPrefix(f.Path, "proc/") || strings.HasPrefix(f.Path, "proc/self/"):
 			continue
 		}
-		if err := c.builder.Add(at, maskNodeFile(at, f.Data)); err != nil {
-			c.recordGap(at, err, "")
+		if err := c.builder.Add(dest, maskNodeFile(dest, f.Data)); err != nil {
+			c.recordGap(dest, err, "")
 		}
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// readReleaseWorkloads reads, in the background, the other workloads of an object's Helm release in its namespace. A failure is not a gap in
-// the report: the fix does not claim to know what the chart renders, and its preview shows these workloads too.
+// readReleaseWorkloads reads, in the background, the other workloads of an object's Helm release in its namespace.
+// Errors are ignored: a fix does not claim to know all that the chart renders, and its preview command shows these workloads too.
 func (c *collector) readReleaseWorkloads(ctx context.Context, object *metav1.ObjectMeta) {
 	release := values.ReleaseOf(object)
 	if !c.readsReleases || release == "" || validatePathSegments(object.Namespace) != nil || !c.firstTime("release "+release+" in "+object.Namespace) {

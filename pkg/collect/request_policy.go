@@ -34,8 +34,8 @@ const (
 
 // readPolicy is how the reads of a context are sent. The zero value waits until the context ends.
 type readPolicy struct {
-	// patience is the idle timeout of a read, which starts once subjectRead is closed. A nil channel counts as closed.
-	patience    time.Duration
+	// idleTimeout is how long a read may receive no data. It starts once subjectRead is closed. A nil channel counts as closed.
+	idleTimeout time.Duration
 	subjectRead <-chan struct{}
 	// narrow reads are about a few objects, so more of them run at once.
 	narrow bool
@@ -57,29 +57,33 @@ func withReadPolicy(ctx context.Context, change func(*readPolicy)) context.Conte
 	return context.WithValue(ctx, readPolicyKey{}, p)
 }
 
-// withIdleTimeout gives reads an idle timeout of 1/share of the remaining time. The timeout starts once subjectRead is closed.
-func withIdleTimeout(ctx context.Context, share int, subjectRead <-chan struct{}) context.Context {
+// withIdleTimeout returns a context whose reads are canceled after receiving no data for 1/divisor of the time left until ctx's deadline.
+// The timer starts once subjectRead is closed, which signals that the object to diagnose has been read.
+func withIdleTimeout(ctx context.Context, divisor int, subjectRead <-chan struct{}) context.Context {
 	end, ok := ctx.Deadline()
 	if !ok {
 		return ctx
 	}
-	return withReadPolicy(ctx, func(p *readPolicy) { p.patience, p.subjectRead = time.Until(end)/time.Duration(share), subjectRead })
+	return withReadPolicy(ctx, func(p *readPolicy) {
+		p.idleTimeout, p.subjectRead = time.Until(end)/time.Duration(divisor), subjectRead
+	})
 }
 
-// withoutIdleTimeout removes the idle timeout, for reads without which there is no report.
+// withoutIdleTimeout returns a context whose reads have no idle timeout. Use it for reads that the report cannot do without.
 func withoutIdleTimeout(ctx context.Context) context.Context {
-	return withReadPolicy(ctx, func(p *readPolicy) { p.patience = 0 })
+	return withReadPolicy(ctx, func(p *readPolicy) { p.idleTimeout = 0 })
 }
 
-// withSlowQueryPolicy marks a slow query that has its own time limit: it gets no idle timeout and is not hedged.
+// withSlowQueryPolicy returns a context for a slow query that has its own time limit. The query gets no idle timeout, and no duplicate
+// is sent while its response is pending.
 func withSlowQueryPolicy(ctx context.Context) context.Context {
-	return withReadPolicy(ctx, func(p *readPolicy) { p.patience, p.costly = 0, true })
+	return withReadPolicy(ctx, func(p *readPolicy) { p.idleTimeout, p.costly = 0, true })
 }
 
 // withRetries runs a request without side effects and retries transient failures. attempt returns the server's Retry-After, or a negative
 // duration if there is none.
 func (c *Client) withRetries(ctx context.Context, attempt func() ([]byte, time.Duration, error)) ([]byte, error) {
-	backoff, relogged := firstBackoff, false
+	backoff, retriedLogin := firstBackoff, false
 	for n := 1; ; n++ {
 		if err := c.recentLoginError(); err != nil {
 			return nil, err
@@ -91,8 +95,8 @@ func (c *Client) withRetries(ctx context.Context, attempt func() ([]byte, time.D
 		}
 		var server *serverError
 		switch {
-		case errors.As(err, &server) && server.login == loginRejected && !relogged && !c.serverTime().IsZero():
-			wait, relogged = 0, true // the token has expired during the run, and client-go has fetched another
+		case errors.As(err, &server) && server.login == loginRejected && !retriedLogin && !c.serverTime().IsZero():
+			wait, retriedLogin = 0, true // the token has expired during the run, and client-go has fetched another
 		case server != nil && server.login != loginOK:
 			c.recordLoginError(err)
 			return nil, err
@@ -132,7 +136,8 @@ func hasNoSideEffects(path string, query url.Values) bool {
 	return query.Has("dryRun") || strings.HasPrefix(path, "/apis/authorization.k8s.io/")
 }
 
-// retryAfter is the wait that a server asks for with 429 or any 5xx, as client-go reads it. It is negative for every other response.
+// retryAfter returns the Retry-After delay of a 429 or 5xx response, as client-go reads it. It returns -1 for any other response, and if
+// the header is missing, invalid or longer than an hour.
 func retryAfter(resp *http.Response) time.Duration {
 	if resp.StatusCode != http.StatusTooManyRequests && resp.StatusCode < http.StatusInternalServerError {
 		return -1
@@ -161,27 +166,28 @@ func (c *Client) recentLoginError() error {
 	return nil
 }
 
-// hedgeDelay is how long to wait for a response before a request counts as lost. It grows with the slowest response, so that a slow
-// server gets no additional load.
+// hedgeDelay returns how long to wait for a response before sending a duplicate request. It grows with the slowest response so far, so that
+// a slow server gets no additional load.
 func (c *Client) hedgeDelay() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return max(minHedge, 2*c.slowest)
 }
 
-// startIdleTimer returns a context that is canceled when an optional read has been idle for too long. Calling heard resets the timer.
-func (c *Client) startIdleTimer(ctx context.Context) (limited context.Context, heard, stop func()) {
-	p := readPolicyFrom(ctx)
+// startIdleTimer returns a context that is canceled when the idle timeout of ctx's read policy expires, if it has one.
+// The caller calls reset whenever data arrives, and stop when the read is done.
+func (c *Client) startIdleTimer(ctx context.Context) (limited context.Context, reset, stop func()) {
+	policy := readPolicyFrom(ctx)
 	limited, cancel := context.WithCancelCause(ctx)
 	stop = func() { cancel(nil) }
-	if p.patience <= 0 {
+	if policy.idleTimeout <= 0 {
 		return limited, func() {}, stop
 	}
 	progress := make(chan struct{}, 1)
 	go func() {
-		if p.subjectRead != nil {
+		if policy.subjectRead != nil {
 			select {
-			case <-p.subjectRead:
+			case <-policy.subjectRead:
 			case <-limited.Done():
 			}
 		}
@@ -189,7 +195,7 @@ func (c *Client) startIdleTimer(ctx context.Context) (limited context.Context, h
 			select {
 			case <-progress:
 			case <-limited.Done():
-			case <-time.After(max(p.patience, 2*c.hedgeDelay())):
+			case <-time.After(max(policy.idleTimeout, 2*c.hedgeDelay())):
 				cancel(context.DeadlineExceeded)
 			}
 		}
@@ -202,14 +208,14 @@ func (c *Client) startIdleTimer(ctx context.Context) (limited context.Context, h
 	}, stop
 }
 
-// notifyingReader calls heard on every Read.
+// notifyingReader calls a function on every Read.
 type notifyingReader struct {
 	io.Reader
-	heard func()
+	onRead func()
 }
 
 func (r notifyingReader) Read(p []byte) (int, error) {
-	r.heard()
+	r.onRead()
 	return r.Reader.Read(p)
 }
 
@@ -236,7 +242,7 @@ func (c *Client) do(req *http.Request, hedge bool) (*http.Response, error) {
 			resp, err := c.http.Do(attempt)
 			select {
 			case results <- result{resp, err}:
-				c.noteLatency(time.Since(begin), err == nil && !isRelayed(req.URL.Path))
+				c.recordLatency(time.Since(begin), err == nil && !isProxiedPath(req.URL.Path))
 			case <-abandoned:
 				if err == nil {
 					resp.Body.Close()
@@ -245,9 +251,9 @@ func (c *Client) do(req *http.Request, hedge bool) (*http.Response, error) {
 		}()
 	}
 	start()
-	var again <-chan time.Time
+	var hedgeTimer <-chan time.Time
 	if hedge {
-		again = time.After(c.hedgeDelay())
+		hedgeTimer = time.After(c.hedgeDelay())
 	}
 	for {
 		select {
@@ -256,7 +262,7 @@ func (c *Client) do(req *http.Request, hedge bool) (*http.Response, error) {
 				c.connects.Store(true)
 			}
 			return r.resp, r.err
-		case <-again:
+		case <-hedgeTimer:
 			if c.connects.Load() { // else it would only wait for the same login
 				start()
 			}
@@ -266,16 +272,16 @@ func (c *Client) do(req *http.Request, hedge bool) (*http.Response, error) {
 	}
 }
 
-// isRelayed reports whether the API server passes a request on to a kubelet or a pod.
-func isRelayed(path string) bool {
+// isProxiedPath reports whether the API server forwards requests for this path to a kubelet or a pod.
+func isProxiedPath(path string) bool {
 	return strings.Contains(path, "/proxy/") || strings.HasSuffix(path, "/log")
 }
 
-// noteLatency updates the slowest response time, if the API server itself answered.
-func (c *Client) noteLatency(took time.Duration, ofAPIServer bool) {
+// recordLatency updates the slowest response time seen so far. It counts only responses from the API server itself.
+func (c *Client) recordLatency(took time.Duration, fromAPIServer bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if ofAPIServer {
+	if fromAPIServer {
 		c.slowest = max(c.slowest, took)
 	}
 }

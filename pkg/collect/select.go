@@ -73,7 +73,7 @@ func (c *collector) choose(ctx context.Context, sel workload.Selection) ([]selec
 	for _, ref := range sel.Workloads {
 		if validatePathSegments(ref.Namespace) == nil {
 			// Listed first, so that what the events refer to is read together with the nodes. tracesIn reports a failure.
-			c.work.Go(func() { _, _ = c.listTraces(ctx, ref.Namespace, notOfNodes) })
+			c.work.Go(func() { _, _ = c.listRemovalEvents(ctx, ref.Namespace, notOfNodes) })
 		}
 		if err := c.workload(ctx, ref, &all); err != nil {
 			c.recordSubjectError(ref.String(), err)
@@ -153,7 +153,7 @@ func (c *collector) workload(ctx context.Context, ref workload.Ref, all *selecte
 	data, err := c.client.get(withoutIdleTimeout(ctx), resourcePath(ref.Kind, ref.Namespace)+"/"+url.PathEscape(ref.Name), nil)
 	if hasStatus(err, http.StatusNotFound) {
 		return &workload.NotFoundError{Ref: ref, Nearest: workload.Nearest(c.client.names(ctx, resourcePath(ref.Kind, ref.Namespace)), ref.Name),
-			Elsewhere: c.client.namespacesWith(ctx, apiPath(ref.Kind.APIVersion())+"/"+ref.Kind.Resource, ref.Name)}
+			Elsewhere: c.client.namespacesWithObject(ctx, apiPath(ref.Kind.APIVersion())+"/"+ref.Kind.Resource, ref.Name)}
 	}
 	if err != nil {
 		return wrapRequestError(err, "", fmt.Sprintf("get %s in namespace %q", ref.Kind.QualifiedResource(), ref.Namespace))
@@ -237,7 +237,7 @@ func (c *collector) selectPods(ctx context.Context, namespace string, query url.
 		if !wanted(&pod.ObjectMeta) {
 			return nil
 		}
-		pod.ManagedFields = onlyResizes(pod.ManagedFields)
+		pod.ManagedFields = resizeEntries(pod.ManagedFields)
 		all.total++
 		all.pods = append(all.pods, selectedPod{types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name}, pod.Spec.NodeName, workload.HealthOf(pod), pod})
 		if len(all.pods) > 2*mostKept {

@@ -10,7 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// readCustomWorkloadPods reads the pods of a controller of a [workload.Custom] kind. The controller object itself is not read.
+// readCustomWorkloadPods adds the pods that a custom resource controls to all, and fails if there are none. The resource itself is not
+// read.
 func (c *collector) readCustomWorkloadPods(ctx context.Context, ref workload.Ref, all *selected) error {
 	c.readNamespaceConstraints(ctx, ref.Namespace)
 	before := all.total

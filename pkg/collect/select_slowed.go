@@ -27,37 +27,37 @@ const (
 	minAge     = time.Minute
 )
 
-// rankBySlowness queries the kubelets for throttled and CPU-starved pods, which the API server cannot show, and sorts pods accordingly. The
-// result is stored in the snapshot, so that a bundle gives the same order.
+// rankBySlowness sorts pods by how urgent their problems are, including CPU throttling and CPU wait time, which only kubelet metrics show.
+// The Metrics API is the fallback. The measurements are stored in the snapshot, so that a bundle gives the same order.
 func (c *collector) rankBySlowness(ctx context.Context, pods []selectedPod) {
-	on := map[string]int{}
+	podsPerNode := map[string]int{}
 	for _, pod := range pods {
 		if pod.node != "" && validatePathSegments(pod.node) == nil && !isTerminalPhase(pod.pod.Status.Phase) {
-			on[pod.node]++
+			podsPerNode[pod.node]++
 		}
 	}
-	nodes := slices.SortedFunc(maps.Keys(on), func(a, b string) int { return cmp.Or(cmp.Compare(on[b], on[a]), cmp.Compare(a, b)) })
-	byCgroup := make([]map[kubeletstats.Cgroup]kubeletstats.Counters, min(len(nodes), maxRankingKubelets))
-	short, cancel := context.WithTimeout(ctx, rankingTimeout)
+	nodes := slices.SortedFunc(maps.Keys(podsPerNode), func(a, b string) int { return cmp.Or(cmp.Compare(podsPerNode[b], podsPerNode[a]), cmp.Compare(a, b)) })
+	countersByNode := make([]map[kubeletstats.Cgroup]kubeletstats.Counters, min(len(nodes), maxRankingKubelets))
+	kubeletCtx, cancel := context.WithTimeout(ctx, rankingTimeout)
 	defer cancel()
-	short = withReadPolicy(short, func(p *readPolicy) { p.narrow = false }) // each response has megabytes
-	var asking sync.WaitGroup
-	for i := range byCgroup {
-		asking.Go(func() {
-			data, err := c.client.get(short, nodePath(nodes[i])+"/proxy/metrics/cadvisor", nil)
+	kubeletCtx = withReadPolicy(kubeletCtx, func(p *readPolicy) { p.narrow = false }) // each response has megabytes
+	var wg sync.WaitGroup
+	for i := range countersByNode {
+		wg.Go(func() {
+			data, err := c.client.get(kubeletCtx, nodePath(nodes[i])+"/proxy/metrics/cadvisor", nil)
 			if err == nil {
 				data, err = trimMetrics(data)
 			}
 			if err != nil {
 				return // a report of the node will say why
 			}
-			byCgroup[i], _ = kubeletstats.Read(string(data))
+			countersByNode[i], _ = kubeletstats.Read(string(data))
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			c.counted[nodes[i]] = data
 		})
 	}
-	asking.Wait()
+	wg.Wait()
 	found := workload.Slowed{Pods: map[string]workload.Slowness{}}
 	var unanswered []selectedPod
 	for _, pod := range pods {
@@ -65,14 +65,14 @@ func (c *collector) rankBySlowness(ctx context.Context, pods []selectedPod) {
 		if i < 0 {
 			continue
 		}
-		if i >= len(byCgroup) || byCgroup[i] == nil {
+		if i >= len(countersByNode) || countersByNode[i] == nil {
 			found.Unknown++
-			if i < len(byCgroup) || byCgroup[0] == nil {
+			if i < len(countersByNode) || countersByNode[0] == nil {
 				unanswered = append(unanswered, pod)
 			}
 			continue
 		}
-		if s := worstSlowness(byCgroup[i], pod.pod); s.Share > 0 {
+		if s := worstSlowness(countersByNode[i], pod.pod); s.Share > 0 {
 			found.Pods[pod.name.String()] = s
 		}
 	}
@@ -106,11 +106,12 @@ func (c *collector) findPodsNearLimits(ctx context.Context, pods []selectedPod) 
 	return found
 }
 
-// worstSlowness is the highest share, since its start, of throttled CFS periods or of time spent waiting for CPU in any of the pod's cgroups.
+// worstSlowness returns the highest ratio of throttled CFS periods, or of time spent waiting for a CPU, among the cgroups of a pod and
+// its containers. The ratios cover the whole lifetime of each cgroup.
 func worstSlowness(byCgroup map[kubeletstats.Cgroup]kubeletstats.Counters, pod *corev1.Pod) workload.Slowness {
 	var worst workload.Slowness
-	take := func(state string, part, of float64) {
-		if share := part / of; share > worst.Share { // false for NaN, an unknown counter
+	keepIfWorse := func(state string, part, total float64) {
+		if share := part / total; share > worst.Share { // false for NaN, an unknown counter
 			worst = workload.Slowness{State: state, Share: min(share, 1)}
 		}
 	}
@@ -127,10 +128,10 @@ func worstSlowness(byCgroup map[kubeletstats.Cgroup]kubeletstats.Counters, pod *
 			continue
 		}
 		if counters.Periods >= minPeriods {
-			take("Throttled", counters.Throttled, counters.Periods)
+			keepIfWorse("Throttled", counters.Throttled, counters.Periods)
 		}
 		if age := counters.At.Sub(start); !start.IsZero() && age >= minAge {
-			take("WaitsForCPU", counters.CPUWaiting, age.Seconds())
+			keepIfWorse("WaitsForCPU", counters.CPUWaiting, age.Seconds())
 		}
 	}
 	return worst

@@ -36,17 +36,17 @@ func WriteRedacted(w io.Writer, s *snapshot.Snapshot) error {
 	return WriteRedactedFor(w, s, func(string) bool { return true })
 }
 
-// WriteRedactedFor writes a redacted bundle for a report on the namespaces that asked selects. Pods in other namespaces keep only a reduced
-// set of fields.
-func WriteRedactedFor(w io.Writer, s *snapshot.Snapshot, asked func(namespace string) bool) error {
+// WriteRedactedFor is like [WriteRedacted], for a report on the namespaces that inScope selects. Pods in other namespaces keep only a
+// reduced set of fields.
+func WriteRedactedFor(w io.Writer, s *snapshot.Snapshot, inScope func(namespace string) bool) error {
 	return s.WriteArchiveOf(w, func(name string, data []byte) []byte {
 		top, rest, _ := strings.Cut(name, "/")
 		switch {
 		case name == program.ConfigMapsFile:
 			pods, _ := s.Pods() // without them, fewer keys are kept
-			return redactConfigMaps(data, pods, asked)
+			return redactConfigMaps(data, pods, inScope)
 		case top == "cluster":
-			return redactClusterFile(name, data, asked)
+			return redactClusterFile(name, data, inScope)
 		case top == "nodes":
 			_, file, _ := strings.Cut(rest, "/")
 			return redactNodeFile(file, data)
@@ -57,13 +57,14 @@ func WriteRedactedFor(w io.Writer, s *snapshot.Snapshot, asked func(namespace st
 	})
 }
 
-// redactClusterFile returns the redacted content of a file in cluster/, or nil to omit the file.
-func redactClusterFile(name string, data []byte, asked func(string) bool) []byte {
+// redactClusterFile returns the redacted content of a bundle file in cluster/, or nil to omit the file. inScope selects the namespaces that
+// the report is about.
+func redactClusterFile(name string, data []byte, inScope func(string) bool) []byte {
 	switch {
 	case name == karpenterMetrics, name == workload.SlowedFile, strings.HasPrefix(name, prometheus.Folder+"/"):
 		return data
 	case strings.HasPrefix(name, program.LogsFolder+"/"):
-		return redactLog(name, data, asked)
+		return redactLog(name, data, inScope)
 	case name == workload.WatchFile:
 		return intake.Mask(data)
 	case name == dryrun.File:
@@ -71,7 +72,7 @@ func redactClusterFile(name string, data []byte, asked func(string) bool) []byte
 	case name == podscope.File:
 		return podscope.Decode(data).Encode()
 	case name == runs.File:
-		return redactRuns(data, asked)
+		return redactRuns(data, inScope)
 	case name == values.GivenFile, name == values.ManagersFile:
 		return redactValues(data)
 	case name == statusFile:
@@ -81,15 +82,17 @@ func redactClusterFile(name string, data []byte, asked func(string) bool) []byte
 	if _, known := kinds[resource]; !known && !slices.Contains([]string{NodePools, "nodeclaims.karpenter.sh", provisioners, ec2NodeClasses, aksNodeClasses, kubeletstats.PodMetrics}, resource) {
 		return nil
 	}
-	return redactList(data, resource, asked)
+	return redactList(data, resource, inScope)
 }
 
 // redactList redacts each item of a list. It is idempotent, so that sharing a bundle again does not change its bytes.
-func redactList(data []byte, resource string, asked func(string) bool) []byte {
-	return redactItems(data, func(item json.RawMessage) json.RawMessage { return redactItem(item, resource, asked) })
+func redactList(data []byte, resource string, inScope func(string) bool) []byte {
+	return mapListItems(data, func(item json.RawMessage) json.RawMessage { return redactItem(item, resource, inScope) })
 }
 
-func redactItems(data []byte, reduce func(json.RawMessage) json.RawMessage) []byte {
+// mapListItems applies transform to each object of a JSON list or manifest, and returns the non-nil results as a JSON List.
+// It returns "{}" if data cannot be parsed.
+func mapListItems(data []byte, transform func(json.RawMessage) json.RawMessage) []byte {
 	var list struct {
 		Kind  string            `json:"kind"`
 		Items []json.RawMessage `json:"items"`
@@ -107,7 +110,7 @@ func redactItems(data []byte, reduce func(json.RawMessage) json.RawMessage) []by
 	}
 	kept := []json.RawMessage{}
 	for _, item := range list.Items {
-		if object := reduce(item); object != nil {
+		if object := transform(item); object != nil {
 			kept = append(kept, object)
 		}
 	}
@@ -118,36 +121,37 @@ func redactItems(data []byte, reduce func(json.RawMessage) json.RawMessage) []by
 	return append(out, '\n')
 }
 
-// redactItem redacts one list item. It returns nil for an item that is invalid or of another kind.
-func redactItem(item json.RawMessage, resource string, asked func(string) bool) json.RawMessage {
+// redactItem redacts one object of a list of the given resource. Pods and pod events outside the namespaces that inScope selects keep fewer
+// fields. It returns nil for an object that is invalid or of another kind.
+func redactItem(item json.RawMessage, resource string, inScope func(string) bool) json.RawMessage {
 	o, err := decodeObject(item)
 	if err != nil {
 		return nil
 	}
-	if of, known := kinds[resource]; known && o["kind"] != nil && o["kind"] != of.Kind {
+	if expected, known := kinds[resource]; known && o["kind"] != nil && o["kind"] != expected.Kind {
 		return nil
 	}
-	as := own
-	if isNeighbour(o, resource, asked) {
-		as = ofNode
+	level := own
+	if isOutOfScope(o, resource, inScope) {
+		level = ofNode
 	}
-	if as == own {
+	if level == own {
 		recordArgumentPositions(o, isUnredacted)
 	}
-	object, _, _ := redactObject(o, resource, as)
+	object, _, _ := redactObject(o, resource, level)
 	return intake.Mask(object) // the fields that are kept whole
 }
 
-// isNeighbour reports whether an object is a pod outside the selected namespaces, or an event about one. Autoscaler events are
-// exempt, because they explain nodes.
-func isNeighbour(o map[string]any, resource string, asked func(string) bool) bool {
+// isOutOfScope reports whether an object is a pod outside the namespaces that inScope selects, or an event about such a pod.
+// Autoscaler events are always in scope, because they explain nodes.
+func isOutOfScope(o map[string]any, resource string, inScope func(string) bool) bool {
 	if resource == "events" {
 		reporter, _ := o["reportingComponent"].(string)
 		source := cmp.Or(textAt(o, "source", "component"), reporter)
 		fromAutoscaler := source == karpenterSource || source == autoscalerSource
-		return textAt(o, "involvedObject", "kind") == "Pod" && !asked(textAt(o, "involvedObject", "namespace")) && !fromAutoscaler
+		return textAt(o, "involvedObject", "kind") == "Pod" && !inScope(textAt(o, "involvedObject", "namespace")) && !fromAutoscaler
 	}
-	return resource == "pods" && !asked(textAt(o, "metadata", "namespace"))
+	return resource == "pods" && !inScope(textAt(o, "metadata", "namespace"))
 }
 
 // redactNodeFile returns the redacted content of a file in a node's folder, or nil to omit the file.
@@ -176,7 +180,7 @@ func isCollectedFile(file string, data []byte) bool {
 	return reader.Reads(file) || isContainerProcFile(file) || isKubeletConfig(data)
 }
 
-// maskNodeFile masks the files of a node that hold free text.
+// maskNodeFile removes possible secrets from a node's logs, command lines and device plugin checkpoint. Other files are returned unchanged.
 func maskNodeFile(name string, data []byte) []byte {
 	switch {
 	case path.Ext(name) == ".log":
@@ -191,8 +195,8 @@ func maskNodeFile(name string, data []byte) []byte {
 	return data
 }
 
-// isKubeletConfig distinguishes the kubelet's configuration from a kubeconfig that some distributions keep under the same name, and from
-// user data and kubeadm files that include it.
+// isKubeletConfig reports whether data is a single KubeletConfiguration without staticPodURL. This excludes files that may hold secrets:
+// a kubeconfig that some distributions keep under the same name, and user data or kubeadm files that embed the configuration.
 func isKubeletConfig(data []byte) bool {
 	var config struct {
 		Kind string `json:"kind"`

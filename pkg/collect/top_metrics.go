@@ -7,7 +7,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 )
 
-// readMetricsAPI reads the Metrics API in place of kubelets that did not answer. The built-in view role allows it for pods.
+// readMetricsAPI lists pod or node usage from the Metrics API, as a fallback for kubelets that did not answer.
+// The built-in view role allows this for pods.
 func (t *Top) readMetricsAPI(ctx context.Context, c *collector) {
 	resource, path, where := kubeletstats.PodMetrics, "/pods", " of all namespaces"
 	switch {

@@ -214,7 +214,7 @@ func TestTopNodeLost(t *testing.T) {
 			t.Errorf("%v, %d pods", err, now)
 		}
 		b.net.down.Store(false)
-		time.Sleep(2 * removal)
+		time.Sleep(2 * removalTimeout)
 		if now, _ := b.there(); now != 0 {
 			t.Error("the pod is still there")
 		}
@@ -259,7 +259,7 @@ func TestTopNodeStays(t *testing.T) {
 					t.Errorf("%d requests in 10 minutes", n)
 				}
 				during(b, false)
-				time.Sleep(abstinence + removal)
+				time.Sleep(abstinence + removalTimeout)
 				if now, _ := b.there(); now != 0 || len(b.warned) > 0 {
 					t.Errorf("%d pods, warned %q", now, b.warned)
 				}
@@ -276,7 +276,7 @@ func TestTopNodeLeft(t *testing.T) {
 		if _, err := b.top.Read(t.Context(), time.Now()); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(removal)
+		time.Sleep(removalTimeout)
 		if now, _ := b.there(); now != 0 {
 			t.Error("the pod is still there")
 		}
@@ -308,7 +308,7 @@ func TestTopNodeEnds(t *testing.T) {
 		b.net.down.Store(true)
 		begin := time.Now()
 		b.top.Close()
-		if took := time.Since(begin); took > removal || len(b.warned) != 1 || !strings.Contains(b.warned[0], "within 300 s") {
+		if took := time.Since(begin); took > removalTimeout || len(b.warned) != 1 || !strings.Contains(b.warned[0], "within 300 s") {
 			t.Errorf("%s, warned %q", took, b.warned)
 		}
 		clear(b.pods)

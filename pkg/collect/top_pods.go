@@ -29,17 +29,17 @@ type topNode struct {
 	listed []listedPod
 }
 
-// listedPod is a pod of the table. received is the full API object, kept while its node may still be read. bare is the JSON of its
-// podHead, which is enough for the other pods: most of a large cluster.
+// listedPod is a pod in the top table. received is the full API object, kept while the pod's node may still be queried. headJSON is the
+// JSON of its podHead, which is enough for the pods on other nodes: most of a large cluster.
 type listedPod struct {
 	key      string
 	received listed
-	bare     json.RawMessage
+	headJSON json.RawMessage
 }
 
-// chooseNodes lists and stores the table's pods or nodes. It returns the nodes to read usage from, which are those with the most pods up to
-// the limit, and the number of other nodes.
-func (t *Top) chooseNodes(ctx context.Context, c *collector) (asked []topNode, left int, err error) {
+// chooseNodes lists and stores the pods or nodes of the top table. It returns the nodes to read usage from, at most maxNodes and those with
+// the most pods first, and the number of nodes that were skipped.
+func (t *Top) chooseNodes(ctx context.Context, c *collector) (chosen []topNode, skipped int, err error) {
 	nodes, err := t.listByNode(ctx, c)
 	slices.SortFunc(nodes, func(a, b topNode) int {
 		return cmp.Or(cmp.Compare(len(b.listed), len(a.listed)), cmp.Compare(a.name, b.name))
@@ -48,7 +48,7 @@ func (t *Top) chooseNodes(ctx context.Context, c *collector) (asked []topNode, l
 	for i := range nodes {
 		for _, pod := range nodes[i].listed {
 			if i >= nodeLimit || pod.received.data == nil {
-				c.hold("pods", pod.key, pod.bare)
+				c.hold("pods", pod.key, pod.headJSON)
 			} else if err := nodes[i].addListedPod(c, pod.received); err != nil {
 				return nil, 0, err
 			}
@@ -65,7 +65,7 @@ func (t *Top) chooseNodes(ctx context.Context, c *collector) (asked []topNode, l
 
 func (t *Top) maxNodes() int { return max(t.want.MostNodes, 1) }
 
-// addListedPod decodes a pod, adds it to the node, and stores the fields that the table needs.
+// addListedPod decodes a pod from a list response and passes it to addPod.
 func (n *topNode) addListedPod(c *collector, received listed) error {
 	var pod corev1.Pod
 	if err := received.decode(&pod); err != nil {
@@ -74,7 +74,7 @@ func (n *topNode) addListedPod(c *collector, received listed) error {
 	return n.addPod(c, &pod)
 }
 
-// addPod adds a pod's UID to the node, and stores the fields that the table needs.
+// addPod adds a pod's UID to the node, and stores a copy of the pod with only the fields that the top table needs.
 func (n *topNode) addPod(c *collector, pod *corev1.Pod) error {
 	object, err := json.Marshal(slimPod(pod))
 	if err != nil {
@@ -85,7 +85,7 @@ func (n *topNode) addPod(c *collector, pod *corev1.Pod) error {
 	return nil
 }
 
-// relistPods lists the table's pods on one node again, this time as full objects.
+// relistPods lists the selected pods on one node again as full objects, and adds them to n. It skips debug pods and terminated pods.
 func (t *Top) relistPods(ctx context.Context, c *collector, n *topNode) error {
 	path, where, err := t.podListPath()
 	if err != nil {
@@ -102,7 +102,7 @@ func (t *Top) relistPods(ctx context.Context, c *collector, n *topNode) error {
 	}), "", "list pods "+where)
 }
 
-// podListPath returns the API path of the table's pods, and its scope in words.
+// podListPath returns the API path that lists the requested pods, and a phrase for error messages such as "of all namespaces".
 func (t *Top) podListPath() (path, where string, err error) {
 	if t.want.Namespace == "" {
 		return "/api/v1/pods", "of all namespaces", nil
@@ -114,7 +114,7 @@ func isTerminalPhase(phase corev1.PodPhase) bool {
 	return phase == corev1.PodSucceeded || phase == corev1.PodFailed
 }
 
-// listByNode reads the table's pods, grouped by node, or the selected nodes for a table of nodes.
+// listByNode lists the requested pods and returns them grouped by node. For top nodes, it returns the requested nodes instead.
 func (t *Top) listByNode(ctx context.Context, c *collector) ([]topNode, error) {
 	if t.want.OfNodes {
 		return t.nodes(ctx, c)
@@ -162,7 +162,7 @@ func (t *Top) listByNode(ctx context.Context, c *collector) ([]topNode, error) {
 		}
 		for _, pod := range n.listed { // pods without a valid node name
 			if pod.received.data == nil {
-				c.hold("pods", pod.key, pod.bare)
+				c.hold("pods", pod.key, pod.headJSON)
 			} else if err := n.addListedPod(c, pod.received); err != nil {
 				return nil, err
 			}
@@ -203,11 +203,12 @@ type podTable struct {
 	nodeLimit  int
 	containers bool
 	nodes      map[string]*topNode
-	large      bool
+	headsOnly  bool
 	size       int
 }
 
-// add appends a pod to its node's group, unless it is a debug pod. It fails if the table exceeds the size limit.
+// add appends a pod to its node's group, unless it is a debug pod. Once there are more than nodeLimit nodes, it drops all full pod objects
+// to save memory. It fails if the table exceeds the size limit.
 func (t *podTable) add(head podHead, received listed) error {
 	if t.containers || strings.HasPrefix(head.Metadata.Name, nodepod.NamePrefix) {
 		var pod corev1.Pod
@@ -225,8 +226,8 @@ func (t *podTable) add(head podHead, received listed) error {
 	if n == nil {
 		n = &topNode{name: head.Spec.NodeName}
 		t.nodes[n.name] = n
-		if !t.large && len(t.nodes) > t.nodeLimit {
-			t.large, t.size = true, 0
+		if !t.headsOnly && len(t.nodes) > t.nodeLimit {
+			t.headsOnly, t.size = true, 0
 			for _, n := range t.nodes {
 				for i := range n.listed {
 					n.listed[i].received = listed{}
@@ -234,15 +235,15 @@ func (t *podTable) add(head podHead, received listed) error {
 			}
 		}
 	}
-	bare, err := json.Marshal(head)
+	headJSON, err := json.Marshal(head)
 	if err != nil {
 		return err
 	}
-	pod := listedPod{key: head.Metadata.Namespace + "/" + head.Metadata.Name, bare: bare}
-	if !t.large {
+	pod := listedPod{key: head.Metadata.Namespace + "/" + head.Metadata.Name, headJSON: headJSON}
+	if !t.headsOnly {
 		pod.received = listed{slices.Clone(received.data), received.protobuf}
 	}
-	if t.size += len(bare) + len(pod.received.data); t.size > snapshot.MaxFileBytes {
+	if t.size += len(headJSON) + len(pod.received.data); t.size > snapshot.MaxFileBytes {
 		return errors.New("too many pods to compare: specify a namespace or a node")
 	}
 	n.listed = append(n.listed, pod)
@@ -283,7 +284,7 @@ func (l listed) decodePodHead() (podHead, error) {
 		return head, nil
 	}
 	// The numbers are those of k8s.io/api/core/v1 and meta/v1, generated.proto.
-	texts := func(message []byte, fields map[protowire.Number]*string) error {
+	readStrings := func(message []byte, fields map[protowire.Number]*string) error {
 		return eachField(message, func(number protowire.Number, field []byte) error {
 			if text := fields[number]; text != nil {
 				*text = string(field)
@@ -295,11 +296,11 @@ func (l listed) decodePodHead() (podHead, error) {
 	err := eachField(l.data, func(number protowire.Number, field []byte) error {
 		switch number {
 		case 1:
-			return texts(field, map[protowire.Number]*string{1: &head.Metadata.Name, 3: &head.Metadata.Namespace, 5: &uid})
+			return readStrings(field, map[protowire.Number]*string{1: &head.Metadata.Name, 3: &head.Metadata.Namespace, 5: &uid})
 		case 2:
-			return texts(field, map[protowire.Number]*string{10: &head.Spec.NodeName})
+			return readStrings(field, map[protowire.Number]*string{10: &head.Spec.NodeName})
 		case 3:
-			return texts(field, map[protowire.Number]*string{1: &phase})
+			return readStrings(field, map[protowire.Number]*string{1: &phase})
 		}
 		return nil
 	})
@@ -310,19 +311,19 @@ func (l listed) decodePodHead() (podHead, error) {
 	return head, nil
 }
 
-// setContainerNames records the containers that get a row: all except init containers that have completed.
+// setContainerNames copies the names of a pod's containers into h, except for init containers that have completed.
 func (h *podHead) setContainerNames(pod *corev1.Pod) {
-	ended := map[string]bool{}
+	completed := map[string]bool{}
 	for _, s := range pod.Status.InitContainerStatuses {
-		ended[s.Name] = s.State.Terminated != nil && s.State.Terminated.ExitCode == 0
+		completed[s.Name] = s.State.Terminated != nil && s.State.Terminated.ExitCode == 0
 	}
-	for _, k := range pod.Spec.InitContainers {
-		if sidecar := k.RestartPolicy != nil && *k.RestartPolicy == corev1.ContainerRestartPolicyAlways; sidecar || !ended[k.Name] {
-			h.Spec.InitContainers = append(h.Spec.InitContainers, containerName{k.Name})
+	for _, container := range pod.Spec.InitContainers {
+		if sidecar := container.RestartPolicy != nil && *container.RestartPolicy == corev1.ContainerRestartPolicyAlways; sidecar || !completed[container.Name] {
+			h.Spec.InitContainers = append(h.Spec.InitContainers, containerName{container.Name})
 		}
 	}
-	for _, k := range pod.Spec.Containers {
-		h.Spec.Containers = append(h.Spec.Containers, containerName{k.Name})
+	for _, container := range pod.Spec.Containers {
+		h.Spec.Containers = append(h.Spec.Containers, containerName{container.Name})
 	}
 }
 
@@ -335,13 +336,13 @@ func slimPod(pod *corev1.Pod) *corev1.Pod {
 		}
 	}
 	slim.Spec.NodeName, slim.Spec.Resources = pod.Spec.NodeName, pod.Spec.Resources
-	bare := func(all []corev1.Container) (out []corev1.Container) {
-		for _, k := range all {
-			out = append(out, corev1.Container{Name: k.Name, Resources: k.Resources, RestartPolicy: k.RestartPolicy})
+	slimContainers := func(all []corev1.Container) (out []corev1.Container) {
+		for _, container := range all {
+			out = append(out, corev1.Container{Name: container.Name, Resources: container.Resources, RestartPolicy: container.RestartPolicy})
 		}
 		return out
 	}
-	slim.Spec.InitContainers, slim.Spec.Containers = bare(pod.Spec.InitContainers), bare(pod.Spec.Containers)
+	slim.Spec.InitContainers, slim.Spec.Containers = slimContainers(pod.Spec.InitContainers), slimContainers(pod.Spec.Containers)
 	slim.Status.Phase, slim.Status.QOSClass, slim.Status.Reason = pod.Status.Phase, pod.Status.QOSClass, pod.Status.Reason
 	slim.Status.InitContainerStatuses, slim.Status.ContainerStatuses = pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses
 	return slim

@@ -36,9 +36,9 @@ func (t traceEvent) podKey() types.NamespacedName {
 	return types.NamespacedName{Namespace: t.Event.InvolvedObject.Namespace, Name: t.PodName()}
 }
 
-// listTraces lists the events that can show who removed a pod or node, in a namespace or in all, once per run. kinds is a field selector.
-// It uses one broad request, because the API server reads all events whatever the selector.
-func (c *collector) listTraces(ctx context.Context, namespace, kinds string) ([]traceEvent, error) {
+// listRemovalEvents lists the events that can show who removed a pod or node, in one namespace or in all (""), and caches the result.
+// It uses one broad request, because the API server reads all events whatever the field selector.
+func (c *collector) listRemovalEvents(ctx context.Context, namespace, kindSelector string) ([]traceEvent, error) {
 	type result struct {
 		all []traceEvent
 		err error
@@ -47,8 +47,8 @@ func (c *collector) listTraces(ctx context.Context, namespace, kinds string) ([]
 	if namespace != "" {
 		path = "/api/v1/namespaces/" + url.PathEscape(namespace) + "/events"
 	}
-	query := url.Values{"fieldSelector": {kinds + ",reason!=" + strings.Join(trace.Frequent(), ",reason!=")}}
-	read, _ := c.asked.LoadOrStore("traces of "+kinds+" in "+namespace, onceValue(func() (r result) {
+	query := url.Values{"fieldSelector": {kindSelector + ",reason!=" + strings.Join(trace.Frequent(), ",reason!=")}}
+	read, _ := c.asked.LoadOrStore("traces of "+kindSelector+" in "+namespace, onceValue(func() (r result) {
 		size := 0
 		r.err = c.client.each(ctx, path, query, wholeObjects, func(l listed) error {
 			var e corev1.Event
@@ -72,49 +72,50 @@ func (c *collector) listTraces(ctx context.Context, namespace, kinds string) ([]
 
 const notOfNodes = "involvedObject.kind!=Node,involvedObject.kind!=NodeClaim"
 
-// listPodTraces returns the events of a namespace's pods and workloads that can show who removed a pod. A failure is recorded as a gap.
-func (c *collector) listPodTraces(ctx context.Context, namespace string) []traceEvent {
-	all, err := c.listTraces(ctx, namespace, notOfNodes)
+// listPodRemovalEvents returns the pod and workload events in a namespace that can show who removed a pod.
+// An error is recorded in the snapshot, not returned.
+func (c *collector) listPodRemovalEvents(ctx context.Context, namespace string) []traceEvent {
+	all, err := c.listRemovalEvents(ctx, namespace, notOfNodes)
 	if err != nil && c.firstTime("gap of the traces in "+namespace) {
 		c.recordGap("cluster/events.json", err, "list events in namespace "+namespace)
 	}
 	return all
 }
 
-// keepTraces stores the wanted events in the snapshot.
-func (c *collector) keepTraces(all []traceEvent, wanted func(traceEvent) bool) {
-	for _, t := range all {
+// storeMatchingEvents stores in the snapshot the events for which wanted returns true.
+func (c *collector) storeMatchingEvents(events []traceEvent, wanted func(traceEvent) bool) {
+	for _, t := range events {
 		if wanted(t) {
 			_ = c.keep("events", t.raw) // it has been decoded as an event
 		}
 	}
 }
 
-// readPeerRemovals reads the events that show why earlier pods of a pod's workload were removed. With allListed, a pod that was not
-// collected counts as deleted.
+// readPeerRemovals reads the events that show why earlier pods of the same workload as pod were removed. allListed means that all of the
+// workload's pods were collected, so that a missing pod counts as deleted.
 func (c *collector) readPeerRemovals(ctx context.Context, pod *metav1.ObjectMeta, allListed bool) {
 	var owners workload.Owners
 	owners.AddPod(pod)
-	w := workload.SubjectOf(pod)
-	if w.Kind == "Pod" || !c.firstTime(fmt.Sprint("removals of ", w)) {
+	podWorkload := workload.SubjectOf(pod)
+	if podWorkload.Kind == "Pod" || !c.firstTime(fmt.Sprint("removals of ", podWorkload)) {
 		return
 	}
-	all := c.listPodTraces(ctx, pod.Namespace)
+	events := c.listPodRemovalEvents(ctx, pod.Namespace)
 	removed := map[string]bool{}
-	for _, t := range all {
+	for _, t := range events {
 		controller := t.involvedObject()
 		if controller.Kind == "Pod" {
 			controller, _ = owners.Controller(pod.Namespace, t.PodName())
 		}
-		if t.PodName() != "" && owners.Workload(controller) == w && c.showsRemoval(t, allListed && w.Kind != workload.Job.Kind && w.Kind != workload.DaemonSet.Kind) {
+		if t.PodName() != "" && owners.Workload(controller) == podWorkload && c.showsRemoval(t, allListed && podWorkload.Kind != workload.Job.Kind && podWorkload.Kind != workload.DaemonSet.Kind) {
 			removed[t.PodName()] = true
 		}
 	}
-	c.storeRemovalEvents(ctx, all, removed, func(o workload.Subject) bool { return owners.Workload(o) == w })
+	c.storeRemovalEvents(ctx, events, removed, func(o workload.Subject) bool { return owners.Workload(o) == podWorkload })
 }
 
-// showsRemoval reports whether an event shows that its pod was removed. A pod that is lost with its node leaves only its scheduling
-// event, so with allListed it is enough that the pod no longer exists.
+// showsRemoval reports whether an event shows that its pod was removed. A pod that is lost with its node leaves only its scheduling event,
+// so if all pods were collected (allListed), it is enough that the pod is not among them.
 func (c *collector) showsRemoval(t traceEvent, allListed bool) bool {
 	switch t.Role {
 	case trace.Removes, trace.Attempts, trace.Stops, trace.Deletes:
@@ -125,27 +126,27 @@ func (c *collector) showsRemoval(t traceEvent, allListed bool) bool {
 	return false
 }
 
-// storeRemovalEvents stores the events of removed pods and their owners. If these do not show the cause, it also reads the events of the
-// pods' nodes.
-func (c *collector) storeRemovalEvents(ctx context.Context, all []traceEvent, pods map[string]bool, isOwner func(workload.Subject) bool) {
-	if len(pods) == 0 {
+// storeRemovalEvents stores the events of the removed pods and their owners. It also reads preempting pods, the objects that fixes need
+// and, if the pod events do not show the cause of a removal, the events of the pod's node.
+func (c *collector) storeRemovalEvents(ctx context.Context, events []traceEvent, removedPods map[string]bool, isOwner func(workload.Subject) bool) {
+	if len(removedPods) == 0 {
 		return
 	}
-	c.keepTraces(all, func(t traceEvent) bool {
-		return pods[t.PodName()] || isOwner(t.involvedObject()) || t.Role == trace.Rescales
+	c.storeMatchingEvents(events, func(t traceEvent) bool {
+		return removedPods[t.PodName()] || isOwner(t.involvedObject()) || t.Role == trace.Rescales
 	})
 	explained := map[types.NamespacedName]bool{}
-	for _, t := range all {
-		leavesOpen := t.Cause == trace.Deleted || t.Cause == trace.Unknown || t.Cause == trace.Tainted || t.Cause == trace.Drained
+	for _, t := range events {
+		causeUnclear := t.Cause == trace.Deleted || t.Cause == trace.Unknown || t.Cause == trace.Tainted || t.Cause == trace.Drained
 		reusesName := t.Event.InvolvedObject.Kind == workload.StatefulSet.Kind || t.Event.InvolvedObject.Kind == "Pod" && isStatefulSetPodName(t.PodName())
-		if (t.Role == trace.Deletes || t.Role == trace.Removes && !leavesOpen) && !reusesName {
+		if (t.Role == trace.Deletes || t.Role == trace.Removes && !causeUnclear) && !reusesName {
 			explained[t.podKey()] = true
 		}
 	}
 	want := nodeTraceFilter{names: map[string]bool{}}
-	for _, t := range all {
+	for _, t := range events {
 		switch {
-		case !pods[t.PodName()]:
+		case !removedPods[t.PodName()]:
 		case t.Actor == trace.Scheduler && t.Event.Related == nil && t.Node != "" && t.Detail != "":
 			c.work.Go(func() { c.readPreemptor(ctx, t.Node, types.UID(t.Detail)) })
 		case explained[t.podKey()]:
@@ -155,14 +156,15 @@ func (c *collector) storeRemovalEvents(ctx context.Context, all []traceEvent, po
 			want.failed = true
 		}
 	}
-	c.preventions(ctx, all, pods)
-	c.readNodeTraces(ctx, want)
+	c.readPDBsAndVPAs(ctx, events, removedPods)
+	c.readNodeRemovalEvents(ctx, want)
 }
 
-// preventions reads, in the background, the objects that a fix for an eviction edits or must not conflict with.
-func (c *collector) preventions(ctx context.Context, all []traceEvent, pods map[string]bool) {
-	for _, t := range all {
-		if !pods[t.PodName()] || c.objectsOnly {
+// readPDBsAndVPAs reads, in the background, the PodDisruptionBudgets in the namespaces of the removed pods, and the VerticalPodAutoscalers
+// if a VPA evicted a pod. A fix for an eviction edits these objects or must not conflict with them.
+func (c *collector) readPDBsAndVPAs(ctx context.Context, events []traceEvent, removedPods map[string]bool) {
+	for _, t := range events {
+		if !removedPods[t.PodName()] || c.objectsOnly {
 			continue
 		}
 		if !c.readsRemoval { // the scale-down collector lists those of all namespaces
@@ -174,7 +176,8 @@ func (c *collector) preventions(ctx context.Context, all []traceEvent, pods map[
 	}
 }
 
-// readPreemptor reads the preempting pod, which an event identifies only by UID. That only adds a name, so a failure is not a gap.
+// readPreemptor finds the preempting pod among a node's pods and stores it, because the preemption event gives only its UID.
+// Errors are ignored, since the report would only lack the pod's name.
 func (c *collector) readPreemptor(ctx context.Context, node string, uid types.UID) {
 	if !c.firstTime("preemptor " + string(uid)) {
 		return
@@ -198,25 +201,26 @@ func isStatefulSetPodName(pod string) bool {
 	return len(owners) == 1 && owners[0].Kind.Kind == workload.StatefulSet.Kind
 }
 
-// readDeletedPod reads the events of a deleted pod, and the workload that a fix would edit.
+// readDeletedPod reads the events of a deleted pod, and the workloads that may have owned it, which a fix would edit.
+// If no event names the pod, it stores nothing unless Prometheus history is also read (withHistory).
 func (c *collector) readDeletedPod(ctx context.Context, name types.NamespacedName, withHistory bool) {
-	all := c.listPodTraces(ctx, name.Namespace)
-	possible := workload.PossibleOwners(name.Namespace, name.Name)
-	if i := slices.IndexFunc(all, func(t traceEvent) bool { return t.Pod == name.Name }); i >= 0 {
-		kind, _ := workload.KindOf(all[i].involvedObject().Kind)
-		possible = slices.DeleteFunc(possible, func(r workload.Ref) bool {
+	events := c.listPodRemovalEvents(ctx, name.Namespace)
+	possibleOwners := workload.PossibleOwners(name.Namespace, name.Name)
+	if i := slices.IndexFunc(events, func(t traceEvent) bool { return t.Pod == name.Name }); i >= 0 {
+		kind, _ := workload.KindOf(events[i].involvedObject().Kind)
+		possibleOwners = slices.DeleteFunc(possibleOwners, func(r workload.Ref) bool {
 			return r.Kind.Kind != workload.Deployment.Kind || kind.Kind != workload.ReplicaSet.Kind
 		})
-		possible = append(possible, workload.Ref{Kind: kind, Namespace: name.Namespace, Name: all[i].involvedObject().Name})
+		possibleOwners = append(possibleOwners, workload.Ref{Kind: kind, Namespace: name.Namespace, Name: events[i].involvedObject().Name})
 	}
-	if !withHistory && !slices.ContainsFunc(all, func(t traceEvent) bool { return t.PodName() == name.Name }) {
+	if !withHistory && !slices.ContainsFunc(events, func(t traceEvent) bool { return t.PodName() == name.Name }) {
 		return
 	}
-	for _, ref := range possible {
+	for _, ref := range possibleOwners {
 		c.readOwner(ctx, ref)
 	}
-	c.storeRemovalEvents(ctx, all, map[string]bool{name.Name: true}, func(o workload.Subject) bool {
-		return slices.ContainsFunc(possible, func(r workload.Ref) bool { return r.Kind.Kind == o.Kind && r.Name == o.Name })
+	c.storeRemovalEvents(ctx, events, map[string]bool{name.Name: true}, func(o workload.Subject) bool {
+		return slices.ContainsFunc(possibleOwners, func(r workload.Ref) bool { return r.Kind.Kind == o.Kind && r.Name == o.Name })
 	})
 }
 
@@ -226,7 +230,7 @@ func (c *collector) readEndedJobEvents(ctx context.Context, ref workload.Ref) {
 	var owners workload.Owners
 	owners.Add(job)
 	c.touch("pods") // an empty list records that it has none
-	c.keepTraces(c.listPodTraces(ctx, ref.Namespace), func(t traceEvent) bool {
+	c.storeMatchingEvents(c.listPodRemovalEvents(ctx, ref.Namespace), func(t traceEvent) bool {
 		controller, _ := owners.Controller(ref.Namespace, t.PodName())
 		return t.involvedObject() == job || controller == job
 	})

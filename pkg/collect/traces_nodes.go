@@ -38,27 +38,27 @@ type nodeTraceFilter struct {
 	failed bool
 }
 
-// readNodeTraces reads what shows who drained or removed the selected nodes: their events, their Node objects, and the events of
-// NodeClaims.
-func (c *collector) readNodeTraces(ctx context.Context, want nodeTraceFilter) {
+// readNodeRemovalEvents reads the events that show who drained or removed the selected nodes, and the Node objects that still exist.
+// If Karpenter or an EKS node group upgrade may be the cause, it also reads NodeClaim events or a node that the upgrade tainted.
+func (c *collector) readNodeRemovalEvents(ctx context.Context, want nodeTraceFilter) {
 	if len(want.names) == 0 && !want.failed {
 		return
 	}
-	all, err := c.listTraces(ctx, metav1.NamespaceDefault, "involvedObject.kind=Node")
+	events, err := c.listRemovalEvents(ctx, metav1.NamespaceDefault, "involvedObject.kind=Node")
 	if err != nil {
 		for _, name := range slices.Sorted(maps.Keys(want.names)) {
 			c.recordNodeGap(name, "cluster/events.json", err, "list events in namespace default")
 		}
 		return
 	}
-	for _, t := range all {
+	for _, t := range events {
 		if want.failed && t.Role == trace.Fails {
 			want.names[t.involvedObject().Name] = true
 		}
 	}
 	gone, cordoned := map[string]bool{}, map[string]bool{}
 	byKarpenter, byNodeGroup := false, false
-	for _, t := range all {
+	for _, t := range events {
 		if name := t.involvedObject().Name; want.names[name] {
 			_ = c.keep("events", t.raw)
 			gone[name], cordoned[name] = gone[name] || t.Role == trace.Vanishes, cordoned[name] || t.Role == trace.Cordons
@@ -66,27 +66,27 @@ func (c *collector) readNodeTraces(ctx context.Context, want nodeTraceFilter) {
 			byNodeGroup = byNodeGroup || cordoned[name] && t.Actor == trace.CloudController
 		}
 	}
-	var part sync.WaitGroup
-	defer part.Wait()
+	var wg sync.WaitGroup
+	defer wg.Wait()
 	present := slices.DeleteFunc(slices.Sorted(maps.Keys(want.names)), func(name string) bool { return gone[name] || validatePathSegments(name) != nil })
 	for _, name := range present[:min(len(present), maxOldNodes)] {
-		part.Go(func() { _, _ = c.getNode(ctx, name) }) // its taints and annotations only add to its events
+		wg.Go(func() { _, _ = c.getNode(ctx, name) }) // its taints and annotations only add to its events
 	}
 	if byKarpenter && !c.readsRemoval { // the scale-down collector already reads all Karpenter events
-		part.Go(func() { c.readRemovedNodeClaims(ctx) })
+		wg.Go(func() { c.readRemovedNodeClaims(ctx) })
 	}
 	if byNodeGroup {
-		part.Go(func() { c.readEKSUpgradeNode(ctx) })
+		wg.Go(func() { c.readEKSUpgradeNode(ctx) })
 	}
 }
 
-// readRemovedNodeClaims keeps the events of removed NodeClaims. It also reads the NodePools, because only expireAfter shows that a node
-// expired.
+// readRemovedNodeClaims stores the events of removed NodeClaims. It also reads the NodePools, because only their expireAfter shows that a
+// node expired.
 func (c *collector) readRemovedNodeClaims(ctx context.Context) {
 	if c.firstTime(NodePools) {
 		c.work.Go(func() { _, _ = c.readNodePools(ctx) }) // a failure leaves a gap
 	}
-	all, err := c.listTraces(ctx, metav1.NamespaceDefault, "involvedObject.kind=NodeClaim")
+	all, err := c.listRemovalEvents(ctx, metav1.NamespaceDefault, "involvedObject.kind=NodeClaim")
 	if err != nil {
 		c.recordGap("cluster/events.json", err, "list events in namespace default")
 	}
@@ -94,10 +94,10 @@ func (c *collector) readRemovedNodeClaims(ctx context.Context) {
 	for _, t := range all {
 		removed[t.involvedObject().Name] = removed[t.involvedObject().Name] || t.Role == trace.Removes || t.Role == trace.Terminates
 	}
-	c.keepTraces(all, func(t traceEvent) bool { return removed[t.involvedObject().Name] })
+	c.storeMatchingEvents(all, func(t traceEvent) bool { return removed[t.involvedObject().Name] })
 }
 
-// readEKSUpgradeNode keeps one node that an upgrade of its EKS node group has tainted, if there is any.
+// readEKSUpgradeNode stores the first node that has the taint of an EKS node group upgrade, if there is such a node.
 func (c *collector) readEKSUpgradeNode(ctx context.Context) {
 	errFound := errors.New("found")
 	_ = c.client.each(ctx, "/api/v1/nodes", url.Values{"labelSelector": {trace.EKSNodeGroup}}, wholeObjects, func(l listed) error {
@@ -109,15 +109,15 @@ func (c *collector) readEKSUpgradeNode(ctx context.Context) {
 	})
 }
 
-// readPodTracesOnNodes reads the events of the pods that ran on the nodes, in any namespace, and the controllers' events that may explain their
-// deletion.
-func (c *collector) readPodTracesOnNodes(ctx context.Context, nodes map[string]bool) {
-	all, err := c.listTraces(ctx, "", notOfNodes)
+// readPodRemovalEventsOnNodes reads the events of all pods that ran on the given nodes, and the controller events that may explain why
+// these pods were deleted.
+func (c *collector) readPodRemovalEventsOnNodes(ctx context.Context, nodes map[string]bool) {
+	events, err := c.listRemovalEvents(ctx, "", notOfNodes)
 	if err != nil {
 		c.recordGap("cluster/events.json", err, "list events of all namespaces")
 	}
 	pods, deletedIn := map[types.NamespacedName]bool{}, map[string]bool{}
-	for _, t := range all {
+	for _, t := range events {
 		if nodes[t.Node] {
 			pods[t.podKey()] = true
 		}
@@ -128,16 +128,16 @@ func (c *collector) readPodTracesOnNodes(ctx context.Context, nodes map[string]b
 			controllers[types.NamespacedName{Namespace: pod.Namespace, Name: ref.Name}] = true
 		}
 	}
-	for _, t := range all {
+	for _, t := range events {
 		if pods[t.podKey()] && t.Role == trace.Deletes {
 			deletedIn[t.podKey().Namespace] = true
 		}
 	}
-	c.keepTraces(all, func(t traceEvent) bool {
+	c.storeMatchingEvents(events, func(t traceEvent) bool {
 		scales := t.Role == trace.ScalesUp || t.Role == trace.ScalesDown
 		endsUnnamedPods := t.Role == trace.Ends || t.Role == trace.ScalesDown || t.Role == trace.Deletes && t.Combined()
-		of := types.NamespacedName{Namespace: t.involvedObject().Namespace, Name: t.involvedObject().Name}
-		return pods[t.podKey()] || scales && deletedIn[of.Namespace] || endsUnnamedPods && controllers[of]
+		involved := types.NamespacedName{Namespace: t.involvedObject().Namespace, Name: t.involvedObject().Name}
+		return pods[t.podKey()] || scales && deletedIn[involved.Namespace] || endsUnnamedPods && controllers[involved]
 	})
 }
 
@@ -155,36 +155,37 @@ func (c *collector) readDeletedNodes(ctx context.Context, want Request) {
 		c.builder.Gap(snapshot.Gap{Path: "nodes/" + name, Reason: snapshot.ReasonNotFound, Detail: "the node does not exist"})
 	}
 	if h := want.History; h != nil && h.Since > 0 && len(names) > 0 {
-		asked := slices.Sorted(maps.Keys(names))
+		sortedNames := slices.Sorted(maps.Keys(names))
 		c.work.Go(func() {
 			c.readControllerHistory(ctx, want, controllerMetrics{prometheus.NodesIndexFile, prometheus.NewWindow,
 				func(ctx context.Context, server history.Server, w prometheus.Window, match []string) (map[string][]byte, error) {
-					return history.ReadNodes(ctx, server, w, asked, match)
+					return history.ReadNodes(ctx, server, w, sortedNames, match)
 				}}, true)
 		})
 	}
 	if len(want.GoneClaims) > 0 { // no event of a NodeClaim names its node
 		c.readRemovedNodeClaims(ctx)
-		all, _ := c.listTraces(ctx, metav1.NamespaceDefault, "involvedObject.kind=Node") // nodeTraces reports a failure
+		all, _ := c.listRemovalEvents(ctx, metav1.NamespaceDefault, "involvedObject.kind=Node") // readNodeRemovalEvents reports a failure
 		for _, t := range all {
 			names[t.involvedObject().Name] = names[t.involvedObject().Name] || t.Actor == trace.Karpenter
 		}
 		maps.DeleteFunc(names, func(_ string, wanted bool) bool { return !wanted })
 	}
-	c.readNodeTraces(ctx, nodeTraceFilter{names: names})
+	c.readNodeRemovalEvents(ctx, nodeTraceFilter{names: names})
 	if len(names) == 0 {
 		return
 	}
-	if all, _ := c.listTraces(ctx, metav1.NamespaceDefault, "involvedObject.kind=Node"); slices.ContainsFunc(all, func(t traceEvent) bool { return names[t.involvedObject().Name] }) {
-		c.readPodTracesOnNodes(ctx, names)
+	if all, _ := c.listRemovalEvents(ctx, metav1.NamespaceDefault, "involvedObject.kind=Node"); slices.ContainsFunc(all, func(t traceEvent) bool { return names[t.involvedObject().Name] }) {
+		c.readPodRemovalEventsOnNodes(ctx, names)
 	}
 }
 
-// readEmptiedNodeEvents reads the events of nodes that an autoscaler removed as empty or unneeded, if there are enough to suggest a loop.
+// readEmptiedNodeEvents reads the events of nodes that an autoscaler removed as empty or unneeded, if there are enough of them to suggest a
+// scale-up and scale-down loop. With withPods, it also reads the events of their pods.
 func (c *collector) readEmptiedNodeEvents(ctx context.Context, withPods bool) {
 	const leastLoops = 3
 	names := map[string]bool{}
-	for _, raw := range c.itemsOf("events", metav1.NamespaceDefault) {
+	for _, raw := range c.storedInNamespace("events", metav1.NamespaceDefault) {
 		var e corev1.Event
 		if !bytes.Contains(raw, []byte(`"Node"`)) || json.Unmarshal(raw, &e) != nil || e.InvolvedObject.Kind != "Node" {
 			continue
@@ -196,7 +197,7 @@ func (c *collector) readEmptiedNodeEvents(ctx context.Context, withPods bool) {
 	if len(names) < leastLoops {
 		return
 	}
-	if c.readNodeTraces(ctx, nodeTraceFilter{names: names}); withPods {
-		c.readPodTracesOnNodes(ctx, names)
+	if c.readNodeRemovalEvents(ctx, nodeTraceFilter{names: names}); withPods {
+		c.readPodRemovalEventsOnNodes(ctx, names)
 	}
 }

@@ -29,31 +29,31 @@ type Trials struct {
 	objects sync.Map // of func() ([]byte, error), by change.Object
 }
 
-// NewTrials returns a Trials. It makes no request.
+// NewTrials returns a Trials, which checks fixes with server-side dry runs through client. It makes no request.
 func NewTrials(client *Client) *Trials { return &Trials{client: client} }
 
 // Run sends the server-side dry runs concurrently, in two round trips at most, and returns a result for each.
 func (t *Trials) Run(ctx context.Context, requests []dryrun.Request) dryrun.Log {
-	commands := map[string]func() ([]byte, error){}
+	firstEdits := map[string]func() ([]byte, error){}
 	warnings := make([]warningLog, len(requests))
 	for i, r := range requests {
 		if r.Target == dryrun.Command {
-			commands[r.Key()] = sync.OnceValues(func() ([]byte, error) { return t.dryRunFirstEdit(warnings[i].attachTo(ctx), r) })
+			firstEdits[r.Key()] = sync.OnceValues(func() ([]byte, error) { return t.dryRunFirstEdit(warnings[i].attachTo(ctx), r) })
 		}
 	}
 	results := make(dryrun.Log, len(requests))
-	var all sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, r := range requests {
-		all.Go(func() {
+		wg.Go(func() {
 			command := r
 			command.Target = dryrun.Command
 			var pod *dryrun.Pod
 			var err error
 			if r.Target == dryrun.NewPod {
-				pod, err = t.dryRunNewPod(warnings[i].attachTo(ctx), r, commands[command.Key()])
+				pod, err = t.dryRunNewPod(warnings[i].attachTo(ctx), r, firstEdits[command.Key()])
 			} else {
 				var data []byte
-				if data, err = commands[r.Key()](); err == nil && r.Object.Kind == "Pod" {
+				if data, err = firstEdits[r.Key()](); err == nil && r.Object.Kind == "Pod" {
 					pod, err = parseAdmittedPod(data)
 				}
 			}
@@ -61,7 +61,7 @@ func (t *Trials) Run(ctx context.Context, requests []dryrun.Request) dryrun.Log 
 			results[i].Verdict, results[i].Message = dryRunVerdict(err)
 		})
 	}
-	all.Wait()
+	wg.Wait()
 	return results
 }
 
@@ -75,7 +75,7 @@ var patchTypes = map[change.Type]types.PatchType{
 	change.TypeMerge: types.MergePatchType, change.TypeJSON: types.JSONPatchType, change.TypeStrategic: types.StrategicMergePatchType,
 }
 
-// collectionPath is the path of the objects of one kind in a namespace.
+// collectionPath returns the API path of the collection that holds o. It fails unless o is a pod or a built-in workload with a valid name.
 func collectionPath(o change.Object) (string, error) {
 	if goTypes[o.Kind] == nil {
 		return "", errors.New("a " + o.Kind + " has no pod template")
@@ -85,14 +85,14 @@ func collectionPath(o change.Object) (string, error) {
 
 // trialReadError is a failure of the GET before a dry run. It is never an admission denial, whatever its message says.
 type trialReadError struct {
-	err   error
-	right string
+	err        error
+	permission string
 }
 
-func (e *trialReadError) Error() string { return e.right + ": " + e.err.Error() }
+func (e *trialReadError) Error() string { return e.permission + ": " + e.err.Error() }
 func (e *trialReadError) Unwrap() error { return e.err }
 
-// getLiveObject fetches the full, unredacted object, once.
+// getLiveObject returns the full, unredacted JSON of an object from the API server. The result is cached.
 func (t *Trials) getLiveObject(ctx context.Context, o change.Object) ([]byte, error) {
 	read, _ := t.objects.LoadOrStore(o, sync.OnceValues(func() ([]byte, error) {
 		path, err := collectionPath(o)
@@ -129,20 +129,20 @@ func (t *Trials) dryRunFirstEdit(ctx context.Context, r dryrun.Request) ([]byte,
 	return t.client.createDryRun(ctx, path, object)
 }
 
-// dryRunNewPod dry-runs the creation of the pod that the edited object would produce. command is the dry run of the first edit, or nil.
-// Its result is preferred to a local patch, because admission may also mutate a workload.
-func (t *Trials) dryRunNewPod(ctx context.Context, r dryrun.Request, command func() ([]byte, error)) (*dryrun.Pod, error) {
+// dryRunNewPod dry-runs the creation of the pod that the edited object would produce. firstEdit, if not nil, returns the result of the
+// first edit's dry run. That result is preferred to a local patch, because admission may also mutate the workload.
+func (t *Trials) dryRunNewPod(ctx context.Context, r dryrun.Request, firstEdit func() ([]byte, error)) (*dryrun.Pod, error) {
 	before, err := t.getLiveObject(ctx, r.Object)
 	if err != nil {
 		return nil, err
 	}
-	asked, err := applyEdits(before, r.Edits)
+	patched, err := applyEdits(before, r.Edits)
 	if err != nil {
 		return nil, err
 	}
-	after := asked
-	if command != nil && r.Edits[0].CopyOf == "" { // a copy is sent after the read, so waiting for it would add a round trip
-		if stored, denied := command(); denied == nil {
+	after := patched
+	if firstEdit != nil && r.Edits[0].CopyOf == "" { // a copy is sent after the read, so waiting for it would add a round trip
+		if stored, denied := firstEdit(); denied == nil {
 			if after, err = applyEdits(stored, r.Edits[1:]); err != nil {
 				return nil, err
 			}
@@ -158,7 +158,7 @@ func (t *Trials) dryRunNewPod(ctx context.Context, r dryrun.Request, command fun
 	}
 	pod, err := parseAdmittedPod(admitted)
 	if err == nil {
-		markOverwritten(pod, templateOf(r.Object.Kind, before), templateOf(r.Object.Kind, asked), templateOf("Pod", admitted))
+		markOverwritten(pod, templateOf(r.Object.Kind, before), templateOf(r.Object.Kind, patched), templateOf("Pod", admitted))
 	}
 	return pod, err
 }
@@ -205,7 +205,8 @@ func (c *Client) dryRun(ctx context.Context, method, path, contentType string, b
 // unauthorized matches the API server's authorization error, and captures the verb and the resource.
 var unauthorized = regexp.MustCompile(`User "[^"]*" cannot (\w+) resource "([^"]+)"`)
 
-// isPolicyDenial recognizes the denial of a webhook or a ValidatingAdmissionPolicy, which choose their own status code.
+// isPolicyDenial reports whether an error message is a denial by an admission webhook or a ValidatingAdmissionPolicy.
+// The status code cannot show this, because they choose their own.
 func isPolicyDenial(message string) bool {
 	return strings.Contains(message, "denied the request") || strings.Contains(message, "denied request")
 }
@@ -219,7 +220,7 @@ func dryRunVerdict(err error) (dryrun.Verdict, string) {
 	}
 	var read *trialReadError
 	if errors.As(err, &read) && hasStatus(err, http.StatusForbidden) {
-		return dryrun.Forbidden, read.right
+		return dryrun.Forbidden, read.permission
 	}
 	if read == nil && errors.As(err, &status) {
 		text := status.wholeMessage

@@ -16,7 +16,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/dryrun"
 )
 
-// templateOf is the pod template of a workload, or a pod itself. It is untyped, so that it keeps fields that are newer than this program.
+// templateOf returns the pod template in a workload's JSON, or the whole object for a Pod. The result is untyped, so that it keeps fields
+// that are newer than this program.
 func templateOf(kind string, object []byte) map[string]any {
 	o, _ := decodeObject(object)
 	switch kind {
@@ -28,6 +29,7 @@ func templateOf(kind string, object []byte) map[string]any {
 	return nestedMap(o, "spec", "template")
 }
 
+// nestedMap returns the map at a field path in o without copying it, or nil if there is none.
 func nestedMap(o map[string]any, path ...string) map[string]any {
 	value, _, _ := unstructured.NestedFieldNoCopy(o, path...)
 	m, _ := value.(map[string]any)
@@ -90,6 +92,7 @@ func addClaimVolumes(spec map[string]any, statefulSet []byte, pod string) {
 	spec["volumes"] = volumes
 }
 
+// nameOfItem returns the "name" field of an untyped JSON object, or "".
 func nameOfItem(item any) string {
 	fields, _ := item.(map[string]any)
 	name, _ := fields["name"].(string)
@@ -105,15 +108,15 @@ func parseAdmittedPod(data []byte) (*dryrun.Pod, error) {
 	return &pod.Spec, nil
 }
 
-// markOverwritten records the environment variables and arguments that a fix changes but that the admitted pod lacks. A value that a
-// webhook only extends, for example to inject a Java agent, does not count.
+// markOverwritten records in pod the environment variables and arguments that a fix changes (from the template before to after) but that
+// the admitted pod lacks. A value that a webhook only extends, for example to inject a Java agent, does not count.
 func markOverwritten(pod *dryrun.Pod, before, after, admitted map[string]any) {
-	old, asked, got := containerSettings(before), containerSettings(after), containerSettings(admitted)
-	for name, settings := range asked {
-		k := pod.Container(name)
+	old, wanted, got := containerSettings(before), containerSettings(after), containerSettings(admitted)
+	for name, settings := range wanted {
+		container := pod.Container(name)
 		for _, field := range slices.Sorted(maps.Keys(settings)) {
-			if value := settings[field]; k != nil && value != old[name][field] && !containsAllWords(got[name][field], value) {
-				k.Overwritten = append(k.Overwritten, field)
+			if value := settings[field]; container != nil && value != old[name][field] && !containsAllWords(got[name][field], value) {
+				container.Overwritten = append(container.Overwritten, field)
 			}
 		}
 	}
@@ -136,10 +139,10 @@ func containerSettings(template map[string]any) map[string]map[string]string {
 		return nil
 	}
 	out := map[string]map[string]string{}
-	for _, k := range slices.Concat(spec.InitContainers, spec.Containers) {
-		out[k.Name] = map[string]string{"command": strings.Join(k.Command, " "), "args": strings.Join(k.Args, " ")}
-		for _, e := range k.Env {
-			out[k.Name]["env "+e.Name] = e.Value
+	for _, c := range slices.Concat(spec.InitContainers, spec.Containers) {
+		out[c.Name] = map[string]string{"command": strings.Join(c.Command, " "), "args": strings.Join(c.Args, " ")}
+		for _, e := range c.Env {
+			out[c.Name]["env "+e.Name] = e.Value
 		}
 	}
 	return out

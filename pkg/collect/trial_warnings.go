@@ -19,11 +19,11 @@ func (l *warningLog) attachTo(ctx context.Context) context.Context {
 	return context.WithValue(ctx, warningLogKey{}, l)
 }
 
-// noteWarnings stores the masked Warning headers of a write request's response in the context's warningLog, if it has one.
-func noteWarnings(ctx context.Context, method string, resp *http.Response) {
+// recordWarnings stores the masked Warning headers of a write request's response in the context's warningLog, if it has one.
+func recordWarnings(ctx context.Context, method string, resp *http.Response) {
 	const maxWarnings = 10
-	log, listens := ctx.Value(warningLogKey{}).(*warningLog)
-	if !listens || method == http.MethodGet {
+	log, ok := ctx.Value(warningLogKey{}).(*warningLog)
+	if !ok || method == http.MethodGet {
 		return
 	}
 	headers, _ := utilnet.ParseWarningHeaders(resp.Header.Values("Warning")) // kubectl ignores a malformed one too

@@ -36,18 +36,19 @@ func (c *collector) storedNodeClaims() (out []karpenter.NodeClaim) {
 	return out
 }
 
-// readPodsOfShortLivedNodes reads the pods of a few nodes with a short expireAfter, which matters only if they run services.
+// readPodsOfShortLivedNodes reads the pods of a few nodes per NodePool that have a short expireAfter. Frequent expiry is a problem only if
+// the nodes run long-lived services.
 func (c *collector) readPodsOfShortLivedNodes(ctx context.Context) {
-	var part sync.WaitGroup
-	defer part.Wait()
-	read := map[string]int{}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	nodesPerPool := map[string]int{}
 	for _, claim := range c.storedNodeClaims() {
 		pool := claim.Labels[poolLabel]
-		if !disruption.ExpiresSoon(claim.Spec) || claim.Status.NodeName == "" || read[pool] == maxShortLivedNodes {
+		if !disruption.ExpiresSoon(claim.Spec) || claim.Status.NodeName == "" || nodesPerPool[pool] == maxShortLivedNodes {
 			continue
 		}
-		read[pool]++
-		part.Go(func() {
+		nodesPerPool[pool]++
+		wg.Go(func() {
 			if err := c.list(ctx, "pods", "/api/v1/pods", url.Values{"fieldSelector": {"spec.nodeName=" + claim.Status.NodeName}}, ofCluster); err != nil {
 				c.recordGap("cluster/pods.json", err, "list pods of all namespaces")
 			}
@@ -55,7 +56,7 @@ func (c *collector) readPodsOfShortLivedNodes(ctx context.Context) {
 	}
 }
 
-// controllerMetrics describes the history of one autoscaler.
+// controllerMetrics describes how to query and store the Prometheus history of an autoscaler or of deleted nodes.
 type controllerMetrics struct {
 	indexFile string
 	window    func(time.Time, time.Duration) prometheus.Window
@@ -67,18 +68,18 @@ var (
 	ofAutoscaler = controllerMetrics{prometheus.AutoscalerIndexFile, prometheus.AutoscalerWindow, history.ReadAutoscaler}
 )
 
-// readControllerHistory stores the Prometheus history of an autoscaler or of deleted nodes for --since. With announce, it reports which
-// server answered, or why none did.
-func (c *collector) readControllerHistory(ctx context.Context, want Request, of controllerMetrics, announce bool) {
+// readControllerHistory queries Prometheus for the --since history of an autoscaler or of deleted nodes, and stores it in the snapshot.
+// With announce, it tells the user which server answered, or why none did.
+func (c *collector) readControllerHistory(ctx context.Context, want Request, metrics controllerMetrics, announce bool) {
 	h := want.History
 	if end, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Duration(float64(time.Until(end))*historyShare))
 		defer cancel()
 	}
-	window := of.window(cmp.Or(h.Until, c.client.serverTime(), want.Now), h.Since)
+	window := metrics.window(cmp.Or(h.Until, c.client.serverTime(), want.Now), h.Since)
 	files, server, err := queryServers(ctx, c.client, h.Server, c.nodes.access != AccessAPI, func(server history.Server) (map[string][]byte, error) {
-		return of.read(ctx, server, window, h.Match)
+		return metrics.read(ctx, server, window, h.Match)
 	})
 	for name, data := range files {
 		err = errors.Join(err, c.builder.Add(name, data))
@@ -86,7 +87,7 @@ func (c *collector) readControllerHistory(ctx context.Context, want Request, of 
 	switch {
 	case err != nil:
 		reason, detail := reasonOf(err, "")
-		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: of.indexFile, Reason: reason, Detail: detail}, Request: h.requestName()})
+		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: metrics.indexFile, Reason: reason, Detail: detail}, Request: h.requestName()})
 		if announce {
 			h.notifyLost("History is unavailable: " + cmp.Or(detail, string(reason)))
 		}

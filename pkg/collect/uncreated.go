@@ -18,12 +18,12 @@ import (
 // maxRejectedControllers limits how many controllers with rejected pods are read. For the rest, only the events are kept.
 const maxRejectedControllers = 100
 
-// readRejectedControllers reads the controllers of a namespace, or of all, whose pods the API server rejected. Such pods are in no list,
-// so the controllers are found by their events. It reports whether there are any, and whether listing events failed.
+// readRejectedControllers reads the controllers whose pods the API server rejected, in one namespace or in all (""). Such pods do not
+// exist, so the controllers are found by their events. It reports whether there are any, and whether listing events failed.
 func (c *collector) readRejectedControllers(ctx context.Context, namespace string) (found, failed bool) {
-	path, right := "/api/v1/events", "list events of all namespaces"
+	path, permission := "/api/v1/events", "list events of all namespaces"
 	if namespace != "" {
-		path, right = "/api/v1/namespaces/"+url.PathEscape(namespace)+"/events", "list events in namespace "+namespace
+		path, permission = "/api/v1/namespaces/"+url.PathEscape(namespace)+"/events", "list events in namespace "+namespace
 	}
 	var controllers []corev1.ObjectReference
 	events := map[corev1.ObjectReference][][]byte{}
@@ -33,28 +33,28 @@ func (c *collector) readRejectedControllers(ctx context.Context, namespace strin
 		if err := l.decode(&e); err != nil {
 			return fmt.Errorf("a list item is not an event: %w", err)
 		}
-		of := corev1.ObjectReference{Kind: e.InvolvedObject.Kind, Namespace: e.InvolvedObject.Namespace, Name: e.InvolvedObject.Name, UID: e.InvolvedObject.UID}
-		if _, known := workload.KindOf(of.Kind); !known || !slices.Contains(workload.CreateFailures(), e.Reason) {
+		controller := corev1.ObjectReference{Kind: e.InvolvedObject.Kind, Namespace: e.InvolvedObject.Namespace, Name: e.InvolvedObject.Name, UID: e.InvolvedObject.UID}
+		if _, known := workload.KindOf(controller.Kind); !known || !slices.Contains(workload.CreateFailures(), e.Reason) {
 			return nil
 		}
-		if events[of] == nil {
-			controllers = append(controllers, of)
+		if events[controller] == nil {
+			controllers = append(controllers, controller)
 		}
-		events[of] = append(events[of], slices.Clone(l.data))
+		events[controller] = append(events[controller], slices.Clone(l.data))
 		return nil
 	})
 	if err != nil {
-		c.recordGap("cluster/events.json", err, right)
+		c.recordGap("cluster/events.json", err, permission)
 	}
 	var reading sync.WaitGroup
-	for i, of := range controllers {
+	for i, controller := range controllers {
 		reading.Go(func() {
-			if i < maxRejectedControllers && !c.readControllerIfExists(ctx, of) {
+			if i < maxRejectedControllers && !c.readControllerIfExists(ctx, controller) {
 				return
 			}
-			for _, event := range events[of] {
+			for _, event := range events[controller] {
 				if err := c.keep("events", event); err != nil {
-					c.recordGap("cluster/events.json", err, right)
+					c.recordGap("cluster/events.json", err, permission)
 				}
 			}
 		})
@@ -63,39 +63,39 @@ func (c *collector) readRejectedControllers(ctx context.Context, namespace strin
 	return len(controllers) > 0, err != nil && !hasStatus(err, http.StatusNotFound)
 }
 
-// checkForRejectedPods reads the controllers whose pods the API server rejected, and reports whether there are any or the read failed. A
-// selection without pods then still needs a snapshot. With byLabel a failed read does not count: matching nothing is then an error that
-// suggests other values.
+// checkForRejectedPods reads the controllers whose pods the API server rejected. It reports whether a selection without pods still needs a
+// report: if there are such controllers, or the read failed. With byLabel a failed read is ignored, in favor of the "no match" error.
 func (c *collector) checkForRejectedPods(ctx context.Context, namespace string, byLabel bool) bool {
 	found, failed := c.readRejectedControllers(ctx, namespace)
 	return found || (failed && !byLabel)
 }
 
-// readControllerIfExists reads a controller and its owners. It returns false if the controller was deleted or recreated since its events.
-func (c *collector) readControllerIfExists(ctx context.Context, of corev1.ObjectReference) (exists bool) {
-	kind, _ := workload.KindOf(of.Kind)
-	if validatePathSegments(of.Namespace, of.Name) != nil {
+// readControllerIfExists reads the controller that an event refers to, and its owners. It returns false if the controller has since been
+// deleted or recreated. After any other read error, it assumes that the controller exists.
+func (c *collector) readControllerIfExists(ctx context.Context, ref corev1.ObjectReference) (exists bool) {
+	kind, _ := workload.KindOf(ref.Kind)
+	if validatePathSegments(ref.Namespace, ref.Name) != nil {
 		return false
 	}
-	data, err := c.client.get(ctx, resourcePath(kind, of.Namespace)+"/"+url.PathEscape(of.Name), nil)
+	data, err := c.client.get(ctx, resourcePath(kind, ref.Namespace)+"/"+url.PathEscape(ref.Name), nil)
 	var object workload.Object
 	if err == nil {
 		err = workload.Decode(data, &object)
 	}
-	recreated := err == nil && of.UID != "" && object.UID != of.UID
+	recreated := err == nil && ref.UID != "" && object.UID != ref.UID
 	if recreated || hasStatus(err, http.StatusNotFound) {
 		return false
 	}
 	if err == nil {
-		err = c.keepAsked(kind.Resource, types.NamespacedName{Namespace: of.Namespace, Name: of.Name}, data)
+		err = c.keepAsked(kind.Resource, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}, data)
 	}
 	if err != nil {
-		c.recordGap("cluster/"+kind.Resource+".json", err, "get "+kind.QualifiedResource()+" in namespace "+of.Namespace)
+		c.recordGap("cluster/"+kind.Resource+".json", err, "get "+kind.QualifiedResource()+" in namespace "+ref.Namespace)
 		return true
 	}
 	c.readController(ctx, &object.ObjectMeta)
 	if object.Spec.Replicas == nil { // only a later event shows that a Job or DaemonSet has recovered
-		c.readObjectEvents(ctx, of.Namespace, of.Kind, of.Name)
+		c.readObjectEvents(ctx, ref.Namespace, ref.Kind, ref.Name)
 	}
 	return true
 }

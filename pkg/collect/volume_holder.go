@@ -11,21 +11,21 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// readVolumeHolders reads the other pods that use the claims of a pod whose volume cannot be attached, and their nodes. Usually the volume is
-// still attached to one of them.
+// readVolumeHolders reads the pods that share a PVC with the named pod, and their nodes. If the pod's volume cannot be attached, it is
+// usually still attached to one of these nodes.
 func (c *collector) readVolumeHolders(ctx context.Context, name types.NamespacedName) {
 	c.mu.Lock()
-	known := c.holders[name.Namespace] || c.counting != nil // a census has read all pods
+	alreadyListed := c.holders[name.Namespace] || c.counting != nil // a census has read all pods
 	c.holders[name.Namespace] = true
 	c.mu.Unlock()
-	if !known {
+	if !alreadyListed {
 		if err := c.list(ctx, "pods", "/api/v1/namespaces/"+url.PathEscape(name.Namespace)+"/pods", url.Values{"resourceVersion": {"0"}}, ofNode); err != nil {
 			c.recordGap("cluster/pods.json", err, "list pods in namespace "+name.Namespace)
 			return
 		}
 	}
 	pods := map[string]corev1.Pod{}
-	for key, object := range c.itemsOf("pods", name.Namespace) {
+	for key, object := range c.storedInNamespace("pods", name.Namespace) {
 		var pod corev1.Pod
 		if json.Unmarshal(object, &pod) == nil {
 			pods[key] = pod
@@ -58,7 +58,7 @@ func pvcNames(pod *corev1.Pod) []string {
 
 // hasEvent reports whether a pod has an event with the reason.
 func (c *collector) hasEvent(pod types.NamespacedName, reason string) bool {
-	for _, item := range c.itemsOf("events", pod.Namespace) {
+	for _, item := range c.storedInNamespace("events", pod.Namespace) {
 		var event corev1.Event
 		if json.Unmarshal(item, &event) != nil {
 			continue
@@ -70,8 +70,8 @@ func (c *collector) hasEvent(pod types.NamespacedName, reason string) bool {
 	return false
 }
 
-// itemsOf returns the objects collected so far for a resource in a namespace, keyed by namespace/name.
-func (c *collector) itemsOf(resource, namespace string) map[string]json.RawMessage {
+// storedInNamespace returns the objects collected so far for a resource in a namespace, keyed by namespace/name.
+func (c *collector) storedInNamespace(resource, namespace string) map[string]json.RawMessage {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	out := map[string]json.RawMessage{}

@@ -14,8 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// readWatchedObjects reads a pod, or a workload with its revisions and pods, and nothing of their nodes. A workload without pods is no error: its
-// rollout may be about to create them.
+// readWatchedObjects reads a pod, or a workload with its revisions and pods, but no node data. It returns the workload's pods.
+// A workload without pods is not an error, because its rollout may be about to create them.
 func (c *collector) readWatchedObjects(ctx context.Context, ref workload.Ref) ([]selectedPod, error) {
 	if ref.IsPod() {
 		_, err := c.readNamedPod(ctx, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name})
@@ -49,7 +49,8 @@ func (c *collector) readFailedCreateEvents(ctx context.Context, ref workload.Ref
 	}
 }
 
-// readRestartEvents reads the events that count the restarts of a workload's pods, including deleted pods. They can lengthen a watch.
+// readRestartEvents reads, in the background, the events that show restarts of a workload's pods, including deleted pods.
+// Earlier restarts can extend how long the workload is watched.
 func (c *collector) readRestartEvents(ctx context.Context, ref workload.Ref) {
 	if ref.IsPod() || ref.Kind.IsCustom() {
 		return
@@ -105,5 +106,5 @@ func (c *collector) readRevisions(ctx context.Context, ref workload.Ref) {
 	}
 }
 
-// Follow sets the names of the pods that the next readings cover.
+// Follow sets the names of the pods whose usage later reads of t cover.
 func (t *Top) Follow(names []string) { t.want.Names = names }

@@ -37,7 +37,7 @@ type WhatIfOptions = admission.WhatIfOptions
 // AllNodesSelector is the label selector that stands for every node.
 const AllNodesSelector = admission.AllNodesSelector
 
-// ParseSettings parses FIELD=VALUE pairs.
+// ParseSettings parses FIELD=VALUE pairs into kubelet settings to simulate.
 func ParseSettings(texts []string) (Settings, error) { return managers.ParseSettings(texts) }
 
 // SettableFields lists the fields that [ParseSettings] accepts.
@@ -48,21 +48,21 @@ func SelectNodes(s *snapshot.Snapshot, selector labels.Selector) ([]string, erro
 	return facts.SelectNodes(s, selector)
 }
 
-// PodTemplate is the template of a pod in the snapshot.
+// PodTemplate returns the [WhatIf] input for the named pod in the snapshot.
 func PodTemplate(s *snapshot.Snapshot, namespace, name string) (Template, error) {
 	return admission.PodTemplate(s, namespace, name)
 }
 
-// TemplateOf is the template of a pod.
+// TemplateOf returns the [WhatIf] input for a pod.
 func TemplateOf(pod *corev1.Pod) (Template, error) { return admission.TemplateOf(pod) }
 
-// Templates are the pod templates in a manifest.
+// Templates returns the pod templates of the objects in a manifest, as input for [WhatIf].
 func Templates(objects []manifest.Object) ([]Template, error) { return admission.Templates(objects) }
 
 // HoldsPod reports whether objects of a kind have a pod template.
 func HoldsPod(kind string) bool { return admission.HoldsPod(kind) }
 
-// WhatIf reports whether the kubelets of the nodes would admit the pod, and with which CPUs and memory.
+// WhatIf simulates kubelet admission of a pod on the nodes. The report says which nodes would admit it, and with which CPUs and memory.
 func WhatIf(s *snapshot.Snapshot, t Template, nodes []string, o WhatIfOptions) (report.Report, error) {
 	r, q, err := simulator.WhatIf(s, t, nodes, o)
 	if err != nil {
@@ -77,8 +77,8 @@ func WhatIf(s *snapshot.Snapshot, t Template, nodes []string, o WhatIfOptions) (
 // TopOptions narrow [TopPods] and [TopNodes].
 type TopOptions = top.Options
 
-// TopPods is the table of pods by resource usage.
+// TopPods returns the table of pods by resource usage.
 func TopPods(s *snapshot.Snapshot, o TopOptions) (report.Top, error) { return top.Pods(s, o) }
 
-// TopNodes is the table of nodes by resource usage.
+// TopNodes returns the table of nodes by resource usage.
 func TopNodes(s *snapshot.Snapshot, o TopOptions) (report.Top, error) { return top.Nodes(s, o) }

@@ -9,8 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/placement"
 )
 
-// checkPodFixes checks the remedies that change or recreate a pod, and adds passing alternatives to those that fail. Each remedy has its
-// own pod, which need not be the subject of the report.
+// checkPodFixes checks each fix that changes or recreates a pod, and adds passing alternatives for the fixes that fail. It updates findings
+// in place. Each fix carries its own target pod, which need not be pod.
 func checkPodFixes(pod *facts.Pod, findings []check.Finding) {
 	placement.CheckSettings(pod, findings)
 	for i, f := range findings {

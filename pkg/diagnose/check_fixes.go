@@ -17,8 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// finalizeFixes is the last step for the fixes of every report, after their checks. Each remedy with edits gets an outcome, an undo and the
-// RBAC permissions that the user lacks. A remedy that failed its check loses its steps.
+// finalizeFixes prepares the checked fixes of the findings for the report, in place. A fix with edits gets its check outcome, an undo and
+// the RBAC permissions that the user lacks. A fix that failed its check loses its steps.
 func finalizeFixes(s *snapshot.Snapshot, findings []check.Finding) {
 	checkPodFixes(nil, findings) // reports of nodes and whatif have fixes for pods too
 	access := sync.OnceValue(func() facts.Access { return facts.ReadAccess(s) })
@@ -26,17 +26,17 @@ func finalizeFixes(s *snapshot.Snapshot, findings []check.Finding) {
 	for i := range findings {
 		remedies := slices.Clone(findings[i].Remedies) // findings can share them
 		for j, r := range remedies {
-			r = fix.CheckReplicas(s, nodefix.OnPlatform(s, nodefix.WithKubeletSteps(s, r)))
+			r = fix.CheckReplicas(s, nodefix.RestrictToPlatform(s, nodefix.WithKubeletSteps(s, r)))
 			if check.Failed(r) {
 				remedies[j] = check.Remedy{Summary: r.Summary, Check: r.Check}
 				continue
 			}
-			before, ofFile := s, r.Check != nil && r.Check.Reason == scaledown.ReasonPoolFromFile
-			if ofFile {
+			before, poolFromFile := s, r.Check != nil && r.Check.Reason == scaledown.ReasonPoolFromFile
+			if poolFromFile {
 				before = nil // the cluster's NodePool does not have the file's values
 			}
 			r, _ = router.Deliver(findings[i].Subject, r, fix.NewUndoer(before))
-			if ofFile { // the file itself has the old values
+			if poolFromFile { // the file itself has the old values
 				r.Cautions = slices.DeleteFunc(slices.Clone(r.Cautions), func(c report.Caution) bool { return c.Kind == report.CautionNoUndo })
 			} else if len(r.Steps.Edits()) > 0 {
 				r = withEditsChecked(s, r, access())
@@ -50,7 +50,7 @@ func finalizeFixes(s *snapshot.Snapshot, findings []check.Finding) {
 	}
 }
 
-// withFinalizedFixes returns q with a CheckFixes that runs its own checks and then finalizeFixes.
+// withFinalizedFixes returns q with its CheckFixes wrapped, so that finalizeFixes runs afterwards.
 func withFinalizedFixes(s *snapshot.Snapshot, q check.Question) check.Question {
 	checkFixes := q.CheckFixes
 	q.CheckFixes = func(findings []check.Finding) {
@@ -60,7 +60,7 @@ func withFinalizedFixes(s *snapshot.Snapshot, q check.Question) check.Question {
 	return q
 }
 
-// withEditsChecked completes the check of a remedy with edits: whether they apply, and which permissions the user lacks.
+// withEditsChecked returns the fix with its Check completed: whether its patches apply, and which RBAC permissions the user lacks for them.
 func withEditsChecked(s *snapshot.Snapshot, r check.Remedy, access facts.Access) check.Remedy {
 	outcome := *cmp.Or(r.Check, &report.Check{Outcome: report.NotChecked, Reason: report.NotSimulated, Detail: "This kind of change is not simulated."})
 	outcome.Forbidden = fix.MissingPermissions(access, r.Steps)
@@ -81,7 +81,7 @@ func allSteps(findings []check.Finding) (all change.Steps) {
 	return all
 }
 
-// withMergePatches gives each JSON patch the merge patch with the same effect, which -o patch prints.
+// withMergePatches returns a copy of steps in which each JSON patch also has the equivalent merge patch, which -o patch prints.
 func withMergePatches(s *snapshot.Snapshot, steps change.Steps) (change.Steps, error) {
 	steps = slices.Clone(steps)
 	var errs []error

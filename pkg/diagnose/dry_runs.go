@@ -8,8 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// WantedDryRuns returns the distinct dry runs that would check the leading fix of each report. Once their results are in the snapshot,
-// repeating the question gives checked fixes, or further dry runs.
+// WantedDryRuns returns the distinct server-side dry runs that would check the main fix of each report. After the caller adds their results
+// to the snapshot, repeating the diagnosis gives checked fixes, or further dry runs.
 func WantedDryRuns(reports []report.Report) (wanted []dryrun.Request) {
 	for i := range reports {
 		for _, r := range fix.WantedDryRuns(&reports[i]) {

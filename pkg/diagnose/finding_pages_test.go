@@ -25,7 +25,7 @@ func TestFindingPagesShowRealOutput(t *testing.T) {
 				}
 				alone, answer := r, *r.Answer
 				if alone.Findings = []report.Finding{f}; !leading {
-					answer = *check.NewAnswer(check.DraftOf(check.FromReport(alone.Findings), 0))
+					answer = *check.NewAnswer(check.NewDraft(check.FromReport(alone.Findings), 0))
 				}
 				answer.More, answer.Unread = 0, ""
 				alone.Answer = &answer

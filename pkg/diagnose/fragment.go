@@ -11,13 +11,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// fragmentSubjectText returns the display name of a subject, without the placeholders for names that a partial input lacks. If there are
-// none, it returns about, the usual form.
-func fragmentSubjectText(c *facts.Pod, subject report.Subject, about string) string {
+// fragmentSubjectText returns the display name of a subject from a partial input, leaving out the names that are only placeholders.
+// If the subject has no placeholder, it returns fullText.
+func fragmentSubjectText(pod *facts.Pod, subject report.Subject, fullText string) string {
 	var parts []string
 	switch {
 	case !strings.Contains(subject.Namespace+subject.Name+subject.Container, fragment.UnknownPrefix):
-		return about
+		return fullText
 	case fragment.IsUnknown(subject.Name):
 	case fragment.IsUnknown(subject.Namespace), subject.Namespace == "":
 		parts = append(parts, strings.ToLower(subject.Kind)+" "+subject.Name)
@@ -28,7 +28,7 @@ func fragmentSubjectText(c *facts.Pod, subject report.Subject, about string) str
 	case subject.Container != "" && !fragment.IsUnknown(subject.Container):
 		parts = append(parts, "container "+subject.Container)
 	case len(parts) > 0:
-	case subject.Container != "" && len(c.Object.Spec.Containers) == 1:
+	case subject.Container != "" && len(pod.Object.Spec.Containers) == 1:
 		return "the container"
 	default:
 		return "the pod"
@@ -36,24 +36,26 @@ func fragmentSubjectText(c *facts.Pod, subject report.Subject, about string) str
 	return strings.Join(parts, ", ")
 }
 
-// describeMissingFields sets d.Unread to the fields that a partial pod lacks, because they matter more than unread node data.
-func describeMissingFields(c *facts.Pod, d *check.Draft) {
-	if unseen := coverage.Unseen(c, d.Subject.Container); unseen != "" {
-		d.Unread = unseen + ": not in the input; kubectl get pod -o yaml has them"
+// describeMissingFields makes the answer list the pod fields that a partial input lacks. They replace the note on unread node data,
+// because they matter more.
+func describeMissingFields(pod *facts.Pod, draft *check.Draft) {
+	if unseen := coverage.Unseen(pod, draft.Subject.Container); unseen != "" {
+		draft.Unread = unseen + ": not in the input; kubectl get pod -o yaml has them"
 	}
 }
 
-// addMissingFieldsGap records the fields that a partial pod lacks as a gap.
-func addMissingFieldsGap(c *facts.Pod, r *report.Report) {
-	unseen := coverage.Unseen(c, r.Findings[r.LeadIndex()].Subject.Container)
+// addMissingFieldsGap adds the pod fields that a partial input lacks to the report's list of missing data.
+func addMissingFieldsGap(pod *facts.Pod, r *report.Report) {
+	unseen := coverage.Unseen(pod, r.Findings[r.LeadIndex()].Subject.Container)
 	if unseen == "" {
 		return
 	}
 	r.Gaps = append(r.Gaps, report.Gap{Wanted: podsFile, Reason: "the input shows only a part of the pod", Costs: unseen, Fix: "the output of kubectl get pod -o yaml"})
 }
 
-// withoutUnknownNames clears placeholder names, so that no program mistakes one for a real name.
-func withoutUnknownNames(r report.Report) report.Report {
+// withoutPlaceholderNames clears the placeholders that stand for names that a partial input lacks, so that no consumer of the report
+// mistakes them for real names.
+func withoutPlaceholderNames(r report.Report) report.Report {
 	clearPlaceholders(&r.Metadata.Namespace, &r.Metadata.Name, &r.Metadata.Node)
 	for i := range r.Findings {
 		clearSubjectPlaceholders(&r.Findings[i].Subject)
@@ -97,7 +99,7 @@ func clearSubjectPlaceholders(s *report.Subject) {
 	clearPlaceholders(&s.Namespace, &s.Name, &s.Container)
 }
 
-// clearPlaceholders empties each name that is a placeholder for one that the input lacks.
+// clearPlaceholders sets to "" each name that is only a placeholder for a name that the input lacks.
 func clearPlaceholders(names ...*string) {
 	for _, name := range names {
 		if fragment.IsUnknown(*name) {

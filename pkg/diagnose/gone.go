@@ -17,24 +17,26 @@ import (
 
 // This file answers for nodes, NodeClaims and Jobs that are gone.
 
-// explainDeletedNode explains a node that the snapshot does not have. It returns false without a trace of its removal.
+// explainDeletedNode builds the report on why a node was deleted. It returns false if neither events nor Prometheus history show its
+// removal.
 func explainDeletedNode(s *snapshot.Snapshot, name string, o Options) (report.Report, bool) {
 	n := facts.NewNode(s, "", o.At)
 	log, history := removals.Read(s, n.At), o.removalHistory(n)
-	r, ok := log.GoneNode(name)
-	pods := log.OnNode(name)
-	if !ok || r.Unconfirmed {
-		if past, known := history.Node(name); known {
-			r, ok, pods = past, true, history.Select(func(pod removals.Record) bool { return pod.Node == name })
+	removal, ok := log.DeletedNodeRemoval(name)
+	pods := log.PodRemovalsOnNode(name)
+	if !ok || removal.Unconfirmed {
+		if past, known := history.NodeRemoval(name); known {
+			removal, ok, pods = past, true, history.Select(func(pod removals.Record) bool { return pod.Node == name })
 		}
 	}
-	if !ok || r.Unconfirmed && !isKnownAbsent(s, name) {
+	if !ok || removal.Unconfirmed && !isKnownAbsent(s, name) {
 		return report.Report{}, false
 	}
-	return deletedObjectReport(n, report.NodeReport, termination.NodeRemoved(n, r, pods), name), true
+	return deletedObjectReport(n, report.NodeReport, termination.NodeRemoved(n, removal, pods), name), true
 }
 
-// isKnownAbsent reports whether all nodes were listed, or the API server said that this one does not exist.
+// isKnownAbsent reports whether a node that the snapshot lacks certainly does not exist: all nodes were listed, or its GET returned
+// NotFound.
 func isKnownAbsent(s *snapshot.Snapshot, node string) bool {
 	if _, err := s.Nodes(); err == nil && s.Partial("cluster/nodes.json") == nil {
 		return true
@@ -47,27 +49,28 @@ func isKnownAbsent(s *snapshot.Snapshot, node string) bool {
 func GoneNodeClaim(s *snapshot.Snapshot, name string, o Options) (report.Report, bool) {
 	n := facts.NewNode(s, "", o.At)
 	log := removals.Read(s, n.At)
-	r, ok := log.NodeClaim(name)
+	r, ok := log.NodeClaimRemoval(name)
 	if !ok {
 		return report.Report{}, false
 	}
 	var pods []removals.Record
 	if r.Node != "" {
-		pods = log.OnNode(r.Node)
+		pods = log.PodRemovalsOnNode(r.Node)
 	}
 	return deletedObjectReport(n, report.NodeReport, termination.NodeRemoved(n, r, pods), r.Node), true
 }
 
-// EndedJobs explains each Job that a selection's errors report as missing or without pods. It returns the remaining errors.
+// EndedJobs builds a report from events for each Job that err says is missing or has no pods. err is the error of a pod selection, and may
+// be joined. EndedJobs also returns the errors that it could not explain.
 func EndedJobs(s *snapshot.Snapshot, err error, o Options) ([]report.Report, error) {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
 		var reports []report.Report
-		var left []error
+		var remaining []error
 		for _, e := range joined.Unwrap() {
 			more, rest := EndedJobs(s, e, o)
-			reports, left = append(reports, more...), append(left, rest)
+			reports, remaining = append(reports, more...), append(remaining, rest)
 		}
-		return reports, errors.Join(left...)
+		return reports, errors.Join(remaining...)
 	}
 	var ref workload.Ref
 	if none := (*workload.NoPodsError)(nil); errors.As(err, &none) {
@@ -79,7 +82,7 @@ func EndedJobs(s *snapshot.Snapshot, err error, o Options) ([]report.Report, err
 		return nil, err
 	}
 	n := facts.NewNode(s, "", o.At)
-	r, ok := removals.Read(s, n.At).Job(ref.Namespace, ref.Name)
+	r, ok := removals.Read(s, n.At).JobEnd(ref.Namespace, ref.Name)
 	if !ok {
 		return nil, err
 	}
@@ -90,8 +93,8 @@ func EndedJobs(s *snapshot.Snapshot, err error, o Options) ([]report.Report, err
 	return []report.Report{deletedObjectReport(n, report.PodReport, f, "")}, nil
 }
 
-// deletedObjectReport builds the report for a node, NodeClaim or Job that is gone, from one finding. Failed reads for other nodes or for
-// scale-down do not count, because nothing is left to scale down or to measure.
+// deletedObjectReport builds the report for a deleted node, NodeClaim or Job from one finding. Failed reads of other nodes or of autoscaler
+// data do not make it incomplete, because nothing is left to scale down or to measure.
 func deletedObjectReport(n *facts.Node, kind report.Kind, f check.Finding, node string) report.Report {
 	findings, answer := questionOf(n.Snap, []check.Finding{f}).Answer()
 	return readDependencies{nodes: []string{node}}.markIncomplete(n.Snap, report.Report{
@@ -105,7 +108,7 @@ func deletedObjectReport(n *facts.Node, kind report.Kind, f check.Finding, node 
 	})
 }
 
-// removalHistory returns the removals that the Prometheus history shows. It is nil unless the user requested a history.
+// removalHistory returns the pod and node removals that the Prometheus history shows, or nil if the user requested no history.
 func (o Options) removalHistory(n *facts.Node) *removals.History {
 	h := o.History
 	if h == nil {
@@ -125,9 +128,10 @@ func (o Options) removalHistory(n *facts.Node) *removals.History {
 	return n.Snap.Derived(key{h, n.At.UnixNano()}, func() any { return removals.Read(n.Snap, n.At).WithHistory(pods, h.nodes, h.nodesUnread) }).(*removals.History)
 }
 
-// describeRemovals makes the workload the subject of an answer about its earlier pods.
-func describeRemovals(d *check.Draft) {
-	if d.OfWorkload {
-		d.About, d.Status = check.SubjectText(d.Removals[0].Workload), ""
+// describeRemovals makes the workload the subject of the answer and clears the pod status, if the answer is about the workload's removed
+// pods.
+func describeRemovals(draft *check.Draft) {
+	if draft.OfWorkload {
+		draft.About, draft.Status = check.SubjectText(draft.Removals[0].Workload), ""
 	}
 }

@@ -31,8 +31,8 @@ const (
 	forFiles                 // is compared with the files of plan -f, which reports what it could not check
 )
 
-// readUses are by the file's name below cluster/, without its extension.
-var readUses = map[string]readPurpose{
+// purposeByFile maps the name of a file in cluster/, without its extension, to what its data is needed for.
+var purposeByFile = map[string]readPurpose{
 	"limitranges": forFix, "resourcequotas": forFix, "horizontalpodautoscalers": forFix, "verticalpodautoscalers": forFix,
 	"dry-runs":                forFix,
 	"pods.metrics.k8s.io":     forUsage,
@@ -44,11 +44,11 @@ var readUses = map[string]readPurpose{
 }
 
 // purposeOf returns what the data of a failed read is needed for, judging by its path.
-func purposeOf(g snapshot.FailedRead) readPurpose {
-	if path.Dir(g.Path) != "cluster" {
+func purposeOf(read snapshot.FailedRead) readPurpose {
+	if path.Dir(read.Path) != "cluster" {
 		return forAnything
 	}
-	return readUses[strings.TrimSuffix(path.Base(g.Path), path.Ext(g.Path))]
+	return purposeByFile[strings.TrimSuffix(path.Base(read.Path), path.Ext(read.Path))]
 }
 
 // withFailedReads adds the failed reads that could have changed a report. If there are any, a healthy result becomes unknown.
@@ -56,7 +56,8 @@ func withFailedReads(s *snapshot.Snapshot, r report.Report) report.Report {
 	return readDependenciesOf(r).markIncomplete(s, r)
 }
 
-// FailedReadsOfEmptySelection lists, for a selection without a report, the failed reads that could hide a workload with rejected pods.
+// FailedReadsOfEmptySelection returns the failed reads to show when a selection matched no pod. These reads could hide a workload whose
+// pods the API server rejects.
 func FailedReadsOfEmptySelection(s *snapshot.Snapshot) []report.FailedRead {
 	return readDependencies{}.markIncomplete(s, report.Report{}).Incomplete
 }
@@ -105,25 +106,25 @@ func readDependenciesOf(r report.Report) readDependencies {
 }
 
 // includes reports whether a failed read could have changed the report.
-func (d readDependencies) includes(g snapshot.FailedRead) bool {
-	g.Path = strings.TrimPrefix(g.Path, WatchGaps)
-	use := purposeOf(g)
+func (d readDependencies) includes(read snapshot.FailedRead) bool {
+	read.Path = strings.TrimPrefix(read.Path, WatchGaps)
+	purpose := purposeOf(read)
 	switch {
-	case g.Node != "" && !d.anyNode && !slices.Contains(d.nodes, g.Node):
+	case read.Node != "" && !d.anyNode && !slices.Contains(d.nodes, read.Node):
 		return false
-	case g.Node != "" || use == forUsage:
-		return !d.measured || !toReportedRead(g).LacksPermission()
-	case strings.HasPrefix(g.Path, program.LogsFolder+"/"):
-		return d.logs != "" && strings.HasPrefix(g.Path, d.logs+"/")
-	case use == forFiles:
+	case read.Node != "" || purpose == forUsage:
+		return !d.measured || !toReportedRead(read).LacksPermission()
+	case strings.HasPrefix(read.Path, program.LogsFolder+"/"):
+		return d.logs != "" && strings.HasPrefix(read.Path, d.logs+"/")
+	case purpose == forFiles:
 		return false
-	case use == forFix:
+	case purpose == forFix:
 		return d.fix
-	case use == forPools:
+	case purpose == forPools:
 		return d.budgets || d.fix
-	case use == forBudgets:
+	case purpose == forBudgets:
 		return d.budgets
-	case use == forScaleDown:
+	case purpose == forScaleDown:
 		return d.scaleDown
 	}
 	return true
@@ -164,8 +165,8 @@ func (d readDependencies) markIncomplete(s *snapshot.Snapshot, r report.Report) 
 	return r
 }
 
-// failedDryRuns are the dry runs in a pod's namespace that got no verdict from admission. One that RBAC forbids does not count, just as a
-// forbidden debug pod does not.
+// failedDryRuns returns, as failed reads, the dry runs in a pod report's namespace that admission neither accepted nor denied.
+// A dry run that RBAC forbids does not count, just as a forbidden debug pod does not.
 func failedDryRuns(s *snapshot.Snapshot, r report.Report) (reads []snapshot.FailedRead) {
 	if r.Kind != report.PodReport {
 		return nil
@@ -186,11 +187,11 @@ func failedDryRuns(s *snapshot.Snapshot, r report.Report) (reads []snapshot.Fail
 }
 
 // toReportedRead converts a snapshot's failed read to its form in a report. For an RBAC denial, the request is the missing permission.
-func toReportedRead(g snapshot.FailedRead) report.FailedRead {
+func toReportedRead(failed snapshot.FailedRead) report.FailedRead {
 	const maxRequest, maxError = 200, 500
-	read := report.FailedRead{Request: g.Request, Reason: report.GapFailure(snapshot.Reason(&snapshot.GapError{Gap: g.Gap})), Error: check.Truncate(g.Detail, maxError)}
+	read := report.FailedRead{Request: failed.Request, Reason: report.GapFailure(snapshot.Reason(&snapshot.GapError{Gap: failed.Gap})), Error: check.Truncate(failed.Detail, maxError)}
 	// A bundle records a denial by RBAC as "needs" and the permission.
-	if permission, ok := strings.CutPrefix(g.Detail, "needs "); ok && g.Reason == snapshot.ReasonForbidden {
+	if permission, ok := strings.CutPrefix(failed.Detail, "needs "); ok && failed.Reason == snapshot.ReasonForbidden {
 		read.Request, read.Error = permission, ""
 	}
 	read.Request = check.Truncate(read.Request, maxRequest)

@@ -10,7 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// podTiers ranks findings by how well they explain what is wrong with a pod. For a healthy pod, the memory finding leads.
+// podTiers returns a priority for each finding, by how well it explains what is wrong with a pod. The lowest becomes the answer.
+// If the pod is healthy, the finding that its memory is fine has priority.
 func podTiers(r check.Ranking, healthy bool) []check.Tier {
 	crashing := slices.ContainsFunc(r.Findings, func(f check.Finding) bool {
 		current := f.Severity != report.Info && !f.Past
@@ -48,7 +49,7 @@ func podTiers(r check.Ranking, healthy bool) []check.Tier {
 	})
 }
 
-// watchTiers ranks the finding of the watch first, which says whether the fix worked. Without one, the pod's problem leads.
+// watchTiers returns the priorities of podTiers for the verify command: the finding that says whether the fix worked, if any, comes first.
 func watchTiers(r check.Ranking) []check.Tier {
 	tiers := podTiers(r, false)
 	if i := slices.IndexFunc(r.Findings, watch.Owns); i >= 0 {
@@ -57,7 +58,7 @@ func watchTiers(r check.Ranking) []check.Tier {
 	return tiers
 }
 
-// placementTiers ranks problems first, and then findings that show how the node's CPUs are assigned.
+// placementTiers returns a priority for each finding of a placement report: problems first, then findings that show how CPUs are assigned.
 func placementTiers(r check.Ranking) []check.Tier {
 	return r.MapTiers(func(f check.Finding) check.Tier {
 		switch {

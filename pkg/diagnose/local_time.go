@@ -9,23 +9,23 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// showLocalTime adds the time of the last container exit and of the answer in the user's time zone. Findings stay in UTC, as
-// Kubernetes and the kernel log report it.
-func showLocalTime(c *facts.Pod, d *check.Draft, zone *time.Location) {
+// showLocalTime adds a row to the answer with the observation time and the last container exit in the user's time zone.
+// Findings stay in UTC, as Kubernetes and the kernel log report it.
+func showLocalTime(pod *facts.Pod, draft *check.Draft, zone *time.Location) {
 	if zone == nil {
 		return
 	}
 	var last time.Time
-	for _, k := range facts.ContainersOf(c.Object) {
-		if end := k.End(); end != nil && end.FinishedAt.After(last) {
+	for _, container := range facts.ContainersOf(pod.Object) {
+		if end := container.End(); end != nil && end.FinishedAt.After(last) {
 			last = end.FinishedAt.Time
 		}
 	}
 	const layout = "2 Jan 15:04"
-	at := c.At.In(zone)
+	at := pod.At.In(zone)
 	text := fmt.Sprintf("%s in %s (UTC%s)", at.Format(layout), zone, at.Format("-07:00"))
 	if !last.IsZero() {
 		text += "; last exit " + last.In(zone).Format(layout)
 	}
-	d.ShowFirst(report.Figure{Name: "observed", Text: text})
+	draft.PrependFigure(report.Figure{Name: "observed", Text: text})
 }

@@ -24,7 +24,7 @@ import (
 // specRules are the rules that need only a pod's spec.
 var specRules = slices.Concat(memory.SpecRules, placement.SpecRules, units.PodRules)
 
-// Manifests explains the workloads of a selection that the input has only as manifests, the worst first.
+// Manifests returns a report for each selected workload that the input has only as a manifest, most severe first.
 func Manifests(s *snapshot.Snapshot, sel workload.Selection, o Options) []report.Report {
 	templates, _ := s.Templates()
 	var out []report.Report
@@ -38,18 +38,19 @@ func Manifests(s *snapshot.Snapshot, sel workload.Selection, o Options) []report
 	return out
 }
 
-// selectsManifest reports whether a selection includes a manifest. One without a namespace matches any, as with kubectl apply -n.
+// selectsManifest reports whether a selection includes the pod or pod template of a manifest. A manifest without a namespace matches any
+// namespace, as with kubectl apply -n.
 func selectsManifest(sel workload.Selection, pod *corev1.Pod) bool {
-	of := manifestSubject(pod)
+	subject := manifestSubject(pod)
 	inNamespace := sel.Namespace == "" || cmp.Or(pod.Namespace, sel.Namespace) == sel.Namespace
 	named := len(sel.Workloads) == 0 || slices.ContainsFunc(sel.Workloads, func(ref workload.Ref) bool {
-		return strings.EqualFold(ref.Kind.Kind, of.Kind) && ref.Name == of.Name
+		return strings.EqualFold(ref.Kind.Kind, subject.Kind) && ref.Name == subject.Name
 	})
 	hasLabels := sel.Labels == nil || sel.Labels.Matches(labels.Set(pod.Labels))
 	return inNamespace && named && hasLabels
 }
 
-// manifestSubject is the workload of a template, or a pod itself.
+// manifestSubject returns the report subject for a pod from a manifest: the workload if the pod stands for its template, or else the pod.
 func manifestSubject(pod *corev1.Pod) report.Subject {
 	subject := report.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}
 	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && owner.Name == pod.Name {
@@ -60,33 +61,33 @@ func manifestSubject(pod *corev1.Pod) report.Subject {
 
 // manifestReport builds the report for a pod or template that exists only as a manifest, with the rules that need only its spec.
 func manifestReport(s *snapshot.Snapshot, pod *corev1.Pod, o Options) report.Report {
-	c, of := facts.NewPod(facts.NewNode(s, "", o.At), pod), manifestSubject(pod)
-	found := check.Apply(specRules, c)
+	podFacts, subject := facts.NewPod(facts.NewNode(s, "", o.At), pod), manifestSubject(pod)
+	found := check.Apply(specRules, podFacts)
 	if o.Container != "" {
-		found = check.OfContainer(found, o.Container)
+		found = check.FilterByContainer(found, o.Container)
 	}
 	if !slices.ContainsFunc(found, func(f check.Finding) bool { return f.Severity != report.Info }) {
-		found = append(found, coverage.SpecOnly(c))
+		found = append(found, coverage.SpecOnly(podFacts))
 	}
 	for i := range found {
-		found[i].Subject.Kind = of.Kind
+		found[i].Subject.Kind = subject.Kind
 	}
 	q := questionOf(s, found)
 	q.Tiers = func(r check.Ranking) []check.Tier { return podTiers(r, false) }
 	q.Describe = func(_ []check.Finding, _ int, d *check.Draft) {
-		d.About, d.Unread = fragmentSubjectText(c, d.Subject, d.About), coverage.SpecUnchecked
+		d.About, d.Unread = fragmentSubjectText(podFacts, d.Subject, d.About), coverage.SpecUnchecked
 	}
 	findings, answer := q.Answer()
 	for i := range findings {
 		for j := range findings[i].Because {
-			findings[i].Because[j].Source = "file:" + of.Kind + "/" + of.Name
+			findings[i].Because[j].Source = "file:" + subject.Kind + "/" + subject.Name
 		}
 	}
-	return withoutUnknownNames(report.Report{
+	return withoutPlaceholderNames(report.Report{
 		APIVersion: report.APIVersion,
 		Kind:       report.PodReport,
 		Metadata:   report.Metadata{Namespace: pod.Namespace, Name: pod.Name},
-		ObservedAt: metav1.NewTime(c.At),
+		ObservedAt: metav1.NewTime(podFacts.At),
 		Answer:     answer,
 		Findings:   check.Output(findings),
 		Gaps:       []report.Gap{specGap},
@@ -95,7 +96,8 @@ func manifestReport(s *snapshot.Snapshot, pod *corev1.Pod, o Options) report.Rep
 
 var specGap = report.Gap{Wanted: podsFile, Reason: "the input has only manifests", Costs: coverage.SpecUnchecked, Fix: "run the command against the cluster"}
 
-// scanManifests adds the rows of the pods and workloads that are only specs, and reports whether the input has any.
+// scanManifests adds to the scan a result for each selected pod or workload that exists only as a manifest.
+// It reports whether the input has any manifests, selected or not.
 func (c *scanner) scanManifests() bool {
 	templates, errs := c.s.Templates()
 	pods, _ := c.s.Pods()
@@ -113,7 +115,7 @@ func (c *scanner) scanManifests() bool {
 		if selectsManifest(*c.scope.Pods, pod) {
 			c.out.Manifests++
 			of := manifestSubject(pod)
-			c.judged = append(c.judged, scan.Judged{Report: manifestReport(c.s, pod, c.options), Of: of, Owner: c.ownerOf(pod.Labels, pod.Namespace)})
+			c.results = append(c.results, scan.Judged{Report: manifestReport(c.s, pod, c.options), Of: of, Owner: c.ownerOf(pod.Labels, pod.Namespace)})
 		}
 	}
 	if len(templates) > 0 {

@@ -62,7 +62,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		scaleDown.Describe(findings, lead, d)
 		placed = managers.Of(n).Placement(n.Pods)
 		gaps = n.Gaps.List() // what the rules of its pods lack is no gap of this report
-		if !supposed && podsOutrankLead(findings[lead]) {
+		if !supposed && shouldShowPodProblems(findings[lead]) {
 			if problems := podProblems(n); len(problems) > 0 {
 				describePodProblems(n, problems, d)
 			}
@@ -70,7 +70,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		describeVersion(n, d)
 	}
 	findings, answer := withFinalizedFixes(s, q).Answer()
-	return withFailedReads(s, withoutUnknownNames(report.Report{
+	return withFailedReads(s, withoutPlaceholderNames(report.Report{
 		APIVersion:    report.APIVersion,
 		Kind:          report.NodeReport,
 		Metadata:      nodeMetadata(n),

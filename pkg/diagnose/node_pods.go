@@ -13,45 +13,47 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// podsOutrankLead reports whether a node's pods matter more than its lead finding, because the node has no current fault of its own.
-func podsOutrankLead(lead check.Finding) bool {
+// shouldShowPodProblems reports whether the answer about a node should show its pods' problems instead of the node's main finding.
+// That is so if the finding is no current fault of the node.
+func shouldShowPodProblems(lead check.Finding) bool {
 	minor := lead.Past || lead.Code == report.NodeImpaired || lead.Code.Has(report.EndsPod)
 	return lead.Code.Has(report.Coverage) || (minor && lead.Severity == report.Info)
 }
 
 // describePodProblems rewrites the answer about a node to show the pods that were killed, evicted, rejected, misplaced or not started
-// there, because they are why people ask. The findings, and so the exit status, stay those of the node.
-func describePodProblems(n *facts.Node, problems []check.Finding, d *check.Draft) {
+// there, because they are usually why the user asks. The findings, and so the exit status, stay those of the node.
+func describePodProblems(n *facts.Node, problems []check.Finding, draft *check.Draft) {
 	const rows = 3
-	own := *d
-	d.SetState("pods in trouble")
-	d.Reason, d.Role, d.Figures, d.Status = report.PodsInTrouble, report.RoleCause, nil, ""
-	d.Headline = fmt.Sprintf("at least %d of %s affected", len(problems), check.Plural(len(n.Pods), "pod"))
+	original := *draft
+	draft.SetState("pods in trouble")
+	draft.Reason, draft.Role, draft.Figures, draft.Status = report.PodsInTrouble, report.RoleCause, nil, ""
+	draft.Headline = fmt.Sprintf("at least %d of %s affected", len(problems), check.Plural(len(n.Pods), "pod"))
 	if len(problems) == len(n.Pods) {
-		d.Headline = check.Plural(len(problems), "pod") + " affected"
+		draft.Headline = check.Plural(len(problems), "pod") + " affected"
 	}
 	switch {
-	case own.Code.Role() != report.RoleHealthy, check.Has(problems, report.NodeOOM):
-	case own.Role == report.RoleHealthy:
-		d.Headline += "; the node itself is healthy"
+	case original.Code.Role() != report.RoleHealthy, check.Has(problems, report.NodeOOM):
+	case original.Role == report.RoleHealthy:
+		draft.Headline += "; the node itself is healthy"
 	default:
-		d.Headline += "; the node itself looks healthy so far"
+		draft.Headline += "; the node itself looks healthy so far"
 	}
 	for i, f := range problems {
-		if len(d.Figures) < rows && !check.Has(problems[:i], f.Code) {
-			d.Figures = append(d.Figures, report.Figure{Name: "pod", Text: fmt.Sprintf("%s/%s %s: %s", f.Subject.Namespace, f.Subject.Name, f.Heading(), check.HeadlineOf(f))})
-			d.Cap(f.Confidence)
+		if len(draft.Figures) < rows && !check.Has(problems[:i], f.Code) {
+			draft.Figures = append(draft.Figures, report.Figure{Name: "pod", Text: fmt.Sprintf("%s/%s %s: %s", f.Subject.Namespace, f.Subject.Name, f.Heading(), check.HeadlineOf(f))})
+			draft.Cap(f.Confidence)
 		}
 	}
-	if own.Code.Has(report.Coverage) {
-		d.Figures = append(d.Figures, report.Figures(own.Figures).Top(report.MaxFigures-len(d.Figures))...)
+	if original.Code.Has(report.Coverage) {
+		draft.Figures = append(draft.Figures, report.Figures(original.Figures).Top(report.MaxFigures-len(draft.Figures))...)
 	}
 	worst := problems[0]
-	d.Proof = check.EvidenceSources(worst.Because)
-	d.Remedies = []check.Remedy{{Summary: "Explain each pod to get its cause and fix, starting with the worst.", Steps: change.ExplainPod(worst.Subject.Namespace, worst.Subject.Name)}}
+	draft.Proof = check.EvidenceSources(worst.Because)
+	draft.Remedies = []check.Remedy{{Summary: "Explain each pod to get its cause and fix, starting with the worst.", Steps: change.ExplainPod(worst.Subject.Namespace, worst.Subject.Name)}}
 }
 
-// demoteMinorFinding makes a minor cause, such as the lack of an autoscaler, a side note on a node whose pods have problems.
+// demoteMinorFinding turns a minor finding, such as the lack of an autoscaler, into context if the node could not be fully checked and its
+// pods have problems. The answer can then show those pods.
 func demoteMinorFinding(n *facts.Node, findings []check.Finding) []check.Finding {
 	i := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Code.Has(report.Minor) })
 	// A node that was checked leads anyway. The pods are asked on a copy, because their gaps are not the node's.
@@ -62,27 +64,27 @@ func demoteMinorFinding(n *facts.Node, findings []check.Finding) []check.Finding
 	return findings
 }
 
-// podProblems returns the most severe resource finding of each pod, the worst first. A controller can leave thousands of rejected pods, so
-// not all are checked. Their cgroups and events are not used, because a question about a node does not read them.
+// podProblems returns the most severe resource finding of each pod on a node, worst first. It checks a limited number of failed pods,
+// because a controller can leave thousands. It does not use pod cgroups or events, which are not collected for a node report.
 func podProblems(n *facts.Node) (out []check.Finding) {
 	const maxEnded = 30
-	ended := map[string]int{}
+	countByKind := map[string]int{}
 	for i := range n.Pods {
 		pod := &n.Pods[i]
 		down := failedRecently(n, pod) || hasWaitingContainer(pod)
 		if down {
-			like := fmt.Sprint(facts.Active(pod), facts.RejectedByKubelet(pod.Status), pod.Status.Reason == facts.ReasonEvicted)
-			if ended[like]++; ended[like] > maxEnded {
+			failureKind := fmt.Sprint(facts.IsActivePod(pod), facts.RejectedByKubelet(pod.Status), pod.Status.Reason == facts.ReasonEvicted)
+			if countByKind[failureKind]++; countByKind[failureKind] > maxEnded {
 				continue
 			}
-		} else if !facts.Active(pod) {
+		} else if !facts.IsActivePod(pod) {
 			continue
 		}
-		unread := facts.NewUnreadPod(n, pod)
-		unread.WithoutEvents = true
-		found := applyOnly(podRules, unread, func(code report.Code) bool { return code == report.NUMASplit || (down && code.Has(report.EndsPod)) })
+		podFacts := facts.NewPodWithoutCgroups(n, pod)
+		podFacts.WithoutEvents = true
+		found := applyOnly(podRules, podFacts, func(code report.Code) bool { return code == report.NUMASplit || (down && code.Has(report.EndsPod)) })
 		if check.Order(found); len(found) > 0 && found[0].Severity != report.Info {
-			out = append(out, setStatusTitles(unread, found[:1])...)
+			out = append(out, setStatusTitles(podFacts, found[:1])...)
 		}
 	}
 	check.Order(out)
@@ -92,8 +94,8 @@ func podProblems(n *facts.Node) (out []check.Finding) {
 // failedRecently reports whether the pod or one of its containers failed within a day.
 func failedRecently(n *facts.Node, pod *corev1.Pod) bool {
 	var last time.Time
-	for _, k := range facts.ContainersOf(pod) {
-		if end := k.End(); end != nil && end.ExitCode != 0 && end.FinishedAt.After(last) {
+	for _, container := range facts.ContainersOf(pod) {
+		if end := container.End(); end != nil && end.ExitCode != 0 && end.FinishedAt.After(last) {
 			last = end.FinishedAt.Time
 		}
 	}
@@ -105,5 +107,5 @@ func failedRecently(n *facts.Node, pod *corev1.Pod) bool {
 
 // hasWaitingContainer reports whether a pod is active and has a container in the Waiting state.
 func hasWaitingContainer(pod *corev1.Pod) bool {
-	return facts.Active(pod) && slices.ContainsFunc(facts.ContainersOf(pod), func(k facts.Container) bool { return k.Status != nil && k.Status.State.Waiting != nil })
+	return facts.IsActivePod(pod) && slices.ContainsFunc(facts.ContainersOf(pod), func(k facts.Container) bool { return k.Status != nil && k.Status.State.Waiting != nil })
 }

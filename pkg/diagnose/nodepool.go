@@ -20,7 +20,7 @@ func Budgets(s *snapshot.Snapshot, name string, o Options) (report.Report, error
 		if o.Removal == nil {
 			o.Removal = ReadRemoval(s, o)
 		}
-		if err := o.Removal.explainer.CheckWish(name, wish); err != nil {
+		if err := o.Removal.explainer.ValidateRequestedSchedule(name, wish); err != nil {
 			return report.Report{}, err
 		}
 	}

@@ -29,7 +29,8 @@ type History struct {
 	nodesUnread string
 }
 
-// ReadHistory reads the snapshot's history of the period since, which ends at until. With zero values it reads all of it.
+// ReadHistory parses the snapshot's Prometheus data for the period of length since that ends at until. With zero values it parses all of
+// it.
 func ReadHistory(s *snapshot.Snapshot, since time.Duration, until time.Time) *History {
 	h := &History{}
 	h.data = past.Read(s, &h.gaps, since, until)
@@ -43,13 +44,14 @@ func ReadHistory(s *snapshot.Snapshot, since time.Duration, until time.Time) *Hi
 	return h
 }
 
-// wholeHistory is the snapshot's entire history, for callers that pass none.
+// wholeHistory returns all of the snapshot's Prometheus history. The result is cached in the snapshot.
 func wholeHistory(s *snapshot.Snapshot) *History {
 	type key struct{}
 	return s.Derived(key{}, func() any { return ReadHistory(s, 0, time.Time{}) }).(*History)
 }
 
-// podHistory returns the Prometheus data of o.History, or else of the snapshot, and adds its gaps to the log. It is nil if there is none.
+// podHistory returns the pods' Prometheus data from o.History, or else from the snapshot, or nil if there is none.
+// It records in gaps which parts could not be read.
 func (o Options) podHistory(s *snapshot.Snapshot, gaps *gap.Log) *prometheus.History {
 	h := o.History
 	if h == nil {
@@ -59,7 +61,7 @@ func (o Options) podHistory(s *snapshot.Snapshot, gaps *gap.Log) *prometheus.His
 	return h.data
 }
 
-// GonePods explains the deleted pods that had a problem according to the history, the worst first.
+// GonePods returns a report for each deleted pod that had a problem according to the Prometheus history, most severe first.
 func GonePods(s *snapshot.Snapshot, o Options) []report.Report {
 	h := o.podHistory(s, &gap.Log{})
 	if h == nil {
@@ -89,10 +91,11 @@ func hadProblem(r report.Report) bool {
 	})
 }
 
-// explainDeletedPod explains a pod that is only in the history or in events. It returns false if neither has it.
-func explainDeletedPod(s *snapshot.Snapshot, pods []corev1.Pod, namespace, name string, o Options) (report.Report, bool) {
+// explainDeletedPod builds the report for a deleted pod from Prometheus history, or else from events. It returns false if neither has the
+// pod.
+func explainDeletedPod(s *snapshot.Snapshot, existing []corev1.Pod, namespace, name string, o Options) (report.Report, bool) {
 	if h := o.podHistory(s, &gap.Log{}); h != nil {
-		for _, pod := range past.GonePods(h, pods) {
+		for _, pod := range past.GonePods(h, existing) {
 			if pod.Name == name && (namespace == "" || pod.Namespace == namespace) {
 				return explainByHistory(s, o, h, &pod), true
 			}
@@ -101,30 +104,31 @@ func explainDeletedPod(s *snapshot.Snapshot, pods []corev1.Pod, namespace, name 
 	return explainByEvents(s, o, namespace, name)
 }
 
-// removalOf is the removal record of a pod that the snapshot lacks. A record based only on the pod's absence counts only if the pods were
-// listed.
-func (o Options) removalOf(n *facts.Node, namespace, name string) (removals.Record, bool) {
-	r, ok := removals.Read(n.Snap, n.At).Pod(namespace, name, "")
+// findPodRemoval returns the record of who removed a pod, from Prometheus history or else from events. A record that is inferred only from
+// the pod's absence is valid only if listing pods succeeded.
+func (o Options) findPodRemoval(n *facts.Node, namespace, name string) (removals.Record, bool) {
+	r, ok := removals.Read(n.Snap, n.At).LastPodRemoval(namespace, name, "")
 	if past := o.removalHistory(n).Select(func(r removals.Record) bool {
 		return r.Subject.Name == name && (namespace == "" || r.Subject.Namespace == namespace)
 	}); len(past) > 0 {
 		r, ok = past[len(past)-1], true
 	}
-	_, unread := n.Snap.Pods()
-	return r, ok && (unread == nil || !r.Unconfirmed)
+	_, listErr := n.Snap.Pods()
+	return r, ok && (listErr == nil || !r.Unconfirmed)
 }
 
-// explainByEvents explains a pod that is known only from events or removal records. It counts as deleted if the list of pods was read.
+// explainByEvents builds the report for a pod that is known only from events or a record of its removal. It returns false if these give no
+// finding. The pod counts as deleted if listing pods succeeded.
 func explainByEvents(s *snapshot.Snapshot, o Options, namespace, name string) (report.Report, bool) {
-	removal, removed := o.removalOf(facts.NewNode(s, "", o.At), namespace, name)
+	removal, removed := o.findPodRemoval(facts.NewNode(s, "", o.At), namespace, name)
 	if removed {
 		namespace = removal.Subject.Namespace
 	}
 	all, _ := s.Events()
 	var events []corev1.Event
 	for _, e := range all {
-		if of := e.InvolvedObject; refersToPod(of, namespace, name) {
-			events, namespace = append(events, e), of.Namespace
+		if involved := e.InvolvedObject; refersToPod(involved, namespace, name) {
+			events, namespace = append(events, e), involved.Namespace
 		}
 	}
 	if len(events) == 0 && !removed {
@@ -133,17 +137,17 @@ func explainByEvents(s *snapshot.Snapshot, o Options, namespace, name string) (r
 	slices.SortStableFunc(events, func(a, b corev1.Event) int { return facts.LastSeen(a).Compare(facts.LastSeen(b)) })
 	pod := lifecycle.PodOfEvents(namespace, name, events)
 	n := facts.NewNode(s, cmp.Or(pod.Spec.NodeName, removal.Node), o.At)
-	c := facts.NewUnreadPod(n, pod)
-	_, unread := s.Pods()
-	deleted := unread == nil
+	podFacts := facts.NewPodWithoutCgroups(n, pod)
+	_, listErr := s.Pods()
+	deleted := listErr == nil
 	var findings []check.Finding
 	if !removed || removal.Own == nil { // a failure of the pod may be why it was deleted
-		if findings = lifecycle.ByEvents(c, deleted); len(findings) == 0 && deleted {
-			findings = termination.LastSeen(c)
+		if findings = lifecycle.ByEvents(podFacts, deleted); len(findings) == 0 && deleted {
+			findings = termination.LastSeen(podFacts)
 		}
 	}
 	if removed {
-		findings = withRemoval(findings, termination.Gone(n, removal))
+		findings = mergeRemovalFinding(findings, termination.Gone(n, removal))
 	}
 	if len(findings) == 0 {
 		return report.Report{}, false
@@ -160,34 +164,34 @@ func explainByEvents(s *snapshot.Snapshot, o Options, namespace, name string) (r
 	}), true
 }
 
-// withRemoval merges the finding on why a pod was removed into its other findings, and drops the healthy ones. The kubelet's eviction is
-// reported only once.
-func withRemoval(problems []check.Finding, gone check.Finding) []check.Finding {
+// mergeRemovalFinding adds the finding on why a pod was removed to its other findings, and drops the healthy ones.
+// If these already report an eviction, the removal is attached to that finding instead.
+func mergeRemovalFinding(problems []check.Finding, removal check.Finding) []check.Finding {
 	problems = slices.DeleteFunc(problems, func(f check.Finding) bool { return f.Code.Role() == report.RoleHealthy })
 	if i := slices.IndexFunc(problems, func(f check.Finding) bool { return f.Category() == report.CategoryEvicted }); i >= 0 {
-		problems[i].Removals = gone.Removals
+		problems[i].Removals = removal.Removals
 		return problems
 	}
-	if len(problems) > 0 && gone.Code.Role() == report.RoleUnknown {
+	if len(problems) > 0 && removal.Code.Role() == report.RoleUnknown {
 		return problems // which say that the pod is gone
 	}
-	return append(problems, gone)
+	return append(problems, removal)
 }
 
 // explainByHistory builds the report for a deleted pod from its Prometheus history and the record of its removal.
 func explainByHistory(s *snapshot.Snapshot, o Options, h *prometheus.History, pod *corev1.Pod) report.Report {
 	n := facts.NewNode(s, pod.Spec.NodeName, o.At)
-	removal, removed := o.removalOf(n, pod.Namespace, pod.Name)
+	removal, removed := o.findPodRemoval(n, pod.Namespace, pod.Name)
 	if len(pod.OwnerReferences) == 0 {
 		past.Adopt(pod, removal)
 	}
 	existing, _ := s.Pods()
-	c := past.NewGonePod(facts.NewUnreadPod(n, pod), h, existing)
+	gonePod := past.NewGonePod(facts.NewPodWithoutCgroups(n, pod), h, existing)
 	gaps := &gap.Log{}
 	o.podHistory(s, gaps)
-	found := c.FindingsOfGone(o.Container)
+	found := gonePod.FindingsOfGone(o.Container)
 	if removed {
-		found = withRemoval(found, termination.Gone(n, removal))
+		found = mergeRemovalFinding(found, termination.Gone(n, removal))
 	}
 	q := questionOf(s, found)
 	q.Gaps = gaps.List

@@ -26,7 +26,7 @@ func Placement(s *snapshot.Snapshot, name string, o Options) (report.Report, err
 	n := facts.NewNode(s, name, o.At)
 	q := questionOf(s, placementFindings(n))
 	m := managers.Of(n)
-	m.NotePositionGaps(m.AllDevices())
+	m.RecordDeviceNUMAGaps(m.AllDevices())
 	placed := m.Placement(n.Pods)
 	if placed != nil {
 		placed.Layout = m.Layout()
@@ -92,7 +92,7 @@ func describePlacement(n *facts.Node, d *check.Draft) {
 	text, figures := managers.Of(n).ExclusiveCPUSummary()
 	switch {
 	case d.Severity != report.Info && len(d.Figures) > 0:
-		d.Figures = managers.Of(n).WithWholeMap(d.Figures)
+		d.Figures = managers.Of(n).WithWholeMachineMap(d.Figures)
 	case d.Severity != report.Info:
 		d.Figures = managers.Of(n).CPURows()
 	case text != "":

@@ -20,8 +20,8 @@ type PlanFiles = plan.Files
 // PlanWorkload is a Deployment or a StatefulSet of [PlanFiles].
 type PlanWorkload = plan.Workload
 
-// PriceFile returns the text of a file for [RemovalOptions.Prices], with the instance types of the cluster's nodes and the prices that are
-// known.
+// PriceFile returns the content of a price file for [RemovalOptions.Prices]. It lists the instance types of the cluster's nodes, with their
+// prices where known.
 func PriceFile(s *snapshot.Snapshot, o Options) (string, error) {
 	c := o.scaleDownState(s, &gap.Log{})
 	if len(c.Nodes) == 0 {

@@ -36,11 +36,11 @@ func planFiles(s *snapshot.Snapshot, p PlanOptions, o Options) (report.Report, e
 	if err != nil || r.Plan.Applied == nil {
 		return r, err
 	}
-	ofPools, err := addedPoolFindings(s, change, p.Files.NodePools, o)
+	addedForPools, err := addedPoolFindings(s, change, p.Files.NodePools, o)
 	if err != nil {
 		return r, err
 	}
-	r.Findings = append(r.Findings, slices.Concat(addedTemplateFindings(s, change, o), addedBlockers(change), ofPools)...)
+	r.Findings = append(r.Findings, slices.Concat(addedTemplateFindings(s, change, o), addedBlockers(change), addedForPools)...)
 	var warnings report.Cautions
 	for _, f := range r.Findings {
 		kind := report.CautionSideEffect
@@ -80,16 +80,16 @@ func addedBlockers(change *plan.Change) (out []report.Finding) {
 	for probe := range change.Probes {
 		before, after := blockerFinder(probe.Before), blockerFinder(probe.After)
 		for _, node := range slices.Sorted(maps.Keys(probe.Workloads)) {
-			of := probe.Workloads[node]
+			subject := probe.Workloads[node]
 			for _, f := range addedFindings(before(node), after(node), func(f report.Finding) []string { return []string{f.Key} }) {
-				out = append(out, retargetFinding(f, of, fmt.Sprintf("The nodes of %s would be blocked from scale-down: %s.", objectName(of), f.Headline)))
+				out = append(out, retargetFinding(f, subject, fmt.Sprintf("The nodes of %s would be blocked from scale-down: %s.", objectName(subject), f.Headline)))
 			}
 		}
 	}
 	return out
 }
 
-// blockerFinder returns a function that finds the lasting scale-down blockers that a node's pods cause.
+// blockerFinder returns a function that lists the lasting scale-down blockers that the pods of a named node cause, for either autoscaler.
 func blockerFinder(c *scaledown.Cluster) func(node string) []report.Finding {
 	ofKarpenter, ofAutoscaler := karpenterrules.Of(c), autoscaler.Cluster{Cluster: c}
 	return func(node string) []report.Finding {
@@ -107,20 +107,20 @@ func blockerFinder(c *scaledown.Cluster) func(node string) []report.Finding {
 // addedPoolFindings returns the problems that a change introduces in the disruption settings and budgets of NodePools.
 func addedPoolFindings(s *snapshot.Snapshot, change *plan.Change, pools []karpenter.NodePool, o Options) (out []report.Finding, err error) {
 	before, after := change.Clusters()
-	var olds, news []karpenter.NodePool
+	var oldPools, newPools []karpenter.NodePool
 	for _, pool := range pools {
 		old := before.Karpenter.Pools[pool.Name]
 		if old != nil && reflect.DeepEqual(old.Disruption(), pool.Disruption()) {
 			continue
 		}
-		if news = append(news, pool); old != nil {
-			olds = append(olds, *old)
+		if newPools = append(newPools, pool); old != nil {
+			oldPools = append(oldPools, *old)
 		}
 	}
-	was, errBefore := poolFindings(s, before, olds, o)
-	now, errAfter := poolFindings(s, after, news, o)
-	for _, pool := range news {
-		for _, f := range addedFindings(was[pool.Name], now[pool.Name], reasonsInKey) {
+	findingsBefore, errBefore := poolFindings(s, before, oldPools, o)
+	findingsAfter, errAfter := poolFindings(s, after, newPools, o)
+	for _, pool := range newPools {
+		for _, f := range addedFindings(findingsBefore[pool.Name], findingsAfter[pool.Name], reasonsInKey) {
 			out = append(out, retargetFinding(f, f.Subject, f.Summary))
 		}
 	}
@@ -141,18 +141,18 @@ func poolFindings(s *snapshot.Snapshot, c *scaledown.Cluster, pools []karpenter.
 		if err != nil {
 			return nil, err
 		}
-		ofBudgets := slices.DeleteFunc(r.Findings, func(f report.Finding) bool {
-			ofThisMoment := f.Code.Has(report.PoolWide) && !f.Code.Has(report.Budgeted)
-			return isInfo(f) || ofThisMoment
+		budgetFindings := slices.DeleteFunc(r.Findings, func(f report.Finding) bool {
+			transient := f.Code.Has(report.PoolWide) && !f.Code.Has(report.Budgeted)
+			return isInfo(f) || transient
 		})
-		ofSettings := slices.DeleteFunc(settings.Settings(pool.Name), func(f check.Finding) bool { return !f.Code.Has(report.Blocker) })
-		out[pool.Name] = append(ofBudgets, check.Output(ofSettings)...)
+		settingFindings := slices.DeleteFunc(settings.Settings(pool.Name), func(f check.Finding) bool { return !f.Code.Has(report.Blocker) })
+		out[pool.Name] = append(budgetFindings, check.Output(settingFindings)...)
 	}
 	return out, nil
 }
 
-// reasonsInKey returns the disruption reasons in a finding's key. For a key that is a field path it returns one empty reason, because a
-// budget's index changes with the list.
+// reasonsInKey returns the Karpenter disruption reasons that a finding's key lists. For a key that is a field path it returns one empty
+// reason, because the budget index in the path may differ before and after a change.
 func reasonsInKey(f report.Finding) []string {
 	if strings.HasPrefix(f.Key, "spec.") {
 		return []string{""}
@@ -162,8 +162,9 @@ func reasonsInKey(f report.Finding) []string {
 
 func isInfo(f report.Finding) bool { return f.Severity == report.Info }
 
-// addedFindings returns the findings of after whose cause is new, or occurs more often than in before.
-func addedFindings(before, after []report.Finding, causes func(report.Finding) []string) (out []report.Finding) {
+// addedFindings returns the findings in after that are new, or occur more often than in before.
+// Findings are compared by code, reason and the keys that keysOf returns.
+func addedFindings(before, after []report.Finding, keysOf func(report.Finding) []string) (out []report.Finding) {
 	type cause struct {
 		code   report.Code
 		reason report.Reason
@@ -171,13 +172,13 @@ func addedFindings(before, after []report.Finding, causes func(report.Finding) [
 	}
 	known := map[cause]int{}
 	for _, f := range before {
-		for _, what := range causes(f) {
+		for _, what := range keysOf(f) {
 			known[cause{f.Code, f.Reason, what}]++
 		}
 	}
 	for _, f := range after {
 		isNew := false
-		for _, what := range causes(f) {
+		for _, what := range keysOf(f) {
 			known[cause{f.Code, f.Reason, what}]--
 			isNew = isNew || known[cause{f.Code, f.Reason, what}] < 0
 		}
@@ -188,7 +189,8 @@ func addedFindings(before, after []report.Finding, causes func(report.Finding) [
 	return out
 }
 
-// retargetFinding rewrites a finding to be about an object in the files. It drops the remedies, whose commands would edit the cluster.
+// retargetFinding returns a copy of a finding with a new subject and summary, for an object in the files of plan -f.
+// It drops the fixes, whose commands would edit the cluster and not the files.
 func retargetFinding(f report.Finding, about report.Subject, summary string) report.Finding {
 	out := report.NewFinding(f.Code, f.Confidence, about, summary, f.Because...)
 	out.Severity, out.Reason, out.Key = f.Severity, f.Reason, f.Key

@@ -30,11 +30,11 @@ func TestRemediesFollowThePlatform(t *testing.T) {
 		c.edit(b.Object())
 		s := b.Open()
 		n := facts.NewNode(s, b.Node, s.Manifest().CapturedAt)
-		shell := nodefix.OnPlatform(s, check.Remedy{Steps: nodefix.Shell(n, change.Reads, "df -h")})
+		shell := nodefix.RestrictToPlatform(s, check.Remedy{Steps: nodefix.Shell(n, change.Reads, "df -h")})
 		if c.program != "" && !shell.Steps.Runs(c.program) || c.program == "" && (len(shell.Steps) > 0 || !shell.Cautions.Has(report.CautionPrecondition)) {
 			t.Errorf("%s: %q, %v", name, shell.Steps, shell.Cautions)
 		}
-		config := nodefix.OnPlatform(s, check.Remedy{Steps: change.KubeletConfig(b.Node, change.Field("static", "cpuManagerPolicy"))})
+		config := nodefix.RestrictToPlatform(s, check.Remedy{Steps: change.KubeletConfig(b.Node, change.Field("static", "cpuManagerPolicy"))})
 		if kept := len(config.Steps.Edits()) > 0; kept != c.kubelet {
 			t.Errorf("%s: the edit of the kubelet's configuration is kept: %v", name, kept)
 		}

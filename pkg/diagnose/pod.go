@@ -77,7 +77,7 @@ func explainPod(s *snapshot.Snapshot, pod *corev1.Pod, o Options) (report.Report
 	if c.IsFragment() {
 		addMissingFieldsGap(c, &r)
 	}
-	return withFailedReads(s, withoutUnknownNames(r)), nil
+	return withFailedReads(s, withoutPlaceholderNames(r)), nil
 }
 
 // podQuestion asks what is wrong with a pod, for explain and for scan.
@@ -117,7 +117,7 @@ func podQuestion(c *facts.Pod, o Options) check.Question {
 
 // onlyContainer narrows the findings to the container that was asked about. It follows the rules for which the other containers matter.
 func onlyContainer(c *facts.Pod, findings []check.Finding) []check.Finding {
-	if findings = check.OfContainer(findings, c.Only); len(findings) > 0 {
+	if findings = check.FilterByContainer(findings, c.Only); len(findings) > 0 {
 		return findings
 	}
 	return coverage.EvidenceMissing.Combine(c, lifecycle.StillWaiting.Combine(c, nil))

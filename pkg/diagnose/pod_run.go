@@ -28,26 +28,27 @@ import (
 // DefaultWait is how long explain --wait waits for a run to end.
 const DefaultWait = 10 * time.Minute
 
-// runToShow is the recorded run of a container. If no container is selected, it is the longest run of any.
-func runToShow(c *facts.Pod, container string) (shown lastrun.Run, found bool) {
-	for _, k := range c.Containers() {
-		r, ok := lastrun.Of(c, k)
-		if ok && cmp.Or(container, c.Only, k.Name) == k.Name && (!found || r.Lasted() > shown.Lasted()) {
+// runToShow returns the container run that --wait recorded for the named container. If no container is selected, it returns the longest
+// run.
+func runToShow(pod *facts.Pod, container string) (shown lastrun.Run, found bool) {
+	for _, candidate := range pod.Containers() {
+		r, ok := lastrun.Of(pod, candidate)
+		if ok && cmp.Or(container, pod.Only, candidate.Name) == candidate.Name && (!found || r.Lasted() > shown.Lasted()) {
 			shown, found = r, true
 		}
 	}
 	return shown, found
 }
 
-// reportedRun converts the recorded run of the lead finding's container to its form in a report. It returns nil if there is none.
-func reportedRun(c *facts.Pod, lead check.Finding) *report.Run {
+// reportedRun returns the run that --wait recorded for the main finding's container, in its report form, or nil if there is none.
+func reportedRun(pod *facts.Pod, lead check.Finding) *report.Run {
 	const maxPoints = 120
-	r, ok := runToShow(c, lead.Subject.Container)
+	r, ok := runToShow(pod, lead.Subject.Container)
 	if !ok {
 		return nil
 	}
 	out := &report.Run{Pod: r.Pod, Container: r.Container, Source: string(r.Source), StartedAt: metav1.NewTime(r.Started), Seconds: r.Lasted().Seconds(),
-		Failed: r.End.Failed(), Shape: r.Shape().Kind, PeakBytes: r.Peak, LimitBytes: r.MemoryLimit, Points: r.Points(maxPoints)}
+		Failed: r.End.Failed(), Shape: r.Shape().Kind, PeakBytes: r.Peak, LimitBytes: r.MemoryLimit, Points: r.ChartPoints(maxPoints)}
 	if r.End != nil {
 		out.Reason, out.ExitCode = r.End.Reason, new(r.End.ExitCode)
 	}
@@ -59,21 +60,21 @@ func reportedRun(c *facts.Pod, lead check.Finding) *report.Run {
 
 // throttledShare returns the fraction of CFS periods in which a run was throttled, and false if no period was counted.
 func throttledShare(r lastrun.Run) (float64, bool) {
-	counters, _, _ := r.CPU()
-	return min(facts.Share(uint64(counters.Throttled), uint64(counters.Periods)), 1), counters.Periods > 0
+	counters, _, _ := r.LastCPUCounters()
+	return min(facts.TimeFraction(uint64(counters.Throttled), uint64(counters.Periods)), 1), counters.Periods > 0
 }
 
-// describeRun adds a chart of the recorded run to the answer in place of the uptime, or says why there is none. If no recording was
-// attempted, it may suggest --wait.
-func describeRun(c *facts.Pod, d *check.Draft) {
-	record := lastrun.Record(c.Node)
+// describeRun adds a memory chart of the recorded container run to the answer, in place of the uptime row, or says why there is no run.
+// If no recording was attempted, it may suggest --wait.
+func describeRun(pod *facts.Pod, draft *check.Draft) {
+	record := lastrun.Record(pod.Node)
 	if record == nil {
-		suggestWait(c, d)
+		suggestWait(pod, draft)
 		return
 	}
 	var added []report.Figure
-	if r, ok := runToShow(c, d.Subject.Container); ok {
-		d.Figures = report.Figures(d.Figures).Without(report.FigureUptime)
+	if r, ok := runToShow(pod, draft.Subject.Container); ok {
+		draft.Figures = report.Figures(draft.Figures).Without(report.FigureUptime)
 		added = append(added, runFigure(r))
 		if missed := samplingCaveat(r.Source); missed != "" {
 			added = append(added, report.FigureNote.Row(missed))
@@ -81,10 +82,10 @@ func describeRun(c *facts.Pod, d *check.Draft) {
 	} else if why := whyNoRun(record); why != "" {
 		added = append(added, report.FigureRun.Row("not recorded: "+why))
 	}
-	d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-len(added)), added...)
+	draft.Figures = append(report.Figures(draft.Figures).Top(report.MaxFigures-len(added)), added...)
 }
 
-// samplingCaveat returns a note on what the samples from a source miss, or "" for those of a debug pod.
+// samplingCaveat returns a note on what usage samples from this source miss, or "" for samples from a debug pod.
 func samplingCaveat(source runs.Source) string {
 	switch source {
 	case runs.FromExec:
@@ -97,6 +98,7 @@ func samplingCaveat(source runs.Source) string {
 	return ""
 }
 
+// whyNoRun returns why --wait recorded no container run, as a phrase for the user, or "" if the wait ended normally.
 func whyNoRun(record *runs.Record) string {
 	switch record.Stop {
 	case runs.TimeIsUp:
@@ -114,20 +116,20 @@ func whyNoRun(record *runs.Record) string {
 // runFigure returns a sparkline of a run's memory usage, scaled to its limit, with a summary of the run.
 func runFigure(r lastrun.Run) report.Figure {
 	const cells = 16
-	marks, top := []rune(report.RunLevels), max(r.MemoryLimit, r.Peak, 1)
+	marks, fullScale := []rune(report.RunLevels), max(r.MemoryLimit, r.Peak, 1)
 	levels := r.IntervalPeaks(cells)
 	if !slices.ContainsFunc(levels, func(bytes uint64) bool { return bytes >= r.Peak-r.Peak/10 }) && r.End.Failed() {
 		levels[len(levels)-1] = r.Peak // the kernel saw it after the last sample
 	}
-	var picture strings.Builder
+	var sparkline strings.Builder
 	for _, bytes := range levels {
-		picture.WriteRune(marks[min(int(float64(bytes)/float64(top)*float64(len(marks))), len(marks)-1)])
+		sparkline.WriteRune(marks[min(int(float64(bytes)/float64(fullScale)*float64(len(marks))), len(marks)-1)])
 	}
 	if r.End.Failed() {
-		picture.WriteString(report.RunFailed)
+		sparkline.WriteString(report.RunFailed)
 	}
 	f := report.FigureRun.Row(strings.Join(runSummaryParts(r), ", "))
-	f.Marks = picture.String()
+	f.Marks = sparkline.String()
 	return f
 }
 
@@ -154,12 +156,12 @@ func runSummaryParts(r lastrun.Run) []string {
 	if shape.PerSecond > 0 && (killed || shape.Kind == report.ShapeGrowth) {
 		out = append(out, memsize.FormatRate(shape.PerSecond))
 	} else if r.KilledFarBelowLimit() && !r.Exact {
-		out = append(out, "highest sample "+memsize.Text(r.Peak))
+		out = append(out, "highest sample "+memsize.FormatSize(r.Peak))
 	} else {
-		out = append(out, "peak "+memsize.Text(r.Peak))
+		out = append(out, "peak "+memsize.FormatSize(r.Peak))
 	}
-	if g, ok := r.LargestGrower(); ok && killed {
-		out = append(out, growerText(g))
+	if g, ok := r.ProcessesWithMostGrowth(); ok && killed {
+		out = append(out, describeGrowthShare(g))
 	}
 	if share, _ := throttledShare(r); share >= cputime.FrequentShare {
 		out = append(out, "throttled in "+check.Percent(share)+" of CFS periods")
@@ -167,8 +169,8 @@ func runSummaryParts(r lastrun.Run) []string {
 	return out
 }
 
-// growerText says how much of the memory growth was in one program, such as "80% in 4 php-fpm processes".
-func growerText(g lastrun.Grower) string {
+// describeGrowthShare says how much of the memory growth was in one program, such as "80% in 4 php-fpm processes".
+func describeGrowthShare(g lastrun.Grower) string {
 	part, name := "all", "the "+check.Clip(g.Name)+" process"
 	if g.Share < 0.95 {
 		part = fmt.Sprintf("%.0f%%", 100*g.Share)
@@ -179,27 +181,28 @@ func growerText(g lastrun.Grower) string {
 	return part + " in " + name
 }
 
-// suggestWait suggests the command that records the next run, if a rule needs that data and the run is expected to end in time.
-func suggestWait(c *facts.Pod, d *check.Draft) {
+// suggestWait adds to the answer an explain --wait command that records the container's next run, if the finding needs that data and the
+// run is expected to end in time.
+func suggestWait(pod *facts.Pod, draft *check.Draft) {
 	const longest, backOff = 30 * time.Minute, 5 * time.Minute
-	at := slices.IndexFunc(c.Containers(), func(k facts.Container) bool { return k.Name == d.Subject.Container })
-	if d.RunShows == "" || at < 0 || len(d.Again) == 0 || c.IsFragment() {
+	index := slices.IndexFunc(pod.Containers(), func(container facts.Container) bool { return container.Name == draft.Subject.Container })
+	if draft.RunShows == "" || index < 0 || len(draft.Again) == 0 || pod.IsFragment() {
 		return
 	}
-	k, command := c.Containers()[at], d.Again
-	end := k.End()
+	container, command := pod.Containers()[index], draft.Again
+	end := container.End()
 	if end == nil || end.StartedAt.Unix() <= 0 {
 		return
 	}
 	lasted := end.FinishedAt.Sub(end.StartedAt.Time)
-	outlived := k.Running() && c.Snap.Manifest().CapturedAt.Sub(k.Status.State.Running.StartedAt.Time) > 2*lasted+time.Minute
+	outlived := container.Running() && pod.Snap.Manifest().CapturedAt.Sub(container.Status.State.Running.StartedAt.Time) > 2*lasted+time.Minute
 	if lasted > longest || outlived {
 		return
 	}
-	switch o := c.Workload(); {
-	case !c.Ended() && termination.Restarts(c, k):
-	case o != nil && o.Kind == workload.CronJob.Kind:
-		command = change.Plugin("explain", "cronjob/"+o.Name, "-n", o.Namespace)
+	switch owner := pod.Workload(); {
+	case !pod.Ended() && termination.Restarts(pod, container):
+	case owner != nil && owner.Kind == workload.CronJob.Kind:
+		command = change.Plugin("explain", "cronjob/"+owner.Name, "-n", owner.Namespace)
 	default:
 		return
 	}
@@ -207,5 +210,5 @@ func suggestWait(c *facts.Pod, d *check.Draft) {
 	if needed := (backOff + 2*lasted).Round(time.Minute); needed > DefaultWait {
 		flag += "=" + watch.Duration(needed)
 	}
-	d.Record = &report.RunOffer{Shows: d.RunShows, Command: command.Flags(flag).String(), Decides: d.RunDecides}
+	draft.Record = &report.RunOffer{Shows: draft.RunShows, Command: command.Flags(flag).String(), Decides: draft.RunDecides}
 }

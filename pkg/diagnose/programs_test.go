@@ -60,7 +60,7 @@ func TestRecordedPrograms(t *testing.T) {
 				return
 			}
 			if c.Second {
-				answer.Fix = check.FixOf(check.FromReport(r.Findings)[r.LeadIndex()].Remedies[1:])
+				answer.Fix = check.SelectFix(check.FromReport(r.Findings)[r.LeadIndex()].Remedies[1:])
 			}
 			var got struct{ Edits any }
 			data, err := json.Marshal(answer.Fix)

@@ -40,23 +40,24 @@ type scanner struct {
 	options Options
 	gaps    *gap.Log
 	out     report.Scan
-	judged  []scan.Judged
+	results []scan.Judged
 	// hosts are read once for all of their pods: a kernel log can be long.
 	hosts map[string]*scannedHost
 	// metrics are parsed once for all hosts.
 	metrics facts.PodMetrics
-	// silent has the time since which each node is not ready. unreached has the pods on those nodes that show no other problem.
-	silent    map[string]time.Time
-	unreached map[string]*notReadyNodePods
+	// notReadySince has the time since which each NotReady node has been in that state.
+	notReadySince map[string]time.Time
+	// podsOnNotReady has, by node, the pods on NotReady nodes that show no other problem.
+	podsOnNotReady map[string]*notReadyNodePods
 }
 
-// Scan finds what is wrong with many pods and nodes, the worst first.
+// Scan diagnoses the pods and nodes in scope, and returns one report with a row for each problem, most severe first.
 func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
-	given := !o.At.IsZero()
+	timeGiven := !o.At.IsZero()
 	o.At = moment(s, o)
 	c := &scanner{s: s, scope: scope, options: o, gaps: &gap.Log{}, hosts: map[string]*scannedHost{}, metrics: facts.ReadPodMetrics(s), out: report.Scan{Rows: []report.ScanRow{}}}
-	if _, recorded := s.Now(); !recorded && !given {
-		c.gaps.Add(facts.NoClockGap())
+	if _, recorded := s.Now(); !recorded && !timeGiven {
+		c.gaps.Add(facts.NoCaptureTimeGap())
 	}
 	if o.History == nil {
 		c.options.History = ReadHistory(s, 0, time.Time{})
@@ -91,7 +92,7 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 		c.out.Pods.AtLeast = c.out.Pods.AtLeast || g.Path == podsFile
 		c.out.Nodes.AtLeast = c.out.Nodes.AtLeast || g.Path == "cluster/nodes.json"
 	}
-	findings := scan.Rank(c.judged, o.At, &c.out)
+	findings := scan.Rank(c.results, o.At, &c.out)
 	r := report.Report{
 		APIVersion: report.APIVersion,
 		Kind:       report.ScanReport,
@@ -101,9 +102,9 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 		Gaps:       c.gaps.List(),
 	}
 	r.Answer = scan.Answer(c.out.Rows)
-	needs := readDependenciesOf(r)
-	needs.budgets, needs.scaleDown = scope.Nodes, scope.Nodes
-	return needs.markIncomplete(s, withoutUnknownNames(r)), nil
+	dependencies := readDependenciesOf(r)
+	dependencies.budgets, dependencies.scaleDown = scope.Nodes, scope.Nodes
+	return dependencies.markIncomplete(s, withoutPlaceholderNames(r)), nil
 }
 
 // scannedHost is a node whose pods are scanned.
@@ -113,7 +114,7 @@ type scannedHost struct {
 	gaps []report.Gap
 }
 
-// cachedHost returns the facts of a node, which are created on first use and shared by its pods.
+// cachedHost returns the parsed data of a node, which is created on first use and shared by all of its pods.
 func (c *scanner) cachedHost(name string) *scannedHost {
 	if c.hosts[name] == nil {
 		c.hosts[name] = &scannedHost{Node: facts.NewNode(c.s, name, c.options.At)}
@@ -147,6 +148,7 @@ func (c *scanner) inScope(pod *corev1.Pod) bool {
 	return c.scope.NodePool == "" || c.poolOf(pod.Spec.NodeName) == c.scope.NodePool
 }
 
+// poolOf returns the name of a node's Karpenter NodePool, or "".
 func (c *scanner) poolOf(node string) string {
 	if object, err := c.s.NodeNamed(node); err == nil && object != nil {
 		return object.Labels[karpenter.NodePoolLabel]
@@ -154,7 +156,8 @@ func (c *scanner) poolOf(node string) string {
 	return ""
 }
 
-// loadCensus returns the counts that a bundle stored when it kept only some pods, or else counts the pods.
+// loadCensus returns the pod counts of the scan, grouped by workload and status. It uses the counts stored in the snapshot, which may keep
+// only example pods, or else counts the given pods.
 func (c *scanner) loadCensus(pods []corev1.Pod) *workload.Census {
 	if data, err := c.s.File(workload.CensusFile); err == nil {
 		census := &workload.Census{}
@@ -200,15 +203,15 @@ func (c *scanner) scanPods() error {
 	if census.Of == "" || census.Of == c.out.Of { // else it counted more than is asked for
 		c.out.Pods.Total, c.out.Pods.AtLeast = census.Pods, census.Partial
 	}
-	for _, look := range census.Looks {
-		var of []*corev1.Pod
-		for _, name := range look.Judged {
-			if pod := byName[look.Of.Namespace+"/"+name]; pod != nil {
-				of = append(of, pod)
+	for _, group := range census.Looks {
+		var examples []*corev1.Pod
+		for _, name := range group.Judged {
+			if pod := byName[group.Of.Namespace+"/"+name]; pod != nil {
+				examples = append(examples, pod)
 			}
 		}
-		if len(of) > 0 {
-			c.explainGroup(look, of)
+		if len(examples) > 0 {
+			c.explainGroup(group, examples)
 		}
 	}
 	c.out.NotJudged += census.Left
@@ -220,21 +223,21 @@ func (c *scanner) scanPods() error {
 	return nil
 }
 
-// explainGroup runs the rules on the example pods of a group with the same status, and adds the results to the scan. An example with
-// another cause than the first counts as one pod.
-func (c *scanner) explainGroup(look *workload.Look, pods []*corev1.Pod) {
-	firstKey, firstIndex := "", len(c.judged)
-	for _, pod := range pods {
+// explainGroup diagnoses the example pods of a group of pods with the same status, and adds the results to the scan.
+// The first example represents the whole group. An example with a different cause gets its own result, which counts as one pod.
+func (c *scanner) explainGroup(group *workload.Look, examples []*corev1.Pod) {
+	firstKey, firstIndex := "", len(c.results)
+	for _, pod := range examples {
 		host := c.cachedHost(pod.Spec.NodeName)
 		r := host.podReport(pod, c.options)
-		j := scan.Judged{
-			Report: r, Of: scan.SubjectOf(look.Of), Pods: look.Pods, Down: look.Down, Nodes: len(look.On), Since: c.problemStart(look, pod), Last: look.Last,
+		result := scan.Judged{
+			Report: r, Of: scan.SubjectOf(group.Of), Pods: group.Pods, Down: group.Down, Nodes: len(group.On), Since: c.problemStart(group, pod), Last: group.Last,
 			Owner: c.ownerOf(pod.Labels, pod.Namespace), Pool: c.poolOf(pod.Spec.NodeName), Begins: c.isStarting(pod),
 		}
-		if since, silent := c.silent[pod.Spec.NodeName]; silent && scan.OfNode(r) {
-			j.Since = since
+		if since, notReady := c.notReadySince[pod.Spec.NodeName]; notReady && scan.OfNode(r) {
+			result.Since = since
 			if c.scope.Nodes { // the node's row counts these pods, and the next sample stands for the rest
-				look = c.attributeToNotReadyNodes(look, j.Owner)
+				group = c.attributeToNotReadyNodes(group, result.Owner)
 				continue
 			}
 		}
@@ -245,14 +248,14 @@ func (c *scanner) explainGroup(look *workload.Look, pods []*corev1.Pod) {
 		case key == firstKey:
 			continue
 		default:
-			first := &c.judged[firstIndex]
-			j.Pods, j.Down, j.Nodes = 1, min(first.Down, 1), min(len(look.On), 1)
-			first.Pods, first.Down = first.Pods-j.Pods, first.Down-j.Down
+			first := &c.results[firstIndex]
+			result.Pods, result.Down, result.Nodes = 1, min(first.Down, 1), min(len(group.On), 1)
+			first.Pods, first.Down = first.Pods-result.Pods, first.Down-result.Down
 		}
-		c.judged = append(c.judged, j)
+		c.results = append(c.results, result)
 	}
 	if firstKey == "" {
-		c.out.NotJudged += look.Pods
+		c.out.NotJudged += group.Pods
 	}
 }
 

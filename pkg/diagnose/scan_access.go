@@ -8,7 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// missingAccess names the smallest permission that would measure more of the pods. It is "" if RBAC denied none.
+// missingAccess returns a hint on the smallest permission or flag that would let the scan measure more pods, or "" if none is needed.
+// It also adds the reads that RBAC denied to the scan's list of missing data.
 func (c *scanner) missingAccess() string {
 	if pods := c.out.Pods; pods.Measured >= pods.Total {
 		return ""

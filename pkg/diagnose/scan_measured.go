@@ -18,9 +18,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// scanHealthyLookingPods runs the rules on pods whose status looks healthy, but that have other evidence: their node was read or is being
-// deleted, or an event or their status shows a past failure. These are the rules of explain, so up to maxQuietPods a scan cannot miss what
-// explain warns about.
+// scanHealthyLookingPods diagnoses the pods whose status looks healthy but for which other evidence exists, and adds their warnings to the
+// scan. It uses the same rules as explain, so that, up to the maxQuietPods limit, a scan misses no warning that explain would give.
 func (c *scanner) scanHealthyLookingPods(pods map[string]*corev1.Pod) {
 	type group struct {
 		look *workload.Look
@@ -32,8 +31,8 @@ func (c *scanner) scanHealthyLookingPods(pods map[string]*corev1.Pod) {
 	}
 	groups := map[key]*group{}
 	var order []*group
-	judged, measured := c.podsWithEvidence(pods)
-	for _, pod := range judged {
+	candidates, measured := c.podsWithEvidence(pods)
+	for _, pod := range candidates {
 		node := pod.Spec.NodeName
 		found := podQuestion(facts.NewPod(c.cachedHost(node).Node, pod), c.options).Findings()
 		if measured[pod.Namespace+"/"+pod.Name] && slices.ContainsFunc(found, coverage.Unchecked) {
@@ -62,7 +61,7 @@ func (c *scanner) scanHealthyLookingPods(pods map[string]*corev1.Pod) {
 // podsWithEvidence returns, sorted by name, the pods whose status looks healthy but that have usage data, a past failure, or a node that
 // was read or is being deleted. It also returns the set of pods whose throttling was read, and updates the scan's counts.
 func (c *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, map[string]bool) {
-	nodes, quiet, measured, usageOnly := map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}
+	nodes, unremarkable, measured, usageOnly := map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}
 	usage := top.ReadUsage(c.s, nil)
 	for _, node := range c.s.ReadNodes() {
 		nodes[node] = true
@@ -75,7 +74,7 @@ func (c *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, 
 			case r.Memory.Current != nil:
 				usageOnly[name] = true
 			}
-			quiet[r.Namespace+"/"+r.Name] = !hasNotableUsage(&r)
+			unremarkable[r.Namespace+"/"+r.Name] = !hasNotableUsage(&r)
 		}
 	}
 	metrics, _ := c.metrics()
@@ -85,7 +84,7 @@ func (c *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, 
 			continue
 		}
 		if cpu, memory, known := kubeletstats.SharesOfLimits(metrics, pod); known {
-			usageOnly[name], quiet[name] = true, max(cpu, memory) < nearlyFull
+			usageOnly[name], unremarkable[name] = true, max(cpu, memory) < nearlyFull
 		}
 	}
 	c.out.Pods.Measured, c.out.Pods.UsageOnly = len(measured), len(usageOnly)
@@ -108,7 +107,7 @@ func (c *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, 
 		if debugpod.Is(pod) {
 			continue // its CPU limit throttles it by design
 		}
-		if one := (workload.Census{At: c.options.At}); !one.Count(pod) { // the census already groups the others
+		if census := (workload.Census{At: c.options.At}); !census.Count(pod) { // the census already groups the others
 			names = append(names, name)
 		}
 	}
@@ -116,17 +115,17 @@ func (c *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, 
 	slices.SortFunc(names, func(a, b string) int {
 		return cmp.Or(cmp.Compare(pods[a].Spec.NodeName, pods[b].Spec.NodeName), cmp.Compare(a, b))
 	})
-	seen := 0
+	unremarkableCount := 0
 	names = slices.DeleteFunc(names, func(name string) bool {
-		if !quiet[name] || failed[name] || pods[name].Status.Reason != "" {
+		if !unremarkable[name] || failed[name] || pods[name].Status.Reason != "" {
 			return false
 		}
-		seen++
-		return seen > maxQuietPods
+		unremarkableCount++
+		return unremarkableCount > maxQuietPods
 	})
 	slices.Sort(names)
-	if seen > maxQuietPods {
-		c.gaps.AddText(podsFile, check.Plural(seen-maxQuietPods, "pod")+" with unremarkable CPU and memory figures were judged by those figures alone",
+	if unremarkableCount > maxQuietPods {
+		c.gaps.AddText(podsFile, check.Plural(unremarkableCount-maxQuietPods, "pod")+" with unremarkable CPU and memory figures were judged by those figures alone",
 			"their placement and configuration", "a narrower selection: -n or -l")
 	}
 	out := make([]*corev1.Pod, len(names))
@@ -142,7 +141,7 @@ const maxQuietPods = 100
 // nearlyFull is a share of a limit below the rules' thresholds, because a figure may count memory differently.
 const nearlyFull = 0.8
 
-// hasNotableUsage reports whether a pod's figures could lead to a finding about throttling or memory.
+// hasNotableUsage reports whether a pod is throttled, waits for CPU, was OOM-killed or is near its memory limit, so that a rule may warn.
 func hasNotableUsage(r *report.TopPod) bool {
 	atLeast := func(share *float64, least float64) bool { return share != nil && *share >= least }
 	throttled := r.CPU.Throttled != nil && atLeast(r.CPU.Throttled.Share, cputime.ThrottledShare)

@@ -25,39 +25,40 @@ type notReadyNodePods struct {
 
 // findNotReadyNodes records since when each node has been NotReady, except for nodes that are being deleted.
 func (c *scanner) findNotReadyNodes() {
-	c.silent, c.unreached = map[string]time.Time{}, map[string]*notReadyNodePods{}
+	c.notReadySince, c.podsOnNotReady = map[string]time.Time{}, map[string]*notReadyNodePods{}
 	nodes, _ := c.s.Nodes()
 	for i := range nodes {
 		for _, cond := range nodes[i].Status.Conditions {
 			// A node that is being deleted is expected not to be ready, and has no row for that.
 			if cond.Type == corev1.NodeReady && cond.Status != corev1.ConditionTrue && nodes[i].DeletionTimestamp == nil {
-				c.silent[nodes[i].Name] = cond.LastTransitionTime.Time
+				c.notReadySince[nodes[i].Name] = cond.LastTransitionTime.Time
 			}
 		}
 	}
 }
 
-// attributeToNotReadyNodes attributes a group's pods on NotReady nodes to those nodes, and returns the group without them.
-func (c *scanner) attributeToNotReadyNodes(look *workload.Look, owner string) *workload.Look {
-	rest := *look
+// attributeToNotReadyNodes counts a group's pods on NotReady nodes toward the scan rows of those nodes, and returns a copy of the group
+// without these pods.
+func (c *scanner) attributeToNotReadyNodes(group *workload.Look, owner string) *workload.Look {
+	rest := *group
 	rest.On = map[string]int{}
-	for node, pods := range look.On {
-		if _, silent := c.silent[node]; !silent {
+	for node, pods := range group.On {
+		if _, notReady := c.notReadySince[node]; !notReady {
 			rest.On[node] = pods
 			continue
 		}
 		rest.Pods, rest.Down = rest.Pods-pods, max(0, rest.Down-pods)
-		u := c.unreached[node]
-		if u == nil {
-			u = &notReadyNodePods{}
-			c.unreached[node] = u
+		affected := c.podsOnNotReady[node]
+		if affected == nil {
+			affected = &notReadyNodePods{}
+			c.podsOnNotReady[node] = affected
 		}
-		u.pods += pods
-		if of := scan.SubjectOf(look.Of); !slices.Contains(u.workloads, of) {
-			u.workloads = append(u.workloads, of)
+		affected.pods += pods
+		if subject := scan.SubjectOf(group.Of); !slices.Contains(affected.workloads, subject) {
+			affected.workloads = append(affected.workloads, subject)
 		}
-		if !slices.Contains(u.owners, owner) {
-			u.owners = append(u.owners, owner)
+		if !slices.Contains(affected.owners, owner) {
+			affected.owners = append(affected.owners, owner)
 		}
 	}
 	return &rest
@@ -77,11 +78,11 @@ func (c *scanner) scanNodes() {
 			continue
 		}
 		c.out.Nodes.Total++
-		known := slices.Contains(read, node.Name)
-		if known {
+		wasRead := slices.Contains(read, node.Name)
+		if wasRead {
 			c.out.Nodes.Measured++
 		}
-		if !known && conditionsHealthy(node) {
+		if !wasRead && conditionsHealthy(node) {
 			continue
 		}
 		c.scanNode(node)
@@ -114,17 +115,17 @@ func (c *scanner) scanNode(node *corev1.Node) {
 			}
 		}
 	}
-	c.judged = append(c.judged, scan.Judged{
+	c.results = append(c.results, scan.Judged{
 		Report: report.Report{Metadata: report.Metadata{Name: node.Name}, Answer: answer, Findings: check.Output(found)},
 		Owner:  node.Labels[c.scope.OwnerLabel], Pool: node.Labels[karpenter.NodePoolLabel], Since: since,
 	})
-	if of := c.unreached[node.Name]; of != nil {
-		j := &c.judged[len(c.judged)-1]
-		j.Pods, j.Down, j.Nodes, j.Workloads, j.Owners = of.pods, of.pods, 1, of.workloads, of.owners
+	if affected := c.podsOnNotReady[node.Name]; affected != nil {
+		result := &c.results[len(c.results)-1]
+		result.Pods, result.Down, result.Nodes, result.Workloads, result.Owners = affected.pods, affected.pods, 1, affected.workloads, affected.owners
 	}
 }
 
-// conditionsHealthy reports whether no condition of a node shows a problem.
+// conditionsHealthy reports whether a node is Ready and none of its other conditions is True.
 func conditionsHealthy(node *corev1.Node) bool {
 	isReady := false
 	for _, cond := range node.Status.Conditions {
@@ -138,7 +139,8 @@ func conditionsHealthy(node *corev1.Node) bool {
 	return isReady
 }
 
-// scanPools checks what blocks the scale-down of NodePools and node groups, and returns their names.
+// scanPools adds to the scan what blocks the scale-down of each selected NodePool and node group. It returns the names of all pools and
+// groups.
 func (c *scanner) scanPools() (names []string) {
 	if c.options.Removal == nil {
 		c.options.Removal = ReadRemoval(c.s, c.options)
@@ -160,7 +162,7 @@ func (c *scanner) scanPools() (names []string) {
 			check.Mark(findings, r.LeadIndex()) // the pool's screen lists its causes in a table, but here each needs a row
 			r.Findings = check.Output(findings)
 		}
-		c.judged = append(c.judged, scan.Judged{Report: r, Pool: name})
+		c.results = append(c.results, scan.Judged{Report: r, Pool: name})
 	}
 	return names
 }

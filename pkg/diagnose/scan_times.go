@@ -9,39 +9,41 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// problemStart is when the problem of a group of pods began. It is zero if only the latest occurrence is known.
-func (c *scanner) problemStart(look *workload.Look, pod *corev1.Pod) time.Time {
+// problemStart returns when the problem of a group of pods began, using the events of one example pod.
+// It returns the zero time if only the latest occurrence is known.
+func (c *scanner) problemStart(group *workload.Look, pod *corev1.Pod) time.Time {
 	if first := c.firstProblemEventTime(pod); !first.IsZero() {
-		return earliest(look.Since, first)
+		return earliest(group.Since, first)
 	}
 	const manyRestarts = 3 // the last restart then says nothing of when the problem began
-	for _, k := range pod.Status.ContainerStatuses {
-		if k.RestartCount >= manyRestarts {
+	for _, status := range pod.Status.ContainerStatuses {
+		if status.RestartCount >= manyRestarts {
 			return time.Time{}
 		}
 	}
-	return look.Since
+	return group.Since
 }
 
-// isStarting reports whether a pod may still become ready by itself: within the time of its startup probe, or five minutes.
+// isStarting reports whether a pod may still become ready by itself: it waits for a scheduling gate, or it runs without restarts and
+// started less than five minutes ago, or within the longer time that its startup probe allows.
 func (c *scanner) isStarting(pod *corev1.Pod) bool {
 	if len(pod.Spec.SchedulingGates) > 0 && pod.Spec.NodeName == "" {
 		return true // a controller will remove the scheduling gate
 	}
 	allowed := passing.PodStart
-	for _, k := range pod.Spec.Containers {
-		if p := k.StartupProbe; p != nil {
+	for _, container := range pod.Spec.Containers {
+		if p := container.StartupProbe; p != nil {
 			allowed = max(allowed, time.Duration(p.InitialDelaySeconds+max(p.PeriodSeconds, 1)*max(p.FailureThreshold, 1))*time.Second)
 		}
 	}
-	for _, k := range pod.Status.ContainerStatuses {
-		if k.RestartCount > 0 || k.State.Running == nil {
+	for _, container := range pod.Status.ContainerStatuses {
+		if container.RestartCount > 0 || container.State.Running == nil {
 			return false
 		}
 	}
 	started := pod.CreationTimestamp.Time
-	for _, k := range pod.Status.ContainerStatuses {
-		if at := k.State.Running.StartedAt.Time; at.After(started) {
+	for _, container := range pod.Status.ContainerStatuses {
+		if at := container.State.Running.StartedAt.Time; at.After(started) {
 			started = at
 		}
 	}
@@ -50,13 +52,13 @@ func (c *scanner) isStarting(pod *corev1.Pod) bool {
 	return pod.Status.Phase == corev1.PodRunning && young
 }
 
-// firstProblemEventTime is the time of the first event that reports a problem of the pod.
+// firstProblemEventTime returns the time of the pod's first failure event, such as BackOff or FailedMount, or the zero time.
 func (c *scanner) firstProblemEventTime(pod *corev1.Pod) time.Time {
 	var first time.Time
 	for _, e := range c.s.EventsFor("BackOff", "Unhealthy", "Failed", "FailedScheduling", "FailedMount", "FailedAttachVolume", "FailedCreatePodSandBox") {
-		of := e.InvolvedObject
-		sameName := of.Kind == "Pod" && of.Namespace == pod.Namespace && of.Name == pod.Name
-		if sameName && (of.UID == "" || of.UID == pod.UID) {
+		involved := e.InvolvedObject
+		sameName := involved.Kind == "Pod" && involved.Namespace == pod.Namespace && involved.Name == pod.Name
+		if sameName && (involved.UID == "" || involved.UID == pod.UID) {
 			first = earliest(first, e.FirstTimestamp.Time)
 		}
 	}

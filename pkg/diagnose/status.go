@@ -25,26 +25,26 @@ type statusReasons struct {
 }
 
 // statusReasonsOf returns the reasons in the status of a pod and of the named container, or else of the first container that has one.
-func statusReasonsOf(c *facts.Pod, container string) statusReasons {
-	s := statusReasons{pod: c.Object.Status.Reason}
-	for _, cond := range c.Object.Status.Conditions {
+func statusReasonsOf(pod *facts.Pod, container string) statusReasons {
+	s := statusReasons{pod: pod.Object.Status.Reason}
+	for _, cond := range pod.Object.Status.Conditions {
 		if cond.Type == corev1.PodScheduled && cond.Status == corev1.ConditionFalse {
 			s.pod = cmp.Or(s.pod, cond.Reason)
 		}
 	}
-	for _, k := range c.Containers() {
-		selected := container == "" || k.Name == container
-		if k.Status == nil || !selected {
+	for _, ctr := range pod.Containers() {
+		selected := container == "" || ctr.Name == container
+		if ctr.Status == nil || !selected {
 			continue
 		}
-		if w := k.Status.State.Waiting; w != nil {
+		if w := ctr.Status.State.Waiting; w != nil {
 			s.waiting = w.Reason
 		}
-		if end := k.End(); end != nil && (end.ExitCode != 0 || end.Reason == "OOMKilled") {
+		if end := ctr.End(); end != nil && (end.ExitCode != 0 || end.Reason == "OOMKilled") {
 			s.terminated = end.Reason
 		}
-		s.exitUnseen = c.Unseen(fragment.ExitCode(k.Name))
-		if s.container = k; s.waiting != "" || s.terminated != "" {
+		s.exitUnseen = pod.Unseen(fragment.ExitCode(ctr.Name))
+		if s.container = ctr; s.waiting != "" || s.terminated != "" {
 			break
 		}
 	}
@@ -75,8 +75,9 @@ func (s statusReasons) runsAfterRestart() bool {
 	return s.container.Running() && s.container.Status.RestartCount > 0
 }
 
-// restarts counts the container's restarts. It is "" if there are none, or if they are the kills that the headline counts.
-func (s statusReasons) restarts(killsInHeadline uint64) string {
+// restartsText formats the container's restart count, such as "3 restarts". It returns "" if there are none, or if the count would only
+// repeat the number of OOM kills in the headline.
+func (s statusReasons) restartsText(killsInHeadline uint64) string {
 	n := uint64(max(s.container.Status.RestartCount, 0))
 	awaitsRestart := killsInHeadline == n+1 && !s.container.Running()
 	switch {
@@ -88,31 +89,32 @@ func (s statusReasons) restarts(killsInHeadline uint64) string {
 	return check.Plural(n, "restart")
 }
 
-// statusLine is the Status line: the reasons, the exit code and the restarts, without the reason and the kills that the headline shows.
-func (s statusReasons) statusLine(shown string, killsInHeadline uint64) string {
+// statusLine formats the answer's Status line, such as "CrashLoopBackOff, exit code 137, 15 restarts".
+// It omits the reason and the kill count that the headline already shows.
+func (s statusReasons) statusLine(reasonInHeadline string, killsInHeadline uint64) string {
 	var parts []string
 	for _, reason := range []string{s.pod, s.waiting, s.terminated} {
-		if reason != "" && reason != shown && !slices.Contains(parts, reason) {
+		if reason != "" && reason != reasonInHeadline && !slices.Contains(parts, reason) {
 			parts = append(parts, reason)
 		}
 	}
-	if k := s.container; k.Status != nil {
-		if end := k.End(); end != nil && end.ExitCode != 0 && k.Status.State.Running != nil {
-			if s.terminated != "" && s.terminated != shown {
+	if container := s.container; container.Status != nil {
+		if end := container.End(); end != nil && end.ExitCode != 0 && container.Status.State.Running != nil {
+			if s.terminated != "" && s.terminated != reasonInHeadline {
 				parts[len(parts)-1] = "last terminated with " + s.terminated
 			}
 			parts = slices.Insert(parts, 0, "Running")
 		}
-		if end := k.End(); end != nil && end.ExitCode != 0 && !s.exitUnseen {
+		if end := container.End(); end != nil && end.ExitCode != 0 && !s.exitUnseen {
 			if slices.Equal(parts, []string{"Running"}) {
 				parts[0] = fmt.Sprintf("Running again after exit code %d", end.ExitCode)
-			} else if len(parts) == 0 && k.Status.State.Terminated != nil {
+			} else if len(parts) == 0 && container.Status.State.Terminated != nil {
 				parts = []string{fmt.Sprintf("Terminated with exit code %d", end.ExitCode)}
 			} else {
 				parts = append(parts, fmt.Sprintf("exit code %d", end.ExitCode))
 			}
 		}
-		if restarts := s.restarts(killsInHeadline); restarts != "" {
+		if restarts := s.restartsText(killsInHeadline); restarts != "" {
 			parts = append(parts, restarts)
 		}
 	}
@@ -120,10 +122,10 @@ func (s statusReasons) statusLine(shown string, killsInHeadline uint64) string {
 }
 
 // setStatusTitles sets the title of each of the pod's findings to the status reason that it explains.
-func setStatusTitles(c *facts.Pod, findings []check.Finding) []check.Finding {
+func setStatusTitles(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	for i, f := range findings {
 		if f.Subject.Kind == "Pod" && (f.Severity != report.Info || f.Plays() == report.RoleCause) {
-			findings[i].Title = check.Truncate(statusReasonsOf(c, f.Subject.Container).titleFor(f), longestTitle)
+			findings[i].Title = check.Truncate(statusReasonsOf(pod, f.Subject.Container).titleFor(f), longestTitle)
 		}
 	}
 	return findings

@@ -26,7 +26,7 @@ import (
 // maxCreateBackoff is a controller's longest back-off after rejected pods (1000 s), plus time for the event to be written.
 const maxCreateBackoff = 20 * time.Minute
 
-// NotCreated explains the selected workloads that have no pod to explain, because the API server rejects their pods.
+// NotCreated returns a report for each selected workload whose pods the API server rejects, so that there is no pod to diagnose.
 func NotCreated(s *snapshot.Snapshot, sel workload.Selection, o Options) []report.Report {
 	n := facts.NewNode(s, "", o.At)
 	var out []report.Report
@@ -61,13 +61,13 @@ func (c *scanner) addRejectedPods() {
 			down = 0
 		}
 		report := rejectionReport(n, r)
-		c.judged = append(c.judged, scan.Judged{Report: report, Of: report.Findings[0].Subject, Pods: missing, Down: down, Last: r.At,
+		c.results = append(c.results, scan.Judged{Report: report, Of: report.Findings[0].Subject, Pods: missing, Down: down, Last: r.At,
 			Owner: c.ownerOf(templates.lookup(r), r.Of.Namespace), NoPods: r.Wants > 0 && r.Has == 0})
 	}
 }
 
-// rejectionsOf returns the rejections of the selected workloads. A label selector is matched against the pod template.
-// A field selector matches none, because there is no pod.
+// rejectionsOf returns the latest rejected pod creation of each selected workload. A label selector is matched against the pod template.
+// A field selector matches nothing, because there is no pod.
 func rejectionsOf(s *snapshot.Snapshot, n *facts.Node, sel workload.Selection) []lifecycle.Refusal {
 	byLabel, byField := sel.Labels != nil && !sel.Labels.Empty(), sel.Fields != nil && !sel.Fields.Empty()
 	if byField {
@@ -83,28 +83,28 @@ func rejectionsOf(s *snapshot.Snapshot, n *facts.Node, sel workload.Selection) [
 		if len(sel.Workloads) == 0 {
 			return sel.Namespace != "" && sel.Namespace != r.Of.Namespace
 		}
-		return !isAmong(r.Of, sel.Workloads)
+		return !containsWorkload(r.Of, sel.Workloads)
 	})
 }
 
-// isAmong reports whether one of the references, which may lack a namespace, names a workload.
-func isAmong(of workload.Ref, refs []workload.Ref) bool {
+// containsWorkload reports whether refs contains target. A reference without a namespace matches any namespace.
+func containsWorkload(target workload.Ref, refs []workload.Ref) bool {
 	return slices.ContainsFunc(refs, func(ref workload.Ref) bool {
-		return ref.Kind.Kind == of.Kind.Kind && ref.Name == of.Name && (ref.Namespace == "" || ref.Namespace == of.Namespace)
+		return ref.Kind.Kind == target.Kind.Kind && ref.Name == target.Name && (ref.Namespace == "" || ref.Namespace == target.Namespace)
 	})
 }
 
-// WithoutExplained removes from joined errors each "no pods" error whose workload one of the reports explains.
-func WithoutExplained(err error, refused []report.Report) error {
+// WithoutExplained returns err, which may be joined, without the "no pods" errors that one of the reports of [NotCreated] explains.
+func WithoutExplained(err error, reports []report.Report) error {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
-		var left []error
+		var remaining []error
 		for _, e := range joined.Unwrap() {
-			left = append(left, WithoutExplained(e, refused))
+			remaining = append(remaining, WithoutExplained(e, reports))
 		}
-		return errors.Join(left...)
+		return errors.Join(remaining...)
 	}
 	var none *workload.NoPodsError
-	if errors.As(err, &none) && slices.ContainsFunc(refused, func(r report.Report) bool {
+	if errors.As(err, &none) && slices.ContainsFunc(reports, func(r report.Report) bool {
 		return none.Selection != nil || (r.Metadata.Name == none.Workload.Name && r.Metadata.Namespace == none.Workload.Namespace)
 	}) {
 		return nil
@@ -112,9 +112,9 @@ func WithoutExplained(err error, refused []report.Report) error {
 	return err
 }
 
-// latestRejections has the last rejected pod creation of each top-level workload that has created no pod since. A ReplicaSet or Job
-// that was asked for by name keeps its own.
-func latestRejections(s *snapshot.Snapshot, n *facts.Node, asked []workload.Ref) []lifecycle.Refusal {
+// latestRejections returns the last rejected pod creation of each top-level workload that still lacks pods, from events and ReplicaFailure
+// conditions. A ReplicaSet or Job in requested is reported itself, instead of its owner.
+func latestRejections(s *snapshot.Snapshot, n *facts.Node, requested []workload.Ref) []lifecycle.Refusal {
 	var out []lifecycle.Refusal
 	add := func(r lifecycle.Refusal) {
 		i := slices.IndexFunc(out, func(o lifecycle.Refusal) bool { return o.Of.String() == r.Of.String() })
@@ -129,15 +129,15 @@ func latestRejections(s *snapshot.Snapshot, n *facts.Node, asked []workload.Ref)
 		}
 		out[i].SetLacksPods = setLacksPods
 	}
-	all := map[string][]workload.Object{}
+	objectsByKind := map[string][]workload.Object{}
 	for _, k := range workload.Kinds() {
-		all[k.Kind], _ = workloads(s, k)
+		objectsByKind[k.Kind], _ = workloads(s, k)
 	}
 	subjectOf := func(controller workload.Ref) workload.Ref {
-		if isAmong(controller, asked) {
+		if containsWorkload(controller, requested) {
 			return controller
 		}
-		return topLevelOwner(all, controller)
+		return topLevelOwner(objectsByKind, controller)
 	}
 	daemonSets := sync.OnceValue(func() map[types.NamespacedName]*appsv1.DaemonSet { return upToDateDaemonSets(s) })
 	for _, e := range n.EventsOf(func(*corev1.Event) bool { return true }, workload.CreateFailures()...) {
@@ -146,26 +146,26 @@ func latestRejections(s *snapshot.Snapshot, n *facts.Node, asked []workload.Ref)
 		if !known || n.At.Sub(at) > maxCreateBackoff || createdPodSince(s, n, e) {
 			continue
 		}
-		of := workload.Ref{Kind: kind, Namespace: e.InvolvedObject.Namespace, Name: e.InvolvedObject.Name}
-		object, _, _ := objectOf(all[kind.Kind], of)
+		controllerRef := workload.Ref{Kind: kind, Namespace: e.InvolvedObject.Namespace, Name: e.InvolvedObject.Name}
+		object, _, _ := objectOf(objectsByKind[kind.Kind], controllerRef)
 		if object != nil && needsNoMorePods(object) {
 			continue
 		}
-		r := lifecycle.Refusal{Of: subjectOf(of), By: of, Says: e.Message, At: at, SetLacksPods: isReplicaSetMissingPods(kind, object),
+		r := lifecycle.Refusal{Of: subjectOf(controllerRef), By: controllerRef, Says: e.Message, At: at, SetLacksPods: isReplicaSetMissingPods(kind, object),
 			Because: []report.Evidence{facts.EventEvidence(e, "the controller's last attempt")}}
 		if kind.Kind == workload.DaemonSet.Kind {
-			if d := daemonSets()[types.NamespacedName{Namespace: of.Namespace, Name: of.Name}]; d != nil && !countDaemonPods(&r, d) {
+			if d := daemonSets()[types.NamespacedName{Namespace: controllerRef.Namespace, Name: controllerRef.Name}]; d != nil && !setDaemonSetCounts(&r, d) {
 				continue
 			}
 		}
 		add(r)
 	}
 	for _, k := range []workload.Kind{workload.Deployment, workload.ReplicaSet} {
-		for i := range all[k.Kind] {
-			o := &all[k.Kind][i]
+		for i := range objectsByKind[k.Kind] {
+			o := &objectsByKind[k.Kind][i]
 			if message := o.Refused(); message != "" && !needsNoMorePods(o) {
-				of := workload.Ref{Kind: k, Namespace: o.Namespace, Name: o.Name}
-				add(lifecycle.Refusal{Of: subjectOf(of), By: of, Says: message, SetLacksPods: isReplicaSetMissingPods(k, o),
+				controllerRef := workload.Ref{Kind: k, Namespace: o.Namespace, Name: o.Name}
+				add(lifecycle.Refusal{Of: subjectOf(controllerRef), By: controllerRef, Says: message, SetLacksPods: isReplicaSetMissingPods(k, o),
 					Because: []report.Evidence{{Source: "api:" + k.Resource + "/" + o.Namespace + "/" + o.Name, Field: "status.conditions[ReplicaFailure]", Value: message}}})
 			}
 		}
@@ -173,11 +173,11 @@ func latestRejections(s *snapshot.Snapshot, n *facts.Node, asked []workload.Ref)
 	typed := sync.OnceValue(func() facts.Workloads { return facts.ReadWorkloads(s) })
 	for i := range out {
 		r := &out[i]
-		if object, _, _ := objectOf(all[r.Of.Kind.Kind], r.Of); object != nil && object.Spec.Replicas != nil {
+		if object, _, _ := objectOf(objectsByKind[r.Of.Kind.Kind], r.Of); object != nil && object.Spec.Replicas != nil {
 			r.Wants = int64(*object.Spec.Replicas)
 			r.Has, _ = object.Count()
 		}
-		r.Down = r.Wants > 0 && (r.Has == 0 || hasNoReadyPod(typed()[facts.ObjectOf(r.Of)]))
+		r.Down = r.Wants > 0 && (r.Has == 0 || hasNoReadyPod(typed()[facts.ObjectRefOf(r.Of)]))
 	}
 	return slices.DeleteFunc(out, func(r lifecycle.Refusal) bool { return r.HasAllReplicas() && !r.SetLacksPods })
 }
@@ -190,8 +190,8 @@ func hasNoReadyPod(o *facts.Workload) bool {
 	return known && ready == 0
 }
 
-// upToDateDaemonSets are the DaemonSets whose status is up to date. An older controller writes no status while its pods are rejected, so the
-// zeros of a new DaemonSet mean nothing.
+// upToDateDaemonSets returns the DaemonSets whose status reflects their current generation. An older controller writes no status while its
+// pods are rejected, so the zero counts of a new DaemonSet mean nothing.
 func upToDateDaemonSets(s *snapshot.Snapshot) map[types.NamespacedName]*appsv1.DaemonSet {
 	sets, _ := s.DaemonSets()
 	byName := map[types.NamespacedName]*appsv1.DaemonSet{}
@@ -204,9 +204,9 @@ func upToDateDaemonSets(s *snapshot.Snapshot) map[types.NamespacedName]*appsv1.D
 	return byName
 }
 
-// countDaemonPods adds a DaemonSet's counts to its rejection, and reports whether it still lacks a pod. With maxSurge, a rollout
-// lacks pods while every node has an old one.
-func countDaemonPods(r *lifecycle.Refusal, d *appsv1.DaemonSet) (lacksPod bool) {
+// setDaemonSetCounts copies a DaemonSet's desired and current pod counts into r, and reports whether it still lacks a pod.
+// With maxSurge, a rollout lacks pods even while every node has an old pod.
+func setDaemonSetCounts(r *lifecycle.Refusal, d *appsv1.DaemonSet) (lacksPod bool) {
 	r.Wants, r.Has = int64(d.Status.DesiredNumberScheduled), int64(d.Status.CurrentNumberScheduled)
 	r.SetLacksPods = d.Spec.UpdateStrategy.Type != appsv1.OnDeleteDaemonSetStrategyType && d.Status.UpdatedNumberScheduled < d.Status.DesiredNumberScheduled
 	return r.Has < r.Wants || r.SetLacksPods
@@ -221,8 +221,8 @@ func isReplicaSetMissingPods(kind workload.Kind, o *workload.Object) bool {
 	return counted && has < int64(*o.Spec.Replicas)
 }
 
-// needsNoMorePods reports whether a controller has stopped trying since a rejection: it has its replicas, is scaled to 0, or is a Job that
-// is over.
+// needsNoMorePods reports whether a controller has stopped creating pods: it has all its replicas, is scaled to 0, or is a finished or
+// suspended Job.
 func needsNoMorePods(o *workload.Object) bool {
 	if wants := o.Spec.Replicas; wants != nil {
 		has, _ := o.Count()
@@ -272,43 +272,43 @@ func (t *templateLabels) lookup(r lifecycle.Refusal) labels.Set {
 	return t.byKind[ref.Kind.Kind][ref.Namespace+"/"+ref.Name]
 }
 
-// createdPodSince reports whether a controller has created a pod after an event about it.
+// createdPodSince reports whether the controller that event e is about has created a pod after that event.
 func createdPodSince(s *snapshot.Snapshot, n *facts.Node, e corev1.Event) bool {
-	at, of := facts.LastSeen(e), e.InvolvedObject
+	at, controller := facts.LastSeen(e), e.InvolvedObject
 	if len(n.EventsOf(func(o *corev1.Event) bool {
-		sameObject := o.InvolvedObject.Kind == of.Kind && o.InvolvedObject.Namespace == of.Namespace && o.InvolvedObject.Name == of.Name
+		sameObject := o.InvolvedObject.Kind == controller.Kind && o.InvolvedObject.Namespace == controller.Namespace && o.InvolvedObject.Name == controller.Name
 		return sameObject && facts.LastSeen(*o).After(at)
 	}, "SuccessfulCreate")) > 0 {
 		return true
 	}
 	pods, _ := s.Pods()
 	return slices.ContainsFunc(pods, func(p corev1.Pod) bool {
-		by := metav1.GetControllerOfNoCopy(&p)
-		controlled := by != nil && by.Kind == of.Kind && by.Name == of.Name
-		return controlled && p.Namespace == of.Namespace && p.CreationTimestamp.After(at)
+		owner := metav1.GetControllerOfNoCopy(&p)
+		controlled := owner != nil && owner.Kind == controller.Kind && owner.Name == controller.Name
+		return controlled && p.Namespace == controller.Namespace && p.CreationTimestamp.After(at)
 	})
 }
 
-// topLevelOwner is the Deployment of a ReplicaSet, the CronJob of a Job, or the workload itself.
-func topLevelOwner(all map[string][]workload.Object, of workload.Ref) workload.Ref {
-	if o, _, _ := objectOf(all[of.Kind.Kind], of); o != nil {
-		if by := metav1.GetControllerOfNoCopy(o); by != nil {
-			owner, _ := workload.Selectable(by.Kind)
-			if through, indirect := owner.Through(); indirect && through.Kind == of.Kind.Kind {
-				of.Kind, of.Name = owner, by.Name
-				return of
+// topLevelOwner returns the Deployment of a ReplicaSet, the CronJob of a Job, or else ref itself.
+func topLevelOwner(objectsByKind map[string][]workload.Object, ref workload.Ref) workload.Ref {
+	if o, _, _ := objectOf(objectsByKind[ref.Kind.Kind], ref); o != nil {
+		if controller := metav1.GetControllerOfNoCopy(o); controller != nil {
+			owner, _ := workload.Selectable(controller.Kind)
+			if through, indirect := owner.Through(); indirect && through.Kind == ref.Kind.Kind {
+				ref.Kind, ref.Name = owner, controller.Name
+				return ref
 			}
 		}
 	}
-	if of.Kind.Kind != workload.ReplicaSet.Kind {
-		return of
+	if ref.Kind.Kind != workload.ReplicaSet.Kind {
+		return ref
 	}
-	for i := range all[workload.Deployment.Kind] { // the ReplicaSet was not read, but its name is the Deployment's plus a hash
-		o := &all[workload.Deployment.Kind][i]
-		if hash, ok := strings.CutPrefix(of.Name, o.Name+"-"); ok && o.Namespace == of.Namespace && !strings.Contains(hash, "-") {
-			of.Kind, of.Name = workload.Deployment, o.Name
-			return of
+	for i := range objectsByKind[workload.Deployment.Kind] { // the ReplicaSet was not read, but its name is the Deployment's plus a hash
+		o := &objectsByKind[workload.Deployment.Kind][i]
+		if hash, ok := strings.CutPrefix(ref.Name, o.Name+"-"); ok && o.Namespace == ref.Namespace && !strings.Contains(hash, "-") {
+			ref.Kind, ref.Name = workload.Deployment, o.Name
+			return ref
 		}
 	}
-	return of
+	return ref
 }

@@ -36,8 +36,8 @@ type Wait struct {
 	// Runs takes the samples.
 	Runs *runs.Recorder
 
-	of, owner workload.Ref
-	container string
+	subject, owner workload.Ref
+	container      string
 	// failing are the containers whose last run had failed at the first reading. If there are any, only their runs count.
 	failing []string
 	// known are the pods of the first reading, nil before it, and ended the container IDs of the runs that were seen to have ended.
@@ -50,19 +50,20 @@ type Wait struct {
 }
 
 // NewWait returns a Wait for the next run of a container in a pod or workload. container is "" for any.
-func NewWait(of workload.Ref, container string) *Wait {
-	return &Wait{Runs: &runs.Recorder{}, of: of, container: container, ended: map[string]bool{}}
+func NewWait(subject workload.Ref, container string) *Wait {
+	return &Wait{Runs: &runs.Recorder{}, subject: subject, container: container, ended: map[string]bool{}}
 }
 
-// Subject is what to read for [Wait.Observe]. It changes from a pod to its workload when the pod ends.
-func (w *Wait) Subject() workload.Ref { return w.of }
+// Subject returns the pod or workload to collect for the next [Wait.Observe]. It changes from a pod to its workload when the pod ends.
+func (w *Wait) Subject() workload.Ref { return w.subject }
 
-// FollowOwner makes the workload of a pod that has ended the subject. It is false if there is none.
+// FollowOwner switches the wait from a pod that has ended to the pod's workload. It returns false if the subject is not a pod or has no
+// owner.
 func (w *Wait) FollowOwner() bool {
-	if !w.of.IsPod() || w.owner.Name == "" {
+	if !w.subject.IsPod() || w.owner.Name == "" {
 		return false
 	}
-	w.of = w.owner
+	w.subject = w.owner
 	return true
 }
 
@@ -84,9 +85,10 @@ type WaitProgress struct {
 	RunNow change.Steps
 }
 
-// Observe records the subject and its pods, and returns the progress. left is the time that remains.
+// Observe updates the wait from a new snapshot of its subject. It returns which pods to record next, and whether the wait is over.
+// left is the time until the wait times out.
 func (w *Wait) Observe(s *snapshot.Snapshot, left time.Duration) (WaitProgress, error) {
-	object, pods, err := findWorkloadAndPods(s, &w.of)
+	object, pods, err := findWorkloadAndPods(s, &w.subject)
 	if err != nil {
 		return WaitProgress{}, err
 	}
@@ -95,7 +97,7 @@ func (w *Wait) Observe(s *snapshot.Snapshot, left time.Duration) (WaitProgress, 
 	recorded := w.Runs.Runs()
 	w.observeTerminations(n, pods, recorded)
 	live := w.selectPodsToRecord(pods)
-	due, isDue := w.timeToNextStart(n, object, live)
+	untilStart, startKnown := w.timeToNextStart(n, object, live)
 
 	p := WaitProgress{Record: live, Hurried: len(live) == 0}
 	if object != nil && object.Rollout(s).Batch {
@@ -104,14 +106,14 @@ func (w *Wait) Observe(s *snapshot.Snapshot, left time.Duration) (WaitProgress, 
 		}
 		p.Hurried = true
 	}
-	noNextRun := len(live) == 0 && !mayStartPod(s, w.of, object, pods)
+	noNextRun := len(live) == 0 && !mayStartPod(s, w.subject, object, pods)
 	if noNextRun && w.FollowOwner() {
 		noNextRun = false
 	}
 	peakKnown := false
 	for i := range recorded {
 		r := &recorded[i]
-		anotherFits := !noNextRun && left > r.Lasted()+max(due, 0) && r.Source == runs.FromNode
+		anotherFits := !noNextRun && left > r.Lasted()+max(untilStart, 0) && r.Source == runs.FromNode
 		if w.isAwaitedRun(pods, r) && (r.FromStart() || !anotherFits) {
 			p.Pod, peakKnown = r.Pod, r.Exact || r.Source != runs.FromNode
 		}
@@ -127,14 +129,15 @@ func (w *Wait) Observe(s *snapshot.Snapshot, left time.Duration) (WaitProgress, 
 	case w.missed >= maxMissedRuns:
 		p.Stop = runs.RunsMissed
 	}
-	if isDue && due > left {
-		p.Late = due
+	if startKnown && untilStart > left {
+		p.Late = untilStart
 	}
-	w.describeProgress(&p, n, live, recorded, due, isDue)
+	w.describeProgress(&p, n, live, recorded, untilStart, startKnown)
 	return p, nil
 }
 
-// waitsForContainer reports whether the runs of a container are waited for.
+// waitsForContainer reports whether the wait covers a container: the one that the user named, or else those that were failing at the start,
+// or else any.
 func (w *Wait) waitsForContainer(container string) bool {
 	if w.container != "" {
 		return container == w.container
@@ -142,12 +145,12 @@ func (w *Wait) waitsForContainer(container string) bool {
 	return len(w.failing) == 0 || slices.Contains(w.failing, container)
 }
 
-// exitEndsWait reports whether the end of this container's run ends the wait. A pod's deletion does not, nor does the success of an init
-// container that never failed.
-func (w *Wait) exitEndsWait(pod *corev1.Pod, k facts.Container, failed bool) bool {
+// exitEndsWait reports whether this container's exit ends the wait. An exit caused by the pod's deletion does not, nor does the success of
+// an init container that was neither named nor failing.
+func (w *Wait) exitEndsWait(pod *corev1.Pod, container facts.Container, failed bool) bool {
 	named := w.container != "" || len(w.failing) > 0
-	stoppedFromOutside := pod.DeletionTimestamp != nil || (k.Sidecar && !facts.Active(pod))
-	return w.waitsForContainer(k.Name) && !stoppedFromOutside && (failed || named || !k.Init)
+	stoppedFromOutside := pod.DeletionTimestamp != nil || (container.Sidecar && !facts.IsActivePod(pod))
+	return w.waitsForContainer(container.Name) && !stoppedFromOutside && (failed || named || !container.Init)
 }
 
 // isAwaitedRun reports whether a recorded run has ended, and is of a container whose exit ends the wait.
@@ -162,12 +165,13 @@ func (w *Wait) isAwaitedRun(pods []corev1.Pod, r *runs.Run) bool {
 }
 
 // lastRunFailed reports whether a container's latest termination was an OOM kill or had a non-zero exit code.
-func lastRunFailed(k facts.Container) bool {
-	end := k.End()
+func lastRunFailed(container facts.Container) bool {
+	end := container.End()
 	return end != nil && (end.ExitCode != 0 || end.Reason == facts.ReasonOOMKilled)
 }
 
-// observeTerminations notes the failing containers of the first reading, and afterwards counts the runs that ended without a sample.
+// observeTerminations records, on its first call, which containers last failed. On later calls it counts the runs that ended without a
+// sample.
 func (w *Wait) observeTerminations(n *facts.Node, pods []corev1.Pod, recorded []runs.Run) {
 	first := w.known == nil
 	if first {
@@ -178,21 +182,21 @@ func (w *Wait) observeTerminations(n *facts.Node, pods []corev1.Pod, recorded []
 		if first {
 			w.known[pod.UID] = true
 		}
-		if o := facts.NewUnreadPod(n, pod).Workload(); o != nil && w.of.IsPod() {
+		if o := facts.NewPodWithoutCgroups(n, pod).Workload(); o != nil && w.subject.IsPod() {
 			kind, _ := workload.Selectable(o.Kind)
 			w.owner = workload.Ref{Kind: kind, Namespace: o.Namespace, Name: o.Name}
 		}
-		for _, k := range facts.ContainersOf(pod) {
-			end := k.End()
+		for _, container := range facts.ContainersOf(pod) {
+			end := container.End()
 			if end == nil {
 				continue
 			}
-			id := cgroup.ContainerID(cmp.Or(end.ContainerID, k.Status.ContainerID))
+			id := cgroup.ContainerID(cmp.Or(end.ContainerID, container.Status.ContainerID))
 			sampled := slices.ContainsFunc(recorded, func(r runs.Run) bool { return r.ContainerID == id })
 			switch {
-			case first && lastRunFailed(k):
-				w.failing = append(w.failing, k.Name)
-			case !first && !w.ended[id] && !sampled && w.wasFollowed(pod) && w.exitEndsWait(pod, k, lastRunFailed(k)):
+			case first && lastRunFailed(container):
+				w.failing = append(w.failing, container.Name)
+			case !first && !w.ended[id] && !sampled && w.wasFollowed(pod) && w.exitEndsWait(pod, container, lastRunFailed(container)):
 				w.missed++
 			}
 			w.ended[id] = true
@@ -200,19 +204,20 @@ func (w *Wait) observeTerminations(n *facts.Node, pods []corev1.Pod, recorded []
 	}
 }
 
-// wasFollowed reports whether a pod was recorded, or came and went between two readings.
+// wasFollowed reports whether a pod was selected for recording, or was created during the wait and has already terminated.
 func (w *Wait) wasFollowed(pod *corev1.Pod) bool {
-	return slices.Contains(w.followed, pod.UID) || (!w.known[pod.UID] && !facts.Active(pod))
+	return slices.Contains(w.followed, pod.UID) || (!w.known[pod.UID] && !facts.IsActivePod(pod))
 }
 
-// selectPodsToRecord picks the pods to record. It keeps those that it has, and prefers those that fail or are new to healthy replicas.
+// selectPodsToRecord picks up to recordedPods active pods to record, and remembers them. It prefers failing or new pods to healthy
+// replicas, and among those the pods that it picked before.
 func (w *Wait) selectPodsToRecord(pods []corev1.Pod) []corev1.Pod {
-	live := slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool { return !facts.Active(&pod) || pod.DeletionTimestamp != nil })
-	willRun := func(pod corev1.Pod) bool {
+	live := slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool { return !facts.IsActivePod(&pod) || pod.DeletionTimestamp != nil })
+	isNewOrFailing := func(pod corev1.Pod) bool {
 		return !w.known[pod.UID] || slices.ContainsFunc(facts.ContainersOf(&pod), func(k facts.Container) bool { return w.waitsForContainer(k.Name) && lastRunFailed(k) })
 	}
-	if slices.ContainsFunc(live, willRun) {
-		live = slices.DeleteFunc(live, func(pod corev1.Pod) bool { return !willRun(pod) })
+	if slices.ContainsFunc(live, isNewOrFailing) {
+		live = slices.DeleteFunc(live, func(pod corev1.Pod) bool { return !isNewOrFailing(pod) })
 	}
 	rank := func(pod corev1.Pod) int {
 		switch {
@@ -231,12 +236,12 @@ func (w *Wait) selectPodsToRecord(pods []corev1.Pod) []corev1.Pod {
 	return live
 }
 
-// mayStartPod reports whether a subject without a live pod may get one.
-func mayStartPod(s *snapshot.Snapshot, of workload.Ref, object *facts.Workload, pods []corev1.Pod) bool {
+// mayStartPod reports whether a pod or workload that has no active pod may still run one. object is nil for a pod or a custom kind.
+func mayStartPod(s *snapshot.Snapshot, subject workload.Ref, object *facts.Workload, pods []corev1.Pod) bool {
 	switch {
-	case of.IsPod():
-		return len(pods) > 0 && facts.Active(&pods[0]) && pods[0].DeletionTimestamp == nil
-	case object == nil, of.Kind.Kind == workload.CronJob.Kind:
+	case subject.IsPod():
+		return len(pods) > 0 && facts.IsActivePod(&pods[0]) && pods[0].DeletionTimestamp == nil
+	case object == nil, subject.Kind.Kind == workload.CronJob.Kind:
 		return true
 	}
 	r := object.Rollout(s)
@@ -244,15 +249,15 @@ func mayStartPod(s *snapshot.Snapshot, of workload.Ref, object *facts.Workload, 
 	return r.Wanted > 0 && !jobIsOver
 }
 
-// timeToNextStart is the time until the first of the pods restarts a container, or until the schedule of a CronJob starts a Job.
+// timeToNextStart returns the time until the next container restart in the live pods or, if there are none, until a CronJob's next Job.
 func (w *Wait) timeToNextStart(n *facts.Node, object *facts.Workload, live []corev1.Pod) (due time.Duration, known bool) {
 	if len(live) == 0 && object != nil {
 		next, ok := object.NextSchedule(n.Snap, n.At)
 		return next.Sub(n.At), ok
 	}
 	for i := range live {
-		for _, k := range facts.ContainersOf(&live[i]) {
-			if at, ok := termination.NextStart(k); ok && w.waitsForContainer(k.Name) && (!known || at.Sub(n.At) < due) {
+		for _, container := range facts.ContainersOf(&live[i]) {
+			if at, ok := termination.NextStart(container); ok && w.waitsForContainer(container.Name) && (!known || at.Sub(n.At) < due) {
 				due, known = at.Sub(n.At), true
 			}
 		}
@@ -261,18 +266,18 @@ func (w *Wait) timeToNextStart(n *facts.Node, object *facts.Workload, live []cor
 }
 
 // describeProgress fills in the progress text and phase, the running pods, and for an idle CronJob the command that starts a Job.
-func (w *Wait) describeProgress(p *WaitProgress, n *facts.Node, live []corev1.Pod, recorded []runs.Run, due time.Duration, isDue bool) {
+func (w *Wait) describeProgress(p *WaitProgress, n *facts.Node, live []corev1.Pod, recorded []runs.Run, untilStart time.Duration, startKnown bool) {
 	for i := range live {
-		for _, k := range facts.ContainersOf(&live[i]) {
-			if !k.Running() || !w.waitsForContainer(k.Name) {
+		for _, container := range facts.ContainersOf(&live[i]) {
+			if !container.Running() || !w.waitsForContainer(container.Name) {
 				continue
 			}
 			p.Running = append(p.Running, live[i].Name)
-			id := cgroup.ContainerID(k.Status.ContainerID)
-			p.Phase = fmt.Sprintf("recording container %s of pod %s", k.Name, live[i].Name)
-			p.Text = fmt.Sprintf("recording container %s: running for %s", k.Name, watch.Duration(max(n.At.Sub(k.Status.State.Running.StartedAt.Time), 0)))
-			if at := slices.IndexFunc(recorded, func(r runs.Run) bool { return r.ContainerID == id }); at >= 0 {
-				p.Text += ", " + memsize.Text(recorded[at].Last().Held)
+			id := cgroup.ContainerID(container.Status.ContainerID)
+			p.Phase = fmt.Sprintf("recording container %s of pod %s", container.Name, live[i].Name)
+			p.Text = fmt.Sprintf("recording container %s: running for %s", container.Name, watch.Duration(max(n.At.Sub(container.Status.State.Running.StartedAt.Time), 0)))
+			if runIndex := slices.IndexFunc(recorded, func(r runs.Run) bool { return r.ContainerID == id }); runIndex >= 0 {
+				p.Text += ", " + memsize.FormatSize(recorded[runIndex].Last().Held)
 			}
 		}
 	}
@@ -280,18 +285,18 @@ func (w *Wait) describeProgress(p *WaitProgress, n *facts.Node, live []corev1.Po
 		return
 	}
 	p.Phase = "waiting for the next start"
-	if len(live) == 0 && w.of.Kind.Kind == workload.CronJob.Kind {
-		p.Phase, p.RunNow = "waiting for the next Job", watch.StartJob(w.of, n.At)
+	if len(live) == 0 && w.subject.Kind.Kind == workload.CronJob.Kind {
+		p.Phase, p.RunNow = "waiting for the next Job", watch.StartJob(w.subject, n.At)
 	}
 	switch p.Text = p.Phase; {
-	case isDue && due > 0:
-		p.Text += ", due in " + watch.Duration(due)
-	case isDue:
+	case startKnown && untilStart > 0:
+		p.Text += ", due in " + watch.Duration(untilStart)
+	case startKnown:
 		p.Text += ", due now"
 	}
 }
 
-// Sample records usage from a snapshot, for running pods that no debug pod records.
+// Sample records the CPU and memory usage of the followed pods from a snapshot. Use it for running pods that no debug pod records.
 func (w *Wait) Sample(s *snapshot.Snapshot) {
 	pods, _ := s.Pods()
 	pods = slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool { return !slices.Contains(w.followed, pod.UID) })
@@ -301,7 +306,7 @@ func (w *Wait) Sample(s *snapshot.Snapshot) {
 	w.Runs.Observe(pods, s.Manifest().CapturedAt)
 }
 
-// AddTo returns the snapshot with what was recorded, which is all that [Pod] needs.
+// AddTo returns the snapshot with the recorded runs added, so that [Pod] can report them. stop says why the wait ended.
 func (w *Wait) AddTo(s *snapshot.Snapshot, stop runs.Stop, waited time.Duration) (*snapshot.Snapshot, error) {
 	return s.WithFile(runs.File, runs.Record{Stop: stop, Waited: waited.Round(time.Second), Runs: w.Runs.Runs()}.JSON())
 }

@@ -43,12 +43,13 @@ type WatchOptions struct {
 // Watch follows a pod or a workload after a fix, one snapshot at a time.
 type Watch struct{ log *watch.Log }
 
-// NewWatch returns an empty watch.
+// NewWatch returns a Watch that has observed nothing yet.
 func NewWatch(o WatchOptions) *Watch {
 	return &Watch{&watch.Log{Ref: o.Of, For: o.For, RolloutTimeout: o.RolloutTimeout, RolloutLimit: o.RolloutLimit}}
 }
 
-// Observe records the subject, its pods and their history. An error means that the subject cannot be verified.
+// Observe records the state of the watched workload and its pods from a snapshot, including their Prometheus history.
+// An error means that the workload cannot be verified.
 func (w *Watch) Observe(s *snapshot.Snapshot) error {
 	o, pods, err := findWorkloadAndPods(s, &w.log.Ref)
 	if err == nil {
@@ -60,10 +61,11 @@ func (w *Watch) Observe(s *snapshot.Snapshot) error {
 	return err
 }
 
-// Sample records the usage of the pods. Call it after [Watch.Observe].
+// Sample records the CPU and memory usage of the watched pods from a snapshot. Call it after [Watch.Observe].
 func (w *Watch) Sample(s *snapshot.Snapshot) { w.log.Sample(s) }
 
-// Record adds the runs that were recorded up to the snapshot of [Watch.Observe], and returns the pods to record next.
+// Record adds the container runs that recorder has captured to the watch, and returns the pods to record next.
+// s is the snapshot that was passed to [Watch.Observe].
 func (w *Watch) Record(s *snapshot.Snapshot, recorder *runs.Recorder) []corev1.Pod {
 	pods, _ := s.Pods()
 	recorder.Observe(pods, s.Manifest().CapturedAt)
@@ -71,8 +73,8 @@ func (w *Watch) Record(s *snapshot.Snapshot, recorder *runs.Recorder) []corev1.P
 	return w.log.ToRecord(pods, WatchedPods)
 }
 
-// Inspect adds the snapshot that was read for [WatchProgress.Explain]. It can show that growth comes from a heap or cache that is still
-// filling, so that the watch is not done.
+// Inspect adds a detailed snapshot of the pods in [WatchProgress.Explain]. It can show that memory grows only because a heap or cache is
+// still filling, in which case the watch continues.
 func (w *Watch) Inspect(s *snapshot.Snapshot) { w.log.Inspect(s) }
 
 // WatchProgress is how far a watch is.
@@ -106,7 +108,7 @@ func (w *Watch) Progress() WatchProgress {
 	return p
 }
 
-// AddTo returns the last snapshot of a watch with its samples, which is all that [Watched] needs.
+// AddTo returns the last snapshot of a watch with all samples added, so that [Watched] can build the report from it.
 func (w *Watch) AddTo(s *snapshot.Snapshot, interrupted bool) (*snapshot.Snapshot, error) {
 	w.log.Interrupted = interrupted
 	data, err := json.Marshal(w.log)
@@ -148,14 +150,15 @@ func findWorkloadAndPods(s *snapshot.Snapshot, ref *workload.Ref) (*facts.Worklo
 	if err != nil && !errors.As(err, new(*workload.NoPodsError)) {
 		return nil, nil, err
 	}
-	o := facts.ReadWorkloads(s)[facts.ObjectOf(*ref)]
+	o := facts.ReadWorkloads(s)[facts.ObjectRefOf(*ref)]
 	if o == nil {
 		return nil, nil, &workload.NotFoundError{Ref: *ref, In: "the bundle"}
 	}
 	return o, found.Pods, nil
 }
 
-// Watched reports whether a fix worked, from the watch recorded in the snapshot. A snapshot without one is a watch of a single moment.
+// Watched builds the verify report, which says whether a fix worked, from the watch samples stored in the snapshot.
+// Without stored samples, it evaluates the snapshot alone.
 func Watched(s *snapshot.Snapshot, o WatchOptions) (report.Report, error) {
 	if _, _, err := findWorkloadAndPods(s, &o.Of); err != nil {
 		return report.Report{}, err
@@ -167,63 +170,63 @@ func Watched(s *snapshot.Snapshot, o WatchOptions) (report.Report, error) {
 	}
 	w.Sample(s)
 	w.Inspect(s)
-	v := w.log.Judge()
-	c, q := w.decidingPod(s, &v)
-	verification := v.Verification()
-	findings, answer := watchQuestion(s, c, q, &v, verification).Answer()
+	verdict := w.log.Judge()
+	pod, q := w.choosePodToReport(s, &verdict)
+	verification := verdict.Verification()
+	findings, answer := watchQuestion(s, pod, q, &verdict, verification).Answer()
 	r := report.Report{APIVersion: report.APIVersion, Kind: report.VerifyReport, Metadata: report.Metadata{Namespace: o.Of.Namespace, Name: o.Of.Name, UID: string(w.log.UID)},
 		ObservedAt: metav1.NewTime(s.Manifest().CapturedAt), Answer: answer, Findings: check.Output(findings), Verification: verification}
-	if c != nil {
-		r.Versions, r.Gaps, r.Run = c.Versions(), c.Gaps.List(), reportedRun(c, findings[r.LeadIndex()])
+	if pod != nil {
+		r.Versions, r.Gaps, r.Run = pod.Versions(), pod.Gaps.List(), reportedRun(pod, findings[r.LeadIndex()])
 	}
 	return withFailedReads(s, r), nil
 }
 
-// decidingPod runs the rules of explain on the watched pods. It returns the first pod in which they overrule the samples, or else the first
-// of all, with its question. The pod is nil if there is none.
-func (w *Watch) decidingPod(s *snapshot.Snapshot, v *watch.Verdict) (*facts.Pod, check.Question) {
-	ask := func(pod *corev1.Pod) (*facts.Pod, check.Question) {
-		c := facts.NewPod(facts.NewNode(s, pod.Spec.NodeName, time.Time{}), pod)
-		q := podQuestion(c, Options{History: &History{}}) // the watch has weighed the history
-		q.Combine = append(q.Combine, func(findings []check.Finding) []check.Finding { return w.log.Excuse(c, findings) })
-		return c, q
+// choosePodToReport diagnoses the watched pods, and returns the first whose findings overrule the verdict from the samples, or else the
+// first pod, with its diagnosis. Without pods, it returns nil and the diagnosis of rejected pod creations.
+func (w *Watch) choosePodToReport(s *snapshot.Snapshot, verdict *watch.Verdict) (*facts.Pod, check.Question) {
+	newQuestion := func(pod *corev1.Pod) (*facts.Pod, check.Question) {
+		podFacts := facts.NewPod(facts.NewNode(s, pod.Spec.NodeName, time.Time{}), pod)
+		q := podQuestion(podFacts, Options{History: &History{}}) // the watch has weighed the history
+		q.Combine = append(q.Combine, func(findings []check.Finding) []check.Finding { return w.log.Excuse(podFacts, findings) })
+		return podFacts, q
 	}
 	pods, _ := s.Pods()
 	var first *corev1.Pod
-	for _, p := range v.ToExplain(WatchedPods) {
+	for _, p := range verdict.ToExplain(WatchedPods) {
 		i := slices.IndexFunc(pods, func(pod corev1.Pod) bool { return pod.UID == p.UID && pod.Name == p.Name })
 		if i < 0 {
 			continue
 		}
-		if c, q := ask(&pods[i]); v.Weigh(c, q.Findings()) {
-			return ask(&pods[i])
+		if podFacts, q := newQuestion(&pods[i]); verdict.Weigh(podFacts, q.Findings()) {
+			return newQuestion(&pods[i])
 		}
 		first = cmp.Or(first, &pods[i])
 	}
 	if first != nil {
-		return ask(first)
+		return newQuestion(first)
 	}
-	var refused []check.Finding
+	var rejections []check.Finding
 	n := facts.NewNode(s, "", time.Time{})
 	for _, r := range rejectionsOf(s, n, workload.Selection{Workloads: []workload.Ref{w.log.Ref}}) {
-		refused = append(refused, lifecycle.NotCreated(n, r))
+		rejections = append(rejections, lifecycle.NotCreated(n, r))
 	}
-	return nil, questionOf(s, refused)
+	return nil, questionOf(s, rejections)
 }
 
 // watchQuestion extends q, the diagnosis of one watched pod, so that its answer is the verdict of verify. If the fix made things worse, the
 // answer offers the undo.
-func watchQuestion(s *snapshot.Snapshot, c *facts.Pod, q check.Question, v *watch.Verdict, verification *report.Verification) check.Question {
+func watchQuestion(s *snapshot.Snapshot, pod *facts.Pod, q check.Question, verdict *watch.Verdict, verification *report.Verification) check.Question {
 	q.Combine = append(q.Combine, func(findings []check.Finding) []check.Finding {
-		if findings = v.Add(c, findings); v.State == report.StateFixed && c != nil {
-			findings[len(findings)-1].Remedies = rightsizingRemedies(c, v, findings)
+		if findings = verdict.Add(pod, findings); verdict.State == report.StateFixed && pod != nil {
+			findings[len(findings)-1].Remedies = rightsizingRemedies(pod, verdict, findings)
 		}
 		return findings
 	})
-	if checkFixes := q.CheckFixes; c != nil {
+	if checkFixes := q.CheckFixes; pod != nil {
 		q.CheckFixes = func(findings []check.Finding) {
 			checkFixes(findings)
-			v.Offer(c, findings)
+			verdict.Offer(pod, findings)
 		}
 	}
 	q.Tiers = watchTiers
@@ -231,17 +234,17 @@ func watchQuestion(s *snapshot.Snapshot, c *facts.Pod, q check.Question, v *watc
 		for i, f := range findings { // the answer shows the rollout of the fix as Applied
 			findings[i].Repeats = f.Repeats || f.OfWorkload && f.Reason == trace.Rollout
 		}
-		v.Describe(d)
-		d.Again = v.Command()
-		if c != nil && d.Severity != report.Info {
-			d.Status = statusReasonsOf(c, d.Subject.Container).statusLine("", 0)
+		verdict.Describe(d)
+		d.Again = verdict.Command()
+		if pod != nil && d.Severity != report.Info {
+			d.Status = statusReasonsOf(pod, d.Subject.Container).statusLine("", 0)
 		}
-		if v.State != report.StateWorse {
+		if verdict.State != report.StateWorse {
 			return
 		}
-		undo := []check.Finding{{Remedies: []check.Remedy{v.Undo(s, c)}}}
+		undo := []check.Finding{{Remedies: []check.Remedy{verdict.Undo(s, pod)}}}
 		finalizeFixes(s, undo)
-		undo[0].Remedies[0].Verify = v.Again()
+		undo[0].Remedies[0].Verify = verdict.Again()
 		d.Remedies, verification.Undo = undo[0].Remedies, &report.Undo{Command: undo[0].Remedies[0].Steps.String()}
 		if r := d.Remedies[0]; !r.Steps.Runnable() {
 			verification.Undo.Irreversible = r.Summary
@@ -251,19 +254,19 @@ func watchQuestion(s *snapshot.Snapshot, c *facts.Pod, q check.Question, v *watc
 }
 
 // rightsizingRemedies returns the fixes that bring limits and requests down to the measured usage, with CPU first if the verified fix
-// raised CPU. It also removes the remedies of healthy findings.
-func rightsizingRemedies(c *facts.Pod, v *watch.Verdict, findings []check.Finding) []check.Remedy {
+// raised CPU. As a side effect, it removes the fixes from the healthy findings.
+func rightsizingRemedies(pod *facts.Pod, verdict *watch.Verdict, findings []check.Finding) []check.Remedy {
 	var cpuFixes []check.Remedy
 	for i, f := range findings {
-		if f.Reason == cputime.RequestDiffersFromUsage && v.SettlesCPU(f.Subject.Container) {
+		if f.Reason == cputime.RequestDiffersFromUsage && verdict.SettlesCPU(f.Subject.Container) {
 			cpuFixes = append(cpuFixes, f.Remedies[0])
 		}
 		if f.Plays() == report.RoleHealthy { // they rest on one sample of one pod
 			findings[i].Remedies = nil
 		}
 	}
-	memoryFixes := memory.Settle(c, v.Demands())
-	if v.RaisedCPU() {
+	memoryFixes := memory.Settle(pod, verdict.Demands())
+	if verdict.RaisedCPU() {
 		return append(cpuFixes, memoryFixes...)
 	}
 	return append(memoryFixes, cpuFixes...)

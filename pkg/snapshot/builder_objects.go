@@ -27,21 +27,21 @@ type savedKind struct {
 	decoder func(schema.GroupVersionKind) listDecoder
 }
 
-func decoderOf[T any, P object[T]](want schema.GroupVersionKind) listDecoder {
+func newListDecoder[T any, P object[T]](want schema.GroupVersionKind) listDecoder {
 	return &decoder[T, P]{want: want}
 }
 
 var savedKinds = map[string]savedKind{
-	"Pod":                     {"pods", "v1", decoderOf[corev1.Pod]},
-	"Node":                    {"nodes", "v1", decoderOf[corev1.Node]},
-	"Event":                   {"events", "v1", decoderOf[corev1.Event]},
-	"PersistentVolume":        {"persistentvolumes", "v1", decoderOf[corev1.PersistentVolume]},
-	"PersistentVolumeClaim":   {"persistentvolumeclaims", "v1", decoderOf[corev1.PersistentVolumeClaim]},
-	"ReplicaSet":              {"replicasets", "apps/v1", decoderOf[appsv1.ReplicaSet]},
-	"Deployment":              {"deployments", "apps/v1", decoderOf[appsv1.Deployment]},
-	"DaemonSet":               {"daemonsets", "apps/v1", decoderOf[appsv1.DaemonSet]},
-	"StatefulSet":             {"statefulsets", "apps/v1", decoderOf[appsv1.StatefulSet]},
-	"PodDisruptionBudget":     {"poddisruptionbudgets", "policy/v1", decoderOf[policyv1.PodDisruptionBudget]},
+	"Pod":                     {"pods", "v1", newListDecoder[corev1.Pod]},
+	"Node":                    {"nodes", "v1", newListDecoder[corev1.Node]},
+	"Event":                   {"events", "v1", newListDecoder[corev1.Event]},
+	"PersistentVolume":        {"persistentvolumes", "v1", newListDecoder[corev1.PersistentVolume]},
+	"PersistentVolumeClaim":   {"persistentvolumeclaims", "v1", newListDecoder[corev1.PersistentVolumeClaim]},
+	"ReplicaSet":              {"replicasets", "apps/v1", newListDecoder[appsv1.ReplicaSet]},
+	"Deployment":              {"deployments", "apps/v1", newListDecoder[appsv1.Deployment]},
+	"DaemonSet":               {"daemonsets", "apps/v1", newListDecoder[appsv1.DaemonSet]},
+	"StatefulSet":             {"statefulsets", "apps/v1", newListDecoder[appsv1.StatefulSet]},
+	"PodDisruptionBudget":     {"poddisruptionbudgets", "policy/v1", newListDecoder[policyv1.PodDisruptionBudget]},
 	"ReplicationController":   {"replicationcontrollers", "v1", nil},
 	"Job":                     {"jobs", "batch/v1", nil},
 	"CronJob":                 {"cronjobs", "batch/v1", nil},
@@ -56,8 +56,8 @@ var savedKinds = map[string]savedKind{
 	"NodeClaim":               {"nodeclaims.karpenter.sh", "karpenter.sh/v1", nil},
 }
 
-// isSupportedType reports whether snapshots store objects of a type. The API group matters: Longhorn also has a kind Node, and HyperShift a
-// NodePool.
+// isSupportedType reports whether snapshots store objects of type t. The API group is checked too, because Longhorn also has a kind Node,
+// and HyperShift a kind NodePool.
 func isSupportedType(t objectstream.Type) bool {
 	k, known := savedKinds[t.Kind]
 	if !known {
@@ -74,11 +74,11 @@ func isSupportedType(t objectstream.Type) bool {
 type builtList struct {
 	decoder listDecoder
 	// items is the JSON of the items, joined by commas. A list that exceeds the file size limit is kept only in decoded form.
-	items    []byte
-	oversize bool
-	count    int
-	lost     skippedItems
-	from     map[string]int // the call of AddObjects that brought each object
+	items       []byte
+	oversize    bool
+	count       int
+	lost        skippedItems
+	addedByCall map[string]int // the call of AddObjects that brought each object
 	// incomplete is the reason why the cluster may have more objects than the list.
 	incomplete string
 }
@@ -92,7 +92,7 @@ type savedObjects struct {
 	managers []values.Source
 }
 
-// Added is what [Builder.AddObjects] found.
+// Added summarizes the objects that one call of [Builder.AddObjects] read.
 type Added struct {
 	// Kept and Other count objects by kind: those that snapshots hold, and the rest.
 	Kept, Other map[string]int
@@ -100,7 +100,8 @@ type Added struct {
 	Lists []string
 }
 
-// IsClusterInfoDump reports whether the lists came in the order of kubectl cluster-info dump: nodes, then each namespace's events first.
+// IsClusterInfoDump reports whether the input looks like the output of kubectl cluster-info dump, which starts with a NodeList and an
+// EventList.
 func (a Added) IsClusterInfoDump() bool {
 	return len(a.Lists) > 1 && a.Lists[0] == "Node" && a.Lists[1] == "Event"
 }
@@ -108,9 +109,9 @@ func (a Added) IsClusterInfoDump() bool {
 // ErrNoObjects is the error of a text in which nothing could be read as a Kubernetes object.
 var ErrNoObjects = errors.New("no Kubernetes objects")
 
-// AddObjects adds saved objects to the lists in cluster/, item by item: JSON or YAML, single objects or lists. An unreadable item
-// becomes a gap that names source. An object that an earlier call added is skipped. kind, if not empty, is the default for objects
-// without a kind, and the kind of list that the input represents. After ErrNoObjects the builder can still be used.
+// AddObjects reads JSON or YAML objects or lists from r and adds them to the lists in cluster/. It skips objects that an earlier call
+// added, and records each unreadable item as missing data under the name source. kind, if not empty, is the kind of list that the input
+// represents, and the default for objects without a kind. After ErrNoObjects the builder can still be used.
 func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -126,7 +127,7 @@ func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 		affected[kind] = true
 	}
 	lists, err := objectstream.Read(r, objectstream.Type{APIVersion: savedKinds[kind].apiVersion, Kind: kind}, func(item objectstream.Item) error {
-		isManager := item.Kind != "" && !isSupportedType(item.Type) && o.addManager(item)
+		isManager := item.Kind != "" && !isSupportedType(item.Type) && o.addManagingResource(item)
 		switch {
 		case item.Kind == "":
 			return unknown.add(source, item, item.Err)
@@ -167,7 +168,7 @@ func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 // ensureList returns the list of a kind, and creates it if necessary.
 func (o *savedObjects) ensureList(kind string) *builtList {
 	if o.lists[kind] == nil {
-		o.lists[kind] = &builtList{from: map[string]int{}}
+		o.lists[kind] = &builtList{addedByCall: map[string]int{}}
 		if k := savedKinds[kind]; k.decoder != nil {
 			o.lists[kind].decoder = k.decoder(schema.FromAPIVersionAndKind(k.apiVersion, kind))
 		}
@@ -179,7 +180,7 @@ func (o *savedObjects) ensureList(kind string) *builtList {
 func (o *savedObjects) add(source string, item objectstream.Item) error {
 	l := o.ensureList(item.Kind)
 	key := item.Namespace + "/" + item.Name + "/" + objectstream.String(item.JSON, "metadata", "uid")
-	if call, seen := l.from[key]; seen && call != o.calls && item.Name != "" {
+	if call, seen := l.addedByCall[key]; seen && call != o.calls && item.Name != "" {
 		return nil
 	}
 	raw, err := l.decode(item)
@@ -189,7 +190,7 @@ func (o *savedObjects) add(source string, item objectstream.Item) error {
 	case err != nil:
 		return l.lost.add(source, item, err)
 	}
-	l.from[key] = o.calls
+	l.addedByCall[key] = o.calls
 	l.appendJSON(raw)
 	switch item.Kind {
 	case "Node":
@@ -243,12 +244,13 @@ func (l *builtList) appendJSON(raw []byte) {
 	l.items = append(l.items, raw...)
 }
 
-// NamespacedKinds returns the kinds that a dump of some namespaces has only in part, and whose lists rules assume to be complete.
+// NamespacedKinds returns the namespaced kinds whose lists the rules assume to be complete. A dump of only some namespaces must mark them
+// with [Builder.Incomplete].
 func NamespacedKinds() []string {
 	return []string{"Pod", "Event", "ReplicaSet", "ReplicationController", "Deployment", "DaemonSet", "StatefulSet", "PodDisruptionBudget", "PersistentVolumeClaim", "Job"}
 }
 
-// Incomplete notes why the cluster may have more objects of these kinds than were added with [Builder.AddObjects].
+// Incomplete marks the lists of these kinds, added with [Builder.AddObjects], as possibly lacking objects. why is the reason.
 func (b *Builder) Incomplete(why string, kinds ...string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -266,8 +268,9 @@ func (b *Builder) NodeNames() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(b.objects.nodes)), func(name string) bool { return !isElement(name) })
 }
 
-// addLists writes the lists of saved objects and their gaps, and returns those that are decoded already, by resource.
-func (b *Builder) addLists() (map[string]any, error) {
+// addObjectLists adds a file for each kind that AddObjects collected, and records what is missing from it. It returns, by resource, the
+// items that are already decoded, or the error of a list without any readable item.
+func (b *Builder) addObjectLists() (map[string]any, error) {
 	decoded := map[string]any{}
 	for _, kind := range slices.Sorted(maps.Keys(b.objects.lists)) {
 		l, resource := b.objects.lists[kind], savedKinds[kind].resource
@@ -283,7 +286,7 @@ func (b *Builder) addLists() (map[string]any, error) {
 		if l.oversize {
 			b.tree.tree.withdraw(path)
 		}
-		if l.from, l.items = nil, nil; l.decoder != nil {
+		if l.addedByCall, l.items = nil, nil; l.decoder != nil {
 			decoded[resource] = l.decoder.result()
 		}
 	}
@@ -298,11 +301,11 @@ func (b *Builder) addLists() (map[string]any, error) {
 	return decoded, nil
 }
 
-// addListGaps records a gap for a list that has unreadable items or may be incomplete. For pods, it also records one for each affected
-// node.
-func (b *Builder) addListGaps(l *builtList, path string, pods bool) {
+// addListGaps records a Gap (missing data) for a list that has unreadable items or may be incomplete. For the list of pods, it also
+// records a Gap for each affected node.
+func (b *Builder) addListGaps(l *builtList, path string, isPodList bool) {
 	var nodes []string
-	if pods {
+	if isPodList {
 		nodes = b.NodeNames()
 	}
 	if l.lost.count > 0 {

@@ -7,8 +7,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Now returns the time that rules treat as the present: the capture time, or else the newest timestamp of the pods, nodes and
-// events. In that case recorded is false, because the latest problem always looks new. now is zero if the input has no timestamps.
+// Now returns the time that rules treat as the present: the capture time if it was recorded, or else the newest timestamp of the pods,
+// nodes and events, which makes the latest problem always look new. now is zero if the input has no timestamps.
 func (s *Snapshot) Now() (now time.Time, recorded bool) {
 	if at := s.manifest.CapturedAt; !at.IsZero() {
 		return at, true
@@ -19,7 +19,7 @@ func (s *Snapshot) Now() (now time.Time, recorded bool) {
 // findNewestTimestamp returns the latest timestamp in the pods, nodes and events.
 func (s *Snapshot) findNewestTimestamp() time.Time {
 	var last time.Time
-	take := func(times ...metav1.Time) {
+	observe := func(times ...metav1.Time) {
 		for _, t := range times {
 			if t.After(last) {
 				last = t.Time
@@ -28,26 +28,26 @@ func (s *Snapshot) findNewestTimestamp() time.Time {
 	}
 	pods, _ := s.Pods()
 	for i := range pods {
-		take(pods[i].CreationTimestamp)
+		observe(pods[i].CreationTimestamp)
 		for _, c := range pods[i].Status.Conditions {
-			take(c.LastTransitionTime)
+			observe(c.LastTransitionTime)
 		}
 		for _, statuses := range [][]corev1.ContainerStatus{pods[i].Status.InitContainerStatuses, pods[i].Status.ContainerStatuses} {
-			for _, k := range statuses {
-				take(containerStateTime(k.State), containerStateTime(k.LastTerminationState))
+			for _, status := range statuses {
+				observe(containerStateTime(status.State), containerStateTime(status.LastTerminationState))
 			}
 		}
 	}
 	nodes, _ := s.Nodes()
 	for i := range nodes {
-		take(nodes[i].CreationTimestamp)
+		observe(nodes[i].CreationTimestamp)
 		for _, c := range nodes[i].Status.Conditions {
-			take(c.LastHeartbeatTime, c.LastTransitionTime)
+			observe(c.LastHeartbeatTime, c.LastTransitionTime)
 		}
 	}
 	events, _ := s.Events()
 	for i := range events {
-		take(events[i].LastTimestamp)
+		observe(events[i].LastTimestamp)
 	}
 	return last
 }

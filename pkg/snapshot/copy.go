@@ -5,12 +5,12 @@ import (
 	"strings"
 )
 
-// CopyNode copies a node's files and gaps to a builder.
-func (s *Snapshot) CopyNode(name string, to *Builder) error { return s.copyBelow("nodes/"+name, to) }
+// CopyNode copies a node's files, and the records of its missing data, to a builder.
+func (s *Snapshot) CopyNode(name string, to *Builder) error { return s.copyDir("nodes/"+name, to) }
 
-// copyBelow copies the files and gaps under a folder to a builder. "." copies all.
-func (s *Snapshot) copyBelow(below string, to *Builder) error {
-	paths, err := s.listBelow(below)
+// copyDir copies the files under dir, and the records of missing data there, to a builder. "." copies everything.
+func (s *Snapshot) copyDir(dir string, to *Builder) error {
+	paths, err := s.listBelow(dir)
 	if err != nil {
 		return err
 	}
@@ -28,17 +28,17 @@ func (s *Snapshot) copyBelow(below string, to *Builder) error {
 	}
 	gaps, _ := s.Gaps()
 	for i, gap := range gaps {
-		if below == "." || gap.Path == below || strings.HasPrefix(gap.Path, below+"/") {
+		if dir == "." || gap.Path == dir || strings.HasPrefix(gap.Path, dir+"/") {
 			to.FailedRead(s.gaps.entry(i))
 		}
 	}
 	return nil
 }
 
-// WithFile is a copy of the snapshot with one more file.
+// WithFile returns a copy of the snapshot with one file added.
 func (s *Snapshot) WithFile(name string, data []byte) (*Snapshot, error) {
 	b := NewBuilder()
-	if err := errors.Join(s.copyBelow(".", b), b.Add(name, data)); err != nil {
+	if err := errors.Join(s.copyDir(".", b), b.Add(name, data)); err != nil {
 		return nil, err
 	}
 	return b.Build(s.manifest)

@@ -9,12 +9,12 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// createdBy is where Kubernetes before 1.4 kept the controller of a pod.
-const createdBy = "kubernetes.io/created-by"
+// createdByAnnotation names a pod's controller in Kubernetes before 1.4.
+const createdByAnnotation = "kubernetes.io/created-by"
 
-// defaultOwner converts the created-by annotation of a pod without ownerReferences into an owner reference.
-func defaultOwner(pod *corev1.Pod) {
-	text, ok := pod.Annotations[createdBy]
+// setOwnerFromCreatedBy converts the created-by annotation of a pod without ownerReferences into an owner reference.
+func setOwnerFromCreatedBy(pod *corev1.Pod) {
+	text, ok := pod.Annotations[createdByAnnotation]
 	if !ok || len(pod.OwnerReferences) > 0 {
 		return
 	}

@@ -27,21 +27,20 @@ func damagedFileError(bundlePath, detail string) error {
 	return &GapError{Gap{Path: bundlePath, Reason: ReasonUnreadable, Detail: detail}}
 }
 
-// checkKernelFile returns an error if a /proc or /sys file looks truncated or edited. at is its path in the bundle, and name its path on
-// the node.
-func (s *Snapshot) checkKernelFile(at, name string, data []byte) error {
-	if len(data) == 0 || !requiresFinalNewline(name) {
+// checkKernelFile returns an error if data, the content of a file in /proc or /sys, looks truncated or edited.
+func (s *Snapshot) checkKernelFile(bundlePath, nodePath string, data []byte) error {
+	if len(data) == 0 || !requiresFinalNewline(nodePath) {
 		return nil
 	}
-	if !hasFinalNewline(data) && !s.siblingsLackNewlines(at) {
-		return damagedFileError(at, "truncated: it does not end in a newline")
+	if !hasFinalNewline(data) && !s.siblingsLackNewlines(bundlePath) {
+		return damagedFileError(bundlePath, "truncated: it does not end in a newline")
 	}
-	if base := path.Base(name); base == "memory.max" || base == "memory.high" {
+	if base := path.Base(nodePath); base == "memory.max" || base == "memory.high" {
 		const smallestPage = 4096
 		limit, _ := strconv.ParseUint(string(bytes.TrimSpace(data)), 10, 64) // the file's parser reports invalid numbers
 		copiedFromManifest := limit%1000 == 0
 		if limit > smallestPage && limit%smallestPage != 0 && !copiedFromManifest {
-			return damagedFileError(at, fmt.Sprintf("truncated or edited: %d bytes is not a whole number of pages", limit))
+			return damagedFileError(bundlePath, fmt.Sprintf("truncated or edited: %d bytes is not a whole number of pages", limit))
 		}
 	}
 	return nil
@@ -60,8 +59,8 @@ func hasFinalNewline(data []byte) bool {
 	return bytes.HasSuffix(bytes.TrimRight(data, "\x00"), []byte("\n"))
 }
 
-// siblingsLackNewlines reports whether the other files of a folder have no final newline either. A tool then stripped them all, as $(cat
-// FILE) does.
+// siblingsLackNewlines reports whether the other files in the same directory also lack a final newline. If so, the file is not truncated:
+// a tool stripped the newlines, as $(cat FILE) does.
 func (s *Snapshot) siblingsLackNewlines(file string) bool {
 	const enough = 3
 	entries, _ := s.tree.ReadDir(path.Dir(file))
@@ -84,7 +83,7 @@ func (s *Snapshot) siblingsLackNewlines(file string) bool {
 	return stripped > 0
 }
 
-// checkKernelLog rejects a log without any kernel line, because every running node has some.
+// checkKernelLog returns an error if the log has no kernel messages, because every running node has some.
 func (n *Node) checkKernelLog(whole []byte) error {
 	if text, err := manifest.Text(whole); err == nil {
 		whole = text

@@ -15,9 +15,9 @@ import (
 func setDefaults(item any) {
 	switch o := item.(type) {
 	case *corev1.Pod:
-		defaultOwner(o)
-		defaultContainers(o)
-		defaultRequests(o)
+		setOwnerFromCreatedBy(o)
+		setContainersFromStatus(o)
+		setDefaultRequests(o)
 	case *corev1.Node:
 		if len(o.Status.Allocatable) == 0 {
 			o.Status.Allocatable = o.Status.Capacity.DeepCopy()
@@ -28,9 +28,9 @@ func setDefaults(item any) {
 	}
 }
 
-// defaultContainers fills an empty spec.containers from the container statuses. Their resources and settings are marked as unknown,
+// setContainersFromStatus fills an empty spec.containers from the container statuses. Their resources and settings are marked as unknown,
 // not unset.
-func defaultContainers(pod *corev1.Pod) {
+func setContainersFromStatus(pod *corev1.Pod) {
 	if len(pod.Spec.Containers) > 0 || len(pod.Status.ContainerStatuses) == 0 {
 		return
 	}
@@ -43,8 +43,9 @@ func defaultContainers(pod *corev1.Pod) {
 // maxDefaultContainers limits the work for a malicious status, because marking containers takes quadratic time.
 const maxDefaultContainers = 50
 
-// defaultRequests gives a container that has only a limit a request of the same amount.
-func defaultRequests(pod *corev1.Pod) {
+// setDefaultRequests sets each missing request to the container's limit, as the API server does. It skips a pod that has a QoS class, and
+// so was defaulted already, and a pod whose requests the input does not show.
+func setDefaultRequests(pod *corev1.Pod) {
 	isUnseen := func(c corev1.Container) bool { return fragment.Unseen(&pod.ObjectMeta, fragment.Requests(c.Name)) }
 	if defaulted := pod.Status.QOSClass != ""; defaulted || slices.ContainsFunc(pod.Spec.Containers, isUnseen) {
 		return

@@ -32,6 +32,7 @@ func (d *deflater) deflate(data []byte) []byte {
 	return slices.Clone(d.out.Bytes())
 }
 
+// inflate decompresses data whose uncompressed length is size.
 func inflate(deflated []byte, size int) ([]byte, error) {
 	data := make([]byte, size)
 	_, err := io.ReadFull(flate.NewReader(bytes.NewReader(deflated)), data)

@@ -2,7 +2,8 @@ package snapshot
 
 import "sync"
 
-// Derived returns a value that follows from the snapshot alone, and computes it only once for each key. An overlay has its own values.
+// Derived returns the result of compute, and caches it under key. compute must depend only on the snapshot. A copy made by
+// [Snapshot.With] has its own cache.
 func (s *Snapshot) Derived(key any, compute func() any) any {
 	once, _ := s.derived.LoadOrStore(key, sync.OnceValue(compute))
 	return once.(func() any)()

@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
 )
 
-// FailedRead is the gap of a request that failed, as opposed to data that was skipped or does not exist.
+// FailedRead is a [Gap] caused by a request that failed, as opposed to data that was skipped or does not exist.
 type FailedRead struct {
 	Gap
 	// Request is what was tried, such as "list events in namespace shop". If it is empty, the entry is an ordinary gap.
@@ -38,7 +38,7 @@ func (b *Builder) FailedRead(read FailedRead) {
 // WithFailedReads returns a copy of the snapshot with these failed reads added.
 func (s *Snapshot) WithFailedReads(reads []FailedRead) (*Snapshot, error) {
 	b := NewBuilder()
-	if err := s.copyBelow(".", b); err != nil {
+	if err := s.copyDir(".", b); err != nil {
 		return nil, err
 	}
 	for _, read := range reads {
@@ -57,7 +57,7 @@ func (x *gapIndex) indexFailedReads(data []byte) error {
 	for i := range x.all {
 		read := x.entry(i)
 		if read.Request == "" && isFailedList(read.Gap) { // older bundles do not name the request
-			read.Request = listRequest(read.Gap)
+			read.Request = defaultRequestText(read.Gap)
 		}
 		if read.Request == "" {
 			continue
@@ -74,7 +74,7 @@ func (x *gapIndex) indexFailedReads(data []byte) error {
 	return nil
 }
 
-// entry returns gap i with the request and node that gaps.json records for it, if any.
+// entry returns the i-th record of missing data, with the failed request and node that gaps.json gives for it, if any.
 func (x *gapIndex) entry(i int) FailedRead {
 	if i >= len(x.recorded) {
 		return FailedRead{Gap: x.all[i]}
@@ -88,5 +88,7 @@ func isFailedList(g Gap) bool {
 	return failed && strings.HasPrefix(g.Path, "cluster/") && strings.Count(g.Path, "/") == 1 && path.Ext(g.Path) == ".json"
 }
 
-// listRequest is the fallback request text for a failed list that has none recorded.
-func listRequest(g Gap) string { return "read " + strings.TrimSuffix(path.Base(g.Path), ".json") }
+// defaultRequestText describes the failed request for a list, such as "read pods", for a Gap that has no request recorded.
+func defaultRequestText(g Gap) string {
+	return "read " + strings.TrimSuffix(path.Base(g.Path), ".json")
+}

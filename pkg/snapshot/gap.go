@@ -85,7 +85,7 @@ func parseGaps(data []byte) ([]Gap, error) {
 	if n := bytes.Count(data, []byte(",")); n > maxListCommas {
 		return nil, ErrTooManyEntries
 	}
-	gaps, plain := scanGaps(data)
+	gaps, plain := parseGapsFast(data)
 	if !plain {
 		gaps = []Gap{}
 		if err := kjson.UnmarshalCaseSensitivePreserveInts(data, &gaps); err != nil {

@@ -2,9 +2,9 @@ package snapshot
 
 import "bytes"
 
-// scanGaps is a fast path for the usual gaps.json, which has only plain strings but can name thousands of files. If it returns
-// false, the caller must use a full JSON parser.
-func scanGaps(data []byte) ([]Gap, bool) {
+// parseGapsFast parses the usual gaps.json, which has only plain strings but can name thousands of files. If it returns false, the caller
+// must use a full JSON parser.
+func parseGapsFast(data []byte) ([]Gap, bool) {
 	s := gapScanner{data: data}
 	if !s.consume('[') {
 		return nil, false
@@ -82,7 +82,7 @@ func (s *gapScanner) readString() ([]byte, bool) {
 	return text, true
 }
 
-// intern reuses the string of a text that was read recently.
+// intern returns text as a string, and avoids an allocation if the same text was read recently.
 func (s *gapScanner) intern(text []byte) string {
 	i := len(text) % len(s.last)
 	if s.last[i] != string(text) {

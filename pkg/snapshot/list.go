@@ -32,7 +32,8 @@ type object[T any] interface {
 	metav1.Object
 }
 
-// lazyList returns a function that decodes a list of the bundle once, item by item, and records the items that it has to skip.
+// lazyList returns a function that decodes the list of a resource on its first call and caches the result. Unreadable items are skipped,
+// and recorded in s as missing data.
 func lazyList[T any, P object[T]](s *Snapshot, resource string, gv schema.GroupVersion, kind string) func() ([]T, error) {
 	var lost skippedItems
 	decode := func() ([]T, error) {
@@ -47,7 +48,7 @@ func lazyList[T any, P object[T]](s *Snapshot, resource string, gv schema.GroupV
 			return nil, err
 		}
 		defer r.Close()
-		items, err := decodeList[T, P](r, gv.WithKind(kind), &lost, s.expectedItems(name))
+		items, err := decodeList[T, P](r, gv.WithKind(kind), &lost, s.estimateItemCount(name))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
@@ -67,8 +68,9 @@ func lazyList[T any, P object[T]](s *Snapshot, resource string, gv schema.GroupV
 	return read
 }
 
-// expectedItems estimates the length of a list that a Builder was given. It is 0 for other snapshots, whose files are streamed.
-func (s *Snapshot) expectedItems(name string) int {
+// estimateItemCount estimates the number of items in a list file. It returns 0 unless a Builder made the snapshot, because other
+// snapshots stream their files.
+func (s *Snapshot) estimateItemCount(name string) int {
 	if s.decoded == nil {
 		return 0
 	}
@@ -78,7 +80,7 @@ func (s *Snapshot) expectedItems(name string) int {
 
 func listPath(resource string) string { return "cluster/" + resource + ".json" }
 
-// openList opens the list of a resource from a .json, .yaml or .yml file.
+// openList opens the list of a resource from a .json, .yaml or .yml file, and also returns the file's path.
 func (s *Snapshot) openList(resource string) (io.ReadCloser, string, error) {
 	for _, name := range []string{listPath(resource), "cluster/" + resource + ".yaml", "cluster/" + resource + ".yml"} {
 		r, err := s.openStream(name, objectstream.MaxBytes, objectstream.ErrTooLarge)
@@ -92,8 +94,8 @@ func (s *Snapshot) openList(resource string) (io.ReadCloser, string, error) {
 	return nil, "", pathError("open", listPath(resource), s.absence(listPath(resource)))
 }
 
-// decodeList reads the items of one kind. Input with nothing readable is an error, and so is input with only other kinds, such as an
-// API error: neither proves that there are no such objects. expected estimates the number of items, to avoid copying them.
+// decodeList decodes the items of kind want, and records unreadable ones in lost. expected is a capacity hint. Input with nothing readable
+// or with only other kinds, such as an API error, is an error: neither proves that there are no such objects.
 func decodeList[T any, P object[T]](r io.Reader, want schema.GroupVersionKind, lost *skippedItems, expected int) ([]T, error) {
 	d := &decoder[T, P]{want: want, chunks: [][]T{make([]T, 0, expected)}}
 	assumed := objectstream.Type{APIVersion: want.GroupVersion().String(), Kind: want.Kind}
@@ -127,7 +129,7 @@ func decodeList[T any, P object[T]](r io.Reader, want schema.GroupVersionKind, l
 	return d.takeItems(), nil
 }
 
-// listDecoder is a decoder of any type.
+// listDecoder is implemented by every [decoder], whatever the type of its items.
 type listDecoder interface {
 	add(item []byte) ([]byte, error)
 	result() any
@@ -171,11 +173,11 @@ func (d *decoder[T, P]) add(raw []byte) ([]byte, error) {
 	chunk := &d.chunks[len(d.chunks)-1]
 	*chunk = append(*chunk, decoded)
 	item := &(*chunk)[len(*chunk)-1]
-	var like reflect.Value
+	var similar reflect.Value
 	if d.count++; d.count > shareFrom {
-		like = reflect.ValueOf(d.similarItem(item)).Elem()
+		similar = reflect.ValueOf(d.similarItem(item)).Elem()
 	}
-	size, _ := shareMemory(reflect.ValueOf(item).Elem(), like)
+	size, _ := shareMemory(reflect.ValueOf(item).Elem(), similar)
 	if d.memory += size + int64(reflect.TypeFor[T]().Size()); d.memory > maxListMemory {
 		return nil, errListMemory
 	}
@@ -223,7 +225,7 @@ func (d *decoder[T, P]) result() any { return d.takeItems() }
 func decodeItem[T any, P object[T]](raw []byte, item *T, want schema.GroupVersionKind) ([]byte, error) {
 	const maxRepairs = 20
 	for repairs := 0; ; repairs++ {
-		if err := checkItem(raw); err != nil {
+		if err := checkDecodeLimits(raw); err != nil {
 			return nil, err
 		}
 		var err error
@@ -249,8 +251,8 @@ func decodeItem[T any, P object[T]](raw []byte, item *T, want schema.GroupVersio
 	return raw, nil
 }
 
-// checkItem rejects what would take too much memory or time to decode.
-func checkItem(raw []byte) error {
+// checkDecodeLimits returns an error if an object's JSON would take too much memory or time to decode.
+func checkDecodeLimits(raw []byte) error {
 	if len(raw) > maxItemValues && bytes.Count(raw, []byte(",")) > maxItemValues {
 		return fmt.Errorf("more than %d values", maxItemValues)
 	}

@@ -65,7 +65,7 @@ func (n *Node) streamLog(path, name string) (io.ReadCloser, error) {
 	}{mask.LogReader(in), log}, nil
 }
 
-// openStream opens a file for streaming. In a bundle that is a directory, a file above maxBytes fails with tooLarge.
+// openStream opens a file of the bundle for streaming. If the bundle is a directory and the file exceeds maxBytes, it returns tooLarge.
 func (s *Snapshot) openStream(path string, maxBytes int64, tooLarge error) (io.ReadCloser, error) {
 	t, ok := s.tree.(*dirTree)
 	if !ok {

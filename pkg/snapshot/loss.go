@@ -69,7 +69,8 @@ func (l *skippedItems) toGap(path string) Gap {
 	return Gap{Path: path, Reason: ReasonUnreadable, Detail: l.String()}
 }
 
-// gapAfterRead returns the gap for a list whose read ended with err. It returns false if no item was skipped, or if the list is missing.
+// gapAfterRead returns the Gap that describes what could not be parsed in the list at path, given the error from reading it. It returns
+// false if everything was parsed, or if the list itself is missing.
 func (l *skippedItems) gapAfterRead(path string, err error) (Gap, bool) {
 	switch {
 	case err == nil:
@@ -85,11 +86,12 @@ func (l *skippedItems) affectsNode(node string) bool { return l.nodes[node] || l
 
 func nodePodsPath(node string) string { return "nodes/" + node + "/pods.json" }
 
-// skippedItemsGap returns the gap for a list, or for a node's pods, in which some items could not be read.
+// skippedItemsGap returns the Gap that describes the unreadable items of a list, or of a node's pods if path is nodes/NODE/pods.json.
+// It returns false if no such item was skipped.
 func (s *Snapshot) skippedItemsGap(path string) (Gap, bool) {
 	list := path
-	node, ofNode := strings.CutPrefix(strings.TrimSuffix(path, "/pods.json"), "nodes/")
-	if ofNode = ofNode && path == nodePodsPath(node); ofNode {
+	node, isNodePods := strings.CutPrefix(strings.TrimSuffix(path, "/pods.json"), "nodes/")
+	if isNodePods = isNodePods && path == nodePodsPath(node); isNodePods {
 		list = listPath("pods")
 	}
 	read := s.losses[list]
@@ -100,13 +102,13 @@ func (s *Snapshot) skippedItemsGap(path string) (Gap, bool) {
 	if err != nil || lost.count == 0 {
 		return Gap{}, false
 	}
-	if ofNode && !lost.affectsNode(node) {
+	if isNodePods && !lost.affectsNode(node) {
 		return Gap{}, false
 	}
 	return lost.toGap(path), true
 }
 
-// Unreadable returns a gap for each list in cluster/ that is there but could not be read, as a whole or in part. It reads all lists.
+// Unreadable returns a [Gap] for each list in cluster/ that exists but could not be read, as a whole or in part. It reads all lists.
 func (s *Snapshot) Unreadable() []Gap {
 	var gaps []Gap
 	all, _ := s.Gaps()
@@ -125,13 +127,13 @@ func (s *Snapshot) Unreadable() []Gap {
 	return gaps
 }
 
-// FailedParses has an entry for each list that was asked for so far and could not be parsed, as a whole or in part. Unlike
+// FailedParses returns an entry for each list that has been accessed so far and could not be parsed, as a whole or in part. Unlike
 // [Snapshot.Unreadable], it reads no list itself.
 func (s *Snapshot) FailedParses() []FailedRead {
 	var reads []FailedRead
 	for _, value := range s.seenLosses.Range {
 		if gap, ok := value.(Gap); ok {
-			reads = append(reads, FailedRead{Gap: gap, Request: listRequest(gap)})
+			reads = append(reads, FailedRead{Gap: gap, Request: defaultRequestText(gap)})
 		}
 	}
 	slices.SortFunc(reads, func(a, b FailedRead) int { return strings.Compare(a.Path, b.Path) })

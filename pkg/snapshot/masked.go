@@ -7,9 +7,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
 )
 
-// maskingOf returns the masking function for a free-text file. It is nil for lists, which are masked item by item, and for numeric
-// files.
-func maskingOf(path string) func([]byte) []byte {
+// maskFuncFor returns the function that redacts secrets in the free-text file at path. It returns nil for lists, which are redacted item
+// by item, and for numeric files.
+func maskFuncFor(path string) func([]byte) []byte {
 	switch {
 	case isLog(path), path == "cluster/cluster-autoscaler-status.yaml":
 		return mask.Log
@@ -19,8 +19,8 @@ func maskingOf(path string) func([]byte) []byte {
 	return nil
 }
 
-// maskedFile masks a file once, however many rules read it. The content is shared.
-func (s *Snapshot) maskedFile(path string, masking func([]byte) []byte) ([]byte, error) {
+// readMasked returns a file's content with secrets redacted by masking. The result is cached and shared, so callers must not modify it.
+func (s *Snapshot) readMasked(path string, masking func([]byte) []byte) ([]byte, error) {
 	read, _ := s.masked.LoadOrStore(path, sync.OnceValues(func() ([]byte, error) {
 		data, err := s.file(path)
 		if err != nil {

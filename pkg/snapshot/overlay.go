@@ -41,7 +41,7 @@ func (s *Snapshot) With(edits ...change.Edit) (*Snapshot, error) {
 	return &overlay, nil
 }
 
-// ObjectJSON returns one object of any list. The error is [ErrNoTarget] if the list lacks it.
+// ObjectJSON returns the JSON of the object that o names. The error is [ErrNoTarget] if the snapshot does not have it.
 func (s *Snapshot) ObjectJSON(o change.Object) ([]byte, error) { return s.editableListFor(o).get(o) }
 
 // editableList is a list of objects that is copied when it is changed.
@@ -112,6 +112,7 @@ func (l typedList[T, P]) get(o change.Object) ([]byte, error) {
 	return json.Marshal(&items[i])
 }
 
+// apply replaces the snapshot's reader of this list with one that returns an edited copy.
 func (l typedList[T, P]) apply(e change.Edit) error {
 	items, i, err := l.find(e.Object)
 	if err == nil {
@@ -123,7 +124,7 @@ func (l typedList[T, P]) apply(e change.Edit) error {
 	return err
 }
 
-// rawList is any other list, which its readers decode.
+// rawList is a list that the snapshot keeps as JSON, for its callers to decode.
 type rawList struct {
 	s        *Snapshot
 	resource string
@@ -184,6 +185,7 @@ func (l rawList) get(o change.Object) ([]byte, error) {
 	return items[i], nil
 }
 
+// apply stores an edited copy of the list in the snapshot, and drops the list's cached index.
 func (l rawList) apply(e change.Edit) error {
 	items, i, err := l.find(e.Object)
 	if err == nil {
@@ -196,7 +198,8 @@ func (l rawList) apply(e change.Edit) error {
 	return err
 }
 
-// applyToList returns a copy of items with the edit applied to items[i]; i is -1 if the target is not there.
+// applyToList returns a copy of items with the edit applied to items[i]. i is -1 if the target is not in the list. goType provides the
+// merge keys for a strategic merge patch.
 func applyToList[T any](items []T, i int, e change.Edit, goType any) ([]T, error) {
 	var item T
 	switch {

@@ -16,7 +16,7 @@ import (
 
 var errPacked = errors.New("not a packed bundle")
 
-// WritePacked writes the files of the bundle for [ReadPacked].
+// WritePacked writes the snapshot in the compact format that [ReadPacked] reads, which is for bundles embedded in the binary.
 func (s *Snapshot) WritePacked(w io.Writer) error {
 	paths, err := s.list()
 	if err != nil {

@@ -57,7 +57,7 @@ func FuzzScanGaps(f *testing.F) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		got, ok := scanGaps([]byte(text))
+		got, ok := parseGapsFast([]byte(text))
 		if !ok {
 			return
 		}

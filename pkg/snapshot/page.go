@@ -63,6 +63,7 @@ type pageScanner struct {
 	left int // bytes until it gives up
 }
 
+// next returns the next byte of the page, or errPageTooLong once the size limit is reached.
 func (p *pageScanner) next() (byte, error) {
 	if p.left--; p.left < 0 {
 		return 0, errPageTooLong
@@ -194,7 +195,8 @@ func (v *attributeReader) consumePrefix(prefix string) bool {
 	return true
 }
 
-func (v *attributeReader) endsAt(c byte) bool {
+// isTerminator reports whether c ends the attribute value: its closing quote or, if it is unquoted, whitespace or '>'.
+func (v *attributeReader) isTerminator(c byte) bool {
 	if v.quote != 0 {
 		return c == v.quote
 	}
@@ -210,7 +212,7 @@ func (v *attributeReader) next() (byte, error) {
 			return 0, io.ErrUnexpectedEOF
 		case err != nil:
 			return 0, err
-		case v.endsAt(c):
+		case v.isTerminator(c):
 			v.ended, v.end = true, c
 		case c == '%': // a browser may percent-encode a line break
 			ahead, _ := v.p.r.Peek(2)
@@ -248,6 +250,7 @@ type quotedPrintableReader struct{ r *bufio.Reader }
 
 func (u *quotedPrintableReader) Read(data []byte) (int, error) { return readBytes(data, u.next) }
 
+// next returns the next decoded byte.
 func (u *quotedPrintableReader) next() (byte, error) {
 	for {
 		c, err := u.r.ReadByte()
@@ -273,11 +276,11 @@ func (u *quotedPrintableReader) next() (byte, error) {
 func parseHexByte(digits []byte) (byte, bool) {
 	n := 0
 	for _, d := range bytes.ToUpper(digits) {
-		at := strings.IndexByte("0123456789ABCDEF", d)
-		if at < 0 {
+		digit := strings.IndexByte("0123456789ABCDEF", d)
+		if digit < 0 {
 			return 0, false
 		}
-		n = n<<4 | at
+		n = n<<4 | digit
 	}
 	return byte(n), len(digits) == 2
 }

@@ -83,7 +83,7 @@ func (s *Snapshot) readListFile(resource string) (data []byte, name string, err 
 // ClusterInfoDump is the [Manifest] Tool of a snapshot that was read from the output of that command.
 const ClusterInfoDump = "kubectl cluster-info dump"
 
-// readObjects builds a snapshot from a single file of objects or a log.
+// readObjects builds a snapshot from a single file that holds either Kubernetes objects or a log. name identifies the file in messages.
 func readObjects(r io.Reader, name string) (*Snapshot, error) {
 	b := NewBuilder()
 	start := &replayBuffer{needed: func() bool { return len(b.objects.lists) == 0 }}
@@ -130,7 +130,8 @@ func (s *replayBuffer) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// readNonObjectText builds a snapshot from a kubelet or kernel log. For any other text, the error explains why it has no objects.
+// readNonObjectText builds a snapshot from a kubelet or kernel log. For any other text it returns an error based on noObjects, the error
+// from parsing it as objects. tooLarge is true if the input is already known to exceed the file size limit.
 func readNonObjectText(r io.Reader, name string, tooLarge bool, noObjects error) (*Snapshot, error) {
 	data, err := io.ReadAll(io.LimitReader(r, MaxFileBytes+1))
 	switch {

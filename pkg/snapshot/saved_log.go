@@ -18,6 +18,7 @@ var nodeAttribute = regexp.MustCompile(`\bnode="([a-z0-9.-]{1,253})"`)
 // kernelLine is a line of a kernel's log, recognized by its timestamp, its sender, or the text of an OOM kill.
 var kernelLine = regexp.MustCompile(`(?m)^(?:<[0-9]{1,3}>)?\[ *[0-9]{1,9}\.[0-9]{6}\] |^[^\n]{0,80} ([A-Za-z0-9.-]{1,253}) kernel: |invoked oom-killer: |oom-kill:constraint=| killed as a result of limit of |Memory cgroup (?:out of memory|stats for)|Out of memory: Kill|Killed process [0-9]+ \(`)
 
+// findKernelLine returns the submatches of kernelLine for a kernel log line in text, or nil if there is none.
 func findKernelLine(text []byte) [][]byte {
 	return unwrap.FindNear(kernelLine, text, "] ", " kernel: ", "oom-kill", " killed as ", "Memory cgroup ", "Kill")
 }
@@ -30,8 +31,8 @@ func IsLog(text []byte) bool {
 	return kubeletLine.Match(text[:min(logSniffBytes, len(text))]) || findKernelLine(text) != nil
 }
 
-// AddLog adds a kubelet's or a kernel's log, or a journal with both, to the node that it names, or else to the given one. It returns
-// that node, or "" if the text is no such log.
+// AddLog adds a kubelet log, a kernel log or a journal with both to the snapshot. It stores the log under the node that the log names, or
+// else under node, and returns that name. It returns "" if data is not such a log.
 func (b *Builder) AddLog(data []byte, node string) (string, error) {
 	start := data[:min(logSniffBytes, len(data))]
 	byKubelet, byKernel := kubeletLine.FindSubmatch(start), findKernelLine(data)

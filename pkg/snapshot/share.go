@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// shareMemory deduplicates memory: wherever v equals like, it makes v refer to like's data. Pods of a workload differ in little but names,
-// times and addresses. It returns roughly how many bytes v does not share, and whether the two are equal. like may be invalid.
+// shareMemory saves memory by making every part of v that equals the same part of like point to like's data, as most fields of a
+// workload's pods do. like may be the zero Value. It returns roughly how many bytes v does not share, and whether the two are equal.
 func shareMemory(v, like reflect.Value) (size int64, equal bool) {
 	equal = like.IsValid()
 	switch v.Kind() {
@@ -87,18 +87,18 @@ func shareStruct(v, like reflect.Value) (size int64, equal bool) {
 	return size, equal
 }
 
-var opaque sync.Map // by reflect.Type
+var unexportedFieldsCache sync.Map // by reflect.Type
 
 // hasUnexportedFields reports whether a struct has unexported fields, as times and quantities do.
 func hasUnexportedFields(t reflect.Type) bool {
-	if is, known := opaque.Load(t); known {
+	if is, known := unexportedFieldsCache.Load(t); known {
 		return is.(bool)
 	}
 	is := false
 	for field := range t.Fields() {
 		is = is || !field.IsExported()
 	}
-	opaque.Store(t, is)
+	unexportedFieldsCache.Store(t, is)
 	return is
 }
 

@@ -77,7 +77,7 @@ type Snapshot struct {
 	nodes map[string]*Node
 
 	rawIndexes map[string]func() *rawIndex // by resource; guarded by mu
-	masked     *sync.Map                   // the results of maskedFile, by path
+	masked     *sync.Map                   // the results of readMasked, by path
 
 	edited map[string][]byte // lists that an overlay has changed, by resource
 	added  map[string][]byte // files that replace those of the tree, by path
@@ -196,8 +196,8 @@ func (s *Snapshot) Manifest() Manifest { return s.manifest }
 // File reads any file by its bundle path, such as "cluster/pods.json". The
 // content is the caller's. Logs and other files of free text are masked.
 func (s *Snapshot) File(path string) ([]byte, error) {
-	if masking := maskingOf(path); masking != nil {
-		data, err := s.maskedFile(path, masking)
+	if masking := maskFuncFor(path); masking != nil {
+		data, err := s.readMasked(path, masking)
 		return bytes.Clone(data), err
 	}
 	data, err := s.file(path)

@@ -36,7 +36,8 @@ func HasOnlySpec(pod *corev1.Pod) bool {
 	return !created && status.Phase == "" && statuses == 0
 }
 
-// IsManifest reports whether a pod of the snapshot is only a spec, in an input that has nothing else about it.
+// IsManifest reports whether a pod comes from a manifest that was never applied: it has only a spec, no event refers to it, and the input
+// is pasted text or was not collected from a cluster.
 func (s *Snapshot) IsManifest(pod *corev1.Pod) bool {
 	if !HasOnlySpec(pod) || !s.mayHoldManifests() {
 		return false
@@ -55,8 +56,8 @@ func (s *Snapshot) mayHoldManifests() bool {
 	return s.manifest.CapturedAt.IsZero() && Reason(nodesErr) == ReasonNotCollected && len(s.ReadNodes()) == 0
 }
 
-// Templates returns a pod for each workload of an input without running pods, such as the output of helm template. Each has the
-// name of its workload, which is its controller. Errors are those of the workloads that could not be decoded.
+// Templates returns a pod built from the template of each workload, if the input consists of manifests, such as the output of helm
+// template. Each pod is named after its workload, which is its controller. errs has an error for each workload that could not be decoded.
 func (s *Snapshot) Templates() (templates []corev1.Pod, errs []error) {
 	pods, _ := s.Pods()
 	hasRunning := slices.ContainsFunc(pods, func(p corev1.Pod) bool { return !HasOnlySpec(&p) })
@@ -107,6 +108,6 @@ func podFromTemplate(item []byte) (*corev1.Pod, error) {
 		Name: name, Namespace: o.Metadata.Namespace, Labels: template.Labels, Annotations: template.Annotations,
 		OwnerReferences: []metav1.OwnerReference{{APIVersion: o.APIVersion, Kind: o.Kind, Name: name, Controller: ptr.To(true)}},
 	}}
-	defaultRequests(pod)
+	setDefaultRequests(pod)
 	return pod, nil
 }

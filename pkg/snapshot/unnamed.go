@@ -28,7 +28,8 @@ func (s *Snapshot) OnlyLog() (node string, ok bool) {
 	return "", false
 }
 
-// Unnamed reports whether all pods in the input have placeholder names or, if there are no pods, whether its only node has one.
+// Unnamed reports whether the input is an excerpt without real names: all its pods have placeholder names or, if it has no pods, its only
+// node does.
 func (s *Snapshot) Unnamed() bool {
 	pods, _ := s.Pods()
 	if len(pods) == 1 && pods[0].Name == UnnamedPod && pods[0].Namespace == UnnamedPod {

@@ -11,17 +11,19 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 )
 
-// WithValues returns the snapshot with this content for cluster/values.json, the outline of a chart's values. All else is shared with s.
+// WithValues returns a shallow copy of the snapshot in which cluster/values.json holds outline, a summary of the structure of a Helm
+// chart's values.
 func (s *Snapshot) WithValues(outline []byte) *Snapshot {
 	return s.withOverlayFile(values.GivenFile, outline)
 }
 
-// WithDryRuns returns the snapshot with this content for cluster/dry-runs.json, the API server's checks of its fixes.
+// WithDryRuns returns a shallow copy of the snapshot in which cluster/dry-runs.json holds results, the outcomes of server-side dry runs of
+// the proposed fixes.
 func (s *Snapshot) WithDryRuns(results []byte) *Snapshot {
 	return s.withOverlayFile(dryrun.File, results)
 }
 
-// withOverlayFile returns a shallow copy of the snapshot in which path has this content. nil removes an earlier overlay.
+// withOverlayFile returns a shallow copy of the snapshot in which data overrides the file at path. nil data removes an earlier override.
 func (s *Snapshot) withOverlayFile(path string, data []byte) *Snapshot {
 	with := *s
 	with.added = map[string][]byte{}
@@ -32,7 +34,7 @@ func (s *Snapshot) withOverlayFile(path string, data []byte) *Snapshot {
 	return &with
 }
 
-// readRawFile returns a file's content as it is written to a bundle, without masking. An overlay file takes precedence.
+// readRawFile returns a file's content as it is written to a bundle, without redaction. Content set by withOverlayFile takes precedence.
 func (s *Snapshot) readRawFile(path string) ([]byte, error) {
 	if data, ok := s.added[path]; ok {
 		return bytes.Clone(data), nil
@@ -40,8 +42,9 @@ func (s *Snapshot) readRawFile(path string) ([]byte, error) {
 	return s.tree.ReadFile(path)
 }
 
-// addManager keeps the outline of a custom resource that workloads can be generated from, and reports whether the item is one.
-func (o *savedObjects) addManager(item objectstream.Item) bool {
+// addManagingResource reports whether item is a custom resource that configures workloads, because it holds Helm values or resource
+// settings. If so, it stores a summary of the item's structure in o.managers.
+func (o *savedObjects) addManagingResource(item objectstream.Item) bool {
 	group, _, _ := strings.Cut(item.APIVersion, "/")
 	if item.Err != nil || !strings.Contains(group, ".") || strings.HasSuffix(group, ".k8s.io") {
 		return false

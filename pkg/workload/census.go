@@ -55,8 +55,8 @@ type Look struct {
 	// Judged names the example pods, the least healthy first.
 	Judged []string `json:"judged"`
 
-	key    string
-	judged []examplePod
+	key      string
+	examples []examplePod
 }
 
 type examplePod struct {
@@ -73,7 +73,7 @@ type Subject struct {
 
 // SubjectOf returns a pod's workload, including custom controllers, or the pod itself if it has none.
 func SubjectOf(pod *metav1.ObjectMeta) Subject {
-	if name, ok := rolloutOf(pod); ok {
+	if name, ok := argoRolloutName(pod); ok {
 		return Subject{rolloutKind, pod.Namespace, name}
 	}
 	if ref, ok := Of(pod); ok {
@@ -85,52 +85,53 @@ func SubjectOf(pod *metav1.ObjectMeta) Subject {
 	return Subject{"Pod", pod.Namespace, pod.Name}
 }
 
-// Count adds a pod. held is true if the census keeps it as an example; the caller must not change it then.
+// Count counts a pod and, if it is unhealthy, adds it to the group of its workload's pods with the same symptoms. held is true if the
+// census keeps the pod as an example, in which case the caller must not modify it.
 func (c *Census) Count(pod *corev1.Pod) (held bool) {
 	c.Pods++
 	health := HealthOf(pod)
-	of := SubjectOf(&pod.ObjectMeta)
+	subject := SubjectOf(&pod.ObjectMeta)
 	overdue := pod.DeletionTimestamp != nil && c.At.Sub(pod.DeletionTimestamp.Time) > terminationSlack
 	if health.Well() && !overdue {
-		if pod.Status.Phase == corev1.PodSucceeded && of.Kind == Job.Kind {
+		if pod.Status.Phase == corev1.PodSucceeded && subject.Kind == Job.Kind {
 			if c.done == nil {
 				c.done = map[Subject]bool{}
 			}
-			c.done[of] = true
+			c.done[subject] = true
 		}
 		return false
 	}
-	key := strings.Join([]string{of.Kind, of.Namespace, of.Name, symptomKey(pod)}, "\x00")
-	look := c.byKey[key]
-	if look == nil {
+	key := strings.Join([]string{subject.Kind, subject.Namespace, subject.Name, symptomKey(pod)}, "\x00")
+	group := c.byKey[key]
+	if group == nil {
 		if c.byKey == nil {
 			c.byKey = map[string]*Look{}
 		}
-		look = &Look{Of: of, key: key, On: map[string]int{}}
-		c.byKey[key] = look
-		c.Looks = append(c.Looks, look)
+		group = &Look{Of: subject, key: key, On: map[string]int{}}
+		c.byKey[key] = group
+		c.Looks = append(c.Looks, group)
 	}
-	look.Pods++
+	group.Pods++
 	if isUnavailable(pod, c.At) {
-		look.Down++
+		group.Down++
 	}
 	if node := pod.Spec.NodeName; node != "" {
-		look.On[node]++
+		group.On[node]++
 	}
 	since, last := problemTimes(pod)
 	if overdue {
 		since, last = pod.DeletionTimestamp.Time, c.At
 	}
-	if !since.IsZero() && (look.Since.IsZero() || since.Before(look.Since)) {
-		look.Since = since
+	if !since.IsZero() && (group.Since.IsZero() || since.Before(group.Since)) {
+		group.Since = since
 	}
-	if last.After(look.Last) {
-		look.Last = last
+	if last.After(group.Last) {
+		group.Last = last
 	}
-	i, _ := slices.BinarySearchFunc(look.judged, health, func(k examplePod, h PodHealth) int { return k.health.Compare(h) })
+	i, _ := slices.BinarySearchFunc(group.examples, health, func(k examplePod, h PodHealth) int { return k.health.Compare(h) })
 	if held = i < MostJudged; held {
-		look.judged = slices.Insert(look.judged, i, examplePod{health, pod})
-		look.judged = look.judged[:min(len(look.judged), MostJudged)]
+		group.examples = slices.Insert(group.examples, i, examplePod{health, pod})
+		group.examples = group.examples[:min(len(group.examples), MostJudged)]
 	}
 	if len(c.Looks) > 2*maxLooks {
 		c.Close()
@@ -138,18 +139,18 @@ func (c *Census) Count(pod *corev1.Pod) (held bool) {
 	return held
 }
 
-// Close finalizes the groups of pods with the same symptoms. It drops those of Jobs that later succeeded and the smallest beyond maxLooks,
-// and sorts the rest, worst first.
+// Close finalizes the groups of unhealthy pods. It drops the groups of Jobs that later succeeded and the smallest groups beyond the limit,
+// and sorts the rest, least healthy first.
 func (c *Census) Close() {
 	c.Looks = slices.DeleteFunc(c.Looks, func(l *Look) bool {
-		retried := c.done[l.Of] && l.judged[0].pod.Status.Phase != corev1.PodSucceeded
+		retried := c.done[l.Of] && l.examples[0].pod.Status.Phase != corev1.PodSucceeded
 		if retried {
 			delete(c.byKey, l.key)
 		}
 		return retried
 	})
 	worse := func(a, b *Look) int {
-		return cmp.Or(a.judged[0].health.Compare(b.judged[0].health), strings.Compare(a.key, b.key))
+		return cmp.Or(a.examples[0].health.Compare(b.examples[0].health), strings.Compare(a.key, b.key))
 	}
 	// Keep those with the most pods.
 	slices.SortFunc(c.Looks, func(a, b *Look) int { return cmp.Or(cmp.Compare(b.Pods, a.Pods), worse(a, b)) })
@@ -161,26 +162,27 @@ func (c *Census) Close() {
 	slices.SortFunc(c.Looks, worse)
 	for _, look := range c.Looks {
 		look.Judged = nil
-		for _, k := range look.judged {
-			look.Judged = append(look.Judged, k.pod.Name)
+		for _, example := range look.examples {
+			look.Judged = append(look.Judged, example.pod.Name)
 		}
 	}
 }
 
-// Kept returns the example pods, starting with the least healthy pod of each group.
+// Kept returns the example pods of all groups of unhealthy pods: first the least healthy pod of each group, then the next of each.
 func (c *Census) Kept() []*corev1.Pod {
 	var out []*corev1.Pod
 	for i := range MostJudged {
 		for _, look := range c.Looks {
-			if i < len(look.judged) {
-				out = append(out, look.judged[i].pod)
+			if i < len(look.examples) {
+				out = append(out, look.examples[i].pod)
 			}
 		}
 	}
 	return out
 }
 
-// symptomKey is a key made of a pod's status, without what differs between pods with the same problem: times, counts and addresses.
+// symptomKey returns a key that is equal for pods with the same problem. It is built from the pod's status, without times, counts and
+// addresses.
 func symptomKey(pod *corev1.Pod) string {
 	parts := []string{string(pod.Status.Phase), pod.Status.Reason}
 	for _, c := range pod.Status.Conditions {
@@ -246,7 +248,8 @@ func terminationKey(t *corev1.ContainerStateTerminated) string {
 	return t.Reason + strconv.Itoa(int(t.ExitCode))
 }
 
-// isUnavailable reports whether a pod should be serving and is not. A failed pod with a controller has been replaced.
+// isUnavailable reports whether a pod should be serving at the given time and is not. A failed pod counts only if it failed recently and
+// has no controller to replace it.
 func isUnavailable(pod *corev1.Pod, at time.Time) bool {
 	switch pod.Status.Phase {
 	case corev1.PodSucceeded:
@@ -260,7 +263,7 @@ func isUnavailable(pod *corev1.Pod, at time.Time) bool {
 
 // problemTimes returns the first and last time at which a pod's status shows a problem.
 func problemTimes(pod *corev1.Pod) (since, last time.Time) {
-	take := func(at time.Time) {
+	observe := func(at time.Time) {
 		if at.IsZero() {
 			return
 		}
@@ -274,20 +277,20 @@ func problemTimes(pod *corev1.Pod) (since, last time.Time) {
 	for _, c := range pod.Status.Conditions {
 		failed := isProgressCondition(c) && c.Status == corev1.ConditionFalse
 		if failed || c.Type == corev1.DisruptionTarget {
-			take(c.LastTransitionTime.Time)
+			observe(c.LastTransitionTime.Time)
 		}
 	}
 	for _, list := range [][]corev1.ContainerStatus{pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses} {
 		for _, s := range list {
 			for _, t := range []*corev1.ContainerStateTerminated{s.State.Terminated, s.LastTerminationState.Terminated} {
 				if t != nil && t.ExitCode != 0 {
-					take(t.FinishedAt.Time)
+					observe(t.FinishedAt.Time)
 				}
 			}
 		}
 	}
 	if since.IsZero() && pod.Status.Phase != corev1.PodRunning { // a running pod may have been healthy for a long time
-		take(cmp.Or(pod.Status.StartTime, &pod.CreationTimestamp).Time)
+		observe(cmp.Or(pod.Status.StartTime, &pod.CreationTimestamp).Time)
 	}
 	return since, last
 }

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Custom is the kind of any other controller of pods, such as an operator's. It is known only from owner references, so it has neither a
-// group nor a resource. Its name is in lower case, and so differs from a built-in kind of the same name.
+// Custom returns the Kind for a pod controller that is not built in, such as an operator's. Such a kind is known only from owner
+// references, so it has no group or resource. Its name is lowercased, and so differs from a built-in kind of the same name.
 func Custom(name string) Kind {
 	name = strings.ToLower(name)
 	if slices.Contains(rolloutNames, name) {
@@ -15,5 +15,5 @@ func Custom(name string) Kind {
 	return Kind{Kind: name, short: []string{name}}
 }
 
-// IsCustom reports whether the kind is one of [Custom].
+// IsCustom reports whether k was created by [Custom], and so is not a built-in kind.
 func (k Kind) IsCustom() bool { return k.Resource == "" && k.Kind != "" }

@@ -18,7 +18,7 @@ type Owners struct {
 	known   map[Subject]bool
 }
 
-// Add records a workload or a controller of pods.
+// Add records a workload or a controller of pods, so that pod names can be matched to it.
 func (o *Owners) Add(w Subject) {
 	if o.known == nil {
 		o.byPrefix, o.parents, o.known = map[[2]string]Subject{}, map[Subject]Subject{}, map[Subject]bool{}
@@ -30,23 +30,23 @@ func (o *Owners) Add(w Subject) {
 	}
 }
 
-// AddObject records a workload's object with its own controller.
+// AddObject records a workload and, for a ReplicaSet or the Job of a CronJob, the controller that owns it.
 func (o *Owners) AddObject(kind string, object *metav1.ObjectMeta) {
 	w := Subject{kind, object.Namespace, object.Name}
 	o.Add(w)
 	o.parents[w] = w
-	if by := metav1.GetControllerOfNoCopy(object); by != nil && (kind == ReplicaSet.Kind || kind == Job.Kind && by.Kind == CronJob.Kind) {
-		o.parents[w] = Subject{by.Kind, object.Namespace, by.Name}
+	if owner := metav1.GetControllerOfNoCopy(object); owner != nil && (kind == ReplicaSet.Kind || kind == Job.Kind && owner.Kind == CronJob.Kind) {
+		o.parents[w] = Subject{owner.Kind, object.Namespace, owner.Name}
 	}
 }
 
 // AddPod records the controller and the workload of a pod that exists.
 func (o *Owners) AddPod(pod *metav1.ObjectMeta) {
-	by := metav1.GetControllerOfNoCopy(pod)
-	if by == nil || by.Kind == "Node" {
+	owner := metav1.GetControllerOfNoCopy(pod)
+	if owner == nil || owner.Kind == "Node" {
 		return
 	}
-	controller, w := Subject{by.Kind, pod.Namespace, by.Name}, SubjectOf(pod)
+	controller, w := Subject{owner.Kind, pod.Namespace, owner.Name}, SubjectOf(pod)
 	o.Add(controller)
 	if w != controller {
 		o.Add(w)
@@ -54,8 +54,8 @@ func (o *Owners) AddPod(pod *metav1.ObjectMeta) {
 	}
 }
 
-// Controller returns the controller whose pods would have this name. A matching name prefix alone is no proof, because one
-// workload's name can be the prefix of another's.
+// Controller returns the controller that would have generated this pod name, or false if none is known. It checks the form of the name's
+// suffix too, because one workload's name can be a prefix of another's.
 func (o *Owners) Controller(namespace, pod string) (Subject, bool) {
 	const suffix = 5
 	parent, last := cutLastDash(pod)
@@ -84,7 +84,7 @@ func (o *Owners) Controller(namespace, pod string) (Subject, bool) {
 	return Subject{}, false
 }
 
-// Workload is the Deployment, Rollout or CronJob above a controller, or else the controller itself.
+// Workload returns the Deployment, Rollout or CronJob that owns a controller, or else the controller itself.
 func (o *Owners) Workload(controller Subject) Subject {
 	if w, ok := o.parents[controller]; ok {
 		return w

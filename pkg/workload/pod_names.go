@@ -34,7 +34,8 @@ func PodNames(ref Ref) string {
 	return name + "-" + generated + "{5}"
 }
 
-// PeerNames is a regular expression for the names of all pods of a pod's workload, or "" if it has no such controller.
+// PeerNames returns a regular expression for the names of all pods of the pod's workload. It returns "" unless that is a Deployment,
+// ReplicaSet, ReplicationController, StatefulSet or DaemonSet.
 func PeerNames(pod *metav1.ObjectMeta) string {
 	owner := metav1.GetControllerOf(pod)
 	if owner == nil {

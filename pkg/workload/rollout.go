@@ -12,8 +12,9 @@ const rolloutKind = "Rollout"
 // rolloutNames are the names that kubectl accepts for that kind.
 var rolloutNames = []string{"ro", "rollout", "rollouts", "rollout.argoproj.io", "rollouts.argoproj.io", "rollouts.v1alpha1.argoproj.io"}
 
-// rolloutOf returns the name of a pod's Rollout: its ReplicaSet's name without the rollouts-pod-template-hash suffix.
-func rolloutOf(pod *metav1.ObjectMeta) (string, bool) {
+// argoRolloutName returns the name of the Argo Rollout that owns a pod, which is its ReplicaSet's name without the
+// rollouts-pod-template-hash suffix. It returns false for any other pod.
+func argoRolloutName(pod *metav1.ObjectMeta) (string, bool) {
 	c, hash := metav1.GetControllerOfNoCopy(pod), pod.Labels["rollouts-pod-template-hash"]
 	if c == nil || hash == "" || !isKind(c, ReplicaSet) {
 		return "", false

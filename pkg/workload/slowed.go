@@ -19,8 +19,8 @@ type Slowness struct {
 // minSlowedShare is the share from which a pod ranks as unhealthy.
 const minSlowedShare = 0.25
 
-// With returns the health with the state of s, such as Throttled, if its share is at least 25%. A problem in the pod's status takes
-// precedence.
+// With returns the pod's health changed to the state of s, such as Throttled, if the pod was slowed for at least 25% of the time. A problem
+// in the pod's status takes precedence.
 func (l PodHealth) With(s Slowness) PodHealth {
 	if s.Share >= minSlowedShare && l.grave > slowed && l.grave != succeeded {
 		l.grave, l.State, l.share = slowed, s.State, s.Share

@@ -116,7 +116,7 @@ func (o Owner) Owns(pod *metav1.ObjectMeta) bool {
 	if c == nil || o.Ref.Namespace != "" && pod.Namespace != o.Ref.Namespace {
 		return false
 	}
-	if name, ok := rolloutOf(pod); ok && strings.EqualFold(o.Ref.Kind.Kind, rolloutKind) {
+	if name, ok := argoRolloutName(pod); ok && strings.EqualFold(o.Ref.Kind.Kind, rolloutKind) {
 		return name == o.Ref.Name
 	}
 	through, indirect := o.Ref.Kind.Through()

@@ -23,7 +23,8 @@ func ReadAutoscaler(ctx context.Context, server Server, w prometheus.Window, mat
 	return readQuerySet(ctx, server, prometheus.AutoscalerIndexFile, w, prometheus.AutoscalerQueries(w, match), prometheus.ReadAutoscaler)
 }
 
-// readQuerySet runs the queries and returns the responses and their index, but only if all succeed and parse accepts them.
+// readQuerySet runs the queries and returns their responses and an index file, keyed by bundle path. It returns an error if any query fails
+// or parse rejects the responses.
 func readQuerySet[T any](ctx context.Context, server Server, indexFile string, w prometheus.Window, queries []prometheus.Query,
 	parse func(func(string) ([]byte, error), time.Duration, time.Time) (T, error)) (map[string][]byte, error) {
 	answers := queryAll(ctx, server, queries)
@@ -35,8 +36,8 @@ func readQuerySet[T any](ctx context.Context, server Server, indexFile string, w
 	for name, answer := range answers.Files {
 		files[path.Join(path.Dir(indexFile), name)] = answer
 	}
-	_, unusable := parse(func(name string) ([]byte, error) { return files[name], nil }, 0, time.Time{})
-	if err := errors.Join(err, unusable); err != nil {
+	_, parseErr := parse(func(name string) ([]byte, error) { return files[name], nil }, 0, time.Time{})
+	if err := errors.Join(err, parseErr); err != nil {
 		return nil, err
 	}
 	return files, nil

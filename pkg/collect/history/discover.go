@@ -25,7 +25,8 @@ type seriesInfo struct {
 	warning string
 }
 
-// findSeries discovers which metrics exist, and the names of their labels.
+// findSeries discovers which metrics the server has for the subject's pods, which label names they use, and which labels select the
+// cluster.
 func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.Subject) (seriesInfo, error) {
 	series, warning, err := listSeries(ctx, server, ask.Window, subject)
 	probed := isUnsupported(err)
@@ -35,12 +36,12 @@ func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.
 	if err != nil {
 		return seriesInfo{}, err
 	}
-	out, is := seriesInfo{labels: map[string]prometheus.Labels{}, warning: warning}, subject.Matcher()
+	out, matchesSubject := seriesInfo{labels: map[string]prometheus.Labels{}, warning: warning}, subject.Matcher()
 	pods := map[string]bool{}
 	for _, s := range series {
 		name := s["__name__"]
 		for _, labels := range prometheus.KnownLabels() { // the first match wins, because the scraped pod's own labels can shadow the others
-			if !is(s, labels) {
+			if !matchesSubject(s, labels) {
 				continue
 			}
 			pods[s[labels.Pod]] = true
@@ -63,7 +64,7 @@ func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.
 	return out, err
 }
 
-// listSeries fetches the label sets of all metrics in one request, without reading samples.
+// listSeries returns the label sets of the subject's series from /api/v1/series, and the server's warning if the response is partial.
 func listSeries(ctx context.Context, server Server, w prometheus.Window, subject prometheus.Subject) (series []map[string]string, warning string, err error) {
 	query := url.Values{"start": {formatUnixSeconds(w.From)}, "end": {formatUnixSeconds(w.Until)}, "limit": {strconv.Itoa(maxSeries)}}
 	for _, labels := range prometheus.KnownLabels() {
@@ -77,8 +78,8 @@ func listSeries(ctx context.Context, server Server, w prometheus.Window, subject
 	return series, prometheus.Warning(data), err
 }
 
-// isUnsupported reports whether a server rejected the form of a request. Google's managed service accepts no regular expression for
-// a metric name. Azure's accepts none in a series request, and limits that request to 12 hours.
+// isUnsupported reports whether err means that the server does not support this form of request. Google's managed service accepts no
+// regular expression for a metric name. Azure's accepts none in a series request, and limits that request to 12 hours.
 func isUnsupported(err error) bool {
 	if errors.As(err, new(*prometheus.ServerError)) {
 		return true

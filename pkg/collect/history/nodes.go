@@ -35,8 +35,9 @@ func (noNodesError) Error() string { return "it has no data for these nodes in t
 
 func (noNodesError) Is(target error) bool { return target == ErrNothing }
 
-// addNodes adds the history of the nodes on which a pod has ended.
-func (a Answers) addNodes(ctx context.Context, server Server, index prometheus.Index, match []string) {
+// addNodeHistory queries the history of the nodes that hosted terminated pods, and adds the responses or the error to a.
+// match has the label matchers that select the cluster.
+func (a Answers) addNodeHistory(ctx context.Context, server Server, index prometheus.Index, match []string) {
 	nodes := a.nodesOfEndedPods(index)
 	if len(nodes) == 0 {
 		return
@@ -50,9 +51,9 @@ func (a Answers) addNodes(ctx context.Context, server Server, index prometheus.I
 	}
 }
 
-// nodesOfEndedPods returns the nodes of the pods whose series have ended, most recent first.
+// nodesOfEndedPods returns up to maxNodes nodes that hosted a pod whose kube_pod_info series has ended, most recent first.
 func (a Answers) nodesOfEndedPods(index prometheus.Index) []string {
-	last := map[[3]string]time.Time{} // by node, pod and UID
+	lastSeen := map[[3]string]time.Time{} // by node, pod and UID
 	for _, q := range index.Queries {
 		if q.Metric != prometheus.PodInfo {
 			continue
@@ -60,18 +61,18 @@ func (a Answers) nodesOfEndedPods(index prometheus.Index) []string {
 		all, _ := prometheus.ParseAnswer(a.Files[q.File]) // the report names a response that cannot be parsed
 		for _, s := range all {
 			key := [3]string{s.Labels["node"], s.Labels[q.Labels.Pod], s.Labels["uid"]}
-			if n := len(s.Points); n > 0 && key[0] != "" && s.Points[n-1].At().After(last[key]) {
-				last[key] = s.Points[n-1].At()
+			if n := len(s.Points); n > 0 && key[0] != "" && s.Points[n-1].At().After(lastSeen[key]) {
+				lastSeen[key] = s.Points[n-1].At()
 			}
 		}
 	}
-	left := map[string]time.Time{}
-	for key, at := range last {
-		if index.Ended(at) && at.After(left[key[0]]) {
-			left[key[0]] = at
+	lastEndByNode := map[string]time.Time{}
+	for key, at := range lastSeen {
+		if index.Ended(at) && at.After(lastEndByNode[key[0]]) {
+			lastEndByNode[key[0]] = at
 		}
 	}
-	nodes := slices.Sorted(maps.Keys(left))
-	slices.SortStableFunc(nodes, func(a, b string) int { return left[b].Compare(left[a]) })
+	nodes := slices.Sorted(maps.Keys(lastEndByNode))
+	slices.SortStableFunc(nodes, func(a, b string) int { return lastEndByNode[b].Compare(lastEndByNode[a]) })
 	return nodes[:min(len(nodes), maxNodes)]
 }

@@ -80,7 +80,8 @@ type Answers struct {
 // ErrNothing is returned if a server has no data for the pods.
 var ErrNothing = errors.New("it has no data for these pods in that time range")
 
-// Read queries all metrics of the subjects. It fails only if there is no usable response.
+// Read queries the server for the requested metrics of each subject. Errors of single queries are returned in [Answers.Failed].
+// It fails if a subject's series cannot be listed, if the server has no data, or if all queries fail.
 func Read(ctx context.Context, server Server, ask Ask) (Answers, error) {
 	index := prometheus.Index{Server: server.Name, Window: ask.Window, Unasked: ask.Unasked}
 	var match []string // selects the cluster
@@ -129,7 +130,7 @@ func Read(ctx context.Context, server Server, ask Ask) (Answers, error) {
 	}
 	out.Files[strings.TrimPrefix(prometheus.IndexFile, prometheus.Folder+"/")] = append(data, '\n')
 	if ask.Nodes {
-		out.addNodes(ctx, server, index, match)
+		out.addNodeHistory(ctx, server, index, match)
 	}
 	return out, nil
 }
@@ -138,10 +139,10 @@ func Read(ctx context.Context, server Server, ask Ask) (Answers, error) {
 func queryAll(ctx context.Context, server Server, queries []prometheus.Query) Answers {
 	out := Answers{Files: map[string][]byte{}, Failed: map[string]error{}}
 	var mu sync.Mutex
-	var all sync.WaitGroup
+	var wg sync.WaitGroup
 	slots := make(chan struct{}, parallel)
 	for _, q := range queries {
-		all.Go(func() {
+		wg.Go(func() {
 			slots <- struct{}{}
 			defer func() { <-slots }()
 			data, err := queryRange(ctx, server, q)
@@ -154,7 +155,7 @@ func queryAll(ctx context.Context, server Server, queries []prometheus.Query) An
 			out.Files[q.File] = data
 		})
 	}
-	all.Wait()
+	wg.Wait()
 	return out
 }
 
@@ -181,7 +182,7 @@ func queryRange(ctx context.Context, server Server, q prometheus.Query) ([]byte,
 
 func formatUnixSeconds(t time.Time) string { return strconv.FormatInt(t.Unix(), 10) }
 
-// withHint adds a hint to an HTTP error.
+// withHint appends advice, such as a flag to set, to well-known HTTP errors of Prometheus servers.
 func withHint(err error) error {
 	var status *StatusError
 	if !errors.As(err, &status) {
@@ -203,9 +204,9 @@ func withHint(err error) error {
 	return status
 }
 
-// Sum queries one day at a time and adds it to the totals, so that memory does not grow with the time range. After a
-// [prometheus.PartialError] the totals are usable, but may be too low.
-func Sum(ctx context.Context, server Server, ask Ask, to prometheus.Totals) error {
+// Sum adds the requested history to totals. It queries one day at a time, so that memory does not grow with the time range.
+// After a [prometheus.PartialError] the totals are usable, but may be too low.
+func Sum(ctx context.Context, server Server, ask Ask, totals prometheus.Totals) error {
 	ask.Metrics = prometheus.TotalMetrics()
 	hasData := false
 	var partial *prometheus.PartialError
@@ -227,11 +228,11 @@ func Sum(ctx context.Context, server Server, ask Ask, to prometheus.Totals) erro
 		if err != nil && !isOnlyPartialError(err, &partial) {
 			return err
 		}
-		to.Add(h)
+		totals.Add(h)
 		hasData = true
 	}
 	if partial != nil {
-		for _, total := range to {
+		for _, total := range totals {
 			total.Partial = true
 		}
 		return &prometheus.PartialError{Warning: partial.Warning}

@@ -40,7 +40,8 @@ var charts = []serviceSignature{
 	{labels: map[string]string{"app.kubernetes.io/name": "mimir", "app.kubernetes.io/component": "query-frontend"}, path: "/prometheus"},
 }
 
-// Selectors returns label selectors that together match the Services of all known charts. Each needs one list request.
+// Selectors returns label selectors that together match the Services of all known Prometheus-compatible Helm charts.
+// Each selector needs its own list request.
 func Selectors() []string {
 	values := map[string][]string{}
 	var keys []string
@@ -79,12 +80,12 @@ type Service struct {
 // String returns "service NAMESPACE/NAME".
 func (s Service) String() string { return "service " + s.Namespace + "/" + s.Name }
 
-// OpenShift reports whether it is part of OpenShift's monitoring stack, which requires a bearer token.
+// OpenShift reports whether the Service is part of OpenShift's monitoring stack, which requires a bearer token.
 func (s Service) OpenShift() bool {
 	return s.Namespace == "openshift-monitoring" || s.Namespace == "openshift-user-workload-monitoring"
 }
 
-// TLS reports whether its port serves HTTPS.
+// TLS reports whether the Service's port serves HTTPS, judging by its name and number.
 func (s Service) TLS() bool {
 	openShiftWebPort := s.OpenShift() && s.Port.Port == 9091
 	return strings.Contains(s.Port.Name, "https") || s.Port.Port == 443 || openShiftWebPort
@@ -132,7 +133,7 @@ func Find(services []corev1.Service) []Service {
 	return out
 }
 
-// isOtherComponent reports whether a Service belongs to another component of the same chart.
+// isOtherComponent reports whether a Service belongs to a part of a monitoring stack that serves no queries, such as Alertmanager.
 func isOtherComponent(s corev1.Service) bool {
 	for _, part := range []string{"alertmanager", "node-exporter", "kube-state-metrics", "pushgateway", "operator", "adapter", "sidecar", "storegateway", "compactor", "kubelet"} {
 		if strings.HasSuffix(s.Name, part) || s.Labels["app.kubernetes.io/component"] == part || s.Labels["component"] == part {

@@ -24,44 +24,44 @@ type Credentials struct {
 	CAFile string
 }
 
-// AtURL returns the server at a URL, which includes the path prefix of its API.
-func AtURL(address string, with Credentials) (Server, error) {
+// AtURL returns a Server that queries the Prometheus API at address with the given credentials. address includes the API's path prefix.
+func AtURL(address string, credentials Credentials) (Server, error) {
 	base, err := url.Parse(address)
 	if err != nil || !isHTTPURL(base) {
 		return Server{}, errors.New("is not a URL such as https://prometheus.example.org")
 	}
-	header := with.Header.Clone()
+	header := credentials.Header.Clone()
 	if header == nil {
 		header = http.Header{}
 	}
-	if with.TokenFile != "" {
-		token, err := readCredentialFile(with.TokenFile)
+	if credentials.TokenFile != "" {
+		token, err := readCredentialFile(credentials.TokenFile)
 		if err != nil {
 			return Server{}, err
 		}
 		header.Set("Authorization", "Bearer "+token)
 	}
 	user := base.User
-	if with.BasicFile != "" {
-		pair, err := readCredentialFile(with.BasicFile)
+	if credentials.BasicFile != "" {
+		pair, err := readCredentialFile(credentials.BasicFile)
 		if err != nil {
 			return Server{}, err
 		}
 		name, password, ok := strings.Cut(pair, ":")
 		if !ok {
-			return Server{}, fmt.Errorf("%s has no USER:PASSWORD", with.BasicFile)
+			return Server{}, fmt.Errorf("%s has no USER:PASSWORD", credentials.BasicFile)
 		}
 		user = url.UserPassword(name, password)
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	if with.CAFile != "" {
-		pem, err := os.ReadFile(with.CAFile)
+	if credentials.CAFile != "" {
+		pem, err := os.ReadFile(credentials.CAFile)
 		if err != nil {
 			return Server{}, err
 		}
 		pool := x509.NewCertPool()
 		if !pool.AppendCertsFromPEM(pem) {
-			return Server{}, fmt.Errorf("%s has no certificate", with.CAFile)
+			return Server{}, fmt.Errorf("%s has no certificate", credentials.CAFile)
 		}
 		transport.TLSClientConfig = &tls.Config{RootCAs: pool}
 	}
@@ -88,10 +88,10 @@ func AtURL(address string, with Credentials) (Server, error) {
 
 func isHTTPURL(u *url.URL) bool { return (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" }
 
-// Through returns a server that is queried with client at the base URL root. prepare, if not nil, modifies each request.
+// Through returns a Server that sends its queries with client to the base URL root. prepare, if not nil, modifies each request.
 func Through(client *http.Client, name, root string, prepare func(*http.Request)) Server {
 	return Server{Name: name, Get: func(ctx context.Context, path string, query url.Values) ([]byte, error) {
-		ask := func(method, target, body string) ([]byte, error) {
+		send := func(method, target, body string) ([]byte, error) {
 			req, err := http.NewRequestWithContext(ctx, method, target, strings.NewReader(body))
 			if err != nil {
 				return nil, err
@@ -105,10 +105,10 @@ func Through(client *http.Client, name, root string, prepare func(*http.Request)
 			return doRequest(client, req)
 		}
 		// POST first, because a query can exceed the length of a URL. Read-only proxies may reject it.
-		data, err := ask(http.MethodPost, root+path, query.Encode())
+		data, err := send(http.MethodPost, root+path, query.Encode())
 		var status *StatusError
 		if errors.As(err, &status) && (status.Code == http.StatusMethodNotAllowed || status.Code == http.StatusNotImplemented) {
-			return ask(http.MethodGet, root+path+"?"+query.Encode(), "")
+			return send(http.MethodGet, root+path+"?"+query.Encode(), "")
 		}
 		return data, err
 	}}
@@ -150,7 +150,7 @@ func doRequest(client *http.Client, req *http.Request) ([]byte, error) {
 	return data, nil
 }
 
-// errorText returns the message in an error response: all of Prometheus' JSON, or else the first line.
+// errorText returns a short message from the body of an error response: JSON as it is, "a web page" for HTML, or else the first line.
 func errorText(data []byte) string {
 	const maxBytes = 2000
 	text := strings.TrimSpace(string(data[:min(len(data), maxBytes)]))

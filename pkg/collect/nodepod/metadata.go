@@ -15,7 +15,7 @@ type Metadata struct {
 	Labels, Annotations map[string]string
 }
 
-// ParseLabels reads KEY=VALUE pairs. The labels by which a debug pod is found and deleted cannot be set.
+// ParseLabels parses and validates KEY=VALUE pairs as labels of a debug pod. The labels that identify debug pods cannot be set.
 func ParseLabels(pairs []string) (map[string]string, error) {
 	labels, err := parsePairs(pairs, ManagedBy, Component, RunID)
 	if errs := metavalidation.ValidateLabels(labels, field.NewPath("labels")); len(errs) > 0 {
@@ -33,6 +33,7 @@ func ParseAnnotations(pairs []string) (map[string]string, error) {
 	return annotations, err
 }
 
+// parsePairs parses KEY=VALUE pairs into a map, and rejects the reserved keys.
 func parsePairs(pairs []string, reserved ...string) (map[string]string, error) {
 	parsed := map[string]string{}
 	for _, pair := range pairs {

@@ -9,12 +9,13 @@ import (
 	podresource "k8s.io/component-helpers/resource"
 )
 
-// defaultResources is a debug pod's limits, and its requests on a node with free capacity. Less than one CPU, so that it gets no exclusive CPU.
+// defaultResources returns a debug pod's limits, which are also its requests on a node with free capacity. The CPU is below one core, so
+// that the pod gets no exclusive CPU.
 func defaultResources() corev1.ResourceList {
 	return corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("200m"), corev1.ResourceMemory: resource.MustParse("64Mi")}
 }
 
-// zeroRequests has explicit zeros: the API server copies limits into missing requests, and a LimitRange fills in its defaults.
+// zeroRequests returns requests that are explicitly zero. Missing requests would default to the limits or to a LimitRange's values.
 func zeroRequests() corev1.ResourceList {
 	return corev1.ResourceList{corev1.ResourceCPU: resource.Quantity{}, corev1.ResourceMemory: resource.Quantity{}, corev1.ResourceEphemeralStorage: resource.Quantity{}}
 }
@@ -28,8 +29,8 @@ func requests(o Options, r Run) corev1.ResourceList {
 	return defaultResources()
 }
 
-// Critical reports whether the kubelet evicts other pods to admit one of this priority class. There are only these two: the API server
-// allows no other class a value of 2,000,000,000 or more.
+// Critical reports whether the kubelet evicts other pods to admit a pod of this priority class. Only the two system classes qualify,
+// because the API server allows no other class a value of 2,000,000,000 or more.
 func Critical(class string) bool {
 	return class == "system-node-critical" || class == "system-cluster-critical"
 }
@@ -41,12 +42,12 @@ type Room struct {
 	pods        int64
 }
 
-// NewRoom returns the capacity of a node with no pods counted yet.
+// NewRoom returns a tracker of the node's free capacity, starting from its allocatable resources. Add its pods with [Room.Take].
 func NewRoom(node *corev1.Node) *Room {
 	return &Room{allocatable: node.Status.Allocatable, taken: map[corev1.ResourceName]int64{}}
 }
 
-// Take subtracts a pod's requests, unless the pod has terminated.
+// Take subtracts a pod's requests from the node's free capacity, unless the pod has terminated.
 func (r *Room) Take(pod *corev1.Pod) {
 	if pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed {
 		return
@@ -76,7 +77,7 @@ func (r *Room) Full() bool {
 	return known && r.pods >= podLimit.Value()
 }
 
-// Maximum describes the pod limit for a message.
+// Maximum returns a phrase for the node's pod limit, such as "its maximum number of pods (110)".
 func (r *Room) Maximum() string {
 	if r != nil {
 		if podLimit, known := r.allocatable[corev1.ResourcePods]; known {
@@ -86,7 +87,7 @@ func (r *Room) Maximum() string {
 	return "its maximum number of pods"
 }
 
-// Fits reports whether a debug pod's default requests fit.
+// Fits reports whether the node has enough free CPU and memory for a debug pod's default requests.
 func (r *Room) Fits() bool { return len(r.shortages()) == 0 }
 
 // shortages describes each resource of which too little is free for a debug pod, such as "100m of 2 cpu".
@@ -96,9 +97,9 @@ func (r *Room) shortages() []string {
 	}
 	var lacks []string
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
-		all, known := r.allocatable[name]
-		if left := quantityValue(name, all) - r.taken[name]; known && left < quantityValue(name, defaultResources()[name]) {
-			lacks = append(lacks, fmt.Sprintf("%s of %s %s", formatQuantity(name, max(left, 0)), formatQuantity(name, quantityValue(name, all)), name))
+		allocatable, known := r.allocatable[name]
+		if left := quantityValue(name, allocatable) - r.taken[name]; known && left < quantityValue(name, defaultResources()[name]) {
+			lacks = append(lacks, fmt.Sprintf("%s of %s %s", formatQuantity(name, max(left, 0)), formatQuantity(name, quantityValue(name, allocatable)), name))
 		}
 	}
 	return lacks
@@ -112,10 +113,10 @@ func formatQuantity(name corev1.ResourceName, n int64) string {
 	return resource.NewQuantity(n, resource.BinarySI).String()
 }
 
-// Left describes the resources that are insufficient for a debug pod, or is "" if it fits.
+// Left describes the free amount of each resource that is too low for a debug pod, such as "100m of 2 cpu". It returns "" if the pod fits.
 func (r *Room) Left() string { return strings.Join(r.shortages(), " and ") }
 
-// Unadmitted returns the insufficient resource for which the kubelet rejected a pod, or "".
+// Unadmitted returns the resource whose shortage made the kubelet reject a pod, as in OutOfcpu. It returns "" for any other pod.
 func Unadmitted(pod *corev1.Pod) corev1.ResourceName {
 	wasStarted := len(pod.Status.ContainerStatuses) > 0 && pod.Status.ContainerStatuses[0].State.Terminated != nil
 	if pod.Status.Phase != corev1.PodFailed || wasStarted {

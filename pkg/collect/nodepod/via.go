@@ -59,27 +59,28 @@ func viaOf(pod *corev1.Pod) Via {
 	return Via{false, pod.Namespace, pod.Name}
 }
 
-// Names reports whether v selects the pod.
+// Names reports whether pod is the pod that v refers to, or belongs to the DaemonSet that v refers to.
 func (v Via) Names(pod *corev1.Pod) bool {
-	of := viaOf(pod)
+	podVia := viaOf(pod)
 	if !v.DaemonSet {
-		of = Via{false, pod.Namespace, pod.Name}
+		podVia = Via{false, pod.Namespace, pod.Name}
 	}
 	inNamespace := v.Namespace == "" || v.Namespace == pod.Namespace
-	return inNamespace && of.Name == v.Name && of.DaemonSet == v.DaemonSet
+	return inNamespace && podVia.Name == v.Name && podVia.DaemonSet == v.DaemonSet
 }
 
 // A View is a container that sees the files of its node below a folder.
 type View struct {
-	Container string
-	Root      string // "" for /
-	sees      int    // of the paths that a debug pod mounts
+	Container    string
+	Root         string // "" for /
+	mountedPaths int    // of the paths that a debug pod mounts
 }
 
 // needed are the host paths that a container must mount to be a View.
 var needed = []string{"/proc", "/sys/fs/cgroup"}
 
-// Views returns a pod's containers that mount the node's files, those with the most paths first. They may lack a shell.
+// Views returns a pod's containers that mount the node's /proc and cgroup files, sorted by how many useful host paths they mount, most
+// first. The containers may lack a shell.
 func Views(spec *corev1.PodSpec) []View {
 	hostPaths := map[string]string{}
 	for _, v := range spec.Volumes {
@@ -103,10 +104,10 @@ func Views(spec *corev1.PodSpec) []View {
 			}
 			for _, m := range (Kubelet{}).mounts() {
 				if !lacks(m.path) {
-					view.sees++
+					view.mountedPaths++
 				}
 			}
-			if best == nil || view.sees > best.sees {
+			if best == nil || view.mountedPaths > best.mountedPaths {
 				best = &view
 			}
 		}
@@ -114,34 +115,35 @@ func Views(spec *corev1.PodSpec) []View {
 			views = append(views, *best)
 		}
 	}
-	slices.SortStableFunc(views, func(a, b View) int { return cmp.Compare(b.sees, a.sees) })
+	slices.SortStableFunc(views, func(a, b View) int { return cmp.Compare(b.mountedPaths, a.mountedPaths) })
 	return views
 }
 
-// mountsHostFile reports whether a container has the node's file at the same path below root.
+// mountsHostFile reports whether a container with these mounts sees the node's file at root+file. hostPaths maps volume names to host
+// paths.
 func mountsHostFile(mounts []corev1.VolumeMount, hostPaths map[string]string, root, file string) bool {
-	at, shown := "", ""
+	deepestMount, hostFile := "", ""
 	for _, m := range mounts {
 		folder := path.Clean(m.MountPath)
 		below, ok := strings.CutPrefix(root+file, strings.TrimSuffix(folder, "/"))
 		inMount := ok && (below == "" || below[0] == '/')
-		if !inMount || len(folder) < len(at) { // the deepest mount wins
+		if !inMount || len(folder) < len(deepestMount) { // the deepest mount wins
 			continue
 		}
-		at, shown = folder, ""
+		deepestMount, hostFile = folder, ""
 		if host := hostPaths[m.Name]; host != "" && m.SubPath == "" && m.SubPathExpr == "" {
-			shown = path.Join(host, below)
+			hostFile = path.Join(host, below)
 		}
 	}
-	return shown == file
+	return hostFile == file
 }
 
 // Agents are the pods of a node through which its files can be read.
 type Agents []agent
 
 type agent struct {
-	via  Via
-	sees int
+	via          Via
+	mountedPaths int
 }
 
 // Add adds a running pod that mounts the node's files, unless it is one of the plugin's debug pods.
@@ -150,15 +152,16 @@ func (a *Agents) Add(pod *corev1.Pod) {
 		return
 	}
 	if views := Views(&pod.Spec); len(views) > 0 {
-		*a = append(*a, agent{viaOf(pod), views[0].sees})
+		*a = append(*a, agent{viaOf(pod), views[0].mountedPaths})
 	}
 }
 
-// Flags returns the --via flags of the best agents. DaemonSets come first, because they also run on other nodes.
+// Flags suggests up to three --via flags, joined by " or ", for existing pods through which node files can be read.
+// DaemonSets come first, because they also run on other nodes.
 func (a Agents) Flags() string {
 	const maxFlags = 3
 	slices.SortFunc(a, func(a, b agent) int {
-		return cmp.Or(compareTrueFirst(a.via.DaemonSet, b.via.DaemonSet), cmp.Compare(b.sees, a.sees), strings.Compare(a.via.String(), b.via.String()))
+		return cmp.Or(compareTrueFirst(a.via.DaemonSet, b.via.DaemonSet), cmp.Compare(b.mountedPaths, a.mountedPaths), strings.Compare(a.via.String(), b.via.String()))
 	})
 	var flags []string
 	for _, agent := range a[:min(len(a), maxFlags)] {

@@ -26,9 +26,8 @@ func (s *stream) attributeErrors(text string) {
 	}
 }
 
-// parseErrorLine splits a message such as "head: PATH: Permission denied" or "head: cannot open 'PATH' for reading: Permission denied" into
-// file and reason. For a quoted name that contains a quote it returns the folder, because tools escape it differently. file is "." if the
-// message names none.
+// parseErrorLine splits an error such as "head: cannot open 'PATH' for reading: Permission denied" into file and message. file is "." if
+// the line names no file. If a quoted path contains a quote, file is the folder above it, because tools escape quotes differently.
 func (s *stream) parseErrorLine(line string) (file, message string) {
 	before, rest, ok := strings.Cut(line, s.mark+s.root+"/")
 	colon := strings.LastIndex(rest, ": ")
@@ -48,7 +47,8 @@ func (s *stream) parseErrorLine(line string) (file, message string) {
 	return file, message
 }
 
-// recordReadError records a read error. A file that vanished while it was read counts as nonexistent.
+// recordReadError discards any data of a file that could not be read, and records the failure. A file that vanished while it was read
+// counts as nonexistent, not as a failure.
 func (s *stream) recordReadError(file, message string) {
 	i, opened := s.places[file]
 	goneInBusybox := message == "Input/output error" && opened && !s.cgroupSurvived(file, i)
@@ -62,7 +62,8 @@ func (s *stream) recordReadError(file, message string) {
 	}
 }
 
-// cgroupSurvived reports whether a cgroup still existed after its file at i was read: a later file of it has data.
+// cgroupSurvived reports whether file's cgroup still existed after file was read: one of its files at index i or later has data.
+// It returns true for a file outside the cgroup tree.
 func (s *stream) cgroupSurvived(file string, i int) bool {
 	folder := path.Dir(file)
 	for _, f := range (*s.files())[max(i, 0):] {

@@ -40,7 +40,7 @@ type Programs struct {
 	ThreadPause time.Duration
 }
 
-// filePatterns returns the path patterns that the script may send for the selected processes.
+// filePatterns returns the patterns of the /proc files that the node script may send for the selected processes, or nil if there are none.
 func (p Programs) filePatterns() []string {
 	if request(p.IDs) == "" {
 		return nil
@@ -62,7 +62,8 @@ func (o Options) programScript() string {
 		strings.ReplaceAll(request(p.IDs), " ", "|"), p.ThreadPause/time.Second, maxPrograms, maxThreads, maxCommandBytes, reduce) + programFunctions
 }
 
-// awkAllowlist renders the table of known runtimes and their settings as an awk BEGIN block.
+// awkAllowlist returns an awk BEGIN block that lists the known language runtimes and their flags. The node script uses it to drop all other
+// words from command lines.
 func awkAllowlist() string {
 	forms := map[program.Form]string{program.Option: "option", program.Joined: "joined", program.Switch: "switch"}
 	var b strings.Builder

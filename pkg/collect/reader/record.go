@@ -17,7 +17,7 @@ func recordScript() string {
 	return fmt.Sprintf("recorded='%s'\n", strings.Join(recorded, "\n")) + recordFunctions
 }
 
-// recordedFiles returns the path patterns of the process files that the script may send.
+// recordedFiles returns the patterns of the /proc files that the node script may send for [Samples.Record].
 func (p Programs) recordedFiles() []string {
 	files := []string{"proc/[0-9]*/cgroup", "proc/[0-9]*/status"}
 	if p.CommandLines {
@@ -36,9 +36,10 @@ type Detail struct {
 	Status bool
 }
 
-// Record takes a quick sample of a few pods, by UID. Its clocks have only the uptime. After an error, no more samples can be taken.
-func (s *Samples) Record(pods []string, d Detail) (Reading, error) {
-	uids := strings.ReplaceAll(request(pods), " ", "|")
+// Record takes a quick sample of the cgroups of the pods with the given UIDs. Its timestamps have only the node's uptime.
+// After an error, no more samples can be taken.
+func (s *Samples) Record(podUIDs []string, d Detail) (Reading, error) {
+	uids := strings.ReplaceAll(request(podUIDs), " ", "|")
 	line := "record"
 	if d.Locate {
 		line += " locate"

@@ -117,7 +117,7 @@ var lists = map[Scope]scopeFiles{
 	},
 }
 
-// Beside returns the files that are read in the cgroups of pods other than [Options.Pods], or nil if the scope reads all pods alike.
+// Beside returns the cgroup files that are read for pods other than [Options.Pods], or nil if the scope reads all pods alike.
 func (s Scope) Beside() []string {
 	if s == Pods || s == Node {
 		return lists[s].beside
@@ -163,7 +163,8 @@ func (o Options) filesToRead() scopeFiles {
 	return n
 }
 
-// Reads reports whether any report uses a file of a node, with any kubelet root directory.
+// Reads reports whether file, a path relative to a node's root, is among the files that the plugin collects.
+// Kubelet state files match in any directory named kubelet.
 func Reads(file string) bool {
 	all := Options{Scope: Whole, Devices: true}.filesToRead()
 	all.programs = lists[Whole].programs

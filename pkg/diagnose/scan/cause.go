@@ -56,7 +56,7 @@ func (j *Judged) causes(at time.Time) []*row {
 		if !notable || (i != lead && redundant(findings, i, lead)) {
 			continue
 		}
-		d := check.DraftOf(open, i)
+		d := check.NewDraft(open, i)
 		answer := *check.NewAnswer(d)
 		switch {
 		case f.Subject.Kind == "Node" && mayLeaveBlockers(answer.Fix):
@@ -93,7 +93,7 @@ func (j *Judged) causes(at time.Time) []*row {
 	f.Severity = report.Warning // a note about one container, but the problem of a pod that does not serve
 	answer := *j.Report.Answer
 	if f.Code.Has(report.Coverage) && j.Report.Metadata.Node != "" {
-		d := check.DraftOf(open, lead)
+		d := check.NewDraft(open, lead)
 		d.SetState("not ready")
 		d.Status, d.Gaps = answer.Status, j.Report.Gaps
 		answer = *check.NewAnswer(d)
@@ -104,10 +104,10 @@ func (j *Judged) causes(at time.Time) []*row {
 // wastesMuch reports whether the fix of a pool's finding frees a tenth of its nodes in the simulation, or whether its autoscaler has
 // long kept nodes that look removable. That is no fault, but worth a row.
 func wastesMuch(pool *report.PoolSummary, f check.Finding) bool {
-	if unexplained := scaledown.Blocks(f) && f.Code.Role() == report.RoleUnknown; unexplained && pool != nil {
+	if unexplained := scaledown.BlocksRemoval(f) && f.Code.Role() == report.RoleUnknown; unexplained && pool != nil {
 		return true
 	}
-	c := check.ShownCheck(f)
+	c := check.FirstFixCheck(f)
 	if pool == nil || c == nil {
 		return false
 	}

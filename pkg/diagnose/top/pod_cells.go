@@ -112,8 +112,8 @@ func throttledCell(m cputime.Measurement, level cgroup.Level, container, path st
 
 // usedOf is the usage of a cgroup against its limit.
 func usedOf(g memcg.Group) report.TopMemory {
-	out := report.TopMemory{Current: facts.KnownValue(g.Current, g.CurrentErr), Max: facts.LimitValue(g.Limit, g.LimitErr)}
-	if g.CurrentErr == nil && g.Limited() {
+	out := report.TopMemory{Current: facts.ValueOrNil(g.Current, g.CurrentErr), Max: facts.LimitOrNil(g.Limit, g.LimitErr)}
+	if g.CurrentErr == nil && g.HasLimit() {
 		out.Share = ptr.To(float64(g.Current) / float64(g.Limit.Bytes))
 	}
 	return out
@@ -137,7 +137,7 @@ func (c *tablePod) topNonReclaimable(own memcg.Group, groups []memcg.Group) *rep
 			continue
 		}
 		held, ok := m.Stat.Held()
-		if !m.Limited() || m.StatErr != nil || !ok {
+		if !m.HasLimit() || m.StatErr != nil || !ok {
 			unsure = true
 			continue
 		}
@@ -146,7 +146,7 @@ func (c *tablePod) topNonReclaimable(own memcg.Group, groups []memcg.Group) *rep
 		if out.Share != nil && part <= *out.Share {
 			continue
 		}
-		out = report.TopNonReclaimable{Share: &part, Bytes: &held.Bytes, Max: facts.LimitValue(m.Limit, nil), Cgroup: m.Group.Path,
+		out = report.TopNonReclaimable{Share: &part, Bytes: &held.Bytes, Max: facts.LimitOrNil(m.Limit, nil), Cgroup: m.Group.Path,
 			Level: string(cgroup.Container), Container: m.Container}
 		if m.IsPod(c.Pod) {
 			out.Level = string(cgroup.Pod)

@@ -172,7 +172,7 @@ func (n *tableNode) waiting(read func() (cgroup.Pressure, error), growth func() 
 		return nil
 	}
 	if waited, ok := growth(); ok {
-		return &report.TopWaiting{Share: min(facts.Share(waited, n.WallUsec), 1), Over: report.OverSample}
+		return &report.TopWaiting{Share: min(facts.TimeFraction(waited, n.WallUsec), 1), Over: report.OverSample}
 	}
 	return &report.TopWaiting{Share: min(now.Some.Avg10/100, 1), Over: report.OverAvg10}
 }

@@ -84,12 +84,12 @@ func (n *topNode) row() report.TopNode {
 		}
 	}
 	if g, ok := n.Kubepods(); ok {
-		r.OOMKills = memcg.ReadEvents(n.Node, g).Killed()
+		r.OOMKills = memcg.ReadEvents(n.Node, g).OOMKilledProcesses()
 	}
 	if _, err := n.Snap.Pods(); err == nil {
 		running := 0
 		for i := range n.Pods {
-			if facts.Active(&n.Pods[i]) {
+			if facts.IsActivePod(&n.Pods[i]) {
 				running++
 			}
 		}
@@ -111,7 +111,7 @@ func (n *tableNode) topNodeCPU() report.TopNodeCPU {
 		return out
 	}
 	root := cgroup.Group{FS: n.FS, Path: "/"}
-	usec, ok := n.Grown(root, cputime.WorkedUsec)
+	usec, ok := n.Grown(root, cputime.UserAndSystemUsec)
 	out.Source = n.Source(root.File("cpu.stat"))
 	if !ok {
 		const file = "proc/stat"
@@ -125,7 +125,7 @@ func (n *tableNode) topNodeCPU() report.TopNodeCPU {
 		}
 		usec, out.Source = u.Busy*cputime.UsecPerTick, n.Source(file)
 	}
-	used := facts.Share(usec, n.WallUsec)
+	used := facts.TimeFraction(usec, n.WallUsec)
 	out.Used = &used
 	return out
 }

@@ -187,7 +187,7 @@ func (c *tablePod) topRow(container string) report.TopPod {
 		Node: c.Object.Spec.NodeName, Phase: string(c.Object.Status.Phase), SampleSeconds: c.Host.sampleSeconds(),
 	}
 	if c.GroupsErr == nil {
-		r.OOMKills = memcg.ReadEvents(c.Host.Node, c.Groups.Pod).Killed()
+		r.OOMKills = memcg.ReadEvents(c.Host.Node, c.Groups.Pod).OOMKilledProcesses()
 	}
 	for _, k := range c.Containers() {
 		if k.Status != nil && (container == "" || k.Name == container) {
@@ -244,7 +244,7 @@ func (n *topNode) topPod(c *tablePod) report.TopPod {
 	own := memcg.ReadGroup(c.Pod, c.Groups.Pod, "", "", memcg.Events{})
 	groups := []memcg.Group{own}
 	for _, k := range cputime.Containers(c.Pod) {
-		groups = append(groups, memcg.ReadGroup(c.Pod, k.Own().Group, "", k.Name, memcg.Events{}))
+		groups = append(groups, memcg.ReadGroup(c.Pod, k.OwnLevel().Group, "", k.Name, memcg.Events{}))
 	}
 	r.Memory = c.topMemory(own, groups)
 	if n := r.Memory.NonReclaimable; n != nil && n.Level == string(cgroup.Pod) {
@@ -270,9 +270,9 @@ func (n *topNode) containerRows(c *tablePod) []report.TopPod {
 		r.CPUs = c.topCPUs([]facts.Container{k})
 		if i := slices.IndexFunc(cputime.Containers(c.Pod), func(stands cputime.Container) bool { return stands.Name == k.Name }); i >= 0 {
 			stands := cputime.Containers(c.Pod)[i]
-			r.CPU = c.topCPU(stands.Own())
+			r.CPU = c.topCPU(stands.OwnLevel())
 			r.CPU.Throttled = c.throttledMost(stands)
-			own := memcg.ReadGroup(c.Pod, stands.Own().Group, "", k.Name, memcg.Events{})
+			own := memcg.ReadGroup(c.Pod, stands.OwnLevel().Group, "", k.Name, memcg.Events{})
 			r.Memory = c.topMemory(own, []memcg.Group{own, pod})
 		} else if c.GroupsErr != nil {
 			n.use.fill(&r, c, k.Name)

@@ -64,7 +64,7 @@ func (n *tableNode) readUse(known Usage) kubeletUse {
 			use.reading = kubeletstats.Reading(nil).After(counters)
 		}
 	} else if n.Name != "" {
-		n.Gaps.AddError("nodes/"+n.Name+"/metrics-cadvisor.txt", err, "CPU time, throttling and memory of the containers", facts.KubeletFix(err, "/metrics/cadvisor"))
+		n.Gaps.AddError("nodes/"+n.Name+"/metrics-cadvisor.txt", err, "CPU time, throttling and memory of the containers", facts.KubeletEndpointAdvice(err, "/metrics/cadvisor"))
 	}
 	if stats, err := n.Stats(); err == nil {
 		use.recent = stats.Recent()
@@ -162,7 +162,7 @@ func (u kubeletUse) throttled(c *tablePod, containers []string) *report.TopThrot
 		if !kubeletstats.Known(p.Last.Quota) {
 			continue
 		}
-		m := cputime.FromKubelet(p)
+		m := cputime.MeasureKubeletCounters(p)
 		out.AtLeast = out.AtLeast || !m.HasBandwidth
 		if !m.HasBandwidth || out.Share != nil && m.Ratio <= *out.Share {
 			continue

@@ -13,71 +13,74 @@ import (
 // maxContainers bounds the containers of a pod, because each event searches them.
 const maxContainers = 500
 
-func (o *object) containers(key string) (specs []corev1.Container, statuses []corev1.ContainerStatus) {
-	s := o.top.below(key)
-	if len(s) > maxContainers {
-		o.fail("the list of containers", s[0].key+", …")
+// parseContainers parses the "Containers" or "Init Containers" section, as selected by key, into container specs and statuses.
+func (o *object) parseContainers(key string) (specs []corev1.Container, statuses []corev1.ContainerStatus) {
+	entries := o.top.subsection(key)
+	if len(entries) > maxContainers {
+		o.fail("the list of containers", entries[0].key+", …")
 		return nil, nil
 	}
-	for i, b := range s {
-		c := blocks(b.lines)
-		o.markContainer(b.key, c, i+1 < len(s) || o.top[len(o.top)-1].key != key)
+	for i, entry := range entries {
+		fields := parseBlocks(entry.lines)
+		o.markUnseenContainerFields(entry.key, fields, i+1 < len(entries) || o.top[len(o.top)-1].key != key)
 		specs = append(specs, corev1.Container{
-			Name: b.key, Image: c.value("Image"), Command: c.list("Command"), Args: c.list("Args"),
+			Name: entry.key, Image: fields.value("Image"), Command: fields.valueLines("Command"), Args: fields.valueLines("Args"),
 			Resources: corev1.ResourceRequirements{
-				Limits: o.amounts(c.below("Limits"), fragment.Limits(b.key)), Requests: o.amounts(c.below("Requests"), fragment.Requests(b.key)),
+				Limits: o.parseContainerResources(fields.subsection("Limits"), fragment.Limits(entry.key)), Requests: o.parseContainerResources(fields.subsection("Requests"), fragment.Requests(entry.key)),
 			},
-			Env: environment(c.below("Environment")), VolumeMounts: mounts(c.list("Mounts")),
-			LivenessProbe: o.probe(b.key, c.value("Liveness")), ReadinessProbe: o.probe(b.key, c.value("Readiness")), StartupProbe: o.probe(b.key, c.value("Startup")),
+			Env: parseEnv(fields.subsection("Environment")), VolumeMounts: parseMounts(fields.valueLines("Mounts")),
+			LivenessProbe: o.parseProbe(entry.key, fields.value("Liveness")), ReadinessProbe: o.parseProbe(entry.key, fields.value("Readiness")), StartupProbe: o.parseProbe(entry.key, fields.value("Startup")),
 		})
-		if !c.has("State") && !c.has("Last State") && !c.has("Restart Count") {
+		if !fields.has("State") && !fields.has("Last State") && !fields.has("Restart Count") {
 			continue
 		}
 		statuses = append(statuses, corev1.ContainerStatus{
-			Name: b.key, Image: c.value("Image"), ImageID: c.value("Image ID"), ContainerID: c.value("Container ID"),
-			State: o.state(b.key, c.get("State")), LastTerminationState: o.state(b.key, c.get("Last State")),
-			Ready: c.value("Ready") == "True", RestartCount: o.number(c.value("Restart Count")),
+			Name: entry.key, Image: fields.value("Image"), ImageID: fields.value("Image ID"), ContainerID: fields.value("Container ID"),
+			State: o.parseContainerState(entry.key, fields.get("State")), LastTerminationState: o.parseContainerState(entry.key, fields.get("Last State")),
+			Ready: fields.value("Ready") == "True", RestartCount: o.parseInt32(fields.value("Restart Count")),
 		})
 	}
 	return specs, statuses
 }
 
-// amounts are a container's limits or requests. They are unseen if one of them cannot be parsed.
-func (o *object) amounts(s section, field fragment.Field) corev1.ResourceList {
+// parseContainerResources parses a container's Limits or Requests section. If a quantity is invalid, it returns nil and marks the
+// field as unseen (unknown), so that it is not mistaken for unset.
+func (o *object) parseContainerResources(s section, field fragment.Field) corev1.ResourceList {
 	for _, b := range s {
 		if _, valid := parseQuantity(b.value); !valid {
-			o.drop("the quantity", b.value)
+			o.skipInvalid("the quantity", b.value)
 			fragment.MarkUnseen(&o.pod.ObjectMeta, field)
 			return nil
 		}
 	}
-	return o.resources(s)
+	return o.parseResourceList(s)
 }
 
-func (o *object) requirements(s section) corev1.ResourceRequirements {
-	return corev1.ResourceRequirements{Limits: o.resources(s.below("Limits")), Requests: o.resources(s.below("Requests"))}
+func (o *object) parseRequirements(s section) corev1.ResourceRequirements {
+	return corev1.ResourceRequirements{Limits: o.parseResourceList(s.subsection("Limits")), Requests: o.parseResourceList(s.subsection("Requests"))}
 }
 
-func (o *object) state(container string, b block) (state corev1.ContainerState) {
-	s := blocks(b.lines)
+// parseContainerState parses a container's State or Last State block. It returns an empty state if the block is missing or unusable.
+func (o *object) parseContainerState(container string, b block) (state corev1.ContainerState) {
+	s := parseBlocks(b.lines)
 	switch b.value {
 	case "":
 	case "Running":
-		state.Running = &corev1.ContainerStateRunning{StartedAt: o.time(s.value("Started"))}
+		state.Running = &corev1.ContainerStateRunning{StartedAt: o.parseTime(s.value("Started"))}
 	case "Waiting":
 		state.Waiting = &corev1.ContainerStateWaiting{Reason: s.value("Reason"), Message: s.value("Message")}
 	case "Terminated":
-		end := &corev1.ContainerStateTerminated{
-			Reason: s.value("Reason"), Message: s.value("Message"), ExitCode: o.number(s.value("Exit Code")), Signal: o.number(s.value("Signal")),
-			StartedAt: o.time(s.value("Started")), FinishedAt: o.time(s.value("Finished")),
+		terminated := &corev1.ContainerStateTerminated{
+			Reason: s.value("Reason"), Message: s.value("Message"), ExitCode: o.parseInt32(s.value("Exit Code")), Signal: o.parseInt32(s.value("Signal")),
+			StartedAt: o.parseTime(s.value("Started")), FinishedAt: o.parseTime(s.value("Finished")),
 		}
-		if fragment.CompleteEnd(o.pod, container, end, s.has("Exit Code")) {
-			state.Terminated = end
+		if fragment.CompleteEnd(o.pod, container, terminated, s.has("Exit Code")) {
+			state.Terminated = terminated
 		} else {
 			o.set.Drop("%s Terminated: its Reason or Exit Code is cut off", b.key)
 		}
 	default:
-		o.drop("the state", b.value)
+		o.skipInvalid("the state", b.value)
 	}
 	return state
 }
@@ -87,7 +90,8 @@ var (
 	fromField    = regexp.MustCompile(`\(v1:([^()]+)\)$`)
 )
 
-func environment(s section) []corev1.EnvVar {
+// parseEnv parses the Environment section of kubectl describe output.
+func parseEnv(s section) []corev1.EnvVar {
 	var out []corev1.EnvVar
 	for _, b := range s {
 		v := corev1.EnvVar{Name: b.key}
@@ -98,7 +102,7 @@ func environment(s section) []corev1.EnvVar {
 		} else if strings.HasPrefix(b.value, "<set to the key ") {
 			v.ValueFrom = &corev1.EnvVarSource{}
 		} else {
-			v.Value = strings.Join(section{b}.list(b.key), "\n")
+			v.Value = strings.Join(section{b}.valueLines(b.key), "\n")
 		}
 		out = append(out, v)
 	}
@@ -107,7 +111,8 @@ func environment(s section) []corev1.EnvVar {
 
 var mount = regexp.MustCompile(`^(.+) from (\S+) \((r[ow])`)
 
-func mounts(lines []string) []corev1.VolumeMount {
+// parseMounts parses the lines of a container's Mounts section, such as "/data from cache (rw)".
+func parseMounts(lines []string) []corev1.VolumeMount {
 	var out []corev1.VolumeMount
 	for _, line := range lines {
 		if m := mount.FindStringSubmatch(line); m != nil {
@@ -122,20 +127,22 @@ var (
 	httpProbe = regexp.MustCompile(`^(\w+)://([^/]*):([^/:]*)(/.*)?$`)
 )
 
-func (o *object) probe(container, text string) *corev1.Probe {
+// parseProbe parses the text of a Liveness, Readiness or Startup line. It returns nil if the text is empty or invalid.
+// Invalid text also marks the container's settings as unseen (unknown).
+func (o *object) parseProbe(container, text string) *corev1.Probe {
 	if text == "" {
 		return nil
 	}
 	m := probeForm.FindStringSubmatch(text)
 	if m == nil {
 		kind, _, _ := strings.Cut(text, " ") // the rest may hold a token
-		o.drop("the probe", kind)
+		o.skipInvalid("the probe", kind)
 		fragment.MarkUnseen(&o.pod.ObjectMeta, fragment.Settings(container))
 		return nil
 	}
 	p := &corev1.Probe{
-		InitialDelaySeconds: o.number(m[3]), TimeoutSeconds: o.number(m[4]), PeriodSeconds: o.number(m[5]),
-		SuccessThreshold: o.number(m[6]), FailureThreshold: o.number(m[7]),
+		InitialDelaySeconds: o.parseInt32(m[3]), TimeoutSeconds: o.parseInt32(m[4]), PeriodSeconds: o.parseInt32(m[5]),
+		SuccessThreshold: o.parseInt32(m[6]), FailureThreshold: o.parseInt32(m[7]),
 	}
 	target, _, _ := strings.Cut(m[2], " ")
 	port := intstr.Parse(target[strings.LastIndex(target, ":")+1:])

@@ -14,7 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
 )
 
-// Result is what a text describes.
+// Result holds the objects parsed from kubectl describe output.
 type Result struct {
 	*fragment.Set
 	// Now is when the text was printed, zero if that is not known. Events have times only if it is.
@@ -44,25 +44,26 @@ var (
 		`(?:Ready|\w+Pressure)[ \t]+(?:True|False|Unknown)[ \t]+\w{3}, )`)
 )
 
-// Recognizes reports whether a text has any part of the output of kubectl describe.
+// Recognizes reports whether text contains any part of kubectl describe output.
 func Recognizes(text []byte) bool { return unwrap.FindNear(signature, text, signatureHints...) != nil }
 
 var signatureHints = []string{
 	"Name:", "State:", "Reason:", "Exit Code:", "Restart Count:", "Limits:", "Requests:", "Capacity:", "Allocatable:", "Normal", "Warning", "Ready", "Pressure",
 }
 
-// Parse adds the objects of texts to a set. fallback is taken as the time of printing if they do not give one; it may be zero.
+// Parse parses kubectl describe output and adds its pods, nodes and events to into. Event ages are converted to times using the time
+// at which the output was printed. If the text does not reveal that time, fallback is used, which may be zero.
 func Parse(into *fragment.Set, fallback time.Time, texts ...string) Result {
 	r := Result{Set: into}
 	var all []*object
 	for _, text := range texts {
-		objects, err := split(text)
+		objects, err := splitObjects(text)
 		if err != nil {
 			r.Err = err
 			return r
 		}
 		for _, lines := range objects {
-			if o := r.read(blocks(lines)); o != nil {
+			if o := r.parseObject(parseBlocks(lines)); o != nil {
 				all = append(all, o)
 			}
 		}
@@ -75,15 +76,15 @@ func Parse(into *fragment.Set, fallback time.Time, texts ...string) Result {
 			r.Now = o.newest
 		}
 	}
-	var alone []corev1.Event
+	var standaloneEvents []corev1.Event
 	for _, o := range all {
 		events := o.eventsAt(r.Now)
 		// The rows of kubectl get events name their own object.
-		alone = append(alone, slices.DeleteFunc(slices.Clone(events), func(e corev1.Event) bool { return e.InvolvedObject.Name == "" })...)
+		standaloneEvents = append(standaloneEvents, slices.DeleteFunc(slices.Clone(events), func(e corev1.Event) bool { return e.InvolvedObject.Name == "" })...)
 		events = slices.DeleteFunc(events, func(e corev1.Event) bool { return e.InvolvedObject.Name != "" })
 		switch {
 		case o.pod != nil:
-			o.finishPod(r.Now)
+			o.inferPodFields(r.Now)
 			fragment.CompleteStatus(o.pod, events)
 			r.AddPod(*o.pod, events)
 		case o.node != nil:
@@ -92,34 +93,35 @@ func Parse(into *fragment.Set, fallback time.Time, texts ...string) Result {
 			r.AddEvents(events)
 		}
 	}
-	r.AddEvents(alone)
+	r.AddEvents(standaloneEvents)
 	return r
 }
 
-// read returns nil for an object that is left out.
-func (r *Result) read(top section) *object {
+// parseObject detects the kind of a described object from its top-level keys, and parses it with its events. It returns nil for an
+// invalid object or an unsupported kind, and records that in r.Broken or r.Other. It may also advance r.Now.
+func (r *Result) parseObject(top section) *object {
 	o := &object{top: top, set: r.Set}
 	hasAny := func(keys ...string) bool { return slices.ContainsFunc(keys, top.has) }
 	kind := "Event"
 	switch {
-	case hasAny(nodeKeys...) && !top.has("Namespace"), slices.ContainsFunc(top.list("Conditions"), nodeCondition.MatchString):
-		kind, o.node = "Node", o.readNode()
+	case hasAny(nodeKeys...) && !top.has("Namespace"), slices.ContainsFunc(top.valueLines("Conditions"), nodeCondition.MatchString):
+		kind, o.node = "Node", o.parseNode()
 	case hasAny("Selector", "Pod Template", "API Version"):
 		r.Other++
 		return nil
 	case hasAny("Containers", "Init Containers", "Node", "QoS Class", "Controlled By", "Start Time", "Reason"):
 		kind = "Pod"
-		o.readPod()
+		o.parsePod()
 	case top.has("Name") && top.has("Events") && !top.has("Namespace"):
-		kind, o.node = "Node", o.readNode()
+		kind, o.node = "Node", o.parseNode()
 	case top.has("Events") && (top.has("Name") || top.has("Status")):
 		kind = "Pod"
-		o.readPod()
+		o.parsePod()
 	case top.has("Name"):
 		r.Other++
 		return nil
 	}
-	o.readEvents()
+	o.parseEvents()
 	if o.err != nil {
 		r.Broken = append(r.Broken, Broken{kind, top.value("Name"), o.err})
 		return nil
@@ -144,17 +146,20 @@ type object struct {
 	err     error // the first
 }
 
-// drop names a value that cannot be parsed, where the object is of use without it.
-func (o *object) drop(what, value string) { o.set.Drop("%s %.60q: it cannot be parsed", what, value) }
+// skipInvalid records that a value cannot be parsed and is left out. Unlike fail, it keeps the rest of the object.
+func (o *object) skipInvalid(what, value string) {
+	o.set.Drop("%s %.60q: it cannot be parsed", what, value)
+}
 
+// fail records that a value cannot be parsed, which makes the whole object invalid. Only the first error is kept.
 func (o *object) fail(what, value string) {
 	if o.err == nil {
 		o.err = fmt.Errorf("%s %.60q cannot be parsed", what, value)
 	}
 }
 
-// printedAt derives the time of printing from a time that is given both as a date and as an age, or from the lease of a ready node,
-// which is renewed every 10 seconds.
+// printedAt estimates when kubectl describe ran, and says what the estimate is based on: a node's lease, which is renewed every
+// 10 seconds, or a pod's start time plus the age of its Scheduled event. The time is zero if it cannot be estimated.
 func (o *object) printedAt() (time.Time, string) {
 	if o.node != nil {
 		for _, c := range o.node.Status.Conditions {
@@ -168,7 +173,7 @@ func (o *object) printedAt() (time.Time, string) {
 		return time.Time{}, ""
 	}
 	for _, e := range o.events {
-		if e.Reason == "Scheduled" && e.aged && o.pod.Status.StartTime != nil {
+		if e.Reason == "Scheduled" && e.hasAge && o.pod.Status.StartTime != nil {
 			return o.pod.Status.StartTime.Add(e.last), "Start Time plus the age of the Scheduled event"
 		}
 	}

@@ -12,11 +12,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 )
 
-// event has ages in place of times.
+// event is an Event whose first and last occurrences are known only as ages.
 type event struct {
 	corev1.Event
 	first, last time.Duration
-	aged        bool
+	hasAge      bool
 }
 
 const eventAge = `([0-9][0-9smhdy]*|<\w+>)(?: \(x([0-9]{1,9}) over (\S+)\))?`
@@ -37,18 +37,20 @@ func isEventRow(text string) bool {
 	return hasType && (describedRow.MatchString(text) || listedRow.MatchString(text))
 }
 
-func (o *object) readEvents() {
+// parseEvents parses the Events section into o.events. It accepts the rows of kubectl describe and of kubectl get events.
+// Any other line continues the previous event's message.
+func (o *object) parseEvents() {
 	const maxMessageBytes = 4 << 10
 	for _, line := range o.top.get("Events").lines {
 		last := len(o.events) - 1
 		if m := describedRow.FindStringSubmatch(line); m != nil {
-			e := o.event(m[1], m[2], m[3:6])
+			e := o.newEvent(m[1], m[2], m[3:6])
 			source, message := splitSource(strings.TrimSpace(m[6]))
 			e.Source.Component, e.Source.Host, _ = strings.Cut(source, ", ")
 			e.Message = message
 			o.events = append(o.events, e)
 		} else if m := listedRow.FindStringSubmatch(line); m != nil {
-			e := o.event(m[5], m[6], m[2:5])
+			e := o.newEvent(m[5], m[6], m[2:5])
 			e.InvolvedObject = corev1.ObjectReference{Kind: strings.ToUpper(m[7][:1]) + m[7][1:], Namespace: m[1], Name: m[8]}
 			e.Message = m[9]
 			o.events = append(o.events, e)
@@ -58,15 +60,16 @@ func (o *object) readEvents() {
 	}
 }
 
-// event takes the three groups of eventAge.
-func (o *object) event(kind, reason string, age []string) event {
-	e := event{Event: corev1.Event{Type: kind, Reason: reason, Count: max(1, o.number(age[1]))}}
-	e.last, e.aged = parseAge(age[0])
+// newEvent builds an event from the columns of its row. age holds the submatches of eventAge: last seen, count and first seen.
+func (o *object) newEvent(eventType, reason string, age []string) event {
+	e := event{Event: corev1.Event{Type: eventType, Reason: reason, Count: max(1, o.parseInt32(age[1]))}}
+	e.last, e.hasAge = parseAge(age[0])
 	e.first, _ = parseAge(age[2])
 	e.first = max(e.first, e.last)
 	return e
 }
 
+// splitSource splits the end of an event row into its From and Message columns, even if the spacing between them was lost.
 func splitSource(text string) (source, message string) {
 	if m := eventSource.FindStringSubmatch(text); m != nil {
 		return m[1], strings.TrimSpace(m[2])
@@ -80,14 +83,15 @@ func splitSource(text string) (source, message string) {
 	return text, ""
 }
 
-// eventsAt returns the events, with times unless now is zero.
+// eventsAt converts the parsed events to API events, with their ages turned into timestamps relative to now.
+// If now is zero, the timestamps stay unset.
 func (o *object) eventsAt(now time.Time) []corev1.Event {
 	var out []corev1.Event
 	for _, e := range o.events {
 		if o.pod != nil && e.InvolvedObject.Name == "" {
-			e.InvolvedObject.FieldPath, e.Message = containerOf(o.pod, &e.Event)
+			e.InvolvedObject.FieldPath, e.Message = eventFieldPath(o.pod, &e.Event)
 		}
-		if e.aged && !now.IsZero() {
+		if e.hasAge && !now.IsZero() {
 			e.FirstTimestamp, e.LastTimestamp = metav1.NewTime(now.Add(-e.first)), metav1.NewTime(now.Add(-e.last))
 		}
 		out = append(out, e.Event)
@@ -100,8 +104,9 @@ var (
 	namedContainer   = regexp.MustCompile(`[Cc]ontainer:? ([a-z0-9-]+)`)
 )
 
-// containerOf finds the container of an event: newer kubectl prints it, else the message may name it, or the pod has only one.
-func containerOf(pod *corev1.Pod, e *corev1.Event) (path, message string) {
+// eventFieldPath returns the field path of the container that an event is about, or "", and the message without that path.
+// Newer kubectl versions print the path. Otherwise the container is the one named in the message, or the pod's only container.
+func eventFieldPath(pod *corev1.Pod, e *corev1.Event) (path, message string) {
 	if m := fieldPath.FindStringSubmatch(e.Message); m != nil {
 		return m[1], e.Message[len(m[0]):]
 	}

@@ -11,13 +11,14 @@ const date = `(\w{3}, [0-9]{2} \w{3} [0-9]{4} [0-9:]{8} [+-][0-9]{4})`
 
 var nodeCondition = regexp.MustCompile(`^(\S+)\s+(True|False|Unknown)\s+` + date + `\s+` + date + `\s*(\S*)\s*(.*)$`)
 
-func (o *object) readNode() *corev1.Node {
-	top, info := o.top, o.top.below("System Info")
+// parseNode builds a Node from kubectl describe node output, and records when its lease was last renewed.
+func (o *object) parseNode() *corev1.Node {
+	top, info := o.top, o.top.subsection("System Info")
 	node := &corev1.Node{
-		ObjectMeta: o.meta(),
+		ObjectMeta: o.parseObjectMeta(),
 		Spec:       corev1.NodeSpec{Unschedulable: top.value("Unschedulable") == "true", ProviderID: top.value("ProviderID"), PodCIDR: top.value("PodCIDR")},
 		Status: corev1.NodeStatus{
-			Capacity: o.resources(top.below("Capacity")), Allocatable: o.resources(top.below("Allocatable")),
+			Capacity: o.parseResourceList(top.subsection("Capacity")), Allocatable: o.parseResourceList(top.subsection("Allocatable")),
 			NodeInfo: corev1.NodeSystemInfo{
 				KernelVersion: info.value("Kernel Version"), OSImage: info.value("OS Image"), OperatingSystem: info.value("Operating System"),
 				Architecture: info.value("Architecture"), ContainerRuntimeVersion: info.value("Container Runtime Version"),
@@ -25,25 +26,25 @@ func (o *object) readNode() *corev1.Node {
 			},
 		},
 	}
-	o.renewed = o.time(top.below("Lease").value("RenewTime")).Time
-	for _, text := range top.list("Taints") {
+	o.renewed = o.parseTime(top.subsection("Lease").value("RenewTime")).Time
+	for _, text := range top.valueLines("Taints") {
 		rest, effect, _ := strings.Cut(text, ":")
 		key, value, _ := strings.Cut(rest, "=")
 		node.Spec.Taints = append(node.Spec.Taints, corev1.Taint{Key: key, Value: value, Effect: corev1.TaintEffect(effect)})
 	}
-	for _, b := range top.below("Addresses") {
+	for _, b := range top.subsection("Addresses") {
 		node.Status.Addresses = append(node.Status.Addresses, corev1.NodeAddress{Type: corev1.NodeAddressType(b.key), Address: b.value})
 	}
-	for _, row := range top.list("Conditions") {
+	for _, row := range top.valueLines("Conditions") {
 		m := nodeCondition.FindStringSubmatch(row)
 		switch {
 		case m != nil:
 			node.Status.Conditions = append(node.Status.Conditions, corev1.NodeCondition{
 				Type: corev1.NodeConditionType(m[1]), Status: corev1.ConditionStatus(m[2]),
-				LastHeartbeatTime: o.time(m[3]), LastTransitionTime: o.time(m[4]), Reason: m[5], Message: m[6],
+				LastHeartbeatTime: o.parseTime(m[3]), LastTransitionTime: o.parseTime(m[4]), Reason: m[5], Message: m[6],
 			})
 		case !strings.HasPrefix(row, "Type") && !strings.HasPrefix(row, "----"):
-			o.drop("the condition", row)
+			o.skipInvalid("the condition", row)
 		}
 	}
 	return node

@@ -49,6 +49,7 @@ type line struct {
 	indent int
 }
 
+// outline is the parser state that splits pasted kubectl describe output into objects and restores kubectl's indentation.
 type outline struct {
 	objects [][]string
 	// rest are the lines from the current one on.
@@ -66,11 +67,11 @@ type outline struct {
 	unnamed int
 }
 
-// split returns the lines of each object.
-func split(text string) ([][]string, error) {
-	o := &outline{rest: linesOf(text)}
+// splitObjects splits pasted kubectl describe output into objects, and returns the lines of each with kubectl's indentation restored.
+func splitObjects(text string) ([][]string, error) {
+	o := &outline{rest: parseLines(text)}
 	for ; len(o.rest) > 0; o.rest = o.rest[1:] {
-		o.place(o.rest[0])
+		o.addLine(o.rest[0])
 		if o.unnamed > maxUnnamed {
 			return nil, fmt.Errorf("more than %d parts of kubectl describe output without a Name: pass the output of kubectl get pods -o json", maxUnnamed)
 		}
@@ -81,7 +82,9 @@ func split(text string) ([][]string, error) {
 // grepPrefix is what grep -n puts before a line.
 var grepPrefix = regexp.MustCompile(`^[0-9]+[:-]`)
 
-func linesOf(text string) []line {
+// parseLines splits text into non-empty lines, each with its key, value and indentation.
+// It strips the line numbers that grep -n adds, and keeps a multi-line value together as one line.
+func parseLines(text string) []line {
 	raw := strings.Split(strings.Trim(strings.ReplaceAll(text, "\r", ""), "\n"), "\n")
 	if !slices.ContainsFunc(raw, func(text string) bool { return !grepPrefix.MatchString(text) && text != "--" }) {
 		for i := range raw {
@@ -98,7 +101,7 @@ func linesOf(text string) []line {
 		if nameLine.MatchString(l.text) && len(lines) == 0 {
 			margin = l.indent
 		}
-		for n := valueLines(raw[i:]); n > 1; n-- {
+		for n := countValueLines(raw[i:]); n > 1; n-- {
 			i++
 			if more := strings.TrimRight(raw[i], " \t"); more != "" || n > 2 {
 				l.text += "\n" + more[min(margin, indentOf(more)):]
@@ -117,8 +120,9 @@ func linesOf(text string) []line {
 
 var execProbe = regexp.MustCompile(`^\s*(?:Liveness|Readiness|Startup): +exec \[`)
 
-// valueLines counts the lines of a termination message or of a probe's script, which are printed as they are, without indentation.
-func valueLines(lines []string) int {
+// countValueLines returns how many lines the value that starts in lines[0] spans. Only termination messages and exec probe scripts
+// span several lines, which kubectl prints without indentation.
+func countValueLines(lines []string) int {
 	const maxLines = 200
 	message := strings.HasPrefix(strings.TrimSpace(lines[0]), "Message:")
 	if !message && !execProbe.MatchString(lines[0]) {
@@ -138,78 +142,85 @@ func valueLines(lines []string) int {
 	return 1
 }
 
-func (l line) isBelow(parent line) bool {
+// isIndentedUnder reports whether l is indented deeper than parent. It is false if parent is unset or its indentation is unknown.
+func (l line) isIndentedUnder(parent line) bool {
 	return parent.key != "" && parent.indent >= 0 && l.indent > parent.indent
 }
 
-func (o *outline) write(indent int, text string) {
+// appendLine adds a line with the given indentation to the current object.
+func (o *outline) appendLine(indent int, text string) {
 	last := len(o.objects) - 1
 	o.objects[last] = append(o.objects[last], strings.Repeat(" ", indent)+text)
 }
 
+// inContainers reports whether the current section lists containers, init containers or ephemeral containers.
 func (o *outline) inContainers() bool { return strings.HasSuffix(o.section.key, "Containers") }
 
+// inState reports whether the current container field is State or Last State.
 func (o *outline) inState() bool { return strings.HasSuffix(o.field.key, "State") }
 
-func (o *outline) place(l line) {
+// addLine decides where a line of pasted describe output belongs, and writes it there with kubectl's indentation.
+func (o *outline) addLine(l line) {
 	isState := stateLine.MatchString(l.text)
 	switch {
 	case fragment.IsElision(l.text):
-		o.cut()
-	case o.isEvent(l):
+		o.markMissingLines()
+	case o.belongsToEvents(l):
 		o.addEvent(l)
-	case o.inState() && slices.Contains(stateKeys, l.key) && !o.repeatsInState(l):
-		o.write(6, l.text)
-	case !isState && l.isBelow(o.field) && !o.inState():
-		o.write(max(6, 4+l.indent-o.field.indent), l.text)
-	case !isState && l.isBelow(o.section) && !o.inContainers():
-		o.write(max(2, l.indent-o.section.indent), l.text)
-	case o.beginsContainer(l):
+	case o.inState() && slices.Contains(stateKeys, l.key) && !o.stateHasKey(l):
+		o.appendLine(6, l.text)
+	case !isState && l.isIndentedUnder(o.field) && !o.inState():
+		o.appendLine(max(6, 4+l.indent-o.field.indent), l.text)
+	case !isState && l.isIndentedUnder(o.section) && !o.inContainers():
+		o.appendLine(max(2, l.indent-o.section.indent), l.text)
+	case o.isContainerHeader(l):
 		o.openContainer(l.key)
 	case slices.Contains(containerKeys, l.key):
-		o.addField(l)
-	case o.beginsState(l):
-	case o.isSection(l):
+		o.addContainerField(l)
+	case o.addHeadlessState(l):
+	case o.isSectionHeader(l):
 		o.addSection(l)
 	default:
 		o.addUnindented(l)
 	}
 }
 
-// cut ends the open lists.
-func (o *outline) cut() {
+// markMissingLines writes cutMark to show that lines may be missing here, and closes the current container field or section.
+func (o *outline) markMissingLines() {
 	if o.container != nil {
-		o.write(4, cutMark)
+		o.appendLine(4, cutMark)
 		o.field = line{}
 	} else if o.section.key != "" && o.section.key != "Events" {
-		o.write(0, cutMark)
+		o.appendLine(0, cutMark)
 		o.section = line{}
 	}
 }
 
-func (o *outline) isEvent(l line) bool {
+// belongsToEvents reports whether a line is an event row, the header of an event table, or the continuation of an event's message.
+func (o *outline) belongsToEvents(l line) bool {
 	if isEventRow(l.text) || eventHeader.MatchString(l.text) {
 		return true
 	}
 	// A message can have several lines.
 	beginsOther := nameLine.MatchString(l.text) || stateLine.MatchString(l.text)
-	ofContainer := o.beginsContainer(l) || slices.Contains(containerKeys, l.key)
+	ofContainer := o.isContainerHeader(l) || slices.Contains(containerKeys, l.key)
 	return o.section.key == "Events" && !beginsOther && !ofContainer
 }
 
+// addEvent writes a line to the Events section, and opens that section if necessary.
 func (o *outline) addEvent(l line) {
 	if o.section.key != "Events" {
 		o.addSection(line{text: "Events:", key: "Events"})
 	}
 	if isEventRow(l.text) {
-		o.write(2, l.text)
+		o.appendLine(2, l.text)
 	} else {
-		o.write(l.indent-min(l.indent, max(o.section.indent, 0)), l.text)
+		o.appendLine(l.indent-min(l.indent, max(o.section.indent, 0)), l.text)
 	}
 }
 
-// repeatsInState reports whether the open state has a line's key already. The line then belongs to another state, as after grep.
-func (o *outline) repeatsInState(l line) bool {
+// stateHasKey reports whether the current State block already has l's key. The line then belongs to another state, as in grep output.
+func (o *outline) stateHasKey(l line) bool {
 	for _, written := range slices.Backward(o.objects[len(o.objects)-1]) {
 		if indentOf(written) < 6 {
 			break
@@ -221,7 +232,8 @@ func (o *outline) repeatsInState(l line) bool {
 	return false
 }
 
-func (o *outline) beginsContainer(l line) bool {
+// isContainerHeader reports whether a line such as "app:" starts a container's block, judging by its position and the next line.
+func (o *outline) isContainerHeader(l line) bool {
 	if !containerName.MatchString(l.text) {
 		return false
 	}
@@ -232,45 +244,50 @@ func (o *outline) beginsContainer(l line) bool {
 	return o.inContainers() && (len(o.rest) == 1 || fragment.IsElision(o.rest[1].text))
 }
 
-func (o *outline) begin() {
+// startObject starts a new object, and counts it as unnamed unless the current line is its Name.
+func (o *outline) startObject() {
 	*o = outline{objects: append(o.objects, nil), rest: o.rest, implied: -1, unnamed: o.unnamed}
 	if o.rest[0].key != "Name" {
 		o.unnamed++
 	}
 }
 
+// openContainer starts a container's block, and adds the Containers header if the text lacks it.
+// An empty name means that the start of the block is missing, so a placeholder name is used.
 func (o *outline) openContainer(name string) {
 	if !o.inContainers() {
 		if len(o.objects) == 0 || slices.Contains(o.sections, "Containers") {
-			o.begin()
+			o.startObject()
 		}
-		o.write(0, cutMark)
+		o.appendLine(0, cutMark)
 		o.implied = len(o.objects[len(o.objects)-1])
-		o.write(0, "Containers:")
+		o.appendLine(0, "Containers:")
 		o.section, o.sections = line{key: "Containers"}, append(o.sections, "Containers")
 	}
-	o.write(2, o.containers.Or(name)+":")
+	o.appendLine(2, o.containers.Or(name)+":")
 	o.container, o.field = []string{}, line{}
 	if name == "" {
-		o.write(4, cutMark)
+		o.appendLine(4, cutMark)
 	}
 }
 
-func (o *outline) addField(l line) {
+// addContainerField writes a container's field, such as Image or State. A repeated key starts a new container or a new object.
+func (o *outline) addContainerField(l line) {
 	if slices.Contains(o.container, l.key) && o.implied >= 0 { // the output of grep, perhaps of several pods
-		o.begin()
+		o.startObject()
 	}
 	if o.container == nil || slices.Contains(o.container, l.key) {
 		o.openContainer("")
 	}
-	o.write(4, l.text)
+	o.appendLine(4, l.text)
 	o.container, o.field = append(o.container, l.key), l
 }
 
-// beginsState adds the lines of a state whose first line was cut off, and reports whether the line is one of them.
-func (o *outline) beginsState(l line) bool {
+// addHeadlessState handles a line such as Reason or Exit Code whose "State:" line was cut off: it infers the missing line and writes
+// both. It reports whether it consumed l.
+func (o *outline) addHeadlessState(l line) bool {
 	n := 0
-	reason, ended := "", false
+	reason, hasExitCode := "", false
 	for ; n < len(o.rest) && n < len(stateKeys) && slices.Contains(stateKeys, o.rest[n].key); n++ {
 		if o.rest[n].key == "Reason" {
 			if n > 0 {
@@ -278,25 +295,26 @@ func (o *outline) beginsState(l line) bool {
 			}
 			reason = o.rest[n].value
 		}
-		ended = ended || o.rest[n].key == "Exit Code"
+		hasExitCode = hasExitCode || o.rest[n].key == "Exit Code"
 	}
 	beforeLastState := n < len(o.rest) && o.rest[n].key == "Last State"
 	switch {
-	case !ended && !slices.Contains(endReasons, reason):
+	case !hasExitCode && !slices.Contains(endReasons, reason):
 		if !strings.HasSuffix(reason, "BackOff") {
 			return n > 0 && l.key != "Reason" && l.key != "Message" // a time alone is of no use
 		}
-		o.addField(line{text: "State: Waiting", key: "State"})
+		o.addContainerField(line{text: "State: Waiting", key: "State"})
 	case beforeLastState:
-		o.addField(line{text: "State: Terminated", key: "State"})
+		o.addContainerField(line{text: "State: Terminated", key: "State"})
 	default: // it may be an earlier run
-		o.addField(line{text: "Last State: Terminated", key: "Last State"})
+		o.addContainerField(line{text: "Last State: Terminated", key: "Last State"})
 	}
-	o.write(6, l.text)
+	o.appendLine(6, l.text)
 	return true
 }
 
-func (o *outline) isSection(l line) bool {
+// isSectionHeader reports whether a line starts a top-level section of a described object, such as "Labels:".
+func (o *outline) isSectionHeader(l line) bool {
 	if o.isUnindentedEntry(l) {
 		return false
 	}
@@ -308,25 +326,29 @@ func (o *outline) isSection(l line) bool {
 	return inWholeObject && otherKey.MatchString(l.key) && l.indent == o.section.indent
 }
 
-// isUnindentedEntry reports whether a line that has the key of a section is an entry of the open one.
+// isUnindentedEntry reports whether a line only looks like a section header because it lost its indentation: Name within Volumes,
+// or IP within IPs.
 func (o *outline) isUnindentedEntry(l line) bool {
 	beginsObject := len(o.rest) > 1 && slices.Contains([]string{"Namespace", "Roles"}, o.rest[1].key)
 	isVolumeSource := o.section.key == "Volumes" && l.key == "Name" && !beginsObject
 	return isVolumeSource || (o.section.key == "IPs" && l.key == "IP")
 }
 
+// addSection starts a top-level section, and a new object if the key is Name or a repeated one. If the key is Containers and
+// containers without a header came before it, those are relabeled as init containers.
 func (o *outline) addSection(l line) {
 	switch {
 	case l.key == "Containers" && o.inContainers() && o.implied >= 0:
 		o.objects[len(o.objects)-1][o.implied], o.implied = "Init Containers:", -1
 	case len(o.objects) == 0, l.key == "Name", slices.Contains(o.sections, l.key):
-		o.begin()
+		o.startObject()
 	}
-	o.write(0, l.text)
+	o.appendLine(0, l.text)
 	o.section, o.sections, o.container, o.field = l, append(o.sections, l.key), nil, line{}
 }
 
-// addUnindented places a line by its form. Anything else is other text, which may stand for lines that are missing.
+// addUnindented places a line that has no known key or usable indentation, based on its content and the current section.
+// A line that fits nowhere is dropped; within a container, it is taken as a sign that lines are missing.
 func (o *outline) addUnindented(l line) {
 	isAmount := amountLine.MatchString(l.text)
 	switch {
@@ -334,24 +356,24 @@ func (o *outline) addUnindented(l line) {
 		if o.section.key != "Conditions" {
 			o.addSection(line{text: "Conditions:", key: "Conditions"})
 		}
-		o.write(2, l.text)
+		o.appendLine(2, l.text)
 	case o.field.key == "Limits", o.field.key == "Requests":
 		if isAmount {
-			o.write(6, l.text)
+			o.appendLine(6, l.text)
 		} else {
-			o.cut()
+			o.markMissingLines()
 		}
 	case o.field.key != "" && o.field.value == "":
-		o.write(6, l.text)
+		o.appendLine(6, l.text)
 	case o.container != nil:
-		if !l.isBelow(o.field) {
-			o.cut()
+		if !l.isIndentedUnder(o.field) {
+			o.markMissingLines()
 		}
 	case o.section.key == "Capacity", o.section.key == "Allocatable":
 		if isAmount {
-			o.write(2, l.text)
+			o.appendLine(2, l.text)
 		}
 	case o.section.key != "" && !o.inContainers():
-		o.write(2, l.text)
+		o.appendLine(2, l.text)
 	}
 }

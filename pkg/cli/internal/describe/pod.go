@@ -19,13 +19,14 @@ var ownerVersions = map[string]string{
 
 var terminating = regexp.MustCompile(`^Terminating \((?:lasts (\S+)\))?`)
 
-func (o *object) readPod() {
+// parsePod builds o.pod from kubectl describe pod output.
+func (o *object) parsePod() {
 	top := o.top
 	pod := &corev1.Pod{
-		ObjectMeta: o.meta(),
+		ObjectMeta: o.parseObjectMeta(),
 		Spec: corev1.PodSpec{
 			PriorityClassName: top.value("Priority Class Name"), ServiceAccountName: top.value("Service Account"),
-			NodeSelector: pairs(top.list("Node-Selectors"), label), Tolerations: tolerations(top.list("Tolerations")), Volumes: o.volumes(top.below("Volumes")),
+			NodeSelector: parseKeyValues(top.valueLines("Node-Selectors"), label), Tolerations: parseTolerations(top.valueLines("Tolerations")), Volumes: o.parseVolumes(top.subsection("Volumes")),
 		},
 		Status: corev1.PodStatus{
 			Phase: corev1.PodPhase(top.value("Status")), Reason: top.value("Reason"), Message: top.value("Message"), PodIP: top.value("IP"),
@@ -34,11 +35,11 @@ func (o *object) readPod() {
 	}
 	o.pod = pod
 	pod.Spec.NodeName, pod.Status.HostIP, _ = strings.Cut(top.value("Node"), "/")
-	if start := o.time(top.value("Start Time")); !start.IsZero() {
+	if start := o.parseTime(top.value("Start Time")); !start.IsZero() {
 		pod.Status.StartTime = &start
 	}
 	if priority := top.value("Priority"); priority != "" {
-		pod.Spec.Priority = ptr.To(o.number(priority))
+		pod.Spec.Priority = ptr.To(o.parseInt32(priority))
 	}
 	if class := top.value("Runtime Class Name"); class != "" {
 		pod.Spec.RuntimeClassName = &class
@@ -46,15 +47,15 @@ func (o *object) readPod() {
 	if kind, name, ok := strings.Cut(top.value("Controlled By"), "/"); ok {
 		pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: ownerVersions[kind], Kind: kind, Name: name, Controller: ptr.To(true)}}
 	}
-	if own := top.below("Resources"); len(own) > 0 {
-		pod.Spec.Resources = ptr.To(o.requirements(own))
+	if podResources := top.subsection("Resources"); len(podResources) > 0 {
+		pod.Spec.Resources = ptr.To(o.parseRequirements(podResources))
 	}
-	pod.Spec.InitContainers, pod.Status.InitContainerStatuses = o.containers("Init Containers")
-	pod.Spec.Containers, pod.Status.ContainerStatuses = o.containers("Containers")
+	pod.Spec.InitContainers, pod.Status.InitContainerStatuses = o.parseContainers("Init Containers")
+	pod.Spec.Containers, pod.Status.ContainerStatuses = o.parseContainers("Containers")
 	if pod.Status.Reason != "" && pod.Status.Phase == "" {
 		pod.Status.Phase = corev1.PodFailed
 	}
-	for _, row := range top.list("Conditions") {
+	for _, row := range top.valueLines("Conditions") {
 		if f := strings.Fields(row); len(f) == 2 && (f[1] == "True" || f[1] == "False") {
 			pod.Status.Conditions = append(pod.Status.Conditions, corev1.PodCondition{Type: corev1.PodConditionType(f[0]), Status: corev1.ConditionStatus(f[1])})
 		}
@@ -65,13 +66,14 @@ func (o *object) readPod() {
 		if slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return s.State.Waiting == nil || s.RestartCount > 0 }) {
 			pod.Status.Phase = corev1.PodRunning
 		}
-		pod.DeletionGracePeriodSeconds = ptr.To(int64(o.number(strings.TrimSuffix(top.value("Termination Grace Period"), "s"))))
+		pod.DeletionGracePeriodSeconds = ptr.To(int64(o.parseInt32(strings.TrimSuffix(top.value("Termination Grace Period"), "s"))))
 	}
-	o.markPod()
+	o.markUnseenPodFields()
 }
 
-// finishPod fills in what follows from other parts of the text.
-func (o *object) finishPod(now time.Time) {
+// inferPodFields fills in pod fields that kubectl describe does not print: the deletion timestamp, the reason and message of an
+// unschedulable pod, and the restart policy of sidecars.
+func (o *object) inferPodFields(now time.Time) {
 	pod := o.pod
 	if o.deleted != nil {
 		at := now.Add(-*o.deleted)
@@ -101,7 +103,8 @@ func (o *object) finishPod(now time.Time) {
 	}
 }
 
-// markSidecars recognizes them by not having completed although the pod is initialized.
+// markSidecars sets restartPolicy: Always on the init containers that are running or crash-looping.
+// The pod must be initialized, because only then can such a container be assumed to be a sidecar.
 func markSidecars(pod *corev1.Pod) {
 	unfinished := map[string]bool{}
 	for _, s := range pod.Status.InitContainerStatuses {
@@ -117,7 +120,8 @@ func markSidecars(pod *corev1.Pod) {
 
 var toleration = regexp.MustCompile(`^([^=: ]*)(?:=([^: ]*))?(?::(\w+))? ?(op=Exists)?(?: for ([0-9]{1,9})s)?$`)
 
-func tolerations(lines []string) []corev1.Toleration {
+// parseTolerations parses the lines of a pod's Tolerations section, and skips lines that it does not recognize.
+func parseTolerations(lines []string) []corev1.Toleration {
 	var out []corev1.Toleration
 	for _, line := range lines {
 		if strings.HasPrefix(line, "op=Exists") {
@@ -136,16 +140,16 @@ func tolerations(lines []string) []corev1.Toleration {
 	return out
 }
 
-// volumes keeps the sources that rules look at, and the names of all.
-func (o *object) volumes(s section) []corev1.Volume {
+// parseVolumes parses a pod's Volumes section. It returns every volume, but fills in only the source types that the diagnosis uses.
+func (o *object) parseVolumes(s section) []corev1.Volume {
 	var out []corev1.Volume
 	for _, b := range s {
-		v, source := corev1.Volume{Name: b.key}, blocks(b.lines)
+		v, source := corev1.Volume{Name: b.key}, parseBlocks(b.lines)
 		switch kind, _, _ := strings.Cut(source.value("Type"), " "); kind {
 		case "EmptyDir":
 			v.EmptyDir = &corev1.EmptyDirVolumeSource{Medium: corev1.StorageMedium(source.value("Medium"))}
 			if limit := source.value("SizeLimit"); limit != "" {
-				v.EmptyDir.SizeLimit = ptr.To(o.quantity(limit))
+				v.EmptyDir.SizeLimit = ptr.To(o.parseQuantityOrFail(limit))
 			}
 		case "HostPath":
 			v.HostPath = &corev1.HostPathVolumeSource{Path: source.value("Path")}

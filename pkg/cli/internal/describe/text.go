@@ -22,8 +22,8 @@ type section []block
 
 func indentOf(line string) int { return len(line) - len(strings.TrimLeft(line, " \t")) }
 
-// blocks groups lines by the indentation of the first.
-func blocks(lines []string) section {
+// parseBlocks groups lines into "Key: value" blocks. A line that is indented deeper than the first line belongs to the block before it.
+func parseBlocks(lines []string) section {
 	var s section
 	for _, line := range lines {
 		// Events come last, and their messages may have several lines.
@@ -50,9 +50,10 @@ func (s section) get(key string) block {
 
 func (s section) has(key string) bool { return s.get(key).key != "" }
 
-func (s section) below(key string) section { return blocks(s.get(key).lines) }
+// subsection parses the lines that are indented under key.
+func (s section) subsection(key string) section { return parseBlocks(s.get(key).lines) }
 
-// value is empty for what kubectl prints in place of nothing.
+// value returns the value of key, or "" if the key is missing or kubectl printed a placeholder such as <none>.
 func (s section) value(key string) string {
 	switch v := s.get(key).value; v {
 	case "<none>", "<unset>", "<nil>", "<unknown>":
@@ -62,8 +63,8 @@ func (s section) value(key string) string {
 	}
 }
 
-// list is a value that has an entry in each line.
-func (s section) list(key string) []string {
+// valueLines returns the entries of a multi-line value: the text after the key, if any, and each line indented under it.
+func (s section) valueLines(key string) []string {
 	var out []string
 	if first := s.value(key); first != "" {
 		out = append(out, first)
@@ -79,11 +80,12 @@ var (
 	annotation = regexp.MustCompile(`^([\w./-]+): (.*)$`)
 )
 
-// pairs leaves out values that kubectl has shortened or put on several lines.
-func pairs(entries []string, form *regexp.Regexp) map[string]string {
+// parseKeyValues parses labels or annotations, using a pattern that captures the key and the value.
+// It skips values that kubectl has truncated or printed on several lines.
+func parseKeyValues(entries []string, pattern *regexp.Regexp) map[string]string {
 	var out map[string]string
 	for _, entry := range entries {
-		if m := form.FindStringSubmatch(entry); m != nil && !strings.HasSuffix(entry, "...") {
+		if m := pattern.FindStringSubmatch(entry); m != nil && !strings.HasSuffix(entry, "...") {
 			if out == nil {
 				out = map[string]string{}
 			}
@@ -93,20 +95,21 @@ func pairs(entries []string, form *regexp.Regexp) map[string]string {
 	return out
 }
 
-func (o *object) meta() metav1.ObjectMeta {
+func (o *object) parseObjectMeta() metav1.ObjectMeta {
 	return metav1.ObjectMeta{
-		Name: o.top.value("Name"), Namespace: o.top.value("Namespace"), CreationTimestamp: o.time(o.top.value("CreationTimestamp")),
-		Labels: pairs(o.top.list("Labels"), label), Annotations: pairs(o.top.list("Annotations"), annotation),
+		Name: o.top.value("Name"), Namespace: o.top.value("Namespace"), CreationTimestamp: o.parseTime(o.top.value("CreationTimestamp")),
+		Labels: parseKeyValues(o.top.valueLines("Labels"), label), Annotations: parseKeyValues(o.top.valueLines("Annotations"), annotation),
 	}
 }
 
-func (o *object) time(text string) metav1.Time {
+// parseTime parses a timestamp of kubectl describe, and keeps the latest one in o.newest. An empty or invalid text gives the zero time.
+func (o *object) parseTime(text string) metav1.Time {
 	if text == "" {
 		return metav1.Time{}
 	}
 	t, err := time.Parse(time.RFC1123Z, text)
 	if err != nil {
-		o.drop("the time", text)
+		o.skipInvalid("the time", text)
 	}
 	if t.Year() <= 1 {
 		return metav1.Time{}
@@ -117,7 +120,8 @@ func (o *object) time(text string) metav1.Time {
 	return metav1.NewTime(t)
 }
 
-func (o *object) number(text string) int32 {
+// parseInt32 parses an integer, or returns 0 for an empty text. An invalid number makes the object invalid.
+func (o *object) parseInt32(text string) int32 {
 	if text == "" {
 		return 0
 	}
@@ -131,6 +135,7 @@ func (o *object) number(text string) int32 {
 // plainQuantity has no long exponent, with which parsing would not end.
 var plainQuantity = regexp.MustCompile(`^[+-]?[0-9.]{1,40}(?:[a-zA-Z]{0,2}|[eE][+-]?[0-9]{1,2})$`)
 
+// parseQuantity parses a resource quantity and reports whether it is valid. It rejects long exponents, which would hang the parser.
 func parseQuantity(text string) (resource.Quantity, bool) {
 	if !plainQuantity.MatchString(text) {
 		return resource.Quantity{}, false
@@ -139,7 +144,8 @@ func parseQuantity(text string) (resource.Quantity, bool) {
 	return q, err == nil
 }
 
-func (o *object) quantity(text string) resource.Quantity {
+// parseQuantityOrFail parses a resource quantity. An invalid quantity makes the object invalid.
+func (o *object) parseQuantityOrFail(text string) resource.Quantity {
 	q, valid := parseQuantity(text)
 	if !valid {
 		o.fail("the quantity", text)
@@ -147,20 +153,20 @@ func (o *object) quantity(text string) resource.Quantity {
 	return q
 }
 
-func (o *object) resources(s section) corev1.ResourceList {
+func (o *object) parseResourceList(s section) corev1.ResourceList {
 	if len(s) == 0 {
 		return nil
 	}
 	list := corev1.ResourceList{}
 	for _, b := range s {
-		list[corev1.ResourceName(b.key)] = o.quantity(b.value)
+		list[corev1.ResourceName(b.key)] = o.parseQuantityOrFail(b.value)
 	}
 	return list
 }
 
 var ageForm = regexp.MustCompile(`^(?:([0-9]{1,2})y)?(?:([0-9]{1,4})d)?((?:[0-9]{1,4}[hms]){0,3})$`)
 
-// parseAge reads a duration as kubectl prints it, such as 3d4h or 2m30s.
+// parseAge parses a duration as kubectl prints it, such as 3d4h or 2m30s, and reports whether it is valid.
 func parseAge(text string) (time.Duration, bool) {
 	m := ageForm.FindStringSubmatch(text)
 	if m == nil || text == "" {

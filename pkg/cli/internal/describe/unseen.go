@@ -13,8 +13,9 @@ import (
 
 const cutKey = "..."
 
-// shows reports whether a section shows a key, or shows that the key is unset. order is that of the section's keys.
-func (s section) shows(key string, order []string) bool {
+// isKnown reports whether key is present, or is provably unset because two adjacent lines surround the place where kubectl would
+// print it. order lists the keys in kubectl's order.
+func (s section) isKnown(key string, order []string) bool {
 	if s.has(key) {
 		return true
 	}
@@ -28,37 +29,40 @@ func (s section) shows(key string, order []string) bool {
 	return false
 }
 
-// showsAmounts reports whether a container's limits or requests are known. A list may have been cut off before memory, its last line.
-func (s section) showsAmounts(key string, goesOn bool) bool {
+// areResourcesKnown reports whether a container's Limits or Requests, as selected by key, are shown in full or are provably unset.
+// A list is complete if it reaches memory, its last line, or if uncut text follows. textContinues says that text follows the container.
+func (s section) areResourcesKnown(key string, textContinues bool) bool {
 	i := slices.IndexFunc(s, func(b block) bool { return b.key == key })
 	if i < 0 {
-		return s.shows(key, containerKeys)
+		return s.isKnown(key, containerKeys)
 	}
 	if i+1 < len(s) {
-		goesOn = s[i+1].key != cutKey
+		textContinues = s[i+1].key != cutKey
 	}
-	return goesOn || s.below(key).has("memory")
+	return textContinues || s.subsection(key).has("memory")
 }
 
-// markContainer records what a container's block does not show. goesOn says that the text continues after the block.
-func (o *object) markContainer(name string, c section, goesOn bool) {
+// markUnseenContainerFields marks the container fields that the pasted text may have cut off, so that they are not mistaken for unset.
+// textContinues says that more text follows the container's block.
+func (o *object) markUnseenContainerFields(name string, fields section, textContinues bool) {
 	mark := func(field fragment.Field, seen bool) {
 		if !seen {
 			fragment.MarkUnseen(&o.pod.ObjectMeta, field)
 		}
 	}
-	mark(fragment.Limits(name), c.showsAmounts("Limits", goesOn))
-	showsEnvironment := c.has("Mounts") || (goesOn && c.has("Environment"))
-	endsWhole := goesOn && !c.has(cutKey)
-	mark(fragment.Requests(name), c.showsAmounts("Requests", goesOn) || (c.has("Limits") && endsWhole))
-	mark(fragment.Restarts(name), c.has("Restart Count") || !(c.has("State") || c.has("Last State")))
-	mark(fragment.Settings(name), !c.has(cutKey) && showsEnvironment)
+	mark(fragment.Limits(name), fields.areResourcesKnown("Limits", textContinues))
+	showsEnvironment := fields.has("Mounts") || (textContinues && fields.has("Environment"))
+	endsWhole := textContinues && !fields.has(cutKey)
+	mark(fragment.Requests(name), fields.areResourcesKnown("Requests", textContinues) || (fields.has("Limits") && endsWhole))
+	mark(fragment.Restarts(name), fields.has("Restart Count") || !(fields.has("State") || fields.has("Last State")))
+	mark(fragment.Settings(name), !fields.has(cutKey) && showsEnvironment)
 }
 
-// markPod records what the text does not show of a pod itself.
-func (o *object) markPod() {
+// markUnseenPodFields marks the pod fields that the pasted text may have cut off, so that they are not mistaken for unset: the owner,
+// scheduling settings, further containers and the node.
+func (o *object) markUnseenPodFields() {
 	top, meta := o.top, &o.pod.ObjectMeta
-	if !top.has("Controlled By") && !(top.has("Name") && top.shows("Controlled By", podKeys)) {
+	if !top.has("Controlled By") && !(top.has("Name") && top.isKnown("Controlled By", podKeys)) {
 		fragment.MarkUnseen(meta, fragment.Owner)
 	}
 	if !top.has("Tolerations") {

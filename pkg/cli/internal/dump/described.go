@@ -18,18 +18,20 @@ import (
 
 const describeLayout = "kubectl describe output"
 
-func readDescribed(in io.Reader, name string, at time.Time) (*snapshot.Snapshot, Summary, error) {
+// readDescribeOutput builds a snapshot from kubectl describe output. at is the time to assume if the text does not reveal when it was
+// printed, and may be zero.
+func readDescribeOutput(in io.Reader, name string, at time.Time) (*snapshot.Snapshot, Summary, error) {
 	r := newReading()
 	r.summary.Layout = describeLayout
-	if err := r.described(in, name, at); err != nil {
+	if err := r.addDescribeOutput(in, name, at); err != nil {
 		return nil, Summary{}, err
 	}
 	return r.build()
 }
 
-// described adds the pods and nodes of the output of kubectl describe, and their events.
-func (r *reading) described(in io.Reader, name string, at time.Time) error {
-	data, err := readAll(in, maxDescribeBytes)
+// addDescribeOutput parses kubectl describe output, and adds its pods, nodes and events to the snapshot being built.
+func (r *reading) addDescribeOutput(in io.Reader, name string, at time.Time) error {
+	data, err := readAllLimited(in, maxDescribeBytes)
 	if err == nil {
 		data, err = unwrap.Decode(data)
 	}
@@ -43,9 +45,10 @@ func (r *reading) described(in io.Reader, name string, at time.Time) error {
 	if len(found.Pods)+len(found.Nodes) == 0 {
 		return errNothingDescribed(found)
 	}
-	return r.addFragments(found, name)
+	return r.addParsedObjects(found, name)
 }
 
+// errNothingDescribed returns an error that says why kubectl describe output yielded no pod and no node.
 func errNothingDescribed(found describe.Result) error {
 	switch {
 	case len(found.Broken) > 0:
@@ -56,11 +59,12 @@ func errNothingDescribed(found describe.Result) error {
 	return fmt.Errorf("%w: it describes no pod and no node", ErrUnknown)
 }
 
-// addFragments adds what was rebuilt from text, and names what was not.
-func (r *reading) addFragments(found describe.Result, name string) error {
+// addParsedObjects adds the pods, nodes and events that were parsed from text to the snapshot being built.
+// It records a warning or a gap for the parts that could not be parsed.
+func (r *reading) addParsedObjects(found describe.Result, name string) error {
 	for _, dropped := range found.Dropped {
 		what, why, _ := strings.Cut(mask.Text(dropped), ": ")
-		r.warn(what, errors.New(why))
+		r.warnSkipped(what, errors.New(why))
 	}
 	for _, b := range found.Broken[:min(len(found.Broken), maxWarnings)] {
 		r.builder.Gap(snapshot.Gap{
@@ -68,18 +72,20 @@ func (r *reading) addFragments(found describe.Result, name string) error {
 		})
 	}
 	if more := len(found.Broken) - maxWarnings; more > 0 {
-		r.warn(fmt.Sprintf("%d more described objects", more), errors.New("they cannot be parsed"))
+		r.warnSkipped(fmt.Sprintf("%d more described objects", more), errors.New("they cannot be parsed"))
 	}
 	if found.Other > 0 {
-		r.warn(fmt.Sprintf("%d of the described objects", found.Other), errors.New("neither a pod nor a node"))
+		r.warnSkipped(fmt.Sprintf("%d of the described objects", found.Other), errors.New("neither a pod nor a node"))
 	}
 	if found.NowFrom != "" && r.manifest.CapturedAt.IsZero() {
-		r.takenAt(found.Now, found.NowFrom)
+		r.updateCaptureTime(found.Now, found.NowFrom)
 	}
-	return errors.Join(addDescribed(r, name, "Pod", found.Pods), addDescribed(r, name, "Node", found.Nodes), addDescribed(r, name, "Event", found.Events))
+	return errors.Join(addPartialList(r, name, "Pod", found.Pods), addPartialList(r, name, "Node", found.Nodes), addPartialList(r, name, "Event", found.Events))
 }
 
-func addDescribed[T any](r *reading, name, kind string, objects []T) error {
+// addPartialList adds objects of one kind that were parsed from text. It marks the kind's list as incomplete, unless a list of that
+// kind was read before.
+func addPartialList[T any](r *reading, name, kind string, objects []T) error {
 	if len(objects) == 0 {
 		return nil
 	}
@@ -87,9 +93,9 @@ func addDescribed[T any](r *reading, name, kind string, objects []T) error {
 	if err != nil {
 		return err
 	}
-	whole := r.listed[kind]
-	err = r.objects(file{Reader: bytes.NewReader(data), path: name}, kind)
-	if !whole {
+	alreadyListed := r.listed[kind]
+	err = r.addObjectList(file{Reader: bytes.NewReader(data), path: name}, kind)
+	if !alreadyListed {
 		r.builder.Incomplete("only the objects in this "+r.summary.Layout+" are known", kind)
 	}
 	return err

@@ -48,21 +48,23 @@ type Summary struct {
 	Notes []string
 }
 
-// Open reads a file or a folder. at, which may be zero, is taken for the time of a text that has only ages.
+// Open builds a snapshot from a file or folder in any of the supported [Forms].
+// at is the time to assume for a text that has only ages, and may be zero.
 func Open(path string, at time.Time) (*snapshot.Snapshot, Summary, error) {
 	info, err := os.Stat(path)
-	if _, missing := os.Lstat(filepath.Join(path, manifestName)); err != nil || missing == nil {
+	if _, manifestErr := os.Lstat(filepath.Join(path, manifestName)); err != nil || manifestErr == nil {
 		s, err := snapshot.Open(path)
 		return s, Summary{}, err
 	}
-	s, summary, err := open(path, info, at)
+	s, summary, err := openByFileType(path, info, at)
 	if err != nil {
 		return nil, Summary{}, fmt.Errorf("%q: %w", path, err)
 	}
 	return s, summary, nil
 }
 
-func open(path string, info os.FileInfo, at time.Time) (*snapshot.Snapshot, Summary, error) {
+// openByFileType reads a folder, a pipe, an archive or a text file, whichever path is.
+func openByFileType(path string, info os.FileInfo, at time.Time) (*snapshot.Snapshot, Summary, error) {
 	if info.IsDir() {
 		root, err := os.OpenRoot(path)
 		if err != nil {
@@ -80,7 +82,7 @@ func open(path string, info os.FileInfo, at time.Time) (*snapshot.Snapshot, Summ
 		return Read(f, filepath.Base(path), at)
 	}
 	in := bufio.NewReaderSize(f, sniffBytes)
-	switch format := formatOf(in); {
+	switch format := detectArchiveFormat(in); {
 	case format != notArchive:
 		return readArchive(format, io.NewSectionReader(f, 0, info.Size()))
 	case info.Size() > objectstream.MaxBytes:
@@ -89,20 +91,22 @@ func open(path string, info os.FileInfo, at time.Time) (*snapshot.Snapshot, Summ
 	return readText(in, filepath.Base(path), at)
 }
 
-// Read is [Open] for a stream.
+// Read is like [Open], but reads from a stream.
 func Read(r io.Reader, name string, at time.Time) (*snapshot.Snapshot, Summary, error) {
 	in := bufio.NewReaderSize(r, sniffBytes)
-	format := formatOf(in)
+	format := detectArchiveFormat(in)
 	if format == notArchive {
 		return readText(in, name, at)
 	}
-	data, err := readAll(in, maxPipedBytes) // an archive may have to be read twice
+	data, err := readAllLimited(in, maxPipedBytes) // an archive may have to be read twice
 	if err != nil {
 		return nil, Summary{}, fmt.Errorf("an archive from a pipe: %w; save it to a file", err)
 	}
 	return readArchive(format, io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data))))
 }
 
+// readText builds a snapshot from an input that is not an archive. A small input is searched for pasted blocks.
+// A large input must be kubectl describe output, or the unedited output of a program.
 func readText(in io.Reader, name string, at time.Time) (*snapshot.Snapshot, Summary, error) {
 	data, err := io.ReadAll(io.LimitReader(in, maxPasteBytes+1))
 	switch {
@@ -115,13 +119,13 @@ func readText(in io.Reader, name string, at time.Time) (*snapshot.Snapshot, Summ
 	}
 	in = io.MultiReader(bytes.NewReader(data), in)
 	if start, _ := unwrap.Decode(data[:sniffBytes]); describe.Recognizes(start) && !objectStart().Match(start) {
-		return readDescribed(in, name, at)
+		return readDescribeOutput(in, name, at)
 	}
-	return readUnaltered(in, name)
+	return readRaw(in, name)
 }
 
-// readUnaltered reads objects, a log or a page as a program wrote them.
-func readUnaltered(in io.Reader, name string) (*snapshot.Snapshot, Summary, error) {
+// readRaw reads API objects, a log or an HTML report in the exact form that a program wrote, without searching for pasted blocks.
+func readRaw(in io.Reader, name string) (*snapshot.Snapshot, Summary, error) {
 	s, err := snapshot.Read(in, name)
 	switch {
 	case errors.Is(err, snapshot.ErrNoObjects):
@@ -132,6 +136,7 @@ func readUnaltered(in io.Reader, name string) (*snapshot.Snapshot, Summary, erro
 	return s, Summary{}, err
 }
 
+// readArchive builds a snapshot from an archive, which holds another collector's dump, saved objects or a bundle of this plugin.
 func readArchive(format format, r *io.SectionReader) (*snapshot.Snapshot, Summary, error) {
 	walk := func(visit visitor) error { return walkArchive(format, io.NewSectionReader(r, 0, r.Size()), visit) }
 	s, summary, err := readFiles(walk)
@@ -141,12 +146,13 @@ func readArchive(format format, r *io.SectionReader) (*snapshot.Snapshot, Summar
 	case format == tarGzip:
 		s, err = snapshot.ReadArchive(bufio.NewReader(r))
 	default:
-		s, err = repack(walk)
+		s, err = readBundleAsTarGzip(walk)
 	}
 	return s, summary, err
 }
 
-func readAll(r io.Reader, maxBytes int64) ([]byte, error) {
+// readAllLimited reads r to the end, and fails if it has more than maxBytes.
+func readAllLimited(r io.Reader, maxBytes int64) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(r, maxBytes+1))
 	if err == nil && int64(len(data)) > maxBytes {
 		return nil, fmt.Errorf("larger than %d MiB", maxBytes>>20)

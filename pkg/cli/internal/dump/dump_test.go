@@ -351,7 +351,7 @@ func TestLimits(t *testing.T) {
 	}
 	r := newReading()
 	r.bytes = maxNodeBytes - 1
-	if err := hold(r, file{Reader: strings.NewReader("ab")}); !strings.Contains(fmt.Sprint(err), errNodeBudget.Error()) || len(r.held) > 0 {
+	if err := bufferFile(r, file{Reader: strings.NewReader("ab")}); !strings.Contains(fmt.Sprint(err), errNodeBudget.Error()) || len(r.buffered) > 0 {
 		t.Errorf("node files: %v", err)
 	}
 }

@@ -4,8 +4,8 @@ package dump
 var insights = layout{
 	name: "Insights archive",
 	rules: []rule{
-		{pattern: "config/node/*.json", read: objectsOf("Node")},
-		{pattern: "config/pod/*/*.json", read: objectsOf("Pod")},
+		{pattern: "config/node/*.json", read: readObjectsOfKind("Node")},
+		{pattern: "config/pod/*/*.json", read: readObjectsOfKind("Pod")},
 	},
 	finish: func(r *reading) { r.builder.Incomplete("an Insights archive keeps only some pods", "Pod") },
 }

@@ -18,8 +18,8 @@ var kinds = map[string]string{
 	"nodepools.karpenter.sh": "NodePool", "nodeclaims.karpenter.sh": "NodeClaim",
 }
 
-// stem is a name without the ending of a file of objects.
-func stem(name string) string {
+// trimObjectExt removes a .json, .yaml or .yml extension from a file name.
+func trimObjectExt(name string) string {
 	if isObjectFile(name) {
 		return strings.TrimSuffix(name, path.Ext(name))
 	}
@@ -31,22 +31,25 @@ func isObjectFile(name string) bool {
 	return ext == ".json" || ext == ".yaml" || ext == ".yml"
 }
 
-// named is a rule for files of objects whose kind the name at an index of the path gives.
-func named(pattern string, index int) rule {
+// kindFromPathRule returns a rule that reads the object files matching pattern. The path element at index, such as "pods" or
+// "pods.json", names the kind of their objects.
+func kindFromPathRule(pattern string, index int) rule {
 	return rule{
 		pattern: pattern,
-		wants:   func(parts []string) bool { return kinds[stem(parts[index])] != "" && isObjectFile(parts[len(parts)-1]) },
+		wants: func(parts []string) bool {
+			return kinds[trimObjectExt(parts[index])] != "" && isObjectFile(parts[len(parts)-1])
+		},
 		read: func(r *reading, f file) error {
-			kind := kinds[stem(f.parts[index])]
-			if last := len(f.parts) - 1; last > index && stem(f.parts[last]) == everyNamespace {
-				r.everywhere[kind] = true
+			kind := kinds[trimObjectExt(f.parts[index])]
+			if last := len(f.parts) - 1; last > index && trimObjectExt(f.parts[last]) == allNamespacesMarker {
+				r.allNamespaces[kind] = true
 			}
-			return r.objects(f, kind)
+			return r.addObjectList(f, kind)
 		},
 	}
 }
 
-// isNodeFile reports whether a rule reads this file of a node's sys/ or proc/.
+// isNodeFile reports whether name is a file below a node's sys/ or proc/ that the diagnosis uses.
 func isNodeFile(name string) bool {
 	switch path.Base(name) {
 	case "cpumap":

@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// layout is the adapter of one collector.
+// layout describes the directory structure of one collector's dump, such as a must-gather, and how to read its files.
 type layout struct {
 	name  string
 	rules []rule
@@ -44,24 +44,26 @@ type file struct {
 // collectors are the layouts that can be recognized by their paths.
 var collectors = []*layout{&troubleshoot, &mustGather, &insights, &sosreport}
 
-// beginsLayout reports whether a layout has a top folder of this name.
-func beginsLayout(folder string) bool {
+// isLayoutTopFolder reports whether any known collector's dump has a top-level folder of this name.
+func isLayoutTopFolder(folder string) bool {
 	return slices.ContainsFunc(collectors, func(l *layout) bool {
 		return slices.ContainsFunc(l.rules, func(r rule) bool { return strings.HasPrefix(r.pattern, folder+"/") })
 	})
 }
 
-// match returns how many folders stand above the pattern in a path.
-func (r rule) match(parts []string) (above int, ok bool) {
-	for above := range min(maxPrefix+1, len(parts)) {
-		if matches(r.pattern, parts[above:]) && (r.wants == nil || r.wants(parts[above:])) {
-			return above, true
+// match reports whether the rule matches a path, given as its elements, after skipping at most maxPrefix leading folders.
+// skipped is the number of folders that were skipped.
+func (r rule) match(parts []string) (skipped int, ok bool) {
+	for skipped := range min(maxPrefix+1, len(parts)) {
+		if matchPattern(r.pattern, parts[skipped:]) && (r.wants == nil || r.wants(parts[skipped:])) {
+			return skipped, true
 		}
 	}
 	return 0, false
 }
 
-func matches(pattern string, parts []string) bool {
+// matchPattern reports whether the path elements match a slash-separated glob pattern. A final ** matches one or more elements.
+func matchPattern(pattern string, parts []string) bool {
 	for _, part := range parts {
 		var first string
 		if first, pattern, _ = strings.Cut(pattern, "/"); first == "**" {
@@ -83,11 +85,12 @@ func (e *bundleError) Error() string {
 	return fmt.Sprintf("the bundle is one folder down, in %q", e.folder)
 }
 
-// readFiles reads the files of a collector's layout or, if there are none, saved objects.
+// readFiles builds a snapshot from the files that walk visits. It first looks for the layout of a known collector, such as a
+// must-gather. If none matches, it walks again and reads plain files of saved objects.
 func readFiles(walk func(visitor) error) (*snapshot.Snapshot, Summary, error) {
 	for _, layouts := range [][]*layout{collectors, {&savedFiles}} {
 		r := newReading()
-		if err := walk(func(e entry) error { return r.visit(layouts, e) }); err != nil {
+		if err := walk(func(e entry) error { return r.visitEntry(layouts, e) }); err != nil {
 			return nil, Summary{}, err
 		}
 		if r.layout != nil {
@@ -99,14 +102,16 @@ func readFiles(walk func(visitor) error) (*snapshot.Snapshot, Summary, error) {
 	return nil, Summary{}, fmt.Errorf("%w: it has no %s and no file of a known layout", ErrUnknown, manifestName)
 }
 
-func (r *reading) visit(layouts []*layout, e entry) error {
+// visitEntry reads a file of the input with the first layout rule that matches its path, or counts the file as skipped.
+// It returns a bundleError if the file shows that the input is a bundle of this plugin.
+func (r *reading) visitEntry(layouts []*layout, e entry) error {
 	parts := strings.Split(e.path, "/")
 	base := parts[len(parts)-1]
 	switch {
 	case base == manifestName && len(parts) <= 2 && r.layout == nil:
 		return &bundleError{path.Dir(e.path)}
 	case errors.Is(e.err, errUnlisted):
-		r.warn(e.path, e.err)
+		r.warnSkipped(e.path, e.err)
 		return nil
 	case strings.HasPrefix(base, "._"), parts[0] == "..": // the former are macOS' extended attributes
 		layouts = nil
@@ -114,7 +119,7 @@ func (r *reading) visit(layouts []*layout, e entry) error {
 	for _, l := range layouts {
 		for _, rule := range l.rules {
 			if above, ok := rule.match(parts); ok && !(rule.common && e.err != nil) {
-				return r.read(l, rule, e, file{path: e.path, root: path.Join(parts[:above]...), parts: parts[above:]})
+				return r.readEntry(l, rule, e, file{path: e.path, root: path.Join(parts[:above]...), parts: parts[above:]})
 			}
 		}
 	}
@@ -126,9 +131,10 @@ func (r *reading) visit(layouts []*layout, e entry) error {
 	return nil
 }
 
-func (r *reading) read(l *layout, rule rule, e entry, f file) error {
+// readEntry opens a file and passes it to the rule that matched it. A skipError becomes a warning; other errors abort the reading.
+func (r *reading) readEntry(l *layout, rule rule, e entry, f file) error {
 	if !rule.common {
-		if err := r.settle(l, f.root); err != nil {
+		if err := r.setLayout(l, f.root); err != nil {
 			return err
 		}
 	}
@@ -137,7 +143,7 @@ func (r *reading) read(l *layout, rule rule, e entry, f file) error {
 		in, err = e.open()
 	}
 	if err != nil {
-		f.Reader = unopened{err}
+		f.Reader = failingReader{err}
 	} else {
 		defer in.Close()
 		f.Reader = in
@@ -148,7 +154,7 @@ func (r *reading) read(l *layout, rule rule, e entry, f file) error {
 	switch {
 	case errors.As(err, &skipped):
 		r.summary.Files--
-		r.warn(f.path, skipped.error)
+		r.warnSkipped(f.path, skipped.error)
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return snapshot.ErrTruncated
 	case err != nil:
@@ -157,8 +163,9 @@ func (r *reading) read(l *layout, rule rule, e entry, f file) error {
 	return nil
 }
 
-// settle takes a layout for that of the input. Two dumps are not merged: they may be of different clusters or times.
-func (r *reading) settle(l *layout, root string) error {
+// setLayout records the layout and root folder of the input. It fails if an earlier file had a different layout or root, because two
+// dumps may come from different clusters or times and must not be merged.
+func (r *reading) setLayout(l *layout, root string) error {
 	if l == &savedFiles {
 		root = ""
 	} else if top, _, deep := strings.Cut(root, "/"); l.nested && deep {
@@ -174,10 +181,10 @@ func (r *reading) settle(l *layout, root string) error {
 	return nil
 }
 
-// skipError costs only the file that it is about.
+// skipError is an error that skips one file with a warning, instead of failing the whole input.
 type skipError struct{ error }
 
-// unopened is the content of a file that could not be opened.
-type unopened struct{ err error }
+// failingReader stands in for a file that could not be opened. Every read returns a skipError.
+type failingReader struct{ err error }
 
-func (u unopened) Read([]byte) (int, error) { return 0, skipError{u.err} }
+func (u failingReader) Read([]byte) (int, error) { return 0, skipError{u.err} }

@@ -20,49 +20,52 @@ import (
 var mustGather = layout{
 	name: "must-gather",
 	rules: []rule{
-		named("cluster-scoped-resources/core/*", 2),
-		named("cluster-scoped-resources/core/*/*", 2),
-		{pattern: "cluster-scoped-resources/karpenter.sh/nodepools/*.yaml", read: objectsOf("NodePool")},
-		{pattern: "cluster-scoped-resources/karpenter.sh/nodeclaims/*.yaml", read: objectsOf("NodeClaim")},
-		named("namespaces/*/core/*", 3),
-		named("namespaces/*/apps/*", 3),
-		named("namespaces/*/batch/*", 3),
-		named("namespaces/*/policy/*", 3),
-		{pattern: "namespaces/*/pods/*/*.yaml", wants: func(parts []string) bool { return stem(parts[4]) == parts[3] }, read: objectsOf("Pod")},
+		kindFromPathRule("cluster-scoped-resources/core/*", 2),
+		kindFromPathRule("cluster-scoped-resources/core/*/*", 2),
+		{pattern: "cluster-scoped-resources/karpenter.sh/nodepools/*.yaml", read: readObjectsOfKind("NodePool")},
+		{pattern: "cluster-scoped-resources/karpenter.sh/nodeclaims/*.yaml", read: readObjectsOfKind("NodeClaim")},
+		kindFromPathRule("namespaces/*/core/*", 3),
+		kindFromPathRule("namespaces/*/apps/*", 3),
+		kindFromPathRule("namespaces/*/batch/*", 3),
+		kindFromPathRule("namespaces/*/policy/*", 3),
+		{pattern: "namespaces/*/pods/*/*.yaml", wants: func(parts []string) bool { return trimObjectExt(parts[4]) == parts[3] }, read: readObjectsOfKind("Pod")},
 		{pattern: "host_service_logs/*/kubelet_service.log", read: readJournals},
 		{pattern: "nodes/*/sysinfo.tgz", read: readSysinfo},
 		{pattern: "nodes/*/dmesg", read: readDmesg, common: true},
-		{pattern: "nodes/*/lscpu", read: nodeFile("lscpu.txt"), common: true},
-		{pattern: "nodes/*/podresources.json", read: nodeFile("podresources.json"), common: true},
+		{pattern: "nodes/*/lscpu", read: readAsNodeFile("lscpu.txt"), common: true},
+		{pattern: "nodes/*/podresources.json", read: readAsNodeFile("podresources.json"), common: true},
 		{pattern: "nodes/*/*_logs_kubelet.gz", read: readNodeJournal},
-		{pattern: "timestamp", read: hold, common: true},
+		{pattern: "timestamp", read: bufferFile, common: true},
 	},
 	finish: finishMustGather,
 	nested: true,
 }
 
-// journalPrefix marks the held kubelet logs, which are followed by their host's name.
+// journalPrefix starts the key of a buffered kubelet log. The rest of the key is the host's name.
 const journalPrefix = "/journal/"
 
+// finishMustGather runs after all files of a must-gather are read. It assigns the buffered kubelet logs to their nodes, sets the
+// capture time, and marks the lists that may lack namespaces.
 func finishMustGather(r *reading) {
-	r.someNamespaces()
+	r.markPartialLists()
 	hasLog := map[string]bool{} // a control plane node has its kubelet log in two places
-	for _, name := range r.heldPaths() {
+	for _, name := range r.bufferedPaths() {
 		if host, ok := strings.CutPrefix(name, journalPrefix); ok {
 			switch node := r.nodeOfHost(host); {
 			case node == "":
-				r.warn("the kubelet log of host "+host, errors.New("no node has that name"))
+				r.warnSkipped("the kubelet log of host "+host, errors.New("no node has that name"))
 			case !hasLog[node]:
 				hasLog[node] = true
-				r.addLog(node, "kubelet.log", r.held[name], r.cut[name])
+				r.addLog(node, "kubelet.log", r.buffered[name], r.truncated[name])
 			}
 		} else if path.Base(name) == "timestamp" {
-			r.takenAt(lastTimestamp(r.held[name]), "its timestamp file")
+			r.updateCaptureTime(lastTimestamp(r.buffered[name]), "its timestamp file")
 		}
 	}
 }
 
-// lastTimestamp is the latest of lines such as "2021-09-13 17:34:43.222134208 +0200 CEST m=+214.3".
+// lastTimestamp returns the latest time in a must-gather's timestamp file, whose lines look like
+// "2021-09-13 17:34:43.222134208 +0200 CEST m=+214.3".
 func lastTimestamp(data []byte) time.Time {
 	var last time.Time
 	for line := range strings.Lines(string(data)) {
@@ -77,16 +80,16 @@ func lastTimestamp(data []byte) time.Time {
 
 var journalHost = regexp.MustCompile(`^[A-Z][a-z]{2} [ 0-9]{2} [0-9:.]{8,18} ([A-Za-z0-9.-]{1,253}) `)
 
-// readJournals splits a file that holds the journals of several hosts.
+// readJournals splits a kubelet journal that mixes several hosts by host name, and buffers the end of each host's log.
 func readJournals(r *reading, f file) error {
 	logs := map[string]*tail{}
 	var log *tail // that of the last line that named its host
 	in := bufio.NewReaderSize(f, 64<<10)
-	for whole := true; ; {
+	for atLineStart := true; ; {
 		line, err := in.ReadSlice('\n')
-		if m := journalHost.FindSubmatch(line); whole && m != nil {
+		if m := journalHost.FindSubmatch(line); atLineStart && m != nil {
 			if log = logs[string(m[1])]; log == nil {
-				if len(logs)+len(r.cut) >= maxLogHosts {
+				if len(logs)+len(r.truncated) >= maxLogHosts {
 					return skipError{fmt.Errorf("more than %d hosts", maxLogHosts)}
 				}
 				log = &tail{}
@@ -96,59 +99,60 @@ func readJournals(r *reading, f file) error {
 		if log != nil && !bytes.HasPrefix(line, []byte("-- ")) {
 			_, _ = log.Write(line)
 		}
-		if whole = err == nil; err == io.EOF {
+		if atLineStart = err == nil; err == io.EOF {
 			break
 		} else if err != nil && !errors.Is(err, bufio.ErrBufferFull) {
 			return err
 		}
 	}
 	for _, host := range slices.Sorted(maps.Keys(logs)) {
-		if err := r.holdTail(journalPrefix+host, logs[host]); err != nil {
+		if err := r.bufferTail(journalPrefix+host, logs[host]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// readNodeJournal reads the compressed kubelet log in a node's own folder.
+// readNodeJournal decompresses the kubelet log in a node's folder of a must-gather, and buffers its end.
 func readNodeJournal(r *reading, f file) error {
 	name := journalPrefix + f.parts[1]
-	if _, held := r.held[name]; !held && len(r.cut) >= maxLogHosts {
+	if _, held := r.buffered[name]; !held && len(r.truncated) >= maxLogHosts {
 		return skipError{fmt.Errorf("more than %d hosts", maxLogHosts)}
 	}
 	in, err := gzip.NewReader(f)
 	if err != nil {
-		return skipError{damaged(err)}
+		return skipError{wrapArchiveError(err)}
 	}
 	var end tail
-	if _, err := io.Copy(&end, &metered{r: in, left: maxJournalBytes}); errors.Is(err, errTooManyBytes) {
+	if _, err := io.Copy(&end, &limitedReader{r: in, left: maxJournalBytes}); errors.Is(err, errTooManyBytes) {
 		return skipError{fmt.Errorf("more than %d MiB when unpacked", maxJournalBytes>>20)}
 	} else if err != nil { // without its end the log would describe an earlier state
-		return skipError{damaged(err)}
+		return skipError{wrapArchiveError(err)}
 	}
 	if len(end.data) == 0 {
 		return skipError{errors.New("it is empty")}
 	}
-	return r.holdTail(name, &end)
+	return r.bufferTail(name, &end)
 }
 
+// readDmesg adds the end of a node's dmesg output to the snapshot as its kernel log.
 func readDmesg(r *reading, f file) error {
 	var end tail
 	if _, err := io.Copy(&end, f); err != nil {
 		return err
 	}
 	data, cut := end.lines()
-	err := r.spend(len(data))
+	err := r.reserveMemory(len(data))
 	if err == nil {
 		r.addLog(f.parts[1], "kernel.log", data, cut)
 	}
 	return err
 }
 
-// nodeFile is the rule for a file in a node's folder that has this name in a bundle.
-func nodeFile(name string) func(*reading, file) error {
+// readAsNodeFile returns a read function that stores a file of a must-gather's nodes/NODE folder under the given name for that node.
+func readAsNodeFile(name string) func(*reading, file) error {
 	return func(r *reading, f file) error {
-		data, err := r.content(f, snapshot.MaxFileBytes)
+		data, err := r.readIntoMemory(f, snapshot.MaxFileBytes)
 		if err == nil {
 			r.addNodeFile(f.parts[1], name, data)
 		}
@@ -156,7 +160,8 @@ func nodeFile(name string) func(*reading, file) error {
 	}
 }
 
-// readSysinfo takes a node's sys/ and proc/ whole or not at all: a part would be another machine.
+// readSysinfo adds a node's sys/ and proc/ files from its sysinfo.tgz. It adds all or none of them, because a subset would
+// misrepresent the hardware.
 func readSysinfo(r *reading, f file) error {
 	const maxBytes = 64 << 20
 	files := map[string][]byte{}
@@ -168,7 +173,7 @@ func readSysinfo(r *reading, f file) error {
 			return nil
 		}
 		in, _ := e.open()
-		data, err := r.content(in, maxBytes)
+		data, err := r.readIntoMemory(in, maxBytes)
 		files[e.path] = data
 		return err
 	})

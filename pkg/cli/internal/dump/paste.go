@@ -19,7 +19,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// paste is a text sorted by what its blocks hold.
+// paste holds the blocks of a pasted text, grouped by their type of content.
 type paste struct {
 	name      string
 	objects   [][]byte
@@ -40,28 +40,29 @@ var (
 	htmlPage    = lazyregexp.New(`(?i)\A\s*(?:<!doctype|<html|<!-- saved|<\?xml|From: .*\n(?s:.*)MIME-Version: |MIME-Version: )`)
 )
 
-// readPaste reads a text that may have been copied from anywhere. One that is valid as it is stays unaltered.
+// readPaste builds a snapshot from text that may have been pasted from an issue, a chat or a terminal. Input that is already valid is
+// read unchanged. Otherwise it extracts the objects, kubectl describe output and logs from the surrounding text.
 func readPaste(data []byte, name string, at time.Time) (*snapshot.Snapshot, Summary, error) {
-	s, summary, err := readUnaltered(bytes.NewReader(data), name)
-	text, notText := unwrap.Decode(data)
+	s, summary, err := readRaw(bytes.NewReader(data), name)
+	text, decodeErr := unwrap.Decode(data)
 	isPage := htmlPage().Match(text) || bytes.Contains(text, []byte(snapshot.PageLink))
-	isValid := err == nil && isWhole(s) && !unwrap.Misleading(text)
-	if notText != nil || isPage || isValid {
+	isValid := err == nil && isComplete(s) && !unwrap.Misleading(text)
+	if decodeErr != nil || isPage || isValid {
 		return s, summary, err
 	}
 	blocks := unwrap.Blocks(text)
 	if len(blocks) > maxPasteBlocks { // a log with blank lines, not a text that someone wrote
 		if describe.Recognizes(text) && err != nil {
-			return readDescribed(bytes.NewReader(data), name, at)
+			return readDescribeOutput(bytes.NewReader(data), name, at)
 		}
 		return s, summary, err
 	}
 	p := &paste{name: name}
-	p.sort(blocks)
-	rebuilt := len(p.lines)+len(p.described)+len(p.fragments.Pods)+len(p.fragments.Nodes) > 0
+	p.classifyBlocks(blocks)
+	hasFragments := len(p.lines)+len(p.described)+len(p.fragments.Pods)+len(p.fragments.Nodes) > 0
 	unwrapped := p.log
 	switch {
-	case rebuilt, len(p.objects) > 0 && len(p.log) > 0:
+	case hasFragments, len(p.objects) > 0 && len(p.log) > 0:
 		return p.build(at)
 	case len(p.objects) > 0:
 		unwrapped = bytes.Join(p.objects, []byte("---\n"))
@@ -71,7 +72,7 @@ func readPaste(data []byte, name string, at time.Time) (*snapshot.Snapshot, Summ
 		return nil, Summary{}, fmt.Errorf("%w: %w", ErrUnknown, snapshot.ErrNoObjects)
 	}
 	if len(unwrapped) > 0 && !isSameText(unwrapped, text) {
-		s, summary, err = readUnaltered(bytes.NewReader(unwrapped), name)
+		s, summary, err = readRaw(bytes.NewReader(unwrapped), name)
 		summary.Notes = p.notes()
 		for _, dropped := range p.fragments.Dropped[:min(len(p.fragments.Dropped), maxWarnings)] {
 			summary.Warnings = append(summary.Warnings, "skipped "+dropped)
@@ -80,13 +81,14 @@ func readPaste(data []byte, name string, at time.Time) (*snapshot.Snapshot, Summ
 	return s, summary, err
 }
 
-// isSameText reports whether unwrapping has changed only blank lines, the margin and Windows line endings.
+// isSameText reports whether the text extracted from a paste differs from the original only in white space, so that parsing it again
+// would give the same result.
 func isSameText(unwrapped, text []byte) bool {
 	return !unwrap.Misleading(text) && !bytes.Contains(text, []byte("\u00a0")) && slices.EqualFunc(bytes.Fields(unwrapped), bytes.Fields(text), bytes.Equal)
 }
 
-// isWhole reports whether a snapshot has objects, all of which were read, and no pod that lacks its name or spec.
-func isWhole(s *snapshot.Snapshot) bool {
+// isComplete reports whether a snapshot is more than a log, has no unreadable objects, and has no pod without a name or containers.
+func isComplete(s *snapshot.Snapshot) bool {
 	if _, isLog := s.OnlyLog(); isLog || len(s.Unreadable()) > 0 {
 		return false
 	}
@@ -94,37 +96,38 @@ func isWhole(s *snapshot.Snapshot) bool {
 	return !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Name == "" || fragment.LacksContainers(&p) })
 }
 
-// sort takes objects and their fragments block by block. Describe output and logs can have lines that look like prose, so the other
-// blocks between two wrappers stay together.
-func (p *paste) sort(blocks []unwrap.Block) {
-	var run []unwrap.Block
+// classifyBlocks assigns each block of a paste to objects, describe output, logs or status messages. YAML and JSON are handled block by
+// block. Other adjacent blocks are classified together, because describe output and logs can have lines that look like prose.
+func (p *paste) classifyBlocks(blocks []unwrap.Block) {
+	var adjacent []unwrap.Block
 	inMessage := false
 	for _, b := range blocks {
 		if inMessage = inMessage && b.Continues && fragment.ContinuesMessage(b.Text); inMessage {
 			p.lines = append(p.lines, string(b.Text))
 			continue
 		}
-		taken := !b.Prose && p.takeYAML(b)
+		taken := !b.Prose && p.addYAMLBlock(b)
 		if taken || !b.Continues {
-			p.takeText(run)
-			run = nil
+			p.addTextBlocks(adjacent)
+			adjacent = nil
 		}
 		if !taken {
-			run = append(run, b)
+			adjacent = append(adjacent, b)
 		}
 		if !taken && fragment.HasLines(string(b.Text)) && !snapshot.IsLog(b.Text) {
 			p.lines, inMessage = append(p.lines, string(b.Text)), true
 		}
 	}
-	p.takeText(run)
+	p.addTextBlocks(adjacent)
 }
 
-func (p *paste) takeYAML(b unwrap.Block) bool {
+// addYAMLBlock adds a block that holds API objects or a fragment of one, in YAML or JSON. It reports whether it consumed the block.
+func (p *paste) addYAMLBlock(b unwrap.Block) bool {
 	isObject := unwrap.FindNear(objectStart(), b.Text, "apiVersion", "kind", "items") != nil
 	var s *snapshot.Snapshot
 	if isObject {
 		var err error
-		if s, err = snapshot.Read(bytes.NewReader(b.Text), p.name); err == nil && isWhole(s) {
+		if s, err = snapshot.Read(bytes.NewReader(b.Text), p.name); err == nil && isComplete(s) {
 			pods, _ := s.Pods()
 			p.objects, p.pods = append(p.objects, b.Text), append(p.pods, pods...)
 			return true
@@ -149,16 +152,18 @@ func (p *paste) takeYAML(b unwrap.Block) bool {
 	return isObject
 }
 
-func (p *paste) takeText(run []unwrap.Block) {
-	isOther := func(b unwrap.Block) bool { return b.Prose && !snapshot.IsLog(b.Text) && !describe.Recognizes(b.Text) }
-	for len(run) > 0 && isOther(run[0]) {
-		run = run[1:]
+// addTextBlocks trims the prose around adjacent blocks, and adds the rest as kubectl describe output or as a log.
+// It records the line number of text that it does not recognize.
+func (p *paste) addTextBlocks(blocks []unwrap.Block) {
+	isPlainProse := func(b unwrap.Block) bool { return b.Prose && !snapshot.IsLog(b.Text) && !describe.Recognizes(b.Text) }
+	for len(blocks) > 0 && isPlainProse(blocks[0]) {
+		blocks = blocks[1:]
 	}
-	for len(run) > 0 && isOther(run[len(run)-1]) {
-		run = run[:len(run)-1]
+	for len(blocks) > 0 && isPlainProse(blocks[len(blocks)-1]) {
+		blocks = blocks[:len(blocks)-1]
 	}
 	var text, withoutLogs []byte
-	for _, b := range run {
+	for _, b := range blocks {
 		text = append(text, b.Text...)
 		if !snapshot.IsLog(b.Text) || describe.Recognizes(b.Text) {
 			withoutLogs = append(withoutLogs, b.Text...)
@@ -167,7 +172,7 @@ func (p *paste) takeText(run []unwrap.Block) {
 	switch {
 	case describe.Recognizes(text):
 		p.described = append(p.described, string(withoutLogs))
-		for _, b := range run {
+		for _, b := range blocks {
 			if snapshot.IsLog(b.Text) && !describe.Recognizes(b.Text) {
 				p.log = append(p.log, b.Text...)
 			}
@@ -175,14 +180,15 @@ func (p *paste) takeText(run []unwrap.Block) {
 	case snapshot.IsLog(text):
 		p.log = append(p.log, text...)
 	case fragment.HasLines(string(text)):
-	case slices.ContainsFunc(run, func(b unwrap.Block) bool { return !b.Prose && !isMarkdown().Match(b.Text) }):
-		p.unknown = append(p.unknown, run[0].Line)
+	case slices.ContainsFunc(blocks, func(b unwrap.Block) bool { return !b.Prose && !isMarkdown().Match(b.Text) }):
+		p.unknown = append(p.unknown, blocks[0].Line)
 	}
 }
 
 // isMarkdown matches headings and lists.
 var isMarkdown = lazyregexp.New(`\A(?:[#*-].*\n+)+\z`)
 
+// notes returns a note with the line numbers of the unrecognized text, or nil if there is none.
 func (p *paste) notes() []string {
 	if len(p.unknown) == 0 {
 		return nil
@@ -194,6 +200,8 @@ func (p *paste) notes() []string {
 	return []string{"skipped the text at line " + lines + ": not an object, kubectl describe output, or a kubelet or kernel log"}
 }
 
+// build combines the paste's objects, fragments, describe output and log into a snapshot.
+// at is the time to assume if the text does not reveal when it was printed, and may be zero.
 func (p *paste) build(at time.Time) (*snapshot.Snapshot, Summary, error) {
 	r := newReading()
 	r.summary.Layout, r.summary.Notes = snapshot.PastedText, p.notes()
@@ -204,17 +212,17 @@ func (p *paste) build(at time.Time) (*snapshot.Snapshot, Summary, error) {
 	if found.Err != nil {
 		return nil, Summary{}, found.Err
 	}
-	if !slices.ContainsFunc(slices.Concat(p.pods, found.Pods), showsStatus) {
+	if !slices.ContainsFunc(slices.Concat(p.pods, found.Pods), hasStatus) {
 		p.fragments.AddLines(strings.Join(p.lines, ""))
 	}
-	p.dropLooseResources()
+	p.dropOrphanResources()
 	if len(p.objects)+len(p.log)+len(found.Pods)+len(found.Nodes) == 0 {
 		return nil, Summary{}, errNothingDescribed(found)
 	}
 	for _, text := range p.objects {
 		added, err := r.builder.AddObjects(bytes.NewReader(text), p.name, "")
 		if errors.Is(err, snapshot.ErrNoObjects) {
-			r.warn("an object", err)
+			r.warnSkipped("an object", err)
 		} else if err != nil {
 			return nil, Summary{}, err
 		}
@@ -228,7 +236,7 @@ func (p *paste) build(at time.Time) (*snapshot.Snapshot, Summary, error) {
 			return o.Name == described.Name && o.Namespace == described.Namespace && o.Status.Phase != ""
 		})
 	})
-	if err := r.addFragments(found, p.name); err != nil {
+	if err := r.addParsedObjects(found, p.name); err != nil {
 		return nil, Summary{}, err
 	}
 	r.builder.Incomplete("only the objects in this "+r.summary.Layout+" are known", snapshot.NamespacedKinds()...)
@@ -240,26 +248,29 @@ func (p *paste) build(at time.Time) (*snapshot.Snapshot, Summary, error) {
 	return r.build()
 }
 
-func showsStatus(pod corev1.Pod) bool {
+// hasStatus reports whether a pod has a container status, a condition or a status reason.
+func hasStatus(pod corev1.Pod) bool {
 	return len(pod.Status.ContainerStatuses)+len(pod.Status.InitContainerStatuses)+len(pod.Status.Conditions) > 0 || pod.Status.Reason != ""
 }
 
-// dropLooseResources leaves out requests and limits that belong to nothing, if the text has more to answer from.
-func (p *paste) dropLooseResources() {
-	isLoose := func(pod corev1.Pod) bool {
+// dropOrphanResources removes the placeholder pods that were built from requests and limits alone, without a container name.
+// It keeps them if the paste has no other pod and no log.
+func (p *paste) dropOrphanResources() {
+	isOrphan := func(pod corev1.Pod) bool {
 		c := pod.Spec.Containers[0]
 		onlyResources := len(pod.Spec.Containers) == 1 && fragment.IsUnknown(c.Name) && len(c.Env)+len(c.Args)+len(c.Command) == 0
 		hasEvents := slices.ContainsFunc(p.fragments.Events, func(e corev1.Event) bool { return e.InvolvedObject.Name == pod.Name })
 		return onlyResources && snapshot.HasOnlySpec(&pod) && !hasEvents
 	}
-	rest := slices.DeleteFunc(slices.Clone(p.fragments.Pods), isLoose)
+	rest := slices.DeleteFunc(slices.Clone(p.fragments.Pods), isOrphan)
 	if len(rest) < len(p.fragments.Pods) && len(rest)+len(p.pods)+len(p.log) > 0 {
 		p.fragments.Pods = rest
 		p.fragments.Drop("requests and limits without a container: nothing shows which container had them, or when")
 	}
 }
 
-// addLog takes a log without a host name for that of a pod's node only if it mentions the pod or one of its containers.
+// addLog adds the pasted log to the snapshot. A log without a host name is assigned to a pod's node only if it mentions the pod's UID
+// or one of its container IDs.
 func (p *paste) addLog(r *reading) error {
 	mentions := func(id string) bool {
 		const shortest = 12

@@ -13,7 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// reading is one input while it is read.
+// reading holds the state of building a snapshot from one input.
 type reading struct {
 	builder  *snapshot.Builder
 	manifest snapshot.Manifest
@@ -21,13 +21,13 @@ type reading struct {
 	layout   *layout
 	root     string
 
-	// held are files whose place is known only at the end, by path.
-	held map[string][]byte
-	cut  map[string]bool // held logs that lack their beginning
+	// buffered has, by path, the files that can only be processed after all other files are read.
+	buffered  map[string][]byte
+	truncated map[string]bool // held logs that lack their beginning
 	// listed are the kinds that the input has a list or an object of.
 	listed map[string]bool
-	// everywhere are the kinds that were listed in all namespaces, and failed those for which the collector recorded an error.
-	everywhere, failed map[string]bool
+	// allNamespaces has the kinds that were listed in all namespaces, and failed has those for which the collector recorded an error.
+	allNamespaces, failed map[string]bool
 	// perNamespace says that saved pods were listed namespace by namespace, as kubectl cluster-info dump does.
 	perNamespace bool
 
@@ -39,33 +39,35 @@ type reading struct {
 
 func newReading() *reading {
 	return &reading{
-		builder: snapshot.NewBuilder(), held: map[string][]byte{}, cut: map[string]bool{},
-		listed: map[string]bool{}, everywhere: map[string]bool{}, failed: map[string]bool{},
+		builder: snapshot.NewBuilder(), buffered: map[string][]byte{}, truncated: map[string]bool{},
+		listed: map[string]bool{}, allNamespaces: map[string]bool{}, failed: map[string]bool{},
 	}
 }
 
-func (r *reading) warn(name string, err error) {
+// warnSkipped records a warning that the named part of the input was skipped. Beyond maxWarnings, warnings are only counted.
+func (r *reading) warnSkipped(name string, err error) {
 	if r.warnings++; r.warnings <= maxWarnings {
 		r.summary.Warnings = append(r.summary.Warnings, fmt.Sprintf("skipped %.200s: %.300s", name, err))
 	}
 }
 
-// takenAt notes a time that the input states. The latest counts.
-func (r *reading) takenAt(at time.Time, from string) {
+// updateCaptureTime sets the snapshot's capture time if at is later than the current value. source says where the time was found.
+func (r *reading) updateCaptureTime(at time.Time, source string) {
 	if at.After(r.manifest.CapturedAt) {
-		r.manifest.CapturedAt, r.summary.TimeFrom = at.UTC().Truncate(time.Second), from
+		r.manifest.CapturedAt, r.summary.TimeFrom = at.UTC().Truncate(time.Second), source
 	}
 }
 
-// objectsOf is the rule for files with objects of one kind.
-func objectsOf(kind string) func(*reading, file) error {
-	return func(r *reading, f file) error { return r.objects(f, kind) }
+// readObjectsOfKind returns a read function for files that contain objects of the given kind.
+func readObjectsOfKind(kind string) func(*reading, file) error {
+	return func(r *reading, f file) error { return r.addObjectList(f, kind) }
 }
 
-// objects reads a file that stands for a list of this kind. Whatever is wrong with it becomes a gap of that list.
-func (r *reading) objects(f file, kind string) error {
+// addObjectList adds the objects in a file that should list the given kind. If the file is unreadable or invalid, that is recorded as
+// a gap in the kind's list.
+func (r *reading) addObjectList(f file, kind string) error {
 	r.listed[kind] = true
-	if u, ok := f.Reader.(unopened); ok {
+	if u, ok := f.Reader.(failingReader); ok {
 		f.Reader, f.path = strings.NewReader(""), fmt.Sprintf("%s (%v)", f.path, u.err)
 	}
 	_, err := r.builder.AddObjects(f, f.path, kind)
@@ -75,20 +77,20 @@ func (r *reading) objects(f file, kind string) error {
 	return err
 }
 
-// everyNamespace is there in every cluster and holds no workload, so a collector lists it only when it lists all namespaces.
-const everyNamespace = "kube-public"
+// allNamespacesMarker exists in every cluster and holds no workload, so a collector lists it only when it lists all namespaces.
+const allNamespacesMarker = "kube-public"
 
-// someNamespaces marks the lists that may lack namespaces.
-func (r *reading) someNamespaces() {
+// markPartialLists marks the list of each namespaced kind as incomplete, unless it was collected from all namespaces without an error.
+func (r *reading) markPartialLists() {
 	for _, kind := range snapshot.NamespacedKinds() {
-		if !r.everywhere[kind] || r.failed[kind] {
+		if !r.allNamespaces[kind] || r.failed[kind] {
 			r.builder.Incomplete("this "+r.summary.Layout+" may not cover all namespaces", kind)
 		}
 	}
 }
 
-// content reads a file that is kept in memory.
-func (r *reading) content(f io.Reader, maxBytes int64) ([]byte, error) {
+// readIntoMemory reads a file of at most maxBytes, and counts it against the limits on files held in memory.
+func (r *reading) readIntoMemory(f io.Reader, maxBytes int64) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(f, maxBytes+1))
 	switch {
 	case err != nil:
@@ -96,10 +98,11 @@ func (r *reading) content(f io.Reader, maxBytes int64) ([]byte, error) {
 	case int64(len(data)) > maxBytes:
 		return nil, skipError{fmt.Errorf("larger than %d MiB", maxBytes>>20)}
 	}
-	return data, r.spend(len(data))
+	return data, r.reserveMemory(len(data))
 }
 
-func (r *reading) spend(size int) error {
+// reserveMemory counts a file of this size against the limits on files held in memory. It returns a skipError if they would be exceeded.
+func (r *reading) reserveMemory(size int) error {
 	if r.files == maxNodeFiles || r.bytes+size > maxNodeBytes {
 		return skipError{errNodeBudget}
 	}
@@ -107,57 +110,60 @@ func (r *reading) spend(size int) error {
 	return nil
 }
 
-// holdLog is the rule for a log whose end finish reads.
-func holdLog(r *reading, f file) error {
+// bufferLog keeps the end of a log in memory, for the layout's finish function to process.
+func bufferLog(r *reading, f file) error {
 	var end tail
 	if _, err := io.Copy(&end, f); err != nil {
 		return err
 	}
-	return r.holdTail(f.path, &end)
+	return r.bufferTail(f.path, &end)
 }
 
-func (r *reading) holdTail(name string, log *tail) error {
+// bufferTail stores the end of a log under name, for the layout's finish function, and records whether the log was truncated.
+func (r *reading) bufferTail(name string, log *tail) error {
 	data, cut := log.lines()
-	err := r.spend(len(data))
+	err := r.reserveMemory(len(data))
 	if err == nil {
-		r.held[name], r.cut[name] = data, cut
+		r.buffered[name], r.truncated[name] = data, cut
 	}
 	return err
 }
 
-// hold is the rule for files that finish reads.
-func hold(r *reading, f file) error {
-	data, err := r.content(f, snapshot.MaxFileBytes)
+// bufferFile keeps a file in memory, for the layout's finish function to process.
+func bufferFile(r *reading, f file) error {
+	data, err := r.readIntoMemory(f, snapshot.MaxFileBytes)
 	if err == nil {
-		r.held[f.path] = data
+		r.buffered[f.path] = data
 	}
 	return err
 }
 
-// heldPaths are those of the held files, sorted.
-func (r *reading) heldPaths() []string { return slices.Sorted(maps.Keys(r.held)) }
+// bufferedPaths returns the sorted paths of the buffered files.
+func (r *reading) bufferedPaths() []string { return slices.Sorted(maps.Keys(r.buffered)) }
 
-// addNodeFile puts a file below nodes/NODE.
+// addNodeFile adds a file to the snapshot as nodes/NODE/NAME. A failure, such as an invalid node name, becomes a warning.
 func (r *reading) addNodeFile(node, name string, data []byte) {
 	err := snapshot.ErrPath
 	if node != "" && !strings.ContainsAny(node, `/\`) {
 		err = r.builder.Add("nodes/"+node+"/"+name, data)
 	}
 	if err != nil {
-		r.warn(name+" of node "+node, err)
+		r.warnSkipped(name+" of node "+node, err)
 		return
 	}
 	r.nodeFiles++
 }
 
-func (r *reading) addLog(node, name string, data []byte, cut bool) {
+// addLog adds a node's log to the snapshot. If truncated is set, it also records that the beginning of the log is missing.
+func (r *reading) addLog(node, name string, data []byte, truncated bool) {
 	before := r.nodeFiles
-	if r.addNodeFile(node, name, data); cut && r.nodeFiles > before {
+	if r.addNodeFile(node, name, data); truncated && r.nodeFiles > before {
 		r.builder.Gap(snapshot.Gap{Path: "nodes/" + node + "/" + name, Reason: snapshot.ReasonTooLarge, Detail: fmt.Sprintf("only the last %d MiB were read", maxLogBytes>>20)})
 	}
 }
 
-// nodeOfHost is the node with a host's name, where either may lack the domain. It is empty if there is none, or more than one.
+// nodeOfHost returns the name of the node that matches a host name. Either name may lack the domain.
+// It returns "" if no node or more than one node matches.
 func (r *reading) nodeOfHost(host string) string {
 	var found []string
 	for _, node := range r.builder.NodeNames() {
@@ -174,6 +180,7 @@ func (r *reading) nodeOfHost(host string) string {
 	return found[0]
 }
 
+// build returns the finished snapshot and a summary of what was read. It fails if the input had no objects and no node files.
 func (r *reading) build() (*snapshot.Snapshot, Summary, error) {
 	if more := r.warnings - maxWarnings; more > 0 {
 		r.summary.Warnings = append(r.summary.Warnings, fmt.Sprintf("skipped %d more files or parts that could not be used", more))
@@ -202,7 +209,7 @@ func (t *tail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// lines returns whole lines, and whether earlier ones were dropped.
+// lines returns the last maxLogBytes written, starting at a line boundary, and reports whether earlier data was dropped.
 func (t *tail) lines() ([]byte, bool) {
 	if !t.cut && len(t.data) <= maxLogBytes {
 		return t.data, false

@@ -14,41 +14,45 @@ import (
 var savedFiles = layout{
 	name: "folder of saved objects",
 	rules: []rule{
-		{pattern: "nodes/*/root/**", read: lacksManifest},
-		{pattern: "nodes/*/samples/**", read: lacksManifest},
+		{pattern: "nodes/*/root/**", read: rejectBundleFile},
+		{pattern: "nodes/*/samples/**", read: rejectBundleFile},
 		{pattern: "kubelet/stats/summary", read: readScrapedSummary},
-		{pattern: "kubelet/metrics/cadvisor", read: hold},
-		{pattern: "*", wants: func(parts []string) bool { return isObjectFile(parts[0]) }, read: readSaved},
-		{pattern: "*dump*.txt", read: readSaved},
+		{pattern: "kubelet/metrics/cadvisor", read: bufferFile},
+		{pattern: "*", wants: func(parts []string) bool { return isObjectFile(parts[0]) }, read: readSavedObjects},
+		{pattern: "*dump*.txt", read: readSavedObjects},
 	},
 	finish: finishSavedFiles,
 }
 
-func lacksManifest(*reading, file) error {
+// rejectBundleFile is the read function for files that belong to a bundle without a bundle.json. It always returns an error.
+func rejectBundleFile(*reading, file) error {
 	return fmt.Errorf(`a file of a bundle, but %w; create it with {"formatVersion": 1}`, snapshot.ErrNoManifest)
 }
 
-// scrapedPrefix marks the held name of the node of a folder with scrapes.
+// scrapedPrefix starts the key under which the node name of a folder of kubelet scrapes is buffered.
 const scrapedPrefix = "/node/"
 
+// readScrapedSummary adds a saved kubelet stats summary, and remembers its node name for the cAdvisor metrics in the same folder.
 func readScrapedSummary(r *reading, f file) error {
-	node, err := r.statsSummary(f)
-	r.held[scrapedPrefix+f.root] = []byte(node)
+	node, err := r.addStatsSummary(f)
+	r.buffered[scrapedPrefix+f.root] = []byte(node)
 	return err
 }
 
 var confidential = regexp.MustCompile(`(?i)secret|kubeconfig|configmap|credential|token`)
 
-func readSaved(r *reading, f file) error {
+// readSavedObjects adds the API objects in a saved file, and records which kinds and namespaces it lists.
+// It skips files whose path suggests credentials.
+func readSavedObjects(r *reading, f file) error {
 	name := f.parts[0]
-	kind := kinds[stem(name)]
+	kind := kinds[trimObjectExt(name)]
 	if kind == "" && confidential.MatchString(f.path) {
 		return skipError{errors.New("not read, because its name suggests credentials")}
 	}
 	added, err := r.builder.AddObjects(f, f.path, "")
 	if errors.Is(err, snapshot.ErrNoObjects) {
 		if kind != "" { // the list of this kind is unreadable, not empty
-			return r.objects(file{Reader: unopened{errors.New("no objects")}, path: f.path}, kind)
+			return r.addObjectList(file{Reader: failingReader{errors.New("no objects")}, path: f.path}, kind)
 		}
 		return skipError{err}
 	}
@@ -59,24 +63,26 @@ func readSaved(r *reading, f file) error {
 	if kind != "" && slices.Contains(added.Lists, kind) {
 		r.listed[kind] = true
 		r.perNamespace = r.perNamespace || (kind == "Pod" && f.root != "")
-		r.everywhere[kind] = r.everywhere[kind] || strings.HasSuffix("/"+f.root, "/"+everyNamespace)
+		r.allNamespaces[kind] = r.allNamespaces[kind] || strings.HasSuffix("/"+f.root, "/"+allNamespacesMarker)
 	}
 	return err
 }
 
+// finishSavedFiles runs after all saved files are read. It decides whether they came from kubectl cluster-info dump, and assigns the
+// buffered cAdvisor metrics to their nodes.
 func finishSavedFiles(r *reading) {
 	if r.perNamespace && r.listed["Node"] {
 		r.summary.Layout = snapshot.ClusterInfoDump
-		r.someNamespaces()
+		r.markPartialLists()
 	} else {
 		r.builder.SavedByHand()
 	}
-	for _, name := range r.heldPaths() {
+	for _, name := range r.bufferedPaths() {
 		if root, ok := strings.CutSuffix(name, "kubelet/metrics/cadvisor"); ok {
-			if node := string(r.held[scrapedPrefix+strings.TrimSuffix(root, "/")]); node != "" {
-				r.addNodeFile(node, "metrics-cadvisor.txt", r.held[name])
+			if node := string(r.buffered[scrapedPrefix+strings.TrimSuffix(root, "/")]); node != "" {
+				r.addNodeFile(node, "metrics-cadvisor.txt", r.buffered[name])
 			} else {
-				r.warn(name, errors.New("no stats summary beside it names the node"))
+				r.warnSkipped(name, errors.New("no stats summary beside it names the node"))
 			}
 		}
 	}

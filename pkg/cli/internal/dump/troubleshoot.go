@@ -12,31 +12,34 @@ import (
 var troubleshoot = layout{
 	name: "troubleshoot.sh support bundle",
 	rules: []rule{
-		named("cluster-resources/*", 1),
-		named("cluster-resources/*/*", 1),
-		named("cluster-resources/custom-resources/*.karpenter.sh.*", 2),
-		named("cluster-resources/custom-resources/*.karpenter.sh/*", 2),
-		{pattern: "cluster-resources/*-errors.json", wants: func(parts []string) bool { return failedKind(parts) != "" }, read: readCollectorErrors},
+		kindFromPathRule("cluster-resources/*", 1),
+		kindFromPathRule("cluster-resources/*/*", 1),
+		kindFromPathRule("cluster-resources/custom-resources/*.karpenter.sh.*", 2),
+		kindFromPathRule("cluster-resources/custom-resources/*.karpenter.sh/*", 2),
+		{pattern: "cluster-resources/*-errors.json", wants: func(parts []string) bool { return kindOfErrorsFile(parts) != "" }, read: readCollectorErrors},
 		{pattern: "cluster-info/cluster_version.json", read: readClusterVersion},
 		{pattern: "node-metrics/*.json", read: func(r *reading, f file) error {
-			_, err := r.statsSummary(f)
+			_, err := r.addStatsSummary(f)
 			return err
 		}},
 	},
-	finish: (*reading).someNamespaces,
+	finish: (*reading).markPartialLists,
 }
 
-func failedKind(parts []string) string { return kinds[strings.TrimSuffix(parts[1], "-errors.json")] }
+// kindOfErrorsFile returns the kind that a path such as cluster-resources/pods-errors.json refers to, or "" if the kind is not read.
+func kindOfErrorsFile(parts []string) string {
+	return kinds[strings.TrimSuffix(parts[1], "-errors.json")]
+}
 
-// readCollectorErrors notes that the collector failed to list a kind in some namespace.
+// readCollectorErrors reads a support bundle's KIND-errors.json, and records whether the collector failed to list that kind.
 func readCollectorErrors(r *reading, f file) error {
-	data, err := r.content(f, snapshot.MaxFileBytes)
-	r.failed[failedKind(f.parts)] = err != nil || strings.Trim(string(data), "[]{}nul \r\n") != ""
+	data, err := r.readIntoMemory(f, snapshot.MaxFileBytes)
+	r.failed[kindOfErrorsFile(f.parts)] = err != nil || strings.Trim(string(data), "[]{}nul \r\n") != ""
 	return err
 }
 
 func readClusterVersion(r *reading, f file) error {
-	data, err := r.content(f, 1<<20)
+	data, err := r.readIntoMemory(f, 1<<20)
 	if err != nil {
 		return err
 	}
@@ -48,9 +51,9 @@ func readClusterVersion(r *reading, f file) error {
 	return nil
 }
 
-// statsSummary adds a kubelet's /stats/summary to the node that it names, and returns that name.
-func (r *reading) statsSummary(f file) (string, error) {
-	data, err := r.content(f, snapshot.MaxFileBytes)
+// addStatsSummary adds a kubelet's /stats/summary to the files of the node that it names, and returns that node's name.
+func (r *reading) addStatsSummary(f file) (string, error) {
+	data, err := r.readIntoMemory(f, snapshot.MaxFileBytes)
 	if err != nil {
 		return "", err
 	}
@@ -64,6 +67,6 @@ func (r *reading) statsSummary(f file) (string, error) {
 		return "", skipError{errors.New("not a kubelet's stats summary")}
 	}
 	r.addNodeFile(summary.Node.NodeName, "stats-summary.json", data)
-	r.takenAt(summary.Node.CPU.Time, "the kubelet's stats summary")
+	r.updateCaptureTime(summary.Node.CPU.Time, "the kubelet's stats summary")
 	return summary.Node.NodeName, nil
 }

@@ -42,7 +42,8 @@ const (
 	zipped
 )
 
-func formatOf(r *bufio.Reader) format {
+// detectArchiveFormat identifies an archive by its magic bytes, without consuming them.
+func detectArchiveFormat(r *bufio.Reader) format {
 	const tarMagicAt = 257
 	start, _ := r.Peek(tarMagicAt + len("ustar\x00"))
 	switch {
@@ -65,7 +66,8 @@ func walkArchive(f format, r *io.SectionReader, visit visitor) error {
 	return walkTar(f, r, maxUnpackedBytes, visit)
 }
 
-// walkTar reads an archive to its end: files that were cut off would pass for files that were not collected.
+// walkTar calls visit for each file of a plain or compressed tar archive. It fails on a truncated archive, because the missing files
+// would otherwise look as if they had never been collected.
 func walkTar(f format, r io.Reader, maxBytes int64, visit visitor) error {
 	r = bufio.NewReaderSize(r, 64<<10)
 	var err error
@@ -76,9 +78,9 @@ func walkTar(f format, r io.Reader, maxBytes int64, visit visitor) error {
 		r, err = xz.NewReader(r, maxXZDictionary)
 	}
 	if err != nil {
-		return damaged(err)
+		return wrapArchiveError(err)
 	}
-	stream := &metered{r: r, left: maxBytes}
+	stream := &limitedReader{r: r, left: maxBytes}
 	archive := tar.NewReader(stream)
 	for n := 0; ; n++ {
 		header, err := archive.Next()
@@ -88,11 +90,11 @@ func walkTar(f format, r io.Reader, maxBytes int64, visit visitor) error {
 			return snapshot.ErrTruncated
 		case err == io.EOF:
 			_, err = io.Copy(io.Discard, stream) // the checksum comes last
-			return damaged(err)
+			return wrapArchiveError(err)
 		case n == 0 && badHeader:
 			return fmt.Errorf("%w: not a tar archive; if it is one compressed file, decompress it first", ErrUnknown)
 		case err != nil && !errors.Is(err, tar.ErrInsecurePath):
-			return damaged(err)
+			return wrapArchiveError(err)
 		case n == maxEntries:
 			return errTooManyEntries
 		case header.Size > stream.left:
@@ -104,17 +106,18 @@ func walkTar(f format, r io.Reader, maxBytes int64, visit visitor) error {
 		if header.Typeflag == tar.TypeLink {
 			mode = fs.ModeSymlink
 		}
-		if err := visit(archived(header.Name, mode, header.Size, func() (io.ReadCloser, error) { return io.NopCloser(archive), nil })); err != nil {
+		if err := visit(newArchiveEntry(header.Name, mode, header.Size, func() (io.ReadCloser, error) { return io.NopCloser(archive), nil })); err != nil {
 			return err
 		}
 	}
 }
 
+// walkZip calls visit for each file of a zip archive, within the limits on entries and unpacked size.
 func walkZip(r *io.SectionReader, visit visitor) error {
 	archive, err := zip.NewReader(r, r.Size())
 	switch {
 	case err != nil && !errors.Is(err, zip.ErrInsecurePath):
-		return damaged(err)
+		return wrapArchiveError(err)
 	case len(archive.File) > maxEntries:
 		return errTooManyEntries
 	}
@@ -131,19 +134,21 @@ func walkZip(r *io.SectionReader, visit visitor) error {
 		if f.Mode().IsDir() || strings.HasSuffix(name, "/") || strings.HasPrefix(name, "__MACOSX/") {
 			continue
 		}
-		if err := visit(archived(name, f.Mode(), int64(f.UncompressedSize64), f.Open)); err != nil {
+		if err := visit(newArchiveEntry(name, f.Mode(), int64(f.UncompressedSize64), f.Open)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// archived makes an entry. Nothing is unpacked to disk, so a path that leaves the archive is only a name that no layout has.
-func archived(name string, mode fs.FileMode, size int64, open func() (io.ReadCloser, error)) entry {
-	return entry{path: strings.TrimPrefix(path.Clean(name), "/"), size: size, err: irregular(mode), open: open}
+// newArchiveEntry returns the entry for a file in an archive. A path that escapes the archive is harmless, because nothing is unpacked
+// to disk.
+func newArchiveEntry(name string, mode fs.FileMode, size int64, open func() (io.ReadCloser, error)) entry {
+	return entry{path: strings.TrimPrefix(path.Clean(name), "/"), size: size, err: checkRegularFile(mode), open: open}
 }
 
-func irregular(mode fs.FileMode) error {
+// checkRegularFile returns an error if mode is that of a symbolic link or another non-regular file.
+func checkRegularFile(mode fs.FileMode) error {
 	switch {
 	case mode&fs.ModeSymlink != 0:
 		return snapshot.ErrLink
@@ -153,7 +158,8 @@ func irregular(mode fs.FileMode) error {
 	return nil
 }
 
-// walkFolder goes deep only below the folders that layouts begin with.
+// walkFolder calls visit for each file below root. It skips hidden folders, and descends more than maxPrefix levels only into the
+// folders of a known collector's layout.
 func walkFolder(root *os.Root, visit visitor) error {
 	n := 0
 	return fs.WalkDir(root.FS(), ".", func(name string, d fs.DirEntry, err error) error {
@@ -166,10 +172,10 @@ func walkFolder(root *os.Root, visit visitor) error {
 		case n > maxEntries:
 			return errTooManyEntries
 		case !d.IsDir():
-			return visit(entry{path: name, err: irregular(d.Type()), open: func() (io.ReadCloser, error) {
+			return visit(entry{path: name, err: checkRegularFile(d.Type()), open: func() (io.ReadCloser, error) {
 				return root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a FIFO put here since the listing must not block
 			}})
-		case name != "." && strings.HasPrefix(d.Name(), "."), len(parts) > maxPrefix && !slices.ContainsFunc(parts[:maxPrefix+1], beginsLayout):
+		case name != "." && strings.HasPrefix(d.Name(), "."), len(parts) > maxPrefix && !slices.ContainsFunc(parts[:maxPrefix+1], isLayoutTopFolder):
 			return fs.SkipDir
 		}
 		return nil
@@ -178,7 +184,9 @@ func walkFolder(root *os.Root, visit visitor) error {
 
 var errUnlisted = errors.New("the folder cannot be listed")
 
-func damaged(err error) error {
+// wrapArchiveError converts an error from reading an archive into a "truncated" or "damaged archive" error.
+// It returns nil and errTooManyBytes unchanged.
+func wrapArchiveError(err error) error {
 	switch {
 	case err == nil, errors.Is(err, errTooManyBytes):
 		return err
@@ -188,14 +196,14 @@ func damaged(err error) error {
 	return fmt.Errorf("damaged archive: %w", err)
 }
 
-// metered bounds a stream, and remembers whether more was asked of it than it had.
-type metered struct {
+// limitedReader fails with errTooManyBytes if a stream exceeds a limit, and records whether a read ran past the stream's end.
+type limitedReader struct {
 	r     io.Reader
 	left  int64
 	ended bool
 }
 
-func (m *metered) Read(p []byte) (int, error) {
+func (m *limitedReader) Read(p []byte) (int, error) {
 	n, err := m.r.Read(p)
 	if m.left -= int64(n); m.left < 0 {
 		return 0, errTooManyBytes
@@ -204,8 +212,9 @@ func (m *metered) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// repack hands a bundle in another kind of archive to the reader of bundles, with all its checks.
-func repack(walk func(visitor) error) (*snapshot.Snapshot, error) {
+// readBundleAsTarGzip reads a bundle from an archive in another format. It streams the files as a tar.gz into snapshot.ReadArchive, so
+// that all of that function's checks apply.
+func readBundleAsTarGzip(walk func(visitor) error) (*snapshot.Snapshot, error) {
 	r, w := io.Pipe()
 	done := make(chan struct{})
 	go func() {

@@ -31,7 +31,7 @@ type Files struct {
 	Unrendered []Unrendered
 }
 
-// Object is one object, with how it was made.
+// Object is a manifest with information about where it came from.
 type Object struct {
 	manifest.Object
 	// Overlay is the directory of the kustomization that built it.
@@ -42,7 +42,7 @@ type Object struct {
 	Unrendered bool
 }
 
-// Manifests are the objects without how they were made.
+// Manifests returns the plain manifests of all objects, without their kustomize and Terraform details.
 func (f *Files) Manifests() []manifest.Object {
 	objects := make([]manifest.Object, len(f.Objects))
 	for i, o := range f.Objects {
@@ -61,36 +61,38 @@ type reader struct {
 	Files
 }
 
-// Read reads every name. A directory with a kustomization is built.
+// Read reads the objects in all the files, directories and glob patterns of o.Names. A directory with a kustomization is built.
 func Read(o Options) (*Files, error) {
 	r := &reader{Options: o}
 	for i, name := range o.Names {
 		if name == "-" && slices.Contains(o.Names[:i], "-") {
 			return nil, errors.New("standard input can be read only once")
 		}
-		if err := r.name(name); err != nil {
+		if err := r.readPath(name); err != nil {
 			return nil, err
 		}
 	}
 	return &r.Files, nil
 }
 
-func (r *reader) name(name string) error {
+// readPath reads one -f argument: a directory, a glob pattern, a kustomization, a file, or "-" for standard input.
+func (r *reader) readPath(name string) error {
 	info, err := os.Stat(name)
 	if name != "-" && err == nil && info.IsDir() {
-		return r.directory(name)
+		return r.readDir(name)
 	}
 	if matches, _ := filepath.Glob(name); errors.Is(err, fs.ErrNotExist) && len(matches) > 0 {
-		return r.paths(matches)
+		return r.readPaths(matches)
 	}
 	if isKustomization(name) && err == nil {
-		return r.build(filepath.Dir(name))
+		return r.buildKustomization(filepath.Dir(name))
 	}
-	return r.file(name)
+	return r.readManifestFile(name)
 }
 
-// paths reads what a pattern or a directory has. A kustomization among them stands for the files below it.
-func (r *reader) paths(paths []string) error {
+// readPaths reads the files that a glob pattern or a directory yielded. Files in or below a kustomization's directory are not read
+// directly; the top-level kustomizations are built instead.
+func (r *reader) readPaths(paths []string) error {
 	var dirs []string
 	for _, path := range paths {
 		if isKustomization(path) {
@@ -98,29 +100,32 @@ func (r *reader) paths(paths []string) error {
 		}
 	}
 	for _, path := range paths {
-		if slices.ContainsFunc(dirs, func(dir string) bool { return isBelow(path, dir) }) {
+		if slices.ContainsFunc(dirs, func(dir string) bool { return isInDir(path, dir) }) {
 			continue
 		}
-		if err := r.name(path); err != nil && !errors.Is(err, manifest.ErrEmpty) {
+		if err := r.readPath(path); err != nil && !errors.Is(err, manifest.ErrEmpty) {
 			return err
 		}
 	}
-	for _, dir := range overlays(dirs) {
-		if err := r.build(dir); err != nil {
+	for _, dir := range topLevelOverlays(dirs) {
+		if err := r.buildKustomization(dir); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func isBelow(path, dir string) bool {
+// isInDir reports whether path is dir or lies below it.
+func isInDir(path, dir string) bool {
 	relative, err := filepath.Rel(dir, path)
 	return err == nil && filepath.IsLocal(relative)
 }
 
 var extensions = []string{".json", ".yaml", ".yml", ".tf"}
 
-func (r *reader) directory(dir string) error {
+// readDir reads the manifests, Terraform files and kustomizations in a directory, and in its subdirectories if r.Recursive is set.
+// A Helm chart is an error that says how to render it.
+func (r *reader) readDir(dir string) error {
 	var paths []string
 	root := dir + string(filepath.Separator) // follows a link
 	err := filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
@@ -132,7 +137,7 @@ func (r *reader) directory(dir string) error {
 				return fs.SkipDir
 			}
 		case entry.Name() == "Chart.yaml":
-			return fmt.Errorf("%s is a Helm chart: %s", filepath.Dir(path), renderWith("helm template "+filepath.Dir(path)))
+			return fmt.Errorf("%s is a Helm chart: %s", filepath.Dir(path), renderAdvice("helm template "+filepath.Dir(path)))
 		case isKustomization(path) || slices.Contains(extensions, filepath.Ext(path)):
 			if info, err := os.Stat(path); err != nil || !info.IsDir() {
 				paths = append(paths, path)
@@ -149,20 +154,21 @@ func (r *reader) directory(dir string) error {
 	if err != nil {
 		return err
 	}
-	return r.paths(paths)
+	return r.readPaths(paths)
 }
 
-func (r *reader) file(name string) error {
+// readManifestFile reads a YAML, JSON or Terraform file. If the file's name suggests a template, an error says how to render it.
+func (r *reader) readManifestFile(name string) error {
 	if filepath.Ext(name) == ".tf" {
-		return r.terraform(name)
+		return r.readTerraformFile(name)
 	}
 	read := manifest.Read
 	if r.Budgets {
 		read = manifest.ReadWithBudgets
 	}
 	objects, err := read(r.In, []string{name}, false)
-	if command := rendererOfFile(name); err != nil && command != "" && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w; %s", err, renderWith(command))
+	if command := renderCommandForFile(name); err != nil && command != "" && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%w; %s", err, renderAdvice(command))
 	}
 	if err != nil {
 		return err
@@ -170,21 +176,23 @@ func (r *reader) file(name string) error {
 	return r.add(objects, Object{})
 }
 
-// add takes how the objects were made from like.
-func (r *reader) add(objects []manifest.Object, like Object) error {
+// add appends manifests to the result, each with the overlay and unknown fields of origin.
+// It also records the objects that another tool must render, such as a HelmRelease.
+func (r *reader) add(objects []manifest.Object, origin Object) error {
 	for _, o := range objects {
-		command := rendererOfObject(o)
-		if like.Unrendered = command != ""; like.Unrendered {
+		command := renderCommandForObject(o)
+		if origin.Unrendered = command != ""; origin.Unrendered {
 			r.Unrendered = append(r.Unrendered, Unrendered{Name: strings.TrimSpace(o.Kind+" "+o.Name) + " in " + o.File, Command: command})
 		}
-		like.Object = o
-		if r.Objects = append(r.Objects, like); len(r.Objects) > maxObjects {
+		origin.Object = o
+		if r.Objects = append(r.Objects, origin); len(r.Objects) > maxObjects {
 			return fmt.Errorf("%s: more than %d objects", o.File, maxObjects)
 		}
 	}
 	return nil
 }
 
+// readFile reads a file, and fails if it is larger than maxFile.
 func readFile(name string) ([]byte, error) {
 	f, err := os.Open(name)
 	if err != nil {

@@ -30,8 +30,9 @@ func Kustomization(dir string) (string, error) {
 	return "", fmt.Errorf("%s is not a directory with a kustomization.yaml", dir)
 }
 
-// overlays are the directories that no other one builds on.
-func overlays(dirs []string) []string {
+// topLevelOverlays returns the kustomization directories that are not a component, and that no other one in dirs uses as a base.
+// If there are none, as in a cycle, it returns all of dirs.
+func topLevelOverlays(dirs []string) []string {
 	used := map[string]bool{}
 	for _, dir := range dirs {
 		var k types.Kustomization
@@ -52,7 +53,8 @@ func overlays(dirs []string) []string {
 	return dirs // a cycle, which the build reports
 }
 
-func (r *reader) build(dir string) error {
+// buildKustomization runs kustomize on dir and adds the resulting objects. It fails if the build needs the network, Helm or a plugin.
+func (r *reader) buildKustomization(dir string) error {
 	absolute, err := filepath.Abs(dir) // kustomize would clone a relative path that looks like a repository
 	if err != nil {
 		return err
@@ -60,7 +62,7 @@ func (r *reader) build(dir string) error {
 	files := &localFiles{FileSystem: filesys.MakeFsOnDisk()}
 	built, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(files, absolute)
 	if files.refused != "" {
-		return fmt.Errorf("%s needs %s, which is not loaded here: %s", dir, files.refused, renderWith("kubectl kustomize "+dir))
+		return fmt.Errorf("%s needs %s, which is not loaded here: %s", dir, files.refused, renderAdvice("kubectl kustomize "+dir))
 	}
 	if err != nil {
 		return fmt.Errorf("kustomization %s: %w", dir, err)
@@ -76,12 +78,14 @@ func (r *reader) build(dir string) error {
 	return r.add(objects, Object{Overlay: dir})
 }
 
-// localFiles withholds a kustomization that would use the network or run a program. Kustomize has no option for the former.
+// localFiles is a file system that refuses to read a kustomization that would use the network or run a program.
+// Kustomize has no option to disable the network.
 type localFiles struct {
 	filesys.FileSystem
 	refused string
 }
 
+// ReadFile reads a file for kustomize. It fails for a kustomization that needs more than local files, and records why in l.refused.
 func (l *localFiles) ReadFile(path string) ([]byte, error) {
 	data, err := readFile(path)
 	var k types.Kustomization
@@ -89,7 +93,7 @@ func (l *localFiles) ReadFile(path string) ([]byte, error) {
 	if err != nil || k.Unmarshal(data) != nil {
 		return data, err
 	}
-	if needs := external(&k); needs != "" {
+	if needs := externalDependency(&k); needs != "" {
 		l.refused = cmp.Or(l.refused, needs)
 		return nil, fmt.Errorf("%s needs %s", path, needs)
 	}
@@ -99,8 +103,9 @@ func (l *localFiles) ReadFile(path string) ([]byte, error) {
 // remote matches what kustomize downloads or clones. A generator's file can have a key before it.
 var remote = regexp.MustCompile(`(?i)(?:^|=)(?:git::|https?:|[a-z][a-z0-9+.-]*://|[a-z][a-z0-9-]*@|github\.com[/:])`)
 
-// external names what a kustomization needs besides local files, or is "".
-func external(k *types.Kustomization) string {
+// externalDependency describes what a kustomization needs besides local files: a Helm chart, a plugin or a remote file.
+// It returns "" if local files are enough.
+func externalDependency(k *types.Kustomization) string {
 	k.FixKustomization()
 	switch {
 	case len(k.HelmCharts) > 0:

@@ -12,18 +12,19 @@ type Unrendered struct {
 	Name, Command string
 }
 
-// Advice says how to get the objects.
-func (u Unrendered) Advice() string { return renderWith(u.Command) }
+// Advice returns a sentence that tells the user how to render the objects.
+func (u Unrendered) Advice() string { return renderAdvice(u.Command) }
 
-func renderWith(command string) string {
+// renderAdvice returns a sentence that tells the user to run command and pipe its output to -f.
+func renderAdvice(command string) string {
 	return "render it with `" + command + "`, and pass the output to -f -"
 }
 
 // terraformCommand prints the manifests of a saved plan, for the resources of both providers.
 const terraformCommand = `terraform show -json PLAN | jq -r '.resource_changes[].change.after | .manifest // .yaml_body // empty | "---", .'`
 
-// rendererOfFile is for a file that could not be read as a manifest.
-func rendererOfFile(name string) string {
+// renderCommandForFile returns the command that renders a template file into manifests, judging by its name, or "" if none is known.
+func renderCommandForFile(name string) string {
 	base := filepath.Base(name)
 	switch extension := filepath.Ext(base); {
 	case strings.HasPrefix(base, "helmfile"):
@@ -55,7 +56,8 @@ var objectRenderers = map[[2]string]string{
 	{"template.openshift.io", "Template"}:            "oc process --local -f FILE",
 }
 
-func rendererOfObject(o manifest.Object) string {
+// renderCommandForObject returns the command that renders an object that generates others, such as a HelmRelease, or else "".
+func renderCommandForObject(o manifest.Object) string {
 	group, _, _ := strings.Cut(o.APIVersion, "/")
 	return objectRenderers[[2]string{group, o.Kind}]
 }

@@ -32,8 +32,9 @@ const asManifest = "kubectl get -o yaml, in a cluster where it is applied"
 // unknownMark stands for the value of an expression, also within the text of a heredoc.
 const unknownMark = "noderes-unknown-expression"
 
-// terraform reads the literal manifests of a file. It evaluates no variable and calls no function.
-func (r *reader) terraform(name string) error {
+// readTerraformFile adds the literal manifests of a file's kubernetes_manifest and kubectl_manifest resources, and records other
+// workload resources as unrendered. It evaluates no variable and calls no function.
+func (r *reader) readTerraformFile(name string) error {
 	body, err := parseHCL(name)
 	if err != nil {
 		return err
@@ -43,12 +44,12 @@ func (r *reader) terraform(name string) error {
 		if block.Type != "resource" || len(block.Labels) != 2 {
 			continue
 		}
-		if count := block.Body.Attributes["count"]; count != nil && literal(count.Expr) == 0.0 {
+		if count := block.Body.Attributes["count"]; count != nil && literalValue(count.Expr) == 0.0 {
 			continue
 		}
 		place := block.Labels[0] + "." + block.Labels[1] + " in " + name
 		if argument := block.Body.Attributes[manifestArguments[block.Labels[0]]]; argument != nil {
-			if err := r.resource(manifestOf(argument.Expr), name, place, block.Labels[1]); err != nil {
+			if err := r.addTerraformResource(manifestValue(argument.Expr), name, place, block.Labels[1]); err != nil {
 				return err
 			}
 		}
@@ -69,7 +70,7 @@ func parseHCL(name string) (*hclsyntax.Body, error) {
 	if err != nil {
 		return nil, err
 	}
-	if tokens, _ := hclsyntax.LexConfig(data, name, hcl.InitialPos); tooDeep(tokens) {
+	if tokens, _ := hclsyntax.LexConfig(data, name, hcl.InitialPos); isNestedTooDeeply(tokens) {
 		return nil, fmt.Errorf("%s: its expressions are nested too deeply", name)
 	}
 	file, diagnostics := hclsyntax.ParseConfig(data, name, hcl.InitialPos)
@@ -79,8 +80,9 @@ func parseHCL(name string) (*hclsyntax.Body, error) {
 	return file.Body.(*hclsyntax.Body), nil
 }
 
-// tooDeep protects the parser, which recurses for each bracket, prefix operator and condition.
-func tooDeep(tokens hclsyntax.Tokens) bool {
+// isNestedTooDeeply reports whether the tokens have enough nesting or operators to endanger the HCL parser, which recurses for each
+// bracket, prefix operator and condition.
+func isNestedTooDeeply(tokens hclsyntax.Tokens) bool {
 	const maxDepth, maxOperators = 100, 5000
 	depth, operators := 0, 0
 	for _, token := range tokens {
@@ -101,8 +103,9 @@ func tooDeep(tokens hclsyntax.Tokens) bool {
 	return false
 }
 
-// resource adds the object of a manifest, which is an object or its YAML. One whose name is unknown gets the resource's label.
-func (r *reader) resource(value any, file, place, label string) error {
+// addTerraformResource adds the manifest of a Terraform resource, given as a map or as YAML text. If its kind cannot be determined, it
+// is recorded as unrendered. If its name depends on an expression, the resource's label is used as the name.
+func (r *reader) addTerraformResource(value any, file, place, label string) error {
 	if text, isText := value.(string); isText {
 		value = nil // stays so for several documents, or if an expression stands for several lines
 		if strings.Contains(strings.TrimSpace(text), "\n---") {
@@ -113,13 +116,13 @@ func (r *reader) resource(value any, file, place, label string) error {
 		}
 	}
 	object, _ := value.(map[string]any)
-	unknown := cutUnknown(object, nil)
+	unknown := removeUnknownFields(object, nil)
 	if object["kind"] == nil || slices.ContainsFunc(unknown, func(path []string) bool { return len(path) == 0 }) {
 		r.Unrendered = append(r.Unrendered, Unrendered{Name: place, Command: terraformCommand})
 		return nil
 	}
-	like := Object{Unknown: unknown}
-	if like.DependsOnExpression("metadata", "name") {
+	origin := Object{Unknown: unknown}
+	if origin.DependsOnExpression("metadata", "name") {
 		metadata, _ := object["metadata"].(map[string]any)
 		object["metadata"] = map[string]any{"name": strings.ReplaceAll(strings.ToLower(label), "_", "-"), "namespace": metadata["namespace"]}
 	}
@@ -131,20 +134,20 @@ func (r *reader) resource(value any, file, place, label string) error {
 	for i := range objects {
 		objects[i].Place = place
 	}
-	return errors.Join(err, r.add(objects, like))
+	return errors.Join(err, r.add(objects, origin))
 }
 
-// literal is the value of an expression, with marks for what is not written out.
-func literal(e hclsyntax.Expression) any {
+// literalValue converts an HCL expression to a Go value. Each part that is not a literal becomes unknownMark.
+func literalValue(e hclsyntax.Expression) any {
 	switch e := e.(type) {
 	case *hclsyntax.LiteralValueExpr:
-		return primitive(e.Val)
+		return primitiveValue(e.Val)
 	case *hclsyntax.ParenthesesExpr:
-		return literal(e.Expression)
+		return literalValue(e.Expression)
 	case *hclsyntax.TemplateExpr:
 		var text strings.Builder
 		for _, part := range e.Parts {
-			if s, isText := literal(part).(string); isText {
+			if s, isText := literalValue(part).(string); isText {
 				text.WriteString(s)
 			} else {
 				text.WriteString(unknownMark)
@@ -154,38 +157,41 @@ func literal(e hclsyntax.Expression) any {
 	case *hclsyntax.TupleConsExpr:
 		items := make([]any, len(e.Exprs))
 		for i, item := range e.Exprs {
-			items[i] = literal(item)
+			items[i] = literalValue(item)
 		}
 		return items
 	case *hclsyntax.ObjectConsExpr:
 		fields := map[string]any{}
 		for _, item := range e.Items {
-			fields[keyOf(item.KeyExpr)] = literal(item.ValueExpr)
+			fields[objectKey(item.KeyExpr)] = literalValue(item.ValueExpr)
 		}
 		return fields
 	}
 	return unknownMark
 }
 
-// manifestOf looks through the conversion between an object and its text, because a resource takes either.
-func manifestOf(e hclsyntax.Expression) any {
+// manifestValue returns the literal value of a manifest expression. It unwraps calls such as yamlencode and jsondecode, because the
+// caller accepts both an object and its text.
+func manifestValue(e hclsyntax.Expression) any {
 	if call, ok := e.(*hclsyntax.FunctionCallExpr); ok && len(call.Args) == 1 && slices.Contains([]string{"yamlencode", "yamldecode", "jsonencode", "jsondecode"}, call.Name) {
-		return manifestOf(call.Args[0])
+		return manifestValue(call.Args[0])
 	}
-	return literal(e)
+	return literalValue(e)
 }
 
-func keyOf(e hclsyntax.Expression) string {
+// objectKey returns the key of an item in an HCL object, which is a bare word or an expression.
+func objectKey(e hclsyntax.Expression) string {
 	if key, ok := e.(*hclsyntax.ObjectConsKeyExpr); ok {
 		if word := hcl.ExprAsKeyword(key.Wrapped); word != "" && !key.ForceNonLiteral {
 			return word
 		}
 		e = key.Wrapped
 	}
-	return fmt.Sprint(literal(e))
+	return fmt.Sprint(literalValue(e))
 }
 
-func primitive(v cty.Value) any {
+// primitiveValue converts an HCL literal to nil, a string, a bool or a float64.
+func primitiveValue(v cty.Value) any {
 	switch {
 	case v.IsNull():
 		return nil
@@ -198,26 +204,27 @@ func primitive(v cty.Value) any {
 	return number
 }
 
-// cutUnknown removes the fields that have a mark, and returns their paths. A list is known whole or not at all.
-func cutUnknown(object map[string]any, path []string) (unknown [][]string) {
+// removeUnknownFields deletes the fields whose values depend on a Terraform expression, and returns their paths.
+// A list with any such value is deleted as a whole. path is the path of object itself.
+func removeUnknownFields(object map[string]any, path []string) (unknown [][]string) {
 	keys := slices.Sorted(maps.Keys(object))
 	if slices.ContainsFunc(keys, func(key string) bool { return strings.Contains(key, unknownMark) }) {
 		clear(object)
 		return [][]string{path}
 	}
 	for _, key := range keys {
-		at := append(slices.Clip(path), key)
+		fieldPath := append(slices.Clip(path), key)
 		if below, isObject := object[key].(map[string]any); isObject {
-			unknown = append(unknown, cutUnknown(below, at)...)
+			unknown = append(unknown, removeUnknownFields(below, fieldPath)...)
 		} else if strings.Contains(fmt.Sprint(object[key]), unknownMark) {
 			delete(object, key)
-			unknown = append(unknown, at)
+			unknown = append(unknown, fieldPath)
 		}
 	}
 	return unknown
 }
 
-// DependsOnExpression reports whether a field, a part of it or one of its parents is unknown.
+// DependsOnExpression reports whether a Terraform expression sets the field at path, one of its children or one of its parents.
 func (o *Object) DependsOnExpression(path ...string) bool {
 	return slices.ContainsFunc(o.Unknown, func(unknown []string) bool {
 		n := min(len(unknown), len(path))
@@ -225,7 +232,7 @@ func (o *Object) DependsOnExpression(path ...string) bool {
 	})
 }
 
-// UnknownAdvice names the fields that are not known, and how to get them.
+// UnknownAdvice returns a message that lists the fields set by Terraform expressions, and says how to render them.
 func (o *Object) UnknownAdvice() string {
 	const maxNamed = 3
 	var names []string
@@ -235,10 +242,10 @@ func (o *Object) UnknownAdvice() string {
 	if more := len(o.Unknown) - maxNamed; more > 0 {
 		names = append(names, fmt.Sprintf("%d more fields", more))
 	}
-	return "Terraform expressions set " + strings.Join(names, ", ") + ": " + renderWith(terraformCommand)
+	return "Terraform expressions set " + strings.Join(names, ", ") + ": " + renderAdvice(terraformCommand)
 }
 
-// FillUnknown takes the fields of the spec that are not known from another version of the object.
+// FillUnknown copies the spec fields that depend on Terraform expressions from stored, the JSON of another version of the object.
 func (o *Object) FillUnknown(stored []byte) error {
 	if len(o.Unknown) == 0 {
 		return nil

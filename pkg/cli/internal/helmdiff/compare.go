@@ -22,7 +22,7 @@ const (
 	Deleted Action = "deleted"
 )
 
-// Object is one that the upgrade does not leave as it is.
+// Object is an object that the upgrade creates, changes or deletes.
 type Object struct {
 	Title  string
 	Action Action
@@ -42,20 +42,21 @@ const None = "<none>"
 // maxShown is the length of the longest value that is shown. A longer one is a file, which can hold anything.
 const maxShown = 200
 
-func compare(before, after map[identity]tree) (objects []Object) {
+// diffObjects returns the objects that are created, changed or deleted between two revisions of a release, sorted by title.
+func diffObjects(before, after map[identity]tree) (objects []Object) {
 	all := maps.Clone(before)
 	maps.Copy(all, after)
 	secrets := slices.Concat(secretValues(before), secretValues(after))
 	for _, id := range slices.SortedFunc(maps.Keys(all), func(a, b identity) int {
 		return cmp.Or(cmp.Compare(a.title(), b.title()), cmp.Compare(a.group, b.group))
 	}) {
-		switch old, now := before[id], after[id]; {
+		switch old, updated := before[id], after[id]; {
 		case old == nil:
 			objects = append(objects, Object{Title: id.title(), Action: Created})
-		case now == nil:
+		case updated == nil:
 			objects = append(objects, Object{Title: id.title(), Action: Deleted})
 		default:
-			if fields := changedFields(old, now, isSecret(id), secrets); len(fields) > 0 {
+			if fields := changedFields(old, updated, isSecret(id), secrets); len(fields) > 0 {
 				objects = append(objects, Object{id.title(), Changed, fields})
 			}
 		}
@@ -65,7 +66,8 @@ func compare(before, after map[identity]tree) (objects []Object) {
 
 func isSecret(id identity) bool { return strings.HasSuffix(id.kind, "Secret") }
 
-// secretValues are the contents of the Secrets, which a chart may repeat elsewhere.
+// secretValues returns the values of all Secrets, both encoded and decoded, so that they can be hidden where a chart repeats them.
+// Values shorter than 6 bytes are left out.
 func secretValues(objects map[identity]tree) (values []string) {
 	const shortest = 6
 	for id, object := range objects {
@@ -85,19 +87,21 @@ func secretValues(objects map[identity]tree) (values []string) {
 	return values
 }
 
-func changedFields(old, now tree, hideAll bool, secrets []string) (fields []Field) {
+// changedFields returns the fields that differ between two versions of an object, sorted by path.
+// Their values are hidden if hideAll is set, or if they look sensitive or contain one of secrets.
+func changedFields(old, updated tree, hideAll bool, secrets []string) (fields []Field) {
 	before, after := map[string]leaf{}, map[string]leaf{}
 	flatten(before, "", "", old)
-	flatten(after, "", "", now)
+	flatten(after, "", "", updated)
 	all := maps.Clone(before)
 	maps.Copy(all, after)
 	for _, path := range slices.Sorted(maps.Keys(all)) {
-		switch was, is := before[path], after[path]; {
-		case was.json == is.json:
-		case hideAll || was.isSensitive(secrets) || is.isSensitive(secrets):
+		switch oldLeaf, newLeaf := before[path], after[path]; {
+		case oldLeaf.json == newLeaf.json:
+		case hideAll || oldLeaf.isSensitive(secrets) || newLeaf.isSensitive(secrets):
 			fields = append(fields, Field{Path: path, Hidden: true})
 		default:
-			fields = append(fields, Field{Path: path, Old: cmp.Or(was.json, None), New: cmp.Or(is.json, None)})
+			fields = append(fields, Field{Path: path, Old: cmp.Or(oldLeaf.json, None), New: cmp.Or(newLeaf.json, None)})
 		}
 	}
 	return fields
@@ -106,22 +110,24 @@ func changedFields(old, now tree, hideAll bool, secrets []string) (fields []Fiel
 // leaf is a scalar, or an empty mapping or list. name is its key, the variable that it is the value of, or the argument before it.
 type leaf struct{ name, text, json string }
 
+// isSensitive reports whether a value must be hidden, because it is very long, looks like a credential or contains one of secrets.
 func (l leaf) isSensitive(secrets []string) bool {
 	assignment := l.name + "=" + l.text
 	masked := len(l.text) > maxShown || mask.Message(assignment, len(assignment)) != assignment
 	return l.json != "" && (masked || slices.ContainsFunc(secrets, func(secret string) bool { return strings.Contains(l.text, secret) }))
 }
 
-// flatten names the items of a list by their names, so that a new one does not shift the others.
+// flatten adds every leaf of value to into, keyed by its path. List items are keyed by their name field if they have one, so that
+// inserting an item does not shift the others. name is the key, variable or flag that value belongs to, for detecting credentials.
 func flatten(into map[string]leaf, path, name string, value any) {
 	mapping, _ := value.(tree)
 	list, _ := value.([]any)
-	for key, below := range mapping {
+	for key, child := range mapping {
 		childName := key
 		if variable, named := mapping["name"].(string); named && key == "value" {
 			childName = variable
 		}
-		flatten(into, strings.TrimPrefix(path+"."+key, "."), childName, below)
+		flatten(into, strings.TrimPrefix(path+"."+key, "."), childName, child)
 	}
 	used := map[string]bool{}
 	for i, item := range list {

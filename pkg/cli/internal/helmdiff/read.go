@@ -40,7 +40,8 @@ type release struct {
 // pullProgress matches what Helm prints to standard output when it fetches a chart from an OCI registry.
 var pullProgress = lazyregexp.New(`(?m)^(?:Pulled|Digest): \S+\r?$`)
 
-// Read takes the output of helm get manifest, followed by that of helm upgrade --dry-run -o json, which is one line.
+// Read returns the changes that a Helm upgrade would make. The input is the output of helm get manifest, followed by the one-line
+// output of helm upgrade --dry-run -o json.
 func Read(in io.Reader) (Preview, error) {
 	data, err := io.ReadAll(io.LimitReader(in, maxBytes+1))
 	if err != nil {
@@ -55,18 +56,18 @@ func Read(in io.Reader) (Preview, error) {
 	if json.Unmarshal(data[start:], &next) != nil || next.Manifest == nil {
 		return Preview{}, errors.New("standard input does not end with the output of helm upgrade --dry-run=server -o json: did a command before it fail?")
 	}
-	before, err := objectsOf(pullProgress().ReplaceAll(data[:start], nil), next.Namespace)
+	before, err := parseManifest(pullProgress().ReplaceAll(data[:start], nil), next.Namespace)
 	if err != nil {
 		return Preview{}, fmt.Errorf("the release's manifest: %w", err)
 	}
 	if len(before) == 0 {
 		return Preview{}, errors.New("standard input does not start with the output of helm get manifest")
 	}
-	after, err := objectsOf([]byte(*next.Manifest), next.Namespace)
+	after, err := parseManifest([]byte(*next.Manifest), next.Namespace)
 	if err != nil {
 		return Preview{}, fmt.Errorf("the upgrade's manifest: %w", err)
 	}
-	p := Preview{Objects: compare(before, after)}
+	p := Preview{Objects: diffObjects(before, after)}
 	for _, hook := range next.Hooks {
 		if slices.Contains(hook.Events, "pre-upgrade") || slices.Contains(hook.Events, "post-upgrade") {
 			p.Hooks = append(p.Hooks, hook.Kind+" "+hook.Name)
@@ -84,7 +85,8 @@ func (id identity) title() string {
 
 type tree = map[string]any
 
-func objectsOf(manifest []byte, namespace string) (map[identity]tree, error) {
+// parseManifest parses a release's multi-document YAML into objects, keyed by identity. namespace is the release's namespace.
+func parseManifest(manifest []byte, namespace string) (map[identity]tree, error) {
 	objects := map[identity]tree{}
 	documents := utilyaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(manifest)))
 	for n := 1; ; n++ {
@@ -97,17 +99,17 @@ func objectsOf(manifest []byte, namespace string) (map[identity]tree, error) {
 		if err != nil || yaml.Unmarshal(document, &object, keepDigits) != nil {
 			return nil, fmt.Errorf("document %d is not a YAML object", n) // the parser's error can quote a Secret
 		}
-		add(objects, object, namespace)
+		indexObject(objects, object, namespace)
 	}
 }
 
-// add takes the items of a list as objects of their own.
-func add(objects map[identity]tree, object tree, namespace string) {
+// indexObject stores an object in objects under its identity. A List is replaced by its items. namespace is the release's namespace.
+func indexObject(objects map[identity]tree, object tree, namespace string) {
 	text := func(in tree, key string) string { s, _ := in[key].(string); return s }
 	if items, isList := object["items"].([]any); isList && strings.HasSuffix(text(object, "kind"), "List") {
 		for _, item := range items {
 			below, _ := item.(tree)
-			add(objects, below, namespace)
+			indexObject(objects, below, namespace)
 		}
 		return
 	}

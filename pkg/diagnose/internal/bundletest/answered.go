@@ -35,5 +35,5 @@ func Answered(t testing.TB, findings []report.Finding) {
 
 // FixOf is the fix that an answer would show for a finding.
 func FixOf(f report.Finding) *report.Fix {
-	return check.FixOf(check.FromReport([]report.Finding{f})[0].Remedies)
+	return check.SelectFix(check.FromReport([]report.Finding{f})[0].Remedies)
 }

@@ -29,8 +29,8 @@ type Draft struct {
 	Again change.Steps
 }
 
-// DraftOf returns the draft of an answer about findings[lead].
-func DraftOf(findings []Finding, lead int) Draft {
+// NewDraft returns an editable answer that starts as a copy of the main finding, findings[lead], and counts the other problems.
+func NewDraft(findings []Finding, lead int) Draft {
 	f := findings[lead]
 	d := Draft{Finding: f, About: SubjectText(f.Subject), Proof: EvidenceSources(f.Because)}
 	d.State, d.Role, d.Past = f.Happened(), f.Plays(), false
@@ -46,20 +46,20 @@ func DraftOf(findings []Finding, lead int) Draft {
 // SetState sets the state and clears the title, so that the new state's default title is shown.
 func (d *Draft) SetState(state string) { d.State, d.Title = state, "" }
 
-// ShowFirst puts a figure first and keeps as many others as fit.
-func (d *Draft) ShowFirst(figure report.Figure) {
+// PrependFigure adds a row of figures at the top of the answer, and drops others to stay within [report.MaxFigures].
+func (d *Draft) PrependFigure(figure report.Figure) {
 	d.Figures = append([]report.Figure{figure}, report.Figures(d.Figures).Top(report.MaxFigures-1)...)
 }
 
-// NewAnswer builds the answer from a draft. All answers are built here.
+// NewAnswer builds a report's summary from a draft, and adds the fix to show and advice on missing data. All answers are built here.
 func NewAnswer(d Draft) *report.Answer {
-	lacking := d.Code
+	adviceCode := d.Code
 	if d.Role == report.RoleUnknown && d.Code.Group() != report.GroupShrinking {
-		lacking = report.EvidenceMissing // what matters is the data of the checks that did not run
+		adviceCode = report.EvidenceMissing // what matters is the data of the checks that did not run
 	}
 	advice := gap.Advice{Text: d.Unread, Missing: d.Unread, Flag: d.UnreadFlag}
 	if d.Unread == "" {
-		advice = gap.AdviceFor(lacking, d.Gaps)
+		advice = gap.AdviceFor(adviceCode, d.Gaps)
 	}
 	unread, command := advice.Text, ""
 	if advice.Flag != "" && len(d.Again) > 0 {
@@ -73,7 +73,7 @@ func NewAnswer(d Draft) *report.Answer {
 	return &report.Answer{
 		State: d.State, Title: d.Heading(), Status: d.Status, Subject: d.About, Headline: d.Headline,
 		Code: d.Code, Reason: d.Reason, Role: d.Role, Confidence: d.Confidence, CauseConfidence: d.CauseConfidence,
-		Proof: d.Proof, Figures: d.Figures, Fix: FixOf(d.Remedies), Unread: unread, UnreadCommand: command, UnreadAction: advice.Action, Record: d.Record, More: d.More,
+		Proof: d.Proof, Figures: d.Figures, Fix: SelectFix(d.Remedies), Unread: unread, UnreadCommand: command, UnreadAction: advice.Action, Record: d.Record, More: d.More,
 	}
 }
 
@@ -106,10 +106,10 @@ func SubjectText(s report.Subject) string {
 }
 
 // EvidenceSources lists the first three distinct sources of the evidence, such as "pod status, kernel log".
-func EvidenceSources(because []report.Evidence) string {
+func EvidenceSources(evidence []report.Evidence) string {
 	const maxSources = 3
 	var seen, names []string
-	for _, e := range because {
+	for _, e := range evidence {
 		if source := sourceName(e.Source); source != "" && !slices.Contains(seen, source) && len(names) < maxSources {
 			seen, names = append(seen, source), append(names, withObjectPart(source, e.Field))
 		}
@@ -128,7 +128,7 @@ func withObjectPart(source, field string) string {
 	return source + " object"
 }
 
-// sourceName is the short display name of an evidence source.
+// sourceName returns the display name of an evidence source, such as "kernel log" for "kernel:log", or "" for an unknown source.
 func sourceName(source string) string {
 	kind, where, _ := strings.Cut(source, ":")
 	switch kind {

@@ -6,8 +6,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Dedupe keeps the first evidence for each source and field.
-func Dedupe(in []report.Evidence) []report.Evidence {
+// DedupeEvidence returns the evidence without duplicates, keeping the first entry for each source and field.
+func DedupeEvidence(in []report.Evidence) []report.Evidence {
 	var out []report.Evidence
 	for _, e := range in {
 		if !slices.ContainsFunc(out, func(o report.Evidence) bool { return o.Source == e.Source && o.Field == e.Field }) {

@@ -14,8 +14,8 @@ type Finding struct {
 }
 
 // NewFinding returns a finding with the severity that the catalogue gives its code.
-func NewFinding(code report.Code, confidence report.Confidence, subject report.Subject, summary string, because ...report.Evidence) Finding {
-	return Finding{Finding: report.NewFinding(code, confidence, subject, summary, because...)}
+func NewFinding(code report.Code, confidence report.Confidence, subject report.Subject, summary string, evidence ...report.Evidence) Finding {
+	return Finding{Finding: report.NewFinding(code, confidence, subject, summary, evidence...)}
 }
 
 // Output converts findings to their form in a report.
@@ -38,8 +38,7 @@ func (f Finding) Output() report.Finding {
 	return f.Finding
 }
 
-// FromReport converts a report's findings back to the form that rules use, for a question that builds on other reports. It reverses
-// [Output].
+// FromReport converts a report's findings back to the form that rules use, so that one report can build on others. It reverses [Output].
 func FromReport(findings []report.Finding) []Finding {
 	out := make([]Finding, len(findings))
 	for i, f := range findings {

@@ -7,7 +7,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Incomplete returns the answer of a report with failed reads. A problem is still reported, but a healthy result becomes unknown.
+// Incomplete returns a copy of the report's answer, adjusted for its failed reads: a problem is still reported, but a healthy or "fixed"
+// result becomes unknown.
 func Incomplete(r report.Report) *report.Answer {
 	if r.Answer == nil {
 		return nil
@@ -18,10 +19,10 @@ func Incomplete(r report.Report) *report.Answer {
 		read := r.Incomplete[i]
 		a.Unread, a.UnreadCommand = "could not "+read.Request+": "+cmp.Or(read.Error, string(read.Reason)), ""
 	}
-	switch verifies := r.Kind == report.VerifyReport; {
-	case verifies && a.State == report.StateFixed && i >= 0:
+	switch isVerify := r.Kind == report.VerifyReport; {
+	case isVerify && a.State == report.StateFixed && i >= 0:
 		a.State, a.Fix = report.StateTooEarly, nil
-	case !verifies && a.Role == report.RoleHealthy:
+	case !isVerify && a.Role == report.RoleHealthy:
 		a.State = report.EvidenceMissing.State()
 	default:
 		return &a

@@ -24,7 +24,8 @@ func (r Ranking) MapTiers(tier func(Finding) Tier) []Tier {
 	return out
 }
 
-// Lead is the index of the finding that answers a question: the first of the lowest tier, or its root cause.
+// Lead returns the index of the main finding of a report: the first with the lowest tier (best priority), or else the root cause of that
+// finding. tiers has one entry per finding.
 func Lead(findings []Finding, tiers []Tier) int {
 	lead := slices.Index(tiers, slices.Min(tiers))
 	for range findings { // bounded, in case two findings explain each other

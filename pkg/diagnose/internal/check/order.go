@@ -7,9 +7,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Order ranks findings as every report does: by severity, role, confidence, catalogue and measured harm.
-// Among findings that are equal in all of these, containers keep the order of the pod spec, and objects that of an API list.
-// Within a severity, a cause then moves ahead of what it explains.
+// Order sorts findings in place by severity, relevance, confidence, position in the catalogue of codes, measured harm and subject name.
+// The sort is stable, so containers keep the order of the pod spec. Within a severity, a cause then moves ahead of its effects.
 func Order(findings []Finding) {
 	slices.SortStableFunc(findings, func(a, b Finding) int {
 		return cmp.Or(
@@ -37,7 +36,8 @@ func Order(findings []Finding) {
 
 var throttlingPosition = slices.IndexFunc(report.Catalogue(), func(e report.Entry) bool { return e.Traits&report.Throttling != 0 })
 
-// catalogueRank is a code's place in the catalogue. Codes whose harm is comparable share one.
+// catalogueRank returns a code's position in the catalogue of codes. All throttling codes share one position, so that measured harm orders
+// them.
 func catalogueRank(code report.Code) int {
 	if code.Has(report.Throttling) {
 		return throttlingPosition
@@ -45,7 +45,7 @@ func catalogueRank(code report.Code) int {
 	return code.Position()
 }
 
-// relevanceRank puts past problems and transient states behind current ones, and background information last.
+// relevanceRank returns a sort key that puts current problems first, then past and transient ones, and background information last.
 func relevanceRank(f Finding) int {
 	switch aside := f.Code.Has(report.Aside); {
 	case aside && f.Code.Group() == report.GroupEvidence:
@@ -58,8 +58,8 @@ func relevanceRank(f Finding) int {
 	return 0
 }
 
-// Explains reports whether effect is a consequence of cause. Two objects of one kind do not explain each other,
-// nor do two containers, except that the kubelet admits a pod as a whole.
+// Explains reports whether effect is a consequence of cause. Findings about different objects of one kind never explain each other.
+// Nor do findings about different containers, except for kubelet admission, which applies to the whole pod.
 func Explains(cause, effect Finding) bool {
 	a, b := cause.Subject, effect.Subject
 	otherObject := a.Kind == b.Kind && (a.Namespace != b.Namespace || a.Name != b.Name)
@@ -67,8 +67,8 @@ func Explains(cause, effect Finding) bool {
 	return slices.Contains(cause.Explains, effect.Code) && !otherObject && !otherContainer
 }
 
-// Mark flags the lead finding, and the findings that repeat or follow from another, so that every format shows each cause once. It sets
-// Lead, Repeats, Alike and Consequence.
+// Mark flags the main finding, findings[lead], and the findings that repeat or follow from another, so that every output format shows each
+// cause once. It sets Lead, Repeats, Alike and Consequence.
 func Mark(findings []Finding, lead int) {
 	if len(findings) == 0 {
 		return
@@ -81,12 +81,12 @@ func Mark(findings []Finding, lead int) {
 			causes = append(causes, *f)
 		}
 	}
-	shown := map[report.Subject][]*Finding{}
-	show := func(f *Finding) {
+	markedByObject := map[report.Subject][]*Finding{}
+	mark := func(f *Finding) {
 		object := f.Subject
 		object.Container = ""
 		f.Consequence = slices.ContainsFunc(causes, func(cause Finding) bool { return Explains(cause, *f) })
-		for _, earlier := range shown[object] {
+		for _, earlier := range markedByObject[object] {
 			if isSameInOtherContainer(earlier, f) {
 				f.Repeats = true
 				if f.Plays() != report.RoleHealthy && !slices.Contains(earlier.Alike, f.Subject.Container) {
@@ -96,12 +96,12 @@ func Mark(findings []Finding, lead int) {
 			}
 			f.Repeats = f.Repeats || sameCause(earlier, f)
 		}
-		shown[object] = append(shown[object], f)
+		markedByObject[object] = append(markedByObject[object], f)
 	}
-	show(&findings[lead])
+	mark(&findings[lead])
 	for i := range findings {
 		if i != lead {
-			show(&findings[i])
+			mark(&findings[i])
 			findings[i].Repeats = findings[i].Repeats || isRedundant(findings[lead], findings[i])
 		}
 	}
@@ -112,7 +112,7 @@ func Mark(findings []Finding, lead int) {
 	}
 }
 
-// isRedundant reports whether a finding restates the lead, or offers a fix that the lead makes pointless.
+// isRedundant reports whether f restates the main finding, lead, or offers a fix that the main finding makes pointless.
 func isRedundant(lead, f Finding) bool {
 	tunesBudgets := f.Code.Has(report.Budgeted) && f.Code.Role() == report.RoleContext
 	switch {
@@ -141,8 +141,8 @@ func isSameInOtherContainer(a, b *Finding) bool {
 	return sameIdentity && a.Severity == b.Severity && differentContainers(a.Subject, b.Subject)
 }
 
-// sameCause reports whether two findings about one subject are one problem: they have the same fix,
-// or they are two codes for the same event and the later one has no fix of its own to run.
+// sameCause reports whether two findings about one subject describe the same problem: their first fixes have the same steps, or they are
+// different codes for the same event and f has no steps of its own.
 func sameCause(earlier, f *Finding) bool {
 	if earlier.Subject != f.Subject || f.Severity == report.Info {
 		return false

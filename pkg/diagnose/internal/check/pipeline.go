@@ -32,7 +32,8 @@ func (q Question) Findings() []Finding {
 	return findings
 }
 
-// Ranked returns the findings and the index of the lead finding, which is -1 if there are none.
+// Ranked runs the rules and returns the sorted findings with the index of the main finding, which is -1 if there are none.
+// If Try is set, the main finding's fixes have been checked.
 func (q Question) Ranked() ([]Finding, int) {
 	findings := q.Findings()
 	if len(findings) == 0 {
@@ -49,8 +50,8 @@ func (q Question) Ranked() ([]Finding, int) {
 	return findings, lead
 }
 
-// Answer runs the rules, checks and ranks the fixes, and builds the answer from the lead finding. The answer is nil if there are no
-// findings.
+// Answer runs the rules, checks and ranks the fixes, and builds the report's summary from the main finding.
+// The summary is nil if there are no findings.
 func (q Question) Answer() ([]Finding, *report.Answer) {
 	findings, lead := q.Ranked()
 	if lead < 0 {
@@ -64,7 +65,7 @@ func (q Question) Answer() ([]Finding, *report.Answer) {
 	}
 	Mark(findings, lead)
 
-	d := DraftOf(findings, lead)
+	d := NewDraft(findings, lead)
 	if q.Gaps != nil {
 		d.Gaps = q.Gaps()
 	}
@@ -74,7 +75,7 @@ func (q Question) Answer() ([]Finding, *report.Answer) {
 	return findings, NewAnswer(d)
 }
 
-// leadIndex returns the index of the finding that the answer is about, which is 0 if the question has no tiers.
+// leadIndex returns the index of the main finding, which is 0 if the question defines no priorities.
 func (q Question) leadIndex(r Ranking) int {
 	if q.Tiers == nil {
 		return 0

@@ -9,19 +9,19 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// assurance is how well a remedy is known to work. Lower is better.
-type assurance int
+// checkRank orders fixes by how well their check shows that they work. Lower is better.
+type checkRank int
 
 const (
-	simulatedCure assurance = iota
+	simulatedCure checkRank = iota
 	admissible
 	unchecked
 	search // it only asks where else the pod would fit
 	failed
 )
 
-// assuranceOf ranks a remedy by the outcome of its check. Lower is better.
-func assuranceOf(r Remedy) assurance {
+// checkRankOf returns a sort key for a fix, from the outcome of its check. Lower is better.
+func checkRankOf(r Remedy) checkRank {
 	switch {
 	case Failed(r):
 		return failed
@@ -38,10 +38,11 @@ func assuranceOf(r Remedy) assurance {
 // Failed reports whether a remedy was checked and does not work.
 func Failed(r Remedy) bool { return r.Check != nil && r.Check.Outcome == report.Fails }
 
-// IsNodeSearch reports whether a remedy only asks which other node would admit the pod.
+// IsNodeSearch reports whether a fix only runs whatif to find another node that would admit the pod.
 func IsNodeSearch(r Remedy) bool { return r.Steps.Runs("kubectl", "noderes", "whatif") }
 
-// isCheckable reports whether some check covers this kind of remedy. None covers advice or a program's setting.
+// isCheckable reports whether a fix can be ranked by its check: it was simulated and changes no application setting, or it is a whatif
+// query.
 func isCheckable(r Remedy) bool {
 	simulated := r.Check != nil && r.Check.Reason != report.NotSimulated
 	return IsNodeSearch(r) || (simulated && len(r.Settings) == 0)
@@ -55,8 +56,8 @@ func ChangesKubelet(r Remedy) bool {
 // isActionable reports whether a remedy has steps or settings, and is not only advice.
 func isActionable(r Remedy) bool { return len(r.Steps)+len(r.Settings) > 0 }
 
-// rankRemedies orders the remedies of a finding by their checks. A remedy that no check covers keeps the place that its
-// rule gave it. Afterwards the first remedy is what the answer starts with, and it has not failed.
+// rankRemedies sorts a finding's fixes by the outcome of their checks, with alternatives and failed fixes last. A fix without a check keeps
+// the position that its rule gave it. If all fixes failed, a note that says so comes first.
 func rankRemedies(f *Finding) {
 	if len(f.Remedies) == 0 {
 		return
@@ -78,7 +79,7 @@ func rankRemedies(f *Finding) {
 	// A change of the kubelet affects every pod on the node, so no check moves it ahead of a change of the pod.
 	sortMatching(usable, func(r Remedy) bool { return isCheckable(r) && ChangesKubelet(r) })
 	sortMatching(usable, func(r Remedy) bool { return isCheckable(r) && !ChangesKubelet(r) })
-	if i, afterAdvice := firstActionable(usable); !afterAdvice {
+	if i, adviceFirst := firstActionable(usable); !adviceFirst {
 		usable = slices.Concat(usable[i:i+1], usable[:i], usable[i+1:])
 	}
 	// The short fix of the finding describes the remedy that its rule put first.
@@ -90,22 +91,23 @@ func rankRemedies(f *Finding) {
 	f.Remedies = slices.Concat(confirmationStep(*f, usable), usable, alternatives, failures)
 }
 
-// splitAlternatives separates the remedies that can lead from those that are only offered instead.
-func splitAlternatives(usable []Remedy) (leading, alternatives []Remedy) {
+// splitAlternatives separates the primary fixes from those marked as alternatives. If all are alternatives, the first becomes primary.
+func splitAlternatives(usable []Remedy) (primary, alternatives []Remedy) {
 	for _, r := range usable {
 		if r.Alternative {
 			alternatives = append(alternatives, r)
 		} else {
-			leading = append(leading, r)
+			primary = append(primary, r)
 		}
 	}
-	if len(leading) == 0 {
+	if len(primary) == 0 {
 		return alternatives[:1:1], alternatives[1:]
 	}
-	return leading, alternatives
+	return primary, alternatives
 }
 
-// confirmationStep returns a step that confirms the cause before a destructive fix. It is nil if two sources already prove the cause.
+// confirmationStep returns a step that confirms the cause before an irreversible fix is applied.
+// It returns nil if the fix needs no confirmation, or if two sources already prove the cause.
 func confirmationStep(f Finding, usable []Remedy) []Remedy {
 	i, _ := firstActionable(usable)
 	steps := usable[i].Steps.Confirmation()
@@ -120,20 +122,20 @@ func confirmationStep(f Finding, usable []Remedy) []Remedy {
 	return []Remedy{{Summary: strings.TrimRight(usable[i].Summary, ":.") + ". The fix cannot be undone, so confirm the cause first.", Short: usable[0].Short, Steps: steps}}
 }
 
-// sortMatching sorts the remedies that among selects by the outcome of their checks, and leaves the others in their places.
-func sortMatching(remedies []Remedy, among func(Remedy) bool) {
-	ranked := slices.DeleteFunc(slices.Clone(remedies), func(r Remedy) bool { return !among(r) })
-	slices.SortStableFunc(ranked, func(a, b Remedy) int { return cmp.Compare(assuranceOf(a), assuranceOf(b)) })
+// sortMatching sorts the fixes for which match returns true by the outcome of their checks, and leaves the others in their positions.
+func sortMatching(remedies []Remedy, match func(Remedy) bool) {
+	ranked := slices.DeleteFunc(slices.Clone(remedies), func(r Remedy) bool { return !match(r) })
+	slices.SortStableFunc(ranked, func(a, b Remedy) int { return cmp.Compare(checkRankOf(a), checkRankOf(b)) })
 	for i, r := range remedies {
-		if among(r) {
+		if match(r) {
 			remedies[i], ranked = ranked[0], ranked[1:]
 		}
 	}
 }
 
-// firstActionable returns the index of the first remedy with steps or settings, or else 0. afterAdvice is set if the advice before it
-// should be shown first, because those steps are risky, only query other nodes or are not needed.
-func firstActionable(usable []Remedy) (i int, afterAdvice bool) {
+// firstActionable returns the index of the first fix with steps or settings, or else 0. adviceFirst is true if the text-only advice at
+// index 0 should be shown before it, because that fix is riskier, only queries other nodes or is not needed.
+func firstActionable(usable []Remedy) (i int, adviceFirst bool) {
 	i = max(0, slices.IndexFunc(usable, isActionable))
 	r, advice := usable[i], usable[0]
 	applicable := r.Steps.Runnable() || len(r.Settings) > 0
@@ -144,14 +146,15 @@ func firstActionable(usable []Remedy) (i int, afterAdvice bool) {
 // maxAlternatives is how many alternatives an answer names.
 const maxAlternatives = 2
 
-// FixOf is the fix that an answer shows for a list of remedies. It is nil if each has failed its check.
-func FixOf(remedies []Remedy) *report.Fix {
+// SelectFix returns the fix that an answer shows: the first actionable remedy, with the summaries of a few alternatives.
+// It returns nil if there is no remedy or all have failed their check.
+func SelectFix(remedies []Remedy) *report.Fix {
 	usable := slices.DeleteFunc(slices.Clone(remedies), Failed)
 	if len(usable) == 0 {
 		return nil
 	}
 	usable, alternatives := splitAlternatives(usable)
-	i, afterAdvice := firstActionable(usable)
+	i, adviceFirst := firstActionable(usable)
 	r := usable[i]
 	fix := new(r.Output().AsFix())
 	fix.Cautions, fix.YAML, fix.Verify, fix.Guessed = r.Cautions.Essential(), r.Steps.Snippet(), r.Verify, r.Guessed
@@ -165,14 +168,14 @@ func FixOf(remedies []Remedy) *report.Fix {
 	// The summary of one of the plugin's own commands says what it is for.
 	fix.Investigates = r.Steps.Runnable() && r.Steps.Effect() == change.Reads && !r.Steps.Runs("kubectl", "noderes")
 	fix.Caution = fix.Cautions.String()
-	if afterAdvice {
+	if adviceFirst {
 		fix.Safer = Sentences(usable[0].Summary, usable[0].Cautions.Essential().String())
 	}
 	return fix
 }
 
-// ShownCheck is the check of the first remedy with steps that has not failed. It is nil without one.
-func ShownCheck(f Finding) *report.Check {
+// FirstFixCheck returns the check result of the finding's first fix that has steps and has not failed, or nil.
+func FirstFixCheck(f Finding) *report.Check {
 	for _, r := range f.Remedies {
 		if len(r.Steps) > 0 && !Failed(r) {
 			return r.Check

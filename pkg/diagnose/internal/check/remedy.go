@@ -33,13 +33,13 @@ type Remedy struct {
 	Routed  bool
 }
 
-// Instead is a remedy that is offered as an alternative to the fix. Its summary must stand alone.
+// Instead returns a text-only fix that is offered as an alternative to the main fix. summary must make sense on its own.
 func Instead(summary string) Remedy { return Remedy{Summary: summary, Alternative: true} }
 
 // NoChange returns a remedy which says that nothing has to be changed.
 func NoChange(summary string) Remedy { return Remedy{Summary: summary, NoChange: true} }
 
-// Alternatives returns [Instead] of each summary that is not empty.
+// Alternatives returns a text-only alternative fix for each non-empty summary.
 func Alternatives(summaries ...string) (out []Remedy) {
 	for _, summary := range summaries {
 		if summary != "" {
@@ -49,12 +49,12 @@ func Alternatives(summaries ...string) (out []Remedy) {
 	return out
 }
 
-// WithInstead lists the remedy, followed by its [Alternatives].
+// WithInstead returns r, followed by a text-only alternative fix for each non-empty summary.
 func (r Remedy) WithInstead(summaries ...string) []Remedy {
 	return append([]Remedy{r}, Alternatives(summaries...)...)
 }
 
-// Warn adds a caution.
+// Warn adds a warning to the fix.
 func (r *Remedy) Warn(kind report.CautionKind, text string) { r.Cautions = r.Cautions.Warn(kind, text) }
 
 // Output converts the remedy to its form in a report, and derives the command and patch from its steps. No other code fills a
@@ -77,7 +77,8 @@ func RemedyFromReport(r report.Remedy) Remedy {
 	}
 }
 
-// manualProcedure lists the steps of a remedy if one of them is manual. Settings come first, because the commands restart the program.
+// manualProcedure returns step-by-step instructions for a fix that needs manual work, or nil if commands are enough.
+// Application settings come first, because the commands restart the application.
 func manualProcedure(r Remedy) (out []report.Step) {
 	if r.Settings = report.ManualSettings(r.Settings); len(r.Settings) == 0 && !r.Steps.HasManual() {
 		return nil

@@ -29,7 +29,7 @@ func Combiners[S any](subject S, rules []Combiner[S]) []func([]Finding) []Findin
 	return out
 }
 
-// Apply runs the rules in order.
+// Apply runs the rules on a subject in order, and returns all their findings.
 func Apply[S any](rules []Rule[S], subject S) []Finding {
 	var out []Finding
 	for _, r := range rules {
@@ -38,23 +38,24 @@ func Apply[S any](rules []Rule[S], subject S) []Finding {
 	return out
 }
 
-// Registry returns a function that adds a rule to the lists. The lists stay in catalogue order, so that no result depends on file names.
+// Registry returns a function that registers a rule in each of the lists. The lists stay sorted by the catalogue position of each rule's
+// first code, so that no result depends on the order in which files are initialized.
 func Registry[S any](lists ...*[]Rule[S]) func(find func(S) []Finding, codes ...report.Code) {
 	return RegistryOf(func(s S) S { return s }, lists...)
 }
 
-// RegistryOf returns a function that adds a rule to the lists, in catalogue order. The rule receives the subject as converted by view.
-func RegistryOf[S, V any](view func(S) V, lists ...*[]Rule[S]) func(find func(V) []Finding, codes ...report.Code) {
+// RegistryOf is like [Registry], for rules that take another subject type: convert turns the lists' subject into that type.
+func RegistryOf[S, V any](convert func(S) V, lists ...*[]Rule[S]) func(find func(V) []Finding, codes ...report.Code) {
 	return func(find func(V) []Finding, codes ...report.Code) {
 		for _, list := range lists {
-			*list = append(*list, Rule[S]{codes, func(s S) []Finding { return find(view(s)) }})
+			*list = append(*list, Rule[S]{codes, func(s S) []Finding { return find(convert(s)) }})
 			slices.SortStableFunc(*list, func(a, b Rule[S]) int { return a.Codes[0].Position() - b.Codes[0].Position() })
 		}
 	}
 }
 
-// Weaker returns the lower of two confidences.
-func Weaker(a, b report.Confidence) report.Confidence {
+// MinConfidence returns the lower of two confidences.
+func MinConfidence(a, b report.Confidence) report.Confidence {
 	if b.Rank() > a.Rank() {
 		return b
 	}

@@ -54,7 +54,7 @@ func TrimZeros(s string) string {
 	return s
 }
 
-// Cores shows CPUs as a manifest does: "50m", "1500m", and whole ones as "1 CPU" or "2 CPUs".
+// Cores formats a number of CPUs as millicores, such as "50m" or "1500m", or as "1 CPU" or "2 CPUs" if it is whole.
 func Cores(c float64) string {
 	milli := math.Round(c * 1000)
 	switch {
@@ -75,21 +75,22 @@ func UTC(t time.Time) string {
 }
 
 // Truncate shortens untrusted text to a number of characters, and appends an ellipsis if it was longer.
-func Truncate(s string, most int) string {
-	if len(s) <= most {
+func Truncate(s string, maxRunes int) string {
+	if len(s) <= maxRunes {
 		return s
 	}
 	r := []rune(s)
-	if len(r) <= most {
+	if len(r) <= maxRunes {
 		return s
 	}
-	return string(r[:most]) + "…"
+	return string(r[:maxRunes]) + "…"
 }
 
 // maxWordLength is the length above which a word is taken to be a name or a value.
 const maxWordLength = 16
 
-// Headline shortens a text to [LongestHeadline]. It first elides the middle of long names, whose ends distinguish them, and then drops whole words.
+// Headline shortens a text to [LongestHeadline] characters. It first elides the middle of long names, because their ends distinguish them,
+// and then drops words from the end.
 func Headline(s string) string {
 	for {
 		over := utf8.RuneCountInString(s) - LongestHeadline
@@ -111,14 +112,15 @@ func Headline(s string) string {
 	}
 }
 
-// TruncateMiddle elides the middle of a message. Wrapped errors have their cause at the end, so most of the end is kept.
-func TruncateMiddle(s string, most int) string {
+// TruncateMiddle keeps maxRunes characters of a message and replaces its middle with an ellipsis. Wrapped errors have their cause at the
+// end, so three quarters are taken from there.
+func TruncateMiddle(s string, maxRunes int) string {
 	r := []rune(s)
-	if len(r) <= most {
+	if len(r) <= maxRunes {
 		return s
 	}
-	begin := most / 4
-	return string(r[:begin]) + "…" + string(r[len(r)-(most-begin):])
+	begin := maxRunes / 4
+	return string(r[:begin]) + "…" + string(r[len(r)-(maxRunes-begin):])
 }
 
 // Clip truncates a message from the API to 400 characters.
@@ -132,7 +134,7 @@ func Capitalize(s string) string {
 	return strings.ToUpper(s[:1]) + s[1:]
 }
 
-// Plural gives "1 period", "2 periods".
+// Plural formats a count with a noun, such as "1 period" or "2 periods".
 func Plural[N int | int64 | uint64](n N, noun string) string {
 	if n == 1 {
 		return fmt.Sprintf("%d %s", n, noun)
@@ -172,7 +174,7 @@ func Verb(n int, one, many string) string {
 // BytesWithExact formats a size both rounded and exactly, such as "1Ki (1024 bytes)".
 func BytesWithExact(b uint64) string { return fmt.Sprintf("%s (%d bytes)", Bytes(b), b) }
 
-// CountedAmount converts a quantity to the unit that the kubelet and scheduler sum: millicores for CPU.
+// CountedAmount returns a quantity as the integer that the kubelet and scheduler add up: millicores for CPU, and otherwise its plain value.
 func CountedAmount(name corev1.ResourceName, q resource.Quantity) int64 {
 	if name == corev1.ResourceCPU {
 		return q.MilliValue()
@@ -180,6 +182,7 @@ func CountedAmount(name corev1.ResourceName, q resource.Quantity) int64 {
 	return q.Value()
 }
 
+// QuantityOrNone formats the named resource of a list, or returns "none" if it is not set.
 func QuantityOrNone(list corev1.ResourceList, name corev1.ResourceName) string {
 	if q, ok := list[name]; ok {
 		return q.String()
@@ -187,8 +190,8 @@ func QuantityOrNone(list corev1.ResourceList, name corev1.ResourceName) string {
 	return "none"
 }
 
-// Absolute is a duration without its sign.
-func Absolute(d time.Duration) time.Duration { return max(d, -d) }
+// AbsDuration returns the absolute value of d.
+func AbsDuration(d time.Duration) time.Duration { return max(d, -d) }
 
 // Noun returns word, with an "s" appended unless n is 1.
 func Noun(n int, word string) string {
@@ -211,7 +214,7 @@ func Duration(d time.Duration) string {
 	return strings.TrimSuffix(fmt.Sprintf("%d d %d h", int(d.Hours())/24, int(d.Hours())%24), " 0 h")
 }
 
-// Times is "once" or "3 times".
+// Times formats a count as "once" or "3 times".
 func Times(n uint64) string {
 	if n == 1 {
 		return "once"
@@ -228,14 +231,14 @@ func Sentences(parts ...string) string {
 }
 
 // CutAtWord truncates a message like [Truncate], but after a whole word unless that drops more than half.
-func CutAtWord(s string, most int) string {
+func CutAtWord(s string, maxRunes int) string {
 	r := []rune(s)
-	if len(r) <= most {
+	if len(r) <= maxRunes {
 		return s
 	}
-	kept := string(r[:most+1])
+	kept := string(r[:maxRunes+1])
 	if end := strings.LastIndexByte(kept, ' '); end > len(kept)/2 {
 		return strings.TrimRight(kept[:end], " ,:;") + "…"
 	}
-	return Truncate(s, most)
+	return Truncate(s, maxRunes)
 }

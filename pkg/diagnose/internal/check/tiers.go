@@ -32,7 +32,8 @@ const (
 	TierLast
 )
 
-// ProblemTier is the tier of a warning or critical finding that is a problem of the subject.
+// ProblemTier returns the priority of a warning or critical finding about a current or past problem. It returns false for any other
+// finding.
 func ProblemTier(f Finding) (Tier, bool) {
 	switch role := f.Plays(); {
 	case f.Severity == report.Info:

@@ -39,7 +39,7 @@ func CauseOf(n *facts.Node, m signatures.Match) Cause {
 
 // Recognize returns the cause of a message by the first table that knows it.
 func Recognize(n *facts.Node, message string, tables ...*signatures.Table) (Cause, bool) {
-	message = facts.WithoutWarnings(message)
+	message = facts.ExtractRuncErrors(message)
 	for _, table := range tables {
 		if m, ok := table.Match(message); ok {
 			return CauseOf(n, m), true

@@ -30,7 +30,7 @@ func (h Hint) Describe(f *check.Finding) {
 
 // HintOfNode returns the most severe hint about a node.
 func HintOfNode(n *facts.Node) (Hint, bool) {
-	if inuse.NearlyFull(n) {
+	if inuse.NodeMemoryNearlyFull(n) {
 		return Hint{"NodeMemoryNearlyFull", "nearly full", "less than 3% of the node's memory is available", report.Likely,
 			[]check.Remedy{{Summary: "Find the pods that use the most memory.", Steps: nodefix.TopMemory(n)}}}, true
 	}
@@ -84,7 +84,7 @@ func noMemoryLimit(c *facts.Pod, k facts.Container) (Hint, bool) {
 // underCPULimit reports a container whose average usage is a large share of its CPU limit: the average hides throttled bursts.
 func underCPULimit(c *facts.Pod, k facts.Container) (Hint, bool) {
 	const minShare = 1.0 / 3
-	used, _, _ := inuse.CPUOf(c, k)
+	used, _, _ := inuse.CPUUsageOf(c, k)
 	limit := k.Resources.Limits.Cpu()
 	share := used / limit.AsApproximateFloat64()
 	exclusive, _ := alloc.GuaranteedCPUs(c.Object, k.Name, c.Rules)
@@ -102,7 +102,7 @@ func underCPULimit(c *facts.Pod, k facts.Container) (Hint, bool) {
 // aboveCPURequest reports a container without a CPU limit that uses at least 1.5 times its request.
 func aboveCPURequest(c *facts.Pod, k facts.Container) (Hint, bool) {
 	const minUsage = 0.25
-	used, _, _ := inuse.CPUOf(c, k)
+	used, _, _ := inuse.CPUUsageOf(c, k)
 	return Hint{"UsageAboveCPURequest", "busy", fmt.Sprintf("uses %s, requests %s, and has no CPU limit", check.Cores(used), check.QuantityOrNone(k.Resources.Requests, corev1.ResourceCPU)), report.Likely,
 		check.Remedy{Summary: fmt.Sprintf("If container %s needs that much CPU, raise requests.cpu.", k.Name)}.
 			WithInstead("If it should use less, profile it or set limits.cpu."),

@@ -44,6 +44,6 @@ func NearLimitFinding(m inuse.Memory, subject report.Subject, who string) (check
 	f.Because = append(append(f.Because, m.LimitBecause...), because...)
 	f.Headline, f.Harm = headline, share
 	f.Arithmetic = strings.TrimPrefix(fmt.Sprintf("%s; %d / %d = %s", m.Arithmetic, held, m.Limit, check.Percent(m.UnreclaimableShare())), "; ")
-	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: memsize.PartOf(held, m.Limit) + " now (" + kind + ")"}}
+	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: memsize.FormatPartOf(held, m.Limit) + " now (" + kind + ")"}}
 	return f, true
 }

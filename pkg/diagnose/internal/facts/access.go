@@ -25,8 +25,8 @@ func ReadAccess(s *snapshot.Snapshot) Access {
 	return list.Items
 }
 
-// Allowed reports whether the user may use a verb on an object. It is Unknown without a review of the object's
-// namespace, and where an authorizer other than RBAC could allow more than the rules list.
+// Allowed reports whether the user may use a verb on an object. It returns Unknown if the snapshot has no SelfSubjectRulesReview for the
+// namespace, or if no rule matches but the review is incomplete, as with authorizers other than RBAC.
 func (a Access) Allowed(verb string, o objectref.Object, subresource string) Answer {
 	i := slices.IndexFunc(a, func(r authorizationv1.SelfSubjectRulesReview) bool {
 		return o.Namespace == "" || r.Spec.Namespace == o.Namespace
@@ -55,4 +55,5 @@ func (a Access) Allowed(verb string, o objectref.Object, subresource string) Ans
 	return No
 }
 
-var AccessOf = OfNode(func(n *Node) Access { return ReadAccess(n.Snap) })
+// AccessOf returns the user's permissions from the node's snapshot, and caches them.
+var AccessOf = MemoizePerNode(func(n *Node) Access { return ReadAccess(n.Snap) })

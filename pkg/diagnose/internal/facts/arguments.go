@@ -17,44 +17,44 @@ type Argument struct {
 	program.Location
 }
 
-// ArgumentsOf lists a container's arguments that hold a setting, in command-line order.
-func ArgumentsOf(s *snapshot.Snapshot, k *corev1.Container) (out []Argument) {
-	add := func(field, of string, words []string) {
+// ArgumentsOf returns the items of a container's command and args that hold a known runtime setting, such as a heap size, in order.
+func ArgumentsOf(s *snapshot.Snapshot, container *corev1.Container) (out []Argument) {
+	add := func(field, programName string, words []string) {
 		locations := program.Locations(words)
-		if len(locations) == 0 && hasOriginalArgumentIndexes(s, k) {
-			locations = program.Locate(of, words)
+		if len(locations) == 0 && hasOriginalArgumentIndexes(s, container) {
+			locations = program.Locate(programName, words)
 		}
 		for _, l := range locations {
 			out = append(out, Argument{field, l})
 		}
 	}
-	add("command", "", k.Command)
-	add("args", program.ProgramOf(k.Image, k.Command), k.Args)
+	add("command", "", container.Command)
+	add("args", program.ProgramOf(container.Image, container.Command), container.Args)
 	return out
 }
 
-// hasOriginalArgumentIndexes reports whether a container's arguments are still at their original indexes after redaction, as in a pasted
-// manifest.
-func hasOriginalArgumentIndexes(s *snapshot.Snapshot, k *corev1.Container) bool {
-	words := slices.Concat(k.Command, k.Args)
-	emptied := k.Command != nil && len(k.Command) == 0
+// hasOriginalArgumentIndexes reports whether a container's arguments have the same indexes as in the live object. That is so for a pasted
+// manifest, but not if redaction has removed arguments.
+func hasOriginalArgumentIndexes(s *snapshot.Snapshot, container *corev1.Container) bool {
+	words := slices.Concat(container.Command, container.Args)
+	emptied := container.Command != nil && len(container.Command) == 0
 	if emptied || slices.Contains(words, program.Omitted) || slices.Contains(words, program.Main) {
 		return false
 	}
 	return s != nil && !strings.HasPrefix(s.Manifest().Tool, "kubectl-noderes")
 }
 
-// WithArgumentsInPlace is a copy of a spec in which each argument that holds a setting has its index in the live object. All other
-// arguments are empty.
+// WithArgumentsInPlace returns a copy of a redacted pod spec in which each argument that holds a runtime setting is at the same index as in
+// the live object. All other arguments are empty.
 func WithArgumentsInPlace(s *snapshot.Snapshot, spec *corev1.PodSpec) *corev1.PodSpec {
 	out := spec.DeepCopy()
 	for _, list := range [][]corev1.Container{out.InitContainers, out.Containers} {
 		for i := range list {
-			k := &list[i]
-			arguments := ArgumentsOf(s, k)
-			k.Command, k.Args = nil, nil
+			container := &list[i]
+			arguments := ArgumentsOf(s, container)
+			container.Command, container.Args = nil, nil
 			for _, a := range arguments {
-				words := ArgumentList(k, a.Field)
+				words := ArgumentList(container, a.Field)
 				*words = append(*words, make([]string, max(a.Index+1-len(*words), 0))...)
 				(*words)[a.Index] = a.Text
 			}
@@ -63,10 +63,10 @@ func WithArgumentsInPlace(s *snapshot.Snapshot, spec *corev1.PodSpec) *corev1.Po
 	return out
 }
 
-// ArgumentList is a container's command or args, by the name of the field.
-func ArgumentList(k *corev1.Container, field string) *[]string {
+// ArgumentList returns a pointer to a container's Command if field is "command", and otherwise to its Args.
+func ArgumentList(container *corev1.Container, field string) *[]string {
 	if field == "command" {
-		return &k.Command
+		return &container.Command
 	}
-	return &k.Args
+	return &container.Args
 }

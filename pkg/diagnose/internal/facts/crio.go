@@ -11,8 +11,8 @@ func (c *Pod) onCRIO() bool {
 	return c.Node.Object != nil && strings.HasPrefix(c.Node.Object.Status.NodeInfo.ContainerRuntimeVersion, "cri-o://")
 }
 
-// Partitioned reports whether OpenShift's workload partitioning applies to the pod: CRI-O then runs it on the reserved CPUs, with
-// the weight and quota of an annotation. Admission adds that annotation only where partitioning is enabled.
+// Partitioned reports whether OpenShift's workload partitioning applies to the pod: CRI-O then runs it on the reserved CPUs,
+// with the CPU weight and quota from an annotation. Admission adds that annotation only where partitioning is enabled.
 func (c *Pod) Partitioned() bool {
 	var targeted, rewritten bool
 	for key := range c.Object.Annotations {

@@ -31,10 +31,10 @@ type Denial struct {
 // namesAmounts matches the words of a policy about requests or limits.
 var namesAmounts = lazyregexp.New(`(?i)memory|cpu|limit|resources|\bqos\b|\bsize|[0-9][MG]i\b`)
 
-// ConcernsResources reports whether the denial names requests or limits as its reason.
+// ConcernsResources reports whether the API server rejected the pod because of its requests or limits.
 func (d Denial) ConcernsResources() bool {
-	ownWords := d.Reason == "" || d.Reason == "InvalidPodTemplate" || d.Reason == "AdmissionPolicyDenied" || d.Reason == "WebhookDenied"
-	return d.ByQuota || d.ByLimitRange || d.Reason == "QuotaRequiresResources" || (ownWords && namesAmounts().MatchString(d.Says))
+	freeFormMessage := d.Reason == "" || d.Reason == "InvalidPodTemplate" || d.Reason == "AdmissionPolicyDenied" || d.Reason == "WebhookDenied"
+	return d.ByQuota || d.ByLimitRange || d.Reason == "QuotaRequiresResources" || (freeFormMessage && namesAmounts().MatchString(d.Says))
 }
 
 // WebhookDown reports whether the API server could not call a webhook that must admit the request.
@@ -48,7 +48,7 @@ var CreationErrors = signatures.Load("pod-creation")
 // denialPrefix is what a controller and the API server put before a policy's own words.
 var denialPrefix = lazyregexp.New(`^.{0,1000}?denied (?:the )?request: ?|^.{0,700}?" is (?:forbidden|invalid): `)
 
-// ParseDenial parses a message of the API server, or a controller's event that quotes one.
+// ParseDenial extracts who rejected a request and why from an API server error, or from a controller's event that quotes such an error.
 func ParseDenial(message string) Denial {
 	message = strings.Join(strings.Fields(message), " ")
 	d := Denial{By: "the API server", Says: cmp.Or(denialPrefix().ReplaceAllString(message, ""), message)}

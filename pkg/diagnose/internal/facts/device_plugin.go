@@ -14,11 +14,12 @@ func isDevicePlugin(pod *corev1.Pod) bool {
 	})
 }
 
-// DevicePlugin returns the device plugin pod whose name shares a word with the resource, or else the node's only device plugin.
+// DevicePlugin returns the active device plugin pod whose name contains the resource's vendor, such as "nvidia" for nvidia.com/gpu.
+// Otherwise it returns the only device plugin among pods, or nil.
 func DevicePlugin(pods []corev1.Pod, resource corev1.ResourceName) *corev1.Pod {
 	var found []*corev1.Pod
 	for i := range pods {
-		if p := &pods[i]; isDevicePlugin(p) && Active(p) {
+		if p := &pods[i]; isDevicePlugin(p) && IsActivePod(p) {
 			found = append(found, p)
 		}
 	}

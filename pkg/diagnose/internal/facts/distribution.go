@@ -42,7 +42,7 @@ func (n *Node) RuntimeUnit() string {
 	return "containerd"
 }
 
-// KubeletSettings returns where to edit the kubelet's configuration and its flags.
+// KubeletSettings returns where the kubelet's configuration and its flags are edited on the node's distribution.
 func (n *Node) KubeletSettings() (settings, arguments string) {
 	k := platform.KubeletOf(n.Described())
 	return k.Settings, k.Arguments
@@ -63,13 +63,15 @@ var placeholderNodes = map[string]*corev1.Node{
 	"snap.microk8s.daemon-kubelite": placeholderNode("v1.21.0", "microk8s.io/cluster"), "snap.microk8s.daemon-kubelet": placeholderNode("v1.20.0", "microk8s.io/cluster"),
 }
 
+// placeholderNode returns a Node with only the kubelet version and the label that identify a distribution.
 func placeholderNode(version, label string) *corev1.Node {
 	o := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{label: "true"}}}
 	o.Status.NodeInfo.KubeletVersion = version
 	return o
 }
 
-// Described returns the Node that identifies the distribution: the real one, a placeholder derived from the kubelet log, or nil.
+// Described returns the Node object from which to detect the distribution: the real one, a placeholder derived from the kubelet
+// log's systemd unit, or nil.
 func (n *Node) Described() *corev1.Node {
 	if n.Object != nil {
 		return n.Object

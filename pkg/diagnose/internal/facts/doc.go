@@ -5,11 +5,11 @@
 //
 //   - Whether a node's filters admit a pod: [Filter]. Karpenter's simulator has its own.
 //   - The kubelet's whole admission of a new pod: managers.Admit.
-//   - A pod's workload, and its rollout and revisions: [Workload], [Rollout] and [Differences].
+//   - A pod's workload, and its rollout and revisions: [Workload], [Rollout] and [PodSpecDifferences].
 //   - The tool that manages an object, and the first place that nothing overwrites: [ManagerOf] and [Origin].
 //   - The replicas at which an HPA settles: [HPA.Settle].
 //   - Who removed a pod or node: removals.Log. workload.Owners finds the workload of a pod that is gone.
 //   - A recorded run as evidence: package lastrun.
 //   - CPU throttling and memory usage, from any source: cputime.Measurement and inuse.Memory.
-//   - The present value of a program's setting, and its source: profile.Effective.
+//   - The present value of a program's setting, and its source: profile.Profile.EffectiveValue.
 package facts

@@ -2,7 +2,8 @@ package facts
 
 import "github.com/noderes/kubectl-noderes/pkg/disruption/drain"
 
-// KubeletMinor is the kubelet's own minor version, unlike Rules.Minor, which is the nearest one that can be replayed.
+// KubeletMinor returns the kubelet's actual minor version. If that is unknown, it returns Rules.Minor, the nearest version that the plugin
+// can simulate.
 func (n *Node) KubeletMinor() int {
 	if n.Object != nil {
 		if minor := drain.MinorOf(n.Object.Status.NodeInfo.KubeletVersion); minor > 0 {

@@ -42,7 +42,7 @@ func (n *Node) EventsOf(match func(*corev1.Event) bool, reasons ...string) []cor
 	return out
 }
 
-// LastSeen is when an event last occurred. For a series that is lastObservedTime, even if lastTimestamp is later.
+// LastSeen returns when an event last occurred. For a series that is lastObservedTime, even if lastTimestamp is later.
 func LastSeen(e corev1.Event) time.Time {
 	switch {
 	case e.Series != nil && !e.Series.LastObservedTime.IsZero():
@@ -69,9 +69,9 @@ func FirstSeen(e corev1.Event) time.Time {
 	return LastSeen(e)
 }
 
-// EventEvidence quotes an event.
-func EventEvidence(e corev1.Event, means string) report.Evidence {
-	return report.Evidence{Source: "api:events/" + e.Namespace + "/" + e.Name, Field: e.Reason, Value: check.Clip(e.Message), Means: means, At: metav1.NewTime(LastSeen(e))}
+// EventEvidence returns an event as evidence for a finding. meaning tells the user what the event shows.
+func EventEvidence(e corev1.Event, meaning string) report.Evidence {
+	return report.Evidence{Source: "api:events/" + e.Namespace + "/" + e.Name, Field: e.Reason, Value: check.Clip(e.Message), Means: meaning, At: metav1.NewTime(LastSeen(e))}
 }
 
 // EventContainer returns the container in an event's fieldPath ("spec.containers{app}").
@@ -83,12 +83,13 @@ func EventContainer(e corev1.Event) string {
 	return strings.TrimSuffix(rest, "}")
 }
 
-// IsNodeEvent selects events of the node itself.
+// IsNodeEvent reports whether an event is about this node.
 func (n *Node) IsNodeEvent(e *corev1.Event) bool {
 	return e.InvolvedObject.Kind == "Node" && e.InvolvedObject.Name == n.Name
 }
 
-// Replayed reports whether a SystemOOM event coincides with a kubelet start, which reports every kill still in the kernel log again.
+// Replayed reports whether a SystemOOM event came within 5 seconds of a kubelet start. A starting kubelet reports all old kills in the
+// kernel log again.
 func (n *Node) Replayed(oom corev1.Event) bool {
 	return oom.Reason == "SystemOOM" && slices.ContainsFunc(n.EventsOf(n.IsNodeEvent, "Starting"), func(e corev1.Event) bool {
 		since := LastSeen(oom).Sub(LastSeen(e))

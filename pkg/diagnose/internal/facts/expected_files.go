@@ -13,9 +13,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// ScaledPeriod finds the kernel's log message that it doubled a period and quota to these values, because its timer could not keep up.
-func (n *Node) ScaledPeriod(now cgroup.CPUMax) (report.Evidence, bool) {
-	if now.Max || now.Period == cgroup.DefaultPeriodUsec {
+// ScaledPeriod returns the kernel log line, if any, which says that the kernel doubled a CFS period and quota to the values in
+// cpuMax. The kernel does that when its period timer cannot keep up.
+func (n *Node) ScaledPeriod(cpuMax cgroup.CPUMax) (report.Evidence, bool) {
+	if cpuMax.Max || cpuMax.Period == cgroup.DefaultPeriodUsec {
 		return report.Evidence{}, false
 	}
 	log, err := n.KernelLog()
@@ -24,7 +25,7 @@ func (n *Node) ScaledPeriod(now cgroup.CPUMax) (report.Evidence, bool) {
 	}
 	for i := len(log.Notes) - 1; i >= 0; i-- {
 		note := log.Notes[i]
-		if period, quota, ok := note.ScaledPeriod(); ok && period == now.Period && quota == now.Quota {
+		if period, quota, ok := note.ScaledPeriod(); ok && period == cpuMax.Period && quota == cpuMax.Quota {
 			e := report.Evidence{Source: "kernel:log", Field: fmt.Sprintf("line %d", note.Line), Value: check.Clip(note.Text),
 				Means: "the kernel doubled the period and the quota, so cpu.max differs from what the kubelet set; the limit in CPUs is unchanged"}
 			if note.Time.HasWall {
@@ -36,7 +37,8 @@ func (n *Node) ScaledPeriod(now cgroup.CPUMax) (report.Evidence, bool) {
 	return report.Evidence{}, false
 }
 
-// ClaimsCount reports whether a pod's CPU and memory can include amounts from its DRA resource claims, which are not counted here.
+// ClaimsCount reports whether the pod's DRA resource claims may add to its CPU and memory. The plugin does not count those
+// amounts.
 func (c *Pod) ClaimsCount() bool {
 	return len(c.Object.Spec.ResourceClaims) > 0 && c.Gate("DRANodeAllocatableResources")
 }
@@ -45,60 +47,62 @@ func (c *Pod) ClaimsCount() bool {
 // runtime reports. They differ during an in-place resize.
 var ResourceViews = []cgroup.Resources{cgroup.Desired, cgroup.Allocated, cgroup.Actuated}
 
-// PodWants lists the expected values of each file in the pod's cgroup. ContainerWants does the same for a container.
-func (c *Pod) PodWants() []cgroup.FileValues { return slices.Clone(podWants(c)) }
+// PodWants returns the acceptable values of each file in the pod's cgroup.
+func (c *Pod) PodWants() []cgroup.FileValues { return slices.Clone(expectedPodCgroup(c)) }
 
-var podWants = OfPod((*Pod).computePodWants)
+var expectedPodCgroup = MemoizePerPod((*Pod).computeExpectedPodCgroup)
 
-func (c *Pod) computePodWants() []cgroup.FileValues {
+// computeExpectedPodCgroup merges the pod's cgroup values for all stages of an in-place resize and all variants of the kubelet's settings.
+func (c *Pod) computeExpectedPodCgroup() []cgroup.FileValues {
 	var out []cgroup.FileValues
 	for _, view := range ResourceViews {
 		for _, s := range c.QuotaViews() {
-			out = Merge(out, cgroup.PodValues(c.Object, view, s))
+			out = MergeFileValues(out, cgroup.PodValues(c.Object, view, s))
 		}
 	}
 	return out
 }
 
+// ContainerWants returns the acceptable values of each file in the named container's cgroup.
 func (c *Pod) ContainerWants(name string) []cgroup.FileValues {
 	var out []cgroup.FileValues
 	for _, view := range ResourceViews {
 		for _, s := range c.QuotaViews() {
 			if values, err := cgroup.ContainerValues(c.Object, name, view, s); err == nil {
-				out = Merge(out, values)
+				out = MergeFileValues(out, values)
 			}
 		}
 	}
 	return out
 }
 
-// QuotaViews are the variants of the settings under which a cgroup file counts as correct. They allow exclusive CPUs with or without a
-// quota, because a leftover quota has its own code, cpu-quota-on-exclusive-cpus.
+// QuotaViews returns the variants of the node's settings under which a cgroup file counts as correct: with other page sizes, and
+// with or without a quota on exclusive CPUs, because a leftover quota is reported separately as cpu-quota-on-exclusive-cpus.
 func (c *Pod) QuotaViews() []cgroup.Settings {
-	lifted := c.Settings(c.UID)
-	kept := lifted
-	kept.Exclusive = nil
-	views := []cgroup.Settings{lifted, kept}
+	withoutQuota := c.Settings(c.UID)
+	withQuota := withoutQuota
+	withQuota.Exclusive = nil
+	variants := []cgroup.Settings{withoutQuota, withQuota}
 	if _, known := c.CPUCheckpoint(); !known {
 		// Without the checkpoint, any container that qualifies for exclusive CPUs may have no quota.
-		views[0].Exclusive = func(name string) bool {
+		variants[0].Exclusive = func(name string) bool {
 			n, _ := alloc.GuaranteedCPUs(c.Object, name, c.Rules)
 			return n > 0
 		}
 	}
 	if arch := c.architecture(); arch == "arm64" || arch == "ppc64le" {
 		// On these architectures the kernel may round limits to pages of 16Ki or 64Ki.
-		for _, s := range views[:len(views):len(views)] {
+		for _, s := range variants[:len(variants):len(variants)] {
 			larger := s
 			s.PageSize, larger.PageSize = 16<<10, 64<<10
-			views = append(views, s, larger)
+			variants = append(variants, s, larger)
 		}
 	}
-	return views
+	return variants
 }
 
-// Merge adds the accepted values of b to those of a, file by file.
-func Merge(a, b []cgroup.FileValues) []cgroup.FileValues {
+// MergeFileValues adds the accepted values of each cgroup file in b to those in a, and returns the updated a.
+func MergeFileValues(a, b []cgroup.FileValues) []cgroup.FileValues {
 	for _, f := range b {
 		i := slices.IndexFunc(a, func(x cgroup.FileValues) bool { return x.File == f.File })
 		if i < 0 {
@@ -114,7 +118,8 @@ func Merge(a, b []cgroup.FileValues) []cgroup.FileValues {
 	return a
 }
 
-// KubepodsWants lists the expected values of the kubepods cgroup, from the kubelet's configuration and the node's capacity.
+// KubepodsWants returns the expected values of the kubepods cgroup's files, from the kubelet's configuration and the node's
+// capacity.
 func (n *Node) KubepodsWants() []cgroup.FileValues {
 	capacity := n.Object.Status.Capacity
 	res := cgroup.NodeResources{

@@ -49,8 +49,8 @@ type Misfit struct {
 // ExcludesNode reports whether the node's own labels, taints or name rule it out, whatever runs on it.
 func (m Misfit) ExcludesNode() bool { return m.Predicate != NodeResources && m.Holder == nil }
 
-// Filter lists every reason why a pod does not fit on a node, by the profile of [SchedulerFit] or [KubeletFit]. It sees one node, so it
-// leaves out pod affinity, topology spread, volumes, and anti-affinity with pods on other nodes.
+// Filter returns every reason why a pod does not fit on a node, by the checks of the scheduler ([SchedulerFit]) or the kubelet
+// ([KubeletFit]). It sees one node, so it leaves out pod affinity, topology spread, volumes, and anti-affinity with pods on other nodes.
 func Filter(pod *corev1.Pod, node Fit) []Misfit {
 	kubelet := node.profile == kubeletProfile
 	if os := pod.Spec.OS; kubelet && os != nil && os.Name != corev1.Linux {
@@ -108,8 +108,8 @@ func MatchesNodeAffinity(pod *corev1.Pod, node *corev1.Node) bool {
 	return err == nil && match
 }
 
-// UntoleratedTaint is a taint for which the scheduler rules a node out. A cordon and a false Ready condition count as the
-// taints that stand for them, which a node gets with a delay, and did not get before Kubernetes 1.12.
+// UntoleratedTaint returns a taint for which the scheduler keeps the pod off the node, if any. A cordon and a NotReady condition count as
+// their taints, because a node gets those with a delay, and did not get them before Kubernetes 1.12.
 func UntoleratedTaint(pod *corev1.Pod, node *corev1.Node) (corev1.Taint, bool) {
 	taints := slices.Clone(node.Spec.Taints)
 	if node.Spec.Unschedulable {
@@ -124,8 +124,8 @@ func UntoleratedTaint(pod *corev1.Pod, node *corev1.Node) (corev1.Taint, bool) {
 	return scheduling.FindMatchingUntoleratedTaint(klog.Background(), taints, pod.Spec.Tolerations, hard, false)
 }
 
-// Eligible reports whether a pod tolerates a node's taints and selects its labels. Unlike [Filter], it ignores the node's other pods.
-func Eligible(pod *corev1.Pod, node *corev1.Node) bool {
+// IsNodeEligible reports whether a pod tolerates a node's taints and selects its labels. Unlike [Filter], it ignores the node's other pods.
+func IsNodeEligible(pod *corev1.Pod, node *corev1.Node) bool {
 	_, tainted := UntoleratedTaint(pod, node)
 	return !tainted && MatchesNodeAffinity(pod, node)
 }
@@ -148,7 +148,7 @@ func hasAntiAffinityTo(pod, other *corev1.Pod, node *corev1.Node) bool {
 	})
 }
 
-// AntiAffinity are the required terms of a pod's anti-affinity.
+// AntiAffinity returns a pod's required anti-affinity terms.
 func AntiAffinity(pod *corev1.Pod) []corev1.PodAffinityTerm {
 	if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
 		return a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution
@@ -156,9 +156,9 @@ func AntiAffinity(pod *corev1.Pod) []corev1.PodAffinityTerm {
 	return nil
 }
 
-// TermMatches reports whether an affinity term of one pod selects another. Namespace labels are not read, so only an empty
-// namespaceSelector matches.
-func TermMatches(term *corev1.PodAffinityTerm, of, other *corev1.Pod) bool {
+// TermMatches reports whether an affinity term of pod selects other. Namespace labels are not read, so a namespaceSelector matches only if
+// it is empty.
+func TermMatches(term *corev1.PodAffinityTerm, pod, other *corev1.Pod) bool {
 	selector, err := metav1.LabelSelectorAsSelector(term.LabelSelector)
 	if err != nil || !selector.Matches(labels.Set(other.Labels)) {
 		return false
@@ -169,7 +169,7 @@ func TermMatches(term *corev1.PodAffinityTerm, of, other *corev1.Pod) bool {
 	case term.NamespaceSelector != nil:
 		return len(term.NamespaceSelector.MatchLabels)+len(term.NamespaceSelector.MatchExpressions) == 0
 	}
-	return len(term.Namespaces) == 0 && other.Namespace == of.Namespace
+	return len(term.Namespaces) == 0 && other.Namespace == pod.Namespace
 }
 
 // CloserToFitThan reports whether m is easier to resolve than other: only m is a resource shortage, or both lack the same resource and m

@@ -110,8 +110,7 @@ func prefixed(prefix string, names []string) []string {
 
 var ErrNoNode = errors.New("the pod is not assigned to a node")
 
-// SelectNodes are the names of the nodes whose labels match, in the snapshot's
-// order.
+// SelectNodes returns the names of the nodes whose labels match selector, in the snapshot's order.
 func SelectNodes(s *snapshot.Snapshot, selector labels.Selector) ([]string, error) {
 	nodes, err := s.Nodes()
 	if err != nil {

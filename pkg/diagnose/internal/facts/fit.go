@@ -37,18 +37,18 @@ func SchedulerRequests(pod *corev1.Pod) corev1.ResourceList {
 	return resourcehelper.PodRequests(pod, resourcehelper.PodResourcesOptions{UseStatusResources: true})
 }
 
-// SchedulerFit is a node with its active pods, for the scheduler's filters.
+// SchedulerFit returns a [Fit] that checks new pods against a node and its active pods as the scheduler does.
 func SchedulerFit(node *corev1.Node, pods []*corev1.Pod) Fit {
 	return Fit{Node: node, profile: schedulerProfile, requests: SchedulerRequests}.withPods(pods)
 }
 
-// KubeletFit is a node with its active pods, for the kubelet's admission. The kubelet counts requests by its own version and
-// feature gates, so the caller says how.
+// KubeletFit returns a [Fit] that checks new pods against a node and its active pods as kubelet admission does.
+// requests computes a pod's total requests, which depend on the kubelet's version and feature gates.
 func KubeletFit(node *corev1.Node, pods []*corev1.Pod, requests func(*corev1.Pod) corev1.ResourceList) Fit {
 	return Fit{Node: node, profile: kubeletProfile, requests: requests}.withPods(pods)
 }
 
-// Emptied is the node with only its static and DaemonSet pods. A pod that does not fit there never fits this machine type.
+// Emptied returns a copy of f with only the static and DaemonSet pods. A pod that does not fit there never fits this machine type.
 func (f Fit) Emptied() Fit {
 	return f.withPods(slices.DeleteFunc(slices.Clone(f.Pods), func(p *corev1.Pod) bool { return !IsDaemon(p) }))
 }
@@ -72,12 +72,12 @@ func (f Fit) withPods(pods []*corev1.Pod) Fit {
 	return f
 }
 
-// Allocatable is the node's amount of a resource.
+// Allocatable returns the node's allocatable amount of a resource, in millicores for CPU.
 func (f Fit) Allocatable(name corev1.ResourceName) int64 {
 	return check.CountedAmount(name, f.Node.Status.Allocatable[name])
 }
 
-// Free is the allocatable that no pod requests. It is negative on an overcommitted node.
+// Free returns the allocatable amount of a resource minus the pods' requests. It is negative on an overcommitted node.
 func (f Fit) Free(name corev1.ResourceName) int64 { return f.Allocatable(name) - f.Used[name] }
 
 // Insufficient is a resource of which a node has too little for a pod.
@@ -86,30 +86,31 @@ type Insufficient struct {
 	Requested, Used, Allocatable int64
 }
 
-// Free is what is left of the resource, and never negative.
+// Free returns the allocatable amount minus the used amount, or 0 if that is negative.
 func (i Insufficient) Free() int64 { return max(i.Allocatable-i.Used, 0) }
 
-// Insufficient lists what the pod lacks, in the kubelet's order: pods, CPU, memory, ephemeral storage, then by name.
+// Insufficient returns the resources of which the node has too little for the pod, in the kubelet's order: pods, CPU, memory, ephemeral
+// storage, then by name.
 func (f Fit) Insufficient(pod *corev1.Pod) []Insufficient {
 	return slices.DeleteFunc(f.demands(pod), func(d Insufficient) bool { return d.Requested <= d.Allocatable-d.Used })
 }
 
-// CapacityFor returns how many such pods fit in the free resources, and the limiting resource.
+// CapacityFor returns how many copies of a pod fit in the node's free resources, and the limiting resource.
 func (f Fit) CapacityFor(pod *corev1.Pod) (int64, Insufficient) {
-	least, by := int64(math.MaxInt32), Insufficient{}
+	count, limiting := int64(math.MaxInt32), Insufficient{}
 	for _, d := range f.demands(pod) {
-		if n := d.Free() / d.Requested; n < least {
-			least, by = n, d
+		if n := d.Free() / d.Requested; n < count {
+			count, limiting = n, d
 		}
 	}
-	return least, by
+	return count, limiting
 }
 
 // demands returns the requested, used and allocatable amount of each resource that a pod needs, whether or not it fits.
 func (f Fit) demands(pod *corev1.Pod) []Insufficient {
 	var out []Insufficient
-	if most, ok := f.Node.Status.Allocatable[corev1.ResourcePods]; ok {
-		out = append(out, Insufficient{corev1.ResourcePods, 1, int64(len(f.Pods)), most.Value()})
+	if maxPods, ok := f.Node.Status.Allocatable[corev1.ResourcePods]; ok {
+		out = append(out, Insufficient{corev1.ResourcePods, 1, int64(len(f.Pods)), maxPods.Value()})
 	}
 	wanted := f.requests(pod)
 	first := []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory, corev1.ResourceEphemeralStorage}

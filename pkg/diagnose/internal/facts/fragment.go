@@ -2,7 +2,7 @@ package facts
 
 import "github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 
-// Unseen reports whether the pod comes from a fragment that does not show a field. Such a field is unknown, not unset.
+// Unseen reports whether the pod comes from a partial input that does not show the field. Such a field is unknown, not unset.
 func (c *Pod) Unseen(field fragment.Field) bool { return fragment.Unseen(&c.Object.ObjectMeta, field) }
 
 // IsFragment reports whether the input shows only a part of the pod.

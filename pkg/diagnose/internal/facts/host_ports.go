@@ -7,7 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// PortConflict returns the pod's first host port that one of the others already uses, and that other pod.
+// PortConflict returns the pod's first host port that one of the other pods already uses, and that other pod. The pod is nil if none does.
 func PortConflict(pod *corev1.Pod, others []*corev1.Pod) (string, *corev1.Pod) {
 	for _, want := range hostPorts(pod) {
 		for _, p := range others {
@@ -28,6 +28,7 @@ type hostPort struct {
 
 const anyIP = "0.0.0.0"
 
+// hostPorts returns the host ports of a pod's containers and sidecars, with the default IP and protocol filled in.
 func hostPorts(pod *corev1.Pod) []hostPort {
 	var out []hostPort
 	containers := slices.Clone(pod.Spec.Containers)

@@ -34,7 +34,7 @@ func ReadHPAs(s *snapshot.Snapshot) (HPAs, error) {
 	return out, cmp.Or(err, s.Partial("cluster/"+HPAResource+".json"))
 }
 
-// Put replaces the HPA of a workload.
+// Put indexes an HPA by its scale target, replacing any earlier HPA of that workload.
 func (all HPAs) Put(hpa *autoscalingv2.HorizontalPodAutoscaler) {
 	all[objectref.Object{Kind: hpa.Spec.ScaleTargetRef.Kind, Namespace: hpa.Namespace, Name: hpa.Spec.ScaleTargetRef.Name}] = &HPA{hpa}
 }
@@ -46,15 +46,16 @@ func (all HPAs) Of(o objectref.Object) *HPA {
 }
 
 // Bounds returns minReplicas and maxReplicas. known is false for snapshots from an earlier release, which did not collect them.
-func (h *HPA) Bounds() (least, most int, known bool) {
-	least, most = max(int(ptr.Deref(h.Spec.MinReplicas, 1)), 1), int(h.Spec.MaxReplicas)
-	return least, max(least, most), most > 0
+func (h *HPA) Bounds() (minReplicas, maxReplicas int, known bool) {
+	minReplicas, maxReplicas = max(int(ptr.Deref(h.Spec.MinReplicas, 1)), 1), int(h.Spec.MaxReplicas)
+	return minReplicas, max(minReplicas, maxReplicas), maxReplicas > 0
 }
 
-// Target is the lowest share of a container's request above which the HPA adds replicas, and 1 if it does not watch that request.
-func (h *HPA) Target(container string, r corev1.ResourceName) (share float64, watched bool) {
+// TargetUtilization returns the HPA's lowest utilization target for a container's resource, as a fraction of its request.
+// It returns 1 and false if the HPA does not scale on that request.
+func (h *HPA) TargetUtilization(container string, r corev1.ResourceName) (share float64, watched bool) {
 	share = 1
-	if least, most, known := h.Bounds(); known && least == most {
+	if minReplicas, maxReplicas, known := h.Bounds(); known && minReplicas == maxReplicas {
 		return share, false
 	}
 	for _, t := range UtilizationTargets(h.HorizontalPodAutoscaler) {
@@ -67,9 +68,9 @@ func (h *HPA) Target(container string, r corev1.ResourceName) (share float64, wa
 
 // DescribeScalingChanges describes how changing a pod's requests moves the usage at which the HPA adds replicas, such as "400m of cpu per
 // pod instead of 200m".
-func (h *HPA) DescribeScalingChanges(was, now *corev1.Pod) (out []string) {
+func (h *HPA) DescribeScalingChanges(oldPod, newPod *corev1.Pod) (out []string) {
 	for _, t := range UtilizationTargets(h.HorizontalPodAutoscaler) {
-		if before, after := t.ScalingPoint(was), t.ScalingPoint(now); before != after && before > 0 && after > 0 {
+		if before, after := t.ScalingPoint(oldPod), t.ScalingPoint(newPod); before != after && before > 0 && after > 0 {
 			from, to := Quantity(t.Resource, before), Quantity(t.Resource, after)
 			out = append(out, fmt.Sprintf("%s of %s per pod instead of %s", &to, t.Resource, &from))
 		}
@@ -100,21 +101,21 @@ type Forecast struct {
 // maxHPARounds bounds the iteration, which ends after two rounds unless rounding makes it alternate.
 const maxHPARounds = 20
 
-// Settle simulates the controller (pkg/controller/podautoscaler/replica_calculator.go) with the pod's requests, starting at from replicas.
-// It assumes that CPU usage spreads over the replicas and memory does not: above a memory target, the HPA goes to maxReplicas. Metrics that
-// do not depend on requests are assumed to need the current replicas.
-func (h *HPA) Settle(pod *corev1.Pod, from int, load Load) Forecast {
-	least, most, bounded := h.Bounds()
-	if from == 0 || !bounded { // an HPA leaves 0 replicas alone
-		return Forecast{Replicas: from, Unknown: from > 0}
+// Settle predicts the replica count at which the HPA stabilizes with the pod's requests, by simulating the controller's
+// replica_calculator.go. It assumes that CPU usage spreads over the replicas and memory does not, so above a memory target the HPA goes to
+// maxReplicas. Metrics that do not depend on requests are assumed to need the current replicas.
+func (h *HPA) Settle(pod *corev1.Pod, startReplicas int, load Load) Forecast {
+	minReplicas, maxReplicas, bounded := h.Bounds()
+	if startReplicas == 0 || !bounded { // an HPA leaves 0 replicas alone
+		return Forecast{Replicas: startReplicas, Unknown: startReplicas > 0}
 	}
-	out := Forecast{Replicas: min(max(from, least), most)}
-	if least == most {
+	out := Forecast{Replicas: min(max(startReplicas, minReplicas), maxReplicas)}
+	if minReplicas == maxReplicas {
 		return out
 	}
 	for range maxHPARounds {
 		next := h.reconcileOnce(pod, out.Replicas, load)
-		next.Replicas = min(max(next.Replicas, least), most)
+		next.Replicas = min(max(next.Replicas, minReplicas), maxReplicas)
 		scaleUpDisabled := next.Replicas > out.Replicas && isScalingDisabled(h.scalingRules(true))
 		scaleDownDisabled := next.Replicas < out.Replicas && isScalingDisabled(h.scalingRules(false))
 		if next.Unknown || scaleUpDisabled || scaleDownDisabled {
@@ -147,19 +148,19 @@ func (h *HPA) reconcileOnce(pod *corev1.Pod, replicas int, load Load) (out Forec
 		if t.Resource == corev1.ResourceCPU {
 			used *= 1000
 		}
-		now := min(100*used/request, 1e9) + 1e-9
-		then := now * float64(load.Replicas) / float64(replicas)
+		currentPercent := min(100*used/request, 1e9) + 1e-9
+		projectedPercent := currentPercent * float64(load.Replicas) / float64(replicas)
 		if t.Resource != corev1.ResourceCPU {
-			then = max(then, now)
+			projectedPercent = max(projectedPercent, currentPercent)
 		}
 		wanted := replicas
-		if ratio := math.Floor(then) / float64(t.Percent); ratio > 1+tolerance(h.scalingRules(true)) && t.Resource != corev1.ResourceCPU {
+		if ratio := math.Floor(projectedPercent) / float64(t.Percent); ratio > 1+tolerance(h.scalingRules(true)) && t.Resource != corev1.ResourceCPU {
 			wanted = math.MaxInt32
 		} else if ratio > 1+tolerance(h.scalingRules(true)) || ratio < 1-tolerance(h.scalingRules(false)) {
 			wanted = int(min(math.Ceil(ratio*float64(replicas)), math.MaxInt32))
 		}
 		if wanted > out.Replicas || out.Resource == "" {
-			out.Replicas, out.Resource, out.Utilization, out.Target = wanted, t.Resource, int(now), int(t.Percent)
+			out.Replicas, out.Resource, out.Utilization, out.Target = wanted, t.Resource, int(currentPercent), int(t.Percent)
 		}
 	}
 	out.Replicas = max(out.Replicas, floor)

@@ -43,21 +43,22 @@ func UtilizationTargets(hpa *autoscalingv2.HorizontalPodAutoscaler) (out []utili
 	return out
 }
 
-// ScalingPoint is the usage of a pod at the target, in whole millicores or MiB. It is 0 if a request is missing, which stops the HPA.
+// ScalingPoint returns the pod usage at which the HPA's target is reached, in millicores, or in bytes rounded down to whole MiB.
+// It returns 0 if a request is missing, because the HPA then cannot compute utilization.
 func (t utilizationTarget) ScalingPoint(pod *corev1.Pod) int64 {
 	return int64(min(float64(t.request(pod))*float64(t.Percent)/100, 1<<60)) / RoundingUnit(t.Resource) * RoundingUnit(t.Resource)
 }
 
-// request is what the target is a percentage of, in millicores or bytes. It is 0 if a container has none.
+// request returns the total request that the target is a percentage of, in millicores or bytes, or 0 if a counted container has no request.
 func (t utilizationTarget) request(pod *corev1.Pod) int64 {
 	request := check.CountedAmount(t.Resource, PodLevelResources(&pod.Spec).Requests[t.Resource])
 	if request == 0 || t.container != "" {
 		request = 0
-		for _, k := range ContainersOf(pod) {
-			if k.RunsToCompletion() || !t.covers(k.Name) {
+		for _, container := range ContainersOf(pod) {
+			if container.RunsToCompletion() || !t.covers(container.Name) {
 				continue
 			}
-			q, set := k.Resources.Requests[t.Resource]
+			q, set := container.Resources.Requests[t.Resource]
 			if !set {
 				return 0
 			}

@@ -16,6 +16,8 @@ import (
 
 const kernelLogPurpose = "which limit an OOM kill hit, when, and what used the memory"
 
+// readKernelLog parses the OOM kills in the node's kernel log. It records in n.Gaps if the log is missing, incomplete or has an unreliable
+// clock.
 func (n *Node) readKernelLog() (kernlog.Log, error) {
 	log, err := n.parseOOMLog("kernel.log")
 	path := "nodes/" + n.Name + "/kernel.log"
@@ -23,11 +25,11 @@ func (n *Node) readKernelLog() (kernlog.Log, error) {
 		err = &snapshot.GapError{Gap: snapshot.Gap{Path: path, Reason: snapshot.ReasonUnreadable, Detail: why}}
 	}
 	if err != nil {
-		n.noteKernelLogGap(path, err)
+		n.recordKernelLogGap(path, err)
 		return kernlog.Log{}, err
 	}
-	if doubts := logLimitations(log); len(doubts) > 0 {
-		n.Gaps.AddText(path, strings.Join(doubts, "; "), kernelLogPurpose, "the whole output of dmesg, or of journalctl -k -o short-iso-precise")
+	if limitations := logLimitations(log); len(limitations) > 0 {
+		n.Gaps.AddText(path, strings.Join(limitations, "; "), kernelLogPurpose, "the whole output of dmesg, or of journalctl -k -o short-iso-precise")
 	}
 	if log.ClockJumped {
 		n.Gaps.AddText(path, describeClockJump(log), "when the kills happened that have no date", "nothing: the node was suspended or paused, or its time was set")
@@ -35,7 +37,7 @@ func (n *Node) readKernelLog() (kernlog.Log, error) {
 	return log, nil
 }
 
-// whyLogIsInconclusive returns why a log without OOM kills does not prove that there were none.
+// whyLogIsInconclusive returns why a log without OOM kills does not prove that there were none, or "" if the log is usable.
 func whyLogIsInconclusive(log kernlog.Log) string {
 	switch {
 	case len(log.Kills)+len(log.NoKillable)+len(log.Notes)+len(log.UserKills)+log.Missed > 0:
@@ -55,32 +57,32 @@ func describeClockJump(log kernlog.Log) string {
 	return fmt.Sprintf("its clock is off by %s, so kills are dated by their containers' ends", check.Duration(log.ClockError.Abs()))
 }
 
-// logLimitations lists the limitations of a kernel log that was read.
+// logLimitations returns the reasons why a parsed kernel log may miss or misdate OOM kills, as phrases for the user.
 func logLimitations(log kernlog.Log) []string {
-	var doubts []string
+	var limitations []string
 	switch {
 	case log.Missed == 1:
-		doubts = append(doubts, "one line mentions an OOM kill and could not be parsed")
+		limitations = append(limitations, "one line mentions an OOM kill and could not be parsed")
 	case log.Missed > 1:
-		doubts = append(doubts, fmt.Sprintf("%d lines mention OOM kills and could not be parsed", log.Missed))
+		limitations = append(limitations, fmt.Sprintf("%d lines mention OOM kills and could not be parsed", log.Missed))
 	}
 	if log.Sifted {
-		doubts = append(doubts, "lines were removed or truncated, so other kills may be missing")
+		limitations = append(limitations, "lines were removed or truncated, so other kills may be missing")
 	}
 	if len(log.Kills) > 0 && log.Last.HasLocal {
-		doubts = append(doubts, "its timestamps have no time zone, and the node's is unknown")
+		limitations = append(limitations, "its timestamps have no time zone, and the node's is unknown")
 	}
-	return doubts
+	return limitations
 }
 
-// KilledSinceStatus reports whether the kernel log shows an OOM kill of all processes in a container that the older pod status still shows
-// as running.
-func (c *Pod) KilledSinceStatus(k Container) bool {
-	if !k.Running() || k.Status.ContainerID == "" {
+// KilledSinceStatus reports whether the kernel log shows that a container was OOM-killed as a group, although the pod status, which is
+// older, still shows it as running.
+func (c *Pod) KilledSinceStatus(container Container) bool {
+	if !container.Running() || container.Status.ContainerID == "" {
 		return false
 	}
 	log, err := c.KernelLog()
-	id := cgroup.ContainerID(k.Status.ContainerID)
+	id := cgroup.ContainerID(container.Status.ContainerID)
 	return err == nil && slices.ContainsFunc(log.Kills, func(kill kernlog.Kill) bool { return strings.Contains(kill.GroupKill, id) })
 }
 
@@ -116,7 +118,7 @@ func (n *Node) parseOOMLog(name string) (kernlog.Log, error) {
 	return kernlog.Parse(f, n.kernelLogClock())
 }
 
-// noPodKilled reports whether the cgroup of all pods counts no OOM kill. Its counter outlives the pods.
+// noPodKilled reports whether the kubepods cgroup's OOM kill counter is known to be zero. That counter includes deleted pods.
 func (n *Node) noPodKilled() bool {
 	pods, ok := n.Kubepods()
 	if !ok {

@@ -59,11 +59,11 @@ func (n *Node) addConfigFile(config map[string]any, file string) bool {
 	if err != nil {
 		return false
 	}
-	var one map[string]any
-	if data, err = manifest.Text(data); err != nil || yaml.Unmarshal(data, &one) != nil || one["kind"] != "KubeletConfiguration" {
+	var parsed map[string]any
+	if data, err = manifest.Text(data); err != nil || yaml.Unmarshal(data, &parsed) != nil || parsed["kind"] != "KubeletConfiguration" {
 		return false
 	}
-	mergePatch(config, one)
+	mergePatch(config, parsed)
 	return true
 }
 
@@ -81,22 +81,22 @@ func (n *Node) addConfigDir(config map[string]any, folder string) {
 }
 
 // mergePatch applies a JSON merge patch to config.
-func mergePatch(config, over map[string]any) {
-	for key, value := range over {
-		inner, isMap := value.(map[string]any)
-		below, wasMap := config[key].(map[string]any)
+func mergePatch(config, patch map[string]any) {
+	for key, value := range patch {
+		patchMap, isMap := value.(map[string]any)
+		configMap, wasMap := config[key].(map[string]any)
 		switch {
 		case value == nil:
 			delete(config, key)
 		case isMap && wasMap:
-			mergePatch(below, inner)
+			mergePatch(configMap, patchMap)
 		default:
 			config[key] = value
 		}
 	}
 }
 
-// readConfig loads the kubelet's configuration into n. On failure, it records a gap and uses the defaults.
+// readConfig loads the kubelet's configuration into n. On failure, it records the error in n.Gaps and uses the kubelet's defaults.
 func (n *Node) readConfig() {
 	if n.Name == "" {
 		n.ConfigErr = ErrNoNode
@@ -109,14 +109,14 @@ func (n *Node) readConfig() {
 	n.ConfigErr, n.ConfigFile = err, file
 	switch _, errServed := n.Files.File("configz.json"); {
 	case err != nil:
-		n.Gaps.AddError("nodes/"+n.Name+"/configz.json", err, "the kubelet's configuration: policies, reservations, CFS period", KubeletFix(err, "/configz"))
+		n.Gaps.AddError("nodes/"+n.Name+"/configz.json", err, "the kubelet's configuration: policies, reservations, CFS period", KubeletEndpointAdvice(err, "/configz"))
 		n.Config, _ = kubeletconfig.Decode([]byte("{}"))
 	case file != "":
-		n.Gaps.AddError("nodes/"+n.Name+"/configz.json", errServed, "whether the kubelet runs with what /"+file+" says; command-line flags take precedence", KubeletFix(errServed, "/configz"))
+		n.Gaps.AddError("nodes/"+n.Name+"/configz.json", errServed, "whether the kubelet runs with what /"+file+" says; command-line flags take precedence", KubeletEndpointAdvice(errServed, "/configz"))
 	}
 }
 
-// ConfigSource is where the kubelet's configuration was read.
+// ConfigSource returns the evidence source of the kubelet's configuration: "kubelet:/configz", or "node:" and a file path.
 func (n *Node) ConfigSource() string {
 	if n.ConfigFile != "" {
 		return "node:/" + n.ConfigFile

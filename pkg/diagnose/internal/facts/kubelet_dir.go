@@ -15,7 +15,7 @@ const KubeletDir = "var/lib/kubelet"
 // otherKubeletDirs are the root directories of k0s, MicroK8s and early K3s, tried when the distribution is unknown.
 var otherKubeletDirs = []string{"var/lib/k0s/kubelet", "var/snap/microk8s/common/var/lib/kubelet", "var/lib/rancher/k3s/agent/kubelet"}
 
-// OnNode maps a path below the default kubelet root directory to this node's root directory. Other paths are unchanged.
+// OnNode maps a path below var/lib/kubelet to the kubelet root directory that this node uses. Other paths are unchanged.
 func (n *Node) OnNode(path string) string {
 	file, ofKubelet := strings.CutPrefix(path, KubeletDir+"/")
 	if !ofKubelet {
@@ -42,12 +42,13 @@ func (n *Node) readLoggedDir() string {
 	return kubeletdir.InLog(log)
 }
 
-// noteCheckpointGap records a gap for an unread checkpoint. An active manager always writes one, so a missing file means another --root-dir.
-func (n *Node) noteCheckpointGap(path string, err error, used bool, costs string) {
-	if used && errors.Is(err, fs.ErrNotExist) {
-		n.Gaps.AddFailure(n.FilePath(path), report.FailureNotFound, "the kubelet uses a different root directory (--root-dir), such as /var/lib/k0s/kubelet of k0s", costs,
+// noteCheckpointGap records in n.Gaps that a kubelet manager's checkpoint could not be read. impact says what the report lacks as a result.
+// An active manager always writes a checkpoint, so a missing file then means that the kubelet has another --root-dir.
+func (n *Node) noteCheckpointGap(path string, err error, managerActive bool, impact string) {
+	if managerActive && errors.Is(err, fs.ErrNotExist) {
+		n.Gaps.AddFailure(n.FilePath(path), report.FailureNotFound, "the kubelet uses a different root directory (--root-dir), such as /var/lib/k0s/kubelet of k0s", impact,
 			"collect the files of the kubelet's --root-dir")
 		return
 	}
-	n.Gaps.AddError(n.FilePath(path), err, costs, "the debug pod")
+	n.Gaps.AddError(n.FilePath(path), err, impact, "the debug pod")
 }

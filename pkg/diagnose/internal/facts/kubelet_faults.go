@@ -36,7 +36,8 @@ var (
 	LosesKubepods = KubeletFault{"can delete the kubepods cgroup at startup", "1.25.0", []string{"1.32.0"}}
 )
 
-// Fault describes a known bug and the version that fixes it. It returns "" if this kubelet's version is unaffected or unknown.
+// Fault describes a known kubelet bug and the version that fixes it. It returns "" if this node's version is unaffected or
+// unknown.
 func (n *Node) Fault(f KubeletFault) string {
 	if n.Object == nil {
 		return ""
@@ -45,10 +46,10 @@ func (n *Node) Fault(f KubeletFault) string {
 	if err != nil || v.LessThan(version.MustParseGeneric(f.since)) {
 		return ""
 	}
-	for _, m := range f.fixed {
-		fixed := version.MustParseGeneric(m)
+	for _, fixedVersion := range f.fixed {
+		fixed := version.MustParseGeneric(fixedVersion)
 		if v.LessThan(fixed) {
-			return fmt.Sprintf("kubelet %s %s; this is fixed in %s", v, f.does, m)
+			return fmt.Sprintf("kubelet %s %s; this is fixed in %s", v, f.does, fixedVersion)
 		}
 		if v.Minor() == fixed.Minor() {
 			return ""

@@ -16,9 +16,9 @@ import (
 // KlogHead matches a klog header, after any journald prefix, and captures the severity and the time.
 var KlogHead = regexp.MustCompile(`^.{0,100}?\b([IWEF])([0-9]{4} [0-9]{2}:[0-9]{2}:[0-9]{2})[0-9.]* +[0-9]+ [\w.-]+:[0-9]+\] `)
 
-// LogTail yields the newest lines of a log in chronological order, because log viewers often list the newest first. enough is the maximum
-// size in bytes.
-func LogTail(data []byte, enough int) iter.Seq[string] {
+// LogTail yields the newest lines of a klog file, up to maxBytes, oldest first. It detects and reverses a log that lists the newest line
+// first, as log viewers often do.
+func LogTail(data []byte, maxBytes int) iter.Seq[string] {
 	const look = 16 << 10 // at either end, for a line that has a time
 	first, last := "", ""
 	for line := range bytes.SplitSeq(data[:min(look, len(data))], []byte("\n")) {
@@ -33,9 +33,9 @@ func LogTail(data []byte, enough int) iter.Seq[string] {
 	}
 	spansNewYear := isDecember(first) && isJanuary(last) || isJanuary(first) && isDecember(last) // the times have no year
 	if inOrder := first <= last; inOrder != spansNewYear {
-		return strings.SplitSeq(string(data[max(0, len(data)-enough):]), "\n")
+		return strings.SplitSeq(string(data[max(0, len(data)-maxBytes):]), "\n")
 	}
-	all := strings.Split(string(data[:min(enough, len(data))]), "\n")
+	all := strings.Split(string(data[:min(maxBytes, len(data))]), "\n")
 	slices.Reverse(all)
 	return slices.Values(all)
 }
@@ -51,7 +51,7 @@ func (n *Node) readKubeletLogTail() []string {
 	var out []string
 	var end time.Time
 	for _, line := range slices.Backward(slices.Collect(LogTail(data, most))) {
-		if at, ok := n.loggedAt(line); ok {
+		if at, ok := n.parseLogTime(line); ok {
 			if end.IsZero() {
 				end = at
 			}
@@ -67,8 +67,9 @@ func (n *Node) readKubeletLogTail() []string {
 
 var logTime = regexp.MustCompile(`\b[IWEF]([0-9]{4} [0-9:]{8})|"ts": ?([0-9]{10})`)
 
-// loggedAt is when a line was written, give or take the node's time zone.
-func (n *Node) loggedAt(line string) (time.Time, bool) {
+// parseLogTime returns the timestamp of a klog or JSON log line. A klog timestamp has no year or time zone, so the year is inferred and UTC
+// is assumed.
+func (n *Node) parseLogTime(line string) (time.Time, bool) {
 	m := logTime.FindStringSubmatch(line)
 	if m == nil {
 		return time.Time{}, false
@@ -84,6 +85,6 @@ func (n *Node) loggedAt(line string) (time.Time, bool) {
 }
 
 // KubeletLogEvidence quotes a line of the kubelet log as evidence.
-func KubeletLogEvidence(line, means string) report.Evidence {
-	return report.Evidence{Source: "kubelet:log", Value: check.Clip(line), Means: means}
+func KubeletLogEvidence(line, meaning string) report.Evidence {
+	return report.Evidence{Source: "kubelet:log", Value: check.Clip(line), Means: meaning}
 }

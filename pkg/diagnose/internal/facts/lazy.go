@@ -17,14 +17,14 @@ func memoize[T any](m *memo, key *int, compute func() T) T {
 	return value
 }
 
-// OfNode declares a fact that is computed at most once for each node, when it is first asked for.
-func OfNode[T any](compute func(*Node) T) func(*Node) T {
+// MemoizePerNode returns a function that calls compute at most once for each node, on first use, and caches the result in the node.
+func MemoizePerNode[T any](compute func(*Node) T) func(*Node) T {
 	key := new(int)
 	return func(n *Node) T { return memoize(&n.memo, key, func() T { return compute(n) }) }
 }
 
-// OfPod declares a fact that is computed at most once for each pod, when it is first asked for.
-func OfPod[T any](compute func(*Pod) T) func(*Pod) T {
+// MemoizePerPod returns a function that calls compute at most once for each pod, on first use, and caches the result in the pod.
+func MemoizePerPod[T any](compute func(*Pod) T) func(*Pod) T {
 	key := new(int)
 	return func(p *Pod) T { return memoize(&p.memo, key, func() T { return compute(p) }) }
 }

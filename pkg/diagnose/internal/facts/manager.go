@@ -13,7 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Manager is what applies an object, and would undo a change made with kubectl. It is the zero value if nothing is known to.
+// Manager is the tool or operator that applies an object, and would revert a change made with kubectl. The zero value means none is known.
 type Manager struct {
 	// Tool is the program whose labels or annotations the object or its pods have, such as "Helm".
 	Tool string
@@ -50,16 +50,16 @@ const (
 // ManagerOf detects the tool or operator that manages an object, such as Helm, from its metadata and that of one of its pods. Either may be
 // nil. Charts and operators label their pods too, which matters if the workload was not read.
 func ManagerOf(object *metav1.ObjectMeta, pod *corev1.Pod) Manager {
-	all := markers{object: object}
+	metadata := markers{object: object}
 	if pod != nil {
-		all.pod = &pod.ObjectMeta
+		metadata.pod = &pod.ObjectMeta
 	}
-	m := all.detectManager()
+	m := metadata.detectManager()
 	if m.release == "" && m.Tool != OLM {
 		m.Owner = CustomResourceOwner(object) // otherwise the tool applies that resource too
 	}
 	if m.Owner != nil {
-		m.editable = all.editableParent(m.Owner, object.Name)
+		m.editable = metadata.editableParent(m.Owner, object.Name)
 	}
 	m.builtIn = m.Tool == "eks" && object != nil && object.Namespace == "" && (object.Name == "general-purpose" || object.Name == "system")
 	return m
@@ -76,16 +76,17 @@ func (c *Pod) Manager() Manager {
 	return ManagerOf(nil, c.Object)
 }
 
-// Known reports whether something manages the object.
+// Known reports whether a tool or a custom resource is known to manage the object.
 func (m Manager) Known() bool { return m.Tool != "" || m.Owner != nil }
 
-// Release names the tool's own object, such as "Helm release shop".
+// Release returns the display name of the release or application that contains the object, such as "Helm release shop", or "".
 func (m Manager) Release() string { return m.release }
 
-// OwnerIsGenerated reports whether a change belongs in an object other than the owner, such as a Knative Service or a Subscription.
+// OwnerIsGenerated reports whether the object's owner is itself derived from another object that must be edited instead, such as a Knative
+// Service or an OLM Subscription.
 func (m Manager) OwnerIsGenerated() bool { return m.editable != "" || m.Tool == OLM }
 
-// SyncsManifests reports whether a GitOps tool applies the object, which may come from a chart.
+// SyncsManifests reports whether the manager is a GitOps tool: Argo CD, Flux, Config Sync or Fleet.
 func (m Manager) SyncsManifests() bool {
 	return m.Tool == ArgoCD || m.Tool == Flux || m.Tool == configSync || m.Tool == fleet
 }
@@ -122,12 +123,12 @@ func (m Manager) editLocation() string {
 	return "the configuration of " + m.Tool
 }
 
-// KindAndName names an object in a sentence. Both parts can come from untrusted input.
+// KindAndName returns "KIND NAME" for a message. Both parts are truncated, because they can come from untrusted input.
 func KindAndName(kind, name string) string {
 	return check.Truncate(kind, 60) + " " + check.Truncate(name, 80)
 }
 
-// Warning is the caution for a kubectl command that edits the object. It is empty if nothing manages it.
+// Warning returns the warning that the manager will revert a kubectl edit of the named object, or nil if nothing manages it.
 func (m Manager) Warning(object string) report.Cautions {
 	advice := "make the change there."
 	switch {
@@ -141,7 +142,7 @@ func (m Manager) Warning(object string) report.Cautions {
 	return report.Warn(report.CautionReverted, fmt.Sprintf("%s manages %s: %s", check.Capitalize(m.displayName()), object, advice))
 }
 
-// EditedIn is the place of a manual step. Unlike [Manager.Source], it gives no reason.
+// EditedIn returns where the user should edit the named object, for a manual step. Unlike [Manager.Source], it gives no reason.
 func (m Manager) EditedIn(object string) string {
 	if m.builtIn {
 		return "a copy of " + object + " with another name"
@@ -149,8 +150,8 @@ func (m Manager) EditedIn(object string) string {
 	return m.editLocation()
 }
 
-// Redirect returns a warning that says where to edit a managed object, for a fix that offers no kubectl command. It is empty if nothing
-// manages the object.
+// Redirect returns a warning that says where to edit a managed object, for a fix that offers no kubectl command.
+// It returns nil if nothing manages the object.
 func (m Manager) Redirect(object string) report.Cautions {
 	otherwise := ", or it is reverted."
 	switch {
@@ -180,11 +181,12 @@ func (c *Pod) SourceOf(o *Workload) string {
 		m.Owner = CustomResourceOwner(o.Meta)
 		return m.Source(o.Title())
 	}
-	return sourcesOf(c.Node).OriginOf(o.Meta, c.Object).Source(o.Title())
+	return sourcesOf(c.Node).OriginOf(o.Meta, c.Object).DescribeSourceOfTruth(o.Title())
 }
 
-// editableParent names the object to edit where an owner is immutable or has no resources, and is empty for other owners.
-func (all markers) editableParent(owner *metav1.OwnerReference, object string) string {
+// editableParent describes the object to edit instead of an owner that is immutable or has no resource fields, such as the Knative Service
+// of a Revision. It returns "" for other owners.
+func (all markers) editableParent(owner *metav1.OwnerReference, objectName string) string {
 	group, _, _ := strings.Cut(owner.APIVersion, "/")
 	name := check.Truncate(owner.Name, 80)
 	switch group + "/" + owner.Kind {
@@ -199,14 +201,15 @@ func (all markers) editableParent(owner *metav1.OwnerReference, object string) s
 	case "gateway.networking.k8s.io/Gateway":
 		return "the infrastructure.parametersRef of Gateway " + name
 	case "flagger.app/Canary":
-		if target, isPrimary := strings.CutSuffix(object, "-primary"); isPrimary {
+		if target, isPrimary := strings.CutSuffix(objectName, "-primary"); isPrimary {
 			return fmt.Sprintf("%s, the target of Canary %s", check.Truncate(target, 80), name)
 		}
 	}
 	return ""
 }
 
-// CustomResourceOwner is the custom resource that owns an object, nil for none. Not every operator marks its reference as the controller.
+// CustomResourceOwner returns the custom resource that owns an object, or nil. If the object has no controller, any owner counts, because
+// not every operator marks its reference as the controller.
 func CustomResourceOwner(m *metav1.ObjectMeta) *metav1.OwnerReference {
 	if m == nil {
 		return nil
@@ -223,8 +226,8 @@ func CustomResourceOwner(m *metav1.ObjectMeta) *metav1.OwnerReference {
 	return nil
 }
 
-// isBuiltInOwner reports whether an owner is of a group without a dot, as all of Kubernetes' own controllers of pods are.
-// Groups below k8s.io, such as the Gateway API's, have controllers elsewhere.
+// isBuiltInOwner reports whether an owner is a built-in kind, judging by an API group without a dot, such as apps or batch.
+// Groups below k8s.io, such as the Gateway API's, do not count, because their controllers are not part of Kubernetes.
 func isBuiltInOwner(o *metav1.OwnerReference) bool {
 	group, _, grouped := strings.Cut(o.APIVersion, "/")
 	return !grouped || !strings.Contains(group, ".")

@@ -43,8 +43,8 @@ var (
 	pulumiWriters    = []string{"pulumi-kubernetes*", "pulumi-resource-kubernetes*"}
 )
 
-// signs are tried in order, so a tool comes before Helm, whose charts it renders or installs.
-var signs = []toolSignature{
+// toolSignatures are tried in order. A tool that renders or installs Helm charts must come before Helm itself.
+var toolSignatures = []toolSignature{
 	{tool: ArgoCD, keys: argoKeys, title: "Argo CD Application NAME", nameIn: argoKeys,
 		source: "argoproj/argo-cd, docs/user-guide/resource_tracking.md"},
 	{tool: Flux, keys: []string{"helm.toolkit.fluxcd.io/name"}, title: "Flux HelmRelease NAME", nameIn: []string{"helm.toolkit.fluxcd.io/name"}, chart: true,
@@ -67,9 +67,9 @@ var signs = []toolSignature{
 		source: "pulumi/pulumi-kubernetes#2271, provider/pkg/metadata/labels.go"},
 	{tool: OLM, keys: []string{"olm.operatorNamespace", "olm.owner"},
 		source: "operator-framework/operator-lifecycle-manager, pkg/lib/ownerutil/util.go; operator-framework/api, pkg/operators/v1/operatorgroup_types.go"},
-	{tool: Rendered, keys: chartKeys, also: markers.lacksRelease, title: "the rendered chart NAME", nameIn: releaseNames, chart: true,
+	{tool: Rendered, keys: chartKeys, also: markers.isNotInHelmRelease, title: "the rendered chart NAME", nameIn: releaseNames, chart: true,
 		source: "helm/helm, pkg/action/validate.go: a release annotates each of its objects"},
-	{tool: Helm, keys: chartKeys, writers: []string{"helm"}, also: markers.notGenerated, title: "Helm release NAME", nameIn: releaseNames, chart: true,
+	{tool: Helm, keys: chartKeys, writers: []string{"helm"}, also: markers.isNotOperatorGenerated, title: "Helm release NAME", nameIn: releaseNames, chart: true,
 		source: "helm/helm, pkg/action/validate.go"},
 	{tool: "Rancher", keys: []string{"resourcequota.management.cattle.io/default-resource-quota"},
 		source: "rancher/rancher, pkg/controllers/managementuser/resourcequota/resource_quota_sync.go"},
@@ -78,13 +78,13 @@ var signs = []toolSignature{
 	{tool: "kapp", keys: []string{"kapp.k14s.io/app"},
 		source: "carvel-dev/kapp, pkg/kapp/app/recorded_app.go"},
 
-	{tool: prometheusOperator, keys: []string{"prometheus", "alertmanager"}, also: markers.ofOldPrometheusOperator, operator: true,
+	{tool: prometheusOperator, keys: []string{"prometheus", "alertmanager"}, also: markers.isFromOldPrometheusOperator, operator: true,
 		source: "prometheus-operator/prometheus-operator, pkg/prometheus/server/statefulset.go"},
 	{tool: prometheusOperator, keys: []string{"operator.prometheus.io/name"}, operator: true,
 		source: "prometheus-operator/prometheus-operator, pkg/prometheus/common.go"},
 	{tool: "the operator of Elastic", keys: []string{"common.k8s.elastic.co/type"}, operator: true,
 		source: "elastic/cloud-on-k8s, pkg/controller/common/labels.go"},
-	{tool: "the operator of RabbitMQ", keys: []string{"app.kubernetes.io/part-of=rabbitmq"}, also: markers.notRabbitMQOperator, operator: true,
+	{tool: "the operator of RabbitMQ", keys: []string{"app.kubernetes.io/part-of=rabbitmq"}, also: markers.isNotRabbitMQOperator, operator: true,
 		source: "rabbitmq/cluster-operator, internal/metadata/label.go"},
 	{tool: "the Postgres operator of Crunchy Data", keys: []string{"postgres-operator.crunchydata.com/cluster"}, operator: true,
 		source: "CrunchyData/postgres-operator, internal/naming/labels.go"},
@@ -96,14 +96,15 @@ var signs = []toolSignature{
 		source: "strimzi/strimzi-kafka-operator, operator-common/src/main/java/io/strimzi/operator/common/model/Labels.java"},
 }
 
-func (s toolSignature) matches(all markers) bool {
-	return (all.has(s.keys...) || all.writtenBy(s.writers...)) && (s.also == nil || s.also(all))
+// matches reports whether an object's labels, annotations or field managers show that this tool applied it.
+func (s toolSignature) matches(metadata markers) bool {
+	return (metadata.has(s.keys...) || metadata.writtenBy(s.writers...)) && (s.also == nil || s.also(metadata))
 }
 
 // detectManager returns the first known tool whose labels, annotations or field managers match, or else the one in the managed-by label.
 func (all markers) detectManager() Manager {
-	if i := slices.IndexFunc(signs, func(s toolSignature) bool { return s.matches(all) }); i >= 0 {
-		s := signs[i]
+	if i := slices.IndexFunc(toolSignatures, func(s toolSignature) bool { return s.matches(all) }); i >= 0 {
+		s := toolSignatures[i]
 		name, _, _ := strings.Cut(all.firstValue(s.nameIn...), ":") // a tracking ID continues with the object
 		m := Manager{Tool: s.tool, Name: name, InValues: s.chart, Operator: s.operator}
 		m.release = strings.Replace(s.title, " NAME", strings.TrimRight(" "+name, " "), 1)
@@ -116,9 +117,9 @@ func (all markers) detectManager() Manager {
 		}
 		return m
 	}
-	by := all.firstValue(managedBy)
-	if copied := by == Helm && !all.notGenerated(); by != "" && !copied && !strings.EqualFold(by, "kubectl") && !strings.EqualFold(by, "kustomize") {
-		return Manager{Tool: check.Truncate(by, 40)}
+	managedByValue := all.firstValue(managedBy)
+	if copied := managedByValue == Helm && !all.isNotOperatorGenerated(); managedByValue != "" && !copied && !strings.EqualFold(managedByValue, "kubectl") && !strings.EqualFold(managedByValue, "kustomize") {
+		return Manager{Tool: check.Truncate(managedByValue, 40)}
 	}
 	return Manager{}
 }
@@ -129,15 +130,15 @@ func (all markers) hasChart() bool { return all.has(chartKeys...) }
 // hasRelease reports whether the object or its pod has Helm's release-name annotation.
 func (all markers) hasRelease() bool { return all.has(releaseName) }
 
-// lacksRelease reports whether an object shows that no release owns it. Helm does not annotate hooks, and a controller copies only
-// the labels of its owner.
-func (all markers) lacksRelease() bool {
+// isNotInHelmRelease reports whether an object certainly belongs to no Helm release: it has no release annotation, no "helm" field manager
+// and no owner. The annotation alone is not enough, because Helm does not annotate hooks, and a controller copies only its owner's labels.
+func (all markers) isNotInHelmRelease() bool {
 	return all.object != nil && len(all.object.OwnerReferences) == 0 && !all.hasRelease() && !all.writtenBy("helm")
 }
 
-// notGenerated is false for an object that an operator writes. The operator may copy the markers of a chart, or install one itself,
-// and it reverts an upgrade either way. An owner that is no controller counts only if there is no release.
-func (all markers) notGenerated() bool {
+// isNotOperatorGenerated reports whether no custom resource controls the object. An operator's objects may have a chart's labels, but it
+// would revert a Helm upgrade. An owner that is not the controller counts only if the object is in no Helm release.
+func (all markers) isNotOperatorGenerated() bool {
 	owner := CustomResourceOwner(all.object)
 	if owner == nil {
 		return true
@@ -145,13 +146,14 @@ func (all markers) notGenerated() bool {
 	return metav1.GetControllerOfNoCopy(all.object) == nil && (all.hasRelease() || all.writtenBy("helm"))
 }
 
-// notRabbitMQOperator excludes the operator's own Deployment, which has the same part-of label as its clusters.
-func (all markers) notRabbitMQOperator() bool {
+// isNotRabbitMQOperator reports whether the object is not the RabbitMQ operator itself, which has the same part-of label as its clusters.
+func (all markers) isNotRabbitMQOperator() bool {
 	return !all.has("app.kubernetes.io/component=rabbitmq-operator")
 }
 
-// ofOldPrometheusOperator recognizes a pod by the name of its StatefulSet, from before the operator set a label of its own.
-func (all markers) ofOldPrometheusOperator() bool {
+// isFromOldPrometheusOperator reports whether a pod's StatefulSet is named as the Prometheus Operator names it. Old versions of the
+// operator set no label of their own.
+func (all markers) isFromOldPrometheusOperator() bool {
 	return slices.ContainsFunc(all.metas(), func(pod *metav1.ObjectMeta) bool {
 		owner := metav1.GetControllerOfNoCopy(pod)
 		return owner != nil && slices.ContainsFunc([]string{"prometheus", "alertmanager"}, func(kind string) bool { return owner.Name == kind+"-"+pod.Labels[kind] })
@@ -161,6 +163,7 @@ func (all markers) ofOldPrometheusOperator() bool {
 // markers are the labels, annotations and field managers of an object, then of its pod. Either may be nil.
 type markers struct{ object, pod *metav1.ObjectMeta }
 
+// metas returns the metadata of the object and of its pod, skipping nil.
 func (all markers) metas() []*metav1.ObjectMeta {
 	return slices.DeleteFunc([]*metav1.ObjectMeta{all.object, all.pod}, func(m *metav1.ObjectMeta) bool { return m == nil })
 }
@@ -177,7 +180,7 @@ func (all markers) values(key string) (out []string) {
 	return out
 }
 
-// has reports whether any of the markers, each KEY or KEY=VALUE, is present.
+// has reports whether the object or its pod has any of these labels or annotations, each given as KEY or KEY=VALUE.
 func (all markers) has(markers ...string) bool {
 	return slices.ContainsFunc(markers, func(marker string) bool {
 		key, value, exact := strings.Cut(marker, "=")
@@ -194,12 +197,12 @@ func (all markers) firstValue(keys ...string) (value string) {
 	return value
 }
 
-// writtenBy reports whether one of these field managers has written a part of the spec.
+// writtenBy reports whether one of these field managers has written a part of the spec. A trailing * in a name matches any suffix.
 func (all markers) writtenBy(managers ...string) bool {
 	wroteSpec := func(e metav1.ManagedFieldsEntry) bool {
 		named := slices.ContainsFunc(managers, func(name string) bool {
-			prefix, open := strings.CutSuffix(name, "*")
-			return e.Manager == name || open && strings.HasPrefix(e.Manager, prefix)
+			prefix, wildcard := strings.CutSuffix(name, "*")
+			return e.Manager == name || wildcard && strings.HasPrefix(e.Manager, prefix)
 		})
 		return named && e.Subresource == "" && e.FieldsV1 != nil && strings.Contains(e.FieldsV1.String(), `"f:spec"`)
 	}

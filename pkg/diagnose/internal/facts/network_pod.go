@@ -18,12 +18,12 @@ func IsNetworkPlugin(p *corev1.Pod) bool {
 	return owner != nil && owner.Kind == "DaemonSet" && networkPlugins.MatchString(owner.Name)
 }
 
-// NetworkPod returns the node's CNI pod, preferring an unhealthy one, or nil.
+// NetworkPod returns the node's CNI pod, preferring an unhealthy one, or nil. trouble describes its problem, and is "" if it is healthy.
 func (n *Node) NetworkPod() (pod *corev1.Pod, trouble string) {
 	pods, _ := n.Snap.PodsOf(n.Name)
 	for i := range pods {
-		if p := &pods[i]; IsNetworkPlugin(p) && Active(p) {
-			if problem := PodTrouble(p); pod == nil || (trouble == "" && problem != "") {
+		if p := &pods[i]; IsNetworkPlugin(p) && IsActivePod(p) {
+			if problem := DescribePodProblem(p); pod == nil || (trouble == "" && problem != "") {
 				pod, trouble = p, problem
 			}
 		}
@@ -31,8 +31,8 @@ func (n *Node) NetworkPod() (pod *corev1.Pod, trouble string) {
 	return pod, trouble
 }
 
-// PodTrouble summarizes what is wrong in a pod's status, "" if it is healthy.
-func PodTrouble(p *corev1.Pod) string {
+// DescribePodProblem returns a phrase for what is wrong in a pod's status, such as "has not started yet", or "" if the pod is healthy.
+func DescribePodProblem(p *corev1.Pod) string {
 	for _, s := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
 		switch w, end := s.State.Waiting, s.State.Terminated; {
 		case w != nil && w.Reason != "" && w.Reason != "PodInitializing":

@@ -68,7 +68,7 @@ type Node struct {
 	ConfigFile string
 	// loggedDir is the root directory that the kubelet's log names, "" for none.
 	loggedDir func() string
-	// LastOfKubelet is the end of that log, the newest line first.
+	// LastOfKubelet returns the last lines of the kubelet's log, newest first.
 	LastOfKubelet func() []string
 
 	CPUState    func() (checkpoint.CPUState, error)
@@ -91,6 +91,8 @@ type Node struct {
 	memo memo
 }
 
+// NewNode returns the facts of the named node at time at. It reads the API objects, samples, cgroup tree and kubelet configuration from
+// the snapshot. Everything else is read on first use.
 func NewNode(s *snapshot.Snapshot, name string, at time.Time) *Node {
 	n := &Node{Snap: s, At: at, Name: name, Gaps: &gap.Log{}}
 	n.setClock()
@@ -117,11 +119,12 @@ func NewNode(s *snapshot.Snapshot, name string, at time.Time) *Node {
 	return n
 }
 
-// Supposing returns the node with another kubelet configuration. It shares what was read, except the topology, which depends on it.
-func (n *Node) Supposing(set Settings, config kubeletconfig.Config) *Node {
+// Supposing returns a copy of the node with another kubelet configuration, in which overrides are the changed settings.
+// The copy shares the data that was already read, except the topology, which depends on the configuration.
+func (n *Node) Supposing(overrides Settings, config kubeletconfig.Config) *Node {
 	supposed := *n
 	supposed.memo = nil
-	supposed.Supposed, supposed.Config, supposed.ConfigErr = set, config, nil
+	supposed.Supposed, supposed.Config, supposed.ConfigErr = overrides, config, nil
 	supposed.Topology = sync.OnceValues(supposed.readTopology)
 	return &supposed
 }
@@ -154,8 +157,8 @@ func (n *Node) readObjects() {
 	}
 }
 
-// readSamples sets the node's first and last sample and the time between them, or its only sample. It records a gap if the times of two
-// samples are unusable.
+// readSamples sets the first and last sample of the node's files and the time between them, or the only sample. If the times of two
+// samples are unusable, it records that in n.Gaps instead.
 func (n *Node) readSamples() {
 	samples := n.Files.Samples()
 	if len(samples) == 1 && samples[0].HasTime {
@@ -185,13 +188,13 @@ func (n *Node) readSamples() {
 	n.First, n.Last, n.WallUsec = &first, &last, uint64(wall.Microseconds())
 }
 
-// readCgroupTree detects the cgroup version and finds the kubepods hierarchy, or records a gap.
+// readCgroupTree detects the cgroup version and finds the kubepods hierarchy. On failure, it sets TreeErr and records the missing data.
 func (n *Node) readCgroupTree() {
 	if n.Name == "" {
 		n.TreeErr = ErrNoNode
 		return
 	}
-	n.lackContainers()
+	n.recordContainerCgroupGaps()
 	mode, err := cgroup.Detect(n.FS)
 	n.Mode, n.TreeErr = mode, err
 	switch {
@@ -207,8 +210,8 @@ func (n *Node) readCgroupTree() {
 	fix := "the debug pod, or exec into the container"
 	// A reading that timed out lists only the directories that had arrived, and one that was denied lists none.
 	_, err = fs.Stat(n.FS, "sys/fs/cgroup/kubepods")
-	cut := slices.Contains([]string{snapshot.ReasonTimeout, snapshot.ReasonForbidden, snapshot.ReasonUnreadable}, snapshot.Reason(err))
-	if cut && (errors.Is(n.TreeErr, fs.ErrNotExist) || errors.Is(n.TreeErr, errNoTree)) {
+	readFailed := slices.Contains([]string{snapshot.ReasonTimeout, snapshot.ReasonForbidden, snapshot.ReasonUnreadable}, snapshot.Reason(err))
+	if readFailed && (errors.Is(n.TreeErr, fs.ErrNotExist) || errors.Is(n.TreeErr, errNoTree)) {
 		n.TreeErr = err
 	}
 	if snapshot.Reason(n.TreeErr) == snapshot.ReasonForbidden && n.debugPodRan() {
@@ -240,12 +243,12 @@ func (n *Node) resolveContainerIDs(state *checkpoint.CPUState) {
 	if len(state.ContainerIDs) == 0 {
 		return
 	}
-	left := maps.Clone(state.ContainerIDs)
+	unresolved := maps.Clone(state.ContainerIDs)
 	for i := range n.Pods {
 		uid := cgroup.PodUID(&n.Pods[i])
-		for _, k := range ContainersOf(&n.Pods[i]) {
-			for _, id := range k.IDs() {
-				set, ok := left[id]
+		for _, container := range ContainersOf(&n.Pods[i]) {
+			for _, id := range container.IDs() {
+				set, ok := unresolved[id]
 				if !ok {
 					continue
 				}
@@ -255,18 +258,18 @@ func (n *Node) resolveContainerIDs(state *checkpoint.CPUState) {
 				if state.Entries[uid] == nil {
 					state.Entries[uid] = map[string]cpuset.Set{}
 				}
-				state.Entries[uid][k.Name] = set
-				delete(left, id)
+				state.Entries[uid][container.Name] = set
+				delete(unresolved, id)
 			}
 		}
 	}
 	if len(state.Entries) > 0 { // the rest belong to unlisted pods, and remain allocated
-		for id, set := range left {
+		for id, set := range unresolved {
 			state.Entries[id] = map[string]cpuset.Set{id: set}
 		}
-		left = nil
+		unresolved = nil
 	}
-	state.ContainerIDs = left
+	state.ContainerIDs = unresolved
 }
 
 // notReadError means that the plugin could not read a file. It does not imply that the kubelet cannot.
@@ -286,6 +289,7 @@ func (n *Node) readMemoryState() (checkpoint.MemoryState, error) {
 	return checkpoint.ReadMemory(data)
 }
 
+// readTopology reads the CPU and NUMA topology from sysfs or saved lscpu output. It fails if the data covers only part of the machine.
 func (n *Node) readTopology() (*topology.Topology, error) {
 	lscpu, err := n.Files.File("lscpu.txt")
 	if err != nil {

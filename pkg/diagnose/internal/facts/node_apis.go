@@ -12,7 +12,7 @@ const (
 	CadvisorSource = "kubelet:/metrics/cadvisor"
 )
 
-// readCadvisor reads the kubelet's counters of cgroups.
+// readCadvisor parses the kubelet's /metrics/cadvisor response into counters by cgroup path.
 func (n *Node) readCadvisor() (map[string]kubeletstats.Counters, error) {
 	data, err := n.Files.File(CadvisorFile)
 	if err != nil {
@@ -32,11 +32,11 @@ func (n *Node) readStats() (kubeletstats.Summary, error) {
 		return kubeletstats.Summary{}, err
 	}
 	s, err := kubeletstats.ParseSummary(data)
-	n.Gaps.AddError("nodes/"+n.Name+"/stats-summary.json", err, "the eviction signals as the kubelet measures them", KubeletFix(err, "/stats/summary"))
+	n.Gaps.AddError("nodes/"+n.Name+"/stats-summary.json", err, "the eviction signals as the kubelet measures them", KubeletEndpointAdvice(err, "/stats/summary"))
 	return s, err
 }
 
-// OneLine reads a node file that consists of one short line, without the newline.
+// OneLine returns the text of a node file without its newline. It returns false unless the file is one short, non-empty line.
 func (n *Node) OneLine(path string) (string, bool) {
 	data, err := fs.ReadFile(n.FS, path)
 	text := strings.TrimRight(string(data), "\n")

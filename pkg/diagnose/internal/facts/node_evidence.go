@@ -10,20 +10,20 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// FilePath is the path of a node file in the bundle.
+// FilePath converts the path of a file on the node to its path in the snapshot bundle.
 func (n *Node) FilePath(path string) string {
 	return "nodes/" + n.Name + "/root/" + strings.TrimPrefix(n.OnNode(path), "/")
 }
 
-// Source names a file of the node, with the sample it was read from.
+// Source returns the name under which evidence cites a node file, including the sample that the file was read from.
 func (n *Node) Source(path string) string { return n.Files.Source(n.OnNode(path)) }
 
 // FileEvidence quotes a value from a file on the node.
-func (n *Node) FileEvidence(path, field, value, means string) report.Evidence {
-	return report.Evidence{Source: n.Source(path), Field: field, Value: value, Means: means, At: n.ReadAt(path)}
+func (n *Node) FileEvidence(path, field, value, meaning string) report.Evidence {
+	return report.Evidence{Source: n.Source(path), Field: field, Value: value, Means: meaning, At: n.ReadAt(path)}
 }
 
-// ReadAt is the time of the sample that has the file. It is zero for a file outside the samples.
+// ReadAt returns the time of the sample that a node file was read from. It is zero for a file that is in no sample.
 func (n *Node) ReadAt(path string) metav1.Time {
 	source := n.Source(path)
 	for _, s := range n.Files.Samples() {
@@ -35,22 +35,23 @@ func (n *Node) ReadAt(path string) metav1.Time {
 }
 
 // ConfigEvidence quotes a field of the kubelet's configuration, or the --set value that overrides it.
-func (n *Node) ConfigEvidence(field, value, means string) report.Evidence {
+func (n *Node) ConfigEvidence(field, value, meaning string) report.Evidence {
 	source := n.ConfigSource()
 	if n.Supposed.Has(field) {
 		source = SetSource
 	}
-	return report.Evidence{Source: source, Field: field, Value: value, Means: means}
+	return report.Evidence{Source: source, Field: field, Value: value, Means: meaning}
 }
 
 // APIEvidence quotes a field of the Node object.
-func (n *Node) APIEvidence(field, value, means string) report.Evidence {
-	return report.Evidence{Source: "api:nodes/" + n.Name, Field: field, Value: value, Means: means}
+func (n *Node) APIEvidence(field, value, meaning string) report.Evidence {
+	return report.Evidence{Source: "api:nodes/" + n.Name, Field: field, Value: value, Means: meaning}
 }
 
+// Subject identifies the node as the subject of a finding.
 func (n *Node) Subject() report.Subject { return report.Subject{Kind: "Node", Name: n.Name} }
 
-// Versions are the component versions that the answer depends on.
+// Versions returns the node's kubelet, kernel and container runtime versions, and the kubelet version whose behavior is simulated.
 func (n *Node) Versions() report.Versions {
 	v := report.Versions{Replay: fmt.Sprintf("kubelet 1.%d rules", n.Rules.Minor)}
 	if n.Object != nil {

@@ -13,9 +13,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// KubeletFix says how to get data that a kubelet endpoint did not return. It names the RBAC permission only if the request was forbidden or
-// never sent. It is "" if nothing is known to help, as for a malformed response.
-func KubeletFix(err error, endpoint string) string {
+// KubeletEndpointAdvice says what the user needs to get the data of a kubelet endpoint that failed with err. It names the RBAC permission
+// only if the request was forbidden or never sent. It returns "" if nothing is known to help, as for a malformed response.
+func KubeletEndpointAdvice(err error, endpoint string) string {
 	var gap *snapshot.GapError
 	switch reason := snapshot.Reason(err); {
 	case reason == snapshot.ReasonForbidden, reason == snapshot.ReasonNotCollected:
@@ -28,15 +28,15 @@ func KubeletFix(err error, endpoint string) string {
 	return ""
 }
 
-// debugPodRan reports whether there is a file that every debug pod can read.
+// debugPodRan reports whether a debug pod collected files on the node, judging by /proc/meminfo, which every debug pod can read.
 func (n *Node) debugPodRan() bool {
 	_, err := fs.Stat(n.FS, "proc/meminfo")
 	return err == nil
 }
 
-// noteKernelLogGap asks for --privileged only where that can help: a plain debug pod ran, and the node is not in a user namespace,
-// where syslog(2) is denied to every pod.
-func (n *Node) noteKernelLogGap(file string, err error) {
+// recordKernelLogGap records that the kernel log could not be read, with advice on how to get it. It suggests --privileged only if a
+// plain debug pod ran and the node is not in a user namespace, where syslog(2) is denied to every pod.
+func (n *Node) recordKernelLogGap(file string, err error) {
 	rootless := n.Object != nil && ptr.Deref(n.Object.Status.NodeInfo.RunningInUserNamespace, false)
 	switch reason := snapshot.Reason(err); {
 	case !n.debugPodRan(), reason == snapshot.ReasonTimeout:
@@ -50,7 +50,7 @@ func (n *Node) noteKernelLogGap(file string, err error) {
 	}
 }
 
-// readProcesses reads the node's processes. It notes a gap if the node hid them, which the collector records at /proc/1.
+// readProcesses reads the node's processes from /proc. If the node hid them, which the collector reports at /proc/1, it adds to n.Gaps.
 func (n *Node) readProcesses() ([]cgroup.Process, error) {
 	all, err := cgroup.Processes(n.FS)
 	if len(all) == 0 {
@@ -62,9 +62,9 @@ func (n *Node) readProcesses() ([]cgroup.Process, error) {
 	return all, err
 }
 
-// Briefly shortens an error caused by an unread file. It drops a long detail, which the file's own gap shows, and the path of a damaged
-// file.
-func Briefly(err error) string {
+// ShortReadError returns a shortened message for a failed file read. It drops a long detail, which the report's list of missing data
+// already shows, and the path of a damaged file.
+func ShortReadError(err error) string {
 	const long = 100
 	var gap *snapshot.GapError
 	if errors.As(err, &gap) && len(gap.Detail) > long {
@@ -76,10 +76,10 @@ func Briefly(err error) string {
 	return err.Error()
 }
 
-// ManagersFix says how to get the data that is still missing to replay the kubelet's resource managers.
+// ManagersFix says what the user needs to get the data that is still missing to simulate the kubelet's resource managers, or "".
 func (n *Node) ManagersFix() string {
 	var fixes []string
-	if fix := KubeletFix(n.ConfigErr, "/configz"); fix != "" {
+	if fix := KubeletEndpointAdvice(n.ConfigErr, "/configz"); fix != "" {
 		fixes = append(fixes, fix)
 	}
 	topo, topoErr := n.Topology()
@@ -98,8 +98,8 @@ func (n *Node) ManagersFix() string {
 	return strings.Join(fixes, ", and ")
 }
 
-// lackContainers notes a gap for each container cgroup that could not be read. The gap of the whole tree does not give the reason.
-func (n *Node) lackContainers() {
+// recordContainerCgroupGaps adds each container cgroup that could not be read to n.Gaps. The entry for the whole tree lacks the reason.
+func (n *Node) recordContainerCgroupGaps() {
 	all, _ := n.Snap.Gaps()
 	for _, g := range all {
 		if g.Reason == snapshot.ReasonNotFound || g.Reason == snapshot.ReasonNotCollected || !strings.HasPrefix(g.Path, n.FilePath("sys/fs/cgroup")+"/") {

@@ -9,8 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Ready returns the node's Ready condition. known is false without a Node or without the condition.
-func (n *Node) Ready() (cond corev1.NodeCondition, up, known bool) {
+// Ready returns the node's Ready condition and whether it is True. known is false without the Node object or the condition.
+func (n *Node) Ready() (cond corev1.NodeCondition, ready, known bool) {
 	if n.Object == nil {
 		return cond, false, false
 	}
@@ -22,17 +22,17 @@ func (n *Node) Ready() (cond corev1.NodeCondition, up, known bool) {
 	return cond, false, false
 }
 
-// ReadyEvidence quotes the Ready condition, if there is one. It is empty under hypothetical settings.
+// ReadyEvidence quotes the node's Ready condition. It returns nil if there is none, or if the kubelet settings are hypothetical.
 func (n *Node) ReadyEvidence() []report.Evidence {
 	cond, up, known := n.Ready()
 	if !known || len(n.Supposed) > 0 {
 		return nil
 	}
-	means := "the kubelet does not report the node's status"
+	meaning := "the kubelet does not report the node's status"
 	if up {
-		means = "the kubelet is running: it started before this change"
+		meaning = "the kubelet is running: it started before this change"
 	}
-	e := n.APIEvidence("status.conditions[Ready]", strings.TrimSuffix(fmt.Sprintf("%s, %s", cond.Status, cond.Reason), ", "), means)
+	e := n.APIEvidence("status.conditions[Ready]", strings.TrimSuffix(fmt.Sprintf("%s, %s", cond.Status, cond.Reason), ", "), meaning)
 	e.At = cond.LastTransitionTime
 	return []report.Evidence{e}
 }

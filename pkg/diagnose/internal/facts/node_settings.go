@@ -13,13 +13,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 )
 
-// Gate reports whether a kubelet feature gate is on; an unknown gate is off.
+// Gate reports whether a kubelet feature gate is enabled. An unknown gate counts as disabled.
 func (n *Node) Gate(name string) bool {
 	on, _ := n.Config.Gate(name, n.Rules.Minor)
 	return on
 }
 
-// StaticCPU reports whether the CPU Manager policy is static. known is false without both the configuration and the checkpoint.
+// StaticCPU reports whether the CPU Manager policy is static. known is false if neither the kubelet configuration nor the
+// checkpoint gives the policy.
 func (n *Node) StaticCPU() (static, known bool) {
 	if n.ConfigErr == nil {
 		return n.Config.CPUManagerPolicy == "static", true
@@ -30,7 +31,7 @@ func (n *Node) StaticCPU() (static, known bool) {
 	return false, false
 }
 
-// Settings are the parts of the configuration, version and checkpoint that determine a pod's cgroup files.
+// Settings returns the kubelet settings and node properties that determine the cgroup values of the pod with this UID.
 func (n *Node) Settings(uid string) cgroup.Settings {
 	s := cgroup.Settings{
 		Minor:                n.Rules.Minor,
@@ -59,7 +60,7 @@ func (n *Node) Settings(uid string) cgroup.Settings {
 	return s
 }
 
-// architecture is the node's, "" if it is not known.
+// architecture returns the node's CPU architecture, or "" if it is not known.
 func (n *Node) architecture() string {
 	if n.Object == nil {
 		return ""
@@ -67,8 +68,8 @@ func (n *Node) architecture() string {
 	return n.Object.Status.NodeInfo.Architecture
 }
 
-// HasDocker reports whether the node's containers are Docker's. cri-dockerd cannot pass on what Docker's API has no
-// field for: memory.oom.group and memory.swap.max.
+// HasDocker reports whether the node's container runtime is Docker. cri-dockerd cannot set memory.oom.group or memory.swap.max,
+// because Docker's API has no field for them.
 func (n *Node) HasDocker() bool {
 	return n.Object != nil && strings.HasPrefix(n.Object.Status.NodeInfo.ContainerRuntimeVersion, "docker://")
 }
@@ -82,7 +83,7 @@ func (n *Node) SingleProcessOOMKill() bool {
 	return n.Config.SingleProcessOOMKill != nil && *n.Config.SingleProcessOOMKill
 }
 
-// OwnsCPUs reports whether the checkpoint assigns exclusive CPUs to the container.
+// OwnsCPUs reports whether the CPU Manager's checkpoint assigns exclusive CPUs to the container of the pod with this UID.
 func (n *Node) OwnsCPUs(uid, container string) bool {
 	state, err := n.CPUState()
 	if err != nil && !errors.Is(err, checkpoint.ErrCorrupt) {
@@ -92,7 +93,7 @@ func (n *Node) OwnsCPUs(uid, container string) bool {
 	return owns
 }
 
-// OnlineCPUs are the CPUs online now.
+// OnlineCPUs returns the online CPUs from sysfs, or false if the list cannot be read.
 func (n *Node) OnlineCPUs() (cpuset.Set, bool) {
 	data, err := fs.ReadFile(n.FS, "sys/devices/system/cpu/online")
 	if err != nil {
@@ -102,7 +103,7 @@ func (n *Node) OnlineCPUs() (cpuset.Set, bool) {
 	return set, err == nil
 }
 
-// Kubepods is the group of all pods, if the tree was found.
+// Kubepods returns the parent cgroup of all pods. It returns false if that was not found or the node does not use cgroup v2.
 func (n *Node) Kubepods() (cgroup.Group, bool) {
 	if n.TreeErr != nil || n.Mode != cgroup.V2 {
 		return cgroup.Group{}, false
@@ -114,7 +115,7 @@ func (n *Node) Kubepods() (cgroup.Group, bool) {
 // subtracted.
 func (n *Node) ReservableMemory() int64 { return reservableMemory(n) }
 
-var reservableMemory = OfNode((*Node).computeReservableMemory)
+var reservableMemory = MemoizePerNode((*Node).computeReservableMemory)
 
 func (n *Node) computeReservableMemory() int64 {
 	if n.Object == nil || n.ConfigErr != nil {
@@ -136,7 +137,7 @@ func (n *Node) computeReservableMemory() int64 {
 // SwapCapacity is the node's swap in bytes, from the kernel or else the Node's status. It is 0 if there is none or it is unknown.
 func (n *Node) SwapCapacity() int64 { return swapCapacity(n) }
 
-var swapCapacity = OfNode((*Node).readSwapCapacity)
+var swapCapacity = MemoizePerNode((*Node).readSwapCapacity)
 
 func (n *Node) readSwapCapacity() int64 {
 	if info, err := cgroup.ReadMeminfo(n.FS); err == nil {

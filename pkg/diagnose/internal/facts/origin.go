@@ -27,7 +27,8 @@ type Origin struct {
 	Parent *Origin
 }
 
-// OriginOf follows an object's owners to the top. object is nil if only its pod was read. Otherwise pod may be nil.
+// OriginOf returns the chain of owners and deployment tools that manage a workload, given its metadata and one of its pods.
+// object is nil if only the pod was read. Otherwise pod may be nil.
 func (all Sources) OriginOf(object *metav1.ObjectMeta, pod *corev1.Pod) Origin {
 	return all.traceOrigin(object, pod, map[*values.Source]bool{})
 }
@@ -65,8 +66,8 @@ func (all Sources) traceOrigin(object *metav1.ObjectMeta, pod *corev1.Pod, visit
 	return o
 }
 
-// releaseNameFromLabels is the release name in the labels that a chart gave the object, "" if they do not show it. If Argo CD tracks by label, it
-// overwrites the instance label with the Application's name, but not that of the pods.
+// releaseNameFromLabels returns the Helm release name from the chart's labels, or "". The pod's labels take precedence: if Argo CD tracks
+// by label, it overwrites the object's instance label with the Application's name, but not that of the pods.
 func (o Origin) releaseNameFromLabels(pod *corev1.Pod) string {
 	var ofPod string
 	if pod != nil && o.Generator == nil {
@@ -91,10 +92,10 @@ func (all Sources) findReferenced(m *metav1.ObjectMeta, wanted func(*values.Sour
 	return nil
 }
 
-// DeployerWasRead reports whether the Application or HelmRelease is known.
+// DeployerWasRead reports whether the Argo CD Application or Flux HelmRelease that deploys the object was read.
 func (o Origin) DeployerWasRead() bool { return o.Deployer != nil && o.Deployer.Unread == "" }
 
-// FromChart reports whether a Helm chart renders the object or its generator.
+// FromChart reports whether a Helm chart renders the object, or the custom resource that generates the object.
 func (o Origin) FromChart() bool {
 	switch {
 	case o.Manager.Tool != ArgoCD:
@@ -105,13 +106,13 @@ func (o Origin) FromChart() bool {
 	return values.HasChartLabels(o.Labels)
 }
 
-// ValuesInGit reports whether the Application's chart has values that the Application does not hold.
+// ValuesInGit reports whether an Argo CD Application's chart takes Helm values from files outside the Application.
 func (o Origin) ValuesInGit() bool {
 	hasFiles := func(p values.Part) bool { return !p.OnlyInline }
 	return o.Manager.Tool == ArgoCD && o.Deployer != nil && o.Deployer.External && slices.ContainsFunc(o.Charts, hasFiles)
 }
 
-// EditLocation names the first place where an edit is not overwritten.
+// EditLocation describes where the user must make a change so that no owner or deployment tool overwrites it.
 func (o Origin) EditLocation() string {
 	switch {
 	case o.Parent != nil && !o.ValuesInGit():
@@ -124,8 +125,8 @@ func (o Origin) EditLocation() string {
 	return o.Manager.editLocation()
 }
 
-// Source describes where to edit an object so that none of its owners and tools reverts the change. It is "" if nothing manages it.
-func (o Origin) Source(object string) string {
+// DescribeSourceOfTruth describes where to edit an object so that none of its owners and tools reverts the change. It is "" if nothing manages it.
+func (o Origin) DescribeSourceOfTruth(object string) string {
 	generatorWasRead := o.Generator != nil && o.Generator.Unread == ""
 	if o.Manager.OwnerIsGenerated() || (o.Parent == nil && !generatorWasRead) {
 		return o.Manager.Source(object)
@@ -133,7 +134,7 @@ func (o Origin) Source(object string) string {
 	return o.EditLocation() + ", which manages " + object
 }
 
-var sourcesOf = OfNode(func(n *Node) Sources {
+var sourcesOf = MemoizePerNode(func(n *Node) Sources {
 	if n.Snap == nil {
 		return Sources{}
 	}

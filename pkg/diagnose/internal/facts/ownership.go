@@ -16,13 +16,13 @@ const CPUStatePath = KubeletDir + "/cpu_manager_state"
 
 const MemoryStatePath = KubeletDir + "/memory_manager_state"
 
-// CPUCheckpoint is the CPU Manager's state where it can be trusted.
+// CPUCheckpoint returns the CPU Manager's checkpoint, or false if it is unreadable or corrupt.
 func (n *Node) CPUCheckpoint() (checkpoint.CPUState, bool) {
 	state, err := n.CPUState()
 	return state, err == nil
 }
 
-// OwnedCPUs is the set that the checkpoint books for a container.
+// OwnedCPUs returns the CPUs that the CPU Manager's checkpoint assigns to a container. It returns false without a valid entry.
 func (n *Node) OwnedCPUs(uid, container string) (cpuset.Set, bool) {
 	state, ok := n.CPUCheckpoint()
 	if !ok {
@@ -32,7 +32,7 @@ func (n *Node) OwnedCPUs(uid, container string) (cpuset.Set, bool) {
 	return set, ok
 }
 
-// OwnershipEvidence quotes the checkpoint's entry of a container.
+// OwnershipEvidence quotes a container's entry in the CPU Manager's checkpoint. It returns nil if there is none.
 func (c *Pod) OwnershipEvidence(container string) []report.Evidence {
 	set, ok := c.OwnedCPUs(c.UID, container)
 	if !ok {
@@ -41,7 +41,7 @@ func (c *Pod) OwnershipEvidence(container string) []report.Evidence {
 	return []report.Evidence{c.FileEvidence(CPUStatePath, "entries["+c.UID+"]["+container+"]", set.String(), "the CPU Manager's checkpoint")}
 }
 
-// MemoryBlocks are what the Memory Manager books for a container.
+// MemoryBlocks returns the memory blocks that the Memory Manager's checkpoint assigns to a container.
 func (n *Node) MemoryBlocks(uid, container string) []report.MemoryBlock {
 	state, err := n.MemoryState()
 	if err != nil {
@@ -54,8 +54,8 @@ func (n *Node) MemoryBlocks(uid, container string) []report.MemoryBlock {
 	return out
 }
 
-// IDList writes ids as the kernel does.
-func IDList(ids []int) string {
+// FormatIDList formats CPU or NUMA node IDs in the kernel's list format, such as "0-3,8".
+func FormatIDList(ids []int) string {
 	var set cpuset.Set
 	for _, id := range ids {
 		if !set.Add(id) {
@@ -65,14 +65,14 @@ func IDList(ids []int) string {
 	return set.String()
 }
 
-// LiveCPUs is the cpuset of a container's cgroup: cpuset.cpus, or where that
-// was not read or is empty (inherit) the effective one.
+// LiveCPUs returns the CPUs that a container's cgroup allows, and the file that lists them: cpuset.cpus, or cpuset.cpus.effective if
+// the former is unread or empty (inherited).
 func (c *Pod) LiveCPUs(name string) (set string, file string, ok bool) {
 	if c.Mode == cgroup.V1 || c.Mode == cgroup.Hybrid {
-		return c.liveCPUsV1(name)
+		return c.cgroupV1CPUSet(name)
 	}
-	g, stands := c.ContainerGroup(name)
-	if !stands {
+	g, found := c.ContainerGroup(name)
+	if !found {
 		return "", "", false
 	}
 	if own, err := g.CPUSetCPUs(); err == nil && !own.IsEmpty() {
@@ -91,15 +91,15 @@ func (c *Pod) LiveCPUs(name string) (set string, file string, ok bool) {
 	return effective.String(), g.File("cpuset.cpus.effective"), true
 }
 
-// liveCPUsV1 reads the set of a container on a node with cgroup v1, where the file was kept.
-func (c *Pod) liveCPUsV1(name string) (set, file string, ok bool) {
+// cgroupV1CPUSet returns the value and path of a container's cpuset.cpus on a cgroup v1 node, if the snapshot has that file.
+func (c *Pod) cgroupV1CPUSet(name string) (set, file string, ok bool) {
 	tree, ok := cgroup.FindV1(c.FS, "cpuset")
 	if !ok {
 		return "", "", false
 	}
 	_, containers, _ := tree.Pod(c.Object)
-	g, stands := containers[name]
-	if !stands {
+	g, found := containers[name]
+	if !found {
 		return "", "", false
 	}
 	cpus, err := g.CPUs()
@@ -109,8 +109,7 @@ func (c *Pod) liveCPUsV1(name string) (set, file string, ok bool) {
 	return cpus.String(), g.File("cpuset.cpus"), true
 }
 
-// NUMANodesOf are the NUMA nodes of a CPU set, where the topology is known and
-// has all its CPUs.
+// NUMANodesOf returns the IDs of the NUMA nodes that a CPU set spans. It returns nil if the topology is unknown or lacks any of the CPUs.
 func (n *Node) NUMANodesOf(set cpuset.Set) []int {
 	topo, err := n.Topology()
 	if err != nil || !set.IsSubsetOf(topo.AllCPUs()) {
@@ -125,12 +124,12 @@ func (n *Node) NUMANodesOf(set cpuset.Set) []int {
 	return out
 }
 
-// Finished says whether an init container is done and will not come back.
+// Finished reports whether the container is an init container, other than a sidecar, that has exited with code 0.
 func (k Container) Finished() bool {
 	return k.Init && !k.Sidecar && k.Status != nil && k.Status.State.Terminated != nil && k.Status.State.Terminated.ExitCode == 0
 }
 
-// Active says whether the pod holds resources in the kubelet's view.
-func Active(pod *corev1.Pod) bool {
+// IsActivePod reports whether the pod is neither Failed nor Succeeded, so that the kubelet still counts its resources.
+func IsActivePod(pod *corev1.Pod) bool {
 	return pod.Status.Phase != corev1.PodFailed && pod.Status.Phase != corev1.PodSucceeded
 }

@@ -6,10 +6,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 )
 
-// Platform is what the node's platform allows.
+// Platform returns the Kubernetes platform that the node belongs to, which determines the settings that a user can change.
 func (n *Node) Platform() platform.Platform { return platform.Of(n.Described()) }
 
-// UnknownVersion is a note that the rules of another kubelet version are used. It is "" if the version is supported, or was not read.
+// UnknownVersion returns a note that the kubelet is simulated as another version. It is "" if its version is supported or unknown.
 func (n *Node) UnknownVersion() string {
 	if !n.RulesKnown || n.RulesExact {
 		return ""

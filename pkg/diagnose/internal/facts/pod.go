@@ -40,42 +40,42 @@ type Pod struct {
 
 // NewPod returns the facts of a pod on a node, and looks up its cgroups.
 func NewPod(n *Node, pod *corev1.Pod) *Pod {
-	c := &Pod{Node: n, Object: pod, UID: cgroup.PodUID(pod), GroupsErr: n.TreeErr}
+	p := &Pod{Node: n, Object: pod, UID: cgroup.PodUID(pod), GroupsErr: n.TreeErr}
 	switch {
 	case n.TreeErr != nil:
 	case n.Mode != cgroup.V2:
-		c.GroupsErr = errNotV2
+		p.GroupsErr = errNotV2
 	default:
-		if c.Groups, c.GroupsErr = n.Tree.Pod(pod); c.GroupsErr != nil && !c.Ended() {
-			n.Gaps.AddError(n.FilePath("sys/fs/cgroup/…/pod"+c.UID), c.GroupsErr, "limits and counters of this pod", "the debug pod")
+		if p.Groups, p.GroupsErr = n.Tree.Pod(pod); p.GroupsErr != nil && !p.Ended() {
+			n.Gaps.AddError(n.FilePath("sys/fs/cgroup/…/pod"+p.UID), p.GroupsErr, "limits and counters of this pod", "the debug pod")
 		}
-		if c.Sandboxed = c.GroupsErr == nil && c.Groups.Sandboxed(pod); c.Sandboxed {
-			c.Groups.Containers = nil
+		if p.Sandboxed = p.GroupsErr == nil && p.Groups.Sandboxed(pod); p.Sandboxed {
+			p.Groups.Containers = nil
 		}
 	}
-	return c
+	return p
 }
 
-// NewUnreadPod returns a pod for which no node files are read.
-func NewUnreadPod(n *Node, pod *corev1.Pod) *Pod {
+// NewPodWithoutCgroups returns the facts of a pod without looking up its cgroups, for use when no node files are read.
+func NewPodWithoutCgroups(n *Node, pod *corev1.Pod) *Pod {
 	return &Pod{Node: n, Object: pod, UID: cgroup.PodUID(pod), GroupsErr: ErrNoNode}
 }
 
 var errNotV2 = errors.New("cgroup v1 or hybrid")
 
-// Ended reports whether the pod is in a terminal phase.
+// Ended reports whether the pod's phase is Failed or Succeeded.
 func (c *Pod) Ended() bool {
 	return c.Object.Status.Phase == corev1.PodFailed || c.Object.Status.Phase == corev1.PodSucceeded
 }
 
-// Subject is the pod, or one container of it.
+// Subject identifies the pod as the subject of a finding, or one of its containers if container is not "".
 func (c *Pod) Subject(container string) report.Subject {
 	return report.Subject{Kind: "Pod", Namespace: c.Object.Namespace, Name: c.Object.Name, Container: container}
 }
 
 // PodField quotes a field of the Pod object as evidence.
-func (c *Pod) PodField(field, value, means string) report.Evidence {
-	return report.Evidence{Source: "api:pods/" + c.Object.Namespace + "/" + c.Object.Name, Field: field, Value: check.Clip(value), Means: check.Clip(means)}
+func (c *Pod) PodField(field, value, meaning string) report.Evidence {
+	return report.Evidence{Source: "api:pods/" + c.Object.Namespace + "/" + c.Object.Name, Field: field, Value: check.Clip(value), Means: check.Clip(meaning)}
 }
 
 // Container is a container of the spec with its status.
@@ -87,13 +87,13 @@ type Container struct {
 	Status  *corev1.ContainerStatus // nil: the API has none
 }
 
-// Field returns the container's field path, such as "spec.containers[app]". list is "spec" or "status".
-func (k Container) Field(list string) string {
+// Field returns the container's path in the Pod object, such as "spec.containers[app]". section is "spec" or "status".
+func (k Container) Field(section string) string {
 	kind := "containers"
 	if k.Init {
 		kind = "initContainers"
 	}
-	if list == "status" {
+	if section == "status" {
 		return fmt.Sprintf("status.%sStatuses[%s]", strings.TrimSuffix(kind, "s"), k.Name)
 	}
 	return fmt.Sprintf("spec.%s[%s]", kind, k.Name)
@@ -112,7 +112,7 @@ func ContainersOf(pod *corev1.Pod) []Container {
 	return out
 }
 
-// Containers are those of the pod.
+// Containers returns the pod's init containers and then its app containers, each with its status.
 func (c *Pod) Containers() []Container { return ContainersOf(c.Object) }
 
 // LimitOwner is where the limit that bounds a container comes from.
@@ -131,9 +131,9 @@ func (o LimitOwner) String() string {
 }
 
 // IsContainerLimit reports whether the limit is a container's, not the pod's.
-func IsContainerLimit(whose LimitOwner) bool { return whose != PodLimit }
+func IsContainerLimit(owner LimitOwner) bool { return owner != PodLimit }
 
-// DefaultLimit reports whether the API server took the limit from a LimitRange.
+// DefaultLimit reports whether the API server took a container's limit from a LimitRange.
 func (c *Pod) DefaultLimit(container string, resource corev1.ResourceName) bool {
 	return c.setByLimitRange(container, resource, "limit")
 }
@@ -148,8 +148,8 @@ func (c *Pod) DefaultRequest(container string, resource corev1.ResourceName) boo
 func (c *Pod) setByLimitRange(container string, resource corev1.ResourceName, kind string) bool {
 	_, set, _ := strings.Cut(c.Object.Annotations["kubernetes.io/limit-ranger"], "plugin set: ")
 	for part := range strings.SplitSeq(set, "; ") {
-		for _, of := range []string{"container ", "init container "} {
-			if names, ok := strings.CutSuffix(part, " "+kind+" for "+of+container); ok && slices.Contains(strings.Split(names, ", "), string(resource)) {
+		for _, containerKind := range []string{"container ", "init container "} {
+			if names, ok := strings.CutSuffix(part, " "+kind+" for "+containerKind+container); ok && slices.Contains(strings.Split(names, ", "), string(resource)) {
 				return true
 			}
 		}
@@ -157,25 +157,26 @@ func (c *Pod) setByLimitRange(container string, resource corev1.ResourceName, ki
 	return false
 }
 
-// LimitField names the limit that applies to a container, and its owner. A container without a limit gets the pod-level one, which the
-// kubelet also writes to its cgroup (kubelet 1.34 and later, getCPULimit and getMemoryLimit).
-func (c *Pod) LimitField(name string, resource corev1.ResourceName) (field string, whose LimitOwner) {
+// LimitField describes the field that limits a container's resource, and returns where that limit comes from. A container without a limit
+// gets the pod-level limit, which the kubelet also writes to its cgroup (kubelet 1.34 and later, getCPULimit and getMemoryLimit).
+func (c *Pod) LimitField(name string, resource corev1.ResourceName) (field string, owner LimitOwner) {
 	field = fmt.Sprintf("limits.%s of container %s", resource, name)
 	if c.DefaultLimit(name, resource) {
 		return field, DefaultLimit
 	}
-	names := func(limits corev1.ResourceList) bool { q := limits[resource]; return !q.IsZero() }
-	if c.Object.Spec.Resources == nil || !names(c.Object.Spec.Resources.Limits) {
+	hasLimit := func(limits corev1.ResourceList) bool { q := limits[resource]; return !q.IsZero() }
+	if c.Object.Spec.Resources == nil || !hasLimit(c.Object.Spec.Resources.Limits) {
 		return field, OwnLimit
 	}
-	for _, k := range c.Containers() {
-		if k.Name == name && names(k.Resources.Limits) {
+	for _, container := range c.Containers() {
+		if container.Name == name && hasLimit(container.Resources.Limits) {
 			return field, OwnLimit
 		}
 	}
 	return fmt.Sprintf("the pod's spec.resources.limits.%s", resource), PodLimit
 }
 
+// StatusOf returns the status of the named container, or nil.
 func StatusOf(statuses []corev1.ContainerStatus, name string) *corev1.ContainerStatus {
 	for i := range statuses {
 		if statuses[i].Name == name {
@@ -188,7 +189,7 @@ func StatusOf(statuses []corev1.ContainerStatus, name string) *corev1.ContainerS
 // Running reports whether the container's status is running.
 func (k Container) Running() bool { return k.Status != nil && k.Status.State.Running != nil }
 
-// End returns the container's terminated state, or else that of lastState, or nil.
+// End returns the container's state.terminated, or else its lastState.terminated, or nil.
 func (k Container) End() *corev1.ContainerStateTerminated {
 	if k.Status == nil {
 		return nil
@@ -198,19 +199,20 @@ func (k Container) End() *corev1.ContainerStateTerminated {
 		t = k.Status.LastTerminationState.Terminated
 	}
 	if t != nil && t.Reason == "OOM Killed" { // as the first kubelets wrote it
-		today := *t
-		today.Reason = ReasonOOMKilled
-		return &today
+		normalized := *t
+		normalized.Reason = ReasonOOMKilled
+		return &normalized
 	}
 	return t
 }
 
-// LostWithNode reports whether a container died with its node or runtime: containerd finds it dead after a restart, without an exit code.
-func LostWithNode(end *corev1.ContainerStateTerminated) bool {
+// TerminatedByNodeRestart reports whether a container died with its node or runtime. After a restart, containerd finds such a container
+// dead and reports exit code 255 with reason Unknown.
+func TerminatedByNodeRestart(end *corev1.ContainerStateTerminated) bool {
 	return end != nil && end.ExitCode == 255 && end.Reason == "Unknown"
 }
 
-// EndField is the status field from which [Container.End] is read.
+// EndField returns the path of the status field from which [Container.End] is read.
 func (k Container) EndField() string {
 	if k.Status != nil && k.Status.State.Terminated != nil {
 		return k.Field("status") + ".state.terminated"
@@ -218,18 +220,18 @@ func (k Container) EndField() string {
 	return k.Field("status") + ".lastState.terminated"
 }
 
-// EndEvidence quotes the container's last exit.
-func (c *Pod) EndEvidence(k Container, means string) report.Evidence {
-	t := k.End()
-	e := c.PodField(k.EndField(), fmt.Sprintf("%s, exit code %d", t.Reason, t.ExitCode), means)
-	if c.Unseen(fragment.ExitCode(k.Name)) {
+// EndEvidence quotes the reason and exit code of the container's last termination. The container must have terminated.
+func (c *Pod) EndEvidence(container Container, meaning string) report.Evidence {
+	t := container.End()
+	e := c.PodField(container.EndField(), fmt.Sprintf("%s, exit code %d", t.Reason, t.ExitCode), meaning)
+	if c.Unseen(fragment.ExitCode(container.Name)) {
 		e.Value = t.Reason
 	}
 	e.At = t.FinishedAt
 	return e
 }
 
-// IDs are the runtime's ids of the container that the API still shows.
+// IDs returns the container runtime's IDs of the current and the previous run, as far as the status has them.
 func (k Container) IDs() []string {
 	if k.Status == nil {
 		return nil
@@ -264,16 +266,16 @@ func ContainerNames(pod *corev1.Pod) []string {
 	return out
 }
 
-// ContainerGroup returns the cgroup of the container ID in the pod's status, if the tree has it.
+// ContainerGroup returns the cgroup of the named container, which is found by the container ID in the pod's status, or false.
 func (c *Pod) ContainerGroup(name string) (cgroup.Group, bool) {
 	groups, ok := c.GroupsOf(name)
 	return groups.Own(), ok
 }
 
-// ExitedInSample reports whether a container's cgroup is in the first sample and not in the last, which has the pod's.
+// ExitedInSample reports whether a container's cgroup disappeared between the first and last sample, while the pod's remained.
 func (c *Pod) ExitedInSample(name string) bool {
-	g, stands := c.ContainerGroup(name)
-	if !stands || c.First == nil || c.Last == nil {
+	g, found := c.ContainerGroup(name)
+	if !found || c.First == nil || c.Last == nil {
 		return false
 	}
 	_, errFirst := fs.Stat(c.First.Files, g.File("memory.current"))
@@ -282,7 +284,7 @@ func (c *Pod) ExitedInSample(name string) bool {
 	return errFirst == nil && errPod == nil && errors.Is(errLast, fs.ErrNotExist)
 }
 
-// GroupsOf returns the cgroups of an existing container.
+// GroupsOf returns the named container's cgroup together with its child cgroups, or false if none was found.
 func (c *Pod) GroupsOf(name string) (cgroup.ContainerGroup, bool) {
 	i := slices.IndexFunc(c.Groups.Containers, func(g cgroup.ContainerGroup) bool { return g.Name == name })
 	if c.GroupsErr != nil || i < 0 {
@@ -291,18 +293,19 @@ func (c *Pod) GroupsOf(name string) (cgroup.ContainerGroup, bool) {
 	return c.Groups.Containers[i], true
 }
 
-// QuotaGroup is the cgroup whose CPU quota binds a container.
+// QuotaGroup returns the cgroup whose cpu.max limits the named container, or false if the container's cgroup was not found.
 func (c *Pod) QuotaGroup(name string) (cgroup.Group, bool) {
 	groups, ok := c.GroupsOf(name)
 	return groups.Binding("cpu.max"), ok
 }
 
-// SubgroupUnread reports, and records as a gap, that a container's limits and counters may be in a child cgroup that was not read.
+// SubgroupUnread reports whether a container's limits and counters may be in a child cgroup that was not read, as with crun.
+// If so, it records the missing data.
 func (c *Pod) SubgroupUnread(name string) bool {
 	groups, _ := c.GroupsOf(name)
-	below, err := groups.UnreadSubgroup()
+	child, err := groups.UnreadSubgroup()
 	if err != nil {
-		c.Gaps.AddError(c.FilePath(below.File("cpu.stat")), err, "with crun, the exact limits and the counters of container "+name+" are in a child cgroup", "the debug pod")
+		c.Gaps.AddError(c.FilePath(child.File("cpu.stat")), err, "with crun, the exact limits and the counters of container "+name+" are in a child cgroup", "the debug pod")
 	}
 	return err != nil
 }
@@ -314,6 +317,7 @@ func IsExtendedResource(name corev1.ResourceName) bool {
 	return ok && domain != "kubernetes.io" && !strings.HasSuffix(domain, ".kubernetes.io")
 }
 
+// RequestsOf returns the requests of pod p as this node's kubelet version computes them.
 func (c *Pod) RequestsOf(p *corev1.Pod) alloc.PodRequests { return alloc.RequestsOf(p, c.Rules) }
 
 // OnlyContainerName is the name of the pod's only container. It is "" if there are several, counting init containers.
@@ -324,8 +328,8 @@ func (c *Pod) OnlyContainerName() string {
 	return ""
 }
 
-// MemoryLimit is the limit of the pod's cgroup: as read, else as the
-// kubelet computes it.
+// MemoryLimit returns memory.max of the pod's cgroup in bytes, or the value that the kubelet would compute if the file was not read.
+// It returns false if the pod has no limit.
 func (c *Pod) MemoryLimit() (uint64, bool) {
 	if c.GroupsErr == nil {
 		if l, err := c.Groups.Pod.MemoryMax(); err == nil {
@@ -352,7 +356,7 @@ func (c *Pod) ContainerOfID(id string) (string, bool) {
 	return "", false
 }
 
-// OOMScoreAdj is what the kubelet gives the container's processes.
+// OOMScoreAdj returns the oom_score_adj that the kubelet gives the named container's processes, and the calculation as text.
 func (c *Pod) OOMScoreAdj(name string) (int, string, error) {
 	if c.Node.Object == nil {
 		return 0, "", ErrNoNode
@@ -360,5 +364,5 @@ func (c *Pod) OOMScoreAdj(name string) (int, string, error) {
 	return cgroup.OOMScoreAdj(c.Object, name, c.Node.Object.Status.Capacity.Memory().Value(), c.KubeletMinor())
 }
 
-// RunsToCompletion reports whether it is an init container other than a sidecar.
+// RunsToCompletion reports whether the container is an init container other than a sidecar.
 func (k Container) RunsToCompletion() bool { return k.Init && !k.Sidecar }

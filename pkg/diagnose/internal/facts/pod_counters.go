@@ -12,7 +12,7 @@ func (c *Pod) OwnCadvisor() (map[string]kubeletstats.Counters, error) {
 	return ownCounters(c), err
 }
 
-var ownCounters = OfPod(func(c *Pod) map[string]kubeletstats.Counters {
+var ownCounters = MemoizePerPod(func(c *Pod) map[string]kubeletstats.Counters {
 	all, _ := c.Cadvisor()
 	own, inSlice := map[string]kubeletstats.Counters{}, strings.ReplaceAll(c.UID, "-", "_")
 	for path, counters := range all {

@@ -18,26 +18,26 @@ type Pending struct {
 }
 
 // PendingFor returns the changes in the workload's template that a pod does not have yet.
-func (c *Pod) PendingFor(pod *corev1.Pod, o *Workload) Pending {
-	if o.Spec == nil || o.Kind == "Job" || o.Kind == "CronJob" {
+func (c *Pod) PendingFor(pod *corev1.Pod, owner *Workload) Pending {
+	if owner.Spec == nil || owner.Kind == "Job" || owner.Kind == "CronJob" {
 		return Pending{}
 	}
 	// A paused Deployment counts no updated pod once anything in its template has changed.
-	d := o.Deployment
-	counted := d != nil && d.Status.ObservedGeneration > 0 && d.Status.ObservedGeneration >= d.Generation && d.Status.Replicas > 0
-	changedWhilePaused := counted && d.Spec.Paused && d.Status.UpdatedReplicas == 0
-	revision := c.RevisionOf(pod, o)
+	d := owner.Deployment
+	statusIsCurrent := d != nil && d.Status.ObservedGeneration > 0 && d.Status.ObservedGeneration >= d.Generation && d.Status.Replicas > 0
+	changedWhilePaused := statusIsCurrent && d.Spec.Paused && d.Status.UpdatedReplicas == 0
+	revision := c.RevisionOf(pod, owner)
 	if revision == CurrentRevision {
 		return Pending{Unseen: changedWhilePaused}
 	}
-	if neverChanged := o.Meta.Generation == 1; revision == UnknownRevision && neverChanged {
+	if neverChanged := owner.Meta.Generation == 1; revision == UnknownRevision && neverChanged {
 		return Pending{}
 	}
-	before := inferPodTemplate(&pod.Spec, o.Spec)
-	if o.Deployment != nil && revision == OutdatedRevision {
+	before := inferPodTemplate(&pod.Spec, owner.Spec)
+	if owner.Deployment != nil && revision == OutdatedRevision {
 		before = &FindNamed(c.Snap.ReplicaSets, pod.Namespace, metav1.GetControllerOfNoCopy(pod).Name).Spec.Template.Spec
 	}
-	fields := Differences(before, o.Spec)
+	fields := PodSpecDifferences(before, owner.Spec)
 	return Pending{Fields: fields, Unseen: (revision == OutdatedRevision || changedWhilePaused) && len(fields) == 0}
 }
 
@@ -65,16 +65,16 @@ func inferPodTemplate(pod, template *corev1.PodSpec) *corev1.PodSpec {
 // containersWithPodValues returns the template containers that the pod also has, with the pod's values. It omits variables, mounts and
 // resources that only the pod has.
 func containersWithPodValues(containers []corev1.Container, pod *corev1.PodSpec) (out []corev1.Container) {
-	for _, k := range containers {
-		running := ContainerIn(pod, k.Name)
+	for _, container := range containers {
+		running := ContainerIn(pod, container.Name)
 		if running == nil {
 			continue
 		}
-		k.Image, k.Command, k.Args = running.Image, running.Command, running.Args
-		k.Env, k.EnvFrom, k.VolumeMounts = commonItems(k.Env, running.Env), commonItems(k.EnvFrom, running.EnvFrom), commonItems(k.VolumeMounts, running.VolumeMounts)
-		k.LivenessProbe, k.ReadinessProbe, k.StartupProbe = running.LivenessProbe, running.ReadinessProbe, running.StartupProbe
-		k.Resources.Requests, k.Resources.Limits = restrictToTemplateKeys(k.Resources.Requests, running.Resources.Requests), restrictToTemplateKeys(k.Resources.Limits, running.Resources.Limits)
-		out = append(out, k)
+		container.Image, container.Command, container.Args = running.Image, running.Command, running.Args
+		container.Env, container.EnvFrom, container.VolumeMounts = commonItems(container.Env, running.Env), commonItems(container.EnvFrom, running.EnvFrom), commonItems(container.VolumeMounts, running.VolumeMounts)
+		container.LivenessProbe, container.ReadinessProbe, container.StartupProbe = running.LivenessProbe, running.ReadinessProbe, running.StartupProbe
+		container.Resources.Requests, container.Resources.Limits = restrictToTemplateKeys(container.Resources.Requests, running.Resources.Requests), restrictToTemplateKeys(container.Resources.Limits, running.Resources.Limits)
+		out = append(out, container)
 	}
 	return out
 }
@@ -96,7 +96,7 @@ func restrictToTemplateKeys(ofTemplate, ofPod corev1.ResourceList) corev1.Resour
 	return out
 }
 
-// pinsNodeByName recognizes the affinity that the DaemonSet controller writes in place of the template's.
+// pinsNodeByName reports whether the affinity selects a node by matchFields, as the DaemonSet controller does in place of the template's.
 func pinsNodeByName(a *corev1.Affinity) bool {
 	if a == nil || a.NodeAffinity == nil || a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution == nil {
 		return false

@@ -10,8 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 )
 
-// Unrequested is the amount of a resource that no pod on this node requests, in millicores for CPU. A second replica of that size fits
-// beside this one during a rollout.
+// Unrequested returns the allocatable amount of a resource that no pod on this node requests, in millicores for CPU. A surge replica
+// of that size fits on the node during a rollout. It returns false if the amount is unknown, and on Fargate.
 func (c *Pod) Unrequested(name corev1.ResourceName) (int64, bool) {
 	fit, known := c.FitOn(c.Node.Object)
 	if !known || c.OnFargate() {
@@ -23,7 +23,7 @@ func (c *Pod) Unrequested(name corev1.ResourceName) (int64, bool) {
 // CandidateNodes returns the nodes that pod may be scheduled to, the current one first. If pinned is set, it returns only the current one.
 func (c *Pod) CandidateNodes(pod *corev1.Pod, pinned bool) []*corev1.Node {
 	var out []*corev1.Node
-	if own := c.Node.Object; own != nil && (pinned || Eligible(pod, own)) {
+	if own := c.Node.Object; own != nil && (pinned || IsNodeEligible(pod, own)) {
 		out = append(out, own)
 	}
 	if pinned {
@@ -31,7 +31,7 @@ func (c *Pod) CandidateNodes(pod *corev1.Pod, pinned bool) []*corev1.Node {
 	}
 	nodes, _ := c.Snap.Nodes()
 	for i := range nodes {
-		if n := &nodes[i]; n.Name != c.Node.Name && Eligible(pod, n) {
+		if n := &nodes[i]; n.Name != c.Node.Name && IsNodeEligible(pod, n) {
 			out = append(out, n)
 		}
 	}
@@ -40,7 +40,7 @@ func (c *Pod) CandidateNodes(pod *corev1.Pod, pinned bool) []*corev1.Node {
 
 // externalResources are the extended resources that the pod was scheduled with although its node does not advertise them.
 // A scheduler extender or a DRA driver provides those.
-var externalResources = OfPod(func(c *Pod) (out []corev1.ResourceName) {
+var externalResources = MemoizePerPod(func(c *Pod) (out []corev1.ResourceName) {
 	if c.Node.Object == nil {
 		return nil
 	}
@@ -52,9 +52,9 @@ var externalResources = OfPod(func(c *Pod) (out []corev1.ResourceName) {
 	return out
 })
 
-// FitOn returns the scheduler's view of a node and its active pods, except those in gone. known is false if its allocatable or its pods
-// were not read.
-func (c *Pod) FitOn(node *corev1.Node, gone ...*corev1.Pod) (fit Fit, known bool) {
+// FitOn returns the scheduler's view of a node: its allocatable resources and the requests of its active pods, except the
+// excluded pods. known is false if the allocatable resources or the pods were not read.
+func (c *Pod) FitOn(node *corev1.Node, excluded ...*corev1.Pod) (fit Fit, known bool) {
 	if node == nil || node.Status.Allocatable.Memory().IsZero() || node.Status.Allocatable.Cpu().IsZero() {
 		return Fit{}, false
 	}
@@ -67,11 +67,11 @@ func (c *Pod) FitOn(node *corev1.Node, gone ...*corev1.Pod) (fit Fit, known bool
 		return Fit{}, false
 	}
 	fits := fitsOf(c.Node)
-	all, counted := fits[node.Name]
-	if !counted {
+	all, cached := fits[node.Name]
+	if !cached {
 		var active []*corev1.Pod
 		for i := range pods {
-			if Active(&pods[i]) {
+			if IsActivePod(&pods[i]) {
 				active = append(active, &pods[i])
 			}
 		}
@@ -81,7 +81,7 @@ func (c *Pod) FitOn(node *corev1.Node, gone ...*corev1.Pod) (fit Fit, known bool
 	fit = all
 	fit.Pods, fit.Used, fit.external = nil, maps.Clone(all.Used), externalResources(c)
 	for _, p := range all.Pods {
-		if !slices.ContainsFunc(gone, func(g *corev1.Pod) bool { return g.Name == p.Name && g.Namespace == p.Namespace }) {
+		if !slices.ContainsFunc(excluded, func(g *corev1.Pod) bool { return g.Name == p.Name && g.Namespace == p.Namespace }) {
 			fit.Pods = append(fit.Pods, p)
 			continue
 		}
@@ -93,4 +93,4 @@ func (c *Pod) FitOn(node *corev1.Node, gone ...*corev1.Pod) (fit Fit, known bool
 }
 
 // fitsOf caches the summed requests of each node, because every fix of every pod needs them.
-var fitsOf = OfNode(func(*Node) map[string]Fit { return map[string]Fit{} })
+var fitsOf = MemoizePerNode(func(*Node) map[string]Fit { return map[string]Fit{} })

@@ -15,7 +15,8 @@ const PodMetricsFile = "cluster/" + kubeletstats.PodMetrics + ".json"
 // PodMetrics returns the Metrics API's usage by container. It returns nil and no error if that was not collected.
 type PodMetrics func() (map[kubeletstats.Cgroup]corev1.ResourceList, error)
 
-// ReadPodMetrics parses the list once, when it is first needed. It covers all nodes, which can share it.
+// ReadPodMetrics returns a function that parses the snapshot's Metrics API data on first use. The data covers all nodes, so they can
+// share the function.
 func ReadPodMetrics(s *snapshot.Snapshot) PodMetrics {
 	return sync.OnceValues(func() (map[kubeletstats.Cgroup]corev1.ResourceList, error) {
 		data, err := s.CustomList(kubeletstats.PodMetrics)

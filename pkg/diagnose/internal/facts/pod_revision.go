@@ -20,32 +20,33 @@ const (
 func (c *Pod) Revision(o *Workload) RevisionState { return c.RevisionOf(c.Object, o) }
 
 // RevisionOf returns whether pod was created from the workload's current template or an older one.
-func (c *Pod) RevisionOf(pod *corev1.Pod, o *Workload) RevisionState {
-	var its, newest string
+func (c *Pod) RevisionOf(pod *corev1.Pod, owner *Workload) RevisionState {
+	var podRevision, newest string
 	switch {
-	case o.StatefulSet != nil && o.StatefulSet.Status.ObservedGeneration >= o.StatefulSet.Generation:
-		its, newest = pod.Labels[appsv1.StatefulSetRevisionLabel], o.StatefulSet.Status.UpdateRevision
-	case o.DaemonSet != nil:
-		its, newest = pod.Labels["pod-template-generation"], o.DaemonSet.Annotations[appsv1.DeprecatedTemplateGeneration]
-	case o.Deployment != nil && o.Spec != nil:
+	case owner.StatefulSet != nil && owner.StatefulSet.Status.ObservedGeneration >= owner.StatefulSet.Generation:
+		podRevision, newest = pod.Labels[appsv1.StatefulSetRevisionLabel], owner.StatefulSet.Status.UpdateRevision
+	case owner.DaemonSet != nil:
+		podRevision, newest = pod.Labels["pod-template-generation"], owner.DaemonSet.Annotations[appsv1.DeprecatedTemplateGeneration]
+	case owner.Deployment != nil && owner.Spec != nil:
 		set := FindNamed(c.Snap.ReplicaSets, pod.Namespace, metav1.GetControllerOfNoCopy(pod).Name)
 		if set == nil || len(set.Spec.Template.Spec.Containers) == 0 {
 			return UnknownRevision
 		}
-		if equality.Semantic.DeepEqual(&set.Spec.Template.Spec, o.Spec) {
+		if equality.Semantic.DeepEqual(&set.Spec.Template.Spec, owner.Spec) {
 			return CurrentRevision
 		}
 		return OutdatedRevision
 	}
 	switch {
-	case its == "" || newest == "":
+	case podRevision == "" || newest == "":
 		return UnknownRevision
-	case its == newest:
+	case podRevision == newest:
 		return CurrentRevision
 	}
 	return OutdatedRevision
 }
 
+// NewestReplica returns the most recently created replica of this pod's workload, which may be this pod.
 func (c *Pod) NewestReplica() *corev1.Pod {
 	newest := c.Object
 	for _, p := range ReplicasOf(c) {

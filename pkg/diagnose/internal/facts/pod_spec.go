@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 )
 
-// Template returns a container as the pod's workload would create it now, nil if the workload was not read.
+// Template returns the named container from the workload's current pod template, or nil if the template or container is missing.
 func (c *Pod) Template(container string) *corev1.Container {
 	if o := WorkloadOf(c); o != nil && o.Spec != nil {
 		return ContainerIn(o.Spec, container)
@@ -29,7 +29,7 @@ func (c *Pod) ContainerNamed(name string) (Container, bool) {
 	return Container{}, false
 }
 
-// ResourcesAbove are the wanted amounts that exceed a bound.
+// ResourcesAbove returns the entries of want that exceed their entry in bounds. A resource without a bound is omitted.
 func ResourcesAbove(want, bounds corev1.ResourceList) corev1.ResourceList {
 	out := corev1.ResourceList{}
 	for name, q := range want {
@@ -40,11 +40,11 @@ func ResourcesAbove(want, bounds corev1.ResourceList) corev1.ResourceList {
 	return out
 }
 
-// Merged is a copy of base with the amounts of over.
-func Merged(base, over corev1.ResourceList) corev1.ResourceList {
+// MergeResourceLists returns a copy of base in which the entries of overrides take precedence.
+func MergeResourceLists(base, overrides corev1.ResourceList) corev1.ResourceList {
 	out := corev1.ResourceList{}
 	maps.Copy(out, base)
-	maps.Copy(out, over)
+	maps.Copy(out, overrides)
 	return out
 }
 
@@ -56,6 +56,7 @@ func ResourcesIn(spec *corev1.PodSpec, container string) *corev1.ResourceRequire
 	return nil
 }
 
+// ContainerIn returns the init or app container with this name, or nil.
 func ContainerIn(spec *corev1.PodSpec, name string) *corev1.Container {
 	for _, list := range [][]corev1.Container{spec.InitContainers, spec.Containers} {
 		for i := range list {
@@ -75,21 +76,22 @@ func PodLevelResources(spec *corev1.PodSpec) corev1.ResourceRequirements {
 	return *spec.Resources
 }
 
-// StartAllowance is how long a container may fail its probes after it starts before the kubelet restarts it, 0 without a probe that does.
-func StartAllowance(k *corev1.Container) time.Duration {
-	p := cmp.Or(k.StartupProbe, k.LivenessProbe)
-	if p == nil {
+// StartupProbeBudget returns how long a new container may fail its startup probe, or else its liveness probe, before the kubelet restarts
+// it. It returns 0 if the container has neither probe.
+func StartupProbeBudget(container *corev1.Container) time.Duration {
+	probe := cmp.Or(container.StartupProbe, container.LivenessProbe)
+	if probe == nil {
 		return 0
 	}
 	const year = 365 * 24 * 3600
-	seconds := int64(p.InitialDelaySeconds) + int64(cmp.Or(p.FailureThreshold, 3))*int64(cmp.Or(p.PeriodSeconds, 10))
+	seconds := int64(probe.InitialDelaySeconds) + int64(cmp.Or(probe.FailureThreshold, 3))*int64(cmp.Or(probe.PeriodSeconds, 10))
 	return time.Duration(min(max(seconds, 0), year)) * time.Second
 }
 
-// Covers reports whether has contains at least the amount of every resource in want.
-func Covers(has, want corev1.ResourceList) bool {
+// CoversResources reports whether available contains at least the amount of every resource in want.
+func CoversResources(available, want corev1.ResourceList) bool {
 	for name, q := range want {
-		if q.Cmp(has[name]) > 0 {
+		if q.Cmp(available[name]) > 0 {
 			return false
 		}
 	}
@@ -106,15 +108,16 @@ func IsStatic(pod *corev1.Pod) bool {
 func IsBare(pod *corev1.Pod) bool { return metav1.GetControllerOfNoCopy(pod) == nil && !IsStatic(pod) }
 
 // MaySwap reports whether the kubelet lets a container use swap (GetContainerSwapBehavior).
-func (c *Pod) MaySwap(k *corev1.Container) bool {
+func (c *Pod) MaySwap(container *corev1.Container) bool {
 	const systemCritical = 2_000_000_000
 	if c.ConfigErr != nil || c.Config.MemorySwapBehavior != "LimitedSwap" {
 		return false
 	}
 	critical := ptr.Deref(c.Object.Spec.Priority, 0) >= systemCritical
-	return !critical && alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSBurstable && !k.Resources.Requests.Memory().Equal(*k.Resources.Limits.Memory())
+	return !critical && alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSBurstable && !container.Resources.Requests.Memory().Equal(*container.Resources.Limits.Memory())
 }
 
+// OnWindows reports whether the pod is a Windows pod, according to its spec.os, its node selector or its node.
 func (c *Pod) OnWindows() bool {
 	os, node := c.Object.Spec.OS, c.Node.Object
 	declared := os != nil && os.Name == corev1.Windows
@@ -123,7 +126,7 @@ func (c *Pod) OnWindows() bool {
 	return declared || selected || scheduled
 }
 
-// RequestsMore reports whether the new pod requests more of anything.
+// RequestsMore reports whether the changed pod requests more of any resource than the old pod.
 func RequestsMore(old, changed *corev1.Pod) bool {
-	return !Covers(SchedulerRequests(old), SchedulerRequests(changed))
+	return !CoversResources(SchedulerRequests(old), SchedulerRequests(changed))
 }

@@ -13,7 +13,7 @@ func (c *Pod) PodReady() bool {
 	})
 }
 
-// FailedContainers are the first few containers whose last exit code was not 0.
+// FailedContainers returns up to four containers whose last exit code was not 0.
 func (c *Pod) FailedContainers() []Container {
 	const most = 4
 	var out []Container

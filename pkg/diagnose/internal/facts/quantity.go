@@ -7,7 +7,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-// RoundingUnit is the step in which a proposed amount is rounded, in the unit of [check.CountedAmount].
+// RoundingUnit returns the step to which a proposed amount is rounded: 1 MiB in bytes for memory and ephemeral storage, and otherwise 1,
+// which is a millicore for CPU.
 func RoundingUnit(name corev1.ResourceName) int64 {
 	if name == corev1.ResourceMemory || name == corev1.ResourceEphemeralStorage {
 		return 1 << 20
@@ -24,8 +25,8 @@ func Quantity(name corev1.ResourceName, amount int64) resource.Quantity {
 	return *resource.NewQuantity(amount, resource.BinarySI)
 }
 
-// RoundedUp turns cores or bytes into whole millicores or MiB.
-func RoundedUp(name corev1.ResourceName, value float64) resource.Quantity {
+// RoundUpQuantity converts a value in cores or bytes to a quantity, rounded up to whole millicores or MiB.
+func RoundUpQuantity(name corev1.ResourceName, value float64) resource.Quantity {
 	if name == corev1.ResourceCPU {
 		value *= 1000
 	}

@@ -30,7 +30,8 @@ type Readings struct {
 	Later bool
 }
 
-// ReadingsOf returns the readings of a cgroup, or false if it was read once. It prefers two samples, which have all files.
+// ReadingsOf returns the interval between two readings of a cgroup's counters, or false if there is none. It prefers two samples, which
+// have all files, to one sample and the kubelet's cAdvisor reading.
 func (n *Node) ReadingsOf(path string) (Readings, bool) {
 	if n.First != nil {
 		return Readings{Usec: n.WallUsec, From: n.First.Time}, true
@@ -39,22 +40,22 @@ func (n *Node) ReadingsOf(path string) (Readings, bool) {
 		return Readings{}, false
 	}
 	groups, err := n.Cadvisor()
-	c, told := groups[path]
-	if err != nil || !told || c.At.IsZero() {
+	counters, found := groups[path]
+	if err != nil || !found || counters.At.IsZero() {
 		return Readings{}, false
 	}
-	between := n.Only.Time.Sub(c.At)
+	between := n.Only.Time.Sub(counters.At)
 	if between.Abs() < minReadingInterval || between.Abs() > maxReadingInterval || between >= n.Only.Uptime {
 		return Readings{}, false
 	}
-	r := Readings{Usec: uint64(between.Abs().Microseconds()), From: c.At, Kubelet: &c}
+	r := Readings{Usec: uint64(between.Abs().Microseconds()), From: counters.At, Kubelet: &counters}
 	if between < 0 {
 		r.From, r.Later = n.Only.Time, true
 	}
 	return r, true
 }
 
-// Name describes the interval between the readings.
+// Name names the interval between the readings: "the sample", or a phrase with its length if one reading is the kubelet's.
 func (r Readings) Name() string {
 	if r.Kubelet == nil {
 		return "the sample"
@@ -64,13 +65,13 @@ func (r Readings) Name() string {
 
 // Timed describes the interval with its length, such as "the 5s sample".
 func (r Readings) Timed() string {
-	switch long := check.Usec(float64(r.Usec)); {
+	switch length := check.Usec(float64(r.Usec)); {
 	case r.Kubelet == nil:
-		return "the " + long + " sample"
+		return "the " + length + " sample"
 	case r.Later:
-		return "the " + long + " until the kubelet's reading"
+		return "the " + length + " until the kubelet's reading"
 	default:
-		return "the " + long + " since the kubelet's reading"
+		return "the " + length + " since the kubelet's reading"
 	}
 }
 
@@ -82,7 +83,7 @@ func (r Readings) FirstRead() string {
 	return "the kubelet's reading was taken " + check.UTC(r.From)
 }
 
-// Scaled converts a count over another interval to this one.
+// Scaled scales a count that was measured over the interval of other to the length of this interval.
 func (r Readings) Scaled(count uint64, other Readings) uint64 {
 	if r.Usec == other.Usec || other.Usec == 0 {
 		return count
@@ -90,17 +91,17 @@ func (r Readings) Scaled(count uint64, other Readings) uint64 {
 	return uint64(float64(count) * float64(r.Usec) / float64(other.Usec))
 }
 
-// Grew returns the increase of a time counter between its value in a cgroup file, in microseconds, and the kubelet's reading, in seconds.
-// It returns false if that is unknown or the counter was reset.
-func (r Readings) Grew(file uint64, told float64) (uint64, bool) {
-	kubelet, ok := kubeletstats.Usec(told)
+// Grew returns the increase of a time counter, in microseconds, between its value in a cgroup file and the kubelet's reading.
+// It returns false if the kubelet's value is unknown or the counter was reset.
+func (r Readings) Grew(fileUsec uint64, kubeletSeconds float64) (uint64, bool) {
+	kubelet, ok := kubeletstats.Usec(kubeletSeconds)
 	if r.Later {
-		file, kubelet = kubelet, file
+		fileUsec, kubelet = kubelet, fileUsec
 	}
-	return file - min(file, kubelet), ok && file >= kubelet
+	return fileUsec - min(fileUsec, kubelet), ok && fileUsec >= kubelet
 }
 
-// Evidence quotes the kubelet's reading. It is empty if both readings are samples.
+// Evidence quotes the named cAdvisor series from the kubelet's reading. It returns nil if both readings are samples of node files.
 func (r Readings) Evidence(series ...string) []report.Evidence {
 	if r.Kubelet == nil {
 		return nil
@@ -118,7 +119,8 @@ func (r Readings) Evidence(series ...string) []report.Evidence {
 	return out
 }
 
-// Grown is the increase of a cgroup's counter between the two samples. It returns false without two readings, or if the counter decreased.
+// Grown returns the increase, from the first to the last sample, of the cgroup counter that read returns. It returns false without
+// two readings, or if the counter decreased.
 func (n *Node) Grown(g cgroup.Group, read func(cgroup.Group) (uint64, bool)) (uint64, bool) {
 	if n.First == nil {
 		return 0, false
@@ -131,8 +133,8 @@ func (n *Node) Grown(g cgroup.Group, read func(cgroup.Group) (uint64, bool)) (ui
 	return after - before, true
 }
 
-// Share is usec as a fraction of wallUsec, or 0 if that is 0.
-func Share(usec, wallUsec uint64) float64 {
+// TimeFraction returns usec divided by wallUsec, or 0 if wallUsec is 0.
+func TimeFraction(usec, wallUsec uint64) float64 {
 	if wallUsec == 0 {
 		return 0
 	}

@@ -31,7 +31,7 @@ func RejectedForManagerShortage(s corev1.PodStatus) bool {
 	if s.Reason != "UnexpectedAdmissionError" && !strings.HasPrefix(s.Reason, "OutOf") {
 		return false
 	}
-	return slices.Contains([]report.Reason{InsufficientCPUs, cpuAllocationFailed}, ManagerError(s.Message)) || IsMemoryManagerError(s.Message)
+	return slices.Contains([]report.Reason{InsufficientCPUs, cpuAllocationFailed}, ManagerErrorReason(s.Message)) || IsMemoryManagerError(s.Message)
 }
 
 // legacyReasons maps the reasons of kubelets before 1.20 and 1.2 to their current names.
@@ -54,7 +54,7 @@ func RejectionReason(s corev1.PodStatus) string {
 	return cmp.Or(legacyReasons[s.Reason], legacyMessages[strings.TrimSuffix(s.Message, ".")], s.Reason)
 }
 
-// Reasons of [ManagerError].
+// Reasons of [ManagerErrorReason].
 const (
 	PreemptionFailed      report.Reason = "PreemptionFailed"
 	InsufficientFreeCores report.Reason = "InsufficientFreeCores"
@@ -67,15 +67,15 @@ const (
 
 var managerErrors = signatures.Load("resource-managers")
 
-// ManagerError classifies the message of a rejection by a resource manager. It is "" for any other.
-func ManagerError(message string) report.Reason {
+// ManagerErrorReason classifies the message with which a kubelet resource manager rejected a pod. It returns "" for any other message.
+func ManagerErrorReason(message string) report.Reason {
 	m, _ := managerErrors.Match(message)
 	return m.Reason
 }
 
-// IsMemoryManagerError reports whether a rejection's message is the Memory Manager's.
+// IsMemoryManagerError reports whether the message of a pod's rejection comes from the Memory Manager.
 func IsMemoryManagerError(message string) bool {
-	return slices.Contains([]report.Reason{NUMAGroupConflict, InsufficientMemory, memoryManagerError}, ManagerError(message))
+	return slices.Contains([]report.Reason{NUMAGroupConflict, InsufficientMemory, memoryManagerError}, ManagerErrorReason(message))
 }
 
 // AdmissionErrors are the rejections that the kubelet's "reason: message" fully explains.

@@ -18,35 +18,35 @@ type Sharer struct {
 	Container string
 }
 
-// SharersOf returns the containers in other workloads of the Helm release that seem to take their resources from the same values key as
-// this container.
+// SharersOf returns the containers in other workloads of the Helm release that seem to take their resources from the same
+// values key as the named container.
 func (c *Pod) SharersOf(container string) []Sharer {
-	return sourcesOf(c.Node).Sharers(c.Snap, WorkloadOf(c), container)
+	return sourcesOf(c.Node).ContainersSharingValuesKey(c.Snap, WorkloadOf(c), container)
 }
 
-// Sharers returns the containers in other workloads of the Helm release that seem to use the same key of --values as this container: they
-// have equal resources, and no other key fits them better.
-func (all Sources) Sharers(s *snapshot.Snapshot, o *Workload, container string) (sharers []Sharer) {
-	if o == nil || o.Spec == nil || len(all.Given) == 0 {
+// ContainersSharingValuesKey returns the containers in other workloads of the Helm release that seem to use the same key of --values as
+// the owner's named container: they have equal resources, and no other key fits them better.
+func (all Sources) ContainersSharingValuesKey(s *snapshot.Snapshot, owner *Workload, container string) (sharers []Sharer) {
+	if owner == nil || owner.Spec == nil || len(all.Given) == 0 {
 		return nil
 	}
-	release, own := values.ReleaseOf(o.Meta), ResourcesIn(o.Spec, container)
+	release, own := values.ReleaseOf(owner.Meta), ResourcesIn(owner.Spec, container)
 	if release == "" || own == nil {
 		return nil
 	}
 	var given values.Outline
-	for _, name := range []string{"", o.Meta.Annotations["meta.helm.sh/release-name"], release} {
+	for _, name := range []string{"", owner.Meta.Annotations["meta.helm.sh/release-name"], release} {
 		if outline, ok := all.ValuesFor(name); ok {
 			given = outline
 		}
 	}
-	key := given.Resources(o.valuesTarget(container))
+	key := given.Resources(owner.valuesTarget(container))
 	if !key.Sure {
 		return nil
 	}
 	for _, kind := range []workload.Kind{workload.Deployment, workload.StatefulSet, workload.DaemonSet} {
 		for other := range WorkloadsOfKind(s, kind) {
-			if other.Object == o.Object || other.Spec == nil || values.ReleaseOf(other.Meta) != release {
+			if other.Object == owner.Object || other.Spec == nil || values.ReleaseOf(other.Meta) != release {
 				continue
 			}
 			for _, k := range slices.Concat(other.Spec.InitContainers, other.Spec.Containers) {
@@ -64,7 +64,7 @@ func (all Sources) Sharers(s *snapshot.Snapshot, o *Workload, container string) 
 	return sharers
 }
 
-// valuesTarget describes one of the workload's containers for the search for its key in Helm values.
+// valuesTarget returns the workload's name, labels and containers in the form needed to find the named container's key in Helm values.
 func (o *Workload) valuesTarget(container string) values.Target {
 	labels := map[string]string{}
 	maps.Copy(labels, o.Template.Labels)
@@ -76,8 +76,8 @@ func (o *Workload) valuesTarget(container string) values.Target {
 	return t
 }
 
-// PostRenderer is the last patch of the HelmRelease that sets the resources of a container, or nil.
-func (o Origin) PostRenderer(t values.Target) *values.Patch {
+// PostRendererPatch returns the last post-renderer patch of the HelmRelease that sets the target container's resources, or nil.
+func (o Origin) PostRendererPatch(t values.Target) *values.Patch {
 	if o.Deployer == nil {
 		return nil
 	}
@@ -89,13 +89,13 @@ func (o Origin) PostRenderer(t values.Target) *values.Patch {
 	return nil
 }
 
-// PostRendererOf names the patch that is certain to override any values for the resources of a container, or is "".
+// PostRendererOf names the post-renderer patch that is certain to override the Helm values for a container's resources, or is "".
 func (c *Pod) PostRendererOf(o *Workload, container string) string {
 	if o.Spec == nil {
 		return ""
 	}
 	origin := sourcesOf(c.Node).OriginOf(o.Meta, c.Object)
-	if p := origin.PostRenderer(o.valuesTarget(container)); p != nil && !p.BySelector {
+	if p := origin.PostRendererPatch(o.valuesTarget(container)); p != nil && !p.BySelector {
 		return p.Path.String() + " of " + origin.Manager.Release()
 	}
 	return ""

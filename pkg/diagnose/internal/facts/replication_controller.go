@@ -15,13 +15,14 @@ import (
 
 const replicationController = "ReplicationController"
 
-// OnlyReplicates reports whether the workload is of a kind that keeps a number of pods, and never replaces one that runs.
+// OnlyReplicates reports whether the workload is a ReplicaSet or ReplicationController. These never replace a running pod.
 func (o *Workload) OnlyReplicates() bool {
 	return o.Kind == workload.ReplicaSet.Kind || o.Kind == replicationController
 }
 
-// replicationControllers converts them to ReplicaSets, as kube-controller-manager does to run one controller for both.
-func replicationControllers(s *snapshot.Snapshot) []appsv1.ReplicaSet {
+// replicationControllersAsReplicaSets returns the snapshot's ReplicationControllers converted to ReplicaSets, as kube-controller-manager
+// does to run one controller for both.
+func replicationControllersAsReplicaSets(s *snapshot.Snapshot) []appsv1.ReplicaSet {
 	type key struct{}
 	sets, _ := s.Derived(key{}, func() any {
 		var list corev1.ReplicationControllerList

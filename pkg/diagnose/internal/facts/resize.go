@@ -7,7 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// MemoryResizedAt is the time of the latest in-place resize by a field manager that wrote a container's memory limit.
+// MemoryResizedAt returns the time of the latest in-place resize that wrote a container's memory limit, according to managedFields.
 func MemoryResizedAt(pod *corev1.Pod, container string) (at time.Time, ok bool) {
 	type containers map[string]struct {
 		Resources struct {

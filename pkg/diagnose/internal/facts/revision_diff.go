@@ -40,8 +40,8 @@ type Difference struct {
 	Limit    bool
 }
 
-// Amounts are Old and New of a request or limit, 0 where it is not set.
-func (d Difference) Amounts() (old, now float64) {
+// Amounts returns the old and new value of a changed request or limit, in cores or bytes. A value that is not set is 0.
+func (d Difference) Amounts() (old, updated float64) {
 	parse := func(text string) float64 {
 		q, _ := resource.ParseQuantity(text)
 		return q.AsApproximateFloat64()
@@ -52,23 +52,23 @@ func (d Difference) Amounts() (old, now float64) {
 var placementFields = []string{"nodeName", "nodeSelector", "affinity", "tolerations", "topologySpreadConstraints", "schedulerName", "schedulingGates",
 	"priority", "priorityClassName", "resourceClaims"}
 
-// Differences lists the fields in which two pod specs differ, resources first. A snapshot has only the arguments and variable values that
-// size a program, so others can differ unseen.
-func Differences(old, now *corev1.PodSpec) []Difference {
+// PodSpecDifferences lists the fields in which two pod specs differ, resources first. A snapshot keeps only the arguments and environment
+// values that size a program, so differences in the others are not detected.
+func PodSpecDifferences(old, updated *corev1.PodSpec) []Difference {
 	var out []Difference
-	before, after := ContainersOf(&corev1.Pod{Spec: *old}), ContainersOf(&corev1.Pod{Spec: *now})
-	for _, k := range after {
-		if i := slices.IndexFunc(before, func(was Container) bool { return was.Name == k.Name }); i >= 0 {
-			out = append(out, containerDifferences(before[i].Container, k.Container, k.Init)...)
+	before, after := ContainersOf(&corev1.Pod{Spec: *old}), ContainersOf(&corev1.Pod{Spec: *updated})
+	for _, container := range after {
+		if i := slices.IndexFunc(before, func(was Container) bool { return was.Name == container.Name }); i >= 0 {
+			out = append(out, containerDifferences(before[i].Container, container.Container, container.Init)...)
 			before = slices.Delete(slices.Clone(before), i, i+1)
 		} else {
-			out = append(out, Difference{Kind: OfProgram, Field: "container " + k.Name})
+			out = append(out, Difference{Kind: OfProgram, Field: "container " + container.Name})
 		}
 	}
 	for _, removed := range before {
 		out = append(out, Difference{Kind: OfProgram, Field: "container " + removed.Name})
 	}
-	for _, field := range differingFields(old, now, "containers", "initContainers") {
+	for _, field := range differingFields(old, updated, "containers", "initContainers") {
 		d := Difference{Kind: OfProgram, Field: field}
 		if slices.Contains(placementFields, field) {
 			d.Kind = OfPlacement
@@ -79,24 +79,26 @@ func Differences(old, now *corev1.PodSpec) []Difference {
 	return out
 }
 
-func containerDifferences(old, now corev1.Container, init bool) []Difference {
-	out := slices.Concat(amountDifferences(old.Resources.Limits, now.Resources.Limits, true), amountDifferences(old.Resources.Requests, now.Resources.Requests, false))
-	if old.Image != now.Image {
-		out = append(out, Difference{Kind: OfImage, Field: "image", Old: old.Image, New: now.Image})
+// containerDifferences lists the fields in which two versions of a container differ. init says that it is an init container.
+func containerDifferences(old, updated corev1.Container, init bool) []Difference {
+	out := slices.Concat(resourceDifferences(old.Resources.Limits, updated.Resources.Limits, true), resourceDifferences(old.Resources.Requests, updated.Resources.Requests, false))
+	if old.Image != updated.Image {
+		out = append(out, Difference{Kind: OfImage, Field: "image", Old: old.Image, New: updated.Image})
 	}
-	for _, name := range differingVariables(old.Env, now.Env) {
+	for _, name := range differingEnvVars(old.Env, updated.Env) {
 		out = append(out, Difference{Kind: OfProgram, Field: "env " + name})
 	}
-	for _, field := range differingFields(old, now, "resources", "image", "env") {
+	for _, field := range differingFields(old, updated, "resources", "image", "env") {
 		out = append(out, Difference{Kind: OfProgram, Field: field})
 	}
 	for i := range out {
-		out[i].Container, out[i].Init = now.Name, init
+		out[i].Container, out[i].Init = updated.Name, init
 	}
 	return out
 }
 
-func amountDifferences(old, now corev1.ResourceList, limit bool) []Difference {
+// resourceDifferences lists the resources whose quantities differ. The lists are limits if isLimit is set, and otherwise requests.
+func resourceDifferences(old, updated corev1.ResourceList, isLimit bool) []Difference {
 	text := func(list corev1.ResourceList, name corev1.ResourceName) string {
 		if q, set := list[name]; set {
 			return q.String()
@@ -104,19 +106,20 @@ func amountDifferences(old, now corev1.ResourceList, limit bool) []Difference {
 		return ""
 	}
 	prefix := "requests."
-	if limit {
+	if isLimit {
 		prefix = "limits."
 	}
 	var out []Difference
-	for _, name := range keysOfBoth(old, now) {
-		if was := old[name]; !was.Equal(now[name]) {
-			out = append(out, Difference{Field: prefix + string(name), Old: text(old, name), New: text(now, name), Resource: name, Limit: limit})
+	for _, name := range sortedKeyUnion(old, updated) {
+		if was := old[name]; !was.Equal(updated[name]) {
+			out = append(out, Difference{Field: prefix + string(name), Old: text(old, name), New: text(updated, name), Resource: name, Limit: isLimit})
 		}
 	}
 	return out
 }
 
-func differingVariables(old, now []corev1.EnvVar) []string {
+// differingEnvVars returns the sorted names of the environment variables that were added, removed or changed.
+func differingEnvVars(old, updated []corev1.EnvVar) []string {
 	byName := func(env []corev1.EnvVar) map[string]corev1.EnvVar {
 		out := map[string]corev1.EnvVar{}
 		for _, e := range env {
@@ -124,22 +127,22 @@ func differingVariables(old, now []corev1.EnvVar) []string {
 		}
 		return out
 	}
-	a, b := byName(old), byName(now)
-	return slices.DeleteFunc(keysOfBoth(a, b), func(name string) bool { return equality.Semantic.DeepEqual(a[name], b[name]) })
+	a, b := byName(old), byName(updated)
+	return slices.DeleteFunc(sortedKeyUnion(a, b), func(name string) bool { return equality.Semantic.DeepEqual(a[name], b[name]) })
 }
 
 // differingFields names the JSON fields in which two values of one API type differ.
-func differingFields(old, now any, except ...string) []string {
+func differingFields(old, updated any, except ...string) []string {
 	fields := func(v any) (out map[string]json.RawMessage) {
 		data, _ := json.Marshal(v) // API types always encode
 		_ = json.Unmarshal(data, &out)
 		return out
 	}
-	a, b := fields(old), fields(now)
-	return slices.DeleteFunc(keysOfBoth(a, b), func(field string) bool { return slices.Contains(except, field) || bytes.Equal(a[field], b[field]) })
+	a, b := fields(old), fields(updated)
+	return slices.DeleteFunc(sortedKeyUnion(a, b), func(field string) bool { return slices.Contains(except, field) || bytes.Equal(a[field], b[field]) })
 }
 
-func keysOfBoth[K ~string, V any](a, b map[K]V) []K {
+func sortedKeyUnion[K ~string, V any](a, b map[K]V) []K {
 	keys := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
 	slices.SortFunc(keys, func(x, y K) int { return strings.Compare(string(x), string(y)) })
 	return slices.Compact(keys)

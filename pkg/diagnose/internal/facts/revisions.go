@@ -64,16 +64,17 @@ func RevisionOfPod(kind workload.Kind, pod *corev1.Pod) string {
 	return onlyRevision
 }
 
-// LimitsPredate reports whether a pod of a bare ReplicaSet or a ReplicationController has other limits than its changed template.
+// LimitsPredate reports whether the workload is a ReplicaSet or ReplicationController that was edited, and whose template sets a
+// limit that differs from the pod's.
 func (o *Workload) LimitsPredate(pod *corev1.Pod) bool {
 	if !o.OnlyReplicates() || o.Meta.Generation < 2 {
 		return false
 	}
-	return slices.ContainsFunc(Differences(&pod.Spec, &o.Template.Spec), func(d Difference) bool { return d.Limit && d.New != "" })
+	return slices.ContainsFunc(PodSpecDifferences(&pod.Spec, &o.Template.Spec), func(d Difference) bool { return d.Limit && d.New != "" })
 }
 
-// WasResized reports whether a pod's spec has changed since its creation. Its generation also counts ephemeral containers and its deletion,
-// and API servers before 1.33 keep none.
+// WasResized reports whether a pod's spec has changed since its creation, judging by metadata.generation. Increments for ephemeral
+// containers and for deletion are discounted. API servers before 1.33 keep no generation for pods.
 func WasResized(pod *corev1.Pod) bool {
 	unchanged := int64(1 + len(pod.Spec.EphemeralContainers))
 	if pod.DeletionTimestamp != nil {
@@ -82,10 +83,10 @@ func WasResized(pod *corev1.Pod) bool {
 	return pod.Generation > unchanged
 }
 
-// RolloutOfPod is the rollout of a single pod: its start, or an in-place resize.
+// RolloutOfPod returns the progress of a single pod's start or in-place resize, expressed as a rollout of one replica.
 func RolloutOfPod(pod *corev1.Pod) Rollout {
-	by := metav1.GetControllerOfNoCopy(pod)
-	r := Rollout{Revision: onlyRevision, Wanted: 1, Updated: 1, Batch: by != nil && by.Kind == workload.Job.Kind, Complete: pod.Status.Phase == corev1.PodSucceeded}
+	controller := metav1.GetControllerOfNoCopy(pod)
+	r := Rollout{Revision: onlyRevision, Wanted: 1, Updated: 1, Batch: controller != nil && controller.Kind == workload.Job.Kind, Complete: pod.Status.Phase == corev1.PodSucceeded}
 	if PodReady(pod) {
 		r.Ready = 1
 	}
@@ -98,7 +99,7 @@ func RolloutOfPod(pod *corev1.Pod) Rollout {
 	}
 	for _, k := range ContainersOf(pod) { // the kubelet may not have seen the resize yet
 		reportsResources := k.Running() && k.Status.Resources != nil
-		if pod.Generation > 1 && reportsResources && !Covers(k.Status.Resources.Limits, cpuAndMemoryOnly(k.Resources.Limits)) {
+		if pod.Generation > 1 && reportsResources && !CoversResources(k.Status.Resources.Limits, cpuAndMemoryOnly(k.Resources.Limits)) {
 			r.Updated = 0
 		}
 	}
@@ -107,11 +108,11 @@ func RolloutOfPod(pod *corev1.Pod) Rollout {
 	return r
 }
 
-// RolloutOfPods derives a rollout from the pods alone, if their controller is not known. It is done when every active pod is.
+// RolloutOfPods derives a rollout's progress from the pods alone, for an unknown controller. It is done when every active pod has started.
 func RolloutOfPods(pods []corev1.Pod) Rollout {
 	r := Rollout{Revision: onlyRevision, Done: true}
 	for i := range pods {
-		if Active(&pods[i]) {
+		if IsActivePod(&pods[i]) {
 			one := RolloutOfPod(&pods[i])
 			r.Updated, r.Ready, r.Done = r.Updated+1, r.Ready+one.Ready, r.Done && one.Done && pods[i].DeletionTimestamp == nil
 		}
@@ -168,7 +169,7 @@ func (o *Workload) Rollout(s *snapshot.Snapshot) Rollout {
 func (o *Workload) countOutdatedPods(s *snapshot.Snapshot) (n int32) {
 	pods, _ := s.Pods()
 	for i := range pods {
-		if pod := &pods[i]; metav1.IsControlledBy(pod, o.Meta) && Active(pod) && o.LimitsPredate(pod) {
+		if pod := &pods[i]; metav1.IsControlledBy(pod, o.Meta) && IsActivePod(pod) && o.LimitsPredate(pod) {
 			n++
 		}
 	}
@@ -196,6 +197,7 @@ func (o *Workload) deploymentRollout(s *snapshot.Snapshot) Rollout {
 	return r
 }
 
+// jobRollout expresses a Job's status as a rollout of one replica, which is done once a pod is ready or has succeeded.
 func jobRollout(job *batchv1.Job, revision string) Rollout {
 	status := job.Status
 	r := Rollout{Revision: revision, Batch: true, Wanted: 1, Updated: min(status.Active, 1), Ready: min(ptr.Deref(status.Ready, 0), 1), Held: ptr.Deref(job.Spec.Suspend, false)}
@@ -212,8 +214,8 @@ func jobRollout(job *batchv1.Job, revision string) Rollout {
 	return r
 }
 
-// jobs are those of a CronJob, the oldest first.
-func (o *Workload) jobs(s *snapshot.Snapshot) []*batchv1.Job {
+// ownedJobs returns the Jobs that this CronJob controls, oldest first.
+func (o *Workload) ownedJobs(s *snapshot.Snapshot) []*batchv1.Job {
 	var out []*batchv1.Job
 	all, _ := s.Jobs()
 	for i := range all {
@@ -232,16 +234,16 @@ func templateID(spec *corev1.PodSpec) string {
 	return "template-" + strconv.FormatUint(hash.Sum64(), 36)
 }
 
-// cronJobRollout is the rollout of the newest unfinished Job with the current template. Failures and completions are in Runs.
+// cronJobRollout returns the progress of the CronJob's newest unfinished Job with the current template. Runs lists all of its Jobs.
 func (o *Workload) cronJobRollout(s *snapshot.Snapshot) Rollout {
 	latest := templateID(&o.Template.Spec)
 	r := Rollout{Revision: latest, Batch: true, Wanted: 1}
 	var runs []JobRun
-	for _, job := range o.jobs(s) {
-		one := jobRollout(job, templateID(&job.Spec.Template.Spec))
-		run := JobRun{Name: job.Name, Revision: one.Revision, Active: !one.Complete && one.Failed == "", Complete: one.Complete, Failed: one.Failed}
+	for _, job := range o.ownedJobs(s) {
+		progress := jobRollout(job, templateID(&job.Spec.Template.Spec))
+		run := JobRun{Name: job.Name, Revision: progress.Revision, Active: !progress.Complete && progress.Failed == "", Complete: progress.Complete, Failed: progress.Failed}
 		if runs = append(runs, run); run.Active && run.Revision == latest {
-			r = one
+			r = progress
 		}
 	}
 	r.Runs = runs
@@ -261,7 +263,7 @@ type Revision struct {
 func (o *Workload) Revisions(s *snapshot.Snapshot) []Revision {
 	var all []Revision
 	if o.Kind == workload.CronJob.Kind {
-		for _, job := range slices.Backward(o.jobs(s)) {
+		for _, job := range slices.Backward(o.ownedJobs(s)) {
 			if id := templateID(&job.Spec.Template.Spec); !slices.ContainsFunc(all, func(r Revision) bool { return r.Name == id }) {
 				all = append(all, Revision{Spec: &job.Spec.Template.Spec, Name: id, Created: job.CreationTimestamp.Time})
 			}
@@ -296,5 +298,5 @@ func (o *Workload) Revisions(s *snapshot.Snapshot) []Revision {
 	return all
 }
 
-// Workload is the one whose template the pod comes from, nil if its controller is of no built-in kind.
+// Workload returns the workload whose template the pod comes from, or nil if its controller is not of a built-in kind.
 func (c *Pod) Workload() *Workload { return WorkloadOf(c) }

@@ -19,8 +19,9 @@ var (
 		`failed to set ?up network for sandbox "[^"]*": |failed to set up pod "[^"]*" network: |failed \(add\): |add cmd: |(?:MountVolume|AttachVolume|MapVolume)\.\w+ failed for volume "[^"]*" ?: `)
 )
 
-// WithoutWarnings removes the warnings that precede the errors in a runtime's log.
-func WithoutWarnings(message string) string {
+// ExtractRuncErrors returns the texts of the error and fatal lines in runc's log output, dropping its warnings. A message without such
+// lines is returned unchanged.
+func ExtractRuncErrors(message string) string {
 	var errors []string
 	for _, m := range runcLogLine.FindAllStringSubmatch(message, -1) {
 		if m[1] == "error" || m[1] == "fatal" {
@@ -33,12 +34,12 @@ func WithoutWarnings(message string) string {
 	return strings.Join(errors, "\n")
 }
 
-// InnermostError is the cause in a message of a container runtime or a plugin, without the layers that passed it on.
+// InnermostError returns the root cause in an error message of a container runtime or plugin, without the prefixes that each layer added.
 func InnermostError(message string) string {
-	message, _, _ = strings.Cut(WithoutWarnings(message), ", failed to clean up sandbox")
-	for _, at := range slices.Backward(errorPrefixes.FindAllStringIndex(message, -1)) {
+	message, _, _ = strings.Cut(ExtractRuncErrors(message), ", failed to clean up sandbox")
+	for _, match := range slices.Backward(errorPrefixes.FindAllStringIndex(message, -1)) {
 		const empty = "\\\":.,] \n"
-		if rest := strings.TrimSpace(message[at[1]:]); strings.TrimPrefix(strings.Trim(rest, empty), "unknown") != "" {
+		if rest := strings.TrimSpace(message[match[1]:]); strings.TrimPrefix(strings.Trim(rest, empty), "unknown") != "" {
 			message = rest
 			break
 		}

@@ -18,7 +18,7 @@ func (s Setting) String() string {
 	return s.Field + "=" + s.Value
 }
 
-// Texts are the settings as they are written.
+// Texts formats each setting as "field=value" or "field.key=value".
 func (s Settings) Texts() []string {
 	var out []string
 	for _, one := range s {
@@ -30,7 +30,7 @@ func (s Settings) Texts() []string {
 // SetSource is the evidence source of values from --set.
 const SetSource = "kubelet:--set"
 
-// Has reports whether an evidence field refers to one of the settings: "a", "a.key", "a[key]", or a list of these.
+// Has reports whether field names one of the overridden kubelet settings. field has the form "a", "a.key" or "a[key]", or lists several.
 func (s Settings) Has(field string) bool {
 	for _, part := range strings.FieldsFunc(field, func(r rune) bool { return strings.ContainsRune(" ,+", r) }) {
 		name, key := part, ""

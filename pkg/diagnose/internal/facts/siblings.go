@@ -13,8 +13,8 @@ import (
 // maxSiblings is enough replicas to estimate what a container needs.
 const maxSiblings = 8
 
-// Siblings are other pods of the workload, on any node, whose cgroups were read and in which the container never terminated. Their gaps are
-// not added to this pod's report.
+// Siblings returns up to maxSiblings other pods of the workload, on any node, whose cgroups were read and in which the container
+// has never terminated. Their failed reads are not added to this pod's report.
 func (c *Pod) Siblings(container string) []*Pod {
 	if _, ok := workload.Of(&c.Object.ObjectMeta); !ok || c.Snap == nil {
 		return nil
@@ -41,7 +41,7 @@ type replicaIndex struct {
 	nodes    map[string]*Node
 }
 
-var replicasOf = OfNode(func(n *Node) replicaIndex {
+var replicasOf = MemoizePerNode(func(n *Node) replicaIndex {
 	own := *n
 	own.Gaps, own.memo = &gap.Log{}, nil
 	return replicaIndex{map[replicaKey][]*Pod{}, map[string]*Node{n.Name: &own}}
@@ -55,7 +55,8 @@ func neverTerminated(p *corev1.Pod, container string) bool {
 	})
 }
 
-// findHealthy finds and caches the healthy replicas. It keeps one more than needed, because the caller's own pod may be among them.
+// findHealthy finds and caches the replicas whose container has never terminated and whose cgroups were read. It keeps one more than
+// maxSiblings, because the caller's own pod may be among them.
 func (r replicaIndex) findHealthy(from *Node, key replicaKey) []*Pod {
 	var out []*Pod
 	for _, p := range from.Snap.Replicas(key.of) {

@@ -3,7 +3,7 @@ package facts
 // Signal is a Unix signal, which an exit code encodes as 128 plus its number.
 type Signal struct{ Name, Means string }
 
-// SignalOf decodes an exit code. It returns false if the program exited by itself.
+// SignalOf returns the signal that an exit code of 128+N stands for. It returns false if the code is not that of a known fatal signal.
 func SignalOf(exitCode int32) (Signal, bool) {
 	s, ok := signals[exitCode-128]
 	return s, ok

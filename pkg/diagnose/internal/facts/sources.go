@@ -11,8 +11,8 @@ type Sources struct {
 	Given, Managers []values.Source
 }
 
-// ReadSources reads the outlines of Helm values and custom resources from a snapshot. It treats a damaged file as absent: a fix then names
-// no key.
+// ReadSources reads the snapshot's summaries of Helm values files and of the custom resources that manage workloads. It treats a damaged
+// file as absent, so that a suggested fix names no values key.
 func ReadSources(s *snapshot.Snapshot) Sources {
 	read := func(file string) []values.Source {
 		data, err := s.File(file)

@@ -7,31 +7,32 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// NoClockGap is the gap of an input that does not say when it was saved.
-func NoClockGap() report.Gap {
+// NoCaptureTimeGap returns the report's missing-data entry for an input that does not say when it was saved.
+func NoCaptureTimeGap() report.Gap {
 	return report.Gap{Wanted: "bundle.json", Reason: "kubectl's output has no capture time", Fix: "--at",
 		Costs: "ages: the newest timestamp in the objects is used as the current time"}
 }
 
-// setClock defaults n.At to the snapshot's time, and records a gap if that is only inferred from the objects' timestamps.
+// setClock defaults n.At to the snapshot's time. If that is only inferred from the objects' timestamps, it notes the missing capture time.
 func (n *Node) setClock() {
 	now, recorded := n.Snap.Now()
 	if n.At.IsZero() {
 		n.At = now
 	}
 	if n.NoClock = !recorded && n.At.Equal(now); n.NoClock && !now.IsZero() {
-		n.Gaps.Add(NoClockGap())
+		n.Gaps.Add(NoCaptureTimeGap())
 	}
 }
 
-// Clocks formats times of day, with dates if any is on another day than the snapshot.
+// Clocks formats a non-empty, sorted list of times as "15:04  15:09 UTC", without repeating a minute. It adds dates if the first
+// time is before the day of the snapshot or after the snapshot.
 func (n *Node) Clocks(times []time.Time) string {
-	dates := times[0].Before(n.At.Truncate(24*time.Hour)) || n.At.Before(times[0])
+	showDates := times[0].Before(n.At.Truncate(24*time.Hour)) || n.At.Before(times[0])
 	var words []string
 	date, last := "", ""
 	for _, t := range times {
 		word := t.UTC().Format("15:04")
-		if day := t.UTC().Format(time.DateOnly); dates && day != date {
+		if day := t.UTC().Format(time.DateOnly); showDates && day != date {
 			date, last = day, ""
 			word = day + " " + word
 		}

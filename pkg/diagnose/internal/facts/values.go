@@ -5,16 +5,16 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// LimitValue is a cgroup limit for a report, nil if it was not read.
-func LimitValue(l cgroup.Limit, err error) *report.Limit {
+// LimitOrNil converts the result of reading a cgroup limit to the report's type. It returns nil if the read failed.
+func LimitOrNil(l cgroup.Limit, err error) *report.Limit {
 	if err != nil {
 		return nil
 	}
 	return &report.Limit{Value: l.Bytes, Unlimited: l.Max}
 }
 
-// KnownValue is a counter for a report, nil if it was not read.
-func KnownValue(v uint64, err error) *uint64 {
+// ValueOrNil converts the result of reading a counter to an optional value for the report. It returns nil if the read failed.
+func ValueOrNil(v uint64, err error) *uint64 {
 	if err != nil {
 		return nil
 	}

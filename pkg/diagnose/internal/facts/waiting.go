@@ -55,26 +55,26 @@ type growth struct {
 	total   uint64
 }
 
-// Share is the part of the time between the readings. It is at most 1, although a counter that is read later than the clock, or
-// that sums several CPUs, can grow by more.
-func (g growth) Share() float64 { return min(Share(g.Usec, g.Between.Usec), 1) }
+// Share returns the wait time as a fraction of the interval between the two readings. It is capped at 1, because a counter that is read
+// later than the clock, or that sums several CPUs, can grow by more.
+func (g growth) Share() float64 { return min(TimeFraction(g.Usec, g.Between.Usec), 1) }
 
-// GrowthOf reads a meter twice; false where one of the readings is missing or
-// it went down.
-func (n *Node) GrowthOf(g cgroup.Group, m WaitMeter) (growth, bool) {
+// GrowthOf returns how much a cgroup's CPU wait counter, such as PSI or throttled time, grew between two readings. It returns
+// false if a reading is missing or the counter decreased.
+func (n *Node) GrowthOf(g cgroup.Group, meter WaitMeter) (growth, bool) {
 	between, ok := n.ReadingsOf(g.Path)
 	if !ok {
 		return growth{}, false
 	}
-	out := growth{Meter: m, group: g, Between: between}
+	out := growth{Meter: meter, group: g, Between: between}
 	if between.Kubelet != nil {
 		var known bool
-		out.total, known = m.Read(g)
-		out.Usec, ok = between.Grew(out.total, between.Kubelet.Value(m.Series))
+		out.total, known = meter.Read(g)
+		out.Usec, ok = between.Grew(out.total, between.Kubelet.Value(meter.Series))
 		return out, ok && known
 	}
-	before, okA := m.Read(cgroup.Group{FS: n.First.Files, Path: g.Path})
-	after, okB := m.Read(cgroup.Group{FS: n.Last.Files, Path: g.Path})
+	before, okA := meter.Read(cgroup.Group{FS: n.First.Files, Path: g.Path})
+	after, okB := meter.Read(cgroup.Group{FS: n.Last.Files, Path: g.Path})
 	if !okA || !okB || after < before {
 		return growth{}, false
 	}
@@ -82,9 +82,10 @@ func (n *Node) GrowthOf(g cgroup.Group, m WaitMeter) (growth, bool) {
 	return out, true
 }
 
-func (g growth) Evidence(n interface {
+// Evidence quotes the wait counter's cgroup file with its increase, and the kubelet's reading if that was used.
+func (g growth) Evidence(node interface {
 	FileEvidence(path, field, value, means string) report.Evidence
 }, means string) []report.Evidence {
-	file := n.FileEvidence(g.group.File(g.Meter.File), g.Meter.Field, fmt.Sprint(g.total), fmt.Sprintf("+%d µs in %s: %s", g.Usec, g.Between.Name(), means))
+	file := node.FileEvidence(g.group.File(g.Meter.File), g.Meter.Field, fmt.Sprint(g.total), fmt.Sprintf("+%d µs in %s: %s", g.Usec, g.Between.Name(), means))
 	return append([]report.Evidence{file}, g.Between.Evidence(g.Meter.Series)...)
 }

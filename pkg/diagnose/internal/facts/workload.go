@@ -111,13 +111,13 @@ func ReadWorkloads(s *snapshot.Snapshot) Workloads {
 	return out
 }
 
-// Of is the workload of a pod, nil if its controller is of no built-in kind.
+// Of returns the workload of a pod, or nil if its controller is not of a built-in kind.
 func (all Workloads) Of(pod *corev1.Pod) *Workload {
-	return resolveWorkload(pod, func(ref workload.Ref) *Workload { return all[ObjectOf(ref)] })
+	return resolveWorkload(pod, func(ref workload.Ref) *Workload { return all[ObjectRefOf(ref)] })
 }
 
 // WorkloadOf is [Workloads.Of] without the index. It is also nil for a pod of an Argo Rollout, which holds the template.
-var WorkloadOf = OfPod(func(c *Pod) *Workload {
+var WorkloadOf = MemoizePerPod(func(c *Pod) *Workload {
 	if ArgoRolloutOf(&c.Object.ObjectMeta) != "" {
 		return nil
 	}
@@ -131,7 +131,8 @@ var WorkloadOf = OfPod(func(c *Pod) *Workload {
 	})
 })
 
-// resolveWorkload follows a pod's controller up to its Deployment or CronJob. find returns nil for what was not read.
+// resolveWorkload follows a pod's owner references to its top-level built-in workload, such as a Deployment or CronJob, or returns nil.
+// find looks up a workload, and returns nil if it was not read. The result then has only its kind and name.
 func resolveWorkload(pod *corev1.Pod, find func(workload.Ref) *Workload) *Workload {
 	ref, owned := workload.Of(&pod.ObjectMeta)
 	if !owned || DeploymentConfigOf(&pod.ObjectMeta) != "" { // a DeploymentConfig holds the template
@@ -139,7 +140,7 @@ func resolveWorkload(pod *corev1.Pod, find func(workload.Ref) *Workload) *Worklo
 	}
 	get := func(kind workload.Kind, name string) *Workload {
 		ref := workload.Ref{Kind: kind, Namespace: pod.Namespace, Name: name}
-		return cmp.Or(find(ref), &Workload{Object: ObjectOf(ref)})
+		return cmp.Or(find(ref), &Workload{Object: ObjectRefOf(ref)})
 	}
 	w := get(ref.Kind, ref.Name)
 	if name := cronJobOf(pod, w); name != "" {
@@ -153,55 +154,57 @@ func resolveWorkload(pod *corev1.Pod, find func(workload.Ref) *Workload) *Worklo
 		if by := metav1.GetControllerOfNoCopy(w.Meta); by != nil && by.Kind == workload.Deployment.Kind && isBuiltInOwner(by) {
 			return get(workload.Deployment, by.Name)
 		}
-	} else if hash := strings.LastIndexByte(ref.Name, '-'); hash > 0 {
-		if d := get(workload.Deployment, ref.Name[:hash]); d.Meta != nil {
+	} else if lastDash := strings.LastIndexByte(ref.Name, '-'); lastDash > 0 {
+		if d := get(workload.Deployment, ref.Name[:lastDash]); d.Meta != nil {
 			return d
 		}
 	}
 	return w
 }
 
-// ObjectOf names a workload as the target of an edit.
-func ObjectOf(ref workload.Ref) objectref.Object {
+// ObjectRefOf converts a workload reference to the general object reference that edits use as their target.
+func ObjectRefOf(ref workload.Ref) objectref.Object {
 	return objectref.Object{APIVersion: ref.Kind.APIVersion(), Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}
 }
 
+// WorkloadsOfKind iterates over the snapshot's workloads of one kind. The snapshot may be nil.
 func WorkloadsOfKind(s *snapshot.Snapshot, kind workload.Kind) iter.Seq[Workload] {
 	if s == nil {
 		return slices.Values([]Workload(nil))
 	}
 	switch kind.Kind {
 	case workload.Deployment.Kind:
-		return workloadsIn(kind, s.Deployments, func(w *appsv1.Deployment) Workload {
+		return iterateWorkloads(kind, s.Deployments, func(w *appsv1.Deployment) Workload {
 			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, Deployment: w}
 		})
 	case workload.StatefulSet.Kind:
-		return workloadsIn(kind, s.StatefulSets, func(w *appsv1.StatefulSet) Workload {
+		return iterateWorkloads(kind, s.StatefulSets, func(w *appsv1.StatefulSet) Workload {
 			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, StatefulSet: w}
 		})
 	case workload.DaemonSet.Kind:
-		return workloadsIn(kind, s.DaemonSets, func(w *appsv1.DaemonSet) Workload {
+		return iterateWorkloads(kind, s.DaemonSets, func(w *appsv1.DaemonSet) Workload {
 			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, DaemonSet: w}
 		})
 	case workload.ReplicaSet.Kind:
-		return workloadsIn(kind, s.ReplicaSets, ofReplicaSet)
+		return iterateWorkloads(kind, s.ReplicaSets, workloadFromReplicaSet)
 	case replicationController:
-		return workloadsIn(kind, func() ([]appsv1.ReplicaSet, error) { return replicationControllers(s), nil }, ofReplicaSet)
+		return iterateWorkloads(kind, func() ([]appsv1.ReplicaSet, error) { return replicationControllersAsReplicaSets(s), nil }, workloadFromReplicaSet)
 	case workload.Job.Kind:
-		return workloadsIn(kind, s.Jobs, func(w *batchv1.Job) Workload {
+		return iterateWorkloads(kind, s.Jobs, func(w *batchv1.Job) Workload {
 			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, Job: w}
 		})
 	}
-	return workloadsIn(kind, s.CronJobs, func(w *batchv1.CronJob) Workload {
+	return iterateWorkloads(kind, s.CronJobs, func(w *batchv1.CronJob) Workload {
 		return Workload{Meta: &w.ObjectMeta, Template: &w.Spec.JobTemplate.Spec.Template}
 	})
 }
 
-func ofReplicaSet(w *appsv1.ReplicaSet) Workload {
+func workloadFromReplicaSet(w *appsv1.ReplicaSet) Workload {
 	return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, ReplicaSet: w}
 }
 
-func workloadsIn[T any](kind workload.Kind, list func() ([]T, error), convert func(*T) Workload) iter.Seq[Workload] {
+// iterateWorkloads yields each object from list as a Workload: it calls convert, and then fills in the object reference and the pod spec.
+func iterateWorkloads[T any](kind workload.Kind, list func() ([]T, error), convert func(*T) Workload) iter.Seq[Workload] {
 	return func(yield func(Workload) bool) {
 		items, _ := list()
 		apiVersion := kind.APIVersion()
@@ -235,7 +238,8 @@ func FindNamed[T any, P interface {
 // scheduledName is the name of a Job that a CronJob created: its own, and the scheduled time in minutes, before 1.21 in seconds.
 var scheduledName = regexp.MustCompile(`^(.+)-([0-9]{8}|[0-9]{10})$`)
 
-// cronJobOf names the CronJob of a Job. If the Job was not read, its name decides.
+// cronJobOf returns the name of the CronJob that created a pod's Job, or "". If the Job was not read, the name is inferred from the Job's
+// name, whose suffix must be a scheduled time within a week of the pod's creation.
 func cronJobOf(pod *corev1.Pod, job *Workload) string {
 	if job.Kind != "Job" {
 		return ""
@@ -271,16 +275,16 @@ func ArgoRolloutOf(pod *metav1.ObjectMeta) string {
 }
 
 // ReplicasOf are the pods of the same workload that the snapshot has and that have not ended, this one included.
-var ReplicasOf = OfPod(func(c *Pod) []*corev1.Pod {
+var ReplicasOf = MemoizePerPod(func(c *Pod) []*corev1.Pod {
 	var out []*corev1.Pod
-	if Active(c.Object) {
+	if IsActivePod(c.Object) {
 		out = append(out, c.Object)
 	}
 	if c.Snap == nil || metav1.GetControllerOfNoCopy(c.Object) == nil {
 		return out
 	}
 	for _, p := range c.Snap.Replicas(workload.SubjectOf(&c.Object.ObjectMeta)) {
-		if p.Name != c.Object.Name && Active(p) {
+		if p.Name != c.Object.Name && IsActivePod(p) {
 			out = append(out, p)
 		}
 	}

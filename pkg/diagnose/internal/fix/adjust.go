@@ -16,105 +16,106 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// CheckChange checks a remedy built by [Change] or a similar function. If it fails, passing alternatives are put before it:
-// the largest accepted values, and the same values with a raised LimitRange or ResourceQuota. Other remedies are returned unchanged.
+// CheckChange checks whether a fix built by [Change] or a similar function would be admitted and scheduled, and returns it with the
+// result. A failing fix is preceded by alternatives, such as lower values or a raised quota. Other fixes are returned unchanged.
 func CheckChange(r check.Remedy) []check.Remedy {
 	in, ok := r.Intent.(*intent)
 	r.Intent = nil
 	if !ok || in.pod.Snap == nil {
 		return []check.Remedy{r}
 	}
-	first := in.evaluate()
-	return append(checkedRemedies(r, first), first.rolloutAlternatives()...)
+	result := in.evaluate()
+	return append(checkedRemedies(r, result), result.rolloutAlternatives()...)
 }
 
-// checkedRemedies returns r with the result of its check. If its verdict fails, alternatives or advice on what to change first come before
-// it.
-func checkedRemedies(r check.Remedy, first verdict) []check.Remedy {
-	if first.plan.delivery == unknownDelivery {
-		if first.unchecked != nil {
-			r.Check = first.checkResult(r.Check)
+// checkedRemedies returns the fix r with the result of its check. If the check failed, r is preceded by alternative fixes or by
+// advice on what to change first.
+func checkedRemedies(r check.Remedy, result verdict) []check.Remedy {
+	if result.plan.delivery == unknownDelivery {
+		if result.unchecked != nil {
+			r.Check = result.checkResult(r.Check)
 		}
-		return []check.Remedy{first.withHPAWarnings(r)}
+		return []check.Remedy{result.withHPAWarnings(r)}
 	}
-	return append(alternatives(r, first), remediesAfterDryRun(first, func(v verdict) check.Remedy { return v.withCheck(r) })...)
+	return append(alternativeRemedies(r, result), remediesAfterDryRun(result, func(v verdict) check.Remedy { return v.withCheck(r) })...)
 }
 
-// remediesAfterDryRun checks v against the API server's dry runs and converts it to a remedy. If they reject it, it is preceded by the
-// nearest fix that passes, or else by advice on what to change first.
-func remediesAfterDryRun(v verdict, remedy func(verdict) check.Remedy) []check.Remedy {
-	asked, instead := checkOnServer(v)
+// remediesAfterDryRun checks a fix against the API server's dry-run results and converts it with toRemedy. If the server rejects the
+// fix, it is preceded by the closest fix that passes, or else by advice on what to change first.
+func remediesAfterDryRun(v verdict, toRemedy func(verdict) check.Remedy) []check.Remedy {
+	checked, alternative := checkOnServer(v)
 	switch {
-	case v.rejected != nil, asked.rejected == nil:
-		return []check.Remedy{remedy(asked)}
-	case instead != nil:
-		return []check.Remedy{instead.adjustedRemedy(asked.rejected), remedy(asked)}
+	case v.rejected != nil, checked.rejected == nil:
+		return []check.Remedy{toRemedy(checked)}
+	case alternative != nil:
+		return []check.Remedy{alternative.adjustedRemedy(checked.rejected), toRemedy(checked)}
 	}
-	first, blocked := asked.unblockAdmissionRemedy()
+	precondition, blocked := checked.unblockAdmissionRemedy()
 	if !blocked {
-		first = check.Remedy{Summary: asked.preconditionText(), Short: "change the admission policy"}
-		if d := asked.server.denial; d != nil && d.ByQuota {
-			first.Short = "raise the quota"
+		precondition = check.Remedy{Summary: checked.preconditionText(), Short: "change the admission policy"}
+		if d := checked.server.denial; d != nil && d.ByQuota {
+			precondition.Short = "raise the quota"
 		} else if d != nil && d.MayConcernUser && !d.ConcernsResources() {
-			first.Summary += " If the policy denies only your user, --check=local prints the command anyway."
+			precondition.Summary += " If the policy denies only your user, --check=local prints the command anyway."
 		}
 	}
-	return []check.Remedy{first, remedy(asked)}
+	return []check.Remedy{precondition, toRemedy(checked)}
 }
 
-// alternatives returns what to offer if the requested remedy fails the local checks, the best first: adjusted values, a raised LimitRange
-// or ResourceQuota, or advice on what to change first.
-func alternatives(asked check.Remedy, first verdict) []check.Remedy {
-	v, bound := adjustToFit(first)
+// alternativeRemedies returns the fixes to offer if the requested fix fails the local checks, best first: adjusted values, a raised
+// LimitRange or ResourceQuota, or advice on what to change first.
+func alternativeRemedies(requested check.Remedy, original verdict) []check.Remedy {
+	v, violation := adjustToFit(original)
 	var out []check.Remedy
-	if v.rejected == nil && bound != nil {
+	if v.rejected == nil && violation != nil {
 		// A policy that denies this size also denies the full one, whatever LimitRange or quota is raised.
-		if out = remediesAfterDryRun(v, func(v verdict) check.Remedy { return v.adjustedRemedy(bound) }); len(out) > 1 {
+		if out = remediesAfterDryRun(v, func(v verdict) check.Remedy { return v.adjustedRemedy(violation) }); len(out) > 1 {
 			return out
 		}
 	}
-	fullSize := v.rejected == nil && equality.Semantic.DeepEqual(v.intent.want, first.intent.want)
-	if fullSize || first.rejected == nil {
+	fullSize := v.rejected == nil && equality.Semantic.DeepEqual(v.intent.want, original.intent.want)
+	if fullSize || original.rejected == nil {
 		return out
 	}
-	raising, mayEdit, ok := raisePolicyRemedy(asked, first)
+	raisePolicy, mayEdit, ok := raisePolicyRemedy(requested, original)
 	switch {
-	case ok && check.Failed(raising) && len(out) == 0 && raising.Check.Reason != DeniedByAdmission:
-		return []check.Remedy{{Summary: check.Sentences(raising.Check.Detail, "Correct that first.", v.preconditionText())}, raising}
-	case ok && check.Failed(raising) && len(out) == 0:
-		return []check.Remedy{{Summary: v.preconditionText()}, raising}
-	case ok && check.Failed(raising):
-		return append(out, raising)
+	case ok && check.Failed(raisePolicy) && len(out) == 0 && raisePolicy.Check.Reason != DeniedByAdmission:
+		return []check.Remedy{{Summary: check.Sentences(raisePolicy.Check.Detail, "Correct that first.", v.preconditionText())}, raisePolicy}
+	case ok && check.Failed(raisePolicy) && len(out) == 0:
+		return []check.Remedy{{Summary: v.preconditionText()}, raisePolicy}
+	case ok && check.Failed(raisePolicy):
+		return append(out, raisePolicy)
 	case !ok && len(out) == 0:
 		return []check.Remedy{{Summary: v.preconditionText()}}
 	case !ok:
 		return out
-	case len(out) == 0, mayEdit && !v.stillDoubles(bound):
-		return append([]check.Remedy{raising}, out...)
+	case len(out) == 0, mayEdit && !v.stillDoubles(violation):
+		return append([]check.Remedy{raisePolicy}, out...)
 	}
-	if raising.Check.Reason != DeniedByAdmission { // which has cut the size
-		_, _, wanted := first.intent.resourceChange(bound.Resource)
-		amount := facts.Quantity(bound.Resource, wanted)
-		out[0].Summary = check.Sentences(out[0].Summary, fmt.Sprintf("If that is not enough, %s and set %s.", raising.Short, &amount))
+	if raisePolicy.Check.Reason != DeniedByAdmission { // which has cut the size
+		_, _, wanted := original.intent.resourceChange(violation.Resource)
+		amount := facts.Quantity(violation.Resource, wanted)
+		out[0].Summary = check.Sentences(out[0].Summary, fmt.Sprintf("If that is not enough, %s and set %s.", raisePolicy.Short, &amount))
 	}
-	return append(out, raising)
+	return append(out, raisePolicy)
 }
 
-// adjustedRemedy returns the checked remedy for a fix that was adjusted to avoid a violation. If the fix is admissible, its check names
-// that violation.
-func (v verdict) adjustedRemedy(bound *policy.Violation) check.Remedy {
-	r := v.plan.remedy() // what the rule added is about the values that it asked for
+// adjustedRemedy returns the fix that was adjusted to avoid a violation, with the result of its check.
+// If the fix is admissible, that result names the violation as the reason for the adjustment.
+func (v verdict) adjustedRemedy(avoided *policy.Violation) check.Remedy {
+	r := v.plan.toRemedy() // what the rule added is about the values that it asked for
 	r.Short = v.intent.shortFix(v.plan)
 	if r = v.withCheck(r); r.Check.Outcome == report.Admissible {
-		r.Check.Reason, r.Check.Detail = bound.Reason, check.Sentences(r.Check.Detail, "Adjusted: "+bound.String()+".")
+		r.Check.Reason, r.Check.Detail = avoided.Reason, check.Sentences(r.Check.Detail, "Adjusted: "+avoided.String()+".")
 	}
 	return r
 }
 
-// withCheck stores the verdict as the remedy's check, and removes a command that would do harm.
+// withCheck returns the fix r with the check result and warnings from v. A rejected fix loses its steps, and a fix whose new pod
+// fits on no node becomes manual if running its command would cause harm.
 func (v verdict) withCheck(r check.Remedy) check.Remedy {
 	if v.rejected != nil {
-		return check.Remedy{Summary: v.intent.withValues(r.Summary), Check: &report.Check{Outcome: report.Fails, Reason: v.rejected.Reason, Detail: violationSentence(v.rejected), DryRun: v.server.state()}}
+		return check.Remedy{Summary: v.intent.summaryWithValues(r.Summary), Check: &report.Check{Outcome: report.Fails, Reason: v.rejected.Reason, Detail: violationSentence(v.rejected), DryRun: v.server.state()}}
 	}
 	r.Warn(report.CautionPrecondition, v.server.caution)
 	r.Cautions = r.Cautions.And(v.server.serverWarnings())
@@ -141,8 +142,8 @@ func (v verdict) withCheck(r check.Remedy) check.Remedy {
 	return v.withSideEffectWarnings(r)
 }
 
-// checkResult builds the reported check of a fix that nothing rejects. byRule is the result of the rule's own replay, or nil. If that
-// showed the fix to work on this node, the outcome is Clears even if other checks could not run.
+// checkResult returns the check result to report for a fix that nothing rejects. byRule is the result of the rule's own simulation,
+// or nil. If that simulation showed that the fix works on this node, the outcome is Clears even if other checks could not run.
 func (v verdict) checkResult(byRule *report.Check) *report.Check {
 	out := *cmp.Or(v.unchecked, &report.Check{Outcome: report.Admissible})
 	if v.intent.shrinks {
@@ -161,7 +162,7 @@ func (v verdict) checkResult(byRule *report.Check) *report.Check {
 		}
 	}
 	if out.Outcome != report.NotChecked {
-		out.Detail = check.Sentences(v.server.describe(out.Passed), out.Detail)
+		out.Detail = check.Sentences(v.server.describeChecks(out.Passed), out.Detail)
 	}
 	return &out
 }
@@ -193,18 +194,18 @@ func (v verdict) actionText() string {
 
 // adjustToFit adjusts a fix whose pod is rejected or fits on no node, by raising a request, deleting the old pod first or lowering the
 // values. It returns the verdict to show, and the violation that forced the adjustment, or nil if none succeeded or was needed.
-func adjustToFit(first verdict) (verdict, *policy.Violation) {
-	v, bound := raiseRequestForRatio(first), first.rejected
+func adjustToFit(original verdict) (verdict, *policy.Violation) {
+	v, violation := raiseRequestForRatio(original), original.rejected
 	if v.rejected != nil {
 		nearest, ok := findAcceptedVariant(v)
 		if !ok {
 			return v, nil
 		}
-		v, bound = nearest, v.rejected
+		v, violation = nearest, v.rejected
 	}
 	if v.unplaced != nil && !canProvisionNode(v.intent.pod, v.result) {
-		if alone, ok := evaluateWithoutCopy(v); ok && alone.rejected == nil && alone.unplaced == nil {
-			return alone, v.unplaced
+		if withoutCopy, ok := evaluateWithoutCopy(v); ok && withoutCopy.rejected == nil && withoutCopy.unplaced == nil {
+			return withoutCopy, v.unplaced
 		}
 		// Another node may have more, so a lower value is preferred only if it is most of the way, or if the command would be withheld.
 		share := 0.0
@@ -215,16 +216,16 @@ func adjustToFit(first verdict) (verdict, *policy.Violation) {
 			return placed, v.unplaced
 		}
 	}
-	return v, bound
+	return v, violation
 }
 
-// findAcceptedVariant looks for a variant of a rejected fix that passes the local checks. It first tries to replace the pod instead of
-// copying it, and then lower values.
+// findAcceptedVariant looks for a variant of a rejected fix that passes the local checks. It first tries replacing the pod instead
+// of creating a copy next to it, and then tries lower resource values.
 func findAcceptedVariant(v verdict) (verdict, bool) {
 	attempts := []verdict{v}
-	if alone, ok := evaluateWithoutCopy(v); ok {
-		if attempts = append(attempts, alone); alone.rejected == nil {
-			return alone, true
+	if withoutCopy, ok := evaluateWithoutCopy(v); ok {
+		if attempts = append(attempts, withoutCopy); withoutCopy.rejected == nil {
+			return withoutCopy, true
 		}
 	}
 	for _, attempt := range attempts {
@@ -235,9 +236,10 @@ func findAcceptedVariant(v verdict) (verdict, bool) {
 	return v, false
 }
 
-// evaluateWithoutCopy checks the fix again with the old pod deleted first. ok is false unless the fix creates a copy of an active pod.
-func evaluateWithoutCopy(v verdict) (alone verdict, ok bool) {
-	if v.plan.delivery != asCopy || !facts.Active(v.intent.pod.Object) {
+// evaluateWithoutCopy checks a fix again as if it deleted the old pod before creating the new one.
+// ok is false unless the fix creates a copy of an active pod.
+func evaluateWithoutCopy(v verdict) (result verdict, ok bool) {
+	if v.plan.delivery != asCopy || !facts.IsActivePod(v.intent.pod.Object) {
 		return v, false
 	}
 	in := v.intent
@@ -253,16 +255,16 @@ func raiseRequestForRatio(v verdict) verdict {
 	}
 	in, name := v.intent, v.rejected.Resource
 	limit, changed := in.want.Own.Limits[name]
-	least, by := policy.LeastRequest(name, limit, policiesOf(in.pod).ranges)
+	least, limitRange := policy.MinRequestForLimit(name, limit, policiesOf(in.pod).ranges)
 	if !changed || least == 0 {
 		return v
 	}
-	request := facts.RoundedUp(name, least)
+	request := facts.RoundUpQuantity(name, least)
 	if _, named := in.want.Own.Requests[name]; named && !in.lowered && !in.hasSizedSettings() { // the rule's summary has another request
 		in.summary = fmt.Sprintf("Raise limits.%s to %s.", name, &limit)
 	}
-	in.want.Own.Requests = facts.Merged(in.want.Own.Requests, corev1.ResourceList{name: request})
-	in.summary += fmt.Sprintf(" LimitRange %s then requires a request of %s.", by, &request)
+	in.want.Own.Requests = facts.MergeResourceLists(in.want.Own.Requests, corev1.ResourceList{name: request})
+	in.summary += fmt.Sprintf(" LimitRange %s then requires a request of %s.", limitRange, &request)
 	raised := in.evaluate()
 	raised.intent = v.intent // lower values need another request
 	return raised
@@ -278,42 +280,43 @@ type sizeRange struct {
 	exclusive bool
 }
 
-// smallerSizes returns the amounts to try below the requested one. Each adds at least 10% to the current amount, and at least share of the
-// requested increase: less is not worth a restart.
+// smallerSizes returns the range of amounts to try between the current and the requested amount of a resource. Each adds at least
+// 10% and at least the fraction share of the requested increase, as less is not worth a restart. It is false unless the fix raises it.
 func (v verdict) smallerSizes(name corev1.ResourceName, share float64) (sizeRange, bool) {
 	in := v.intent
-	kind, now, wanted := in.resourceChange(name)
-	if in.newPod || wanted <= now {
+	kind, current, wanted := in.resourceChange(name)
+	if in.newPod || wanted <= current {
 		return sizeRange{}, false
 	}
 	s := sizeRange{intent: in, name: name, kind: kind, step: facts.RoundingUnit(name)}
-	wholeCPUs := name == corev1.ResourceCPU && now%1000 == 0 && wanted%1000 == 0
+	wholeCPUs := name == corev1.ResourceCPU && current%1000 == 0 && wanted%1000 == 0
 	if s.exclusive = wholeCPUs && v.result.Status.QOSClass == corev1.PodQOSGuaranteed && in.pod.Config.CPUManagerPolicy == "static"; s.exclusive {
 		s.step = 1000
 	}
-	s.least, s.most = (now+max(now/10, int64(share*float64(wanted-now)), 1)-1)/s.step+1, (wanted-1)/s.step
+	s.least, s.most = (current+max(current/10, int64(share*float64(wanted-current)), 1)-1)/s.step+1, (wanted-1)/s.step
 	return s, true
 }
 
-// evaluateSize runs the local checks on the fix with its resource capped at steps times s.step. A fix with settings that were sized for the
-// full amount stays rejected, with the violation by.
-func evaluateSize(s sizeRange, steps int64, summary string, by *policy.Violation) verdict {
+// evaluateSize runs the local checks on a fix with its resource capped at steps * s.step. If the fix also has settings that were
+// sized for the full amount, it cannot be lowered and is returned as rejected with the given violation.
+func evaluateSize(s sizeRange, steps int64, summary string, violation *policy.Violation) verdict {
 	lowered := s.intent
 	lowered.want, lowered.summary = capResources(lowered.want, corev1.ResourceList{s.name: facts.Quantity(s.name, steps*s.step)}), summary
 	if lowered.lowered = true; lowered.hasSizedSettings() {
-		return verdict{intent: lowered, rejected: by}
+		return verdict{intent: lowered, rejected: violation}
 	}
 	return raiseRequestForRatio(lowered.evaluate())
 }
 
-// hasSizedSettings reports whether the fix also sets variables, program settings or a volume, which were sized for the full amount.
+// hasSizedSettings reports whether the fix also sets environment variables, program settings or a volume size. Those values were
+// computed for the requested resources, and would not suit lower ones.
 func (in intent) hasSizedSettings() bool {
 	return len(in.want.Env)+len(in.program.Settings) > 0 || in.want.Volume != ""
 }
 
-// findLargestAccepted lowers the resource that bound names to the largest amount for which violation returns nil, and returns that verdict.
-// It returns false if no such amount keeps at least share of the requested increase.
-func findLargestAccepted(v verdict, bound *policy.Violation, share float64, violation func(verdict) *policy.Violation) (verdict, bool) {
+// findLargestAccepted lowers the resource that bound names to the largest amount for which findViolation returns nil, and returns the
+// checked fix. It returns false if no such amount keeps at least the fraction share of the requested increase.
+func findLargestAccepted(v verdict, bound *policy.Violation, share float64, findViolation func(verdict) *policy.Violation) (verdict, bool) {
 	s, ok := v.smallerSizes(bound.Resource, share)
 	if !ok {
 		return v, false
@@ -324,30 +327,30 @@ func findLargestAccepted(v verdict, bound *policy.Violation, share float64, viol
 		return evaluateSize(s, steps, fmt.Sprintf("Raise %ss.%s to %s, the most that %s allows.", s.kind, s.name, &amount, by.By), by)
 	}
 	// All bounds but the kubelet's are monotonic: with full-pcpus-only it admits 2 and 4 CPUs, but not 3.
-	gaps := func(by *policy.Violation) bool { return s.exclusive && by.Reason == KubeletRejects }
+	isNonMonotonic := func(by *policy.Violation) bool { return s.exclusive && by.Reason == KubeletRejects }
 	most := least - 1 + int64(sort.Search(int(max(s.most-least+1, 0)), func(i int) bool {
-		by := violation(try(least+int64(i), bound))
-		if by != nil && !gaps(by) {
+		by := findViolation(try(least+int64(i), bound))
+		if by != nil && !isNonMonotonic(by) {
 			bound = by // the last one found is the tightest
 		}
-		return by != nil && !gaps(by)
+		return by != nil && !isNonMonotonic(by)
 	}))
 	const maxReplays = 16
 	for steps := most; steps >= least && steps > most-maxReplays; steps-- {
 		lowered := try(steps, bound)
-		if violation(lowered) == nil {
+		if findViolation(lowered) == nil {
 			return lowered, true
 		}
-		bound = violation(lowered)
+		bound = findViolation(lowered)
 	}
 	return v, false
 }
 
-// resourceChange returns which field the intent sets for a resource (the limit, or else the request), with the current and the new amount.
-func (in intent) resourceChange(name corev1.ResourceName) (kind string, now, wanted int64) {
+// resourceChange returns which field the fix sets for a resource ("limit", or else "request"), with its current and new amounts.
+func (in intent) resourceChange(name corev1.ResourceName) (kind string, current, wanted int64) {
 	want, has := in.want.Pod, facts.PodLevelResources(&in.pod.Object.Spec)
-	if k, ok := in.pod.ContainerNamed(in.want.Container); ok && in.want.OfContainer() {
-		want, has = in.want.Own, EffectiveResources(in.pod, k)
+	if container, ok := in.pod.ContainerNamed(in.want.Container); ok && in.want.OfContainer() {
+		want, has = in.want.Own, EffectiveResources(in.pod, container)
 	}
 	if q, ok := want.Limits[name]; ok {
 		return "limit", check.CountedAmount(name, has.Limits[name]), check.CountedAmount(name, q)
@@ -358,7 +361,7 @@ func (in intent) resourceChange(name corev1.ResourceName) (kind string, now, wan
 // capResources returns a copy of want in which no request or limit exceeds bounds.
 func capResources(want change.Resources, bounds corev1.ResourceList) change.Resources {
 	for _, list := range []*corev1.ResourceList{&want.Own.Requests, &want.Own.Limits, &want.Pod.Requests, &want.Pod.Limits} {
-		*list = facts.Merged(*list, nil)
+		*list = facts.MergeResourceLists(*list, nil)
 		for name := range facts.ResourcesAbove(*list, bounds) {
 			(*list)[name] = bounds[name]
 		}

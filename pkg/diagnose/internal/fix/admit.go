@@ -35,19 +35,19 @@ func newLocalAdmission(s *snapshot.Snapshot, namespace string, pod *corev1.Pod) 
 
 // splitLimitRangeDefaults returns a copy of the pod's spec without the requests and limits that a LimitRange set, and those defaults.
 func splitLimitRangeDefaults(pod *corev1.Pod) (*corev1.PodSpec, corev1.LimitRangeItem) {
-	c, spec := facts.NewUnreadPod(nil, pod), pod.Spec.DeepCopy()
+	podFacts, spec := facts.NewPodWithoutCgroups(nil, pod), pod.Spec.DeepCopy()
 	defaults := corev1.LimitRangeItem{Type: corev1.LimitTypeContainer, Default: corev1.ResourceList{}, DefaultRequest: corev1.ResourceList{}}
-	for _, k := range slices.Concat(spec.InitContainers, spec.Containers) {
-		for name, q := range k.Resources.Limits {
-			if c.DefaultLimit(k.Name, name) {
+	for _, container := range slices.Concat(spec.InitContainers, spec.Containers) {
+		for name, q := range container.Resources.Limits {
+			if podFacts.DefaultLimit(container.Name, name) {
 				defaults.Default[name] = q
-				delete(k.Resources.Limits, name)
+				delete(container.Resources.Limits, name)
 			}
 		}
-		for name, q := range k.Resources.Requests {
-			if c.DefaultRequest(k.Name, name) {
+		for name, q := range container.Resources.Requests {
+			if podFacts.DefaultRequest(container.Name, name) {
 				defaults.DefaultRequest[name] = q
-				delete(k.Resources.Requests, name)
+				delete(container.Resources.Requests, name)
 			}
 		}
 	}
@@ -64,8 +64,8 @@ func (a localAdmission) admit(template corev1.PodTemplateSpec) *corev1.PodSpec {
 	return &pod.Spec
 }
 
-// DefaultedResources returns the requests and limits of a container in the workload's template, with the defaults that a new pod gets now.
-// It returns false if the template was not read or lacks the container.
+// DefaultedResources returns a container's requests and limits in the workload's template, with the defaults that admission would
+// add to a new pod. It returns false if the template was not read or lacks the container.
 func DefaultedResources(c *facts.Pod, container string) (corev1.ResourceRequirements, bool) {
 	k := c.Template(container)
 	if k == nil {
@@ -84,44 +84,44 @@ func currentLimitRanges(c *facts.Pod) []corev1.LimitRange {
 	return newLocalAdmission(c.Snap, c.Object.Namespace, c.Object).ranges
 }
 
-// changedDefaults returns the LimitRange defaults that the container would get in a new pod, and that differ from its values in this pod.
+// changedDefaults returns the LimitRange defaults that the container would get in a new pod and that differ from its current values.
 func (in intent) changedDefaults() corev1.ResourceRequirements {
 	admitted, ok := DefaultedResources(in.pod, in.want.Container)
 	if !ok || in.restores {
 		return corev1.ResourceRequirements{}
 	}
 	written := in.pod.Template(in.want.Container).Resources
-	k, _ := in.pod.ContainerNamed(in.want.Container)
-	keepNew := func(amounts, written, present corev1.ResourceList) {
+	container, _ := in.pod.ContainerNamed(in.want.Container)
+	keepChangedDefaults := func(amounts, written, present corev1.ResourceList) {
 		maps.DeleteFunc(amounts, func(name corev1.ResourceName, q resource.Quantity) bool {
 			_, set := written[name]
 			return set || q.Equal(present[name])
 		})
 	}
-	keepNew(admitted.Limits, written.Limits, k.Resources.Limits)
-	keepNew(admitted.Requests, facts.Merged(written.Limits, written.Requests), k.Resources.Requests)
+	keepChangedDefaults(admitted.Limits, written.Limits, container.Resources.Limits)
+	keepChangedDefaults(admitted.Requests, facts.MergeResourceLists(written.Limits, written.Requests), container.Resources.Requests)
 	return admitted
 }
 
-// withRequestsPreserved adds to the intent the current value of each request that the edit would change as a side effect. A request that a
-// template lacks defaults to the limit, before any LimitRange applies, so a new limit changes it.
+// withRequestsPreserved extends the fix to set explicitly each request that would otherwise change as a side effect.
+// A request missing from the template defaults to the limit, before any LimitRange applies, so a new limit would change it.
 func (in intent) withRequestsPreserved(template *corev1.PodSpec) intent {
 	if template == nil || in.restores || facts.ContainerIn(template, in.want.Container) == nil {
 		return in
 	}
 	edited := template.DeepCopy()
 	applyResources(edited, in.want)
-	a := newLocalAdmission(in.pod.Snap, in.pod.Object.Namespace, in.pod.Object)
-	before := facts.ResourcesIn(a.admit(corev1.PodTemplateSpec{Spec: *template}), in.want.Container)
-	after := facts.ResourcesIn(a.admit(corev1.PodTemplateSpec{Spec: *edited}), in.want.Container)
+	admission := newLocalAdmission(in.pod.Snap, in.pod.Object.Namespace, in.pod.Object)
+	before := facts.ResourcesIn(admission.admit(corev1.PodTemplateSpec{Spec: *template}), in.want.Container)
+	after := facts.ResourcesIn(admission.admit(corev1.PodTemplateSpec{Spec: *edited}), in.want.Container)
 	for _, name := range slices.Sorted(maps.Keys(before.Requests)) {
 		request := before.Requests[name]
-		_, asked := in.want.Own.Requests[name]
+		_, setByFix := in.want.Own.Requests[name]
 		limit, limited := after.Limits[name]
-		if aboveLimit := limited && request.Cmp(limit) > 0; asked || aboveLimit || request.Equal(after.Requests[name]) {
+		if aboveLimit := limited && request.Cmp(limit) > 0; setByFix || aboveLimit || request.Equal(after.Requests[name]) {
 			continue
 		}
-		in.want.Own.Requests = facts.Merged(in.want.Own.Requests, corev1.ResourceList{name: request})
+		in.want.Own.Requests = facts.MergeResourceLists(in.want.Own.Requests, corev1.ResourceList{name: request})
 		in.summary = check.Sentences(in.summary, fmt.Sprintf("Setting requests.%s keeps it at %s.", name, &request))
 	}
 	return in

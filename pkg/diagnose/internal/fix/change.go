@@ -20,27 +20,27 @@ import (
 // WholeSteps is the unit to which a proposed memory size is rounded.
 const WholeSteps = 16 << 20
 
-// Change is the fix that gives a container these requests and limits. It edits the place that the pod's spec comes from, and has
-// the further steps by which the edit reaches the pod. Where no command can do that, it has the edit and says where to make it.
-// Summary says what the values rest on; [CheckChange] adds a remedy with lower ones if they are rejected.
-func Change(c *facts.Pod, container, summary string, requests, limits corev1.ResourceList) check.Remedy {
-	return intent{pod: c, want: containerChange(c, container, requests, limits), summary: summary}.remedy()
+// Change returns a fix that sets a container's requests and limits in the object that the pod's spec comes from, with any steps needed
+// to roll it out. If no command can do that, the fix says where to make the edit. summary gives the reason for the values.
+// [CheckChange] adds a fix with lower values if these would be rejected.
+func Change(pod *facts.Pod, container, summary string, requests, limits corev1.ResourceList) check.Remedy {
+	return intent{pod: pod, want: containerChange(pod, container, requests, limits), summary: summary}.buildRemedy()
 }
 
 // ChangePod returns a fix that sets pod-level requests and limits.
-func ChangePod(c *facts.Pod, summary string, requests, limits corev1.ResourceList) check.Remedy {
-	want := change.Resources{Pod: corev1.ResourceRequirements{Requests: requestsKeepingQOS(c, requests, limits), Limits: limits}}
-	return intent{pod: c, want: want, summary: summary}.remedy()
+func ChangePod(pod *facts.Pod, summary string, requests, limits corev1.ResourceList) check.Remedy {
+	want := change.Resources{Pod: corev1.ResourceRequirements{Requests: requestsKeepingQOS(pod, requests, limits), Limits: limits}}
+	return intent{pod: pod, want: want, summary: summary}.buildRemedy()
 }
 
 // ChangeVolume returns a fix that sets the sizeLimit of an emptyDir volume.
-func ChangeVolume(c *facts.Pod, volume, summary string, size resource.Quantity) check.Remedy {
-	return intent{pod: c, want: change.Resources{Volume: volume, SizeLimit: size}, summary: summary}.remedy()
+func ChangeVolume(pod *facts.Pod, volume, summary string, size resource.Quantity) check.Remedy {
+	return intent{pod: pod, want: change.Resources{Volume: volume, SizeLimit: size}, summary: summary}.buildRemedy()
 }
 
 // Configure returns a fix that applies want. Unlike [Change], it can also set environment variables, probes or an emptyDir volume.
-func Configure(c *facts.Pod, summary string, want change.Resources) check.Remedy {
-	return intent{pod: c, want: withImpliedResources(c, want), summary: summary}.remedy()
+func Configure(pod *facts.Pod, summary string, want change.Resources) check.Remedy {
+	return intent{pod: pod, want: withImpliedResources(pod, want), summary: summary}.buildRemedy()
 }
 
 // withImpliedResources adds to want the requests and limits that must change with it, such as the requests that keep a pod Guaranteed.
@@ -57,41 +57,41 @@ func CompleteResources(c *facts.Pod, container string, amounts corev1.ResourceRe
 
 // Recreate returns a fix that sets a container's requests and limits in a new pod, for values that take effect at pod admission. Unlike
 // [Change], it never resizes in place, and its values are not lowered.
-func Recreate(c *facts.Pod, container, summary string, requests, limits corev1.ResourceList) check.Remedy {
-	return intent{pod: c, want: containerChange(c, container, requests, limits), summary: summary, newPod: true}.remedy()
+func Recreate(pod *facts.Pod, container, summary string, requests, limits corev1.ResourceList) check.Remedy {
+	return intent{pod: pod, want: containerChange(pod, container, requests, limits), summary: summary, newPod: true}.buildRemedy()
 }
 
-// Shrink returns a fix that recreates a healthy pod with a container's requests and limits lowered to amounts. No check shows that the
-// application works with less, so the fix never counts as checked, and keeps the rank that its rule gives it.
-func Shrink(c *facts.Pod, container, summary string, amounts corev1.ResourceList) check.Remedy {
-	return intent{pod: c, want: containerChange(c, container, amounts, amounts), summary: summary, newPod: true, shrinks: true}.remedy()
+// Shrink returns a fix that recreates a healthy pod with a container's requests and limits lowered to amounts. Nothing can verify that
+// the application works with less, so the fix is never reported as checked, and keeps the position that its rule gives it.
+func Shrink(pod *facts.Pod, container, summary string, amounts corev1.ResourceList) check.Remedy {
+	return intent{pod: pod, want: containerChange(pod, container, amounts, amounts), summary: summary, newPod: true, shrinks: true}.buildRemedy()
 }
 
 // Restart returns a fix that recreates the pod unchanged, by a rollout restart of its whole workload where possible.
-func Restart(c *facts.Pod, summary string) check.Remedy {
-	return intent{pod: c, summary: summary, newPod: true, allReplicas: true}.remedy()
+func Restart(pod *facts.Pod, summary string) check.Remedy {
+	return intent{pod: pod, summary: summary, newPod: true, allReplicas: true}.buildRemedy()
 }
 
 // RestartPod returns a fix that recreates only this pod, unchanged.
-func RestartPod(c *facts.Pod, summary string) check.Remedy {
-	return intent{pod: c, summary: summary, newPod: true}.remedy()
+func RestartPod(pod *facts.Pod, summary string) check.Remedy {
+	return intent{pod: pod, summary: summary, newPod: true}.buildRemedy()
 }
 
 // containerChange builds the change of a container's requests and limits. It adds the values that must change with them, so that the pod
 // stays valid and a Guaranteed pod stays Guaranteed.
-func containerChange(c *facts.Pod, container string, requests, limits corev1.ResourceList) change.Resources {
-	k, _ := c.ContainerNamed(container)
+func containerChange(pod *facts.Pod, container string, requests, limits corev1.ResourceList) change.Resources {
+	current, _ := pod.ContainerNamed(container)
 	// The API server rejects a request above its limit.
-	limits = facts.Merged(facts.ResourcesAbove(requests, k.Resources.Limits), limits)
-	if sizedByRequests(c) {
-		requests = facts.Merged(requests, limits)
+	limits = facts.MergeResourceLists(facts.ResourcesAbove(requests, current.Resources.Limits), limits)
+	if sizedByRequests(pod) {
+		requests = facts.MergeResourceLists(requests, limits)
 	}
-	want := change.Resources{Container: container, Init: k.Init, Own: corev1.ResourceRequirements{Requests: requests, Limits: limits}}
-	if shared := c.Object.Spec.Resources; shared != nil {
-		more := facts.ResourcesAbove(limits, shared.Limits)
-		want.Pod = corev1.ResourceRequirements{Requests: requestsKeepingQOS(c, facts.ResourcesAbove(requests, shared.Requests), more), Limits: more}
+	want := change.Resources{Container: container, Init: current.Init, Own: corev1.ResourceRequirements{Requests: requests, Limits: limits}}
+	if podLevel := pod.Object.Spec.Resources; podLevel != nil {
+		podLimits := facts.ResourcesAbove(limits, podLevel.Limits)
+		want.Pod = corev1.ResourceRequirements{Requests: requestsKeepingQOS(pod, facts.ResourcesAbove(requests, podLevel.Requests), podLimits), Limits: podLimits}
 	} else {
-		want.Own.Requests = requestsKeepingQOS(c, requests, limits)
+		want.Own.Requests = requestsKeepingQOS(pod, requests, limits)
 	}
 	return want
 }
@@ -102,7 +102,7 @@ func requestsKeepingQOS(c *facts.Pod, requests, limits corev1.ResourceList) core
 	if nextPodQOSClass(c) != corev1.PodQOSGuaranteed {
 		return requests
 	}
-	return facts.Merged(limits, requests)
+	return facts.MergeResourceLists(limits, requests)
 }
 
 // nextPodQOSClass returns the QoS class that a new pod would have without a fix. The template may have changed since this pod was created.
@@ -113,7 +113,7 @@ func nextPodQOSClass(c *facts.Pod) corev1.PodQOSClass {
 	return alloc.QOSClass(c.Object, c.Rules)
 }
 
-// intent is the change that a rule requests. It stays with the remedy, so that the check can plan again with other values.
+// intent is the change that a rule requests. It is stored in the fix, so that the check can plan the fix again with other values.
 type intent struct {
 	pod     *facts.Pod
 	want    change.Resources // empty to recreate the pod as it is
@@ -126,8 +126,8 @@ type intent struct {
 	program Program
 	// restores: the values are those of an earlier revision, so a request that defaulted to its limit does so again.
 	restores bool
-	// made: the template already has the change.
-	made bool
+	// alreadyInTemplate is set if the workload's template already has the change.
+	alreadyInTemplate bool
 	// lowered: a bound has cut the size, and the summary says so.
 	lowered bool
 	// releases: the fix may release a held rollout, with all else that the template has.
@@ -138,7 +138,7 @@ type intent struct {
 	admitted *dryrun.Pod
 }
 
-// delivery is how the fix produces a pod that has it.
+// delivery is how a fix gets its change into a running pod, such as an in-place resize or a rollout.
 type delivery int
 
 const (
@@ -166,24 +166,25 @@ type plan struct {
 	node string
 	// unchecked is why the result cannot be predicted, if it cannot.
 	unchecked *report.Check
-	// made: the template already has the change, so the plan only says why the pod does not.
-	made     bool
-	settings []report.Setting
+	// alreadyInTemplate is set if the workload's template already has the change, so the plan only says why the pod does not.
+	alreadyInTemplate bool
+	settings          []report.Setting
 	// short is the next step in a few words, if that is not the change itself.
 	short string
 	// avoidsRelease: the usual plan would release a held rollout with other changes, and this one takes its place.
 	avoidsRelease bool
 }
 
+// notChecked returns a check result with the outcome NotChecked, the given reason and a formatted explanation.
 func notChecked(reason report.Reason, format string, args ...any) *report.Check {
 	return &report.Check{Outcome: report.NotChecked, Reason: reason, Detail: fmt.Sprintf(format, args...)}
 }
 
-// remedy plans the change and returns it as an unchecked remedy, which keeps the intent for [CheckChange].
-func (in intent) remedy() check.Remedy {
-	p := in.plan()
-	r := p.remedy()
-	in.made = p.made
+// buildRemedy plans the requested change and returns it as an unchecked fix. The fix stores the request for [CheckChange].
+func (in intent) buildRemedy() check.Remedy {
+	p := in.buildPlan()
+	r := p.toRemedy()
+	in.alreadyInTemplate = p.alreadyInTemplate
 	r.Intent, r.Short = &in, in.shortFix(p)
 	describedInWords := len(p.steps) == 0 && !p.avoidsRelease && (p.delivery == unknownDelivery || !p.applies.Empty())
 	if describedInWords && !in.want.Empty() && in.pod.VirtualMachine() == "" { // KubeVirt computes the pod's values from others
@@ -192,7 +193,7 @@ func (in intent) remedy() check.Remedy {
 	return r
 }
 
-// shortFix returns the fix in a few words, such as "remove the CPU limit", or "" if the finding's usual label applies.
+// shortFix describes the fix in a few words, such as "remove the CPU limit". It returns "" if the finding's default label applies.
 func (in intent) shortFix(p plan) string {
 	switch want := in.want; {
 	case p.short != "":
@@ -207,17 +208,18 @@ func (in intent) shortFix(p plan) string {
 	return in.short
 }
 
-func (p plan) remedy() check.Remedy {
+func (p plan) toRemedy() check.Remedy {
 	return check.Remedy{Summary: p.summary, Steps: p.steps, Cautions: p.cautions, Settings: p.settings}
 }
 
-// plan works out how to apply the change at the source of the pod's spec, or why that is not possible.
-func (in intent) plan() plan {
+// buildPlan returns the steps that apply the requested change where the pod's spec comes from, or a plan that explains why no
+// command can do so.
+func (in intent) buildPlan() plan {
 	p, ok := in.planWithoutEdit()
 	if !ok {
 		p = in.planAtSource()
 	}
-	if p = in.withPendingChanges(p); !p.made && !p.avoidsRelease {
+	if p = in.withPendingChanges(p); !p.alreadyInTemplate && !p.avoidsRelease {
 		p.settings = slices.Clone(in.program.Settings)
 	}
 	for i := range p.settings {
@@ -229,64 +231,64 @@ func (in intent) plan() plan {
 // planAtSource plans the change in the place that the pod's spec comes from, such as a manifest, the bare pod, an injector, a VPA or a
 // workload's template.
 func (in intent) planAtSource() plan {
-	c := in.pod
-	switch unseen := in.missingInput(); {
-	case c.IsManifest() && in.want.Empty() && in.program.Restart:
+	pod := in.pod
+	switch missing := in.missingInput(); {
+	case pod.IsManifest() && in.want.Empty() && in.program.Restart:
 		return plan{summary: in.summary}
-	case c.IsManifest():
+	case pod.IsManifest():
 		return plan{summary: in.withRequestsPreserved(in.templateSpec()).summaryWithPlaceAndValues("the manifest"), unchecked: notChecked(report.NotSimulated, "The input has no cluster to check the change against.")}
-	case unseen != "":
-		return plan{summary: in.summary, unchecked: notChecked(report.NotSimulated, "The input does not show %s.", unseen),
-			cautions: report.Warn(report.CautionPrecondition, "There is no command, because the input does not show "+unseen+".")}
+	case missing != "":
+		return plan{summary: in.summary, unchecked: notChecked(report.NotSimulated, "The input does not show %s.", missing),
+			cautions: report.Warn(report.CautionPrecondition, "There is no command, because the input does not show "+missing+".")}
 	case in.want.Empty() && len(in.program.Arguments) == 0:
 		return in.planRestart()
 	}
-	if _, ok := c.ContainerNamed(in.want.Container); !ok && in.want.OfContainer() {
+	if _, ok := pod.ContainerNamed(in.want.Container); !ok && in.want.OfContainer() {
 		return plan{summary: in.summary, unchecked: notChecked(EditDoesNotApply, "The pod has no container %s.", in.want.Container)}
 	}
-	controller := metav1.GetControllerOfNoCopy(c.Object)
-	if machine := c.VirtualMachine(); machine != "" && in.want.OfContainer() {
+	controller := metav1.GetControllerOfNoCopy(pod.Object)
+	if machine := pod.VirtualMachine(); machine != "" && in.want.OfContainer() {
 		return plan{summary: kubeVirtAdvice(machine, in.want, in.summary), unchecked: unknownOwnerCheck(controller)}
 	}
-	if facts.IsStatic(c.Object) {
-		return plan{summary: in.summaryWithPlaceAndValues("the pod's manifest on node " + c.Object.Spec.NodeName),
+	if facts.IsStatic(pod.Object) {
+		return plan{summary: in.summaryWithPlaceAndValues("the pod's manifest on node " + pod.Object.Spec.NodeName),
 			unchecked: notChecked(StaticPod, "The kubelet creates a static pod from a file that was not read.")}
 	}
-	if where := facts.CreatorConfigLocation(c.Object); where != "" {
+	if where := facts.CreatorConfigLocation(pod.Object); where != "" {
 		return plan{summary: in.summaryWithPlaceAndValues(where + ", which creates each pod"), delivery: fromPodSpec, applies: in.want}
 	}
 	if controller == nil {
-		if where := c.Manager().Source("the pod"); where != "" {
-			edit := change.SetResources(change.Pod(c.Object.Namespace, c.Object.Name), in.want)
+		if where := pod.Manager().Source("the pod"); where != "" {
+			edit := change.SetResources(change.Pod(pod.Object.Namespace, pod.Object.Name), in.want)
 			return plan{summary: in.summaryWithPlace(where), steps: edit.InSource(), delivery: fromPodSpec, applies: in.want}
 		}
 		return in.planBarePod()
 	}
-	o := facts.WorkloadOf(c)
-	if o == nil {
+	owner := facts.WorkloadOf(pod)
+	if owner == nil {
 		return in.planCustomOwner(controller)
 	}
-	if by, ok := injectorOf(c.Object, in.want.Container); ok {
-		return in.planInjectedContainer(by, o)
+	if webhook, ok := injectorOf(pod.Object, in.want.Container); ok {
+		return in.planInjectedContainer(webhook, owner)
 	}
-	if p, ok := in.planVPAChange(o); ok {
+	if p, ok := in.planVPAChange(owner); ok {
 		return p
 	}
-	if o.Kind == "Job" {
-		return in.withRequestsPreserved(in.templateSpec()).planJob(o)
+	if owner.Kind == "Job" {
+		return in.withRequestsPreserved(in.templateSpec()).planJob(owner)
 	}
-	return in.planTemplateChange(o)
+	return in.planTemplateChange(owner)
 }
 
-// missingInput names the part of the pod that a command depends on or would overwrite, but that partial input does not show. It returns ""
-// if nothing is missing.
+// missingInput names a part of the pod that the fix's command depends on or would overwrite, but that is missing from partial input
+// such as kubectl describe output. It returns "" if nothing is missing.
 func (in intent) missingInput() string {
-	switch c, container := in.pod, in.want.Container; {
-	case c.Unseen(fragment.Owner):
+	switch pod, container := in.pod, in.want.Container; {
+	case pod.Unseen(fragment.Owner):
 		return "the pod's owner"
-	case c.Unseen(fragment.Limits(container)), c.Unseen(fragment.Requests(container)):
+	case pod.Unseen(fragment.Limits(container)), pod.Unseen(fragment.Requests(container)):
 		return "all of the container's resources"
-	case len(in.want.Env) > 0 && c.Unseen(fragment.Settings(container)):
+	case len(in.want.Env) > 0 && pod.Unseen(fragment.Settings(container)):
 		return "the container's environment"
 	}
 	return ""
@@ -297,18 +299,18 @@ func (in intent) summaryWithPlaceAndValues(where string) string {
 	return fmt.Sprintf("%s Make this change in %s: %s.", in.summary, where, in.want)
 }
 
-// withValues adds the requested values to the summary of a fix that has no changes to list them.
-func (in intent) withValues(summary string) string {
+// summaryWithValues appends the requested values to summary, for a fix that is shown without its list of changed fields.
+func (in intent) summaryWithValues(summary string) string {
 	if in.want.Empty() {
 		return summary
 	}
 	return fmt.Sprintf("%s The values are %s.", summary, in.want)
 }
 
-// SummaryWithValues is the summary of a remedy that is shown without its edits.
+// SummaryWithValues returns a fix's summary with the requested values appended, for showing the fix without its edits.
 func SummaryWithValues(r check.Remedy) string {
 	if in, ok := r.Intent.(*intent); ok && !r.Alternative {
-		return in.withValues(r.Summary)
+		return in.summaryWithValues(r.Summary)
 	}
 	return r.Summary
 }
@@ -321,7 +323,7 @@ func (in intent) summaryWithPlace(where string) string {
 // applyResources writes the requests and limits of want to spec, and removes the limit that want.NoLimit names.
 func applyResources(spec *corev1.PodSpec, want change.Resources) {
 	write := func(to *corev1.ResourceRequirements, from corev1.ResourceRequirements) {
-		to.Requests, to.Limits = facts.Merged(to.Requests, from.Requests), facts.Merged(to.Limits, from.Limits)
+		to.Requests, to.Limits = facts.MergeResourceLists(to.Requests, from.Requests), facts.MergeResourceLists(to.Limits, from.Limits)
 	}
 	if want.OfPod() {
 		if spec.Resources == nil {

@@ -157,7 +157,7 @@ func (s scene) remedies(t *testing.T) []check.Remedy {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := facts.NewUnreadPod(facts.NewNode(snap, "n", time.Time{}), &pods[0])
+	c := facts.NewPodWithoutCgroups(facts.NewNode(snap, "n", time.Time{}), &pods[0])
 	if s.ask == nil {
 		s.ask = func(c *facts.Pod) check.Remedy {
 			return fix.Change(c, "app", "Double the limit to 512Mi.", nil, amounts("memory", "512Mi"))

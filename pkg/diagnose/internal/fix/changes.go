@@ -17,8 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// Changes lists what a remedy for a subject changes, with the old values as far as the snapshot, which may be nil, has them. For a
-// pod template, the arguments, requests and limits are those of the pods that are admitted before and after the edit.
+// Changes lists the fields that the fix r changes, with their old values if the snapshot has them. s may be nil. For a pod template,
+// it compares the arguments, requests and limits that pods have after admission, before and after the edit.
 func Changes(s *snapshot.Snapshot, subject report.Subject, r check.Remedy) (out []change.FieldChange) {
 	for _, setting := range report.ManualSettings(r.Settings) {
 		out = append(out, change.FieldChange{Field: setting.Name, Old: setting.Was, New: setting.Value})
@@ -78,7 +78,7 @@ func (p podFallbackStore) podOf(o change.Object) *corev1.Pod {
 	if pod == nil {
 		return nil
 	}
-	if ref, owned := workload.Of(&pod.ObjectMeta); !owned || facts.ObjectOf(ref) != o {
+	if ref, owned := workload.Of(&pod.ObjectMeta); !owned || facts.ObjectRefOf(ref) != o {
 		return nil
 	}
 	return pod
@@ -107,13 +107,13 @@ func (p podFallbackStore) Exact(o change.Object, path []string, value any) bool 
 	if value == nil && p.mayBeOmitted(o, path) {
 		return false
 	}
-	if options, _ := value.(string); options != "" && slices.Contains(path, "env") { // their order matters to an undo, but not to a reader
-		return !strings.Contains(options, program.Omitted) && isUnredacted(options)
+	if envValue, _ := value.(string); envValue != "" && slices.Contains(path, "env") { // their order matters to an undo, but not to a reader
+		return !strings.Contains(envValue, program.Omitted) && isUnredacted(envValue)
 	}
 	return p.snapshotStore.Exact(o, path, value)
 }
 
-// mayBeOmitted reports whether a field may be absent only because the object is a fragment of a pod.
+// mayBeOmitted reports whether a field may be absent only because the input shows just a part of the pod.
 func (p podFallbackStore) mayBeOmitted(o change.Object, path []string) bool {
 	if p.s == nil || o.Kind != "Pod" {
 		return false

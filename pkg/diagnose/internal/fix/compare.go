@@ -26,8 +26,8 @@ func storedWorkload(s *snapshot.Snapshot, o change.Object) *facts.Workload {
 	return nil
 }
 
-// podChanges applies an edit to a workload's template, and compares the arguments, requests and limits of the pods that are admitted before
-// and after. pod is one of the workload's, or nil. ok is false if the edit is not of such a template.
+// podChanges applies an edit to a workload's pod template, and lists how the arguments, requests and limits of an admitted pod change.
+// pod is an existing pod of the workload, or nil. ok is false if the edit cannot be applied to a template in the snapshot.
 func podChanges(s *snapshot.Snapshot, pod *corev1.Pod, e change.Edit) (out []change.FieldChange, ok bool) {
 	if !e.Opaque && !e.Touches("template") {
 		return nil, false
@@ -46,22 +46,22 @@ func podChanges(s *snapshot.Snapshot, pod *corev1.Pod, e change.Edit) (out []cha
 	if err != nil {
 		return nil, false
 	}
-	a := newLocalAdmission(s, e.Namespace, pod)
-	was, now := a.admit(before), a.admit(after)
-	for _, k := range slices.Concat(was.InitContainers, was.Containers) {
-		next := facts.ContainerIn(now, k.Name)
+	admission := newLocalAdmission(s, e.Namespace, pod)
+	oldSpec, newSpec := admission.admit(before), admission.admit(after)
+	for _, container := range slices.Concat(oldSpec.InitContainers, oldSpec.Containers) {
+		next := facts.ContainerIn(newSpec, container.Name)
 		if next == nil {
 			return nil, false
 		}
-		written := k.Resources // an injected container has no defaults to mark
-		if r := facts.ResourcesIn(&before.Spec, k.Name); r != nil {
+		written := container.Resources // an injected container has no defaults to mark
+		if r := facts.ResourcesIn(&before.Spec, container.Name); r != nil {
 			written = *r
 		}
-		for _, c := range slices.Concat(argumentChanges(s, facts.ContainerIn(w.Spec, k.Name), *next),
-			resourceListChanges("limits.", written.Limits, k.Resources.Limits, next.Resources.Limits),
-			resourceListChanges("requests.", written.Requests, k.Resources.Requests, next.Resources.Requests)) {
-			c.Object, c.Container = e.Object, k.Name
-			out = append(out, c)
+		for _, fieldChange := range slices.Concat(argumentChanges(s, facts.ContainerIn(w.Spec, container.Name), *next),
+			resourceListChanges("limits.", written.Limits, container.Resources.Limits, next.Resources.Limits),
+			resourceListChanges("requests.", written.Requests, container.Resources.Requests, next.Resources.Requests)) {
+			fieldChange.Object, fieldChange.Container = e.Object, container.Name
+			out = append(out, fieldChange)
 		}
 	}
 	return out, true
@@ -73,34 +73,34 @@ func argumentChanges(s *snapshot.Snapshot, stored *corev1.Container, edited core
 	if stored == nil {
 		return nil
 	}
-	for _, a := range facts.ArgumentsOf(s, stored) {
-		words, now := *facts.ArgumentList(&edited, a.Field), a.Location
-		if a.Index >= len(words) || words[a.Index] == a.Text {
+	for _, arg := range facts.ArgumentsOf(s, stored) {
+		words, newArg := *facts.ArgumentList(&edited, arg.Field), arg.Location
+		if arg.Index >= len(words) || words[arg.Index] == arg.Text {
 			continue
 		}
-		now.Text = words[a.Index]
-		was, _ := a.Flag()
-		is, _ := now.Flag()
-		out = append(out, change.FieldChange{Field: cmp.Or(was.Label, a.Name), Old: cmp.Or(was.Value, a.Text), New: cmp.Or(is.Value, now.Text)})
+		newArg.Text = words[arg.Index]
+		oldFlag, _ := arg.Flag()
+		newFlag, _ := newArg.Flag()
+		out = append(out, change.FieldChange{Field: cmp.Or(oldFlag.Label, arg.Name), Old: cmp.Or(oldFlag.Value, arg.Text), New: cmp.Or(newFlag.Value, newArg.Text)})
 	}
 	return out
 }
 
-// resourceListChanges lists the resources that differ between before and after. An old value is marked as a default if written, the list in
-// the template, lacks it.
-func resourceListChanges(prefix string, written, before, after corev1.ResourceList) (out []change.FieldChange) {
+// resourceListChanges lists the resources that differ between before and after. An old value that is missing from inTemplate is
+// marked as a default.
+func resourceListChanges(prefix string, inTemplate, before, after corev1.ResourceList) (out []change.FieldChange) {
 	text := func(list corev1.ResourceList, name corev1.ResourceName) string {
 		if q, set := list[name]; set {
 			return q.String()
 		}
 		return change.None
 	}
-	for _, name := range slices.Sorted(maps.Keys(facts.Merged(before, after))) {
+	for _, name := range slices.Sorted(maps.Keys(facts.MergeResourceLists(before, after))) {
 		was, had := before[name]
 		if now, has := after[name]; had == has && now.Equal(was) {
 			continue
 		}
-		_, isWritten := written[name]
+		_, isWritten := inTemplate[name]
 		out = append(out, change.FieldChange{Field: prefix + string(name), Old: text(before, name), New: text(after, name), OldIsDefault: had && !isWritten})
 	}
 	return out

@@ -18,14 +18,14 @@ type TemplatePatch struct {
 	build func(change.Object) change.Steps
 }
 
-// PodSpecPatch is a strategic merge patch of the template's pod spec.
+// PodSpecPatch returns a strategic merge patch of a template's pod spec.
 func PodSpecPatch(spec any) TemplatePatch {
 	return TemplatePatch{func(o change.Object) change.Steps {
 		return change.StrategicPatch(o, change.InTemplate(o, change.Field(spec, "spec")))
 	}}
 }
 
-// AnnotationPatch sets an annotation of the template, or removes it if the value is empty.
+// AnnotationPatch returns a patch that sets an annotation of a pod template, or removes it if value is empty.
 func AnnotationPatch(key, value string) TemplatePatch {
 	var field any
 	if value != "" {
@@ -43,11 +43,12 @@ func RemoveNodeName() TemplatePatch {
 	}}
 }
 
-// AppendArgument appends to the command or args of a container. undo is the argument that overrides it again.
-func AppendArgument(container int, field, argument, undo string) TemplatePatch {
+// AppendArgument returns a patch that appends argument to field ("command" or "args") of the container with the given index.
+// The patch is reverted by appending undo, which must override argument.
+func AppendArgument(containerIndex int, field, argument, undo string) TemplatePatch {
 	return TemplatePatch{func(o change.Object) change.Steps {
 		add := func(value string) change.Steps {
-			return change.JSONPatch(o, change.Op{Op: "add", Path: fmt.Sprintf("/spec/template/spec/containers/%d/%s/-", container, field), Value: value})
+			return change.JSONPatch(o, change.Op{Op: "add", Path: fmt.Sprintf("/spec/template/spec/containers/%d/%s/-", containerIndex, field), Value: value})
 		}
 		return add(argument).UndoneBy(add(undo))
 	}}
@@ -56,15 +57,15 @@ func AppendArgument(container int, field, argument, undo string) TemplatePatch {
 // RolloutHeld is the reason for not checking a template edit that the update strategy keeps from the running pods.
 const RolloutHeld report.Reason = "RolloutHeld"
 
-// EditTemplate adds a patch of a workload's template to a remedy, followed by the steps that bring it to all pods. pod is one of them.
-// It resumes a paused Deployment that is not known to hold back other changes. It deletes no pod and lowers no partition, because no
-// pod is failing.
+// EditTemplate adds to the fix r a patch of the workload's pod template, and the steps that roll it out. pod is any pod of w.
+// It resumes a paused Deployment unless that is known to roll out other changes. It never deletes a pod or lowers a partition,
+// because no pod is failing.
 func EditTemplate(pod *facts.Pod, w *facts.Workload, patch TemplatePatch, r check.Remedy) check.Remedy {
 	r.Steps = r.Steps.Then(patch.build(w.Object))
 	if ReachesPods(w, nil) {
 		return r
 	}
-	held := "its updateStrategy does not replace them all"
+	whyNotRolledOut := "its updateStrategy does not replace them all"
 	if w.Deployment != nil {
 		pending := pendingInRollout(pod)
 		if len(pending.Fields) == 0 && !pending.Unseen {
@@ -72,15 +73,15 @@ func EditTemplate(pod *facts.Pod, w *facts.Workload, patch TemplatePatch, r chec
 			r.Summary, r.Steps, r.Cautions = check.Sentences(r.Summary, next.why), r.Steps.Then(next.steps), r.Cautions.And(next.cautions)
 			return r
 		}
-		held = "it is paused, and resuming it also rolls out " + describePending(pending.Fields, pending.Unseen, true)
+		whyNotRolledOut = "it is paused, and resuming it also rolls out " + describePending(pending.Fields, pending.Unseen, true)
 	}
-	r.Steps = r.Steps.Then(change.ByHand("Then roll the change out to the pods of " + w.Title() + ": " + held + "."))
+	r.Steps = r.Steps.Then(change.ByHand("Then roll the change out to the pods of " + w.Title() + ": " + whyNotRolledOut + "."))
 	r.Check = &report.Check{Outcome: report.NotChecked, Reason: RolloutHeld, Detail: "The patch alone does not reach the running pods."}
 	return r
 }
 
-// EditHealthyTemplate is [EditTemplate] for a precaution, which is worth neither an outage nor the release of a held rollout. It withholds
-// the command in the first case, and adds no edit in the second.
+// EditHealthyTemplate is like [EditTemplate], for a preventive change to a healthy workload. If the rollout would cause downtime, the
+// steps become manual. If the workload is a DaemonSet or does not roll out changes by itself, r is returned unchanged.
 func EditHealthyTemplate(pod *facts.Pod, w *facts.Workload, patch TemplatePatch, r check.Remedy) check.Remedy {
 	switch {
 	case w.Kind == workload.CronJob.Kind:
@@ -94,19 +95,20 @@ func EditHealthyTemplate(pod *facts.Pod, w *facts.Workload, patch TemplatePatch,
 		r = EditTemplate(pod, w, patch, r)
 		r.Warn(report.CautionRollout, rolloutWarning(w, nil))
 	}
-	return ToManager(facts.ManagerOf(w.Meta, pod.Object), w.Object, r)
+	return RedirectToManager(facts.ManagerOf(w.Meta, pod.Object), w.Object, r)
 }
 
-// ToManager moves the edits of an object to its source, if Helm, GitOps or an operator would revert a command.
-func ToManager(m facts.Manager, o change.Object, r check.Remedy) check.Remedy {
+// RedirectToManager marks the edits of the fix r as changes to make in the source of object o, if Helm, a GitOps tool or an operator
+// manages o and would revert a kubectl command.
+func RedirectToManager(m facts.Manager, o change.Object, r check.Remedy) check.Remedy {
 	if m.Known() {
 		r.Steps, r.Cautions = r.Steps.InSource(), r.Cautions.And(m.Redirect(o.String()))
 	}
 	return r
 }
 
-// AnnotateTemplate sets an annotation of future pods, or removes it if the value is empty. The caller annotates the running pods
-// itself, so no rollout has to follow.
+// AnnotateTemplate returns the steps that set an annotation of a workload's pod template, or remove it if value is empty.
+// It adds no rollout steps, because the caller annotates the running pods itself.
 func AnnotateTemplate(w *facts.Workload, key, value string) change.Steps {
 	return AnnotationPatch(key, value).build(w.Object)
 }

@@ -15,18 +15,18 @@ import (
 
 // withSideEffectWarnings adds warnings about what follows from applying the fix, such as restarts and the reactions of autoscalers.
 func (v verdict) withSideEffectWarnings(r check.Remedy) check.Remedy {
-	c := v.intent.pod
+	pod := v.intent.pod
 	if len(r.Steps) == 0 || v.result == nil {
 		return r
 	}
 	switch v.plan.delivery {
 	case byRollout:
-		r.Warn(report.CautionRollout, rolloutWarning(facts.WorkloadOf(c), r.Cautions))
-		r.Warn(report.CautionOverwrite, v.applierWarning())
+		r.Warn(report.CautionRollout, rolloutWarning(facts.WorkloadOf(pod), r.Cautions))
+		r.Warn(report.CautionOverwrite, v.serverSideApplyWarning())
 	case inPlace:
 		r.Warn(report.CautionRestart, v.resizeWarning())
 	}
-	if c.OnFargate() && facts.RequestsMore(c.Object, v.result) {
+	if pod.OnFargate() && facts.RequestsMore(pod.Object, v.result) {
 		r.Warn(report.CautionSideEffect, "Fargate sizes and bills the pod's machine by its requests.")
 	}
 	if name, controlled := v.intent.overridingVPA(); controlled && v.plan.delivery == byRollout {
@@ -35,47 +35,48 @@ func (v verdict) withSideEffectWarnings(r check.Remedy) check.Remedy {
 	return v.withHPAWarnings(r)
 }
 
-// rolloutWarning returns a warning about the pods that a template change restarts. It returns "" if it restarts none, or if warned already
-// covers a StatefulSet's only pod.
-func rolloutWarning(o *facts.Workload, warned report.Cautions) string {
-	paused := o.Deployment != nil && o.Deployment.Spec.Paused
-	unread := o.Meta == nil && slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet"}, o.Kind)
+// rolloutWarning returns a warning about the pods that a template change restarts. It returns "" if no pod restarts, or if an existing
+// warning already covers the restart of a StatefulSet's only pod.
+func rolloutWarning(w *facts.Workload, existing report.Cautions) string {
+	paused := w.Deployment != nil && w.Deployment.Spec.Paused
+	unread := w.Meta == nil && slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet"}, w.Kind)
 	switch {
-	case !o.ReplacesAllPods() && !paused && !unread:
+	case !w.ReplacesAllPods() && !paused && !unread:
 		return ""
-	case o.StatefulSet != nil && ptr.Deref(o.StatefulSet.Spec.Replicas, 1) < 2:
-		if warned.Has(report.CautionRestart, report.CautionDataLoss) {
+	case w.StatefulSet != nil && ptr.Deref(w.StatefulSet.Spec.Replicas, 1) < 2:
+		if existing.Has(report.CautionRestart, report.CautionDataLoss) {
 			return ""
 		}
-		return fmt.Sprintf("This restarts the only pod of %s, which is down meanwhile.", o.Title())
-	case o.RolloutCausesDowntime() && o.StatefulSet != nil && o.StatefulSet.Spec.UpdateStrategy.RollingUpdate != nil:
-		return fmt.Sprintf("This can restart all pods of %s at once (maxUnavailable).", o.Title())
-	case o.RolloutCausesDowntime():
-		return fmt.Sprintf("This restarts all pods of %s at once (strategy Recreate).", o.Title())
+		return fmt.Sprintf("This restarts the only pod of %s, which is down meanwhile.", w.Title())
+	case w.RolloutCausesDowntime() && w.StatefulSet != nil && w.StatefulSet.Spec.UpdateStrategy.RollingUpdate != nil:
+		return fmt.Sprintf("This can restart all pods of %s at once (maxUnavailable).", w.Title())
+	case w.RolloutCausesDowntime():
+		return fmt.Sprintf("This restarts all pods of %s at once (strategy Recreate).", w.Title())
 	}
-	return fmt.Sprintf("This restarts the pods of the %s.", o.Kind)
+	return fmt.Sprintf("This restarts the pods of the %s.", w.Kind)
 }
 
-// applierWarning names the field managers whose next server-side apply can conflict with the command's edit, or revert it.
-func (v verdict) applierWarning() string {
-	o, want := facts.WorkloadOf(v.intent.pod), v.plan.applies
-	if o.Meta == nil || !v.plan.steps.Runnable() || (want.Empty() && len(v.intent.program.Arguments) == 0) {
+// serverSideApplyWarning returns a warning that names the field managers whose next server-side apply can conflict with the fix's
+// command or revert it. It returns "" if there are none.
+func (v verdict) serverSideApplyWarning() string {
+	owner, want := facts.WorkloadOf(v.intent.pod), v.plan.applies
+	if owner.Meta == nil || !v.plan.steps.Runnable() || (want.Empty() && len(v.intent.program.Arguments) == 0) {
 		return ""
 	}
-	var amounts []string
+	var resourceFields []string
 	if !v.intent.hasSizedSettings() && !want.OfProbes() {
 		for side, list := range map[string]corev1.ResourceList{"requests.": want.Own.Requests, "limits.": want.Own.Limits} {
 			for name := range list {
-				amounts = append(amounts, side+string(name))
+				resourceFields = append(resourceFields, side+string(name))
 			}
 		}
 	}
-	managers := writers.Appliers(o.Meta.ManagedFields, want.Container, amounts)
+	managers := writers.Appliers(owner.Meta.ManagedFields, want.Container, resourceFields)
 	if len(managers) == 0 {
 		return ""
 	}
 	return fmt.Sprintf("Field manager %s applies %s server-side. Make this change in its manifest too, or its next apply can fail with a conflict or revert the change.",
-		check.Truncate(check.Join(managers), maxQuoted), o.Title())
+		check.Truncate(check.Join(managers), maxQuoted), owner.Title())
 }
 
 // resizeWarning returns a warning if the container's resizePolicy restarts it for this resize, and "" otherwise.

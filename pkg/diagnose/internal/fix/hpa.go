@@ -24,8 +24,8 @@ const (
 	hpasNotListed = "HPAs were not read."
 )
 
-// CheckReplicas checks a remedy that scales a workload against its HorizontalPodAutoscaler. If the HPA would undo it, the remedy moves the
-// HPA's bounds instead, or fails. Other remedies are returned unchanged.
+// CheckReplicas checks a fix that scales a workload against the workload's HorizontalPodAutoscaler. If the HPA would undo the scaling,
+// the returned fix raises the HPA's bounds instead, or is marked as failing. Other fixes are returned unchanged.
 func CheckReplicas(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 	noted := false
 	for i, step := range r.Steps {
@@ -45,13 +45,13 @@ func CheckReplicas(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 			}
 			continue
 		}
-		title, least := hpaKind+" "+hpa.Name, int64(ptr.Deref(hpa.Spec.MinReplicas, 1))
+		title, minReplicas := hpaKind+" "+hpa.Name, int64(ptr.Deref(hpa.Spec.MinReplicas, 1))
 		switch {
-		case replicas == 0 && least > 0 && facts.CustomResourceOwner(&hpa.ObjectMeta) == nil: // an HPA leaves 0 replicas alone; KEDA, which owns one, does not
+		case replicas == 0 && minReplicas > 0 && facts.CustomResourceOwner(&hpa.ObjectMeta) == nil: // an HPA leaves 0 replicas alone; KEDA, which owns one, does not
 			continue
-		case replicas == 0, replicas < least, hpa.Spec.MaxReplicas == 0: // an earlier release did not collect the bounds
+		case replicas == 0, replicas < minReplicas, hpa.Spec.MaxReplicas == 0: // an earlier release did not collect the bounds
 			return check.Remedy{Summary: r.Summary, Check: &report.Check{Outcome: report.Fails, Reason: ResetByHPA, Detail: title + " would reset the replicas."}}
-		case replicas == least:
+		case replicas == minReplicas:
 			continue
 		}
 		steps, advice := raiseHPABounds(hpa, replicas)
@@ -75,7 +75,7 @@ func raiseHPABounds(hpa *autoscalingv2.HorizontalPodAutoscaler, replicas int64) 
 	return steps, advice
 }
 
-// noteHPAsUnread notes that HorizontalPodAutoscalers were not read: in the remedy's check if one ran, otherwise as a caution.
+// noteHPAsUnread adds to a fix that HorizontalPodAutoscalers were not read: in its check result if a check ran, otherwise as a warning.
 func noteHPAsUnread(r check.Remedy) check.Remedy {
 	if r.Check == nil || r.Check.Outcome == report.NotChecked {
 		r.Warn(report.CautionNote, hpasNotListed+" One could change the number of replicas after this fix.")
@@ -87,68 +87,68 @@ func noteHPAsUnread(r check.Remedy) check.Remedy {
 	return r
 }
 
-// scaleTargets are the objects by which an autoscaler may refer to a pod: its workload, and the owners of any kind above that.
-func scaleTargets(c *facts.Pod) []change.Object {
+// scaleTargets returns the objects that an autoscaler of the pod may target: its controller, its workload and that workload's owner.
+func scaleTargets(pod *facts.Pod) []change.Object {
 	var out []change.Object
 	add := func(kind, name string) {
-		out = append(out, change.Object{Kind: kind, Namespace: c.Object.Namespace, Name: name})
+		out = append(out, change.Object{Kind: kind, Namespace: pod.Object.Namespace, Name: name})
 	}
 	addOwner := func(meta *metav1.ObjectMeta) {
 		if owner := metav1.GetControllerOfNoCopy(meta); owner != nil {
 			add(owner.Kind, owner.Name)
 		}
 	}
-	addOwner(&c.Object.ObjectMeta)
-	if o := facts.WorkloadOf(c); o != nil {
+	addOwner(&pod.Object.ObjectMeta)
+	if o := facts.WorkloadOf(pod); o != nil {
 		if add(o.Kind, o.Name); o.Meta != nil {
 			addOwner(o.Meta)
 		}
 	}
-	if name := facts.ArgoRolloutOf(&c.Object.ObjectMeta); name != "" {
+	if name := facts.ArgoRolloutOf(&pod.Object.ObjectMeta); name != "" {
 		add("Rollout", name)
 	}
-	if name := c.Object.Annotations["openshift.io/deployment-config.name"]; name != "" {
+	if name := pod.Object.Annotations["openshift.io/deployment-config.name"]; name != "" {
 		add("DeploymentConfig", name)
 	}
 	return out
 }
 
-// withHPAWarnings warns if the fix changes the usage at which an HPA scales, or lets a quota keep it below maxReplicas, or if HPAs were not
-// read. An HPA's utilization is usage divided by the request.
+// withHPAWarnings adds a warning to r if the new requests change the usage at which an HPA scales, if a quota would keep the HPA below
+// maxReplicas, or if HPAs were not read. An HPA measures utilization as usage divided by the request.
 func (v verdict) withHPAWarnings(r check.Remedy) check.Remedy {
-	c, o := v.intent.pod, facts.WorkloadOf(v.intent.pod)
+	pod, owner := v.intent.pod, facts.WorkloadOf(v.intent.pod)
 	if v.result == nil { // a controller that is not modelled creates the pod
-		v.result = changedPod(c.Object, v.intent.want)
+		v.result = changedPod(pod.Object, v.intent.want)
 	}
 	var hpa *autoscalingv2.HorizontalPodAutoscaler
-	for _, target := range scaleTargets(c) {
-		hpa = cmp.Or(hpa, facts.HPAOf(c.Snap, target))
+	for _, target := range scaleTargets(pod) {
+		hpa = cmp.Or(hpa, facts.HPAOf(pod.Snap, target))
 	}
 	if hpa != nil {
 		r.Warn(report.CautionAvailability, v.hpaQuotaWarning(hpa))
 	}
-	if !facts.RequestsMore(c.Object, v.result) && !facts.RequestsMore(v.result, c.Object) {
+	if !facts.RequestsMore(pod.Object, v.result) && !facts.RequestsMore(v.result, pod.Object) {
 		return r
 	}
 	if hpa == nil {
-		scalable := o != nil && slices.Contains([]string{"Deployment", "StatefulSet", "ReplicaSet", "ReplicationController"}, o.Kind)
-		all, err := c.Snap.HorizontalPodAutoscalers()
-		if unread := err != nil || !isListComplete(c, facts.HPAResource, len(inNamespace(all, c.Object.Namespace))); scalable && unread {
+		scalable := owner != nil && slices.Contains([]string{"Deployment", "StatefulSet", "ReplicaSet", "ReplicationController"}, owner.Kind)
+		all, err := pod.Snap.HorizontalPodAutoscalers()
+		if unread := err != nil || !isListComplete(pod, facts.HPAResource, len(inNamespace(all, pod.Object.Namespace))); scalable && unread {
 			return noteHPAsUnread(r)
 		}
 		return r
 	}
 	for _, t := range facts.UtilizationTargets(hpa) {
-		was, now := t.ScalingPoint(c.Object), t.ScalingPoint(v.result)
-		moves := was != 0 && now != 0 && was != now
+		oldThreshold, newThreshold := t.ScalingPoint(pod.Object), t.ScalingPoint(v.result)
+		moves := oldThreshold != 0 && newThreshold != 0 && oldThreshold != newThreshold
 		if fixedSize := ptr.Deref(hpa.Spec.MinReplicas, 1) == hpa.Spec.MaxReplicas; fixedSize || !moves {
 			continue
 		}
 		replicas := "fewer"
-		if now < was {
+		if newThreshold < oldThreshold {
 			replicas = "more"
 		}
-		from, to := facts.Quantity(t.Resource, was), facts.Quantity(t.Resource, now)
+		from, to := facts.Quantity(t.Resource, oldThreshold), facts.Quantity(t.Resource, newThreshold)
 		r.Warn(report.CautionSideEffect, fmt.Sprintf("%s %s targets %d%% of requests.%s. It will scale at %s per pod instead of %s, and so run %s replicas.",
 			hpaKind, hpa.Name, t.Percent, t.Resource, &to, &from, replicas))
 	}

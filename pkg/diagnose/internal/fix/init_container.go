@@ -10,16 +10,16 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// ReuseInitCPUs lets the app container reuse the init container's exclusive CPUs. A single init container that requests
-// fewer CPUs than the first app container is raised to the same number.
+// ReuseInitCPUs returns fixes that let the app container reuse the exclusive CPUs that stay allocated to init containers. A single init
+// container with fewer CPUs than the first app container is raised to the same number. Otherwise the fixes are advice without a command.
 func ReuseInitCPUs(h managers.InitHold) []check.Remedy {
 	const effect = "With the same request or the same cores, the app container reuses all the init container's CPUs. A fractional request allocates none."
 	if spec := h.Pod.Object.Spec; len(h.Names) == 1 && len(spec.Containers) > 0 {
-		app := spec.Containers[0].Resources.Requests[corev1.ResourceCPU]
+		appCPUs := spec.Containers[0].Resources.Requests[corev1.ResourceCPU]
 		for i := range spec.InitContainers {
-			if k := &spec.InitContainers[i]; k.Name == h.Names[0] && k.Resources.Requests.Cpu().Cmp(app) < 0 && app.MilliValue()%1000 == 0 {
-				cpus := corev1.ResourceList{corev1.ResourceCPU: app}
-				r := Recreate(h.Pod, k.Name, fmt.Sprintf("Set init container %s of %s to %s CPUs, the same as the app container, which then reuses them.", k.Name, h.Pod.Object.Name, app.String()), cpus, cpus)
+			if initContainer := &spec.InitContainers[i]; initContainer.Name == h.Names[0] && initContainer.Resources.Requests.Cpu().Cmp(appCPUs) < 0 && appCPUs.MilliValue()%1000 == 0 {
+				cpus := corev1.ResourceList{corev1.ResourceCPU: appCPUs}
+				r := Recreate(h.Pod, initContainer.Name, fmt.Sprintf("Set init container %s of %s to %s CPUs, the same as the app container, which then reuses them.", initContainer.Name, h.Pod.Object.Name, appCPUs.String()), cpus, cpus)
 				r.Effect = effect
 				return []check.Remedy{r}
 			}

@@ -64,10 +64,10 @@ func injectorOf(pod *corev1.Pod, container string) (injector, bool) {
 	return injector{}, false
 }
 
-// resources applies the amounts in a template's annotations to a container's previous resources.
-func (by injector) resources(before corev1.ResourceRequirements, annotations map[string]string) corev1.ResourceRequirements {
+// resourcesFromAnnotations returns an injected container's resources: before, overridden by the values in the injector's annotations.
+func (webhook injector) resourcesFromAnnotations(before corev1.ResourceRequirements, annotations map[string]string) corev1.ResourceRequirements {
 	read := func(keys map[corev1.ResourceName]string, amounts corev1.ResourceList) corev1.ResourceList {
-		amounts = facts.Merged(amounts, nil)
+		amounts = facts.MergeResourceLists(amounts, nil)
 		for name, key := range keys {
 			if q, err := resource.ParseQuantity(annotations[key]); err == nil {
 				amounts[name] = q
@@ -75,20 +75,20 @@ func (by injector) resources(before corev1.ResourceRequirements, annotations map
 		}
 		return amounts
 	}
-	return corev1.ResourceRequirements{Requests: read(by.requests, before.Requests), Limits: read(by.limits, before.Limits)}
+	return corev1.ResourceRequirements{Requests: read(webhook.requests, before.Requests), Limits: read(webhook.limits, before.Limits)}
 }
 
 // addInjectedContainers adds to a spec the containers that known webhooks added to an earlier pod.
 func addInjectedContainers(spec *corev1.PodSpec, annotations map[string]string, earlier *corev1.Pod) {
-	for _, k := range slices.Concat(earlier.Spec.InitContainers, earlier.Spec.Containers) {
-		if by, injected := injectorOf(earlier, k.Name); injected && facts.ContainerIn(spec, k.Name) == nil {
-			spec.Containers = append(spec.Containers, corev1.Container{Name: k.Name, Resources: by.resources(k.Resources, annotations)})
+	for _, container := range slices.Concat(earlier.Spec.InitContainers, earlier.Spec.Containers) {
+		if webhook, injected := injectorOf(earlier, container.Name); injected && facts.ContainerIn(spec, container.Name) == nil {
+			spec.Containers = append(spec.Containers, corev1.Container{Name: container.Name, Resources: webhook.resourcesFromAnnotations(container.Resources, annotations)})
 		}
 	}
 }
 
-// annotations converts amounts to the injector's annotations. Amounts without an annotation are left out.
-func (by injector) annotations(amounts corev1.ResourceRequirements) map[string]string {
+// annotationsFor converts requests and limits to the injector's annotations. It omits values for which the injector has no annotation.
+func (webhook injector) annotationsFor(amounts corev1.ResourceRequirements) map[string]string {
 	values := map[string]string{}
 	annotate := func(keys map[corev1.ResourceName]string, amounts corev1.ResourceList) {
 		for name, key := range keys {
@@ -97,39 +97,39 @@ func (by injector) annotations(amounts corev1.ResourceRequirements) map[string]s
 			}
 		}
 	}
-	annotate(by.requests, amounts.Requests)
-	annotate(by.limits, amounts.Limits)
+	annotate(webhook.requests, amounts.Requests)
+	annotate(webhook.limits, amounts.Limits)
 	return values
 }
 
 // planInjectedContainer plans a change of an injected container's resources: in annotations, or else in the injector's configuration.
-func (in intent) planInjectedContainer(by injector, o *facts.Workload) plan {
-	if by.where != "" {
-		return plan{summary: in.summaryWithPlaceAndValues(by.where), delivery: fromPodSpec, applies: in.want}
+func (in intent) planInjectedContainer(webhook injector, owner *facts.Workload) plan {
+	if webhook.where != "" {
+		return plan{summary: in.summaryWithPlaceAndValues(webhook.where), delivery: fromPodSpec, applies: in.want}
 	}
-	want, values := in.want.Own, by.annotations(in.want.Own)
+	want, values := in.want.Own, webhook.annotationsFor(in.want.Own)
 	onlyAmounts := len(in.want.Env) == 0 && !in.want.OfProbes() && in.want.Volume == "" && in.want.NoLimit == ""
 	if !onlyAmounts || len(values) < len(want.Requests)+len(want.Limits) {
 		return plan{summary: in.summaryWithPlaceAndValues("the configuration of the webhook that injects container " + in.want.Container), delivery: fromPodSpec, applies: in.want}
 	}
 	old := *facts.ResourcesIn(&in.pod.Object.Spec, in.want.Container)
-	present := old
-	if o.Template != nil {
-		present = by.resources(old, o.Template.Annotations)
+	inTemplate := old
+	if owner.Template != nil {
+		inTemplate = webhook.resourcesFromAnnotations(old, owner.Template.Annotations)
 	}
-	raisedSince := len(facts.ResourcesAbove(present.Limits, old.Limits))+len(facts.ResourcesAbove(present.Requests, old.Requests)) > 0
-	enough := facts.Covers(present.Limits, want.Limits) && (len(want.Limits) > 0 || facts.Covers(present.Requests, want.Requests))
+	raisedSince := len(facts.ResourcesAbove(inTemplate.Limits, old.Limits))+len(facts.ResourcesAbove(inTemplate.Requests, old.Requests)) > 0
+	enough := facts.CoversResources(inTemplate.Limits, want.Limits) && (len(want.Limits) > 0 || facts.CoversResources(inTemplate.Requests, want.Requests))
 	if raisedSince && enough {
-		p := planNotRolledOut(in.pod, o, fmt.Sprintf("%s already has annotations that give container %s %s.", o.Title(), in.want.Container, change.Resources{Own: present}))
-		p.made = true
+		p := planNotRolledOut(in.pod, owner, fmt.Sprintf("%s already has annotations that give container %s %s.", owner.Title(), in.want.Container, change.Resources{Own: inTemplate}))
+		p.alreadyInTemplate = true
 		return p
 	}
-	if by.dropsDefaults {
-		values = by.annotations(corev1.ResourceRequirements{Requests: facts.Merged(present.Requests, want.Requests), Limits: facts.Merged(present.Limits, want.Limits)})
+	if webhook.dropsDefaults {
+		values = webhook.annotationsFor(corev1.ResourceRequirements{Requests: facts.MergeResourceLists(inTemplate.Requests, want.Requests), Limits: facts.MergeResourceLists(inTemplate.Limits, want.Limits)})
 	}
-	edit := change.StrategicPatch(o.Object, change.InTemplate(o.Object, change.Field(values, "metadata", "annotations")))
-	where := in.pod.SourceOf(o)
-	if where == "" && o.Kind == "Job" {
+	edit := change.StrategicPatch(owner.Object, change.InTemplate(owner.Object, change.Field(values, "metadata", "annotations")))
+	where := in.pod.SourceOf(owner)
+	if where == "" && owner.Kind == "Job" {
 		where = "a new Job"
 	}
 	if where != "" {
@@ -140,5 +140,5 @@ func (in intent) planInjectedContainer(by injector, o *facts.Workload) plan {
 		return plan{summary: fmt.Sprintf("Set the pod annotations {%s} in %s. %s", strings.Join(pairs, ", "), where, in.summary), steps: edit.InSource(), delivery: byRollout, applies: in.want}
 	}
 	in.summary += " The container is injected: its resources are annotations of the pod's template."
-	return in.planRollout(o, edit)
+	return in.planRollout(owner, edit)
 }

@@ -6,11 +6,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// LastLog is the remedy that shows the log of a container's last terminated run.
-func LastLog(c *facts.Pod, container, summary string) check.Remedy {
+// ShowLastLog returns a fix with the kubectl logs command for a container's last terminated run.
+// The fix has no command if the container never terminated or the pod was evicted.
+func ShowLastLog(pod *facts.Pod, container, summary string) check.Remedy {
 	r := check.Remedy{Summary: summary}
-	if k, ok := c.ContainerNamed(container); ok && k.End() != nil && c.Object.Status.Reason != facts.ReasonEvicted {
-		r.Steps = change.Inspect(c.Object.Namespace, "logs", c.Object.Name, "-c", container)
+	if k, ok := pod.ContainerNamed(container); ok && k.End() != nil && pod.Object.Status.Reason != facts.ReasonEvicted {
+		r.Steps = change.Inspect(pod.Object.Namespace, "logs", pod.Object.Name, "-c", container)
 		if k.Status.State.Terminated == nil {
 			r.Steps = r.Steps.Flags("--previous")
 		}

@@ -14,21 +14,21 @@ import (
 // autopilotMemory is the most memory that a pod of Autopilot's general-purpose class can request.
 const autopilotMemory = 110 << 30
 
-// MostMemory is the most memory that a node can offer the next pod, and names that node or its provisioner. It is 0 if there is no known
-// bound. If nodes are launched to fit the requests, the pod's present node is not the bound.
-func MostMemory(c *facts.Pod) (bytes int64, of string) {
+// MostMemory returns the most memory that a node can offer a replacement of the pod, and the name of that node or its provisioner.
+// It returns 0 if no bound is known. If nodes are provisioned to fit the requests, the pod's current node is not the bound.
+func MostMemory(pod *facts.Pod) (bytes int64, limitedBy string) {
 	switch {
-	case c.Node.Object == nil || c.OnFargate():
+	case pod.Node.Object == nil || pod.OnFargate():
 		return 0, ""
-	case onAutopilot(c):
+	case onAutopilot(pod):
 		return autopilotMemory, "an Autopilot pod"
 	}
-	present := c.Node.Object.Status.Allocatable.Memory().Value()
-	pool := nodePoolOf(c)
-	if !growsOnDemand(c, pool) {
-		return present, c.Node.Name
+	present := pod.Node.Object.Status.Allocatable.Memory().Value()
+	pool := nodePoolOf(pod)
+	if !growsOnDemand(pod, pool) {
+		return present, pod.Node.Name
 	}
-	if largest := maxNodeMemory(c, pool); largest > 0 {
+	if largest := maxNodeMemory(pod, pool); largest > 0 {
 		return max(largest, present), "the largest node of NodePool " + pool.Name
 	}
 	return 0, ""
@@ -44,7 +44,7 @@ func growsOnDemand(c *facts.Pod, pool *karpenter.NodePool) bool {
 	return c.Node.Object.Labels[karpenter.NodePoolLabel] != "" && (pool == nil || !pool.IsStatic())
 }
 
-// nodePoolOf is the NodePool of the pod's node, nil if it was not read.
+// nodePoolOf returns the Karpenter NodePool of the pod's node, or nil if there is none or it was not read.
 func nodePoolOf(c *facts.Pod) *karpenter.NodePool {
 	name := c.Node.Object.Labels[karpenter.NodePoolLabel]
 	if name == "" || c.Snap == nil {
@@ -64,13 +64,14 @@ func nodePoolOf(c *facts.Pod) *karpenter.NodePool {
 // memoryLabels hold an instance's memory in MiB.
 var memoryLabels = []string{"karpenter.k8s.aws/instance-memory", "eks.amazonaws.com/instance-memory", "karpenter.azure.com/sku-memory"}
 
-// maxNodeMemory is the allocatable memory of the largest node that a pool's requirements and limits allow, 0 if they show no bound.
-func maxNodeMemory(c *facts.Pod, pool *karpenter.NodePool) int64 {
+// maxNodeMemory estimates the allocatable memory, in bytes, of the largest node that a NodePool's requirements and limits allow.
+// It returns 0 if they set no known bound.
+func maxNodeMemory(pod *facts.Pod, pool *karpenter.NodePool) int64 {
 	if pool == nil {
 		return 0
 	}
 	// A larger instance is taken to reserve the same share of its memory as the present one.
-	status, usable := c.Node.Object.Status, 1.0
+	status, usable := pod.Node.Object.Status, 1.0
 	if capacity := status.Capacity.Memory().AsApproximateFloat64(); capacity > 0 {
 		usable = min(status.Allocatable.Memory().AsApproximateFloat64()/capacity, 1)
 	}
@@ -80,7 +81,7 @@ func maxNodeMemory(c *facts.Pod, pool *karpenter.NodePool) int64 {
 		if slices.Contains(memoryLabels, r.Key) && boundsAbove {
 			bounds = append(bounds, int64(float64(largestNumber(r.Values)<<20)*usable))
 		} else if r.Key == corev1.LabelInstanceTypeStable && r.Operator == corev1.NodeSelectorOpIn {
-			bounds = append(bounds, maxMemoryOfInstanceTypes(c, r.Values))
+			bounds = append(bounds, maxMemoryOfInstanceTypes(pod, r.Values))
 		}
 	}
 	if bounds = slices.DeleteFunc(bounds, func(bytes int64) bool { return bytes <= 0 }); len(bounds) == 0 {
@@ -89,6 +90,7 @@ func maxNodeMemory(c *facts.Pod, pool *karpenter.NodePool) int64 {
 	return slices.Min(bounds)
 }
 
+// largestNumber returns the largest of the values that parse as integers, or 0 if none is positive.
 func largestNumber(values []string) (largest int64) {
 	for _, value := range values {
 		if n, err := strconv.ParseInt(value, 10, 32); err == nil {

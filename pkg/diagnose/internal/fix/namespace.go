@@ -30,13 +30,13 @@ func (p *namespacePolicies) hardLimits(quota string) corev1.ResourceList {
 	}
 	for _, q := range p.quotas {
 		if q.Name == quota {
-			return facts.Merged(q.Spec.Hard, q.Status.Hard)
+			return facts.MergeResourceLists(q.Spec.Hard, q.Status.Hard)
 		}
 	}
 	return nil
 }
 
-var policiesOf = facts.OfPod(func(c *facts.Pod) namespacePolicies {
+var policiesOf = facts.MemoizePerPod(func(c *facts.Pod) namespacePolicies {
 	namespace := c.Object.Namespace
 	ranges, errRanges := c.Snap.LimitRanges()
 	quotas, errQuotas := c.Snap.ResourceQuotas()
@@ -55,9 +55,9 @@ var policiesOf = facts.OfPod(func(c *facts.Pod) namespacePolicies {
 	return p
 })
 
-// isListComplete reports whether a list is complete for the pod's namespace. A live run lists only the namespaces of the selected pods, and
-// records those that are empty. Older bundles show this only by their RBAC reviews, which were made in the same namespaces, and for a node
-// also in "default".
+// isListComplete reports whether all objects of a resource in the pod's namespace were read. items is how many the snapshot has there.
+// A live run lists only the namespaces of the selected pods, and records which were empty. Older bundles lack that record, so their
+// RBAC reviews are used instead: those were made in the same namespaces, and for a node also in "default".
 func isListComplete(c *facts.Pod, resource string, items int) bool {
 	if recorded := recordedAsListed(c, resource, items); recorded || !listedByNamespace(c, resource) {
 		return recorded
@@ -80,7 +80,8 @@ func inNamespace[T any, P interface {
 	return out
 }
 
-// recordedAsListed reports whether the snapshot itself shows that a resource was listed in the pod's namespace.
+// recordedAsListed reports whether the snapshot records that a resource was listed in the pod's namespace.
+// items is the number of objects that the snapshot has in that namespace.
 func recordedAsListed(c *facts.Pod, resource string, items int) bool {
 	if !listedByNamespace(c, resource) {
 		return c.Snap.Partial("cluster/"+resource+".json") == nil
@@ -91,6 +92,7 @@ func recordedAsListed(c *facts.Pod, resource string, items int) bool {
 	})
 }
 
+// listedByNamespace reports whether the snapshot has a resource only for selected namespaces, and not for the whole cluster.
 func listedByNamespace(c *facts.Pod, resource string) bool {
 	var gap *snapshot.GapError
 	return errors.As(c.Snap.Partial("cluster/"+resource+".json"), &gap) && gap.Reason == snapshot.ReasonRefused

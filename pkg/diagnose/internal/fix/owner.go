@@ -14,38 +14,38 @@ import (
 // runsOnce are the owner kinds that represent a single run, such as builds and CI jobs.
 var runsOnce = map[string]bool{"Build": true, "TaskRun": true, "PipelineRun": true, "Workflow": true, "EphemeralRunner": true}
 
-// planCustomOwner plans a change of a pod whose controller is not a built-in workload. It has an edit only if the owner or the chart's
-// values were read, so that the key can be found.
+// planCustomOwner plans a change of a pod whose controller is not a built-in workload. The plan has an edit only if the owner object or
+// the Helm values were read, because the field to change must be looked up there.
 func (in intent) planCustomOwner(controller *metav1.OwnerReference) plan {
-	c, where := in.pod, customOwnerSource(in.pod, controller)
+	pod, where := in.pod, customOwnerSource(in.pod, controller)
 	p := plan{summary: in.summaryWithPlaceAndValues(where), unchecked: unknownOwnerCheck(controller)}
-	sources := facts.ReadSources(c.Snap)
-	owner := sources.OriginOf(&c.Object.ObjectMeta, nil).Generator
-	ownerRead, hasValues := owner != nil && owner.Unread == "", c.Manager().InValues && len(sources.Given) > 0
+	sources := facts.ReadSources(pod.Snap)
+	owner := sources.OriginOf(&pod.Object.ObjectMeta, nil).Generator
+	ownerRead, hasValues := owner != nil && owner.Unread == "", pod.Manager().InValues && len(sources.Given) > 0
 	if !runsOnce[controller.Kind] && (ownerRead || hasValues) {
-		p.summary, p.steps = in.summary, change.SetResources(change.Pod(c.Object.Namespace, c.Object.Name), in.want).InSource()
+		p.summary, p.steps = in.summary, change.SetResources(change.Pod(pod.Object.Namespace, pod.Object.Name), in.want).InSource()
 	}
 	return p
 }
 
-// customOwnerSource names where a controller other than a built-in workload gets the pod's spec.
-func customOwnerSource(c *facts.Pod, o *metav1.OwnerReference) string {
-	meta := &c.Object.ObjectMeta
-	m := c.Manager()
-	appliesOwner := !m.Operator || strings.HasSuffix(o.Kind, "Set")
+// customOwnerSource describes where the user must edit the spec of a pod whose controller is not a built-in workload.
+func customOwnerSource(pod *facts.Pod, owner *metav1.OwnerReference) string {
+	meta := &pod.Object.ObjectMeta
+	manager := pod.Manager()
+	appliesOwner := !manager.Operator || strings.HasSuffix(owner.Kind, "Set")
 	switch {
 	case facts.ArgoRolloutOf(meta) != "":
 		return "Rollout " + facts.ArgoRolloutOf(meta) + ", or the Deployment that it refers to"
 	case facts.DeploymentConfigOf(meta) != "":
 		return "DeploymentConfig " + facts.DeploymentConfigOf(meta)
-	case runsOnce[o.Kind]:
-		return fmt.Sprintf("the definition of %s %s: a run that has started keeps its resources", o.Kind, o.Name)
-	case m.Tool != "" && m.Tool != facts.OLM && appliesOwner:
-		return fmt.Sprintf("the source from which %s applies %s %s", m.Tool, o.Kind, o.Name)
+	case runsOnce[owner.Kind]:
+		return fmt.Sprintf("the definition of %s %s: a run that has started keeps its resources", owner.Kind, owner.Name)
+	case manager.Tool != "" && manager.Tool != facts.OLM && appliesOwner:
+		return fmt.Sprintf("the source from which %s applies %s %s", manager.Tool, owner.Kind, owner.Name)
 	case meta.Labels["spark-role"] == "executor":
 		return "the Spark application's settings: its memory is spark.executor.memory plus spark.executor.memoryOverhead"
 	}
-	return fmt.Sprintf("%s %s, which creates the pod", o.Kind, o.Name)
+	return fmt.Sprintf("%s %s, which creates the pod", owner.Kind, owner.Name)
 }
 
 // unknownOwnerCheck returns the NotChecked result for a pod whose controller is not modelled.

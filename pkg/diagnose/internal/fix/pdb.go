@@ -13,7 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// CreatePDB creates a PodDisruptionBudget that allows one unavailable pod, so that it blocks no drain of a healthy workload.
+// CreatePDB returns the steps that create a PodDisruptionBudget with maxUnavailable: 1, which does not block draining a healthy workload.
 func CreatePDB(namespace, name string, selector map[string]string) change.Steps {
 	target := change.PodDisruptionBudget(namespace, name)
 	pdb := map[string]any{"apiVersion": target.APIVersion, "kind": target.Kind, "metadata": map[string]string{"namespace": namespace, "name": name},
@@ -22,24 +22,24 @@ func CreatePDB(namespace, name string, selector map[string]string) change.Steps 
 		Making(change.Modifies, change.Creation(target, pdb))
 }
 
-// OnlyMatchLabels reports whether [CreatePDB] can express a selector.
-func OnlyMatchLabels(s *metav1.LabelSelector) bool {
+// HasOnlyMatchLabels reports whether a selector has matchLabels and no matchExpressions, so that [CreatePDB] can express it.
+func HasOnlyMatchLabels(s *metav1.LabelSelector) bool {
 	return s != nil && len(s.MatchLabels) > 0 && len(s.MatchExpressions) == 0
 }
 
 // PDBFor returns the name of the PodDisruptionBudget that selects a workload's pod, or else the steps that create one. It returns neither
 // if a new one could block drains: a pod under two budgets cannot be evicted, and an unready replica uses up the budget.
 func PDBFor(pod *facts.Pod, w *facts.Workload) (existing string, create change.Steps) {
-	all, unread := pod.Snap.PodDisruptionBudgets()
+	all, listErr := pod.Snap.PodDisruptionBudgets()
 	all = inNamespace(all, w.Namespace)
-	pdbs, invalid := disruption.NewPDBs(all)
+	pdbs, parseErr := disruption.NewPDBs(all)
 	if matching := pdbs.Matching(pod.Object); len(matching) > 0 {
 		return matching[0].Name, nil
 	}
-	known := unread == nil && invalid == nil && recordedAsListed(pod, "poddisruptionbudgets", len(all))
+	known := listErr == nil && parseErr == nil && recordedAsListed(pod, "poddisruptionbudgets", len(all))
 	ready, _ := w.ReadyPods()
 	replicas, _ := w.Replicas()
-	if byOperator := facts.CustomResourceOwner(w.Meta) != nil; !known || byOperator || int(ready) < replicas || !OnlyMatchLabels(w.Selector) {
+	if byOperator := facts.CustomResourceOwner(w.Meta) != nil; !known || byOperator || int(ready) < replicas || !HasOnlyMatchLabels(w.Selector) {
 		return "", nil
 	}
 	selector := labels.SelectorFromSet(w.Selector.MatchLabels)

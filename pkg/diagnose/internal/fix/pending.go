@@ -17,19 +17,19 @@ import (
 
 // This file finds the other template changes, made since the running pods started, that a fix would roll out too.
 
-// pendingOf is how the pod differs from the current template.
-var pendingOf = facts.OfPod(func(c *facts.Pod) facts.Pending {
+// pendingOf returns the changes in the workload's current template that an active pod does not have yet.
+var pendingOf = facts.MemoizePerPod(func(c *facts.Pod) facts.Pending {
 	o := facts.WorkloadOf(c)
-	if o == nil || !facts.Active(c.Object) {
+	if o == nil || !facts.IsActivePod(c.Object) {
 		return facts.Pending{}
 	}
 	return c.PendingFor(c.Object, o)
 })
 
-// pendingInRollout is pendingOf for all replicas that the fix replaces.
-var pendingInRollout = facts.OfPod(func(c *facts.Pod) facts.Pending {
+// pendingInRollout returns the template changes that this pod or any other replica replaced by the fix does not have yet.
+var pendingInRollout = facts.MemoizePerPod(func(c *facts.Pod) facts.Pending {
 	all, o := pendingOf(c), facts.WorkloadOf(c)
-	compared := map[string]bool{revisionHash(c.Object): facts.Active(c.Object)}
+	compared := map[string]bool{revisionHash(c.Object): facts.IsActivePod(c.Object)}
 	for _, p := range replacedReplicas(c, o) {
 		if compared[revisionHash(p)] {
 			continue
@@ -46,40 +46,40 @@ var pendingInRollout = facts.OfPod(func(c *facts.Pod) facts.Pending {
 	return all
 })
 
-// replacedReplicas returns the pods that a fix of the template replaces: all replicas in a rollout, and otherwise those that fail like this
-// pod.
-func replacedReplicas(c *facts.Pod, o *facts.Workload) []*corev1.Pod {
-	if o.ReplacesAllPods() || o.Deployment != nil {
-		return facts.ReplicasOf(c)
+// replacedReplicas returns the pods that a template change replaces: all replicas if the workload rolls it out, and otherwise this pod
+// and the replicas that fail in the same way.
+func replacedReplicas(pod *facts.Pod, w *facts.Workload) []*corev1.Pod {
+	if w.ReplacesAllPods() || w.Deployment != nil {
+		return facts.ReplicasOf(pod)
 	}
-	return failingAlike(c)
+	return replicasWithSameFailure(pod)
 }
 
-// withPendingChanges adds a warning about other template changes that the plan would roll out too. If a blocked rollout holds those back,
-// it may instead return a plan that leaves the rollout blocked.
+// withPendingChanges adds a warning about other template changes that the plan would also roll out. If a pause, a partition or
+// OnDelete holds those changes back, it may instead return a plan that does not trigger the rollout.
 func (in intent) withPendingChanges(p plan) plan {
-	c, o := in.pod, facts.WorkloadOf(in.pod)
-	if o == nil || len(p.steps) == 0 {
+	pod, owner := in.pod, facts.WorkloadOf(in.pod)
+	if owner == nil || len(p.steps) == 0 {
 		return p
 	}
 	var pending facts.Pending
-	var held string
+	var heldBy string
 	switch {
 	case p.delivery == byRollout:
-		pending, held = pendingInRollout(c), followUpOf(c, o).releases
-	case (p.delivery == fromPodSpec || p.delivery == fromTemplate) && p.steps.Effect() == change.Deletes && manualRolloutCause(o) != "":
-		pending, held = pendingOf(c), manualRolloutCause(o)
+		pending, heldBy = pendingInRollout(pod), followUpOf(pod, owner).releases
+	case (p.delivery == fromPodSpec || p.delivery == fromTemplate) && p.steps.Effect() == change.Deletes && manualRolloutCause(owner) != "":
+		pending, heldBy = pendingOf(pod), manualRolloutCause(owner)
 	}
 	others := slices.DeleteFunc(slices.Clone(pending.Fields), in.changesField)
 	if len(others) == 0 && !pending.Unseen {
 		return p
 	}
-	list := describePending(others, pending.Unseen, len(o.Spec.InitContainers)+len(o.Spec.Containers) > 1)
-	onlyTheSize := !pending.Unseen && !slices.ContainsFunc(others, func(d facts.Difference) bool { return !in.isSizingDifference(d) })
+	list := describePending(others, pending.Unseen, len(owner.Spec.InitContainers)+len(owner.Spec.Containers) > 1)
+	onlySizingChanges := !pending.Unseen && !slices.ContainsFunc(others, func(d facts.Difference) bool { return !in.isSizingDifference(d) })
 	switch {
-	case held != "" && !onlyTheSize && !in.releases:
-		return in.planWithoutRollout(fmt.Sprintf("%s holds back %s.", held, list), p.made)
-	case held != "":
+	case heldBy != "" && !onlySizingChanges && !in.releases:
+		return in.planWithoutRollout(fmt.Sprintf("%s holds back %s.", heldBy, list), p.alreadyInTemplate)
+	case heldBy != "":
 		p.cautions = p.cautions.Warn(report.CautionSideEffect, "This also rolls out "+list+".")
 	case len(others) > 0:
 		p.cautions = p.cautions.Warn(report.CautionRollout, "The new pods also get what the template already has: "+list+".")
@@ -87,7 +87,7 @@ func (in intent) withPendingChanges(p plan) plan {
 	return p
 }
 
-// changesField reports whether the fix itself sets the field of d, so that the answer names its value anyway.
+// changesField reports whether the fix itself sets the field in which the template and the pod differ, so that d needs no warning.
 func (in intent) changesField(d facts.Difference) bool {
 	want := in.want
 	switch {
@@ -107,28 +107,29 @@ func (in intent) changesField(d facts.Difference) bool {
 	return (len(in.program.Made) > 0 && in.isSettingDifference(d)) || slices.ContainsFunc(want.Env, func(e corev1.EnvVar) bool { return d.Field == "env "+e.Name })
 }
 
-// isSizingDifference reports whether d is in the container's resources or in a setting that sizes its program. The rules have built the fix
-// on these values.
+// isSizingDifference reports whether d is in the container's resources or in a setting that sizes its program.
+// The fix was computed from those template values, so rolling them out with it is expected.
 func (in intent) isSizingDifference(d facts.Difference) bool {
 	return (d.Kind == facts.OfResources && d.Container == in.want.Container) || in.isSettingDifference(d)
 }
 
 // isSettingDifference reports whether a difference is in a variable or an argument that sizes the container's program.
 func (in intent) isSettingDifference(d facts.Difference) bool {
-	c := in.pod
-	template, running := c.Template(d.Container), facts.ContainerIn(&c.Object.Spec, d.Container)
+	pod := in.pod
+	template, running := pod.Template(d.Container), facts.ContainerIn(&pod.Object.Spec, d.Container)
 	if d.Container != in.want.Container || template == nil || running == nil {
 		return false
 	}
 	if d.Field == "args" || d.Field == "command" {
-		return !slices.EqualFunc(facts.ArgumentsOf(c.Snap, template), facts.ArgumentsOf(c.Snap, running), func(a, b facts.Argument) bool { return a.Text == b.Text })
+		return !slices.EqualFunc(facts.ArgumentsOf(pod.Snap, template), facts.ArgumentsOf(pod.Snap, running), func(a, b facts.Argument) bool { return a.Text == b.Text })
 	}
 	return slices.ContainsFunc(template.Env, func(e corev1.EnvVar) bool {
 		return d.Field == "env "+e.Name && len(values.SettingsOf(e.Name, e.Value)) > 0
 	})
 }
 
-// describePending lists in words the template changes that are not rolled out yet. unseen adds a mention of changes that were not read.
+// describePending returns a phrase that lists the template changes that are not rolled out yet. unseen adds a mention of changes that
+// were not read, and nameContainers adds the container's name to each change.
 func describePending(fields []facts.Difference, unseen, nameContainers bool) string {
 	const maxName = 200
 	var texts []string
@@ -150,50 +151,50 @@ func describePending(fields []facts.Difference, unseen, nameContainers bool) str
 	return check.Join(texts)
 }
 
-// planWithoutRollout plans a fix that leaves a blocked rollout alone: an in-place resize of the failing pods if possible, or else only
-// advice. holds is the sentence that says what blocks it.
-func (in intent) planWithoutRollout(holds string, made bool) plan {
-	c := in.pod
+// planWithoutRollout plans a fix that does not trigger a held rollout: an in-place resize of the failing pods if possible, else advice.
+// heldReason is a sentence that says what holds the rollout. alreadyInTemplate is set if the template already has the fix.
+func (in intent) planWithoutRollout(heldReason string, alreadyInTemplate bool) plan {
+	pod := in.pod
 	// A size that was computed for the template's settings does not suit a pod with others.
-	needsSettings := len(in.program.Arguments)+len(in.program.Settings) > 0 || slices.ContainsFunc(pendingOf(c).Fields, in.isSettingDifference)
+	needsSettings := len(in.program.Arguments)+len(in.program.Settings) > 0 || slices.ContainsFunc(pendingOf(pod).Fields, in.isSettingDifference)
 	if in.newPod || in.want.Empty() || needsSettings || in.resizeBlocker() != "" {
-		return plan{summary: check.Sentences(holds, "A fix of this pod would roll that out too, so first finish that rollout or revert the template."),
-			short: "finish the held rollout", avoidsRelease: true, made: made}
+		return plan{summary: check.Sentences(heldReason, "A fix of this pod would roll that out too, so first finish that rollout or revert the template."),
+			short: "finish the held rollout", avoidsRelease: true, alreadyInTemplate: alreadyInTemplate}
 	}
 	p, pods := in.planResize(), 1
-	own := facts.ResourcesIn(&c.Object.Spec, in.want.Container)
-	for _, other := range resizablePeers(c) {
+	own := facts.ResourcesIn(&pod.Object.Spec, in.want.Container)
+	for _, other := range resizablePeers(pod) {
 		peer := in
 		peer.pod = other
 		if sameSize := equality.Semantic.DeepEqual(facts.ResourcesIn(&other.Object.Spec, in.want.Container), own); sameSize && peer.resizeBlocker() == "" {
 			p.steps, pods = p.steps.Then(peer.planResize().steps), pods+1
 		}
 	}
-	p.summary = check.Sentences(p.summary, holds, fmt.Sprintf("So this resizes %s in place, which lasts until the rollout goes on.", check.Plural(pods, "pod")))
-	p.short, p.avoidsRelease, p.made = "resize in place", true, made
+	p.summary = check.Sentences(p.summary, heldReason, fmt.Sprintf("So this resizes %s in place, which lasts until the rollout goes on.", check.Plural(pods, "pod")))
+	p.short, p.avoidsRelease, p.alreadyInTemplate = "resize in place", true, alreadyInTemplate
 	return p
 }
 
 // resizablePeers are up to nine other pods that fail in the same way, each with its node.
-var resizablePeers = facts.OfPod(func(c *facts.Pod) (peers []*facts.Pod) {
+var resizablePeers = facts.MemoizePerPod(func(c *facts.Pod) (peers []*facts.Pod) {
 	const maxPeers = 9
-	for _, p := range failingAlike(c) {
+	for _, p := range replicasWithSameFailure(c) {
 		if p != c.Object && p.Spec.NodeName != "" && len(peers) < maxPeers {
-			peers = append(peers, facts.NewUnreadPod(facts.NewNode(c.Snap, p.Spec.NodeName, c.At), p))
+			peers = append(peers, facts.NewPodWithoutCgroups(facts.NewNode(c.Snap, p.Spec.NodeName, c.At), p))
 		}
 	}
 	return peers
 })
 
-// rolloutAlternatives returns the usual fix, which unblocks a rollout, as an alternative to a fix that leaves the rollout blocked. It
-// returns nil for any other fix.
+// rolloutAlternatives returns, for a fix that avoids triggering a held rollout, the alternative fixes that do roll out the template.
+// It returns nil for any other fix.
 func (v verdict) rolloutAlternatives() []check.Remedy {
 	if !v.plan.avoidsRelease {
 		return nil
 	}
 	in := v.intent
 	in.releases, in.summary = true, "" // the leading fix has the summary
-	r := in.remedy()
+	r := in.buildRemedy()
 	r.Intent = nil
 	remedies := checkedRemedies(r, in.evaluate())
 	for i := range remedies {

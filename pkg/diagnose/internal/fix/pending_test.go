@@ -52,7 +52,7 @@ func TestHeldChangesAreNamedAndDoNotLead(t *testing.T) {
 		for _, status := range []string{oomKilled, noResize} {
 			s := scene{metadata: c.metadata, ready: true, status: status, lists: map[string]string{c.list: withCanary(web("generation: 2,", c.spec, burstable, ""))}}
 			all := s.remedies(t)
-			lead, last := check.FixOf(all), all[len(all)-1]
+			lead, last := check.SelectFix(all), all[len(all)-1]
 			if !strings.Contains(lead.Summary+lead.Caution, "app:canary") || !strings.Contains(last.Cautions.String(), "app:canary") {
 				t.Errorf("%s: the image is not named: %+v", name, all)
 			}
@@ -78,7 +78,7 @@ func TestSettingThatTheTemplateHasIsNotSet(t *testing.T) {
 		template := strings.Replace(web("generation: 2,", "paused: true,", burstable, ""), "{name: app,", "{name: app, "+env, 1)
 		scene{metadata: ofDeployment, lists: map[string]string{"deployments": template}, ask: func(c *facts.Pod) check.Remedy {
 			r := fix.Configure(c, "", heap)
-			if fix.SetsProgram(r) != want || !r.Steps.Runs("kubectl", "-n", "shop", "rollout", "resume") {
+			if fix.SetsProgramSetting(r) != want || !r.Steps.Runs("kubectl", "-n", "shop", "rollout", "resume") {
 				t.Errorf("template with %q: %s", env, r.Steps)
 			}
 			return r
@@ -164,7 +164,7 @@ func TestSharedValuesCountInTheQuota(t *testing.T) {
 		outline, _ := values.Reduce(tree)
 		snap := s.snapshot(t).WithValues(values.Encode([]values.Source{{Parts: []values.Part{{Outline: outline}}}}))
 		pods, _ := snap.Pods()
-		c := facts.NewUnreadPod(facts.NewNode(snap, "n", snap.Manifest().CapturedAt), &pods[0])
+		c := facts.NewPodWithoutCgroups(facts.NewNode(snap, "n", snap.Manifest().CapturedAt), &pods[0])
 		all := fix.CheckChange(fix.Change(c, "app", "", nil, amounts("memory", "512Mi")))
 		withinQuota := slices.IndexFunc(all, func(r check.Remedy) bool { return len(r.Steps.Edits()) == 1 })
 		if withinQuota < 0 || limitOf(all[withinQuota].Steps.Edits()[0].Patch) != want {

@@ -15,11 +15,11 @@ import (
 // maxRaisedBounds is how many values of LimitRanges and ResourceQuotas one fix raises.
 const maxRaisedBounds = 6
 
-// evaluateWithRaisedBounds checks the fix again after raising each LimitRange or ResourceQuota maximum that rejects it, and returns those
-// maxima. ok is false if it is still rejected, or if none was raised.
-func evaluateWithRaisedBounds(first verdict) (v verdict, bounds []policy.Bound, ok bool) {
-	v = raiseRequestForRatio(first)
-	in, ns := first.intent, policiesOf(first.intent.pod)
+// evaluateWithRaisedBounds checks a fix again after raising each LimitRange or ResourceQuota maximum that rejects it, and returns the
+// result and those maxima. ok is false if the fix is still rejected, or if no maximum was raised.
+func evaluateWithRaisedBounds(original verdict) (v verdict, bounds []policy.Bound, ok bool) {
+	v = raiseRequestForRatio(original)
+	in, ns := original.intent, policiesOf(original.intent.pod)
 	for tries := 0; v.rejected != nil && v.rejected.Bound != nil && tries < maxRaisedBounds; tries++ {
 		b := *v.rejected.Bound
 		if i := slices.IndexFunc(bounds, b.SameField); i >= 0 {
@@ -34,27 +34,28 @@ func evaluateWithRaisedBounds(first verdict) (v verdict, bounds []policy.Bound, 
 	return v, bounds, v.rejected == nil && len(bounds) > 0
 }
 
-// raisePolicyRemedy is the fix that keeps the requested values, and first raises the LimitRanges and ResourceQuotas that reject them. It fails
-// its check if the API server denies it. mayEdit is false if the user is known to lack the permission, or a tool would revert the edit.
-func raisePolicyRemedy(asked check.Remedy, first verdict) (r check.Remedy, mayEdit, ok bool) {
-	v, bounds, ok := evaluateWithRaisedBounds(first)
-	if !ok || first.intent.want.Empty() {
+// raisePolicyRemedy returns a fix that first raises the LimitRanges and ResourceQuotas that reject the requested values, then sets them.
+// Its check fails if the API server denies it. ok is false if raising those maxima does not help. mayEdit is false if the user is
+// known to lack permission to edit them, or a tool would revert the edit.
+func raisePolicyRemedy(requested check.Remedy, original verdict) (r check.Remedy, mayEdit, ok bool) {
+	v, bounds, ok := evaluateWithRaisedBounds(original)
+	if !ok || original.intent.want.Empty() {
 		return r, false, false
 	}
-	v, instead := checkOnServer(v)
-	if instead != nil { // a policy allows less, so the bounds need not rise as far
-		lowered := instead.intent
+	v, alternative := checkOnServer(v)
+	if alternative != nil { // a policy allows less, so the bounds need not rise as far
+		lowered := alternative.intent
 		lowered.policies = nil
-		if r, mayEdit, ok = raisePolicyRemedy(lowered.plan().remedy(), lowered.evaluate()); ok && r.Check.Outcome == report.Admissible {
+		if r, mayEdit, ok = raisePolicyRemedy(lowered.buildPlan().toRemedy(), lowered.evaluate()); ok && r.Check.Outcome == report.Admissible {
 			r.Check.Reason, r.Check.Detail = v.rejected.Reason, check.Sentences(r.Check.Detail, "Adjusted: "+v.rejected.String()+".")
 		}
 		return r, mayEdit, ok
 	}
 	if v.rejected != nil {
-		return v.withCheck(asked), false, true
+		return v.withCheck(requested), false, true
 	}
-	if r = asked; !v.plan.steps.Equal(first.plan.steps) {
-		r = v.plan.remedy() // a ratio raised the request too
+	if r = requested; !v.plan.steps.Equal(original.plan.steps) {
+		r = v.plan.toRemedy() // a ratio raised the request too
 	}
 	var edits change.Steps
 	var changes, obstacles []string
@@ -91,11 +92,11 @@ func raisePolicyRemedy(asked check.Remedy, first verdict) (r check.Remedy, mayEd
 	return r, mayEdit, true
 }
 
-// stillDoubles reports whether a fix that a bound has lowered still doubles the resource. That is worth trying before a namespace's policy
-// is changed.
-func (v verdict) stillDoubles(bound *policy.Violation) bool {
-	_, now, lowered := v.intent.resourceChange(bound.Resource)
-	return lowered/2 >= now
+// stillDoubles reports whether a fix that was lowered to avoid a violation still at least doubles the current amount of that resource.
+// Such a fix is worth trying before the namespace's LimitRange or quota is raised.
+func (v verdict) stillDoubles(violation *policy.Violation) bool {
+	_, current, lowered := v.intent.resourceChange(violation.Resource)
+	return lowered/2 >= current
 }
 
 // raiseBound returns the patch that raises a ResourceQuota's hard limit or a LimitRange's max to b.Needed.

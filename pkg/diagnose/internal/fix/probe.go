@@ -19,13 +19,13 @@ const generousStart = 10 * time.Minute
 
 // ExtendStartupTime returns a fix that gives a container more time to start: it extends or adds a startup probe, or else delays the
 // liveness probe.
-func ExtendStartupTime(p exits.ProbeFailure, c *facts.Pod, k facts.Container) check.Remedy {
-	allowed := facts.StartAllowance(&k.Container)
+func ExtendStartupTime(failure exits.ProbeFailure, pod *facts.Pod, container facts.Container) check.Remedy {
+	allowed := facts.StartupProbeBudget(&container.Container)
 	wanted := max(generousStart, 3*allowed)
-	want := change.Resources{Container: k.Name}
+	want := change.Resources{Container: container.Name}
 	var summary string
-	if port, ok := p.RefusedPort(); k.StartupProbe != nil {
-		period := time.Duration(max(cmp.Or(k.StartupProbe.PeriodSeconds, 10), 1)) * time.Second
+	if port, ok := failure.RefusedPort(); container.StartupProbe != nil {
+		period := time.Duration(max(cmp.Or(container.StartupProbe.PeriodSeconds, 10), 1)) * time.Second
 		want.StartupProbe = &corev1.Probe{PeriodSeconds: int32(period.Seconds()), FailureThreshold: int32((wanted + period - 1) / period)}
 		summary = fmt.Sprintf("Let the startupProbe wait %s: %d failures × %s.", check.Duration(wanted), want.StartupProbe.FailureThreshold, period)
 	} else if ok {
@@ -37,22 +37,22 @@ func ExtendStartupTime(p exits.ProbeFailure, c *facts.Pod, k facts.Container) ch
 		want.LivenessProbe = &corev1.Probe{InitialDelaySeconds: int32(wanted.Seconds())}
 		summary = fmt.Sprintf("Delay the liveness probe by %s. In the manifest, prefer a startupProbe with the same check.", check.Duration(wanted))
 	}
-	r := Configure(c, summary, want)
+	r := Configure(pod, summary, want)
 	r.Effect = fmt.Sprintf("The probes now allow %s to start. How long the start takes is unknown, because it never finished.", check.Duration(allowed))
 	return r
 }
 
 // RaiseLivenessTimeout returns a fix that raises timeoutSeconds so that a slow liveness probe finishes, and periodSeconds so that it runs
 // at most half of the time.
-func RaiseLivenessTimeout(c *facts.Pod, k facts.Container) check.Remedy {
+func RaiseLivenessTimeout(pod *facts.Pod, container facts.Container) check.Remedy {
 	const least, most = 30, 3600
-	now := k.LivenessProbe
-	timeout := max(4*min(now.TimeoutSeconds, most), least)
-	period := max(now.PeriodSeconds, 2*timeout)
+	probe := container.LivenessProbe
+	timeout := max(4*min(probe.TimeoutSeconds, most), least)
+	period := max(probe.PeriodSeconds, 2*timeout)
 	summary := fmt.Sprintf("Raise livenessProbe.timeoutSeconds to %d and set periodSeconds to %d, so that the probe finishes and uses less of the CPU limit.", timeout, period)
-	r := Configure(c, summary, change.Resources{Container: k.Name, LivenessProbe: &corev1.Probe{TimeoutSeconds: timeout, PeriodSeconds: period}})
+	r := Configure(pod, summary, change.Resources{Container: container.Name, LivenessProbe: &corev1.Probe{TimeoutSeconds: timeout, PeriodSeconds: period}})
 	r.Effect = "How long the command needs is unknown, because it timed out. An HTTP probe would cost almost nothing."
-	hang := time.Duration(min(cmp.Or(now.FailureThreshold, 3), most)) * time.Duration(min(period, 24*most)) * time.Second
+	hang := time.Duration(min(cmp.Or(probe.FailureThreshold, 3), most)) * time.Duration(min(period, 24*most)) * time.Second
 	r.Warn(report.CautionSideEffect, fmt.Sprintf("A container that hangs is then restarted only after about %s.", check.Duration(hang)))
 	return r
 }

@@ -12,21 +12,21 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
 
-// canProvisionNode reports whether Fargate, Autopilot or the NodePool of the present node can launch a node for the next pod. There
-// is no catalog of instance types, so sizes are multiples of the present node.
-func canProvisionNode(c *facts.Pod, next *corev1.Pod) bool {
-	if sizedByRequests(c) {
+// canProvisionNode reports whether Fargate, Autopilot or the NodePool of the pod's current node can launch a node that fits newPod.
+// There is no catalog of instance types, so node sizes are estimated as multiples of the current node.
+func canProvisionNode(pod *facts.Pod, newPod *corev1.Pod) bool {
+	if sizedByRequests(pod) {
 		return true
 	}
-	if c.Node.Object == nil {
+	if pod.Node.Object == nil {
 		return false
 	}
-	pool, need := nodePoolOf(c), neededNodeShare(c, next)
-	if !growsOnDemand(c, pool) || (pool != nil && !hasRoomForNode(pool, c.Node.Object, need)) {
+	pool, need := nodePoolOf(pod), neededNodeShare(pod, newPod)
+	if !growsOnDemand(pod, pool) || (pool != nil && !hasRoomForNode(pool, pod.Node.Object, need)) {
 		return false
 	}
 	allows := func(requirements []corev1.NodeSelectorRequirement) bool {
-		return !slices.ContainsFunc(requirements, func(r corev1.NodeSelectorRequirement) bool { return allowsOnlySmallerNodes(c, r, need) })
+		return !slices.ContainsFunc(requirements, func(r corev1.NodeSelectorRequirement) bool { return allowsOnlySmallerNodes(pod, r, need) })
 	}
 	var required []corev1.NodeSelectorRequirement
 	if pool != nil {
@@ -34,25 +34,25 @@ func canProvisionNode(c *facts.Pod, next *corev1.Pod) bool {
 			required = append(required, r.NodeSelectorRequirement)
 		}
 	}
-	for key, value := range next.Spec.NodeSelector {
+	for key, value := range newPod.Spec.NodeSelector {
 		required = append(required, corev1.NodeSelectorRequirement{Key: key, Operator: corev1.NodeSelectorOpIn, Values: []string{value}})
 	}
-	a := next.Spec.Affinity
-	if a == nil || a.NodeAffinity == nil || a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution == nil {
+	affinity := newPod.Spec.Affinity
+	if affinity == nil || affinity.NodeAffinity == nil || affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution == nil {
 		return allows(required)
 	}
-	terms := a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms
+	terms := affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms
 	return allows(required) && slices.ContainsFunc(terms, func(t corev1.NodeSelectorTerm) bool { return allows(t.MatchExpressions) })
 }
 
 // nodeShare is an amount of CPU and memory as multiples of what the present node has.
 type nodeShare struct{ cpu, memory float64 }
 
-func (s nodeShare) most() float64 { return max(s.cpu, s.memory) }
+func (s nodeShare) largest() float64 { return max(s.cpu, s.memory) }
 
-// neededNodeShare is the requests of a pod plus a node's daemons, as multiples of the present node's allocatable.
-func neededNodeShare(c *facts.Pod, next *corev1.Pod) nodeShare {
-	pods := []*corev1.Pod{next}
+// neededNodeShare returns the requests of newPod plus the daemon pods of the current node, as multiples of that node's allocatable.
+func neededNodeShare(c *facts.Pod, newPod *corev1.Pod) nodeShare {
+	pods := []*corev1.Pod{newPod}
 	if fit, known := c.FitOn(c.Node.Object, c.Object); known {
 		pods = append(pods, fit.Emptied().Pods...)
 	}
@@ -90,10 +90,10 @@ func roundUpToPowerOfTwo(multiple float64) float64 { return math.Exp2(math.Ceil(
 
 // hasRoomForNode reports whether a pool's limits leave room for one more node of the needed size.
 func hasRoomForNode(pool *karpenter.NodePool, present *corev1.Node, need nodeShare) bool {
-	capacity := facts.Merged(present.Status.Allocatable, present.Status.Capacity)
+	capacity := facts.MergeResourceLists(present.Status.Allocatable, present.Status.Capacity)
 	for name, added := range map[corev1.ResourceName]float64{
-		corev1.ResourceCPU:    roundUpToPowerOfTwo(need.most()) * amountOf(capacity, corev1.ResourceCPU),
-		corev1.ResourceMemory: roundUpToPowerOfTwo(need.most()) * amountOf(capacity, corev1.ResourceMemory),
+		corev1.ResourceCPU:    roundUpToPowerOfTwo(need.largest()) * amountOf(capacity, corev1.ResourceCPU),
+		corev1.ResourceMemory: roundUpToPowerOfTwo(need.largest()) * amountOf(capacity, corev1.ResourceMemory),
 		"nodes":               1,
 	} {
 		if _, limited := pool.Spec.Limits[name]; limited && amountOf(pool.Status.Resources, name)+added > amountOf(pool.Spec.Limits, name) {
@@ -109,40 +109,41 @@ var (
 	typeLabels = []string{corev1.LabelInstanceTypeStable, corev1.LabelInstanceType, "karpenter.azure.com/sku-name"}
 )
 
-// allowsOnlySmallerNodes reports whether a requirement bounds the size of a node, and allows none that is known to be large enough.
-func allowsOnlySmallerNodes(c *facts.Pod, r corev1.NodeSelectorRequirement, need nodeShare) bool {
-	node := c.Node.Object
+// allowsOnlySmallerNodes reports whether a node selector requirement restricts the instance size, and allows no size that is known to
+// be large enough. need is the required size as a multiple of the pod's current node.
+func allowsOnlySmallerNodes(pod *facts.Pod, r corev1.NodeSelectorRequirement, need nodeShare) bool {
+	node := pod.Node.Object
 	if slices.Contains(memoryLabels, r.Key) {
 		return exceedsRequirement(r, node, amountOf(node.Status.Allocatable, corev1.ResourceMemory)/(1<<20), need.memory)
 	}
 	if slices.Contains(cpuLabels, r.Key) {
-		return exceedsRequirement(r, node, amountOf(node.Status.Allocatable, corev1.ResourceCPU), need.most())
+		return exceedsRequirement(r, node, amountOf(node.Status.Allocatable, corev1.ResourceCPU), need.largest())
 	}
 	ofSize := slices.Contains(sizeLabels, r.Key)
 	if r.Operator != corev1.NodeSelectorOpIn || (!ofSize && !slices.Contains(typeLabels, r.Key)) {
 		return false
 	}
-	nodes, _ := c.Snap.Nodes()
+	nodes, _ := pod.Snap.Nodes()
 	family, size, _ := strings.Cut(node.Labels[corev1.LabelInstanceTypeStable], ".")
 	return !slices.ContainsFunc(r.Values, func(value string) bool {
 		if value == node.Labels[r.Key] {
-			return need.most() <= 1
+			return need.largest() <= 1
 		}
 		if i := slices.IndexFunc(nodes, func(n corev1.Node) bool { return n.Labels[r.Key] == value }); i >= 0 {
 			has := shareOf(nodes[i].Status.Allocatable, node)
 			return has.cpu >= need.cpu && has.memory >= need.memory
 		}
 		other, sameFamily := strings.CutPrefix(value, family+".")
-		return (ofSize || sameFamily) && ratio(sizeUnits(other), sizeUnits(size)) >= need.most()
+		return (ofSize || sameFamily) && ratio(xlargeMultiple(other), xlargeMultiple(size)) >= need.largest()
 	})
 }
 
-// exceedsRequirement reports whether a node that is multiple times as large violates a requirement on a numeric label. unlabelled is the
-// value to use if the node lacks the label.
-func exceedsRequirement(r corev1.NodeSelectorRequirement, node *corev1.Node, unlabelled, multiple float64) bool {
+// exceedsRequirement reports whether a node multiple times the size of node would exceed a requirement on a numeric label, such as the
+// instance's CPU count. fallback is the label value to assume if node lacks the label.
+func exceedsRequirement(r corev1.NodeSelectorRequirement, node *corev1.Node, fallback, multiple float64) bool {
 	present, err := strconv.ParseFloat(node.Labels[r.Key], 64)
 	if err != nil {
-		present = unlabelled
+		present = fallback
 	}
 	bound := float64(largestNumber(r.Values))
 	switch r.Operator {
@@ -157,8 +158,8 @@ func exceedsRequirement(r corev1.NodeSelectorRequirement, node *corev1.Node, unl
 	}
 }
 
-// sizeUnits is an EC2 instance size as a multiple of xlarge, 0 if its name does not say.
-func sizeUnits(size string) float64 {
+// xlargeMultiple converts an EC2 instance size to a multiple of xlarge: "large" is 0.5 and "4xlarge" is 4. It returns 0 if unknown.
+func xlargeMultiple(size string) float64 {
 	doubling := []string{"nano", "micro", "small", "medium", "large", "xlarge"}
 	if i := slices.Index(doubling, size); i >= 0 {
 		return math.Exp2(float64(i + 1 - len(doubling)))

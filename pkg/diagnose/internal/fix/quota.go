@@ -14,16 +14,17 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
 )
 
-// quotaViolation checks the rollout against the quotas, together with the other workloads that the same Helm values resize.
+// quotaViolation returns the ResourceQuota violation that the fix would cause, or nil.
+// It also counts the other workloads in the namespace that the same Helm values would resize.
 func (v verdict) quotaViolation(ns namespacePolicies) *policy.Violation {
 	if len(ns.quotas) == 0 {
 		return nil
 	}
-	c, quotas := v.intent.pod, ns.quotas
+	pod, quotas := v.intent.pod, ns.quotas
 	var titles []string
 	if v.plan.delivery == byRollout {
-		for _, other := range c.SharersOf(v.plan.applies.Container) {
-			if other.Namespace == c.Object.Namespace {
+		for _, other := range pod.SharersOf(v.plan.applies.Container) {
+			if other.Namespace == pod.Object.Namespace {
 				quotas, titles = policy.QuotasAfter(quotas, v.replacementOf(other, ns.ranges)), append(titles, other.Title())
 			}
 		}
@@ -35,7 +36,7 @@ func (v verdict) quotaViolation(ns namespacePolicies) *policy.Violation {
 	return violation
 }
 
-// replacementOf returns the pods that are charged to quotas if the fix also resizes another workload, which shares its Helm values.
+// replacementOf returns, for the quota check, the old and new pod of another workload that the fix resizes through shared Helm values.
 func (v verdict) replacementOf(other facts.Sharer, ranges []corev1.LimitRange) policy.Replacement {
 	want := v.plan.applies
 	want.Container = other.Container
@@ -60,17 +61,17 @@ func (v verdict) hpaQuotaWarning(hpa *autoscalingv2.HorizontalPodAutoscaler) str
 		return ""
 	}
 	_, present, _ := rolloutCounts(facts.WorkloadOf(v.intent.pod))
-	most := int(hpa.Spec.MaxReplicas)
+	maxReplicas := int(hpa.Spec.MaxReplicas)
 	violation := func(pod *corev1.Pod, replicas int) *policy.Violation {
 		return policy.CheckQuotas(policy.Replacement{Old: v.replacement.Old, New: pod, Removed: present, Created: replicas}, ns.quotas)
 	}
-	holds := func(pod *corev1.Pod) int {
-		return sort.Search(most, func(n int) bool { return violation(pod, n+1) != nil })
+	replicasAllowed := func(pod *corev1.Pod) int {
+		return sort.Search(maxReplicas, func(n int) bool { return violation(pod, n+1) != nil })
 	}
-	before, after := holds(v.replacement.Old), holds(v.result)
+	before, after := replicasAllowed(v.replacement.Old), replicasAllowed(v.result)
 	if after >= before {
 		return ""
 	}
 	return fmt.Sprintf("%s then holds %s instead of %d, while %s %s may ask for %d.",
-		violation(v.result, after+1).By, check.Plural(after, "replica"), before, hpaKind, hpa.Name, most)
+		violation(v.result, after+1).By, check.Plural(after, "replica"), before, hpaKind, hpa.Name, maxReplicas)
 }

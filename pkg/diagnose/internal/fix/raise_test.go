@@ -14,7 +14,7 @@ import (
 
 // raiseMemory takes a limit of 256Mi to 1Gi.
 func raiseMemory(c *facts.Pod) check.Remedy {
-	r, _ := memsize.Raise(c, c.Containers()[0], false, memsize.Need{})
+	r, _ := memsize.RaiseLimit(c, c.Containers()[0], false, memsize.Need{})
 	return r
 }
 
@@ -50,12 +50,12 @@ func TestAlternativeStaysAtTheTemplatesLimit(t *testing.T) {
 		return `{limits: {memory: ` + size + `Gi}}, command: [java], args: [-Xmx` + size + `g]`
 	}
 	alternative := func(c *facts.Pod) check.Remedy {
-		p := profile.Named(c, "app")
+		p := profile.ForContainerName(c, "app")
 		heap, _ := p.ConfiguredHeap(memsize.Gi)
 		return memsize.Choice{Edit: memsize.SetHeap(p, heap, 1200*memsize.Mi), Need: &memsize.Need{Limit: 3 * memsize.Gi}}.Remedies(p)[1]
 	}
 	s := scene{metadata: ofStatefulSet, resources: java("1"), ask: alternative, lists: map[string]string{"statefulsets": web("", "", java("2"), "updateRevision: new")}}
-	if got := s.remedies(t)[0].Summary; !strings.HasPrefix(got, memsize.StayAt(2*memsize.Gi)) {
+	if got := s.remedies(t)[0].Summary; !strings.HasPrefix(got, memsize.StayAtText(2*memsize.Gi)) {
 		t.Errorf("%q does not name the limit of 2Gi", got)
 	}
 }

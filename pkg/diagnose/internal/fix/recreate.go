@@ -17,21 +17,22 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// planRecreateBarePod plans a new pod for one without a controller: a copy, or manual steps if a copy would conflict with it. The command
-// deletes nothing, because pasted lines all run, even after the API server rejects the copy. why says why the pod is not resized.
-func (in intent) planRecreateBarePod(why string) plan {
-	c, pod := in.pod, in.pod.Object
+// planRecreateBarePod plans to replace a pod that has no controller: with a copy, or by manual steps if a copy would conflict with it.
+// The command never deletes the pod, because pasted lines all run even if the API server rejects the copy.
+// whyNotResized explains why an in-place resize is not possible, and may be empty.
+func (in intent) planRecreateBarePod(whyNotResized string) plan {
+	podFacts, pod := in.pod, in.pod.Object
 	summary := in.summary
-	if why != "" {
-		summary = fmt.Sprintf("%s This needs a new pod: %s.", summary, why)
+	if whyNotResized != "" {
+		summary = fmt.Sprintf("%s This needs a new pod: %s.", summary, whyNotResized)
 	}
-	harm := copyConflict(pod)
-	if harm == "" && in.noCopy {
-		harm = "would not fit"
+	conflict := copyConflict(pod)
+	if conflict == "" && in.noCopy {
+		conflict = "would not fit"
 	}
-	if harm != "" {
+	if conflict != "" {
 		p := plan{delivery: fromPodSpec, applies: in.want, cautions: deletionCaution("Recreating it deletes the pod", pod)}
-		p.summary = fmt.Sprintf("%s Pod %s must be recreated from its manifest, because a copy %s.", summary, pod.Name, harm)
+		p.summary = fmt.Sprintf("%s Pod %s must be recreated from its manifest, because a copy %s.", summary, pod.Name, conflict)
 		if !in.want.Empty() {
 			p.steps = change.SetResources(change.Pod(pod.Namespace, pod.Name), in.want).Manual().In("the manifest of pod " + pod.Name).
 				Then(change.ByHand("Delete pod " + pod.Name + ", and create it from that manifest."))
@@ -39,17 +40,17 @@ func (in intent) planRecreateBarePod(why string) plan {
 		return p
 	}
 	p := plan{summary: summary, delivery: asCopy, applies: in.want}
-	if keepsNode(c, changedPod(pod, in.want)) {
+	if copyStaysOnNode(podFacts, changedPod(pod, in.want)) {
 		p.node = pod.Spec.NodeName
 	}
 	name := copyName(pod.Name, func(name string) bool {
-		return c.Snap != nil && facts.FindNamed(c.Snap.Pods, pod.Namespace, name) != nil
+		return podFacts.Snap != nil && facts.FindNamed(podFacts.Snap.Pods, pod.Namespace, name) != nil
 	})
 	p.steps, p.cautions = copyPodSteps(pod, name, p.node, in.want)
 	return p
 }
 
-// CopyToNode is the command that recreates a terminated pod under another name, bound to a node.
+// CopyToNode returns the command, and its warning, that recreates a terminated pod under another name, bound to the given node.
 func CopyToNode(pod *corev1.Pod, node string) (steps change.Steps, cautions report.Cautions) {
 	pod = pod.DeepCopy()
 	pod.Spec.NodeName = "" // so that the patch names the node even if it is the same
@@ -69,36 +70,36 @@ func copyPodSteps(pod *corev1.Pod, name, node string, want change.Resources) (st
 		spec["ephemeralContainers"] = nil // forbidden on create
 	}
 	cautions = report.Warn(report.CautionSideEffect, fmt.Sprintf("This creates a new pod, %s.", name))
-	if facts.Active(pod) {
+	if facts.IsActivePod(pod) {
 		cautions = report.Warn(report.CautionPrecondition, fmt.Sprintf("This creates a copy, %s. Delete %s once the copy is ready.", name, pod.Name))
 	}
 	return change.Copy(change.Pod(pod.Namespace, pod.Name), name, nil, spec), cautions
 }
 
-// keepsNode reports whether a copy stays bound to the pod's node: if it fits there, or uses a hostPath. A pod does not show whether
-// its author or the scheduler bound it.
-func keepsNode(c *facts.Pod, copied *corev1.Pod) bool {
+// copyStaysOnNode reports whether a copy of the pod should be bound to the same node, because it uses a hostPath or fits there.
+// This is a heuristic: a pod does not show whether its author or the scheduler set nodeName.
+func copyStaysOnNode(pod *facts.Pod, copied *corev1.Pod) bool {
 	if slices.ContainsFunc(copied.Spec.Volumes, func(v corev1.Volume) bool { return v.HostPath != nil }) {
 		return true
 	}
-	fit, known := c.FitOn(c.Node.Object)
+	fit, known := pod.FitOn(pod.Node.Object)
 	return known && len(facts.Filter(copied, fit)) == 0
 }
 
 // copyConflict describes the conflict between this pod and a running copy, or returns "" if none is known.
 func copyConflict(pod *corev1.Pod) string {
-	if !facts.Active(pod) {
+	if !facts.IsActivePod(pod) {
 		return ""
 	}
 	writable, ports := map[string]bool{}, pod.Spec.HostNetwork
-	for _, k := range facts.ContainersOf(pod) {
-		for _, m := range k.VolumeMounts {
+	for _, container := range facts.ContainersOf(pod) {
+		for _, m := range container.VolumeMounts {
 			writable[m.Name] = writable[m.Name] || !m.ReadOnly
 		}
-		for _, d := range k.VolumeDevices {
+		for _, d := range container.VolumeDevices {
 			writable[d.Name] = true
 		}
-		ports = ports || slices.ContainsFunc(k.Ports, func(p corev1.ContainerPort) bool { return p.HostPort != 0 })
+		ports = ports || slices.ContainsFunc(container.Ports, func(p corev1.ContainerPort) bool { return p.HostPort != 0 })
 	}
 	for _, v := range pod.Spec.Volumes {
 		writableClaim := v.PersistentVolumeClaim != nil && !v.PersistentVolumeClaim.ReadOnly
@@ -132,10 +133,10 @@ func copyName(name string, taken func(string) bool) string {
 
 // planJob plans a change of a Job. Its template is immutable, so the plan edits its source, resizes the pod in place, or calls for a new
 // Job.
-func (in intent) planJob(o *facts.Workload) plan {
+func (in intent) planJob(job *facts.Workload) plan {
 	c := in.pod
-	edit := change.SetResources(o.Object, in.want).Manual()
-	if where := c.SourceOf(o); where != "" {
+	edit := change.SetResources(job.Object, in.want).Manual()
+	if where := c.SourceOf(job); where != "" {
 		return plan{summary: in.summaryWithPlace(where), steps: edit.InSource(), delivery: fromTemplate, applies: in.want}
 	}
 	if !in.newPod && c.Object.Spec.RestartPolicy == corev1.RestartPolicyOnFailure && in.resizeBlocker() == "" {
@@ -145,13 +146,13 @@ func (in intent) planJob(o *facts.Workload) plan {
 	}
 	// A completed Job is run again only if its pod succeeded although one of its processes was killed.
 	lostProcess := c.Object.Status.Phase == corev1.PodSucceeded && !workload.HealthOf(c.Object).Well()
-	needsRerun := o.Job != nil && slices.ContainsFunc(o.Job.Status.Conditions, func(c batchv1.JobCondition) bool {
+	needsRerun := job.Job != nil && slices.ContainsFunc(job.Job.Status.Conditions, func(c batchv1.JobCondition) bool {
 		if c.Status != corev1.ConditionTrue {
 			return false
 		}
 		return c.Type == batchv1.JobFailed || (c.Type == batchv1.JobComplete && lostProcess)
 	})
-	if !needsRerun || o.Spec == nil || ptr.Deref(o.Job.Spec.ManualSelector, false) {
+	if !needsRerun || job.Spec == nil || ptr.Deref(job.Job.Spec.ManualSelector, false) {
 		return plan{summary: in.summaryWithPlaceAndValues("a new Job (the template of this one is immutable)"), steps: edit, delivery: fromTemplate, applies: in.want}
 	}
 	// The API server generates the selector and these labels, and rejects those of another Job.
@@ -160,13 +161,13 @@ func (in intent) planJob(o *facts.Workload) plan {
 		generated[key] = nil
 	}
 	var metadata map[string]any
-	if maps.Equal(o.Job.Labels, o.Job.Spec.Template.Labels) {
+	if maps.Equal(job.Job.Labels, job.Job.Spec.Template.Labels) {
 		metadata = map[string]any{"labels": nil} // defaulted from the template
 	}
-	name := copyName(o.Name, func(name string) bool { return facts.FindNamed(c.Snap.Jobs, o.Namespace, name) != nil })
+	name := copyName(job.Name, func(name string) bool { return facts.FindNamed(c.Snap.Jobs, job.Namespace, name) != nil })
 	spec := map[string]any{"selector": nil, "template": map[string]any{"metadata": change.Field(generated, "labels"), "spec": in.want.Spec()}}
 	return plan{summary: in.summary + " A Job's template is immutable, so this needs a new Job.", cautions: report.Warn(report.CautionSideEffect, fmt.Sprintf("This runs the Job again, as %s.", name)),
-		steps: change.Copy(o.Object, name, metadata, spec), delivery: fromTemplate, applies: in.want}
+		steps: change.Copy(job.Object, name, metadata, spec), delivery: fromTemplate, applies: in.want}
 }
 
 // StaticPodAdvice returns the sentence that tells the user how to recreate a static pod.
@@ -174,13 +175,13 @@ func StaticPodAdvice(pod *corev1.Pod) string {
 	return fmt.Sprintf("It is a static pod, of which kubectl deletes only the mirror: move its manifest away on node %s, and back when it is gone.", pod.Spec.NodeName)
 }
 
-// deletionCaution returns a caution that starts with the text in deletes. It warns of data loss if the pod has an emptyDir volume, and
-// otherwise of a restart.
-func deletionCaution(deletes string, pod *corev1.Pod) report.Cautions {
+// deletionCaution returns a warning about deleting a pod that starts with prefix, such as "This deletes pod web". It is a data loss
+// warning if the pod has an emptyDir volume, and otherwise a restart warning.
+func deletionCaution(prefix string, pod *corev1.Pod) report.Cautions {
 	if slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.EmptyDir != nil }) {
-		return report.Warn(report.CautionDataLoss, deletes+" and its emptyDir data.")
+		return report.Warn(report.CautionDataLoss, prefix+" and its emptyDir data.")
 	}
-	return report.Warn(report.CautionRestart, deletes+".")
+	return report.Warn(report.CautionRestart, prefix+".")
 }
 
 // isPerPodVolume reports whether each pod gets its own instance of the volume.

@@ -13,36 +13,36 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Reorder is the fix that reorders the containers of a rejected pod, because the kubelet allocates to them in spec order. c is nil for a
-// pod from a manifest.
-func Reorder(c *facts.Pod, summary string, old, order []string) check.Remedy {
+// ReorderContainers returns a fix that changes the order of a rejected pod's containers, because the kubelet allocates resources to them
+// in spec order. pod is nil for a pod from a manifest.
+func ReorderContainers(pod *facts.Pod, summary string, oldOrder, newOrder []string) check.Remedy {
 	r := check.Remedy{Summary: summary, Short: "reorder the containers"}
-	r.Warn(report.CautionSideEffect, fmt.Sprintf("Container %s then starts first, and is the default of kubectl logs and exec.", order[0]))
+	r.Warn(report.CautionSideEffect, fmt.Sprintf("Container %s then starts first, and is the default of kubectl logs and exec.", newOrder[0]))
 	byHand := func(place string) change.Steps {
-		return change.SetByHand(place, change.ContainerOrder, strings.Join(old, ", "), strings.Join(order, ", "))
+		return change.SetByHand(place, change.ContainerOrder, strings.Join(oldOrder, ", "), strings.Join(newOrder, ", "))
 	}
-	if c == nil {
+	if pod == nil {
 		r.Steps = byHand("the manifest")
 		return r
 	}
-	switch o := c.Workload(); {
-	case facts.IsBare(c.Object) && facts.CreatorConfigLocation(c.Object) == "" && c.Manager().Source("the pod") == "":
-		name := copyName(c.Object.Name, func(name string) bool { return facts.FindNamed(c.Snap.Pods, c.Object.Namespace, name) != nil })
-		r.Steps = change.CopyInOrder(change.Pod(c.Object.Namespace, c.Object.Name), name, old, order)
+	switch owner := pod.Workload(); {
+	case facts.IsBare(pod.Object) && facts.CreatorConfigLocation(pod.Object) == "" && pod.Manager().Source("the pod") == "":
+		name := copyName(pod.Object.Name, func(name string) bool { return facts.FindNamed(pod.Snap.Pods, pod.Object.Namespace, name) != nil })
+		r.Steps = change.CopyInOrder(change.Pod(pod.Object.Namespace, pod.Object.Name), name, oldOrder, newOrder)
 		r.Warn(report.CautionSideEffect, fmt.Sprintf("This creates a new pod, %s.", name))
-	case o == nil, o.Kind == "Job", o.Spec == nil, len(o.Spec.Containers) != len(old): // the last has injected containers
+	case owner == nil, owner.Kind == "Job", owner.Spec == nil, len(owner.Spec.Containers) != len(oldOrder): // the last has injected containers
 		r.Steps = byHand("the manifest that the pod comes from").Then(change.ByHand("Recreate the pod."))
-	case containerNames(o.Spec)[0] == order[0]:
-		p := planNotRolledOut(c, o, fmt.Sprintf("%s already lists container %s first.", o.Title(), order[0]))
-		return p.remedy()
-	case !equalIgnoringOrder(containerNames(o.Spec), old):
-		r.Steps = byHand("the template of " + o.Title() + ", whose containers differ from the pod's")
-	case c.SourceOf(o) != "":
-		r.Steps = byHand(c.SourceOf(o))
+	case containerNames(owner.Spec)[0] == newOrder[0]:
+		p := planNotRolledOut(pod, owner, fmt.Sprintf("%s already lists container %s first.", owner.Title(), newOrder[0]))
+		return p.toRemedy()
+	case !equalIgnoringOrder(containerNames(owner.Spec), oldOrder):
+		r.Steps = byHand("the template of " + owner.Title() + ", whose containers differ from the pod's")
+	case pod.SourceOf(owner) != "":
+		r.Steps = byHand(pod.SourceOf(owner))
 	default:
-		p := intent{pod: c, summary: summary}.planRollout(o, change.OrderContainers(o.Object, containerNames(o.Spec), order))
+		p := intent{pod: pod, summary: summary}.planRollout(owner, change.OrderContainers(owner.Object, containerNames(owner.Spec), newOrder))
 		r.Summary, r.Steps, r.Cautions = p.summary, p.steps, r.Cautions.And(p.cautions)
-		r.Warn(report.CautionRollout, rolloutWarning(o, r.Cautions))
+		r.Warn(report.CautionRollout, rolloutWarning(owner, r.Cautions))
 	}
 	return r
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// planBarePod plans a change of a pod without a controller: in place if possible.
+// planBarePod plans a change of a pod without a controller: an in-place resize if possible, and otherwise a new pod.
 func (in intent) planBarePod() plan {
 	if in.newPod {
 		return in.planRecreateBarePod("")
@@ -33,21 +33,21 @@ func (in intent) planResize() plan {
 // withoutUnchangedResources drops from want the requests and limits that the pod already has, unless nothing would remain. Unlike a
 // template, a pod has explicit requests, so none would default to a new limit.
 func withoutUnchangedResources(pod *corev1.Pod, want change.Resources) change.Resources {
-	without := func(amounts, present corev1.ResourceList) corev1.ResourceList {
+	without := func(amounts, current corev1.ResourceList) corev1.ResourceList {
 		amounts = maps.Clone(amounts)
 		maps.DeleteFunc(amounts, func(name corev1.ResourceName, q resource.Quantity) bool {
-			now, set := present[name]
+			now, set := current[name]
 			return set && now.Equal(q)
 		})
 		return amounts
 	}
-	rest := func(amounts, present corev1.ResourceRequirements) corev1.ResourceRequirements {
-		return corev1.ResourceRequirements{Requests: without(amounts.Requests, present.Requests), Limits: without(amounts.Limits, present.Limits)}
+	rest := func(amounts, current corev1.ResourceRequirements) corev1.ResourceRequirements {
+		return corev1.ResourceRequirements{Requests: without(amounts.Requests, current.Requests), Limits: without(amounts.Limits, current.Limits)}
 	}
 	out := want
 	out.Pod = rest(want.Pod, facts.PodLevelResources(&pod.Spec))
-	if present := facts.ResourcesIn(&pod.Spec, want.Container); present != nil {
-		out.Own = rest(want.Own, *present)
+	if current := facts.ResourcesIn(&pod.Spec, want.Container); current != nil {
+		out.Own = rest(want.Own, *current)
 	}
 	if out.Empty() {
 		return want
@@ -55,23 +55,23 @@ func withoutUnchangedResources(pod *corev1.Pod, want change.Resources) change.Re
 	return out
 }
 
-// resizeBlocker is why the API server or the kubelet rejects an in-place resize, "" if neither does
-// (ValidatePodResize; canResizePod of kubelet 1.33, and podResizesAdmitHandler of 1.34 to 1.38).
+// resizeBlocker returns why the API server or the kubelet would reject the change as an in-place resize, or "" if neither would.
+// It mirrors ValidatePodResize, canResizePod of kubelet 1.33, and podResizesAdmitHandler of kubelet 1.34 to 1.38.
 func (in intent) resizeBlocker() string {
-	c, want := in.pod, in.want
-	changed := facts.Merged(facts.Merged(want.Own.Requests, want.Own.Limits), facts.Merged(want.Pod.Requests, want.Pod.Limits))
+	pod, want := in.pod, in.want
+	changed := facts.MergeResourceLists(facts.MergeResourceLists(want.Own.Requests, want.Own.Limits), facts.MergeResourceLists(want.Pod.Requests, want.Pod.Limits))
 	_, cpu := changed[corev1.ResourceCPU]
 	_, memory := changed[corev1.ResourceMemory]
 	delete(changed, corev1.ResourceCPU)
 	delete(changed, corev1.ResourceMemory)
-	k, _ := c.ContainerNamed(want.Container)
-	class := alloc.QOSClass(c.Object, c.Rules)
-	guaranteed := class == corev1.PodQOSGuaranteed && c.ConfigErr == nil
-	if c.KubeletMinor() == 33 { // its static policies do not look at which resource changes
+	container, _ := pod.ContainerNamed(want.Container)
+	class := alloc.QOSClass(pod.Object, pod.Rules)
+	guaranteed := class == corev1.PodQOSGuaranteed && pod.ConfigErr == nil
+	if pod.KubeletMinor() == 33 { // its static policies do not look at which resource changes
 		cpu, memory = true, true
 	}
 	switch {
-	case c.Ended():
+	case pod.Ended():
 		return "it has ended"
 	case want.Volume != "":
 		return "its volumes are immutable"
@@ -81,28 +81,28 @@ func (in intent) resizeBlocker() string {
 		return "its probes are immutable"
 	case len(changed) > 0:
 		return "only CPU and memory can be resized"
-	case c.OnWindows():
+	case pod.OnWindows():
 		return "Windows pods cannot be resized"
-	case !statusReportsResources(c) || predatesResize(c) || c.OnFargate():
+	case !statusReportsResources(pod) || predatesResize(pod) || pod.OnFargate():
 		return "its node does not support in-place resize"
-	case k.Init && (!k.Sidecar || c.KubeletMinor() < 33):
+	case container.Init && (!container.Sidecar || pod.KubeletMinor() < 33):
 		return "an init container cannot be resized"
-	case c.Object.Spec.Resources != nil && c.Rules.Minor < 36:
+	case pod.Object.Spec.Resources != nil && pod.Rules.Minor < 36:
 		return "pod-level resources cannot be resized"
-	case guaranteed && cpu && cpuManagerForbidsResize(c), guaranteed && memory && memoryManagerForbidsResize(c):
+	case guaranteed && cpu && cpuManagerForbidsResize(pod), guaranteed && memory && memoryManagerForbidsResize(pod):
 		return "the kubelet's static CPU or memory policy forbids a resize"
-	case resizeForbidden(c):
+	case resizeForbidden(pod):
 		return "your RBAC permissions do not include pods/resize"
 	}
-	resized := changedPod(c.Object, want)
-	if alloc.QOSClass(resized, c.Rules) != class {
+	resized := changedPod(pod.Object, want)
+	if alloc.QOSClass(resized, pod.Rules) != class {
 		return "a resize cannot change its QoS class"
 	}
-	if why := memoryResizeBlocker(c, resized, want.Container); why != "" {
+	if why := memoryResizeBlocker(pod, resized, want.Container); why != "" {
 		return why
 	}
-	if fit, known := c.FitOn(c.Node.Object, c.Object); known && facts.RequestsMore(c.Object, resized) && len(fit.Insufficient(resized)) > 0 {
-		return "the larger request does not fit on node " + c.Node.Name
+	if fit, known := pod.FitOn(pod.Node.Object, pod.Object); known && facts.RequestsMore(pod.Object, resized) && len(fit.Insufficient(resized)) > 0 {
+		return "the larger request does not fit on node " + pod.Node.Name
 	}
 	return ""
 }
@@ -110,18 +110,19 @@ func (in intent) resizeBlocker() string {
 // minorWithoutMemoryDecrease is the only version that rejects a lower memory limit unless the container restarts for it.
 const minorWithoutMemoryDecrease = 33
 
-// memoryResizeBlocker returns why a memory resize is rejected. These rules do not apply if resizePolicy restarts the container.
-func memoryResizeBlocker(c *facts.Pod, resized *corev1.Pod, container string) string {
-	old, now := facts.ContainerIn(&c.Object.Spec, container), facts.ContainerIn(&resized.Spec, container)
+// memoryResizeBlocker returns why an in-place resize of a container's memory would be rejected, or "" if it would not.
+// These restrictions do not apply if resizePolicy restarts the container.
+func memoryResizeBlocker(pod *facts.Pod, resized *corev1.Pod, container string) string {
+	old, updated := facts.ContainerIn(&pod.Object.Spec, container), facts.ContainerIn(&resized.Spec, container)
 	if old == nil || restartsOnResize(old, corev1.ResourceMemory) {
 		return ""
 	}
-	was, limit := old.Resources.Limits.Memory(), now.Resources.Limits.Memory()
-	tightened := !limit.IsZero() && (was.IsZero() || limit.Cmp(*was) < 0)
+	oldLimit, limit := old.Resources.Limits.Memory(), updated.Resources.Limits.Memory()
+	tightened := !limit.IsZero() && (oldLimit.IsZero() || limit.Cmp(*oldLimit) < 0)
 	switch {
-	case c.ServerMinor() == minorWithoutMemoryDecrease && tightened:
+	case pod.ServerMinor() == minorWithoutMemoryDecrease && tightened:
 		return "Kubernetes 1.33 cannot add or lower a memory limit in place"
-	case !old.Resources.Requests.Memory().Equal(*now.Resources.Requests.Memory()) && (c.MaySwap(old) || c.MaySwap(now)):
+	case !old.Resources.Requests.Memory().Equal(*updated.Resources.Requests.Memory()) && (pod.MaySwap(old) || pod.MaySwap(updated)):
 		return "with LimitedSwap its memory request cannot be resized"
 	}
 	return ""
@@ -177,36 +178,36 @@ func memoryManagerForbidsResize(c *facts.Pod) bool {
 	return c.Config.MemoryManagerPolicy == "Static" && !c.Gate("InPlacePodVerticalScalingExclusiveMemory")
 }
 
-// ResizeInfeasible reports whether the kubelet will never apply the amounts in the pod's spec.
-func ResizeInfeasible(c *facts.Pod) bool {
-	status := c.Object.Status
+// ResizeInfeasible reports whether the kubelet has marked the pod's pending resize Infeasible, and so will never apply it.
+func ResizeInfeasible(pod *facts.Pod) bool {
+	status := pod.Object.Status
 	return status.Resize == corev1.PodResizeStatusInfeasible || //nolint:staticcheck // kubelets before 1.33 have no condition
 		slices.ContainsFunc(status.Conditions, func(cond corev1.PodCondition) bool {
-			ofPresentSpec := cond.ObservedGeneration == 0 || cond.ObservedGeneration >= c.Object.Generation
+			ofPresentSpec := cond.ObservedGeneration == 0 || cond.ObservedGeneration >= pod.Object.Generation
 			return ofPresentSpec && cond.Type == corev1.PodResizePending && cond.Status == corev1.ConditionTrue && cond.Reason == corev1.PodReasonInfeasible
 		})
 }
 
 // EffectiveResources returns the requests and limits that a fix starts from: those in the container's spec, or in its status if a resize is
 // infeasible.
-func EffectiveResources(c *facts.Pod, k facts.Container) corev1.ResourceRequirements {
-	if k.Status == nil || k.Status.Resources == nil || !ResizeInfeasible(c) {
-		return k.Resources
+func EffectiveResources(pod *facts.Pod, container facts.Container) corev1.ResourceRequirements {
+	if container.Status == nil || container.Status.Resources == nil || !ResizeInfeasible(pod) {
+		return container.Resources
 	}
-	actual := k.Status.Resources
-	return corev1.ResourceRequirements{Requests: facts.Merged(k.Resources.Requests, actual.Requests), Limits: facts.Merged(k.Resources.Limits, actual.Limits)}
+	actual := container.Status.Resources
+	return corev1.ResourceRequirements{Requests: facts.MergeResourceLists(container.Resources.Requests, actual.Requests), Limits: facts.MergeResourceLists(container.Resources.Limits, actual.Limits)}
 }
 
-// withoutInfeasibleResize returns a copy of the pod with an infeasible resize reverted, or the pod itself if it has none. Such a resize
-// changed neither its template nor what a quota is charged.
+// withoutInfeasibleResize returns a copy of the pod with an Infeasible resize reverted, or the pod itself if it has none.
+// Such a resize affects neither the workload's template nor the usage that a ResourceQuota counts.
 func withoutInfeasibleResize(pod *corev1.Pod) *corev1.Pod {
-	c := facts.NewUnreadPod(nil, pod)
-	if !ResizeInfeasible(c) {
+	podFacts := facts.NewPodWithoutCgroups(nil, pod)
+	if !ResizeInfeasible(podFacts) {
 		return pod
 	}
 	pod = pod.DeepCopy()
-	for _, k := range c.Containers() {
-		*facts.ResourcesIn(&pod.Spec, k.Name) = EffectiveResources(c, k)
+	for _, k := range podFacts.Containers() {
+		*facts.ResourcesIn(&pod.Spec, k.Name) = EffectiveResources(podFacts, k)
 	}
 	return pod
 }

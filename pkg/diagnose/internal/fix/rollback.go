@@ -29,32 +29,32 @@ type Regression struct {
 	Older []facts.Revision
 }
 
-// Rollback is the fix that restores the fields of a regression. c is a pod of the latest revision, or nil.
+// Rollback returns a fix that restores the template fields whose change caused a failure. pod is a pod of the latest revision, or nil.
 //
-// Resources are always restored by value: kubectl rollout undo would also revert arguments and variables that a snapshot does not show.
-func Rollback(s *snapshot.Snapshot, g Regression, c *facts.Pod) check.Remedy {
-	o := g.Workload
-	r := check.Remedy{Summary: "Restore " + describeRestoredFields(g.Fields) + "."}
-	if want, ok := oldResources(g.Fields); ok && c != nil {
-		return intent{pod: c, want: want, summary: r.Summary, restores: true}.remedy()
+// If only resources changed, they are patched: kubectl rollout undo would also revert arguments and variables that a snapshot omits.
+func Rollback(s *snapshot.Snapshot, regression Regression, pod *facts.Pod) check.Remedy {
+	w := regression.Workload
+	r := check.Remedy{Summary: "Restore " + describeRestoredFields(regression.Fields) + "."}
+	if want, ok := oldResources(regression.Fields); ok && pod != nil {
+		return intent{pod: pod, want: want, summary: r.Summary, restores: true}.buildRemedy()
 	}
-	if denied := g.rollbackViolation(s); denied != nil {
-		older, ok := g.newestAdmissibleRollback(s)
+	if denied := regression.rollbackViolation(s); denied != nil {
+		older, ok := regression.newestAdmissibleRollback(s)
 		if !ok {
 			return check.Remedy{Summary: fmt.Sprintf("No earlier revision has requests and limits that would be admitted: %s. Choose new values.", denied)}
 		}
-		g, r.Summary = older, fmt.Sprintf("Restore %s. The previous revision would be rejected: %s.", describeRestoredFields(older.Fields), denied)
+		regression, r.Summary = older, fmt.Sprintf("Restore %s. The previous revision would be rejected: %s.", describeRestoredFields(older.Fields), denied)
 	}
-	patch, restorable := restoringPatch(o, g.Fields)
-	if where := facts.ManagerOf(o.Meta, &corev1.Pod{ObjectMeta: o.Template.ObjectMeta}).Source(o.Title()); where != "" {
+	patch, restorable := restoringPatch(w, regression.Fields)
+	if where := facts.ManagerOf(w.Meta, &corev1.Pod{ObjectMeta: w.Template.ObjectMeta}).Source(w.Title()); where != "" {
 		r.Summary += " Revert the change in " + where + "."
 		r.Steps = patch.InSource()
 		return r
 	}
 	switch {
-	case g.canUndoRollout():
-		r.Summary = fmt.Sprintf("Roll back to revision %d, which restores %s.", g.Revision, describeRestoredFields(g.Fields))
-		r.Steps = change.Rollout("undo", o.Object).Flags("--to-revision=" + strconv.FormatInt(g.Revision, 10))
+	case regression.canUndoRollout():
+		r.Summary = fmt.Sprintf("Roll back to revision %d, which restores %s.", regression.Revision, describeRestoredFields(regression.Fields))
+		r.Steps = change.Rollout("undo", w.Object).Flags("--to-revision=" + strconv.FormatInt(regression.Revision, 10))
 		r.Warn(report.CautionRollout, "It replaces the pods, and also reverts any change of arguments and variables, which were not read.")
 	case restorable:
 		r.Steps = patch
@@ -63,14 +63,15 @@ func Rollback(s *snapshot.Snapshot, g Regression, c *facts.Pod) check.Remedy {
 		r.Summary += " Take the values from the earlier manifest: a rollback would also revert the other changes."
 		return r
 	}
-	if c != nil {
-		p := intent{pod: c, summary: r.Summary}.planRollout(o, r.Steps)
+	if pod != nil {
+		p := intent{pod: pod, summary: r.Summary}.planRollout(w, r.Steps)
 		r.Summary, r.Steps, r.Cautions = p.summary, p.steps, r.Cautions.And(p.cautions)
 	}
 	return r
 }
 
-// rollbackViolation is why a pod with the restored requests and limits would be rejected, nil if it would not or none are restored.
+// rollbackViolation returns why validation or a LimitRange would reject a pod with the restored requests and limits.
+// It returns nil if the pod would be accepted, or if no request or limit is restored.
 func (g Regression) rollbackViolation(s *snapshot.Snapshot) *policy.Violation {
 	if !slices.ContainsFunc(g.Fields, isResourceDifference) {
 		return nil
@@ -87,7 +88,7 @@ func (g Regression) rollbackViolation(s *snapshot.Snapshot) *policy.Violation {
 		}
 		delete(*list, d.Resource)
 		if old, err := resource.ParseQuantity(d.Old); err == nil {
-			*list = facts.Merged(*list, corev1.ResourceList{d.Resource: old})
+			*list = facts.MergeResourceLists(*list, corev1.ResourceList{d.Resource: old})
 		}
 	}
 	ranges := newLocalAdmission(s, g.Workload.Namespace, nil).ranges
@@ -103,7 +104,7 @@ func (g Regression) newestAdmissibleRollback(s *snapshot.Snapshot) (Regression, 
 	}
 	rest := slices.DeleteFunc(slices.Clone(g.Fields), isResourceDifference)
 	for _, revision := range g.Older {
-		amounts := slices.DeleteFunc(facts.Differences(revision.Spec, &g.Workload.Template.Spec), unrelated)
+		amounts := slices.DeleteFunc(facts.PodSpecDifferences(revision.Spec, &g.Workload.Template.Spec), unrelated)
 		if older := (Regression{Workload: g.Workload, Fields: slices.Concat(amounts, rest)}); len(amounts) > 0 && older.rollbackViolation(s) == nil {
 			return older, true
 		}
@@ -140,7 +141,8 @@ func describeRestoredFields(fields []facts.Difference) string {
 	return check.Join(names)
 }
 
-// oldResources returns the old values if all fields are requests and limits of one container, and all were set.
+// oldResources returns the old values of the changed fields. It returns false unless all fields are requests or limits of the same
+// container and all had a value. fields must not be empty.
 func oldResources(fields []facts.Difference) (change.Resources, bool) {
 	want := change.Resources{Container: fields[0].Container, Init: fields[0].Init}
 	for _, d := range fields {
@@ -152,12 +154,12 @@ func oldResources(fields []facts.Difference) (change.Resources, bool) {
 		if d.Limit {
 			list = &want.Own.Limits
 		}
-		*list = facts.Merged(*list, corev1.ResourceList{d.Resource: q})
+		*list = facts.MergeResourceLists(*list, corev1.ResourceList{d.Resource: q})
 	}
 	return want, true
 }
 
-// restoringPatch sets resources and images to their old values. It is false if another field has to be restored too.
+// restoringPatch returns a patch that sets resources and images to their old values. It returns false if any other field changed.
 func restoringPatch(o *facts.Workload, fields []facts.Difference) (change.Steps, bool) {
 	if want, ok := oldResources(fields); ok {
 		return change.SetResources(o.Object, want), true
@@ -167,16 +169,16 @@ func restoringPatch(o *facts.Workload, fields []facts.Difference) (change.Steps,
 		if d.Kind > facts.OfImage {
 			return nil, false
 		}
-		k := containers[d.Container]
-		if k == nil {
+		containerPatch := containers[d.Container]
+		if containerPatch == nil {
 			list := "containers"
 			if d.Init {
 				list = "initContainers"
 			}
-			k = map[string]any{"name": d.Container}
-			containers[d.Container], spec[list] = k, append(spec[list], k)
+			containerPatch = map[string]any{"name": d.Container}
+			containers[d.Container], spec[list] = containerPatch, append(spec[list], containerPatch)
 		}
-		restoreField(k, d)
+		restoreField(containerPatch, d)
 	}
 	return change.StrategicPatch(o.Object, change.InTemplate(o.Object, change.Field(spec, "spec"))), true
 }

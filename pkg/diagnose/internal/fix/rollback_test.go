@@ -20,7 +20,7 @@ func TestRollbackPassesTheLimitRanges(t *testing.T) {
 	// The earlier limits, newest first, and the one to restore.
 	for history, want := range map[string]string{"1Gi 512Mi": "1Gi", "4Gi 3Gi 1Gi 512Mi": "1Gi", "4Gi 3Gi": "", "4Gi": ""} {
 		template, limits := &corev1.PodTemplateSpec{Spec: *limitedTo("2Gi")}, strings.Fields(history)
-		g := fix.Regression{Workload: &facts.Workload{Object: deploymentWeb, Meta: &template.ObjectMeta, Template: template}, Fields: facts.Differences(limitedTo(limits[0]), &template.Spec)}
+		g := fix.Regression{Workload: &facts.Workload{Object: deploymentWeb, Meta: &template.ObjectMeta, Template: template}, Fields: facts.PodSpecDifferences(limitedTo(limits[0]), &template.Spec)}
 		for _, older := range limits[1:] {
 			g.Older = append(g.Older, facts.Revision{Spec: limitedTo(older)})
 		}
@@ -32,7 +32,7 @@ func TestRollbackPassesTheLimitRanges(t *testing.T) {
 
 func TestRollbackLeavesAnUnchangedRequest(t *testing.T) {
 	restore := func(c *facts.Pod) check.Remedy {
-		return fix.Rollback(c.Snap, fix.Regression{Workload: c.Workload(), Fields: facts.Differences(limitedTo("2Gi"), limitedTo("256Mi"))}, c)
+		return fix.Rollback(c.Snap, fix.Regression{Workload: c.Workload(), Fields: facts.PodSpecDifferences(limitedTo("2Gi"), limitedTo("256Mi"))}, c)
 	}
 	runScenes(t, map[string]scene{"Guaranteed by the change": {metadata: ofDeployment, resources: guaranteed, ask: restore,
 		lists: map[string]string{"deployments": web("", "", guaranteed, "")}, edits: []string{inTemplate("Deployment", limit("2Gi"))}, command: true}})

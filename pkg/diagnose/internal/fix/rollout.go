@@ -33,26 +33,26 @@ type rolloutFollowUp struct {
 
 // followUpOf returns the extra steps that bring a template change to the pod, such as resuming a Deployment or deleting pods. There are
 // none if the controller does that by itself.
-func followUpOf(c *facts.Pod, o *facts.Workload) rolloutFollowUp {
+func followUpOf(pod *facts.Pod, w *facts.Workload) rolloutFollowUp {
 	switch {
-	case o.Kind == "CronJob":
-		return cronJobFollowUp(c, o)
-	case o.Deployment != nil && o.Deployment.Spec.Paused:
-		return rolloutFollowUp{steps: change.Resume(o.Object), why: "The Deployment is paused, so its rollout must be resumed.", byHand: "Then resume the paused Deployment.",
+	case w.Kind == "CronJob":
+		return cronJobFollowUp(pod, w)
+	case w.Deployment != nil && w.Deployment.Spec.Paused:
+		return rolloutFollowUp{steps: change.Resume(w.Object), why: "The Deployment is paused, so its rollout must be resumed.", byHand: "Then resume the paused Deployment.",
 			cautions: report.Warn(report.CautionSideEffect, "Resuming also rolls out every other change made while it was paused."),
-			releases: "The pause of " + o.Title()}
-	case o.Kind == "StatefulSet":
-		return statefulSetFollowUp(c, o)
-	case c.Ended():
+			releases: "The pause of " + w.Title()}
+	case w.Kind == "StatefulSet":
+		return statefulSetFollowUp(pod, w)
+	case pod.Ended():
 		return rolloutFollowUp{}
-	case manualRolloutCause(o) != "":
-		return deleteFailingPodsFollowUp(c, o)
+	case manualRolloutCause(w) != "":
+		return deleteFailingPodsFollowUp(pod, w)
 	}
 	return rolloutFollowUp{}
 }
 
-// manualRolloutCause names why a workload updates its pods only when they are deleted: it uses OnDelete, or is a ReplicaSet. It returns the
-// subject of a sentence, or "" for other workloads.
+// manualRolloutCause returns why a workload updates its pods only when they are deleted: it uses OnDelete, or is a ReplicaSet.
+// The result is worded as the subject of a sentence. It is "" for other workloads.
 func manualRolloutCause(o *facts.Workload) string {
 	switch {
 	case o.DaemonSet != nil && o.DaemonSet.Spec.UpdateStrategy.Type == appsv1.OnDeleteDaemonSetStrategyType,
@@ -66,18 +66,18 @@ func manualRolloutCause(o *facts.Workload) string {
 
 // deleteFailingPodsFollowUp returns the steps that delete the failing pods of a workload that does not replace pods by itself. Other Ready
 // replicas, except a DaemonSet's, are left to the user, because they must not all be deleted at once.
-func deleteFailingPodsFollowUp(c *facts.Pod, o *facts.Workload) rolloutFollowUp {
-	why, pods := "With updateStrategy OnDelete only a deleted pod is replaced.", []*corev1.Pod{c.Object}
-	if o.OnlyReplicates() {
-		why = "A " + o.Kind + " does not replace its running pods."
-	} else if o.StatefulSet != nil {
-		pods = blockingPods(c, o, 0, true)
+func deleteFailingPodsFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowUp {
+	why, pods := "With updateStrategy OnDelete only a deleted pod is replaced.", []*corev1.Pod{pod.Object}
+	if w.OnlyReplicates() {
+		why = "A " + w.Kind + " does not replace its running pods."
+	} else if w.StatefulSet != nil {
+		pods = podsBlockingRollout(pod, w, 0, true)
 	}
 	var later []string
-	for _, p := range failingAlike(c) {
+	for _, p := range replicasWithSameFailure(pod) {
 		switch {
 		case slices.Contains(pods, p):
-		case o.DaemonSet != nil || !facts.PodReady(p):
+		case w.DaemonSet != nil || !facts.PodReady(p):
 			pods = append(pods, p)
 		default:
 			later = append(later, p.Name)
@@ -85,15 +85,16 @@ func deleteFailingPodsFollowUp(c *facts.Pod, o *facts.Workload) rolloutFollowUp 
 	}
 	slices.SortFunc(pods, func(a, b *corev1.Pod) int { return strings.Compare(a.Name, b.Name) })
 	f := deletePodsFollowUp(why, pods...)
-	if f.releases = manualRolloutCause(o); len(later) > 0 {
+	if f.releases = manualRolloutCause(w); len(later) > 0 {
 		rest := fmt.Sprintf("When all pods are Ready again, delete %s too, one at a time.", check.Join(later))
 		f.why, f.byHand = check.Sentences(f.why, rest), check.Sentences(f.byHand, rest)
 	}
 	return f
 }
 
-// failingAlike are this pod, if it has not ended, and the replicas in which one of its containers last failed in the same way.
-var failingAlike = facts.OfPod(func(c *facts.Pod) []*corev1.Pod {
+// replicasWithSameFailure returns this pod, unless it has terminated, and the replicas of the same revision in which a container last
+// failed with the same reason and exit code.
+var replicasWithSameFailure = facts.MemoizePerPod(func(c *facts.Pod) []*corev1.Pod {
 	own := lastFailures(c.Object)
 	return slices.DeleteFunc(slices.Clone(facts.ReplicasOf(c)), func(p *corev1.Pod) bool {
 		alike := slices.ContainsFunc(lastFailures(p), func(f containerFailure) bool { return slices.Contains(own, f) })
@@ -116,21 +117,21 @@ func lastFailures(pod *corev1.Pod) (failures []containerFailure) {
 	return failures
 }
 
-// cronJobFollowUp explains that a CronJob's next Job gets the change. It adds a step that deletes the current Job if that keeps failing
-// and, with concurrencyPolicy Forbid, blocks the next one.
-func cronJobFollowUp(c *facts.Pod, o *facts.Workload) rolloutFollowUp {
+// cronJobFollowUp returns the explanation that a CronJob's next Job gets a template change. It adds a step that deletes the current Job
+// if that Job keeps failing and, with concurrencyPolicy Forbid, blocks the next one.
+func cronJobFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowUp {
 	const repeated = 2
-	f := rolloutFollowUp{why: "The next Job of " + o.Title() + " gets the change."}
-	if o.Meta == nil {
+	f := rolloutFollowUp{why: "The next Job of " + w.Title() + " gets the change."}
+	if w.Meta == nil {
 		return f
 	}
-	cron := facts.FindNamed(c.Snap.CronJobs, o.Namespace, o.Name)
-	job := facts.FindNamed(c.Snap.Jobs, o.Namespace, metav1.GetControllerOfNoCopy(c.Object).Name)
+	cron := facts.FindNamed(pod.Snap.CronJobs, w.Namespace, w.Name)
+	job := facts.FindNamed(pod.Snap.Jobs, w.Namespace, metav1.GetControllerOfNoCopy(pod.Object).Name)
 	if cron == nil || cron.Spec.ConcurrencyPolicy != batchv1.ForbidConcurrent || job == nil || jobIsOver(job) {
 		return f
 	}
 	failures := job.Status.Failed
-	for _, s := range slices.Concat(c.Object.Status.InitContainerStatuses, c.Object.Status.ContainerStatuses) {
+	for _, s := range slices.Concat(pod.Object.Status.InitContainerStatuses, pod.Object.Status.ContainerStatuses) {
 		failures += s.RestartCount
 	}
 	blocks := fmt.Sprintf("With concurrencyPolicy Forbid, it starts only after Job %s", job.Name)
@@ -144,6 +145,7 @@ func cronJobFollowUp(c *facts.Pod, o *facts.Workload) rolloutFollowUp {
 	return f
 }
 
+// jobIsOver reports whether a Job has completed or failed, or is about to: it has a true condition other than Suspended.
 func jobIsOver(job *batchv1.Job) bool {
 	return slices.ContainsFunc(job.Status.Conditions, func(c batchv1.JobCondition) bool {
 		return c.Status == corev1.ConditionTrue && c.Type != batchv1.JobSuspended
@@ -169,39 +171,39 @@ func deletePodsFollowUp(why string, pods ...*corev1.Pod) rolloutFollowUp {
 
 // statefulSetFollowUp returns the steps that bring a template change to a StatefulSet's failing pods: lowering its partition, and deleting
 // the pods that it would not replace.
-func statefulSetFollowUp(c *facts.Pod, o *facts.Workload) rolloutFollowUp {
-	set := o.StatefulSet
+func statefulSetFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowUp {
+	set := w.StatefulSet
 	if set == nil {
 		set = &appsv1.StatefulSet{}
 	}
 	strategy := set.Spec.UpdateStrategy
 	if strategy.Type == appsv1.OnDeleteStatefulSetStrategyType {
-		return deleteFailingPodsFollowUp(c, o)
+		return deleteFailingPodsFollowUp(pod, w)
 	}
 	if strategy.Type == appsv1.RecreateStatefulSetStrategyType { // it deletes all pods, whether they are ready or not
 		return rolloutFollowUp{}
 	}
 	var f rolloutFollowUp
-	index, partition := statefulSetPodIndex(set, c.Object), int32(0)
+	index, partition := statefulSetPodIndex(set, pod.Object), int32(0)
 	if strategy.RollingUpdate != nil {
 		partition = ptr.Deref(strategy.RollingUpdate.Partition, 0)
 	}
-	for _, p := range failingAlike(c) {
+	for _, p := range replicasWithSameFailure(pod) {
 		if other := statefulSetPodIndex(set, p); other >= 0 && index >= 0 {
 			index = min(index, other)
 		}
 	}
 	setPartition := func(to int32) change.Steps {
-		return change.MergePatch(o.Object, change.Field(to, "spec", "updateStrategy", "rollingUpdate", "partition"))
+		return change.MergePatch(w.Object, change.Field(to, "spec", "updateStrategy", "rollingUpdate", "partition"))
 	}
 	if index >= 0 && index < partition {
 		f = rolloutFollowUp{steps: setPartition(index), why: fmt.Sprintf("Its partition of %d keeps pod %s on the old revision.", partition, statefulSetPodName(set, index)),
-			releases: fmt.Sprintf("The partition of %d in %s", partition, o.Title()),
+			releases: fmt.Sprintf("The partition of %d in %s", partition, w.Title()),
 			byHand:   fmt.Sprintf("Also lower its partition from %d to %d.", partition, index),
 			cautions: report.Warn(report.CautionRestart, fmt.Sprintf("Lowering the partition to %d updates pod %s and all above it.", index, statefulSetPodName(set, index)))}
 		partition = index
 	}
-	unready := blockingPods(c, o, partition, false)
+	unready := podsBlockingRollout(pod, w, partition, false)
 	if len(unready) == 0 {
 		return f
 	}
@@ -209,35 +211,36 @@ func statefulSetFollowUp(c *facts.Pod, o *facts.Workload) rolloutFollowUp {
 		// Without this field the controller recreates a deleted pod from the old revision (newVersionedStatefulSetPod).
 		f.steps = setPartition(0)
 	}
-	d := deletePodsFollowUp("A StatefulSet does not replace a pod that is not ready.", unready...)
-	if unseen := int(set.Status.Replicas-set.Status.ReadyReplicas) - len(unready); unseen > 0 && len(facts.ReplicasOf(c)) < int(set.Status.Replicas) && partition == 0 {
-		d.why += fmt.Sprintf(" Delete its %s too.", check.Plural(unseen, "other unready pod"))
+	deletion := deletePodsFollowUp("A StatefulSet does not replace a pod that is not ready.", unready...)
+	if unseen := int(set.Status.Replicas-set.Status.ReadyReplicas) - len(unready); unseen > 0 && len(facts.ReplicasOf(pod)) < int(set.Status.Replicas) && partition == 0 {
+		deletion.why += fmt.Sprintf(" Delete its %s too.", check.Plural(unseen, "other unready pod"))
 	}
-	return rolloutFollowUp{f.steps.Then(d.steps), check.Sentences(f.why, d.why), check.Sentences(f.byHand, d.byHand), d.cautions.And(f.cautions), d.cautionsByHand.And(f.cautions), f.releases}
+	return rolloutFollowUp{f.steps.Then(deletion.steps), check.Sentences(f.why, deletion.why), check.Sentences(f.byHand, deletion.byHand), deletion.cautions.And(f.cautions), deletion.cautionsByHand.And(f.cautions), f.releases}
 }
 
-// blockingPods are a StatefulSet's unready pods with an index of at least from. Each blocks the rollout, and with OrderedReady the creation
-// of the pods above it. With always, this pod is included even if it is ready.
-func blockingPods(c *facts.Pod, o *facts.Workload, from int32, always bool) []*corev1.Pod {
+// podsBlockingRollout returns a StatefulSet's unready pods with an index of at least minIndex. Each blocks the rollout, and with
+// OrderedReady also the creation of later pods. If includeSelf is set, pod is included even if it is ready.
+func podsBlockingRollout(pod *facts.Pod, w *facts.Workload, minIndex int32, includeSelf bool) []*corev1.Pod {
 	var out []*corev1.Pod
-	for _, p := range facts.ReplicasOf(c) {
-		inRollout := from == 0 || statefulSetPodIndex(o.StatefulSet, p) >= from
+	for _, p := range facts.ReplicasOf(pod) {
+		inRollout := minIndex == 0 || statefulSetPodIndex(w.StatefulSet, p) >= minIndex
 		blocks := !facts.PodReady(p) && inRollout && p.DeletionTimestamp == nil
-		if p == c.Object {
-			blocks = always || !facts.PodReady(p)
+		if p == pod.Object {
+			blocks = includeSelf || !facts.PodReady(p)
 		}
 		if blocks {
 			out = append(out, p)
 		}
 	}
-	if always && len(out) == 0 {
-		out = append(out, c.Object)
+	if includeSelf && len(out) == 0 {
+		out = append(out, pod.Object)
 	}
 	slices.SortFunc(out, func(a, b *corev1.Pod) int { return strings.Compare(a.Name, b.Name) })
 	return out
 }
 
-// statefulSetPodIndex is a pod's ordinal counted from the first of its StatefulSet, which is what a partition refers to; -1 if it has none.
+// statefulSetPodIndex returns a pod's ordinal relative to its StatefulSet's start ordinal, or -1 if its name has no ordinal.
+// A partition refers to this index.
 func statefulSetPodIndex(set *appsv1.StatefulSet, pod *corev1.Pod) int32 {
 	ordinal, err := strconv.ParseInt(pod.Name[strings.LastIndexByte(pod.Name, '-')+1:], 10, 32)
 	if err != nil {
@@ -258,40 +261,41 @@ func statefulSetPodName(set *appsv1.StatefulSet, index int32) string {
 }
 
 // planStalledRollout returns a plan that explains why an automatic rollout has not replaced the pod, with a command to investigate it.
-func planStalledRollout(c *facts.Pod, o *facts.Workload) plan {
-	if o.Deployment != nil {
-		for _, cond := range o.Deployment.Status.Conditions {
+func planStalledRollout(pod *facts.Pod, w *facts.Workload) plan {
+	if w.Deployment != nil {
+		for _, cond := range w.Deployment.Status.Conditions {
 			if cond.Type == appsv1.DeploymentReplicaFailure && cond.Status == corev1.ConditionTrue {
 				return plan{summary: fmt.Sprintf("Its new pods are rejected: %s.", strings.TrimSuffix(check.Truncate(cond.Message, 200), ".")),
-					short: "unblock the rollout", steps: change.Describe(o.Object)}
+					short: "unblock the rollout", steps: change.Describe(w.Object)}
 			}
 		}
 	}
-	if newest := c.NewestReplica(); newest != c.Object && !facts.PodReady(newest) && c.RevisionOf(newest, o) != c.Revision(o) {
+	if newest := pod.NewestReplica(); newest != pod.Object && !facts.PodReady(newest) && pod.RevisionOf(newest, w) != pod.Revision(w) {
 		return plan{summary: fmt.Sprintf("This old pod stays until new pod %s is ready.", newest.Name), short: "check the new pod",
 			steps: change.ExplainPod(newest.Namespace, newest.Name)}
 	}
-	return plan{summary: "Its rollout has not replaced this pod yet.", short: "wait for the rollout", steps: change.Rollout("status", o.Object).Flags("--watch=false")}
+	return plan{summary: "Its rollout has not replaced this pod yet.", short: "wait for the rollout", steps: change.Rollout("status", w.Object).Flags("--watch=false")}
 }
 
 // planRestart plans to recreate the pod with an unchanged spec, by a rollout restart, a deletion or a copy.
 func (in intent) planRestart() plan {
-	c := in.pod
-	o := facts.WorkloadOf(c)
-	restartable := o != nil && slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet"}, o.Kind)
+	pod := in.pod
+	owner := facts.WorkloadOf(pod)
+	restartable := owner != nil && slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet"}, owner.Kind)
 	switch {
-	case facts.IsStatic(c.Object):
-		return plan{summary: check.Sentences(in.summary, StaticPodAdvice(c.Object))}
-	case facts.IsBare(c.Object):
+	case facts.IsStatic(pod.Object):
+		return plan{summary: check.Sentences(in.summary, StaticPodAdvice(pod.Object))}
+	case facts.IsBare(pod.Object):
 		return in.planRecreateBarePod("")
-	case restartable && in.allReplicas && len(followUpOf(c, o).steps) == 0:
-		return plan{summary: in.summary, steps: change.Rollout("restart", o.Object), delivery: byRollout}
+	case restartable && in.allReplicas && len(followUpOf(pod, owner).steps) == 0:
+		return plan{summary: in.summary, steps: change.Rollout("restart", owner.Object), delivery: byRollout}
 	}
-	d := deletePodsFollowUp("", c.Object)
-	return plan{summary: in.summary, cautions: d.cautions, steps: d.steps, delivery: fromPodSpec}
+	deletion := deletePodsFollowUp("", pod.Object)
+	return plan{summary: in.summary, cautions: deletion.cautions, steps: deletion.steps, delivery: fromPodSpec}
 }
 
-// rolloutCounts are how many pods a rollout creates and how many old ones exist. With surge, each old pod stays until a new one is ready.
+// rolloutCounts returns how many pods a rollout of the workload creates, and how many old pods exist.
+// surge is true if each old pod keeps running until a new pod is ready.
 func rolloutCounts(o *facts.Workload) (created, old int, surge bool) {
 	var wanted, present int32 = 1, 0
 	resolved := func(v *intstr.IntOrString, fallback intstr.IntOrString, roundUp bool) int {

@@ -13,33 +13,33 @@ import (
 
 // checkScheduling records in v whether the new pods fit on the nodes that were read. With surge, the old pod still occupies its node.
 func (v *verdict) checkScheduling(surge bool) {
-	c, o := v.intent.pod, facts.WorkloadOf(v.intent.pod)
-	perNode := o != nil && o.Kind == "DaemonSet"
-	bound := v.plan.delivery == inPlace || v.plan.node != "" || c.NamedNode() != ""
-	oneNodeOnly := bound || perNode || v.result.Spec.NodeSelector[corev1.LabelHostname] != ""
-	pinned := c.Node.Name != "" && oneNodeOnly && !v.placementChanges()
-	replaced := []*corev1.Pod{c.Object}
-	if v.plan.delivery == byRollout && !perNode {
-		replaced = facts.ReplicasOf(c)
+	pod, owner := v.intent.pod, facts.WorkloadOf(v.intent.pod)
+	isDaemonSet := owner != nil && owner.Kind == "DaemonSet"
+	bound := v.plan.delivery == inPlace || v.plan.node != "" || pod.NamedNode() != ""
+	oneNodeOnly := bound || isDaemonSet || v.result.Spec.NodeSelector[corev1.LabelHostname] != ""
+	pinned := pod.Node.Name != "" && oneNodeOnly && !v.placementChanges()
+	replaced := []*corev1.Pod{pod.Object}
+	if v.plan.delivery == byRollout && !isDaemonSet {
+		replaced = facts.ReplicasOf(pod)
 	}
 	leaving := replaced
 	if surge || v.plan.delivery == asCopy {
-		leaving = slices.DeleteFunc(slices.Clone(replaced), func(p *corev1.Pod) bool { return p == c.Object })
+		leaving = slices.DeleteFunc(slices.Clone(replaced), func(p *corev1.Pod) bool { return p == pod.Object })
 	}
 	var slots, needed int64
 	var nearest facts.Misfit
 	var nearestNode string
 	tooLarge := true
-	for _, node := range c.CandidateNodes(v.result, pinned) {
-		fit, known := c.FitOn(node, leaving...)
+	for _, node := range pod.CandidateNodes(v.result, pinned) {
+		fit, known := pod.FitOn(node, leaving...)
 		if !known {
 			continue
 		}
-		n, by := facts.ReplicasThatFit(v.result, fit)
-		if affinityIgnored := bound && by.Predicate == facts.InterPodAffinity; by.ExcludesNode() || affinityIgnored {
+		n, misfit := facts.ReplicasThatFit(v.result, fit)
+		if affinityIgnored := bound && misfit.Predicate == facts.InterPodAffinity; misfit.ExcludesNode() || affinityIgnored {
 			// The pod is on this node in spite of that, or its replacement bypasses the scheduler.
-			by = facts.Misfit{Predicate: facts.NodeResources}
-			n, by.Insufficient = fit.CapacityFor(v.result)
+			misfit = facts.Misfit{Predicate: facts.NodeResources}
+			n, misfit.Insufficient = fit.CapacityFor(v.result)
 		}
 		if slots += n; slots >= int64(max(len(replaced), 1)) {
 			v.passed = append(v.passed, report.CheckScheduler)
@@ -51,8 +51,8 @@ func (v *verdict) checkScheduling(surge bool) {
 				needed++
 			}
 		}
-		if nearestNode == "" || by.CloserToFitThan(nearest) {
-			nearest, nearestNode = by, node.Name
+		if nearestNode == "" || misfit.CloserToFitThan(nearest) {
+			nearest, nearestNode = misfit, node.Name
 		}
 	}
 	switch {
@@ -68,7 +68,7 @@ func (v *verdict) checkScheduling(surge bool) {
 }
 
 // templateChangesPlacement reports whether the template's nodeSelector or affinity differs from the pod's. It is false for a DaemonSet,
-// whose pod stays on its node or has no successor.
+// whose pod is either replaced on the same node or not replaced at all.
 func templateChangesPlacement(c *facts.Pod, o *facts.Workload) bool {
 	return o.Kind != "DaemonSet" && slices.ContainsFunc(pendingOf(c).Fields, func(d facts.Difference) bool {
 		return d.Field == "nodeSelector" || d.Field == "affinity"
@@ -77,20 +77,20 @@ func templateChangesPlacement(c *facts.Pod, o *facts.Workload) bool {
 
 // placementChanges reports whether the new pod comes from a template whose nodeSelector or affinity differs from the old pod's.
 func (v *verdict) placementChanges() bool {
-	c, usesTemplate := v.intent.pod, v.plan.delivery == fromTemplate || v.plan.delivery == byRollout
-	return usesTemplate && facts.WorkloadOf(c) != nil && templateChangesPlacement(c, facts.WorkloadOf(c))
+	pod, usesTemplate := v.intent.pod, v.plan.delivery == fromTemplate || v.plan.delivery == byRollout
+	return usesTemplate && facts.WorkloadOf(pod) != nil && templateChangesPlacement(pod, facts.WorkloadOf(pod))
 }
 
-// checkNewPlacement records in v whether the new pods can be scheduled, for a template that selects other nodes than the running pod did.
+// checkNewPlacement records in v whether the new pods can be scheduled, when the template's nodeSelector or affinity has changed.
 func (v *verdict) checkNewPlacement() {
-	c, o := v.intent.pod, facts.WorkloadOf(v.intent.pod)
-	if len(c.CandidateNodes(v.result, false)) > 0 {
+	pod, owner := v.intent.pod, facts.WorkloadOf(v.intent.pod)
+	if len(pod.CandidateNodes(v.result, false)) > 0 {
 		v.checkScheduling(v.replacement.Surge)
 		return
 	}
-	for _, p := range facts.ReplicasOf(c) {
-		if isUnschedulable(p) && len(c.PendingFor(p, o).Fields) == 0 && !canProvisionNode(c, v.result) {
-			v.rejected = &policy.Violation{Reason: RolloutUnschedulable, By: "the rollout of " + o.Title(),
+	for _, p := range facts.ReplicasOf(pod) {
+		if isUnschedulable(p) && len(pod.PendingFor(p, owner).Fields) == 0 && !canProvisionNode(pod, v.result) {
+			v.rejected = &policy.Violation{Reason: RolloutUnschedulable, By: "the rollout of " + owner.Title(),
 				Detail: "is stuck: pod " + p.Name + " of the present template is Unschedulable"}
 			return
 		}

@@ -61,8 +61,8 @@ type serverCheck struct {
 	searching bool
 }
 
-// passedCheck returns the name of the check that the pod passed, or "" if it was not admitted. A dry run that a quota denies returns no
-// pod, even if the denial is ignored, so it shows only that the policies passed.
+// passedCheck returns the name of the check that the new pod passed in a dry run, or "" if it was not admitted. If a quota denied the
+// dry run but will not deny the real pod, no pod was returned, so only the admission policies count as passed.
 func (a serverCheck) passedCheck() report.CheckName {
 	switch {
 	case a.outcome != outcomeAdmitted:
@@ -85,7 +85,7 @@ func (a serverCheck) state() dryRunState {
 	return dryRunState{a.before, a.after, a.object, a.wanted, a.searching}
 }
 
-// WantedDryRuns are the dry runs that would complete the check of a report's leading fix.
+// WantedDryRuns returns the dry-run requests that must still be sent to finish checking the fix of a report's main finding.
 func WantedDryRuns(r *report.Report) []dryrun.Request {
 	if r.Answer == nil || len(r.Findings) == 0 {
 		return nil
@@ -101,6 +101,7 @@ func WantedDryRuns(r *report.Report) []dryrun.Request {
 	return dryRunStateOf(r.Answer.Fix.Check).Wanted
 }
 
+// dryRunStateOf returns the dry-run results stored in a fix's check, or the zero value if c is nil or has none.
 func dryRunStateOf(c *report.Check) dryRunState {
 	if c == nil {
 		return dryRunState{}
@@ -109,7 +110,7 @@ func dryRunStateOf(c *report.Check) dryRunState {
 	return s
 }
 
-var dryRunsOf = facts.OfPod(func(c *facts.Pod) dryrun.Log {
+var dryRunsOf = facts.MemoizePerPod(func(c *facts.Pod) dryrun.Log {
 	data, err := c.Snap.File(dryrun.File)
 	if err != nil {
 		return nil
@@ -120,9 +121,9 @@ var dryRunsOf = facts.OfPod(func(c *facts.Pod) dryrun.Log {
 // dryRunRequest builds the dry-run request for the new pod of a fix. It returns false if the fix neither edits the pod or its workload, nor
 // has the workload recreate the pod.
 func (v verdict) dryRunRequest() (dryrun.Request, bool) {
-	c := v.intent.pod
-	r := dryrun.Request{Target: dryrun.NewPod, Object: change.Pod(c.Object.Namespace, c.Object.Name), Replica: &c.Object.ObjectMeta}
-	if o := facts.WorkloadOf(c); o != nil && v.plan.delivery != inPlace {
+	pod := v.intent.pod
+	r := dryrun.Request{Target: dryrun.NewPod, Object: change.Pod(pod.Object.Namespace, pod.Object.Name), Replica: &pod.Object.ObjectMeta}
+	if o := facts.WorkloadOf(pod); o != nil && v.plan.delivery != inPlace {
 		r.Object = o.Object
 	}
 	for _, e := range v.plan.steps.Edits() {
@@ -163,34 +164,34 @@ func (v verdict) mayCreatePods() bool {
 	return facts.AccessOf(c.Node).Allowed("create", change.Pod(c.Object.Namespace, ""), "") != facts.No
 }
 
-// evaluateDryRuns evaluates the recorded results of the fix's dry runs, optionally only for some targets, and lists those that have not run
-// yet. It sends no request.
+// evaluateDryRuns evaluates the recorded results of the fix's dry runs, and lists the dry runs that have no result yet.
+// If only is not empty, other targets are skipped. It sends no request.
 func (v verdict) evaluateDryRuns(only ...dryrun.Target) serverCheck {
 	r, ok := v.dryRunRequest()
 	if !ok {
 		return serverCheck{}
 	}
-	a := serverCheck{object: r.Object}
+	server := serverCheck{object: r.Object}
 	if len(r.Edits) > 0 {
-		a.object = r.Edits[0].Object
+		server.object = r.Edits[0].Object
 	}
 	for _, r.Target = range v.dryRunTargets(r) {
 		if len(only) > 0 && !slices.Contains(only, r.Target) {
 			continue
 		}
-		result := a.findOrQueue(v.intent.pod, r)
+		result := server.findOrQueue(v.intent.pod, r)
 		if r.Target == dryrun.NewPod {
-			control := r
-			control.Edits = nil
-			a.recordPodResult(v, result, a.findOrQueue(v.intent.pod, control))
-			if a.checkQuotaForReplicas(v, r.Object); len(only) == 0 {
-				a.probeQuotas(v, r)
+			unchanged := r
+			unchanged.Edits = nil
+			server.recordPodResult(v, result, server.findOrQueue(v.intent.pod, unchanged))
+			if server.checkQuotaForReplicas(v, r.Object); len(only) == 0 {
+				server.probeQuotas(v, r)
 			}
-		} else if result != nil && a.outcome != outcomeDeniedForSize {
-			a.recordCommandResult(v, result)
+		} else if result != nil && server.outcome != outcomeDeniedForSize {
+			server.recordCommandResult(v, result)
 		}
 	}
-	return a
+	return server
 }
 
 // findOrQueue returns the recorded result of a dry run. If there is none, it adds the request to a.wanted and returns nil.
@@ -202,43 +203,44 @@ func (a *serverCheck) findOrQueue(c *facts.Pod, r dryrun.Request) *dryrun.Result
 	return result
 }
 
-// recordPodResult sets the outcome from the dry run of the new pod. control, the dry run of the unchanged pod, shows whether the fix causes
-// a denial.
-func (a *serverCheck) recordPodResult(v verdict, result, control *dryrun.Result) {
-	if control == nil {
+// recordPodResult sets the outcome from result, the dry run of the new pod. unchanged is the dry run of the pod without the fix,
+// which shows whether the fix causes a denial. Either is nil if it has not run yet.
+func (a *serverCheck) recordPodResult(v verdict, result, unchanged *dryrun.Result) {
+	if unchanged == nil {
 		return
 	}
-	a.before, a.oldPodAdmitted = control.Pod, v.admitsUnchanged(control)
+	a.before, a.oldPodAdmitted = unchanged.Pod, v.admitsUnchanged(unchanged)
 	if result == nil { // until it is known, what stops the unchanged pod stops this one too
-		if blocks := control.Verdict == dryrun.Failed || deniedByPolicy(control); !blocks {
+		if blocks := unchanged.Verdict == dryrun.Failed || deniedByPolicy(unchanged); !blocks {
 			return
 		}
-		result, a.searching = control, true
+		result, a.searching = unchanged, true
 	}
 	if result.Verdict != dryrun.Denied {
-		a.record(result)
+		a.recordUndenied(result)
 		return
 	}
 	d := facts.ParseDenial(result.Message)
-	if d.ByLimitRange && deniedByPolicy(control) { // the LimitRange hides the policy that comes after it
-		d = facts.ParseDenial(control.Message)
+	if d.ByLimitRange && deniedByPolicy(unchanged) { // the LimitRange hides the policy that comes after it
+		d = facts.ParseDenial(unchanged.Message)
 	}
 	if a.dismissDenial(v, d) {
 		a.recordWarnings(result)
 		return
 	}
 	a.outcome, a.denial, a.denied = outcomeDeniedForSize, &d, dryrun.NewPod
-	if !deniedByPolicy(control) || d.ByQuota {
+	if !deniedByPolicy(unchanged) || d.ByQuota {
 		return
 	}
 	// Of several webhooks that deny a pod, the API server reports the fastest.
-	ofControl := facts.ParseDenial(control.Message)
-	if otherRule := ofControl.By == d.By && ofControl.Says != d.Says; !otherRule && !a.deniesPresentSize(v) {
+	unchangedDenial := facts.ParseDenial(unchanged.Message)
+	if otherRule := unchangedDenial.By == d.By && unchangedDenial.Says != d.Says; !otherRule && !a.deniesCurrentSize(v) {
 		a.outcome = outcomeDeniedAtAnySize
 	}
 }
 
-// deniedByPolicy reports whether a dry run was denied by anything but a ResourceQuota or LimitRange, which a fix can raise.
+// deniedByPolicy reports whether a dry run was denied by something other than a ResourceQuota or LimitRange, such as a webhook.
+// A fix can raise a quota or LimitRange, but cannot change such a policy.
 func deniedByPolicy(result *dryrun.Result) bool {
 	if result.Verdict != dryrun.Denied {
 		return false
@@ -247,13 +249,13 @@ func deniedByPolicy(result *dryrun.Result) bool {
 	return !d.ByQuota && !d.ByLimitRange
 }
 
-// admitsUnchanged reports whether control, the dry run of the unchanged pod, was admitted, or was denied by a quota that has room once the
-// old pod is gone.
-func (v verdict) admitsUnchanged(control *dryrun.Result) bool {
-	if control.Verdict != dryrun.Denied {
-		return control.Verdict == dryrun.Admitted
+// admitsUnchanged reports whether the dry run of the unchanged pod was admitted, or was denied only by a quota that has room once the
+// old pod is deleted.
+func (v verdict) admitsUnchanged(unchanged *dryrun.Result) bool {
+	if unchanged.Verdict != dryrun.Denied {
+		return unchanged.Verdict == dryrun.Admitted
 	}
-	return exceededQuota(facts.ParseDenial(control.Message)).Fits(policy.Replacement{Old: v.replacement.Old, Removed: 1, Created: 1}, nil)
+	return exceededQuota(facts.ParseDenial(unchanged.Message)).Fits(policy.Replacement{Old: v.replacement.Old, Removed: 1, Created: 1}, nil)
 }
 
 // exceededQuota returns the requested, used and limited amounts from a ResourceQuota's denial.
@@ -273,14 +275,14 @@ func (a *serverCheck) recordCommandResult(v verdict, result *dryrun.Result) {
 		}
 	case resizes:
 		a.before = toDryRunPod(&v.intent.pod.Object.Spec)
-		a.record(result)
+		a.recordUndenied(result)
 	default:
 		a.recordWarnings(result)
 	}
 }
 
-// record stores the result of a dry run that was not denied.
-func (a *serverCheck) record(result *dryrun.Result) {
+// recordUndenied stores the result of a dry run that admission did not deny: the admitted pod, or why the request failed.
+func (a *serverCheck) recordUndenied(result *dryrun.Result) {
 	a.unanswered = result.Verdict != dryrun.Admitted
 	switch {
 	case result.Verdict == dryrun.Admitted && result.Pod != nil:
@@ -304,8 +306,8 @@ func (a *serverCheck) recordWarnings(result *dryrun.Result) {
 	}
 }
 
-// dismissDenial reports whether a denial will not apply to the real pod, because the old pod is gone by then or the fix raises the bound,
-// and updates a if so. ResourceQuota is the last admission plugin, so a pod that it denies counts as admitted.
+// dismissDenial reports whether a dry-run denial will not apply to the real pod, because the old pod is gone by then or the fix raises
+// the quota or LimitRange, and records that. ResourceQuota is the last admission plugin, so such a pod has passed all the others.
 func (a *serverCheck) dismissDenial(v verdict, d facts.Denial) bool {
 	switch raised := v.intent.policies; {
 	case d.ByQuota && exceededQuota(d).Fits(v.replacement, raised.hardLimits(d.Quota)):
@@ -318,18 +320,18 @@ func (a *serverCheck) dismissDenial(v verdict, d facts.Denial) bool {
 	return false
 }
 
-// deniesPresentSize reports whether the unchanged pod is denied for its size, as after a policy was tightened: a much smaller pod passes.
-// Such a policy denies the controller too.
-func (a *serverCheck) deniesPresentSize(v verdict) bool {
+// deniesCurrentSize reports whether a policy denies the unchanged pod for its size, as after the policy was tightened. It tests that
+// with a dry run of a much smaller pod, which it queues if there is no result yet. Such a policy also denies the controller.
+func (a *serverCheck) deniesCurrentSize(v verdict) bool {
 	const fraction = 8
 	name, ok := v.intent.mostRaisedResource()
 	r, _ := v.dryRunRequest()
 	if !ok || r.Object.Kind == "Pod" {
 		return false
 	}
-	_, now, _ := v.intent.resourceChange(name)
+	_, current, _ := v.intent.resourceChange(name)
 	unit := facts.RoundingUnit(name)
-	small := corev1.ResourceList{name: facts.Quantity(name, max(now/fraction/unit, 1)*unit)}
+	small := corev1.ResourceList{name: facts.Quantity(name, max(current/fraction/unit, 1)*unit)}
 	want := change.Resources{Container: v.intent.want.Container, Init: v.intent.want.Init, Own: corev1.ResourceRequirements{Requests: small, Limits: small}}
 	r.Edits = change.SetResources(r.Object, want).Edits()
 	result := a.findOrQueue(v.intent.pod, r)
@@ -344,7 +346,7 @@ func quoteDenial(d *facts.Denial) string {
 	return `"` + strings.TrimSuffix(check.Truncate(d.Says, maxQuoted), ".") + `"`
 }
 
-// violation converts the denial to a policy violation that bounds the fix.
+// violation converts the API server's denial to a policy violation on the named resource. a.denial must not be nil.
 func (a serverCheck) violation(name corev1.ResourceName) *policy.Violation {
 	if a.replicas > 0 {
 		detail := fmt.Sprintf("has no room for %d pods of that size: it allows %s, and %s is used", a.replicas, a.denial.Limited, a.denial.Used)
@@ -357,8 +359,8 @@ func (a serverCheck) violation(name corev1.ResourceName) *policy.Violation {
 	return &policy.Violation{Reason: DeniedByAdmission, Resource: name, By: a.denial.By, Detail: "denies " + what + ": " + quoteDenial(a.denial)}
 }
 
-// describe says which checks the new pod passed, and which did not run.
-func (a serverCheck) describe(passed []report.CheckName) string {
+// describeChecks returns sentences that say which checks the new pod passed, and which admission checks did not run.
+func (a serverCheck) describeChecks(passed []report.CheckName) string {
 	switch a.passedCheck() {
 	case report.CheckAPIServer:
 		return report.PassedText(passed)

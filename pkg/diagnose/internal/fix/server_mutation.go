@@ -19,35 +19,36 @@ import (
 // mutator names whatever changes a pod on admission. The API server does not say which webhook or policy did.
 const mutator = "a mutating webhook or policy"
 
-// withServerCheck adds the result of the dry runs to a verdict, which may reject it. A pod that admission has changed unexpectedly is
-// checked again with the admitted values.
-func withServerCheck(v verdict, answer serverCheck) verdict {
-	if answer.outcome == outcomeDeniedForSize {
+// withServerCheck returns v with the result of the API server's dry runs, which may reject the fix. If admission changed the pod's
+// resources unexpectedly, the local checks run again with the admitted values.
+func withServerCheck(v verdict, server serverCheck) verdict {
+	if server.outcome == outcomeDeniedForSize {
 		name, _ := v.intent.mostRaisedResource()
-		v.server, v.rejected = answer, answer.violation(name)
+		v.server, v.rejected = server, server.violation(name)
 		return v
 	}
-	if answer.after == nil {
-		v.server = answer
+	if server.after == nil {
+		v.server = server
 		return v.withOutageCheck()
 	}
 	predicted := resourceValues(toDryRunPod(&v.result.Spec))
-	if v.rejected = v.overwriteViolation(answer.after, predicted); v.rejected != nil {
+	if v.rejected = v.overwriteViolation(server.after, predicted); v.rejected != nil {
 		return v
 	}
-	if unforeseen := answer.unexpectedChanges(predicted); len(unforeseen) > 0 {
-		answer.caution = check.Sentences(answer.caution, fmt.Sprintf("%s sets %s.", check.Capitalize(mutator), check.Join(unforeseen)))
+	if unforeseen := server.unexpectedChanges(predicted); len(unforeseen) > 0 {
+		server.caution = check.Sentences(server.caution, fmt.Sprintf("%s sets %s.", check.Capitalize(mutator), check.Join(unforeseen)))
 		in := v.intent
-		in.admitted = answer.after
+		in.admitted = server.after
 		again := in.evaluate()
 		again.intent, again.plan = v.intent, v.plan
 		v = again
 	}
-	v.server = answer
+	v.server = server
 	return v
 }
 
-// overwriteViolation returns a violation if admission reverts the main change of the fix, so that the command would only restart the pods.
+// overwriteViolation returns a violation if mutating admission undoes the fix's main change, so that its command would only restart
+// the pods. Otherwise it returns nil.
 func (v verdict) overwriteViolation(admitted *dryrun.Pod, predicted map[resourceField]string) *policy.Violation {
 	want := v.intent.want
 	violation := func(name corev1.ResourceName, detail string) *policy.Violation {
@@ -61,9 +62,9 @@ func (v verdict) overwriteViolation(admitted *dryrun.Pod, predicted map[resource
 		if got[f] == predicted[f] {
 			continue
 		}
-		now, asked, gets := f.numberIn(present), f.numberIn(predicted), f.numberIn(got)
+		currentAmount, requestedAmount, admittedAmount := f.numberIn(present), f.numberIn(predicted), f.numberIn(got)
 		// As in [findLargestAccepted], less than a tenth is not worth a restart, and a setting was sized for the full amount.
-		useless := gets == now || (asked > now && gets > 0 && (gets < now+now/10 || (gets < asked && v.intent.hasSizedSettings())))
+		useless := admittedAmount == currentAmount || (requestedAmount > currentAmount && admittedAmount > 0 && (admittedAmount < currentAmount+currentAmount/10 || (admittedAmount < requestedAmount && v.intent.hasSizedSettings())))
 		if useless {
 			return violation(f.name, fmt.Sprintf("sets %s to %s in every new pod, instead of %s", f, f.textIn(got), f.textIn(predicted)))
 		}
@@ -71,13 +72,13 @@ func (v verdict) overwriteViolation(admitted *dryrun.Pod, predicted map[resource
 	return nil
 }
 
-// mainFields are the limits that a fix sets or removes, and the requests that it sets without a limit.
+// mainFields returns the limits that a fix sets or removes, and the requests that it sets without also setting the limit.
 func (in intent) mainFields() (fields []resourceField) {
 	container, want := in.want.Container, in.want.Own
 	if !in.want.OfContainer() {
 		container, want = "", in.want.Pod
 	}
-	for _, name := range slices.Sorted(maps.Keys(facts.Merged(want.Requests, want.Limits))) {
+	for _, name := range slices.Sorted(maps.Keys(facts.MergeResourceLists(want.Requests, want.Limits))) {
 		if _, limit := want.Limits[name]; name != in.want.NoLimit {
 			fields = append(fields, resourceField{container, limit, name})
 		}
@@ -88,7 +89,8 @@ func (in intent) mainFields() (fields []resourceField) {
 	return fields
 }
 
-// unexpectedChanges describes each request or limit that changes with the fix in the dry runs, but to another value than predicted.
+// unexpectedChanges describes each request or limit that differs between the dry runs with and without the fix, and whose new value
+// is not the predicted one.
 func (a serverCheck) unexpectedChanges(predicted map[resourceField]string) (texts []string) {
 	if a.before == nil {
 		return nil
@@ -102,7 +104,8 @@ func (a serverCheck) unexpectedChanges(predicted map[resourceField]string) (text
 	return texts
 }
 
-// AsAdmitted corrects the requests and limits in a remedy's Changes to the difference between the pods that the API server admitted.
+// AsAdmitted returns the fix r with the requests and limits in r.Changes corrected to the values that the API server admitted in the
+// dry runs with and without the fix. Without both results, r is unchanged.
 func AsAdmitted(r check.Remedy) check.Remedy {
 	s := dryRunStateOf(r.Check)
 	if s.Before == nil || s.After == nil || len(r.Steps) == 0 {

@@ -14,7 +14,7 @@ import (
 
 // This file requires evidence that the replacement is admitted before a fix may delete a pod.
 
-// deletesOldPodsFirst reports whether running pods are deleted before their replacements are admitted.
+// deletesOldPodsFirst reports whether the fix deletes running pods before their replacements are admitted.
 func (v verdict) deletesOldPodsFirst() bool {
 	o := facts.WorkloadOf(v.intent.pod)
 	if o == nil || o.Kind == "CronJob" || o.Kind == "Job" {
@@ -27,41 +27,42 @@ func (v verdict) deletesOldPodsFirst() bool {
 // deletesReadyPodFirst reports whether the fix deletes a Ready pod before its replacement is admitted.
 func (v verdict) deletesReadyPodFirst() bool { return v.deletesOldPodsFirst() && v.replacesReadyPod() }
 
-// replacesReadyPod reports whether a pod that the fix replaces is Ready. The workload's status also counts pods that were not read.
+// replacesReadyPod reports whether the fix replaces a Ready pod. For a rollout it also uses the workload's status, which counts pods
+// that were not read.
 func (v verdict) replacesReadyPod() bool {
 	c := v.intent.pod
 	if v.plan.delivery != byRollout {
-		return facts.Active(c.Object) && facts.PodReady(c.Object)
+		return facts.IsActivePod(c.Object) && facts.PodReady(c.Object)
 	}
 	ready, _ := facts.WorkloadOf(c).ReadyPods()
 	return ready > 0 || slices.ContainsFunc(facts.ReplicasOf(c), facts.PodReady)
 }
 
-// withOutageCheck handles a dry run that failed, or that was denied at any size. It rejects a fix that deletes old pods first, if one is
-// Ready or the controller would get the same error. Otherwise it at most adds a caution.
+// withOutageCheck guards against an outage if the dry run failed or denied even the unchanged pod. It rejects a fix that deletes old
+// pods first, if one of them is Ready or the controller would get the same error. Otherwise it adds at most a warning.
 func (v verdict) withOutageCheck() verdict {
-	a := v.server
+	server := v.server
 	switch {
-	case a.outcome == outcomeDeniedAtAnySize && (v.deletesReadyPodFirst() || (v.deletesOldPodsFirst() && !a.denial.MayConcernUser)):
-		v.rejected = &policy.Violation{Reason: DeniedAtAnySize, By: a.denial.By, Detail: "denies even the unchanged pod in a dry run: " + quoteDenial(a.denial)}
-	case a.outcome == outcomeDeniedAtAnySize:
+	case server.outcome == outcomeDeniedAtAnySize && (v.deletesReadyPodFirst() || (v.deletesOldPodsFirst() && !server.denial.MayConcernUser)):
+		v.rejected = &policy.Violation{Reason: DeniedAtAnySize, By: server.denial.By, Detail: "denies even the unchanged pod in a dry run: " + quoteDenial(server.denial)}
+	case server.outcome == outcomeDeniedAtAnySize:
 		effect := "No new pod starts until that is corrected."
-		if a.denial.MayConcernUser {
+		if server.denial.MayConcernUser {
 			effect = "If it denies the controller too, no new pod starts."
 		}
-		v.server.caution = fmt.Sprintf("%s denies even the unchanged pod in your dry run: %s. %s", check.Capitalize(a.denial.By), quoteDenial(a.denial), effect)
+		v.server.caution = fmt.Sprintf("%s denies even the unchanged pod in your dry run: %s. %s", check.Capitalize(server.denial.By), quoteDenial(server.denial), effect)
 		v.unchecked = notChecked(DeniedAtAnySize, "The API server denied the dry run, with and without the fix.")
-	case a.failure != nil && (v.deletesReadyPodFirst() || (v.deletesOldPodsFirst() && a.failure.WebhookDown())):
-		v.rejected = &policy.Violation{Reason: DryRunFailed, By: "the dry run of the new pod", Detail: "failed: " + quoteDenial(a.failure)}
-	case a.failure != nil && a.failure.WebhookDown():
+	case server.failure != nil && (v.deletesReadyPodFirst() || (v.deletesOldPodsFirst() && server.failure.WebhookDown())):
+		v.rejected = &policy.Violation{Reason: DryRunFailed, By: "the dry run of the new pod", Detail: "failed: " + quoteDenial(server.failure)}
+	case server.failure != nil && server.failure.WebhookDown():
 		v.server.caution = "A webhook failed in the dry run. Nothing that it must admit succeeds until it works again."
 	}
-	v.server.searching = a.searching || v.rejected != nil
+	v.server.searching = server.searching || v.rejected != nil
 	return v
 }
 
-// unblockAdmissionRemedy returns advice on what to repair first if the dry run failed or was denied at any size. It returns false for any
-// other rejection.
+// unblockAdmissionRemedy returns advice on what to repair first, for a fix that was rejected because its dry run failed or denied even
+// the unchanged pod. It returns false for any other rejection.
 func (v verdict) unblockAdmissionRemedy() (check.Remedy, bool) {
 	var d *facts.Denial
 	var short, bypass string
@@ -86,19 +87,20 @@ func (v verdict) unblockAdmissionRemedy() (check.Remedy, bool) {
 	return check.Remedy{Short: short, Summary: check.Sentences("Do not restart the pods yet: a new one may not be created.", violationSentence(v.rejected), cmp.Or(d.Fix, "Correct that first."), next, bypass)}, true
 }
 
-// uncheckedDeletionWarning is the warning for a command that deletes a Ready pod although the API server has not fully checked its replacement.
+// uncheckedDeletionWarning returns a warning if the fix deletes a Ready pod although the API server has not fully checked its
+// replacement. Otherwise it returns "".
 func (v verdict) uncheckedDeletionWarning() string {
 	const risk = "A Ready pod goes first, and admission policies were not checked for the new one."
-	switch a := v.server; {
+	switch server := v.server; {
 	case !v.deletesReadyPodFirst():
 		return ""
-	case a.passedCheck() == report.CheckAdmissionPolicies:
+	case server.passedCheck() == report.CheckAdmissionPolicies:
 		return "A Ready pod goes first, and a mutating webhook could revert the change. To check that, make room for one more pod in the quota, and run this again."
-	case a.outcome != outcomeUnknown:
+	case server.outcome != outcomeUnknown:
 		return ""
-	case a.unknown != "" && v.intent.policies != nil:
+	case server.unknown != "" && v.intent.policies != nil:
 		return risk + " To check them, raise only the LimitRange, and run this again."
-	case a.unknown != "" || !v.mayCreatePods():
+	case server.unknown != "" || !v.mayCreatePods():
 		return risk + " To check them, ask someone who may create pods to run explain."
 	}
 	return risk + " To check them, run explain on the cluster with --check=server."

@@ -13,7 +13,8 @@ import (
 
 // A dry run creates one pod, but a rollout replaces all. This file checks the others against a quota that is known only from denials.
 
-// probeQuotas requests a dry run of one pod as large as all new pods together, if the quotas were not read. A denial reveals their figures.
+// probeQuotas queues a dry run of one pod as large as all new pods together, if ResourceQuotas were not read and the fix deletes old
+// pods first. A denial of that pod reveals the quota's limit and usage.
 func (a *serverCheck) probeQuotas(v verdict, r dryrun.Request) {
 	replicas, want := int64(v.replacement.Created), v.plan.applies
 	denied := a.outcome == outcomeDeniedForSize || a.outcome == outcomeDeniedAtAnySize
@@ -21,7 +22,7 @@ func (a *serverCheck) probeQuotas(v verdict, r dryrun.Request) {
 		return
 	}
 	all := corev1.ResourceList{}
-	for name, q := range facts.Merged(want.Own.Requests, want.Own.Limits) {
+	for name, q := range facts.MergeResourceLists(want.Own.Requests, want.Own.Limits) {
 		q = q.DeepCopy()
 		q.Mul(replicas)
 		all[name] = q
@@ -30,8 +31,8 @@ func (a *serverCheck) probeQuotas(v verdict, r dryrun.Request) {
 	a.findOrQueue(v.intent.pod, r)
 }
 
-// checkQuotaForReplicas changes the outcome from admitted to denied if a quota that is known only from the workload's denied dry runs has
-// no room for all new replicas.
+// checkQuotaForReplicas changes the outcome from admitted to denied if a ResourceQuota has no room for all new replicas.
+// It handles quotas that were not read, using the amounts in the messages of the workload's denied dry runs.
 func (a *serverCheck) checkQuotaForReplicas(v verdict, workload change.Object) {
 	if a.outcome != outcomeAdmitted || v.replacement.Created < 2 {
 		return

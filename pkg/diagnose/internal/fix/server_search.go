@@ -17,9 +17,9 @@ import (
 // maxSearchRequests bounds the dry runs after a denial. The last one is reserved for [sizeSearch.confirm].
 const maxSearchRequests = 8
 
-// checkOnServer checks a fix that passed the local checks with the API server's dry runs. If it is denied, asked is the rejected verdict, and
-// instead is the nearest fix that passes, or nil.
-func checkOnServer(v verdict) (asked verdict, instead *verdict) {
+// checkOnServer checks a fix that passed the local checks against the API server's dry-run results, and returns it as checked.
+// If the server denies the fix, alternative is the closest fix that passes, or nil.
+func checkOnServer(v verdict) (checked verdict, alternative *verdict) {
 	if v.rejected != nil {
 		return v, nil
 	}
@@ -29,18 +29,18 @@ func checkOnServer(v verdict) (asked verdict, instead *verdict) {
 	if len(v.server.wanted) > 0 { // so far, only the unchanged pod is known to be denied
 		return v, nil
 	}
-	s := sizeSearch{denied: v}
-	instead = s.run()
-	v.server.wanted, v.server.searching = s.wanted, true
+	search := sizeSearch{denied: v}
+	alternative = search.run()
+	v.server.wanted, v.server.searching = search.wanted, true
 	// Helm or a GitOps controller makes that request, and a policy may well allow it to them.
-	if aboutTheUser := v.server.denied == dryrun.Command && !v.plan.steps.Runnable() && instead == nil; aboutTheUser {
+	if mayDenyOnlyUser := v.server.denied == dryrun.Command && !v.plan.steps.Runnable() && alternative == nil; mayDenyOnlyUser {
 		denied := v.server
 		v.rejected, v.server = nil, v.evaluateDryRuns(dryrun.NewPod)
 		v.server.caution = fmt.Sprintf("%s denies this change when you make it: %s.", check.Capitalize(denied.denial.By), quoteDenial(denied.denial))
 		v.server.wanted, v.server.searching = denied.wanted, true
 		return withServerCheck(v, v.server), nil
 	}
-	return v, instead
+	return v, alternative
 }
 
 // sizeSearch looks for the largest size that the API server admits. It stops at the first dry run that has no result yet.
@@ -75,11 +75,11 @@ func (s *sizeSearch) run() *verdict {
 	}
 	var best *verdict
 	low, high := sizes.least-1, sizes.most+1 // the largest size that passed, and the smallest that did not
-	next := sizesFromDenial(from.server.denial.Says, sizes)
+	hints := sizesFromDenial(from.server.denial.Says, sizes)
 	for s.requests < maxSearchRequests-1 && low+1 < high && !s.stopped {
 		steps := roundestBetween(low, high, sizes.roundingUnits())
-		if next = slices.DeleteFunc(next, func(n int64) bool { return n <= low || n >= high }); len(next) > 0 {
-			steps = next[0]
+		if hints = slices.DeleteFunc(hints, func(n int64) bool { return n <= low || n >= high }); len(hints) > 0 {
+			steps = hints[0]
 		} else if lastChance := best == nil && s.requests == maxSearchRequests-2; lastChance {
 			steps = sizes.least
 		}
@@ -125,9 +125,9 @@ func (s *sizeSearch) confirm(v verdict) *verdict {
 	return &v
 }
 
-// mostRaisedResource is the resource that a fix raises by the largest factor.
+// mostRaisedResource returns the resource that a fix raises by the largest factor. ok is false if the fix raises none.
 func (in intent) mostRaisedResource() (name corev1.ResourceName, ok bool) {
-	all := facts.Merged(facts.Merged(in.want.Own.Requests, in.want.Own.Limits), facts.Merged(in.want.Pod.Requests, in.want.Pod.Limits))
+	all := facts.MergeResourceLists(facts.MergeResourceLists(in.want.Own.Requests, in.want.Own.Limits), facts.MergeResourceLists(in.want.Pod.Requests, in.want.Pod.Limits))
 	most := 1.0
 	for _, candidate := range slices.Sorted(maps.Keys(all)) {
 		if _, now, wanted := in.resourceChange(candidate); float64(wanted) > most*float64(now) {
@@ -137,23 +137,23 @@ func (in intent) mostRaisedResource() (name corev1.ResourceName, ok bool) {
 	return name, name != ""
 }
 
-// withRequestEqualToLimit returns the intent with the request set to the new limit, as many policies demand. It returns false unless the
-// two are equal now and the fix would make them differ.
+// withRequestEqualToLimit extends the fix to set the request to the new limit, as many policies require. It returns false unless the
+// request and limit are currently equal and the fix would make them differ.
 func (in intent) withRequestEqualToLimit(name corev1.ResourceName) (intent, bool) {
 	present := facts.ResourcesIn(&in.pod.Object.Spec, in.want.Container)
 	limit, raised := in.want.Own.Limits[name]
 	if !raised || present == nil || !present.Requests[name].Equal(present.Limits[name]) || in.want.Own.Requests[name].Equal(limit) {
 		return in, false
 	}
-	in.want.Own.Requests = facts.Merged(in.want.Own.Requests, corev1.ResourceList{name: limit})
+	in.want.Own.Requests = facts.MergeResourceLists(in.want.Own.Requests, corev1.ResourceList{name: limit})
 	in.summary = fmt.Sprintf("Raise limits.%s to %s, and the request with it.", name, &limit)
 	return in, true
 }
 
 var quantityInText = lazyregexp.New(`\b[0-9]{1,13}(?:\.[0-9]{1,3})?(?:[KMGT]i?|m)?\b`)
 
-// sizesFromDenial returns two sizes to try, as multiples of the range's step: the largest quantity in the message that is in range, which
-// is usually the maximum, and one step more, to confirm that.
+// sizesFromDenial guesses two sizes to try from a denial message, as multiples of sizes.step: the largest in-range quantity in the
+// message, which is usually the policy's maximum, and one step more to confirm it.
 func sizesFromDenial(message string, sizes sizeRange) []int64 {
 	var named int64
 	for _, word := range quantityInText().FindAllString(message, -1) {
@@ -165,25 +165,25 @@ func sizesFromDenial(message string, sizes sizeRange) []int64 {
 	return []int64{named, named + 1}
 }
 
-// roundingUnits are the round units in which a maximum is usually written, as numbers of steps, the largest first.
+// roundingUnits returns the round amounts in which a policy's maximum is usually written, as multiples of s.step, largest first.
 func (s sizeRange) roundingUnits() []int64 {
-	grains, first := []int64{1}, int64(2)
+	units, first := []int64{1}, int64(2)
 	if s.name == corev1.ResourceCPU && !s.exclusive {
-		grains, first = []int64{1, 10, 50, 100}, 500
+		units, first = []int64{1, 10, 50, 100}, 500
 	}
-	for grain := first; grain <= s.most; grain *= 2 {
-		grains = append(grains, grain)
+	for unit := first; unit <= s.most; unit *= 2 {
+		units = append(units, unit)
 	}
-	slices.Reverse(grains)
-	return grains
+	slices.Reverse(units)
+	return units
 }
 
-// roundestBetween returns a number near the middle of low and high, both excluded, that is a multiple of the largest possible grain.
-// Bisecting on such numbers finds a round maximum in a few dry runs.
-func roundestBetween(low, high int64, grains []int64) int64 {
+// roundestBetween returns a number strictly between low and high, near the middle, that is a multiple of the largest possible unit.
+// units must be sorted largest first. Bisecting on such numbers finds a round maximum in few dry runs.
+func roundestBetween(low, high int64, units []int64) int64 {
 	middle := low + (high-low)/2
-	for _, grain := range grains {
-		if nearest := (middle + grain/2) / grain * grain; nearest > low && nearest < high {
+	for _, unit := range units {
+		if nearest := (middle + unit/2) / unit * unit; nearest > low && nearest < high {
 			return nearest
 		}
 	}

@@ -63,9 +63,9 @@ func (s scene) checkedBy(t *testing.T, admit admitter, warnings ...string) (show
 	for ; rounds < 20; rounds++ {
 		snap := s.snapshot(t).WithDryRuns(log.Encode())
 		pods, _ := snap.Pods()
-		c := facts.NewUnreadPod(facts.NewNode(snap, "n", time.Time{}), &pods[0])
+		c := facts.NewPodWithoutCgroups(facts.NewNode(snap, "n", time.Time{}), &pods[0])
 		remedies := fix.CheckChange(fix.Change(c, "app", "Raise the limit.", nil, amounts("memory", "512Mi")))
-		shown = check.FixOf(remedies)
+		shown = check.SelectFix(remedies)
 		wanted := fix.WantedDryRuns(&report.Report{Answer: &report.Answer{Fix: shown}, Findings: check.Output([]check.Finding{{Remedies: remedies}})})
 		if len(wanted) == 0 || admit == nil {
 			return shown, rounds

@@ -20,25 +20,26 @@ type Program struct {
 	Restart bool
 }
 
-// Tune returns a fix that changes a program's settings and applies want, which may be empty except for the container name.
-func Tune(c *facts.Pod, summary string, want change.Resources, program Program) check.Remedy {
-	in := intent{pod: c, want: withImpliedResources(c, want), summary: summary, program: program}
+// ChangeProgramSettings returns a fix that changes the settings of a container's program, such as its heap size, and also applies want.
+// want may be empty except for the container name.
+func ChangeProgramSettings(pod *facts.Pod, summary string, want change.Resources, program Program) check.Remedy {
+	in := intent{pod: pod, want: withImpliedResources(pod, want), summary: summary, program: program}
 	if in.want.Empty() && program.Restart {
 		in.newPod, in.allReplicas = true, true
 	}
-	return in.remedy()
+	return in.buildRemedy()
 }
 
-// SetsProgram reports whether a remedy still changes a setting of the program. Planning drops an edit that the template already has, and
-// the risks of the new value then no longer apply.
-func SetsProgram(r check.Remedy) bool {
-	in, routed := r.Intent.(*intent)
-	if !routed || len(r.Settings) > 0 {
+// SetsProgramSetting reports whether a fix changes a setting of the container's program. It is false if the template already has the
+// setting, in which case warnings about the new value do not apply.
+func SetsProgramSetting(r check.Remedy) bool {
+	in, hasIntent := r.Intent.(*intent)
+	if !hasIntent || len(r.Settings) > 0 {
 		return len(r.Settings) > 0
 	}
-	p := in.plan()
+	p := in.buildPlan()
 	inWords := p.delivery == unknownDelivery && len(in.want.Env) > 0 && len(p.steps.Edits()) > 0
-	return !p.made && (len(p.applies.Env) > 0 || inWords)
+	return !p.alreadyInTemplate && (len(p.applies.Env) > 0 || inWords)
 }
 
 // IsManaged reports whether a tool or an operator would overwrite an edit of the pod's workload.
@@ -47,20 +48,21 @@ func IsManaged(c *facts.Pod) bool {
 	return facts.CreatorConfigLocation(c.Object) != "" || (o != nil && c.SourceOf(o) != "")
 }
 
-// EditableArguments are the arguments of a container that a command can replace in the workload's template.
-func EditableArguments(c *facts.Pod, container string) []facts.Argument {
-	template := c.Template(container)
-	if template == nil || c.IsManifest() || IsManaged(c) {
+// EditableArguments returns the container's sizing arguments that a kubectl command can replace in the workload's template.
+// It returns nil for a manifest, a managed workload, an injected container or a Job.
+func EditableArguments(pod *facts.Pod, container string) []facts.Argument {
+	template := pod.Template(container)
+	if template == nil || pod.IsManifest() || IsManaged(pod) {
 		return nil
 	}
-	if _, injected := injectorOf(c.Object, container); injected || facts.WorkloadOf(c).Kind == "Job" {
+	if _, injected := injectorOf(pod.Object, container); injected || facts.WorkloadOf(pod).Kind == "Job" {
 		return nil
 	}
-	return facts.ArgumentsOf(c.Snap, template)
+	return facts.ArgumentsOf(pod.Snap, template)
 }
 
-// planWithoutEdit plans a fix of only program settings that the template already has, or that the user changes by hand without a restart
-// step. ok is false for any other fix.
+// planWithoutEdit plans a fix that edits no Kubernetes object: it changes only program settings, and either the template already has
+// them or the user sets them manually and no restart step is needed. ok is false for any other fix.
 func (in intent) planWithoutEdit() (p plan, ok bool) {
 	switch program := in.program; {
 	case !in.want.Empty() || len(program.Arguments) > 0:
@@ -78,18 +80,18 @@ func isEndedOrJobPod(c *facts.Pod) bool {
 	return c.Ended() || (o != nil && slices.Contains([]string{"Job", "CronJob"}, o.Kind))
 }
 
-// RespectEdits keeps a finding from overriding a fix that the user already made. If the template has one of the remedies, that one comes
-// first and the other changes of the pod are dropped.
+// RespectEdits avoids overriding a fix that the user has already applied. If the workload's template has one of the fixes, it returns
+// that fix first and drops the other fixes that change the pod. Otherwise it returns remedies unchanged.
 func RespectEdits(remedies []check.Remedy) []check.Remedy {
 	i := slices.IndexFunc(remedies, func(r check.Remedy) bool {
 		in, ok := r.Intent.(*intent)
-		return ok && in.made
+		return ok && in.alreadyInTemplate
 	})
 	if i < 0 {
 		return remedies
 	}
-	made := remedies[i]
-	made.Alternative = false
+	applied := remedies[i]
+	applied.Alternative = false
 	advice := slices.DeleteFunc(slices.Clone(remedies), func(r check.Remedy) bool { return r.Intent != nil })
-	return append([]check.Remedy{made}, advice...)
+	return append([]check.Remedy{applied}, advice...)
 }

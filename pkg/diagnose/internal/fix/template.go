@@ -28,36 +28,36 @@ func (in intent) templateSpec() *corev1.PodSpec {
 	return spec
 }
 
-// planTemplateChange plans the parts of the change that the workload's template lacks. If it has them all, the plan explains why the pod
-// does not.
-func (in intent) planTemplateChange(o *facts.Workload) plan {
-	c := in.pod
-	if o.Spec == nil {
+// planTemplateChange plans an edit of the workload's template with the parts of the change that it lacks. If the template already has
+// the whole change, the plan explains why the pod does not.
+func (in intent) planTemplateChange(w *facts.Workload) plan {
+	pod := in.pod
+	if w.Spec == nil {
 		if newer := in.fixedReplicaName(); newer != "" {
-			return planDeleteOldPod(c, fmt.Sprintf("%s already has the fix, as pod %s shows.", o.Title(), newer))
+			return planDeleteOldPod(pod, fmt.Sprintf("%s already has the fix, as pod %s shows.", w.Title(), newer))
 		}
 		in = in.withRequestsPreserved(in.templateSpec())
-		return in.planRollout(o, change.SetResources(o.Object, in.want))
+		return in.planRollout(w, change.SetResources(w.Object, in.want))
 	}
-	if in.want.OfContainer() && facts.ResourcesIn(o.Spec, in.want.Container) == nil {
-		return plan{summary: in.summaryWithPlaceAndValues(fmt.Sprintf("the configuration of the admission webhook that adds container %s, which is not in the template of %s", in.want.Container, o.Title())),
-			unchecked: notChecked(EditDoesNotApply, "The template of %s has no container %s.", o.Title(), in.want.Container)}
+	if in.want.OfContainer() && facts.ResourcesIn(w.Spec, in.want.Container) == nil {
+		return plan{summary: in.summaryWithPlaceAndValues(fmt.Sprintf("the configuration of the admission webhook that adds container %s, which is not in the template of %s", in.want.Container, w.Title())),
+			unchecked: notChecked(EditDoesNotApply, "The template of %s has no container %s.", w.Title(), in.want.Container)}
 	}
-	missing, has := in.diffTemplate(o)
+	missing, alreadySet := in.diffTemplate(w)
 	for _, edit := range in.program.Made {
-		if !slices.Contains(has, edit) {
-			has = append(has, edit)
+		if !slices.Contains(alreadySet, edit) {
+			alreadySet = append(alreadySet, edit)
 		}
 	}
 	if missing.Empty() && len(in.program.Arguments) == 0 {
-		return in.planAlreadyInTemplate(o, has)
+		return in.planAlreadyInTemplate(w, alreadySet)
 	}
-	if len(has) > 0 && (c.Revision(o) == facts.OutdatedRevision || len(in.program.Made) > 0) {
-		in.summary += fmt.Sprintf(" The template already has %s.", check.Join(has))
+	if len(alreadySet) > 0 && (pod.Revision(w) == facts.OutdatedRevision || len(in.program.Made) > 0) {
+		in.summary += fmt.Sprintf(" The template already has %s.", check.Join(alreadySet))
 	}
 	in.want = missing
-	in = in.withRequestsPreserved(o.Spec)
-	return in.planRollout(o, in.templateEditSteps(o))
+	in = in.withRequestsPreserved(w.Spec)
+	return in.planRollout(w, in.templateEditSteps(w))
 }
 
 // templateEditSteps returns the command that makes the change in a template that was read. If arguments change, its patch is the difference
@@ -77,35 +77,35 @@ func (in intent) templateEditSteps(o *facts.Workload) change.Steps {
 
 // planRollout returns a plan with a template edit and the steps that roll it out to the pod. If a tool would revert a command, the plan
 // says where to make the edit instead.
-func (in intent) planRollout(o *facts.Workload, edit change.Steps) plan {
-	next := followUpOf(in.pod, o)
-	p := plan{summary: check.Sentences(in.summary, next.why), cautions: next.cautions, steps: edit.Then(next.steps), delivery: byRollout, applies: in.want}
-	if where := in.pod.SourceOf(o); where != "" {
-		if patch := in.pod.PostRendererOf(o, in.want.Container); patch != "" && len(in.want.Own.Requests)+len(in.want.Own.Limits) > 0 {
+func (in intent) planRollout(w *facts.Workload, edit change.Steps) plan {
+	followUp := followUpOf(in.pod, w)
+	p := plan{summary: check.Sentences(in.summary, followUp.why), cautions: followUp.cautions, steps: edit.Then(followUp.steps), delivery: byRollout, applies: in.want}
+	if where := in.pod.SourceOf(w); where != "" {
+		if patch := in.pod.PostRendererOf(w, in.want.Container); patch != "" && len(in.want.Own.Requests)+len(in.want.Own.Limits) > 0 {
 			where = patch + ", which overrides the values"
 		}
 		p.summary, p.steps = in.summaryWithPlace(where), edit.InSource()
-		if next.byHand != "" {
-			p.steps = p.steps.Then(change.ByHand(next.byHand))
+		if followUp.byHand != "" {
+			p.steps = p.steps.Then(change.ByHand(followUp.byHand))
 		}
-		if len(next.cautionsByHand) > 0 {
-			p.cautions = next.cautionsByHand
+		if len(followUp.cautionsByHand) > 0 {
+			p.cautions = followUp.cautionsByHand
 		}
 	}
-	if o.Spec == nil {
-		p.unchecked = notChecked(OwnerUnreadable, "%s was not read, so its template and update strategy are not known.", o.Title())
-		if o.Kind == "CronJob" { // only the Job's name says that there is one
-			p.summary, p.steps = in.summaryWithPlaceAndValues(o.Title()+", which by its name created the Job"), edit.Manual()
+	if w.Spec == nil {
+		p.unchecked = notChecked(OwnerUnreadable, "%s was not read, so its template and update strategy are not known.", w.Title())
+		if w.Kind == "CronJob" { // only the Job's name says that there is one
+			p.summary, p.steps = in.summaryWithPlaceAndValues(w.Title()+", which by its name created the Job"), edit.Manual()
 		}
 	}
 	return p
 }
 
-// diffTemplate splits the change into the parts that the template lacks and those that it already has. A value beyond the requested one
-// counts as present, so that a fix never reverts an earlier one.
-func (in intent) diffTemplate(o *facts.Workload) (missing change.Resources, has []string) {
-	c := in.pod
-	split := func(want, now, template corev1.ResourceList, kind string) corev1.ResourceList {
+// diffTemplate compares the requested change with the workload's template. It returns the parts that the template lacks, and describes
+// those that it already has. A value beyond the requested one counts as already set, so that a fix never reverts an earlier fix.
+func (in intent) diffTemplate(w *facts.Workload) (missing change.Resources, alreadySet []string) {
+	pod := in.pod
+	missingAmounts := func(want, now, template corev1.ResourceList, kind string) corev1.ResourceList {
 		lacks := corev1.ResourceList{}
 		for _, name := range slices.Sorted(maps.Keys(want)) {
 			q := want[name]
@@ -117,82 +117,82 @@ func (in intent) diffTemplate(o *facts.Workload) (missing change.Resources, has 
 			raisesLimit := set && kind == "limit" && direction > 0
 			switch written, ok := template[name]; {
 			case ok && written.Cmp(q)*direction >= 0:
-				has = append(has, fmt.Sprintf("a %s %s of %s", name, kind, &written))
-			case !ok && raisesLimit && in.limitDropped(o, name):
-				has = append(has, fmt.Sprintf("no %s limit", name))
+				alreadySet = append(alreadySet, fmt.Sprintf("a %s %s of %s", name, kind, &written))
+			case !ok && raisesLimit && in.limitDropped(w, name):
+				alreadySet = append(alreadySet, fmt.Sprintf("no %s limit", name))
 			default:
 				lacks[name] = q
 			}
 		}
 		return lacks
 	}
-	both := func(want, now, template, defaults corev1.ResourceRequirements) corev1.ResourceRequirements {
-		requests := facts.Merged(template.Limits, template.Requests) // a missing request defaults to the limit
-		return corev1.ResourceRequirements{Requests: split(want.Requests, now.Requests, facts.Merged(defaults.Requests, requests), "request"),
-			Limits: split(want.Limits, now.Limits, facts.Merged(defaults.Limits, template.Limits), "limit")}
+	missingResources := func(want, now, template, defaults corev1.ResourceRequirements) corev1.ResourceRequirements {
+		requests := facts.MergeResourceLists(template.Limits, template.Requests) // a missing request defaults to the limit
+		return corev1.ResourceRequirements{Requests: missingAmounts(want.Requests, now.Requests, facts.MergeResourceLists(defaults.Requests, requests), "request"),
+			Limits: missingAmounts(want.Limits, now.Limits, facts.MergeResourceLists(defaults.Limits, template.Limits), "limit")}
 	}
 	missing = in.want
-	missing.Pod = both(in.want.Pod, facts.PodLevelResources(&c.Object.Spec), facts.PodLevelResources(o.Spec), corev1.ResourceRequirements{})
+	missing.Pod = missingResources(in.want.Pod, facts.PodLevelResources(&pod.Object.Spec), facts.PodLevelResources(w.Spec), corev1.ResourceRequirements{})
 	if in.want.OfContainer() {
-		running, _ := c.ContainerNamed(in.want.Container)
-		missing.Own = both(in.want.Own, EffectiveResources(c, running), *facts.ResourcesIn(o.Spec, in.want.Container), in.changedDefaults())
+		running, _ := pod.ContainerNamed(in.want.Container)
+		missing.Own = missingResources(in.want.Own, EffectiveResources(pod, running), *facts.ResourcesIn(w.Spec, in.want.Container), in.changedDefaults())
 		missing.Env = slices.DeleteFunc(slices.Clone(in.want.Env), func(e corev1.EnvVar) bool {
-			set := slices.Contains(facts.ContainerIn(o.Spec, in.want.Container).Env, e)
+			set := slices.Contains(facts.ContainerIn(w.Spec, in.want.Container).Env, e)
 			if set {
-				has = append(has, e.Name+"="+change.Quote(e.Value))
+				alreadySet = append(alreadySet, e.Name+"="+change.Quote(e.Value))
 			}
 			return set
 		})
-		k := facts.ContainerIn(o.Spec, in.want.Container)
+		templateContainer := facts.ContainerIn(w.Spec, in.want.Container)
 		if probe := in.want.LivenessProbe; probe != nil && probe.TimeoutSeconds > 0 {
 			switch {
-			case k.LivenessProbe == nil:
-				missing.LivenessProbe, has = nil, append(has, "no liveness probe")
-			case k.LivenessProbe.TimeoutSeconds >= probe.TimeoutSeconds:
-				missing.LivenessProbe, has = nil, append(has, fmt.Sprintf("a probe timeout of %ds", k.LivenessProbe.TimeoutSeconds))
+			case templateContainer.LivenessProbe == nil:
+				missing.LivenessProbe, alreadySet = nil, append(alreadySet, "no liveness probe")
+			case templateContainer.LivenessProbe.TimeoutSeconds >= probe.TimeoutSeconds:
+				missing.LivenessProbe, alreadySet = nil, append(alreadySet, fmt.Sprintf("a probe timeout of %ds", templateContainer.LivenessProbe.TimeoutSeconds))
 			}
-		} else if in.want.OfProbes() && facts.StartAllowance(k) >= facts.StartAllowance(&corev1.Container{StartupProbe: in.want.StartupProbe, LivenessProbe: in.want.LivenessProbe}) {
-			missing.StartupProbe, missing.LivenessProbe, has = nil, nil, append(has, "probes that allow "+check.Duration(facts.StartAllowance(k))+" to start")
+		} else if in.want.OfProbes() && facts.StartupProbeBudget(templateContainer) >= facts.StartupProbeBudget(&corev1.Container{StartupProbe: in.want.StartupProbe, LivenessProbe: in.want.LivenessProbe}) {
+			missing.StartupProbe, missing.LivenessProbe, alreadySet = nil, nil, append(alreadySet, "probes that allow "+check.Duration(facts.StartupProbeBudget(templateContainer))+" to start")
 		}
 	}
-	for _, v := range o.Spec.Volumes {
+	for _, v := range w.Spec.Volumes {
 		switch {
 		case v.Name != in.want.Volume || v.EmptyDir == nil:
 		case in.want.OnDisk:
 			if v.EmptyDir.Medium == corev1.StorageMediumDefault {
-				missing.Volume, missing.OnDisk, has = "", false, append(has, "volume "+v.Name+" on disk")
+				missing.Volume, missing.OnDisk, alreadySet = "", false, append(alreadySet, "volume "+v.Name+" on disk")
 			}
 		case v.EmptyDir.SizeLimit != nil && v.EmptyDir.SizeLimit.Cmp(in.want.SizeLimit) >= 0:
-			missing.Volume, missing.MountPath, has = "", "", append(has, "a sizeLimit of "+v.EmptyDir.SizeLimit.String())
+			missing.Volume, missing.MountPath, alreadySet = "", "", append(alreadySet, "a sizeLimit of "+v.EmptyDir.SizeLimit.String())
 		}
 	}
-	return missing, has
+	return missing, alreadySet
 }
 
-// planAlreadyInTemplate plans the next step if the template already has the change: it recreates the pod, or explains why the change has
-// not reached it. The parameter has lists the values found.
-func (in intent) planAlreadyInTemplate(o *facts.Workload, has []string) plan {
+// planAlreadyInTemplate plans the next step if the template already has the change: it recreates the pod, or explains why the change
+// has not reached the pod. alreadySet describes the values found in the template.
+func (in intent) planAlreadyInTemplate(w *facts.Workload, alreadySet []string) plan {
 	if len(in.program.Made) == 0 && in.podHasValues() {
 		return intent{pod: in.pod, summary: in.summary, newPod: true}.planRestart()
 	}
-	c, alreadyFixed := in.pod, fmt.Sprintf("%s already has %s.", o.Title(), check.Join(has))
-	p, made := planNotRolledOut(c, o, alreadyFixed), c.Revision(o) != facts.CurrentRevision
-	if noRollout := c.Revision(o) != facts.OutdatedRevision && !isEndedOrJobPod(c); noRollout && in.metByNewDefault() {
-		summary := fmt.Sprintf("Recreate the pod. The LimitRange's defaults have changed, so a new pod gets %s.", check.Join(has))
-		p, made = intent{pod: c, summary: summary, allReplicas: true}.planRestart(), true
+	pod, alreadyFixed := in.pod, fmt.Sprintf("%s already has %s.", w.Title(), check.Join(alreadySet))
+	p, alreadyApplied := planNotRolledOut(pod, w, alreadyFixed), pod.Revision(w) != facts.CurrentRevision
+	if noRollout := pod.Revision(w) != facts.OutdatedRevision && !isEndedOrJobPod(pod); noRollout && in.overlapsChangedDefault() {
+		summary := fmt.Sprintf("Recreate the pod. The LimitRange's defaults have changed, so a new pod gets %s.", check.Join(alreadySet))
+		p, alreadyApplied = intent{pod: pod, summary: summary, allReplicas: true}.planRestart(), true
 		if p.short = "recreate the pod"; p.delivery == fromPodSpec {
 			p.delivery = fromTemplate
 		}
 	}
 	// A setting that is left to the user is still to be made.
-	p.made = len(in.program.Settings) == 0 && made
+	p.alreadyInTemplate = len(in.program.Settings) == 0 && alreadyApplied
 	return p
 }
 
-// metByNewDefault reports whether a request or limit that the fix sets has a LimitRange default that changed after the pod was created.
-func (in intent) metByNewDefault() bool {
+// overlapsChangedDefault reports whether a request or limit that the fix sets has a LimitRange default that changed after the pod was created.
+func (in intent) overlapsChangedDefault() bool {
 	overlap := func(want, defaults corev1.ResourceList) bool {
-		return len(facts.Merged(want, defaults)) < len(want)+len(defaults)
+		return len(facts.MergeResourceLists(want, defaults)) < len(want)+len(defaults)
 	}
 	defaults := in.changedDefaults()
 	return overlap(in.want.Own.Limits, defaults.Limits) || overlap(in.want.Own.Requests, defaults.Requests)
@@ -200,30 +200,30 @@ func (in intent) metByNewDefault() bool {
 
 // planNotRolledOut explains why a pod lacks a fix that its template has, and plans the next step, such as finishing the rollout.
 // alreadyFixed is the first sentence of the summary.
-func planNotRolledOut(c *facts.Pod, o *facts.Workload, alreadyFixed string) plan {
+func planNotRolledOut(pod *facts.Pod, w *facts.Workload, alreadyFixed string) plan {
 	switch {
-	case o.Kind == "CronJob":
-		if next := followUpOf(c, o); len(next.steps) > 0 {
-			return plan{summary: check.Sentences(alreadyFixed, next.why), short: "delete the failing Job", cautions: next.cautions, steps: next.steps, delivery: fromTemplate}
+	case w.Kind == "CronJob":
+		if followUp := followUpOf(pod, w); len(followUp.steps) > 0 {
+			return plan{summary: check.Sentences(alreadyFixed, followUp.why), short: "delete the failing Job", cautions: followUp.cautions, steps: followUp.steps, delivery: fromTemplate}
 		}
 		return plan{summary: alreadyFixed + " Its next Job gets that.", short: "wait for the next Job", delivery: fromTemplate}
-	case c.Ended():
-		return planDeleteOldPod(c, alreadyFixed)
-	case c.Revision(o) == facts.CurrentRevision:
+	case pod.Ended():
+		return planDeleteOldPod(pod, alreadyFixed)
+	case pod.Revision(w) == facts.CurrentRevision:
 		return plan{summary: alreadyFixed + " The pod is of that revision, so an admission webhook or an in-place resize changed it: correct the value there.",
 			short: "check the webhook or resize",
-			steps: change.Get(change.Pod(c.Object.Namespace, c.Object.Name)).Flags("--show-managed-fields"), unchecked: notChecked(PodDiffersFromTemplate, "Something changes the pods of %s after the template.", o.Title())}
+			steps: change.Get(change.Pod(pod.Object.Namespace, pod.Object.Name)).Flags("--show-managed-fields"), unchecked: notChecked(PodDiffersFromTemplate, "Something changes the pods of %s after the template.", w.Title())}
 	}
-	next := followUpOf(c, o)
-	if len(next.steps) > 0 {
-		return plan{summary: check.Sentences(alreadyFixed, next.why), short: "finish the rollout", cautions: next.cautions, steps: next.steps, delivery: byRollout}
+	followUp := followUpOf(pod, w)
+	if len(followUp.steps) > 0 {
+		return plan{summary: check.Sentences(alreadyFixed, followUp.why), short: "finish the rollout", cautions: followUp.cautions, steps: followUp.steps, delivery: byRollout}
 	}
-	p := planStalledRollout(c, o)
+	p := planStalledRollout(pod, w)
 	p.summary = check.Sentences(alreadyFixed, p.summary)
 	return p
 }
 
-// podHasValues reports whether the pod's spec has the values already, so that only a new pod is wanted.
+// podHasValues reports whether the fix changes only requests and limits, and the pod's spec already has those values.
 func (in intent) podHasValues() bool {
 	spec := in.pod.Object.Spec.DeepCopy()
 	applyResources(spec, in.want)
@@ -237,17 +237,18 @@ func planDeleteOldPod(c *facts.Pod, alreadyFixed string) plan {
 		cautions: report.Warn(report.CautionDataLoss, "Its logs are deleted with it."), steps: change.Delete(change.Pod(c.Object.Namespace, c.Object.Name))}
 }
 
-// fixedReplicaName names the workload's newest pod if it is of another revision and has the fix that this terminated pod lacks.
+// fixedReplicaName returns the name of the workload's newest pod, if it is of another revision and has the requests and limits that
+// this terminated pod lacks. Otherwise it returns "".
 func (in intent) fixedReplicaName() string {
 	c := in.pod
-	has := func(pod *corev1.Pod) bool {
+	hasFix := func(pod *corev1.Pod) bool {
 		r := facts.ResourcesIn(&pod.Spec, in.want.Container)
-		return r != nil && facts.Covers(r.Requests, in.want.Own.Requests) && facts.Covers(r.Limits, in.want.Own.Limits)
+		return r != nil && facts.CoversResources(r.Requests, in.want.Own.Requests) && facts.CoversResources(r.Limits, in.want.Own.Limits)
 	}
-	if !c.Ended() || has(c.Object) {
+	if !c.Ended() || hasFix(c.Object) {
 		return ""
 	}
-	if newest := c.NewestReplica(); revisionHash(newest) != revisionHash(c.Object) && has(newest) {
+	if newest := c.NewestReplica(); revisionHash(newest) != revisionHash(c.Object) && hasFix(newest) {
 		return newest.Name
 	}
 	return ""
@@ -258,7 +259,8 @@ func revisionHash(p *corev1.Pod) string {
 	return p.Labels[appsv1.DefaultDeploymentUniqueLabelKey] + p.Labels[appsv1.ControllerRevisionHashLabelKey]
 }
 
-// limitDropped reports whether a limit that the template lacks was removed by a newer revision, and not set by a LimitRange.
+// limitDropped reports whether a newer revision removed a limit that the pod has and the template lacks.
+// It is false if the pod got that limit from a LimitRange.
 func (in intent) limitDropped(o *facts.Workload, name corev1.ResourceName) bool {
 	return in.pod.Revision(o) == facts.OutdatedRevision && !in.pod.DefaultLimit(in.want.Container, name)
 }

@@ -31,7 +31,8 @@ func NewUndoer(s *snapshot.Snapshot) Undoer {
 	return Undoer{snapshotStore{s}, change.NewLedger(snapshotStore{s})}
 }
 
-// Undo returns how to revert a fix, nil if it changes nothing. It adds a caution for whatever cannot be reverted.
+// Undo returns how to revert a fix's steps and manual settings, or nil if they change nothing.
+// It also returns cautions, with a warning added for any change that cannot be reverted.
 func (u Undoer) Undo(steps change.Steps, cautions report.Cautions, settings ...report.Setting) (*report.Undo, report.Cautions) {
 	undo := u.ledger.Undo(steps)
 	out := &report.Undo{Irreversible: strings.Join(slices.Concat(undo.Lost, undo.Unknown), " "), Manual: manualUndo(steps, settings)}
@@ -51,7 +52,7 @@ func (u Undoer) Undo(steps change.Steps, cautions report.Cautions, settings ...r
 	return out, cautions
 }
 
-// manualUndo says how to restore the settings that the user makes by hand.
+// manualUndo returns instructions for restoring the settings that the fix asks the user to change manually, or "" if there are none.
 func manualUndo(steps change.Steps, settings []report.Setting) (text string) {
 	restore := func(name, was string) {
 		back := "Set " + name + " back to " + was + "."
@@ -74,7 +75,7 @@ func manualUndo(steps change.Steps, settings []report.Setting) (text string) {
 // snapshotStore is the [change.Store] of a snapshot.
 type snapshotStore struct{ s *snapshot.Snapshot }
 
-// withoutReplacedPods removes from undo the patches of pods that the fix's rollout deletes. Restoring their template covers them.
+// withoutReplacedPods removes from undo the patches of pods that the fix's rollout deletes. Restoring the template is enough for those.
 func (st snapshotStore) withoutReplacedPods(fix, undo change.Steps) change.Steps {
 	rolled := map[change.Object]bool{}
 	for _, e := range fix.Edits() {
@@ -92,7 +93,7 @@ func (st snapshotStore) withoutReplacedPods(fix, undo change.Steps) change.Steps
 			return false
 		}
 		ref, _ := workload.Of(&pod.ObjectMeta)
-		return rolled[facts.ObjectOf(ref)]
+		return rolled[facts.ObjectRefOf(ref)]
 	})
 }
 
@@ -114,6 +115,7 @@ func (st snapshotStore) ObjectJSON(o change.Object) ([]byte, error) {
 	return st.s.ObjectJSON(o)
 }
 
+// kubeletConfig returns a node's kubelet configuration as JSON, without the "kubeletconfig" wrapper that /configz adds.
 func (st snapshotStore) kubeletConfig(node string) ([]byte, error) {
 	files := st.s.Node(node)
 	data, _, err := (&facts.Node{Files: files, FS: files.Files()}).KubeletConfig() // NewNode would read all of its files
@@ -124,7 +126,8 @@ func (st snapshotStore) kubeletConfig(node string) ([]byte, error) {
 	return data, err
 }
 
-// Exact reports whether a stored value is complete, judging by what the collector keeps. Saved files are treated like collected ones.
+// Exact reports whether the stored value at path is complete and unredacted, so that an undo can restore it. It decides by which fields
+// the collector keeps, also for objects that were loaded from files.
 func (st snapshotStore) Exact(o change.Object, path []string, value any) bool {
 	field, parent := path[len(path)-1], ""
 	if len(path) > 1 {
@@ -151,7 +154,7 @@ func (st snapshotStore) Exact(o change.Object, path []string, value any) bool {
 	return isUnredacted(map[string]any{field: value})
 }
 
-// isUnredacted reports whether nothing in a value can have been masked or reduced.
+// isUnredacted reports whether a decoded JSON value has no masked string and no field that the collector stores only in part.
 func isUnredacted(value any) bool {
 	switch v := value.(type) {
 	case string:
@@ -168,14 +171,15 @@ func isUnredacted(value any) bool {
 	return true
 }
 
-// hasPodSpec reports whether the pod spec of workload o was read, and is true for other kinds. In a cluster-wide list, a template has only
-// its metadata.
+// hasPodSpec reports whether the pod spec in the template of workload o was read. It is true if o is not a workload.
+// Workloads from a cluster-wide list have only their template's metadata.
 func (st snapshotStore) hasPodSpec(o change.Object) bool {
 	_, isWorkload := workload.Selectable(o.Kind)
 	return !isWorkload || storedWorkload(st.s, o) != nil
 }
 
-// Refuses returns why ValidatePodResize would reject the inverse of a resize, or "".
+// Refuses returns why the API server (ValidatePodResize) would reject inverse, the undo of an in-place resize.
+// It returns "" if inverse would be accepted or edit is not a resize.
 func (st snapshotStore) Refuses(edit, inverse change.Edit) string {
 	if edit.Subresource != "resize" {
 		return ""

@@ -9,8 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
 )
 
-// orderUndo moves the undo steps that would block a rollback to the end: a lower quota, a pause and a partition. Where possible, it adds a
-// wait for the rollback before them. condition explains that order.
+// orderUndo moves to the end the undo steps that would block a rollback: restoring a quota, a pause or a partition. Where possible, it
+// inserts a wait for the rollback before them. condition explains that order to the user, and is "" if nothing was reordered.
 func (st snapshotStore) orderUndo(fix, undo change.Steps) (ordered change.Steps, condition string) {
 	var first, last change.Steps
 	var rolledBack []change.Object

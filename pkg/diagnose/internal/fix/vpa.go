@@ -62,35 +62,35 @@ type listedVPA struct {
 	}
 }
 
-// activeVPAName names the VerticalPodAutoscaler that applies to the workload's next pod, "" for none. As in the admission controller, that is
-// the oldest one that is not Off, and then the first by name. noted is the VPA that updated this pod, and counts unless the list rules it
-// out.
-func activeVPAName(c *facts.Pod, noted string) string {
+// activeVPAName returns the name of the VerticalPodAutoscaler that applies to the workload's next pod, or "". As in the VPA's admission
+// controller, that is the oldest one that is not Off, then the first by name. The fallback is fromAnnotation, the VPA that updated
+// this pod, unless the list of VPAs rules it out.
+func activeVPAName(pod *facts.Pod, fromAnnotation string) string {
 	const listName = "verticalpodautoscalers"
 	var list struct{ Items []listedVPA }
-	if c.Snap == nil {
-		return noted
+	if pod.Snap == nil {
+		return fromAnnotation
 	}
-	if data, err := c.Snap.CustomList(listName); err != nil || json.Unmarshal(data, &list) != nil {
-		return noted
+	if data, err := pod.Snap.CustomList(listName); err != nil || json.Unmarshal(data, &list) != nil {
+		return fromAnnotation
 	}
-	targets := scaleTargets(c)
-	inNamespace := func(v listedVPA) bool { return v.Metadata.Namespace == c.Object.Namespace }
-	wasRead := c.Snap.Partial("cluster/"+listName+".json") == nil && (len(list.Items) == 0 || slices.ContainsFunc(list.Items, inNamespace))
+	targets := scaleTargets(pod)
+	inNamespace := func(v listedVPA) bool { return v.Metadata.Namespace == pod.Object.Namespace }
+	wasRead := pod.Snap.Partial("cluster/"+listName+".json") == nil && (len(list.Items) == 0 || slices.ContainsFunc(list.Items, inNamespace))
 	// The list decides for a target of a known kind. Another kind may be an owner that was not read.
 	undecided := func(v listedVPA) bool {
 		knownKind := slices.ContainsFunc(targets, func(o change.Object) bool { return o.Kind == v.Spec.TargetRef.Kind })
-		return inNamespace(v) && v.Metadata.Name == noted && !knownKind
+		return inNamespace(v) && v.Metadata.Name == fromAnnotation && !knownKind
 	}
 	if wasRead && !slices.ContainsFunc(list.Items, undecided) {
-		noted = ""
+		fromAnnotation = ""
 	}
 	active := slices.DeleteFunc(list.Items, func(v listedVPA) bool {
 		target := change.Object{Kind: v.Spec.TargetRef.Kind, Namespace: v.Metadata.Namespace, Name: v.Spec.TargetRef.Name}
 		return v.Spec.UpdatePolicy.UpdateMode == "Off" || !slices.Contains(targets, target)
 	})
 	if len(active) == 0 {
-		return noted
+		return fromAnnotation
 	}
 	return slices.MinFunc(active, func(a, b listedVPA) int {
 		return cmp.Or(a.Metadata.CreationTimestamp.Compare(b.Metadata.CreationTimestamp.Time), cmp.Compare(a.Metadata.Name, b.Metadata.Name))
@@ -98,14 +98,14 @@ func activeVPAName(c *facts.Pod, noted string) string {
 }
 
 // vpaOf returns the VerticalPodAutoscaler that sizes the container in the workload's next pod, or nil if none is known.
-func vpaOf(c *facts.Pod, container string) *vpa {
-	name, updates := workload.VPAUpdates(&c.Object.ObjectMeta)
-	name = activeVPAName(c, name)
-	k, known := c.ContainerNamed(container)
+func vpaOf(pod *facts.Pod, container string) *vpa {
+	name, updates := workload.VPAUpdates(&pod.Object.ObjectMeta)
+	name = activeVPAName(pod, name)
+	k, known := pod.ContainerNamed(container)
 	if name == "" || !known || k.Init {
 		return nil
 	}
-	v := readVPA(c, name)
+	v := readVPA(pod, name)
 	for part := range strings.SplitSeq(updates, "; ") {
 		if notes, ok := strings.CutPrefix(part, fmt.Sprintf("container %d: ", k.Index)); ok {
 			v.notes = strings.Split(notes, ", ")
@@ -120,6 +120,7 @@ func vpaOf(c *facts.Pod, container string) *vpa {
 	return v
 }
 
+// readVPA returns the named VerticalPodAutoscaler in the pod's namespace. The result is never nil, but its spec is nil if it was not read.
 func readVPA(c *facts.Pod, name string) *vpa {
 	v := &vpa{Object: change.Object{APIVersion: "autoscaling.k8s.io/v1", Kind: vpaKind, Namespace: c.Object.Namespace, Name: name}}
 	var object struct {
@@ -132,10 +133,11 @@ func readVPA(c *facts.Pod, name string) *vpa {
 	return v
 }
 
-// StopVPAEvictions completes a remedy that sets updateMode: Initial. It adds no edit unless the pod's VerticalPodAutoscaler was read.
-func StopVPAEvictions(c *facts.Pod, r check.Remedy) check.Remedy {
+// StopVPAEvictions adds to the fix r a patch that sets updateMode: Initial in the pod's VerticalPodAutoscaler. It returns r unchanged
+// if the VPA was not read, and a notice that no change is needed if that mode is already set.
+func StopVPAEvictions(pod *facts.Pod, r check.Remedy) check.Remedy {
 	const mode = "Initial"
-	v := readVPA(c, activeVPAName(c, ""))
+	v := readVPA(pod, activeVPAName(pod, ""))
 	switch {
 	case v.spec == nil:
 		return r
@@ -144,7 +146,7 @@ func StopVPAEvictions(c *facts.Pod, r check.Remedy) check.Remedy {
 	}
 	r.Steps = change.MergePatch(v.Object, change.Field(mode, "spec", "updatePolicy", "updateMode"))
 	r.Warn(report.CautionSideEffect, "Running pods keep their requests, even if these become too low.")
-	return ToManager(facts.ManagerOf(&v.meta, nil), v.Object, r)
+	return RedirectToManager(facts.ManagerOf(&v.meta, nil), v.Object, r)
 }
 
 // controls reports whether the VPA overwrites the request and the limit of a resource.
@@ -157,11 +159,11 @@ func (v *vpa) controls(name corev1.ResourceName) (request, limit bool) {
 	return request, request && v.policy.ControlledValues != "RequestsOnly"
 }
 
-// boundsToSet returns which of "minAllowed" and "maxAllowed" to set so that the VPA chooses request. It may need both, because minAllowed
-// must not exceed maxAllowed.
-func (v *vpa) boundsToSet(name corev1.ResourceName, now, request resource.Quantity) []string {
+// boundsToSet returns which of "minAllowed" and "maxAllowed" to set so that the VPA moves a resource from current to request.
+// Both may be needed, because minAllowed must not exceed maxAllowed.
+func (v *vpa) boundsToSet(name corev1.ResourceName, current, request resource.Quantity) []string {
 	moved, opposite, bound, direction := "minAllowed", "maxAllowed", v.policy.MaxAllowed, 1
-	if request.Cmp(now) < 0 {
+	if request.Cmp(current) < 0 {
 		moved, opposite, bound, direction = "maxAllowed", "minAllowed", v.policy.MinAllowed, -1
 	}
 	q, set := bound[name]
@@ -173,15 +175,15 @@ func (v *vpa) boundsToSet(name corev1.ResourceName, now, request resource.Quanti
 	return []string{moved}
 }
 
-// patchBounds returns the patch that sets minAllowed or maxAllowed in a container's policy. It replaces the list of policies, so it has the
-// other entries too if they were read.
+// patchBounds returns a patch that sets minAllowed or maxAllowed in a container's VPA policy. A merge patch replaces the whole
+// containerPolicies list, so the patch repeats the other entries if they were read.
 func (v *vpa) patchBounds(container string, bounds map[string]corev1.ResourceList) change.Steps {
 	entry := map[string]any{}
 	maps.Copy(entry, v.policy.fields) // an entry of its own replaces that of "*"
 	entry["containerName"] = container
 	for field, old := range map[string]corev1.ResourceList{"minAllowed": v.policy.MinAllowed, "maxAllowed": v.policy.MaxAllowed} {
 		if len(bounds[field]) > 0 {
-			entry[field] = facts.Merged(old, bounds[field])
+			entry[field] = facts.MergeResourceLists(old, bounds[field])
 		}
 	}
 	list := []any{entry}
@@ -193,49 +195,49 @@ func (v *vpa) patchBounds(container string, bounds map[string]corev1.ResourceLis
 	return change.MergePatch(v.Object, change.Field(list, "spec", "resourcePolicy", "containerPolicies"))
 }
 
-// planVPAChange plans a change of values that a VerticalPodAutoscaler overwrites in every new pod. The VPA decides the request, and
-// scales a limit that it controls with it. ok is false if all of the change belongs in the template.
+// planVPAChange plans a change of resources that a VerticalPodAutoscaler overwrites in every new pod, by editing the VPA's bounds.
+// The VPA sets the request, and scales a limit that it controls in proportion. ok is false if the whole change belongs in the template.
 func (in intent) planVPAChange(o *facts.Workload) (p plan, ok bool) {
 	v, want := vpaOf(in.pod, in.want.Container), in.want.Own
 	if v == nil {
 		return p, false
 	}
-	k, _ := in.pod.ContainerNamed(in.want.Container)
-	bounds, applies, rest := map[string]corev1.ResourceList{}, in.want, in.want
-	rest.Own = *want.DeepCopy()
+	container, _ := in.pod.ContainerNamed(in.want.Container)
+	bounds, applies, forTemplate := map[string]corev1.ResourceList{}, in.want, in.want
+	forTemplate.Own = *want.DeepCopy()
 	var settings []string
-	for _, name := range slices.Sorted(maps.Keys(facts.Merged(want.Requests, want.Limits))) {
-		now, limit, request := k.Resources.Requests[name], k.Resources.Limits[name], want.Requests[name]
+	for _, name := range slices.Sorted(maps.Keys(facts.MergeResourceLists(want.Requests, want.Limits))) {
+		currentRequest, limit, request := container.Resources.Requests[name], container.Resources.Limits[name], want.Requests[name]
 		setsRequest, setsLimit := v.controls(name)
-		scalesLimit := setsLimit && !limit.IsZero() && !now.IsZero()
+		scalesLimit := setsLimit && !limit.IsZero() && !currentRequest.IsZero()
 		switch wanted, limited := want.Limits[name]; {
 		case limited && scalesLimit:
-			request = facts.RoundedUp(name, now.AsApproximateFloat64()*wanted.AsApproximateFloat64()/limit.AsApproximateFloat64())
+			request = facts.RoundUpQuantity(name, currentRequest.AsApproximateFloat64()*wanted.AsApproximateFloat64()/limit.AsApproximateFloat64())
 		case limited && !wanted.Equal(limit), !setsRequest, request.IsZero(): // no request moves a limit that is the template's
 			continue
 		}
-		for _, field := range v.boundsToSet(name, now, request) {
-			bounds[field] = facts.Merged(bounds[field], corev1.ResourceList{name: request})
+		for _, field := range v.boundsToSet(name, currentRequest, request) {
+			bounds[field] = facts.MergeResourceLists(bounds[field], corev1.ResourceList{name: request})
 			settings = append(settings, fmt.Sprintf("%s.%s: %s", field, name, &request))
 		}
-		applies.Own.Requests = facts.Merged(applies.Own.Requests, corev1.ResourceList{name: request})
-		delete(rest.Own.Requests, name)
-		delete(rest.Own.Limits, name)
+		applies.Own.Requests = facts.MergeResourceLists(applies.Own.Requests, corev1.ResourceList{name: request})
+		delete(forTemplate.Own.Requests, name)
+		delete(forTemplate.Own.Limits, name)
 	}
 	if len(settings) == 0 {
 		return p, false
 	}
-	p = plan{steps: v.patchBounds(k.Name, bounds).Manual(), delivery: fromPodSpec, applies: applies, summary: fmt.Sprintf(
-		"%s To apply it, set %s for container %s in the containerPolicies of %s %s, which overrides the template, then recreate the pod.", in.summary, check.Join(settings), k.Name, vpaKind, check.Truncate(v.Name, 80))}
-	if where := facts.ReadSources(in.pod.Snap).OriginOf(&v.meta, nil).Source(facts.KindAndName(vpaKind, v.Name)); where != "" {
+	p = plan{steps: v.patchBounds(container.Name, bounds).Manual(), delivery: fromPodSpec, applies: applies, summary: fmt.Sprintf(
+		"%s To apply it, set %s for container %s in the containerPolicies of %s %s, which overrides the template, then recreate the pod.", in.summary, check.Join(settings), container.Name, vpaKind, check.Truncate(v.Name, 80))}
+	if where := facts.ReadSources(in.pod.Snap).OriginOf(&v.meta, nil).DescribeSourceOfTruth(facts.KindAndName(vpaKind, v.Name)); where != "" {
 		p.summary, p.steps = fmt.Sprintf("%s Make this change in %s.", p.summary, where), p.steps.InSource()
 	}
-	if !rest.Empty() {
-		edit, where := change.SetResources(o.Object, rest).Manual(), o.Title()
+	if !forTemplate.Empty() {
+		edit, where := change.SetResources(o.Object, forTemplate).Manual(), o.Title()
 		if source := in.pod.SourceOf(o); source != "" {
 			edit, where = edit.InSource(), source
 		}
-		p.summary, p.steps = fmt.Sprintf("%s Also set %s in %s.", p.summary, rest, where), p.steps.Then(edit)
+		p.summary, p.steps = fmt.Sprintf("%s Also set %s in %s.", p.summary, forTemplate, where), p.steps.Then(edit)
 	}
 	if v.spec == nil {
 		p.cautions = report.Warn(report.CautionOverwrite, "Keep the other containerPolicies, which the edit in -o patch would replace, and keep minAllowed below maxAllowed.")
@@ -243,7 +245,7 @@ func (in intent) planVPAChange(o *facts.Workload) (p plan, ok bool) {
 	return p, true
 }
 
-// overridingVPA names the VerticalPodAutoscaler that overwrites a request which the change writes into the template.
+// overridingVPA returns the name of the VerticalPodAutoscaler that would overwrite a request that the fix sets, if there is one.
 func (in intent) overridingVPA() (name string, ok bool) {
 	if v := vpaOf(in.pod, in.want.Container); v != nil {
 		for r := range in.want.Own.Requests {

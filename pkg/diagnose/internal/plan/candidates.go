@@ -40,8 +40,9 @@ type proposal struct {
 	// nothing to change.
 	steps func(*world) change.Steps
 
-	// lifts is the blocker, or with forNeed the need, that it was made for. Lower requests have a sizing instead.
-	lifts   scaledown.Cause
+	// removes is the blocker that the proposal was made for or, if forNeed is set, the reason why a node is needed. A proposal that lowers
+	// requests has sizing instead.
+	removes scaledown.Cause
 	forNeed bool
 	sizing  *rightsizing
 	// next is the fix to use in its place if it does not help.
@@ -59,8 +60,8 @@ type candidates struct {
 	bySummary map[string]*proposal
 }
 
-// candidatesAt returns the builder of proposals for the cluster as it is in outcome o.
-func (s *search) candidatesAt(o *outcome) *candidates {
+// newCandidates returns a builder of proposed fixes for the simulated cluster state in o.
+func (s *search) newCandidates(o *outcome) *candidates {
 	fixer := scaledown.NewFixer(&o.world.Overlay)
 	fixer.Sizes, fixer.Windows = map[string]int{}, s.Windows
 	for _, pool := range o.Pools {
@@ -72,8 +73,8 @@ func (s *search) candidatesAt(o *outcome) *candidates {
 	return &candidates{facts: s.facts, fixer: fixer, byBlock: map[scaledown.BlockID][]*proposal{}, bySummary: map[string]*proposal{}}
 }
 
-// proposalsFor returns the proposals that remove a blocker, the most routine first, and caches them. A blocker that ends by itself has
-// none.
+// proposalsFor returns the proposed fixes for a scale-down blocker, the most routine first, and caches them. A blocker that expires by
+// itself has none. isNeed means that b is a reason why the node's capacity is needed, rather than a protection of the node.
 func (c *candidates) proposalsFor(b scaledown.Block, isNeed bool) []*proposal {
 	if !b.Until.IsZero() || b.Blocker().Fixes == nil {
 		return nil
@@ -83,10 +84,10 @@ func (c *candidates) proposalsFor(b scaledown.Block, isNeed bool) []*proposal {
 	if known {
 		return all
 	}
-	for _, option := range c.fixer.Options(c.fixer.ForWorkload(b)) {
-		if f := c.proposalOf(option); f != nil {
-			if f.lifts, f.forNeed = b.Cause(), isNeed; option.CoversAll {
-				f.lifts.Object, f.lifts.Key = f.target, ""
+	for _, option := range c.fixer.Options(c.fixer.ExpandToWorkload(b)) {
+		if f := c.newProposal(option); f != nil {
+			if f.removes, f.forNeed = b.Cause(), isNeed; option.CoversAll {
+				f.removes.Object, f.removes.Key = f.target, ""
 			}
 			all = append(all, f)
 		}
@@ -103,9 +104,9 @@ func (c *candidates) proposalsFor(b scaledown.Block, isNeed bool) []*proposal {
 	return all
 }
 
-// proposalOf converts a fix option to a proposal and assigns its tier. It returns nil for advice without edits, and for an edit whose
-// effect is not simulated or that the cluster's provider would revert.
-func (c *candidates) proposalOf(option scaledown.FixOption) *proposal {
+// newProposal converts a fix option to a proposal for the search, and rates it as routine, unusual or a last resort. It returns nil for an
+// option that has no edits, deletes a pod, failed its check, or edits an add-on that the cluster's provider would revert.
+func (c *candidates) newProposal(option scaledown.FixOption) *proposal {
 	edits := option.Steps.Edits()
 	deletesPod := slices.ContainsFunc(edits, func(e change.Edit) bool { return e.Kind == "Pod" && e.Type == change.TypeDelete })
 	rejected := option.Check != nil && option.Check.Outcome != report.Clears && option.Check.Outcome != report.Admissible
@@ -116,7 +117,7 @@ func (c *candidates) proposalOf(option scaledown.FixOption) *proposal {
 	f := &proposal{advice: r.Summary, risk: cmp.Or(r.Risk, report.Protection), cautions: r.Cautions,
 		target: cmp.Or(option.Target, edits[len(edits)-1].Object.String()), action: cmp.Or(option.Action, r.Short, strings.TrimSuffix(r.Summary, ".")),
 		steps: func(*world) change.Steps { return r.Steps }}
-	f.setting = f.risk.Rank() <= report.ClusterSetting.Rank() && scaledown.OnlySettings(c.facts, edits)
+	f.setting = f.risk.Rank() <= report.ClusterSetting.Rank() && scaledown.EditsOnlyAutoscalerSettings(c.facts, edits)
 	if option.Rebuild != nil {
 		f.steps = func(w *world) change.Steps {
 			return scaledown.RedirectToSource(c.facts, check.Remedy{Steps: option.Rebuild(&w.Overlay)}).Steps

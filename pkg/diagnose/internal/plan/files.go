@@ -19,7 +19,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// Files are objects that are not applied yet. Each stands in for the one of its name, or is new.
+// Files holds the objects of the manifests given with -f. Each object replaces the cluster's object of the same name, or is new.
 type Files struct {
 	NodePools []karpenter.NodePool
 	PDBs      []policyv1.PodDisruptionBudget
@@ -46,24 +46,24 @@ const maxReplicas = 50_000
 // simulateFiles applies the manifests of -f to the simulated cluster, records them in out as the plan's only step, and returns the
 // resulting forecast.
 func (s *search) simulateFiles(out *report.Plan) (*outcome, error) {
-	w := s.start.world
-	applied := &report.PlanApplied{Unchecked: slices.Concat(s.Files.Unchecked, uncheckedOthers(s.facts.Snap, s.Files.Others))}
+	cluster := s.start.world
+	applied := &report.PlanApplied{Unchecked: slices.Concat(s.Files.Unchecked, uncheckedObjects(s.facts.Snap, s.Files.Others))}
 	changes := []string{}
-	applying := func(name string, exists bool) {
+	recordApply := func(name string, exists bool) {
 		if !exists {
 			name += " (new)"
 		}
 		changes = append(changes, "apply "+name)
 	}
 	for _, pool := range s.Files.NodePools {
-		applying("NodePool "+pool.Name, w.Cluster.Pools[pool.Name] != nil)
-		if was := w.Cluster.Pools[pool.Name]; was != nil {
+		recordApply("NodePool "+pool.Name, cluster.Cluster.Pools[pool.Name] != nil)
+		if was := cluster.Cluster.Pools[pool.Name]; was != nil {
 			pool.Status = was.Status
 		}
-		w.SetPool(&pool)
+		cluster.SetPool(&pool)
 	}
 	for _, o := range slices.Concat(s.Files.NodeClasses, s.Files.Others) {
-		applying(o.String(), true)
+		recordApply(o.String(), true)
 	}
 	s.usage = readUsage(s.facts, s.Options)
 	s.hpas, s.hpasErr = facts.ReadHPAs(s.facts.Snap)
@@ -76,29 +76,29 @@ func (s *search) simulateFiles(out *report.Plan) (*outcome, error) {
 			cautions = cautions.Warn(report.CautionSideEffect, note)
 		}
 		harms = append(belowUsageWarnings(&s.usage, &l, s.workloads[workloadName(l.Ref)], s.podsOf[workloadName(l.Ref)], applied), harms...)
-		exists, err := w.rollOut(l)
+		exists, err := cluster.rollOut(l)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", workloadName(l.Ref), err)
 		}
 		if i < len(s.Files.Workloads) {
-			applying(workloadName(l.Ref), exists)
+			recordApply(workloadName(l.Ref), exists)
 		}
 	}
 	for _, hpa := range s.Files.HPAs {
 		changes = append(changes, "apply HPA "+hpa.Namespace+"/"+hpa.Name)
 	}
 	for _, pdb := range s.Files.PDBs {
-		applying("PDB "+pdb.Namespace+"/"+pdb.Name, w.PDB(pdb.Namespace, pdb.Name) != nil)
-		if err := w.PutPDB(pdb); err != nil {
+		recordApply("PDB "+pdb.Namespace+"/"+pdb.Name, cluster.PDB(pdb.Namespace, pdb.Name) != nil)
+		if err := cluster.PutPDB(pdb); err != nil {
 			return nil, fmt.Errorf("PodDisruptionBudget %s/%s: %w", pdb.Namespace, pdb.Name, err)
 		}
 	}
 	if c := s.Files.change; c != nil {
-		*c = Change{files: s.Files, facts: s.facts, before: s.start.world, after: w}
+		*c = Change{files: s.Files, facts: s.facts, before: s.start.world, after: cluster}
 	}
 	old := s.start.world.Cluster.Pools
-	w.markDrifted(old, compareClasses(s.facts.Snap, &w, old, s.Files.NodeClasses, applied), applied)
-	after := s.simulate(w)
+	cluster.markDrifted(old, compareNodeClasses(s.facts.Snap, &cluster, old, s.Files.NodeClasses, applied), applied)
+	after := s.simulate(cluster)
 	removed := after.removedNodes()
 	for i, d := range applied.Drift {
 		applied.Drift[i].Remaining = len(slices.DeleteFunc(slices.Clone(d.Nodes), func(name string) bool { return removed[name] != nil }))
@@ -127,13 +127,13 @@ func (s *search) simulateFiles(out *report.Plan) (*outcome, error) {
 	return after, nil
 }
 
-// rollOut gives the pods of a workload its template. A pod that needs no more than before stays where it is; the others, and new
-// replicas, are scheduled again.
-func (w *world) rollOut(l Workload) (exists bool, err error) {
+// rollOut simulates a rollout of the workload's template and replica count, and reports whether the workload already had pods. A new pod
+// stays on its predecessor's node if it still fits there. The other pods, and added replicas, become pending.
+func (w *world) rollOut(target Workload) (exists bool, err error) {
 	owned := func(pod *corev1.Pod) bool {
 		ref, _ := workload.Of(&pod.ObjectMeta)
-		sameWorkload := ref.Name == l.Name && ref.Namespace == l.Namespace && ref.Kind.Kind == l.Kind.Kind
-		return sameWorkload && facts.Active(pod)
+		sameWorkload := ref.Name == target.Name && ref.Namespace == target.Namespace && ref.Kind.Kind == target.Kind.Kind
+		return sameWorkload && facts.IsActivePod(pod)
 	}
 	var old []*corev1.Pod
 	for pod := range w.Pods {
@@ -144,30 +144,30 @@ func (w *world) rollOut(l Workload) (exists bool, err error) {
 	// The highest ordinals go first.
 	slices.SortFunc(old, func(a, b *corev1.Pod) int { return cmp.Or(len(a.Name)-len(b.Name), cmp.Compare(a.Name, b.Name)) })
 	replicas := max(len(old), 1)
-	if l.Replicas != nil {
-		replicas = int(*l.Replicas)
+	if target.Replicas != nil {
+		replicas = int(*target.Replicas)
 	}
 	if replicas < 0 || replicas > maxReplicas {
 		return false, fmt.Errorf("spec.replicas must be from 0 to %d", maxReplicas)
 	}
-	stays := map[*corev1.Pod]*corev1.Pod{}
+	replacements := map[*corev1.Pod]*corev1.Pod{}
 	w.Known.Pending = slices.DeleteFunc(slices.Clone(w.Known.Pending), owned)
 	touched := slices.Clone(old[:min(len(old), 1)])
 	for i := range replicas {
-		var was *corev1.Pod
+		var oldPod *corev1.Pod
 		if i < len(old) {
-			was = old[i]
+			oldPod = old[i]
 		}
-		pod := l.newPod(i, was)
-		if touched = append(touched[:min(len(touched), 1)], pod); was != nil && was.Spec.NodeName != "" && fitsOldNode(pod, was) {
-			pod.Spec.NodeName, stays[was] = was.Spec.NodeName, pod
+		pod := target.newPod(i, oldPod)
+		if touched = append(touched[:min(len(touched), 1)], pod); oldPod != nil && oldPod.Spec.NodeName != "" && fitsOldNode(pod, oldPod) {
+			pod.Spec.NodeName, replacements[oldPod] = oldPod.Spec.NodeName, pod
 		} else {
 			w.Known.Pending = append(w.Known.Pending, pod)
 		}
 	}
 	w.MapPods(func(pod *corev1.Pod) *corev1.Pod {
 		if owned(pod) {
-			return stays[pod]
+			return replacements[pod]
 		}
 		return pod
 	})
@@ -181,9 +181,9 @@ func (w *world) rollOut(l Workload) (exists bool, err error) {
 	return len(old) > 0, nil
 }
 
-// newPod builds the i-th replica from the template, as a running pod. It keeps the name, labels, volumes and priority of the pod that it
-// replaces, if any.
-func (l *Workload) newPod(i int, was *corev1.Pod) *corev1.Pod {
+// newPod builds the i-th replica from the template, as a running pod. It keeps the name, labels, volumes and priority of old, the pod that
+// it replaces, which may be nil.
+func (l *Workload) newPod(i int, old *corev1.Pod) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: l.Namespace, Name: fmt.Sprintf("%s-%d", l.Name, i), Labels: map[string]string{}, Annotations: l.Template.Annotations,
 		OwnerReferences: []metav1.OwnerReference{{APIVersion: l.Kind.APIVersion(), Kind: l.Kind.Kind, Name: l.Name, Controller: new(true)}}},
 		Spec: *l.Template.Spec.DeepCopy(), Status: corev1.PodStatus{Phase: corev1.PodRunning}}
@@ -197,10 +197,10 @@ func (l *Workload) newPod(i int, was *corev1.Pod) *corev1.Pod {
 			r.Requests = requests
 		}
 	}
-	if was != nil {
-		pod.Name, pod.UID, pod.OwnerReferences = was.Name, was.UID, was.OwnerReferences
-		pod.Spec.Volumes, pod.Spec.Priority, pod.Spec.Overhead = was.Spec.Volumes, was.Spec.Priority, was.Spec.Overhead
-		maps.Copy(pod.Labels, was.Labels)
+	if old != nil {
+		pod.Name, pod.UID, pod.OwnerReferences = old.Name, old.UID, old.OwnerReferences
+		pod.Spec.Volumes, pod.Spec.Priority, pod.Spec.Overhead = old.Spec.Volumes, old.Spec.Priority, old.Spec.Overhead
+		maps.Copy(pod.Labels, old.Labels)
 	}
 	maps.Copy(pod.Labels, l.Template.Labels)
 	return pod
@@ -208,18 +208,18 @@ func (l *Workload) newPod(i int, was *corev1.Pod) *corev1.Pod {
 
 // fitsOldNode reports whether pod can run on the node of the pod that it replaces: it requests no more, loses no toleration and adds no
 // scheduling constraint.
-func fitsOldNode(pod, was *corev1.Pod) bool {
-	before := podresource.PodRequests(was, podresource.PodResourcesOptions{})
+func fitsOldNode(pod, old *corev1.Pod) bool {
+	before := podresource.PodRequests(old, podresource.PodResourcesOptions{})
 	for name, q := range podresource.PodRequests(pod, podresource.PodResourcesOptions{}) {
 		if q.Cmp(before[name]) > 0 {
 			return false
 		}
 	}
 	// A toleration of the old pod with a time limit is one that admission added.
-	lost := slices.ContainsFunc(was.Spec.Tolerations, func(t corev1.Toleration) bool {
+	lost := slices.ContainsFunc(old.Spec.Tolerations, func(t corev1.Toleration) bool {
 		return t.TolerationSeconds == nil && !slices.ContainsFunc(pod.Spec.Tolerations, func(u corev1.Toleration) bool { return t.MatchToleration(&u) })
 	})
-	return !lost && len(pod.Spec.ResourceClaims) <= len(was.Spec.ResourceClaims) && !addsConstraint(&pod.Spec, &was.Spec)
+	return !lost && len(pod.Spec.ResourceClaims) <= len(old.Spec.ResourceClaims) && !addsConstraint(&pod.Spec, &old.Spec)
 }
 
 // addsConstraint reports whether a spec has an affinity, node selector or topology spread that the old one lacks.

@@ -15,7 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// Change is the cluster before and after the files, in the forms that rules can be asked about.
+// Change holds the cluster before and after the manifests of -f are applied, so that rules can be run on both.
 type Change struct {
 	files         *Files
 	facts         *scaledown.Cluster
@@ -34,7 +34,7 @@ func (c *Change) Clusters() (before, after *scaledown.Cluster) {
 	return c.facts, c.facts.With(c.after.Overlay)
 }
 
-// Template is a pod of a workload before and after. Before is nil for a new workload.
+// Template holds a sample pod of a workload before and after the manifests of -f are applied. Before is nil for a new workload.
 type Template struct {
 	Of            report.Subject
 	Before, After *corev1.Pod
@@ -75,15 +75,16 @@ func (c *Change) Templates() (out []Template) {
 	return out
 }
 
-// Probe is a cluster in which some nodes run one pod of a workload and nothing else. What the rules find on such a node after the
-// change and not before is due to that workload, wherever the scheduler puts it, and no other pod's blocker hides it.
+// Probe is a simulated cluster, before and after a change, in which some nodes run only one pod of a workload. A new finding on such a
+// node is due to that workload, wherever the scheduler would put it, and no other pod's blocker hides it.
 type Probe struct {
 	Before, After *scaledown.Cluster
 	// Workloads are by node.
 	Workloads map[string]report.Subject
 }
 
-// Probes yields probes for all workloads whose protection may have changed.
+// Probes yields simulated clusters that test each workload whose eviction protection may have changed, such as its PodDisruptionBudget.
+// Each tested node runs only one pod of one workload, so several clusters are needed if workloads share a node.
 func (c *Change) Probes(yield func(Probe) bool) {
 	type pair struct{ before, after *corev1.Pod }
 	var rounds []map[string]pair
@@ -123,8 +124,8 @@ func (c *Change) Probes(yield func(Probe) bool) {
 	}
 }
 
-// unprotectedCopy returns a copy of the pod without labels, annotations and volumes. It represents a new workload before the change, so
-// that the rules report its missing controller on both sides.
+// unprotectedCopy returns a copy of the pod without the labels, annotations and volumes that can block eviction. The copy stands in for a
+// new workload before the change, so that a missing controller is reported both before and after it.
 func unprotectedCopy(pod *corev1.Pod) *corev1.Pod {
 	plain := *pod
 	plain.Labels, plain.Annotations, plain.Spec.Volumes = nil, nil, nil
@@ -184,8 +185,8 @@ func (w *world) protectionKey(pod *corev1.Pod) string {
 	return fmt.Sprint(parts, autoscalerAnnotations(pod.Annotations))
 }
 
-// hostFor returns the name of the pod's node, or "" if that is not in hosts. For an unscheduled pod it returns the least used host,
-// preferring those that match its node selector.
+// hostFor picks the node on which to simulate a pod. That is the pod's own node, or "" if that node is not in hosts. An unscheduled pod
+// gets the least used of the hosts, preferably one that matches its node selector.
 func hostFor(pod *corev1.Pod, hosts map[string]*disruption.Node, used map[string]int) (host string) {
 	if pod.Spec.NodeName != "" {
 		if hosts[pod.Spec.NodeName] == nil {

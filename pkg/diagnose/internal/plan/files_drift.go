@@ -24,10 +24,10 @@ type driftedNodes struct {
 }
 
 func (d *driftedNodes) add(n *disruption.Node, fields, classFields []string) {
-	d.nodes, d.fields, d.classFields = append(d.nodes, n), union(d.fields, fields), union(d.classFields, classFields)
+	d.nodes, d.fields, d.classFields = append(d.nodes, n), sortedUnion(d.fields, fields), sortedUnion(d.classFields, classFields)
 }
 
-func union(a, b []string) []string {
+func sortedUnion(a, b []string) []string {
 	all := append(append([]string{}, a...), b...)
 	slices.Sort(all)
 	return slices.Compact(all)
@@ -45,7 +45,7 @@ func (w *world) markDrifted(old map[string]*karpenter.NodePool, classes map[karp
 	marked := map[*disruption.Node]bool{}
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		pool := w.Cluster.Pools[name]
-		certain, possible := driftOf(old[name], pool, classes[nodeClassRefOf(pool)], members[name])
+		certain, possible := findDriftedNodes(old[name], pool, classes[nodeClassRefOf(pool)], members[name])
 		if len(certain.nodes) > 0 {
 			applied.Drift = append(applied.Drift, w.describeDrift(pool, certain, len(members[name])))
 		}
@@ -74,9 +74,9 @@ func nodeClassRefOf(pool *karpenter.NodePool) karpenter.NodeClassRef {
 	return karpenter.NodeClassRef{Kind: ref.Kind, Name: ref.Name}
 }
 
-// driftOf returns the nodes that certainly or possibly drift when a NodePool or its NodeClass changes. It skips nodes that have drifted
+// findDriftedNodes returns the nodes that certainly or possibly drift when a NodePool or its NodeClass changes. It skips nodes that have drifted
 // already.
-func driftOf(old, pool *karpenter.NodePool, class nodeclass.Difference, nodes []*disruption.Node) (certain, possible driftedNodes) {
+func findDriftedNodes(old, pool *karpenter.NodePool, class nodeclass.Difference, nodes []*disruption.Node) (certain, possible driftedNodes) {
 	hashed := changedHashFields(&old.Spec.Template, &pool.Spec.Template)
 	for _, n := range nodes {
 		causes := slices.Clone(hashed)
@@ -132,7 +132,7 @@ func (w *world) describeDrift(pool *karpenter.NodePool, d driftedNodes, total in
 	return out
 }
 
-// driftBlockers name the protections that keep Karpenter from replacing a drifted node.
+// driftBlockers describes the do-not-disrupt annotations and PodDisruptionBudgets that keep Karpenter from replacing a drifted node.
 func (w *world) driftBlockers(n *disruption.Node) (names []string) {
 	for _, b := range w.Cluster.Blockers(n, w.Known.Now) {
 		switch {

@@ -27,9 +27,9 @@ type Object struct {
 	JSON []byte
 }
 
-// compareClasses returns how each NodeClass of the files that nodes use differs from the cluster's, and records incomplete comparisons in
-// applied. old are the NodePools before the change.
-func compareClasses(s *snapshot.Snapshot, w *world, old map[string]*karpenter.NodePool, classes []Object, applied *report.PlanApplied) map[karpenter.NodeClassRef]nodeclass.Difference {
+// compareNodeClasses returns how each given NodeClass differs from the cluster's, and skips those that no node uses. It records incomplete
+// comparisons in applied. old are the NodePools before the change.
+func compareNodeClasses(s *snapshot.Snapshot, w *world, old map[string]*karpenter.NodePool, classes []Object, applied *report.PlanApplied) map[karpenter.NodeClassRef]nodeclass.Difference {
 	used := map[karpenter.NodeClassRef]bool{}
 	for _, n := range w.Cluster.Nodes {
 		if name, _ := n.NodePool(); n.Managed() && old[name] != nil && nodeClassRefOf(old[name]) == nodeClassRefOf(w.Cluster.Pools[name]) {
@@ -53,15 +53,15 @@ func compareClasses(s *snapshot.Snapshot, w *world, old map[string]*karpenter.No
 			continue
 		}
 		var why string
-		if differences[ref], why = compareClass(stored[nodeclass.Of(class.Kind)], class); why != "" {
+		if differences[ref], why = compareNodeClass(stored[nodeclass.Of(class.Kind)], class); why != "" {
 			applied.Unchecked = append(applied.Unchecked, report.PlanUnchecked{Object: class.String(), Why: why + ", and a change can replace every node that uses it"})
 		}
 	}
 	return differences
 }
 
-// compareClass returns how a NodeClass from a file differs from the stored one. why is set if the comparison failed or is incomplete.
-func compareClass(stored func() (map[string]*nodeclass.Class, error), class Object) (d nodeclass.Difference, why string) {
+// compareNodeClass returns how a NodeClass from a manifest differs from the cluster's. why explains a failed or incomplete comparison.
+func compareNodeClass(stored func() (map[string]*nodeclass.Class, error), class Object) (d nodeclass.Difference, why string) {
 	provider := nodeclass.Of(class.Kind)
 	if provider == nil {
 		return d, "the drift rules of its provider are not known"
@@ -84,9 +84,9 @@ func compareClass(stored func() (map[string]*nodeclass.Class, error), class Obje
 	return d, ""
 }
 
-// uncheckedOthers returns an entry for each object of a kind that is not simulated, unless its scheduling-related fields equal those in the
-// cluster.
-func uncheckedOthers(s *snapshot.Snapshot, objects []Object) (out []report.PlanUnchecked) {
+// uncheckedObjects returns an "unchecked" entry for each of the objects, whose kinds are not simulated. It skips an object whose
+// scheduling-related fields equal those in the cluster.
+func uncheckedObjects(s *snapshot.Snapshot, objects []Object) (out []report.PlanUnchecked) {
 	for _, o := range objects {
 		why := "this kind is not simulated, and it is new or was not read"
 		if stored, err := s.ObjectJSON(o.Object); err == nil {
@@ -161,6 +161,7 @@ func parseQuantities(value any) any {
 	return value
 }
 
+// autoscalerAnnotations returns only the annotations of Karpenter and Cluster Autoscaler.
 func autoscalerAnnotations(all map[string]string) map[string]string {
 	kept := map[string]string{}
 	for key, value := range all {

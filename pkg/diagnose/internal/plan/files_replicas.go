@@ -14,9 +14,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// applyHPAs stores the HPAs of the files, and returns the files' workloads plus the existing workloads that those HPAs target. unknown has
-// a warning for each HPA that cannot be simulated.
-func (s *search) applyHPAs(files *Files) (all []Workload, unknown []string) {
+// applyHPAs adds the HPAs of the manifests to the simulation. It returns the manifests' workloads plus the existing workloads that those
+// HPAs target, and a warning for each HPA that cannot be simulated.
+func (s *search) applyHPAs(files *Files) (all []Workload, warnings []string) {
 	all = slices.Clone(files.Workloads)
 	for i := range files.HPAs {
 		hpa := &files.HPAs[i]
@@ -32,18 +32,18 @@ func (s *search) applyHPAs(files *Files) (all []Workload, unknown []string) {
 			template.Spec.Volumes = nil // they are that replica's
 			all = append(all, Workload{Ref: ref, Template: template})
 		default:
-			unknown = append(unknown, fmt.Sprintf("HPA %s/%s is not simulated: its target is no Deployment or StatefulSet with pods.", hpa.Namespace, hpa.Name))
+			warnings = append(warnings, fmt.Sprintf("HPA %s/%s is not simulated: its target is no Deployment or StatefulSet with pods.", hpa.Namespace, hpa.Name))
 		}
 	}
-	return all, unknown
+	return all, warnings
 }
 
 // scaleByHPA sets the workload's replicas to the number at which its HPA settles, records that in applied, and returns a note about it.
 // grows is true if the HPA adds replicas, or may.
-func (s *search) scaleByHPA(l *Workload, applied *report.PlanApplied) (note string, grows bool) {
-	name := workloadName(l.Ref)
+func (s *search) scaleByHPA(target *Workload, applied *report.PlanApplied) (note string, grows bool) {
+	name := workloadName(target.Ref)
 	pods := slices.DeleteFunc(slices.Clone(s.podsOf[name]), func(pod *corev1.Pod) bool { return pod.DeletionTimestamp != nil })
-	hpa, pod := s.hpas.Of(facts.ObjectOf(l.Ref)), s.podWithInjectedContainers(l, pods)
+	hpa, pod := s.hpas.Of(facts.ObjectRefOf(target.Ref)), s.podWithInjectedContainers(target, pods)
 	resized := len(pods) > 0 && !sameRequests(pods[0], pod)
 	if hpa == nil {
 		if s.hpasErr != nil && resized {
@@ -51,7 +51,7 @@ func (s *search) scaleByHPA(l *Workload, applied *report.PlanApplied) (note stri
 		}
 		return "", false
 	}
-	from := int(ptr.Deref(l.Replicas, int32(max(len(pods), 1))))
+	from := int(ptr.Deref(target.Replicas, int32(max(len(pods), 1))))
 	edited := false
 	for i := range s.Files.HPAs {
 		edited = edited || hpa.HorizontalPodAutoscaler == &s.Files.HPAs[i]
@@ -59,37 +59,38 @@ func (s *search) scaleByHPA(l *Workload, applied *report.PlanApplied) (note stri
 	if unchanged := from == len(pods) && !resized && !edited; from < 0 || unchanged {
 		return "", false
 	}
-	f := hpa.Settle(pod, from, loadOf(pods, s.usage.sampledUsage))
-	l.Replicas = new(int32(f.Replicas))
+	forecast := hpa.Settle(pod, from, averageLoad(pods, s.usage.sampledUsage))
+	target.Replicas = new(int32(forecast.Replicas))
 	replicas := report.PlanReplicas{Workload: name, HPA: hpa.Name, Now: len(pods)}
-	if !f.Unknown {
-		replicas.After = &f.Replicas
+	if !forecast.Unknown {
+		replicas.After = &forecast.Replicas
 	}
 	applied.Replicas = append(applied.Replicas, replicas)
-	unpredictable := (f.Unknown && resized) || f.NoRequest != ""
-	return describeForecast(hpa, f, name, len(pods)), len(pods) > 0 && (f.Replicas > len(pods) || unpredictable)
+	unpredictable := (forecast.Unknown && resized) || forecast.NoRequest != ""
+	return describeHPAForecast(hpa, forecast, name, len(pods)), len(pods) > 0 && (forecast.Replicas > len(pods) || unpredictable)
 }
 
-func describeForecast(hpa *facts.HPA, f facts.Forecast, name string, now int) string {
-	_, most, bounded := hpa.Bounds()
-	text := fmt.Sprintf("HPA %s would scale %s from %d to %s", hpa.Name, name, now, check.Plural(f.Replicas, "replica"))
-	if f.Replicas == now {
-		text = fmt.Sprintf("HPA %s would keep %s at %s", hpa.Name, name, check.Plural(now, "replica"))
+// describeHPAForecast explains how an HPA would scale the named workload from its current number of replicas.
+func describeHPAForecast(hpa *facts.HPA, f facts.Forecast, name string, current int) string {
+	_, maxReplicaCount, bounded := hpa.Bounds()
+	text := fmt.Sprintf("HPA %s would scale %s from %d to %s", hpa.Name, name, current, check.Plural(f.Replicas, "replica"))
+	if f.Replicas == current {
+		text = fmt.Sprintf("HPA %s would keep %s at %s", hpa.Name, name, check.Plural(current, "replica"))
 	}
 	switch {
 	case f.Unknown && bounded:
-		return fmt.Sprintf("The usage of %s is not known. %s simulated, but HPA %s may run up to %d.", name, check.Plural(f.Replicas, "replica")+check.Verb(f.Replicas, " is", " are"), hpa.Name, most)
+		return fmt.Sprintf("The usage of %s is not known. %s simulated, but HPA %s may run up to %d.", name, check.Plural(f.Replicas, "replica")+check.Verb(f.Replicas, " is", " are"), hpa.Name, maxReplicaCount)
 	case f.Unknown:
 		return fmt.Sprintf("HPA %s may change the replicas of %s; its bounds were not read.", hpa.Name, name)
 	case f.NoRequest != "":
 		return fmt.Sprintf("%s. It cannot scale by %s while a container has no requests.%[2]s.", text, f.NoRequest)
 	case f.Resource == "":
 		return text + "."
-	case f.Replicas == most && f.Replicas > now:
+	case f.Replicas == maxReplicaCount && f.Replicas > current:
 		text += ", its maximum"
 	}
 	text += fmt.Sprintf(": usage is %d%% of the new requests.%s, and the target %d%%.", f.Utilization, f.Resource, f.Target)
-	if f.Resource == corev1.ResourceMemory && f.Replicas > now {
+	if f.Resource == corev1.ResourceMemory && f.Replicas > current {
 		text += " More replicas are assumed not to lower the memory of each."
 	}
 	return text
@@ -97,12 +98,12 @@ func describeForecast(hpa *facts.HPA, f facts.Forecast, name string, now int) st
 
 // podWithInjectedContainers returns a new pod of the workload, with the containers that admission added to its current pods. An HPA counts
 // them too.
-func (s *search) podWithInjectedContainers(l *Workload, pods []*corev1.Pod) *corev1.Pod {
-	pod, was := l.newPod(0, nil), s.workloads[workloadName(l.Ref)]
-	if was == nil || len(pods) == 0 || len(was.Template.Spec.Containers) == 0 {
+func (s *search) podWithInjectedContainers(target *Workload, pods []*corev1.Pod) *corev1.Pod {
+	pod, stored := target.newPod(0, nil), s.workloads[workloadName(target.Ref)]
+	if stored == nil || len(pods) == 0 || len(stored.Template.Spec.Containers) == 0 {
 		return pod
 	}
-	own := slices.Concat(longRunningContainers(pod), longRunningContainers(&corev1.Pod{Spec: was.Template.Spec}))
+	own := slices.Concat(longRunningContainers(pod), longRunningContainers(&corev1.Pod{Spec: stored.Template.Spec}))
 	for _, c := range facts.ContainersOf(pods[0]) {
 		switch {
 		case slices.Contains(own, c.Name):

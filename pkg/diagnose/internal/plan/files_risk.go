@@ -15,7 +15,7 @@ import (
 
 const spot = "spot"
 
-// filesRisk is the highest risk of the files' workloads and PodDisruptionBudgets.
+// filesRisk returns the highest risk of applying the workloads and PodDisruptionBudgets in the manifests of -f.
 func (s *search) filesRisk(after *outcome) report.Risk {
 	risk := report.PodsMove
 	for i := range s.Files.Workloads {
@@ -33,17 +33,19 @@ func (s *search) filesRisk(after *outcome) report.Risk {
 	return risk
 }
 
-func (s *search) rolloutRisk(l *Workload) report.Risk {
-	pods, of := s.podsOf[workloadName(l.Ref)], s.workloads[workloadName(l.Ref)]
+// rolloutRisk returns the risk of rolling out a workload's new template: a removed do-not-disrupt annotation, downtime, lower requests,
+// or only that pods move.
+func (s *search) rolloutRisk(target *Workload) report.Risk {
+	pods, stored := s.podsOf[workloadName(target.Ref)], s.workloads[workloadName(target.Ref)]
 	if len(pods) == 0 {
 		return report.PodsMove
 	}
-	pod := s.podWithInjectedContainers(l, pods)
+	pod := s.podWithInjectedContainers(target, pods)
 	before, after := amountsOf(podresource.PodRequests(pods[0], podresource.PodResourcesOptions{})), amountsOf(podresource.PodRequests(pod, podresource.PodResourcesOptions{}))
 	switch {
-	case of != nil && of.Template.Annotations[karpenter.DoNotDisruptAnnotation] != "" && pod.Annotations[karpenter.DoNotDisruptAnnotation] == "":
+	case stored != nil && stored.Template.Annotations[karpenter.DoNotDisruptAnnotation] != "" && pod.Annotations[karpenter.DoNotDisruptAnnotation] == "":
 		return report.Protection
-	case of != nil && of.RolloutCausesDowntime() && after != before:
+	case stored != nil && stored.RolloutCausesDowntime() && after != before:
 		return report.Downtime
 	case after[0] < before[0] || after[1] < before[1]:
 		return report.LowerRequests
@@ -91,6 +93,7 @@ func allowsSpot(pool *karpenter.NodePool) bool {
 	return !slices.Contains(disruption.Unsatisfied(map[string]string{karpenter.CapacityTypeLabel: spot}, pool.Spec.Template.Spec.Requirements), karpenter.CapacityTypeLabel)
 }
 
+// launchesSpot reports whether Karpenter launches a spot node for the NodePool in this simulation.
 func (o *outcome) launchesSpot(pool string) bool {
 	for _, c := range o.Commands {
 		for _, r := range c.Launched {

@@ -13,49 +13,49 @@ import (
 // nearLimit is the share of a limit from which memory-near-limit would be reported after the change.
 const nearLimit = 0.9
 
-// belowUsageWarnings returns a warning for each limit and memory request that the files lower below a replica's usage, or for a memory
-// limit close to it. A lower memory limit without a measurement is recorded in applied as unchecked.
-func belowUsageWarnings(u *usage, l *Workload, stored *facts.Workload, pods []*corev1.Pod, applied *report.PlanApplied) (out []string) {
-	if len(pods) == 0 || (l.Replicas != nil && *l.Replicas == 0) {
+// belowUsageWarnings returns a warning for each limit or memory request that a manifest lowers below a replica's usage, and for a lowered
+// memory limit that is close to the usage. If usage is unknown, a lowered memory limit is recorded in applied as unchecked.
+func belowUsageWarnings(u *usage, manifest *Workload, stored *facts.Workload, pods []*corev1.Pod, applied *report.PlanApplied) (out []string) {
+	if len(pods) == 0 || (manifest.Replicas != nil && *manifest.Replicas == 0) {
 		return nil
 	}
-	most := (&demand{peaks: u.peaks(pods[0])}).highestUsageFunc(u)
-	next, old := l.newPod(0, nil), pods[0]
+	usageOf := (&demand{peaks: u.peaks(pods[0])}).highestUsageFunc(u)
+	next, old := manifest.newPod(0, nil), pods[0]
 	if stored != nil && stored.Spec != nil { // a VerticalPodAutoscaler may have given the pods more than their template
 		old = (&Workload{Template: corev1.PodTemplateSpec{Spec: *stored.Spec}}).newPod(0, nil)
 	}
 	for _, name := range longRunningContainers(next) {
-		c, was := containerOrInitNamed(next, name), containerOrInitNamed(old, name)
-		if was == nil {
+		c, oldContainer := containerOrInitNamed(next, name), containerOrInitNamed(old, name)
+		if oldContainer == nil {
 			continue
 		}
 		highest := func(r corev1.ResourceName) (highest float64, measured bool) {
 			for _, pod := range pods {
-				used, known := most(pod, name, r)
+				used, known := usageOf(pod, name, r)
 				highest, measured = max(highest, used), measured || known
 			}
 			return highest, measured
 		}
 		warn := func(r corev1.ResourceName, used float64, field string, amounts corev1.ResourceList, effect string) {
 			rounded, amount := roundUp(r, used, false), amounts[r]
-			out = append(out, fmt.Sprintf("Container %s of %s used %s, more than its new %s.%s of %s, so %s.", name, workloadName(l.Ref), &rounded, field, r, &amount, effect))
+			out = append(out, fmt.Sprintf("Container %s of %s used %s, more than its new %s.%s of %s, so %s.", name, workloadName(manifest.Ref), &rounded, field, r, &amount, effect))
 		}
 		memory, measured := highest(corev1.ResourceMemory)
 		limits, requests := c.Resources.Limits, c.Resources.Requests
-		switch lowered := lowersLimit(was, c, corev1.ResourceMemory); {
+		switch lowered := lowersLimit(oldContainer, c, corev1.ResourceMemory); {
 		case lowered && !measured:
-			applied.Unchecked = append(applied.Unchecked, report.PlanUnchecked{Object: workloadName(l.Ref),
+			applied.Unchecked = append(applied.Unchecked, report.PlanUnchecked{Object: workloadName(manifest.Ref),
 				Why: fmt.Sprintf("container %s gets a lower limits.memory of %s, and its usage was not read (list pods.metrics.k8s.io, or --since)", name, limits.Memory())})
 		case lowered && limits.Memory().AsApproximateFloat64() < memory:
 			warn(corev1.ResourceMemory, memory, "limits", limits, "it is likely to be OOMKilled")
 		case lowered && nearLimit*limits.Memory().AsApproximateFloat64() <= memory:
 			used := roundUp(corev1.ResourceMemory, memory, false)
 			out = append(out, fmt.Sprintf("Container %s of %s used %s, %.0f%% of its new limits.memory of %s, so a small peak would get it OOMKilled.",
-				name, workloadName(l.Ref), &used, 100*memory/limits.Memory().AsApproximateFloat64(), limits.Memory()))
-		case requests.Memory().Cmp(*was.Resources.Requests.Memory()) < 0 && requests.Memory().AsApproximateFloat64() < memory:
+				name, workloadName(manifest.Ref), &used, 100*memory/limits.Memory().AsApproximateFloat64(), limits.Memory()))
+		case requests.Memory().Cmp(*oldContainer.Resources.Requests.Memory()) < 0 && requests.Memory().AsApproximateFloat64() < memory:
 			warn(corev1.ResourceMemory, memory, "requests", requests, "it is evicted early under memory pressure")
 		}
-		if cpu, _ := highest(corev1.ResourceCPU); lowersLimit(was, c, corev1.ResourceCPU) && limits.Cpu().AsApproximateFloat64() < cpu {
+		if cpu, _ := highest(corev1.ResourceCPU); lowersLimit(oldContainer, c, corev1.ResourceCPU) && limits.Cpu().AsApproximateFloat64() < cpu {
 			warn(corev1.ResourceCPU, cpu, "limits", limits, "it will be CPU throttled")
 		}
 	}

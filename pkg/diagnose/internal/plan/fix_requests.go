@@ -83,7 +83,7 @@ type rightsizing struct {
 	worth float64
 }
 
-// podSpecUnchangedIn reports whether no earlier step has changed the workload's pod spec in w.
+// podSpecUnchangedIn reports whether the workload's pod spec is still unchanged by earlier plan steps in the simulated cluster w.
 func (z *rightsizing) podSpecUnchangedIn(w *world) bool { return !slices.Contains(w.Rolled, z.object) }
 
 // findOversized finds the workloads on the searched nodes that request more than they use, and stores in s the fixes that lower their
@@ -99,19 +99,20 @@ func (s *search) findOversized() {
 		if d.idle <= 0 {
 			break
 		}
-		z := s.rightsize(d)
-		if s.sizings[d.object] = z; z.fix != nil {
-			s.oversized = append(s.oversized, z)
+		sizing := s.rightsize(d)
+		if s.sizings[d.object] = sizing; sizing.fix != nil {
+			s.oversized = append(s.oversized, sizing)
 		}
 	}
 	slices.SortStableFunc(s.oversized, func(a, b *rightsizing) int { return cmp.Compare(b.worth, a.worth) })
-	for _, z := range s.oversized {
-		for _, n := range z.on {
-			s.oversizedOn[n.Name()] = append(s.oversizedOn[n.Name()], z)
+	for _, sizing := range s.oversized {
+		for _, n := range sizing.on {
+			s.oversizedOn[n.Name()] = append(s.oversizedOn[n.Name()], sizing)
 		}
 	}
 }
 
+// searchedNodes returns the nodes of the NodePools and node groups that the search covers.
 func (s *search) searchedNodes() []*disruption.Node {
 	w := &s.start.world
 	inGroups := map[string]bool{}
@@ -132,77 +133,77 @@ func (s *search) searchedNodes() []*disruption.Node {
 
 // rightsize returns the fix that lowers a workload's CPU and memory requests toward its usage, or the reasons why they stay unchanged.
 func (s *search) rightsize(d *demand) *rightsizing {
-	z := &rightsizing{demand: d, peaks: true, covered: math.MaxInt64}
+	result := &rightsizing{demand: d, peaks: true, covered: math.MaxInt64}
 	name := d.object.String()
-	of, pods := s.workloads[name], s.podsOf[name]
-	why := reasonNotToResize(d.object, of, pods)
+	stored, pods := s.workloads[name], s.podsOf[name]
+	why := reasonNotToResize(d.object, stored, pods)
 	if why == "" && scaledown.IsAddon(s.facts, d.object) {
 		why = staysAddon
 	}
 	if why != "" {
-		z.stays = [...]report.Reason{why, why}
-		return z
+		result.stays = [...]report.Reason{why, why}
+		return result
 	}
 	resized := &corev1.Pod{Spec: *pods[0].Spec.DeepCopy()}
 	var remedy check.Remedy
 	var freed, largest amounts
-	for _, c := range of.Template.Spec.Containers {
+	for _, c := range stored.Template.Spec.Containers {
 		requests := corev1.ResourceList{}
 		for i, r := range sized {
 			from, p := c.Resources.Requests[r], d.peaks[peakKey{c.Name, r}]
 			to, used, why := s.lowerRequest(d, pods, &c, r)
 			if why != "" {
-				if has := from.AsApproximateFloat64(); has > largest[i] || z.stays[i] == "" {
-					z.stays[i], largest[i] = why, has
+				if has := from.AsApproximateFloat64(); has > largest[i] || result.stays[i] == "" {
+					result.stays[i], largest[i] = why, has
 				}
 				continue
 			}
 			requests[r], freed[i] = to, freed[i]+from.AsApproximateFloat64()-to.AsApproximateFloat64()
 			containerNamed(resized, c.Name).Resources.Requests[r] = to
-			z.peaks, z.covered = z.peaks && p.daily, min(z.covered, p.Covered)
-			z.requests = append(z.requests, report.PlanRequest{Workload: name, Container: c.Name, Resource: string(r), From: from.String(), To: to.String(), Used: used.String(), Basis: s.usage.describeBasis(p)})
+			result.peaks, result.covered = result.peaks && p.daily, min(result.covered, p.Covered)
+			result.requests = append(result.requests, report.PlanRequest{Workload: name, Container: c.Name, Resource: string(r), From: from.String(), To: to.String(), Used: used.String(), Basis: s.usage.describeBasis(p)})
 		}
 		if len(requests) > 0 {
 			remedy.Steps = remedy.Steps.Then(change.SetResources(d.object, change.Resources{Container: c.Name, Own: corev1.ResourceRequirements{Requests: requests}}))
 		}
 	}
 	if len(remedy.Steps) == 0 {
-		return z
+		return result
 	}
 	if !s.hpaKeepsReplicas(d, pods, resized, &remedy) {
-		z.stays = [...]report.Reason{staysHPA, staysHPA}
-		return z
+		result.stays = [...]report.Reason{staysHPA, staysHPA}
+		return result
 	}
 	for i := range sized {
 		if freed[i] > 0 {
-			z.stays[i] = ""
+			result.stays[i] = ""
 		}
 	}
 	for _, n := range d.on {
-		z.worth += s.nodeCost(n) * largestShare(freed, amountsOf(n.Node.Status.Allocatable))
+		result.worth += s.nodeCost(n) * largestShare(freed, amountsOf(n.Node.Status.Allocatable))
 	}
 	risk := report.LowerRequests
-	if of.RolloutCausesDowntime() {
+	if stored.RolloutCausesDowntime() {
 		risk = report.Downtime
 		remedy.Warn(report.CautionAvailability, name+" is down while it restarts.")
 	}
 	remedy = scaledown.RedirectToSource(s.facts, remedy)
-	z.fix = &proposal{target: name, action: "lower requests", sizing: z, lifts: scaledown.Cause{Object: name}, forNeed: true, risk: risk, cautions: remedy.Cautions, steps: func(*world) change.Steps { return remedy.Steps }}
-	return z
+	result.fix = &proposal{target: name, action: "lower requests", sizing: result, removes: scaledown.Cause{Object: name}, forNeed: true, risk: risk, cautions: remedy.Cautions, steps: func(*world) change.Steps { return remedy.Steps }}
+	return result
 }
 
 // reasonNotToResize returns why none of a workload's requests may be lowered, or "" if they may.
-func reasonNotToResize(object change.Object, of *facts.Workload, pods []*corev1.Pod) report.Reason {
+func reasonNotToResize(object change.Object, stored *facts.Workload, pods []*corev1.Pod) report.Reason {
 	switch {
 	case object.Kind != workload.Deployment.Kind && object.Kind != workload.StatefulSet.Kind:
 		return staysKind
-	case of == nil || len(of.Template.Spec.Containers) == 0 || len(pods) == 0:
+	case stored == nil || len(stored.Template.Spec.Containers) == 0 || len(pods) == 0:
 		return staysUnread
-	case facts.CustomResourceOwner(of.Meta) != nil:
+	case facts.CustomResourceOwner(stored.Meta) != nil:
 		return staysOperator
-	case !of.ReplacesAllPods():
+	case !stored.ReplacesAllPods():
 		return staysNoRollout
-	case of.Template.Spec.Resources != nil:
+	case stored.Template.Spec.Resources != nil:
 		return staysPodLevel
 	}
 	for _, pod := range pods {
@@ -236,24 +237,24 @@ func (s *search) lowerRequest(d *demand, pods []*corev1.Pod, c *corev1.Container
 	}):
 		return to, used, staysNoRequest
 	}
-	most, stays := s.highestUsage(pods, c.Name, r, p)
-	m, has := bySample, request.AsApproximateFloat64()
+	highest, stays := s.highestUsage(pods, c.Name, r, p)
+	margin, requested := bySample, request.AsApproximateFloat64()
 	if p.daily {
-		m = byPeak
+		margin = byPeak
 	}
-	target, watched := 1.0, false
+	target, scaledByHPA := 1.0, false
 	if hpa := s.hpas.Of(d.object); hpa != nil {
-		target, watched = hpa.Target(c.Name, r)
+		target, scaledByHPA = hpa.TargetUtilization(c.Name, r)
 	}
-	to, used = roundUp(r, max(m.headroom*most/target, m.deepest*has), true), roundUp(r, most, false)
+	to, used = roundUp(r, max(margin.headroom*highest/target, margin.deepest*requested), true), roundUp(r, highest, false)
 	const worthwhile = 0.8 // of the request, at most, remains
 	switch {
 	case stays != "":
-	case r == corev1.ResourceMemory && !p.daily && byPeak.farAbove*most <= has:
+	case r == corev1.ResourceMemory && !p.daily && byPeak.farAbove*highest <= requested:
 		stays = staysNoHistory
-	case to.AsApproximateFloat64() > worthwhile*has && watched && byPeak.farAbove*most <= has:
+	case to.AsApproximateFloat64() > worthwhile*requested && scaledByHPA && byPeak.farAbove*highest <= requested:
 		stays = staysHPA
-	case m.farAbove*most > has || to.AsApproximateFloat64() > worthwhile*has:
+	case margin.farAbove*highest > requested || to.AsApproximateFloat64() > worthwhile*requested:
 		stays = staysUsed
 	case s.violatesLimitRange(d.object.Namespace, r, to, limit):
 		stays = staysLimitRange
@@ -261,8 +262,8 @@ func (s *search) lowerRequest(d *demand, pods []*corev1.Pod, c *corev1.Container
 	return to, used, stays
 }
 
-// highestUsage returns the container's highest usage in any replica, or why that is unknown. Without a day of history, every replica must
-// have warmed up and have a sample.
+// highestUsage returns the container's highest usage in any replica, or the reason why it is unknown. Unless the peak p covers a day of
+// history, every replica must have run for 10 minutes and have a usage sample.
 func (s *search) highestUsage(pods []*corev1.Pod, container string, r corev1.ResourceName, p peak) (most float64, stays report.Reason) {
 	most = p.Peak
 	now, _ := s.facts.Snap.Now()
@@ -297,7 +298,7 @@ func (s *search) hpaKeepsReplicas(d *demand, pods []*corev1.Pod, resized *corev1
 	if pinned := known && least == most; len(points) == 0 || pinned {
 		return true
 	}
-	if f := hpa.Settle(resized, len(pods), loadOf(pods, d.highestUsageFunc(&s.usage))); f.Unknown || f.Replicas > len(pods) {
+	if f := hpa.Settle(resized, len(pods), averageLoad(pods, d.highestUsageFunc(&s.usage))); f.Unknown || f.Replicas > len(pods) {
 		return false
 	}
 	r.Warn(report.CautionSideEffect, fmt.Sprintf("HPA %s/%s needs no more than its %s at this usage, but will add some above %s.",
@@ -348,12 +349,12 @@ func roundUp(r corev1.ResourceName, amount float64, coarse bool) resource.Quanti
 	return resource.MustParse(fmt.Sprintf("%.0f%s", min(math.Ceil(max(amount/unit/step-1e-6, least))*step, 1e12), suffix))
 }
 
-// describeSizing adds the lowered requests to a plan step as one change, with their table and common warnings. It returns a description of
-// where the usage data came from.
-func (s *search) describeSizing(all []*rightsizing, r *report.PlanStep) (usage string) {
+// addRequestChanges adds the lowered requests of several workloads to a plan step, as one change with its warnings. It returns a
+// description of where the usage data came from.
+func (s *search) addRequestChanges(all []*rightsizing, step *report.PlanStep) (usage string) {
 	peaks, sampled, covered := false, false, time.Duration(math.MaxInt64)
 	for _, z := range all {
-		r.Requests = append(r.Requests, z.requests...)
+		step.Requests = append(step.Requests, z.requests...)
 		if peaks, sampled = peaks || z.peaks, sampled || !z.peaks; z.peaks {
 			covered = min(covered, z.covered)
 		}
@@ -375,6 +376,6 @@ func (s *search) describeSizing(all []*rightsizing, r *report.PlanStep) (usage s
 	if covered < 6*24*time.Hour {
 		cautions = cautions.Warn(report.CautionPrecondition, "Less than a week of history can miss weekly peaks.")
 	}
-	r.Changes, r.Warnings = append(r.Changes, subject+": lower requests"), cautions
+	step.Changes, step.Warnings = append(step.Changes, subject+": lower requests"), cautions
 	return usage
 }

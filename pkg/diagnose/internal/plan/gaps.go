@@ -15,8 +15,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// noteGaps records in the cluster's gap log what the plan could not read or simulate.
-func (s *search) noteGaps(now placement.Size, last *outcome, plan *report.Plan) {
+// recordDataGaps records what the plan could not read or simulate, so that the report can list it. current is the cluster's present size,
+// and last is the forecast after the plan's last step.
+func (s *search) recordDataGaps(current placement.Size, last *outcome, plan *report.Plan) {
 	c, known := s.facts, &s.start.world.Known
 	for _, list := range []struct {
 		name   string
@@ -34,11 +35,11 @@ func (s *search) noteGaps(now placement.Size, last *outcome, plan *report.Plan) 
 		return
 	}
 	source, unpriced, prices := "prices of node groups", "without prices, savings are counted in nodes and CPUs", scaledown.PricesHint
-	if now.Cost > 0 {
-		unpriced = "costs leave out " + check.Plural(now.Unpriced, "node") + " without a price"
+	if current.Cost > 0 {
+		unpriced = "costs leave out " + check.Plural(current.Unpriced, "node") + " without a price"
 	}
 	if len(s.start.Pools) > 0 {
-		s.noteKarpenterGaps()
+		s.recordKarpenterGaps()
 	}
 	if slices.ContainsFunc(s.start.Pools, func(p placement.PoolSizes) bool { return p.Now.Unpriced > 0 }) {
 		source, unpriced = scaledown.MetricsFile, unpriced+", and replacements are not simulated"
@@ -46,17 +47,17 @@ func (s *search) noteGaps(now placement.Size, last *outcome, plan *report.Plan) 
 			prices = "get pods/proxy on Karpenter's controller, or " + prices
 		}
 	}
-	if now.Unpriced > 0 {
-		c.Gaps.AddText(source, "no price for "+check.Plural(now.Unpriced, "node"), unpriced, prices)
+	if current.Unpriced > 0 {
+		c.Gaps.AddText(source, "no price for "+check.Plural(current.Unpriced, "node"), unpriced, prices)
 	}
 	if len(known.Groups) > 0 {
-		s.noteAutoscalerGaps(last, plan)
+		s.recordAutoscalerGaps(last, plan)
 	}
-	s.noteWorkloadGaps(plan)
+	s.recordWorkloadGaps(plan)
 	for _, d := range slices.Concat(s.start.Doubts, last.Doubts, s.doubts) {
 		costs, fix := "the plan may keep nodes that can be replaced or deleted: "+string(d.Why), ""
 		switch {
-		case d.Why == placement.DoubtPrices && now.Unpriced > 0:
+		case d.Why == placement.DoubtPrices && current.Unpriced > 0:
 			continue
 		case d.Pod != nil:
 			costs = fmt.Sprintf("nodes with pods like %s/%s were not simulated: %s", d.Pod.Namespace, d.Pod.Name, d.Why)
@@ -69,8 +70,8 @@ func (s *search) noteGaps(now placement.Size, last *outcome, plan *report.Plan) 
 	}
 }
 
-// noteKarpenterGaps records a gap if the DaemonSets were not read, and one if Karpenter is not running.
-func (s *search) noteKarpenterGaps() {
+// recordKarpenterGaps notes for the report that the forecast is less reliable if the DaemonSets were not read or Karpenter is not running.
+func (s *search) recordKarpenterGaps() {
 	c := s.facts
 	if s.start.world.Known.DaemonSets == nil {
 		c.Gaps.AddText("cluster/daemonsets.json", "not read", "every DaemonSet that has a pod is assumed to run on every node", "list daemonsets")
@@ -80,8 +81,9 @@ func (s *search) noteKarpenterGaps() {
 	}
 }
 
-// noteAutoscalerGaps records gaps for Cluster Autoscaler's unknown flags, a stale status, and nodes that it keeps for an unknown reason.
-func (s *search) noteAutoscalerGaps(last *outcome, plan *report.Plan) {
+// recordAutoscalerGaps notes for the report what the forecast does not know about Cluster Autoscaler: its flags, its current status, or
+// why it keeps some nodes.
+func (s *search) recordAutoscalerGaps(last *outcome, plan *report.Plan) {
 	c, a := s.facts, s.facts.Autoscaler()
 	if !a.FlagsKnown {
 		c.Gaps.AddText("Cluster Autoscaler flags", "its command line was not found", "the default flags of Cluster Autoscaler are assumed", "pass --autoscaler-args")
@@ -103,9 +105,9 @@ func (s *search) noteAutoscalerGaps(last *outcome, plan *report.Plan) {
 	}
 }
 
-// noteWorkloadGaps records gaps for the usage data and workload lists that could not be read. It skips lists that were not requested:
-// without usage, the plan says that it assumes current requests.
-func (s *search) noteWorkloadGaps(plan *report.Plan) {
+// recordWorkloadGaps notes for the report which usage data and workload lists could not be read. It skips lists that were not requested,
+// because a plan without usage data already says that it assumes the current requests.
+func (s *search) recordWorkloadGaps(plan *report.Plan) {
 	if err := s.usage.pastErr; err != nil && (s.Since > 0 || s.usage.past != nil) {
 		const costs, fix = "without a complete history, memory requests stay", "a Prometheus that can be read: --prometheus URL"
 		s.facts.Gaps.AddError(prometheus.PeaksFolder, err, costs, fix)

@@ -18,7 +18,8 @@ type goal struct {
 	maxTier   tier
 }
 
-// goals yields what to search for, from the most to the least wanted. The first goal that has a step is the result.
+// goals yields the goals to search for, the most desirable first: routine fixes before last resorts, now before later, and a large saving
+// before any saving. The caller stops at the first goal for which it finds a plan step.
 func (s *search) goals(yield func(goal) bool) {
 	anySaving := scaledown.MinSaving(s.start.initialSize())
 	if s.node != "" {
@@ -34,7 +35,7 @@ func (s *search) goals(yield func(goal) bool) {
 	}
 	for _, maxTier := range []tier{unusual, lastResort} {
 		for _, wait := range append([]moment{{}}, s.nextBlockerExpiries()...) {
-			if !wait.at.IsZero() && (s.exhausted() || !s.sizeUnchangedUntil(wait)) {
+			if !wait.at.IsZero() && (s.shouldStop() || !s.sizeUnchangedUntil(wait)) {
 				break
 			}
 			for _, minSaving := range []float64{s.minStepSaving, anySaving} {
@@ -46,51 +47,54 @@ func (s *search) goals(yield func(goal) bool) {
 	}
 }
 
-// sizeUnchangedUntil reports whether waiting alone leaves the cluster's size as it is. Otherwise the steps would be credited with that change.
+// sizeUnchangedUntil reports whether the cluster keeps its size until the given time if nothing is changed. If it does not, the plan's
+// steps would be credited with a saving that waiting alone brings.
 func (s *search) sizeUnchangedUntil(wait moment) bool {
 	e := s.effect(s.start, s.forecastAt(wait))
 	return e.Known && math.Abs(e.Saving) < s.least
 }
 
-// nodeWaitTimes yields the later times at which to try to free the searched node: when its own budget windows and timers end, and when each
-// delayed plan of a pool starts.
+// nodeWaitTimes yields the later times at which to retry freeing the target node: when its budget windows and timers stop blocking it, and
+// the start time of each pool plan that has to wait.
 func (s *search) nodeWaitTimes(yield func(moment) bool) {
-	if until := s.movesAt(s.start).waiting[s.node]; !until.IsZero() && !yield(moment{at: until.UTC()}) {
+	if until := s.candidateMoves(s.start).waiting[s.node]; !until.IsZero() && !yield(moment{at: until.UTC()}) {
 		return
 	}
-	for r := range s.plans() {
+	for r := range s.poolPlans() {
 		if len(r.steps) > 0 && !r.goal.wait.at.IsZero() && !yield(r.goal.wait) {
 			return
 		}
 	}
 }
 
-// reachesGoal reports whether move m, which led from outcome from to o, frees the searched node or saves enough for a step. o may be nil.
-func (s *search) reachesGoal(from *outcome, m *move, o *outcome) bool {
-	e := s.effect(from, o)
+// reachesGoal reports whether applying the fixes in m frees the target node or, for pools, saves enough for a plan step. before and after
+// are the forecasts without and with m. after may be nil.
+func (s *search) reachesGoal(before *outcome, m *move, after *outcome) bool {
+	e := s.effect(before, after)
 	switch {
 	case !e.Known || e.AddsPending:
 		return false
-	case s.node != "" && o.Removed(s.node) && scaledown.HasDrifted(s.facts, s.node): // whatever its replacement costs
+	case s.node != "" && after.Removed(s.node) && scaledown.HasDrifted(s.facts, s.node): // whatever its replacement costs
 		return true
 	case s.node != "" && m.unblocks:
-		return e.EndsSmaller() && (o.Removed(s.node) || s.removableAlone(o))
+		return e.EndsSmaller() && (after.Removed(s.node) || s.removableAlone(after))
 	case s.node != "":
-		return o.Removed(s.node) && s.savesEnough(from, o)
+		return after.Removed(s.node) && s.savesEnough(before, after)
 	}
 	// A saving on other nodes than the intended ones may hang on the order in which the autoscaler happens to act. That is no reason
 	// to give up a protection, and a small one that removes no node may be no more than a shift in the packing.
-	needsOwnNode := m.liftsProtection() || e.Saving < s.minStepSaving && e.Saves.Nodes == 0
-	return e.Saving >= s.goal.minSaving && (!needsOwnNode || o.removesAny(m.nodes))
+	needsOwnNode := m.removesProtection() || e.Saving < s.minStepSaving && e.Saves.Nodes == 0
+	return e.Saving >= s.goal.minSaving && (!needsOwnNode || after.removesAny(m.nodes))
 }
 
-// savesEnough reports whether o, compared with from, saves at least the goal's minimum. o may be nil.
-func (s *search) savesEnough(from, o *outcome) bool {
-	e := s.effect(from, o)
+// savesEnough reports whether the forecast after saves at least the goal's minimum, compared with before. after may be nil.
+func (s *search) savesEnough(before, after *outcome) bool {
+	e := s.effect(before, after)
 	return e.Worthwhile && e.Saving >= s.goal.minSaving
 }
 
-// removableAlone reports whether the autoscaler would remove the node as its only candidate. The forecast may take others first.
+// removableAlone reports whether the autoscaler would remove the target node in o if that were its only candidate. The full forecast may
+// keep the node because it removes other nodes first.
 func (s *search) removableAlone(o *outcome) bool {
 	n := s.facts.With(o.world.Overlay).NodeNamed(s.node)
 	if n == nil {

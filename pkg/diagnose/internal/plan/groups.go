@@ -8,8 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 )
 
-// noteGroupGaps records gaps for the nodes that could not be matched to a node group of Cluster Autoscaler.
-func noteGroupGaps(c *scaledown.Cluster) {
+// recordGroupGaps notes for the report that some nodes could not be matched to a node group of Cluster Autoscaler.
+func recordGroupGaps(c *scaledown.Cluster) {
 	status := c.Autoscaler().Status.Groups
 	if len(status) == 0 {
 		return
@@ -23,12 +23,12 @@ func noteGroupGaps(c *scaledown.Cluster) {
 			c.Gaps.AddText("nodes of node groups", fmt.Sprintf("the status counts %d in %s, and %d were identified", total, check.Truncate(g.Name, 200), len(g.Nodes)), costs, "")
 		}
 	}
-	noteUngroupedNodes(c)
+	recordUngroupedNodes(c)
 }
 
-// noteUngroupedNodes records a gap that names the worker nodes that no autoscaler manages, such as those of a group that was dropped from
-// its configuration.
-func noteUngroupedNodes(c *scaledown.Cluster) {
+// recordUngroupedNodes notes for the report which worker nodes the plan leaves out because no autoscaler manages them, such as the nodes
+// of a group that was removed from Cluster Autoscaler's configuration.
+func recordUngroupedNodes(c *scaledown.Cluster) {
 	gaps := c.Gaps
 	c.NoteIn(&gap.Log{}) // those of a node's explanation are not the plan's
 	var names []string

@@ -23,9 +23,10 @@ import (
 // sized are the resources whose requests are compared with usage.
 var sized = [...]corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory}
 
-// amounts are cores and bytes, in the order of sized.
+// amounts are CPU in cores and memory in bytes, in the order of sized.
 type amounts [len(sized)]float64
 
+// amountsOf returns the CPU in cores and the memory in bytes of a resource list.
 func amountsOf(list corev1.ResourceList) (a amounts) {
 	for i, r := range sized {
 		q := list[r]
@@ -82,12 +83,12 @@ func (u *usage) demands(nodes []*disruption.Node) (out demands) {
 	for _, n := range nodes {
 		allocatable.add(amountsOf(n.Node.Status.Allocatable))
 		for _, pod := range n.Pods {
-			if !facts.Active(pod) {
+			if !facts.IsActivePod(pod) {
 				continue
 			}
 			object := change.Pod(pod.Namespace, pod.Name)
 			if ref, owned := workload.Of(&pod.ObjectMeta); owned {
-				object = facts.ObjectOf(ref)
+				object = facts.ObjectRefOf(ref)
 			}
 			d := byObject[object]
 			if d == nil {
@@ -117,9 +118,9 @@ func (u *usage) demands(nodes []*disruption.Node) (out demands) {
 // addMeasuredPod adds a pod's requests and usage to d if the usage of all its containers is known, and reports whether it did.
 func (d *demand) addMeasuredPod(u *usage, pod *corev1.Pod, requested amounts) (measured bool) {
 	var used amounts
-	most, containers := d.highestUsageFunc(u), longRunningContainers(pod)
+	usageOf, containers := d.highestUsageFunc(u), longRunningContainers(pod)
 	for i, r := range sized {
-		if used[i], measured = sumUsage(containers, func(name string) (float64, bool) { return most(pod, name, r) }); !measured {
+		if used[i], measured = sumUsage(containers, func(name string) (float64, bool) { return usageOf(pod, name, r) }); !measured {
 			return false
 		}
 	}
@@ -135,7 +136,8 @@ const (
 	minListedShare = 0.05
 )
 
-// summarizeRequests returns the total requests and usage, and what the steps do with the workloads that have the most unused requests.
+// summarizeRequests returns the plan's table of requests: the total requests and usage, and a row for each of the workloads with the most
+// unused requests.
 func (s *search) summarizeRequests(steps []step) *report.PlanRequests {
 	out := &report.PlanRequests{Requested: s.demands.requested.toPlanAmount()}
 	var requested, used amounts
@@ -164,9 +166,9 @@ func (s *search) workloadRow(d *demand, steps []step) report.PlanWorkload {
 	if hpa := s.hpas.Of(d.object); hpa != nil {
 		out.HPA = hpa.Name
 	}
-	z := s.sizings[d.object]
-	out.Step = 1 + slices.IndexFunc(steps, func(st step) bool { return z.fix != nil && slices.Contains(st.fixes, z.fix) })
-	stays := z.stays[d.mostIdle]
+	sizing := s.sizings[d.object]
+	out.Step = 1 + slices.IndexFunc(steps, func(st step) bool { return sizing.fix != nil && slices.Contains(st.fixes, sizing.fix) })
+	stays := sizing.stays[d.mostIdle]
 	if stays == "" && out.Step == 0 {
 		stays = staysNoSaving
 	}
@@ -174,7 +176,8 @@ func (s *search) workloadRow(d *demand, steps []step) report.PlanWorkload {
 	return out
 }
 
-// IdleFigures name the workload with the most idle requests in a NodePool, if they fill half a node.
+// IdleFigures returns a line for the report that names the workload with the most unused requests in a NodePool. It returns nil if those
+// requests amount to less than half a node, or if usage is unknown.
 func IdleFigures(c *scaledown.Cluster, pool string) []report.Figure {
 	u := readUsage(c, Options{})
 	if len(u.sample)+len(u.pastPods) == 0 {
@@ -204,7 +207,8 @@ func IdleFigures(c *scaledown.Cluster, pool string) []report.Figure {
 	return []report.Figure{{Name: "idle", Text: text}}
 }
 
-// IdleCPU returns the CPU that the pods use in one sample, and whether that is next to nothing. Unmeasured pods are not idle.
+// IdleCPU returns the pods' total CPU usage in one sample, and whether they are idle: they use at most 5m per pod or 2% of their requests.
+// If a pod was not measured, it returns "" and false.
 func IdleCPU(c *scaledown.Cluster, pods []*corev1.Pod) (used string, idle bool) {
 	const idleCores, idleShare = 0.005, 0.02
 	u := readUsage(c, Options{})

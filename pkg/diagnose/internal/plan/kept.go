@@ -16,7 +16,7 @@ import (
 // keptNodesByCause counts the nodes that remain in o by the reason that they are not removed, the largest count first.
 func (s *search) keptNodesByCause(o *outcome) []report.PlanKept {
 	counts := map[report.PlanKept]int{}
-	fixer := s.candidatesAt(o).fixer
+	fixer := s.newCandidates(o).fixer
 	ofKarpenter, inGroups := o.verdicts()
 	for _, v := range ofKarpenter {
 		for _, cause := range karpenterCauses(fixer, v) {
@@ -66,7 +66,7 @@ func karpenterCauses(fixer *scaledown.Fixer, v *placement.Verdict) (causes []rep
 	return causes
 }
 
-// causeWithoutBlocker returns why Karpenter keeps a node that has no blocker: its pods need it, or it was not simulated.
+// causeWithoutBlocker returns why Karpenter keeps a node that nothing protects: its pods need it, or its removal was not simulated.
 func causeWithoutBlocker(v *placement.Verdict, pool string) report.PlanKept {
 	cause := report.PlanKept{Reason: report.Reason(v.Why), Key: "NodePool " + pool}
 	switch {

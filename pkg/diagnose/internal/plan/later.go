@@ -67,14 +67,14 @@ func (p *Planner) forecastAt(m moment) *outcome {
 	return p.futures[m.at]
 }
 
-// laterSavings returns the later times at which the cluster shrinks without any change, with its size then. It advances the clock of the
-// initial forecast.
+// laterSavings returns the future times at which the cluster shrinks without any change, each with the resulting size. As a side effect,
+// it advances the clock of the initial forecast.
 func (s *search) laterSavings() (out []report.PlanLater) {
 	size := s.start.size
 	for _, m := range s.nextBlockerExpiries() {
 		then := s.start.Continue(m.at)
 		if settled := settledSize(then); !then.Bounded && s.measure(size)-s.measure(settled) >= s.least {
-			out, size = append(out, report.PlanLater{At: metav1.NewTime(m.at), Summary: m.summary, Settled: scaledown.SizeOf(settled)}), settled
+			out, size = append(out, report.PlanLater{At: metav1.NewTime(m.at), Summary: m.summary, Settled: scaledown.ToPlanSize(settled)}), settled
 		}
 	}
 	return out

@@ -7,12 +7,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 )
 
-// protectionsWithoutSaving names the objects that still protect nodes after the plan's steps, but whose removal would save nothing more.
+// protectionsWithoutSaving names the objects, such as PodDisruptionBudgets, that still block scale-down after the plan's steps, but whose
+// removal would save nothing more. It returns nil if the search was cut short or the plan has to wait.
 func (r *result) protectionsWithoutSaving(last *outcome) (targets []string) {
 	if r.bounded || r.goal.start != r.start {
 		return nil
 	}
-	for f, waits := range r.movesAt(last).protections {
+	for f, waits := range r.candidateMoves(last).protections {
 		if !waits {
 			targets = append(targets, f.target)
 		}
@@ -20,11 +21,11 @@ func (r *result) protectionsWithoutSaving(last *outcome) (targets []string) {
 	return slices.Compact(slices.Sorted(slices.Values(targets)))
 }
 
-// noteOmittedFixes records gaps for the fixes that explain node offers but the plan omits: small savings, last resorts, and fixes for nodes
-// that must wait.
-func (r *result) noteOmittedFixes(last *outcome) {
+// recordOmittedFixes notes for the report which fixes explain node offers but the plan omits: those with small savings, last resorts, and
+// fixes for nodes that must first wait for a timer or budget window.
+func (r *result) recordOmittedFixes(last *outcome) {
 	const leftOut = "left out"
-	moves, gaps := r.movesAt(last), r.facts.Gaps
+	moves, gaps := r.candidateMoves(last), r.facts.Gaps
 	if slices.ContainsFunc(moves.moves, func(m *move) bool {
 		return r.failed[attemptKey{last, m.key}] >= scaledown.MinSaving(r.start.initialSize())
 	}) {
@@ -40,7 +41,7 @@ func (r *result) noteOmittedFixes(last *outcome) {
 	}
 }
 
-// nodesFreedBy simulates each move, and returns the sorted names of the targeted nodes that are then removed.
+// nodesFreedBy simulates each set of fixes separately, and returns the sorted names of the target nodes that the autoscaler then removes.
 func (s *search) nodesFreedBy(from *outcome, moves []*move) []string {
 	freed := map[string]bool{}
 	for _, m := range moves {

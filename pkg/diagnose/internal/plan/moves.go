@@ -32,13 +32,14 @@ type move struct {
 	unblocks bool
 }
 
-// level orders moves: by tier, then settings before what needs an owner, then by risk.
+// level is the search order of a move: first by tier, then changes of settings before those that need a workload's owner, then by risk.
 type level struct {
 	tier       tier
 	needsOwner bool
 	risk       report.Risk
 }
 
+// levelOf returns the search order of a set of fixes: their highest tier and risk, and whether any of them needs a workload's owner.
 func levelOf(fixes []*proposal) level {
 	l := level{risk: highestRisk(fixes)}
 	for _, f := range fixes {
@@ -47,6 +48,7 @@ func levelOf(fixes []*proposal) level {
 	return l
 }
 
+// compare returns a negative number if the search should try l before other, a positive number if after, and otherwise 0.
 func (l level) compare(other level) int {
 	rank := func(l level) int {
 		if l.needsOwner {
@@ -61,13 +63,13 @@ func highestRisk(fixes []*proposal) report.Risk {
 	return slices.MaxFunc(fixes, func(a, b *proposal) int { return a.risk.Rank() - b.risk.Rank() }).risk
 }
 
-// liftsProtection reports whether the move gives up something that a workload may rely on.
-func (m *move) liftsProtection() bool {
+// removesProtection reports whether the move's fixes weaken a protection that a workload may rely on, such as a PodDisruptionBudget.
+func (m *move) removesProtection() bool {
 	return m.level.needsOwner && (m.level.tier > routine || m.level.risk.Rank() > report.LowerRequests.Rank())
 }
 
-// changeCount returns the number of changes, by which the move's saving is divided for ranking. A divisible move, such as lower requests
-// for many workloads, counts as one.
+// changeCount returns the number of fixes in the move, which is used to rank moves by saving per change. A move that can be applied in
+// part, such as lowering the requests of many workloads, counts as one change.
 func (m *move) changeCount() float64 {
 	if m.divisible {
 		return 1
@@ -75,6 +77,7 @@ func (m *move) changeCount() float64 {
 	return float64(len(m.fixes))
 }
 
+// newMove returns a move, which is a set of fixes that are tried together. It sorts the fixes, so that equal sets get the same key.
 func newMove(fixes []*proposal) *move {
 	fixes = slices.SortedStableFunc(slices.Values(fixes), func(a, b *proposal) int {
 		return cmp.Or(a.risk.Rank()-b.risk.Rank(), cmp.Compare(a.summary(), b.summary()))
@@ -86,20 +89,21 @@ func newMove(fixes []*proposal) *move {
 	return &move{fixes: fixes, level: levelOf(fixes), key: strings.Join(summaries, "\n"), nodes: map[string]bool{}}
 }
 
-// mergeMoves combines moves into one divisible move, which takes only a few simulations however many they are.
+// mergeMoves combines the fixes of several moves into one move that can later be trimmed. Testing the merged move takes only a few
+// simulations, however many moves it contains.
 func mergeMoves(moves []*move) *move {
-	all := &move{level: moves[0].level, key: fmt.Sprint("all of ", moves[0].level), nodes: map[string]bool{}, divisible: true, parts: moves}
+	merged := &move{level: moves[0].level, key: fmt.Sprint("all of ", moves[0].level), nodes: map[string]bool{}, divisible: true, parts: moves}
 	seen := map[*proposal]bool{}
 	for _, m := range moves {
 		for _, f := range m.fixes {
 			if !seen[f] {
-				seen[f], all.fixes = true, append(all.fixes, f)
+				seen[f], merged.fixes = true, append(merged.fixes, f)
 			}
 		}
-		maps.Copy(all.nodes, m.nodes)
+		maps.Copy(merged.nodes, m.nodes)
 	}
-	all.fixes = slices.DeleteFunc(all.fixes, func(f *proposal) bool { return seen[f.next] })
-	return all
+	merged.fixes = slices.DeleteFunc(merged.fixes, func(f *proposal) bool { return seen[f.next] })
+	return merged
 }
 
 // moveCollector collects the moves of one outcome, each once.
@@ -117,13 +121,13 @@ type moveCollector struct {
 	postponed []string
 }
 
-// movesAt returns the sorted candidate moves for the nodes that remain in an outcome, and caches them. Fixes that a node needs together
-// form one move.
-func (s *search) movesAt(from *outcome) *moveCollector {
+// candidateMoves returns the moves that could free the nodes that remain in a forecast, in search order, and caches them. A move is a set
+// of fixes that a node needs together.
+func (s *search) candidateMoves(from *outcome) *moveCollector {
 	if s.movers[from] != nil {
 		return s.movers[from]
 	}
-	m := &moveCollector{search: s, candidates: s.candidatesAt(from), world: &from.world, byKey: map[string]*move{}, protections: map[*proposal]bool{}, waiting: map[string]time.Time{}}
+	m := &moveCollector{search: s, candidates: s.newCandidates(from), world: &from.world, byKey: map[string]*move{}, protections: map[*proposal]bool{}, waiting: map[string]time.Time{}}
 	ofKarpenter, inGroups := from.verdicts()
 	for _, v := range ofKarpenter {
 		if pool, _ := v.Node.NodePool(); s.includesNode(pool, v.Node) && from.world.Cluster.Pools[pool] != nil {
@@ -144,7 +148,7 @@ func (s *search) movesAt(from *outcome) *moveCollector {
 	return m
 }
 
-// addKarpenterNode adds the moves that could free a node that Karpenter manages.
+// addKarpenterNode adds the moves (sets of fixes) that could let Karpenter remove the node of verdict v.
 func (m *moveCollector) addKarpenterNode(v *placement.Verdict) {
 	dead := m.proposalsFor(scaledown.Block{Check: scaledown.CheckDeadNode, Node: v.Node}, false)
 	if len(dead) > 0 {
@@ -155,74 +159,75 @@ func (m *moveCollector) addKarpenterNode(v *placement.Verdict) {
 		m.addNode(v.Node, blocks, nil)
 		return
 	}
-	m.addNode(v.Node, m.fixer.Blocks(v), m.fixer.Needs(v))
+	m.addNode(v.Node, m.fixer.ConsolidationBlocks(v), m.fixer.ReasonsNeeded(v))
 }
 
-// addNode adds the moves that remove all blockers of a node: the first fix of each blocker, then the second of each, and so on. A node with
-// a timed blocker is recorded as waiting instead.
+// addNode adds the moves (sets of fixes) that remove all blockers of a node: the first fix of each blocker, then the second, and so on.
+// needs are the reasons why the node's pods cannot move elsewhere. A node whose blocker expires by itself is only recorded as waiting.
 func (m *moveCollector) addNode(n *disruption.Node, blocks, needs []scaledown.Block) {
-	var lists [][]*proposal
+	var fixesPerBlocker [][]*proposal
 	var until time.Time
-	longest, liftable := 1, true
+	longest, removable := 1, true
 	for _, b := range blocks {
 		if list := m.proposalsFor(b, false); len(list) > 0 {
-			lists, longest = append(lists, list), max(longest, len(list))
-		} else if liftable = liftable && !b.Until.IsZero(); b.Until.After(until) {
+			fixesPerBlocker, longest = append(fixesPerBlocker, list), max(longest, len(list))
+		} else if removable = removable && !b.Until.IsZero(); b.Until.After(until) {
 			until = b.Until
 		}
 	}
-	m.noteProtections(lists, !until.IsZero())
+	m.recordProtections(fixesPerBlocker, !until.IsZero())
 	switch {
-	case !liftable:
+	case !removable:
 		return
 	case !until.IsZero():
-		if m.waiting[n.Name()] = until; len(lists) > 0 {
+		if m.waiting[n.Name()] = until; len(fixesPerBlocker) > 0 {
 			m.postponed = append(m.postponed, n.Name())
 		}
 		return
 	}
-	var helping [][]*proposal
+	var fixesPerNeed [][]*proposal
 	for _, b := range needs {
-		helping = append(helping, m.proposalsFor(b, true))
+		fixesPerNeed = append(fixesPerNeed, m.proposalsFor(b, true))
 	}
 	for i := range longest {
-		var lifting []*proposal
-		for _, list := range lists {
-			lifting = appendUnique(lifting, list[min(i, len(list)-1)])
+		var unblocking []*proposal
+		for _, list := range fixesPerBlocker {
+			unblocking = appendUnique(unblocking, list[min(i, len(list)-1)])
 		}
-		m.addCombinations(n, lifting, helping)
+		m.addCombinations(n, unblocking, fixesPerNeed)
 	}
 }
 
-// noteProtections records the routine fix of each list if it removes a protection, and whether the node also waits for a timer or window.
-func (m *moveCollector) noteProtections(lists [][]*proposal, waits bool) {
-	for _, list := range lists {
+// recordProtections records, for each blocker of a node, the routine fix that would remove a protection such as a PodDisruptionBudget.
+// waits means that the node must also wait for a timer or budget window.
+func (m *moveCollector) recordProtections(fixesPerBlocker [][]*proposal, waits bool) {
+	for _, list := range fixesPerBlocker {
 		if f := cmp.Or(list[0].next, list[0]); f.tier == routine && f.risk.Rank() > report.LowerRequests.Rank() {
 			m.protections[f] = m.protections[f] || waits
 		}
 	}
 }
 
-// addCombinations adds moves for the fixes that unblock a node (lifting): alone, with each fix that helps its pods move (helping), and with
-// a routine fix from every helping list.
-func (m *moveCollector) addCombinations(n *disruption.Node, lifting []*proposal, helping [][]*proposal) {
-	each, blocked := slices.Concat(helping...), len(lifting) > 0
+// addCombinations adds moves (sets of fixes) for node n: the unblocking fixes alone, together with each single fix that helps the node's
+// pods move elsewhere, and together with the first routine fix from every list in helping.
+func (m *moveCollector) addCombinations(n *disruption.Node, unblocking []*proposal, helping [][]*proposal) {
+	singleHelpers, blocked := slices.Concat(helping...), len(unblocking) > 0
 	oversized := m.oversizedOn[n.Name()]
 	if i := slices.IndexFunc(oversized, func(z *rightsizing) bool { return z.worth >= m.minStepSaving && z.podSpecUnchangedIn(m.world) }); i >= 0 && blocked {
-		each = append(each, oversized[i].fix)
+		singleHelpers = append(singleHelpers, oversized[i].fix)
 	}
 	if blocked && m.limits.postpone {
-		each, helping = slices.DeleteFunc(each, func(f *proposal) bool { return f.risk.Rank() <= highestRisk(lifting).Rank() }), nil
+		singleHelpers, helping = slices.DeleteFunc(singleHelpers, func(f *proposal) bool { return f.risk.Rank() <= highestRisk(unblocking).Rank() }), nil
 	}
-	all := lifting
+	all := unblocking
 	for _, list := range helping {
 		if len(list) > 0 && list[0].tier == routine {
 			all = appendUnique(all, list[0])
 		}
 	}
-	sets := [][]*proposal{lifting, all}
-	for _, f := range each {
-		sets = append(sets, appendUnique(lifting, f))
+	sets := [][]*proposal{unblocking, all}
+	for _, f := range singleHelpers {
+		sets = append(sets, appendUnique(unblocking, f))
 	}
 	for i, fixes := range sets {
 		if len(fixes) > 0 && (i == 0 && m.node != "" || len(fixes) <= maxFixesPerNode) {
@@ -236,35 +241,35 @@ func (m *moveCollector) addCombinations(n *disruption.Node, lifting []*proposal,
 // causes downtime. They make room for the pods of any node.
 func (m *moveCollector) addLowerRequestMoves() {
 	for _, risk := range []report.Risk{report.LowerRequests, report.Downtime} {
-		one := &move{level: level{needsOwner: true, risk: risk}, key: "requests " + string(risk), nodes: map[string]bool{}, divisible: true}
+		candidate := &move{level: level{needsOwner: true, risk: risk}, key: "requests " + string(risk), nodes: map[string]bool{}, divisible: true}
 		for _, z := range m.oversized {
 			if z.fix.risk.Rank() <= risk.Rank() && z.podSpecUnchangedIn(m.world) {
-				one.fixes = append(one.fixes, z.fix)
-				m.addTargetNodes(one, z.on...)
+				candidate.fixes = append(candidate.fixes, z.fix)
+				m.addTargetNodes(candidate, z.on...)
 			}
 		}
-		if len(one.fixes) > 0 && highestRisk(one.fixes) == risk {
-			m.moves = append(m.moves, one)
+		if len(candidate.fixes) > 0 && highestRisk(candidate.fixes) == risk {
+			m.moves = append(m.moves, candidate)
 		}
 	}
 }
 
 // addMove finds or adds the move with these fixes, and makes n one of its target nodes.
 func (m *moveCollector) addMove(fixes []*proposal, n *disruption.Node) *move {
-	one := newMove(fixes)
-	if m.byKey[one.key] == nil {
-		m.byKey[one.key], m.moves = one, append(m.moves, one)
+	candidate := newMove(fixes)
+	if m.byKey[candidate.key] == nil {
+		m.byKey[candidate.key], m.moves = candidate, append(m.moves, candidate)
 	}
-	m.addTargetNodes(m.byKey[one.key], n)
-	return m.byKey[one.key]
+	m.addTargetNodes(m.byKey[candidate.key], n)
+	return m.byKey[candidate.key]
 }
 
-// addTargetNodes records that a move aims to free the nodes, and adds their cost to its worth.
-func (m *moveCollector) addTargetNodes(one *move, nodes ...*disruption.Node) {
+// addTargetNodes records that the candidate move aims to free the nodes, and adds their cost to the move's possible saving.
+func (m *moveCollector) addTargetNodes(candidate *move, nodes ...*disruption.Node) {
 	for _, n := range nodes {
-		if !one.nodes[n.Name()] {
-			one.nodes[n.Name()] = true
-			one.worth += m.nodeCost(n)
+		if !candidate.nodes[n.Name()] {
+			candidate.nodes[n.Name()] = true
+			candidate.worth += m.nodeCost(n)
 		}
 	}
 }

@@ -50,18 +50,18 @@ const (
 	effortPerPod = 50_000
 )
 
-// Make builds the scale-down plan, or evaluates o.Files if set. It records missing data and omitted fixes in the cluster's gap log.
+// Make builds the scale-down plan, or simulates the manifests in o.Files if set. It records missing data and omitted fixes in c.Gaps.
 func Make(c *scaledown.Cluster, o Options) (*report.Plan, error) {
-	if err := checkWindows(c.Karpenter.Pools, o.Windows); err != nil {
+	if err := validateSchedules(c.Karpenter.Pools, o.Windows); err != nil {
 		return nil, err
 	}
-	noteGroupGaps(c)
+	recordGroupGaps(c)
 	s := newPlanSearch(c, o)
 	now := s.start.initialSize()
-	out := &report.Plan{Now: scaledown.SizeOf(now), Steps: []report.PlanStep{}}
+	out := &report.Plan{Now: scaledown.ToPlanSize(now), Steps: []report.PlanStep{}}
 	last := s.start
 	if s.start.Simulated {
-		out.Settled = new(scaledown.SizeOf(s.start.size))
+		out.Settled = new(scaledown.ToPlanSize(s.start.size))
 		var err error
 		if o.Files != nil {
 			last, err = s.simulateFiles(out)
@@ -80,7 +80,7 @@ func Make(c *scaledown.Cluster, o Options) (*report.Plan, error) {
 		out.Estimated = s.start.usesEstimatedSizes() || last.usesEstimatedSizes()
 	}
 	out.Pools = poolRows(s.start, last)
-	s.noteGaps(now, last, out)
+	s.recordDataGaps(now, last, out)
 	if s.start.Simulated && o.Files == nil {
 		out.Later = s.laterSavings() // last, for it moves the start's clock
 	}
@@ -88,7 +88,8 @@ func Make(c *scaledown.Cluster, o Options) (*report.Plan, error) {
 	return out, s.err
 }
 
-// newPlanSearch returns the search for the plan command. It has its own effort budget and forecast, which the cluster's rules do not share.
+// newPlanSearch returns the search for the plan command. It has its own forecast and its own limit on simulation work, which are not
+// shared with the diagnostic rules.
 func newPlanSearch(c *scaledown.Cluster, o Options) *search {
 	effort := &scaledown.Effort{Limit: max(minEffort, effortPerPod*len(c.Pods))}
 	p := newPlanner(c, o, effort, scaledown.Forecast(new(scaledown.OverlayOf(c)), nil, effort))
@@ -97,16 +98,16 @@ func newPlanSearch(c *scaledown.Cluster, o Options) *search {
 
 // fillPlan writes the result's steps, commands and savings to out, and returns the outcome after the last step.
 func (r *result) fillPlan(out *report.Plan) *outcome {
-	at, undoer := r.start, fix.NewUndoer(r.facts.Snap)
+	current, undoer := r.start, fix.NewUndoer(r.facts.Snap)
 	var all change.Steps
 	for _, st := range r.steps {
 		all = all.Then(st.steps)
 	}
-	router, settings := managed.NewRouter(r.facts.Snap, all), countSettingSteps(r.steps)
+	router, settingSteps := managed.NewRouter(r.facts.Snap, all), countSettingSteps(r.steps)
 	for i, st := range r.steps {
 		described, usage := r.describeFixes(st.fixes)
 		out.Usage = cmp.Or(usage, out.Usage)
-		st.steps = r.safeSteps(at, st)
+		st.steps = r.safeSteps(current, st)
 		routed, located := router.Deliver(report.Subject{}, check.Remedy{Steps: st.steps, Cautions: described.Warnings}, undoer)
 		manual := slices.DeleteFunc(routed.Output().Procedure, func(step report.Step) bool { return step.Manual == "" })
 		if beyondYAML := slices.ContainsFunc(manual, func(step report.Step) bool { return step.YAML == "" }); routed.Routed || beyondYAML {
@@ -114,27 +115,27 @@ func (r *result) fillPlan(out *report.Plan) *outcome {
 		}
 		described.Values, described.Warnings, described.Undo = located, routed.Cautions, routed.Undo
 		described.Command, described.YAML, described.Edits = st.steps.String(), st.steps.Snippet(), st.steps.Edits()
-		described.Budgets, described.NeedsOwner = r.changedBudgets(at, st.outcome), i >= settings
+		described.Budgets, described.NeedsOwner = r.changedBudgets(current, st.outcome), i >= settingSteps
 		if wait := r.goal.wait; !wait.at.IsZero() {
 			described.From, described.Warnings = new(metav1.NewTime(wait.at)), r.waitWarning(wait).And(described.Warnings)
 		}
-		out.Steps, out.Severity, at = append(out.Steps, withSimulatedResult(described, at, st.outcome)), report.Info, st.outcome
+		out.Steps, out.Severity, current = append(out.Steps, withSimulatedResult(described, current, st.outcome)), report.Info, st.outcome
 	}
 	afterSettings := r.start
-	if settings > 0 {
-		afterSettings = r.steps[settings-1].outcome
+	if settingSteps > 0 {
+		afterSettings = r.steps[settingSteps-1].outcome
 		out.SettingsSave = new(scaledown.Saving(r.start.size, afterSettings.size))
 	}
-	if settings < len(r.steps) {
-		out.OwnersSave = new(scaledown.Saving(afterSettings.size, at.size))
+	if settingSteps < len(r.steps) {
+		out.OwnersSave = new(scaledown.Saving(afterSettings.size, current.size))
 	}
-	out.Requests, out.NoSaving = r.summarizeRequests(r.steps), r.protectionsWithoutSaving(at)
-	r.noteOmittedFixes(at)
-	return at
+	out.Requests, out.NoSaving = r.summarizeRequests(r.steps), r.protectionsWithoutSaving(current)
+	r.recordOmittedFixes(current)
+	return current
 }
 
-// safeSteps returns the commands of a step, or manual instructions if it can lose a pod permanently, because scripts run the commands of a
-// plan.
+// safeSteps returns the commands of a plan step. If the step can lose a pod or its data permanently, it returns manual instructions
+// instead, because scripts run a plan's commands unattended.
 func (r *result) safeSteps(from *outcome, st step) change.Steps {
 	if !slices.ContainsFunc(st.fixes, func(f *proposal) bool { return f.irreplaceable }) {
 		return st.steps
@@ -146,6 +147,7 @@ func (r *result) safeSteps(from *outcome, st step) change.Steps {
 	return st.steps.Manual().Then(change.ByHand(text))
 }
 
+// changedBudgets returns the NodePool disruption budgets that differ between two forecasts, with their weekly schedules.
 func (s *search) changedBudgets(before, after *outcome) (out []report.PlanBudgets) {
 	pools := after.world.Cluster.Pools
 	for _, name := range slices.Sorted(maps.Keys(pools)) {
@@ -170,9 +172,9 @@ func (s *search) describeFixes(fixes []*proposal) (r report.PlanStep, usage stri
 		}
 	}
 	if len(lowered) > 0 {
-		usage = s.describeSizing(lowered, &r)
+		usage = s.addRequestChanges(lowered, &r)
 	}
-	r.Risk, r.Warnings = highestRisk(fixes), r.Warnings.And(warningsOf(fixes))
+	r.Risk, r.Warnings = highestRisk(fixes), r.Warnings.And(mergedWarnings(fixes))
 	return r, usage
 }
 
@@ -183,7 +185,7 @@ func withSimulatedResult(r report.PlanStep, before, after *outcome) report.PlanS
 	if lost.Has(report.CautionDataLoss) {
 		r.Risk = higherRisk(r.Risk, report.Downtime)
 	}
-	r.Summary, r.After, r.Saves = strings.Join(r.Changes, "; "), scaledown.SizeOf(after.size), scaledown.Saving(before.size, after.size)
+	r.Summary, r.After, r.Saves = strings.Join(r.Changes, "; "), scaledown.ToPlanSize(after.size), scaledown.Saving(before.size, after.size)
 	r.Warnings = lost.And(r.Warnings)
 	r.Cautions = r.Warnings.Texts()
 	return r
@@ -195,7 +197,7 @@ func evictionWarnings(before, after *outcome) (cautions report.Cautions) {
 	var bare, jobs []string
 	for name, n := range after.removedNodes() {
 		for _, pod := range n.Pods {
-			if earlier[name] != nil || !facts.Active(pod) {
+			if earlier[name] != nil || !facts.IsActivePod(pod) {
 				continue
 			}
 			if ref, _ := workload.Of(&pod.ObjectMeta); len(pod.OwnerReferences) == 0 {
@@ -232,23 +234,23 @@ func (o *outcome) usesEstimatedSizes() bool {
 	})
 }
 
-// poolRows returns the size of each NodePool and node group: now, without any change, and after the plan. It lists the pools of last, which
-// include any that a file adds.
+// poolRows returns the size of each NodePool and node group: now, as forecast without any change, and after the plan. start and last are
+// the forecasts before and after the plan. The pools are taken from last, so that those added by a manifest are included.
 func poolRows(start, last *outcome) []report.PlanPool {
 	out := []report.PlanPool{}
 	for i, pool := range slices.Concat(last.Pools, last.Groups) {
-		p, before := report.PlanPool{Name: pool.Name, NodeGroup: i >= len(last.Pools), Now: scaledown.SizeOf(pool.Now)}, start.Pools
+		p, before := report.PlanPool{Name: pool.Name, NodeGroup: i >= len(last.Pools), Now: scaledown.ToPlanSize(pool.Now)}, start.Pools
 		if p.NodeGroup {
 			before = start.Groups
 		}
 		if start.Simulated {
-			p.Settled = new(scaledown.SizeOf(placement.Size{}))
+			p.Settled = new(scaledown.ToPlanSize(placement.Size{}))
 			if i := slices.IndexFunc(before, func(s placement.PoolSizes) bool { return s.Name == pool.Name }); i >= 0 {
-				p.Settled = new(scaledown.SizeOf(before[i].Settled))
+				p.Settled = new(scaledown.ToPlanSize(before[i].Settled))
 			}
 		}
 		if last != start {
-			p.After = new(scaledown.SizeOf(pool.Settled))
+			p.After = new(scaledown.ToPlanSize(pool.Settled))
 		}
 		if start.size.Unpriced > 0 && start.size.Cost == 0 {
 			for _, size := range []*report.PlanSize{&p.Now, p.Settled, p.After} {

@@ -68,7 +68,7 @@ type question struct {
 	brief       bool // see limits
 }
 
-// NewPlanner returns a planner that shares the forecast and the effort budget of the cluster's rules.
+// NewPlanner returns a planner that shares its forecast, and its limit on simulation work, with the diagnostic rules for the cluster.
 func NewPlanner(c *scaledown.Cluster) *Planner {
 	return newPlanner(c, Options{}, scaledown.EffortOf(c), c.Settlement())
 }
@@ -77,7 +77,7 @@ func newPlanner(c *scaledown.Cluster, o Options, effort *scaledown.Effort, forec
 	p := &Planner{Options: o, facts: c, effort: effort, limits: smallLimits, workloads: readWorkloads(c.Snap), podsOf: map[string][]*corev1.Pod{},
 		results: map[question]*result{}, futures: map[time.Time]*outcome{}}
 	w := world{scaledown.OverlayOf(c)}
-	w.Known = scaledown.WithGroups(&w.Overlay)
+	w.Known = scaledown.InputsWithGroups(&w.Overlay)
 	if len(w.Cluster.Nodes) > scaledown.LargeCluster {
 		p.limits = largeLimits
 	}
@@ -88,7 +88,7 @@ func newPlanner(c *scaledown.Cluster, o Options, effort *scaledown.Effort, forec
 	}
 	p.start = p.newOutcome(w, forecast)
 	now := p.start.initialSize()
-	p.measure = scaledown.Measure(now)
+	p.measure = scaledown.SizeScorer(now)
 	average := p.measure(now) / float64(max(now.Nodes, 1))
 	p.least = max(average/10, 1e-6)
 	p.minStepSaving = max(p.least, min(p.measure(now)/400, average*0.9))
@@ -99,8 +99,8 @@ func newPlanner(c *scaledown.Cluster, o Options, effort *scaledown.Effort, forec
 // in a small cluster as many as pass over searchObjects pods and nodes.
 const minSearches, searchObjects = 8, 8_000
 
-// solve returns the search result for a question, and caches it. Each search gets half of the remaining effort, so that later questions get
-// some too.
+// solve searches for the steps that shrink the pools or free the node in q, and caches the result. Each search may use half of the
+// remaining simulation budget, so that some is left for later searches.
 func (p *Planner) solve(q question) *result {
 	if p.results[q] == nil {
 		if p.started++; p.started > max(minSearches, searchObjects/(1+len(p.facts.Pods)+len(p.facts.Nodes))) {
@@ -114,18 +114,18 @@ func (p *Planner) solve(q question) *result {
 	return p.results[q]
 }
 
-// StepsFor returns the steps of the plan for some NodePools or node groups. bounded says that the search ran out of effort.
+// StepsFor returns the plan steps that shrink some NodePools or node groups. bounded is true if the search stopped at its work limit.
 func (p *Planner) StepsFor(pools []string) (steps []Step, bounded bool) {
 	r := p.solve(question{pools: strings.Join(pools, "\n"), brief: p.limits.brief})
-	at := r.goal.start
+	current := r.goal.start
 	for _, st := range r.steps {
-		steps, at = append(steps, r.toStep(at, st)), st.outcome
+		steps, current = append(steps, r.toStep(current, st)), st.outcome
 	}
 	return steps, r.bounded
 }
 
-// StepFor returns the least risky change after which the autoscaler can remove a node. It has no edits if waiting is enough, and it is
-// nil if no change is known or the node goes anyway. bounded says that the search ran out of effort.
+// StepFor returns the least risky change after which the autoscaler can remove a node. The step has no edits if waiting is enough. It is
+// nil if no change is known or the node is removed anyway. bounded is true if the search stopped at its work limit.
 func (p *Planner) StepFor(node string) (step *Step, bounded bool) {
 	switch r := p.solve(question{node: node}); {
 	case len(r.steps) > 0:
@@ -137,7 +137,7 @@ func (p *Planner) StepFor(node string) (step *Step, bounded bool) {
 	}
 }
 
-// outcome is the result of simulating a world until the autoscalers have nothing left to do.
+// outcome is a forecast: the result of simulating a cluster until the autoscalers have nothing left to do.
 type outcome struct {
 	world world
 	*scaledown.Settlement
@@ -153,7 +153,7 @@ func (o *outcome) complete() bool { return o != nil && o.Complete() }
 
 // initialSize returns the size of the cluster before the simulation.
 func (o *outcome) initialSize() placement.Size {
-	now, _ := scaledown.Sizes(o.Settlement.Settlement)
+	now, _ := scaledown.TotalSizes(o.Settlement.Settlement)
 	return now
 }
 
@@ -172,8 +172,9 @@ func (p *Planner) newOutcome(w world, forecast *scaledown.Settlement) *outcome {
 	return o
 }
 
+// settledSize returns the size of the cluster once the simulated autoscalers have nothing left to do.
 func settledSize(s *placement.Settlement) placement.Size {
-	_, settled := scaledown.Sizes(s)
+	_, settled := scaledown.TotalSizes(s)
 	return settled
 }
 

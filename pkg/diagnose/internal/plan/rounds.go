@@ -12,15 +12,15 @@ import (
 // maxSingleSteps are chosen one by one. After that, the moves of one level are one step.
 const maxSingleSteps = 12
 
-// rounds yields the moves to try after some steps, in groups of which the earlier are preferred. A group is built only if those before
-// it had no step.
-func (s *search) rounds(at *outcome, taken int) iter.Seq[[]*move] {
+// moveBatches yields the candidate moves (sets of fixes) for the next plan step, in batches, the most preferred first. Batches are built
+// lazily, so the caller can stop at the first that works. current is the forecast after the stepsTaken steps so far.
+func (s *search) moveBatches(current *outcome, stepsTaken int) iter.Seq[[]*move] {
 	return func(yield func([]*move) bool) {
-		all := s.movesAt(at).moves
+		all := s.candidateMoves(current).moves
 		var later [][]*move
 		for tier := routine; tier <= s.goal.maxTier; tier++ {
 			for _, moves := range groupByLevel(all, tier) {
-				if many := len(moves) > s.limits.singleMoves || taken >= maxSingleSteps; many && s.node == "" {
+				if many := len(moves) > s.limits.singleMoves || stepsTaken >= maxSingleSteps; many && s.node == "" {
 					moves = []*move{mergeMoves(moves)}
 				}
 				fresh := slices.DeleteFunc(slices.Clone(moves), func(m *move) bool { return s.limits.postpone && s.triedBefore[m.key] })
@@ -32,22 +32,22 @@ func (s *search) rounds(at *outcome, taken int) iter.Seq[[]*move] {
 				return
 			}
 			later = nil
-			for moves := range s.followUps(at, tier) {
+			for moves := range s.followUpMoves(current, tier) {
 				if !yield(moves) {
 					return
 				}
 			}
 		}
 		if s.node != "" {
-			s.movesFromPlans(yield)
+			s.movesFromPoolPlans(yield)
 		}
 	}
 }
 
-// groupByLevel returns the moves of one tier, in groups of equal level. The moves must be sorted.
-func groupByLevel(moves []*move, of tier) (levels [][]*move) {
+// groupByLevel returns the moves of one tier, grouped by equal search order (see [level]). The moves must already be sorted.
+func groupByLevel(moves []*move, wanted tier) (levels [][]*move) {
 	for i, m := range moves {
-		if m.level.tier != of {
+		if m.level.tier != wanted {
 			continue
 		}
 		if i == 0 || m.level != moves[i-1].level {
@@ -58,17 +58,17 @@ func groupByLevel(moves []*move, of tier) (levels [][]*move) {
 	return levels
 }
 
-// followUps yields, for the first few unblocking moves, their combinations with the moves that their nodes need next. A blocked node is not
-// simulated, so what else it needs shows only once its blockers are removed.
-func (s *search) followUps(at *outcome, of tier) iter.Seq[[]*move] {
+// followUpMoves yields moves that combine the fixes that unblock a node with the fixes that the node needs next. A blocked node is not
+// simulated, so its further needs show only once it is unblocked. Only the first few unblocking moves of each tier are extended.
+func (s *search) followUpMoves(current *outcome, wanted tier) iter.Seq[[]*move] {
 	return func(yield func([]*move) bool) {
-		left := map[tier]int{}
-		for _, first := range s.movesAt(at).moves {
-			if !first.unblocks || first.level.tier > of || left[first.level.tier] == s.limits.followUps || s.exhausted() {
+		tried := map[tier]int{}
+		for _, first := range s.candidateMoves(current).moves {
+			if !first.unblocks || first.level.tier > wanted || tried[first.level.tier] == s.limits.followUps || s.shouldStop() {
 				continue
 			}
-			left[first.level.tier]++
-			for _, moves := range groupByLevel(s.combineWithFollowUps(at, first), of) {
+			tried[first.level.tier]++
+			for _, moves := range groupByLevel(s.combineWithFollowUps(current, first), wanted) {
 				if !yield(moves) {
 					return
 				}
@@ -77,23 +77,23 @@ func (s *search) followUps(at *outcome, of tier) iter.Seq[[]*move] {
 	}
 }
 
-// combineWithFollowUps simulates first, and returns its combination with each further move that then applies to the same nodes. The result
-// is cached.
-func (s *search) combineWithFollowUps(at *outcome, first *move) []*move {
+// combineWithFollowUps simulates the move first, and returns its combination with each further move that then targets one of the same
+// nodes. The result is cached.
+func (s *search) combineWithFollowUps(current *outcome, first *move) []*move {
 	joined, known := s.joined[first]
 	if known {
 		return joined
 	}
-	if lifted := s.simulateFixes(at, first.fixes); lifted.complete() {
-		for _, second := range s.movesAt(lifted).moves {
+	if afterFirst := s.simulateFixes(current, first.fixes); afterFirst.complete() {
+		for _, second := range s.candidateMoves(afterFirst).moves {
 			m := newMove(appendUnique(first.fixes, second.fixes...))
 			affordable := len(m.fixes) <= max(maxFixesPerNode, len(first.fixes)+1)
-			if !second.divisible && second.sharesNode(first) && affordable && s.movesAt(at).byKey[m.key] == nil {
+			if !second.divisible && second.sharesNode(first) && affordable && s.candidateMoves(current).byKey[m.key] == nil {
 				m.nodes, m.worth = first.nodes, first.worth
 				joined = append(joined, m)
 			}
 		}
-		delete(s.movers, lifted) // it holds a whole simulation
+		delete(s.movers, afterFirst) // it holds a whole simulation
 	}
 	slices.SortStableFunc(joined, func(a, b *move) int { return cmp.Or(a.level.compare(b.level), len(a.fixes)-len(b.fixes)) })
 	s.joined[first] = joined
@@ -109,10 +109,10 @@ func (m *move) sharesNode(other *move) bool {
 	return false
 }
 
-// movesFromPlans yields two moves for each pool's plan that removes the searched node, possibly as a side effect: the step that removes it,
-// and then all steps up to that one.
-func (s *search) movesFromPlans(yield func([]*move) bool) {
-	for r := range s.plans() {
+// movesFromPoolPlans reuses each pool's plan that removes the target node, possibly as a side effect. For each such plan it yields the
+// fixes of the step that removes the node, and then the fixes of all steps up to that one.
+func (s *search) movesFromPoolPlans(yield func([]*move) bool) {
+	for r := range s.poolPlans() {
 		last := slices.IndexFunc(r.steps, func(st step) bool { return st.Removed(s.node) })
 		if last < 0 || r.goal.start != s.goal.start {
 			continue
@@ -129,8 +129,8 @@ func (s *search) movesFromPlans(yield func([]*move) bool) {
 	}
 }
 
-// plans yields the plan of the node's pool, those of the other pools, and that of the whole cluster.
-func (s *search) plans() iter.Seq[*result] {
+// poolPlans yields the scale-down plan of the target node's pool, then the plans of the other pools, then that of the whole cluster.
+func (s *search) poolPlans() iter.Seq[*result] {
 	names := []string{scaledown.PoolOf(s.facts, s.node)}
 	for _, pool := range slices.Concat(s.start.Pools, s.start.Groups) {
 		if pool.Name != names[0] && pool.Now.Nodes > 0 {
@@ -143,7 +143,7 @@ func (s *search) plans() iter.Seq[*result] {
 	return func(yield func(*result) bool) {
 		for _, name := range names {
 			q := question{pools: name}
-			if s.results[q] == nil && s.exhausted() {
+			if s.results[q] == nil && s.shouldStop() {
 				continue
 			}
 			if !yield(s.Planner.solve(q)) {

@@ -45,7 +45,7 @@ type attemptKey struct {
 	key  string
 }
 
-// step is fixes and where they lead, after the steps before.
+// step is a set of fixes, with the forecast after they and all earlier steps are applied.
 type step struct {
 	fixes []*proposal
 	*outcome
@@ -57,6 +57,7 @@ type result struct {
 	steps []step
 }
 
+// newSearch returns a search for the pools or the node in q. It stops when the total simulation work exceeds limit.
 func (p *Planner) newSearch(q question, limit int) *search {
 	s := &search{Planner: p, node: q.node, brief: q.brief, goal: goal{start: p.start}, limit: limit, bounded: p.start.Bounded,
 		movers: map[*outcome]*moveCollector{}, joined: map[*move][]*move{}, failed: map[attemptKey]float64{}}
@@ -69,21 +70,21 @@ func (p *Planner) newSearch(q question, limit int) *search {
 // includesPool reports whether the search may propose fixes for a pool. It excludes pools with high turnover, because every step adds
 // evictions.
 func (s *search) includesPool(pool string) bool {
-	return (len(s.pools) == 0 || slices.Contains(s.pools, pool)) && !scaledown.Churns(s.facts, pool)
+	return (len(s.pools) == 0 || slices.Contains(s.pools, pool)) && !scaledown.HasDisruptiveTurnover(s.facts, pool)
 }
 
-// includesNode reports whether the search makes moves for a node of a pool.
+// includesNode reports whether the search may propose fixes for node n, which belongs to the named pool.
 func (s *search) includesNode(pool string, n *disruption.Node) bool {
 	return (s.node == "" || s.node == n.Name()) && s.includesPool(pool)
 }
 
-// exhausted reports whether the search has used up its effort or was cancelled. In the first case it marks the search as bounded.
-func (s *search) exhausted() bool {
+// shouldStop reports whether the search has exceeded its limit on simulation work or was cancelled. In the first case it sets s.bounded.
+func (s *search) shouldStop() bool {
 	s.bounded = s.bounded || s.effort.Spent > s.limit
 	return s.effort.Spent > s.limit || s.err != nil
 }
 
-// solve runs the search for one goal after the other, until one has a step.
+// solve tries the goals in order of preference, and returns the plan steps for the first goal that can be reached.
 func (s *search) solve() *result {
 	if !s.start.complete() || s.node != "" && !s.mayFreeNode() {
 		return &result{search: s}
@@ -103,8 +104,8 @@ func (s *search) solve() *result {
 	return &result{search: s}
 }
 
-// mayFreeNode reports whether a fix for the searched node is worth looking for. It is not if the node is removed anyway, has no pool, or
-// its pool must not get more evictions.
+// mayFreeNode reports whether it is worth searching for a fix that frees the target node. It is not if the node is removed anyway, has no
+// pool, or is in a pool that the search excludes, such as one with high node turnover.
 func (s *search) mayFreeNode() bool {
 	pool := scaledown.PoolOf(s.facts, s.node)
 	return pool != "" && s.includesPool(pool) && !s.start.Removed(s.node)
@@ -113,33 +114,33 @@ func (s *search) mayFreeNode() bool {
 // findSteps greedily chooses steps toward the current goal. A search for one node returns at most one step.
 func (s *search) findSteps() (steps []step) {
 	s.triedBefore = map[string]bool{}
-	for at := s.goal.start; at.complete() && !s.exhausted(); {
-		m, after := s.nextMove(at, len(steps))
+	for current := s.goal.start; current.complete() && !s.shouldStop(); {
+		m, after := s.nextMove(current, len(steps))
 		if m == nil {
 			break
 		}
 		if s.node != "" {
 			return []step{s.minimalStep(m, after)}
 		}
-		steps, at = append(steps, step{m.fixes, after}), after
+		steps, current = append(steps, step{m.fixes, after}), after
 	}
 	return s.simplifySteps(steps)
 }
 
-// nextMove returns the best move, with its outcome, from the first round of candidates in which one reaches the goal. It returns nil if
-// none does.
-func (s *search) nextMove(at *outcome, taken int) (*move, *outcome) {
+// nextMove picks the fixes for the next plan step. It returns the best move, with its forecast, from the first batch of candidates in
+// which one reaches the goal, or nil if none does. current is the forecast after the stepsTaken steps so far.
+func (s *search) nextMove(current *outcome, stepsTaken int) (*move, *outcome) {
 	var tried []*move
-	for moves := range s.rounds(at, taken) {
-		if s.brief && taken > 0 && slices.ContainsFunc(moves, func(m *move) bool { return m.divisible }) {
+	for moves := range s.moveBatches(current, stepsTaken) {
+		if s.brief && stepsTaken > 0 && slices.ContainsFunc(moves, func(m *move) bool { return m.divisible }) {
 			break
 		}
-		best, after := s.bestMove(at, moves)
-		if tried = append(tried, moves...); best == nil && !s.exhausted() {
+		best, after := s.bestMove(current, moves)
+		if tried = append(tried, moves...); best == nil && !s.shouldStop() {
 			continue
 		}
 		for _, m := range tried {
-			_, failed := s.failed[attemptKey{at, m.key}]
+			_, failed := s.failed[attemptKey{current, m.key}]
 			for _, part := range append(m.parts, m) {
 				s.triedBefore[part.key] = s.triedBefore[part.key] || failed || len(m.parts) > 0
 			}
@@ -149,34 +150,34 @@ func (s *search) nextMove(at *outcome, taken int) (*move, *outcome) {
 	return nil, nil
 }
 
-// bestMove simulates the moves and returns the one that saves the most per change. For a node it returns the first that frees it, which has
-// the fewest changes.
+// bestMove simulates the moves (sets of fixes) and returns the one that saves the most per change, with its forecast. A search for one node
+// returns the first move that frees the node, which has the fewest changes.
 func (s *search) bestMove(from *outcome, moves []*move) (best *move, after *outcome) {
-	var most float64
+	var bestSaving float64
 	for _, m := range moves {
-		cannotWin := best != nil && (s.node != "" || m.worth/m.changeCount() <= most)
-		if cannotWin || s.exhausted() {
+		cannotWin := best != nil && (s.node != "" || m.worth/m.changeCount() <= bestSaving)
+		if cannotWin || s.shouldStop() {
 			break
 		}
-		if m, o := s.tryMove(from, m); m != nil && (best == nil || s.saving(from, o)/m.changeCount() > most) {
-			best, after, most = m, o, s.saving(from, o)/m.changeCount()
+		if m, o := s.tryMove(from, m); m != nil && (best == nil || s.saving(from, o)/m.changeCount() > bestSaving) {
+			best, after, bestSaving = m, o, s.saving(from, o)/m.changeCount()
 		}
 	}
 	return best, after
 }
 
-// tryMove simulates a move and returns it with its outcome, or nil if it does not reach the goal. A divisible move is reduced to the fixes
-// that are needed.
+// tryMove simulates a move (a set of fixes) and returns it with the resulting forecast, or nil if it does not reach the goal. A move that
+// can be applied in part is trimmed to the fixes that are needed.
 func (s *search) tryMove(from *outcome, m *move) (*move, *outcome) {
 	key := attemptKey{from, m.key}
 	if saving, failed := s.failed[key]; failed && saving < s.goal.minSaving {
 		return nil, nil
 	}
-	part := *m
+	trimmed := *m
 	o := s.simulateFixes(from, m.fixes)
 	if o == nil && m.divisible {
-		part.fixes = applicableFixes(from.world, m.fixes)
-		o = s.simulateFixes(from, part.fixes)
+		trimmed.fixes = applicableFixes(from.world, m.fixes)
+		o = s.simulateFixes(from, trimmed.fixes)
 	}
 	if o != nil {
 		s.addDoubts(o.Doubts)
@@ -188,10 +189,10 @@ func (s *search) tryMove(from *outcome, m *move) (*move, *outcome) {
 		return nil, nil
 	}
 	if m.divisible {
-		part.fixes, o = s.shortestPrefix(from, part.fixes, o)
-		part.fixes, o = s.dropUnusedFixes(from, &part, o)
+		trimmed.fixes, o = s.shortestPrefix(from, trimmed.fixes, o)
+		trimmed.fixes, o = s.dropUnusedFixes(from, &trimmed, o)
 	}
-	return &part, o
+	return &trimmed, o
 }
 
 // simulateFixes applies the fixes to an outcome's cluster and returns the new forecast, or nil if they cannot be applied.
@@ -205,8 +206,8 @@ func (s *search) simulateFixes(from *outcome, fixes []*proposal) *outcome {
 	return o
 }
 
-// applyFixes returns w after the fixes, and their steps. It applies exactly the edits that the plan prints. ok is false if one cannot be
-// applied.
+// applyFixes returns the simulated cluster w with the fixes applied, and the steps that were applied, which are exactly those that the plan
+// prints. ok is false if a fix cannot be applied.
 func applyFixes(w world, fixes []*proposal) (_ world, all change.Steps, ok bool) {
 	var edits []change.Edit
 	for i, f := range fixes {
@@ -214,17 +215,17 @@ func applyFixes(w world, fixes []*proposal) (_ world, all change.Steps, ok bool)
 		if len(steps) == 0 {
 			return w, nil, false
 		}
-		ofPool := false
+		editsNodePool := false
 		for _, step := range steps {
 			for i, e := range step.Edits {
 				if e.Kind == "NodePool" {
 					step.Edits[i], _ = e.Resolved(w.Cluster.Pools[e.Name].Raw) // with fails the same way
-					ofPool = true
+					editsNodePool = true
 				}
 			}
 		}
 		// Only the steps for a NodePool depend on earlier ones. The others share a pass over the pods.
-		if all, edits = append(all, steps...), append(edits, steps.Edits()...); ofPool || i == len(fixes)-1 {
+		if all, edits = append(all, steps...), append(edits, steps.Edits()...); editsNodePool || i == len(fixes)-1 {
 			var err error
 			if w, err = w.withEdits(edits); err != nil {
 				return w, nil, false
@@ -245,7 +246,7 @@ func applicableFixes(w world, fixes []*proposal) (out []*proposal) {
 	return out
 }
 
-// addDoubts records the simulation's doubts, one for each reason.
+// addDoubts records the reasons why a simulation may be inaccurate, and skips reasons that are already recorded.
 func (s *search) addDoubts(doubts []placement.Doubt) {
 	for _, d := range doubts {
 		if !slices.ContainsFunc(s.doubts, func(have placement.Doubt) bool { return have.Why == d.Why }) {

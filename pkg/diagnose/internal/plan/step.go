@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 )
 
-// Step is a step of a plan, as the fix of an answer.
+// Step is one step of a scale-down plan, in the form that explain and scan show as a fix.
 type Step struct {
 	check.Remedy
 	Effect scaledown.Effect
@@ -33,7 +33,7 @@ func (r *result) toStep(from *outcome, st step) Step {
 	for _, needs := range []bool{false, true} {
 		for _, f := range st.fixes {
 			if f.forNeed == needs {
-				out.Lifts = append(out.Lifts, f.lifts)
+				out.Lifts = append(out.Lifts, f.removes)
 			}
 		}
 	}

@@ -5,13 +5,13 @@ import "slices"
 // halvings is how often the fixes of a move are halved in the search for the fewest.
 const halvings = 4
 
-// shortestPrefix finds, by a bounded binary search, the shortest prefix of the fixes that saves about as much as all of them, and returns
-// it with its outcome.
-func (s *search) shortestPrefix(from *outcome, fixes []*proposal, all *outcome) ([]*proposal, *outcome) {
-	low, high, best := 0, len(fixes), all
+// shortestPrefix uses a bounded binary search to find the shortest prefix of the fixes that saves about as much as all of them. It returns
+// the prefix with its forecast. withAll is the forecast with all the fixes.
+func (s *search) shortestPrefix(from *outcome, fixes []*proposal, withAll *outcome) ([]*proposal, *outcome) {
+	low, high, best := 0, len(fixes), withAll
 	for i := 0; i < halvings && high-low > 1 && s.err == nil; i++ {
 		middle := (low + high) / 2
-		if o := s.simulateFixes(from, fixes[:middle]); s.savesAboutAsMuch(from, o, all) {
+		if o := s.simulateFixes(from, fixes[:middle]); s.savesAboutAsMuch(from, o, withAll) {
 			high, best = middle, o
 		} else {
 			low = middle
@@ -20,7 +20,8 @@ func (s *search) shortestPrefix(from *outcome, fixes []*proposal, all *outcome) 
 	return fixes[:high:high], best
 }
 
-// dropUnusedFixes drops the fixes of a merged move whose target nodes all remain, unless that lowers the saving.
+// dropUnusedFixes removes from a merged move each fix that frees none of its target nodes, unless that lowers the saving. It returns the
+// remaining fixes with their forecast.
 func (s *search) dropUnusedFixes(from *outcome, m *move, after *outcome) ([]*proposal, *outcome) {
 	used := map[*proposal]bool{}
 	for _, part := range m.parts {
@@ -37,25 +38,25 @@ func (s *search) dropUnusedFixes(from *outcome, m *move, after *outcome) ([]*pro
 	return m.fixes, after
 }
 
-// savesAboutAsMuch reports whether o saves enough for a step, and nearly as much as the other outcome. The tolerance covers differences
-// that come from the order of packing.
-func (s *search) savesAboutAsMuch(from, o, as *outcome) bool {
-	return s.savesEnough(from, o) && s.saving(o, as) < max(s.goal.minSaving, s.saving(from, as)/50)
+// savesAboutAsMuch reports whether candidate saves enough for a plan step, and nearly as much as reference. Both are compared with from.
+// The tolerance covers differences that come from the order of bin packing.
+func (s *search) savesAboutAsMuch(from, candidate, reference *outcome) bool {
+	return s.savesEnough(from, candidate) && s.saving(candidate, reference) < max(s.goal.minSaving, s.saving(from, reference)/50)
 }
 
-// maxTrimmedPath is the most fixes for a node of which each is tried without.
+// maxTrimmedPath is the largest number of fixes for which minimalStep checks whether each fix can be left out.
 const maxTrimmedPath = 8
 
 // minimalStep returns the move as a step, without the fixes that are not needed to free the searched node.
 func (s *search) minimalStep(m *move, after *outcome) step {
-	path := step{m.fixes, after}
-	for i := len(m.fixes) - 1; i >= 0 && !m.unblocks && len(m.fixes) <= maxTrimmedPath && len(path.fixes) > 1 && !s.exhausted(); i-- {
-		without := slices.Delete(slices.Clone(path.fixes), i, i+1)
+	smallest := step{m.fixes, after}
+	for i := len(m.fixes) - 1; i >= 0 && !m.unblocks && len(m.fixes) <= maxTrimmedPath && len(smallest.fixes) > 1 && !s.shouldStop(); i-- {
+		without := slices.Delete(slices.Clone(smallest.fixes), i, i+1)
 		if o := s.simulateFixes(s.goal.start, without); s.reachesGoal(s.goal.start, m, o) {
-			path = step{without, o}
+			smallest = step{without, o}
 		}
 	}
-	return path
+	return smallest
 }
 
 // countSettingSteps counts the leading steps that change only NodePool or autoscaler settings, and so need no workload's owner.
@@ -75,7 +76,7 @@ func (s *search) simplifySteps(steps []step) (out []step) {
 	for _, f := range s.appendNeededFixes(kept, steps[settings:]) {
 		needed[f] = true
 	}
-	lists, first := make([][]*proposal, len(steps)), -1
+	lists, firstWithRequests := make([][]*proposal, len(steps)), -1
 	for i, st := range steps {
 		for _, f := range st.fixes {
 			switch {
@@ -83,33 +84,33 @@ func (s *search) simplifySteps(steps []step) (out []step) {
 			case f.sizing == nil:
 				lists[i] = append(lists[i], f)
 			default:
-				if first < 0 {
-					first = i
+				if firstWithRequests < 0 {
+					firstWithRequests = i
 				}
-				lists[first] = append(lists[first], f)
+				lists[firstWithRequests] = append(lists[firstWithRequests], f)
 			}
 		}
 	}
 	var fixes []*proposal // those of a step that no longer saves anything alone join the next
-	at, same := s.goal.start, true
+	current, unchanged := s.goal.start, true
 	for i, list := range lists {
 		o := steps[i].outcome
-		same = same && slices.Equal(list, steps[i].fixes)
+		unchanged = unchanged && slices.Equal(list, steps[i].fixes)
 		if fixes = append(fixes, list...); len(list) == 0 {
 			continue
 		}
-		if !same {
-			o = s.simulateFixes(at, fixes)
+		if !unchanged {
+			o = s.simulateFixes(current, fixes)
 		}
-		if s.savesEnough(at, o) {
-			out, at, fixes = append(out, step{fixes, o}), o, nil
+		if s.savesEnough(current, o) {
+			out, current, fixes = append(out, step{fixes, o}), o, nil
 		}
 	}
 	return out
 }
 
-// appendNeededFixes appends the fixes of steps to before, omitting each fix without which the saving is the same. It tries to omit the last
-// one first.
+// appendNeededFixes appends the fixes of steps to before, and leaves out each fix that a simulation shows to add no real saving. It tests
+// the fixes from last to first.
 func (s *search) appendNeededFixes(before []*proposal, steps []step) []*proposal {
 	kept := slices.Clip(before)
 	for _, st := range steps {

@@ -160,8 +160,8 @@ func longRunningContainers(pod *corev1.Pod) (names []string) {
 	return names
 }
 
-// loadOf averages a measurement over the pods that have it, as an HPA does.
-func loadOf(pods []*corev1.Pod, used func(*corev1.Pod, string, corev1.ResourceName) (float64, bool)) facts.Load {
+// averageLoad returns the average usage per pod, as an HPA computes it: over only the pods for which used has a measurement.
+func averageLoad(pods []*corev1.Pod, used func(*corev1.Pod, string, corev1.ResourceName) (float64, bool)) facts.Load {
 	return facts.Load{Replicas: len(pods), PerPod: func(container string, r corev1.ResourceName) (float64, bool) {
 		var sum, count float64
 		for _, pod := range pods {

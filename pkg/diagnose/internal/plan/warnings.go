@@ -10,8 +10,9 @@ import (
 // minAlike is the number of workloads from which one warning stands for all.
 const minAlike = 3
 
-// warningsOf lists the cautions of the fixes. The same change of many workloads, with the same kinds of caution, warns once.
-func warningsOf(fixes []*proposal) (out report.Cautions) {
+// mergedWarnings returns the warnings of the fixes without duplicates. If the same action gives similar warnings for three or more objects,
+// they are merged into one warning that names the other objects.
+func mergedWarnings(fixes []*proposal) (out report.Cautions) {
 	type alike struct {
 		cautions report.Cautions
 		targets  []string

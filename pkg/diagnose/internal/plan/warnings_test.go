@@ -20,7 +20,7 @@ func TestAlikeWarningsAreGivenOnce(t *testing.T) {
 		"three workloads": {[]*proposal{fix("web", "evict"), fix("api", "evict"), fix("db", "evict")}, 2},
 		"another change":  {[]*proposal{fix("web", "evict"), fix("api", "evict"), fix("db", "scale")}, 4},
 	} {
-		got := warningsOf(c.fixes)
+		got := mergedWarnings(c.fixes)
 		if len(got) != c.want {
 			t.Errorf("%s: %v", name, got)
 		}

@@ -8,8 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
 
-// checkWindows rejects a chosen schedule that no budget has.
-func checkWindows(pools map[string]*karpenter.NodePool, chosen []string) error {
+// validateSchedules returns an error if a chosen cron schedule is not the schedule of any NodePool disruption budget.
+func validateSchedules(pools map[string]*karpenter.NodePool, chosen []string) error {
 	known := map[string]bool{}
 	for _, pool := range pools {
 		for _, b := range pool.Disruption().Budgets {

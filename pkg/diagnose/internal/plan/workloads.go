@@ -6,7 +6,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// readWorkloads are the Deployments, StatefulSets and DaemonSets that were read, by workloadName.
+// readWorkloads returns the snapshot's Deployments, StatefulSets and DaemonSets, keyed by "Kind namespace/name".
 func readWorkloads(s *snapshot.Snapshot) map[string]*facts.Workload {
 	out := map[string]*facts.Workload{}
 	for _, w := range facts.ReadWorkloads(s) {

@@ -5,7 +5,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 )
 
-// world is the cluster after the steps so far.
+// world is the simulated cluster, with the edits of the plan's steps so far applied.
 type world struct{ scaledown.Overlay }
 
 // withEdits returns a copy of w with the edits applied.

@@ -9,9 +9,9 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-// Thousandths is an amount of a resource that is given in thousandths of its
-// unit: bytes as a binary quantity, CPU as in a manifest, everything else as a decimal.
-func Thousandths(name corev1.ResourceName, amount int64) string {
+// FormatMilli formats an amount that is given in thousandths of the resource's unit. Bytes become a binary quantity such as "1Gi", CPU is
+// written as in a manifest, and other resources as a decimal.
+func FormatMilli(name corev1.ResourceName, amount int64) string {
 	if IsBytes(name) && amount%1000 == 0 {
 		return resource.NewQuantity(amount/1000, resource.BinarySI).String()
 	}
@@ -33,11 +33,10 @@ func IsBytes(name corev1.ResourceName) bool {
 	return name == corev1.ResourceMemory || name == corev1.ResourceEphemeralStorage || strings.HasPrefix(string(name), corev1.ResourceHugePagesPrefix)
 }
 
-// Readable is an amount in thousandths as a person reads it: bytes to two decimals of
-// their largest unit.
-func Readable(name corev1.ResourceName, n int64) string {
+// FormatMilliRounded is like [FormatMilli], but rounds a long byte quantity to two decimals of its largest unit, such as "1.25Gi".
+func FormatMilliRounded(name corev1.ResourceName, n int64) string {
 	if !IsBytes(name) || n%1000 != 0 || n < 1<<10*1000 {
-		return Thousandths(name, n)
+		return FormatMilli(name, n)
 	}
 	bytes := n / 1000
 	if exact := resource.NewQuantity(bytes, resource.BinarySI).String(); len(exact) <= len("1000Gi") {

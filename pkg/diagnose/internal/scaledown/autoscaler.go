@@ -18,34 +18,34 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// StatusFile is where a bundle has the autoscaler's status.
+// StatusFile is the path of Cluster Autoscaler's status in a bundle.
 const StatusFile = "cluster/cluster-autoscaler-status.yaml"
 
-// Autoscaler is what is known of the Cluster Autoscaler itself.
+// Autoscaler holds Cluster Autoscaler's status, version and flags, as far as the snapshot shows them.
 type Autoscaler struct {
-	// Status is empty where statusErr says why.
+	// Status is empty if StatusErr is set.
 	Status    autoscaler.Status
 	StatusErr error
-	// controller is what shows that it runs; no source where nothing does.
+	// controller is the pod or Deployment that runs Cluster Autoscaler. Its Source is empty if none was found.
 	controller report.Evidence
 	Tag        string // of its image; "" where that is not known
 	Settings   autoscaler.Settings
-	// FlagsKnown: its command line was read.
+	// FlagsKnown is set if Cluster Autoscaler's command line was read.
 	FlagsKnown bool
 	// Started is when the pod with these settings was created; zero without one.
 	Started time.Time
 	// args are those that Settings were parsed from, if FlagsKnown.
 	args []string
-	// stated are the flags that the user passed.
-	stated map[string]string
-	// Hosted: a cloud provider runs it, with defaults of its own.
+	// userFlags are the flags that the user passed with --autoscaler-args.
+	userFlags map[string]string
+	// Hosted is set if a cloud provider runs Cluster Autoscaler, with defaults of its own.
 	Hosted   bool
 	provider support.Provider
-	// matches tie the nodes to the groups. They are empty if there are too many of both.
+	// matches assign the nodes to node groups. They are empty if there are too many nodes and groups to compare.
 	matches autoscaler.Matches
 }
 
-// Autoscaler reads what the snapshot tells of it, once.
+// Autoscaler returns Cluster Autoscaler's status, version and flags. It reads them from the snapshot on the first call.
 func (c *Cluster) Autoscaler() *Autoscaler {
 	if c.autoscaler == nil {
 		c.autoscaler = c.readAutoscaler()
@@ -53,23 +53,25 @@ func (c *Cluster) Autoscaler() *Autoscaler {
 	return c.autoscaler
 }
 
+// readAutoscaler reads Cluster Autoscaler's status ConfigMap, version and flags, and matches the nodes to its node groups. Without a pod
+// or Deployment, it assumes the version of the API server and the provider's default flags.
 func (c *Cluster) readAutoscaler() *Autoscaler {
 	version, _ := autoscaler.VersionOf(c.Snap.Manifest().Server)
 	version.Guessed = true
 	s := &Autoscaler{Settings: autoscaler.ParseArgs(c.options.AutoscalerArgs, version)}
-	s.stated = s.Settings.Set
+	s.userFlags = s.Settings.Set
 	text, err := c.Snap.File(StatusFile)
 	if err == nil {
 		s.Status, err = autoscaler.ParseStatus(text)
 	}
 	s.StatusErr = err
-	for _, k := range c.autoscalerContainers() {
-		s.controller = report.Evidence{Source: k.Source, Field: "image", Value: k.Container.Image, Means: "the Cluster Autoscaler's controller"}
-		if v, ok := autoscaler.VersionOf(ImageTag(k.Container.Image)); ok {
-			s.Tag, version = ImageTag(k.Container.Image), v
+	for _, controller := range c.autoscalerContainers() {
+		s.controller = report.Evidence{Source: controller.Source, Field: "image", Value: controller.Container.Image, Means: "the Cluster Autoscaler's controller"}
+		if v, ok := autoscaler.VersionOf(ImageTag(controller.Container.Image)); ok {
+			s.Tag, version = ImageTag(controller.Container.Image), v
 		}
-		args := append(append([]string{}, k.Container.Command...), k.Container.Args...)
-		s.FlagsKnown, s.Started = len(args) > 0, k.Created
+		args := append(append([]string{}, controller.Container.Command...), controller.Container.Args...)
+		s.FlagsKnown, s.Started = len(args) > 0, controller.Created
 		s.args = append(args, c.options.AutoscalerArgs...)
 		s.Settings = autoscaler.ParseArgs(s.args, version)
 		if s.FlagsKnown {
@@ -77,14 +79,14 @@ func (c *Cluster) readAutoscaler() *Autoscaler {
 		}
 	}
 	if s.controller.Source == "" {
-		s.host(c.findProvider(support.ClusterAutoscaler), c.options.AutoscalerArgs)
+		s.applyProviderDefaults(c.findProvider(support.ClusterAutoscaler), c.options.AutoscalerArgs)
 	}
 	s.Status.Groups = autoscaler.MergeGroups(s.Status.Groups, s.Settings.Groups)
-	c.matchNodes(s)
+	c.matchNodesToGroups(s)
 	return s
 }
 
-// autoscalerContainers are those of its controllers, of pods that run first.
+// autoscalerContainers returns the Cluster Autoscaler containers of active pods, followed by those of Deployments that have replicas.
 func (c *Cluster) autoscalerContainers() []Controller {
 	var out []Controller
 	for i := range c.Pods {
@@ -109,15 +111,17 @@ func (c *Cluster) autoscalerContainers() []Controller {
 	return out
 }
 
-// mostTies bounds how many pairs of a node and a group are compared.
-const mostTies = 1 << 22
+// maxNodeGroupPairs bounds how many pairs of a node and a group are compared.
+const maxNodeGroupPairs = 1 << 22
 
+// TooManyTies reports whether there are too many nodes and node groups to match every node against every group.
 func (c *Cluster) TooManyTies(groups []autoscaler.Group) bool {
-	return len(groups)*len(c.Nodes) > mostTies
+	return len(groups)*len(c.Nodes) > maxNodeGroupPairs
 }
 
-// matchNodes also gives each declared group its size.
-func (c *Cluster) matchNodes(s *Autoscaler) {
+// matchNodesToGroups assigns the nodes that Karpenter does not manage to Cluster Autoscaler's node groups, and stores the result in s. A
+// group that is known only from a --nodes flag gets its size from the matched nodes.
+func (c *Cluster) matchNodesToGroups(s *Autoscaler) {
 	groups := s.Status.Groups
 	if len(groups) == 0 || c.TooManyTies(groups) {
 		return
@@ -136,31 +140,31 @@ func (c *Cluster) matchNodes(s *Autoscaler) {
 	}
 }
 
-// host puts the provider's defaults beneath the stated arguments.
-func (s *Autoscaler) host(p support.Provider, stated []string) {
+// applyProviderDefaults sets Cluster Autoscaler's settings to the cloud provider's default flags, overridden by the user's arguments.
+func (s *Autoscaler) applyProviderDefaults(p support.Provider, userArgs []string) {
 	var args []string
 	for flag, value := range p.Values(s.Settings.Version.Release()) {
 		args = append(args, "--"+string(flag)+"="+value)
 	}
 	s.provider, s.Hosted = p, p.Hosted()
-	s.Settings = autoscaler.ParseArgs(append(args, stated...), s.Settings.Version)
-	s.Settings.Set = s.stated
+	s.Settings = autoscaler.ParseArgs(append(args, userArgs...), s.Settings.Version)
+	s.Settings.Set = s.userFlags
 }
 
-// Runs: something shows that there is a Cluster Autoscaler.
+// Runs reports whether there is evidence of a Cluster Autoscaler: its pod or Deployment, a --nodes flag, or its status ConfigMap.
 func (s *Autoscaler) Runs() bool {
 	return s.controller.Source != "" || len(s.Settings.Groups) > 0 || s.StatusErr == nil || errors.Is(s.StatusErr, autoscaler.ErrNothingYet)
 }
 
-// StatusSource is the ConfigMap of its status.
+// StatusSource returns the reference to Cluster Autoscaler's status ConfigMap, for use as the source of evidence.
 func (s *Autoscaler) StatusSource() string {
 	return "api:configmaps/" + cmp.Or(s.Status.Namespace, "kube-system") + "/cluster-autoscaler-status"
 }
 
-// EmptiedNode is what becomes of a node in the simulation of its removal.
+// EmptiedNode returns how this version of Cluster Autoscaler treats a drained node while it simulates the node's removal.
 func (s *Autoscaler) EmptiedNode() autoscaler.Emptied { return s.Settings.Version.Emptied() }
 
-// Logs reads what the autoscaler says; nil where its pods are not in the cluster.
+// Logs returns the kubectl logs command for Cluster Autoscaler, or nil if its pod or Deployment was not found.
 func (s *Autoscaler) Logs() change.Steps {
 	parts := strings.Split(strings.TrimPrefix(s.controller.Source, "api:"), "/")
 	if len(parts) != 3 {
@@ -169,29 +173,29 @@ func (s *Autoscaler) Logs() change.Steps {
 	return change.Inspect(parts[1], "logs", parts[0]+"/"+parts[2])
 }
 
-// shown is the evidence that it runs.
-func (s *Autoscaler) shown() report.Evidence {
+// runningEvidence returns the evidence that Cluster Autoscaler runs: its status ConfigMap, or else its pod or Deployment.
+func (s *Autoscaler) runningEvidence() report.Evidence {
 	if s.StatusErr == nil {
 		return report.Evidence{Source: s.StatusSource(), Field: "status.autoscalerStatus", Value: check.Truncate(s.Status.Running, 60), Means: "Cluster Autoscaler last updated this status at " + check.UTC(s.Status.Time)}
 	}
 	return s.controller
 }
 
-// staleStatus is how old a status may be that tells of now. It is written every scan, 10 s by default.
-const staleStatus = 10 * time.Minute
+// maxStatusAge is the age above which Cluster Autoscaler's status is out of date. It is written at every scan, by default every 10s.
+const maxStatusAge = 10 * time.Minute
 
-// Writes: its status is there and is of the last minutes, so that it runs.
+// Writes reports whether Cluster Autoscaler's status ConfigMap was read and is up to date, which shows that the autoscaler is running.
 func (c *Cluster) Writes() bool {
 	s := c.Autoscaler()
 	return s.StatusErr == nil && !s.Stale(c.At)
 }
 
-// Stale: the status is too old to tell of the moment.
+// Stale reports whether Cluster Autoscaler's status was last updated more than 10 minutes before the given time.
 func (s *Autoscaler) Stale(at time.Time) bool {
-	return s.StatusErr == nil && !s.Status.Time.IsZero() && at.Sub(s.Status.Time) > staleStatus
+	return s.StatusErr == nil && !s.Status.Time.IsZero() && at.Sub(s.Status.Time) > maxStatusAge
 }
 
-// NoteAutoscaler leaves gaps for what is not known of it.
+// NoteAutoscaler records in c.Gaps what is not known about Cluster Autoscaler: a missing or stale status, and unread or invalid flags.
 func (c *Cluster) NoteAutoscaler() {
 	s := c.Autoscaler()
 	if len(s.Settings.Groups) > 0 {
@@ -207,14 +211,14 @@ func (c *Cluster) NoteAutoscaler() {
 		if s.controller.Source != "" {
 			reason = strings.TrimPrefix(s.controller.Source, "api:") + " shows no command line"
 		}
-		costs, fix := "defaults were assumed, so findings that depend on a flag are at most likely", "collect its pod or Deployment with the arguments, or pass them in --autoscaler-args"
+		consequence, fix := "defaults were assumed, so findings that depend on a flag are at most likely", "collect its pod or Deployment with the arguments, or pass them in --autoscaler-args"
 		if s.Hosted {
 			reason, fix = "the provider runs it outside the cluster", s.provider.Settings
 		}
 		if s.Unpublished(autoscaler.FlagUtilization) {
-			costs = s.provider.Name + " removes more nodes than the assumed defaults do"
+			consequence = s.provider.Name + " removes more nodes than the assumed defaults do"
 		}
-		c.Gaps.AddText("Cluster Autoscaler flags", reason, costs, fix)
+		c.Gaps.AddText("Cluster Autoscaler flags", reason, consequence, fix)
 	}
 	var invalid []string
 	for _, arg := range s.Settings.Invalid {
@@ -226,25 +230,26 @@ func (c *Cluster) NoteAutoscaler() {
 	}
 }
 
-// NoteStatus leaves a gap where there is no status to read.
-func (c *Cluster) NoteStatus(costs string) {
+// NoteStatus records in c.Gaps that Cluster Autoscaler's status could not be read, if so. consequence says what is unknown as a result.
+func (c *Cluster) NoteStatus(consequence string) {
 	switch err := c.Autoscaler().StatusErr; {
 	case errors.Is(err, fs.ErrNotExist):
-		c.Gaps.AddText(StatusFile, "not found", costs, "")
+		c.Gaps.AddText(StatusFile, "not found", consequence, "")
 	case errors.Is(err, autoscaler.ErrNothingYet): // it was read
-		c.Gaps.AddError(StatusFile, err, costs, "")
+		c.Gaps.AddError(StatusFile, err, consequence, "")
 	default:
-		c.Gaps.AddError(StatusFile, err, costs, "get configmaps such as kube-system/cluster-autoscaler-status")
+		c.Gaps.AddError(StatusFile, err, consequence, "get configmaps such as kube-system/cluster-autoscaler-status")
 	}
 }
 
-// Setting is the evidence of a flag: as given, or its default.
-func (s *Autoscaler) Setting(flag, value, means string) report.Evidence {
-	if text, ok := s.stated[flag]; ok {
-		return report.Evidence{Source: "flag:--autoscaler-args", Field: "--" + flag, Value: check.Truncate(text, 60), Means: means}
+// Setting returns the evidence for a flag of Cluster Autoscaler: its value from --autoscaler-args or from the controller's command line,
+// or else defaultValue. meaning explains the flag's effect to the user.
+func (s *Autoscaler) Setting(flag, defaultValue, meaning string) report.Evidence {
+	if text, ok := s.userFlags[flag]; ok {
+		return report.Evidence{Source: "flag:--autoscaler-args", Field: "--" + flag, Value: check.Truncate(text, 60), Means: meaning}
 	}
 	if text, ok := s.Settings.Set[flag]; ok {
-		return report.Evidence{Source: s.controller.Source, Field: "--" + flag, Value: check.Truncate(text, 60), Means: means}
+		return report.Evidence{Source: s.controller.Source, Field: "--" + flag, Value: check.Truncate(text, 60), Means: meaning}
 	}
 	source := s.controller.Source
 	if !s.FlagsKnown {
@@ -253,12 +258,12 @@ func (s *Autoscaler) Setting(flag, value, means string) report.Evidence {
 	if _, own := s.provider.Values(s.Settings.Version.Release())[support.Feature(flag)]; own {
 		source = "assumed:default of " + s.provider.Name
 	}
-	return report.Evidence{Source: source, Field: "--" + flag, Value: value, Means: means + " (the default)"}
+	return report.Evidence{Source: source, Field: "--" + flag, Value: defaultValue, Means: meaning + " (the default)"}
 }
 
-// FlagConfidence is the confidence that a flag leaves: its value may be another one.
+// FlagConfidence returns the highest confidence for a finding that depends on the flag. It is lower if the flag's value is only assumed.
 func (s *Autoscaler) FlagConfidence(flag string) report.Confidence {
-	switch _, stated := s.stated[flag]; {
+	switch _, stated := s.userFlags[flag]; {
 	case s.Unpublished(flag):
 		return report.Possible
 	case flag != "" && !s.FlagsKnown && !stated:
@@ -267,33 +272,33 @@ func (s *Autoscaler) FlagConfidence(flag string) report.Confidence {
 	return report.Proven
 }
 
-// Unpublished reports whether the provider is known to run with another value than the assumed one.
+// Unpublished reports whether the cloud provider is known to use another value for the flag than the assumed default. It is false if the
+// user passed the flag with --autoscaler-args.
 func (s *Autoscaler) Unpublished(flag string) bool {
-	_, stated := s.stated[flag]
+	_, stated := s.userFlags[flag]
 	return !stated && slices.Contains(s.provider.Unpublished, support.Feature(flag))
 }
 
-// AutoscalerEvent: the Cluster Autoscaler wrote it.
-func AutoscalerEvent(e corev1.Event) bool {
+// IsAutoscalerEvent reports whether Cluster Autoscaler recorded the event.
+func IsAutoscalerEvent(e corev1.Event) bool {
 	return e.Source.Component == autoscaler.EventSource || e.ReportingController == autoscaler.EventSource
 }
 
-// NodeGroups are the names of the Cluster Autoscaler's node groups as they can
-// be asked for: their last part where that is of one group alone.
+// NodeGroups returns the sorted names of Cluster Autoscaler's node groups, each shortened to its last path segment if that is unique.
 func (c *Cluster) NodeGroups() []string {
-	return sortedUnique(shortNames(c.Autoscaler().Status.Groups))
+	return sortedUnique(shortGroupNames(c.Autoscaler().Status.Groups))
 }
 
-// shortNames are in the order of the groups.
-func shortNames(groups []autoscaler.Group) []string {
-	alike := map[string]int{}
+// shortGroupNames returns, in order, the last path segment of each group's name, or the full name if that segment is empty or not unique.
+func shortGroupNames(groups []autoscaler.Group) []string {
+	counts := map[string]int{}
 	for _, g := range groups {
-		alike[g.Name[strings.LastIndex(g.Name, "/")+1:]]++
+		counts[g.Name[strings.LastIndex(g.Name, "/")+1:]]++
 	}
 	var out []string
 	for _, g := range groups {
 		name := g.Name[strings.LastIndex(g.Name, "/")+1:]
-		if name == "" || alike[name] > 1 {
+		if name == "" || counts[name] > 1 {
 			name = g.Name
 		}
 		out = append(out, name)
@@ -301,24 +306,24 @@ func shortNames(groups []autoscaler.Group) []string {
 	return out
 }
 
-// AutoscalerNote says that an autoscaler runs whose node groups are not known;
-// "" where none shows, or they are.
+// AutoscalerNote returns a message that Cluster Autoscaler is running but its status, which lists the node groups, could not be read. It
+// returns "" if the status was read or no Cluster Autoscaler was detected.
 func (c *Cluster) AutoscalerNote() string {
 	s := c.Autoscaler()
 	if s.StatusErr == nil || !s.Runs() {
 		return ""
 	}
-	shown := "its status shows it"
+	evidence := "its status shows it"
 	if s.controller.Source != "" {
-		shown = strings.TrimPrefix(s.controller.Source, "api:")
+		evidence = strings.TrimPrefix(s.controller.Source, "api:")
 	}
 	if errors.Is(s.StatusErr, fs.ErrNotExist) {
-		return fmt.Sprintf("Cluster Autoscaler is running (%s), but neither a status nor a --nodes argument names its node groups: explain a node, or pass --autoscaler-args nodes=MIN:MAX:NAME", shown)
+		return fmt.Sprintf("Cluster Autoscaler is running (%s), but neither a status nor a --nodes argument names its node groups: explain a node, or pass --autoscaler-args nodes=MIN:MAX:NAME", evidence)
 	}
-	return fmt.Sprintf("Cluster Autoscaler is running (%s) and has no disruption budgets; its node groups are listed in %s: %s", shown, StatusFile, check.Truncate(s.StatusErr.Error(), 200))
+	return fmt.Sprintf("Cluster Autoscaler is running (%s) and has no disruption budgets; its node groups are listed in %s: %s", evidence, StatusFile, check.Truncate(s.StatusErr.Error(), 200))
 }
 
-// GroupNamed finds a group by its whole name, or by the last part of it.
+// GroupNamed finds a node group of Cluster Autoscaler by its full name, or by the end of its path if only one group matches.
 func (c *Cluster) GroupNamed(name string) (*autoscaler.Group, bool) {
 	var found []*autoscaler.Group
 	groups := c.Autoscaler().Status.Groups

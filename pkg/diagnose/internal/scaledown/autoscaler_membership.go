@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Membership ties a node to the Cluster Autoscaler.
+// Membership describes which node group of Cluster Autoscaler a node belongs to, and how certain that is.
 type Membership struct {
 	*Autoscaler
 	// Belongs says how sure it is that the node is in a node group, Tie by what.
@@ -31,28 +31,31 @@ func (n *Node) Autoscaled() *Membership {
 	return n.membership
 }
 
+// findMembership determines the node's Cluster Autoscaler node group, or returns nil if nothing indicates one. For a member, it also
+// records which data that the scale-down rules need could not be read.
 func (n *Node) findMembership() *Membership {
 	if !n.NotKarpenters() {
 		return nil
 	}
 	c := n.in
-	a := &Membership{Autoscaler: c.Autoscaler(), node: n}
-	if !a.match() {
+	membership := &Membership{Autoscaler: c.Autoscaler(), node: n}
+	if !membership.findEvidence() {
 		return nil
 	}
 	c.NoteAutoscaler()
 	c.Gaps.AddError("cluster/pods.json", n.OwnPodsErr(), "other pods that block scale-down are unknown", "collect pods (list) of all namespaces")
 	c.Gaps.AddError("cluster/poddisruptionbudgets.json", c.PDBsErr, "PodDisruptionBudgets that block scale-down, or make a kube-system pod evictable, are unknown", "collect poddisruptionbudgets (list) of all namespaces")
 	c.Gaps.AddError("cluster/events.json", c.EventsErr, "a scale-down cooldown after a scale-up or a failed scale-down cannot be detected", "collect events (list) of all namespaces")
-	n.noteUnreadControllers()
-	if a.Belongs != report.Proven {
-		c.Gaps.AddText("node group membership", "no API object records it; only the node's provider ID and labels indicate it", "that Cluster Autoscaler manages the node is "+string(a.Belongs)+", as are the findings that depend on it", "compare with the node groups configured in Cluster Autoscaler")
+	n.recordUnreadControllers()
+	if membership.Belongs != report.Proven {
+		c.Gaps.AddText("node group membership", "no API object records it; only the node's provider ID and labels indicate it", "that Cluster Autoscaler manages the node is "+string(membership.Belongs)+", as are the findings that depend on it", "compare with the node groups configured in Cluster Autoscaler")
 	}
-	return a
+	return membership
 }
 
-// match finds evidence that the node is in a node group, and sets the confidence.
-func (a *Membership) match() bool {
+// findEvidence reports whether anything shows that Cluster Autoscaler manages the node. It stores the evidence in a.Tie, and the
+// confidence in a.Belongs.
+func (a *Membership) findEvidence() bool {
 	node := a.node.State.Node
 	found := a.matchByName() || a.matchByCount()
 	for _, key := range []string{autoscaler.ToBeDeletedTaint, autoscaler.DeletionCandidateTaint} {
@@ -61,7 +64,7 @@ func (a *Membership) match() bool {
 			return true
 		}
 	}
-	if e, ok := a.node.LastEvent(AutoscalerEvent); ok {
+	if e, ok := a.node.LastEvent(IsAutoscalerEvent); ok {
 		a.Belongs, a.Tie = report.Proven, a.node.in.EventEvidence(e, "Cluster Autoscaler recorded an event for the node")
 		return true
 	}
@@ -72,42 +75,43 @@ func (a *Membership) match() bool {
 // matched.
 func (a *Membership) matchByName() bool {
 	groups := a.Status.Groups
-	tie, tied := a.matches.Ties[a.node.State.Node.Name]
+	match, matched := a.matches.Ties[a.node.State.Node.Name]
 	if a.matches.Ties == nil {
-		tie, tied = autoscaler.TieOf(a.node.State.Node, groups)
+		match, matched = autoscaler.TieOf(a.node.State.Node, groups)
 	}
-	if tied {
-		if len(tie.Groups) == 1 {
-			a.Group = &groups[tie.Groups[0]]
+	if matched {
+		if len(match.Groups) == 1 {
+			a.Group = &groups[match.Groups[0]]
 		} else {
-			for _, i := range tie.Groups {
+			for _, i := range match.Groups {
 				a.OneOf = append(a.OneOf, &groups[i])
 			}
 		}
-		means := "names node group " + groups[tie.Groups[0]].Name
-		if n := len(tie.Groups); n > 1 {
-			means = fmt.Sprintf("names %d node groups, %s the first", n, groups[tie.Groups[0]].Name)
+		means := "names node group " + groups[match.Groups[0]].Name
+		if n := len(match.Groups); n > 1 {
+			means = fmt.Sprintf("names %d node groups, %s the first", n, groups[match.Groups[0]].Name)
 		}
-		if tie.Counted {
-			means = "the number of such nodes matches node group " + groups[tie.Groups[0]].Name
-			if len(tie.Groups) > 1 {
-				means = fmt.Sprintf("the number of such nodes matches %d node groups", len(tie.Groups))
+		if match.Counted {
+			means = "the number of such nodes matches node group " + groups[match.Groups[0]].Name
+			if len(match.Groups) > 1 {
+				means = fmt.Sprintf("the number of such nodes matches %d node groups", len(match.Groups))
 			}
 		}
-		a.Belongs, a.Tie = report.Likely, a.node.Field(tie.Field, check.Truncate(tie.Value, 200), check.Truncate(means, 300))
-		if tie.Exact {
+		a.Belongs, a.Tie = report.Likely, a.node.Field(match.Field, check.Truncate(match.Value, 200), check.Truncate(means, 300))
+		if match.Exact {
 			a.Belongs = report.Proven
 		}
 	}
-	return tied
+	return matched
 }
 
-// matchByCount infers membership from the node counts in the status, or else from the presence of an autoscaler.
+// matchByCount reports whether the node may be in a node group, judging by the node counts in Cluster Autoscaler's status, or else by the
+// mere presence of the autoscaler. It sets the confidence and the evidence, and the group if only one is possible.
 func (a *Membership) matchByCount() bool {
 	if !a.Runs() {
 		return false
 	}
-	a.Belongs, a.Tie = report.Possible, a.shown()
+	a.Belongs, a.Tie = report.Possible, a.runningEvidence()
 	if a.StatusErr != nil {
 		// Without a status, a worker is assumed to be in a group, unless other nodes match the declared ones.
 		othersMatch := len(a.matches.Ties) > 0
@@ -146,7 +150,8 @@ func (a *Membership) matchByCount() bool {
 // IsControlPlane reports whether the node has a control plane role. Such a node is rarely in a node group.
 func IsControlPlane(node *corev1.Node) bool { return autoscaler.IsControlPlane(node) }
 
-// Unmanaged reports whether the autoscalers' objects were read, and neither autoscaler is known to manage the node.
+// Unmanaged reports whether neither Karpenter nor Cluster Autoscaler is known to manage the node. It is false if too little was read to
+// tell.
 func (n *Node) Unmanaged() bool {
 	if !n.NotKarpenters() {
 		return false
@@ -159,8 +164,8 @@ func (n *Node) Unmanaged() bool {
 	return karpenterChecked || deployments == nil || n.in.Autoscaler().Runs()
 }
 
-// Considered returns the node's membership if Cluster Autoscaler's scale-down rules apply to it. It is nil if the node may be in no
-// group, or is already being removed.
+// Considered returns the node's group membership if Cluster Autoscaler considers the node for scale-down. It returns nil if the node is
+// not likely to be in a node group, or is already being removed.
 func (n *Node) Considered() *Membership {
 	a := n.Autoscaled()
 	if a == nil || a.Belongs == report.Possible {
@@ -172,12 +177,12 @@ func (n *Node) Considered() *Membership {
 	return a
 }
 
-// AllAtMinimum reports whether the node is in one of several groups, none of which may lose a node.
+// AllAtMinimum reports whether the node could be in any of several node groups, and all of them are at their minimum size.
 func (a *Membership) AllAtMinimum() bool {
 	return len(a.OneOf) > 0 && !slices.ContainsFunc(a.OneOf, func(g *autoscaler.Group) bool { return g.Min == 0 || g.Room() > 0 })
 }
 
-// inKnownGroup reports whether the node is at least likely in one particular group. a may be nil.
+// inKnownGroup reports whether the node's group is identified, with a confidence of likely or proven. The receiver may be nil.
 func (a *Membership) inKnownGroup() bool {
 	return a != nil && a.Group != nil && a.Belongs != report.Possible
 }

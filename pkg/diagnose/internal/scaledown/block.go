@@ -36,7 +36,7 @@ type Block struct {
 // Blocker returns the entry for the block's check in the table of blockers.
 func (b Block) Blocker() Blocker { return blockers[b.Check] }
 
-// Object names what has to change for the block to end.
+// Object returns the kind and name of the object that must change to unblock the node: a PDB, a workload, a NodePool or the node itself.
 func (b Block) Object() string {
 	switch {
 	case len(b.PDBs) > 0:
@@ -67,7 +67,7 @@ func (b Block) Cause() Cause {
 		cause.Key = b.PDBs[0].Namespace + "/" + b.PDBs[0].Name
 		subject = PDBName(cause.Key, b.PDBs[0])
 	case len(b.Pods) > 0:
-		cause.Key, subject = WorkloadName(b.Pods[0]), SourceName(b.Pods[0])
+		cause.Key, subject = WorkloadName(b.Pods[0]), OwnerOrOperatorName(b.Pods[0])
 	}
 	if row.NameOf != "" && subject != "" {
 		cause.Name = fmt.Sprintf(row.NameOf, subject)
@@ -75,14 +75,15 @@ func (b Block) Cause() Cause {
 	return cause
 }
 
-// BlocksOf turns the failed checks of one of Karpenter's nodes into blocks. The pods of one PodDisruptionBudget are one block.
+// BlocksOf converts the failed disruption checks of a Karpenter node to Blocks, which include the pods, PodDisruptionBudgets and NodePool
+// that a fix needs. Pods that fail the same check for the same PodDisruptionBudgets share one Block.
 func (f *Fixer) BlocksOf(n *disruption.Node, failed []disruption.Blocker) (blocks []Block) {
-	for _, one := range failed {
-		b := Block{Check: Check(one.Check), Node: n, Until: one.Until}
-		if i := slices.IndexFunc(n.Pods, func(p *corev1.Pod) bool { return p.Name == one.Pod.Name && p.Namespace == one.Pod.Namespace }); i >= 0 {
+	for _, blocker := range failed {
+		b := Block{Check: Check(blocker.Check), Node: n, Until: blocker.Until}
+		if i := slices.IndexFunc(n.Pods, func(p *corev1.Pod) bool { return p.Name == blocker.Pod.Name && p.Namespace == blocker.Pod.Namespace }); i >= 0 {
 			b.Pods = []*corev1.Pod{n.Pods[i]}
 		}
-		for _, name := range one.PDBs {
+		for _, name := range blocker.PDBs {
 			if pdb := f.pdbNamed(name); pdb != nil {
 				b.PDBs = append(b.PDBs, pdb)
 			}
@@ -107,15 +108,16 @@ func addBlock(blocks []Block, b Block) []Block {
 	return blocks
 }
 
-// Blocks are all that keeps Karpenter from consolidating a node, with the PodDisruptionBudgets that do-not-disrupt hides.
-func (f *Fixer) Blocks(v *placement.Verdict) (blocks []Block) {
+// ConsolidationBlocks returns everything that keeps Karpenter from consolidating a node. That includes the PodDisruptionBudgets that
+// would block a pod once its do-not-disrupt annotation is removed.
+func (f *Fixer) ConsolidationBlocks(v *placement.Verdict) (blocks []Block) {
 	if pool := f.poolOf(v.Node); v.NoBudget && pool != nil {
 		blocks = append(blocks, f.budgetBlock(v.Node, pool, v.Reason))
 	}
 	return append(blocks, f.withHiddenPDBs(f.BlocksOf(v.Node, v.Blockers))...)
 }
 
-// DriftBlocks are all that keeps Karpenter from replacing a drifted node. ok is false for any other node.
+// DriftBlocks returns everything that keeps Karpenter from replacing a drifted node. ok is false if the node has not drifted.
 func (f *Fixer) DriftBlocks(v *placement.Verdict) (blocks []Block, ok bool) {
 	pool := f.poolOf(v.Node)
 	if pool == nil || !v.Node.NodeClaim.IsTrue(karpenter.ConditionDrifted) {
@@ -157,9 +159,9 @@ func (f *Fixer) withHiddenPDBs(blocks []Block) []Block {
 	return blocks
 }
 
-// Needs returns the settings and scheduling constraints that may keep a Karpenter node even without blockers. Those that take a simulation
-// are known only for a node without blockers.
-func (f *Fixer) Needs(v *placement.Verdict) (needs []Block) {
+// ReasonsNeeded returns the settings and scheduling constraints that may make Karpenter keep a node even if nothing blocks it, such
+// as NodePool limits or a topology spread. Those that only a simulation finds are known only for a node without blockers.
+func (f *Fixer) ReasonsNeeded(v *placement.Verdict) (needs []Block) {
 	pool := f.poolOf(v.Node)
 	if pool == nil {
 		return nil
@@ -174,7 +176,7 @@ func (f *Fixer) Needs(v *placement.Verdict) (needs []Block) {
 	if v.Why != "" && v.Why != placement.SpotToSpotOff {
 		add(Check(v.Why))
 	}
-	if v.Decision != placement.Delete && f.longTimerRuns() { // the pod's main constraint may be another one
+	if v.Decision != placement.Delete && f.hasLongConsolidateAfterWait() { // the pod's main constraint may be another one
 		add(Check(placement.ByConsolidateAfter))
 	}
 	if v.Need == nil {
@@ -193,13 +195,13 @@ func (f *Fixer) Needs(v *placement.Verdict) (needs []Block) {
 	return needs
 }
 
-// ConstraintBlock is the scheduling constraint that keeps a pod off the other nodes.
+// ConstraintBlock returns the Block for the scheduling constraint that keeps a pod of node n from moving to another node.
 func ConstraintBlock(n *disruption.Node, need *placement.Need) Block {
 	return Block{Check: Check(need.Constraint.Kind), Node: n, Pods: []*corev1.Pod{need.Pod}, Key: need.Constraint.Key}
 }
 
-// GroupBlocks are all that keeps Cluster Autoscaler from removing a node. needs are the part that may also end by other changes, such
-// as lower requests.
+// GroupBlocks returns everything that keeps Cluster Autoscaler from removing a node. blocks each need their own fix. needs are high
+// utilization and pods that fit nowhere else, which other changes, such as lower requests, may also resolve.
 func (f *Fixer) GroupBlocks(v *placement.GroupVerdict) (blocks, needs []Block) {
 	for _, why := range v.Bars {
 		if b := (Block{Check: Check(why), Node: v.Node, Group: v}); why == placement.NotUnderutilized {

@@ -34,10 +34,10 @@ type Blocker struct {
 	Fixes func(*Fixer, Block) []FixOption
 }
 
-// BlockerOf returns the row of a check. TestEveryCheckHasARow ensures that there is one.
+// BlockerOf returns the finding code, name and fixes for a scale-down check. TestEveryCheckHasARow ensures that every check has an entry.
 func BlockerOf[C ~string](check C) Blocker { return blockers[Check(check)] }
 
-// HeadlineFor is the format of a pool's headline for a finding's code, or "".
+// HeadlineFor returns the format string of a pool's headline for a finding code, with %s for the number of nodes, or "" if there is none.
 func HeadlineFor(code report.Code) string {
 	for _, b := range blockers {
 		if b.Code == code && b.Headline != "" {
@@ -58,7 +58,7 @@ var (
 
 var blockers = map[Check]Blocker{
 	// Karpenter: the NodePool.
-	CheckBudget: {Code: report.BudgetZeroAlways, Name: "disruption budget", Ends: "the budget is raised", Fixes: (*Fixer).openBudget},
+	CheckBudget: {Code: report.BudgetZeroAlways, Name: "disruption budget", Ends: "the budget is raised", Fixes: (*Fixer).raiseZeroBudget},
 	Check(disruption.CheckPolicyWhenEmpty): {Code: report.PolicyWhenEmpty, Name: "consolidationPolicy: WhenEmpty", Ends: "the policy is changed",
 		Fixes: (*Fixer).consolidateUnderutilized},
 	Check(disruption.CheckConsolidationNever): {Code: report.ConsolidationNever, Name: "consolidateAfter: Never", Ends: "a duration is set",

@@ -19,20 +19,20 @@ const (
 	ReasonFreesNothing report.Reason = "FreesNothing"     // the cluster settles at no lower cost after the fix
 )
 
-// Blocks reports whether a finding keeps a node from being removed.
-func Blocks(f check.Finding) bool {
+// BlocksRemoval reports whether a finding keeps a node from being removed.
+func BlocksRemoval(f check.Finding) bool {
 	// A drain that was held for long looks overdue in the moment that it is released.
 	released := f.Code == report.DrainStuck && f.Reason == "PodsNotEvicted"
-	moot := f.Severity == report.Info && f.Code.Has(report.Budgeted)
+	informational := f.Severity == report.Info && f.Code.Has(report.Budgeted)
 	hidden := f.Code == report.ShrinkBlockerUnknown // a cause only where the removal is overdue
-	if released || moot {
+	if released || informational {
 		return false
 	}
 	return (f.Code.Has(report.Blocker) || hidden) && f.Plays() == report.RoleCause
 }
 
-// Drifted reports whether the findings about a node say that Karpenter will replace it, whatever that saves.
-func Drifted(findings []check.Finding) bool { return check.Has(findings, report.DriftQueued) }
+// HasDriftFinding reports whether a node's findings say that Karpenter will replace it because of drift, regardless of any saving.
+func HasDriftFinding(findings []check.Finding) bool { return check.Has(findings, report.DriftQueued) }
 
 // HasDrifted reports whether Karpenter has marked a node as drifted.
 func HasDrifted(c *Cluster, node string) bool {
@@ -40,32 +40,33 @@ func HasDrifted(c *Cluster, node string) bool {
 	return n != nil && n.State.NodeClaim != nil && n.State.NodeClaim.IsTrue(karpenter.ConditionDrifted)
 }
 
-// IsWidespreadDrift reports whether a finding is about a drifted node of a pool in which several nodes, and a tenth of all, have drifted.
+// IsWidespreadDrift reports whether the finding is about a drifted node, in a pool where several nodes, and at least 10%, have drifted.
 func IsWidespreadDrift(pool *report.PoolSummary, f check.Finding) bool {
-	return Drifted([]check.Finding{f}) && pool.Drifted > 1 && 10*pool.Drifted >= pool.Now.Nodes
+	return HasDriftFinding([]check.Finding{f}) && pool.Drifted > 1 && 10*pool.Drifted >= pool.Now.Nodes
 }
 
-// DependsOnConsolidation reports whether only consolidation would remove the node. Drift and drains do so even if it is needed.
+// DependsOnConsolidation reports whether only consolidation would remove the node with these findings. A drifted or cordoned node is
+// replaced or drained even if its capacity is needed.
 func DependsOnConsolidation(findings []check.Finding) bool {
-	return !Drifted(findings) && !check.Has(findings, report.NodeCordoned)
+	return !HasDriftFinding(findings) && !check.Has(findings, report.NodeCordoned)
 }
 
-// BlocksOnlyConsolidation reports whether a finding prevents consolidation but not the replacement of a drifted node. Drift needs a place
-// for the pods, at any price.
+// BlocksOnlyConsolidation reports whether a finding prevents consolidation but not the replacement of a drifted node. That replacement
+// only requires that the pods fit somewhere, even at a higher cost.
 func BlocksOnlyConsolidation(f check.Finding) bool {
 	aboutSaving := f.Code.Has(report.Need) && f.Code != report.PodsFitNowhere
 	return f.Code.Has(report.ConsolidationOnly) || aboutSaving
 }
 
-// AboutSize reports whether a finding says why nodes stay or that they can be removed, as opposed to a fault of the NodePool.
-func AboutSize(f check.Finding) bool {
+// IsAboutPoolSize reports whether a finding explains why nodes are kept or can be removed, as opposed to reporting a fault of the NodePool.
+func IsAboutPoolSize(f check.Finding) bool {
 	return f.Code.Has(report.Need | report.Liftable | report.Forecast)
 }
 
-// ReasonEndlessCooldown is that of a cooldown which scale-ups keep restarting.
+// ReasonEndlessCooldown marks a scale-down cooldown that never ends, because scale-ups keep restarting it.
 const ReasonEndlessCooldown report.Reason = "CooldownKeepsRestarting"
 
-// StopsScaleDown reports whether no other fix frees a node while the finding lasts.
+// StopsScaleDown reports whether the finding is a cooldown that keeps restarting. While that lasts, no other fix can free a node.
 func StopsScaleDown(f check.Finding) bool { return f.Reason == ReasonEndlessCooldown }
 
 // HasSimulatedFixes reports whether the fixes of a finding are checked by running the rules again.
@@ -74,14 +75,14 @@ func HasSimulatedFixes(f check.Finding) bool {
 	return heldDrain || f.Code.Has(report.Simulated|report.Budgeted|report.Need)
 }
 
-// Simulable reports whether a remedy has edits whose effect on the cluster is known. Of deletions, only that of a
-// PodDisruptionBudget is.
-func Simulable(f check.Finding, r check.Remedy) bool {
+// CanSimulate reports whether the effect of remedy r for finding f can be simulated. The remedy must edit objects, and may delete only
+// overlapping PodDisruptionBudgets.
+func CanSimulate(f check.Finding, r check.Remedy) bool {
 	return len(r.Steps.Edits()) > 0 && (r.Steps.Effect() != change.Deletes || f.Code == report.SeveralPDBs)
 }
 
-// Persists reports whether a finding after a fix is the one that the fix was for.
-func Persists(before, after check.Finding) bool {
+// IsSameFinding reports whether a finding after a simulated fix is the same problem as the finding before it.
+func IsSameFinding(before, after check.Finding) bool {
 	switch {
 	case before.Code != after.Code || before.Subject != after.Subject:
 		return false
@@ -93,17 +94,17 @@ func Persists(before, after check.Finding) bool {
 	return before.Reason == after.Reason && before.Key == after.Key
 }
 
-// NeededNodes counts the nodes of a pool that would stay without any blocker too.
-func NeededNodes(pool *report.PoolSummary) int {
+// CountNeededNodes counts the nodes of a pool that the autoscaler would keep even if nothing blocked their removal.
+func CountNeededNodes(pool *report.PoolSummary) int {
 	return CountNodes(pool, func(v report.NodeVerdict) bool {
 		return v.Verdict == report.FateNeeded || v.Unblocked == report.FateNeeded
 	})
 }
 
-// CountNodes counts the nodes of a pool by their verdict.
-func CountNodes(pool *report.PoolSummary, is func(report.NodeVerdict) bool) (nodes int) {
+// CountNodes counts the nodes of a pool whose verdict satisfies matches.
+func CountNodes(pool *report.PoolSummary, matches func(report.NodeVerdict) bool) (nodes int) {
 	for _, v := range pool.Nodes {
-		if is(v) {
+		if matches(v) {
 			nodes++
 		}
 	}

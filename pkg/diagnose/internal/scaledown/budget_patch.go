@@ -16,8 +16,8 @@ import (
 
 const budgetsPath = "/spec/disruption/budgets"
 
-// BudgetPatch returns the JSON patch that changes a NodePool's disruption budgets to a new weekly schedule. Every fix of budgets uses it.
-// It has no steps if the list stays the same, and the patch fails if an entry that it edits has changed since it was read.
+// BudgetPatch returns the JSON patch that changes a NodePool's disruption budgets to a new weekly schedule, or no steps if they stay the
+// same. The patch fails if an entry that it edits has changed since it was read. Every fix of budgets uses this function.
 func BudgetPatch(pool *karpenter.NodePool, rules karpenter.Rules, changed week.Week) (change.Steps, error) {
 	written, err := changed.Write()
 	if err != nil {
@@ -34,7 +34,7 @@ func BudgetPatch(pool *karpenter.NodePool, rules karpenter.Rules, changed week.W
 		k := slices.IndexFunc(written.Entries, func(e week.Entry) bool { return e.Origin == i })
 		if k < 0 {
 			removals = append([]change.Op{guard, {Op: "remove", Path: path}}, removals...) // the last first, so that indexes hold
-		} else if ops := fieldOps(path, &old[i], &written.Entries[k]); len(ops) > 0 {
+		} else if ops := budgetFieldOps(path, &old[i], &written.Entries[k]); len(ops) > 0 {
 			edits = append(append(edits, guard), ops...)
 		}
 	}
@@ -50,15 +50,15 @@ func BudgetPatch(pool *karpenter.NodePool, rules karpenter.Rules, changed week.W
 	return change.JSONPatch(change.NodePool(pool.Name), ops...), nil
 }
 
-// fieldOps returns the JSON patch operations that turn the budget at path from before into after.
-func fieldOps(path string, before, after *week.Entry) (ops []change.Op) {
-	old, now := budgetFields(before), budgetFields(after)
+// budgetFieldOps returns the JSON patch operations that turn the budget at path from before into after.
+func budgetFieldOps(path string, before, after *week.Entry) (ops []change.Op) {
+	old, next := budgetFields(before), budgetFields(after)
 	for _, name := range slices.Concat([]string{"nodes", "reasons", "schedule", "duration"}, slices.Sorted(maps.Keys(before.Unknown))) {
-		op := change.Op{Op: "replace", Path: path + "/" + strings.NewReplacer("~", "~0", "/", "~1").Replace(name), Value: now[name]}
+		op := change.Op{Op: "replace", Path: path + "/" + strings.NewReplacer("~", "~0", "/", "~1").Replace(name), Value: next[name]}
 		switch {
-		case reflect.DeepEqual(old[name], now[name]):
+		case reflect.DeepEqual(old[name], next[name]):
 			continue
-		case now[name] == nil:
+		case next[name] == nil:
 			op.Op = "remove"
 		case old[name] == nil:
 			op.Op = "add"
@@ -102,14 +102,14 @@ func ReasonNames(reasons []karpenter.Reason) []string {
 	return names
 }
 
-// UTCOffset is how many minutes the viewer's time zone is ahead of UTC.
+// UTCOffset returns how many minutes the user's time zone is ahead of UTC.
 func UTCOffset(c *Cluster) int {
 	_, seconds := c.At.In(c.ClockZone()).Zone()
 	return seconds / 60
 }
 
-// WithBudgets adds to a remedy the list of budgets that its edits result in, and the rows of the week that change. They are derived
-// from the patch itself, so the screen cannot differ from the command.
+// WithBudgets returns the remedy with the NodePool disruption budgets that result from its edits, and the changes to their weekly schedule.
+// Both are derived from the patch itself, so that the output cannot differ from what the command does.
 func WithBudgets(c *Cluster, r check.Remedy) check.Remedy {
 	edits := r.Steps.Edits()
 	i := slices.IndexFunc(edits, func(e change.Edit) bool { return e.Kind == "NodePool" && c.Karpenter.Pools[e.Name] != nil })
@@ -123,7 +123,7 @@ func WithBudgets(c *Cluster, r check.Remedy) check.Remedy {
 		if e.Object != edits[i].Object {
 			continue
 		}
-		if patched, err = Patched(&patched, e); err != nil {
+		if patched, err = PatchedNodePool(&patched, e); err != nil {
 			return r
 		}
 	}
@@ -131,8 +131,8 @@ func WithBudgets(c *Cluster, r check.Remedy) check.Remedy {
 	return r
 }
 
-// BudgetChange returns the budgets of an edited pool, and the rows of the week that change. Both are nil if the budgets are the same.
-// There is no list if a budget keeps an unknown field, which a pasted list would drop.
+// BudgetChange returns the disruption budgets of an edited NodePool, and the changes to its weekly schedule. Both are nil if the budgets
+// are unchanged. budgets is also nil if a budget has an unknown field, which the user would drop by pasting the list.
 func BudgetChange(c *Cluster, pool, edited *karpenter.NodePool) (budgets []report.BudgetEntry, rows []report.WeekChange) {
 	before, after := week.Of(pool, c.Release.Rules), week.Of(edited, c.Release.Rules)
 	sameEntry := func(a, b week.Entry) bool { return reflect.DeepEqual(budgetFields(&a), budgetFields(&b)) }
@@ -150,8 +150,8 @@ func BudgetChange(c *Cluster, pool, edited *karpenter.NodePool) (budgets []repor
 	return budgets, rows
 }
 
-// RaiseBudgets returns the schedule with value as the limit for the reasons, in each weekly budget that tooLow selects. Every other reason
-// and time stays as it is.
+// RaiseBudgets returns the weekly schedule in which each budget that tooLow selects allows value nodes for the given disruption reasons.
+// Other reasons and other times keep their limits.
 func RaiseBudgets(w week.Week, reasons []karpenter.Reason, value week.Value, tooLow func(*week.Entry) bool) week.Week {
 	for i := range w.Entries {
 		e := &w.Entries[i]

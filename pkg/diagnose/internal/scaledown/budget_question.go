@@ -32,5 +32,5 @@ type PoolSource struct {
 	Invalid string
 }
 
-// BudgetQuestionOf returns the question that the cluster was read for.
+// BudgetQuestionOf returns the user's options for checking NodePool disruption budgets, with which the cluster was read.
 func BudgetQuestionOf(c *Cluster) BudgetQuestion { return c.options.Budgets }

@@ -21,7 +21,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// Cluster holds a snapshot's nodes and autoscalers at one moment. Gaps lists what could not be read.
+// Cluster holds a snapshot's nodes and autoscalers at one point in time. Gaps lists the data that could not be read.
 type Cluster struct {
 	Snap *snapshot.Snapshot
 	At   time.Time
@@ -87,8 +87,8 @@ type Cluster struct {
 	continues func() *Settlement
 }
 
-// Read builds the Cluster from a snapshot, evaluated at the given time. Missing objects are recorded as gaps when a rule needs them, not
-// here.
+// Read builds the Cluster from a snapshot, evaluated at the given time. Objects that could not be read are recorded in gaps later, when a
+// rule needs them.
 func Read(s *snapshot.Snapshot, at time.Time, gaps *gap.Log, o Options) *Cluster {
 	c := &Cluster{options: o, Snap: s, At: at, Gaps: gaps, Zone: o.Zone, Ahead: o.Ahead, nodes: map[*disruption.Node]*Node{}, effort: &Effort{}, turnovers: &turnovers{},
 		recovering: map[*policyv1.PodDisruptionBudget]bool{}}
@@ -133,28 +133,28 @@ func (c *Cluster) buildModel() {
 	c.Release = readVersion(c, o.KarpenterVersion)
 	c.readPools(o.NodePools)
 	c.hostedKarpenter = c.findProvider(support.Karpenter)
-	c.applySettings()
+	c.applyKarpenterSettings()
 }
 
-// Cached marks a result that is computed once, and keeps its gaps for every question that uses it.
+// Cached tracks a result that is computed once. It keeps the missing data that the computation recorded, so that every caller reports it.
 type Cached struct {
 	found bool
 	gaps  gap.Log
 }
 
-// Once runs find on the first call, and adds its gaps to the current log on every call.
-func (c *Cluster) Once(l *Cached, find func()) {
-	if !l.found {
-		l.found = true
-		all := c.Gaps
-		c.Gaps = &l.gaps
-		find()
-		c.Gaps = all
+// Once runs compute only on the first call with this cache. Every call adds the missing data that compute recorded to c.Gaps.
+func (c *Cluster) Once(cache *Cached, compute func()) {
+	if !cache.found {
+		cache.found = true
+		outer := c.Gaps
+		c.Gaps = &cache.gaps
+		compute()
+		c.Gaps = outer
 	}
-	c.Gaps.Join(&l.gaps)
+	c.Gaps.Join(&cache.gaps)
 }
 
-// NoteIn sets the log in which gaps are recorded from now on.
+// NoteIn sets the log in which the cluster records data that could not be read.
 func (c *Cluster) NoteIn(gaps *gap.Log) { c.Gaps = gaps }
 
 // DecodeCustomList decodes a list of custom resources from the snapshot. The objects that can be decoded are returned together with the
@@ -191,7 +191,7 @@ func (c *Cluster) EventsOn(kind, name string) []corev1.Event {
 	return out
 }
 
-// PodMetricsOf is the sample of the Metrics API, which is parsed at most once for a cluster.
+// PodMetricsOf returns the cluster's pod usage sample from the Metrics API, which is parsed at most once.
 func PodMetricsOf(c *Cluster) facts.PodMetrics {
 	if c.podMetrics == nil {
 		c.podMetrics = facts.ReadPodMetrics(c.Snap)
@@ -199,5 +199,5 @@ func PodMetricsOf(c *Cluster) facts.PodMetrics {
 	return c.podMetrics
 }
 
-// SharePodMetrics gives the cluster a sample that the caller has too, because a large one takes as much memory as the pods.
+// SharePodMetrics makes the cluster reuse the caller's Metrics API sample, because a second copy can take as much memory as all the pods.
 func SharePodMetrics(c *Cluster, metrics facts.PodMetrics) { c.podMetrics = metrics }

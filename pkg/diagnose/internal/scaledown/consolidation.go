@@ -7,19 +7,20 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Consolidation is what Karpenter does with the node alone, once nothing blocks it. It is nil for a node that is not Karpenter's.
+// Consolidation simulates Karpenter's single-node consolidation of this node, as if nothing blocked it, and caches the verdict. It returns
+// nil for a node that Karpenter does not manage.
 func (n *Node) Consolidation() *placement.Verdict {
 	if n.verdict == nil && n.State.Managed() {
 		n.in.Planner().Limit(baseVerdictEffort + n.in.effortBySize())
 		n.verdict = n.in.Planner().Consolidate(n.State)
 	}
 	if n.verdict != nil {
-		n.notePlacementGaps(len(n.verdict.Moves) > 0)
+		n.recordPlacementGaps(len(n.verdict.Moves) > 0)
 	}
 	return n.verdict
 }
 
-// IsNeed reports whether a code says that a node's pods have nowhere better to run, as opposed to a blocker that could be lifted.
+// IsNeed reports whether a finding code says that a node is needed because its pods have no better place, as opposed to being blocked.
 func IsNeed(code report.Code) bool { return code.Has(report.Need) }
 
 // Cause is one reason for which nodes stay, with its owner.

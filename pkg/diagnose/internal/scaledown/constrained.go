@@ -25,46 +25,48 @@ type ConstrainedPod struct {
 // maxConstraintChecks bounds the pairs of a pod and a node whose constraints are checked.
 const maxConstraintChecks = 2_000_000
 
-// Constrained reports whether a spread or an anti-affinity keeps the pod off every node that would otherwise take it.
+// Constrained reports whether a topology spread or pod anti-affinity keeps the pod off every node that would otherwise accept it. The
+// result names the node that comes closest, and the constraint that excludes that node.
 func (n *Node) Constrained(pod placement.Pod) (ConstrainedPod, bool) {
-	a := ConstrainedPod{Pod: pod}
-	kept := n.in.podTopology().Of(pod.Pod, n.State)
-	if pod.Stuck || !kept.Constrained() {
-		return a, false
+	result := ConstrainedPod{Pod: pod}
+	constraints := n.in.podTopology().Of(pod.Pod, n.State)
+	if pod.Stuck || !constraints.Constrained() {
+		return result, false
 	}
 	kinds := map[floor.Kind]int{}
-	all := true
+	allExcluded := true
 	ok := n.in.Planner().Places(pod.Pod, n.State, func(target *disruption.Node) bool {
-		bar := kept.Bar(target)
+		violation := constraints.Bar(target)
 		n.in.bars++
-		if all = bar != nil && n.in.bars <= maxConstraintChecks; !all {
+		if allExcluded = violation != nil && n.in.bars <= maxConstraintChecks; !allExcluded {
 			return false
 		}
-		kinds[bar.Constraint.Kind]++
-		a.Barred++
-		if free := kept.Without(&bar.Constraint, target) == nil; a.improvedBy(bar, free) {
-			a.Bar, a.Target, a.Free = bar, target, free
+		kinds[violation.Constraint.Kind]++
+		result.Barred++
+		if onlyViolation := constraints.Without(&violation.Constraint, target) == nil; result.isBetterTarget(violation, onlyViolation) {
+			result.Bar, result.Target, result.Free = violation, target, onlyViolation
 		}
 		return true
 	})
 	if n.in.bars > maxConstraintChecks {
 		n.in.Gaps.AddText("pods that scheduling constraints exclude from every other node", "there are too many pods and nodes to simulate", "topology spread or anti-affinity may block more nodes than reported", "")
 	}
-	if a.Kind = floor.AntiAffinity; kinds[floor.TopologySpread] >= kinds[floor.AntiAffinity] {
-		a.Kind = floor.TopologySpread
+	if result.Kind = floor.AntiAffinity; kinds[floor.TopologySpread] >= kinds[floor.AntiAffinity] {
+		result.Kind = floor.TopologySpread
 	}
-	return a, ok && all && a.Bar != nil
+	return result, ok && allExcluded && result.Bar != nil
 }
 
-// improvedBy reports whether another node comes closer to taking the pod than Target does.
-func (a ConstrainedPod) improvedBy(bar *floor.Bar, free bool) bool {
+// isBetterTarget reports whether a node with the given constraint violation comes closer to accepting the pod than a.Target does.
+// onlyViolation means that the node violates no other constraint.
+func (a ConstrainedPod) isBetterTarget(violation *floor.Bar, onlyViolation bool) bool {
 	switch {
 	case a.Bar == nil:
 		return true
-	case free != a.Free:
-		return free
+	case onlyViolation != a.Free:
+		return onlyViolation
 	}
-	return isCloserToFitting(bar, a.Bar)
+	return isCloserToFitting(violation, a.Bar)
 }
 
 // isCloserToFitting reports whether a violates its constraint by less than b: by excess skew for two topology spreads, and otherwise by
@@ -98,20 +100,21 @@ func (a ConstrainedPod) Arithmetic() string {
 	return fmt.Sprintf("%d with the pod - 0 on a new node that Karpenter could launch = %d > maxSkew %d", a.Bar.Skew, a.Bar.Skew, c.MaxSkew)
 }
 
+// Evidence returns the constraint that keeps the pod off the other nodes, and the topology label of the node that comes closest.
 func (a ConstrainedPod) Evidence() []report.Evidence {
 	c := a.Bar.Constraint
-	bearer, means := a.Pod.Pod, "a node must satisfy this constraint to run the pod"
+	constraintOwner, means := a.Pod.Pod, "a node must satisfy this constraint to run the pod"
 	if a.Bar.Inverse && a.Bar.Other != nil {
-		bearer, means = a.Bar.Other, "its constraint; it selects pod "+PodName(a.Pod.Pod)
+		constraintOwner, means = a.Bar.Other, "its constraint; it selects pod "+PodName(a.Pod.Pod)
 	}
 	value := fmt.Sprintf("%s, selects %s", c.Key, check.Truncate(c.Selector(), 200))
 	if c.Kind == floor.TopologySpread {
 		value = fmt.Sprintf("%s, maxSkew %d, DoNotSchedule, selects %s", c.Key, c.MaxSkew, check.Truncate(c.Selector(), 200))
 	}
-	of := fmt.Sprintf("has the fewest matching pods of the %s passing every other check: %d", check.Plural(a.Barred, "node"), a.Bar.Count)
+	targetMeaning := fmt.Sprintf("has the fewest matching pods of the %s passing every other check: %d", check.Plural(a.Barred, "node"), a.Bar.Count)
 	if a.Bar.Other != nil {
-		of += ", such as " + PodName(a.Bar.Other)
+		targetMeaning += ", such as " + PodName(a.Bar.Other)
 	}
-	return []report.Evidence{PodField(bearer, c.Path, value, means),
-		{Source: "api:nodes/" + a.Target.Node.Name, Field: "metadata.labels[" + c.Key + "]", Value: check.Truncate(a.Bar.Domain, 200), Means: of}}
+	return []report.Evidence{PodFieldEvidence(constraintOwner, c.Path, value, means),
+		{Source: "api:nodes/" + a.Target.Node.Name, Field: "metadata.labels[" + c.Key + "]", Value: check.Truncate(a.Bar.Domain, 200), Means: targetMeaning}}
 }

@@ -31,14 +31,14 @@ func (c *Cluster) Annotate(all []PodAnnotation, r report.Remedy) report.Remedy {
 	return out
 }
 
-// FitFixes are the changes with which a pod would fit on another node.
+// FitFixes returns the changes that would let a pod fit on another node.
 //
 // Deprecated: Use the remedies of a report, which are checked.
 func (n *Node) FitFixes(pod placement.Pod) []report.Remedy {
 	return check.Finding{Remedies: n.FitRemedies(pod)}.Output().Remedies
 }
 
-// OnlyFinalizer is the finding for a node that only a finalizer keeps.
+// OnlyFinalizer returns the finding for a Node object that a finalizer keeps after its instance is gone.
 //
 // Deprecated: Use the findings of a report.
 func (n *Node) OnlyFinalizer(finalizer string) (report.Finding, bool) {
@@ -46,14 +46,14 @@ func (n *Node) OnlyFinalizer(finalizer string) (report.Finding, bool) {
 	return f.Output(), ok
 }
 
-// Blocks is the finding for a PodDisruptionBudget that allows no eviction.
+// Blocks returns the finding for a PodDisruptionBudget that allows no eviction of the pods.
 //
 // Deprecated: Use the findings of a report.
 func (n *Node) Blocks(pdb *policyv1.PodDisruptionBudget, pods []string, besides string) report.Finding {
 	return n.PDBFinding(pdb, pods, besides).Output()
 }
 
-// Aside discards gaps until restore is called.
+// Aside stops recording missing data in the cluster's gap log until restore is called.
 //
 // Deprecated: Use NoteIn.
 func (c *Cluster) Aside() (restore func()) {

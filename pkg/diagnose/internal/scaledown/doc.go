@@ -10,5 +10,5 @@
 //   - Where a managed object is edited: [RedirectToSource].
 //   - The advice for an operator's PodDisruptionBudget, and the injector of a volume: operators.go and [InjectorOf].
 //   - Every fix of disruption budgets, and the week that it shows: [BudgetPatch] and [WithBudgets].
-//   - Whether turnover is so high that no fix may add evictions: package turnover, asked through Churns.
+//   - Whether turnover is so high that no fix may add evictions: package turnover, asked through HasDisruptiveTurnover.
 package scaledown

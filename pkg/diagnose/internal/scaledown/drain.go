@@ -35,7 +35,7 @@ func (n *Node) Plan() drain.Plan {
 	return *n.plan
 }
 
-// ServerMinor is the minor version of the API server, 0 where it is not known.
+// ServerMinor returns the minor version of the API server, or 0 if it is not known.
 func ServerMinor(c *Cluster) uint { return drain.MinorOf(c.Snap.Manifest().Server) }
 
 // PodName returns the pod's namespace/name.
@@ -52,8 +52,8 @@ func (n *Node) PodNamed(namespace, name string) *corev1.Pod {
 
 var cloudNodeMessages = signatures.Load("cloud-node")
 
-// MachineGone returns the latest event that says that the node's cloud instance no longer exists, and whether there is one within
-// [LastDrain].
+// MachineGone returns the latest event that says that the node's cloud instance no longer exists. The result is false unless there is such
+// an event from the last 24 hours.
 func (n *Node) MachineGone() (corev1.Event, bool) {
 	event, ok := n.LastEvent(func(e corev1.Event) bool { return cloudNodeMessages.Is(e.Message, "MachineGone") })
 	return event, ok && n.in.At.Sub(facts.LastSeen(event)) < LastDrain
@@ -81,7 +81,7 @@ const LastDrain = 24 * time.Hour
 // nodeDeletionTimeout is the time within which a deleted node should be gone.
 const nodeDeletionTimeout = 15 * time.Minute
 
-// DeletionOverdue reports whether the node's object was deleted long ago and finalizers keep it.
+// DeletionOverdue reports whether the Node object was deleted at least 15 minutes ago and still has finalizers.
 func (n *Node) DeletionOverdue() bool {
 	o := n.State.Node
 	if o == nil || o.DeletionTimestamp == nil {
@@ -90,18 +90,18 @@ func (n *Node) DeletionOverdue() bool {
 	return len(o.Finalizers) > 0 && n.in.At.Sub(o.DeletionTimestamp.Time) >= nodeDeletionTimeout
 }
 
-// Budgeted returns the pods whose PodDisruptionBudgets block the removal of a node that is not Karpenter's: by Cluster Autoscaler's rules,
-// and by the Eviction API's if a person would drain it.
+// Budgeted returns the pods whose PodDisruptionBudgets block the removal of a node that Karpenter does not manage. It applies Cluster
+// Autoscaler's rules to a node in a node group, and those of kubectl drain to a cordoned node or a node outside the groups.
 func (n *Node) Budgeted() []drain.Held {
-	a := n.Considered()
-	if a == nil {
+	membership := n.Considered()
+	if membership == nil {
 		return n.Plan().Held
 	}
 	var out []drain.Held
 	if n.State.Node.Spec.Unschedulable {
 		out = slices.Clone(n.Plan().Held)
 	}
-	for _, h := range a.Verdict().Holds {
+	for _, h := range membership.Verdict().Holds {
 		ofBudget := h.PDB != nil || h.Reason == placement.SeveralPDBs
 		if !ofBudget || slices.ContainsFunc(out, func(held drain.Held) bool { return held.Pod == h.Pod }) {
 			continue

@@ -15,7 +15,7 @@ type Effect struct {
 	// Frees are the nodes that are removed only with the edits, and Anyway those that are removed without them.
 	Frees, Anyway []string
 	Saves         report.PlanSize
-	// Saving is Saves in the unit of [Measure], and Worthwhile says that it is more than a rounding error.
+	// Saving is Saves in the unit of [SizeScorer], and Worthwhile says that it is more than a rounding error.
 	Saving     float64
 	Worthwhile bool
 	// AddsPending is set if the edits leave more pods without a node.
@@ -24,14 +24,15 @@ type Effect struct {
 	Shrinks bool
 }
 
-// Judge compares the forecast without some edits to the one with them.
+// Judge returns the effect of some edits, such as the saving and the freed nodes, by comparing the scale-down forecasts without and with
+// them. The effect is empty unless both forecasts are complete.
 func Judge(c *Cluster, without, with *Settlement) Effect {
 	if !without.Complete() || !with.Complete() {
 		return Effect{}
 	}
-	now, before := Sizes(without.Settlement)
-	_, after := Sizes(with.Settlement)
-	measure := Measure(now)
+	now, before := TotalSizes(without.Settlement)
+	_, after := TotalSizes(with.Settlement)
+	measure := SizeScorer(now)
 	e := Effect{Known: true, Saves: Saving(before, after), Saving: measure(before) - measure(after),
 		AddsPending: len(with.Pending) > len(without.Pending), Shrinks: before.Nodes < now.Nodes}
 	e.Worthwhile = e.Saving >= MinSaving(now) && !e.AddsPending
@@ -49,9 +50,9 @@ func Judge(c *Cluster, without, with *Settlement) Effect {
 	return e
 }
 
-// MinSaving is the smallest saving that is more than a rounding error, in a cluster of some size: a thousandth of its average node.
-func MinSaving(now placement.Size) float64 {
-	return max(Measure(now)(now)/float64(max(now.Nodes, 1))/1000, 1e-8)
+// MinSaving returns the smallest saving that is more than a rounding error in a cluster of this size: a thousandth of its average node.
+func MinSaving(size placement.Size) float64 {
+	return max(SizeScorer(size)(size)/float64(max(size.Nodes, 1))/1000, 1e-8)
 }
 
 // HourlySaving returns the saving in dollars an hour, or nil if it is unknown or below a dollar a month.
@@ -62,6 +63,6 @@ func (e Effect) HourlySaving() *float64 {
 	return nil
 }
 
-// EndsSmaller reports whether the edits save something, or free a node in place of one that the forecast removes anyway. Otherwise a
-// node that they free is only swapped for a new one.
+// EndsSmaller reports whether the edits save something, or the cluster shrinks even without them. If neither holds, a node that the edits
+// free is only replaced by a new one.
 func (e Effect) EndsSmaller() bool { return e.Worthwhile || e.Shrinks }

@@ -11,14 +11,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// EventEvidence is an event with its age, and what it means.
-func (c *Cluster) EventEvidence(e corev1.Event, means string) report.Evidence {
+// EventEvidence converts an event to evidence for a report, with the event's age and count. meaning explains what the event shows.
+func (c *Cluster) EventEvidence(e corev1.Event, meaning string) report.Evidence {
 	seen := facts.LastSeen(e)
-	says := "last seen " + FormatDuration(c.At.Sub(seen)) + " ago"
+	age := "last seen " + FormatDuration(c.At.Sub(seen)) + " ago"
 	if e.Count > 1 {
-		says += fmt.Sprintf(" (count %d, not a rate)", e.Count)
+		age += fmt.Sprintf(" (count %d, not a rate)", e.Count)
 	}
-	return report.Evidence{Source: "api:events/" + e.Namespace + "/" + e.Name, Field: "message", Value: check.Truncate(e.Message, 400), Means: says + "; " + means, At: metav1.NewTime(seen)}
+	return report.Evidence{Source: "api:events/" + e.Namespace + "/" + e.Name, Field: "message", Value: check.Truncate(e.Message, 400), Means: age + "; " + meaning, At: metav1.NewTime(seen)}
 }
 
 // Since formats a start time as "since TIME (for DURATION)".

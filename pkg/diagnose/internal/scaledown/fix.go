@@ -14,7 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// FixOption is one way to lift a blocker or to end a need. The table of blockers names the function that lists them, best first.
+// FixOption is one way to remove a scale-down blocker, or a reason why a node is needed. [Blocker.Fixes] lists the options, best first.
 type FixOption struct {
 	check.Remedy
 	// Target names the object, and Action says what is done to it, for a row of a plan.
@@ -37,7 +37,7 @@ func Remedies(fixes ...FixOption) (out []check.Remedy) {
 	return out
 }
 
-// BaseOverlay returns the shared overlay of the cluster as it is, whose methods build fixes.
+// BaseOverlay returns the shared editable view of the cluster, without any edits. Its methods build scale-down fixes.
 func BaseOverlay(c *Cluster) *Overlay { return FixerOf(c).Overlay }
 
 // SetsReplicas reports whether an edit sets the replicas of a workload, directly or by the minimum of its HorizontalPodAutoscaler.
@@ -51,29 +51,31 @@ func SetsReplicas(e change.Edit) bool {
 
 const hpaKind = "HorizontalPodAutoscaler"
 
-// isReplaceable reports whether a built-in controller recreates the evicted pod at no loss of work. That is not so for the pod of a Job or
-// of an operator.
+// isReplaceable reports whether a built-in controller recreates the pod after an eviction, without losing work. It is false for the pods of
+// Jobs and operators.
 func (o *Overlay) isReplaceable(pod *corev1.Pod) bool {
 	w, ok := o.in.workloadOf(pod)
 	return ok && !RunsToCompletion(pod) && facts.CustomResourceOwner(w.Meta) == nil
 }
 
-// ExposesIrreplaceable reports whether edits lift the protection of a pod that belongs to a Job, an operator or no controller.
+// ExposesIrreplaceable reports whether the edits remove the eviction protection of a pod of a Job or an operator, or of a pod without
+// a controller.
 func (o *Overlay) ExposesIrreplaceable(edits []change.Edit) bool {
 	return slices.ContainsFunc(edits, func(e change.Edit) bool {
 		if e.Kind == "PodDisruptionBudget" {
 			pdb := o.PDB(e.Namespace, e.Name)
 			return pdb != nil && !o.isPDBEditable(pdb, o.Selected(pdb))
 		}
-		return e.Kind == "Pod" && slices.ContainsFunc(o.podsIn(e.Namespace), func(pod *corev1.Pod) bool { return pod.Name == e.Name && !o.isReplaceable(pod) })
+		return e.Kind == "Pod" && slices.ContainsFunc(o.podsInNamespace(e.Namespace), func(pod *corev1.Pod) bool { return pod.Name == e.Name && !o.isReplaceable(pod) })
 	})
 }
 
-// OnlySettings reports whether edits change nothing but NodePools and the autoscalers' own Deployments.
-func OnlySettings(c *Cluster, edits []change.Edit) bool {
+// EditsOnlyAutoscalerSettings reports whether edits change nothing but NodePools and the autoscalers' own Deployments.
+func EditsOnlyAutoscalerSettings(c *Cluster, edits []change.Edit) bool {
 	return !slices.ContainsFunc(edits, func(e change.Edit) bool { return e.Kind != "NodePool" && !c.isAutoscaler(e.Object) })
 }
 
+// isAutoscaler reports whether the object is the Deployment of Karpenter or of Cluster Autoscaler.
 func (c *Cluster) isAutoscaler(o change.Object) bool {
 	w := c.allWorkloads()[o]
 	if w == nil || w.Deployment == nil {
@@ -84,8 +86,8 @@ func (c *Cluster) isAutoscaler(o change.Object) bool {
 	return isKarpenter || isClusterAutoscaler
 }
 
-// Riskier is the greater of two risks, either of which may be empty.
-func Riskier(a, b report.Risk) report.Risk {
+// HigherRisk returns the higher of two risks, either of which may be empty.
+func HigherRisk(a, b report.Risk) report.Risk {
 	if a == "" || (b != "" && b.Rank() > a.Rank()) {
 		return b
 	}

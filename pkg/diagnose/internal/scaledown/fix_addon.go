@@ -26,7 +26,7 @@ func IsAddonPod(c *Cluster, pod *corev1.Pod) bool {
 	return IsAddon(c, w.Object)
 }
 
-// editedAddon is the first add-on that the steps edit.
+// editedAddon returns the first workload that the steps edit and that the cluster's provider reconciles as an add-on.
 func editedAddon(c *Cluster, steps change.Steps) (change.Object, bool) {
 	for _, e := range steps.Edits() {
 		if IsAddon(c, e.Object) {
@@ -36,13 +36,13 @@ func editedAddon(c *Cluster, steps change.Steps) (change.Object, bool) {
 	return change.Object{}, false
 }
 
-// EditsAddon reports whether the provider would revert one of the steps.
+// EditsAddon reports whether a step edits an add-on that the cluster's provider reconciles, so that the edit would be reverted.
 func EditsAddon(c *Cluster, steps change.Steps) bool {
 	_, edits := editedAddon(c, steps)
 	return edits
 }
 
-// WithoutAddonEdits drops the remedies that edit an add-on. If none is left, the result says why.
+// WithoutAddonEdits drops the remedies that edit a provider-managed add-on. If that drops them all, it returns advice that explains why.
 func WithoutAddonEdits(c *Cluster, remedies []check.Remedy) []check.Remedy {
 	kept := slices.DeleteFunc(slices.Clone(remedies), func(r check.Remedy) bool { return EditsAddon(c, r.Steps) })
 	if len(kept) > 0 || len(remedies) == 0 {
@@ -56,8 +56,8 @@ func WithoutAddonEdits(c *Cluster, remedies []check.Remedy) []check.Remedy {
 // systemTaints reserve nodes for the cluster's own software.
 var systemTaints = append([]string{"CriticalAddonsOnly"}, platform.ControlPlaneRoles...)
 
-// TolerateSystemTaint lets a kube-system workload run on the nodes that are reserved for such software, if only their taint keeps it
-// off all other nodes. Any other taint may protect something, so ok is false for it.
+// TolerateSystemTaint returns the fix that lets a kube-system workload tolerate the CriticalAddonsOnly or control plane taint that keeps
+// its pod off the other nodes. ok is false for any other taint, because that taint may protect something.
 func (o *Overlay) TolerateSystemTaint(need *placement.Need) (fix FixOption, ok bool) {
 	pod, c := need.Pod, need.Constraint
 	reserved := c.Kind == placement.ByTaint && slices.Contains(systemTaints, c.Key)

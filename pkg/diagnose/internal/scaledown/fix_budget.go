@@ -28,37 +28,39 @@ func NextAllowedDisruption(pool *karpenter.NodePool, reason karpenter.Reason, no
 	return time.Time{}, 0
 }
 
-// OpenBudget returns the fix that raises the disruption budgets that never allow the reasons to 10%, see [Overlay.OpenWeek]. ok is false
-// without such a budget.
-func (o *Overlay) OpenBudget(pool *karpenter.NodePool, nodes int, chosen []string, reasons ...karpenter.Reason) (fix FixOption, ok bool) {
-	opened, fix, ok := o.OpenWeek(pool, nodes, chosen, reasons...)
+// OpenBudget returns the fix for a NodePool whose disruption budgets never allow a disruption for the reasons: it raises the blocking
+// budgets to 10%. ok is false if there is no such budget. See [Overlay.OpenWeek] for chosenSchedules.
+func (o *Overlay) OpenBudget(pool *karpenter.NodePool, nodes int, chosenSchedules []string, reasons ...karpenter.Reason) (fix FixOption, ok bool) {
+	opened, fix, ok := o.OpenWeek(pool, nodes, chosenSchedules, reasons...)
 	if ok {
 		fix.Steps, _ = BudgetPatch(pool, o.Cluster.Rules, opened)
 	}
 	return fix, len(fix.Steps) > 0
 }
 
-// OpenWeek returns the pool's weekly schedule with Karpenter's default of 10% in the budgets that never allow the reasons. A window that
-// ends is the user's intent, and stays. If windows cover all times, the chosen or else the shortest is opened, regardless of the current
-// time. Empty is opened with Underutilized, because it moves no pod. fix has no steps yet, and ok is false without such a budget.
-func (o *Overlay) OpenWeek(pool *karpenter.NodePool, nodes int, chosen []string, reasons ...karpenter.Reason) (opened week.Week, fix FixOption, ok bool) {
+// OpenWeek returns the NodePool's weekly schedule with Karpenter's default of 10% in the budgets that never allow a
+// disruption for the reasons, and a description of that fix without steps. ok is false if there is no such budget.
+//
+// A scheduled window that ends is deliberate, and is kept. If windows cover the whole week, the one in chosenSchedules, or else the
+// shortest, is raised, regardless of the current time. Empty is allowed along with Underutilized, because it moves no pod.
+func (o *Overlay) OpenWeek(pool *karpenter.NodePool, nodes int, chosenSchedules []string, reasons ...karpenter.Reason) (opened week.Week, fix FixOption, ok bool) {
 	nodes = max(nodes, 1) // every percentage of no nodes is 0
-	opens := func(reason karpenter.Reason) bool {
+	everAllowed := func(reason karpenter.Reason) bool {
 		_, allowed := NextAllowedDisruption(pool, reason, nodes, o.Known.Now)
 		return allowed > 0
 	}
-	if slices.ContainsFunc(reasons, opens) {
+	if slices.ContainsFunc(reasons, everAllowed) {
 		return opened, fix, false
 	}
-	at, others := timeToOpenBudgets(pool, reasons[len(reasons)-1], nodes, o.Known.Now, chosen)
-	named := reasons
-	if slices.Contains(reasons, karpenter.Underutilized) && !opens(karpenter.Empty) {
+	at, others := timeToOpenBudgets(pool, reasons[len(reasons)-1], nodes, o.Known.Now, chosenSchedules)
+	requestedReasons := reasons
+	if slices.Contains(reasons, karpenter.Underutilized) && !everAllowed(karpenter.Empty) {
 		reasons = append([]karpenter.Reason{karpenter.Empty}, reasons...)
 	}
 	r := check.Remedy{Summary: "Unless the 0 is intended, allow 10% of nodes at a time."}
 	opened = RaiseBudgets(week.Of(pool, o.Cluster.Rules), reasons, week.Default, func(b *week.Entry) bool {
 		allowed, err := b.Allowed(nodes, at)
-		closed := err == nil && allowed < 1 && slices.ContainsFunc(named, b.AppliesTo)
+		closed := err == nil && allowed < 1 && slices.ContainsFunc(requestedReasons, b.AppliesTo)
 		if closed && b.Schedule != nil {
 			r.Warn(report.CautionSideEffect, fmt.Sprintf("This allows disruptions during the %q window.", check.Truncate(*b.Schedule, 60)))
 		}
@@ -68,35 +70,35 @@ func (o *Overlay) OpenWeek(pool *karpenter.NodePool, nodes int, chosen []string,
 	if len(others) > 0 {
 		r.Warn(report.CautionNote, "To open another, run plan with --window="+strings.Join(others, " or ")+".")
 	}
-	return opened, poolFix(pool.Name, "allow 10% "+check.Join(ReasonNames(named)), r), ok
+	return opened, newPoolFix(pool.Name, "allow 10% "+check.Join(ReasonNames(requestedReasons)), r), ok
 }
 
-// timeToOpenBudgets is the moment of this week at which to open the budgets: one that no window closes, or else one in the chosen window or in
-// the shortest, where the fewest others overlap it. others are the quoted schedules that would have to be opened instead.
-func timeToOpenBudgets(pool *karpenter.NodePool, reason karpenter.Reason, nodes int, now time.Time, chosen []string) (at time.Time, others []string) {
+// timeToOpenBudgets picks the time of the week at which disruptions should be allowed. It prefers a time that no scheduled budget blocks,
+// then a window in chosenSchedules, then the least overlapped and shortest window. others are the quoted schedules of the alternatives.
+func timeToOpenBudgets(pool *karpenter.NodePool, reason karpenter.Reason, nodes int, now time.Time, chosenSchedules []string) (at time.Time, others []string) {
 	windows := budget.NewPool(pool.Disruption())
 	windows.Budgets = slices.DeleteFunc(windows.Budgets, func(b budget.Budget) bool { return b.Schedule == nil || b.Duration == nil })
 	from := now.UTC().Truncate(oneWeek)
-	closed := windows.Timeline(reason, max(nodes, 1), from, from.Add(oneWeek))
-	if i := slices.IndexFunc(closed, func(s budget.Segment) bool { return s.Allowed > 0 }); i >= 0 {
-		return closed[i].From, nil
+	segments := windows.Timeline(reason, max(nodes, 1), from, from.Add(oneWeek))
+	if i := slices.IndexFunc(segments, func(s budget.Segment) bool { return s.Allowed > 0 }); i >= 0 {
+		return segments[i].From, nil
 	}
 	cost := func(s budget.Segment) (unchosen int, length time.Duration) {
 		unchosen = 1
 		for _, i := range s.DecidedBy {
-			if length += windows.Budgets[i].Duration.Duration; slices.Contains(chosen, *windows.Budgets[i].Schedule) {
+			if length += windows.Budgets[i].Duration.Duration; slices.Contains(chosenSchedules, *windows.Budgets[i].Schedule) {
 				unchosen = 0
 			}
 		}
 		return unchosen, length
 	}
-	best := slices.MinFunc(closed, func(a, b budget.Segment) int {
+	best := slices.MinFunc(segments, func(a, b budget.Segment) int {
 		unchosenA, lengthA := cost(a)
 		unchosenB, lengthB := cost(b)
 		return cmp.Or(unchosenA-unchosenB, len(a.DecidedBy)-len(b.DecidedBy), cmp.Compare(lengthA, lengthB), slices.Compare(a.DecidedBy, b.DecidedBy))
 	})
 	for i, b := range windows.Budgets {
-		closes := slices.ContainsFunc(closed, func(s budget.Segment) bool { return slices.Contains(s.DecidedBy, i) })
+		closes := slices.ContainsFunc(segments, func(s budget.Segment) bool { return slices.Contains(s.DecidedBy, i) })
 		if other := change.Quote(check.Truncate(*b.Schedule, 60)); closes && !slices.Contains(best.DecidedBy, i) && !slices.Contains(others, other) {
 			others = append(others, other)
 		}
@@ -114,12 +116,12 @@ func (o *Overlay) AllowTwo(pool *karpenter.NodePool, nodes int, at time.Time) (f
 		allowed, err := b.Allowed(nodes, at)
 		return err == nil && allowed == 1
 	}))
-	return poolFix(pool.Name, "budget of 2 for Underutilized", check.Remedy{Summary: "Allow 2 disruptions at a time to enable multi-node consolidation.",
+	return newPoolFix(pool.Name, "budget of 2 for Underutilized", check.Remedy{Summary: "Allow 2 disruptions at a time to enable multi-node consolidation.",
 		Steps: steps}), len(steps) > 0
 }
 
-// openBudget returns the fix for a disruption budget that never allows the block's reason, if there is such a budget.
-func (f *Fixer) openBudget(b Block) []FixOption {
+// raiseZeroBudget returns the fix for a disruption budget that never allows the block's reason, if there is such a budget.
+func (f *Fixer) raiseZeroBudget(b Block) []FixOption {
 	return f.budgetFix(func(o *Overlay) (FixOption, bool) {
 		return o.OpenBudget(o.Cluster.Pools[b.Pool.Name], f.Sizes[b.Pool.Name], f.Windows, karpenter.Reason(b.Key))
 	})
@@ -132,8 +134,8 @@ func (f *Fixer) allowTwoDisruptions(b Block) []FixOption {
 	})
 }
 
-// budgetFix builds a fix of disruption budgets and sets its Rebuild function, because an earlier fix may change the list that its patch
-// indexes.
+// budgetFix calls build to create a fix of disruption budgets, and sets the fix's Rebuild function. The patch addresses budgets by index,
+// so it must be rebuilt if an earlier fix has changed the list.
 func (f *Fixer) budgetFix(build func(*Overlay) (FixOption, bool)) []FixOption {
 	fix, ok := build(f.Overlay)
 	fix.Rebuild = func(o *Overlay) change.Steps {

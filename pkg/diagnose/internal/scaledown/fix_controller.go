@@ -14,7 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// KarpenterDeployment is the Deployment of Karpenter's controller with its container; nil where none was read.
+// KarpenterDeployment returns the Deployment of Karpenter's controller and its container, or nil if the snapshot has none.
 func (c *Cluster) KarpenterDeployment() (*appsv1.Deployment, corev1.Container) {
 	deployments, _ := c.Snap.Deployments()
 	for i := range deployments {
@@ -26,8 +26,8 @@ func (c *Cluster) KarpenterDeployment() (*appsv1.Deployment, corev1.Container) {
 	return nil, corev1.Container{}
 }
 
-// setKarpenterVariable completes a remedy that sets an environment variable of Karpenter's controller. It stays advice where the
-// Deployment was not read, or where a flag or a reference decides the setting.
+// setKarpenterVariable adds steps to r that set an environment variable of Karpenter's controller. It returns r unchanged if the Deployment
+// was not read, or if the equivalent flag, valueFrom or envFrom may decide the setting.
 func (c *Cluster) setKarpenterVariable(name, flag, value string, r check.Remedy) check.Remedy {
 	d, container := c.KarpenterDeployment()
 	if d == nil || isSetIndirectly(container, name, flag) {
@@ -37,7 +37,7 @@ func (c *Cluster) setKarpenterVariable(name, flag, value string, r check.Remedy)
 	return c.editTemplate(c.workloadOfDeployment(d), fix.PodSpecPatch(patch), r)
 }
 
-// GatesWith is the controller's FEATURE_GATES with one more gate enabled.
+// GatesWith returns the FEATURE_GATES value of Karpenter's controller with the given gate set to true.
 func (c *Cluster) GatesWith(gate string) string {
 	gates, _, _ := c.ControllerSetting("FEATURE_GATES", "feature-gates")
 	kept := slices.DeleteFunc(strings.Split(gates, ","), func(g string) bool { return g == "" || strings.HasPrefix(strings.TrimSpace(g), gate+"=") })

@@ -12,8 +12,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// LongerExpiry proposes a week, or less if the provider limits the sum of expireAfter and terminationGracePeriod.
-func LongerExpiry(pool *karpenter.NodePool, provider support.Provider) check.Remedy {
+// RaiseExpireAfter returns the fix that sets a NodePool's expireAfter to a week, or to less if the provider limits the sum of expireAfter
+// and terminationGracePeriod.
+func RaiseExpireAfter(pool *karpenter.NodePool, provider support.Provider) check.Remedy {
 	after := 7 * 24 * time.Hour
 	if grace := pool.Spec.Template.Spec.TerminationGracePeriod; provider.LongestLife > 0 && grace != nil {
 		after = min(after, provider.LongestLife-grace.Duration)

@@ -19,8 +19,8 @@ func (c *Cluster) autoscalerDeployment() (w *facts.Workload, container int, fiel
 	deployments, _ := c.Snap.Deployments()
 	for i := range deployments {
 		d := &deployments[i]
-		container, is := autoscaler.IsController(d.Spec.Template.Labels, d.Spec.Template.Spec.Containers)
-		if !is || facts.CustomResourceOwner(&d.ObjectMeta) != nil {
+		container, isController := autoscaler.IsController(d.Spec.Template.Labels, d.Spec.Template.Spec.Containers)
+		if !isController || facts.CustomResourceOwner(&d.ObjectMeta) != nil {
 			continue
 		}
 		field, words := "args", d.Spec.Template.Spec.Containers[container].Args
@@ -34,21 +34,21 @@ func (c *Cluster) autoscalerDeployment() (w *facts.Workload, container int, fiel
 	return nil, 0, ""
 }
 
-// SetAutoscalerFlag completes a remedy that appends a flag to Cluster Autoscaler's Deployment: the last one counts, and a bundle does
-// not have every argument to find an index by. The remedy stays advice where no command can do that.
-func SetAutoscalerFlag(c *Cluster, flag string, was, value any, r check.Remedy) check.Remedy {
+// SetAutoscalerFlag adds steps to r that set a flag in Cluster Autoscaler's Deployment, or returns r unchanged if no command can. The flag
+// is appended, because the last occurrence wins and a bundle does not store every argument. oldValue is for the undo.
+func SetAutoscalerFlag(c *Cluster, flag string, oldValue, value any, r check.Remedy) check.Remedy {
 	w, container, field := c.autoscalerDeployment()
 	if w == nil {
 		return r
 	}
-	return c.editTemplate(w, fix.AppendArgument(container, field, fmt.Sprintf("--%s=%v", flag, value), fmt.Sprintf("--%s=%v", flag, was)), r)
+	return c.editTemplate(w, fix.AppendArgument(container, field, fmt.Sprintf("--%s=%v", flag, value), fmt.Sprintf("--%s=%v", flag, oldValue)), r)
 }
 
 // maxThreshold is the highest utilization threshold that gets a command, in tenths. Above it, little room is left for load.
 const maxThreshold = 7
 
-// raiseThreshold returns fixes that raise Cluster Autoscaler's utilization threshold, one for each tenth above the node's utilization,
-// because a higher one can free other nodes too. For an empty node, the smallest threshold is enough.
+// raiseThreshold returns fixes that raise Cluster Autoscaler's utilization threshold above the node's utilization: one per step of 0.1 up
+// to 0.7, because a higher threshold can free other nodes too. Otherwise, as for an empty node, it advises the smallest value that works.
 func (f *Fixer) raiseThreshold(b Block) (fixes []FixOption) {
 	u := b.Group.Utilization
 	if u.Resource == "" || u.Ratio >= 1 {
@@ -96,8 +96,8 @@ func (f *Fixer) allowLocalStorageEviction(b Block) []FixOption {
 	return []FixOption{{Remedy: r, Target: autoscalerTarget, Action: "evict pods with local storage", Planned: true, CoversAll: true}}
 }
 
-// emptyDirWorkloads returns the names of the workloads whose local storage blocks their eviction. It returns nil if any of them would lose
-// more than the emptyDirs of a replica.
+// emptyDirWorkloads returns the names of the workloads whose local storage keeps Cluster Autoscaler from evicting their pods. It returns
+// nil if evicting any of them would lose more than the emptyDir data of a replaceable pod.
 func (f *Fixer) emptyDirWorkloads() []string {
 	if f.emptyDir != nil {
 		return *f.emptyDir

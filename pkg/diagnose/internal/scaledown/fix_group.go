@@ -17,7 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// SourceOf describes where a managed object is edited. It is empty if a kubectl command lasts.
+// SourceOf describes where an object must be edited if a tool such as Helm or Argo CD manages it. It returns "" if a kubectl edit persists.
 func SourceOf(c *Cluster, o change.Object) string { return c.managerOf(o).Source(o.String()) }
 
 // ReasonLargerMachines marks a fix that was simulated with larger nodes in the group.
@@ -32,33 +32,33 @@ const (
 	maxGrowth = 6
 )
 
-// LargerMachines is the fix for a small group whose nodes are too small for pods that users cannot shrink: add-ons, or the per-node
-// pods that each node repeats. It includes the changes that the node's other blockers need.
-func LargerMachines(a *Membership) (check.Remedy, bool) {
-	c, v := a.node.in, a.Verdict()
-	if !a.needsLargerMachines(v) {
+// LargerMachinesRemedy returns the fix that moves a small node group to a larger machine type, so that it needs one node less. It applies
+// if pods that users cannot shrink, such as add-ons or DaemonSet pods, fill the nodes. The fix also removes the node's other blockers.
+func LargerMachinesRemedy(member *Membership) (check.Remedy, bool) {
+	c, v := member.node.in, member.Verdict()
+	if !member.needsLargerMachines(v) {
 		return check.Remedy{}, false
 	}
-	name := corev1.ResourceName(v.Need.Constraint.Key)
+	resourceName := corev1.ResourceName(v.Need.Constraint.Key)
 	r, actions, ok := BaseOverlay(c).allowAllEvictions(v.Holds)
 	o, err := OverlayOf(c).With(r.Steps.Edits())
 	if !ok || err != nil {
 		return r, false
 	}
-	has := a.node.State.Node.Status.Allocatable[name]
-	extra, ok := o.growUntilRemovable(a, name, has.MilliValue()/2)
+	allocatable := member.node.State.Node.Status.Allocatable[resourceName]
+	extra, ok := o.growUntilRemovable(member, resourceName, allocatable.MilliValue()/2)
 	if !ok {
 		return r, false
 	}
-	least := Readable(name, has.MilliValue()+extra)
+	least := FormatMilliRounded(resourceName, allocatable.MilliValue()+extra)
 	r.Summary = "Give the node group a larger machine type, so that one node less holds the pods."
 	if len(actions) > 0 {
 		r.Summary += " With it, " + strings.Join(actions, "; ") + "."
 	}
-	r.Steps = r.Steps.Then(change.ByHand(fmt.Sprintf("Move the node group to a machine type with at least %s of allocatable %s (now %s).", least, name, Readable(name, has.MilliValue()))))
+	r.Steps = r.Steps.Then(change.ByHand(fmt.Sprintf("Move the node group to a machine type with at least %s of allocatable %s (now %s).", least, resourceName, FormatMilliRounded(resourceName, allocatable.MilliValue()))))
 	r.Short = "use a larger machine type"
 	r.Warn(report.CautionRestart, "A new machine type replaces every node of the group, and has another price.")
-	r.Check = &report.Check{Outcome: report.Clears, Reason: ReasonLargerMachines, Detail: fmt.Sprintf("Simulated with %s of %s on each node: the group needs one node less.", least, name)}
+	r.Check = &report.Check{Outcome: report.Clears, Reason: ReasonLargerMachines, Detail: fmt.Sprintf("Simulated with %s of %s on each node: the group needs one node less.", least, resourceName)}
 	return r, true
 }
 
@@ -78,21 +78,21 @@ func (a *Membership) needsLargerMachines(v *placement.GroupVerdict) bool {
 	return overhead || IsAddonPod(a.node.in, v.Need.Pod)
 }
 
-// allowAllEvictions combines the routine fixes of all blocking pods into one remedy, and lists their actions. ok is false if a pod has no
-// such fix.
-func (o *Overlay) allowAllEvictions(holds []placement.Hold) (all check.Remedy, actions []string, ok bool) {
+// allowAllEvictions combines the routine fixes that let Cluster Autoscaler evict each blocking pod into one remedy, and lists their
+// actions. ok is false if a pod has no such fix, or a PodDisruptionBudget blocks it.
+func (o *Overlay) allowAllEvictions(blocking []placement.Hold) (all check.Remedy, actions []string, ok bool) {
 	targets := map[string][]string{}
-	for _, h := range holds {
-		if heldByPDB(h) {
+	for _, h := range blocking {
+		if blockedByPDB(h) {
 			return all, nil, false
 		}
-		fix := o.Release([]placement.Hold{h}, holds)
+		fix := o.Release([]placement.Hold{h}, blocking)
 		if !fix.Planned || EditsAddon(o.in, fix.Steps) {
 			return all, nil, false
 		}
 		if !slices.Contains(targets[fix.Action], fix.Target) {
 			targets[fix.Action] = append(targets[fix.Action], fix.Target)
-			all.Steps, all.Cautions, all.Risk = all.Steps.Then(fix.Steps), all.Cautions.And(fix.Cautions), Riskier(all.Risk, fix.Risk)
+			all.Steps, all.Cautions, all.Risk = all.Steps.Then(fix.Steps), all.Cautions.And(fix.Cautions), HigherRisk(all.Risk, fix.Risk)
 		}
 	}
 	for _, action := range slices.Sorted(maps.Keys(targets)) {
@@ -101,10 +101,10 @@ func (o *Overlay) allowAllEvictions(holds []placement.Hold) (all check.Remedy, a
 	return all, actions, true
 }
 
-// growUntilRemovable returns how much more of a resource, in milli-units and at most limit, each other node of the group needs for the node
-// to become removable.
-func (o Overlay) growUntilRemovable(a *Membership, name corev1.ResourceName, limit int64) (extra int64, ok bool) {
-	v, known := a.Verdict(), GroupsOf(o.in).Known()
+// growUntilRemovable simulates larger nodes in the member's group. It returns how much more of a resource, in milli-units, each other node
+// needs so that the member's node can be removed. ok is false if no increase up to limit was found to be enough.
+func (o Overlay) growUntilRemovable(member *Membership, name corev1.ResourceName, limit int64) (extra int64, ok bool) {
+	v, known := member.Verdict(), GroupsOf(o.in).SimulatorInputs()
 	group := v.Group
 	for range maxGrowth {
 		if v.Need == nil || v.Need.Constraint.Kind != placement.ByResources || v.Need.Constraint.Key != string(name) {
@@ -117,7 +117,7 @@ func (o Overlay) growUntilRemovable(a *Membership, name corev1.ResourceName, lim
 		var self *disruption.Node
 		o.MapNodes(func(n *disruption.Node) *disruption.Node {
 			switch {
-			case n.Name() == a.node.State.Name():
+			case n.Name() == member.node.State.Name():
 				self = n
 			case n.Node != nil && slices.Contains(group.Nodes, n.Node.Name):
 				grown := *n

@@ -17,19 +17,19 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// holdFix lets Cluster Autoscaler evict one pod: by an annotation, or else by the remedy's steps.
-type holdFix struct {
+// evictionFix lets Cluster Autoscaler evict one pod: with the annotation in key and value, or else with the remedy's steps.
+type evictionFix struct {
 	FixOption
 	key, value string
 }
 
-// Release returns one fix that lets Cluster Autoscaler evict all pods in held, which one of its rules blocks, because a node stays as long
-// as any of them does. all has the blocking pods of every rule. PodDisruptionBudgets have their own fixes.
-func (o *Overlay) Release(held, all []placement.Hold) FixOption {
-	if i := slices.IndexFunc(held, mustRunToCompletion); i >= 0 {
-		return FixOption{Remedy: check.Remedy{Summary: fmt.Sprintf("Wait for pod %s to complete. It asks not to be evicted, and would lose its work.", PodName(held[i].Pod)), Short: "wait for the pod to complete"}}
+// Release returns one fix that lets Cluster Autoscaler evict all the blocked pods, because any one of them keeps the node. They are
+// blocked by the same rule, and allBlocked has the node's blocked pods for every rule. PodDisruptionBudgets have separate fixes.
+func (o *Overlay) Release(blocked, allBlocked []placement.Hold) FixOption {
+	if i := slices.IndexFunc(blocked, mustRunToCompletion); i >= 0 {
+		return FixOption{Remedy: check.Remedy{Summary: fmt.Sprintf("Wait for pod %s to complete. It asks not to be evicted, and would lose its work.", PodName(blocked[i].Pod)), Short: "wait for the pod to complete"}}
 	}
-	for _, h := range held {
+	for _, h := range blocked {
 		if h.Reason == autoscaler.ControllerNotFound && IsCustomController(metav1.GetControllerOf(h.Pod)) {
 			advice := "Wait for pod " + PodName(h.Pod) + " to end"
 			if how, ok := HowToSet(o.in, autoscaler.FlagSkipCustomControllers, "false"); ok {
@@ -38,27 +38,27 @@ func (o *Overlay) Release(held, all []placement.Hold) FixOption {
 			return FixOption{Remedy: check.Remedy{Summary: advice + ".", Short: "wait for the pod to complete"}}
 		}
 	}
-	by := o.AtInjector(held[0], all)
-	if by != nil && !slices.ContainsFunc(held, func(h placement.Hold) bool { return o.AtInjector(h, all) != by }) {
-		return o.ReleaseInjected(by)
+	injector := o.AtInjector(blocked[0], allBlocked)
+	if injector != nil && !slices.ContainsFunc(blocked, func(h placement.Hold) bool { return o.AtInjector(h, allBlocked) != injector }) {
+		return o.ReleaseInjected(injector)
 	}
-	out := FixOption{Target: WorkloadName(held[0].Pod), Planned: true}
+	out := FixOption{Target: WorkloadName(blocked[0].Pod), Planned: true}
 	var annotations []PodAnnotation
-	for _, h := range held {
-		one := o.evictionFixFor(h)
-		if rules := holdsLiftedBySafeToEvict(h.Pod, all); len(rules) > 1 && one.Steps.Effect() != change.Deletes {
-			one = allowEvictionDespite(h.Pod, rules)
+	for _, h := range blocked {
+		podFix := o.evictionFixFor(h)
+		if rules := blockersOverriddenBySafeToEvict(h.Pod, allBlocked); len(rules) > 1 && podFix.Steps.Effect() != change.Deletes {
+			podFix = allowEvictionDespite(h.Pod, rules)
 		}
-		if one.key != "" {
-			annotations = append(annotations, PodAnnotation{Pod: h.Pod, Key: one.key, Value: one.value})
-		} else if !slices.ContainsFunc(out.Steps, func(s change.Step) bool { return one.Steps.Equal(change.Steps{s}) }) {
-			out.Steps = out.Steps.Then(one.Steps)
+		if podFix.key != "" {
+			annotations = append(annotations, PodAnnotation{Pod: h.Pod, Key: podFix.key, Value: podFix.value})
+		} else if !slices.ContainsFunc(out.Steps, func(s change.Step) bool { return podFix.Steps.Equal(change.Steps{s}) }) {
+			out.Steps = out.Steps.Then(podFix.Steps)
 		}
-		out.Summary, out.Action, out.Cautions = one.Summary, one.Action, out.Cautions.And(one.Cautions)
-		out.Planned, out.Risk = out.Planned && one.Planned && o.isReplaceable(h.Pod), Riskier(out.Risk, one.Risk)
+		out.Summary, out.Action, out.Cautions = podFix.Summary, podFix.Action, out.Cautions.And(podFix.Cautions)
+		out.Planned, out.Risk = out.Planned && podFix.Planned && o.isReplaceable(h.Pod), HigherRisk(out.Risk, podFix.Risk)
 	}
-	if len(held) > 1 {
-		out.Summary = fmt.Sprintf("If the %d pods are safe to evict, let Cluster Autoscaler evict them.", len(held))
+	if len(blocked) > 1 {
+		out.Summary = fmt.Sprintf("If the %d pods are safe to evict, let Cluster Autoscaler evict them.", len(blocked))
 	}
 	out.Remedy = o.in.AnnotatePods(annotations, out.Remedy)
 	return out
@@ -75,7 +75,7 @@ func IsCustomController(controller *metav1.OwnerReference) bool {
 	return !slices.Contains([]string{"v1", "apps/v1", "batch/v1"}, controller.APIVersion)
 }
 
-// mustRunToCompletion reports whether the pod is protected and ends by itself, as that of a Job does.
+// mustRunToCompletion reports whether the pod is annotated against eviction and will finish by itself, as the pod of a Job does.
 func mustRunToCompletion(h placement.Hold) bool {
 	protectedJob := h.Pod.Annotations[autoscaler.SafeToEvict] == "false" && ControllerOf(h.Pod).Exists() && RunsToCompletion(h.Pod)
 	return h.Reason == autoscaler.OnCompletion || protectedJob
@@ -83,41 +83,41 @@ func mustRunToCompletion(h placement.Hold) bool {
 
 // evictionFixFor returns the fix for one pod that a rule of Cluster Autoscaler blocks: an annotation, a new PodDisruptionBudget, or the
 // pod's deletion.
-func (o *Overlay) evictionFixFor(h placement.Hold) holdFix {
+func (o *Overlay) evictionFixFor(h placement.Hold) evictionFix {
 	name := PodName(h.Pod)
 	switch h.Reason {
 	case autoscaler.NotSafeToEvict:
-		return holdFix{FixOption{Action: "remove safe-to-evict", Planned: true, Remedy: check.Remedy{Summary: fmt.Sprintf("Remove the safe-to-evict annotation from pod %s once it is safe to move.", name),
+		return evictionFix{FixOption{Action: "remove safe-to-evict", Planned: true, Remedy: check.Remedy{Summary: fmt.Sprintf("Remove the safe-to-evict annotation from pod %s once it is safe to move.", name),
 			Risk: report.Protection, Cautions: report.Warn(report.CautionPrecondition, askOwner)}}, autoscaler.SafeToEvict, ""}
 	case autoscaler.LocalStorage:
-		if !Supports(o.in, support.SafeLocalVolumes) || o.in.injectorReplacesList(h.Pod) {
+		if !Supports(o.in, support.SafeLocalVolumes) || o.in.injectorOverwritesSafeVolumes(h.Pod) {
 			return allowEvictionDespite(h.Pod, []placement.Hold{h})
 		}
 		names := strings.FieldsFunc(h.Pod.Annotations[autoscaler.SafeLocalVolumes], func(r rune) bool { return r == ',' })
 		for _, v := range h.Volumes {
 			names = append(names, v.Name)
 		}
-		return holdFix{FixOption{Action: "evict with emptyDir", Planned: !hasHostPath(h), Remedy: check.Remedy{Summary: fmt.Sprintf("If the local data of pod %s is disposable, list its volumes in safe-to-evict-local-volumes.", name),
+		return evictionFix{FixOption{Action: "evict with emptyDir", Planned: !hasHostPath(h), Remedy: check.Remedy{Summary: fmt.Sprintf("If the local data of pod %s is disposable, list its volumes in safe-to-evict-local-volumes.", name),
 			Risk: report.Protection, Cautions: dataLossWarning(h)}}, autoscaler.SafeLocalVolumes, strings.Join(names, ",")}
 	case autoscaler.UnmovableSystemPod:
 		if fix, ok := o.createPDB(h.Pod); ok {
 			fix.Planned = fix.Planned && h.Until.IsZero() // else it passes by itself
-			return holdFix{FixOption: fix}
+			return evictionFix{FixOption: fix}
 		}
 		return safeToEvictFix(h.Pod, report.Warn(report.CautionAvailability, "A single replica is unavailable until its replacement is ready."))
 	case autoscaler.ControllerNotFound:
-		return holdFix{FixOption: FixOption{Remedy: check.Remedy{Summary: fmt.Sprintf("Delete pod %s if it is no longer needed: no annotation overrides a missing controller.", name),
+		return evictionFix{FixOption: FixOption{Remedy: check.Remedy{Summary: fmt.Sprintf("Delete pod %s if it is no longer needed: no annotation overrides a missing controller.", name),
 			Steps: change.Delete(change.Pod(h.Pod.Namespace, h.Pod.Name)), Risk: report.Protection, Cautions: report.Warn(report.CautionDataLoss, "Nothing recreates the pod.")}}}
 	}
 	return safeToEvictFix(h.Pod, evictionWarning(h.Pod))
 }
 
-// hasHostPath reports whether some of the local data is meant to outlive the pod.
+// hasHostPath reports whether a local volume that blocks the pod's eviction is a hostPath, whose data is meant to outlive the pod.
 func hasHostPath(h placement.Hold) bool {
 	return slices.ContainsFunc(h.Volumes, func(v corev1.Volume) bool { return v.EmptyDir == nil })
 }
 
-// Disposable reports whether evicting a held pod loses no more than the emptyDirs of a replica.
+// Disposable reports whether evicting the blocked pod loses at most emptyDir data: it has no hostPath, and a controller replaces it.
 func (o *Overlay) Disposable(h placement.Hold) bool { return !hasHostPath(h) && o.isReplaceable(h.Pod) }
 
 // dataLossWarning warns that the pod's workload loses the data in its local volumes at each eviction.
@@ -137,15 +137,15 @@ func evictionWarning(pod *corev1.Pod) report.Cautions {
 	return report.Warn(report.CautionRestart, "The pod is evicted with the node.")
 }
 
-// holdsLiftedBySafeToEvict returns the blockers of the pod that the annotation safe-to-evict=true would override.
-func holdsLiftedBySafeToEvict(pod *corev1.Pod, all []placement.Hold) []placement.Hold {
+// blockersOverriddenBySafeToEvict returns the blockers of the pod that the annotation safe-to-evict=true would override.
+func blockersOverriddenBySafeToEvict(pod *corev1.Pod, all []placement.Hold) []placement.Hold {
 	return slices.DeleteFunc(slices.Clone(all), func(h placement.Hold) bool {
-		return h.Pod != pod || h.Over || heldByPDB(h)
+		return h.Pod != pod || h.Over || blockedByPDB(h)
 	})
 }
 
 // allowEvictionDespite returns one safe-to-evict=true fix for all rules that block the pod, with the warnings of each.
-func allowEvictionDespite(pod *corev1.Pod, rules []placement.Hold) holdFix {
+func allowEvictionDespite(pod *corev1.Pod, rules []placement.Hold) evictionFix {
 	fix := safeToEvictFix(pod, evictionWarning(pod))
 	fix.Planned = !slices.ContainsFunc(rules, hasHostPath)
 	for _, h := range rules {
@@ -157,28 +157,28 @@ func allowEvictionDespite(pod *corev1.Pod, rules []placement.Hold) holdFix {
 }
 
 // safeToEvictFix returns the fix that annotates the pod with safe-to-evict=true.
-func safeToEvictFix(pod *corev1.Pod, cautions report.Cautions) holdFix {
-	return holdFix{FixOption{Action: "safe-to-evict=true", Remedy: check.Remedy{Summary: fmt.Sprintf("If pod %s is safe to evict, annotate it safe-to-evict=true.", PodName(pod)),
+func safeToEvictFix(pod *corev1.Pod, cautions report.Cautions) evictionFix {
+	return evictionFix{FixOption{Action: "safe-to-evict=true", Remedy: check.Remedy{Summary: fmt.Sprintf("If pod %s is safe to evict, annotate it safe-to-evict=true.", PodName(pod)),
 		Risk: report.Protection, Cautions: cautions}}, autoscaler.SafeToEvict, "true"}
 }
 
-// createPDB returns the fix that creates a PodDisruptionBudget with maxUnavailable: 1 for a kube-system pod. Without the workload's
-// selector it selects by one of the pod's labels, and is not routine. It has the workload's name, because two PodDisruptionBudgets on one
-// pod would block its eviction.
+// createPDB returns the fix that creates a PodDisruptionBudget with maxUnavailable: 1 for a kube-system pod. If the workload's selector
+// cannot be used, the budget selects by one pod label and the fix is not marked as Planned. The budget is named after the workload, so
+// that replicas share it: two budgets on one pod would block its eviction.
 func (o *Overlay) createPDB(pod *corev1.Pod) (option FixOption, ok bool) {
 	option = FixOption{Action: "create a PDB", Remedy: check.Remedy{Summary: fmt.Sprintf("Create a PodDisruptionBudget for pod %s.", PodName(pod)), Risk: report.NewPDB}}
 	w, _ := o.in.workloadOf(pod)
 	key, value, labelled := AppLabel(pod.Labels)
 	selector, name := map[string]string{key: value}, w.Name
 	switch {
-	case rollsOut(w) && fix.OnlyMatchLabels(w.Selector):
+	case supportsRollout(w) && fix.HasOnlyMatchLabels(w.Selector):
 		selector, option.Planned = w.Selector.MatchLabels, true
 	case labelled:
 		option.Warn(report.CautionSideEffect, "The PodDisruptionBudget selects every kube-system pod labeled "+key+"="+value+".")
 	default:
 		return option, false
 	}
-	if !rollsOut(w) {
+	if !supportsRollout(w) {
 		name = pdbNameFromLabel(value)
 	} else if len(o.in.replicasOf(w.Object)) == 1 {
 		option.Risk = report.Downtime
@@ -207,4 +207,4 @@ func pdbNameFromLabel(value string) string {
 	return string(out[:min(len(out), 60)])
 }
 
-func heldByPDB(h placement.Hold) bool { return h.PDB != nil || h.Reason == placement.SeveralPDBs }
+func blockedByPDB(h placement.Hold) bool { return h.PDB != nil || h.Reason == placement.SeveralPDBs }

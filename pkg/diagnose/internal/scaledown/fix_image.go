@@ -33,7 +33,8 @@ type ec2NodeClass struct {
 // imageRelease is the version of an alias in the name of an Amazon Linux or Bottlerocket image.
 var imageRelease = regexp.MustCompile(`-(v\d{8}|v\d+\.\d+\.\d+)(?:-[0-9a-f]+)?$`)
 
-// pinnedAlias is the class's alias with the release that @latest resolves to now; "" if that is not known, or it has no such alias.
+// pinnedAlias returns the class's AMI alias with @latest replaced by the release that it resolves to, such as "al2023@v20240807".
+// It returns "" if the class has no @latest alias, or the release is not known.
 func (c ec2NodeClass) pinnedAlias() string {
 	if len(c.Spec.Terms) != 1 {
 		return ""
@@ -53,13 +54,13 @@ func (c ec2NodeClass) pinnedAlias() string {
 	return family + "@" + release
 }
 
-// hasVersion reports whether the class's alias names a release.
-func (c ec2NodeClass) hasVersion() bool {
+// hasPinnedAlias reports whether the class's only AMI selector term is an alias with a fixed release, such as "al2023@v20240807".
+func (c ec2NodeClass) hasPinnedAlias() bool {
 	return len(c.Spec.Terms) == 1 && strings.Contains(c.Spec.Terms[0].Alias, "@v")
 }
 
-// PinImage returns the remedy that pins a NodePool's node image, or nil if the drift reason is not the image or it is pinned already. It is
-// an edit for an EC2NodeClass that was read, and advice for any other class.
+// PinImage returns the fix that pins a NodePool's node image, or nil if the drift reason is not the image or the image is already pinned.
+// The fix is a patch if the EC2NodeClass shows which release to pin, and advice without a command otherwise.
 func PinImage(c *Cluster, pool *karpenter.NodePool, reason string) []check.Remedy {
 	if !isImageDrift(reason) {
 		return nil
@@ -79,7 +80,7 @@ func PinImage(c *Cluster, pool *karpenter.NodePool, reason string) []check.Remed
 		c.Gaps.AddError("cluster/"+resource+".json", err, "the command that pins the image", "list "+resource)
 	}
 	i := slices.IndexFunc(classes, func(class ec2NodeClass) bool { return class.Metadata.Name == ref.Name })
-	if i >= 0 && classes[i].hasVersion() {
+	if i >= 0 && classes[i].hasPinnedAlias() {
 		return nil
 	}
 	if i < 0 || classes[i].pinnedAlias() == "" {

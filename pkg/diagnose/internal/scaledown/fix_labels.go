@@ -10,13 +10,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// PriceLabels are those by which Karpenter looks up the price of a node.
+// PriceLabels are the labels by which Karpenter looks up the price of a node.
 var PriceLabels = []string{corev1.LabelInstanceTypeStable, karpenter.CapacityTypeLabel, corev1.LabelTopologyZone}
 
+// restorePriceLabels returns the fix that copies missing instance type, capacity type and zone labels to a Node from its NodeClaim.
 func (*Fixer) restorePriceLabels(b Block) []FixOption {
 	return restoreLabels(b.Node, PriceLabels, check.Remedy{Summary: "Restore the node's labels from its NodeClaim.", Effect: "consolidation can then evaluate the node"})
 }
 
+// restorePoolLabel returns the fix that copies a missing karpenter.sh/nodepool label to a Node from its NodeClaim.
 func (*Fixer) restorePoolLabel(b Block) []FixOption {
 	return restoreLabels(b.Node, []string{karpenter.NodePoolLabel}, check.Remedy{Summary: "Restore the node's NodePool label.", Effect: "the node belongs to its NodePool again"})
 }

@@ -46,6 +46,7 @@ func (f *Fixer) loosenSpread(b Block) []FixOption {
 		Effect:  "ScheduleAnyway alone may not help: by default Karpenter treats it as required if a new node could satisfy it"})
 }
 
+// removeNodeSelector returns the fix that removes the blocking label b.Key from the pod's nodeSelector, or nil if the selector lacks it.
 func (f *Fixer) removeNodeSelector(b Block) []FixOption {
 	pod := b.Pods[0]
 	value, selected := pod.Spec.NodeSelector[b.Key]
@@ -56,14 +57,15 @@ func (f *Fixer) removeNodeSelector(b Block) []FixOption {
 		Summary: fmt.Sprintf("If %s can run elsewhere, remove its nodeSelector %s=%s.", WorkloadName(pod), check.Truncate(b.Key, 100), check.Truncate(value, 60))})
 }
 
-// placementFix returns a fix that loosens a scheduling constraint by applying the patch spec to the template of the pod's workload.
-func (f *Fixer) placementFix(pod *corev1.Pod, action string, spec any, r check.Remedy) []FixOption {
+// placementFix returns a fix that loosens a scheduling constraint by applying a pod spec patch to the template of the pod's workload.
+func (f *Fixer) placementFix(pod *corev1.Pod, action string, podSpecPatch any, r check.Remedy) []FixOption {
 	r.Risk = report.Scheduling
-	return []FixOption{{Remedy: f.in.PatchTemplate(pod, spec, r), Target: WorkloadName(pod), Action: action}}
+	return []FixOption{{Remedy: f.in.PatchTemplate(pod, podSpecPatch, r), Target: WorkloadName(pod), Action: action}}
 }
 
-// longTimerRuns reports whether any node waits for a consolidateAfter that is too long to just wait for.
-func (f *Fixer) longTimerRuns() bool {
+// hasLongConsolidateAfterWait reports whether any node is still waiting for a consolidateAfter longer than passing.Timer.
+// The result is cached.
+func (f *Fixer) hasLongConsolidateAfterWait() bool {
 	if f.longTimer == nil {
 		f.longTimer = new(slices.ContainsFunc(f.Cluster.Nodes, func(n *disruption.Node) bool {
 			pool := f.poolOf(n)
@@ -77,8 +79,8 @@ func (f *Fixer) longTimerRuns() bool {
 	return *f.longTimer
 }
 
-// shortenConsolidateAfter returns the fix that lowers consolidateAfter so that other nodes can take the node's pods now. It returns nil if
-// they are in several NodePools, or the timer is short enough to wait for.
+// shortenConsolidateAfter returns the fix that lowers consolidateAfter so that other nodes can take the blocked node's pods immediately.
+// It returns nil if those nodes are in several NodePools, or consolidateAfter is short enough to wait for.
 func (f *Fixer) shortenConsolidateAfter(b Block) []FixOption {
 	destinations, _ := f.simulator().AfterTimers(b.Node)
 	if len(destinations) == 0 {
@@ -88,16 +90,16 @@ func (f *Fixer) shortenConsolidateAfter(b Block) []FixOption {
 	if pool == nil || pool.Disruption().ConsolidateAfter.Duration <= passing.Timer || slices.ContainsFunc(destinations, func(n *disruption.Node) bool { return f.poolOf(n) != pool }) {
 		return nil
 	}
-	quiet := func(n *disruption.Node) time.Duration {
+	sinceLastPodEvent := func(n *disruption.Node) time.Duration {
 		return f.Known.Now.Sub(disruption.TimerOf(pool, n.NodeClaim, f.Known.Now).Start).Truncate(time.Second)
 	}
-	latest := slices.MinFunc(destinations, func(a, b *disruption.Node) int { return cmp.Compare(quiet(a), quiet(b)) })
-	if quiet(latest) < time.Second {
+	latest := slices.MinFunc(destinations, func(a, b *disruption.Node) int { return cmp.Compare(sinceLastPodEvent(a), sinceLastPodEvent(b)) })
+	if sinceLastPodEvent(latest) < time.Second {
 		return nil
 	}
-	fix := poolFix(pool.Name, "consolidateAfter "+FormatDuration(quiet(latest)), check.Remedy{
-		Summary:  fmt.Sprintf("Set consolidateAfter in NodePool %s to %s or less, the time since the last pod event on node %s.", pool.Name, FormatDuration(quiet(latest)), latest.Name()),
-		Steps:    patchPoolSpec(pool.Name, FormatDuration(quiet(latest)), "disruption", "consolidateAfter"),
+	fix := newPoolFix(pool.Name, "consolidateAfter "+FormatDuration(sinceLastPodEvent(latest)), check.Remedy{
+		Summary:  fmt.Sprintf("Set consolidateAfter in NodePool %s to %s or less, the time since the last pod event on node %s.", pool.Name, FormatDuration(sinceLastPodEvent(latest)), latest.Name()),
+		Steps:    patchPoolSpec(pool.Name, FormatDuration(sinceLastPodEvent(latest)), "disruption", "consolidateAfter"),
 		Short:    "shorten consolidateAfter",
 		Effect:   "those nodes become consolidation destinations, and all of this node's pods fit in the simulation",
 		Cautions: report.Warn(report.CautionRestart, "Every node in the NodePool without a pod event for that long becomes consolidatable."),

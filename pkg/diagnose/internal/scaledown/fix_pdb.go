@@ -19,9 +19,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// PDBFixes returns the fixes for a PodDisruptionBudget that allows no eviction of the held pods. byPolicy is true if whoever evicts them
-// follows its unhealthyPodEvictionPolicy.
-func (o *Overlay) PDBFixes(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod, byPolicy bool) (fixes []FixOption) {
+// PDBFixes returns the fixes for a PodDisruptionBudget that blocks the eviction of blockedPods. honorsUnhealthyPolicy is true if the
+// component that evicts them follows the budget's unhealthyPodEvictionPolicy.
+func (o *Overlay) PDBFixes(pdb *policyv1.PodDisruptionBudget, blockedPods []*corev1.Pod, honorsUnhealthyPolicy bool) (fixes []FixOption) {
 	s := pdb.Status
 	if s.CurrentHealthy < s.ExpectedPods && s.DesiredHealthy < s.ExpectedPods {
 		if unready := o.in.unreadyPodOf(pdb); unready != nil {
@@ -29,25 +29,25 @@ func (o *Overlay) PDBFixes(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod
 				Steps: change.ExplainPod(unready.Namespace, unready.Name)}})
 		}
 	}
-	if by := operatorOf(pdb); by != nil {
-		return append(by.fixes(blockingPDB{o, pdb, held}), fixes...)
+	if operator := operatorOf(pdb); operator != nil {
+		return append(operator.fixes(blockingPDB{o, pdb, blockedPods}), fixes...)
 	}
 	selected := o.Selected(pdb)
 	// A plan leaves a budget with unhealthy pods alone: it does its job.
 	planned := s.CurrentHealthy >= s.ExpectedPods && s.DesiredHealthy >= s.ExpectedPods && o.isPDBEditable(pdb, selected)
-	more, weaker := o.addReplica(pdb, held, selected), o.allowOneUnavailable(pdb, held)
-	changes := slices.Concat(more, weaker)
-	if len(more) > 0 && len(more[0].Steps.Edits()) > 0 && !more[0].Planned {
-		changes = slices.Concat(weaker, more) // another replica of a database is no harmless change
+	scaleUp, relaxBudget := o.addReplica(pdb, blockedPods, selected), o.allowOneUnavailable(pdb, blockedPods)
+	changes := slices.Concat(scaleUp, relaxBudget)
+	if len(scaleUp) > 0 && len(scaleUp[0].Steps.Edits()) > 0 && !scaleUp[0].Planned {
+		changes = slices.Concat(relaxBudget, scaleUp) // another replica of a database is no harmless change
 	}
 	for _, fix := range changes {
 		fix.Planned = fix.Planned && planned
 		fixes = append(fixes, fix)
 	}
-	if byPolicy {
-		return append(fixes, o.allowUnreadyEviction(pdb, held)...)
+	if honorsUnhealthyPolicy {
+		return append(fixes, o.allowUnreadyEviction(pdb, blockedPods)...)
 	}
-	return append(fixes, o.markUnreadySafeToEvict(pdb, held)...)
+	return append(fixes, o.markUnreadySafeToEvict(pdb, blockedPods)...)
 }
 
 // relaxPDB returns the fixes for the block's PodDisruptionBudget. Unlike a drain, Cluster Autoscaler reads only disruptionsAllowed, even
@@ -59,34 +59,36 @@ func (f *Fixer) relaxPDB(b Block) []FixOption {
 	return f.PDBFixes(b.PDBs[0], b.Pods, b.Group == nil || b.Node.Node.Spec.Unschedulable)
 }
 
+// dropDuplicatePDBs returns the fix that leaves each blocking pod with only its strictest PodDisruptionBudget.
 func (f *Fixer) dropDuplicatePDBs(b Block) []FixOption {
-	var ofPods [][]*policyv1.PodDisruptionBudget
+	var pdbsPerPod [][]*policyv1.PodDisruptionBudget
 	for _, pod := range b.Pods {
-		ofPods = append(ofPods, f.Cluster.PDBs.Matching(pod))
+		pdbsPerPod = append(pdbsPerPod, f.Cluster.PDBs.Matching(pod))
 	}
-	if len(ofPods) == 0 {
+	if len(pdbsPerPod) == 0 {
 		return nil
 	}
-	return f.DropDuplicates(ofPods...)
+	return f.DropDuplicates(pdbsPerPod...)
 }
 
-// isPDBEditable reports whether a plan may change the budget: it has no owner, and its pods are replicas.
+// isPDBEditable reports whether changing a PodDisruptionBudget is a routine fix: the budget has no owner, and the pods that it selects
+// are replaceable replicas of scalable controllers.
 func (o *Overlay) isPDBEditable(pdb *policyv1.PodDisruptionBudget, selected []*corev1.Pod) bool {
 	if len(pdb.OwnerReferences) > 0 || len(selected) == 0 {
 		return false
 	}
-	return o.allReplaceable(selected) && !slices.ContainsFunc(selected, func(pod *corev1.Pod) bool { return !hasScale(pod) })
+	return o.allReplaceable(selected) && !slices.ContainsFunc(selected, func(pod *corev1.Pod) bool { return !hasScalableController(pod) })
 }
 
 // addReplica returns the fix that scales a PodDisruptionBudget's only workload to one more than its integer minAvailable, or nil if that
 // does not apply.
-func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, held, selected []*corev1.Pod) []FixOption {
+func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, blockedPods, selected []*corev1.Pod) []FixOption {
 	s := pdb.Status
 	fixedMinimum := pdb.Spec.MinAvailable != nil && pdb.Spec.MinAvailable.String() == fmt.Sprint(s.DesiredHealthy)
-	if len(held) == 0 || !fixedMinimum || s.DesiredHealthy < max(s.ExpectedPods, 1) {
+	if len(blockedPods) == 0 || !fixedMinimum || s.DesiredHealthy < max(s.ExpectedPods, 1) {
 		return nil
 	}
-	pod, replicas := held[0], int64(s.DesiredHealthy)+1
+	pod, replicas := blockedPods[0], int64(s.DesiredHealthy)+1
 	// The pods of an operator's own kind may be no replicas at all.
 	if !slices.Contains([]string{"ReplicaSet", "StatefulSet", "ReplicationController", "Rollout"}, ControllerOf(pod).Kind) ||
 		slices.ContainsFunc(selected, func(other *corev1.Pod) bool {
@@ -103,7 +105,7 @@ func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, held, selected [
 		option.Steps = change.OpenEditor(change.Object{APIVersion: owner.APIVersion, Kind: owner.Kind, Namespace: pdb.Namespace, Name: owner.Name})
 		return []FixOption{option}
 	}
-	if !rollsOut(w) {
+	if !supportsRollout(w) {
 		return []FixOption{option}
 	}
 	option.Steps, option.Risk, option.Planned = change.Scale(w.Object, replicas), report.PodsMove, true
@@ -127,53 +129,53 @@ func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, held, selected [
 // allowOneUnavailable returns the fix that makes a PodDisruptionBudget allow one unavailable pod. Pods without a scale subresource need an
 // integer minAvailable, because maxUnavailable and percentages depend on the expected number of replicas (Kubernetes 1.37,
 // pkg/controller/disruption: getExpectedPodCount).
-func (o *Overlay) allowOneUnavailable(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod) []FixOption {
-	s, scaled := pdb.Status, len(held) == 0 || slices.ContainsFunc(held, hasScale)
+func (o *Overlay) allowOneUnavailable(pdb *policyv1.PodDisruptionBudget, blockedPods []*corev1.Pod) []FixOption {
+	s, scalable := pdb.Status, len(blockedPods) == 0 || slices.ContainsFunc(blockedPods, hasScalableController)
 	if syncFailedCondition(pdb) != nil { // its status has no numbers
 		s.ExpectedPods, s.CurrentHealthy, _ = o.countSelected(pdb)
-		scaled = false
+		scalable = false
 	}
-	if scaled && pdb.Spec.MaxUnavailable != nil && !disruption.FullyBlocks(pdb) {
+	if scalable && pdb.Spec.MaxUnavailable != nil && !disruption.FullyBlocks(pdb) {
 		return nil
 	}
-	fix := FixOption{Target: "PDB " + pdb.Namespace + "/" + pdb.Name, Action: "maxUnavailable 1", Planned: scaled,
+	fix := FixOption{Target: "PDB " + pdb.Namespace + "/" + pdb.Name, Action: "maxUnavailable 1", Planned: scalable,
 		Remedy: check.Remedy{Summary: "If the workload's owner agrees, allow one unavailable pod.", Risk: report.WeakerPDB}}
 	spec := map[string]any{"maxUnavailable": 1, "minAvailable": nil}
 	if s.ExpectedPods <= 1 {
 		fix.Risk, fix.Cautions = report.Downtime, report.Warn(report.CautionAvailability, fix.Target+" protects a single replica, which is down while it moves.")
 	}
-	allows := max(0, 1-max(0, int64(s.ExpectedPods)-int64(s.CurrentHealthy)))
-	if !scaled {
-		stay := max(0, int64(s.CurrentHealthy)-1)
-		spec = map[string]any{"maxUnavailable": nil, "minAvailable": stay}
-		fix.Action = fmt.Sprint("minAvailable ", stay)
+	allowedEvictions := max(0, 1-max(0, int64(s.ExpectedPods)-int64(s.CurrentHealthy)))
+	if !scalable {
+		minAvailable := max(0, int64(s.CurrentHealthy)-1)
+		spec = map[string]any{"maxUnavailable": nil, "minAvailable": minAvailable}
+		fix.Action = fmt.Sprint("minAvailable ", minAvailable)
 		fix.Cautions = report.Warn(report.CautionDataLoss, "A pod without a controller is not recreated.").
 			Warn(report.CautionNote, "The selected pods have no scalable controller, so only an integer minAvailable works.")
-		allows = max(0, int64(s.CurrentHealthy)-stay)
+		allowedEvictions = max(0, int64(s.CurrentHealthy)-minAvailable)
 	}
 	if s.ExpectedPods > 0 {
-		if allows <= 0 {
+		if allowedEvictions <= 0 {
 			return nil
 		}
-		fix.Effect = fmt.Sprintf("evaluated with %d of %d healthy: %s allowed", s.CurrentHealthy, s.ExpectedPods, check.Plural(int(allows), "eviction"))
+		fix.Effect = fmt.Sprintf("evaluated with %d of %d healthy: %s allowed", s.CurrentHealthy, s.ExpectedPods, check.Plural(int(allowedEvictions), "eviction"))
 	}
 	fix.Steps = change.MergePatch(PDBObject(pdb), change.Field(spec, "spec"))
 	return []FixOption{fix}
 }
 
-// allowUnreadyEviction returns the fix that sets unhealthyPodEvictionPolicy: AlwaysAllow if some held pods are not ready. Before Kubernetes
-// 1.27, the fix deletes those pods instead.
-func (o *Overlay) allowUnreadyEviction(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod) []FixOption {
+// allowUnreadyEviction returns the fix that sets unhealthyPodEvictionPolicy: AlwaysAllow if some of blockedPods are not ready. Before
+// Kubernetes 1.27, the fix deletes those pods instead.
+func (o *Overlay) allowUnreadyEviction(pdb *policyv1.PodDisruptionBudget, blockedPods []*corev1.Pod) []FixOption {
 	var names []string
 	var deletions change.Steps
-	for _, pod := range held {
+	for _, pod := range blockedPods {
 		if HasReadyStatus(pod, corev1.ConditionFalse) {
 			names, deletions = append(names, PodName(pod)), deletions.Then(change.Delete(change.Pod(pod.Namespace, pod.Name)))
 		}
 	}
 	const minorWithPolicy = 27 // the first minor version that has unhealthyPodEvictionPolicy without a gate
 	switch minor := ServerMinor(o.in); {
-	case len(names) == 0 || AlwaysAllow(pdb):
+	case len(names) == 0 || AlwaysAllowsUnhealthyEviction(pdb):
 		return nil
 	case minor > 0 && minor < minorWithPolicy:
 		return []FixOption{{Remedy: check.Remedy{Summary: fmt.Sprintf("Delete %s (not ready). A PodDisruptionBudget blocks eviction, not deletion.", JoinFirstFew(names)),
@@ -184,12 +186,12 @@ func (o *Overlay) allowUnreadyEviction(pdb *policyv1.PodDisruptionBudget, held [
 		Risk:  report.WeakerPDB, Effect: "these pods no longer block the node"}}}
 }
 
-// DropDuplicates returns the fix that deletes all but the strictest of a pod's PodDisruptionBudgets, because the Eviction API rejects a pod
-// that has several. It returns nil if their selectors differ, or an operator would recreate one.
-func (o *Overlay) DropDuplicates(ofPods ...[]*policyv1.PodDisruptionBudget) []FixOption {
+// DropDuplicates returns the fix that deletes all but the strictest of each pod's PodDisruptionBudgets, because the Eviction API
+// rejects a pod that has several. It returns nil if their selectors differ, or an operator would recreate a deleted budget.
+func (o *Overlay) DropDuplicates(pdbsPerPod ...[]*policyv1.PodDisruptionBudget) []FixOption {
 	fix := FixOption{Action: "delete the duplicate", Planned: true, Remedy: check.Remedy{Risk: report.WeakerPDB}}
 	var dropped, kept []string
-	for _, all := range ofPods {
+	for _, all := range pdbsPerPod {
 		for _, pdb := range all {
 			if pdb == nil || len(pdb.OwnerReferences) > 0 || !equality.Semantic.DeepEqual(pdb.Spec.Selector, all[0].Spec.Selector) {
 				return nil

@@ -11,12 +11,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// FitRemedies are changes after which the pod passes the checks that it fails now.
+// FitRemedies returns fixes for the scheduling checks that keep a pod off other nodes: lower requests, a toleration, or the removal of a
+// nodeSelector label. If none applies, it returns advice to look at the details.
 func (n *Node) FitRemedies(pod placement.Pod) []check.Remedy {
 	var out []check.Remedy
 	for _, r := range pod.Reasons[:min(len(pod.Reasons), maxReasons)] {
 		if r.Enough {
-			out = append(out, n.in.PatchTemplate(pod.Pod, nil, check.Remedy{Summary: fmt.Sprintf("If pod %s needs no more, request at most %s of %s.", PodName(pod.Pod), Thousandths(r.Resource, r.Free), r.Resource),
+			out = append(out, n.in.PatchTemplate(pod.Pod, nil, check.Remedy{Summary: fmt.Sprintf("If pod %s needs no more, request at most %s of %s.", PodName(pod.Pod), FormatMilli(r.Resource, r.Free), r.Resource),
 				Effect:   "node " + r.Example.Name() + " then has enough free capacity for the pod's requests",
 				Cautions: report.Warn(report.CautionPrecondition, "Make the change in the pod's controller. Topology spread, anti-affinity and other volumes were not checked.")}))
 		}
@@ -42,7 +43,7 @@ func removeSelectorPatch(pod *corev1.Pod, label string) any {
 	return change.Field(nil, "nodeSelector", label)
 }
 
-// ZonalVolumeRemedies are the remedies for a pod that its volume confines to a zone.
+// ZonalVolumeRemedies returns the advice for a pod that cannot leave a zone because its volume is there.
 func ZonalVolumeRemedies(zone string) []check.Remedy {
 	return []check.Remedy{{Summary: fmt.Sprintf("To free the node, make room for the pod on another node in %s.", zone)},
 		check.Instead("To move the pod to another zone, copy its data to a new volume there.")}

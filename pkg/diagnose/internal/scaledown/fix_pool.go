@@ -22,8 +22,8 @@ func patchPoolSpec(pool string, value any, path ...string) change.Steps {
 	return change.MergePatch(change.NodePool(pool), change.Field(change.Field(value, path...), "spec"))
 }
 
-// poolFix wraps a remedy that edits a NodePool in a routine fix option.
-func poolFix(pool, action string, r check.Remedy) FixOption {
+// newPoolFix wraps a remedy that edits a NodePool in a FixOption, and marks it as routine (Planned), so that a plan tries it first.
+func newPoolFix(pool, action string, r check.Remedy) FixOption {
 	r.Risk = report.PodsMove
 	return FixOption{Remedy: r, Target: "NodePool " + pool, Action: action, Planned: true}
 }
@@ -39,12 +39,12 @@ func (*Fixer) consolidateUnderutilized(b Block) []FixOption {
 		r.Summary, r.Effect = "Set consolidationPolicy: WhenEmptyOrUnderutilized, which ignores disruption cost.", ""
 		r.Cautions = report.Warn(report.CautionRestart, "Karpenter then moves pods for any saving, however small.")
 	}
-	return []FixOption{poolFix(pool.Name, string(karpenter.WhenEmptyOrUnderutilized), r)}
+	return []FixOption{newPoolFix(pool.Name, string(karpenter.WhenEmptyOrUnderutilized), r)}
 }
 
 // enableConsolidation returns the fix that changes consolidateAfter from Never to 5m.
 func (*Fixer) enableConsolidation(b Block) []FixOption {
-	return []FixOption{poolFix(b.Pool.Name, "consolidateAfter 5m, not Never", check.Remedy{
+	return []FixOption{newPoolFix(b.Pool.Name, "consolidateAfter 5m, not Never", check.Remedy{
 		Summary:  "Set consolidateAfter to a duration, such as 5m.",
 		Steps:    patchPoolSpec(b.Pool.Name, "5m", "disruption", "consolidateAfter"),
 		Effect:   "each node's timer then starts at its last pod event; drift, expiration and repair are not affected",
@@ -52,13 +52,12 @@ func (*Fixer) enableConsolidation(b Block) []FixOption {
 	})}
 }
 
-// raiseLimit returns the fix that raises a NodePool's spec.limits to fit another node of the blocked one's size: limits count node
-// capacity, not pod requests. A node that is being replaced no longer counts, so a limit that its own NodePool exceeds only has to cover
-// the current capacity.
+// raiseLimit returns the fix that raises a NodePool's spec.limits to fit another node of the blocked node's capacity. A node that is being
+// replaced does not count toward the limits, so a limit that its own NodePool exceeds only has to cover the current capacity.
 func (f *Fixer) raiseLimit(b Block) []FixOption {
 	pool, limits := b.Pool, corev1.ResourceList{}
 	for name, limit := range pool.Spec.Limits {
-		used := f.Used(pool, name)
+		used := f.UsedCapacity(pool, name)
 		exceeded, named := used.Cmp(limit) > 0, string(name) == b.Key
 		if (exceeded || named) && (!exceeded || pool != f.poolOf(b.Node)) {
 			used.Add(CapacityOf(b.Node, name))
@@ -72,18 +71,18 @@ func (f *Fixer) raiseLimit(b Block) []FixOption {
 		fields, values = append(fields, "limits."+string(name)), append(values, new(limits[name]).String())
 	}
 	field, value := check.Join(fields), check.Join(values)
-	return []FixOption{poolFix(pool.Name, "raise "+field+" to "+value, check.Remedy{Summary: fmt.Sprintf("Raise spec.%s of NodePool %s to %s or more, so that Karpenter can launch a replacement node.", field, pool.Name, value),
+	return []FixOption{newPoolFix(pool.Name, "raise "+field+" to "+value, check.Remedy{Summary: fmt.Sprintf("Raise spec.%s of NodePool %s to %s or more, so that Karpenter can launch a replacement node.", field, pool.Name, value),
 		Steps: patchPoolSpec(pool.Name, limits, "limits"), Effect: "the limit then allows a replacement node",
 		Cautions: report.Warn(report.CautionSideEffect, fmt.Sprintf("NodePool %s can then grow to the new limit.", pool.Name))})}
 }
 
-// Used is the capacity that counts for a limit of a NodePool: that of its nodes which are not being deleted.
-func (f *Fixer) Used(pool *karpenter.NodePool, name corev1.ResourceName) resource.Quantity {
+// UsedCapacity returns how much of a resource counts toward a NodePool's spec.limits: the capacity of its nodes that are not being deleted.
+func (f *Fixer) UsedCapacity(pool *karpenter.NodePool, name corev1.ResourceName) resource.Quantity {
 	key := [2]string{pool.Name, string(name)}
 	sum, known := f.used[key]
 	if !known {
 		for _, n := range f.Cluster.Nodes {
-			if of, _ := n.NodePool(); of == pool.Name && !n.MarkedForDeletion() {
+			if nodePool, _ := n.NodePool(); nodePool == pool.Name && !n.MarkedForDeletion() {
 				sum.Add(CapacityOf(n, name))
 			}
 		}
@@ -103,7 +102,7 @@ func CapacityOf(n *disruption.Node, name corev1.ResourceName) resource.Quantity 
 	return n.Node.Status.Capacity[name]
 }
 
-// allowCheaperType has a fix if a requirement of the NodePool excludes a cheaper replacement.
+// allowCheaperType returns the fix that widens a NodePool requirement that excludes a cheaper replacement for the node, or nil.
 func (f *Fixer) allowCheaperType(b Block) []FixOption {
 	if len(b.Pool.Spec.Template.Spec.Requirements) == 0 {
 		return nil
@@ -116,16 +115,16 @@ func (f *Fixer) allowCheaperType(b Block) []FixOption {
 
 // AllowCheaperType returns the fix that widens the NodePool requirement that excludes a cheaper replacement. ok is false if the
 // requirement's operator cannot be widened.
-func AllowCheaperType(pool *karpenter.NodePool, x *placement.Exclusion) (fix FixOption, ok bool) {
-	r := pool.Spec.Template.Spec.Requirements[x.Index]
-	values, ok := valuesAllowing(r.NodeSelectorRequirement, x.Value)
-	path := fmt.Sprintf("/spec/template/spec/requirements/%d", x.Index)
+func AllowCheaperType(pool *karpenter.NodePool, exclusion *placement.Exclusion) (fix FixOption, ok bool) {
+	r := pool.Spec.Template.Spec.Requirements[exclusion.Index]
+	values, ok := valuesAllowing(r.NodeSelectorRequirement, exclusion.Value)
+	path := fmt.Sprintf("/spec/template/spec/requirements/%d", exclusion.Index)
 	ops := []change.Op{{Op: "test", Path: path + "/key", Value: r.Key}, {Op: "replace", Path: path + "/values", Value: values}}
 	if len(values) == 0 {
 		ops[1] = change.Op{Op: "remove", Path: path}
 	}
-	return poolFix(pool.Name, "allow "+x.Replacement.InstanceType, check.Remedy{
-		Summary: fmt.Sprintf("Unless the requirement is intended, allow %s.", x.Replacement.InstanceType), Steps: change.JSONPatch(change.NodePool(pool.Name), ops...),
+	return newPoolFix(pool.Name, "allow "+exclusion.Replacement.InstanceType, check.Remedy{
+		Summary: fmt.Sprintf("Unless the requirement is intended, allow %s.", exclusion.Replacement.InstanceType), Steps: change.JSONPatch(change.NodePool(pool.Name), ops...),
 		Cautions: report.Warn(report.CautionSideEffect, "Karpenter may then use this size for any pod of the NodePool.")}), ok
 }
 

@@ -17,8 +17,8 @@ import (
 
 const askOwner = "Ask the workload's owner first."
 
-// UnprotectPods returns the fix that removes do-not-disrupt from all pods at once, because a node stays as long as one has it. Static pods,
-// pods without a controller and pods that run to completion get separate advice and no command.
+// UnprotectPods returns the fix that removes karpenter.sh/do-not-disrupt from all pods at once, because one annotated pod blocks a node.
+// Static pods, pods without a controller and pods that run to completion get separate advice and no command.
 func (o *Overlay) UnprotectPods(pods []*corev1.Pod) []FixOption {
 	var controlled []*corev1.Pod
 	var names []string
@@ -64,28 +64,28 @@ func (o *Overlay) allReplaceable(pods []*corev1.Pod) bool {
 	return !slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return !o.isReplaceable(pod) })
 }
 
-// InheritsDoNotDisrupt reports whether the template of the node's NodePool has the annotation.
+// InheritsDoNotDisrupt reports whether the template of the node's NodePool sets karpenter.sh/do-not-disrupt to "true".
 func (o *Overlay) InheritsDoNotDisrupt(n *disruption.Node) bool {
 	name, _ := n.NodePool()
 	pool := o.Cluster.Pools[name]
 	return pool != nil && pool.Spec.Template.Metadata.Annotations[karpenter.DoNotDisruptAnnotation] == "true"
 }
 
-// UnprotectNode returns the fixes that remove do-not-disrupt from a Karpenter node, and from its NodePool's template if that has it. In
-// that case they are not routine, because every replacement has the annotation too.
+// UnprotectNode returns the fixes that remove karpenter.sh/do-not-disrupt from a node, and from its NodePool's template if it is set there.
+// In that case the fixes are not marked as routine (Planned), because every replacement node has the annotation too.
 func (o *Overlay) UnprotectNode(n *disruption.Node) []FixOption {
 	const key = karpenter.DoNotDisruptAnnotation
 	annotated := change.NodeClaim(n.NodeClaim.Name)
 	if n.Node != nil && n.Registered() {
 		annotated = change.Node(n.Node.Name)
 	}
-	own := unannotateNode(annotated, key, "remove do-not-disrupt", "the blocker clears immediately; it never applied to expiration or repair")
+	nodeFix := unannotateNode(annotated, key, "remove do-not-disrupt", "the blocker clears immediately; it never applied to expiration or repair")
 	if !o.InheritsDoNotDisrupt(n) {
-		return []FixOption{own}
+		return []FixOption{nodeFix}
 	}
 	pool, _ := n.NodePool()
-	own.Planned = false
-	return []FixOption{own, {Remedy: check.Remedy{Summary: "Remove the annotation from the NodePool template too, so that new nodes do not inherit it.",
+	nodeFix.Planned = false
+	return []FixOption{nodeFix, {Remedy: check.Remedy{Summary: "Remove the annotation from the NodePool template too, so that new nodes do not inherit it.",
 		Steps: patchPoolSpec(pool, nil, "template", "metadata", "annotations", key), Effect: "existing nodes keep the annotation", Risk: report.Protection,
 		Cautions: report.Warn(report.CautionRestart, "The template hash changes, so every node in the NodePool drifts (NodePoolDrifted).")}}}
 }
@@ -98,13 +98,14 @@ func (*Fixer) enableScaleDown(b Block) []FixOption {
 	return []FixOption{unannotateNode(change.Node(b.Node.Name()), autoscaler.ScaleDownDisabled, "remove scale-down-disabled", "the blocker clears at the next scan")}
 }
 
+// unannotateNode returns the fix that removes the annotation key from a Node or NodeClaim. action and effect describe the fix to the user.
 func unannotateNode(o change.Object, key, action, effect string) FixOption {
 	return FixOption{Target: o.String(), Action: action, Planned: true,
 		Remedy: check.Remedy{Summary: "Remove the annotation from the node.", Steps: change.RemoveAnnotation(o, key), Effect: effect, Risk: report.Protection}}
 }
 
 // BehindAnnotation returns the blockers that a pod would have without its do-not-disrupt annotation. Karpenter checks no
-// PodDisruptionBudget for a pod that has it.
+// PodDisruptionBudget for an annotated pod.
 func (o *Overlay) BehindAnnotation(pod *corev1.Pod) []disruption.Blocker {
 	without := *pod
 	without.Annotations = maps.Clone(pod.Annotations)

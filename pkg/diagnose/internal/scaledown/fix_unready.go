@@ -14,14 +14,14 @@ import (
 
 // markUnreadySafeToEvict returns the fix that sets safe-to-evict=true on unready pods that the Eviction API would accept. Without it,
 // Cluster Autoscaler reads only disruptionsAllowed. The template is not changed, so the nodes of ready replicas stay protected.
-func (o *Overlay) markUnreadySafeToEvict(pdb *policyv1.PodDisruptionBudget, held []*corev1.Pod) []FixOption {
+func (o *Overlay) markUnreadySafeToEvict(pdb *policyv1.PodDisruptionBudget, blockedPods []*corev1.Pod) []FixOption {
 	satisfied := pdb.Status.DesiredHealthy > 0 && pdb.Status.CurrentHealthy >= pdb.Status.DesiredHealthy
-	evictsUnready := AlwaysAllow(pdb) || satisfied
-	if len(held) == 0 || !evictsUnready {
+	evictsUnready := AlwaysAllowsUnhealthyEviction(pdb) || satisfied
+	if len(blockedPods) == 0 || !evictsUnready {
 		return nil
 	}
 	var names, qualified []string
-	for _, pod := range held {
+	for _, pod := range blockedPods {
 		if !HasReadyStatus(pod, corev1.ConditionFalse) || !o.isReplaceable(pod) || pod.Annotations[autoscaler.SafeToEvict] != "" {
 			return nil
 		}

@@ -12,8 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// RedirectToSource replaces the commands for objects that Helm, GitOps or an operator would revert with edits to make in their source, and
-// adds a warning that names it.
+// RedirectToSource returns r with each command that Helm, GitOps or an operator would revert replaced by a manual edit of the object's
+// source, and with a warning that names the managing tool.
 func RedirectToSource(c *Cluster, r check.Remedy) check.Remedy {
 	r.Steps = slices.Clone(r.Steps)
 	for i, step := range r.Steps {

@@ -16,7 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Fixer builds the fixes that the table of blockers names, for the cluster as an overlay has it.
+// Fixer builds the fixes for scale-down blockers. It works on an Overlay, which is the cluster with earlier edits applied.
 type Fixer struct {
 	*Overlay
 	// Sizes count the nodes of each NodePool, of which budgets are percentages.
@@ -26,33 +26,33 @@ type Fixer struct {
 	// Groups are the verdicts on all of Cluster Autoscaler's nodes. With them, one flag can replace the edits of many workloads.
 	Groups []*placement.GroupVerdict
 
-	// of is the cluster whose simulator it shares, or nil.
-	of *Cluster
+	// sharedCluster is the cluster whose simulator the Fixer uses, or nil if the Fixer creates its own.
+	sharedCluster *Cluster
 
 	// The rest is computed when it is first needed.
 	planner   *placement.Planner
 	opens     map[[2]string]time.Time         // by NodePool and disruption reason
 	used      map[[2]string]resource.Quantity // by NodePool and resource
 	pdbs      map[types.NamespacedName]int    // indexes of PDBs
-	longTimer *bool                           // see longTimerRuns
+	longTimer *bool                           // see hasLongConsolidateAfterWait
 	emptyDir  *[]string                       // see emptyDirWorkloads
 }
 
-// NewFixer returns a fixer for an overlay, which must not change afterwards.
+// NewFixer returns a Fixer for o, a view of the cluster with edits applied. o must not change afterwards.
 func NewFixer(o *Overlay) *Fixer {
 	return &Fixer{Overlay: o, opens: map[[2]string]time.Time{}, used: map[[2]string]resource.Quantity{}}
 }
 
-// FixerOf returns the fixer for the cluster as it is.
+// FixerOf returns the Fixer for c with no further edits applied, and creates it on first use.
 func FixerOf(c *Cluster) *Fixer {
 	if c.fixer == nil {
 		c.fixer = NewFixer(new(OverlayOf(c)))
-		c.fixer.of = c
+		c.fixer.sharedCluster = c
 	}
 	return c.fixer
 }
 
-// Options are the ways to lift a block, best first.
+// Options returns the fixes that remove a scale-down blocker, best first, or nil if that kind of blocker has none.
 func (f *Fixer) Options(b Block) []FixOption {
 	if build := b.Blocker().Fixes; build != nil {
 		return build(f, b)
@@ -63,9 +63,9 @@ func (f *Fixer) Options(b Block) []FixOption {
 // Remedies returns the remedies that remove a blocker, best first.
 func (f *Fixer) Remedies(b Block) []check.Remedy { return Remedies(f.Options(b)...) }
 
-// ForWorkload extends a block on one protected pod to all replicas of its workload, which a plan changes together. It returns any other
-// block unchanged.
-func (f *Fixer) ForWorkload(b Block) Block {
+// ExpandToWorkload extends a block caused by one protected pod to all replicas of its workload, because a plan changes them together.
+// It returns any other block unchanged.
+func (f *Fixer) ExpandToWorkload(b Block) Block {
 	if !f.appliesToWorkload(b) {
 		return b
 	}
@@ -82,10 +82,10 @@ func (f *Fixer) ForWorkload(b Block) Block {
 		return b
 	}
 	// The rules that hold one replica are taken to hold them all.
-	group, held := *b.Group, b.Holds[0].Blocker
+	group, blocker := *b.Group, b.Holds[0].Blocker
 	group.Holds, b.Holds = nil, nil
 	for _, replica := range b.Pods {
-		b.Holds = append(b.Holds, placement.Hold{Pod: replica, Blocker: held})
+		b.Holds = append(b.Holds, placement.Hold{Pod: replica, Blocker: blocker})
 		for _, h := range b.Group.Holds {
 			if h.Pod == pod {
 				group.Holds = append(group.Holds, placement.Hold{Pod: replica, Blocker: h.Blocker})
@@ -96,7 +96,8 @@ func (f *Fixer) ForWorkload(b Block) Block {
 	return b
 }
 
-// appliesToWorkload reports whether a block is the protection of a pod that has a built-in controller.
+// appliesToWorkload reports whether a block should be fixed for a whole workload: its cause is a protection on a pod, such as
+// do-not-disrupt, and the pod has a built-in controller.
 func (f *Fixer) appliesToWorkload(b Block) bool {
 	if len(b.Pods) == 0 || !b.Blocker().Code.Has(report.CoversAllPods) {
 		return false
@@ -105,13 +106,13 @@ func (f *Fixer) appliesToWorkload(b Block) bool {
 	return builtIn
 }
 
-// BlockID is equal for the blocks of different nodes that a plan lifts by the same fixes.
+// BlockID is a map key that is equal for blocks, on any node, that the same fixes remove.
 type BlockID struct {
 	check               Check
 	object, key, detail string
 }
 
-// ID returns a key that is equal for blocks with the same fixes after [Fixer.ForWorkload], without the cost of calling it.
+// ID returns a key that is equal for blocks that have the same fixes after [Fixer.ExpandToWorkload], without the cost of calling it.
 func (f *Fixer) ID(b Block) BlockID {
 	id := BlockID{check: b.Check, object: b.Object(), key: b.Key}
 	switch {
@@ -140,6 +141,7 @@ func (f *Fixer) poolOf(n *disruption.Node) *karpenter.NodePool {
 // poolSize returns the pool's number of nodes, but at least 1, because every percentage of no nodes is 0.
 func (f *Fixer) poolSize(pool *karpenter.NodePool) int { return max(f.Sizes[pool.Name], 1) }
 
+// pdbNamed returns the PodDisruptionBudget with the given namespace and name, or nil. It builds an index on first use.
 func (f *Fixer) pdbNamed(name types.NamespacedName) *policyv1.PodDisruptionBudget {
 	if f.pdbs == nil {
 		f.pdbs = map[types.NamespacedName]int{}
@@ -153,10 +155,11 @@ func (f *Fixer) pdbNamed(name types.NamespacedName) *policyv1.PodDisruptionBudge
 	return nil
 }
 
+// simulator returns the scheduling simulator for the Fixer's view of the cluster, and creates it on first use.
 func (f *Fixer) simulator() *placement.Planner {
 	switch {
-	case f.of != nil:
-		return f.of.Planner()
+	case f.sharedCluster != nil:
+		return f.sharedCluster.Planner()
 	case f.planner == nil:
 		f.planner = f.in.Planner().With(&f.Cluster, f.Known)
 	}

@@ -12,8 +12,8 @@ import (
 // MostAlike is how many findings with the same cause on different nodes a pool's report keeps.
 const MostAlike = 2
 
-// MostOfNodes is how many findings about single nodes the report of a pool
-// holds. A pool may have thousands of nodes that are held by the same few causes.
+// MostOfNodes is the number of findings about single nodes above which a pool's report keeps fewer of each code. A pool may have
+// thousands of nodes that the same few causes block.
 const MostOfNodes = 24
 
 // CollapseFindings keeps the first few findings of each code about the nodes of a pool, and replaces the rest with one summary finding
@@ -28,25 +28,25 @@ func CollapseFindings(owner report.Subject, findings []check.Finding) []check.Fi
 		byCode[f.Code] = append(byCode[f.Code], f)
 	}
 	slices.Sort(codes)
-	most := len(findings)
-	if most > MostOfNodes {
-		most = max(1, MostOfNodes/len(codes))
+	maxPerCode := len(findings)
+	if maxPerCode > MostOfNodes {
+		maxPerCode = max(1, MostOfNodes/len(codes))
 	}
 	var out []check.Finding
 	for _, code := range codes {
-		of, distinct := distinctFirst(byCode[code])
-		keep := min(most, max(distinct, MostAlike))
-		if len(of) <= keep+1 {
-			out = append(out, of...)
+		sameCode, distinct := distinctCausesFirst(byCode[code])
+		keep := min(maxPerCode, max(distinct, MostAlike))
+		if len(sameCode) <= keep+1 {
+			out = append(out, sameCode...)
 			continue
 		}
-		out = append(append(out, of[:keep]...), summaryFinding(owner, of[:keep], of[keep:]))
+		out = append(append(out, sameCode[:keep]...), summaryFinding(owner, sameCode[:keep], sameCode[keep:]))
 	}
 	return out
 }
 
-// distinctFirst moves findings with a reason and key that none before them has to the front.
-func distinctFirst(findings []check.Finding) (sorted []check.Finding, distinct int) {
+// distinctCausesFirst moves the first finding of each cause (reason and key) to the front. distinct is the number of causes.
+func distinctCausesFirst(findings []check.Finding) (sorted []check.Finding, distinct int) {
 	var first, again []check.Finding
 	seen := map[[2]string]bool{}
 	for _, f := range findings {
@@ -67,7 +67,7 @@ func summaryFinding(owner report.Subject, listed, rest []check.Finding) check.Fi
 	confidence, severity := report.Proven, report.Info
 	for _, f := range rest {
 		names = append(names, f.Subject.Name)
-		confidence = check.Weaker(confidence, f.Confidence)
+		confidence = check.MinConfidence(confidence, f.Confidence)
 		if f.Severity.Rank() < severity.Rank() {
 			severity = f.Severity
 		}
@@ -85,14 +85,14 @@ func summaryFinding(owner report.Subject, listed, rest []check.Finding) check.Fi
 		f.Headline = check.Plural(len(rest), "more finding") + " like that of " + listed[0].Subject.Name
 	}
 	f.Because, f.Passing = SampleEvidence(rest), !slices.ContainsFunc(rest, func(other check.Finding) bool { return !other.Passing })
-	if _, causes := distinctFirst(rest); causes == 1 {
+	if _, causes := distinctCausesFirst(rest); causes == 1 {
 		f.Reason, f.Key, f.ShortFix = rest[0].Reason, rest[0].Key, rest[0].ShortFix
 	}
 	f.Remedies = []check.Remedy{{Summary: "Explain one of these nodes to see its blockers and their fixes.", Steps: change.ExplainNode(names[0])}}
 	return f
 }
 
-// SampleEvidence returns the first evidence of the first few findings, each with its summary.
+// SampleEvidence returns one piece of evidence from each of the first MostNamed findings, with the finding's summary as its explanation.
 func SampleEvidence(findings []check.Finding) []report.Evidence {
 	var out []report.Evidence
 	for _, f := range findings[:min(len(findings), MostNamed)] {
@@ -118,7 +118,8 @@ type PoolResult struct {
 	Now report.Figure
 	// Recent shows the latest disruptions with the budget that allowed each. Its text is empty without any.
 	Recent report.Figure
-	// Summary is nil unless all nodes and pods of a NodePool are known. Blocking has its blockers, that of the most freeable nodes first.
+	// Summary is nil unless all nodes and pods of a NodePool are known. Blocking lists the pool's blockers, starting with the blocker
+	// whose removal frees the most nodes.
 	Summary  *report.PoolSummary
 	Blocking []Blocking
 }

@@ -7,14 +7,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 )
 
-// Settlement is a forecast: where the cluster ends up if nobody acts.
+// Settlement is a forecast: the state that the autoscalers bring the cluster to if nobody intervenes.
 type Settlement struct {
 	*placement.Settlement
 	// Removes has the index of the command that removes each of the cluster's nodes, by name.
 	Removes map[string]int
 }
 
-// Removed reports whether a command removes the node.
+// Removed reports whether an autoscaler removes the node in the simulation.
 func (s *Settlement) Removed(node string) bool {
 	_, removed := s.Removes[node]
 	return removed
@@ -23,15 +23,15 @@ func (s *Settlement) Removed(node string) bool {
 // Complete reports whether the simulation ran until the autoscalers had nothing left to do.
 func (s *Settlement) Complete() bool { return s.Simulated && !s.Bounded }
 
-// Sizes adds up the NodePools and node groups, before and after the simulation.
-func Sizes(s *placement.Settlement) (now, settled placement.Size) {
+// TotalSizes returns the combined size of all NodePools and node groups, before and after the simulation.
+func TotalSizes(s *placement.Settlement) (now, settled placement.Size) {
 	for _, pool := range slices.Concat(s.Pools, s.Groups) {
 		now, settled = now.Plus(pool.Now), settled.Plus(pool.Settled)
 	}
 	return now, settled
 }
 
-// Effort is the budget of simulation of one command, in the simulator's unit. 10 million take about a second of CPU time.
+// Effort limits how much simulation one command may run, in the simulator's unit of work. 10 million units take about a second of CPU time.
 type Effort struct {
 	Limit, Spent int
 	// PerForecast bounds one forecast. Zero is the simulator's own limit.
@@ -47,6 +47,7 @@ const (
 	baseVerdictEffort = 2_300_000
 )
 
+// effortBySize returns a simulation budget in proportion to the number of pods and nodes.
 func (c *Cluster) effortBySize() int { return effortPerObject * (len(c.Pods) + len(c.Nodes)) }
 
 // EffortOf returns the simulation budget that the cluster shares with its edited copies, and sets its limits on first use.
@@ -61,9 +62,10 @@ func EffortOf(c *Cluster) *Effort {
 // LargeCluster is the number of nodes above which a forecast with edits continues the one without, which takes less effort.
 const LargeCluster = 50
 
-// Forecast simulates both autoscalers on an overlay. before is the forecast without the overlay's last edits, or nil.
+// Forecast simulates Karpenter and Cluster Autoscaler on the edited cluster o, and adds the work done to effort. before is the forecast
+// without o's last edits, or nil. In a large cluster, the simulation resumes from it.
 func Forecast(o *Overlay, before *Settlement, effort *Effort) *Settlement {
-	known := WithGroups(o)
+	known := InputsWithGroups(o)
 	out := &Settlement{Removes: map[string]int{}}
 	switch {
 	case before != nil && before.Complete() && len(o.Cluster.Nodes) > LargeCluster:
@@ -82,13 +84,13 @@ func Forecast(o *Overlay, before *Settlement, effort *Effort) *Settlement {
 	return out
 }
 
-// WithGroups adds Cluster Autoscaler's node groups to the simulator's inputs, with the flags that the edits have set.
-func WithGroups(o *Overlay) placement.Known {
+// InputsWithGroups returns o's simulator inputs with Cluster Autoscaler's node groups added, using the flags that o's edits have set.
+func InputsWithGroups(o *Overlay) placement.Known {
 	known := o.Known
 	if len(o.in.Autoscaler().Status.Groups) == 0 {
 		return known
 	}
-	groups := GroupsOf(o.in).Known()
+	groups := GroupsOf(o.in).SimulatorInputs()
 	known.Groups, known.NodeClaimsUnknown, known.PoolsUnknown = groups.Groups, groups.NodeClaimsUnknown, groups.PoolsUnknown
 	if o.autoscaler != nil {
 		known.Groups = slices.Clone(known.Groups)
@@ -99,7 +101,8 @@ func WithGroups(o *Overlay) placement.Known {
 	return known
 }
 
-// Settlement is the cluster's forecast, which is simulated once. That of a variant is bounded once the budget is spent.
+// Settlement returns the cached forecast of what the autoscalers will do to the cluster. For an edited copy of the cluster, it returns an
+// empty forecast marked Bounded if the simulation budget is already spent.
 func (c *Cluster) Settlement() *Settlement {
 	switch effort := EffortOf(c); {
 	case c.settlement != nil:
@@ -115,8 +118,8 @@ func (c *Cluster) Settlement() *Settlement {
 	return c.settlement
 }
 
-// AfterFix returns the cluster with edits applied that only remove blockers. Unlike with [Cluster.After], its forecast may resume from that
-// of c.
+// AfterFix returns a copy of c with edits applied, which must only remove blockers. Unlike with [Cluster.After], the copy's forecast may
+// resume from the forecast of c.
 func AfterFix(c *Cluster, edits []change.Edit) (*Cluster, error) {
 	after, err := c.After(edits)
 	if err == nil {

@@ -18,8 +18,8 @@ import (
 // controllerLookups returns the functions by which Cluster Autoscaler's rules look up a pod's controller, for the lists that were read
 // completely.
 func controllerLookups(c *Cluster) (o autoscaler.Objects) {
-	whole := func(list string, err error) bool { return err == nil && c.Snap.Partial("cluster/"+list+".json") == nil }
-	if sets, err := c.Snap.ReplicaSets(); whole("replicasets", err) {
+	isComplete := func(list string, err error) bool { return err == nil && c.Snap.Partial("cluster/"+list+".json") == nil }
+	if sets, err := c.Snap.ReplicaSets(); isComplete("replicasets", err) {
 		replicas := map[[2]string]*int32{}
 		for i := range sets {
 			replicas[[2]string{sets[i].Namespace, sets[i].Name}] = sets[i].Spec.Replicas
@@ -32,19 +32,19 @@ func controllerLookups(c *Cluster) (o autoscaler.Objects) {
 			return 0, false
 		}
 	} else {
-		o.Replicas = replicasOfDeployments(c)
+		o.Replicas = replicaLookupFromDeployments(c)
 	}
-	if sets, err := c.Snap.DaemonSets(); whole("daemonsets", err) {
+	if sets, err := c.Snap.DaemonSets(); isComplete("daemonsets", err) {
 		o.HasDaemonSet = ExistsFunc(sets, func(s *appsv1.DaemonSet) (string, string) { return s.Namespace, s.Name })
 	}
-	if sets, err := c.Snap.StatefulSets(); whole("statefulsets", err) {
+	if sets, err := c.Snap.StatefulSets(); isComplete("statefulsets", err) {
 		o.HasStatefulSet = ExistsFunc(sets, func(s *appsv1.StatefulSet) (string, string) { return s.Namespace, s.Name })
 	}
-	if jobs, err := c.Snap.Jobs(); whole("jobs", err) {
+	if jobs, err := c.Snap.Jobs(); isComplete("jobs", err) {
 		o.HasJob = ExistsFunc(jobs, func(j *batchv1.Job) (string, string) { return j.Namespace, j.Name })
 	}
 	var legacy corev1.ReplicationControllerList
-	if data, err := c.Snap.CustomList("replicationcontrollers"); whole("replicationcontrollers", err) && json.Unmarshal(data, &legacy) == nil {
+	if data, err := c.Snap.CustomList("replicationcontrollers"); isComplete("replicationcontrollers", err) && json.Unmarshal(data, &legacy) == nil {
 		replicas := map[[2]string]int32{}
 		for _, rc := range legacy.Items {
 			replicas[[2]string{rc.Namespace, rc.Name}] = *cmp.Or(rc.Spec.Replicas, new(int32(1)))
@@ -57,8 +57,8 @@ func controllerLookups(c *Cluster) (o autoscaler.Objects) {
 	return o
 }
 
-// noteUnreadControllers records a gap for each kind of controller of the node's pods whose list was requested but could not be read.
-func (n *Node) noteUnreadControllers() {
+// recordUnreadControllers logs as missing data each list of controllers that the node's pods need and that was requested but not read.
+func (n *Node) recordUnreadControllers() {
 	for _, pod := range n.State.Pods {
 		owner := metav1.GetControllerOfNoCopy(pod)
 		if owner == nil || !slices.Contains([]string{"ReplicaSet", "StatefulSet", "Job", "ReplicationController"}, owner.Kind) {
@@ -72,9 +72,9 @@ func (n *Node) noteUnreadControllers() {
 	}
 }
 
-// replicasOfDeployments returns a lookup of a ReplicaSet's replicas by its Deployment, for when ReplicaSets were not listed. Outside of a
-// rollout, both have the same number.
-func replicasOfDeployments(c *Cluster) func(namespace, name string) (int32, bool) {
+// replicaLookupFromDeployments returns a function that gives a ReplicaSet's replica count from its Deployment, for use when ReplicaSets
+// were not listed. Outside of a rollout, both have the same count.
+func replicaLookupFromDeployments(c *Cluster) func(namespace, name string) (int32, bool) {
 	deployments, _ := c.Snap.Deployments()
 	replicas := map[[2]string]*int32{}
 	for i := range deployments {
@@ -88,8 +88,8 @@ func replicasOfDeployments(c *Cluster) func(namespace, name string) (int32, bool
 	}
 }
 
-// devicePools counts the devices in each node's ResourceSlices, and those that ResourceClaims have. It leaves out a node whose claims
-// were not read.
+// devicePools returns, by node name, how many DRA devices the ResourceSlices publish and how many of them ResourceClaims have allocated.
+// It leaves out a node whose pods have claims that were not read.
 func devicePools(c *Cluster) map[string][]autoscaler.DevicePool {
 	type device struct{ Driver, Pool, Device string }
 	var claims struct {

@@ -15,23 +15,22 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Groups are the node groups of the Cluster Autoscaler as the simulator takes them. Every command gets its verdicts and its forecast
-// from them.
+// Groups holds Cluster Autoscaler's node groups in the form that the simulator needs. All verdicts and forecasts for those groups use it.
 type Groups struct {
 	in *Cluster
-	// All are those of the status, in its order, with the nodes that are known to be in each, and then [Unmatched] if it has nodes.
-	// It is empty if there are too many to match.
+	// All lists the groups in the order of Cluster Autoscaler's status, each with the nodes known to be in it, followed by [Unmatched] if
+	// that has nodes. It is empty if there are too many groups to match.
 	All []placement.NodeGroup
 
-	common    placement.NodeGroup // what they share
-	of        map[*autoscaler.Group]*placement.NodeGroup
-	simulated *placement.Autoscaler
+	common        placement.NodeGroup // what they share
+	byStatusGroup map[*autoscaler.Group]*placement.NodeGroup
+	simulated     *placement.Autoscaler
 }
 
-// Unmatched names the simulated group of the nodes that are in one of several groups. It may lose as many nodes as those groups together.
+// Unmatched names the simulated group for nodes that could be in any of several groups. It may lose as many nodes as those groups together.
 const Unmatched = "(unmatched)"
 
-// GroupsOf returns the cluster's node groups, which it reads once.
+// GroupsOf returns Cluster Autoscaler's node groups in the form that the simulator needs. The result is cached.
 func GroupsOf(c *Cluster) *Groups {
 	if c.groups != nil {
 		return c.groups
@@ -40,7 +39,7 @@ func GroupsOf(c *Cluster) *Groups {
 	c.NoteIn(&gap.Log{}) // those of other nodes are not the question's
 	defer c.NoteIn(gaps)
 	a := c.Autoscaler()
-	g := &Groups{in: c, of: map[*autoscaler.Group]*placement.NodeGroup{}}
+	g := &Groups{in: c, byStatusGroup: map[*autoscaler.Group]*placement.NodeGroup{}}
 	c.groups = g
 	g.common = placement.NodeGroup{Settings: a.Settings, Unhealthy: a.Status.Health.Status == autoscaler.Unhealthy, Assumed: !a.FlagsKnown, Observed: c.Snap.Manifest().CapturedAt,
 		MarksCurrent: c.Writes() && a.Status.ScaleDown.Status == autoscaler.CandidatesPresent}
@@ -67,8 +66,8 @@ func (g *Groups) assignNodes() {
 		return
 	}
 	g.All = make([]placement.NodeGroup, len(status), len(status)+1) // of points into it
-	for i, name := range shortNames(status) {
-		g.All[i], g.of[&status[i]] = g.common, &g.All[i]
+	for i, name := range shortGroupNames(status) {
+		g.All[i], g.byStatusGroup[&status[i]] = g.common, &g.All[i]
 		g.All[i].Name, g.All[i].Removable = name, int(min(status[i].Room(), math.MaxInt32))
 	}
 	unmatched := g.common
@@ -76,7 +75,7 @@ func (g *Groups) assignNodes() {
 	for _, n := range c.Nodes {
 		switch m := c.NodeOf(n).Autoscaled(); {
 		case m.inKnownGroup():
-			group := g.of[m.Group]
+			group := g.byStatusGroup[m.Group]
 			group.Nodes = append(group.Nodes, n.Node.Name)
 		case m != nil && m.Belongs != report.Possible && !IsControlPlane(n.Node):
 			unmatched.Nodes = append(unmatched.Nodes, n.Node.Name)
@@ -93,8 +92,8 @@ func (g *Groups) assignNodes() {
 	g.All = append(g.All, unmatched)
 }
 
-// Known returns the simulator's inputs other than the nodes.
-func (g *Groups) Known() placement.Known {
+// SimulatorInputs returns the simulator's inputs other than the nodes, with these node groups included.
+func (g *Groups) SimulatorInputs() placement.Known {
 	known := g.in.PlacementInputs()
 	known.Groups = g.All
 	if len(g.in.Karpenter.Pools) == 0 && !slices.ContainsFunc(g.in.Nodes, func(n *disruption.Node) bool { _, labelled := n.NodePool(); return labelled }) {
@@ -104,23 +103,23 @@ func (g *Groups) Known() placement.Known {
 }
 
 // Of returns the simulated form of a group, or nil if there are too many groups to match.
-func (g *Groups) Of(group *autoscaler.Group) *placement.NodeGroup { return g.of[group] }
+func (g *Groups) Of(group *autoscaler.Group) *placement.NodeGroup { return g.byStatusGroup[group] }
 
-// Verdict is what the Cluster Autoscaler does with the node as its only candidate.
+// Verdict returns what Cluster Autoscaler would do if the node were its only scale-down candidate. The result is cached.
 func (a *Membership) Verdict() *placement.GroupVerdict {
 	n, g := a.node, GroupsOf(a.node.in)
 	if n.groupVerdict == nil {
-		n.groupVerdict = g.verdict(a)
+		n.groupVerdict = g.simulateRemoval(a)
 	}
 	if v := n.groupVerdict; !v.Barred(placement.NotUnderutilized) {
-		n.notePlacementGaps(len(v.Moves) > 0)
+		n.recordPlacementGaps(len(v.Moves) > 0)
 	}
 	return n.groupVerdict
 }
 
-// verdict simulates what Cluster Autoscaler does with the member's node as its only candidate.
-func (g *Groups) verdict(m *Membership) *placement.GroupVerdict {
-	group := g.of[m.Group]
+// simulateRemoval returns what Cluster Autoscaler would do if the node of m were its only scale-down candidate.
+func (g *Groups) simulateRemoval(m *Membership) *placement.GroupVerdict {
+	group := g.byStatusGroup[m.Group]
 	if group == nil || m.Belongs == report.Possible {
 		own := g.common
 		if own.Removable = 1; m.Group != nil {
@@ -131,7 +130,7 @@ func (g *Groups) verdict(m *Membership) *placement.GroupVerdict {
 		group = &own
 	}
 	if g.simulated == nil {
-		known := g.Known()
+		known := g.SimulatorInputs()
 		if len(known.Groups) == 0 {
 			known.Groups = []placement.NodeGroup{g.common}
 		}
@@ -152,9 +151,9 @@ const noticeDelay = 20 * time.Minute
 // to remove them.
 func (g *Groups) retainedNodes() map[string]placement.Why {
 	c, a := g.in, g.in.Autoscaler()
-	out, quiet := map[string]placement.Why{}, g.common.Observed.Add(-noticeDelay)
+	out, cutoff := map[string]placement.Why{}, g.common.Observed.Add(-noticeDelay)
 	down := a.Status.ScaleDown
-	longUnchanged := !down.Since.IsZero() && down.Since.Before(quiet)
+	longUnchanged := !down.Since.IsZero() && down.Since.Before(cutoff)
 	idle := c.Writes() && down.Status == autoscaler.NoCandidates && longUnchanged
 	// With its flags in view, an idle autoscaler is only doubted for a fault that shows in its status.
 	doubted := idle && (!a.FlagsKnown || a.Unfilled() != nil)
@@ -165,21 +164,21 @@ func (g *Groups) retainedNodes() map[string]placement.Why {
 		}
 		_, _, marked := autoscaler.TaintOf(n.Node, autoscaler.DeletionCandidateTaint)
 		_, _, leaving := autoscaler.TaintOf(n.Node, autoscaler.ToBeDeletedTaint)
-		unchanged := n.Node.CreationTimestamp.Time.Before(quiet) && !slices.ContainsFunc(n.Pods, func(p *corev1.Pod) bool { return p.CreationTimestamp.After(quiet) })
+		unchanged := n.Node.CreationTimestamp.Time.Before(cutoff) && !slices.ContainsFunc(n.Pods, func(p *corev1.Pod) bool { return p.CreationTimestamp.After(cutoff) })
 		switch {
 		case marked || leaving:
-			if g.verdict(m).Barred(placement.Overdue) {
+			if g.simulateRemoval(m).Barred(placement.Overdue) {
 				out[n.Node.Name] = placement.Overdue
 			}
 		case !doubted || m.Group == nil:
-		case unchanged && g.verdict(m).Removable():
+		case unchanged && g.simulateRemoval(m).Removable():
 			out[n.Node.Name] = placement.NotACandidate
 		}
 	}
 	return out
 }
 
-// Unfilled is a group whose target counts a node that neither exists nor is on its way; nil without one. If the autoscaler cannot
+// Unfilled returns a node group whose target size counts a node that neither exists nor is starting, or nil. If Cluster Autoscaler cannot
 // lower the target, it ends each scan before scale-down (core/static_autoscaler.go: fixNodeGroupSize).
 func (s *Autoscaler) Unfilled() *autoscaler.Group {
 	for i, g := range s.Status.Groups {
@@ -190,8 +189,8 @@ func (s *Autoscaler) Unfilled() *autoscaler.Group {
 	return nil
 }
 
-// GroupsNamed finds a group as [Cluster.GroupNamed] does, or else the groups of the node pool that has the name in its nodes' label.
-// A regional pool has one group for each zone.
+// GroupsNamed returns the group that [Cluster.GroupNamed] finds, or else the groups of the nodes whose node pool label is name.
+// A regional node pool has one group for each zone.
 func GroupsNamed(c *Cluster, name string) (out []*autoscaler.Group) {
 	if g, ok := c.GroupNamed(name); ok {
 		return []*autoscaler.Group{g}
@@ -233,7 +232,7 @@ func PodBlockedByLocalStorage(c *Cluster, v *placement.GroupVerdict) *corev1.Pod
 	return nil
 }
 
-// PoolOf is the name of a node's NodePool or node group in a forecast, or "".
+// PoolOf returns the name under which a forecast lists the node's NodePool or node group, or "" if the node is not known to be in one.
 func PoolOf(c *Cluster, node string) string {
 	n := c.NodeNamed(node)
 	if n == nil {

@@ -36,7 +36,7 @@ var volumeInjectors = []*Injector{
 	{Name: "Linkerd", mark: "linkerd.io/proxy-version", volumes: []string{"linkerd-"}},
 }
 
-// unknownInjector adds what the pods have and their templates lack.
+// unknownInjector stands for an unidentified webhook that added volumes which the pods have and their templates lack.
 var unknownInjector = &Injector{Name: "an admission webhook"}
 
 // injectedVolume is one emptyDir of an injector.
@@ -45,16 +45,17 @@ type injectedVolume struct {
 	name string
 }
 
-// volumeInjector is the injector of a pod's volume, or nil if the volume is the workload's own or its origin is not known.
+// volumeInjector returns the webhook that added the emptyDir volume v to a pod, or nil if v is not an emptyDir, is in the workload's
+// template, or has an unknown origin.
 func (c *Cluster) volumeInjector(pod *corev1.Pod, v corev1.Volume) *Injector {
 	w, _ := c.workloadOf(pod)
 	inTemplate := w.Spec != nil && slices.ContainsFunc(w.Spec.Volumes, func(own corev1.Volume) bool { return own.Name == v.Name })
 	if v.EmptyDir == nil || inTemplate {
 		return nil
 	}
-	for _, by := range volumeInjectors {
-		if pod.Annotations[by.mark] != "" && slices.ContainsFunc(by.volumes, func(prefix string) bool { return strings.HasPrefix(v.Name, prefix) }) {
-			return by
+	for _, injector := range volumeInjectors {
+		if pod.Annotations[injector.mark] != "" && slices.ContainsFunc(injector.volumes, func(prefix string) bool { return strings.HasPrefix(v.Name, prefix) }) {
+			return injector
 		}
 	}
 	if w.Spec != nil {
@@ -63,8 +64,9 @@ func (c *Cluster) volumeInjector(pod *corev1.Pod, v corev1.Volume) *Injector {
 	return nil
 }
 
-// injectedWorkloads are the workloads whose pods have each injected volume.
-func (c *Cluster) injectedWorkloads() map[injectedVolume]map[string]bool {
+// workloadsByInjectedVolume returns, for each disk-backed emptyDir that a webhook injected, the names of the workloads whose pods have it.
+// The result is cached.
+func (c *Cluster) workloadsByInjectedVolume() map[injectedVolume]map[string]bool {
 	if c.injected != nil {
 		return c.injected
 	}
@@ -86,40 +88,41 @@ func (c *Cluster) injectedWorkloads() map[injectedVolume]map[string]bool {
 	return c.injected
 }
 
-// sharedInjector is the injector of a pod's volume, if other workloads have that volume too. A volume of a single workload has none:
-// its template may only be newer than its pods.
+// sharedInjector returns the webhook that injected a pod's volume, or nil unless other workloads have that volume too. If only one
+// workload has the volume, its template may just be newer than its pods.
 func (c *Cluster) sharedInjector(pod *corev1.Pod, v corev1.Volume) *Injector {
-	if by := c.volumeInjector(pod, v); by != nil && len(c.injectedWorkloads()[injectedVolume{by, v.Name}]) > 1 {
-		return by
+	if injector := c.volumeInjector(pod, v); injector != nil && len(c.workloadsByInjectedVolume()[injectedVolume{injector, v.Name}]) > 1 {
+		return injector
 	}
 	return nil
 }
 
 // InjectorOf returns the webhook that injected a pod's blocking local volumes, or nil unless all are injected. Of several injectors it
 // prefers one with a setting for annotations, because that can list the volumes of the others too.
-func InjectorOf(c *Cluster, h placement.Hold) (by *Injector) {
+func InjectorOf(c *Cluster, h placement.Hold) (chosen *Injector) {
 	for _, v := range h.Volumes {
-		of := c.sharedInjector(h.Pod, v)
-		if of == nil {
+		injector := c.sharedInjector(h.Pod, v)
+		if injector == nil {
 			return nil
 		}
-		if by == nil || by == unknownInjector || of.setting != "" {
-			by = of
+		if chosen == nil || chosen == unknownInjector || injector.setting != "" {
+			chosen = injector
 		}
 	}
-	return by
+	return chosen
 }
 
-// injectorReplacesList reports whether a list of volumes in the pod's template would not last, because an injector sets that
-// annotation already or is advised to.
-func (c *Cluster) injectorReplacesList(pod *corev1.Pod) bool {
+// injectorOverwritesSafeVolumes reports whether a safe-to-evict-local-volumes annotation in the pod's template would be overwritten,
+// because a sidecar injector already sets that annotation or another fix advises it to.
+func (c *Cluster) injectorOverwritesSafeVolumes(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
 		by := c.sharedInjector(pod, v)
 		return by != nil && by.setting != ""
 	})
 }
 
-// AnnotationIsInjected reports whether the pods of several workloads have an annotation that their templates lack, as this one does.
+// AnnotationIsInjected reports whether a webhook probably added the annotation key to pod: its template lacks the annotation, and the same
+// is true of annotated pods in at least three workloads.
 func AnnotationIsInjected(c *Cluster, pod *corev1.Pod, key string) bool {
 	added := func(pod *corev1.Pod) bool {
 		if pod.Annotations[key] == "" {
@@ -147,17 +150,17 @@ func AnnotationIsInjected(c *Cluster, pod *corev1.Pod, key string) bool {
 	return c.annotated[key] >= beyondCoincidence
 }
 
-// AtInjector returns the sidecar injector whose configuration can make the blocked pod evictable, or nil. all are the blocking pods of the
-// node.
-func (o *Overlay) AtInjector(h placement.Hold, all []placement.Hold) *Injector {
-	by := InjectorOf(o.in, h)
-	if by == nil || by.setting == "" || !Supports(o.in, support.SafeLocalVolumes) {
+// AtInjector returns the sidecar injector whose configuration can make the pod of h evictable, or nil. nodeBlockers are all
+// pod blockers on the pod's node.
+func (o *Overlay) AtInjector(h placement.Hold, nodeBlockers []placement.Hold) *Injector {
+	injector := InjectorOf(o.in, h)
+	if injector == nil || injector.setting == "" || !Supports(o.in, support.SafeLocalVolumes) {
 		return nil
 	}
-	if !o.canUseInjectedVolumeList(h.Pod) || len(holdsLiftedBySafeToEvict(h.Pod, all)) > 1 {
+	if !o.canUseInjectedVolumeList(h.Pod) || len(blockersOverriddenBySafeToEvict(h.Pod, nodeBlockers)) > 1 {
 		return nil
 	}
-	return by
+	return injector
 }
 
 // canUseInjectedVolumeList reports whether a pod is a replaceable replica without its own safe-to-evict-local-volumes annotation, which the
@@ -166,25 +169,25 @@ func (o *Overlay) canUseInjectedVolumeList(pod *corev1.Pod) bool {
 	return pod.Annotations[autoscaler.SafeLocalVolumes] == "" && o.isReplaceable(pod)
 }
 
-// ReleaseInjected returns the fix that lists an injector's volumes as safe to evict: on the running pods, and in the injector for new ones.
-// Every other volume stays protected.
-func (o *Overlay) ReleaseInjected(by *Injector) FixOption {
+// ReleaseInjected returns the fix that lists an injector's volumes as safe to evict: on the running pods, and in the injector's
+// configuration for new pods. Every other volume stays protected.
+func (o *Overlay) ReleaseInjected(injector *Injector) FixOption {
 	var volumes []string
-	pods, injects := map[string][]string{}, by.Name+" injects"
-	for v := range o.in.injectedWorkloads() {
-		if v.by == by {
+	pods, injects := map[string][]string{}, injector.Name+" injects"
+	for v := range o.in.workloadsByInjectedVolume() {
+		if v.by == injector {
 			volumes = append(volumes, v.name)
 		}
 	}
 	for _, n := range o.Cluster.Nodes {
 		for _, pod := range n.Pods {
-			if pod.Annotations[by.mark] == "" || !facts.Active(pod) || !disruption.IsReschedulable(pod) || !o.canUseInjectedVolumeList(pod) {
+			if pod.Annotations[injector.mark] == "" || !facts.IsActivePod(pod) || !disruption.IsReschedulable(pod) || !o.canUseInjectedVolumeList(pod) {
 				continue
 			}
 			pods[pod.Namespace] = append(pods[pod.Namespace], pod.Name)
 			for _, v := range pod.Spec.Volumes {
-				if of := o.in.sharedInjector(pod, v); of != nil && of != by {
-					volumes, injects = append(volumes, v.Name), by.Name+" and other webhooks inject"
+				if other := o.in.sharedInjector(pod, v); other != nil && other != injector {
+					volumes, injects = append(volumes, v.Name), injector.Name+" and other webhooks inject"
 				}
 			}
 		}
@@ -192,11 +195,11 @@ func (o *Overlay) ReleaseInjected(by *Injector) FixOption {
 	volumes = sortedUnique(volumes)
 	value := strings.Join(volumes, ",")
 	r := check.Remedy{Summary: fmt.Sprintf("List the volumes that %s as safe to evict, on the running pods and in the injector.", injects),
-		Short: "list " + by.Name + "'s volumes", Risk: report.Protection}
+		Short: "list " + injector.Name + "'s volumes", Risk: report.Protection}
 	for _, namespace := range slices.Sorted(maps.Keys(pods)) {
 		r.Steps = r.Steps.Then(change.AnnotatePods(namespace, sortedUnique(pods[namespace]), autoscaler.SafeLocalVolumes, value))
 	}
-	r.Steps = r.Steps.Then(change.SetByHand(by.place, fmt.Sprintf("%s[%q]", by.setting, autoscaler.SafeLocalVolumes), "", value))
+	r.Steps = r.Steps.Then(change.SetByHand(injector.place, fmt.Sprintf("%s[%q]", injector.setting, autoscaler.SafeLocalVolumes), "", value))
 	r.Warn(report.CautionSideEffect, "The injector gives this list to every new pod, also of a Job, and replaces a list that the pod has itself.")
-	return FixOption{Remedy: r, Target: by.Name + " injector", Action: "evict with its " + check.Plural(len(volumes), "emptyDir"), Planned: true, CoversAll: true}
+	return FixOption{Remedy: r, Target: injector.Name + " injector", Action: "evict with its " + check.Plural(len(volumes), "emptyDir"), Planned: true, CoversAll: true}
 }

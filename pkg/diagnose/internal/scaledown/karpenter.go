@@ -15,7 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/price"
 )
 
-// Options are assumptions beside the snapshot.
+// Options are the user's inputs that supplement or override the snapshot.
 type Options struct {
 	// KarpenterVersion is used if the snapshot does not show the version.
 	KarpenterVersion string
@@ -40,8 +40,9 @@ type Options struct {
 	Until time.Time
 }
 
-// readPools decodes the NodePools and applies the API server's defaults, which a manifest lacks.
-func (c *Cluster) readPools(instead []karpenter.NodePool) {
+// readPools decodes the snapshot's NodePools into c and applies the API server's defaults, which a manifest lacks. overrides replace the
+// NodePools of the same name, or are added.
+func (c *Cluster) readPools(overrides []karpenter.NodePool) {
 	pools, err := DecodeCustomList(c.Snap, "nodepools.karpenter.sh", karpenter.DecodeNodePools)
 	c.PoolsErr = err
 	for _, p := range pools {
@@ -53,12 +54,12 @@ func (c *Cluster) readPools(instead []karpenter.NodePool) {
 		}
 		c.Karpenter.Pools[p.Name] = &p
 	}
-	for i := range instead {
-		c.Karpenter.Pools[instead[i].Name] = &instead[i]
+	for i := range overrides {
+		c.Karpenter.Pools[overrides[i].Name] = &overrides[i]
 	}
 }
 
-// NodePools are the names of the pools, sorted.
+// NodePools returns the sorted names of Karpenter's NodePools.
 func (c *Cluster) NodePools() []string {
 	names := make([]string, 0, len(c.Karpenter.Pools))
 	for name := range c.Karpenter.Pools {
@@ -68,7 +69,7 @@ func (c *Cluster) NodePools() []string {
 	return names
 }
 
-// NodePoolsError says why not all NodePools are known; nil where they are.
+// NodePoolsError returns the error from reading the NodePools, or nil if all are known.
 func (c *Cluster) NodePoolsError() error { return c.PoolsErr }
 
 // RulesName names the version of Karpenter whose behavior is simulated, such as "karpenter 1.8 rules".
@@ -76,7 +77,7 @@ func (c *Cluster) RulesName() string {
 	return fmt.Sprintf("karpenter 1.%d rules", c.Release.Rules.Minor)
 }
 
-// Managed reports whether a node is Karpenter's.
+// Managed reports whether Karpenter manages the named node.
 func (c *Cluster) Managed(node string) bool {
 	n := c.NodeNamed(node)
 	if n == nil || n.State.Node == nil {
@@ -120,7 +121,7 @@ func (c *Cluster) KarpenterStopped() bool {
 // ProvisionerLabel is on the nodes of Karpenter before 0.32, which had Provisioners in place of NodePools.
 const ProvisionerLabel = "karpenter.sh/provisioner-name"
 
-// Stated reports whether a NodePool comes from the options and not from the cluster.
+// Stated reports whether the user supplied the named NodePool in Options.NodePools, so that it does not come from the cluster.
 func (c *Cluster) Stated(pool string) bool {
 	return slices.ContainsFunc(c.options.NodePools, func(p karpenter.NodePool) bool { return p.Name == pool })
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// applySettings changes the rules of Karpenter's version by the settings of its
-// controller, as far as its pods or its Deployment show them.
-func (c *Cluster) applySettings() {
+// applyKarpenterSettings adjusts the simulated behavior of Karpenter to its feature gates and node repair settings, as far as its pods or
+// its Deployment show them.
+func (c *Cluster) applyKarpenterSettings() {
 	rules := c.Release.Rules.Under(func(gate string) (on, known bool) {
 		on, _, known = c.FeatureGate(gate)
 		return on, known
@@ -33,7 +33,7 @@ func (c *Cluster) applySettings() {
 func (c *Cluster) FeatureGate(name string) (on bool, proof report.Evidence, known bool) {
 	text, proof, ok := c.ControllerSetting("FEATURE_GATES", "feature-gates")
 	p := ProviderOf(c, support.Karpenter)
-	if value, fixed := p.Values(versionOf(c, support.Karpenter))[support.Feature(name)]; fixed {
+	if value, fixed := p.Values(autoscalerVersion(c, support.Karpenter))[support.Feature(name)]; fixed {
 		return value == "true", report.Evidence{Source: "assumed:default of " + p.Name, Field: "FEATURE_GATES", Value: name + "=" + value, Means: p.Name + " runs Karpenter with this feature gate"}, true
 	}
 	if !ok {
@@ -55,38 +55,37 @@ func isGateEnabled(list, name string) bool {
 // ControllerSetting reads a setting of Karpenter's controller from its flag or environment variable.
 // The flag takes precedence.
 func (c *Cluster) ControllerSetting(variable, flag string) (value string, proof report.Evidence, ok bool) {
-	for _, k := range c.controllers() {
-		args := append(append([]string{}, k.Container.Command...), k.Container.Args...)
+	for _, controller := range c.controllers() {
+		args := append(append([]string{}, controller.Container.Command...), controller.Container.Args...)
 		for i, arg := range args {
 			if !strings.HasPrefix(arg, "-") {
 				continue
 			}
-			name, v, whole := strings.Cut(strings.TrimLeft(arg, "-"), "=")
+			name, v, hasValue := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 			if name != flag {
 				continue
 			}
-			if !whole { // the value stands by itself, or the flag needs none
+			if !hasValue { // the value stands by itself, or the flag needs none
 				v = "true"
 				if i+1 < len(args) && !strings.HasPrefix(args[i+1], "-") {
 					v = args[i+1]
 					arg += " " + v
 				}
 			}
-			return v, report.Evidence{Source: k.Source, Field: "args", Value: check.Truncate(arg, 300), Means: "Karpenter controller setting"}, true
+			return v, report.Evidence{Source: controller.Source, Field: "args", Value: check.Truncate(arg, 300), Means: "Karpenter controller setting"}, true
 		}
-		for _, e := range k.Container.Env {
+		for _, e := range controller.Container.Env {
 			if e.Name == variable && e.ValueFrom == nil {
-				return e.Value, report.Evidence{Source: k.Source, Field: "env." + variable, Value: check.Truncate(e.Value, 300), Means: "Karpenter controller setting"}, true
+				return e.Value, report.Evidence{Source: controller.Source, Field: "env." + variable, Value: check.Truncate(e.Value, 300), Means: "Karpenter controller setting"}, true
 			}
 		}
 	}
 	return "", report.Evidence{}, false
 }
 
-// DefaultSpread is the setting by which Karpenter gives pods without topology
-// spread constraints those of the scheduler's configuration, if it has any
-// (Karpenter 1.15, pkg/controllers/provisioning/scheduling/defaultconstraints.go).
-// One that it cannot read keeps it from starting.
+// DefaultSpread reports whether Karpenter's scheduler configuration has default topology spread constraints for pods without their own,
+// and returns the setting as evidence (Karpenter 1.15, pkg/controllers/provisioning/scheduling/defaultconstraints.go).
+// An invalid configuration counts as unset, because Karpenter does not start with it.
 func (c *Cluster) DefaultSpread() (proof report.Evidence, set bool) {
 	if !Supports(c, support.SchedulerConfig) {
 		return report.Evidence{}, false

@@ -19,14 +19,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// maxKeepers is how many workloads are few enough to be named as what keeps a node.
+// maxKeepers is the largest number of workloads that a report names as the reason why a node is not removed.
 const maxKeepers = 3
 
-// Keeper is a workload whose pods would have to leave a node.
+// Keeper is a workload that keeps a node in use: its pods would have to move before the node can be removed.
 type Keeper struct {
 	Name string
 	Pods []*corev1.Pod
-	// Hold is what ties it to the node, such as a GPU, a taint or a preference. It is empty if only capacity does.
+	// Hold describes what ties the workload to the node, such as a GPU, a taint or a preference. It is empty if only capacity does.
 	Hold string
 }
 
@@ -37,9 +37,9 @@ func (k Keeper) String() string {
 	return fmt.Sprintf("%s (%s)", check.Truncate(k.Name, 120), k.Hold)
 }
 
-// Keepers returns the workloads whose pods would have to leave the node, sorted by name. It returns nil if there are more than maxKeepers,
-// or the pods are not known.
-func Keepers(n *Node, v report.NodeVerdict) (out []Keeper) {
+// WorkloadsKeepingNode returns the workloads whose pods would have to move off the node, sorted by name. It returns nil if there are more
+// than maxKeepers, or the pods are not known.
+func WorkloadsKeepingNode(n *Node, v report.NodeVerdict) (out []Keeper) {
 	if n.OwnPodsErr() != nil {
 		return nil
 	}
@@ -64,7 +64,8 @@ func Keepers(n *Node, v report.NodeVerdict) (out []Keeper) {
 	return out
 }
 
-// lacksOnlyCapacity reports whether the pod that fits nowhere is rejected for its requests, or only until other nodes' timers elapse.
+// lacksOnlyCapacity reports whether no scheduling constraint ties a pod to the node: the other nodes lack at most free resources, or
+// their consolidateAfter has not elapsed.
 func (n *Node) lacksOnlyCapacity() bool {
 	var need *placement.Need
 	switch {
@@ -76,7 +77,7 @@ func (n *Node) lacksOnlyCapacity() bool {
 	return need == nil || need.Constraint.Kind == placement.ByResources || need.Constraint.Kind == placement.ByConsolidateAfter
 }
 
-// deviceRequestText describes the pod's request of an extended resource, such as a GPU.
+// deviceRequestText describes the pod's first request of an extended resource, such as "requests nvidia.com/gpu: 1", or returns "".
 func deviceRequestText(pod *corev1.Pod) string {
 	requests := podresource.PodRequests(pod, podresource.PodResourcesOptions{})
 	for _, name := range slices.Sorted(maps.Keys(requests)) {
@@ -87,15 +88,15 @@ func deviceRequestText(pod *corev1.Pod) string {
 	return ""
 }
 
-// IsRemovedWhenEmpty reports whether the autoscaler removes the node once it has no pod to move.
+// IsRemovedWhenEmpty reports whether Karpenter or Cluster Autoscaler would remove the node once it has no pods left to reschedule.
 func IsRemovedWhenEmpty(n *Node) bool {
-	if a := n.Considered(); a != nil {
-		v := a.Verdict()
+	if membership := n.Considered(); membership != nil {
+		v := membership.Verdict()
 		onlyBusy := !slices.ContainsFunc(v.Bars, func(why placement.Why) bool { return why != placement.NotUnderutilized })
-		if !onlyBusy || a.Group == nil {
+		if !onlyBusy || membership.Group == nil {
 			return false
 		}
-		rest, err := autoscaler.UtilizationOf(n.State.Node, slices.DeleteFunc(slices.Clone(n.State.Pods), disruption.IsReschedulable), a.Settings, n.in.At)
+		rest, err := autoscaler.UtilizationOf(n.State.Node, slices.DeleteFunc(slices.Clone(n.State.Pods), disruption.IsReschedulable), membership.Settings, n.in.At)
 		return err == nil && !rest.Stays()
 	}
 	name, _ := n.State.NodePool()
@@ -107,7 +108,7 @@ func IsRemovedWhenEmpty(n *Node) bool {
 	return allowed > 0 && n.State.Node != nil && n.State.Node.Annotations[karpenter.DoNotDisruptAnnotation] != "true"
 }
 
-// IsUserScalable reports whether the pod belongs to a Deployment or StatefulSet that is no part of the cluster's own software.
+// IsUserScalable reports whether the pod belongs to a Deployment or StatefulSet that is neither in kube-system nor a cluster add-on.
 func IsUserScalable(c *Cluster, pod *corev1.Pod) bool {
 	w, _ := c.workloadOf(pod)
 	scalable := w.Kind == workload.Deployment.Kind || w.Kind == workload.StatefulSet.Kind

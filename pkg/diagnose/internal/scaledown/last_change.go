@@ -13,7 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Change is a change that consolidation counts.
+// Change is a change in the cluster that makes Karpenter reconsider consolidation.
 type Change struct {
 	At       time.Time
 	Evidence report.Evidence
@@ -27,41 +27,41 @@ func (c *Cluster) LastChange() Change {
 		return *c.changed
 	}
 	last := &Change{}
-	saw := func(at time.Time, source, field, value, means string) {
+	record := func(at time.Time, source, field, value, means string) {
 		if at.After(last.At) && !at.After(c.At) {
 			*last = Change{at, report.Evidence{Source: source, Field: field, Value: value, Means: "the last known change that triggers consolidation: " + means, At: metav1.NewTime(at)}}
 		}
 	}
-	there := map[[2]string]bool{}
+	exists := map[[2]string]bool{}
 	const created = "metadata.creationTimestamp"
 	for _, p := range c.Karpenter.Pools {
-		there[[2]string{"NodePool", p.Name}] = true
+		exists[[2]string{"NodePool", p.Name}] = true
 	}
 	for _, name := range c.NodePools() {
 		at := c.Karpenter.Pools[name].CreationTimestamp.Time
-		saw(at, "api:nodepools.karpenter.sh/"+name, created, check.UTC(at), "a new NodePool")
+		record(at, "api:nodepools.karpenter.sh/"+name, created, check.UTC(at), "a new NodePool")
 	}
 	for _, n := range c.Karpenter.Nodes {
 		if n.Node != nil {
-			there[[2]string{"Node", n.Node.Name}] = true
+			exists[[2]string{"Node", n.Node.Name}] = true
 			at := n.Node.CreationTimestamp.Time
-			saw(at, "api:nodes/"+n.Node.Name, created, check.UTC(at), "a new node")
+			record(at, "api:nodes/"+n.Node.Name, created, check.UTC(at), "a new node")
 		}
 		if n.NodeClaim != nil {
-			there[[2]string{"NodeClaim", n.NodeClaim.Name}] = true
-			visitClaimChanges(n.NodeClaim, saw)
+			exists[[2]string{"NodeClaim", n.NodeClaim.Name}] = true
+			visitClaimChanges(n.NodeClaim, record)
 		}
 	}
 	for _, claim := range c.Unlaunched {
-		there[[2]string{"NodeClaim", claim.Name}] = true
-		visitClaimChanges(claim, saw)
+		exists[[2]string{"NodeClaim", claim.Name}] = true
+		visitClaimChanges(claim, record)
 	}
 	for i := range c.Pods {
 		p := &c.Pods[i]
-		there[[2]string{"Pod", PodName(p)}] = true
+		exists[[2]string{"Pod", PodName(p)}] = true
 		if p.Spec.NodeName != "" {
 			at := BoundAt(p)
-			saw(at, "api:pods/"+PodName(p), "status.conditions[PodScheduled]", check.UTC(at), "a pod was bound")
+			record(at, "api:pods/"+PodName(p), "status.conditions[PodScheduled]", check.UTC(at), "a pod was bound")
 		}
 	}
 	for i := range c.Events {
@@ -70,35 +70,35 @@ func (c *Cluster) LastChange() Change {
 		if key[0] == "Pod" {
 			key[1] = e.InvolvedObject.Namespace + "/" + key[1]
 		}
-		if k := key[0]; slices.Contains([]string{"Pod", "Node", "NodeClaim"}, k) && !there[key] {
+		if k := key[0]; slices.Contains([]string{"Pod", "Node", "NodeClaim"}, k) && !exists[key] {
 			at := facts.LastSeen(*e)
-			saw(at, "api:events/"+e.Namespace+"/"+e.Name, "involvedObject", k+" "+key[1], "the object existed then and has since been deleted")
+			record(at, "api:events/"+e.Namespace+"/"+e.Name, "involvedObject", k+" "+key[1], "the object existed then and has since been deleted")
 		}
 	}
 	c.changed = last
 	return *last
 }
 
-// visitClaimChanges calls saw for each timestamped change of a NodeClaim: its creation, initialization, disruption, deletion and last pod
+// visitClaimChanges calls visit for each timestamped change of a NodeClaim: its creation, initialization, disruption, deletion and last pod
 // event.
-func visitClaimChanges(claim *karpenter.NodeClaim, saw func(at time.Time, source, field, value, means string)) {
+func visitClaimChanges(claim *karpenter.NodeClaim, visit func(at time.Time, source, field, value, means string)) {
 	source := "api:nodeclaims.karpenter.sh/" + claim.Name
 	at := claim.CreationTimestamp.Time
-	saw(at, source, "metadata.creationTimestamp", check.UTC(at), "a new NodeClaim")
+	visit(at, source, "metadata.creationTimestamp", check.UTC(at), "a new NodeClaim")
 	for _, name := range []string{karpenter.ConditionInitialized, karpenter.ConditionDisruptionReason} {
 		if c := claim.Condition(name); c != nil {
-			saw(c.LastTransitionTime.Time, source, "status.conditions["+name+"]", string(c.Status), "the condition "+name+" of a NodeClaim changed")
+			visit(c.LastTransitionTime.Time, source, "status.conditions["+name+"]", string(c.Status), "the condition "+name+" of a NodeClaim changed")
 		}
 	}
 	if d := claim.DeletionTimestamp; d != nil {
-		saw(d.Time, source, "metadata.deletionTimestamp", check.UTC(d.Time), "a NodeClaim was deleted")
+		visit(d.Time, source, "metadata.deletionTimestamp", check.UTC(d.Time), "a NodeClaim was deleted")
 	}
 	if last := claim.Status.LastPodEventTime; !last.IsZero() {
-		saw(last.Time, source, "status.lastPodEventTime", check.UTC(last.Time), "a pod on its node was bound, completed or deleted")
+		visit(last.Time, source, "status.lastPodEventTime", check.UTC(last.Time), "a pod on its node was bound, completed or deleted")
 	}
 }
 
-// BoundAt is when the pod was bound to its node; zero where its status does not say.
+// BoundAt returns when the pod was bound to its node, from its PodScheduled condition or else its start time. It is zero without either.
 func BoundAt(pod *corev1.Pod) time.Time {
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionTrue && !c.LastTransitionTime.IsZero() {

@@ -50,11 +50,12 @@ func ConstraintName(c placement.Constraint) string {
 
 // formatAmount formats milli-units of the constraint's resource. A negative amount is shown as 0.
 func formatAmount(c placement.Constraint, thousandths int64) string {
-	return Readable(corev1.ResourceName(c.Key), max(0, thousandths))
+	return FormatMilliRounded(corev1.ResourceName(c.Key), max(0, thousandths))
 }
 
-// NoPlaceText is the headline about a pod that fits on no other node, and the sentence that has what the headline leaves out.
-func NoPlaceText(need *placement.Need) (headline, detail string) {
+// UnmovablePodText returns the headline for a pod that fits on no other node. detail is an optional sentence with the facts that the
+// headline leaves out.
+func UnmovablePodText(need *placement.Need) (headline, detail string) {
 	c, pod := need.Constraint, PodName(need.Pod)
 	rest := " fits on no other node: " + ConstraintName(c)
 	switch c.Kind {
@@ -76,7 +77,7 @@ func NoPlaceText(need *placement.Need) (headline, detail string) {
 	return headline, detail
 }
 
-// ConstraintsText counts the other nodes by the first check that each fails.
+// ConstraintsText describes why the other nodes reject a pod, by counting them under the first scheduling constraint that each fails.
 func ConstraintsText(need *placement.Need) string {
 	if len(need.All) == 0 {
 		return "no other node remains"
@@ -95,8 +96,9 @@ func ConstraintsText(need *placement.Need) string {
 	return strings.Join(out, "; ")
 }
 
-// NeedEvidence is what keeps a pod of the node off the other nodes, and the arithmetic if that is a resource.
-func NeedEvidence(n *Node, need *placement.Need) (because []report.Evidence, sum string) {
+// UnmovablePodEvidence returns evidence for the constraints that keep a pod of n off the other nodes. If one of them is a lack of
+// resources, calculation shows the arithmetic.
+func UnmovablePodEvidence(n *Node, need *placement.Need) (evidence []report.Evidence, calculation string) {
 	for _, c := range need.All[:min(len(need.All), MostNamed)] {
 		value := strings.TrimSpace(constraintKinds[c.Kind].name + " " + check.Truncate(c.Key, 100))
 		means := fmt.Sprintf("excludes %s, such as %s", check.Plural(c.Nodes, "node"), c.Example.Name())
@@ -104,25 +106,25 @@ func NeedEvidence(n *Node, need *placement.Need) (because []report.Evidence, sum
 			value = c.Key + " " + formatAmount(c, c.Requested)
 		}
 		if field := constraintKinds[c.Kind].field; field != "" {
-			because = append(because, PodField(need.Pod, field, value, means))
+			evidence = append(evidence, PodFieldEvidence(need.Pod, field, value, means))
 		} else {
-			because = append(because, report.Evidence{Source: "api:nodes/" + c.Example.Name(), Field: "status", Value: value, Means: means})
+			evidence = append(evidence, report.Evidence{Source: "api:nodes/" + c.Example.Name(), Field: "status", Value: value, Means: means})
 		}
-		if c.Kind != placement.ByResources || sum != "" || c.Example.Node == nil {
+		if c.Kind != placement.ByResources || calculation != "" || c.Example.Node == nil {
 			continue
 		}
 		allocatable := c.Example.Node.Status.Allocatable[corev1.ResourceName(c.Key)]
-		because = append(because, report.Evidence{Source: "api:nodes/" + c.Example.Name(), Field: "status.allocatable." + c.Key, Value: allocatable.String(), Means: "the node with the most that is free"})
-		sum = fmt.Sprintf("%s on %s: %s allocatable - %s requested by its pods and by those placed earlier = %s < %s", c.Key, c.Example.Name(),
+		evidence = append(evidence, report.Evidence{Source: "api:nodes/" + c.Example.Name(), Field: "status.allocatable." + c.Key, Value: allocatable.String(), Means: "the node with the most that is free"})
+		calculation = fmt.Sprintf("%s on %s: %s allocatable - %s requested by its pods and by those placed earlier = %s < %s", c.Key, c.Example.Name(),
 			formatAmount(c, allocatable.MilliValue()), formatAmount(c, allocatable.MilliValue()-c.Free), formatAmount(c, c.Free), formatAmount(c, c.Requested))
 	}
-	if len(because) == 0 {
-		because = append(because, PodField(need.Pod, "spec.nodeName", n.State.Name(), "no other node remains for the pod"))
+	if len(evidence) == 0 {
+		evidence = append(evidence, PodFieldEvidence(need.Pod, "spec.nodeName", n.State.Name(), "no other node remains for the pod"))
 	}
-	return because, sum
+	return evidence, calculation
 }
 
-// LargestRequests names the workloads that request the most of a resource.
+// LargestRequests returns a report row with the three workloads whose pods request the most of a resource, or nil if none requests it.
 func LargestRequests(pods []*corev1.Pod, name corev1.ResourceName) []report.Figure {
 	sums := map[string]int64{}
 	for _, pod := range pods {
@@ -133,7 +135,7 @@ func LargestRequests(pods []*corev1.Pod, name corev1.ResourceName) []report.Figu
 	const most = 3
 	var parts []string
 	for _, owner := range slices.SortedFunc(maps.Keys(sums), func(a, b string) int { return cmp.Or(cmp.Compare(sums[b], sums[a]), cmp.Compare(a, b)) })[:min(len(sums), most)] {
-		amount := Readable(name, sums[owner])
+		amount := FormatMilliRounded(name, sums[owner])
 		if name == corev1.ResourceCPU {
 			amount = check.Cores(float64(sums[owner]) / 1000)
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Node is one node with what is known of the cluster.
+// Node is one node of a Cluster. It caches the results of the simulations for that node.
 type Node struct {
 	in *Cluster
 	// State holds its objects: the Node, its NodeClaim and its pods.
@@ -52,7 +52,7 @@ func (c *Cluster) NodeNamed(name string) *Node {
 	return nil
 }
 
-// Subject is the node, or before it has registered its NodeClaim.
+// Subject returns the object that findings about the node refer to: the Node, or its NodeClaim if the Node has not registered yet.
 func (n *Node) Subject() report.Subject {
 	if n.State.Node == nil {
 		return report.Subject{Kind: "NodeClaim", Name: n.State.NodeClaim.Name}
@@ -66,13 +66,12 @@ func (n *Node) Title() string {
 	return s.Kind + " " + s.Name
 }
 
-// Field is evidence from the node's API object.
-func (n *Node) Field(field, value, means string) report.Evidence {
-	return report.Evidence{Source: "api:nodes/" + n.Subject().Name, Field: field, Value: value, Means: means}
+// Field returns evidence that quotes a field of the Node object. explanation says what the value shows.
+func (n *Node) Field(field, value, explanation string) report.Evidence {
+	return report.Evidence{Source: "api:nodes/" + n.Subject().Name, Field: field, Value: value, Means: explanation}
 }
 
-// OwnPodsErr says why the node's pods are not all known; those of other nodes
-// do not matter.
+// OwnPodsErr returns the reason why not all pods on this node are known, or nil. Missing pods of other nodes are no error.
 func (n *Node) OwnPodsErr() error {
 	if _, err := n.in.Snap.Pods(); err != nil {
 		return err
@@ -80,7 +79,7 @@ func (n *Node) OwnPodsErr() error {
 	return n.in.Snap.Partial("nodes/" + n.State.Name() + "/pods.json")
 }
 
-// UnregisteredTaint is on a node of Karpenter's before it has its labels.
+// UnregisteredTaint is on a node that Karpenter launched until Karpenter has registered and labeled it.
 const UnregisteredTaint = "karpenter.sh/unregistered"
 
 // NotKarpenters reports whether the Node exists and has no NodeClaim, label or taint of Karpenter.
@@ -94,8 +93,8 @@ func (n *Node) NotKarpenters() bool {
 	return !slices.ContainsFunc(n.State.Node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == UnregisteredTaint })
 }
 
-// LastEvent returns the latest matching event of the node or its NodeClaim, ignoring events after the cluster's time.
-func (n *Node) LastEvent(is func(corev1.Event) bool) (last corev1.Event, ok bool) {
+// LastEvent returns the latest event of the node or its NodeClaim that satisfies match. It ignores events after the time of the analysis.
+func (n *Node) LastEvent(match func(corev1.Event) bool) (last corev1.Event, ok bool) {
 	var events []corev1.Event
 	if n.State.NodeClaim != nil {
 		events = n.in.EventsOn("NodeClaim", n.State.NodeClaim.Name)
@@ -105,7 +104,7 @@ func (n *Node) LastEvent(is func(corev1.Event) bool) (last corev1.Event, ok bool
 	}
 	for _, e := range events {
 		seen := facts.LastSeen(e)
-		if seen.After(n.in.At) || !is(e) {
+		if seen.After(n.in.At) || !match(e) {
 			continue
 		}
 		if !ok || !seen.Before(facts.LastSeen(last)) {
@@ -115,12 +114,13 @@ func (n *Node) LastEvent(is func(corev1.Event) bool) (last corev1.Event, ok bool
 	return last, ok
 }
 
-// PodField returns evidence that quotes a field of the pod.
-func PodField(p *corev1.Pod, field, value, means string) report.Evidence {
-	return report.Evidence{Source: "api:pods/" + p.Namespace + "/" + p.Name, Field: field, Value: value, Means: means}
+// PodFieldEvidence returns evidence that quotes a field of the pod. explanation says what the value shows.
+func PodFieldEvidence(p *corev1.Pod, field, value, explanation string) report.Evidence {
+	return report.Evidence{Source: "api:pods/" + p.Namespace + "/" + p.Name, Field: field, Value: value, Means: explanation}
 }
 
-// Empty reports whether, for Karpenter, nothing on the node would have to be moved.
+// Empty reports whether Karpenter considers the node empty: it has no pods to reschedule or, in versions that decide by disruption cost,
+// the cost of moving them is at most 1.
 func (n *Node) Empty() bool {
 	var pods int
 	for _, p := range n.State.Pods {

@@ -16,7 +16,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// evictor is what would evict the pods of a node. An autoscaler tries no eviction, and taints no node, while a budget allows none.
+// evictor is a bit set of the components that can evict a node's pods. An autoscaler neither tries an eviction nor taints the node while
+// a PodDisruptionBudget allows no disruption.
 type evictor int
 
 const (
@@ -26,13 +27,13 @@ const (
 	byAutoscaler = byKarpenter | byClusterAutoscaler
 )
 
-// operator writes PodDisruptionBudgets, and reverts any edit of them.
+// operator describes a known operator that creates PodDisruptionBudgets and reverts any edit of them.
 type operator struct {
 	name string
 	// pattern matches the budget's namespace/name, or its owner's apiVersion/kind.
 	pattern func() *regexp.Regexp
-	// selects, if set, has labels of which a budget that matches only by its name must select one.
-	selects []string
+	// selectorLabels, if set, restricts matches by name to budgets that select on one of these labels.
+	selectorLabels []string
 	// source is where the advice was read.
 	source string
 	// advice is tried in order, and the first that applies is given.
@@ -40,12 +41,13 @@ type operator struct {
 }
 
 type operatorAdvice struct {
-	// by limits the advice to some evictors. when is a further condition, and followed the sign that the advice was taken already.
-	by             evictor
-	when, followed func(blockingPDB) bool
-	fix, instead   string
-	switches       []operatorSetting
-	caution        report.Caution
+	// evictors, if not zero, limits the advice to those evictors. when is a further condition, and alreadyFollowed reports whether the user
+	// has taken the advice.
+	evictors              evictor
+	when, alreadyFollowed func(blockingPDB) bool
+	fix, instead          string
+	settings              []operatorSetting
+	caution               report.Caution
 }
 
 // operatorSetting is a setting with its value. An empty place is the budget's owner.
@@ -54,8 +56,8 @@ type operatorSetting struct{ place, field, old, value string }
 // blockingPDB is an operator's PodDisruptionBudget with the pods that it blocks on one node.
 type blockingPDB struct {
 	*Overlay
-	pdb  *policyv1.PodDisruptionBudget
-	held []*corev1.Pod
+	pdb         *policyv1.PodDisruptionBudget
+	blockedPods []*corev1.Pod
 }
 
 // lazyRegexp returns a function that compiles the pattern on first use.
@@ -68,23 +70,23 @@ var movesOnlyInstance = report.Caution{Kind: report.CautionAvailability, Text: "
 var operators = []operator{
 	{name: "KubeVirt", pattern: lazyRegexp(`^kubevirt\.io/|/kubevirt-(?:disruption|migration)`), source: "https://github.com/kubevirt/kubevirt/blob/main/docs/handling-eviction-requests.md",
 		advice: []operatorAdvice{
-			{by: byAutoscaler, fix: "Migrate the virtual machine (virtctl migrate), or drain the node: only an eviction starts a live migration, and the autoscaler tries none."},
+			{evictors: byAutoscaler, fix: "Migrate the virtual machine (virtctl migrate), or drain the node: only an eviction starts a live migration, and the autoscaler tries none."},
 			{fix: "Migrate the virtual machine; with evictionStrategy LiveMigrate a drain does so automatically. Stop a VM that cannot migrate (virtctl stop)."}}},
 	{name: "CloudNativePG", pattern: lazyRegexp(`^postgresql\.cnpg\.io/`), source: "https://github.com/cloudnative-pg/cloudnative-pg/blob/main/docs/src/kubernetes_upgrade.md",
 		advice: []operatorAdvice{
 			{when: isOnlyInstance("cnpg.io/cluster"), fix: "CloudNativePG cannot switch over a single instance (kubectl cnpg status). If a downtime is acceptable, disable its PodDisruptionBudget.",
-				switches: []operatorSetting{{field: "spec.enablePDB", old: "true", value: "false"}}, caution: movesOnlyInstance,
+				settings: []operatorSetting{{field: "spec.enablePDB", old: "true", value: "false"}}, caution: movesOnlyInstance,
 				instead: "To avoid the downtime, set spec.instances to 2, and then cordon the node."},
-			{by: byAutoscaler, when: hasNameSuffix("-primary"), fix: "Cordon the node: CloudNativePG then switches the primary to a healthy replica (kubectl cnpg status). The autoscaler does not trigger that.",
+			{evictors: byAutoscaler, when: hasNameSuffix("-primary"), fix: "Cordon the node: CloudNativePG then switches the primary to a healthy replica (kubectl cnpg status). The autoscaler does not trigger that.",
 				instead: "To let the autoscaler evict a primary, set spec.enablePDB: false. Each eviction then causes a failover."},
 			{fix: "Restore the replicas of the Cluster (kubectl cnpg status). CloudNativePG switches the primary only to a healthy replica on another node.",
 				instead: "If a downtime is acceptable, set spec.enablePDB: false."}}},
-	{name: "Zalando Postgres Operator", pattern: lazyRegexp(`^acid\.zalan\.do/|/postgres-[\w-]+-pdb$`), selects: []string{"spilo-role", "cluster-name", "critical-operation"},
+	{name: "Zalando Postgres Operator", pattern: lazyRegexp(`^acid\.zalan\.do/|/postgres-[\w-]+-pdb$`), selectorLabels: []string{"spilo-role", "cluster-name", "critical-operation"},
 		source: "https://github.com/zalando/postgres-operator/blob/master/docs/administrator.md#pod-disruption-budgets",
 		advice: []operatorAdvice{
 			{when: hasNameSuffix("-critical-op-pdb"), fix: "Wait for the operation, such as a major version upgrade, for which the pods have the label critical-operation=true."},
 			{when: isOnlyInstance("cluster-name"), fix: "Run a second Postgres instance, then switch the primary to it (patronictl switchover).",
-				switches: []operatorSetting{{place: "the postgresql resource", field: "spec.numberOfInstances", old: "1", value: "2"}},
+				settings: []operatorSetting{{place: "the postgresql resource", field: "spec.numberOfInstances", old: "1", value: "2"}},
 				instead:  "To let every primary be evicted, set enable_pod_disruption_budget: false in the operator's configuration."},
 			{fix: "Switch the Postgres primary to a replica on another node (patronictl switchover).",
 				instead: "To let every primary be evicted, set enable_pod_disruption_budget: false in the operator's configuration."}}},
@@ -93,7 +95,7 @@ var operators = []operator{
 			{when: requiresAllPods, fix: "Lower minAvailable of the instance set or of PgBouncer in the PostgresCluster to one less than its replicas."}}},
 	{name: "Altinity ClickHouse Operator", pattern: lazyRegexp(`^clickhouse(?:-keeper)?\.altinity\.com/`), source: "https://github.com/Altinity/clickhouse-operator/blob/master/pkg/model/common/creator/pdb.go",
 		advice: []operatorAdvice{
-			{when: requiresAllPods, fix: "Allow one unavailable ClickHouse pod.", switches: []operatorSetting{{field: "spec.configuration.clusters[].pdbMaxUnavailable", value: "1"}},
+			{when: requiresAllPods, fix: "Allow one unavailable ClickHouse pod.", settings: []operatorSetting{{field: "spec.configuration.clusters[].pdbMaxUnavailable", value: "1"}},
 				caution: report.Caution{Kind: report.CautionAvailability, Text: "A shard without a second replica is down while its pod moves."}}}},
 	{name: "Elastic Cloud on Kubernetes", pattern: lazyRegexp(`^elasticsearch\.k8s\.elastic\.co/`), source: "https://elastic.co/guide/en/cloud-on-k8s/current/k8s-pod-disruption-budget.html",
 		advice: []operatorAdvice{
@@ -106,20 +108,20 @@ var operators = []operator{
 			{fix: "Check ceph status. Rook allows an eviction once the other daemons of this kind are up."}}},
 	{name: "Longhorn", pattern: lazyRegexp(`^longhorn-system/instance-manager`), source: "https://longhorn.io/docs/latest/high-availability/k8s-cluster-autoscaler/",
 		advice: []operatorAdvice{
-			{by: byAutoscaler, followed: markedSafeToEvict, fix: "Let Longhorn keep only the PodDisruptionBudgets that its volumes need. The setting is experimental.",
-				switches: []operatorSetting{{place: "Longhorn's settings", field: "kubernetes-cluster-autoscaler-enabled", old: "false", value: "true"}},
+			{evictors: byAutoscaler, alreadyFollowed: hasSafeToEvictPod, fix: "Let Longhorn keep only the PodDisruptionBudgets that its volumes need. The setting is experimental.",
+				settings: []operatorSetting{{place: "Longhorn's settings", field: "kubernetes-cluster-autoscaler-enabled", old: "false", value: "true"}},
 				caution:  report.Caution{Kind: report.CautionSideEffect, Text: "Longhorn rebuilds the replicas of each removed node."},
 				instead:  "For this node alone, move the pods that use its volumes, then the replicas (in Longhorn, disable scheduling and set Eviction Requested)."},
 			{fix: "Move the pods that use Longhorn volumes on the node, then the replicas (in Longhorn, disable scheduling and set Eviction Requested). An attached volume or a last healthy replica blocks the drain, depending on Node Drain Policy."}}},
 	{name: "Strimzi", pattern: lazyRegexp(`^kafka\.strimzi\.io/|^core\.strimzi\.io/`), source: "https://github.com/strimzi/drain-cleaner#legacy-mode",
 		advice: []operatorAdvice{
-			{by: byAutoscaler, when: allOf(requiresAllPods, hasNameSuffix("-kafka"), hasLegacyDrainCleaner),
+			{evictors: byAutoscaler, when: allOf(requiresAllPods, hasNameSuffix("-kafka"), hasLegacyDrainCleaner),
 				fix:      "Take Drain Cleaner out of its legacy mode, and allow one unavailable broker. The autoscaler tries no eviction under maxUnavailable: 0, so Drain Cleaner is never called.",
-				switches: []operatorSetting{{place: "the Deployment of Drain Cleaner", field: "env " + denyEviction, old: "false", value: "true"}, strimziMaxUnavailable("kafka")}},
-			{by: byDrain, when: allOf(requiresAllPods, hasLegacyDrainCleaner), fix: "Wait: Drain Cleaner has Strimzi roll each pod whose eviction is tried. If that takes long, read the log of Strimzi's operator."},
-			{when: allOf(requiresAllPods, hasNameSuffix("-kafka")), fix: "Allow one unavailable broker. If that is allowed already, a broker's pod is missing.", switches: []operatorSetting{strimziMaxUnavailable("kafka")},
+				settings: []operatorSetting{{place: "the Deployment of Drain Cleaner", field: "env " + denyEviction, old: "false", value: "true"}, strimziMaxUnavailable("kafka")}},
+			{evictors: byDrain, when: allOf(requiresAllPods, hasLegacyDrainCleaner), fix: "Wait: Drain Cleaner has Strimzi roll each pod whose eviction is tried. If that takes long, read the log of Strimzi's operator."},
+			{when: allOf(requiresAllPods, hasNameSuffix("-kafka")), fix: "Allow one unavailable broker. If that is allowed already, a broker's pod is missing.", settings: []operatorSetting{strimziMaxUnavailable("kafka")},
 				caution: report.Caution{Kind: report.CautionAvailability, Text: "A topic whose min.insync.replicas equals its replication factor is unavailable while a broker moves."}},
-			{when: allOf(requiresAllPods, hasNameSuffix("-zookeeper")), fix: "Allow one unavailable ZooKeeper pod. If that is allowed already, a pod is missing.", switches: []operatorSetting{strimziMaxUnavailable("zookeeper")}},
+			{when: allOf(requiresAllPods, hasNameSuffix("-zookeeper")), fix: "Allow one unavailable ZooKeeper pod. If that is allowed already, a pod is missing.", settings: []operatorSetting{strimziMaxUnavailable("zookeeper")}},
 			{when: requiresAllPods, fix: "Set maxUnavailable: 1 in template.podDisruptionBudget of the Strimzi resource."}}},
 	{name: "OpenShift", pattern: lazyRegexp(`^openshift-[\w-]+/[\w-]+-guard-pdb$`),
 		source: "https://github.com/openshift/library-go/blob/master/pkg/operator/staticpod/controller/guard/guard_controller.go",
@@ -154,18 +156,19 @@ func requiresAllPods(b blockingPDB) bool {
 // The controller matters because a connection pooler has that label too.
 func isOnlyInstance(label string) func(blockingPDB) bool {
 	return func(b blockingPDB) bool {
-		if len(b.held) == 0 || b.held[0].Labels[label] == "" || b.in.PodsErr != nil {
+		if len(b.blockedPods) == 0 || b.blockedPods[0].Labels[label] == "" || b.in.PodsErr != nil {
 			return false
 		}
-		held := b.held[0]
-		return !slices.ContainsFunc(b.podsIn(b.pdb.Namespace), func(pod *corev1.Pod) bool {
-			return pod.Name != held.Name && facts.Active(pod) && pod.Labels[label] == held.Labels[label] && ControllerOf(pod) == ControllerOf(held)
+		blocked := b.blockedPods[0]
+		return !slices.ContainsFunc(b.podsInNamespace(b.pdb.Namespace), func(pod *corev1.Pod) bool {
+			return pod.Name != blocked.Name && facts.IsActivePod(pod) && pod.Labels[label] == blocked.Labels[label] && ControllerOf(pod) == ControllerOf(blocked)
 		})
 	}
 }
 
-func markedSafeToEvict(b blockingPDB) bool {
-	return slices.ContainsFunc(b.held, func(pod *corev1.Pod) bool { return pod.Annotations[autoscaler.SafeToEvict] == "true" })
+// hasSafeToEvictPod reports whether any pod that the PodDisruptionBudget blocks is annotated safe-to-evict=true.
+func hasSafeToEvictPod(b blockingPDB) bool {
+	return slices.ContainsFunc(b.blockedPods, func(pod *corev1.Pod) bool { return pod.Annotations[autoscaler.SafeToEvict] == "true" })
 }
 
 // hasLegacyDrainCleaner reports whether Strimzi's Drain Cleaner runs in legacy mode, with STRIMZI_DENY_EVICTION=false.
@@ -199,15 +202,15 @@ func operatorOf(pdb *policyv1.PodDisruptionBudget) *operator {
 
 // matchesSelector reports whether the PodDisruptionBudget selects by one of the operator's labels, or the operator requires none.
 func (o *operator) matchesSelector(pdb *policyv1.PodDisruptionBudget) bool {
-	return o.selects == nil || slices.ContainsFunc(o.selects, func(label string) bool { return pdb.Spec.Selector != nil && pdb.Spec.Selector.MatchLabels[label] != "" })
+	return o.selectorLabels == nil || slices.ContainsFunc(o.selectorLabels, func(label string) bool { return pdb.Spec.Selector != nil && pdb.Spec.Selector.MatchLabels[label] != "" })
 }
 
 // evictor returns what would evict the blocked pods: a drain, Karpenter or Cluster Autoscaler.
 func (b blockingPDB) evictor() evictor {
-	if len(b.held) == 0 {
+	if len(b.blockedPods) == 0 {
 		return byDrain
 	}
-	switch n := b.in.NodeNamed(b.held[0].Spec.NodeName); {
+	switch n := b.in.NodeNamed(b.blockedPods[0].Spec.NodeName); {
 	case n == nil, n.State.Node == nil, n.State.Node.Spec.Unschedulable, n.State.MarkedForDeletion():
 		return byDrain
 	case n.State.Managed():
@@ -218,15 +221,16 @@ func (b blockingPDB) evictor() evictor {
 	return byDrain
 }
 
+// applies reports whether the advice fits the blocking PodDisruptionBudget and its evictor, and has not been followed already.
 func (a operatorAdvice) applies(b blockingPDB) bool {
 	switch {
-	case a.by != 0 && a.by&b.evictor() == 0, a.when != nil && !a.when(b):
+	case a.evictors != 0 && a.evictors&b.evictor() == 0, a.when != nil && !a.when(b):
 		return false
 	}
-	return a.followed == nil || !a.followed(b)
+	return a.alreadyFollowed == nil || !a.alreadyFollowed(b)
 }
 
-// fixes are those of the operator's first advice that applies; none if its settings already allow an eviction.
+// fixes returns the fixes from the operator's first advice that applies to the blocking PodDisruptionBudget, or nil if none applies.
 func (o *operator) fixes(b blockingPDB) []FixOption {
 	i := slices.IndexFunc(o.advice, func(a operatorAdvice) bool { return a.applies(b) })
 	if i < 0 {
@@ -238,7 +242,7 @@ func (o *operator) fixes(b blockingPDB) []FixOption {
 	if ref := facts.CustomResourceOwner(&b.pdb.ObjectMeta); ref != nil {
 		owner = check.Truncate(ref.Kind+" "+b.pdb.Namespace+"/"+ref.Name, 200)
 	}
-	for _, s := range a.switches {
+	for _, s := range a.settings {
 		if s.place == "" {
 			s.place = owner
 		}

@@ -24,8 +24,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// Overlay is the input of the simulator, with edits applied. It is a value: a changed copy shares every object that is not edited,
-// so nothing is decoded again and the simulator reuses what it knows of each pod.
+// Overlay is a view of the cluster with edits applied, which the simulator takes as input. It is a value: a changed copy shares every
+// object that is not edited, so nothing is decoded again and the simulator reuses its cached data about each pod.
 type Overlay struct {
 	Cluster disruption.Cluster
 	Known   placement.Known
@@ -44,11 +44,11 @@ type Overlay struct {
 	autoscaler *Autoscaler
 	// others are the edits of objects that the simulator does not read.
 	others []change.Edit
-	// pdbsEdited: PDBs is a copy that Cluster.PDBs does not index yet.
+	// pdbsEdited is true if PDBs is a copy that Cluster.PDBs does not index yet.
 	pdbsEdited bool
 }
 
-// OverlayOf is the cluster without any edit.
+// OverlayOf returns a copy of the simulator's view of c, to which edits can be applied with [Overlay.With].
 func OverlayOf(c *Cluster) Overlay {
 	if c.overlay == nil {
 		c.overlay = &Overlay{Cluster: c.Karpenter, Known: c.PlacementInputs(), PDBs: c.PDBs, in: c}
@@ -61,29 +61,29 @@ func OverlayOf(c *Cluster) Overlay {
 	return *c.overlay
 }
 
-// With returns the overlay once the edits are applied and Kubernetes' controllers have reacted: pods follow their template if its
-// rollout reaches them, and PodDisruptionBudgets are counted again. The pods stay on their nodes, and new replicas are taken to become ready.
+// With returns a copy of o after the edits are applied and Kubernetes' controllers have reacted: pods follow their template if its rollout
+// reaches them, and PodDisruptionBudgets are recomputed. Pods stay on their nodes, and new replicas are assumed to become ready.
 func (o Overlay) With(edits []change.Edit) (Overlay, error) {
-	ofPods := map[change.Object][]change.Edit{} // by pod, or by the workload of the pods
+	podEdits := map[change.Object][]change.Edit{} // by pod, or by the workload of the pods
 	for _, e := range edits {
 		var err error
-		template, ofTemplate := podEditFromTemplate(e)
+		template, editsTemplate := podEditFromTemplate(e)
 		flag := fix.AppendedArgument(e)
 		switch replicas, scales := e.Replicas(); {
 		case e.Kind == "Pod":
-			ofPods[e.Object] = append(ofPods[e.Object], e)
+			podEdits[e.Object] = append(podEdits[e.Object], e)
 		case scales:
 			o.scaleUp(e.Object, replicas)
 		case e.Kind == hpaKind:
 			err = o.editHPA(e)
-		case (ofTemplate || flag != "") && !fix.ReachesPods(o.in.allWorkloads()[e.Object], edits):
+		case (editsTemplate || flag != "") && !fix.ReachesPods(o.in.allWorkloads()[e.Object], edits):
 		case flag != "":
 			o.addAutoscalerFlag(e.Object, flag)
-		case ofTemplate: // only its pods matter, so the workload need not have been read
-			if ofPods[e.Object] = append(ofPods[e.Object], template); editsSpec(template) {
+		case editsTemplate: // only its pods matter, so the workload need not have been read
+			if podEdits[e.Object] = append(podEdits[e.Object], template); patchesSpec(template) {
 				o.Rolled = append(slices.Clip(o.Rolled), e.Object)
 			}
-			err = o.editController(e)
+			err = o.editKarpenterDeployment(e)
 		case e.Kind == "NodePool":
 			err = o.editPool(e)
 		case e.Kind == "Node", e.Kind == "NodeClaim":
@@ -97,7 +97,7 @@ func (o Overlay) With(edits []change.Edit) (Overlay, error) {
 			return o, fmt.Errorf("%s: %w", e.Object, err)
 		}
 	}
-	err := errors.Join(o.editPods(ofPods), o.indexPDBs())
+	err := errors.Join(o.editPods(podEdits), o.indexPDBs())
 	return o, err
 }
 
@@ -113,8 +113,8 @@ func patchedCopy[T any](object *T, e change.Edit) (*T, error) {
 	return out, err
 }
 
-// Patched is a NodePool after an edit.
-func Patched(pool *karpenter.NodePool, e change.Edit) (karpenter.NodePool, error) {
+// PatchedNodePool returns a copy of the NodePool with the edit applied.
+func PatchedNodePool(pool *karpenter.NodePool, e change.Edit) (karpenter.NodePool, error) {
 	data, err := []byte(pool.Raw), error(nil)
 	if len(data) == 0 {
 		data, err = json.Marshal(pool)
@@ -128,12 +128,14 @@ func Patched(pool *karpenter.NodePool, e change.Edit) (karpenter.NodePool, error
 	return karpenter.DecodeNodePool(data)
 }
 
+// editPool applies an edit to a NodePool. If the edit opens a future window in disruption budgets that never allowed a disruption reason,
+// the simulation evaluates that pool's budgets at the start of the window.
 func (o *Overlay) editPool(e change.Edit) error {
 	if o.Cluster.Pools[e.Name] == nil {
 		return snapshot.ErrNoTarget
 	}
-	was := o.Cluster.Pools[e.Name]
-	pool, err := Patched(was, e)
+	original := o.Cluster.Pools[e.Name]
+	pool, err := PatchedNodePool(original, e)
 	if err != nil {
 		return err
 	}
@@ -141,10 +143,10 @@ func (o *Overlay) editPool(e change.Edit) error {
 	// Budgets that never allowed a reason are evaluated in the window that the edit opens.
 	for _, reason := range []karpenter.Reason{karpenter.Underutilized, karpenter.Empty, karpenter.Drifted} {
 		if at, _ := NextAllowedDisruption(&pool, reason, 1, o.Known.Now); at.After(o.Known.Now) {
-			if _, before := NextAllowedDisruption(was, reason, 1, o.Known.Now); before == 0 {
-				moments := map[string]time.Time{}
-				maps.Copy(moments, o.Known.BudgetsAt)
-				moments[e.Name], o.Known.BudgetsAt = at, moments
+			if _, before := NextAllowedDisruption(original, reason, 1, o.Known.Now); before == 0 {
+				budgetsAt := map[string]time.Time{}
+				maps.Copy(budgetsAt, o.Known.BudgetsAt)
+				budgetsAt[e.Name], o.Known.BudgetsAt = at, budgetsAt
 				break
 			}
 		}
@@ -152,8 +154,8 @@ func (o *Overlay) editPool(e change.Edit) error {
 	return nil
 }
 
-// Starts returns when the edits take full effect, which is the start of the last budget window that they opened. It is zero if they take
-// effect now.
+// Starts returns when the applied edits take full effect: the start of the last disruption budget window that they opened. It is
+// zero if they take effect immediately.
 func (o *Overlay) Starts() (last time.Time) {
 	for _, at := range o.Known.BudgetsAt {
 		if at.After(last) {
@@ -169,6 +171,8 @@ func (o *Overlay) SetPool(pool *karpenter.NodePool) {
 	o.Cluster.Pools[pool.Name] = pool
 }
 
+// editNode patches a Node or NodeClaim, or marks the node for deletion if e deletes its NodeClaim. It returns snapshot.ErrNoTarget if no
+// node matches.
 func (o *Overlay) editNode(e change.Edit) error {
 	err := snapshot.ErrNoTarget
 	o.MapNodes(func(n *disruption.Node) *disruption.Node {
@@ -191,7 +195,7 @@ func (o *Overlay) editNode(e change.Edit) error {
 	return err
 }
 
-// MapNodes replaces each node by what edit returns: itself, or a changed copy.
+// MapNodes replaces each node with the result of edit, which must return the node itself or a changed copy.
 func (o *Overlay) MapNodes(edit func(*disruption.Node) *disruption.Node) {
 	o.Cluster.Nodes, o.inNamespace = slices.Clone(o.Cluster.Nodes), nil
 	for i, n := range o.Cluster.Nodes {
@@ -199,7 +203,7 @@ func (o *Overlay) MapNodes(edit func(*disruption.Node) *disruption.Node) {
 	}
 }
 
-// MapPods replaces each pod on a node by what edit returns: itself, a changed copy, or nil to remove it.
+// MapPods replaces each scheduled pod with the result of edit, which must return the pod itself, a changed copy, or nil to remove the pod.
 func (o *Overlay) MapPods(edit func(*corev1.Pod) *corev1.Pod) {
 	var pods []*corev1.Pod
 	o.MapNodes(func(n *disruption.Node) *disruption.Node {
@@ -218,10 +222,10 @@ func (o *Overlay) MapPods(edit func(*corev1.Pod) *corev1.Pod) {
 	})
 }
 
-// Pods yields the pods that have not ended, on a node or pending.
+// Pods yields the pods that have not terminated, both scheduled and pending.
 func (o *Overlay) Pods(yield func(*corev1.Pod) bool) {
 	each := func(pods []*corev1.Pod) bool {
-		return !slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return facts.Active(pod) && !yield(pod) })
+		return !slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return facts.IsActivePod(pod) && !yield(pod) })
 	}
 	for _, n := range o.Cluster.Nodes {
 		if !each(n.Pods) {
@@ -233,8 +237,8 @@ func (o *Overlay) Pods(yield func(*corev1.Pod) bool) {
 	}
 }
 
-// editController applies e if it edits Karpenter's Deployment, and reads Karpenter's settings from the result.
-func (o *Overlay) editController(e change.Edit) (err error) {
+// editKarpenterDeployment applies e if it targets Karpenter's Deployment, and reads Karpenter's settings from the result.
+func (o *Overlay) editKarpenterDeployment(e change.Edit) (err error) {
 	d, _ := o.in.KarpenterDeployment()
 	if d == nil || e.Kind != "Deployment" {
 		return nil
@@ -243,7 +247,7 @@ func (o *Overlay) editController(e change.Edit) (err error) {
 		return nil
 	}
 	if o.controller, err = patchedCopy(cmp.Or(o.controller, d), e); err == nil {
-		o.clusterWithEditedController().readSettings(&o.Known)
+		o.clusterWithEditedController().readKarpenterSettings(&o.Known)
 	}
 	return err
 }
@@ -281,7 +285,8 @@ func podEditFromTemplate(e change.Edit) (change.Edit, bool) {
 	return e, true
 }
 
-func editsSpec(e change.Edit) bool {
+// patchesSpec reports whether the edit's patch has a top-level spec field.
+func patchesSpec(e change.Edit) bool {
 	var patch struct{ Spec json.RawMessage }
 	return json.Unmarshal(e.Patch, &patch) == nil && patch.Spec != nil
 }
@@ -292,13 +297,13 @@ func patchedPod(pod *corev1.Pod, e change.Edit) (*corev1.Pod, error) {
 	if e.Kind == "Pod" {
 		return patchedCopy(pod, e)
 	}
-	template, spec := &corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: pod.Labels, Annotations: pod.Annotations}}, editsSpec(e)
-	if spec {
+	template, changesSpec := &corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: pod.Labels, Annotations: pod.Annotations}}, patchesSpec(e)
+	if changesSpec {
 		template.Spec = pod.Spec
 	}
 	template, err := patchedCopy(template, e)
 	rolled := *pod
-	if rolled.Labels, rolled.Annotations = template.Labels, template.Annotations; spec {
+	if rolled.Labels, rolled.Annotations = template.Labels, template.Annotations; changesSpec {
 		rolled.Spec = template.Spec
 		rolled.Status.ContainerStatuses, rolled.Status.Resources, rolled.Status.AllocatedResources = nil, nil, nil // they have the old requests
 	}

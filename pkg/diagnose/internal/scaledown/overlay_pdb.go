@@ -33,9 +33,9 @@ func (o *Overlay) PDB(namespace, name string) *policyv1.PodDisruptionBudget {
 // editPDB creates, deletes or patches a PodDisruptionBudget in the overlay, and recomputes its status if minAvailable or maxUnavailable
 // changes.
 func (o *Overlay) editPDB(e change.Edit) error {
-	was := o.PDB(e.Namespace, e.Name)
+	original := o.PDB(e.Namespace, e.Name)
 	switch {
-	case e.Type == change.TypeCreate && was != nil:
+	case e.Type == change.TypeCreate && original != nil:
 		return errors.New("it exists")
 	case e.Type == change.TypeCreate:
 		var pdb policyv1.PodDisruptionBudget
@@ -44,18 +44,18 @@ func (o *Overlay) editPDB(e change.Edit) error {
 		}
 		pdb.Namespace, pdb.Name = e.Namespace, e.Name
 		return o.PutPDB(pdb)
-	case was == nil:
+	case original == nil:
 		return snapshot.ErrNoTarget
 	case e.Type == change.TypeDelete:
 		o.copyPDBsOnWrite()
 		o.PDBs = slices.DeleteFunc(o.PDBs, func(pdb policyv1.PodDisruptionBudget) bool { return pdb.Name == e.Name && pdb.Namespace == e.Namespace })
 		return nil
 	}
-	pdb, err := patchedCopy(was, e)
+	pdb, err := patchedCopy(original, e)
 	if err != nil {
 		return err
 	}
-	if pdb.Spec.MinAvailable.String() != was.Spec.MinAvailable.String() || pdb.Spec.MaxUnavailable.String() != was.Spec.MaxUnavailable.String() {
+	if pdb.Spec.MinAvailable.String() != original.Spec.MinAvailable.String() || pdb.Spec.MaxUnavailable.String() != original.Spec.MaxUnavailable.String() {
 		o.updatePDBStatus(pdb, 0)
 	}
 	o.storePDB(*pdb)
@@ -75,13 +75,14 @@ func (o *Overlay) PutPDB(pdb policyv1.PodDisruptionBudget) error {
 	return o.indexPDBs()
 }
 
-// copyPDBsOnWrite copies the list before its first change since it was indexed.
+// copyPDBsOnWrite clones o.PDBs before its first change since it was indexed, because other copies of the Overlay share the slice.
 func (o *Overlay) copyPDBsOnWrite() {
 	if !o.pdbsEdited {
 		o.PDBs, o.pdbsEdited = slices.Clone(o.PDBs), true
 	}
 }
 
+// storePDB adds or replaces a PodDisruptionBudget in o.PDBs, without updating its status or the simulator's index.
 func (o *Overlay) storePDB(pdb policyv1.PodDisruptionBudget) {
 	o.copyPDBsOnWrite()
 	if stored := o.PDB(pdb.Namespace, pdb.Name); stored != nil {
@@ -91,7 +92,7 @@ func (o *Overlay) storePDB(pdb policyv1.PodDisruptionBudget) {
 	}
 }
 
-// indexPDBs makes the simulator see the changed PodDisruptionBudgets.
+// indexPDBs rebuilds the simulator's index of PodDisruptionBudgets if any were edited.
 func (o *Overlay) indexPDBs() (err error) {
 	if o.pdbsEdited && o.in.PDBsErr == nil {
 		o.Cluster.PDBs, err = disruption.NewPDBs(o.PDBs)
@@ -100,19 +101,19 @@ func (o *Overlay) indexPDBs() (err error) {
 	return err
 }
 
-// editHPA scales the target of a HorizontalPodAutoscaler up to its minReplicas.
+// editHPA simulates an edit of a HorizontalPodAutoscaler: if the edit raises minReplicas, it scales the target workload up to that number.
 func (o *Overlay) editHPA(e change.Edit) error {
-	was := o.in.findHPA(e.Object)
-	if was == nil {
+	original := o.in.findHPA(e.Object)
+	if original == nil {
 		return snapshot.ErrNoTarget
 	}
-	hpa, err := patchedCopy(was, e)
+	hpa, err := patchedCopy(original, e)
 	if err != nil || hpa.Spec.MinReplicas == nil {
 		return err
 	}
-	if least := hpa.Spec.MinReplicas; was.Spec.MinReplicas == nil || *least > *was.Spec.MinReplicas {
+	if minReplicas := hpa.Spec.MinReplicas; original.Spec.MinReplicas == nil || *minReplicas > *original.Spec.MinReplicas {
 		target := hpa.Spec.ScaleTargetRef
-		o.scaleUp(change.Object{Kind: target.Kind, Namespace: e.Namespace, Name: target.Name}, int64(*least))
+		o.scaleUp(change.Object{Kind: target.Kind, Namespace: e.Namespace, Name: target.Name}, int64(*minReplicas))
 	}
 	return nil
 }
@@ -120,7 +121,7 @@ func (o *Overlay) editHPA(e change.Edit) error {
 // scaleUp simulates scaling a workload up: it adds the new replicas as pending pods, and counts them as healthy in their
 // PodDisruptionBudgets.
 func (o *Overlay) scaleUp(target change.Object, to int64) {
-	replicas, pods := int32(min(to, math.MaxInt32)), o.podsOf(target)
+	replicas, pods := int32(min(to, math.MaxInt32)), o.podsOfWorkload(target)
 	if len(pods) == 0 {
 		return
 	}
@@ -139,8 +140,8 @@ func (o *Overlay) scaleUp(target change.Object, to int64) {
 	}
 }
 
-func (o *Overlay) podsOf(target change.Object) (pods []*corev1.Pod) {
-	for _, pod := range o.podsIn(target.Namespace) {
+func (o *Overlay) podsOfWorkload(target change.Object) (pods []*corev1.Pod) {
+	for _, pod := range o.podsInNamespace(target.Namespace) {
 		if w, _ := o.in.workloadOf(pod); w.Kind == target.Kind && w.Name == target.Name {
 			pods = append(pods, pod)
 		}
@@ -148,8 +149,8 @@ func (o *Overlay) podsOf(target change.Object) (pods []*corev1.Pod) {
 	return pods
 }
 
-// podsIn are those of [Overlay.Pods] in a namespace.
-func (o *Overlay) podsIn(namespace string) []*corev1.Pod {
+// podsInNamespace returns the pods in a namespace that have not terminated, both scheduled and pending.
+func (o *Overlay) podsInNamespace(namespace string) []*corev1.Pod {
 	if o.inNamespace == nil {
 		o.inNamespace = map[string][]*corev1.Pod{}
 		for _, n := range o.Cluster.Nodes {
@@ -159,7 +160,7 @@ func (o *Overlay) podsIn(namespace string) []*corev1.Pod {
 		}
 	}
 	return slices.DeleteFunc(slices.Concat(o.inNamespace[namespace], o.stray, o.Known.Pending), func(pod *corev1.Pod) bool {
-		return pod.Namespace != namespace || !facts.Active(pod)
+		return pod.Namespace != namespace || !facts.IsActivePod(pod)
 	})
 }
 
@@ -175,13 +176,13 @@ func (o *Overlay) updatePDBStatus(pdb *policyv1.PodDisruptionBudget, replicas in
 	pdb.Status = computePDBStatus(pdb, expected, healthy, scalable)
 }
 
-// Selected are the pods of a PodDisruptionBudget.
+// Selected returns the active pods that match a PodDisruptionBudget's selector.
 func (o *Overlay) Selected(pdb *policyv1.PodDisruptionBudget) (pods []*corev1.Pod) {
 	selector, err := metav1.LabelSelectorAsSelector(pdb.Spec.Selector)
 	if err != nil {
 		return nil
 	}
-	for _, pod := range o.podsIn(pdb.Namespace) {
+	for _, pod := range o.podsInNamespace(pdb.Namespace) {
 		if selector.Matches(labels.Set(pod.Labels)) {
 			pods = append(pods, pod)
 		}
@@ -189,11 +190,12 @@ func (o *Overlay) Selected(pdb *policyv1.PodDisruptionBudget) (pods []*corev1.Po
 	return pods
 }
 
-// countSelected counts the pods of a PodDisruptionBudget. scalable is false if the controller of one has no scale.
+// countSelected counts the pods that a PodDisruptionBudget selects, and how many of them are healthy. scalable is false if any of them
+// lacks a controller with a scale subresource.
 func (o *Overlay) countSelected(pdb *policyv1.PodDisruptionBudget) (expected, healthy int32, scalable bool) {
 	scalable = true
 	for _, pod := range o.Selected(pdb) {
-		expected, scalable = expected+1, scalable && hasScale(pod)
+		expected, scalable = expected+1, scalable && hasScalableController(pod)
 		// The pods that a simulation creates have no conditions.
 		simulated := len(pod.Status.Conditions) == 0 && pod.Status.Phase == corev1.PodRunning
 		if HasReadyStatus(pod, corev1.ConditionTrue) || simulated || slices.Contains(o.added, pod) {
@@ -203,8 +205,8 @@ func (o *Overlay) countSelected(pdb *policyv1.PodDisruptionBudget) (expected, he
 	return expected, healthy, scalable
 }
 
-// computePDBStatus returns the status that the disruption controller would write (Kubernetes 1.37, pkg/controller/disruption). It allows no
-// disruption if it needs a number of replicas and the pods have no scale.
+// computePDBStatus returns the status that the disruption controller would write (Kubernetes 1.37, pkg/controller/disruption).
+// maxUnavailable and percentages allow no disruption unless scalable is true, which means that the pods' controllers have a replica count.
 func computePDBStatus(pdb *policyv1.PodDisruptionBudget, expected, healthy int32, scalable bool) policyv1.PodDisruptionBudgetStatus {
 	status := policyv1.PodDisruptionBudgetStatus{ObservedGeneration: max(1, pdb.Generation), ExpectedPods: expected, CurrentHealthy: healthy}
 	value := cmp.Or(pdb.Spec.MaxUnavailable, pdb.Spec.MinAvailable)

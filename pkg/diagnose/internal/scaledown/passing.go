@@ -17,15 +17,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 )
 
-// IsPassing reports whether a state that began at since is still within its usual duration, and so transient. Without a capture time an age
-// is only a lower bound, so the result is false.
+// IsPassing reports whether a state is probably transient: it began at since, and has not yet lasted longer than usual. If the snapshot has
+// no capture time, an age is only a lower bound, so the result is false.
 func (c *Cluster) IsPassing(usual time.Duration, since time.Time) bool {
 	now, recorded := c.Snap.Now()
 	timed := recorded || !c.At.Equal(now)
 	return timed && passing.Within(usual, since, c.At)
 }
 
-// Launching reports whether a node of Karpenter's is not initialized yet, and within the usual time of a launch.
+// Launching reports whether a Karpenter node is still starting: it is not initialized yet, and the usual launch time has not passed.
 func (c *Cluster) Launching(n *disruption.Node) bool {
 	switch {
 	case n.NodeClaim == nil, n.NodeClaim.DeletionTimestamp != nil:
@@ -40,12 +40,12 @@ func (c *Cluster) Launching(n *disruption.Node) bool {
 
 // Recovering reports whether a PodDisruptionBudget allows no eviction only because pods are being replaced, as in a rollout or a drain.
 func (c *Cluster) Recovering(pdb *policyv1.PodDisruptionBudget) bool {
-	known, ok := c.recovering[pdb]
+	recovering, ok := c.recovering[pdb]
 	if !ok {
-		known = c.computeRecovering(pdb)
-		c.recovering[pdb] = known
+		recovering = c.computeRecovering(pdb)
+		c.recovering[pdb] = recovering
 	}
-	return known
+	return recovering
 }
 
 // computeRecovering reports whether a PodDisruptionBudget began to block recently, and only because its pods are being replaced.
@@ -68,9 +68,10 @@ func (c *Cluster) computeRecovering(pdb *policyv1.PodDisruptionBudget) bool {
 	return true
 }
 
-// failsToStart reports whether a pod is not Ready, and more than a normal start explains.
+// failsToStart reports whether a pod is not Ready because of a fault: a container has restarted or is waiting on an error, or the pod is
+// older than a normal start takes.
 func (c *Cluster) failsToStart(pod *corev1.Pod) bool {
-	if !facts.Active(pod) || pod.DeletionTimestamp != nil || HasReadyStatus(pod, corev1.ConditionTrue) {
+	if !facts.IsActivePod(pod) || pod.DeletionTimestamp != nil || HasReadyStatus(pod, corev1.ConditionTrue) {
 		return false
 	}
 	failed := func(s corev1.ContainerStatus) bool {

@@ -18,13 +18,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// PDBFinding returns the finding for a PodDisruptionBudget that allows no eviction of the named pods. besides is appended to its summary.
-func (n *Node) PDBFinding(pdb *policyv1.PodDisruptionBudget, pods []string, besides string) check.Finding {
+// PDBFinding returns the finding for a PodDisruptionBudget that allows no eviction of the named pods. suffix is appended to its summary.
+func (n *Node) PDBFinding(pdb *policyv1.PodDisruptionBudget, pods []string, suffix string) check.Finding {
 	s := pdb.Status
-	lasts, confidence := pdbOutlook(pdb)
+	outlook, confidence := pdbOutlook(pdb)
 	f := check.NewFinding(report.PDBBlocks, confidence, n.Subject(),
 		fmt.Sprintf("%s is blocked by PodDisruptionBudget %s/%s, which allows 0 disruptions (%d of %d expected pods healthy, %d desired) and selects %s; %s%s.",
-			n.Title(), pdb.Namespace, pdb.Name, s.CurrentHealthy, s.ExpectedPods, s.DesiredHealthy, JoinFirstFew(pods), lasts, besides))
+			n.Title(), pdb.Namespace, pdb.Name, s.CurrentHealthy, s.ExpectedPods, s.DesiredHealthy, JoinFirstFew(pods), outlook, suffix))
 	f.Because = PDBEvidence(pdb)
 	f.Key = pdb.Namespace + "/" + pdb.Name
 	switch {
@@ -48,17 +48,17 @@ func (n *Node) PDBFinding(pdb *policyv1.PodDisruptionBudget, pods []string, besi
 		f.Headline = fmt.Sprintf("PodDisruptionBudget %s/%s allows 0 disruptions (SyncFailed)", pdb.Namespace, pdb.Name)
 		f.Figures = append(f.Figures, report.FigureMessage.Row(check.Clip(failed.Message)))
 	}
-	var held []*corev1.Pod
+	var blockedPods []*corev1.Pod
 	for _, pod := range n.State.Pods {
 		if slices.Contains(pods, PodName(pod)) {
-			held = append(held, pod)
+			blockedPods = append(blockedPods, pod)
 		}
 	}
 	if n.in.Recovering(pdb) {
 		passing.Wait(&f, "Wait: its pods are being replaced, and it allows an eviction once the new ones are Ready.")
 		return f
 	}
-	block := Block{Check: Check(disruption.CheckPDB), Node: n.State, Pods: held, PDBs: []*policyv1.PodDisruptionBudget{pdb}}
+	block := Block{Check: Check(disruption.CheckPDB), Node: n.State, Pods: blockedPods, PDBs: []*policyv1.PodDisruptionBudget{pdb}}
 	if m := n.Considered(); m != nil {
 		block.Group = m.Verdict()
 	}
@@ -81,7 +81,7 @@ func (n *Node) unscheduledPodOf(pdb *policyv1.PodDisruptionBudget) *corev1.Pod {
 		return nil
 	}
 	for i := range pods {
-		if p := &pods[i]; p.Namespace == pdb.Namespace && awaitsNode(p) && slices.Contains(n.in.Matching.Matching(p), pdb) {
+		if p := &pods[i]; p.Namespace == pdb.Namespace && isUnscheduled(p) && slices.Contains(n.in.Matching.Matching(p), pdb) {
 			return p
 		}
 	}
@@ -108,8 +108,8 @@ func pdbOutlook(pdb *policyv1.PodDisruptionBudget) (string, report.Confidence) {
 	return "it allows an eviction once the evictions in progress complete", report.Proven
 }
 
-// syncFailedCondition is the condition of a budget that allows no eviction because it
-// cannot be computed (Kubernetes 1.37, pkg/controller/disruption: failSafe).
+// syncFailedCondition returns the DisruptionAllowed=False condition with reason SyncFailed, or nil. The disruption controller sets it
+// when it cannot compute the budget's status (Kubernetes 1.37, pkg/controller/disruption: failSafe).
 func syncFailedCondition(pdb *policyv1.PodDisruptionBudget) *metav1.Condition {
 	i := slices.IndexFunc(pdb.Status.Conditions, func(c metav1.Condition) bool {
 		return c.Type == policyv1.DisruptionAllowedCondition && c.Status == metav1.ConditionFalse && c.Reason == policyv1.SyncFailedReason
@@ -127,6 +127,7 @@ func moreHealthyText(n int64) string {
 	return fmt.Sprintf("%d more pods are healthy", n)
 }
 
+// PDBEvidence returns evidence that quotes a PodDisruptionBudget's status counts, minAvailable or maxUnavailable, and selector.
 func PDBEvidence(pdb *policyv1.PodDisruptionBudget) []report.Evidence {
 	source := "api:poddisruptionbudgets/" + pdb.Namespace + "/" + pdb.Name
 	field := func(name, value, means string) report.Evidence {
@@ -172,7 +173,7 @@ func unreadyReason(pod *corev1.Pod) string {
 	return "is not ready"
 }
 
-// unreadyPodOf is a pod that the budget selects and does not count as healthy.
+// unreadyPodOf returns a pod with Ready=False that the PodDisruptionBudget selects, or nil. It skips terminating and finished pods.
 func (c *Cluster) unreadyPodOf(pdb *policyv1.PodDisruptionBudget) *corev1.Pod {
 	for i := range c.Pods {
 		pod := &c.Pods[i]
@@ -192,24 +193,24 @@ func HasReadyStatus(pod *corev1.Pod, status corev1.ConditionStatus) bool {
 	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == status })
 }
 
-// AlwaysAllow reports whether the unhealthyPodEvictionPolicy is AlwaysAllow.
-func AlwaysAllow(pdb *policyv1.PodDisruptionBudget) bool {
+// AlwaysAllowsUnhealthyEviction reports whether the PodDisruptionBudget's unhealthyPodEvictionPolicy is AlwaysAllow.
+func AlwaysAllowsUnhealthyEviction(pdb *policyv1.PodDisruptionBudget) bool {
 	return pdb.Spec.UnhealthyPodEvictionPolicy != nil && *pdb.Spec.UnhealthyPodEvictionPolicy == policyv1.AlwaysAllow
 }
 
-// PDBObject names a PodDisruptionBudget.
+// PDBObject returns a reference to the PodDisruptionBudget, for use as the target of an edit or command.
 func PDBObject(pdb *policyv1.PodDisruptionBudget) change.Object {
 	return change.PodDisruptionBudget(pdb.Namespace, pdb.Name)
 }
 
-// hasScale reports whether the pod's controller can have a scale subresource.
-func hasScale(pod *corev1.Pod) bool {
+// hasScalableController reports whether the pod's controller can have a scale subresource.
+func hasScalableController(pod *corev1.Pod) bool {
 	owner := metav1.GetControllerOfNoCopy(pod)
 	return owner != nil && !slices.Contains([]string{"DaemonSet", "Job", "Node"}, owner.Kind)
 }
 
-// PDBName returns the display name of the PodDisruptionBudget whose namespace/name is key. One that an operator manages is named after its
-// owner's kind or the operator.
+// PDBName returns the display name of the PodDisruptionBudget whose namespace/name is key. A budget that an operator manages is named after
+// its owner's kind or the operator. pdb may be nil.
 func PDBName(key string, pdb *policyv1.PodDisruptionBudget) string {
 	if pdb != nil && len(pdb.OwnerReferences) > 0 {
 		owner := pdb.OwnerReferences[0]
@@ -222,4 +223,4 @@ func PDBName(key string, pdb *policyv1.PodDisruptionBudget) string {
 	return "PDB " + key
 }
 
-func awaitsNode(pod *corev1.Pod) bool { return pod.Spec.NodeName == "" && facts.Active(pod) }
+func isUnscheduled(pod *corev1.Pod) bool { return pod.Spec.NodeName == "" && facts.IsActivePod(pod) }

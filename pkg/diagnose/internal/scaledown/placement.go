@@ -14,14 +14,14 @@ import (
 // Karpenter's nodes, use [Node.Consolidation].
 func (n *Node) Elsewhere() *placement.Answer {
 	answer := n.in.Planner().Of(n.State)
-	n.notePlacementGaps(len(answer.Moves) > 0)
+	n.recordPlacementGaps(len(answer.Moves) > 0)
 	return answer
 }
 
-// notePlacementGaps records gaps for the unread lists that the placement of the node's pods depends on: volumes, and DaemonSets if moves is
-// true.
-func (n *Node) notePlacementGaps(moves bool) {
-	if moves {
+// recordPlacementGaps logs as missing data the unread lists that rescheduling the node's pods depends on: volumes and their claims, and
+// DaemonSets if the simulation moves any pod.
+func (n *Node) recordPlacementGaps(movesPods bool) {
+	if movesPods {
 		_, err := n.in.Snap.DaemonSets()
 		n.in.Gaps.AddError("cluster/daemonsets.json", err, "the requests of DaemonSet pods that are not yet running on other nodes are not counted", "collect daemonsets (list) of all namespaces")
 	}
@@ -36,7 +36,7 @@ func (n *Node) notePlacementGaps(moves bool) {
 	}
 }
 
-// VolumesOf are the PersistentVolumes that the pod's claims are bound to, as far as they were read.
+// VolumesOf returns the PersistentVolumes that the pod's claims are bound to. It omits volumes and claims that are not in the snapshot.
 func (c *Cluster) VolumesOf(pod *corev1.Pod) (out []*corev1.PersistentVolume) {
 	if c.volumes == nil {
 		volumes, _ := c.Snap.PersistentVolumes()
@@ -65,7 +65,7 @@ func (c *Cluster) PlacementInputs() placement.Known {
 		return c.overlay.Known
 	}
 	known := placement.Known{Now: c.At, NodesUnknown: c.NodesErr != nil, NodeClaimsUnknown: c.ClaimsErr != nil, PodsUnknown: c.PodsErr != nil, PoolsUnknown: c.PoolsErr != nil}
-	c.readSettings(&known)
+	c.readKarpenterSettings(&known)
 	known.Passing = c.transientStates()
 	known.Sizes, known.Available, known.PDBsUnknown = c.Metrics.Sizes, c.Metrics.Available, c.PDBsErr != nil
 	for i := range c.Pods {
@@ -85,14 +85,14 @@ func (c *Cluster) PlacementInputs() placement.Known {
 	return known
 }
 
-// readSettings fills in the settings of Karpenter's controller.
-func (c *Cluster) readSettings(known *placement.Known) {
-	_, known.DefaultSpread = c.DefaultSpread()
+// readKarpenterSettings copies the settings of Karpenter's controller that affect scheduling and consolidation into the simulator's inputs.
+func (c *Cluster) readKarpenterSettings(inputs *placement.Known) {
+	_, inputs.DefaultSpread = c.DefaultSpread()
 	preferences, _, _ := c.ControllerSetting("PREFERENCE_POLICY", "preference-policy")
 	minValues, _, _ := c.ControllerSetting("MIN_VALUES_POLICY", "min-values-policy")
-	known.IgnorePreferences = preferences == "Ignore" && Supports(c, support.PreferencePolicy)
-	known.BestEffortMinValues = minValues == "BestEffort" && Supports(c, support.MinValuesPolicy)
-	known.SpotToSpot, _, _ = c.FeatureGate("SpotToSpotConsolidation")
+	inputs.IgnorePreferences = preferences == "Ignore" && Supports(c, support.PreferencePolicy)
+	inputs.BestEffortMinValues = minValues == "BestEffort" && Supports(c, support.MinValuesPolicy)
+	inputs.SpotToSpot, _, _ = c.FeatureGate("SpotToSpotConsolidation")
 }
 
 // Planner returns the cluster's scheduling simulator, and creates it on first use.

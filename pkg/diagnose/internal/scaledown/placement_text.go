@@ -17,8 +17,8 @@ import (
 // maxReasons is how many reasons are listed for a pod.
 const maxReasons = 5
 
-// AndOthers returns " (and N other pods)", or "" if n is 0.
-func AndOthers(n int) string {
+// OtherPodsSuffix returns " (and N other pods)", or "" if n is 0.
+func OtherPodsSuffix(n int) string {
 	if n == 0 {
 		return ""
 	}
@@ -51,10 +51,11 @@ func ReasonsText(reasons []placement.Reason) string {
 	return strings.Join(out, "; ")
 }
 
+// ReasonText describes one reason why nodes reject a pod, such as "hostPort 80 in use".
 func ReasonText(r placement.Reason) string {
 	switch r.Check {
 	case placement.Resources:
-		return fmt.Sprintf("%s %s requested, at most %s free", r.Resource, Thousandths(r.Resource, r.Need), Thousandths(r.Resource, r.Free))
+		return fmt.Sprintf("%s %s requested, at most %s free", r.Resource, FormatMilli(r.Resource, r.Need), FormatMilli(r.Resource, r.Free))
 	case placement.Taints:
 		return "taint " + check.Truncate(r.Taint.ToString(), 150) + " not tolerated"
 	case placement.HostPorts:
@@ -71,23 +72,23 @@ func ReasonText(r placement.Reason) string {
 }
 
 // NoFitEvidence returns the evidence that a pod fits on no other node, and the calculation as text.
-func NoFitEvidence(pod placement.Pod) (because []report.Evidence, sum string) {
+func NoFitEvidence(pod placement.Pod) (evidence []report.Evidence, calculation string) {
 	var sums []string
 	for _, r := range pod.Reasons[:min(len(pod.Reasons), maxReasons)] {
 		if r.Check != placement.Resources {
-			because = append(because, report.Evidence{Source: "api:nodes/" + r.Example.Name(), Field: nodeFieldOf(r.Check), Value: ReasonText(r), Means: fmt.Sprintf("applies to %s for pod %s", check.Plural(r.Nodes, "node"), PodName(pod.Pod))})
+			evidence = append(evidence, report.Evidence{Source: "api:nodes/" + r.Example.Name(), Field: nodeFieldOf(r.Check), Value: ReasonText(r), Means: fmt.Sprintf("applies to %s for pod %s", check.Plural(r.Nodes, "node"), PodName(pod.Pod))})
 			continue
 		}
-		need, free := Thousandths(r.Resource, r.Need), Thousandths(r.Resource, r.Free)
-		because = append(because,
-			PodField(pod.Pod, "spec.containers[].resources.requests."+string(r.Resource), need, "the pod's request"),
+		need, free := FormatMilli(r.Resource, r.Need), FormatMilli(r.Resource, r.Free)
+		evidence = append(evidence,
+			PodFieldEvidence(pod.Pod, "spec.containers[].resources.requests."+string(r.Resource), need, "the pod's request"),
 			report.Evidence{Source: "api:nodes/" + r.Example.Name(), Field: "status.allocatable." + string(r.Resource), Value: check.QuantityOrNone(r.Example.Node.Status.Allocatable, r.Resource), Means: fmt.Sprintf("has the most free capacity of the %s with too little: %s", check.Plural(r.Nodes, "node"), free)})
-		sums = append(sums, fmt.Sprintf("%s on %s: %s allocatable - %s requested by its pods = %s < %s", r.Resource, r.Example.Name(), Thousandths(r.Resource, r.Allocatable), Thousandths(r.Resource, r.Used), free, need))
+		sums = append(sums, fmt.Sprintf("%s on %s: %s allocatable - %s requested by its pods = %s < %s", r.Resource, r.Example.Name(), FormatMilli(r.Resource, r.Allocatable), FormatMilli(r.Resource, r.Used), free, need))
 	}
 	if len(sums) == 0 {
-		return because, PodName(pod.Pod) + ": " + ReasonsText(pod.Reasons)
+		return evidence, PodName(pod.Pod) + ": " + ReasonsText(pod.Reasons)
 	}
-	return because, PodName(pod.Pod) + ": " + strings.Join(sums, "; ")
+	return evidence, PodName(pod.Pod) + ": " + strings.Join(sums, "; ")
 }
 
 // nodeFieldOf returns the field of a node that a scheduling check reads, for evidence.
@@ -106,6 +107,7 @@ func nodeFieldOf(check placement.Check) string {
 // maxMoves is how many pod moves are listed as evidence.
 const maxMoves = 8
 
+// MovesText lists the first three simulated pod moves as "pod → node", followed by the number of the others.
 func MovesText(moves []placement.Move) string {
 	const most = 3
 	var out []string
@@ -120,43 +122,43 @@ func MovesText(moves []placement.Move) string {
 }
 
 // MovesEvidence returns evidence for the first simulated pod moves, and a calculation of the free capacity on their target nodes.
-func MovesEvidence(moves []placement.Move) (because []report.Evidence, sum string) {
+func MovesEvidence(moves []placement.Move) (evidence []report.Evidence, calculation string) {
 	var targets []*disruption.Node
-	come := map[*disruption.Node][]*corev1.Pod{}
+	incoming := map[*disruption.Node][]*corev1.Pod{}
 	for i, m := range moves {
 		if i < maxMoves {
 			cpu, memory := podRequest(m.Pod, corev1.ResourceCPU), podRequest(m.Pod, corev1.ResourceMemory)
-			because = append(because, PodField(m.Pod, "spec.containers[].resources.requests", "cpu "+cpu.String()+", memory "+memory.String(), "the simulation moves the pod to node "+m.To.Name()))
+			evidence = append(evidence, PodFieldEvidence(m.Pod, "spec.containers[].resources.requests", "cpu "+cpu.String()+", memory "+memory.String(), "the simulation moves the pod to node "+m.To.Name()))
 		}
-		if come[m.To] == nil {
+		if incoming[m.To] == nil {
 			targets = append(targets, m.To)
 		}
-		come[m.To] = append(come[m.To], m.Pod)
+		incoming[m.To] = append(incoming[m.To], m.Pod)
 	}
 	var sums []string
 	for _, t := range targets[:min(len(targets), maxMoves)] {
-		sums = append(sums, "node "+t.Name()+": "+freeCapacityText(t, come[t], corev1.ResourceCPU)+", "+freeCapacityText(t, come[t], corev1.ResourceMemory))
+		sums = append(sums, "node "+t.Name()+": "+freeCapacityText(t, incoming[t], corev1.ResourceCPU)+", "+freeCapacityText(t, incoming[t], corev1.ResourceMemory))
 	}
 	if more := len(targets) - maxMoves; more > 0 {
 		sums = append(sums, check.Plural(more, "more node"))
 	}
-	return because, strings.Join(sums, "; ")
+	return evidence, strings.Join(sums, "; ")
 }
 
 // freeCapacityText describes how much of a resource the target node has free, and how much the incoming pods request.
-func freeCapacityText(target *disruption.Node, pods []*corev1.Pod, name corev1.ResourceName) string {
+func freeCapacityText(target *disruption.Node, incoming []*corev1.Pod, name corev1.ResourceName) string {
 	free := target.Node.Status.Allocatable[name].DeepCopy()
-	has, used, wanted := free.DeepCopy(), resource.Quantity{}, resource.Quantity{}
+	allocatable, used, wanted := free.DeepCopy(), resource.Quantity{}, resource.Quantity{}
 	for _, p := range target.Pods {
 		if p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed {
 			used.Add(podRequest(p, name))
 		}
 	}
-	for _, p := range pods {
+	for _, p := range incoming {
 		wanted.Add(podRequest(p, name))
 	}
 	free.Sub(used)
-	return fmt.Sprintf("%s %s allocatable - %s requested there = %s, %s incoming", name, has.String(), used.String(), free.String(), wanted.String())
+	return fmt.Sprintf("%s %s allocatable - %s requested there = %s, %s incoming", name, allocatable.String(), used.String(), free.String(), wanted.String())
 }
 
 func podRequest(pod *corev1.Pod, name corev1.ResourceName) resource.Quantity {

@@ -5,8 +5,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// RepeatsLead reports whether f, a finding about a NodePool's limit or budget, only repeats why the leading finding says that a node is
-// needed.
+// RepeatsLead reports whether f, a finding about a NodePool's limit or budget, adds nothing to lead, the main finding of the answer, which
+// already explains why a node is needed.
 func RepeatsLead(lead, f check.Finding) bool {
 	switch f.Code {
 	case report.NodePoolLimitReached:

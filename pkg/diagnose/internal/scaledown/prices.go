@@ -31,10 +31,10 @@ const (
 	OwnPriceLabel = "eks-node-viewer/instance-price"
 )
 
-// PricesHint is how to supply missing prices, for a gap.
+// PricesHint tells the user how to supply missing prices.
 const PricesHint = "--prices FILE (plan -o prices prints one to fill in)"
 
-// readPrices gives every node the price that is known of it.
+// readPrices loads Karpenter's metrics and the user's prices and sizes into c, and sets the hourly price of each node that has one.
 func (c *Cluster) readPrices() {
 	data, err := c.Snap.File(MetricsFile)
 	if err == nil {
@@ -67,7 +67,7 @@ func (c *Cluster) findPrice(n *disruption.Node) (_ float64, source report.Eviden
 	if value, err := strconv.ParseFloat(n.Labels()[OwnPriceLabel], 64); err == nil && value >= 0 && !math.IsInf(value, 0) {
 		return value, report.Evidence{Source: "api:nodes/" + n.Name(), Field: "metadata.labels[" + OwnPriceLabel + "]", Means: "hourly price of the launched offering"}
 	}
-	if size := c.sizeOf(n); len(c.options.Rates) > 0 && !hasGPUs(n) { // a GPU costs more than the rest of its node
+	if size := c.instanceSize(n); len(c.options.Rates) > 0 && !hasGPUs(n) { // a GPU costs more than the rest of its node
 		if value, ok := c.options.Rates.Of(size, offering); ok {
 			return Rounded(value), report.Evidence{Source: "flag:--prices", Field: price.PerCPU + ", " + price.PerGiB, Means: "hourly price of " + sizeText(size)}
 		}
@@ -75,7 +75,7 @@ func (c *Cluster) findPrice(n *disruption.Node) (_ float64, source report.Eviden
 	return 0, report.Evidence{}
 }
 
-// PriceEvidence says where the node's price is from.
+// PriceEvidence returns evidence with the node's hourly price and its source.
 func PriceEvidence(n *Node) report.Evidence {
 	value, source := n.in.findPrice(n.State)
 	source.Value = strconv.FormatFloat(value, 'f', -1, 64)
@@ -102,8 +102,8 @@ func offeringOf(n *disruption.Node) (instanceType string, o disruption.Offering)
 	return labels[corev1.LabelInstanceTypeStable], o
 }
 
-// sizeOf is the nominal size of the node's instance type, or else its capacity.
-func (c *Cluster) sizeOf(n *disruption.Node) disruption.InstanceSize {
+// instanceSize returns the CPUs and memory of the node's instance type, or the node's capacity if that type's size is not known.
+func (c *Cluster) instanceSize(n *disruption.Node) disruption.InstanceSize {
 	if size := c.Metrics.Sizes[n.Labels()[corev1.LabelInstanceTypeStable]]; size.Cores > 0 && size.MemoryBytes > 0 {
 		return size
 	}
@@ -128,19 +128,19 @@ func sizeText(size disruption.InstanceSize) string {
 	return fmt.Sprintf("%s CPUs and %.1f GiB", strconv.FormatFloat(size.Cores, 'f', -1, 64), size.MemoryBytes/(1<<30))
 }
 
-// PriceFile is a file for --prices with a line for each instance type and capacity type of the cluster's workers. Prices that are known and the
-// same in all zones are filled in, and so are those that differ, by zone.
+// PriceFile returns a CSV template for --prices, with a line for each instance type and capacity type of the worker nodes. Known prices
+// are filled in, with a line per zone if they differ between zones.
 func PriceFile(c *Cluster) string {
 	type line struct{ instanceType, capacityType string }
 	nodes, capacityTypes := map[line][]*disruption.Node{}, map[string]bool{}
 	for _, n := range c.Nodes {
-		name, o := offeringOf(n)
+		name, offering := offeringOf(n)
 		controlPlane := n.Node != nil && IsControlPlane(n.Node)
-		if controlPlane || !slices.Contains([]string{"on-demand", "spot", "reserved"}, o.CapacityType) {
+		if controlPlane || !slices.Contains([]string{"on-demand", "spot", "reserved"}, offering.CapacityType) {
 			continue
 		}
-		if capacityTypes[o.CapacityType] = true; isLabelValue(name) {
-			nodes[line{name, o.CapacityType}] = append(nodes[line{name, o.CapacityType}], n)
+		if capacityTypes[offering.CapacityType] = true; isLabelValue(name) {
+			nodes[line{name, offering.CapacityType}] = append(nodes[line{name, offering.CapacityType}], n)
 		}
 	}
 	var out strings.Builder
@@ -154,7 +154,7 @@ func PriceFile(c *Cluster) string {
 	}) {
 		prices := c.pricesByZone(nodes[l])
 		for _, zone := range slices.Sorted(maps.Keys(prices)) {
-			fmt.Fprintf(&out, "%s,%s,%s,%s,, # %s\n", l.instanceType, zone, l.capacityType, prices[zone], sizeText(c.sizeOf(nodes[l][0])))
+			fmt.Fprintf(&out, "%s,%s,%s,%s,, # %s\n", l.instanceType, zone, l.capacityType, prices[zone], sizeText(c.instanceSize(nodes[l][0])))
 		}
 	}
 	out.WriteString("# Or price the remaining nodes by their size, unless they have GPUs:\n")
@@ -189,21 +189,21 @@ func isLabelValue(text string) bool {
 	return text != "" && len(validation.IsValidLabelValue(text)) == 0
 }
 
-// PriceFileFor is the [PriceFile] if one of the nodes has no price, and else "".
-func PriceFileFor(c *Cluster, size report.PlanSize) string {
+// PriceFileIfNeeded returns the [PriceFile] if size includes a node without a price, and "" otherwise.
+func PriceFileIfNeeded(c *Cluster, size report.PlanSize) string {
 	if size.Nodes == 0 || size.HourlyCost != nil {
 		return ""
 	}
 	return PriceFile(c)
 }
 
-// SupplyPrices is the remedy for missing prices.
-func SupplyPrices() check.Remedy {
+// MissingPricesRemedy returns the advice to fill in a price file and pass it in --prices.
+func MissingPricesRemedy() check.Remedy {
 	return check.Remedy{Summary: "Print a price file for this cluster, fill it in, and pass it in --prices.", Steps: change.Plugin("plan", "-o", "prices")}
 }
 
-// SizeOf converts a size from the simulator to its rounded form in a report.
-func SizeOf(s placement.Size) report.PlanSize {
+// ToPlanSize converts a size from the simulator to its rounded form in a report.
+func ToPlanSize(s placement.Size) report.PlanSize {
 	out := report.PlanSize{Nodes: s.Nodes, CPUs: Rounded(s.Cores)}
 	switch cost := Rounded(s.Cost); {
 	case s.Unpriced == 0:
@@ -214,19 +214,20 @@ func SizeOf(s placement.Size) report.PlanSize {
 	return out
 }
 
-// Saving is the difference of two sizes. Its cost is known if the nodes without a price are the same in both.
+// Saving returns the nodes, CPUs and hourly cost saved between two cluster sizes. The cost is complete only if the same nodes lack a price
+// in both, and some node has a price.
 func Saving(before, after placement.Size) report.PlanSize {
 	saves := placement.Size{Nodes: before.Nodes - after.Nodes, Cores: before.Cores - after.Cores, Cost: before.Cost - after.Cost}
 	unpricedChanged := before.Unpriced != after.Unpriced || Rounded(before.UnpricedCores-after.UnpricedCores) != 0
 	if noPrices := before.Unpriced > 0 && before.Cost == 0; unpricedChanged || noPrices {
 		saves.Unpriced = max(before.Unpriced-after.Unpriced, after.Unpriced-before.Unpriced, 1)
 	}
-	return SizeOf(saves)
+	return ToPlanSize(saves)
 }
 
-// Measure returns a function that scores a cluster size for comparison. The score is in dollars, with unpriced nodes at the average price
+// SizeScorer returns a function that scores a cluster size for comparison. The score is in dollars, with unpriced nodes at the average price
 // per CPU in now, or in CPUs if no price is known. No report shows it.
-func Measure(now placement.Size) func(placement.Size) float64 {
+func SizeScorer(now placement.Size) func(placement.Size) float64 {
 	priced := now.Cores - now.UnpricedCores
 	if now.Unpriced > 0 && (now.Cost == 0 || priced <= 0) {
 		return func(s placement.Size) float64 { return s.Cores }
@@ -235,14 +236,14 @@ func Measure(now placement.Size) func(placement.Size) float64 {
 	return func(s placement.Size) float64 { return s.Cost + s.UnpricedCores*perCore }
 }
 
-// CostText is the monthly cost of a size, or "" if none of its nodes has a price.
+// CostText formats the monthly cost of s, with the number of unpriced nodes if there are any. It returns "" if no node has a price.
 func CostText(s report.PlanSize) string {
 	switch {
 	case s.Nodes == 0:
 	case s.HourlyCost != nil:
-		return Monthly(*s.HourlyCost)
+		return FormatMonthlyCost(*s.HourlyCost)
 	case s.PricedCost != nil:
-		return Monthly(*s.PricedCost) + " plus " + check.Plural(s.Unpriced, "unpriced node")
+		return FormatMonthlyCost(*s.PricedCost) + " plus " + check.Plural(s.Unpriced, "unpriced node")
 	}
 	return ""
 }
@@ -250,8 +251,8 @@ func CostText(s report.PlanSize) string {
 // Rounded rounds to six decimals, which removes the floating-point noise of summed prices.
 func Rounded(v float64) float64 { return math.Round(v*1e6)/1e6 + 0 }
 
-// Monthly is an hourly cost in whole dollars a month, such as "$1,234/month".
-func Monthly(hourly float64) string {
+// FormatMonthlyCost converts an hourly cost to whole dollars a month, such as "$1,234/month". It drops the sign.
+func FormatMonthlyCost(hourly float64) string {
 	digits := strconv.FormatFloat(math.Abs(hourly)*report.HoursPerMonth, 'f', 0, 64)
 	for i := len(digits) - 3; i > 0; i -= 3 {
 		digits = digits[:i] + "," + digits[i:]

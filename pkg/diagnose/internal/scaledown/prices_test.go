@@ -20,7 +20,7 @@ func TestSaving(t *testing.T) {
 		if s := Saving(before, after); s.HourlyCost != nil || s.PricedCost != nil || s.CPUs != 8 {
 			t.Errorf("an unknown saving has a cost: %+v", s)
 		}
-		if measure := Measure(before); measure(after) >= measure(before) {
+		if measure := SizeScorer(before); measure(after) >= measure(before) {
 			t.Errorf("removing an unpriced node of %+v counts for nothing", before)
 		}
 	}

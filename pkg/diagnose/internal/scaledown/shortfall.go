@@ -14,8 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// Shortfall is a Pending pod that fits a NodeClaim, but not the Node that it becomes. Karpenter then launches one node after another
-// for it.
+// Shortfall describes a Pending pod that fits a NodeClaim's estimated allocatable, but not the real allocatable of its Node. Karpenter then
+// launches one node after another for the pod.
 type Shortfall struct {
 	Pod      *corev1.Pod
 	Resource corev1.ResourceName
@@ -24,7 +24,8 @@ type Shortfall struct {
 	claimed, actual, daemons, request resource.Quantity
 }
 
-// ShortfallOf returns the shortfall on the newest node of a NodePool whose NodeClaim has room for the pod while its Node does not, or nil.
+// ShortfallOf finds the newest node of a NodePool whose NodeClaim has room for the pod while its Node does not, and returns the mismatch.
+// It returns nil if there is no such node.
 func ShortfallOf(nodes []*disruption.Node, pool string, pod *corev1.Pod) (newest *Shortfall) {
 	for _, n := range nodes {
 		if name, _ := n.NodePool(); name != pool || n.Node == nil || n.NodeClaim == nil {
@@ -38,7 +39,8 @@ func ShortfallOf(nodes []*disruption.Node, pool string, pod *corev1.Pod) (newest
 	return newest
 }
 
-// ShortfallOfClaim is [ShortfallOf] for the NodePool of the NodeClaim that Karpenter nominated for the pod.
+// ShortfallOfClaim is like [ShortfallOf], but reads the nodes from the snapshot and derives the NodePool from the name of the NodeClaim
+// that Karpenter nominated for the pod.
 func ShortfallOfClaim(s *snapshot.Snapshot, claim string, pod *corev1.Pod) *Shortfall {
 	claims, _ := DecodeCustomList(s, "nodeclaims.karpenter.sh", karpenter.DecodeNodeClaims)
 	if len(claims) == 0 {
@@ -62,10 +64,10 @@ func shortfallOn(n *disruption.Node, pod *corev1.Pod) *Shortfall {
 		expected := s.request.DeepCopy()
 		for _, other := range n.Pods {
 			daemon := disruption.IsDaemonSetPod(other)
-			if facts.Active(other) && (daemon || disruption.IsStaticPod(other)) {
+			if facts.IsActivePod(other) && (daemon || disruption.IsStaticPod(other)) {
 				s.daemons.Add(podRequest(other, name))
 			}
-			if facts.Active(other) && daemon {
+			if facts.IsActivePod(other) && daemon {
 				expected.Add(podRequest(other, name))
 			}
 		}
@@ -80,29 +82,29 @@ func shortfallOn(n *disruption.Node, pod *corev1.Pod) *Shortfall {
 func (s *Shortfall) availableMilli() int64 { return s.actual.MilliValue() - s.daemons.MilliValue() }
 
 func (s *Shortfall) formatQuantity(q resource.Quantity) string {
-	return Readable(s.Resource, q.MilliValue())
+	return FormatMilliRounded(s.Resource, q.MilliValue())
 }
 
-// Text compares the three amounts in a sentence.
+// Text describes how much the pod and the DaemonSets request, and the allocatable of the NodeClaim and of the Node.
 func (s *Shortfall) Text() string {
 	return fmt.Sprintf("With the DaemonSets it needs %s %s. A NodeClaim has %s allocatable, but its Node only %s.",
-		Readable(s.Resource, s.request.MilliValue()+s.daemons.MilliValue()), s.Resource, s.formatQuantity(s.claimed), s.formatQuantity(s.actual))
+		FormatMilliRounded(s.Resource, s.request.MilliValue()+s.daemons.MilliValue()), s.Resource, s.formatQuantity(s.claimed), s.formatQuantity(s.actual))
 }
 
-// Evidence quotes the pod, the NodeClaim and the Node.
+// Evidence returns the pod's request and the allocatable of the NodeClaim and of the Node.
 func (s *Shortfall) Evidence() []report.Evidence {
 	field := "status.allocatable." + string(s.Resource)
 	return []report.Evidence{
-		PodField(s.Pod, "spec.containers[].resources.requests."+string(s.Resource), s.request.String(), "the DaemonSet pods request another "+s.formatQuantity(s.daemons)),
+		PodFieldEvidence(s.Pod, "spec.containers[].resources.requests."+string(s.Resource), s.request.String(), "the DaemonSet pods request another "+s.formatQuantity(s.daemons)),
 		{Source: "api:nodeclaims.karpenter.sh/" + s.node.NodeClaim.Name, Field: field, Value: s.claimed.String(), Means: "Karpenter's estimate, by which it launches a node for the pod"},
 		{Source: "api:nodes/" + s.node.Node.Name, Field: field, Value: s.actual.String(), Means: "what the kubelet reports, by which the scheduler rejects the pod"},
 	}
 }
 
-// Remedies correct Karpenter's estimate, or else make the pod fit. Neither has a command, because the node class's reservations are
-// not read.
+// Remedies returns advice to correct Karpenter's estimate of allocatable and, as an alternative, to lower the pod's request. Neither has a
+// command, because the node class's reservations are not read.
 func (s *Shortfall) Remedies() []check.Remedy {
-	ref, missing := s.node.NodeClaim.Spec.NodeClassRef, Readable(s.Resource, s.claimed.MilliValue()-s.actual.MilliValue())
+	ref, missing := s.node.NodeClaim.Spec.NodeClassRef, FormatMilliRounded(s.Resource, s.claimed.MilliValue()-s.actual.MilliValue())
 	where := "the kubelet settings of the node class"
 	if ref.Kind == "EC2NodeClass" {
 		where = "spec.kubelet of EC2NodeClass " + check.Truncate(ref.Name, 80)
@@ -118,5 +120,5 @@ func (s *Shortfall) Remedies() []check.Remedy {
 		return []check.Remedy{declare}
 	}
 	return []check.Remedy{declare, {Short: "lower the request", Alternative: true,
-		Summary: fmt.Sprintf("Lower requests.%s of %s to at most %s.", s.Resource, WorkloadName(s.Pod), Thousandths(s.Resource, s.availableMilli()))}}
+		Summary: fmt.Sprintf("Lower requests.%s of %s to at most %s.", s.Resource, WorkloadName(s.Pod), FormatMilli(s.Resource, s.availableMilli()))}}
 }

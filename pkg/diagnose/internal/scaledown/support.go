@@ -7,10 +7,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/support"
 )
 
-// Supports reports whether the cluster's version of the feature's autoscaler has it.
-func Supports(c *Cluster, f support.Feature) bool { return versionOf(c, f.Of()).Has(f) }
+// Supports reports whether the cluster's version of Karpenter or Cluster Autoscaler has the feature.
+func Supports(c *Cluster, f support.Feature) bool { return autoscalerVersion(c, f.Of()).Has(f) }
 
-// Settable reports whether users can change the setting in this cluster.
+// Settable reports whether users can change an autoscaler setting, given the cluster's provider and the autoscaler's version.
 func Settable(c *Cluster, f support.Feature) bool {
 	_, ok := HowToSet(c, f, "")
 	return ok
@@ -19,22 +19,22 @@ func Settable(c *Cluster, f support.Feature) bool {
 // HowToSet returns an instruction for setting an autoscaler feature to value at the cluster's provider. ok is false if the setting cannot
 // be changed there.
 func HowToSet(c *Cluster, f support.Feature, value string) (advice string, ok bool) {
-	return ProviderOf(c, f.Of()).HowToSet(versionOf(c, f.Of()), f, value)
+	return ProviderOf(c, f.Of()).HowToSet(autoscalerVersion(c, f.Of()), f, value)
 }
 
-// LogOf names the log of an autoscaler.
-func LogOf(c *Cluster, of support.Autoscaler) string {
-	if p := ProviderOf(c, of); p.Hosted() {
+// AutoscalerLogName returns a phrase that tells the user where to find an autoscaler's log, which depends on whether a provider hosts it.
+func AutoscalerLogName(c *Cluster, component support.Autoscaler) string {
+	if p := ProviderOf(c, component); p.Hosted() {
 		return p.Log
 	}
-	return "the " + string(of) + " log"
+	return "the " + string(component) + " log"
 }
 
 // ProviderOf returns the cloud provider that hosts the autoscaler. It is the zero value if none is detected, or the autoscaler's controller
 // runs in the cluster.
-func ProviderOf(c *Cluster, of support.Autoscaler) support.Provider {
+func ProviderOf(c *Cluster, component support.Autoscaler) support.Provider {
 	switch {
-	case of == support.ClusterAutoscaler:
+	case component == support.ClusterAutoscaler:
 		return c.Autoscaler().provider
 	case len(c.controllers()) > 0:
 		return support.Provider{}
@@ -42,17 +42,18 @@ func ProviderOf(c *Cluster, of support.Autoscaler) support.Provider {
 	return c.hostedKarpenter
 }
 
-func versionOf(c *Cluster, of support.Autoscaler) support.Version {
-	if of == support.Karpenter {
+func autoscalerVersion(c *Cluster, component support.Autoscaler) support.Version {
+	if component == support.Karpenter {
 		return support.Version{Minor: c.Release.Rules.Minor, Patch: c.Release.Rules.Patch}
 	}
 	return c.Autoscaler().Settings.Version.Release()
 }
 
-// findProvider looks for the signs of a provider that runs the autoscaler.
-func (c *Cluster) findProvider(of support.Autoscaler) support.Provider {
+// findProvider detects the cloud provider that hosts an autoscaler from node classes, provider IDs, node labels and scheduler names.
+// It returns the zero value if none matches.
+func (c *Cluster) findProvider(component support.Autoscaler) support.Provider {
 	for _, name := range slices.Sorted(maps.Keys(c.Karpenter.Pools)) {
-		if p, ok := support.ProviderOf(of, support.Signs{NodeClassGroup: c.Karpenter.Pools[name].Spec.Template.Spec.NodeClassRef.Group}); ok {
+		if p, ok := support.ProviderOf(component, support.Signs{NodeClassGroup: c.Karpenter.Pools[name].Spec.Template.Spec.NodeClassRef.Group}); ok {
 			return p
 		}
 	}
@@ -64,7 +65,7 @@ func (c *Cluster) findProvider(of support.Autoscaler) support.Provider {
 		if n.Node == nil {
 			continue
 		}
-		if p, ok := support.ProviderOf(of, support.Signs{ProviderID: n.Node.Spec.ProviderID, Labels: n.Node.Labels, Schedulers: schedulers}); ok {
+		if p, ok := support.ProviderOf(component, support.Signs{ProviderID: n.Node.Spec.ProviderID, Labels: n.Node.Labels, Schedulers: schedulers}); ok {
 			return p
 		}
 	}

@@ -25,8 +25,8 @@ type Tally struct {
 	others   map[report.PoolCause]int
 }
 
-// Add counts a node with its CPUs.
-func (t *Tally) Add(v report.NodeVerdict, cores float64) {
+// AddNode records a node's verdict, and adds its CPUs and hourly cost to the pool's totals.
+func (t *Tally) AddNode(v report.NodeVerdict, cores float64) {
 	t.nodes = append(t.nodes, v)
 	t.size.Nodes, t.size.Cores = t.size.Nodes+1, t.size.Cores+cores
 	if v.HourlyCost == nil {
@@ -36,8 +36,8 @@ func (t *Tally) Add(v report.NodeVerdict, cores float64) {
 	}
 }
 
-// Block counts a node for each of its blockers. It is freeable unless it is known to stay without them too.
-func (t *Tally) Block(node string, causes []Cause, freeable bool) {
+// AddBlocked counts a node under each cause that blocks its removal. freeable is false if the node is known to stay even without them.
+func (t *Tally) AddBlocked(node string, causes []Cause, freeable bool) {
 	if t.blocking == nil {
 		t.blocking = map[string]*Blocking{}
 	}
@@ -53,34 +53,35 @@ func (t *Tally) Block(node string, causes []Cause, freeable bool) {
 	}
 }
 
-// Keep counts a node that stays for a cause that is no blocker.
-func (t *Tally) Keep(code report.Code, summary string) {
+// AddKept counts a node that stays for a reason other than a blocker, under that reason's code and summary.
+func (t *Tally) AddKept(code report.Code, summary string) {
 	if t.others == nil {
 		t.others = map[report.PoolCause]int{}
 	}
 	t.others[report.PoolCause{Code: code, Summary: summary}]++
 }
 
-// Sort puts first the findings of the causes that block the most nodes, because [CollapseFindings] keeps the first of each code.
-func (t *Tally) Sort(found []check.Finding) {
+// SortFindings moves to the front the findings whose causes block the most removable nodes, because [CollapseFindings] keeps only the
+// first findings of each code.
+func (t *Tally) SortFindings(found []check.Finding) {
 	type example struct {
 		code      report.Code
 		key, node string
 	}
 	freeable := map[example]int{}
 	for _, b := range t.blocking {
-		at := example{b.Code, b.Key, b.Example}
-		freeable[at] = max(freeable[at], b.Freeable)
+		key := example{b.Code, b.Key, b.Example}
+		freeable[key] = max(freeable[key], b.Freeable)
 	}
 	slices.SortStableFunc(found, func(a, b check.Finding) int {
 		return freeable[example{b.Code, b.Key, b.Subject.Name}] - freeable[example{a.Code, a.Key, a.Subject.Name}]
 	})
 }
 
-// Size is that of the nodes that were added.
-func (t *Tally) Size() report.PlanSize { return SizeOf(t.size) }
+// Size returns the number, CPUs and cost of the nodes counted so far.
+func (t *Tally) Size() report.PlanSize { return ToPlanSize(t.size) }
 
-// Summary returns the pool's summary, without a forecast, and its blockers, the one with the most freeable nodes first.
+// Summary returns the pool's summary, without a forecast, and its blockers, sorted by how many nodes their removal could free.
 func (t *Tally) Summary() (out *report.PoolSummary, blocking []Blocking) {
 	out = &report.PoolSummary{Now: t.Size(), Nodes: t.nodes, Drifted: t.Drifted}
 	for _, b := range t.blocking {
@@ -129,7 +130,7 @@ func NodeUsage(n *Node) (cpu, memory report.NodeUse) {
 		}
 	}
 	for _, pod := range n.State.Pods {
-		if facts.Active(pod) {
+		if facts.IsActivePod(pod) {
 			requests := podresource.PodRequests(pod, podresource.PodResourcesOptions{UseStatusResources: true})
 			for name, use := range uses {
 				use.Requested += check.CountedAmount(name, requests[name])

@@ -13,7 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// turnovers are read once. A variant shares those of its base, because no edit changes the past.
+// turnovers caches the node turnover of each pool. Edited copies of a cluster share it, because no edit changes history.
 type turnovers struct {
 	Cached
 	pools map[string]*turnover.Pool
@@ -38,7 +38,7 @@ func TurnoverOf(c *Cluster, pool string) *turnover.Pool {
 			read = read.base
 		}
 		h, err := prometheus.ReadKarpenter(c.Snap.File, c.options.Since, c.options.Until)
-		if historyMissed(c, err) {
+		if isHistoryMissing(c, err) {
 			c.Gaps.AddError(prometheus.KarpenterFolder, err, "turnover before the last hour", "a Prometheus that scrapes Karpenter: --since 24h --prometheus URL")
 		}
 		c.turnovers.pools = turnover.Read(turnover.Input{Snap: read.Snap, At: c.At, Pools: read.Karpenter.Pools, Nodes: read.Nodes, Pods: read.Pods, History: h})
@@ -46,8 +46,9 @@ func TurnoverOf(c *Cluster, pool string) *turnover.Pool {
 	return c.turnovers.pools[pool]
 }
 
-// historyMissed reports whether history is unreadable, or absent although --since asks for it.
-func historyMissed(c *Cluster, err error) bool {
+// isHistoryMissing reports whether err, from reading Prometheus history, is worth reporting: the history is unreadable, or it is absent
+// although --since requests it.
+func isHistoryMissing(c *Cluster, err error) bool {
 	absent := errors.Is(err, fs.ErrNotExist) || errors.Is(err, snapshot.ErrNotCollected) || snapshot.Reason(err) == snapshot.ReasonRefused
 	return err != nil && (!absent || c.options.Since > 0)
 }
@@ -61,7 +62,7 @@ func groupTurnover(c *Cluster, name string) *turnover.Pool {
 	t := c.turnovers
 	if t.groups == nil {
 		t.groups, t.named = map[string]*turnover.Pool{}, map[string]*turnover.Pool{}
-		names := shortNames(all)
+		names := shortGroupNames(all)
 		var history *prometheus.Autoscaler
 		history, t.groupHistoryErr = prometheus.ReadAutoscaler(c.Snap.File, c.options.Since, c.options.Until)
 		for i, p := range turnover.ReadGroups(c.Snap, all, history, c.At) {
@@ -80,14 +81,14 @@ func groupTurnover(c *Cluster, name string) *turnover.Pool {
 	return highest
 }
 
-// UncountedTurnover says why only the last hour of a node group is counted although its history is wanted, and records that as a gap.
-// It is empty otherwise.
-func UncountedTurnover(c *Cluster, group string) string {
+// MissingTurnoverNote returns a sentence on why a node group's turnover covers only the last hour although more history was requested, and
+// logs that as missing data. It returns "" if no history is missing.
+func MissingTurnoverNote(c *Cluster, group string) string {
 	const costs, prefix = "turnover before the last hour", "Turnover is counted only for the last hour: "
 	t := TurnoverOf(c, group)
 	switch err := c.turnovers.groupHistoryErr; {
 	case t == nil || !t.NodeGroup:
-	case historyMissed(c, err):
+	case isHistoryMissing(c, err):
 		c.Gaps.AddError(prometheus.AutoscalerFolder, err, costs, "a Prometheus that scrapes Cluster Autoscaler: --since 24h --prometheus URL")
 		return prefix + "no history of Cluster Autoscaler's metrics was read."
 	case t.Uncounted != "":
@@ -97,8 +98,8 @@ func UncountedTurnover(c *Cluster, group string) string {
 	return ""
 }
 
-// Churns reports whether a pool's turnover is high and evicts pods. No fix may then add evictions in it.
-func Churns(c *Cluster, pool string) bool {
+// HasDisruptiveTurnover reports whether a pool's node turnover is high and evicts pods. Fixes must not add evictions in such a pool.
+func HasDisruptiveTurnover(c *Cluster, pool string) bool {
 	t := TurnoverOf(c, pool)
 	return t != nil && t.High && t.Reason != turnover.Empty
 }
@@ -113,7 +114,7 @@ func DisruptionsText(counts map[report.Reason]int) string {
 }
 
 // AddTurnover adds a pool's turnover and its removed nodes by reason to its summary, if there is anything to report.
-func AddTurnover(c *Cluster, pool string, to *report.PoolSummary) {
+func AddTurnover(c *Cluster, pool string, summary *report.PoolSummary) {
 	t := TurnoverOf(c, pool)
 	if t == nil {
 		return
@@ -121,8 +122,8 @@ func AddTurnover(c *Cluster, pool string, to *report.PoolSummary) {
 	if noEvents := len(t.Nodes) == 0 && t.Source == turnover.FromEvents; noEvents && !t.High {
 		return
 	}
-	to.Turnover, to.Removed = &t.Turnover, map[string]int{}
+	summary.Turnover, summary.Removed = &t.Turnover, map[string]int{}
 	for reason, nodes := range t.Nodes {
-		to.Removed[string(reason)] = nodes
+		summary.Removed[string(reason)] = nodes
 	}
 }

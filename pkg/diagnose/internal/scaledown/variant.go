@@ -34,7 +34,7 @@ func (c *Cluster) After(edits []change.Edit) (*Cluster, error) {
 	return after, nil
 }
 
-// With returns the cluster with the edits of an overlay. Its simulations do not count against the limit of c.
+// With returns a copy of the cluster that has the edited objects of o. The copy has its own simulation budget.
 func (c *Cluster) With(o Overlay) *Cluster {
 	o.others = nil
 	after := c.copyWithOverlay(&o)
@@ -65,8 +65,9 @@ func (c *Cluster) isEventOutdated(e *corev1.Event) bool {
 	return false
 }
 
-// BudgetsAt is the moment at which the budgets of a NodePool count. In a variant that may be the start of a window that was opened.
-func BudgetsAt(c *Cluster, pool string) time.Time {
+// BudgetEvaluationTime returns the time at which a NodePool's disruption budgets are evaluated: the time of the analysis or, in an edited
+// copy of the cluster, the start of a window that an edit opened.
+func BudgetEvaluationTime(c *Cluster, pool string) time.Time {
 	if c.base != nil {
 		return cmp.Or(c.overlay.Known.BudgetsAt[pool], c.At)
 	}

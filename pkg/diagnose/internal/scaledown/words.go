@@ -20,7 +20,7 @@ func (c *Cluster) Instant(t time.Time) string {
 	return fmt.Sprintf("%s (%s %s)", check.UTC(t), t.In(c.Zone).Format("2006-01-02 15:04"), c.Zone)
 }
 
-// ClockZone is the viewer's zone, or UTC where none was asked for.
+// ClockZone returns the time zone in which times are shown to the user. The default is UTC.
 func (c *Cluster) ClockZone() *time.Location {
 	if c.Zone == nil {
 		return time.UTC
@@ -70,13 +70,13 @@ func FormatDuration(d time.Duration) string {
 // MostPods is how many pods a finding about a node quotes.
 const MostPods = 8
 
-// MostNamed is how many of the other nodes a folded finding quotes.
+// MostNamed is how many objects a finding names or quotes before it summarizes the rest.
 const MostNamed = 5
 
 // PodController is the object that creates a pod.
 type PodController struct{ Kind, Name string }
 
-// Exists is false for a pod without a controller.
+// Exists reports whether c names a controller. It is false for a pod without one.
 func (c PodController) Exists() bool { return c != PodController{} }
 
 func (c PodController) String() string { return strings.TrimSpace(c.Kind + " " + c.Name) }
@@ -91,7 +91,7 @@ func ControllerOf(pod *corev1.Pod) PodController {
 	return PodController{}
 }
 
-// ImageTag is the tag of an image reference, "" without one.
+// ImageTag returns the tag of an image reference, or "" if it has none.
 func ImageTag(image string) string {
 	image, _, _ = strings.Cut(image, "@")
 	name := image[strings.LastIndex(image, "/")+1:]
@@ -133,10 +133,10 @@ func ExistsFunc[T any](items []T, key func(*T) (namespace, name string)) func(na
 	return func(namespace, name string) bool { return there[[2]string{namespace, name}] }
 }
 
-// PodsClause builds a clause about one pod by its name, or about several by their number.
-func PodsClause(names []string, one, several string) string {
+// PodsClause returns "pod NAME" followed by singular if there is one name, and "N pods" followed by plural otherwise.
+func PodsClause(names []string, singular, plural string) string {
 	if len(names) == 1 {
-		return "pod " + names[0] + " " + one
+		return "pod " + names[0] + " " + singular
 	}
-	return fmt.Sprintf("%d pods %s", len(names), several)
+	return fmt.Sprintf("%d pods %s", len(names), plural)
 }

@@ -19,7 +19,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// WorkloadName names the pod's controller, or the Deployment of its ReplicaSet.
+// WorkloadName returns "Kind namespace/name" of the pod's controller, or of the Deployment that owns its ReplicaSet. For a pod without a
+// controller, it names the pod itself.
 func WorkloadName(pod *corev1.Pod) string {
 	for _, owner := range pod.OwnerReferences {
 		if owner.Controller == nil || !*owner.Controller {
@@ -42,7 +43,7 @@ type Workload struct {
 	Template *corev1.PodTemplateSpec
 }
 
-// WorkloadOf is the pod's controller, or the Deployment that controls that. ok is false for other than built-in kinds.
+// WorkloadOf returns the pod's controller, or the Deployment that owns its ReplicaSet. ok is false unless that is of a built-in kind.
 func (c *Cluster) WorkloadOf(pod *corev1.Pod) (w Workload, ok bool) {
 	of, ok := c.workloadOf(pod)
 	return Workload{of.Object, of.Meta, of.Template}, ok
@@ -61,12 +62,12 @@ func (c *Cluster) allWorkloads() facts.Workloads {
 	return c.workloads
 }
 
-// replicasOf are the pods of a workload that have not ended.
+// replicasOf returns the pods of a workload that have not terminated. It builds an index on first use.
 func (c *Cluster) replicasOf(o change.Object) []*corev1.Pod {
 	if c.replicas == nil {
 		c.replicas = map[change.Object][]*corev1.Pod{}
 		for i := range c.Pods {
-			if w, ok := c.workloadOf(&c.Pods[i]); ok && facts.Active(&c.Pods[i]) {
+			if w, ok := c.workloadOf(&c.Pods[i]); ok && facts.IsActivePod(&c.Pods[i]) {
 				c.replicas[w.Object] = append(c.replicas[w.Object], &c.Pods[i])
 			}
 		}
@@ -85,31 +86,31 @@ func (c *Cluster) findHPA(o change.Object) *autoscalingv2.HorizontalPodAutoscale
 	return nil
 }
 
-// rollsOut reports whether a workload is of a kind that has rollouts. [fix.ReachesPods] says whether one starts by itself.
-func rollsOut(w *facts.Workload) bool {
+// supportsRollout reports whether w is a Deployment, StatefulSet or DaemonSet. [fix.ReachesPods] tells if a rollout starts by itself.
+func supportsRollout(w *facts.Workload) bool {
 	return slices.Contains([]string{workload.Deployment.Kind, workload.StatefulSet.Kind, workload.DaemonSet.Kind}, w.Kind)
 }
 
-// PatchTemplate completes a remedy that changes the template of a pod's workload. spec is a strategic patch of the
-// pod's spec, or nil where the user has to write the change.
+// PatchTemplate returns r with the steps and warnings for changing the template of the pod's workload. spec is a strategic merge patch of
+// the pod's spec, or nil if the user has to write the change.
 func (c *Cluster) PatchTemplate(pod *corev1.Pod, spec any, r check.Remedy) check.Remedy {
 	w, ok := c.workloadOf(pod)
 	switch {
 	case ok && w.OnlyReplicates():
 		r.Steps = change.Describe(w.Object)
 		r.Warn(report.CautionPrecondition, "Changing a "+w.Kind+" does not update its running pods. Change the object that owns it, or recreate the pods afterwards.")
-	case rollsOut(w) && spec != nil:
+	case supportsRollout(w) && spec != nil:
 		r = c.editTemplate(w, fix.PodSpecPatch(spec), r)
 		r.Warn(report.CautionRestart, "Changing the template restarts the pods of "+w.String()+".")
 	case c.managerOf(w.Object).Known():
 		r.Cautions = r.Cautions.And(c.managerOf(w.Object).Redirect(w.String()))
-	case rollsOut(w):
+	case supportsRollout(w):
 		r.Steps = change.OpenEditor(w.Object)
 	}
 	return r
 }
 
-// editTemplate adds a patch of the workload's pod template to r. It uses [fix.EditTemplate], which adds what else the rollout needs.
+// editTemplate returns r with the steps that patch the workload's pod template, and any others needed to roll the change out to its pods.
 func (c *Cluster) editTemplate(w *facts.Workload, patch fix.TemplatePatch, r check.Remedy) check.Remedy {
 	pod := &corev1.Pod{}
 	if replicas := c.replicasOf(w.Object); len(replicas) > 0 {
@@ -117,15 +118,15 @@ func (c *Cluster) editTemplate(w *facts.Workload, patch fix.TemplatePatch, r che
 	} else if w.Template != nil {
 		pod = &corev1.Pod{ObjectMeta: w.Template.ObjectMeta, Spec: w.Template.Spec}
 	}
-	return fix.EditTemplate(facts.NewUnreadPod(&facts.Node{Snap: c.Snap}, pod), w, patch, r)
+	return fix.EditTemplate(facts.NewPodWithoutCgroups(&facts.Node{Snap: c.Snap}, pod), w, patch, r)
 }
 
 func (c *Cluster) workloadOfDeployment(d *appsv1.Deployment) *facts.Workload {
-	return c.allWorkloads()[facts.ObjectOf(workload.Ref{Kind: workload.Deployment, Namespace: d.Namespace, Name: d.Name})]
+	return c.allWorkloads()[facts.ObjectRefOf(workload.Ref{Kind: workload.Deployment, Namespace: d.Namespace, Name: d.Name})]
 }
 
-// SpreadPatch returns the patch that sets a field of the pod's topology spread constraint with the topology key. It is nil unless exactly
-// one constraint has that key, by which patches merge.
+// SpreadPatch returns the patch that sets a field of the pod's topology spread constraint whose topologyKey is key. It returns nil unless
+// exactly one constraint has that key, because a strategic merge patch identifies constraints by it.
 func SpreadPatch(pod *corev1.Pod, key, field string, value any) any {
 	var matching []any
 	for _, c := range pod.Spec.TopologySpreadConstraints {
@@ -162,9 +163,8 @@ func OwnerName(pod *corev1.Pod) string {
 	return WorkloadName(pod)
 }
 
-// SourceName returns the display name of the pod's workload as [OwnerName] does, but names the pods that an operator creates directly after
-// their owner's kind.
-func SourceName(pod *corev1.Pod) string {
+// OwnerOrOperatorName is like [OwnerName], but gives all pods that a custom resource owns directly one name, such as "Kafka pods in prod".
+func OwnerOrOperatorName(pod *corev1.Pod) string {
 	if owner := facts.CustomResourceOwner(&pod.ObjectMeta); owner != nil && owner.Kind != "Node" && !RunsToCompletion(pod) {
 		return check.Truncate(owner.Kind, 60) + " pods in " + pod.Namespace
 	}

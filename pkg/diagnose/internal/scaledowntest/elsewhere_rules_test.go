@@ -197,7 +197,7 @@ func TestThousandths(t *testing.T) {
 		amount int64
 		want   string
 	}{{"cpu", 1300, "1300m"}, {"cpu", -50, "-50m"}, {"cpu", 9000, "9"}, {"memory", 2 << 30 * 1000, "2Gi"}, {"memory", -1024 * 1000, "-1Ki"}, {"memory", 1500, "1.5"}, {"example.com/gpu", 2000, "2"}} {
-		if got := scaledown.Thousandths(c.name, c.amount); got != c.want {
+		if got := scaledown.FormatMilli(c.name, c.amount); got != c.want {
 			t.Errorf("%s %d: got %s, want %s", c.name, c.amount, got, c.want)
 		}
 	}

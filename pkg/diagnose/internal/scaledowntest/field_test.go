@@ -63,7 +63,7 @@ func TestLoopOfEmptyNodes(t *testing.T) {
 			if lead := r.Findings[r.LeadIndex()]; lead.Code != report.HighTurnover || lead.Reason != "Empty" || lead.Key != c.key || patchOf(r) != c.patch {
 				t.Errorf("got %s %s %s with the patch %q", lead.Code, lead.Reason, lead.Key, patchOf(r))
 			}
-			if scaledown.Churns(c.world.read(t).Cluster, "a") {
+			if scaledown.HasDisruptiveTurnover(c.world.read(t).Cluster, "a") {
 				t.Error("fixes are withheld, although no pod is evicted")
 			}
 		})

@@ -20,11 +20,11 @@ func (v *Verdict) lostCapOf(p *profile.Profile, logged program.Match) *lostCap {
 		return nil
 	}
 	old := facts.ContainerIn(v.log.Previous.Spec, p.Container.Name)
-	now, capped := p.HeapIn(p.Container.Container)
+	now, capped := p.HeapInSpec(p.Container.Container)
 	if old == nil || !capped {
 		return nil
 	}
-	before, known := p.HeapIn(*old)
+	before, known := p.HeapInSpec(*old)
 	switch {
 	case known && before.Bytes > now.Bytes && before.Flag.Text() != now.Flag.Text():
 		return &lostCap{now, before.Bytes}

@@ -19,7 +19,9 @@ import (
 // predecessor. A revision that was superseded before it ran is no baseline.
 func (l *Log) observeRevisions(all []facts.Revision) {
 	l.Previous, l.older, l.changed = nil, nil, time.Time{}
-	latest := slices.IndexFunc(all, func(r facts.Revision) bool { return len(facts.Differences(r.Spec, &l.Workload.Template.Spec)) == 0 })
+	latest := slices.IndexFunc(all, func(r facts.Revision) bool {
+		return len(facts.PodSpecDifferences(r.Spec, &l.Workload.Template.Spec)) == 0
+	})
 	if latest >= 0 {
 		l.changed = all[latest].Created
 		all = slices.Delete(slices.Clone(all), latest, latest+1)
@@ -51,7 +53,7 @@ func (p *Pod) hasFailed() bool  { return len(p.Ends) > 0 }
 // neither is known.
 func (l *Log) differences() ([]facts.Difference, bool) {
 	if l.Previous != nil {
-		return facts.Differences(l.Previous.Spec, &l.Workload.Template.Spec), true
+		return facts.PodSpecDifferences(l.Previous.Spec, &l.Workload.Template.Spec), true
 	}
 	old, latest := l.pods(false), l.pods(true)
 	if len(latest) == 0 {
@@ -62,7 +64,7 @@ func (l *Log) differences() ([]facts.Difference, bool) {
 	if len(old) > 0 {
 		before = old[len(old)-1].Containers
 	}
-	limits := slices.DeleteFunc(facts.Differences(specOf(before), specOf(now.Containers)), func(d facts.Difference) bool { return d.Kind != facts.OfResources })
+	limits := slices.DeleteFunc(facts.PodSpecDifferences(specOf(before), specOf(now.Containers)), func(d facts.Difference) bool { return d.Kind != facts.OfResources })
 	return limits, len(limits) > 0
 }
 

@@ -57,7 +57,7 @@ func (l *Log) creators(s *snapshot.Snapshot) (kind string, names []string) {
 	case o.Deployment != nil:
 		all := o.Revisions(s)
 		observed := o.Deployment.Status.ObservedGeneration >= o.Meta.Generation
-		if observed && len(all) > 0 && len(facts.Differences(all[0].Spec, &o.Template.Spec)) == 0 {
+		if observed && len(all) > 0 && len(facts.PodSpecDifferences(all[0].Spec, &o.Template.Spec)) == 0 {
 			names = []string{all[0].Name}
 		}
 		return workload.ReplicaSet.Kind, names

@@ -82,7 +82,7 @@ func (v *Verdict) headline() string {
 	return "failed with " + cmp.Or(cmp.Or(v.end, &End{}).Reason, v.jobFailure())
 }
 
-func perMinute(g Growth) string { return memsize.Text(uint64(g.PerSecond*60)) + " a minute" }
+func perMinute(g Growth) string { return memsize.FormatSize(uint64(g.PerSecond*60)) + " a minute" }
 
 func (v *Verdict) covered() string { return check.Duration(v.Watched + v.Stored) }
 
@@ -170,7 +170,7 @@ func (v *Verdict) Describe(d *check.Draft) {
 	}
 	if v.failed() {
 		for _, f := range v.changeFigure() {
-			d.ShowFirst(f)
+			d.PrependFigure(f)
 		}
 	} else {
 		first, last := slices.Concat(v.changeFigure(), v.throttledFigure(all)), slices.Concat(v.unmeasuredFigure(), v.timeFigure())
@@ -195,7 +195,7 @@ func (v *Verdict) showDenial(d *check.Draft) {
 	const maxQuoted = 300
 	message := report.FigureMessage.Row(check.Truncate(v.log.denial.Says, maxQuoted))
 	d.Figures = slices.DeleteFunc(slices.Clone(d.Figures), func(f report.Figure) bool { return f.Kind == report.FigureMessage })
-	d.ShowFirst(message)
+	d.PrependFigure(message)
 }
 
 // throttledFigure shows what a higher CPU limit was meant to change, for the container that is still throttled most.
@@ -248,12 +248,12 @@ func (v *Verdict) usageFigures(all []report.WatchedContainer, rows int) []report
 	var figures []report.Figure
 	var cpu []string
 	for _, k := range measured[:min(len(measured), maxContainers)] {
-		f, suffix := report.Figure{Name: "peak", Text: memsize.Text(*k.PeakBytes) + ", no limit"}, ""
+		f, suffix := report.Figure{Name: "peak", Text: memsize.FormatSize(*k.PeakBytes) + ", no limit"}, ""
 		if len(all) > 1 {
 			suffix = " in " + k.Name
 		}
 		if k.LimitBytes > 0 {
-			f.Share, f.Text = new(min(float64(*k.PeakBytes)/float64(k.LimitBytes), 1)), memsize.Text(*k.PeakBytes)+" of limits.memory: "+memsize.Quantity(k.LimitBytes).String()
+			f.Share, f.Text = new(min(float64(*k.PeakBytes)/float64(k.LimitBytes), 1)), memsize.FormatSize(*k.PeakBytes)+" of limits.memory: "+memsize.Quantity(k.LimitBytes).String()
 		}
 		f.Text += suffix
 		if figures = append(figures, f); k.PeakCPU != nil {

@@ -131,9 +131,9 @@ func (v *Verdict) Add(c *facts.Pod, findings []check.Finding) []check.Finding {
 	case v.Reason == MemoryLeak:
 		return v.addLeak(c, findings)
 	case c != nil && v.onlySamplesShowThrottling(findings):
-		k := profile.Named(c, v.Container.Name).Container
+		k := profile.ForContainerName(c, v.Container.Name).Container
 		wall, quota := time.Duration(min(v.load.WallUsec, 1<<50))*time.Microsecond, cputime.QuotaFor(c, k.Resources.Limits.Cpu().AsApproximateFloat64())
-		m := cputime.FromCounters(cputime.Sample, v.load.grown, wall, quota, v.evidence()...)
+		m := cputime.NewMeasurement(cputime.Sample, v.load.grown, wall, quota, v.evidence()...)
 		if wall == 0 {
 			m.Window = cputime.Lifetime
 		}
@@ -186,7 +186,7 @@ func (v *Verdict) unexplained(c *facts.Pod) check.Finding {
 	}
 	f.Remedies = []check.Remedy{{Summary: "Check its events for the cause.", Steps: change.Describe(look)}}
 	if v.Reason == Restarted && c != nil && c.Object.Name == v.Pod.Name {
-		f.Remedies = []check.Remedy{fix.LastLog(c, v.Container.Name, "Check the log for the cause of the exit.")}
+		f.Remedies = []check.Remedy{fix.ShowLastLog(c, v.Container.Name, "Check the log for the cause of the exit.")}
 	}
 	if v.Reason == OutOfMemoryLogged {
 		f.Figures = []report.Figure{report.FigureMessage.Row(v.logged[0].Value)}
@@ -194,7 +194,7 @@ func (v *Verdict) unexplained(c *facts.Pod) check.Finding {
 			Steps: change.Inspect(v.log.Ref.Namespace, "logs", v.Pod.Name, "-c", v.Container.Name, "--tail=50")}}
 	}
 	if aboutMemory := v.Reason == OOMKilled || v.Reason == ProcessOOMKilled || v.Reason == Thrashing; aboutMemory && c != nil && v.Container != nil {
-		if more, ok := memsize.Raise(c, profile.Named(c, v.Container.Name).Container, false, memsize.Need{}); ok {
+		if more, ok := memsize.RaiseLimit(c, profile.ForContainerName(c, v.Container.Name).Container, false, memsize.Need{}); ok {
 			f.Remedies = []check.Remedy{more}
 		}
 	}
@@ -218,7 +218,7 @@ func (v *Verdict) addLeak(c *facts.Pod, findings []check.Finding) []check.Findin
 	}
 	tool := "a heap profiler"
 	if c != nil {
-		tool = cmp.Or(profile.Named(c, v.Container.Name).Runtime.Profiler, tool)
+		tool = cmp.Or(profile.ForContainerName(c, v.Container.Name).Runtime.Profiler, tool)
 	}
 	f.Remedies = append(f.Remedies, check.Remedy{Summary: fmt.Sprintf("Find what grows, with %s. A higher limit only delays the kill.", tool),
 		Effect: "If the program is still loading a data set of a fixed size, the limit has to hold that instead."})

@@ -58,7 +58,7 @@ func (v *Verdict) explainFailure(c *facts.Pod, findings []check.Finding) {
 		}
 	}
 	if v.Container != nil && v.end != nil {
-		p := profile.Named(c, v.Container.Name)
+		p := profile.ForContainerName(c, v.Container.Name)
 		m, found := ownOutOfMemory(p, p.LastLog(), func(program.Match) bool { return true })
 		v.lacksMemory, v.lostCap = v.lacksMemory || found, v.lostCapOf(p, m)
 	}

@@ -38,7 +38,7 @@ func (l *Log) isShortLived(p *Pod) bool {
 func LastEnded(pods []corev1.Pod) (last corev1.Pod, found bool) {
 	for i := range pods {
 		pod := &pods[i]
-		if !facts.Active(pod) && pod.Spec.NodeName != "" && (!found || last.CreationTimestamp.Before(&pod.CreationTimestamp)) {
+		if !facts.IsActivePod(pod) && pod.Spec.NodeName != "" && (!found || last.CreationTimestamp.Before(&pod.CreationTimestamp)) {
 			last, found = *pod, true
 		}
 	}
@@ -84,7 +84,7 @@ func Readings(s *snapshot.Snapshot, pods []corev1.Pod) []runs.Reading {
 				continue
 			}
 			r := read(c, k, m)
-			reading := runs.Reading{ContainerID: cgroup.ContainerID(k.Status.ContainerID), At: c.At, Peak: r.peak, Processes: profile.ToRecord(c, k),
+			reading := runs.Reading{ContainerID: cgroup.ContainerID(k.Status.ContainerID), At: c.At, Peak: r.peak, Processes: profile.ProcessesToRecord(c, k),
 				Source: map[Source]runs.Source{FromCgroup: runs.FromExec, FromKubelet: runs.FromKubelet, FromMetrics: runs.FromMetrics}[r.Source],
 				Sample: runs.Sample{Held: r.Held, Total: r.Total}}
 			if r.Millis != 0 {

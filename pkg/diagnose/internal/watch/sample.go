@@ -108,7 +108,7 @@ func (l *Log) Inspect(s *snapshot.Snapshot) {
 	if v.Reason != MemoryLeak || i < 0 {
 		return
 	}
-	p := profile.Named(facts.NewPod(facts.NewNode(s, pods[i].Spec.NodeName, time.Time{}), &pods[i]), v.Container.Name)
+	p := profile.ForContainerName(facts.NewPod(facts.NewNode(s, pods[i].Spec.NodeName, time.Time{}), &pods[i]), v.Container.Name)
 	heap, _ := p.Heap(v.Container.MemoryLimit)
 	cache, _ := p.Flag(program.CacheMax)
 	ceiling := max(heap.Bytes, cache.Bytes)
@@ -136,9 +136,9 @@ func read(c *facts.Pod, k facts.Container, m inuse.Memory) reading {
 		r.Held = m.Total
 	}
 	r.kills, _ = inuse.OOMKillCount(c, k)
-	counters, ok := inuse.Counters(c, k.Status.ContainerID)
+	counters, ok := inuse.CadvisorCounters(c, k.Status.ContainerID)
 	if !ok || k.Status.ContainerID == "" {
-		r.CPUs, _, _ = inuse.CPUOf(c, k)
+		r.CPUs, _, _ = inuse.CPUUsageOf(c, k)
 		return r
 	}
 	r.Source = FromKubelet
@@ -222,7 +222,7 @@ func loadOf(series []Sample) (load, bool) {
 	wall := uint64(b.Millis-a.Millis) * 1000
 	t, err := cgroup.Throttling(a.counters(), b.counters(), wall, 0, 0)
 	grown := cgroup.CPUCounters{Periods: int64(t.Periods), Throttled: int64(t.Throttled), ThrottledUsec: t.ThrottledUsec, UsageUsec: t.UsageUsec, HasBandwidth: t.HasBandwidth, HasUsage: t.HasUsage}
-	return load{t, grown, facts.Share(b.StalledUsec-min(a.StalledUsec, b.StalledUsec), wall)}, err == nil
+	return load{t, grown, facts.TimeFraction(b.StalledUsec-min(a.StalledUsec, b.StalledUsec), wall)}, err == nil
 }
 
 // peakCPU is the highest average usage between two samples.

@@ -15,7 +15,7 @@ import (
 
 // update records the status of a pod.
 func (l *Log) update(p *Pod, pod *corev1.Pod) {
-	p.Live, p.Scheduled = facts.Active(pod) && pod.DeletionTimestamp == nil, pod.Spec.NodeName != ""
+	p.Live, p.Scheduled = facts.IsActivePod(pod) && pod.DeletionTimestamp == nil, pod.Spec.NodeName != ""
 	p.Waiting, p.Initializing = "", false
 	p.WasLive = p.WasLive || p.Live
 	l.updateRevision(p, pod)
@@ -142,7 +142,7 @@ func failed(pod *corev1.Pod, k facts.Container, t *corev1.ContainerStateTerminat
 	switch {
 	case t.Reason == facts.ReasonOOMKilled:
 		return true
-	case stopped, facts.LostWithNode(t):
+	case stopped, facts.TerminatedByNodeRestart(t):
 		return false
 	}
 	mustKeepRunning := !k.Init && pod.Spec.RestartPolicy == corev1.RestartPolicyAlways

@@ -171,7 +171,7 @@ func (v *Verdict) failIfSlowed(runs []run) bool {
 			l.grown = cgroup.CPUCounters{Periods: s.Periods, Throttled: s.Throttled, HasBandwidth: true}
 			l.Throttle, _ = cgroup.Lifetime(l.grown, 0, 0)
 		}
-		if l.Periods >= cgroup.LeastPeriods && cputime.Significant(l.Throttle) {
+		if l.Periods >= cgroup.LeastPeriods && cputime.IsSignificantThrottling(l.Throttle) {
 			v.load = l
 			v.fail(Throttled, r.pod, r.Container)
 			return true

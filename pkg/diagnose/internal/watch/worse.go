@@ -190,7 +190,7 @@ func (v *Verdict) Undo(s *snapshot.Snapshot, c *facts.Pod) check.Remedy {
 		return check.Remedy{Summary: "No undo is known: a pod keeps no earlier revision. Restore the old values from its manifest."}
 	}
 	if lost := v.lostCap; lost != nil {
-		return memsize.RestoreHeap(profile.Named(c, v.Container.Name), lost.heap, lost.before, !v.before.healthy())
+		return memsize.RestoreHeap(profile.ForContainerName(c, v.Container.Name), lost.heap, lost.before, !v.before.healthy())
 	}
 	g := fix.Regression{Workload: l.Workload, Fields: v.suspects, Others: len(v.changes) > len(v.suspects), Older: l.older}
 	if l.Previous != nil {

@@ -50,37 +50,38 @@ type Level struct {
 // ErrNoSample means that there is only one reading of the counters.
 var ErrNoSample = errors.New("no second sample")
 
-// Limited says whether the level has a quota.
-func (l *Level) Limited() bool { return (l.MaxErr == nil || l.Assumed) && !l.Max.Max }
+// HasQuota reports whether the cgroup has a CPU quota, either read from cpu.max or derived from the pod spec.
+func (l *Level) HasQuota() bool { return (l.MaxErr == nil || l.Assumed) && !l.Max.Max }
 
-// Measure is the level's sample, or its totals if there is no sample or the sample fell between two bursts.
-// It has no counters if the two readings contradict each other.
+// Measure returns the cgroup's throttling between two readings. It returns the lifetime totals if there is only one reading, or if the
+// readings fell between two bursts of throttling. The result has no counters if the readings contradict each other.
 func (l *Level) Measure() Measurement {
 	if errors.Is(l.RateErr, ErrNoSample) || l.Recurrence() == Recurs {
-		return l.Totals()
+		return l.MeasureLifetime()
 	}
 	if l.RateErr != nil {
-		return l.measurement(Lifetime, cgroup.Throttle{})
+		return l.newMeasurement(Lifetime, cgroup.Throttle{})
 	}
-	m := l.measurement(Sample, l.Rate)
+	m := l.newMeasurement(Sample, l.Rate)
 	if m.Periods >= cgroup.SurePeriods && !l.Assumed {
 		m.Ceiling = report.Proven
 	}
 	return m
 }
 
-// Totals measures the level since its cgroup was created.
-func (l *Level) Totals() Measurement {
-	m := l.measurement(Lifetime, l.Lifetime)
+// MeasureLifetime returns the cgroup's throttling since it was created.
+func (l *Level) MeasureLifetime() Measurement {
+	m := l.newMeasurement(Lifetime, l.Lifetime)
 	m.Stopped = m.Throttled > 0 && l.noRecentWait()
 	return m
 }
 
-func (l *Level) measurement(w Window, t cgroup.Throttle) Measurement {
-	return Measurement{Throttle: t, Max: l.Max, Window: w, Ceiling: report.Likely, Level: l, Evidence: func() []report.Evidence { return l.evidence(t, w == Sample) }}
+// newMeasurement returns a Measurement of this cgroup with the given counters, and with Likely as its highest confidence.
+func (l *Level) newMeasurement(w Window, t cgroup.Throttle) Measurement {
+	return Measurement{Throttle: t, Max: l.Max, Window: w, Ceiling: report.Likely, Level: l, Evidence: func() []report.Evidence { return l.counterEvidence(t, w == Sample) }}
 }
 
-// uptime is how long the level's container has run, 0 if unknown.
+// uptime returns how long the cgroup's container has been running, or 0 if that is unknown.
 func (l *Level) uptime() time.Duration {
 	uid, now := cgroup.ParsePath(l.Group.Path).PodUID, l.node.Snap.Manifest().CapturedAt
 	if l.node.Last != nil && !l.node.Last.Time.IsZero() {
@@ -97,13 +98,14 @@ func (l *Level) uptime() time.Duration {
 	return 0
 }
 
-// noRecentWait reports that PSI shows no wait in the last minutes. A throttled thread counts as waiting.
+// noRecentWait reports whether PSI shows that the cgroup has not waited for CPU in the last minutes. A throttled thread counts as waiting.
 func (l *Level) noRecentWait() bool {
 	p, err := l.Group.Pressure("cpu")
 	return err == nil && p.Some != nil && p.Some.Total > 0 && max(p.Some.Avg10, p.Some.Avg60, p.Some.Avg300) < 0.1
 }
 
-// RateOrLifetime returns the raw counters of the sample, or the totals if there is no sample. Judge throttling by [Level.Measure].
+// RateOrLifetime returns the throttling counters between two readings, with sampled set, or the lifetime totals if there is one reading.
+// To decide whether the cgroup is throttled, use [Level.Measure].
 func (l *Level) RateOrLifetime() (t cgroup.Throttle, sampled bool) {
 	if l.RateErr == nil {
 		return l.Rate, true
@@ -120,19 +122,19 @@ type Container struct {
 	Levels []*Level
 }
 
-// Own is the level of the container itself.
-func (k *Container) Own() *Level { return k.Levels[0] }
+// OwnLevel returns the CPU controller state of the container's own cgroup, as opposed to that of its ancestors.
+func (k *Container) OwnLevel() *Level { return k.Levels[0] }
 
-// ReadLevel reads one cgroup's CPU controller. wants, which may be nil, returns the expected file values. They supply the quota if cpu.max
-// cannot be read.
-func ReadLevel(n *facts.Node, kind cgroup.Level, name string, g cgroup.Group, wants func() []cgroup.FileValues) *Level {
+// ReadLevel reads one cgroup's CPU quota and counters, and computes its throttling between two readings if there are two. expectedValues,
+// which may be nil, returns the file values that the pod spec implies. They supply the quota if cpu.max cannot be read.
+func ReadLevel(n *facts.Node, kind cgroup.Level, name string, g cgroup.Group, expectedValues func() []cgroup.FileValues) *Level {
 	l := &Level{Kind: kind, Name: name, Group: g, node: n}
 	l.Stat, l.StatErr = g.CPUStat()
 	if l.Max, l.MaxErr = g.CPUMax(); l.MaxErr != nil && g.Path != "/" {
 		n.Gaps.AddError(n.FilePath(g.File("cpu.max")), l.MaxErr, "the effective CPU limit of "+string(kind)+" "+name, "")
-		if wants != nil {
+		if expectedValues != nil {
 			periods, _ := l.Stat.NrPeriods()
-			l.Max, l.Assumed = assumedMax(wants(), periods > 0)
+			l.Max, l.Assumed = expectedCPUMax(expectedValues(), periods > 0)
 		}
 	}
 	if l.StatErr != nil {
@@ -145,7 +147,7 @@ func ReadLevel(n *facts.Node, kind cgroup.Level, name string, g cgroup.Group, wa
 		return l
 	}
 	quota, period := uint64(0), uint64(0)
-	if l.Limited() {
+	if l.HasQuota() {
 		quota, period = l.Max.Quota, l.Max.Period
 	}
 	latest := l.Stat.Counters()
@@ -153,13 +155,13 @@ func ReadLevel(n *facts.Node, kind cgroup.Level, name string, g cgroup.Group, wa
 		l.Lifetime = life
 	}
 	l.RateErr = ErrNoSample
-	var two bool
-	if l.Between, two = n.ReadingsOf(g.Path); !two {
-		noteMissingReading(n, l)
+	var hasTwoReadings bool
+	if l.Between, hasTwoReadings = n.ReadingsOf(g.Path); !hasTwoReadings {
+		recordMissingReading(n, l)
 		return l
 	}
 	if l.Between.Kubelet != nil {
-		rateByKubelet(n, l, latest, quota, period)
+		setRateFromKubeletReading(n, l, latest, quota, period)
 		return l
 	}
 	before, err := cgroup.Group{FS: n.First.Files, Path: g.Path}.CPUStat()
@@ -177,64 +179,64 @@ func ReadLevel(n *facts.Node, kind cgroup.Level, name string, g cgroup.Group, wa
 	if l.RateErr == nil && l.maxChanged(n) {
 		l.RateErr = errMaxChanged
 	}
-	l.checkRate()
-	noteRateGap(n, l)
+	l.validateRate()
+	recordRateGap(n, l)
 	return l
 }
 
-// checkRate rejects a rate with more periods than fit into the sample.
-func (l *Level) checkRate() {
+// validateRate sets RateErr if more CFS periods were counted than fit between the two readings.
+func (l *Level) validateRate() {
 	if l.RateErr == nil && l.Rate.ActiveShare > mostActive && l.Rate.Periods >= cgroup.LeastPeriods {
 		l.RateErr = fmt.Errorf("%s of %s do not fit into %s", check.Plural(l.Rate.Periods, "period"), check.Usec(float64(l.Max.Period)), check.Usec(float64(l.Between.Usec)))
 	}
 }
 
-// noteRateGap notes why the readings do not tell whether a level is throttled.
-func noteRateGap(n *facts.Node, l *Level) {
+// recordRateGap records as missing data that a cgroup's throttling is unknown, if its readings are inconsistent or span too few periods.
+func recordRateGap(n *facts.Node, l *Level) {
 	file := n.FilePath(l.Group.File("cpu.stat"))
 	switch {
 	case l.RateErr != nil:
 		n.Gaps.AddText(file, l.RateErr.Error(), "how often "+l.Label()+" was throttled between the samples", "two new samples")
-	case l.Limited() && TooFew(l.Rate), l.Rate.Periods < cgroup.LeastPeriods && l.Recurrence() == Recurs:
+	case l.HasQuota() && ThrottledInTooFewPeriods(l.Rate), l.Rate.Periods < cgroup.LeastPeriods && l.Recurrence() == Recurs:
 		n.Gaps.AddText(file, fmt.Sprintf("%s in the sample, too few to judge", check.Plural(l.Rate.Periods, "period")),
 			"whether "+l.Label()+" is throttled", "a longer sample")
 	}
 }
 
-// rateByKubelet computes the rate between cpu.stat and the kubelet's reading. If that fails, the lifetime totals apply, as with one
-// reading.
-func rateByKubelet(n *facts.Node, l *Level, now cgroup.CPUCounters, quota, period uint64) {
-	told := l.Between.Kubelet.CPUStat()
-	toldQuota, toldPeriod, ok := l.Between.Kubelet.CPUMax()
-	if !told.HasBandwidth && quota == 0 && toldQuota == 0 {
+// setRateFromKubeletReading sets l.Rate to the throttling between the counters of cpu.stat and the kubelet's cAdvisor reading. If that
+// fails, it marks the cgroup as read only once, so that its lifetime totals are used.
+func setRateFromKubeletReading(n *facts.Node, l *Level, current cgroup.CPUCounters, quota, period uint64) {
+	reported := l.Between.Kubelet.CPUStat()
+	reportedQuota, reportedPeriod, ok := l.Between.Kubelet.CPUMax()
+	if !reported.HasBandwidth && quota == 0 && reportedQuota == 0 {
 		// The kubelet counts no periods without a quota, and none pass.
-		told.Periods, told.Throttled, told.ThrottledUsec, told.HasBandwidth = now.Periods, now.Throttled, now.ThrottledUsec, now.HasBandwidth
+		reported.Periods, reported.Throttled, reported.ThrottledUsec, reported.HasBandwidth = current.Periods, current.Throttled, current.ThrottledUsec, current.HasBandwidth
 	}
 	if l.Between.Later {
-		told, now = now, told
+		reported, current = current, reported
 	}
-	l.Rate, l.RateErr = cgroup.Throttling(told, now, l.Between.Usec, quota, period)
-	if ok && l.MaxErr == nil && l.Group.Path != "/" && (toldQuota != quota || !l.Max.Max && toldPeriod != period) {
+	l.Rate, l.RateErr = cgroup.Throttling(reported, current, l.Between.Usec, quota, period)
+	if ok && l.MaxErr == nil && l.Group.Path != "/" && (reportedQuota != quota || !l.Max.Max && reportedPeriod != period) {
 		l.RateErr = errMaxChanged
 	}
 	if l.RateErr == nil && resizedSince(n, cgroup.ParsePath(l.Group.Path).PodUID, l.Between.From) {
 		l.RateErr = errMaxChanged // the kubelet tells the limits of now with the counters of before
 	}
-	l.checkRate()
-	noteRateGap(n, l)
+	l.validateRate()
+	recordRateGap(n, l)
 	if l.RateErr != nil {
 		l.Rate, l.RateErr, l.Between = cgroup.Throttle{}, ErrNoSample, facts.Readings{}
 	}
 }
 
-// resizedSince says whether the kubelet changed the limits of a pod in place since then.
-func resizedSince(n *facts.Node, uid string, then time.Time) bool {
+// resizedSince reports whether the kubelet's events show an in-place resize of the pod with this UID after the given time.
+func resizedSince(n *facts.Node, uid string, since time.Time) bool {
 	events := n.EventsOf(func(e *corev1.Event) bool { return uid != "" && string(e.InvolvedObject.UID) == uid }, "ResizeStarted", "ResizeCompleted")
-	return len(events) > 0 && facts.LastSeen(events[len(events)-1]).After(then)
+	return len(events) > 0 && facts.LastSeen(events[len(events)-1]).After(since)
 }
 
-// noteMissingReading notes a gap if a container has no second reading, although the kubelet reports other cgroups of the node.
-func noteMissingReading(n *facts.Node, l *Level) {
+// recordMissingReading records as missing data that a container's counters were read only once, although the kubelet reports other cgroups.
+func recordMissingReading(n *facts.Node, l *Level) {
 	if n.Only == nil || l.Kind != cgroup.Container {
 		return
 	}
@@ -243,16 +245,16 @@ func noteMissingReading(n *facts.Node, l *Level) {
 	}
 }
 
-// assumedMax is the quota that cpu.max should hold.
-// Where periods were counted there is a quota, also if the spec allows for none.
-func assumedMax(wants []cgroup.FileValues, counted bool) (cgroup.CPUMax, bool) {
-	for _, w := range wants {
+// expectedCPUMax returns the quota among the expected cgroup file values, or false if no quota is expected. If hasPeriods is set, the
+// kernel counted CFS periods, so there must be a quota, and an accepted alternative to the first cpu.max value also counts.
+func expectedCPUMax(expected []cgroup.FileValues, hasPeriods bool) (cgroup.CPUMax, bool) {
+	for _, w := range expected {
 		if w.File != "cpu.max" || len(w.Accept) == 0 {
 			continue
 		}
 		for i, v := range w.Accept {
 			var m cgroup.CPUMax
-			if n, err := fmt.Sscanf(v.Text, "%d %d", &m.Quota, &m.Period); err == nil && n == 2 && m.Quota > 0 && m.Period > 0 && (i == 0 || counted) {
+			if n, err := fmt.Sscanf(v.Text, "%d %d", &m.Quota, &m.Period); err == nil && n == 2 && m.Quota > 0 && m.Period > 0 && (i == 0 || hasPeriods) {
 				return m, true
 			}
 		}
@@ -260,8 +262,8 @@ func assumedMax(wants []cgroup.FileValues, counted bool) (cgroup.CPUMax, bool) {
 	return cgroup.CPUMax{}, false
 }
 
-// TooFew reports whether there was throttling, but in a sample with too few periods to judge.
-func TooFew(t cgroup.Throttle) bool {
+// ThrottledInTooFewPeriods reports whether the counters show throttling, but cover too few CFS periods to be conclusive.
+func ThrottledInTooFewPeriods(t cgroup.Throttle) bool {
 	return t.Periods < cgroup.LeastPeriods && t.Throttled > 0
 }
 
@@ -274,7 +276,7 @@ func (l *Level) maxChanged(n *facts.Node) bool {
 	return errA == nil && errB == nil && before != after
 }
 
-// Label is the display name of the level.
+// Label returns the cgroup's name for messages, such as "container app" or "the pod's cgroup".
 func (l *Level) Label() string {
 	switch l.Kind {
 	case cgroup.Container:
@@ -286,15 +288,16 @@ func (l *Level) Label() string {
 	}
 }
 
-// Evidence shows the quota and the counters of a level.
+// Evidence quotes the cgroup's CPU quota and throttling counters.
 func (l *Level) Evidence() []report.Evidence { return l.Measure().Evidence() }
 
-func (l *Level) evidence(t cgroup.Throttle, sampled bool) []report.Evidence {
+// counterEvidence quotes cpu.max and the counters of cpu.stat. If sampled is set, it also shows their increase t between two readings.
+func (l *Level) counterEvidence(t cgroup.Throttle, sampled bool) []report.Evidence {
 	n := l.node
 	var out []report.Evidence
 	if l.MaxErr == nil {
 		means := "no quota"
-		if l.Limited() {
+		if l.HasQuota() {
 			means = fmt.Sprintf("%s: %s in each %s", l.Label(), check.Usec(float64(l.Max.Quota)), check.Usec(float64(l.Max.Period)))
 		}
 		out = append(out, n.FileEvidence(l.Group.File("cpu.max"), "", l.Max.String(), means))
@@ -302,7 +305,7 @@ func (l *Level) evidence(t cgroup.Throttle, sampled bool) []report.Evidence {
 	if l.StatErr != nil {
 		return out
 	}
-	field := func(key string, delta uint64, total string, what, series string) {
+	addCounter := func(key string, delta uint64, total string, what, series string) {
 		means := what + " since the cgroup was created"
 		if sampled {
 			means = fmt.Sprintf("+%d in %s: %s", delta, l.Between.Name(), what)
@@ -313,16 +316,16 @@ func (l *Level) evidence(t cgroup.Throttle, sampled bool) []report.Evidence {
 		}
 	}
 	if v, ok := l.Stat.NrThrottled(); ok {
-		field("nr_throttled", t.Throttled, fmt.Sprint(v), "throttled periods", kubeletstats.ThrottledPeriods)
+		addCounter("nr_throttled", t.Throttled, fmt.Sprint(v), "throttled periods", kubeletstats.ThrottledPeriods)
 	}
 	if v, ok := l.Stat.NrPeriods(); ok {
-		field("nr_periods", t.Periods, fmt.Sprint(v), "periods with runnable threads", kubeletstats.Periods)
+		addCounter("nr_periods", t.Periods, fmt.Sprint(v), "periods with runnable threads", kubeletstats.Periods)
 	}
 	if v, ok := l.Stat.ThrottledUsec(); ok {
-		field("throttled_usec", t.ThrottledUsec, fmt.Sprint(v), "µs throttled, summed over CPUs; not the wait of one thread", kubeletstats.ThrottledSeconds)
+		addCounter("throttled_usec", t.ThrottledUsec, fmt.Sprint(v), "µs throttled, summed over CPUs; not the wait of one thread", kubeletstats.ThrottledSeconds)
 	}
 	if v, ok := l.Stat.UsageUsec(); ok {
-		field("usage_usec", t.UsageUsec, fmt.Sprint(v), "µs of CPU used", kubeletstats.UsageSeconds)
+		addCounter("usage_usec", t.UsageUsec, fmt.Sprint(v), "µs of CPU used", kubeletstats.UsageSeconds)
 	}
 	return out
 }

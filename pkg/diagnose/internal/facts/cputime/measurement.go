@@ -66,21 +66,22 @@ type Measurement struct {
 	Level *Level
 }
 
-// FromCounters builds a measurement from the growth of counters during wall, which is 0 for totals. The result has no counters if they
-// contradict each other.
-func FromCounters(w Window, grown cgroup.CPUCounters, wall time.Duration, limit cgroup.CPUMax, evidence ...report.Evidence) Measurement {
+// NewMeasurement builds a throttling measurement from the increase of CPU counters during elapsed, or from their totals if elapsed is 0.
+// The result has no counters if they contradict each other.
+func NewMeasurement(w Window, counters cgroup.CPUCounters, elapsed time.Duration, limit cgroup.CPUMax, evidence ...report.Evidence) Measurement {
 	m := Measurement{Max: limit, Window: w, Ceiling: report.Likely, Evidence: func() []report.Evidence { return slices.Clone(evidence) }}
-	if wall > 0 {
-		zero := cgroup.CPUCounters{HasBandwidth: grown.HasBandwidth, HasUsage: grown.HasUsage}
-		m.Throttle, _ = cgroup.Throttling(zero, grown, uint64(wall.Microseconds()), limit.Quota, limit.Period)
+	if elapsed > 0 {
+		zero := cgroup.CPUCounters{HasBandwidth: counters.HasBandwidth, HasUsage: counters.HasUsage}
+		m.Throttle, _ = cgroup.Throttling(zero, counters, uint64(elapsed.Microseconds()), limit.Quota, limit.Period)
 	} else {
-		m.Throttle, _ = cgroup.Lifetime(grown, limit.Quota, limit.Period)
+		m.Throttle, _ = cgroup.Lifetime(counters, limit.Quota, limit.Period)
 	}
 	return m
 }
 
-// Counters converts the values of cAdvisor's series, each NaN if unknown. Throttled seconds are optional: many setups drop them.
-func Counters(periods, throttled, throttledSeconds, usageSeconds float64) cgroup.CPUCounters {
+// CountersFromCadvisor converts the values of cAdvisor's CPU series, each NaN if unknown, to cgroup counters. Throttled seconds are
+// optional, because many setups drop that series.
+func CountersFromCadvisor(periods, throttled, throttledSeconds, usageSeconds float64) cgroup.CPUCounters {
 	var c cgroup.CPUCounters
 	c.UsageUsec, c.HasUsage = kubeletstats.Usec(usageSeconds)
 	if min(periods, throttled) >= 0 && max(periods, throttled) <= math.MaxInt32 {
@@ -91,46 +92,49 @@ func Counters(periods, throttled, throttledSeconds, usageSeconds float64) cgroup
 }
 
 // QuotaFor converts a CPU limit in cores to a CFS quota, using the kubelet's CFS period.
-func QuotaFor(c *facts.Pod, cpus float64) cgroup.CPUMax {
-	period := cmp.Or(uint64(max(c.Config.CPUCFSQuotaPeriod.Microseconds(), 0)), cgroup.DefaultPeriodUsec)
+func QuotaFor(pod *facts.Pod, cpus float64) cgroup.CPUMax {
+	period := cmp.Or(uint64(max(pod.Config.CPUCFSQuotaPeriod.Microseconds(), 0)), cgroup.DefaultPeriodUsec)
 	return cgroup.CPUMax{Quota: uint64(math.Round(min(max(cpus, 0), 1<<20) * float64(period))), Period: period}
 }
 
-// Limited reports whether there is a known quota.
+// Limited reports whether the measured cgroup has a known CPU quota.
 func (m Measurement) Limited() bool { return m.Max.Quota > 0 && m.Max.Period > 0 }
 
-// Limit is the quota in CPUs.
-func (m Measurement) Limit() float64 { return float64(m.Max.Quota) / float64(max(m.Max.Period, 1)) }
+// LimitCPUs returns the CFS quota as a number of CPUs.
+func (m Measurement) LimitCPUs() float64 { return float64(m.Max.Quota) / float64(max(m.Max.Period, 1)) }
 
-// Sampled reports whether the counters were read twice.
+// Sampled reports whether the measurement covers the time between two readings of the counters.
 func (m Measurement) Sampled() bool { return m.Window == Sample }
 
-// OnlyUsage reports whether the source has no throttling counters.
-func (m Measurement) OnlyUsage() bool { return m.Window == RecentUsage || m.Window == EarlierUsage }
+// HasOnlyUsage reports whether the measurement comes from a source that has CPU usage but no throttling counters.
+func (m Measurement) HasOnlyUsage() bool { return m.Window == RecentUsage || m.Window == EarlierUsage }
 
-// OfEarlierRuns reports whether it measures runs that have ended.
-func (m Measurement) OfEarlierRuns() bool { return m.Window == EarlierRuns || m.Window == EarlierUsage }
-
-// Conclusive reports whether enough periods were counted to judge by.
-func (m Measurement) Conclusive() bool { return m.Periods >= cgroup.LeastPeriods }
-
-// Throttles reports whether the quota throttles enough for a finding.
-func (m Measurement) Throttles() bool {
-	if m.OnlyUsage() {
-		return m.UsedOfQuota >= ReachesQuota && m.UsedOfQuota < BeyondQuota
-	}
-	return m.Conclusive() && Significant(m.Throttle) && !m.Stopped
+// CoversEarlierRuns reports whether the measurement is of container runs that have already exited.
+func (m Measurement) CoversEarlierRuns() bool {
+	return m.Window == EarlierRuns || m.Window == EarlierUsage
 }
 
-// Significant reports whether throttling matters: it is frequent, or its stalls are longer than a few milliseconds.
-func Significant(t cgroup.Throttle) bool {
+// Conclusive reports whether enough CFS periods were counted to decide whether the container is throttled.
+func (m Measurement) Conclusive() bool { return m.Periods >= cgroup.LeastPeriods }
+
+// IsThrottled reports whether the measurement shows enough throttling to report. Without throttling counters, usage at the limit suffices.
+func (m Measurement) IsThrottled() bool {
+	if m.HasOnlyUsage() {
+		return m.UsedOfQuota >= ReachesQuota && m.UsedOfQuota < BeyondQuota
+	}
+	return m.Conclusive() && IsSignificantThrottling(m.Throttle) && !m.Stopped
+}
+
+// IsSignificantThrottling reports whether throttling matters: at least 5% of the periods are throttled, or at least 1% with stalls that
+// average 5 ms or more, or are of unknown length.
+func IsSignificantThrottling(t cgroup.Throttle) bool {
 	const longStall = 5000                                               // µs
 	mayStallLong := t.ThrottledUsec == 0 || t.MeanStallUsec >= longStall // 0 if the source lacks the time
 	return t.Ratio >= ThrottledShare && (t.Ratio >= FrequentShare || mayStallLong)
 }
 
-// Intermittent reports that the container was idle for most of the window. The kernel counts only the periods in which it runs, so
-// those alone would show it at its limit.
+// Intermittent reports whether the container was idle for most of the measured time. The kernel counts only the CFS periods in which a
+// container runs, so the counters alone would show it at its limit.
 func (m Measurement) Intermittent() bool {
 	return m.HasUsage && m.ActiveShare > 0 && m.ActiveShare < 0.4
 }
@@ -138,7 +142,7 @@ func (m Measurement) Intermittent() bool {
 // AtLimit reports whether usage reaches the quota in the periods in which the container ran.
 func (m Measurement) AtLimit() bool { return m.HasUsage && m.UsedOfQuota >= ReachesQuota }
 
-// Steady reports whether demand is continuous and not bursty.
+// Steady reports whether the container's CPU demand is continuously at its quota, rather than bursty.
 func (m Measurement) Steady() bool {
 	return !m.Intermittent() && (m.AtLimit() || m.Ratio >= ReachesQuota)
 }
@@ -156,10 +160,10 @@ func (m Measurement) Reason() report.Reason {
 	return check.ReasonOccasionalThrottling
 }
 
-// Harm is the share of the time in which threads were stalled by the quota. Unknown values count at their upper bound.
+// Harm returns the fraction of time in which the CPU quota stalled threads. Unknown values count at their upper bound.
 func (m Measurement) Harm() float64 {
 	harm, period := m.Ratio, float64(m.Max.Period)
-	if m.OnlyUsage() {
+	if m.HasOnlyUsage() {
 		return min(m.UsedOfQuota, 1)
 	}
 	if m.WallUsec > 0 && period > 0 {
@@ -185,8 +189,8 @@ func (m Measurement) CountsText() string {
 	return fmt.Sprintf("%d of %s (%s) %s", m.Throttled, check.Plural(m.Periods, "period"), check.Percent(m.Ratio), when)
 }
 
-// Arithmetic returns text that shows how the throttling ratio, quota usage and mean stall follow from the counters.
-func (m Measurement) Arithmetic() string {
+// CalculationText returns text that shows how the throttling ratio, quota usage and mean stall follow from the counters.
+func (m Measurement) CalculationText() string {
 	if m.Periods == 0 {
 		return ""
 	}
@@ -200,18 +204,18 @@ func (m Measurement) Arithmetic() string {
 	return text
 }
 
-// WithContainer returns a copy of the measurement that belongs to container k. Lifetime totals count only the periods in which it ran, so
-// its uptime becomes their wall time.
-func (m Measurement) WithContainer(c *facts.Pod, k Container) Measurement {
-	m.Container = k
-	hasUptime := k.Running() && !k.Status.State.Running.StartedAt.IsZero()
+// WithContainer returns a copy of the measurement that is attributed to a container. For lifetime totals, which count only the periods
+// in which the container ran, it also uses the container's uptime as the wall time and recomputes the average usage.
+func (m Measurement) WithContainer(pod *facts.Pod, container Container) Measurement {
+	m.Container = container
+	hasUptime := container.Running() && !container.Status.State.Running.StartedAt.IsZero()
 	if m.Window != Lifetime || !m.HasUsage || !hasUptime {
 		return m
 	}
-	uptime := c.Snap.Manifest().CapturedAt.Sub(k.Status.State.Running.StartedAt.Time).Microseconds()
+	uptime := pod.Snap.Manifest().CapturedAt.Sub(container.Status.State.Running.StartedAt.Time).Microseconds()
 	if uptime > 0 && float64(uptime) >= float64(m.Periods)*float64(m.Max.Period) {
 		m.WallUsec = uint64(uptime)
-		m.UsedCPUs = facts.Share(m.UsageUsec, m.WallUsec)
+		m.UsedCPUs = facts.TimeFraction(m.UsageUsec, m.WallUsec)
 		if m.Level != nil && m.Level.RateErr == nil { // the sample was idle, so its demand is not steady
 			m.ActiveShare = float64(m.Periods) * float64(m.Max.Period) / float64(uptime)
 		}

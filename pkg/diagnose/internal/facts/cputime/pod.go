@@ -6,10 +6,10 @@ import (
 )
 
 // ancestors are the levels above the pods of a node, by path. All its pods share them.
-var ancestors = facts.OfNode(func(*facts.Node) map[string]*Level { return map[string]*Level{} })
+var ancestors = facts.MemoizePerNode(func(*facts.Node) map[string]*Level { return map[string]*Level{} })
 
 // Shared are the pod's level and those above it.
-var Shared = facts.OfPod(func(c *facts.Pod) []*Level {
+var Shared = facts.MemoizePerPod(func(c *facts.Pod) []*Level {
 	if c.GroupsErr != nil {
 		return nil
 	}
@@ -25,7 +25,7 @@ var Shared = facts.OfPod(func(c *facts.Pod) []*Level {
 })
 
 // Containers are the levels of every container that has a cgroup.
-var Containers = facts.OfPod(func(c *facts.Pod) []Container {
+var Containers = facts.MemoizePerPod(func(c *facts.Pod) []Container {
 	var out []Container
 	for _, k := range c.Containers() {
 		if g, ok := c.QuotaGroup(k.Name); ok {
@@ -39,8 +39,8 @@ var Containers = facts.OfPod(func(c *facts.Pod) []Container {
 // UsecPerTick is a tick of /proc/stat: USER_HZ is 100 wherever Kubernetes runs.
 const UsecPerTick = 10_000
 
-// WorkedUsec is a cgroup's user plus system CPU time. It is used because the root's usage_usec includes steal time.
-func WorkedUsec(g cgroup.Group) (uint64, bool) {
+// UserAndSystemUsec returns a cgroup's user plus system CPU time. Unlike the root cgroup's usage_usec, this excludes steal time.
+func UserAndSystemUsec(g cgroup.Group) (uint64, bool) {
 	s, err := g.CPUStat()
 	if err != nil {
 		return 0, false

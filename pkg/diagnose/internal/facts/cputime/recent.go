@@ -23,7 +23,8 @@ const (
 // leastWait is the share of time below which an average of PSI is noise.
 const leastWait = 0.001
 
-// Recurrence uses PSI to decide whether throttling that appears in a container's lifetime counters, but not in its sample, still recurs.
+// Recurrence uses PSI to decide whether throttling that appears in a container's lifetime counters, but not between the two latest
+// readings, still recurs.
 func (l *Level) Recurrence() Recurrence {
 	if !l.throttledOnlyBeforeSample() || l.noRecentWait() {
 		return Over
@@ -42,14 +43,14 @@ func (l *Level) Recurrence() Recurrence {
 	}
 	waited := time.Duration(min(p.Some.Total, math.MaxInt64/1000)) * time.Microsecond
 	byQuota := life.ThrottledUsec >= p.Some.Total/2
-	usual := waited.Seconds() / l.uptime().Seconds()
-	recent, _ := l.WaitAfterStart()
+	lifetimeWaitShare := waited.Seconds() / l.uptime().Seconds()
+	recentWaitShare, _ := l.RecentWaitShare()
 	switch {
-	case byQuota && beyondStartup && recent >= 0.25*usual, byQuota && l.recentWaitMatchesLifetime(p.Some, usual):
+	case byQuota && beyondStartup && recentWaitShare >= 0.25*lifetimeWaitShare, byQuota && l.recentWaitMatchesLifetime(p.Some, lifetimeWaitShare):
 		return Recurs
 	case l.throttledTime() < waited/4: // most waiting has another cause
 		return Over
-	case beyondStartup && recent >= 0.1*usual, recent >= 0.5*usual:
+	case beyondStartup && recentWaitShare >= 0.1*lifetimeWaitShare, recentWaitShare >= 0.5*lifetimeWaitShare:
 		return Undecided
 	}
 	return Over
@@ -57,54 +58,54 @@ func (l *Level) Recurrence() Recurrence {
 
 // throttledOnlyBeforeSample reports whether the lifetime counters show throttling by the current quota, and the sample does not.
 func (l *Level) throttledOnlyBeforeSample() bool {
-	if l.Kind != cgroup.Container || !l.Limited() || l.RateErr != nil {
+	if l.Kind != cgroup.Container || !l.HasQuota() || l.RateErr != nil {
 		return false
 	}
-	if l.Rate.Periods >= cgroup.LeastPeriods && Significant(l.Rate) {
+	if l.Rate.Periods >= cgroup.LeastPeriods && IsSignificantThrottling(l.Rate) {
 		return false
 	}
 	life := l.Lifetime
 	// A throttled period spends about one quota. With less usage than that, the periods were counted before the limit was raised.
 	sameQuota := float64(life.UsageUsec) >= 0.8*float64(life.Throttled)*float64(l.Max.Quota)
-	return Significant(life) && sameQuota && !resizedSince(l.node, cgroup.ParsePath(l.Group.Path).PodUID, time.Time{})
+	return IsSignificantThrottling(life) && sameQuota && !resizedSince(l.node, cgroup.ParsePath(l.Group.Path).PodUID, time.Time{})
 }
 
-// throttledTime is the length of all throttled periods.
+// throttledTime returns the combined length of all CFS periods in which the cgroup was throttled since its creation.
 func (l *Level) throttledTime() time.Duration {
 	return time.Duration(min(float64(l.Lifetime.Throttled)*float64(l.Max.Period), math.MaxInt64/2000)) * time.Microsecond
 }
 
-// recentWaitMatchesLifetime reports whether a PSI average is near the lifetime share of waiting. The averages decay within minutes, so if
-// only startup was throttled they are less than half of that share.
-func (l *Level) recentWaitMatchesLifetime(some *cgroup.PressureLine, usual float64) bool {
+// recentWaitMatchesLifetime reports whether a recent PSI average of CPU waiting is near lifetimeShare, the share over the container's life.
+// The averages decay within minutes, so if only startup was throttled they are less than half of that share.
+func (l *Level) recentWaitMatchesLifetime(some *cgroup.PressureLine, lifetimeShare float64) bool {
 	const leastPeriods, leastShare = 30, 0.6
 	age := l.uptime()
 	near := func(percent float64, window time.Duration) bool {
-		return age >= 2*window && percent/100 >= leastShare*usual
+		return age >= 2*window && percent/100 >= leastShare*lifetimeShare
 	}
 	mostlyUnthrottled := l.Lifetime.Throttled >= leastPeriods && l.throttledTime() <= age/2
 	return mostlyUnthrottled && (near(some.Avg60, time.Minute) || near(some.Avg300, 5*time.Minute))
 }
 
-// WaitAfterStart is the larger of PSI's 1- and 5-minute averages of CPU waiting, with its window. An average counts only if waiting during
-// the container's startup cannot explain it.
-func (l *Level) WaitAfterStart() (share float64, window time.Duration) {
+// RecentWaitShare returns the larger of PSI's 1- and 5-minute averages of CPU waiting, as a fraction, and the window of that average.
+// An average counts only if waiting during the container's startup cannot explain it.
+func (l *Level) RecentWaitShare() (share float64, window time.Duration) {
 	p, err := l.Group.Pressure("cpu")
 	age := l.uptime().Seconds()
 	if err != nil || p.Some == nil || age <= 0 {
 		return 0, 0
 	}
 	// A start is throttled in most of its periods. At worst, all waiting happened at its very end.
-	start := min(10+1.5*l.throttledTime().Seconds(), BeyondStartup.Seconds())
+	startupSeconds := min(10+1.5*l.throttledTime().Seconds(), BeyondStartup.Seconds())
 	for _, average := range []struct {
 		percent float64
 		window  time.Duration
 	}{{p.Some.Avg60, time.Minute}, {p.Some.Avg300, 5 * time.Minute}} {
-		w, now := average.window.Seconds(), average.percent/100
-		fromStart := min(float64(p.Some.Total)/1e6/w, 1) * math.Exp(-max(age-start, 0)/w)
+		w, current := average.window.Seconds(), average.percent/100
+		fromStart := min(float64(p.Some.Total)/1e6/w, 1) * math.Exp(-max(age-startupSeconds, 0)/w)
 		filled := 1 - math.Exp(-age/w) // an average begins at 0
-		if now >= leastWait && now > fromStart && now/filled > share {
-			share, window = min(now/filled, 1), average.window
+		if current >= leastWait && current > fromStart && current/filled > share {
+			share, window = min(current/filled, 1), average.window
 		}
 	}
 	return share, window

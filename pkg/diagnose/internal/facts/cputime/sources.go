@@ -12,7 +12,7 @@ import (
 )
 
 // Measurements has one entry for each container with a CPU quota, from the best source that was read.
-var Measurements = facts.OfPod(func(c *facts.Pod) []Measurement {
+var Measurements = facts.MemoizePerPod(func(c *facts.Pod) []Measurement {
 	var out []Measurement
 	for _, k := range c.Containers() {
 		if m, ok := measureContainer(c, k); ok {
@@ -23,52 +23,52 @@ var Measurements = facts.OfPod(func(c *facts.Pod) []Measurement {
 })
 
 // measureContainer measures a container's CPU throttling from the best available source. It returns false without a quota or usable data.
-func measureContainer(c *facts.Pod, k facts.Container) (Measurement, bool) {
-	if m, ok := measureRecordedRun(c, k); ok {
+func measureContainer(pod *facts.Pod, container facts.Container) (Measurement, bool) {
+	if m, ok := measureRecordedRun(pod, container); ok {
 		return m, true
 	}
-	read := Containers(c)
-	if i := slices.IndexFunc(read, func(own Container) bool { return own.Name == k.Name }); i >= 0 {
-		if !read[i].Own().Limited() {
+	withCgroups := Containers(pod)
+	if i := slices.IndexFunc(withCgroups, func(own Container) bool { return own.Name == container.Name }); i >= 0 {
+		if !withCgroups[i].OwnLevel().HasQuota() {
 			return Measurement{}, false
 		}
-		return measureCurrentOrEarlierRuns(c, read[i]), true
+		return measureCurrentOrEarlierRuns(pod, withCgroups[i]), true
 	}
-	if len(read) > 0 { // it is down beside others that run
-		m, ok := inferFromPodUsage(c, k)
-		return m.WithContainer(c, Container{Container: k}), ok
+	if len(withCgroups) > 0 { // it is down beside others that run
+		m, ok := inferThrottlingFromPodUsage(pod, container)
+		return m.WithContainer(pod, Container{Container: container}), ok
 	}
-	for _, source := range []func(*facts.Pod, facts.Container) (Measurement, bool){measureTotals, measureEarlierRuns, inferFromPodUsage, measureRecentUsage} {
-		if m, ok := source(c, k); ok {
-			return m.WithContainer(c, Container{Container: k}), m.Limited()
+	for _, source := range []func(*facts.Pod, facts.Container) (Measurement, bool){measureLifetimeCounters, measureEarlierRuns, inferThrottlingFromPodUsage, measureRecentUsage} {
+		if m, ok := source(pod, container); ok {
+			return m.WithContainer(pod, Container{Container: container}), m.Limited()
 		}
 	}
 	return Measurement{}, false
 }
 
-// LimitLevels returns the cgroups whose counters reflect a container's own CPU limit: its own and, in a pod with one container, the pod's,
-// which has the same quota with unaligned periods.
-func LimitLevels(c *facts.Pod, k Container) []*Level {
-	if PodQuotaMirrorsContainer(c, k.Own(), k.Levels[1]) && !c.OwnsCPUs(c.UID, k.Name) {
+// LevelsEnforcingLimit returns the cgroups whose counters reflect a container's own CPU limit: the container's and, in a pod with one
+// container, also the pod's, which has the same quota with unaligned periods.
+func LevelsEnforcingLimit(c *facts.Pod, k Container) []*Level {
+	if PodQuotaMirrorsContainer(c, k.OwnLevel(), k.Levels[1]) && !c.OwnsCPUs(c.UID, k.Name) {
 		return k.Levels[:2]
 	}
 	return k.Levels[:1]
 }
 
-// measureCgroups returns the measurement of the most throttled cgroup among [LimitLevels].
+// measureCgroups returns the measurement of the most throttled cgroup among those that enforce the container's CPU limit.
 func measureCgroups(c *facts.Pod, k Container) Measurement {
-	worst := k.Own().Measure()
-	for _, l := range LimitLevels(c, k) {
-		if m := l.Measure(); m.Throttles() && m.Ratio > worst.Ratio {
+	worst := k.OwnLevel().Measure()
+	for _, l := range LevelsEnforcingLimit(c, k) {
+		if m := l.Measure(); m.IsThrottled() && m.Ratio > worst.Ratio {
 			worst = m
 		}
 	}
 	return worst.WithContainer(c, k)
 }
 
-// measureTotals measures throttling from a container's lifetime counters in cAdvisor or cgroup v1, and records a gap because one reading
-// does not show current throttling.
-func measureTotals(c *facts.Pod, k facts.Container) (Measurement, bool) {
+// measureLifetimeCounters measures throttling from a container's lifetime counters in cAdvisor or cgroup v1. One reading does not show
+// current throttling, so it also records that as missing data.
+func measureLifetimeCounters(c *facts.Pod, k facts.Container) (Measurement, bool) {
 	all := Totals(c)
 	i := slices.IndexFunc(all, func(t Total) bool { return t.Container.Name == k.Name })
 	if i < 0 {
@@ -79,18 +79,18 @@ func measureTotals(c *facts.Pod, k facts.Container) (Measurement, bool) {
 		c.Gaps.AddText("nodes/"+c.Node.Name+"/samples", "the counters were read only once", "whether containers are throttled now", all[i].secondReading)
 	}
 	const idle = 0.1 // of the limit
-	used, _, known := inuse.CPUOf(c, k)
-	m.Stopped = known && used < idle*m.Limit()
+	used, _, known := inuse.CPUUsageOf(c, k)
+	m.Stopped = known && used < idle*m.LimitCPUs()
 	return m, m.HasBandwidth || m.Max.Max
 }
 
 // measureEarlierRuns measures throttling in the past runs of a pod's only container. It reads the pod's cgroup, which outlives the
 // container's and has the same quota.
 func measureEarlierRuns(c *facts.Pod, k facts.Container) (Measurement, bool) {
-	if c.GroupsErr != nil || len(c.Containers()) != 1 || !readBetweenRuns(c, k) {
+	if c.GroupsErr != nil || len(c.Containers()) != 1 || !wasSampledBetweenRuns(c, k) {
 		return Measurement{}, false
 	}
-	m := Shared(c)[0].Totals()
+	m := Shared(c)[0].MeasureLifetime()
 	m.Window, m.Stopped = EarlierRuns, false
 	return m, m.Periods >= cgroup.SurePeriods
 }
@@ -107,8 +107,9 @@ func measureCurrentOrEarlierRuns(c *facts.Pod, k Container) Measurement {
 	return own
 }
 
-// readBetweenRuns reports whether a container was waiting for its restart when the cgroups were read. Its status is read later.
-func readBetweenRuns(c *facts.Pod, k facts.Container) bool {
+// wasSampledBetweenRuns reports whether a container was waiting for its restart when the cgroups were read. The pod's status is read
+// later, so it may show the container running again.
+func wasSampledBetweenRuns(c *facts.Pod, k facts.Container) bool {
 	if c.Ended() || k.End() == nil {
 		return false
 	}
@@ -123,19 +124,20 @@ func readBetweenRuns(c *facts.Pod, k facts.Container) bool {
 	return last.HasTime && !k.Status.State.Running.StartedAt.Time.Before(last.Time)
 }
 
-// measureRecentUsage compares the kubelet's or the Metrics API's recent average with limits.cpu.
+// measureRecentUsage compares a container's recent CPU usage, from the kubelet or the Metrics API, with limits.cpu. It returns false if
+// the usage is unknown or no CFS quota applies.
 func measureRecentUsage(c *facts.Pod, k facts.Container) (Measurement, bool) {
 	if QuotaDisabled(c) {
 		return Measurement{}, false
 	}
-	used, e, known := inuse.CPUOf(c, k)
+	used, e, known := inuse.CPUUsageOf(c, k)
 	limit := k.Resources.Limits.Cpu()
-	whole, _ := alloc.GuaranteedCPUs(c.Object, k.Name, c.Rules)
+	guaranteedCPUs, _ := alloc.GuaranteedCPUs(c.Object, k.Name, c.Rules)
 	static, _ := c.StaticCPU()
-	if exclusive := static && whole > 0; !known || limit.Sign() <= 0 || exclusive {
+	if exclusive := static && guaranteedCPUs > 0; !known || limit.Sign() <= 0 || exclusive {
 		return Measurement{}, false
 	}
-	m := FromCounters(RecentUsage, cgroup.CPUCounters{HasUsage: true}, 0, QuotaFor(c, limit.AsApproximateFloat64()),
+	m := NewMeasurement(RecentUsage, cgroup.CPUCounters{HasUsage: true}, 0, QuotaFor(c, limit.AsApproximateFloat64()),
 		e, c.PodField(k.Field("spec")+".resources.limits.cpu", limit.String(), ""))
 	m.UsedCPUs, m.UsedOfQuota = used, used/limit.AsApproximateFloat64()
 	return m, true
@@ -144,8 +146,8 @@ func measureRecentUsage(c *facts.Pod, k facts.Container) (Measurement, bool) {
 // QuotaDisabled reports whether the kubelet is known not to enforce CPU limits.
 func QuotaDisabled(c *facts.Pod) bool { return c.ConfigErr == nil && !c.Config.CPUCFSQuota }
 
-// FromKubelet measures CPU throttling between two readings of the kubelet's counters, or else from the lifetime totals of the last reading.
-func FromKubelet(p kubeletstats.Pair) Measurement {
+// MeasureKubeletCounters measures CPU throttling between two readings of the kubelet's counters, or else from the lifetime totals of the last reading.
+func MeasureKubeletCounters(p kubeletstats.Pair) Measurement {
 	var limit cgroup.CPUMax
 	if quota, period, ok := p.Last.CPUMax(); ok {
 		limit = cgroup.CPUMax{Quota: quota, Period: period}
@@ -153,19 +155,20 @@ func FromKubelet(p kubeletstats.Pair) Measurement {
 	last := p.Last
 	if seconds, two := p.Seconds(); two {
 		b := p.Before
-		grown := Counters(last.Periods-b.Periods, last.Throttled-b.Throttled, last.ThrottledSeconds-b.ThrottledSeconds, last.CPU-b.CPU)
-		if m := FromCounters(Sample, grown, time.Duration(seconds*float64(time.Second)), limit); m.HasBandwidth {
+		grown := CountersFromCadvisor(last.Periods-b.Periods, last.Throttled-b.Throttled, last.ThrottledSeconds-b.ThrottledSeconds, last.CPU-b.CPU)
+		if m := NewMeasurement(Sample, grown, time.Duration(seconds*float64(time.Second)), limit); m.HasBandwidth {
 			return m
 		}
 	}
-	return FromCounters(Lifetime, Counters(last.Periods, last.Throttled, last.ThrottledSeconds, last.CPU), 0, limit)
+	return NewMeasurement(Lifetime, CountersFromCadvisor(last.Periods, last.Throttled, last.ThrottledSeconds, last.CPU), 0, limit)
 }
 
-// UsableCPUs counts the CPUs that a container, or for "" the pod, may run on. It is 0 if unknown.
+// UsableCPUs returns the size of a container's cpuset, or of the pod's largest if container is "". It falls back to the node's CPU
+// capacity, and returns 0 if that is unknown too.
 func UsableCPUs(c *facts.Pod, container string) int {
 	largest := 0
 	for _, k := range Containers(c) {
-		if set, err := k.Own().Group.CPUSetCPUsEffective(); err == nil && (container == "" || k.Name == container) {
+		if set, err := k.OwnLevel().Group.CPUSetCPUsEffective(); err == nil && (container == "" || k.Name == container) {
 			largest = max(largest, set.Size())
 		}
 	}

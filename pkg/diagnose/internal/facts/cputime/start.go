@@ -22,29 +22,29 @@ type Busy struct {
 
 // CPUBound reports, with evidence, whether a container spends at least half of its time on a CPU or waiting for one. The pod's cgroup
 // outlives the runs, so the answer is the same in back-off as while the container runs.
-func CPUBound(c *facts.Pod, k facts.Container) (Busy, bool) {
-	if b, busy := busyInRecordedRun(c, k); busy {
+func CPUBound(pod *facts.Pod, container facts.Container) (Busy, bool) {
+	if b, busy := busyInRecordedRun(pod, container); busy {
 		return b, true
 	}
-	if c.GroupsErr != nil || k.Status == nil {
+	if pod.GroupsErr != nil || container.Status == nil {
 		return Busy{}, false
 	}
-	if b, ok := busyInAllRuns(c, k); ok {
+	if b, ok := busyInAllRuns(pod, container); ok {
 		return b, true
 	}
-	for _, own := range Containers(c) {
-		l := own.Own()
-		if own.Name != k.Name || l.RateErr != nil {
+	for _, own := range Containers(pod) {
+		level := own.OwnLevel()
+		if own.Name != container.Name || level.RateErr != nil {
 			continue
 		}
-		m := l.Measure()
+		m := level.Measure()
 		sustained := m.Reason() == check.ReasonSustainedThrottling && !m.Intermittent()
 		if m.Sampled() && m.Conclusive() && sustained {
-			return Busy{"is throttled in " + check.Percent(l.Rate.Ratio) + " of CFS periods", l.Evidence()}, true
+			return Busy{"is throttled in " + check.Percent(level.Rate.Ratio) + " of CFS periods", level.Evidence()}, true
 		}
-		waited, _ := c.GrowthOf(l.Group, facts.PressureSome)
-		if share := l.Rate.UsedCPUs + waited.Share(); share >= busyShare {
-			return Busy{busyText("runs or waits", share), l.Evidence()}, true
+		waited, _ := pod.GrowthOf(level.Group, facts.PressureSome)
+		if share := level.Rate.UsedCPUs + waited.Share(); share >= busyShare {
+			return Busy{busyText("runs or waits", share), level.Evidence()}, true
 		}
 	}
 	return Busy{}, false
@@ -57,14 +57,14 @@ func busyText(verb string, share float64) string {
 
 // busyInAllRuns reports whether a container was CPU-bound on average over all its runs, according to the pod's cgroup.
 func busyInAllRuns(c *facts.Pod, k facts.Container) (Busy, bool) {
-	ran, known := totalRunSeconds(c, k)
+	runSeconds, known := totalRunSeconds(c, k)
 	busy, ok := podCounterWithoutOthers(c, k, busyUsec)
-	share := float64(busy) / 1e6 / ran
+	share := float64(busy) / 1e6 / runSeconds
 	if !known || !ok || share < busyShare {
 		return Busy{}, false
 	}
-	means := fmt.Sprintf("µs that the pod ran or waited for a CPU, without its other containers, in about %s of runs", time.Duration(min(ran, 1e9))*time.Second)
-	return Busy{busyText("ran or waited", share), []report.Evidence{c.FileEvidence(c.Groups.Pod.File("cpu.stat"), "usage_usec + time waited", fmt.Sprint(busy), means)}}, true
+	meaning := fmt.Sprintf("µs that the pod ran or waited for a CPU, without its other containers, in about %s of runs", time.Duration(min(runSeconds, 1e9))*time.Second)
+	return Busy{busyText("ran or waited", share), []report.Evidence{c.FileEvidence(c.Groups.Pod.File("cpu.stat"), "usage_usec + time waited", fmt.Sprint(busy), meaning)}}, true
 }
 
 // totalRunSeconds estimates how long a container has run across all restarts, assuming that every earlier run was as long as the last one.
@@ -72,18 +72,18 @@ func totalRunSeconds(c *facts.Pod, k facts.Container) (float64, bool) {
 	if len(c.Object.Spec.InitContainers) > 0 && !k.Init && k.Status.RestartCount < 2 {
 		return 0, false // init containers may account for the pod's CPU time
 	}
-	runs, ran := float64(k.Status.RestartCount), 0.0
+	runs, seconds := float64(k.Status.RestartCount), 0.0
 	if k.Running() {
-		ran = c.Snap.Manifest().CapturedAt.Sub(k.Status.State.Running.StartedAt.Time).Seconds()
+		seconds = c.Snap.Manifest().CapturedAt.Sub(k.Status.State.Running.StartedAt.Time).Seconds()
 	} else {
 		runs++
 	}
 	if end := k.End(); end != nil && end.StartedAt.Unix() > 0 {
-		ran += runs * end.FinishedAt.Sub(end.StartedAt.Time).Seconds()
+		seconds += runs * end.FinishedAt.Sub(end.StartedAt.Time).Seconds()
 	} else if runs > 0 {
 		return 0, false
 	}
-	return ran, ran >= 1
+	return seconds, seconds >= 1
 }
 
 // podCounterWithoutOthers estimates a container's counter across restarts: the value of the pod's cgroup minus those of the other running
@@ -91,14 +91,14 @@ func totalRunSeconds(c *facts.Pod, k facts.Container) (float64, bool) {
 func podCounterWithoutOthers(c *facts.Pod, k facts.Container, counter func(cgroup.Group) (uint64, bool)) (uint64, bool) {
 	total, ok := counter(c.Groups.Pod)
 	for _, other := range Containers(c) {
-		if theirs, known := counter(other.Own().Group); other.Name != k.Name {
+		if theirs, known := counter(other.OwnLevel().Group); other.Name != k.Name {
 			total, ok = total-min(total, theirs), ok && known
 		}
 	}
 	return total, ok
 }
 
-// busyUsec is a lower bound of the time that a cgroup has run or waited for a CPU since it was created.
+// busyUsec returns a lower bound of the time that a cgroup has run or waited for a CPU since it was created, in microseconds.
 func busyUsec(g cgroup.Group) (uint64, bool) {
 	stat, err := g.CPUStat()
 	used, ok := stat.UsageUsec()

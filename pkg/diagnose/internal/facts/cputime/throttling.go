@@ -12,9 +12,9 @@ const RequestDiffersFromUsage report.Reason = "RequestDiffersFromUsage"
 // SettleFigure is the kind of the figure with that request.
 const SettleFigure report.FigureKind = "settle"
 
-// ThrottledByQuota reports whether at least ThrottledShare of the periods were throttled; [Measurement.Throttles] decides whether that matters.
-// known is false without counters, or if there was throttling in too few periods to judge.
-func (l *Level) ThrottledByQuota() (held, known bool) {
+// ThrottledByQuota reports whether at least ThrottledShare of the cgroup's CFS periods were throttled, whether or not that is significant.
+// known is false without counters, or if there was throttling in too few periods to be conclusive.
+func (l *Level) ThrottledByQuota() (throttled, known bool) {
 	t, _ := l.RateOrLifetime()
 	switch {
 	case l.MaxErr == nil && l.Max.Max:
@@ -27,9 +27,9 @@ func (l *Level) ThrottledByQuota() (held, known bool) {
 	return t.Ratio >= ThrottledShare, true
 }
 
-// QuotaWait is an upper bound of the share of time in which a thread was throttled, for kernels without cpu.stat.local.
-// A thread waits for at most each throttled period.
-func (k *Container) QuotaWait() float64 {
+// MaxThrottledShare returns an upper bound of the share of time in which a thread was throttled by the container's or any parent's quota,
+// for kernels without cpu.stat.local. It assumes that a thread waits for the whole of each throttled period.
+func (k *Container) MaxThrottledShare() float64 {
 	sum := 0.0
 	for _, l := range k.Levels {
 		t, sampled := l.RateOrLifetime()
@@ -44,19 +44,19 @@ func (k *Container) QuotaWait() float64 {
 // ThrottledByParent reports whether a parent cgroup's quota throttled the container. cpu.stat.local counts that (Linux 6.12 has it,
 // 6.1 does not); PSI counts waiting for any reason.
 func ThrottledByParent(c *facts.Pod, k Container) (facts.Answer, []report.Evidence) {
-	if local, ok := c.GrowthOf(k.Own().Group, facts.LocalThrottled); ok {
+	if local, ok := c.GrowthOf(k.OwnLevel().Group, facts.LocalThrottled); ok {
 		if local.Share() >= ThrottledShare {
 			return facts.Yes, local.Evidence(c.Node, "throttled run-queue time under a quota, its own or one above, summed over CPUs")
 		}
 		return facts.No, nil
 	}
-	if some, ok := c.GrowthOf(k.Own().Group, facts.PressureSome); ok {
+	if some, ok := c.GrowthOf(k.OwnLevel().Group, facts.PressureSome); ok {
 		if some.Share() >= ThrottledShare {
 			return facts.Unknown, some.Evidence(c.Node, "time in which at least one of its threads waited for a CPU, for whatever cause")
 		}
 		return facts.No, nil
 	}
-	if t, sampled := k.Own().RateOrLifetime(); sampled && t.UsageUsec == 0 {
+	if t, sampled := k.OwnLevel().RateOrLifetime(); sampled && t.UsageUsec == 0 {
 		return facts.No, nil
 	}
 	return facts.Unknown, nil
@@ -64,7 +64,7 @@ func ThrottledByParent(c *facts.Pod, k Container) (facts.Answer, []report.Eviden
 
 // PodQuotaMirrorsContainer reports whether the pod's cgroup has the same CPU quota as the container's, and no other container runs.
 func PodQuotaMirrorsContainer(c *facts.Pod, own, pod *Level) bool {
-	sameQuota := own.Limited() && pod.Limited() && own.Max == pod.Max
+	sameQuota := own.HasQuota() && pod.HasQuota() && own.Max == pod.Max
 	if pod.Kind != cgroup.Pod || !sameQuota {
 		return false
 	}

@@ -23,7 +23,7 @@ type Total struct {
 }
 
 // Totals are the counters to use if the cgroup v2 files were not read.
-var Totals = facts.OfPod(func(c *facts.Pod) []Total {
+var Totals = facts.MemoizePerPod(func(c *facts.Pod) []Total {
 	if c.GroupsErr == nil || c.Ended() || c.UID == "" {
 		return nil
 	}
@@ -39,7 +39,7 @@ func kubeletTotals(c *facts.Pod) []Total {
 	if err != nil {
 		// If the kubelet was not queried, the gap of the cgroups is enough.
 		if reason := snapshot.Reason(err); reason != snapshot.ReasonNotCollected && reason != snapshot.ReasonRefused {
-			c.Gaps.AddError("nodes/"+c.Node.Name+"/"+facts.CadvisorFile, err, "whether containers were throttled since they started", facts.KubeletFix(err, "/metrics/cadvisor"))
+			c.Gaps.AddError("nodes/"+c.Node.Name+"/"+facts.CadvisorFile, err, "whether containers were throttled since they started", facts.KubeletEndpointAdvice(err, "/metrics/cadvisor"))
 		}
 		return nil
 	}
@@ -49,7 +49,7 @@ func kubeletTotals(c *facts.Pod) []Total {
 		switch at := cgroup.ParsePath(path); {
 		case at.PodUID != c.UID || at.Nested != "":
 		case at.Level == cgroup.Pod:
-			m := FromKubelet(kubeletstats.Pair{Last: groups[path]})
+			m := MeasureKubeletCounters(kubeletstats.Pair{Last: groups[path]})
 			pod = &m
 		case at.Level == cgroup.Container:
 			byID[at.ContainerID] = groups[path]
@@ -61,22 +61,21 @@ func kubeletTotals(c *facts.Pod) []Total {
 			continue
 		}
 		if g, ok := byID[cgroup.ContainerID(k.Status.ContainerID)]; ok {
-			limit := FromKubelet(kubeletstats.Pair{Last: g}).Max
-			own := lifetimeMeasurement(c, k, Counters(g.Periods, g.Throttled, g.ThrottledSeconds, g.CPU), limit, kubeletEvidence(g, limit.Period > 0))
+			limit := MeasureKubeletCounters(kubeletstats.Pair{Last: g}).Max
+			own := lifetimeMeasurement(c, k, CountersFromCadvisor(g.Periods, g.Throttled, g.ThrottledSeconds, g.CPU), limit, kubeletEvidence(g, limit.Period > 0))
 			out = append(out, Total{own, pod, "the debug pod, which takes two samples"})
 		}
 	}
 	return out
 }
 
-// lifetimeMeasurement builds a container's measurement from its lifetime counters. It takes the quota from limits.cpu if the source lacks
-// it.
+// lifetimeMeasurement builds a container's throttling measurement from its lifetime counters. If limit is unset, it uses limits.cpu.
 func lifetimeMeasurement(c *facts.Pod, k facts.Container, counters cgroup.CPUCounters, limit cgroup.CPUMax, evidence []report.Evidence) Measurement {
 	if spec := k.Resources.Limits.Cpu(); limit.Period == 0 && !spec.IsZero() {
 		limit = QuotaFor(c, spec.AsApproximateFloat64())
 		evidence = append(evidence, c.PodField(k.Field("spec")+".resources.limits.cpu", spec.String(), "the quota, which the counters lack"))
 	}
-	m := FromCounters(Lifetime, counters, 0, limit, evidence...)
+	m := NewMeasurement(Lifetime, counters, 0, limit, evidence...)
 	m.Container.Container = k
 	return m
 }
@@ -104,7 +103,7 @@ func kubeletEvidence(g kubeletstats.Counters, withQuota bool) []report.Evidence 
 }
 
 // V1Totals reads the containers' cgroups on a node with cgroup v1.
-var V1Totals = facts.OfPod(func(c *facts.Pod) []Total {
+var V1Totals = facts.MemoizePerPod(func(c *facts.Pod) []Total {
 	if c.Mode != cgroup.V1 && c.Mode != cgroup.Hybrid {
 		return nil
 	}
@@ -117,8 +116,8 @@ var V1Totals = facts.OfPod(func(c *facts.Pod) []Total {
 		return nil
 	}
 	var pod *Measurement
-	if counters, limit, evidence := readV1(c, parent); len(evidence) > 0 {
-		m := FromCounters(Lifetime, counters, 0, limit)
+	if counters, limit, evidence := readCgroupV1CPU(c, parent); len(evidence) > 0 {
+		m := NewMeasurement(Lifetime, counters, 0, limit)
 		pod = &m
 	}
 	var out []Total
@@ -127,15 +126,15 @@ var V1Totals = facts.OfPod(func(c *facts.Pod) []Total {
 		if !exists || !k.Running() {
 			continue
 		}
-		if counters, limit, evidence := readV1(c, g); len(evidence) > 0 {
+		if counters, limit, evidence := readCgroupV1CPU(c, g); len(evidence) > 0 {
 			out = append(out, Total{lifetimeMeasurement(c, k, counters, limit, evidence), pod, "a second reading of cpu.stat, a few seconds later"})
 		}
 	}
 	return out
 })
 
-// readV1 reads the CPU counters and quota of a cgroup v1 group. The evidence is empty if neither could be read.
-func readV1(c *facts.Pod, g cgroup.V1Group) (counters cgroup.CPUCounters, limit cgroup.CPUMax, evidence []report.Evidence) {
+// readCgroupV1CPU reads the CPU counters and quota of a cgroup v1 group. The evidence is empty if neither could be read.
+func readCgroupV1CPU(c *facts.Pod, g cgroup.V1Group) (counters cgroup.CPUCounters, limit cgroup.CPUMax, evidence []report.Evidence) {
 	quote := func(file, field string, value any, means string) {
 		evidence = append(evidence, c.FileEvidence(g.File(file), field, fmt.Sprint(value), means))
 	}

@@ -18,35 +18,35 @@ type Waited struct {
 	Arithmetic  string
 }
 
-// WaitedInAllRuns reports whether a container that has restarted spent most of its runs waiting for a CPU, and not for a quota. The pod's
-// cgroup outlives the runs, so the answer is the same in back-off as while the container runs.
-func WaitedInAllRuns(c *facts.Pod, k facts.Container) (Waited, bool) {
+// CPUStarvedAcrossRuns reports whether a container that has restarted spent most of its runs waiting for a CPU, and not for its quota. It
+// reads the pod's cgroup, which outlives the runs, so the answer is the same in back-off as while the container runs.
+func CPUStarvedAcrossRuns(c *facts.Pod, k facts.Container) (Waited, bool) {
 	if c.GroupsErr != nil || c.Ended() || k.End() == nil {
 		return Waited{}, false
 	}
-	ran, known := totalRunSeconds(c, k)
+	runSeconds, known := totalRunSeconds(c, k)
 	used, hasUsage := podCounterWithoutOthers(c, k, usageUsec)
 	waited, hasPressure := podCounterWithoutOthers(c, k, waitedUsec)
 	if !known || !hasUsage || !hasPressure {
 		return Waited{}, false
 	}
-	pod := c.Groups.Pod
+	podCgroup := c.Groups.Pod
 	var throttled uint64
-	if limited := !k.Resources.Limits.Cpu().IsZero() || Shared(c)[0].Limited(); limited {
+	if limited := !k.Resources.Limits.Cpu().IsZero() || Shared(c)[0].HasQuota(); limited {
 		// Pressure includes the wait for a quota. A quota that was reached shows in the usage, because a container's own counters are gone.
-		stat, _ := pod.CPUStat()
+		stat, _ := podCgroup.CPUStat()
 		throttled, _ = stat.ThrottledUsec()
 		limit := k.Resources.Limits.Cpu().AsApproximateFloat64()
-		if nearLimit := limit > 0 && float64(used)/1e6/ran > limit/2; nearLimit {
+		if nearLimit := limit > 0 && float64(used)/1e6/runSeconds > limit/2; nearLimit {
 			return Waited{}, false
 		}
 	}
-	w := Waited{Share: min(float64(waited-min(waited, throttled))/1e6/ran, 1), Used: float64(used) / 1e6 / ran, Ran: time.Duration(min(ran, 1e9)) * time.Second}
+	w := Waited{Share: min(float64(waited-min(waited, throttled))/1e6/runSeconds, 1), Used: float64(used) / 1e6 / runSeconds, Ran: time.Duration(min(runSeconds, 1e9)) * time.Second}
 	w.Evidence = []report.Evidence{
-		c.FileEvidence(pod.File("cpu.pressure"), "some total", fmt.Sprint(waited), fmt.Sprintf("µs in which the pod waited for a CPU, without its other containers, in about %s of runs", w.Ran)),
-		c.FileEvidence(pod.File("cpu.stat"), "usage_usec", fmt.Sprint(used), "µs of CPU that it used in that time"),
+		c.FileEvidence(podCgroup.File("cpu.pressure"), "some total", fmt.Sprint(waited), fmt.Sprintf("µs in which the pod waited for a CPU, without its other containers, in about %s of runs", w.Ran)),
+		c.FileEvidence(podCgroup.File("cpu.stat"), "usage_usec", fmt.Sprint(used), "µs of CPU that it used in that time"),
 	}
-	w.Arithmetic = fmt.Sprintf("(%d µs waited − %d µs throttled) / %.0f s of runs = %.0f%%", waited, throttled, ran, 100*w.Share)
+	w.Arithmetic = fmt.Sprintf("(%d µs waited − %d µs throttled) / %.0f s of runs = %.0f%%", waited, throttled, runSeconds, 100*w.Share)
 	// A program with more threads than CPUs waits for itself, but then it also uses much.
 	return w, w.Share >= ShortShare && w.Used < w.Share
 }

@@ -11,25 +11,26 @@ import (
 )
 
 // DisruptionTarget returns the reason of the pod's DisruptionTarget condition, or the one that its events imply.
-func DisruptionTarget(c *facts.Pod) (reason string, because []report.Evidence) {
+func DisruptionTarget(c *facts.Pod) (reason string, evidence []report.Evidence) {
 	for _, cond := range c.Object.Status.Conditions {
 		if cond.Type == corev1.DisruptionTarget && cond.Status == corev1.ConditionTrue {
 			reason = cond.Reason
 			e := c.PodField("status.conditions[DisruptionTarget]", cond.Reason, cond.Message)
 			e.At = cond.LastTransitionTime
-			because = append(because, e)
+			evidence = append(evidence, e)
 		}
 	}
 	for _, e := range c.PodEvents("TaintManagerEviction") {
 		if Stops.Is(e.Message, "DeletionByTaintManager") {
 			reason = cmp.Or(reason, "DeletionByTaintManager")
-			because = append(because, facts.EventEvidence(e, "caused by a node taint"))
+			evidence = append(evidence, facts.EventEvidence(e, "caused by a node taint"))
 		}
 	}
-	return reason, because
+	return reason, evidence
 }
 
-// DeletedByControlPlane reports whether the control plane terminates the pod, so that its containers' exits say nothing about them.
+// DeletedByControlPlane reports whether the pod is terminated by a taint, preemption, the Eviction API or pod garbage collection. Its
+// containers' exit codes then do not indicate a failure.
 func DeletedByControlPlane(c *facts.Pod) bool {
 	reason, _ := DisruptionTarget(c)
 	return (c.Object.DeletionTimestamp != nil || c.Ended()) &&

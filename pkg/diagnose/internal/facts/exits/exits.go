@@ -18,14 +18,14 @@ const (
 	SIGKILL = 137
 )
 
-// Figures returns report rows with the time at which a container terminated and the length of its last run. how labels the time, and after
-// is appended to it.
-func Figures(c *facts.Pod, k facts.Container, how, after string) []report.Figure {
+// TerminationFigures returns report rows with the time at which a container terminated and the length of its last run. label names the
+// first row, and suffix is appended to its time.
+func TerminationFigures(c *facts.Pod, k facts.Container, label, suffix string) []report.Figure {
 	end := k.End()
 	if end.FinishedAt.IsZero() {
 		return nil
 	}
-	out := []report.Figure{{Kind: report.FigureKilled, Name: how, Text: c.Clocks([]time.Time{end.FinishedAt.Time}) + after}}
+	out := []report.Figure{{Kind: report.FigureKilled, Name: label, Text: c.Clocks([]time.Time{end.FinishedAt.Time}) + suffix}}
 	if end.StartedAt.Unix() > 0 && !end.FinishedAt.Before(&end.StartedAt) {
 		text := check.Duration(end.FinishedAt.Sub(end.StartedAt.Time))
 		if k.Status.RestartCount > 0 {
@@ -42,7 +42,7 @@ func StartFailed(c *facts.Pod, k facts.Container) bool {
 	return t != nil && (t.Reason == "StartError" || t.Reason == "ContainerCannotRun")
 }
 
-// MemoryVolumes are the pod's memory-backed volumes.
+// MemoryVolumes returns the pod's emptyDir volumes with medium Memory.
 func MemoryVolumes(c *facts.Pod) []corev1.Volume {
 	var out []corev1.Volume
 	for _, v := range c.Object.Spec.Volumes {

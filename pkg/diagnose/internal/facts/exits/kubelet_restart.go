@@ -20,8 +20,9 @@ type Stop struct {
 	Event         report.Evidence
 }
 
-// RestartedForChange finds a restart that the kubelet made to apply a change, or because the pod sandbox changed.
-func RestartedForChange(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) (Stop, bool) {
+// FindKubeletRestart searches the pod's events for a sign that the kubelet caused the termination end, either to apply a change or because
+// the pod sandbox changed.
+func FindKubeletRestart(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) (Stop, bool) {
 	const soon = 2 * time.Minute // until the kubelet sees that a sandbox has ended
 	for _, e := range slices.Concat(c.PodEvents("Killing"), c.PodEvents("SandboxChanged")) {
 		m, _ := Stops.Match(e.Message)

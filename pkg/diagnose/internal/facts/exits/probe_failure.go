@@ -34,7 +34,7 @@ var (
 	probeResponses = signatures.Load("probe-responses")
 )
 
-// ProbeKind is "liveness", "startup" or "readiness".
+// ProbeKind returns "liveness", "startup" or "readiness" for the reason of a failed probe, and "" for any other reason.
 func ProbeKind(reason report.Reason) string {
 	return map[report.Reason]string{LivenessProbeFailed: "liveness", StartupProbeFailed: "startup", ReadinessProbeFailed: "readiness"}[reason]
 }
@@ -55,16 +55,16 @@ type ProbeFailure struct {
 	Pod *corev1.Pod
 }
 
-// FindProbeFailure returns the liveness or startup probe failure that events record for the container's last run, or else for an earlier
-// one.
-func FindProbeFailure(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) (ProbeFailure, bool) {
-	p := ProbeFailure{Pod: c.Object, CPULimit: *k.Resources.Limits.Cpu()}
-	for _, e := range ContainerEvents(c, k, "Killing") {
+// FindProbeFailure returns the liveness or startup probe failure that events record for a container. InRun is set in the result if the
+// kubelet stopped the container for it in the run that terminated with end.
+func FindProbeFailure(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) (ProbeFailure, bool) {
+	p := ProbeFailure{Pod: pod.Object, CPULimit: *container.Resources.Limits.Cpu()}
+	for _, e := range ContainerEvents(pod, container, "Killing") {
 		if m, _ := Stops.Match(e.Message); m.Reason == LivenessProbeFailed || m.Reason == StartupProbeFailed || m.Reason == "ProbeFailed" {
 			p.Stopped = &e
 		}
 	}
-	for _, e := range ContainerEvents(c, k, "Unhealthy") {
+	for _, e := range ContainerEvents(pod, container, "Unhealthy") {
 		if !ProbeEvents.Is(e.Message, ReadinessProbeFailed) {
 			p.Failed = &e
 		}
@@ -72,22 +72,22 @@ func FindProbeFailure(c *facts.Pod, k facts.Container, end *corev1.ContainerStat
 	if p.Stopped == nil && p.Failed == nil {
 		return p, false
 	}
-	p.Reason = failedProbeReason(k, p.Stopped, p.Failed)
+	p.Reason = failedProbeReason(container, p.Stopped, p.Failed)
 	failedInRun := p.Failed != nil && DuringRun(end, facts.LastSeen(*p.Failed))
 	if p.Stopped != nil {
 		p.InRun = failedInRun || DuringRun(end, facts.LastSeen(*p.Stopped))
 	}
-	p.Probe = k.LivenessProbe
+	p.Probe = container.LivenessProbe
 	if p.Reason == StartupProbeFailed {
-		p.Probe = k.StartupProbe
+		p.Probe = container.StartupProbe
 	}
-	if p.stale(end) {
+	if p.isStale(end) {
 		return p, false
 	}
-	p.early = p.InRun && !p.gotResponse() && p.stoppedBeforeFirstPass(k, end)
+	p.early = p.InRun && !p.gotResponse() && p.stoppedBeforeFirstPass(container, end)
 	const startupWindow = 5 * time.Minute
 	refused := p.Failed != nil && probeResults.Is(p.Failed.Message, "ConnectionRefused")
-	unprotectedStart := k.StartupProbe == nil && end.FinishedAt.Sub(end.StartedAt.Time) < startupWindow
+	unprotectedStart := container.StartupProbe == nil && end.FinishedAt.Sub(end.StartedAt.Time) < startupWindow
 	if p.InRun || failedInRun {
 		p.refusedSoon = refused && unprotectedStart && !p.early
 	}
@@ -105,7 +105,7 @@ func ContainerEvents(c *facts.Pod, k facts.Container, reason string) []corev1.Ev
 	return out
 }
 
-// DuringRun reports whether a moment falls into a container's last run.
+// DuringRun reports whether t lies between the start and finish of a terminated container run, or up to two seconds after it.
 func DuringRun(end *corev1.ContainerStateTerminated, t time.Time) bool {
 	return !t.Before(end.StartedAt.Time) && !t.After(end.FinishedAt.Add(2*time.Second))
 }
@@ -133,8 +133,9 @@ func (p ProbeFailure) gotResponse() bool {
 	return ok
 }
 
-// stale reports whether the probe failed long before the exit, and too rarely for the kubelet to stop the container.
-func (p ProbeFailure) stale(end *corev1.ContainerStateTerminated) bool {
+// isStale reports whether the probe failure is unrelated to the termination end: it was over ten minutes earlier, and occurred too rarely
+// for the kubelet to stop the container.
+func (p ProbeFailure) isStale(end *corev1.ContainerStateTerminated) bool {
 	if p.Stopped != nil || p.Probe == nil {
 		return false
 	}
@@ -142,15 +143,15 @@ func (p ProbeFailure) stale(end *corev1.ContainerStateTerminated) bool {
 	return belowThreshold && end.FinishedAt.Sub(facts.LastSeen(*p.Failed)) > 10*time.Minute
 }
 
-// path is the URL path of an HTTP probe.
-func (p ProbeFailure) path() string {
+// httpPath returns the URL path of an HTTP probe, truncated for display, or "" for any other probe.
+func (p ProbeFailure) httpPath() string {
 	if p.Probe == nil || p.Probe.HTTPGet == nil {
 		return ""
 	}
 	return check.Truncate(cmp.Or(p.Probe.HTTPGet.Path, "/"), 60)
 }
 
-// ResultAndFix returns the probe's last result, "" if no event records it, and the fix for it.
+// ResultAndFix returns a short description of the probe's last result, "" if no event records it, and advice on how to fix that result.
 func (p ProbeFailure) ResultAndFix() (text, fix string) {
 	fix = "Check the log for why the probe failed. If the container was only slow, raise the probe's timeoutSeconds."
 	if p.Failed == nil {
@@ -163,7 +164,7 @@ func (p ProbeFailure) ResultAndFix() (text, fix string) {
 	text = strings.TrimSpace(p.Failed.Message[m[1]:])
 	if code, ok := strings.CutPrefix(text, "HTTP probe failed with statuscode: "); ok {
 		code = check.Truncate(code, 3)
-		path := p.path()
+		path := p.httpPath()
 		switch {
 		case path != "" && slices.Contains([]string{"401", "403", "404"}, code):
 			fix = fmt.Sprintf("Correct the probe's path: %s returns HTTP %s.", path, code)
@@ -178,7 +179,7 @@ func (p ProbeFailure) ResultAndFix() (text, fix string) {
 	if known {
 		fix = result.Fix
 	}
-	fix = cmp.Or(p.portAdvice(), fix)
+	fix = cmp.Or(p.undeclaredPortAdvice(), fix)
 	if (result.Reason == "Timeout" || result.Reason == "SlowCommand") && p.Probe != nil {
 		return fmt.Sprintf("timed out after %ds", max(p.Probe.TimeoutSeconds, 1)), fix
 	}
@@ -193,11 +194,11 @@ func (p ProbeFailure) ResultAndFix() (text, fix string) {
 // probeResultPrefix precedes the result in an Unhealthy event. The kubelet writes "errored" if it could not run the probe.
 var probeResultPrefix = regexp.MustCompile(`probe (?:failed: |errored(?: and resulted in \w+ state)?: )(?:rpc error: code = \w+ desc = )?`)
 
-// Fix is what to do about the probe.
+// Fix returns advice on how to fix the failing probe, taking into account whether the container was still starting.
 func (p ProbeFailure) Fix() string {
 	_, fix := p.ResultAndFix()
 	switch {
-	case p.portAdvice() != "":
+	case p.undeclaredPortAdvice() != "":
 	case p.Reason == StartupProbeFailed && !p.gotResponse():
 		return "Check the log for how far startup got. If the container only needs more time, raise startupProbe.failureThreshold."
 	case p.refusedSoon:
@@ -220,7 +221,7 @@ func (p ProbeFailure) Figure() []report.Figure {
 	out := []report.Figure{report.FigureProbe.Row(text)}
 	const lowCPULimit = 500 // millicores: one busy thread then waits half of the time or more
 	lowLimit := !p.CPULimit.IsZero() && p.CPULimit.MilliValue() <= lowCPULimit
-	if lowLimit && p.suggestsSlowness() && p.portAdvice() == "" {
+	if lowLimit && p.suggestsSlowness() && p.undeclaredPortAdvice() == "" {
 		out = append(out, report.FigureCPU.Row(fmt.Sprintf("limits.cpu of %s may be slowing the container", &p.CPULimit)))
 	}
 	return out
@@ -228,7 +229,7 @@ func (p ProbeFailure) Figure() []report.Figure {
 
 // suggestsSlowness reports whether the probe timed out, or failed because the program had not finished starting.
 func (p ProbeFailure) suggestsSlowness() bool {
-	if p.early || p.refusedSoon || p.Slow() {
+	if p.early || p.refusedSoon || p.RespondedTooSlowly() {
 		return true
 	}
 	return p.Reason == StartupProbeFailed && !p.gotResponse()
@@ -252,7 +253,7 @@ func (p ProbeFailure) Evidence() []report.Evidence {
 	return out
 }
 
-// result is the reason of the probe's last failure, empty if it is not known.
+// result classifies the probe's last failure, for example as "Timeout" or "ConnectionRefused". It returns "" if that is not known.
 func (p ProbeFailure) result() report.Reason {
 	if p.Failed == nil {
 		return ""

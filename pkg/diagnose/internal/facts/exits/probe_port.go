@@ -8,9 +8,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// portAdvice is the fix for a probe that cannot connect to a port that the pod does not declare, "" for any other.
-// Declaring ports is optional, so this is advice and not a proven cause.
-func (p ProbeFailure) portAdvice() string {
+// undeclaredPortAdvice returns advice for a probe whose connection was refused on a port that the pod does not declare, and otherwise "".
+// Declaring ports is optional, so this is not a proven cause.
+func (p ProbeFailure) undeclaredPortAdvice() string {
 	if p.Pod == nil || p.Probe == nil || !p.connectionRefused() {
 		return ""
 	}
@@ -39,9 +39,9 @@ func (p ProbeFailure) portAdvice() string {
 		port, check.Truncate(check.Join(declared), 60))
 }
 
-// ShortFix is the fix in a few words, "" if the last failure suggests none.
+// ShortFix returns a few words of advice for the failing probe, or "" if its last failure suggests none.
 func (p ProbeFailure) ShortFix() string {
-	if p.portAdvice() != "" {
+	if p.undeclaredPortAdvice() != "" {
 		return "check the probe's port"
 	}
 	if p.Failed == nil {

@@ -22,33 +22,33 @@ func FindNeverPassedProbe(c *facts.Pod, k facts.Container, current bool) (ProbeF
 		return ProbeFailure{}, false
 	}
 	p, ok := FindProbeFailure(c, k, end)
-	if !ok || p.Probe == nil || !p.MayLackCPU() {
+	if !ok || p.Probe == nil || !p.MayBeCausedByCPUShortage() {
 		return p, false
 	}
 	// The kubelet drops repeated events, so the length of the run is the better sign.
 	grace := cmp.Or(p.Probe.TerminationGracePeriodSeconds, c.Object.Spec.TerminationGracePeriodSeconds, new(int64(corev1.DefaultTerminationGracePeriodSeconds)))
-	ran := end.FinishedAt.Sub(end.StartedAt.Time) - facts.StartAllowance(&k.Container)
-	shortRun := k.StartupProbe == nil && !p.Slow() && ran.Seconds() <= float64(*grace)+10
+	beyondProbeBudget := end.FinishedAt.Sub(end.StartedAt.Time) - facts.StartupProbeBudget(&k.Container)
+	shortRun := k.StartupProbe == nil && !p.RespondedTooSlowly() && beyondProbeBudget.Seconds() <= float64(*grace)+10
 	neverPassed := p.Reason == StartupProbeFailed || p.early || p.refusedSoon
 	return p, neverPassed || shortRun
 }
 
-// MayLackCPU reports whether a CPU shortage could explain the failure. It is false if the probe's result shows another cause, such as a
-// wrong path.
-func (p ProbeFailure) MayLackCPU() bool {
+// MayBeCausedByCPUShortage reports whether too little CPU could explain the probe failure. It is false if the probe's result shows another
+// cause, such as a wrong path.
+func (p ProbeFailure) MayBeCausedByCPUShortage() bool {
 	switch p.result() {
 	case "", "Timeout", "SlowCommand", "ConnectTimeout", "ConnectionRefused", "ConnectionClosed", "GRPCConnectFailed", "DatabaseNotReady":
-		return !p.gotResponse() && p.portAdvice() == ""
+		return !p.gotResponse() && p.undeclaredPortAdvice() == ""
 	}
 	return false
 }
 
-// Slow reports that the probe reached the program, which did not respond in time.
-func (p ProbeFailure) Slow() bool { return p.TimedOut() || p.result() == "SlowCommand" }
+// RespondedTooSlowly reports whether the probe reached the program, but got no response in time.
+func (p ProbeFailure) RespondedTooSlowly() bool { return p.TimedOut() || p.result() == "SlowCommand" }
 
-// ExecIsCostly reports that an exec probe timed out whose command starts a large program, or ran for longer than throttling can delay a
-// small one. A snapshot may not have the command.
-func (p ProbeFailure) ExecIsCostly() bool {
+// IsExpensiveExecProbe reports whether an exec probe timed out because its command is expensive: the command starts a large program, or,
+// as a snapshot may lack the command, the timeout is longer than throttling can delay a small program.
+func (p ProbeFailure) IsExpensiveExecProbe() bool {
 	const longSeconds = 10
 	if p.Probe == nil || p.Probe.Exec == nil {
 		return false

@@ -42,7 +42,7 @@ func MemoryOf(c *facts.Pod, k facts.Container) (Memory, bool) {
 // setLimitFromSpec sets the limit from the spec instead of memory.max. It caps the confidence at Likely, because a resize may not have
 // reached the cgroup.
 func (m *Memory) setLimitFromSpec(c *facts.Pod, k facts.Container) {
-	if own := memcg.OwnLimits(k); len(own) > 0 {
+	if own := memcg.ContainerLimits(k); len(own) > 0 {
 		m.Limit = own[0]
 		m.LimitBecause = []report.Evidence{c.PodField(k.Field("spec")+".resources.limits.memory", k.Resources.Limits.Memory().String(), "")}
 	}
@@ -84,7 +84,7 @@ func (m *Memory) setFromStat(c *facts.Pod, file string, stat cgroup.MemoryStat) 
 	// Kernels before 4.12 count tmpfs as cache, and keep it on the lists of anonymous memory.
 	active, _ := stat.Get("active_anon")
 	inactive, _ := stat.Get("inactive_anon")
-	if _, told := stat.Get("shmem"); !told && m.Shared == 0 && active+inactive > m.Anon {
+	if _, hasShmem := stat.Get("shmem"); !hasShmem && m.Shared == 0 && active+inactive > m.Anon {
 		m.setAmount(&m.Shared, min(active+inactive-m.Anon, m.Cache), c.FileEvidence(file, "active_anon + inactive_anon − rss", "", shared))
 	}
 }
@@ -94,45 +94,46 @@ func memoryFromCgroupV2(c *facts.Pod, k facts.Container) Memory {
 	if !ok {
 		return Memory{}
 	}
-	return MemoryOfGroup(c, memcg.ReadGroup(c, g, "container "+k.Name, k.Name, memcg.Events{}))
+	return MemoryOfCgroup(c, memcg.ReadGroup(c, g, "container "+k.Name, k.Name, memcg.Events{}))
 }
 
-// MemoryOfGroup measures a container's or the pod's cgroup. Only this source shows all unreclaimable memory, and swap.
-func MemoryOfGroup(c *facts.Pod, g memcg.Group) (m Memory) {
+// MemoryOfCgroup returns the memory usage of a container's or pod's cgroup v2. Only this source shows all unreclaimable memory, and swap.
+func MemoryOfCgroup(c *facts.Pod, g memcg.Group) (m Memory) {
 	if g.CurrentErr == nil {
 		m.setAmount(&m.Total, g.Current, c.FileEvidence(g.Group.File("memory.current"), "", "", all))
 	}
 	if g.LimitErr == nil {
 		m.LimitBecause = []report.Evidence{c.FileEvidence(g.Group.File("memory.max"), "", g.Limit.String(), g.Who)}
 	}
-	if g.Limited() {
+	if g.HasLimit() {
 		m.Limit = g.Limit.Bytes
 	}
-	held, ok := g.Stat.Held()
+	unreclaimable, ok := g.Stat.Held()
 	if g.StatErr == nil {
 		m.setFromStat(c, g.Group.File("memory.stat"), g.Stat)
 	}
 	if g.StatErr != nil || !ok {
-		return m.withEstimatedHeld(Usage)
+		return m.withEstimatedUnreclaimable(Usage)
 	}
-	m.Held, m.Basis, m.Most, m.Arithmetic = held.Bytes, Unreclaimable, report.Proven, held.Arithmetic
-	if held.Floor {
+	m.Held, m.Basis, m.Most, m.Arithmetic = unreclaimable.Bytes, Unreclaimable, report.Proven, unreclaimable.Arithmetic
+	if unreclaimable.Floor {
 		m.Basis = PartlyUnreclaimable
 	}
 	m.HeldBecause = g.StatEvidence(c, "anon", memcg.AnonMeans, "shmem", shared, "kernel", "kernel memory",
 		"slab_reclaimable", "the reclaimable part of kernel memory", "sock", "socket buffers")
-	switch room, known := memcg.SwapRoom(c, g); {
+	switch freeSwap, known := memcg.AvailableSwap(c, g); {
 	case !known:
 		m.Most = report.Likely
-	case room > 0:
-		m.Swappable = min(room, m.Anon+m.Shared, m.Held)
+	case freeSwap > 0:
+		m.Swappable = min(freeSwap, m.Anon+m.Shared, m.Held)
 		m.Arithmetic += fmt.Sprintf("; minus %d that fit in swap = %d", m.Swappable, m.Held-m.Swappable)
 	}
 	return m
 }
 
-// v1Group is a container's cgroup v1 memory group, or the pod's if it is the only container.
-func v1Group(c *facts.Pod, k facts.Container) (g cgroup.V1Group, own, ok bool) {
+// findV1MemoryCgroup returns a container's cgroup v1 memory cgroup, with own set. Failing that, it returns the pod's cgroup, and ok is
+// true only if the pod has no other container.
+func findV1MemoryCgroup(c *facts.Pod, k facts.Container) (g cgroup.V1Group, own, ok bool) {
 	if c.Mode != cgroup.V1 && c.Mode != cgroup.Hybrid {
 		return g, false, false
 	}
@@ -153,18 +154,18 @@ func OOMKillCount(c *facts.Pod, k facts.Container) (uint64, report.Evidence) {
 	if !k.Running() || k.Status.ContainerID == "" {
 		return 0, report.Evidence{}
 	}
-	if g, own, _ := v1Group(c, k); own {
+	if g, own, _ := findV1MemoryCgroup(c, k); own {
 		if kills, ok := g.OOMKills(); ok {
 			return kills, c.FileEvidence(g.File("memory.oom_control"), "oom_kill", fmt.Sprint(kills), means)
 		}
 	}
-	g, _ := Counters(c, k.Status.ContainerID)
+	g, _ := CadvisorCounters(c, k.Status.ContainerID)
 	kills, _ := kubeletstats.Whole(g.OOMKills)
 	return kills, report.Evidence{Source: facts.CadvisorSource, Field: "container_oom_events_total", Value: fmt.Sprint(kills), Means: means}
 }
 
 func memoryFromCgroupV1(c *facts.Pod, k facts.Container) (m Memory) {
-	g, _, ok := v1Group(c, k)
+	g, _, ok := findV1MemoryCgroup(c, k)
 	if !ok {
 		return m
 	}
@@ -174,17 +175,17 @@ func memoryFromCgroupV1(c *facts.Pod, k facts.Container) (m Memory) {
 	if stat, err := g.MemoryStat(); err == nil {
 		m.setFromStat(c, g.File("memory.stat"), stat)
 	}
-	return m.withEstimatedHeld(Usage)
+	return m.withEstimatedUnreclaimable(Usage)
 }
 
-// Counters returns the kubelet's counters for a container ID, or for the pod's cgroup if id is "".
-func Counters(c *facts.Pod, id string) (kubeletstats.Counters, bool) {
+// CadvisorCounters returns the kubelet's cAdvisor counters for a container ID, or for the pod's cgroup if id is "".
+func CadvisorCounters(c *facts.Pod, id string) (kubeletstats.Counters, bool) {
 	if c.Node.Name == "" || c.UID == "" {
 		return kubeletstats.Counters{}, false
 	}
 	groups, _ := c.OwnCadvisor()
 	for _, path := range slices.Sorted(maps.Keys(groups)) {
-		if at := cgroup.ParsePath(path); at.PodUID == c.UID && at.Nested == "" && at.ContainerID == cgroup.ContainerID(id) {
+		if parsed := cgroup.ParsePath(path); parsed.PodUID == c.UID && parsed.Nested == "" && parsed.ContainerID == cgroup.ContainerID(id) {
 			return groups[path], true
 		}
 	}
@@ -192,34 +193,34 @@ func Counters(c *facts.Pod, id string) (kubeletstats.Counters, bool) {
 }
 
 func memoryFromCadvisor(c *facts.Pod, k facts.Container) (m Memory) {
-	g, ok := Counters(c, k.Status.ContainerID)
+	counters, ok := CadvisorCounters(c, k.Status.ContainerID)
 	if !ok || k.Status.ContainerID == "" {
 		return m
 	}
-	if held, ok := kubeletstats.Whole(g.Anon); ok && held > 0 {
-		total, _ := kubeletstats.Whole(g.Memory)
-		m.setAmount(&m.Anon, held, report.Evidence{Source: facts.CadvisorSource, Field: "container_memory_rss", Means: anon + " of container " + k.Name})
+	if rss, ok := kubeletstats.Whole(counters.Anon); ok && rss > 0 {
+		total, _ := kubeletstats.Whole(counters.Memory)
+		m.setAmount(&m.Anon, rss, report.Evidence{Source: facts.CadvisorSource, Field: "container_memory_rss", Means: anon + " of container " + k.Name})
 		m.setAmount(&m.Total, total, report.Evidence{Source: facts.CadvisorSource, Field: "container_memory_usage_bytes", Means: all})
 	}
-	return m.withEstimatedHeld(Usage)
+	return m.withEstimatedUnreclaimable(Usage)
 }
 
 func memoryFromStatsSummary(c *facts.Pod, k facts.Container) (m Memory) {
 	stats, _ := c.Stats()
 	pod, _ := stats.Pod(c.UID)
-	for _, of := range pod.Containers {
-		if of.Name != k.Name || of.Memory == nil {
+	for _, containerStats := range pod.Containers {
+		if containerStats.Name != k.Name || containerStats.Memory == nil {
 			continue
 		}
-		take := func(to, amount *uint64, field, means string) {
+		setIfPresent := func(to, amount *uint64, field, means string) {
 			if amount != nil {
 				m.setAmount(to, *amount, report.Evidence{Source: nodepressure.StatsSource, Field: fmt.Sprintf("pods[%s].containers[%s].memory.%s", c.Object.Name, k.Name, field), Means: means})
 			}
 		}
-		take(&m.Anon, of.Memory.RSS, "rssBytes", anon)
-		take(&m.Total, of.Memory.WorkingSet, "workingSetBytes", "includes active page cache")
+		setIfPresent(&m.Anon, containerStats.Memory.RSS, "rssBytes", anon)
+		setIfPresent(&m.Total, containerStats.Memory.WorkingSet, "workingSetBytes", "includes active page cache")
 	}
-	return m.withEstimatedHeld(WorkingSet)
+	return m.withEstimatedUnreclaimable(WorkingSet)
 }
 
 // Text describes the total usage, the limit if it is not 0, and the significant parts of the usage.
@@ -248,43 +249,43 @@ func (m Memory) Text(limit uint64) string {
 	return text
 }
 
-// PodFigures returns report rows with the CPU and memory usage of up to two containers. If only is set, it selects the container by name.
-func PodFigures(c *facts.Pod, only string) (figures []report.Figure, because []report.Evidence) {
+// PodUsageFigures returns report rows with the CPU and memory usage of up to two containers. If only is set, it names the one to show.
+func PodUsageFigures(c *facts.Pod, only string) (figures []report.Figure, evidence []report.Evidence) {
 	const most = 2
 	var memory, cpu []string
 	for _, k := range c.Containers() {
 		if only != "" && k.Name != only {
 			continue
 		}
-		whose := ""
+		namePrefix := ""
 		if len(c.Object.Spec.Containers) > 1 || k.Init {
-			whose = k.Name + " "
+			namePrefix = k.Name + " "
 		}
 		if m, ok := MemoryOf(c, k); ok && len(memory) < most {
-			memory, because = append(memory, whose+m.Text(uint64(max(k.Resources.Limits.Memory().Value(), 0)))), append(because, m.Because...)
+			memory, evidence = append(memory, namePrefix+m.Text(uint64(max(k.Resources.Limits.Memory().Value(), 0)))), append(evidence, m.Because...)
 		}
-		if used, e, ok := CPUOf(c, k); ok && len(cpu) < most {
-			text := whose + check.Cores(used) + ", no limit"
+		if used, e, ok := CPUUsageOf(c, k); ok && len(cpu) < most {
+			text := namePrefix + check.Cores(used) + ", no limit"
 			if limit := k.Resources.Limits.Cpu(); limit.Sign() > 0 {
-				text = fmt.Sprintf("%s%s, %s of its limit", whose, check.Cores(used), check.Percent(used/limit.AsApproximateFloat64()))
+				text = fmt.Sprintf("%s%s, %s of its limit", namePrefix, check.Cores(used), check.Percent(used/limit.AsApproximateFloat64()))
 			}
-			cpu, because = append(cpu, text), append(because, e)
+			cpu, evidence = append(cpu, text), append(evidence, e)
 		}
 	}
 	figures = []report.Figure{report.FigureMemory.Row(strings.Join(memory, "; ")), {Name: "cpu", Text: strings.Join(cpu, "; ")}}
-	return slices.DeleteFunc(figures, func(f report.Figure) bool { return f.Text == "" }), because
+	return slices.DeleteFunc(figures, func(f report.Figure) bool { return f.Text == "" }), evidence
 }
 
-// CPUOf is a container's usage in CPUs: the kubelet's average of the last 10 to 15 seconds, or else that of the Metrics API.
-func CPUOf(c *facts.Pod, k facts.Container) (float64, report.Evidence, bool) {
+// CPUUsageOf returns a running container's usage in CPUs: the kubelet's average of the last 10 to 15 seconds, or else the Metrics API's.
+func CPUUsageOf(c *facts.Pod, k facts.Container) (float64, report.Evidence, bool) {
 	if !k.Running() || c.Node.Name == "" {
 		return 0, report.Evidence{}, false
 	}
 	stats, _ := c.Stats()
 	pod, _ := stats.Pod(c.UID)
-	for _, of := range pod.Containers {
-		if of.Name == k.Name && of.CPU != nil && of.CPU.NanoCores != nil {
-			return float64(*of.CPU.NanoCores) / 1e9, report.Evidence{Source: nodepressure.StatsSource, Field: "cpu.usageNanoCores", Value: fmt.Sprint(*of.CPU.NanoCores), Means: "the average of the last 10 to 15 seconds"}, true
+	for _, containerStats := range pod.Containers {
+		if containerStats.Name == k.Name && containerStats.CPU != nil && containerStats.CPU.NanoCores != nil {
+			return float64(*containerStats.CPU.NanoCores) / 1e9, report.Evidence{Source: nodepressure.StatsSource, Field: "cpu.usageNanoCores", Value: fmt.Sprint(*containerStats.CPU.NanoCores), Means: "the average of the last 10 to 15 seconds"}, true
 		}
 	}
 	return cpuFromMetricsAPI(c, k)

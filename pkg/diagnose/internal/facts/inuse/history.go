@@ -13,8 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// MemoryFromHistory returns a container's peak and last memory usage in Prometheus, each with the limit that it had then. The last value is
-// not measured if the container was gone before the history ends.
+// MemoryFromHistory returns a container's peak and last memory usage in Prometheus, each with the limit that applied then. last is the
+// zero value if the container was gone before the end of the history.
 func MemoryFromHistory(c *facts.Pod, k facts.Container, h *prometheus.History) (peak, last Memory) {
 	pod := types.NamespacedName{Namespace: c.Object.Namespace, Name: c.Object.Name}
 	metric := prometheus.Anon
@@ -25,7 +25,7 @@ func MemoryFromHistory(c *facts.Pod, k facts.Container, h *prometheus.History) (
 			return peak, last
 		}
 	}
-	at := func(p prometheus.Point, from time.Time) Memory {
+	memoryAt := func(p prometheus.Point, from time.Time) Memory {
 		m := Memory{From: from, Until: h.Until}
 		amount, means := &m.Anon, anon
 		if metric == prometheus.WorkingSet {
@@ -37,13 +37,13 @@ func MemoryFromHistory(c *facts.Pod, k facts.Container, h *prometheus.History) (
 		} else {
 			m.setLimitFromSpec(c, k)
 		}
-		return m.withEstimatedHeld(WorkingSet)
+		return m.withEstimatedUnreclaimable(WorkingSet)
 	}
-	peak = at(highest, h.From)
+	peak = memoryAt(highest, h.From)
 	for _, life := range h.Lives(metric, pod, k.Name) {
 		peak.Flat = peak.Flat || endsInPlateau(life, peak.Held, peak.Limit)
 		if end := life.Points[len(life.Points)-1]; h.Until.Sub(end.At()) <= h.Silence() {
-			last = at(end, end.At())
+			last = memoryAt(end, end.At())
 		}
 	}
 	return peak, last
@@ -57,7 +57,7 @@ func clampBytes(value float64) uint64 {
 	return uint64(min(value, 1<<60))
 }
 
-// endsInPlateau reports whether a run stayed at about the peak for its last hour.
+// endsInPlateau reports whether a container run's memory usage stayed near peak, and below the limit, for its last hour.
 func endsInPlateau(life prometheus.Life, peak, limit uint64) bool {
 	last := life.Points[len(life.Points)-1].At()
 	for _, p := range slices.Backward(life.Points) {

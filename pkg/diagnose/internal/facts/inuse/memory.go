@@ -58,7 +58,8 @@ func (m Memory) UnreclaimableShare() float64 {
 	return float64(m.Held-m.Swappable) / float64(m.Limit)
 }
 
-// NearLimit reports whether a little growth would cause an OOM kill. It is No only if the measurement excludes that.
+// NearLimit reports whether memory usage is so close to the limit that a little growth would cause an OOM kill. It returns Unknown if the
+// measurement can neither show nor exclude that.
 func (m Memory) NearLimit() facts.Answer {
 	reaches := func(bytes uint64) bool { return float64(bytes) >= memcg.NearLimitShare*float64(m.Limit) }
 	lowerBound := m.Basis == Anonymous || m.Basis == PartlyUnreclaimable
@@ -86,14 +87,14 @@ func (m *Memory) setAmount(to *uint64, amount uint64, e report.Evidence) {
 	}
 }
 
-// withEstimatedHeld returns a copy in which Held, the unreclaimable memory, is estimated as anonymous plus shared memory, or else as Total.
-// total says what Total measures.
-func (m Memory) withEstimatedHeld(total Basis) Memory {
+// withEstimatedUnreclaimable returns a copy in which Held, the unreclaimable memory, is estimated as anonymous plus shared memory, or else
+// as Total. totalBasis says what Total measures.
+func (m Memory) withEstimatedUnreclaimable(totalBasis Basis) Memory {
 	switch {
 	case m.Anon > 0:
 		m.Held, m.Basis, m.Most = m.Anon+m.Shared, Anonymous, report.Likely
 	case m.Total > 0:
-		m.Held, m.Basis, m.Most = m.Total, total, report.Possible
+		m.Held, m.Basis, m.Most = m.Total, totalBasis, report.Possible
 	}
 	return m
 }

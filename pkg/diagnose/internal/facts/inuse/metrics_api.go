@@ -33,7 +33,7 @@ func memoryFromMetricsAPI(c *facts.Pod, k facts.Container) (m Memory) {
 	if amount, e, ok := usageFromMetricsAPI(c, k, corev1.ResourceMemory, workingSet); ok {
 		m.setAmount(&m.Total, uint64(amount.Value()), e)
 	}
-	return m.withEstimatedHeld(WorkingSet)
+	return m.withEstimatedUnreclaimable(WorkingSet)
 }
 
 func cpuFromMetricsAPI(c *facts.Pod, k facts.Container) (float64, report.Evidence, bool) {

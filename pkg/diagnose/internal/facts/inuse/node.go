@@ -13,15 +13,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// NodeFigures returns report rows with a node's CPU and memory usage, and their evidence.
-func NodeFigures(n *facts.Node) (figures []report.Figure, because []report.Evidence) {
+// NodeUsageFigures returns report rows with a node's CPU and memory usage, and their evidence.
+func NodeUsageFigures(n *facts.Node) (figures []report.Figure, evidence []report.Evidence) {
 	add := func(name string, used, all float64, text string, e ...report.Evidence) {
 		if all > 0 {
 			share := min(used/all, 1)
-			figures, because = append(figures, report.Figure{Name: name, Share: &share, Text: text}), append(because, e...)
+			figures, evidence = append(figures, report.Figure{Name: name, Share: &share, Text: text}), append(evidence, e...)
 		}
 	}
-	told := func(field string, value uint64) report.Evidence {
+	statsEvidence := func(field string, value uint64) report.Evidence {
 		return report.Evidence{Source: nodepressure.StatsSource, Field: field, Value: fmt.Sprint(value), Means: "what the node uses"}
 	}
 	var capacity corev1.ResourceList
@@ -31,16 +31,16 @@ func NodeFigures(n *facts.Node) (figures []report.Figure, because []report.Evide
 	stats, _ := n.Stats()
 	if cpu := stats.Node.CPU; cpu != nil && cpu.NanoCores != nil {
 		used, all := float64(*cpu.NanoCores)/1e9, capacity.Cpu().AsApproximateFloat64()
-		add("cpu", used, all, fmt.Sprintf("%.2f of %g CPUs in use", used, all), told("node.cpu.usageNanoCores", *cpu.NanoCores))
+		add("cpu", used, all, fmt.Sprintf("%.2f of %g CPUs in use", used, all), statsEvidence("node.cpu.usageNanoCores", *cpu.NanoCores))
 	}
 	if m, all := stats.Node.Memory, uint64(max(capacity.Memory().Value(), 0)); m != nil && m.WorkingSet != nil {
-		add("memory", float64(*m.WorkingSet), float64(all), fmt.Sprintf("%s of %s in use now (working set)", check.Bytes(*m.WorkingSet), check.Bytes(all)), told("node.memory.workingSetBytes", *m.WorkingSet))
+		add("memory", float64(*m.WorkingSet), float64(all), fmt.Sprintf("%s of %s in use now (working set)", check.Bytes(*m.WorkingSet), check.Bytes(all)), statsEvidence("node.memory.workingSetBytes", *m.WorkingSet))
 	}
 	if f, e, ok := lowAllocatableFigure(n); ok {
-		figures, because = append(figures, f), append(because, e...)
+		figures, evidence = append(figures, f), append(evidence, e...)
 	}
 	if load, e, ok := n.HighLoad(); ok {
-		figures, because = append(figures, load), append(because, e)
+		figures, evidence = append(figures, load), append(evidence, e)
 	}
 	info, _ := cgroup.ReadMeminfo(n.FS)
 	if free, ok := info["MemAvailable"]; ok {
@@ -48,11 +48,11 @@ func NodeFigures(n *facts.Node) (figures []report.Figure, because []report.Evide
 			n.FileEvidence("proc/meminfo", "MemAvailable", fmt.Sprintf("%d kB", free>>10), "memory available to programs"),
 			n.FileEvidence("proc/meminfo", "MemTotal", fmt.Sprintf("%d kB", info["MemTotal"]>>10), "all memory"))
 	}
-	return figures, because
+	return figures, evidence
 }
 
-// NearlyFull reports whether less than 3 % of the node's memory is left.
-func NearlyFull(n *facts.Node) bool {
+// NodeMemoryNearlyFull reports whether less than 3 % of the node's memory is left.
+func NodeMemoryNearlyFull(n *facts.Node) bool {
 	const little = 0.03
 	info, _ := cgroup.ReadMeminfo(n.FS)
 	if free, ok := info["MemAvailable"]; ok && float64(free) < little*float64(info["MemTotal"]) {
@@ -66,13 +66,13 @@ func NearlyFull(n *facts.Node) bool {
 	return all > 0 && float64(*stats.Node.Memory.WorkingSet) > (1-little)*all
 }
 
-// lowAllocatableFigure explains where a node's memory goes if less than three quarters of it is allocatable.
+// lowAllocatableFigure returns a report row that explains where a node's memory goes, if less than three quarters of it is allocatable.
 func lowAllocatableFigure(n *facts.Node) (report.Figure, []report.Evidence, bool) {
 	if n.Object == nil {
 		return report.Figure{}, nil, false
 	}
-	all, left := n.Object.Status.Capacity.Memory(), n.Object.Status.Allocatable.Memory()
-	if left.Sign() <= 0 || left.Value() >= all.Value()/4*3 {
+	capacity, allocatable := n.Object.Status.Capacity.Memory(), n.Object.Status.Allocatable.Memory()
+	if allocatable.Sign() <= 0 || allocatable.Value() >= capacity.Value()/4*3 {
 		return report.Figure{}, nil, false
 	}
 	rest := "reserved, or the eviction threshold"
@@ -81,6 +81,6 @@ func lowAllocatableFigure(n *facts.Node) (report.Figure, []report.Evidence, bool
 			rest = "in huge pages, or reserved"
 		}
 	}
-	return report.FigureNote.Row(fmt.Sprintf("%s of %s is allocatable; the rest is %s", check.Bytes(uint64(left.Value())), check.Bytes(uint64(all.Value())), rest)),
-		[]report.Evidence{n.APIEvidence("status.allocatable.memory", left.String(), ""), n.APIEvidence("status.capacity.memory", all.String(), "")}, true
+	return report.FigureNote.Row(fmt.Sprintf("%s of %s is allocatable; the rest is %s", check.Bytes(uint64(allocatable.Value())), check.Bytes(uint64(capacity.Value())), rest)),
+		[]report.Evidence{n.APIEvidence("status.allocatable.memory", allocatable.String(), ""), n.APIEvidence("status.capacity.memory", capacity.String(), "")}, true
 }

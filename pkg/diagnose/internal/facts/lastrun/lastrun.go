@@ -18,7 +18,7 @@ import (
 )
 
 // Record returns the runs recorded in the snapshot, or nil.
-var Record = facts.OfNode(func(n *facts.Node) *runs.Record {
+var Record = facts.MemoizePerNode(func(n *facts.Node) *runs.Record {
 	if n.Snap == nil {
 		return nil
 	}
@@ -45,7 +45,7 @@ type Run struct {
 	limit uint64
 }
 
-// Of returns the most informative recorded run of a container.
+// Of returns the most informative run of a container among those whose usage was recorded, in this pod or in an identical replica.
 func Of(c *facts.Pod, k facts.Container) (Run, bool) {
 	record := Record(c.Node)
 	if record == nil {
@@ -74,14 +74,15 @@ func (r Run) rank() (rank int) {
 	return rank
 }
 
-// ranInReplica reports whether a run is of a pod with the same workload, program, settings and resources.
+// ranInReplica reports whether a recorded run belongs to a pod of the same workload, whose container has the same image, command,
+// environment and resources as k.
 func ranInReplica(c *facts.Pod, k facts.Container, r Run) bool {
 	pods, _ := c.Snap.Pods()
 	i := slices.IndexFunc(pods, func(pod corev1.Pod) bool { return pod.UID == r.PodUID })
 	if i < 0 || c.Workload() == nil {
 		return false
 	}
-	if theirs := facts.NewUnreadPod(c.Node, &pods[i]).Workload(); theirs == nil || theirs.Object != c.Workload().Object {
+	if theirs := facts.NewPodWithoutCgroups(c.Node, &pods[i]).Workload(); theirs == nil || theirs.Object != c.Workload().Object {
 		return false
 	}
 	program := func(k facts.Container) corev1.Container {
@@ -112,13 +113,13 @@ func OfLastTermination(c *facts.Pod, k facts.Container) (Run, bool) {
 	return Run{}, false
 }
 
-// Evidence quotes a value of the run.
-func (r Run) Evidence(field, value, means string) report.Evidence {
-	return report.Evidence{Source: fmt.Sprintf("run:%s/%s/%s", r.Namespace, r.Pod, r.Container), Field: field, Value: check.Clip(value), Means: check.Clip(means)}
+// Evidence quotes a value from the recorded container run as evidence.
+func (r Run) Evidence(field, value, meaning string) report.Evidence {
+	return report.Evidence{Source: fmt.Sprintf("run:%s/%s/%s", r.Namespace, r.Pod, r.Container), Field: field, Value: check.Clip(value), Means: check.Clip(meaning)}
 }
 
-// CPU are the counters at the last sample that has them, and the time from the start to it.
-func (r Run) CPU() (cgroup.CPUCounters, time.Duration, bool) {
+// LastCPUCounters returns the CPU counters of the last sample that has them, and the run's age at that sample, or false if none has them.
+func (r Run) LastCPUCounters() (cgroup.CPUCounters, time.Duration, bool) {
 	for _, s := range slices.Backward(r.Samples) {
 		if c := s.CPU; c != nil {
 			return cgroup.CPUCounters{Periods: c.Periods, Throttled: c.Throttled, ThrottledUsec: c.ThrottledUsec, UsageUsec: c.UsageUsec, HasBandwidth: c.Periods > 0, HasUsage: true}, r.Age(s), true
@@ -134,9 +135,9 @@ type Grower struct {
 	Share float64
 }
 
-// LargestGrower returns the group of same-named processes whose memory grew most. It returns false if processes explain less than half of
-// the run's growth.
-func (r Run) LargestGrower() (Grower, bool) {
+// ProcessesWithMostGrowth returns the group of same-named processes whose memory grew most. It returns false if processes explain less
+// than half of the run's memory growth.
+func (r Run) ProcessesWithMostGrowth() (Grower, bool) {
 	grown, counts, total := map[string]uint64{}, map[string]int{}, uint64(0)
 	for _, p := range r.Processes {
 		bytes := p.Anon - min(p.Anon, p.AnonBefore)

@@ -27,7 +27,7 @@ type Shape struct {
 	Because   []report.Evidence
 }
 
-// peakUntil is the peak usage up to an age. It smooths out the sawtooth of garbage collection.
+// peakUntil returns the highest memory usage up to a time since the run's start. This smooths out the sawtooth of garbage collection.
 func (r Run) peakUntil(age time.Duration) uint64 {
 	most := r.Samples[0].Held
 	for _, s := range r.Samples {
@@ -53,59 +53,59 @@ func (r Run) KilledFarBelowLimit() bool {
 	return r.End != nil && r.End.Reason == facts.ReasonOOMKilled && r.limit > 0 && r.Peak <= r.limit/4*3
 }
 
-// unsampledRise is the shape of a run that was OOM-killed far below its limit. Steady growth explains the kill only if it covers half of
-// the remaining distance to the limit.
-func (r Run) unsampledRise(sampled Shape) Shape {
-	gap := max(r.Lasted()-r.Age(r.Last()), time.Second)
+// shapeWithUnsampledSpike classifies the memory usage of a run that was OOM-killed far below its limit. It keeps the sampled pattern if
+// that is startup, or growth fast enough to explain the kill. Otherwise it assumes a spike after the last sample, if one is possible.
+func (r Run) shapeWithUnsampledSpike(sampled Shape) Shape {
+	sinceLastSample := max(r.Lasted()-r.Age(r.Last()), time.Second)
 	switch {
 	case sampled.Kind == report.ShapeStartup:
 		return sampled
-	case sampled.Kind == report.ShapeGrowth && (r.Exact || sampled.PerSecond*gap.Seconds() >= float64(r.limit-r.Peak)/2):
+	case sampled.Kind == report.ShapeGrowth && (r.Exact || sampled.PerSecond*sinceLastSample.Seconds() >= float64(r.limit-r.Peak)/2):
 		return sampled
 	case r.Exact || len(r.Samples) < leastSamples: // with the kernel's peak, another limit must have caused the kill
 		return Shape{}
 	}
-	return r.withPeakEvidence(Shape{Kind: report.ShapeSpike, From: r.Last().Held, Over: gap, Unsampled: true})
+	return r.withPeakEvidence(Shape{Kind: report.ShapeSpike, From: r.Last().Held, Over: sinceLastSample, Unsampled: true})
 }
 
-// Shape classifies the run's memory usage as a spike, steady growth, a level or startup. For an OOM-killed run it also considers the limit,
-// because the samples may have missed the last rise.
+// Shape classifies the run's memory usage as a spike, steady growth, a plateau or startup. For an OOM-killed run it also considers the
+// limit, because the samples may have missed the last rise.
 func (r Run) Shape() Shape {
 	if r.KilledFarBelowLimit() {
-		return r.unsampledRise(r.sampledShape())
+		return r.shapeWithUnsampledSpike(r.sampledShape())
 	}
 	return r.sampledShape()
 }
 
 const leastSamples, leastSpan = 4, 10 * time.Second
 
-// sampledShape classifies the run's memory usage as a spike, steady growth, a level or startup, from its samples alone.
+// sampledShape classifies the run's memory usage as a spike, steady growth, a plateau or startup, from its samples alone.
 func (r Run) sampledShape() Shape {
 	begin, end := r.Age(r.Samples[0]), r.Age(r.Last())
 	if len(r.Samples) < leastSamples || r.Peak == 0 {
 		return Shape{}
 	}
 	span := end - begin
-	at := func(share float64) time.Duration { return begin + time.Duration(share*float64(span)) }
-	half, late := r.peakUntil(at(0.5)), r.peakUntil(at(0.75))
+	ageAt := func(share float64) time.Duration { return begin + time.Duration(share*float64(span)) }
+	peakByHalf, peakByThreeQuarters := r.peakUntil(ageAt(0.5)), r.peakUntil(ageAt(0.75))
 	// A run that was recorded late has grown from more than zero.
 	rise := r.Peak - min(r.Peak, r.Samples[0].Held)
 	pastStartup := end >= Startup || (r.probed && r.WasReady)
 	if r.probed && !r.WasReady && r.FromStart() {
 		pastStartup = false
 	}
-	base, flatFrom := r.peakBetween(at(0.7), at(0.85)), r.peakBetween(at(0.3), at(0.5))
+	base, flatFrom := r.peakBetween(ageAt(0.7), ageAt(0.85)), r.peakBetween(ageAt(0.3), ageAt(0.5))
 	flatBeforeEnd := base > 0 && flatFrom > 0 && base <= flatFrom+r.Peak/20
-	step := max(rise/8, r.Peak/50)
+	minGrowth := max(rise/8, r.Peak/50)
 
 	var s Shape
 	switch {
-	case span >= leastSpan && flatBeforeEnd && base <= r.Peak/4*3 && r.peakBetween(at(0.85), end) >= r.peakUntil(at(0.85)):
-		s = Shape{Kind: report.ShapeSpike, From: base, Over: max(end-r.lastAtMost(base+r.Peak/20), time.Second)}
-	case span >= leastSpan && half >= r.Peak-r.Peak/50:
-		return r.withPeakEvidence(Shape{Kind: report.ShapeLevel, From: half, Over: end - r.firstAtLeast(r.Peak-r.Peak/50)})
-	case pastStartup && span >= leastSpan && isSteadyGrowth(late-half, r.peakUntil(end)-late, step):
-		s = Shape{Kind: report.ShapeGrowth, From: half, Over: end - at(0.5)}
+	case span >= leastSpan && flatBeforeEnd && base <= r.Peak/4*3 && r.peakBetween(ageAt(0.85), end) >= r.peakUntil(ageAt(0.85)):
+		s = Shape{Kind: report.ShapeSpike, From: base, Over: max(end-r.lastAgeWithUsageAtMost(base+r.Peak/20), time.Second)}
+	case span >= leastSpan && peakByHalf >= r.Peak-r.Peak/50:
+		return r.withPeakEvidence(Shape{Kind: report.ShapeLevel, From: peakByHalf, Over: end - r.firstAgeWithUsageAtLeast(r.Peak-r.Peak/50)})
+	case pastStartup && span >= leastSpan && isSteadyGrowth(peakByThreeQuarters-peakByHalf, r.peakUntil(end)-peakByThreeQuarters, minGrowth):
+		s = Shape{Kind: report.ShapeGrowth, From: peakByHalf, Over: end - ageAt(0.5)}
 	case !pastStartup && r.FromStart() && r.End != nil:
 		s = Shape{Kind: report.ShapeStartup, Over: max(r.Lasted(), time.Second)}
 	default:
@@ -115,13 +115,13 @@ func (r Run) sampledShape() Shape {
 	return r.withPeakEvidence(s)
 }
 
-// isSteadyGrowth reports whether two equal spans each grew noticeably, and by a similar amount.
-func isSteadyGrowth(first, second, least uint64) bool {
-	return min(first, second) >= least/2 && first+second >= least && max(first, second) <= 3*min(first, second)
+// isSteadyGrowth reports whether the increases in two equally long intervals are similar, and add up to at least minGrowth.
+func isSteadyGrowth(first, second, minGrowth uint64) bool {
+	return min(first, second) >= minGrowth/2 && first+second >= minGrowth && max(first, second) <= 3*min(first, second)
 }
 
-// lastAtMost returns the run's age at the last sample whose memory usage was at most bytes, or 0.
-func (r Run) lastAtMost(bytes uint64) (age time.Duration) {
+// lastAgeWithUsageAtMost returns the run's age at the last sample whose memory usage was at most bytes, or 0.
+func (r Run) lastAgeWithUsageAtMost(bytes uint64) (age time.Duration) {
 	for _, s := range r.Samples {
 		if s.Held <= bytes {
 			age = r.Age(s)
@@ -130,8 +130,8 @@ func (r Run) lastAtMost(bytes uint64) (age time.Duration) {
 	return age
 }
 
-// firstAtLeast returns the run's age at the first sample whose memory usage reached bytes, or else at the last sample.
-func (r Run) firstAtLeast(bytes uint64) time.Duration {
+// firstAgeWithUsageAtLeast returns the run's age at the first sample whose memory usage reached bytes, or else at the last sample.
+func (r Run) firstAgeWithUsageAtLeast(bytes uint64) time.Duration {
 	for _, s := range r.Samples {
 		if s.Held >= bytes {
 			return r.Age(s)
@@ -147,9 +147,9 @@ func (r Run) withPeakEvidence(s Shape) Shape {
 	return s
 }
 
-// Points downsamples the run for a chart: the sample with the most memory in each of at most n equal intervals, and the last one, with CPU
-// usage and throttling.
-func (r Run) Points(n int) []report.RunPoint {
+// ChartPoints downsamples the run for a chart. It keeps the sample with the most memory in each of at most n equal intervals, and the last
+// sample. Each point also has the CPU usage and throttling since the previous point.
+func (r Run) ChartPoints(n int) []report.RunPoint {
 	width := r.Last().Millis/int64(n) + 1
 	var kept []runs.Sample
 	for i, s := range r.Samples {
@@ -177,7 +177,7 @@ func (r Run) Points(n int) []report.RunPoint {
 
 func roundToThousandths(v float64) float64 { return math.Round(v*1000) / 1000 }
 
-// IntervalPeaks are the highest usage in each of at most n equal parts of the samples. A part without a sample repeats the one before.
+// IntervalPeaks returns the peak memory usage in each of at most n equal intervals. An interval without a sample repeats the previous peak.
 func (r Run) IntervalPeaks(n int) []uint64 {
 	n = min(n, len(r.Samples))
 	levels, width := make([]uint64, n), r.Last().Millis/int64(n)+1

@@ -27,17 +27,18 @@ type Replay struct {
 	Crash error
 }
 
-// Try simulates the admission of a pod. It returns an error if the kubelet would not start.
-func (m ReplayInput) Try(pod node.Pod) (*Replay, error) {
+// SimulateAdmission starts a simulated kubelet from this state, and submits a pod to its CPU, Memory and Topology Manager. It returns an
+// error if the kubelet would not start.
+func (m ReplayInput) SimulateAdmission(pod node.Pod) (*Replay, error) {
 	n, err := m.Start()
 	if err != nil {
 		return nil, err
 	}
-	return m.TryOn(n, pod), nil
+	return m.SimulateAdmissionOn(n, pod), nil
 }
 
-// TryOn admits a pod on a node that has started.
-func (m ReplayInput) TryOn(n *node.Node, pod node.Pod) *Replay {
+// SimulateAdmissionOn submits a pod to the resource managers of a simulated kubelet that has already started, and changes its state.
+func (m ReplayInput) SimulateAdmissionOn(n *node.Node, pod node.Pod) *Replay {
 	r := &Replay{From: m, Pod: pod, Node: n}
 	r.Result, r.Crash = n.Admit(pod, &r.Trace)
 	return r
@@ -52,14 +53,14 @@ type Host struct {
 	PodsUnknown bool
 }
 
-// ManagerState returns the state of the CPU, Memory and Topology Manager for an admission replay: that of the running kubelet or, if
-// running is false, of one that has yet to start with this configuration.
+// ManagerState returns the state of the CPU, Memory and Topology Manager from which to simulate a pod's admission: that of the running
+// kubelet or, if running is false, that of a kubelet that has yet to start with this configuration.
 func (n *Node) ManagerState(running bool) (Host, error) {
 	_, podsErr := n.Snap.Pods()
 	h := Host{PodsUnknown: podsErr != nil}
 	allNone := n.Config.CPUManagerPolicy == "none" && n.Config.MemoryManagerPolicy == "None" && n.Config.TopologyManagerPolicy == "none"
-	starts := running || len(n.Config.CPUManagerPolicyOptions) == 0 // the policy none takes no options
-	if h.Unmanaged = n.ConfigErr == nil && allNone && starts; h.Unmanaged {
+	kubeletStarts := running || len(n.Config.CPUManagerPolicyOptions) == 0 // the policy none takes no options
+	if h.Unmanaged = n.ConfigErr == nil && allNone && kubeletStarts; h.Unmanaged {
 		return h, nil
 	}
 	var err error
@@ -117,26 +118,27 @@ type Admission struct {
 	FitKnown bool
 }
 
-// Admit replays the whole admission of a pod, as if the pods in gone had terminated.
-func (n *Node) Admit(h Host, pod *corev1.Pod, gone ...types.UID) (a Admission, err error) {
+// Admit simulates the kubelet's admission of a pod: node pressure, the resource managers, and then the resource fit check. It treats the
+// pods with the UIDs in terminated as already gone.
+func (n *Node) Admit(host Host, pod *corev1.Pod, terminated ...types.UID) (a Admission, err error) {
 	if a.Pressure = n.rejectingConditions(pod); len(a.Pressure) > 0 {
 		return a, nil
 	}
-	if !h.Unmanaged {
-		a.Managers, err = h.Try(n.NewPodDevices(node.Pod{Pod: pod}, gone...))
+	if !host.Unmanaged {
+		a.Managers, err = host.SimulateAdmission(n.WithCurrentDeviceHints(node.Pod{Pod: pod}, terminated...))
 		if err != nil || a.Managers.Crash != nil || !a.Managers.Result.Admit {
 			return a, err
 		}
 	}
-	a.Misfits, a.FitKnown = n.Misfits(pod, n.OtherActivePods(pod, gone...), n.Requests())
-	if a.FitKnown && h.PodsUnknown { // labels and taints can be judged without the other pods, but sums cannot
+	a.Misfits, a.FitKnown = n.FitFailures(pod, n.OtherActivePods(pod, terminated...), n.Requests())
+	if a.FitKnown && host.PodsUnknown { // labels and taints can be judged without the other pods, but sums cannot
 		a.FitKnown = slices.ContainsFunc(a.Misfits, func(m facts.Misfit) bool { return m.Predicate != facts.NodeResources })
 	}
 	return a, nil
 }
 
-// Rejection is the reason in the status of a rejected pod, and "" for an admitted one.
-func (a Admission) Rejection() string {
+// RejectionReason returns the status.reason that the kubelet would give the rejected pod, or "" if it admits the pod.
+func (a Admission) RejectionReason() string {
 	switch r := a.Managers; {
 	case len(a.Pressure) > 0:
 		return facts.ReasonEvicted
@@ -152,7 +154,7 @@ func (a Admission) Rejection() string {
 
 const unexpectedError = "UnexpectedAdmissionError"
 
-// MisfitReason is the reason that the kubelet gives for a failure of its fit check.
+// MisfitReason returns the status.reason, such as OutOfcpu or NodeAffinity, of a pod that fails the kubelet's fit check.
 func MisfitReason(m facts.Misfit) string {
 	if m.Predicate == facts.NodeResources {
 		return "OutOf" + string(m.Resource)
@@ -160,9 +162,9 @@ func MisfitReason(m facts.Misfit) string {
 	return string(m.Predicate)
 }
 
-// RejectionInPlaceOf returns the reason for which the kubelet would reject pod after old has terminated, or "" if it would admit it. old
-// may be nil. The error names the data that the replay lacks.
-func (n *Node) RejectionInPlaceOf(pod, old *corev1.Pod) (string, error) {
+// RejectionAsReplacement returns the reason for which the kubelet would reject pod after old has terminated, or "" if it would admit it.
+// old may be nil. The error names the data that the simulation lacks.
+func (n *Node) RejectionAsReplacement(pod, old *corev1.Pod) (string, error) {
 	h, err := n.ManagerState(true)
 	if err == nil && !h.Unmanaged {
 		_, err = h.Start()
@@ -173,14 +175,14 @@ func (n *Node) RejectionInPlaceOf(pod, old *corev1.Pod) (string, error) {
 	var gone []types.UID
 	if old != nil {
 		uid := cgroup.PodUID(old)
-		h.ReplayInput, gone = h.Without(uid), []types.UID{types.UID(uid)}
+		h.ReplayInput, gone = h.WithoutPod(uid), []types.UID{types.UID(uid)}
 	}
-	pod = n.NewPod(pod)
+	pod = n.AsNewlyCreatedPod(pod)
 	switch a, err := n.Admit(h, pod, gone...); {
 	case err != nil:
 		return "", err
-	case a.Rejection() != "":
-		return a.Rejection(), nil
+	case a.RejectionReason() != "":
+		return a.RejectionReason(), nil
 	case !a.FitKnown:
 		return "", errors.New("the node's allocatable or the requests of its pods are not known")
 	case !h.Unmanaged && n.DependsOnUnlocatedDevices(h.ReplayInput, pod, gone...):

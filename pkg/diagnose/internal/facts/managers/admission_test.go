@@ -22,7 +22,7 @@ func TestRejectionInPlaceOf(t *testing.T) {
 		want bool
 	}{{"6", b.Pod(), true}, {"6", nil, false}, {"7", b.Pod(), false}} {
 		pod := bundletest.Whole("b", 2, c.cpus)
-		if reason, err := managers.Of(n).RejectionInPlaceOf(&pod, c.old); err != nil || (reason == "") != c.want {
+		if reason, err := managers.Of(n).RejectionAsReplacement(&pod, c.old); err != nil || (reason == "") != c.want {
 			t.Errorf("%s CPUs, replacing %v: %q, %v", c.cpus, c.old != nil, reason, err)
 		}
 	}

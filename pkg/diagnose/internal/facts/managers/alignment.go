@@ -68,10 +68,10 @@ func numaName(id int) string { return fmt.Sprintf("NUMA %d", id) }
 const noNUMANode = -1
 
 // deviceCountTexts formats the number of devices of each resource on a NUMA node, such as "2 nvidia.com/gpu".
-func deviceCountTexts(devices []Device, node int) []string {
+func deviceCountTexts(devices []Device, numaNode int) []string {
 	var out []string
 	for group := range byResource(devices) {
-		if _, all := countDevices(group, node); all > 0 {
+		if _, all := countDevices(group, numaNode); all > 0 {
 			out = append(out, fmt.Sprintf("%d %s", all, check.Clip(group[0].Resource)))
 		}
 	}
@@ -79,30 +79,30 @@ func deviceCountTexts(devices []Device, node int) []string {
 }
 
 // countDevices returns the number of allocated devices and of all devices on a NUMA node.
-func countDevices(devices []Device, node int) (held, all int) {
+func countDevices(devices []Device, numaNode int) (allocated, total int) {
 	for _, d := range devices {
-		if slices.Contains(d.Nodes, node) || (node == noNUMANode && len(d.Nodes) == 0) {
-			all++
-			held += min(len(d.Holders), 1)
+		if slices.Contains(d.Nodes, numaNode) || (numaNode == noNUMANode && len(d.Nodes) == 0) {
+			total++
+			allocated += min(len(d.Holders), 1)
 		}
 	}
-	return held, all
+	return allocated, total
 }
 
-// MachineMap draws the CPUs, memory and devices of each NUMA node, as far as they are known.
-func (n *Node) MachineMap() []report.Figure {
+// MachineMapFigures returns report rows that show the use of CPUs, memory and devices on each NUMA node, or nil without a topology.
+func (n *Node) MachineMapFigures() []report.Figure {
 	m := n.CPUMap()
 	if m.topology == nil {
 		return nil
 	}
 	nodes := m.topology.NUMANodes
 	if len(nodes) > 4 || slices.ContainsFunc(nodes, func(node topology.NUMANode) bool { return len(m.drawCores(node)) > mapCells }) {
-		return n.machineTable(m)
+		return n.compactMachineFigures(m)
 	}
 	out := m.Figures(nodes)
 	var memory []string
 	for _, node := range nodes {
-		if used, all, ok := n.memoryOn(node.ID); ok {
+		if used, all, ok := n.numaMemoryUsage(node.ID); ok {
 			memory = append(memory, fmt.Sprintf("%s on NUMA %d", check.Bytes(all-used), node.ID))
 		}
 	}
@@ -112,8 +112,8 @@ func (n *Node) MachineMap() []report.Figure {
 	for group := range byResource(n.AllDevices()) {
 		var parts []string
 		for _, node := range nodes {
-			if held, all := countDevices(group, node.ID); all > 0 {
-				parts = append(parts, fmt.Sprintf("%d of %d on NUMA %d", all-held, all, node.ID))
+			if allocated, all := countDevices(group, node.ID); all > 0 {
+				parts = append(parts, fmt.Sprintf("%d of %d on NUMA %d", all-allocated, all, node.ID))
 			}
 		}
 		out = append(out, freeDevicesFigure(group, parts))
@@ -121,21 +121,22 @@ func (n *Node) MachineMap() []report.Figure {
 	return append(out, report.Figure{Name: "legend", Text: "one character per CPU; spaces separate cores"})
 }
 
-// freeDevicesFigure returns the report row of one resource's free devices: the counts per NUMA node in parts, then those without a known
-// NUMA node.
-func freeDevicesFigure(devices []Device, parts []string) report.Figure {
-	if held, all := countDevices(devices, noNUMANode); all > 0 {
+// freeDevicesFigure returns a report row with the free devices of one resource. perNUMANode are the formatted counts for each NUMA node,
+// to which it adds the devices without a known NUMA node.
+func freeDevicesFigure(devices []Device, perNUMANode []string) report.Figure {
+	if allocated, all := countDevices(devices, noNUMANode); all > 0 {
 		where := "without NUMA affinity"
 		if slices.ContainsFunc(devices, func(d Device) bool { return d.Unplaced }) {
 			where = "on unknown NUMA nodes"
 		}
-		parts = append(parts, fmt.Sprintf("%d of %d %s", all-held, all, where))
+		perNUMANode = append(perNUMANode, fmt.Sprintf("%d of %d %s", all-allocated, all, where))
 	}
-	return report.Figure{Name: "devices", Text: "free " + check.Clip(devices[0].Resource) + ": " + strings.Join(parts, ", ")}
+	return report.Figure{Name: "devices", Text: "free " + check.Clip(devices[0].Resource) + ": " + strings.Join(perNUMANode, ", ")}
 }
 
-// machineTable has one short row for each NUMA node of a large machine.
-func (n *Node) machineTable(m CPUMap) []report.Figure {
+// compactMachineFigures returns one short report row per NUMA node with its allocated CPUs, memory and devices. It is for machines that
+// are too large to draw CPU by CPU.
+func (n *Node) compactMachineFigures(m CPUMap) []report.Figure {
 	const cells, mostRows = 8, 16
 	out := []report.Figure{{Name: "legend", Text: "allocated/total; the bar shows exclusive and reserved CPUs"}}
 	if m.rest == unknownUse {
@@ -149,12 +150,12 @@ func (n *Node) machineTable(m CPUMap) []report.Figure {
 		if m.rest == unknownUse {
 			parts[0] = fmt.Sprintf("%s (%s)", check.Plural(size, "CPU"), check.Truncate(node.CPUs.String(), 24))
 		}
-		if used, all, ok := n.memoryOn(node.ID); ok {
+		if used, all, ok := n.numaMemoryUsage(node.ID); ok {
 			parts = append(parts, fmt.Sprintf("memory %.0f/%.0fGi", float64(used)/(1<<30), float64(all)/(1<<30)))
 		}
 		for group := range byResource(n.AllDevices()) {
-			if held, all := countDevices(group, node.ID); all > 0 {
-				parts = append(parts, fmt.Sprintf("%s %d/%d", check.Truncate(path.Base(group[0].Resource), 20), held, all))
+			if allocated, all := countDevices(group, node.ID); all > 0 {
+				parts = append(parts, fmt.Sprintf("%s %d/%d", check.Truncate(path.Base(group[0].Resource), 20), allocated, all))
 			}
 		}
 		full := (taken*cells + size - 1) / max(size, 1)
@@ -171,8 +172,8 @@ func (n *Node) machineTable(m CPUMap) []report.Figure {
 	return out
 }
 
-// memoryOn returns the Memory Manager's allocated and total allocatable memory on a NUMA node.
-func (n *Node) memoryOn(id int) (used, all uint64, ok bool) {
+// numaMemoryUsage returns the Memory Manager's allocated and total allocatable memory on a NUMA node.
+func (n *Node) numaMemoryUsage(id int) (used, all uint64, ok bool) {
 	if n.ConfigErr != nil || n.Config.MemoryManagerPolicy != "Static" {
 		return 0, 0, false
 	}
@@ -181,11 +182,12 @@ func (n *Node) memoryOn(id int) (used, all uint64, ok bool) {
 	return table.Allocatable - table.Free, table.Allocatable, ok && err == nil && table.Free <= table.Allocatable
 }
 
-// placementDevices are the node's devices, or those of the given pod.
+// placementDevices lists the node's devices for the report, with their NUMA nodes and owners. If only is not nil, it lists only the
+// devices allocated to that pod.
 func (n *Node) placementDevices(only *corev1.Pod) []report.PlacementDevice {
 	var out []report.PlacementDevice
 	for _, d := range n.AllDevices() {
-		if only != nil && !d.heldBy(only, "") {
+		if only != nil && !d.allocatedTo(only, "") {
 			continue
 		}
 		p := report.PlacementDevice{Resource: d.Resource, ID: d.ID, NUMANodes: d.Nodes, PositionUnknown: d.Unplaced, Source: d.Source}

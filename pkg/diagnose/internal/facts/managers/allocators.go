@@ -34,7 +34,7 @@ type OtherAllocator struct {
 }
 
 // OtherAllocatorOn looks for a driver's devices, then its pod, then its annotations.
-var OtherAllocatorOn = facts.OfNode(func(n *facts.Node) OtherAllocator {
+var OtherAllocatorOn = facts.MemoizePerNode(func(n *facts.Node) OtherAllocator {
 	for id := range draOf(n).devices {
 		if id.driver == cpuDriver {
 			return OtherAllocator{DRADriver, report.Evidence{Source: "api:resourceslices", Field: "spec.driver", Value: cpuDriver, Means: "publishes the node's CPUs"}, true}
@@ -42,13 +42,13 @@ var OtherAllocatorOn = facts.OfNode(func(n *facts.Node) OtherAllocator {
 	}
 	var suggested OtherAllocator
 	for i := range n.Pods {
-		if !facts.Active(&n.Pods[i]) {
+		if !facts.IsActivePod(&n.Pods[i]) {
 			continue
 		}
-		c := facts.NewUnreadPod(n, &n.Pods[i])
+		c := facts.NewPodWithoutCgroups(n, &n.Pods[i])
 		for _, k := range c.Containers() {
 			if claim, ok := CPUClaimOf(c, k); ok {
-				return OtherAllocator{DRADriver, claim.Because(), true}
+				return OtherAllocator{DRADriver, claim.AllocationEvidence(), true}
 			}
 			if by := allocatorOfImage(k.Image); by != Kubelet && k.Running() {
 				return OtherAllocator{by, c.PodField(k.Field("spec")+".image", k.Image, "assigns CPUs to the node's containers"), true}
@@ -100,26 +100,26 @@ func ReadCPUSet(c *facts.Pod, k facts.Container) (Observed, bool) {
 	return Observed{c, k, set, file}, ok && err == nil
 }
 
-// Because quotes the container's cpuset file as evidence.
-func (o Observed) Because() report.Evidence {
+// Evidence quotes the container's cpuset file as evidence.
+func (o Observed) Evidence() report.Evidence {
 	return o.Pod.FileEvidence(o.File, "", o.CPUs.String(), "the cpuset of container "+o.Name+" of pod "+o.Pod.Object.Name)
 }
 
-// withoutGaps returns a copy of the node that discards gaps, for optional reads.
-func withoutGaps(n *facts.Node) *facts.Node {
+// withoutGapRecording returns a copy of the node whose failed reads are not reported as missing data. Use it for optional reads.
+func withoutGapRecording(n *facts.Node) *facts.Node {
 	quiet := *n
 	quiet.Gaps = &gap.Log{}
 	return &quiet
 }
 
 // allObserved are the cpusets of the node's containers that were read.
-var allObserved = facts.OfNode(func(n *facts.Node) []Observed {
+var allObserved = facts.MemoizePerNode(func(n *facts.Node) []Observed {
 	var out []Observed
-	quiet := withoutGaps(n)
+	quiet := withoutGapRecording(n)
 	for i := range n.Pods {
 		c := facts.NewPod(quiet, &n.Pods[i])
 		for _, k := range c.Containers() {
-			if o, ok := ReadCPUSet(c, k); ok && facts.Active(c.Object) {
+			if o, ok := ReadCPUSet(c, k); ok && facts.IsActivePod(c.Object) {
 				out = append(out, o)
 			}
 		}
@@ -127,8 +127,8 @@ var allObserved = facts.OfNode(func(n *facts.Node) []Observed {
 	return out
 })
 
-// Neighbors returns the node's other containers whose cpusets overlap this one, and the number of containers compared.
-func (o Observed) Neighbors() (sharing []Observed, compared int) {
+// OverlappingContainers returns the node's other containers whose cpusets overlap this container's, and the number of containers compared.
+func (o Observed) OverlappingContainers() (sharing []Observed, compared int) {
 	for _, other := range allObserved(o.Pod.Node) {
 		if other.Pod.UID == o.Pod.UID && other.Name == o.Name {
 			continue
@@ -140,56 +140,56 @@ func (o Observed) Neighbors() (sharing []Observed, compared int) {
 	return sharing, compared
 }
 
-// Confined returns the cpuset of a container that an allocator other than the kubelet has narrowed, and that allocator. Under the none
-// policy the kubelet writes no cpuset, so a container has all CPUs of its pod's cgroup.
-func Confined(c *facts.Pod, k facts.Container) (Observed, Allocator, bool) {
+// RestrictedByOtherAllocator returns a container's cpuset and the component that narrowed it, if that is not the kubelet. Under the none
+// policy the kubelet writes no cpuset, so a container normally has all CPUs of its pod's cgroup.
+func RestrictedByOtherAllocator(c *facts.Pod, k facts.Container) (Observed, Allocator, bool) {
 	if static, known := c.StaticCPU(); static || (!known && OtherAllocatorOn(c.Node).Allocator == Kubelet) {
 		return Observed{}, Kubelet, false
 	}
 	quiet := *c
-	quiet.Node = withoutGaps(c.Node)
-	o, read := ReadCPUSet(&quiet, k)
+	quiet.Node = withoutGapRecording(c.Node)
+	observed, read := ReadCPUSet(&quiet, k)
 	if !read {
 		return Observed{}, Kubelet, false
 	}
-	o.Pod = c
-	all, err := c.Groups.Pod.CPUSetCPUsEffective()
+	observed.Pod = c
+	podCPUs, err := c.Groups.Pod.CPUSetCPUsEffective()
 	if c.GroupsErr != nil || err != nil {
 		if topo, err := c.Topology(); err == nil {
-			all = topo.AllCPUs()
+			podCPUs = topo.AllCPUs()
 		}
 	}
-	switch by := OtherAllocatorOn(c.Node).Allocator; {
-	case all.Difference(o.CPUs).IsEmpty():
+	switch allocator := OtherAllocatorOn(c.Node).Allocator; {
+	case podCPUs.Difference(observed.CPUs).IsEmpty():
 		return Observed{}, Kubelet, false
 	case c.Partitioned():
-		return o, CRIO, true
-	case by != Kubelet:
-		return o, by, true
+		return observed, CRIO, true
+	case allocator != Kubelet:
+		return observed, allocator, true
 	}
 	// A limit on all pods, such as systemd's AllowedCPUs, gives every container the same set.
-	return o, Unidentified, slices.ContainsFunc(allObserved(c.Node), func(other Observed) bool { return other.CPUs != o.CPUs })
+	return observed, Unidentified, slices.ContainsFunc(allObserved(c.Node), func(other Observed) bool { return other.CPUs != observed.CPUs })
 }
 
-// pinnedByOtherAllocator finds exclusive CPUs that the kubelet did not assign: those of a claim, or no more than the container requests and
-// in no other container's cpuset.
+// pinnedByOtherAllocator returns a container's exclusive CPUs if the kubelet did not assign them. A cpuset is exclusive if it matches
+// a DRA claim, or if it is no larger than the CPU request and overlaps no other container's.
 func pinnedByOtherAllocator(c *facts.Pod, k facts.Container) (Pinned, bool) {
-	o, by, confined := Confined(c, k)
-	if !confined || by == CRIO {
+	observed, allocator, confined := RestrictedByOtherAllocator(c, k)
+	if !confined || allocator == CRIO {
 		return Pinned{}, false
 	}
-	p := Pinned{Container: k, CPUs: o.CPUs, Because: []report.Evidence{o.Because()}, Confidence: report.Likely, By: by}
+	p := Pinned{Container: k, CPUs: observed.CPUs, Because: []report.Evidence{observed.Evidence()}, Confidence: report.Likely, By: allocator}
 	if claim, ok := CPUClaimOf(c, k); ok {
-		p.Because, p.Confidence, p.By = append(p.Because, claim.Because()), report.Proven, DRADriver
-		return p, claim.Matches(o.CPUs)
+		p.Because, p.Confidence, p.By = append(p.Because, claim.AllocationEvidence()), report.Proven, DRADriver
+		return p, claim.Matches(observed.CPUs)
 	}
-	if int64(o.CPUs.Size()) > k.Resources.Requests.Cpu().MilliValue()/1000 {
+	if int64(observed.CPUs.Size()) > k.Resources.Requests.Cpu().MilliValue()/1000 {
 		return Pinned{}, false
 	}
-	if by != Unidentified {
+	if allocator != Unidentified {
 		p.Because = append(p.Because, OtherAllocatorOn(c.Node).Because)
 	}
-	sharing, compared := o.Neighbors()
+	sharing, compared := observed.OverlappingContainers()
 	return p, compared > 0 && len(sharing) == 0
 }
 

@@ -30,7 +30,7 @@ type CheckpointFault struct {
 	Format  string
 }
 
-// CheckpointFaults returns at most one fault for each manager.
+// CheckpointFaults returns why the kubelet could not restore the CPU or Memory Manager's checkpoint, with at most one entry for each.
 func (n *Node) CheckpointFaults() []CheckpointFault {
 	cpu, cpuErr := n.CPUState()
 	memory, memoryErr := n.MemoryState()
@@ -61,9 +61,9 @@ func (n *Node) CheckpointFaults() []CheckpointFault {
 	return out
 }
 
-// unsupportedFormat describes a format of the CPU Manager's checkpoint that this kubelet does not read
-// (cpumanager/state, restoreState): 1.37 reads 2, 3 and 4; 1.36 reads 2, and 3 with PodLevelResourceManagers;
-// 1.34 and 1.35 read 1 and 2. Format 4 repeats its content as format 2, with a second checksum.
+// unsupportedFormat describes a version of the CPU Manager's checkpoint if this kubelet cannot read it, and otherwise returns "".
+// In cpumanager/state (restoreState), 1.37 reads 2, 3 and 4; 1.36 reads 2, and 3 with PodLevelResourceManagers; 1.34 and 1.35 read 1 and 2.
+// Version 4 repeats its content as version 2, with a second checksum.
 func (n *Node) unsupportedFormat(version int, sums []checkpoint.Checksum) string {
 	badCompatibilityCopy := len(sums) > 1 && !sums[1].OK
 	switch r := n.Rules; {

@@ -77,6 +77,7 @@ type (
 	}
 )
 
+// readList decodes the items of the snapshot's cluster/NAME.json, a Kubernetes list object.
 func readList[T any](s *snapshot.Snapshot, name string) ([]T, error) {
 	data, err := s.CustomList(name)
 	if err != nil {
@@ -115,7 +116,7 @@ type dra struct {
 	claimsErr, slicesErr error
 }
 
-var draOf = facts.OfNode(func(n *facts.Node) dra {
+var draOf = facts.MemoizePerNode(func(n *facts.Node) dra {
 	d := dra{claims: map[string]*resourceClaim{}, devices: map[draDeviceID]sliceDevice{}}
 	var claims []resourceClaim
 	claims, d.claimsErr = readList[resourceClaim](n.Snap, "resourceclaims")
@@ -140,7 +141,7 @@ var draOf = facts.OfNode(func(n *facts.Node) dra {
 	return d
 })
 
-var deviceClassesOf = facts.OfNode(func(n *facts.Node) func() ([]deviceClass, error) {
+var deviceClassesOf = facts.MemoizePerNode(func(n *facts.Node) func() ([]deviceClass, error) {
 	return sync.OnceValues(func() ([]deviceClass, error) { return readList[deviceClass](n.Snap, "deviceclasses") })
 })
 
@@ -154,11 +155,11 @@ type Claim struct {
 }
 
 // Evidence quotes a field of the claim.
-func (c Claim) Evidence(field, value, means string) report.Evidence {
-	return report.Evidence{Source: "api:resourceclaims/" + c.Namespace + "/" + c.Name, Field: field, Value: value, Means: means}
+func (c Claim) Evidence(field, value, meaning string) report.Evidence {
+	return report.Evidence{Source: "api:resourceclaims/" + c.Namespace + "/" + c.Name, Field: field, Value: value, Means: meaning}
 }
 
-// ClaimsOf lists the claims that a container uses.
+// ClaimsOf lists the DRA ResourceClaims that a container uses, including the claim generated for its extended resources.
 func ClaimsOf(n *facts.Node, pod *corev1.Pod, k facts.Container) []Claim {
 	var out []Claim
 	for _, use := range k.Resources.Claims {
@@ -174,7 +175,7 @@ func ClaimsOf(n *facts.Node, pod *corev1.Pod, k facts.Container) []Claim {
 	return out
 }
 
-// PodClaims lists all claims of a pod. Those of network drivers are used by no container.
+// PodClaims lists all DRA ResourceClaims of a pod, including those that no container uses, such as the claims of network drivers.
 func PodClaims(n *facts.Node, pod *corev1.Pod) []Claim {
 	var out []Claim
 	for _, c := range pod.Spec.ResourceClaims {
@@ -236,14 +237,15 @@ func (c Claim) MissingClass(n *facts.Node) string {
 	return ""
 }
 
-// noteListGap records why a list of DRA objects lacks what a rule needs.
-func noteListGap(n *facts.Node, list string, err error, costs, permission string) {
+// recordDRAListGap records that a list of DRA objects is unread or incomplete. missingData says what is unknown as a result, and
+// permission is the RBAC permission needed to read the list.
+func recordDRAListGap(n *facts.Node, list string, err error, missingData, permission string) {
 	file := "cluster/" + list + ".json"
 	if err = cmp.Or(err, n.Snap.Partial(file)); err == nil || errors.Is(err, fs.ErrNotExist) {
-		n.Gaps.AddFailure(file, report.FailureNotCollected, "", costs, permission)
+		n.Gaps.AddFailure(file, report.FailureNotCollected, "", missingData, permission)
 		return
 	}
-	n.Gaps.AddError(file, err, costs, permission)
+	n.Gaps.AddError(file, err, missingData, permission)
 }
 
 // CPUClaim is what the CPU driver of DRA allocated to a container.
@@ -254,7 +256,7 @@ type CPUClaim struct {
 	CPUs cpuset.Set
 }
 
-// CPUClaimOf sums the container's claims of CPUs.
+// CPUClaimOf returns the CPUs that the DRA CPU driver allocated to a container, summed over its claims, or false if there are none.
 func CPUClaimOf(c *facts.Pod, k facts.Container) (CPUClaim, bool) {
 	var out CPUClaim
 	for _, claim := range ClaimsOf(c.Node, c.Object, k) {
@@ -288,8 +290,8 @@ func (c Claim) cpuCount(r allocatedDevice) int {
 	return int(min(max(amount.Value(), 0), cpuset.MaxCPUs))
 }
 
-// Because quotes the CPUs in the claim's status.allocation as evidence.
-func (c CPUClaim) Because() report.Evidence {
+// AllocationEvidence quotes the CPUs in the claim's status.allocation as evidence.
+func (c CPUClaim) AllocationEvidence() report.Evidence {
 	value := check.Plural(c.Count, "CPU")
 	if !c.CPUs.IsEmpty() {
 		value = "CPUs " + c.CPUs.String()

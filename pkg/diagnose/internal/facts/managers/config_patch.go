@@ -11,7 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// WithConfigPatch is the node after a merge patch of its kubelet's configuration, or nil. Pods with the same fix share it.
+// WithConfigPatch returns a copy of the node with a JSON merge patch applied to its kubelet configuration, or nil on failure. The result
+// is cached, because several pods can need the same patch.
 func (n *Node) WithConfigPatch(patch []byte) *Node {
 	after, known := n.edits[string(patch)]
 	if !known {

@@ -30,20 +30,21 @@ const (
 	unknownUse = "unknown"
 )
 
-// NewCPUMap assigns each holder a letter: its name's suffix if every name ends in a distinct letter, otherwise by alphabetical order.
+// NewCPUMap returns a map of the machine's CPUs, in which a letter stands for each pod or container with exclusive CPUs. The letter is
+// the suffix of its name if all names end in a distinct letter, such as "-a". Otherwise letters are assigned in the order of the names.
 func NewCPUMap(machine *topology.Topology, reserved cpuset.Set, holders []CPUHolder) CPUMap {
 	m := CPUMap{topology: machine, reserved: reserved, holders: slices.Clone(holders), rest: freeUse}
 	slices.SortStableFunc(m.holders, func(a, b CPUHolder) int { return strings.Compare(a.Name, b.Name) })
-	own := true
+	useSuffixes := true
 	var byName, byOrder []string
 	for i, h := range m.holders {
-		last := h.Name[strings.LastIndex(h.Name, "-")+1:]
-		distinctLetter := len(last) == 1 && strings.Contains(mapLetters, last) && !slices.Contains(byName, last)
-		own = own && distinctLetter
-		byName = append(byName, last)
+		suffix := h.Name[strings.LastIndex(h.Name, "-")+1:]
+		distinctLetter := len(suffix) == 1 && strings.Contains(mapLetters, suffix) && !slices.Contains(byName, suffix)
+		useSuffixes = useSuffixes && distinctLetter
+		byName = append(byName, suffix)
 		byOrder = append(byOrder, string(mapLetters[i%len(mapLetters)]))
 	}
-	if m.letters = byOrder; own {
+	if m.letters = byOrder; useSuffixes {
 		m.letters = byName
 	}
 	return m
@@ -75,8 +76,8 @@ func (m CPUMap) Figure(node topology.NUMANode) report.Figure {
 	return f
 }
 
-// Free is how many CPUs of a NUMA node are neither reserved nor exclusive.
-func (m CPUMap) Free(node topology.NUMANode) int { return m.unassigned(node.CPUs).Size() }
+// FreeCPUCount returns the number of CPUs of a NUMA node that are neither reserved nor exclusive.
+func (m CPUMap) FreeCPUCount(node topology.NUMANode) int { return m.unassigned(node.CPUs).Size() }
 
 // unassigned are the CPUs of a set that are neither reserved nor exclusive.
 func (m CPUMap) unassigned(cpus cpuset.Set) cpuset.Set {
@@ -86,8 +87,8 @@ func (m CPUMap) unassigned(cpus cpuset.Set) cpuset.Set {
 	return cpus.Difference(m.reserved)
 }
 
-// Row draws the whole machine on one line, with bars between NUMA nodes. It returns false if that is too wide.
-func (m CPUMap) Row() (report.Figure, bool) {
+// WholeMachineFigure draws all CPUs of the machine in one report row, with "|" between NUMA nodes. It returns false if that is too wide.
+func (m CPUMap) WholeMachineFigure() (report.Figure, bool) {
 	if m.topology == nil {
 		return report.Figure{}, false
 	}
@@ -102,12 +103,12 @@ func (m CPUMap) Row() (report.Figure, bool) {
 	f := report.Figure{Name: "CPUs", Marks: strings.Join(nodes, " | ")}
 	f.Text = m.legend(cpus, false)
 	if len(nodes) > 1 {
-		f.Text = fmt.Sprintf("NUMA %s; %s", facts.IDList(ids), f.Text)
+		f.Text = fmt.Sprintf("NUMA %s; %s", facts.FormatIDList(ids), f.Text)
 	}
 	return f, len(f.Marks) <= mapCells
 }
 
-// drawCores draws the cores of a NUMA node, separated by spaces.
+// drawCores returns one character for each CPU of a NUMA node, with a space between cores.
 func (m CPUMap) drawCores(node topology.NUMANode) string {
 	var out []string
 	for _, core := range m.topology.Cores {
@@ -118,8 +119,8 @@ func (m CPUMap) drawCores(node topology.NUMANode) string {
 	return strings.Join(out, " ")
 }
 
-// legend explains the characters of a map. If numbered, it also lists their CPU IDs.
-func (m CPUMap) legend(cpus cpuset.Set, numbered bool) string {
+// legend explains the characters that the CPU map uses for cpus, such as "R = reserved". If withIDs is set, it also lists their CPU IDs.
+func (m CPUMap) legend(cpus cpuset.Set, withIDs bool) string {
 	const named, longestList = 4, 11
 	var out []string
 	add := func(mark, use string, set cpuset.Set) {
@@ -130,28 +131,28 @@ func (m CPUMap) legend(cpus cpuset.Set, numbered bool) string {
 		if len(set.String()) > longestList {
 			which = check.Plural(set.Size(), "CPU")
 		}
-		if numbered {
+		if withIDs {
 			use += " (" + which + ")"
 		}
 		out = append(out, mark+" = "+use)
 	}
-	var here []int
-	var held cpuset.Set
+	var holderIndexes []int
+	var exclusive cpuset.Set
 	for i, h := range m.holders {
 		if !h.CPUs.Intersection(cpus).IsEmpty() {
-			here, held = append(here, i), held.Union(h.CPUs)
+			holderIndexes, exclusive = append(holderIndexes, i), exclusive.Union(h.CPUs)
 		}
 	}
-	add("R", "reserved", m.reserved.Difference(held))
-	shown := here
-	if len(here) > named {
-		shown = here[:named-1]
+	add("R", "reserved", m.reserved.Difference(exclusive))
+	shown := holderIndexes
+	if len(holderIndexes) > named {
+		shown = holderIndexes[:named-1]
 	}
 	for _, i := range shown {
 		add(m.letters[i], m.holders[i].Name, m.holders[i].CPUs)
-		held = held.Difference(m.holders[i].CPUs)
+		exclusive = exclusive.Difference(m.holders[i].CPUs)
 	}
-	add("other letters", check.Plural(len(here)-len(shown), "more pod"), held)
+	add("other letters", check.Plural(len(holderIndexes)-len(shown), "more pod"), exclusive)
 	add(m.unassignedMark(), m.rest, m.unassigned(cpus))
 	return strings.Join(out, ", ")
 }
@@ -164,48 +165,48 @@ func (m CPUMap) unassignedMark() string {
 	return "."
 }
 
-// Figures draws the NUMA nodes. If there are too many for an answer, it draws those that have exclusive CPUs.
+// Figures draws each NUMA node in one report row. If there are more than four, it draws three, preferring those with exclusive CPUs.
 func (m CPUMap) Figures(nodes []topology.NUMANode) []report.Figure {
 	const most = 4
-	left := len(nodes) - most
-	if left > 0 {
-		held := func(n topology.NUMANode) int {
+	omitted := len(nodes) - most
+	if omitted > 0 {
+		holderCount := func(n topology.NUMANode) int {
 			return len(slices.DeleteFunc(slices.Clone(m.holders), func(h CPUHolder) bool { return h.CPUs.Intersection(n.CPUs).IsEmpty() }))
 		}
 		nodes = slices.Clone(nodes)
-		slices.SortStableFunc(nodes, func(a, b topology.NUMANode) int { return min(held(b), 1) - min(held(a), 1) })
-		left++
+		slices.SortStableFunc(nodes, func(a, b topology.NUMANode) int { return min(holderCount(b), 1) - min(holderCount(a), 1) })
+		omitted++
 		nodes = nodes[:most-1]
 	}
 	var out []report.Figure
 	for _, n := range nodes {
 		out = append(out, m.Figure(n))
 	}
-	if left > 0 {
-		out = append(out, report.FigureOthers.Row(fmt.Sprintf("%d NUMA nodes: -o wide", left)))
+	if omitted > 0 {
+		out = append(out, report.FigureOthers.Row(fmt.Sprintf("%d NUMA nodes: -o wide", omitted)))
 	}
 	return out
 }
 
-// ExclusiveCPUSummary summarizes the exclusive and free CPUs, and draws the machine. The text is "" if they are unknown.
+// ExclusiveCPUSummary returns a sentence about the node's exclusive and free CPUs, "" if they are unknown, and report rows with a CPU map.
 func (n *Node) ExclusiveCPUSummary() (string, []report.Figure) {
 	m := n.CPUMap()
 	_, read := n.CPUCheckpoint()
-	held := cpuset.Set{}
+	exclusive := cpuset.Set{}
 	for _, h := range m.holders {
-		held = held.Union(h.CPUs)
+		exclusive = exclusive.Union(h.CPUs)
 	}
 	switch static, known := n.StaticCPU(); {
 	case !static && len(m.holders) > 0:
 		by := cmp.Or(OtherAllocatorOn(n.Node).Allocator, Unidentified)
-		return fmt.Sprintf("%s exclusive to %s, set by %s", check.Plural(held.Size(), "CPU"), check.Plural(len(m.holders), "pod"), by), n.MachineMap()
+		return fmt.Sprintf("%s exclusive to %s, set by %s", check.Plural(exclusive.Size(), "CPU"), check.Plural(len(m.holders), "pod"), by), n.MachineMapFigures()
 	case !static && known:
-		return "the kubelet allocates no exclusive CPUs (cpuManagerPolicy: none)", n.MachineMap()
+		return "the kubelet allocates no exclusive CPUs (cpuManagerPolicy: none)", n.MachineMapFigures()
 	case m.topology == nil || !known || !read:
-		return "", n.MachineMap()
+		return "", n.MachineMapFigures()
 	}
-	free := m.topology.AllCPUs().Difference(m.reserved).Difference(held)
-	text := fmt.Sprintf("%s exclusive to %s, %s free", check.Plural(held.Size(), "CPU"), check.Plural(len(m.holders), "pod"), check.Plural(free.Size(), "CPU"))
+	free := m.topology.AllCPUs().Difference(m.reserved).Difference(exclusive)
+	text := fmt.Sprintf("%s exclusive to %s, %s free", check.Plural(exclusive.Size(), "CPU"), check.Plural(len(m.holders), "pod"), check.Plural(free.Size(), "CPU"))
 	if len(m.holders) == 0 {
 		text = fmt.Sprintf("no pod has exclusive CPUs; %d available", free.Size())
 	}
@@ -215,11 +216,11 @@ func (n *Node) ExclusiveCPUSummary() (string, []report.Figure) {
 		}
 		text += " or reserved"
 	}
-	return text, append(n.MachineMap(), n.idleFigures()...)
+	return text, append(n.MachineMapFigures(), n.unusedAllocationFigures()...)
 }
 
-// idleFigures show CPUs that are allocated although no container is known to run on them.
-func (n *Node) idleFigures() []report.Figure {
+// unusedAllocationFigures returns a report note on exclusive CPUs that are allocated to completed init containers or to unlisted pods.
+func (n *Node) unusedAllocationFigures() []report.Figure {
 	inits, unlisted := n.HeldForInits(), cpuset.Set{}
 	for _, h := range n.UnlistedCPUHolders() {
 		unlisted = unlisted.Union(h.CPUs)
@@ -237,7 +238,7 @@ func (n *Node) idleFigures() []report.Figure {
 	return []report.Figure{report.FigureNote.Row(strings.Join(parts, "; "))}
 }
 
-// formatCPUs formats a set as "2 CPUs (ID 4-5)". It includes the count because a single ID reads like one.
+// formatCPUs formats a set as "2 CPUs (ID 4-5)". It includes the count because a single ID could be mistaken for a count.
 func formatCPUs(set cpuset.Set) string {
 	return fmt.Sprintf("%s (ID %s)", check.Plural(set.Size(), "CPU"), set)
 }
@@ -249,16 +250,17 @@ func (n *Node) CPURows() []report.Figure {
 	if m.topology == nil || (m.rest != freeUse && len(m.holders) == 0) {
 		return nil
 	}
-	return n.WithWholeMap(m.Figures(m.topology.NUMANodes))
+	return n.WithWholeMachineMap(m.Figures(m.topology.NUMANodes))
 }
 
-// WithWholeMap replaces per-NUMA-node maps with one of the whole machine, if it fits on a line and exclusive CPUs are possible.
-func (n *Node) WithWholeMap(figures []report.Figure) []report.Figure {
+// WithWholeMachineMap replaces the CPU maps among the report rows with a one-line map of the whole machine. It changes nothing if every
+// NUMA node is already drawn, if the line is too wide, or if the static CPU Manager's assignments are not known.
+func (n *Node) WithWholeMachineMap(figures []report.Figure) []report.Figure {
 	m := n.CPUMap()
 	if m.rest != freeUse {
 		return figures
 	}
-	row, fits := m.Row()
+	row, fits := m.WholeMachineFigure()
 	drawn := func(f report.Figure) bool { return f.Marks != "" }
 	rest := slices.DeleteFunc(slices.Clone(figures), drawn)
 	if !fits || len(figures)-len(rest) == len(m.topology.NUMANodes) {
@@ -285,8 +287,8 @@ func (n *Node) CPUMap() CPUMap {
 	return m
 }
 
-// HoldersFigures list the first few holders of exclusive CPUs, for a machine that cannot be drawn.
-func (n *Node) HoldersFigures() []report.Figure {
+// ExclusiveCPUOwnerFigures returns report rows that list the first few pods with exclusive CPUs. It is for a machine that cannot be drawn.
+func (n *Node) ExclusiveCPUOwnerFigures() []report.Figure {
 	if _, read := n.CPUCheckpoint(); !read {
 		return nil // cgroups show only some of the holders
 	}
@@ -306,12 +308,12 @@ func (n *Node) HoldersFigures() []report.Figure {
 func (n *Node) cpuHolders() []CPUHolder {
 	var holders []CPUHolder
 	for i := range n.Pods {
-		c := facts.NewPod(withoutGaps(n.Node), &n.Pods[i])
+		c := facts.NewPod(withoutGapRecording(n.Node), &n.Pods[i])
 		var all cpuset.Set
 		for _, k := range PinnedContainers(c) {
 			all = all.Union(k.CPUs)
 		}
-		if h, ok := InitHoldOf(c); ok && facts.Active(c.Object) {
+		if h, ok := InitContainerCPUsOf(c); ok && facts.IsActivePod(c.Object) {
 			all = all.Union(h.CPUs)
 		}
 		if !all.IsEmpty() {
@@ -330,7 +332,7 @@ func (m CPUMap) drawCPUs(cpus cpuset.Set) string {
 	return b.String()
 }
 
-// mark returns a CPU's map character: its holder's letter, R if it is reserved, and otherwise "." or "?".
+// mark returns a CPU's character in the map: the letter of the pod that owns it, R if it is reserved, and otherwise "." or "?".
 func (m CPUMap) mark(cpu int) string {
 	for i, h := range m.holders {
 		if h.CPUs.Contains(cpu) {

@@ -22,7 +22,7 @@ func TestLettersOfHolders(t *testing.T) {
 		{"a/x-b", "b/x-b", "RR aa | bb ..", "a = a/x-b, b = b/x-b"},
 	} {
 		m := NewCPUMap(machine, cpuset.Of(0, 1), []CPUHolder{{c.last, cpuset.Of(2, 3)}, {c.first, cpuset.Of(4, 5)}})
-		if f, fits := m.Row(); !fits || f.Marks != c.marks || f.Text != "NUMA 0-1; R = reserved, "+c.text+", . = free" {
+		if f, fits := m.WholeMachineFigure(); !fits || f.Marks != c.marks || f.Text != "NUMA 0-1; R = reserved, "+c.text+", . = free" {
 			t.Errorf("%q %q", f.Marks, f.Text)
 		}
 	}

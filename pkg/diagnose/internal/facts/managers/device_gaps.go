@@ -14,23 +14,23 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// NoteDeviceGaps records why the NUMA nodes of these resources' devices are unknown.
-func (n *Node) NoteDeviceGaps(resources []string) {
-	costs, file := "the NUMA nodes of "+check.Join(resources), n.FilePath(deviceplugin.CheckpointPath)
+// RecordDeviceGaps records, as missing data, why the NUMA nodes of these extended resources' devices are unknown.
+func (n *Node) RecordDeviceGaps(resources []string) {
+	missingData, file := "the NUMA nodes of "+check.Join(resources), n.FilePath(deviceplugin.CheckpointPath)
 	switch err := n.plugins().err; {
 	case errors.Is(err, fs.ErrNotExist):
-		n.Gaps.AddFailure(file, report.FailureNotFound, "the node has no checkpoint of the device manager", costs, "")
+		n.Gaps.AddFailure(file, report.FailureNotFound, "the node has no checkpoint of the device manager", missingData, "")
 	case err != nil && facts.IsAbsent(err):
-		n.Gaps.AddError(file, err, costs, "the debug pod")
+		n.Gaps.AddError(file, err, missingData, "the debug pod")
 	case err != nil:
-		n.Gaps.AddError(file, err, costs, "")
+		n.Gaps.AddError(file, err, missingData, "")
 	default:
-		n.Gaps.AddText(n.FilePath(deviceplugin.PCIDevices), "the kubelet records the NUMA node only of allocated devices, and sysfs does not locate the free ones", costs, "")
+		n.Gaps.AddText(n.FilePath(deviceplugin.PCIDevices), "the kubelet records the NUMA node only of allocated devices, and sysfs does not locate the free ones", missingData, "")
 	}
 }
 
-// NotePositionGaps records a gap for the devices whose NUMA alignment cannot be checked.
-func (n *Node) NotePositionGaps(devices []Device) {
+// RecordDeviceNUMAGaps records, as missing data, why the NUMA alignment of a device cannot be checked on a machine with several NUMA nodes.
+func (n *Node) RecordDeviceNUMAGaps(devices []Device) {
 	if topo, err := n.Topology(); err != nil || topo.NumNUMANodes < 2 {
 		return
 	}
@@ -38,20 +38,20 @@ func (n *Node) NotePositionGaps(devices []Device) {
 		if len(d.Nodes) > 0 {
 			continue
 		}
-		costs := "the NUMA alignment of " + check.Clip(d.Resource)
+		missingData := "the NUMA alignment of " + check.Clip(d.Resource)
 		if d.DRA && draOf(n.Node).slicesErr != nil {
-			noteListGap(n.Node, "resourceslices", draOf(n.Node).slicesErr, costs, "list resourceslices")
+			recordDRAListGap(n.Node, "resourceslices", draOf(n.Node).slicesErr, missingData, "list resourceslices")
 		} else if d.DRA {
-			n.Gaps.AddText("resourceslices of "+check.Clip(d.Resource), "the driver publishes no known attribute for the device's NUMA node", costs, "")
+			n.Gaps.AddText("resourceslices of "+check.Clip(d.Resource), "the driver publishes no known attribute for the device's NUMA node", missingData, "")
 		} else if d.Unplaced {
-			n.NoteDeviceGaps([]string{check.Clip(d.Resource)})
+			n.RecordDeviceGaps([]string{check.Clip(d.Resource)})
 		} else if nodes, _, ok := n.pciNUMANodes(d.ID); ok && len(nodes) == 0 {
-			n.Gaps.AddText(n.FilePath(deviceplugin.PCIDevices+"/*/numa_node"), "numa_node is -1: the firmware or hypervisor reports no NUMA node", costs, "")
+			n.Gaps.AddText(n.FilePath(deviceplugin.PCIDevices+"/*/numa_node"), "numa_node is -1: the firmware or hypervisor reports no NUMA node", missingData, "")
 		}
 	}
 }
 
-// UnreadAllocations names the devices, claims and NUMA alignment of a pod that the snapshot does not show, and records the gaps.
+// UnreadAllocations names the pod's devices, ResourceClaims and NUMA alignment that the snapshot lacks, and records the missing data.
 func UnreadAllocations(c *facts.Pod) []string {
 	n := Of(c.Node)
 	var out []string
@@ -62,12 +62,12 @@ func UnreadAllocations(c *facts.Pod) []string {
 		}
 	}
 	if len(out) > 0 {
-		n.NoteDeviceGaps(out)
+		n.RecordDeviceGaps(out)
 	}
 	for _, claim := range PodClaims(c.Node, c.Object) {
 		if !claim.Read && !claim.Missing {
 			out = append(out, "ResourceClaim "+claim.Name)
-			noteListGap(c.Node, "resourceclaims", draOf(c.Node).claimsErr, "the CPUs and devices of the pod's claims", "get resourceclaims")
+			recordDRAListGap(c.Node, "resourceclaims", draOf(c.Node).claimsErr, "the CPUs and devices of the pod's claims", "get resourceclaims")
 		}
 	}
 	for _, k := range c.Containers() {
@@ -83,7 +83,7 @@ func UnreadAllocations(c *facts.Pod) []string {
 	return out
 }
 
-// alignmentUnread reports that the node's sysfs was read, but not well enough to place the pod's exclusive CPUs.
+// alignmentUnread reports whether the pod has exclusive CPUs and the node's sysfs was read, but too incompletely to find their NUMA nodes.
 func alignmentUnread(c *facts.Pod) bool {
 	static, _ := c.StaticCPU()
 	exclusive := slices.ContainsFunc(c.Containers(), func(k facts.Container) bool {

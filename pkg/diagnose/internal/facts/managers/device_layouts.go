@@ -22,9 +22,9 @@ type DeviceLayout struct {
 // maxLayouts covers 16 devices on 2 NUMA nodes, 8 on 4, or 3 on 8.
 const maxLayouts = 200
 
-// DeviceLayouts returns every way in which the unlocated devices of a pod's resources may be spread over the NUMA nodes. It is nil if there
-// are too many ways, or the devices were not read.
-func (n *Node) DeviceLayouts(pod *corev1.Pod) []DeviceLayout {
+// PossibleDeviceLayouts returns every way in which the devices with an unknown NUMA node, of the resources that a pod requests, may be
+// spread over the NUMA nodes. It returns nil if there are too many ways, or the devices were not read.
+func (n *Node) PossibleDeviceLayouts(pod *corev1.Pod) []DeviceLayout {
 	topo, err := n.Topology()
 	if err != nil || !n.plugins().complete || n.plugins().saved != nil {
 		return nil
@@ -34,7 +34,7 @@ func (n *Node) DeviceLayouts(pod *corev1.Pod) []DeviceLayout {
 		nodes = append(nodes, node.ID)
 	}
 	layouts := []DeviceLayout{{Node: n}}
-	for _, name := range n.UnknownDevices(pod) {
+	for _, name := range n.ResourcesWithUnlocatedDevices(pod) {
 		var next []DeviceLayout
 		for _, l := range layouts {
 			ways := l.expandResource(name, nodes)
@@ -47,7 +47,8 @@ func (n *Node) DeviceLayouts(pod *corev1.Pod) []DeviceLayout {
 	return layouts
 }
 
-// expandResource returns one layout for each way to spread the unplaced devices of a resource over the NUMA nodes.
+// expandResource returns one layout for each way to spread a resource's devices with an unknown NUMA node over the given NUMA nodes. It
+// returns nil if there are too many ways.
 func (l DeviceLayout) expandResource(name string, nodes []int) []DeviceLayout {
 	unplaced, located := 0, false
 	for _, d := range l.plugins().all {
@@ -57,7 +58,7 @@ func (l DeviceLayout) expandResource(name string, nodes []int) []DeviceLayout {
 		located = located || (d.Resource == name && len(d.Nodes) > 0)
 	}
 	var out []DeviceLayout
-	for counts := range splits(unplaced, len(nodes)) {
+	for counts := range compositions(unplaced, len(nodes)) {
 		if len(out) == maxLayouts {
 			return nil
 		}
@@ -68,23 +69,23 @@ func (l DeviceLayout) expandResource(name string, nodes []int) []DeviceLayout {
 				parts = append(parts, fmt.Sprintf("%d on NUMA %d", count, nodes[i]))
 			}
 		}
-		out = append(out, l.withPositions(name, positions, strings.Join(parts, " + ")))
+		out = append(out, l.withAssumedNUMANodes(name, positions, strings.Join(parts, " + ")))
 	}
 	if !located {
-		out = append(out, l.withPositions(name, nil, "no NUMA affinity"))
+		out = append(out, l.withAssumedNUMANodes(name, nil, "no NUMA affinity"))
 	}
 	return out
 }
 
-// withPositions returns a copy of the layout in which a resource's unplaced devices are on the NUMA nodes in positions, one each. text
-// describes that assumption.
-func (l DeviceLayout) withPositions(name string, positions []int, text string) DeviceLayout {
+// withAssumedNUMANodes returns a copy of the layout that gives each of a resource's devices with an unknown NUMA node the next of
+// numaNodes. text describes that assumption.
+func (l DeviceLayout) withAssumedNUMANodes(name string, numaNodes []int, text string) DeviceLayout {
 	plugins := l.plugins()
 	plugins.all = slices.Clone(plugins.all)
 	for i := range plugins.all {
 		if d := &plugins.all[i]; d.Resource == name && d.Unplaced {
-			if d.Unplaced = false; len(positions) > 0 {
-				d.Nodes, positions = positions[:1], positions[1:]
+			if d.Unplaced = false; len(numaNodes) > 0 {
+				d.Nodes, numaNodes = numaNodes[:1], numaNodes[1:]
 			}
 		}
 	}
@@ -97,8 +98,8 @@ func (l DeviceLayout) withPositions(name string, positions []int, text string) D
 	return DeviceLayout{&n, text}
 }
 
-// splits yields each way to write total as a sum of parts numbers. The slice is reused.
-func splits(total, parts int) iter.Seq[[]int] {
+// compositions yields each way to write total as an ordered sum of parts non-negative integers. The yielded slice is reused.
+func compositions(total, parts int) iter.Seq[[]int] {
 	return func(yield func([]int) bool) {
 		counts := make([]int, parts)
 		var fill func(i, left int) bool

@@ -38,9 +38,9 @@ func (n *Node) readDevices() (*podresources.Resources, error) {
 	return r, nil
 }
 
-// WithDevices adds the device manager's topology hints to a pod. holds reports which pods still have their devices, and besides are further
-// devices in use. Devices with an unknown NUMA node give no hints.
-func (n *Node) WithDevices(p node.Pod, holds func(namespace, name string) bool, besides ...podresources.Device) node.Pod {
+// WithDeviceHints returns the pod with the Device Manager's topology hints. keepsDevices reports whether another pod still has its devices,
+// and alsoInUse are further allocated devices. Devices with an unknown NUMA node give no hints.
+func (n *Node) WithDeviceHints(p node.Pod, keepsDevices func(namespace, name string) bool, alsoInUse ...podresources.Device) node.Pod {
 	r, err := n.Devices()
 	if err != nil {
 		return p
@@ -53,26 +53,28 @@ func (n *Node) WithDevices(p node.Pod, holds func(namespace, name string) bool, 
 	for _, node := range topo.NUMANodes {
 		m.NUMANodes = append(m.NUMANodes, node.ID)
 	}
-	if hints, err := r.Hints(p.Pod, m, holds, besides...); err == nil {
+	if hints, err := r.Hints(p.Pod, m, keepsDevices, alsoInUse...); err == nil {
 		p.Devices = hints
 	}
 	return p
 }
 
-// NewPodDevices adds the device hints for a pod that is admitted now. All other pods keep their devices, except those in gone.
-func (n *Node) NewPodDevices(p node.Pod, gone ...types.UID) node.Pod {
-	holds := n.holdsBut(gone)
-	return n.WithDevices(p, func(namespace, name string) bool {
+// WithCurrentDeviceHints returns the pod with the device topology hints that it would get if it were admitted now. All other pods keep
+// their devices, except those with the UIDs in terminated.
+func (n *Node) WithCurrentDeviceHints(p node.Pod, terminated ...types.UID) node.Pod {
+	keepsDevices := n.keepsDevicesExcept(terminated)
+	return n.WithDeviceHints(p, func(namespace, name string) bool {
 		// A pod that is admitted again has its own devices. A copy of it has another UID.
 		own := namespace == p.Namespace && name == p.Name && slices.ContainsFunc(n.Pods, func(other corev1.Pod) bool { return types.UID(cgroup.PodUID(&other)) == p.UID })
-		return !own && holds(namespace, name)
+		return !own && keepsDevices(namespace, name)
 	})
 }
 
-func (n *Node) holdsBut(gone []types.UID) func(namespace, name string) bool {
+// keepsDevicesExcept returns a function that reports whether a pod keeps its devices. That is true unless its UID is in terminated.
+func (n *Node) keepsDevicesExcept(terminated []types.UID) func(namespace, name string) bool {
 	ended := map[types.NamespacedName]bool{}
 	for i := range n.Pods {
-		if other := &n.Pods[i]; len(gone) > 0 && slices.Contains(gone, types.UID(cgroup.PodUID(other))) {
+		if other := &n.Pods[i]; len(terminated) > 0 && slices.Contains(terminated, types.UID(cgroup.PodUID(other))) {
 			ended[types.NamespacedName{Namespace: other.Namespace, Name: other.Name}] = true
 		}
 	}
@@ -81,8 +83,8 @@ func (n *Node) holdsBut(gone []types.UID) func(namespace, name string) bool {
 	}
 }
 
-// AsksDevices reports whether a container of the pod has a limit for an extended resource.
-func AsksDevices(pod *corev1.Pod) bool {
+// RequestsExtendedResources reports whether a container of the pod has a limit for an extended resource.
+func RequestsExtendedResources(pod *corev1.Pod) bool {
 	for _, list := range [][]corev1.Container{pod.Spec.InitContainers, pod.Spec.Containers} {
 		for i := range list {
 			for name := range list[i].Resources.Limits {
@@ -102,12 +104,12 @@ func podResourcesCPUs(c *facts.Pod, name string) (cpuset.Set, bool) {
 	if err != nil {
 		return cpuset.Set{}, false
 	}
-	held, ok := r.Find(c.Object.Namespace, c.Object.Name, name)
-	if !ok || len(held.CPUs) == 0 {
+	container, ok := r.Find(c.Object.Namespace, c.Object.Name, name)
+	if !ok || len(container.CPUs) == 0 {
 		return cpuset.Set{}, false
 	}
 	var set cpuset.Set
-	for _, id := range held.CPUs {
+	for _, id := range container.CPUs {
 		if id < 0 || id >= cpuset.MaxCPUs || !set.Add(int(id)) {
 			return cpuset.Set{}, false
 		}
@@ -130,9 +132,9 @@ func PodResourcesEvidence(c *facts.Pod, name string, recorded cpuset.Set) []repo
 	return []report.Evidence{{Source: PodResourcesSource, Field: "list cpu_ids [" + name + "]", Value: set.String(), Means: means}}
 }
 
-// UnknownDevices are the extended resources that a pod requests and whose devices cannot all be located, so that the hints for them
-// cannot be replayed.
-func (n *Node) UnknownDevices(pod *corev1.Pod) []string {
+// ResourcesWithUnlocatedDevices returns the extended resources that a pod requests and for which the NUMA node of some device is unknown,
+// so that their topology hints cannot be simulated.
+func (n *Node) ResourcesWithUnlocatedDevices(pod *corev1.Pod) []string {
 	return slices.DeleteFunc(requestedDevices(pod), func(name string) bool {
 		plugins, listed := n.plugins(), false
 		for _, d := range plugins.all {
@@ -146,15 +148,16 @@ func (n *Node) UnknownDevices(pod *corev1.Pod) []string {
 	})
 }
 
-// InferredDevices are the resources of a pod for which the replay assumes that the plugin reports what sysfs does.
-func (n *Node) InferredDevices(pod *corev1.Pod) []string {
+// ResourcesWithInferredNUMANodes returns the extended resources that a pod requests and whose devices were located only through sysfs.
+// The simulation assumes that the device plugin reports the same NUMA nodes.
+func (n *Node) ResourcesWithInferredNUMANodes(pod *corev1.Pod) []string {
 	return slices.DeleteFunc(requestedDevices(pod), func(name string) bool {
 		return !slices.ContainsFunc(n.plugins().all, func(d Device) bool { return d.Resource == name && d.Inferred })
 	})
 }
 
-// ClaimedBy names what the scheduler would have to allocate for a new pod through DRA.
-func (n *Node) ClaimedBy(pod *corev1.Pod) []string {
+// DRARequestsOf names the claims and extended resources that the scheduler would have to allocate for a new pod through DRA.
+func (n *Node) DRARequestsOf(pod *corev1.Pod) []string {
 	var out []string
 	for _, c := range pod.Spec.ResourceClaims {
 		out = append(out, "claim "+check.Clip(c.Name))
@@ -169,9 +172,10 @@ func (n *Node) ClaimedBy(pod *corev1.Pod) []string {
 	return out
 }
 
-// DeviceCounts returns the free and total devices of a resource on each NUMA node. Devices of the pods in gone count as free.
-func (n *Node) DeviceCounts(name string, gone ...types.UID) (free, total map[int]uint64) {
-	holds := n.holdsBut(gone)
+// DeviceCounts returns the free and total devices of a resource by NUMA node. Devices of the terminated pods count as free. It returns nil
+// unless all devices are known, each on exactly one NUMA node.
+func (n *Node) DeviceCounts(name string, terminated ...types.UID) (free, total map[int]uint64) {
+	keepsDevices := n.keepsDevicesExcept(terminated)
 	for _, d := range n.plugins().all {
 		if d.Resource != name {
 			continue
@@ -185,14 +189,14 @@ func (n *Node) DeviceCounts(name string, gone ...types.UID) (free, total map[int
 		id := d.Nodes[0]
 		total[id]++
 		free[id]++
-		if slices.ContainsFunc(d.Holders, func(h DeviceHolder) bool { return holds(h.Namespace, h.Pod) }) {
+		if slices.ContainsFunc(d.Holders, func(h DeviceHolder) bool { return keepsDevices(h.Namespace, h.Pod) }) {
 			free[id]--
 		}
 	}
 	return free, total
 }
 
-// DeviceSource names where the holders of the plugins' devices were read.
+// DeviceSource returns the evidence source of device allocations: the PodResources API or the Device Manager's checkpoint.
 func (n *Node) DeviceSource() string {
 	if n.plugins().saved != nil {
 		return PodResourcesSource
@@ -200,7 +204,7 @@ func (n *Node) DeviceSource() string {
 	return n.Source(deviceplugin.CheckpointPath)
 }
 
-// requestedDevices are the resources of a pod that a device plugin may serve.
+// requestedDevices returns the sorted names of the resources in a pod's limits that a device plugin may serve.
 func requestedDevices(pod *corev1.Pod) []string {
 	var out []string
 	for _, k := range facts.ContainersOf(pod) {

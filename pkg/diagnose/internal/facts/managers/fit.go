@@ -11,24 +11,24 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// OtherActivePods returns the node's active pods, except pod and those in gone.
-func (n *Node) OtherActivePods(pod *corev1.Pod, gone ...types.UID) []*corev1.Pod {
+// OtherActivePods returns the node's active pods as the kubelet sees them, except pod and those with the UIDs in excluded.
+func (n *Node) OtherActivePods(pod *corev1.Pod, excluded ...types.UID) []*corev1.Pod {
 	var others []*corev1.Pod
 	for i := range n.Pods {
 		p := &n.Pods[i]
-		if !facts.Active(p) || p.UID == pod.UID {
+		if !facts.IsActivePod(p) || p.UID == pod.UID {
 			continue
 		}
-		if seen := KubeletPod(p).Pod; !slices.Contains(gone, seen.UID) {
+		if seen := KubeletPod(p).Pod; !slices.Contains(excluded, seen.UID) {
 			others = append(others, seen)
 		}
 	}
 	return others
 }
 
-// Misfits returns why the kubelet's fit check rejects a pod beside others, in the kubelet's order. known is false without the Node, or if
-// the result depends on a request that is invalid or overflows.
-func (n *Node) Misfits(pod *corev1.Pod, others []*corev1.Pod, requests Requests) (misfits []facts.Misfit, known bool) {
+// FitFailures returns why the kubelet's fit check rejects a pod on a node that runs others, in the kubelet's order. known is false without
+// the Node object, or if the result depends on a request that is invalid or overflows.
+func (n *Node) FitFailures(pod *corev1.Pod, others []*corev1.Pod, requests Requests) (misfits []facts.Misfit, known bool) {
 	if n.Object == nil {
 		n.Gaps.AddText("cluster/nodes.json", "the Node object was not collected", "whether the pod passes the kubelet's resource fit check", "get nodes")
 		return nil, false
@@ -46,8 +46,8 @@ func (n *Node) Misfits(pod *corev1.Pod, others []*corev1.Pod, requests Requests)
 	return misfits, uncountable == "" || len(misfits) > 0
 }
 
-// rejectingConditions returns the conditions for which the kubelet rejects a pod. Under pressure it admits only critical pods. Under memory
-// pressure alone it also admits those that are not BestEffort, or that tolerate it (eviction_manager.go, Admit).
+// rejectingConditions returns the node pressure conditions for which the kubelet rejects a pod. Under pressure it admits only critical
+// pods. Under MemoryPressure alone it also admits pods that are not BestEffort, or that tolerate the taint (eviction_manager.go, Admit).
 func (n *Node) rejectingConditions(pod *corev1.Pod) (conditions []corev1.NodeConditionType) {
 	if n.Object == nil || IsCritical(pod) {
 		return nil

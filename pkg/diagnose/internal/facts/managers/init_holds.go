@@ -19,9 +19,9 @@ type InitHold struct {
 	Because     []report.Evidence
 }
 
-// InitHoldOf returns the exclusive CPUs that remain allocated to a pod's completed init containers, and that its app containers do not
-// reuse.
-func InitHoldOf(c *facts.Pod) (InitHold, bool) {
+// InitContainerCPUsOf returns the exclusive CPUs that remain allocated to a pod's completed init containers, and that its app containers
+// do not reuse.
+func InitContainerCPUsOf(c *facts.Pod) (InitHold, bool) {
 	h := InitHold{Pod: c}
 	for _, k := range c.Containers() {
 		set, ok := c.OwnedCPUs(c.UID, k.Name)
@@ -47,14 +47,14 @@ func (h InitHold) Text() string {
 	return fmt.Sprintf("%s %s %s allocated to a completed init container of %s", check.Noun(h.CPUs.Size(), "CPU"), h.CPUs, check.Verb(h.CPUs.Size(), "stays", "stay"), h.Pod.Object.Name)
 }
 
-// InitHolds returns, for each active pod that has any, the exclusive CPUs that remain allocated to completed init containers.
-func (n *Node) InitHolds() []InitHold {
+// InitContainerCPUsByPod returns, for each active pod that has any, the exclusive CPUs that remain allocated to completed init containers.
+func (n *Node) InitContainerCPUsByPod() []InitHold {
 	var out []InitHold
 	for i := range n.Pods {
-		if !facts.Active(&n.Pods[i]) {
+		if !facts.IsActivePod(&n.Pods[i]) {
 			continue
 		}
-		if h, ok := InitHoldOf(facts.NewPod(n.Node, &n.Pods[i])); ok {
+		if h, ok := InitContainerCPUsOf(facts.NewPod(n.Node, &n.Pods[i])); ok {
 			out = append(out, h)
 		}
 	}
@@ -64,7 +64,7 @@ func (n *Node) InitHolds() []InitHold {
 // readInitContainerCPUs returns all CPUs that remain allocated only to completed init containers.
 func (n *Node) readInitContainerCPUs() cpuset.Set {
 	var all cpuset.Set
-	for _, h := range n.InitHolds() {
+	for _, h := range n.InitContainerCPUsByPod() {
 		all = all.Union(h.CPUs)
 	}
 	return all

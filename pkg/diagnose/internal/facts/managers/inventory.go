@@ -36,11 +36,11 @@ type Device struct {
 // DeviceHolder is a container of an active pod. Container is "" for a claim of the whole pod.
 type DeviceHolder struct{ Namespace, Pod, Container string }
 
-// Because quotes the device's ID and NUMA nodes as evidence.
-func (d Device) Because() report.Evidence {
+// Evidence quotes the device's ID and NUMA nodes as evidence.
+func (d Device) Evidence() report.Evidence {
 	means := "no NUMA affinity"
 	if len(d.Nodes) > 0 {
-		means = "NUMA node " + facts.IDList(d.Nodes)
+		means = "NUMA node " + facts.FormatIDList(d.Nodes)
 	}
 	return report.Evidence{Source: d.Source, Field: check.Clip(d.Resource), Value: check.Clip(d.ID), Means: means}
 }
@@ -77,6 +77,7 @@ func (n *Node) readPluginDevices() pluginDevices {
 
 type deviceKey struct{ resource, id string }
 
+// devicesFromPodResources lists the allocatable and allocated devices of a PodResources response, each with the containers that use it.
 func devicesFromPodResources(r *podresources.Resources) pluginDevices {
 	devices := map[deviceKey]*Device{}
 	for _, d := range r.Devices {
@@ -103,7 +104,8 @@ func sortedDevices(devices map[deviceKey]*Device) []Device {
 	return out
 }
 
-// devicesFromCheckpoint lists the healthy devices and those in use. The checkpoint has the NUMA nodes only of allocated ones.
+// devicesFromCheckpoint lists the healthy and the allocated devices in the Device Manager's checkpoint. That has the NUMA nodes only of
+// allocated devices, so the free ones are looked up in sysfs.
 func (n *Node) devicesFromCheckpoint(state deviceplugin.Checkpoint) []Device {
 	pods := map[string]*corev1.Pod{}
 	for i := range n.Pods {
@@ -120,7 +122,7 @@ func (n *Node) devicesFromCheckpoint(state deviceplugin.Checkpoint) []Device {
 	for _, e := range state.PodDeviceEntries {
 		// The kubelet releases the devices of terminated and deleted pods before it admits the next.
 		var holders []DeviceHolder
-		if pod := pods[e.PodUID]; pod != nil && facts.Active(pod) {
+		if pod := pods[e.PodUID]; pod != nil && facts.IsActivePod(pod) {
 			holders = []DeviceHolder{{pod.Namespace, pod.Name, e.ContainerName}}
 		} else if pod == nil && (n.PodsErr != nil || listErr != nil) {
 			holders = []DeviceHolder{{Pod: "UID " + check.Truncate(e.PodUID, 9), Container: e.ContainerName}}
@@ -143,7 +145,7 @@ func (n *Node) devicesFromCheckpoint(state deviceplugin.Checkpoint) []Device {
 	return all
 }
 
-// addAllocation adds the NUMA node and holders of a checkpoint entry to the device, and marks its position as known.
+// addAllocation adds the NUMA node and the owning containers of a checkpoint entry to the device, and marks its NUMA affinity as known.
 func (d *Device) addAllocation(node int, holders []DeviceHolder) {
 	d.Unplaced = false
 	if node != deviceplugin.NoAffinity && !slices.Contains(d.Nodes, node) {
@@ -170,7 +172,8 @@ func byResource(all []Device) iter.Seq[[]Device] {
 	}
 }
 
-// locateFreeDevices sets the NUMA nodes of a resource's free devices from sysfs, unless the allocated ones show that the plugin reports others.
+// locateFreeDevices sets the NUMA nodes of one resource's free devices from sysfs, unless the allocated devices show that the device
+// plugin disagrees with sysfs.
 func (n *Node) locateFreeDevices(devices []Device) {
 	var confirmed, contradicted, withAffinity, withoutAffinity bool
 	for _, d := range devices {
@@ -237,11 +240,11 @@ func (n *Node) gpuAddresses() map[string]string {
 	return out
 }
 
-// draDevices are those that the node's DRA drivers publish or have allocated, except CPUs.
+// draDevices returns the devices that the node's DRA drivers publish or have allocated, except CPUs, with the containers that use them.
 func (n *Node) draDevices() []Device {
 	published := draOf(n.Node).devices
 	devices := map[deviceKey]*Device{}
-	get := func(id draDeviceID) *Device {
+	getOrCreate := func(id draDeviceID) *Device {
 		key := deviceKey{id.driver, id.pool + "/" + id.name}
 		if devices[key] == nil {
 			d := &Device{Device: podresources.Device{Resource: id.driver, ID: id.name}, DRA: true, Source: "api:resourceslices"}
@@ -254,45 +257,45 @@ func (n *Node) draDevices() []Device {
 		return devices[key]
 	}
 	for id := range published {
-		get(id)
+		getOrCreate(id)
 	}
 	for i := range n.Pods {
 		pod := &n.Pods[i]
-		if !facts.Active(pod) {
+		if !facts.IsActivePod(pod) {
 			continue
 		}
-		hold := func(claims []Claim, container string) {
+		addHolder := func(claims []Claim, container string) {
 			for _, claim := range claims {
 				for _, r := range claim.results {
-					d := get(draDeviceID{r.Driver, r.Pool, r.Device})
-					if container != "" || !d.heldBy(pod, "") {
+					d := getOrCreate(draDeviceID{r.Driver, r.Pool, r.Device})
+					if container != "" || !d.allocatedTo(pod, "") {
 						d.Holders = append(d.Holders, DeviceHolder{pod.Namespace, pod.Name, container})
 					}
 				}
 			}
 		}
 		for _, k := range facts.ContainersOf(pod) {
-			hold(ClaimsOf(n.Node, pod, k), k.Name)
+			addHolder(ClaimsOf(n.Node, pod, k), k.Name)
 		}
-		hold(PodClaims(n.Node, pod), "")
+		addHolder(PodClaims(n.Node, pod), "")
 	}
 	maps.DeleteFunc(devices, func(key deviceKey, _ *Device) bool { return key.resource == cpuDriver })
 	return sortedDevices(devices)
 }
 
-// heldBy reports whether a container holds the device; with "", any of the pod.
-func (d Device) heldBy(pod *corev1.Pod, container string) bool {
+// allocatedTo reports whether the device is allocated to the named container of the pod, or to any of its containers if container is "".
+func (d Device) allocatedTo(pod *corev1.Pod, container string) bool {
 	return slices.ContainsFunc(d.Holders, func(h DeviceHolder) bool {
 		sameContainer := container == "" || h.Container == "" || h.Container == container
 		return h.Namespace == pod.Namespace && h.Pod == pod.Name && sameContainer
 	})
 }
 
-// DevicesOf are the devices of a container; with "", of the whole pod.
+// DevicesOf returns the devices allocated to the named container of the pod, or to the whole pod if container is "".
 func (n *Node) DevicesOf(pod *corev1.Pod, container string) []Device {
 	var out []Device
 	for _, d := range n.AllDevices() {
-		if d.heldBy(pod, container) {
+		if d.allocatedTo(pod, container) {
 			out = append(out, d)
 		}
 	}

@@ -42,10 +42,8 @@ type StartFault struct {
 	Nondeterministic bool
 }
 
-// findStartFaults finds all things on which the kubelet's next start fails: where it
-// would stop at the first, the later stages are tried as if that one were
-// mended. Checkpoints are judged here only by their content; whether they can
-// be read at all is kubelet-checkpoint-invalid's own question.
+// findStartFaults returns the errors on which the kubelet's next start would fail. The kubelet stops at its first error, but this goes on
+// where it can, as if that error were fixed. It checks the content of checkpoints; [Node.CheckpointFaults] covers unreadable ones.
 func (n *Node) findStartFaults() []StartFault {
 	if n.Name == "" {
 		return nil
@@ -62,8 +60,8 @@ func (n *Node) findStartFaults() []StartFault {
 	if !n.RulesExact {
 		minor = 0 // the gates of that version are not known
 	}
-	for _, i := range n.Config.Invalid(minor) {
-		faults = append(faults, StartFault{Kind: InvalidConfig, Field: i.Field, Value: i.Value, Message: i.Message})
+	for _, invalid := range n.Config.Invalid(minor) {
+		faults = append(faults, StartFault{Kind: InvalidConfig, Field: invalid.Field, Value: invalid.Value, Message: invalid.Message})
 	}
 	topo, topoErr := n.Topology()
 	if reserved := n.Config.ReservedSystemCPUs; topoErr == nil && !reserved.IsSubsetOf(topo.AllCPUs()) {
@@ -86,10 +84,10 @@ func (n *Node) findStartFaults() []StartFault {
 		n.Gaps.AddText("cluster/nodes.json", "the node's memory capacity is unknown", "whether reservedMemory matches the node's reservation", "get nodes")
 		return faults
 	}
-	return n.managerFaults(node.Config{Topology: n.withRecordedMemory(topo), Kubelet: n.Config, Reservation: list, Rules: n.Rules})
+	return n.managerFaults(node.Config{Topology: n.withMemoryFromCheckpoint(topo), Kubelet: n.Config, Reservation: list, Rules: n.Rules})
 }
 
-// fieldFaults are values that are not of their field's type.
+// fieldFaults returns a kubelet start error for each configuration field whose value has the wrong type.
 func fieldFaults(fields *kubeletconfig.FieldsError) []StartFault {
 	var faults []StartFault
 	for _, err := range fields.Fields {
@@ -102,7 +100,7 @@ func fieldFaults(fields *kubeletconfig.FieldsError) []StartFault {
 	return faults
 }
 
-// reservationFaults are amounts and thresholds that the kubelet cannot parse.
+// reservationFaults returns a kubelet start error for each reserved amount or eviction threshold that err reports as unparsable.
 func reservationFaults(err error) []StartFault {
 	list := []error{err}
 	if many, ok := err.(interface{ Unwrap() []error }); ok {
@@ -125,54 +123,55 @@ func reservationFaults(err error) []StartFault {
 
 var startErrors = signatures.Load("resource-managers-start")
 
-// managerFaults starts the managers again and again, without what failed.
+// managerFaults returns the errors on which the Topology, CPU and Memory Manager would fail to start. After each failure it disables the
+// manager or drops the checkpoint at fault and simulates the start again, to find further errors.
 func (n *Node) managerFaults(c node.Config) []StartFault {
 	var faults []StartFault
-	state, readable := n.startState()
+	state, readable := n.readableCheckpointState()
 	for range 8 { // each round takes one manager, option or state out
 		_, err := node.Start(c, state)
-		var start *node.StartError
-		if !errors.As(err, &start) {
+		var startErr *node.StartError
+		if !errors.As(err, &startErr) {
 			return faults
 		}
-		f := StartFault{Kind: InvalidCheckpoint, Stage: start.Stage, Nondeterministic: node.MayStart(err)}
-		for _, e := range start.Possible {
-			if e != nil && f.Message == "" {
-				f.Message = e.Error()
+		fault := StartFault{Kind: InvalidCheckpoint, Stage: startErr.Stage, Nondeterministic: node.MayStart(err)}
+		for _, e := range startErr.Possible {
+			if e != nil && fault.Message == "" {
+				fault.Message = e.Error()
 			}
 		}
-		about, _ := startErrors.Match(f.Message)
-		k := &c.Kubelet
-		switch start.Stage {
+		match, _ := startErrors.Match(fault.Message)
+		kubelet := &c.Kubelet
+		switch startErr.Stage {
 		case node.TopologyManager:
-			f.Kind, f.Field, f.Value = InvalidConfig, "topologyManagerPolicyOptions", Options(k.TopologyManagerPolicyOptions)
-			if about.Reason == "TooManyNUMANodes" {
-				f.Kind, f.Field, f.Value = TooManyNUMANodes, "topologyManagerPolicy", k.TopologyManagerPolicy
+			fault.Kind, fault.Field, fault.Value = InvalidConfig, "topologyManagerPolicyOptions", FormatOptions(kubelet.TopologyManagerPolicyOptions)
+			if match.Reason == "TooManyNUMANodes" {
+				fault.Kind, fault.Field, fault.Value = TooManyNUMANodes, "topologyManagerPolicy", kubelet.TopologyManagerPolicy
 			}
-			k.TopologyManagerPolicy = "none"
+			kubelet.TopologyManagerPolicy = "none"
 		case node.CPUManager:
-			f.Kind, f.Field, f.Value = InvalidConfig, "cpuManagerPolicyOptions", Options(k.CPUManagerPolicyOptions)
+			fault.Kind, fault.Field, fault.Value = InvalidConfig, "cpuManagerPolicyOptions", FormatOptions(kubelet.CPUManagerPolicyOptions)
 			switch {
 			case errors.Is(err, hint.ErrWouldHang):
-				f.Kind = WouldHang
-			case about.Reason == "UnknownPolicy":
-				f.Field, f.Value = "cpuManagerPolicy", k.CPUManagerPolicy
-			case about.Reason == "InvalidReservation":
-				f.Field, f.Value = CPUReservationField(k)
+				fault.Kind = WouldHang
+			case match.Reason == "UnknownPolicy":
+				fault.Field, fault.Value = "cpuManagerPolicy", kubelet.CPUManagerPolicy
+			case match.Reason == "InvalidReservation":
+				fault.Field, fault.Value = CPUReservationField(kubelet)
 			}
-			k.CPUManagerPolicy, k.CPUManagerPolicyOptions, state.CPU = "none", nil, nil
+			kubelet.CPUManagerPolicy, kubelet.CPUManagerPolicyOptions, state.CPU = "none", nil, nil
 		case node.MemoryManager:
-			f.Kind, f.Field, f.Value = InvalidConfig, "memoryManagerPolicy", k.MemoryManagerPolicy
+			fault.Kind, fault.Field, fault.Value = InvalidConfig, "memoryManagerPolicy", kubelet.MemoryManagerPolicy
 			switch {
-			case about.Reason == "InvalidReservedMemory":
-				f.Field, f.Value = "reservedMemory", reservedMemoryText(k.ReservedMemory)
-			case k.MemoryManagerPolicy == "Static":
-				f.Kind, f.Field, f.Value = ReservedMemoryMismatch, "reservedMemory", reservedMemoryText(k.ReservedMemory)
+			case match.Reason == "InvalidReservedMemory":
+				fault.Field, fault.Value = "reservedMemory", reservedMemoryText(kubelet.ReservedMemory)
+			case kubelet.MemoryManagerPolicy == "Static":
+				fault.Kind, fault.Field, fault.Value = ReservedMemoryMismatch, "reservedMemory", reservedMemoryText(kubelet.ReservedMemory)
 			}
-			k.MemoryManagerPolicy, state.Memory = "None", nil
+			kubelet.MemoryManagerPolicy, state.Memory = "None", nil
 		case node.CPUManagerStart:
-			f.Field = "cpu_manager_state"
-			if state.CPUPolicy != k.CPUManagerPolicy {
+			fault.Field = "cpu_manager_state"
+			if state.CPUPolicy != kubelet.CPUManagerPolicy {
 				readable.cpu = false // said by the file's own check
 			}
 			state.CPU = nil
@@ -180,27 +179,27 @@ func (n *Node) managerFaults(c node.Config) []StartFault {
 				continue
 			}
 		case node.MemoryManagerStart:
-			f.Field = "memory_manager_state"
-			skip := !readable.memory || state.MemoryPolicy != k.MemoryManagerPolicy || !n.memoryKnown(c.Topology)
+			fault.Field = "memory_manager_state"
+			skip := !readable.memory || state.MemoryPolicy != kubelet.MemoryManagerPolicy || !n.numaMemoryKnown(c.Topology)
 			state.Memory = nil
 			if skip {
 				continue
 			}
 		}
-		if start.Stage == node.TopologyManager && about.Reason == "NUMADistancesMissing" && !n.distancesKnown(c.Topology) {
+		if startErr.Stage == node.TopologyManager && match.Reason == "NUMADistancesMissing" && !n.numaDistancesKnown(c.Topology) {
 			n.Gaps.AddText(n.FilePath("sys/devices/system/node/node*/distance"), "not collected", "whether the kubelet finds the distances that prefer-closest-numa-nodes needs", "the debug pod")
 			continue
 		}
-		faults = append(faults, f)
+		faults = append(faults, fault)
 	}
 	return faults
 }
 
 type readableStates struct{ cpu, memory bool }
 
-// startState is what of the checkpoints can be read; the rest is as if there
-// were no file.
-func (n *Node) startState() (node.State, readableStates) {
+// readableCheckpointState returns the managers' state from the checkpoints that can be read, and which ones those are. An unreadable
+// checkpoint is treated as absent.
+func (n *Node) readableCheckpointState() (node.State, readableStates) {
 	var s node.State
 	state, err := n.recordedState()
 	var r readableStates
@@ -213,16 +212,18 @@ func (n *Node) startState() (node.State, readableStates) {
 	return s, r
 }
 
-func CPUReservationField(k *kubeletconfig.Config) (field, value string) {
-	if !k.ReservedSystemCPUs.IsEmpty() {
-		return "reservedSystemCPUs", k.ReservedSystemCPUs.String()
+// CPUReservationField returns the kubelet configuration field that reserves CPUs and its value, for display: reservedSystemCPUs if that
+// is set, and otherwise kubeReserved.cpu and systemReserved.cpu.
+func CPUReservationField(config *kubeletconfig.Config) (field, value string) {
+	if !config.ReservedSystemCPUs.IsEmpty() {
+		return "reservedSystemCPUs", config.ReservedSystemCPUs.String()
 	}
 	value = "none"
 	var parts []string
-	if v, ok := k.KubeReserved["cpu"]; ok {
+	if v, ok := config.KubeReserved["cpu"]; ok {
 		parts = append(parts, "kubeReserved "+v)
 	}
-	if v, ok := k.SystemReserved["cpu"]; ok {
+	if v, ok := config.SystemReserved["cpu"]; ok {
 		parts = append(parts, "systemReserved "+v)
 	}
 	if len(parts) > 0 {
@@ -231,9 +232,8 @@ func CPUReservationField(k *kubeletconfig.Config) (field, value string) {
 	return "kubeReserved.cpu, systemReserved.cpu", value
 }
 
-// distancesKnown says whether it is known of every NUMA node without distances
-// that it has none.
-func (n *Node) distancesKnown(t *topology.Topology) bool {
+// numaDistancesKnown reports whether, for every NUMA node, the distances were read or the sysfs file is known not to exist.
+func (n *Node) numaDistancesKnown(t *topology.Topology) bool {
 	for _, node := range t.NUMANodes {
 		if node.HasDistances {
 			continue
@@ -246,8 +246,8 @@ func (n *Node) distancesKnown(t *topology.Topology) bool {
 	return t.Source == topology.Sysfs || len(t.NUMANodes) > 0
 }
 
-// Options writes a map of options as "a=true, b=false".
-func Options(m map[string]string) string {
+// FormatOptions formats a map of options as "a=true, b=false", sorted by name.
+func FormatOptions(m map[string]string) string {
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(m)) {
 		parts = append(parts, name+"="+m[name])

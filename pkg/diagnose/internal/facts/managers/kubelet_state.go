@@ -19,8 +19,8 @@ func (n *Node) StartFailureVerb() string {
 	return "does not start"
 }
 
-// StartFailureSuffix returns the end of a headline about a kubelet that fails to start, such as " at its next start": a running kubelet
-// fails only then. It is "" if the kubelet is already down.
+// StartFailureSuffix returns the end of a headline that says when the kubelet fails to start, such as " at its next start" for a running
+// kubelet. It returns "" if the kubelet is already down.
 func (n *Node) StartFailureSuffix() string {
 	if _, up, _ := n.Ready(); !up && len(n.Supposed) == 0 {
 		return ""
@@ -50,8 +50,8 @@ func (n *Node) LogEvidence(message string) []report.Evidence {
 	return []report.Evidence{facts.KubeletLogEvidence(found, "the kubelet's own log confirms this")}
 }
 
-// StartFailureConfidence is the confidence of a predicted start failure. It is lower if the kubelet is running with this configuration, or if its
-// version has no exact rules.
+// StartFailureConfidence returns the confidence of a prediction that the kubelet fails to start. It is only Likely if the kubelet is
+// running with this configuration, or if its version is not simulated exactly.
 func (n *Node) StartFailureConfidence() report.Confidence {
 	_, up, known := n.Ready()
 	runsWithConfig := known && up && n.Config.Served

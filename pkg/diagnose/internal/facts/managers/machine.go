@@ -19,7 +19,7 @@ func (n *Node) CPUsSource() string {
 	return n.Source("sys/devices/system/cpu/online")
 }
 
-// NUMANodesEvidence names the machine's NUMA nodes.
+// NUMANodesEvidence quotes the IDs of the machine's NUMA nodes, from sysfs or lscpu.
 func (n *Node) NUMANodesEvidence(topo *topology.Topology) report.Evidence {
 	var ids []int
 	for _, node := range topo.NUMANodes {
@@ -29,10 +29,11 @@ func (n *Node) NUMANodesEvidence(topo *topology.Topology) report.Evidence {
 	if topo.Source == topology.Lscpu {
 		source = "node:lscpu -p"
 	}
-	return report.Evidence{Source: source, Field: "NUMA nodes", Value: facts.IDList(ids), Means: check.Plural(len(ids), "node")}
+	return report.Evidence{Source: source, Field: "NUMA nodes", Value: facts.FormatIDList(ids), Means: check.Plural(len(ids), "node")}
 }
 
-// IsolatedCPUs are excluded from the kernel's load balancing, according to sysfs or else the kernel command line.
+// IsolatedCPUs returns the CPUs that are excluded from the kernel's load balancing, from sysfs or else the kernel command line, with
+// evidence. It returns false if neither source gives them.
 func (n *Node) IsolatedCPUs() (cpuset.Set, report.Evidence, bool) {
 	if topo, err := n.Topology(); err == nil && topo.Kernel.Isolated.Known {
 		set := topo.Kernel.Isolated.CPUs

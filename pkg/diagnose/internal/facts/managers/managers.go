@@ -38,16 +38,17 @@ type Node struct {
 }
 
 // Of returns the managers of a node. Each fact is computed once, when it is first used.
-var Of = facts.OfNode(newNode)
+var Of = facts.MemoizePerNode(newNode)
 
-func newNode(e *facts.Node) *Node {
-	n := &Node{Node: e, edits: map[string]*Node{}}
+// newNode wraps a node's facts with those about its kubelet's resource managers, each of which is computed on first use.
+func newNode(base *facts.Node) *Node {
+	n := &Node{Node: base, edits: map[string]*Node{}}
 	n.ReplayInput = sync.OnceValues(n.readReplayInput)
 	n.PickedCPUs = sync.OnceValues(n.pickReservedCPUs)
 	n.plugins, n.gpus = sync.OnceValue(n.readPluginDevices), sync.OnceValue(n.gpuAddresses)
 	n.AllDevices = sync.OnceValue(func() []Device { return slices.Concat(n.plugins().all, n.draDevices()) })
 	n.Devices = sync.OnceValues(n.readDevices)
-	n.recordedState = sync.OnceValues(n.readRecordedState)
+	n.recordedState = sync.OnceValues(n.readCheckpointState)
 	n.StartFaults = sync.OnceValue(n.findStartFaults)
 	n.HeldForInits = sync.OnceValue(n.readInitContainerCPUs)
 	return n

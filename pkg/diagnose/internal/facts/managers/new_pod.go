@@ -10,8 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 )
 
-// NewPod is a pod as the API server would store it, with a UID that no pod of the node and no checkpoint has.
-func (n *Node) NewPod(pod *corev1.Pod) *corev1.Pod {
+// AsNewlyCreatedPod returns a copy of the pod with the API server's defaults, and a UID that no pod of the node and no checkpoint has.
+func (n *Node) AsNewlyCreatedPod(pod *corev1.Pod) *corev1.Pod {
 	cpu, _ := n.CPUState()
 	memory, _ := n.MemoryState()
 	taken := func(uid types.UID) bool {
@@ -19,16 +19,16 @@ func (n *Node) NewPod(pod *corev1.Pod) *corev1.Pod {
 		_, inMemory := memory.Entries[string(uid)]
 		return inCPU || inMemory || slices.ContainsFunc(n.Pods, func(p corev1.Pod) bool { return p.UID == uid })
 	}
-	pod = Defaulted(pod, n.Rules)
+	pod = WithAPIDefaults(pod, n.Rules)
 	for pod.UID = "whatif"; taken(pod.UID); {
 		pod.UID += "-"
 	}
 	return pod
 }
 
-// Defaulted returns a copy of the pod with the API server's defaults that matter to kubelet admission (SetDefaults_Pod,
+// WithAPIDefaults returns a copy of the pod with the API server's defaults that matter to kubelet admission (SetDefaults_Pod,
 // DefaultTolerationSeconds).
-func Defaulted(pod *corev1.Pod, r alloc.Rules) *corev1.Pod {
+func WithAPIDefaults(pod *corev1.Pod, r alloc.Rules) *corev1.Pod {
 	p := pod.DeepCopy()
 	for _, list := range [][]corev1.Container{p.Spec.InitContainers, p.Spec.Containers} {
 		for i := range list {
@@ -44,7 +44,7 @@ func Defaulted(pod *corev1.Pod, r alloc.Rules) *corev1.Pod {
 		}
 	}
 	if r.PodLevelResources && p.Spec.Resources != nil && len(p.Spec.Resources.Limits) > 0 {
-		defaultPodLevel(p)
+		defaultPodLevelRequests(p)
 	}
 	for _, key := range []string{corev1.TaintNodeNotReady, corev1.TaintNodeUnreachable} {
 		p.Spec.Tolerations = append(p.Spec.Tolerations, corev1.Toleration{Key: key, Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoExecute})
@@ -54,9 +54,9 @@ func Defaulted(pod *corev1.Pod, r alloc.Rules) *corev1.Pod {
 	return p
 }
 
-// defaultPodLevel fills in pod-level requests: the containers' sum of cpu and
-// memory, else the pod's limit.
-func defaultPodLevel(p *corev1.Pod) {
+// defaultPodLevelRequests fills in missing pod-level requests from the sum of the containers' CPU and memory requests, or else from the
+// pod-level limits.
+func defaultPodLevelRequests(p *corev1.Pod) {
 	requests := p.Spec.Resources.Requests
 	if requests == nil {
 		requests = corev1.ResourceList{}

@@ -20,8 +20,8 @@ type Pinned struct {
 	By         Allocator
 }
 
-// ExclusiveCPUs are those of a container in the checkpoint. If that was not read, or the kubelet does not assign them, they
-// are the cpuset of its cgroup.
+// ExclusiveCPUs returns a container's exclusive CPUs from the CPU Manager's checkpoint. If that was not read, or another allocator assigns
+// the CPUs, it infers them from the container's cpuset. It returns false if the container has none.
 func ExclusiveCPUs(c *facts.Pod, k facts.Container) (Pinned, bool) {
 	if p, ok := pinnedByOtherAllocator(c, k); ok {
 		return p, true
@@ -31,16 +31,16 @@ func ExclusiveCPUs(c *facts.Pod, k facts.Container) (Pinned, bool) {
 		return Pinned{k, set, c.OwnershipEvidence(k.Name), report.Proven, Kubelet}, ok && !set.IsEmpty()
 	}
 	sharedPoolOnly := c.ConfigErr == nil && c.Config.CPUManagerPolicy != "static"
-	if wants, _ := alloc.GuaranteedCPUs(c.Object, k.Name, c.Rules); wants == 0 || !k.Running() || sharedPoolOnly {
+	if guaranteedCPUs, _ := alloc.GuaranteedCPUs(c.Object, k.Name, c.Rules); guaranteedCPUs == 0 || !k.Running() || sharedPoolOnly {
 		return Pinned{}, false
 	}
 	live, file, read := c.LiveCPUs(k.Name)
-	set, ok := exclusiveByCgroup(c, k.Name, live)
-	because := c.FileEvidence(file, "", live, "the cgroup's cpuset, as many CPUs as the container requests; the checkpoint was not read")
-	return Pinned{k, set, []report.Evidence{because}, report.Likely, Kubelet}, read && ok
+	set, ok := inferExclusiveCPUs(c, k.Name, live)
+	evidence := c.FileEvidence(file, "", live, "the cgroup's cpuset, as many CPUs as the container requests; the checkpoint was not read")
+	return Pinned{k, set, []report.Evidence{evidence}, report.Likely, Kubelet}, read && ok
 }
 
-// CheckpointUnread reports whether the snapshot lacks the CPU Manager's checkpoint. A corrupt one was read.
+// CheckpointUnread reports whether the snapshot lacks the CPU Manager's checkpoint. A corrupt checkpoint counts as read.
 func CheckpointUnread(n *facts.Node) bool {
 	_, err := n.CPUState()
 	return err != nil && facts.IsAbsent(err)
@@ -48,7 +48,7 @@ func CheckpointUnread(n *facts.Node) bool {
 
 // PinnedContainers lists the containers of an active pod that have exclusive CPUs and have not completed.
 func PinnedContainers(c *facts.Pod) []Pinned {
-	if !facts.Active(c.Object) {
+	if !facts.IsActivePod(c.Object) {
 		return nil
 	}
 	var out []Pinned

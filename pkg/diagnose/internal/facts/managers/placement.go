@@ -31,7 +31,8 @@ func PlacementOf(c *facts.Pod) *report.Placement {
 	return p
 }
 
-// Placement lists which container holds which CPUs and memory. It is nil if nothing is known.
+// Placement returns the report section with the node's CPUs, NUMA nodes and devices, and the CPUs and memory assigned to the containers
+// of pods. It returns nil if nothing is known.
 func (n *Node) Placement(pods []corev1.Pod) *report.Placement {
 	p := &report.Placement{}
 	if n.ConfigErr == nil {
@@ -41,7 +42,7 @@ func (n *Node) Placement(pods []corev1.Pod) *report.Placement {
 	p.CPUs = n.placementCPUs()
 	p.NUMANodes, p.Devices = n.placementNUMA(), n.placementDevices(nil)
 	for i := range pods {
-		if facts.Active(&pods[i]) {
+		if facts.IsActivePod(&pods[i]) {
 			p.Containers = append(p.Containers, placementContainers(facts.NewPod(n.Node, &pods[i]))...)
 		}
 	}
@@ -130,7 +131,7 @@ func placementContainers(c *facts.Pod) []report.PlacementContainer {
 		p.Memory = c.MemoryBlocks(c.UID, k.Name)
 		if live, file, ok := c.LiveCPUs(k.Name); ok {
 			p.Live = &live
-			if own, ok := exclusiveByCgroup(c, k.Name, live); ok && !stateKnown && p.CPUs == nil {
+			if own, ok := inferExclusiveCPUs(c, k.Name, live); ok && !stateKnown && p.CPUs == nil {
 				p.CPUs, p.Exclusive, p.NUMANodes, p.Source = &live, true, c.NUMANodesOf(own), c.Source(file)
 			}
 		}
@@ -144,7 +145,7 @@ func placementContainers(c *facts.Pod) []report.PlacementContainer {
 
 // addAllocatorDetails records in p which allocator other than the kubelet set a container's cpuset, and the container's memory nodes.
 func addAllocatorDetails(c *facts.Pod, k facts.Container, p *report.PlacementContainer) {
-	if o, by, confined := Confined(c, k); confined {
+	if o, by, confined := RestrictedByOtherAllocator(c, k); confined {
 		_, p.Exclusive = pinnedByOtherAllocator(c, k)
 		p.CPUs, p.NUMANodes, p.Source, p.SetBy = check.CPUSetText(o.CPUs), c.NUMANodesOf(o.CPUs), c.Source(o.File), string(by)
 	} else if c.Partitioned() || c.HasSharedCPUs(k.Name) {
@@ -157,12 +158,12 @@ func addAllocatorDetails(c *facts.Pod, k facts.Container, p *report.PlacementCon
 	}
 }
 
-// exclusiveByCgroup infers exclusive CPUs without the checkpoint: the container qualifies under the static policy, and its cpuset has exactly as
-// many CPUs as it requests.
-func exclusiveByCgroup(c *facts.Pod, name, live string) (cpuset.Set, bool) {
-	set, err := cpuset.Parse(live)
-	wants, _ := alloc.GuaranteedCPUs(c.Object, name, c.Rules)
-	if err != nil || wants == 0 || int64(set.Size()) != wants {
+// inferExclusiveCPUs reports, without the checkpoint, whether a container's cpuset is exclusive: the container qualifies under the static
+// policy, and cpuList has exactly as many CPUs as it requests. It also returns the parsed set.
+func inferExclusiveCPUs(c *facts.Pod, container, cpuList string) (cpuset.Set, bool) {
+	set, err := cpuset.Parse(cpuList)
+	guaranteedCPUs, _ := alloc.GuaranteedCPUs(c.Object, container, c.Rules)
+	if err != nil || guaranteedCPUs == 0 || int64(set.Size()) != guaranteedCPUs {
 		return set, false
 	}
 	if c.ConfigErr == nil {
@@ -173,11 +174,11 @@ func exclusiveByCgroup(c *facts.Pod, name, live string) (cpuset.Set, bool) {
 	return set, err == nil && set.Size() < topo.NumCPUs
 }
 
-// TopologyEvidence quotes a NUMA node's CPU list as evidence, and mentions the container's CPUs, own.
-func (n *Node) TopologyEvidence(topo *topology.Topology, node topology.NUMANode, own cpuset.Set) report.Evidence {
+// TopologyEvidence quotes a NUMA node's CPU list as evidence, and mentions a container's CPUs for comparison.
+func (n *Node) TopologyEvidence(topo *topology.Topology, node topology.NUMANode, containerCPUs cpuset.Set) report.Evidence {
 	source := n.Source(fmt.Sprintf("sys/devices/system/node/node%d/cpulist", node.ID))
 	if topo.Source == topology.Lscpu {
 		source = "node:lscpu -p"
 	}
-	return report.Evidence{Source: source, Value: node.CPUs.String(), Means: fmt.Sprintf("NUMA node %d; the container has %s", node.ID, own)}
+	return report.Evidence{Source: source, Value: node.CPUs.String(), Means: fmt.Sprintf("NUMA node %d; the container has %s", node.ID, containerCPUs)}
 }

@@ -75,7 +75,7 @@ func (n *Node) cpuUses() func(int) report.PlacementCPU {
 	owners := map[int]string{}
 	for i := range n.Pods {
 		c := facts.NewPod(n.Node, &n.Pods[i])
-		if !facts.Active(c.Object) {
+		if !facts.IsActivePod(c.Object) {
 			continue
 		}
 		for _, k := range c.Containers() {

@@ -21,23 +21,24 @@ type Possibilities struct {
 	Admitted, Rejected []Possibility
 }
 
-// MayReject reports whether the pod could be rejected for devices that were not located.
+// MayReject reports whether the kubelet could reject the pod, depending on which NUMA nodes its devices are on. It is also true if the
+// possible layouts could not be simulated.
 func (p Possibilities) MayReject() bool {
 	return len(p.Resources) > 0 && (len(p.Rejected) > 0 || len(p.Admitted) == 0)
 }
 
-// ReplayDeviceLayouts replays a pod's admission with each possible NUMA layout of its unlocated devices. The result has no replays unless
-// all of them could be run.
-func (n *Node) ReplayDeviceLayouts(m ReplayInput, pod *corev1.Pod, gone ...types.UID) Possibilities {
-	p := Possibilities{Resources: slices.DeleteFunc(n.UnknownDevices(pod), n.LacksResource)}
-	if policy := m.Config.Kubelet.TopologyManagerPolicy; len(p.Resources) == 0 || policy == "none" || policy == "" {
+// ReplayDeviceLayouts simulates a pod's admission once for each possible NUMA layout of the devices whose NUMA node is unknown. Devices of
+// the terminated pods count as free. The result has no simulations unless all of them could be run.
+func (n *Node) ReplayDeviceLayouts(input ReplayInput, pod *corev1.Pod, terminated ...types.UID) Possibilities {
+	p := Possibilities{Resources: slices.DeleteFunc(n.ResourcesWithUnlocatedDevices(pod), n.LacksResource)}
+	if policy := input.Config.Kubelet.TopologyManagerPolicy; len(p.Resources) == 0 || policy == "none" || policy == "" {
 		return Possibilities{}
 	}
-	for _, layout := range n.DeviceLayouts(pod) {
-		if !m.Budget.Spend(m.Config) {
+	for _, layout := range n.PossibleDeviceLayouts(pod) {
+		if !input.Budget.TrySpend(input.Config) {
 			return Possibilities{Resources: p.Resources}
 		}
-		r, err := m.Try(layout.NewPodDevices(node.Pod{Pod: pod}, gone...))
+		r, err := input.SimulateAdmission(layout.WithCurrentDeviceHints(node.Pod{Pod: pod}, terminated...))
 		switch {
 		case err != nil || r.Crash != nil:
 			return Possibilities{Resources: p.Resources}
@@ -51,8 +52,8 @@ func (n *Node) ReplayDeviceLayouts(m ReplayInput, pod *corev1.Pod, gone ...types
 }
 
 // DependsOnUnlocatedDevices reports whether the admission of a pod cannot be decided, because the NUMA nodes of devices are unknown.
-func (n *Node) DependsOnUnlocatedDevices(m ReplayInput, pod *corev1.Pod, gone ...types.UID) bool {
-	return m.Config.Kubelet.TopologyManagerPolicy != "best-effort" && n.ReplayDeviceLayouts(m, pod, gone...).MayReject()
+func (n *Node) DependsOnUnlocatedDevices(input ReplayInput, pod *corev1.Pod, terminated ...types.UID) bool {
+	return input.Config.Kubelet.TopologyManagerPolicy != "best-effort" && n.ReplayDeviceLayouts(input, pod, terminated...).MayReject()
 }
 
 // LacksResource reports whether the Node does not advertise an extended resource. The kubelet then ignores it, but the scheduler does not.

@@ -11,8 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// asCheckpoint is a state as the Memory Manager would write it.
-func asCheckpoint(memory memorymanager.State) checkpoint.MemoryState {
+// toMemoryCheckpoint converts the simulated Memory Manager's state to the checkpoint that the kubelet would write.
+func toMemoryCheckpoint(memory memorymanager.State) checkpoint.MemoryState {
 	s := checkpoint.MemoryState{PolicyName: "Static", Entries: map[string]map[string][]checkpoint.Block{}, MachineState: map[int]checkpoint.NUMANodeState{}}
 	for _, n := range memory.Nodes {
 		tables := map[corev1.ResourceName]checkpoint.MemoryTable{}
@@ -32,16 +32,17 @@ func asCheckpoint(memory memorymanager.State) checkpoint.MemoryState {
 	return s
 }
 
-// AfterAdmitting returns a pod on a copy of the node whose checkpoints hold the state after the pod's admission.
-func (n *Node) AfterAdmitting(pod *corev1.Pod, cpu cpumanager.State, memory memorymanager.State) *facts.Pod {
+// PodAfterAdmission returns the facts of a pod as they would be after its admission: on a copy of the node that includes the pod, and
+// whose checkpoints hold the given CPU and Memory Manager states.
+func (n *Node) PodAfterAdmission(pod *corev1.Pod, cpu cpumanager.State, memory memorymanager.State) *facts.Pod {
 	after := n.Supposing(n.Supposed, n.Config)
 	after.Topology, after.Pods = n.Topology, append(slices.DeleteFunc(slices.Clone(n.Pods), func(p corev1.Pod) bool { return p.UID == pod.UID }), *pod)
 	after.CPUState = func() (checkpoint.CPUState, error) {
 		return checkpoint.CPUState{PolicyName: "static", Default: cpu.Default, Entries: cpu.Entries, PodEntries: cpu.PodEntries}, nil
 	}
-	after.MemoryState = func() (checkpoint.MemoryState, error) { return asCheckpoint(memory), nil }
+	after.MemoryState = func() (checkpoint.MemoryState, error) { return toMemoryCheckpoint(memory), nil }
 	m := Of(after)
 	m.ReplayInput, m.PickedCPUs, m.Devices, m.recordedState = n.ReplayInput, n.PickedCPUs, n.Devices, n.recordedState
 	m.plugins, m.AllDevices = n.plugins, n.AllDevices
-	return facts.NewUnreadPod(after, pod)
+	return facts.NewPodWithoutCgroups(after, pod)
 }

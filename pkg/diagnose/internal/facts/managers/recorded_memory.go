@@ -15,10 +15,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// withRecordedMemory is the machine with the memory and huge pages that the
-// Memory Manager's checkpoint notes for it, where nobody collected the files
-// that tell. What was read stays as it was read.
-func (n *Node) withRecordedMemory(t *topology.Topology) *topology.Topology {
+// withMemoryFromCheckpoint returns the topology with each NUMA node's memory and huge pages filled in from the Memory Manager's checkpoint,
+// where the sysfs files were not collected. Values that were read are kept.
+func (n *Node) withMemoryFromCheckpoint(t *topology.Topology) *topology.Topology {
 	state, err := n.MemoryState()
 	if err != nil || len(state.MachineState) == 0 {
 		return t
@@ -49,7 +48,7 @@ func (n *Node) withRecordedMemory(t *topology.Topology) *topology.Topology {
 	return &filled
 }
 
-// hugePageSize is the size in bytes in a resource's name, hugepages-2Mi.
+// hugePageSize returns the page size in bytes of a resource such as hugepages-2Mi, or false for any other resource name.
 func hugePageSize(name corev1.ResourceName) (uint64, bool) {
 	text := string(name)
 	if len(text) <= len(corev1.ResourceHugePagesPrefix) || text[:len(corev1.ResourceHugePagesPrefix)] != corev1.ResourceHugePagesPrefix {
@@ -65,9 +64,9 @@ func hugePageSize(name corev1.ResourceName) (uint64, bool) {
 	return uint64(size), err == nil && exact && size >= 1024
 }
 
-// memoryKnown says whether the machine's memory is known to be compared with
-// the checkpoint. lscpu does not list NUMA nodes without CPUs.
-func (n *Node) memoryKnown(t *topology.Topology) bool {
+// numaMemoryKnown reports whether the memory of every NUMA node is known, so that it can be compared with the Memory Manager's checkpoint.
+// A topology from lscpu may be incomplete, because lscpu omits NUMA nodes without CPUs.
+func (n *Node) numaMemoryKnown(t *topology.Topology) bool {
 	for _, node := range t.NUMANodes {
 		if !node.HasMemTotal {
 			return false
@@ -85,15 +84,15 @@ func (n *Node) memoryKnown(t *topology.Topology) bool {
 	return true
 }
 
-// MachineStateDiffers compares the machine in the Memory Manager's checkpoint
-// with the real one and its configuration.
-func (n *Node) MachineStateDiffers() []report.Evidence {
+// MemoryCheckpointMismatches returns evidence for each difference between the machineState in the Memory Manager's checkpoint and the
+// node's actual NUMA nodes, memory totals and reservedMemory.
+func (n *Node) MemoryCheckpointMismatches() []report.Evidence {
 	state, err := n.MemoryState()
 	topo, topoErr := n.Topology()
 	if err != nil || topoErr != nil {
 		return nil
 	}
-	topo = n.withRecordedMemory(topo)
+	topo = n.withMemoryFromCheckpoint(topo)
 	var out []report.Evidence
 	for _, id := range state.Nodes() {
 		field := fmt.Sprintf("machineState[%d]", id)
@@ -120,8 +119,8 @@ func (n *Node) MachineStateDiffers() []report.Evidence {
 				}
 				out = append(out, n.FileEvidence(facts.MemoryStatePath, field+"."+string(name)+".total", fmt.Sprint(t.Total), means))
 			}
-			if kept := n.reservedMemoryOf(id, name); n.ConfigErr == nil && kept != t.SystemReserved {
-				out = append(out, n.FileEvidence(facts.MemoryStatePath, field+"."+string(name)+".systemReserved", fmt.Sprint(t.SystemReserved), fmt.Sprintf("reservedMemory is now %d bytes", kept)))
+			if reserved := n.reservedMemoryOf(id, name); n.ConfigErr == nil && reserved != t.SystemReserved {
+				out = append(out, n.FileEvidence(facts.MemoryStatePath, field+"."+string(name)+".systemReserved", fmt.Sprint(t.SystemReserved), fmt.Sprintf("reservedMemory is now %d bytes", reserved)))
 			}
 		}
 	}
@@ -133,10 +132,10 @@ func (n *Node) MachineStateDiffers() []report.Evidence {
 	return out
 }
 
-// reservedMemoryOf is what reservedMemory keeps back on a NUMA node, in bytes.
-func (n *Node) reservedMemoryOf(id int, name corev1.ResourceName) uint64 {
+// reservedMemoryOf returns the bytes of one memory resource that the kubelet's reservedMemory setting reserves on a NUMA node.
+func (n *Node) reservedMemoryOf(numaNode int, name corev1.ResourceName) uint64 {
 	for _, r := range n.Config.ReservedMemory {
-		if q, ok := r.Limits[name]; ok && r.NUMANode == id {
+		if q, ok := r.Limits[name]; ok && r.NUMANode == numaNode {
 			return uint64(q.Value())
 		}
 	}

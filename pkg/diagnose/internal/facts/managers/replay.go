@@ -33,38 +33,39 @@ type ReplayInput struct {
 	Budget *SearchBudget
 }
 
-// readReplayInput gathers it. The error says what a replay lacks; it is not the
-// kubelet's.
+// readReplayInput gathers the configuration, checkpoints and active pods needed to simulate the kubelet's resource managers. An error
+// names data that is missing, and is not an error of the kubelet.
 func (n *Node) readReplayInput() (ReplayInput, error) {
-	m := ReplayInput{Budget: &SearchBudget{}}
+	input := ReplayInput{Budget: &SearchBudget{}}
 	var err error
-	if m.Config, err = n.ManagerConfig(); err != nil {
-		return m, err
+	if input.Config, err = n.ManagerConfig(); err != nil {
+		return input, err
 	}
-	if m.Recorded, err = n.recordedState(); err != nil {
-		return m, err
+	if input.Recorded, err = n.recordedState(); err != nil {
+		return input, err
 	}
 	if _, up, known := n.Ready(); known {
-		m.running = up
+		input.running = up
 	}
 	for i := range n.Pods {
-		if facts.Active(&n.Pods[i]) {
-			m.Pods = append(m.Pods, KubeletPod(&n.Pods[i]))
+		if facts.IsActivePod(&n.Pods[i]) {
+			input.Pods = append(input.Pods, KubeletPod(&n.Pods[i]))
 		}
 	}
-	slices.SortStableFunc(m.Pods, func(a, b node.Pod) int {
+	slices.SortStableFunc(input.Pods, func(a, b node.Pod) int {
 		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.UID, b.UID))
 	})
-	return m, nil
+	return input, nil
 }
 
-// EmptyInput is the node without any pod, which needs no checkpoint.
-func (n *Node) EmptyInput() (ReplayInput, error) {
+// EmptyNodeReplayInput returns the input for simulating the kubelet's resource managers on this node without pods. It needs no checkpoint.
+func (n *Node) EmptyNodeReplayInput() (ReplayInput, error) {
 	config, err := n.ManagerConfig()
 	return ReplayInput{Config: config, Budget: &SearchBudget{}}, err
 }
 
-// ManagerConfig is what decides about the managers, without their state.
+// ManagerConfig returns the topology, kubelet configuration and reservations with which the resource managers start. The error names the
+// data that is missing or invalid.
 func (n *Node) ManagerConfig() (node.Config, error) {
 	if n.Name == "" {
 		return node.Config{}, facts.ErrNoNode
@@ -83,16 +84,16 @@ func (n *Node) ManagerConfig() (node.Config, error) {
 	if err != nil {
 		return node.Config{}, fmt.Errorf("the kubelet's reservation: %w", err)
 	}
-	c := node.Config{Topology: n.withRecordedMemory(topo), Kubelet: n.Config, Reservation: corev1.ResourceList{}, Rules: n.Rules}
+	c := node.Config{Topology: n.withMemoryFromCheckpoint(topo), Kubelet: n.Config, Reservation: corev1.ResourceList{}, Rules: n.Rules}
 	for name, r := range reserved {
 		c.Reservation[name] = r.Quantity
 	}
 	return c, nil
 }
 
-// readRecordedState reads the checkpoints; a manager whose policy is none needs
-// no file.
-func (n *Node) readRecordedState() (node.State, error) {
+// readCheckpointState returns the CPU and Memory Manager's state from their checkpoints. A missing file is an error only if that manager's
+// policy is static.
+func (n *Node) readCheckpointState() (node.State, error) {
 	var s node.State
 	cpu, err := n.CPUState()
 	switch {
@@ -116,7 +117,7 @@ func (n *Node) readRecordedState() (node.State, error) {
 	return s, nil
 }
 
-// Capacity is the node's; without a node object what its files tell.
+// Capacity returns the Node's status.capacity, or else the CPU and memory capacity according to the machine's topology.
 func (n *Node) Capacity() corev1.ResourceList {
 	if n.Object != nil && len(n.Object.Status.Capacity) > 0 {
 		return n.Object.Status.Capacity
@@ -131,9 +132,8 @@ func (n *Node) Capacity() corev1.ResourceList {
 	return list
 }
 
-// KubeletPod is a pod as the kubelet's managers see it: by the kubelet's UID,
-// and with what is allocated to it where a resize asks for something else
-// (allocation_manager.go).
+// KubeletPod returns a copy of the pod as the kubelet's resource managers see it: with the kubelet's UID, which differs for a static pod,
+// and with the allocated instead of the desired resources during a resize (allocation_manager.go).
 func KubeletPod(pod *corev1.Pod) node.Pod {
 	p := pod.DeepCopy()
 	p.UID = types.UID(cgroup.PodUID(pod))
@@ -144,7 +144,7 @@ func KubeletPod(pod *corev1.Pod) node.Pod {
 		for i := range list.specs {
 			for j := range list.statuses {
 				if list.statuses[j].Name == list.specs[i].Name {
-					AsAllocated(&list.specs[i].Resources, list.statuses[j].AllocatedResources)
+					ApplyAllocatedResources(&list.specs[i].Resources, list.statuses[j].AllocatedResources)
 				}
 			}
 		}
@@ -152,9 +152,8 @@ func KubeletPod(pod *corev1.Pod) node.Pod {
 	return node.Pod{Pod: p}
 }
 
-// AsAllocated puts the allocated requests in the place of the desired ones;
-// a limit that equals its request goes along.
-func AsAllocated(r *corev1.ResourceRequirements, allocated corev1.ResourceList) {
+// ApplyAllocatedResources replaces the desired requests in r with the allocated ones. A limit that equals its request changes with it.
+func ApplyAllocatedResources(r *corev1.ResourceRequirements, allocated corev1.ResourceList) {
 	for name, q := range allocated {
 		desired, ok := r.Requests[name]
 		if !ok || desired.Cmp(q) == 0 {
@@ -167,8 +166,8 @@ func AsAllocated(r *corev1.ResourceRequirements, allocated corev1.ResourceList) 
 	}
 }
 
-// Start is the node as it is now, with what pods held that are gone, finished
-// or refused collected first. The error is a *node.StartError or a crash.
+// Start returns a simulated kubelet with the node's current allocations, after it has released those of deleted, finished and rejected
+// pods. The error is a *node.StartError or a simulated crash.
 func (m ReplayInput) Start() (*node.Node, error) {
 	n, err := node.Start(m.Config, m.Recorded, m.Pods...)
 	if err != nil && !node.MayStart(err) && m.running {
@@ -180,8 +179,8 @@ func (m ReplayInput) Start() (*node.Node, error) {
 	return n, n.Collect()
 }
 
-// Without is the managers' world with one pod less.
-func (m ReplayInput) Without(uid string) ReplayInput {
+// WithoutPod returns a copy of the simulation input without the pod that has this UID.
+func (m ReplayInput) WithoutPod(uid string) ReplayInput {
 	pods := make([]node.Pod, 0, len(m.Pods))
 	for _, p := range m.Pods {
 		if string(p.UID) != uid {

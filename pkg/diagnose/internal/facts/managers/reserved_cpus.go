@@ -8,7 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
 )
 
-// ReservedCPUs are never allocated exclusively: reservedSystemCPUs, or else the CPUs that the kubelet picks for the reserved amount.
+// ReservedCPUs returns the CPUs that are never allocated exclusively: reservedSystemCPUs, or else the CPUs that the kubelet picks for the
+// reserved amount. It returns false if they are unknown.
 func (n *Node) ReservedCPUs() (cpuset.Set, bool) {
 	if n.ConfigErr != nil {
 		return cpuset.Set{}, false
@@ -19,7 +20,7 @@ func (n *Node) ReservedCPUs() (cpuset.Set, bool) {
 	return n.PickedCPUs()
 }
 
-// pickReservedCPUs starts a CPU Manager without state, to see which CPUs it reserves.
+// pickReservedCPUs returns the CPUs that the static policy would reserve, by starting a simulated CPU Manager without a checkpoint.
 func (n *Node) pickReservedCPUs() (cpuset.Set, bool) {
 	c, err := n.ManagerConfig()
 	if err != nil || n.Config.CPUManagerPolicy != "static" {
@@ -35,7 +36,7 @@ func (n *Node) pickReservedCPUs() (cpuset.Set, bool) {
 	return started.CPU.Reserved, true
 }
 
-// CoreEvidence quotes the sibling threads of one core.
+// CoreEvidence returns the fields of an evidence entry that quotes the sibling threads of one core, from sysfs or lscpu.
 func (n *Node) CoreEvidence(topo *topology.Topology, core cpuset.Set, means string) (source, field, value, meaning string) {
 	first, _ := core.First()
 	if topo.Source == topology.Lscpu {

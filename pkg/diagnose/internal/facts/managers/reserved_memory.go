@@ -22,8 +22,8 @@ type MemorySum struct {
 	Terms       []string // of given
 }
 
-// Arithmetic returns text that shows the sum of reservedMemory beside the total reservation that it must equal.
-func (u MemorySum) Arithmetic() string {
+// CalculationText shows the sum of reservedMemory beside the total reservation that it must equal.
+func (u MemorySum) CalculationText() string {
 	given := "0"
 	if len(u.Terms) > 0 {
 		given = strings.Join(u.Terms, " + ") + " = " + u.Given.String()
@@ -38,7 +38,7 @@ func (u MemorySum) Arithmetic() string {
 // MemorySums compares reservedMemory with the total reservation, for each type of memory that is in either.
 func MemorySums(given []kubeletconfig.MemoryReservation, reserved map[corev1.ResourceName]kubeletconfig.Reserved) []MemorySum {
 	sums := map[corev1.ResourceName]*MemorySum{}
-	at := func(name corev1.ResourceName) *MemorySum {
+	sumFor := func(name corev1.ResourceName) *MemorySum {
 		if sums[name] == nil {
 			sums[name] = &MemorySum{Name: name, Want: *resource.NewQuantity(0, resource.BinarySI), Given: *resource.NewQuantity(0, resource.BinarySI)}
 		}
@@ -46,15 +46,15 @@ func MemorySums(given []kubeletconfig.MemoryReservation, reserved map[corev1.Res
 	}
 	for _, r := range given {
 		for name, q := range r.Limits {
-			u := at(name)
-			u.Given.Add(q)
-			u.Terms = append(u.Terms, fmt.Sprintf("%s (NUMA node %d)", q.String(), r.NUMANode))
+			sum := sumFor(name)
+			sum.Given.Add(q)
+			sum.Terms = append(sum.Terms, fmt.Sprintf("%s (NUMA node %d)", q.String(), r.NUMANode))
 		}
 	}
 	for name, r := range reserved {
 		if name == corev1.ResourceMemory || strings.HasPrefix(string(name), corev1.ResourceHugePagesPrefix) {
-			u := at(name)
-			u.Want, u.Reserved = r.Quantity, r
+			sum := sumFor(name)
+			sum.Want, sum.Reserved = r.Quantity, r
 		}
 	}
 	var out []MemorySum
@@ -65,16 +65,16 @@ func MemorySums(given []kubeletconfig.MemoryReservation, reserved map[corev1.Res
 }
 
 // ReservationEvidence quotes each kubelet setting that contributes to the total reservation of one memory type.
-func (n *Node) ReservationEvidence(u MemorySum) []report.Evidence {
+func (n *Node) ReservationEvidence(sum MemorySum) []report.Evidence {
 	var out []report.Evidence
-	for _, t := range u.Reserved.Terms {
-		means := "reserved " + string(u.Name)
+	for _, t := range sum.Reserved.Terms {
+		means := "reserved " + string(sum.Name)
 		if t.Text != t.Quantity.String() {
 			means += ": " + t.Quantity.String()
 		}
 		field := t.Field
 		if !strings.Contains(field, "[") {
-			field += "." + string(u.Name)
+			field += "." + string(sum.Name)
 		}
 		out = append(out, n.ConfigEvidence(field, t.Text, means))
 	}
@@ -93,7 +93,7 @@ func reservedMemoryText(list []kubeletconfig.MemoryReservation) string {
 	return cmp.Or(strings.Join(parts, ", "), "none")
 }
 
-// ReservedMemoryPatch is the value of reservedMemory for amounts by NUMA node.
+// ReservedMemoryPatch converts amounts by NUMA node to the value of the kubelet's reservedMemory field, for use in a JSON patch.
 func ReservedMemoryPatch(byNode map[int]corev1.ResourceList) []any {
 	var out []any
 	for _, id := range slices.Sorted(maps.Keys(byNode)) {

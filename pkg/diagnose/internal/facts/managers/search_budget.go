@@ -21,8 +21,9 @@ const (
 	mostSets = 1 << 22
 )
 
-// Spend notes one more run; false where that would be too much.
-func (e *SearchBudget) Spend(c node.Config) bool {
+// TrySpend charges one simulated admission to the budget, and returns false if that would exceed it. The cost is the number of subsets of
+// the NUMA nodes. A machine with few NUMA nodes costs nothing, and a nil budget is unlimited.
+func (e *SearchBudget) TrySpend(c node.Config) bool {
 	if e == nil || c.Topology == nil { // without a topology no manager runs
 		return true
 	}
@@ -39,12 +40,14 @@ func (e *SearchBudget) Spend(c node.Config) bool {
 	return true
 }
 
-func (e *SearchBudget) WasCut() bool { return e != nil && e.Cut }
+// Exhausted reports whether a simulated admission was skipped because the budget ran out.
+func (e *SearchBudget) Exhausted() bool { return e != nil && e.Cut }
 
-// NoteCut says in the gaps that a search was cut.
-func (n *Node) NoteCut(cut bool, what, costs string) {
-	if topo, err := n.Topology(); cut && err == nil {
-		n.Gaps.AddText("nodes/"+n.Name+" ("+what+")",
-			fmt.Sprintf("the search was stopped early: with %d NUMA nodes, each admission evaluates up to 2^%[1]d sets", len(topo.NUMANodes)), costs, "")
+// RecordTruncatedSearch records, if truncated is set, that the named search stopped early because the machine has too many NUMA nodes.
+// missingData says what is unknown as a result.
+func (n *Node) RecordTruncatedSearch(truncated bool, search, missingData string) {
+	if topo, err := n.Topology(); truncated && err == nil {
+		n.Gaps.AddText("nodes/"+n.Name+" ("+search+")",
+			fmt.Sprintf("the search was stopped early: with %d NUMA nodes, each admission evaluates up to 2^%[1]d sets", len(topo.NUMANodes)), missingData, "")
 	}
 }

@@ -15,7 +15,7 @@ type Events struct {
 	TreeErr, LocalErr error
 }
 
-// ReadEvents reads the events of a cgroup, and records a gap if they are missing.
+// ReadEvents reads a cgroup's memory.events and memory.events.local. It records memory.events as missing data if that cannot be read.
 func ReadEvents(n *facts.Node, g cgroup.Group) Events {
 	e := Events{Group: g}
 	e.tree, e.TreeErr = g.MemoryEvents()
@@ -38,21 +38,21 @@ func (e Events) SubtreeCount(key string) (uint64, bool) { return Counter(e.tree,
 // LocalCount returns a counter of memory.events.local, which excludes descendant cgroups.
 func (e Events) LocalCount(key string) (uint64, bool) { return Counter(e.Local, e.LocalErr, key) }
 
-// Killed is a lower bound of the processes that were OOM-killed in the cgroup and its descendants. It is nil if unknown.
-func (e Events) Killed() *uint64 {
+// OOMKilledProcesses returns a lower bound of the number of processes OOM-killed in the cgroup and its descendants, or nil if unknown.
+func (e Events) OOMKilledProcesses() *uint64 {
 	kills, ok := e.SubtreeCount("oom_kill")
 	if !ok {
 		return nil
 	}
 	if groups, ok := e.SubtreeCount("oom_group_kill"); ok && groups <= kills {
-		kills = LeastKilled(kills, groups)
+		kills = MinOOMVictims(kills, groups)
 	}
 	return &kills
 }
 
-// LeastKilled is the smallest number of victims that explains the oom_kill and oom_group_kill counters. With memory.oom.group the first
-// victim counts twice, unless it exits before the kernel kills its group. Each group kill has at least one victim.
-func LeastKilled(kills, groups uint64) uint64 { return max(kills-groups, groups) }
+// MinOOMVictims returns the smallest number of victims that explains the oom_kill and oom_group_kill counters. With memory.oom.group the
+// first victim counts twice, unless it exits before the kernel kills its group. Each group kill has at least one victim.
+func MinOOMVictims(kills, groupKills uint64) uint64 { return max(kills-groupKills, groupKills) }
 
 // PodEvents are the memory events of a pod's cgroup and of the cgroups below and above it.
 type PodEvents struct {
@@ -67,7 +67,7 @@ type PodEvents struct {
 var errStray = errors.New("the containers are outside the pod's cgroup")
 
 // EventsOf returns the memory events of a pod, which are read only once.
-var EventsOf = facts.OfPod(func(c *facts.Pod) PodEvents {
+var EventsOf = facts.MemoizePerPod(func(c *facts.Pod) PodEvents {
 	e := PodEvents{Scopes: map[string]Events{}}
 	if c.GroupsErr == nil {
 		e.Slice = ReadEvents(c.Node, c.Groups.Pod)

@@ -38,23 +38,24 @@ type Group struct {
 	StatErr    error
 }
 
-// ReadGroup reads the usage and the limit of a cgroup.
-func ReadGroup(c *facts.Pod, g cgroup.Group, who, container string, events Events) Group {
-	m := Group{Group: g, Who: who, Container: container, Events: events}
+// ReadGroup reads a cgroup's memory.current, memory.max and memory.stat. label is its display name, such as "container app", and container
+// is the container that findings about it refer to, or "".
+func ReadGroup(c *facts.Pod, g cgroup.Group, label, container string, events Events) Group {
+	m := Group{Group: g, Who: label, Container: container, Events: events}
 	m.Current, m.CurrentErr = g.MemoryCurrent()
 	m.Limit, m.LimitErr = g.MemoryMax()
 	m.Stat, m.StatErr = g.MemoryStat()
 	return m
 }
 
-// IsPod reports whether it is the pod's own group.
+// IsPod reports whether this is the pod-level cgroup rather than a container's.
 func (m Group) IsPod(c *facts.Pod) bool { return m.Group.Path == c.Groups.Pod.Path }
 
-// Limited reports whether the group has a memory limit.
-func (m Group) Limited() bool { return m.LimitErr == nil && !m.Limit.Max && m.Limit.Bytes > 0 }
+// HasLimit reports whether the cgroup has a memory limit.
+func (m Group) HasLimit() bool { return m.LimitErr == nil && !m.Limit.Max && m.Limit.Bytes > 0 }
 
-// Count reads an event counter from memory.events.local, or else from memory.events, which includes descendants. local says which.
-func (m Group) Count(key string) (value uint64, local, ok bool) {
+// EventCount returns a counter from memory.events.local, with local set, or else from memory.events, which includes descendants.
+func (m Group) EventCount(key string) (value uint64, local, ok bool) {
 	if value, ok = m.Events.LocalCount(key); ok {
 		return value, true, true
 	}
@@ -65,7 +66,7 @@ func (m Group) Count(key string) (value uint64, local, ok bool) {
 // AnonMeans explains the key anon of memory.stat.
 const AnonMeans = "heap and stacks; reported as container_memory_rss"
 
-// StatEvidence quotes the keys that memory.stat has, each followed by its meaning.
+// StatEvidence quotes values of memory.stat. keyAndMeaning alternates keys and their explanations. Keys that the file lacks are skipped.
 func (m Group) StatEvidence(c *facts.Pod, keyAndMeaning ...string) []report.Evidence {
 	if m.StatErr != nil {
 		return nil

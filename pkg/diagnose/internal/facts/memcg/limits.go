@@ -19,12 +19,12 @@ func PodLimitMirrorsContainer(c *facts.Pod, k facts.Container) bool {
 // LimitMirrorsContainer reports whether limit, a current or earlier memory limit of the pod's cgroup, is just this container's. limit is 0
 // if none or unknown. A pod with one container always has that container's limit, also before a resize.
 func LimitMirrorsContainer(c *facts.Pod, k facts.Container, limit uint64) bool {
-	own := OwnLimits(k)
+	own := ContainerLimits(k)
 	if len(own) == 0 {
 		return false
 	}
 	for _, other := range c.Containers() {
-		if other.Name != k.Name && runsBeside(other, k) {
+		if other.Name != k.Name && runsConcurrently(other, k) {
 			return false
 		}
 	}
@@ -32,19 +32,20 @@ func LimitMirrorsContainer(c *facts.Pod, k facts.Container, limit uint64) bool {
 	return limit > 0 && (alone || slices.Contains(own, limit))
 }
 
-// runsBeside reports whether other can run while k does. An init container runs only beside the sidecars that start before it.
-func runsBeside(other, k facts.Container) bool {
+// runsConcurrently reports whether other can run while container does. An init container overlaps only with sidecars that start before it.
+func runsConcurrently(other, container facts.Container) bool {
 	switch {
-	case k.Init && !k.Sidecar:
-		return other.Sidecar && other.Index <= k.Index
-	case !k.Init:
+	case container.Init && !container.Sidecar:
+		return other.Sidecar && other.Index <= container.Index
+	case !container.Init:
 		return !other.Init || other.Sidecar
 	}
 	return true
 }
 
-// OwnLimits are the container's memory limits as its cgroup would have them: the spec's, and the status's during a resize.
-func OwnLimits(k facts.Container) []uint64 {
+// ContainerLimits returns the memory limits that a container's cgroup may have, rounded down to pages: the limit in the spec, and then that
+// in the status, which differs during a resize. It returns nil if the spec has no limit.
+func ContainerLimits(k facts.Container) []uint64 {
 	spec, ok := k.Resources.Limits[corev1.ResourceMemory]
 	if !ok || spec.IsZero() {
 		return nil

@@ -9,14 +9,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// SwapRoom is how many more bytes of the cgroup's anonymous memory could be swapped out. The pod's cgroup has no swap limit, so the room of
-// its containers is summed.
-func SwapRoom(c *facts.Pod, m Group) (room uint64, known bool) {
-	if !m.IsPod(c) {
-		return swapRoomOf(c.Node, m.Group)
+// AvailableSwap returns how many more bytes of the cgroup's anonymous memory could be swapped out. The pod's cgroup has no swap limit, so
+// its result is the sum over its containers.
+func AvailableSwap(c *facts.Pod, group Group) (room uint64, known bool) {
+	if !group.IsPod(c) {
+		return availableSwapOfCgroup(c.Node, group.Group)
 	}
 	for _, k := range c.Groups.Containers {
-		own, ok := swapRoomOf(c.Node, k.Group)
+		own, ok := availableSwapOfCgroup(c.Node, k.Group)
 		if !ok {
 			return 0, false
 		}
@@ -25,20 +25,20 @@ func SwapRoom(c *facts.Pod, m Group) (room uint64, known bool) {
 	if len(c.Groups.Containers) > 0 {
 		return room, true
 	}
-	if noSwap(c.Node) {
+	if swapDisabled(c.Node) {
 		return 0, true
 	}
-	return swapRoomOf(c.Node, m.Group)
+	return availableSwapOfCgroup(c.Node, group.Group)
 }
 
-// noSwap reports whether the kubelet gives no container any swap.
-func noSwap(n *facts.Node) bool {
+// swapDisabled reports whether the kubelet gives no container any swap.
+func swapDisabled(n *facts.Node) bool {
 	return n.ConfigErr == nil && n.Config.MemorySwapBehavior != string(cgroup.LimitedSwap)
 }
 
-// swapRoomOf returns how many more bytes one cgroup can swap out, given its swap limit and the node's free swap. A kernel without swap
-// accounting has no such limit, and its files are absent.
-func swapRoomOf(n *facts.Node, g cgroup.Group) (room uint64, known bool) {
+// availableSwapOfCgroup returns how many more bytes one cgroup can swap out, given its swap limit and the node's free swap. A kernel
+// without swap accounting has no such limit, and its files are absent.
+func availableSwapOfCgroup(n *facts.Node, g cgroup.Group) (room uint64, known bool) {
 	info, infoErr := cgroup.ReadMeminfo(n.FS)
 	if total, ok := info["SwapTotal"]; infoErr == nil && ok && total == 0 {
 		return 0, true
@@ -48,7 +48,7 @@ func swapRoomOf(n *facts.Node, g cgroup.Group) (room uint64, known bool) {
 	case errors.Is(err, fs.ErrNotExist):
 		limit.Max = true
 	case err != nil:
-		return 0, noSwap(n)
+		return 0, swapDisabled(n)
 	case !limit.Max && limit.Bytes == 0:
 		return 0, true
 	}

@@ -20,18 +20,19 @@ type Peak struct {
 func PeakOf(c *facts.Pod, g cgroup.Group) (Peak, bool) {
 	peak, errPeak := g.MemoryPeak()
 	current, errCurrent := g.MemoryCurrent()
-	held, ok := unreclaimableIn(g)
+	unreclaimable, ok := readUnreclaimableBytes(g)
 	allRead := errPeak == nil && errCurrent == nil && ok
 	if !allRead || peak == 0 {
 		return Peak{}, false
 	}
-	cache := current - min(current, held)
-	return Peak{max(held, peak-min(peak, cache)), []report.Evidence{
+	cache := current - min(current, unreclaimable)
+	return Peak{max(unreclaimable, peak-min(peak, cache)), []report.Evidence{
 		c.FileEvidence(g.File("memory.peak"), "", fmt.Sprint(peak), fmt.Sprintf("the highest usage so far; %d bytes are reclaimable now", cache)),
 	}}, true
 }
 
-func unreclaimableIn(g cgroup.Group) (uint64, bool) {
+// readUnreclaimableBytes returns a cgroup's unreclaimable memory according to memory.stat, or false if it is unknown or implausibly large.
+func readUnreclaimableBytes(g cgroup.Group) (uint64, bool) {
 	stat, err := g.MemoryStat()
 	if err != nil {
 		return 0, false
@@ -65,8 +66,8 @@ func TrendOf(c *facts.Pod, k facts.Container) (Trend, bool) {
 	if started.IsZero() {
 		return Trend{}, false
 	}
-	before, okBefore := unreclaimableIn(cgroup.Group{FS: c.First.Files, Path: g.Path})
-	now, okNow := unreclaimableIn(cgroup.Group{FS: c.Last.Files, Path: g.Path})
+	before, okBefore := readUnreclaimableBytes(cgroup.Group{FS: c.First.Files, Path: g.Path})
+	now, okNow := readUnreclaimableBytes(cgroup.Group{FS: c.Last.Files, Path: g.Path})
 	const sandbox = 1 << 20
 	onlySandbox := !k.Running() && before < sandbox
 	if !okBefore || !okNow || onlySandbox {
@@ -77,27 +78,27 @@ func TrendOf(c *facts.Pod, k facts.Container) (Trend, bool) {
 	return t, true
 }
 
-// Grew is the increase between the samples, 0 for a decrease.
-func (t Trend) Grew() uint64 { return t.Now - min(t.Now, t.Before) }
+// GrowthBytes returns the increase in unreclaimable memory between the two samples, or 0 if it decreased.
+func (t Trend) GrowthBytes() uint64 { return t.Now - min(t.Now, t.Before) }
 
-// PerSecond is the growth in bytes.
-func (t Trend) PerSecond() float64 { return float64(t.Grew()) / t.Over.Seconds() }
+// BytesPerSecond returns the rate at which unreclaimable memory grew between the two samples.
+func (t Trend) BytesPerSecond() float64 { return float64(t.GrowthBytes()) / t.Over.Seconds() }
 
-// Growing reports whether growth exceeds the normal fluctuation of an idle allocator.
-func (t Trend) Growing() bool { return t.Grew() >= 512<<10 }
+// Growing reports whether memory grew by at least 512 KiB between the samples, which exceeds the fluctuation of an idle allocator.
+func (t Trend) Growing() bool { return t.GrowthBytes() >= 512<<10 }
 
-// TimeToLimit is the time until a limit is reached at this rate, at most a year.
+// TimeToLimit returns how long memory usage takes to reach limit at the current growth rate, capped at one year.
 func (t Trend) TimeToLimit(limit uint64) time.Duration {
 	const year = 365 * 24 * time.Hour
-	if t.Grew() == 0 {
+	if t.GrowthBytes() == 0 {
 		return year
 	}
-	return time.Duration(min(float64(limit-min(limit, t.Now))/t.PerSecond(), year.Seconds()) * float64(time.Second))
+	return time.Duration(min(float64(limit-min(limit, t.Now))/t.BytesPerSecond(), year.Seconds()) * float64(time.Second))
 }
 
-// Steady reports whether the same rate since the start would explain the current usage. One short slope proves nothing; this is
-// a second, independent measurement.
+// Steady reports whether memory is growing at a rate that, kept up since the container started, would explain its current usage. This is a
+// second, independent check, because growth between two close samples proves little.
 func (t Trend) Steady() bool {
-	share := t.PerSecond() * t.Age.Seconds() / float64(t.Now)
+	share := t.BytesPerSecond() * t.Age.Seconds() / float64(t.Now)
 	return t.Growing() && share >= 0.5 && share <= 2
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// ThresholdNames returns the signals that have an eviction threshold, except allocatableMemory.available.
-func ThresholdNames(n *facts.Node) []string {
+// SignalsWithThresholds returns the eviction signals for which the kubelet has a threshold, except allocatableMemory.available.
+func SignalsWithThresholds(n *facts.Node) []string {
 	thresholds, _ := n.Config.EvictionThresholds()
 	var out []string
 	for _, t := range thresholds {
@@ -21,12 +21,12 @@ func ThresholdNames(n *facts.Node) []string {
 	return out
 }
 
-// MayEvictOn reports whether the kubelet has a threshold for a signal, or may have one where its configuration is not known.
+// MayEvictOn reports whether the kubelet has an eviction threshold for a signal. It is also true if the configuration is unknown.
 func MayEvictOn(n *facts.Node, signal string) bool {
-	return n.ConfigErr != nil || slices.Contains(ThresholdNames(n), signal)
+	return n.ConfigErr != nil || slices.Contains(SignalsWithThresholds(n), signal)
 }
 
-// ConditionOf is the node condition that a signal sets.
+// ConditionOf returns the node pressure condition that an eviction signal, such as memory.available, causes.
 func ConditionOf(signal string) corev1.NodeConditionType {
 	switch signal {
 	case SignalMemory, SignalAllocatable:

@@ -15,11 +15,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// Disk reports whether the eviction was for disk space or inodes.
-func (t Eviction) Disk() bool { return t.Resource == "ephemeral-storage" || t.Resource == "inodes" }
+// IsForDisk reports whether the eviction was for disk space or inodes.
+func (t Eviction) IsForDisk() bool {
+	return t.Resource == "ephemeral-storage" || t.Resource == "inodes"
+}
 
-// PodCausedPressure reports whether the pod used enough to account for the shortfall, and at least 5% of the threshold. Otherwise evicting
-// it does not relieve the pressure, and something else caused it.
+// PodCausedPressure reports whether the evicted pod's usage accounts for the node's shortfall below the eviction threshold, and is at least
+// 5% of that threshold. Otherwise something else caused the pressure, and evicting this pod does not relieve it.
 func (t Eviction) PodCausedPressure() bool {
 	threshold, err1 := resource.ParseQuantity(t.Threshold)
 	available, err2 := resource.ParseQuantity(t.Available)
@@ -35,7 +37,7 @@ func (t Eviction) PodCausedPressure() bool {
 	return used > 0 && used >= threshold.Value()-available.Value() && used >= threshold.Value()/20
 }
 
-// LargestConsumer is the container, or the pod, that used most of those above their request.
+// LargestConsumer returns the container, or the pod, with the highest usage among those that the eviction message lists as above request.
 func (t Eviction) LargestConsumer() (eviction.Consumer, bool) {
 	var out eviction.Consumer
 	var most resource.Quantity
@@ -47,7 +49,7 @@ func (t Eviction) LargestConsumer() (eviction.Consumer, bool) {
 	return out, out.Name != ""
 }
 
-// Headline names the resource that the node was low on.
+// Headline returns a short clause with the reason for the eviction, such as "the node was low on memory".
 func (t Eviction) Headline() string {
 	switch t.Kind {
 	case eviction.NodeLow:
@@ -60,7 +62,7 @@ func (t Eviction) Headline() string {
 	return "the kubelet's eviction message was not recognized"
 }
 
-// ResourceDisplayName is the everyday name of an eviction resource.
+// ResourceDisplayName returns the name of an eviction resource for messages, such as "disk space" for ephemeral-storage.
 func ResourceDisplayName(name string) string {
 	return cmp.Or(map[string]string{"ephemeral-storage": "disk space", "pids": "PIDs"}[name], name)
 }
@@ -92,48 +94,48 @@ type Eviction struct {
 	Done bool
 }
 
-// LastEviction returns the pod's last eviction by the kubelet. Other components also use the reason Evicted, so only the kubelet's wording
-// counts.
+// LastEviction returns the pod's last eviction by the kubelet, from its events and status. Other components also use the reason Evicted,
+// so an event counts only if it has the kubelet's wording.
 func LastEviction(c *facts.Pod) (Eviction, bool) {
-	var t Eviction
+	var result Eviction
 	events := c.PodEvents(facts.ReasonEvicted)
 	for i := range slices.Backward(events) {
 		if m := eviction.ParseMessage(events[i].Message); m.Kind != eviction.Unknown {
-			t = Eviction{Message: m, Text: events[i].Message, At: facts.LastSeen(events[i]), Event: &events[i]}
+			result = Eviction{Message: m, Text: events[i].Message, At: facts.LastSeen(events[i]), Event: &events[i]}
 			break
 		}
 	}
 	s := c.Object.Status
 	if s.Phase == corev1.PodFailed && s.Reason == facts.ReasonEvicted {
-		t.Done = true
+		result.Done = true
 		// Kubelets 1.8 to 1.10 name an exceeded limit only in the event.
-		said := eviction.ParseMessage(s.Message)
-		disk, full := ConditionEvidence(c.Node, "nodefs.available")
-		conditionUnnamed := said.Kind == eviction.NodeCondition && !strings.Contains(s.Message, "[")
-		if conditionUnnamed && full && !disk.At.After(c.Object.CreationTimestamp.Time) {
-			said.Conditions = string(corev1.NodeDiskPressure) // kubelet 1.4 has the same words for its disk
+		fromStatus := eviction.ParseMessage(s.Message)
+		disk, diskPressure := ConditionEvidence(c.Node, "nodefs.available")
+		conditionUnnamed := fromStatus.Kind == eviction.NodeCondition && !strings.Contains(s.Message, "[")
+		if conditionUnnamed && diskPressure && !disk.At.After(c.Object.CreationTimestamp.Time) {
+			fromStatus.Conditions = string(corev1.NodeDiskPressure) // kubelet 1.4 has the same words for its disk
 		}
-		if vague := said.Threshold == "" && len(said.Consumers) == 0 && said.Limit == ""; !vague || t.Limit == "" {
-			t.Message, t.Text = said, s.Message
+		if vague := fromStatus.Threshold == "" && len(fromStatus.Consumers) == 0 && fromStatus.Limit == ""; !vague || result.Limit == "" {
+			result.Message, result.Text = fromStatus, s.Message
 		}
 	}
-	condition := Disruption(c)
+	condition := KubeletDisruptionCondition(c)
 	// Kubelets from 1.22 on may lose the reason, and call a pod Succeeded whose containers ended with 0 at the SIGTERM.
 	if c.Ended() && s.Reason == "" {
 		if condition != nil && eviction.ParseMessage(condition.Message).Kind == eviction.Unknown {
 			condition = nil // a shutdown of the node and a preemption set it too
 		}
-		if condition != nil && t.Event == nil {
-			t.Message, t.Text = eviction.ParseMessage(condition.Message), condition.Message
+		if condition != nil && result.Event == nil {
+			result.Message, result.Text = eviction.ParseMessage(condition.Message), condition.Message
 		}
-		exitedAfterEvent := !LastTerminationTime(c).Before(t.At.Add(-time.Second)) && LastTerminationTime(c).Sub(t.At) < 5*time.Minute
-		t.Done = t.Kind != eviction.Unknown && (condition != nil || exitedAfterEvent)
+		exitedAfterEvent := !LastTerminationTime(c).Before(result.At.Add(-time.Second)) && LastTerminationTime(c).Sub(result.At) < 5*time.Minute
+		result.Done = result.Kind != eviction.Unknown && (condition != nil || exitedAfterEvent)
 	}
-	if t.Done && t.At.IsZero() && condition != nil {
-		t.At = condition.LastTransitionTime.Time
+	if result.Done && result.At.IsZero() && condition != nil {
+		result.At = condition.LastTransitionTime.Time
 	}
-	inferVolumeOrContainer(c, &t)
-	return t, t.Done || t.Event != nil
+	inferVolumeOrContainer(c, &result)
+	return result, result.Done || result.Event != nil
 }
 
 // LastTerminationTime is when the pod's last container terminated, zero if unknown.
@@ -148,40 +150,40 @@ func LastTerminationTime(c *facts.Pod) (at time.Time) {
 
 // inferVolumeOrContainer sets the volume or container whose storage limit was exceeded, from the pod spec, if the kubelet's message does
 // not name it.
-func inferVolumeOrContainer(c *facts.Pod, t *Eviction) {
-	same := func(q *resource.Quantity) bool {
-		limit, err := resource.ParseQuantity(t.Limit)
+func inferVolumeOrContainer(c *facts.Pod, evicted *Eviction) {
+	matchesLimit := func(q *resource.Quantity) bool {
+		limit, err := resource.ParseQuantity(evicted.Limit)
 		if q == nil || q.IsZero() {
 			return false
 		}
-		return t.Limit == "" || (err == nil && q.Cmp(limit) == 0)
+		return evicted.Limit == "" || (err == nil && q.Cmp(limit) == 0)
 	}
 	var found []string
 	switch {
-	case t.Kind == eviction.EmptyDirLimit && t.Volume == "":
+	case evicted.Kind == eviction.EmptyDirLimit && evicted.Volume == "":
 		var limit string
 		for _, v := range c.Object.Spec.Volumes {
-			if v.EmptyDir != nil && same(v.EmptyDir.SizeLimit) {
+			if v.EmptyDir != nil && matchesLimit(v.EmptyDir.SizeLimit) {
 				found, limit = append(found, v.Name), v.EmptyDir.SizeLimit.String()
 			}
 		}
 		if len(found) == 1 {
-			t.Volume, t.Limit = found[0], limit
+			evicted.Volume, evicted.Limit = found[0], limit
 		}
-	case t.Kind == eviction.ContainerStorageLimit && t.Container == "":
+	case evicted.Kind == eviction.ContainerStorageLimit && evicted.Container == "":
 		for _, k := range c.Containers() {
-			if q, ok := k.Resources.Limits[corev1.ResourceEphemeralStorage]; ok && same(&q) {
+			if q, ok := k.Resources.Limits[corev1.ResourceEphemeralStorage]; ok && matchesLimit(&q) {
 				found = append(found, k.Name)
 			}
 		}
 		if len(found) == 1 {
-			t.Container = found[0]
+			evicted.Container = found[0]
 		}
 	}
 }
 
-// Disruption returns the DisruptionTarget condition that the kubelet sets on a pod that it terminates.
-func Disruption(c *facts.Pod) *corev1.PodCondition {
+// KubeletDisruptionCondition returns the DisruptionTarget condition that the kubelet sets on a pod that it terminates, or nil.
+func KubeletDisruptionCondition(c *facts.Pod) *corev1.PodCondition {
 	for i := range c.Object.Status.Conditions {
 		condition := &c.Object.Status.Conditions[i]
 		if condition.Type == corev1.DisruptionTarget && condition.Status == corev1.ConditionTrue && condition.Reason == corev1.PodReasonTerminationByKubelet {
@@ -191,7 +193,7 @@ func Disruption(c *facts.Pod) *corev1.PodCondition {
 	return nil
 }
 
-// CauseText names the resource that ran low, or the limit that was exceeded.
+// CauseText describes the cause of the eviction with its amounts: the resource that the node ran low on, or the limit that was exceeded.
 func (t Eviction) CauseText() string {
 	switch t.Kind {
 	case eviction.NodeLow:

@@ -25,7 +25,7 @@ type Fired struct {
 	Evidence  []Signal
 }
 
-// Signal is the one that fired, "" if several are possible.
+// Signal returns the eviction signal that triggered the eviction, or "" unless exactly one is possible.
 func (f Fired) Signal() string {
 	if len(f.Signals) != 1 {
 		return ""
@@ -44,13 +44,13 @@ func (f Fired) Name() string {
 // DefaultShares are the kubelet's default thresholds for disks.
 var DefaultShares = map[string]float64{"nodefs.available": 0.1, "nodefs.inodesFree": 0.05, "imagefs.available": 0.15, "imagefs.inodesFree": 0.05}
 
-// IdentifySignal finds the signal that triggered an eviction: by the threshold that the message quotes, then by the node's layout, then by
-// its current state.
-func IdentifySignal(n *facts.Node, t Eviction) Fired {
-	if t.Kind != eviction.NodeLow {
+// IdentifySignal finds the signal that triggered an eviction: by the threshold that the message quotes, then by the node's filesystems and
+// memory reservation, and then by the signals' current values.
+func IdentifySignal(n *facts.Node, evicted Eviction) Fired {
+	if evicted.Kind != eviction.NodeLow {
 		return Fired{}
 	}
-	possible := signalsOf(t.Resource)
+	possible := signalsOf(evicted.Resource)
 	var thresholds []kubeletconfig.EvictionThreshold
 	if n.ConfigErr == nil {
 		all, _ := n.Config.EvictionThresholds()
@@ -59,21 +59,21 @@ func IdentifySignal(n *facts.Node, t Eviction) Fired {
 			return unenforced || !slices.Contains(possible, x.Signal)
 		})
 	}
-	quoted, unknown := thresholdsMatchingAmount(n, thresholds, t.Threshold)
+	matching, unknown := thresholdsMatchingAmount(n, thresholds, evicted.Threshold)
 	f := Fired{Signals: possible}
 	// If no threshold can be the quoted one, the configuration has changed since.
-	if left := firstNonEmpty(quoted, unknown); len(left) > 0 {
+	if candidates := firstNonEmpty(matching, unknown); len(candidates) > 0 {
 		f.Signals = slices.DeleteFunc(possible, func(s string) bool {
-			return !slices.ContainsFunc(left, func(x kubeletconfig.EvictionThreshold) bool { return x.Signal == s })
+			return !slices.ContainsFunc(candidates, func(x kubeletconfig.EvictionThreshold) bool { return x.Signal == s })
 		})
-	} else if s, ok := signalByDefaultThreshold(n, t); ok {
+	} else if s, ok := signalByDefaultThreshold(n, evicted); ok {
 		f.Signals, f.Inferred = []string{s}, true
 	}
 	if len(f.Signals) > 1 {
-		f.narrowSignals(n, t)
+		f.narrowSignals(n, evicted)
 	}
-	if i := slices.IndexFunc(quoted, func(x kubeletconfig.EvictionThreshold) bool { return slices.Contains(f.Signals, x.Signal) }); i >= 0 {
-		f.Threshold = &quoted[i]
+	if i := slices.IndexFunc(matching, func(x kubeletconfig.EvictionThreshold) bool { return slices.Contains(f.Signals, x.Signal) }); i >= 0 {
+		f.Threshold = &matching[i]
 	}
 	return f
 }
@@ -86,7 +86,7 @@ func firstNonEmpty[T any](a, b []T) []T {
 }
 
 // signalsOf returns the eviction signals of a resource. It omits containerfs, which is always the same filesystem as nodefs or imagefs, and
-// whose thresholds the kubelet overwrites with those of that one (UpdateContainerFsThresholds).
+// gets that filesystem's thresholds from the kubelet (UpdateContainerFsThresholds).
 func signalsOf(resource string) []string {
 	if resource == string(corev1.ResourceMemory) {
 		return []string{SignalMemory, SignalAllocatable}
@@ -95,7 +95,7 @@ func signalsOf(resource string) []string {
 }
 
 // thresholdsMatchingAmount returns the thresholds that equal the amount in the eviction message, and those whose amount cannot be computed.
-func thresholdsMatchingAmount(n *facts.Node, thresholds []kubeletconfig.EvictionThreshold, amount string) (quoted, unknown []kubeletconfig.EvictionThreshold) {
+func thresholdsMatchingAmount(n *facts.Node, thresholds []kubeletconfig.EvictionThreshold, amount string) (matching, unknown []kubeletconfig.EvictionThreshold) {
 	q, err := resource.ParseQuantity(amount)
 	if err != nil {
 		return nil, thresholds
@@ -105,16 +105,16 @@ func thresholdsMatchingAmount(n *facts.Node, thresholds []kubeletconfig.Eviction
 		case !known && strings.HasSuffix(x.Text, "%"):
 			unknown = append(unknown, x)
 		case x.Of(capacity) == q.Value():
-			quoted = append(quoted, x)
+			matching = append(matching, x)
 		}
 	}
 	// The same percentage of a filesystem that was not read may be the same amount.
 	for _, x := range unknown {
-		if x.Signal != SignalAllocatable && len(quoted) > 0 && x.Text == quoted[0].Text {
-			quoted = append(quoted, x)
+		if x.Signal != SignalAllocatable && len(matching) > 0 && x.Text == matching[0].Text {
+			matching = append(matching, x)
 		}
 	}
-	return quoted, unknown
+	return matching, unknown
 }
 
 // signalByDefaultThreshold returns the disk signal whose default percentage threshold equals the amount in the eviction message.
@@ -133,14 +133,14 @@ func signalByDefaultThreshold(n *facts.Node, t Eviction) (string, bool) {
 	return "", false
 }
 
-// narrowSignals reduces two candidate signals to one, if both measure the same thing or one is now clearly lower.
+// narrowSignals reduces two candidate eviction signals to one, if both measure the same thing or one currently has clearly less available.
 func (f *Fired) narrowSignals(n *facts.Node, t Eviction) {
 	stats, _ := n.Stats()
 	disks, known := eviction.DisksOf(stats)
 	oneDisk := known && disks == eviction.OneDisk
 	equivalent := oneDisk && (t.Threshold != "" || t.Resource == "inodes")
-	if !t.Disk() {
-		equivalent = nothingReserved(n, t)
+	if !t.IsForDisk() {
+		equivalent = noMemoryReserved(n, t)
 	}
 	if equivalent {
 		f.Signals = f.Signals[:1] // both measure the same
@@ -152,21 +152,22 @@ func (f *Fired) narrowSignals(n *facts.Node, t Eviction) {
 		return
 	}
 	// Evicting a pod raises both memory signals by the same amount, so the lower one stays the lower one.
-	apart := float64(b.Available-a.Available) / float64(a.Capacity)
-	if t.Disk() {
-		apart = float64(b.Available)/float64(b.Capacity) - float64(a.Available)/float64(a.Capacity)
+	difference := float64(b.Available-a.Available) / float64(a.Capacity)
+	if t.IsForDisk() {
+		difference = float64(b.Available)/float64(b.Capacity) - float64(a.Available)/float64(a.Capacity)
 	}
-	if math.Abs(apart) < 0.02 {
+	if math.Abs(difference) < 0.02 {
 		return
 	}
-	if apart < 0 {
+	if difference < 0 {
 		a, b = b, a
 	}
 	f.Signals, f.Inferred, f.Evidence = []string{a.Name}, true, []Signal{a, b}
 }
 
-// nothingReserved reports that pods may use all of the node's memory down to the threshold, so that the node runs short first.
-func nothingReserved(n *facts.Node, t Eviction) bool {
+// noMemoryReserved reports whether the node reserves no memory beyond the eviction's threshold. Pods may then use all memory down to the
+// threshold, so memory.available is crossed first.
+func noMemoryReserved(n *facts.Node, t Eviction) bool {
 	q, err := resource.ParseQuantity(t.Threshold)
 	if err != nil || n.Object == nil || n.Object.Status.Allocatable.Memory().IsZero() {
 		return false
@@ -184,7 +185,7 @@ func CurrentSignal(n *facts.Node, signal string) (Signal, bool) {
 	return Signal{}, false
 }
 
-// Capacity is the total that a percentage threshold refers to.
+// Capacity returns the total amount to which a percentage threshold of an eviction signal refers, or false if it is unknown.
 func Capacity(n *facts.Node, signal string) (int64, bool) {
 	if s, ok := CurrentSignal(n, signal); ok {
 		return s.Capacity, true

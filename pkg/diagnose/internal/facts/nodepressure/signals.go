@@ -34,7 +34,8 @@ const (
 	SignalPIDs        = "pid.available"
 )
 
-// Signals returns the measurable signals in the kubelet's order, memory first. They come from /stats/summary, and memory also from cgroups.
+// Signals returns the current values of the node's eviction signals in the kubelet's order, memory first. They come from /stats/summary,
+// and the memory signals also from cgroup files.
 func Signals(n *facts.Node) []Signal {
 	var out []Signal
 	stats, err := n.Stats()
@@ -65,7 +66,7 @@ func signalRank(name string) int {
 	return len(order)
 }
 
-// MemorySignal computes memory.available from the root's memory.stat.
+// MemorySignal computes the eviction signal memory.available from /proc/meminfo and the root cgroup's memory.stat. It needs cgroup v2.
 func MemorySignal(n *facts.Node) (Signal, bool) {
 	mem, err := cgroup.ReadMeminfo(n.FS)
 	if err != nil || n.Mode != cgroup.V2 {
@@ -103,7 +104,7 @@ func MemorySignal(n *facts.Node) (Signal, bool) {
 }
 
 // excludedHugePages is the huge page capacity that the kubelet subtracts from memory.available, whether or not it is in use.
-func excludedHugePages(n *facts.Node) (bytes int64, because []report.Evidence) {
+func excludedHugePages(n *facts.Node) (bytes int64, evidence []report.Evidence) {
 	if n.Object == nil || !n.Gate("HugepageAwareEviction") {
 		return 0, nil
 	}
@@ -111,10 +112,10 @@ func excludedHugePages(n *facts.Node) (bytes int64, because []report.Evidence) {
 		if q := n.Object.Status.Capacity[name]; strings.HasPrefix(string(name), corev1.ResourceHugePagesPrefix) && q.Sign() > 0 {
 			const most = 1 << 60
 			bytes = min(bytes+min(q.Value(), most), most)
-			because = append(because, report.Evidence{Source: "api:nodes/" + n.Name, Field: "status.capacity." + string(name), Value: q.String(), Means: "not available to the kubelet's signal"})
+			evidence = append(evidence, report.Evidence{Source: "api:nodes/" + n.Name, Field: "status.capacity." + string(name), Value: q.String(), Means: "not available to the kubelet's signal"})
 		}
 	}
-	return bytes, because
+	return bytes, evidence
 }
 
 // allocatableSignal computes allocatableMemory.available: the memory limit of all pods minus their working set.
@@ -151,19 +152,20 @@ type Pressure struct {
 	Level     int64 // the threshold's amount
 }
 
-// margin is what is left until the threshold, negative below it.
+// margin returns how far the eviction signal is above its threshold. It is negative below the threshold.
 func (p Pressure) margin() int64 { return p.Available - p.Level }
 
-// Near reports whether the signal is at its threshold or, by our convention, within 5% of capacity for memory and 2% for the rest.
-func (p Pressure) Near() bool {
+// NearThreshold reports whether the signal is below its eviction threshold or close above it. By this project's convention, close means
+// within 5% of capacity for memory, and within 2% for other signals.
+func (p Pressure) NearThreshold() bool {
 	if signalRank(p.Name) < signalRank("") {
 		return p.margin() < p.Capacity/20
 	}
 	return p.margin() < p.Capacity/50
 }
 
-// Met reports whether the signal is below its eviction threshold.
-func (p Pressure) Met() bool { return p.margin() < 0 }
+// ThresholdMet reports whether the signal is below its eviction threshold.
+func (p Pressure) ThresholdMet() bool { return p.margin() < 0 }
 
 // FormatAmount formats a value in the signal's unit.
 func (p Signal) FormatAmount(v int64) string {
@@ -183,22 +185,22 @@ func (p Signal) CountsInodes() bool {
 	return p.Name == "nodefs.inodesFree" || p.Name == "imagefs.inodesFree" || p.Name == "containerfs.inodesFree"
 }
 
-// Text describes the signal's value relative to the threshold.
+// Text describes the eviction signal's value and how far it is above or below its threshold.
 func (p Pressure) Text() string {
 	kind := "hard"
 	if p.Threshold.Soft {
 		kind = "soft"
 	}
 	side, gap := "above", p.margin()
-	if p.Met() {
+	if p.ThresholdMet() {
 		side, gap = "below", -gap
 	}
 	return fmt.Sprintf("%s is %s, %s %s the %s threshold of %s", p.Name, p.FormatAmount(p.Available), p.FormatAmount(gap), side, kind, p.Threshold.Quantity(p.Capacity))
 }
 
-// Thresholds compares every known signal with its thresholds, in the order in which the kubelet would act: crossed thresholds first, and
-// memory before other signals.
-func Thresholds(n *facts.Node) []Pressure {
+// CompareWithThresholds pairs every known eviction signal with each of its thresholds, in the order in which the kubelet would act:
+// crossed thresholds first, and memory before other signals.
+func CompareWithThresholds(n *facts.Node) []Pressure {
 	if n.ConfigErr != nil {
 		return nil
 	}
@@ -217,8 +219,8 @@ func Thresholds(n *facts.Node) []Pressure {
 	}
 	slices.SortStableFunc(out, func(a, b Pressure) int {
 		switch {
-		case a.Met() != b.Met():
-			return boolToInt(b.Met()) - boolToInt(a.Met())
+		case a.ThresholdMet() != b.ThresholdMet():
+			return boolToInt(b.ThresholdMet()) - boolToInt(a.ThresholdMet())
 		case signalRank(a.Name) != signalRank(b.Name):
 			return signalRank(a.Name) - signalRank(b.Name)
 		}
@@ -234,7 +236,7 @@ func boolToInt(b bool) int {
 	return 0
 }
 
-// Source is where the signal's first figure was read.
+// Source returns the file or endpoint that the signal's first piece of evidence was read from, or "".
 func (p Signal) Source() string {
 	if len(p.Evidence) == 0 {
 		return ""

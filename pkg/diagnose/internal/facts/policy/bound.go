@@ -25,17 +25,17 @@ type Bound struct {
 
 const limitRangeKind, QuotaKind = "LimitRange", "ResourceQuota"
 
-// Object is the LimitRange or ResourceQuota.
+// Object returns a reference to the LimitRange or ResourceQuota that sets the maximum.
 func (b Bound) Object() objectref.Object {
 	return objectref.Object{APIVersion: "v1", Kind: b.Kind, Namespace: b.Meta.Namespace, Name: b.Meta.Name}
 }
 
-// SameField reports whether both are about one field of one object.
+// SameField reports whether both bounds refer to the same maximum in the same LimitRange or ResourceQuota.
 func (b Bound) SameField(other Bound) bool {
 	return b.Object() == other.Object() && b.Key == other.Key && b.Item == other.Item
 }
 
-// DescribeIncrease describes the raise, as in "the memory maximum of LimitRange caps from 1Gi to 2Gi".
+// DescribeIncrease describes the increase that would admit the pod, such as "the memory maximum of LimitRange caps from 1Gi to 2Gi".
 func (b Bound) DescribeIncrease() string {
 	field := string(b.Key) + " of"
 	if b.Kind == limitRangeKind {

@@ -11,32 +11,34 @@ import (
 	resourcehelper "k8s.io/component-helpers/resource"
 )
 
-// CheckLimitRanges returns a defaulted pod's first violation of the LimitRanges, or nil.
+// CheckLimitRanges returns a pod's first violation of the LimitRanges, or nil. The pod's defaults must already be applied.
 func CheckLimitRanges(pod *corev1.Pod, ranges []corev1.LimitRange) *Violation {
-	return limitRanges(pod, nil, ranges)
+	return findLimitRangeViolation(pod, nil, ranges)
 }
 
 // minorCheckingOnlyChanges is the first version whose LimitRanger skips the values that a resize leaves alone (PodValidateLimitFunc).
 const minorCheckingOnlyChanges = 38
 
-// LimitRangesOfResize is [CheckLimitRanges] for an in-place resize of a stored pod, on an API server of that minor version.
-func LimitRangesOfResize(pod, stored *corev1.Pod, ranges []corev1.LimitRange, minor uint) *Violation {
+// CheckLimitRangesForResize returns the first LimitRange violation of an in-place resize from stored to pod, or nil. minor is the API
+// server's minor version, which decides whether unchanged values are checked too.
+func CheckLimitRangesForResize(pod, stored *corev1.Pod, ranges []corev1.LimitRange, minor uint) *Violation {
 	if minor < minorCheckingOnlyChanges {
 		return CheckLimitRanges(pod, ranges)
 	}
-	return limitRanges(pod, stored, ranges)
+	return findLimitRangeViolation(pod, stored, ranges)
 }
 
-// limitRanges skips the values that stored has too. stored is nil, or has the same containers.
-func limitRanges(pod, stored *corev1.Pod, ranges []corev1.LimitRange) *Violation {
+// findLimitRangeViolation returns a pod's first violation of the LimitRanges, or nil. If stored is not nil, it must have the same
+// containers, and resources whose request and limit are the same in stored are not checked.
+func findLimitRangeViolation(pod, stored *corev1.Pod, ranges []corev1.LimitRange) *Violation {
 	for i := range ranges {
 		for index, item := range ranges[i].Spec.Limits {
-			for at, r := range subjectsOf(pod, item.Type) {
+			for position, resources := range resourcesForLimitType(pod, item.Type) {
 				bounds := item
 				if stored != nil {
-					bounds = withoutUnchanged(item, r, subjectsOf(stored, item.Type)[at])
+					bounds = withoutUnchanged(item, resources, resourcesForLimitType(stored, item.Type)[position])
 				}
-				if v := limitRangeViolation(bounds, r); v != nil {
+				if v := checkLimitRangeItem(bounds, resources); v != nil {
 					v.By, v.Detail = "LimitRange "+ranges[i].Name, v.Detail+" per "+strings.ToLower(string(item.Type))
 					if b := v.Bound; b != nil {
 						b.Kind, b.Meta, b.Item, b.ItemType = limitRangeKind, &ranges[i].ObjectMeta, index, item.Type
@@ -49,47 +51,48 @@ func limitRanges(pod, stored *corev1.Pod, ranges []corev1.LimitRange) *Violation
 	return nil
 }
 
-// subjectsOf are the requests and limits that a type of item bounds.
-func subjectsOf(pod *corev1.Pod, of corev1.LimitType) (subjects []corev1.ResourceRequirements) {
-	switch of {
+// resourcesForLimitType returns the requests and limits that a LimitRange item of this type covers: each container's or the pod's total.
+func resourcesForLimitType(pod *corev1.Pod, limitType corev1.LimitType) (resources []corev1.ResourceRequirements) {
+	switch limitType {
 	case corev1.LimitTypeContainer:
 		for _, c := range allContainers(pod) {
-			subjects = append(subjects, c.Resources)
+			resources = append(resources, c.Resources)
 		}
 	case corev1.LimitTypePod:
 		options := resourcehelper.PodResourcesOptions{ExcludeOverhead: true}
-		subjects = []corev1.ResourceRequirements{{Requests: resourcehelper.PodRequests(pod, options), Limits: resourcehelper.PodLimits(pod, options)}}
+		resources = []corev1.ResourceRequirements{{Requests: resourcehelper.PodRequests(pod, options), Limits: resourcehelper.PodLimits(pod, options)}}
 	}
-	return subjects
+	return resources
 }
 
-// withoutUnchanged drops the bounds of each resource whose request and limit both stay the same.
-func withoutUnchanged(item corev1.LimitRangeItem, now, before corev1.ResourceRequirements) corev1.LimitRangeItem {
+// withoutUnchanged returns a copy of a LimitRange item without its constraints on resources whose request and limit are both unchanged.
+func withoutUnchanged(item corev1.LimitRangeItem, after, before corev1.ResourceRequirements) corev1.LimitRangeItem {
 	item = *item.DeepCopy()
 	for _, bounds := range []corev1.ResourceList{item.Min, item.Max, item.MaxLimitRequestRatio} {
 		maps.DeleteFunc(bounds, func(name corev1.ResourceName, _ resource.Quantity) bool {
-			return now.Requests[name].Equal(before.Requests[name]) && now.Limits[name].Equal(before.Limits[name])
+			return after.Requests[name].Equal(before.Requests[name]) && after.Limits[name].Equal(before.Limits[name])
 		})
 	}
 	return item
 }
 
-func limitRangeViolation(item corev1.LimitRangeItem, r corev1.ResourceRequirements) *Violation {
+// checkLimitRangeItem returns the first violation of a LimitRange item's min, max or maxLimitRequestRatio by r, or nil.
+func checkLimitRangeItem(item corev1.LimitRangeItem, r corev1.ResourceRequirements) *Violation {
 	for _, name := range sortedNames(item.Min) {
-		least := item.Min[name]
+		minimum := item.Min[name]
 		request, requested := r.Requests[name]
 		limit, limited := r.Limits[name]
-		limitTooLow := limited && limit.Cmp(least) < 0
-		if !requested || request.Cmp(least) < 0 || limitTooLow {
-			return &Violation{Reason: LimitRangeMin, Resource: name, Detail: fmt.Sprintf("requires at least %s of %s", &least, name)}
+		limitTooLow := limited && limit.Cmp(minimum) < 0
+		if !requested || request.Cmp(minimum) < 0 || limitTooLow {
+			return &Violation{Reason: LimitRangeMin, Resource: name, Detail: fmt.Sprintf("requires at least %s of %s", &minimum, name)}
 		}
 	}
 	for _, name := range sortedNames(item.Max) {
-		most, request := item.Max[name], r.Requests[name]
-		if limit, limited := r.Limits[name]; !limited || limit.Cmp(most) > 0 || request.Cmp(most) > 0 {
-			v := &Violation{Reason: LimitRangeMax, Resource: name, Detail: fmt.Sprintf("requires a %s limit of at most %s", name, &most)}
-			if limit.Cmp(most) > 0 {
-				v.Bound = &Bound{Key: name, Now: most, Needed: limit}
+		maximum, request := item.Max[name], r.Requests[name]
+		if limit, limited := r.Limits[name]; !limited || limit.Cmp(maximum) > 0 || request.Cmp(maximum) > 0 {
+			v := &Violation{Reason: LimitRangeMax, Resource: name, Detail: fmt.Sprintf("requires a %s limit of at most %s", name, &maximum)}
+			if limit.Cmp(maximum) > 0 {
+				v.Bound = &Bound{Key: name, Now: maximum, Needed: limit}
 			}
 			return v
 		}
@@ -103,26 +106,26 @@ func limitRangeViolation(item corev1.LimitRangeItem, r corev1.ResourceRequiremen
 	return nil
 }
 
-// exceedsRatio compares in thousandths, as the LimitRanger does.
+// exceedsRatio reports whether limit divided by request exceeds ratio. It compares in thousandths, as the LimitRanger does.
 func exceedsRatio(limit, request, ratio resource.Quantity) bool {
 	return inMilli(limit)/inMilli(request)*1000 > inMilli(ratio)
 }
 
 func inMilli(q resource.Quantity) float64 { return math.Round(q.AsApproximateFloat64() * 1000) }
 
-// LeastRequest is the smallest request that every maxLimitRequestRatio for containers allows beside a limit, with the name of
-// the LimitRange that decides. It is 0 if there is no such ratio.
-func LeastRequest(name corev1.ResourceName, limit resource.Quantity, ranges []corev1.LimitRange) (least float64, by string) {
+// MinRequestForLimit returns the smallest container request, in cores or bytes, that every maxLimitRequestRatio allows with this limit,
+// and the name of the strictest LimitRange. It returns 0 if no ratio applies.
+func MinRequestForLimit(name corev1.ResourceName, limit resource.Quantity, ranges []corev1.LimitRange) (minRequest float64, rangeName string) {
 	for i := range ranges {
 		for _, item := range ranges[i].Spec.Limits {
 			if ratio := item.MaxLimitRequestRatio[name]; item.Type == corev1.LimitTypeContainer && inMilli(ratio) >= 1000 {
-				if request := inMilli(limit) / inMilli(ratio); request > least {
-					least, by = request, ranges[i].Name
+				if request := inMilli(limit) / inMilli(ratio); request > minRequest {
+					minRequest, rangeName = request, ranges[i].Name
 				}
 			}
 		}
 	}
-	return least, by
+	return minRequest, rangeName
 }
 
 func sumContainerRequests(pod *corev1.Pod) corev1.ResourceList {

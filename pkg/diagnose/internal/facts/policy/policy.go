@@ -34,11 +34,11 @@ type Violation struct {
 	Bound *Bound
 }
 
-// String is the sentence without its full stop.
+// String describes the violation in a sentence without a final period.
 func (v *Violation) String() string { return v.By + " " + v.Detail }
 
-// ApplyDefaults fills in requests and limits as the API server does for a new pod: a missing request is the limit,
-// and what is still missing comes from the LimitRanges.
+// ApplyDefaults fills in requests and limits as the API server does for a new pod: a missing request defaults to the limit, and values
+// that are still missing come from the LimitRanges.
 func ApplyDefaults(pod *corev1.Pod, ranges []corev1.LimitRange) {
 	for _, c := range allContainers(pod) {
 		addMissing(&c.Resources.Requests, c.Resources.Limits)
@@ -69,8 +69,8 @@ func Validate(pod *corev1.Pod) *Violation {
 	sum := sumContainerRequests(pod)
 	for _, shared := range []corev1.ResourceList{pod.Spec.Resources.Requests, pod.Spec.Resources.Limits} {
 		for _, name := range sortedNames(shared) {
-			if most, asked := shared[name], sum[name]; asked.Cmp(most) > 0 {
-				return &Violation{Reason: RequestAboveLimit, Resource: name, By: "the API server", Detail: fmt.Sprintf("rejects container requests of %s %s above the pod's %s", &asked, name, &most)}
+			if podLevel, requested := shared[name], sum[name]; requested.Cmp(podLevel) > 0 {
+				return &Violation{Reason: RequestAboveLimit, Resource: name, By: "the API server", Detail: fmt.Sprintf("rejects container requests of %s %s above the pod's %s", &requested, name, &podLevel)}
 			}
 		}
 	}
@@ -88,6 +88,7 @@ func allContainers(pod *corev1.Pod) []*corev1.Container {
 	return out
 }
 
+// addMissing copies the entries of defaults that *list lacks, and allocates the list if necessary.
 func addMissing(list *corev1.ResourceList, defaults corev1.ResourceList) {
 	for name, q := range defaults {
 		if _, ok := (*list)[name]; !ok {

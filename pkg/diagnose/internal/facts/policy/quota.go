@@ -34,7 +34,7 @@ func CheckQuotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 	before, after := quotaUsage(r.Old), quotaUsage(r.New)
 	for i := range quotas {
 		q := &quotas[i]
-		if !inScope(r.New, q) {
+		if !inQuotaScope(r.New, q) {
 			continue
 		}
 		hard := q.Status.Hard
@@ -43,33 +43,33 @@ func CheckQuotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 		}
 		for _, key := range sortedNames(hard) {
 			name := corev1.ResourceName(strings.TrimPrefix(strings.TrimPrefix(string(key), "requests."), "limits."))
-			if c := containerWithoutValue(r.New, key, name); c != "" {
+			if c := containerMissingQuotaValue(r.New, key, name); c != "" {
 				return &Violation{Reason: QuotaNeedsValue, Resource: name, By: "ResourceQuota " + q.Name, Detail: fmt.Sprintf("requires %s in container %s", key, c)}
 			}
-			each := after[key]
-			if each.IsZero() || (r.InPlace && each.Cmp(before[key]) <= 0) {
+			perPod := after[key]
+			if perPod.IsZero() || (r.InPlace && perPod.Cmp(before[key]) <= 0) {
 				continue
 			}
-			most, needed := hard[key], q.Status.Used[key].DeepCopy()
-			if inScope(r.Old, q) {
+			hardLimit, needed := hard[key], q.Status.Used[key].DeepCopy()
+			if inQuotaScope(r.Old, q) {
 				needed.Sub(multiply(before[key], r.Removed))
 			}
 			if needed.Sign() < 0 {
 				needed = resource.Quantity{}
 			}
-			if r.Recurs && each.Cmp(before[key]) > 0 && inScope(r.Old, q) {
-				needed.Add(each)
+			if r.Recurs && perPod.Cmp(before[key]) > 0 && inQuotaScope(r.Old, q) {
+				needed.Add(perPod)
 				needed.Sub(before[key])
 			}
-			if needed.Add(multiply(each, r.Created)); needed.Cmp(most) > 0 {
-				detail := fmt.Sprintf("allows %s of %s, and the namespace would use %s", &most, key, &needed)
+			if needed.Add(multiply(perPod, r.Created)); needed.Cmp(hardLimit) > 0 {
+				detail := fmt.Sprintf("allows %s of %s, and the namespace would use %s", &hardLimit, key, &needed)
 				if r.Recurs {
 					detail += " with the surge pod of a rollout"
 				} else if r.Surge {
 					detail += " while the old pod still runs"
 				}
 				return &Violation{Reason: QuotaExceeded, Resource: name, By: "ResourceQuota " + q.Name, Detail: detail,
-					Bound: &Bound{Kind: QuotaKind, Meta: &q.ObjectMeta, Key: key, Now: most, Needed: needed}}
+					Bound: &Bound{Kind: QuotaKind, Meta: &q.ObjectMeta, Key: key, Now: hardLimit, Needed: needed}}
 			}
 		}
 	}
@@ -82,13 +82,13 @@ func QuotasAfter(quotas []corev1.ResourceQuota, r Replacement) []corev1.Resource
 	quotas = slices.Clone(quotas)
 	for i := range quotas {
 		q := &quotas[i]
-		if !inScope(r.New, q) {
+		if !inQuotaScope(r.New, q) {
 			continue
 		}
 		q.Status.Used = q.Status.Used.DeepCopy()
 		for key, used := range q.Status.Used {
-			if each := after[key]; each.Cmp(before[key]) > 0 {
-				used.Add(multiply(each, r.Created))
+			if perPod := after[key]; perPod.Cmp(before[key]) > 0 {
+				used.Add(multiply(perPod, r.Created))
 				used.Sub(multiply(before[key], r.Created))
 				q.Status.Used[key] = used
 			}
@@ -112,30 +112,30 @@ func (e Exceeded) WithRequestsOf(pod *corev1.Pod) Exceeded {
 	return e
 }
 
-// Fits reports whether the quota has room to replace the pods, judging by the amounts in its denial. raised are the hard limits that the
-// fix sets first, or nil.
+// Fits reports whether a ResourceQuota has room to replace the pods, judging by the amounts in its "exceeded quota" error. raised are hard
+// limits that the proposed fix sets first, or nil.
 func (e Exceeded) Fits(r Replacement, raised corev1.ResourceList) bool {
 	requested, used, limited := parseResourceList(e.Requested), parseResourceList(e.Used), parseResourceList(e.Limited)
 	before := quotaUsage(r.Old)
-	for key, each := range requested {
+	for key, perPod := range requested {
 		inUse, known := used[key]
-		most, bounded := limited[key]
+		hardLimit, bounded := limited[key]
 		if !known || !bounded {
 			return false
 		}
 		if hard, set := raised[key]; set {
-			most = hard
+			hardLimit = hard
 		}
-		first, all := inUse.DeepCopy(), inUse.DeepCopy()
-		first.Add(each)
-		if (r.Surge || r.InPlace) && first.Cmp(most) > 0 {
+		withFirstPod, withAllPods := inUse.DeepCopy(), inUse.DeepCopy()
+		withFirstPod.Add(perPod)
+		if (r.Surge || r.InPlace) && withFirstPod.Cmp(hardLimit) > 0 {
 			return false
 		}
 		// A quota that uses less than the old pods do does not count them. The denial of a resize has only the increase.
 		if freed := multiply(before[key], r.Removed); freed.Cmp(inUse) <= 0 && !r.InPlace {
-			all.Sub(freed)
+			withAllPods.Sub(freed)
 		}
-		if all.Add(multiply(each, r.Created)); all.Cmp(most) > 0 {
+		if withAllPods.Add(multiply(perPod, r.Created)); withAllPods.Cmp(hardLimit) > 0 {
 			return false
 		}
 	}
@@ -162,7 +162,7 @@ func parseResourceList(text string) corev1.ResourceList {
 	return list
 }
 
-// quotaUsage is what one running pod is charged, by the keys of spec.hard.
+// quotaUsage returns the amounts that one running pod counts against a ResourceQuota, by the keys of spec.hard.
 func quotaUsage(pod *corev1.Pod) corev1.ResourceList {
 	one := *resource.NewQuantity(1, resource.DecimalSI)
 	out := corev1.ResourceList{corev1.ResourcePods: one, "count/pods": one}
@@ -180,8 +180,9 @@ func quotaUsage(pod *corev1.Pod) corev1.ResourceList {
 	return out
 }
 
-// containerWithoutValue names a container without a value for CPU or memory, which a quota on that value requires.
-func containerWithoutValue(pod *corev1.Pod, key, name corev1.ResourceName) string {
+// containerMissingQuotaValue returns the name of a container that lacks the CPU or memory request or limit that a quota on key requires,
+// or "". name is the resource of key.
+func containerMissingQuotaValue(pod *corev1.Pod, key, name corev1.ResourceName) string {
 	if (name != corev1.ResourceCPU && name != corev1.ResourceMemory) || resourcehelper.IsPodLevelResourcesSet(pod) {
 		return ""
 	}
@@ -197,7 +198,8 @@ func containerWithoutValue(pod *corev1.Pod, key, name corev1.ResourceName) strin
 	return ""
 }
 
-func inScope(pod *corev1.Pod, q *corev1.ResourceQuota) bool {
+// inQuotaScope reports whether a pod matches all of a ResourceQuota's scopes and its scopeSelector.
+func inQuotaScope(pod *corev1.Pod, q *corev1.ResourceQuota) bool {
 	var terms []corev1.ScopedResourceSelectorRequirement
 	for _, scope := range q.Spec.Scopes {
 		terms = append(terms, corev1.ScopedResourceSelectorRequirement{ScopeName: scope, Operator: corev1.ScopeSelectorOpExists})

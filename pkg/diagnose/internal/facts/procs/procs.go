@@ -9,7 +9,7 @@ import (
 )
 
 // byPod indexes processes by pod UID, then by container ID.
-var byPod = facts.OfNode(func(n *facts.Node) map[string]map[string][]cgroup.Process {
+var byPod = facts.MemoizePerNode(func(n *facts.Node) map[string]map[string][]cgroup.Process {
 	all, err := n.Processes()
 	if err != nil {
 		return nil
@@ -34,7 +34,8 @@ func Of(c *facts.Pod, k facts.Container) []cgroup.Process {
 	return slices.Clone(byPod(c.Node)[c.UID][cgroup.ContainerID(k.Status.ContainerID)])
 }
 
-// Unlisted returns the pod's processes in cgroups that the container's status does not name, ordered by PID.
+// Unlisted returns the pod's processes whose container ID is neither k's current nor its previous one, ordered by PID. That includes the
+// processes of the pod's other containers.
 func Unlisted(c *facts.Pod, k facts.Container) []cgroup.Process {
 	var out []cgroup.Process
 	for id, list := range byPod(c.Node)[c.UID] {

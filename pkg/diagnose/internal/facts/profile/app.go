@@ -9,8 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
-// AppOrRuntime returns the entry of the program table whose settings apply: the application's if it runs on the detected runtime, and
-// otherwise the runtime's.
+// AppOrRuntime returns the known program whose settings apply to the container: the detected application if it runs on the detected
+// runtime, and otherwise that runtime.
 func (p *Profile) AppOrRuntime() program.Runtime {
 	if p.App.Name != "" && p.App.RunsOn == p.Runtime.Name {
 		return p.App
@@ -18,19 +18,20 @@ func (p *Profile) AppOrRuntime() program.Runtime {
 	return p.Runtime
 }
 
-// allProcesses are those that run now, here or in the replica, and those at the last OOM kill.
+// allProcesses returns the container's running processes, or those of a replica, and the processes recorded at its last OOM kill.
 func (p *Profile) allProcesses() []Process {
-	kill, _ := p.LastKill()
+	kill, _ := p.LastOOMKill()
 	if from := p.ProcessSource(); from != nil {
 		return slices.Concat(from.Processes, kill.Processes)
 	}
 	return kill.Processes
 }
 
-// recognizeApp identifies the application, after the runtime. The signs are tried from strongest to weakest.
+// recognizeApp sets p.App to the known application that the container runs. The runtime must be detected first. It tries the strongest
+// indicators first: log messages, the main program, other processes, environment variables and the image.
 func (p *Profile) recognizeApp() {
 	image, processes := p.Container.Image, p.allProcesses()
-	signs := []func(*program.Runtime) bool{
+	matchers := []func(*program.Runtime) bool{
 		func(r *program.Runtime) bool { return p.hasLogged(r.Logged) },
 		func(r *program.Runtime) bool { return slices.Contains(r.Programs, p.Program) },
 		func(r *program.Runtime) bool {
@@ -44,10 +45,10 @@ func (p *Profile) recognizeApp() {
 		},
 		func(r *program.Runtime) bool { return r.HasImage(image) && p.runsImageApp(*r) },
 	}
-	rows := program.Runtimes()
-	for _, shows := range signs {
-		for i := range rows {
-			if r := &rows[i]; p.mayBeApp(r) && shows(r) {
+	known := program.Runtimes()
+	for _, matches := range matchers {
+		for i := range known {
+			if r := &known[i]; p.mayBeApp(r) && matches(r) {
 				p.App = *r
 				p.App.SizesItself = r.SizesItself && !r.Predates(image, r.Memory.Since)
 				return
@@ -66,21 +67,22 @@ func (p *Profile) hasLogged(reason program.Reason) bool {
 	return now == Set || before == Set
 }
 
-// flagApplies reports whether a flag is valid for any program, or for one that the container runs.
+// flagApplies reports whether a known command-line flag applies to the container: the flag is not specific to certain programs, or the
+// container runs one of them.
 func (p *Profile) flagApplies(f program.Flag) bool {
 	if len(f.Programs) == 0 {
 		return true
 	}
-	k := p.Container
-	repository, _ := program.SplitImage(k.Image)
-	names := append(program.Parse(slices.Concat(k.Command, k.Args)...).Programs, p.Program, path.Base(repository), program.ProgramOf(k.Image, k.Command))
+	container := p.Container
+	repository, _ := program.SplitImage(container.Image)
+	names := append(program.Parse(slices.Concat(container.Command, container.Args)...).Programs, p.Program, path.Base(repository), program.ProgramOf(container.Image, container.Command))
 	for _, process := range p.allProcesses() {
 		names = append(append(names, process.Program), process.command.Programs...)
 	}
 	return slices.ContainsFunc(f.Programs, func(name string) bool { return slices.Contains(names, name) })
 }
 
-// sharedWithRuntime reports whether an application's options variable is also one of its underlying runtime.
+// sharedWithRuntime reports whether an environment variable with an application's options is also read by the application's runtime.
 func sharedWithRuntime(r *program.Runtime, o program.Options) bool {
 	return slices.ContainsFunc(program.Lookup(r.Base()).Options, func(base program.Options) bool { return base.Name == o.Name })
 }
@@ -103,7 +105,8 @@ func (p *Profile) runsImageApp(r program.Runtime) bool {
 	return runtimeSeen || p.runsImageProgram(r)
 }
 
-// isOneOffTask reports whether the container is an init container, or a hook or Job with arguments for a server's image.
+// isOneOffTask reports whether the container runs a one-off task rather than its image's server: it is an init container, or it passes
+// arguments to an image other than a language runtime's, in a pod that runs to completion.
 func (p *Profile) isOneOffTask(r program.Runtime) bool {
 	k := p.Container
 	if k.Init && !k.Sidecar {
@@ -114,8 +117,8 @@ func (p *Profile) isOneOffTask(r program.Runtime) bool {
 	return runsOnce && k.Args != nil && !r.Language
 }
 
-// mayBeApp reports whether an application's row fits the runtime that was recognized. ingress-nginx fits even where its controller,
-// a Go program, is the largest process.
+// mayBeApp reports whether r is a known application that is compatible with the detected runtime. An application with companion processes
+// always is, because one of them, such as the Go controller of ingress-nginx, may be the largest process.
 func (p *Profile) mayBeApp(r *program.Runtime) bool {
 	if r.RunsOn == "" {
 		return false

@@ -12,7 +12,7 @@ import (
 
 // This file decides whether a command may change a setting. That requires knowing its current value, its source and its overrides.
 
-// lookupEnv returns the last entry with a name, which is the one in effect.
+// lookupEnv returns the last env entry with the given name, because a later entry overrides an earlier one.
 func lookupEnv(env []corev1.EnvVar, name string) (corev1.EnvVar, bool) {
 	for _, e := range slices.Backward(env) {
 		if e.Name == name {
@@ -28,7 +28,8 @@ func (p *Profile) hasEnv(name string) bool {
 	return ok
 }
 
-// EnvDefinitions are a variable's entries in the pod spec and in the workload's template, which a command edits and which may be newer.
+// EnvDefinitions returns the entries that define an environment variable in the pod spec and in the workload's pod template.
+// The template is included because a fix edits it, and it may be newer than the pod.
 func (p *Profile) EnvDefinitions(name string) []corev1.EnvVar {
 	var out []corev1.EnvVar
 	if e, ok := lookupEnv(p.Container.Env, name); ok {
@@ -47,14 +48,16 @@ func (p *Profile) usesValueFrom(name string) bool {
 	return slices.ContainsFunc(p.EnvDefinitions(name), func(e corev1.EnvVar) bool { return e.ValueFrom != nil })
 }
 
-// SetElsewhere reports whether a variable is known to have a value that the pod spec does not show.
-func (p *Profile) SetElsewhere(name string) bool {
+// IsSetOutsidePodSpec reports whether an environment variable is known to have a value that the pod spec does not show: it uses
+// valueFrom, comes from a ConfigMap, or appears only in the container's log.
+func (p *Profile) IsSetOutsidePodSpec(name string) bool {
 	o, _ := program.OptionsNamed(name)
 	onlyInLog := !p.hasEnv(name) && p.hasLogged(o.Logged)
 	return p.usesValueFrom(name) || p.inConfigMap(name) || onlyInLog
 }
 
-// HasUnreadOptions reports whether the pod spec takes variables that may hold the runtime's flags from an object that was not read.
+// HasUnreadOptions reports whether the container gets environment variables that may contain runtime flags from a source that
+// was not read, such as a Secret.
 func (p *Profile) HasUnreadOptions() bool {
 	return p.hasUnreadEnvFrom() || len(p.unreadVariables()) > 0
 }
@@ -62,7 +65,7 @@ func (p *Profile) HasUnreadOptions() bool {
 // MayHaveHiddenOptions reports whether the runtime may get flags from an unread object, or from a variable that is set outside the pod
 // spec.
 func (p *Profile) MayHaveHiddenOptions() bool {
-	return p.HasUnreadOptions() || slices.ContainsFunc(p.Runtime.Options, func(o program.Options) bool { return p.SetElsewhere(o.Name) })
+	return p.HasUnreadOptions() || slices.ContainsFunc(p.Runtime.Options, func(o program.Options) bool { return p.IsSetOutsidePodSpec(o.Name) })
 }
 
 // CommandLineKnown reports whether the runtime's command line was read, or is the container's command in the pod spec.
@@ -74,15 +77,16 @@ func (p *Profile) CommandLineKnown() bool {
 	return command.Direct && p.Runtime.Launcher != nil && slices.Contains(p.Runtime.Programs, command.Programs[0])
 }
 
-// IsKnownEffective reports whether a flag of the JVM or Node.js is known to be in effect. For nil, it reports whether it is known that none is.
+// IsKnownEffective reports whether the JVM or Node.js flag f is known to be in effect, meaning that no unseen flag can override it.
+// If f is nil, it reports whether the runtime is known to have no such flag.
 func (p *Profile) IsKnownEffective(f *Flag) bool {
 	// A size in any place overrides a percentage.
-	beats := func(place flagPrecedence) bool { return f != nil && f.Bytes > 0 && f.rank > place }
+	outranks := func(place flagPrecedence) bool { return f != nil && f.Bytes > 0 && f.rank > place }
 	for _, o := range p.Runtime.Options {
-		if o.Overrides && p.SetElsewhere(o.Name) {
+		if o.Overrides && p.IsSetOutsidePodSpec(o.Name) {
 			return false
 		}
-		if !o.Script && p.usesValueFrom(o.Name) && !p.inConfigMap(o.Name) && !beats(inScript) {
+		if !o.Script && p.usesValueFrom(o.Name) && !p.inConfigMap(o.Name) && !outranks(inScript) {
 			return false
 		}
 	}
@@ -94,16 +98,16 @@ func (p *Profile) IsKnownEffective(f *Flag) bool {
 	case f.rank == inScript, f.rank == inMountedFile: // no script was seen to pass it on
 		return p.readByApp(*f)
 	}
-	return beats(onCommandLine) || p.CommandLineKnown()
+	return outranks(onCommandLine) || p.CommandLineKnown()
 }
 
 // mayBeOverriddenByXmx reports whether a flag sizes the JVM's heap only in the absence of -Xmx, and -Xmx is not known to be absent.
 func (p *Profile) mayBeOverriddenByXmx(f Flag) bool {
-	yields := []program.Role{program.HeapPercent, program.HeapFraction, program.SmallHeapPercent}
-	_, size := p.Flag(program.HeapMax)
+	weakerThanXmx := []program.Role{program.HeapPercent, program.HeapFraction, program.SmallHeapPercent}
+	_, xmx := p.Flag(program.HeapMax)
 	// The log shows the heap sizes of a variable that only the image sets, so such a variable hides none.
-	mayBeSet := size == Set || !p.CommandLineKnown() || p.HasUnreadOptions()
-	return p.Runtime.Name == program.JVM && slices.Contains(yields, f.Role) && mayBeSet
+	mayBeSet := xmx == Set || !p.CommandLineKnown() || p.HasUnreadOptions()
+	return p.Runtime.Name == program.JVM && slices.Contains(weakerThanXmx, f.Role) && mayBeSet
 }
 
 // readByApp reports whether the application's start script is known to read the variable or file that contains a flag.
@@ -117,10 +121,10 @@ func (p *Profile) readByApp(f Flag) bool {
 	return f.rank == inMountedFile || slices.ContainsFunc(app.Options, replacesOwn) || slices.ContainsFunc(app.Settings, isOwn)
 }
 
-// CanSet reports whether a fix can safely set a setting's own environment variable, such as GOMEMLIMIT: the program reads it, and no other
-// source is known or suspected to set it.
-func (p *Profile) CanSet(s program.Setting) bool {
-	if s.Form != program.Variable || !s.Verified.Confirmed() || p.SetElsewhere(s.Name) {
+// CanSetVariable reports whether a fix can safely set the environment variable s, such as GOMEMLIMIT: the program reads the
+// variable, and only the container's env, if anything, is known or suspected to set it.
+func (p *Profile) CanSetVariable(s program.Setting) bool {
+	if s.Form != program.Variable || !s.Verified.Confirmed() || p.IsSetOutsidePodSpec(s.Name) {
 		return false
 	}
 	for _, f := range slices.Backward(p.Flags) {
@@ -132,7 +136,8 @@ func (p *Profile) CanSet(s program.Setting) bool {
 	return reads && !p.hasEnv(s.Name) && !p.hasUnreadEnvFrom()
 }
 
-// OverwriteWarning warns that setting a variable may replace a value from outside the pod spec.
+// OverwriteWarning returns a warning that setting the named environment variable may replace a value from outside the pod spec,
+// such as the image's. It returns nil if the pod spec already gives the variable a literal value.
 func (p *Profile) OverwriteWarning(name string) report.Cautions {
 	source := "the image"
 	if p.hasUnreadEnvFrom() {
@@ -140,7 +145,7 @@ func (p *Profile) OverwriteWarning(name string) report.Cautions {
 	}
 	text := fmt.Sprintf("If %s sets %s, this replaces that value.", source, name)
 	switch {
-	case p.SetElsewhere(name):
+	case p.IsSetOutsidePodSpec(name):
 		text = fmt.Sprintf("%s is set outside the pod spec. Change it there, or its other options are lost.", name)
 	case p.hasEnv(name):
 		return nil

@@ -18,7 +18,7 @@ import (
 )
 
 // configMaps has the data of the ConfigMaps that were read. A bundle keeps only their program settings.
-var configMaps = facts.OfNode(func(n *facts.Node) map[types.NamespacedName]map[string]string {
+var configMaps = facts.MemoizePerNode(func(n *facts.Node) map[types.NamespacedName]map[string]string {
 	if n.Snap == nil {
 		return nil
 	}
@@ -38,6 +38,7 @@ var configMaps = facts.OfNode(func(n *facts.Node) map[types.NamespacedName]map[s
 	return index
 })
 
+// configMap returns the data of the named ConfigMap in the pod's namespace. read is false if the snapshot does not have it.
 func (p *Profile) configMap(name string) (data map[string]string, read bool) {
 	data, read = configMaps(p.Pod.Node)[types.NamespacedName{Namespace: p.Pod.Object.Namespace, Name: name}]
 	return data, read
@@ -47,7 +48,8 @@ func (p *Profile) configMapEvidence(name, key, value string) report.Evidence {
 	return report.Evidence{Source: "api:configmaps/" + p.Pod.Object.Namespace + "/" + name, Field: "data[" + key + "]", Value: value, Means: "sizes the program"}
 }
 
-func (p *Profile) readKey(key program.DataKey) (string, bool) {
+// configMapValue returns the value of a ConfigMap key, and whether the snapshot has that key.
+func (p *Profile) configMapValue(key program.DataKey) (string, bool) {
 	data, _ := p.configMap(key.ConfigMap)
 	value, has := data[key.Key]
 	return value, has
@@ -55,13 +57,13 @@ func (p *Profile) readKey(key program.DataKey) (string, bool) {
 
 // inConfigMap reports whether a variable's value was read from a ConfigMap.
 func (p *Profile) inConfigMap(name string) bool {
-	_, key := program.FromConfigMap(&p.Container.Container, name, p.readKey)
+	_, key := program.FromConfigMap(&p.Container.Container, name, p.configMapValue)
 	return key.ConfigMap != ""
 }
 
-// expanded is the container's spec with the known values of its $(VAR) references.
-func (p *Profile) expanded() corev1.Container {
-	return program.Expand(p.Container.Container, p.readKey)
+// expandedContainer returns the container's spec with its $(VAR) references replaced, where their values are known.
+func (p *Profile) expandedContainer() corev1.Container {
+	return program.Expand(p.Container.Container, p.configMapValue)
 }
 
 // hasUnreadEnvFrom reports whether the container takes variables from a Secret, or from a ConfigMap that was not read.
@@ -75,17 +77,18 @@ func (p *Profile) hasUnreadEnvFrom() bool {
 	})
 }
 
-// unreadVariables may hold the runtime's flags or their values, and come from an object or a field that was not read.
+// unreadVariables returns the env entries that may contain runtime flags or their values, and whose valueFrom source was not read.
 func (p *Profile) unreadVariables() []corev1.EnvVar {
 	return slices.DeleteFunc(program.Indirect(&p.Container.Container), func(e corev1.EnvVar) bool {
 		return p.inConfigMap(e.Name) || (program.IsVariable(e.Name) && e.ValueFrom.SecretKeyRef == nil)
 	})
 }
 
-// UnreadSource names the likeliest place of a flag that was not seen, such as "JAVA_OPTS from Secret jvm". It is "" if there is none.
-func (p *Profile) UnreadSource() string {
+// UnreadFlagSource names the unread source that most likely contains runtime flags, such as "JAVA_OPTS from Secret jvm".
+// It returns "" if there is no such source.
+func (p *Profile) UnreadFlagSource() string {
 	if unread := p.unreadVariables(); len(unread) > 0 {
-		return withSource(unread[0])
+		return describeEnvSource(unread[0])
 	}
 	for _, from := range slices.Backward(p.Container.EnvFrom) {
 		if from.SecretRef != nil {
@@ -95,17 +98,19 @@ func (p *Profile) UnreadSource() string {
 	return ""
 }
 
-// SecretVariable is [Profile.UnreadSource] for a variable that is known to size the program and comes from a Secret.
+// SecretVariable describes the first environment variable that may size the program and comes from a Secret, such as
+// "JAVA_OPTS from Secret jvm". It returns "" if there is no such variable.
 func (p *Profile) SecretVariable() string {
 	for _, e := range p.unreadVariables() {
 		if e.ValueFrom.SecretKeyRef != nil {
-			return withSource(e)
+			return describeEnvSource(e)
 		}
 	}
 	return ""
 }
 
-func withSource(e corev1.EnvVar) string {
+// describeEnvSource returns a variable's name with the Secret or ConfigMap that it comes from. e.ValueFrom must not be nil.
+func describeEnvSource(e corev1.EnvVar) string {
 	switch from := e.ValueFrom; {
 	case from.SecretKeyRef != nil:
 		return e.Name + " from Secret " + from.SecretKeyRef.Name
@@ -115,24 +120,24 @@ func withSource(e corev1.EnvVar) string {
 	return e.Name
 }
 
-// noteSecrets records a gap if a variable that sizes the program comes from a Secret.
-func (p *Profile) noteSecrets() {
+// recordUnreadSecret adds a variable to the report's list of unread data if it may size the program and comes from a Secret.
+func (p *Profile) recordUnreadSecret() {
 	if source := p.SecretVariable(); source != "" && p.Pod.Snap != nil {
 		p.Pod.Gaps.AddText(source, "the plugin never reads Secrets", "the settings in that variable", "")
 	}
 }
 
-// fileFlags are the program's settings in the mounted ConfigMaps. Within a file, the last line wins. The order of several files or inputs
-// is not known, so the largest value has precedence.
-func (p *Profile) fileFlags() []Flag {
-	row, _ := p.TableEntry()
+// mountedFileFlags returns the program's settings in mounted ConfigMap files, from lowest to highest precedence. Within a file,
+// the last line wins. The order in which the program reads several files is unknown, so the largest value gets precedence.
+func (p *Profile) mountedFileFlags() []Flag {
+	entry, _ := p.TableEntry()
 	var out []Flag
 	for _, mount := range program.MountsOf(&p.Pod.Object.Spec, &p.Container.Container) {
 		data, _ := p.configMap(mount.ConfigMap)
 		for _, key := range slices.DeleteFunc(slices.Sorted(maps.Keys(data)), func(key string) bool { return !mount.Has(key) }) {
 			var inFile []Flag
 			for _, line := range program.ParseFile(key, data[key]) {
-				if line.Row != row.Name && line.Row != row.RunsOn {
+				if line.Row != entry.Name && line.Row != entry.RunsOn {
 					continue
 				}
 				inFile = slices.DeleteFunc(inFile, func(f Flag) bool { return f.Name == line.Name && f.Role != program.Buffer })
@@ -146,8 +151,8 @@ func (p *Profile) fileFlags() []Flag {
 	return out
 }
 
-// noteUnreadConfigMaps records a gap if a ConfigMap that may configure a known program could not be read.
-func (p *Profile) noteUnreadConfigMaps() {
+// recordUnreadConfigMaps adds the container's unreadable ConfigMaps to the report's list of unread data, if the program is recognized.
+func (p *Profile) recordUnreadConfigMaps() {
 	row, _ := p.TableEntry()
 	if row.Name == "" || p.Pod.Snap == nil {
 		return

@@ -6,7 +6,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
-// Value is what a setting is in a container.
+// Value is the effective value of a program's setting in a container, with its source.
 type Value struct {
 	// Source is 0 if the setting was not seen, and no default is known.
 	Source Source
@@ -21,8 +21,9 @@ type Value struct {
 	Default program.Sizer
 }
 
-// Effective returns a setting's value: what was seen, else the application's default, else its runtime's.
-func (p *Profile) Effective(s program.Setting) Value {
+// EffectiveValue returns a setting's value: from the observed flag with the highest precedence, else the application's default,
+// else the runtime's default. It returns the zero Value if none of them is known.
+func (p *Profile) EffectiveValue(s program.Setting) Value {
 	row, _ := p.TableEntry()
 	for _, f := range slices.Backward(p.Flags) {
 		if sameSetting(f.Setting, s) {
@@ -70,23 +71,25 @@ func (p *Profile) bypassesScript(r program.Runtime, sizer program.Sizer) bool {
 	return notPassed || slices.ContainsFunc(r.Options, p.scriptIgnores)
 }
 
-// scriptIgnores reports whether the start script ignores a variable, because another one is set.
+// scriptIgnores reports whether the application's start script ignores the options variable o, because the container sets a
+// variable that replaces it.
 func (p *Profile) scriptIgnores(o program.Options) bool {
 	return slices.ContainsFunc(o.Unless, p.hasEnv)
 }
 
-// AtCap is what the program does when it reaches the value of a setting.
-func (p *Profile) AtCap(s program.Setting) program.AtCap {
+// BehaviorAtCap returns how the program behaves when it reaches the maximum that s sets. A configured eviction policy overrides
+// the default behavior.
+func (p *Profile) BehaviorAtCap(s program.Setting) program.AtCap {
 	if policy, ok := program.Named(s.EvictsWith); ok {
-		if v := p.Effective(policy); v.Flag != nil && v.Text != policy.Words[0] {
+		if v := p.EffectiveValue(policy); v.Flag != nil && v.Text != policy.Words[0] {
 			return program.Evicts
 		}
 	}
 	return s.AtCap
 }
 
-// PreferredSetting is the setting to recommend for a role if none is set: the variable of this image's start script, else the application's first
-// setting that works in any image, else the runtime's.
+// PreferredSetting returns the setting to recommend for a role, such as the maximum heap size. It prefers a setting specific to
+// the container's image, then the application's first general setting, then the runtime's. It returns false if there is none.
 func (p *Profile) PreferredSetting(role program.Role) (program.Setting, bool) {
 	row, _ := p.TableEntry()
 	if row.Name == "" {
@@ -108,7 +111,7 @@ func (p *Profile) PreferredSetting(role program.Role) (program.Setting, bool) {
 	return general[0], true
 }
 
-// AppOptionsVariable is the variable through which the application's start script takes the runtime's flags.
+// AppOptionsVariable returns the environment variable from which the application's start script reads runtime flags, if it has one.
 func (p *Profile) AppOptionsVariable() (program.Options, bool) {
 	app := p.AppOrRuntime()
 	for _, o := range app.Options {
@@ -120,8 +123,8 @@ func (p *Profile) AppOptionsVariable() (program.Options, bool) {
 	return program.Options{}, false
 }
 
-// HeapFor is the largest heap that suits a memory limit, 0 if the limit is too small for any.
-func (p *Profile) HeapFor(limit uint64) uint64 {
+// MaxHeapForLimit returns the largest heap size that suits a memory limit, in bytes. It returns 0 if the limit is too small.
+func (p *Profile) MaxHeapForLimit(limit uint64) uint64 {
 	if own := p.AppOrRuntime().Memory; own.Role == program.HeapMax {
 		return own.Amount(p.Runtime.Name, limit)
 	}

@@ -49,7 +49,7 @@ type Flag struct {
 	rank flagPrecedence
 }
 
-// Text is the flag as it is written in its source.
+// Text returns the flag as it is written in its source, such as a command line or a configuration file.
 func (f Flag) Text() string {
 	switch {
 	case f.Written != "" && f.Variable == "":
@@ -73,21 +73,21 @@ const (
 	inOverride
 )
 
-// FlagsInSpec returns the sizing flags that a container's spec has for any runtime.
-func FlagsInSpec(c *facts.Pod, k facts.Container) []Flag {
-	return (&Profile{Pod: c, Container: k}).specFlags()
+// FlagsInSpec returns the memory and CPU sizing flags in a container's env, command and args, whichever runtime they belong to.
+func FlagsInSpec(pod *facts.Pod, container facts.Container) []Flag {
+	return (&Profile{Pod: pod, Container: container}).specFlags()
 }
 
 // SpecSuggestsRuntime reports whether a container's image, arguments or environment indicate a runtime.
-func SpecSuggestsRuntime(k facts.Container, runtime program.Name) bool {
-	flags := program.Parse(slices.Concat(k.Command, k.Args)...).Flags
-	for _, e := range k.Env {
+func SpecSuggestsRuntime(container facts.Container, runtime program.Name) bool {
+	flags := program.Parse(slices.Concat(container.Command, container.Args)...).Flags
+	for _, e := range container.Env {
 		if f, ok := program.ParseVariable(e.Name, e.Value); ok {
 			flags = append(flags, f)
 		}
 		flags = append(flags, program.ParseOptions(e.Name, e.Value)...)
 	}
-	r, _ := program.OfImage(k.Image)
+	r, _ := program.OfImage(container.Image)
 	return runtime != "" && (r.Base() == runtime || slices.ContainsFunc(flags, func(f program.Flag) bool { return f.Runtime == runtime }))
 }
 
@@ -103,11 +103,11 @@ type Heap struct {
 	OfApp bool
 }
 
-// FollowsLimit reports whether a larger limit goes to the heap.
+// FollowsLimit reports whether the heap size is derived from the memory limit, so that raising the limit also grows the heap.
 func (h Heap) FollowsLimit() bool { return h.Percent > 0 || (h.Flag != nil && h.Flag.Computed) }
 
-// Heap returns the maximum heap size under a memory limit, which is 0 for no limit. It returns false unless a flag determines the size, or
-// a documented default that the resident memory does not contradict.
+// Heap returns the maximum heap size under a memory limit (0 means no limit). It returns false if the size is unknown, or if it is
+// only a default and a process of the runtime used far more memory than that default allows.
 func (p *Profile) Heap(limit uint64) (Heap, bool) {
 	h, ok := p.ConfiguredHeap(limit)
 	const usualOffHeap = 256 << 20
@@ -117,19 +117,19 @@ func (p *Profile) Heap(limit uint64) (Heap, bool) {
 	return h, ok
 }
 
-// MaxResident is the most anonymous memory that a process of the runtime was seen to hold, now or at the last OOM kill.
+// MaxResident returns the largest anonymous memory of any process of the runtime, in bytes, at present or at the last OOM kill.
 func (p *Profile) MaxResident() (largest uint64) {
-	kill, _ := p.LastKill()
+	kill, _ := p.LastOOMKill()
 	for _, process := range slices.Concat(p.Processes, kill.Processes) {
 		if process.Runtime == p.Runtime.Name {
-			largest = max(largest, process.Private())
+			largest = max(largest, process.PrivateMemory())
 		}
 	}
 	return largest
 }
 
-// IgnoredHeap returns a heap flag that has no effect, because it follows the jar, main class or script.
-func (p *Profile) IgnoredHeap() (Flag, bool) {
+// IgnoredHeapFlag returns the last heap flag that has no effect, because it comes after the jar, main class or script.
+func (p *Profile) IgnoredHeapFlag() (Flag, bool) {
 	for _, f := range slices.Backward(p.Ignored) {
 		if f.Runtime == p.Runtime.Name && (f.Role == program.HeapMax || f.Role == program.HeapPercent) {
 			return f, true
@@ -138,11 +138,12 @@ func (p *Profile) IgnoredHeap() (Flag, bool) {
 	return Flag{}, false
 }
 
-// ConfiguredHeap is the heap ceiling from the flags that were seen, or else the default. Unlike [Profile.Heap], it ignores actual usage.
+// ConfiguredHeap returns the maximum heap size that the observed flags, or else the defaults, give under a memory limit.
+// It returns false if the size cannot be computed. Unlike [Profile.Heap], it ignores actual memory usage.
 func (p *Profile) ConfiguredHeap(limit uint64) (Heap, bool) {
-	percent, relative := p.Flag(program.HeapPercent)
-	percentWins := relative == Set && p.Runtime.Name == program.NodeJS
-	size := p.Effective(program.Setting{Name: "heap", Role: program.HeapMax})
+	percent, percentPresence := p.Flag(program.HeapPercent)
+	percentWins := percentPresence == Set && p.Runtime.Name == program.NodeJS
+	size := p.EffectiveValue(program.Setting{Name: "heap", Role: program.HeapMax})
 	if size.Bytes > 0 && !percentWins {
 		return Heap{Bytes: size.Bytes, Flag: size.Flag, OfApp: size.Flag == nil}, true
 	}
@@ -159,14 +160,14 @@ func (p *Profile) ConfiguredHeap(limit uint64) (Heap, bool) {
 		h = Heap{Percent: percent.Number, Flag: &percent}
 	}
 	visible, presence := p.Flag(program.VisibleMemory)
-	fixed := presence == Set
-	if _, blind := p.Flag(program.IgnoresLimits); fixed {
+	hasFixedMemory := presence == Set
+	if _, ignoresLimits := p.Flag(program.IgnoresLimits); hasFixedMemory {
 		limit = visible.Bytes
-	} else if blind == Set {
+	} else if ignoresLimits == Set {
 		return Heap{}, false
 	}
-	share := func(percent float64) uint64 { return uint64(float64(limit) * percent / 100) }
-	h.Bytes = share(h.Percent)
+	percentOfLimit := func(percent float64) uint64 { return uint64(float64(limit) * percent / 100) }
+	h.Bytes = percentOfLimit(h.Percent)
 	if p.Runtime.Name == program.JVM {
 		// HotSpot uses MinRAMPercentage where that gives less than its built-in heap size, and otherwise at least that size.
 		const builtIn = 124 << 20
@@ -174,7 +175,7 @@ func (p *Profile) ConfiguredHeap(limit uint64) (Heap, bool) {
 		if f, presence := p.Flag(program.SmallHeapPercent); presence == Set && f.Number > 0 && f.Number <= 100 {
 			small = Heap{Percent: f.Number, Flag: &f}
 		}
-		if small.Bytes = share(small.Percent); small.Bytes < builtIn {
+		if small.Bytes = percentOfLimit(small.Percent); small.Bytes < builtIn {
 			h = small
 		} else if h.Bytes < builtIn {
 			h.Bytes, h.Percent = builtIn, 0
@@ -183,7 +184,7 @@ func (p *Profile) ConfiguredHeap(limit uint64) (Heap, bool) {
 			h = Heap{Bytes: f.Bytes, Flag: &f}
 		}
 	}
-	if fixed {
+	if hasFixedMemory {
 		h.Percent = 0
 	}
 	return h, h.Bytes > 0 && limit > 0
@@ -195,36 +196,36 @@ type specCommand struct {
 	field string
 }
 
-// parseSpecCommand parses the container's command and args as one line. A short option depends on the name of its program, which only
-// the image may have. A launcher's name is not assumed, because a script may come between it and the args.
+// parseSpecCommand returns the flags in the container's command and those in its args. The detected program's name is prepended,
+// because short options depend on it. A launcher's name is not, because a script may come between the launcher and the args.
 func (p *Profile) parseSpecCommand() []specCommand {
-	k := p.Container
-	k.Container = p.expanded()
-	line := k.Command
+	container := p.Container
+	container.Container = p.expandedContainer()
+	line := container.Command
 	if !program.Launches(p.Program) {
 		line = slices.Concat([]string{p.Program}, line)
 	}
-	command, args := program.Parse(line...), program.Parse(slices.Concat(line, k.Args)...)
+	command, args := program.Parse(line...), program.Parse(slices.Concat(line, container.Args)...)
 	args.Flags, args.Ignored = args.Flags[min(len(command.Flags), len(args.Flags)):], args.Ignored[min(len(command.Ignored), len(args.Ignored)):]
-	return []specCommand{{command, k.Field("spec") + ".command"}, {args, k.Field("spec") + ".args"}}
+	return []specCommand{{command, container.Field("spec") + ".command"}, {args, container.Field("spec") + ".args"}}
 }
 
-// specFlags are the pod spec's flags for any runtime, from lowest to highest precedence.
+// specFlags returns the sizing flags of all runtimes in the container's env, command and args, from lowest to highest precedence.
 func (p *Profile) specFlags() []Flag {
 	var out []Flag
-	add := func(f program.Flag, source Source, field, variable string, at flagPrecedence) {
-		out = append(out, Flag{Flag: f, Source: source, Variable: variable, rank: at, Evidence: p.Pod.PodField(field, f.String(), "sizes the program")})
+	add := func(f program.Flag, source Source, field, variable string, precedence flagPrecedence) {
+		out = append(out, Flag{Flag: f, Source: source, Variable: variable, rank: precedence, Evidence: p.Pod.PodField(field, f.String(), "sizes the program")})
 	}
-	env := p.expanded().Env
+	env := p.expandedContainer().Env
 	// addEnv adds the flags that parse finds in a variable.
-	addEnv := func(name string, at flagPrecedence, parse func(name, value string) []program.Flag) {
+	addEnv := func(name string, precedence flagPrecedence, parse func(name, value string) []program.Flag) {
 		e, _ := lookupEnv(env, name)
 		for _, f := range parse(name, e.Value) {
-			add(f, Env, fmt.Sprintf("%s.env[%s]", p.Container.Field("spec"), name), name, at)
+			add(f, Env, fmt.Sprintf("%s.env[%s]", p.Container.Field("spec"), name), name, precedence)
 		}
-		value, from := program.FromConfigMap(&p.Container.Container, name, p.readKey)
+		value, from := program.FromConfigMap(&p.Container.Container, name, p.configMapValue)
 		for _, f := range parse(name, value) {
-			out = append(out, Flag{Flag: f, Source: ConfigMap, Variable: name, ConfigMap: from.ConfigMap, Key: from.Key, Written: f.String(), rank: at,
+			out = append(out, Flag{Flag: f, Source: ConfigMap, Variable: name, ConfigMap: from.ConfigMap, Key: from.Key, Written: f.String(), rank: precedence,
 				Evidence: p.configMapEvidence(from.ConfigMap, from.Key, f.String())})
 		}
 	}
@@ -250,6 +251,7 @@ func (p *Profile) specFlags() []Flag {
 	return sortByPrecedence(out)
 }
 
+// parseVariable returns the flag that an environment variable such as GOMEMLIMIT sets, as a slice with at most one element.
 func parseVariable(name, value string) []program.Flag {
 	if f, ok := program.ParseVariable(name, value); ok {
 		return []program.Flag{f}
@@ -257,7 +259,7 @@ func parseVariable(name, value string) []program.Flag {
 	return nil
 }
 
-// precedenceOf returns the precedence of the flags in an options variable.
+// precedenceOf returns the precedence of the flags in an options variable, such as JAVA_TOOL_OPTIONS.
 func precedenceOf(o program.Options) flagPrecedence {
 	switch {
 	case o.Script:
@@ -274,8 +276,8 @@ func sortByPrecedence(flags []Flag) []Flag {
 	return flags
 }
 
-// processWithFlags returns the runtime's largest process with sizing flags, or else its largest one whose command line was read. Workers
-// may have overwritten theirs.
+// processWithFlags returns the runtime's largest process that has sizing flags, or else its largest process whose command line
+// was read. The largest process alone is not enough, because workers may overwrite their command lines.
 func (p *Profile) processWithFlags() (Process, bool) {
 	var first *Process
 	for _, process := range p.Processes {
@@ -297,7 +299,7 @@ func (p *Profile) processWithFlags() (Process, bool) {
 // readFlags fills Flags and Ignored from the log, the pod spec, mounted ConfigMaps and the command line of the running process.
 func (p *Profile) readFlags() {
 	const noEffect = "has no effect, because it follows the jar, main class or script"
-	flags := sortByPrecedence(slices.Concat(p.loggedFlags(), p.specFlags(), p.fileFlags()))
+	flags := sortByPrecedence(slices.Concat(p.loggedFlags(), p.specFlags(), p.mountedFileFlags()))
 	for _, list := range p.parseSpecCommand() {
 		for _, f := range list.Ignored {
 			p.Ignored = append(p.Ignored, Flag{Flag: f, Source: Args, Evidence: p.Pod.PodField(list.field, f.String(), noEffect)})
@@ -333,7 +335,8 @@ func (p *Profile) ignoresFlag(f Flag) bool {
 	return ofOtherRuntime || !p.flagApplies(f.Flag) || slices.Contains(p.AppOrRuntime().Ignores, f.Variable)
 }
 
-// derivesHeapFromLimit reports whether the application derives a heap of about that size from the limit.
+// derivesHeapFromLimit reports whether the application computes its heap size from the memory limit, and heap (in bytes) is close
+// to the size that it would compute.
 func (p *Profile) derivesHeapFromLimit(heap uint64) bool {
 	const tolerance = 12 // percent of the limit, as the share depends on the node's role and on the limit's size
 	app, limit := p.AppOrRuntime(), p.Container.Resources.Limits.Memory().AsApproximateFloat64()
@@ -344,8 +347,8 @@ func (p *Profile) derivesHeapFromLimit(heap uint64) bool {
 	return math.Abs(100*float64(heap)/limit-usual) <= tolerance
 }
 
-// loggedFlags returns the heap flags that a JVM echoes at startup, or the GOMAXPROCS that a Go program logs. They are the only trace of an
-// ENV of the image or of a buildpack's launcher, and they outlive the process.
+// loggedFlags returns the heap flags that a JVM logs at startup, or the GOMAXPROCS that a Go program logs. The log is the only
+// evidence of flags that the image's ENV or a buildpack's launcher sets, and it remains after the process exits.
 func (p *Profile) loggedFlags() []Flag {
 	if p.Runtime.Name == program.Go {
 		return p.loggedGOMAXPROCS()
@@ -364,7 +367,7 @@ func (p *Profile) loggedFlags() []Flag {
 	return out
 }
 
-// loggedGOMAXPROCS is the GOMAXPROCS that automaxprocs chose or found in the current run.
+// loggedGOMAXPROCS returns the GOMAXPROCS value that automaxprocs logged in the current run, unless the pod spec sets the variable.
 func (p *Profile) loggedGOMAXPROCS() []Flag {
 	log := p.CurrentLog()
 	m, _ := log.Find(program.GoMaxProcs)

@@ -15,7 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// Log is the signatures at the end of one run's log.
+// Log holds the known messages (signatures) found at the end of the log of one container run.
 type Log struct {
 	program.Log
 	// Read is false if the log was not collected. Then a missing signature proves nothing.
@@ -24,13 +24,14 @@ type Log struct {
 	source, field string
 }
 
-// Find returns the match of one of the signatures. An empty log is Unread too, because a program may log to a file.
+// Find looks for a known log message with one of the given reasons. If there is none, the Presence is Unset, or Unread if the log
+// was not collected or is empty, because the program may log to a file.
 func (l Log) Find(reasons ...program.Reason) (program.Match, Presence) {
 	m, found := l.Log.Find(reasons...)
 	return m, presenceOf(found, l.Read && l.Lines > 0)
 }
 
-// CurrentLog is the log of the run in progress.
+// CurrentLog returns the known messages in the running container's log. It returns an empty Log if the container is not running.
 func (p *Profile) CurrentLog() Log {
 	if !p.Container.Running() {
 		return Log{}
@@ -40,19 +41,21 @@ func (p *Profile) CurrentLog() Log {
 
 // LastLog returns the known messages in the log of the last terminated run. If that log was not read, it uses the termination message.
 func (p *Profile) LastLog() Log {
-	k := p.Container
-	end := k.End()
+	container := p.Container
+	end := container.End()
 	if end == nil {
 		return Log{}
 	}
-	log := p.readLog(k.Status.State.Terminated == nil)
+	log := p.readLog(container.Status.State.Terminated == nil)
 	if !log.Read && end.Message != "" {
-		e := p.Pod.PodField(k.EndField()+".message", "", "")
+		e := p.Pod.PodField(container.EndField()+".message", "", "")
 		return Log{Log: program.ScanLog([]byte(end.Message)), source: e.Source, field: e.Field}
 	}
 	return log
 }
 
+// readLog returns the known messages in the container's collected log. previous selects the log of the previous run, as in
+// kubectl logs --previous. A failed read is added to the report's list of unread data.
 func (p *Profile) readLog(previous bool) Log {
 	pod := p.Pod.Object
 	if p.Pod.Snap == nil {
@@ -78,8 +81,9 @@ func (p *Profile) readLog(previous bool) Log {
 	return log
 }
 
-// Evidence quotes a match by its signature's text and its numbers. The line itself was not kept.
-func (l Log) Evidence(m program.Match, means string) report.Evidence {
+// Evidence returns report evidence for a matched log message. It quotes the known message's text and the numbers that were
+// extracted, because the log line itself is not stored.
+func (l Log) Evidence(m program.Match, explanation string) report.Evidence {
 	value := m.Signature().Text
 	for _, name := range slices.Sorted(maps.Keys(m.Numbers)) {
 		value += fmt.Sprintf(", %s=%s", name, strconv.FormatFloat(m.Numbers[name], 'f', -1, 64))
@@ -87,5 +91,5 @@ func (l Log) Evidence(m program.Match, means string) report.Evidence {
 	if m.Count > 1 {
 		value += fmt.Sprintf(" (%d lines)", m.Count)
 	}
-	return report.Evidence{Source: l.source, Field: l.field, Value: check.Clip(value), Means: means, At: metav1.NewTime(m.Last)}
+	return report.Evidence{Source: l.source, Field: l.field, Value: check.Clip(value), Means: explanation, At: metav1.NewTime(m.Last)}
 }

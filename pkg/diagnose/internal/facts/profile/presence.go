@@ -8,8 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
-// Presence is what is known of a flag, a setting or a log message. It is not a bool, so that no rule takes something that was not read
-// for something that is absent.
+// Presence says whether a flag, setting or log message exists. It is not a bool, so that rules cannot mistake unread data for
+// absent data.
 type Presence int
 
 const (
@@ -21,6 +21,7 @@ const (
 	Set
 )
 
+// presenceOf returns Set if a value was seen, Unset if it was not seen although all its sources were read, and otherwise Unread.
 func presenceOf(seen, read bool) Presence {
 	switch {
 	case seen:
@@ -41,7 +42,8 @@ func (s Sizing) Presence() Presence {
 	return presenceOf(s.Flag != nil, s.Profile.allFlagSourcesRead() && s.Profile.TableEntryFor(s.Setting).File.Name == "")
 }
 
-// Flag returns the flag that is in effect for a role.
+// Flag returns the flag with the highest precedence for a role, such as the maximum heap size. If there is none, the Presence is
+// Unset, or Unread if some source of flags was not read.
 func (p *Profile) Flag(role program.Role) (Flag, Presence) {
 	for _, f := range slices.Backward(p.Flags) {
 		if f.Role == role {
@@ -51,8 +53,9 @@ func (p *Profile) Flag(role program.Role) (Flag, Presence) {
 	return Flag{}, presenceOf(false, p.allFlagSourcesRead())
 }
 
-// HeapIn is the heap that another spec of the container sets, such as that of an earlier revision. It is false if that sets none.
-func (p *Profile) HeapIn(spec corev1.Container) (Heap, bool) {
+// HeapInSpec returns the maximum heap size that another spec of this container configures, such as that of an earlier revision.
+// It returns false if no flag in that spec determines the size.
+func (p *Profile) HeapInSpec(spec corev1.Container) (Heap, bool) {
 	other := *p
 	other.Container.Container = spec
 	other.Flags = slices.DeleteFunc(other.specFlags(), p.ignoresFlag)

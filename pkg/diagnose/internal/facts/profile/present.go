@@ -9,8 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// Present returns the profile as the workload's current template configures it, or p itself if that has the same settings and limits. The
-// pod is the evidence, but a fix edits the template, which someone may have changed since.
+// Present returns a copy of the profile with the flags and limits of the workload's current pod template, or p if they are the same.
+// A fix edits the template, which may have changed since the pod was created.
 func (p *Profile) Present() *Profile {
 	template := p.Pod.Template(p.Container.Name)
 	if p.Before != nil || template == nil {
@@ -22,12 +22,12 @@ func (p *Profile) Present() *Profile {
 	}
 	next := *p
 	next.Before, next.Container.Container = p, *template
-	was, now := p.specFlags(), next.specFlags()
-	added := slices.DeleteFunc(slices.Clone(now), func(f Flag) bool { return slices.ContainsFunc(was, f.equals) || p.ignoresFlag(f) })
+	podFlags, templateFlags := p.specFlags(), next.specFlags()
+	added := slices.DeleteFunc(slices.Clone(templateFlags), func(f Flag) bool { return slices.ContainsFunc(podFlags, f.equals) || p.ignoresFlag(f) })
 	next.Flags = slices.DeleteFunc(slices.Clone(p.Flags), func(f Flag) bool {
 		// Without the revisions, a flag that only the pod has may come from a webhook.
 		edited := revision == facts.OutdatedRevision || slices.ContainsFunc(added, f.sameNameAndSource)
-		return edited && slices.ContainsFunc(was, f.equals) && !slices.ContainsFunc(now, f.equals)
+		return edited && slices.ContainsFunc(podFlags, f.equals) && !slices.ContainsFunc(templateFlags, f.equals)
 	})
 	if len(added) == 0 && len(next.Flags) == len(p.Flags) {
 		next.Container = p.Container
@@ -39,7 +39,7 @@ func (p *Profile) Present() *Profile {
 		next.Flags = append(next.Flags, f)
 	}
 	next.Flags = sortByPrecedence(next.Flags)
-	next.Container.Resources.Limits = facts.Merged(p.Container.Resources.Limits, template.Resources.Limits)
+	next.Container.Resources.Limits = facts.MergeResourceLists(p.Container.Resources.Limits, template.Resources.Limits)
 	if len(next.TemplateChanges()) == 0 {
 		return p
 	}
@@ -52,7 +52,8 @@ func (f Flag) sameNameAndSource(other Flag) bool {
 
 func (f Flag) equals(other Flag) bool { return f.sameNameAndSource(other) && f.Value == other.Value }
 
-// TemplateChanges names the settings and limits in which the template differs from the pod's own profile, [Profile.Before].
+// TemplateChanges describes each flag and limit in which the workload's current template differs from the pod.
+// It returns nil unless p is a changed profile that [Profile.Present] returned.
 func (p *Profile) TemplateChanges() (out []string) {
 	if p.Before == nil {
 		return nil

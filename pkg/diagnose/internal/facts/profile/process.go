@@ -41,35 +41,36 @@ type Process struct {
 	dir         string // in the node's files
 }
 
-// Private is its memory without the files and shared memory that it maps.
-func (p Process) Private() uint64 {
+// PrivateMemory returns the process's anonymous memory in bytes, or its whole RSS if the parts of the RSS are unknown.
+func (p Process) PrivateMemory() uint64 {
 	if p.HasParts {
 		return p.Anon
 	}
 	return p.RSS
 }
 
-func largestFirst(list []Process) []Process {
+func sortByRSSDescending(list []Process) []Process {
 	slices.SortStableFunc(list, func(a, b Process) int { return cmp.Compare(b.RSS, a.RSS) })
 	return list
 }
 
-func processesOf(c *facts.Pod, k facts.Container) []Process {
-	if !k.Running() || c.Node.Name == "" {
+// processesOf returns the processes of a running container, largest RSS first. It returns nil if the container is not running.
+func processesOf(pod *facts.Pod, container facts.Container) []Process {
+	if !container.Running() || pod.Node.Name == "" {
 		return nil
 	}
 	// Processes that were read by exec in the container have the PIDs of its own namespace.
-	inside := program.ContainerFolder(cgroup.ContainerID(k.Status.ContainerID))
-	if root, err := fs.Sub(c.FS, inside); err == nil {
+	inside := program.ContainerFolder(cgroup.ContainerID(container.Status.ContainerID))
+	if root, err := fs.Sub(pod.FS, inside); err == nil {
 		if list, _ := cgroup.Processes(root); len(list) > 0 {
-			return readProcesses(c, inside+"/", list)
+			return readProcesses(pod, inside+"/", list)
 		}
 	}
-	return readProcesses(c, "", procs.Of(c, k))
+	return readProcesses(pod, "", procs.Of(pod, container))
 }
 
 // readProcesses adds the status and command line from /proc to each process whose memory is known, and returns them largest first.
-func readProcesses(c *facts.Pod, root string, list []cgroup.Process) []Process {
+func readProcesses(pod *facts.Pod, root string, list []cgroup.Process) []Process {
 	var out []Process
 	for _, read := range list {
 		if !read.HasMemory {
@@ -80,15 +81,15 @@ func readProcesses(c *facts.Pod, root string, list []cgroup.Process) []Process {
 			p.Threads = int(read.Threads)
 		}
 		p.Runtime, p.Program, _ = program.OfProcess(p.Name)
-		if status, err := fs.ReadFile(c.FS, p.dir+"/status"); err == nil {
+		if status, err := fs.ReadFile(pod.FS, p.dir+"/status"); err == nil {
 			p.parseStatus(string(status))
 		}
-		if line, err := fs.ReadFile(c.FS, p.dir+"/cmdline"); err == nil {
+		if line, err := fs.ReadFile(pod.FS, p.dir+"/cmdline"); err == nil {
 			p.setCommand(program.Parse(string(line)))
 		}
 		out = append(out, p)
 	}
-	return largestFirst(out)
+	return sortByRSSDescending(out)
 }
 
 // parseStatus sets the memory sizes and parent from /proc/PID/status, and detects a Go program by its signal handlers.
@@ -141,7 +142,7 @@ type Kill struct {
 	Complete bool
 }
 
-var killsByPod = facts.OfNode(func(n *facts.Node) map[string][]*kernlog.Kill {
+var killsByPod = facts.MemoizePerNode(func(n *facts.Node) map[string][]*kernlog.Kill {
 	index := map[string][]*kernlog.Kill{}
 	if n.Name == "" {
 		return index
@@ -155,20 +156,20 @@ var killsByPod = facts.OfNode(func(n *facts.Node) map[string][]*kernlog.Kill {
 	return index
 })
 
-// LastKill is the latest OOM kill that the kernel log attributes to the container.
-func (p *Profile) LastKill() (Kill, bool) {
-	alone := len(p.Pod.Containers()) == 1
+// LastOOMKill returns the latest OOM kill that the kernel log attributes to the container, and whether there is one.
+func (p *Profile) LastOOMKill() (Kill, bool) {
+	singleContainer := len(p.Pod.Containers()) == 1
 	for _, kill := range slices.Backward(killsByPod(p.Pod.Node)[p.Pod.UID]) {
-		if alone || slices.Contains(p.Container.IDs(), cgroup.ParsePath(kill.TaskMemcg).ContainerID) {
-			limit := cgroup.ParsePath(kill.OOMMemcg)
-			ownCgroup := limit.ContainerID != "" || (alone && limit.PodUID != "")
+		if singleContainer || slices.Contains(p.Container.IDs(), cgroup.ParsePath(kill.TaskMemcg).ContainerID) {
+			oomCgroup := cgroup.ParsePath(kill.OOMMemcg)
+			ownCgroup := oomCgroup.ContainerID != "" || (singleContainer && oomCgroup.PodUID != "")
 			return newKill(*kill, len(kill.Tasks) > 0 && !kill.Truncated && ownCgroup), true
 		}
 	}
 	return Kill{}, false
 }
 
-// newKill converts a kernel OOM report. Its processes are the report's task list if complete is set, and otherwise only the victims.
+// newKill builds a Kill from a kernel OOM report. Its processes are the report's task list if complete is set, else only the victims.
 func newKill(kill kernlog.Kill, complete bool) Kill {
 	var list []Process
 	add := func(p Process) {
@@ -189,11 +190,11 @@ func newKill(kill kernlog.Kill, complete bool) Kill {
 			add(Process{PID: int(v.PID), Name: v.Comm, RSS: anon + file + shmem, Virtual: size(v.TotalVMKB, 1), Anon: anon, File: file, Shmem: shmem, HasParts: v.HasShmem})
 		}
 	}
-	return Kill{kill, largestFirst(list), complete}
+	return Kill{kill, sortByRSSDescending(list), complete}
 }
 
-// WorkerPool returns the processes that have the name of the largest one and at least a quarter of its size: a server's workers.
-// The list must be ordered largest first.
+// WorkerPool returns a server's worker processes: those with the same name as the largest process and at least a quarter of its RSS.
+// processes must be sorted largest first.
 func WorkerPool(processes []Process) []Process {
 	return slices.DeleteFunc(slices.Clone(processes), func(p Process) bool { return p.Name != processes[0].Name || !isMajorProcess(p, processes) })
 }

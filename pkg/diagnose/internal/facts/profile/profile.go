@@ -14,7 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Basis is what a runtime was recognized by, from weakest to strongest.
+// Basis is the kind of evidence by which a runtime was recognized. The values run from weakest to strongest.
 type Basis int
 
 const (
@@ -26,7 +26,7 @@ const (
 	ByProcess
 )
 
-// Profile is one container's program. It is shared: do not modify it.
+// Profile describes the program in one container: its runtime, processes and sizing flags. It is shared: do not modify it.
 type Profile struct {
 	Pod       *facts.Pod
 	Container facts.Container
@@ -61,35 +61,35 @@ type Profile struct {
 	Before *Profile
 }
 
-var profiles = facts.OfPod(func(*facts.Pod) map[string]*Profile { return map[string]*Profile{} })
+var profiles = facts.MemoizePerPod(func(*facts.Pod) map[string]*Profile { return map[string]*Profile{} })
 
-// Of returns the profile of a container. It is never nil.
-func Of(c *facts.Pod, k facts.Container) *Profile {
-	known := profiles(c)
-	if known[k.Name] == nil {
-		p := &Profile{Pod: c, Container: k, Processes: processesOf(c, k), Replica: recordedProfile(c, k)}
+// Of returns the profile of a container, which describes its runtime, processes and sizing flags. The result is cached and never nil.
+func Of(pod *facts.Pod, container facts.Container) *Profile {
+	cache := profiles(pod)
+	if cache[container.Name] == nil {
+		p := &Profile{Pod: pod, Container: container, Processes: processesOf(pod, container), Replica: recordedProfile(pod, container)}
 		if len(p.Processes) == 0 && p.Replica == nil {
-			if p.Replica = restartedProfile(c, k); p.Replica == nil {
-				p.Replica = replicaOf(c, k)
+			if p.Replica = restartedProfile(pod, container); p.Replica == nil {
+				p.Replica = replicaProfile(pod, container)
 			}
 		}
 		p.detectProgram()
 		p.readFlags()
-		p.noteUnreadConfigMaps()
-		p.noteSecrets()
-		known[k.Name] = p
+		p.recordUnreadConfigMaps()
+		p.recordUnreadSecret()
+		cache[container.Name] = p
 	}
-	return known[k.Name]
+	return cache[container.Name]
 }
 
-// Named is [Of] by the container's name. A name that the pod does not have gives an empty profile.
-func Named(c *facts.Pod, container string) *Profile {
-	for _, k := range c.Containers() {
+// ForContainerName returns the profile of the named container, or an empty profile if the pod has no such container.
+func ForContainerName(pod *facts.Pod, container string) *Profile {
+	for _, k := range pod.Containers() {
 		if k.Name == container {
-			return Of(c, k)
+			return Of(pod, k)
 		}
 	}
-	return &Profile{Pod: c, Runtime: program.Lookup("")}
+	return &Profile{Pod: pod, Runtime: program.Lookup("")}
 }
 
 // ProcessSource returns the profile whose processes were observed: the replica's if there is one, else p if it has processes, else nil.
@@ -100,9 +100,9 @@ func (p *Profile) ProcessSource() *Profile {
 	return p.Replica
 }
 
-// PodGroup is the pod's cgroup. It outlives the containers, so its peak, events and shmem are the same in back-off as while
-// running. alone is set if no other container contributes to it.
-func (p *Profile) PodGroup() (g cgroup.Group, alone, ok bool) {
+// PodCgroup returns the pod's cgroup, whose memory peak, events and shmem remain readable while a container is in back-off.
+// alone reports whether the pod has only this container, and ok whether the cgroup was read.
+func (p *Profile) PodCgroup() (g cgroup.Group, alone, ok bool) {
 	return p.Pod.Groups.Pod, len(p.Pod.Containers()) == 1, p.Pod.GroupsErr == nil
 }
 
@@ -110,8 +110,8 @@ func (p *Profile) PodGroup() (g cgroup.Group, alone, ok bool) {
 // the image.
 func (p *Profile) detectProgram() {
 	p.Runtime = program.Lookup("")
-	for _, by := range []func() bool{p.detectFromProcesses, p.detectFromOOMReport, p.detectFromLog, p.detectFromSpec, p.detectFromImage} {
-		if by() {
+	for _, detect := range []func() bool{p.detectFromProcesses, p.detectFromOOMReport, p.detectFromLog, p.detectFromSpec, p.detectFromImage} {
+		if detect() {
 			break
 		}
 	}
@@ -126,9 +126,9 @@ func (p *Profile) detectProgram() {
 	p.recognizeApp()
 }
 
-// setRuntime records the detected runtime with its evidence. It always returns true.
-func (p *Profile) setRuntime(name program.Name, basis Basis, because report.Evidence) bool {
-	p.Runtime, p.Basis, p.Because = program.Lookup(name), basis, []report.Evidence{because}
+// setRuntime records the detected runtime and the evidence for it. It always returns true, so that a detector can return its result.
+func (p *Profile) setRuntime(name program.Name, basis Basis, evidence report.Evidence) bool {
+	p.Runtime, p.Basis, p.Because = program.Lookup(name), basis, []report.Evidence{evidence}
 	return true
 }
 
@@ -161,7 +161,7 @@ func (p *Profile) detectFromOOMReport() bool {
 	if p.Container.End() == nil {
 		return false
 	}
-	kill, ok := p.LastKill()
+	kill, ok := p.LastOOMKill()
 	if !ok {
 		return false
 	}

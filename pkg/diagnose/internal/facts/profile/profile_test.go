@@ -22,7 +22,7 @@ type process = bundletest.Process
 var running = bundletest.Recorded("smt2-k612/bundle", "shop", "throttled")
 
 func profileOf(b *bundletest.Bundle) *Profile {
-	return Named(facts.NewPod(facts.NewNode(b.Open(), b.Node, time.Time{}), b.Pod()), "app")
+	return ForContainerName(facts.NewPod(facts.NewNode(b.Open(), b.Node, time.Time{}), b.Pod()), "app")
 }
 
 func setEnv(b *bundletest.Bundle, pairs ...string) {
@@ -156,7 +156,7 @@ func TestHeapFromTheImageEnvironment(t *testing.T) {
 }
 
 func TestLastKill(t *testing.T) {
-	kill, ok := profileOf(bundletest.Recorded("smt2-k612/bundle", "shop", "oom")(t)).LastKill()
+	kill, ok := profileOf(bundletest.Recorded("smt2-k612/bundle", "shop", "oom")(t)).LastOOMKill()
 	if !ok || !kill.Complete || kill.Processes[0].RSS < 100<<20 || kill.Processes[0].RSS > 140<<20 || len(WorkerPool(kill.Processes)) != 1 {
 		t.Errorf("under a limit of 128Mi: %+v", kill.Processes)
 	}
@@ -195,11 +195,11 @@ func TestActivity(t *testing.T) {
 	one.OneReading()
 
 	for name, b := range map[string]*bundletest.Bundle{"two samples": two, "one sample": one, "inside the container": inside} {
-		if a, ok := profileOf(b).Activity(); !ok || !a.Complete || a.Runnable() < 1.49 || a.Runnable() > 1.51 || a.Busy(0.1) != 2 || a.Threads[0].TID != 71 {
+		if a, ok := profileOf(b).ThreadActivity(); !ok || !a.Complete || a.AverageRunnable() < 1.49 || a.AverageRunnable() > 1.51 || a.CountBusy(0.1) != 2 || a.Threads[0].TID != 71 {
 			t.Errorf("%s: %+v", name, a)
 		}
 	}
-	if _, ok := profileOf(running(t)).Activity(); ok {
+	if _, ok := profileOf(running(t)).ThreadActivity(); ok {
 		t.Error("activity without any schedstat")
 	}
 }

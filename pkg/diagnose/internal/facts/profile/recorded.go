@@ -11,13 +11,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// recordedProfile builds the profile from a recorded run, nil without one. It does not depend on the container's current processes.
-func recordedProfile(c *facts.Pod, k facts.Container) *Profile {
-	r, ok := lastrun.Of(c, k)
-	if !ok || len(r.Processes) == 0 || (r.End == nil && r.Own && k.Running()) {
+// recordedProfile builds a container's profile from the processes of a recorded run instead of its current processes.
+// It returns nil if no processes were recorded, or if the recorded run is the container's own and is still running.
+func recordedProfile(pod *facts.Pod, container facts.Container) *Profile {
+	r, ok := lastrun.Of(pod, container)
+	if !ok || len(r.Processes) == 0 || (r.End == nil && r.Own && container.Running()) {
 		return nil
 	}
-	p := &Profile{Pod: c, Container: k, Processes: ProcessesIn(r), run: r}
+	p := &Profile{Pod: pod, Container: container, Processes: ProcessesIn(r), run: r}
 	p.detectProgram()
 	p.readFlags()
 	return p
@@ -37,13 +38,13 @@ func ProcessesIn(r lastrun.Run) []Process {
 		}
 		out = append(out, p)
 	}
-	return largestFirst(out)
+	return sortByRSSDescending(out)
 }
 
-// ToRecord converts a container's running processes to the form that a recorded run stores.
-func ToRecord(c *facts.Pod, k facts.Container) []runs.Process {
+// ProcessesToRecord returns a container's running processes in the form in which a recording of the run stores them.
+func ProcessesToRecord(pod *facts.Pod, container facts.Container) []runs.Process {
 	var out []runs.Process
-	for _, p := range processesOf(c, k) {
+	for _, p := range processesOf(pod, container) {
 		seen := runs.Process{PID: p.PID, Parent: p.Parent, Name: p.Name, Threads: p.Threads, RSS: p.RSS, Anon: p.Anon, Shmem: p.Shmem, Virtual: p.Virtual, Go: p.Runtime == program.Go}
 		if p.commandRead {
 			seen.Command = new(strings.Join(p.command.Words(), " "))
@@ -53,15 +54,15 @@ func ToRecord(c *facts.Pod, k facts.Container) []runs.Process {
 	return out
 }
 
-// processEvidence quotes a file of one of the profile's processes.
-func (p *Profile) processEvidence(process Process, file, field, value, means string) report.Evidence {
+// processEvidence returns report evidence that quotes a /proc file of a process, or the recorded run if the process comes from one.
+func (p *Profile) processEvidence(process Process, file, field, value, explanation string) report.Evidence {
 	if p.run.Run != nil {
-		return p.run.Evidence(fmt.Sprintf("%s of process %d", file, process.PID), value, means)
+		return p.run.Evidence(fmt.Sprintf("%s of process %d", file, process.PID), value, explanation)
 	}
-	return p.Pod.FileEvidence(process.dir+"/"+file, field, value, means)
+	return p.Pod.FileEvidence(process.dir+"/"+file, field, value, explanation)
 }
 
-// podName is the pod in which the profile's processes ran.
+// podName returns the name of the pod in which the profile's processes ran. For a recorded run, that may be another pod.
 func (p *Profile) podName() string {
 	if p.run.Run != nil {
 		return p.run.Pod

@@ -9,8 +9,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// replicaNodes are shared by the pods of a node. What a replica lacks is not a gap in their reports.
-var replicaNodes = facts.OfNode(func(n *facts.Node) map[string]*facts.Node {
+// replicaNodes caches, by name, the facts of the nodes on which replicas may run. They are built separately, so that data missing
+// for a replica is not reported as unread data of the diagnosed pod.
+var replicaNodes = facts.MemoizePerNode(func(n *facts.Node) map[string]*facts.Node {
 	nodes := map[string]*facts.Node{}
 	for _, name := range n.Snap.ReadNodes() {
 		nodes[name] = nil
@@ -21,27 +22,28 @@ var replicaNodes = facts.OfNode(func(n *facts.Node) map[string]*facts.Node {
 // maxReplicas bounds the running replicas that are tried.
 const maxReplicas = 8
 
-// replicaOf returns the profile of the container in a running replica, preferably one whose command line was read.
-func replicaOf(c *facts.Pod, k facts.Container) *Profile {
-	if _, ok := workload.Of(&c.Object.ObjectMeta); !ok || c.Snap == nil || k.End() == nil {
+// replicaProfile returns the profile of the same container in a running replica, preferring a replica whose command line was read.
+// It returns nil if the container has never terminated or no replica was read.
+func replicaProfile(subject *facts.Pod, container facts.Container) *Profile {
+	if _, ok := workload.Of(&subject.Object.ObjectMeta); !ok || subject.Snap == nil || container.End() == nil {
 		return nil
 	}
-	nodes := replicaNodes(c.Node)
+	nodes := replicaNodes(subject.Node)
 	var found *Profile
 	tried := 0
-	for _, pod := range c.Snap.Replicas(workload.SubjectOf(&c.Object.ObjectMeta)) {
+	for _, pod := range subject.Snap.Replicas(workload.SubjectOf(&subject.Object.ObjectMeta)) {
 		node, read := nodes[pod.Spec.NodeName]
-		if !read || !program.StandsIn(pod, c.Object, k.Name) {
+		if !read || !program.StandsIn(pod, subject.Object, container.Name) {
 			continue
 		}
 		if tried++; tried > maxReplicas {
 			break
 		}
 		if node == nil {
-			node = facts.NewNode(c.Snap, pod.Spec.NodeName, c.At)
+			node = facts.NewNode(subject.Snap, pod.Spec.NodeName, subject.At)
 			nodes[node.Name] = node
 		}
-		if p := runningProfile(facts.NewPod(node, pod), k.Name); p != nil && p.CommandLineRead {
+		if p := runningProfile(facts.NewPod(node, pod), container.Name); p != nil && p.CommandLineRead {
 			return p
 		} else if found == nil {
 			found = p
@@ -51,30 +53,30 @@ func replicaOf(c *facts.Pod, k facts.Container) *Profile {
 }
 
 // runningProfile returns the profile of the named container, or nil if none of its processes were read.
-func runningProfile(c *facts.Pod, container string) *Profile {
-	for _, k := range c.Containers() {
-		if k.Name == container && len(processesOf(c, k)) > 0 {
-			return Of(c, k)
+func runningProfile(pod *facts.Pod, container string) *Profile {
+	for _, k := range pod.Containers() {
+		if k.Name == container && len(processesOf(pod, k)) > 0 {
+			return Of(pod, k)
 		}
 	}
 	return nil
 }
 
-// restartedProfile returns the profile of a container that restarted between the reading of its pod and of its node, or nil. Only in a pod
-// with one container can a cgroup that the status does not name be attributed.
-func restartedProfile(c *facts.Pod, k facts.Container) *Profile {
-	alone := len(c.Containers()) <= 1 && len(c.Object.Spec.EphemeralContainers) == 0
-	if c.Node.Name == "" || k.Status == nil || !alone {
+// restartedProfile returns the profile of a container that restarted after its pod's status was read, or nil. The status does not
+// name the new cgroup, so its processes can be attributed only in a pod with a single container.
+func restartedProfile(pod *facts.Pod, container facts.Container) *Profile {
+	alone := len(pod.Containers()) <= 1 && len(pod.Object.Spec.EphemeralContainers) == 0
+	if pod.Node.Name == "" || container.Status == nil || !alone {
 		return nil
 	}
-	later := slices.DeleteFunc(readProcesses(c, "", procs.Unlisted(c, k)), func(p Process) bool {
+	later := slices.DeleteFunc(readProcesses(pod, "", procs.Unlisted(pod, container)), func(p Process) bool {
 		mayBePause := p.Runtime == "" && p.RSS < 8<<20
 		return !p.commandRead || mayBePause
 	})
 	if len(later) == 0 {
 		return nil
 	}
-	p := &Profile{Pod: c, Container: k, Processes: later}
+	p := &Profile{Pod: pod, Container: container, Processes: later}
 	p.detectProgram()
 	p.readFlags()
 	return p

@@ -13,7 +13,7 @@ import (
 
 // Sizing is the setting that decides how much memory, or how many threads or workers, a container's program uses.
 //
-// Its methods take a limit: bytes for [Profile.Memory], and a number for [Profile.CPU] and [Profile.Workers].
+// Its methods take a limit: bytes for [Profile.MemorySizing], and a number for [Profile.CPUSizing] and [Profile.WorkerSizing].
 type Sizing struct {
 	program.Sizer
 	// Program is the name of the table's row.
@@ -31,22 +31,22 @@ type Sizing struct {
 	counts  bool
 }
 
-// OfProcess is the profile as it applies to the container's processes of one name.
-func (p *Profile) OfProcess(name string) *Profile {
-	runtime, own, _ := program.OfProcess(name)
+// ForProcessName returns a profile for the container's processes with the given name. It returns p if they run the main program.
+func (p *Profile) ForProcessName(name string) *Profile {
+	runtime, programName, _ := program.OfProcess(name)
 	all := p.allProcesses()
 	if i := slices.IndexFunc(all, func(process Process) bool { return process.Name == name && process.Runtime != "" }); i >= 0 {
-		runtime, own = all[i].Runtime, all[i].Program
+		runtime, programName = all[i].Runtime, all[i].Program
 	}
 	isLargest := len(all) == 0 || all[0].Name == name
-	sameProgram := own == p.Program || program.RowOf(own).RunsOn == ""
+	sameProgram := programName == p.Program || program.RowOf(programName).RunsOn == ""
 	if runtime == "" && isLargest {
 		return p
 	}
 	if runtime == p.Runtime.Name && sameProgram {
 		return p
 	}
-	other := &Profile{Pod: p.Pod, Container: p.Container, Runtime: program.Lookup(runtime), Program: own, Basis: ByProcess, Processes: p.Processes, Replica: p.Replica}
+	other := &Profile{Pod: p.Pod, Container: p.Container, Runtime: program.Lookup(runtime), Program: programName, Basis: ByProcess, Processes: p.Processes, Replica: p.Replica}
 	if runtime != "" {
 		other.recognizeApp()
 		other.readFlags()
@@ -54,8 +54,8 @@ func (p *Profile) OfProcess(name string) *Profile {
 	return other
 }
 
-// TableEntry returns the entry of the program table for the container's program. It has no name if the program is unknown. guess is set if
-// only the image suggests it.
+// TableEntry returns the container's program from the table of known programs. The entry's name is empty if the program is unknown.
+// guess is true if only the image name suggests the program.
 func (p *Profile) TableEntry() (row program.Runtime, guess bool) {
 	if p.Runtime.Name != "" && p.Basis != ByImage {
 		return p.AppOrRuntime(), false
@@ -75,8 +75,8 @@ func (p *Profile) TableEntry() (row program.Runtime, guess bool) {
 	return row, true
 }
 
-// TableEntryFor returns the entry of the program table whose syntax and configuration file apply to a setting: the application's, unless
-// only its runtime has the setting.
+// TableEntryFor returns the known program whose syntax and configuration file apply to a setting: the application, or its runtime
+// if only the runtime has the setting.
 func (p *Profile) TableEntryFor(s program.Setting) program.Runtime {
 	has := func(r program.Runtime) bool {
 		return slices.ContainsFunc(r.Settings, func(own program.Setting) bool { return own.Name == s.Name })
@@ -91,15 +91,15 @@ func (p *Profile) TableEntryFor(s program.Setting) program.Runtime {
 	return row
 }
 
-// SizedByHeap reports whether the runtime's heap ceiling is the setting to change, and not one of the application's own.
+// SizedByHeap reports whether the program's memory is controlled by the maximum heap size, and not by another application setting.
 func (p *Profile) SizedByHeap() bool {
 	own := p.AppOrRuntime().Memory
 	return own.Name == "" || own.Role == program.HeapMax
 }
 
-// Memory returns the setting that sizes the program's memory. It returns false if there is none, or if it is a worker count and only one
+// MemorySizing returns the setting that sizes the program's memory. It returns false if there is none, or if it is a worker count and only one
 // worker runs.
-func (p *Profile) Memory() (Sizing, bool) {
+func (p *Profile) MemorySizing() (Sizing, bool) {
 	if s, ok := p.resolveSizing(func(r program.Runtime) program.Sizer { return r.AtStart }, program.NodeMemory); ok && s.DefaultsToNodeSize() && p.oomKilledAtStartup() {
 		return s, true
 	}
@@ -107,7 +107,7 @@ func (p *Profile) Memory() (Sizing, bool) {
 	if s.Role == program.Workers {
 		const parentAndTwo = 3
 		seen := len(p.Processes)
-		if kill, _ := p.LastKill(); kill.Complete {
+		if kill, _ := p.LastOOMKill(); kill.Complete {
 			seen = max(seen, len(kill.Processes))
 		}
 		oneConfigured := s.Flag != nil && s.Flag.Number == 1
@@ -126,15 +126,15 @@ func (p *Profile) oomKilledAtStartup() bool {
 	return end.FinishedAt.Sub(end.StartedAt.Time) <= seconds && p.Container.Resources.Limits.Memory().Value() >= enough
 }
 
-// CPU is the setting that decides how many threads or workers run at once.
-func (p *Profile) CPU() (Sizing, bool) {
+// CPUSizing returns the setting that controls how many threads or workers run at once, and whether the program has one.
+func (p *Profile) CPUSizing() (Sizing, bool) {
 	s, ok := p.resolveSizing(func(r program.Runtime) program.Sizer { return r.CPU }, program.NodeCPUs)
 	s.counts = true
 	return s, ok
 }
 
-// Workers is the setting that counts the program's worker processes.
-func (p *Profile) Workers() (Sizing, bool) {
+// WorkerSizing returns the setting that controls the number of worker processes, and whether the program has one.
+func (p *Profile) WorkerSizing() (Sizing, bool) {
 	s, ok := p.resolveSizing(func(r program.Runtime) program.Sizer {
 		for _, s := range []program.Sizer{r.Memory, r.CPU} {
 			if s.Role == program.Workers {
@@ -151,14 +151,14 @@ func (p *Profile) Workers() (Sizing, bool) {
 	return s, ok
 }
 
-// resolveSizing returns the setting that of selects for the application, or else for its runtime, with its current value. node is the node
-// resource that the default follows in versions that do not read their cgroup.
-func (p *Profile) resolveSizing(of func(program.Runtime) program.Sizer, node program.Follows) (Sizing, bool) {
+// resolveSizing returns the setting that selectSizer picks from the application, or else from its runtime, with its current value.
+// nodeResource is the node resource from which versions that ignore cgroup limits derive the default.
+func (p *Profile) resolveSizing(selectSizer func(program.Runtime) program.Sizer, nodeResource program.Follows) (Sizing, bool) {
 	row, guess := p.TableEntry()
 	base := program.Lookup(row.Base())
-	s := Sizing{Sizer: of(row), Program: cmp.Or(string(row.Name), p.Program, "The program"), Because: p.Because, Guess: guess, Fills: row.Bounded || base.Bounded, Profile: p, runtime: base.Name}
+	s := Sizing{Sizer: selectSizer(row), Program: cmp.Or(string(row.Name), p.Program, "The program"), Because: p.Because, Guess: guess, Fills: row.Bounded || base.Bounded, Profile: p, runtime: base.Name}
 	if s.Name == "" {
-		s.Sizer = of(base)
+		s.Sizer = selectSizer(base)
 	}
 	if s.Name == "" || (s.Until != "" && !row.Predates(p.Container.Image, s.Until)) {
 		return Sizing{}, false
@@ -167,16 +167,16 @@ func (p *Profile) resolveSizing(of func(program.Runtime) program.Sizer, node pro
 		s.Because = []report.Evidence{p.imageEvidence(row.Name)}
 	}
 	if row.Predates(p.Container.Image, s.Since) {
-		s.Follows, s.Default = node, ""
+		s.Follows, s.Default = nodeResource, ""
 		if s.Role == program.HeapMax && base.Name == program.Go {
 			s.Follows = base.Memory.Follows
 		}
 	}
 	noCPULimit := p.Container.Resources.Limits.Cpu().IsZero() && p.Pod.Object.Spec.Resources == nil
-	if s.Follows == program.Limit && node == program.NodeCPUs && noCPULimit {
-		s.Follows = node
+	if s.Follows == program.Limit && nodeResource == program.NodeCPUs && noCPULimit {
+		s.Follows = nodeResource
 	}
-	if f := p.Effective(s.Setting).Flag; f != nil {
+	if f := p.EffectiveValue(s.Setting).Flag; f != nil {
 		if s.Flag, s.Because = f, append(slices.Clip(s.Because), f.Evidence); f.Name != s.Name && (!s.Script || f.Source != CommandLine) {
 			s.Setting = f.Setting
 		}
@@ -186,7 +186,7 @@ func (p *Profile) resolveSizing(of func(program.Runtime) program.Sizer, node pro
 	return s, true
 }
 
-// currentValue is the size or count that was seen, 0 for none or for a word such as "auto".
+// currentValue returns the setting's observed size or count. It returns 0 if the setting was not seen or is a word such as "auto".
 func (s Sizing) currentValue() uint64 {
 	if s.Flag == nil {
 		return 0
@@ -197,18 +197,18 @@ func (s Sizing) currentValue() uint64 {
 // Unlimited reports whether the setting was seen with a value that removes its cap.
 func (s Sizing) Unlimited() bool { return s.ZeroIsUnlimited && s.Flag != nil && s.Flag.Value == "0" }
 
-// KeepsServing reports whether the setting is safe to lower, because the program keeps working when it reaches the value. That includes the
-// usual count in place of one derived from the open-file limit, which the program is not expected to reach.
+// KeepsServing reports whether the setting is safe to lower, because the program keeps working when it reaches the lower value.
+// It is also safe to replace a count derived from the open-file limit with the usual count, which is not expected to be reached.
 func (s Sizing) KeepsServing() bool {
 	restoresUsualCount := s.Follows == program.OpenFiles && s.Count > 0
-	return restoresUsualCount || s.Profile.AtCap(s.Setting).KeepsServing()
+	return restoresUsualCount || s.Profile.BehaviorAtCap(s.Setting).KeepsServing()
 }
 
-// Confirmed reports whether a fix may give the setting a value.
-func (s Sizing) Confirmed() bool { return s.Profile.Confirms(s.Setting) }
+// Confirmed reports whether the setting's behavior was verified, so that a fix may recommend a value for it.
+func (s Sizing) Confirmed() bool { return s.Profile.IsSettingConfirmed(s.Setting) }
 
-// Confirms reports whether a fix may give a setting a value.
-func (p *Profile) Confirms(s program.Setting) bool {
+// IsSettingConfirmed reports whether a setting's behavior was verified for this program, so that a fix may recommend a value for it.
+func (p *Profile) IsSettingConfirmed(s program.Setting) bool {
 	if row, _ := p.TableEntry(); row.Name != "" {
 		return row.Confirms(s)
 	}
@@ -221,7 +221,7 @@ func (s Sizing) DefaultsToNodeSize() bool {
 	return s.currentValue() == 0 && followsNode
 }
 
-// belongsInConfigFile reports whether advice should point to the configuration file.
+// belongsInConfigFile reports whether the user should change the setting in the program's configuration file.
 func (s Sizing) belongsInConfigFile() bool {
 	if s.Flag != nil {
 		return s.Flag.Source == ConfigMap && s.Flag.Variable == ""
@@ -229,7 +229,7 @@ func (s Sizing) belongsInConfigFile() bool {
 	return s.Form != program.Variable && s.Profile.TableEntryFor(s.Setting).File.Name != ""
 }
 
-// Label returns the setting's name for advice: its configuration file key, or else its flag or variable.
+// Label returns the setting's name as shown to the user: its key in the configuration file, or else its flag or variable.
 func (s Sizing) Label() string {
 	if s.belongsInConfigFile() && s.Form != program.Joined {
 		return s.FileKey()
@@ -237,7 +237,7 @@ func (s Sizing) Label() string {
 	return cmp.Or(s.Setting.Label, s.Name)
 }
 
-// OriginText is a clause that says what determines the present value.
+// OriginText returns a clause that says where the setting's current value comes from, such as "redis runs with maxmemory 1gb".
 func (s Sizing) OriginText() string {
 	follows := map[program.Follows]string{
 		program.NodeMemory: "follows the node's memory", program.NodeCPUs: "follows the node's CPUs", program.OpenFiles: "follows the open-file limit",
@@ -257,7 +257,7 @@ func (s Sizing) OriginText() string {
 func (s Sizing) ValueForLimit(limit uint64) (string, bool) {
 	amount := limit
 	if !s.counts {
-		amount = cmp.Or(s.Amount(s.runtime, limit), s.halved())
+		amount = cmp.Or(s.Amount(s.runtime, limit), s.halvedCount())
 	}
 	smallEnough := s.currentValue() > 0 && s.currentValue() <= amount
 	if unknown := amount == 0 || s.Waits; unknown || smallEnough || !s.Confirmed() {
@@ -266,24 +266,26 @@ func (s Sizing) ValueForLimit(limit uint64) (string, bool) {
 	return s.Spell(amount), true
 }
 
-// halved is half of the current count: a value to try when the memory per item is not known.
-func (s Sizing) halved() uint64 {
+// halvedCount returns half of the current count, as a value to try when the memory per item is unknown.
+// It returns 0 if the memory per item is known or the setting is not safe to lower.
+func (s Sizing) halvedCount() uint64 {
 	if s.Unit > 0 || !s.KeepsServing() {
 		return 0
 	}
 	return s.currentValue() / 2
 }
 
-// MayBeLower reports whether the setting was not seen, and may already be below the value that fits.
-func (s Sizing) MayBeLower() bool { return s.Flag == nil && !s.DefaultsToNodeSize() }
+// MayAlreadyBeLower reports whether the setting may already be below the value to recommend: it was not seen, and its default does
+// not grow with the node.
+func (s Sizing) MayAlreadyBeLower() bool { return s.Flag == nil && !s.DefaultsToNodeSize() }
 
-// AtMinimum reports whether a size cannot be lowered to fit a limit.
+// AtMinimum reports whether a size setting cannot be lowered to fit a memory limit, because it does not exceed the program's minimum.
 func (s Sizing) AtMinimum(limit uint64) bool {
 	isSize := !s.counts && s.Minimum > 0 && s.Role != program.HeapMax
 	return isSize && s.Amount(s.runtime, limit) == 0 && s.currentValue() <= uint64(s.Minimum)
 }
 
-// MayExceed reports whether the setting may be above a number of threads or workers.
+// MayExceed reports whether the configured number of threads or workers is unknown or greater than count.
 func (s Sizing) MayExceed(count uint64) bool {
 	return s.currentValue() == 0 || s.currentValue() > count
 }

@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-// Thread is what the scheduler counted for a thread between two readings.
+// Thread holds the scheduler statistics of one thread between two readings.
 type Thread struct {
 	PID, TID int
 	// Ran is its CPU time. Waited is the time it was runnable without a CPU, which includes throttling.
 	Ran, Waited time.Duration
 }
 
-// Activity is the threads of a container between two readings.
+// Activity holds the scheduler statistics of a container's threads between two readings.
 type Activity struct {
 	Wall    time.Duration
 	Threads []Thread // busiest first
@@ -24,8 +24,9 @@ type Activity struct {
 	Complete bool
 }
 
-// Runnable is the average number of threads that were running or waiting to run: an upper bound of the CPUs they would have used.
-func (a Activity) Runnable() float64 {
+// AverageRunnable returns the average number of threads that were running or waiting to run. This is an upper bound on the number
+// of CPUs that they would have used.
+func (a Activity) AverageRunnable() float64 {
 	var sum float64
 	for _, t := range a.Threads {
 		sum += min(1, float64(t.Ran+t.Waited)/float64(a.Wall))
@@ -33,8 +34,8 @@ func (a Activity) Runnable() float64 {
 	return sum
 }
 
-// Busy counts the threads that were runnable for at least a share of the time.
-func (a Activity) Busy(share float64) int {
+// CountBusy returns the number of threads that were runnable for at least the fraction share of the sampled time.
+func (a Activity) CountBusy(share float64) int {
 	n := 0
 	for _, t := range a.Threads {
 		if runnable := t.Ran + t.Waited; runnable > 0 && float64(runnable) >= share*float64(a.Wall) {
@@ -44,8 +45,8 @@ func (a Activity) Busy(share float64) int {
 	return n
 }
 
-// threadSamples returns access to two readings of the threads' /proc files, and the time between them. With one sample, the first reading
-// is among the files that are read once.
+// threadSamples returns the first and last readings of the threads' /proc files, and the time between them (0 if unavailable).
+// If the node was sampled only once, the files collected outside that sample serve as the first reading.
 func (p *Profile) threadSamples() (first func(file string) ([]byte, error), last fs.FS, wall time.Duration) {
 	n := p.Pod.Node
 	if n.First != nil {
@@ -64,9 +65,9 @@ func (p *Profile) threadSamples() (first func(file string) ([]byte, error), last
 	return first, n.Only.Files, n.Only.Uptime - uptime
 }
 
-// Activity returns how long each thread ran and waited for a CPU between two readings of /proc/PID/task/TID/schedstat. It returns false if
+// ThreadActivity returns how long each thread ran and waited for a CPU between two readings of /proc/PID/task/TID/schedstat. It returns false if
 // no thread was read twice.
-func (p *Profile) Activity() (Activity, bool) {
+func (p *Profile) ThreadActivity() (Activity, bool) {
 	first, last, wall := p.threadSamples()
 	if wall <= 0 {
 		return Activity{}, false

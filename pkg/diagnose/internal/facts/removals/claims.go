@@ -20,9 +20,9 @@ const NotInterrupted = "NotInterrupted"
 
 // nodeClaim has the events of a Karpenter NodeClaim that was removed or is being removed.
 type nodeClaim struct {
-	name  string
-	signs timeline
-	pool  *karpenter.NodePool
+	name   string
+	events timeline
+	pool   *karpenter.NodePool
 	// spec is the claim's own, or else its NodePool's, or nil.
 	spec *karpenter.NodeClaimSpec
 	// launched and removed are zero if they are not known. reason is the event that announces the removal.
@@ -38,7 +38,7 @@ func (c *nodeClaim) poolName() string {
 	return c.pool.Name
 }
 
-// NodePool returns the pool that a record names, or nil.
+// NodePool returns the named NodePool if one of its NodeClaims was removed or is being removed, and otherwise nil.
 func (l *Log) NodePool(name string) *karpenter.NodePool {
 	if i := slices.IndexFunc(l.claims, func(c *nodeClaim) bool { return c.poolName() == name }); i >= 0 {
 		return l.claims[i].pool
@@ -46,13 +46,13 @@ func (l *Log) NodePool(name string) *karpenter.NodePool {
 	return nil
 }
 
-// PoolPrefix is the name prefix of a NodePool's NodeClaims. Nothing else identifies the pool of a deleted NodeClaim.
+// PoolPrefix returns the name prefix of a NodePool's NodeClaims. Nothing else identifies the pool of a deleted NodeClaim.
 func PoolPrefix(pool string) string { return (pool + "-")[:min(len(pool)+1, 58)] }
 
-// ClaimPrefix is a NodeClaim's name without its random suffix, for comparison with [PoolPrefix].
+// ClaimPrefix returns a NodeClaim's name without its random suffix, for comparison with [PoolPrefix].
 func ClaimPrefix(claim string) string { return claim[:max(0, len(claim)-5)] }
 
-// Expired reports whether a NodeClaim had most likely reached its expireAfter. launched is zero if it is not known.
+// Expired reports whether a NodeClaim had most likely reached its expireAfter when it was removed. launched is zero if unknown.
 func Expired(spec karpenter.NodeClaimSpec, launched, removed time.Time) bool {
 	if launched.IsZero() {
 		return disruption.ExpiresSoon(spec)
@@ -74,7 +74,7 @@ func decodeList[T any](l *Log, resource string, decode func([]byte) ([]T, error)
 // readClaims finds the NodeClaims whose events show a removal, and links each to its NodePool and node.
 func (l *Log) readClaims() {
 	byName := map[string]*nodeClaim{}
-	for object, all := range l.signs {
+	for object, all := range l.events {
 		if c := newClaim(object, all); c != nil {
 			byName[c.name] = c
 		}
@@ -91,7 +91,7 @@ func (l *Log) readClaims() {
 		if c.pool = pools[ClaimPrefix(name)]; c.pool != nil {
 			c.spec = &c.pool.Spec.Template.Spec
 		}
-		if s, ok := c.signs.last(trace.Names, always, forever); ok {
+		if s, ok := c.events.last(trace.Names, distantPast, forever); ok {
 			linkClaimToNode(c, l.nodes[s.Node])
 		}
 		l.claims = append(l.claims, c)
@@ -106,18 +106,18 @@ func (l *Log) readClaims() {
 	l.linkClaimsByTime()
 }
 
-// newClaim builds a NodeClaim from its events. It returns nil for another kind, or if they show no removal.
-func newClaim(object workload.Subject, all timeline) *nodeClaim {
+// newClaim builds a nodeClaim from an object's events. It returns nil if the object is not a NodeClaim or the events show no removal.
+func newClaim(object workload.Subject, events timeline) *nodeClaim {
 	if object.Kind != "NodeClaim" {
 		return nil
 	}
-	c := &nodeClaim{name: object.Name, signs: all}
-	if s, ok := all.first(trace.Begins, always, forever); ok {
+	c := &nodeClaim{name: object.Name, events: events}
+	if s, ok := events.first(trace.Begins, distantPast, forever); ok {
 		c.launched = s.At
 	}
-	if s, ok := all.first(trace.Removes, always, forever); ok {
+	if s, ok := events.first(trace.Removes, distantPast, forever); ok {
 		c.removed, c.reason = s.At, &s
-	} else if s, ok := all.first(trace.Terminates, always, forever); ok {
+	} else if s, ok := events.first(trace.Terminates, distantPast, forever); ok {
 		c.removed = s.At
 	} else {
 		return nil
@@ -131,17 +131,18 @@ func linkClaimToNode(c *nodeClaim, n *nodeTimeline) {
 	}
 }
 
-// linkClaimsByTime pairs a node and a NodeClaim if each matches only the other. Karpenter writes its events for both at once.
+// linkClaimsByTime links a node to a NodeClaim if the time and reason of their removal match, and neither has another match.
+// This works because Karpenter records its events for both objects at the same time.
 func (l *Log) linkClaimsByTime() {
-	suitors := map[*nodeClaim][]*nodeTimeline{}
-	candidates := map[*nodeTimeline]int{}
+	nodesByClaim := map[*nodeClaim][]*nodeTimeline{}
+	claimCount := map[*nodeTimeline]int{}
 	for _, n := range l.nodes {
 		for _, c := range l.candidateClaims(n) {
-			suitors[c], candidates[n] = append(suitors[c], n), candidates[n]+1
+			nodesByClaim[c], claimCount[n] = append(nodesByClaim[c], n), claimCount[n]+1
 		}
 	}
-	for c, nodes := range suitors {
-		if len(nodes) == 1 && candidates[nodes[0]] == 1 {
+	for c, nodes := range nodesByClaim {
+		if len(nodes) == 1 && claimCount[nodes[0]] == 1 {
 			linkClaimToNode(c, nodes[0])
 		}
 	}
@@ -152,12 +153,12 @@ func (l *Log) candidateClaims(n *nodeTimeline) (out []*nodeClaim) {
 	if n.claim != nil {
 		return []*nodeClaim{n.claim}
 	}
-	i := slices.IndexFunc(n.signs, func(s Sign) bool { return s.Actor == trace.Karpenter })
+	i := slices.IndexFunc(n.events, func(s Sign) bool { return s.Actor == trace.Karpenter })
 	if i < 0 {
 		return nil
 	}
-	begin := n.signs[i]
-	reason, announced := n.signs.first(trace.Removes, begin.At, begin.At.Add(together))
+	begin := n.events[i]
+	reason, announced := n.events.first(trace.Removes, begin.At, begin.At.Add(sameActionWindow))
 	until := begin.At.Add(EventTTL)
 	if announced {
 		until = reason.At.Add(time.Second)
@@ -176,10 +177,10 @@ func (l *Log) candidateClaims(n *nodeTimeline) (out []*nodeClaim) {
 	return out
 }
 
-// terminationEpisodes returns Karpenter's drain of a node, if any, with a cause inferred for when it announced none: expiration, repair, or
-// a deletion by a client.
+// terminationEpisodes returns the period in which Karpenter drained the node, if it did. The cause is inferred, for use when
+// Karpenter announced none: expiration, node repair, or a deletion by a client.
 func (l *Log) terminationEpisodes(n *nodeTimeline) []episode {
-	s, ok := n.signs.first(trace.Terminates, always, forever)
+	s, ok := n.events.first(trace.Terminates, distantPast, forever)
 	if !ok {
 		return nil
 	}
@@ -201,22 +202,23 @@ func (c *nodeClaim) expiredAt(t time.Time) bool {
 	return c.spec != nil && Expired(*c.spec, c.launched, t)
 }
 
-// attributeToExpiry returns v with the NodeClaim's expireAfter as the likely cause.
+// attributeToExpiry returns v with the NodeClaim's expireAfter as the likely cause of the removal, and adds the evidence for it.
 func (c *nodeClaim) attributeToExpiry(v attribution) attribution {
 	v.cause, v.detail = trace.Expired, c.spec.ExpireAfter.Text
-	because := report.Evidence{Source: "api:nodeclaims.karpenter.sh/" + c.name, Field: "spec.expireAfter", Value: v.detail}
+	evidence := report.Evidence{Source: "api:nodeclaims.karpenter.sh/" + c.name, Field: "spec.expireAfter", Value: v.detail}
 	if c.pool != nil && c.spec == &c.pool.Spec.Template.Spec {
-		because = report.Evidence{Source: "api:nodepools.karpenter.sh/" + c.pool.Name, Field: "spec.template.spec.expireAfter", Value: v.detail}
+		evidence = report.Evidence{Source: "api:nodepools.karpenter.sh/" + c.pool.Name, Field: "spec.template.spec.expireAfter", Value: v.detail}
 	}
-	v = v.capConfidence(report.Likely).withEvidence(because)
-	if s, ok := c.signs.first(trace.Begins, always, forever); ok {
+	v = v.capConfidence(report.Likely).withEvidence(evidence)
+	if s, ok := c.events.first(trace.Begins, distantPast, forever); ok {
 		v = v.withEvidence(s.evidence())
 	}
 	return v
 }
 
-// NodeClaim is the record of a NodeClaim that is gone or is being removed. Its Node is empty if no trace links the two.
-func (l *Log) NodeClaim(name string) (Record, bool) {
+// NodeClaimRemoval returns the removal record of a NodeClaim that is deleted or being deleted, and whether there is one.
+// The record's Node is empty if the NodeClaim could not be linked to a removed node.
+func (l *Log) NodeClaimRemoval(name string) (Record, bool) {
 	i := slices.IndexFunc(l.claims, func(c *nodeClaim) bool { return c.name == name })
 	if i < 0 {
 		return Record{}, false
@@ -225,21 +227,21 @@ func (l *Log) NodeClaim(name string) (Record, bool) {
 	var r Record
 	known := false
 	if c.node != nil {
-		r, known = l.Node(c.node.name)
+		r, known = l.NodeRemoval(c.node.name)
 	}
 	if !known {
-		r.setAttribution(c.removed, c.attribute())
+		r.setAttribution(c.removed, c.attributeRemoval())
 	}
 	r.Subject, r.NodeClaim, r.Pool = report.Subject{Kind: "NodeClaim", Name: name}, name, c.poolName()
 	return r, true
 }
 
-// attribute returns who removed the NodeClaim and why: the announced reason, else expiration, else a deletion.
-func (c *nodeClaim) attribute() attribution {
+// attributeRemoval returns who removed the NodeClaim and why: the announced reason, else expiration, else a deletion.
+func (c *nodeClaim) attributeRemoval() attribution {
 	if c.reason != nil {
 		return attributionOf(*c.reason)
 	}
-	s, _ := c.signs.first(trace.Terminates, always, forever)
+	s, _ := c.events.first(trace.Terminates, distantPast, forever)
 	v := attributionOf(s)
 	if v.cause = trace.Deleted; c.expiredAt(c.removed) {
 		return c.attributeToExpiry(v)

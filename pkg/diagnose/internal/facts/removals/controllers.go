@@ -17,10 +17,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// combinedDeletion finds a controller's aggregated event for many deletions, which names only the last pod.
+// combinedDeletion returns the controller's aggregated pod deletion event that covers the given time, with At set to that time.
+// Such an event stands for many deletions but names only the last pod.
 func (l *Log) combinedDeletion(controller workload.Subject, at time.Time) (Sign, bool) {
-	for _, s := range l.signs[controller] {
-		covers := !facts.FirstSeen(*s.Event).After(at.Add(together)) && at.Sub(facts.LastSeen(*s.Event)) <= drainTime
+	for _, s := range l.events[controller] {
+		covers := !facts.FirstSeen(*s.Event).After(at.Add(sameActionWindow)) && at.Sub(facts.LastSeen(*s.Event)) <= drainTime
 		if s.Role == trace.Deletes && s.Combined() && covers {
 			s.At = at
 			return s, true
@@ -37,7 +38,7 @@ func (l *Log) attributeToController(r *Record, deleted Sign) attribution {
 	switch r.Controller.Kind {
 	case workload.Job.Kind:
 		v.actor = workload.Job.Kind
-		if end, ok := l.endOfJob(r.Controller, deleted.At.Add(-together)); ok && end.Cause != trace.Completed {
+		if end, ok := l.endOfJob(r.Controller, deleted.At.Add(-sameActionWindow)); ok && end.Cause != trace.Completed {
 			v.cause = end.Cause
 			return v.withEvidence(end.Because...)
 		}
@@ -56,7 +57,7 @@ func (l *Log) attributeToController(r *Record, deleted Sign) attribution {
 // afterwards, or a scale-in if its ordinal is beyond the replicas.
 func (l *Log) refineForStatefulSet(v attribution, r *Record, at time.Time) attribution {
 	name := r.Subject.Name
-	if slices.ContainsFunc(l.signs[r.Controller].between(at, at.Add(drainTime)), func(s Sign) bool { return s.Role == trace.Creates && s.Pod == name }) {
+	if slices.ContainsFunc(l.events[r.Controller].between(at, at.Add(drainTime)), func(s Sign) bool { return s.Role == trace.Creates && s.Pod == name }) {
 		v.cause = trace.Rollout
 		return v.capConfidence(report.Likely)
 	}
@@ -82,50 +83,51 @@ func revisionOf(set facts.Workload) int {
 	return n
 }
 
-// refineForReplicaSet returns v with the cause of a ReplicaSet's pod deletion: a rollout if another ReplicaSet of workload w took over, or
-// else a scale-in.
-func (l *Log) refineForReplicaSet(v attribution, w, set workload.Subject, at time.Time) attribution {
-	if w == set {
+// refineForReplicaSet returns v with the cause of a ReplicaSet's pod deletion: a rollout if another ReplicaSet of the same owner
+// took over, or else a scale-in.
+func (l *Log) refineForReplicaSet(v attribution, owner, set workload.Subject, at time.Time) attribution {
+	if owner == set {
 		if _, read := l.objects[set]; read {
 			v.cause = trace.ScaledIn
 		}
 		return v
 	}
-	var down *Sign
-	for _, s := range l.signs[w].between(at.Add(-skew), at.Add(time.Second)) {
+	var scaleDown *Sign
+	for _, s := range l.events[owner].between(at.Add(-skew), at.Add(time.Second)) {
 		if s.Role == trace.ScalesDown && s.Set == set.Name {
-			down = &s
+			scaleDown = &s
 		}
 	}
-	if down != nil {
-		v = v.withEvidence(down.evidence())
+	if scaleDown != nil {
+		v = v.withEvidence(scaleDown.evidence())
 	}
-	if next, because, ok := l.successorReplicaSet(w, set, at); ok {
+	if next, because, ok := l.successorReplicaSet(owner, set, at); ok {
 		v.cause = trace.Rollout
 		if n := revisionOf(l.objects[workload.Subject{Kind: set.Kind, Namespace: set.Namespace, Name: next}]); n > 0 {
 			v.detail = strconv.Itoa(n)
 		}
 		return v.withEvidence(because)
 	}
-	if down != nil {
-		v.cause, v.detail = trace.ScaledIn, down.Size
+	if scaleDown != nil {
+		v.cause, v.detail = trace.ScaledIn, scaleDown.Size
 	}
 	return v
 }
 
-// successorReplicaSet is the ReplicaSet that was replacing another at a moment.
-func (l *Log) successorReplicaSet(w, set workload.Subject, at time.Time) (string, report.Evidence, bool) {
+// successorReplicaSet returns the name of the owner's ReplicaSet that was replacing set at the given time, with the evidence.
+// It returns false if no rollout was in progress.
+func (l *Log) successorReplicaSet(owner, set workload.Subject, at time.Time) (string, report.Evidence, bool) {
 	own := l.objects[set]
 	isNewer := func(name string) bool {
 		return revisionOf(l.objects[workload.Subject{Kind: set.Kind, Namespace: set.Namespace, Name: name}]) > revisionOf(own)
 	}
-	grown, hasGrown := l.signs[w].last(trace.ScalesUp, always, at)
-	if hasGrown && grown.Set != set.Name {
-		return grown.Set, grown.evidence(), true
+	scaleUp, hasScaleUp := l.events[owner].last(trace.ScalesUp, distantPast, at)
+	if hasScaleUp && scaleUp.Set != set.Name {
+		return scaleUp.Set, scaleUp.evidence(), true
 	}
-	for _, other := range l.sets[w] {
+	for _, other := range l.sets[owner] {
 		created := other.Meta.CreationTimestamp.Time
-		rolledBack := hasGrown && grown.At.After(created)
+		rolledBack := hasScaleUp && scaleUp.At.After(created)
 		if own.Meta != nil && isNewer(other.Name) && !created.After(at) && !rolledBack {
 			return other.Name, report.Evidence{Source: "api:replicasets/" + other.Namespace + "/" + other.Name, Field: "revision", Value: strconv.Itoa(revisionOf(other)),
 				Means: "a newer ReplicaSet existed by then", At: other.Meta.CreationTimestamp}, true
@@ -133,10 +135,10 @@ func (l *Log) successorReplicaSet(w, set workload.Subject, at time.Time) (string
 	}
 	// Without a surge, the old pods go first.
 	wait := time.Second
-	if d := l.objects[w].Deployment; d != nil && d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType && l.scaledToZero(w, set, at) {
+	if d := l.objects[owner].Deployment; d != nil && d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType && l.scaledToZero(owner, set, at) {
 		wait = drainTime
 	}
-	if next, ok := l.signs[w].first(trace.ScalesUp, at.Add(time.Second), at.Add(wait)); ok && next.Set != set.Name {
+	if next, ok := l.events[owner].first(trace.ScalesUp, at.Add(time.Second), at.Add(wait)); ok && next.Set != set.Name {
 		return next.Set, next.evidence(), true
 	}
 	return "", report.Evidence{}, false
@@ -144,7 +146,7 @@ func (l *Log) successorReplicaSet(w, set workload.Subject, at time.Time) (string
 
 // scaledToZero reports whether an event shows that workload w scaled a ReplicaSet to 0 at about that time.
 func (l *Log) scaledToZero(w, set workload.Subject, at time.Time) bool {
-	down, ok := l.signs[w].last(trace.ScalesDown, at.Add(-skew), at.Add(time.Second))
+	down, ok := l.events[w].last(trace.ScalesDown, at.Add(-skew), at.Add(time.Second))
 	return ok && down.Set == set.Name && down.Size == "0"
 }
 
@@ -157,7 +159,7 @@ func (l *Log) refineForHPA(v attribution, w workload.Subject, at time.Time) attr
 	} else if _, err := l.snap.HorizontalPodAutoscalers(); err == nil {
 		return v
 	}
-	s, ok := l.signs[workload.Subject{Kind: trace.HPA, Namespace: w.Namespace, Name: name}].last(trace.Rescales, at.Add(-skew), at.Add(together))
+	s, ok := l.events[workload.Subject{Kind: trace.HPA, Namespace: w.Namespace, Name: name}].last(trace.Rescales, at.Add(-skew), at.Add(sameActionWindow))
 	if !ok || v.detail != "" && s.Size != v.detail {
 		return v
 	}
@@ -168,11 +170,12 @@ func (l *Log) refineForHPA(v attribution, w workload.Subject, at time.Time) attr
 	return v.withEvidence(s.evidence())
 }
 
-// Job is the record of how a Job ended, from its condition or its events.
-func (l *Log) Job(namespace, name string) (Record, bool) {
+// JobEnd returns a record of how the named Job failed or completed, from its conditions or events, and whether there is one.
+// An empty namespace matches if exactly one namespace has events for a Job of that name.
+func (l *Log) JobEnd(namespace, name string) (Record, bool) {
 	if namespace == "" {
 		var found []string
-		for job := range l.signs {
+		for job := range l.events {
 			if job.Kind == workload.Job.Kind && job.Name == name {
 				found = append(found, job.Namespace)
 			}
@@ -182,7 +185,7 @@ func (l *Log) Job(namespace, name string) (Record, bool) {
 		}
 		namespace = found[0]
 	}
-	return l.endOfJob(workload.Subject{Kind: workload.Job.Kind, Namespace: namespace, Name: name}, always)
+	return l.endOfJob(workload.Subject{Kind: workload.Job.Kind, Namespace: namespace, Name: name}, distantPast)
 }
 
 // endOfJob returns how a Job failed or completed at or after from, according to its conditions or else its events.
@@ -196,14 +199,14 @@ func (l *Log) endOfJob(job workload.Subject, from time.Time) (Record, bool) {
 			if failed && c.Status == corev1.ConditionTrue && c.Reason != "" && !c.LastTransitionTime.Time.Before(from) {
 				r.setAttribution(c.LastTransitionTime.Time, attribution{actor: workload.Job.Kind, cause: report.Reason(c.Reason), confidence: report.Proven, because: []report.Evidence{{
 					Source: "api:jobs/" + job.Namespace + "/" + job.Name, Field: "status.conditions[" + string(c.Type) + "]", Value: c.Reason, At: c.LastTransitionTime}}})
-				if s, ok := l.signs[job].last(trace.Ends, c.LastTransitionTime.Time, forever); ok {
+				if s, ok := l.events[job].last(trace.Ends, c.LastTransitionTime.Time, forever); ok {
 					r.Because = append(r.Because, s.evidence())
 				}
 				return r, true
 			}
 		}
 	}
-	s, ok := l.signs[job].last(trace.Ends, from, forever)
+	s, ok := l.events[job].last(trace.Ends, from, forever)
 	if !ok || object != nil && s.Event.InvolvedObject.UID != object.UID {
 		return Record{}, false
 	}

@@ -24,8 +24,8 @@ var metricReasons = map[string]report.Reason{
 	"networking_ready": trace.Unhealthy, "storage_ready": trace.Unhealthy,
 }
 
-// CauseInMetrics is the cause for a reason in Karpenter's metrics.
-func CauseInMetrics(reason string) (report.Reason, bool) {
+// CauseForMetricReason converts a reason label of karpenter_nodeclaims_disrupted_total to a removal cause, if the label is known.
+func CauseForMetricReason(reason string) (report.Reason, bool) {
 	cause, known := metricReasons[strings.ToLower(reason)]
 	return cause, known
 }
@@ -47,33 +47,33 @@ type History struct {
 	Pods []Record
 }
 
-// WithHistory returns the pod removals in a Prometheus history, merged with those that events show. Either pods or nodes can be nil, but
-// not both. unread says why the nodes are missing.
-func (l *Log) WithHistory(pods *prometheus.History, nodes *prometheus.Nodes, unread string) *History {
+// WithHistory returns the pod removals found in Prometheus data, merged with those that events show. Either pods or nodes may be
+// nil, but not both. nodesUnreadReason says why the node data is missing, if it is.
+func (l *Log) WithHistory(pods *prometheus.History, nodes *prometheus.Nodes, nodesUnreadReason string) *History {
 	h := &History{log: l, nodes: nodes}
-	var stays []prometheus.Stay
+	var lifetimes []prometheus.Stay
 	if pods != nil {
-		h.Window, stays = pods.Window, pods.Stays()
+		h.Window, lifetimes = pods.Window, pods.Stays()
 	} else {
-		h.Window, stays = nodes.Window, nodes.Stays
+		h.Window, lifetimes = nodes.Window, nodes.Stays
 	}
-	known := map[report.Subject][]Record{}
+	fromEvents := map[report.Subject][]Record{}
 	for _, r := range l.pods {
 		if !r.Running && !r.At.Time.Before(h.From) && !r.At.After(h.Until) {
-			known[r.Subject] = append(known[r.Subject], r)
+			fromEvents[r.Subject] = append(fromEvents[r.Subject], r)
 		}
 	}
 	peers := map[workload.Subject][]prometheus.Stay{}
-	for _, s := range stays {
+	for _, s := range lifetimes {
 		w := l.owners.Workload(h.controllerOf(s))
 		peers[w] = append(peers[w], s)
 	}
-	for _, s := range stays {
+	for _, s := range lifetimes {
 		r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Pod", Namespace: s.Pod.Namespace, Name: s.Pod.Name}, Node: s.Node}, UID: s.UID, Controller: h.controllerOf(s), FromHistory: true}
 		present := l.present[workload.Subject{Kind: "Pod", Namespace: s.Pod.Namespace, Name: s.Pod.Name}]
 		exists := present != nil && (s.UID == "" || s.UID == present.UID)
-		if i := slices.IndexFunc(known[r.Subject], func(e Record) bool { return e.UID == s.UID || e.UID == "" || s.UID == "" }); i >= 0 {
-			known[r.Subject][i].Unconfirmed = known[r.Subject][i].Unconfirmed && !h.Ended(s.Last)
+		if i := slices.IndexFunc(fromEvents[r.Subject], func(e Record) bool { return e.UID == s.UID || e.UID == "" || s.UID == "" }); i >= 0 {
+			fromEvents[r.Subject][i].Unconfirmed = fromEvents[r.Subject][i].Unconfirmed && !h.Ended(s.Last)
 			continue
 		}
 		if exists {
@@ -83,11 +83,11 @@ func (l *Log) WithHistory(pods *prometheus.History, nodes *prometheus.Nodes, unr
 		r.Workload, r.Unconfirmed = subjectOf(w), !h.Ended(s.Last)
 		r.setAttribution(s.Last, h.attributeRemoval(s, peers[w]).withEvidence(metricEvidence(prometheus.PodInfo, "pod="+s.Pod.Name, "last sample", s.Last)))
 		if r.Cause == trace.Unknown && r.Node != "" {
-			r.Unread = unread
+			r.Unread = nodesUnreadReason
 		}
 		h.Pods = append(h.Pods, r)
 	}
-	for _, records := range known {
+	for _, records := range fromEvents {
 		h.Pods = append(h.Pods, records...)
 	}
 	Sort(h.Pods)
@@ -98,6 +98,7 @@ func metricEvidence(metric, field, value string, at time.Time) report.Evidence {
 	return report.Evidence{Source: "prometheus:" + metric, Field: field, Value: value, At: metav1.NewTime(at)}
 }
 
+// controllerOf returns the controller of a pod seen in Prometheus: the owner in its metrics, or else one inferred from its name.
 func (h *History) controllerOf(s prometheus.Stay) workload.Subject {
 	if s.OwnerName != "" && s.OwnerName != "<none>" && s.OwnerKind != "Node" {
 		return workload.Subject{Kind: s.OwnerKind, Namespace: s.Pod.Namespace, Name: s.OwnerName}
@@ -106,36 +107,37 @@ func (h *History) controllerOf(s prometheus.Stay) workload.Subject {
 	return controller
 }
 
-// attributeRemoval finds the cause of a removal: from the pod's status, else a rollout of its workload, else its node.
-func (h *History) attributeRemoval(s prometheus.Stay, peers []prometheus.Stay) attribution {
-	if v, ok := statusReasons[strings.ToLower(s.Reason)]; ok {
+// attributeRemoval infers why a pod seen in Prometheus was removed: from its status reason, else a Deployment rollout, else its node.
+// peers are the pods of the same workload.
+func (h *History) attributeRemoval(pod prometheus.Stay, peers []prometheus.Stay) attribution {
+	if v, ok := statusReasons[strings.ToLower(pod.Reason)]; ok {
 		v.confidence = report.Likely
-		return v.withEvidence(metricEvidence(prometheus.PodReason, "reason", s.Reason, s.Last))
+		return v.withEvidence(metricEvidence(prometheus.PodReason, "reason", pod.Reason, pod.Last))
 	}
 	// A pod that a drain removes is replaced from the same ReplicaSet.
 	var newer *prometheus.Stay
 	replaced := false
 	for _, p := range peers {
-		if began := p.First.Sub(s.Last); p.First.After(s.First) && began >= -drainTime-h.Step && began <= drainTime+h.Step {
-			if p.OwnerName == s.OwnerName {
-				replaced = replaced || p.Last.After(s.Last)
+		if began := p.First.Sub(pod.Last); p.First.After(pod.First) && began >= -drainTime-h.Step && began <= drainTime+h.Step {
+			if p.OwnerName == pod.OwnerName {
+				replaced = replaced || p.Last.After(pod.Last)
 			} else {
 				newer = &p
 			}
 		}
 	}
-	if newer != nil && !replaced && s.OwnerKind == workload.ReplicaSet.Kind && h.log.owners.Workload(h.controllerOf(s)).Kind == workload.Deployment.Kind {
+	if newer != nil && !replaced && pod.OwnerKind == workload.ReplicaSet.Kind && h.log.owners.Workload(h.controllerOf(pod)).Kind == workload.Deployment.Kind {
 		return attribution{actor: workload.Deployment.Kind, cause: trace.Rollout, confidence: report.Likely,
 			because: []report.Evidence{metricEvidence(prometheus.PodInfo, "created_by_name", newer.OwnerName, newer.First)}}
 	}
-	if v, ok := h.attributeToNode(s.Node, s.Last); ok {
+	if v, ok := h.attributeToNode(pod.Node, pod.Last); ok {
 		return v
 	}
 	return attribution{cause: trace.Unknown, confidence: report.Likely}
 }
 
-// attributeToNode explains a removal at time end by the node's most significant taint then, or else by the node's deletion. It returns
-// false if neither applies.
+// attributeToNode explains a pod removal at time end by the most significant taint that the named node had at that time, or else
+// by the node's deletion. It returns false if neither applies.
 func (h *History) attributeToNode(name string, end time.Time) (attribution, bool) {
 	if h.nodes == nil || name == "" {
 		return attribution{}, false
@@ -143,17 +145,17 @@ func (h *History) attributeToNode(name string, end time.Time) (attribution, bool
 	last, seen := h.nodes.Last[name]
 	gone := seen && h.nodes.Ended(last) && last.Sub(end) <= drainTime+h.Step && end.Sub(last) <= 2*time.Minute+h.Step
 	var v attribution
-	least, began := -1, end
+	bestRank, began := -1, end
 	for _, t := range h.nodes.Taints[name] {
-		sign, rank, known := trace.OfTaint(t.Key, t.Value)
+		taint, rank, known := trace.OfTaint(t.Key, t.Value)
 		during := t.First.Sub(end) <= h.Step && end.Sub(t.Last) <= 2*time.Minute+h.Step
-		recent := gone || sign.Role == trace.Removes || end.Sub(t.First) <= EventTTL+h.Step
-		if known && during && recent && (least < 0 || rank < least) {
-			least, began = rank, t.First
-			v = attribution{actor: sign.Actor, cause: sign.Cause, confidence: report.Likely, because: []report.Evidence{metricEvidence(prometheus.NodeTaint, "node="+name, t.Key, t.First)}}
+		recent := gone || taint.Role == trace.Removes || end.Sub(t.First) <= EventTTL+h.Step
+		if known && during && recent && (bestRank < 0 || rank < bestRank) {
+			bestRank, began = rank, t.First
+			v = attribution{actor: taint.Actor, cause: taint.Cause, confidence: report.Likely, because: []report.Evidence{metricEvidence(prometheus.NodeTaint, "node="+name, t.Key, t.First)}}
 		}
 	}
-	if least < 0 {
+	if bestRank < 0 {
 		v = attribution{cause: trace.NodeDeleted, confidence: report.Likely}
 	}
 	if v.actor == trace.Karpenter {
@@ -162,15 +164,16 @@ func (h *History) attributeToNode(name string, end time.Time) (attribution, bool
 	if gone {
 		v = v.withEvidence(metricEvidence(prometheus.NodeInfo, "node="+name, "last sample", last))
 	}
-	return v, least >= 0 || gone
+	return v, bestRank >= 0 || gone
 }
 
-// withKarpenterReason adds Karpenter's reason, if it counted only one during the drain. Its counter names no node.
+// withKarpenterReason returns v with the disruption reason that Karpenter's metrics counted between from and until.
+// The counter has no node label, so v is unchanged if several different causes were counted.
 func (h *History) withKarpenterReason(v attribution, from, until time.Time) attribution {
 	var found *prometheus.Disrupted
 	var cause report.Reason
 	for _, d := range h.nodes.Disruptions {
-		other, known := CauseInMetrics(d.Reason)
+		other, known := CauseForMetricReason(d.Reason)
 		if !known || from.Sub(d.At) > 2*h.Step || d.At.Sub(until) > 2*h.Step {
 			continue
 		}
@@ -191,8 +194,8 @@ func (h *History) withKarpenterReason(v attribution, from, until time.Time) attr
 // Spot is the detail of an interruption that reclaimed spot capacity.
 const Spot = "Spot"
 
-// Node returns the removal record of a node whose Prometheus series have ended.
-func (h *History) Node(name string) (Record, bool) {
+// NodeRemoval returns the removal record of a node whose Prometheus series have ended.
+func (h *History) NodeRemoval(name string) (Record, bool) {
 	if h == nil || h.nodes == nil {
 		return Record{}, false
 	}
@@ -206,7 +209,7 @@ func (h *History) Node(name string) (Record, bool) {
 	return r, true
 }
 
-// Select returns the records of the pods that match. It accepts a nil history.
+// Select returns the pod removal records for which match returns true. h may be nil.
 func (h *History) Select(match func(Record) bool) (out []Record) {
 	for _, r := range cmp.Or(h, &History{}).Pods {
 		if match(r) {

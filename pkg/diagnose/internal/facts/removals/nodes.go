@@ -18,7 +18,7 @@ import (
 type nodeTimeline struct {
 	name   string
 	object *corev1.Node // nil if it is gone or was not read
-	signs  timeline
+	events timeline
 	claim  *nodeClaim
 	// gone is when it was deleted, or zero.
 	gone     time.Time
@@ -48,8 +48,8 @@ type episode struct {
 
 func (e episode) covers(t time.Time) bool { return !t.Before(e.from) && !t.After(e.until) }
 
-// attributePod returns the episode's actor and cause for a pod that stopped during it. The result is never proven, because anyone may have
-// deleted the pod.
+// attributePod returns the actor and cause of this drain period for a pod that stopped during it. The result is never proven,
+// because someone else may have deleted the pod.
 func (e episode) attributePod(stopped time.Time) attribution {
 	if e.strength >= observed && stopped.Sub(e.at) > drainTime {
 		return e.capConfidence(report.Possible)
@@ -57,24 +57,24 @@ func (e episode) attributePod(stopped time.Time) attribution {
 	return e.capConfidence(report.Likely)
 }
 
-// episodeAt returns the drain or other episode that best explains a pod's removal from the node at time t. Of equally strong ones, it
-// returns the latest.
+// episodeAt returns the drain, shutdown or deletion of the node that best explains a pod's removal at time t, if there is one.
 func (n *nodeTimeline) episodeAt(t time.Time) (episode, bool) {
 	return n.strongestEpisode(func(e episode) bool { return e.covers(t) && e.cause != trace.Empty })
 }
 
-// episodeByActor returns the strongest episode in which an actor was removing pods from the node at time t.
+// episodeByActor returns the period, such as a drain, in which actor was removing pods from the node at time t.
+// If several match, it returns the one with the most direct evidence.
 func (n *nodeTimeline) episodeByActor(actor string, t time.Time) (episode, bool) {
 	return n.strongestEpisode(func(e episode) bool { return e.covers(t) && e.actor == actor })
 }
 
-// strongestEpisode returns the matching episode with the most direct evidence of its cause, and of equal ones the latest.
-func (n *nodeTimeline) strongestEpisode(fits func(episode) bool) (found episode, ok bool) {
+// strongestEpisode returns the matching pod removal period with the most direct evidence of its cause. Ties go to the latest period.
+func (n *nodeTimeline) strongestEpisode(match func(episode) bool) (found episode, ok bool) {
 	if n == nil {
 		return episode{}, false
 	}
 	for _, e := range n.episodes {
-		if fits(e) && (!ok || e.strength < found.strength || e.strength == found.strength && e.at.Sub(found.at) > skew) {
+		if match(e) && (!ok || e.strength < found.strength || e.strength == found.strength && e.at.Sub(found.at) > skew) {
 			found, ok = e, true
 		}
 	}
@@ -87,7 +87,7 @@ func (n *nodeTimeline) activeFailure(t time.Time) (Sign, bool) {
 		return Sign{}, false
 	}
 	var failed []Sign
-	for _, s := range n.signs.between(always, t) {
+	for _, s := range n.events.between(distantPast, t) {
 		if s.Role == trace.Fails {
 			failed = append(failed, s)
 		} else if s.Role == trace.Recovers {
@@ -105,10 +105,10 @@ func (l *Log) readNodes() {
 	add := func(name string) {
 		if l.nodes[name] == nil {
 			object, _ := l.snap.NodeNamed(name)
-			l.nodes[name] = &nodeTimeline{name: name, object: object, signs: l.signs[workload.Subject{Kind: "Node", Name: name}]}
+			l.nodes[name] = &nodeTimeline{name: name, object: object, events: l.events[workload.Subject{Kind: "Node", Name: name}]}
 		}
 	}
-	for object, all := range l.signs {
+	for object, all := range l.events {
 		if object.Kind == "Node" {
 			add(object.Name)
 		}
@@ -119,7 +119,7 @@ func (l *Log) readNodes() {
 		}
 	}
 	for _, n := range l.nodes {
-		if s, ok := n.signs.last(trace.Vanishes, always, forever); ok {
+		if s, ok := n.events.last(trace.Vanishes, distantPast, forever); ok {
 			n.gone = s.At
 		}
 	}
@@ -132,8 +132,8 @@ func (l *Log) readNodes() {
 	}
 }
 
-// setFinalEpisode sets n.end to the episode that removed the node: the first of the strongest ones that lasted until its deletion, or are
-// still in progress.
+// setFinalEpisode sets n.end to the drain or other period that removed the node. Among the periods that lasted until the node's
+// deletion or are still in progress, it picks the earliest with the most direct evidence.
 func (n *nodeTimeline) setFinalEpisode() {
 	for i, e := range n.episodes {
 		lasts := e.covers(n.gone) || n.gone.IsZero() && e.until.Equal(forever)
@@ -143,16 +143,17 @@ func (n *nodeTimeline) setFinalEpisode() {
 	}
 }
 
-// newEpisode builds an episode that lasts until the node is deleted, or until a later sign matches ends.
-func (n *nodeTimeline) newEpisode(at time.Time, v attribution, s episodeRank, ends func(Sign) bool) episode {
+// newEpisode returns a pod removal period that starts at the given time. It lasts until shortly after the node is deleted, or until
+// endsEpisode returns true for a later event.
+func (n *nodeTimeline) newEpisode(at time.Time, v attribution, strength episodeRank, endsEpisode func(Sign) bool) episode {
 	const podGC = 2 * time.Minute // the pods of a deleted node are collected after 40 s
-	e := episode{attribution: v, strength: s, from: at.Add(-together), at: at, until: forever}
-	for _, later := range n.signs.between(at, forever) {
+	e := episode{attribution: v, strength: strength, from: at.Add(-sameActionWindow), at: at, until: forever}
+	for _, later := range n.events.between(at, forever) {
 		if later.Role == trace.Vanishes {
 			e.until = later.At.Add(podGC)
 			break
 		}
-		if later.At.After(at) && ends(later) {
+		if later.At.After(at) && endsEpisode(later) {
 			e.until = later.At
 			break
 		}
@@ -162,15 +163,16 @@ func (n *nodeTimeline) newEpisode(at time.Time, v attribution, s episodeRank, en
 
 func isUncordon(s Sign) bool { return s.Role == trace.Cancels && s.Actor == "" }
 
+// isRecovery reports whether an event shows that the node became Ready again.
 func isRecovery(s Sign) bool { return s.Role == trace.Recovers && s.Detail == "" }
 
-// announcedEpisodes returns an episode for each removal or shutdown that an event of the node or its NodeClaim announces.
+// announcedEpisodes returns a pod removal period for each removal or shutdown that an event of the node or its NodeClaim announces.
 func (n *nodeTimeline) announcedEpisodes() (out []episode) {
-	all := n.signs
+	events := n.events
 	if n.claim != nil {
-		all = slices.Concat(all, n.claim.signs)
+		events = slices.Concat(events, n.claim.events)
 	}
-	for _, s := range all {
+	for _, s := range events {
 		if s.Role != trace.Removes {
 			continue
 		}
@@ -228,8 +230,8 @@ func strongestTaint(taints []corev1.Taint) (found trace.Taint, ok bool) {
 	return found, ok
 }
 
-// cordonEpisodes returns the drains that a cordon suggests.
-func (n *nodeTimeline) cordonEpisodes(a drainerEvidence) (out []episode) {
+// cordonEpisodes returns a presumed drain period for each time the node was cordoned, with its inferred actor and cause.
+func (n *nodeTimeline) cordonEpisodes(drainers drainerEvidence) (out []episode) {
 	add := func(at time.Time, actor string, because report.Evidence) {
 		if len(out) == 0 || !out[len(out)-1].covers(at) { // a kubelet that restarts reports the cordon again
 			e := n.newEpisode(at, attribution{cause: trace.Drained, confidence: report.Likely, because: []report.Evidence{because}}, observed, isUncordon)
@@ -238,7 +240,7 @@ func (n *nodeTimeline) cordonEpisodes(a drainerEvidence) (out []episode) {
 		}
 		out[len(out)-1].actor = cmp.Or(out[len(out)-1].actor, actor)
 	}
-	for _, s := range n.signs {
+	for _, s := range n.events {
 		if s.Role == trace.Cordons {
 			add(s.At, s.Actor, s.evidence())
 		}
@@ -251,17 +253,17 @@ func (n *nodeTimeline) cordonEpisodes(a drainerEvidence) (out []episode) {
 		}
 	}
 	for i := range out {
-		n.inferCordonCause(&out[i], a)
+		n.inferCordonCause(&out[i], drainers)
 	}
 	return out
 }
 
 // inferCordonCause sets the actor and cause of a drain, such as a rebalance, reboot or upgrade, from the evidence around its cordon.
-func (n *nodeTimeline) inferCordonCause(e *episode, a drainerEvidence) {
+func (n *nodeTimeline) inferCordonCause(e *episode, drainers drainerEvidence) {
 	const reaction = 2 * time.Minute // of a handler that polls
-	if warned, ok := n.signs.last(trace.Warns, e.at.Add(-reaction), e.at.Add(together)); ok {
-		e.cause, e.actor, e.attribution.because = trace.Rebalanced, cmp.Or(e.actor, warned.Actor), slices.Concat([]report.Evidence{warned.evidence()}, e.because, a.handler)
-		if len(a.handler) > 0 {
+	if warned, ok := n.events.last(trace.Warns, e.at.Add(-reaction), e.at.Add(sameActionWindow)); ok {
+		e.cause, e.actor, e.attribution.because = trace.Rebalanced, cmp.Or(e.actor, warned.Actor), slices.Concat([]report.Evidence{warned.evidence()}, e.because, drainers.handler)
+		if len(drainers.handler) > 0 {
 			e.actor = trace.TerminationHandler
 		}
 		return
@@ -269,7 +271,7 @@ func (n *nodeTimeline) inferCordonCause(e *episode, a drainerEvidence) {
 	if e.actor != "" {
 		return
 	}
-	if rebooted, ok := n.signs.first(trace.Reboots, e.at, e.until); ok {
+	if rebooted, ok := n.events.first(trace.Reboots, e.at, e.until); ok {
 		e.cause, e.attribution.because = trace.Rebooted, append(e.because, rebooted.evidence())
 	}
 	if n.object != nil {
@@ -280,26 +282,27 @@ func (n *nodeTimeline) inferCordonCause(e *episode, a drainerEvidence) {
 			return
 		}
 	}
-	if len(a.upgrade) > 0 && e.cause == trace.Drained && n.mayBeInNodeGroup() {
+	if len(drainers.upgrade) > 0 && e.cause == trace.Drained && n.mayBeInEKSNodeGroup() {
 		const drainFirst = 90 * time.Second // EKS cordons a node a minute after it has evicted the pods
 		e.actor, e.cause, e.from = trace.EKS, trace.Upgraded, e.at.Add(-drainFirst)
-		e.attribution = e.withEvidence(a.upgrade...)
+		e.attribution = e.withEvidence(drainers.upgrade...)
 	}
 }
 
-// mayBeInNodeGroup reports whether the node has the taint of an EKS upgrade, or was deleted by the cloud controller and not by Karpenter.
-func (n *nodeTimeline) mayBeInNodeGroup() bool {
+// mayBeInEKSNodeGroup reports whether the node has the taint of an EKS upgrade, or was deleted by the cloud controller and not by Karpenter.
+func (n *nodeTimeline) mayBeInEKSNodeGroup() bool {
 	if n.object != nil {
 		t, ok := strongestTaint(n.object.Spec.Taints)
 		return ok && t.Actor == trace.EKS
 	}
-	ofKarpenter := n.claim != nil || slices.ContainsFunc(n.signs, func(s Sign) bool { return s.Actor == trace.Karpenter })
-	return !ofKarpenter && slices.ContainsFunc(n.signs, func(s Sign) bool { return s.Actor == trace.CloudController })
+	ofKarpenter := n.claim != nil || slices.ContainsFunc(n.events, func(s Sign) bool { return s.Actor == trace.Karpenter })
+	return !ofKarpenter && slices.ContainsFunc(n.events, func(s Sign) bool { return s.Actor == trace.CloudController })
 }
 
-// deletionEpisodes returns the deletions of the node. Each begins when the node failed, if it did.
+// deletionEpisodes returns a pod removal period for each deletion of the Node object. If the node was NotReady at its deletion,
+// the cause is NodeLost and the period is dated to that failure.
 func (n *nodeTimeline) deletionEpisodes() (out []episode) {
-	for _, s := range n.signs {
+	for _, s := range n.events {
 		if s.Role != trace.Vanishes {
 			continue
 		}
@@ -319,17 +322,17 @@ func (n *nodeTimeline) deletionEpisodes() (out []episode) {
 	return out
 }
 
-// Node is the record of a node that is gone or is being removed.
-func (l *Log) Node(name string) (Record, bool) {
+// NodeRemoval returns the removal record of a node that is deleted or being removed, and whether its events show a removal.
+func (l *Log) NodeRemoval(name string) (Record, bool) {
 	n := l.nodes[name]
 	if n == nil || n.end == nil {
 		return Record{}, false
 	}
 	r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Node", Name: name}, Node: name}}
-	_, registeredAgain := n.signs.last(trace.Recovers, n.gone.Add(time.Second), forever)
+	_, registeredAgain := n.events.last(trace.Recovers, n.gone.Add(time.Second), forever)
 	r.Unconfirmed = n.gone.IsZero() || registeredAgain
 	r.setAttribution(n.end.at, n.end.attribution)
-	if s, ok := n.signs.last(trace.Vanishes, always, forever); ok && n.end.strength != consequence {
+	if s, ok := n.events.last(trace.Vanishes, distantPast, forever); ok && n.end.strength != consequence {
 		r.Because = n.end.withEvidence(s.evidence()).because
 	}
 	l.addNodeDetails(&r)
@@ -339,14 +342,14 @@ func (l *Log) Node(name string) (Record, bool) {
 	return r, true
 }
 
-// setEmptiedBy records in r what made a node unneeded: a drain before its removal, or else what removed its last pod.
+// setEmptiedBy records in r why the node became unneeded: a drain before its removal, or else the cause of its last pod's removal.
 func (l *Log) setEmptiedBy(r *Record, n *nodeTimeline) {
 	before := r.At.Add(-skew) // an autoscaler cordons the node itself
 	if e, ok := n.strongestEpisode(func(e episode) bool { return e.strength == observed && e.at.Before(before) && e.covers(r.At.Time) }); ok {
 		r.EmptiedBy, r.EmptiedActor, r.Because = e.cause, e.actor, slices.Concat(r.Because, e.because)
 		return
 	}
-	for _, pod := range slices.Backward(l.OnNode(n.name)) {
+	for _, pod := range slices.Backward(l.PodRemovalsOnNode(n.name)) {
 		ownEviction := pod.Actor == r.Actor && !pod.At.Time.Before(before)
 		if pod.At.After(r.At.Time) || pod.Controller.Kind == workload.DaemonSet.Kind {
 			continue
@@ -366,7 +369,7 @@ func (l *Log) HasNode(name string) bool {
 
 // LastRemovalEvent returns the last event in which Karpenter or another actor reports that it is removing a node.
 func (l *Log) LastRemovalEvent(name string) (Sign, bool) {
-	return l.signs[workload.Subject{Kind: "Node", Name: name}].last(trace.Removes, always, forever)
+	return l.events[workload.Subject{Kind: "Node", Name: name}].last(trace.Removes, distantPast, forever)
 }
 
 // lastNodeEvent returns the node's latest event, which proves that it existed.
@@ -380,10 +383,10 @@ func (l *Log) lastNodeEvent(name string) (e corev1.Event, ok bool) {
 	return e, ok
 }
 
-// GoneNode returns the removal record of a node that the caller knows no longer exists. Any event of it then shows that it was removed,
-// even if the cause is unknown.
-func (l *Log) GoneNode(name string) (Record, bool) {
-	if r, ok := l.Node(name); ok {
+// DeletedNodeRemoval returns the removal record of a node that the caller knows no longer exists. If no event shows a removal, it
+// returns a record with an unknown cause, dated to the node's last event. It returns false if the node has no events.
+func (l *Log) DeletedNodeRemoval(name string) (Record, bool) {
+	if r, ok := l.NodeRemoval(name); ok {
 		return r, true
 	}
 	e, ok := l.lastNodeEvent(name)

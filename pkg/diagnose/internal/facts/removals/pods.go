@@ -19,20 +19,20 @@ import (
 type podInstance struct {
 	uid    types.UID
 	object *corev1.Pod // nil if it is gone
-	signs  timeline
+	events timeline
 	// born and stopped are zero if they are not known.
 	born, stopped time.Time
 }
 
-// splitByPodInstance groups the events of a pod name by UID. An event without a UID goes to the pod that stopped, or else ran, at that
-// time.
-func (l *Log) splitByPodInstance(name workload.Subject, all timeline) []*podInstance {
-	var lives []*podInstance
+// splitByPodInstance groups the events of all pods with the same name by pod UID. An event without a UID is assigned to the pod
+// that stopped at the event's time, or else to the pod that was running.
+func (l *Log) splitByPodInstance(name workload.Subject, events timeline) []*podInstance {
+	var instances []*podInstance
 	byUID := map[types.UID]*podInstance{}
-	lifeOf := func(uid types.UID) *podInstance {
+	instanceOf := func(uid types.UID) *podInstance {
 		if byUID[uid] == nil {
 			byUID[uid] = &podInstance{uid: uid}
-			lives = append(lives, byUID[uid])
+			instances = append(instances, byUID[uid])
 		}
 		return byUID[uid]
 	}
@@ -42,11 +42,11 @@ func (l *Log) splitByPodInstance(name workload.Subject, all timeline) []*podInst
 		}
 		return s.Event.InvolvedObject.UID
 	}
-	for _, s := range all {
+	for _, s := range events {
 		if uidOf(s) == "" {
 			continue
 		}
-		switch p := lifeOf(uidOf(s)); s.Role {
+		switch p := instanceOf(uidOf(s)); s.Role {
 		case trace.Begins:
 			p.born = s.At
 		case trace.Stops:
@@ -56,48 +56,48 @@ func (l *Log) splitByPodInstance(name workload.Subject, all timeline) []*podInst
 		}
 	}
 	if pod := l.present[name]; pod != nil {
-		p := lifeOf(pod.UID)
+		p := instanceOf(pod.UID)
 		p.object, p.born = pod, pod.CreationTimestamp.Time
 	}
-	for _, s := range all {
+	for _, s := range events {
 		p := byUID[uidOf(s)]
 		if uidOf(s) == "" {
-			if p = podInstanceAt(lives, s); p == nil {
-				p = lifeOf("")
+			if p = podInstanceAt(instances, s); p == nil {
+				p = instanceOf("")
 			}
 		}
 		if s.Role == trace.Stops && p.stopped.IsZero() && uidOf(s) == "" {
 			p.stopped = s.At
 		}
-		p.signs = append(p.signs, s)
+		p.events = append(p.events, s)
 	}
-	return lives
+	return instances
 }
 
 // podInstanceAt returns the pod that an event without a UID most likely refers to: the one that stopped then, or else the newest one
 // created before. It may be nil.
-func podInstanceAt(lives []*podInstance, s Sign) (found *podInstance) {
-	for _, p := range lives {
-		if !p.stopped.IsZero() && p.stopped.Sub(s.At).Abs() <= together {
+func podInstanceAt(instances []*podInstance, s Sign) (found *podInstance) {
+	for _, p := range instances {
+		if !p.stopped.IsZero() && p.stopped.Sub(s.At).Abs() <= sameActionWindow {
 			return p
 		}
-		bornBefore := p.born.Before(s.At) || (s.Role == trace.Creates || s.Role == trace.Begins) && p.born.Sub(s.At) <= together
+		bornBefore := p.born.Before(s.At) || (s.Role == trace.Creates || s.Role == trace.Begins) && p.born.Sub(s.At) <= sameActionWindow
 		if bornBefore && (found == nil || p.born.After(found.born)) {
 			found = p
 		}
 	}
-	if found == nil && len(lives) > 0 && lives[0].object == nil {
-		return lives[0]
+	if found == nil && len(instances) > 0 && instances[0].object == nil {
+		return instances[0]
 	}
 	return found
 }
 
 // podRecords returns a record for each pod with this name whose events show a removal.
-func (l *Log) podRecords(name workload.Subject, all timeline) (out []Record) {
-	controller := l.controllerOf(name, all)
-	for _, p := range l.splitByPodInstance(name, all) {
+func (l *Log) podRecords(name workload.Subject, events timeline) (out []Record) {
+	controller := l.controllerOf(name, events)
+	for _, p := range l.splitByPodInstance(name, events) {
 		r := Record{Removal: report.Removal{Subject: subjectOf(name), Node: l.nodeOf(p)}, UID: p.uid, Controller: controller}
-		r.Running = p.object != nil && p.object.DeletionTimestamp == nil && facts.Active(p.object)
+		r.Running = p.object != nil && p.object.DeletionTimestamp == nil && facts.IsActivePod(p.object)
 		if controller.Name != "" {
 			r.Workload = subjectOf(l.owners.Workload(controller))
 		}
@@ -110,36 +110,37 @@ func (l *Log) podRecords(name workload.Subject, all timeline) (out []Record) {
 }
 
 // controllerOf finds a pod's controller: from the Pod object, from the controller's event that names it, or from its name.
-func (l *Log) controllerOf(name workload.Subject, all timeline) workload.Subject {
+func (l *Log) controllerOf(name workload.Subject, events timeline) workload.Subject {
 	if pod := l.present[name]; pod != nil {
-		if by := metav1.GetControllerOfNoCopy(pod); by != nil && by.Kind != "Node" {
-			return workload.Subject{Kind: by.Kind, Namespace: name.Namespace, Name: by.Name}
+		if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && owner.Kind != "Node" {
+			return workload.Subject{Kind: owner.Kind, Namespace: name.Namespace, Name: owner.Name}
 		}
 		return workload.Subject{}
 	}
-	if i := slices.IndexFunc(all, func(s Sign) bool { return s.Pod != "" }); i >= 0 {
-		return involvedObject(all[i])
+	if i := slices.IndexFunc(events, func(s Sign) bool { return s.Pod != "" }); i >= 0 {
+		return involvedObject(events[i])
 	}
 	controller, _ := l.owners.Controller(name.Namespace, name.Name)
 	return controller
 }
 
-// nodeOf finds a pod's node. A dead kubelet writes no event, but the node controller marks a node and its pods NotReady together.
+// nodeOf returns the name of a pod's node, from its spec or events, or "" if unknown. A dead kubelet records no events, so the
+// fallback is the single node that was marked NotReady at the same time as the pod.
 func (l *Log) nodeOf(p *podInstance) string {
 	if p.object != nil && p.object.Spec.NodeName != "" {
 		return p.object.Spec.NodeName
 	}
-	for _, s := range slices.Backward(p.signs) {
+	for _, s := range slices.Backward(p.events) {
 		if s.Node != "" && s.Role != trace.Cancels {
 			return s.Node
 		}
 	}
-	marked, ok := p.signs.last(trace.Fails, always, forever)
+	marked, ok := p.events.last(trace.Fails, distantPast, forever)
 	if !ok {
 		return ""
 	}
 	name := ""
-	for _, s := range l.failures.between(marked.At.Add(-together), marked.At.Add(together)) {
+	for _, s := range l.failures.between(marked.At.Add(-sameActionWindow), marked.At.Add(sameActionWindow)) {
 		if name != "" && name != involvedObject(s).Name {
 			return ""
 		}
@@ -148,7 +149,8 @@ func (l *Log) nodeOf(p *podInstance) string {
 	return name
 }
 
-// addNodeDetails sets a record's NodeClaim and NodePool, and notes unread node events if the cause depends on them.
+// addNodeDetails sets a removal record's NodeClaim and NodePool. If node events could explain the removal but were not read,
+// it also records that in r.Unread.
 func (l *Log) addNodeDetails(r *Record) {
 	if n := l.nodes[r.Node]; n != nil && n.claim != nil {
 		r.NodeClaim, r.Pool = n.claim.name, n.claim.poolName()
@@ -166,8 +168,8 @@ func (l *Log) attributeRemoval(r *Record, p *podInstance) bool {
 		until = p.stopped.Add(skew)
 	}
 	deleted, byOwner := p.controllerDeletion(until)
-	if own, ok := p.removalEvent(until, deleted, byOwner); ok {
-		l.attributeFromPodEvent(r, own)
+	if podEvent, ok := p.removalEvent(until, deleted, byOwner); ok {
+		l.attributeFromPodEvent(r, podEvent)
 		return true
 	}
 	if byOwner && !r.Running {
@@ -180,10 +182,10 @@ func (l *Log) attributeRemoval(r *Record, p *podInstance) bool {
 	if p.stopped.IsZero() {
 		return l.attributeWithoutStopEvent(r, p)
 	}
-	stop, _ := p.signs.first(trace.Stops, p.stopped, forever)
+	stop, _ := p.events.first(trace.Stops, p.stopped, forever)
 	if e, ok := l.nodes[r.Node].episodeAt(p.stopped); ok {
 		r.setAttribution(p.stopped, e.attributePod(p.stopped).withEvidence(stop.evidence()))
-	} else if late, ok := p.signs.first(trace.Removes, always, forever); ok {
+	} else if late, ok := p.events.first(trace.Removes, distantPast, forever); ok {
 		l.attributeFromPodEvent(r, late)
 	} else if combined, ok := l.combinedDeletion(r.Controller, p.stopped); ok {
 		r.setAttribution(p.stopped, l.attributeToController(r, combined).capConfidence(report.Likely).withEvidence(stop.evidence()))
@@ -191,62 +193,64 @@ func (l *Log) attributeRemoval(r *Record, p *podInstance) bool {
 		return false // it has ended, and its status says why
 	} else {
 		r.setAttribution(p.stopped, attribution{cause: trace.Unknown, confidence: report.Likely, because: []report.Evidence{stop.evidence()}})
-		_, replaced := l.signs[r.Controller].first(trace.Creates, p.stopped.Add(-together), p.stopped.Add(drainTime))
+		_, replaced := l.events[r.Controller].first(trace.Creates, p.stopped.Add(-sameActionWindow), p.stopped.Add(drainTime))
 		r.Unconfirmed = !replaced
 	}
 	return true
 }
 
-// controllerDeletion returns the controller's deletion of the pod. It is false if that only cleaned up a terminated pod.
+// controllerDeletion returns the first event, no later than until, in which the controller deleted the pod.
+// It returns false if there is none, or if the controller only cleaned up a pod that had already terminated.
 func (p *podInstance) controllerDeletion(until time.Time) (Sign, bool) {
-	deleted, ok := p.signs.first(trace.Deletes, always, until)
+	deleted, ok := p.events.first(trace.Deletes, distantPast, until)
 	if !ok {
 		return Sign{}, false
 	}
-	_, ended := p.signs.first(trace.Recreates, deleted.At.Add(-together), deleted.At.Add(together))
+	_, ended := p.events.first(trace.Recreates, deleted.At.Add(-sameActionWindow), deleted.At.Add(sameActionWindow))
 	return deleted, !ended
 }
 
-// removalEvent returns the pod's first event of a removal, or else of the last attempt that can have succeeded. It returns false if the
-// controller's deletion takes precedence.
-func (p *podInstance) removalEvent(until time.Time, deleted Sign, byOwner bool) (Sign, bool) {
-	if s, ok := p.signs.first(trace.Removes, always, until); ok {
-		return s, !byOwner || s.At.Sub(deleted.At) <= together
+// removalEvent returns the pod's first removal event up to until, or else the last eviction attempt if it may have succeeded.
+// It returns false if there is none, or if the controller's deletion event (valid if hasDeletion is set) takes precedence.
+func (p *podInstance) removalEvent(until time.Time, deletion Sign, hasDeletion bool) (Sign, bool) {
+	if s, ok := p.events.first(trace.Removes, distantPast, until); ok {
+		return s, !hasDeletion || s.At.Sub(deletion.At) <= sameActionWindow
 	}
-	s, ok := p.signs.last(trace.Attempts, always, until)
+	s, ok := p.events.last(trace.Attempts, distantPast, until)
 	if !ok {
 		return Sign{}, false
 	}
-	failed := slices.ContainsFunc(p.signs.between(s.At, forever), func(o Sign) bool { return o.Role == trace.Cancels && o.Actor == s.Actor })
+	failed := slices.ContainsFunc(p.events.between(s.At, forever), func(o Sign) bool { return o.Role == trace.Cancels && o.Actor == s.Actor })
 	outlived := !p.stopped.IsZero() && p.stopped.Sub(s.At) > drainTime
-	overtaken := byOwner && deleted.At.Sub(s.At).Abs() > together
+	overtaken := hasDeletion && deletion.At.Sub(s.At).Abs() > sameActionWindow
 	return s, !failed && !outlived && !overtaken
 }
 
 // attributeFromPodEvent sets the actor and cause of r from the pod's own event, and fills in missing details from its node.
-func (l *Log) attributeFromPodEvent(r *Record, own Sign) {
-	v, n := attributionOf(own), l.nodes[r.Node]
-	e, during := n.episodeAt(own.At)
+func (l *Log) attributeFromPodEvent(r *Record, podEvent Sign) {
+	v, n := attributionOf(podEvent), l.nodes[r.Node]
+	e, during := n.episodeAt(podEvent.At)
 	switch {
-	case own.Actor == trace.Scheduler:
-		v.detail = l.preemptor(own)
-	case own.Actor == trace.Descheduler && own.Event.Reason != own.Event.Action && own.Event.Action != "":
-		v.detail = own.Event.Reason // the strategy
-	case own.Actor == trace.TaintManager:
-		v = l.withTaint(v, r.Node, own.At)
-	case own.Actor == trace.Karpenter && (own.Cause == trace.Deleted || own.Cause == trace.Unknown):
-		if e, ok := n.episodeByActor(trace.Karpenter, own.At); ok && e.cause != trace.Unknown {
+	case podEvent.Actor == trace.Scheduler:
+		v.detail = l.preemptor(podEvent)
+	case podEvent.Actor == trace.Descheduler && podEvent.Event.Reason != podEvent.Event.Action && podEvent.Event.Action != "":
+		v.detail = podEvent.Event.Reason // the strategy
+	case podEvent.Actor == trace.TaintManager:
+		v = l.withTaint(v, r.Node, podEvent.At)
+	case podEvent.Actor == trace.Karpenter && (podEvent.Cause == trace.Deleted || podEvent.Cause == trace.Unknown):
+		if e, ok := n.episodeByActor(trace.Karpenter, podEvent.At); ok && e.cause != trace.Unknown {
 			v = e.attribution.withEvidence(v.because...)
 		}
-	case own.Actor == trace.TerminationHandler && during && (e.actor == own.Actor || e.cause == trace.Rebalanced):
+	case podEvent.Actor == trace.TerminationHandler && during && (e.actor == podEvent.Actor || e.cause == trace.Rebalanced):
 		v = v.withEvidence(e.because...)
 		v.cause, v.detail = e.cause, e.detail
 	}
-	r.Own = &own
-	r.setAttribution(own.At, v)
+	r.Own = &podEvent
+	r.setAttribution(podEvent.At, v)
 }
 
-// preemptor returns the namespace/name of the preempting pod, which the event has as a UID or a name. It is "" if unknown.
+// preemptor returns the namespace/name of the pod that caused a Preempted event, or "" if it is unknown.
+// The event identifies that pod by UID or by name.
 func (l *Log) preemptor(s Sign) string {
 	if pod := l.byUID[types.UID(s.Detail)]; pod != nil && s.Detail != "" && s.Event.Related == nil {
 		return pod.Namespace + "/" + pod.Name
@@ -260,20 +264,21 @@ func (l *Log) preemptor(s Sign) string {
 	return ""
 }
 
-// withTaint adds the taint that evicted a pod: NotReady, or the NoExecute taints that the node had then and still has.
-func (l *Log) withTaint(v attribution, name string, at time.Time) attribution {
-	if failed, ok := l.nodes[name].activeFailure(at); ok && failed.Detail == "" {
+// withTaint returns v with the taint that evicted a pod from a node at the given time: NotReady, or else the NoExecute taints that
+// the node had at that time and still has.
+func (l *Log) withTaint(v attribution, nodeName string, at time.Time) attribution {
+	if failed, ok := l.nodes[nodeName].activeFailure(at); ok && failed.Detail == "" {
 		v.detail = NotReady
 		return v.withEvidence(failed.evidence())
 	}
-	object, _ := l.snap.NodeNamed(name)
+	object, _ := l.snap.NodeNamed(nodeName)
 	if object == nil {
 		return v
 	}
 	for _, t := range object.Spec.Taints {
-		if t.Effect == corev1.TaintEffectNoExecute && (t.TimeAdded == nil || !t.TimeAdded.After(at.Add(together))) {
+		if t.Effect == corev1.TaintEffectNoExecute && (t.TimeAdded == nil || !t.TimeAdded.After(at.Add(sameActionWindow))) {
 			v.detail = cmp.Or(v.detail, t.Key)
-			v = v.withEvidence(report.Evidence{Source: "api:nodes/" + name, Field: "spec.taints", Value: t.Key, Means: "effect NoExecute"})
+			v = v.withEvidence(report.Evidence{Source: "api:nodes/" + nodeName, Field: "spec.taints", Value: t.Key, Means: "effect NoExecute"})
 		}
 	}
 	return v
@@ -282,15 +287,15 @@ func (l *Log) withTaint(v attribution, name string, at time.Time) attribution {
 // NotReady is the detail of a removal from a node that was not ready.
 const NotReady = "NotReady"
 
-// attributeWithoutStopEvent fills in r for a missing pod that no kubelet reported stopping. It reports whether the removal or failure of
-// its node explains that.
+// attributeWithoutStopEvent sets the cause in r for a missing pod that no kubelet reported stopping.
+// It reports whether the removal or failure of the pod's node explains why the pod is missing.
 func (l *Log) attributeWithoutStopEvent(r *Record, p *podInstance) bool {
 	n := l.nodes[r.Node]
-	i := slices.IndexFunc(p.signs, func(s Sign) bool { return s.Role == trace.Begins || s.Role == trace.Fails })
+	i := slices.IndexFunc(p.events, func(s Sign) bool { return s.Role == trace.Begins || s.Role == trace.Fails })
 	if i < 0 || p.object != nil {
 		return false
 	}
-	seen := p.signs[i]
+	seen := p.events[i]
 	if n != nil && n.end != nil && !n.gone.IsZero() && !n.gone.Before(seen.At) {
 		// An autoscaler writes an event for each pod that it evicts, so this one had left before.
 		if byAutoscaler := n.end.actor == trace.Karpenter || n.end.actor == trace.ClusterAutoscaler; byAutoscaler && r.Controller.Kind != workload.DaemonSet.Kind {
@@ -300,7 +305,7 @@ func (l *Log) attributeWithoutStopEvent(r *Record, p *podInstance) bool {
 		r.setAttribution(slices.MaxFunc([]time.Time{n.end.at, seen.At}, time.Time.Compare), n.end.attribution.capConfidence(confidence).withEvidence(seen.evidence()))
 		return ran
 	}
-	if marked, ok := p.signs.last(trace.Fails, always, forever); ok {
+	if marked, ok := p.events.last(trace.Fails, distantPast, forever); ok {
 		r.setAttribution(marked.At, attribution{cause: trace.NodeLost, detail: NotReady, confidence: report.Possible, because: []report.Evidence{marked.evidence()}})
 		r.Unconfirmed = true
 		return true
@@ -308,22 +313,22 @@ func (l *Log) attributeWithoutStopEvent(r *Record, p *podInstance) bool {
 	return false
 }
 
-// ranUntil judges whether a pod that was seen once still ran at the end of its node. The kubelet records no stop of containers that have
-// exited or never started, so only the controller shows an earlier end.
+// ranUntil reports whether a pod that existed at time seen was still running when its node was removed at time end, and how certain
+// that is. The kubelet records no stop for exited or unstarted containers, so an earlier end is inferred from other events.
 func (l *Log) ranUntil(r *Record, p *podInstance, seen, end time.Time) (confidence report.Confidence, ran bool) {
-	if _, marked := p.signs.last(trace.Fails, end.Add(-together), forever); marked {
+	if _, marked := p.events.last(trace.Fails, end.Add(-sameActionWindow), forever); marked {
 		return report.Likely, true
 	}
-	meanwhile := func(of workload.Subject, is func(Sign) bool) bool {
-		return slices.ContainsFunc(l.signs[of].between(seen.Add(time.Second), end.Add(-skew)), is)
+	hasEventInBetween := func(object workload.Subject, match func(Sign) bool) bool {
+		return slices.ContainsFunc(l.events[object].between(seen.Add(time.Second), end.Add(-skew)), match)
 	}
 	name := workload.Subject{Kind: "Pod", Namespace: r.Subject.Namespace, Name: r.Subject.Name}
-	nameReused := meanwhile(name, func(s Sign) bool { return s.Role == trace.Begins && s.Event.InvolvedObject.UID != p.uid })
-	jobEnded := meanwhile(r.Controller, func(s Sign) bool { return s.Role == trace.Ends })
-	scaledToZero := meanwhile(l.owners.Workload(r.Controller), func(s Sign) bool {
+	nameReused := hasEventInBetween(name, func(s Sign) bool { return s.Role == trace.Begins && s.Event.InvolvedObject.UID != p.uid })
+	jobEnded := hasEventInBetween(r.Controller, func(s Sign) bool { return s.Role == trace.Ends })
+	scaledToZero := hasEventInBetween(l.owners.Workload(r.Controller), func(s Sign) bool {
 		return s.Role == trace.ScalesDown && s.Set == r.Controller.Name && s.Size == "0"
 	})
-	unnamedDeletions := meanwhile(r.Controller, func(s Sign) bool { return s.Role == trace.Deletes && s.Combined() })
+	unnamedDeletions := hasEventInBetween(r.Controller, func(s Sign) bool { return s.Role == trace.Deletes && s.Combined() })
 	mayComplete := r.Controller.Kind == workload.Job.Kind || r.Controller.Name == ""
 	if confidence = report.Likely; mayComplete || unnamedDeletions {
 		confidence = report.Possible

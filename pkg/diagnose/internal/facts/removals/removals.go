@@ -21,8 +21,8 @@ import (
 const (
 	// EventTTL is how long the API server keeps events by default.
 	EventTTL = time.Hour
-	// together is how far apart the events of two components about one action can be.
-	together = 5 * time.Second
+	// sameActionWindow is how far apart the events of two components about one action can be.
+	sameActionWindow = 5 * time.Second
 	// skew is how far a clock or a kubelet status update can lag.
 	skew = 20 * time.Second
 	// drainTime is how long an eviction is retried, and a drain usually takes.
@@ -65,7 +65,7 @@ type attribution struct {
 	because    []report.Evidence
 }
 
-// attributionOf returns the actor and cause that an event names, as proven.
+// attributionOf returns the actor and cause of a removal that an event names, with proven confidence and the event as evidence.
 func attributionOf(s Sign) attribution {
 	return attribution{s.Actor, s.Cause, s.Detail, report.Proven, []report.Evidence{s.evidence()}}
 }
@@ -76,15 +76,16 @@ func (s Sign) evidence() report.Evidence {
 	return e
 }
 
-// withEvidence returns a copy with more evidence. The original, which other records may share, is unchanged.
+// withEvidence returns a copy of v with more evidence appended. It does not modify v's slice, which other records may share.
 func (v attribution) withEvidence(more ...report.Evidence) attribution {
 	v.because = slices.Concat(v.because, more)
 	return v
 }
 
-func (v attribution) capConfidence(most report.Confidence) attribution {
-	if most.Rank() > v.confidence.Rank() {
-		v.confidence = most
+// capConfidence returns a copy of v whose confidence is no higher than limit.
+func (v attribution) capConfidence(limit report.Confidence) attribution {
+	if limit.Rank() > v.confidence.Rank() {
+		v.confidence = limit
 	}
 	return v
 }
@@ -121,6 +122,7 @@ func (all timeline) first(role trace.Role, from, until time.Time) (Sign, bool) {
 	return Sign{}, false
 }
 
+// between returns the events in an inclusive time range.
 func (all timeline) between(from, until time.Time) timeline {
 	index := func(t time.Time) int {
 		i, _ := slices.BinarySearchFunc(all, t, func(s Sign, t time.Time) int { return s.At.Compare(t) })
@@ -130,15 +132,15 @@ func (all timeline) between(from, until time.Time) timeline {
 	return all[begin:max(begin, index(until.Add(time.Nanosecond)))]
 }
 
-// always and forever are the open ends of a time range.
-var always, forever = time.Time{}, time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
+// distantPast and forever are the open ends of a time range.
+var distantPast, forever = time.Time{}, time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // Log has the removals that a snapshot shows up to a moment. It does not change after [Read].
 type Log struct {
 	snap *snapshot.Snapshot
 	at   time.Time
-	// signs are by object. Those of a controller that name a pod are also among the pod's.
-	signs  map[workload.Subject]timeline
+	// events are by object. Those of a controller that name a pod are also among the pod's.
+	events map[workload.Subject]timeline
 	owners workload.Owners
 	// objects are the workloads that were read, and sets the ReplicaSets of each Deployment.
 	objects map[workload.Subject]facts.Workload
@@ -165,7 +167,7 @@ func Read(s *snapshot.Snapshot, at time.Time) *Log {
 
 // buildLog derives the pod and node removals from a snapshot's events up to a time.
 func buildLog(s *snapshot.Snapshot, at time.Time) *Log {
-	l := &Log{snap: s, at: at, signs: map[workload.Subject]timeline{}, nodes: map[string]*nodeTimeline{}, unread: map[string]string{},
+	l := &Log{snap: s, at: at, events: map[workload.Subject]timeline{}, nodes: map[string]*nodeTimeline{}, unread: map[string]string{},
 		objects: map[workload.Subject]facts.Workload{}, sets: map[workload.Subject][]facts.Workload{}, present: map[workload.Subject]*corev1.Pod{}, byUID: map[types.UID]*corev1.Pod{},
 		byWorkload: map[workload.Subject][]Record{}, byNode: map[string][]Record{}}
 	l.indexObjects()
@@ -176,7 +178,7 @@ func buildLog(s *snapshot.Snapshot, at time.Time) *Log {
 		}
 	}
 	l.readNodes()
-	for object, all := range l.signs {
+	for object, all := range l.events {
 		if object.Kind == "Pod" {
 			l.pods = append(l.pods, l.podRecords(object, all)...)
 		}
@@ -184,14 +186,14 @@ func buildLog(s *snapshot.Snapshot, at time.Time) *Log {
 	Sort(l.pods)
 	for _, r := range l.pods {
 		if !r.Running {
-			l.byWorkload[workload.Subject{Kind: r.Workload.Kind, Namespace: r.Workload.Namespace, Name: r.Workload.Name}] = append(l.OfWorkload(r.Workload), r)
+			l.byWorkload[workload.Subject{Kind: r.Workload.Kind, Namespace: r.Workload.Namespace, Name: r.Workload.Name}] = append(l.PodRemovalsOfWorkload(r.Workload), r)
 			l.byNode[r.Node] = append(l.byNode[r.Node], r)
 		}
 	}
 	return l
 }
 
-// Sort orders records by time.
+// Sort sorts removal records by time, oldest first, and then by namespace, name and UID.
 func Sort(all []Record) {
 	slices.SortFunc(all, func(a, b Record) int {
 		return cmp.Or(a.At.Compare(b.At.Time), cmp.Compare(a.Subject.Namespace, b.Subject.Namespace), cmp.Compare(a.Subject.Name, b.Subject.Name), cmp.Compare(a.UID, b.UID))
@@ -236,7 +238,7 @@ func (l *Log) indexEvents() {
 	byTime := func(a, b Sign) int {
 		return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Event.Name, b.Event.Name), cmp.Compare(a.Event.Reason, b.Event.Reason))
 	}
-	for _, all := range l.signs {
+	for _, all := range l.events {
 		slices.SortStableFunc(all, byTime)
 	}
 	slices.SortStableFunc(l.failures, byTime)
@@ -248,7 +250,7 @@ func (l *Log) indexEvent(s Sign) {
 	if object.Name == "" {
 		return
 	}
-	l.signs[object] = append(l.signs[object], s)
+	l.events[object] = append(l.events[object], s)
 	if _, isWorkload := workload.KindOf(object.Kind); isWorkload {
 		l.owners.Add(object)
 	}
@@ -258,7 +260,7 @@ func (l *Log) indexEvent(s Sign) {
 	ofAnotherPod := s.Combined() && s.At.Before(facts.LastSeen(*s.Event).Truncate(time.Second))
 	if s.Pod != "" && !ofAnotherPod {
 		pod := workload.Subject{Kind: "Pod", Namespace: object.Namespace, Name: s.Pod}
-		l.signs[pod] = append(l.signs[pod], s)
+		l.events[pod] = append(l.events[pod], s)
 	}
 }
 
@@ -275,19 +277,19 @@ func subjectOf(w workload.Subject) report.Subject {
 	return report.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}
 }
 
-// Pods are the records of all pods, the oldest first. The caller must not change the result of this or any other method.
-func (l *Log) Pods() []Record { return l.pods }
+// PodRemovals returns the removal records of all pods, oldest first. Callers must not modify the result of any method of Log.
+func (l *Log) PodRemovals() []Record { return l.pods }
 
-// OfWorkload are the records of a workload's pods.
-func (l *Log) OfWorkload(w report.Subject) []Record {
+// PodRemovalsOfWorkload returns the removal records of a workload's pods, oldest first, except for pods that are still running.
+func (l *Log) PodRemovalsOfWorkload(w report.Subject) []Record {
 	return l.byWorkload[workload.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}]
 }
 
-// OnNode are the records of the pods that ran on a node.
-func (l *Log) OnNode(name string) []Record { return l.byNode[name] }
+// PodRemovalsOnNode returns the removal records of the pods that ran on the named node, oldest first.
+func (l *Log) PodRemovalsOnNode(name string) []Record { return l.byNode[name] }
 
-// Pod is the latest record of a pod. An empty namespace or UID matches any.
-func (l *Log) Pod(namespace, name string, uid types.UID) (Record, bool) {
+// LastPodRemoval returns the latest removal record of the named pod, and whether there is one. An empty namespace or UID matches any.
+func (l *Log) LastPodRemoval(namespace, name string, uid types.UID) (Record, bool) {
 	for _, r := range slices.Backward(l.pods) {
 		sameUID := uid == "" || r.UID == "" || r.UID == uid
 		if r.Subject.Name == name && cmp.Or(namespace, r.Subject.Namespace) == r.Subject.Namespace && sameUID {
@@ -297,7 +299,7 @@ func (l *Log) Pod(namespace, name string, uid types.UID) (Record, bool) {
 	return Record{}, false
 }
 
-// WorkloadOf is the workload of a pod that exists, as the records name it. It is the pod itself if it has no controller.
+// WorkloadOf returns the workload that owns a pod, as removal records identify it, or the pod itself if it has no controller.
 func (l *Log) WorkloadOf(pod *corev1.Pod) report.Subject {
 	if by := metav1.GetControllerOfNoCopy(pod); by != nil && by.Kind != "Node" {
 		return subjectOf(l.owners.Workload(workload.Subject{Kind: by.Kind, Namespace: pod.Namespace, Name: by.Name}))
@@ -305,7 +307,7 @@ func (l *Log) WorkloadOf(pod *corev1.Pod) report.Subject {
 	return report.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}
 }
 
-// WorkloadObject is a workload that was read, or nil.
+// WorkloadObject returns the workload object that w refers to, or nil if the snapshot does not have it.
 func (l *Log) WorkloadObject(w report.Subject) *facts.Workload {
 	if o, ok := l.objects[workload.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}]; ok {
 		return &o

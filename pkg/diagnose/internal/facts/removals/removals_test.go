@@ -131,7 +131,7 @@ func TestPods(t *testing.T) {
 		"a name that starts with the workload's": {[]string{strings.ReplaceAll(stopped, "web-", "web-api-")}, []string{"n1 Unknown likely"}},
 	} {
 		var got []string
-		for _, r := range logOf(t, c.events...).Pods() {
+		for _, r := range logOf(t, c.events...).PodRemovals() {
 			got = append(got, spell(r))
 		}
 		if !slices.Equal(got, c.want) {
@@ -156,7 +156,7 @@ func TestNodes(t *testing.T) {
 		"forceful":                    {[]string{"300 Node/n1 karpenter FailedDraining 2 pods"}, "n1 Karpenter Deleted proven"},
 		"not ready only briefly":      {[]string{"300 Node/n1 karpenter FailedDraining 2 pods", "200 Node/n1 - NodeNotReady -"}, "n1 Karpenter Deleted proven"},
 	} {
-		r, ok := logOf(t, append(c.events, "400"+removing)...).Node("n1")
+		r, ok := logOf(t, append(c.events, "400"+removing)...).NodeRemoval("n1")
 		if !ok || spell(r) != c.want {
 			t.Errorf("%s: %q, want %q", name, spell(r), c.want)
 		}

@@ -23,113 +23,113 @@ type demand struct {
 	busyThreads int
 }
 
-// demandOf combines a throttling measurement with the container's usable CPUs and thread activity.
-func demandOf(c *facts.Pod, m cputime.Measurement) demand {
-	k := m.Container
-	d := demand{Measurement: m, cpus: cputime.UsableCPUs(c, k.Name)}
+// demandOf combines a CPU throttling measurement with the container's usable CPUs and thread activity, to estimate its CPU demand.
+func demandOf(pod *facts.Pod, m cputime.Measurement) demand {
+	container := m.Container
+	d := demand{Measurement: m, cpus: cputime.UsableCPUs(pod, container.Name)}
 	switch {
-	case c.Sandboxed: // the threads that the node sees are those of the sandbox
-	case k.Name != "":
-		d.threads = ThreadsOf(c, k.Container)
+	case pod.Sandboxed: // the threads that the node sees are those of the sandbox
+	case container.Name != "":
+		d.threads = ThreadsOf(pod, container.Container)
 	case m.Level != nil:
 		d.threads.count = tasksIn(m.Level.Group)
 	}
-	if len(k.Levels) == 0 {
+	if len(container.Levels) == 0 {
 		return d
 	}
 	// The pod's and the container's quota each count only their own part of the wait; cpu.stat.local has both.
 	throttledInSample := m.Sampled() && m.Throttled > 0
-	if local, ok := c.GrowthOf(k.Own().Group, facts.LocalThrottled); ok && throttledInSample && local.Usec > m.ThrottledUsec {
+	if local, ok := pod.GrowthOf(container.OwnLevel().Group, facts.LocalThrottled); ok && throttledInSample && local.Usec > m.ThrottledUsec {
 		d.ThrottledUsec, d.MeanStallUsec = local.Usec, float64(local.Usec)/float64(m.Throttled)
 	}
-	if a, ok := profile.Of(c, k.Container).Activity(); ok {
-		d.runnable, d.busyThreads = a.Runnable(), a.Busy(0.05)
+	if activity, ok := profile.Of(pod, container.Container).ThreadActivity(); ok {
+		d.runnable, d.busyThreads = activity.AverageRunnable(), activity.CountBusy(0.05)
 	}
 	return d
 }
 
-// averageUsage is the average usage in CPUs: over wall time where that is known, else over the periods in which it ran.
+// averageUsage returns the average usage in CPUs: over wall time if that is known, else over the CFS periods in which the cgroup ran.
 func (d demand) averageUsage() float64 {
 	if d.WallUsec > 0 {
 		return d.UsedCPUs
 	}
-	return d.UsedOfQuota * d.Limit()
+	return d.UsedOfQuota * d.LimitCPUs()
 }
 
 // concurrentCPUs estimates how many CPUs the threads needed at the same time, 0 if unknown. It also returns the calculation as text.
 func (d demand) concurrentCPUs() (int, string) {
 	const clockSkew = 0.1
-	t, wanted, how := d.Throttle, 0.0, ""
+	t, wanted, calculation := d.Throttle, 0.0, ""
 	switch {
 	case t.ThrottledUsec == 0 || t.Throttled == 0:
 	case d.Steady() && t.HasUsage:
 		wanted = (float64(t.UsageUsec) + float64(t.ThrottledUsec)) / float64(t.Periods) / float64(d.Max.Period)
-		how = fmt.Sprintf("(%s running + %s throttled) / (%d × %s) = %s", check.Usec(float64(t.UsageUsec)), check.Usec(float64(t.ThrottledUsec)), t.Periods, check.Usec(float64(d.Max.Period)), check.Cores(wanted))
+		calculation = fmt.Sprintf("(%s running + %s throttled) / (%d × %s) = %s", check.Usec(float64(t.UsageUsec)), check.Usec(float64(t.ThrottledUsec)), t.Periods, check.Usec(float64(d.Max.Period)), check.Cores(wanted))
 	default:
 		wanted = (float64(d.Max.Quota) + t.MeanStallUsec) / float64(d.Max.Period)
-		how = fmt.Sprintf("in an average throttled period, (%d µs running + %s throttled) / %d µs = %s", d.Max.Quota, check.Usec(t.MeanStallUsec), d.Max.Period, check.Cores(wanted))
+		calculation = fmt.Sprintf("in an average throttled period, (%d µs running + %s throttled) / %d µs = %s", d.Max.Quota, check.Usec(t.MeanStallUsec), d.Max.Period, check.Cores(wanted))
 	}
 	if d.runnable > wanted {
-		wanted, how = d.runnable, fmt.Sprintf("by schedstat, %.1f threads were runnable on average", d.runnable)
+		wanted, calculation = d.runnable, fmt.Sprintf("by schedstat, %.1f threads were runnable on average", d.runnable)
 	}
-	if d.threads.Parallel() == 1 && d.Limit() < 1 {
+	if d.threads.MaxParallel() == 1 && d.LimitCPUs() < 1 {
 		return 1, "it has one thread"
 	}
 	if wanted == 0 {
 		return 0, ""
 	}
 	n := max(int(math.Ceil(min(wanted, 1<<16)-clockSkew)), 1)
-	for _, most := range []int{d.threads.Parallel(), d.cpus} {
+	for _, upperBound := range []int{d.threads.MaxParallel(), d.cpus} {
 		// Threads that together cannot reach the limit were counted at another moment.
-		if float64(most) > d.Limit() && most < n {
-			n = most
+		if float64(upperBound) > d.LimitCPUs() && upperBound < n {
+			n = upperBound
 		}
 	}
 	if float64(n) < wanted-clockSkew {
-		how += fmt.Sprintf(", but it has no more threads or CPUs than %d", n)
+		calculation += fmt.Sprintf(", but it has no more threads or CPUs than %d", n)
 	}
-	return n, how
+	return n, calculation
 }
 
-// ordinaryStep is a limit, in CPUs, that is modest on any node.
-const ordinaryStep = 4
+// modestCPULimit is a limit, in CPUs, that is modest on any node.
+const modestCPULimit = 4
 
-// proposedLimit is the limit to set, in whole CPUs. enough is false if the threads may need even more.
+// proposedLimit returns the CPU limit to recommend, in whole CPUs. enough is false if the threads may need even more.
 func (d demand) proposedLimit() (cpus int, enough bool) {
-	above := int(min(d.Limit(), 1<<16)) + 1
-	n, _ := d.concurrentCPUs()
-	_, fits, tooMany := d.oversizedPool()
-	switch most := max(ordinaryStep, 4*int(math.Ceil(min(d.Limit(), 1<<16)))); {
-	case n == 0:
-		cpus = max(above, int(math.Ceil(2*min(d.Limit(), 1<<16))))
-		if d.cpus >= above {
+	nextWholeCPU := int(min(d.LimitCPUs(), 1<<16)) + 1
+	concurrent, _ := d.concurrentCPUs()
+	_, fittingThreads, tooMany := d.oversizedPool()
+	switch largestRaise := max(modestCPULimit, 4*int(math.Ceil(min(d.LimitCPUs(), 1<<16)))); {
+	case concurrent == 0:
+		cpus = max(nextWholeCPU, int(math.Ceil(2*min(d.LimitCPUs(), 1<<16))))
+		if d.cpus >= nextWholeCPU {
 			cpus = min(cpus, d.cpus)
 		}
 		return cpus, false
-	case tooMany && d.Limit() >= 1 && n > max(ordinaryStep, 2*fits):
-		return max(ordinaryStep, 2*fits), false // the work fits the limit, so a CPU for each thread would be far too much
-	case d.Steady() && n > most:
-		return most, false // a backlog makes every thread runnable, whatever the load needs
+	case tooMany && d.LimitCPUs() >= 1 && concurrent > max(modestCPULimit, 2*fittingThreads):
+		return max(modestCPULimit, 2*fittingThreads), false // the work fits the limit, so a CPU for each thread would be far too much
+	case d.Steady() && concurrent > largestRaise:
+		return largestRaise, false // a backlog makes every thread runnable, whatever the load needs
 	}
-	return max(n, above), true
+	return max(concurrent, nextWholeCPU), true
 }
 
-// oversizedPool finds an oversized thread pool, and the size that fits: average usage fits the limit, but far more threads run at once.
-// Below one CPU even a single thread exhausts the quota, so the limit must rise too; that is worthwhile only for a known pool that is too
-// large for an ordinary raise. A pool that busy-waits is the cause at any usage.
-func (d demand) oversizedPool() (pool threadPool, fits int, ok bool) {
-	fits = max(int(min(d.Limit(), 1<<16)), 1)
-	n, _ := d.concurrentCPUs()
-	pool, ok = d.threads.poolAbove(fits, n, d.cpus)
+// oversizedPool returns the thread pool that causes the throttling, if any, and the number of threads that fits the limit. A pool is
+// oversized if average usage fits the limit but far more threads run at once, or if it busy-waits. A limit below one CPU must rise
+// even for one thread, so there only a known pool with more concurrent threads than a modest limit has CPUs counts.
+func (d demand) oversizedPool() (pool threadPool, fittingThreads int, ok bool) {
+	fittingThreads = max(int(min(d.LimitCPUs(), 1<<16)), 1)
+	concurrent, _ := d.concurrentCPUs()
+	pool, ok = d.threads.findPoolLargerThan(fittingThreads, concurrent, d.cpus)
 	// OpenMP may start a thread for each core, which is half of the CPUs, and not all are runnable at every moment.
-	if wholePoolRuns := n >= d.cpus/3 && n >= ordinaryStep*fits; pool.spins && wholePoolRuns && d.Limit() >= 1 {
-		return pool, fits, true
+	if wholePoolRuns := concurrent >= d.cpus/3 && concurrent >= modestCPULimit*fittingThreads; pool.spins && wholePoolRuns && d.LimitCPUs() >= 1 {
+		return pool, fittingThreads, true
 	}
-	if d.Steady() || n < max(2*fits, fits+2) || !d.usageFitsThreads(fits) {
+	if d.Steady() || concurrent < max(2*fittingThreads, fittingThreads+2) || !d.usageFitsThreads(fittingThreads) {
 		return threadPool{}, 0, false
 	}
-	knownLargePool := n > ordinaryStep && pool.condition == ""
-	return pool, fits, ok && (d.Limit() >= 1 || knownLargePool)
+	knownLargePool := concurrent > modestCPULimit && pool.condition == ""
+	return pool, fittingThreads, ok && (d.LimitCPUs() >= 1 || knownLargePool)
 }
 
 // usageFitsThreads reports whether the average usage is known, and at most 80% of one CPU for each thread.
@@ -151,52 +151,53 @@ type cause struct {
 	confidence report.Confidence
 }
 
-// cause classifies the throttling as steady demand, bursts or too many threads, with an explanation and a confidence.
-func (d demand) cause() cause {
+// classifyCause classifies the throttling as steady demand, bursts or too many threads, with an explanation and a confidence.
+func (d demand) classifyCause() cause {
 	n, _ := d.concurrentCPUs()
 	threads := check.Plural(n, "thread")
 	pool, _, tooMany := d.oversizedPool()
 	if tooMany {
 		threads += " (" + pool.origin + ")"
-	} else if p, ok := d.threads.poolAbove(int(math.Ceil(min(d.Limit(), 1<<16))), 0, d.cpus); ok && n > 1 {
+	} else if p, ok := d.threads.findPoolLargerThan(int(math.Ceil(min(d.LimitCPUs(), 1<<16))), 0, d.cpus); ok && n > 1 {
 		threads += " (" + p.origin + ")"
 	} else if d.hasThreadPerCPU() {
 		threads += " (most likely one for each of the node's CPUs)"
 	}
-	if n == d.cpus && n > 1 && d.threads.Parallel() != n {
+	if n == d.cpus && n > 1 && d.threads.MaxParallel() != n {
 		threads = "At least " + threads
 	}
-	lasts := fmt.Sprintf("the quota in %s of a %s period", check.Usec(math.Round(float64(d.Max.Quota)/float64(max(n, 1))/100)*100), check.Usec(float64(d.Max.Period)))
-	sure := report.Proven
+	quotaText := fmt.Sprintf("the quota in %s of a %s period", check.Usec(math.Round(float64(d.Max.Quota)/float64(max(n, 1))/100)*100), check.Usec(float64(d.Max.Period)))
+	confidence := report.Proven
 	if !d.HasUsage {
-		sure = report.Likely
+		confidence = report.Likely
 	}
 	if totals := d.Window == cputime.Lifetime || d.Window == cputime.EarlierRuns; !d.Steady() && (totals || !d.HasUsage) {
-		sure = report.Possible // a phase of steady demand among quiet ones looks the same
+		confidence = report.Possible // a phase of steady demand among quiet ones looks the same
 	}
 	switch {
 	case n == 0 && d.Steady():
-		return cause{steadyDemand, "Demand is above the limit; by how much was not measured.", sure}
+		return cause{steadyDemand, "Demand is above the limit; by how much was not measured.", confidence}
 	case n == 0:
-		return cause{bursts, "Bursts spend the quota before the period ends.", sure}
+		return cause{bursts, "Bursts spend the quota before the period ends.", confidence}
 	case tooMany:
 		// The threads are counted, but which pool they belong to is inferred.
-		if sure == report.Proven {
-			sure = report.Likely
+		if confidence == report.Proven {
+			confidence = report.Likely
 		}
-		return cause{tooManyThreads, fmt.Sprintf("%s run at once and spend %s.", threads, lasts), sure}
+		return cause{tooManyThreads, fmt.Sprintf("%s run at once and spend %s.", threads, quotaText), confidence}
 	case d.Steady() && n == 1:
-		return cause{steadyDemand, "Steady demand from one thread at a time, which can use up to 1 CPU.", sure}
+		return cause{steadyDemand, "Steady demand from one thread at a time, which can use up to 1 CPU.", confidence}
 	case d.Steady():
-		return cause{steadyDemand, fmt.Sprintf("Steady demand. %s are runnable at once, and each can use 1 CPU.", threads), sure}
+		return cause{steadyDemand, fmt.Sprintf("Steady demand. %s are runnable at once, and each can use 1 CPU.", threads), confidence}
 	case n == 1:
-		return cause{bursts, "Bursts. One thread spends " + lasts + ".", sure}
+		return cause{bursts, "Bursts. One thread spends " + quotaText + ".", confidence}
 	}
-	return cause{bursts, fmt.Sprintf("Bursts. %s run at once and spend %s.", threads, lasts), sure}
+	return cause{bursts, fmt.Sprintf("Bursts. %s run at once and spend %s.", threads, quotaText), confidence}
 }
 
-// hasThreadPerCPU reports whether the busy threads are as many as the usable CPUs, with or without a main thread.
+// hasThreadPerCPU reports whether the number of busy threads equals the number of usable CPUs, or that number plus a main thread.
+// It is false for few threads, and if the limit covers all the CPUs.
 func (d demand) hasThreadPerCPU() bool {
 	matches := d.busyThreads == d.cpus || d.busyThreads == d.cpus+1
-	return d.busyThreads >= ordinaryStep && matches && float64(d.cpus) > d.Limit()
+	return d.busyThreads >= modestCPULimit && matches && float64(d.cpus) > d.LimitCPUs()
 }

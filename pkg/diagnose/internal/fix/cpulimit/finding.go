@@ -17,29 +17,30 @@ import (
 
 // Finding builds the finding for measured throttling, with its cause and fixes: cpu-quota-throttled for steady demand, otherwise
 // cpu-quota-burst-throttled.
-func Finding(c *facts.Pod, m cputime.Measurement) check.Finding {
+func Finding(pod *facts.Pod, m cputime.Measurement) check.Finding {
 	code := report.CPUQuotaBurstThrottled
 	if m.Steady() {
 		code = report.CPUQuotaThrottled
 	}
-	f := check.NewFinding(code, m.Ceiling, c.Subject(m.Container.Name), throttlingSummary(c, m), m.Evidence()...)
-	Describe(c, &f, m, limitName(c, m.Container.Name))
+	f := check.NewFinding(code, m.Ceiling, pod.Subject(m.Container.Name), throttlingSummary(pod, m), m.Evidence()...)
+	DescribeThrottling(pod, &f, m, limitName(pod, m.Container.Name))
 	f.Reason = m.Reason()
 
-	d := demandOf(c, m)
-	cause := d.cause()
-	f.Key, f.Because, f.Remedies = cause.key, append(f.Because, d.threads.Evidence...), d.remedies(c)
+	d := demandOf(pod, m)
+	cause := d.classifyCause()
+	f.Key, f.Because, f.Remedies = cause.key, append(f.Because, d.threads.Evidence...), d.remedies(pod)
 	f.Figures = slices.Insert(f.Figures, min(1, len(f.Figures)), report.FigureCause.Row(cause.text))
 	f.CapCause(cause.confidence)
-	if pool, _, tooMany := d.oversizedPool(); tooMany && d.threads.canSet(pool) {
+	if pool, _, tooMany := d.oversizedPool(); tooMany && d.threads.canResizePool(pool) {
 		f.ShortFix = "run fewer threads"
 	}
 	return f
 }
 
-// Describe gives any finding about throttling its headline, figures, arithmetic and harm. by names the limit.
-func Describe(c *facts.Pod, f *check.Finding, m cputime.Measurement, by string) {
-	f.Arithmetic, f.Harm = m.Arithmetic(), m.Harm()
+// DescribeThrottling sets the headline, figures, calculation and harm of a CPU throttling finding from the measurement m.
+// limitText names the limit that causes the throttling, such as "limits.cpu".
+func DescribeThrottling(pod *facts.Pod, f *check.Finding, m cputime.Measurement, limitText string) {
+	f.Arithmetic, f.Harm = m.CalculationText(), m.Harm()
 	switch m.Window {
 	case cputime.RecentUsage:
 		f.Headline = fmt.Sprintf("uses %s of limits.cpu: %s", check.Cores(m.UsedCPUs), m.Container.Resources.Limits.Cpu())
@@ -49,25 +50,25 @@ func Describe(c *facts.Pod, f *check.Finding, m cputime.Measurement, by string) 
 		f.Figures = []report.Figure{usageFigure(m)}
 		return
 	case cputime.Lifetime, cputime.EarlierRuns:
-		by = "since start by " + by
+		limitText = "since start by " + limitText
 	default:
-		by = "by " + by
+		limitText = "by " + limitText
 	}
-	f.Headline = fmt.Sprintf("throttled in %s of CFS periods %s", check.Percent(m.Ratio), by)
+	f.Headline = fmt.Sprintf("throttled in %s of CFS periods %s", check.Percent(m.Ratio), limitText)
 	if m.Limited() {
 		f.Figures = []report.Figure{usageFigure(m)}
 	}
 	if len(m.Container.Levels) == 0 || !m.Sampled() {
 		return
 	}
-	if some, ok := c.GrowthOf(m.Container.Own().Group, facts.PressureSome); ok && some.Usec > 0 {
+	if some, ok := pod.GrowthOf(m.Container.OwnLevel().Group, facts.PressureSome); ok && some.Usec > 0 {
 		share := some.Share()
 		f.Figures = append(f.Figures, report.Figure{Name: "waiting", Share: &share, Text: fmt.Sprintf("%.0f%% of the last %.0fs, for a CPU", 100*share, max(1, float64(some.Between.Usec)/1e6))})
 	}
 }
 
 // throttlingSummary returns the finding's summary: how much the container or pod is throttled, and by which limit.
-func throttlingSummary(c *facts.Pod, m cputime.Measurement) string {
+func throttlingSummary(pod *facts.Pod, m cputime.Measurement) string {
 	name := m.Container.Name
 	if m.Window == cputime.RecentUsage {
 		return fmt.Sprintf("Container %s uses %s, which is its limit of %s; its throttling counters were not read.", name, check.Cores(m.UsedCPUs), m.Container.Resources.Limits.Cpu())
@@ -77,14 +78,14 @@ func throttlingSummary(c *facts.Pod, m cputime.Measurement) string {
 	}
 	who, verb, limit := "The pod", "was", "its limit"
 	if name != "" {
-		_, whose := c.LimitField(name, corev1.ResourceCPU)
+		_, whose := pod.LimitField(name, corev1.ResourceCPU)
 		who, limit = "Container "+name, fmt.Sprintf("%s limit", whose)
 	}
 	if m.Sampled() {
 		verb = "is"
 	}
 	if m.Limited() {
-		limit += fmt.Sprintf(" of %s (%d µs in each %d µs)", check.Cores(m.Limit()), m.Max.Quota, m.Max.Period)
+		limit += fmt.Sprintf(" of %s (%d µs in each %d µs)", check.Cores(m.LimitCPUs()), m.Max.Quota, m.Max.Period)
 	}
 	if l := m.Level; l != nil && l.Assumed {
 		limit += ", according to the spec"
@@ -124,9 +125,10 @@ func limitName(c *facts.Pod, container string) string {
 	return "the pod-level limits.cpu"
 }
 
-// usageFigure shows how much of a limit is used over wall time, or else in the periods in which the container ran.
+// usageFigure returns the report row that shows how much of the CPU limit is used: over wall time if that is known, else in the
+// periods in which the container ran. If usage is unknown, the row shows only the limit.
 func usageFigure(m cputime.Measurement) report.Figure {
-	cpus := m.Limit()
+	cpus := m.LimitCPUs()
 	if !m.HasUsage {
 		return report.Figure{Name: "limit", Text: fmt.Sprintf("%s: %s in each %s", check.Cores(cpus), check.Usec(float64(m.Max.Quota)), check.Usec(float64(m.Max.Period)))}
 	}

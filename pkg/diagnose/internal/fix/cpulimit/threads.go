@@ -44,25 +44,25 @@ func tasksIn(g cgroup.Group) int {
 	return 0
 }
 
-// ThreadsOf counts a container's threads, and finds what starts them.
-func ThreadsOf(c *facts.Pod, k facts.Container) Threads {
-	p := profile.Of(c, k)
-	r := Threads{profile: p, runtime: p.Runtime.Name, observed: p.Basis > profile.ByImage, Evidence: slices.Clone(p.Because)}
+// ThreadsOf returns a container's thread count, its runtime, and the settings that control how many threads or workers it starts.
+func ThreadsOf(pod *facts.Pod, container facts.Container) Threads {
+	p := profile.Of(pod, container)
+	threads := Threads{profile: p, runtime: p.Runtime.Name, observed: p.Basis > profile.ByImage, Evidence: slices.Clone(p.Because)}
 	for _, process := range p.Processes {
-		r.count, r.largest = min(r.count+process.Threads, 1<<22), max(r.largest, process.Threads)
+		threads.count, threads.largest = min(threads.count+process.Threads, 1<<22), max(threads.largest, process.Threads)
 	}
-	if g, ok := c.QuotaGroup(k.Name); ok && tasksIn(g) > 0 {
-		r.count = tasksIn(g)
-		r.Evidence = slices.Insert(r.Evidence, 0, c.FileEvidence(g.File("pids.current"), "", fmt.Sprint(r.count), "processes and threads that share the quota"))
+	if g, ok := pod.QuotaGroup(container.Name); ok && tasksIn(g) > 0 {
+		threads.count = tasksIn(g)
+		threads.Evidence = slices.Insert(threads.Evidence, 0, pod.FileEvidence(g.File("pids.current"), "", fmt.Sprint(threads.count), "processes and threads that share the quota"))
 	}
-	r.notGo = len(p.Processes) > 0 && r.runtime != program.Go && p.Processes[0].NotGo
+	threads.notGo = len(p.Processes) > 0 && threads.runtime != program.Go && p.Processes[0].NotGo
 	for _, f := range slices.Backward(p.Flags) {
 		sizes := f.Role == program.CPUs || f.Role == program.Threads || f.Role == program.Workers
-		if sizes && !slices.ContainsFunc(r.settings, func(s profile.Flag) bool { return s.Name == f.Name }) {
-			r.settings, r.Evidence = append(r.settings, f), append(r.Evidence, f.Evidence)
+		if sizes && !slices.ContainsFunc(threads.settings, func(s profile.Flag) bool { return s.Name == f.Name }) {
+			threads.settings, threads.Evidence = append(threads.settings, f), append(threads.Evidence, f.Evidence)
 		}
 	}
-	for _, e := range k.Env {
+	for _, e := range container.Env {
 		if s, _ := program.Named(e.Name); e.ValueFrom == nil || !s.Computes {
 			continue
 		}
@@ -70,13 +70,13 @@ func ThreadsOf(c *facts.Pod, k facts.Container) Threads {
 		if field := e.ValueFrom.ResourceFieldRef; field != nil {
 			source = "from " + check.Clip(field.Resource)
 		}
-		r.derived, r.Evidence = append(r.derived, e.Name), append(r.Evidence, c.PodField(k.Field("spec")+".env["+e.Name+"]", source, "sizes the program"))
+		threads.derived, threads.Evidence = append(threads.derived, e.Name), append(threads.Evidence, pod.PodField(container.Field("spec")+".env["+e.Name+"]", source, "sizes the program"))
 	}
-	return r
+	return threads
 }
 
-// setting is the value of a flag or variable, 0 if it is not set to a number.
-func (r Threads) setting(name string) int {
+// settingValue returns the value of the named flag or variable, or 0 if it is not set to a number.
+func (r Threads) settingValue(name string) int {
 	for _, s := range r.settings {
 		if s.Name == name {
 			return int(s.Number)
@@ -85,9 +85,10 @@ func (r Threads) setting(name string) int {
 	return 0
 }
 
-// Parallel is how many threads can run at once, 0 where not known: all there are, and of a Go program no more than GOMAXPROCS.
-func (r Threads) Parallel() int {
-	if n := r.setting(goThreads); n > 0 && (r.count == 0 || n < r.count && r.count <= r.largest+1 || r.largest == 0 && n < r.count) {
+// MaxParallel returns how many threads can run at once, or 0 if that is unknown. It is the container's thread count, capped at
+// GOMAXPROCS unless other processes have threads too.
+func (r Threads) MaxParallel() int {
+	if n := r.settingValue(goThreads); n > 0 && (r.count == 0 || n < r.count && r.count <= r.largest+1 || r.largest == 0 && n < r.count) {
 		return n
 	}
 	return r.count
@@ -106,59 +107,61 @@ type threadPool struct {
 	spins bool
 }
 
-// canSet reports whether a command may size the pool. Otherwise its variables are only advice.
-func (r Threads) canSet(pool threadPool) bool {
+// canResizePool reports whether a fix can safely resize a thread pool by setting its environment variables.
+// If not, the variables may only be mentioned as advice.
+func (r Threads) canResizePool(pool threadPool) bool {
 	return pool.condition == "" && pool.sizing == nil && !slices.ContainsFunc(pool.variables, func(name string) bool {
 		s, _ := program.Named(name)
-		return !r.profile.CanSet(s)
+		return !r.profile.CanSetVariable(s)
 	})
 }
 
-// warned adds the risk of setting the pool's variables.
-func (r Threads) warned(fix check.Remedy, pool threadPool) check.Remedy {
+// withOverwriteWarnings adds to a fix the warnings that setting the pool's variables may replace values from outside the pod spec.
+func (r Threads) withOverwriteWarnings(fix check.Remedy, pool threadPool) check.Remedy {
 	for _, name := range pool.variables {
 		fix.Cautions = fix.Cautions.And(r.profile.OverwriteWarning(name))
 	}
 	return fix
 }
 
-// poolAbove finds a pool of more than n threads, given that atOnce threads ran in parallel. cpus is the node's CPU count.
-func (r Threads) poolAbove(n, atOnce, cpus int) (threadPool, bool) {
+// findPoolLargerThan returns a thread pool with more than n threads, from the program's settings or inferred from its runtime.
+// concurrent is how many threads were seen to run at once, and cpus is how many CPUs the container can use.
+func (r Threads) findPoolLargerThan(n, concurrent, cpus int) (threadPool, bool) {
 	var p threadPool
 	for _, s := range r.settings {
 		if s.Computes && int(s.Number) > n {
 			p.variables, p.origin = append(p.variables, s.Name), s.String()
 		}
 	}
-	if len(p.variables) > 0 || len(r.derived) > 0 || atOnce <= n {
+	if len(p.variables) > 0 || len(r.derived) > 0 || concurrent <= n {
 		return p, len(p.variables) > 0
 	}
 	perCPU := cpus > n && r.largest >= cpus
 	var s profile.Sizing
 	known := false
 	if r.profile != nil {
-		s, known = r.profile.CPU()
+		s, known = r.profile.CPUSizing()
 	}
 	switch {
-	case r.runtime == program.Go && r.observed && r.setting(goThreads) == 0:
+	case r.runtime == program.Go && r.observed && r.settingValue(goThreads) == 0:
 		return threadPool{variables: []string{goThreads}, origin: "GOMAXPROCS is not set"}, true
-	case r.runtime == program.Python && perCPU && r.setting(openMPThreads) == 0:
+	case r.runtime == program.Python && perCPU && r.settingValue(openMPThreads) == 0:
 		// Python's own threads run one at a time, so those that run together are a library's. OpenBLAS and MKL read this variable too.
 		return threadPool{variables: []string{openMPThreads}, origin: "native libraries start one per CPU", spins: true}, true
 	case known && !s.Guess && s.DefaultsToNodeSize() && cpus > n:
 		return threadPool{variables: []string{s.Name}, origin: s.OriginText(), sizing: &s}, true
-	case (r.runtime == "" || !r.observed) && !r.notGo && perCPU && atOnce >= cpus/2 && len(r.settings) == 0:
+	case (r.runtime == "" || !r.observed) && !r.notGo && perCPU && concurrent >= cpus/2 && len(r.settings) == 0:
 		return threadPool{variables: []string{goThreads}, origin: fmt.Sprintf("the node has %d CPUs", cpus), condition: "If it is a Go program"}, true
 	}
 	return p, false
 }
 
-// Advice says how to set the number of threads to n in the detected runtime.
+// Advice returns a phrase that says how to limit the detected runtime to n threads, followed by its current thread settings.
 func (r Threads) Advice(n int) string {
 	text := ""
 	if r.profile != nil {
-		if s, ok := r.profile.CPU(); ok {
-			text = setting.Fit(s, uint64(n)).Clause()
+		if s, ok := r.profile.CPUSizing(); ok {
+			text = setting.FitToLimit(s, uint64(n)).Clause()
 		}
 	}
 	if text == "" && (r.notGo || r.observed && r.runtime != "") {
@@ -176,26 +179,27 @@ func (r Threads) Advice(n int) string {
 	return text
 }
 
-// smoothing names the setting for fewer threads where more of them run at once than the limit has CPUs, but fewer would not do more work.
-func (r Threads) smoothing(atOnce int, limit float64) []check.Remedy {
-	if r.profile == nil || float64(atOnce) <= math.Ceil(limit) {
+// shorterStallsAdvice returns advice to lower the program's thread setting if more threads run at once than the limit has CPUs, or nil.
+// Fewer threads shorten each stall, but do no more work and do not end the throttling.
+func (r Threads) shorterStallsAdvice(concurrent int, limit float64) []check.Remedy {
+	if r.profile == nil || float64(concurrent) <= math.Ceil(limit) {
 		return nil
 	}
 	fits := uint64(max(limit, 1))
-	s, known := r.profile.CPU()
+	s, known := r.profile.CPUSizing()
 	if !known || !s.MayExceed(fits) {
 		return nil
 	}
 	// It does not end the throttling, so it has no command.
-	return []check.Remedy{check.Instead("For shorter stalls at the present limit, " + setting.Fit(s, fits).Clause() + ".")}
+	return []check.Remedy{check.Instead("For shorter stalls at the present limit, " + setting.FitToLimit(s, fits).Clause() + ".")}
 }
 
-// JavaNote says how an older JVM counts CPUs in a container without a limit, "" if that is no concern. Until 8u352, 11.0.17 and
-// 17.0.5 it took the request for the number of CPUs, except that it ignored a request of exactly 1 CPU.
-func (r Threads) JavaNote(k facts.Container, cpus int) string {
-	request := k.Resources.Requests.Cpu().MilliValue()
+// JavaNote returns a note on how an older JVM counts CPUs in a container without a limit, or "" if that does not matter. Before 8u352,
+// 11.0.17 and 17.0.5, the JVM used the CPU request as its CPU count, unless the request was exactly 1 CPU.
+func (r Threads) JavaNote(container facts.Container, cpus int) string {
+	request := container.Resources.Requests.Cpu().MilliValue()
 	counted := max(1, (request+999)/1000)
-	if r.runtime != program.JVM || counted >= int64(cpus) || r.setting(javaCount) > 0 {
+	if r.runtime != program.JVM || counted >= int64(cpus) || r.settingValue(javaCount) > 0 {
 		return ""
 	}
 	sees := fmt.Sprintf("%s of %d", check.Plural(counted, "CPU"), cpus)

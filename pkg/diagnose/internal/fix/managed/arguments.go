@@ -11,7 +11,8 @@ import (
 // Source: charts/cluster-autoscaler/values.yaml in kubernetes/autoscaler.
 var argumentKeys = map[string]string{"cluster-autoscaler-9.": "extraArgs"}
 
-// argumentKey returns the chart's key and value for an edit that appends a flag. ok is false for any other edit, or an unknown chart.
+// argumentKey returns the Helm values key and value that correspond to an edit that appends a command-line flag.
+// ok is false for any other edit, or if the chart's key for flags is unknown.
 func (o *managedObject) argumentKey(edits []change.Edit) (key, value string, ok bool) {
 	if len(edits) == 0 {
 		return "", "", false

@@ -44,7 +44,8 @@ type releaseChange struct {
 	touched bool
 }
 
-// releaseChangeFor finds or adds the change of the object's release, and marks it as touched by the current step.
+// releaseChangeFor returns the pending values change for the object's Helm release, creating it if needed, and marks it as touched by
+// the current step.
 func (x *routing) releaseChangeFor(o *managedObject) *releaseChange {
 	i := slices.IndexFunc(x.charts, func(c *releaseChange) bool { return c.object.releaseID() == o.releaseID() })
 	if i < 0 {
@@ -59,39 +60,39 @@ func (x *routing) releaseChangeFor(o *managedObject) *releaseChange {
 	return x.charts[i]
 }
 
-// routeToValues translates an edit of an object from a chart into Helm values, and records them for its release. It returns steps with the
-// YAML to add, or with manual instructions.
-func (x *routing) routeToValues(step change.Step, o *managedObject, d editParts) change.Steps {
-	c := x.releaseChangeFor(o)
-	first := len(c.set) == 0
-	l := keyLocator{routing: x, chart: c, object: o, resizes: len(d.resizes) > 0}
-	for _, r := range d.resizes {
-		l.setResources(r)
+// routeToValues translates an edit of an object that a Helm chart renders into Helm values, and records them for its release.
+// It returns steps with the YAML to add, or with manual instructions.
+func (x *routing) routeToValues(step change.Step, o *managedObject, parts editParts) change.Steps {
+	release := x.releaseChangeFor(o)
+	first := len(release.set) == 0
+	locator := keyLocator{routing: x, chart: release, object: o, resizes: len(parts.resizes) > 0}
+	for _, r := range parts.resizes {
+		locator.setResources(r)
 	}
-	l.setCounts(d.counts)
-	l.setPodAnnotations(d.annotations)
-	if l.setProgramSettings(append(d.settings, x.settingsOf(o)...)) && len(d.settings) > 0 {
+	locator.setCounts(parts.counts)
+	locator.setPodAnnotations(parts.annotations)
+	if locator.setProgramSettings(append(parts.settings, x.settingsOf(o)...)) && len(parts.settings) > 0 {
 		step = withoutVariables(step)
 	}
 	if key, value, known := o.argumentKey(step.Edits); known {
-		l.addManualStep("Set %s to %q in %s.", key, value, c.valuesLocation())
-	} else if d.other {
-		l.addManualStep("Make the change to %s in %s. The key depends on the chart.", o.Kind+" "+o.Name, c.valuesLocation())
+		locator.addManualStep("Set %s to %q in %s.", key, value, release.valuesLocation())
+	} else if parts.other {
+		locator.addManualStep("Make the change to %s in %s. The key depends on the chart.", o.Kind+" "+o.Name, release.valuesLocation())
 	}
-	l.extractTargetPathKeys()
-	l.reportKubectlEdits()
-	c.set, c.undo, c.manual = values.Merge(c.set, l.set), values.Merge(l.undo, c.undo), append(c.manual, l.manual...)
-	sentences := l.manual
-	switch step.YAML = change.ValuesYAML(l.set); {
+	locator.extractTargetPathKeys()
+	locator.reportKubectlEdits()
+	release.set, release.undo, release.manual = values.Merge(release.set, locator.set), values.Merge(locator.undo, release.undo), append(release.manual, locator.manual...)
+	sentences := locator.manual
+	switch step.YAML = change.ValuesYAML(locator.set); {
 	case step.YAML != "":
-		sentences = slices.Insert(sentences, 0, x.pasteInstruction(c, first))
-	case l.unfound:
-		sentence, command := x.findKeyInstruction(c)
+		sentences = slices.Insert(sentences, 0, x.pasteInstruction(release, first))
+	case locator.needsValues:
+		sentence, command := x.findKeyInstruction(release)
 		sentences, step.Aid = slices.Insert(sentences, 0, sentence), command
 	case len(sentences) == 0 && len(step.Edits) == 0:
 		return nil
 	case len(sentences) == 0:
-		sentences = []string{"Make the change in " + c.valuesLocation() + "."}
+		sentences = []string{"Make the change in " + release.valuesLocation() + "."}
 	}
 	step.Instruction = sentences[0]
 	steps := change.Steps{step}
@@ -101,7 +102,7 @@ func (x *routing) routeToValues(step change.Step, o *managedObject, d editParts)
 	return steps
 }
 
-// settingsOf returns the program settings that the remedy changes, or nil if the object lacks the subject's container.
+// settingsOf returns the program settings that the fix changes, or nil if the object's pod template lacks the diagnosed container.
 func (x *routing) settingsOf(o *managedObject) (all []setting) {
 	container := x.subject.Container
 	if containers := o.template.Spec.Containers; container == "" && len(containers) == 1 {
@@ -121,23 +122,23 @@ func (c *releaseChange) isManagedByHelm() bool { return c.object.Manager.Tool ==
 
 // pasteInstruction returns the sentence that tells the user where to put the values YAML. first is true for the release's first block of
 // YAML.
-func (x *routing) pasteInstruction(c *releaseChange, first bool) string {
+func (x *routing) pasteInstruction(release *releaseChange, first bool) string {
 	own, printed := "your own values file", " (-o values prints it)"
 	if len(x.releases()) > 1 {
-		own, printed = own+" for release "+check.Truncate(cmp.Or(c.object.releaseID().String(), "RELEASE"), 120), ""
+		own, printed = own+" for release "+check.Truncate(cmp.Or(release.object.releaseID().String(), "RELEASE"), 120), ""
 	}
 	switch {
-	case !c.isManagedByHelm():
-		return "Merge this into " + c.valuesLocation() + ":"
-	case c.upgradeMayRevertEdits():
+	case !release.isManagedByHelm():
+		return "Merge this into " + release.valuesLocation() + ":"
+	case release.upgradeMayRevertEdits():
 		return "Add this to " + own + ":"
 	case first:
-		return "Add this to " + own + ", so that it lasts. To apply it now, also save it as " + c.file + printed + ":"
+		return "Add this to " + own + ", so that it lasts. To apply it now, also save it as " + release.file + printed + ":"
 	}
-	return "Merge this into " + c.file + ":"
+	return "Merge this into " + release.file + ":"
 }
 
-// findKeyInstruction explains why the key in the chart's values is unknown and how to find it, with a command if there is one.
+// findKeyInstruction returns text that explains why the key in the Helm values is unknown and how to find it, and a command if one helps.
 func (x *routing) findKeyInstruction(c *releaseChange) (string, change.Steps) {
 	o, why := c.object, ""
 	switch {
@@ -154,7 +155,7 @@ func (x *routing) findKeyInstruction(c *releaseChange) (string, change.Steps) {
 		why = "Its inline values do not have the key, and those in Git are not read."
 	}
 	argument := "-"
-	if names := x.valuesNames(o.releaseID()); !slices.Contains(names, "") {
+	if names := x.valuesFlagNames(o.releaseID()); !slices.Contains(names, "") {
 		argument = cmp.Or(cmp.Or(names...), "RELEASE") + "=-"
 	}
 	if !o.hasRelease() {
@@ -164,10 +165,10 @@ func (x *routing) findKeyInstruction(c *releaseChange) (string, change.Steps) {
 	return check.Sentences(why, "Print the Helm values to apply:"), change.HelmValues(release.Name, release.Namespace, x.rerunCommand().Flags("--values", argument))
 }
 
-// reportValues returns the release's keys, new values and undo as a report shows them.
+// reportValues converts the change of a Helm release to its form in a report: the keys, the new values and the values that undo them.
 func (c *releaseChange) reportValues() report.Values {
-	in := c.findInlineValues()
-	v := report.Values{Release: c.object.releaseName(), ReleaseID: c.object.releaseID(), Object: in.object, Field: in.field.String(), AppliedFrom: in.appliedFrom, Uncertain: c.uncertain,
+	inline := c.findInlineValues()
+	v := report.Values{Release: c.object.releaseName(), ReleaseID: c.object.releaseID(), Object: inline.object, Field: inline.field.String(), AppliedFrom: inline.appliedFrom, Uncertain: c.uncertain,
 		YAML: change.ValuesYAML(c.set), Undo: change.ValuesYAML(c.undo), Manual: c.manual}
 	for _, key := range c.keys {
 		if !slices.Contains(v.Keys, key.String()) {

@@ -7,10 +7,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Deliver is the last step that changes a fix, in a report and in a plan. It routes the fix to the place where it is not reverted, and
-// derives the undo from the resulting steps. It also returns the values of each release.
+// Deliver finalizes a fix for a report or plan. It moves the fix's edits to where they will not be reverted, such as Helm values or an
+// operator's resource, and derives the undo from the resulting steps. It also returns the values to change in each Helm release.
 func (r *Router) Deliver(subject report.Subject, remedy check.Remedy, undoer fix.Undoer) (check.Remedy, []report.Values) {
-	remedy, located := r.Route(subject, remedy)
+	remedy, releaseValues := r.Route(subject, remedy)
 	if remedy.Steps.Runnable() && remedy.Steps.Effect() == change.Deletes && !remedy.Cautions.Risky() {
 		remedy.Warn(report.CautionDataLoss, "This command deletes objects, with their status and logs.")
 	}
@@ -18,5 +18,5 @@ func (r *Router) Deliver(subject report.Subject, remedy check.Remedy, undoer fix
 	if undo, values := remedy.Undo, remedy.Values; undo != nil && values != nil {
 		undo.Values, undo.Condition = values.Undo, check.Sentences(undo.Condition, values.UndoCondition)
 	}
-	return remedy, located
+	return remedy, releaseValues
 }

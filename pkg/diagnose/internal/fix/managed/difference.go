@@ -50,8 +50,8 @@ func (d editParts) isSearchable() bool {
 	return len(d.resizes)+len(d.settings)+len(d.counts)+len(d.annotations) > 0
 }
 
-// splitEdit splits an edit of the object into its changes of resources, program settings, counts and pod annotations.
-func (o *managedObject) splitEdit(e change.Edit) (d editParts) {
+// splitEdit splits an edit of the object into its changes of resources, program settings, replica or PDB counts, and pod annotations.
+func (o *managedObject) splitEdit(e change.Edit) (parts editParts) {
 	var patch values.Tree
 	if e.Type == change.TypeJSON || json.Unmarshal(e.Patch, &patch) != nil {
 		return editParts{other: true}
@@ -64,13 +64,13 @@ func (o *managedObject) splitEdit(e change.Edit) (d editParts) {
 	_ = json.Unmarshal(e.Patch, &after) // a field of another type is left unset, and counts as other
 	for _, field := range slices.Sorted(maps.Keys(spec)) {
 		if old, isCount := o.counts()[values.Kind(field)]; !isCount {
-			d.other = true
+			parts.other = true
 		} else if changed := after.counts()[values.Kind(field)]; !equality.Semantic.DeepEqual(old, changed) {
-			d.counts = append(d.counts, countChange{values.Kind(field), old, changed})
+			parts.counts = append(parts.counts, countChange{values.Kind(field), old, changed})
 		}
 	}
-	d.other = d.other || !d.isSearchable()
-	return d
+	parts.other = parts.other || !parts.isSearchable()
+	return parts
 }
 
 // templateIn returns the part of a patch that changes a pod or a pod template, or nil.
@@ -92,7 +92,7 @@ func templateIn(o change.Object, patch values.Tree) values.Tree {
 
 // splitTemplatePatch applies a patch to a copy of the pod template, and returns the resources, program settings and annotations that it
 // changes.
-func (o *managedObject) splitTemplatePatch(patch values.Tree) (d editParts) {
+func (o *managedObject) splitTemplatePatch(patch values.Tree) (parts editParts) {
 	var after corev1.PodTemplateSpec
 	before, _ := json.Marshal(&o.template)
 	encoded, _ := json.Marshal(patch)
@@ -101,48 +101,50 @@ func (o *managedObject) splitTemplatePatch(patch values.Tree) (d editParts) {
 		return editParts{other: true}
 	}
 	if metadata, _ := patch["metadata"].(values.Tree); metadata != nil {
-		d.annotations, _ = metadata["annotations"].(values.Tree)
+		parts.annotations, _ = metadata["annotations"].(values.Tree)
 	}
 	for _, old := range slices.Concat(o.template.Spec.InitContainers, o.template.Spec.Containers) {
-		k := facts.ContainerIn(&after.Spec, old.Name)
-		if k == nil {
+		updated := facts.ContainerIn(&after.Spec, old.Name)
+		if updated == nil {
 			return editParts{other: true}
 		}
-		if !equality.Semantic.DeepEqual(old.Resources, k.Resources) {
-			d.resizes = append(d.resizes, containerResize{old.Name, old.Resources, k.Resources})
+		if !equality.Semantic.DeepEqual(old.Resources, updated.Resources) {
+			parts.resizes = append(parts.resizes, containerResize{old.Name, old.Resources, updated.Resources})
 		}
-		for _, variable := range k.Env {
+		for _, variable := range updated.Env {
 			if slices.ContainsFunc(old.Env, func(e corev1.EnvVar) bool { return equality.Semantic.DeepEqual(e, variable) }) {
 				continue
 			}
 			settings := changedSettings(old, variable)
-			d.settings, d.other = append(d.settings, settings...), d.other || len(settings) == 0
+			parts.settings, parts.other = append(parts.settings, settings...), parts.other || len(settings) == 0
 		}
-		k.Resources, k.Env = old.Resources, old.Env
+		updated.Resources, updated.Env = old.Resources, old.Env
 	}
-	d.other = d.other || !equality.Semantic.DeepEqual(o.template.Spec, after.Spec)
-	return d
+	parts.other = parts.other || !equality.Semantic.DeepEqual(o.template.Spec, after.Spec)
+	return parts
 }
 
-// changedSettings lists the settings that a variable gives new values. The old ones may be in another variable, which it overrides.
-func changedSettings(k corev1.Container, variable corev1.EnvVar) (changed []setting) {
+// changedSettings lists the program settings, such as -Xmx, whose values change if the container gets the environment variable.
+// The old values may come from another variable or an argument.
+func changedSettings(container corev1.Container, variable corev1.EnvVar) (changed []setting) {
 	for _, s := range values.SettingsOf(variable.Name, variable.Value) {
-		if old := currentSettingValue(k, variable.Name, s.Name); old != s.Value {
-			changed = append(changed, setting{container: k.Name, name: s.Name, old: old, new: s.Value, variable: variable.Name})
+		if old := currentSettingValue(container, variable.Name, s.Name); old != s.Value {
+			changed = append(changed, setting{container: container.Name, name: s.Name, old: old, new: s.Value, variable: variable.Name})
 		}
 	}
 	return changed
 }
 
-// currentSettingValue is a setting's value in a container's spec, "" if it has none. The named variable takes precedence.
-func currentSettingValue(k corev1.Container, variable, name string) (value string) {
+// currentSettingValue returns the value of the named program setting in a container's env, command or args, or "" if it is not set.
+// A value in the environment variable preferredVariable takes precedence.
+func currentSettingValue(container corev1.Container, preferredVariable, name string) (value string) {
 	var all, preferred []values.Setting
-	for _, e := range k.Env {
-		if all = append(all, values.SettingsOf(e.Name, e.Value)...); e.Name == variable {
+	for _, e := range container.Env {
+		if all = append(all, values.SettingsOf(e.Name, e.Value)...); e.Name == preferredVariable {
 			preferred = values.SettingsOf(e.Name, e.Value)
 		}
 	}
-	for _, s := range slices.Concat(all, values.SettingsOf("", strings.Join(slices.Concat(k.Command, k.Args), " ")), preferred) {
+	for _, s := range slices.Concat(all, values.SettingsOf("", strings.Join(slices.Concat(container.Command, container.Args), " ")), preferred) {
 		if s.Is(name) {
 			value = s.Value
 		}

@@ -25,8 +25,8 @@ func (o *managedObject) kubectlResourceFields(container string) (fields []string
 	return fields
 }
 
-// supersedeResourceEdits records that the new values replace kubectl's edits of a container's requests and limits, and whether they
-// conflict with them.
+// supersedeResourceEdits records that the new Helm values replace the requests and limits that kubectl set on the container. It flags a
+// conflict if the resize changes one of those fields.
 func (l *keyLocator) supersedeResourceEdits(r containerResize) {
 	for _, field := range l.object.kubectlResourceFields(r.container) {
 		side, name, _ := strings.Cut(field, ".")
@@ -34,37 +34,37 @@ func (l *keyLocator) supersedeResourceEdits(r containerResize) {
 		if side == "requests" {
 			old, changed = r.old.Requests, r.new.Requests
 		}
-		l.kept = append(l.kept, writers.Edit{Container: r.container, Field: field})
+		l.superseded = append(l.superseded, writers.Edit{Container: r.container, Field: field})
 		l.chart.conflicts = l.chart.conflicts || !old[corev1.ResourceName(name)].Equal(changed[corev1.ResourceName(name)])
 	}
 }
 
-// reportKubectlEdits warns of the kubectl edits that the fix replaces or that an upgrade may revert, and records those that the values
-// lack.
+// reportKubectlEdits warns about fields set with kubectl that the fix replaces or that a Helm upgrade may revert. It records the fields
+// that are missing from the Helm values.
 func (l *keyLocator) reportKubectlEdits() {
 	o := l.object
-	unkept := slices.DeleteFunc(slices.Clone(o.drift), func(e writers.Edit) bool { return slices.Contains(l.kept, e) || l.valuesIncludeEdit(e) })
-	if len(l.kept) > 0 {
-		l.remedy.Warn(report.CautionOverwrite, fmt.Sprintf("kubectl has set %s. The values of this fix replace that edit.", o.describeEdits(l.kept)))
+	notInValues := slices.DeleteFunc(slices.Clone(o.drift), func(e writers.Edit) bool { return slices.Contains(l.superseded, e) || l.valuesIncludeEdit(e) })
+	if len(l.superseded) > 0 {
+		l.remedy.Warn(report.CautionOverwrite, fmt.Sprintf("kubectl has set %s. The values of this fix replace that edit.", o.describeEdits(l.superseded)))
 	}
-	if len(unkept) > 0 {
-		l.chart.unkept = append(l.chart.unkept, o.describeEdits(unkept))
-		l.warnOfDrift(o, unkept)
+	if len(notInValues) > 0 {
+		l.chart.unkept = append(l.chart.unkept, o.describeEdits(notInValues))
+		l.warnOfDrift(o, notInValues)
 	}
 }
 
-// recordImageDrift records whether a container may run a different image than the values specify. A release revision has the running image only
-// if Helm owns that field.
+// recordImageDrift records whether a container may run a different image than the Helm values specify. The running image is in a release
+// revision only if Helm is a field manager of the image.
 func (l *keyLocator) recordImageDrift(container string, inValues values.Entry) {
 	o, image := l.object, writers.Edit{Container: container, Field: "image"}
-	k := facts.ContainerIn(&o.template.Spec, container)
-	if k == nil || slices.Contains(o.drift, image) {
+	spec := facts.ContainerIn(&o.template.Spec, container)
+	if spec == nil || slices.Contains(o.drift, image) {
 		return
 	}
 	owners := writers.ImageOwners(o.Applied.ManagedFields, container)
-	applied, patched := o.helmMethods()
+	applied, patched := o.helmApplyMethods()
 	takenFromHelm := len(owners) > 0 && (applied || patched)
-	switch differs := inValues.HasOtherTag(k.Image); {
+	switch differs := inValues.HasOtherTag(spec.Image); {
 	case slices.ContainsFunc(owners, isHelmFieldManager):
 		l.chart.otherImage = l.chart.otherImage || differs
 	case differs, takenFromHelm:
@@ -75,15 +75,15 @@ func (l *keyLocator) recordImageDrift(container string, inValues values.Entry) {
 // upgradeMayRevertEdits reports whether an upgrade with the release's values could revert a change that was made without Helm.
 func (c *releaseChange) upgradeMayRevertEdits() bool { return len(c.unkept)+len(c.running) > 0 }
 
-// valuesIncludeEdit reports whether the given values have what kubectl set, so that an upgrade neither conflicts with it nor reverts it.
+// valuesIncludeEdit reports whether the user's Helm values already contain a change made with kubectl, so that an upgrade keeps it.
 func (l *keyLocator) valuesIncludeEdit(e writers.Edit) bool {
 	o := l.object
 	switch {
 	case e.IsAmount():
 		target := o.searchTarget(e.Container)
 		m := l.chart.given.Resources(target)
-		k := facts.ContainerIn(&o.template.Spec, e.Container)
-		return k != nil && m.Sure && m.Entries[0].Equals(k.Resources)
+		container := facts.ContainerIn(&o.template.Spec, e.Container)
+		return container != nil && m.Sure && m.Entries[0].Equals(container.Resources)
 	case e == writers.Edit{Field: string(values.Replicas)} && o.Spec.Replicas != nil:
 		return l.chart.given.Field(o.searchTarget(""), values.Replicas, o.Spec.Replicas.String()).Sure
 	}
@@ -96,7 +96,7 @@ func (x *routing) warnOfDrift(o *managedObject, edits []writers.Edit) {
 		return
 	}
 	outcome := "the next apply reverts that or fails with a conflict"
-	switch applied, patched := o.helmMethods(); {
+	switch applied, patched := o.helmApplyMethods(); {
 	case o.Manager.SyncsManifests():
 		outcome = "the next sync reverts that"
 	case o.Manager.Tool != facts.Helm:
@@ -110,10 +110,10 @@ func (x *routing) warnOfDrift(o *managedObject, edits []writers.Edit) {
 	x.remedy.Warn(report.CautionOverwrite, fmt.Sprintf("kubectl has set %s. If the source has another value, %s.", o.describeEdits(edits), outcome))
 }
 
-// upgradeByHand is the manual step that replaces an upgrade command which would conflict with a kubectl edit, or revert it.
-func (c *releaseChange) upgradeByHand() change.Steps {
+// manualUpgradeStep returns the manual step to use instead of a helm upgrade command that would revert or conflict with a kubectl edit.
+func (c *releaseChange) manualUpgradeStep() change.Steps {
 	upgrade := "Then upgrade the release as you usually do."
-	if applied, patched := c.object.helmMethods(); applied && !patched && c.conflicts {
+	if applied, patched := c.object.helmApplyMethods(); applied && !patched && c.conflicts {
 		upgrade = "Then upgrade the release as you usually do, with " + forceConflicts + "."
 	}
 	var edited, running string
@@ -131,10 +131,10 @@ func (o *managedObject) describeEdits(edits []writers.Edit) string {
 	const mostNamed = 4
 	var names []string
 	for _, e := range edits[:min(len(edits), mostNamed)] {
-		name, k := check.Truncate(e.Field, 80), facts.ContainerIn(&o.template.Spec, e.Container)
+		name, container := check.Truncate(e.Field, 80), facts.ContainerIn(&o.template.Spec, e.Container)
 		switch {
-		case e.Field == "image" && k != nil:
-			name += " " + check.Truncate(k.Image, 200)
+		case e.Field == "image" && container != nil:
+			name += " " + check.Truncate(container.Image, 200)
 		case e.Field == string(values.Replicas) && o.Generator == nil && o.Spec.Replicas != nil:
 			name += " " + o.Spec.Replicas.String()
 		}

@@ -26,10 +26,10 @@ type keyLocator struct {
 
 	set, undo values.Tree
 	manual    []string
-	// kept are the kubectl edits that the values in set supersede.
-	kept []writers.Edit
-	// unfound is set if a part needs the release's values, which were not given.
-	unfound bool
+	// superseded are the kubectl edits that the values in set replace.
+	superseded []writers.Edit
+	// needsValues is set if a part needs the release's values, which were not given.
+	needsValues bool
 }
 
 func (l *keyLocator) addManualStep(format string, args ...any) {
@@ -41,8 +41,8 @@ func (l *keyLocator) setValue(key values.Path, value, old any) {
 	l.set, l.undo = values.Merge(l.set, key.Nest(value)), values.Merge(key.Nest(old), l.undo)
 }
 
-// findKey runs find on the inline values, which override all others, and then on those from --values. Inline values lack the chart's
-// defaults, so only a key with the current value counts there. searched is false if it needs --values and there are none.
+// findKey searches the inline Helm values, which take precedence, and then those from --values. Inline values lack the chart's defaults,
+// so only a key with the current value matches there. searched is false if --values is needed but was not given.
 func (l *keyLocator) findKey(find func(values.Outline) values.Match) (_ values.Match, searched bool) {
 	if charts := l.object.Charts; len(charts) == 1 { // of several, equal amounts do not show which one renders the object
 		if m := find(charts[0].Outline); m.Sure && m.Entries[0].HasValue() {
@@ -50,12 +50,13 @@ func (l *keyLocator) findKey(find func(values.Outline) values.Match) (_ values.M
 			return m, true
 		}
 	}
-	l.unfound = l.unfound || !l.chart.hasGiven
+	l.needsValues = l.needsValues || !l.chart.hasGiven
 	return find(l.chart.given), l.chart.hasGiven
 }
 
-// recordMatch records the keys of a match and reports whether it is certain. If not, it adds a manual step. what names the searched field.
-func (l *keyLocator) recordMatch(m values.Match, what string) bool {
+// recordMatch records the Helm values keys that may set the named field, and reports whether the match is certain. If it is not,
+// recordMatch adds a manual step.
+func (l *keyLocator) recordMatch(m values.Match, field string) bool {
 	for _, e := range m.Entries {
 		l.chart.keys = append(l.chart.keys, e.Path)
 	}
@@ -63,12 +64,12 @@ func (l *keyLocator) recordMatch(m values.Match, what string) bool {
 	case m.Sure:
 		return true
 	case len(m.Entries) == 0:
-		l.addManualStep("No key in the given values sets %s. Check that they are from helm get values --all of this release; if so, the chart or a post-renderer has to change.", what)
+		l.addManualStep("No key in the given values sets %s. Check that they are from helm get values --all of this release; if so, the chart or a post-renderer has to change.", field)
 		return false
 	case len(m.Entries) == 1:
-		l.addManualStep("%s may set %s, but the values do not show it. Check with helm template before you change it.", "Key "+m.Keys()[0], what)
+		l.addManualStep("%s may set %s, but the values do not show it. Check with helm template before you change it.", "Key "+m.Keys()[0], field)
 	default:
-		l.addManualStep("One of the keys %s sets %s. Check with helm template which one, then change it.", strings.Join(m.Keys(), " or "), what)
+		l.addManualStep("One of the keys %s sets %s. Check with helm template which one, then change it.", strings.Join(m.Keys(), " or "), field)
 	}
 	l.chart.uncertain = true
 	return false
@@ -117,7 +118,7 @@ func (l *keyLocator) setResources(r containerResize) {
 // routeToPostRenderer adds a manual step and returns true if a post-renderer patch of the HelmRelease sets the resources, so that no value
 // can change them. For a patch with a selector, which may not match, it only warns.
 func (l *keyLocator) routeToPostRenderer(target values.Target, r containerResize) bool {
-	patch := l.object.PostRenderer(target)
+	patch := l.object.PostRendererPatch(target)
 	if patch == nil {
 		return false
 	}
@@ -141,7 +142,7 @@ func (l *keyLocator) sharingWorkloads(container string) string {
 		if w.Object != l.object.Object {
 			continue
 		}
-		for _, other := range l.sources().Sharers(l.snap, &w, container) {
+		for _, other := range l.sources().ContainersSharingValuesKey(l.snap, &w, container) {
 			titles = append(titles, other.Title())
 		}
 	}
@@ -158,7 +159,7 @@ func lowersLimit(r containerResize) bool {
 	return false
 }
 
-// wholeValueInstruction is the instruction for a value that a values file must replace as a whole, but that the snapshot has only in part.
+// wholeValueInstruction tells the user how to edit a Helm value that must be replaced as a whole, but that the snapshot has only in part.
 func (l *keyLocator) wholeValueInstruction(key values.Path, edit string) string {
 	if !l.chart.isManagedByHelm() {
 		return fmt.Sprintf("In %s of %s, %s and keep the rest.", key.Whole(), l.chart.valuesLocation(), edit)
@@ -166,42 +167,44 @@ func (l *keyLocator) wholeValueInstruction(key values.Path, edit string) string 
 	return fmt.Sprintf("Copy all of %s from %s to %s, and %s.", key.Whole(), l.chart.valuesLocation(), l.chart.file, edit)
 }
 
-// setCounts writes replica counts or PodDisruptionBudget bounds, but only if the chart has a key for each: a budget must not get both bounds.
-func (l *keyLocator) setCounts(all []countChange) {
-	i := slices.IndexFunc(all, func(c countChange) bool { return c.old != nil })
+// setCounts writes replica counts or PodDisruptionBudget bounds to the Helm values. If the chart lacks a key for any of them, it adds a
+// manual step instead, because a budget must not end up with both minAvailable and maxUnavailable.
+func (l *keyLocator) setCounts(changes []countChange) {
+	i := slices.IndexFunc(changes, func(c countChange) bool { return c.old != nil })
 	if i < 0 {
-		if len(all) > 0 {
-			l.addManualStep("Set %s under the chart's key for it, in %s.", all[0].kind, l.chart.valuesLocation())
+		if len(changes) > 0 {
+			l.addManualStep("Set %s under the chart's key for it, in %s.", changes[0].kind, l.chart.valuesLocation())
 		}
 		return
 	}
 	m, searched := l.findKey(func(o values.Outline) values.Match {
-		return o.Field(l.object.searchTarget(""), all[i].kind, all[i].old.String())
+		return o.Field(l.object.searchTarget(""), changes[i].kind, changes[i].old.String())
 	})
-	if !searched || !l.recordMatch(m, fmt.Sprintf("%s of %s %s", all[i].kind, l.object.Kind, l.object.Name)) {
+	if !searched || !l.recordMatch(m, fmt.Sprintf("%s of %s %s", changes[i].kind, l.object.Kind, l.object.Name)) {
 		return
 	}
 	found := m.Entries[0].Path
 	keyOf := func(c countChange) values.Path {
-		if c == all[i] {
+		if c == changes[i] {
 			return found
 		}
 		return found[:len(found)-1].Child(string(c.kind))
 	}
-	if found.InList() || m.Entries[0].Parameter || slices.ContainsFunc(all, func(c countChange) bool { return c != all[i] && !l.chart.given.Has(keyOf(c)) }) {
+	if found.InList() || m.Entries[0].Parameter || slices.ContainsFunc(changes, func(c countChange) bool { return c != changes[i] && !l.chart.given.Has(keyOf(c)) }) {
 		l.chart.uncertain = true
 		l.addManualStep("Change %s in %s. The values do not show that the chart accepts the new form.", found, l.chart.valuesLocation())
 		return
 	}
-	for _, c := range all {
-		l.setValue(keyOf(c), orNull(c.new), orNull(c.old))
+	for _, c := range changes {
+		l.setValue(keyOf(c), valueOrNil(c.new), valueOrNil(c.old))
 		if e := (writers.Edit{Field: string(c.kind)}); slices.Contains(l.object.drift, e) {
-			l.kept, l.chart.conflicts = append(l.kept, e), true
+			l.superseded, l.chart.conflicts = append(l.superseded, e), true
 		}
 	}
 }
 
-func orNull(v *intstr.IntOrString) any {
+// valueOrNil returns *v, or an untyped nil, which becomes a null in Helm values.
+func valueOrNil(v *intstr.IntOrString) any {
 	if v == nil {
 		return nil
 	}
@@ -234,33 +237,33 @@ func (l *keyLocator) setPodAnnotations(changed map[string]any) {
 	}
 }
 
-// setProgramSettings changes each setting at the key in the Helm values that has its current value, or adds a manual step. It reports
-// whether all are left to the chart, which computes them.
-func (l *keyLocator) setProgramSettings(all []setting) (computed bool) {
+// setProgramSettings changes each program setting at the Helm values key that holds its current value, or adds a manual step. It reports
+// whether the chart computes every setting itself, so that there is nothing to change.
+func (l *keyLocator) setProgramSettings(settings []setting) (computed bool) {
 	edited := map[string]values.Entry{} // by key, because one text can hold several settings
-	var left []setting
+	var leftToChart []setting
 	var byHand []manualReplacement
-	for _, s := range all {
+	for _, s := range settings {
 		if s.old == "" {
-			l.addSettingByHand(s)
+			l.addManualSettingStep(s)
 			continue
 		}
 		target := l.object.searchTarget(s.container)
 		m, searched := l.findKey(func(o values.Outline) values.Match { return o.Setting(target, s.name, s.old) })
 		switch {
 		case !searched:
-			l.recordSettingPlace(s, l.chart.valuesLocation())
+			l.recordSettingLocation(s, l.chart.valuesLocation())
 		case len(m.Entries) == 0 && !l.isSetByChart(s):
-			l.addSettingByHand(s)
+			l.addManualSettingStep(s)
 		case len(m.Entries) == 0 && l.resizes:
-			left = append(left, s)
+			leftToChart = append(leftToChart, s)
 		case len(m.Entries) == 0:
-			l.recordSettingPlace(s, l.chart.valuesLocation())
+			l.recordSettingLocation(s, l.chart.valuesLocation())
 			l.addManualStep("No key holds %s, so the chart computes it. Its documentation says how to set it to %s.", values.Setting{Name: s.name, Value: s.old}, s.new)
 		case l.recordMatch(m, s.name):
 			byHand = l.changeSetting(s, m.Entries[0], edited, byHand)
 		default:
-			l.recordSettingPlace(s, "")
+			l.recordSettingLocation(s, "")
 		}
 	}
 	for _, r := range byHand {
@@ -270,28 +273,28 @@ func (l *keyLocator) setProgramSettings(all []setting) (computed bool) {
 			l.addManualStep("%s", l.wholeValueInstruction(r.Path, edit))
 		}
 	}
-	for _, s := range slices.Backward(left) {
+	for _, s := range slices.Backward(leftToChart) {
 		l.remedy.Warn(report.CautionPrecondition, fmt.Sprintf("%s is not in the values, so the chart computes it. If it is still %s after the upgrade, see the chart's documentation.", s.name, s.old))
 		if s.variable == "" {
 			l.remedy.Settings = slices.Delete(l.remedy.Settings, s.index, s.index+1)
 		}
 	}
-	return len(left) == len(all)
+	return len(leftToChart) == len(settings)
 }
 
-// isSetByChart reports whether the present value is in what the chart rendered, and not the image's or the program's default.
+// isSetByChart reports whether the setting's current value comes from the rendered chart, and not from the image or a program default.
 func (l *keyLocator) isSetByChart(s setting) bool {
 	if s.variable == "" && l.remedy.Settings[s.index].Source == "configMap" {
 		return true
 	}
-	k := facts.ContainerIn(&l.object.template.Spec, s.container)
-	return k != nil && currentSettingValue(*k, s.variable, s.name) == s.old
+	container := facts.ContainerIn(&l.object.template.Spec, s.container)
+	return container != nil && currentSettingValue(*container, s.variable, s.name) == s.old
 }
 
-// addSettingByHand tells the user to add a setting that the values lack. This is manual because charts name their list of variables
-// differently, and replace it whole.
-func (l *keyLocator) addSettingByHand(s setting) {
-	if l.recordSettingPlace(s, l.chart.valuesLocation()); s.variable != "" {
+// addManualSettingStep tells the user to add a setting that the Helm values lack. This cannot be automated, because the key for
+// environment variables differs between charts, and Helm replaces a list as a whole.
+func (l *keyLocator) addManualSettingStep(s setting) {
+	if l.recordSettingLocation(s, l.chart.valuesLocation()); s.variable != "" {
 		l.addManualStep("Add %s to the variables of container %s in %s, under the chart's key for them.", l.formatEnvSetting(s), s.container, l.chart.valuesLocation())
 	}
 }
@@ -304,29 +307,31 @@ func (l *keyLocator) formatEnvSetting(s setting) string {
 	return values.Setting{Name: s.name, Value: s.new}.String() + " in " + s.variable
 }
 
-// recordSettingPlace records where the user must change a setting. where is "" if another step covers it.
-func (l *keyLocator) recordSettingPlace(s setting, where string) {
+// recordSettingLocation records in the remedy where the user must change a setting that is not in an environment variable. An empty where
+// means that a step already covers the setting.
+func (l *keyLocator) recordSettingLocation(s setting, where string) {
 	if s.variable != "" {
 		return
 	}
-	own := &l.remedy.Settings[s.index]
-	if own.InStep = where == ""; !own.InStep {
-		addSourceToSetting(own, where)
+	reported := &l.remedy.Settings[s.index]
+	if reported.InStep = where == ""; !reported.InStep {
+		addSourceToSetting(reported, where)
 	}
 }
 
-// manualReplacement is what the user replaces in one value.
+// manualReplacement lists the text replacements that the user must make in one Helm value.
 type manualReplacement struct {
 	values.Entry
 	texts []string
 }
 
-// changeSetting writes the value with the new setting or, if that is not possible, adds it to the manual replacements.
+// changeSetting replaces a program setting within the Helm value e, and records the result in edited. If only part of the value is known,
+// it adds the replacement to byHand instead. It returns the updated byHand.
 func (l *keyLocator) changeSetting(s setting, e values.Entry, edited map[string]values.Entry, byHand []manualReplacement) []manualReplacement {
-	l.recordSettingPlace(s, "")
+	l.recordSettingLocation(s, "")
 	old, _ := e.Holds(s.name, s.old)
-	current, again := edited[e.Path.String()]
-	if !again {
+	current, alreadyEdited := edited[e.Path.String()]
+	if !alreadyEdited {
 		current = e
 	}
 	if changed, whole := current.With(old, s.new); whole {

@@ -47,7 +47,8 @@ func (f objectFields) counts() map[values.Kind]*intstr.IntOrString {
 	}
 }
 
-func (r *Router) podOf(subject report.Subject) *facts.Pod {
+// subjectPod returns the pod that the subject names, or nil if the subject is not a pod in the snapshot.
+func (r *Router) subjectPod(subject report.Subject) *facts.Pod {
 	if subject.Kind != "Pod" {
 		return nil
 	}
@@ -59,12 +60,12 @@ func (r *Router) podFacts(pod *corev1.Pod) *facts.Pod {
 	if pod == nil {
 		return nil
 	}
-	return facts.NewUnreadPod(&facts.Node{Snap: r.snap}, pod)
+	return facts.NewPodWithoutCgroups(&facts.Node{Snap: r.snap}, pod)
 }
 
-// objectOf loads the object that a step edits if the edit must be made in its source, such as a chart or Git, and returns nil otherwise.
-// subject is the report's pod, if it has one.
-func (r *Router) objectOf(step change.Step, subject *facts.Pod) *managedObject {
+// objectToRoute returns the object that a step edits if the edit must be made in the object's source, such as a chart or Git. Otherwise
+// it returns nil. subject is the pod that the report is about, or nil.
+func (r *Router) objectToRoute(step change.Step, subject *facts.Pod) *managedObject {
 	if !step.InSource || len(step.Edits) == 0 {
 		return nil
 	}
@@ -110,7 +111,7 @@ func templateFromPod(pod *facts.Pod) corev1.PodTemplateSpec {
 	t := corev1.PodTemplateSpec{ObjectMeta: pod.Object.ObjectMeta, Spec: *pod.Object.Spec.DeepCopy()}
 	for _, name := range facts.ContainerNames(pod.Object) {
 		r := facts.ResourcesIn(&t.Spec, name)
-		for resource := range facts.Merged(r.Requests, r.Limits) {
+		for resource := range facts.MergeResourceLists(r.Requests, r.Limits) {
 			if pod.DefaultLimit(name, resource) {
 				delete(r.Limits, resource)
 			}
@@ -134,7 +135,7 @@ func (o *managedObject) releaseID() report.ReleaseID {
 	return id
 }
 
-// title names the object that the tool applies: the generator if it was read, else the object itself.
+// title returns the kind and name of the custom resource that generates the object, if it was read, or else those of the object itself.
 func (o *managedObject) title() string {
 	if o.Generator != nil && o.Generator.Unread == "" {
 		return facts.KindAndName(o.Generator.Object.Kind, o.Generator.Object.Name)
@@ -142,7 +143,7 @@ func (o *managedObject) title() string {
 	return facts.KindAndName(o.Kind, o.Name)
 }
 
-// searchTarget describes a container, or the whole object if container is "", for a search in chart values.
+// searchTarget returns the criteria by which to find a container's keys in Helm values, or the whole object's keys if container is "".
 func (o *managedObject) searchTarget(container string) values.Target {
 	labels := o.Labels
 	t := values.Target{Kind: o.Kind, Name: o.Name, Release: cmp.Or(labels["app.kubernetes.io/instance"], o.releaseName()), Labels: labels, Container: container}

@@ -16,14 +16,14 @@ import (
 
 const unknownField = "Make the change in %s. Its field is not known, because %s."
 
-// hasUnreadOperator reports whether the object comes from a custom resource that the data do not include.
+// hasUnreadOperator reports whether the object is generated from an operator's custom resource that is not in the snapshot.
 func (o *managedObject) hasUnreadOperator() bool {
 	return o.Generator == nil && o.Manager.Owner != nil && !o.Manager.OwnerIsGenerated()
 }
 
-// routeToOperator moves an edit of resources to a field of the operator's custom resource. It has a command only if no tool manages that
-// resource.
-func (x *routing) routeToOperator(step change.Step, o *managedObject, d editParts) change.Steps {
+// routeToOperator redirects a change of requests and limits to the matching field of the operator's custom resource. The steps include a
+// patch command only if no tool, such as Argo CD, manages that custom resource.
+func (x *routing) routeToOperator(step change.Step, o *managedObject, edit editParts) change.Steps {
 	owner := o.Generator
 	title := facts.KindAndName(owner.Object.Kind, owner.Object.Name)
 	manual := func(format string, args ...any) change.Steps {
@@ -36,40 +36,40 @@ func (x *routing) routeToOperator(step change.Step, o *managedObject, d editPart
 	if o.Manager.Owner != nil { // its own owner was not read
 		return manual("Make the change in %s.", o.Manager.Source(title))
 	}
-	if len(d.resizes) != 1 || len(owner.Parts) != 1 {
+	if len(edit.resizes) != 1 || len(owner.Parts) != 1 {
 		return manual("Make the change in the spec of %s.", title)
 	}
-	r, part := d.resizes[0], owner.Parts[0]
-	target := o.searchTarget(r.container)
+	resize, part := edit.resizes[0], owner.Parts[0]
+	target := o.searchTarget(resize.container)
 	target.InOwner = true
-	m := part.Outline.Resources(target)
-	found := report.Values{Object: &owner.Object, Uncertain: !m.Sure}
-	for _, e := range m.Entries {
+	match := part.Outline.Resources(target)
+	found := report.Values{Object: &owner.Object, Uncertain: !match.Sure}
+	for _, e := range match.Entries {
 		found.Keys = append(found.Keys, part.Field.Child(e.Path...).String())
 	}
-	if len(m.Entries) == 0 {
-		return manual("No field of %s sets the resources of container %s. See the operator's documentation.", title, r.container)
+	if len(match.Entries) == 0 {
+		return manual("No field of %s sets the resources of container %s. See the operator's documentation.", title, resize.container)
 	}
-	if x.remedy.Values = &found; !m.Sure {
-		return manual("Check whether %s of %s sets the resources of container %s, then change it.", strings.Join(found.Keys, " or "), title, r.container)
+	if x.remedy.Values = &found; !match.Sure {
+		return manual("Check whether %s of %s sets the resources of container %s, then change it.", strings.Join(found.Keys, " or "), title, resize.container)
 	}
-	if len(m.Shared) > 0 {
-		shared := fmt.Sprintf("%s also sets the resources of %s %s.", found.Keys[0], check.Noun(len(m.Shared), "container"), check.Join(m.Shared))
-		if lowersLimit(r) {
+	if len(match.Shared) > 0 {
+		shared := fmt.Sprintf("%s also sets the resources of %s %s.", found.Keys[0], check.Noun(len(match.Shared), "container"), check.Join(match.Shared))
+		if lowersLimit(resize) {
 			return manual("%s Lower it in %s only if that needs no more.", shared, title)
 		}
 		x.remedy.Warn(report.CautionSideEffect, shared)
 	}
 	x.remedy.Changes = fix.Changes(x.snap, x.subject, x.remedy) // the container's fields, which read better than the resource's
-	field := part.Field.Child(m.Entries[0].Path...)
-	steps, undo := patchResourcesAt(owner.Object, field, r.old, r.new), patchResourcesAt(owner.Object, field, r.new, m.Entries[0].Block())
+	field := part.Field.Child(match.Entries[0].Path...)
+	steps, undo := patchResourcesAt(owner.Object, field, resize.old, resize.new), patchResourcesAt(owner.Object, field, resize.new, match.Entries[0].Block())
 	if o.Manager.Known() {
 		steps = x.routeToOperatorSource(o, steps.InSource().UndoneBy(undo.Manual()), field, title)
 	} else {
 		steps = steps.UndoneBy(undo)
 		x.remedy.Summary = check.Sentences(x.remedy.Summary, "Its field is "+field.String()+".")
 	}
-	if len(d.settings)+len(d.annotations) > 0 || d.other {
+	if len(edit.settings)+len(edit.annotations) > 0 || edit.other {
 		steps = change.ByHand("Make the other changes in the spec of " + title + ".").Then(steps)
 	}
 	return steps

@@ -21,7 +21,7 @@ type inlineValues struct {
 	cautions    report.Cautions
 }
 
-// inlineField is the field of the Application or HelmRelease that takes the change, nil if it is not known.
+// inlineField returns the path of the inline Helm values in the Application or HelmRelease, or nil if it is not known.
 func (c *releaseChange) inlineField() values.Path {
 	switch o := c.object; {
 	case c.field != nil:
@@ -38,29 +38,29 @@ func (c *releaseChange) inlineField() values.Path {
 // something reverts an edit there.
 func (c *releaseChange) findInlineValues() inlineValues {
 	o := c.object
-	in := inlineValues{title: o.Manager.Release(), field: c.inlineField()}
+	inline := inlineValues{title: o.Manager.Release(), field: c.inlineField()}
 	if o.DeployerWasRead() {
-		in.object = &o.Deployer.Object
+		inline.object = &o.Deployer.Object
 	}
-	if in.field == nil || o.Parent == nil {
-		return in
+	if inline.field == nil || o.Parent == nil {
+		return inline
 	}
-	in.appliedFrom = o.Parent.EditLocation()
+	inline.appliedFrom = o.Parent.EditLocation()
 	if owner := facts.CustomResourceOwner(&o.Deployer.Metadata); owner != nil && owner.Kind == "ApplicationSet" {
-		in.object = &change.Object{APIVersion: owner.APIVersion, Kind: owner.Kind, Namespace: o.Deployer.Object.Namespace, Name: owner.Name}
-		in.title, in.field = facts.KindAndName(owner.Kind, owner.Name), values.Path{"spec", "template"}.Child(in.field...)
-		in.cautions = report.Warn(report.CautionSideEffect, fmt.Sprintf("%s reverts an edit of the Application. Its template also serves its other Applications.", in.title))
-		if in.appliedFrom == in.title {
-			in.appliedFrom = ""
-			return in
+		inline.object = &change.Object{APIVersion: owner.APIVersion, Kind: owner.Kind, Namespace: o.Deployer.Object.Namespace, Name: owner.Name}
+		inline.title, inline.field = facts.KindAndName(owner.Kind, owner.Name), values.Path{"spec", "template"}.Child(inline.field...)
+		inline.cautions = report.Warn(report.CautionSideEffect, fmt.Sprintf("%s reverts an edit of the Application. Its template also serves its other Applications.", inline.title))
+		if inline.appliedFrom == inline.title {
+			inline.appliedFrom = ""
+			return inline
 		}
 	}
-	reverted := fmt.Sprintf("An edit of %s in the cluster is reverted.", in.title)
+	reverted := fmt.Sprintf("An edit of %s in the cluster is reverted.", inline.title)
 	if o.Parent.Manager.SyncsManifests() {
-		reverted = fmt.Sprintf("Change %s in Git, or the next sync reverts it.", in.title)
+		reverted = fmt.Sprintf("Change %s in Git, or the next sync reverts it.", inline.title)
 	}
-	in.cautions = in.cautions.Warn(report.CautionReverted, reverted)
-	return in
+	inline.cautions = inline.cautions.Warn(report.CautionReverted, reverted)
+	return inline
 }
 
 // valuesLocation describes where the user changes the release's values, such as a field of a HelmRelease or a file in Git.
@@ -78,8 +78,8 @@ func (c *releaseChange) valuesLocation() string {
 	return "the values of " + c.object.Manager.Release()
 }
 
-// extractTargetPathKeys replaces the new values that a HelmRelease takes from a targetPath of valuesFrom with manual steps, because they
-// would have no effect in the YAML.
+// extractTargetPathKeys removes from the new Helm values each key that a Flux HelmRelease sets through a targetPath in valuesFrom, and
+// adds a manual step for it. A targetPath overrides spec.values, so the new value would have no effect there.
 func (l *keyLocator) extractTargetPathKeys() {
 	if l.object.Deployer == nil {
 		return

@@ -17,7 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// Router routes the fixes of one report.
+// Router redirects the fixes of one report to the sources of their objects, such as Helm values or a manifest in Git.
 type Router struct {
 	snap    *snapshot.Snapshot
 	sources func() facts.Sources
@@ -25,13 +25,13 @@ type Router struct {
 	releases func() map[report.ReleaseID]bool
 }
 
-// NewRouter returns a Router for one report. all are the steps of all its fixes. The snapshot may be nil.
-func NewRouter(s *snapshot.Snapshot, all change.Steps) *Router {
+// NewRouter returns a Router for one report, given the steps of all the report's fixes. The snapshot may be nil.
+func NewRouter(s *snapshot.Snapshot, allSteps change.Steps) *Router {
 	r := &Router{snap: s, sources: sync.OnceValue(func() facts.Sources { return facts.ReadSources(s) })}
 	r.releases = sync.OnceValue(func() map[report.ReleaseID]bool {
 		releases := map[report.ReleaseID]bool{}
-		for _, step := range all {
-			if o := r.objectOf(step, nil); o != nil && o.FromChart() {
+		for _, step := range allSteps {
+			if o := r.objectToRoute(step, nil); o != nil && o.FromChart() {
 				releases[o.releaseID()] = true
 			}
 		}
@@ -51,8 +51,8 @@ type routing struct {
 	editsPods bool
 }
 
-// Route replaces the steps of a remedy that belong in a source with the key to change there, and the commands that apply it. It returns the
-// values of each release. If there is only one release, it also stores them in the remedy.
+// Route rewrites a remedy so that managed objects are changed at their source, such as Helm values, and adds the commands that apply the
+// change. It also returns the new values of each Helm release. If there is only one release, the remedy contains its values too.
 func (r *Router) Route(subject report.Subject, remedy check.Remedy) (check.Remedy, []report.Values) {
 	inSource := slices.ContainsFunc(remedy.Steps, func(s change.Step) bool { return s.InSource })
 	hasSource := inSource || len(remedy.Settings) > 0
@@ -61,14 +61,14 @@ func (r *Router) Route(subject report.Subject, remedy check.Remedy) (check.Remed
 	}
 	remedy.Settings, remedy.Routed = slices.Clone(remedy.Settings), true
 	x := &routing{Router: r, subject: subject, remedy: remedy}
-	pod := r.podOf(subject)
+	pod := r.subjectPod(subject)
 	// The steps will name the values. A plan keeps the warning, because its screen shows no steps.
 	if subject.Kind != "" && r.editsOnlyValues(remedy.Steps, pod) {
 		x.remedy.Cautions = slices.DeleteFunc(slices.Clone(remedy.Cautions), func(c report.Caution) bool { return c.Kind == report.CautionReverted })
 	}
 	var steps change.Steps
 	for _, step := range remedy.Steps {
-		steps = steps.Then(x.routeStep(step, r.objectOf(step, pod)))
+		steps = steps.Then(x.routeStep(step, r.objectToRoute(step, pod)))
 		for _, c := range x.charts {
 			if c.touched {
 				c.touched, c.end = false, len(steps)
@@ -110,7 +110,7 @@ func (r *Router) Route(subject report.Subject, remedy check.Remedy) (check.Remed
 // editsOnlyValues reports whether every edit of a managed object is made in the values of a Helm release.
 func (r *Router) editsOnlyValues(steps change.Steps, pod *facts.Pod) (found bool) {
 	for _, step := range steps {
-		switch o := r.objectOf(step, pod); {
+		switch o := r.objectToRoute(step, pod); {
 		case o != nil && o.FromChart() && o.Manager.Tool == facts.Helm:
 			found = true
 		case step.InSource, len(step.Edits) > 0 && r.loadObject(step.Edits[0].Object, pod).Manager.Known():
@@ -150,7 +150,8 @@ func manifestLocation(m facts.Manager, o change.Object) string {
 	return "the manifest of " + o.Kind + " " + o.Name + " that " + m.Tool + " applies; -o patch prints it as a Kustomize patch"
 }
 
-// routeSettings redirects the remedy's program settings to the source of the pod's workload. It returns steps only if that is a chart.
+// routeSettings redirects the remedy's program settings, such as a heap size, to the source of the pod's workload. It returns steps only
+// if that source is a Helm chart.
 func (x *routing) routeSettings(pod *facts.Pod) change.Steps {
 	target := change.Pod(pod.Object.Namespace, pod.Object.Name)
 	if w := pod.Workload(); w != nil {
@@ -161,15 +162,15 @@ func (x *routing) routeSettings(pod *facts.Pod) change.Steps {
 	case o.FromChart():
 		return x.routeToValues(change.Step{Effect: change.Modifies, Transient: true}, o, editParts{})
 	case o.Manager.Known():
-		x.addSourceToSettings(o.Source(target.Kind + " " + target.Name))
+		x.addSourceToSettings(o.DescribeSourceOfTruth(target.Kind + " " + target.Name))
 	}
 	return nil
 }
 
-// addSourceToSettings notes in each program setting of the remedy that it must be changed through place.
-func (x *routing) addSourceToSettings(place string) {
+// addSourceToSettings notes in each program setting of the remedy that it must be changed in source, such as a manifest in Git.
+func (x *routing) addSourceToSettings(source string) {
 	for i := range x.remedy.Settings {
-		addSourceToSetting(&x.remedy.Settings[i], place)
+		addSourceToSetting(&x.remedy.Settings[i], source)
 	}
 }
 
@@ -184,8 +185,8 @@ func addSourceToSetting(s *report.Setting, source string) {
 	s.Where = source
 }
 
-// valuesNames are the names that identify the release unambiguously in --values, the shortest first. "" means that no name is needed.
-func (r *Router) valuesNames(id report.ReleaseID) []string {
+// valuesFlagNames returns the names that identify the release unambiguously in --values, shortest first. "" means that no name is needed.
+func (r *Router) valuesFlagNames(id report.ReleaseID) []string {
 	alone, nameIsUnique := true, true
 	for other := range r.releases() {
 		if other != id {
@@ -204,7 +205,7 @@ func (r *Router) valuesNames(id report.ReleaseID) []string {
 
 // userValues returns the values that the user passed with --values for an object's release.
 func (x *routing) userValues(o *managedObject) (values.Outline, bool) {
-	for _, name := range slices.Backward(x.valuesNames(o.releaseID())) {
+	for _, name := range slices.Backward(x.valuesFlagNames(o.releaseID())) {
 		if outline, ok := x.sources().ValuesFor(name); ok {
 			return outline, true
 		}
@@ -214,7 +215,7 @@ func (x *routing) userValues(o *managedObject) (values.Outline, bool) {
 
 // rerunCommand returns the explain, verify or plan command that produced the remedy. A plan has no subject.
 func (x *routing) rerunCommand() change.Steps {
-	pod := x.podOf(x.subject)
+	pod := x.subjectPod(x.subject)
 	_, err := x.snap.File(workload.WatchFile)
 	kind, isWorkload := workload.Selectable(x.subject.Kind)
 	switch {

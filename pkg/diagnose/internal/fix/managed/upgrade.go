@@ -23,7 +23,7 @@ const (
 	forceConflicts = "--force-conflicts"
 )
 
-// helmRelease is the release as the helm command names it. Flux keeps it in the namespace of its HelmRelease by default.
+// helmRelease returns the release name and namespace to pass to helm. By default, Flux stores a release in its HelmRelease's namespace.
 func (o *managedObject) helmRelease() change.HelmRelease {
 	m, storage := o.Applied, ""
 	if o.Deployer != nil {
@@ -43,9 +43,9 @@ func (o *managedObject) hasRelease() bool {
 
 func isHelmFieldManager(manager string) bool { return strings.HasPrefix(manager, "helm") }
 
-// helmMethods reports whether managedFields show that Helm wrote the object by server-side apply, by client-side patch, or both. Only Helm
+// helmApplyMethods reports whether managedFields show that Helm wrote the object by server-side apply, by client-side patch, or both. Only Helm
 // 4 applies server-side.
-func (o *managedObject) helmMethods() (applied, patched bool) {
+func (o *managedObject) helmApplyMethods() (applied, patched bool) {
 	for _, e := range o.Applied.ManagedFields {
 		if isHelmFieldManager(e.Manager) {
 			applies := e.Operation == metav1.ManagedFieldsOperationApply
@@ -69,14 +69,14 @@ func (x *routing) upgradeSteps(c *releaseChange) change.Steps {
 		if len(c.running) > 0 {
 			x.remedy.Warn(report.CautionOverwrite, "The values may lack "+check.Join(c.running)+". An upgrade without it replaces the image or fails with a conflict.")
 		}
-		return c.upgradeByHand()
+		return c.manualUpgradeStep()
 	}
-	release, fill := c.object.helmRelease(), []string{"CHART with the chart that you installed"}
+	release, placeholders := c.object.helmRelease(), []string{"CHART with the chart that you installed"}
 	if release.Version = c.chartVersion(); release.Version == "" {
-		fill = append(fill, "INSTALLED with its version in helm list")
+		placeholders = append(placeholders, "INSTALLED with its version in helm list")
 	}
 	if c.otherImage {
-		release.Revision, fill = "REVISION", append(fill, "REVISION with the one in helm history that runs")
+		release.Revision, placeholders = "REVISION", append(placeholders, "REVISION with the one in helm history that runs")
 		x.remedy.Warn(report.CautionPrecondition, "The values have another image tag than "+c.object.title()+", as after an upgrade that failed before it was applied.")
 	}
 	command := release.Upgrade(c.file)
@@ -93,7 +93,7 @@ func (x *routing) upgradeSteps(c *releaseChange) change.Steps {
 		command = command.Flags(c.flag)
 	}
 	x.remedy.Warn(report.CautionNote, "Helm rejects the upgrade while another one is pending. Wait for that one, or if it was interrupted, run helm rollback with its own revision.")
-	preview := change.ByHand("Preview the upgrade. Replace " + check.Join(fill) + ", and repeat any --post-renderer:").Showing(release.Preview(command))
+	preview := change.ByHand("Preview the upgrade. Replace " + check.Join(placeholders) + ", and repeat any --post-renderer:").Showing(release.Preview(command))
 	return preview.Then(change.ByHand("If the preview shows only the changes that you want, upgrade the release in the same way:").Showing(command))
 }
 
@@ -121,7 +121,7 @@ func (x *routing) largeIntegerAssignments(c *releaseChange) []string {
 // serverSideApplyFlag returns --server-side=false or --force-conflicts if Helm 4's server-side apply needs one for this upgrade, and
 // otherwise "". Helm 3 has neither flag.
 func (c *releaseChange) serverSideApplyFlag() string {
-	switch applied, patched := c.object.helmMethods(); {
+	switch applied, patched := c.object.helmApplyMethods(); {
 	case !applied:
 		return ""
 	case values.HasNull(c.set), c.conflicts && patched: // Helm rejects forceConflicts if the release has since changed its method
@@ -132,9 +132,9 @@ func (c *releaseChange) serverSideApplyFlag() string {
 	return ""
 }
 
-// undoInstruction says how to apply the undo's values.
+// undoInstruction returns the text that tells the user how to restore the release's previous Helm values.
 func (c *releaseChange) undoInstruction() string {
-	applied, _ := c.object.helmMethods()
+	applied, _ := c.object.helmApplyMethods()
 	again := "Save them as " + c.file + " and run the same upgrade"
 	switch {
 	case !c.isManagedByHelm() || c.upgradeMayRevertEdits():
@@ -148,7 +148,7 @@ func (c *releaseChange) undoInstruction() string {
 	return again + ". Take the fix out of your own values file."
 }
 
-// chartVersion is the installed version of the chart. It is "" if the object's label may be that of a subchart.
+// chartVersion returns the installed chart version from the object's labels, or "" if the labels may be those of a subchart.
 func (c *releaseChange) chartVersion() string {
 	name, version := values.Chart(c.object.Applied.Labels)
 	mayBeSubchart := func(key values.Path) bool {

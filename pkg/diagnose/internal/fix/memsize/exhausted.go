@@ -48,10 +48,10 @@ func ExhaustionAdvice(p *profile.Profile, log profile.Log, reason program.Reason
 	return Advice{}, false
 }
 
-// peakUsage returns the container's peak memory in any run. It reads the pod's cgroup, which has that even while the container is down, and
-// returns false if other containers share it.
+// peakUsage returns the container's peak memory usage across restarts. It reads the pod's cgroup, which outlives the container, and so
+// returns false if other containers share that cgroup.
 func peakUsage(p *profile.Profile) (memcg.Peak, bool) {
-	if g, alone, ok := p.PodGroup(); ok && alone {
+	if g, alone, ok := p.PodCgroup(); ok && alone {
 		return memcg.PeakOf(p.Pod, g)
 	}
 	return memcg.Peak{}, false
@@ -79,43 +79,43 @@ func estimateHeapCeiling(p *profile.Profile, log profile.Log, limit uint64) heap
 	h := heapCeiling{Heap: heap, observed: p.IsKnownEffective(heap.Flag)}
 	peak, measured := peakUsage(p)
 	gc, _ := log.Find(program.NodeJSLastGC)
-	lastGC := uint64(min(gc.Numbers["usedMiB"], largest/Mi)) * Mi
+	lastGC := uint64(min(gc.Numbers["usedMiB"], maxBytes/Mi)) * Mi
 	if known && heap.Flag != nil {
 		// A heap that ended at about that size shows that nothing overrides the flag.
 		endedAtFlag := lastGC >= heap.Bytes/4*3 && lastGC <= heap.Bytes/4*5
 		h.observed = h.observed || endedAtFlag
-		h.text, h.because = fmt.Sprintf("%s (%s)", Text(heap.Bytes), strings.TrimSuffix(setting.DescribeFlag(*heap.Flag), ",")), []report.Evidence{heap.Flag.Evidence}
+		h.text, h.because = fmt.Sprintf("%s (%s)", FormatSize(heap.Bytes), strings.TrimSuffix(setting.DescribeFlag(*heap.Flag), ",")), []report.Evidence{heap.Flag.Evidence}
 		// A heap of that size was never filled, so the unread command line sets a smaller one.
 		overridable := heap.Flag.Source == profile.Env && heap.Flag.Form != program.Variable && heap.Flag.Variable != javaOverride
 		unconfirmed, neverFilled := !h.observed && !p.CommandLineRead, measured && peak.Bytes < heap.Bytes/2
 		if overridable && unconfirmed && neverFilled {
-			h.text = fmt.Sprintf("under %s, the peak usage, so a flag in the image most likely overrides %s", Text(peak.Bytes), setting.DescribeFlag(*heap.Flag))
+			h.text = fmt.Sprintf("under %s, the peak usage, so a flag in the image most likely overrides %s", FormatSize(peak.Bytes), setting.DescribeFlag(*heap.Flag))
 			h.Bytes, h.because, h.overridden = peak.Bytes, append(h.because, peak.Because...), true
 		}
 		return h
 	}
 	if known && heap.OfApp {
-		h.text, h.because = fmt.Sprintf("%s, the default of %s", Text(heap.Bytes), p.App.Name), p.Because
+		h.text, h.because = fmt.Sprintf("%s, the default of %s", FormatSize(heap.Bytes), p.App.Name), p.Because
 		h.unread = p.HasUnreadOptions()
 		h.observed = p.App.Verified.Confirmed() && !p.MayHaveHiddenOptions()
 		return h
 	}
 	if known {
-		h.text, h.assumed = Text(heap.Bytes)+" by default", !measured
+		h.text, h.assumed = FormatSize(heap.Bytes)+" by default", !measured
 		h.unread = p.HasUnreadOptions() && peak.Bytes < heap.Bytes/4*3
 		h.because, h.observed = peak.Because, h.observed && measured
 		if used := peak.Bytes / 4 * 3; used > heap.Bytes+32*Mi {
-			h.Bytes, h.text, h.observed = used, "about "+Text(used)+", judging by peak usage", false
+			h.Bytes, h.text, h.observed = used, "about "+FormatSize(used)+", judging by peak usage", false
 		}
 		return h
 	}
 	if lastGC > 0 {
 		h.Bytes, h.because = lastGC, []report.Evidence{log.Evidence(gc, "the heap after its last collection")}
-		h.text = "about " + Text(h.Bytes)
+		h.text = "about " + FormatSize(h.Bytes)
 	} else if measured {
-		h.Bytes, h.because, h.text = peak.Bytes, peak.Because, "under "+Text(peak.Bytes)
+		h.Bytes, h.because, h.text = peak.Bytes, peak.Because, "under "+FormatSize(peak.Bytes)
 	} else {
-		h.Bytes, h.text, h.assumed = limit/2, "about "+Text(limit/2)+" by default", true
+		h.Bytes, h.text, h.assumed = limit/2, "about "+FormatSize(limit/2)+" by default", true
 	}
 	// V8 takes about half of a limit up to 4Gi, and at least 256Mi.
 	if h.hidden = !h.assumed && h.Bytes < min(max(limit/3, 128*Mi), Gi); h.hidden {
@@ -128,83 +128,83 @@ func estimateHeapCeiling(p *profile.Profile, log profile.Log, limit uint64) heap
 // heapFullAdvice explains a full heap, with a fix that raises it to what fits in the memory limit. The fix raises the limit too if the heap
 // would grow by less than half.
 func heapFullAdvice(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) {
-	runtime, now := p.Runtime.Name, estimateHeapCeiling(p, log, limit)
-	followsNode := limit == 0 && now.Flag == nil
-	if now.Bytes == 0 || followsNode {
+	runtime, current := p.Runtime.Name, estimateHeapCeiling(p, log, limit)
+	followsNode := limit == 0 && current.Flag == nil
+	if current.Bytes == 0 || followsNode {
 		return Advice{}, false
 	}
-	if now.unread {
-		return Advice{Cause: "The heap's ceiling is unknown: variables from a ConfigMap or Secret may set it", Because: now.because, Remedies: []check.Remedy{PrintHeapEnvRemedy(p)}, Assumed: true}, true
+	if current.unread {
+		return Advice{Cause: "The heap's ceiling is unknown: variables from a ConfigMap or Secret may set it", Because: current.because, Remedies: []check.Remedy{PrintHeapEnvRemedy(p)}, Assumed: true}, true
 	}
-	a := Advice{Cause: "The heap is capped at " + now.text, Because: now.because, Assumed: now.Flag == nil || now.overridden}
-	heap, raised := p.HeapFor(limit), uint64(0)
-	goal := fmt.Sprintf("Raise the heap to %s, which fits in the current limit.", Text(heap))
+	a := Advice{Cause: "The heap is capped at " + current.text, Because: current.because, Assumed: current.Flag == nil || current.overridden}
+	heap, raised := p.MaxHeapForLimit(limit), uint64(0)
+	goal := fmt.Sprintf("Raise the heap to %s, which fits in the current limit.", FormatSize(heap))
 	if limit > 0 {
 		a.Cause += fmt.Sprintf("; limits.memory is %s", Quantity(limit))
-		a.Arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", Text(limit), Text(limit-heap), p.Runtime.OffHeap, Text(heap))
+		a.Arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", FormatSize(limit), FormatSize(limit-heap), p.Runtime.OffHeap, FormatSize(heap))
 	}
 	if text, because, ok := DescribeIgnoredHeapFlag(p); ok {
 		a.Cause, a.Because = a.Cause+". "+text, append(slices.Clip(a.Because), because)
 	}
-	if heap < now.Bytes/2*3 {
-		heap = RoundUp(max(2*now.Bytes, 128*Mi))
+	if heap < current.Bytes/2*3 {
+		heap = RoundUp(max(2*current.Bytes, 128*Mi))
 		if maximum := uint64(p.AppOrRuntime().Memory.Maximum); maximum > 0 && heap > maximum {
-			if heap = maximum; now.Bytes > maximum/10*9 {
-				a.Arithmetic, a.Remedies = "", []check.Remedy{{Summary: fmt.Sprintf("Spread the load over more replicas. %s should not have a heap above %s.", p.AppOrRuntime().Name, Text(maximum))}}
+			if heap = maximum; current.Bytes > maximum/10*9 {
+				a.Arithmetic, a.Remedies = "", []check.Remedy{{Summary: fmt.Sprintf("Spread the load over more replicas. %s should not have a heap above %s.", p.AppOrRuntime().Name, FormatSize(maximum))}}
 				return a, true
 			}
 		}
-		goal, a.Arithmetic = fmt.Sprintf("Raise the heap to %s.", Text(heap)), ""
+		goal, a.Arithmetic = fmt.Sprintf("Raise the heap to %s.", FormatSize(heap)), ""
 		if limit > 0 {
 			raised = max(LimitForHeap(p, heap), limit)
 			goal = "Raise the heap, and limits.memory to hold it."
-			a.Arithmetic = fmt.Sprintf("heap %s + %s for %s = limit %s", Text(heap), Text(raised-heap), p.Runtime.OffHeap, Text(raised))
+			a.Arithmetic = fmt.Sprintf("heap %s + %s for %s = limit %s", FormatSize(heap), FormatSize(raised-heap), p.Runtime.OffHeap, FormatSize(raised))
 		}
 	}
-	dotNetDefault, computed := runtime == program.DotNet && now.Flag == nil, now.Flag != nil && now.Flag.Computed
-	growsWithLimit := computed || (now.OfApp && now.FollowsLimit())
+	dotNetDefault, computed := runtime == program.DotNet && current.Flag == nil, current.Flag != nil && current.Flag.Computed
+	growsWithLimit := computed || (current.OfApp && current.FollowsLimit())
 	if dotNetDefault || (growsWithLimit && raised > 0) {
 		raised, a.Arithmetic = NextLimitOnNode(p.Pod, limit), ""
-		a.Remedies = []check.Remedy{fix.Configure(p.Pod, "Raise limits.memory. The heap grows with it.", change.Resources{Container: p.Container.Name, Own: Resources(p.Container.Resources, raised)})}
+		a.Remedies = []check.Remedy{fix.Configure(p.Pod, "Raise limits.memory. The heap grows with it.", change.Resources{Container: p.Container.Name, Own: ResourcesForLimit(p.Container.Resources, raised)})}
 	} else {
-		a.Remedies = largerHeapRemedies(p, now, heap, goal, limit, raised)
+		a.Remedies = largerHeapRemedies(p, current, heap, goal, limit, raised)
 	}
 	a.Remedies[0].Guessed = raised > limit
 	a.Remedies[0].Warn(report.CautionNote, "If the larger heap fills too, look for a leak in a heap dump.")
 	return a, true
 }
 
-// largerHeapRemedies returns fixes that set the heap in the place that determines it now, or most likely does. raised is the new memory
-// limit, or 0 to keep the limit.
-func largerHeapRemedies(p *profile.Profile, now heapCeiling, heap uint64, goal string, limit, raised uint64) []check.Remedy {
+// largerHeapRemedies returns fixes that set the maximum heap to heap bytes, in the place that most likely determines its current size.
+// goal is the summary of the fix. raised is the new memory limit, or 0 to keep the limit.
+func largerHeapRemedies(p *profile.Profile, current heapCeiling, heap uint64, goal string, limit, raised uint64) []check.Remedy {
 	s, _ := p.Runtime.Setting(program.HeapMax)
-	_, misplaced := p.IgnoredHeap()
+	_, misplaced := p.IgnoredHeapFlag()
 	jvm := p.Runtime.Name == program.JVM
 	// The heap that filled was within the limit, so whatever set it, an override of that size cannot shrink it.
 	cannotShrink := jvm && limit > 0 && heap >= limit
-	edit := setHeap(p, now.Heap, heap, now.observed)
+	edit := setHeap(p, current.Heap, heap, current.observed)
 	mayOverride := p.App.Name == "" && !fix.IsManaged(p.Pod)
 	switch {
 	case misplaced:
-	case cannotShrink && !now.observed && mayOverride:
-		edit = setJVMOptions(p, nil, heapRoles(), setting.Sized(s, heap))
-	case now.overridden && !jvm:
-		edit = setting.Manual(p, setting.InEntrypoint, setting.Sized(s, heap))
-	case now.hidden:
-		edit = setting.Manual(p, "the node command line, which overrides NODE_OPTIONS", setting.Sized(s, heap))
-	case now.assumed && jvm && p.App.Name == "":
+	case cannotShrink && !current.observed && mayOverride:
+		edit = setJVMOptions(p, nil, heapRoles(), setting.SizeOption(s, heap))
+	case current.overridden && !jvm:
+		edit = setting.Manual(p, setting.InEntrypoint, setting.SizeOption(s, heap))
+	case current.hidden:
+		edit = setting.Manual(p, "the node command line, which overrides NODE_OPTIONS", setting.SizeOption(s, heap))
+	case current.assumed && jvm && p.App.Name == "":
 		// Unlike an override, a percentage cannot shrink a larger heap that the image sets.
 		percent, _ := p.Runtime.Setting(program.HeapPercent)
-		edit = setting.InVariable(p, "JAVA_TOOL_OPTIONS", nil, setting.Option{Setting: percent, Value: fmt.Sprintf("%d.0", (heap*100+Mi)/max(raised, limit))}).OnlyIf(false)
+		edit = setting.InVariable(p, "JAVA_TOOL_OPTIONS", nil, setting.Option{Setting: percent, Value: fmt.Sprintf("%d.0", (heap*100+Mi)/max(raised, limit))}).AdviceUnless(false)
 	}
 	remedies := []check.Remedy{SettingRemedy(p, edit.AsIncrease(), goal, raised)}
-	runtimeDefault := now.Flag == nil && !now.OfApp && p.Runtime.HeapPercent > 0
-	if followsLimit := now.FollowsLimit() || runtimeDefault; raised == 0 && followsLimit && !misplaced {
+	runtimeDefault := current.Flag == nil && !current.OfApp && p.Runtime.HeapPercent > 0
+	if followsLimit := current.FollowsLimit() || runtimeDefault; raised == 0 && followsLimit && !misplaced {
 		// The default heap is about the same under all smaller limits.
-		need := Need{Limit: max(2*min(limit, largest), Gi), Why: "the heap grows with it."}
+		need := Need{Limit: max(2*min(limit, maxBytes), Gi), Why: "the heap grows with it."}
 		remedies = Choice{Edit: edit.AsIncrease(), Goal: goal, Leads: true, Need: &need, If: "To leave the heap options as they are"}.Remedies(p)
 	}
-	assumedDefault := !now.observed && now.Flag == nil && !now.hidden
+	assumedDefault := !current.observed && current.Flag == nil && !current.hidden
 	if assumedDefault && !misplaced && !cannotShrink {
 		remedies[0].Warn(report.CautionPrecondition, fmt.Sprintf("This has no effect if the image passes %s.", s.Name))
 	}
@@ -214,14 +214,14 @@ func largerHeapRemedies(p *profile.Profile, now heapCeiling, heap uint64, goal s
 // DescribeIgnoredHeapFlag explains a heap flag that has no effect because of its position on the command line. It returns false if there is
 // none, or if another flag sets the heap.
 func DescribeIgnoredHeapFlag(p *profile.Profile) (string, report.Evidence, bool) {
-	f, ok := p.IgnoredHeap()
+	f, ok := p.IgnoredHeapFlag()
 	if _, other := p.Flag(f.Role); !ok || other == profile.Set {
 		return "", report.Evidence{}, false
 	}
 	return fmt.Sprintf("%s has no effect, because it follows %s", f, p.Runtime.Launcher.Main), f.Evidence, true
 }
 
-// PrintHeapEnvRemedy is the remedy that prints the container's variables that size the heap.
+// PrintHeapEnvRemedy returns a remedy whose kubectl exec command prints the environment variables that can set the heap size.
 func PrintHeapEnvRemedy(p *profile.Profile) check.Remedy {
 	pod := p.Pod.Object
 	command := []string{"exec", pod.Name, "-c", p.Container.Name, "--", "printenv"}
@@ -240,41 +240,41 @@ func PrintHeapEnvRemedy(p *profile.Profile) check.Remedy {
 	}
 }
 
-// jvmPoolAdvice explains a full pool outside the JVM's heap, with a fix that raises its cap and, if needed, the memory limit by as much.
-// logged is the cap from the log, or 0.
-func jvmPoolAdvice(p *profile.Profile, role program.Role, what string, limit, logged uint64) (Advice, bool) {
+// jvmPoolAdvice explains a full off-heap JVM pool, such as Metaspace, with a fix that raises the pool's cap and, if needed, the memory
+// limit by the same amount. loggedCap is the cap from the log, or 0. It returns false if the current cap is unknown.
+func jvmPoolAdvice(p *profile.Profile, role program.Role, poolName string, limit, loggedCap uint64) (Advice, bool) {
 	var a Advice
 	var flag *profile.Flag
 	s, _ := p.Runtime.Setting(role)
-	now := min(logged, largest)
-	a.Cause = fmt.Sprintf("The JVM caps %s at %s", what, Text(now))
+	currentCap := min(loggedCap, maxBytes)
+	a.Cause = fmt.Sprintf("The JVM caps %s at %s", poolName, FormatSize(currentCap))
 	if f, presence := p.Flag(role); presence == profile.Set && f.Bytes > 0 {
-		now, flag, a.Because = min(f.Bytes, largest), &f, []report.Evidence{f.Evidence}
-		a.Cause = fmt.Sprintf("The JVM caps %s at %s (%s)", what, Text(now), setting.DescribeFlag(f))
+		currentCap, flag, a.Because = min(f.Bytes, maxBytes), &f, []report.Evidence{f.Evidence}
+		a.Cause = fmt.Sprintf("The JVM caps %s at %s (%s)", poolName, FormatSize(currentCap), setting.DescribeFlag(f))
 	}
-	if now == 0 {
+	if currentCap == 0 {
 		return a, false
 	}
-	size, raised := RoundUp(max(2*now, min(4*now, 256*Mi))), uint64(0)
-	goal := fmt.Sprintf("Raise the cap to %s.", Text(size))
-	if peak, ok := peakUsage(p); limit > 0 && (!ok || WithHeadroom(peak.Bytes+size-now) > limit) {
-		raised = RoundUp(limit + size - now)
+	size, raised := RoundUp(max(2*currentCap, min(4*currentCap, 256*Mi))), uint64(0)
+	goal := fmt.Sprintf("Raise the cap to %s.", FormatSize(size))
+	if peak, ok := peakUsage(p); limit > 0 && (!ok || WithHeadroom(peak.Bytes+size-currentCap) > limit) {
+		raised = RoundUp(limit + size - currentCap)
 		goal = "Raise the cap, and limits.memory to hold it."
-		a.Arithmetic = fmt.Sprintf("limit %s + (%s − %s) ≈ %s", Text(limit), Text(size), Text(now), Text(raised))
+		a.Arithmetic = fmt.Sprintf("limit %s + (%s − %s) ≈ %s", FormatSize(limit), FormatSize(size), FormatSize(currentCap), FormatSize(raised))
 	}
-	a.Remedies = []check.Remedy{SettingRemedy(p, setJVMOptions(p, flag, nil, setting.Sized(s, size)).OnlyIf(p.IsKnownEffective(flag)).AsIncrease(), goal, raised)}
+	a.Remedies = []check.Remedy{SettingRemedy(p, setJVMOptions(p, flag, nil, setting.SizeOption(s, size)).AdviceUnless(p.IsKnownEffective(flag)).AsIncrease(), goal, raised)}
 	return a, true
 }
 
 // phpMemoryAdvice returns advice to double PHP's memory limit per script, and to raise the container's limit if that would not fit.
-func phpMemoryAdvice(p *profile.Profile, limit, logged uint64) (Advice, bool) {
+func phpMemoryAdvice(p *profile.Profile, limit, loggedScriptLimit uint64) (Advice, bool) {
 	s, ok := p.Runtime.Setting(program.ScriptMemory)
-	if !ok || logged == 0 {
+	if !ok || loggedScriptLimit == 0 {
 		return Advice{}, false
 	}
-	now := min(logged, largest)
-	size, raised := RoundUp(2*now), uint64(0)
-	a := Advice{Cause: fmt.Sprintf("%s is %s", s.Name, Text(now))}
+	current := min(loggedScriptLimit, maxBytes)
+	size, raised := RoundUp(2*current), uint64(0)
+	a := Advice{Cause: fmt.Sprintf("%s is %s", s.Name, FormatSize(current))}
 	goal := fmt.Sprintf("Raise %s.", s.Name)
 	if limit > 0 {
 		a.Cause += fmt.Sprintf("; limits.memory is %s", Quantity(limit))
@@ -283,60 +283,60 @@ func phpMemoryAdvice(p *profile.Profile, limit, logged uint64) (Advice, bool) {
 		raised = WithHeadroom(size)
 		goal = fmt.Sprintf("Raise %s, and limits.memory to hold it.", s.Name)
 	}
-	a.Remedies = []check.Remedy{Warn(SettingRemedy(p, setting.Set(p, setting.Sized(s, size)).AsIncrease(), goal, raised), "Each PHP process may use that much.")}
+	a.Remedies = []check.Remedy{WithSideEffect(SettingRemedy(p, setting.Set(p, setting.SizeOption(s, size)).AsIncrease(), goal, raised), "Each PHP process may use that much.")}
 	return a, true
 }
 
 // DevShm is where POSIX shared memory is mounted.
 const DevShm = "/dev/shm"
 
-// defaultShm is the size that container runtimes give it.
+// defaultShm is the size that container runtimes give /dev/shm.
 const defaultShm = 64 * Mi
 
-// DevShmFull returns advice to enlarge /dev/shm if the pod's shared memory is about the default size of 64Mi. That explains a SIGBUS,
-// because shared memory outlives the container.
-func DevShmFull(p *profile.Profile) (Advice, bool) {
-	c := p.Pod
-	if c.GroupsErr != nil || len(exits.MemoryVolumes(c)) > 0 {
+// DevShmFullAdvice returns advice to enlarge /dev/shm if the pod uses about the default 64Mi of shared memory. A full /dev/shm explains
+// a SIGBUS, and can be measured after the crash because shared memory outlives the container.
+func DevShmFullAdvice(p *profile.Profile) (Advice, bool) {
+	pod := p.Pod
+	if pod.GroupsErr != nil || len(exits.MemoryVolumes(pod)) > 0 {
 		return Advice{}, false
 	}
-	stat, err := c.Groups.Pod.MemoryStat()
+	stat, err := pod.Groups.Pod.MemoryStat()
 	shmem, _ := stat.Shmem()
 	if err != nil || shmem < defaultShm-Mi || shmem > defaultShm+Mi {
 		return Advice{}, false
 	}
 	a, ok := sharedMemoryAdvice(p, Bytes(p.Container.Resources.Limits), 0)
-	a.Cause = fmt.Sprintf("Most likely %s is full: the pod holds %s of shared memory, and %s", DevShm, Text(shmem), a.Cause)
-	a.Because = []report.Evidence{c.FileEvidence(c.Groups.Pod.File("memory.stat"), "shmem", fmt.Sprint(shmem), "tmpfs and shared memory of the pod")}
+	a.Cause = fmt.Sprintf("Most likely %s is full: the pod holds %s of shared memory, and %s", DevShm, FormatSize(shmem), a.Cause)
+	a.Because = []report.Evidence{pod.FileEvidence(pod.Groups.Pod.File("memory.stat"), "shmem", fmt.Sprint(shmem), "tmpfs and shared memory of the pod")}
 	return a, ok
 }
 
-// sharedMemoryAdvice returns advice to enlarge /dev/shm and, if needed, the memory limit. failed is the size of the segment that did not
-// fit, if the log has it.
-func sharedMemoryAdvice(p *profile.Profile, limit, failed uint64) (Advice, bool) {
-	c, k := p.Pod, p.Container
-	want := change.Resources{Container: k.Name, Volume: "dev-shm", MountPath: DevShm}
-	now := uint64(defaultShm)
-	if i := slices.IndexFunc(k.VolumeMounts, func(m corev1.VolumeMount) bool { return strings.TrimSuffix(m.MountPath, "/") == DevShm }); i >= 0 {
-		want.Volume, want.MountPath, now = k.VolumeMounts[i].Name, "", 0
+// sharedMemoryAdvice returns advice to enlarge /dev/shm and, if needed, the memory limit. segmentBytes is the size of the segment that
+// did not fit, or 0 if the log does not have it.
+func sharedMemoryAdvice(p *profile.Profile, limit, segmentBytes uint64) (Advice, bool) {
+	pod, container := p.Pod, p.Container
+	want := change.Resources{Container: container.Name, Volume: "dev-shm", MountPath: DevShm}
+	currentSize := uint64(defaultShm)
+	if i := slices.IndexFunc(container.VolumeMounts, func(m corev1.VolumeMount) bool { return strings.TrimSuffix(m.MountPath, "/") == DevShm }); i >= 0 {
+		want.Volume, want.MountPath, currentSize = container.VolumeMounts[i].Name, "", 0
 	}
-	for _, v := range c.Object.Spec.Volumes {
+	for _, v := range pod.Object.Spec.Volumes {
 		switch {
 		case v.Name != want.Volume:
 		case want.MountPath != "":
 			return Advice{}, false // the name is taken
 		case v.EmptyDir != nil && v.EmptyDir.SizeLimit != nil:
-			now = uint64(max(v.EmptyDir.SizeLimit.Value(), 0))
+			currentSize = uint64(max(v.EmptyDir.SizeLimit.Value(), 0))
 		}
 	}
-	if now == 0 || c.Object.Spec.HostIPC {
+	if currentSize == 0 || pod.Object.Spec.HostIPC {
 		return Advice{}, false
 	}
-	a := Advice{Cause: fmt.Sprintf("%s is limited to %s", DevShm, Text(now))}
-	size := RoundUp(max(3*min(failed, largest), 2*now, 256*Mi))
-	if failed > 0 {
-		a.Cause += fmt.Sprintf(", and a segment of %s did not fit", Text(failed))
-		a.Arithmetic = fmt.Sprintf("%s ≥ 3 × %s, because a program may hold several segments", Text(size), Text(failed))
+	a := Advice{Cause: fmt.Sprintf("%s is limited to %s", DevShm, FormatSize(currentSize))}
+	size := RoundUp(max(3*min(segmentBytes, maxBytes), 2*currentSize, 256*Mi))
+	if segmentBytes > 0 {
+		a.Cause += fmt.Sprintf(", and a segment of %s did not fit", FormatSize(segmentBytes))
+		a.Arithmetic = fmt.Sprintf("%s ≥ 3 × %s, because a program may hold several segments", FormatSize(size), FormatSize(segmentBytes))
 	}
 	want.SizeLimit = *Quantity(size)
 	goal := fmt.Sprintf("Mount a memory-backed emptyDir of %s at %s", Quantity(size), DevShm)
@@ -344,11 +344,11 @@ func sharedMemoryAdvice(p *profile.Profile, limit, failed uint64) (Advice, bool)
 		goal = fmt.Sprintf("Raise the sizeLimit of volume %s to %s", want.Volume, Quantity(size))
 	}
 	if peak, ok := peakUsage(p); limit > 0 && (!ok || WithHeadroom(peak.Bytes)+size > limit) {
-		want.Own = Resources(k.Resources, RoundUp(limit+size-now))
+		want.Own = ResourcesForLimit(container.Resources, RoundUp(limit+size-currentSize))
 		goal += ", and raise limits.memory to hold it"
 	} else if limit > 0 {
 		goal += ", which fits in the memory limit"
 	}
-	a.Remedies = []check.Remedy{fix.Configure(c, goal+".", want)}
+	a.Remedies = []check.Remedy{fix.Configure(pod, goal+".", want)}
 	return a, true
 }

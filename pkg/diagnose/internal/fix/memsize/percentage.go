@@ -9,9 +9,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
-// ScalePercentages lowers the percentages that size a heap, so that it keeps its size when the limit rises. It is false for a heap that
-// is sized otherwise. Unlike a fixed size, a percentage in its own place cannot shrink a heap that an unread option sets, so the edit
-// does not depend on whether the command line was read.
+// ScalePercentages returns an edit that lowers options such as MaxRAMPercentage, so that the heap keeps its size when the memory limit
+// rises. It returns false if no such option sizes the heap. Unlike a fixed size, a percentage that is edited in place cannot shrink a
+// heap that an unread option sets, so the edit is safe even if the command line was not read.
 func ScalePercentages(p *profile.Profile, heap profile.Heap, limit, raised uint64) (setting.Edit, bool) {
 	f := heap.Flag
 	isPercentage := heap.Percent > 0 && f != nil && (f.Role == program.HeapPercent || f.Role == program.SmallHeapPercent)

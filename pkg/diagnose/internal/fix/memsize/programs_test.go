@@ -47,7 +47,7 @@ func (s started) profile(t *testing.T) *profile.Profile {
 	k := b.Container("app")
 	k.Command, k.Args, k.Env = nil, nil, s.env
 	b.Processes("app", bundletest.Process{Name: s.process, Command: s.process + " " + s.flags, Go: s.process == "server", AnonMiB: 50})
-	return profile.Named(facts.NewPod(facts.NewNode(b.Open(), b.Node, time.Time{}), b.Pod()), "app")
+	return profile.ForContainerName(facts.NewPod(facts.NewNode(b.Open(), b.Node, time.Time{}), b.Pod()), "app")
 }
 
 // run starts the program with further variables, and returns the figures that it prints as "NAME = NUMBER". Each exits at once.
@@ -108,7 +108,7 @@ func TestProgramsAcceptCommands(t *testing.T) {
 		return func(p *profile.Profile) setting.Edit {
 			s, _ := p.Runtime.Setting(role)
 			f, _ := p.Flag(role)
-			return setJVMOptions(p, &f, nil, setting.Sized(s, size)).OnlyIf(p.IsKnownEffective(&f))
+			return setJVMOptions(p, &f, nil, setting.SizeOption(s, size)).AdviceUnless(p.IsKnownEffective(&f))
 		}
 	}
 	procs := func(p *profile.Profile) setting.Edit {

@@ -2,12 +2,12 @@ package memsize
 
 // FormatRate formats bytes per second as "8Mi/s", or per minute below 1Mi/s.
 func FormatRate(perSecond float64) string {
-	per, bytes := "/s", uint64(min(max(perSecond, 0), largest/60))
+	per, bytes := "/s", uint64(min(max(perSecond, 0), maxBytes/60))
 	if bytes < Mi {
 		per, bytes = "/min", bytes*60
 	}
 	if bytes < Mi {
-		return Text(bytes&^1023) + per
+		return FormatSize(bytes&^1023) + per
 	}
-	return Text((bytes+Mi/2)&^(Mi-1)) + per
+	return FormatSize((bytes+Mi/2)&^(Mi-1)) + per
 }

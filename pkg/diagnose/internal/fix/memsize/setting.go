@@ -17,7 +17,7 @@ import (
 func SettingRemedy(p *profile.Profile, e setting.Edit, goal string, limit uint64) check.Remedy {
 	var resources corev1.ResourceRequirements
 	if limit > 0 {
-		resources = Resources(p.Container.Resources, limit)
+		resources = ResourcesForLimit(p.Container.Resources, limit)
 	}
 	return e.Remedy(goal, resources)
 }
@@ -35,12 +35,12 @@ type Choice struct {
 	If string
 }
 
-// Remedies returns the edit of the setting and, if one is possible, the higher memory limit. The edit comes first if Leads is set and the
-// edit is reliable.
+// Remedies returns the fix that edits the program's setting and, if possible, a fix that raises the memory limit. The edit comes first
+// if ch.Leads is set and the edit is known to take effect.
 func (ch Choice) Remedies(p *profile.Profile) []check.Remedy {
-	c, k := p.Pod, p.Container
+	pod, container := p.Pod, p.Container
 	edit := SettingRemedy(p, ch.Edit, ch.Goal, 0)
-	if node := Allocatable(c); ch.Need == nil || (node > 0 && ch.Need.Limit > node) {
+	if node := Allocatable(pod); ch.Need == nil || (node > 0 && ch.Need.Limit > node) {
 		return []check.Remedy{edit}
 	}
 	need := *ch.Need
@@ -48,7 +48,7 @@ func (ch Choice) Remedies(p *profile.Profile) []check.Remedy {
 	if editLeads {
 		need.If = ch.If
 	}
-	raise, ok := Raise(c, k, false, need)
+	raise, ok := RaiseLimit(pod, container, false, need)
 	switch {
 	case !ok:
 		return []check.Remedy{edit}
@@ -56,14 +56,14 @@ func (ch Choice) Remedies(p *profile.Profile) []check.Remedy {
 		return []check.Remedy{edit, raise}
 	}
 	raise.Short = cmp.Or(raise.Short, "raise the memory limit")
-	return []check.Remedy{raise, ch.Edit.AsAlternative(StayAt(PresentLimit(p, Bytes(k.Resources.Limits))))}
+	return []check.Remedy{raise, ch.Edit.AsAlternative(StayAtText(CurrentLimit(p, Bytes(container.Resources.Limits))))}
 }
 
-// StayAt returns a phrase such as "To stay at 1Gi", which introduces an alternative to a higher limit.
-func StayAt(limit uint64) string { return fmt.Sprintf("To stay at %s", Text(limit)) }
+// StayAtText returns a phrase such as "To stay at 1Gi", which introduces an alternative to a higher limit.
+func StayAtText(limit uint64) string { return fmt.Sprintf("To stay at %s", FormatSize(limit)) }
 
-// Warn adds a side-effect caution to a remedy.
-func Warn(r check.Remedy, format string, args ...any) check.Remedy {
+// WithSideEffect returns r with a formatted warning about a side effect.
+func WithSideEffect(r check.Remedy, format string, args ...any) check.Remedy {
 	r.Warn(report.CautionSideEffect, fmt.Sprintf(format, args...))
 	return r
 }

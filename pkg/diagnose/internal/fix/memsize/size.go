@@ -19,23 +19,23 @@ import (
 const (
 	Mi = 1 << 20
 	Gi = 1 << 30
-	// largest keeps arithmetic on forged sizes from overflowing.
-	largest = 1 << 56
+	// maxBytes keeps arithmetic on forged sizes from overflowing.
+	maxBytes = 1 << 56
 )
 
-// NextLimit is the limit to try where demand is unknown. It is generous, because each failed attempt costs a rollout and a limit that
-// is too high is easy to measure and lower: 8 times up to 512Mi, 4 times up to 2Gi, and twice beyond.
+// NextLimit returns the memory limit to try when demand is unknown: 8 times the limit up to 512Mi, 4 times up to 2Gi, and twice beyond.
+// It is generous, because each failed attempt costs a rollout, while a limit that is too high is easy to measure and lower.
 func NextLimit(limit uint64) uint64 {
-	limit = min(limit, largest)
+	limit = min(limit, maxBytes)
 	return max(min(8*limit, 512*Mi), min(4*limit, 2*Gi), 2*limit, 64*Mi)
 }
 
 // NextLimitOnNode returns the higher memory limit to try where demand is unknown, capped at half of the node's memory or twice the limit,
 // whichever is larger.
-func NextLimitOnNode(c *facts.Pod, limit uint64) uint64 {
+func NextLimitOnNode(pod *facts.Pod, limit uint64) uint64 {
 	step := NextLimit(limit)
-	if node := Allocatable(c); node > 0 {
-		step = min(step, max(2*min(limit, largest), RoundDown(node/2)))
+	if node := Allocatable(pod); node > 0 {
+		step = min(step, max(2*min(limit, maxBytes), RoundDown(node/2)))
 	}
 	if isDecimal(limit) && step%Mi != 0 {
 		return step // a multiple of the limit, in the manifest's unit
@@ -46,25 +46,25 @@ func NextLimitOnNode(c *facts.Pod, limit uint64) uint64 {
 // isDecimal reports whether a size is a whole number of M, such as 460M, and not of Mi.
 func isDecimal(bytes uint64) bool { return bytes%1e6 == 0 && bytes%Mi != 0 }
 
-// Allocatable is the most memory that a node can offer the next pod, 0 if there is no known bound.
-func Allocatable(c *facts.Pod) uint64 {
-	bytes, _ := fix.MostMemory(c)
+// Allocatable returns the most memory, in bytes, that a node can offer the pod's replacement, or 0 if there is no known bound.
+func Allocatable(pod *facts.Pod) uint64 {
+	bytes, _ := fix.MostMemory(pod)
 	return uint64(max(bytes, 0))
 }
 
-// PresentLimit returns the memory limit to size a setting for: the template's if it was raised after the pod was created, and otherwise
-// filled, the limit that was reached.
-func PresentLimit(p *profile.Profile, filled uint64) uint64 {
+// CurrentLimit returns the memory limit to size a setting for. That is the pod template's limit if it was raised after the pod was
+// created, and otherwise reachedLimit.
+func CurrentLimit(p *profile.Profile, reachedLimit uint64) uint64 {
 	if present := p.Present(); present != p && Bytes(present.Container.Resources.Limits) > Bytes(p.Container.Resources.Limits) {
 		return Bytes(present.Container.Resources.Limits)
 	}
-	return filled
+	return reachedLimit
 }
 
-// WithHeadroom is the limit for a known demand: a quarter more.
-func WithHeadroom(demand uint64) uint64 { return RoundUp(min(demand, largest) / 4 * 5) }
+// WithHeadroom returns the memory limit for a known demand in bytes: the demand plus 25%, rounded up.
+func WithHeadroom(demand uint64) uint64 { return RoundUp(min(demand, maxBytes) / 4 * 5) }
 
-// RoundUp rounds up to a multiple of [fix.WholeSteps].
+// RoundUp rounds a size up to a multiple of 16Mi ([fix.WholeSteps]).
 func RoundUp(bytes uint64) uint64 {
 	return (min(bytes, 1<<60) + fix.WholeSteps - 1) &^ (fix.WholeSteps - 1)
 }
@@ -72,7 +72,7 @@ func RoundUp(bytes uint64) uint64 {
 // RoundDown rounds down to a multiple of 8Mi, which suits a small heap.
 func RoundDown(bytes uint64) uint64 { return bytes &^ (8*Mi - 1) }
 
-// Bytes is the memory in a resource list, 0 for none.
+// Bytes returns the memory in a resource list in bytes, or 0 if it has none.
 func Bytes(list corev1.ResourceList) uint64 { return uint64(max(list.Memory().Value(), 0)) }
 
 // Quantity converts bytes to a quantity in binary units, unless only decimal ones give a whole number.
@@ -84,16 +84,16 @@ func Quantity(bytes uint64) *resource.Quantity {
 	return resource.NewQuantity(int64(min(bytes, math.MaxInt64)), format)
 }
 
-// Text formats a measured size, in whole Mi between 10Mi and 10Gi.
-func Text(bytes uint64) string {
+// FormatSize formats a measured size in bytes. Sizes between 10Mi and 10Gi are rounded to whole Mi.
+func FormatSize(bytes uint64) string {
 	if bytes >= 10*Mi && bytes < 10*Gi {
 		return Quantity((bytes + Mi/2) &^ (Mi - 1)).String()
 	}
 	return check.Bytes(bytes)
 }
 
-// PartOf formats two sizes as "127.05 of 128Mi", or with both units where they differ.
-func PartOf(part, whole uint64) string {
+// FormatPartOf formats two sizes as "127.05 of 128Mi", or with both units where they differ.
+func FormatPartOf(part, whole uint64) string {
 	a, b := check.Bytes(part), check.Bytes(whole)
 	if unit := strings.TrimLeft(b, "0123456789."); strings.TrimLeft(a, "0123456789.") == unit {
 		a = strings.TrimSuffix(a, unit)
@@ -101,30 +101,30 @@ func PartOf(part, whole uint64) string {
 	return a + " of " + b
 }
 
-// HeapFor is the largest heap that leaves a runtime enough memory outside it, 0 if the limit is too small for any.
+// HeapFor returns the largest heap that leaves the runtime enough off-heap memory within limit, or 0 if the limit is too small.
 func HeapFor(runtime program.Name, limit uint64) uint64 { return program.HeapFor(runtime, limit) }
 
-// LimitFor returns the memory limit that holds a heap and the runtime's memory outside it. It is the inverse of [HeapFor].
+// LimitFor returns the memory limit that holds a heap and the runtime's memory outside it. It is the inverse of [MaxHeapForLimit].
 func LimitFor(runtime program.Name, heap uint64) uint64 {
-	heap = min(heap, largest)
+	heap = min(heap, maxBytes)
 	if runtime == program.Go {
 		return RoundUp(max(heap+12*Mi, heap/85*100))
 	}
 	return RoundUp(max(heap+64*Mi, min(heap/3*5, heap+2*Gi/5*2), heap/3*4))
 }
 
-// Resources sets a memory limit together with its request, so that the scheduler reserves what the container uses. A request
-// that equals its limit follows it. A lower one rises to the old limit, which the container is known to have needed.
-func Resources(now corev1.ResourceRequirements, limit uint64) corev1.ResourceRequirements {
+// ResourcesForLimit returns a new memory limit with a matching request, so that the scheduler reserves what the container uses. A request
+// that equals the old limit follows the new one. A lower request rises to the old limit, which the container is known to have needed.
+func ResourcesForLimit(current corev1.ResourceRequirements, limit uint64) corev1.ResourceRequirements {
 	memory := func(bytes uint64) corev1.ResourceList {
 		return corev1.ResourceList{corev1.ResourceMemory: *Quantity(bytes)}
 	}
 	out := corev1.ResourceRequirements{Limits: memory(limit)}
-	switch request, old := Bytes(now.Requests), Bytes(now.Limits); {
+	switch request, old := Bytes(current.Requests), Bytes(current.Limits); {
 	case request >= old || request > limit:
 		out.Requests = memory(limit)
 	case limit > old:
-		out.Requests = corev1.ResourceList{corev1.ResourceMemory: *now.Limits.Memory()}
+		out.Requests = corev1.ResourceList{corev1.ResourceMemory: *current.Limits.Memory()}
 	}
 	return out
 }

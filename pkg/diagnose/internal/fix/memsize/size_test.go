@@ -21,7 +21,7 @@ func TestLimitHoldsItsHeap(t *testing.T) {
 	for _, runtime := range []program.Name{program.JVM, program.Go} {
 		for heap := uint64(32 * Mi); heap < 64*Gi; heap += RoundDown(heap / 3) {
 			if fits := HeapFor(runtime, LimitFor(runtime, heap)); heap > fits+fits/10 || fits > heap+16*Mi {
-				t.Errorf("%s: the limit for a heap of %s holds %s", runtime, Text(heap), Text(fits))
+				t.Errorf("%s: the limit for a heap of %s holds %s", runtime, FormatSize(heap), FormatSize(fits))
 			}
 		}
 	}
@@ -30,7 +30,7 @@ func TestLimitHoldsItsHeap(t *testing.T) {
 func TestPeakSettlesWithinHalfAsMuchAgain(t *testing.T) {
 	for peak := uint64(64 * Mi); peak < 64*Gi; peak += peak / 7 {
 		if limit := WithHeadroom(peak); limit < peak+peak/5 || limit > peak+peak/2 {
-			t.Errorf("a peak of %s gets %s", Text(peak), Text(limit))
+			t.Errorf("a peak of %s gets %s", FormatSize(peak), FormatSize(limit))
 		}
 	}
 }
@@ -40,7 +40,7 @@ func TestRequestFollowsTheLimit(t *testing.T) {
 		return corev1.ResourceList{corev1.ResourceMemory: *Quantity(mi * Mi)}
 	}
 	for _, c := range []struct{ request, limit, next, want uint64 }{{128, 128, 512, 512}, {64, 128, 512, 128}, {512, 512, 400, 400}, {448, 512, 400, 400}, {128, 512, 400, 0}} {
-		got := Resources(corev1.ResourceRequirements{Requests: memory(c.request), Limits: memory(c.limit)}, c.next*Mi)
+		got := ResourcesForLimit(corev1.ResourceRequirements{Requests: memory(c.request), Limits: memory(c.limit)}, c.next*Mi)
 		if Bytes(got.Requests) != c.want*Mi || Bytes(got.Limits) != c.next*Mi {
 			t.Errorf("%+v: %v", c, got)
 		}

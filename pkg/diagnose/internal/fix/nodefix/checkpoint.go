@@ -14,7 +14,7 @@ import (
 // PolicyChangeRemedies returns the fix that deletes a kubelet checkpoint written under another policy. A node without a shell needs a debug
 // pod for that, which runs only once the kubelet's old settings are restored.
 func PolicyChangeRemedies(n *managers.Node, file string) []check.Remedy {
-	if steps := DeleteByPod(n.Node, file); steps != nil {
+	if steps := DeleteWithDebugPod(n.Node, file); steps != nil {
 		if kubeletDown(n) {
 			return []check.Remedy{{
 				Summary:  "Restore the old policy so that the kubelet starts. Then delete the checkpoint from a pod (the node has no shell) and set the new policy.",
@@ -29,24 +29,24 @@ func PolicyChangeRemedies(n *managers.Node, file string) []check.Remedy {
 // CheckpointRemedies returns the fix that deletes a rejected checkpoint and restarts the kubelet. It drains the node first, unless the
 // kubelet is down.
 func CheckpointRemedies(n *managers.Node, file string) []check.Remedy {
-	keep := "keep CPUs that the kubelet can then assign to other pods"
+	consequence := "keep CPUs that the kubelet can then assign to other pods"
 	if file == "/"+facts.MemoryStatePath {
-		keep = "stay on NUMA nodes whose memory the kubelet can then allocate to other pods"
+		consequence = "stay on NUMA nodes whose memory the kubelet can then allocate to other pods"
 	}
-	at := "/" + n.OnNode(strings.TrimPrefix(file, "/"))
+	path := "/" + n.OnNode(strings.TrimPrefix(file, "/"))
 	if kubeletDown(n) && len(n.Supposed) == 0 {
-		cautions := report.Warn(report.CautionPrecondition, fmt.Sprintf("Running containers %s, so delete their pods afterwards. A reboot avoids this.", keep))
+		cautions := report.Warn(report.CautionPrecondition, fmt.Sprintf("Running containers %s, so delete their pods afterwards. A reboot avoids this.", consequence))
 		if file != "/"+facts.CPUStatePath && file != "/"+facts.MemoryStatePath {
 			cautions = report.Warn(report.CautionDataLoss, "In-place resizes recorded in the checkpoint are lost.")
 		}
 		// A drain would wait for a kubelet that does not run.
 		return []check.Remedy{{
-			Summary:  fmt.Sprintf("Delete %s on the node and restart the kubelet, which writes a new checkpoint.", at),
-			Steps:    DeleteAndRestart(n.Node, at),
+			Summary:  fmt.Sprintf("Delete %s on the node and restart the kubelet, which writes a new checkpoint.", path),
+			Steps:    DeleteAndRestart(n.Node, path),
 			Cautions: cautions,
 		}}
 	}
-	return []check.Remedy{WhileDrained(n.Node, fmt.Sprintf("Delete %s on the drained node, so that the kubelet writes a new checkpoint.", at), DeleteCheckpoint(n.Node, at))}
+	return []check.Remedy{WhileDrained(n.Node, fmt.Sprintf("Delete %s on the drained node, so that the kubelet writes a new checkpoint.", path), DeleteCheckpoint(n.Node, path))}
 }
 
 // DeleteCheckpoint returns the command that deletes the file and restarts the kubelet, or a manual step on a node without a shell.

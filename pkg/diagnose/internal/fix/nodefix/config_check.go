@@ -30,7 +30,7 @@ var faultCodes = map[managers.FaultKind]report.Code{
 	managers.ReservedMemoryMismatch: report.ReservedMemoryMismatch,
 }
 
-// NotChecked is the outcome of a replay that did not confirm a fix.
+// NotChecked returns the check result for a fix that the simulation did not confirm.
 func NotChecked(reason report.Reason, detail string) *report.Check {
 	return &report.Check{Outcome: report.NotChecked, Reason: reason, Detail: detail}
 }
@@ -45,9 +45,9 @@ func ConfigEdit(steps change.Steps) (change.Edit, bool) {
 	return change.Edit{}, false
 }
 
-// CheckConfig sets the outcome of a remedy that edits the kubelet's configuration. If the kubelet starts with the edit, judge is called
-// with the edited node. A rejected checkpoint does not count, because remedies say when to delete it.
-func CheckConfig(n *managers.Node, r *check.Remedy, judge func(after *managers.Node) *report.Check) {
+// CheckConfig simulates a remedy's edit of the kubelet's configuration, and sets r.Check. If the kubelet would start, the result comes
+// from evaluate, which gets the edited node. A rejected checkpoint is ignored, because remedies say when to delete it.
+func CheckConfig(n *managers.Node, r *check.Remedy, evaluate func(after *managers.Node) *report.Check) {
 	edit, ok := ConfigEdit(r.Steps)
 	if !ok || len(n.Supposed) > 0 {
 		return
@@ -65,17 +65,17 @@ func CheckConfig(n *managers.Node, r *check.Remedy, judge func(after *managers.N
 		}
 	}
 	if _, err := after.ManagerConfig(); err != nil {
-		r.Check = NotChecked(ReplayUnavailable, "The kubelet's start was not replayed: "+check.Clip(facts.Briefly(err))+".")
+		r.Check = NotChecked(ReplayUnavailable, "The kubelet's start was not replayed: "+check.Clip(facts.ShortReadError(err))+".")
 		return
 	}
-	r.Check = judge(after)
+	r.Check = evaluate(after)
 }
 
-// CheckResolved simulates a remedy's edit of the kubelet's configuration, and sets r.Check by whether gone reports the finding as resolved.
-// It is for findings that follow from the configuration alone.
-func CheckResolved(n *managers.Node, r *check.Remedy, gone func(after *managers.Node) bool) {
+// CheckResolved simulates a remedy's edit of the kubelet's configuration, and records in r.Check whether isResolved holds for the edited
+// node. It is for findings that follow from the configuration alone.
+func CheckResolved(n *managers.Node, r *check.Remedy, isResolved func(after *managers.Node) bool) {
 	CheckConfig(n, r, func(after *managers.Node) *report.Check {
-		if !gone(after) {
+		if !isResolved(after) {
 			return NotChecked(FindingRemains, "Simulated: this edit alone does not resolve the finding.")
 		}
 		c := &report.Check{Outcome: report.Clears, Detail: "Simulated: the kubelet accepts the edited configuration, and the finding is gone."}

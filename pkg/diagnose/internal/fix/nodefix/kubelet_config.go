@@ -21,22 +21,22 @@ func ConfigRemedies(n *managers.Node, message string) ([]check.Remedy, bool) {
 
 // FaultRemedies returns the fixes for a setting that keeps the kubelet from starting.
 func FaultRemedies(n *managers.Node, fault managers.StartFault) []check.Remedy {
-	settings, arguments := n.KubeletSettings()
-	supposed := n.Supposed.Has(fault.Field)
-	if supposed {
-		settings = "--set"
+	configLocation, flagsLocation := n.KubeletSettings()
+	fromSetFlag := n.Supposed.Has(fault.Field)
+	if fromSetFlag {
+		configLocation = "--set"
 	}
 	m, known := managers.ConfigErrors.Match(fault.Message)
 	r := check.Remedy{Summary: check.Clip(m.Fix), Cautions: report.Warn(m.Caution.Kind, m.Caution.Text)}
 	switch {
 	case !known:
-		r.Summary = fmt.Sprintf("Correct %s in %s.", cmp.Or(fault.Field, "the setting in the message"), settings)
+		r.Summary = fmt.Sprintf("Correct %s in %s.", cmp.Or(fault.Field, "the setting in the message"), configLocation)
 	case m.Reason == "UnknownPolicy" && fault.Field != "":
 		r.Summary = fmt.Sprintf("Set %s to a supported value: cpuManagerPolicy none or static, memoryManagerPolicy None or Static.", fault.Field)
-	case m.Reason == "UnknownFeatureGate" && n.SupposedVersion != "" && !supposed:
+	case m.Reason == "UnknownFeatureGate" && n.SupposedVersion != "" && !fromSetFlag:
 		r.Summary = fmt.Sprintf("Remove %s from featureGates before upgrading the kubelet to %s, which does not have that gate.", m.Key, n.SupposedVersion)
 	}
-	if supposed {
+	if fromSetFlag {
 		r.Effect = "The value comes from --set, not from the node's configuration."
 		return []check.Remedy{r}
 	}
@@ -46,13 +46,13 @@ func FaultRemedies(n *managers.Node, fault managers.StartFault) []check.Remedy {
 		CheckStart(n, &r, fault)
 	}
 	if n.SupposedVersion != "" {
-		r.Steps = r.Steps.In(settings + ", before the upgrade")
+		r.Steps = r.Steps.In(configLocation + ", before the upgrade")
 		return []check.Remedy{r} // the running kubelet needs no restart
 	}
 	if m.Reason == "UnknownFlag" {
-		r.Summary += fmt.Sprintf(" The flag is usually set in %s.", arguments)
+		r.Summary += fmt.Sprintf(" The flag is usually set in %s.", flagsLocation)
 	} else if known {
-		r.Summary += fmt.Sprintf(" The kubelet's configuration is in %s.", settings)
+		r.Summary += fmt.Sprintf(" The kubelet's configuration is in %s.", configLocation)
 	}
 	r.Effect = "Then restart the kubelet. The checkpoints do not need to be deleted."
 	r.Steps = r.Steps.Then(RestartKubelet(n.Node))

@@ -19,9 +19,9 @@ var checkpointFields = []struct {
 	{facts.MemoryStatePath, []string{"memoryManagerPolicy", "reservedMemory"}},
 }
 
-// WithKubeletSteps completes a remedy that starts with an edit of the kubelet's configuration: it names the file, and adds the steps that
-// apply the edit. They are manual, because commands could be run without the edit. A remedy that already names the file is unchanged, and
-// one that has commands only gets the file.
+// WithKubeletSteps completes a remedy whose first step edits the kubelet's configuration. It adds the path of the configuration file and,
+// unless the remedy has commands, steps to restart the kubelet and delete stale checkpoints. These steps are manual, because a user could
+// run commands without making the edit. A remedy that already names the file is returned unchanged.
 func WithKubeletSteps(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 	if s == nil || len(r.Steps) == 0 || r.Steps[0].Place != "" {
 		return r

@@ -9,13 +9,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// onNetworkPod returns a function that calls step with a node's CNI plugin pod. If that pod is not known, its remedy lists the node's pods
-// instead.
-func onNetworkPod(step func(*corev1.Pod) check.Remedy) func(*facts.Node) check.Remedy {
+// networkPodRemedy returns a function that builds a remedy for a node by calling build with the node's CNI plugin pod. If that pod is not
+// known, the remedy lists the node's pods instead.
+func networkPodRemedy(build func(*corev1.Pod) check.Remedy) func(*facts.Node) check.Remedy {
 	return func(n *facts.Node) check.Remedy {
 		if n.Snap != nil {
 			if pod, _ := n.NetworkPod(); pod != nil {
-				return step(pod)
+				return build(pod)
 			}
 		}
 		return ListPodsRemedy(n)
@@ -23,11 +23,11 @@ func onNetworkPod(step func(*corev1.Pod) check.Remedy) func(*facts.Node) check.R
 }
 
 var (
-	explainNetworkPod = onNetworkPod(func(p *corev1.Pod) check.Remedy { return check.Remedy{Steps: change.ExplainPod(p.Namespace, p.Name)} })
-	deleteNetworkPod  = onNetworkPod(func(p *corev1.Pod) check.Remedy {
+	explainNetworkPod = networkPodRemedy(func(p *corev1.Pod) check.Remedy { return check.Remedy{Steps: change.ExplainPod(p.Namespace, p.Name)} })
+	deleteNetworkPod  = networkPodRemedy(func(p *corev1.Pod) check.Remedy {
 		return check.Remedy{Steps: change.Delete(change.Pod(p.Namespace, p.Name)), Cautions: report.Warn(report.CautionAvailability, "Pod networking on the node may be interrupted until the DaemonSet has recreated the pod.")}
 	})
-	readNetworkLog = onNetworkPod(func(p *corev1.Pod) check.Remedy {
+	readNetworkLog = networkPodRemedy(func(p *corev1.Pod) check.Remedy {
 		return check.Remedy{Steps: change.Inspect(p.Namespace, "logs", p.Name, "--all-containers", "--tail=50")}
 	})
 )

@@ -36,8 +36,9 @@ func Shell(n *facts.Node, effect change.Effect, scripts ...string) change.Steps 
 	return change.SSH(effect, host, scripts...)
 }
 
-// OnPlatform reduces a remedy to advice, with the reason, if the platform forbids one of its steps or its names are placeholders.
-func OnPlatform(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
+// RestrictToPlatform removes a remedy's steps, and adds a warning with the reason, if the node's platform does not allow a step or the
+// input lacks the object names that a command needs.
+func RestrictToPlatform(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 	why := r.Steps.Barred()
 	edits := r.Steps.Edits()
 	if i := slices.IndexFunc(edits, func(e change.Edit) bool { return e.Kind == change.KubeletKind }); i >= 0 {

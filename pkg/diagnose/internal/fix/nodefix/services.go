@@ -13,7 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// RestartKubelet is the command that restarts a node's kubelet.
+// RestartKubelet returns the command that restarts a node's kubelet.
 func RestartKubelet(n *facts.Node) change.Steps {
 	if n.IsTalos() {
 		return talosctl(n, change.Modifies, "service", "kubelet", "restart").Transient()
@@ -40,8 +40,8 @@ func restartKubeletScript(n *facts.Node) string {
 	return "systemctl restart " + n.KubeletUnit()
 }
 
-// DeleteAndRestart is the command that deletes a file of the node and restarts its kubelet;
-// nil where the node has no shell.
+// DeleteAndRestart returns the command that deletes a file on the node and restarts the kubelet. On Talos, which has no shell,
+// it returns nil.
 func DeleteAndRestart(n *facts.Node, file string) change.Steps {
 	if n.IsTalos() {
 		return nil
@@ -49,8 +49,9 @@ func DeleteAndRestart(n *facts.Node, file string) change.Steps {
 	return Shell(n, change.Deletes, change.Line("rm", file), restartKubeletScript(n)).Destructive(ReadFile(n, file))
 }
 
-// DeleteByPod is the command that deletes a file through a debug pod, which needs a running kubelet. It is nil if the node has a shell.
-func DeleteByPod(n *facts.Node, file string) change.Steps {
+// DeleteWithDebugPod returns the kubectl debug command that deletes a file on a Talos node, which has no shell. The command needs a running
+// kubelet. For other nodes it returns nil.
+func DeleteWithDebugPod(n *facts.Node, file string) change.Steps {
 	if !n.IsTalos() {
 		return nil
 	}
@@ -58,7 +59,7 @@ func DeleteByPod(n *facts.Node, file string) change.Steps {
 		Destructive(ReadFile(n, file))
 }
 
-// ReadFile is the command that shows a file of a node.
+// ReadFile returns the command that prints a file on the node.
 func ReadFile(n *facts.Node, file string) change.Steps {
 	if n.IsTalos() {
 		return talosctl(n, change.Reads, "read", file)
@@ -66,7 +67,7 @@ func ReadFile(n *facts.Node, file string) change.Steps {
 	return Shell(n, change.Reads, change.Line("cat", file))
 }
 
-// ReadKubeletLog is the command that shows the last errors of a node's kubelet.
+// ReadKubeletLog returns the command that prints the last 50 lines of the node's kubelet log.
 func ReadKubeletLog(n *facts.Node) change.Steps {
 	if n.IsTalos() {
 		return talosctl(n, change.Reads, "logs", "kubelet", "--tail", "50")
@@ -77,7 +78,7 @@ func ReadKubeletLog(n *facts.Node) change.Steps {
 	return Shell(n, change.Reads, fmt.Sprintf("journalctl -u %s -n 50 --no-pager", n.KubeletUnit()))
 }
 
-// ReadOOMKills is the command that shows the kernel's OOM kill reports.
+// ReadOOMKills returns the command that prints the kernel's OOM kill reports.
 func ReadOOMKills(n *facts.Node) change.Steps {
 	const reports = " | sed -n /oom-killer/,/Killed/p"
 	if n.IsTalos() {
@@ -86,8 +87,7 @@ func ReadOOMKills(n *facts.Node) change.Steps {
 	return Shell(n, change.Reads, "dmesg -T"+reports)
 }
 
-// ReadLastBootLog is the command that shows the end of the previous boot's kernel log. It is nil for Talos, whose dmesg shows only the
-// current boot.
+// ReadLastBootLog returns the command that prints the end of the previous boot's kernel log. On Talos it prints the current kernel log.
 func ReadLastBootLog(n *facts.Node) change.Steps {
 	if n.IsTalos() {
 		return nil
@@ -95,7 +95,8 @@ func ReadLastBootLog(n *facts.Node) change.Steps {
 	return Shell(n, change.Reads, "journalctl -k -b -1 -n 50 --no-pager")
 }
 
-// RestartRuntime is the command that restarts a node's container runtime. Some distributions run it in the kubelet's systemd unit.
+// RestartRuntime returns the command that restarts the node's container runtime, which some distributions run in the kubelet's systemd
+// unit. On Talos the command reboots the node.
 func RestartRuntime(n *facts.Node) change.Steps {
 	if n.IsTalos() {
 		return talosctl(n, change.Modifies, "reboot").Irreversible("The containers that a reboot stops cannot be restored.") // its API restarts no service cri
@@ -103,7 +104,7 @@ func RestartRuntime(n *facts.Node) change.Steps {
 	return Shell(n, change.Modifies, "systemctl restart "+n.RuntimeUnit()).Transient()
 }
 
-// ReadRuntimeLog is the command that shows the last lines of the log of a node's container runtime.
+// ReadRuntimeLog returns the command that prints the last 50 lines of the node's container runtime log.
 func ReadRuntimeLog(n *facts.Node) change.Steps {
 	if n.IsTalos() {
 		return talosctl(n, change.Reads, "logs", "cri", "--tail", "50")
@@ -111,15 +112,15 @@ func ReadRuntimeLog(n *facts.Node) change.Steps {
 	if n.Described() == nil { // which runtime it has is not known
 		return Shell(n, change.Reads, "journalctl -u containerd -u docker -u crio -n 50 --no-pager")
 	}
-	for sign, program := range map[string]string{"k3s": "k3s", "+rke2": "rke2"} {
-		if strings.Contains(n.Described().Status.NodeInfo.KubeletVersion, sign) {
+	for versionMarker, program := range map[string]string{"k3s": "k3s", "+rke2": "rke2"} {
+		if strings.Contains(n.Described().Status.NodeInfo.KubeletVersion, versionMarker) {
 			return Shell(n, change.Reads, "tail -n 50 /var/lib/rancher/"+program+"/agent/containerd/containerd.log")
 		}
 	}
 	return Shell(n, change.Reads, fmt.Sprintf("journalctl -u %s -n 50 --no-pager", n.RuntimeUnit()))
 }
 
-// expandPlaceholders fills in the parts of a signature's fix that depend on the node's distribution.
+// expandPlaceholders replaces placeholders such as {kubeletConfig} in the text of a fix with wording for the node's distribution.
 func expandPlaceholders(n *facts.Node, template string) string {
 	settings, _ := n.KubeletSettings()
 	restart := "restart it"
@@ -143,7 +144,7 @@ func RenewCredentialsRemedy(n *facts.Node) check.Remedy {
 	return check.Remedy{Steps: change.Run(change.Modifies, "kubeadm", "kubeconfig", "user", "--org", "system:nodes", "--client-name", "system:node:"+n.Name).To("kubelet.conf").Irreversible("A certificate cannot be revoked.")}
 }
 
-// rejoinAdvice describes how a node that kubeadm does not manage gets new credentials.
+// rejoinAdvice describes how a node that kubeadm does not manage gets new credentials. It returns "" if no such distribution is detected.
 func rejoinAdvice(n *facts.Node) string {
 	if n.Described() == nil {
 		return ""
@@ -166,8 +167,8 @@ func rejoinAdvice(n *facts.Node) string {
 	return ""
 }
 
-// runtimeCautions say what else stops when the container runtime is restarted.
-func runtimeCautions(n *facts.Node) report.Cautions {
+// runtimeRestartCautions returns warnings about what else stops when the node's container runtime is restarted.
+func runtimeRestartCautions(n *facts.Node) report.Cautions {
 	switch {
 	case n.IsTalos():
 		return report.Warn(report.CautionRestart, "This reboots the node: Talos cannot restart the container runtime alone.")

@@ -44,7 +44,7 @@ func readOOMKillsRemedy(n *facts.Node) check.Remedy {
 	return check.Remedy{Steps: ReadOOMKills(n)}
 }
 
-// RemedyFor is the fix of a matched signature on this node.
+// RemedyFor returns the fix for a recognized error message, with the commands and wording for this node's distribution.
 func RemedyFor(n *facts.Node, m signatures.Match) check.Remedy {
 	var r check.Remedy
 	if step := nodeSteps[m.Step]; step != nil && n.Name != "" {
@@ -72,7 +72,7 @@ func EnableKubeletRemedy(n *facts.Node) check.Remedy { return check.Remedy{Steps
 func ReadKubeletLogRemedy(n *facts.Node) check.Remedy { return check.Remedy{Steps: ReadKubeletLog(n)} }
 
 func RestartRuntimeRemedy(n *facts.Node) check.Remedy {
-	return check.Remedy{Steps: RestartRuntime(n), Cautions: runtimeCautions(n)}
+	return check.Remedy{Steps: RestartRuntime(n), Cautions: runtimeRestartCautions(n)}
 }
 
 // RestartRuntimeAndKubeletRemedy returns a remedy that restarts the container runtime and the kubelet, with one command if that restarts
@@ -91,7 +91,7 @@ func RepairRuntimeRemedy(n *facts.Node) check.Remedy {
 	if n.IsTalos() || n.Described() == nil {
 		return check.Remedy{Steps: ReadRuntimeLog(n)}
 	}
-	return check.Remedy{Steps: ReadRuntimeLog(n).Then(RestartRuntime(n)), Cautions: runtimeCautions(n)}
+	return check.Remedy{Steps: ReadRuntimeLog(n).Then(RestartRuntime(n)), Cautions: runtimeRestartCautions(n)}
 }
 
 // shareMountsRemedy returns a remedy that sets shared propagation on all mounts of the node.

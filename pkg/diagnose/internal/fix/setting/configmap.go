@@ -13,10 +13,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// inImmutable reports whether the setting is in an immutable ConfigMap.
-func (e Edit) inImmutable() bool {
-	c := e.profile.Pod
-	if !e.inConfigMap() || c.Snap == nil {
+// inImmutableConfigMap reports whether the setting is in an immutable ConfigMap.
+func (e Edit) inImmutableConfigMap() bool {
+	pod := e.profile.Pod
+	if !e.inConfigMap() || pod.Snap == nil {
 		return false
 	}
 	var list struct {
@@ -25,11 +25,11 @@ func (e Edit) inImmutable() bool {
 			Immutable bool
 		}
 	}
-	if data, err := c.Snap.CustomList(program.ConfigMaps); err != nil || json.Unmarshal(data, &list) != nil {
+	if data, err := pod.Snap.CustomList(program.ConfigMaps); err != nil || json.Unmarshal(data, &list) != nil {
 		return false
 	}
 	for _, item := range list.Items {
-		if item.Immutable && item.Metadata == (types.NamespacedName{Namespace: c.Object.Namespace, Name: e.seen.ConfigMap}) {
+		if item.Immutable && item.Metadata == (types.NamespacedName{Namespace: pod.Object.Namespace, Name: e.seen.ConfigMap}) {
 			return true
 		}
 	}
@@ -37,13 +37,13 @@ func (e Edit) inImmutable() bool {
 }
 
 // editsConfigMap reports whether the edit changes a ConfigMap in place.
-func (e Edit) editsConfigMap() bool { return e.inConfigMap() && !e.inImmutable() }
+func (e Edit) editsConfigMap() bool { return e.inConfigMap() && !e.inImmutableConfigMap() }
 
-// sharingRisk names the other workloads that get an edit of a ConfigMap. A snapshot has the references of only some pods, so the list is
-// never complete.
-func (e Edit) sharingRisk() string {
+// sharedConfigMapWarning returns a sentence that names the other workloads that use the edited ConfigMap. The list may be incomplete,
+// because a snapshot has the ConfigMap references of only some pods.
+func (e Edit) sharedConfigMapWarning() string {
 	const maxNamed = 3
-	users := e.otherUsers()
+	users := e.otherConfigMapUsers()
 	if len(users) == 0 {
 		return "Other users of the ConfigMap were not read."
 	}
@@ -53,20 +53,21 @@ func (e Edit) sharingRisk() string {
 	return "The ConfigMap is also used by at least " + check.Join(users) + "."
 }
 
-func (e Edit) otherUsers() (users []string) {
-	c := e.profile.Pod
-	own := workload.SubjectOf(&c.Object.ObjectMeta)
-	pods, _ := c.Snap.Pods()
+// otherConfigMapUsers returns the sorted kinds and names of the other workloads whose active pods use the edited ConfigMap.
+func (e Edit) otherConfigMapUsers() (users []string) {
+	subject := e.profile.Pod
+	own := workload.SubjectOf(&subject.Object.ObjectMeta)
+	pods, _ := subject.Snap.Pods()
 	for i := range pods {
 		pod := &pods[i]
-		if pod.Namespace != own.Namespace || !facts.Active(pod) {
+		if pod.Namespace != own.Namespace || !facts.IsActivePod(pod) {
 			continue
 		}
 		uses := func(k corev1.Container) bool {
 			return slices.Contains(program.ConfigMapsOf(&pod.Spec, &k), e.seen.ConfigMap)
 		}
-		if of := workload.SubjectOf(&pod.ObjectMeta); of != own && slices.ContainsFunc(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers), uses) {
-			users = append(users, of.Kind+" "+of.Name)
+		if owner := workload.SubjectOf(&pod.ObjectMeta); owner != own && slices.ContainsFunc(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers), uses) {
+			users = append(users, owner.Kind+" "+owner.Name)
 		}
 	}
 	slices.Sort(users)

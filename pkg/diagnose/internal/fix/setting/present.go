@@ -11,7 +11,7 @@ import (
 
 // This file compares an edit with a template that someone has changed since the pod was created.
 
-// primaryOption is the option that the edit is for. The others only have to change with it.
+// primaryOption returns the edit's main option, such as -Xmx, as opposed to the options that only change along with it, such as -Xms.
 func (e Edit) primaryOption() Option {
 	for _, o := range e.options {
 		if !slices.ContainsFunc(e.options, func(other Option) bool { return slices.Contains(other.Companions, o.Name) }) {
@@ -27,26 +27,26 @@ func numericValue(p *profile.Profile, s program.Setting) float64 {
 		heap, _ := p.ConfiguredHeap(uint64(max(p.Container.Resources.Limits.Memory().Value(), 0)))
 		return float64(heap.Bytes)
 	}
-	v := p.Effective(s)
+	v := p.EffectiveValue(s)
 	return max(float64(v.Bytes), v.Number)
 }
 
-// isAlreadyInTemplate reports whether the template's setting already reaches the edit's value, within 10%, which is not worth a restart. With
-// resizes, the edit comes with a new limit, so a changed limit alone does not count.
+// isAlreadyInTemplate reports whether the pod template has been changed to within 10% of the edit's value, or beyond it, so that the edit
+// is not worth a restart. resizes means that the fix also sets a new limit; then a changed limit in the template alone does not count.
 func (e Edit) isAlreadyInTemplate(resizes bool) bool {
 	o := e.primaryOption()
 	target, parsed := program.Location{Name: o.Name, Text: o.Value}.Flag()
 	if e.profile.Before == nil || !parsed {
 		return false
 	}
-	want, now := max(float64(target.Bytes), target.Number), numericValue(e.profile, o.Setting)
-	if unchanged := now == numericValue(e.profile.Before, o.Setting); now == 0 || (unchanged && (resizes || e.limitChange() <= 0)) {
+	want, current := max(float64(target.Bytes), target.Number), numericValue(e.profile, o.Setting)
+	if unchanged := current == numericValue(e.profile.Before, o.Setting); current == 0 || (unchanged && (resizes || e.compareTemplateLimit() <= 0)) {
 		return false
 	}
 	if e.verb == "raise" {
-		return now >= want/1.1
+		return current >= want/1.1
 	}
-	return now <= want*1.1
+	return current <= want*1.1
 }
 
 // resource returns the resource whose limit the setting is sized for: CPU for a count of threads or CPUs, and otherwise memory.
@@ -57,15 +57,15 @@ func (e Edit) resource() corev1.ResourceName {
 	return corev1.ResourceMemory
 }
 
-// limitChange is above 0 if the template's limit is higher than the pod's, and below 0 if it is lower.
-func (e Edit) limitChange() int {
+// compareTemplateLimit returns 1 if the pod template's limit is higher than the running pod's, -1 if it is lower, and otherwise 0.
+func (e Edit) compareTemplateLimit() int {
 	if e.profile.Before == nil {
 		return 0
 	}
-	was, limited := e.profile.Before.Container.Resources.Limits[e.resource()]
-	now, stillLimited := e.profile.Container.Resources.Limits[e.resource()]
+	podLimit, limited := e.profile.Before.Container.Resources.Limits[e.resource()]
+	templateLimit, stillLimited := e.profile.Container.Resources.Limits[e.resource()]
 	if !limited && stillLimited {
 		return -1
 	}
-	return now.Cmp(was)
+	return templateLimit.Cmp(podLimit)
 }

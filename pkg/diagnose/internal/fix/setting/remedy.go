@@ -28,28 +28,28 @@ func (e Edit) Remedy(goal string, resources corev1.ResourceRequirements) check.R
 // buildRemedy returns the fix that makes the edit and sets the resources, with a command where possible, and warns of its risks. It leaves
 // the setting alone if the template already has it, or has a lower limit that the fix does not change.
 func (e Edit) buildRemedy(summary string, resources corev1.ResourceRequirements) check.Remedy {
-	c, want := e.profile.Pod, change.Resources{Container: e.profile.Container.Name, Own: resources}
+	pod, want := e.profile.Pod, change.Resources{Container: e.profile.Container.Name, Own: resources}
 	resizes := !want.Empty()
 	var r check.Remedy
 	switch {
 	case e.isAlreadyInTemplate(resizes):
-		return fix.Tune(c, summary, want, fix.Program{Made: e.profile.TemplateChanges()})
-	case e.limitChange() < 0 && !resizes:
+		return fix.ChangeProgramSettings(pod, summary, want, fix.Program{Made: e.profile.TemplateChanges()})
+	case e.compareTemplateLimit() < 0 && !resizes:
 		limit := e.profile.Container.Resources.Limits[e.resource()]
 		return check.Remedy{Summary: fmt.Sprintf("Check a pod of the new template first. Its %s limit is now only %s, so this pod does not show the right value for %s.",
 			e.resource(), &limit, cmp.Or(e.primaryOption().Label, e.primaryOption().Name))}
 	case !e.HasValue() && !resizes:
 		r = check.Remedy{Summary: summary}
 	case !e.HasValue():
-		r = fix.Configure(c, summary, want)
+		r = fix.Configure(pod, summary, want)
 		r.Steps = change.ByHand(check.Capitalize(e.Clause()) + ".").Then(r.Steps)
 	case len(e.arguments) == 0 && len(e.env) > 0:
 		want.Env = e.env
-		r = fix.Configure(c, check.Sentences(summary, e.note), want)
+		r = fix.Configure(pod, check.Sentences(summary, e.note), want)
 	default:
-		r = fix.Tune(c, summary, want, fix.Program{Settings: e.reportSettings(), Arguments: e.arguments, Restart: e.editsConfigMap()})
+		r = fix.ChangeProgramSettings(pod, summary, want, fix.Program{Settings: e.reportSettings(), Arguments: e.arguments, Restart: e.editsConfigMap()})
 	}
-	if dropped := e.HasValue() && len(r.Steps) > 0 && !fix.SetsProgram(r); dropped {
+	if dropped := e.HasValue() && len(r.Steps) > 0 && !fix.SetsProgramSetting(r); dropped {
 		return r
 	}
 	if e.variable != "" || len(want.Env) > 0 {
@@ -58,8 +58,8 @@ func (e Edit) buildRemedy(summary string, resources corev1.ResourceRequirements)
 	return e.withRisks(r)
 }
 
-// AsAlternative returns the edit as an alternative to another fix. intro says what it achieves: "To stay at 1Gi". The screen shows only the
-// summary of an alternative, so that has the risks too.
+// AsAlternative returns the edit as an alternative to another fix. intro starts its summary, such as "To stay at 1Gi". The summary includes
+// the risks, because the output shows nothing else of an alternative.
 func (e Edit) AsAlternative(intro string) check.Remedy {
 	r := e.WithNote("").buildRemedy(check.Sentences(intro+", "+e.Clause()+".", strings.Join(e.risks(), " ")), corev1.ResourceRequirements{})
 	r.Alternative = true
@@ -72,7 +72,7 @@ func (e Edit) inConfigMap() bool { return e.seen != nil && e.seen.Source == prof
 func (e Edit) risks() []string {
 	var out []string
 	if e.editsConfigMap() {
-		out = append(out, e.sharingRisk())
+		out = append(out, e.sharedConfigMapWarning())
 	} else if e.inConfigMap() {
 		out = append(out, "The pod template must then refer to the copy.")
 	}
@@ -81,7 +81,7 @@ func (e Edit) risks() []string {
 			continue // these are the risks of a lower value
 		}
 		policySet := slices.ContainsFunc(e.options, func(other Option) bool { return other.Name == o.EvictsWith })
-		if harmless := policySet || e.profile.AtCap(o.Setting) != o.AtCap; o.Risk != "" && !harmless {
+		if harmless := policySet || e.profile.BehaviorAtCap(o.Setting) != o.AtCap; o.Risk != "" && !harmless {
 			out = append(out, o.Risk)
 		}
 		if leftToUser := len(e.options) == 1 && e.verb != "raise" && !e.HasCommand(); leftToUser && len(o.Companions) > 0 {
@@ -130,7 +130,7 @@ func (e Edit) formatOption(o Option) string {
 
 // currentFlag returns the existing flag that an option replaces, or nil if none was found or it is in another variable.
 func (e Edit) currentFlag(o Option) *profile.Flag {
-	f := e.profile.Effective(o.Setting).Flag
+	f := e.profile.EffectiveValue(o.Setting).Flag
 	if f == nil || f.Name != o.Name {
 		return nil
 	}
@@ -140,7 +140,7 @@ func (e Edit) currentFlag(o Option) *profile.Flag {
 	return f
 }
 
-// Clause says what to set where: "set -Xmx608m in JAVA_OPTS".
+// Clause describes the edit as part of a sentence, such as "set -Xmx608m in JAVA_OPTS".
 func (e Edit) Clause() string {
 	if e.how != "" {
 		return e.how
@@ -167,7 +167,7 @@ func (e Edit) Clause() string {
 	return fmt.Sprintf("set %s in %s%s", strings.Join(texts, " "), e.location(), e.condition)
 }
 
-// instruction is the manual step. For a ConfigMap it quotes the old and the new line.
+// instruction returns the sentence that tells the user how to make the edit by hand. For a ConfigMap it quotes the old and the new line.
 func (e Edit) instruction() string {
 	if !e.inConfigMap() {
 		return check.Capitalize(e.Clause()) + "."

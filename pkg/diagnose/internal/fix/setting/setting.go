@@ -23,8 +23,8 @@ type Option struct {
 	Value string
 }
 
-// Sized returns the option that sets s to a size in bytes, in the format of that setting.
-func Sized(s program.Setting, bytes uint64) Option { return Option{s, s.Value(bytes)} }
+// SizeOption returns the option that sets s to a size in bytes, in the format of that setting.
+func SizeOption(s program.Setting, bytes uint64) Option { return Option{s, s.Value(bytes)} }
 
 // Edit is a change of a program's settings in one place. Its present values are those of the workload's template.
 type Edit struct {
@@ -52,32 +52,32 @@ const (
 	InEntrypoint = "the image's entrypoint"
 )
 
-// Set returns an edit that sets the options in the place where the first one is in effect now.
+// Set returns an edit that sets the options where the first option currently takes effect, such as a ConfigMap, args or a variable.
 func Set(p *profile.Profile, options ...Option) Edit {
 	p = p.Present()
-	s, f := options[0], p.Effective(options[0].Setting).Flag
-	options = append(slices.Clip(options), loweredDependents(p, s)...)
-	envDecides := f == nil || f.Source == profile.Env || s.Script
+	first, current := options[0], p.EffectiveValue(options[0].Setting).Flag
+	options = append(slices.Clip(options), loweredDependents(p, first)...)
+	envDecides := current == nil || current.Source == profile.Env || first.Script
 	switch {
-	case f != nil && (f.Source == profile.ConfigMap || f.Source == profile.Args):
-		return InPlaceOf(p, f, options...)
-	case s.Form == program.Variable && envDecides:
-		return asVariables(p, f, options)
-	case f != nil && f.Source == profile.Env && f.Form != program.Variable:
-		return InVariable(p, f.Variable, []program.Role{s.Role}, options...)
-	case f != nil && f.Source == profile.CommandLine:
-		return InPlaceOf(p, f, options...)
+	case current != nil && (current.Source == profile.ConfigMap || current.Source == profile.Args):
+		return InPlaceOf(p, current, options...)
+	case first.Form == program.Variable && envDecides:
+		return setEnvVars(p, current, options)
+	case current != nil && current.Source == profile.Env && current.Form != program.Variable:
+		return InVariable(p, current.Variable, []program.Role{first.Role}, options...)
+	case current != nil && current.Source == profile.CommandLine:
+		return InPlaceOf(p, current, options...)
 	}
 	return Manual(p, "", options...)
 }
 
-// loweredDependents returns options that lower related counts to the value of o where they exceed it, because the program would not start
-// otherwise.
+// loweredDependents returns options that lower each dependent setting that exceeds o's new value to that value, because the program would
+// not start otherwise.
 func loweredDependents(p *profile.Profile, o Option) []Option {
 	count, err := strconv.ParseFloat(o.Value, 64)
 	var out []Option
 	for _, name := range o.Companions {
-		if s, _ := program.Named(name); err == nil && p.Effective(s).Flag != nil && p.Effective(s).Number > count {
+		if s, _ := program.Named(name); err == nil && p.EffectiveValue(s).Flag != nil && p.EffectiveValue(s).Number > count {
 			out = append(out, Option{s, o.Value})
 		}
 	}
@@ -89,13 +89,13 @@ func Manual(p *profile.Profile, where string, options ...Option) Edit {
 	return Edit{profile: p.Present(), options: options, where: where, verb: "lower"}
 }
 
-// InPlaceOf changes settings where a flag was seen: in a ConfigMap, in the container's args or on the image's command line.
+// InPlaceOf returns an edit that sets the options where flag f was found: in a ConfigMap, the container's args or the image's command line.
 func InPlaceOf(p *profile.Profile, f *profile.Flag, options ...Option) Edit {
 	e := Manual(p, InEntrypoint, options...)
 	switch e.seen = f; f.Source {
 	case profile.ConfigMap:
 		e.where = "ConfigMap " + f.ConfigMap + ", key " + f.Key
-		if e.inImmutable() {
+		if e.inImmutableConfigMap() {
 			e.where = "a copy of the immutable " + e.where
 		}
 	case profile.Args:
@@ -114,7 +114,7 @@ func (e Edit) argumentEdits() []change.Argument {
 	editable := fix.EditableArguments(e.profile.Pod, e.profile.Container.Name)
 	slices.Reverse(editable) // the last one counts
 	for _, o := range e.options {
-		f := e.profile.Effective(o.Setting).Flag
+		f := e.profile.EffectiveValue(o.Setting).Flag
 		i := slices.IndexFunc(editable, func(a facts.Argument) bool { return a.Name == o.Name })
 		if f == nil || f.Source != profile.Args || i < 0 {
 			return nil
@@ -128,31 +128,32 @@ func (e Edit) argumentEdits() []change.Argument {
 	return out
 }
 
-// asVariables sets variables that are settings themselves, such as GOMEMLIMIT.
-func asVariables(p *profile.Profile, f *profile.Flag, options []Option) Edit {
+// setEnvVars returns an edit that sets each option as an environment variable of its own, such as GOMEMLIMIT. current is the existing
+// value of the first option, or nil.
+func setEnvVars(p *profile.Profile, current *profile.Flag, options []Option) Edit {
 	e := Manual(p, inEnv, options...)
-	e.seen, e.variable, e.cautions = f, options[0].Name, p.OverwriteWarning(options[0].Name)
+	e.seen, e.variable, e.cautions = current, options[0].Name, p.OverwriteWarning(options[0].Name)
 	for _, o := range options {
 		// Adding a variable with a known risk may need others that no command sets.
-		riskyAddition := f == nil && o.Risk != ""
-		e.env, e.withheld = append(e.env, corev1.EnvVar{Name: o.Name, Value: o.Value}), e.withheld || riskyAddition || !p.CanSet(o.Setting)
+		riskyAddition := current == nil && o.Risk != ""
+		e.env, e.withheld = append(e.env, corev1.EnvVar{Name: o.Name, Value: o.Value}), e.withheld || riskyAddition || !p.CanSetVariable(o.Setting)
 	}
-	return e.OnlyIf(!e.withheld)
+	return e.AdviceUnless(!e.withheld)
 }
 
-// InVariable replaces the flags of some roles in a variable such as NODE_OPTIONS. A snapshot keeps only the sizing flags of a
-// variable, so one that has others is left to the user: a command would drop them.
+// InVariable returns an edit that adds the options to an environment variable such as NODE_OPTIONS, and removes flags of the same or the
+// replaced roles. If the variable has flags that the snapshot does not store, the edit is manual, because a command would drop them.
 func InVariable(p *profile.Profile, variable string, replaced []program.Role, options ...Option) Edit {
 	p = p.Present()
 	e := Manual(p, variable, options...)
 	e.variable, e.cautions = variable, p.OverwriteWarning(variable)
-	if f := p.Effective(options[len(options)-1].Setting).Flag; f != nil && f.Variable == variable {
+	if f := p.EffectiveValue(options[len(options)-1].Setting).Flag; f != nil && f.Variable == variable {
 		e.seen = f
 	}
 	holder, _ := program.OptionsNamed(variable)
-	e.withheld = !holder.Verified.Confirmed() || p.SetElsewhere(variable)
+	e.withheld = !holder.Verified.Confirmed() || p.IsSetOutsidePodSpec(variable)
 	words, complete := optionsInVariable(p, variable)
-	if !complete || p.SetElsewhere(variable) {
+	if !complete || p.IsSetOutsidePodSpec(variable) {
 		e.where += ", keeping its other options"
 	}
 	if e.withheld || !complete {
@@ -185,8 +186,9 @@ func optionsInVariable(p *profile.Profile, variable string) (words []string, com
 	return words, true
 }
 
-// Fit returns the edit that sizes a program's setting for a limit. If no value suits the limit, the edit only names the setting.
-func Fit(s profile.Sizing, limit uint64) Edit {
+// FitToLimit returns the edit that sizes a program's setting for a container limit. If no value suits the limit, the edit only names the
+// setting.
+func FitToLimit(s profile.Sizing, limit uint64) Edit {
 	value, fits := s.ValueForLimit(limit)
 	e := Set(s.Profile, Option{s.Setting, value})
 	unseenHeapFlag := s.Flag == nil && s.Form != program.Variable && s.Role == program.HeapMax
@@ -202,14 +204,15 @@ func Fit(s profile.Sizing, limit uint64) Edit {
 	switch {
 	case !fits && (s.Unlimited() || s.Follows == program.Unbounded):
 		e.verb = "cap"
-	case fits && s.MayBeLower() && e.how == "":
+	case fits && s.MayAlreadyBeLower() && e.how == "":
 		e.condition, e.env = ", unless it is lower already", nil
 	}
 	return e
 }
 
-// OnlyIf reduces the edit to advice unless observed is true: the setting's value, its source and its overrides were all read.
-func (e Edit) OnlyIf(observed bool) Edit {
+// AdviceUnless turns the edit into advice without a command, unless observed is true. observed means that the setting's value, its source
+// and any overrides were all read.
+func (e Edit) AdviceUnless(observed bool) Edit {
 	if !observed {
 		e.env, e.arguments, e.withheld = nil, nil, true
 	}
@@ -237,10 +240,11 @@ func (e Edit) AsIncrease() Edit {
 // HasCommand reports whether a command can make the edit.
 func (e Edit) HasCommand() bool { return e.HasValue() && len(e.env)+len(e.arguments) > 0 }
 
-// HasValue reports whether every option has a computed value, and a setting that is verified in the table of programs.
+// HasValue reports whether the edit can state a new value for every option: a value was computed, and the setting is verified for this
+// program.
 func (e Edit) HasValue() bool {
-	return !slices.ContainsFunc(e.options, func(o Option) bool { return o.Value == "" || !e.profile.Confirms(o.Setting) })
+	return !slices.ContainsFunc(e.options, func(o Option) bool { return o.Value == "" || !e.profile.IsSettingConfirmed(o.Setting) })
 }
 
-// Reliable reports whether the edit has a value, and its place is known to take effect.
+// Reliable reports whether the edit has a value for every option, and is made in a location that is known to take effect.
 func (e Edit) Reliable() bool { return e.HasValue() && !e.withheld }

@@ -281,7 +281,7 @@ func (n *nodeView) bySums(pod *corev1.Pod) []report.Evidence {
 	}
 	left := room.DeepCopy()
 	for i := range n.Pods {
-		if facts.Active(&n.Pods[i]) {
+		if facts.IsActivePod(&n.Pods[i]) {
 			used := n.managers.CountedRequests(&n.Pods[i])[corev1.ResourceCPU]
 			left.Sub(used)
 		}

@@ -45,7 +45,7 @@ func (n *nodeView) fitCheck(pod *corev1.Pod, source string, gone ...types.UID) (
 
 // fitAmong is fitCheck beside these pods.
 func (n *nodeView) fitAmong(pod *corev1.Pod, source string, others []*corev1.Pod, requests managers.Requests) (misfits []misfit, known bool) {
-	found, known := n.managers.Misfits(pod, others, requests)
+	found, known := n.managers.FitFailures(pod, others, requests)
 	return n.describeMisfits(found, pod, source), known
 }
 
@@ -302,7 +302,7 @@ func (n *nodeView) predicateRemedies(m misfit, pod *corev1.Pod) []check.Remedy {
 func (n *nodeView) requestedBut(name corev1.ResourceName, but *corev1.Pod) int64 {
 	var sum int64
 	for i := range n.Pods {
-		if p := &n.Pods[i]; facts.Active(p) && p.UID != but.UID {
+		if p := &n.Pods[i]; facts.IsActivePod(p) && p.UID != but.UID {
 			sum = addClipped(sum, check.CountedAmount(name, n.managers.CountedRequests(managers.KubeletPod(p).Pod)[name]))
 		}
 	}

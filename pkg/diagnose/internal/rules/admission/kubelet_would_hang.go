@@ -79,8 +79,8 @@ func deviceHintsHang(c *podView) []check.Finding {
 			Steps:  change.KubeletConfig(c.Node.Name, change.Field("none", "topologyManagerPolicy")).Then(nodefix.RestartKubelet(c.Pod.Node)),
 			Effect: "The kubelet then computes no hints. Kubelet 1.37 evaluates only NUMA nodes that have such devices."},
 	}
-	if unknown := c.managers.UnknownDevices(c.Object); len(unknown) > 0 {
-		c.managers.NoteDeviceGaps(unknown)
+	if unknown := c.managers.ResourcesWithUnlocatedDevices(c.Object); len(unknown) > 0 {
+		c.managers.RecordDeviceGaps(unknown)
 	}
 	return []check.Finding{f}
 }
@@ -134,8 +134,8 @@ func (n *nodeView) crashFinding(p *corev1.Pod, crash error) check.Finding {
 	f := check.NewFinding(report.KubeletWouldHang, confidence, n.Subject(),
 		fmt.Sprintf("At its next start the kubelet readmits pod %s/%s and %s.", p.Namespace, p.Name, what),
 		report.Evidence{Source: "api:pods/" + p.Namespace + "/" + p.Name, Field: "spec.containers[].resources.requests", Value: requestsText(p), Means: "input to the replay"},
-		n.ConfigEvidence("topologyManagerPolicyOptions", cmp.Or(managers.Options(n.Config.TopologyManagerPolicyOptions), "none"), ""),
-		n.ConfigEvidence("cpuManagerPolicyOptions", cmp.Or(managers.Options(n.Config.CPUManagerPolicyOptions), "none"), ""))
+		n.ConfigEvidence("topologyManagerPolicyOptions", cmp.Or(managers.FormatOptions(n.Config.TopologyManagerPolicyOptions), "none"), ""),
+		n.ConfigEvidence("cpuManagerPolicyOptions", cmp.Or(managers.FormatOptions(n.Config.CPUManagerPolicyOptions), "none"), ""))
 	if topo, err := n.Topology(); err == nil {
 		f.Because = append(f.Because, n.managers.NUMANodesEvidence(topo))
 		if last := topo.NUMANodes[max(len(topo.NUMANodes)-1, 0):]; panics != nil && len(last) == 1 && last[0].ID >= len(topo.NUMANodes) && n.Config.TopologyManagerPolicyOptions["prefer-closest-numa-nodes"] == "true" {

@@ -35,7 +35,7 @@ func (a recreation) without(other recreation) string {
 
 // replayRecreation replays the recreation of one pod. ok is false if the replay fails or its budget is spent.
 func replayRecreation(m managers.ReplayInput, pod node.Pod) (a recreation, ok bool) {
-	if !m.Budget.Spend(m.Config) {
+	if !m.Budget.TrySpend(m.Config) {
 		return recreation{}, false
 	}
 	nd, err := m.Start()
@@ -68,7 +68,7 @@ func assignments(nd *node.Node, p *alloc.PodRequests) []string {
 			nodes |= b.Nodes
 		}
 		if nodes != 0 {
-			parts = append(parts, fmt.Sprintf("%s memory on NUMA %s %s", c.Name, check.Noun(nodes.Count(), "node"), facts.IDList(nodes.IDs())))
+			parts = append(parts, fmt.Sprintf("%s memory on NUMA %s %s", c.Name, check.Noun(nodes.Count(), "node"), facts.FormatIDList(nodes.IDs())))
 		}
 	}
 	if len(parts) == 0 {
@@ -101,7 +101,7 @@ func (n *nodeView) recreationChanges(supposed *nodeView, refused []readmit) (cha
 		if slices.ContainsFunc(refused, func(r readmit) bool { return r.pod.UID == p.UID }) {
 			continue
 		}
-		if len(n.managers.UnknownDevices(p.Pod)) > 0 {
+		if len(n.managers.ResourcesWithUnlocatedDevices(p.Pod)) > 0 {
 			all = false
 			continue
 		}
@@ -115,7 +115,7 @@ func (n *nodeView) recreationChanges(supposed *nodeView, refused []readmit) (cha
 			changes = append(changes, recreationChange{p.Pod, before, after})
 		}
 	}
-	supposed.managers.NoteCut(now.Budget.WasCut() || then.Budget.WasCut(), "recreated pods", "the placement that each pod would get if recreated")
+	supposed.managers.RecordTruncatedSearch(now.Budget.Exhausted() || then.Budget.Exhausted(), "recreated pods", "the placement that each pod would get if recreated")
 	return changes, all
 }
 

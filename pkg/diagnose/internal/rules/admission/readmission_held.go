@@ -36,7 +36,7 @@ func (c *podView) heldParts(m managers.ReplayInput) []heldPart {
 					nodes = append(nodes, n.ID)
 				}
 			}
-			texts = append(texts, fmt.Sprintf("%s %s on NUMA %s %s", check.Noun(set.Size(), "CPU"), set, check.Noun(len(nodes), "node"), facts.IDList(nodes)))
+			texts = append(texts, fmt.Sprintf("%s %s on NUMA %s %s", check.Noun(set.Size(), "CPU"), set, check.Noun(len(nodes), "node"), facts.FormatIDList(nodes)))
 			p.evidence = append(p.evidence, c.FileEvidence(facts.CPUStatePath, "entries["+c.UID+"]["+r.Name+"]", set.String(), "CPUs still allocated to container "+r.Name))
 			if r.CPUs != set.Size() {
 				p.other = fmt.Sprintf("container %s requests %s but holds %d", r.Name, check.Plural(r.CPUs, "CPU"), set.Size())
@@ -45,7 +45,7 @@ func (c *podView) heldParts(m managers.ReplayInput) []heldPart {
 		if m.Recorded.Memory != nil {
 			for _, b := range m.Recorded.Memory.Entries[c.UID][r.Name] {
 				texts = append(texts, memoryHeld(b))
-				p.evidence = append(p.evidence, c.FileEvidence(facts.MemoryStatePath, "entries["+c.UID+"]["+r.Name+"] "+string(b.Type), fmt.Sprint(b.Size), "bytes still allocated on NUMA node "+facts.IDList(b.Nodes.IDs())))
+				p.evidence = append(p.evidence, c.FileEvidence(facts.MemoryStatePath, "entries["+c.UID+"]["+r.Name+"] "+string(b.Type), fmt.Sprint(b.Size), "bytes still allocated on NUMA node "+facts.FormatIDList(b.Nodes.IDs())))
 			}
 		}
 		if len(texts) > 0 {
@@ -57,7 +57,7 @@ func (c *podView) heldParts(m managers.ReplayInput) []heldPart {
 }
 
 func memoryHeld(b memorymanager.Block) string {
-	return fmt.Sprintf("%s of %s on NUMA %s %s", check.Bytes(b.Size), b.Type, check.Noun(b.Nodes.Count(), "node"), facts.IDList(b.Nodes.IDs()))
+	return fmt.Sprintf("%s of %s on NUMA %s %s", check.Bytes(b.Size), b.Type, check.Noun(b.Nodes.Count(), "node"), facts.FormatIDList(b.Nodes.IDs()))
 }
 
 // readmittedHeld runs the pod as a restart does that finds its entries in the
@@ -91,7 +91,7 @@ func (c *podView) readmittedHeld(m managers.ReplayInput, pod node.Pod) *admissio
 			return nil
 		}
 	}
-	return replayOf(then.TryOn(n, pod))
+	return replayOf(then.SimulateAdmissionOn(n, pod))
 }
 
 // heldRefusal is the status's answer, replayed for a pod whose entries are still
@@ -114,13 +114,13 @@ func (c *podView) refusedWithHeld() (heldRefusal, bool) {
 	if err != nil {
 		return heldRefusal{}, false
 	}
-	a := c.readmittedHeld(m, c.managers.NewPodDevices(managers.KubeletPod(c.Object)))
+	a := c.readmittedHeld(m, c.managers.WithCurrentDeviceHints(managers.KubeletPod(c.Object)))
 	if a == nil || a.crash != nil || !c.sameAnswer(a) {
 		return heldRefusal{}, false
 	}
 	h := heldRefusal{attempt: a, parts: c.heldParts(m)}
 	_, _, seen := c.refusedAgain()
-	h.proven = c.RulesKnown && c.RulesExact && (seen || len(h.parts) == len(a.requests.Containers)) && len(c.managers.UnknownDevices(c.Object)) == 0
+	h.proven = c.RulesKnown && c.RulesExact && (seen || len(h.parts) == len(a.requests.Containers)) && len(c.managers.ResourcesWithUnlocatedDevices(c.Object)) == 0
 	return h, true
 }
 

@@ -180,7 +180,7 @@ func readmissionRefused(c *podView) []check.Finding {
 // smtCheckedFirst says whether the refusal is that of full-pcpus-only in a
 // kubelet that asks for free CPUs even of a container that has its own.
 func (c *podView) smtCheckedFirst() bool {
-	return c.Node.Object != nil && c.RulesKnown && c.Rules.SMTCheckFirst && c.Object.Status.Reason == "SMTAlignmentError" && facts.ManagerError(c.Object.Status.Message) == facts.InsufficientFreeCores
+	return c.Node.Object != nil && c.RulesKnown && c.Rules.SMTCheckFirst && c.Object.Status.Reason == "SMTAlignmentError" && facts.ManagerErrorReason(c.Object.Status.Message) == facts.InsufficientFreeCores
 }
 
 func (c *podView) readmissionCause() string {

@@ -61,7 +61,7 @@ type admissionReplay struct {
 
 // try admits a pod now. It is an error if the kubelet would not start.
 func try(m managers.ReplayInput, pod node.Pod) (*admissionReplay, error) {
-	r, err := m.Try(pod)
+	r, err := m.SimulateAdmission(pod)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func replayOf(r *managers.Replay) *admissionReplay {
 
 // managersAdmit replays a pod, and gives the reason of a rejection. The answer is Unknown if the replay cannot run.
 func managersAdmit(m managers.ReplayInput, pod node.Pod) (answer facts.Answer, rejection string) {
-	if !m.Budget.Spend(m.Config) {
+	if !m.Budget.TrySpend(m.Config) {
 		return facts.Unknown, ""
 	}
 	n, err := m.Start()
@@ -109,7 +109,7 @@ func admits(m managers.ReplayInput, pod node.Pod) bool {
 // tells one. Nil if they admit it.
 func (n *nodeView) refusals(a *admissionReplay, subject report.Subject) []check.Finding {
 	defer func() {
-		n.managers.NoteCut(a.from.Budget.WasCut(), "remedies", "fixes and causes of the rejection that need a replay")
+		n.managers.RecordTruncatedSearch(a.from.Budget.Exhausted(), "remedies", "fixes and causes of the rejection that need a replay")
 	}()
 	switch {
 	case a.crash != nil:
@@ -133,7 +133,7 @@ func (n *nodeView) refusals(a *admissionReplay, subject report.Subject) []check.
 		out = append(out, n.podPoolEmpty(a, subject))
 	case facts.IsMemoryManagerError(a.result.Message):
 		out = append(out, n.memoryRefused(a, container, subject))
-	case facts.ManagerError(a.result.Message) == facts.InsufficientCPUs:
+	case facts.ManagerErrorReason(a.result.Message) == facts.InsufficientCPUs:
 		out = append(out, n.cpusExhausted(a, container, subject))
 	default:
 		f := n.refusal(a, report.RefusalUnexplained, subject,
@@ -307,7 +307,7 @@ func (a *admissionReplay) lacksPageSize() (corev1.ResourceName, bool) {
 // answeredBy says whether a kubelet of a later version comes to an answer.
 func (a *admissionReplay) answeredBy(version string) bool {
 	rules, _, err := alloc.RulesFor(version)
-	if err != nil || rules.Minor <= a.from.Config.Rules.Minor || !a.from.Budget.Spend(a.from.Config) {
+	if err != nil || rules.Minor <= a.from.Config.Rules.Minor || !a.from.Budget.TrySpend(a.from.Config) {
 		return false
 	}
 	then := a.from

@@ -33,7 +33,7 @@ func (c *podView) candidates() []candidate {
 		return slices.Concat(c.wholeCores(pod, perCore, true), c.wholeCores(pod, perCore, false))
 	}
 	_, restarted, _ := c.refusedAgain()
-	switch failure := facts.ManagerError(words); {
+	switch failure := facts.ManagerErrorReason(words); {
 	case failure == facts.InsufficientCPUs && (restarted || len(c.justTerminated()) > 0), failure == facts.InsufficientMemory && restarted:
 		return []candidate{{c.afresh(), pod}} // what it lacked has been released since
 	}

@@ -102,7 +102,7 @@ func (n *nodeView) cpusExhausted(a *admissionReplay, container string, subject r
 // heldForInit names the CPUs that stay booked for init containers that are done, where they
 // are as many as the pod lacked.
 func (n *nodeView) heldForInit(f *check.Finding, lacking int) {
-	holds := n.managers.InitHolds()
+	holds := n.managers.InitContainerCPUsByPod()
 	slices.SortStableFunc(holds, func(a, b managers.InitHold) int { return cmp.Compare(b.CPUs.Size(), a.CPUs.Size()) })
 	var texts []string
 	for _, h := range holds {

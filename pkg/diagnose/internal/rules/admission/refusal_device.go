@@ -108,7 +108,7 @@ func (n *nodeView) deviceState(d deviceRefusal) deviceState {
 		s.unhealthy = max(all.Value()-s.allocatable, 0)
 	}
 	for i := range n.Pods {
-		if p := &n.Pods[i]; facts.Active(p) {
+		if p := &n.Pods[i]; facts.IsActivePod(p) {
 			s.held += devicesOf(p)[d.resource]
 		}
 	}
@@ -119,7 +119,7 @@ func (n *nodeView) deviceState(d deviceRefusal) deviceState {
 func (n *nodeView) holdersOf(resource corev1.ResourceName) []string {
 	var out []string
 	for i := range n.Pods {
-		if p := &n.Pods[i]; facts.Active(p) && devicesOf(p)[resource] > 0 {
+		if p := &n.Pods[i]; facts.IsActivePod(p) && devicesOf(p)[resource] > 0 {
 			out = append(out, p.Namespace+"/"+p.Name)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 // cause (memorymanager/policy_static.go, calculateHints and Allocate).
 func (n *nodeView) memoryRefused(a *admissionReplay, container string, subject report.Subject) check.Finding {
 	other, bound := a.withoutGroups()
-	if byRule := other.Admit || (a.needsGroup(container) && !facts.IsMemoryManagerError(other.Message)); facts.ManagerError(a.result.Message) == facts.NUMAGroupConflict || (bound && byRule) {
+	if byRule := other.Admit || (a.needsGroup(container) && !facts.IsMemoryManagerError(other.Message)); facts.ManagerErrorReason(a.result.Message) == facts.NUMAGroupConflict || (bound && byRule) {
 		f := n.groupConflict(a, container, subject)
 		f.Remedies = append(f.Remedies, a.policyRemedies(n)...)
 		if bound && !other.Admit {

@@ -26,10 +26,10 @@ func (a *admissionReplay) rejectedWhenEmpty(n *nodeView) bool {
 	var gone []types.UID
 	for _, p := range a.remedied().Pods {
 		if !facts.IsDaemon(p.Pod) {
-			m, gone = m.Without(string(p.UID)), append(gone, p.UID)
+			m, gone = m.WithoutPod(string(p.UID)), append(gone, p.UID)
 		}
 	}
-	answer, _ := managersAdmit(m, n.managers.NewPodDevices(a.pod, gone...))
+	answer, _ := managersAdmit(m, n.managers.WithCurrentDeviceHints(a.pod, gone...))
 	return answer == facts.No
 }
 

@@ -19,7 +19,7 @@ var preemptionShortfall = regexp.MustCompile(`\(res: ([a-z0-9./-]+), q: ([0-9]{1
 // found no pods to evict.
 func (c *podView) preemptionFailed() []check.Finding {
 	words := c.refusedWords()
-	if facts.ManagerError(words) != facts.PreemptionFailed {
+	if facts.ManagerErrorReason(words) != facts.PreemptionFailed {
 		return nil
 	}
 	var lacks []string

@@ -50,7 +50,7 @@ func requesting(pod *corev1.Pod, container string, name corev1.ResourceName, q r
 	for _, list := range [][]corev1.Container{p.Spec.InitContainers, p.Spec.Containers} {
 		for i := range list {
 			if list[i].Name == container {
-				managers.AsAllocated(&list[i].Resources, corev1.ResourceList{name: q})
+				managers.ApplyAllocatedResources(&list[i].Resources, corev1.ResourceList{name: q})
 			}
 		}
 	}
@@ -60,7 +60,7 @@ func requesting(pod *corev1.Pod, container string, name corev1.ResourceName, q r
 // admission is the answer of the managers and the fit check once the pods gone have ended. It is Unknown if it depends on
 // devices that were not located. Without the Node object only the managers are asked.
 func (n *nodeView) admission(m managers.ReplayInput, pod node.Pod, gone ...types.UID) (answer facts.Answer, rejection string) {
-	if answer, rejection = managersAdmit(m, n.managers.NewPodDevices(pod, gone...)); answer != facts.Yes {
+	if answer, rejection = managersAdmit(m, n.managers.WithCurrentDeviceHints(pod, gone...)); answer != facts.Yes {
 		return answer, rejection
 	}
 	if n.Object != nil {
@@ -289,7 +289,7 @@ func (a *admissionReplay) helped(n *nodeView, findings []check.Finding) []check.
 
 // admittedByNow says that the node would admit a refused pod by now.
 func (a *admissionReplay) admittedByNow(n *nodeView) []check.Remedy {
-	if len(n.managers.UnknownDevices(a.pod.Pod)) > 0 || !n.wouldAdmit(a.remedied(), a.pod) {
+	if len(n.managers.ResourcesWithUnlocatedDevices(a.pod.Pod)) > 0 || !n.wouldAdmit(a.remedied(), a.pod) {
 		return nil
 	}
 	r := check.Remedy{Summary: fmt.Sprintf("Recreate the pod. Node %s would admit it now.", n.Name), Effect: replayedEffect}
@@ -394,14 +394,14 @@ func (a *admissionReplay) roomMakers(n *nodeView) []string {
 	m := a.remedied()
 	for _, p := range m.Pods {
 		uid := string(p.UID)
-		holds := m.Recorded.CPU != nil && len(m.Recorded.CPU.Entries[uid]) > 0 || m.Recorded.Memory != nil && len(m.Recorded.Memory.Entries[uid]) > 0 || managers.AsksDevices(p.Pod)
+		holds := m.Recorded.CPU != nil && len(m.Recorded.CPU.Entries[uid]) > 0 || m.Recorded.Memory != nil && len(m.Recorded.Memory.Entries[uid]) > 0 || managers.RequestsExtendedResources(p.Pod)
 		if !holds || uid == string(a.pod.UID) {
 			continue
 		}
 		if tried++; tried > most {
 			break
 		}
-		if n.wouldAdmit(m.Without(uid), a.pod, p.UID) {
+		if n.wouldAdmit(m.WithoutPod(uid), a.pod, p.UID) {
 			names = append(names, p.Namespace+"/"+p.Name)
 		}
 	}

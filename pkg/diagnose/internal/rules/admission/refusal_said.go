@@ -38,7 +38,7 @@ var missingCPUs = regexp.MustCompile(`requested=([0-9]{1,9}), available=([0-9]{1
 // rejectionFromStatus explains a rejection from the pod's status alone, when no replay reproduces it.
 func (c *podView) rejectionFromStatus(now string) []check.Finding {
 	reason, words := facts.RejectionReason(c.Object.Status), c.refusedWords()
-	failure := facts.ManagerError(words)
+	failure := facts.ManagerErrorReason(words)
 	code, confidence, text, headline := report.Code(""), report.Proven, "", ""
 	switch {
 	case reason == "SMTAlignmentError":
@@ -115,7 +115,7 @@ func (c *podView) rejectionFromStatus(now string) []check.Finding {
 
 // alignmentBug returns the kubelet bug that rejects a pod without devices ("" if none), and a description of the pod's requests.
 func (c *podView) alignmentBug() (fault, asks string) {
-	if managers.AsksDevices(c.Object) {
+	if managers.RequestsExtendedResources(c.Object) {
 		return "", ""
 	}
 	for _, k := range c.Containers() {

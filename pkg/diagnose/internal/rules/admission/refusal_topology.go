@@ -264,7 +264,7 @@ func (a *admissionReplay) memoryByNode(name string) (free, total map[int]uint64)
 	return free, total
 }
 
-func ids(nodes []int) string { return facts.IDList(nodes) }
+func ids(nodes []int) string { return facts.FormatIDList(nodes) }
 
 // wishEvidence are the amounts behind the hints, NUMA node by NUMA node.
 func (n *nodeView) wishEvidence(a *admissionReplay, container string, w resourceHints) []report.Evidence {

@@ -103,11 +103,11 @@ func (c *podView) replayedRefusal() (out []check.Finding, now string) {
 	m, err := c.managers.ReplayInput()
 	if err != nil {
 		if !errors.Is(err, facts.ErrNoNode) {
-			c.Gaps.AddText("nodes/"+c.Node.Name, facts.Briefly(err), "why the kubelet rejected the pod (replay of its resource managers)", "")
+			c.Gaps.AddText("nodes/"+c.Node.Name, facts.ShortReadError(err), "why the kubelet rejected the pod (replay of its resource managers)", "")
 		}
 		return c.refusedWhenEmpty(), ""
 	}
-	pod := c.managers.NewPodDevices(managers.KubeletPod(c.Object))
+	pod := c.managers.WithCurrentDeviceHints(managers.KubeletPod(c.Object))
 	a, err := try(m, pod)
 	switch {
 	case err != nil:
@@ -118,8 +118,8 @@ func (c *podView) replayedRefusal() (out []check.Finding, now string) {
 	now = fmt.Sprintf("With the recorded state the pod would be rejected with %s (%s).", a.result.Reason, check.Clip(a.result.Message))
 	if a.result.Admit {
 		now = "With the recorded state the resource managers would admit the pod."
-		if unknown := c.managers.UnknownDevices(c.Object); len(unknown) > 0 && c.Object.Status.Reason == "TopologyAffinityError" {
-			c.managers.NoteDeviceGaps(unknown)
+		if unknown := c.managers.ResourcesWithUnlocatedDevices(c.Object); len(unknown) > 0 && c.Object.Status.Reason == "TopologyAffinityError" {
+			c.managers.RecordDeviceGaps(unknown)
 			if out = c.thenRefused(m, pod, ""); len(out) > 0 {
 				return out, ""
 			}
@@ -145,8 +145,8 @@ func (c *podView) replayedRefusal() (out []check.Finding, now string) {
 
 // refusedWhenEmpty explains a refusal by the Topology Manager that an empty node would give as well, where no checkpoint was read.
 func (c *podView) refusedWhenEmpty() []check.Finding {
-	m, err := c.managers.EmptyInput()
-	if err != nil || c.Object.Status.Reason != "TopologyAffinityError" || managers.AsksDevices(c.Object) {
+	m, err := c.managers.EmptyNodeReplayInput()
+	if err != nil || c.Object.Status.Reason != "TopologyAffinityError" || managers.RequestsExtendedResources(c.Object) {
 		return nil
 	}
 	a, err := try(m, managers.KubeletPod(c.Object))
@@ -185,7 +185,7 @@ func (c *podView) thenRefused(m managers.ReplayInput, pod node.Pod, now string) 
 		for _, p := range left {
 			gone = append(gone, p.UID)
 		}
-		a, err := try(then, c.managers.NewPodDevices(pod, gone...))
+		a, err := try(then, c.managers.WithCurrentDeviceHints(pod, gone...))
 		if err != nil || a.crash != nil || !c.sameAnswer(a) {
 			continue
 		}
@@ -274,7 +274,7 @@ func (c *podView) readmitted(m managers.ReplayInput, admitted *admissionReplay, 
 			}
 		}
 	}
-	return replayOf(m.TryOn(n, pod))
+	return replayOf(m.SimulateAdmissionOn(n, pod))
 }
 
 // sameAnswer says whether the replay gives the status's reason, and its message
@@ -286,7 +286,7 @@ func (c *podView) sameAnswer(a *admissionReplay) bool {
 	}
 	said := c.refusedWords()
 	return cause(said) == cause(a.result.Message) || said == "" ||
-		facts.ManagerError(said) == facts.InsufficientCPUs && !missingCPUs.MatchString(said) && facts.ManagerError(a.result.Message) == facts.InsufficientCPUs
+		facts.ManagerErrorReason(said) == facts.InsufficientCPUs && !missingCPUs.MatchString(said) && facts.ManagerErrorReason(a.result.Message) == facts.InsufficientCPUs
 }
 
 // cause is a message without what UnexpectedAdmissionError puts around it: to 1.37 that was the reason where room lacked.
@@ -304,7 +304,7 @@ func (c *podView) explained(a *admissionReplay) []check.Finding {
 	out := c.host.refusals(a, c.Subject(""))
 	out = slices.DeleteFunc(out, func(f check.Finding) bool { return f.Code == report.RefusalUnexplained })
 	for i := range out {
-		if unknown := c.managers.UnknownDevices(c.Object); len(unknown) > 0 && out[i].Code != report.SMTAlignmentRefused {
+		if unknown := c.managers.ResourcesWithUnlocatedDevices(c.Object); len(unknown) > 0 && out[i].Code != report.SMTAlignmentRefused {
 			out[i].Because = append(out[i].Because, c.PodField("spec.containers[].resources.limits", check.Join(unknown), "devices with unknown NUMA affinity: their hints can only have narrowed the choice"))
 		}
 	}

@@ -100,7 +100,7 @@ func (a *admissionReplay) orderRemedies(n *nodeView, container string) []check.R
 		}
 		return out
 	}
-	r := fix.Reorder(a.object, fmt.Sprintf("List container %s first, so that the kubelet places it before %s.", container, check.Join(names(all[:i]))), names(all), names(pod.Spec.Containers))
+	r := fix.ReorderContainers(a.object, fmt.Sprintf("List container %s first, so that the kubelet places it before %s.", container, check.Join(names(all[:i]))), names(all), names(pod.Spec.Containers))
 	r.Effect, r.Check = replayedEffect, a.admitted()
 	return []check.Remedy{r}
 }

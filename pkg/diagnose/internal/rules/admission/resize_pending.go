@@ -188,7 +188,7 @@ func (c *podView) lagging() []lagFile {
 	look := func(g cgroup.Group, who, container string, files func(cgroup.Settings) []cgroup.FileValues) {
 		var wants []cgroup.FileValues
 		for _, s := range c.QuotaViews() {
-			wants = facts.Merge(wants, files(s))
+			wants = facts.MergeFileValues(wants, files(s))
 		}
 		for _, want := range wants {
 			switch want.File {

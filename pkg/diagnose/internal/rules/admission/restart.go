@@ -104,7 +104,7 @@ func (n *nodeView) refit(pod *corev1.Pod, older []*corev1.Pod, requests managers
 
 // held quotes what the checkpoint books for a pod.
 func (n *nodeView) held(pod *corev1.Pod) []report.Evidence {
-	c := facts.NewUnreadPod(n.Node, pod)
+	c := facts.NewPodWithoutCgroups(n.Node, pod)
 	c.UID = string(pod.UID)
 	return podOf(c).heldEvidence()
 }
@@ -120,7 +120,7 @@ func restartRefuses(n *nodeView) []check.Finding {
 }
 
 // refusedAtRestart replays the start once, however many of the node's pods are explained.
-var refusedAtRestart = facts.OfNode(func(of *facts.Node) []readmit {
+var refusedAtRestart = facts.MemoizePerNode(func(of *facts.Node) []readmit {
 	n := nodeOf(of)
 	if !n.RulesKnown || !n.RulesExact {
 		return nil
@@ -129,12 +129,12 @@ var refusedAtRestart = facts.OfNode(func(of *facts.Node) []readmit {
 	if err != nil || crash != nil {
 		return nil
 	}
-	return slices.DeleteFunc(refused, func(r readmit) bool { return len(n.managers.UnknownDevices(r.pod)) > 0 })
+	return slices.DeleteFunc(refused, func(r readmit) bool { return len(n.managers.ResourcesWithUnlocatedDevices(r.pod)) > 0 })
 })
 
 // podRestartRefuses says it in the pod's report.
 func podRestartRefuses(c *podView) []check.Finding {
-	if !facts.Active(c.Object) || c.Node.Name == "" {
+	if !facts.IsActivePod(c.Object) || c.Node.Name == "" {
 		return nil
 	}
 	var out []check.Finding
@@ -246,7 +246,7 @@ func (n *nodeView) supposedRestart(present *nodeView, supposed string) []check.F
 	admitted, refused, crash, err := n.restart()
 	if err != nil {
 		if !errors.Is(err, facts.ErrNoNode) {
-			n.Gaps.AddText("nodes/"+n.Name, facts.Briefly(err), "whether the pods would be readmitted", "")
+			n.Gaps.AddText("nodes/"+n.Name, facts.ShortReadError(err), "whether the pods would be readmitted", "")
 		}
 		f := check.NewFinding(report.EvidenceMissing, report.Proven, n.Subject(), "The kubelet's startup cannot be replayed: "+check.Clip(err.Error())+".")
 		return []check.Finding{f}

@@ -22,7 +22,7 @@ func (c *podView) explainBinding(f *check.Finding) {
 	if _, again, _ := c.refusedAgain(); again {
 		ended := 0
 		for i := range c.Pods {
-			if !facts.Active(&c.Pods[i]) && c.Pods[i].Status.Phase == corev1.PodSucceeded {
+			if !facts.IsActivePod(&c.Pods[i]) && c.Pods[i].Status.Phase == corev1.PodSucceeded {
 				ended++
 			}
 		}
@@ -131,7 +131,7 @@ func (c *podView) justTerminated() []string {
 	var out []string
 	for i := range c.Pods {
 		p := &c.Pods[i]
-		if facts.Active(p) || p.UID == c.Object.UID || facts.RejectedByKubelet(p.Status) {
+		if facts.IsActivePod(p) || p.UID == c.Object.UID || facts.RejectedByKubelet(p.Status) {
 			continue
 		}
 		if held := c.managers.CountedRequests(p)[corev1.ResourceName(short.Resource)]; counted && short.Resource != string(corev1.ResourcePods) && held.IsZero() {

@@ -31,11 +31,11 @@ func TestEffort(t *testing.T) {
 		}
 		var e managers.SearchBudget
 		runs := 0
-		for runs < wanted && e.Spend(config) {
+		for runs < wanted && e.TrySpend(config) {
 			runs++
 		}
-		if runs != c.want || e.WasCut() != (c.want < wanted) {
-			t.Errorf("%+v: %d runs, cut %v", c, runs, e.WasCut())
+		if runs != c.want || e.Exhausted() != (c.want < wanted) {
+			t.Errorf("%+v: %d runs, cut %v", c, runs, e.Exhausted())
 		}
 	}
 }

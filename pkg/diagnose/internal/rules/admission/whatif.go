@@ -148,7 +148,7 @@ func newWhatIf(n *nodeView, t Template, set facts.Settings) (*whatIf, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &whatIf{now: n, changed: changed, set: set, pod: changed.managers.NewPod(t.Pod), source: t.Source, wanted: t.Replicas}, nil
+	return &whatIf{now: n, changed: changed, set: set, pod: changed.managers.AsNewlyCreatedPod(t.Pod), source: t.Source, wanted: t.Replicas}, nil
 }
 
 func (q *whatIf) subject() report.Subject {

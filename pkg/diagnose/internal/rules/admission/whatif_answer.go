@@ -190,7 +190,7 @@ func nearestFix(nodes []nodeAnswer, otherwise []check.Remedy) []check.Remedy {
 	}
 	findings := slices.Clone(best.findings)
 	check.Order(findings)
-	if fix := check.FixOf(findings[0].Remedies); fix != nil && len(fix.Edits) > 0 {
+	if fix := check.SelectFix(findings[0].Remedies); fix != nil && len(fix.Edits) > 0 {
 		return otherwise // only those were verified
 	}
 	return findings[0].Remedies

@@ -50,9 +50,9 @@ func (q *whatIf) undecided(fact report.WhatIf, without trial, w world) (report.W
 	p := q.changed.managers.ReplayDeviceLayouts(w.ReplayInput, q.pod)
 	f := check.NewFinding(report.EvidenceMissing, report.Proven, q.subject(), "",
 		report.Evidence{Source: q.source, Field: "spec.containers[].resources", Value: check.Join(p.Resources), Means: "requested, and not located"})
-	switch claims := q.changed.managers.ClaimedBy(q.pod); {
+	switch claims := q.changed.managers.DRARequestsOf(q.pod); {
 	case len(p.Rejected) > 0 && len(p.Admitted) == 0:
-		q.changed.managers.NoteDeviceGaps(p.Resources)
+		q.changed.managers.RecordDeviceGaps(p.Resources)
 		t := trial{admissionReplay: replayOf(p.Rejected[len(p.Rejected)/2].Replay)}
 		t.source = q.source
 		fact, findings := q.rejected(fact, t, w)
@@ -72,7 +72,7 @@ func (q *whatIf) undecided(fact report.WhatIf, without trial, w world) (report.W
 	case !without.admitted():
 		return fact, nil, false // the fit check rejects it in any case
 	case p.MayReject():
-		q.changed.managers.NoteDeviceGaps(p.Resources)
+		q.changed.managers.RecordDeviceGaps(p.Resources)
 		f.Reason, f.Figures = "DevicePositionUnknown", layoutFigures(p)
 		f.Headline = check.Headline("admission depends on the NUMA nodes of " + check.Join(p.Resources))
 		f.Summary = fmt.Sprintf("Admission by the kubelet on %s depends on the NUMA nodes of %s, which are unknown.", q.now.Name, check.Join(p.Resources))

@@ -33,11 +33,11 @@ func (q *whatIf) confidence(t trial, w world) (report.Confidence, []string) {
 	if w.nextStart != nil {
 		why = append(why, "the kubelet is running, but would not restart with its current state: "+check.Clip(startText(w.nextStart)))
 	}
-	if unknown := n.managers.UnknownDevices(q.pod); len(unknown) > 0 && t.admissionReplay != nil && t.from.Config.Kubelet.TopologyManagerPolicy != "none" {
+	if unknown := n.managers.ResourcesWithUnlocatedDevices(q.pod); len(unknown) > 0 && t.admissionReplay != nil && t.from.Config.Kubelet.TopologyManagerPolicy != "none" {
 		why = append(why, "the NUMA affinity of "+check.Join(unknown)+" is unknown")
-		n.managers.NoteDeviceGaps(unknown)
+		n.managers.RecordDeviceGaps(unknown)
 	}
-	if inferred := n.managers.InferredDevices(q.pod); len(inferred) > 0 && t.admissionReplay != nil && t.from.Config.Kubelet.TopologyManagerPolicy != "none" {
+	if inferred := n.managers.ResourcesWithInferredNUMANodes(q.pod); len(inferred) > 0 && t.admissionReplay != nil && t.from.Config.Kubelet.TopologyManagerPolicy != "none" {
 		why = append(why, "the plugin of "+check.Join(inferred)+" is assumed to report the NUMA nodes that sysfs has")
 	}
 	if len(why) > 0 {
@@ -278,9 +278,9 @@ func startText(err error) string {
 
 // unknown: the data do not tell what the kubelet would say.
 func (q *whatIf) unknown(err error) check.Finding {
-	q.now.Gaps.AddText("nodes/"+q.now.Name, facts.Briefly(err), "whether the kubelet would admit the pod", q.now.ManagersFix())
+	q.now.Gaps.AddText("nodes/"+q.now.Name, facts.ShortReadError(err), "whether the kubelet would admit the pod", q.now.ManagersFix())
 	f := check.NewFinding(report.EvidenceMissing, report.Proven, q.subject(),
-		fmt.Sprintf("Admission by the kubelet on %s cannot be predicted: %s.", q.now.Name, strings.TrimSuffix(check.Clip(facts.Briefly(err)), ".")))
+		fmt.Sprintf("Admission by the kubelet on %s cannot be predicted: %s.", q.now.Name, strings.TrimSuffix(check.Clip(facts.ShortReadError(err)), ".")))
 	f.Headline = "cannot predict whether node " + q.now.Name + " would admit the pod"
 	return f
 }

@@ -52,14 +52,14 @@ func (q *whatIf) nearest(t trial, w world) []nearChange {
 	}
 	s.withoutPods()
 	s.otherSettings()
-	s.now.managers.NoteCut(s.effort.Cut, "nearest changes", "other changes that would get the pod admitted, and whether a suggested size is the largest possible")
+	s.now.managers.RecordTruncatedSearch(s.effort.Cut, "nearest changes", "other changes that would get the pod admitted, and whether a suggested size is the largest possible")
 	return s.found
 }
 
 // more reports whether another run may be made.
 func (s *search) more() bool {
 	s.runs++
-	return s.runs <= maxRuns && s.effort.Spend(s.world.Config)
+	return s.runs <= maxRuns && s.effort.TrySpend(s.world.Config)
 }
 
 // blocked: a selector, port or taint, which no size mends.
@@ -304,11 +304,11 @@ func (s *search) withoutPods() {
 	found := 0
 	for _, p := range s.world.Pods {
 		uid := string(p.UID)
-		if len(a.node.CPU.State.Entries[uid]) == 0 && len(a.node.Memory.State.Entries[uid]) == 0 && !managers.AsksDevices(p.Pod) {
+		if len(a.node.CPU.State.Entries[uid]) == 0 && len(a.node.Memory.State.Entries[uid]) == 0 && !managers.RequestsExtendedResources(p.Pod) {
 			continue
 		}
 		w := s.world
-		w.ReplayInput = w.Without(uid)
+		w.ReplayInput = w.WithoutPod(uid)
 		if !s.more() {
 			return
 		}

@@ -16,7 +16,7 @@ func (q *whatIf) predicted(t trial, w world) []check.Finding {
 	if t.admissionReplay == nil || t.from.Config.Kubelet.CPUManagerPolicy != "static" {
 		return nil
 	}
-	pod := q.changed.managers.AfterAdmitting(q.pod, t.node.CPU.State, t.node.Memory.State)
+	pod := q.changed.managers.PodAfterAdmission(q.pod, t.node.CPU.State, t.node.Memory.State)
 	var out []check.Finding
 	for _, rule := range q.rules.Placement {
 		if slices.ContainsFunc(rule.Codes, func(code report.Code) bool { return slices.Contains(predictedCodes, code) }) {

@@ -69,7 +69,7 @@ func (q *whatIf) replicas(t trial, w world) *report.WhatIfReplicas {
 		return nil
 	}
 	out := &report.WhatIfReplicas{Wanted: q.wanted}
-	if managers.AsksDevices(q.pod) || !t.fitKnown || w.PodsUnknown {
+	if managers.RequestsExtendedResources(q.pod) || !t.fitKnown || w.PodsUnknown {
 		return out
 	}
 	var kubelet *node.Node
@@ -88,7 +88,7 @@ func (q *whatIf) replicas(t trial, w world) *report.WhatIfReplicas {
 			out.Admitted = &admitted
 			return out
 		}
-		if admitted == maxReplicas || !w.Budget.Spend(w.Config) {
+		if admitted == maxReplicas || !w.Budget.TrySpend(w.Config) {
 			return out
 		}
 		next := q.pod.DeepCopy()

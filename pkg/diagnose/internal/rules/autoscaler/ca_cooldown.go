@@ -105,7 +105,7 @@ func (c Cluster) pauses() []pause {
 	var out []pause
 	for _, e := range c.Events {
 		seen := facts.LastSeen(e)
-		if !scaledown.AutoscalerEvent(e) || seen.After(c.At) {
+		if !scaledown.IsAutoscalerEvent(e) || seen.After(c.At) {
 			continue
 		}
 		p := pause{from: seen, message: e.Message, proof: c.EventEvidence(e, "by the Cluster Autoscaler ("+check.Truncate(e.Reason, 60)+")")}

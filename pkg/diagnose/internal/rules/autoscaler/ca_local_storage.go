@@ -29,7 +29,7 @@ func caLocalStorage(a *Node) []check.Finding {
 		scaledown.PodsClause(podNames(pods), "uses local storage (emptyDir or hostPath)", "use local storage (emptyDir or hostPath)"),
 		fmt.Sprintf("%s is blocked by %s with local storage: %s.", a.kept(), check.Plural(len(pods), "pod"), scaledown.JoinFirstFew(texts)), pods,
 		func(h heldPod) report.Evidence {
-			return scaledown.PodField(h.pod, "spec.volumes", scaledown.JoinFirstFew(volumeTexts(h.blockers[0].Volumes)), "the data would be lost with the node, so Cluster Autoscaler does not evict the pod")
+			return scaledown.PodFieldEvidence(h.pod, "spec.volumes", scaledown.JoinFirstFew(volumeTexts(h.blockers[0].Volumes)), "the data would be lost with the node, so Cluster Autoscaler does not evict the pod")
 		})
 	f.Because = append(f.Because, a.Setting(autoscaler.FlagSkipLocalStorage, "true", "whether local storage blocks scale-down"))
 	by := scaledown.InjectorOf(a.Cluster.Cluster, placement.Hold{Pod: pods[0].pod, Blocker: pods[0].blockers[0]})

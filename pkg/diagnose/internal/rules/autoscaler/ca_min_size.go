@@ -63,7 +63,7 @@ func caMinCapacity(a *Node) []check.Finding {
 		return nil
 	}
 	rest := number(math.Floor(left*10) / 10)
-	f := check.NewFinding(report.CAMinSize, check.Weaker(report.Likely, a.Belongs), a.Subject(),
+	f := check.NewFinding(report.CAMinSize, check.MinConfidence(report.Likely, a.Belongs), a.Subject(),
 		fmt.Sprintf("%s is not scaled down: the cluster would have %s %s, and --%s requires at least %d.", a.kept(), rest, unit, flag, least),
 		a.Setting(flag, fmt.Sprint(least), "the least and the most of all nodes together"), a.Tie)
 	f.Headline = fmt.Sprintf("--%s keeps the cluster at %d %s or more", flag, least, unit)

@@ -39,7 +39,7 @@ func caNotUnderutilized(a *Node) []check.Finding {
 	} else if u.Ratio == u.Threshold {
 		exactly = "; releases from 1.33.4, 1.34.3 and 1.35 scale down a node at exactly the threshold"
 	}
-	f := check.NewFinding(report.CANotUnderutilized, check.Weaker(report.Likely, a.Belongs), a.Subject(),
+	f := check.NewFinding(report.CANotUnderutilized, check.MinConfidence(report.Likely, a.Belongs), a.Subject(),
 		fmt.Sprintf("%s is not underutilized: its pods request %s of its %s, and scale-down requires %s%s.", a.kept(), share(u.Ratio), u.Resource, limit, exactly))
 	f.Headline = fmt.Sprintf("pods request %s of the node's %s; scale-down requires %s", share(u.Ratio), u.Resource, limit)
 	if u.Threshold == 0 && u.Ratio == 0 {
@@ -50,7 +50,7 @@ func caNotUnderutilized(a *Node) []check.Finding {
 			f.Figures = append([]report.Figure{useFigure(p)}, scaledown.LargestRequests(a.verdict.Pods, p.Resource)...)
 		}
 		f.Because = append(f.Because, a.Field("status.allocatable."+string(p.Resource), check.QuantityOrNone(a.State.Node.Status.Allocatable, p.Resource),
-			fmt.Sprintf("%s requested by %s: %s", scaledown.Thousandths(p.Resource, p.Requested), check.Plural(p.Pods, "pod"), share(p.Ratio))))
+			fmt.Sprintf("%s requested by %s: %s", scaledown.FormatMilli(p.Resource, p.Requested), check.Plural(p.Pods, "pod"), share(p.Ratio))))
 		if f.Arithmetic != "" {
 			f.Arithmetic += "; "
 		}
@@ -72,9 +72,9 @@ func caNotUnderutilized(a *Node) []check.Finding {
 // useFigure says what the use of a resource is made of.
 func useFigure(p autoscaler.Part) report.Figure {
 	ratio := p.Ratio
-	text := fmt.Sprintf("%s of %s requested", scaledown.Thousandths(p.Resource, p.Requested), scaledown.Thousandths(p.Resource, p.Allocatable-p.Excluded))
+	text := fmt.Sprintf("%s of %s requested", scaledown.FormatMilli(p.Resource, p.Requested), scaledown.FormatMilli(p.Resource, p.Allocatable-p.Excluded))
 	if p.OfNode > 0 {
-		text += fmt.Sprintf(", %s of it by DaemonSets and static pods", scaledown.Thousandths(p.Resource, p.OfNode))
+		text += fmt.Sprintf(", %s of it by DaemonSets and static pods", scaledown.FormatMilli(p.Resource, p.OfNode))
 	}
 	return report.Figure{Name: string(p.Resource), Share: &ratio, Text: text}
 }
@@ -110,15 +110,15 @@ func (a *Node) lessUse() []check.Remedy {
 }
 
 func partArithmetic(p autoscaler.Part) string {
-	of := scaledown.Thousandths(p.Resource, p.Allocatable)
+	of := scaledown.FormatMilli(p.Resource, p.Allocatable)
 	if p.Excluded > 0 {
-		of = fmt.Sprintf("(%s - %s of DaemonSets and static pods)", of, scaledown.Thousandths(p.Resource, p.Excluded))
+		of = fmt.Sprintf("(%s - %s of DaemonSets and static pods)", of, scaledown.FormatMilli(p.Resource, p.Excluded))
 	}
 	name := string(p.Resource)
 	if p.Resource == corev1.ResourceCPU {
 		name = "CPU"
 	}
-	return fmt.Sprintf("%s: %s / %s = %s", name, scaledown.Thousandths(p.Resource, p.Requested), of, share(p.Ratio))
+	return fmt.Sprintf("%s: %s / %s = %s", name, scaledown.FormatMilli(p.Resource, p.Requested), of, share(p.Ratio))
 }
 
 // share is a ratio in per cent.

@@ -29,6 +29,6 @@ func caPodNotSafeToEvict(a *Node) []check.Finding {
 			if h.blockers[0].Reason == autoscaler.OnCompletion {
 				means = "blocks scale-down until the pod completes"
 			}
-			return scaledown.PodField(h.pod, "metadata.annotations["+autoscaler.SafeToEvict+"]", h.pod.Annotations[autoscaler.SafeToEvict], means)
+			return scaledown.PodFieldEvidence(h.pod, "metadata.annotations["+autoscaler.SafeToEvict+"]", h.pod.Annotations[autoscaler.SafeToEvict], means)
 		})}
 }

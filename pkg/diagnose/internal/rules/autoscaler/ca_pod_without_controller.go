@@ -44,13 +44,13 @@ func caPodWithoutController(a *Node) []check.Finding {
 			controller := metav1.GetControllerOf(h.pod)
 			switch {
 			case controller == nil:
-				return scaledown.PodField(h.pod, "metadata.ownerReferences", "(no controller)", "the pod would not be recreated, so Cluster Autoscaler never evicts it")
+				return scaledown.PodFieldEvidence(h.pod, "metadata.ownerReferences", "(no controller)", "the pod would not be recreated, so Cluster Autoscaler never evicts it")
 			case b.Reason == autoscaler.ControllerNotFound && scaledown.IsCustomController(controller):
-				return scaledown.PodField(h.pod, "metadata.ownerReferences", controller.Kind+" "+controller.Name, "of "+check.Truncate(controller.APIVersion, 100)+"; Cluster Autoscaler finds no built-in "+controller.Kind+" of that name")
+				return scaledown.PodFieldEvidence(h.pod, "metadata.ownerReferences", controller.Kind+" "+controller.Name, "of "+check.Truncate(controller.APIVersion, 100)+"; Cluster Autoscaler finds no built-in "+controller.Kind+" of that name")
 			case b.Reason == autoscaler.ControllerNotFound:
-				return scaledown.PodField(h.pod, "metadata.ownerReferences", controller.Kind+" "+controller.Name, "no longer exists, so the pod would not be recreated")
+				return scaledown.PodFieldEvidence(h.pod, "metadata.ownerReferences", controller.Kind+" "+controller.Name, "no longer exists, so the pod would not be recreated")
 			}
-			return scaledown.PodField(h.pod, "metadata.ownerReferences", controller.Kind+" "+controller.Name, "a controller kind that Cluster Autoscaler does not recognize, with --"+b.Flag)
+			return scaledown.PodFieldEvidence(h.pod, "metadata.ownerReferences", controller.Kind+" "+controller.Name, "a controller kind that Cluster Autoscaler does not recognize, with --"+b.Flag)
 		})
 	return []check.Finding{f}
 }

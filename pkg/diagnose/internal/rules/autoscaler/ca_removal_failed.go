@@ -26,7 +26,7 @@ var removalErrors = signatures.Load("autoscaler-removal")
 // caRemovalFailed: the autoscaler has chosen the node, and did not get rid of it
 // (Cluster Autoscaler 1.36, core/scaledown/actuation).
 func caRemovalFailed(a *Node) []check.Finding {
-	event, ok := a.LastEvent(func(e corev1.Event) bool { return scaledown.AutoscalerEvent(e) && e.Reason == "ScaleDownFailed" })
+	event, ok := a.LastEvent(func(e corev1.Event) bool { return scaledown.IsAutoscalerEvent(e) && e.Reason == "ScaleDownFailed" })
 	if !ok || a.At.Sub(facts.LastSeen(event)) > failureValidity {
 		return nil
 	}

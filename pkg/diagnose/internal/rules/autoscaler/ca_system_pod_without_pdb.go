@@ -34,7 +34,7 @@ func caSystemPodWithoutPDB(a *Node) []check.Finding {
 	if timeout := a.Settings.SystemPodTimeout; timeout > 0 {
 		lasts = fmt.Sprintf("each blocks scale-down for %s after the pod's creation", scaledown.FormatDuration(timeout))
 		if a.Tag == "" {
-			confidence = check.Weaker(confidence, report.Likely)
+			confidence = check.MinConfidence(confidence, report.Likely)
 			lasts += " since 1.33, and indefinitely in older versions"
 		}
 		if over == len(pods) {
@@ -51,7 +51,7 @@ func caSystemPodWithoutPDB(a *Node) []check.Finding {
 			if !b.Until.IsZero() {
 				means += "; in this version it blocks scale-down until " + check.UTC(b.Until)
 			}
-			return scaledown.PodField(h.pod, "metadata.creationTimestamp", check.UTC(h.pod.CreationTimestamp.Time), means)
+			return scaledown.PodFieldEvidence(h.pod, "metadata.creationTimestamp", check.UTC(h.pod.CreationTimestamp.Time), means)
 		})
 	if over == len(pods) {
 		f.Severity = report.Info

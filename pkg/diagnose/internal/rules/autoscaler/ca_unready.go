@@ -54,7 +54,7 @@ func (a *Node) nodeUnready() (check.Finding, bool) {
 			break
 		}
 	}
-	f := check.NewFinding(report.CAUnready, check.Weaker(confidence, a.Belongs), a.Subject(), a.kept()+" "+text+".", proof, flag, a.Tie)
+	f := check.NewFinding(report.CAUnready, check.MinConfidence(confidence, a.Belongs), a.Subject(), a.kept()+" "+text+".", proof, flag, a.Tie)
 	f.Headline = fmt.Sprintf("the node is not ready, so scale-down waits %s instead of %s", scaledown.FormatDuration(a.Settings.UnreadyTime), scaledown.FormatDuration(a.Settings.UnneededTime))
 	f.Reason = "NodeUnready"
 	if !a.Settings.UnreadyEnabled {

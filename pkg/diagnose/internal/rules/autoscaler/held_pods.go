@@ -12,7 +12,7 @@ import (
 
 // podsFinding is one about the pods that hold the node by one rule.
 func (a *Node) podsFinding(code report.Code, confidence report.Confidence, headline, summary string, pods []heldPod, proof func(heldPod) report.Evidence) check.Finding {
-	f := check.NewFinding(code, check.Weaker(confidence, a.Belongs), a.Subject(), summary)
+	f := check.NewFinding(code, check.MinConfidence(confidence, a.Belongs), a.Subject(), summary)
 	// A pool's report groups findings by their key, so it must not depend on the names of pods.
 	first := slices.MinFunc(pods, func(a, b heldPod) int {
 		return cmp.Compare(scaledown.WorkloadName(a.pod), scaledown.WorkloadName(b.pod))

@@ -30,12 +30,12 @@ func noPlace(a *Node) []check.Finding {
 		return nil // the rules of drains report it
 	}
 	c, workload := need.Constraint, scaledown.WorkloadName(need.Pod)
-	f := check.NewFinding(needCode(c), check.Weaker(a.needConfidence(), a.Belongs), a.Subject(),
+	f := check.NewFinding(needCode(c), check.MinConfidence(a.needConfidence(), a.Belongs), a.Subject(),
 		fmt.Sprintf("Cluster Autoscaler keeps node %s: pod %s fits on no other node (%s).", a.State.Name(), scaledown.PodName(need.Pod), scaledown.ConstraintsText(need)))
-	f.Because, f.Arithmetic = scaledown.NeedEvidence(a.Node, need)
+	f.Because, f.Arithmetic = scaledown.UnmovablePodEvidence(a.Node, need)
 	f.Because = append(f.Because, a.Tie)
 	var detail string
-	if f.Headline, detail = scaledown.NoPlaceText(need); detail != "" {
+	if f.Headline, detail = scaledown.UnmovablePodText(need); detail != "" {
 		f.Figures = []report.Figure{report.FigureCause.Row(detail)}
 	}
 	advise := func(format string, args ...any) {
@@ -48,7 +48,7 @@ func noPlace(a *Node) []check.Finding {
 	case placement.ByResources:
 		f.Reason, f.Key, f.ShortFix = "InsufficientResource", c.Key, "lower the requests"
 		f.Figures = append(f.Figures, scaledown.LargestRequests(a.verdict.Pods, corev1.ResourceName(c.Key))...)
-		if r, ok := scaledown.LargerMachines(a.Membership); ok {
+		if r, ok := scaledown.LargerMachinesRemedy(a.Membership); ok {
 			f.Remedies = []check.Remedy{r}
 		}
 		f.Remedies = append(f.Remedies, check.NoChange("The node can only be scaled down if its pods, or those on other nodes, request less."))

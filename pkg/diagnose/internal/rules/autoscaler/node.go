@@ -36,7 +36,9 @@ func (a *Node) constraintRemedies() []check.Remedy {
 	return a.fixes().Remedies(b)
 }
 
-func (c Cluster) log() string { return scaledown.LogOf(c.Cluster, support.ClusterAutoscaler) }
+func (c Cluster) log() string {
+	return scaledown.AutoscalerLogName(c.Cluster, support.ClusterAutoscaler)
+}
 
 // Node is a node that the Cluster Autoscaler may remove.
 type Node struct {

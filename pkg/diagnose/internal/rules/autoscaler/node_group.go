@@ -95,7 +95,7 @@ func (c Cluster) NodeGroup(name string, groups []*autoscaler.Group, find func(*s
 		d, m := a.ofGroup(found)
 		decisive, moot = append(decisive, d...), append(moot, m...)
 	}
-	tally.Sort(decisive)
+	tally.SortFindings(decisive)
 	result.Findings = append(result.Findings, scaledown.CollapseFindings(subject, append(decisive, moot...))...)
 	if complete && len(members) > 0 {
 		result.Summary, result.Blocking = tally.Summary()
@@ -198,7 +198,7 @@ func (c Cluster) forecast(result *scaledown.PoolFindings, subject report.Subject
 	var names []string
 	for i, v := range summary.Nodes {
 		if !s.Removed(v.Name) {
-			left.Add(v, members[i].cores())
+			left.AddNode(v, members[i].cores())
 		}
 		if v.Verdict == report.FateDeleted {
 			names = append(names, v.Name)

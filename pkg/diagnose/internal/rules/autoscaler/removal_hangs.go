@@ -80,7 +80,7 @@ func (a *Node) refilled(taint corev1.Taint, since time.Time) (check.Finding, boo
 			coversKey, coversEffect := t.Key == "" || t.Key == taint.Key, t.Effect == "" || t.Effect == taint.Effect
 			return t.Operator == corev1.TolerationOpExists && coversKey && coversEffect
 		})
-		evictable := !autoscaler.IsDaemonSet(pod) && !autoscaler.IsMirror(pod) && facts.Active(pod)
+		evictable := !autoscaler.IsDaemonSet(pod) && !autoscaler.IsMirror(pod) && facts.IsActivePod(pod)
 		if i < 0 || !evictable || !pod.CreationTimestamp.After(since) {
 			continue
 		}
@@ -88,7 +88,7 @@ func (a *Node) refilled(taint corev1.Taint, since time.Time) (check.Finding, boo
 		f := check.NewFinding(report.DrainStuck, report.Likely, a.Subject(),
 			fmt.Sprintf("Cluster Autoscaler has been removing node %s %s, but pod %s was created at %s and tolerates its taint, so each evicted pod's replacement can return to the node.",
 				a.State.Name(), a.Since(metav1.NewTime(since)), name, check.UTC(pod.CreationTimestamp.Time)),
-			scaledown.PodField(pod, fmt.Sprintf("spec.tolerations[%d]", i), "operator: Exists", "tolerates "+taint.Key), a.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when scale-down began"))
+			scaledown.PodFieldEvidence(pod, fmt.Sprintf("spec.tolerations[%d]", i), "operator: Exists", "tolerates "+taint.Key), a.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when scale-down began"))
 		f.Reason, f.Key, f.ShortFix = "PodsReturn", workload, "narrow the toleration"
 		f.Headline = check.Headline("evicted pods of " + workload + " return to the node")
 		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("Pod %s tolerates the taint %s. Scale-down began %s ago.", name, taint.Key, scaledown.FormatDuration(a.At.Sub(since))))}

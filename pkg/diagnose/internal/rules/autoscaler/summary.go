@@ -86,27 +86,27 @@ func (a *Node) causeOf(b scaledown.Block) scaledown.Cause {
 
 // count adds the node to the tally of its group. A needed node counts for its need, whatever else blocks it.
 func (a *Node) count(t *scaledown.Tally, summary report.NodeVerdict, found []check.Finding) {
-	t.Add(summary, a.cores())
+	t.AddNode(summary, a.cores())
 	switch v := a.verdict; {
 	case a.Goes():
 	case v.Barred(placement.NotUnderutilized):
-		t.Keep(report.CANotUnderutilized, fmt.Sprintf("needed: requests of %s above the threshold of %s", check.Truncate(string(v.Utilization.Resource), 60), share(v.Utilization.Threshold)))
+		t.AddKept(report.CANotUnderutilized, fmt.Sprintf("needed: requests of %s above the threshold of %s", check.Truncate(string(v.Utilization.Resource), 60), share(v.Utilization.Threshold)))
 	case v.Barred(placement.MinSizeReached):
-		t.Keep(report.CAMinSize, "needed: the minimum size of the node group")
+		t.AddKept(report.CAMinSize, "needed: the minimum size of the node group")
 	case v.Need != nil && (v.Need.Constraint.Kind == placement.ByResources || v.Need.Constraint.Kind == ""):
-		t.Keep(report.PodsFitNowhere, "needed: the pods fit on no other node")
+		t.AddKept(report.PodsFitNowhere, "needed: the pods fit on no other node")
 	case v.Need != nil:
-		t.Keep(needCode(v.Need.Constraint), "needed: "+summary.Constraint+" of "+scaledown.WorkloadName(v.Need.Pod))
+		t.AddKept(needCode(v.Need.Constraint), "needed: "+summary.Constraint+" of "+scaledown.WorkloadName(v.Need.Pod))
 	case v.Needed():
-		t.Keep(report.CAMinSize, "needed: a minimum in Cluster Autoscaler's flags")
+		t.AddKept(report.CAMinSize, "needed: a minimum in Cluster Autoscaler's flags")
 	case summary.Verdict == report.FateBlocked:
-		t.Block(summary.Name, a.Blockers(found), true)
+		t.AddBlocked(summary.Name, a.Blockers(found), true)
 	case v.Kept() && slices.ContainsFunc(found, scaledown.StopsScaleDown):
-		t.Keep(report.CACooldown, "a cooldown that keeps restarting")
+		t.AddKept(report.CACooldown, "a cooldown that keeps restarting")
 	case v.Kept():
-		t.Keep(report.ShrinkBlockerUnknown, "not known: no blocker shows, but Cluster Autoscaler does not act")
+		t.AddKept(report.ShrinkBlockerUnknown, "not known: no blocker shows, but Cluster Autoscaler does not act")
 	case summary.Verdict == report.FateUnknown:
-		t.Keep(report.ShrinkBlockerUnknown, "not known: objects are missing, or not simulated")
+		t.AddKept(report.ShrinkBlockerUnknown, "not known: objects are missing, or not simulated")
 	}
 }
 

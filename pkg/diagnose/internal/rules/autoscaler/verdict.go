@@ -78,7 +78,7 @@ func (a *Node) probablyRemovable() check.Finding {
 		fmt.Sprintf("No known blocker applies to %s: %s, %s Cluster Autoscaler will probably remove it once it has been unneeded for %s.", "node "+a.State.Name(), what, group, scaledown.FormatDuration(length)), append(because, setting, a.Tie)...)
 	f.Headline, f.Arithmetic, f.Figures = headline, sum, a.overruled()
 	if cost, known := a.Cluster.Karpenter.Price(a.State); known {
-		f.Figures = append(f.Figures, report.FigureNote.Row("Removing the node saves "+scaledown.Monthly(cost)+"."))
+		f.Figures = append(f.Figures, report.FigureNote.Row("Removing the node saves "+scaledown.FormatMonthlyCost(cost)+"."))
 		f.Because = append(f.Because, scaledown.PriceEvidence(a.Node))
 	}
 	if a.Group == nil {
@@ -101,7 +101,7 @@ func (a *Node) overruled() []report.Figure {
 func (a *Node) notSimulated(d placement.Doubt) check.Finding {
 	why, proof := string(d.Why), a.Tie
 	if d.Pod != nil {
-		why, proof = "pod "+scaledown.PodName(d.Pod)+": "+why, scaledown.PodField(d.Pod, "spec.nodeName", a.State.Name(), string(d.Why))
+		why, proof = "pod "+scaledown.PodName(d.Pod)+": "+why, scaledown.PodFieldEvidence(d.Pod, "spec.nodeName", a.State.Name(), string(d.Why))
 	}
 	f := check.NewFinding(report.ShrinkBlockerUnknown, report.Possible, a.Subject(),
 		fmt.Sprintf("No known blocker applies to node %s, but whether its pods fit on other nodes is not known: %s.", a.State.Name(), why), proof)

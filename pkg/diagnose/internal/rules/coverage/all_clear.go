@@ -65,7 +65,7 @@ func capAllClear(c *facts.Pod, findings []check.Finding, d *check.Draft) {
 			d.Cap(f.Confidence)
 		}
 	}
-	if slices.ContainsFunc(cputime.Containers(c), func(k cputime.Container) bool { return k.Own().StatErr != nil }) {
+	if slices.ContainsFunc(cputime.Containers(c), func(k cputime.Container) bool { return k.OwnLevel().StatErr != nil }) {
 		d.Cap(report.Likely)
 	}
 }
@@ -111,7 +111,7 @@ func DescribeUnchecked(c *facts.Pod, findings []check.Finding, d *check.Draft) {
 		unread = append(unread, "CPU contention")
 	}
 	if len(unread) > 0 {
-		d.ShowFirst(report.Figure{Name: "checked", Text: d.Headline})
+		d.PrependFigure(report.Figure{Name: "checked", Text: d.Headline})
 		withdraw(check.Headline(check.Join(unread) + check.Verb(len(unread), " was", " were") + " not checked"))
 	}
 }
@@ -126,7 +126,7 @@ func memoryUnchecked(figures report.Figures) string {
 
 // hasTooFewPeriods reports whether a container was throttled in a sample that is too short to show how often.
 func hasTooFewPeriods(k cputime.Container) bool {
-	return slices.ContainsFunc(k.Levels, func(l *cputime.Level) bool { return l.Limited() && cputime.TooFew(l.Rate) })
+	return slices.ContainsFunc(k.Levels, func(l *cputime.Level) bool { return l.HasQuota() && cputime.ThrottledInTooFewPeriods(l.Rate) })
 }
 
 // lacksPressure reports that a container's cpu.pressure was not read, although a parent shows that the kernel keeps it.
@@ -135,5 +135,5 @@ func lacksPressure(k cputime.Container) bool {
 		p, err := l.Group.Pressure("cpu")
 		return err == nil && p.Some != nil
 	}
-	return len(k.Levels) > 1 && !has(k.Own()) && slices.ContainsFunc(k.Levels[1:], has)
+	return len(k.Levels) > 1 && !has(k.OwnLevel()) && slices.ContainsFunc(k.Levels[1:], has)
 }

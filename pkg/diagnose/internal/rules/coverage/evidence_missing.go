@@ -61,7 +61,7 @@ func notChecked(c *facts.Pod) check.Finding {
 func noteNodeRestart(c *facts.Pod, f *check.Finding) {
 	for _, k := range c.FailedContainers() {
 		end := k.End()
-		if !facts.LostWithNode(end) || !k.Running() || c.At.Sub(end.FinishedAt.Time) > 24*time.Hour {
+		if !facts.TerminatedByNodeRestart(end) || !k.Running() || c.At.Sub(end.FinishedAt.Time) > 24*time.Hour {
 			continue
 		}
 		f.Reason, f.Role, f.State, f.Headline = "NodeRestarted", report.RolePast, "restarted", "terminated when its node or the container runtime restarted"

@@ -29,7 +29,7 @@ func addUsage(f *check.Finding, figures []report.Figure, because []report.Eviden
 			f.Title, f.Headline = check.TitlePartlyChecked, "current usage is known, but not whether it is throttled or short of memory"
 		}
 	}
-	f.Figures, f.Because = append(f.Figures, figures...), check.Dedupe(append(f.Because, because...))
+	f.Figures, f.Because = append(f.Figures, figures...), check.DedupeEvidence(append(f.Because, because...))
 	return true
 }
 
@@ -62,7 +62,7 @@ func podUsage(c *facts.Pod, findings []check.Finding) []check.Finding {
 	if f == nil {
 		return findings
 	}
-	figures, because := inuse.PodFigures(c, c.Only)
+	figures, because := inuse.PodUsageFigures(c, c.Only)
 	looksHealthy := c.PodReady() && len(c.FailedContainers()) == 0
 	if addUsage(f, figures, because) && Unchecked(*f) && looksHealthy {
 		f.Severity, f.Remedies = report.Info, nil
@@ -83,7 +83,7 @@ func nodeUsage(n *facts.Node, findings []check.Finding) []check.Finding {
 		return findings
 	}
 	f := &findings[i]
-	figures, because := inuse.NodeFigures(n)
+	figures, because := inuse.NodeUsageFigures(n)
 	if _, ready, _ := n.Ready(); addUsage(f, figures, because) && ready && f.Code != report.NodeHealthy {
 		f.Severity, f.Remedies = report.Info, nil
 		if h, ok := diagnosis.HintOfNode(n); ok {

@@ -17,7 +17,7 @@ type Node struct {
 	Time func() (nodeTime, bool)
 }
 
-var nodeOf = facts.OfNode(func(e *facts.Node) *Node {
+var nodeOf = facts.MemoizePerNode(func(e *facts.Node) *Node {
 	n := &Node{Node: e}
 	n.Pool = sync.OnceValues(n.sharedPoolState)
 	n.Time = sync.OnceValues(n.readTime)
@@ -32,7 +32,7 @@ type Pod struct {
 	Contended func() []Contention
 }
 
-var podOf = facts.OfPod(func(e *facts.Pod) *Pod {
+var podOf = facts.MemoizePerPod(func(e *facts.Pod) *Pod {
 	c := &Pod{Pod: e, Host: nodeOf(e.Node)}
 	c.Contended = sync.OnceValue(c.contentions)
 	return c
@@ -52,7 +52,7 @@ func (c *Pod) CPU() []Container { return cputime.Containers(c.Pod) }
 func (c *Pod) throttledNow() bool {
 	for _, k := range c.CPU() {
 		for _, l := range k.Levels {
-			if l.Measure().Throttles() {
+			if l.Measure().IsThrottled() {
 				return true
 			}
 		}

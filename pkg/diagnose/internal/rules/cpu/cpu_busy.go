@@ -37,7 +37,7 @@ func (c *Pod) boundTimes(w *Contention) {
 	// new is not known.
 	var stolen uint64
 	if used, ok := stat.UsageUsec(); ok {
-		if worked, ok := cputime.WorkedUsec(root); ok {
+		if worked, ok := cputime.UserAndSystemUsec(root); ok {
 			stolen = used - min(used, worked)
 		}
 	}
@@ -45,10 +45,10 @@ func (c *Pod) boundTimes(w *Contention) {
 	outside := total - min(total, pods) // daemons, which may run on any CPU
 	w.usedOf = func(set cpuset.Set) float64 {
 		if all.IsSubsetOf(set) {
-			return facts.Share(total, between.Usec)
+			return facts.TimeFraction(total, between.Usec)
 		}
 		ofPods, _ := c.usedOn(cgroup.Group{FS: c.FS, Path: c.Tree.Kubepods}, set, between, 0)
-		return facts.Share(ofPods+outside, between.Usec)
+		return facts.TimeFraction(ofPods+outside, between.Usec)
 	}
 	w.nodeIdle, w.nodeIdleKnown = 1-min(1, w.usedOf(all)/float64(all.Size())), true
 	w.others = all.Difference(w.set)
@@ -61,14 +61,14 @@ func (c *Pod) boundTimes(w *Contention) {
 	}
 	size := float64(w.set.Size())
 	most := w.usedOf(w.set) / size
-	least := most - facts.Share(unsure, between.Usec)/size
+	least := most - facts.TimeFraction(unsure, between.Usec)/size
 	if least < busyShare && most >= busyShare {
 		return
 	}
 	w.busy, w.busyKnown = min(most, 1), true
 	if used, ok := stat.UsageUsec(); ok {
 		w.times = append(w.times, c.FileEvidence(root.File("cpu.stat"), "usage_usec", fmt.Sprint(used),
-			fmt.Sprintf("+%d µs in %s: the node used %s of %d; the CPUs the container may use were %s busy", total, between.Name(), check.Cores(facts.Share(total, between.Usec)), all.Size(), check.Percent(w.busy))))
+			fmt.Sprintf("+%d µs in %s: the node used %s of %d; the CPUs the container may use were %s busy", total, between.Name(), check.Cores(facts.TimeFraction(total, between.Usec)), all.Size(), check.Percent(w.busy))))
 		w.times = append(w.times, between.Evidence(kubeletstats.UsageSeconds)...)
 	}
 }

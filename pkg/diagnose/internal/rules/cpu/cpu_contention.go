@@ -93,7 +93,7 @@ func (c *Pod) waits(k Container) (Contention, bool) {
 		switch held, known := l.ThrottledByQuota(); {
 		case held:
 			throttled = true
-		case !known && (i == 0 || l.Limited()):
+		case !known && (i == 0 || l.HasQuota()):
 			return w, false
 		case !known && l.Kind == cgroup.Pod:
 			w.sure = false // the kubelet sets quotas on pods, not above them
@@ -103,17 +103,17 @@ func (c *Pod) waits(k Container) (Contention, bool) {
 		}
 	}
 	// cpu.stat.local counts waiting for a quota at any level.
-	if local, ok := c.GrowthOf(k.Own().Group, facts.LocalThrottled); ok {
+	if local, ok := c.GrowthOf(k.OwnLevel().Group, facts.LocalThrottled); ok {
 		if local.Share() >= cputime.ThrottledShare && !throttled {
 			return w, false // for a quota of a level that was not read
 		}
 		if throttled {
-			own, _ := k.Own().RateOrLifetime()
-			w.quota = max(local.Share(), facts.Share(own.ThrottledUsec, local.Between.Usec))
+			own, _ := k.OwnLevel().RateOrLifetime()
+			w.quota = max(local.Share(), facts.TimeFraction(own.ThrottledUsec, local.Between.Usec))
 		}
 		w.sure = true
 	} else if throttled {
-		w.quota, w.sure = k.QuotaWait(), false
+		w.quota, w.sure = k.MaxThrottledShare(), false
 	}
 	if unread && !w.sure {
 		return w, false
@@ -128,14 +128,14 @@ func (c *Pod) waits(k Container) (Contention, bool) {
 			return w, false
 		}
 	}
-	if set, err := k.Own().Group.CPUSetCPUsEffective(); err == nil && !set.IsEmpty() {
+	if set, err := k.OwnLevel().Group.CPUSetCPUsEffective(); err == nil && !set.IsEmpty() {
 		w.set, w.setKnown = set, true
 	}
-	if t, sampled := k.Own().RateOrLifetime(); sampled && t.HasUsage {
+	if t, sampled := k.OwnLevel().RateOrLifetime(); sampled && t.HasUsage {
 		w.used, w.usedKnown = t.UsedCPUs, true
 	}
-	if a, ok := profile.Of(c.Pod, k.Container).Activity(); ok {
-		w.runnable, w.busiest = a.Runnable(), float64(a.Threads[0].Ran+a.Threads[0].Waited)/float64(a.Wall)
+	if a, ok := profile.Of(c.Pod, k.Container).ThreadActivity(); ok {
+		w.runnable, w.busiest = a.AverageRunnable(), float64(a.Threads[0].Ran+a.Threads[0].Waited)/float64(a.Wall)
 	}
 	c.readTimes(&w)
 	w.rungs = c.compareWeights(w)
@@ -156,7 +156,7 @@ func (c *Pod) givesPodQuota() bool {
 // readPressure reads how long the container's threads waited; false where they
 // did not wait long or that is not known.
 func (c *Pod) readPressure(w *Contention) bool {
-	l := w.Own()
+	l := w.OwnLevel()
 	file := l.Group.File("cpu.pressure")
 	now, err := l.Group.Pressure("cpu")
 	if err != nil || now.Some == nil {
@@ -199,7 +199,7 @@ func (c *Pod) readTimes(w *Contention) {
 	before, err := cgroup.ReadCPUTimes(c.First.Files)
 	after, errAfter := cgroup.ReadCPUTimes(c.Last.Files)
 	if err = cmp.Or(err, errAfter); err != nil {
-		c.Gaps.AddError(c.FilePath("proc/stat"), err, "whether the CPUs that "+w.Own().Label()+" waits for are busy", "the debug pod")
+		c.Gaps.AddError(c.FilePath("proc/stat"), err, "whether the CPUs that "+w.OwnLevel().Label()+" waits for are busy", "the debug pod")
 		return
 	}
 	w.before, w.after = before, after

@@ -37,7 +37,7 @@ func (l load) bundle(t *testing.T) *bundletest.Bundle {
 	b.Put("app", "cpuset.cpus.effective", "0-31")
 	b.Put("app", "pids.current", fmt.Sprint(max(len(l.process.Threads), 1)))
 	b.Processes("app", l.process)
-	b.Container("app").Env, b.Container("app").Resources.Limits[corev1.ResourceCPU] = l.env, cpulimit.Quantity(l.limit)
+	b.Container("app").Env, b.Container("app").Resources.Limits[corev1.ResourceCPU] = l.env, cpulimit.RoundedQuantity(l.limit)
 	return b
 }
 

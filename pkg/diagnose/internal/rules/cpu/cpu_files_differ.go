@@ -69,7 +69,7 @@ func (c *Pod) usesBeyondLimit() []check.Finding {
 	}
 	var out []check.Finding
 	for _, k := range c.Containers() {
-		used, e, known := inuse.CPUOf(c.Pod, k)
+		used, e, known := inuse.CPUUsageOf(c.Pod, k)
 		limit := k.Resources.Limits.Cpu()
 		const least = 0.05 // CPUs: the least quota and its rounding are above tiny limits
 		limitInForce := !limit.IsZero() && !resized(k)

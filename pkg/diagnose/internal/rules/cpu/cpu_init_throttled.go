@@ -34,19 +34,19 @@ func cpuInitThrottled(c *Pod) []check.Finding {
 		}
 	}
 	for _, k := range c.CPU() {
-		own := k.Own()
+		own := k.OwnLevel()
 		if k.Init && !k.Sidecar {
 			continue
 		}
 		if age, ok := c.startThrottled(k); ok {
 			f := check.NewFinding(report.CPUInitThrottled, report.Proven, c.Subject(k.Name),
 				fmt.Sprintf("Container %s was throttled only during startup: in %d of %s (%s) of its first %s, and in none of %s since.",
-					k.Name, own.Lifetime.Throttled-own.Rate.Throttled, check.Plural(own.Lifetime.Periods-own.Rate.Periods, "period"), check.Percent(facts.Share(own.Lifetime.Throttled-own.Rate.Throttled, own.Lifetime.Periods-own.Rate.Periods)),
+					k.Name, own.Lifetime.Throttled-own.Rate.Throttled, check.Plural(own.Lifetime.Periods-own.Rate.Periods, "period"), check.Percent(facts.TimeFraction(own.Lifetime.Throttled-own.Rate.Throttled, own.Lifetime.Periods-own.Rate.Periods)),
 					age.Round(time.Second), check.Plural(own.Rate.Periods, "period")))
 			f.Because = append(own.Evidence(),
 				c.PodField(k.Field("status")+".state.running.startedAt", check.UTC(k.Status.State.Running.StartedAt.Time), "the start; "+own.Between.FirstRead()))
 			f.Arithmetic = fmt.Sprintf("nr_throttled %d − 0 in the sample, nr_periods %d − %d in the sample", own.Lifetime.Throttled, own.Lifetime.Periods, own.Rate.Periods)
-			f.Remedies, f.Harm = c.startRemedies(k.Name), own.Totals().Harm()
+			f.Remedies, f.Harm = c.startRemedies(k.Name), own.MeasureLifetime().Harm()
 			out = append(out, f)
 		}
 	}
@@ -66,8 +66,8 @@ func (c *Pod) startRemedies(container string) []check.Remedy {
 // first moments, and how long these were: it was younger than startWindow at the
 // first sample, and none of the periods since was cut short.
 func (c *Pod) startThrottled(k Container) (time.Duration, bool) {
-	own := k.Own()
-	if !k.Running() || own.RateErr != nil || own.Between.From.IsZero() || !wasThrottled(own.Totals()) || c.throttledNow() {
+	own := k.OwnLevel()
+	if !k.Running() || own.RateErr != nil || own.Between.From.IsZero() || !wasThrottled(own.MeasureLifetime()) || c.throttledNow() {
 		return 0, false
 	}
 	age := own.Between.From.Sub(k.Status.State.Running.StartedAt.Time)
@@ -82,8 +82,8 @@ func (c *Pod) startThrottled(k Container) (time.Duration, bool) {
 func (c *Pod) runningInitThrottled(m Measurement) check.Finding {
 	name := m.Container.Name
 	f := check.NewFinding(report.CPUInitThrottled, m.Ceiling, c.Subject(name),
-		fmt.Sprintf("Init container %s is throttled in %s: its limit of %s delays the pod's start, and has no effect afterwards.", name, m.CountsText(), check.Cores(m.Limit())), m.Evidence()...)
-	f.Arithmetic, f.Harm, f.Remedies = m.Arithmetic(), m.Harm(), c.startRemedies(name)
+		fmt.Sprintf("Init container %s is throttled in %s: its limit of %s delays the pod's start, and has no effect afterwards.", name, m.CountsText(), check.Cores(m.LimitCPUs())), m.Evidence()...)
+	f.Arithmetic, f.Harm, f.Remedies = m.CalculationText(), m.Harm(), c.startRemedies(name)
 	return f
 }
 
@@ -93,10 +93,10 @@ func (c *Pod) runningInitThrottled(m Measurement) check.Finding {
 // it so often, so the rest was the init containers'.
 func (c *Pod) goneInitThrottled() []check.Finding {
 	pod := cputime.Shared(c.Pod)[0]
-	if !pod.Limited() || pod.StatErr != nil || pod.Lifetime.Periods == 0 || !pod.Lifetime.HasUsage {
+	if !pod.HasQuota() || pod.StatErr != nil || pod.Lifetime.Periods == 0 || !pod.Lifetime.HasUsage {
 		return nil
 	}
-	if m := pod.Measure(); m.Sampled() && m.Throttles() {
+	if m := pod.Measure(); m.Sampled() && m.IsThrottled() {
 		return nil // throttled now: not only the start
 	}
 	var inits []facts.Container
@@ -160,7 +160,7 @@ func (c *Pod) goneInitThrottled() []check.Finding {
 	}
 	f.Arithmetic = fmt.Sprintf("%d periods throttled; %d µs used by the current cgroups / (%d µs − %d µs that %d CPUs may leave unused) < %d periods; %d − %d = %d",
 		pod.Lifetime.Throttled, standing, pod.Max.Quota, pod.Max.Quota-least, cpus, byStanding, pod.Lifetime.Throttled, byStanding, atLeast)
-	f.Remedies, f.Harm = c.startRemedies(inits[0].Name), facts.Share(atLeast, pod.Lifetime.Periods)
+	f.Remedies, f.Harm = c.startRemedies(inits[0].Name), facts.TimeFraction(atLeast, pod.Lifetime.Periods)
 	return []check.Finding{f}
 }
 

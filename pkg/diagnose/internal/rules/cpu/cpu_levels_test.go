@@ -18,7 +18,7 @@ func TestTells(t *testing.T) {
 		"few periods, waits not known": {cgroup.Throttle{Ratio: 0.02}, true},
 		"hardly any period":            {cgroup.Throttle{Ratio: 0.001, ThrottledUsec: 80000, MeanStallUsec: 40000}, false},
 	} {
-		if got := cputime.Significant(c.t); got != c.want {
+		if got := cputime.IsSignificantThrottling(c.t); got != c.want {
 			t.Errorf("%s: %t", name, got)
 		}
 	}

@@ -19,8 +19,8 @@ func init() { podRule(cpuLimitBelowNodeCPUs, report.CPULimitBelowNodeCPUs) }
 func cpuLimitBelowNodeCPUs(c *Pod) []check.Finding {
 	var out []check.Finding
 	for _, k := range c.CPU() {
-		own := k.Own()
-		if !own.Limited() || own.StatErr == nil || c.Node.Object == nil {
+		own := k.OwnLevel()
+		if !own.HasQuota() || own.StatErr == nil || c.Node.Object == nil {
 			continue
 		}
 		if pod := k.Levels[1]; pod.StatErr == nil && cputime.PodQuotaMirrorsContainer(c.Pod, own, pod) {

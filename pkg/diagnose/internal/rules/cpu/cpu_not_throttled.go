@@ -21,10 +21,10 @@ func init() { podRule(cpuNotThrottled, report.CPUNotThrottled) }
 func cpuNotThrottled(c *Pod) []check.Finding {
 	out := c.quietByTotals()
 	for _, k := range c.CPU() {
-		if t, _ := k.Own().RateOrLifetime(); t.Ratio >= cputime.ThrottledShare && c.OwnsCPUs(c.UID, k.Name) {
+		if t, _ := k.OwnLevel().RateOrLifetime(); t.Ratio >= cputime.ThrottledShare && c.OwnsCPUs(c.UID, k.Name) {
 			continue // cpu-quota-on-exclusive-cpus
 		}
-		if state, f := c.notThrottled(k); state == facts.Yes && !wasThrottled(k.Own().Totals()) {
+		if state, f := c.notThrottled(k); state == facts.Yes && !wasThrottled(k.OwnLevel().MeasureLifetime()) {
 			c.settle(k, &f)
 			out = append(out, f)
 		}
@@ -48,7 +48,7 @@ func (c *Pod) quietByTotals() []check.Finding {
 			out = append(out, f)
 		case t.Max.Max:
 			out = append(out, quiet("its cgroup has no quota, regardless of its limit", t.Evidence()...))
-		case t.Limited() && t.Conclusive() && !cputime.Significant(t.Throttle) && c.podQuiet(t.Pod):
+		case t.Limited() && t.Conclusive() && !cputime.IsSignificantThrottling(t.Throttle) && c.podQuiet(t.Pod):
 			f := quiet(countText(t.Measurement), t.Evidence()...)
 			f.Figures = quietFigures(t.Measurement)
 			out = append(out, f)
@@ -62,7 +62,7 @@ func (c *Pod) podQuiet(pod *Measurement) bool {
 	if pod == nil {
 		return len(c.Object.Spec.Containers) == 1 && c.Object.Spec.Resources == nil
 	}
-	return !pod.Limited() || pod.Periods > 0 && !cputime.Significant(pod.Throttle)
+	return !pod.Limited() || pod.Periods > 0 && !cputime.IsSignificantThrottling(pod.Throttle)
 }
 
 // notThrottled says whether every level of the container is known not to throttle,
@@ -84,7 +84,7 @@ func (c *Pod) notThrottled(k Container) (facts.Answer, check.Finding) {
 		if l.MaxErr != nil && (i == 0 && !l.Assumed || l.StatErr != nil) {
 			return facts.Unknown, check.Finding{}
 		}
-		if !l.Limited() && l.MaxErr == nil {
+		if !l.HasQuota() && l.MaxErr == nil {
 			if i == 0 {
 				known = true
 				because = append(because, c.FileEvidence(l.Group.File("cpu.max"), "", l.Max.String(), "no quota"))
@@ -95,21 +95,21 @@ func (c *Pod) notThrottled(k Container) (facts.Answer, check.Finding) {
 		t, sampled := m.Throttle, m.Sampled()
 		measured := m.HasBandwidth // false also if the two readings contradict each other
 		switch {
-		case i > 0 && l.Limited() && l.StatErr != nil && facts.IsAbsent(l.StatErr):
+		case i > 0 && l.HasQuota() && l.StatErr != nil && facts.IsAbsent(l.StatErr):
 			confidence = report.Likely
 			continue
-		case !measured, sampled && cputime.TooFew(t):
+		case !measured, sampled && cputime.ThrottledInTooFewPeriods(t):
 			return facts.Unknown, check.Finding{}
-		case sampled && m.Throttles():
+		case sampled && m.IsThrottled():
 			if held, _ := cputime.ThrottledByParent(c.Pod, k); i > 0 && held == facts.No {
 				continue
 			}
 			return facts.No, check.Finding{}
-		case !sampled && cputime.Significant(t) && !m.Stopped:
+		case !sampled && cputime.IsSignificantThrottling(t) && !m.Stopped:
 			return facts.No, check.Finding{}
 		}
 		known = true
-		if !sampled && l.Limited() {
+		if !sampled && l.HasQuota() {
 			confidence = report.Likely // totals hide throttling that began recently
 		}
 		if i <= 1 {
@@ -126,13 +126,13 @@ func (c *Pod) notThrottled(k Container) (facts.Answer, check.Finding) {
 }
 
 func (c *Pod) quietFinding(k Container, confidence report.Confidence, why string, because []report.Evidence) check.Finding {
-	if k.Own().Limited() && (k.Own().Assumed || c.SubgroupUnread(k.Name)) {
+	if k.OwnLevel().HasQuota() && (k.OwnLevel().Assumed || c.SubgroupUnread(k.Name)) {
 		confidence = report.Likely
 	}
 	f := check.NewFinding(report.CPUNotThrottled, confidence, c.Subject(k.Name),
-		fmt.Sprintf("Container %s is not throttled: %s%s.", k.Name, why, usedText(k.Own())), because...)
-	if k.Own().Limited() {
-		f.Figures = quietFigures(k.Own().Measure())
+		fmt.Sprintf("Container %s is not throttled: %s%s.", k.Name, why, usedText(k.OwnLevel())), because...)
+	if k.OwnLevel().HasQuota() {
+		f.Figures = quietFigures(k.OwnLevel().Measure())
 	} else if !c.OwnsCPUs(c.UID, k.Name) {
 		c.addJavaNote(k, &f)
 	}
@@ -141,11 +141,11 @@ func (c *Pod) quietFinding(k Container, confidence report.Confidence, why string
 
 // quietFigures show a limit, and how little it throttled.
 func quietFigures(m Measurement) []report.Figure {
-	text := fmt.Sprintf("%s, reached in %d of %s", check.Cores(m.Limit()), m.Throttled, check.Plural(m.Periods, "period"))
+	text := fmt.Sprintf("%s, reached in %d of %s", check.Cores(m.LimitCPUs()), m.Throttled, check.Plural(m.Periods, "period"))
 	if !m.Sampled() {
 		text += " since start"
 	} else if m.HasUsage {
-		text += fmt.Sprintf("; usage is %s, %s of the limit", check.Cores(m.UsedCPUs), check.Percent(m.UsedCPUs/m.Limit()))
+		text += fmt.Sprintf("; usage is %s, %s of the limit", check.Cores(m.UsedCPUs), check.Percent(m.UsedCPUs/m.LimitCPUs()))
 	}
 	return []report.Figure{{Name: "limit", Text: text}}
 }
@@ -162,17 +162,17 @@ func countText(m Measurement) string {
 	if !m.Limited() {
 		return "throttled in " + m.CountsText()
 	}
-	return fmt.Sprintf("its limit of %s was reached in %s", check.Cores(m.Limit()), m.CountsText())
+	return fmt.Sprintf("its limit of %s was reached in %s", check.Cores(m.LimitCPUs()), m.CountsText())
 }
 
 // usedText says how far the use is from the limit; "" where it was read once.
 func usedText(l *Level) string {
 	t, sampled := l.RateOrLifetime()
-	if !sampled || !t.HasUsage || !l.Limited() && t.UsedCPUs < 0.001 {
+	if !sampled || !t.HasUsage || !l.HasQuota() && t.UsedCPUs < 0.001 {
 		return ""
 	}
 	text := "; it used " + check.Cores(t.UsedCPUs)
-	if l.Limited() && l.Max.Quota > 0 {
+	if l.HasQuota() && l.Max.Quota > 0 {
 		text += fmt.Sprintf(", %s of its limit", check.Percent(t.UsedCPUs*float64(l.Max.Period)/float64(l.Max.Quota)))
 	}
 	return text

@@ -22,13 +22,13 @@ func init() { podRule(cpuParentThrottled, report.CPUParentThrottled) }
 func cpuParentThrottled(c *Pod) []check.Finding {
 	var out []check.Finding
 	for _, k := range c.CPU() {
-		own := k.Own()
-		if own.Measure().Throttles() {
+		own := k.OwnLevel()
+		if own.Measure().IsThrottled() {
 			continue
 		}
 		var worst Measurement
 		for _, l := range k.Levels[1:] {
-			if m := l.Measure(); m.Throttles() && m.Ratio > worst.Ratio && !cputime.PodQuotaMirrorsContainer(c.Pod, own, l) {
+			if m := l.Measure(); m.IsThrottled() && m.Ratio > worst.Ratio && !cputime.PodQuotaMirrorsContainer(c.Pod, own, l) {
 				worst = m
 			}
 		}
@@ -49,7 +49,7 @@ func cpuParentThrottled(c *Pod) []check.Finding {
 		if worst.Level.Kind == cgroup.Pod {
 			by, f.Because = "the pod-level limit", append(f.Because, c.sharersEvidence(k)...)
 		}
-		cpulimit.Describe(c.Pod, &f, worst.WithContainer(c.Pod, k), by)
+		cpulimit.DescribeThrottling(c.Pod, &f, worst.WithContainer(c.Pod, k), by)
 		f.Harm *= c.waitingShare(k) // the parent's counters are the same for all its containers
 		f.Because = append(f.Because, c.scaledEvidence(worst.Level)...)
 		f.Remedies = c.parentRemedies(worst)
@@ -60,10 +60,10 @@ func cpuParentThrottled(c *Pod) []check.Finding {
 
 // waitingShare is the share of the sample in which a container waited for a CPU, or 1 if that is unknown.
 func (c *Pod) waitingShare(k Container) float64 {
-	if some, ok := c.GrowthOf(k.Own().Group, facts.PressureSome); ok {
+	if some, ok := c.GrowthOf(k.OwnLevel().Group, facts.PressureSome); ok {
 		return some.Share()
 	}
-	if local, ok := c.GrowthOf(k.Own().Group, facts.LocalThrottled); ok {
+	if local, ok := c.GrowthOf(k.OwnLevel().Group, facts.LocalThrottled); ok {
 		return local.Share()
 	}
 	return 1
@@ -82,7 +82,7 @@ func (c *Pod) parentRemedies(m Measurement) []check.Remedy {
 		Effect:      "All containers of the pod share this quota, so one busy container throttles the others.",
 	}
 	for _, k := range c.CPU() {
-		if t, sampled := k.Own().RateOrLifetime(); sampled {
+		if t, sampled := k.OwnLevel().RateOrLifetime(); sampled {
 			r.Effect += fmt.Sprintf(" %s used %s.", k.Name, check.Cores(t.UsedCPUs))
 		}
 	}
@@ -93,13 +93,13 @@ func (c *Pod) parentRemedies(m Measurement) []check.Remedy {
 func (c *Pod) sharersEvidence(k Container) []report.Evidence {
 	var out []report.Evidence
 	for _, o := range c.CPU() {
-		t, sampled := o.Own().RateOrLifetime()
-		total, ok := o.Own().Stat.UsageUsec()
+		t, sampled := o.OwnLevel().RateOrLifetime()
+		total, ok := o.OwnLevel().Stat.UsageUsec()
 		if o.Name == k.Name || !sampled || !t.HasUsage || !ok {
 			continue
 		}
-		out = append(out, c.FileEvidence(o.Own().Group.File("cpu.stat"), "usage_usec", fmt.Sprint(total),
-			fmt.Sprintf("+%d µs in %s: container %s used %s of the same quota", t.UsageUsec, o.Own().Between.Name(), o.Name, check.Cores(t.UsedCPUs))))
+		out = append(out, c.FileEvidence(o.OwnLevel().Group.File("cpu.stat"), "usage_usec", fmt.Sprint(total),
+			fmt.Sprintf("+%d µs in %s: container %s used %s of the same quota", t.UsageUsec, o.OwnLevel().Between.Name(), o.Name, check.Cores(t.UsedCPUs))))
 	}
 	return out
 }

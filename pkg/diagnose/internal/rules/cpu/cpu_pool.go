@@ -60,7 +60,7 @@ func (n *Node) sharedPoolState() (PoolState, bool) {
 		}
 	}
 	for i := range n.Pods {
-		if pod := &n.Pods[i]; facts.Active(pod) {
+		if pod := &n.Pods[i]; facts.IsActivePod(pod) {
 			p.add(pod, func(container string) bool { return owns[cgroup.PodUID(pod)+"/"+container] })
 		}
 	}

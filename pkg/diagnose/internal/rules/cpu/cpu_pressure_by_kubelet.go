@@ -23,7 +23,7 @@ func init() {
 // It is above WaitingShare, because nothing confirms it.
 const pressuredShare = 0.25
 
-var recentOf = facts.OfNode(func(n *facts.Node) map[kubeletstats.Cgroup]kubeletstats.Recent {
+var recentOf = facts.MemoizePerNode(func(n *facts.Node) map[kubeletstats.Cgroup]kubeletstats.Recent {
 	stats, _ := n.Stats()
 	return stats.Recent()
 })
@@ -79,7 +79,7 @@ func (c *Pod) pressureFinding(k facts.Container, waited, used float64) check.Fin
 		f.Remedies = append(f.Remedies, check.Remedy{Summary: "See which pods hold exclusive CPUs, and how many CPUs are left to share.", Steps: change.Plugin("placement", c.Node.Name)})
 	}
 	if wanted > k.Resources.Requests.Cpu().AsApproximateFloat64() {
-		request := corev1.ResourceList{corev1.ResourceCPU: cpulimit.Quantity(wanted)}
+		request := corev1.ResourceList{corev1.ResourceCPU: cpulimit.RoundedQuantity(wanted)}
 		f.Remedies = append(f.Remedies, fix.Change(c.Pod, k.Name, "Raise requests.cpu: under contention, CPU time is shared in proportion to it.", request, nil))
 	} else {
 		f.Remedies = append(f.Remedies, check.Remedy{Summary: "See which pods use the node's CPUs.", Steps: change.Plugin("top", "pods", "--node", c.Node.Name)})

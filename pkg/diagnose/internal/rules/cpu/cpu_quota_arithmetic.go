@@ -15,7 +15,7 @@ import (
 
 // quotaArithmetic is how the counters of a quota that throttles a container add up.
 func (c *Pod) quotaArithmetic(m Measurement) string {
-	parts := slices.Concat([]string{m.Arithmetic()}, c.threadsText(m), c.metersText(m))
+	parts := slices.Concat([]string{m.CalculationText()}, c.threadsText(m), c.metersText(m))
 	for _, above := range c.throttledAbove(m) {
 		parts = append(parts, fmt.Sprintf("its parent, %s, throttles as well, in %s, at %s", above.Label(), above.Measure().CountsText(), above.Max))
 	}
@@ -39,7 +39,7 @@ func (c *Pod) threadsText(m Measurement) []string {
 		out = append(out, fmt.Sprintf("with all %d usable CPUs busy, the quota of %s lasts %s and all threads are throttled for the remaining %s",
 			cpus, check.Usec(quota), check.Usec(quota/float64(cpus)), check.Usec(max(0, period-quota/float64(cpus)))))
 	}
-	if n := cpulimit.ThreadsOf(c.Pod, m.Container.Container).Parallel(); n > 1 && (cpus == 0 || n < cpus) {
+	if n := cpulimit.ThreadsOf(c.Pod, m.Container.Container).MaxParallel(); n > 1 && (cpus == 0 || n < cpus) {
 		run, stall := cgroup.BurstStall(m.Max.Quota, m.Max.Period, n, n)
 		out = append(out, fmt.Sprintf("with its %d threads running at once it lasts %s, and they are throttled for up to %s", n, check.Usec(run), check.Usec(stall)))
 	}
@@ -52,8 +52,8 @@ func (c *Pod) threadsText(m Measurement) []string {
 // wait.
 func (c *Pod) metersText(m Measurement) []string {
 	var parts []string
-	for _, l := range cputime.LimitLevels(c.Pod, m.Container) {
-		if t := l.Measure(); t.Throttles() {
+	for _, l := range cputime.LevelsEnforcingLimit(c.Pod, m.Container) {
+		if t := l.Measure(); t.IsThrottled() {
 			parts = append(parts, fmt.Sprintf("%s %d of %d periods, %s each", l.Label(), t.Throttled, t.Periods, check.Usec(t.MeanStallUsec)))
 		}
 	}
@@ -79,7 +79,7 @@ func (c *Pod) unusedText(m Measurement) []string {
 
 // waitText says between what the wait of a thread lies.
 func (c *Pod) waitText(m Measurement) []string {
-	own := m.Container.Own()
+	own := m.Container.OwnLevel()
 	some, okSome := c.GrowthOf(own.Group, facts.PressureSome)
 	full, okFull := c.GrowthOf(own.Group, facts.PressureFull)
 	if okSome && okFull && full.Usec <= some.Usec {

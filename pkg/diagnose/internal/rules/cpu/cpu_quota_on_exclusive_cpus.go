@@ -41,7 +41,7 @@ func cpuQuotaOnExclusiveCPUs(c *Pod) []check.Finding {
 		f.Headline = "has exclusive CPUs and still has a CFS quota"
 		switch {
 		case m.Throttled > 0:
-			cpulimit.Describe(c.Pod, &f, m, "a quota on exclusive CPUs")
+			cpulimit.DescribeThrottling(c.Pod, &f, m, "a quota on exclusive CPUs")
 		case m.HasBandwidth: // an idle container counts no periods at all
 			f.Severity, f.Role, f.Reason, f.State = report.Info, report.RoleContext, neverThrottled, report.CPUNotThrottled.State()
 		default:

@@ -16,7 +16,7 @@ import (
 func (c *Pod) quotaReadings(m Measurement) []report.Evidence {
 	k := m.Container
 	var out []report.Evidence
-	for _, l := range slices.Concat(cputime.LimitLevels(c.Pod, k), c.throttledAbove(m)) {
+	for _, l := range slices.Concat(cputime.LevelsEnforcingLimit(c.Pod, k), c.throttledAbove(m)) {
 		if l != m.Level {
 			out = append(out, l.Evidence()...)
 		}
@@ -33,8 +33,8 @@ func (c *Pod) quotaReadings(m Measurement) []report.Evidence {
 
 // throttledAbove are the levels above a container that throttle by another limit.
 func (c *Pod) throttledAbove(m Measurement) []*Level {
-	above := m.Container.Levels[len(cputime.LimitLevels(c.Pod, m.Container)):]
-	return slices.DeleteFunc(slices.Clone(above), func(l *Level) bool { return !l.Measure().Throttles() })
+	above := m.Container.Levels[len(cputime.LevelsEnforcingLimit(c.Pod, m.Container)):]
+	return slices.DeleteFunc(slices.Clone(above), func(l *Level) bool { return !l.Measure().IsThrottled() })
 }
 
 // burstEvidence shows that a level may spend the unused quota of earlier periods.
@@ -62,7 +62,7 @@ func (c *Pod) scaledEvidence(l *Level) []report.Evidence {
 // waitEvidence shows how long a container waited, and what each counter of waiting counts.
 func (c *Pod) waitEvidence(k Container) []report.Evidence {
 	var out []report.Evidence
-	own := k.Own()
+	own := k.OwnLevel()
 	if local, ok := c.GrowthOf(own.Group, facts.LocalThrottled); ok {
 		means := "throttled run-queue time under its own quota or one above, summed over CPUs"
 		if ownRate, sampled := own.RateOrLifetime(); sampled && local.Usec > ownRate.ThrottledUsec {

@@ -19,7 +19,7 @@ func init() { podRule(cpuQuotaThrottled, report.CPUQuotaThrottled, report.CPUQuo
 func cpuQuotaThrottled(c *Pod) []check.Finding {
 	var out []check.Finding
 	for _, m := range c.throttled() {
-		if c.starved(m.Container) || m.OfEarlierRuns() && !c.killedWhileThrottled(m) {
+		if c.starved(m.Container) || m.CoversEarlierRuns() && !c.killedWhileThrottled(m) {
 			continue
 		}
 		f := cpulimit.Finding(c.Pod, m)
@@ -45,7 +45,7 @@ func cpuQuotaThrottled(c *Pod) []check.Finding {
 // throttled are the containers that their own limit throttles. A quota on exclusive CPUs has a code of its own.
 func (c *Pod) throttled() []Measurement {
 	return slices.DeleteFunc(slices.Clone(cputime.Measurements(c.Pod)), func(m Measurement) bool {
-		return !m.Throttles() || c.OwnsCPUs(c.UID, m.Container.Name)
+		return !m.IsThrottled() || c.OwnsCPUs(c.UID, m.Container.Name)
 	})
 }
 
@@ -56,7 +56,7 @@ func (c *Pod) killedWhileThrottled(m Measurement) bool {
 	if m.Reason() != check.ReasonSustainedThrottling {
 		return false
 	}
-	return (failed && p.MayLackCPU()) || c.gaveUp(k)
+	return (failed && p.MayBeCausedByCPUShortage()) || c.gaveUp(k)
 }
 
 // gaveUp reports whether a container exited with an error after a run that it spent on a CPU or waiting for one, as a program does

@@ -29,7 +29,7 @@ func recentPast(pod *facts.Pod, findings []check.Finding) []check.Finding {
 		if i < 0 || explained {
 			continue
 		}
-		if k.Own().Recurrence() == cputime.Undecided {
+		if k.OwnLevel().Recurrence() == cputime.Undecided {
 			c.withdrawAsMayRecur(k, &findings[i])
 		} else if share, when, evidence := c.recentWait(k); share >= longWait {
 			f := &findings[i]
@@ -46,9 +46,9 @@ const longWait = 2.5 * WaitingShare
 
 // recentWait is the share of time in which a thread waited for a CPU: in the sample, or in the last minutes if that is more.
 func (c *Pod) recentWait(k Container) (share float64, when string, evidence []report.Evidence) {
-	own := k.Own()
+	own := k.OwnLevel()
 	if p, err := own.Group.Pressure("cpu"); err == nil && p.Some != nil {
-		if _, window := own.WaitAfterStart(); window > 0 {
+		if _, window := own.RecentWaitShare(); window > 0 {
 			share, when = p.Some.Avg60/100, "the last minute"
 			evidence = []report.Evidence{c.FileEvidence(own.Group.File("cpu.pressure"), "some avg60", fmt.Sprintf("%.2f", p.Some.Avg60), "percent of the last 60 s in which a thread waited for a CPU")}
 		}
@@ -60,12 +60,12 @@ func (c *Pod) recentWait(k Container) (share float64, when string, evidence []re
 }
 
 func (c *Pod) withdrawAsMayRecur(k Container, f *check.Finding) {
-	own := k.Own()
-	totals := own.Totals().WithContainer(c.Pod, k)
+	own := k.OwnLevel()
+	totals := own.MeasureLifetime().WithContainer(c.Pod, k)
 	f.Headline = fmt.Sprintf("throttled in %s of CFS periods since start, but not in this sample", check.Percent(totals.Ratio))
 	f.Figures = quietFigures(totals)
 	var evidence []report.Evidence
-	if share, window := own.WaitAfterStart(); window > 0 {
+	if share, window := own.RecentWaitShare(); window > 0 {
 		text := fmt.Sprintf("%s of the last %s, for a CPU", check.Percent(share), check.Duration(window))
 		f.Figures = append(f.Figures, report.Figure{Name: "waiting", Share: &share, Text: text})
 		evidence = append(evidence, c.FileEvidence(own.Group.File("cpu.pressure"), fmt.Sprintf("some avg%.0f", window.Seconds()), check.Percent(share), "share of the time in which a thread waited, for any cause"))

@@ -86,7 +86,7 @@ func (c *Pod) findRivals(r *weightLevel, w Contention) {
 		weight, err := g.CPUWeight()
 		between := c.spanOf(g)
 		usec, known := c.usedOn(g, w.set, between, 0)
-		cpus := facts.Share(usec, between.Usec)
+		cpus := facts.TimeFraction(usec, between.Usec)
 		switch {
 		case known && cpus < runnableShare*float64(max(w.set.Size(), 1)):
 		case err != nil:
@@ -150,7 +150,7 @@ func (c *Pod) spanOf(g cgroup.Group) facts.Readings {
 // whose CPUs are not known counts.
 func (c *Pod) usedOn(g cgroup.Group, set cpuset.Set, between facts.Readings, depth int) (uint64, bool) {
 	total, ok := c.usageGrowth(g, between)
-	if !ok || facts.Share(total, between.Usec) < runnableShare {
+	if !ok || facts.TimeFraction(total, between.Usec) < runnableShare {
 		return total, ok
 	}
 	meets := true
@@ -221,7 +221,7 @@ func (c *Pod) toldUsage(g cgroup.Group, between facts.Readings) (uint64, bool) {
 	own, two := c.ReadingsOf(g.Path)
 	if !two {
 		// New, or none that the kubelet watches: all that it ever used is the most.
-		return now, facts.Share(now, between.Usec) < runnableShare
+		return now, facts.TimeFraction(now, between.Usec) < runnableShare
 	}
 	grown, ok := own.Grew(now, own.Kubelet.CPU)
 	return between.Scaled(grown, own), ok
@@ -268,10 +268,10 @@ func (c *Pod) mostOf(g cgroup.Group) string {
 			most, who = used, c.groupName(g.Child(name))
 		}
 	}
-	if who == "" || facts.Share(most, between.Usec) < runnableShare {
+	if who == "" || facts.TimeFraction(most, between.Usec) < runnableShare {
 		return ""
 	}
-	return fmt.Sprintf(" (mostly %s, at %s)", who, check.Cores(facts.Share(most, between.Usec)))
+	return fmt.Sprintf(" (mostly %s, at %s)", who, check.Cores(facts.TimeFraction(most, between.Usec)))
 }
 
 func compareDesc(a, b float64) int {

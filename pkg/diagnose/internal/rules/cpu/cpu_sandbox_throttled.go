@@ -19,10 +19,10 @@ func cpuSandboxThrottled(c *Pod) []check.Finding {
 	}
 	l := cputime.Shared(c.Pod)[0]
 	switch m := l.Measure(); {
-	case m.Throttles():
+	case m.IsThrottled():
 		f := check.NewFinding(report.CPUParentThrottled, m.Ceiling, c.Subject(""),
-			fmt.Sprintf("The pod's sandbox, in which all of its containers run, was throttled in %s by the pod's limit of %s.", m.CountsText(), check.Cores(m.Limit())), m.Evidence()...)
-		cpulimit.Describe(c.Pod, &f, m, "the pod's total CPU limit")
+			fmt.Sprintf("The pod's sandbox, in which all of its containers run, was throttled in %s by the pod's limit of %s.", m.CountsText(), check.Cores(m.LimitCPUs())), m.Evidence()...)
+		cpulimit.DescribeThrottling(c.Pod, &f, m, "the pod's total CPU limit")
 		f.Remedies = c.sandboxRemedies(m)
 		return []check.Finding{f}
 	case l.MaxErr == nil && (l.Max.Max || sampledEnough(m)):
@@ -44,5 +44,5 @@ func (c *Pod) sandboxRemedies(m Measurement) []check.Remedy {
 }
 
 func sampledEnough(m cputime.Measurement) bool {
-	return m.Sampled() && m.Periods >= 1 && !cputime.TooFew(m.Throttle)
+	return m.Sampled() && m.Periods >= 1 && !cputime.ThrottledInTooFewPeriods(m.Throttle)
 }

@@ -20,7 +20,7 @@ const minSettledUsage = 0.1
 // is after a generous step. The kernel keeps no peak of CPU usage, so the larger of two averages stands in. A limit reserves
 // nothing and absorbs bursts, so it is lowered only where it is also the request.
 func (c *Pod) settle(k Container, f *check.Finding) {
-	t, sampled := k.Own().RateOrLifetime()
+	t, sampled := k.OwnLevel().RateOrLifetime()
 	measured := sampled && t.HasUsage && t.UsedCPUs >= minSettledUsage
 	longRunning := k.Running() && (!k.Init || k.Sidecar)
 	if !measured || !longRunning {
@@ -29,14 +29,14 @@ func (c *Pod) settle(k Container, f *check.Finding) {
 	if c.Object.Spec.Resources != nil || c.OwnsCPUs(c.UID, k.Name) || c.starved(k) {
 		return
 	}
-	peak := max(t.UsedCPUs, k.Own().Totals().WithContainer(c.Pod, k).UsedCPUs)
+	peak := max(t.UsedCPUs, k.OwnLevel().MeasureLifetime().WithContainer(c.Pod, k).UsedCPUs)
 	request, limit := k.Resources.Requests.Cpu().AsApproximateFloat64(), k.Resources.Limits.Cpu().AsApproximateFloat64()
 	guaranteed := alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSGuaranteed
 	factor := 1.25
 	if guaranteed {
 		factor = 1.4
 	}
-	want := cpulimit.Quantity(factor * peak)
+	want := cpulimit.RoundedQuantity(factor * peak)
 	requestFits, reachesLimit := request >= peak && request <= 2*peak, limit > 0 && want.AsApproximateFloat64() >= limit
 	if requestFits || reachesLimit {
 		return

@@ -39,7 +39,7 @@ func cpuSharedPoolCrowded(c *Pod) []check.Finding {
 	// Without PSI nothing tells whether a container waits; that the pool is too
 	// small for what was promised is told by the requests alone.
 	pool, ok := c.Host.Pool()
-	if !ok || !pool.tooSmall() || !facts.Active(c.Object) {
+	if !ok || !pool.tooSmall() || !facts.IsActivePod(c.Object) {
 		return out
 	}
 	judged := map[string]bool{}
@@ -90,7 +90,7 @@ func (c *Pod) poolFor(w Contention) (PoolState, bool) {
 // waitingKnown says whether PSI was read for the container: then waits has
 // judged it.
 func (c *Pod) waitingKnown(k Container) bool {
-	p, err := k.Own().Group.Pressure("cpu")
+	p, err := k.OwnLevel().Group.Pressure("cpu")
 	return err == nil && p.Some != nil
 }
 

@@ -150,7 +150,7 @@ func (w *Contention) wants() float64 {
 	if len(w.Levels) == 0 { // it has no cgroup now
 		return min(w.used+w.waited, cmp.Or(w.Resources.Limits.Cpu().AsApproximateFloat64(), math.Inf(1)))
 	}
-	if own := w.Own(); own.Limited() {
+	if own := w.OwnLevel(); own.HasQuota() {
 		return min(w.used+w.waited, float64(own.Max.Quota)/float64(own.Max.Period))
 	}
 	return w.used + w.waited
@@ -212,7 +212,7 @@ func (c *Pod) starvedFinding(w Contention, confidence report.Confidence, whose s
 	}
 	f.Remedies = c.starvedRemedies(w, whose)
 	if !w.sampled || !w.complete() {
-		c.Gaps.AddText("nodes/"+c.Node.Name+"/samples", "the usage or weight of some siblings was not read twice", "which siblings of "+w.Own().Label()+" use the CPUs, and how much", "two samples")
+		c.Gaps.AddText("nodes/"+c.Node.Name+"/samples", "the usage or weight of some siblings was not read twice", "which siblings of "+w.OwnLevel().Label()+" use the CPUs, and how much", "two samples")
 	}
 	return f
 }
@@ -266,31 +266,31 @@ func (w *Contention) biggest() []string {
 }
 
 func (c *Pod) usedEvidence(w Contention) []report.Evidence {
-	total, ok := w.Own().Stat.UsageUsec()
+	total, ok := w.OwnLevel().Stat.UsageUsec()
 	if !w.usedKnown || !ok {
 		return nil
 	}
-	return []report.Evidence{c.FileEvidence(w.Own().Group.File("cpu.stat"), "usage_usec", fmt.Sprint(total),
-		fmt.Sprintf("+%d µs in %s: %s used", w.Own().Rate.UsageUsec, w.Own().Between.Name(), check.Cores(w.used)))}
+	return []report.Evidence{c.FileEvidence(w.OwnLevel().Group.File("cpu.stat"), "usage_usec", fmt.Sprint(total),
+		fmt.Sprintf("+%d µs in %s: %s used", w.OwnLevel().Rate.UsageUsec, w.OwnLevel().Between.Name(), check.Cores(w.used)))}
 }
 
 // quotaEvidence shows the quota that is the lesser cause of the waiting.
 func (c *Pod) quotaEvidence(w Contention) []report.Evidence {
-	local, ok := c.GrowthOf(w.Own().Group, facts.LocalThrottled)
+	local, ok := c.GrowthOf(w.OwnLevel().Group, facts.LocalThrottled)
 	if w.quota == 0 {
 		return nil
 	}
 	if !ok {
-		return w.Own().Evidence()
+		return w.OwnLevel().Evidence()
 	}
-	return append(w.Own().Evidence(), local.Evidence(c.Host, "run-queue time under a quota, its own or one above, summed over CPUs: no thread waited longer for one")...)
+	return append(w.OwnLevel().Evidence(), local.Evidence(c.Host, "run-queue time under a quota, its own or one above, summed over CPUs: no thread waited longer for one")...)
 }
 
 func (c *Pod) setEvidence(w Contention) []report.Evidence {
 	if !w.setKnown {
 		return nil
 	}
-	return []report.Evidence{c.FileEvidence(w.Own().Group.File("cpuset.cpus.effective"), "", w.set.String(), "the CPUs it may run on")}
+	return []report.Evidence{c.FileEvidence(w.OwnLevel().Group.File("cpuset.cpus.effective"), "", w.set.String(), "the CPUs it may run on")}
 }
 
 // shownRivals bounds the siblings that a report shows of one level.
@@ -393,7 +393,7 @@ func (c *Pod) moreWeight(w Contention, whose string) check.Remedy {
 	if !w.usedKnown {
 		r.Summary += " No value is suggested, because the container's demand was not measured."
 	} else if w.wants() > request.AsApproximateFloat64() {
-		want := cpulimit.Quantity(c.generousRequest(w))
+		want := cpulimit.RoundedQuantity(c.generousRequest(w))
 		r = fix.Change(c.Pod, w.Name, fmt.Sprintf("Raise requests.cpu%s. Busy CPUs are shared in proportion to requests.", whose), corev1.ResourceList{corev1.ResourceCPU: want}, nil)
 	}
 	r.Effect = "The scheduler does not overcommit requests, so a request is available under contention."

@@ -20,7 +20,7 @@ func (c *Pod) starvedInEarlierRuns(sampled []starvation) []starvation {
 		if seen || !c.stoppedByProbeLately(k) {
 			continue
 		}
-		w, waited := cputime.WaitedInAllRuns(c.Pod, k)
+		w, waited := cputime.CPUStarvedAcrossRuns(c.Pod, k)
 		t, known := c.Host.Time()
 		requestCoversDemand := k.Resources.Requests.Cpu().AsApproximateFloat64() >= w.Used+w.Share
 		if !waited || requestCoversDemand || (known && t.usedOutsidePods()) {
@@ -39,7 +39,7 @@ func (c *Pod) stoppedByProbeLately(k facts.Container) bool {
 	}
 	outlived := k.Running() && c.At.Sub(k.Status.State.Running.StartedAt.Time) > 2*end.FinishedAt.Sub(end.StartedAt.Time)
 	p, failed := exits.FindProbeFailure(c.Pod, k, end)
-	return failed && p.MayLackCPU() && !outlived
+	return failed && p.MayBeCausedByCPUShortage() && !outlived
 }
 
 func (c *Pod) starvedEarlierFinding(k facts.Container, w cputime.Waited, whose string) check.Finding {

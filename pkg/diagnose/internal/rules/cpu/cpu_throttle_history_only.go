@@ -25,7 +25,7 @@ func cpuThrottleHistoryOnly(c *Pod) []check.Finding {
 		}
 	}
 	for _, k := range c.CPU() {
-		own, totals := k.Own(), k.Own().Totals().WithContainer(c.Pod, k)
+		own, totals := k.OwnLevel(), k.OwnLevel().MeasureLifetime().WithContainer(c.Pod, k)
 		if !wasThrottled(totals) {
 			continue
 		}
@@ -53,20 +53,22 @@ func cpuThrottleHistoryOnly(c *Pod) []check.Finding {
 }
 
 // wasThrottled reports whether totals show throttling, even if it has stopped.
-func wasThrottled(m Measurement) bool { return m.Conclusive() && cputime.Significant(m.Throttle) }
+func wasThrottled(m Measurement) bool {
+	return m.Conclusive() && cputime.IsSignificantThrottling(m.Throttle)
+}
 
 func (c *Pod) throttledEarlier(totals Measurement, confidence report.Confidence, now string, because []report.Evidence) check.Finding {
 	name := totals.Container.Name
 	f := check.NewFinding(report.CPUThrottleHistoryOnly, confidence, c.Subject(name), fmt.Sprintf("Container %s was throttled in %s, but %s.", name, totals.CountsText(), now), because...)
-	f.Arithmetic, f.Harm = totals.Arithmetic(), totals.Harm()
+	f.Arithmetic, f.Harm = totals.CalculationText(), totals.Harm()
 	f.Remedies = []check.Remedy{{Summary: "Run this again while the container is slow.", Effect: "Only a sample under load shows whether the limit throttles it."}}
 	return f
 }
 
 // idleNow is the finding for a container that hardly uses its quota by the recent average.
 func (c *Pod) idleNow(m Measurement) check.Finding {
-	used, e, _ := inuse.CPUOf(c.Pod, m.Container.Container)
-	f := c.throttledEarlier(m, m.Ceiling, fmt.Sprintf("uses only %s of its limit of %s now", check.Cores(used), check.Cores(m.Limit())), append(m.Evidence(), e))
+	used, e, _ := inuse.CPUUsageOf(c.Pod, m.Container.Container)
+	f := c.throttledEarlier(m, m.Ceiling, fmt.Sprintf("uses only %s of its limit of %s now", check.Cores(used), check.Cores(m.LimitCPUs())), append(m.Evidence(), e))
 	f.Headline = fmt.Sprintf("throttled in %s of periods since start, but nearly idle now", check.Percent(m.Ratio))
 	f.Figures = append(quietFigures(m), report.Figure{Name: "usage", Text: check.Cores(used) + " now"})
 	f.Remedies[0].Summary += " If short bursts of work take too long, raise or remove limits.cpu."

@@ -25,7 +25,7 @@ func Resources(pod *facts.Pod) *report.Resources {
 	}
 	e := memcg.EventsOf(c.Pod)
 	for _, k := range c.CPU() {
-		level := c.resourceLevel(k.Own(), e.Scopes[k.Name])
+		level := c.resourceLevel(k.OwnLevel(), e.Scopes[k.Name])
 		if adj, arithmetic, err := c.OOMScoreAdj(k.Name); err == nil {
 			level.OOMScoreAdj, level.OOMScoreAdjRule = &adj, arithmetic
 		}
@@ -64,7 +64,7 @@ func (c *Pod) cpuFacts(l *Level) *report.CPUFacts {
 		f.Quota = &report.Limit{Value: l.Max.Quota, Unlimited: l.Max.Max}
 		f.Period = &l.Max.Period
 	}
-	f.Weight = facts.KnownValue(l.Group.CPUWeight())
+	f.Weight = facts.ValueOrNil(l.Group.CPUWeight())
 	if t, _ := l.RateOrLifetime(); l.StatErr == nil && t.HasBandwidth {
 		throttled, periods := int64(t.Throttled), int64(t.Periods)
 		f.Throttled, f.Periods = &throttled, &periods
@@ -104,8 +104,8 @@ func (c *Pod) waited(l *Level) *uint64 {
 
 func memoryFacts(g cgroup.Group, events memcg.Events) *report.MemoryFacts {
 	f := report.MemoryFacts{
-		Max: facts.LimitValue(g.MemoryMax()), High: facts.LimitValue(g.MemoryHigh()), Low: facts.LimitValue(g.MemoryLow()), Min: facts.LimitValue(g.MemoryMin()),
-		Current: facts.KnownValue(g.MemoryCurrent()), Peak: facts.KnownValue(g.MemoryPeak()),
+		Max: facts.LimitOrNil(g.MemoryMax()), High: facts.LimitOrNil(g.MemoryHigh()), Low: facts.LimitOrNil(g.MemoryLow()), Min: facts.LimitOrNil(g.MemoryMin()),
+		Current: facts.ValueOrNil(g.MemoryCurrent()), Peak: facts.ValueOrNil(g.MemoryPeak()),
 	}
 	if stat, err := g.MemoryStat(); err == nil {
 		f.Anon, f.File, f.Shmem = present(stat.Anon()), present(stat.File()), present(stat.Shmem())

@@ -46,7 +46,7 @@ func kernelQuotaBug(c *Pod) []check.Finding {
 		f := check.NewFinding(report.KernelQuotaBug, confidence, c.Subject(k.Name), summary)
 		f.Headline = fmt.Sprintf("throttled in %d of %s at only %.0f%% of its limit", t.Throttled, check.Plural(t.Periods, "period"), t.UsedOfQuota*100)
 		f.Because = append([]report.Evidence{because}, m.Evidence()...)
-		f.Arithmetic, f.Harm = m.Arithmetic(), m.Harm()
+		f.Arithmetic, f.Harm = m.CalculationText(), m.Harm()
 		field, _ := c.LimitField(k.Name, corev1.ResourceCPU)
 		f.Remedies = []check.Remedy{newerKernel, {
 			Summary:  "Until then, raise " + field + ".",

@@ -212,11 +212,11 @@ var ofKubelet = regexp.MustCompile(`^(?:kubelet|containerd|docker|crio?|cri-dock
 func (n *Node) lessOf(most taker) []check.Remedy {
 	switch {
 	case most.pod != nil && len(most.pod.Spec.Containers) > 0:
-		p := podOf(facts.NewUnreadPod(n.Node, most.pod))
+		p := podOf(facts.NewPodWithoutCgroups(n.Node, most.pod))
 		busiest := most.pod.Spec.Containers[0]
 		aboveRequest := len(most.pod.Spec.Containers) == 1 && most.cpus > busiest.Resources.Requests.Cpu().AsApproximateFloat64()
 		if aboveRequest && !n.outweighsWaitingPod(most.pod) {
-			amount := corev1.ResourceList{corev1.ResourceCPU: cpulimit.Quantity(most.cpus)}
+			amount := corev1.ResourceList{corev1.ResourceCPU: cpulimit.RoundedQuantity(most.cpus)}
 			r := fix.Change(p.Pod, busiest.Name, fmt.Sprintf("Raise requests.cpu of %s to its usage, so that the scheduler accounts for it.", strings.TrimPrefix(most.name, "pod ")), amount, nil)
 			return r.WithInstead("If that pod should use less, set a limit on its CPU.")
 		}

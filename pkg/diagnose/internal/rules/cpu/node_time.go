@@ -136,7 +136,7 @@ func (n *Node) takersBelow(g cgroup.Group, depth int) []taker {
 			continue
 		}
 		usec, ok := n.Grown(child, usedTotal)
-		used := facts.Share(usec, n.WallUsec)
+		used := facts.TimeFraction(usec, n.WallUsec)
 		if !ok || used < runnableShare {
 			continue
 		}
@@ -160,7 +160,7 @@ func (n *Node) service(g cgroup.Group, used float64) taker {
 		names, _ := g.Children()
 		i := slices.IndexFunc(names[:min(len(names), maxSiblings)], func(name string) bool {
 			usec, ok := n.Grown(g.Child(name), usedTotal)
-			return ok && facts.Share(usec, n.WallUsec) >= nearlyAll*used
+			return ok && facts.TimeFraction(usec, n.WallUsec) >= nearlyAll*used
 		})
 		if i < 0 {
 			break

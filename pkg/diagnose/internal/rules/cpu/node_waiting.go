@@ -33,7 +33,7 @@ func cpuRequest(pod *corev1.Pod) int64 {
 // mayWait is false for a pod that has not started or has ended, or that was measured not to wait for a CPU.
 func (n *Node) mayWait(pod *corev1.Pod) bool {
 	started := pod.Status.Phase != corev1.PodPending || slices.ContainsFunc(facts.ContainersOf(pod), facts.Container.Running)
-	if !facts.Active(pod) || !started {
+	if !facts.IsActivePod(pod) || !started {
 		return false
 	}
 	if share, sampled := n.sampledWait(pod); sampled {
@@ -126,7 +126,7 @@ func (n *Node) addStarvedPods(f *check.Finding) {
 	first := starved[0]
 	own := first.finding(" of " + first.pod.Namespace + "/" + first.pod.Name)
 	f.Figures = append(f.Figures, report.Figure{Name: "waiting", Text: text})
-	f.Because = check.Dedupe(append(f.Because, own.Because...))
+	f.Because = check.DedupeEvidence(append(f.Because, own.Because...))
 	// A lighter pod that is down, or that was not read, could not be judged.
 	unjudged := slices.ContainsFunc(n.waitingPods(), func(pod *corev1.Pod) bool {
 		_, sampled := n.sampledWait(pod)

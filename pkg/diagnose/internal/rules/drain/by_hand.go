@@ -35,22 +35,22 @@ func Evidence(p drain.Plan) []report.Evidence {
 	var out []report.Evidence
 	for i, pod := range p.Lost {
 		if i < scaledown.MostNamed {
-			out = append(out, scaledown.PodField(pod, "metadata.ownerReferences", controllerText(pod), "the pod is not recreated: a drain needs "+drain.Force))
+			out = append(out, scaledown.PodFieldEvidence(pod, "metadata.ownerReferences", controllerText(pod), "the pod is not recreated: a drain needs "+drain.Force))
 		}
 	}
 	for i, pod := range p.Emptied {
 		if i < scaledown.MostNamed {
-			out = append(out, scaledown.PodField(pod, "spec.volumes", "emptyDir "+scaledown.JoinFirstFew(cutAll(drain.EmptyDirs(pod))), "lost with the pod: a drain needs "+p.EmptyDirFlag))
+			out = append(out, scaledown.PodFieldEvidence(pod, "spec.volumes", "emptyDir "+scaledown.JoinFirstFew(cutAll(drain.EmptyDirs(pod))), "lost with the pod: a drain needs "+p.EmptyDirFlag))
 		}
 	}
 	for i, h := range p.Held {
 		if i < scaledown.MostNamed {
-			out = append(out, scaledown.PodField(h.Pod, "metadata.labels", check.Truncate(labelText(h.Pod.Labels), 200), "selected by "+scaledown.JoinFirstFew(pdbNames(h.PDBs))+", so the eviction API rejects it"))
+			out = append(out, scaledown.PodFieldEvidence(h.Pod, "metadata.labels", check.Truncate(labelText(h.Pod.Labels), 200), "selected by "+scaledown.JoinFirstFew(pdbNames(h.PDBs))+", so the eviction API rejects it"))
 		}
 	}
 	for i, pod := range p.KeptDaemonSet {
 		if i < 1 {
-			out = append(out, scaledown.PodField(pod, "metadata.ownerReferences", controllerText(pod), fmt.Sprintf("%s of DaemonSets on the node: a drain needs %s", check.Plural(len(p.KeptDaemonSet), "pod"), drain.IgnoreDaemonSets)))
+			out = append(out, scaledown.PodFieldEvidence(pod, "metadata.ownerReferences", controllerText(pod), fmt.Sprintf("%s of DaemonSets on the node: a drain needs %s", check.Plural(len(p.KeptDaemonSet), "pod"), drain.IgnoreDaemonSets)))
 		}
 	}
 	return out

@@ -76,7 +76,7 @@ func (n *Node) PodsNotGone() []check.Finding {
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
 		fmt.Sprintf("%s is cordoned, and a drain waits for %s stuck in Terminating. The oldest is %s, deleted %s ago.", n.Title(), check.Plural(len(late), "pod"), scaledown.PodName(first), span))
 	for _, p := range late[:min(len(late), scaledown.MostPods)] {
-		e := scaledown.PodField(p, "metadata.deletionTimestamp", check.UTC(p.DeletionTimestamp.Time), "when the pod's grace period elapsed")
+		e := scaledown.PodFieldEvidence(p, "metadata.deletionTimestamp", check.UTC(p.DeletionTimestamp.Time), "when the pod's grace period elapsed")
 		e.At = *p.DeletionTimestamp
 		f.Because = append(f.Because, e)
 	}
@@ -84,7 +84,7 @@ func (n *Node) PodsNotGone() []check.Finding {
 	f.Reason = "PodsTerminating"
 	if len(first.Finalizers) > 0 {
 		f.Figures = []report.Figure{{Name: "finalizer", Text: check.Truncate(first.Finalizers[0], 80)}}
-		f.Because = append(f.Because, scaledown.PodField(first, "metadata.finalizers", check.Truncate(strings.Join(first.Finalizers, ", "), 200), "the API server keeps the pod until they are removed"))
+		f.Because = append(f.Because, scaledown.PodFieldEvidence(first, "metadata.finalizers", check.Truncate(strings.Join(first.Finalizers, ", "), 200), "the API server keeps the pod until they are removed"))
 	}
 	f.Remedies = []check.Remedy{{Summary: "Find out why the pod is stuck in Terminating.", Steps: change.ExplainPod(first.Namespace, first.Name)}}
 	if n.State.ReadyStatus() == corev1.ConditionUnknown {

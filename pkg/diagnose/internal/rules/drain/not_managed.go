@@ -105,7 +105,7 @@ func (n *Node) otherAutoscaler() (string, bool) {
 	pods, _ := n.Snap.Pods()
 	for i := range pods {
 		p := &pods[i]
-		if facts.Active(p) && (otherAutoscalers.MatchString(p.Name) || slices.ContainsFunc(p.Spec.Containers, func(k corev1.Container) bool { return otherAutoscalers.MatchString(k.Image) })) {
+		if facts.IsActivePod(p) && (otherAutoscalers.MatchString(p.Name) || slices.ContainsFunc(p.Spec.Containers, func(k corev1.Container) bool { return otherAutoscalers.MatchString(k.Image) })) {
 			return p.Namespace + "/" + p.Name, true
 		}
 	}

@@ -58,7 +58,7 @@ func (n *Node) Refused() []check.Finding {
 }
 
 func (n *Node) policyIgnored(pdb *policyv1.PodDisruptionBudget) string {
-	if n.Considered() == nil || !scaledown.AlwaysAllow(pdb) {
+	if n.Considered() == nil || !scaledown.AlwaysAllowsUnhealthyEviction(pdb) {
 		return ""
 	}
 	return "; Cluster Autoscaler ignores unhealthyPodEvictionPolicy"

@@ -44,7 +44,7 @@ func (n *Node) keptInZone(answer *placement.Answer, pod placement.Pod, r placeme
 			r.Volume, scaledown.PodName(pod.Pod), scaledown.JoinFirstFew(r.Zones), check.Plural(elsewhere, "node"), rest, n.State.Name()),
 		report.Evidence{Source: "api:persistentvolumes/" + r.Volume, Field: "spec.nodeAffinity", Value: scaledown.JoinFirstFew(r.Zones), Means: "where the volume is"},
 		report.Evidence{Source: "api:persistentvolumeclaims/" + r.Claim, Field: "spec.volumeName", Value: r.Volume, Means: "the claim is bound to it"},
-		scaledown.PodField(pod.Pod, "spec.volumes[].persistentVolumeClaim", r.Claim, "the pod uses it"))
+		scaledown.PodFieldEvidence(pod.Pod, "spec.volumes[].persistentVolumeClaim", r.Claim, "the pod uses it"))
 	f.Headline = fmt.Sprintf("a volume confines pod %s to %s, where no other node fits", scaledown.PodName(pod.Pod), scaledown.JoinFirstFew(r.Zones))
 	others := scaledown.ReasonsText(pod.Reasons)
 	for _, other := range pod.Reasons {
@@ -59,7 +59,7 @@ func (n *Node) keptInZone(answer *placement.Answer, pod placement.Pod, r placeme
 		Cautions: report.Warn(report.CautionPrecondition, "Moving to another zone needs a new volume and a copy of the data.")}, check.Instead("Add a node in the volume's zone.")}
 	for _, other := range pod.Reasons {
 		if other.Check == placement.Resources && other.Enough {
-			f.Remedies[0].Effect = fmt.Sprintf("node %s fits the pod once it has %s of %s free; now it has %s", other.Example.Name(), scaledown.Thousandths(other.Resource, other.Need), other.Resource, scaledown.Thousandths(other.Resource, other.Free))
+			f.Remedies[0].Effect = fmt.Sprintf("node %s fits the pod once it has %s of %s free; now it has %s", other.Example.Name(), scaledown.FormatMilli(other.Resource, other.Need), other.Resource, scaledown.FormatMilli(other.Resource, other.Free))
 		}
 	}
 	return f

@@ -38,7 +38,7 @@ func diskExhausted(n *facts.Node) []check.Finding {
 	f.Summary = fmt.Sprintf("%s is %s of %s. Anything that creates a file on this node fails, including probes and container starts.", s.Name, s.FormatAmount(s.Available), s.FormatAmount(s.Capacity))
 	if !nodepressure.MayEvictOn(n, s.Name) {
 		f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("the kubelet has no eviction threshold for %s, so it evicts no pods", s.Name)))
-		f.Because = append(f.Because, n.ConfigEvidence("evictionHard", check.Join(nodepressure.ThresholdNames(n)), "no threshold for "+s.Name))
+		f.Because = append(f.Because, n.ConfigEvidence("evictionHard", check.Join(nodepressure.SignalsWithThresholds(n)), "no threshold for "+s.Name))
 	}
 	f.Remedies = append(unguardedDiskRemedies(n, s.CountsInodes()), check.Remedy{
 		Summary: fmt.Sprintf("Set an evictionHard threshold for %s, so that the kubelet deletes unused images and evicts pods in time.", s.Name),
@@ -103,8 +103,8 @@ func exhaustedSignal(n *facts.Node) (nodepressure.Signal, bool) {
 	if _, pressed := nodepressure.ConditionEvidence(n, "nodefs.available"); pressed {
 		return nodepressure.Signal{}, false
 	}
-	for _, p := range nodepressure.Thresholds(n) {
-		if p.Met() && nodepressure.ConditionOf(p.Name) == corev1.NodeDiskPressure {
+	for _, p := range nodepressure.CompareWithThresholds(n) {
+		if p.ThresholdMet() && nodepressure.ConditionOf(p.Name) == corev1.NodeDiskPressure {
 			return nodepressure.Signal{}, false
 		}
 	}

@@ -112,7 +112,7 @@ func evictedFinding(c *facts.Pod, t nodepressure.Eviction) check.Finding {
 		}
 	}
 	if lower, because, ok := strictThreshold(c.Node, nodepressure.IdentifySignal(c.Node, t).Signals...); ok {
-		if _, sized := requestUse(c, t); sized && !t.Disk() {
+		if _, sized := requestUse(c, t); sized && !t.IsForDisk() {
 			lower.Alternative = true
 		}
 		f.Remedies, f.Because = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}, append(f.Because, because)
@@ -135,7 +135,7 @@ func withRequest(c *facts.Pod, t nodepressure.Eviction, remedies []check.Remedy)
 	switch {
 	case !ok:
 		return remedies
-	case !t.Disk():
+	case !t.IsForDisk():
 		remedies = slices.DeleteFunc(remedies, func(r check.Remedy) bool { return len(r.Steps) == 0 && !r.Alternative })
 	case !t.PodCausedPressure() && (t.Threshold != "" || !wroteMuch(c, t)):
 		return append(remedies, diskRequestInstead(c, t)...)
@@ -179,9 +179,9 @@ func evictionFigures(c *facts.Pod, t nodepressure.Eviction) []report.Figure {
 			}
 		}
 		most := atMost(c, t)
-		if t.Disk() && !k.Pod && hasEmptyDir(c) {
+		if t.IsForDisk() && !k.Pod && hasEmptyDir(c) {
 			text += "; emptyDir usage is additional and not reported"
-		} else if t.Disk() && (t.Threshold != "" && !most.PodCausedPressure() || t.Threshold == "" && !wroteMuch(c, most)) {
+		} else if t.IsForDisk() && (t.Threshold != "" && !most.PodCausedPressure() || t.Threshold == "" && !wroteMuch(c, most)) {
 			if used, _ := resource.ParseQuantity(k.Usage); used.Value() < 10<<20 && t.Resource != "inodes" {
 				text += ": too little to have filled the disk"
 			} else {
@@ -275,7 +275,7 @@ func evictionRemedies(n *facts.Node, t nodepressure.Eviction) []check.Remedy {
 		return out
 	case onOwnImageDisk(n, nodepressure.IdentifySignal(n, t)):
 		return imageDiskRemedies(n)
-	case t.Disk():
+	case t.IsForDisk():
 		if disk, freed := freedSince(n, t); freed {
 			return disk.remedies()
 		}
@@ -289,7 +289,7 @@ func evictionRemedies(n *facts.Node, t nodepressure.Eviction) []check.Remedy {
 
 // newBarePod is a pod of which only the API is asked.
 func newBarePod(n *facts.Node, pod *corev1.Pod) *facts.Pod {
-	return facts.NewUnreadPod(n, pod)
+	return facts.NewPodWithoutCgroups(n, pod)
 }
 
 // evictionGrace is how long after its event an eviction may still be under way:

@@ -30,7 +30,7 @@ var SizeAfterEvictions = check.Combiner[*facts.Pod]{Combine: func(c *facts.Pod, 
 func largestEviction(c *facts.Pod) (largest nodepressure.Eviction, ok bool) {
 	var most int64
 	log := removals.Read(c.Snap, c.At)
-	for _, r := range log.OfWorkload(log.WorkloadOf(c.Object)) {
+	for _, r := range log.PodRemovalsOfWorkload(log.WorkloadOf(c.Object)) {
 		if r.Cause != trace.NodePressure || r.Own == nil {
 			continue
 		}

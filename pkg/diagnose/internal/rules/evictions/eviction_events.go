@@ -23,7 +23,7 @@ func evictionEvidence(c *facts.Pod, t nodepressure.Eviction) []report.Evidence {
 		if s.Reason == "" {
 			out = []report.Evidence{c.PodField("status.phase", string(s.Phase), "the pod terminated at the time of the eviction, and the kubelet lost the reason")}
 		}
-		if condition := nodepressure.Disruption(c); condition != nil {
+		if condition := nodepressure.KubeletDisruptionCondition(c); condition != nil {
 			e := c.PodField("status.conditions[DisruptionTarget]", string(condition.Reason), "the kubelet terminated the pod")
 			if s.Message == "" {
 				e.Means += ": " + check.Clip(condition.Message)
@@ -43,7 +43,7 @@ func evictionEvidence(c *facts.Pod, t nodepressure.Eviction) []report.Evidence {
 		}
 	}
 	for _, e := range c.EventsOf(c.Node.IsNodeEvent, "EvictionThresholdMet") {
-		if t.At.IsZero() || check.Absolute(facts.LastSeen(e).Sub(t.At)) <= time.Minute {
+		if t.At.IsZero() || check.AbsDuration(facts.LastSeen(e).Sub(t.At)) <= time.Minute {
 			out = append(out, facts.EventEvidence(e, "the kubelet started evicting"))
 		}
 	}

@@ -53,7 +53,7 @@ func addReclaimOutcome(n *facts.Node, f *check.Finding, r loggedRound) {
 		return
 	}
 	f.Figures = append(f.Figures, report.FigureNote.Row("no evictable pods remain"))
-	if r.Disk() {
+	if r.IsForDisk() {
 		f.Remedies = []check.Remedy{{Summary: "Check what fills the node's disk outside the pods, then free space or enlarge the disk.", Steps: nodefix.Shell(n, change.Reads, "df -h --output=target,avail,pcent,ipcent")}}
 	}
 }

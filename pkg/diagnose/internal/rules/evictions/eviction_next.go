@@ -43,8 +43,8 @@ func evictionNext(n *facts.Node) (check.Finding, string, bool) {
 	if n.PodsErr != nil {
 		return check.Finding{}, "", false // who is not known may come first
 	}
-	for _, p := range nodepressure.Thresholds(n) {
-		if !p.Near() {
+	for _, p := range nodepressure.CompareWithThresholds(n) {
+		if !p.NearThreshold() {
 			continue
 		}
 		q, ok := rankForEviction(n, p.Signal)
@@ -63,7 +63,7 @@ func evictionNext(n *facts.Node) (check.Finding, string, bool) {
 func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue, next eviction.Candidate, place int) check.Finding {
 	pod := next.Pod
 	when := "The kubelet would evict this pod next"
-	if p.Met() && !p.Threshold.Soft {
+	if p.ThresholdMet() && !p.Threshold.Soft {
 		when = "The kubelet evicts this pod next"
 	}
 	f := check.NewFinding(report.EvictionNext, report.Likely, report.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name},
@@ -72,7 +72,7 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 	if len(q.unknown) > 0 {
 		f.Cap(report.Possible)
 		n.Gaps.AddText("nodes/"+n.Name+"/stats-summary.json", fmt.Sprintf("the usage of %s is unknown, including %s", check.Plural(len(q.unknown), "pod"), q.unknown[0]),
-			"another pod may be evicted before this one", facts.KubeletFix(statsErr(n), "/stats/summary"))
+			"another pod may be evicted before this one", facts.KubeletEndpointAdvice(statsErr(n), "/stats/summary"))
 	}
 	f.Headline = fmt.Sprintf("the node has %s; it evicts below %s", freeText(n, p), p.FormatAmount(p.Level))
 	f.Figures = []report.Figure{{Name: "signal", Text: fmt.Sprintf("%s: %s of %s", p.Name, p.FormatAmount(p.Available), p.FormatAmount(p.Capacity))}, {Name: "rank", Text: "this pod is evicted first, because it " + why(p, next)}}
@@ -92,14 +92,14 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 			"once met, the threshold stays met until "+p.FormatAmount(p.Threshold.Until(p.Capacity))+" is free"))
 	}
 	if !q.measured {
-		n.Gaps.AddError("nodes/"+n.Name+"/stats-summary.json", statsErr(n), "the ranking uses cgroup stats instead of the kubelet's stats", facts.KubeletFix(statsErr(n), "/stats/summary"))
+		n.Gaps.AddError("nodes/"+n.Name+"/stats-summary.json", statsErr(n), "the ranking uses cgroup stats instead of the kubelet's stats", facts.KubeletEndpointAdvice(statsErr(n), "/stats/summary"))
 	}
 	f.Remedies = []check.Remedy{{
 		Summary: "Set requests close to actual usage. Pods above their requests are evicted first.",
 		Effect:  "The kubelet evicts one pod every 10s: first pods without stats (no running container), then pods above their request, then by lower priority, then by larger excess.",
 	}}
 	f.Remedies = append(requestOfNext(newBarePod(n, pod), p, next), f.Remedies...)
-	if nodepressure.ConditionOf(p.Name) == corev1.NodeDiskPressure && p.Met() {
+	if nodepressure.ConditionOf(p.Name) == corev1.NodeDiskPressure && p.ThresholdMet() {
 		disk := diskRemedies(n, p.CountsInodes())
 		if !p.CountsInodes() && onImageDisk(n, p) {
 			disk[0].Summary = "Enlarge the disk that holds the runtime's root directory. It stores images and writable container layers."
@@ -116,10 +116,10 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 			f.Remedies[0].Summary = fmt.Sprintf("Find what starts so many processes or threads in pod %s/%s. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs.", pod.Namespace, pod.Name)
 		}
 	}
-	if lower, because, ok := strictThreshold(n, p.Name); ok && p.Met() && p.Available > p.Capacity/5 {
+	if lower, because, ok := strictThreshold(n, p.Name); ok && p.ThresholdMet() && p.Available > p.Capacity/5 {
 		f.Remedies, f.Because = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}, append(f.Because, because)
 	}
-	if beside, ok := memoryOutsidePods(n); ok && p.Met() && nodepressure.ConditionOf(p.Name) == corev1.NodeMemoryPressure {
+	if beside, ok := memoryOutsidePods(n); ok && p.ThresholdMet() && nodepressure.ConditionOf(p.Name) == corev1.NodeMemoryPressure {
 		f.Figures, f.Because, f.Remedies = append(f.Figures, beside.figure), append(f.Because, beside.evidence), append([]check.Remedy{beside.remedy}, f.Remedies...)
 	}
 	if !next.Known {
@@ -140,7 +140,7 @@ func requestOfNext(c *facts.Pod, p nodepressure.Pressure, next eviction.Candidat
 	case resourceOf(p.Name) == string(corev1.ResourceEphemeralStorage):
 		// The kubelet compares the pod's usage with the sum of its requests, so one container can request the excess.
 		used := min(next.Excess(), maxUsage) + min(k.Resources.Requests.StorageEphemeral().Value(), maxUsage)
-		if p.Met() {
+		if p.ThresholdMet() {
 			return requestInstead(c, k.Name, used, "")
 		}
 		r, ok = requestOf(c, k.Name, corev1.ResourceEphemeralStorage, used, int64(memsize.WithHeadroom(uint64(max(used, 0)))), fmt.Sprintf(why, corev1.ResourceEphemeralStorage))

@@ -52,7 +52,7 @@ func rankForEviction(n *facts.Node, s nodepressure.Signal) (evictionQueue, bool)
 	var all []eviction.Candidate
 	for i := range n.Pods {
 		pod := &n.Pods[i]
-		if !facts.Active(pod) {
+		if !facts.IsActivePod(pod) {
 			continue
 		}
 		c := eviction.Candidate{Pod: pod, Request: evictionRequest(n, pod, s)}

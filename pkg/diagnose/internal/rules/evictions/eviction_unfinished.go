@@ -140,7 +140,7 @@ func unlimitedOnNode(n *facts.Node) []string {
 	var out []string
 	for i := range n.Pods {
 		c := newBarePod(n, &n.Pods[i])
-		if _, limited := limitOfAll(c); limited || !facts.Active(c.Object) || strings.HasPrefix(c.Object.Namespace, "kube-") || len(out) == most {
+		if _, limited := limitOfAll(c); limited || !facts.IsActivePod(c.Object) || strings.HasPrefix(c.Object.Namespace, "kube-") || len(out) == most {
 			continue
 		}
 		out = append(out, c.Object.Namespace+"/"+c.Object.Name)

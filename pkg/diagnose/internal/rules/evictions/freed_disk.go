@@ -37,7 +37,7 @@ func freedSince(n *facts.Node, t nodepressure.Eviction) (freedDisk, bool) {
 func (d freedDisk) describe(c *facts.Pod, t nodepressure.Eviction, f *check.Finding) {
 	size := d.now.FormatAmount(d.now.Capacity)
 	f.Figures = append(f.Figures, report.Figure{Name: "disk", Text: fmt.Sprintf("%s in all; %s were freed since, so its usage now does not show what filled it", size, check.Bytes(d.bytes))})
-	f.Because = check.Dedupe(append(f.Because, d.now.Evidence...))
+	f.Because = check.DedupeEvidence(append(f.Because, d.now.Evidence...))
 	arithmetic := fmt.Sprintf("%s available now − %s at the eviction = %s freed", d.now.FormatAmount(d.now.Available), t.FormatAmount(t.Available), check.Bytes(d.bytes))
 	if f.Arithmetic != "" {
 		arithmetic = f.Arithmetic + "; " + arithmetic

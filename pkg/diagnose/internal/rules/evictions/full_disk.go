@@ -21,7 +21,7 @@ import (
 func diskRemedies(n *facts.Node, inodes bool) []check.Remedy {
 	pod, used, ok := largestWriter(n)
 	// The kubelet deletes a terminated pod's files, and kubectl exec cannot reach it.
-	ok = ok && !slices.ContainsFunc(n.Pods, func(p corev1.Pod) bool { return string(p.UID) == pod.PodRef.UID && !facts.Active(&p) })
+	ok = ok && !slices.ContainsFunc(n.Pods, func(p corev1.Pod) bool { return string(p.UID) == pod.PodRef.UID && !facts.IsActivePod(&p) })
 	if maker, files, ok := largestInodeUser(n); ok && inodes {
 		return check.Remedy{
 			Summary: fmt.Sprintf("Make pod %s/%s create fewer files. It uses %d inodes on this disk.", maker.PodRef.Namespace, maker.PodRef.Name, files),

@@ -22,9 +22,9 @@ type hostMemoryUse struct {
 // onlyPodsShort reports whether allocatableMemory.available is near its threshold while memory.available is not. Freeing host memory
 // does not help then.
 func onlyPodsShort(n *facts.Node) bool {
-	pressures := nodepressure.Thresholds(n)
+	pressures := nodepressure.CompareWithThresholds(n)
 	near := func(signal string) bool {
-		return slices.ContainsFunc(pressures, func(p nodepressure.Pressure) bool { return p.Name == signal && p.Near() })
+		return slices.ContainsFunc(pressures, func(p nodepressure.Pressure) bool { return p.Name == signal && p.NearThreshold() })
 	}
 	return near(nodepressure.SignalAllocatable) && !near(nodepressure.SignalMemory)
 }

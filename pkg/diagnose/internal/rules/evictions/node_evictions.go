@@ -74,7 +74,7 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 	for _, e := range n.EventsOf(n.IsNodeEvent, "EvictionThresholdMet") {
 		f.Because = append(f.Because, facts.EventEvidence(e, "the kubelet started evicting"))
 	}
-	if e, ok := imageGCEvent(n); ok && newest.Disk() {
+	if e, ok := imageGCEvent(n); ok && newest.IsForDisk() {
 		f.Because = append(f.Because, e)
 		f.Figures = append(f.Figures, imageGCFigure)
 	}

@@ -51,8 +51,8 @@ func evictsForMemory(n *facts.Node) bool {
 	if _, pressed := nodepressure.ConditionEvidence(n, nodepressure.SignalMemory); pressed {
 		return true
 	}
-	for _, p := range nodepressure.Thresholds(n) {
-		if p.Met() && nodepressure.ConditionOf(p.Name) == corev1.NodeMemoryPressure {
+	for _, p := range nodepressure.CompareWithThresholds(n) {
+		if p.ThresholdMet() && nodepressure.ConditionOf(p.Name) == corev1.NodeMemoryPressure {
 			return true
 		}
 	}

@@ -35,7 +35,7 @@ func pressureUnranked(n *facts.Node) []check.Finding {
 		for _, e := range n.EventsOf(n.IsNodeEvent, "EvictionThresholdMet") {
 			f.Because = append(f.Because, facts.EventEvidence(e, "the kubelet started evicting"))
 		}
-		n.Gaps.AddError("nodes/"+n.Name+"/stats-summary.json", statsErr(n), "eviction signals and the eviction order of pods", facts.KubeletFix(statsErr(n), "/stats/summary"))
+		n.Gaps.AddError("nodes/"+n.Name+"/stats-summary.json", statsErr(n), "eviction signals and the eviction order of pods", facts.KubeletEndpointAdvice(statsErr(n), "/stats/summary"))
 		switch nodepressure.ConditionOf(signal) {
 		case corev1.NodeDiskPressure:
 			inodes := reclaimsInodes(n)
@@ -206,7 +206,7 @@ func evictedLately(n *facts.Node) []check.Finding {
 		facts.EventEvidence(last, "the kubelet started reclaiming"))
 	f.State, f.Headline = "was short", fmt.Sprintf("the node was low on %s; the pressure has cleared", nodepressure.ResourceDisplayName(t.Resource))
 	f.Figures = []report.Figure{{Name: "last", Text: n.Clocks([]time.Time{facts.LastSeen(last)})}}
-	if e, ok := imageGCEvent(n); ok && t.Disk() {
+	if e, ok := imageGCEvent(n); ok && t.IsForDisk() {
 		f.Because, f.Figures = append(f.Because, e), append(f.Figures, imageGCFigure)
 	}
 	f.Remedies = evictionRemedies(n, t)
@@ -250,7 +250,7 @@ func imageGCEvent(n *facts.Node) (report.Evidence, bool) {
 
 // signalsMeasured reports whether the signals behind a condition were measured.
 func signalsMeasured(n *facts.Node, condition corev1.NodeConditionType) bool {
-	for _, p := range nodepressure.Thresholds(n) {
+	for _, p := range nodepressure.CompareWithThresholds(n) {
 		if nodepressure.ConditionOf(p.Name) == condition {
 			return true
 		}

@@ -29,7 +29,7 @@ func barePodLost(n *nodeCase) []check.Finding {
 		name := pod.Namespace + "/" + pod.Name
 		names = append(names, name)
 		if len(because) < scaledown.MostPods {
-			because = append(because, scaledown.PodField(pod, "metadata.ownerReferences", "(none)", "no controller recreates the pod"))
+			because = append(because, scaledown.PodFieldEvidence(pod, "metadata.ownerReferences", "(none)", "no controller recreates the pod"))
 		}
 		if len(remedies) < scaledown.MostNamed && !disruption.DoNotDisruptOf(pod, n.Release.Rules).Holds(n.At) {
 			remedies = append(remedies, check.Remedy{Summary: "Protect pod " + name + " with do-not-disrupt, until it runs under a controller.",

@@ -52,7 +52,7 @@ func (p *Pool) instead(e weekEdit) check.Remedy {
 // budgetsAfter are the budgets that a remedy's patch results in, or the present ones without a patch.
 func (p *Pool) budgetsAfter(r check.Remedy) budget.Pool {
 	if edits := r.Steps.Edits(); len(edits) > 0 {
-		if patched, err := scaledown.Patched(p.Object, edits[0]); err == nil {
+		if patched, err := scaledown.PatchedNodePool(p.Object, edits[0]); err == nil {
 			return budget.NewPool(patched.Disruption())
 		}
 	}

@@ -16,7 +16,7 @@ import (
 type Pool struct {
 	*Cluster
 	Object *karpenter.NodePool
-	// At is when its budgets are evaluated, see [scaledown.BudgetsAt].
+	// At is when its budgets are evaluated, see [scaledown.BudgetEvaluationTime].
 	At      time.Time
 	Members []*disruption.Node // by name
 	Spec    budget.Pool

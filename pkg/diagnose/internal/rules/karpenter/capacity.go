@@ -85,21 +85,21 @@ func (p *Pool) floorFact(pool *floor.Pool, f floor.Floor) report.NodeFloor {
 	switch f.By {
 	case floor.Requests:
 		fact.Of = string(f.Resource)
-		need := scaledown.Readable(f.Resource, f.Need)
+		need := scaledown.FormatMilliRounded(f.Resource, f.Need)
 		if f.Resource == corev1.ResourcePods {
-			fact.Arithmetic = check.Plural(len(f.Pods), "pod") + holding(f.Bound, "take", func(n int64) string { return scaledown.Thousandths(f.Resource, n) })
+			fact.Arithmetic = check.Plural(len(f.Pods), "pod") + holding(f.Bound, "take", func(n int64) string { return scaledown.FormatMilli(f.Resource, n) })
 			fact.Because = largest(pool, f.Resource)
 			break
 		}
-		fact.Arithmetic = fmt.Sprintf("%s requested by %s%s", need, check.Plural(len(f.Pods), "pod"), holding(f.Bound, "leave", func(n int64) string { return scaledown.Readable(f.Resource, n) }))
+		fact.Arithmetic = fmt.Sprintf("%s requested by %s%s", need, check.Plural(len(f.Pods), "pod"), holding(f.Bound, "leave", func(n int64) string { return scaledown.FormatMilliRounded(f.Resource, n) }))
 		fact.Because = append(fact.Because, report.Evidence{Source: "api:pods", Field: "spec.containers[].resources.requests." + string(f.Resource), Value: need,
 			Means: "total requests of the pods on the NodePool's nodes that would need rescheduling"})
 		fact.Because = append(fact.Because, largest(pool, f.Resource)...)
 	case floor.LargePods:
 		fact.Of = string(f.Resource)
-		each := scaledown.Readable(f.Resource, f.Each)
+		each := scaledown.FormatMilliRounded(f.Resource, f.Each)
 		fact.Arithmetic = fmt.Sprintf("%s request %s or more each%s", check.Plural(len(f.Pods), "pod"), each, holding(f.Bound, "take", plainCount))
-		fact.Because = append(fact.Because, scaledown.PodField(first, "spec.containers[].resources.requests."+string(f.Resource), each, "one of them"))
+		fact.Because = append(fact.Because, scaledown.PodFieldEvidence(first, "spec.containers[].resources.requests."+string(f.Resource), each, "one of them"))
 		fact.Because = append(fact.Because, largest(pool, f.Resource)...)
 	case floor.NodeSelection:
 		fact.Of = f.Label
@@ -111,11 +111,11 @@ func (p *Pool) floorFact(pool *floor.Pool, f floor.Floor) report.NodeFloor {
 			parts = append(parts, check.Plural(n, "other value"))
 		}
 		fact.Arithmetic = fmt.Sprintf("%s = %d: pods that select different values cannot share a node", strings.Join(parts, " + "), f.Nodes)
-		fact.Because = append(fact.Because, scaledown.PodField(first, "spec.nodeSelector or required node affinity", f.Label, "one of the pods that select a value"))
+		fact.Because = append(fact.Because, scaledown.PodFieldEvidence(first, "spec.nodeSelector or required node affinity", f.Label, "one of the pods that select a value"))
 	default:
 		fact.Of = workloads(f.Pods)
 		fact.Arithmetic = fmt.Sprintf("%s, at most %d per node%s", check.Plural(len(f.Pods), "pod"), f.Constraint.MaxSkew, holding(f.Bound, "hold", plainCount))
-		fact.Because = append(fact.Because, scaledown.PodField(first, f.Constraint.Path, fmt.Sprintf("%s, selects %s", f.Constraint.Key, check.Truncate(f.Constraint.Selector(), 200)), "the same for all of these pods"))
+		fact.Because = append(fact.Because, scaledown.PodFieldEvidence(first, f.Constraint.Path, fmt.Sprintf("%s, selects %s", f.Constraint.Key, check.Truncate(f.Constraint.Selector(), 200)), "the same for all of these pods"))
 	}
 	return fact
 }
@@ -144,7 +144,7 @@ func largest(pool *floor.Pool, name corev1.ResourceName) []report.Evidence {
 		return nil
 	}
 	return []report.Evidence{{Source: "api:nodes/" + node.Node.Name, Field: "status.allocatable." + string(name), Value: check.QuantityOrNone(node.Node.Status.Allocatable, name),
-		Means: fmt.Sprintf("the largest; its DaemonSet and static pods leave %s", scaledown.Readable(name, room))}}
+		Means: fmt.Sprintf("the largest; its DaemonSet and static pods leave %s", scaledown.FormatMilliRounded(name, room))}}
 }
 
 func plainCount(n int64) string { return fmt.Sprint(n) }

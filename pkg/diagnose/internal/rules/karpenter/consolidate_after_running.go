@@ -113,7 +113,7 @@ func (n *nodeCase) timerStart(timer disruption.Timer) (string, []report.Evidence
 	if m := maker(e.pod); m != "" {
 		by = " of " + m
 	}
-	seen := scaledown.PodField(e.pod, "status", e.what+" at "+check.UTC(e.at), "the pod event that matches lastPodEventTime")
+	seen := scaledown.PodFieldEvidence(e.pod, "status", e.what+" at "+check.UTC(e.at), "the pod event that matches lastPodEventTime")
 	seen.At = metav1.NewTime(e.at)
 	return fmt.Sprintf("pod %s/%s%s %s", e.pod.Namespace, e.pod.Name, by, e.what), append(because, seen)
 }

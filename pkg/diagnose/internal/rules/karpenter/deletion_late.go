@@ -92,7 +92,7 @@ func (n *nodeCase) notEvicted(d disruption.Drain) *check.Finding {
 		}
 		names = append(names, scaledown.PodName(w.Pod))
 		deletions = deletions.Then(change.Delete(change.Pod(w.Pod.Namespace, w.Pod.Name)))
-		because = append(because, scaledown.PodField(w.Pod, "metadata.deletionTimestamp", "(absent)", "the pod was not evicted"))
+		because = append(because, scaledown.PodFieldEvidence(w.Pod, "metadata.deletionTimestamp", "(absent)", "the pod was not evicted"))
 	}
 	if len(names) == 0 {
 		return nil
@@ -177,7 +177,7 @@ func (n *nodeCase) drainedNotDeleted(d disruption.Drain) *check.Finding {
 		fmt.Sprintf("%s is being deleted and has had no pods to evict %s, but still exists: a volume may be attached, or its instance may be failing to terminate.", n.Title(), n.Since(metav1.NewTime(since))))
 	f.Headline = "drained for " + late + ", but the node still exists"
 	f.Reason = "DrainedNotDeleted"
-	f.Remedies = []check.Remedy{{Summary: "Check for remaining VolumeAttachments, and check " + scaledown.LogOf(n.Cluster.Cluster, support.Karpenter) + " for failed calls to terminate the instance.", Steps: change.Inspect("", "get", "volumeattachments")}}
+	f.Remedies = []check.Remedy{{Summary: "Check for remaining VolumeAttachments, and check " + scaledown.AutoscalerLogName(n.Cluster.Cluster, support.Karpenter) + " for failed calls to terminate the instance.", Steps: change.Inspect("", "get", "volumeattachments")}}
 	if volumes := n.State.Node.Status.VolumesAttached; len(volumes) > 0 {
 		name := string(volumes[0].Name)
 		name = check.Truncate(name[strings.LastIndexAny(name, "^/")+1:], 80)
@@ -208,7 +208,7 @@ func (n *nodeCase) notTerminated() *check.Finding {
 	f.Headline = "drained, but the instance has been terminating for " + scaledown.FormatDuration(n.At.Sub(asked.Time))
 	f.Reason, f.ShortFix = "InstanceTerminating", "check the instance"
 	f.Remedies = []check.Remedy{{
-		Summary: "Check the instance at the cloud provider, and " + scaledown.LogOf(n.Cluster.Cluster, support.Karpenter) + " for denied calls. Look for a missing permission or termination protection.",
+		Summary: "Check the instance at the cloud provider, and " + scaledown.AutoscalerLogName(n.Cluster.Cluster, support.Karpenter) + " for denied calls. Look for a missing permission or termination protection.",
 		Steps:   change.Get(change.NodeClaim(claim.Name)),
 	}}
 	return &f

@@ -99,8 +99,8 @@ func (n *nodeCase) undecided() []doubt {
 	v := n.outcome()
 	if d := n.need(); d != nil && d.Need != nil {
 		open := doubt{text: fmt.Sprintf("it cannot be deleted, because pod %s fits on no other node (%s); %s", scaledown.PodName(d.Pod), scaledown.ConstraintsText(d.Need), n.replacementText(d))}
-		open.headline, open.detail = scaledown.NoPlaceText(d.Need)
-		open.evidence, open.sum = scaledown.NeedEvidence(n.Node, d.Need)
+		open.headline, open.detail = scaledown.UnmovablePodText(d.Need)
+		open.evidence, open.sum = scaledown.UnmovablePodEvidence(n.Node, d.Need)
 		return []doubt{open}
 	}
 	if removes(v) || n.mergedWith() != nil {
@@ -113,7 +113,7 @@ func (n *nodeCase) undecided() []doubt {
 		case why.Pod == nil:
 			out = append(out, doubt{text: string(why.Why)})
 		default:
-			proof := scaledown.PodField(why.Pod, "spec", strings.TrimPrefix(string(why.Why), "it "), "not simulated")
+			proof := scaledown.PodFieldEvidence(why.Pod, "spec", strings.TrimPrefix(string(why.Why), "it "), "not simulated")
 			if setting, _ := n.DefaultSpread(); why.Why == placement.DoubtDefaultSpread {
 				proof = setting
 			}

@@ -132,14 +132,14 @@ func (n *nodeCase) evictable(pod *corev1.Pod, b disruption.Blocker) bool {
 	if ready || pdb == nil || len(n.Karpenter.PDBs.Matching(pod)) > 1 {
 		return false
 	}
-	return scaledown.AlwaysAllow(pdb) || pdb.Status.DesiredHealthy > 0 && pdb.Status.CurrentHealthy >= pdb.Status.DesiredHealthy
+	return scaledown.AlwaysAllowsUnhealthyEviction(pdb) || pdb.Status.DesiredHealthy > 0 && pdb.Status.CurrentHealthy >= pdb.Status.DesiredHealthy
 }
 
 // hold says what holds a pod that should be evicted.
 func (n *nodeCase) hold(pod *corev1.Pod, b disruption.Blocker) (by string, proof report.Evidence) {
 	if b.Check == disruption.CheckPodDoNotDisrupt {
 		value := check.Truncate(pod.Annotations[karpenter.DoNotDisruptAnnotation], 100)
-		return fmt.Sprintf("%s: %q", karpenter.DoNotDisruptAnnotation, value), scaledown.PodField(pod, doNotDisruptField, value, "the drain does not evict the pod, and waits for it")
+		return fmt.Sprintf("%s: %q", karpenter.DoNotDisruptAnnotation, value), scaledown.PodFieldEvidence(pod, doNotDisruptField, value, "the drain does not evict the pod, and waits for it")
 	}
 	var names []string
 	for _, key := range b.PDBs {

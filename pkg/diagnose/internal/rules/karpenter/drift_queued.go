@@ -204,7 +204,7 @@ func (n *nodeCase) goesFirst() bool {
 // adviseOnDrift adds to a pool's findings how to keep a new image from replacing its nodes again. With high turnover, that finding does.
 func (p *Pool) adviseOnDrift(found []check.Finding) {
 	i := slices.IndexFunc(found, func(f check.Finding) bool { return f.Code == report.DriftQueued })
-	if i < 0 || len(found[i].Remedies) > 0 || scaledown.Churns(p.Cluster.Cluster, p.Object.Name) {
+	if i < 0 || len(found[i].Remedies) > 0 || scaledown.HasDisruptiveTurnover(p.Cluster.Cluster, p.Object.Name) {
 		return
 	}
 	found[i].Remedies = scaledown.PinImage(p.Cluster.Cluster, p.Object, found[i].Key)

@@ -41,7 +41,7 @@ func (p *Pool) ofNodes(others func(*scaledown.Node) []check.Finding, nodes *scal
 			}
 		}
 	}
-	nodes.Sort(found)
+	nodes.SortFindings(found)
 	p.adviseOnDrift(found)
 	return append(scaledown.CollapseFindings(p.Subject(), found), p.together(verdicts)...)
 }
@@ -106,7 +106,7 @@ func (p *Pool) inOne(code report.Code, of []check.Finding) check.Finding {
 	case report.PriceUnknown:
 		headline = "the prices of %d of %d nodes are unknown"
 		text = "The prices of %d of the %s of NodePool %s are not known; the savings from removing them, their rank among candidates and whether other types are cheaper cannot be computed: %s."
-		remedy = scaledown.SupplyPrices()
+		remedy = scaledown.MissingPricesRemedy()
 	default:
 		headline = "the data does not show whether %d of %d nodes can be consolidated"
 		text = "For %d of the %s of NodePool %s, the data does not show whether Karpenter can remove them: %s."

@@ -35,7 +35,7 @@ func TestReadable(t *testing.T) {
 		{"cpu", 34000, "34"}, {"cpu", 15710, "15710m"}, {"memory", 433 << 30 * 1000, "433Gi"}, {"memory", (124<<30 - 120<<20) * 1000, "123.88Gi"},
 		{"memory", 512 << 20 * 1000, "512Mi"}, {"memory", 1000, "1"}, {"memory", 1500, "1.5"}, {"memory", (1<<50 + 1) * 1000, "1Pi"}, {"hugepages-2Mi", 4 << 20 * 1000, "4Mi"}, {"example.com/gpu", 2000, "2"},
 	} {
-		if got := scaledown.Readable(c.name, c.amount); got != c.want {
+		if got := scaledown.FormatMilliRounded(c.name, c.amount); got != c.want {
 			t.Errorf("%s %d: got %s, want %s", c.name, c.amount, got, c.want)
 		}
 	}

@@ -68,7 +68,7 @@ func ReportedCode(message string) (code report.Code, known bool) {
 func (n *nodeCase) pendingIn(message string) string {
 	for i := range n.Pods {
 		p := &n.Pods[i]
-		if name := p.Namespace + "/" + p.Name; p.Spec.NodeName == "" && facts.Active(p) && strings.Contains(message, name+" =>") {
+		if name := p.Namespace + "/" + p.Name; p.Spec.NodeName == "" && facts.IsActivePod(p) && strings.Contains(message, name+" =>") {
 			return name
 		}
 	}

@@ -147,9 +147,9 @@ func (n *nodeCase) needFinding(code report.Code, d *need) check.Finding {
 	f.Headline, f.Summary = rest, fmt.Sprintf("Consolidation keeps node %s: %s.", n.State.Name(), rest)
 	if d.Need != nil {
 		var detail string
-		f.Headline, detail = scaledown.NoPlaceText(d.Need)
+		f.Headline, detail = scaledown.UnmovablePodText(d.Need)
 		f.Summary = fmt.Sprintf("Node %s cannot be deleted: in the simulation, pod %s fits on no other node (%s). %s.", n.State.Name(), scaledown.PodName(d.Pod), scaledown.ConstraintsText(d.Need), check.Capitalize(rest))
-		f.Because, f.Arithmetic = scaledown.NeedEvidence(n.Node, d.Need)
+		f.Because, f.Arithmetic = scaledown.UnmovablePodEvidence(n.Node, d.Need)
 		f.Figures = []report.Figure{report.FigureCause.Row(scaledown.JoinSentences(detail, check.Capitalize(rest)+"."))}
 	}
 	if d.Need != nil && d.Constraint.Kind == placement.ByResources {

@@ -100,7 +100,7 @@ func (n *nodeCase) excludedByRequirement(f *check.Finding, d *need) {
 	rule := check.Truncate(fmt.Sprintf("%s %s %v", r.Key, r.Operator, r.Values), 100)
 	f.Reason, f.Key, f.Title, f.ShortFix = "ExcludedByRequirement", r.Key, "", "allow smaller instances"
 	f.Headline = "a NodePool requirement excludes every cheaper instance type that fits"
-	f.Summary += fmt.Sprintf(" Without requirement %s, it would be replaced by %s, saving %s.", rule, x.Replacement.InstanceType, scaledown.Monthly(x.Saving))
+	f.Summary += fmt.Sprintf(" Without requirement %s, it would be replaced by %s, saving %s.", rule, x.Replacement.InstanceType, scaledown.FormatMonthlyCost(x.Saving))
 	f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("%s excludes %s", rule, x.Replacement.InstanceType))}
 	f.Because = append(f.Because, n.pool.Field(fmt.Sprintf("spec.template.spec.requirements[%d]", x.Index), rule, "excludes "+x.Replacement.InstanceType))
 	f.Remedies = scaledown.Remedies(fix)
@@ -114,7 +114,7 @@ func (n *nodeCase) podsFitNowhere(d *need) check.Finding {
 		limit := pool.Object.Spec.Limits[name]
 		f.Reason, f.Key, f.ShortFix = limitsExceeded, string(name), ""
 		f.Because = append(f.Because, pool.Field("spec.limits."+string(name), limit.String(), "Karpenter launches no node that would exceed this limit"))
-		total := n.fixes().Used(pool.Object, name)
+		total := n.fixes().UsedCapacity(pool.Object, name)
 		f.Arithmetic = strings.TrimPrefix(fmt.Sprintf("%s; %s of NodePool %s: its nodes have %s of the limit of %s", f.Arithmetic, name, pool.Object.Name, &total, &limit), "; ")
 		f.Remedies = append(n.fixes().Remedies(n.limitBlock(pool, name)), keep(d))
 		return f
@@ -171,7 +171,7 @@ func (n *nodeCase) limitedBy(d *need) (*Pool, corev1.ResourceName) {
 	}
 	// The event does not name the resource: it is one of which another node like this would be too much.
 	for _, name := range sortedResources(n.pool.Object.Spec.Limits) {
-		with := n.fixes().Used(n.pool.Object, name)
+		with := n.fixes().UsedCapacity(n.pool.Object, name)
 		if with.Add(scaledown.CapacityOf(n.State, name)); with.Cmp(n.pool.Object.Spec.Limits[name]) > 0 {
 			return n.pool, name
 		}

@@ -73,7 +73,7 @@ func (n *nodeCase) withVerdict(found []check.Finding) []check.Finding {
 func (n *nodeCase) describeDrift(found []check.Finding) {
 	for i := range found {
 		f := &found[i]
-		if scaledown.Blocks(*f) && f.Code.Has(report.Liftable|report.Need) {
+		if scaledown.BlocksRemoval(*f) && f.Code.Has(report.Liftable|report.Need) {
 			f.Severity, f.Role = report.Info, report.RoleContext
 		}
 		if grace := n.State.NodeClaim.Spec.TerminationGracePeriod; f.Code == report.DriftQueued && grace != nil && slices.ContainsFunc(n.blockers, disruption.Blocker.OfPod) {

@@ -75,7 +75,7 @@ func nodePoolNotFound(n *nodeCase) []check.Finding {
 			f.Because = append(f.Because, n.pool.Field("status.conditions["+c.Type+"]", string(c.Status)+" "+c.Reason, check.Truncate(c.Message, 200)))
 		}
 	}
-	f.Remedies = []check.Remedy{{Summary: "Check the NodePool's NodeClass and " + scaledown.LogOf(n.Cluster.Cluster, support.Karpenter) + ".", Steps: change.Describe(change.NodePool(name))}}
+	f.Remedies = []check.Remedy{{Summary: "Check the NodePool's NodeClass and " + scaledown.AutoscalerLogName(n.Cluster.Cluster, support.Karpenter) + ".", Steps: change.Describe(change.NodePool(name))}}
 	f.Headline = "Karpenter cannot list the instance types of NodePool " + name
 	f.Reason, f.Key, f.ShortFix = "InstanceTypesUnavailable", name, "check the NodeClass"
 	return []check.Finding{f}

@@ -92,7 +92,7 @@ func (n *nodeCase) doNotEvict() (check.Finding, bool) {
 	var marked []*corev1.Pod
 	var names []string
 	for _, p := range n.State.Pods {
-		if p.Annotations[doNotEvict] == "true" && facts.Active(p) {
+		if p.Annotations[doNotEvict] == "true" && facts.IsActivePod(p) {
 			marked, names = append(marked, p), append(names, p.Namespace+"/"+p.Name)
 		}
 	}
@@ -102,7 +102,7 @@ func (n *nodeCase) doNotEvict() (check.Finding, bool) {
 	f := check.NewFinding(report.PodDoNotDisrupt, report.Proven, n.Subject(), fmt.Sprintf("%s is blocked by pods annotated %s: %s.", n.Title(), doNotEvict, scaledown.JoinFirstFew(names)))
 	for i, p := range marked {
 		if i < scaledown.MostPods {
-			f.Because = append(f.Because, scaledown.PodField(p, "metadata.annotations["+doNotEvict+"]", "true", "Karpenter removes no node with such a pod"))
+			f.Because = append(f.Because, scaledown.PodFieldEvidence(p, "metadata.annotations["+doNotEvict+"]", "true", "Karpenter removes no node with such a pod"))
 		}
 	}
 	f.Headline = scaledown.PodsClause(names, "is annotated karpenter.sh/do-not-evict", "are annotated karpenter.sh/do-not-evict")

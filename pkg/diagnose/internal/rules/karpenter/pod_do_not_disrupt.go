@@ -53,7 +53,7 @@ func podDoNotDisrupt(n *nodeCase) []check.Finding {
 			forever++
 		}
 		if len(because) < scaledown.MostPods {
-			because = append(because, scaledown.PodField(pod, doNotDisruptField, check.Truncate(protection.Value, 100), means))
+			because = append(because, scaledown.PodFieldEvidence(pod, doNotDisruptField, check.Truncate(protection.Value, 100), means))
 		}
 		names = append(names, scaledown.PodName(pod))
 		pods = append(pods, pod)
@@ -112,7 +112,7 @@ func doNotDisruptIgnored(n *nodeCase) []check.Finding {
 		names = append(names, scaledown.PodName(pod))
 		texts = append(texts, fmt.Sprintf("%s/%s (%q)", pod.Namespace, pod.Name, check.Truncate(protection.Value, 60)))
 		if len(because) < scaledown.MostPods {
-			because = append(because, scaledown.PodField(pod, doNotDisruptField, fmt.Sprintf("%q", check.Truncate(protection.Value, 100)), check.Truncate(protection.Err.Error(), 200)))
+			because = append(because, scaledown.PodFieldEvidence(pod, doNotDisruptField, fmt.Sprintf("%q", check.Truncate(protection.Value, 100)), check.Truncate(protection.Err.Error(), 200)))
 		}
 		pods = append(pods, pod)
 	}

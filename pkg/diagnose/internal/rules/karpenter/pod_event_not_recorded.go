@@ -55,7 +55,7 @@ func podEventNotRecorded(n *nodeCase) []check.Finding {
 	if !disruption.Unrecorded(recorded, last.at) {
 		why = "the gap exceeds Karpenter's 10s deduplication, so the controller was not running or missed the event"
 	}
-	e := scaledown.PodField(last.pod, "status", last.what+" at "+check.UTC(last.at), "did not reset the consolidateAfter timer")
+	e := scaledown.PodFieldEvidence(last.pod, "status", last.what+" at "+check.UTC(last.at), "did not reset the consolidateAfter timer")
 	e.At = metav1.NewTime(last.at)
 	f := check.NewFinding(report.PodEventNotRecorded, report.Likely, n.Subject(),
 		fmt.Sprintf("%s %s consolidatable %s too early: pod %s/%s %s at %s, later than the recorded %s (%s).", n.Title(), counts, scaledown.FormatDuration(apart), last.pod.Namespace, last.pod.Name, last.what, check.UTC(last.at), check.UTC(recorded), why),

@@ -56,7 +56,7 @@ func nodePolicyWhenEmpty(n *nodeCase) []check.Finding {
 		}
 		pods = append(pods, pod.Namespace+"/"+pod.Name)
 		if len(because) < scaledown.MostNamed {
-			because = append(because, scaledown.PodField(pod, "spec.nodeName", pod.Spec.NodeName, fmt.Sprintf("would have to be moved (eviction cost %.4g)", cost)))
+			because = append(because, scaledown.PodFieldEvidence(pod, "spec.nodeName", pod.Spec.NodeName, fmt.Sprintf("would have to be moved (eviction cost %.4g)", cost)))
 		}
 	}
 	f := check.NewFinding(report.PolicyWhenEmpty, report.Proven, n.Subject(),

@@ -98,7 +98,7 @@ func (c *Cluster) poolOf(pool *karpenter.NodePool) *Pool {
 			nodes = append(nodes, n)
 		}
 	}
-	p := &Pool{Cluster: c, Object: pool, At: scaledown.BudgetsAt(c.Cluster, pool.Name), Members: nodes, Spec: budget.NewPool(pool.Disruption())}
+	p := &Pool{Cluster: c, Object: pool, At: scaledown.BudgetEvaluationTime(c.Cluster, pool.Name), Members: nodes, Spec: budget.NewPool(pool.Disruption())}
 	p.States = p.evaluate()
 	c.pools[pool.Name] = p
 	return p

@@ -19,26 +19,26 @@ func (n *nodeCase) count(t *scaledown.Tally, found []check.Finding) {
 	}
 	v := n.summary()
 	cpus := scaledown.CapacityOf(n.State, corev1.ResourceCPU)
-	t.Add(v, cpus.AsApproximateFloat64())
+	t.AddNode(v, cpus.AsApproximateFloat64())
 	if n.drifted() && !n.going() {
 		t.Drifted++
 	}
 	if n.verdict().drifts { // its blockers will apply to its replacement too
-		t.Block(v.Name, n.verdict().causes, true)
+		t.AddBlocked(v.Name, n.verdict().causes, true)
 	}
 	switch v.Verdict {
 	case report.FateBlocked:
-		t.Block(v.Name, n.verdict().causes, v.Unblocked != report.FateNeeded || n.drifted())
+		t.AddBlocked(v.Name, n.verdict().causes, v.Unblocked != report.FateNeeded || n.drifted())
 	case report.FateNeeded:
 		if i := slices.IndexFunc(found, func(f check.Finding) bool { return scaledown.IsNeed(f.Code) }); i >= 0 {
-			t.Keep(found[i].Code, needName(found[i], v))
+			t.AddKept(found[i].Code, needName(found[i], v))
 		}
 	case report.FateDeleted, report.FateReplaced:
 		if v.StaysAfter != "" {
-			t.Keep(report.ProbablyRemovable, "needed once the empty nodes are gone")
+			t.AddKept(report.ProbablyRemovable, "needed once the empty nodes are gone")
 		}
 	case report.FateUnknown:
-		t.Keep(report.ShrinkBlockerUnknown, "not known: prices or objects are missing, or not simulated")
+		t.AddKept(report.ShrinkBlockerUnknown, "not known: prices or objects are missing, or not simulated")
 	}
 }
 
@@ -72,7 +72,7 @@ func (p *Pool) summarize(t *scaledown.Tally) (*report.PoolSummary, []scaledown.B
 	s := p.Settlement()
 	out.Bounded = s.Bounded
 	if i, found := slices.BinarySearchFunc(s.Pools, p.Object.Name, func(of placement.PoolSizes, name string) int { return cmp.Compare(of.Name, name) }); found && s.Complete() {
-		out.Settled = new(scaledown.SizeOf(s.Pools[i].Settled))
+		out.Settled = new(scaledown.ToPlanSize(s.Pools[i].Settled))
 	}
 	return out, blocking
 }

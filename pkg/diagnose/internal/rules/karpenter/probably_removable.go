@@ -64,7 +64,7 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 	f.Headline, f.Arithmetic = headline, sum
 	f.Reason = report.Reason(s.Reason)
 	if v := n.outcome(); v.Priced {
-		f.Figures = []report.Figure{{Name: "saving", Text: scaledown.Monthly(v.Saving) + " (simulated)"}}
+		f.Figures = []report.Figure{{Name: "saving", Text: scaledown.FormatMonthlyCost(v.Saving) + " (simulated)"}}
 		if v.Replacement != nil {
 			f.Arithmetic = scaledown.JoinSentences(fmt.Sprintf("$%s - $%s = $%s an hour.", dollars(scaledown.Rounded(v.Saving+v.Replacement.Price)), dollars(v.Replacement.Price), dollars(scaledown.Rounded(v.Saving))), sum)
 		}
@@ -79,7 +79,7 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 	if c.headline != "" {
 		f.Title, f.Headline = "Not removed yet", c.headline
 		f.Figures = append([]report.Figure{report.FigureNote.Row(check.Capitalize(outlook) + ".")}, f.Figures...)
-		f.Remedies = []check.Remedy{{Summary: "Check " + scaledown.LogOf(n.Cluster.Cluster, support.Karpenter) + " for this node, and for timeouts or failed validations of consolidation."}}
+		f.Remedies = []check.Remedy{{Summary: "Check " + scaledown.AutoscalerLogName(n.Cluster.Cluster, support.Karpenter) + " for this node, and for timeouts or failed validations of consolidation."}}
 	}
 	return f
 }
@@ -161,12 +161,12 @@ func (n *nodeCase) costNothing() (pods int, because []report.Evidence) {
 		}
 		cost := fmt.Sprintf("eviction cost %.4g, no more than 0", disruption.EvictionCost(p, n.Release.Rules))
 		annotation, value := disruption.StatedCost(p, n.Release.Rules)
-		e := scaledown.PodField(p, "metadata.annotations["+annotation+"]", check.Truncate(value, 60), cost)
+		e := scaledown.PodFieldEvidence(p, "metadata.annotations["+annotation+"]", check.Truncate(value, 60), cost)
 		if e.Value == "" && p.Spec.Priority != nil {
-			e = scaledown.PodField(p, "spec.priority", fmt.Sprint(*p.Spec.Priority), cost)
+			e = scaledown.PodFieldEvidence(p, "spec.priority", fmt.Sprint(*p.Spec.Priority), cost)
 		}
 		if e.Value == "" {
-			e = scaledown.PodField(p, "spec.nodeName", p.Spec.NodeName, cost)
+			e = scaledown.PodFieldEvidence(p, "spec.nodeName", p.Spec.NodeName, cost)
 		}
 		because = append(because, e)
 	}

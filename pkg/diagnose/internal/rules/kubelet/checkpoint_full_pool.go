@@ -23,7 +23,7 @@ func (n *nodeView) explainFullPool(f *check.Finding, state checkpoint.CPUState) 
 	f.Reason = "SharedPoolEmpty"
 	names := map[string]string{}
 	for i := range n.Pods {
-		if p := &n.Pods[i]; facts.Active(p) {
+		if p := &n.Pods[i]; facts.IsActivePod(p) {
 			names[string(managers.KubeletPod(p).UID)] = p.Namespace + "/" + p.Name
 		}
 	}

@@ -111,7 +111,7 @@ func (n *nodeView) memoryStateFinding(fault managers.StartFault) check.Finding {
 		fmt.Sprintf("The memory manager's checkpoint /%s does not match the hardware and configuration, so the kubelet %s: %s.", facts.MemoryStatePath, n.managers.StartFailureVerb(), fault.Message))
 	f.Reason, f.Key = "CheckpointMismatch", fault.Field
 	f.Headline = "memory_manager_state does not match the node" + n.managers.StartFailureSuffix()
-	f.Because = n.managers.MachineStateDiffers()
+	f.Because = n.managers.MemoryCheckpointMismatches()
 	if len(f.Because) == 0 {
 		state, _ := n.MemoryState()
 		f.Because = []report.Evidence{n.FileEvidence(facts.MemoryStatePath, "policyName", state.PolicyName, "the entries' blocks do not add up to the allocations in machineState")}

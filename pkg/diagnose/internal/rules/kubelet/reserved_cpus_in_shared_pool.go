@@ -84,7 +84,7 @@ func (r reservedPool) only() string {
 // podReservedInSharedPool says it of a pod whose pool is mostly reserved CPUs.
 func podReservedInSharedPool(c *podView) []check.Finding {
 	r, ok := c.host.reservedPool()
-	if !ok || !r.mostly() || !facts.Active(c.Object) {
+	if !ok || !r.mostly() || !facts.IsActivePod(c.Object) {
 		return nil
 	}
 	var names []string

@@ -39,7 +39,7 @@ func reservedMemoryMismatch(n *nodeView) []check.Finding {
 	wrong := unequalReservations(n.Config.ReservedMemory, reservation)
 	for _, u := range wrong {
 		texts = append(texts, fmt.Sprintf("reservedMemory totals %s of %s, but the node reserves %s", u.Given.String(), u.Name, u.Want.String()))
-		sums = append(sums, u.Arithmetic())
+		sums = append(sums, u.CalculationText())
 		f.Because = append(f.Because, n.managers.ReservationEvidence(u)...)
 	}
 	if len(wrong) == 0 { // a reservation of nothing at all

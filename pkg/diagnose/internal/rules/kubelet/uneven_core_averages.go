@@ -157,7 +157,7 @@ func (n *nodeView) nextTwice() (twice, bool) {
 		return twice{}, false
 	}
 	const most = 64
-	for asked := 1; asked <= most && m.Budget.Spend(m.Config); asked++ {
+	for asked := 1; asked <= most && m.Budget.TrySpend(m.Config); asked++ {
 		nd, err := m.Start()
 		if err != nil {
 			return twice{}, false
@@ -201,7 +201,7 @@ func (n *nodeView) lostCPUs() (lost cpuset.Set, whose string) {
 	}
 	var uids []string
 	for _, uid := range slices.Sorted(maps.Keys(state.PodEntries)) {
-		if len(state.Entries[uid]) > 0 || slices.ContainsFunc(n.Pods, func(p corev1.Pod) bool { return cgroup.PodUID(&p) == uid && facts.Active(&p) }) {
+		if len(state.Entries[uid]) > 0 || slices.ContainsFunc(n.Pods, func(p corev1.Pod) bool { return cgroup.PodUID(&p) == uid && facts.IsActivePod(&p) }) {
 			continue
 		}
 		if set := state.PodEntries[uid].Difference(state.Default); !set.IsEmpty() {
@@ -233,7 +233,7 @@ func (n *nodeView) overlaps() (cpuset.Set, string) {
 
 // podUnevenCores says it of a pod that got CPUs which others have as well.
 func podUnevenCores(c *podView) []check.Finding {
-	if !facts.Active(c.Object) {
+	if !facts.IsActivePod(c.Object) {
 		return nil
 	}
 	twice, _ := c.host.overlaps()

@@ -124,5 +124,5 @@ func terminateOldPodsFirst(ref workload.Ref) check.Remedy {
 		strategy = "updateStrategy"
 	}
 	patch := change.Field(map[string]int{"maxSurge": 0, "maxUnavailable": 1}, "spec", strategy, "rollingUpdate")
-	return check.Remedy{Summary: "Let its rollout end the old pods first.", Steps: change.MergePatch(facts.ObjectOf(ref), patch)}
+	return check.Remedy{Summary: "Let its rollout end the old pods first.", Steps: change.MergePatch(facts.ObjectRefOf(ref), patch)}
 }

@@ -80,7 +80,7 @@ func scheduledPods(c *facts.Pod, nodes []corev1.Node) []scheduledPod {
 	}
 	var out []scheduledPod
 	for i := range pods {
-		if n := byName[pods[i].Spec.NodeName]; n != nil && facts.Active(&pods[i]) {
+		if n := byName[pods[i].Spec.NodeName]; n != nil && facts.IsActivePod(&pods[i]) {
 			out = append(out, scheduledPod{&pods[i], n})
 		}
 	}

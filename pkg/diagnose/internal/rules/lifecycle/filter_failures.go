@@ -188,7 +188,7 @@ func failuresOf(c *facts.Pod, message string) failures {
 func uncordonHelps(c *facts.Pod, n corev1.Node) bool {
 	n.Spec.Unschedulable = false
 	n.Spec.Taints = slices.DeleteFunc(slices.Clone(n.Spec.Taints), func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeUnschedulable })
-	return facts.Eligible(c.Object, &n) && !platform.IsControlPlane(&n)
+	return facts.IsNodeEligible(c.Object, &n) && !platform.IsControlPlane(&n)
 }
 
 // of completes a subject such as "2 nodes".

@@ -202,7 +202,7 @@ func rollBackImage(c *facts.Pod, container, image string) (check.Remedy, bool) {
 			runsOtherImage := k.Name == container && k.Image != image && k.Running()
 			if runsOtherImage && pods[i].CreationTimestamp.Before(&c.Object.CreationTimestamp) {
 				return check.Remedy{Summary: fmt.Sprintf("Go back to %s, with which %s runs.", k.Image, pods[i].Name),
-					Steps: change.Rollout("undo", facts.ObjectOf(ref))}, true
+					Steps: change.Rollout("undo", facts.ObjectRefOf(ref))}, true
 			}
 		}
 	}

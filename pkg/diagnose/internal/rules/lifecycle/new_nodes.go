@@ -142,6 +142,8 @@ func ignoredByAutoscaler(c *facts.Pod, comes bool) (n newNode) {
 // hasAutoscaler reports whether the Cluster Autoscaler runs in the cluster, by its pods or its events.
 func hasAutoscaler(c *facts.Pod) bool {
 	pods, _ := c.Snap.Pods()
-	return slices.ContainsFunc(pods, func(p corev1.Pod) bool { return facts.Active(&p) && strings.Contains(p.Name, "cluster-autoscaler") }) ||
+	return slices.ContainsFunc(pods, func(p corev1.Pod) bool {
+		return facts.IsActivePod(&p) && strings.Contains(p.Name, "cluster-autoscaler")
+	}) ||
 		len(c.EventsOf(func(*corev1.Event) bool { return true }, caAddsNode, caAddsNone, caFails)) > 0
 }

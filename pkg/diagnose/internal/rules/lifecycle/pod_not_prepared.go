@@ -170,7 +170,7 @@ func sandboxNotCreated(c *facts.Pod, w Wait) check.Finding {
 		d := detail{shortFix: "recreate the pod", confidence: report.Likely,
 			remedy: fix.RestartPod(c, "Recreate the pod to get a new sandbox. If that does not start either, its events and the kubelet's log say why.")}
 		for _, k := range c.Containers() {
-			if facts.LostWithNode(k.End()) {
+			if facts.TerminatedByNodeRestart(k.End()) {
 				d.because = append(d.because, c.EndEvidence(k, "its runtime found it dead, and has no exit code for it"))
 			}
 		}

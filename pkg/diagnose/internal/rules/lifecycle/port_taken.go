@@ -48,7 +48,7 @@ func portTaken(c *facts.Pod, rooms []facts.Fit) (f report.Figure, because report
 
 func running(pods []corev1.Pod) (out []*corev1.Pod) {
 	for i := range pods {
-		if facts.Active(&pods[i]) {
+		if facts.IsActivePod(&pods[i]) {
 			out = append(out, &pods[i])
 		}
 	}

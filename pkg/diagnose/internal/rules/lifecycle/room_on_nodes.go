@@ -326,7 +326,7 @@ func pendingResize(c *facts.Pod, node string, name corev1.ResourceName) (pod, as
 		pending := slices.ContainsFunc(p.Status.Conditions, func(cond corev1.PodCondition) bool {
 			return cond.Type == corev1.PodResizePending && cond.Status == corev1.ConditionTrue
 		})
-		if q := requestsOf(p)[name]; pending && facts.Active(p) {
+		if q := requestsOf(p)[name]; pending && facts.IsActivePod(p) {
 			return p.Namespace + "/" + p.Name, q.String()
 		}
 	}

@@ -59,7 +59,7 @@ func spreadOver(c *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []corev1
 			d = &domain{}
 			out[value] = d
 		}
-		d.nodes, d.open = append(d.nodes, n), d.open || facts.Eligible(c.Object, n)
+		d.nodes, d.open = append(d.nodes, n), d.open || facts.IsNodeEligible(c.Object, n)
 		for _, o := range others {
 			counted := o.pod.Namespace == c.Object.Namespace && o.pod.DeletionTimestamp == nil
 			if o.node == n && counted && selector.Matches(labels.Set(o.pod.Labels)) {

@@ -190,7 +190,7 @@ func sharesClaim(c *facts.Pod, match func(*corev1.Pod) bool) *corev1.Pod {
 	for i := range pods {
 		p := &pods[i]
 		otherScheduledPod := p.Namespace == c.Object.Namespace && p.Name != c.Object.Name && p.Spec.NodeName != ""
-		if !otherScheduledPod || !match(p) || !facts.Active(p) {
+		if !otherScheduledPod || !match(p) || !facts.IsActivePod(p) {
 			continue
 		}
 		if slices.ContainsFunc(claimNames(p), func(name string) bool { return slices.Contains(claims, name) }) {
@@ -230,7 +230,7 @@ func useRecreateStrategy(c *facts.Pod, holder *corev1.Pod) (r check.Remedy, ok b
 		return r, false
 	}
 	r.Summary = "Let its Deployment end the old pod before it starts the new one: only one at a time can have the volume."
-	r.Steps = change.MergePatch(facts.ObjectOf(ref), change.Field(map[string]any{"type": "Recreate", "rollingUpdate": nil}, "spec", "strategy"))
+	r.Steps = change.MergePatch(facts.ObjectRefOf(ref), change.Field(map[string]any{"type": "Recreate", "rollingUpdate": nil}, "spec", "strategy"))
 	if by := c.Manager().Tool; by != "" {
 		r.Summary = fmt.Sprintf("Set strategy.type: Recreate in the Deployment's source for %s. Only one pod can have the volume, so the old one must stop first.", by)
 		r.Steps = r.Steps.Manual()

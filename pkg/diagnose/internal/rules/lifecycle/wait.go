@@ -183,10 +183,10 @@ func waitsForVolumesOrSandbox(c *facts.Pod) []Wait {
 		done := k.RunsToCompletion() && end != nil && end.ExitCode == 0
 		waits := k.Status.State.Waiting
 		hasStarted := waits == nil || waits.Reason == "CrashLoopBackOff"
-		if hasStarted && !done && !facts.LostWithNode(end) {
+		if hasStarted && !done && !facts.TerminatedByNodeRestart(end) {
 			return nil
 		}
-		lost = lost || facts.LostWithNode(end)
+		lost = lost || facts.TerminatedByNodeRestart(end)
 		if end := k.End(); end != nil && end.FinishedAt.After(since) {
 			since = end.FinishedAt.Time
 		}

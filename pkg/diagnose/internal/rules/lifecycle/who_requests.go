@@ -77,7 +77,7 @@ func preemptionInProgress(c *facts.Pod) (detail, bool) {
 	}
 	for i := range pods {
 		p := &pods[i]
-		if p.DeletionTimestamp == nil || !facts.Active(p) {
+		if p.DeletionTimestamp == nil || !facts.IsActivePod(p) {
 			continue
 		}
 		name := p.Namespace + "/" + p.Name

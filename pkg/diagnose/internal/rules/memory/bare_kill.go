@@ -55,7 +55,7 @@ func limitFromBareKill(c *facts.Pod, e oomEvidence, v *oomVerdict) bool {
 	switch {
 	case of.Global:
 		v.limit, v.why = limitNode, "the log line names no cgroup limit"
-	case of.Constraint == kernlog.ConstraintMemcg && len(memcg.OwnLimits(v.container)) > 0:
+	case of.Constraint == kernlog.ConstraintMemcg && len(memcg.ContainerLimits(v.container)) > 0:
 		v.limit, v.why = limitContainer, "the log line reports a cgroup limit, and the container's limit is the closest"
 	default:
 		return false
@@ -99,7 +99,7 @@ func mayHaveFilled(c *facts.Pod, kill kernlog.Kill, k facts.Container) bool {
 		return true
 	}
 	limit, limited := c.MemoryLimit()
-	if own := memcg.OwnLimits(k); len(own) > 0 {
+	if own := memcg.ContainerLimits(k); len(own) > 0 {
 		limit, limited = own[0], true
 	}
 	return limited && (len(kill.Victims) == 0 || kill.Victims[0].AnonRSSKB <= limit>>10)
@@ -137,7 +137,7 @@ func (k loneKill) quote(means string) report.Evidence {
 }
 
 // loneKills are those of the kernel log, and those of events where there is no log.
-var loneKills = facts.OfNode(func(n *facts.Node) []loneKill {
+var loneKills = facts.MemoizePerNode(func(n *facts.Node) []loneKill {
 	var out []loneKill
 	if log, err := n.KernelLog(); err == nil {
 		for _, k := range log.Kills {
@@ -202,7 +202,7 @@ func UntiedKill(c *facts.Pod) (report.Figure, report.Evidence, bool) {
 // oom_score_adj that the kubelet assigned.
 func mayHaveEnded(c *facts.Pod, kill kernlog.Kill, k facts.Container, end *corev1.ContainerStateTerminated) bool {
 	if kill.Time.HasWall && !end.FinishedAt.IsZero() {
-		apart := check.Absolute(end.FinishedAt.Sub(kill.Time.Wall))
+		apart := check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall))
 		if apart <= 2*time.Second || apart > killLag {
 			return apart <= killLag
 		}
@@ -315,7 +315,7 @@ func victimBytes(k kernlog.Kill) uint64 {
 }
 
 func within(a, b kernlog.Kill, d time.Duration) bool {
-	return a.Time.HasWall && b.Time.HasWall && check.Absolute(a.Time.Wall.Sub(b.Time.Wall)) <= d
+	return a.Time.HasWall && b.Time.HasWall && check.AbsDuration(a.Time.Wall.Sub(b.Time.Wall)) <= d
 }
 
 // victimByLine reports a running container that most likely lost a process, judging by a log line without a cgroup.
@@ -325,7 +325,7 @@ func victimByLine(c *facts.Pod, k facts.Container) (check.Finding, bool) {
 		return check.Finding{}, false
 	}
 	where, remedies := "at a memory limit", []check.Remedy(nil)
-	if more, ok := memsize.Raise(c, k, false, memsize.Need{}); ok {
+	if more, ok := memsize.RaiseLimit(c, k, false, memsize.Need{}); ok {
 		remedies = []check.Remedy{more}
 	}
 	if kill.Global {

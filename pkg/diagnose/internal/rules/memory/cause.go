@@ -88,7 +88,7 @@ func (u full) cause() cause {
 	}
 	source := u.SecretVariable()
 	if why.flagUnseen {
-		source = cmp.Or(source, u.UnreadSource())
+		source = cmp.Or(source, u.UnreadFlagSource())
 	}
 	if source != "" && !u.podLevel {
 		why.remark(source + " may size the program, and was not read")
@@ -140,7 +140,7 @@ func (why cause) describe(f *check.Finding) {
 			f.Figures = report.Figures(f.Figures).Top(maxFigures)
 		}
 	}
-	f.Because = check.Dedupe(append(f.Because, why.because...))
+	f.Because = check.DedupeEvidence(append(f.Because, why.because...))
 	f.Arithmetic = strings.Trim(why.arithmetic+"; "+f.Arithmetic, "; ")
 	f.Remedies, f.RunShows, f.RunDecides = why.remedies, why.runShows, why.runDecides
 }
@@ -148,10 +148,10 @@ func (why cause) describe(f *check.Finding) {
 // fullAtKill describes a kill at a container's or a pod's limit.
 func fullAtKill(c *facts.Pod, v oomVerdict) full {
 	k := v.container
-	u := full{Profile: profile.Named(c, k.Name), limit: metLimit(c, v), killed: true, swapped: v.swapped(), life: lifeOf(c, v)}
-	u.podLevel = v.limit == limitPod || len(memcg.OwnLimits(k)) == 0
+	u := full{Profile: profile.ForContainerName(c, k.Name), limit: metLimit(c, v), killed: true, swapped: v.swapped(), life: lifeOf(c, v)}
+	u.podLevel = v.limit == limitPod || len(memcg.ContainerLimits(k)) == 0
 	u.fill, _ = fillOf(c, v)
-	if kill, ok := u.LastKill(); ok {
+	if kill, ok := u.LastOOMKill(); ok {
 		u.kill, u.processes = kill, kill.Processes
 	}
 	u.trend, u.sampled = memcg.TrendOf(c, k)
@@ -163,8 +163,8 @@ func fullAtKill(c *facts.Pod, v oomVerdict) full {
 
 // fullNow describes a running container. name is "" for a limit that several share.
 func fullNow(c *facts.Pod, name string, limit uint64) full {
-	u := full{Profile: profile.Named(c, name), limit: limit}
-	u.podLevel, u.processes = len(memcg.OwnLimits(u.Container)) == 0, u.Processes
+	u := full{Profile: profile.ForContainerName(c, name), limit: limit}
+	u.podLevel, u.processes = len(memcg.ContainerLimits(u.Container)) == 0, u.Processes
 	for _, f := range fillsOf(c) {
 		if f.subject == name && f.group != nil && f.shmem >= u.fill.shmem {
 			u.fill = f
@@ -198,7 +198,7 @@ func (u full) shortRun() bool { return (u.life > 0 && u.life < startup) || u.nev
 
 // raise is the fix that sets a higher limit, with its alternatives.
 func (u full) raise(need memsize.Need, instead ...check.Remedy) []check.Remedy {
-	r, ok := memsize.Raise(u.Pod, u.Container, u.podLevel, need)
+	r, ok := memsize.RaiseLimit(u.Pod, u.Container, u.podLevel, need)
 	if !ok {
 		r = check.Remedy{Summary: "Raise limits.memory or reduce memory usage."}
 	}
@@ -207,7 +207,7 @@ func (u full) raise(need memsize.Need, instead ...check.Remedy) []check.Remedy {
 
 // toStay is the alternative to a higher limit.
 func (u full) toStay(clause string) check.Remedy {
-	return check.Instead(memsize.StayAt(u.limit) + ", " + clause + ".")
+	return check.Instead(memsize.StayAtText(u.limit) + ", " + clause + ".")
 }
 
 // more is the need of a container whose demand is unknown.
@@ -216,7 +216,7 @@ func (u full) more() memsize.Need {
 		return memsize.Need{Limit: memsize.WithHeadroom(held), Why: fmt.Sprintf("including swap, the container already used %s.", check.Bytes(held))}
 	}
 	if !u.killed && !u.stalled {
-		return memsize.Headroom(u.limit)
+		return memsize.HeadroomNeed(u.limit)
 	}
 	return memsize.Need{}
 }
@@ -226,7 +226,7 @@ func (u full) experiment(bounded, find string) []check.Remedy {
 	why := fmt.Sprintf("Do this once, as a test. If verify reports fixed, %s. If usage keeps growing, it is a leak that no limit fixes: %s.", bounded, find)
 	r, ok := u.raiseWithHeap(why)
 	if !ok {
-		r, ok = memsize.Raise(u.Pod, u.Container, u.podLevel, memsize.Need{Why: why})
+		r, ok = memsize.RaiseLimit(u.Pod, u.Container, u.podLevel, memsize.Need{Why: why})
 	}
 	if !ok {
 		return nil
@@ -240,7 +240,7 @@ func unknownDemand(u full) cause {
 	if !u.killed {
 		return why
 	}
-	needs := fmt.Sprintf("%s most likely needs more than %s", u.name(), memsize.Text(u.limit))
+	needs := fmt.Sprintf("%s most likely needs more than %s", u.name(), memsize.FormatSize(u.limit))
 	flat := u.sampled && !u.trend.Growing() && u.trend.Now < u.limit/4*3
 	switch _, named := u.holder(); {
 	case u.podLevel:
@@ -253,7 +253,7 @@ func unknownDemand(u full) cause {
 		// A pod that was never ready also fits a leak, or load that arrives at once.
 		why.text, why.confidence = needs+" at startup: it never became ready", report.Likely
 	case flat && u.mayBeSpike():
-		why.text, why.because = fmt.Sprintf("Most likely a spike: between kills, usage is flat at %s", memsize.Text(u.trend.Now)), u.trend.Because
+		why.text, why.because = fmt.Sprintf("Most likely a spike: between kills, usage is flat at %s", memsize.FormatSize(u.trend.Now)), u.trend.Because
 		why.confidence = report.Likely
 	case u.life >= 24*time.Hour && !u.finishes():
 		why.text, why.confidence = "An occasional spike or a slow leak", report.Possible

@@ -68,13 +68,13 @@ func volumeFix(c *facts.Pod, k facts.Container, v corev1.Volume, limit uint64) (
 		if size > 0 {
 			need = memsize.Need{Limit: limit + size, Why: fmt.Sprintf("that adds the volume's sizeLimit of %s.", v.EmptyDir.SizeLimit)}
 		}
-		if r, ok := memsize.Raise(c, k, k.Name == "", need); ok {
+		if r, ok := memsize.RaiseLimit(c, k, k.Name == "", need); ok {
 			return r, "raise the memory limit"
 		}
 		return check.Remedy{Summary: "Raise limits.memory by the size of the volume."}, "raise the memory limit"
 	}
 	remedy = fix.Configure(c, fmt.Sprintf("Move volume %s to disk. In memory, it can fill the whole limit.", v.Name), change.Resources{Volume: v.Name, OnDisk: true})
-	return memsize.Warn(remedy, "The files then go to the node's disk: delete old ones, and keep secrets out of them."), "move the volume to disk"
+	return memsize.WithSideEffect(remedy, "The files then go to the node's disk: delete old ones, and keep secrets out of them."), "move the volume to disk"
 }
 
 // sharedBuffers: PostgreSQL's buffer pool is shared memory, which the kernel cannot reclaim.
@@ -91,10 +91,10 @@ func sharedBuffers(u full) (cause, bool) {
 		return cause{}, false
 	}
 	why := cause{reason: reasonSharedBuffers, shortFix: "lower shared_buffers", confidence: provenIf(seen && filled), because: u.Because,
-		text: "Most likely PostgreSQL's shared_buffers is too large for the limit", arithmetic: fmt.Sprintf("25%% of %s = %s", memsize.Text(u.limit), memsize.Text(fits))}
+		text: "Most likely PostgreSQL's shared_buffers is too large for the limit", arithmetic: fmt.Sprintf("25%% of %s = %s", memsize.FormatSize(u.limit), memsize.FormatSize(fits))}
 	s, _ := u.Runtime.Setting(program.SharedBuffers)
 	// Shared memory that fills the limit is evidence of the pool, even if its size was not seen.
-	choice := memsize.Choice{Edit: setting.Set(u.Profile, setting.Sized(s, fits)), Goal: "Give the buffer pool a quarter of the limit.", Leads: true, Need: &memsize.Need{}, If: "To keep its size"}
+	choice := memsize.Choice{Edit: setting.Set(u.Profile, setting.SizeOption(s, fits)), Goal: "Give the buffer pool a quarter of the limit.", Leads: true, Need: &memsize.Need{}, If: "To keep its size"}
 	if seen {
 		why.text, why.because = setting.DescribeFlag(flag)+" is too large for the limit", append(slices.Clip(why.because), flag.Evidence)
 		choice.Need = needOfCache(flag.Bytes)
@@ -105,7 +105,7 @@ func sharedBuffers(u full) (cause, bool) {
 
 // needOfCache is the limit that holds a cache of a fixed size.
 func needOfCache(size uint64) *memsize.Need {
-	return &memsize.Need{Limit: memsize.RoundUp(size / 2 * 3), Why: fmt.Sprintf("it has to hold the %s, and half as much for the rest of the program.", memsize.Text(size))}
+	return &memsize.Need{Limit: memsize.RoundUp(size / 2 * 3), Why: fmt.Sprintf("it has to hold the %s, and half as much for the rest of the program.", memsize.FormatSize(size))}
 }
 
 // cacheTooLarge: a cache fills the size that it is given. Half of the limit leaves the rest for connections, fragmentation and forks.
@@ -117,26 +117,26 @@ func cacheTooLarge(u full) (cause, bool) {
 		return cause{}, false
 	}
 	why := cause{reason: reasonCacheExceedsLimit, shortFix: "shrink the cache", because: []report.Evidence{flag.Evidence},
-		text: fmt.Sprintf("%s lets the cache grow to %s, and the program needs memory beyond that", setting.DescribeFlag(flag), memsize.Text(flag.Bytes))}
+		text: fmt.Sprintf("%s lets the cache grow to %s, and the program needs memory beyond that", setting.DescribeFlag(flag), memsize.FormatSize(flag.Bytes))}
 	if minimum := uint64(flag.Minimum); fits < minimum {
 		raised := max(memsize.RoundUp(2*minimum), memsize.NextLimitOnNode(u.Pod, u.limit))
 		why.shortFix = "raise the memory limit"
 		if flag.Bytes <= raised/2 {
-			why.remedies = u.raise(memsize.Need{Limit: raised, Why: fmt.Sprintf("the cache cannot be smaller than %s.", memsize.Text(minimum))})
+			why.remedies = u.raise(memsize.Need{Limit: raised, Why: fmt.Sprintf("the cache cannot be smaller than %s.", memsize.FormatSize(minimum))})
 			return why, true
 		}
 		goal := "Raise limits.memory, and give the cache half of it."
-		why.remedies = []check.Remedy{memsize.SettingRemedy(u.Profile, setting.Set(u.Profile, setting.Sized(flag.Setting, raised/2)), goal, raised)}
+		why.remedies = []check.Remedy{memsize.SettingRemedy(u.Profile, setting.Set(u.Profile, setting.SizeOption(flag.Setting, raised/2)), goal, raised)}
 		return why, true
 	}
-	why.arithmetic = fmt.Sprintf("50%% of %s = %s", memsize.Text(u.limit), memsize.Text(fits))
+	why.arithmetic = fmt.Sprintf("50%% of %s = %s", memsize.FormatSize(u.limit), memsize.FormatSize(fits))
 	goal := "Give the cache half of the limit."
 	if rounded := flag.RoundDown(fits); rounded < fits {
 		fits, goal = rounded, "Give the cache at most half of the limit."
-		why.arithmetic += fmt.Sprintf(", which the program would round up; the next lower size is %s", memsize.Text(fits))
+		why.arithmetic += fmt.Sprintf(", which the program would round up; the next lower size is %s", memsize.FormatSize(fits))
 	}
-	why.remedies = memsize.Choice{Edit: setting.Set(u.Profile, setting.Sized(flag.Setting, fits)), Goal: goal,
-		Leads: u.AtCap(flag.Setting).KeepsServing(), Need: needOfCache(flag.Bytes), If: "To keep its size"}.Remedies(u.Profile)
+	why.remedies = memsize.Choice{Edit: setting.Set(u.Profile, setting.SizeOption(flag.Setting, fits)), Goal: goal,
+		Leads: u.BehaviorAtCap(flag.Setting).KeepsServing(), Need: needOfCache(flag.Bytes), If: "To keep its size"}.Remedies(u.Profile)
 	return why, true
 }
 
@@ -159,20 +159,20 @@ func unboundedCache(u full) (cause, bool) {
 	}
 	why := cause{reason: reasonUnboundedCache, shortFix: "set maxmemory", confidence: report.Likely, because: u.Because,
 		text:       "Most likely Redis has no maxmemory below the limit, so its data fills any limit",
-		arithmetic: fmt.Sprintf("50%% of %s = %s; the rest is for %s", memsize.Text(u.limit), memsize.Text(fits), u.Runtime.OffHeap)}
+		arithmetic: fmt.Sprintf("50%% of %s = %s; the rest is for %s", memsize.FormatSize(u.limit), memsize.FormatSize(fits), u.Runtime.OffHeap)}
 	if u.growsAsBefore() {
 		why.text += "; it grows " + rate(u.trend)
 		why.because = slices.Concat(why.because, u.trend.Because)
 	}
 	size, _ := u.Runtime.Setting(program.CacheMax)
 	policy, _ := u.Runtime.Setting(program.EvictionPolicy)
-	options := []setting.Option{setting.Sized(size, fits)}
-	chosen := u.Effective(policy).Flag != nil
+	options := []setting.Option{setting.SizeOption(size, fits)}
+	chosen := u.EffectiveValue(policy).Flag != nil
 	if !chosen {
 		options = append(options, setting.Option{Setting: policy, Value: "allkeys-lru"})
 	}
 	// A policy that was chosen stays, and with noeviction the cap would reject writes.
-	evicts := !chosen || u.AtCap(size).KeepsServing()
+	evicts := !chosen || u.BehaviorAtCap(size).KeepsServing()
 	why.remedies = memsize.Choice{Edit: setting.Set(u.Profile, options...), Goal: "Bound the data set at half of the limit.", Leads: evicts, Need: &memsize.Need{},
 		If: "If Redis must keep all keys"}.Remedies(u.Profile)
 	if !chosen {

@@ -45,10 +45,10 @@ func (u full) collectsLazily() bool {
 // warnOfCap says how the program fails if its live data exceed a heap cap.
 func (u full) warnOfCap(r *check.Remedy, heap uint64) {
 	failure, fails := map[program.Name]string{program.JVM: "OutOfMemoryError", program.NodeJS: "a heap error", program.DotNet: "OutOfMemoryException"}[u.Runtime.Name]
-	if !fails || !fix.SetsProgram(*r) {
+	if !fails || !fix.SetsProgramSetting(*r) {
 		return
 	}
-	risk := fmt.Sprintf("If its live data exceed %s, it fails with %s.", memsize.Text(heap), failure)
+	risk := fmt.Sprintf("If its live data exceed %s, it fails with %s.", memsize.FormatSize(heap), failure)
 	if r.Alternative { // the screen shows only the summary of an alternative
 		r.Summary += " " + risk
 	}
@@ -58,10 +58,10 @@ func (u full) warnOfCap(r *check.Remedy, heap uint64) {
 // keepHeap raises the limit, and keeps a heap that would follow it at its present size. It is false if the setting has no known value.
 func (u full) keepHeap(heap profile.Heap, raised uint64) (check.Remedy, bool) {
 	size := heap.Bytes &^ (memsize.Mi - 1)
-	goal := fmt.Sprintf("Raise limits.memory and keep the heap at %s, which leaves room for off-heap memory.", memsize.Text(size))
+	goal := fmt.Sprintf("Raise limits.memory and keep the heap at %s, which leaves room for off-heap memory.", memsize.FormatSize(size))
 	edit, isPercentage := memsize.ScalePercentages(u.Profile, heap, u.limit, raised)
 	if isPercentage {
-		goal = fmt.Sprintf("Raise limits.memory, and lower %s so that the heap stays at about %s.", heap.Flag.Name, memsize.Text(size))
+		goal = fmt.Sprintf("Raise limits.memory, and lower %s so that the heap stays at about %s.", heap.Flag.Name, memsize.FormatSize(size))
 	} else {
 		edit = memsize.SetHeap(u.Profile, heap, size)
 	}

@@ -42,7 +42,7 @@ func execFields(k facts.Container) (fields []string, atOnce uint64) {
 // execCopy: the command of an exec probe or hook is a large program, often a second copy of the application.
 func execCopy(u full) (cause, bool) {
 	fields, atOnce := execFields(u.Container)
-	large := slices.DeleteFunc(slices.Clone(u.processes), func(p profile.Process) bool { return p.Private() < u.limit/8 })
+	large := slices.DeleteFunc(slices.Clone(u.processes), func(p profile.Process) bool { return p.PrivateMemory() < u.limit/8 })
 	severalProcesses := len(large) > 0 && len(u.processes) >= 2
 	if len(fields) == 0 || !severalProcesses || !u.fill.mayBeAnon() {
 		return cause{}, false
@@ -53,27 +53,27 @@ func execCopy(u full) (cause, bool) {
 		return cause{}, false
 	}
 	var application, original uint64
-	second := slices.MaxFunc(entered, func(a, b profile.Process) int { return cmp.Compare(a.Private(), b.Private()) })
+	second := slices.MaxFunc(entered, func(a, b profile.Process) int { return cmp.Compare(a.PrivateMemory(), b.PrivateMemory()) })
 	for _, p := range u.processes {
 		if slices.ContainsFunc(entered, func(e profile.Process) bool { return e.PID == p.PID }) {
 			continue
 		}
-		if application = saturated(application, p.Private()); p.Name == second.Name {
-			original = max(original, p.Private())
+		if application = saturated(application, p.PrivateMemory()); p.Name == second.Name {
+			original = max(original, p.PrivateMemory())
 		}
 	}
 	by := "exec " + strings.Join(fields, " or ")
 	why := cause{reason: reasonExecProbeCopy, shortFix: "raise the memory limit", confidence: report.Likely, because: because,
-		text: fmt.Sprintf("The %s most likely starts %s, which held %s beside the application's %s", by, quoteName(second.Name), memsize.Text(second.Private()), memsize.Text(application))}
+		text: fmt.Sprintf("The %s most likely starts %s, which held %s beside the application's %s", by, quoteName(second.Name), memsize.FormatSize(second.PrivateMemory()), memsize.FormatSize(application))}
 	need := u.more()
 	if original > 0 {
-		why.text = fmt.Sprintf("The %s most likely starts a second %s, which held %s beside the first one's %s", by, quoteName(second.Name), memsize.Text(second.Private()), memsize.Text(original))
+		why.text = fmt.Sprintf("The %s most likely starts a second %s, which held %s beside the first one's %s", by, quoteName(second.Name), memsize.FormatSize(second.PrivateMemory()), memsize.FormatSize(original))
 	}
 	// The copy was still loading, so the original is the better measure, unless that may have been loading too.
-	if copies := max(atOnce, uint64(len(entered))); original > second.Private()/4*5 && !u.neverReady() && original < u.limit {
+	if copies := max(atOnce, uint64(len(entered))); original > second.PrivateMemory()/4*5 && !u.neverReady() && original < u.limit {
 		need.Limit = min(memsize.WithHeadroom(saturated(application, copies*original)), memsize.NextLimitOnNode(u.Pod, u.limit))
 		need.Why = "it has to hold the application and its copies."
-		why.arithmetic = fmt.Sprintf("%s + %d × %s + 25%% ≈ %s", memsize.Text(application), copies, memsize.Text(original), memsize.Text(need.Limit))
+		why.arithmetic = fmt.Sprintf("%s + %d × %s + 25%% ≈ %s", memsize.FormatSize(application), copies, memsize.FormatSize(original), memsize.FormatSize(need.Limit))
 	}
 	why.remedies = u.raise(need, u.toStay(fmt.Sprintf("replace the %s with a check that starts no large program, such as an httpGet probe", by)))
 	return why, true
@@ -99,7 +99,7 @@ func (u full) enteredByExec(large []profile.Process) ([]profile.Process, []repor
 	// Otherwise: a probe failed at the kill, and the youngest process shares no pages with the others, as a forked worker would.
 	var sum uint64
 	for _, p := range u.processes {
-		sum = saturated(sum, p.Private())
+		sum = saturated(sum, p.PrivateMemory())
 	}
 	if _, atOnce := execFields(u.Container); !u.kill.Complete || uint64(len(large)) > 1+atOnce || sum > u.limit+u.limit/20 {
 		return nil, nil

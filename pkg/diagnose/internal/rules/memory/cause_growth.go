@@ -31,7 +31,9 @@ func (u full) growsSinceStart() bool {
 	return ready && steady && u.trend.Age >= startup
 }
 
-func rate(t memcg.Trend) string { return memsize.Text(uint64(t.PerSecond()*60)) + " a minute" }
+func rate(t memcg.Trend) string {
+	return memsize.FormatSize(uint64(t.BytesPerSecond()*60)) + " a minute"
+}
 
 // unboundedGrowth needs two measurements that agree: the slope between the samples, and either the length of the killed run or
 // the growth since the start. A cache that fills shows the same, until a higher limit lets it level off.
@@ -42,9 +44,9 @@ func unboundedGrowth(u full) (cause, bool) {
 	t, tool := u.trend, cmp.Or(u.Runtime.Profiler, "a heap profiler")
 	either := u.leakOrCache()
 	why := cause{reason: reasonUnboundedGrowth, shortFix: "find the memory leak", confidence: report.Likely, because: t.Because,
-		text: fmt.Sprintf("%s: usage grows %s, from %s now to the limit in about %s", either, rate(t), memsize.Text(t.Now), check.Duration(t.TimeToLimit(u.limit))),
+		text: fmt.Sprintf("%s: usage grows %s, from %s now to the limit in about %s", either, rate(t), memsize.FormatSize(t.Now), check.Duration(t.TimeToLimit(u.limit))),
 		arithmetic: fmt.Sprintf("(%d − %d) / %.1f s = %.0f bytes/s; (%d − %d) / %.0f = %.0f s",
-			t.Now, t.Before, t.Over.Seconds(), t.PerSecond(), u.limit, t.Now, t.PerSecond(), t.TimeToLimit(u.limit).Seconds()),
+			t.Now, t.Before, t.Over.Seconds(), t.BytesPerSecond(), u.limit, t.Now, t.BytesPerSecond(), t.TimeToLimit(u.limit).Seconds()),
 		remedies: []check.Remedy{findGrowth(tool)},
 	}
 	if !u.killed {
@@ -83,7 +85,7 @@ func bounded(p *profile.Profile, limit uint64) (has, fits bool) {
 	if heap, ok := p.Heap(limit); ok {
 		return true, heap.Bytes < limit
 	}
-	s, known := p.Memory()
+	s, known := p.MemorySizing()
 	return p.Runtime.Bounded || (known && s.Fills), false
 }
 
@@ -93,7 +95,7 @@ func growing(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
 	if m.IsPod(c) {
 		return check.Finding{}, false
 	}
-	k := profile.Named(c, m.Container).Container
+	k := profile.ForContainerName(c, m.Container).Container
 	if t, ok := memcg.TrendOf(c, k); !ok || !t.Steady() || t.TimeToLimit(m.Limit.Bytes) > ever {
 		return check.Finding{}, false
 	}
@@ -109,7 +111,7 @@ func growing(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
 		c.FileEvidence(m.Group.File("memory.max"), "", m.Limit.String(), m.Who))
 	f.Headline = fmt.Sprintf("memory grows steadily; at this rate, an OOM kill in %s", check.Duration(left))
 	share := min(float64(t.Now)/float64(u.limit), 1)
-	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: memsize.PartOf(t.Now, u.limit) + " now (unreclaimable)"}}
+	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: memsize.FormatPartOf(t.Now, u.limit) + " now (unreclaimable)"}}
 	why, early := u.cause(), t.Age < warmUp && left/2 > t.Age // a short run says little about a much longer time
 	if early && why.reason == reasonUnboundedGrowth {
 		why.text = fmt.Sprintf("Usage has grown %s since the start %s ago: too early to tell a leak from warm-up", rate(t), check.Duration(t.Age))
@@ -127,7 +129,7 @@ func growing(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
 // flat reports whether a container that nearly fills its limit stays there: it does not grow, and has never used much more.
 func flat(c *facts.Pod, name string, limit uint64) bool {
 	const settled, lasts = 30 * time.Second, time.Hour
-	p := profile.Named(c, name)
+	p := profile.ForContainerName(c, name)
 	g, exists := c.ContainerGroup(name)
 	t, sampled := memcg.TrendOf(c, p.Container)
 	if !exists || !sampled {
@@ -141,6 +143,6 @@ func flat(c *facts.Pod, name string, limit uint64) bool {
 	}
 	peak, measured := memcg.PeakOf(c, g)
 	ceiling, _ := bounded(p, limit)
-	levelsOff := t.TimeToLimit(limit) >= lasts || (ceiling && t.Grew() <= limit/500)
+	levelsOff := t.TimeToLimit(limit) >= lasts || (ceiling && t.GrowthBytes() <= limit/500)
 	return measured && inuse.IsFlatBelowLimit(peak.Bytes, t.Now, limit) && levelsOff
 }

@@ -34,7 +34,7 @@ func (u full) heapFills() bool {
 func heapTooLarge(u full) (cause, bool) {
 	runtime := u.Runtime.Name
 	heap, known := u.Heap(u.limit)
-	fits := u.HeapFor(u.limit)
+	fits := u.MaxHeapForLimit(u.limit)
 	// The default heap of a JVM is a quarter of the limit and rarely fills it, so a flag that was not seen is the likelier cause.
 	killedJVM := runtime == program.JVM && u.Basis > profile.ByImage && u.killed
 	unseen := killedJVM && heap.Flag == nil && !u.CommandLineKnown()
@@ -50,22 +50,22 @@ func heapTooLarge(u full) (cause, bool) {
 	case heap.Bytes == u.limit:
 		why.text = source + " gives the whole limit to the heap"
 	case heap.Bytes > u.limit:
-		why.text = fmt.Sprintf("%s allows a heap of %s, more than the limit", source, memsize.Text(heap.Bytes))
+		why.text = fmt.Sprintf("%s allows a heap of %s, more than the limit", source, memsize.FormatSize(heap.Bytes))
 	default:
-		why.text = fmt.Sprintf("%s allows a heap of %s, which leaves only %s for off-heap memory", source, memsize.Text(heap.Bytes), memsize.Text(u.limit-heap.Bytes))
+		why.text = fmt.Sprintf("%s allows a heap of %s, which leaves only %s for off-heap memory", source, memsize.FormatSize(heap.Bytes), memsize.FormatSize(u.limit-heap.Bytes))
 	}
 	mayBeOverridden := heap.Percent > 0 && u.HasUnreadOptions()
 	why.confidence = provenIf(u.CommandLineRead && !mayBeOverridden)
 
 	// Someone may have changed the heap in the template since. A higher limit has to hold that, and a cap that was made stays.
-	present := memsize.PresentLimit(u.Profile, u.limit)
-	fits = u.HeapFor(present)
+	present := memsize.CurrentLimit(u.Profile, u.limit)
+	fits = u.MaxHeapForLimit(present)
 	edited, _ := u.Present().ConfiguredHeap(present)
 	alreadyCapped := edited.Bytes < heap.Bytes && edited.Bytes <= fits+fits/10
 	choice := memsize.Choice{Leads: fits > 0 && (alreadyCapped || u.capLeads(heap.Bytes, fits))}
 	if !heap.FollowsLimit() {
 		size := max(heap.Bytes, edited.Bytes)
-		choice.Need, choice.If = u.needOfHeap(size), "If the app needs all "+memsize.Text(size)
+		choice.Need, choice.If = u.needOfHeap(size), "If the app needs all "+memsize.FormatSize(size)
 		return u.withHeapFix(why, heap, choice), true
 	}
 	raised, node := memsize.LimitForHeap(u.Profile, heap.Bytes&^(memsize.Mi-1)), memsize.Allocatable(u.Pod)
@@ -75,7 +75,7 @@ func heapTooLarge(u full) (cause, bool) {
 	}
 	why.arithmetic, why.remedies = u.limitArithmetic(heap.Bytes, raised), []check.Remedy{kept}
 	if fits > 0 {
-		why.remedies = append(why.remedies, memsize.SetHeap(u.Profile, heap, fits).AsAlternative(memsize.StayAt(present)))
+		why.remedies = append(why.remedies, memsize.SetHeap(u.Profile, heap, fits).AsAlternative(memsize.StayAtText(present)))
 		u.warnOfCap(&why.remedies[1], fits)
 	}
 	return why, true
@@ -85,9 +85,9 @@ func heapTooLarge(u full) (cause, bool) {
 func (u full) unseenHeap() cause {
 	why := cause{reason: reasonHeapExceedsLimit, shortFix: "fit the heap to the limit", because: u.Because, confidence: report.Likely, flagUnseen: true,
 		text: "Most likely -Xmx or MaxRAMPercentage lets the JVM outgrow the limit; its command line was not read"}
-	fits := u.HeapFor(memsize.PresentLimit(u.Profile, u.limit))
+	fits := u.MaxHeapForLimit(memsize.CurrentLimit(u.Profile, u.limit))
 	choice := memsize.Choice{Leads: u.capLeads(0, fits), Need: &memsize.Need{}, If: "If the app needs a larger heap"}
-	s, _ := u.Memory()
+	s, _ := u.MemorySizing()
 	switch size := s.FixedSize(); {
 	case size > fits && s.Flag == nil:
 		choice.Need = u.needOfHeap(size)
@@ -105,12 +105,12 @@ func (u full) unseenHeap() cause {
 
 // withHeapFix offers the higher limit of a choice and a heap that fits the present limit, in the order that the choice gives.
 func (u full) withHeapFix(why cause, heap profile.Heap, choice memsize.Choice) cause {
-	limit := memsize.PresentLimit(u.Profile, u.limit)
-	fits := u.HeapFor(limit)
-	choice.Goal = fmt.Sprintf("Cap the heap at %s, which leaves the rest of the limit for off-heap memory.", memsize.Text(fits))
+	limit := memsize.CurrentLimit(u.Profile, u.limit)
+	fits := u.MaxHeapForLimit(limit)
+	choice.Goal = fmt.Sprintf("Cap the heap at %s, which leaves the rest of the limit for off-heap memory.", memsize.FormatSize(fits))
 	if fits == 0 { // the runtime alone needs the limit
 		limit = memsize.NextLimitOnNode(u.Pod, u.limit)
-		if fits = u.HeapFor(limit); choice.Need != nil || fits == 0 {
+		if fits = u.MaxHeapForLimit(limit); choice.Need != nil || fits == 0 {
 			why.shortFix, why.remedies = "raise the memory limit", u.raise(*cmp.Or(choice.Need, &memsize.Need{}))
 			return why
 		}
@@ -120,7 +120,7 @@ func (u full) withHeapFix(why cause, heap profile.Heap, choice memsize.Choice) c
 		choice.Edit = memsize.SetHeap(u.Profile, heap, fits)
 		why.remedies = choice.Remedies(u.Profile)
 	}
-	why.arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", memsize.Text(limit), memsize.Text(limit-fits), u.Runtime.OffHeap, memsize.Text(fits))
+	why.arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", memsize.FormatSize(limit), memsize.FormatSize(limit-fits), u.Runtime.OffHeap, memsize.FormatSize(fits))
 	capAt := len(why.remedies) - 1
 	if choice.Leads && choice.Edit.Reliable() {
 		capAt = 0
@@ -133,7 +133,7 @@ func (u full) withHeapFix(why cause, heap profile.Heap, choice memsize.Choice) c
 }
 
 func (u full) limitArithmetic(heap, limit uint64) string {
-	return fmt.Sprintf("heap %s + %s for %s = limit %s", memsize.Text(heap), memsize.Text(limit-heap), u.Runtime.OffHeap, memsize.Text(limit))
+	return fmt.Sprintf("heap %s + %s for %s = limit %s", memsize.FormatSize(heap), memsize.FormatSize(limit-heap), u.Runtime.OffHeap, memsize.FormatSize(limit))
 }
 
 // needOfHeap is the limit that holds a heap of a fixed size. A ceiling far above the limit was not chosen for this container, and shows
@@ -143,7 +143,7 @@ func (u full) needOfHeap(heap uint64) *memsize.Need {
 	_, preTouch := u.Flag(program.PreTouch)
 	touchedAtStart := preTouch == profile.Set && memsize.LimitForHeap(u.Profile, initial.Bytes) > memsize.NextLimitOnNode(u.Pod, u.limit)
 	if heap/2 > u.limit && !touchedAtStart {
-		return &memsize.Need{Why: fmt.Sprintf("a ceiling of %s does not show how much the program needs, so let verify measure it.", memsize.Text(heap))}
+		return &memsize.Need{Why: fmt.Sprintf("a ceiling of %s does not show how much the program needs, so let verify measure it.", memsize.FormatSize(heap))}
 	}
 	return &memsize.Need{Limit: memsize.LimitForHeap(u.Profile, heap), Why: "it has to hold the heap and off-heap memory."}
 }
@@ -167,8 +167,8 @@ func offHeap(u full) (cause, bool) {
 	}
 	rest := u.limit - heap.Bytes
 	raised := min(memsize.RoundUp(heap.Bytes+memsize.NextLimit(rest)), memsize.NextLimitOnNode(u.Pod, u.limit))
-	why.text = fmt.Sprintf("The heap is at most %s (%s), so %s need more than %s", memsize.Text(heap.Bytes), by, u.Runtime.OffHeap, memsize.Text(rest))
-	why.arithmetic = fmt.Sprintf("heap %s + off-heap %s, up from %s = limit %s", memsize.Text(heap.Bytes), memsize.Text(raised-heap.Bytes), memsize.Text(rest), memsize.Text(raised))
+	why.text = fmt.Sprintf("The heap is at most %s (%s), so %s need more than %s", memsize.FormatSize(heap.Bytes), by, u.Runtime.OffHeap, memsize.FormatSize(rest))
+	why.arithmetic = fmt.Sprintf("heap %s + off-heap %s, up from %s = limit %s", memsize.FormatSize(heap.Bytes), memsize.FormatSize(raised-heap.Bytes), memsize.FormatSize(rest), memsize.FormatSize(raised))
 	why.remedies = u.raise(memsize.Need{Limit: raised, Why: "leave the heap as it is."})
 	// A percentage or a computed size would grow with the limit, and an unread command line may set a larger heap than the pod spec.
 	mayBeOverridden := !u.CommandLineKnown() && heap.Flag.Source == profile.Env
@@ -188,13 +188,13 @@ func heapNotSeen(u full) (cause, bool) {
 		return cause{}, false
 	}
 	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", confidence: report.Likely, because: u.Because, flagUnseen: true,
-		text: fmt.Sprintf("No heap option was seen. If the default heap of %s applies, off-heap memory filled the rest", memsize.Text(byDefault.Bytes))}
+		text: fmt.Sprintf("No heap option was seen. If the default heap of %s applies, off-heap memory filled the rest", memsize.FormatSize(byDefault.Bytes))}
 	if _, plausible := u.Heap(u.limit); !plausible {
 		why.reason, why.confidence = "", report.Possible
-		why.text = fmt.Sprintf("The heap's ceiling is unknown: %s held %s, so an option that was not seen may set it", u.name(), memsize.Text(u.MaxResident()))
+		why.text = fmt.Sprintf("The heap's ceiling is unknown: %s held %s, so an option that was not seen may set it", u.name(), memsize.FormatSize(u.MaxResident()))
 	}
 	var need memsize.Need
-	if s, _ := u.Memory(); memsize.DefaultHeapGrows(u.Profile, u.limit, memsize.NextLimitOnNode(u.Pod, u.limit)) {
+	if s, _ := u.MemorySizing(); memsize.DefaultHeapGrows(u.Profile, u.limit, memsize.NextLimitOnNode(u.Pod, u.limit)) {
 		need.Why = fmt.Sprintf("the heap grows with it, unless %s is set.", s.Label())
 	}
 	why.remedies = append(u.raise(need), memsize.PrintHeapEnvRemedy(u.Profile))
@@ -240,11 +240,11 @@ func goIgnoresLimit(u full) (cause, bool) {
 	if row, _ := u.TableEntry(); row.GrowsWith != "" && !lazy && len(u.Processes) == 0 {
 		return cause{}, false // its live data are known to grow, and no run shows that they fit
 	}
-	limit := memsize.PresentLimit(u.Profile, u.limit)
+	limit := memsize.CurrentLimit(u.Profile, u.limit)
 	heap := memsize.HeapFor(program.Go, limit)
 	why := cause{reason: reasonGoIgnoresLimit, shortFix: "set GOMEMLIMIT", confidence: report.Likely, because: u.Because,
 		text:       "Without GOMEMLIMIT, Go ignores the limit and lets garbage double the heap",
-		arithmetic: fmt.Sprintf("limit %s − %s for %s = %s", memsize.Text(limit), memsize.Text(limit-heap), u.Runtime.OffHeap, memsize.Text(heap))}
+		arithmetic: fmt.Sprintf("limit %s − %s for %s = %s", memsize.FormatSize(limit), memsize.FormatSize(limit-heap), u.Runtime.OffHeap, memsize.FormatSize(heap))}
 	if lazy {
 		why.text = fmt.Sprintf("%s delays garbage collection, and without GOMEMLIMIT Go ignores the limit", gc)
 	}
@@ -254,7 +254,7 @@ func goIgnoresLimit(u full) (cause, bool) {
 		why.confidence, why.runDecides = report.Possible, true
 	}
 	choice := memsize.Choice{Edit: memsize.SetHeap(u.Profile, profile.Heap{}, heap), Leads: supported, Need: &memsize.Need{},
-		Goal: "Set GOMEMLIMIT, so that Go collects garbage before it reaches the limit.", If: "If the live heap is above " + memsize.Text(heap)}
+		Goal: "Set GOMEMLIMIT, so that Go collects garbage before it reaches the limit.", If: "If the live heap is above " + memsize.FormatSize(heap)}
 	if tuned && gc.Number == 0 { // without collections, garbage fills any limit
 		choice.Need = nil
 	}

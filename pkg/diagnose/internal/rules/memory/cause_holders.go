@@ -34,7 +34,7 @@ func (u full) holders() []holder {
 		if !seen {
 			i, index[key], out = len(out), len(out), append(out, holder{bytes: p.Shmem})
 		}
-		out[i] = holder{append(out[i].processes, p), saturated(out[i].bytes, p.Private())}
+		out[i] = holder{append(out[i].processes, p), saturated(out[i].bytes, p.PrivateMemory())}
 	}
 	slices.SortStableFunc(out, func(a, b holder) int { return cmp.Compare(b.bytes, a.bytes) })
 	return out
@@ -78,9 +78,9 @@ func (u full) severalHolders() (string, bool) {
 	}
 	var parts []string
 	for _, h := range all[:min(len(all), maxShown)] {
-		part := fmt.Sprintf("%s (%s)", h.name(), memsize.Text(h.bytes))
+		part := fmt.Sprintf("%s (%s)", h.name(), memsize.FormatSize(h.bytes))
 		if n := len(h.processes); n > 1 {
-			part = fmt.Sprintf("%d × %s (up to %s)", n, h.name(), memsize.Text(h.bytes))
+			part = fmt.Sprintf("%d × %s (up to %s)", n, h.name(), memsize.FormatSize(h.bytes))
 		}
 		parts = append(parts, part)
 	}

@@ -26,9 +26,9 @@ func savedDataSet(u full) (cause, bool) {
 	}
 	need := memsize.WithHeadroom(size)
 	return cause{shortFix: "raise the memory limit", confidence: report.Likely,
-		text:       fmt.Sprintf("Redis loads a saved data set of %s, whatever its maxmemory is", memsize.Text(size)),
+		text:       fmt.Sprintf("Redis loads a saved data set of %s, whatever its maxmemory is", memsize.FormatSize(size)),
 		because:    []report.Evidence{u.LastLog().Evidence(m, "the memory that the data set needed when it was saved")},
-		arithmetic: fmt.Sprintf("%s + 25%% ≈ %s", memsize.Text(size), memsize.Text(need)),
+		arithmetic: fmt.Sprintf("%s + 25%% ≈ %s", memsize.FormatSize(size), memsize.FormatSize(need)),
 		remedies:   u.raise(memsize.Need{Limit: need, Why: "it has to hold the data set. A snapshot under writes needs more."}),
 	}, true
 }
@@ -40,11 +40,11 @@ func measuredForkCopy(u full) (cause, bool) {
 	if !forked || copied == 0 {
 		return cause{}, false
 	}
-	why.text += fmt.Sprintf("; an earlier snapshot copied %s", memsize.Text(copied))
+	why.text += fmt.Sprintf("; an earlier snapshot copied %s", memsize.FormatSize(copied))
 	why.because = append(why.because, u.LastLog().Evidence(m, "the pages that an earlier snapshot copied"))
 	if len(u.processes) == 0 && copied > u.limit/5*3 { // more than forkCopy assumes without the sizes of the processes
 		need := memsize.WithHeadroom(u.limit + copied)
-		why.arithmetic = fmt.Sprintf("%s + %s + 25%% ≈ %s", memsize.Text(u.limit), memsize.Text(copied), memsize.Text(need))
+		why.arithmetic = fmt.Sprintf("%s + %s + 25%% ≈ %s", memsize.FormatSize(u.limit), memsize.FormatSize(copied), memsize.FormatSize(need))
 		why.remedies = u.raise(memsize.Need{Limit: need, Why: "it has to hold the data set and those copies."})
 	}
 	return why, true

@@ -62,13 +62,13 @@ func kernelMemory(u full) (cause, bool) {
 	case objects:
 		return kernelObjects(u, objects)
 	case sock:
-		why.reason, why.text = reasonSocketBuffers, fmt.Sprintf("Socket buffers hold %s: data that a peer or the program has not read yet", memsize.Text(sock))
+		why.reason, why.text = reasonSocketBuffers, fmt.Sprintf("Socket buffers hold %s: data that a peer or the program has not read yet", memsize.FormatSize(sock))
 		advice = "use fewer connections or smaller socket buffers (SO_SNDBUF, SO_RCVBUF)"
 	case tables:
-		why.reason, why.text = reasonPageTables, fmt.Sprintf("Page tables hold %s: each process has its own for all memory that it maps", memsize.Text(tables))
+		why.reason, why.text = reasonPageTables, fmt.Sprintf("Page tables hold %s: each process has its own for all memory that it maps", memsize.FormatSize(tables))
 		advice = "run fewer processes or use huge pages"
 	default:
-		why.reason, why.text = reasonThreadStacks, fmt.Sprintf("Kernel stacks hold %s: each thread and process has one", memsize.Text(stacks))
+		why.reason, why.text = reasonThreadStacks, fmt.Sprintf("Kernel stacks hold %s: each thread and process has one", memsize.FormatSize(stacks))
 		advice = "run fewer threads"
 	}
 	why.remedies = u.raise(u.more(), u.toStay(advice))
@@ -85,7 +85,7 @@ func kernelObjects(u full, bytes uint64) (cause, bool) {
 		Steps:   nodefix.Shell(u.Pod.Node, change.Reads, "slabtop -o -s c"),
 	}}}
 	if u.fill.stat("anon") > 0 { // cgroup v1 counts kernel memory without its parts, and may leak it
-		why.text = fmt.Sprintf("Kernel objects, such as open files, inodes and pipe buffers, hold %s", memsize.Text(bytes))
+		why.text = fmt.Sprintf("Kernel objects, such as open files, inodes and pipe buffers, hold %s", memsize.FormatSize(bytes))
 		why.remedies, why.shortFix = append(u.experiment("the number of objects is bounded", "find them with slabtop on the node"), why.remedies...), "raise the limit as a test"
 	}
 	return why, true
@@ -97,10 +97,10 @@ func sharedMemory(u full) (cause, bool) {
 		return cause{}, false
 	}
 	why := cause{reason: reasonSharedMemory, shortFix: "raise the memory limit", confidence: report.Likely,
-		text: fmt.Sprintf("Shared memory or files in a tmpfs such as /dev/shm hold %s, which the kernel cannot reclaim", memsize.Text(u.fill.shmem))}
+		text: fmt.Sprintf("Shared memory or files in a tmpfs such as /dev/shm hold %s, which the kernel cannot reclaim", memsize.FormatSize(u.fill.shmem))}
 	instead := []check.Remedy{u.toStay("delete the files or write them to disk")}
 	if i := slices.IndexFunc(u.processes, func(p profile.Process) bool { return p.Shmem > u.fill.shmem/2 }); i >= 0 {
-		why.text = fmt.Sprintf("%s maps %s of shared memory, which the kernel cannot reclaim", quoteName(u.processes[i].Name), memsize.Text(u.processes[i].Shmem))
+		why.text = fmt.Sprintf("%s maps %s of shared memory, which the kernel cannot reclaim", quoteName(u.processes[i].Name), memsize.FormatSize(u.processes[i].Shmem))
 		if instead = u.settingInstead(); len(instead) == 0 {
 			instead = []check.Remedy{u.toStay("configure a smaller shared memory segment")}
 		}
@@ -119,13 +119,13 @@ func pinnedCache(u full) (cause, bool) {
 	why, advice := cause{reason: reasonPinnedPageCache, shortFix: "raise the memory limit", confidence: report.Likely}, ""
 	switch unwritten, locked := saturated(f.stat("file_dirty"), f.stat("file_writeback")), f.stat("unevictable"); {
 	case locked > f.file/2:
-		why.text = fmt.Sprintf("%s of mapped files is locked in memory, so the kernel cannot reclaim it", memsize.Text(min(locked, f.file)))
+		why.text = fmt.Sprintf("%s of mapped files is locked in memory, so the kernel cannot reclaim it", memsize.FormatSize(min(locked, f.file)))
 		advice = "turn off the program's memory locking (mlock)"
 	case unwritten > f.file/2:
-		why.text = fmt.Sprintf("%s of page cache was not written to disk yet: the program writes faster than the disk", memsize.Text(min(unwritten, f.file)))
+		why.text = fmt.Sprintf("%s of page cache was not written to disk yet: the program writes faster than the disk", memsize.FormatSize(min(unwritten, f.file)))
 		advice = "make the program sync more often or use direct I/O"
 	default:
-		why.text = fmt.Sprintf("Files in use hold %s, of which %s is mapped, and reclaim did not keep up", memsize.Text(f.file), memsize.Text(f.stat("file_mapped")))
+		why.text = fmt.Sprintf("Files in use hold %s, of which %s is mapped, and reclaim did not keep up", memsize.FormatSize(f.file), memsize.FormatSize(f.stat("file_mapped")))
 	}
 	if why.remedies = u.raise(u.more()); advice != "" {
 		why.remedies = append(why.remedies, u.toStay(advice))

@@ -22,11 +22,11 @@ func forkCopy(u full) (cause, bool) {
 	}
 	why := cause{reason: reasonForkCopy, shortFix: "raise the memory limit", confidence: provenIf(u.killed)}
 	var need uint64
-	if all := u.family(); len(all) >= 2 && all[1].Private() > u.limit/20*11 {
-		size, copies := all[0].Private(), uint64(len(profile.WorkerPool(all)))
+	if all := u.family(); len(all) >= 2 && all[1].PrivateMemory() > u.limit/20*11 {
+		size, copies := all[0].PrivateMemory(), uint64(len(profile.WorkerPool(all)))
 		need = min(size*copies, memsize.NextLimit(u.limit))
-		why.text = fmt.Sprintf("%s forked with %s in use, and copy-on-write duplicated the pages that changed", u.name(), memsize.Text(size))
-		why.arithmetic = fmt.Sprintf("%d processes × %s + 25%% ≈ %s", copies, memsize.Text(size), memsize.Text(memsize.WithHeadroom(need)))
+		why.text = fmt.Sprintf("%s forked with %s in use, and copy-on-write duplicated the pages that changed", u.name(), memsize.FormatSize(size))
+		why.arithmetic = fmt.Sprintf("%d processes × %s + 25%% ≈ %s", copies, memsize.FormatSize(size), memsize.FormatSize(memsize.WithHeadroom(need)))
 	} else if m, saving := u.saving(); saving && u.killed && len(u.processes) == 0 {
 		need, why.confidence = u.limit/5*8, report.Likely
 		why.text = "Redis forked for a snapshot, and copy-on-write duplicated the pages that changed"
@@ -64,9 +64,9 @@ type pool struct {
 func (u full) pool() (pool, bool) {
 	w := pool{server: cmp.Or(u.Program, u.name())}
 	if all := u.family(); len(all) >= 3 {
-		w.workers, w.each, w.parent = uint64(len(all)-1), all[0].Private(), all[len(all)-1].Private()
+		w.workers, w.each, w.parent = uint64(len(all)-1), all[0].PrivateMemory(), all[len(all)-1].PrivateMemory()
 		// Two workers at the same size beside one that is still growing show the size at which they level off.
-		w.grown = all[1].Private() >= w.each/20*19 && all[len(all)-2].Private() < w.each/4*3
+		w.grown = all[1].PrivateMemory() >= w.each/20*19 && all[len(all)-2].PrivateMemory() < w.each/4*3
 		if u.fill.largest() == kernelMember {
 			w.each += u.fill.kernel / uint64(len(all))
 		}
@@ -74,7 +74,7 @@ func (u full) pool() (pool, bool) {
 			return w, false // they are not what filled the limit, or only one of them did
 		}
 		w.each -= min(u.sharedWithParent(all), w.parent) / 2 // a worker may yet write to the other half
-	} else if len(all) > 0 && all[0].Private() > u.limit/2 {
+	} else if len(all) > 0 && all[0].PrivateMemory() > u.limit/2 {
 		return w, false
 	}
 	flag, presence := u.Flag(program.Workers)
@@ -93,7 +93,7 @@ func (u full) pool() (pool, bool) {
 func (u full) sharedWithParent(family []profile.Process) uint64 {
 	var sum uint64
 	for _, p := range family {
-		sum = saturated(sum, p.Private())
+		sum = saturated(sum, p.PrivateMemory())
 	}
 	if !u.killed || u.fill.anon == 0 || sum < u.fill.anon {
 		return 0
@@ -110,7 +110,7 @@ func (u full) workerSetting(w pool) (program.Setting, bool) {
 		return s, true
 	}
 	row, _ := u.program().TableEntry()
-	s, ok := u.program().Workers()
+	s, ok := u.program().WorkerSizing()
 	appliesToServer := row.Spawns || len(s.Programs) == 0 || slices.Contains(s.Programs, w.server)
 	if ok && !s.Guess && appliesToServer {
 		return s.Setting, true
@@ -142,7 +142,7 @@ func workersPerCPU(u full) (cause, bool) {
 	w, ok := u.pool()
 	s, known := program.SettingOf(w.server, program.Workers)
 	perCPU := program.RowOf(w.server).Memory.Follows == program.NodeCPUs
-	switch own, sized := u.program().Workers(); {
+	switch own, sized := u.program().WorkerSizing(); {
 	case sized && own.Follows == program.Limit:
 		perCPU = false
 	case sized && !own.Guess && own.DefaultsToNodeSize():
@@ -173,8 +173,8 @@ func workersPerCPU(u full) (cause, bool) {
 		text: fmt.Sprintf("%s most likely starts one worker for each of the node's %d CPUs", w.server, cpus)}
 	if w.each > 0 {
 		want = min(want, w.fitting(u.limit))
-		why.text = fmt.Sprintf("%s runs %d workers of up to %s each, most likely sized by the node's %d CPUs", w.server, w.workers, memsize.Text(w.each), cpus)
-		why.arithmetic = fmt.Sprintf("%d × %s + parent %s ≤ 85%% of %s", want, memsize.Text(w.each), memsize.Text(w.parent), memsize.Text(u.limit))
+		why.text = fmt.Sprintf("%s runs %d workers of up to %s each, most likely sized by the node's %d CPUs", w.server, w.workers, memsize.FormatSize(w.each), cpus)
+		why.arithmetic = fmt.Sprintf("%d × %s + parent %s ≤ 85%% of %s", want, memsize.FormatSize(w.each), memsize.FormatSize(w.parent), memsize.FormatSize(u.limit))
 	}
 	if want == 0 || want > w.workers/2 {
 		return cause{}, false
@@ -210,12 +210,12 @@ func manyWorkers(u full) (cause, bool) {
 	s, known := u.workerSetting(w)
 	var need memsize.Need
 	if w.each > 0 {
-		why.text = fmt.Sprintf("%d %s processes of up to %s each share the limit", w.workers, u.holders()[0].name(), memsize.Text(w.each))
+		why.text = fmt.Sprintf("%d %s processes of up to %s each share the limit", w.workers, u.holders()[0].name(), memsize.FormatSize(w.each))
 		// They were killed while they grew, so their sizes are a lower bound.
 		all := memsize.WithHeadroom(w.workers*w.each + w.parent)
 		if measured := w.grown && known && all > u.limit; measured || all > memsize.NextLimitOnNode(u.Pod, u.limit) {
 			need = memsize.Need{Limit: all, Why: fmt.Sprintf("it has to hold %d workers.", w.workers)}
-			why.arithmetic = fmt.Sprintf("%d × %s + %s + 25%% ≈ %s", w.workers, memsize.Text(w.each), memsize.Text(w.parent), memsize.Text(all))
+			why.arithmetic = fmt.Sprintf("%d × %s + %s + 25%% ≈ %s", w.workers, memsize.FormatSize(w.each), memsize.FormatSize(w.parent), memsize.FormatSize(all))
 		}
 	}
 	want := w.workers / 2 // to try, where no size was measured

@@ -19,14 +19,14 @@ import (
 // program is the profile of the processes that hold most of the memory.
 func (u full) program() *profile.Profile {
 	if h, ok := u.holder(); ok {
-		return u.OfProcess(h.processes[0].Name)
+		return u.ForProcessName(h.processes[0].Name)
 	}
 	return u.Profile
 }
 
 // sizing is the setting that sizes the program by the table of programs. A heap has causes of its own.
 func (u full) sizing() (profile.Sizing, bool) {
-	s, ok := u.program().Memory()
+	s, ok := u.program().MemorySizing()
 	if !ok || u.podLevel || s.Role == program.HeapMax {
 		return s, false
 	}
@@ -47,7 +47,7 @@ func (u full) settingInstead() []check.Remedy {
 	case s.AtMinimum(u.limit), alreadyFew && u.Container.Resources.Limits.Cpu().Value() == 1:
 		return nil
 	case ok, isHeap && heapFilled:
-		return []check.Remedy{setting.Fit(s, u.limit).AsAlternative(memsize.StayAt(u.limit))}
+		return []check.Remedy{setting.FitToLimit(s, u.limit).AsAlternative(memsize.StayAtText(u.limit))}
 	}
 	return nil
 }
@@ -73,24 +73,24 @@ func sizedByNode(u full) (cause, bool) {
 		return cause{}, false
 	}
 	why := cause{reason: reasonSizedByNode, shortFix: "set " + s.Label(), confidence: report.Likely, because: s.Because, text: s.OriginText()}
-	edit, virtual, matches := setting.Fit(s, u.limit), u.virtual(), false
+	edit, virtual, matches := setting.FitToLimit(s, u.limit), u.virtual(), false
 	switch s.Follows {
 	case program.NodeMemory:
 		ok = !s.Guess && nodeMemory(u.Pod) > u.limit/2*3
 		matches = s.Role != program.MemoryMax && virtual/2 >= u.limit && virtual >= nodeMemory(u.Pod)/10 // a mere ceiling reserves nothing
-		why.text += fmt.Sprintf(", and the node has %s", memsize.Text(nodeMemory(u.Pod)))
+		why.text += fmt.Sprintf(", and the node has %s", memsize.FormatSize(nodeMemory(u.Pod)))
 	case program.OpenFiles: // a usual limit on open files costs little
 		ok = virtual/4 >= u.limit || (virtual == 0 && u.immediate())
 		matches = ok && (virtual > 0 || !s.Guess)
 		why.text += " (nofile), which some runtimes set to a billion"
 	default:
-		threads, counted := u.program().CPU()
+		threads, counted := u.program().CPUSizing()
 		want := u.ownCPUs()
 		sizesThreads := counted && threads.Name == s.Name && s.Role != program.Workers
 		ok = sizesThreads && !s.Guess && u.nodeCPUs() >= 4*want
 		matches = slices.ContainsFunc(u.Processes, func(p profile.Process) bool { return uint64(p.Threads) >= u.nodeCPUs() })
 		if ok {
-			why.reason, why.text, edit = reasonWorkerPerCPU, fmt.Sprintf("%s, of which there are %d", why.text, u.nodeCPUs()), setting.Fit(threads, want)
+			why.reason, why.text, edit = reasonWorkerPerCPU, fmt.Sprintf("%s, of which there are %d", why.text, u.nodeCPUs()), setting.FitToLimit(threads, want)
 		}
 	}
 	if !ok {
@@ -100,7 +100,7 @@ func sizedByNode(u full) (cause, bool) {
 		why.confidence = report.Possible
 	}
 	if u.killed && virtual/4 >= u.limit {
-		why.text += fmt.Sprintf(". %s had reserved %s", u.name(), memsize.Text(virtual))
+		why.text += fmt.Sprintf(". %s had reserved %s", u.name(), memsize.FormatSize(virtual))
 	}
 	usualDefault := s.Follows == program.OpenFiles && s.Count > 0 // as on a host with an ordinary open-file limit
 	why.remedies = u.bySetting(memsize.Choice{Edit: edit, Leads: matches && (s.KeepsServing() || usualDefault), If: "If it is set already",
@@ -131,7 +131,7 @@ func (u full) reservedByNode() (string, bool) {
 	if u.program().Runtime.Name != "" || !u.immediate() || !farBeyondLimit {
 		return "", false
 	}
-	return fmt.Sprintf("It had reserved %s, so it may size itself by the node's memory or open-file limit", memsize.Text(virtual)), true
+	return fmt.Sprintf("It had reserved %s, so it may size itself by the node's memory or open-file limit", memsize.FormatSize(virtual)), true
 }
 
 // poolTooLarge: the program fills a pool or buffer by design, and its size is unlimited or leaves too little for the rest. Growth
@@ -148,7 +148,7 @@ func poolTooLarge(u full) (cause, bool) {
 		return cause{}, false
 	}
 	why := cause{reason: reasonCacheExceedsLimit, shortFix: "lower " + s.Label(), confidence: report.Likely, because: s.Because}
-	choice := memsize.Choice{Edit: setting.Fit(s, memsize.PresentLimit(u.Profile, u.limit)), Leads: s.KeepsServing(), If: "If the program needs more", Goal: fmt.Sprintf("Fit %s into the limit.", s.Label())}
+	choice := memsize.Choice{Edit: setting.FitToLimit(s, memsize.CurrentLimit(u.Profile, u.limit)), Leads: s.KeepsServing(), If: "If the program needs more", Goal: fmt.Sprintf("Fit %s into the limit.", s.Label())}
 	if s.Share > 0 {
 		choice.Goal = fmt.Sprintf("Give %s %d%% of the limit.", s.Label(), s.Share)
 	}
@@ -167,7 +167,7 @@ func poolTooLarge(u full) (cause, bool) {
 		return cause{}, false
 	}
 	if named {
-		why.text += fmt.Sprintf(": %s holds %s", h.name(), memsize.Text(min(h.bytes, u.limit)))
+		why.text += fmt.Sprintf(": %s holds %s", h.name(), memsize.FormatSize(min(h.bytes, u.limit)))
 	}
 	why.remedies = u.bySetting(choice)
 	return why, true
@@ -191,21 +191,21 @@ func sessionMemory(u full) (cause, bool) {
 	if isPostgres := ok && p.Runtime.Name == program.PostgreSQL; !isPostgres || !named || u.fill.largest() != anonMember {
 		return cause{}, false
 	}
-	largest := slices.MaxFunc(h.processes, func(a, b profile.Process) int { return cmp.Compare(a.Private(), b.Private()) })
+	largest := slices.MaxFunc(h.processes, func(a, b profile.Process) int { return cmp.Compare(a.PrivateMemory(), b.PrivateMemory()) })
 	why := cause{reason: reasonSessionMemory, shortFix: "raise the memory limit", confidence: report.Likely, because: u.Because,
-		text: fmt.Sprintf("%s holds %s outside the shared pool, and each sort or hash may use %s", h.name(), memsize.Text(u.fill.anon), s.Name)}
-	now := p.Effective(s)
+		text: fmt.Sprintf("%s holds %s outside the shared pool, and each sort or hash may use %s", h.name(), memsize.FormatSize(u.fill.anon), s.Name)}
+	now := p.EffectiveValue(s)
 	if now.Flag != nil {
-		why.text = fmt.Sprintf("%s holds %s outside the shared pool: %s applies to each sort or hash", h.name(), memsize.Text(u.fill.anon), setting.DescribeFlag(*now.Flag))
+		why.text = fmt.Sprintf("%s holds %s outside the shared pool: %s applies to each sort or hash", h.name(), memsize.FormatSize(u.fill.anon), setting.DescribeFlag(*now.Flag))
 		why.because = append(slices.Clip(why.because), now.Flag.Evidence)
 	}
-	largeSession := largest.HasParts && largest.Private() >= 6*usual
+	largeSession := largest.HasParts && largest.PrivateMemory() >= 6*usual
 	if alreadySmall := now.Flag != nil && now.Bytes <= usual; alreadySmall || (now.Flag == nil && !largeSession) {
 		why.remedies = u.raise(u.more(), u.toStay("lower max_connections"))
 		return why, true
 	}
 	why.shortFix = "lower " + s.Name
-	why.remedies = u.bySetting(memsize.Choice{Edit: setting.Set(p, setting.Sized(s, usual)), Goal: "Let large sorts use the disk, as PostgreSQL's default does.",
+	why.remedies = u.bySetting(memsize.Choice{Edit: setting.Set(p, setting.SizeOption(s, usual)), Goal: "Let large sorts use the disk, as PostgreSQL's default does.",
 		Leads: largeSession || now.Bytes*uint64(len(h.processes)) > u.limit, If: "If the sorts must stay in memory"})
 	return why, true
 }

@@ -63,9 +63,9 @@ func (u full) byShape(needs string) string {
 	switch s := u.shape; s.Kind {
 	case report.ShapeSpike:
 		if s.Unsampled {
-			return fmt.Sprintf("Most likely a spike: usage was %s at the last sample, and the rise to the limit was not sampled", memsize.Text(s.From))
+			return fmt.Sprintf("Most likely a spike: usage was %s at the last sample, and the rise to the limit was not sampled", memsize.FormatSize(s.From))
 		}
-		return fmt.Sprintf("A spike: usage was flat at %s, and then reached the limit within %s", memsize.Text(s.From), check.Duration(s.Over))
+		return fmt.Sprintf("A spike: usage was flat at %s, and then reached the limit within %s", memsize.FormatSize(s.From), check.Duration(s.Over))
 	case report.ShapeLevel:
 		return fmt.Sprintf("%s: it stayed at the limit for %s before the kill", needs, check.Duration(s.Over))
 	case report.ShapeStartup:

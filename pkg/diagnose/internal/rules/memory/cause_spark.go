@@ -47,7 +47,7 @@ func sparkOverhead(u full) (cause, bool) {
 	why := cause{reason: reasonOffHeap, shortFix: "raise the memory overhead", confidence: report.Likely,
 		text:    fmt.Sprintf("Spark fixes the heap at %s, so off-heap memory most likely outgrew the overhead", memory),
 		because: []report.Evidence{u.Pod.PodField("metadata.labels["+sparkRoleLabel+"]", role, "Spark computes the limit as the heap plus an overhead")}}
-	summary := fmt.Sprintf("In the Spark application, set %sOverhead to twice the difference between the limit of %s and %s.", memory, memsize.Text(u.limit), memory)
+	summary := fmt.Sprintf("In the Spark application, set %sOverhead to twice the difference between the limit of %s and %s.", memory, memsize.FormatSize(u.limit), memory)
 	if heap, because := u.sparkHeap(role); heap > 0 && heap+memsize.Mi <= u.limit {
 		rest := (u.limit - heap) / memsize.Mi
 		summary = fmt.Sprintf("In the Spark application, set %sOverhead=%dm, twice the %dMi that the limit leaves beside the heap.", memory, 2*rest, rest)

@@ -79,9 +79,9 @@ func containerStartOOM(c *facts.Pod) []check.Finding {
 			f.Reason = reasonPodFull
 			f.Cap(report.Likely)
 		}
-		f.Headline = fmt.Sprintf("the pod already uses %s of memory before the container starts", memsize.PartOf(current, limit))
+		f.Headline = fmt.Sprintf("the pod already uses %s of memory before the container starts", memsize.FormatPartOf(current, limit))
 		held := min(float64(shmem)/float64(limit), 1)
-		f.Figures = []report.Figure{{Name: "tmpfs", Share: &held, Text: memsize.PartOf(shmem, limit) + " remains from the previous container"}}
+		f.Figures = []report.Figure{{Name: "tmpfs", Share: &held, Text: memsize.FormatPartOf(shmem, limit) + " remains from the previous container"}}
 		f.Because = append(f.Because, c.EndEvidence(k, "the runtime failed to start the container"),
 			c.FileEvidence(pod.File("memory.current"), "", fmt.Sprint(current), "current usage of the pod"),
 			c.FileEvidence(pod.File("memory.stat"), "shmem", fmt.Sprint(shmem), "tmpfs pages remain after the container that wrote them exits"))
@@ -204,7 +204,7 @@ func startLimitTooLow(c *facts.Pod, k facts.Container) check.Finding {
 	}
 	f.Reason, f.ShortFix = "MemoryLimitTooSmall", "raise limits.memory"
 	f.Headline = "limits.memory of " + limit + " is too low to start a container"
-	more, ok := memsize.Raise(c, k, false, memsize.Need{Limit: max(leastLimit, 2*memsize.Bytes(k.Resources.Limits)), Why: "the runtime needs a few MiB to start a container."})
+	more, ok := memsize.RaiseLimit(c, k, false, memsize.Need{Limit: max(leastLimit, 2*memsize.Bytes(k.Resources.Limits)), Why: "the runtime needs a few MiB to start a container."})
 	if !ok {
 		more.Summary = "Raise limits.memory. The runtime needs a few MiB to start a container."
 	}

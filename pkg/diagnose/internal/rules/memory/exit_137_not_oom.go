@@ -82,7 +82,7 @@ func exit137NotOOM(c *facts.Pod) []check.Finding {
 		}
 		f := check.NewFinding(report.Exit137NotOOM, confidence, c.Subject(k.Name), summary+".")
 		f.Harm = float64(endings(k))
-		f.Headline, f.Figures = cause.headline, append(exits.Figures(c, k, "killed", cause.after()), cause.figures...)
+		f.Headline, f.Figures = cause.headline, append(exits.TerminationFigures(c, k, "killed", cause.after()), cause.figures...)
 		f.Reason, f.Key, f.ShortFix = cause.reason, cause.key, cause.shortFix
 		if !found {
 			f.Reason = "UnknownSender"
@@ -95,7 +95,7 @@ func exit137NotOOM(c *facts.Pod) []check.Finding {
 		if t, _ := nodepressure.LastEviction(c); t.Done {
 			f.Severity, f.Headline = report.Info, "" // the finding of the eviction tells the cause and what helps
 		}
-		f.Remedies = []check.Remedy{fix.LastLog(c, k.Name, cause.fix)}
+		f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, cause.fix)}
 		f.Because = append(f.Because, c.EndEvidence(k, "137 = 128 + 9 is SIGKILL"))
 		f.Because = append(f.Because, cause.evidence...)
 		f.Because = append(f.Because, because...)
@@ -202,7 +202,7 @@ func whoKilled(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTermin
 			text:     "the postStart hook failed, the container ignored SIGTERM, and SIGKILL followed after the grace period",
 			evidence: []report.Evidence{hook.Evidence, graceEvidence}}, true
 	}
-	if s, ok := exits.RestartedForChange(c, k, end); ok {
+	if s, ok := exits.FindKubeletRestart(c, k, end); ok {
 		return sigkillCause{reason: s.Reason, shortFix: s.ShortFix, text: s.Headline, headline: s.Headline, fix: s.Fix, sure: s.Sure, evidence: []report.Evidence{s.Event}}, true
 	}
 	if p, failed := exits.FindProbeFailure(c, k, end); failed {

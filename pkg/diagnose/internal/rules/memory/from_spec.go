@@ -25,7 +25,7 @@ func limitsInSpec(c *facts.Pod) []check.Finding {
 		case k.Resources.Limits.Memory().IsZero():
 		case limit < minStartableLimit:
 			f := check.NewFinding(report.ContainerStartOOM, report.Likely, c.Subject(k.Name),
-				fmt.Sprintf("Container %s will not start: its memory limit of %s is below the %s that a runtime needs.", k.Name, k.Resources.Limits.Memory(), memsize.Text(minStartableLimit)))
+				fmt.Sprintf("Container %s will not start: its memory limit of %s is below the %s that a runtime needs.", k.Name, k.Resources.Limits.Memory(), memsize.FormatSize(minStartableLimit)))
 			if diagnosis.LimitTooSmall(c, k.Name, "OOM-killed", &f) {
 				out = append(out, f)
 			}
@@ -49,9 +49,9 @@ func heapInSpec(c *facts.Pod, k facts.Container, limit uint64) []check.Finding {
 		return nil
 	}
 	f := check.NewFinding(report.MemoryNearLimit, report.Likely, c.Subject(k.Name),
-		fmt.Sprintf("Container %s allows a heap of %s within a memory limit of %s. It is OOM-killed before the heap is full.", k.Name, memsize.Text(heap.Bytes), memsize.Text(limit)),
+		fmt.Sprintf("Container %s allows a heap of %s within a memory limit of %s. It is OOM-killed before the heap is full.", k.Name, memsize.FormatSize(heap.Bytes), memsize.FormatSize(limit)),
 		c.PodField(k.Field("spec")+".resources.limits.memory", k.Resources.Limits.Memory().String(), ""))
-	f.Title, f.Headline = "Heap too large", fmt.Sprintf("a heap of %s does not fit in the %s memory limit", memsize.Text(heap.Bytes), memsize.Text(limit))
+	f.Title, f.Headline = "Heap too large", fmt.Sprintf("a heap of %s does not fit in the %s memory limit", memsize.FormatSize(heap.Bytes), memsize.FormatSize(limit))
 	why.describe(&f)
 	return []check.Finding{f}
 }

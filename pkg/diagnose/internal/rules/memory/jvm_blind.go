@@ -115,7 +115,7 @@ func nodeMemory(c *facts.Pod) uint64 {
 // the limit rises too.
 func jvmIgnoresLimit(u full) (cause, bool) {
 	b, ok := findBlindJVM(u.Pod, u.Container, u.limit)
-	heap := u.HeapFor(u.limit)
+	heap := u.MaxHeapForLimit(u.limit)
 	if !ok || heap == 0 {
 		return cause{}, false
 	}
@@ -129,16 +129,16 @@ func jvmIgnoresLimit(u full) (cause, bool) {
 	upgrade := check.Instead(fmt.Sprintf("To let the heap follow the limit, use %s.", newer))
 	capped := memsize.SetHeap(u.Profile, profile.Heap{}, heap)
 	if raised := memsize.NextLimitOnNode(u.Pod, u.limit); !u.capLeads(0, heap) && !u.servedLong() {
-		larger := u.HeapFor(raised)
+		larger := u.MaxHeapForLimit(raised)
 		goal := "Raise limits.memory and cap the heap. Without a cap, the heap would fill any limit."
 		why.shortFix = "raise the limit, cap the heap"
-		why.remedies = []check.Remedy{memsize.SettingRemedy(u.Profile, memsize.SetHeap(u.Profile, profile.Heap{}, larger), goal, raised), capped.AsAlternative(memsize.StayAt(u.limit)), upgrade}
+		why.remedies = []check.Remedy{memsize.SettingRemedy(u.Profile, memsize.SetHeap(u.Profile, profile.Heap{}, larger), goal, raised), capped.AsAlternative(memsize.StayAtText(u.limit)), upgrade}
 		why.remedies[0].Guessed = true
 		u.warnOfCap(&why.remedies[0], larger)
 		u.warnOfCap(&why.remedies[1], heap)
 		return why, true
 	}
-	goal := fmt.Sprintf("Cap the heap at %s. It would fill a higher limit too.", memsize.Text(heap))
+	goal := fmt.Sprintf("Cap the heap at %s. It would fill a higher limit too.", memsize.FormatSize(heap))
 	why.remedies = []check.Remedy{memsize.SettingRemedy(u.Profile, capped, goal, 0), upgrade}
 	u.warnOfCap(&why.remedies[0], heap)
 	return why, true

@@ -19,7 +19,7 @@ type killIndex struct {
 	noVictimCgroup []kernlog.Kill
 }
 
-var killIndexOf = facts.OfNode(func(n *facts.Node) killIndex {
+var killIndexOf = facts.MemoizePerNode(func(n *facts.Node) killIndex {
 	index := killIndex{byPod: map[string][]int{}, byInvoker: map[string][]int{}}
 	log, _ := n.KernelLog()
 	for i, kill := range log.Kills {
@@ -49,7 +49,7 @@ func invoker(kill kernlog.Kill) (string, bool) {
 func (index killIndex) of(c *facts.Pod) []int {
 	positions := slices.Clone(index.byPod[c.UID])
 	for _, k := range c.Containers() {
-		if len(memcg.OwnLimits(k)) == 0 {
+		if len(memcg.ContainerLimits(k)) == 0 {
 			continue
 		}
 		for _, id := range k.IDs() {
@@ -61,7 +61,7 @@ func (index killIndex) of(c *facts.Pod) []int {
 }
 
 // podsByUID are the node's pods by the UID that names their cgroup.
-var podsByUID = facts.OfNode(func(n *facts.Node) map[string]*corev1.Pod {
+var podsByUID = facts.MemoizePerNode(func(n *facts.Node) map[string]*corev1.Pod {
 	pods := make(map[string]*corev1.Pod, len(n.Pods))
 	for i := range n.Pods {
 		pods[cgroup.PodUID(&n.Pods[i])] = &n.Pods[i]

@@ -114,9 +114,9 @@ func likelyOwner(n *facts.Node, kill kernlog.Kill) (owner, bool) {
 			case invoked && slices.Contains(k.IDs(), id):
 				return o, true
 			case s.scored == facts.No:
-			case killed && kill.Time.HasWall && check.Absolute(end.FinishedAt.Sub(kill.Time.Wall)) <= 2*time.Second:
+			case killed && kill.Time.HasWall && check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall)) <= 2*time.Second:
 				ended = append(ended, o)
-			case s.strong() && facts.Active(pod):
+			case s.strong() && facts.IsActivePod(pod):
 				runs = append(runs, o)
 			}
 		}

@@ -96,7 +96,7 @@ func swapWants(c *facts.Pod, container string) []cgroup.FileValues {
 	older.Minor = min(older.Minor, 37)
 	for _, s := range []cgroup.Settings{other, older} {
 		if earlier, err := cgroup.ContainerValues(c.Object, container, cgroup.Actuated, s); err == nil {
-			wants = facts.Merge(wants, earlier)
+			wants = facts.MergeFileValues(wants, earlier)
 		}
 	}
 	return wants

@@ -81,7 +81,7 @@ func memoryFilledBy(c *facts.Pod) []check.Finding {
 	return out
 }
 
-var fillsOf = facts.OfPod(findFills)
+var fillsOf = facts.MemoizePerPod(findFills)
 
 // findFills gives the moments worth explaining, the best first for each subject.
 func findFills(c *facts.Pod) []fill {
@@ -129,7 +129,7 @@ func addsUp(c *facts.Pod, f *fill, k facts.Container, kill podKill) bool {
 	if !kill.Truncated || f.limit > 0 && f.kernel > f.limit/2 {
 		return true
 	}
-	if own := memcg.OwnLimits(k); f.limit == 0 && len(own) > 0 && (kill.limit.Level == cgroup.Container || memcg.PodLimitMirrorsContainer(c, k)) && f.total <= own[0]+own[0]/10 {
+	if own := memcg.ContainerLimits(k); f.limit == 0 && len(own) > 0 && (kill.limit.Level == cgroup.Container || memcg.PodLimitMirrorsContainer(c, k)) && f.total <= own[0]+own[0]/10 {
 		f.limit = own[0]
 	}
 	return near(*f)
@@ -271,7 +271,7 @@ func fillFindings(c *facts.Pod, f fill) []check.Finding {
 			finding.Summary += text
 			finding.Because = append(finding.Because, because...)
 		}
-		finding.Because = check.Dedupe(append(finding.Because, f.usage.because...))
+		finding.Because = check.DedupeEvidence(append(finding.Because, f.usage.because...))
 		finding.Arithmetic = fmt.Sprintf("%d / (%d + %d + %d + %d) = %s", k.bytes, f.anon, f.shmem, f.file, f.kernel, check.Percent(share(k.bytes))) + f.usage.arithmetic
 		out = append(out, finding)
 	}

@@ -68,7 +68,7 @@ func memoryHealthy(c *facts.Pod) []check.Finding {
 		return nil
 	}
 	f := check.NewFinding(report.MemoryHealthy, report.Proven, c.Subject(""),
-		fmt.Sprintf("No OOM kills and no memory pressure at a limit: %s.", strings.Join(parts, "; ")), check.Dedupe(because)...)
+		fmt.Sprintf("No OOM kills and no memory pressure at a limit: %s.", strings.Join(parts, "; ")), check.DedupeEvidence(because)...)
 	describeSizing(c, &f)
 	if slices.ContainsFunc(memoryGroups(c), mostlyFull) {
 		f.Cap(report.Likely) // a sample of seconds cannot exclude a slow leak
@@ -81,7 +81,7 @@ func memoryHealthy(c *facts.Pod) []check.Finding {
 
 func mostlyFull(m memcg.Group) bool {
 	held, ok := m.Stat.Held()
-	return m.Limited() && m.StatErr == nil && ok && float64(held.Bytes) >= nearLimit*float64(m.Limit.Bytes)
+	return m.HasLimit() && m.StatErr == nil && ok && float64(held.Bytes) >= nearLimit*float64(m.Limit.Bytes)
 }
 
 // memoryTrouble says whether a warning of the pod's memory stands
@@ -97,7 +97,7 @@ func memoryTrouble(c *facts.Pod) bool {
 
 // podNearLimit judges the pod's own cgroup, which holds all its containers and what their earlier runs left behind.
 func podNearLimit(c *facts.Pod) facts.Answer {
-	m := inuse.MemoryOfGroup(c, memcg.ReadGroup(c, c.Groups.Pod, "the pod's cgroup", "", oomOf(c).Slice))
+	m := inuse.MemoryOfCgroup(c, memcg.ReadGroup(c, c.Groups.Pod, "the pod's cgroup", "", oomOf(c).Slice))
 	if limit, limited := c.MemoryLimit(); limited {
 		m.Limit = limit
 	}
@@ -139,7 +139,7 @@ func memoryWell(c *facts.Pod, name string, g cgroup.Group) (string, []report.Evi
 		return fmt.Sprintf("container %s uses %s and has no limit", name, check.BytesWithExact(current)), because, true
 	}
 	group := memcg.ReadGroup(c, g, "container "+name, name, memcg.Events{})
-	m := inuse.MemoryOfGroup(c, group)
+	m := inuse.MemoryOfCgroup(c, group)
 	held, text := current, "in use"
 	if h, _ := group.Stat.Held(); m.Basis == inuse.Unreclaimable && m.Held <= current {
 		held, text = m.Held, "unreclaimable"

@@ -18,7 +18,7 @@ func memoryHighHistoryOnly(c *facts.Pod) []check.Finding {
 	}
 	var out []check.Finding
 	for _, m := range memoryGroups(c) {
-		times, local, counted := m.Count("high")
+		times, local, counted := m.EventCount("high")
 		if ofContainers := m.IsPod(c) && !local; !counted || times == 0 || ofContainers {
 			continue // without memory.events.local the pod's count is that of its containers
 		}

@@ -181,7 +181,7 @@ func memoryHighDiffers(c *facts.Pod) []check.Finding {
 				f.Summary = fmt.Sprintf("memory.high of %s is %q, the value for %s, but the kubelet would now set %s. The container predates the current kubelet configuration.", m.Who, high, stale, diagnosis.Alternatives(want.Accept))
 				f.Remedies = []check.Remedy{fix.Restart(c, "Recreate the pod. A running container keeps the memory.high that it started with.")}
 			}
-			if times, local, ok := m.Count("high"); ok && times > 0 && !(m.IsPod(c) && !local) {
+			if times, local, ok := m.EventCount("high"); ok && times > 0 && !(m.IsPod(c) && !local) {
 				f.Summary = fmt.Sprintf("%s memory.high has throttled %s %s.", f.Summary, m.Who, check.Plural(times, "time"))
 				f.Because = append(f.Because, memoryCount(c, m, "high", "memory.high throttling events")...)
 			}

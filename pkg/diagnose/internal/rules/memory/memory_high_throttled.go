@@ -37,7 +37,7 @@ func highThrottled(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
 	if highErr == nil && high.Max {
 		return check.Finding{}, false
 	}
-	times, _, counted := m.Count("high")
+	times, _, counted := m.EventCount("high")
 	if counted && times == 0 || !counted && highErr != nil {
 		return check.Finding{}, false
 	}
@@ -66,10 +66,10 @@ func highThrottled(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
 		confidence = report.Possible
 	}
 	if highErr != nil && grown == 0 {
-		confidence = check.Weaker(confidence, report.Likely)
+		confidence = check.MinConfidence(confidence, report.Likely)
 	}
-	if hit, _, ok := m.Count("max"); ok && hit > 0 && m.Limited() && float64(m.Current) >= memcg.AtHigh*float64(m.Limit.Bytes) {
-		confidence = check.Weaker(confidence, report.Likely) // its limit is met as well
+	if hit, _, ok := m.EventCount("max"); ok && hit > 0 && m.HasLimit() && float64(m.Current) >= memcg.AtHigh*float64(m.Limit.Bytes) {
+		confidence = check.MinConfidence(confidence, report.Likely) // its limit is met as well
 	}
 	f := check.NewFinding(report.MemoryHighThrottled, confidence, c.Subject(m.Container), highSummary(m, high, highErr, times, grown, sampled, psi, psiKnown, left, leftKnown))
 	f.Because = memoryCount(c, m, "high", "memory.high throttling events")
@@ -95,7 +95,7 @@ func highThrottled(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
 	f.Headline = "throttled by memory reclaim"
 	if highErr == nil {
 		f.Headline = "throttled at memory.high of " + check.Bytes(high.Bytes)
-		if m.Limited() && high.Bytes < m.Limit.Bytes {
+		if m.HasLimit() && high.Bytes < m.Limit.Bytes {
 			f.Headline = fmt.Sprintf("throttled at memory.high of %s, below the %s limit", check.Bytes(high.Bytes), check.Bytes(m.Limit.Bytes))
 		}
 	}
@@ -127,7 +127,7 @@ func reclaimable(c *facts.Pod, m memcg.Group) (uint64, bool) {
 	if !ok {
 		return 0, false
 	}
-	swap, known := memcg.SwapRoom(c, m)
+	swap, known := memcg.AvailableSwap(c, m)
 	if !known {
 		return 0, false
 	}
@@ -158,7 +158,7 @@ func highSummary(m memcg.Group, high cgroup.Limit, highErr error, times, grown u
 			fmt.Fprintf(&b, ", of which %s is reclaimable", check.Bytes(left))
 		}
 	}
-	if m.Limited() && highErr == nil && high.Bytes < m.Limit.Bytes {
+	if m.HasLimit() && highErr == nil && high.Bytes < m.Limit.Bytes {
 		fmt.Fprintf(&b, "; usage cannot reach the %s limit, so no OOM kill restarts the workload", check.Bytes(m.Limit.Bytes))
 	}
 	return b.String() + "."

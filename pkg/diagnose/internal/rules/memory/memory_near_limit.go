@@ -35,7 +35,7 @@ func memoryNearLimit(c *facts.Pod) []check.Finding {
 			covered[g.Container], out = true, append(out, f)
 		}
 		// The pod's cgroup repeats what holds for its only container.
-		if !g.Limited() || oomKnown(c, g) || g.Container != "" && covered[g.Container] {
+		if !g.HasLimit() || oomKnown(c, g) || g.Container != "" && covered[g.Container] {
 			continue
 		}
 		_, throttled := highThrottled(c, g)
@@ -72,7 +72,7 @@ func nearLimitWithCause(c *facts.Pod, m inuse.Memory, container, who string) (ch
 
 // groupNearLimit adds what only a cgroup shows: its trend and its events.
 func groupNearLimit(c *facts.Pod, g memcg.Group) (check.Finding, bool) {
-	m := inuse.MemoryOfGroup(c, g)
+	m := inuse.MemoryOfCgroup(c, g)
 	if m.Basis == inuse.Usage && m.NearLimit() == facts.Unknown {
 		c.Gaps.AddError(c.FilePath(g.Group.File("memory.stat")), g.StatErr, "whether the memory usage of "+g.Who+" is harmless page cache", "")
 	}
@@ -84,11 +84,11 @@ func groupNearLimit(c *facts.Pod, g memcg.Group) (check.Finding, bool) {
 	if leftBehind := g.IsPod(c) && f.Reason == reasonVolumeFull; !leftBehind && flat(c, g.Container, m.Limit) {
 		return check.Finding{}, false
 	}
-	if _, known := memcg.SwapRoom(c, g); !known {
+	if _, known := memcg.AvailableSwap(c, g); !known {
 		c.Gaps.AddFailure(c.FilePath(g.Group.File("memory.swap.max")), report.FailureNotCollected, "", "whether part of the memory can be swapped out", "")
 	}
 	usage := usageOfGroup(c, g)
-	f.Because = check.Dedupe(slices.Concat(f.Because, memoryCount(c, g, "max", "times the limit was reached and reclaim succeeded"), memoryCount(c, g, "oom", "OOMs"), usage.because))
+	f.Because = check.DedupeEvidence(slices.Concat(f.Because, memoryCount(c, g, "max", "times the limit was reached and reclaim succeeded"), memoryCount(c, g, "oom", "OOMs"), usage.because))
 	f.Arithmetic += usage.arithmetic
 	return f, true
 }
@@ -97,8 +97,8 @@ func groupNearLimit(c *facts.Pod, g memcg.Group) (check.Finding, bool) {
 // was ending anyway.
 func oomWithoutKill(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
 	const often = 100
-	ooms, _, _ := m.Count("oom")
-	if kills, known := m.Events.SubtreeCount("oom_kill"); !m.Limited() || m.IsPod(c) || !known || kills > 0 || ooms < often {
+	ooms, _, _ := m.EventCount("oom")
+	if kills, known := m.Events.SubtreeCount("oom_kill"); !m.HasLimit() || m.IsPod(c) || !known || kills > 0 || ooms < often {
 		return check.Finding{}, false
 	}
 	headline := fmt.Sprintf("%s at the %s limit, with no OOM kill", check.Times(ooms), check.Bytes(m.Limit.Bytes))

@@ -33,13 +33,13 @@ func memoryReclaimThrash(c *facts.Pod) []check.Finding {
 }
 
 func thrash(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
-	if m.StatErr != nil || !m.Limited() {
+	if m.StatErr != nil || !m.HasLimit() {
 		return check.Finding{}, false
 	}
 	if _, throttled := highThrottled(c, m); throttled {
 		return check.Finding{}, false
 	}
-	met, local, ok := m.Count("max")
+	met, local, ok := m.EventCount("max")
 	if !ok || met == 0 || !local && m.IsPod(c) && m.Container == "" {
 		return check.Finding{}, false // or it was a container's limit
 	}
@@ -75,7 +75,7 @@ func thrash(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
 		}
 	default:
 		// One reading: the counters are a life's totals, only PSI is of now.
-		if ooms, _, ok := m.Count("oom"); !ok || ooms > 0 || !psiKnown || psi.most() < 0.05 ||
+		if ooms, _, ok := m.EventCount("oom"); !ok || ooms > 0 || !psiKnown || psi.most() < 0.05 ||
 			m.CurrentErr != nil || float64(m.Current) < memcg.NearLimitShare*float64(m.Limit.Bytes) || r.bytes < m.Limit.Bytes {
 			return check.Finding{}, false
 		}
@@ -127,16 +127,16 @@ func thrashCause(c *facts.Pod, m memcg.Group, r refaults) cause {
 	case mostlyFull(m):
 		// Such a program can thrash on its own code for minutes before the OOM kill. The causes are those of a kill.
 		if why = u.cause(); why.text == "" && why.reason == "" {
-			why.confidence, why.text = report.Likely, fmt.Sprintf("%s holds %s of anonymous memory, which leaves %s for its code and files. An OOM kill may follow", u.name(), memsize.Text(now.anon), memsize.Text(now.file))
+			why.confidence, why.text = report.Likely, fmt.Sprintf("%s holds %s of anonymous memory, which leaves %s for its code and files. An OOM kill may follow", u.name(), memsize.FormatSize(now.anon), memsize.FormatSize(now.file))
 		}
 	default:
 		why.reason, why.shortFix = reasonFilesInUse, "raise the memory limit"
-		why.text = fmt.Sprintf("The files in use need more than the %s of page cache that fits beside %s of anonymous memory", memsize.Text(now.file), memsize.Text(now.anon))
+		why.text = fmt.Sprintf("The files in use need more than the %s of page cache that fits beside %s of anonymous memory", memsize.FormatSize(now.file), memsize.FormatSize(now.anon))
 		if instead := u.settingInstead(); len(instead) > 0 && now.anon > now.file {
 			why.remedies = u.raise(u.more(), instead...)
 		}
 		if mapped := now.stat("file_mapped"); mapped > now.file/2 {
-			why.text += fmt.Sprintf("; %s of it is mapped", memsize.Text(mapped))
+			why.text += fmt.Sprintf("; %s of it is mapped", memsize.FormatSize(mapped))
 		}
 	}
 	return why
@@ -187,7 +187,7 @@ func thrashBetweenSamples(c *facts.Pod, m memcg.Group, r refaults) (check.Findin
 	}
 	worked, sampled := c.Node.Grown(m.Group, usedUsec)
 	faults, _ := m.Stat.Get("pgmajfault")
-	ooms, _, _ := m.Count("oom")
+	ooms, _, _ := m.EventCount("oom")
 	idle, atLimit := sampled && worked < c.WallUsec/100, m.CurrentErr == nil && float64(m.Current) >= memcg.NearLimitShare*float64(m.Limit.Bytes)
 	if !idle || !atLimit || ooms > 0 || !r.recur(m) || faults < r.lifetime/faultShare {
 		return check.Finding{}, false
@@ -208,7 +208,7 @@ func thrashBetweenSamples(c *facts.Pod, m memcg.Group, r refaults) (check.Findin
 // mayThrash reports a container without a finding for which thrashing is not excluded: it has reached its limit, and its refaults
 // are unknown, or recur and were not seen to be free.
 func mayThrash(c *facts.Pod, m memcg.Group) bool {
-	if reached, _, counted := m.Count("max"); !m.Limited() || counted && reached == 0 {
+	if reached, _, counted := m.EventCount("max"); !m.HasLimit() || counted && reached == 0 {
 		return false
 	}
 	r := refaultsOf(c, m)

@@ -36,7 +36,7 @@ func memoryGroups(c *facts.Pod) []memcg.Group {
 // countEvidence quotes an event with what was added to it in the sample.
 // memoryCount quotes an event with what the sample added to it.
 func memoryCount(c *facts.Pod, m memcg.Group, key, what string) []report.Evidence {
-	value, local, ok := m.Count(key)
+	value, local, ok := m.EventCount(key)
 	if !ok {
 		return nil
 	}
@@ -53,7 +53,7 @@ func memoryCount(c *facts.Pod, m memcg.Group, key, what string) []report.Evidenc
 
 // grownEvent is the growth of the counter that count reads.
 func grownEvent(c *facts.Pod, m memcg.Group, key string) (uint64, bool) {
-	_, local, ok := m.Count(key)
+	_, local, ok := m.EventCount(key)
 	if !ok {
 		return 0, false
 	}
@@ -162,8 +162,8 @@ func (s stall) most() float64 { return max(s.some, s.full) }
 func limitOfGroup(c *facts.Pod, m memcg.Group, need memsize.Need) (check.Remedy, bool) {
 	for _, k := range c.Containers() {
 		if k.Name == m.Container {
-			return memsize.Raise(c, k, false, need)
+			return memsize.RaiseLimit(c, k, false, need)
 		}
 	}
-	return memsize.Raise(c, facts.Container{}, true, need)
+	return memsize.RaiseLimit(c, facts.Container{}, true, need)
 }

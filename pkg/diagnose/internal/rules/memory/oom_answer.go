@@ -81,7 +81,7 @@ func killedAt(c *facts.Pod, v oomVerdict, limit string) string {
 		return "lost " + killsText(lostProcesses(c, k)) + " at " + limit
 	case n > 0:
 		text := fmt.Sprintf("hit %s %d times", limit, n)
-		if processes := oomOf(c).Slice.Killed(); processes != nil && *processes > n && len(oomVictims(c, oomOf(c))) == 1 { // each took several
+		if processes := oomOf(c).Slice.OOMKilledProcesses(); processes != nil && *processes > n && len(oomVictims(c, oomOf(c))) == 1 { // each took several
 			text += ", killing " + killsText(*processes)
 		}
 		return text
@@ -140,7 +140,7 @@ func metLimit(c *facts.Pod, v oomVerdict) uint64 {
 		if resizedSinceKill(c, v) {
 			return pendingFrom(v.container)
 		}
-		if own := memcg.OwnLimits(v.container); len(own) > 0 {
+		if own := memcg.ContainerLimits(v.container); len(own) > 0 {
 			return own[0]
 		}
 		fallthrough

@@ -17,7 +17,7 @@ import (
 
 // peak is the peak usage of the pod's cgroup, from the kubelet's metrics. Unlike a container's counters, it survives restarts.
 func peak(c *facts.Pod) (uint64, report.Evidence, bool) {
-	g, measured := inuse.Counters(c, "")
+	g, measured := inuse.CadvisorCounters(c, "")
 	peak, whole := kubeletstats.Whole(g.Peak)
 	return peak, report.Evidence{Source: facts.CadvisorSource, Field: kubeletstats.Peak, Value: fmt.Sprint(peak), Means: "peak memory usage of the pod's cgroup"}, measured && whole && peak > 0
 }
@@ -37,11 +37,11 @@ func peakAtLimit(c *facts.Pod) (report.Evidence, bool) {
 // or a limit that was raised in place, would look the same.
 func peakBelowLimit(c *facts.Pod, k facts.Container) (report.Figure, report.Evidence, bool) {
 	peak, e, ok := peak(c)
-	own := memcg.OwnLimits(k)
+	own := memcg.ContainerLimits(k)
 	if !ok || len(own) == 0 || float64(peak) >= nearLimit*float64(slices.Min(own)) {
 		return report.Figure{}, e, false
 	}
-	return report.Figure{Name: "peak", Text: memsize.PartOf(peak, slices.Min(own)) + ", so the container's limit is an unlikely cause"}, e, true
+	return report.Figure{Name: "peak", Text: memsize.FormatPartOf(peak, slices.Min(own)) + ", so the container's limit is an unlikely cause"}, e, true
 }
 
 // endedAtPeak reports whether a container exited by SIGKILL in a pod whose peak reached its limit, and nothing else explains it.
@@ -67,7 +67,7 @@ func limitFromPeak(c *facts.Pod, v *oomVerdict) bool {
 		return false
 	}
 	v.limit, v.confidence, v.why = limitPod, report.Likely, "peak usage equals the pod's limit"
-	if len(memcg.OwnLimits(v.container)) > 0 && c.Object.Spec.Resources == nil {
+	if len(memcg.ContainerLimits(v.container)) > 0 && c.Object.Spec.Resources == nil {
 		v.limit = limitContainer // the pod's is the sum of such limits
 	}
 	v.because = append(v.because, e)

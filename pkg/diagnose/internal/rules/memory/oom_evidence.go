@@ -36,7 +36,7 @@ type oomEvidence struct {
 	noVictimCgroup []kernlog.Kill
 }
 
-var oomOf = facts.OfPod(gatherOOM)
+var oomOf = facts.MemoizePerPod(gatherOOM)
 
 func gatherOOM(c *facts.Pod) oomEvidence {
 	e := oomEvidence{PodEvents: memcg.EventsOf(c), logErr: facts.ErrNoNode}

@@ -157,7 +157,7 @@ func fillFigure(c *facts.Pod, v oomVerdict) (report.Figure, bool) {
 		when = "now"
 	}
 	share := min(float64(largest)/float64(f.limit), 1)
-	return report.Figure{Name: "memory", Share: &share, Text: fmt.Sprintf("%s %s (%s)", memsize.PartOf(largest, f.limit), when, what)}, true
+	return report.Figure{Name: "memory", Share: &share, Text: fmt.Sprintf("%s %s (%s)", memsize.FormatPartOf(largest, f.limit), when, what)}, true
 }
 
 // killTimes lists the times of the kills, or only the last one if there are too many or some have no time.

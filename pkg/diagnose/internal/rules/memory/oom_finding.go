@@ -278,7 +278,7 @@ func countEvidence(c *facts.Pod, e oomEvidence, k facts.Container) []report.Evid
 	if scope, ok := e.Scopes[k.Name]; ok {
 		out = append(out, eventsEvidence(c.Node, scope, true, "container "+k.Name, "oom", "oom_kill")...)
 	}
-	return check.Dedupe(out)
+	return check.DedupeEvidence(out)
 }
 
 // killArithmetic takes the double count of group kills apart.
@@ -288,7 +288,7 @@ func killArithmetic(e oomEvidence) string {
 	if !ok || !okG || groups == 0 || groups > kills {
 		return ""
 	}
-	if least := memcg.LeastKilled(kills, groups); least > kills-groups {
+	if least := memcg.MinOOMVictims(kills, groups); least > kills-groups {
 		return fmt.Sprintf("oom_kill %d, oom_group_kill %d: at least %s (one per group kill; the kernel counts the first victim twice only if it is still alive when its cgroup is killed)", kills, groups, check.Plural(least, "process"))
 	}
 	return fmt.Sprintf("oom_kill %d − oom_group_kill %d = %s (the kernel counts the first victim of a group kill twice)", kills, groups, check.Plural(kills-groups, "process"))
@@ -331,7 +331,7 @@ func limitFirst(c *facts.Pod, v oomVerdict) []check.Remedy {
 	if beyondNode(c, v.container) {
 		return []check.Remedy{{Summary: fmt.Sprintf("Reduce memory usage or use a larger node. limits.memory of %s exceeds this node's memory.", v.container.Resources.Limits.Memory())}}
 	}
-	if _, limited := c.MemoryLimit(); limited || v.container.Name == "" || len(memcg.OwnLimits(v.container)) > 0 {
+	if _, limited := c.MemoryLimit(); limited || v.container.Name == "" || len(memcg.ContainerLimits(v.container)) > 0 {
 		return nil
 	}
 	return []check.Remedy{{

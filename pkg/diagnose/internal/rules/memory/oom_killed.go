@@ -224,7 +224,7 @@ func limitOfKill(c *facts.Pod, kill podKill, k facts.Container) (oomLimit, strin
 		return limitNUMA, "restricted to NUMA " + nodesText(kill.Nodemask) + " (memory policy)"
 	}
 	if kill.OOMMemcg == "" {
-		if kill.Constraint == kernlog.ConstraintMemcg && len(memcg.OwnLimits(k)) > 0 {
+		if kill.Constraint == kernlog.ConstraintMemcg && len(memcg.ContainerLimits(k)) > 0 {
 			return limitContainer, "the kernel reports a cgroup limit, and the container's limit is the closest"
 		}
 		if kill.Global || kill.Constraint == kernlog.ConstraintNone {
@@ -263,14 +263,14 @@ func nodesText(list string) string {
 
 // beyondNode says whether the container's own limit is more than its node has, so that it can never be met.
 func beyondNode(c *facts.Pod, k facts.Container) bool {
-	own := memcg.OwnLimits(k)
+	own := memcg.ContainerLimits(k)
 	return len(own) > 0 && c.Node.Object != nil && !c.Node.Object.Status.Capacity.Memory().IsZero() && slices.Min(own) > uint64(c.Node.Object.Status.Capacity.Memory().Value())
 }
 
 // hasNoLimit says whether nothing in the pod's spec limits the container's memory.
 func hasNoLimit(c *facts.Pod, k facts.Container) bool {
 	limit, limited := c.MemoryLimit()
-	return k.Name != "" && len(memcg.OwnLimits(k)) == 0 && (!limited || limit == 0)
+	return k.Name != "" && len(memcg.ContainerLimits(k)) == 0 && (!limited || limit == 0)
 }
 
 // boundByPodLimit reports whether the container's only memory limit is a pod-level one that fits on its node.
@@ -325,7 +325,7 @@ func limitFromCounters(c *facts.Pod, e oomEvidence, v *oomVerdict) {
 	case !hasTree && !hasLocal && ended != nil && len(systemOOMNear(c, ended.FinishedAt.Time)) > 0:
 		limitFromSystemOOM(c, v)
 	case !hasTree && !hasLocal && (limitFromBareKill(c, e, v) || limitFromPeak(c, v) || limitFromOthers(c, v)):
-	case !hasTree && !hasLocal && ended != nil && ended.Reason == facts.ReasonOOMKilled && len(memcg.OwnLimits(k)) > 0 && !beyondNode(c, k) && !e.covers(ended):
+	case !hasTree && !hasLocal && ended != nil && ended.Reason == facts.ReasonOOMKilled && len(memcg.ContainerLimits(k)) > 0 && !beyondNode(c, k) && !e.covers(ended):
 		// The limits above it are the sum of such limits, or all that pods may have.
 		v.limit, v.confidence, v.why = limitContainer, report.Likely, "the runtime reported an OOM kill, and the container's limit is the first that applies"
 	case !hasTree && !hasLocal && ended != nil && ended.Reason == facts.ReasonOOMKilled && boundByPodLimit(c, k) && !e.covers(ended):

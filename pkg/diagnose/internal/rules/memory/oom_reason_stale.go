@@ -51,7 +51,7 @@ func oomReasonStale(c *facts.Pod) []check.Finding {
 			f.Headline = fmt.Sprintf("hit its memory limit; despite OOMKilled, it exited by itself with code %d", end.ExitCode)
 			f.Because = append(f.Because, eventsEvidence(c.Node, oomOf(c).Slice, false, "the pod's cgroup", "oom", "oom_kill")...)
 		}
-		f.Remedies = []check.Remedy{fix.LastLog(c, k.Name, fmt.Sprintf("Check the log for why the main process exited with code %d. %s.", end.ExitCode, perhaps))}
+		f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, fmt.Sprintf("Check the log for why the main process exited with code %d. %s.", end.ExitCode, perhaps))}
 		out = append(out, f)
 	}
 	return out
@@ -62,7 +62,7 @@ func (e oomEvidence) killAtEnd(end *corev1.ContainerStateTerminated) (podKill, b
 	const near = 10 * time.Second
 	id := cgroup.ContainerID(end.ContainerID)
 	for _, k := range slices.Backward(e.kills) {
-		if id != "" && k.id == id && k.Time.HasWall && check.Absolute(end.FinishedAt.Sub(k.Time.Wall)) <= near {
+		if id != "" && k.id == id && k.Time.HasWall && check.AbsDuration(end.FinishedAt.Sub(k.Time.Wall)) <= near {
 			return k, true
 		}
 	}
@@ -84,6 +84,6 @@ func staleByTime(c *facts.Pod, k facts.Container) (check.Finding, bool) {
 	f.Arithmetic = fmt.Sprintf("%s − %s = %s", check.UTC(end.FinishedAt.Time), check.UTC(last.Time.Wall), end.FinishedAt.Sub(last.Time.Wall).Round(time.Second))
 	f.Reason = "EarlierKill"
 	f.Headline = fmt.Sprintf("exited %s after its last OOM kill, for another reason", check.Duration(end.FinishedAt.Sub(last.Time.Wall)))
-	f.Remedies = []check.Remedy{fix.LastLog(c, k.Name, "Check whether a probe, a pod deletion or an eviction stopped the container. The earlier OOM kill is unrelated.")}
+	f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, "Check whether a probe, a pod deletion or an eviction stopped the container. The earlier OOM kill is unrelated.")}
 	return f, true
 }

@@ -44,7 +44,7 @@ func replacedAfterKill(c *facts.Pod) []check.Finding {
 			at = append(at, kill.Time.Wall)
 		}
 		f.Figures = []report.Figure{report.FigureKilled.Row(fmt.Sprintf("%s, in %s", c.Clocks(at), check.Plural(len(kills), "earlier pod")))}
-		if more, ok := memsize.Raise(c, k, false, memsize.Need{}); ok {
+		if more, ok := memsize.RaiseLimit(c, k, false, memsize.Need{}); ok {
 			f.Remedies = []check.Remedy{more}
 		}
 		return []check.Finding{f}
@@ -56,7 +56,7 @@ func replacedAfterKill(c *facts.Pod) []check.Finding {
 // It is empty unless the latest came just before the pod was created.
 func killsOfPredecessors(c *facts.Pod, k facts.Container) []podKill {
 	const soon, skew = 2 * time.Minute, 5 * time.Second
-	created, own := c.Object.CreationTimestamp.Time, memcg.OwnLimits(k)
+	created, own := c.Object.CreationTimestamp.Time, memcg.ContainerLimits(k)
 	if len(own) == 0 || !k.Running() {
 		return nil
 	}

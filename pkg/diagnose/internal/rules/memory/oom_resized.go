@@ -13,7 +13,7 @@ import (
 
 // pendingFrom is the limit that is still in force while a resize to a higher one is pending, else 0.
 func pendingFrom(k facts.Container) uint64 {
-	if own := memcg.OwnLimits(k); len(own) > 1 && own[1] < own[0] {
+	if own := memcg.ContainerLimits(k); len(own) > 1 && own[1] < own[0] {
 		return own[1]
 	}
 	return 0
@@ -21,7 +21,7 @@ func pendingFrom(k facts.Container) uint64 {
 
 // resizedSinceKill reports whether the limit in the pod's spec was not yet in force at the last kill, which then says nothing about it.
 func resizedSinceKill(c *facts.Pod, v oomVerdict) bool {
-	k, own := v.container, memcg.OwnLimits(v.container)
+	k, own := v.container, memcg.ContainerLimits(v.container)
 	if v.limit != limitContainer || len(own) == 0 {
 		return false
 	}
@@ -41,8 +41,8 @@ func resizedSinceKill(c *facts.Pod, v oomVerdict) bool {
 func describeResized(c *facts.Pod, v oomVerdict, f *check.Finding) {
 	limit := v.container.Resources.Limits.Memory()
 	if pendingFrom(v.container) > 0 && fix.ResizeInfeasible(c) {
-		why := fmt.Sprintf("the resize to %s is infeasible, and demand above %s is unknown.", limit, memsize.Text(pendingFrom(v.container)))
-		if more, ok := memsize.Raise(c, v.container, false, memsize.Need{Why: why}); ok {
+		why := fmt.Sprintf("the resize to %s is infeasible, and demand above %s is unknown.", limit, memsize.FormatSize(pendingFrom(v.container)))
+		if more, ok := memsize.RaiseLimit(c, v.container, false, memsize.Need{Why: why}); ok {
 			f.Remedies = []check.Remedy{more}
 			return
 		}

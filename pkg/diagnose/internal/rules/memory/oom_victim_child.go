@@ -124,9 +124,9 @@ func victimByCounter(c *facts.Pod, k facts.Container) (check.Finding, bool) {
 		counted)
 	f.Harm = float64(kills)
 	f.Headline = killsText(kills) + " OOM-killed; the container is still running"
-	if own := memcg.OwnLimits(k); len(own) > 0 {
+	if own := memcg.ContainerLimits(k); len(own) > 0 {
 		f.Headline = fmt.Sprintf("still running, but lost %s, most likely at its %s memory limit", killsText(kills), asWritten(c, k, own[0]))
-		if more, ok := memsize.Raise(c, k, false, memsize.Need{}); ok {
+		if more, ok := memsize.RaiseLimit(c, k, false, memsize.Need{}); ok {
 			f.Remedies = []check.Remedy{more}
 		}
 	}

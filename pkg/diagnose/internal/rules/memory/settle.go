@@ -107,7 +107,7 @@ func reserved(p *profile.Profile, limit, peak uint64) (uint64, bool) {
 	if name == program.Redis { // the next snapshot may double it
 		return max(floor, memsize.RoundUp(2*peak)), true
 	}
-	s, sized := p.Memory()
+	s, sized := p.MemorySizing()
 	if hasPool := sized && s.Fills && s.Role != program.HeapMax; hasPool && floor == 0 { // a pool of unknown size may not be full yet
 		return 0, false
 	}
@@ -121,7 +121,7 @@ func (s sizing) describe(c *facts.Pod, f *check.Finding) {
 	share := min(float64(s.peak.Bytes)/float64(s.limit), 1)
 	running := max(c.Snap.Manifest().CapturedAt.Sub(k.Status.State.Running.StartedAt.Time), 0)
 	uptime := check.Duration(running)
-	text := fmt.Sprintf("%s of limits.memory: %s", memsize.Text(s.peak.Bytes), k.Resources.Limits.Memory())
+	text := fmt.Sprintf("%s of limits.memory: %s", memsize.FormatSize(s.peak.Bytes), k.Resources.Limits.Memory())
 	if len(c.Containers()) > 1 {
 		text += " in " + k.Name
 	}
@@ -129,7 +129,7 @@ func (s sizing) describe(c *facts.Pod, f *check.Finding) {
 		text += ", plus page cache"
 	}
 	f.Figures = append(f.Figures, report.Figure{Name: "peak", Share: &share, Text: text})
-	f.Because = check.Dedupe(append(f.Because, s.peak.Because...))
+	f.Because = check.DedupeEvidence(append(f.Because, s.peak.Because...))
 	if s.enough == 0 {
 		return
 	}
@@ -138,7 +138,7 @@ func (s sizing) describe(c *facts.Pod, f *check.Finding) {
 		f.Figures = append(f.Figures, report.Figure{Name: "sizing", Text: fmt.Sprintf("a limit of %s is enough, if the last %s included peak load", enough, uptime)})
 	}
 	r := settleOn(c, k, s.peak.Bytes, s.enough)
-	f.Remedies = []check.Remedy{memsize.Warn(r, "The peak covers only %s of uptime, so wait until the workload has seen its highest load.", uptime)}
+	f.Remedies = []check.Remedy{memsize.WithSideEffect(r, "The peak covers only %s of uptime, so wait until the workload has seen its highest load.", uptime)}
 }
 
 // describeSizing does so for the container whose limit can be lowered most, or else the fullest.

@@ -24,7 +24,7 @@ func Settle(c *facts.Pod, demands []watch.Demand) []check.Remedy {
 	}
 	var all []saving
 	for _, d := range demands {
-		p := profile.Named(c, d.Container)
+		p := profile.ForContainerName(c, d.Container)
 		k, files, counted, settled := p.Container, d.Cache, true, d.Over == 0
 		limit := memsize.Bytes(k.Resources.Limits)
 		if s, ok := sizingOf(c, k); ok {
@@ -56,7 +56,7 @@ func settleWatched(c *facts.Pod, k facts.Container, d watch.Demand, enough uint6
 		r.Warn(report.CautionPrecondition, "The peak is that of one run: other input, or a heap that follows the limit, may need more.")
 		return r
 	}
-	return memsize.Warn(r, "The peak covers only a watch of %s, so wait until the workload has seen its highest load.", check.Duration(d.Over))
+	return memsize.WithSideEffect(r, "The peak covers only a watch of %s, so wait until the workload has seen its highest load.", check.Duration(d.Over))
 }
 
 // holds is the limit for a peak and for the files in use. A limit below those files thrashes instead of killing, so they count
@@ -71,9 +71,9 @@ func holds(peak, files, floor uint64, settled bool) uint64 {
 
 // settleOn lowers a limit, and raises the request to the peak.
 func settleOn(c *facts.Pod, k facts.Container, peak, enough uint64) check.Remedy {
-	want := memsize.Resources(k.Resources, enough)
+	want := memsize.ResourcesForLimit(k.Resources, enough)
 	if request := memsize.RoundUp(peak); want.Requests == nil && memsize.Bytes(k.Resources.Requests) < request {
 		want.Requests = corev1.ResourceList{corev1.ResourceMemory: *memsize.Quantity(request)}
 	}
-	return fix.Change(c, k.Name, fmt.Sprintf("Lower limits.memory to %s, which holds the measured peak of %s with headroom.", memsize.Quantity(enough), memsize.Text(peak)), want.Requests, want.Limits)
+	return fix.Change(c, k.Name, fmt.Sprintf("Lower limits.memory to %s, which holds the measured peak of %s with headroom.", memsize.Quantity(enough), memsize.FormatSize(peak)), want.Requests, want.Limits)
 }

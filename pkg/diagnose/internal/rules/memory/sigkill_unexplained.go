@@ -23,7 +23,7 @@ func unexplained(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerm
 		"Container %s was terminated by SIGKILL (exit code 137) at %s, and the available data does not show the sender. Possible causes: an OOM kill that the runtime missed, a stop or failed probe whose event has expired, or a user or process on the node.",
 		k.Name, check.UTC(end.FinishedAt.Time)), c.EndEvidence(k, "137 = 128 + 9 is SIGKILL; the runtime did not report an OOM kill"))
 	f.Reason, f.Harm = "UnknownSender", float64(endings(k))
-	f.Headline, f.Figures = "SIGKILL (exit code 137) from an unknown sender", exits.Figures(c, k, "killed", "")
+	f.Headline, f.Figures = "SIGKILL (exit code 137) from an unknown sender", exits.TerminationFigures(c, k, "killed", "")
 	f.Remedies = catchNextOOM(c)
 	f.Remedies[0].Summary = "Collect a bundle soon after the next kill. The kernel log records OOM kills, and probe and stop events last for an hour."
 	if _, err := c.KernelLog(); err != nil {
@@ -54,7 +54,7 @@ func unexplained(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerm
 		f.Because = append(f.Because, short)
 		f.Figures = append(f.Figures, report.Figure{Name: "node", Text: short.Means})
 		f.Remedies[0].Summary += " If the node ran out of memory, raise requests.memory."
-	} else if more, ok := memsize.Raise(c, k, false, memsize.Need{}); ok {
+	} else if more, ok := memsize.RaiseLimit(c, k, false, memsize.Need{}); ok {
 		f.Remedies[0].Summary += " If it was the container's limit, raise limits.memory."
 		f.Remedies = append(f.Remedies, more)
 	}
@@ -83,7 +83,7 @@ func nodeShort(c *facts.Pod, end *corev1.ContainerStateTerminated) (report.Evide
 	if err != nil || !known || free >= mem["MemTotal"]/20 {
 		return report.Evidence{}, false
 	}
-	return c.FileEvidence("proc/meminfo", "MemAvailable", fmt.Sprintf("%d kB", free>>10), memsize.PartOf(free, mem["MemTotal"])+" is available now"), true
+	return c.FileEvidence("proc/meminfo", "MemAvailable", fmt.Sprintf("%d kB", free>>10), memsize.FormatPartOf(free, mem["MemTotal"])+" is available now"), true
 }
 
 // maybeStopped reports whether the kubelet can have sent the signal: for a probe, or as the pod was stopped.

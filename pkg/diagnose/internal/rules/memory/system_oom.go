@@ -38,7 +38,7 @@ func overreportsSystemOOM(n *facts.Node) bool {
 func limitFromSystemOOM(c *facts.Pod, v *oomVerdict) {
 	v.limit, v.confidence, v.why = limitNode, report.Likely, "the kubelet reported an OOM kill outside any cgroup limit at that time"
 	means := "an OOM kill outside any cgroup limit, within seconds of the exit"
-	if overreportsSystemOOM(c.Node) && len(memcg.OwnLimits(v.container)) > 0 && !beyondNode(c, v.container) {
+	if overreportsSystemOOM(c.Node) && len(memcg.ContainerLimits(v.container)) > 0 && !beyondNode(c, v.container) {
 		v.limit, v.why = limitContainer, "the kubelet reported an OOM kill at that time, and the container's limit is the first that applies"
 		means = "an OOM kill within seconds of the exit; this kubelet version also reports kills at limits as SystemOOM"
 	}

@@ -71,7 +71,7 @@ func oomdKills(c *facts.Pod) []oomdKill {
 		}
 		if k.Killer == kernlog.UnitOOM && holdsNode(c, k.Cgroup) || standsBelow(c, k.Cgroup) {
 			for _, one := range c.Containers() {
-				if end := one.End(); end != nil && end.ExitCode == exits.SIGKILL && end.Reason != facts.ReasonOOMKilled && k.Time.HasWall && check.Absolute(end.FinishedAt.Sub(k.Time.Wall)) <= oomdSlack {
+				if end := one.End(); end != nil && end.ExitCode == exits.SIGKILL && end.Reason != facts.ReasonOOMKilled && k.Time.HasWall && check.AbsDuration(end.FinishedAt.Sub(k.Time.Wall)) <= oomdSlack {
 					out = append(out, oomdKill{UserKill: k, container: one.Name})
 				}
 			}
@@ -114,7 +114,7 @@ func endedWith(c *facts.Pod, kill facts.UserKill) (string, bool) {
 	for _, k := range c.Containers() {
 		end := k.End()
 		if end == nil || !kill.Time.HasWall || end.ExitCode != 137 && end.ExitCode != 143 || end.Reason == facts.ReasonOOMKilled ||
-			check.Absolute(end.FinishedAt.Sub(kill.Time.Wall)) > oomdSlack {
+			check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall)) > oomdSlack {
 			continue
 		}
 		if _, explained := whoKilled(c, k, end); !explained {
@@ -227,11 +227,11 @@ func userKillCause(killer kernlog.Killer, cause string) string {
 // oomdEnded says whether an exit is the one of the kill.
 func oomdEnded(end *corev1.ContainerStateTerminated, kill oomdKill) bool {
 	if kill.Killer == kernlog.EarlyOOM {
-		return kill.container != "" && check.Absolute(end.FinishedAt.Sub(kill.Time.Wall)) <= oomdSlack
+		return kill.container != "" && check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall)) <= oomdSlack
 	}
 	return end.ExitCode == 137 && (strings.Contains(kill.Cgroup, cgroup.ContainerID(end.ContainerID)) ||
 		!kill.Time.HasWall && cgroup.ParsePath(kill.Cgroup).Level == cgroup.Pod ||
-		kill.Time.HasWall && check.Absolute(end.FinishedAt.Sub(kill.Time.Wall)) <= oomdSlack)
+		kill.Time.HasWall && check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall)) <= oomdSlack)
 }
 
 // killedByOOMD says whether an exit was systemd-oomd's doing.
@@ -250,7 +250,7 @@ func killedByOOMD(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTer
 func containersWithoutLimit(c *facts.Pod) []string {
 	var names []string
 	for _, k := range c.Containers() {
-		if len(memcg.OwnLimits(k)) == 0 {
+		if len(memcg.ContainerLimits(k)) == 0 {
 			names = append(names, k.Name)
 		}
 	}

@@ -27,10 +27,10 @@ func (n *Node) noNetwork(f *check.Finding) {
 	for i := range pods {
 		p := &pods[i]
 		system = system || p.Namespace == metav1.NamespaceSystem
-		if !facts.IsNetworkPlugin(p) || !facts.Active(p) {
+		if !facts.IsNetworkPlugin(p) || !facts.IsActivePod(p) {
 			continue
 		}
-		trouble := facts.PodTrouble(p)
+		trouble := facts.DescribePodProblem(p)
 		moreRelevant := here == nil || (why == "" && trouble != "")
 		switch {
 		case p.Spec.NodeName == n.Name && moreRelevant:

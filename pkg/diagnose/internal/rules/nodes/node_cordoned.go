@@ -197,7 +197,7 @@ func (n *Node) ownPods() []string {
 	var out []string
 	for i := range n.Pods {
 		p := &n.Pods[i]
-		if facts.Active(p) && !facts.IsStatic(p) && !slices.ContainsFunc(p.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == "DaemonSet" }) {
+		if facts.IsActivePod(p) && !facts.IsStatic(p) && !slices.ContainsFunc(p.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == "DaemonSet" }) {
 			out = append(out, p.Namespace+"/"+p.Name)
 		}
 	}

@@ -34,15 +34,15 @@ func nodeHealthy(n *facts.Node, findings []check.Finding) []check.Finding {
 	var checked []string
 	var because []report.Evidence
 	if state, err := n.CPUState(); err == nil {
-		if what := managers.Of(n).CheckpointChecked("CPU", n.Config.CPUManagerPolicy == "static", state.Checksums); what != "" {
+		if what := managers.Of(n).DescribeCheckpointCheck("CPU", n.Config.CPUManagerPolicy == "static", state.Checksums); what != "" {
 			checked = append(checked, what)
-			because = append(because, n.FileEvidence(facts.CPUStatePath, "policyName", state.PolicyName, managers.Verified(state.Checksums)))
+			because = append(because, n.FileEvidence(facts.CPUStatePath, "policyName", state.PolicyName, managers.ChecksumStatusText(state.Checksums)))
 		}
 	}
 	if state, err := n.MemoryState(); err == nil {
-		if what := managers.Of(n).CheckpointChecked("Memory", n.Config.MemoryManagerPolicy == "Static", state.Checksums); what != "" {
+		if what := managers.Of(n).DescribeCheckpointCheck("Memory", n.Config.MemoryManagerPolicy == "Static", state.Checksums); what != "" {
 			checked = append(checked, what)
-			because = append(because, n.FileEvidence(facts.MemoryStatePath, "policyName", state.PolicyName, managers.Verified(state.Checksums)))
+			because = append(because, n.FileEvidence(facts.MemoryStatePath, "policyName", state.PolicyName, managers.ChecksumStatusText(state.Checksums)))
 		}
 	}
 	settingsKnown := n.Object != nil && n.ConfigErr == nil
@@ -53,10 +53,10 @@ func nodeHealthy(n *facts.Node, findings []check.Finding) []check.Finding {
 		}
 	}
 	arithmetic := ""
-	if said, quoted, sums := managers.Of(n).StartChecked(); len(said) > 0 {
+	if said, quoted, sums := managers.Of(n).PassedStartChecks(); len(said) > 0 {
 		checked, because, arithmetic = append(checked, said...), append(because, quoted...), sums
 	}
-	if ps := nodepressure.Thresholds(n); len(ps) > 0 {
+	if ps := nodepressure.CompareWithThresholds(n); len(ps) > 0 {
 		checked = append(checked, "the eviction signals")
 		because = append(because, n.ConfigEvidence(ps[0].Threshold.Field, ps[0].Threshold.Text, ps[0].Text()))
 	}
@@ -71,7 +71,7 @@ func nodeHealthy(n *facts.Node, findings []check.Finding) []check.Finding {
 	}
 	f := check.NewFinding(report.NodeHealthy, report.Proven, n.Subject(), fmt.Sprintf("No fault found in %s.", check.Join(checked)), because...)
 	f.Headline, f.Arithmetic = "the checks found no fault", arithmetic
-	if active := len(slices.DeleteFunc(slices.Clone(n.Pods), func(p corev1.Pod) bool { return !facts.Active(&p) })); n.PodsErr == nil && len(n.Pods) > 0 {
+	if active := len(slices.DeleteFunc(slices.Clone(n.Pods), func(p corev1.Pod) bool { return !facts.IsActivePod(&p) })); n.PodsErr == nil && len(n.Pods) > 0 {
 		f.Headline = check.Plural(active, "pod") + ", and " + f.Headline
 	}
 	if missing := notChecked(n); len(missing) > 0 {
@@ -138,7 +138,7 @@ func notChecked(n *facts.Node) (missing []string) {
 		missing = append(missing, "pods")
 	}
 	for i := range n.Pods {
-		if facts.Active(&n.Pods[i]) && slices.ContainsFunc(managers.PodClaims(n, &n.Pods[i]), func(c managers.Claim) bool { return !c.Read && !c.Missing }) {
+		if facts.IsActivePod(&n.Pods[i]) && slices.ContainsFunc(managers.PodClaims(n, &n.Pods[i]), func(c managers.Claim) bool { return !c.Read && !c.Missing }) {
 			return append(missing, "ResourceClaims")
 		}
 	}

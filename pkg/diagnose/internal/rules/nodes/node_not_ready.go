@@ -127,7 +127,7 @@ func (n *Node) startFailed(e logEntry) check.Finding {
 	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(e.words))}
 	f.Because = append(f.Because, n.ReadyEvidence()...)
 	if strings.Contains(e.words, "memorymanager") {
-		f.Because = append(f.Because, managers.Of(n.Node).MachineStateDiffers()...)
+		f.Because = append(f.Because, managers.Of(n.Node).MemoryCheckpointMismatches()...)
 	}
 	f.Remedies = remedies
 	if fault := n.Fault(facts.NoCgroupV2); fault != "" && cause.Reason == "RootfsInfoUnavailable" {

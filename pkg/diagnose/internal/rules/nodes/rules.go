@@ -16,7 +16,7 @@ type Node struct {
 	log func() kubeletLog
 }
 
-var nodeOf = facts.OfNode(newNode)
+var nodeOf = facts.MemoizePerNode(newNode)
 
 // newNode reads nothing before it is asked.
 func newNode(n *facts.Node) *Node {

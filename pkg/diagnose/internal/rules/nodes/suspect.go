@@ -32,10 +32,10 @@ func (n *Node) suspects(silent time.Time) []suspect {
 		pod := &n.Pods[i]
 		owner := metav1.GetControllerOfNoCopy(pod)
 		nodeOwned := owner != nil && (owner.Kind == "DaemonSet" || owner.Kind == "Node")
-		if !facts.Active(pod) || nodeOwned {
+		if !facts.IsActivePod(pod) || nodeOwned {
 			continue
 		}
-		c := facts.NewUnreadPod(n.Node, pod)
+		c := facts.NewPodWithoutCgroups(n.Node, pod)
 		if _, limited := c.MemoryLimit(); limited {
 			continue
 		}

@@ -109,7 +109,7 @@ func withStrip(history, others []report.Figure) []report.Figure {
 
 // FindingsOfGone returns the findings of a deleted pod from its history, for one container or with "" for all.
 func (c *Pod) FindingsOfGone(container string) []check.Finding {
-	findings := check.OfContainer(check.Apply(PodRules, c), container)
+	findings := check.FilterByContainer(check.Apply(PodRules, c), container)
 	if len(findings) == 0 {
 		findings = c.Quiet()
 	}

@@ -117,7 +117,7 @@ func (c *Pod) raise(container string, podLevel bool, reached float64, need memsi
 	if r, ok := c.raised(container, corev1.ResourceMemory, reached); ok && !podLevel {
 		return r, true
 	}
-	return memsize.Raise(c.Pod, containers[i], podLevel, need)
+	return memsize.RaiseLimit(c.Pod, containers[i], podLevel, need)
 }
 
 // basis describes the data behind a proposed limit: the time covered, the number of pods and their usage.

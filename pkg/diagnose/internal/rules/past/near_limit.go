@@ -31,7 +31,7 @@ func nearMemoryLimit(c *Pod) []check.Finding {
 		if last.NearLimit() != facts.Yes {
 			f.Severity, f.Past = report.Info, true
 		}
-		if r, ok := c.raise(k.Name, false, float64(peak.Limit), memsize.Headroom(peak.Limit)); ok {
+		if r, ok := c.raise(k.Name, false, float64(peak.Limit), memsize.HeadroomNeed(peak.Limit)); ok {
 			f.Remedies = []check.Remedy{r}
 		}
 		out = append(out, f)

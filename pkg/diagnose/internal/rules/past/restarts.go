@@ -57,7 +57,7 @@ func nonOOMRestarts(c *Pod) []check.Finding {
 		if last.limit != noLimitReached && last.ExitCode != 0 && anonFullOrUnknown {
 			f.Figures = append(f.Figures, report.Figure{Name: "memory", Text: fmt.Sprintf("was at the limit of %s, so it may have been OOM-killed", check.Bytes(uint64(last.size)))})
 		}
-		f.Remedies = []check.Remedy{fix.LastLog(c.Pod, container, "Read the log of the previous container.")}
+		f.Remedies = []check.Remedy{fix.ShowLastLog(c.Pod, container, "Read the log of the previous container.")}
 		out = append(out, f)
 	}
 	return out

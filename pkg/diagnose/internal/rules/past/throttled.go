@@ -117,7 +117,7 @@ func (c *Pod) throttledBy(cgroup, subject string) (check.Finding, bool) {
 		limit = "the pod's limit"
 	}
 	if m.Limited() {
-		limit += " of " + check.Cores(m.Limit())
+		limit += " of " + check.Cores(m.LimitCPUs())
 	}
 	f.State, f.Headline = "was throttled", fmt.Sprintf("throttled for %s %s by %s", check.Duration(s.lasted), c.since(), limit)
 	f.Summary += fmt.Sprintf(" The peak was at %s. Throttling lasted %s %s, in %s of the periods.", c.clock(s.worst.Until), check.Duration(s.lasted), c.since(), check.Percent(rounded(s.all.Ratio())))
@@ -137,7 +137,7 @@ func (c *Pod) throttledBy(cgroup, subject string) (check.Finding, bool) {
 	}
 	// The alternatives depend on the threads and the limit of now, so they are left to the finding about now.
 	f.Remedies = slices.Clip(f.Remedies[:min(1, len(f.Remedies))])
-	if r, ok := c.raised(subject, corev1.ResourceCPU, m.Limit()); ok && m.Limited() {
+	if r, ok := c.raised(subject, corev1.ResourceCPU, m.LimitCPUs()); ok && m.Limited() {
 		f.Remedies = []check.Remedy{r}
 	}
 	return f, true
@@ -163,8 +163,8 @@ func (c *Pod) measure(group, subject string, step prometheus.Share) cputime.Meas
 		used = growths[i].By
 		because = append(because, report.Evidence{Source: source(prometheus.CPUSeconds), Field: "usage", Value: fmt.Sprintf("+%.1f", used), Means: "seconds of CPU used then"})
 	}
-	counters := cputime.Counters(math.Round(step.Whole), math.Round(min(step.Part, step.Whole)), math.NaN(), used)
-	m := cputime.FromCounters(cputime.HistoryPeak, counters, step.Until.Sub(step.From), cputime.QuotaFor(c.Pod, limit), because...)
+	counters := cputime.CountersFromCadvisor(math.Round(step.Whole), math.Round(min(step.Part, step.Whole)), math.NaN(), used)
+	m := cputime.NewMeasurement(cputime.HistoryPeak, counters, step.Until.Sub(step.From), cputime.QuotaFor(c.Pod, limit), because...)
 	m.Container.Name = subject
 	if i := slices.IndexFunc(c.Containers(), func(k facts.Container) bool { return k.Name == subject }); i >= 0 {
 		m.Container.Container = c.Containers()[i]

@@ -202,7 +202,7 @@ func pidsFinding(c *facts.Pod, chain []pidsLevel, v pidsVerdict) check.Finding {
 			f.Because = append(f.Because, c.FileEvidence(other.Group.File("pids.max"), "", other.Max.String(), other.who))
 		}
 	}
-	f.Because = check.Dedupe(append(f.Because, because...))
+	f.Because = check.DedupeEvidence(append(f.Because, because...))
 	if !v.sure && v.refused && !v.local {
 		c.Gaps.AddFailure(c.FilePath(l.Group.File("pids.peak")), report.FailureNotCollected, "", "which of several PID limits was reached", "the debug pod")
 	}

@@ -24,7 +24,7 @@ func podCPUSetDrift(c *podView) []check.Finding {
 	var out []check.Finding
 	claimed := map[string]bool{}
 	for _, k := range c.Containers() {
-		if claim, ok := managers.CPUClaimOf(c.Pod, k); ok && facts.Active(c.Object) {
+		if claim, ok := managers.CPUClaimOf(c.Pod, k); ok && facts.IsActivePod(c.Object) {
 			out, claimed[k.Name] = append(out, c.claimDrift(k, claim)...), true
 		}
 	}
@@ -50,7 +50,7 @@ func (c *podView) checkpointDrift() []check.Finding {
 		return c.cpusetSizeDiffers()
 	}
 	state, ok := c.CPUCheckpoint()
-	if !ok || state.PolicyName != "static" || !facts.Active(c.Object) {
+	if !ok || state.PolicyName != "static" || !facts.IsActivePod(c.Object) {
 		return nil
 	}
 	var out []check.Finding
@@ -137,7 +137,7 @@ func nodeCPUSetDrift(n *nodeView) []check.Finding {
 
 // cpusetSizeDiffers needs no checkpoint: under the static policy, a container that qualifies for exclusive CPUs has as many as it requests.
 func (c *podView) cpusetSizeDiffers() []check.Finding {
-	if c.ConfigErr != nil || c.Config.CPUManagerPolicy != "static" || !facts.Active(c.Object) || !c.recordIsLater() {
+	if c.ConfigErr != nil || c.Config.CPUManagerPolicy != "static" || !facts.IsActivePod(c.Object) || !c.recordIsLater() {
 		return nil
 	}
 	var out []check.Finding

@@ -24,7 +24,7 @@ func init() {
 func deviceNUMAMismatch(c *podView) []check.Finding {
 	if c.Object.Status.Phase == corev1.PodRunning {
 		managers.UnreadAllocations(c.Pod) // for its gaps
-		c.managers.NotePositionGaps(c.managers.DevicesOf(c.Object, ""))
+		c.managers.RecordDeviceNUMAGaps(c.managers.DevicesOf(c.Object, ""))
 	}
 	topo, err := c.Topology()
 	if err != nil {
@@ -40,16 +40,16 @@ func deviceNUMAMismatch(c *podView) []check.Finding {
 		var names []string
 		f := check.NewFinding(report.DeviceNUMAMismatch, k.Confidence, c.Subject(k.Name), "", k.Because...)
 		for _, d := range far {
-			names = append(names, fmt.Sprintf("%s %s on %s %s", check.Clip(d.Resource), check.Clip(d.ID), check.Noun(len(d.Nodes), "node"), facts.IDList(d.Nodes)))
-			f.Because = append(f.Because, d.Because())
+			names = append(names, fmt.Sprintf("%s %s on %s %s", check.Clip(d.Resource), check.Clip(d.ID), check.Noun(len(d.Nodes), "node"), facts.FormatIDList(d.Nodes)))
+			f.Because = append(f.Because, d.Evidence())
 		}
 		for _, n := range numaNodesWith(topo, k.CPUs) {
 			f.Because = append(f.Because, c.managers.TopologyEvidence(topo, n, n.CPUs.Intersection(k.CPUs)))
 		}
 		f.Summary = fmt.Sprintf("The %s %s of container %s %s on NUMA %s %s, but it uses the %s %s, so device traffic crosses NUMA nodes.",
-			check.Noun(k.CPUs.Size(), "CPU"), k.CPUs, k.Name, check.Verb(k.CPUs.Size(), "is", "are"), check.Noun(len(nodes), "node"), facts.IDList(nodes), check.Noun(len(far), "device"), check.Join(names))
+			check.Noun(k.CPUs.Size(), "CPU"), k.CPUs, k.Name, check.Verb(k.CPUs.Size(), "is", "are"), check.Noun(len(nodes), "node"), facts.FormatIDList(nodes), check.Noun(len(far), "device"), check.Join(names))
 		f.Key, f.Harm = check.Clip(far[0].Resource), float64(len(far))
-		f.Headline = fmt.Sprintf("CPUs on NUMA %s, %s on NUMA %s", facts.IDList(nodes), check.Clip(far[0].Resource), facts.IDList(far[0].Nodes))
+		f.Headline = fmt.Sprintf("CPUs on NUMA %s, %s on NUMA %s", facts.FormatIDList(nodes), check.Clip(far[0].Resource), facts.FormatIDList(far[0].Nodes))
 		if c.ConfigErr == nil {
 			f.Because = append(f.Because, c.ConfigEvidence("topologyManagerPolicy", c.Config.TopologyManagerPolicy, "how strictly the kubelet enforces NUMA alignment"))
 			f.Remedies = c.onePlaceRemedies()

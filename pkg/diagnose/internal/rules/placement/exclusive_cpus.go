@@ -21,7 +21,7 @@ func init() { podRule(exclusiveCPUs, report.ExclusiveCPUs) }
 // exclusiveCPUs says which CPUs a container owns by the CPU Manager's
 // checkpoint, how they lie on the machine, and where its memory is booked.
 func exclusiveCPUs(c *podView) []check.Finding {
-	if !facts.Active(c.Object) {
+	if !facts.IsActivePod(c.Object) {
 		return nil
 	}
 	var out []check.Finding
@@ -45,8 +45,8 @@ func exclusiveCPUs(c *podView) []check.Finding {
 				if i > 0 {
 					summary += ","
 				}
-				summary += fmt.Sprintf(" %s (%s %s)", facts.IDList(b.NUMANodes), check.Bytes(b.Size), b.Type)
-				f.Because = append(f.Because, c.FileEvidence(facts.MemoryStatePath, "entries["+c.UID+"]["+k.Name+"] "+b.Type, fmt.Sprint(b.Size), "bytes on NUMA node "+facts.IDList(b.NUMANodes)))
+				summary += fmt.Sprintf(" %s (%s %s)", facts.FormatIDList(b.NUMANodes), check.Bytes(b.Size), b.Type)
+				f.Because = append(f.Because, c.FileEvidence(facts.MemoryStatePath, "entries["+c.UID+"]["+k.Name+"] "+b.Type, fmt.Sprint(b.Size), "bytes on NUMA node "+facts.FormatIDList(b.NUMANodes)))
 			}
 		}
 		f.Because = append(f.Because, managers.PodResourcesEvidence(c.Pod, k.Name, set)...)
@@ -141,5 +141,5 @@ func (c *podView) layout(topo *topology.Topology, set cpuset.Set) (string, []rep
 			whole++
 		}
 	}
-	return fmt.Sprintf(" on NUMA %s %s, %d of %s whole", check.Noun(len(nodes), "node"), facts.IDList(nodes), whole, check.Plural(touched, "core")), because
+	return fmt.Sprintf(" on NUMA %s %s, %d of %s whole", check.Noun(len(nodes), "node"), facts.FormatIDList(nodes), whole, check.Plural(touched, "core")), because
 }

@@ -20,13 +20,13 @@ func init() {
 // with the pod (policy_static.go, updateCPUsToReuse). A pod that was refused is
 // told of the other pods' too.
 func podInitHolds(c *podView) []check.Finding {
-	if !facts.Active(c.Object) {
+	if !facts.IsActivePod(c.Object) {
 		if refusedByManagers(c) {
 			return nodeInitHolds(c.host)
 		}
 		return nil
 	}
-	h, ok := managers.InitHoldOf(c.Pod)
+	h, ok := managers.InitContainerCPUsOf(c.Pod)
 	if !ok {
 		return nil
 	}
@@ -44,7 +44,7 @@ func podInitHolds(c *podView) []check.Finding {
 func nodeInitHolds(n *nodeView) []check.Finding {
 	var out []check.Finding
 	for i := range n.Pods {
-		if facts.Active(&n.Pods[i]) {
+		if facts.IsActivePod(&n.Pods[i]) {
 			out = append(out, podInitHolds(n.pod(&n.Pods[i]))...)
 		}
 	}

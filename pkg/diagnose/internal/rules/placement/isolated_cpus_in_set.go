@@ -16,7 +16,7 @@ func init() { podRule(isolatedCPUsInSet, report.IsolatedCPUsInSet) }
 // they started. The kubelet does not look at isolcpus.
 func isolatedCPUsInSet(c *podView) []check.Finding {
 	isolatedCPUs, source, known := c.managers.IsolatedCPUs()
-	if !known || !facts.Active(c.Object) {
+	if !known || !facts.IsActivePod(c.Object) {
 		return nil
 	}
 	state, ok := c.CPUCheckpoint()

@@ -63,13 +63,13 @@ func recreate(n *managers.Node, pod *facts.Pod) (*facts.Pod, *report.Check) {
 		return nil, nodefix.NotChecked("CheckpointMustBeDeleted", "The kubelet starts with this edit only on a drained node without its checkpoint, so the placement is not predicted.")
 	}
 	m, err := n.ReplayInput()
-	if unread := err != nil || n.PodsErr != nil; unread || len(n.UnknownDevices(pod.Object)) > 0 || !m.Budget.Spend(m.Config) {
+	if unread := err != nil || n.PodsErr != nil; unread || len(n.ResourcesWithUnlocatedDevices(pod.Object)) > 0 || !m.Budget.TrySpend(m.Config) {
 		return nil, nodefix.NotChecked(nodefix.ReplayUnavailable, "The pod's admission could not be replayed with this edit.")
 	}
 	var result node.Result
-	started, err := m.Without(pod.UID).Start()
+	started, err := m.WithoutPod(pod.UID).Start()
 	if err == nil {
-		result, err = started.Admit(n.NewPodDevices(managers.KubeletPod(pod.Object)), nil)
+		result, err = started.Admit(n.WithCurrentDeviceHints(managers.KubeletPod(pod.Object)), nil)
 	}
 	switch {
 	case err != nil:
@@ -77,5 +77,5 @@ func recreate(n *managers.Node, pod *facts.Pod) (*facts.Pod, *report.Check) {
 	case !result.Admit:
 		return nil, wouldBeRejected(result.Reason)
 	}
-	return n.AfterAdmitting(pod.Object, started.CPU.State, started.Memory.State), nil
+	return n.PodAfterAdmission(pod.Object, started.CPU.State, started.Memory.State), nil
 }

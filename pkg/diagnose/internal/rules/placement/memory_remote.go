@@ -80,14 +80,14 @@ func memoryRemote(c *podView) []check.Finding {
 		share := float64(remote) / float64(total)
 		f := check.NewFinding(report.MemoryRemote, k.Confidence, c.Subject(k.Name), fmt.Sprintf(
 			"%s of the anonymous memory of container %s (%s of %s) is on other NUMA nodes than its %s %s (%s %s).",
-			check.Percent(share), k.Name, check.Bytes(remote), check.Bytes(total), check.Noun(k.CPUs.Size(), "CPU"), k.CPUs, check.Noun(len(near), "node"), facts.IDList(near)), k.Because...)
+			check.Percent(share), k.Name, check.Bytes(remote), check.Bytes(total), check.Noun(k.CPUs.Size(), "CPU"), k.CPUs, check.Noun(len(near), "node"), facts.FormatIDList(near)), k.Because...)
 		f.Because = append(f.Because, c.FileEvidence(g.File("memory.numa_stat"), "anon", check.Join(parts), "bytes on each NUMA node"))
 		if mems, err := g.CPUSetMemsEffective(); err == nil {
 			f.Because = append(f.Because, c.FileEvidence(g.File("cpuset.mems.effective"), "", mems.String(), "the NUMA nodes that the container can allocate memory from"))
 		}
 		f.Reason, f.Harm = "PagesRemote", float64(remote)
 		f.Headline = fmt.Sprintf("%s of the container's memory is on remote NUMA nodes", check.Percent(share))
-		f.Figures = []report.Figure{{Name: "remote", Share: &share, Text: fmt.Sprintf("%s of %s; the CPUs are on NUMA %s", check.Bytes(remote), check.Bytes(total), facts.IDList(near))}}
+		f.Figures = []report.Figure{{Name: "remote", Share: &share, Text: fmt.Sprintf("%s of %s; the CPUs are on NUMA %s", check.Bytes(remote), check.Bytes(total), facts.FormatIDList(near))}}
 		f.Arithmetic = fmt.Sprintf("%d / %d = %s (thresholds: %s and %s)", remote, total, check.Percent(share), check.Percent(remoteShare), check.Bytes(remoteBytes))
 		f.Remedies = c.nearMemoryRemedies()
 		out = append(out, f)
@@ -110,12 +110,12 @@ func (c *podView) memoryBoundElsewhere(topo *topology.Topology, k managers.Pinne
 	}
 	f := check.NewFinding(report.MemoryRemote, k.Confidence, c.Subject(k.Name), fmt.Sprintf(
 		"The memory of container %s is allocated on NUMA %s %s and restricted to %s, but its %s %s %s on NUMA %s %s, where it cannot allocate memory.",
-		k.Name, check.Noun(len(nodes), "node"), facts.IDList(nodes), check.Verb(len(nodes), "it", "them"), check.Noun(k.CPUs.Size(), "CPU"), k.CPUs, check.Verb(k.CPUs.Size(), "is", "are"), check.Noun(len(near), "node"), facts.IDList(near)), k.Because...)
+		k.Name, check.Noun(len(nodes), "node"), facts.FormatIDList(nodes), check.Verb(len(nodes), "it", "them"), check.Noun(k.CPUs.Size(), "CPU"), k.CPUs, check.Verb(k.CPUs.Size(), "is", "are"), check.Noun(len(near), "node"), facts.FormatIDList(near)), k.Because...)
 	f.Reason = "BoundToRemoteNode"
-	f.Headline = fmt.Sprintf("CPUs on NUMA %s, memory restricted to NUMA %s", facts.IDList(near), facts.IDList(nodes))
+	f.Headline = fmt.Sprintf("CPUs on NUMA %s, memory restricted to NUMA %s", facts.FormatIDList(near), facts.FormatIDList(nodes))
 	for _, b := range blocks {
 		f.Harm += float64(b.Size)
-		f.Because = append(f.Because, c.FileEvidence(facts.MemoryStatePath, "entries["+c.UID+"]["+k.Name+"] "+b.Type, fmt.Sprint(b.Size), "bytes on NUMA node "+facts.IDList(b.NUMANodes)))
+		f.Because = append(f.Because, c.FileEvidence(facts.MemoryStatePath, "entries["+c.UID+"]["+k.Name+"] "+b.Type, fmt.Sprint(b.Size), "bytes on NUMA node "+facts.FormatIDList(b.NUMANodes)))
 	}
 	for _, n := range numaNodesWith(topo, k.CPUs) {
 		f.Because = append(f.Because, c.managers.TopologyEvidence(topo, n, n.CPUs.Intersection(k.CPUs)))
@@ -162,8 +162,8 @@ func (c *podView) memoryBookedBeyond(k managers.Pinned, near []int) (check.Findi
 		}
 		far += b.Size - room
 		sums = append(sums, fmt.Sprintf("%s: %s − %s = %s", b.Type, check.Bytes(b.Size), check.Bytes(room), check.Bytes(b.Size-room)))
-		because = append(because, c.FileEvidence(facts.MemoryStatePath, "entries["+c.UID+"]["+k.Name+"] "+b.Type, fmt.Sprint(b.Size), "bytes on NUMA nodes "+facts.IDList(b.NUMANodes)),
-			c.FileEvidence(facts.MemoryStatePath, "machineState "+b.Type+" total", fmt.Sprint(room), "total bytes on NUMA "+check.Noun(len(near), "node")+" "+facts.IDList(near)))
+		because = append(because, c.FileEvidence(facts.MemoryStatePath, "entries["+c.UID+"]["+k.Name+"] "+b.Type, fmt.Sprint(b.Size), "bytes on NUMA nodes "+facts.FormatIDList(b.NUMANodes)),
+			c.FileEvidence(facts.MemoryStatePath, "machineState "+b.Type+" total", fmt.Sprint(room), "total bytes on NUMA "+check.Noun(len(near), "node")+" "+facts.FormatIDList(near)))
 	}
 	if far < remoteBytes || float64(far) < remoteShare*float64(booked) {
 		return check.Finding{}, false
@@ -171,7 +171,7 @@ func (c *podView) memoryBookedBeyond(k managers.Pinned, near []int) (check.Findi
 	share := float64(far) / float64(booked)
 	f := check.NewFinding(report.MemoryRemote, report.Likely, c.Subject(k.Name), fmt.Sprintf(
 		"Container %s has %s allocated, more than the capacity of NUMA %s %s, where its %s %s %s. At full usage at least %s (%s) is remote.",
-		k.Name, check.Bytes(booked), check.Noun(len(near), "node"), facts.IDList(near), check.Noun(k.CPUs.Size(), "CPU"), k.CPUs, check.Verb(k.CPUs.Size(), "is", "are"), check.Bytes(far), check.Percent(share)), k.Because...)
+		k.Name, check.Bytes(booked), check.Noun(len(near), "node"), facts.FormatIDList(near), check.Noun(k.CPUs.Size(), "CPU"), k.CPUs, check.Verb(k.CPUs.Size(), "is", "are"), check.Bytes(far), check.Percent(share)), k.Because...)
 	f.Reason = "AssignedAcrossNUMANodes"
 	f.Headline = fmt.Sprintf("%s of memory allocated, but only %s is local to the CPUs", check.Bytes(booked), check.Bytes(booked-far))
 	f.Figures = []report.Figure{{Name: "remote", Share: &share, Text: fmt.Sprintf("at least %s at full usage", check.Bytes(far))}}

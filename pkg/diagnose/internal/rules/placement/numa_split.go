@@ -50,9 +50,9 @@ func numaSplit(c *podView) []check.Finding {
 			parts = append(parts, fmt.Sprintf("%s on node %d", here, n.ID))
 			f.Because = append(f.Because, c.managers.TopologyEvidence(topo, n, here))
 		}
-		f.Summary = fmt.Sprintf("The %d CPUs of container %s span NUMA nodes %s: %s%s.", k.CPUs.Size(), k.Name, facts.IDList(nodeIDs(nodes)), check.Join(parts), c.farthest(topo, nodes, &f))
+		f.Summary = fmt.Sprintf("The %d CPUs of container %s span NUMA nodes %s: %s%s.", k.CPUs.Size(), k.Name, facts.FormatIDList(nodeIDs(nodes)), check.Join(parts), c.farthest(topo, nodes, &f))
 		f.Summary += c.whySplit(topo, k, &f)
-		f.Headline = fmt.Sprintf("the %d exclusive CPUs span NUMA nodes %s", k.CPUs.Size(), facts.IDList(nodeIDs(nodes)))
+		f.Headline = fmt.Sprintf("the %d exclusive CPUs span NUMA nodes %s", k.CPUs.Size(), facts.FormatIDList(nodeIDs(nodes)))
 		if managers.CheckpointUnread(c.Node) {
 			f.Figures = append([]report.Figure{{Name: "cpuset", Text: check.Join(parts[:min(len(parts), mostFigures)])}}, f.Figures...)
 		} else if rows := c.managers.CPUMap().Figures(nodes); len(rows) < mostFigures {
@@ -126,7 +126,7 @@ func (c *podView) whySplit(topo *topology.Topology, k managers.Pinned, f *check.
 	f.Remedies = c.onePlaceRemedies()
 	why := "one NUMA node is large enough, but " + c.policyLetsThrough()
 	if on := c.deviceNodes(k); len(on) > 0 && policy == "best-effort" {
-		why = "the devices are on NUMA nodes " + facts.IDList(on)
+		why = "the devices are on NUMA nodes " + facts.FormatIDList(on)
 		if len(on) == 1 {
 			device := check.Clip(c.farDevices(k, nil)[0].Resource)
 			why = fmt.Sprintf("device %s is on NUMA %d, so policy %s takes that node's free CPUs first and the rest elsewhere", device, on[0], policy)
@@ -145,7 +145,7 @@ func (c *podView) pulledByDevice(topo *topology.Topology, k managers.Pinned, dev
 	}
 	cpus, near, far := c.managers.CPUMap(), 0, 0
 	for _, n := range topo.NUMANodes {
-		if available := cpus.Free(n) + n.CPUs.Intersection(k.CPUs).Size(); n.ID == on {
+		if available := cpus.FreeCPUCount(n) + n.CPUs.Intersection(k.CPUs).Size(); n.ID == on {
 			near = available
 		} else {
 			far = max(far, available)
@@ -205,12 +205,12 @@ func numaAligned(c *podView) []check.Finding {
 		f.Summary = fmt.Sprintf("%s (%s) %s on NUMA node %d.", what, k.CPUs, check.Verb(k.CPUs.Size(), "is", "are"), nodes[0].ID)
 		if len(blocks) > 0 {
 			for _, b := range blocks {
-				f.Because = append(f.Because, c.FileEvidence(facts.MemoryStatePath, "entries["+c.UID+"]["+k.Name+"] "+b.Type, fmt.Sprint(b.Size), "bytes on NUMA node "+facts.IDList(b.NUMANodes)))
+				f.Because = append(f.Because, c.FileEvidence(facts.MemoryStatePath, "entries["+c.UID+"]["+k.Name+"] "+b.Type, fmt.Sprint(b.Size), "bytes on NUMA node "+facts.FormatIDList(b.NUMANodes)))
 			}
 			f.Summary = fmt.Sprintf("%s (%s) and its allocated memory are on NUMA node %d.", what, k.CPUs, nodes[0].ID)
 		}
 		for _, d := range c.farDevices(k, nil) {
-			f.Because = append(f.Because, d.Because())
+			f.Because = append(f.Because, d.Evidence())
 		}
 		if count := len(c.farDevices(k, nil)); count > 0 {
 			f.Summary += fmt.Sprintf(" So %s %s.", check.Verb(count, "is its", "are its"), check.Noun(count, "device"))

@@ -28,11 +28,11 @@ func (c *podView) claimDrift(k facts.Container, claim managers.CPUClaim) []check
 		return nil
 	}
 	o, read := managers.ReadCPUSet(c.Pod, k)
-	f := check.NewFinding(report.CPUSetDrift, report.Proven, c.Subject(k.Name), "", claim.Because())
+	f := check.NewFinding(report.CPUSetDrift, report.Proven, c.Subject(k.Name), "", claim.AllocationEvidence())
 	f.Key = claim.Name
-	promised := fmt.Sprintf("ResourceClaim %s has %s", check.Truncate(claim.Name, 63), claim.Because().Value)
+	promised := fmt.Sprintf("ResourceClaim %s has %s", check.Truncate(claim.Name, 63), claim.AllocationEvidence().Value)
 	if read {
-		f.Because = append(f.Because, o.Because())
+		f.Because = append(f.Because, o.Evidence())
 		f.Summary = fmt.Sprintf("Container %s runs on CPUs %s, and %s.", k.Name, o.CPUs, promised)
 		f.Figures = []report.Figure{{Name: "cpuset", Text: o.CPUs.String() + ", but " + promised}}
 	}
@@ -84,7 +84,7 @@ func (c *podView) checkDriver() check.Remedy {
 
 // neighborsOn describes the containers that run on a claim's CPUs without using the claim.
 func (c *podView) neighborsOn(f *check.Finding, o managers.Observed, claim managers.CPUClaim) bool {
-	sharing, _ := o.Neighbors()
+	sharing, _ := o.OverlappingContainers()
 	sharing = slices.DeleteFunc(sharing, func(other managers.Observed) bool {
 		same, ok := managers.CPUClaimOf(other.Pod, other.Container)
 		return ok && same.Namespace == claim.Namespace && same.Name == claim.Name
@@ -99,7 +99,7 @@ func (c *podView) neighborsOn(f *check.Finding, o managers.Observed, claim manag
 	neighbor := fmt.Sprintf("%s/%s, container %s, has CPUs %s", first.Pod.Object.Namespace, first.Pod.Object.Name, first.Name, first.CPUs)
 	f.Summary += fmt.Sprintf(" They are not exclusive: %s.", neighbor)
 	f.Figures = []report.Figure{{Name: "claim", Text: fmt.Sprintf("%s has CPUs %s", claim.Name, o.CPUs)}, {Name: "neighbor", Text: neighbor}}
-	f.Because, f.Remedies = append(f.Because, first.Because()), []check.Remedy{c.checkDriver()}
+	f.Because, f.Remedies = append(f.Because, first.Evidence()), []check.Remedy{c.checkDriver()}
 	return true
 }
 
@@ -128,9 +128,9 @@ func (c *podView) sharedUnderOther(k facts.Container, static bool) (findings []c
 	other := managers.OtherAllocatorOn(c.Node)
 	f := check.NewFinding(report.SharedPolicyNone, report.Likely, c.Subject(k.Name), "")
 	f.Reason = "OtherAllocator"
-	if o, by, confined := managers.Confined(c.Pod, k); confined {
+	if o, by, confined := managers.RestrictedByOtherAllocator(c.Pod, k); confined {
 		f.Summary = fmt.Sprintf("Container %s runs on CPUs %s, set by %s. The kubelet's CPU Manager policy is none.", k.Name, o.CPUs, by)
-		f.Headline, f.Because = check.Headline(fmt.Sprintf("runs on CPUs %s, set by %s", o.CPUs, by)), []report.Evidence{o.Because()}
+		f.Headline, f.Because = check.Headline(fmt.Sprintf("runs on CPUs %s, set by %s", o.CPUs, by)), []report.Evidence{o.Evidence()}
 		return []check.Finding{f}, true
 	}
 	if !other.Runs {

@@ -26,9 +26,9 @@ func nodeReplayed(n *nodeView) []check.Finding {
 			return []check.Finding{f}
 		}
 		f := check.NewFinding(report.EvidenceMissing, report.Proven, n.Subject(), fmt.Sprintf(
-			"The node's placement cannot be verified by replay: %s.", check.Clip(facts.Briefly(err))))
+			"The node's placement cannot be verified by replay: %s.", check.Clip(facts.ShortReadError(err))))
 		f.Reason, f.Headline = "ReplayUnavailable", "not enough data to show the CPU assignments"
-		if f.Figures = n.managers.HoldersFigures(); len(f.Figures) > 0 {
+		if f.Figures = n.managers.ExclusiveCPUOwnerFigures(); len(f.Figures) > 0 {
 			f.State, f.Headline = "placed", "these pods have exclusive CPUs; all other pods share the rest"
 			f.Figures = append(f.Figures, report.Figure{Name: "unknown", Text: "their cores and NUMA nodes, and why the kubelet chose them"})
 			f.Because = []report.Evidence{n.FileEvidence(facts.CPUStatePath, "entries", f.Figures[0].Text, "the CPU assignments")}
@@ -131,7 +131,7 @@ func (n *nodeView) placementEvidence(holders []history.Step) []report.Evidence {
 		n.ConfigEvidence("memoryManagerPolicy", n.Config.MemoryManagerPolicy, "the policy that assigns memory"),
 	}
 	if state, ok := n.CPUCheckpoint(); ok {
-		out = append(out, n.FileEvidence(facts.CPUStatePath, "policyName", state.PolicyName, managers.Verified(state.Checksums)))
+		out = append(out, n.FileEvidence(facts.CPUStatePath, "policyName", state.PolicyName, managers.ChecksumStatusText(state.Checksums)))
 		if state.PolicyName == "static" {
 			out = append(out, n.FileEvidence(facts.CPUStatePath, "defaultCpuSet", state.Default.String(), "the shared pool, as replayed"))
 		}

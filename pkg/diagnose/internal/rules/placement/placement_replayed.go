@@ -24,7 +24,7 @@ func init() {
 // rules give at the pod's place in the order of admission. The state of that
 // moment is not recorded, so that only the present pods are sure.
 func podReplayed(c *podView) []check.Finding {
-	if !facts.Active(c.Object) {
+	if !facts.IsActivePod(c.Object) {
 		return nil
 	}
 	e, s, ok := c.pastStep()
@@ -77,7 +77,7 @@ func (c *podView) neededFinding(e history.Explanation, s history.Step) check.Fin
 	if f.Arithmetic != "" {
 		f.Arithmetic += fmt.Sprintf(" (%d runs for the node)", e.Runs)
 	}
-	if !c.RulesExact || len(c.managers.UnknownDevices(c.Object)) > 0 {
+	if !c.RulesExact || len(c.managers.ResourcesWithUnlocatedDevices(c.Object)) > 0 {
 		f.Cap(report.Possible)
 	}
 	if names, because := c.host.goneByEvents(s.Pod.Admitted); len(names) > 0 {
@@ -95,7 +95,7 @@ func heldText(s history.Step) string {
 		parts = append(parts, fmt.Sprintf("%s %s", check.Noun(s.Held.Size(), "CPU"), s.Held))
 	}
 	for _, b := range s.HeldMemory {
-		parts = append(parts, fmt.Sprintf("%s of %s on NUMA node %s", leastBytes(b.Size), b.Type, facts.IDList(b.Nodes.IDs())))
+		parts = append(parts, fmt.Sprintf("%s of %s on NUMA node %s", leastBytes(b.Size), b.Type, facts.FormatIDList(b.Nodes.IDs())))
 	}
 	const most = 8
 	for i, d := range s.HeldDevices {
@@ -134,7 +134,7 @@ func leastBytes(b uint64) string {
 func (c *podView) differsFinding(s history.Step) check.Finding {
 	f := check.NewFinding(report.PlacementDiffers, report.Proven, c.Subject(""), "")
 	f.Headline = "the replay predicts a different placement"
-	unknown := c.managers.UnknownDevices(c.Object)
+	unknown := c.managers.ResourcesWithUnlocatedDevices(c.Object)
 	switch s.Verdict {
 	case history.Never:
 		f.Reason, f.Headline = "ImpossibleAssignment", "the kubelet's current policy cannot produce this placement"
@@ -155,7 +155,7 @@ func (c *podView) differsFinding(s history.Step) check.Finding {
 	}
 	if len(unknown) > 0 && s.Verdict != history.Never {
 		f.Summary += fmt.Sprintf(" The topology hints for %s are unknown.", check.Join(unknown))
-		c.managers.NoteDeviceGaps(unknown)
+		c.managers.RecordDeviceGaps(unknown)
 	}
 	again := fix.Restart(c.Pod, "Recreate the pod, so that the kubelet places it with the current settings.")
 	again.Effect = "Checkpointed assignments do not change when the policy, an option, the reservation or the version changes, or when CPUs go offline."
@@ -236,7 +236,7 @@ func (c *podView) recordEvidence(s history.Step) []report.Evidence {
 			out = append(out, c.FileEvidence(facts.MemoryStatePath, "entries["+c.UID+"]["+k.Name+"]", "absent", "the replay allocates memory to the container"))
 		}
 		for _, b := range s.RecordedMemory[k.Name] {
-			out = append(out, c.FileEvidence(facts.MemoryStatePath, "entries["+c.UID+"]["+k.Name+"] "+string(b.Type), fmt.Sprint(b.Size), "bytes on NUMA node "+facts.IDList(b.Nodes.IDs())))
+			out = append(out, c.FileEvidence(facts.MemoryStatePath, "entries["+c.UID+"]["+k.Name+"] "+string(b.Type), fmt.Sprint(b.Size), "bytes on NUMA node "+facts.FormatIDList(b.Nodes.IDs())))
 		}
 		if set, held := s.Recorded[k.Name]; held {
 			if live, file, ok := c.LiveCPUs(k.Name); ok {
@@ -284,7 +284,7 @@ func holdings(cpus map[string]cpuset.Set, memory map[string][]memorymanager.Bloc
 		}
 		nodes := map[string]bool{}
 		for _, b := range memory[name] {
-			if on := fmt.Sprintf("memory on NUMA %s %s", check.Noun(b.Nodes.Count(), "node"), facts.IDList(b.Nodes.IDs())); !nodes[on] {
+			if on := fmt.Sprintf("memory on NUMA %s %s", check.Noun(b.Nodes.Count(), "node"), facts.FormatIDList(b.Nodes.IDs())); !nodes[on] {
 				nodes[on] = true
 				own = append(own, on)
 			}

@@ -76,7 +76,7 @@ func offerText(provider string, r hint.Resource) string {
 		case !h.Preferred || len(preferred) == most:
 			others++
 		default:
-			preferred = append(preferred, facts.IDList(h.Mask.IDs()))
+			preferred = append(preferred, facts.FormatIDList(h.Mask.IDs()))
 		}
 	}
 	if len(preferred) == 0 {
@@ -97,7 +97,7 @@ func mergeText(m *trace.Merge) string {
 	if !m.Best.Aligned {
 		return "merged: no NUMA preference"
 	}
-	text := fmt.Sprintf("merged: NUMA %s %s", check.Noun(m.Best.Mask.Count(), "node"), facts.IDList(m.Best.Mask.IDs()))
+	text := fmt.Sprintf("merged: NUMA %s %s", check.Noun(m.Best.Mask.Count(), "node"), facts.FormatIDList(m.Best.Mask.IDs()))
 	if !m.Best.Preferred {
 		text += ", not preferred"
 	}
@@ -105,9 +105,9 @@ func mergeText(m *trace.Merge) string {
 }
 
 func spreadText(s *trace.Spread) string {
-	text := fmt.Sprintf("%s from each of NUMA nodes %s", check.Plural(s.PerNode, "CPU"), facts.IDList(s.Nodes))
+	text := fmt.Sprintf("%s from each of NUMA nodes %s", check.Plural(s.PerNode, "CPU"), facts.FormatIDList(s.Nodes))
 	if len(s.Remainder) > 0 {
-		text += " and the rest from " + facts.IDList(s.Remainder)
+		text += " and the rest from " + facts.FormatIDList(s.Remainder)
 	}
 	return text
 }

@@ -38,7 +38,7 @@ func (n *nodeView) replayRecorded() (recordedReplay, error) {
 	if err != nil {
 		return recordedReplay{}, err
 	}
-	n.managers.NoteCut(e.Cut, "replay", "the allocations of deleted pods, where the existing pods do not explain a placement")
+	n.managers.RecordTruncatedSearch(e.Cut, "replay", "the allocations of deleted pods, where the existing pods do not explain a placement")
 	holds := slices.ContainsFunc(e.Steps, func(s history.Step) bool { return s.Verdict == history.Follows })
 	pool := in.Recorded.CPU != nil && in.Recorded.CPU.Default == e.Shared
 	if invalid != nil && !(holds && pool && e.All(history.Follows, history.Nothing)) {
@@ -52,7 +52,7 @@ func (n *nodeView) replayRecorded() (recordedReplay, error) {
 func (n *nodeView) pastInput() (in history.Input, invalid, err error) {
 	m, err := n.managers.ReplayInput()
 	if err != nil {
-		n.Gaps.AddText("nodes/"+n.Name+" (replay)", facts.Briefly(err), "whether the replay matches the recorded placement", "")
+		n.Gaps.AddText("nodes/"+n.Name+" (replay)", facts.ShortReadError(err), "whether the replay matches the recorded placement", "")
 		return in, nil, err
 	}
 	if _, err := n.Snap.Pods(); err != nil {
@@ -99,7 +99,7 @@ func startTime(pod *corev1.Pod) time.Time {
 // ended gives a pod that ran and is over, with the time of its last container's
 // end. One that was refused never held anything for long.
 func ended(pod *corev1.Pod) (history.Pod, bool) {
-	if facts.Active(pod) || pod.Status.StartTime == nil {
+	if facts.IsActivePod(pod) || pod.Status.StartTime == nil {
 		return history.Pod{}, false
 	}
 	var end time.Time
@@ -127,7 +127,7 @@ func (n *nodeView) devicesThen(m managers.ReplayInput) (hints func(node.Pod, map
 		uids[name{p.Namespace, p.Name}] = string(p.UID)
 	}
 	hints = func(p node.Pod, holders map[string]bool, gone []podresources.Device) node.Pod {
-		return n.managers.WithDevices(p, func(namespace, pod string) bool { return holders[uids[name{namespace, pod}]] }, gone...)
+		return n.managers.WithDeviceHints(p, func(namespace, pod string) bool { return holders[uids[name{namespace, pod}]] }, gone...)
 	}
 	free = func(p node.Pod, holders map[string]bool) []podresources.Device {
 		asked := deviceRequests(p.Pod)

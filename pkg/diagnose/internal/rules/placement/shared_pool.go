@@ -26,7 +26,7 @@ func init() {
 // of the CPU Manager's static policy that fails (kubelet, guaranteedCPUs).
 func sharedPool(c *podView) []check.Finding {
 	static, known := c.StaticCPU()
-	if !facts.Active(c.Object) || !known || c.Node.Name == "" {
+	if !facts.IsActivePod(c.Object) || !known || c.Node.Name == "" {
 		return nil
 	}
 	var out []check.Finding
@@ -157,7 +157,7 @@ func (c *podView) poolOf(k facts.Container) (string, []report.Evidence) {
 // one of its pod did not keep the pod from being Guaranteed. Init containers
 // count for the QoS class.
 func sidecarBreaksGuaranteed(c *podView) []check.Finding {
-	if static, known := c.StaticCPU(); !facts.Active(c.Object) || !static || !known {
+	if static, known := c.StaticCPU(); !facts.IsActivePod(c.Object) || !static || !known {
 		return nil
 	}
 	return c.brokenGuarantees()

@@ -17,7 +17,7 @@ type nodeView struct {
 	recordedReplay func() (recordedReplay, error)
 }
 
-var nodeOf = facts.OfNode(func(node *facts.Node) *nodeView {
+var nodeOf = facts.MemoizePerNode(func(node *facts.Node) *nodeView {
 	n := &nodeView{Node: node, managers: managers.Of(node)}
 	n.recordedReplay = sync.OnceValues(n.replayRecorded)
 	return n

@@ -20,7 +20,7 @@ func (n *nodeView) inferExclusiveCPUs(f *check.Finding) {
 	var because []report.Evidence
 	var entitled int64
 	for i := range n.Pods {
-		if !facts.Active(&n.Pods[i]) {
+		if !facts.IsActivePod(&n.Pods[i]) {
 			continue
 		}
 		c := n.pod(&n.Pods[i])

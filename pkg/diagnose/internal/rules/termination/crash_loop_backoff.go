@@ -37,7 +37,7 @@ func crashLoopBackOff(c *facts.Pod) []check.Finding {
 		switch waiting := k.Status.State.Waiting; {
 		case waiting != nil && waiting.Reason == "CrashLoopBackOff":
 			out = append(out, backOffFinding(c, k, rule))
-		case waiting == nil && k.Status.State.Terminated != nil && k.Status.RestartCount >= 2 && restarts(c, k) && !facts.LostWithNode(k.Status.State.Terminated):
+		case waiting == nil && k.Status.State.Terminated != nil && k.Status.RestartCount >= 2 && restarts(c, k) && !facts.TerminatedByNodeRestart(k.Status.State.Terminated):
 			out = append(out, backOffDue(c, k, rule))
 		}
 	}
@@ -104,13 +104,13 @@ func backOffTimes(c *facts.Pod, f *check.Finding, k facts.Container, rule kubele
 			f.Headline = fmt.Sprintf("terminated by %s (exit code %d), %s", signal.Name, end.ExitCode, restarts)
 		}
 		advice := exitAdvice(c, f, k, end, "Check the log for the cause of the exit.")
-		f.Remedies, f.RunShows = []check.Remedy{fix.LastLog(c, k.Name, advice)}, runShows(c, k)
+		f.Remedies, f.RunShows = []check.Remedy{fix.ShowLastLog(c, k.Name, advice)}, runShows(c, k)
 		if said := lastLine(end.Message); said != "" {
 			f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(said)), {Name: "exited", Text: fmt.Sprintf("code %d, %s", end.ExitCode, restarts)}}
 		}
 		if shell, ok := shellCodes[end.ExitCode]; ok {
 			f.Headline = fmt.Sprintf("%s (exit code %d), %s", shell.said, end.ExitCode, restarts)
-			f.Remedies = []check.Remedy{fix.LastLog(c, k.Name, shell.fix)}
+			f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, shell.fix)}
 		}
 		// Sooner than a probe or a stop could have ended it, or without a probe that could.
 		const own = 10 * time.Second

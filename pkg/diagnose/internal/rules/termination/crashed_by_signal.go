@@ -65,10 +65,10 @@ func crashedBySignal(c *facts.Pod) []check.Finding {
 			c.EndEvidence(k, fmt.Sprintf("%d = 128 + %d is %s", end.ExitCode, end.ExitCode-128, signal.Name)))
 		f.Reason, f.Past = report.Reason(signal.Name), recovered(c, k)
 		f.Headline = fmt.Sprintf("crashed with %s (exit code %d)", signal.Name, end.ExitCode)
-		f.Figures = append([]report.Figure{report.FigureCause.Row(crash.means)}, exits.Figures(c, k, "crashed", "")...)
-		f.Remedies = []check.Remedy{fix.LastLog(c, k.Name, crash.fix)}
+		f.Figures = append([]report.Figure{report.FigureCause.Row(crash.means)}, exits.TerminationFigures(c, k, "crashed", "")...)
+		f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, crash.fix)}
 		if end.ExitCode == exits.SIGBUS {
-			if a, full := memsize.DevShmFull(profile.Of(c, k)); full {
+			if a, full := memsize.DevShmFullAdvice(profile.Of(c, k)); full {
 				f.Cap(report.Likely)
 				f.Figures[0].Text, f.Because, f.Remedies = a.Cause, append(f.Because, a.Because...), a.Remedies
 			}

@@ -44,7 +44,7 @@ func JobEnded(n *facts.Node, r removals.Record) (check.Finding, bool) {
 		f.Severity, f.Remedies = report.Info, []check.Remedy{check.NoChange("No change is needed. ttlSecondsAfterFinished and a CronJob's history limits delete finished Jobs.")}
 	}
 	var pods []removals.Record
-	for _, pod := range log.OfWorkload(r.Workload) {
+	for _, pod := range log.PodRemovalsOfWorkload(r.Workload) {
 		if pod.Controller == r.Controller && (pod.Own != nil || pod.DeletedByController()) {
 			pods = append(pods, pod)
 		}

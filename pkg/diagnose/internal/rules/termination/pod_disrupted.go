@@ -77,7 +77,7 @@ func podDisrupted(c *facts.Pod) []check.Finding {
 	f.Reason, f.Headline = report.Reason(reason), d.headline
 	remedy := check.Remedy{Summary: d.fix}
 	var alternatives []check.Remedy
-	if r, ok := logOf(c.Node).Pod(c.Object.Namespace, c.Object.Name, c.Object.UID); ok && !c.WithoutEvents {
+	if r, ok := logOf(c.Node).LastPodRemoval(c.Object.Namespace, c.Object.Name, c.Object.UID); ok && !c.WithoutEvents {
 		switch {
 		case reason == corev1.PodReasonPreemptionByScheduler && r.Actor == trace.Scheduler:
 			f.Figures, f.Because = preemptorFigure(c.Node, r), append(f.Because, r.Because...)

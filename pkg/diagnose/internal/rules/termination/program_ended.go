@@ -71,7 +71,7 @@ func programEnded(c *facts.Pod) []check.Finding {
 		if end.Message != "" {
 			f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(lastLine(end.Message)))}
 		}
-		f.Figures = append(f.Figures, exits.Figures(c, k, "exited", "")...)
+		f.Figures = append(f.Figures, exits.TerminationFigures(c, k, "exited", "")...)
 		if exitsCleanly {
 			f.Headline, advice = "the main process exits successfully (exit code 0) and is restarted", "Use a long-running command, or run the workload as a Job. If the process should keep running, check the log for why it exits."
 		}
@@ -80,7 +80,7 @@ func programEnded(c *facts.Pod) []check.Finding {
 			advice = fmt.Sprintf("Its %s failed in an earlier run. Check the log for a shutdown on SIGTERM, which means that it failed again.", probe.Name())
 		}
 		advice = exitAdvice(c, &f, k, end, advice)
-		f.Remedies, f.RunShows = []check.Remedy{fix.LastLog(c, k.Name, advice)}, runShows(c, k)
+		f.Remedies, f.RunShows = []check.Remedy{fix.ShowLastLog(c, k.Name, advice)}, runShows(c, k)
 		out = append(out, f)
 	}
 	return out

@@ -32,7 +32,7 @@ func programLackedMemory(c *facts.Pod) []check.Finding {
 			f = check.NewFinding(report.ProgramLackedMemory, report.Likely, c.Subject(k.Name), fmt.Sprintf(
 				"Container %s exited at %s with code %d, and its last output shows why: %s. It was not OOM-killed.", k.Name, check.UTC(end.FinishedAt.Time), end.ExitCode, logged.Headline),
 				logged.evidence, c.EndEvidence(k, "the process exited by itself"))
-			f.Figures, f.Explains = exits.Figures(c, k, "crashed", ""), []report.Code{report.CrashLoopBackOff}
+			f.Figures, f.Explains = exits.TerminationFigures(c, k, "crashed", ""), []report.Code{report.CrashLoopBackOff}
 			f.Past = recovered(c, k)
 		} else if running, ok := runningResourceError(c, k); ok {
 			logged = running
@@ -73,9 +73,9 @@ func fixExhausted(c *facts.Pod, k facts.Container, logged resourceError, f *chec
 		f.Figures = append(f.Figures, report.Figure{Name: "limit", Text: limit + " processes and threads per pod (the kubelet's podPidsLimit)"})
 		advice = "Raise podPidsLimit in the kubelet configuration, or start fewer threads. The container runtime may enforce an even lower limit."
 	}
-	f.Remedies = []check.Remedy{fix.LastLog(c, k.Name, advice)}
+	f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, advice)}
 	if limit := memsize.Bytes(k.Resources.Limits); logged.Reason == "ChildKilled" && limit > 0 {
-		want := memsize.Resources(k.Resources, memsize.NextLimitOnNode(c, limit))
+		want := memsize.ResourcesForLimit(k.Resources, memsize.NextLimitOnNode(c, limit))
 		f.Remedies = []check.Remedy{fix.Change(c, k.Name, fmt.Sprintf("Raise limits.memory to %s, or start fewer processes at once. The kernel kills one of them when the limit is reached.", want.Limits.Memory()), want.Requests, want.Limits)}
 	}
 }

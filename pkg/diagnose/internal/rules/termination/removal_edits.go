@@ -35,7 +35,7 @@ func newPreventer(n *facts.Node, r removals.Record) preventer {
 	if w := p.owner; w != nil {
 		pod := &corev1.Pod{ObjectMeta: w.Template.ObjectMeta, Spec: w.Template.Spec}
 		pod.Namespace, pod.OwnerReferences = w.Namespace, []metav1.OwnerReference{{APIVersion: w.APIVersion, Kind: w.Kind, Name: w.Name, Controller: new(true)}}
-		p.next = facts.NewUnreadPod(n, pod)
+		p.next = facts.NewPodWithoutCgroups(n, pod)
 	}
 	return p
 }
@@ -121,9 +121,9 @@ func (p preventer) longerExpiry() check.Remedy {
 		return check.Remedy{Summary: raiseExpiry}
 	}
 	provider, _ := support.ProviderOf(support.Karpenter, support.Signs{NodeClassGroup: p.pool.Spec.Template.Spec.NodeClassRef.Group})
-	r := scaledown.LongerExpiry(p.pool, provider)
+	r := scaledown.RaiseExpireAfter(p.pool, provider)
 	r.Warn(report.CautionSideEffect, "All nodes of NodePool "+p.pool.Name+" get older.")
-	return fix.ToManager(facts.ManagerOf(&p.pool.ObjectMeta, nil), change.NodePool(p.pool.Name), r)
+	return fix.RedirectToManager(facts.ManagerOf(&p.pool.ObjectMeta, nil), change.NodePool(p.pool.Name), r)
 }
 
 func (p preventer) initialVPA() check.Remedy {

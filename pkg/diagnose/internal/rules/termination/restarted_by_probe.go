@@ -54,8 +54,8 @@ func restartedByProbe(c *facts.Pod) []check.Finding {
 			f.Headline += "; OnFailure does not restart after exit code 0"
 			f.Summary += " restartPolicy OnFailure treats exit code 0 as success, so the container was not restarted."
 		}
-		f.Figures = append(exits.Figures(c, k, "stopped", ""), p.Figure()...)
-		f.Remedies = []check.Remedy{fix.LastLog(c, k.Name, p.Fix())}
+		f.Figures = append(exits.TerminationFigures(c, k, "stopped", ""), p.Figure()...)
+		f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, p.Fix())}
 		f.Because = append(p.Evidence(), c.EndEvidence(k, "the resulting exit"))
 		out = append(out, f)
 	}
@@ -103,8 +103,8 @@ func repeatedProbeFinding(c *facts.Pod, k facts.Container, p exits.ProbeFailure)
 		append(p.Evidence(), c.EndEvidence(k, "consistent with an exit on SIGTERM"))...)
 	f.Reason, f.Explains = p.Reason, []report.Code{report.CrashLoopBackOff}
 	f.Headline = "most likely the " + p.Name() + " failed"
-	f.Figures = append(exits.Figures(c, k, "stopped", ""), p.Figure()...)
-	f.Remedies = []check.Remedy{fix.LastLog(c, k.Name, p.Fix())}
+	f.Figures = append(exits.TerminationFigures(c, k, "stopped", ""), p.Figure()...)
+	f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, p.Fix())}
 	return f
 }
 
@@ -117,15 +117,15 @@ func sigtermFinding(c *facts.Pod, k facts.Container, end *corev1.ContainerStateT
 	f := check.NewFinding(report.RestartedByProbe, report.Likely, c.Subject(k.Name), fmt.Sprintf(
 		"Container %s exited on SIGTERM at %s (exit code 143) while the pod kept running. The event with the reason has expired. This was not an OOM kill.", k.Name, check.UTC(end.FinishedAt.Time)),
 		c.EndEvidence(k, "143 = 128 + 15 is SIGTERM"))
-	f.Figures = exits.Figures(c, k, "stopped", "")
-	if s, ok := exits.RestartedForChange(c, k, end); ok {
+	f.Figures = exits.TerminationFigures(c, k, "stopped", "")
+	if s, ok := exits.FindKubeletRestart(c, k, end); ok {
 		f.Summary = fmt.Sprintf("Container %s exited on SIGTERM at %s (exit code 143): %s.", k.Name, check.UTC(end.FinishedAt.Time), s.Headline)
 		f.Reason, f.ShortFix = s.Reason, s.ShortFix
 		f.Headline, f.Because, f.Remedies = s.Headline, append(f.Because, s.Event), []check.Remedy{check.NoChange(s.Fix)}
 		return f
 	}
 	f.Headline = "SIGTERM (exit code 143) from an unknown sender"
-	f.Remedies = []check.Remedy{fix.LastLog(c, k.Name, "Check the log for what sent SIGTERM, such as another process in the container. It has no liveness or startup probe that could stop it.")}
+	f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, "Check the log for what sent SIGTERM, such as another process in the container. It has no liveness or startup probe that could stop it.")}
 	for _, p := range []struct {
 		reason report.Reason
 		probe  *corev1.Probe
@@ -137,7 +137,7 @@ func sigtermFinding(c *facts.Pod, k facts.Container, end *corev1.ContainerStateT
 		name := exits.ProbeKind(p.reason)
 		f.Headline = fmt.Sprintf("most likely the %s probe failed and the kubelet sent SIGTERM", name)
 		f.Because = append(f.Because, c.PodField(fmt.Sprintf("%s.%sProbe.timeoutSeconds", k.Field("spec"), name), fmt.Sprint(max(p.probe.TimeoutSeconds, 1)), "the kubelet stops a single container when its probe fails"))
-		f.Remedies = []check.Remedy{fix.LastLog(c, k.Name, "Check the log for slowness before the stop. After the next restart, the Unhealthy event shows the probe's result for an hour.")}
+		f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, "Check the log for slowness before the stop. After the next restart, the Unhealthy event shows the probe's result for an hour.")}
 		return f
 	}
 	f.Reason, f.ShortFix = "UnknownSender", "check the log"

@@ -78,7 +78,7 @@ func stillStarting(c *facts.Pod, k facts.Container, f *check.Finding, shortage *
 		return false
 	}
 	p, starting := exits.FindNeverPassedProbe(c, k, f.Code == report.ProbeFailing)
-	if !starting || (p.Slow() && shortage != nil) {
+	if !starting || (p.RespondedTooSlowly() && shortage != nil) {
 		return false // more CPU ends the timeouts, whether or not it has started
 	}
 	busy, ok := cputime.CPUBound(c, k)
@@ -93,7 +93,7 @@ func stillStarting(c *facts.Pod, k facts.Container, f *check.Finding, shortage *
 	if limit := k.Resources.Limits.Cpu(); ok && shortage != nil && mostlyThrottled(*shortage) && !limit.IsZero() {
 		busy.Text += ", at limits.cpu: " + limit.String()
 	}
-	allowed := facts.StartAllowance(&k.Container)
+	allowed := facts.StartupProbeBudget(&k.Container)
 	cause := report.FigureCause.Row(fmt.Sprintf("The probe allows %.0fs to start, and startup is CPU-bound: the container %s.", allowed.Seconds(), busy.Text))
 	f.Figures = slices.Concat([]report.Figure{cause}, report.Figures(p.Figure()).Without(report.FigureCPU), report.Figures(f.Figures).Without(report.FigureCPU, report.FigureProbe, report.FigureUptime, report.FigureMessage, report.FigureTimeout))
 	f.Because = append(f.Because, busy.Evidence...)
@@ -124,22 +124,22 @@ func stillStarting(c *facts.Pod, k facts.Container, f *check.Finding, shortage *
 // slowedByCPU gives a probe that fails while its container is short of CPU the cause and the fix of that shortage.
 func slowedByCPU(c *facts.Pod, k facts.Container, f, shortage *check.Finding) {
 	p, _ := exits.FindNeverPassedProbe(c, k, f.Code == report.ProbeFailing)
-	if !p.MayLackCPU() {
+	if !p.MayBeCausedByCPUShortage() {
 		return
 	}
 	first := slices.Clone(shortage.Remedies[:1])
 	if mostlyStarved(*shortage) {
-		if f.Code != report.ProbeFailing || p.Slow() || readinessTimedOut(c, k, f) {
+		if f.Code != report.ProbeFailing || p.RespondedTooSlowly() || readinessTimedOut(c, k, f) {
 			starvedProbe(f, shortage)
 		}
 		return
 	}
-	if f.Reason != exits.ReadinessProbeFailed && p.Reason == exits.LivenessProbeFailed && p.ExecIsCostly() {
+	if f.Reason != exits.ReadinessProbeFailed && p.Reason == exits.LivenessProbeFailed && p.IsExpensiveExecProbe() {
 		first = slices.Insert(first, 0, costlyProbe(c, k, f))
 		shortage.Remedies = slices.Concat(first[:1], shortage.Remedies) // one problem, with one fix
 	}
 	if f.Code == report.ProbeFailing {
-		if p.Slow() || readinessTimedOut(c, k, f) {
+		if p.RespondedTooSlowly() || readinessTimedOut(c, k, f) {
 			f.Remedies = append(first, f.Remedies...)
 		}
 		return
@@ -155,7 +155,7 @@ func readinessTimedOut(c *facts.Pod, k facts.Container, f *check.Finding) bool {
 		return false
 	}
 	events := probeEvents(c, k, f.Reason)
-	return len(events) > 0 && exits.ProbeFailure{Failed: &events[len(events)-1]}.Slow()
+	return len(events) > 0 && exits.ProbeFailure{Failed: &events[len(events)-1]}.RespondedTooSlowly()
 }
 
 // starvedProbe rewrites the finding of a probe that fails because other containers take the CPUs.
@@ -169,8 +169,8 @@ func starvedProbe(f, shortage *check.Finding) {
 	}
 	others := report.Figures(f.Figures).Without(report.FigureCPU, report.FigureCause, report.FigureUptime, report.FigureMessage, report.FigureTimeout)
 	f.Figures = report.Figures(append(figures, others...)).Top(report.MaxFigures)
-	f.CapCause(check.Weaker(report.Likely, cmp.Or(shortage.CauseConfidence, report.Likely))) // the program may also hang
-	f.Because = check.Dedupe(append(f.Because, shortage.Because...))
+	f.CapCause(check.MinConfidence(report.Likely, cmp.Or(shortage.CauseConfidence, report.Likely))) // the program may also hang
+	f.Because = check.DedupeEvidence(append(f.Because, shortage.Because...))
 	f.ShortFix, f.Remedies = "raise the CPU request", slices.Concat(shortage.Remedies, f.Remedies)
 }
 

@@ -28,7 +28,7 @@ func workloadEvicted(c *facts.Pod) []check.Finding {
 		return nil
 	}
 	log := logOf(c.Node)
-	all := earlierPods(c, log.OfWorkload(log.WorkloadOf(c.Object)))
+	all := earlierPods(c, log.PodRemovalsOfWorkload(log.WorkloadOf(c.Object)))
 	from, when := c.At.Add(-removals.EventTTL), "in the last hour"
 	if len(all) > 0 && all[0].At.Time.Before(from) { // this API server keeps events for longer
 		when = "since " + c.Clocks([]time.Time{all[0].At.Time})
@@ -156,7 +156,7 @@ func keepsBeingEvicted(c *facts.Pod, of report.Subject, all []removals.Record) b
 		return rescaled || inferred || r.FromHistory || r.Actor == "" && r.Cause == trace.Unknown
 	})
 	replicas, known := c.Replicas()
-	if !known || len(all) < max(turnover.LeastLoops, 2*replicas) {
+	if !known || len(all) < max(turnover.MinLoops, 2*replicas) {
 		return false
 	}
 	return latest(all).At.Sub(all[0].At.Time) >= passing.Rollout

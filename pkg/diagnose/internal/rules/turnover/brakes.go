@@ -158,7 +158,7 @@ func (p churning) onlyDaily(reason karpenter.Reason, opens time.Time) (steps cha
 	if len(steps) == 0 {
 		return nil, 0
 	}
-	limited, err := scaledown.Patched(p.object, steps.Edits()[0])
+	limited, err := scaledown.PatchedNodePool(p.object, steps.Edits()[0])
 	if err != nil {
 		return nil, 0
 	}
@@ -169,7 +169,7 @@ func (p churning) longerExpiry() []check.Remedy {
 	if !disruption.ExpiresSoon(p.object.Spec.Template.Spec) {
 		return nil
 	}
-	r := scaledown.LongerExpiry(p.object, scaledown.ProviderOf(p.cluster, support.Karpenter))
+	r := scaledown.RaiseExpireAfter(p.object, scaledown.ProviderOf(p.cluster, support.Karpenter))
 	if len(r.Steps) == 0 {
 		return []check.Remedy{r}
 	}

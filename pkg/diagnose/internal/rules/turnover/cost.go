@@ -59,11 +59,11 @@ func (p churning) cost(after *scaledown.Cluster, idle float64) *report.Check {
 	kept := fmt.Sprintf("Simulated: keeps %s more %s on average", number(nodes), check.Verb(int(max(nodes, 1)+0.95), "node", "nodes"))
 	switch costs := cost*report.HoursPerMonth >= 0.5; {
 	case nodes >= 0.05 && priced:
-		out.Detail = kept + ", costs about " + scaledown.Monthly(cost) + "."
+		out.Detail = kept + ", costs about " + scaledown.FormatMonthlyCost(cost) + "."
 	case nodes >= 0.05:
 		out.Detail = kept + "; prices are not known."
 	case costs:
-		out.Detail = "Simulated: costs about " + scaledown.Monthly(cost) + "."
+		out.Detail = "Simulated: costs about " + scaledown.FormatMonthlyCost(cost) + "."
 	default:
 		out.Detail = "Simulated: the number of nodes does not grow, so it costs nothing now."
 	}

@@ -52,7 +52,7 @@ func (p churning) explainRelaunches(f *check.Finding) (cause string) {
 		return cause + " " + s.Text()
 	}
 	f.Key = keyPendingPod
-	f.Because = append([]report.Evidence{scaledown.PodField(pod, "status.phase", string(corev1.PodPending), "several new nodes were launched for it")}, f.Because...)
+	f.Because = append([]report.Evidence{scaledown.PodFieldEvidence(pod, "status.phase", string(corev1.PodPending), "several new nodes were launched for it")}, f.Because...)
 	f.Remedies = []check.Remedy{{Summary: "Find out why the scheduler rejects the new nodes for this pod. A longer timer would only keep more empty nodes.",
 		Short: "fix the pending pod", Steps: change.ExplainPod(pod.Namespace, pod.Name)}}
 	return cause
@@ -65,7 +65,7 @@ func (p churning) neverScheduled() *corev1.Pod {
 	c := p.cluster
 	for i := range c.Pods {
 		pod := &c.Pods[i]
-		if pod.Spec.NodeName != "" || !facts.Active(pod) {
+		if pod.Spec.NodeName != "" || !facts.IsActivePod(pod) {
 			continue
 		}
 		launches := 0
@@ -75,7 +75,7 @@ func (p churning) neverScheduled() *corev1.Pod {
 				launches += p.launchesIn(e)
 			}
 		}
-		if launches >= turnover.LeastLoops {
+		if launches >= turnover.MinLoops {
 			return pod
 		}
 	}

@@ -38,7 +38,7 @@ func Combine(c *scaledown.Cluster, pool string) func([]check.Finding) []check.Fi
 			return findings
 		}
 		p := churning{t, c, c.Karpenter.Pools[pool]}
-		if scaledown.Churns(c, pool) {
+		if scaledown.HasDisruptiveTurnover(c, pool) {
 			findings = p.withhold(findings)
 		}
 		return append(findings, p.finding())
@@ -211,9 +211,9 @@ func (p churning) recurrence() report.Figure {
 		kind = check.Truncate(p.Type, 40)
 	}
 	switch {
-	case p.Relaunched >= turnover.LeastLoops:
+	case p.Relaunched >= turnover.MinLoops:
 		return report.Figure{Name: "loop", Text: fmt.Sprintf("a new %s followed a removal within %s, %d times", kind, scaledown.FormatDuration(turnover.Soon), p.Relaunched)}
-	case p.Loops >= turnover.LeastLoops:
+	case p.Loops >= turnover.MinLoops:
 		return report.Figure{Name: "loop", Text: fmt.Sprintf("%d removals only led to the next %s", p.Loops, kind)}
 	}
 	return report.Figure{}

@@ -15,8 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// CheckWish returns an error if the disruption schedule that the user requested cannot be expressed as budgets of the pool.
-func (c *Cluster) CheckWish(pool string, wish *week.Wish) error {
+// ValidateRequestedSchedule returns an error if the disruption schedule that the user requested cannot be expressed as budgets of the pool.
+func (c *Cluster) ValidateRequestedSchedule(pool string, wish *week.Wish) error {
 	if !slices.Contains(c.NodePools(), pool) && slices.Contains(c.NodeGroups(), pool) {
 		return fmt.Errorf("%s is a node group of Cluster Autoscaler, which has no disruption budgets", pool)
 	}
@@ -31,9 +31,9 @@ func (c *Cluster) CheckWish(pool string, wish *week.Wish) error {
 	return nil
 }
 
-// describeBudgets adds the currently allowed and the recent disruptions to the draft, and hides the findings that repeat or contradict the
-// answer.
-func describeBudgets(kind report.Kind, pool scaledown.PoolFindings, findings []check.Finding, d *check.Draft) {
+// addBudgetFigures adds rows for the currently allowed and the recent disruptions to the answer d, and marks the findings that repeat or
+// contradict that answer, so that they are hidden.
+func addBudgetFigures(kind report.Kind, pool scaledown.PoolFindings, findings []check.Finding, d *check.Draft) {
 	// A list of causes has the budgets that matter, and an answer about open budgets says what they allow.
 	listed := pool.Summary != nil && len(pool.Summary.Causes) > 1
 	hasWeek := kind == report.BudgetReport && len(pool.Budgets) > 0 && pool.Budgets[0].Week != nil

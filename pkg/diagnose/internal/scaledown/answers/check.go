@@ -23,6 +23,8 @@ const maxVariants = 8
 // variantObjects is how many pods and nodes all variants of a smaller cluster may have together. Those of Karpenter are dearer,
 // because replacements are simulated.
 const (
+	// variantObjects limits the pods and nodes that all edited copies of a smaller cluster may have together. The limit is lower with
+	// Karpenter, because simulating replacement nodes costs more.
 	variantObjects          = 50_000
 	karpenterVariantObjects = 10_000
 )
@@ -65,11 +67,11 @@ func (c *Cluster) withEdits(edits []change.Edit) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.checked[key], c.variants = true, append(c.variants, variant{key, Of(edited)})
+	c.checked[key], c.variants = true, append(c.variants, variant{key, NewCluster(edited)})
 	return c.variants[len(c.variants)-1].Cluster, nil
 }
 
-// fixGoal is what a fix has to achieve beyond ending its finding.
+// fixGoal is what a fix has to achieve in addition to resolving its finding.
 type fixGoal int
 
 const (
@@ -79,8 +81,9 @@ const (
 	forPool
 )
 
-// checkOtherFixes checks the fixes of all findings that have not been checked. about is the Node or NodePool that was asked about.
-func (c *Cluster) checkOtherFixes(about report.Subject, findings []check.Finding) {
+// checkRemainingFixes simulates the unchecked fixes of findings above Info severity, and adds the resulting disruption budgets to the
+// fixes that edit them. about is the Node or NodePool that the user asked about.
+func (c *Cluster) checkRemainingFixes(about report.Subject, findings []check.Finding) {
 	for i := range findings {
 		c.checkFix(about, &findings[i], findings[i].Severity != report.Info, forSubject)
 		findings[i].Remedies = slices.Clone(findings[i].Remedies) // findings can share them
@@ -90,7 +93,8 @@ func (c *Cluster) checkOtherFixes(about report.Subject, findings []check.Finding
 	}
 }
 
-// checkFix checks the remedies of a finding in order, up to the first that does not fail, which is the one that is shown.
+// checkFix simulates the fixes of f in order and records each outcome, until one does not fail. The report shows that fix, so later fixes
+// are marked as not checked. If shown is false, all are marked that way.
 func (c *Cluster) checkFix(about report.Subject, f *check.Finding, shown bool, goal fixGoal) {
 	if !scaledown.HasSimulatedFixes(*f) {
 		return
@@ -103,7 +107,7 @@ func (c *Cluster) checkFix(about report.Subject, f *check.Finding, shown bool, g
 	for i := range f.Remedies {
 		remedy := &f.Remedies[i]
 		switch {
-		case !scaledown.Simulable(*f, *remedy), remedy.Check != nil:
+		case !scaledown.CanSimulate(*f, *remedy), remedy.Check != nil:
 		case !shown:
 			remedy.Check = &report.Check{Outcome: report.NotChecked, Reason: "NotShown", Detail: "Only the first fix of the answer and of each warning is checked."}
 		case ofOtherNode && len(c.Pods)+len(c.Nodes) > variantObjects/2:
@@ -118,7 +122,7 @@ func (c *Cluster) checkFix(about report.Subject, f *check.Finding, shown bool, g
 	}
 }
 
-// simulateFix applies the edits, runs the rules again, and returns whether that resolves finding f and frees nodes.
+// simulateFix applies the edits to a copy of the cluster and runs the rules again. The result says whether that resolves f and frees nodes.
 func (c *Cluster) simulateFix(about report.Subject, f check.Finding, edits []change.Edit, goal fixGoal) *report.Check {
 	after, err := c.withEdits(edits)
 	switch {
@@ -131,9 +135,9 @@ func (c *Cluster) simulateFix(about report.Subject, f check.Finding, edits []cha
 	var found []check.Finding
 	switch {
 	case about.Kind == "Node":
-		found = after.OfNode(about.Name)
+		found = after.DiagnoseNode(about.Name)
 	case f.Code.Has(report.Budgeted):
-		result, _ := after.OfBudgets(about.Name)
+		result, _ := after.DiagnoseBudgets(about.Name)
 		found = result.Findings
 	default:
 		found = after.karpenter.Settings(about.Name)
@@ -141,19 +145,19 @@ func (c *Cluster) simulateFix(about report.Subject, f check.Finding, edits []cha
 	check.Order(found)
 
 	out := checkResolved(f, found)
-	if about.Kind == "Node" && out.Outcome == report.Clears && scaledown.Blocks(f) {
-		c.checkNode(after, about.Name, f, found, out)
+	if about.Kind == "Node" && out.Outcome == report.Clears && scaledown.BlocksRemoval(f) {
+		c.recordNodeOutcome(after, about.Name, f, found, out)
 	}
 	if goal == forPool && out.Outcome == report.Clears {
-		c.checkPool(after, out)
+		c.recordPoolOutcome(after, out)
 	}
-	c.noteAssumptions(out, edits, scaledown.BaseOverlay(after.Cluster).Starts())
+	c.addAssumptions(out, edits, scaledown.BaseOverlay(after.Cluster).Starts())
 	return out
 }
 
-// noteAssumptions prefixes the check's detail with what the simulation assumed: a later start time, if starts is set, and that a new
-// replica is ready.
-func (c *Cluster) noteAssumptions(out *report.Check, edits []change.Edit, starts time.Time) {
+// addAssumptions prefixes the check's detail with what the simulation assumed: a later start time if starts is set, and that the new
+// replica is ready if the edits scale a workload.
+func (c *Cluster) addAssumptions(out *report.Check, edits []change.Edit, starts time.Time) {
 	text := "Simulated"
 	if !starts.IsZero() {
 		out.From, text = new(metav1.NewTime(starts)), text+" from "+c.Clock(starts)
@@ -165,33 +169,33 @@ func (c *Cluster) noteAssumptions(out *report.Check, edits []change.Edit, starts
 }
 
 // checkResolved returns a check that says whether f is absent from the findings after a fix, and which other blockers remain.
-func checkResolved(f check.Finding, found []check.Finding) *report.Check {
+func checkResolved(f check.Finding, afterFix []check.Finding) *report.Check {
 	out := &report.Check{Outcome: report.Clears, Detail: "the change removes this blocker."}
-	if !scaledown.Blocks(f) || f.Code.Has(report.Need) {
+	if !scaledown.BlocksRemoval(f) || f.Code.Has(report.Need) {
 		out.Detail = "the change removes this cause."
 	}
 	var remaining []string
-	drifted := scaledown.Drifted(found)
-	for _, left := range found {
-		if scaledown.Persists(f, left) {
+	drifted := scaledown.HasDriftFinding(afterFix)
+	for _, other := range afterFix {
+		if scaledown.IsSameFinding(f, other) {
 			out.Outcome, out.Reason, out.Detail = report.Fails, "StillBlocked", "the change does not resolve this."
 		}
-		bypassed := drifted && scaledown.BlocksOnlyConsolidation(left)
-		if !scaledown.Blocks(left) || bypassed || slices.Contains(out.Remaining, left.Code) {
+		bypassed := drifted && scaledown.BlocksOnlyConsolidation(other)
+		if !scaledown.BlocksRemoval(other) || bypassed || slices.Contains(out.Remaining, other.Code) {
 			continue
 		}
-		out.Remaining = append(out.Remaining, left.Code)
+		out.Remaining = append(out.Remaining, other.Code)
 		switch {
-		case out.Outcome == report.Fails, left.Code.Has(report.Need):
-		case left.Code == f.Code && f.Code.Has(report.Budgeted) && left.Key != "":
-			closed := strings.Split(left.Key, ",")
+		case out.Outcome == report.Fails, other.Code.Has(report.Need):
+		case other.Code == f.Code && f.Code.Has(report.Budgeted) && other.Key != "":
+			closed := strings.Split(other.Key, ",")
 			opened := slices.DeleteFunc(strings.Split(f.Key, ","), func(reason string) bool { return slices.Contains(closed, reason) })
 			out.Detail = fmt.Sprintf("the change unblocks %s; %s %s blocked.", check.Join(opened), check.Join(closed), check.Verb(len(closed), "stays", "stay"))
 		default:
-			remaining = append(remaining, check.HeadlineOf(left))
+			remaining = append(remaining, check.HeadlineOf(other))
 		}
 	}
-	if out.Outcome != report.Fails && len(remaining) > 0 && scaledown.Blocks(f) {
+	if out.Outcome != report.Fails && len(remaining) > 0 && scaledown.BlocksRemoval(f) {
 		out.Detail += " Still blocked: " + remaining[0]
 		if len(remaining) > 1 {
 			out.Detail += ", and " + check.Plural(len(remaining)-1, "more blocker")

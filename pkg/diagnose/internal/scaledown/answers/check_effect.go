@@ -12,50 +12,51 @@ import (
 func freesNode(c *report.Check) bool { return c != nil && (len(c.Frees) > 0 || c.ShrinksAnyway) }
 
 // fixFreesNode reports whether the finding's displayed fix was checked and makes a node removable.
-func fixFreesNode(f check.Finding) bool { return freesNode(check.ShownCheck(f)) }
+func fixFreesNode(f check.Finding) bool { return freesNode(check.FirstFixCheck(f)) }
 
-// effectOf returns what the forecast of the edited cluster saves and frees, compared with that of c.
+// effectOf compares the autoscaler forecasts of c and of its edited copy after, and returns the nodes freed and the cost saved.
 func (c *Cluster) effectOf(after *Cluster) scaledown.Effect {
 	return scaledown.Judge(c.Cluster, c.Settlement(), after.Settlement())
 }
 
-// checkNode records in out whether a node is removed or still needed after a fix that resolves f. found are the node's findings after the
-// fix.
-func (c *Cluster) checkNode(after *Cluster, name string, f check.Finding, found []check.Finding, out *report.Check) {
+// recordNodeOutcome records in out whether the named node is removed or still needed after a fix that resolves f. after is the cluster
+// with the fix applied, and found are the node's findings there.
+func (c *Cluster) recordNodeOutcome(after *Cluster, name string, f check.Finding, found []check.Finding, out *report.Check) {
 	v := after.verdictOf(name, found)
 	if v == nil || v.Verdict == report.FateLeaving {
 		return
 	}
-	open, drifted := v.Verdict != report.FateBlocked, scaledown.Drifted(found)
-	alone := v.Verdict == report.FateDeleted || v.Verdict == report.FateReplaced
+	unblocked, drifted := v.Verdict != report.FateBlocked, scaledown.HasDriftFinding(found)
+	removableAlone := v.Verdict == report.FateDeleted || v.Verdict == report.FateReplaced
 	var effect scaledown.Effect
-	if open || drifted {
+	if unblocked || drifted {
 		effect = c.effectOf(after)
 	}
-	removed := slices.Contains(effect.Frees, name) || slices.Contains(effect.Anyway, name) && !isNeed(f)
+	removed := slices.Contains(effect.Frees, name) || slices.Contains(effect.Anyway, name) && !isNodeNeededFinding(f)
 	switch {
-	case open && v.StaysAfter != "" && !removed:
+	case unblocked && v.StaysAfter != "" && !removed:
 		out.Reason, out.Detail = scaledown.ReasonNodeNeeded, "the change frees nothing: the pods fit only by using "+v.StaysAfter+", which is empty and is removed first."
-	case alone || removed:
-		c.describeFreed(out, name, v, effect)
+	case removableAlone || removed:
+		c.recordFreedNode(out, name, v, effect)
 	case drifted:
 	case v.Verdict == report.FateNeeded, v.Unblocked == report.FateNeeded:
-		if out.Reason = scaledown.ReasonNodeNeeded; isNeed(f) {
+		if out.Reason = scaledown.ReasonNodeNeeded; isNodeNeededFinding(f) {
 			out.Outcome, out.Detail = report.Fails, "the node is still needed after the change."
-		} else if open {
+		} else if unblocked {
 			out.Detail = "the change removes this blocker but frees nothing: the node is needed."
 		}
-	case open:
+	case unblocked:
 		out.Detail += " Whether the node is then removed is unknown: there is too little data to place its pods."
 	}
 }
 
-// describeFreed completes the check of a fix after which the autoscaler can remove a node. after is the node's verdict then, or nil.
-func (c *Cluster) describeFreed(out *report.Check, name string, after *report.NodeVerdict, e scaledown.Effect) {
+// recordFreedNode records in out that a fix lets the autoscaler remove the named node, and what that saves. after is the node's verdict
+// once the fix is applied, or nil.
+func (c *Cluster) recordFreedNode(out *report.Check, name string, after *report.NodeVerdict, effect scaledown.Effect) {
 	out.Frees, out.Remaining = []string{name}, nil
 	drifted, byKarpenter := scaledown.HasDrifted(c.Cluster, name), c.Managed(name)
-	out.MayStay = e.Known && !drifted && !slices.Contains(e.Frees, name) && !slices.Contains(e.Anyway, name)
-	futile := e.Known && !drifted && !e.Worthwhile && !slices.Contains(e.Anyway, name)
+	out.MayStay = effect.Known && !drifted && !slices.Contains(effect.Frees, name) && !slices.Contains(effect.Anyway, name)
+	futile := effect.Known && !drifted && !effect.Worthwhile && !slices.Contains(effect.Anyway, name)
 	switch {
 	case out.MayStay || futile:
 		out.Detail = "the node can then be removed."
@@ -75,24 +76,25 @@ func (c *Cluster) describeFreed(out *report.Check, name string, after *report.No
 	}
 	switch {
 	case futile:
-		if out.ShrinksAnyway, out.RemovedAnyway = true, e.Anyway; !e.EndsSmaller() {
+		if out.ShrinksAnyway, out.RemovedAnyway = true, effect.Anyway; !effect.EndsSmaller() {
 			out.Frees, out.RemovedAnyway = nil, nil
 		}
-	case !e.Worthwhile:
-	case len(e.Frees) > 1 || out.MayStay:
-		out.HourlySaving, out.Detail = e.HourlySaving(), out.Detail+" In all, the change "+c.savingText(e)
-	case e.HourlySaving() != nil:
-		out.HourlySaving, out.Detail = e.HourlySaving(), out.Detail+" That saves about "+scaledown.Monthly(*e.HourlySaving())+"."
+	case !effect.Worthwhile:
+	case len(effect.Frees) > 1 || out.MayStay:
+		out.HourlySaving, out.Detail = effect.HourlySaving(), out.Detail+" In all, the change "+c.savingText(effect)
+	case effect.HourlySaving() != nil:
+		out.HourlySaving, out.Detail = effect.HourlySaving(), out.Detail+" That saves about "+scaledown.FormatMonthlyCost(*effect.HourlySaving())+"."
 	}
 }
 
-// checkPool records in out how many nodes a fix frees and what it saves. Pods move between pools, so all pools count.
-func (c *Cluster) checkPool(after *Cluster, out *report.Check) {
+// recordPoolOutcome records in out how many nodes a fix frees and what it saves. after is the cluster with the fix applied. All pools
+// count, because pods move between them.
+func (c *Cluster) recordPoolOutcome(after *Cluster, out *report.Check) {
 	e := c.effectOf(after)
 	switch {
 	case !e.Known:
 	case len(e.Frees) > 0 && (e.Worthwhile || c.allDrifted(e.Frees)):
-		c.describeSaving(out, e)
+		c.recordSaving(out, e)
 	case len(e.Frees)+len(after.Settlement().Doubts) == 0 && !freesNode(out):
 		out.Reason = scaledown.ReasonFreesNothing
 		if !slices.ContainsFunc(out.Remaining, scaledown.IsNeed) {
@@ -105,12 +107,13 @@ func (c *Cluster) allDrifted(nodes []string) bool {
 	return !slices.ContainsFunc(nodes, func(name string) bool { return !scaledown.HasDrifted(c.Cluster, name) })
 }
 
-// describeSaving completes the check of a fix that removes or replaces nodes.
-func (c *Cluster) describeSaving(out *report.Check, e scaledown.Effect) {
+// recordSaving records in out the nodes that a fix removes or replaces, and the cost that it saves.
+func (c *Cluster) recordSaving(out *report.Check, e scaledown.Effect) {
 	out.Frees, out.HourlySaving, out.Detail = e.Frees, e.HourlySaving(), c.savingText(e)
 	out.MayStay, out.ShrinksAnyway, out.RemovedAnyway = false, false, nil
 }
 
+// savingText describes the effect of a fix, such as "removes 2 nodes, saves about $140/month."
 func (c *Cluster) savingText(e scaledown.Effect) string {
 	text := "replaces " + check.Plural(max(len(e.Frees), 1), "node")
 	switch {
@@ -120,7 +123,7 @@ func (c *Cluster) savingText(e scaledown.Effect) string {
 		text = "replaces " + check.Plural(len(e.Frees), "drifted node")
 	}
 	if saving := e.HourlySaving(); saving != nil {
-		text += ", saves about " + scaledown.Monthly(*saving)
+		text += ", saves about " + scaledown.FormatMonthlyCost(*saving)
 	}
 	return text + "."
 }

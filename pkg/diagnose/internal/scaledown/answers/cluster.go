@@ -16,30 +16,31 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Cluster answers any number of questions about the nodes that an autoscaler or a person could remove, one after the other.
+// Cluster answers questions about the nodes that an autoscaler or a person could remove. It is not safe for concurrent use.
 type Cluster struct {
 	*scaledown.Cluster
 	karpenter  *karpenter.Cluster
 	autoscaler autoscaler.Cluster
 	planner    func() *plan.Planner
-	// variants are the cluster after the fixes that were checked last, and checked the edits of all that were.
+	// variants caches the edited copies of the cluster for the most recently checked fixes. checked holds the encoded edits of all of them.
 	variants []variant
 	checked  map[string]bool
 }
 
-// Of returns a Cluster that answers questions about shared. It simulates nothing until it is asked.
-func Of(shared *scaledown.Cluster) *Cluster {
+// NewCluster returns a Cluster that answers scale-down questions about shared. It simulates nothing until it is asked.
+func NewCluster(shared *scaledown.Cluster) *Cluster {
 	return &Cluster{Cluster: shared, karpenter: karpenter.Of(shared), autoscaler: autoscaler.Cluster{Cluster: shared},
 		planner: sync.OnceValue(func() *plan.Planner { return plan.NewPlanner(shared) }), checked: map[string]bool{}}
 }
 
-// Codes are those that the rules of scale-down can give.
+// Codes returns the finding codes that the scale-down rules can produce.
 func Codes() []report.Code {
 	return slices.Concat(karpenter.Codes(), autoscaler.Codes(), drain.Codes(), turnover.Codes)
 }
 
-// OfNode applies the rules to one node. It finds nothing where the API server's object of it is not known.
-func (c *Cluster) OfNode(name string) []check.Finding {
+// DiagnoseNode runs the scale-down rules on the named node and returns their findings, with fixes redirected to Helm, GitOps or an operator
+// where needed. It returns nil if the Node object is not known.
+func (c *Cluster) DiagnoseNode(name string) []check.Finding {
 	return c.redirectManagedFixes(c.nodeFindings(name))
 }
 
@@ -72,7 +73,7 @@ func (c *Cluster) redirectManagedFixes(findings []check.Finding) []check.Finding
 	return findings
 }
 
-// runNodeRules applies every rule to a node, without a verdict.
+// runNodeRules runs the Karpenter, drain and Cluster Autoscaler rules on a node, without the final verdict on its removal.
 func (c *Cluster) runNodeRules(n *scaledown.Node) []check.Finding {
 	found := append(c.karpenter.Find(n), c.drainFindings(n)...)
 	if a := c.autoscaler.NodeOf(n); a != nil {
@@ -83,23 +84,23 @@ func (c *Cluster) runNodeRules(n *scaledown.Node) []check.Finding {
 
 func (c *Cluster) drainFindings(n *scaledown.Node) []check.Finding { return drain.Find(c.Cluster, n) }
 
-// OfNodePool applies the rules to one NodePool and its nodes. ok is false where there is no such pool.
-func (c *Cluster) OfNodePool(name string) (result scaledown.PoolFindings, ok bool) {
+// DiagnoseNodePool runs the scale-down rules on a NodePool and its nodes. ok is false if there is no such pool.
+func (c *Cluster) DiagnoseNodePool(name string) (result scaledown.PoolFindings, ok bool) {
 	result, ok = c.karpenter.NodePool(name, c.drainFindings)
 	c.redirectManagedFixes(result.Findings)
 	return result, ok
 }
 
-// OfBudgets applies the rules of disruption budgets to one NodePool. ok is false where there is no such pool.
-func (c *Cluster) OfBudgets(name string) (result scaledown.PoolFindings, ok bool) {
+// DiagnoseBudgets runs the disruption budget rules on a NodePool. ok is false if there is no such pool.
+func (c *Cluster) DiagnoseBudgets(name string) (result scaledown.PoolFindings, ok bool) {
 	result, ok = c.karpenter.Budgets(name)
 	c.redirectManagedFixes(result.Findings)
 	return result, ok
 }
 
-// OfNodeGroup applies the rules to a node group of the Cluster Autoscaler and its nodes.
-// The name is that in its status, or in the label of the nodes. ok is false where there is no such group.
-func (c *Cluster) OfNodeGroup(name string) (result scaledown.PoolFindings, ok bool) {
+// DiagnoseNodeGroup runs the scale-down rules on a Cluster Autoscaler node group and its nodes. name is the group's name in the
+// autoscaler's status, or in its nodes' pool label. ok is false if there is no such group.
+func (c *Cluster) DiagnoseNodeGroup(name string) (result scaledown.PoolFindings, ok bool) {
 	groups := scaledown.GroupsNamed(c.Cluster, name)
 	if len(groups) == 0 {
 		return scaledown.PoolFindings{}, false
@@ -109,8 +110,9 @@ func (c *Cluster) OfNodeGroup(name string) (result scaledown.PoolFindings, ok bo
 	return result, true
 }
 
-// OfGroupBudgets reports what limits the removal of a group's nodes: the Cluster Autoscaler has no budgets.
-func (c *Cluster) OfGroupBudgets(name string) (result scaledown.PoolFindings, ok bool) {
+// DiagnoseGroupLimits returns findings on what limits node removal in a node group. It stands in for DiagnoseBudgets, because Cluster
+// Autoscaler has no disruption budgets. ok is false if there is no such group.
+func (c *Cluster) DiagnoseGroupLimits(name string) (result scaledown.PoolFindings, ok bool) {
 	groups := scaledown.GroupsNamed(c.Cluster, name)
 	if len(groups) == 0 {
 		return scaledown.PoolFindings{}, false
@@ -118,8 +120,8 @@ func (c *Cluster) OfGroupBudgets(name string) (result scaledown.PoolFindings, ok
 	return scaledown.PoolFindings{Findings: c.autoscaler.Bounds(groups)}, true
 }
 
-// Restarts reports whether Karpenter is rebooting the node's instance, so that the node cannot be ready.
-func (c *Cluster) Restarts(node string) bool { return c.karpenter.Restarts(node) }
+// IsRebooting reports whether Karpenter is rebooting the node's instance, so that the node cannot be ready.
+func (c *Cluster) IsRebooting(node string) bool { return c.karpenter.Restarts(node) }
 
-// Removed reports whether the Cluster Autoscaler has removed the node's machine, so that the node cannot be ready.
-func (c *Cluster) Removed(node string) bool { return c.autoscaler.Removed(node) }
+// IsMachineRemoved reports whether the Cluster Autoscaler has removed the node's machine, so that the node cannot be ready.
+func (c *Cluster) IsMachineRemoved(node string) bool { return c.autoscaler.Removed(node) }

@@ -13,9 +13,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// eventStatus is Karpenter's latest event on why an object is not disrupted, with its age. An event outlives its cause by an hour,
-// so one that the findings contradict is left out.
-func eventStatus(s *snapshot.Snapshot, at time.Time, kind, name string, findings []check.Finding) string {
+// latestBlockedEventText formats Karpenter's latest DisruptionBlocked or Unconsolidatable event for an object, with its age, or returns "".
+// An event outlives its cause by an hour, so events that the findings contradict are skipped.
+func latestBlockedEventText(s *snapshot.Snapshot, at time.Time, kind, name string, findings []check.Finding) string {
 	var last *corev1.Event
 	for _, e := range s.EventsFor("DisruptionBlocked", "Unconsolidatable") {
 		aboutObject := e.InvolvedObject.Kind == kind && e.InvolvedObject.Name == name
@@ -41,6 +41,6 @@ func eventStatus(s *snapshot.Snapshot, at time.Time, kind, name string, findings
 func isEventOutdated(e *corev1.Event, findings []check.Finding) bool {
 	code, known := karpenter.ReportedCode(e.Message)
 	return known && !slices.ContainsFunc(findings, func(f check.Finding) bool {
-		return f.Code == code || (isNeed(f) && code.Has(report.Need))
+		return f.Code == code || (isNodeNeededFinding(f) && code.Has(report.Need))
 	})
 }

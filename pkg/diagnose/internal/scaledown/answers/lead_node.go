@@ -9,15 +9,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// NodeTiers returns the ranking tier of each finding about a node: problems first, then whether its autoscaler will remove it. supposed
-// means that the question is what a kubelet restart with other settings would do. v is nil unless an autoscaler manages the node.
-func NodeTiers(r check.Ranking, v *report.NodeVerdict, supposed bool) []check.Tier {
+// NodeTiers returns the ranking tier of each finding about a node: problems first, then whether its autoscaler will remove it. verdict is
+// nil unless an autoscaler manages the node. whatIfRestart is true if the user asks what a kubelet restart with other settings would do.
+func NodeTiers(r check.Ranking, verdict *report.NodeVerdict, whatIfRestart bool) []check.Tier {
 	inDrain := isDrainBlocked(r.Findings)
-	freeable := v != nil && v.Unblocked == report.FateDeleted && slices.ContainsFunc(r.Findings, func(f check.Finding) bool {
+	freeable := verdict != nil && verdict.Unblocked == report.FateDeleted && slices.ContainsFunc(r.Findings, func(f check.Finding) bool {
 		return f.Code.Has(report.Liftable) && f.Subject.Kind == "Node" && f.Plays() == report.RoleCause
 	})
-	drifted := scaledown.Drifted(r.Findings)
-	settingsAccepted := supposed && r.Findings[0].Severity == report.Info
+	drifted := scaledown.HasDriftFinding(r.Findings)
+	settingsAccepted := whatIfRestart && r.Findings[0].Severity == report.Info
 	beingRemoved := inDrain || freeable || slices.ContainsFunc(r.Findings, isRemovableFinding)
 	tiers := r.MapTiers(func(f check.Finding) check.Tier {
 		scaleDown, role := f.Code.Group() == report.GroupShrinking, f.Plays()
@@ -57,11 +57,11 @@ func NodeTiers(r check.Ranking, v *report.NodeVerdict, supposed bool) []check.Ti
 		}
 		return check.TierRest
 	})
-	if v != nil {
+	if verdict != nil {
 		rankCordon(r, tiers)
 	}
-	if v != nil && v.Verdict == report.FateBlocked {
-		rankBlockers(r, tiers, v)
+	if verdict != nil && verdict.Verdict == report.FateBlocked {
+		rankBlockers(r, tiers, verdict)
 	}
 	if i := slices.IndexFunc(r.Findings, hasPlannedFix); i >= 0 {
 		tiers[i] = check.TierFrees
@@ -73,32 +73,32 @@ func isCordonFinding(f check.Finding) bool { return f.Code == report.NodeCordone
 
 func isRemovableFinding(f check.Finding) bool { return f.Code == report.ProbablyRemovable }
 
-// isNeed reports whether the finding says that a node is needed because its pods have nowhere better to run.
-func isNeed(f check.Finding) bool { return f.Code.Has(report.Need) }
+// isNodeNeededFinding reports whether f says that a node is needed because its pods have nowhere better to run.
+func isNodeNeededFinding(f check.Finding) bool { return f.Code.Has(report.Need) }
 
 // isDrainBlocked reports whether a node is cordoned, and has a pod that cannot be evicted.
 func isDrainBlocked(findings []check.Finding) bool {
 	return slices.ContainsFunc(findings, isCordonFinding) && check.HasTrait(findings, report.BlocksEviction)
 }
 
-// rankCordon changes tiers so that a blocker ranks before the cordon if its fix frees the node. A cordon stays first while a drain or a
-// controller is at work.
+// rankCordon changes tiers so that, if the node's cordon would be the top finding, a blocker whose fix may free the node ranks before it.
+// The cordon stays first while a drain or a controller is working on the node.
 func rankCordon(r check.Ranking, tiers []check.Tier) {
 	lead := r.Findings[check.Lead(r.Findings, tiers)]
 	if !isCordonFinding(lead) || nodes.CordonEnds(lead) {
 		return
 	}
 	for i, f := range r.Findings {
-		if scaledown.Blocks(f) && !f.Passing && (!r.Tried[i] || fixFreesNode(f)) {
+		if scaledown.BlocksRemoval(f) && !f.Passing && (!r.Tried[i] || fixFreesNode(f)) {
 			tiers[i] = check.TierFrees
 			return
 		}
 	}
 }
 
-// rankTurnover ranks a finding of high node turnover before all scale-down blockers, and after a critical problem. A fault or a lasting
-// blocker of the node in question also comes first, because that node is not among those being replaced.
-func rankTurnover(r check.Ranking, tiers []check.Tier, asked string) []check.Tier {
+// rankTurnover changes and returns tiers so that a finding of high node turnover ranks before scale-down blockers, but after a critical
+// problem. If askedKind is "Node", that node's fault or lasting blocker also comes first, because the node is not among those replaced.
+func rankTurnover(r check.Ranking, tiers []check.Tier, askedKind string) []check.Tier {
 	i := slices.IndexFunc(r.Findings, func(f check.Finding) bool { return f.Code.Has(report.Churn) })
 	if i < 0 {
 		return tiers
@@ -106,9 +106,9 @@ func rankTurnover(r check.Ranking, tiers []check.Tier, asked string) []check.Tie
 	tiers[i] = check.TierLast
 	f := r.Findings[check.Lead(r.Findings, tiers)]
 	_, problem := check.ProblemTier(f)
-	lastingBlocker := scaledown.Blocks(f) && !isNeed(f) && !f.Passing
-	aboutAskedNode := asked == "Node" && f.Subject.Kind != "NodePool"
-	nodeFault := aboutAskedNode && (lastingBlocker || !scaledown.AboutSize(f))
+	lastingBlocker := scaledown.BlocksRemoval(f) && !isNodeNeededFinding(f) && !f.Passing
+	aboutAskedNode := askedKind == "Node" && f.Subject.Kind != "NodePool"
+	nodeFault := aboutAskedNode && (lastingBlocker || !scaledown.IsAboutPoolSize(f))
 	if outranksChurn := problem && (nodeFault || f.Severity == report.Critical); !outranksChurn {
 		tiers[i] = check.TierChurn
 	}
@@ -119,8 +119,8 @@ func rankTurnover(r check.Ranking, tiers []check.Tier, asked string) []check.Tie
 // nothing and the node is needed regardless.
 func rankBlockers(r check.Ranking, tiers []check.Tier, v *report.NodeVerdict) {
 	i, consolidates := check.Lead(r.Findings, tiers), scaledown.DependsOnConsolidation(r.Findings)
-	if isNeed(r.Findings[i]) {
-		i = slices.IndexFunc(r.Findings, func(f check.Finding) bool { return scaledown.Blocks(f) && !isNeed(f) && !f.Passing })
+	if isNodeNeededFinding(r.Findings[i]) {
+		i = slices.IndexFunc(r.Findings, func(f check.Finding) bool { return scaledown.BlocksRemoval(f) && !isNodeNeededFinding(f) && !f.Passing })
 		if i < 0 || (!consolidates && r.Findings[i].Severity == report.Info) {
 			return
 		}
@@ -129,7 +129,7 @@ func rankBlockers(r check.Ranking, tiers []check.Tier, v *report.NodeVerdict) {
 	freesNothing := r.Tried[i] && !fixFreesNode(blocker)
 	neededRegardless := consolidates && v.Unblocked == report.FateNeeded
 	futile := freesNothing && neededRegardless && blocker.Code.Has(report.Liftable)
-	if need := slices.IndexFunc(r.Findings, isNeed); need >= 0 && futile && scaledown.Blocks(blocker) {
+	if need := slices.IndexFunc(r.Findings, isNodeNeededFinding); need >= 0 && futile && scaledown.BlocksRemoval(blocker) {
 		tiers[need] = check.TierNeeded
 	} else {
 		tiers[i] = check.TierBlocks

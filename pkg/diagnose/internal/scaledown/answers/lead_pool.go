@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// maxCandidates is how many blockers of a NodePool are simulated to find the one that leads.
+// maxCandidates is how many blockers of a NodePool are simulated to choose the one that the answer is about.
 const maxCandidates = check.TierSpacing
 
 // poolTiers returns the ranking tier of each finding about a pool, so that its faults or what keeps it from scaling down come first.
@@ -21,9 +21,10 @@ func poolTiers(r check.Ranking, kind report.Kind, about report.Subject, pool sca
 	return tiers
 }
 
-// faultTiers rank the findings of a pool without a simulation. For a budget report, mistakes in the budgets count too.
+// faultTiers returns the ranking tier of each finding about a pool, with faults first and without simulating fixes. In a budget report,
+// mistakes in the budgets count as faults.
 func faultTiers(r check.Ranking, kind report.Kind) []check.Tier {
-	open := slices.ContainsFunc(r.Findings, func(f check.Finding) bool { return f.Code.Role() == report.RoleHealthy })
+	budgetsOpen := slices.ContainsFunc(r.Findings, func(f check.Finding) bool { return f.Code.Role() == report.RoleHealthy })
 	tiers := r.MapTiers(func(f check.Finding) check.Tier {
 		if kind == report.BudgetReport && f.Code.Has(report.Decisive) {
 			return check.TierProblem - 1 // what happened inside a window is why people ask
@@ -34,7 +35,7 @@ func faultTiers(r check.Ranking, kind report.Kind) []check.Tier {
 		switch role := f.Plays(); {
 		case f.Severity != report.Info && kind == report.BudgetReport:
 			return check.TierProblem
-		case open && f.Code.Has(report.PoolWide):
+		case budgetsOpen && f.Code.Has(report.PoolWide):
 			return check.TierMinor // it blocks nothing that a node is waiting for
 		case f.Passing:
 			return check.TierPassing
@@ -52,30 +53,29 @@ func faultTiers(r check.Ranking, kind report.Kind) []check.Tier {
 	return rankTurnover(r, tiers, "NodePool")
 }
 
-// isAnswerAboutSize reports whether the answer about a pool is about its size, because no fault of the pool comes first.
+// isAnswerAboutSize reports whether the answer for a pool should explain its number of nodes, which it does unless a fault ranks first.
 func isAnswerAboutSize(findings []check.Finding, kind report.Kind, pool scaledown.PoolFindings) bool {
 	if pool.Summary == nil || slices.ContainsFunc(findings, scaledown.StopsScaleDown) {
 		return false
 	}
 	lead := findings[check.Lead(findings, faultTiers(check.Ranking{Findings: findings}, kind))]
-	return lead.Passing || scaledown.AboutSize(lead)
+	return lead.Passing || scaledown.IsAboutPoolSize(lead)
 }
 
-// rankPoolBlockers changes tiers so that the finding with the first step of the pool's plan ranks first, or without a plan the most
-// widespread blocker whose fix frees a node. It does not if the autoscaler is about to remove more nodes than that, or every node is
-// needed.
+// rankPoolBlockers changes tiers so that the finding with the first step of the pool's plan ranks first or, without a plan, the most
+// widespread blocker whose fix frees a node. An Info blocker ranks lower if the autoscaler is about to remove at least as many nodes.
 func rankPoolBlockers(r check.Ranking, tiers []check.Tier, about report.Subject, pool scaledown.PoolFindings) {
-	shrinks := 0
+	pendingRemovals := 0
 	if i := slices.IndexFunc(r.Findings, isRemovableFinding); i >= 0 {
 		if tiers[i] = check.TierRemovable; pool.Summary.Settled != nil {
-			shrinks = pool.Summary.Now.Nodes - pool.Summary.Settled.Nodes
+			pendingRemovals = pool.Summary.Now.Nodes - pool.Summary.Settled.Nodes
 		}
-		if shrinks > 0 {
+		if pendingRemovals > 0 {
 			tiers[i] = check.TierShrinks
 		}
 	}
 	if i := slices.IndexFunc(r.Findings, hasPlannedFix); i >= 0 {
-		if tiers[i] = check.TierFrees; isOutweighedByRemoval(r.Findings[i], len(check.ShownCheck(r.Findings[i]).Frees), shrinks) {
+		if tiers[i] = check.TierFrees; isOutweighedByRemoval(r.Findings[i], len(check.FirstFixCheck(r.Findings[i]).Frees), pendingRemovals) {
 			tiers[i] = check.TierBlocks
 		}
 		return
@@ -87,13 +87,13 @@ func rankPoolBlockers(r check.Ranking, tiers []check.Tier, about report.Subject,
 	blocking := rankTransientBlockers(r, tiers, pool.Blocking)
 	for position, b := range blocking[:min(len(blocking), maxCandidates)] {
 		i := findingIndex(r.Findings, b)
-		if i < 0 || isOutweighedByRemoval(r.Findings[i], b.Nodes, shrinks) {
+		if i < 0 || isOutweighedByRemoval(r.Findings[i], b.Nodes, pendingRemovals) {
 			continue
 		}
 		if b.Freeable == 0 && r.Findings[i].Subject != about {
 			continue // only a setting of the whole NodePool can free nodes that are each needed
 		}
-		c := check.ShownCheck(r.Findings[i])
+		c := check.FirstFixCheck(r.Findings[i])
 		futile := c != nil && c.Reason == scaledown.ReasonFreesNothing
 		outlasted := lasting && b.Code == report.ConsolidateAfterRunning // waiting does not help while the other blocker stays
 		switch {
@@ -103,10 +103,10 @@ func rankPoolBlockers(r check.Ranking, tiers []check.Tier, about report.Subject,
 			tiers[i], lasting = min(tiers[i], check.TierBlocks+check.Tier(position)), true
 		}
 	}
-	if need := slices.IndexFunc(r.Findings, isNeed); need >= 0 && scaledown.NeededNodes(pool.Summary) > 0 {
+	if need := slices.IndexFunc(r.Findings, isNodeNeededFinding); need >= 0 && scaledown.CountNeededNodes(pool.Summary) > 0 {
 		tiers[need] = min(tiers[need], check.TierNeeded)
 		i := slices.IndexFunc(r.Findings, func(f check.Finding) bool {
-			return isNeed(f) && slices.ContainsFunc(f.Remedies[:min(1, len(f.Remedies))], func(fix check.Remedy) bool { return scaledown.Simulable(f, fix) })
+			return isNodeNeededFinding(f) && slices.ContainsFunc(f.Remedies[:min(1, len(f.Remedies))], func(fix check.Remedy) bool { return scaledown.CanSimulate(f, fix) })
 		})
 		if i >= 0 && (!r.Tried[i] || fixFreesNode(r.Findings[i])) {
 			tiers[i] = min(tiers[i], check.TierNeedEnds)
@@ -114,14 +114,14 @@ func rankPoolBlockers(r check.Ranking, tiers []check.Tier, about report.Subject,
 	}
 }
 
-// isOutweighedByRemoval reports whether the removal that the autoscaler is about to make matters more than a blocker of some nodes. That
-// removal is over in minutes, so it never outweighs a warning.
-func isOutweighedByRemoval(blocker check.Finding, nodes, shrinks int) bool {
-	return blocker.Severity == report.Info && nodes <= shrinks
+// isOutweighedByRemoval reports whether a blocker matters less than the node removals that the autoscaler is about to make. Those removals
+// are over in minutes, so they outweigh only an Info finding.
+func isOutweighedByRemoval(blocker check.Finding, blockedNodes, pendingRemovals int) bool {
+	return blocker.Severity == report.Info && blockedNodes <= pendingRemovals
 }
 
-// rankTransientBlockers ranks each transient blocker that alone keeps a node before the nodes that are needed anyway, and returns the
-// blockers that are not transient.
+// rankTransientBlockers changes tiers so that transient blockers of otherwise removable nodes rank before the finding that nodes are
+// needed. It returns the blockers that are not transient.
 func rankTransientBlockers(r check.Ranking, tiers []check.Tier, all []scaledown.Blocking) (lasting []scaledown.Blocking) {
 	for _, b := range all {
 		switch i := findingIndex(r.Findings, b); {

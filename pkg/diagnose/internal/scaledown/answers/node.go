@@ -26,9 +26,10 @@ type NodeQuestion struct {
 	listed []scaledown.Cause
 }
 
-// AskNode runs the scale-down rules on a node, and returns a question with their findings appended to others.
+// AskNode runs the scale-down rules on a node, and returns a NodeQuestion that ranks their findings, checks fixes and words the answer.
+// others are the findings of the other rules about the node.
 func (c *Cluster) AskNode(name string, others []check.Finding) *NodeQuestion {
-	q := &NodeQuestion{in: c, about: report.Subject{Kind: "Node", Name: name}, found: append(others, c.OfNode(name)...)}
+	q := &NodeQuestion{in: c, about: report.Subject{Kind: "Node", Name: name}, found: append(others, c.DiagnoseNode(name)...)}
 	q.verdict = sync.OnceValue(func() *report.NodeVerdict { return c.verdictOf(name, q.found) })
 	return q
 }
@@ -36,16 +37,16 @@ func (c *Cluster) AskNode(name string, others []check.Finding) *NodeQuestion {
 // Findings returns the findings of all rules about the node.
 func (q *NodeQuestion) Findings() []check.Finding { return q.found }
 
-// Combine adds the turnover of the node's pool, and the autoscaler's own titles.
+// Combine adds findings on the node turnover of the node's pool, and gives untitled findings the autoscaler's own term as their title.
 func (q *NodeQuestion) Combine(findings []check.Finding) []check.Finding {
 	c, name := q.in, q.about.Name
 	return titleSetter(c.Managed(name))(turnover.Combine(c.Cluster, scaledown.PoolOf(c.Cluster, name))(findings))
 }
 
-// Tiers rank the findings, see [NodeTiers].
-func (q *NodeQuestion) Tiers(r check.Ranking, supposed bool) []check.Tier {
+// Tiers stores r's findings in q and returns the ranking tier of each. See [NodeTiers], also for whatIfRestart.
+func (q *NodeQuestion) Tiers(r check.Ranking, whatIfRestart bool) []check.Tier {
 	q.found = r.Findings
-	return NodeTiers(r, q.verdict(), supposed)
+	return NodeTiers(r, q.verdict(), whatIfRestart)
 }
 
 // Try checks the fixes of findings[i]. If they do not free the node, it searches once for a fix that does, and attaches it to the finding
@@ -59,7 +60,7 @@ func (q *NodeQuestion) Try(findings []check.Finding, i int) {
 	q.searched = true
 	step, bounded := c.planner().StepFor(name)
 	if bounded {
-		c.noteSearchLimit("explain this node alone, or run plan")
+		c.recordSearchLimit("explain this node alone, or run plan")
 	}
 	switch {
 	case step == nil:
@@ -69,13 +70,13 @@ func (q *NodeQuestion) Try(findings []check.Finding, i int) {
 			findings[i].Remedies = markAlternatives(findings[i].Remedies)
 		}
 	case isRemovableFinding(findings[i]):
-		prependRemedies(&findings[i], withWaitFirst(c.nodeFix(name, *step))...)
+		prependRemedies(&findings[i], withWaitFirst(c.remedyFromStep(name, *step))...)
 	default:
-		prependRemedies(&findings[findingIndexForStep(*step, findings, i)], c.nodeFix(name, *step))
+		prependRemedies(&findings[findingIndexForStep(*step, findings, i)], c.remedyFromStep(name, *step))
 	}
 }
 
-// waitRemedy returns the "Nothing to do" remedy for a node with several blockers that the autoscaler can remove from the given time on.
+// waitRemedy returns "Nothing to do" advice for a node whose blockers end by themselves, so that the autoscaler can remove it after from.
 func (c *Cluster) waitRemedy(node string, from time.Time) check.Remedy {
 	if scaledown.HasDrifted(c.Cluster, node) {
 		return check.NoChange("Nothing to do: Karpenter can replace the drifted node from " + c.Clock(from) + ". What is left then blocks only consolidation.")
@@ -83,7 +84,8 @@ func (c *Cluster) waitRemedy(node string, from time.Time) check.Remedy {
 	return check.NoChange("Nothing to do: the autoscaler can remove the node from " + c.Clock(from) + ".")
 }
 
-// nodeStaysAfterFix reports whether the forecast keeps the node, and the finding's own fix does not change that.
+// nodeStaysAfterFix reports whether the autoscaler is expected to keep the node even if the fix of f is applied. It is false for a critical
+// finding, and for a node that no autoscaler manages.
 func (q *NodeQuestion) nodeStaysAfterFix(f check.Finding) bool {
 	v := q.verdict()
 	switch {
@@ -93,13 +95,13 @@ func (q *NodeQuestion) nodeStaysAfterFix(f check.Finding) bool {
 		s := q.in.Settlement()
 		return s.Complete() && !s.Removed(v.Name)
 	}
-	shown := check.FixOf(f.Remedies)
+	shown := check.SelectFix(f.Remedies)
 	freed := shown != nil && shown.Check != nil && len(shown.Check.Frees) > 0
-	return scaledown.Blocks(f) && !freed && (v.Verdict == report.FateBlocked || v.Verdict == report.FateNeeded)
+	return scaledown.BlocksRemoval(f) && !freed && (v.Verdict == report.FateBlocked || v.Verdict == report.FateNeeded)
 }
 
-// withWaitFirst returns fix, preceded by the advice to wait if it changes more than settings. It is for a node that is removable alone but
-// that the forecast keeps, because the autoscaler may choose another order.
+// withWaitFirst returns fix, preceded by the advice to wait if fix is riskier than a change of cluster settings. It is for a node that is
+// removable on its own but stays in the forecast: the real autoscaler may remove nodes in another order.
 func withWaitFirst(fix check.Remedy) []check.Remedy {
 	if fix.Risk.Rank() <= report.ClusterSetting.Rank() {
 		return []check.Remedy{fix}
@@ -117,10 +119,13 @@ func markAlternatives(remedies []check.Remedy) []check.Remedy {
 	return remedies
 }
 
-// CheckFixes checks the fixes of the findings that do not lead.
-func (q *NodeQuestion) CheckFixes(findings []check.Finding) { q.in.checkOtherFixes(q.about, findings) }
+// CheckFixes simulates the fixes that [NodeQuestion.Try] has not checked, and records their outcomes in findings.
+func (q *NodeQuestion) CheckFixes(findings []check.Finding) {
+	q.in.checkRemainingFixes(q.about, findings)
+}
 
-// Describe rewrites the draft answer so that it has one scale-down verdict and one action, and hides the findings that repeat it.
+// Describe rewrites the answer d, which is about findings[lead], so that it has one scale-down verdict and one action. It also hides the
+// findings that repeat the answer.
 func (q *NodeQuestion) Describe(findings []check.Finding, lead int, d *check.Draft) {
 	c, name := q.in, q.about.Name
 	c.describeScaleDown(name, findings, lead, d)
@@ -129,25 +134,25 @@ func (q *NodeQuestion) Describe(findings []check.Finding, lead int, d *check.Dra
 	}
 	blockers := c.blockers(name, findings)
 	hideCoveredBlockers(blockers, findings, lead, d)
-	c.withholdFutileFix(name, findings, d)
+	c.replaceIneffectiveNodeFix(name, findings, d)
 	c.addNodeWorkloads(*q.verdict(), d)
-	retitleFreed(c.Managed(name), d)
-	describeNoSaving(d)
-	fix := check.FixOf(d.Remedies)
-	if freed := fix != nil && freesNode(fix.Check); scaledown.Blocks(d.Finding) && (freed || !isNeed(d.Finding)) && q.verdict().Verdict == report.FateBlocked {
+	retitleIfFixFreesNodes(c.Managed(name), d)
+	addNoSavingRow(d)
+	fix := check.SelectFix(d.Remedies)
+	if freed := fix != nil && freesNode(fix.Check); scaledown.BlocksRemoval(d.Finding) && (freed || !isNodeNeededFinding(d.Finding)) && q.verdict().Verdict == report.FateBlocked {
 		q.listed = c.relevantBlockers(name, blockers)
 	}
 }
 
-// relevantBlockers returns the node's blockers. For a drifted node it omits those that block only consolidation, which do not prevent its
+// relevantBlockers filters a node's blockers. For a drifted node it omits those that block only consolidation, and so do not prevent its
 // replacement, unless there are no others.
 func (c *Cluster) relevantBlockers(node string, blockers []scaledown.Cause) []scaledown.Cause {
-	ofDrift := slices.DeleteFunc(slices.Clone(blockers), func(b scaledown.Cause) bool {
+	blockingDrift := slices.DeleteFunc(slices.Clone(blockers), func(b scaledown.Cause) bool {
 		otherBudget := b.Code.Has(report.PoolWide) && b.Key != "" && b.Key != string(karpenter.Drifted)
 		return b.Code.Has(report.ConsolidationOnly) || otherBudget
 	})
-	if scaledown.HasDrifted(c.Cluster, node) && len(ofDrift) > 0 {
-		return ofDrift
+	if scaledown.HasDrifted(c.Cluster, node) && len(blockingDrift) > 0 {
+		return blockingDrift
 	}
 	return blockers
 }
@@ -177,7 +182,7 @@ func (c *Cluster) verdictOf(name string, found []check.Finding) *report.NodeVerd
 	return c.karpenter.Summary(n)
 }
 
-// blockers returns what blocks the removal of a node, which an autoscaler must manage.
+// blockers returns the causes that block the removal of the named node, given its findings. An autoscaler must manage the node.
 func (c *Cluster) blockers(name string, found []check.Finding) []scaledown.Cause {
 	n := c.NodeNamed(name)
 	if a := c.autoscaler.NodeOf(n); a != nil {
@@ -186,14 +191,14 @@ func (c *Cluster) blockers(name string, found []check.Finding) []scaledown.Cause
 	return c.karpenter.Blockers(n)
 }
 
-// withholdFutileFix replaces the draft's fix with advice if it does not free the node. A cordoned node keeps its fix, which is for its
-// drain.
-func (c *Cluster) withholdFutileFix(name string, found []check.Finding, d *check.Draft) {
+// replaceIneffectiveNodeFix replaces the fix in the answer d with advice if the fix does not make the named node removable. For a cordoned
+// node the fix is kept, because it unblocks the drain.
+func (c *Cluster) replaceIneffectiveNodeFix(name string, found []check.Finding, d *check.Draft) {
 	v := c.verdictOf(name, found)
 	if v == nil || v.Verdict == report.FateLeaving {
 		return
 	}
 	if node := c.NodeNamed(name).State.Node; node == nil || !node.Spec.Unschedulable {
-		withholdFutileFix(*v, c.blockers(name, found), d)
+		replaceIneffectiveFix(*v, c.blockers(name, found), d)
 	}
 }

@@ -10,20 +10,20 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// hideCoveredBlockers marks as repeats the findings that the answer about a node already covers, or whose fixes would free nothing. If the
-// node is needed regardless, it lists the blockers in a note.
+// hideCoveredBlockers hides, by setting Repeats, the findings that the answer d about findings[lead] already covers, or whose fixes would
+// free nothing. If the node is needed regardless of its blockers, it lists them in a note.
 func hideCoveredBlockers(blockers []scaledown.Cause, findings []check.Finding, lead int, d *check.Draft) {
-	if !scaledown.Blocks(findings[lead]) {
+	if !scaledown.BlocksRemoval(findings[lead]) {
 		return
 	}
-	fix := check.FixOf(d.Remedies)
+	fix := check.SelectFix(d.Remedies)
 	freed := fix != nil && freesNode(fix.Check)
 	needed := d.Code.Has(report.Need) && scaledown.DependsOnConsolidation(findings) && !freed
 	for i, f := range findings {
 		// Several blockers are one list, and a single one that does not lead is a note or is lifted too.
 		listed := slices.ContainsFunc(blockers, func(c scaledown.Cause) bool { return c.Code == f.Code }) && (len(blockers) > 1 || freed)
 		mootNeed := f.Code.Has(report.Need) && (freed || f.Consequence)
-		settled := scaledown.Blocks(f) && (needed || listed || mootNeed)
+		settled := scaledown.BlocksRemoval(f) && (needed || listed || mootNeed)
 		if i != lead && (scaledown.RepeatsLead(findings[lead], f) || settled) {
 			findings[i].Repeats = true
 		}
@@ -37,9 +37,9 @@ func hideCoveredBlockers(blockers []scaledown.Cause, findings []check.Finding, l
 	}
 }
 
-// describeNoSaving adds a first row to the draft if its fix saves nothing compared with doing nothing.
-func describeNoSaving(d *check.Draft) {
-	fix := check.FixOf(d.Remedies)
+// addNoSavingRow adds a first row to the answer d if its fix saves nothing compared with doing nothing.
+func addNoSavingRow(d *check.Draft) {
+	fix := check.SelectFix(d.Remedies)
 	if fix == nil || fix.Check == nil || !fix.Check.ShrinksAnyway {
 		return
 	}
@@ -47,21 +47,22 @@ func describeNoSaving(d *check.Draft) {
 	if others := fix.Check.RemovedAnyway; len(others) > 0 {
 		text = "None: without the fix, the autoscaler removes " + scaledown.JoinFirstFew(others) + " instead."
 	}
-	d.ShowFirst(report.Figure{Name: "saving", Text: text + " Apply the fix only if you need the blocked node itself removed."})
+	d.PrependFigure(report.Figure{Name: "saving", Text: text + " Apply the fix only if you need the blocked node itself removed."})
 }
 
-// withholdFutileFix takes the edits out of an answer's fix, unless the simulation says that they free the node. The findings keep them.
-func withholdFutileFix(node report.NodeVerdict, blockers []scaledown.Cause, d *check.Draft) {
-	fix := check.FixOf(d.Remedies)
+// replaceIneffectiveFix replaces the fix in the answer d with advice if the simulation shows that its edits leave the node blocked or
+// needed, or was skipped at the limit of checks. The findings keep their fixes.
+func replaceIneffectiveFix(node report.NodeVerdict, blockers []scaledown.Cause, d *check.Draft) {
+	fix := check.SelectFix(d.Remedies)
 	if fix == nil || len(fix.Edits) == 0 {
 		return
 	}
 	freesNothing := fix.Check != nil && !freesNode(fix.Check)
-	if !freesNothing || !scaledown.HasSimulatedFixes(d.Finding) || !scaledown.Blocks(d.Finding) {
+	if !freesNothing || !scaledown.HasSimulatedFixes(d.Finding) || !scaledown.BlocksRemoval(d.Finding) {
 		return
 	}
 	advice := check.Remedy{Summary: "No tested change frees the node. -o wide shows the fix for each blocker."}
-	own := slices.IndexFunc(d.Remedies, func(r check.Remedy) bool { return len(r.Steps.Edits()) == 0 && r.Check == nil })
+	adviceIndex := slices.IndexFunc(d.Remedies, func(r check.Remedy) bool { return len(r.Steps.Edits()) == 0 && r.Check == nil })
 	switch c := fix.Check; {
 	case c.Outcome == report.Clears && len(c.Remaining) == 0 && c.Reason != scaledown.ReasonNodeNeeded:
 		return // nothing known keeps the node afterwards
@@ -71,16 +72,16 @@ func withholdFutileFix(node report.NodeVerdict, blockers []scaledown.Cause, d *c
 		return // it deletes the only blocking pod
 	case c.Reason == scaledown.ReasonTooManyFixes:
 		advice = check.Remedy{Summary: "Explain this node alone to get a tested fix.", Steps: change.ExplainNode(node.Name)}
-	case own >= 0 && (len(blockers) <= 1 || d.Code.Has(report.Need)):
-		advice = d.Remedies[own]
+	case adviceIndex >= 0 && (len(blockers) <= 1 || d.Code.Has(report.Need)):
+		advice = d.Remedies[adviceIndex]
 	case len(blockers) > 1:
 		advice.Summary = fmt.Sprintf("No tested change ends all %d blockers. -o wide shows the fix for each.", len(blockers))
 	}
 	d.Remedies = []check.Remedy{advice}
 }
 
-// describeScaleDown adds Karpenter's latest event and notes on a cordon or a queued disruption to the draft answer about a node, and hides
-// the findings that this makes redundant.
+// describeScaleDown adds Karpenter's latest event and notes on a cordon or a queued disruption to the answer d about a node, and hides the
+// findings that this makes redundant. lead is the index of the finding that the answer is about.
 func (c *Cluster) describeScaleDown(name string, findings []check.Finding, lead int, d *check.Draft) {
 	if d.Code.Group() == report.GroupShrinking {
 		blocked := d.Role == report.RoleCause && !isRemovableFinding(d.Finding)
@@ -90,7 +91,7 @@ func (c *Cluster) describeScaleDown(name string, findings []check.Finding, lead 
 			findings[i].Repeats = f.Repeats || allClear || blocked && undecided
 		}
 		if blocked {
-			d.Status = eventStatus(c.Snap, c.At, "Node", name, findings)
+			d.Status = latestBlockedEventText(c.Snap, c.At, "Node", name, findings)
 		}
 	}
 	describeCordon(findings, d)
@@ -98,12 +99,13 @@ func (c *Cluster) describeScaleDown(name string, findings []check.Finding, lead 
 		d.State, d.About = "stays", "node "+name+" of "+d.About
 	}
 	if i := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Code.Has(report.Queued) }); i >= 0 && i != lead {
-		d.ShowFirst(report.FigureNote.Row(findings[i].Headline))
+		d.PrependFigure(report.FigureNote.Row(findings[i].Headline))
 		findings[i].Repeats = true
 	}
 }
 
-// describeCordon treats the cordon of a node whose drain is blocked as a step of that drain, not as a second problem to undo.
+// describeCordon rewords the answer d for a cordoned node whose drain is blocked, so that the cordon appears as a step of that drain. It
+// hides the advice to uncordon the node.
 func describeCordon(findings []check.Finding, d *check.Draft) {
 	i := slices.IndexFunc(findings, isCordonFinding)
 	stuck := d.Code.Has(report.Blocker) && d.Severity == report.Critical
@@ -112,7 +114,7 @@ func describeCordon(findings []check.Finding, d *check.Draft) {
 	}
 	if !stuck {
 		d.Title = "Drain blocked"
-		d.ShowFirst(report.FigureNote.Row("The node is cordoned, which is the first step of a drain."))
+		d.PrependFigure(report.FigureNote.Row("The node is cordoned, which is the first step of a drain."))
 	}
 	if f := &findings[i]; len(f.Remedies) == 0 || f.Remedies[0].Steps.Runs("kubectl", "uncordon") {
 		f.Repeats = true

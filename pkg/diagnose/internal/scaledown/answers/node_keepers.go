@@ -11,24 +11,24 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// keptByPods reports whether the nodes of a finding stay because they run pods at all, and not because of one pod's protection.
-func keptByPods(f check.Finding) bool {
-	return scaledown.Blocks(f) && f.Code.Has(report.Need|report.PoolWide|report.ConsolidationOnly)
+// blocksAnyNonEmptyNode reports whether f says that a node stays because it runs pods at all, and not because one pod is protected.
+func blocksAnyNonEmptyNode(f check.Finding) bool {
+	return scaledown.BlocksRemoval(f) && f.Code.Has(report.Need|report.PoolWide|report.ConsolidationOnly)
 }
 
-// addNodeWorkloads adds to the draft the few workloads that keep a node in use, and a note if there is only one and it is idle.
+// addNodeWorkloads adds a row to the answer d with the few workloads that keep a node in use, and another if its only workload is idle.
 func (c *Cluster) addNodeWorkloads(v report.NodeVerdict, d *check.Draft) {
-	if !keptByPods(d.Finding) {
+	if !blocksAnyNonEmptyNode(d.Finding) {
 		return
 	}
 	n := c.NodeNamed(v.Name)
-	keepers := scaledown.Keepers(n, v)
+	keepers := scaledown.WorkloadsKeepingNode(n, v)
 	if len(keepers) == 0 {
 		return
 	}
-	held := slices.ContainsFunc(keepers, func(k scaledown.Keeper) bool { return k.Hold != "" })
-	if !d.Code.Has(report.Need) || held { // a lack of capacity lists the largest requests already
-		addFigure(d, report.Figure{Name: "runs", Text: "only " + keepersText(keepers)})
+	tiedToNode := slices.ContainsFunc(keepers, func(k scaledown.Keeper) bool { return k.Hold != "" })
+	if !d.Code.Has(report.Need) || tiedToNode { // a lack of capacity lists the largest requests already
+		addFigure(d, report.Figure{Name: "runs", Text: "only " + joinWorkloadNames(keepers)})
 	}
 	if len(keepers) > 1 || !scaledown.IsUserScalable(c.Cluster, keepers[0].Pods[0]) {
 		return
@@ -38,10 +38,10 @@ func (c *Cluster) addNodeWorkloads(v report.NodeVerdict, d *check.Draft) {
 	}
 }
 
-// addPoolWorkload adds to the draft the workload that alone keeps at least a third of a pool's nodes in use, if any. In a pool of up to
-// three, that is one node.
+// addPoolWorkload adds a row to the answer d if one workload alone keeps at least a third of a pool's nodes in use. lead is the finding
+// that the answer is about.
 func (c *Cluster) addPoolWorkload(pool *report.PoolSummary, lead check.Finding, d *check.Draft) {
-	if !keptByPods(lead) {
+	if !blocksAnyNonEmptyNode(lead) {
 		return
 	}
 	counts := map[string]int{}
@@ -51,8 +51,8 @@ func (c *Cluster) addPoolWorkload(pool *report.PoolSummary, lead check.Finding, 
 			continue
 		}
 		// An ordinary service that fills its nodes is no news.
-		if keepers := scaledown.Keepers(n, v); len(keepers) == 1 && (keepers[0].Hold != "" || nearlyEmpty(v)) {
-			counts[keepersText(keepers)]++
+		if keepers := scaledown.WorkloadsKeepingNode(n, v); len(keepers) == 1 && (keepers[0].Hold != "" || nearlyEmpty(v)) {
+			counts[joinWorkloadNames(keepers)]++
 		}
 	}
 	if len(counts) == 0 {
@@ -64,11 +64,12 @@ func (c *Cluster) addPoolWorkload(pool *report.PoolSummary, lead check.Finding, 
 	}
 }
 
+// nearlyEmpty reports whether pods request less than a quarter of both the node's allocatable CPU and its memory.
 func nearlyEmpty(v report.NodeVerdict) bool {
 	return 4*v.CPU.Requested < v.CPU.Allocatable && 4*v.Memory.Requested < v.Memory.Allocatable
 }
 
-func keepersText(keepers []scaledown.Keeper) string {
+func joinWorkloadNames(keepers []scaledown.Keeper) string {
 	var names []string
 	for _, k := range keepers {
 		names = append(names, k.String())
@@ -76,7 +77,7 @@ func keepersText(keepers []scaledown.Keeper) string {
 	return check.Join(names)
 }
 
-// addFigure adds a row to an answer that has room for it.
+// addFigure appends a row to the answer d, unless it already has report.MaxFigures rows.
 func addFigure(d *check.Draft, f report.Figure) {
 	if len(d.Figures) < report.MaxFigures {
 		d.Figures = append(slices.Clip(d.Figures), f)

@@ -18,7 +18,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// PoolNames are the names of all NodePools, sorted, and then those of Cluster Autoscaler's node groups.
+// PoolNames returns the sorted names of all NodePools, followed by those of Cluster Autoscaler's node groups. If there are none, the
+// error gives the reason when one is known.
 func (c *Cluster) PoolNames() ([]string, error) {
 	names := append(c.NodePools(), c.NodeGroups()...)
 	if len(names) > 0 {
@@ -43,25 +44,27 @@ type PoolQuestion struct {
 	pool     scaledown.PoolFindings
 }
 
-// AskPool prepares a report of either kind about a NodePool, or about a node group where there is no NodePool of the name.
+// AskPool runs the rules on the named NodePool, or else on the node group of that name, and returns a PoolQuestion that builds the report.
+// kind is report.NodePoolReport or report.BudgetReport.
 func (c *Cluster) AskPool(kind report.Kind, name string) (*PoolQuestion, error) {
-	ofPool, ofGroup := c.OfNodePool, c.OfNodeGroup
+	diagnosePool, diagnoseGroup := c.DiagnoseNodePool, c.DiagnoseNodeGroup
 	if kind == report.BudgetReport {
-		ofPool, ofGroup = c.OfBudgets, c.OfGroupBudgets
+		diagnosePool, diagnoseGroup = c.DiagnoseBudgets, c.DiagnoseGroupLimits
 	}
 	q := &PoolQuestion{in: c, kind: kind, name: name, versions: report.Versions{Karpenter: c.Version(), Replay: c.RulesName()}}
 	var ok bool
-	if q.pool, ok = ofPool(name); !ok {
+	if q.pool, ok = diagnosePool(name); !ok {
 		q.versions = report.Versions{Replay: autoscaler.Rules}
-		if q.pool, ok = ofGroup(name); !ok {
-			return nil, c.noSuchPool(name)
+		if q.pool, ok = diagnoseGroup(name); !ok {
+			return nil, c.poolNotFoundError(name)
 		}
 	}
 	q.Question = c.poolQuestion(kind, name, q.pool)
 	return q, nil
 }
 
-func (c *Cluster) noSuchPool(name string) error {
+// poolNotFoundError returns the error for a name that matches no NodePool or node group, with the known names or why there are none.
+func (c *Cluster) poolNotFoundError(name string) error {
 	groups := c.NodeGroups()
 	if err := c.NodePoolsError(); err != nil && len(groups) == 0 {
 		if note := c.AutoscalerNote(); note != "" {
@@ -81,7 +84,7 @@ func (q *PoolQuestion) Report(findings []check.Finding, answer *report.Answer) r
 	c, pool := q.in, q.pool
 	var prices string
 	if pool.Summary != nil {
-		prices = scaledown.PriceFileFor(c.Cluster, pool.Summary.Now)
+		prices = scaledown.PriceFileIfNeeded(c.Cluster, pool.Summary.Now)
 	}
 	return report.Report{
 		APIVersion: report.APIVersion,
@@ -109,7 +112,7 @@ func (c *Cluster) poolQuestion(kind report.Kind, name string, pool scaledown.Poo
 		if len(findings) == 0 || !isAnswerAboutSize(findings, kind, pool) {
 			return findings
 		}
-		return c.withPlan(name, pool.Summary, findings)
+		return c.attachPlanFix(name, pool.Summary, findings)
 	}
 	q := check.Question{
 		Run:     func() []check.Finding { return pool.Findings },
@@ -121,7 +124,7 @@ func (c *Cluster) poolQuestion(kind report.Kind, name string, pool scaledown.Poo
 			}
 			c.checkFix(about, &findings[i], true, goal)
 		},
-		CheckFixes: func(findings []check.Finding) { c.checkOtherFixes(about, findings) },
+		CheckFixes: func(findings []check.Finding) { c.checkRemainingFixes(about, findings) },
 		Tiers:      func(ranking check.Ranking) []check.Tier { return poolTiers(ranking, kind, about, pool) },
 		Gaps:       c.Gaps.List,
 		Describe:   c.poolDescriber(kind, name, pool),
@@ -132,7 +135,7 @@ func (c *Cluster) poolQuestion(kind report.Kind, name string, pool scaledown.Poo
 	return q
 }
 
-// poolDescriber returns what turns the leading finding into an answer about the pool.
+// poolDescriber returns the Describe step of a [check.Question], which rewrites the top-ranked finding into an answer about the whole pool.
 func (c *Cluster) poolDescriber(kind report.Kind, name string, pool scaledown.PoolFindings) func([]check.Finding, int, *check.Draft) {
 	byKarpenter := slices.Contains(c.NodePools(), name)
 	title := "node group " + name
@@ -141,27 +144,27 @@ func (c *Cluster) poolDescriber(kind report.Kind, name string, pool scaledown.Po
 	}
 	uncounted := ""
 	if kind == report.NodePoolReport && !byKarpenter {
-		uncounted = scaledown.UncountedTurnover(c.Cluster, name)
+		uncounted = scaledown.MissingTurnoverNote(c.Cluster, name)
 	}
 	return func(findings []check.Finding, lead int, d *check.Draft) {
-		describeBudgets(kind, pool, findings, d)
-		if node := d.Subject; node.Kind == "Node" && (!byKarpenter || pool.Summary != nil && scaledown.AboutSize(d.Finding)) {
-			c.withholdFutileFix(node.Name, c.OfNode(node.Name), d)
+		addBudgetFigures(kind, pool, findings, d)
+		if node := d.Subject; node.Kind == "Node" && (!byKarpenter || pool.Summary != nil && scaledown.IsAboutPoolSize(d.Finding)) {
+			c.replaceIneffectiveNodeFix(node.Name, c.DiagnoseNode(node.Name), d)
 		}
-		retitleFreed(byKarpenter, d)
+		retitleIfFixFreesNodes(byKarpenter, d)
 		if pool.Summary != nil {
 			describePool(title, pool.Summary, findings, lead, d)
 			c.addPoolWorkload(pool.Summary, findings[lead], d)
-			if scaledown.NeededNodes(pool.Summary) > 0 && len(d.Figures) < report.MaxFigures && !d.Code.Has(report.Churn) {
+			if scaledown.CountNeededNodes(pool.Summary) > 0 && len(d.Figures) < report.MaxFigures && !d.Code.Has(report.Churn) {
 				d.Figures = append(d.Figures, plan.IdleFigures(c.Cluster, name)...)
 			}
 		}
-		describeNoSaving(d)
+		addNoSavingRow(d)
 		if uncounted != "" {
 			d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.FigureNote.Row(uncounted))
 		}
 		if byKarpenter && d.Code.Has(report.PoolWide) {
-			d.Status = eventStatus(c.Snap, c.At, "NodePool", name, findings)
+			d.Status = latestBlockedEventText(c.Snap, c.At, "NodePool", name, findings)
 		}
 	}
 }

@@ -11,22 +11,23 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// describePool turns an answer about one of the pool's nodes into one about the pool, and adds its size.
-func describePool(about string, pool *report.PoolSummary, findings []check.Finding, lead int, out *check.Draft) {
-	of := func(nodes int) string { return fmt.Sprintf("%d of %s", nodes, check.Plural(pool.Now.Nodes, "node")) }
+// describePool rewords the answer out, which is about findings[lead], to cover the whole pool. It adds the pool's size, and hides the
+// findings that the pool's summary already lists.
+func describePool(poolTitle string, pool *report.PoolSummary, findings []check.Finding, lead int, out *check.Draft) {
+	ofTotal := func(nodes int) string { return fmt.Sprintf("%d of %s", nodes, check.Plural(pool.Now.Nodes, "node")) }
 	f := findings[lead]
 	blocked := countBlockedNodes(pool, f.Code)
 	headline := ""
 	switch format := scaledown.HeadlineFor(f.Code); {
 	case format != "" && blocked > 0:
-		headline, out.Figures = fmt.Sprintf(format, of(blocked)), nil
+		headline, out.Figures = fmt.Sprintf(format, ofTotal(blocked)), nil
 	case scaledown.AppliesToWholePool(f):
 		headline = f.Headline
-	case f.Code.Has(report.Need) && scaledown.NeededNodes(pool) > 0:
-		needed := scaledown.NeededNodes(pool)
-		headline, out.Figures = of(needed)+check.Verb(needed, " is", " are")+" needed with current requests and settings", nil
+	case f.Code.Has(report.Need) && scaledown.CountNeededNodes(pool) > 0:
+		needed := scaledown.CountNeededNodes(pool)
+		headline, out.Figures = ofTotal(needed)+check.Verb(needed, " is", " are")+" needed with current requests and settings", nil
 		if hasPlannedFix(f) && f.Subject.Kind == "Node" {
-			headline = of(needed) + check.Verb(needed, " stays", " stay") + " because of current requests and settings"
+			headline = ofTotal(needed) + check.Verb(needed, " stays", " stay") + " because of current requests and settings"
 		}
 		if f.Subject.Kind == "Node" && mayFreeNodes(out.Remedies) {
 			out.Figures = slices.DeleteFunc(slices.Clone(f.Figures), func(row report.Figure) bool { return !row.Essential() })
@@ -35,21 +36,21 @@ func describePool(about string, pool *report.PoolSummary, findings []check.Findi
 			out.Remedies = []check.Remedy{check.NoChange("The pool can only shrink if its pods run with lower requests or fewer scheduling constraints.")}
 		}
 	case scaledown.IsWidespreadDrift(pool, f) && f.Reason == "":
-		headline = fmt.Sprintf("%s are drifted (%s) and waiting for replacement", of(pool.Drifted), f.Key)
+		headline = fmt.Sprintf("%s are drifted (%s) and waiting for replacement", ofTotal(pool.Drifted), f.Key)
 	case isRemovableFinding(f):
-		headline, out.Figures = "no known blocker on "+of(scaledown.CountNodes(pool, func(v report.NodeVerdict) bool {
+		headline, out.Figures = "no known blocker on "+ofTotal(scaledown.CountNodes(pool, func(v report.NodeVerdict) bool {
 			removed := v.Verdict == report.FateDeleted || v.Verdict == report.FateReplaced
 			return removed && v.StaysAfter == "" && len(v.Blockers) == 0
 		})), nil
 		out.Title, out.Remedies = "", nil
-	case f.Subject.Kind == "Node" && scaledown.AboutSize(f):
+	case f.Subject.Kind == "Node" && scaledown.IsAboutPoolSize(f):
 		headline = "node " + f.Subject.Name + ": " + out.Headline
 		if len(headline) > check.LongestHeadline { // a row has room for the name
 			headline, out.Figures = out.Headline, append(slices.Clip(out.Figures), report.Figure{Name: "example", Text: "node " + f.Subject.Name})
 		}
 	}
 	if headline != "" {
-		out.About, out.Headline = about, headline
+		out.About, out.Headline = poolTitle, headline
 	}
 	out.Figures = slices.Insert(slices.Clone(out.Figures), 0, report.Figure{Name: "nodes", Text: poolSizeText(pool)})
 	if note := turnoverNote(pool.Turnover); note != "" {
@@ -65,8 +66,8 @@ func describePool(about string, pool *report.PoolSummary, findings []check.Findi
 	}
 }
 
-// countBlockedNodes counts the pool's nodes that have a blocker with the code. The count is capped at that in the table of causes, which
-// lists a node group's needed node as needed instead.
+// countBlockedNodes counts the pool's nodes that have a blocker with the code. It returns no more than pool.Causes lists for that code,
+// where a node group's node that is both blocked and needed counts as needed.
 func countBlockedNodes(pool *report.PoolSummary, code report.Code) int {
 	blocked := scaledown.CountNodes(pool, func(v report.NodeVerdict) bool { return slices.Contains(v.Blockers, code) })
 	listed := 0
@@ -78,16 +79,16 @@ func countBlockedNodes(pool *report.PoolSummary, code report.Code) int {
 	return min(blocked, cmp.Or(listed, blocked))
 }
 
-// mayFreeNodes reports whether the shown fix has edits that are not known to be futile.
+// mayFreeNodes reports whether the remedy shown to the user has edits, and no simulation has shown that they free no node.
 func mayFreeNodes(remedies []check.Remedy) bool {
-	fix := check.FixOf(remedies)
+	fix := check.SelectFix(remedies)
 	if fix == nil || len(fix.Edits) == 0 {
 		return false
 	}
 	return fix.Check == nil || fix.Check.Reason != scaledown.ReasonFreesNothing
 }
 
-// poolSizeText is the size of a pool now, and where it settles.
+// poolSizeText describes a pool's current node count and cost, and the size that the forecast expects.
 func poolSizeText(pool *report.PoolSummary) string {
 	size := func(s report.PlanSize) string {
 		if cost := scaledown.CostText(s); cost != "" {

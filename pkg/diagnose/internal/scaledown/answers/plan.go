@@ -14,8 +14,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Plan simulates where NodePools and Cluster Autoscaler's node groups settle, and which changes free nodes.
-func (c *Cluster) Plan(p plan.Options) (report.Report, error) {
+// Plan returns the report of the plan command: the sizes that NodePools and node groups are expected to reach, and the changes that would
+// free more nodes.
+func (c *Cluster) Plan(options plan.Options) (report.Report, error) {
 	pools := slices.Concat(c.NodePools(), c.NodeGroups())
 	switch err := c.NodePoolsError(); {
 	case len(pools) > 0:
@@ -24,24 +25,24 @@ func (c *Cluster) Plan(p plan.Options) (report.Report, error) {
 	default:
 		return report.Report{}, errors.New("the cluster has no Karpenter NodePool and no Cluster Autoscaler node group")
 	}
-	asked := p.NodePools
-	p.NodePools = nil
+	asked := options.NodePools
+	options.NodePools = nil
 	for _, name := range asked {
 		named := c.resolvePoolName(name)
-		if p.NodePools = append(p.NodePools, named...); len(named) == 0 {
+		if options.NodePools = append(options.NodePools, named...); len(named) == 0 {
 			return report.Report{}, &facts.NotFoundError{What: "nodepools.karpenter.sh", Name: name, In: "what was read", Known: pools}
 		}
 	}
-	made, err := plan.Make(c.Cluster, p)
+	made, err := plan.Make(c.Cluster, options)
 	if err != nil {
 		return report.Report{}, err
 	}
 	for _, name := range pools {
-		if (len(asked) == 0 || slices.Contains(p.NodePools, name)) && scaledown.Churns(c.Cluster, name) {
+		if (len(asked) == 0 || slices.Contains(options.NodePools, name)) && scaledown.HasDisruptiveTurnover(c.Cluster, name) {
 			made.Turnover = append(made.Turnover, scaledown.TurnoverOf(c.Cluster, name).Turnover)
 		}
 	}
-	if f, endless := c.autoscaler.EndlessCooldown(); endless && p.Files == nil {
+	if f, endless := c.autoscaler.EndlessCooldown(); endless && options.Files == nil {
 		c.Gaps.AddText("the end of the cooldown", "not simulated", fmt.Sprintf("no node is removed yet, because %s. %s", f.Headline, strings.TrimSuffix(f.Remedies[0].Summary, ".")), "")
 	}
 	var versions report.Versions
@@ -57,7 +58,7 @@ func (c *Cluster) Plan(p plan.Options) (report.Report, error) {
 		Findings:   []report.Finding{},
 		Plan:       made,
 		Gaps:       c.Gaps.List(),
-		PriceFile:  scaledown.PriceFileFor(c.Cluster, made.Now),
+		PriceFile:  scaledown.PriceFileIfNeeded(c.Cluster, made.Now),
 	}, nil
 }
 

@@ -10,15 +10,16 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// withPlan makes the first step of a pool's plan the fix of the finding that it lifts, and gives each cause the saving of its step.
-func (c *Cluster) withPlan(pool string, summary *report.PoolSummary, findings []check.Finding) []check.Finding {
+// attachPlanFix searches for the steps that shrink a pool, and makes the first step the fix of the finding that it resolves. It records
+// each step's saving in summary.Causes, and returns the updated findings.
+func (c *Cluster) attachPlanFix(pool string, summary *report.PoolSummary, findings []check.Finding) []check.Finding {
 	names := c.resolvePoolName(pool)
 	if len(names) == 0 {
 		return findings
 	}
 	steps, bounded := c.planner().StepsFor(names)
 	if bounded && len(steps) == 0 {
-		c.noteSearchLimit("run plan for the pool")
+		c.recordSearchLimit("run plan for the pool")
 	}
 	if len(steps) == 0 {
 		return findings
@@ -30,7 +31,7 @@ func (c *Cluster) withPlan(pool string, summary *report.PoolSummary, findings []
 		if slices.ContainsFunc(findings, func(f check.Finding) bool { return stepResolves(first, f) }) {
 			break
 		}
-		own := c.OfNode(node)
+		own := c.DiagnoseNode(node)
 		if i := slices.IndexFunc(own, func(f check.Finding) bool { return stepResolves(first, f) }); i >= 0 {
 			findings = append(findings, titleSetter(c.Managed(node))(own)[i])
 		}
@@ -41,36 +42,37 @@ func (c *Cluster) withPlan(pool string, summary *report.PoolSummary, findings []
 	}
 	if own := findings[i]; !stepResolves(first, own) { // an answer's fix should end what its headline names
 		c.checkFix(report.Subject{Kind: "NodePool", Name: pool}, &own, true, forPool)
-		if fixFreesNode(own) && !check.ShownCheck(own).ShrinksAnyway {
+		if fixFreesNode(own) && !check.FirstFixCheck(own).ShrinksAnyway {
 			findings[i] = own
 			return findings
 		}
 	}
 	fix := first.Remedy
 	fix.Check = &report.Check{Outcome: report.Clears, Reason: scaledown.ReasonPlanStep}
-	c.describeSaving(fix.Check, first.Effect)
-	c.noteAssumptions(fix.Check, first.Steps.Edits(), first.Starts)
+	c.recordSaving(fix.Check, first.Effect)
+	c.addAssumptions(fix.Check, first.Steps.Edits(), first.Starts)
 	prependRemedies(&findings[i], fix)
 	return findings
 }
 
-// nodeFix converts the step that the search found for a node into a remedy with its check filled in.
-func (c *Cluster) nodeFix(node string, step plan.Step) check.Remedy {
+// remedyFromStep converts the plan step that frees a node into a remedy, with the simulated outcome as its check.
+func (c *Cluster) remedyFromStep(node string, step plan.Step) check.Remedy {
 	fix := step.Remedy
 	fix.Check = &report.Check{Outcome: report.Clears, Reason: scaledown.ReasonPlanStep}
 	if len(step.Lifts) > 1 && !slices.ContainsFunc(step.Lifts, func(l scaledown.Cause) bool { return !isBlocker(l) }) {
 		fix.Check.Reason = scaledown.ReasonAllBlockers
 	}
-	c.describeFreed(fix.Check, node, nil, step.Effect)
-	c.noteAssumptions(fix.Check, step.Steps.Edits(), step.Starts)
+	c.recordFreedNode(fix.Check, node, nil, step.Effect)
+	c.addAssumptions(fix.Check, step.Steps.Edits(), step.Starts)
 	return fix
 }
 
-// noteSearchLimit records a gap that the search stopped at its effort limit, with advice on what to run instead.
-func (c *Cluster) noteSearchLimit(advice string) {
+// recordSearchLimit adds to the report's missing data that the search for fixes stopped at its effort limit, with advice on what to run.
+func (c *Cluster) recordSearchLimit(advice string) {
 	c.Gaps.AddText("further fixes", "not searched", "the search stopped at its limit of effort, so a fix may be missing: "+advice, "")
 }
 
+// isBlocker reports whether cause prevents a node's removal for a reason other than that the node's capacity is needed.
 func isBlocker(cause scaledown.Cause) bool {
 	return cause.Code.Has(report.Blocker) && !cause.Code.Has(report.Need)
 }
@@ -78,43 +80,42 @@ func isBlocker(cause scaledown.Cause) bool {
 // stepResolves reports whether a plan step removes the blocker that a finding reports.
 func stepResolves(step plan.Step, f check.Finding) bool {
 	onFreedNode := f.Subject.Kind != "Node" || slices.Contains(step.Effect.Frees, f.Subject.Name)
-	return scaledown.Blocks(f) && slices.ContainsFunc(step.Lifts, func(l scaledown.Cause) bool {
+	return scaledown.BlocksRemoval(f) && slices.ContainsFunc(step.Lifts, func(l scaledown.Cause) bool {
 		sameObject := l.Key == "" || f.Key == l.Key || f.Code.Has(report.Budgeted) && slices.Contains(strings.Split(f.Key, ","), l.Key)
 		anyObject := f.Key == "" || f.Subject.Kind == "Node" && f.Code.Has(report.CoversAllPods|report.Need|report.BlocksEviction) && onFreedNode
 		return f.Code == l.Code && (sameObject || anyObject && onFreedNode)
 	})
 }
 
-// findingIndexForStep returns the index of the finding to attach a step to: a blocker that it removes, a need that it ends, or else what
-// keeps the nodes that it frees. That finding's root cause takes its place, if it has one. tried is preferred among equals, and is the
-// fallback.
-func findingIndexForStep(step plan.Step, findings []check.Finding, tried int) int {
-	keeps := func(f check.Finding) bool {
-		return scaledown.Blocks(f) && slices.Contains(step.Effect.Frees, f.Subject.Name)
+// findingIndexForStep returns the index of the finding to attach a plan step to: preferably one that the step resolves, else one that keeps
+// a node, or that finding's root cause. The index preferred, which may be -1, wins ties and is returned if nothing matches.
+func findingIndexForStep(step plan.Step, findings []check.Finding, preferred int) int {
+	keepsFreedNode := func(f check.Finding) bool {
+		return scaledown.BlocksRemoval(f) && slices.Contains(step.Effect.Frees, f.Subject.Name)
 	}
-	for _, is := range []func(check.Finding) bool{
-		func(f check.Finding) bool { return stepResolves(step, f) && !isNeed(f) },
+	for _, matches := range []func(check.Finding) bool{
+		func(f check.Finding) bool { return stepResolves(step, f) && !isNodeNeededFinding(f) },
 		func(f check.Finding) bool { return stepResolves(step, f) },
-		func(f check.Finding) bool { return isNeed(f) && keeps(f) },
-		func(f check.Finding) bool { return isNeed(f) && scaledown.Blocks(f) },
-		keeps, scaledown.Blocks,
+		func(f check.Finding) bool { return isNodeNeededFinding(f) && keepsFreedNode(f) },
+		func(f check.Finding) bool { return isNodeNeededFinding(f) && scaledown.BlocksRemoval(f) },
+		keepsFreedNode, scaledown.BlocksRemoval,
 	} {
-		i := slices.IndexFunc(findings, is)
+		i := slices.IndexFunc(findings, matches)
 		if i < 0 {
 			continue
 		}
-		if tried >= 0 && is(findings[tried]) {
-			i = tried
+		if preferred >= 0 && matches(findings[preferred]) {
+			i = preferred
 		}
 		if root := slices.IndexFunc(findings, func(f check.Finding) bool { return check.Explains(f, findings[i]) }); root >= 0 {
 			return root
 		}
 		return i
 	}
-	return tried
+	return preferred
 }
 
-// addSavings gives a cause the saving of the step that lifts it, if that edits no other object.
+// addSavings sets the saving of each cause to that of the plan step that removes it. It skips steps that concern several objects.
 func addSavings(causes []report.PoolCause, steps []plan.Step) {
 	for _, step := range steps {
 		lifted := step.Lifts[0]
@@ -143,8 +144,8 @@ func prependRemedies(f *check.Finding, first ...check.Remedy) {
 	f.Remedies = slices.Concat(first, slices.DeleteFunc(slices.Clone(f.Remedies), repeated))
 }
 
-// hasPlannedFix reports whether the fix of a finding comes from the search.
+// hasPlannedFix reports whether the fix shown for f was found by the planner's search, and not proposed by the rule itself.
 func hasPlannedFix(f check.Finding) bool {
-	c := check.ShownCheck(f)
+	c := check.FirstFixCheck(f)
 	return c != nil && (c.Reason == scaledown.ReasonPlanStep || c.Reason == scaledown.ReasonAllBlockers)
 }

@@ -23,10 +23,11 @@ func titleSetter(byKarpenter bool) func([]check.Finding) []check.Finding {
 	}
 }
 
-// retitleFreed replaces the draft's title "Still needed" with the autoscaler's title for a blocked node, if its fix frees nodes.
-func retitleFreed(byKarpenter bool, d *check.Draft) {
-	fix := check.FixOf(d.Remedies)
-	if fix == nil || !freesNode(fix.Check) || !isNeed(d.Finding) {
+// retitleIfFixFreesNodes replaces the title "Still needed" of the answer d with the autoscaler's title for a blocked node, if the answer's
+// fix makes nodes removable.
+func retitleIfFixFreesNodes(byKarpenter bool, d *check.Draft) {
+	fix := check.SelectFix(d.Remedies)
+	if fix == nil || !freesNode(fix.Check) || !isNodeNeededFinding(d.Finding) {
 		return
 	}
 	if d.Title = report.TitleScaleDownBlocked; byKarpenter {

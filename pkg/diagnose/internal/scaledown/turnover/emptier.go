@@ -6,7 +6,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Emptier is the cause behind the reasons Empty and ScaleDown.
+// Emptier is what removed the pods from nodes that the autoscaler then deleted as empty or unneeded.
 type Emptier struct {
 	Cause report.Reason
 	// Actor is empty if no trace shows one.
@@ -17,21 +17,21 @@ type Emptier struct {
 	Because []report.Evidence
 }
 
-// findEmptier sets p.Emptier if turnover is high and one cause emptied at least half of the nodes that were removed as unneeded. A scale-in
-// and the end of a Job do not count, because they are pauses of the load.
-func (p *Pool) findEmptier(log *removals.Log, lives []*nodeLifecycle) {
+// findEmptier sets p.Emptier if turnover is high and one cause removed the pods from at least half of the nodes that were deleted as
+// unneeded. A workload's scale-in and the end of a Job do not count, because they are normal pauses in load.
+func (p *Pool) findEmptier(log *removals.Log, lifecycles []*nodeLifecycle) {
 	if !p.High {
 		return
 	}
 	unneeded, counts, last := 0, map[report.Reason]int{}, map[report.Reason]removals.Record{}
-	for _, l := range lives {
+	for _, l := range lifecycles {
 		if l.reason != Empty && l.reason != ScaleDown {
 			continue
 		}
 		unneeded++
-		find := log.NodeClaim
+		find := log.NodeClaimRemoval
 		if p.NodeGroup {
-			find = log.Node
+			find = log.NodeRemoval
 		}
 		r, _ := find(l.name)
 		loadPaused := r.EmptiedBy == trace.ScaledIn || r.EmptiedBy == trace.DeletedByOwner || r.EmptiedActor == "Job"

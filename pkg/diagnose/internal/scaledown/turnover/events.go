@@ -21,17 +21,17 @@ const (
 
 // countEvents counts the pool's recent launches and removals from events and NodeClaims, and decides whether turnover is high. Removals
 // must recur to count as high, because a rollout and a scale-down have many too.
-func (p *Pool) countEvents(lives []*nodeLifecycle, at time.Time) {
+func (p *Pool) countEvents(lifecycles []*nodeLifecycle, at time.Time) {
 	from := at.Add(-eventTTL)
 	var removals, launches []*nodeLifecycle
-	for _, l := range lives {
+	for _, l := range lifecycles {
 		if l.event != nil && l.node == nil && l.removed.Before(from) { // this API server keeps events for longer
 			from = l.removed
 		}
 	}
 	p.setRange(FromEvents, from, at)
 	p.Nodes = map[report.Reason]int{}
-	for _, l := range lives {
+	for _, l := range lifecycles {
 		if l.stockout {
 			p.Stockouts++
 			continue
@@ -40,7 +40,7 @@ func (p *Pool) countEvents(lives []*nodeLifecycle, at time.Time) {
 			p.Drift = append(p.Drift, l.drift)
 		}
 		if !l.launched.Before(from) {
-			launches, p.Recorded = append(launches, l), p.Recorded || l.announced
+			launches, p.Recorded = append(launches, l), p.Recorded || l.hasLaunchEvent
 		}
 		if !l.removed.Before(from) {
 			removals = append(removals, l)
@@ -50,41 +50,41 @@ func (p *Pool) countEvents(lives []*nodeLifecycle, at time.Time) {
 	slices.Sort(p.Drift)
 	slices.SortStableFunc(removals, func(a, b *nodeLifecycle) int { return a.removed.Compare(b.removed) })
 	slices.SortStableFunc(launches, func(a, b *nodeLifecycle) int { return a.launched.Compare(b.launched) })
-	p.Launched, p.Size, p.Type = len(launches), peakNodeCount(lives, from, p.Recorded), commonInstanceType(launches)
+	p.Launched, p.Size, p.Type = len(launches), peakNodeCount(lifecycles, from, p.Recorded), commonInstanceType(launches)
 
 	for _, l := range removals {
 		p.Recent = append(p.Recent, l.toDisruption())
 	}
-	p.checkEvictionRate(lives, removals, launches)
-	if !p.High && p.Nodes[Empty] > 0 && !p.shrank(lives, removals) {
-		p.checkRelaunchRate(findLoops(Empty, removals, launches), p.Nodes[Empty], hourlyThreshold)
+	p.checkEvictionRate(lifecycles, removals, launches)
+	if !p.High && p.Nodes[Empty] > 0 && !p.shrank(lifecycles, removals) {
+		p.checkRelaunchRate(findReplacementLoops(Empty, removals, launches), p.Nodes[Empty], hourlyThreshold)
 	}
 }
 
-// checkRelaunchRate marks turnover as high if unneeded nodes were repeatedly removed and soon launched again, at a daily rate per node that
-// reaches least.
-func (p *Pool) checkRelaunchRate(l replacementLoops, removed int, least float64) {
-	if l.relaunched < LeastLoops {
+// checkRelaunchRate marks turnover as high if unneeded nodes were repeatedly removed and soon launched again, at least minPerDay times per
+// node and day.
+func (p *Pool) checkRelaunchRate(loops replacementLoops, removed int, minPerDay float64) {
+	if loops.relaunched < MinLoops {
 		return
 	}
-	if p.markHighIfAtLeast(l.reason, removed, least); p.High {
-		p.LastLoop = l.last
-		p.Loops, p.Relaunched, p.Removals = l.relaunched, l.relaunched, l.quoted
-		p.LongestGap, p.ShortestLife, p.Idle = l.longestGap, cmp.Or(l.shortestLife, Soon), float64(l.absent)/float64(p.Window())
+	if p.markHighIfAtLeast(loops.reason, removed, minPerDay); p.High {
+		p.LastLoop = loops.last
+		p.Loops, p.Relaunched, p.Removals = loops.relaunched, loops.relaunched, loops.quoted
+		p.LongestGap, p.ShortestLife, p.Idle = loops.longestGap, cmp.Or(loops.shortestLife, Soon), float64(loops.absent)/float64(p.Window())
 	}
 }
 
 // checkEvictionRate marks turnover as high if removals for a reason that evicts pods recur often enough, and the pool did not simply
 // shrink.
-func (p *Pool) checkEvictionRate(lives, removals, launches []*nodeLifecycle) {
+func (p *Pool) checkEvictionRate(lifecycles, removals, launches []*nodeLifecycle) {
 	var most replacementLoops
 	for _, reason := range ReasonsByFrequency(p.Nodes) {
-		if l := findLoops(reason, removals, launches); p.countsAsTurnover(reason) && l.count > most.count {
+		if l := findReplacementLoops(reason, removals, launches); p.countsAsTurnover(reason) && l.count > most.count {
 			most = l
 		}
 	}
 	p.Loops, p.Relaunched, p.Removals = most.count, most.relaunched, most.quoted
-	if most.count < LeastLoops || p.shrank(lives, removals) {
+	if most.count < MinLoops || p.shrank(lifecycles, removals) {
 		return
 	}
 	p.markHighIfAtLeast(most.reason, p.Nodes[most.reason], hourlyThreshold)
@@ -99,29 +99,30 @@ func (p *Pool) checkEvictionRate(lives, removals, launches []*nodeLifecycle) {
 
 // shrank reports whether the pool scaled down instead of replacing nodes, with fewer than two launches for three removals. Consolidation
 // that repeatedly merges two nodes into one launches half as many as it removes.
-func (p *Pool) shrank(lives, removals []*nodeLifecycle) bool {
+func (p *Pool) shrank(lifecycles, removals []*nodeLifecycle) bool {
 	if p.Recorded {
 		return 3*p.Launched < 2*len(removals)
 	}
-	return 3*p.Launched < 2*len(removals) && slices.ContainsFunc(lives, func(l *nodeLifecycle) bool {
+	return 3*p.Launched < 2*len(removals) && slices.ContainsFunc(lifecycles, func(l *nodeLifecycle) bool {
 		return l.node != nil && l.removed.IsZero() && l.launched.Before(removals[0].removed)
 	})
 }
 
-// peakNodeCount is the largest number of nodes since a moment. Without the launches of the nodes that are gone, it is the number now.
-func peakNodeCount(lives []*nodeLifecycle, from time.Time, recorded bool) int {
+// peakNodeCount returns the largest number of nodes that existed at once since from. Unless the launches of deleted nodes are recorded, it
+// returns the current number.
+func peakNodeCount(lifecycles []*nodeLifecycle, from time.Time, launchesRecorded bool) int {
 	type step struct {
 		at time.Time
 		by int
 	}
 	var steps []step
 	size := 0
-	for _, l := range lives {
+	for _, l := range lifecycles {
 		if l.node != nil && l.removed.IsZero() {
 			size++
 		}
 		vanished := l.node == nil && l.removed.IsZero()
-		if !recorded || l.stockout || vanished {
+		if !launchesRecorded || l.stockout || vanished {
 			continue
 		}
 		if !l.launched.Before(from) {
@@ -169,9 +170,9 @@ type replacementLoops struct {
 	quoted       []report.Evidence
 }
 
-// findLoops counts the removals for a reason that a launch soon followed, or that removed a recent replacement. Both lists must be sorted
-// by time.
-func findLoops(reason report.Reason, removals, launches []*nodeLifecycle) replacementLoops {
+// findReplacementLoops counts the node removals for a reason that a launch soon followed, or that removed a recent replacement. Both lists
+// must be sorted by time.
+func findReplacementLoops(reason report.Reason, removals, launches []*nodeLifecycle) replacementLoops {
 	out := replacementLoops{reason: reason}
 	// A node that expired or drifted is always replaced, so only the removal of its replacement is a loop.
 	relaunches := slices.Contains([]report.Reason{Underutilized, Interrupted, Unhealthy, Empty, ScaleDown}, reason)
@@ -191,7 +192,7 @@ func findLoops(reason report.Reason, removals, launches []*nodeLifecycle) replac
 		launchedSoon := len(launches) > 0 && launches[0].launched.Sub(l.removed) <= Soon
 		followed := relaunches && l.removed.After(lastLaunch) && launchedSoon
 		if launchedSoon {
-			out.followed += 1 + l.others
+			out.followed += 1 + l.removedWith
 		}
 		if followed {
 			lastLaunch, out.last = launches[0].launched, l.removed

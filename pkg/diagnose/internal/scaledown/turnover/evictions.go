@@ -25,7 +25,7 @@ type Eviction struct {
 
 // evictionsIn returns Karpenter's pod evictions in the log, the oldest first.
 func evictionsIn(log *removals.Log) (out []Eviction) {
-	for _, r := range log.Pods() {
+	for _, r := range log.PodRemovals() {
 		if r.Own == nil || r.Actor != trace.Karpenter || r.Own.Event.Reason != facts.ReasonEvicted {
 			continue
 		}
@@ -49,9 +49,9 @@ func emptyIfUnknown(cause report.Reason) report.Reason {
 // drainTime is how far an eviction may be from the recorded removal of its node.
 const drainTime = 15 * time.Minute
 
-// poolOf is the NodePool from which a pod was evicted, which its event does not say. Unless its node shows it, it is that of the nearest
-// removal for the same reason, preferably one in which the workload runs now. removed are sorted by time.
-func poolOf(e Eviction, runsIn []string, removed []*nodeLifecycle) string {
+// inferEvictionPool returns the NodePool from which a pod was evicted, or "". Events do not name it, so unless e.pool is set it takes the
+// pool of the closest node removal with the same reason, preferring workloadPools. removed must be sorted by time.
+func inferEvictionPool(e Eviction, workloadPools []string, removed []*nodeLifecycle) string {
 	if e.pool != "" {
 		return e.pool
 	}
@@ -62,7 +62,7 @@ func poolOf(e Eviction, runsIn []string, removed []*nodeLifecycle) string {
 			break
 		}
 		nearest := &other
-		if slices.Contains(runsIn, l.pool) {
+		if slices.Contains(workloadPools, l.pool) {
 			nearest = &own
 		}
 		bothForceful := e.Reason == Deleted && Forceful(l.reason)
@@ -74,8 +74,8 @@ func poolOf(e Eviction, runsIn []string, removed []*nodeLifecycle) string {
 	switch {
 	case own != nil:
 		return own.pool
-	case len(runsIn) == 1 && (other == nil || e.Reason == Deleted): // a forceful removal may leave no event
-		return runsIn[0]
+	case len(workloadPools) == 1 && (other == nil || e.Reason == Deleted): // a forceful removal may leave no event
+		return workloadPools[0]
 	case other != nil:
 		return other.pool
 	}

@@ -30,11 +30,11 @@ var grownGroup = regexp.MustCompile(`\{(\S{1,300}) ([0-9]{1,6})->([0-9]{1,6}) `)
 // sameScan is how far apart the events of the pods that trigger one scale-up can be.
 const sameScan = 30 * time.Second
 
-// ReadGroups returns the turnover of each of Cluster Autoscaler's node groups, in their order. No event names the group of a removed
-// node. It follows from the node's name, or from a scale-up that starts below the size that the one before reached. history may be nil.
+// ReadGroups returns the turnover of each of Cluster Autoscaler's node groups, in the order of groups. history may be nil. Events do not
+// name a removed node's group, so it is inferred from the node's name, or from a drop in the group's size between two scale-ups.
 func ReadGroups(s *snapshot.Snapshot, groups []autoscaler.Group, history *prometheus.Autoscaler, at time.Time) []*Pool {
 	events, _ := s.Events()
-	scaleUps, removed := readScaling(events, at)
+	scaleUps, removed := parseScalingEvents(events, at)
 	for _, l := range removed {
 		if i := autoscaler.NamedAfter(l.name, groups); i >= 0 {
 			l.pool = groups[i].Name
@@ -59,8 +59,8 @@ func ReadGroups(s *snapshot.Snapshot, groups []autoscaler.Group, history *promet
 	return out
 }
 
-// readScaling returns the scale-ups by group and the removed nodes, both sorted by time.
-func readScaling(events []corev1.Event, at time.Time) (scaleUps map[string][]scaleUp, removals []*nodeLifecycle) {
+// parseScalingEvents returns the scale-ups by node group and the removed nodes from Cluster Autoscaler's events up to at, sorted by time.
+func parseScalingEvents(events []corev1.Event, at time.Time) (scaleUps map[string][]scaleUp, removals []*nodeLifecycle) {
 	scaleUps = map[string][]scaleUp{}
 	byNode, failed := map[string]*nodeLifecycle{}, map[string]time.Time{}
 	for i := range events {
@@ -121,8 +121,8 @@ func assignRemovalsToGroup(removals []*nodeLifecycle, g autoscaler.Group, ups []
 	}
 }
 
-// countScaling counts a node group's removals and scale-ups from events, and decides by the thresholds of NodePools whether turnover is
-// high. It never is for a group that only grows or only shrinks.
+// countScaling counts a node group's removals and scale-ups from events, and marks its turnover as high by the same thresholds as for
+// NodePools. A group that only grows or only shrinks never has high turnover.
 func (p *Pool) countScaling(removals []*nodeLifecycle, ups []scaleUp, size int, at time.Time) {
 	from := at.Add(-eventTTL)
 	if len(removals) > 0 && removals[0].removed.Before(from) {
@@ -144,5 +144,5 @@ func (p *Pool) countScaling(removals []*nodeLifecycle, ups []scaleUp, size int, 
 			l.launched = ups[i-1].at
 		}
 	}
-	p.checkRelaunchRate(findLoops(ScaleDown, removals, launches), len(removals), hourlyThreshold)
+	p.checkRelaunchRate(findReplacementLoops(ScaleDown, removals, launches), len(removals), hourlyThreshold)
 }

@@ -14,19 +14,19 @@ import (
 // targetLag is how long after a removal the autoscaler may report the old target size, which it caches.
 const targetLag = 2 * time.Minute
 
-// groupHistory gives node groups their share of Cluster Autoscaler's metrics.
+// groupHistory attributes the size changes in Cluster Autoscaler's metrics to node groups.
 type groupHistory struct {
 	*prometheus.Autoscaler
 	// removals are those of the cluster.
 	removals []prometheus.Resize
-	// only is the one group whose size can change, to which the cluster's counters then belong.
-	only string
+	// onlyElasticGroup names the only group whose size can change, if there is exactly one. The cluster-wide counters then belong to it.
+	onlyElasticGroup string
 }
 
 func newGroupHistory(h *prometheus.Autoscaler, groups []autoscaler.Group) groupHistory {
 	out := groupHistory{Autoscaler: h, removals: slices.DeleteFunc(slices.Clone(h.Cluster), func(r prometheus.Resize) bool { return r.By > 0 })}
 	if elastic := slices.DeleteFunc(slices.Clone(groups), func(g autoscaler.Group) bool { return g.Max <= g.Min }); len(elastic) == 1 {
-		out.only = elastic[0].Name
+		out.onlyElasticGroup = elastic[0].Name
 	}
 	return out
 }
@@ -34,30 +34,31 @@ func newGroupHistory(h *prometheus.Autoscaler, groups []autoscaler.Group) groupH
 // updateTurnover replaces p's counts from events with counts from Cluster Autoscaler's metrics, unless only the events show high turnover.
 // If the metrics give no counts for the group, it sets p.Uncounted to the reason.
 func (h groupHistory) updateTurnover(p *Pool, g autoscaler.Group) {
-	past := Pool{Turnover: report.Turnover{NodePool: g.Name, NodeGroup: true}, Recorded: true}
+	fromMetrics := Pool{Turnover: report.Turnover{NodePool: g.Name, NodeGroup: true}, Recorded: true}
 	var resizes []prometheus.Resize
-	peak, ofGroup := h.Peaks[g.Name]
+	peak, hasGroupMetrics := h.Peaks[g.Name]
 	switch {
 	case 2*h.Step > Soon:
 		p.Uncounted = "the steps of so long a range hide loops; use --since=7d"
 		return
-	case ofGroup:
-		resizes, past.Size, past.Metric = slices.DeleteFunc(slices.Clone(h.Groups[g.Name]), h.removedByOthers), peak, prometheus.GroupTarget
-	case g.Name == h.only:
-		resizes, past.Size, past.Metric = h.Cluster, peakBefore(int(g.Size()), h.Cluster), prometheus.NodesScaledDown
+	case hasGroupMetrics:
+		resizes, fromMetrics.Size, fromMetrics.Metric = slices.DeleteFunc(slices.Clone(h.Groups[g.Name]), h.isExternalScaleDown), peak, prometheus.GroupTarget
+	case g.Name == h.onlyElasticGroup:
+		resizes, fromMetrics.Size, fromMetrics.Metric = h.Cluster, peakBefore(int(g.Size()), h.Cluster), prometheus.NodesScaledDown
 	default:
 		p.Uncounted = fmt.Sprintf("Cluster Autoscaler's removals (%d) name no group without its flag --emit-per-nodegroup-metrics", -netNodeChange(h.removals))
 		return
 	}
-	past.setRange(FromHistory, h.From, h.Until)
-	past.countResizes(resizes, h.Step)
-	if past.High || !p.High {
-		*p = past
+	fromMetrics.setRange(FromHistory, h.From, h.Until)
+	fromMetrics.countResizes(resizes, h.Step)
+	if fromMetrics.High || !p.High {
+		*p = fromMetrics
 	}
 }
 
-// removedByOthers reports whether a target fell although the autoscaler counted no removal, as in a rolling upgrade.
-func (h groupHistory) removedByOthers(r prometheus.Resize) bool {
+// isExternalScaleDown reports whether r lowered a group's target size although Cluster Autoscaler counted no removal around that time, as
+// in a rolling upgrade.
+func (h groupHistory) isExternalScaleDown(r prometheus.Resize) bool {
 	if r.By > 0 {
 		return false
 	}
@@ -94,13 +95,13 @@ func (p *Pool) countResizes(resizes []prometheus.Resize, step time.Duration) {
 			launches, lastLaunch, p.Launched = append(launches, &nodeLifecycle{launched: r.At}), r.At, p.Launched+r.By
 			continue
 		}
-		removals, removed = append(removals, &nodeLifecycle{launched: lastLaunch, removed: r.At, reason: ScaleDown, others: -r.By - 1}), removed-r.By
+		removals, removed = append(removals, &nodeLifecycle{launched: lastLaunch, removed: r.At, reason: ScaleDown, removedWith: -r.By - 1}), removed-r.By
 	}
 	if removed == 0 {
 		return
 	}
 	p.Nodes = map[report.Reason]int{ScaleDown: removed}
-	l := findLoops(ScaleDown, removals, launches)
+	l := findReplacementLoops(ScaleDown, removals, launches)
 	if replaced := min(l.followed, p.Launched); replaced >= 2*p.Size {
 		l.longestGap, l.shortestLife = l.longestGap+step, l.shortestLife+step
 		p.checkRelaunchRate(l, replaced, threshold)

@@ -17,44 +17,44 @@ var failedLaunches = []string{"insufficient_capacity", "nodeclass_not_ready", "r
 // range hides turnover that has just begun.
 func (p *Pool) countHistory(h *prometheus.Karpenter) {
 	counts := cmp.Or(h.Pools[p.NodePool], &prometheus.NodePoolCounts{})
-	past := *p
-	past.Turnover = report.Turnover{NodePool: p.NodePool, Nodes: map[report.Reason]int{}, Drift: slices.Clone(p.Drift), Loops: p.Loops, Pods: p.Pods, Workloads: p.Workloads}
-	past.setRange(FromHistory, h.From, h.Until)
-	past.Launched, past.Recorded, past.Drained, past.Stockouts = counts.Created, true, h.Drained, counts.Disrupted["insufficient_capacity"]
-	past.Size, past.Idle = cmp.Or(int(counts.PeakNodes), p.Size), counts.PeakNodes-counts.MeanNodes
+	fromMetrics := *p
+	fromMetrics.Turnover = report.Turnover{NodePool: p.NodePool, Nodes: map[report.Reason]int{}, Drift: slices.Clone(p.Drift), Loops: p.Loops, Pods: p.Pods, Workloads: p.Workloads}
+	fromMetrics.setRange(FromHistory, h.From, h.Until)
+	fromMetrics.Launched, fromMetrics.Recorded, fromMetrics.Drained, fromMetrics.Stockouts = counts.Created, true, h.Drained, counts.Disrupted["insufficient_capacity"]
+	fromMetrics.Size, fromMetrics.Idle = cmp.Or(int(counts.PeakNodes), p.Size), counts.PeakNodes-counts.MeanNodes
 	evicting := 0
 	for label, nodes := range counts.Disrupted {
 		if slices.Contains(failedLaunches, strings.ToLower(label)) {
-			past.Launched = max(0, past.Launched-nodes)
+			fromMetrics.Launched = max(0, fromMetrics.Launched-nodes)
 			continue
 		}
-		reason, known := removals.CauseInMetrics(label)
+		reason, known := removals.CauseForMetricReason(label)
 		if !known {
-			reason, past.OtherLabels = Deleted, append(past.OtherLabels, label)
+			reason, fromMetrics.OtherLabels = Deleted, append(fromMetrics.OtherLabels, label)
 		}
 		if reason == Interrupted {
-			past.Interruptions = append(past.Interruptions, strings.ToLower(label))
+			fromMetrics.Interruptions = append(fromMetrics.Interruptions, strings.ToLower(label))
 		}
-		if past.Nodes[reason] += nodes; p.countsAsTurnover(reason) {
+		if fromMetrics.Nodes[reason] += nodes; p.countsAsTurnover(reason) {
 			evicting += nodes
 		}
 	}
 	for reason := range counts.Drifted {
-		past.Drift = append(past.Drift, reason)
+		fromMetrics.Drift = append(fromMetrics.Drift, reason)
 	}
-	slices.Sort(past.OtherLabels)
-	slices.Sort(past.Interruptions)
-	slices.Sort(past.Drift)
-	past.Drift = slices.Compact(past.Drift)
+	slices.Sort(fromMetrics.OtherLabels)
+	slices.Sort(fromMetrics.Interruptions)
+	slices.Sort(fromMetrics.Drift)
+	fromMetrics.Drift = slices.Compact(fromMetrics.Drift)
 	// In a short time range, one rollout would reach the rate.
-	if replaced := min(evicting, past.Launched); replaced >= max(LeastLoops, 2*past.Size) {
-		reasons := ReasonsByFrequency(past.Nodes)
-		past.markHighIfAtLeast(reasons[slices.IndexFunc(reasons, p.countsAsTurnover)], replaced, threshold)
+	if replaced := min(evicting, fromMetrics.Launched); replaced >= max(MinLoops, 2*fromMetrics.Size) {
+		reasons := ReasonsByFrequency(fromMetrics.Nodes)
+		fromMetrics.markHighIfAtLeast(reasons[slices.IndexFunc(reasons, p.countsAsTurnover)], replaced, threshold)
 	}
-	if past.Reason != p.Reason {
-		past.Loops, past.Relaunched, past.Removals = 0, 0, nil
+	if fromMetrics.Reason != p.Reason {
+		fromMetrics.Loops, fromMetrics.Relaunched, fromMetrics.Removals = 0, 0, nil
 	}
-	if past.High || !p.High {
-		*p = past
+	if fromMetrics.High || !p.High {
+		*p = fromMetrics
 	}
 }

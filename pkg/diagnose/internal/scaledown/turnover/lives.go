@@ -23,16 +23,15 @@ type nodeLifecycle struct {
 	node       *disruption.Node // nil if it is gone
 	// launched and removed are zero if they are not known, or have not happened.
 	launched, removed time.Time
-	// announced says that an event records the launch.
-	announced bool
+	hasLaunchEvent    bool
 	// replaces is the reason of the disruption that it was launched for; empty if pending pods needed it.
 	replaces report.Reason
 	reason   report.Reason
 	event    *corev1.Event // of its removal
 	drift    string
 	stockout bool
-	// others counts the further nodes that were removed with it, where metrics record only their number.
-	others int
+	// removedWith counts the further nodes that were removed with it, where metrics record only their number.
+	removedWith int
 }
 
 // becameTrue matches the event for a condition of a NodeClaim, whose reason is the condition's type.
@@ -42,7 +41,7 @@ var becameTrue = regexp.MustCompile(`-> True, Reason: (\w{1,60})`)
 func (l *nodeLifecycle) recordEvent(e *corev1.Event) {
 	at := facts.FirstSeen(*e)
 	launch := func() {
-		if l.announced = true; l.launched.IsZero() || at.Before(l.launched) {
+		if l.hasLaunchEvent = true; l.launched.IsZero() || at.Before(l.launched) {
 			l.launched = at
 		}
 	}
@@ -104,32 +103,32 @@ func (l *nodeLifecycle) forcefulReason(pool *karpenter.NodePool) report.Reason {
 
 // readLifecycles returns the launch and removal of each existing or recently deleted NodeClaim of the NodePools, sorted by name.
 func readLifecycles(in Input) []*nodeLifecycle {
-	pools, lives := map[string]string{}, map[string]*nodeLifecycle{}
+	pools, byName := map[string]string{}, map[string]*nodeLifecycle{}
 	for _, name := range slices.Sorted(maps.Keys(in.Pools)) {
 		pools[removals.PoolPrefix(name)] = name
 	}
-	of := func(name string) *nodeLifecycle {
-		if lives[name] == nil {
-			lives[name] = &nodeLifecycle{name: name, pool: pools[removals.ClaimPrefix(name)]}
+	lifecycleOf := func(name string) *nodeLifecycle {
+		if byName[name] == nil {
+			byName[name] = &nodeLifecycle{name: name, pool: pools[removals.ClaimPrefix(name)]}
 		}
-		return lives[name]
+		return byName[name]
 	}
 	events, _ := in.Snap.Events()
 	for i := range events {
 		if e := &events[i]; e.InvolvedObject.Kind == "NodeClaim" && !facts.FirstSeen(*e).After(in.At) {
-			of(e.InvolvedObject.Name).recordEvent(e)
+			lifecycleOf(e.InvolvedObject.Name).recordEvent(e)
 		}
 	}
 	for _, n := range in.Nodes {
 		if pool, ok := n.NodePool(); ok && n.NodeClaim != nil && !n.NodeClaim.CreationTimestamp.After(in.At) {
-			l := of(n.NodeClaim.Name)
+			l := lifecycleOf(n.NodeClaim.Name)
 			l.pool = pool
 			l.recordNodeClaim(n, in.At)
 		}
 	}
 	var out []*nodeLifecycle
-	for _, name := range slices.Sorted(maps.Keys(lives)) {
-		l := lives[name]
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		l := byName[name]
 		if in.Pools[l.pool] == nil {
 			continue
 		}
@@ -141,6 +140,7 @@ func readLifecycles(in Input) []*nodeLifecycle {
 	return out
 }
 
+// toDisruption describes the NodeClaim's removal. The evidence is its removal event, or else its deletionTimestamp.
 func (l *nodeLifecycle) toDisruption() Disruption {
 	d := Disruption{NodeClaim: l.name, At: l.removed, Reason: l.reason,
 		Evidence: report.Evidence{Source: "api:nodeclaims.karpenter.sh/" + l.name, Field: "metadata.deletionTimestamp", Value: l.removed.UTC().Format(time.RFC3339)}}

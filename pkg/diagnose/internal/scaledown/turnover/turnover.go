@@ -34,7 +34,8 @@ const (
 	ScaleDown     = trace.ScaleDown
 )
 
-// Forceful reports whether a reason is outside of consolidation and drift, which wait for a replacement and for disruption budgets.
+// Forceful reports whether a node removal for this reason bypasses what consolidation and drift wait for: a replacement node and the
+// disruption budgets.
 func Forceful(reason report.Reason) bool {
 	return slices.Contains([]report.Reason{Expired, Interrupted, Unhealthy, Deleted}, reason)
 }
@@ -51,8 +52,8 @@ const (
 	threshold = float64(day) / float64(disruption.ShortExpiry)
 	// hourlyThreshold is a quarter of the pool in an hour. It is higher because events are a small sample.
 	hourlyThreshold = 6.0
-	// LeastLoops is how often something must recur before it is a pattern.
-	LeastLoops = 3
+	// MinLoops is how often a node removal must be followed by a replacement before that counts as a pattern.
+	MinLoops = 3
 )
 
 // Input is the part of a cluster that turnover is read from.
@@ -119,15 +120,15 @@ type Disruption struct {
 	Evidence  report.Evidence
 }
 
-// Window is the length of the time range.
+// Window returns the length of the time range over which turnover was counted.
 func (p *Pool) Window() time.Duration { return p.Until.Sub(p.From.Time) }
 
 // Read returns the turnover of each NodePool.
 func Read(in Input) map[string]*Pool {
-	out, lives := map[string]*Pool{}, map[string][]*nodeLifecycle{}
+	out, lifecycles := map[string]*Pool{}, map[string][]*nodeLifecycle{}
 	var removed []*nodeLifecycle
 	for _, l := range readLifecycles(in) {
-		if lives[l.pool] = append(lives[l.pool], l); !l.removed.IsZero() {
+		if lifecycles[l.pool] = append(lifecycles[l.pool], l); !l.removed.IsZero() {
 			removed = append(removed, l)
 		}
 	}
@@ -139,9 +140,9 @@ func Read(in Input) map[string]*Pool {
 	addEvictions(in, log, out, removed)
 	for name, pool := range in.Pools {
 		p := out[name]
-		p.findExpiringWorkloads(pool, lives[name])
-		p.countEvents(lives[name], in.At)
-		p.findEmptier(log, lives[name])
+		p.findExpiringWorkloads(pool, lifecycles[name])
+		p.countEvents(lifecycles[name], in.At)
+		p.findEmptier(log, lifecycles[name])
 		if in.History != nil {
 			p.countHistory(in.History)
 		}
@@ -156,11 +157,11 @@ func (p *Pool) countsAsTurnover(reason report.Reason) bool {
 	return reason != Empty && (reason != Expired || len(p.Services) > 0)
 }
 
-// markHighIfAtLeast marks turnover as high for the reason if the replacements per node and day reach least.
-func (p *Pool) markHighIfAtLeast(reason report.Reason, replaced int, least float64) {
+// markHighIfAtLeast marks turnover as high for the reason if there were at least minPerDay replacements per node and day.
+func (p *Pool) markHighIfAtLeast(reason report.Reason, replaced int, minPerDay float64) {
 	perDay := float64(replaced) / float64(max(p.Size, 1)) * float64(day) / float64(p.Window())
-	if perDay >= least {
-		p.High, p.Reason, p.Replaced, p.PerDay, p.Threshold = true, reason, replaced, roundToTenth(perDay), least
+	if perDay >= minPerDay {
+		p.High, p.Reason, p.Replaced, p.PerDay, p.Threshold = true, reason, replaced, roundToTenth(perDay), minPerDay
 	}
 }
 
@@ -182,7 +183,7 @@ func isLongRunningKind(kind string) bool {
 
 // findExpiringWorkloads sets p.Services to the long-running workloads on nodes with a short expireAfter, and p.Next to the first of those
 // nodes to expire.
-func (p *Pool) findExpiringWorkloads(pool *karpenter.NodePool, lives []*nodeLifecycle) {
+func (p *Pool) findExpiringWorkloads(pool *karpenter.NodePool, lifecycles []*nodeLifecycle) {
 	var next time.Time
 	seen := map[report.Subject]bool{}
 	if disruption.ExpiresSoon(pool.Spec.Template.Spec) {
@@ -190,7 +191,7 @@ func (p *Pool) findExpiringWorkloads(pool *karpenter.NodePool, lives []*nodeLife
 			seen[service] = true
 		}
 	}
-	for _, l := range lives {
+	for _, l := range lifecycles {
 		if l.node == nil || !disruption.ExpiresSoon(l.node.NodeClaim.Spec) {
 			continue
 		}
@@ -245,7 +246,7 @@ func addEvictions(in Input, log *removals.Log, pools map[string]*Pool, removed [
 	counts := map[*Pool]map[report.Subject]int{}
 	for _, e := range evictions {
 		w := e.workload
-		p := pools[poolOf(e, runsIn[w], removed)]
+		p := pools[inferEvictionPool(e, runsIn[w], removed)]
 		if p == nil || w.Kind == workload.DaemonSet.Kind {
 			continue
 		}
