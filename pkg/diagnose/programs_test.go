@@ -139,6 +139,20 @@ func TestRecordedNeighbors(t *testing.T) {
 	}
 }
 
+// The pod has no CPU request and little work. It waits 44% of the time and runs 8% of it, and its liveness probe times out.
+func TestRecordedStarvedProbeGetsARequest(t *testing.T) {
+	r := recordedProgram(t, "scheduler.1")
+	for _, code := range []report.Code{report.CPUStarvedByWeight, report.ProbeFailing} {
+		i := slices.IndexFunc(r.Findings, func(f report.Finding) bool { return f.Code == code })
+		if i < 0 {
+			t.Fatalf("no %s", code)
+		}
+		if changes := r.Findings[i].Remedies[0].Changes; len(changes) != 1 || changes[0].Field != "requests.cpu" || changes[0].New != "700m" {
+			t.Errorf("the first fix of %s changes %+v", code, changes)
+		}
+	}
+}
+
 // The console pod has an exec session, which inherited the oom_score_adj of containerd's shim.
 func TestRecordedExecSessionIsNoMisconfiguration(t *testing.T) {
 	r, err := Scan(openProgram(t, "stock.1"), Scope{Pods: &workload.Selection{}}, Options{})

@@ -11,6 +11,8 @@ type Finding struct {
 	Remedies []Remedy
 	// KillsInHeadline is the number of OOM kills that the headline states, 0 if it states none.
 	KillsInHeadline uint64
+	// Starved is set if the container waits for a CPU so long that this can explain a failed probe.
+	Starved bool
 }
 
 // NewFinding returns a finding with the severity that the catalogue gives its code.

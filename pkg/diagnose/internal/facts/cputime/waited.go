@@ -48,11 +48,15 @@ func CPUStarvedAcrossRuns(c *facts.Pod, k facts.Container) (Waited, bool) {
 	}
 	w.Arithmetic = fmt.Sprintf("(%d µs waited − %d µs throttled) / %.0f s of runs = %.0f%%", waited, throttled, runSeconds, 100*w.Share)
 	// A program with more threads than CPUs waits for itself, but then it also uses much.
-	return w, w.Share >= ShortShare && w.Used < w.Share
+	return w, IsStarved(w.Share, w.Used) && w.Used < w.Share
 }
 
-// ShortShare is the share of time that a container must wait for a CPU before that explains a failing probe.
-const ShortShare = 0.5
+// IsStarved reports whether a container waits for a CPU so long that this can explain a failed probe. waited is a share of the time, and
+// used is in CPUs. A container with little work cannot wait most of the time, so its wait is also compared with the time that it runs.
+func IsStarved(waited, used float64) bool {
+	const mostOfTheTime, often = 0.5, 0.25
+	return waited >= mostOfTheTime || (waited >= often && waited > used)
+}
 
 // waitedUsec returns the total time in which a thread of the cgroup waited for a CPU, from cpu.pressure.
 func waitedUsec(g cgroup.Group) (uint64, bool) {

@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
@@ -62,6 +63,7 @@ func (c *Pod) pressureFinding(k facts.Container, waited, used float64) check.Fin
 		c.PodField(k.Field("spec")+".resources.limits[cpu]", "none", "no quota throttles it"))
 	f.Reason, f.Headline = "CPUPressure", fmt.Sprintf("waited for a CPU %s of the last 10 s, although it has no CPU limit", check.Percent(waited))
 	f.Figures = []report.Figure{{Name: "waiting", Share: &waited, Text: check.Percent(waited) + " of the time for a CPU, while using " + check.Cores(used)}}
+	f.Starved = cputime.IsStarved(waited, used)
 	// PSI shows the wait, but not for whom. Only a node without idle CPUs points to other containers.
 	if f.Harm = waited; known && t.used >= busyShare*t.cpus {
 		f.CapCause(report.Likely)

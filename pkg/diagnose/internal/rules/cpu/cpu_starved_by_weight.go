@@ -12,6 +12,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -205,6 +206,11 @@ func (c *Pod) starvedFinding(w Contention, confidence report.Confidence, whose s
 		f.Because = append(f.Because, c.rungEvidence(r)...)
 	}
 	f.Arithmetic, f.Harm = w.shareText(), w.waited
+	used := 1.0 // the most that one thread can use
+	if w.usedKnown {
+		used = w.used
+	}
+	f.Starved = cputime.IsStarved(w.waited, used)
 	if w.mostUsed() == "" {
 		f.CapCause(report.Possible) // no busy sibling was seen
 	} else {

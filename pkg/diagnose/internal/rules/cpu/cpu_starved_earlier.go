@@ -48,6 +48,7 @@ func (c *Pod) starvedEarlierFinding(k facts.Container, w cputime.Waited, whose s
 		"Container %s requests %s. In about %s of runs, it waited for a CPU %s of the time and used %s. No quota explains that.",
 		k.Name, request, check.Duration(w.Ran), check.Percent(w.Share), check.Cores(w.Used)), w.Evidence...)
 	f.Headline, f.Harm, f.Arithmetic = fmt.Sprintf("waited for a CPU %.0f%% of the time behind other containers", 100*w.Share), w.Share, w.Arithmetic
+	f.Starved = true
 	cause, confidence := fmt.Sprintf("It requests %s. The node may have been busy then.", request), report.Possible
 	if t, known := c.Host.Time(); known && t.used >= busyShare*t.cpus {
 		cause, confidence = fmt.Sprintf("It requests %s, and %.1f of the node's %.3g CPUs are in use.", request, t.used, t.cpus), report.Likely

@@ -14,7 +14,7 @@ import (
 )
 
 // SlowedStart joins a failed probe with the CPU findings of the same container. A container that was still busy starting gets more
-// time. One that had started gets more CPU, if it is short of CPU most of the time; slight throttling does not make a probe fail.
+// time. One that had started gets more CPU, if it is short of CPU; slight throttling does not make a probe fail.
 var SlowedStart = check.Combiner[*facts.Pod]{Combine: slowedStart}
 
 // KilledByProbe reports whether a finding is about a container that the kubelet restarted for a failed probe.
@@ -39,17 +39,17 @@ func slowedStart(c *facts.Pod, findings []check.Finding) []check.Finding {
 		if !stillStarting(c, c.Containers()[at], f, shortage) && shortage != nil {
 			slowedByCPU(c, c.Containers()[at], f, shortage)
 		}
-		if starved := shortage != nil && mostlyStarved(*shortage); !starved && check.Has(findings, report.NodeCPUBusy) && len(f.Remedies) > 0 {
+		if starved := shortage != nil && isStarved(*shortage); !starved && check.Has(findings, report.NodeCPUBusy) && len(f.Remedies) > 0 {
 			f.Remedies[0].Summary += " The node is busy, so a higher requests.cpu may also help."
 		}
 	}
 	return findings
 }
 
-// cpuShortage is the finding that a container is short of CPU most of the time, because of its quota or else its weight. It is nil if
+// cpuShortage is the finding that a container is short of CPU, because of its quota or else its weight. It is nil if
 // there is none.
 func cpuShortage(findings []check.Finding, subject report.Subject) *check.Finding {
-	for _, short := range []func(check.Finding) bool{mostlyThrottled, mostlyStarved} {
+	for _, short := range []func(check.Finding) bool{mostlyThrottled, isStarved} {
 		for i, f := range findings {
 			actionable := f.Severity != report.Info && len(f.Remedies) > 0
 			if f.Subject == subject && actionable && short(f) {
@@ -60,8 +60,8 @@ func cpuShortage(findings []check.Finding, subject report.Subject) *check.Findin
 	return nil
 }
 
-func mostlyStarved(f check.Finding) bool {
-	return f.Code == report.CPUStarvedByWeight && f.Confidence != report.Possible && f.Harm >= cputime.ShortShare
+func isStarved(f check.Finding) bool {
+	return f.Code == report.CPUStarvedByWeight && f.Confidence != report.Possible && f.Starved
 }
 
 func mostlyThrottled(f check.Finding) bool {
@@ -128,7 +128,7 @@ func slowedByCPU(c *facts.Pod, k facts.Container, f, shortage *check.Finding) {
 		return
 	}
 	first := slices.Clone(shortage.Remedies[:1])
-	if mostlyStarved(*shortage) {
+	if isStarved(*shortage) {
 		if f.Code != report.ProbeFailing || p.RespondedTooSlowly() || readinessTimedOut(c, k, f) {
 			starvedProbe(f, shortage)
 		}
