@@ -83,14 +83,13 @@ func TestShopIsExplained(t *testing.T) {
 	run(t, ExitReport, "scan", "--from", "demo/shop-fixed", "--fail-on", "warning")
 }
 
-// The second recording differs from the first by remedies that are printed today: the fix of search, and the heap cap that is the
-// alternative for checkout. `make record-demo` applies the first fix of both.
+// The second recording differs from the first by the fixes that are printed today.
 func TestShopFixesWereApplied(t *testing.T) {
 	fixed := openDemo(t, demo.Shop)
-	for name, remedy := range map[string]int{"checkout": 1, "search": 0} {
+	for _, name := range []string{"checkout", "search"} {
 		r := shopReport(t, "explain", name, "demo/shop", ExitReport)
 		var err error
-		if fixed, err = fixed.With(r.Findings[r.LeadIndex()].Remedies[remedy].Edits...); err != nil {
+		if fixed, err = fixed.With(r.Answer.Fix.Edits...); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -13,10 +13,10 @@ var namespaces = []Recording{
 	},
 	{
 		Name:  ShopFixed,
-		About: "the same namespace after a heap cap and a higher CPU limit, with what verify then measured",
+		About: "the same namespace after higher memory and CPU limits, with what verify then measured",
 		Node:  "worker-1",
 		Deployments: []Deployment{
-			{"shop", "checkout", "fixed by a smaller heap, at the same limit"},
+			{"shop", "checkout", "fixed by a higher memory limit"},
 			{"shop", "search", "fixed by a higher CPU limit"},
 			{"shop", "storefront", "unchanged, and not watched: too early to tell"},
 		},
