@@ -26,7 +26,7 @@ func FixLabel(f report.Fix, state string) string {
 // VerifyText introduces the command that verifies a fix.
 func VerifyText(f report.Fix) string {
 	if f.Guessed {
-		return "Afterwards, measure how much it really needs:"
+		return "Afterwards, measure how much the workload needs:"
 	}
 	return "Afterwards, run:"
 }

@@ -29,6 +29,8 @@ func (p *page) further(r report.Report, causes int) (notes []string, left int) {
 			p.furtherFinding(f, r)
 		case r.Kind == report.NodeReport && f.Code.Group() == report.GroupShrinking && f.Plays() == report.RoleCause:
 			notes = append(notes, "Also blocked: "+headlineOf(f)) // a node stays until its last blocker is gone
+		case r.Kind == report.BudgetReport && f.Subject.Kind == "NodePool": // the printed budgets may not work until that is fixed too
+			notes = append(notes, alsoTitle+f.Heading()+": "+headlineOf(f))
 		default:
 			left++
 		}

@@ -33,7 +33,7 @@ func Refusal(o Options, code int, message string) string {
 		}
 		return fmt.Sprintf("use %s: Pod Security rejects the debug pod in namespace %s (%s)", way, o.Namespace, short(message))
 	case strings.Contains(lower, "gke warden"), strings.Contains(lower, "autogke-"):
-		return fmt.Sprintf("GKE Autopilot allows the debug pod's hostPath volumes in no namespace, so only the containers' own cgroups can be read (%s)", short(message))
+		return fmt.Sprintf("GKE Autopilot forbids the debug pod's hostPath volumes in all namespaces, so only the containers' own cgroups can be read (%s)", short(message))
 	case strings.Contains(lower, "security context constraint"):
 		return fmt.Sprintf("no OpenShift SCC that you may use admits the debug pod; it needs the privileged SCC (%s)", short(message))
 	case strings.Contains(lower, "exceeded quota"), strings.Contains(lower, "must specify limits"), strings.Contains(lower, "failed quota"), strings.Contains(lower, "status unknown for quota"):

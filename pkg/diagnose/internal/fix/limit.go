@@ -26,7 +26,7 @@ func RaiseLimit(pod *facts.Pod, container, summary string, name corev1.ResourceN
 		fit, known := pod.FitOn(pod.Node.Object)
 		mayFit := !known || len(fit.Insufficient(changed)) == 0 || canProvisionNode(pod, changed)
 		if mayFit || hasStaticManager(pod) || in.resizesInPlace() {
-			in.summary = check.Sentences(in.summary, "The request follows, so that the pod stays Guaranteed.")
+			in.summary = check.Sentences(in.summary, "The request changes too, so that the pod stays Guaranteed.")
 			return in.buildRemedy()
 		}
 	}

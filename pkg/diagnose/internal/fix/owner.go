@@ -39,7 +39,7 @@ func customOwnerSource(pod *facts.Pod, owner *metav1.OwnerReference) string {
 	case facts.DeploymentConfigOf(meta) != "":
 		return "DeploymentConfig " + facts.DeploymentConfigOf(meta)
 	case runsOnce[owner.Kind]:
-		return fmt.Sprintf("the definition of %s %s: a run that has started keeps its resources", owner.Kind, owner.Name)
+		return fmt.Sprintf("the definition of %s %s (it applies only to new runs)", owner.Kind, owner.Name)
 	case manager.Tool != "" && manager.Tool != facts.OLM && appliesOwner:
 		return fmt.Sprintf("the source from which %s applies %s %s", manager.Tool, owner.Kind, owner.Name)
 	case meta.Labels["spark-role"] == "executor":

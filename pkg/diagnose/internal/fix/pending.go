@@ -78,7 +78,7 @@ func (in intent) withPendingChanges(p plan) plan {
 	onlySizingChanges := !pending.Unseen && !slices.ContainsFunc(others, func(d facts.Difference) bool { return !in.isSizingDifference(d) })
 	switch {
 	case heldBy != "" && !onlySizingChanges && !in.releases:
-		return in.planWithoutRollout(fmt.Sprintf("%s holds back %s.", heldBy, list), p.alreadyInTemplate)
+		return in.planWithoutRollout(fmt.Sprintf("%s holds back an update: %s.", heldBy, list), p.alreadyInTemplate)
 	case heldBy != "":
 		p.cautions = p.cautions.Warn(report.CautionSideEffect, "This also rolls out "+list+".")
 	case len(others) > 0:
@@ -170,7 +170,7 @@ func (in intent) planWithoutRollout(heldReason string, alreadyInTemplate bool) p
 			p.steps, pods = p.steps.Then(peer.planResize().steps), pods+1
 		}
 	}
-	p.summary = check.Sentences(p.summary, heldReason, fmt.Sprintf("So this resizes %s in place, which lasts until the rollout goes on.", check.Plural(pods, "pod")))
+	p.summary = check.Sentences(p.summary, heldReason, fmt.Sprintf("This fix therefore resizes %s in place, which lasts until the rollout continues.", check.Plural(pods, "pod")))
 	p.short, p.avoidsRelease, p.alreadyInTemplate = "resize in place", true, alreadyInTemplate
 	return p
 }
@@ -199,7 +199,7 @@ func (v verdict) rolloutAlternatives() []check.Remedy {
 	remedies := checkedRemedies(r, in.evaluate())
 	for i := range remedies {
 		remedies[i].Alternative = true
-		remedies[i].Summary = check.Sentences("If the held changes are ready, roll them out with the fix (-o wide has the steps).", remedies[i].Summary)
+		remedies[i].Summary = check.Sentences("If the pending template changes are ready, roll them out with the fix (-o wide has the steps).", remedies[i].Summary)
 	}
 	return remedies
 }

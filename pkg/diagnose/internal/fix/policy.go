@@ -78,7 +78,7 @@ func raisePolicyRemedy(requested check.Remedy, original verdict) (r check.Remedy
 	// Pasted lines all run. If the first is forbidden, the rest must not remove a pod whose replacement is rejected.
 	destructive := !v.oldPodSurvives || r.Steps.Effect() == change.Deletes
 	if risksPod := destructive && !permitted; r.Steps.Runnable() && (!mayEdit || risksPod) {
-		r.Summary, r.Steps = check.Sentences(r.Summary, "Once that is in place, run this again for the command."), r.Steps.Manual()
+		r.Summary, r.Steps = check.Sentences(r.Summary, "After the first change, run this again to get the next command."), r.Steps.Manual()
 	}
 	if !mayEdit {
 		edits = edits.Manual()

@@ -84,18 +84,18 @@ func (v verdict) unblockAdmissionRemedy() (check.Remedy, bool) {
 	if !v.plan.applies.Empty() {
 		next = "Then run this again for the fix, which is " + v.plan.applies.String() + "."
 	}
-	return check.Remedy{Short: short, Summary: check.Sentences("Do not restart the pods yet: a new one may not be created.", violationSentence(v.rejected), cmp.Or(d.Fix, "Correct that first."), next, bypass)}, true
+	return check.Remedy{Short: short, Summary: check.Sentences("Do not restart the pods yet: creating their replacements could fail.", violationSentence(v.rejected), cmp.Or(d.Fix, "Correct that first."), next, bypass)}, true
 }
 
 // uncheckedDeletionWarning returns a warning if the fix deletes a Ready pod although the API server has not fully checked its
 // replacement. Otherwise it returns "".
 func (v verdict) uncheckedDeletionWarning() string {
-	const risk = "A Ready pod goes first, and admission policies were not checked for the new one."
+	const risk = "A Ready pod is deleted first, and admission policies were not checked for its replacement."
 	switch server := v.server; {
 	case !v.deletesReadyPodFirst():
 		return ""
 	case server.passedCheck() == report.CheckAdmissionPolicies:
-		return "A Ready pod goes first, and a mutating webhook could revert the change. To check that, make room for one more pod in the quota, and run this again."
+		return "A Ready pod is deleted first, and a mutating webhook could revert the change. To check that, make room for one more pod in the quota, and run this again."
 	case server.outcome != outcomeUnknown:
 		return ""
 	case server.unknown != "" && v.intent.policies != nil:

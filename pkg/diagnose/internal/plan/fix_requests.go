@@ -61,11 +61,11 @@ const (
 )
 
 var stayTexts = map[report.Reason]string{
-	staysKind: "this kind is not resized", staysUnread: "its template was not read", staysOperator: "an operator owns it",
+	staysKind: "unsupported workload kind", staysUnread: "its template was not read", staysOperator: "an operator owns it",
 	staysAddon: "the provider reconciles it", staysNoRollout: "paused or manual rollout", staysPodLevel: "it has pod-level resources", staysVPA: "a VPA sets its requests",
 	staysProtected: "protected from eviction", staysUnready: "a replica is not ready", staysKilled: "a replica was OOMKilled",
 	staysYoung: "a replica has just started", staysUnmeasured: "a replica was not measured", staysNoRequest: "pods differ from template",
-	staysAtLimit: "request equals limit", staysUsed: "too little is idle", staysNoHistory: "memory needs --since=24h",
+	staysAtLimit: "request equals limit", staysUsed: "usage too high to lower", staysNoHistory: "memory needs --since=24h",
 	staysHPA: "HPA would add replicas", staysLimitRange: "a LimitRange forbids less", staysNoSaving: "lowering frees no node",
 }
 
@@ -301,7 +301,7 @@ func (s *search) hpaKeepsReplicas(d *demand, pods []*corev1.Pod, resized *corev1
 	if f := hpa.Settle(resized, len(pods), averageLoad(pods, d.highestUsageFunc(&s.usage))); f.Unknown || f.Replicas > len(pods) {
 		return false
 	}
-	r.Warn(report.CautionSideEffect, fmt.Sprintf("HPA %s/%s needs no more than its %s at this usage, but will add some above %s.",
+	r.Warn(report.CautionSideEffect, fmt.Sprintf("HPA %s/%s needs no more than its %s at this usage, but will add replicas above %s.",
 		hpa.Namespace, hpa.Name, check.Plural(len(pods), "replica"), check.Join(points)))
 	return true
 }
@@ -369,7 +369,7 @@ func (s *search) addRequestChanges(all []*rightsizing, step *report.PlanStep) (u
 	}
 	switch {
 	case sampled && s.usage.past == nil:
-		cautions = cautions.Warn(report.CautionPrecondition, "CPU is sized by one sample. Add --since=7d to size by peaks.")
+		cautions = cautions.Warn(report.CautionPrecondition, "The CPU request is based on one sample. Add --since=7d to use peak usage.")
 	case sampled:
 		cautions = cautions.Warn(report.CautionPrecondition, "With less than 24h of complete history, only CPU is lowered, as by one sample.")
 	}

@@ -39,6 +39,6 @@ func recordUngroupedNodes(c *scaledown.Cluster) {
 	}
 	if c.NoteIn(gaps); len(names) > 0 {
 		c.Gaps.AddText("nodes outside the node groups", "other nodes account for the whole size of each group",
-			fmt.Sprintf("no autoscaler removes %s in no node group, which the plan leaves out: %s", check.Plural(len(names), "node"), scaledown.JoinFirstFew(names)), "")
+			fmt.Sprintf("the plan leaves out %s that no autoscaler manages: %s", check.Plural(len(names), "node"), scaledown.JoinFirstFew(names)), "")
 	}
 }

@@ -26,7 +26,11 @@ func (r *result) toStep(from *outcome, st step) Step {
 	out := Step{Remedy: check.Remedy{Steps: st.steps, Risk: described.Risk, Cautions: described.Warnings}, Effect: r.effect(from, st.outcome),
 		Starts: cmp.Or(st.world.Starts(), r.goal.wait.at)}
 	if first := st.fixes[0]; len(described.Changes) > 1 {
-		out.Summary = "Make these changes together: " + check.Join(describeByTarget(st.fixes)) + "."
+		targets, intro := describeByTarget(st.fixes), "Make these changes together: "
+		if len(targets) == 1 {
+			intro = "Change "
+		}
+		out.Summary = intro + check.Join(targets) + "."
 	} else {
 		out.Summary, out.Short = cmp.Or(first.advice, check.Capitalize(described.Summary)+"."), first.action
 	}

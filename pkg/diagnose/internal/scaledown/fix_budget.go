@@ -58,6 +58,9 @@ func (o *Overlay) OpenWeek(pool *karpenter.NodePool, nodes int, chosenSchedules 
 		reasons = append([]karpenter.Reason{karpenter.Empty}, reasons...)
 	}
 	r := check.Remedy{Summary: "Unless the 0 is intended, allow 10% of nodes at a time."}
+	if !slices.Contains(reasons, karpenter.Drifted) && !everAllowed(karpenter.Drifted) {
+		r.Summary += " Drifted stays blocked."
+	}
 	opened = RaiseBudgets(week.Of(pool, o.Cluster.Rules), reasons, week.Default, func(b *week.Entry) bool {
 		allowed, err := b.Allowed(nodes, at)
 		closed := err == nil && allowed < 1 && slices.ContainsFunc(requestedReasons, b.AppliesTo)

@@ -65,7 +65,7 @@ func (o *Overlay) IgnorePreferences() FixOption {
 		return FixOption{Remedy: check.Remedy{Summary: "Remove the preferred affinity or ScheduleAnyway spread from the workload, if its replicas can share a node or a zone."}}
 	}
 	return karpenterSettingFix("PREFERENCE_POLICY=Ignore", o.in.setKarpenterVariable("PREFERENCE_POLICY", "preference-policy", "Ignore", check.Remedy{
-		Summary:  check.Capitalize(how) + ", so that preferred affinities and ScheduleAnyway spreads keep no node.",
+		Summary:  check.Capitalize(how) + ", so that preferred affinities and ScheduleAnyway spreads do not block consolidation.",
 		Cautions: report.Warn(report.CautionAvailability, "The setting affects every workload: replicas may then share a node or a zone.")}))
 }
 

@@ -51,7 +51,7 @@ func LargerMachinesRemedy(member *Membership) (check.Remedy, bool) {
 		return r, false
 	}
 	least := FormatMilliRounded(resourceName, allocatable.MilliValue()+extra)
-	r.Summary = "Give the node group a larger machine type, so that one node less holds the pods."
+	r.Summary = "Give the node group a larger machine type, so that the pods fit on one fewer node."
 	if len(actions) > 0 {
 		r.Summary += " With it, " + strings.Join(actions, "; ") + "."
 	}

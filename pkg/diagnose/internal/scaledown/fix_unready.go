@@ -29,5 +29,5 @@ func (o *Overlay) markUnreadySafeToEvict(pdb *policyv1.PodDisruptionBudget, bloc
 	}
 	return []FixOption{{Target: "Pod " + strings.Join(qualified, ","), Action: "safe-to-evict=true", Remedy: check.Remedy{Summary: "Let Cluster Autoscaler evict " + JoinFirstFew(qualified) + " (not ready).",
 		Steps: change.AnnotatePods(pdb.Namespace, names, autoscaler.SafeToEvict, "true"), Risk: report.PodsMove, Effect: "the PodDisruptionBudget still protects ready pods",
-		Cautions: report.Warn(report.CautionSideEffect, "An evicted pod loses its local data, and blocks its next node until it is ready.")}}}
+		Cautions: report.Warn(report.CautionSideEffect, "An evicted pod loses its local data, and its replacement blocks scale-down of another node until it is ready.")}}}
 }

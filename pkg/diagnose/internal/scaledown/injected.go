@@ -200,6 +200,6 @@ func (o *Overlay) ReleaseInjected(injector *Injector) FixOption {
 		r.Steps = r.Steps.Then(change.AnnotatePods(namespace, sortedUnique(pods[namespace]), autoscaler.SafeLocalVolumes, value))
 	}
 	r.Steps = r.Steps.Then(change.SetByHand(injector.place, fmt.Sprintf("%s[%q]", injector.setting, autoscaler.SafeLocalVolumes), "", value))
-	r.Warn(report.CautionSideEffect, "The injector gives this list to every new pod, also of a Job, and replaces a list that the pod has itself.")
+	r.Warn(report.CautionSideEffect, "The injector sets this list on every new pod, including Job pods, and overwrites the pod's own list.")
 	return FixOption{Remedy: r, Target: injector.Name + " injector", Action: "evict with its " + check.Plural(len(volumes), "emptyDir"), Planned: true, CoversAll: true}
 }

@@ -32,7 +32,7 @@ const (
 )
 
 // PricesHint tells the user how to supply missing prices.
-const PricesHint = "--prices FILE (plan -o prices prints one to fill in)"
+const PricesHint = "--prices FILE (plan -o prices prints a template)"
 
 // readPrices loads Karpenter's metrics and the user's prices and sizes into c, and sets the hourly price of each node that has one.
 func (c *Cluster) readPrices() {

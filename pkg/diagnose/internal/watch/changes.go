@@ -147,7 +147,7 @@ func (v *Verdict) changeFigure() []report.Figure {
 	const maxNamed = 3
 	switch {
 	case v.unchanged() && (v.before.failure != nil || v.failed()):
-		return []report.Figure{{Name: "applied", Text: "no change: resources, images, args and env are those that failed"}}
+		return []report.Figure{{Name: "applied", Text: "no change: same resources, images, args and env as at the failure"}}
 	case v.unchanged():
 		return []report.Figure{{Name: "applied", Text: "no change: resources, images, args and env are those of the previous revision"}}
 	case len(v.changes) == 0:

@@ -150,7 +150,7 @@ func (p *Profile) OverwriteWarning(name string) report.Cautions {
 	case p.hasEnv(name):
 		return nil
 	case program.HoldsOptions(name):
-		text = fmt.Sprintf("If %s sets %s, repeat its options, or they are lost.", source, name)
+		text = fmt.Sprintf("If %s sets %s, add those options too, or they are lost.", source, name)
 	}
 	return report.Warn(report.CautionOverwrite, text)
 }

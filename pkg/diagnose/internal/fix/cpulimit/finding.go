@@ -46,7 +46,7 @@ func DescribeThrottling(pod *facts.Pod, f *check.Finding, m cputime.Measurement,
 		f.Headline = fmt.Sprintf("uses %s of limits.cpu: %s", check.Cores(m.UsedCPUs), m.Container.Resources.Limits.Cpu())
 		return
 	case cputime.EarlierUsage:
-		f.Headline = fmt.Sprintf("its runs used all of limits.cpu: %s, and waited for more", m.Container.Resources.Limits.Cpu())
+		f.Headline = fmt.Sprintf("used all of limits.cpu: %s while running, and waited for more", m.Container.Resources.Limits.Cpu())
 		f.Figures = []report.Figure{usageFigure(m)}
 		return
 	case cputime.Lifetime, cputime.EarlierRuns:
@@ -63,7 +63,7 @@ func DescribeThrottling(pod *facts.Pod, f *check.Finding, m cputime.Measurement,
 	}
 	if some, ok := pod.GrowthOf(m.Container.OwnLevel().Group, facts.PressureSome); ok && some.Usec > 0 {
 		share := some.Share()
-		f.Figures = append(f.Figures, report.Figure{Name: "waiting", Share: &share, Text: fmt.Sprintf("%.0f%% of the last %.0fs, for a CPU", 100*share, max(1, float64(some.Between.Usec)/1e6))})
+		f.Figures = append(f.Figures, report.Figure{Name: "waiting", Share: &share, Text: fmt.Sprintf("%.0f%% of the last %.0fs spent waiting for a CPU", 100*share, max(1, float64(some.Between.Usec)/1e6))})
 	}
 }
 

@@ -218,7 +218,7 @@ func DescribeIgnoredHeapFlag(p *profile.Profile) (string, report.Evidence, bool)
 	if _, other := p.Flag(f.Role); !ok || other == profile.Set {
 		return "", report.Evidence{}, false
 	}
-	return fmt.Sprintf("%s has no effect, because it follows %s", f, p.Runtime.Launcher.Main), f.Evidence, true
+	return fmt.Sprintf("%s has no effect, because it comes after %s", f, p.Runtime.Launcher.Main), f.Evidence, true
 }
 
 // PrintHeapEnvRemedy returns a remedy whose kubectl exec command prints the environment variables that can set the heap size.

@@ -69,7 +69,7 @@ func (n *nodeView) smtRefused(a *admissionReplay, smt cpumanager.SMTAlignmentErr
 		summary += fmt.Sprintf("; the reusable CPUs %s of its init containers are not counted", reusable)
 	}
 	f := n.refusal(a, report.SMTAlignmentRefused, subject, summary+".", because...)
-	f.Headline = fmt.Sprintf("requests %s, but whole cores have only %d free", check.Plural(smt.Requested, "CPU"), free.Size())
+	f.Headline = fmt.Sprintf("requests %s, but only %d can be allocated as whole cores", check.Plural(smt.Requested, "CPU"), free.Size())
 	rule := fmt.Sprintf("%s assigns only whole cores (full-pcpus-only)", n.Name)
 	if _, reusable := a.freeCPUs(); !reusable.IsEmpty() {
 		f.Headline = "the kubelet does not count the init container's CPUs as free"

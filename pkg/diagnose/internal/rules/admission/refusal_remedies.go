@@ -110,7 +110,7 @@ func (a *admissionReplay) whyMore(container string, name corev1.ResourceName, q 
 	if !known || before == after {
 		return ""
 	}
-	return fmt.Sprintf(": that size may span %d NUMA nodes, but %d CPUs only %d", after, need, before)
+	return fmt.Sprintf(": it may span %d NUMA nodes, while %d CPUs must fit on %d", after, need, before)
 }
 
 // sizeText is "4 CPUs", "999m CPU" or "2Gi of memory".

@@ -123,7 +123,7 @@ func (a *Node) overdue() check.Finding {
 		a.Field("spec.taints", check.Truncate(taint.ToString(), 200), "when Cluster Autoscaler found it unneeded: "+check.UTC(since)), setting, a.Tie)
 	f.Reason, f.State, f.Role, f.ShortFix = "RemovalOverdue", "stays", report.RoleCause, "read the autoscaler's log"
 	f.Headline = fmt.Sprintf("unneeded for %s, but scale-down was due after %s", scaledown.FormatDuration(age.Truncate(time.Minute)), scaledown.FormatDuration(length))
-	f.Figures = []report.Figure{report.FigureCause.Row("No blocker shows in the cluster; Cluster Autoscaler does not act.")}
+	f.Figures = []report.Figure{report.FigureCause.Row("No blocker was found, but Cluster Autoscaler has not removed the node.")}
 	f.Remedies = []check.Remedy{{Summary: "Search " + a.log() + " for the node.", Steps: a.Logs()}}
 	if !a.Hosted {
 		f.Remedies[0].Summary += " Check that its version matches the cluster's, and whether the node group overrides the unneeded time."

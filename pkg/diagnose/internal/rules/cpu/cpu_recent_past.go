@@ -66,7 +66,7 @@ func (c *Pod) withdrawAsMayRecur(k Container, f *check.Finding) {
 	f.Figures = quietFigures(totals)
 	var evidence []report.Evidence
 	if share, window := own.RecentWaitShare(); window > 0 {
-		text := fmt.Sprintf("%s of the last %s, for a CPU", check.Percent(share), check.Duration(window))
+		text := fmt.Sprintf("%s of the last %s spent waiting for a CPU", check.Percent(share), check.Duration(window))
 		f.Figures = append(f.Figures, report.Figure{Name: "waiting", Share: &share, Text: text})
 		evidence = append(evidence, c.FileEvidence(own.Group.File("cpu.pressure"), fmt.Sprintf("some avg%.0f", window.Seconds()), check.Percent(share), "share of the time in which a thread waited, for any cause"))
 	}

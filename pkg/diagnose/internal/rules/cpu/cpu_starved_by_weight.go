@@ -425,7 +425,7 @@ func (w *Contention) waitFigures() []report.Figure {
 	out := []report.Figure{{Name: "waiting", Share: &w.waited, Text: check.Percent(w.waited) + " of the time, measured over " + w.window}}
 	if w.usedKnown && w.wants() > 0 {
 		got := min(w.used/w.wants(), 1)
-		out = slices.Insert(out, 0, report.Figure{Name: "usage", Share: &got, Text: fmt.Sprintf("%s, of a demand of at least %s", check.Cores(w.used), check.Cores(w.wants()))})
+		out = slices.Insert(out, 0, report.Figure{Name: "usage", Share: &got, Text: fmt.Sprintf("%s, but it needs at least %s", check.Cores(w.used), check.Cores(w.wants()))})
 	}
 	return out
 }

@@ -111,6 +111,8 @@ func (p *Pool) whyZero(group []ReasonState) report.Figure {
 		text += fmt.Sprintf(" from %s to %s", w.From.In(p.ClockZone()).Format("15:04"), w.To.In(p.ClockZone()).Format("15:04"))
 		if !group[0].changes {
 			text += ", and other windows cover the rest"
+		} else if group[0].until.After(w.To) {
+			text += ", and other windows follow it"
 		}
 	}
 	w, open := b.Current(p.At)

@@ -159,7 +159,7 @@ func hasOwnWindow(w week.Week, reason karpenter.Reason, open []karpenter.Reason)
 func (p *Pool) otherReadings(w week.Week, open []karpenter.Reason) []check.Remedy {
 	if slices.ContainsFunc(open, func(reason karpenter.Reason) bool { return hasOwnWindow(w, reason, open) }) {
 		e, ok := addLimits(w, open, false)
-		if e.summary = "If the window only sets another pace, allow 10% outside it."; ok {
+		if e.summary = "If disruptions are also intended outside the window, allow 10% there."; ok {
 			return []check.Remedy{p.instead(e)}
 		}
 		return nil

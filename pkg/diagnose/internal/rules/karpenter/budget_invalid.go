@@ -59,5 +59,5 @@ func scheduleAdvice(schedule string) string {
 	case len(fields) == 6:
 		return "Write five fields: minute, hour, day, month, weekday; there are no seconds."
 	}
-	return "Write five fields, minute 0-59, hour 0-23, day 1-31, month 1-12, weekday 0-6, or one of @yearly, @monthly, @weekly, @daily, @hourly."
+	return "Write the schedule as five fields (minute 0-59, hour 0-23, day 1-31, month 1-12, weekday 0-6) or as @yearly, @monthly, @weekly, @daily, @hourly."
 }

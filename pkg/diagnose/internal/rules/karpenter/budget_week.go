@@ -87,7 +87,7 @@ func (p *Pool) utcNote() []string {
 // readsAsRate reports whether a budget looks like "one node an hour": it allows some nodes in a short window, or in one that repeats
 // without a break.
 func readsAsRate(e week.Entry) bool {
-	if e.Value == week.Zero || e.Duration == nil || e.NeverActive() || e.NeverFires() {
+	if e.Value == week.Zero || e.Duration == nil || e.ScheduleError() != nil || e.NeverActive() || e.NeverFires() {
 		return false
 	}
 	return e.Times == week.Always || e.Duration.Duration <= time.Hour

@@ -41,7 +41,7 @@ func budgetWish(p *Pool) []check.Finding {
 		}
 		opened = opened.Or(w.Blocked(reason).Without(edit.week.Blocked(reason)))
 	}
-	headline := fmt.Sprintf("%s a week that you want blocked still allow %s", scaledown.FormatDuration(open.Length()), joinReasons(reasons))
+	headline := fmt.Sprintf("for %s a week that you want blocked, budgets allow %s", scaledown.FormatDuration(open.Length()), joinReasons(reasons))
 	if len(reasons) == 0 {
 		headline = fmt.Sprintf("the budgets block %s, which you want allowed", p.timesText(opened))
 	}

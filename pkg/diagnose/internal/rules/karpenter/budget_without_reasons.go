@@ -44,7 +44,7 @@ func budgetWithoutReasons(p *Pool) []check.Finding {
 	}
 	if f.Severity != report.Info && p.WithoutPods { // only the question about budgets fails on it
 		all := strings.Join(scaledown.ReasonNames(week.Sorted(w.Reasons)), ", ")
-		f.Remedies = append(f.Remedies, check.Instead("If the freeze is meant for empty nodes too, confirm that with reasons: ["+all+"]."))
+		f.Remedies = append(f.Remedies, check.Instead("If the budget should also block empty nodes, set reasons: ["+all+"]."))
 	}
 	return []check.Finding{f}
 }
@@ -79,7 +79,7 @@ func (p *Pool) exemptEmpty(w week.Week) (weekEdit, bool) {
 	others := slices.DeleteFunc(week.Sorted(w.Reasons), func(r karpenter.Reason) bool { return r == karpenter.Empty })
 	rest := "Underutilized and Drifted"
 	if p.OnlyEmpty() {
-		rest = "Drifted, and WhenEmpty consolidates nothing else"
+		rest = "Drifted. WhenEmpty consolidates only empty nodes"
 	}
 	return weekEdit{narrowed(w, windows, others),
 		"Exempt empty nodes from the disruption budget, so that they can be removed at any time. It still applies to " + rest + "."}, true

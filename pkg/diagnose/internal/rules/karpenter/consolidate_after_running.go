@@ -183,4 +183,4 @@ func (n *nodeCase) lateCondition(timer disruption.Timer, condition *metav1.Condi
 		"Karpenter follows the condition: either the bundle omits it, or the controller has not reconciled the NodeClaim since", "collect complete NodeClaims, and check that Karpenter is running")
 }
 
-const moveShortLived = "To keep the timer, move short-lived pods to another NodePool."
+const moveShortLived = "To leave consolidateAfter unchanged, move short-lived pods to another NodePool."

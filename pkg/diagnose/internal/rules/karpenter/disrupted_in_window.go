@@ -54,7 +54,7 @@ func (p *Pool) disruptionFacts() (out []report.BudgetDisruption) {
 // allowedBy says what let a disruption happen.
 func (p *Pool) allowedBy(d turnover.Disruption) string {
 	if !p.budgeted(d.Reason) {
-		return "which no budget limits"
+		return "which budgets do not apply to"
 	}
 	switch a := p.allowanceFor(d); {
 	case a.Err != nil, a.Allowed <= 0:

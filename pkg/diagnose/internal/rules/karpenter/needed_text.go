@@ -21,7 +21,7 @@ func (n *nodeCase) replacementText(d *need) string {
 		if n.gateIsMoot(d) && d.verdict.Cheaper == 0 {
 			return "no cheaper instance type fits, so enabling SpotToSpotConsolidation would not replace this node by itself"
 		} else if n.gateIsMoot(d) {
-			return fmt.Sprintf("%s, too few to replace a single spot node; merging several has no such minimum", cheaperTypes(fmt.Sprint(d.verdict.Cheaper)))
+			return fmt.Sprintf("%s, too few to replace a single spot node; multi-node consolidation has no such minimum", cheaperTypes(fmt.Sprint(d.verdict.Cheaper)))
 		}
 		return "the replacement would be spot, and SpotToSpotConsolidation is disabled"
 	case placement.TooFewSpot:

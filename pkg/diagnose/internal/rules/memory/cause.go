@@ -91,7 +91,7 @@ func (u full) cause() cause {
 		source = cmp.Or(source, u.UnreadFlagSource())
 	}
 	if source != "" && !u.podLevel {
-		why.remark(source + " may size the program, and was not read")
+		why.remark(source + " may hold a memory setting, but was not read")
 	}
 	return why
 }
@@ -223,7 +223,7 @@ func (u full) more() memsize.Need {
 
 // experiment is one raise that distinguishes bounded from unbounded growth. It is empty if no higher limit can be set.
 func (u full) experiment(bounded, find string) []check.Remedy {
-	why := fmt.Sprintf("Do this once, as a test. If verify reports fixed, %s. If usage keeps growing, it is a leak that no limit fixes: %s.", bounded, find)
+	why := fmt.Sprintf("Do this once, as a test. If usage levels off, %s. If usage keeps growing, it is a leak that no limit fixes: %s.", bounded, find)
 	r, ok := u.raiseWithHeap(why)
 	if !ok {
 		r, ok = memsize.RaiseLimit(u.Pod, u.Container, u.podLevel, memsize.Need{Why: why})
@@ -240,9 +240,14 @@ func unknownDemand(u full) cause {
 	if !u.killed {
 		return why
 	}
-	needs := fmt.Sprintf("%s most likely needs more than %s", u.name(), memsize.FormatSize(u.limit))
+	subject := u.name()
+	_, named := u.holder()
+	if named {
+		subject = "The " + subject + " process" // a bare name, such as node, can be misread
+	}
+	needs := fmt.Sprintf("%s most likely needs more than %s", subject, memsize.FormatSize(u.limit))
 	flat := u.sampled && !u.trend.Growing() && u.trend.Now < u.limit/4*3
-	switch _, named := u.holder(); {
+	switch {
 	case u.podLevel:
 		return why
 	case named && u.Pod.VirtualMachine() != "" && strings.HasPrefix(u.name(), "qemu"):

@@ -66,7 +66,7 @@ func volumeFix(c *facts.Pod, k facts.Container, v corev1.Volume, limit uint64) (
 	if belowLimit := size > 0 && size < limit; belowLimit || atDevShm(c, v) {
 		var need memsize.Need
 		if size > 0 {
-			need = memsize.Need{Limit: limit + size, Why: fmt.Sprintf("that adds the volume's sizeLimit of %s.", v.EmptyDir.SizeLimit)}
+			need = memsize.Need{Limit: limit + size, Why: fmt.Sprintf("the increase equals the volume's sizeLimit of %s.", v.EmptyDir.SizeLimit)}
 		}
 		if r, ok := memsize.RaiseLimit(c, k, k.Name == "", need); ok {
 			return r, "raise the memory limit"
@@ -94,7 +94,7 @@ func sharedBuffers(u full) (cause, bool) {
 		text: "Most likely PostgreSQL's shared_buffers is too large for the limit", arithmetic: fmt.Sprintf("25%% of %s = %s", memsize.FormatSize(u.limit), memsize.FormatSize(fits))}
 	s, _ := u.Runtime.Setting(program.SharedBuffers)
 	// Shared memory that fills the limit is evidence of the pool, even if its size was not seen.
-	choice := memsize.Choice{Edit: setting.Set(u.Profile, setting.SizeOption(s, fits)), Goal: "Give the buffer pool a quarter of the limit.", Leads: true, Need: &memsize.Need{}, If: "To keep its size"}
+	choice := memsize.Choice{Edit: setting.Set(u.Profile, setting.SizeOption(s, fits)), Goal: "Give the buffer pool a quarter of the limit.", Leads: true, Need: &memsize.Need{}, If: "To keep the buffer pool's size"}
 	if seen {
 		why.text, why.because = setting.DescribeFlag(flag)+" is too large for the limit", append(slices.Clip(why.because), flag.Evidence)
 		choice.Need = needOfCache(flag.Bytes)
@@ -173,7 +173,7 @@ func unboundedCache(u full) (cause, bool) {
 	}
 	// A policy that was chosen stays, and with noeviction the cap would reject writes.
 	evicts := !chosen || u.BehaviorAtCap(size).KeepsServing()
-	why.remedies = memsize.Choice{Edit: setting.Set(u.Profile, options...), Goal: "Bound the data set at half of the limit.", Leads: evicts, Need: &memsize.Need{},
+	why.remedies = memsize.Choice{Edit: setting.Set(u.Profile, options...), Goal: "Cap the data set at half of the memory limit.", Leads: evicts, Need: &memsize.Need{},
 		If: "If Redis must keep all keys"}.Remedies(u.Profile)
 	if !chosen {
 		why.remedies[0].Warn(report.CautionDataLoss, "allkeys-lru deletes keys, so use it only if Redis is a cache.")

@@ -48,7 +48,7 @@ func (u full) warnOfCap(r *check.Remedy, heap uint64) {
 	if !fails || !fix.SetsProgramSetting(*r) {
 		return
 	}
-	risk := fmt.Sprintf("If its live data exceed %s, it fails with %s.", memsize.FormatSize(heap), failure)
+	risk := fmt.Sprintf("If the program needs over %s of heap, it fails with %s.", memsize.FormatSize(heap), failure)
 	if r.Alternative { // the screen shows only the summary of an alternative
 		r.Summary += " " + risk
 	}

@@ -143,7 +143,7 @@ func (u full) needOfHeap(heap uint64) *memsize.Need {
 	_, preTouch := u.Flag(program.PreTouch)
 	touchedAtStart := preTouch == profile.Set && memsize.LimitForHeap(u.Profile, initial.Bytes) > memsize.NextLimitOnNode(u.Pod, u.limit)
 	if heap/2 > u.limit && !touchedAtStart {
-		return &memsize.Need{Why: fmt.Sprintf("a ceiling of %s does not show how much the program needs, so let verify measure it.", memsize.FormatSize(heap))}
+		return &memsize.Need{Why: fmt.Sprintf("the heap cap of %s does not show how much the program needs, so measure that afterwards.", memsize.FormatSize(heap))}
 	}
 	return &memsize.Need{Limit: memsize.LimitForHeap(u.Profile, heap), Why: "it has to hold the heap and off-heap memory."}
 }

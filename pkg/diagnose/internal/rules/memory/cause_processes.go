@@ -188,7 +188,7 @@ func workersPerCPU(u full) (cause, bool) {
 	}
 	s, _ = u.workerSetting(w)
 	choice := memsize.Choice{Edit: setting.Set(p, setting.Option{Setting: s, Value: fmt.Sprint(want)}), Leads: counted, Need: &memsize.Need{},
-		Goal: fmt.Sprintf("Run %s, for the CPUs that the container can use.", check.Plural(want, "worker")), If: fmt.Sprintf("If the app needs all %d workers", w.workers)}
+		Goal: fmt.Sprintf("Run %s, to match the CPUs that the container can use.", check.Plural(want, "worker")), If: fmt.Sprintf("If the app needs all %d workers", w.workers)}
 	if w.each > 0 {
 		choice.Need = &memsize.Need{Limit: memsize.WithHeadroom(w.workers*w.each + w.parent), Why: fmt.Sprintf("it has to hold %d workers.", w.workers)}
 	}
@@ -232,7 +232,7 @@ func manyWorkers(u full) (cause, bool) {
 	}
 	// Only a worker's full size shows how many fit, and a single one would block health checks.
 	why.remedies = memsize.Choice{Edit: setting.Set(u.program(), setting.Option{Setting: s, Value: fmt.Sprint(want)}), Leads: w.grown && want >= 2, Need: &need,
-		Goal: fmt.Sprintf("Run %s, which fit in the limit. Further requests wait for a free one.", check.Plural(want, "worker")), If: "If that is too slow"}.Remedies(u.program())
+		Goal: fmt.Sprintf("Run %s, which fit in the limit. Extra work waits for a free worker.", check.Plural(want, "worker")), If: "If that is too slow"}.Remedies(u.program())
 	why.shortFix = "run fewer workers"
 	return why, true
 }

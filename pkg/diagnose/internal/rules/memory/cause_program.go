@@ -104,7 +104,7 @@ func sizedByNode(u full) (cause, bool) {
 	}
 	usualDefault := s.Follows == program.OpenFiles && s.Count > 0 // as on a host with an ordinary open-file limit
 	why.remedies = u.bySetting(memsize.Choice{Edit: edit, Leads: matches && (s.KeepsServing() || usualDefault), If: "If it is set already",
-		Goal: fmt.Sprintf("Set %s, so that %s no longer sizes itself by the node.", s.Label(), s.Program)})
+		Goal: fmt.Sprintf("Set %s, so that %s no longer derives it from the node.", s.Label(), s.Program)})
 	return why, true
 }
 

@@ -138,7 +138,7 @@ func jvmIgnoresLimit(u full) (cause, bool) {
 		u.warnOfCap(&why.remedies[1], heap)
 		return why, true
 	}
-	goal := fmt.Sprintf("Cap the heap at %s. It would fill a higher limit too.", memsize.FormatSize(heap))
+	goal := fmt.Sprintf("Cap the heap at %s. Uncapped, it would also fill a higher limit.", memsize.FormatSize(heap))
 	why.remedies = []check.Remedy{memsize.SettingRemedy(u.Profile, capped, goal, 0), upgrade}
 	u.warnOfCap(&why.remedies[0], heap)
 	return why, true

@@ -136,7 +136,7 @@ func thrashCause(c *facts.Pod, m memcg.Group, r refaults) cause {
 			why.remedies = u.raise(u.more(), instead...)
 		}
 		if mapped := now.stat("file_mapped"); mapped > now.file/2 {
-			why.text += fmt.Sprintf("; %s of it is mapped", memsize.FormatSize(mapped))
+			why.text += fmt.Sprintf("; %s of the cache is memory-mapped", memsize.FormatSize(mapped))
 		}
 	}
 	return why

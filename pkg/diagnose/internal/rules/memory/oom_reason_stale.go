@@ -48,7 +48,7 @@ func oomReasonStale(c *facts.Pod) []check.Finding {
 			f.Summary = fmt.Sprintf("Container %s is reported as OOMKilled, but no process was killed. A memory limit was reached %s (oom %d, oom_kill 0), and the container exited with code %d at %s.",
 				k.Name, check.Times(met), met, end.ExitCode, check.UTC(end.FinishedAt.Time))
 			f.Reason = "NoProcessKilled"
-			f.Headline = fmt.Sprintf("hit its memory limit; despite OOMKilled, it exited by itself with code %d", end.ExitCode)
+			f.Headline = fmt.Sprintf("hit its memory limit; reported as OOMKilled, but exited by itself with code %d", end.ExitCode)
 			f.Because = append(f.Because, eventsEvidence(c.Node, oomOf(c).Slice, false, "the pod's cgroup", "oom", "oom_kill")...)
 		}
 		f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, fmt.Sprintf("Check the log for why the main process exited with code %d. %s.", end.ExitCode, perhaps))}

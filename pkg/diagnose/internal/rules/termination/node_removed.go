@@ -62,7 +62,7 @@ func podsText(pods []removals.Record) string {
 	}
 	switch {
 	case len(pods) == 0:
-		return "what was read names none that left with it"
+		return "none found that were removed with the node"
 	case len(pods) > most:
 		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(pods)-most)
 	}

@@ -129,7 +129,7 @@ func auditLog(r removals.Record) check.Remedy {
 	if r.Subject.Kind == "Pod" {
 		request = "delete or eviction request"
 	}
-	return check.Remedy{Summary: fmt.Sprintf("Search the API server's audit log for the %s of %s %s, which has the user.", request, strings.ToLower(r.Subject.Kind), check.Truncate(r.Subject.Name, 253))}
+	return check.Remedy{Summary: fmt.Sprintf("To find the user, search the API server's audit log for the %s of %s %s.", request, strings.ToLower(r.Subject.Kind), check.Truncate(r.Subject.Name, 253))}
 }
 
 // nodeAdvice is the next step for a node that is gone.
@@ -153,7 +153,7 @@ func nodeAdvice(r removals.Record) []check.Remedy {
 	case trace.Interrupted:
 		return []check.Remedy{{Summary: "Nothing stops an interruption. More instance types make spot interruptions rarer, and on-demand nodes avoid them at a higher price."}}
 	case trace.Unhealthy:
-		return []check.Remedy{{Summary: "Find out why the node failed. Without node repair, it would have kept its pods in that state."}}
+		return []check.Remedy{{Summary: "Find out why the node failed. Without node repair, its pods would have stayed on the unhealthy node."}}
 	case trace.Upgraded, trace.Rebooted:
 		return []check.Remedy{check.NoChange("No change is needed. PodDisruptionBudgets keep workloads available during such a drain.")}
 	case trace.Shutdown, trace.NodeLost:

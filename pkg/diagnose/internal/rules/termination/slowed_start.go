@@ -94,7 +94,7 @@ func stillStarting(c *facts.Pod, k facts.Container, f *check.Finding, shortage *
 		busy.Text += ", at limits.cpu: " + limit.String()
 	}
 	allowed := facts.StartupProbeBudget(&k.Container)
-	cause := report.FigureCause.Row(fmt.Sprintf("The probe allows %.0fs to start, and startup is CPU-bound: the container %s.", allowed.Seconds(), busy.Text))
+	cause := report.FigureCause.Row(fmt.Sprintf("The probe allows %.0fs for startup, and startup is CPU-bound: the container %s.", allowed.Seconds(), busy.Text))
 	f.Figures = slices.Concat([]report.Figure{cause}, report.Figures(p.Figure()).Without(report.FigureCPU), report.Figures(f.Figures).Without(report.FigureCPU, report.FigureProbe, report.FigureUptime, report.FigureMessage, report.FigureTimeout))
 	f.Because = append(f.Because, busy.Evidence...)
 	first := []check.Remedy{fix.ExtendStartupTime(p, c, k)}

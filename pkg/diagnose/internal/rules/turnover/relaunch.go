@@ -148,7 +148,7 @@ func (p churning) outlastCycle() []check.Remedy {
 		longer = pauses[i]
 	}
 	text := scaledown.FormatDuration(longer)
-	r := check.Remedy{Summary: fmt.Sprintf("Raise %s from %s to %s, so that a node outlasts the pause of its load.", name, scaledown.FormatDuration(wait), text), Short: "raise " + name,
+	r := check.Remedy{Summary: fmt.Sprintf("Raise %s from %s to %s, so that a node is kept through a short drop in load.", name, scaledown.FormatDuration(wait), text), Short: "raise " + name,
 		Cautions: report.Warn(report.CautionSideEffect, "Every unneeded node is then kept for "+text+".")}
 	if !p.NodeGroup {
 		r.Steps = p.set(text, "disruption", "consolidateAfter")

@@ -46,7 +46,7 @@ func Combine(c *scaledown.Cluster, pool string) func([]check.Finding) []check.Fi
 }
 
 func (p churning) finding() check.Finding {
-	rate := fmt.Sprintf("%s replacements per node and day", number(p.PerDay))
+	rate := fmt.Sprintf("%s replacements per node per day", number(p.PerDay))
 	window := scaledown.FormatDuration(p.Window())
 	confidence, because := report.Likely, p.Removals
 	reasonInferred := p.Source != turnover.FromHistory && (p.Reason == turnover.Deleted || p.Reason == turnover.Expired)

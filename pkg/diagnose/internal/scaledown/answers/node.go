@@ -79,7 +79,7 @@ func (q *NodeQuestion) Try(findings []check.Finding, i int) {
 // waitRemedy returns "Nothing to do" advice for a node whose blockers end by themselves, so that the autoscaler can remove it after from.
 func (c *Cluster) waitRemedy(node string, from time.Time) check.Remedy {
 	if scaledown.HasDrifted(c.Cluster, node) {
-		return check.NoChange("Nothing to do: Karpenter can replace the drifted node from " + c.Clock(from) + ". What is left then blocks only consolidation.")
+		return check.NoChange("Nothing to do: Karpenter can replace the drifted node from " + c.Clock(from) + ". Any remaining blockers prevent only consolidation.")
 	}
 	return check.NoChange("Nothing to do: the autoscaler can remove the node from " + c.Clock(from) + ".")
 }

@@ -75,7 +75,7 @@ func replaceIneffectiveFix(node report.NodeVerdict, blockers []scaledown.Cause, 
 	case adviceIndex >= 0 && (len(blockers) <= 1 || d.Code.Has(report.Need)):
 		advice = d.Remedies[adviceIndex]
 	case len(blockers) > 1:
-		advice.Summary = fmt.Sprintf("No tested change ends all %d blockers. -o wide shows the fix for each.", len(blockers))
+		advice.Summary = fmt.Sprintf("No tested change removes the %d blockers together. -o wide shows the fix for each.", len(blockers))
 	}
 	d.Remedies = []check.Remedy{advice}
 }
