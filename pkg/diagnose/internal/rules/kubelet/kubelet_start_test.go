@@ -54,7 +54,7 @@ func startsFamily() bundletest.Family {
 	add("huge pages kept back", set(memory(0, "memory", "768Mi", 2, "memory", "256Mi", 1, "hugepages-2Mi", "8Mi")), mismatch, "8Mi of hugepages-2Mi", "reserves 0")
 	huge := set(map[string]any{"systemReserved": map[string]any{"hugepages-2Mi": "8Mi"}})
 	add("huge pages of the system", huge, config, "cannot reserve this resource before 1.38")
-	add("huge pages of the system in 1.38", bundletest.InOrder(bundletest.WithVersion("v1.38.0"), huge), mismatch, "reservedMemory of hugepages-2Mi totals 0, but must total 8Mi for the kubelet to start")
+	add("huge pages of the system in 1.38", bundletest.InOrder(bundletest.WithVersion("v1.38.0"), huge), mismatch, "reservedMemory of hugepages-2Mi totals 0, but the kubelet requires 8Mi")
 	add("huge pages of the system in 1.38, in reservedMemory too", bundletest.InOrder(bundletest.WithVersion("v1.38.0"), huge, set(memory(0, "memory", "768Mi", 2, "memory", "256Mi", 1, "hugepages-2Mi", "8Mi"))), invalid, "the expected machine state is different")
 	add("a kubelet runs, by the same configuration", nothing, "")
 	f.Cases = append(f.Cases, bundletest.RuleCase{Name: "the sums differ, and a kubelet runs with them", On: numa4, Edit: set(memory(0, "memory", "1")), Node: true, Want: []string{"reserved-memory-mismatch@ likely"}})

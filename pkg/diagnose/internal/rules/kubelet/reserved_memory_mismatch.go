@@ -54,7 +54,7 @@ func reservedMemoryMismatch(n *nodeView) []check.Finding {
 		if u.Name != corev1.ResourceMemory {
 			what += " of " + string(u.Name)
 		}
-		f.Headline = fmt.Sprintf("%s totals %s, but must total %s for the kubelet to start", what, u.Given.String(), u.Want.String())
+		f.Headline = fmt.Sprintf("%s totals %s, but the kubelet requires %s", what, u.Given.String(), u.Want.String())
 		f.Figures = reservationFigures(u)
 	}
 	f.Arithmetic = strings.Join(sums, "; ")
