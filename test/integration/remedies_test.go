@@ -419,7 +419,7 @@ func (s *still) workload(ctx context.Context, t *testing.T, ref workload.Ref, po
 	spec := map[string]any{}
 	if template.Spec.RestartPolicy = corev1.RestartPolicyAlways; ref.Kind.Kind == workload.Job.Kind {
 		template.Spec.RestartPolicy = corev1.RestartPolicyNever
-	} else {
+	} else if ref.Kind.Kind != "ReplicationController" { // its selector defaults to the template's labels
 		spec["selector"] = map[string]any{"matchLabels": map[string]any{"of": ref.Name}}
 	}
 	made, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&template)
