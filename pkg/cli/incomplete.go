@@ -24,16 +24,15 @@ func (o *outputOptions) checkComplete(reports []report.Report, hasFinding bool) 
 	return o.checkFailedReads(reads, hasFinding, o.showsFailedReads())
 }
 
-// checkFailedReads returns the failed reads as an error under --fail-on, unless a finding already fails the command (hasFinding) or
-// --ignore-forbidden accepts them all. Otherwise it prints them as warnings, unless the output already lists them (shown).
+// checkFailedReads returns the failed reads as an error if --fail-on needs a complete report, and else prints them as warnings.
+// hasFinding means that a finding already fails the command. shown means that the output already lists the reads.
 func (o *outputOptions) checkFailedReads(reads []report.FailedRead, hasFinding, shown bool) error {
-	if o.failOn != "" && !hasFinding {
-		if !o.ignoreForbidden || !allForbidden(reads) {
-			if onScreen := shown && slices.Contains([]string{formatText, formatWide}, o.output); onScreen && len(reads) > 0 {
-				return failOnError(reads)
-			}
-			return incompleteError(reads)
+	accepted := o.ignoreForbidden && allForbidden(reads)
+	if needsAllReads := o.failOn != "" && !hasFinding && !accepted; needsAllReads {
+		if onScreen := shown && slices.Contains([]string{formatText, formatWide}, o.output); onScreen && len(reads) > 0 {
+			return failOnError(reads) // it does not repeat the reads
 		}
+		return incompleteError(reads) // nil without a failed read
 	}
 	if o.warnTo != nil && !shown {
 		for _, line := range render.Incomplete(reads, false) {

@@ -173,7 +173,7 @@ func (d *decoder[T, P]) add(raw []byte) ([]byte, error) {
 	chunk := &d.chunks[len(d.chunks)-1]
 	*chunk = append(*chunk, decoded)
 	item := &(*chunk)[len(*chunk)-1]
-	var similar reflect.Value
+	var similar reflect.Value // items of a long list share their equal parts, to save memory
 	if d.count++; d.count > shareFrom {
 		similar = reflect.ValueOf(d.similarItem(item)).Elem()
 	}

@@ -37,6 +37,7 @@ type reading struct {
 	warnings     int
 }
 
+// newReading returns the empty state for importing one dump.
 func newReading() *reading {
 	return &reading{
 		builder: snapshot.NewBuilder(), buffered: map[string][]byte{}, truncated: map[string]bool{},

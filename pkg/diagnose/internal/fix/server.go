@@ -321,7 +321,8 @@ func (a *serverCheck) dismissDenial(v verdict, d facts.Denial) bool {
 }
 
 // deniesCurrentSize reports whether a policy denies the unchanged pod for its size, as after the policy was tightened. It tests that
-// with a dry run of a much smaller pod, which it queues if there is no result yet. Such a policy also denies the controller.
+// with a dry run of a much smaller pod, which it queues if there is no result yet. Such a policy does not depend on the user, so it also
+// denies the pods that the workload's controller creates.
 func (a *serverCheck) deniesCurrentSize(v verdict) bool {
 	const fraction = 8
 	name, ok := v.intent.mostRaisedResource()
@@ -335,6 +336,7 @@ func (a *serverCheck) deniesCurrentSize(v verdict) bool {
 	want := change.Resources{Container: v.intent.want.Container, Init: v.intent.want.Init, Own: corev1.ResourceRequirements{Requests: small, Limits: small}}
 	r.Edits = change.SetResources(r.Object, want).Edits()
 	result := a.findOrQueue(v.intent.pod, r)
+	// ResourceQuota is the last admission plugin, so a pod that it denies has passed every policy.
 	return result != nil && (result.Verdict == dryrun.Admitted || (result.Verdict == dryrun.Denied && facts.ParseDenial(result.Message).ByQuota))
 }
 

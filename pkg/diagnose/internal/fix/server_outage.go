@@ -90,12 +90,12 @@ func (v verdict) unblockAdmissionRemedy() (check.Remedy, bool) {
 // uncheckedDeletionWarning returns a warning if the fix deletes a Ready pod although the API server has not fully checked its
 // replacement. Otherwise it returns "".
 func (v verdict) uncheckedDeletionWarning() string {
-	const risk = "A Ready pod is deleted first, and admission policies were not checked for its replacement."
+	const risk = "A Ready pod is deleted before its replacement exists, and admission policies were not checked."
 	switch server := v.server; {
 	case !v.deletesReadyPodFirst():
 		return ""
 	case server.passedCheck() == report.CheckAdmissionPolicies:
-		return "A Ready pod is deleted first, and a mutating webhook could revert the change. To check that, make room for one more pod in the quota, and run this again."
+		return "A Ready pod is deleted before its replacement exists, and a mutating webhook could revert the change. To check that, make room for one more pod in the quota, and run this again."
 	case server.outcome != outcomeUnknown:
 		return ""
 	case server.unknown != "" && v.intent.policies != nil:

@@ -77,7 +77,7 @@ func compareNodeClass(stored func() (map[string]*nodeclass.Class, error), class 
 	}
 	switch d = nodeclass.Compare(old, next); {
 	case !old.Whole():
-		return d, "the bundle has only a part of the cluster's class"
+		return d, "the bundle lacks some fields of this NodeClass"
 	case len(d.Unknown) > 0:
 		return d, "the effect of " + check.Clip(strings.Join(d.Unknown, ", ")) + " is not known"
 	}

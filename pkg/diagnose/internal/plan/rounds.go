@@ -77,8 +77,8 @@ func (s *search) followUpMoves(current *outcome, wanted tier) iter.Seq[[]*move] 
 	}
 }
 
-// combineWithFollowUps simulates the move first, and returns its combination with each further move that then targets one of the same
-// nodes. The result is cached.
+// combineWithFollowUps returns pairs of moves, which are candidate sets of fixes. Each pair is the given move and one that targets
+// one of the same nodes after that move was simulated. The result is cached.
 func (s *search) combineWithFollowUps(current *outcome, first *move) []*move {
 	joined, known := s.joined[first]
 	if known {

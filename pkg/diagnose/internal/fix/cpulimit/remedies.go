@@ -29,7 +29,8 @@ func (d demand) remedies(pod *facts.Pod) []check.Remedy {
 	if !d.Limited() {
 		return nil
 	}
-	if limitInSpec := specLimit(pod, d.Container.Name); d.Window == cputime.HistoryPeak && limitInSpec > 1.01*d.LimitCPUs() {
+	const roundingMargin = 1.01
+	if limitInSpec := specLimit(pod, d.Container.Name); d.Window == cputime.HistoryPeak && limitInSpec > roundingMargin*d.LimitCPUs() {
 		return []check.Remedy{check.NoChange(fmt.Sprintf("No change is needed if that is enough: limits.cpu is now %s.", check.Cores(limitInSpec)))}
 	}
 	if proposed, _ := d.proposedLimit(); specLimit(pod, d.Container.Name) >= float64(proposed) {
@@ -59,7 +60,10 @@ func (d demand) remedies(pod *facts.Pod) []check.Remedy {
 	}
 	out := []check.Remedy{raise, remove}
 	// A limit for the bursts would cap nothing if it is all CPUs, and little if it is many times the usage.
-	if proposed, enough := d.proposedLimit(); removable && !d.Steady() && enough && (proposed >= d.cpus && d.cpus > 0 || proposed > modestCPULimit && float64(proposed) > 4*d.LimitCPUs()) {
+	proposed, enough := d.proposedLimit()
+	capsNothing := d.cpus > 0 && proposed >= d.cpus
+	capsLittle := proposed > modestCPULimit && float64(proposed) > 4*d.LimitCPUs()
+	if removable && !d.Steady() && enough && (capsNothing || capsLittle) {
 		out[0], out[1] = remove, raise
 	}
 	if len(alternatives) == 0 {

@@ -44,7 +44,7 @@ func budgetWithoutReasons(p *Pool) []check.Finding {
 	}
 	if f.Severity != report.Info && p.WithoutPods { // only the question about budgets fails on it
 		all := strings.Join(scaledown.ReasonNames(week.Sorted(w.Reasons)), ", ")
-		f.Remedies = append(f.Remedies, check.Instead("If the budget should also block empty nodes, set reasons: ["+all+"]."))
+		f.Remedies = append(f.Remedies, check.Instead("If blocking empty nodes is intended, state that with reasons: ["+all+"]."))
 	}
 	return []check.Finding{f}
 }

@@ -93,6 +93,7 @@ func (p *Pool) checkEvictionRate(lifecycles, removals, launches []*nodeLifecycle
 		if !p.Recorded {
 			gaps = p.Nodes[Underutilized]
 		}
+		// The mean number of nodes saved: the mean absence of a node, times the number of absences, over the window.
 		p.Idle = float64(most.absent) / float64(most.relaunched) * float64(gaps) / float64(p.Window())
 	}
 }
