@@ -172,3 +172,11 @@ func TestRemovalsInHistory(t *testing.T) {
 		t.Errorf("the fix of a deleted pod does not edit its Deployment: %s, %+v", r.Answer.Code, fix)
 	}
 }
+
+// The pods that run now replaced the removed ones, and were not affected.
+func TestPageOfRemovalsNamesNoRunningPodAsAffected(t *testing.T) {
+	page, _ := run(t, ExitReport, "explain", "deploy/media", "-n", "video", "--from", "demo/removals", "-o", "html")
+	if !strings.Contains(page, "media-67d4cc76cc-48bnl") || strings.Contains(page, `class="so-too"`) {
+		t.Errorf("the page lacks a removed pod, or lists affected pods:\n%.3000s", page)
+	}
+}

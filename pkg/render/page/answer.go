@@ -36,7 +36,7 @@ func (d *writer) answer(s section, v render.View) {
 	if a.Fix != nil {
 		d.fix(*a.Fix, a.State)
 	}
-	if len(s.alsoAffected) > 0 {
+	if ofWorkload := len(s.Findings) > 0 && s.Findings[s.LeadIndex()].OfWorkload; len(s.alsoAffected) > 0 && !ofWorkload {
 		d.Open(markup.P, markup.Class.Is("so-too"))
 		d.Put(markup.Strong, render.Also(*a))
 		var names []string
