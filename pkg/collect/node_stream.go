@@ -14,7 +14,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
-	"github.com/noderes/kubectl-noderes/pkg/internal/records/runs"
+	"github.com/noderes/kubectl-noderes/pkg/internal/runs"
 )
 
 const (

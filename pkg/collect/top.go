@@ -18,7 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
-	"github.com/noderes/kubectl-noderes/pkg/internal/records/runs"
+	"github.com/noderes/kubectl-noderes/pkg/internal/runs"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 

@@ -18,8 +18,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
-	"github.com/noderes/kubectl-noderes/pkg/internal/records/dryrun"
 )
 
 // Trials checks fixes by dry run. It needs whole objects, which a snapshot does not keep, so it reads each once more and holds it

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
-	"github.com/noderes/kubectl-noderes/pkg/internal/records/dryrun"
+	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 

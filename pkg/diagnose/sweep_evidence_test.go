@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
-	"github.com/noderes/kubectl-noderes/pkg/internal/records/dryrun"
+	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/objectstream"
-	"github.com/noderes/kubectl-noderes/pkg/internal/records/dryrun"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/tables/support"
+	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 )
 
 // Rules is what a Karpenter does where versions differ. What is not here (budget arithmetic, windows, time zone, the order of the

@@ -3,7 +3,6 @@
 //
 //   - program has the programs that run in containers, with their settings and log messages.
 //   - platform has what a node's platform allows: a login, a debug pod, kubelet settings.
-//   - support has what each autoscaler supports, by version and provider.
 //   - nodeclass has the NodeClass fields that drift nodes.
 //   - trace has the events and taints that the removal of a pod or node leaves.
 package tables

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/tables/support"
+	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 )
 
 // Supports reports whether the cluster's version of Karpenter or Cluster Autoscaler has the feature.

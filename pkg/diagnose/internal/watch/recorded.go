@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
-	"github.com/noderes/kubectl-noderes/pkg/internal/records/runs"
+	"github.com/noderes/kubectl-noderes/pkg/internal/runs"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/records/runs"
+	"github.com/noderes/kubectl-noderes/pkg/internal/runs"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 

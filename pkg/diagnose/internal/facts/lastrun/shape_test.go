@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/records/runs"
+	"github.com/noderes/kubectl-noderes/pkg/internal/runs"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/tables/support"
+	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 	weekly "github.com/noderes/kubectl-noderes/pkg/internal/week"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
