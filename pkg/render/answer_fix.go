@@ -40,7 +40,6 @@ func (p *page) fix(a report.Answer) {
 	}
 	if f.Safer != "" {
 		p.labelled(2, label, labelCells, p.palette.plain, f.Safer)
-		p.blank() // the changes and commands below belong to the alternative
 		label = "Instead"
 	}
 	summary := f.Summary
