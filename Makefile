@@ -49,7 +49,7 @@ LDFLAGS := -s -w -X $(CLI).version=$(VERSION) -X $(CLI).commit=$(COMMIT) -X $(CL
 # `make help` prints the lines that start with ##@, which name a group, and with ##, which describe a target.
 
 ##@ Every day
-.PHONY: demo build install install-krew test lint fmt vet staticcheck golangci-lint update-golden clean help
+.PHONY: demo build install install-krew test lint fmt vet plaingo staticcheck golangci-lint update-golden clean help
 
 ## demo: build the plugin and show answers from recordings
 demo:
@@ -80,14 +80,17 @@ sweeps: export GOMEMLIMIT ?= 3GiB
 test:
 	$(GO) test -timeout 20m -skip '$(SWEEPS)' ./...
 
-## lint: run gofmt, go vet, staticcheck and golangci-lint
-lint: fmt vet staticcheck golangci-lint
+## lint: run gofmt, go vet, the checks for plain Go, staticcheck and golangci-lint
+lint: fmt vet plaingo staticcheck golangci-lint
 
 fmt:
 	@out=$$(gofmt -l cmd hack pkg test); if [ -n "$$out" ]; then echo "not formatted:"; echo "$$out"; exit 1; fi
 
 vet:
 	$(GO) vet ./...
+
+plaingo:
+	$(GO) run ./hack/plaingo
 
 staticcheck:
 	$(GO) run $(STATICCHECK) ./...
