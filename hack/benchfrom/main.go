@@ -45,7 +45,8 @@ func scan(binary string, pods, replicas int) (cpu time.Duration, memory int64) {
 	cmd := exec.Command(binary, "scan", "-A", "--from", "-", "-o", "jsonpath={.scan.pods.total}")
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "GOGC=") || strings.HasPrefix(v, "GOMEMLIMIT=") })
 	in, out := io.Pipe()
-	cmd.Stdin, cmd.Stderr = in, os.Stderr
+	cmd.Stdin = in
+	cmd.Stderr = os.Stderr
 	size := make(chan int, 1)
 	go func() {
 		n, err := writeList(out, pods, replicas)
@@ -73,9 +74,11 @@ func writeList(to io.Writer, pods, replicas int) (int, error) {
 	size, _ := fmt.Fprint(w, `{"apiVersion": "v1", "items": [`)
 	for i := range pods {
 		app := i / replicas
-		reason, code := "Completed", "0"
+		reason := "Completed"
+		code := "0"
 		if app%100 == 0 {
-			reason, code = "OOMKilled", "137"
+			reason = "OOMKilled"
+			code = "137"
 		}
 		text := strings.NewReplacer(
 			"@APP", fmt.Sprint("app-", app), "@NS", fmt.Sprint("team-", app/50), "@NODE", fmt.Sprint("node-", i%5000),
@@ -86,7 +89,8 @@ func writeList(to io.Writer, pods, replicas int) (int, error) {
 			text = ",\n" + text
 		}
 		n, err := w.WriteString(text)
-		if size += n; err != nil {
+		size += n
+		if err != nil {
 			return size, err
 		}
 	}

@@ -33,7 +33,8 @@ func (c cluster) add(list, format string, args ...any) {
 // generate makes nodes that are a little over half full. A third of the Deployments spread over zones, one in five has a
 // PodDisruptionBudget, one in forty blocks its nodes, and one in twenty uses little of its requests.
 func generate(nodes int) cluster {
-	c, r := cluster{"daemonsets": nil, "statefulsets": nil, "poddisruptionbudgets": nil}, rand.New(rand.NewSource(1))
+	c := cluster{"daemonsets": nil, "statefulsets": nil, "poddisruptionbudgets": nil}
+	r := rand.New(rand.NewSource(1))
 	slots := make([][]int, len(pools)) // a node for each pod of the pool
 	for i := range nodes {
 		c.node(i)
@@ -64,7 +65,8 @@ func (c cluster) node(i int) {
 
 func (c cluster) deployment(app int, pool string, milliCPU int, nodes []int) {
 	name := fmt.Sprintf(`"namespace":"team-%d","name":"app-%d`, app/50, app)
-	selector, annotations := fmt.Sprintf(`{"matchLabels":{"app":"app-%d"}}`, app), ""
+	selector := fmt.Sprintf(`{"matchLabels":{"app":"app-%d"}}`, app)
+	annotations := ""
 	spec := fmt.Sprintf(`"nodeSelector":{"karpenter.sh/nodepool":%q},"containers":[{"name":"app","image":"registry.example/app:1","resources":{"requests":{"cpu":"%dm","memory":"%[2]dMi"}}}]`, pool, milliCPU)
 	if app%3 == 0 {
 		spec += `,"topologySpreadConstraints":[{"maxSkew":2,"topologyKey":"topology.kubernetes.io/zone","whenUnsatisfiable":"DoNotSchedule","labelSelector":` + selector + `}]`

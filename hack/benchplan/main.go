@@ -21,8 +21,9 @@ import (
 
 const (
 	// The bounds of memory are for up to 1,000 nodes, and for more.
-	mostMemory, mostMemoryAbove = 600e6, 3e9
-	mostGrowth                  = 20 // of the CPU time, for up to 1,000 nodes
+	mostMemory      = 600e6
+	mostMemoryAbove = 3e9
+	mostGrowth      = 20 // of the CPU time, for up to 1,000 nodes
 	// mostOfPlan bounds the CPU time and the memory of the other commands, as a multiple of plan's.
 	mostOfPlan = 1.1
 )
@@ -63,7 +64,7 @@ func bench(binary string, nodes int) error {
 	}
 	growth := large.cpu.Seconds() / small.cpu.Seconds()
 	fmt.Printf("ten times the cluster takes %.1f times the CPU time\n", growth)
-	if nodes <= 1000 && (large.memory > mostMemory || growth > mostGrowth) || large.memory > mostMemoryAbove {
+	if (nodes <= 1000 && (large.memory > mostMemory || growth > mostGrowth)) || large.memory > mostMemoryAbove {
 		err = fmt.Errorf("the bounds are %.0f MB and %d times for up to 1,000 nodes, and %.0f MB for more", mostMemory/1e6, mostGrowth, mostMemoryAbove/1e6)
 	}
 	for _, command := range []string{"explain nodepool", "scan -A"} {
@@ -77,7 +78,8 @@ func besidePlan(binary, dir, command string, ofPlan cost) error {
 	if err != nil {
 		return err
 	}
-	cpu, memory := took.cpu.Seconds()/ofPlan.cpu.Seconds(), took.memory/ofPlan.memory
+	cpu := took.cpu.Seconds() / ofPlan.cpu.Seconds()
+	memory := took.memory / ofPlan.memory
 	fmt.Printf("%s takes %.2f times the CPU time and %.2f times the memory of plan\n", command, cpu, memory)
 	if max(cpu, memory) > mostOfPlan {
 		return fmt.Errorf("the bound of %s is %.1f times", command, mostOfPlan)

@@ -79,10 +79,12 @@ func run(runs int) error {
 					return fmt.Errorf("%d pods, %s: %w", c.pods, scope, err)
 				}
 				if best == 0 || took < best {
-					best, read = took, n
+					best = took
+					read = n
 				}
 			}
-			most, bound := c.scope[scope], "no bound"
+			most := c.scope[scope]
+			bound := "no bound"
 			if most > 0 {
 				bound = fmt.Sprintf("at most %s", most)
 			}
@@ -124,7 +126,8 @@ func (b bench) link() error {
 func (b bench) read(root string, scope reader.Scope) (time.Duration, int, error) {
 	o := reader.Options{Root: root, Scope: scope, Pods: []string{podUID(0)}, Mark: 0x5eed5eed}
 	if scope != reader.Node {
-		o.SkipPod, o.Programs = podUID(1<<20), reader.Programs{IDs: o.Pods, CommandLines: true}
+		o.SkipPod = podUID(1 << 20)
+		o.Programs = reader.Programs{IDs: o.Pods, CommandLines: true}
 	}
 	args := o.Command()
 	if b.limited != "" {
@@ -134,7 +137,8 @@ func (b bench) read(root string, scope reader.Scope) (time.Duration, int, error)
 	cmd.Env = []string{"PATH=" + b.tools}
 	cmd.Stdin = strings.NewReader(o.Script())
 	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, os.Stderr
+	cmd.Stdout = &out
+	cmd.Stderr = os.Stderr
 	begin := time.Now()
 	if err := cmd.Run(); err != nil {
 		return 0, 0, err
@@ -200,7 +204,8 @@ func makeNode(root string, pods int) (files int, err error) {
 	}
 	const class = "sys/fs/cgroup/kubepods.slice/kubepods-burstable.slice"
 	node := recorded.Node(demo.Default).Files()
-	group, process := map[string][]byte{}, map[string][]byte{}
+	group := map[string][]byte{}
+	process := map[string][]byte{}
 	walkErr := fs.WalkDir(node, ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err

@@ -57,7 +57,8 @@ func (b bench) record(root string, detail reader.Detail, count int) (took time.D
 	o := reader.Options{Root: root, Scope: reader.Table, Records: true, Programs: reader.Programs{CommandLines: true}, Mark: 0x5eed5eed}
 	args := o.Command()
 	cmd := exec.Command(filepath.Join(b.tools, args[0]), args[1:]...)
-	cmd.Env, cmd.Stderr = []string{"PATH=" + b.tools}, os.Stderr
+	cmd.Env = []string{"PATH=" + b.tools}
+	cmd.Stderr = os.Stderr
 	in, errIn := cmd.StdinPipe()
 	out, errOut := cmd.StdoutPipe()
 	if err := errors.Join(errIn, errOut); err != nil {

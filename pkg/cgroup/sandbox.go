@@ -25,7 +25,9 @@ func (p PodGroups) Sandboxed(pod *corev1.Pod) bool {
 		c, stands := p.Container(status.ContainerID)
 		switch {
 		case stands && c.Group.unused():
+			continue
 		case !stands && pod.Spec.RuntimeClassName != nil && holdsMost:
+			continue
 		default:
 			return false
 		}
@@ -37,7 +39,8 @@ func (p PodGroups) Sandboxed(pod *corev1.Pod) bool {
 func (g Group) unused() bool {
 	used, ok := g.usedCPU()
 	held, err := g.MemoryCurrent()
-	noCPU, noMemory := ok && used == 0, err == nil && held == 0
+	noCPU := ok && used == 0
+	noMemory := err == nil && held == 0
 	return noCPU && noMemory
 }
 

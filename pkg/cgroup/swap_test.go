@@ -35,7 +35,10 @@ func TestPodLevelSwap(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := kubeletAt(c.minor)
-			s.Swap, s.WorkloadSwap, s.SwapCapacity, s.CapacityMemory = c.swap, c.workload, 8<<30, 16<<30
+			s.Swap = c.swap
+			s.WorkloadSwap = c.workload
+			s.SwapCapacity = 8 << 30
+			s.CapacityMemory = 16 << 30
 			wantTexts(t, PodValues(c.pod, Desired, s), "memory.swap.max", c.slice...)
 			wantTexts(t, containerValues(t, c.pod, "app", Desired, s), "memory.swap.max", c.container...)
 		})

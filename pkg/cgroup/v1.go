@@ -64,8 +64,8 @@ func (t V1Tree) Pod(pod *corev1.Pod) (own V1Group, containers map[string]V1Group
 		return V1Group{}, nil, false
 	}
 	containers = map[string]V1Group{}
-	for _, k := range groups.Containers {
-		containers[k.Name] = V1Group{k.Group}
+	for _, group := range groups.Containers {
+		containers[group.Name] = V1Group{group.Group}
 	}
 	return V1Group{groups.Pod}, containers, true
 }
@@ -77,7 +77,8 @@ func (g V1Group) CPUQuota() (quota, period uint64, err error) {
 		return 0, 0, err
 	}
 	if string(bytes.TrimSpace(data)) != "-1" {
-		if quota, err = quotaRange.value(data); err != nil {
+		quota, err = quotaRange.value(data)
+		if err != nil {
 			return 0, 0, err
 		}
 	}
@@ -107,7 +108,8 @@ func (g V1Group) CPUStat() (CPUCounters, error) {
 	}
 	if data, err := g.group.read("cpuacct.usage"); err == nil {
 		if ns, err := strconv.ParseUint(string(bytes.TrimSpace(data)), 10, 64); err == nil {
-			stat.UsageUsec, stat.HasUsage = ns/1000, true
+			stat.UsageUsec = ns / 1000
+			stat.HasUsage = true
 		}
 	}
 	return stat, nil

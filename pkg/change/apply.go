@@ -16,7 +16,8 @@ func (e Edit) Apply(object []byte, goType any) (patched []byte, err error) {
 	// The patch library panics on some malformed objects, and objects come from untrusted bundles.
 	defer func() {
 		if r := recover(); r != nil {
-			patched, err = nil, fmt.Errorf("cannot patch %s: %v", e.Object, r)
+			patched = nil
+			err = fmt.Errorf("cannot patch %s: %v", e.Object, r)
 		}
 	}()
 	switch {

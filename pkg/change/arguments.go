@@ -38,7 +38,8 @@ func EditArguments(o Object, before, after *corev1.PodSpec) Steps {
 
 func containerOps(path string, before, after []corev1.Container) (ops []Op) {
 	for i, was := range before {
-		at, now := fmt.Sprintf("%s/%d", path, i), after[i]
+		at := fmt.Sprintf("%s/%d", path, i)
+		now := after[i]
 		ops = slices.Concat(ops,
 			argumentOps(at+"/command", was.Command, now.Command),
 			argumentOps(at+"/args", was.Args, now.Args),

@@ -59,6 +59,7 @@ func (c Connection) addTo(words []string) []string {
 	for _, f := range c.Flags {
 		switch name := flagName(program, f.Name); {
 		case name == "":
+			continue
 		case f.Name == "insecure-skip-tls-verify", strings.HasPrefix(f.Value, "-"): // a separate word would not be read as the value
 			flags = append(flags, Quote("--"+name+"="+f.Value))
 		default:
@@ -102,7 +103,8 @@ func (c Connection) Caveats(script string) (caveats []string) {
 // Words splits a script into the words of each line, as a shell does, and keeps their quotes. A line break inside quotes ends no line.
 func Words(script string) [][]string {
 	lines := [][]string{nil}
-	start, quote := 0, byte(0)
+	start := 0
+	quote := byte(0)
 	endWord := func(end int) {
 		if last := len(lines) - 1; end > start {
 			lines[last] = append(lines[last], script[start:end])
@@ -114,6 +116,7 @@ func Words(script string) [][]string {
 		case b == quote:
 			quote = 0
 		case quote != 0:
+			continue
 		case b == '\'', b == '"':
 			quote = b
 		case b == ' ':

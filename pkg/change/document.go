@@ -106,7 +106,9 @@ func (e Edit) snippet(named bool) string {
 	if e.Type == TypeJSON {
 		patch = e.AsMerge
 	}
-	fields, into, of := decodeObject(patch), e.Kind+" "+e.Name, ""
+	fields := decodeObject(patch)
+	into := e.Kind + " " + e.Name
+	of := ""
 	if named {
 		of = " of " + into
 	}
@@ -114,9 +116,11 @@ func (e Edit) snippet(named bool) string {
 		return ""
 	}
 	if template := soleObjectAt(fields, "spec", "template"); template != nil {
-		fields, into = template, "the pod template"+of
+		fields = template
+		into = "the pod template" + of
 	} else if template := soleObjectAt(fields, "spec", "jobTemplate", "spec", "template"); template != nil {
-		fields, into = template, "the pod template"+of
+		fields = template
+		into = "the pod template" + of
 	}
 	if spec := soleObjectAt(fields, "spec"); len(spec) == 1 {
 		for _, list := range []string{"containers", "initContainers"} {

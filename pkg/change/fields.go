@@ -51,7 +51,8 @@ func (e Edit) changes(store Store) []FieldChange {
 		before = nil
 	}
 	w := fieldWalker{edit: e, read: before != nil, exact: func(path []string, old any) bool { return store.Exact(source, path, old) }}
-	old, patch := decodeObject(before), decodeObject(e.Patch)
+	old := decodeObject(before)
+	patch := decodeObject(e.Patch)
 	switch {
 	case e.Type == TypeDelete, e.Opaque:
 		return nil
@@ -59,7 +60,10 @@ func (e Edit) changes(store Store) []FieldChange {
 		w.out = append(w.out, FieldChange{Object: e.Object, Field: "name", Old: e.CopyOf, New: e.Name})
 		patch = withoutGenerated(patch)
 	case e.Type == TypeCreate:
-		old, patch, w.read, w.exact = nil, map[string]any{"spec": patch["spec"]}, true, func([]string, any) bool { return true }
+		old = nil
+		patch = map[string]any{"spec": patch["spec"]}
+		w.read = true
+		w.exact = func([]string, any) bool { return true }
 	case e.Type == TypeJSON:
 		resolved, err := e.Resolved(before)
 		if err != nil || resolved.AsMerge == nil {
@@ -106,11 +110,13 @@ func pathOf(pointer string, object any) (path []segment) {
 		if isItem := err == nil || name == "-"; !isItem || len(path) == 0 {
 			fields, _ := object.(map[string]any)
 			name = strings.NewReplacer("~1", "/", "~0", "~").Replace(name)
-			path, object = append(path, segment{name: name}), fields[name]
+			path = append(path, segment{name: name})
+			object = fields[name]
 			continue
 		}
 		items, _ := object.([]any)
-		if object = nil; err == nil && index >= 0 && index < len(items) {
+		object = nil
+		if err == nil && index >= 0 && index < len(items) {
 			object = items[index]
 		}
 		path[len(path)-1].item = cmp.Or(itemKey(object), strings.ReplaceAll(name, "-", "new"))
@@ -137,7 +143,8 @@ func (w *fieldWalker) patched(path []segment) (list []any, ok bool) {
 	var value any = w.after
 	for _, s := range path {
 		fields, _ := value.(map[string]any)
-		if value = fields[s.name]; s.item != "" {
+		value = fields[s.name]
+		if s.item != "" {
 			items, _ := value.([]any)
 			i := slices.IndexFunc(items, func(item any) bool { return itemKey(item) == s.item })
 			if i < 0 {
@@ -208,6 +215,7 @@ func (w *fieldWalker) list(path []segment, old any, patch []any) {
 	}
 	switch all := slices.Concat(was, patch); {
 	case len(path) == 0:
+		return
 	case len(all) > 0 && !slices.ContainsFunc(all, unkeyed):
 		find := func(in []any, like any) any {
 			if i := slices.IndexFunc(in, func(item any) bool { return itemKey(item) == itemKey(like) }); i >= 0 {
@@ -216,7 +224,8 @@ func (w *fieldWalker) list(path []segment, old any, patch []any) {
 			return nil
 		}
 		for _, item := range patch {
-			outer, old := w.inNewItem, find(was, item)
+			outer := w.inNewItem
+			old := find(was, item)
 			w.inNewItem = outer || (old == nil && w.read && w.exact(append(namesOf(path), "name"), nil))
 			w.walk(at(itemKey(item)), old, item, !merged)
 			w.inNewItem = outer
@@ -285,9 +294,9 @@ func namesOf(path []segment) []string {
 }
 
 func sameValue(a, b string) bool {
-	x, errX := resource.ParseQuantity(a)
-	y, errY := resource.ParseQuantity(b)
-	return a == b || (errX == nil && errY == nil && x.Equal(y))
+	left, leftErr := resource.ParseQuantity(a)
+	right, rightErr := resource.ParseQuantity(b)
+	return a == b || (leftErr == nil && rightErr == nil && left.Equal(right))
 }
 
 // valueText writes a value as YAML's flow style would, without quotes.
@@ -319,10 +328,13 @@ func valueText(value any) string {
 func fieldName(path []segment) (container, field string) {
 	inTemplate := false
 	for len(path) > 1 && slices.Contains([]string{"spec", "template", "jobTemplate", "metadata"}, path[0].name) {
-		inTemplate, path = inTemplate || path[0].name == "template", path[1:]
+		inTemplate = inTemplate || path[0].name == "template"
+		path = path[1:]
 	}
 	if list := path[0]; len(path) > 1 && list.item != "" && (list.name == "containers" || list.name == "initContainers") {
-		if container, path = list.item, path[1:]; len(path) > 1 && path[0].name == "resources" {
+		container = list.item
+		path = path[1:]
+		if len(path) > 1 && path[0].name == "resources" {
 			path = path[1:]
 		}
 	}

@@ -14,11 +14,11 @@ import (
 // storedJSON is a store whose every object has this JSON. The value "masked" is not exact.
 type storedJSON string
 
-func (o storedJSON) ObjectJSON(Object) ([]byte, error) {
-	if o == "" {
+func (s storedJSON) ObjectJSON(Object) ([]byte, error) {
+	if s == "" {
 		return nil, errors.New("not read")
 	}
-	return []byte(o), nil
+	return []byte(s), nil
 }
 func (storedJSON) Exact(_ Object, _ []string, value any) bool { return value != "masked" }
 func (storedJSON) Refuses(_, _ Edit) string                   { return "" }

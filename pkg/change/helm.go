@@ -42,7 +42,8 @@ func (r HelmRelease) Preview(upgrade Steps) Steps {
 		running = append(running, "--revision", r.Revision)
 	}
 	return upgrade.Flags("--dry-run=server", "-o", "json").Pipe(Plugin("helm-diff")[0].Pipeline[0]...).withLast(func(last *Step) {
-		last.Effect, last.Prelude = Reads, running
+		last.Effect = Reads
+		last.Prelude = running
 	})
 }
 

@@ -42,7 +42,8 @@ func goTypeOf(o Object) any {
 // inverse is the patch that sets the fields which e names back to their values in before. It follows the patch instead of comparing
 // two objects, because a stored object lacks fields that the real one has.
 func (e Edit) inverse(before, after []byte, exact func(path []string, old any) bool) (_ Edit, changes bool, err error) {
-	patch, out := []byte(e.Patch), Edit{Object: e.Object, Subresource: e.Subresource, Type: e.Type}
+	patch := []byte(e.Patch)
+	out := Edit{Object: e.Object, Subresource: e.Subresource, Type: e.Type}
 	var keys strategicpatch.LookupPatchMeta
 	switch e.Type {
 	case TypeJSON:
@@ -54,7 +55,8 @@ func (e Edit) inverse(before, after []byte, exact func(path []string, old any) b
 	if err != nil {
 		return out, false, err
 	}
-	fields, old := decodeObject(patch), decodeObject(before)
+	fields := decodeObject(patch)
+	old := decodeObject(before)
 	if fields == nil || old == nil {
 		return out, false, errNotRead
 	}
@@ -96,7 +98,8 @@ func (exact inverter) object(path []string, patch, old map[string]any, keys stra
 		case mergeKey != "":
 			oldItems, _ := old[name].([]any)
 			var order []any
-			if out[name], order, err = exact.list(at, items, oldItems, mergeKey, below); order != nil {
+			out[name], order, err = exact.list(at, items, oldItems, mergeKey, below)
+			if order != nil {
 				out["$setElementOrder/"+name] = order
 			}
 		case exact(at, old[name]):
@@ -133,7 +136,8 @@ func (exact inverter) list(path []string, patch, old []any, mergeKey string, key
 			continue
 		}
 		oldFields, _ := old[at].(map[string]any)
-		if fields, err = exact.object(path, fields, oldFields, keys); err != nil {
+		fields, err = exact.object(path, fields, oldFields, keys)
+		if err != nil {
 			return nil, nil, err
 		}
 		kept = append(kept, fields)

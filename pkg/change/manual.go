@@ -15,7 +15,10 @@ func ByHand(instruction string) Steps {
 // old is "" if it is not known.
 func SetByHand(place, field, old, value string) Steps {
 	steps := ByHand(fmt.Sprintf("Set %s to %s in %s.", field, value, place))
-	return steps.withLast(func(last *Step) { last.Place, last.Sets = place, &FieldChange{Field: field, Old: old, New: value} })
+	return steps.withLast(func(last *Step) {
+		last.Place = place
+		last.Sets = &FieldChange{Field: field, Old: old, New: value}
+	})
 }
 
 // In names the place where the user makes the edits of the last step, which has no command.
@@ -39,7 +42,8 @@ func (s Steps) Instructions(i int) (sentence, yaml string) {
 		return "", ""
 	}
 	first := step.Edits[0]
-	if yaml = s.snippetOf(step); yaml != "" {
+	yaml = s.snippetOf(step)
+	if yaml != "" {
 		return "Merge this into " + cmp.Or(step.Place, "the source named above") + ":", yaml
 	}
 	place := first.Object.String()

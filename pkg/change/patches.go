@@ -43,10 +43,13 @@ func RemoveAnnotation(o Object, key string) Steps {
 
 // AnnotatePods sets an annotation on several pods with one command. An empty value removes it.
 func AnnotatePods(namespace string, names []string, key, value string) Steps {
-	args, word := []string{"annotate", "pod"}, key+"-"
+	args := []string{"annotate", "pod"}
+	word := key + "-"
 	var field any
 	if value != "" {
-		args, word, field = []string{"annotate", "--overwrite", "pod"}, key+"="+value, value
+		args = []string{"annotate", "--overwrite", "pod"}
+		word = key + "=" + value
+		field = value
 	}
 	edits := make([]Edit, len(names))
 	for i, name := range names {

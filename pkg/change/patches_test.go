@@ -39,7 +39,9 @@ func TestJSONPatchBecomesADocument(t *testing.T) {
 	}
 	e, err := e.Resolved([]byte(`{"a":[1,2],"b":1}`))
 	document, _ := e.Document()
-	if got, want := string(encode(document)), `{"a":[3,2],"apiVersion":"karpenter.sh/v1","kind":"NodePool","metadata":{"name":"p"}}`; err != nil || got != want {
+	got := string(encode(document))
+	want := `{"a":[3,2],"apiVersion":"karpenter.sh/v1","kind":"NodePool","metadata":{"name":"p"}}`
+	if err != nil || got != want {
 		t.Errorf("got %s, %v; want %s", got, err, want)
 	}
 }

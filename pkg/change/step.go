@@ -94,7 +94,10 @@ func (s Steps) Flags(flags ...string) Steps {
 
 // Making declares the effect and the edits of the last step, for a command that has no constructor of its own.
 func (s Steps) Making(effect Effect, edits ...Edit) Steps {
-	return s.withLast(func(last *Step) { last.Effect, last.Edits = effect, edits })
+	return s.withLast(func(last *Step) {
+		last.Effect = effect
+		last.Edits = edits
+	})
 }
 
 // UndoneBy declares the steps that revert the last step.
@@ -193,15 +196,15 @@ func (s Steps) Runs(argv ...string) bool {
 
 // Equal reports whether both run the same commands and make the same edits.
 func (s Steps) Equal(other Steps) bool {
-	return slices.EqualFunc(s, other, func(a, b Step) bool {
-		sameText := a.Output == b.Output && a.Instruction == b.Instruction
-		return sameText && slices.EqualFunc(a.Pipeline, b.Pipeline, slices.Equal) && slices.EqualFunc(a.Edits, b.Edits, sameEdit)
+	return slices.EqualFunc(s, other, func(left, right Step) bool {
+		sameText := left.Output == right.Output && left.Instruction == right.Instruction
+		return sameText && slices.EqualFunc(left.Pipeline, right.Pipeline, slices.Equal) && slices.EqualFunc(left.Edits, right.Edits, sameEdit)
 	})
 }
 
-func sameEdit(a, b Edit) bool {
-	sameTarget := a.Object == b.Object && a.Subresource == b.Subresource
-	return sameTarget && a.Type == b.Type && slices.Equal(a.Patch, b.Patch)
+func sameEdit(left, right Edit) bool {
+	sameTarget := left.Object == right.Object && left.Subresource == right.Subresource
+	return sameTarget && left.Type == right.Type && slices.Equal(left.Patch, right.Patch)
 }
 
 // String is the text to paste into a shell: a line for each step, and for each command of a pipeline.

@@ -46,6 +46,7 @@ func (l *Ledger) Undo(fix Steps) Undo {
 	for _, step := range fix {
 		switch {
 		case step.Effect == Reads, step.Transient:
+			continue
 		case len(step.Undo) > 0:
 			u.Steps = step.Undo.Then(u.Steps)
 			if step.Effect == Deletes {
@@ -79,7 +80,8 @@ func (l *Ledger) undoEdit(u *Undo, e Edit, hasCommand bool) (noOps Steps) {
 	case TypeDelete:
 		u.Lost = appendNew(u.Lost, fmt.Sprintf("A deleted %s cannot be restored.", e.Kind))
 	case TypeCreate:
-		if steps = Delete(e.Object); e.CopyOf != "" && e.Kind == "Pod" {
+		steps = Delete(e.Object)
+		if e.CopyOf != "" && e.Kind == "Pod" {
 			u.Conditions = appendNew(u.Conditions, fmt.Sprintf("It deletes the copy, so run it only while pod %s exists.", e.CopyOf))
 		}
 	default:
@@ -90,7 +92,8 @@ func (l *Ledger) undoEdit(u *Undo, e Edit, hasCommand bool) (noOps Steps) {
 		} else if why := l.store.Refuses(e, inverse); why != "" {
 			u.Lost = appendNew(u.Lost, why)
 		} else {
-			steps, changes = commandOf(inverse), differs
+			steps = commandOf(inverse)
+			changes = differs
 		}
 	}
 	if !hasCommand {
@@ -120,7 +123,8 @@ func (l *Ledger) invert(e Edit, before []byte) (inverse Edit, changes bool, err 
 		return inverse, false, errNotRead
 	}
 	after, err := e.Apply(before, goTypeOf(e.Object))
-	if l.edited[e.Object] = after; err != nil {
+	l.edited[e.Object] = after
+	if err != nil {
 		return inverse, false, err
 	}
 	return e.inverse(before, after, func(path []string, old any) bool { return l.store.Exact(e.Object, path, old) })

@@ -86,8 +86,9 @@ func TestUndoRestoresTheObject(t *testing.T) {
 		ledger := NewLedger(oneObject(encode(before)))
 		for range 3 {
 			fix := someFix(t).Then(someFix(t))
-			undo, after := ledger.Undo(fix), applied(t, before, fix)
-			if len(undo.Steps) == 0 || len(undo.Lost)+len(undo.Unknown)+len(undo.Conditions) > 0 || undo.Steps.Runnable() && !fix.Runnable() {
+			undo := ledger.Undo(fix)
+			after := applied(t, before, fix)
+			if len(undo.Steps) == 0 || len(undo.Lost)+len(undo.Unknown)+len(undo.Conditions) > 0 || (undo.Steps.Runnable() && !fix.Runnable()) {
 				t.Fatalf("%s: %+v", fix, undo)
 			}
 			if restored := applied(t, after, undo.Steps); !equality.Semantic.DeepEqual(restored, before) {
@@ -120,7 +121,9 @@ func TestUndoOfOtherSteps(t *testing.T) {
 
 func TestSnippet(t *testing.T) {
 	edit := SetResources(webDeployment, Resources{Container: "app", Own: corev1.ResourceRequirements{Limits: corev1.ResourceList{"memory": resource.MustParse("1Gi")}}})
-	if got, want := edit.InSource().Snippet(), "# merge into container app\nresources:\n  limits:\n    memory: 1Gi\n"; got != want || edit.Snippet() != "" {
+	got := edit.InSource().Snippet()
+	want := "# merge into container app\nresources:\n  limits:\n    memory: 1Gi\n"
+	if got != want || edit.Snippet() != "" {
 		t.Errorf("got %q, want %q, and none for a command", got, want)
 	}
 }

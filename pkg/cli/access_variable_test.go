@@ -29,13 +29,14 @@ func countWrites(t *testing.T) (kubeconfig string, writes *atomic.Int32) {
 		t.Fatal(err)
 	}
 	cluster := httputil.NewSingleHostReverseProxy(target)
-	if cluster.Transport, err = rest.TransportFor(config); err != nil {
+	cluster.Transport, err = rest.TransportFor(config)
+	if err != nil {
 		t.Fatal(err)
 	}
 	writes = &atomic.Int32{}
 	server := tlstest.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		isReview := strings.HasPrefix(r.URL.Path, "/apis/authorization.k8s.io/")
-		if r.Method != http.MethodGet && !isReview || strings.HasSuffix(r.URL.Path, "/exec") {
+		if (r.Method != http.MethodGet && !isReview) || strings.HasSuffix(r.URL.Path, "/exec") {
 			writes.Add(1)
 			w.WriteHeader(http.StatusForbidden)
 			return
@@ -85,7 +86,8 @@ func TestAccessVariableReachesEveryCommand(t *testing.T) {
 	var visit func(cmd *cobra.Command)
 	visit = func(cmd *cobra.Command) {
 		if flag := cmd.Flag("access"); flag != nil {
-			if checked++; flag.Value.String() != "exec" {
+			checked++
+			if flag.Value.String() != "exec" {
 				t.Errorf("%s: --access=%s", cmd.CommandPath(), flag.Value)
 			}
 		}
@@ -93,7 +95,8 @@ func TestAccessVariableReachesEveryCommand(t *testing.T) {
 			visit(sub)
 		}
 	}
-	if visit(NewCmdNoderes(genericiooptions.NewTestIOStreamsDiscard())); checked < 7 {
+	visit(NewCmdNoderes(genericiooptions.NewTestIOStreamsDiscard()))
+	if checked < 7 {
 		t.Errorf("only %d commands have --access", checked)
 	}
 }

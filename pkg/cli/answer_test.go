@@ -27,8 +27,8 @@ type asked struct {
 }
 
 // archive is the case's input: a packed folder, or a single file such as a log.
-func (q asked) archive() string {
-	path := filepath.Join(q.dir, q.Bundle)
+func (a asked) archive() string {
+	path := filepath.Join(a.dir, a.Bundle)
 	if _, err := os.Stat(path); err != nil {
 		path += ".tar.gz"
 	}
@@ -52,9 +52,9 @@ func questions(t *testing.T, pattern string) []asked {
 		if err := json.Unmarshal(data, &expect); err != nil {
 			t.Fatal(err)
 		}
-		for _, q := range expect.Runs {
-			q.dir = filepath.Dir(file)
-			out = append(out, q)
+		for _, question := range expect.Runs {
+			question.dir = filepath.Dir(file)
+			out = append(out, question)
 		}
 	}
 	return out
@@ -119,7 +119,7 @@ func oneScreen(r report.Report, text string) []string {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	most := mostLines(max(causes, 1))
 	// A fix is never cut, the table of budgets stands above the answer, and a plan has several tables. Each may fill the screen.
-	if r.Answer != nil && r.Answer.Fix != nil || r.Kind == report.BudgetReport || r.Kind == report.PlanReport {
+	if (r.Answer != nil && r.Answer.Fix != nil) || r.Kind == report.BudgetReport || r.Kind == report.PlanReport {
 		most = max(most, mostLines(2))
 	}
 	if hasFix := r.Answer != nil && r.Answer.Fix != nil; hasFix && len(lines) > most {

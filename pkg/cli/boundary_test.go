@@ -126,9 +126,9 @@ func editStrings(value any, path string, edit func(path, value string) string) a
 
 // askBundle returns what a command prints, whether it succeeds or not.
 func askBundle(t *testing.T, archive []byte, format string, args ...string) (out, errOut string) {
-	var o, e bytes.Buffer
-	Main(t.Context(), slices.Concat(args, []string{"--from=-", "-o", format}), genericiooptions.IOStreams{In: bytes.NewReader(archive), Out: &o, ErrOut: &e})
-	return o.String(), e.String()
+	var buf, stderr bytes.Buffer
+	Main(t.Context(), slices.Concat(args, []string{"--from=-", "-o", format}), genericiooptions.IOStreams{In: bytes.NewReader(archive), Out: &buf, ErrOut: &stderr})
+	return buf.String(), stderr.String()
 }
 
 // No format, and no bundle in a page, shows a secret from any field of free text.
@@ -239,7 +239,9 @@ func TestManifestQuantitiesAreNormalized(t *testing.T) {
 		write(t, file, "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, resources: {limits: {cpu: 500m, memory: "+memory+"}}}]}}")
 		return outputOf(t, "whatif", "-f", file, "--from", "demo", "-o", "json")
 	}
-	if got, want := answer("1.5Gi"), answer("1536Mi"); got != want || !strings.Contains(got, "would-be-admitted-now") {
+	got := answer("1.5Gi")
+	want := answer("1536Mi")
+	if got != want || !strings.Contains(got, "would-be-admitted-now") {
 		t.Errorf("first difference:\n%s", firstDifference(want, got))
 	}
 }

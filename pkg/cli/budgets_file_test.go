@@ -82,7 +82,8 @@ func TestBudgetsThatOnlyTerraformKnowsDoNotPass(t *testing.T) {
 		return fmt.Sprintf("resource \"kubernetes_manifest\" %q {\n manifest = {apiVersion = \"karpenter.sh/v1\", kind = \"NodePool\", metadata = {name = %[1]q}, "+
 			"spec = {disruption = {consolidateAfter = var.after, budgets = %s}}}\n}\n", name, budgets)
 	}
-	literal, unknown := resource("a", `[{nodes = "10%"}]`), resource("b", `[{nodes = var.nodes}]`)
+	literal := resource("a", `[{nodes = "10%"}]`)
+	unknown := resource("b", `[{nodes = var.nodes}]`)
 	for text, want := range map[string]string{literal: "0 budgets-sound@a", unknown: "1 error", literal + unknown: "1 budgets-sound@a"} {
 		file := filepath.Join(pullRequest(t, fileEdit{"main.tf", "", text}), "main.tf")
 		if got := budgetsOfFile(t, "-f", file); !strings.HasPrefix(got, want) {

@@ -45,7 +45,9 @@ func (o *windowOptions) parse() (*week.Wish, error) {
 		if err != nil {
 			return nil, fmt.Errorf("--block=%q: %w", text, err)
 		}
-		wish.Block, wish.Dates, wish.Doubts = wish.Block.Or(window.Times), append(wish.Dates, window.Dates...), append(wish.Doubts, window.Doubts...)
+		wish.Block = wish.Block.Or(window.Times)
+		wish.Dates = append(wish.Dates, window.Dates...)
+		wish.Doubts = append(wish.Doubts, window.Doubts...)
 	}
 	for _, text := range o.allowOnly {
 		window, err := week.ParseWindow(text)
@@ -55,7 +57,8 @@ func (o *windowOptions) parse() (*week.Wish, error) {
 		if err != nil {
 			return nil, fmt.Errorf("--allow-only=%q: %w", text, err)
 		}
-		wish.AllowOnly, wish.Doubts = append(wish.AllowOnly, window.Times), append(wish.Doubts, window.Doubts...)
+		wish.AllowOnly = append(wish.AllowOnly, window.Times)
+		wish.Doubts = append(wish.Doubts, window.Doubts...)
 	}
 	for _, name := range o.reasons {
 		if strings.EqualFold(name, "all") {
@@ -68,7 +71,8 @@ func (o *windowOptions) parse() (*week.Wish, error) {
 		}
 		wish.Reasons = append(wish.Reasons, karpenter.Reason(budgetReasons[i]))
 	}
-	if wish.Reasons = week.Sorted(wish.Reasons); len(wish.Reasons) == 0 {
+	wish.Reasons = week.Sorted(wish.Reasons)
+	if len(wish.Reasons) == 0 {
 		return nil, errors.New("--reasons is empty: use Underutilized, Drifted or Empty")
 	}
 	return &wish, nil

@@ -52,7 +52,8 @@ func bundled(t *testing.T, archive string) *bundledCluster {
 		if h.Typeflag != tar.TypeReg {
 			continue
 		}
-		if c.files[strings.TrimPrefix(h.Name, "./")], err = io.ReadAll(r); err != nil {
+		c.files[strings.TrimPrefix(h.Name, "./")], err = io.ReadAll(r)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -73,7 +74,8 @@ func bundled(t *testing.T, archive string) *bundledCluster {
 	if err := json.Unmarshal(c.files["bundle.json"], &manifest); err != nil {
 		t.Fatal(err)
 	}
-	c.at, c.version = manifest.CapturedAt, manifest.Server
+	c.at = manifest.CapturedAt
+	c.version = manifest.Server
 	return c
 }
 
@@ -123,19 +125,21 @@ func (c *bundledCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	parts := strings.Split(strings.Trim(r.URL.Path, "/"), "/")
 	group := ""
 	if parts[0] == "apis" && len(parts) > 1 {
-		group, parts = parts[1], parts[1:]
+		group = parts[1]
+		parts = parts[1:]
 	}
 	parts = parts[min(2, len(parts)):]
 	namespace := ""
 	if len(parts) > 2 && parts[0] == "namespaces" {
-		namespace, parts = parts[1], parts[2:]
+		namespace = parts[1]
+		parts = parts[2:]
 	}
 	if len(parts) == 0 || len(parts) > 2 {
 		http.NotFound(w, r)
 		return
 	}
 	file := "cluster/" + parts[0]
-	if strings.Contains(group, ".") && !strings.HasSuffix(group, ".k8s.io") || group == "metrics.k8s.io" {
+	if (strings.Contains(group, ".") && !strings.HasSuffix(group, ".k8s.io")) || group == "metrics.k8s.io" {
 		file += "." + group
 	}
 	items, known := c.items(file + ".json")
@@ -213,7 +217,8 @@ func (c *bundledCluster) items(file string) ([]unstructured.Unstructured, bool) 
 
 // serveAutoscalerLease stands in for a Cluster Autoscaler outside kube-system that writes no status. Bundles do not record its lease.
 func (c *bundledCluster) serveAutoscalerLease(w http.ResponseWriter, r *http.Request) bool {
-	asksStatus, asksLease := strings.HasSuffix(r.URL.Path, "/configmaps/cluster-autoscaler-status"), r.URL.Path == "/apis/coordination.k8s.io/v1/leases"
+	asksStatus := strings.HasSuffix(r.URL.Path, "/configmaps/cluster-autoscaler-status")
+	asksLease := r.URL.Path == "/apis/coordination.k8s.io/v1/leases"
 	if !asksStatus && !asksLease {
 		return false
 	}

@@ -17,7 +17,8 @@ func TestMainKeepsNothing(t *testing.T) {
 	}
 	kept := weak.Make(out)
 	for range 3 { // a sync.Pool keeps its items for two cycles
-		if runtime.GC(); kept.Value() == nil {
+		runtime.GC()
+		if kept.Value() == nil {
 			return
 		}
 	}

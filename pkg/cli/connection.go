@@ -57,7 +57,8 @@ func acceptKubectlFlags(root *cobra.Command) {
 	var visit func(cmd *cobra.Command)
 	visit = func(cmd *cobra.Command) {
 		flags.VisitAll(func(f *pflag.Flag) {
-			if f.Hidden = true; cmd.Flag(f.Name) == nil {
+			f.Hidden = true
+			if cmd.Flag(f.Name) == nil {
 				cmd.Flags().AddFlag(f)
 			}
 		})

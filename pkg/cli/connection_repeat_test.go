@@ -30,7 +30,8 @@ func TestCommandsRepeatTheConnection(t *testing.T) {
 }
 
 func TestBundleNamesItsContext(t *testing.T) {
-	config, bundle := liveCluster(t, nil), filepath.Join(t.TempDir(), "b.tar.gz")
+	config := liveCluster(t, nil)
+	bundle := filepath.Join(t.TempDir(), "b.tar.gz")
 	run(t, ExitReport, "collect", "pod/web-0", "-o", bundle, "--kubeconfig", config, "--access=api")
 	s, err := snapshot.Open(bundle)
 	if err != nil {

@@ -26,7 +26,8 @@ func describeBundle(s *snapshot.Snapshot) string {
 			namespaces[pods[i].Namespace] = true
 		}
 		text := formatCount(len(pods), "pod")
-		if delete(namespaces, ""); len(namespaces) > 0 { // a pasted manifest may have none
+		delete(namespaces, "")
+		if len(namespaces) > 0 { // a pasted manifest may have none
 			text += " in " + formatNames("namespace", slices.Sorted(maps.Keys(namespaces)))
 		}
 		parts = append(parts, text)
@@ -54,9 +55,11 @@ func formatCount(n int, noun string) string {
 // formatNames returns a noun with its names, such as "nodes a, b", or "9 nodes, such as a, b" if the list is too long.
 // names must not be empty.
 func formatNames(noun string, names []string) string {
-	room, shown := maxListedBytes-len(names[0]), names[:1]
+	room := maxListedBytes - len(names[0])
+	shown := names[:1]
 	for _, name := range names[1:] {
-		if room -= len(name) + 2; room < 0 {
+		room -= len(name) + 2
+		if room < 0 {
 			return fmt.Sprintf("%s, such as %s", formatCount(len(names), noun), strings.Join(shown, ", "))
 		}
 		shown = append(shown, name)

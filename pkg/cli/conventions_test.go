@@ -34,7 +34,8 @@ func TestRequestsAreLogged(t *testing.T) {
 	klog.SetOutput(&log)
 	defer func() {
 		klog.SetOutput(os.Stderr)
-		_, _ = flags.Set("v", "0"), flags.Set("logtostderr", "true")
+		_ = flags.Set("v", "0")
+		_ = flags.Set("logtostderr", "true")
 	}()
 	run(t, ExitError, "explain", "pod", "web-0", "-n", "shop", "--server", server.URL, "--access=api", "-v=6")
 	server.Close() // waits for the handlers of canceled requests

@@ -104,7 +104,10 @@ func (n *crashingNode) writeGroup(dir string, bytes, peak uint64, kills, tasks i
 
 // writeTree makes the node's files show the present step.
 func (n *crashingNode) writeTree() {
-	const class, pid = "/kubepods.slice/kubepods-burstable.slice", "proc/4242"
+	const (
+		class = "/kubepods.slice/kubepods-burstable.slice"
+		pid   = "proc/4242"
+	)
 	number, age, running := n.run()
 	_, uid := n.pod(number)
 	pod := class + "/kubepods-burstable-pod" + strings.ReplaceAll(uid, "-", "_") + ".slice"
@@ -133,9 +136,11 @@ func (n *crashingNode) writeTree() {
 		scope := pod + "/cri-containerd-" + runID(number) + ".scope"
 		n.writeGroup("sys/fs/cgroup"+scope, now, peak, 0, 2, "20000", time.Duration(age)*n.step)
 		n.write(pid+"/cgroup", "0::"+scope+"\n")
-		name, command := n.process, n.command
+		name := n.process
+		command := n.command
 		if age == 0 { // its entrypoint
-			name, command = "sh", "sh /entrypoint.sh"
+			name = "sh"
+			command = "sh /entrypoint.sh"
 		}
 		n.write(pid+"/cmdline", strings.ReplaceAll(command, " ", "\x00")+"\x00")
 		n.write(pid+"/status", fmt.Sprintf("Name:\t%s\nPPid:\t1\nVmSize:\t%d kB\nVmRSS:\t%d kB\nRssAnon:\t%[3]d kB\nRssFile:\t0 kB\nRssShmem:\t0 kB\nVmPTE:\t0 kB\nVmSwap:\t0 kB\nThreads:\t2\n", name, 2*now>>10, now>>10))
@@ -149,7 +154,8 @@ func (n *crashingNode) writeTree() {
 }
 
 func (n *crashingNode) advance() {
-	if n.now++; n.at != nil {
+	n.now++
+	if n.at != nil {
 		n.at(n.now)
 	}
 	n.writeTree()
@@ -205,17 +211,22 @@ func (n *crashingNode) objects() map[string][]byte {
 	}
 	var pods, jobs []string
 	for i := range number + 1 {
-		job, phase, status, own := fmt.Sprint("web-", i), "Running", `"active":1,"ready":1`, state
+		job := fmt.Sprint("web-", i)
+		phase := "Running"
+		status := `"active":1,"ready":1`
+		own := state
 		// The status follows a step after the cgroup is gone.
 		if i < number || age > n.steps {
 			condition := map[bool]string{true: "Complete", false: "Failed"}[n.exitCode == 0]
 			phase = map[bool]string{true: "Succeeded", false: "Failed"}[n.exitCode == 0]
-			status, own = fmt.Sprintf(`"conditions":[{"type":%q,"status":"True","reason":"BackoffLimitExceeded"}]`, condition), `"state":`+end(i)
+			status = fmt.Sprintf(`"conditions":[{"type":%q,"status":"True","reason":"BackoffLimitExceeded"}]`, condition)
+			own = `"state":` + end(i)
 		}
 		pods = append(pods, pod(i, "Job", job, "Never", phase, own))
 		jobs = append(jobs, fmt.Sprintf(`{%s,"spec":{"template":{"spec":{%s}}},"status":{%s}}`, meta(job, job, "CronJob", "web", i*n.cycle()), spec, status))
 	}
-	files["cluster/pods.json"], files["cluster/jobs.json"] = list(pods...), list(jobs...)
+	files["cluster/pods.json"] = list(pods...)
+	files["cluster/jobs.json"] = list(jobs...)
 	files["cluster/cronjobs.json"] = list(fmt.Sprintf(`{%s,"spec":{"schedule":"* * * * *","jobTemplate":{"spec":{"template":{"spec":{%s}}}}}}`, meta("web", "web", "", "", 0), spec))
 	return files
 }
@@ -226,12 +237,16 @@ func (n *crashingNode) start(t *testing.T, now int) []string {
 	if _, err := exec.LookPath("sh"); err != nil {
 		t.Skip("SKIPPED: no sh is here")
 	}
-	n.t, n.root, n.now, n.debugPods = t, t.TempDir(), now, map[string]*corev1.Pod{}
+	n.t = t
+	n.root = t.TempDir()
+	n.now = now
+	n.debugPods = map[string]*corev1.Pod{}
 	n.writeTree()
 	server := httptest.NewServer(n)
 	t.Cleanup(func() {
 		server.Close()
-		if n.mu.Lock(); len(n.debugPods) > 0 {
+		n.mu.Lock()
+		if len(n.debugPods) > 0 {
 			t.Errorf("%d debug pods are left", len(n.debugPods))
 		}
 		n.mu.Unlock()
@@ -255,7 +270,8 @@ func (n *crashingNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		pod := &corev1.Pod{}
 		_ = json.NewDecoder(r.Body).Decode(pod)
 		n.made++
-		pod.UID, n.debugPods[pod.Name] = types.UID(fmt.Sprintf("33333333-3333-3333-3333-%012x", 0xdeb000+n.made)), pod
+		pod.UID = types.UID(fmt.Sprintf("33333333-3333-3333-3333-%012x", 0xdeb000+n.made))
+		n.debugPods[pod.Name] = pod
 		pod.Status = corev1.PodStatus{Phase: corev1.PodRunning, ContainerStatuses: []corev1.ContainerStatus{{Name: nodepod.Container, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}}
 		_ = json.NewEncoder(w).Encode(pod)
 	case debugPod != nil:
@@ -302,7 +318,8 @@ func (n *crashingNode) exec(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	cmd := exec.Command("sh", "-s", "--", n.root)
-	cmd.Stdout, cmd.Stderr = streams[corev1.StreamTypeStdout], streams[corev1.StreamTypeStderr]
+	cmd.Stdout = streams[corev1.StreamTypeStdout]
+	cmd.Stderr = streams[corev1.StreamTypeStderr]
 	stdin, err := cmd.StdinPipe()
 	if err != nil || cmd.Start() != nil {
 		n.t.Error("the shell did not start")
@@ -320,7 +337,8 @@ func (n *crashingNode) forward(to io.WriteCloser, from io.Reader) {
 	isScript := true
 	for lines := bufio.NewScanner(from); lines.Scan(); {
 		n.mu.Lock()
-		if n.streaming = !isScript; n.streaming && bytes.HasPrefix(lines.Bytes(), []byte("record")) {
+		n.streaming = !isScript
+		if n.streaming && bytes.HasPrefix(lines.Bytes(), []byte("record")) {
 			n.advance()
 		}
 		n.mu.Unlock()

@@ -32,7 +32,8 @@ func debugPodNamespace(flag *pflag.Flag) string {
 func parseFlagOrEnv(pairs []string, flag, variable string, parse func([]string) (map[string]string, error)) (map[string]string, error) {
 	source := flag
 	if value := os.Getenv(variable); pairs == nil && value != "" {
-		pairs, source = strings.Split(value, ","), "$"+variable
+		pairs = strings.Split(value, ",")
+		source = "$" + variable
 	}
 	parsed, err := parse(pairs)
 	if err != nil {
@@ -44,7 +45,8 @@ func parseFlagOrEnv(pairs []string, flag, variable string, parse func([]string) 
 // debugPodMetadata parses the labels and annotations for debug pods from the flags or the environment.
 func (o *accessOptions) debugPodMetadata() (m *nodepod.Metadata, err error) {
 	m = &nodepod.Metadata{}
-	if m.Labels, err = parseFlagOrEnv(o.labels, "--node-pod-labels", labelsVariable, nodepod.ParseLabels); err != nil {
+	m.Labels, err = parseFlagOrEnv(o.labels, "--node-pod-labels", labelsVariable, nodepod.ParseLabels)
+	if err != nil {
 		return nil, err
 	}
 	m.Annotations, err = parseFlagOrEnv(o.annotations, "--node-pod-annotations", annotationsVariable, nodepod.ParseAnnotations)

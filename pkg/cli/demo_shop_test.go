@@ -55,7 +55,7 @@ func TestShopIsExplained(t *testing.T) {
 		{"search", report.CPUQuotaThrottled, "SustainedThrottling", " set resources ", `"cpu":"1"`},
 	} {
 		a := shopReport(t, "explain", want.name, "demo/shop", ExitReport).Answer
-		if a.Code != want.code || a.Reason != want.reason || a.Confidence != report.Proven || a.CauseConfidence != "" && a.CauseConfidence != report.Proven {
+		if a.Code != want.code || a.Reason != want.reason || a.Confidence != report.Proven || (a.CauseConfidence != "" && a.CauseConfidence != report.Proven) {
 			t.Errorf("%s: %s/%s, %s, cause %s", want.name, a.Code, a.Reason, a.Confidence, a.CauseConfidence)
 		}
 		if a.More != 0 || a.Unread != "" {
@@ -89,7 +89,8 @@ func TestShopFixesWereApplied(t *testing.T) {
 	for _, name := range []string{"checkout", "search"} {
 		r := shopReport(t, "explain", name, "demo/shop", ExitReport)
 		var err error
-		if fixed, err = fixed.With(r.Answer.Fix.Edits...); err != nil {
+		fixed, err = fixed.With(r.Answer.Fix.Edits...)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -119,9 +120,9 @@ func TestShopIsVerified(t *testing.T) {
 		if r.Answer.State != report.StateFixed || r.Answer.Unread != "" || v.WatchedSeconds < 120 || len(v.Containers) != 1 {
 			t.Fatalf("%s after the fix: %s, missing %q, %+v", name, r.Answer.State, r.Answer.Unread, v)
 		}
-		k := v.Containers[0]
-		if k.Source != "cgroup" || k.Restarts != 0 || k.Growth != "flat" || *k.PeakBytes >= k.LimitBytes || k.Throttled != nil && *k.Throttled > 0.01 {
-			t.Errorf("%s: %+v", name, k)
+		container := v.Containers[0]
+		if container.Source != "cgroup" || container.Restarts != 0 || container.Growth != "flat" || *container.PeakBytes >= container.LimitBytes || (container.Throttled != nil && *container.Throttled > 0.01) {
+			t.Errorf("%s: %+v", name, container)
 		}
 		// Only the fix of a CPU limit shows throttling below what was applied, and only a crash has a time to failure.
 		if throttling := name == "search"; (r.Answer.Figures[1].Name == "throttled") != throttling || (v.FailedAfterSeconds == nil) != throttling {

@@ -61,7 +61,8 @@ func explainFindings(streams genericiooptions.IOStreams, words []string, format 
 	for i, word := range words {
 		word = strings.TrimPrefix(word, "finding/")
 		code := strings.ToLower(word)
-		page, isCode := "", false
+		page := ""
+		isCode := false
 		if _, known := report.Lookup(report.Code(code)); known {
 			page, isCode = findings.Page(code)
 		}

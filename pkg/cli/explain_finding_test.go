@@ -19,7 +19,8 @@ func TestEveryFindingHasAShortSummary(t *testing.T) {
 			t.Errorf("%s: %d lines; start the sections Meaning and Fix with a short paragraph", code, lines)
 		}
 		blocks := strings.Split(summary, "\n\n")
-		text, footer := blocks[:len(blocks)-1], blocks[len(blocks)-1]
+		text := blocks[:len(blocks)-1]
+		footer := blocks[len(blocks)-1]
 		for _, block := range text {
 			if !strings.Contains(page, block) {
 				t.Errorf("%s: -o wide lacks %q", code, block)

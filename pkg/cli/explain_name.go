@@ -57,7 +57,9 @@ func (o *ExplainPodOptions) fallBackToWorkload(ctx context.Context, name string)
 	if o.selection == nil {
 		o.selection = &workload.Selection{Namespace: o.namespace, Most: o.maxPods}
 	}
-	o.selection.Workloads, o.names, o.typeHint = refs, nil, nil
+	o.selection.Workloads = refs
+	o.names = nil
+	o.typeHint = nil
 	return nil
 }
 

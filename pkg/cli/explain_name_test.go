@@ -23,14 +23,17 @@ func TestNameWithoutType(t *testing.T) {
 		{"rollout/web", map[string]string{"pods": pod("web-2-a", "apps/v1", "ReplicaSet", "web-2", `"rollouts-pod-template-hash":"2"`)}},
 	}
 	for combination := range 1 << len(objects) {
-		lists, present, all := map[string]string{}, []string{}, []string{}
+		lists := map[string]string{}
+		present := []string{}
+		all := []string{}
 		for i, object := range objects {
 			if combination&(1<<i) == 0 {
 				continue
 			}
 			present = append(present, object.typed)
 			for resource, item := range object.lists {
-				lists[resource], all = strings.TrimPrefix(lists[resource]+","+item, ","), append(all, item)
+				lists[resource] = strings.TrimPrefix(lists[resource]+","+item, ",")
+				all = append(all, item)
 			}
 		}
 		file := filepath.Join(t.TempDir(), "objects.json")

@@ -39,6 +39,7 @@ func (o *ExplainPodOptions) defaultArgsForInput(cmd *cobra.Command) ([]string, e
 	})
 	switch {
 	case len(s.ReadNodes()) > 0: // a bundle of a node may be about the node or about a pod
+		return nil, errNoSubject(cmd, o.from, s)
 	case len(pods) > 0 && len(pods) <= maxDefaultPods && !hasNodeWithoutPods && len(pools) == 0:
 		return nil, nil
 	case len(pods) == 0 && len(pools) == 1:

@@ -103,11 +103,12 @@ func (o *ExplainPodOptions) collectWithNextRun(ctx context.Context, want collect
 	if want.Select != nil {
 		subject = want.Select.Workloads[0]
 	} else {
-		subject.Namespace, subject.Name = want.Pods[0].Namespace, want.Pods[0].Name
+		subject.Namespace = want.Pods[0].Namespace
+		subject.Name = want.Pods[0].Name
 	}
 	first, failed, client, err := o.cluster.read(ctx, want)
 	lacksOnlyPods := errors.As(errors.Join(err, failed[subject.String()]), new(*workload.NoPodsError))
-	if o.cluster.interrupted || (err != nil || len(failed) > 0) && !lacksOnlyPods {
+	if o.cluster.interrupted || ((err != nil || len(failed) > 0) && !lacksOnlyPods) {
 		return first, failed, client, err
 	}
 	if err == nil && o.container != "" && !hasContainer(first, subject.Namespace, o.container) && !lacksOnlyPods {
@@ -126,7 +127,9 @@ func (o *ExplainPodOptions) collectWithNextRun(ctx context.Context, want collect
 	s := first
 	if nothingNew := len(w.observer.Runs.Runs()) == 0 && waited < waitPause; progress.Stop != runs.Interrupted && !nothingNew {
 		if last, lastFailed, err := w.collectAfterRun(ctx, want, progress.Pod); err == nil {
-			s, failed, firstErr = last, lastFailed, nil
+			s = last
+			failed = lastFailed
+			firstErr = nil
 		} else {
 			w.warn("the answer is from before the run, because the second reading failed: " + err.Error())
 		}
@@ -202,11 +205,13 @@ func (w *runWaiter) showOnce(topic string) bool {
 
 // recordRun samples the container's next run. It returns when the wait is over and its debug pods are deleted.
 func (w *runWaiter) recordRun(ctx context.Context) (progress diagnose.WaitProgress, err error) {
-	if w.access, w.nodePods, err = w.cluster.access.complete(w.cluster.timeout); err != nil {
+	w.access, w.nodePods, err = w.cluster.access.complete(w.cluster.timeout)
+	if err != nil {
 		return progress, err
 	}
 	if w.client == nil {
-		if w.client, err = w.cluster.client(); err != nil {
+		w.client, err = w.cluster.client()
+		if err != nil {
 			return progress, err
 		}
 	}
@@ -219,7 +224,9 @@ func (w *runWaiter) recordRun(ctx context.Context) (progress diagnose.WaitProgre
 		w.line.w = cancelingWriter{w.line.w, cancel}
 	}
 	var announce sync.Once
-	w.nodePods.Sample, w.nodePods.Warn, w.nodePods.Connection = 0, w.warn, w.cluster.flagsToRepeat()
+	w.nodePods.Sample = 0
+	w.nodePods.Warn = w.warn
+	w.nodePods.Connection = w.cluster.flagsToRepeat()
 	w.nodePods.Making = func(pod *corev1.Pod) {
 		announce.Do(func() {
 			w.printStatus(fmt.Sprintf("Keeping a debug pod on each node of the recorded pods until the run ends, in namespace %s. Each lives at most %.0f minutes, and is then replaced. Use --access=api to avoid this.",
@@ -237,22 +244,25 @@ func (w *runWaiter) recordRun(ctx context.Context) (progress diagnose.WaitProgre
 func (w *runWaiter) poll(ctx context.Context, sampler *collect.Top) (progress diagnose.WaitProgress, err error) {
 	var failingSince time.Time
 	for {
-		begin, left := time.Now(), w.wait.limit-time.Since(w.began)
+		begin := time.Now()
+		left := w.wait.limit - time.Since(w.began)
 		next, err := w.pollOnce(ctx, left)
-		switch {
-		case ctx.Err() != nil:
-		case err == nil:
-			progress, failingSince = next, time.Time{}
-		case collect.IsGone(err) && w.observer.FollowOwner():
-			continue
-		case collect.IsGone(err):
-			progress.Stop = runs.NoNextRun
-		case failingSince.IsZero():
-			failingSince = begin
-			w.warn("a reading failed, trying again: " + err.Error())
-		case time.Since(failingSince) >= w.cluster.timeout:
-			w.warn("the wait ended early: " + err.Error())
-			progress.Stop = runs.Interrupted
+		if ctx.Err() == nil {
+			switch {
+			case err == nil:
+				progress = next
+				failingSince = time.Time{}
+			case collect.IsGone(err) && w.observer.FollowOwner():
+				continue
+			case collect.IsGone(err):
+				progress.Stop = runs.NoNextRun
+			case failingSince.IsZero():
+				failingSince = begin
+				w.warn("a reading failed, trying again: " + err.Error())
+			case time.Since(failingSince) >= w.cluster.timeout:
+				w.warn("the wait ended early: " + err.Error())
+				progress.Stop = runs.Interrupted
+			}
 		}
 		switch {
 		case ctx.Err() != nil:
@@ -306,7 +316,8 @@ func (w *runWaiter) showProgress(p diagnose.WaitProgress) {
 	}
 	w.line.say(p.Text)
 	if !w.line.isTerminal && (p.Phase != w.phase || time.Since(w.reported) >= 55*time.Second) {
-		w.phase, w.reported = p.Phase, time.Now()
+		w.phase = p.Phase
+		w.reported = time.Now()
 		w.printStatus(p.Text)
 	}
 }

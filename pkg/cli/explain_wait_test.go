@@ -71,7 +71,8 @@ func TestWaitAtAnyPhase(t *testing.T) {
 			for _, phase := range []int{2*cycle - 2, 2*cycle - backOffSteps - 3} { // in back-off, and late in a run
 				t.Run(fmt.Sprint(phase), func(t *testing.T) {
 					t.Parallel()
-					n, bundle := c.node(), filepath.Join(t.TempDir(), "b.tar.gz")
+					n := c.node()
+					bundle := filepath.Join(t.TempDir(), "b.tar.gz")
 					live, errOut := run(t, ExitReport, slices.Concat([]string{"explain", c.subject, "--wait=30m", "-o", "json", "--save-bundle", bundle}, n.start(t, phase))...)
 					r := firstReport(t, live)
 					if errOut != "" || r.Run == nil {
@@ -157,7 +158,8 @@ func (w *closingWriter) Write(data []byte) (int, error) {
 func TestWaitEndsEarly(t *testing.T) {
 	t.Parallel()
 	for flag, interrupt := range map[string]bool{"--wait=10m": true, "--wait=1ms": false} {
-		n, errOut := heapAboveLimit(), &closingWriter{}
+		n := heapAboveLimit()
+		errOut := &closingWriter{}
 		n.steps = 1 << 12
 		n.at = func(now int) { errOut.closed.Store(interrupt && now >= n.cycle()) }
 		streams, _, out, _ := genericiooptions.NewTestIOStreams()
@@ -188,14 +190,15 @@ func TestVerifyMeasuresAShortJob(t *testing.T) {
 	n := &crashingNode{step: 200 * time.Millisecond, steps: 10, usage: func(part float64) float64 { return 8 + 92*part*part }, process: "python3", command: "python3 job.py", cronJob: true}
 	streams, _, out, _ := genericiooptions.NewTestIOStreams()
 	cmd := newCmdVerify(streams, func(time.Duration) <-chan time.Time { return time.After(waitPause) })
-	cmd.SilenceErrors, cmd.SilenceUsage = true, true
+	cmd.SilenceErrors = true
+	cmd.SilenceUsage = true
 	cmd.SetErr(io.Discard)
 	cmd.SetArgs(append([]string{"job/web-0", "-o", "json"}, n.start(t, 0)...))
 	if err := cmd.ExecuteContext(t.Context()); err != nil {
 		t.Fatal(err, firstReport(t, out.String()).Answer)
 	}
 	r := firstReport(t, out.String())
-	if k := r.Verification.Containers[0]; k.PeakBytes == nil || *k.PeakBytes != 100<<20 || k.Samples < 8 || r.Answer.Fix == nil || !strings.Contains(fmt.Sprint(r.Answer.Fix.Changes), "128Mi") {
-		t.Errorf("%+v: %+v", k, r.Answer)
+	if container := r.Verification.Containers[0]; container.PeakBytes == nil || *container.PeakBytes != 100<<20 || container.Samples < 8 || r.Answer.Fix == nil || !strings.Contains(fmt.Sprint(r.Answer.Fix.Changes), "128Mi") {
+		t.Errorf("%+v: %+v", container, r.Answer)
 	}
 }

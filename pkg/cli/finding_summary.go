@@ -19,7 +19,8 @@ func findingSummary(page string) (summary string, fixIsCut bool) {
 	join := func(meaningCount, fixCount int) string {
 		return strings.Join(slices.Concat([]string{title, "## Meaning"}, meaning[:meaningCount], []string{"## Fix"}, fix[:fixCount]), "\n\n") + "\n"
 	}
-	meaningCount, fixCount := min(1, len(meaning)), min(1, len(fix))
+	meaningCount := min(1, len(meaning))
+	fixCount := min(1, len(fix))
 	for fixCount < len(fix) && fitsSummary(join(meaningCount, fixCount+1)) {
 		fixCount++
 	}

@@ -19,7 +19,8 @@ const killedPod = `{"metadata":{"name":"web-0","namespace":"shop","uid":"u0"},"s
 // connected are the options of a command with this kubeconfig.
 func connected(t *testing.T, kubeconfig string, errOut io.Writer) *clusterOptions {
 	t.Helper()
-	o, cmd := &clusterOptions{}, &cobra.Command{}
+	o := &clusterOptions{}
+	cmd := &cobra.Command{}
 	cmd.SetErr(errOut)
 	o.addFlags(cmd)
 	if err := cmd.ParseFlags([]string{"--kubeconfig", kubeconfig, "--sample=0"}); err != nil {

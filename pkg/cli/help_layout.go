@@ -25,15 +25,18 @@ func wrapText(prefix, indent, text string, width int) string {
 // indent.
 func wrapWords(prefix, indent string, words []string, width int) string {
 	var b strings.Builder
-	line, space := prefix, ""
+	line := prefix
+	space := ""
 	for _, word := range words {
 		overflows := width > 0 && len(line)+len(space)+len(word) > width
 		breakGainsRoom := space != "" || len(line) > len(indent)
 		if overflows && breakGainsRoom {
 			b.WriteString(strings.TrimRight(line, " ") + "\n")
-			line, space = indent, ""
+			line = indent
+			space = ""
 		}
-		line, space = line+space+word, " "
+		line = line + space + word
+		space = " "
 	}
 	return b.String() + strings.TrimRight(line, " ") + "\n"
 }

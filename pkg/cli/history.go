@@ -65,14 +65,17 @@ func (o *historyOptions) complete() error {
 		return errors.New("--since needs Prometheus and cannot be used with --prometheus=none")
 	}
 	var err error
-	if o.since, err = parseDurationFlag("--since", o.sinceFlag); err != nil {
+	o.since, err = parseDurationFlag("--since", o.sinceFlag)
+	if err != nil {
 		return err
 	}
 	if o.untilFlag != "" {
-		if o.until, err = time.Parse(time.RFC3339, o.untilFlag); err != nil {
+		o.until, err = time.Parse(time.RFC3339, o.untilFlag)
+		if err != nil {
 			return fmt.Errorf("--until=%q is not an RFC 3339 time, such as 2026-11-30T07:00:00Z", o.untilFlag)
 		}
-		if o.until = o.until.UTC(); o.until.After(time.Now().Add(time.Hour)) { // clocks differ
+		o.until = o.until.UTC()
+		if o.until.After(time.Now().Add(time.Hour)) { // clocks differ
 			return fmt.Errorf("--until=%s is in the future: omit it to end the range now", o.untilFlag)
 		}
 	}
@@ -133,7 +136,7 @@ func (o *historyOptions) withSinceHint(err error) error {
 	var noWorkload *workload.NotFoundError
 	notInBundle := errors.As(err, &missing) && missing.What != "containers"
 	podGone := collect.IsGone(err) && !errors.As(err, &noWorkload) && !errors.As(err, new(interface{ NamesOtherObject() }))
-	if o.since > 0 || !notInBundle && !podGone && !collect.IsNodeGone(err) {
+	if o.since > 0 || (!notInBundle && !podGone && !collect.IsNodeGone(err)) {
 		return err
 	}
 	return errors.Join(err, errors.New("events last an hour; for an earlier removal, add --since=24h to read Prometheus"))

@@ -84,7 +84,10 @@ func (o *outputOptions) showsFailedReads() bool {
 
 // showSlowRequests names the slow reads on the progress line, until the returned function is called.
 func showSlowRequests(ctx context.Context, client *collect.Client, line *progressLine) (stop func()) {
-	const slow, interval = time.Second, 250 * time.Millisecond
+	const (
+		slow     = time.Second
+		interval = 250 * time.Millisecond
+	)
 	if !line.isTerminal {
 		return func() {}
 	}

@@ -32,7 +32,8 @@ func TestEveryFormatNamesAFailedRead(t *testing.T) {
 		if text := strings.ToLower(out + errs); status != ExitReport || !strings.Contains(text, "incomplete") || !strings.Contains(text, "list poddisruptionbudgets") || strings.Contains(text, "no problems found") {
 			t.Errorf("%s: status %d\n%s%s", format, status, out, errs)
 		}
-		if status, _, errs = runWithStatus(t, append(args, "--fail-on=warning")...); status != ExitError {
+		status, _, errs = runWithStatus(t, append(args, "--fail-on=warning")...)
+		if status != ExitError {
 			t.Errorf("%s with --fail-on: status %d\n%s", format, status, errs)
 		}
 		status, out, errs = runWithStatus(t, append(args, "--fail-on=warning", "--ignore-forbidden")...)
@@ -72,8 +73,10 @@ func TestCredentialPluginRunsOnceAndOutsideTheTimeout(t *testing.T) {
 	t.Parallel()
 	const credential = `{"apiVersion":"client.authentication.k8s.io/v1","kind":"ExecCredential","status":{"token":"sesame"}}`
 	for script, want := range map[string]int{"exit 1": ExitError, "sleep 4; echo '" + credential + "'": ExitReport} {
-		dir, config := t.TempDir(), liveCluster(t, nil)
-		plugin, runs := filepath.Join(dir, "login.sh"), filepath.Join(dir, "runs")
+		dir := t.TempDir()
+		config := liveCluster(t, nil)
+		plugin := filepath.Join(dir, "login.sh")
+		runs := filepath.Join(dir, "runs")
 		write(t, plugin, "echo >> '"+runs+"'\n"+script+"\n")
 		text, _ := os.ReadFile(config)
 		write(t, config, strings.Replace(string(text), `"command":"no-such-command"`, `"command":"sh","args":["`+plugin+`"]`, 1))

@@ -39,7 +39,7 @@ func TestInspectKeepsNoSecret(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := s.File(program.LogFile("shop", "web-0", "app", true)); (err == nil) != c.kept || c.log == "403" && snapshot.Reason(err) != snapshot.ReasonForbidden {
+		if _, err := s.File(program.LogFile("shop", "web-0", "app", true)); (err == nil) != c.kept || (c.log == "403" && snapshot.Reason(err) != snapshot.ReasonForbidden) {
 			t.Errorf("%s %s: %v", c.log, c.flag, err)
 		}
 		err = s.WriteArchiveOf(io.Discard, func(name string, data []byte) []byte {

@@ -42,15 +42,16 @@ func TestLiveRunsFindWhatBundlesTell(t *testing.T) {
 					continue
 				}
 				if list, ok := cluster.items(path); ok && strings.HasPrefix(path, "cluster/") { // in the order in which `collect` writes them
-					slices.SortFunc(list, func(a, b unstructured.Unstructured) int {
-						return cmp.Or(cmp.Compare(a.GetNamespace(), b.GetNamespace()), cmp.Compare(a.GetName(), b.GetName()))
+					slices.SortFunc(list, func(left, right unstructured.Unstructured) int {
+						return cmp.Or(cmp.Compare(left.GetNamespace(), right.GetNamespace()), cmp.Compare(left.GetName(), right.GetName()))
 					})
 					items := []map[string]any{}
 					for _, item := range list {
 						items = append(items, item.Object)
 					}
 					var err error
-					if data, err = json.Marshal(map[string]any{"kind": "List", "apiVersion": "v1", "items": items}); err != nil {
+					data, err = json.Marshal(map[string]any{"kind": "List", "apiVersion": "v1", "items": items})
+					if err != nil {
 						t.Fatal(err)
 					}
 				}
@@ -86,7 +87,8 @@ func TestLiveRunsFindWhatBundlesTell(t *testing.T) {
 // pricesAsFile moves Karpenter's metrics out of the bundle in dir, because the cases have no controller pod to serve them. It returns the
 // flag that gives their prices to both runs, if they have any.
 func pricesAsFile(t *testing.T, dir string) []string {
-	metrics, prices := filepath.Join(dir, "cluster", "karpenter-metrics.txt"), filepath.Join(t.TempDir(), "prices.txt")
+	metrics := filepath.Join(dir, "cluster", "karpenter-metrics.txt")
+	prices := filepath.Join(t.TempDir(), "prices.txt")
 	data, err := os.ReadFile(metrics)
 	if err != nil {
 		return nil
@@ -102,7 +104,7 @@ func pricesAsFile(t *testing.T, dir string) []string {
 
 func answered(t *testing.T, args ...string) (out, errOut string) {
 	t.Helper()
-	var o, e bytes.Buffer
-	Main(t.Context(), args, genericiooptions.IOStreams{In: strings.NewReader(""), Out: &o, ErrOut: &e})
-	return o.String(), e.String()
+	var buf, stderr bytes.Buffer
+	Main(t.Context(), args, genericiooptions.IOStreams{In: strings.NewReader(""), Out: &buf, ErrOut: &stderr})
+	return buf.String(), stderr.String()
 }

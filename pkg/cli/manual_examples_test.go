@@ -43,7 +43,9 @@ func examplesOf(t *testing.T, page string) (examples []example) {
 			examples = append(examples, example{command: page[m[6]:m[7]]})
 			continue
 		}
-		switch language, block := page[m[2]:m[3]], page[m[4]:m[5]]; language {
+		language := page[m[2]:m[3]]
+		block := page[m[4]:m[5]]
+		switch language {
 		case "sh":
 			examples = append(examples, example{command: block, script: true})
 		case "console":
@@ -71,14 +73,18 @@ func TestManualExamples(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			page, dir, current, copied := string(data), shell.directory(t), "", 0
+			page := string(data)
+			dir := shell.directory(t)
+			current := ""
+			copied := 0
 			for _, e := range examplesOf(t, page) {
 				if isCoveredElsewhere(e) {
 					continue
 				}
 				out := runExample(t, e, shell.command(t, filepath.Base(path), e), dir)
 				if e.shown != nil {
-					current, copied = current+page[copied:e.shown[0]]+out, e.shown[1]
+					current = current + page[copied:e.shown[0]] + out
+					copied = e.shown[1]
 				}
 			}
 			keepCurrent(t, path, current+page[copied:])
@@ -117,7 +123,9 @@ const noDebugPod = "warning: could not read the files of node"
 func runExample(t *testing.T, e example, cmd *exec.Cmd, dir string) string {
 	t.Helper()
 	var out, errOut bytes.Buffer
-	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &out, &errOut
+	cmd.Dir = dir
+	cmd.Stdout = &out
+	cmd.Stderr = &errOut
 	err := cmd.Run()
 	if cmd.ProcessState.ExitCode() == ExitFinding && mayFind.MatchString(e.command) {
 		err = nil
@@ -145,7 +153,8 @@ func TestExamplesOfPage(t *testing.T) {
 	const page = "Text\n  - item\n\n    one # 1\n    two\n\n```sh\nif x; then\n    y\nfi\n```\n\n```yaml\n    a: b\n```\n\n```console\n$ three\nout\n\n    put\n$5\n$ four\n```\n"
 	var got []string
 	for _, e := range examplesOf(t, page) {
-		if got = append(got, e.command); e.shown != nil {
+		got = append(got, e.command)
+		if e.shown != nil {
 			got = append(got, page[e.shown[0]:e.shown[1]])
 		}
 	}

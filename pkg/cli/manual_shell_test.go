@@ -40,7 +40,8 @@ func newManualShell(t *testing.T) *manualShell {
 	}
 	s.pool.serve(t)
 	s.shop.serve(t)
-	node, files := s.node.serve(t), t.TempDir()
+	node := s.node.serve(t)
+	files := t.TempDir()
 	unpackNode(t, node, files)
 	s.env = []string{
 		"PATH=" + toolDirectory(t), "LC_ALL=C.UTF-8", "HOME=" + t.TempDir(),
@@ -73,10 +74,12 @@ func unpackNode(t *testing.T, c *bundledCluster, dir string) {
 			uid = strings.ReplaceAll(string(pod.GetUID()), "-", "_")
 		}
 	}
-	onNode, ofPod := regexp.MustCompile(`^nodes/[^/]+/(samples/1/)?root/`), regexp.MustCompile(`pod[0-9a-f_]{36}|/proc/\d`)
+	onNode := regexp.MustCompile(`^nodes/[^/]+/(samples/1/)?root/`)
+	ofPod := regexp.MustCompile(`pod[0-9a-f_]{36}|/proc/\d`)
 	files := map[string][]byte{"root/proc/uptime": []byte("4083.02 0\n")}
 	for name, data := range c.files {
-		if name = onNode.ReplaceAllString(name, "root/"); !strings.Contains(name, "/samples/") && (!ofPod.MatchString(name) || strings.Contains(name, uid)) {
+		name = onNode.ReplaceAllString(name, "root/")
+		if !strings.Contains(name, "/samples/") && (!ofPod.MatchString(name) || strings.Contains(name, uid)) {
 			files[name] = data
 		}
 	}
@@ -109,7 +112,9 @@ func toolDirectory(t *testing.T) string {
 // prometheusOf serves the hour before a recording, in which each pod was killed once and Karpenter removed a node.
 func prometheusOf(t *testing.T, c *bundledCluster) string {
 	t.Helper()
-	now, began, killed := c.at, c.at.Add(-time.Hour), c.at.Add(-30*time.Minute)
+	now := c.at
+	began := c.at.Add(-time.Hour)
+	killed := c.at.Add(-30 * time.Minute)
 	app := past.Container{Name: "app", MemoryLimit: 128 << 20, Lives: []past.Life{
 		{Start: began, End: killed, Reason: "OOMKilled", ExitCode: 137, Anon: past.Held(127 << 20)}, {Start: killed.Add(time.Minute), Anon: past.Held(4 << 20)},
 	}}

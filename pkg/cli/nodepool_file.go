@@ -38,10 +38,12 @@ func (o *BudgetsOptions) readNodePools() (sets []poolSet, unread []report.Failed
 		case suggestKind(object.Kind) == "NodePool":
 			return nil, nil, object.Wrap(fmt.Errorf("unknown kind %s: did you mean NodePool?", object.Kind))
 		case object.Kind != "NodePool":
+			continue
 		case object.DependsOnExpression("spec", "disruption", "budgets"):
 			unread = append(unread, report.FailedRead{Request: "check " + object.Place, Reason: report.FailureInsufficient, Error: object.UnknownAdvice()})
 		default:
-			if sets, err = o.addNodePool(sets, object); err != nil {
+			sets, err = o.addNodePool(sets, object)
+			if err != nil {
 				return nil, nil, object.Wrap(err)
 			}
 		}
@@ -70,7 +72,8 @@ func (o *BudgetsOptions) addNodePool(sets []poolSet, object fileset.Object) ([]p
 	pool, ignored, err := parseNodePool(object.Object, o.karpenter.version)
 	if err != nil {
 		var found bool
-		if pool, found = parseBudgetsOnly(object.Object, o.karpenter.version); !found {
+		pool, found = parseBudgetsOnly(object.Object, o.karpenter.version)
+		if !found {
 			return nil, err
 		}
 		source.Invalid = err.Error()
@@ -90,7 +93,8 @@ func (o *BudgetsOptions) addNodePool(sets []poolSet, object fileset.Object) ([]p
 	if i == len(sets) {
 		sets = append(sets, poolSet{sources: map[string]diagnose.BudgetSource{}})
 	}
-	sets[i].pools, sets[i].sources[pool.Name] = append(sets[i].pools, pool), source
+	sets[i].pools = append(sets[i].pools, pool)
+	sets[i].sources[pool.Name] = source
 	return sets, nil
 }
 
@@ -124,12 +128,14 @@ func parseNodePool(object manifest.Object, version string) (pool karpenter.NodeP
 	if err := snapshot.CheckQuantities(object.JSON); err != nil {
 		return pool, nil, err
 	}
-	if unknownFields, err = manifest.CheckFields(object.JSON, "", pool); err != nil {
+	unknownFields, err = manifest.CheckFields(object.JSON, "", pool)
+	if err != nil {
 		return pool, nil, err
 	}
 	rules := karpenter.DefaultRules()
 	if version != "" {
-		if rules, _, err = karpenter.RulesFor(version); err != nil {
+		rules, _, err = karpenter.RulesFor(version)
+		if err != nil {
 			return pool, nil, err
 		}
 	}

@@ -103,7 +103,8 @@ func (o *sourceOptions) lookUpPodOrController(ref workload.Ref, tryPod bool) (is
 		isPod = tryPod && slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Namespace == ref.Kind.Kind && p.Name == ref.Name })
 		return isPod, !isPod && slices.ContainsFunc(pods, func(p corev1.Pod) bool { return workload.Owner{Ref: ref}.Owns(&p.ObjectMeta) }), nil
 	}
-	if ref.Namespace, err = o.cluster.namespace(ref.Namespace); err != nil {
+	ref.Namespace, err = o.cluster.namespace(ref.Namespace)
+	if err != nil {
 		return false, false, err
 	}
 	client, err := o.cluster.client()

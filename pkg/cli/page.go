@@ -60,7 +60,8 @@ func (o *outputOptions) writeHTML(w io.Writer, reports []report.Report, selectio
 		if len(words) == 0 {
 			words = argsToReproduce(reports)
 		}
-		options.Bundle.Live, options.Bundle.Question = o.live, commandName+" "+shellJoin(append(words, "--from", "report.html"))
+		options.Bundle.Live = o.live
+		options.Bundle.Question = commandName + " " + shellJoin(append(words, "--from", "report.html"))
 	}
 	return page.Write(w, reports, options)
 }

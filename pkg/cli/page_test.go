@@ -39,7 +39,9 @@ func TestPageOpensAgain(t *testing.T) {
 					again[i+1] = file
 				}
 			}
-			if got, want := outputOf(t, append(again, "-o", "json")...), outputOf(t, append(question, "-o", "json")...); got != want {
+			got := outputOf(t, append(again, "-o", "json")...)
+			want := outputOf(t, append(question, "-o", "json")...)
+			if got != want {
 				t.Errorf("another report; first difference:\n%s", firstDifference(want, got))
 			}
 			if got := outputOf(t, append(again, "-o", "html")...); got != text {
@@ -83,7 +85,7 @@ func TestArchiveBuffer(t *testing.T) {
 		if n, err := b.Write([]byte(text)); n != len(text) || err != nil {
 			t.Error(n, err)
 		}
-		if want := b.size <= 5; want != (b.kept.Len() == int(b.size)) || !want && b.kept.Len() > 0 {
+		if want := b.size <= 5; want != (b.kept.Len() == int(b.size)) || (!want && b.kept.Len() > 0) {
 			t.Errorf("%d bytes written, %d kept", b.size, b.kept.Len())
 		}
 	}

@@ -33,9 +33,9 @@ func pasted(t *testing.T, name string) string {
 }
 
 func runWithInput(t *testing.T, input string, args ...string) (out, errOut string, status int) {
-	var o, e bytes.Buffer
-	status = Main(t.Context(), args, genericiooptions.IOStreams{In: strings.NewReader(input), Out: &o, ErrOut: &e})
-	return o.String(), e.String(), status
+	var buf, stderr bytes.Buffer
+	status = Main(t.Context(), args, genericiooptions.IOStreams{In: strings.NewReader(input), Out: &buf, ErrOut: &stderr})
+	return buf.String(), stderr.String(), status
 }
 
 // explainPaste returns the reports of explain pod, and their JSON.
@@ -133,7 +133,10 @@ var cutEvery = flag.Int("cut-every", 5, "of the cuts of describe output at both 
 
 func TestFragments(t *testing.T) {
 	const kill = "    Last State:     Terminated\n      Reason:       OOMKilled\n      Exit Code:    137\n"
-	const own, unproven = report.ContainerMemoryLimitOOM, report.OOMCauseUnproven
+	const (
+		own      = report.ContainerMemoryLimitOOM
+		unproven = report.OOMCauseUnproven
+	)
 	describe := pasted(t, "describe.txt")
 	for name, c := range map[string]struct {
 		text, name string

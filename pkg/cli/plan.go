@@ -82,7 +82,8 @@ func (o *planOptions) completeAndValidate(args []string) (err error) {
 	if err := errors.Join(o.explainOptions.complete(), o.history.complete()); err != nil {
 		return err
 	}
-	if o.names, err = resourceNames(kindNodePool, args); err != nil {
+	o.names, err = resourceNames(kindNodePool, args)
+	if err != nil {
 		return err
 	}
 	if err := errors.Join(o.explainOptions.validate(), o.manifests.validate(o.from), o.values.validate(o.manifests.files...), o.karpenter.validate()); err != nil {
@@ -107,14 +108,17 @@ func (o *planOptions) run(ctx context.Context) (err error) {
 	want := collect.Request{Removal: collect.WholeCluster, Plan: true}
 	var input *planInput
 	if len(o.manifests.files) > 0 {
-		if input, err = o.readFiles(); err != nil {
+		input, err = o.readFiles()
+		if err != nil {
 			return err
 		}
-		options.Files, want.Compared = &input.files, input.kinds
+		options.Files = &input.files
+		want.Compared = input.kinds
 		want.NodeClasses = len(input.files.NodeClasses)+len(input.unresolved) > 0
 	}
 	if o.from == "" && o.history.since > 0 {
-		if want.History, err = o.history.request(); err != nil {
+		want.History, err = o.history.request()
+		if err != nil {
 			return err
 		}
 		if want.History != nil {
@@ -125,7 +129,8 @@ func (o *planOptions) run(ctx context.Context) (err error) {
 	if err = errors.Join(err, failed[collect.NodePools]); err != nil {
 		return err
 	}
-	o.data, o.live = s, o.from == ""
+	o.data = s
+	o.live = o.from == ""
 	if o.output == formatPrices {
 		return o.printPriceFile(s)
 	}
@@ -134,7 +139,8 @@ func (o *planOptions) run(ctx context.Context) (err error) {
 	}
 	line.say("simulating consolidation")
 	r, err := diagnose.Plan(s, options, diagnose.Options{At: o.at, Shrink: o.karpenter.options()})
-	if line.clear(); err != nil {
+	line.clear()
+	if err != nil {
 		return err
 	}
 	r.Connect(o.cluster.flagsToRepeat())

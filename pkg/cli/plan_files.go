@@ -42,11 +42,13 @@ func (o *planOptions) readFiles() (*planInput, error) {
 		return nil, err
 	}
 	if o.from == "" {
-		if o.namespaceFlag, err = o.cluster.namespace(o.namespaceFlag); err != nil {
+		o.namespaceFlag, err = o.cluster.namespace(o.namespaceFlag)
+		if err != nil {
 			return nil, err
 		}
 	}
-	in, seen := &planInput{}, map[[3]string]fileset.Object{}
+	in := &planInput{}
+	seen := map[[3]string]fileset.Object{}
 	for _, u := range parsed.Unrendered {
 		in.addUnchecked(u.Name, u.Advice())
 	}
@@ -57,7 +59,8 @@ func (o *planOptions) readFiles() (*planInput, error) {
 		if planRoleOf(object.Object) == ignoredKind || object.Unrendered {
 			continue
 		}
-		if object.Namespace = cmp.Or(object.Namespace, o.namespaceFlag, metav1.NamespaceDefault); isClusterScoped(object.Object) {
+		object.Namespace = cmp.Or(object.Namespace, o.namespaceFlag, metav1.NamespaceDefault)
+		if isClusterScoped(object.Object) {
 			object.Namespace = ""
 		}
 		key := [3]string{object.Kind, object.Namespace, object.Name}
@@ -67,7 +70,8 @@ func (o *planOptions) readFiles() (*planInput, error) {
 		case (duplicate || object.Name == "") && planRoleOf(object.Object) != comparedKind:
 			return nil, object.Wrap(errors.New("each object needs a name of its own"))
 		}
-		if seen[key] = object; !slices.Contains(in.kinds, object.Kind) {
+		seen[key] = object
+		if !slices.Contains(in.kinds, object.Kind) {
 			in.kinds = append(in.kinds, object.Kind)
 		}
 		if dependsOnExpression(&object) {
@@ -113,14 +117,16 @@ func (o *planOptions) addObject(in *planInput, object manifest.Object) error {
 	files := in.files
 	var unknownFields []string
 	err := snapshot.CheckQuantities(object.JSON)
-	switch role := planRoleOf(object); {
-	case err != nil:
-	case role == classKind:
-		files.NodeClasses, err = append(files.NodeClasses, diagnose.PlanObject{Object: objectRef(object), JSON: object.JSON}), validateNodeClass(object)
-	case role == comparedKind:
-		files.Others = append(files.Others, diagnose.PlanObject{Object: objectRef(object), JSON: object.JSON})
-	default:
-		unknownFields, err = o.addSimulatedObject(&files, object)
+	if err == nil {
+		switch planRoleOf(object) {
+		case classKind:
+			files.NodeClasses = append(files.NodeClasses, diagnose.PlanObject{Object: objectRef(object), JSON: object.JSON})
+			err = validateNodeClass(object)
+		case comparedKind:
+			files.Others = append(files.Others, diagnose.PlanObject{Object: objectRef(object), JSON: object.JSON})
+		default:
+			unknownFields, err = o.addSimulatedObject(&files, object)
+		}
 	}
 	if err != nil {
 		return object.Wrap(err)
@@ -172,11 +178,14 @@ func (o *planOptions) addSimulatedObject(files *diagnose.PlanFiles, object manif
 	if object.Kind == "Deployment" {
 		var d appsv1.Deployment
 		d, unknownFields, err = decodeManifest[appsv1.Deployment](object)
-		planned.Replicas, planned.Template = d.Spec.Replicas, d.Spec.Template
+		planned.Replicas = d.Spec.Replicas
+		planned.Template = d.Spec.Template
 	} else {
 		var s appsv1.StatefulSet
 		s, unknownFields, err = decodeManifest[appsv1.StatefulSet](object)
-		planned.Kind, planned.Replicas, planned.Template = workload.StatefulSet, s.Spec.Replicas, s.Spec.Template
+		planned.Kind = workload.StatefulSet
+		planned.Replicas = s.Spec.Replicas
+		planned.Template = s.Spec.Template
 	}
 	if err == nil && len(planned.Template.Spec.Containers) == 0 {
 		err = errors.New("the pod template has no containers: give the whole object, not a patch")
@@ -190,7 +199,9 @@ func decodeHPA(object manifest.Object) (hpa autoscalingv2.HorizontalPodAutoscale
 	if object.APIVersion == autoscalingv1.SchemeGroupVersion.String() {
 		var old autoscalingv1.HorizontalPodAutoscaler
 		old, unknownFields, err = decodeManifest[autoscalingv1.HorizontalPodAutoscaler](object)
-		hpa.Name, hpa.Spec.MinReplicas, hpa.Spec.MaxReplicas = old.Name, old.Spec.MinReplicas, old.Spec.MaxReplicas
+		hpa.Name = old.Name
+		hpa.Spec.MinReplicas = old.Spec.MinReplicas
+		hpa.Spec.MaxReplicas = old.Spec.MaxReplicas
 		hpa.Spec.ScaleTargetRef = autoscalingv2.CrossVersionObjectReference(old.Spec.ScaleTargetRef)
 		if percent := old.Spec.TargetCPUUtilizationPercentage; percent != nil {
 			hpa.Spec.Metrics = []autoscalingv2.MetricSpec{{Resource: &autoscalingv2.ResourceMetricSource{Name: corev1.ResourceCPU, Target: autoscalingv2.MetricTarget{AverageUtilization: percent}}}}

@@ -77,9 +77,9 @@ func patchedJVM(t *testing.T, deployment string, edits []change.Edit) (j jvm) {
 	if err != nil || json.Unmarshal(data, &d) != nil {
 		t.Fatalf("%s: %v", data, err)
 	}
-	k := d.Spec.Template.Spec.Containers[0]
-	options := k.Args
-	for _, e := range k.Env {
+	container := d.Spec.Template.Spec.Containers[0]
+	options := container.Args
+	for _, e := range container.Env {
 		options = append(options, e.Value)
 	}
 	heaps := slices.DeleteFunc(options, func(option string) bool { return !strings.Contains(option, "-Xmx") })
@@ -89,7 +89,8 @@ func patchedJVM(t *testing.T, deployment string, edits []change.Edit) (j jvm) {
 	if _, err := fmt.Sscanf(heaps[0], "-Xmx%dm", &j.heap); err != nil {
 		t.Fatal(heaps[0], err)
 	}
-	j.inArgs, j.limit = len(k.Args) > 0, int(k.Resources.Limits.Memory().Value()>>20)
+	j.inArgs = len(container.Args) > 0
+	j.limit = int(container.Resources.Limits.Memory().Value() >> 20)
 	return j
 }
 
@@ -114,7 +115,8 @@ func TestFixStartsFromThePresentTemplate(t *testing.T) {
 		}
 	}
 	for _, pair := range pairs {
-		pod, template := pair[0], pair[1]
+		pod := pair[0]
+		template := pair[1]
 		t.Run(fmt.Sprint(pod, template), func(t *testing.T) {
 			deployment, rest := killedDeployment(template.spec(), pod.spec(), "512Mi")
 			fix := answerForList(t, deployment, rest).Fix
@@ -176,7 +178,8 @@ func TestWhatCanBeLaunchedBoundsAFix(t *testing.T) {
 	} {
 		deployment, rest := killedDeployment(container, container, "5500Mi")
 		fix := answerForList(t, deployment, strings.Replace(rest, "nodeName: n1", "nodeName: "+c.node, 1), node(c.node, c.labels)+c.pool).Fix
-		limit, request := resource.Quantity{}, resource.Quantity{}
+		limit := resource.Quantity{}
+		request := resource.Quantity{}
 		if raised, ok := changeOf(fix, "limits.memory"); ok && fix.Command != "" {
 			limit = resource.MustParse(raised.New)
 		}

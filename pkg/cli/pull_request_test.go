@@ -23,7 +23,8 @@ func editedCopy(t *testing.T, from string, edits ...fileEdit) string {
 		t.Fatal(err)
 	}
 	for _, e := range edits {
-		path, text := filepath.Join(dir, e.file), e.with
+		path := filepath.Join(dir, e.file)
+		text := e.with
 		if e.old != "" {
 			data, err := os.ReadFile(path)
 			if err != nil || !strings.Contains(string(data), e.old) {
@@ -140,7 +141,10 @@ func TestAMemoryLimitNeedsATenthOfRoom(t *testing.T) {
 func TestANewWorkloadUnderClusterAutoscaler(t *testing.T) {
 	t.Parallel()
 	const bundle = "../diagnose/testdata/cases/951-ca-at-the-threshold-goes/bundle.tar.gz"
-	const evictable, protected = `cluster-autoscaler.kubernetes.io/safe-to-evict: "true"`, `cluster-autoscaler.kubernetes.io/safe-to-evict: "false"`
+	const (
+		evictable = `cluster-autoscaler.kubernetes.io/safe-to-evict: "true"`
+		protected = `cluster-autoscaler.kubernetes.io/safe-to-evict: "false"`
+	)
 	for _, c := range []struct{ annotations, volumes, want string }{
 		{"", "", ""},
 		{"", "{name: tmp, emptyDir: {}}", "ca-local-storage@cache"},

@@ -35,7 +35,11 @@ func TestReadmePicturesAreRealOutput(t *testing.T) {
 type panel struct{ title, text string }
 
 // Sizes in a picture, in pixels.
-const cell, row, margin = 8.4, 19, 14
+const (
+	cell   = 8.4
+	row    = 19
+	margin = 14
+)
 
 // terminalSVG draws panels as a terminal of 80 columns would.
 func terminalSVG(panels ...panel) string {
@@ -75,7 +79,8 @@ func drawLine(b *strings.Builder, top int, line string) {
 			attributes += svgStyles[code]
 		}
 		for _, at := range svgPhrase.FindAllStringIndex(m[2], -1) {
-			text, start := m[2][at[0]:at[1]], column+utf8.RuneCountInString(m[2][:at[0]])
+			text := m[2][at[0]:at[1]]
+			start := column + utf8.RuneCountInString(m[2][:at[0]])
 			fmt.Fprintf(b, `<text x="%.1f" y="%d" textLength="%.1f"%s>%s</text>`+"\n",
 				margin+float64(start)*cell, top+14, float64(utf8.RuneCountInString(text))*cell, attributes, html.EscapeString(text))
 		}

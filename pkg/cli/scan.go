@@ -134,7 +134,8 @@ func (o *ScanOptions) Complete(_ *cobra.Command, args []string) error {
 		o.filter.Names = append(o.filter.Names, scan.Name{Kind: ref.Kind.Kind, Name: ref.Name})
 	}
 	asked := o.namespaceFlag
-	if args, err = cutNamespaces(args, &o.namespaceFlag); err != nil {
+	args, err = cutNamespaces(args, &o.namespaceFlag)
+	if err != nil {
 		return err
 	}
 	o.namespaceInferred = o.namespaceFlag != asked
@@ -286,11 +287,13 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	}
 	if !o.nodes {
 		sel := &workload.Selection{Namespace: o.namespaceFlag}
-		if sel.Labels, err = parseSelector(o.selector); err != nil {
+		sel.Labels, err = parseSelector(o.selector)
+		if err != nil {
 			return err
 		}
 		if o.from == "" && !o.allNamespaces && o.scope.NodePool == "" {
-			if sel.Namespace, err = o.cluster.namespace(o.namespaceFlag); err != nil {
+			sel.Namespace, err = o.cluster.namespace(o.namespaceFlag)
+			if err != nil {
 				return err
 			}
 		}
@@ -304,14 +307,18 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	if o.cluster.access.access == string(collect.AccessNode) && !o.maxNodesFlag.Changed {
 		want.Census.MostNodes = defaultDebugPodNodes
 	}
-	if want.Census.Earlier, err = o.openResumeBundle(); err != nil {
+	want.Census.Earlier, err = o.openResumeBundle()
+	if err != nil {
 		return fmt.Errorf("--resume: %w", err)
 	}
 	s, _, err := o.read(ctx, want)
 	if err != nil {
 		return err
 	}
-	o.data, o.live, o.asked, o.scanned = s, o.from == "", o.argsToReproduce(), o.scope.Pods
+	o.data = s
+	o.live = o.from == ""
+	o.asked = o.argsToReproduce()
+	o.scanned = o.scope.Pods
 	r, err := diagnose.Scan(s, o.scope, diagnose.Options{At: o.at, Shrink: o.karpenter.options()})
 	if err != nil {
 		return err
@@ -344,6 +351,7 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	}
 	switch {
 	case o.forPrograms() || len(r.Scan.Rows) > 0 || (r.Scan.Incomplete && !foundObjects):
+		return o.checkFailOn([]report.Report{r})
 	case !foundObjects:
 		printMessage(o.ErrOut, noResourcesMessage(o.scope.Pods.Namespace))
 	case len(o.filter.Names) > 0 || o.filter.Owner != "":

@@ -51,7 +51,9 @@ func (h fieldHolders) add(at string, value any) {
 // writeWithout writes a case's bundle without the fields of its API objects that choose picks, and returns its directory.
 func writeWithout(t *testing.T, archive string, choose func(fields []string) []string) (dir string, removed []string) {
 	t.Helper()
-	files, documents, holders := bundled(t, archive).files, map[string]any{}, fieldHolders{}
+	files := bundled(t, archive).files
+	documents := map[string]any{}
+	holders := fieldHolders{}
 	for name, data := range files {
 		var document any
 		if path.Dir(name) == "cluster" && json.Unmarshal(data, &document) == nil {
@@ -79,21 +81,21 @@ func writeWithout(t *testing.T, archive string, choose func(fields []string) []s
 }
 
 // askWithout asks a question about its case without some fields, and reports whether it gave a report.
-func askWithout(t *testing.T, q asked, choose func(fields []string) []string) bool {
+func askWithout(t *testing.T, question asked, choose func(fields []string) []string) bool {
 	t.Helper()
-	dir, removed := writeWithout(t, q.archive(), choose)
-	args := append(slices.Clone(q.Args), "--from", dir)
-	for i, arg := range q.Args {
+	dir, removed := writeWithout(t, question.archive(), choose)
+	args := append(slices.Clone(question.Args), "--from", dir)
+	for i, arg := range question.Args {
 		if i > 0 && (args[i-1] == "-f" || args[i-1] == "--prices") {
-			args[i] = filepath.Join(q.dir, arg)
+			args[i] = filepath.Join(question.dir, arg)
 		}
 	}
-	if q.At != "" {
-		args = append(args, "--at", q.At)
+	if question.At != "" {
+		args = append(args, "--at", question.At)
 	}
 	defer func() {
 		if r := recover(); r != nil {
-			t.Errorf("%s without %q: %v\n%s", q.Args, removed, r, debug.Stack())
+			t.Errorf("%s without %q: %v\n%s", question.Args, removed, r, debug.Stack())
 		}
 	}()
 	var out bytes.Buffer
@@ -103,10 +105,13 @@ func askWithout(t *testing.T, q asked, choose func(fields []string) []string) bo
 // People trim what they paste, and collectors redact. An object that lacks any field gives a report or an error.
 func TestMissingFieldsCauseNoPanic(t *testing.T) {
 	t.Parallel()
-	const fieldsPerRun, maxArchiveBytes = 8, 20 << 10
-	all := slices.DeleteFunc(questions(t, filepath.Join(recordedNodes, "*", "expect.json")), func(q asked) bool {
-		info, err := os.Stat(q.archive())
-		return err != nil || !strings.HasSuffix(q.archive(), ".tar.gz") || info.Size() > maxArchiveBytes
+	const (
+		fieldsPerRun    = 8
+		maxArchiveBytes = 20 << 10
+	)
+	all := slices.DeleteFunc(questions(t, filepath.Join(recordedNodes, "*", "expect.json")), func(question asked) bool {
+		info, err := os.Stat(question.archive())
+		return err != nil || !strings.HasSuffix(question.archive(), ".tar.gz") || info.Size() > maxArchiveBytes
 	})
 	var reports atomic.Int64
 	t.Cleanup(func() {
@@ -116,10 +121,10 @@ func TestMissingFieldsCauseNoPanic(t *testing.T) {
 	})
 	for i := range *sparseRuns {
 		random := rand.New(rand.NewPCG(*sparseSeed, uint64(i)))
-		q := all[random.IntN(len(all))]
-		t.Run(fmt.Sprintf("%d-%s", i, filepath.Base(q.dir)), func(t *testing.T) {
+		question := all[random.IntN(len(all))]
+		t.Run(fmt.Sprintf("%d-%s", i, filepath.Base(question.dir)), func(t *testing.T) {
 			t.Parallel()
-			if askWithout(t, q, func(fields []string) []string {
+			if askWithout(t, question, func(fields []string) []string {
 				random.Shuffle(len(fields), func(a, b int) { fields[a], fields[b] = fields[b], fields[a] })
 				return fields[:min(len(fields), fieldsPerRun)]
 			}) {
@@ -143,8 +148,8 @@ func TestPodWithoutContainersKeepsItsKill(t *testing.T) {
 }
 
 func TestBudgetWithoutDuration(t *testing.T) {
-	q := asked{Args: []string{"budgets", "default"}, Bundle: "bundle", dir: filepath.Join(recordedNodes, "50-budget-reason-gap")}
-	if !askWithout(t, q, func(fields []string) []string {
+	question := asked{Args: []string{"budgets", "default"}, Bundle: "bundle", dir: filepath.Join(recordedNodes, "50-budget-reason-gap")}
+	if !askWithout(t, question, func(fields []string) []string {
 		return slices.DeleteFunc(fields, func(field string) bool { return !strings.HasSuffix(field, "budgets > duration") })
 	}) {
 		t.Error("no report")

@@ -62,7 +62,9 @@ func TestScanAndExplainKnowWorkloadsWithoutPods(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			config, status, bundle := clusterOf(t, c.lists), ExitReport, filepath.Join(t.TempDir(), "scan.tar.gz")
+			config := clusterOf(t, c.lists)
+			status := ExitReport
+			bundle := filepath.Join(t.TempDir(), "scan.tar.gz")
 			if c.row != "" {
 				status = ExitFinding
 			}

@@ -59,10 +59,13 @@ func writeUsage(w io.Writer, cmd *cobra.Command) {
 	if cmd.HasAvailableSubCommands() {
 		fmt.Fprintln(w, formatSubcommands(cmd, terminalWidth(w)))
 	}
-	own, sharedFlags, hasConnectionFlags := pflag.NewFlagSet("", pflag.ContinueOnError), []string{}, false
+	own := pflag.NewFlagSet("", pflag.ContinueOnError)
+	sharedFlags := []string{}
+	hasConnectionFlags := false
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		switch group := flagGroupOf(f); {
 		case f.Hidden:
+			return
 		case group == "":
 			own.AddFlag(f)
 		case group == connectionFlags, group == debugPodFlags:

@@ -137,7 +137,8 @@ func (o *valuesOptions) checkOneRelease(reports []report.Report) error {
 		for id := range releasesByArg[name] {
 			releases = append(releases, id.String())
 		}
-		if slices.Sort(releases); len(releases) > 1 {
+		slices.Sort(releases)
+		if len(releases) > 1 {
 			return fmt.Errorf("the pods belong to the releases %s: use --values %s=FILE, and likewise for the others", strings.Join(releases, ", "), releases[0])
 		}
 	}

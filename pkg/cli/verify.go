@@ -46,7 +46,8 @@ func NewCmdVerify(streams genericiooptions.IOStreams) *cobra.Command {
 // newCmdVerify builds the verify command. after is time.After, except in tests.
 func newCmdVerify(streams genericiooptions.IOStreams, after func(time.Duration) <-chan time.Time) *cobra.Command {
 	o := &verifyOptions{after: after}
-	o.IOStreams, o.cluster = streams, &clusterOptions{}
+	o.IOStreams = streams
+	o.cluster = &clusterOptions{}
 	cmd := &cobra.Command{
 		Use:   "verify TYPE/NAME [--for DURATION]",
 		Short: "Watch a pod, workload or Job, and tell whether a fix worked",
@@ -107,14 +108,16 @@ func newCmdVerify(streams genericiooptions.IOStreams, after func(time.Duration) 
 // Complete derives the watch options from the arguments and flags.
 func (o *verifyOptions) Complete(cmd *cobra.Command, args []string) error {
 	var err error
-	if o.watch.Of, err = o.parseSubject(cmd, joinTypeAndNames(args)); err != nil {
+	o.watch.Of, err = o.parseSubject(cmd, joinTypeAndNames(args))
+	if err != nil {
 		return err
 	}
 	if !cmd.Flags().Changed("rollout-timeout") {
 		o.watch.RolloutLimit = defaultRolloutLimit
 	}
 	if o.forFlag != "" {
-		if o.watch.For, err = parseDurationFlag("--for", o.forFlag); err != nil {
+		o.watch.For, err = parseDurationFlag("--for", o.forFlag)
+		if err != nil {
 			return err
 		}
 	}
@@ -188,11 +191,16 @@ func (o *verifyOptions) Run(ctx context.Context) (err error) {
 		return err
 	}
 	var s *snapshot.Snapshot
-	if o.watch.Of.Namespace = o.namespace; o.from != "" {
+	o.watch.Of.Namespace = o.namespace
+	if o.from != "" {
 		s, _, err = o.read(ctx, collect.Request{})
-	} else if s, err = o.watchCluster(ctx); err == nil {
-		if s = o.dryRunNextFix(ctx, o.values.addToSnapshot(s)); o.saved != "" {
-			o.unsaved = writeBundle(s, o.saved)
+	} else {
+		s, err = o.watchCluster(ctx)
+		if err == nil {
+			s = o.dryRunNextFix(ctx, o.values.addToSnapshot(s))
+			if o.saved != "" {
+				o.unsaved = writeBundle(s, o.saved)
+			}
 		}
 	}
 	if err != nil {
@@ -202,7 +210,8 @@ func (o *verifyOptions) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	o.data, o.live = s, o.from == ""
+	o.data = s
+	o.live = o.from == ""
 	o.asked = []string{"verify", o.watch.Of.Argument(), "-n", r.Metadata.Namespace}
 	r.Connect(o.cluster.flagsToRepeat())
 	if err := o.write(o.Out, r.Kind, []report.Report{r}, false); err != nil {

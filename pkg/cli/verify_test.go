@@ -62,7 +62,8 @@ func (s *scene) files() map[string][]byte {
 		}
 		return fmt.Sprintf(`"metadata":{"namespace":"shop","name":%q,"uid":%q,"generation":1,"creationTimestamp":%q%s}`, name, uid, stamp(0), more)
 	}
-	ready, updated := s.elapsed >= 10*time.Second && s.newRun == 0, 1
+	ready := s.elapsed >= 10*time.Second && s.newRun == 0
+	updated := 1
 	status := func(ready bool, run, since time.Duration) string {
 		state := fmt.Sprintf(`"state":{"running":{"startedAt":%q}}`, stamp(since))
 		if run > 0 && s.elapsed >= since+run {
@@ -70,14 +71,18 @@ func (s *scene) files() map[string][]byte {
 		}
 		phase := "Running"
 		if s.job && s.elapsed >= time.Minute {
-			phase, state = "Succeeded", fmt.Sprintf(`"state":{"terminated":{"reason":"Completed","exitCode":0,"startedAt":%q,"finishedAt":%q}}`, stamp(0), stamp(time.Minute))
+			phase = "Succeeded"
+			state = fmt.Sprintf(`"state":{"terminated":{"reason":"Completed","exitCode":0,"startedAt":%q,"finishedAt":%q}}`, stamp(0), stamp(time.Minute))
 		}
 		return fmt.Sprintf(`"status":{"phase":%q,"qosClass":"Burstable","conditions":[{"type":"Ready","status":%q}],"containerStatuses":[{"name":"app","containerID":"containerd://%s","ready":%t,%s}]}`,
 			phase, map[bool]string{true: "True", false: "False"}[ready], newContainerID, ready, state)
 	}
-	owner, policy, condition := "ReplicaSet/web-b", "Always", ""
+	owner := "ReplicaSet/web-b"
+	policy := "Always"
+	condition := ""
 	if s.job {
-		owner, policy = "Job/web", "Never"
+		owner = "Job/web"
+		policy = "Never"
 	}
 	if s.elapsed >= time.Minute {
 		condition = `{"type":"Complete","status":"True"}`
@@ -143,7 +148,7 @@ func (s *scene) verify(ctx context.Context, t *testing.T, args ...string) (out, 
 	t.Helper()
 	server := httptest.NewServer(s)
 	defer server.Close()
-	streams, _, o, e := genericiooptions.NewTestIOStreams()
+	streams, _, buf, stderr := genericiooptions.NewTestIOStreams()
 	if s.errOut != nil {
 		streams.ErrOut = s.errOut
 	}
@@ -156,11 +161,12 @@ func (s *scene) verify(ctx context.Context, t *testing.T, args ...string) (out, 
 		}
 		return time.After(0)
 	})
-	cmd.SilenceErrors, cmd.SilenceUsage = true, true
-	cmd.SetErr(e)
+	cmd.SilenceErrors = true
+	cmd.SilenceUsage = true
+	cmd.SetErr(stderr)
 	cmd.SetArgs(append([]string{"--kubeconfig", configOf(t, server.URL, nil), "--access=api"}, args...))
 	err = cmd.ExecuteContext(ctx)
-	return o.String(), e.String(), err
+	return buf.String(), stderr.String(), err
 }
 
 func steady(float64) float64 { return 150 }
@@ -188,7 +194,9 @@ func TestVerify(t *testing.T) {
 		"pod":      {&scene{before: "128Mi", after: "512Mi", usage: steady}, "shop/web-b-1", "fixed", "NoFailure", "--limits=memory=192Mi"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bundle, args, status := filepath.Join(t.TempDir(), "b.tar.gz"), strings.Fields(c.args), ExitFinding
+			bundle := filepath.Join(t.TempDir(), "b.tar.gz")
+			args := strings.Fields(c.args)
+			status := ExitFinding
 			live, errOut, err := c.scene.verify(t.Context(), t, append(args, "-o", "json", "--save-bundle", bundle)...)
 			if c.state == report.StateFixed {
 				status = ExitReport
@@ -202,7 +210,7 @@ func TestVerify(t *testing.T) {
 			if r.Answer.Fix != nil {
 				command = r.Answer.Fix.Command
 			}
-			if a := r.Answer; a.State != c.state || string(a.Reason) != c.reason || !strings.Contains(command, c.command) || c.command == "" && command != "" {
+			if a := r.Answer; a.State != c.state || string(a.Reason) != c.reason || !strings.Contains(command, c.command) || (c.command == "" && command != "") {
 				t.Errorf("%s, %s: %q", a.State, a.Reason, command)
 			}
 			from := func(format, input string) string {
@@ -215,11 +223,12 @@ func TestVerify(t *testing.T) {
 				t.Error("the bundle or the page gives another report")
 			}
 			for _, format := range []string{"wide", "markdown", "junit", "yaml"} {
-				if out := from(format, bundle); !strings.Contains(out, "web") || format == "junit" && strings.Contains(out, "<failure") == (status == ExitReport) {
+				if out := from(format, bundle); !strings.Contains(out, "web") || (format == "junit" && strings.Contains(out, "<failure") == (status == ExitReport)) {
 					t.Errorf("-o %s:\n%s", format, out)
 				}
 			}
-			screen, golden := from("text", bundle), filepath.Join("testdata", "verify", name+".txt")
+			screen := from("text", bundle)
+			golden := filepath.Join("testdata", "verify", name+".txt")
 			if *update {
 				write(t, golden, screen)
 			}
@@ -250,10 +259,11 @@ type timedLines struct {
 	times []time.Duration
 }
 
-func (w *timedLines) Write(line []byte) (int, error) {
-	w.scene.mu.Lock()
-	defer w.scene.mu.Unlock()
-	w.lines, w.times = append(w.lines, string(line)), append(w.times, w.scene.elapsed)
+func (t *timedLines) Write(line []byte) (int, error) {
+	t.scene.mu.Lock()
+	defer t.scene.mu.Unlock()
+	t.lines = append(t.lines, string(line))
+	t.times = append(t.times, t.scene.elapsed)
 	return len(line), nil
 }
 
@@ -269,7 +279,8 @@ func TestVerifyProgressWithoutTerminal(t *testing.T) {
 		log := &timedLines{scene: s}
 		s.errOut = log
 		_, _, _ = s.verify(t.Context(), t, append(c.args, "deploy/web")...)
-		text, last := strings.Join(log.lines, ""), time.Duration(0)
+		text := strings.Join(log.lines, "")
+		last := time.Duration(0)
 		for _, want := range c.want {
 			if !strings.Contains(text, want) {
 				t.Errorf("%s: no %q in\n%s", name, want, text)

@@ -65,7 +65,8 @@ func (o *verifyOptions) watchCluster(ctx context.Context) (*snapshot.Snapshot, e
 		w.sampler = collect.NewTop(w.client, w.usage)
 		err = w.pollUntilDone(ctx)
 		w.sampler.Close()
-		if w.line.clear(); err == nil && ctx.Err() == nil {
+		w.line.clear()
+		if err == nil && ctx.Err() == nil {
 			last, err = w.collectPodsToExplain(ctx)
 		}
 	}
@@ -78,12 +79,14 @@ func (o *verifyOptions) watchCluster(ctx context.Context) (*snapshot.Snapshot, e
 		return nil, err
 	}
 	if recorded := w.usage.Runs.Runs(); len(recorded) > 0 {
-		if last, err = last.WithFile(runs.File, runs.Record{Runs: recorded}.JSON()); err != nil {
+		last, err = last.WithFile(runs.File, runs.Record{Runs: recorded}.JSON())
+		if err != nil {
 			return nil, err
 		}
 	}
 	if gaps := slices.Concat(w.unread, w.unsampled); len(gaps) > 0 {
-		if last, err = last.WithFailedReads(gaps); err != nil {
+		last, err = last.WithFailedReads(gaps)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -117,15 +120,18 @@ func (o *verifyOptions) newWatcher() (*watcher, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.watch.Of.Namespace, err = o.cluster.namespace(o.namespace); err != nil {
+	o.watch.Of.Namespace, err = o.cluster.namespace(o.namespace)
+	if err != nil {
 		return nil, err
 	}
 	w := &watcher{verifyOptions: o, line: newProgressLine(o.ErrOut), observer: diagnose.NewWatch(o.watch), began: time.Now()}
-	if w.client, err = o.cluster.client(); err != nil {
+	w.client, err = o.cluster.client()
+	if err != nil {
 		return nil, err
 	}
 	var once sync.Once
-	debugPods.Sample, debugPods.Warn = 0, w.warn
+	debugPods.Sample = 0
+	debugPods.Warn = w.warn
 	debugPods.Making = func(pod *corev1.Pod) {
 		once.Do(func() {
 			w.printStatus(fmt.Sprintf("Keeping a debug pod on each node of the sampled pods until the watch ends, in namespace %s. Each lives at most %.0f minutes, and is then replaced. Use --access=api to avoid this.",
@@ -198,12 +204,14 @@ func (w *watcher) showProgress(p diagnose.WatchProgress) {
 	p.Elapsed = max(p.Elapsed, time.Since(w.began)) // p.Elapsed does not advance while reads fail
 	changed := first || p.Phase != w.reported.Phase
 	if changed || p.Elapsed+w.nextInterval(p)-w.reported.Elapsed >= maxSilence {
-		if w.reported = &p; !w.line.isTerminal {
+		w.reported = &p
+		if !w.line.isTerminal {
 			w.printStatus(w.watch.Of.String() + ": " + p.Text)
 		}
 	}
 	// A short Job that starts before the recorder is not measured.
-	if w.jobHintDue = (w.jobHintDue || changed) && len(p.RunNow) > 0; w.jobHintDue && !w.sampler.RecorderIsStarting() {
+	w.jobHintDue = (w.jobHintDue || changed) && len(p.RunNow) > 0
+	if w.jobHintDue && !w.sampler.RecorderIsStarting() {
 		w.jobHintDue = false
 		w.printStatus(hinted + "to start a Job now, run: " + w.cluster.formatCommand(p.RunNow))
 	}
@@ -212,7 +220,10 @@ func (w *watcher) showProgress(p diagnose.WatchProgress) {
 // nextInterval returns the time until the next sample. It is shorter than --interval where needed to catch the start and end of a
 // rollout, or to take enough samples in a short watch.
 func (w *watcher) nextInterval(p diagnose.WatchProgress) time.Duration {
-	const minSamples, duringRollout = 12, 2 * time.Second
+	const (
+		minSamples    = 12
+		duringRollout = 2 * time.Second
+	)
 	switch {
 	case p.Hurried:
 		return leastInterval
@@ -240,13 +251,16 @@ func (w *watcher) readObjects(ctx context.Context) (s *snapshot.Snapshot, err er
 	ctx, cancel := context.WithTimeout(ctx, w.cluster.timeout)
 	defer cancel()
 	want := collect.Request{Watched: &w.watch.Of, ObjectsOnly: true, Tool: collect.ToolName + " " + versionInfo().Version, Now: time.Now()}
-	if want.EarlierFailures = w.objects == nil; want.EarlierFailures {
-		if want.History, err = w.history.request(); err != nil {
+	want.EarlierFailures = w.objects == nil
+	if want.EarlierFailures {
+		want.History, err = w.history.request()
+		if err != nil {
 			return nil, err
 		}
 	}
 	if want.History != nil {
-		want.History.Used, want.History.Lost = func(server string) { w.printStatus("Reading history from " + server + ".") }, w.warn
+		want.History.Used = func(server string) { w.printStatus("Reading history from " + server + ".") }
+		want.History.Lost = w.warn
 	}
 	s, _, err = collect.Collect(ctx, w.client, want)
 	return s, err
@@ -275,7 +289,8 @@ func (w *watcher) observe(ctx context.Context, s *snapshot.Snapshot) error {
 	w.sampler.Follow(p.Sample)
 	switch reading, err := w.sampler.Read(ctx, time.Now()); {
 	case err == nil:
-		w.sampleCount, w.unsampled = w.sampleCount+1, prefixWatchGaps(reading.Snapshot.FailedReads())
+		w.sampleCount = w.sampleCount + 1
+		w.unsampled = prefixWatchGaps(reading.Snapshot.FailedReads())
 		w.observer.Sample(reading.Snapshot)
 	case !errors.Is(ctx.Err(), context.Canceled):
 		w.unsampled = []snapshot.FailedRead{collect.FailedRead(diagnose.WatchGaps+"sample", "sample the pods", err)}

@@ -32,6 +32,7 @@ func TestWhatIfOnEveryNode(t *testing.T) {
 			case err != nil || len(r.WhatIf) != 1:
 				t.Errorf("%s, %s: %v\n%s", bundle, limits[i], err, errOut)
 			case r.WhatIf[0].Admitted == nil:
+				continue
 			case *r.WhatIf[0].Admitted:
 				t.Errorf("%s: a pod with %s is admitted", bundle, limits[i])
 			default:

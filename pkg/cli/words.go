@@ -45,9 +45,11 @@ func cutNamespaces(args []string, namespace *string) ([]string, error) {
 		case slices.Contains(parts, ""):
 			continue
 		case len(parts) == 2 && !isResourceType(parts[0]):
-			argNamespace, out[i] = parts[0], parts[1]
+			argNamespace = parts[0]
+			out[i] = parts[1]
 		case len(parts) == 3 && (resourceKind(parts[0]) == kindPod || isWorkload(parts[0])):
-			argNamespace, out[i] = parts[1], parts[0]+"/"+parts[2]
+			argNamespace = parts[1]
+			out[i] = parts[0] + "/" + parts[2]
 		default:
 			continue
 		}
@@ -94,7 +96,8 @@ func withFlagHint(cmd *cobra.Command, err error) error {
 	if !errors.As(err, &unknown) {
 		return usageErrorf(cmd, "%w", err)
 	}
-	lines, name := []error{err}, unknown.GetSpecifiedName()
+	lines := []error{err}
+	name := unknown.GetSpecifiedName()
 	path := strings.TrimPrefix(cmd.CommandPath(), commandName+" ")
 	for _, entry := range missingFlagHints {
 		if (path == entry.command || strings.HasPrefix(path, entry.command+" ")) && slices.Contains(strings.Fields(entry.flags), name) {
@@ -156,7 +159,8 @@ var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 func shellJoin(words []string) string {
 	quoted := make([]string, len(words))
 	for i, word := range words {
-		if quoted[i] = word; !plainWord.MatchString(word) {
+		quoted[i] = word
+		if !plainWord.MatchString(word) {
 			quoted[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 		}
 	}

@@ -63,7 +63,8 @@ func applyFilter(name string, value any, parent map[string]any, program *setting
 	case name == "stock" && isText:
 		reason, _ := parent["reason"].(string)
 		kind, _ := parent["type"].(string)
-		if text = keepStandardMessage(text, reason, kind); text != "" {
+		text = keepStandardMessage(text, reason, kind)
+		if text != "" {
 			return text
 		}
 	case name == "path" && isText:

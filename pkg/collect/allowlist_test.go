@@ -128,7 +128,7 @@ func checkMarkers(t *testing.T, section string, data []byte) {
 		path := string(m[1])
 		listed := slices.ContainsFunc(paths, func(p string) bool { return path == p || strings.HasPrefix(path, p+".") })
 		ofDevice := strings.Contains(path, "allocatedResourcesStatus") // a driver's, not the pod's
-		if !listed || never.MatchString(path) || strings.HasPrefix(section, neighbour) && strings.HasSuffix(path, "message") && !ofDevice {
+		if !listed || never.MatchString(path) || (strings.HasPrefix(section, neighbour) && strings.HasSuffix(path, "message") && !ofDevice) {
 			t.Errorf("%s: %s survives", section, path)
 		}
 	}

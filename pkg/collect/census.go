@@ -67,7 +67,8 @@ func (c *collector) countPods(ctx context.Context, keepAll bool) {
 	if state.want.NodePool != "" {
 		state.poolNodes = map[string]bool{}
 		names, err := c.nodesWith(ctx, labels.SelectorFromSet(labels.Set{poolLabel: state.want.NodePool}))
-		if state.err = err; err != nil {
+		state.err = err
+		if err != nil {
 			return
 		}
 		for _, name := range names {
@@ -77,7 +78,8 @@ func (c *collector) countPods(ctx context.Context, keepAll bool) {
 	for _, name := range c.previouslyScannedNodes() {
 		state.scannedBefore[name] = true
 	}
-	namespace, query := "", url.Values{}
+	namespace := ""
+	query := url.Values{}
 	if sel := state.want.Pods; sel != nil && !keepAll {
 		namespace = sel.Namespace
 		if sel.Labels != nil && !sel.Labels.Empty() {
@@ -100,7 +102,9 @@ func (c *collector) countPods(ctx context.Context, keepAll bool) {
 			return nil
 		}
 		pod.ManagedFields = resizeEntries(pod.ManagedFields)
-		name, node, sampled := pod.Namespace+"/"+pod.Name, pod.Spec.NodeName, false
+		name := pod.Namespace + "/" + pod.Name
+		node := pod.Spec.NodeName
+		sampled := false
 		if state.census.At.IsZero() {
 			state.census.At = c.client.serverTime()
 		}
@@ -143,13 +147,13 @@ func (c *collector) countPods(ctx context.Context, keepAll bool) {
 }
 
 // decodeListedPod decodes a pod of a list response. Unless keepAll is set, it may skip the spec of a pod that is only counted.
-func (n *censusState) decodeListedPod(l listed, keepAll bool) (*corev1.Pod, error) {
+func (c *censusState) decodeListedPod(l listed, keepAll bool) (*corev1.Pod, error) {
 	if !keepAll {
 		pod, whole, err := l.decodePartialPod()
 		if err != nil || whole {
 			return pod, err
 		}
-		if !n.needsSpec(pod) {
+		if !c.needsSpec(pod) {
 			return pod, nil
 		}
 	}
@@ -159,17 +163,17 @@ func (n *censusState) decodeListedPod(l listed, keepAll bool) (*corev1.Pod, erro
 
 // needsSpec reports whether the scan may store a pod and so needs its spec: the pod is unhealthy or terminating, or its node was
 // scanned before or is sampled. It may add the pod's node to the sample.
-func (n *censusState) needsSpec(pod *corev1.Pod) bool {
+func (c *censusState) needsSpec(pod *corev1.Pod) bool {
 	if pod.DeletionTimestamp != nil || !workload.HealthOf(pod).Well() {
 		return true
 	}
-	return n.scannedBefore[pod.Spec.NodeName] || (n.selectsPod(pod) && n.trySampleNode(pod))
+	return c.scannedBefore[pod.Spec.NodeName] || (c.selectsPod(pod) && c.trySampleNode(pod))
 }
 
 // trySampleNode tries to add a pod's node to the sample of nodes to read, and reports whether the node is in the sample.
 // It returns false for a terminated pod, and for a node that a previous scan read.
-func (n *censusState) trySampleNode(pod *corev1.Pod) bool {
-	return !n.scannedBefore[pod.Spec.NodeName] && !isTerminalPhase(pod.Status.Phase) && n.sample.tryAdd(pod.Spec.NodeName, n.want.MostNodes)
+func (c *censusState) trySampleNode(pod *corev1.Pod) bool {
+	return !c.scannedBefore[pod.Spec.NodeName] && !isTerminalPhase(pod.Status.Phase) && c.sample.tryAdd(pod.Spec.NodeName, c.want.MostNodes)
 }
 
 // listPodsIn calls visit for each pod of a namespace, or of all namespaces if it is "". If RBAC denies the cluster-wide list, it lists
@@ -209,12 +213,12 @@ func (c *collector) previouslyScannedNodes() []string {
 }
 
 // selectsPod reports whether a pod matches the scan's NodePool, namespace and label selector.
-func (n *censusState) selectsPod(pod *corev1.Pod) bool {
-	sel := n.want.Pods
+func (c *censusState) selectsPod(pod *corev1.Pod) bool {
+	sel := c.want.Pods
 	if sel == nil {
 		return false
 	}
-	inPool := n.poolNodes == nil || n.poolNodes[pod.Spec.NodeName]
+	inPool := c.poolNodes == nil || c.poolNodes[pod.Spec.NodeName]
 	inNamespace := sel.Namespace == "" || sel.Namespace == pod.Namespace
 	if !inPool || !inNamespace {
 		return false
@@ -315,21 +319,21 @@ func (c *collector) wasListed(resource string) bool {
 
 // chooseNodes returns up to MostNodes nodes for the scan to read: first the nodes of the unhealthy example pods, then the sampled nodes.
 // It skips nodes that a previous scan read.
-func (n *censusState) chooseNodes() []string {
+func (c *censusState) chooseNodes() []string {
 	var names []string
 	add := func(name string) {
-		isNew := !n.scannedBefore[name] && !slices.Contains(names, name)
-		if isNew && len(names) < n.want.MostNodes && validatePathSegments(name) == nil {
+		isNew := !c.scannedBefore[name] && !slices.Contains(names, name)
+		if isNew && len(names) < c.want.MostNodes && validatePathSegments(name) == nil {
 			names = append(names, name)
 		}
 	}
-	for _, pod := range n.census.Kept() {
+	for _, pod := range c.census.Kept() {
 		if !isTerminalPhase(pod.Status.Phase) {
 			add(pod.Spec.NodeName)
 		}
 	}
-	n.unhealthyNodes = len(names)
-	for _, name := range slices.SortedFunc(maps.Keys(n.sample.pods), compareHashes) {
+	c.unhealthyNodes = len(names)
+	for _, name := range slices.SortedFunc(maps.Keys(c.sample.pods), compareHashes) {
 		add(name)
 	}
 	return names
@@ -373,16 +377,18 @@ func hash(text string) uint64 {
 }
 
 // needsOnlyUsage reports whether a node has no unhealthy pod, so that only its CPU and memory usage is needed.
-func (n *censusState) needsOnlyUsage(node string) bool {
-	return n != nil && !slices.Contains(n.chosen[:min(n.unhealthyNodes, len(n.chosen))], node)
+func (c *censusState) needsOnlyUsage(node string) bool {
+	return c != nil && !slices.Contains(c.chosen[:min(c.unhealthyNodes, len(c.chosen))], node)
 }
 
 // readPodAndNodeEvents lists the events of a namespace, or of all namespaces, and keeps those about nodes and the given pods.
 // It uses a single list, because a request per pod would make the API server read all events each time.
 func (c *collector) readPodAndNodeEvents(ctx context.Context, namespace string, pods map[string]bool) {
-	path, permission := "/api/v1/events", "list events of all namespaces"
+	path := "/api/v1/events"
+	permission := "list events of all namespaces"
 	if namespace != "" {
-		path, permission = "/api/v1/namespaces/"+url.PathEscape(namespace)+"/events", "list events in namespace "+namespace
+		path = "/api/v1/namespaces/" + url.PathEscape(namespace) + "/events"
+		permission = "list events in namespace " + namespace
 	}
 	err := c.client.each(ctx, path, nil, protobuf, func(l listed) error {
 		var event corev1.Event

@@ -112,7 +112,7 @@ func TestPartialCensus(t *testing.T) {
 		partial bool
 	}{
 		"one namespace is refused": {func(w http.ResponseWriter, r *http.Request) bool {
-			if r.URL.Path == "/api/v1/pods" && r.URL.Query().Get("fieldSelector") == "" || strings.HasPrefix(r.URL.Path, "/api/v1/namespaces/secret/") {
+			if (r.URL.Path == "/api/v1/pods" && r.URL.Query().Get("fieldSelector") == "") || strings.HasPrefix(r.URL.Path, "/api/v1/namespaces/secret/") {
 				refuse(w, http.StatusForbidden)
 				return true
 			}
@@ -208,7 +208,8 @@ func TestCensusBesideKarpenter(t *testing.T) {
 		return false
 	}
 	want := all(1)
-	want.Census.Nodes, want.Removal = true, WholeCluster
+	want.Census.Nodes = true
+	want.Removal = WholeCluster
 	snap := s.collect(t, want)
 	if names := podNames(t, snap); len(names) != 90 || lists != 1 {
 		t.Errorf("%d pods, listed %d times", len(names), lists)

@@ -9,7 +9,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/nodeclass"
 )
 
-var ec2NodeClasses, aksNodeClasses = nodeclass.EC2.Resource, nodeclass.AKS.Resource
+var (
+	ec2NodeClasses = nodeclass.EC2.Resource
+	aksNodeClasses = nodeclass.AKS.Resource
+)
 
 // readNodeClasses lists the NodeClass kinds that NodeClaims refer to, if requested is set.
 // EC2NodeClasses are also listed whenever a NodeClaim has drifted with the reason AMIDrift.

@@ -57,7 +57,8 @@ func TestConfigMapsAreReducedToSettings(t *testing.T) {
 
 func TestConfigMapsAreOptional(t *testing.T) {
 	s := configuredServer(t)
-	if s.collect(t, web); s.used["get configmaps"] {
+	s.collect(t, web)
+	if s.used["get configmaps"] {
 		t.Error("read with --no-inspect")
 	}
 	s.answer = func(w http.ResponseWriter, r *http.Request) bool {

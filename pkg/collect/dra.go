@@ -65,7 +65,8 @@ func (p draPod) mayBeDriver() bool {
 	for _, v := range p.Spec.Volumes {
 		if v.HostPath != nil {
 			base := path.Base(v.HostPath.Path)
-			registers, cdi = registers || base == "plugins_registry", cdi || base == "cdi"
+			registers = registers || base == "plugins_registry"
+			cdi = cdi || base == "cdi"
 		}
 	}
 	return registers && cdi
@@ -74,7 +75,8 @@ func (p draPod) mayBeDriver() bool {
 // readDRAObjects reads the ResourceClaims of the pods on the given nodes, the ResourceSlices of those nodes, and the DeviceClasses.
 // It makes no request unless one of the pods has a claim or looks like a DRA driver.
 func (c *collector) readDRAObjects(ctx context.Context, nodes map[string]nodeObject) {
-	claims, nodesUsingDRA := map[types.NamespacedName]bool{}, map[string]bool{}
+	claims := map[types.NamespacedName]bool{}
+	nodesUsingDRA := map[string]bool{}
 	c.mu.Lock()
 	for _, it := range c.lists["pods"] {
 		var pod draPod
@@ -138,6 +140,7 @@ func (c *collector) readResourceClaim(ctx context.Context, name types.Namespaced
 func (c *collector) recordDRAGap(resource string, err error, permission string) {
 	switch file := "cluster/" + resource + ".json"; {
 	case err == nil:
+		return
 	case hasStatus(err, http.StatusNotFound):
 		c.builder.Gap(snapshot.Gap{Path: file, Reason: snapshot.ReasonRefused, Detail: "the API server does not serve resource.k8s.io/v1"})
 	default:

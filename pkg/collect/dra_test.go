@@ -34,7 +34,8 @@ func TestDRAObjectsOfTheNode(t *testing.T) {
 		}
 	}
 	plain := newServer(t)
-	if plain.collect(t, web); plain.used["list resourceslices"] || plain.used["list deviceclasses"] {
+	plain.collect(t, web)
+	if plain.used["list resourceslices"] || plain.used["list deviceclasses"] {
 		t.Errorf("without claims: %v", plain.used)
 	}
 }

@@ -20,9 +20,9 @@ func (c *collector) recordGap(path string, err error, permission string) {
 
 // recordNodeGap is like recordGap, but for data that was needed only to explain the given node.
 func (c *collector) recordNodeGap(node, path string, err error, permission string) {
-	g := newFailedRead(path, err, permission)
-	g.Node = node
-	c.builder.FailedRead(g)
+	failedRead := newFailedRead(path, err, permission)
+	failedRead.Node = node
+	c.builder.FailedRead(failedRead)
 }
 
 // recordGapUnlessDenied records why a file is missing, unless the request was denied or the resource does not exist. Use it for resources
@@ -41,18 +41,18 @@ func FailedRead(path, request string, err error) snapshot.FailedRead {
 // newFailedRead converts an error to a record of why path is missing from the snapshot. The record names permission as the failed
 // request, unless the data does not exist or a policy makes it unavailable.
 func newFailedRead(path string, err error, permission string) snapshot.FailedRead {
-	g := snapshot.FailedRead{Gap: snapshot.Gap{Path: path}}
-	g.Reason, g.Detail = reasonOf(err, permission)
-	if unavailable := g.Reason == snapshot.ReasonNotFound || g.Reason == snapshot.ReasonRefused || errors.Is(err, errNoSeries); !unavailable {
-		g.Request = permission
+	failedRead := snapshot.FailedRead{Gap: snapshot.Gap{Path: path}}
+	failedRead.Reason, failedRead.Detail = reasonOf(err, permission)
+	if unavailable := failedRead.Reason == snapshot.ReasonNotFound || failedRead.Reason == snapshot.ReasonRefused || errors.Is(err, errNoSeries); !unavailable {
+		failedRead.Request = permission
 	}
-	return g
+	return failedRead
 }
 
 // isConnectionFailure reports whether a request got no usable response, as opposed to a denial or an error on the node.
 func isConnectionFailure(err error) bool {
 	ended := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || errors.Is(err, errInterrupted)
-	return ended || errors.As(err, new(*serverError)) || isStatusError(err) && !refuses(err)
+	return ended || errors.As(err, new(*serverError)) || (isStatusError(err) && !refuses(err))
 }
 
 // recordSubjectError records why an object that the user named could not be read.

@@ -46,12 +46,14 @@ func (c *collector) selectExecPods(nodes []string, filter func(*corev1.Pod) bool
 // ExecGaps returns a one-line explanation of why --access=exec could not read some containers, or "" if there was no such failure.
 func (r TopReading) ExecGaps() string {
 	gaps, _ := r.Snapshot.Gaps()
-	first, n := "", 0
+	first := ""
+	n := 0
 	for _, g := range gaps {
 		parts := strings.SplitN(g.Path, "/", 4)
 		isNodeFile := len(parts) >= 3 && parts[0] == "nodes" && parts[2] == "root"
 		if isNodeFile && g.Reason != snapshot.ReasonNotFound {
-			if n++; first == "" {
+			n++
+			if first == "" {
 				first = g.Detail
 			}
 		}

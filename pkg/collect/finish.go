@@ -33,7 +33,10 @@ func (c *collector) finish() error {
 
 // encodeList joins items, which are compact JSON, into a List in the order of their keys.
 func encodeList(items map[string]item) []byte {
-	const head, end = `{"apiVersion":"v1","items":[`, `],"kind":"List"}` + "\n"
+	const (
+		head = `{"apiVersion":"v1","items":[`
+		end  = `],"kind":"List"}` + "\n"
+	)
 	size := len(head) + len(end)
 	for _, it := range items {
 		size += len(it.object) + len(",")

@@ -64,9 +64,11 @@ func (c *collector) collectHistory(ctx context.Context, want Request, chosen []s
 	if until.IsZero() {
 		until = cmp.Or(c.client.serverTime(), want.Now)
 	}
-	since, timeout := h.Since, implicitHistoryTimeout
+	since := h.Since
+	timeout := implicitHistoryTimeout
 	if since == 0 {
-		if since = c.lookbackForKills(want, chosen, until); since == 0 {
+		since = c.lookbackForKills(want, chosen, until)
+		if since == 0 {
 			return
 		}
 	} else if end, ok := ctx.Deadline(); ok {
@@ -77,10 +79,13 @@ func (c *collector) collectHistory(ctx context.Context, want Request, chosen []s
 	ask := history.Ask{Window: prometheus.NewWindow(until, since), Metrics: prometheus.Metrics(), UIDs: map[types.UID]bool{}, Unasked: h.Since == 0}
 	folder := prometheus.Folder
 	if peaks {
-		folder, ask.Window, ask.Metrics = prometheus.PeaksFolder, prometheus.NewPeakWindow(until, since), prometheus.PeakMetrics()
+		folder = prometheus.PeaksFolder
+		ask.Window = prometheus.NewPeakWindow(until, since)
+		ask.Metrics = prometheus.PeakMetrics()
 		ask.Subjects = c.peakSubjects(h.Match, ask.UIDs)
 	} else {
-		ask.Subjects, ask.Nodes = c.historySubjects(want, chosen, ask.UIDs), h.Since > 0 && want.Watched == nil
+		ask.Subjects = c.historySubjects(want, chosen, ask.UIDs)
+		ask.Nodes = h.Since > 0 && want.Watched == nil
 	}
 	if len(ask.Subjects) == 0 {
 		return
@@ -132,7 +137,10 @@ func (h *History) notifyLost(why string) {
 // lookbackForKills returns how far back to query Prometheus without --since: far enough to cover each container's last kill whose
 // events have expired, or 24 hours for want.EarlierFailures. It returns 0 if no query is needed.
 func (c *collector) lookbackForKills(want Request, chosen []selectedPod, now time.Time) time.Duration {
-	const minRange, maxRange = 12 * time.Hour, 7 * 24 * time.Hour
+	const (
+		minRange = 12 * time.Hour
+		maxRange = 7 * 24 * time.Hour
+	)
 	if want.EarlierFailures {
 		return 24 * time.Hour
 	}
@@ -223,7 +231,7 @@ func (c *collector) historySubjects(want Request, chosen []selectedPod, uids map
 		slices.Sort(pods)
 		out = append(out, prometheus.Subject{Namespace: namespace, Pods: strings.Join(slices.Compact(pods), "|"), Match: want.History.Match})
 	}
-	slices.SortFunc(out, func(a, b prometheus.Subject) int { return strings.Compare(a.Namespace, b.Namespace) })
+	slices.SortFunc(out, func(left, right prometheus.Subject) int { return strings.Compare(left.Namespace, right.Namespace) })
 	if want.History.Since == 0 { // an implicit query has no time for peers
 		return out
 	}
@@ -326,9 +334,11 @@ func (c *Client) findPrometheusServices(ctx context.Context) ([]history.Service,
 			return nil, err
 		}
 	}
-	slices.SortFunc(services, func(a, b corev1.Service) int { return strings.Compare(a.Namespace+"/"+a.Name, b.Namespace+"/"+b.Name) })
-	services = slices.CompactFunc(services, func(a, b corev1.Service) bool {
-		return a.UID == b.UID && a.Name == b.Name && a.Namespace == b.Namespace
+	slices.SortFunc(services, func(left, right corev1.Service) int {
+		return strings.Compare(left.Namespace+"/"+left.Name, right.Namespace+"/"+right.Name)
+	})
+	services = slices.CompactFunc(services, func(left, right corev1.Service) bool {
+		return left.UID == right.UID && left.Name == right.Name && left.Namespace == right.Namespace
 	})
 	return history.Find(services), nil
 }

@@ -90,7 +90,8 @@ func (c *Client) scanLog(ctx context.Context, pod *corev1.Pod, container string,
 			return log, errLogGone
 		}
 		log = program.ScanLog(text)
-		if log.Truncated = len(text) >= maxLogBytes; !log.Truncated {
+		log.Truncated = len(text) >= maxLogBytes
+		if !log.Truncated {
 			break
 		}
 	}

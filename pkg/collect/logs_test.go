@@ -49,18 +49,19 @@ func shared(t *testing.T, write func(io.Writer) error) map[string]string {
 	if err := write(&archive); err != nil {
 		t.Fatal(err)
 	}
-	z, err := gzip.NewReader(&archive)
+	unzipped, err := gzip.NewReader(&archive)
 	if err != nil {
 		t.Fatal(err)
 	}
 	files := map[string]string{}
-	for r := tar.NewReader(z); ; {
+	for r := tar.NewReader(unzipped); ; {
 		h, err := r.Next()
 		if err != nil {
 			return files
 		}
 		data, _ := io.ReadAll(r)
-		if files[h.Name] = string(data); strings.Contains(string(data), "hush") {
+		files[h.Name] = string(data)
+		if strings.Contains(string(data), "hush") {
 			t.Errorf("%s has the secret: %s", h.Name, data)
 		}
 	}
@@ -86,7 +87,8 @@ func TestLogsOfContainersAskedAbout(t *testing.T) {
 		for len(requests) > 0 {
 			read = append(read, <-requests)
 		}
-		if slices.Sort(read); !slices.Equal(read, c.read) {
+		slices.Sort(read)
+		if !slices.Equal(read, c.read) {
 			t.Errorf("%s: read %q, want %q", c.name, read, c.read)
 		}
 	}
@@ -183,7 +185,7 @@ func TestLogsAreReducedToSignatures(t *testing.T) {
 			snap := logServer(t, c.log).collect(t, Request{Pods: web.Pods, Inspect: true, Container: "app"})
 			files := shared(t, snap.WriteArchive)
 			data, err := snap.File(previousLog)
-			if len(podNames(t, snap)) != 2 || len(files) < 5 || (err != nil) != (c.gap != "") || err != nil && snapshot.Reason(err) != c.gap {
+			if len(podNames(t, snap)) != 2 || len(files) < 5 || (err != nil) != (c.gap != "") || (err != nil && snapshot.Reason(err) != c.gap) {
 				t.Fatalf("%d files, %v", len(files), err)
 			}
 			log, _ := program.ParseLog(data)

@@ -95,7 +95,8 @@ func (c *collector) readPermissions(ctx context.Context, namespace string) {
 		}
 		review["metadata"] = map[string]any{"name": namespace}
 		review["status"] = map[string]any{"resourceRules": sortedRules(answer.Status.ResourceRules), "incomplete": answer.Status.Incomplete}
-		if data, err = json.Marshal(review); err == nil {
+		data, err = json.Marshal(review)
+		if err == nil {
 			_ = c.keep(rulesReviews, data)
 		}
 	})

@@ -31,23 +31,23 @@ type sampleSchedule struct {
 
 // forNode returns the interval between a node's two samples. If the node is sampled only once, it returns 0 and the earliest time for
 // that sample.
-func (p *sampleSchedule) forNode(node string) (interval time.Duration, after time.Time) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if after, once := p.after[node]; once {
+func (s *sampleSchedule) forNode(node string) (interval time.Duration, after time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if after, once := s.after[node]; once {
 		return 0, after
 	}
-	return p.sample, time.Time{}
+	return s.sample, time.Time{}
 }
 
 // setSingleSample schedules only one sample of a node, to be taken after the given time.
-func (p *sampleSchedule) setSingleSample(node string, after time.Time) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.after == nil {
-		p.after = map[string]time.Time{}
+func (s *sampleSchedule) setSingleSample(node string, after time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.after == nil {
+		s.after = map[string]time.Time{}
 	}
-	p.after[node] = after
+	s.after[node] = after
 }
 
 // readsCountersFirst reports whether the kubelet's counters are read before a node's files, so that they can replace the first sample.
@@ -63,9 +63,9 @@ func (c *collector) useSingleSampleIfPossible(node string, configz, metrics []by
 	interval, _ := c.nodes.pauses.forNode(node)
 	groups, _ := kubeletstats.ReadPaths(string(metrics))
 	var nodeNow time.Time
-	for _, g := range groups {
-		if g.At.After(nodeNow) {
-			nodeNow = g.At
+	for _, counters := range groups {
+		if counters.At.After(nodeNow) {
+			nodeNow = counters.At
 		}
 	}
 	serverNow := c.client.serverTime()
@@ -79,15 +79,15 @@ func (c *collector) useSingleSampleIfPossible(node string, configz, metrics []by
 		object := c.lists["pods"][name.Namespace+"/"+name.Name].object
 		c.mu.Unlock()
 		for _, path := range cgroupPathsOf(targetsOf(name, object, configz)) {
-			g, found := groups[path]
-			if !found || nodeNow.Sub(g.At) > maxCounterAge || isShortOfMemory(g) {
+			counters, found := groups[path]
+			if !found || nodeNow.Sub(counters.At) > maxCounterAge || isShortOfMemory(counters) {
 				return
 			}
-			if isShortOfCPU(g) {
+			if isShortOfCPU(counters) {
 				c.nodes.programs.cpuStarvedNodes.Store(node, true)
 			}
-			if g.At.After(last) {
-				last = g.At
+			if counters.At.After(last) {
+				last = counters.At
 			}
 		}
 	}
@@ -105,14 +105,14 @@ func cgroupPathsOf(targets []target) []string {
 }
 
 // isShortOfCPU reports whether a cgroup was throttled in 5% of its periods, or waited for a CPU half as long as it ran.
-func isShortOfCPU(g kubeletstats.Counters) bool {
-	return g.Throttled > g.Periods/20 || g.CPUWaiting > max(1, g.CPU/2)
+func isShortOfCPU(counters kubeletstats.Counters) bool {
+	return counters.Throttled > counters.Periods/20 || counters.CPUWaiting > max(1, counters.CPU/2)
 }
 
 // isShortOfMemory reports whether a cgroup uses at least 80% of its memory limit, and has either stalled on memory for a second or has no
 // PSI data.
-func isShortOfMemory(g kubeletstats.Counters) bool {
-	return g.Limit > 0 && g.Memory >= shortShare*g.Limit && !(g.MemoryWaiting < shortSeconds) // true for NaN: the kubelet reports no PSI
+func isShortOfMemory(counters kubeletstats.Counters) bool {
+	return counters.Limit > 0 && counters.Memory >= shortShare*counters.Limit && !(counters.MemoryWaiting < shortSeconds) // true for NaN: the kubelet reports no PSI
 }
 
 // waitUntil sleeps until moment, or returns the error of ctx.

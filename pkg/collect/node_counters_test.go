@@ -51,7 +51,9 @@ func TestPauses(t *testing.T) {
 			s.atNoon()
 			s.kubelet["metrics/cadvisor"] = c.metrics
 			want := web
-			want.Access, want.NodePods.Sample, want.NodePods.AsNeeded = AccessNode, sample, true
+			want.Access = AccessNode
+			want.NodePods.Sample = sample
+			want.NodePods.AsNeeded = true
 			if c.change != nil {
 				c.change(&want)
 			}
@@ -72,7 +74,7 @@ func TestPauses(t *testing.T) {
 				run.useSingleSampleIfPossible("n1", nil, []byte(c.metrics), now)
 			}
 			pause, after := run.nodes.pauses.forNode("n1")
-			if pause != c.pause || pause == 0 && after.Sub(now) != c.wait {
+			if pause != c.pause || (pause == 0 && after.Sub(now) != c.wait) {
 				t.Errorf("a pause of %s, or one sample in %s", pause, after.Sub(now))
 			}
 		})

@@ -36,7 +36,8 @@ func (c *collector) readClusterAutoscalerInputs(ctx context.Context) {
 		c.recordGapUnlessDenied("cluster/"+resourceSlices+".json", err, rightToList(resourceSlices))
 		return
 	}
-	if c.settle(resourceSlices, nil); c.anyObjectContains(resourceSlices, `"nodeName"`) {
+	c.settle(resourceSlices, nil)
+	if c.anyObjectContains(resourceSlices, `"nodeName"`) {
 		_ = c.whole(ctx, resourceClaims, draAPI+resourceClaims, "")
 	}
 }
@@ -60,7 +61,8 @@ func trimReplicaSet(l listed) (string, json.RawMessage, error) {
 	if err := l.decode(&set); err != nil {
 		return "", nil, err
 	}
-	set.ManagedFields, set.Spec.Template.Spec = nil, corev1.PodSpec{}
+	set.ManagedFields = nil
+	set.Spec.Template.Spec = corev1.PodSpec{}
 	return redactTyped(set, "replicasets")
 }
 
@@ -70,13 +72,15 @@ func trimJob(l listed) (string, json.RawMessage, error) {
 	if err := l.decode(&job); err != nil {
 		return "", nil, err
 	}
-	job.ManagedFields, job.Spec.Template.Spec = nil, corev1.PodSpec{}
+	job.ManagedFields = nil
+	job.Spec.Template.Spec = corev1.PodSpec{}
 	return redactTyped(job, "jobs")
 }
 
 // redactTyped encodes a typed API object and redacts it as an item of a cluster-wide list. It returns the item's key and JSON.
 func redactTyped(object any, resource string) (key string, raw json.RawMessage, err error) {
-	if raw, err = json.Marshal(object); err == nil {
+	raw, err = json.Marshal(object)
+	if err == nil {
 		raw, key, err = redact(raw, resource, ofCluster)
 	}
 	return key, raw, err

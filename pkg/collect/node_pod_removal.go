@@ -69,10 +69,12 @@ func (c *Client) removePod(ctx context.Context, pod *corev1.Pod) error {
 		switch {
 		case hasStatus(err, http.StatusNotFound):
 			// A create request whose response was lost may still succeed.
-			if notFoundCount++; created || notFoundCount > 3 {
+			notFoundCount++
+			if created || notFoundCount > 3 {
 				return nil
 			}
-			lastErr, pause = errCreationUnknown, pollInterval
+			lastErr = errCreationUnknown
+			pause = pollInterval
 		case err == nil && !isSameDebugPod(pod, current):
 			return nil
 		case err == nil:

@@ -28,7 +28,8 @@ const (
 // Call it every few seconds, because it also renews the debug pods. The node of a terminated pod keeps its debug pod, because the next
 // pod may start there. Record returns the nodes that cannot be recorded, each with the reason.
 func (t *Top) Record(pods []corev1.Pod) map[string]error {
-	failed, uids := map[string]error{}, map[string][]string{}
+	failed := map[string]error{}
+	uids := map[string][]string{}
 	var nodes []string
 	for i := range pods {
 		node := pods[i].Spec.NodeName
@@ -78,8 +79,10 @@ func (n *nodeStream) ensureRecording(podUIDs []string) error {
 	slices.Sort(podUIDs)
 	n.recording.Store(&podUIDs)
 	if p := n.pod; p != nil && isClosed(p.ended) {
-		if n.drop(); !p.ran || p.age() <= youth {
-			n.failed, n.again = p.err, time.Now().Add(abstinence)
+		n.drop()
+		if !p.ran || p.age() <= youth {
+			n.failed = p.err
+			n.again = time.Now().Add(abstinence)
 		}
 	}
 	switch {
@@ -89,7 +92,8 @@ func (n *nodeStream) ensureRecording(podUIDs []string) error {
 		n.pod = n.open(recorderStart, nil)
 	case n.next != nil && isClosed(n.next.ready) && !isClosed(n.next.ended):
 		n.pod.cancel()
-		n.pod, n.next = n.next, nil
+		n.pod = n.next
+		n.next = nil
 	case n.pod.age() > renewal: // the node has no capacity for a second debug pod
 		n.renew(recorderStart)
 	case n.pod.age() > renewal-overlap && n.next == nil && n.pods.Via == (nodepod.Via{}):
@@ -123,7 +127,10 @@ type nodeRecorder struct {
 // nextSampleDetail decides which optional steps the next sample performs: locating cgroups, searching for processes and reading their
 // status. The search is the most expensive, so it is frequent only just after a container starts, when processes change most.
 func (r *nodeRecorder) nextSampleDetail(pods []string, now time.Time) reader.Detail {
-	const longestPause, processesPerInterval = 5 * time.Second, 32
+	const (
+		longestPause         = 5 * time.Second
+		processesPerInterval = 32
+	)
 	changed := !slices.Equal(pods, r.pods)
 	searchDue := now.Sub(r.found) >= min(max(r.seen.Youngest/4, 2*recordInterval), longestPause)
 	// A process can replace another without changing the count.
@@ -151,18 +158,23 @@ func (r *nodeRecorder) sample(ctx context.Context, samples *reader.Samples, pods
 	if !sample.Begin.HasUptime {
 		return errors.New("the node's /proc/uptime is not visible")
 	}
-	files, processes := map[string][]byte{}, 0
+	files := map[string][]byte{}
+	processes := 0
 	for _, f := range sample.Files {
-		if files[f.Path] = f.Data; isProcStatusFile(f.Path) {
+		files[f.Path] = f.Data
+		if isProcStatusFile(f.Path) {
 			processes++
 		}
 	}
-	r.pods, r.seen = pods, r.into.AddNode(runs.NodeSample{Node: r.node, Uptime: sample.Begin.Uptime, Pods: pods, Files: files})
+	r.seen = r.into.AddNode(runs.NodeSample{Node: r.node, Uptime: sample.Begin.Uptime, Pods: pods, Files: files})
+	r.pods = pods
 	if detail.Find {
-		r.found, r.tasks = now, r.seen.Tasks
+		r.found = now
+		r.tasks = r.seen.Tasks
 	}
 	if detail.Find || detail.Status {
-		r.read, r.processes = now, processes
+		r.read = now
+		r.processes = processes
 	}
 	return nil
 }

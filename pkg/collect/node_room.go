@@ -63,6 +63,7 @@ func (p *nodePods) checkCapacity(ctx context.Context, node string) nodeCapacity 
 	critical := nodepod.Critical(p.PriorityClass)
 	switch {
 	case !critical || p.Warn == nil || ctx.Err() != nil:
+		return found
 	case err != nil:
 		_, why := reasonOf(err, "get nodes, list pods of all namespaces")
 		p.Warn(fmt.Sprintf("node %s may be at its pod limit (%s): if so, its kubelet evicts a pod to admit a debug pod of priority class %s", node, why, p.PriorityClass))
@@ -89,12 +90,12 @@ func (c *Client) eachPodOnNode(ctx context.Context, path, node string, visit fun
 }
 
 // podLimitError returns the error for a node that is too full to start a debug pod. It suggests --via where that could help.
-func (r nodeCapacity) podLimitError() error {
-	has := "the node has " + r.room.Maximum() + " and cannot start a debug pod"
-	if flags := r.agents.Flags(); flags != "" {
+func (n nodeCapacity) podLimitError() error {
+	has := "the node has " + n.room.Maximum() + " and cannot start a debug pod"
+	if flags := n.agents.Flags(); flags != "" {
 		return fmt.Errorf("%s; %s reads its files through an existing pod", has, flags)
 	}
-	if r.room == nil {
+	if n.room == nil {
 		return fmt.Errorf("%s; --via=ds/NAMESPACE/NAME reads its files through an existing pod that mounts them, such as a node-exporter's", has)
 	}
 	return fmt.Errorf("%s, and no existing pod mounts its files for --via to read", has)

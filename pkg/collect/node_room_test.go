@@ -52,8 +52,12 @@ func (s *podServer) requested() (all []string) {
 // A node pod asks for what there is, and once more for nothing if others were faster.
 func TestNodePodWithoutRoom(t *testing.T) {
 	t.Parallel()
-	const usual, nothing = "200m 64Mi", "0 0"
-	nodeCapacity, tight := map[string]any{"cpu": "2", "memory": "4Gi", "pods": "110"}, map[string]any{"cpu": "1", "memory": "4Gi", "pods": "110"}
+	const (
+		usual   = "200m 64Mi"
+		nothing = "0 0"
+	)
+	nodeCapacity := map[string]any{"cpu": "2", "memory": "4Gi", "pods": "110"}
+	tight := map[string]any{"cpu": "1", "memory": "4Gi", "pods": "110"}
 	for name, c := range map[string]struct {
 		allocatable map[string]any
 		refused     []string // the reasons for the first pods
@@ -95,7 +99,7 @@ func TestNodePodWithoutRoom(t *testing.T) {
 				t.Errorf("made pods that ask for %q, want %q; warned %q", got, c.want, warned)
 			}
 			gap := gapsOf(t, snap)["nodes/n1/root"]
-			if !strings.Contains(gap.Detail, c.gap) || c.gap == "" && gap.Reason != snapshot.ReasonRefused {
+			if !strings.Contains(gap.Detail, c.gap) || (c.gap == "" && gap.Reason != snapshot.ReasonRefused) {
 				t.Errorf("%+v", gap)
 			}
 		})
@@ -154,7 +158,7 @@ func TestNodePodCritical(t *testing.T) {
 		if got := s.requested(); !slices.Equal(got, []string{"0 0"}) {
 			t.Errorf("asks for %q", got)
 		}
-		if said != want || len(warned) != want || want > 0 && !strings.Contains(warned[0], "needs get nodes, list pods of all namespaces") {
+		if said != want || len(warned) != want || (want > 0 && !strings.Contains(warned[0], "needs get nodes, list pods of all namespaces")) {
 			t.Errorf("hidden %v: warned %q, %d before", hidden, warned, said)
 		}
 	}
@@ -258,16 +262,16 @@ func TestDryRunRoom(t *testing.T) {
 
 // Tables read through a pod that is there too, and again in the same.
 func TestTopVia(t *testing.T) {
-	inTime(t, func(t *testing.T, b *table) {
-		b.withAgent("monitoring")
-		b.top.want.NodePods.Via = nodepod.Via{DaemonSet: true, Name: "agent"}
-		b.top.streams.pods.Via = b.top.want.NodePods.Via
+	inTime(t, func(t *testing.T, table *table) {
+		table.withAgent("monitoring")
+		table.top.want.NodePods.Via = nodepod.Via{DaemonSet: true, Name: "agent"}
+		table.top.streams.pods.Via = table.top.want.NodePods.Via
 		for range 2 {
-			if r := b.read(t); len(r.NoPods) > 0 {
+			if r := table.read(t); len(r.NoPods) > 0 {
 				t.Errorf("%v", r.NoPods)
 			}
 		}
-		if _, made := b.there(); made != 0 {
+		if _, made := table.there(); made != 0 {
 			t.Errorf("made %d pods", made)
 		}
 	})

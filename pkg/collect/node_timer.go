@@ -15,7 +15,8 @@ const sparedTimer = "no debug pod was started, because it would restart consolid
 // shouldSkipDebugPod reports whether to skip the debug pod on a healthy Karpenter node, where a new pod would reset the consolidateAfter
 // timer. It skips only if the SparedTimer callback is set, and then calls it.
 func (c *collector) shouldSkipDebugPod(name string) bool {
-	pods, node := c.nodes.pods, c.nodeObject(name)
+	pods := c.nodes.pods
+	node := c.nodeObject(name)
 	if pods.SparedTimer == nil || node == nil || node.Labels[poolLabel] == "" {
 		return false
 	}

@@ -76,7 +76,9 @@ func (at place) readerOptions(o reader.Options) reader.Options {
 	if at.of != "" {
 		return nodepod.Reader(string(at.of), at.kubelet, o)
 	}
-	o.Root, o.KubeletDir, o.Devices = at.root, at.kubelet.Dir, at.kubelet.Devices
+	o.Root = at.root
+	o.KubeletDir = at.kubelet.Dir
+	o.Devices = at.kubelet.Devices
 	return o
 }
 

@@ -47,7 +47,8 @@ func (c *collector) listVPAs(ctx context.Context, namespace, name string, podWas
 		err := c.list(ctx, vpas, path, nil, own)
 		if err != nil && name != "" && validatePathSegments(name) == nil {
 			var data []byte
-			if data, err = c.client.get(ctx, path+"/"+url.PathEscape(name), nil); err == nil {
+			data, err = c.client.get(ctx, path+"/"+url.PathEscape(name), nil)
+			if err == nil {
 				err = c.keepAsked(vpas, types.NamespacedName{Namespace: namespace, Name: name}, data)
 			}
 		}
@@ -84,7 +85,8 @@ func (c *collector) readOwner(ctx context.Context, ref workload.Ref) {
 		data := c.storedObject(ref.Kind.Resource, name)
 		if data == nil {
 			var err error
-			if data, err = c.client.get(ctx, path, nil); err == nil {
+			data, err = c.client.get(ctx, path, nil)
+			if err == nil {
 				err = c.keepAsked(ref.Kind.Resource, name, data)
 			}
 			if err != nil {

@@ -49,10 +49,12 @@ func (c *collector) readFallbackMetrics(ctx context.Context) {
 func (c *collector) readPodMetrics(ctx context.Context, pods []types.NamespacedName) {
 	ctx, cancel := context.WithTimeout(ctx, kubeletTimeout) // metrics-server may be down
 	defer cancel()
-	wanted, namesByNamespace := map[types.NamespacedName]bool{}, map[string][]string{}
+	wanted := map[types.NamespacedName]bool{}
+	namesByNamespace := map[string][]string{}
 	for _, pod := range pods {
 		if validatePathSegments(pod.Namespace) == nil && c.firstTime(kubeletstats.PodMetrics+"/"+pod.String()) {
-			wanted[pod], namesByNamespace[pod.Namespace] = true, append(namesByNamespace[pod.Namespace], pod.Name)
+			wanted[pod] = true
+			namesByNamespace[pod.Namespace] = append(namesByNamespace[pod.Namespace], pod.Name)
 		}
 	}
 	read := func(path string, query url.Values) error {

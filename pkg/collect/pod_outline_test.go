@@ -32,7 +32,8 @@ func FuzzPodOutline(f *testing.F) {
 		if err != nil || want.Unmarshal(sent) != nil {
 			return
 		}
-		want.ManagedFields, want.Spec = nil, corev1.PodSpec{NodeName: want.Spec.NodeName}
+		want.ManagedFields = nil
+		want.Spec = corev1.PodSpec{NodeName: want.Spec.NodeName}
 		if got, _, err := (listed{sent, true}).decodePartialPod(); err != nil || !equality.Semantic.DeepEqual(got, &want) {
 			t.Errorf("outline %v, %v; want %v", got, err, &want)
 		}

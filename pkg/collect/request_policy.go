@@ -65,7 +65,8 @@ func withIdleTimeout(ctx context.Context, divisor int, subjectRead <-chan struct
 		return ctx
 	}
 	return withReadPolicy(ctx, func(p *readPolicy) {
-		p.idleTimeout, p.subjectRead = time.Until(end)/time.Duration(divisor), subjectRead
+		p.idleTimeout = time.Until(end) / time.Duration(divisor)
+		p.subjectRead = subjectRead
 	})
 }
 
@@ -77,13 +78,17 @@ func withoutIdleTimeout(ctx context.Context) context.Context {
 // withSlowQueryPolicy returns a context for a slow query that has its own time limit. The query gets no idle timeout, and no duplicate
 // is sent while its response is pending.
 func withSlowQueryPolicy(ctx context.Context) context.Context {
-	return withReadPolicy(ctx, func(p *readPolicy) { p.idleTimeout, p.costly = 0, true })
+	return withReadPolicy(ctx, func(p *readPolicy) {
+		p.idleTimeout = 0
+		p.costly = true
+	})
 }
 
 // withRetries runs a request without side effects and retries transient failures. attempt returns the server's Retry-After, or a negative
 // duration if there is none.
 func (c *Client) withRetries(ctx context.Context, attempt func() ([]byte, time.Duration, error)) ([]byte, error) {
-	backoff, retriedLogin := firstBackoff, false
+	backoff := firstBackoff
+	retriedLogin := false
 	for n := 1; ; n++ {
 		if err := c.recentLoginError(); err != nil {
 			return nil, err
@@ -96,12 +101,15 @@ func (c *Client) withRetries(ctx context.Context, attempt func() ([]byte, time.D
 		var server *serverError
 		switch {
 		case errors.As(err, &server) && server.login == loginRejected && !retriedLogin && !c.serverTime().IsZero():
-			wait, retriedLogin = 0, true // the token has expired during the run, and client-go has fetched another
+			// the token has expired during the run, and client-go has fetched another
+			wait = 0
+			retriedLogin = true
 		case server != nil && server.login != loginOK:
 			c.recordLoginError(err)
 			return nil, err
 		case wait < 0 && isTransient(err):
-			wait, backoff = backoff, 3*backoff
+			wait = backoff
+			backoff = 3 * backoff
 		}
 		if wait < 0 || n >= limit {
 			return data, err
@@ -118,7 +126,7 @@ func (c *Client) withRetries(ctx context.Context, attempt func() ([]byte, time.D
 func isTransient(err error) bool {
 	var server *serverError
 	var status *statusError
-	return errors.As(err, &server) && server.passing || errors.As(err, &status) && isUnavailable(status.code) || isOverloaded(err)
+	return (errors.As(err, &server) && server.passing) || (errors.As(err, &status) && isUnavailable(status.code)) || isOverloaded(err)
 }
 
 func isUnavailable(code int) bool {
@@ -153,7 +161,8 @@ func retryAfter(resp *http.Response) time.Duration {
 func (c *Client) recordLoginError(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.loginErr, c.loginAt = err, time.Now()
+	c.loginErr = err
+	c.loginAt = time.Now()
 }
 
 // recentLoginError returns the error of a login that failed within the last loginPause, or nil.
@@ -227,7 +236,8 @@ func (c *Client) do(req *http.Request, hedge bool) (*http.Response, error) {
 		resp *http.Response
 		err  error
 	}
-	results, abandoned := make(chan result), make(chan struct{})
+	results := make(chan result)
+	abandoned := make(chan struct{})
 	defer close(abandoned)
 	c.mu.Lock()
 	c.requests++ // only one of the two is ever answered

@@ -151,7 +151,8 @@ func TestSequentialRoundTrips(t *testing.T) {
 	const roundTrip = 100 * time.Millisecond
 	deployment := selection("deploy/web")
 	deployment.Most = 10
-	scheduled, removed := workloadServer(t), workloadServer(t)
+	scheduled := workloadServer(t)
+	removed := workloadServer(t)
 	scheduled.podEvent("web-1-a", "Scheduled", "Successfully assigned shop/web-1-a to n1")
 	removed.podEvent("db-1", "Killing", "Stopping container app")
 	for _, c := range []struct {
@@ -168,7 +169,8 @@ func TestSequentialRoundTrips(t *testing.T) {
 				time.Sleep(roundTrip)
 				return nil, nil
 			})
-			c.want.Access, c.want.Inspect = AccessAPI, true
+			c.want.Access = AccessAPI
+			c.want.Inspect = true
 			begin := time.Now()
 			if _, failed, err := Collect(t.Context(), client, c.want); err != nil || len(failed) > 0 || time.Since(begin) > c.most {
 				t.Errorf("%s, want at most %s: %v, %v", time.Since(begin), c.most, err, failed)

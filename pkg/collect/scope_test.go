@@ -81,7 +81,9 @@ func (n recordedNode) read(t *testing.T, o reader.Options) reader.Reading {
 			t.Fatal(errs[k])
 		}
 		s := readings[k].Samples[0]
-		s.Begin.Node, s.Begin.Uptime, s.Begin.HasUptime = sample.Time, sample.Uptime, true
+		s.Begin.Node = sample.Time
+		s.Begin.Uptime = sample.Uptime
+		s.Begin.HasUptime = true
 		s.End = s.Begin
 		last.Samples = append(last.Samples[:k:k], s)
 	}
@@ -175,7 +177,8 @@ func TestReadIsEnough(t *testing.T) {
 			// The script reads just that.
 			uid := cgroup.PodUID(&pods[0])
 			for _, o := range []reader.Options{{Scope: reader.Node}, {Scope: reader.Pods, Pods: []string{uid}}} {
-				read, want := node.read(t, o), less(all, o)
+				read := node.read(t, o)
+				want := less(all, o)
 				for k := range want.Samples {
 					if diff := cmp.Diff(byPath(want.Samples[k].Files), byPath(read.Samples[k].Files)); diff != "" {
 						t.Errorf("%s, sample %d (-wanted +read):\n%s", o.Scope, k, diff)

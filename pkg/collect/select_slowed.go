@@ -83,7 +83,7 @@ func (c *collector) rankBySlowness(ctx context.Context, pods []selectedPod) {
 	for i := range pods {
 		pods[i].look = pods[i].look.With(found.Pods[pods[i].name.String()])
 	}
-	slices.SortFunc(pods, func(a, b selectedPod) int { return a.look.Compare(b.look) })
+	slices.SortFunc(pods, func(left, right selectedPod) int { return left.look.Compare(right.look) })
 }
 
 // findPodsNearLimits returns the pods with a container at 90% or more of its CPU or memory limit, according to the Metrics API.
@@ -94,7 +94,8 @@ func (c *collector) findPodsNearLimits(ctx context.Context, pods []selectedPod) 
 		names[i] = pod.name
 	}
 	c.readPodMetrics(ctx, names)
-	usage, found := c.storedPodMetrics(), map[string]workload.Slowness{}
+	usage := c.storedPodMetrics()
+	found := map[string]workload.Slowness{}
 	for _, pod := range pods {
 		switch cpu, memory, _ := kubeletstats.SharesOfLimits(usage, pod.pod); {
 		case memory >= near:

@@ -64,7 +64,7 @@ func TestWriteRedacted(t *testing.T) {
 		if strings.Contains(string(data), "hidden") {
 			t.Errorf("%s is passed on: %s", name, data)
 		}
-		if want := kept[name]; err != nil && want != "" || !strings.Contains(string(data), want) {
+		if want := kept[name]; (err != nil && want != "") || !strings.Contains(string(data), want) {
 			t.Errorf("%s: %q, %v, want %s", name, data, err, want)
 		} else if want == "" && err == nil && name != "bundle.json" {
 			t.Errorf("%s is kept: %q", name, data)

@@ -10,12 +10,17 @@ import (
 // readMetricsAPI lists pod or node usage from the Metrics API, as a fallback for kubelets that did not answer.
 // The built-in view role allows this for pods.
 func (t *Top) readMetricsAPI(ctx context.Context, c *collector) {
-	resource, path, where := kubeletstats.PodMetrics, "/pods", " of all namespaces"
+	resource := kubeletstats.PodMetrics
+	path := "/pods"
+	where := " of all namespaces"
 	switch {
 	case t.want.OfNodes:
-		resource, path, where = kubeletstats.NodeMetrics, "/nodes", ""
+		resource = kubeletstats.NodeMetrics
+		path = "/nodes"
+		where = ""
 	case t.want.Namespace != "":
-		path, where = "/namespaces/"+url.PathEscape(t.want.Namespace)+"/pods", " in namespace "+t.want.Namespace
+		path = "/namespaces/" + url.PathEscape(t.want.Namespace) + "/pods"
+		where = " in namespace " + t.want.Namespace
 	}
 	c.recordMetricsGap(resource, c.list(ctx, resource, metricsAPI+path, t.labelled(), own), where)
 }

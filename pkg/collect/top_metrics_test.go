@@ -75,7 +75,10 @@ func TestTopAndScanByExec(t *testing.T) {
 	var execs atomic.Int32
 	s.exec = func(_ context.Context, _ execTarget, _ io.Reader, out, _ io.Writer) error {
 		execs.Add(1)
-		const group, clock = "/sys/fs/cgroup/", "clock 1784030400 100"
+		const (
+			group = "/sys/fs/cgroup/"
+			clock = "clock 1784030400 100"
+		)
 		_, err := io.WriteString(out, wire("once", "/proc/self/cgroup\n0::/\n", "done", "sample 0", clock, group+"cpu.max\n5000 100000\n",
 			group+"cpu.stat\nusage_usec 500000\nnr_periods 100\nnr_throttled 90\nthrottled_usec 8000000\n", group+"memory.current\n268435456\n", group+"memory.max\n536870912\n", clock, "done", "end"))
 		return err

@@ -41,8 +41,8 @@ type listedPod struct {
 // the most pods first, and the number of nodes that were skipped.
 func (t *Top) chooseNodes(ctx context.Context, c *collector) (chosen []topNode, skipped int, err error) {
 	nodes, err := t.listByNode(ctx, c)
-	slices.SortFunc(nodes, func(a, b topNode) int {
-		return cmp.Or(cmp.Compare(len(b.listed), len(a.listed)), cmp.Compare(a.name, b.name))
+	slices.SortFunc(nodes, func(left, right topNode) int {
+		return cmp.Or(cmp.Compare(len(right.listed), len(left.listed)), cmp.Compare(left.name, right.name))
 	})
 	nodeLimit := min(len(nodes), t.maxNodes())
 	for i := range nodes {
@@ -178,7 +178,8 @@ func (t *Top) getNamedPods(ctx context.Context, c *collector, path string, add f
 		var data []byte
 		if err == nil {
 			var pod corev1.Pod
-			if data, err = c.client.one(ctx, path, name, &pod); err != nil {
+			data, err = c.client.one(ctx, path, name, &pod)
+			if err != nil {
 				err = wrapRequestError(err, fmt.Sprintf("pods %q not found in namespace %q", name, t.want.Namespace), fmt.Sprintf("get pods in namespace %q", t.want.Namespace))
 			}
 		}
@@ -227,7 +228,8 @@ func (t *podTable) add(head podHead, received listed) error {
 		n = &topNode{name: head.Spec.NodeName}
 		t.nodes[n.name] = n
 		if !t.headsOnly && len(t.nodes) > t.nodeLimit {
-			t.headsOnly, t.size = true, 0
+			t.headsOnly = true
+			t.size = 0
 			for _, n := range t.nodes {
 				for i := range n.listed {
 					n.listed[i].received = listed{}
@@ -243,7 +245,8 @@ func (t *podTable) add(head podHead, received listed) error {
 	if !t.headsOnly {
 		pod.received = listed{slices.Clone(received.data), received.protobuf}
 	}
-	if t.size += len(headJSON) + len(pod.received.data); t.size > snapshot.MaxFileBytes {
+	t.size += len(headJSON) + len(pod.received.data)
+	if t.size > snapshot.MaxFileBytes {
 		return errors.New("too many pods to compare: specify a namespace or a node")
 	}
 	n.listed = append(n.listed, pod)
@@ -280,7 +283,8 @@ func (l listed) decodePodHead() (podHead, error) {
 		if json.Unmarshal(l.data, &head) != nil {
 			return podHead{}, errNoPod
 		}
-		head.Spec.InitContainers, head.Spec.Containers = nil, nil
+		head.Spec.InitContainers = nil
+		head.Spec.Containers = nil
 		return head, nil
 	}
 	// The numbers are those of k8s.io/api/core/v1 and meta/v1, generated.proto.
@@ -307,7 +311,8 @@ func (l listed) decodePodHead() (podHead, error) {
 	if err != nil {
 		return podHead{}, errNoPod
 	}
-	head.Metadata.UID, head.Status.Phase = types.UID(uid), corev1.PodPhase(phase)
+	head.Metadata.UID = types.UID(uid)
+	head.Status.Phase = corev1.PodPhase(phase)
 	return head, nil
 }
 
@@ -335,15 +340,20 @@ func slimPod(pod *corev1.Pod) *corev1.Pod {
 			metav1.SetMetaDataAnnotation(&slim.ObjectMeta, key, v)
 		}
 	}
-	slim.Spec.NodeName, slim.Spec.Resources = pod.Spec.NodeName, pod.Spec.Resources
+	slim.Spec.NodeName = pod.Spec.NodeName
+	slim.Spec.Resources = pod.Spec.Resources
 	slimContainers := func(all []corev1.Container) (out []corev1.Container) {
 		for _, container := range all {
 			out = append(out, corev1.Container{Name: container.Name, Resources: container.Resources, RestartPolicy: container.RestartPolicy})
 		}
 		return out
 	}
-	slim.Spec.InitContainers, slim.Spec.Containers = slimContainers(pod.Spec.InitContainers), slimContainers(pod.Spec.Containers)
-	slim.Status.Phase, slim.Status.QOSClass, slim.Status.Reason = pod.Status.Phase, pod.Status.QOSClass, pod.Status.Reason
-	slim.Status.InitContainerStatuses, slim.Status.ContainerStatuses = pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses
+	slim.Spec.InitContainers = slimContainers(pod.Spec.InitContainers)
+	slim.Spec.Containers = slimContainers(pod.Spec.Containers)
+	slim.Status.Phase = pod.Status.Phase
+	slim.Status.QOSClass = pod.Status.QOSClass
+	slim.Status.Reason = pod.Status.Reason
+	slim.Status.InitContainerStatuses = pod.Status.InitContainerStatuses
+	slim.Status.ContainerStatuses = pod.Status.ContainerStatuses
 	return slim
 }

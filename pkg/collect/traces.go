@@ -57,7 +57,8 @@ func (c *collector) listRemovalEvents(ctx context.Context, namespace, kindSelect
 			}
 			e.ManagedFields = nil
 			if s, ok := trace.Of(&e); ok {
-				r.all, size = append(r.all, traceEvent{s, bytes.Clone(l.data)}), size+len(l.data)
+				r.all = append(r.all, traceEvent{s, bytes.Clone(l.data)})
+				size = size + len(l.data)
 			}
 			if size > snapshot.MaxFileBytes {
 				return snapshot.ErrFileTooLarge
@@ -111,7 +112,7 @@ func (c *collector) readPeerRemovals(ctx context.Context, pod *metav1.ObjectMeta
 			removed[t.PodName()] = true
 		}
 	}
-	c.storeRemovalEvents(ctx, events, removed, func(o workload.Subject) bool { return owners.Workload(o) == podWorkload })
+	c.storeRemovalEvents(ctx, events, removed, func(subject workload.Subject) bool { return owners.Workload(subject) == podWorkload })
 }
 
 // showsRemoval reports whether an event shows that its pod was removed. A pod that is lost with its node leaves only its scheduling event,
@@ -138,8 +139,8 @@ func (c *collector) storeRemovalEvents(ctx context.Context, events []traceEvent,
 	explained := map[types.NamespacedName]bool{}
 	for _, t := range events {
 		causeUnclear := t.Cause == trace.Deleted || t.Cause == trace.Unknown || t.Cause == trace.Tainted || t.Cause == trace.Drained
-		reusesName := t.Event.InvolvedObject.Kind == workload.StatefulSet.Kind || t.Event.InvolvedObject.Kind == "Pod" && isStatefulSetPodName(t.PodName())
-		if (t.Role == trace.Deletes || t.Role == trace.Removes && !causeUnclear) && !reusesName {
+		reusesName := t.Event.InvolvedObject.Kind == workload.StatefulSet.Kind || (t.Event.InvolvedObject.Kind == "Pod" && isStatefulSetPodName(t.PodName()))
+		if (t.Role == trace.Deletes || (t.Role == trace.Removes && !causeUnclear)) && !reusesName {
 			explained[t.podKey()] = true
 		}
 	}
@@ -147,9 +148,11 @@ func (c *collector) storeRemovalEvents(ctx context.Context, events []traceEvent,
 	for _, t := range events {
 		switch {
 		case !removedPods[t.PodName()]:
+			continue
 		case t.Actor == trace.Scheduler && t.Event.Related == nil && t.Node != "" && t.Detail != "":
 			c.work.Go(func() { c.readPreemptor(ctx, t.Node, types.UID(t.Detail)) })
 		case explained[t.podKey()]:
+			continue
 		case t.Node != "":
 			want.names[t.Node] = true
 		case t.Role == trace.Fails:
@@ -219,8 +222,8 @@ func (c *collector) readDeletedPod(ctx context.Context, name types.NamespacedNam
 	for _, ref := range possibleOwners {
 		c.readOwner(ctx, ref)
 	}
-	c.storeRemovalEvents(ctx, events, map[string]bool{name.Name: true}, func(o workload.Subject) bool {
-		return slices.ContainsFunc(possibleOwners, func(r workload.Ref) bool { return r.Kind.Kind == o.Kind && r.Name == o.Name })
+	c.storeRemovalEvents(ctx, events, map[string]bool{name.Name: true}, func(subject workload.Subject) bool {
+		return slices.ContainsFunc(possibleOwners, func(r workload.Ref) bool { return r.Kind.Kind == subject.Kind && r.Name == subject.Name })
 	})
 }
 

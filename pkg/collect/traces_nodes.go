@@ -56,14 +56,17 @@ func (c *collector) readNodeRemovalEvents(ctx context.Context, want nodeTraceFil
 			want.names[t.involvedObject().Name] = true
 		}
 	}
-	gone, cordoned := map[string]bool{}, map[string]bool{}
-	byKarpenter, byNodeGroup := false, false
+	gone := map[string]bool{}
+	cordoned := map[string]bool{}
+	byKarpenter := false
+	byNodeGroup := false
 	for _, t := range events {
 		if name := t.involvedObject().Name; want.names[name] {
 			_ = c.keep("events", t.raw)
-			gone[name], cordoned[name] = gone[name] || t.Role == trace.Vanishes, cordoned[name] || t.Role == trace.Cordons
+			gone[name] = gone[name] || t.Role == trace.Vanishes
+			cordoned[name] = cordoned[name] || t.Role == trace.Cordons
 			byKarpenter = byKarpenter || t.Actor == trace.Karpenter
-			byNodeGroup = byNodeGroup || cordoned[name] && t.Actor == trace.CloudController
+			byNodeGroup = byNodeGroup || (cordoned[name] && t.Actor == trace.CloudController)
 		}
 	}
 	var wg sync.WaitGroup
@@ -116,7 +119,8 @@ func (c *collector) readPodRemovalEventsOnNodes(ctx context.Context, nodes map[s
 	if err != nil {
 		c.recordGap("cluster/events.json", err, "list events of all namespaces")
 	}
-	pods, deletedIn := map[types.NamespacedName]bool{}, map[string]bool{}
+	pods := map[types.NamespacedName]bool{}
+	deletedIn := map[string]bool{}
 	for _, t := range events {
 		if nodes[t.Node] {
 			pods[t.podKey()] = true
@@ -135,9 +139,9 @@ func (c *collector) readPodRemovalEventsOnNodes(ctx context.Context, nodes map[s
 	}
 	c.storeMatchingEvents(events, func(t traceEvent) bool {
 		scales := t.Role == trace.ScalesUp || t.Role == trace.ScalesDown
-		endsUnnamedPods := t.Role == trace.Ends || t.Role == trace.ScalesDown || t.Role == trace.Deletes && t.Combined()
+		endsUnnamedPods := t.Role == trace.Ends || t.Role == trace.ScalesDown || (t.Role == trace.Deletes && t.Combined())
 		involved := types.NamespacedName{Namespace: t.involvedObject().Namespace, Name: t.involvedObject().Name}
-		return pods[t.podKey()] || scales && deletedIn[involved.Namespace] || endsUnnamedPods && controllers[involved]
+		return pods[t.podKey()] || (scales && deletedIn[involved.Namespace]) || (endsUnnamedPods && controllers[involved])
 	})
 }
 
@@ -197,7 +201,8 @@ func (c *collector) readEmptiedNodeEvents(ctx context.Context, withPods bool) {
 	if len(names) < leastLoops {
 		return
 	}
-	if c.readNodeRemovalEvents(ctx, nodeTraceFilter{names: names}); withPods {
+	c.readNodeRemovalEvents(ctx, nodeTraceFilter{names: names})
+	if withPods {
 		c.readPodRemovalEventsOnNodes(ctx, names)
 	}
 }

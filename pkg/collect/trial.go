@@ -53,7 +53,8 @@ func (t *Trials) Run(ctx context.Context, requests []dryrun.Request) dryrun.Log 
 				pod, err = t.dryRunNewPod(warnings[i].attachTo(ctx), r, firstEdits[command.Key()])
 			} else {
 				var data []byte
-				if data, err = firstEdits[r.Key()](); err == nil && r.Object.Kind == "Pod" {
+				data, err = firstEdits[r.Key()]()
+				if err == nil && r.Object.Kind == "Pod" {
 					pod, err = parseAdmittedPod(data)
 				}
 			}
@@ -143,7 +144,8 @@ func (t *Trials) dryRunNewPod(ctx context.Context, r dryrun.Request, firstEdit f
 	after := patched
 	if firstEdit != nil && r.Edits[0].CopyOf == "" { // a copy is sent after the read, so waiting for it would add a round trip
 		if stored, denied := firstEdit(); denied == nil {
-			if after, err = applyEdits(stored, r.Edits[1:]); err != nil {
+			after, err = applyEdits(stored, r.Edits[1:])
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -169,7 +171,8 @@ func applyEdits(object []byte, edits []change.Edit) (_ []byte, err error) {
 		if e.CopyOf != "" {
 			e.Type = change.TypeStrategic
 		}
-		if object, err = e.Apply(object, goTypes[e.Kind]); err != nil {
+		object, err = e.Apply(object, goTypes[e.Kind])
+		if err != nil {
 			return nil, errors.New("the patch does not apply to the present " + e.Kind) // the library's error quotes the object
 		}
 	}
@@ -187,7 +190,8 @@ func (c *Client) createDryRun(ctx context.Context, path string, object []byte) (
 		delete(meta, field)
 	}
 	delete(o, "status")
-	if object, err = json.Marshal(o); err != nil {
+	object, err = json.Marshal(o)
+	if err != nil {
 		return nil, err
 	}
 	return c.dryRun(ctx, http.MethodPost, path, "application/json", object)

@@ -111,7 +111,9 @@ func parseAdmittedPod(data []byte) (*dryrun.Pod, error) {
 // markOverwritten records in pod the environment variables and arguments that a fix changes (from the template before to after) but that
 // the admitted pod lacks. A value that a webhook only extends, for example to inject a Java agent, does not count.
 func markOverwritten(pod *dryrun.Pod, before, after, admitted map[string]any) {
-	old, wanted, got := containerSettings(before), containerSettings(after), containerSettings(admitted)
+	old := containerSettings(before)
+	wanted := containerSettings(after)
+	got := containerSettings(admitted)
 	for name, settings := range wanted {
 		container := pod.Container(name)
 		for _, field := range slices.Sorted(maps.Keys(settings)) {

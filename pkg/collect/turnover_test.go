@@ -20,7 +20,8 @@ func driftedServer(t *testing.T) *server {
 
 func TestTurnoverSources(t *testing.T) {
 	s := driftedServer(t)
-	whole, budgets := s.collect(t, Request{Removal: WholeCluster}), s.collect(t, Request{Removal: BudgetsOnly})
+	whole := s.collect(t, Request{Removal: WholeCluster})
+	budgets := s.collect(t, Request{Removal: BudgetsOnly})
 	if class := file(t, whole, "cluster/"+ec2NodeClasses+".json"); !strings.Contains(class, "al2023@latest") || strings.Contains(class, "hush") {
 		t.Errorf("the node class: %s", class)
 	}

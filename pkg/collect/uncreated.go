@@ -21,9 +21,11 @@ const maxRejectedControllers = 100
 // readRejectedControllers reads the controllers whose pods the API server rejected, in one namespace or in all (""). Such pods do not
 // exist, so the controllers are found by their events. It reports whether there are any, and whether listing events failed.
 func (c *collector) readRejectedControllers(ctx context.Context, namespace string) (found, failed bool) {
-	path, permission := "/api/v1/events", "list events of all namespaces"
+	path := "/api/v1/events"
+	permission := "list events of all namespaces"
 	if namespace != "" {
-		path, permission = "/api/v1/namespaces/"+url.PathEscape(namespace)+"/events", "list events in namespace "+namespace
+		path = "/api/v1/namespaces/" + url.PathEscape(namespace) + "/events"
+		permission = "list events in namespace " + namespace
 	}
 	var controllers []corev1.ObjectReference
 	events := map[corev1.ObjectReference][][]byte{}

@@ -29,7 +29,8 @@ var sources = []string{
 func without(t *testing.T, files map[string]string, patterns []string) map[string]string {
 	t.Helper()
 	re := regexp.MustCompile(`^(` + strings.Join(patterns, "|") + `)(/|$)`)
-	out, gone := map[string]string{}, map[string]bool{}
+	out := map[string]string{}
+	gone := map[string]bool{}
 	for name, text := range files {
 		if m := re.FindStringSubmatch(name); m != nil {
 			gone[m[1]] = true
@@ -57,11 +58,12 @@ const falseAlarm = "a false alarm"
 // flipped says how an answer from less evidence contradicts that from all of it, or is "".
 func flipped(whole, less report.Report) string {
 	allClear := func(a *report.Answer) bool {
-		return a.Role == report.RoleHealthy || a.Code == report.ProbablyRemovable && a.Confidence == report.Proven
+		return a.Role == report.RoleHealthy || (a.Code == report.ProbablyRemovable && a.Confidence == report.Proven)
 	}
 	warns := func(f report.Finding) bool { return f.Severity != report.Info && f.Plays() != report.RoleUnknown }
 	unexplained := []report.Code{report.OOMCauseUnproven, report.SIGKILLUnexplained, report.RefusalUnexplained}
-	was, now := whole.Answer, less.Answer
+	was := whole.Answer
+	now := less.Answer
 	switch {
 	case allClear(now) && !allClear(was) && was.Role != report.RoleUnknown && was.Code != now.Code:
 		return "a false all-clear"
@@ -77,15 +79,15 @@ func flipped(whole, less report.Report) string {
 func TestLessEvidenceNeverFlipsTheVerdict(t *testing.T) {
 	random := rand.New(rand.NewPCG(*seed, 0))
 	compared := 0
-	for _, b := range allRecorded() {
+	for _, recording := range allRecorded() {
 		rounds := 2
 		switch {
-		case b.name == "smt2-k612/bundle" || b.name == "numa4-k61/bundle":
+		case recording.name == "smt2-k612/bundle" || recording.name == "numa4-k61/bundle":
 			rounds = 6
-		case !strings.HasPrefix(b.name, "karpenter"):
+		case !strings.HasPrefix(recording.name, "karpenter"):
 			continue // only recordings are complete
 		}
-		files, err := bundletest.ArchiveFiles(b.name)
+		files, err := bundletest.ArchiveFiles(recording.name)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -95,12 +97,12 @@ func TestLessEvidenceNeverFlipsTheVerdict(t *testing.T) {
 				patterns = append(patterns, sources[i])
 			}
 			less := askAll(snapshotOf(t, without(t, files, patterns)))
-			for key, whole := range b.reports {
+			for key, whole := range recording.reports {
 				compared++
 				if r, ok := less[key]; !ok {
-					t.Errorf("%s %s without %q: no answer", b.name, key, patterns)
+					t.Errorf("%s %s without %q: no answer", recording.name, key, patterns)
 				} else if how := flipped(whole, r); how != "" {
-					t.Errorf("%s %s without %q: %s: %s %s, was %s", b.name, key, patterns, how, r.Answer.Code, r.Answer.Headline, whole.Answer.Code)
+					t.Errorf("%s %s without %q: %s: %s %s, was %s", recording.name, key, patterns, how, r.Answer.Code, r.Answer.Headline, whole.Answer.Code)
 				}
 			}
 		}

@@ -70,7 +70,8 @@ func WhatIf(s *snapshot.Snapshot, t Template, nodes []string, o WhatIfOptions) (
 	}
 	q.CheckFixes = func(findings []check.Finding) { finalizeFixes(s, findings) }
 	findings, answer := q.Answer()
-	r.Findings, r.Answer = check.Output(findings), answer
+	r.Findings = check.Output(findings)
+	r.Answer = answer
 	return withFailedReads(s, r), nil
 }
 

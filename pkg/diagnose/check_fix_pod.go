@@ -20,7 +20,8 @@ func checkPodFixes(pod *facts.Pod, findings []check.Finding) {
 		var remedies []check.Remedy
 		for _, r := range fix.RespectEdits(f.Remedies) {
 			for _, checked := range fix.CheckChange(r) {
-				checked.Alternative, checked.Guessed = checked.Alternative || r.Alternative, r.Guessed
+				checked.Alternative = checked.Alternative || r.Alternative
+				checked.Guessed = r.Guessed
 				remedies = append(remedies, checked)
 			}
 		}

@@ -31,7 +31,8 @@ func finalizeFixes(s *snapshot.Snapshot, findings []check.Finding) {
 				remedies[j] = check.Remedy{Summary: r.Summary, Check: r.Check}
 				continue
 			}
-			before, poolFromFile := s, r.Check != nil && r.Check.Reason == scaledown.ReasonPoolFromFile
+			before := s
+			poolFromFile := r.Check != nil && r.Check.Reason == scaledown.ReasonPoolFromFile
 			if poolFromFile {
 				before = nil // the cluster's NodePool does not have the file's values
 			}
@@ -65,7 +66,8 @@ func withEditsChecked(s *snapshot.Snapshot, r check.Remedy, access facts.Access)
 	outcome := *cmp.Or(r.Check, &report.Check{Outcome: report.NotChecked, Reason: report.NotSimulated, Detail: "This kind of change is not simulated."})
 	outcome.Forbidden = fix.MissingPermissions(access, r.Steps)
 	var err error
-	if r.Steps, err = withMergePatches(s, r.Steps); err != nil {
+	r.Steps, err = withMergePatches(s, r.Steps)
+	if err != nil {
 		outcome = report.Check{Outcome: report.NotChecked, Reason: fix.EditDoesNotApply, Detail: "The patch does not apply: " + check.Clip(err.Error()) + ".", Forbidden: outcome.Forbidden}
 	}
 	r.Check = &outcome

@@ -65,7 +65,7 @@ func sameQuota(was, now report.Report) bool {
 func withoutTrueWarnings(was, now report.Report) report.Report {
 	now.Findings = slices.DeleteFunc(slices.Clone(now.Findings), func(f report.Finding) bool {
 		throttled := f.Code == report.CPUQuotaThrottled || f.Code == report.CPUQuotaBurstThrottled
-		return f.Code == report.KubeletCheckpointInvalid && f.Confidence != report.Proven || throttled && has(was.Findings, report.CPUThrottleHistoryOnly)
+		return (f.Code == report.KubeletCheckpointInvalid && f.Confidence != report.Proven) || (throttled && has(was.Findings, report.CPUThrottleHistoryOnly))
 	})
 	return now
 }

@@ -57,6 +57,7 @@ func TestRecordedDeviceVerdicts(t *testing.T) {
 		unlocated := strings.Contains(string(v.Pod), "example.com/gpu")
 		switch {
 		case got == "unknown" && unlocated:
+			continue
 		case (got == "admitted") != (v.Reason == ""), v.Reason != "" && got != v.Reason && !unlocated:
 			t.Errorf("%s: %s, but the kubelet's reason is %q", pod.Name, got, v.Reason)
 		}

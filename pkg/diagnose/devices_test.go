@@ -27,7 +27,8 @@ func gpuNode(t *testing.T, positions ...string) *bundletest.Bundle {
 	var ids []string
 	for i, position := range positions {
 		address := fmt.Sprintf("0000:%02x:00.0", i+16)
-		if ids = append(ids, fmt.Sprint("GPU-", i)); position != "" {
+		ids = append(ids, fmt.Sprint("GPU-", i))
+		if position != "" {
 			b.Files[b.Root(deviceplugin.NVIDIAGPUs+"/"+address+"/information")] = "Model: \t\t NVIDIA H100\nGPU UUID: \t " + ids[i] + "\n"
 			b.Files[b.Root(deviceplugin.PCIDevices+"/"+address+"/numa_node")] = position + "\n"
 		}
@@ -72,7 +73,8 @@ func whatIfVerdict(t *testing.T, s *snapshot.Snapshot, node string, pod corev1.P
 
 func TestWhatIfWithDevices(t *testing.T) {
 	const rejected = "TopologyAffinityError"
-	one, two := withGPUs(bundletest.Whole("new", 2, "2"), 1), withGPUs(bundletest.Whole("new", 2, "2"), 2)
+	one := withGPUs(bundletest.Whole("new", 2, "2"), 1)
+	two := withGPUs(bundletest.Whole("new", 2, "2"), 2)
 	pair := *one.DeepCopy()
 	pair.Spec.Containers = append(pair.Spec.Containers, pair.Spec.Containers[0])
 	pair.Spec.Containers[1].Name = "second"
@@ -109,7 +111,8 @@ func TestWhatIfWithDevices(t *testing.T) {
 			}
 			got, r := whatIfVerdict(t, b.Open(), "n1", c.pod)
 			screen := screenOf(t, r)
-			if t.Log(screen); got != c.want || !strings.Contains(screen, c.shows) {
+			t.Log(screen)
+			if got != c.want || !strings.Contains(screen, c.shows) {
 				t.Errorf("%s, want %s with %q", got, c.want, c.shows)
 			}
 			if named := slices.ContainsFunc(r.Gaps, func(g report.Gap) bool { return strings.Contains(g.Costs, gpu) }); got == "unknown" && c.name != "a claim" && !named {
@@ -130,7 +133,8 @@ func TestRejectedForDevices(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if t.Log(screenOf(t, r)); r.Answer.Code != report.TopologyAffinityRefused || (r.Answer.Confidence == report.Proven) != (position != "") || !strings.Contains(fmt.Sprint(r.Answer.Fix.Command, r.Answer.Fix.Changes), fix) {
+		t.Log(screenOf(t, r))
+		if r.Answer.Code != report.TopologyAffinityRefused || (r.Answer.Confidence == report.Proven) != (position != "") || !strings.Contains(fmt.Sprint(r.Answer.Fix.Command, r.Answer.Fix.Changes), fix) {
 			t.Errorf("numa_node %q: %+v", position, r.Answer)
 		}
 	}
@@ -150,7 +154,8 @@ func TestUnreadRequestIsNotHealthy(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if t.Log(screenOf(t, r)); (r.Answer.Role == report.RoleHealthy) != (name == "") || !strings.Contains(r.Answer.Headline, name) {
+		t.Log(screenOf(t, r))
+		if (r.Answer.Role == report.RoleHealthy) != (name == "") || !strings.Contains(r.Answer.Headline, name) {
 			t.Errorf("%q: %+v", name, r.Answer)
 		}
 	}
@@ -184,7 +189,8 @@ func TestLargeMachineFitsOneScreen(t *testing.T) {
 		}
 		screen := screenOf(t, r)
 		rows, overlong := rowsOf(screen)
-		if t.Log(screen); rows > 24 || overlong != "" || strings.Count(screen, "\n  NUMA ") != 8 || !strings.Contains(screen, want) {
+		t.Log(screen)
+		if rows > 24 || overlong != "" || strings.Count(screen, "\n  NUMA ") != 8 || !strings.Contains(screen, want) {
 			t.Errorf("%d rows", rows)
 		}
 	}

@@ -38,14 +38,15 @@ func openRecorded(pattern string) (out []recorded) {
 	out = make([]recorded, len(paths))
 	inParallel(len(paths), func(i int) {
 		name, _ := filepath.Rel("testdata/cases", strings.TrimSuffix(paths[i], ".tar.gz"))
-		if name = filepath.ToSlash(name); !selected.MatchString(name) {
+		name = filepath.ToSlash(name)
+		if !selected.MatchString(name) {
 			return
 		}
 		if s, err := bundletest.OpenShared(paths[i]); err == nil {
 			out[i] = recorded{name, s, askAll(s)}
 		}
 	})
-	return slices.DeleteFunc(out, func(b recorded) bool { return b.s == nil })
+	return slices.DeleteFunc(out, func(recording recorded) bool { return recording.s == nil })
 }
 
 // inParallel calls do with 0 to n-1, on all CPUs.
@@ -64,7 +65,10 @@ func inParallel(n int, do func(i int)) {
 
 // askAll asks about the pods, nodes and pools of a snapshot. The keys are such as "pod/shop/web".
 func askAll(s *snapshot.Snapshot) map[string]report.Report {
-	const mostPods, mostNodes = 40, 12
+	const (
+		mostPods  = 40
+		mostNodes = 12
+	)
 	out := map[string]report.Report{}
 	ask := func(key string, question func() (report.Report, error)) {
 		if r, err := question(); err == nil && r.Answer != nil {
@@ -92,9 +96,9 @@ func eachReport(t *testing.T, visit func(at string, r report.Report)) {
 	if len(allRecorded()) < 400 {
 		t.Fatalf("only %d bundles", len(allRecorded()))
 	}
-	for _, b := range allRecorded() {
-		for _, key := range slices.Sorted(maps.Keys(b.reports)) {
-			visit(b.name+" "+key, b.reports[key])
+	for _, recording := range allRecorded() {
+		for _, key := range slices.Sorted(maps.Keys(recording.reports)) {
+			visit(recording.name+" "+key, recording.reports[key])
 		}
 	}
 }
@@ -109,23 +113,23 @@ func TestEveryFixIsSafeToPaste(t *testing.T) {
 	withEdits := 0
 	eachReport(t, func(at string, r report.Report) {
 		for _, f := range r.Findings {
-			for _, m := range f.Remedies {
-				withEdits += min(len(m.Edits), 1)
+			for _, remedy := range f.Remedies {
+				withEdits += min(len(remedy.Edits), 1)
 				switch {
-				case m.Command != m.Steps.String():
-					t.Errorf("%s: %s: a command without steps: %s", at, f.Code, m.Command)
-				case len(m.Edits) > 0 && (m.Check == nil || m.Check.Outcome == report.Fails):
-					t.Errorf("%s: %s: edits with the outcome %+v", at, f.Code, m.Check)
-				case m.Check != nil && m.Check.Outcome == report.NotChecked && (m.Check.Reason == "" || m.Check.Detail == ""):
-					t.Errorf("%s: %s: unchecked without a reason: %+v", at, f.Code, m.Check)
-				case m.Steps.Runnable() && m.Steps.Effect() == change.Deletes && m.Caution == "":
-					t.Errorf("%s: %s: deletes without a warning: %s", at, f.Code, m.Command)
-				case len(m.Edits)+len(m.Settings) > 0 && m.Undo == nil:
-					t.Errorf("%s: %s: edits without an undo: %s", at, f.Code, m.Summary)
-				case strings.Contains(m.Command, "replace --force"):
-					t.Errorf("%s: %s: %s", at, f.Code, m.Command)
+				case remedy.Command != remedy.Steps.String():
+					t.Errorf("%s: %s: a command without steps: %s", at, f.Code, remedy.Command)
+				case len(remedy.Edits) > 0 && (remedy.Check == nil || remedy.Check.Outcome == report.Fails):
+					t.Errorf("%s: %s: edits with the outcome %+v", at, f.Code, remedy.Check)
+				case remedy.Check != nil && remedy.Check.Outcome == report.NotChecked && (remedy.Check.Reason == "" || remedy.Check.Detail == ""):
+					t.Errorf("%s: %s: unchecked without a reason: %+v", at, f.Code, remedy.Check)
+				case remedy.Steps.Runnable() && remedy.Steps.Effect() == change.Deletes && remedy.Caution == "":
+					t.Errorf("%s: %s: deletes without a warning: %s", at, f.Code, remedy.Command)
+				case len(remedy.Edits)+len(remedy.Settings) > 0 && remedy.Undo == nil:
+					t.Errorf("%s: %s: edits without an undo: %s", at, f.Code, remedy.Summary)
+				case strings.Contains(remedy.Command, "replace --force"):
+					t.Errorf("%s: %s: %s", at, f.Code, remedy.Command)
 				}
-				for _, program := range programs(m.Steps) {
+				for _, program := range programs(remedy.Steps) {
 					if !slices.Contains([]string{"kubectl", "ssh", "talosctl", "kubeadm", "echo", "docker", "podman"}, program) { // the last two run the node
 						t.Errorf("%s: %s: %s is not on every user's machine", at, f.Code, program)
 					}
@@ -142,7 +146,7 @@ func TestEveryAnswerCanBeUndoneOrWarns(t *testing.T) {
 	withCommand := 0
 	eachReport(t, func(at string, r report.Report) {
 		fix := r.Answer.Fix
-		if fix == nil || len(fix.Edits)+len(fix.Settings) == 0 && fix.Undo == nil {
+		if fix == nil || (len(fix.Edits)+len(fix.Settings) == 0 && fix.Undo == nil) {
 			return
 		}
 		switch u := fix.Undo; {
@@ -183,12 +187,12 @@ func TestAnswerIsOfTheLead(t *testing.T) {
 // For each pod whose answer is a warning, the scan has a row with that code.
 func TestSweepScanListsWhatExplainWarnsAbout(t *testing.T) {
 	t.Parallel()
-	for _, b := range allRecorded() {
-		all, err := Scan(b.s, Scope{Pods: &workload.Selection{}, Nodes: true}, Options{})
+	for _, recording := range allRecorded() {
+		all, err := Scan(recording.s, Scope{Pods: &workload.Selection{}, Nodes: true}, Options{})
 		if err != nil {
 			continue // a bundle without pods
 		}
-		for key, r := range b.reports {
+		for key, r := range recording.reports {
 			lead := r.Findings[r.LeadIndex()]
 			if r.Kind != report.PodReport || lead.Severity == report.Info || lead.Plays() == report.RoleUnknown {
 				continue
@@ -198,7 +202,7 @@ func TestSweepScanListsWhatExplainWarnsAbout(t *testing.T) {
 			}
 			// The pods on a node that is not ready share its row, and those that a pool keeps evicting share the pool's.
 			if !has(all.Findings, lead.Code, report.NodeNotReady) && !(lead.Code == report.WorkloadEvicted && has(all.Findings, report.HighTurnover)) {
-				t.Errorf("%s %s: scan has no row for %s", b.name, key, lead.Code)
+				t.Errorf("%s %s: scan has no row for %s", recording.name, key, lead.Code)
 			}
 		}
 	}

@@ -20,14 +20,17 @@ func TestFindingPagesShowRealOutput(t *testing.T) {
 	for _, leading := range []bool{true, false} {
 		eachReport(t, func(_ string, r report.Report) {
 			for _, f := range r.Findings {
-				if _, known := examples[f.Code]; known || leading && (!f.Lead || r.Answer.Reason == report.PodsInTrouble) {
+				if _, known := examples[f.Code]; known || (leading && (!f.Lead || r.Answer.Reason == report.PodsInTrouble)) {
 					continue
 				}
-				alone, answer := r, *r.Answer
-				if alone.Findings = []report.Finding{f}; !leading {
+				alone := r
+				answer := *r.Answer
+				alone.Findings = []report.Finding{f}
+				if !leading {
 					answer = *check.NewAnswer(check.NewDraft(check.FromReport(alone.Findings), 0))
 				}
-				answer.More, answer.Unread = 0, ""
+				answer.More = 0
+				answer.Unread = ""
 				alone.Answer = &answer
 				examples[f.Code] = alone
 			}

@@ -42,11 +42,15 @@ func TestFixChecksOfferToRaiseALimitRange(t *testing.T) {
 }
 
 func TestFixChecksKeepTheRemediesOfLessEvidence(t *testing.T) {
-	const dir, pod = "930-vm-emulator-thread-makes-nine/", "virt-launcher-dpdk-vm-r6c2x"
-	same := func(a, b report.Remedy) bool {
-		return a.Summary == b.Summary && !check.Failed(check.RemedyFromReport(a)) && !check.Failed(check.RemedyFromReport(b))
+	const (
+		dir = "930-vm-emulator-thread-makes-nine/"
+		pod = "virt-launcher-dpdk-vm-r6c2x"
+	)
+	same := func(left, right report.Remedy) bool {
+		return left.Summary == right.Summary && !check.Failed(check.RemedyFromReport(left)) && !check.Failed(check.RemedyFromReport(right))
 	}
-	unknown, replayed := leadingFinding(t, dir+"bundle", "vms", pod).Remedies, leadingFinding(t, dir+"bundle-used-node", "vms", pod).Remedies
+	unknown := leadingFinding(t, dir+"bundle", "vms", pod).Remedies
+	replayed := leadingFinding(t, dir+"bundle-used-node", "vms", pod).Remedies
 	if !slices.EqualFunc(unknown, replayed, same) {
 		t.Fatalf("different remedies:\n%+v\n%+v", unknown, replayed)
 	}
@@ -57,7 +61,8 @@ func TestFixChecksKeepTheRemediesOfLessEvidence(t *testing.T) {
 
 func TestFixChecksFailAPolicyThatRejectsThePod(t *testing.T) {
 	f := leadingFinding(t, "932-nic-pulls-cpus-across-numa/bundle", "net", "dataplane-1")
-	first, last := f.Remedies[0], f.Remedies[len(f.Remedies)-1]
+	first := f.Remedies[0]
+	last := f.Remedies[len(f.Remedies)-1]
 	if len(first.Edits) > 0 || check.Failed(check.RemedyFromReport(first)) || !check.Failed(check.RemedyFromReport(last)) || last.Check.Reason != nodefix.PodWouldBeRejected {
 		t.Errorf("remedies %+v", f.Remedies)
 	}
@@ -97,7 +102,7 @@ func TestFixChecksWarnOfHelmInAPlan(t *testing.T) {
 		t.Errorf("no step warns that Helm reverts the change: %+v", r.Plan.Steps)
 	}
 	for _, step := range r.Plan.Steps {
-		if len(step.Edits) > 0 && (step.Undo == nil || step.Undo.Command == "" && len(step.Undo.Edits) == 0 && step.Undo.Irreversible == "") {
+		if len(step.Edits) > 0 && (step.Undo == nil || (step.Undo.Command == "" && len(step.Undo.Edits) == 0 && step.Undo.Irreversible == "")) {
 			t.Errorf("no undo for %s", step.Summary)
 		}
 	}
@@ -112,7 +117,9 @@ func TestFixChecksMoveTheBoundsOfAnHPA(t *testing.T) {
 	if len(fix.Edits) != 1 || fix.Edits[0].Kind != "HorizontalPodAutoscaler" || fix.Check.Outcome != report.Clears {
 		t.Fatalf("fix %+v", fix)
 	}
-	if got, back := string(fix.Edits[0].Patch), string(fix.Undo.Edits[0].Patch); got != `{"spec":{"maxReplicas":3,"minReplicas":3}}` || back != `{"spec":{"maxReplicas":2,"minReplicas":1}}` {
+	got := string(fix.Edits[0].Patch)
+	back := string(fix.Undo.Edits[0].Patch)
+	if got != `{"spec":{"maxReplicas":3,"minReplicas":3}}` || back != `{"spec":{"maxReplicas":2,"minReplicas":1}}` {
 		t.Errorf("patch %s, undo %s", got, back)
 	}
 }

@@ -15,19 +15,21 @@ import (
 // If the subject has no placeholder, it returns fullText.
 func fragmentSubjectText(pod *facts.Pod, subject report.Subject, fullText string) string {
 	var parts []string
-	switch {
-	case !strings.Contains(subject.Namespace+subject.Name+subject.Container, fragment.UnknownPrefix):
+	if !strings.Contains(subject.Namespace+subject.Name+subject.Container, fragment.UnknownPrefix) {
 		return fullText
-	case fragment.IsUnknown(subject.Name):
-	case fragment.IsUnknown(subject.Namespace), subject.Namespace == "":
-		parts = append(parts, strings.ToLower(subject.Kind)+" "+subject.Name)
-	default:
-		parts = append(parts, subject.Namespace+"/"+subject.Name)
+	}
+	if !fragment.IsUnknown(subject.Name) {
+		if fragment.IsUnknown(subject.Namespace) || subject.Namespace == "" {
+			parts = append(parts, strings.ToLower(subject.Kind)+" "+subject.Name)
+		} else {
+			parts = append(parts, subject.Namespace+"/"+subject.Name)
+		}
 	}
 	switch {
 	case subject.Container != "" && !fragment.IsUnknown(subject.Container):
 		parts = append(parts, "container "+subject.Container)
 	case len(parts) > 0:
+		return strings.Join(parts, ", ")
 	case subject.Container != "" && len(pod.Object.Spec.Containers) == 1:
 		return "the container"
 	default:

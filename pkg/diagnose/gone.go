@@ -21,15 +21,18 @@ import (
 // removal.
 func explainDeletedNode(s *snapshot.Snapshot, name string, o Options) (report.Report, bool) {
 	n := facts.NewNode(s, "", o.At)
-	log, history := removals.Read(s, n.At), o.removalHistory(n)
+	log := removals.Read(s, n.At)
+	history := o.removalHistory(n)
 	removal, ok := log.DeletedNodeRemoval(name)
 	pods := log.PodRemovalsOnNode(name)
 	if !ok || removal.Unconfirmed {
 		if past, known := history.NodeRemoval(name); known {
-			removal, ok, pods = past, true, history.Select(func(pod removals.Record) bool { return pod.Node == name })
+			removal = past
+			ok = true
+			pods = history.Select(func(pod removals.Record) bool { return pod.Node == name })
 		}
 	}
-	if !ok || removal.Unconfirmed && !isKnownAbsent(s, name) {
+	if !ok || (removal.Unconfirmed && !isKnownAbsent(s, name)) {
 		return report.Report{}, false
 	}
 	return deletedObjectReport(n, report.NodeReport, termination.NodeRemoved(n, removal, pods), name), true
@@ -68,7 +71,8 @@ func EndedJobs(s *snapshot.Snapshot, err error, o Options) ([]report.Report, err
 		var remaining []error
 		for _, e := range joined.Unwrap() {
 			more, rest := EndedJobs(s, e, o)
-			reports, remaining = append(reports, more...), append(remaining, rest)
+			reports = append(reports, more...)
+			remaining = append(remaining, rest)
 		}
 		return reports, errors.Join(remaining...)
 	}
@@ -132,6 +136,7 @@ func (o Options) removalHistory(n *facts.Node) *removals.History {
 // pods.
 func describeRemovals(draft *check.Draft) {
 	if draft.OfWorkload {
-		draft.About, draft.Status = check.SubjectText(draft.Removals[0].Workload), ""
+		draft.About = check.SubjectText(draft.Removals[0].Workload)
+		draft.Status = ""
 	}
 }

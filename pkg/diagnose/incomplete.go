@@ -82,13 +82,17 @@ func readDependenciesOf(r report.Report) readDependencies {
 	})
 	switch r.Kind {
 	case report.PodReport:
-		d.nodes, d.logs = []string{r.Metadata.Node}, path.Join(program.LogsFolder, r.Metadata.Namespace, r.Metadata.Name)
+		d.nodes = []string{r.Metadata.Node}
+		d.logs = path.Join(program.LogsFolder, r.Metadata.Namespace, r.Metadata.Name)
 		d.measured = r.Answer != nil && r.Answer.Role == report.RoleHealthy
 	case report.VerifyReport:
-		d.anyNode, d.logs = true, path.Join(program.LogsFolder, r.Metadata.Namespace)
+		d.anyNode = true
+		d.logs = path.Join(program.LogsFolder, r.Metadata.Namespace)
 		d.measured = r.Answer.State == report.StateFixed
 	case report.NodeReport:
-		d.nodes, d.budgets, d.scaleDown = []string{r.Metadata.Name}, true, true
+		d.nodes = []string{r.Metadata.Name}
+		d.budgets = true
+		d.scaleDown = true
 	case report.PlacementReport:
 		d.nodes = []string{r.Metadata.Name}
 	case report.WhatIfReport:
@@ -96,11 +100,13 @@ func readDependenciesOf(r report.Report) readDependencies {
 			d.nodes = append(d.nodes, w.Node)
 		}
 	case report.ScanReport:
-		d.anyNode, d.measured = true, r.Scan.Pods.Total > 0 && r.Scan.Pods.Measured >= r.Scan.Pods.Total
+		d.anyNode = true
+		d.measured = r.Scan.Pods.Total > 0 && r.Scan.Pods.Measured >= r.Scan.Pods.Total
 	case report.BudgetReport:
 		d.budgets = true
 	default:
-		d.budgets, d.scaleDown = true, true
+		d.budgets = true
+		d.scaleDown = true
 	}
 	return d
 }
@@ -138,18 +144,19 @@ func (d readDependencies) markIncomplete(s *snapshot.Snapshot, r report.Report) 
 		reason  report.GapFailure
 	}
 	index := map[key]int{}
-	for _, g := range slices.Concat(s.FailedReads(), s.FailedParses(), failedDryRuns(s, r)) {
-		if !d.includes(g) {
+	for _, failedRead := range slices.Concat(s.FailedReads(), s.FailedParses(), failedDryRuns(s, r)) {
+		if !d.includes(failedRead) {
 			continue
 		}
-		read := toReportedRead(g)
+		read := toReportedRead(failedRead)
 		i, known := index[key{read.Request, read.Reason}]
 		if !known {
-			i, r.Incomplete = len(r.Incomplete), append(r.Incomplete, read)
+			i = len(r.Incomplete)
+			r.Incomplete = append(r.Incomplete, read)
 			index[key{read.Request, read.Reason}] = i
 		}
-		if g.Node != "" {
-			r.Incomplete[i].Nodes = append(r.Incomplete[i].Nodes, g.Node)
+		if failedRead.Node != "" {
+			r.Incomplete[i].Nodes = append(r.Incomplete[i].Nodes, failedRead.Node)
 		}
 	}
 	for i, read := range r.Incomplete {
@@ -157,6 +164,7 @@ func (d readDependencies) markIncomplete(s *snapshot.Snapshot, r report.Report) 
 	}
 	switch {
 	case len(r.Incomplete) == 0:
+		return r
 	case r.Scan != nil:
 		r.Scan.Incomplete = true
 	default:
@@ -188,11 +196,15 @@ func failedDryRuns(s *snapshot.Snapshot, r report.Report) (reads []snapshot.Fail
 
 // toReportedRead converts a snapshot's failed read to its form in a report. For an RBAC denial, the request is the missing permission.
 func toReportedRead(failed snapshot.FailedRead) report.FailedRead {
-	const maxRequest, maxError = 200, 500
+	const (
+		maxRequest = 200
+		maxError   = 500
+	)
 	read := report.FailedRead{Request: failed.Request, Reason: report.GapFailure(snapshot.Reason(&snapshot.GapError{Gap: failed.Gap})), Error: check.Truncate(failed.Detail, maxError)}
 	// A bundle records a denial by RBAC as "needs" and the permission.
 	if permission, ok := strings.CutPrefix(failed.Detail, "needs "); ok && failed.Reason == snapshot.ReasonForbidden {
-		read.Request, read.Error = permission, ""
+		read.Request = permission
+		read.Error = ""
 	}
 	read.Request = check.Truncate(read.Request, maxRequest)
 	return read

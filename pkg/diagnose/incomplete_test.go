@@ -23,7 +23,8 @@ func TestOnlyAPodWithAFixDependsOnNodePools(t *testing.T) {
 
 func TestTruncatedListMakesAScanIncomplete(t *testing.T) {
 	t.Parallel()
-	pods, nodes := Scope{Pods: &workload.Selection{}}, Scope{Nodes: true}
+	pods := Scope{Pods: &workload.Selection{}}
+	nodes := Scope{Nodes: true}
 	for _, c := range []struct {
 		resource, items string
 		scope           Scope

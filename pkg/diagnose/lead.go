@@ -18,7 +18,8 @@ func podTiers(r check.Ranking, healthy bool) []check.Tier {
 		return current && (f.Code.Has(report.OutranksCPU) || termination.KilledByProbe(f))
 	})
 	return r.MapTiers(func(f check.Finding) check.Tier {
-		group, role := f.Code.Group(), f.Plays()
+		group := f.Code.Group()
+		role := f.Plays()
 		switch tier, problem := check.ProblemTier(f); {
 		case healthy && f.Code.Has(report.AllClear) && group == report.GroupMemory:
 			return check.TierDecisive

@@ -34,7 +34,7 @@ func Manifests(s *snapshot.Snapshot, sel workload.Selection, o Options) []report
 		}
 	}
 	severity := func(r report.Report) int { return r.Findings[r.LeadIndex()].Severity.Rank() }
-	slices.SortStableFunc(out, func(a, b report.Report) int { return cmp.Compare(severity(a), severity(b)) })
+	slices.SortStableFunc(out, func(left, right report.Report) int { return cmp.Compare(severity(left), severity(right)) })
 	return out
 }
 
@@ -61,7 +61,8 @@ func manifestSubject(pod *corev1.Pod) report.Subject {
 
 // manifestReport builds the report for a pod or template that exists only as a manifest, with the rules that need only its spec.
 func manifestReport(s *snapshot.Snapshot, pod *corev1.Pod, o Options) report.Report {
-	podFacts, subject := facts.NewPod(facts.NewNode(s, "", o.At), pod), manifestSubject(pod)
+	podFacts := facts.NewPod(facts.NewNode(s, "", o.At), pod)
+	subject := manifestSubject(pod)
 	found := check.Apply(specRules, podFacts)
 	if o.Container != "" {
 		found = check.FilterByContainer(found, o.Container)
@@ -75,7 +76,8 @@ func manifestReport(s *snapshot.Snapshot, pod *corev1.Pod, o Options) report.Rep
 	q := questionOf(s, found)
 	q.Tiers = func(r check.Ranking) []check.Tier { return podTiers(r, false) }
 	q.Describe = func(_ []check.Finding, _ int, d *check.Draft) {
-		d.About, d.Unread = fragmentSubjectText(podFacts, d.Subject, d.About), coverage.SpecUnchecked
+		d.About = fragmentSubjectText(podFacts, d.Subject, d.About)
+		d.Unread = coverage.SpecUnchecked
 	}
 	findings, answer := q.Answer()
 	for i := range findings {
@@ -98,28 +100,28 @@ var specGap = report.Gap{Wanted: podsFile, Reason: "the input has only manifests
 
 // scanManifests adds to the scan a result for each selected pod or workload that exists only as a manifest.
 // It reports whether the input has any manifests, selected or not.
-func (c *scanner) scanManifests() bool {
-	templates, errs := c.s.Templates()
-	pods, _ := c.s.Pods()
+func (s *scanner) scanManifests() bool {
+	templates, errs := s.s.Templates()
+	pods, _ := s.s.Pods()
 	for i := range pods {
-		if c.s.IsManifest(&pods[i]) {
+		if s.s.IsManifest(&pods[i]) {
 			templates = append(templates, pods[i])
 		}
 	}
 	for _, err := range errs {
-		c.gaps.AddText("manifests", err.Error(), "the checks of that workload", "")
-		c.out.Pods.AtLeast = true
+		s.gaps.AddText("manifests", err.Error(), "the checks of that workload", "")
+		s.out.Pods.AtLeast = true
 	}
 	for i := range templates {
 		pod := &templates[i]
-		if selectsManifest(*c.scope.Pods, pod) {
-			c.out.Manifests++
+		if selectsManifest(*s.scope.Pods, pod) {
+			s.out.Manifests++
 			of := manifestSubject(pod)
-			c.results = append(c.results, scan.Judged{Report: manifestReport(c.s, pod, c.options), Of: of, Owner: c.ownerOf(pod.Labels, pod.Namespace)})
+			s.results = append(s.results, scan.Judged{Report: manifestReport(s.s, pod, s.options), Of: of, Owner: s.ownerOf(pod.Labels, pod.Namespace)})
 		}
 	}
 	if len(templates) > 0 {
-		c.gaps.Add(specGap)
+		s.gaps.Add(specGap)
 	}
 	return len(templates)+len(errs) > 0
 }

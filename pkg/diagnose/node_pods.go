@@ -26,17 +26,20 @@ func describePodProblems(n *facts.Node, problems []check.Finding, draft *check.D
 	const rows = 3
 	original := *draft
 	draft.SetState("pods in trouble")
-	draft.Reason, draft.Role, draft.Figures, draft.Status = report.PodsInTrouble, report.RoleCause, nil, ""
+	draft.Reason = report.PodsInTrouble
+	draft.Role = report.RoleCause
+	draft.Figures = nil
+	draft.Status = ""
 	draft.Headline = fmt.Sprintf("at least %d of %s affected", len(problems), check.Plural(len(n.Pods), "pod"))
 	if len(problems) == len(n.Pods) {
 		draft.Headline = check.Plural(len(problems), "pod") + " affected"
 	}
-	switch {
-	case original.Code.Role() != report.RoleHealthy, check.Has(problems, report.NodeOOM):
-	case original.Role == report.RoleHealthy:
-		draft.Headline += "; the node itself is healthy"
-	default:
-		draft.Headline += "; the node itself looks healthy so far"
+	if original.Code.Role() == report.RoleHealthy && !check.Has(problems, report.NodeOOM) {
+		if original.Role == report.RoleHealthy {
+			draft.Headline += "; the node itself is healthy"
+		} else {
+			draft.Headline += "; the node itself looks healthy so far"
+		}
 	}
 	for i, f := range problems {
 		if len(draft.Figures) < rows && !check.Has(problems[:i], f.Code) {
@@ -74,7 +77,8 @@ func podProblems(n *facts.Node) (out []check.Finding) {
 		down := failedRecently(n, pod) || hasWaitingContainer(pod)
 		if down {
 			failureKind := fmt.Sprint(facts.IsActivePod(pod), facts.RejectedByKubelet(pod.Status), pod.Status.Reason == facts.ReasonEvicted)
-			if countByKind[failureKind]++; countByKind[failureKind] > maxEnded {
+			countByKind[failureKind]++
+			if countByKind[failureKind] > maxEnded {
 				continue
 			}
 		} else if !facts.IsActivePod(pod) {
@@ -83,7 +87,8 @@ func podProblems(n *facts.Node) (out []check.Finding) {
 		podFacts := facts.NewPodWithoutCgroups(n, pod)
 		podFacts.WithoutEvents = true
 		found := applyOnly(podRules, podFacts, func(code report.Code) bool { return code == report.NUMASplit || (down && code.Has(report.EndsPod)) })
-		if check.Order(found); len(found) > 0 && found[0].Severity != report.Info {
+		check.Order(found)
+		if len(found) > 0 && found[0].Severity != report.Info {
 			out = append(out, setStatusTitles(podFacts, found[:1])...)
 		}
 	}
@@ -107,5 +112,7 @@ func failedRecently(n *facts.Node, pod *corev1.Pod) bool {
 
 // hasWaitingContainer reports whether a pod is active and has a container in the Waiting state.
 func hasWaitingContainer(pod *corev1.Pod) bool {
-	return facts.IsActivePod(pod) && slices.ContainsFunc(facts.ContainersOf(pod), func(k facts.Container) bool { return k.Status != nil && k.Status.State.Waiting != nil })
+	return facts.IsActivePod(pod) && slices.ContainsFunc(facts.ContainersOf(pod), func(container facts.Container) bool {
+		return container.Status != nil && container.Status.State.Waiting != nil
+	})
 }

@@ -35,7 +35,8 @@ func ReadHistory(s *snapshot.Snapshot, since time.Duration, until time.Time) *Hi
 	h := &History{}
 	h.data = past.Read(s, &h.gaps, since, until)
 	var err error
-	if h.nodes, err = prometheus.ReadNodes(s.File, since, until); err != nil {
+	h.nodes, err = prometheus.ReadNodes(s.File, since, until)
+	if err != nil {
 		h.nodesUnread = "the history of its node: " + err.Error()
 		if snapshot.Reason(err) == snapshot.ReasonRefused || snapshot.Reason(err) == snapshot.ReasonNotCollected {
 			h.nodesUnread = "the history of its node, which was not collected"
@@ -77,8 +78,8 @@ func GonePods(s *snapshot.Snapshot, o Options) []report.Report {
 			out = append(out, r)
 		}
 	}
-	slices.SortStableFunc(out, func(a, b report.Report) int {
-		return a.Findings[0].Severity.Rank() - b.Findings[0].Severity.Rank()
+	slices.SortStableFunc(out, func(left, right report.Report) int {
+		return left.Findings[0].Severity.Rank() - right.Findings[0].Severity.Rank()
 	})
 	return out
 }
@@ -111,7 +112,8 @@ func (o Options) findPodRemoval(n *facts.Node, namespace, name string) (removals
 	if past := o.removalHistory(n).Select(func(r removals.Record) bool {
 		return r.Subject.Name == name && (namespace == "" || r.Subject.Namespace == namespace)
 	}); len(past) > 0 {
-		r, ok = past[len(past)-1], true
+		r = past[len(past)-1]
+		ok = true
 	}
 	_, listErr := n.Snap.Pods()
 	return r, ok && (listErr == nil || !r.Unconfirmed)
@@ -128,13 +130,14 @@ func explainByEvents(s *snapshot.Snapshot, o Options, namespace, name string) (r
 	var events []corev1.Event
 	for _, e := range all {
 		if involved := e.InvolvedObject; refersToPod(involved, namespace, name) {
-			events, namespace = append(events, e), involved.Namespace
+			events = append(events, e)
+			namespace = involved.Namespace
 		}
 	}
 	if len(events) == 0 && !removed {
 		return report.Report{}, false
 	}
-	slices.SortStableFunc(events, func(a, b corev1.Event) int { return facts.LastSeen(a).Compare(facts.LastSeen(b)) })
+	slices.SortStableFunc(events, func(left, right corev1.Event) int { return facts.LastSeen(left).Compare(facts.LastSeen(right)) })
 	pod := lifecycle.PodOfEvents(namespace, name, events)
 	n := facts.NewNode(s, cmp.Or(pod.Spec.NodeName, removal.Node), o.At)
 	podFacts := facts.NewPodWithoutCgroups(n, pod)
@@ -142,7 +145,8 @@ func explainByEvents(s *snapshot.Snapshot, o Options, namespace, name string) (r
 	deleted := listErr == nil
 	var findings []check.Finding
 	if !removed || removal.Own == nil { // a failure of the pod may be why it was deleted
-		if findings = lifecycle.ByEvents(podFacts, deleted); len(findings) == 0 && deleted {
+		findings = lifecycle.ByEvents(podFacts, deleted)
+		if len(findings) == 0 && deleted {
 			findings = termination.LastSeen(podFacts)
 		}
 	}

@@ -57,9 +57,9 @@ func storedOf(t *testing.T, s *snapshot.Snapshot, node string, from, until time.
 		}
 		out = append(out, series)
 	}
-	for _, x := range samples {
-		x.Labels["__name__"] = x.Name
-		add(x.Labels, func(float64) float64 { return x.Value })
+	for _, sample := range samples {
+		sample.Labels["__name__"] = sample.Name
+		add(sample.Labels, func(float64) float64 { return sample.Value })
 	}
 	pods, err := s.Pods()
 	if err != nil {

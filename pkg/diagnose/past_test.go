@@ -235,9 +235,12 @@ func TestPastOfSeveralClusters(t *testing.T) {
 // What a replaced pod needed is told by what its successors have: its old limit is nothing to go back to.
 func TestPastOfGonePod(t *testing.T) {
 	gone := web(256*mebi, 0.5, killedAt(60, 30, truth.Held(256*mebi)), killedAt(30, 25, truth.Held(256*mebi)), truth.Life{Start: ago(25), Anon: truth.Held(200 * mebi), Use: truth.Always(0.5), Throttled: truth.Always(0.5)})
-	gone.Name, gone.Gone = "web-5c8f9d7b66-q9w8t", ago(20)
+	gone.Name = "web-5c8f9d7b66-q9w8t"
+	gone.Gone = ago(20)
 	there := web(512*mebi, 1, steady(20))
-	there.Name, there.UID, there.Began = "web-6d4b7c9f8d-x2x4z", "0f6d2c3e-0000-4000-8000-000000000002", ago(20)
+	there.Name = "web-6d4b7c9f8d-x2x4z"
+	there.UID = "0f6d2c3e-0000-4000-8000-000000000002"
+	there.Began = ago(20)
 	for _, c := range []struct {
 		name  string
 		pods  []truth.Pod
@@ -270,7 +273,9 @@ func TestPastOfGonePod(t *testing.T) {
 // Where the labels of the scraped pod stand in the way of others, what kube-state-metrics tells of all pods is not its own past.
 func TestPastOfTheScraper(t *testing.T) {
 	own := web(512*mebi, 0, steady(60))
-	own.Namespace, own.Name, own.UID = "monitoring", "kube-state-metrics-0", "0f6d2c3e-0000-4000-8000-000000000003"
+	own.Namespace = "monitoring"
+	own.Name = "kube-state-metrics-0"
+	own.UID = "0f6d2c3e-0000-4000-8000-000000000003"
 	own.Containers[0].Name = "kube-state-metrics"
 	other := web(512*mebi, 0, killedAt(60, 9, truth.Held(512*mebi)), killedAt(9, 4, truth.Held(512*mebi)), steady(4))
 	if r := explainPast(t, truth.World{Pods: []truth.Pod{other, own}, Exported: true}, 12*time.Hour, morning); r.Findings[0].Code != report.NothingHappened {
@@ -281,9 +286,11 @@ func TestPastOfTheScraper(t *testing.T) {
 // The pod of a StatefulSet has the name of the one that was evicted, and its status tells nothing of that.
 func TestPastOfEvictedPod(t *testing.T) {
 	former := web(512*mebi, 0, steady(60))
-	former.Evicted, former.Gone = ago(5.1), ago(5)
+	former.Evicted = ago(5.1)
+	former.Gone = ago(5)
 	again := web(512*mebi, 0, steady(5))
-	again.UID, again.Began = "0f6d2c3e-0000-4000-8000-000000000002", ago(5)
+	again.UID = "0f6d2c3e-0000-4000-8000-000000000002"
+	again.Began = ago(5)
 	r := explainPast(t, truth.World{Pods: []truth.Pod{former, again}}, 12*time.Hour, morning)
 	if f := r.Findings[0]; f.Code != report.EvictedNodePressure || !strings.Contains(f.Headline, "04:54 UTC, and since recreated") {
 		t.Errorf("%s: %s", f.Code, f.Headline)

@@ -40,9 +40,11 @@ func modelOf(load func(time.Duration) activity, until time.Duration) (k kernelMo
 		waits := 0.0
 		switch load(at) {
 		case wakes:
-			k.counts.Periods, k.counts.UsageUsec = k.counts.Periods+1, k.counts.UsageUsec+200
+			k.counts.Periods = k.counts.Periods + 1
+			k.counts.UsageUsec = k.counts.UsageUsec + 200
 		case saturates:
-			k.counts, waits = bundletest.Counts(k.counts.Periods+1, k.counts.Throttled+1, k.counts.ThrottledUsec+95_000, k.counts.UsageUsec+5000), 95
+			k.counts = bundletest.Counts(k.counts.Periods+1, k.counts.Throttled+1, k.counts.ThrottledUsec+95_000, k.counts.UsageUsec+5000)
+			waits = 95
 		}
 		for window, average := range map[float64]*float64{10: &k.avg10, 60: &k.avg60, 300: &k.avg300} {
 			*average = waits + (*average-waits)*math.Exp(-cfsPeriod.Seconds()/window)
@@ -134,18 +136,26 @@ func TestLongWaitIsNeverHealthy(t *testing.T) {
 
 // The program is throttled for 50 s, exits with 1, and is restarted after 40 s.
 func TestCrashLoopAtEveryPhase(t *testing.T) {
-	const run, cycle, restarts = 50 * time.Second, 90 * time.Second, 4
+	const (
+		run      = 50 * time.Second
+		cycle    = 90 * time.Second
+		restarts = 4
+	)
 	for phase := range time.Duration(10) {
 		since := time.Second + phase*cycle/10
 		b := livedThrough(t, every(cycle, run, sleeps), restarts*cycle+since)
-		status, started := b.Status("app"), lastSample(b).Add(-since)
+		status := b.Status("app")
+		started := lastSample(b).Add(-since)
 		lastRun := started.Add(-cycle)
-		status.RestartCount, status.State.Running.StartedAt = restarts, metav1.NewTime(started)
+		status.RestartCount = restarts
+		status.State.Running.StartedAt = metav1.NewTime(started)
 		own := modelOf(every(cycle, run, sleeps), since).counts
 		b.SetAt(1, "app", "cpu.stat", own.Keys())
 		b.SetAt(0, "app", "cpu.stat", modelOf(every(cycle, run, sleeps), since-sampleLength).counts.Keys())
 		if since > run {
-			lastRun, status.Ready, status.ContainerID = started, false, "containerd://"+fmt.Sprintf("%064d", 1)
+			lastRun = started
+			status.Ready = false
+			status.ContainerID = "containerd://" + fmt.Sprintf("%064d", 1)
 			status.State = corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff", Message: "back-off 40s restarting failed container"}}
 		}
 		status.LastTerminationState.Terminated = &corev1.ContainerStateTerminated{Reason: "Error", ExitCode: 1, StartedAt: metav1.NewTime(lastRun), FinishedAt: metav1.NewTime(lastRun.Add(run))}
@@ -167,8 +177,10 @@ func TestEvictionPassesWhileThePodIsReplacedOnTime(t *testing.T) {
 		"without a controller": {nil, -20 * time.Second, false},
 	} {
 		b := bundletest.ThrottledPod(t)
-		deadline, pod := metav1.NewTime(b.Open().Manifest().CapturedAt.Add(-tc.overdue)), b.Pod()
-		pod.OwnerReferences, pod.DeletionTimestamp = tc.owners, &deadline
+		deadline := metav1.NewTime(b.Open().Manifest().CapturedAt.Add(-tc.overdue))
+		pod := b.Pod()
+		pod.OwnerReferences = tc.owners
+		pod.DeletionTimestamp = &deadline
 		pod.Status.Conditions = append(pod.Status.Conditions, corev1.PodCondition{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue, Reason: "EvictionByEvictionAPI"})
 		found := explainBundle(t, b).Findings
 		i := slices.IndexFunc(found, func(f report.Finding) bool { return f.Code == report.PodDisrupted })

@@ -23,11 +23,11 @@ type PlanWorkload = plan.Workload
 // PriceFile returns the content of a price file for [RemovalOptions.Prices]. It lists the instance types of the cluster's nodes, with their
 // prices where known.
 func PriceFile(s *snapshot.Snapshot, o Options) (string, error) {
-	c := o.scaleDownState(s, &gap.Log{})
-	if len(c.Nodes) == 0 {
-		return "", errors.Join(errors.New("no nodes were read; prices are for clusters with Karpenter or Cluster Autoscaler"), c.NodesErr)
+	removal := o.scaleDownState(s, &gap.Log{})
+	if len(removal.Nodes) == 0 {
+		return "", errors.Join(errors.New("no nodes were read; prices are for clusters with Karpenter or Cluster Autoscaler"), removal.NodesErr)
 	}
-	return scaledown.PriceFile(c.Cluster), nil
+	return scaledown.PriceFile(removal.Cluster), nil
 }
 
 // Plan simulates the sizes at which NodePools and Cluster Autoscaler's node groups stabilize, and which changes free nodes. It returns the
@@ -41,7 +41,8 @@ func Plan(s *snapshot.Snapshot, p PlanOptions, o Options) (report.Report, error)
 
 // planReport runs the scale-down simulation, and returns its report with the failed reads that could have changed it.
 func planReport(s *snapshot.Snapshot, p PlanOptions, o Options) (report.Report, error) {
-	o.Shrink.Since, o.Shrink.Until = cmp.Or(o.Shrink.Since, p.Since), cmp.Or(o.Shrink.Until, p.Until)
+	o.Shrink.Since = cmp.Or(o.Shrink.Since, p.Since)
+	o.Shrink.Until = cmp.Or(o.Shrink.Until, p.Until)
 	r, err := o.scaleDownState(s, &gap.Log{}).explainer.Plan(p)
 	if err != nil {
 		return r, err

@@ -36,7 +36,8 @@ func TestPlanWithAnHPA(t *testing.T) {
 	if steps := r.Plan.Steps; len(steps) != 1 || len(steps[0].Requests) != 1 || steps[0].Requests[0].To != "600m" || steps[0].After.Nodes != 2 {
 		t.Errorf("%+v", steps)
 	}
-	if r, err = Plan(s, PlanOptions{Files: deploymentFile(t, filepath.Join(dir, "api-100m.json"))}, Options{}); err != nil {
+	r, err = Plan(s, PlanOptions{Files: deploymentFile(t, filepath.Join(dir, "api-100m.json"))}, Options{})
+	if err != nil {
 		t.Fatal(err)
 	}
 	if replicas := r.Plan.Applied.Replicas; len(replicas) != 1 || *replicas[0].After != 35 || *r.Plan.SavesShare >= 0 {

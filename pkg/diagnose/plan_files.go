@@ -44,8 +44,10 @@ func planFiles(s *snapshot.Snapshot, p PlanOptions, o Options) (report.Report, e
 	var warnings report.Cautions
 	for _, f := range r.Findings {
 		kind := report.CautionSideEffect
-		if r.Plan.Severity = cmp.Or(r.Plan.Severity, report.Info); f.Severity != report.Info {
-			kind, r.Plan.Severity = report.CautionAvailability, report.Warning
+		r.Plan.Severity = cmp.Or(r.Plan.Severity, report.Info)
+		if f.Severity != report.Info {
+			kind = report.CautionAvailability
+			r.Plan.Severity = report.Warning
 		}
 		warnings = warnings.Warn(kind, fmt.Sprintf("%s (%s)", f.Summary, f.Code))
 	}
@@ -78,7 +80,8 @@ func addedTemplateFindings(s *snapshot.Snapshot, change *plan.Change, o Options)
 // addedBlockers returns the scale-down blockers that a change introduces. Whether pods fit elsewhere is left to the simulation.
 func addedBlockers(change *plan.Change) (out []report.Finding) {
 	for probe := range change.Probes {
-		before, after := blockerFinder(probe.Before), blockerFinder(probe.After)
+		before := blockerFinder(probe.Before)
+		after := blockerFinder(probe.After)
 		for _, node := range slices.Sorted(maps.Keys(probe.Workloads)) {
 			subject := probe.Workloads[node]
 			for _, f := range addedFindings(before(node), after(node), func(f report.Finding) []string { return []string{f.Key} }) {
@@ -91,7 +94,8 @@ func addedBlockers(change *plan.Change) (out []report.Finding) {
 
 // blockerFinder returns a function that lists the lasting scale-down blockers that the pods of a named node cause, for either autoscaler.
 func blockerFinder(c *scaledown.Cluster) func(node string) []report.Finding {
-	ofKarpenter, ofAutoscaler := karpenterrules.Of(c), autoscaler.Cluster{Cluster: c}
+	ofKarpenter := karpenterrules.Of(c)
+	ofAutoscaler := autoscaler.Cluster{Cluster: c}
 	return func(node string) []report.Finding {
 		n := c.NodeNamed(node)
 		found := ofKarpenter.Find(n)
@@ -113,7 +117,8 @@ func addedPoolFindings(s *snapshot.Snapshot, change *plan.Change, pools []karpen
 		if old != nil && reflect.DeepEqual(old.Disruption(), pool.Disruption()) {
 			continue
 		}
-		if newPools = append(newPools, pool); old != nil {
+		newPools = append(newPools, pool)
+		if old != nil {
 			oldPools = append(oldPools, *old)
 		}
 	}
@@ -133,9 +138,11 @@ func poolFindings(s *snapshot.Snapshot, c *scaledown.Cluster, pools []karpenter.
 	if len(pools) == 0 {
 		return nil, nil
 	}
-	o.Shrink.NodePools, o.Shrink.Budgets.ExpectsDrift = pools, true
+	o.Shrink.NodePools = pools
+	o.Shrink.Budgets.ExpectsDrift = true
 	o.Removal = ReadRemoval(s, o)
-	out, settings := map[string][]report.Finding{}, karpenterrules.Of(c)
+	out := map[string][]report.Finding{}
+	settings := karpenterrules.Of(c)
 	for _, pool := range pools {
 		r, err := Budgets(s, pool.Name, o)
 		if err != nil {
@@ -193,7 +200,9 @@ func addedFindings(before, after []report.Finding, keysOf func(report.Finding) [
 // It drops the fixes, whose commands would edit the cluster and not the files.
 func retargetFinding(f report.Finding, about report.Subject, summary string) report.Finding {
 	out := report.NewFinding(f.Code, f.Confidence, about, summary, f.Because...)
-	out.Severity, out.Reason, out.Key = f.Severity, f.Reason, f.Key
+	out.Severity = f.Severity
+	out.Reason = f.Reason
+	out.Key = f.Key
 	return out
 }
 

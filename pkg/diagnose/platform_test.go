@@ -31,7 +31,7 @@ func TestRemediesFollowThePlatform(t *testing.T) {
 		s := b.Open()
 		n := facts.NewNode(s, b.Node, s.Manifest().CapturedAt)
 		shell := nodefix.RestrictToPlatform(s, check.Remedy{Steps: nodefix.Shell(n, change.Reads, "df -h")})
-		if c.program != "" && !shell.Steps.Runs(c.program) || c.program == "" && (len(shell.Steps) > 0 || !shell.Cautions.Has(report.CautionPrecondition)) {
+		if (c.program != "" && !shell.Steps.Runs(c.program)) || (c.program == "" && (len(shell.Steps) > 0 || !shell.Cautions.Has(report.CautionPrecondition))) {
 			t.Errorf("%s: %q, %v", name, shell.Steps, shell.Cautions)
 		}
 		config := nodefix.RestrictToPlatform(s, check.Remedy{Steps: change.KubeletConfig(b.Node, change.Field("static", "cpuManagerPolicy"))})

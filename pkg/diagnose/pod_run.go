@@ -34,7 +34,8 @@ func runToShow(pod *facts.Pod, container string) (shown lastrun.Run, found bool)
 	for _, candidate := range pod.Containers() {
 		r, ok := lastrun.Of(pod, candidate)
 		if ok && cmp.Or(container, pod.Only, candidate.Name) == candidate.Name && (!found || r.Lasted() > shown.Lasted()) {
-			shown, found = r, true
+			shown = r
+			found = true
 		}
 	}
 	return shown, found
@@ -50,7 +51,8 @@ func reportedRun(pod *facts.Pod, lead check.Finding) *report.Run {
 	out := &report.Run{Pod: r.Pod, Container: r.Container, Source: string(r.Source), StartedAt: metav1.NewTime(r.Started), Seconds: r.Lasted().Seconds(),
 		Failed: r.End.Failed(), Shape: r.Shape().Kind, PeakBytes: r.Peak, LimitBytes: r.MemoryLimit, Points: r.ChartPoints(maxPoints)}
 	if r.End != nil {
-		out.Reason, out.ExitCode = r.End.Reason, new(r.End.ExitCode)
+		out.Reason = r.End.Reason
+		out.ExitCode = new(r.End.ExitCode)
 	}
 	if share, counted := throttledShare(r); counted {
 		out.Throttled = new(math.Round(share*1e4) / 1e4)
@@ -116,7 +118,8 @@ func whyNoRun(record *runs.Record) string {
 // runFigure returns a sparkline of a run's memory usage, scaled to its limit, with a summary of the run.
 func runFigure(r lastrun.Run) report.Figure {
 	const cells = 16
-	marks, fullScale := []rune(report.RunLevels), max(r.MemoryLimit, r.Peak, 1)
+	marks := []rune(report.RunLevels)
+	fullScale := max(r.MemoryLimit, r.Peak, 1)
 	levels := r.IntervalPeaks(cells)
 	if !slices.ContainsFunc(levels, func(bytes uint64) bool { return bytes >= r.Peak-r.Peak/10 }) && r.End.Failed() {
 		levels[len(levels)-1] = r.Peak // the kernel saw it after the last sample
@@ -171,7 +174,8 @@ func runSummaryParts(r lastrun.Run) []string {
 
 // describeGrowthShare says how much of the memory growth was in one program, such as "80% in 4 php-fpm processes".
 func describeGrowthShare(g lastrun.Grower) string {
-	part, name := "all", "the "+check.Clip(g.Name)+" process"
+	part := "all"
+	name := "the " + check.Clip(g.Name) + " process"
 	if g.Share < 0.95 {
 		part = fmt.Sprintf("%.0f%%", 100*g.Share)
 	}
@@ -184,12 +188,16 @@ func describeGrowthShare(g lastrun.Grower) string {
 // suggestWait adds to the answer an explain --wait command that records the container's next run, if the finding needs that data and the
 // run is expected to end in time.
 func suggestWait(pod *facts.Pod, draft *check.Draft) {
-	const longest, backOff = 30 * time.Minute, 5 * time.Minute
+	const (
+		longest = 30 * time.Minute
+		backOff = 5 * time.Minute
+	)
 	index := slices.IndexFunc(pod.Containers(), func(container facts.Container) bool { return container.Name == draft.Subject.Container })
 	if draft.RunShows == "" || index < 0 || len(draft.Again) == 0 || pod.IsFragment() {
 		return
 	}
-	container, command := pod.Containers()[index], draft.Again
+	container := pod.Containers()[index]
+	command := draft.Again
 	end := container.End()
 	if end == nil || end.StartedAt.Unix() <= 0 {
 		return
@@ -199,12 +207,12 @@ func suggestWait(pod *facts.Pod, draft *check.Draft) {
 	if lasted > longest || outlived {
 		return
 	}
-	switch owner := pod.Workload(); {
-	case !pod.Ended() && termination.Restarts(pod, container):
-	case owner != nil && owner.Kind == workload.CronJob.Kind:
+	if pod.Ended() || !termination.Restarts(pod, container) {
+		owner := pod.Workload()
+		if owner == nil || owner.Kind != workload.CronJob.Kind {
+			return
+		}
 		command = change.Plugin("explain", "cronjob/"+owner.Name, "-n", owner.Namespace)
-	default:
-		return
 	}
 	flag := "--wait"
 	if needed := (backOff + 2*lasted).Round(time.Minute); needed > DefaultWait {

@@ -17,13 +17,14 @@ import (
 func TestPodThatWaits(t *testing.T) {
 	waiting := func(reason, message string) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
-			k := &b.Pod().Status.ContainerStatuses[0]
-			*k = corev1.ContainerStatus{Name: k.Name, State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason, Message: message}}}
+			status := &b.Pod().Status.ContainerStatuses[0]
+			*status = corev1.ContainerStatus{Name: status.Name, State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason, Message: message}}}
 		}
 	}
 	unscheduled := func(reason, message string) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
-			b.Pod().Spec.NodeName, b.Pod().Status.ContainerStatuses = "", nil
+			b.Pod().Spec.NodeName = ""
+			b.Pod().Status.ContainerStatuses = nil
 			b.Pod().Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: reason, Message: message}}
 		}
 	}
@@ -97,15 +98,16 @@ func TestWaitingStandsBehindKills(t *testing.T) {
 func TestWaitingPodsInLists(t *testing.T) {
 	of := func(name, state string, reason report.Reason) report.Report {
 		f := report.NewFinding(report.EvidenceMissing, report.Proven, report.Subject{}, "")
-		f.State, f.Reason = state, reason
+		f.State = state
+		f.Reason = reason
 		return report.Report{Metadata: report.Metadata{Name: name}, Findings: []report.Finding{f}}
 	}
 	healthy := of("runs", "healthy", "")
 	healthy.Findings[0].Code = "memory-healthy"
 	var names []string
 	for _, v := range Verdicts([]report.Report{healthy, of("a", "not started", "ImagePullBackOff"), of("b", "not scheduled", "Unschedulable"), of("c", "not started", "ImagePullBackOff")}) {
-		for _, p := range v.Pods {
-			names = append(names, p.Name)
+		for _, metadata := range v.Pods {
+			names = append(names, metadata.Name)
 		}
 		names = append(names, "|")
 	}

@@ -58,7 +58,8 @@ func preventionEdits(t *testing.T, f report.Finding) (out []string) {
 	t.Helper()
 	for _, r := range f.Remedies {
 		for _, e := range r.Edits {
-			how, patch := "run", string(e.Patch)
+			how := "run"
+			patch := string(e.Patch)
 			if !strings.HasPrefix(r.Command, "kubectl") {
 				how = "manual"
 			} else if r.Undo == nil || r.Undo.Command == "" {
@@ -78,7 +79,9 @@ func preventionEdits(t *testing.T, f report.Finding) (out []string) {
 
 func TestPreventionsAreEdits(t *testing.T) {
 	const (
-		pdbs, deployments, pools = "poddisruptionbudgets", "deployments", "nodepools.karpenter.sh"
+		pdbs        = "poddisruptionbudgets"
+		deployments = "deployments"
+		pools       = "nodepools.karpenter.sh"
 
 		annotate = " Deployment spec:template:metadata:annotations:"
 		pin      = annotate + "karpenter.sh/do-not-disrupt:true"

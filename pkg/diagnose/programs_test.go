@@ -94,7 +94,8 @@ func advises(t *testing.T, r report.Report, cured string) {
 	for _, s := range remedies[max(0, slices.IndexFunc(remedies, func(r report.Remedy) bool { return len(r.Settings) > 0 }))].Settings {
 		options = append(options, s.Argument)
 	}
-	named, fix := strings.Join(options, " "), r.Answer.Fix
+	named := strings.Join(options, " ")
+	fix := r.Answer.Fix
 	setsVariable := len(fix.Edits) > 0 && slices.ContainsFunc(regexp.MustCompile(`name:([A-Z_]+) `).FindAllStringSubmatch(cured, -1), func(name []string) bool {
 		return strings.Contains(string(fix.Edits[0].Patch), `"`+name[1]+`"`)
 	})

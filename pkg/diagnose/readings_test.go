@@ -35,13 +35,16 @@ func sampled(t *testing.T, archive string) *bundletest.Bundle {
 	b := &bundletest.Bundle{T: t, Files: files, Driver: cgroup.Systemd}
 	b = b.Clone()
 	b.T = t
-	if b.Pods, err = bundletest.ItemsOf[corev1.Pod](files["cluster/pods.json"]); err != nil {
+	b.Pods, err = bundletest.ItemsOf[corev1.Pod](files["cluster/pods.json"])
+	if err != nil {
 		t.Fatal(err)
 	}
-	if b.Nodes, err = bundletest.ItemsOf[corev1.Node](files["cluster/nodes.json"]); err != nil {
+	b.Nodes, err = bundletest.ItemsOf[corev1.Node](files["cluster/nodes.json"])
+	if err != nil {
 		t.Fatal(err)
 	}
-	if b.Events, err = bundletest.ItemsOf[corev1.Event](files["cluster/events.json"]); err != nil {
+	b.Events, err = bundletest.ItemsOf[corev1.Event](files["cluster/events.json"])
+	if err != nil {
 		t.Fatal(err)
 	}
 	b.Node = b.Nodes[0].Name
@@ -73,7 +76,8 @@ func scraped(t testing.TB) string {
 func told(b *bundletest.Bundle) string {
 	b.T.Helper()
 	samples := b.Open().Node(b.Node).Samples()
-	first, last := samples[0], samples[1]
+	first := samples[0]
+	last := samples[1]
 	var out strings.Builder
 	prefix := fmt.Sprintf("nodes/%s/samples/0/root/sys/fs/cgroup", b.Node)
 	var groups []string
@@ -84,7 +88,7 @@ func told(b *bundletest.Bundle) string {
 	}
 	slices.Sort(groups)
 	for i, id := range groups {
-		if level := cgroup.ParsePath(id); level.Level == cgroup.Other && id != "/" || level.Nested != "" {
+		if level := cgroup.ParsePath(id); (level.Level == cgroup.Other && id != "/") || level.Nested != "" {
 			continue // none that a kubelet watches
 		}
 		part := float64(i%7) / 20
@@ -96,22 +100,24 @@ func told(b *bundletest.Bundle) string {
 			}
 			out.WriteByte('\n')
 		}
-		before, after := cgroup.Group{FS: first.Files, Path: id}, cgroup.Group{FS: last.Files, Path: id}
+		before := cgroup.Group{FS: first.Files, Path: id}
+		after := cgroup.Group{FS: last.Files, Path: id}
 		between := func(a, b uint64) float64 { return float64(a) + float64(int64(part*(float64(b)-float64(a)))) }
 		was, errA := before.CPUStat()
 		is, errB := after.CPUStat()
 		if errA != nil || errB != nil {
 			continue
 		}
-		a, z := was.Counters(), is.Counters()
-		line(kubeletstats.UsageSeconds, between(a.UsageUsec, z.UsageUsec)/1e6, true)
+		cpuCounters := was.Counters()
+		counters := is.Counters()
+		line(kubeletstats.UsageSeconds, between(cpuCounters.UsageUsec, counters.UsageUsec)/1e6, true)
 		if quota, err := before.CPUMax(); err == nil {
 			line(kubeletstats.Period, float64(quota.Period), false)
 			if !quota.Max {
 				line(kubeletstats.Quota, float64(quota.Quota), false)
-				line(kubeletstats.Periods, between(uint64(a.Periods), uint64(z.Periods)), true)
-				line(kubeletstats.ThrottledPeriods, between(uint64(a.Throttled), uint64(z.Throttled)), true)
-				line(kubeletstats.ThrottledSeconds, between(a.ThrottledUsec, z.ThrottledUsec)/1e6, true)
+				line(kubeletstats.Periods, between(uint64(cpuCounters.Periods), uint64(counters.Periods)), true)
+				line(kubeletstats.ThrottledPeriods, between(uint64(cpuCounters.Throttled), uint64(counters.Throttled)), true)
+				line(kubeletstats.ThrottledSeconds, between(cpuCounters.ThrottledUsec, counters.ThrottledUsec)/1e6, true)
 			}
 		}
 		for resource, series := range map[string][2]string{"cpu": {kubeletstats.CPUWaiting, kubeletstats.CPUStalled}, "memory": {kubeletstats.MemoryWaiting, kubeletstats.MemoryStalled}} {
@@ -153,7 +159,8 @@ func TestKubeletsReadingStandsIn(t *testing.T) {
 			one.T = t
 			one.Files["nodes/"+one.Node+"/"+facts.CadvisorFile] = c.metrics(both)
 			one.ForgetKnown(fmt.Sprintf("nodes/%s/samples/%d", one.Node, c.forget))
-			whole, half := both.Open(), one.Open()
+			whole := both.Open()
+			half := one.Open()
 			rates := 0
 			for _, p := range both.Pods {
 				want, _ := verdictsOf(t, whole, p)
@@ -210,7 +217,10 @@ func TestKubeletsReadingIsRefused(t *testing.T) {
 			})
 		}
 	}
-	const proven, likely = "cpu-quota-throttled@app proven", "cpu-quota-throttled@app likely"
+	const (
+		proven = "cpu-quota-throttled@app proven"
+		likely = "cpu-quota-throttled@app likely"
+	)
 	for _, c := range []struct {
 		name string
 		edit func(string) string

@@ -59,7 +59,8 @@ func removalsOf(t *testing.T, s *snapshot.Snapshot, workload, node string) map[s
 		for _, f := range r.Findings {
 			for _, removal := range f.Removals {
 				if question != "node" || removal.Subject.Kind == "Node" {
-					out[question+" "+removal.Subject.Name], names = removal.Actor+" "+string(removal.Cause), append(names, removal.Subject.Name)
+					out[question+" "+removal.Subject.Name] = removal.Actor + " " + string(removal.Cause)
+					names = append(names, removal.Subject.Name)
 				}
 			}
 		}
@@ -75,13 +76,15 @@ func removalsOf(t *testing.T, s *snapshot.Snapshot, workload, node string) map[s
 		t.Fatal(err)
 	}
 	for _, name := range add("workload", r) {
-		if r, err = Pod(s, pods[i].Namespace, name, Options{}); err != nil {
+		r, err = Pod(s, pods[i].Namespace, name, Options{})
+		if err != nil {
 			t.Fatal(err)
 		}
 		add("pod", r)
 	}
 	if node != "" {
-		if r, err = Node(s, node, Options{}); err != nil {
+		r, err = Node(s, node, Options{})
+		if err != nil {
 			t.Fatal(err)
 		}
 		add("node", r)
@@ -126,7 +129,8 @@ func transplanted(t *testing.T, from *snapshot.Snapshot, names *strings.Replacer
 	for i := range out {
 		e := &out[i]
 		if e.InvolvedObject.Kind != "Node" && e.InvolvedObject.Namespace != "" {
-			e.Namespace, e.InvolvedObject.Namespace = namespace, namespace
+			e.Namespace = namespace
+			e.InvolvedObject.Namespace = namespace
 		}
 		for _, at := range []*time.Time{&e.FirstTimestamp.Time, &e.LastTimestamp.Time, &e.EventTime.Time} {
 			if !at.IsZero() {
@@ -157,7 +161,7 @@ func withEvents(t *testing.T, s *snapshot.Snapshot, events []corev1.Event) *snap
 func firstRemoval(t *testing.T, s *snapshot.Snapshot) time.Time {
 	t.Helper()
 	all := s.EventsFor("Killing", "Evicted", "RemovingNode")
-	return slices.MinFunc(all, func(a, b *corev1.Event) int { return a.LastTimestamp.Compare(b.LastTimestamp.Time) }).LastTimestamp.Time
+	return slices.MinFunc(all, func(left, right *corev1.Event) int { return left.LastTimestamp.Compare(right.LastTimestamp.Time) }).LastTimestamp.Time
 }
 
 func TestUnrelatedEventsAddNoActor(t *testing.T) {
@@ -181,15 +185,19 @@ func TestUnrelatedEventsAddNoActor(t *testing.T) {
 				renames := []string{"worker-", other + "-w", "ip-10", other + "-ip", "node-6", other + "-n", "general-", other + "-"}
 				into := "elsewhere" // where even the same names are those of other objects
 				if random.IntN(4) > 0 {
-					into, renames = namespace, append(renames, removalScenes[j].workload, scene.workload+"-"+other)
+					into = namespace
+					renames = append(renames, removalScenes[j].workload, scene.workload+"-"+other)
 				}
 				shift := firstRemoval(t, s).Sub(firstRemoval(t, scenes[j])) - time.Duration(random.IntN(3)*random.IntN(20))*time.Second
 				events = append(events, transplanted(t, scenes[j], strings.NewReplacer(renames...), into, shift)...)
 			}
 			for range 6 {
-				e, target := harmless[random.IntN(len(harmless))], own[random.IntN(len(own))]
+				e := harmless[random.IntN(len(harmless))]
+				target := own[random.IntN(len(own))]
 				if e.InvolvedObject.Kind == target.InvolvedObject.Kind {
-					e.InvolvedObject, e.Namespace, e.LastTimestamp = target.InvolvedObject, target.Namespace, metav1.NewTime(firstRemoval(t, s).Add(-time.Duration(random.IntN(30))*time.Second))
+					e.InvolvedObject = target.InvolvedObject
+					e.Namespace = target.Namespace
+					e.LastTimestamp = metav1.NewTime(firstRemoval(t, s).Add(-time.Duration(random.IntN(30)) * time.Second))
 					events = append(events, e)
 				}
 			}
@@ -220,7 +228,8 @@ func TestOrdinaryRemovalsAreInfo(t *testing.T) {
 		t.Errorf("%+v", f)
 	}
 	// A rollout does not hide that nothing was measured.
-	if r, err = Pod(openScene(t, "1257"), "shop-57", "basket-6f5d559f4d-frmb6", Options{}); err != nil || r.Answer.Role != report.RoleUnknown || !has(r.Findings, report.WorkloadEvicted) {
+	r, err = Pod(openScene(t, "1257"), "shop-57", "basket-6f5d559f4d-frmb6", Options{})
+	if err != nil || r.Answer.Role != report.RoleUnknown || !has(r.Findings, report.WorkloadEvicted) {
 		t.Errorf("%v, %+v", err, r.Answer)
 	}
 }

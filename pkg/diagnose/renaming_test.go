@@ -36,12 +36,13 @@ func renamable(s *snapshot.Snapshot) (names, programImages []string) {
 		if len(p.OwnerReferences) == 0 {
 			add(p.Name)
 		}
-		for _, k := range p.Spec.Containers {
-			repository, _, _ := strings.Cut(k.Image, ":")
-			row, known := program.OfImage(k.Image)
+		for _, container := range p.Spec.Containers {
+			repository, _, _ := strings.Cut(container.Image, ":")
+			row, known := program.OfImage(container.Image)
 			switch {
 			case !strings.Contains(repository, "example"), slices.Contains(programImages, repository):
-			case known && row.HasImage(k.Image):
+				continue
+			case known && row.HasImage(container.Image):
 				programImages = append(programImages, repository)
 			default:
 				add(repository)
@@ -60,7 +61,7 @@ func renamable(s *snapshot.Snapshot) (names, programImages []string) {
 			if slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Namespace == taint.Key }) {
 				continue // a textual renaming would hit the namespace too
 			}
-			if !strings.Contains(taint.Key, "/") && taint.Key == strings.ToLower(taint.Key) || strings.Contains(taint.Key, "example") {
+			if (!strings.Contains(taint.Key, "/") && taint.Key == strings.ToLower(taint.Key)) || strings.Contains(taint.Key, "example") {
 				names = append(names, taint.Key)
 			}
 		}
@@ -73,9 +74,9 @@ func causesOf(r report.Report) []string {
 	out := []string{fmt.Sprint("answer ", r.Answer.Code, " ", r.Answer.Reason)}
 	for _, f := range r.Findings {
 		line := fmt.Sprint(f.Code, " ", f.Reason, " ", f.Confidence, " ", f.ShortFix)
-		for _, m := range f.Remedies {
-			line += fmt.Sprint(" |", m.Steps.Effect(), m.Steps.Runnable())
-			for _, e := range m.Edits {
+		for _, remedy := range f.Remedies {
+			line += fmt.Sprint(" |", remedy.Steps.Effect(), remedy.Steps.Runnable())
+			for _, e := range remedy.Edits {
 				line += fmt.Sprint(" ", e.Type, " ", e.Kind)
 			}
 		}
@@ -89,9 +90,9 @@ func TestSweepRenamingChangesNoReasonAndNoKindOfFix(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(*seed, 1))
 	compared := 0
-	for _, b := range allRecorded() {
-		names, programImages := renamable(b.s)
-		files, err := bundletest.ArchiveFiles(b.name)
+	for _, recording := range allRecorded() {
+		names, programImages := renamable(recording.s)
+		files, err := bundletest.ArchiveFiles(recording.name)
 		if len(names)+len(programImages) == 0 || err != nil || len(files) > 200 {
 			continue
 		}
@@ -116,15 +117,17 @@ func TestSweepRenamingChangesNoReasonAndNoKindOfFix(t *testing.T) {
 			renamed[name] = rename(text)
 		}
 		after := askAll(snapshotOf(t, renamed))
-		for key, before := range b.reports {
+		for key, before := range recording.reports {
 			r, ok := after[rename(key)]
 			if !ok {
-				t.Errorf("%s %s: no answer after renaming", b.name, key)
+				t.Errorf("%s %s: no answer after renaming", recording.name, key)
 				continue
 			}
 			compared++
-			if was, now := causesOf(before), causesOf(r); !slices.Equal(was, now) {
-				t.Errorf("%s %s with %s:\n was %q\n now %q", b.name, key, suffix, was, now)
+			was := causesOf(before)
+			now := causesOf(r)
+			if !slices.Equal(was, now) {
+				t.Errorf("%s %s with %s:\n was %q\n now %q", recording.name, key, suffix, was, now)
 			}
 		}
 	}

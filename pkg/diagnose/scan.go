@@ -55,55 +55,57 @@ type scanner struct {
 func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 	timeGiven := !o.At.IsZero()
 	o.At = moment(s, o)
-	c := &scanner{s: s, scope: scope, options: o, gaps: &gap.Log{}, hosts: map[string]*scannedHost{}, metrics: facts.ReadPodMetrics(s), out: report.Scan{Rows: []report.ScanRow{}}}
+	scanner := &scanner{s: s, scope: scope, options: o, gaps: &gap.Log{}, hosts: map[string]*scannedHost{}, metrics: facts.ReadPodMetrics(s), out: report.Scan{Rows: []report.ScanRow{}}}
 	if _, recorded := s.Now(); !recorded && !timeGiven {
-		c.gaps.Add(facts.NoCaptureTimeGap())
+		scanner.gaps.Add(facts.NoCaptureTimeGap())
 	}
 	if o.History == nil {
-		c.options.History = ReadHistory(s, 0, time.Time{})
+		scanner.options.History = ReadHistory(s, 0, time.Time{})
 	}
-	c.findNotReadyNodes()
+	scanner.findNotReadyNodes()
 	if scope.Pods != nil {
-		c.out.Of = scope.Pods.String()
-		hasManifests := c.scanManifests()
-		if err := c.scanPods(); err != nil && !(hasManifests && absent(err)) {
+		scanner.out.Of = scope.Pods.String()
+		hasManifests := scanner.scanManifests()
+		if err := scanner.scanPods(); err != nil && !(hasManifests && absent(err)) {
 			if !scope.Nodes || !absent(err) {
 				return report.Report{}, err
 			}
-			c.gaps.AddError(podsFile, err, "what is wrong with the pods", "")
-			c.out.Of, c.out.Pods.AtLeast = "nodes only: the pods were not read", true
+			scanner.gaps.AddError(podsFile, err, "what is wrong with the pods", "")
+			scanner.out.Of = "nodes only: the pods were not read"
+			scanner.out.Pods.AtLeast = true
 		}
 		if scope.NodePool == "" {
-			c.addRejectedPods()
+			scanner.addRejectedPods()
 		}
 	}
 	if _, err := s.Nodes(); scope.Nodes && scope.Pods == nil && snapshot.Reason(err) == snapshot.ReasonForbidden {
 		return report.Report{}, fmt.Errorf("nodes: %w", err)
 	}
 	if scope.Nodes {
-		c.scanNodes()
-		names := c.scanPools()
-		if scope.NodePool != "" && c.out.Nodes.Total == 0 && !slices.Contains(names, scope.NodePool) {
+		scanner.scanNodes()
+		names := scanner.scanPools()
+		if scope.NodePool != "" && scanner.out.Nodes.Total == 0 && !slices.Contains(names, scope.NodePool) {
 			return report.Report{}, &facts.NotFoundError{What: "nodepools.karpenter.sh", Name: scope.NodePool, In: "what was read", Known: names}
 		}
 	}
 	for _, g := range s.Unreadable() {
-		c.gaps.AddError(g.Path, &snapshot.GapError{Gap: g}, "problems of the objects that could not be read", "")
-		c.out.Pods.AtLeast = c.out.Pods.AtLeast || g.Path == podsFile
-		c.out.Nodes.AtLeast = c.out.Nodes.AtLeast || g.Path == "cluster/nodes.json"
+		scanner.gaps.AddError(g.Path, &snapshot.GapError{Gap: g}, "problems of the objects that could not be read", "")
+		scanner.out.Pods.AtLeast = scanner.out.Pods.AtLeast || g.Path == podsFile
+		scanner.out.Nodes.AtLeast = scanner.out.Nodes.AtLeast || g.Path == "cluster/nodes.json"
 	}
-	findings := scan.Rank(c.results, o.At, &c.out)
+	findings := scan.Rank(scanner.results, o.At, &scanner.out)
 	r := report.Report{
 		APIVersion: report.APIVersion,
 		Kind:       report.ScanReport,
 		ObservedAt: metav1.NewTime(o.At),
 		Findings:   findings,
-		Scan:       &c.out,
-		Gaps:       c.gaps.List(),
+		Scan:       &scanner.out,
+		Gaps:       scanner.gaps.List(),
 	}
-	r.Answer = scan.Answer(c.out.Rows)
+	r.Answer = scan.Answer(scanner.out.Rows)
 	dependencies := readDependenciesOf(r)
-	dependencies.budgets, dependencies.scaleDown = scope.Nodes, scope.Nodes
+	dependencies.budgets = scope.Nodes
+	dependencies.scaleDown = scope.Nodes
 	return dependencies.markIncomplete(s, withoutPlaceholderNames(r)), nil
 }
 
@@ -115,12 +117,12 @@ type scannedHost struct {
 }
 
 // cachedHost returns the parsed data of a node, which is created on first use and shared by all of its pods.
-func (c *scanner) cachedHost(name string) *scannedHost {
-	if c.hosts[name] == nil {
-		c.hosts[name] = &scannedHost{Node: facts.NewNode(c.s, name, c.options.At)}
-		c.hosts[name].PodMetrics = c.metrics
+func (s *scanner) cachedHost(name string) *scannedHost {
+	if s.hosts[name] == nil {
+		s.hosts[name] = &scannedHost{Node: facts.NewNode(s.s, name, s.options.At)}
+		s.hosts[name].PodMetrics = s.metrics
 	}
-	return c.hosts[name]
+	return s.hosts[name]
 }
 
 // podReport builds the part of a pod's report that a scan row needs, with the same ranking and fix as explain.
@@ -137,20 +139,20 @@ func (h *scannedHost) podReport(pod *corev1.Pod, o Options) report.Report {
 }
 
 // inScope reports whether the scan includes a pod.
-func (c *scanner) inScope(pod *corev1.Pod) bool {
-	sel := c.scope.Pods
+func (s *scanner) inScope(pod *corev1.Pod) bool {
+	sel := s.scope.Pods
 	switch {
 	case sel.Namespace != "" && pod.Namespace != sel.Namespace,
 		sel.Labels != nil && !sel.Labels.Matches(labels.Set(pod.Labels)),
 		sel.Fields != nil && !sel.Fields.Matches(workload.PodFields(pod)):
 		return false
 	}
-	return c.scope.NodePool == "" || c.poolOf(pod.Spec.NodeName) == c.scope.NodePool
+	return s.scope.NodePool == "" || s.poolOf(pod.Spec.NodeName) == s.scope.NodePool
 }
 
 // poolOf returns the name of a node's Karpenter NodePool, or "".
-func (c *scanner) poolOf(node string) string {
-	if object, err := c.s.NodeNamed(node); err == nil && object != nil {
+func (s *scanner) poolOf(node string) string {
+	if object, err := s.s.NodeNamed(node); err == nil && object != nil {
 		return object.Labels[karpenter.NodePoolLabel]
 	}
 	return ""
@@ -158,8 +160,8 @@ func (c *scanner) poolOf(node string) string {
 
 // loadCensus returns the pod counts of the scan, grouped by workload and status. It uses the counts stored in the snapshot, which may keep
 // only example pods, or else counts the given pods.
-func (c *scanner) loadCensus(pods []corev1.Pod) *workload.Census {
-	if data, err := c.s.File(workload.CensusFile); err == nil {
+func (s *scanner) loadCensus(pods []corev1.Pod) *workload.Census {
+	if data, err := s.s.File(workload.CensusFile); err == nil {
 		census := &workload.Census{}
 		err := json.Unmarshal(data, census)
 		if err == nil && slices.Contains(census.Looks, nil) {
@@ -168,13 +170,13 @@ func (c *scanner) loadCensus(pods []corev1.Pod) *workload.Census {
 		if err == nil {
 			return census
 		}
-		c.gaps.AddError(workload.CensusFile, err, "how many pods look like those that are explained", "")
+		s.gaps.AddError(workload.CensusFile, err, "how many pods look like those that are explained", "")
 	}
-	census := &workload.Census{At: c.options.At}
+	census := &workload.Census{At: s.options.At}
 	counted := map[string]bool{} // concatenated lists can repeat a pod
 	for i := range pods {
 		name := pods[i].Namespace + "/" + pods[i].Name
-		if c.inScope(&pods[i]) && !c.s.IsManifest(&pods[i]) && !counted[name] {
+		if s.inScope(&pods[i]) && !s.s.IsManifest(&pods[i]) && !counted[name] {
 			counted[name] = true
 			census.Count(&pods[i])
 		}
@@ -184,24 +186,25 @@ func (c *scanner) loadCensus(pods []corev1.Pod) *workload.Census {
 }
 
 // scanPods counts the selected pods, groups those with problems, and adds a result for each group to the scan.
-func (c *scanner) scanPods() error {
-	pods, err := c.s.Pods()
+func (s *scanner) scanPods() error {
+	pods, err := s.s.Pods()
 	if err != nil {
 		return facts.NoPodsError{Err: err}
 	}
-	census := c.loadCensus(pods)
+	census := s.loadCensus(pods)
 	byName := map[string]*corev1.Pod{}
 	for i := range pods {
-		if c.inScope(&pods[i]) && !c.s.IsManifest(&pods[i]) {
+		if s.inScope(&pods[i]) && !s.s.IsManifest(&pods[i]) {
 			byName[pods[i].Namespace+"/"+pods[i].Name] = &pods[i]
 		}
 	}
-	unfiltered := c.scope.Pods.Namespace == "" && c.scope.Pods.Labels == nil && c.scope.NodePool == ""
+	unfiltered := s.scope.Pods.Namespace == "" && s.scope.Pods.Labels == nil && s.scope.NodePool == ""
 	if census.Of != "" && unfiltered {
-		c.out.Of = census.Of // the selection that the bundle was collected with
+		s.out.Of = census.Of // the selection that the bundle was collected with
 	}
-	if census.Of == "" || census.Of == c.out.Of { // else it counted more than is asked for
-		c.out.Pods.Total, c.out.Pods.AtLeast = census.Pods, census.Partial
+	if census.Of == "" || census.Of == s.out.Of { // else it counted more than is asked for
+		s.out.Pods.Total = census.Pods
+		s.out.Pods.AtLeast = census.Partial
 	}
 	for _, group := range census.Looks {
 		var examples []*corev1.Pod
@@ -211,33 +214,34 @@ func (c *scanner) scanPods() error {
 			}
 		}
 		if len(examples) > 0 {
-			c.explainGroup(group, examples)
+			s.explainGroup(group, examples)
 		}
 	}
-	c.out.NotJudged += census.Left
+	s.out.NotJudged += census.Left
 	if census.Left > 0 {
-		c.gaps.AddText(podsFile, check.Plural(census.Left, "pod")+" have too many different statuses to be grouped", "what is wrong with them", "a narrower selection: -n or -l")
+		s.gaps.AddText(podsFile, check.Plural(census.Left, "pod")+" have too many different statuses to be grouped", "what is wrong with them", "a narrower selection: -n or -l")
 	}
-	c.scanHealthyLookingPods(byName)
-	c.out.Missing = c.missingAccess()
+	s.scanHealthyLookingPods(byName)
+	s.out.Missing = s.missingAccess()
 	return nil
 }
 
 // explainGroup diagnoses the example pods of a group of pods with the same status, and adds the results to the scan.
 // The first example represents the whole group. An example with a different cause gets its own result, which counts as one pod.
-func (c *scanner) explainGroup(group *workload.Look, examples []*corev1.Pod) {
-	firstKey, firstIndex := "", len(c.results)
+func (s *scanner) explainGroup(group *workload.Look, examples []*corev1.Pod) {
+	firstKey := ""
+	firstIndex := len(s.results)
 	for _, pod := range examples {
-		host := c.cachedHost(pod.Spec.NodeName)
-		r := host.podReport(pod, c.options)
+		host := s.cachedHost(pod.Spec.NodeName)
+		r := host.podReport(pod, s.options)
 		result := scan.Judged{
-			Report: r, Of: scan.SubjectOf(group.Of), Pods: group.Pods, Down: group.Down, Nodes: len(group.On), Since: c.problemStart(group, pod), Last: group.Last,
-			Owner: c.ownerOf(pod.Labels, pod.Namespace), Pool: c.poolOf(pod.Spec.NodeName), Begins: c.isStarting(pod),
+			Report: r, Of: scan.SubjectOf(group.Of), Pods: group.Pods, Down: group.Down, Nodes: len(group.On), Since: s.problemStart(group, pod), Last: group.Last,
+			Owner: s.ownerOf(pod.Labels, pod.Namespace), Pool: s.poolOf(pod.Spec.NodeName), Begins: s.isStarting(pod),
 		}
-		if since, notReady := c.notReadySince[pod.Spec.NodeName]; notReady && scan.OfNode(r) {
+		if since, notReady := s.notReadySince[pod.Spec.NodeName]; notReady && scan.OfNode(r) {
 			result.Since = since
-			if c.scope.Nodes { // the node's row counts these pods, and the next sample stands for the rest
-				group = c.attributeToNotReadyNodes(group, result.Owner)
+			if s.scope.Nodes { // the node's row counts these pods, and the next sample stands for the rest
+				group = s.attributeToNotReadyNodes(group, result.Owner)
 				continue
 			}
 		}
@@ -248,18 +252,21 @@ func (c *scanner) explainGroup(group *workload.Look, examples []*corev1.Pod) {
 		case key == firstKey:
 			continue
 		default:
-			first := &c.results[firstIndex]
-			result.Pods, result.Down, result.Nodes = 1, min(first.Down, 1), min(len(group.On), 1)
-			first.Pods, first.Down = first.Pods-result.Pods, first.Down-result.Down
+			first := &s.results[firstIndex]
+			result.Pods = 1
+			result.Down = min(first.Down, 1)
+			result.Nodes = min(len(group.On), 1)
+			first.Pods = first.Pods - result.Pods
+			first.Down = first.Down - result.Down
 		}
-		c.results = append(c.results, result)
+		s.results = append(s.results, result)
 	}
 	if firstKey == "" {
-		c.out.NotJudged += group.Pods
+		s.out.NotJudged += group.Pods
 	}
 }
 
 // ownerOf returns the value of the label that --owner-label names, or else the namespace.
-func (c *scanner) ownerOf(labels map[string]string, namespace string) string {
-	return cmp.Or(labels[c.scope.OwnerLabel], namespace)
+func (s *scanner) ownerOf(labels map[string]string, namespace string) string {
+	return cmp.Or(labels[s.scope.OwnerLabel], namespace)
 }

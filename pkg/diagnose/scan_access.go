@@ -10,16 +10,17 @@ import (
 
 // missingAccess returns a hint on the smallest permission or flag that would let the scan measure more pods, or "" if none is needed.
 // It also adds the reads that RBAC denied to the scan's list of missing data.
-func (c *scanner) missingAccess() string {
-	if pods := c.out.Pods; pods.Measured >= pods.Total {
+func (s *scanner) missingAccess() string {
+	if pods := s.out.Pods; pods.Measured >= pods.Total {
 		return ""
 	}
 	var metrics, exec, kubelet *snapshot.Gap
-	gaps, _ := c.s.Gaps()
+	gaps, _ := s.s.Gaps()
 	for i, g := range gaps {
 		parts := strings.SplitN(g.Path, "/", 3)
 		switch file := parts[len(parts)-1]; {
 		case g.Reason != snapshot.ReasonForbidden || g.Detail == "":
+			continue
 		case g.Path == facts.PodMetricsFile:
 			metrics = &gaps[i]
 		case file == "stats-summary.json":
@@ -30,13 +31,13 @@ func (c *scanner) missingAccess() string {
 	}
 	for _, g := range []*snapshot.Gap{metrics, exec, kubelet} {
 		if g != nil {
-			c.gaps.AddError(g.Path, &snapshot.GapError{Gap: *g}, "CPU throttling and memory usage of pods", "")
+			s.gaps.AddError(g.Path, &snapshot.GapError{Gap: *g}, "CPU throttling and memory usage of pods", "")
 		}
 	}
-	namespace := c.scope.Pods.Namespace
-	mayExec := facts.ReadAccess(c.s).Allowed("create", change.Pod(namespace, ""), "exec")
+	namespace := s.scope.Pods.Namespace
+	mayExec := facts.ReadAccess(s.s).Allowed("create", change.Pod(namespace, ""), "exec")
 	switch {
-	case kubelet == nil, c.out.Pods.Measured > 0 && exec == nil:
+	case kubelet == nil, s.out.Pods.Measured > 0 && exec == nil:
 		return ""
 	case exec != nil:
 		return "cgroup stats: " + exec.Detail

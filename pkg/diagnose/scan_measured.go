@@ -20,7 +20,7 @@ import (
 
 // scanHealthyLookingPods diagnoses the pods whose status looks healthy but for which other evidence exists, and adds their warnings to the
 // scan. It uses the same rules as explain, so that, up to the maxQuietPods limit, a scan misses no warning that explain would give.
-func (c *scanner) scanHealthyLookingPods(pods map[string]*corev1.Pod) {
+func (s *scanner) scanHealthyLookingPods(pods map[string]*corev1.Pod) {
 	type group struct {
 		look *workload.Look
 		pods []*corev1.Pod
@@ -31,12 +31,12 @@ func (c *scanner) scanHealthyLookingPods(pods map[string]*corev1.Pod) {
 	}
 	groups := map[key]*group{}
 	var order []*group
-	candidates, measured := c.podsWithEvidence(pods)
+	candidates, measured := s.podsWithEvidence(pods)
 	for _, pod := range candidates {
 		node := pod.Spec.NodeName
-		found := podQuestion(facts.NewPod(c.cachedHost(node).Node, pod), c.options).Findings()
+		found := podQuestion(facts.NewPod(s.cachedHost(node).Node, pod), s.options).Findings()
 		if measured[pod.Namespace+"/"+pod.Name] && slices.ContainsFunc(found, coverage.Unchecked) {
-			c.out.Pods.Measured-- // it has figures, but too few for the rules
+			s.out.Pods.Measured-- // it has figures, but too few for the rules
 		}
 		warnings := slices.DeleteFunc(found, func(f check.Finding) bool {
 			return f.Severity == report.Info || f.Plays() == report.RoleUnknown
@@ -48,54 +48,59 @@ func (c *scanner) scanHealthyLookingPods(pods map[string]*corev1.Pod) {
 		g := groups[k]
 		if g == nil {
 			g = &group{look: &workload.Look{Of: k.of, On: map[string]int{}}, pods: []*corev1.Pod{pod}}
-			groups[k], order = g, append(order, g)
+			groups[k] = g
+			order = append(order, g)
 		}
 		g.look.Pods++
 		g.look.On[node]++
 	}
 	for _, g := range order {
-		c.explainGroup(g.look, g.pods)
+		s.explainGroup(g.look, g.pods)
 	}
 }
 
 // podsWithEvidence returns, sorted by name, the pods whose status looks healthy but that have usage data, a past failure, or a node that
 // was read or is being deleted. It also returns the set of pods whose throttling was read, and updates the scan's counts.
-func (c *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, map[string]bool) {
-	nodes, unremarkable, measured, usageOnly := map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}
-	usage := top.ReadUsage(c.s, nil)
-	for _, node := range c.s.ReadNodes() {
+func (s *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, map[string]bool) {
+	nodes := map[string]bool{}
+	unremarkable := map[string]bool{}
+	measured := map[string]bool{}
+	usageOnly := map[string]bool{}
+	usage := top.ReadUsage(s.s, nil)
+	for _, node := range s.s.ReadNodes() {
 		nodes[node] = true
-		table, _ := top.Pods(c.s, top.Options{Node: node, Usage: usage, NoMetricsAPI: true}) // an error means that it has no pods
-		for _, r := range table.Pods {
-			switch name := r.Namespace + "/" + r.Name; {
-			case pods[name] == nil:
-			case r.CPU.Throttled != nil:
+		table, _ := top.Pods(s.s, top.Options{Node: node, Usage: usage, NoMetricsAPI: true}) // an error means that it has no pods
+		for _, row := range table.Pods {
+			switch name := row.Namespace + "/" + row.Name; {
+			case pods[name] != nil && row.CPU.Throttled != nil:
 				measured[name] = true
-			case r.Memory.Current != nil:
+			case pods[name] != nil && row.Memory.Current != nil:
 				usageOnly[name] = true
 			}
-			unremarkable[r.Namespace+"/"+r.Name] = !hasNotableUsage(&r)
+			unremarkable[row.Namespace+"/"+row.Name] = !hasNotableUsage(&row)
 		}
 	}
-	metrics, _ := c.metrics()
+	metrics, _ := s.metrics()
 	for name, pod := range pods {
 		hasFigures := measured[name] || usageOnly[name]
 		if len(metrics) == 0 || hasFigures || pod.Status.Phase != corev1.PodRunning {
 			continue
 		}
 		if cpu, memory, known := kubeletstats.SharesOfLimits(metrics, pod); known {
-			usageOnly[name], unremarkable[name] = true, max(cpu, memory) < nearlyFull
+			usageOnly[name] = true
+			unremarkable[name] = max(cpu, memory) < nearlyFull
 		}
 	}
-	c.out.Pods.Measured, c.out.Pods.UsageOnly = len(measured), len(usageOnly)
-	objects, _ := c.s.Nodes()
+	s.out.Pods.Measured = len(measured)
+	s.out.Pods.UsageOnly = len(usageOnly)
+	objects, _ := s.s.Nodes()
 	for i := range objects {
 		if objects[i].DeletionTimestamp != nil {
 			nodes[objects[i].Name] = true
 		}
 	}
 	failed := map[string]bool{}
-	for _, e := range c.s.EventsFor("Unhealthy", "Evicted") {
+	for _, e := range s.s.EventsFor("Unhealthy", "Evicted") {
 		failed[e.InvolvedObject.Namespace+"/"+e.InvolvedObject.Name] = true
 	}
 	var names []string
@@ -107,7 +112,7 @@ func (c *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, 
 		if debugpod.Is(pod) {
 			continue // its CPU limit throttles it by design
 		}
-		if census := (workload.Census{At: c.options.At}); !census.Count(pod) { // the census already groups the others
+		if census := (workload.Census{At: s.options.At}); !census.Count(pod) { // the census already groups the others
 			names = append(names, name)
 		}
 	}
@@ -125,7 +130,7 @@ func (c *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, 
 	})
 	slices.Sort(names)
 	if unremarkableCount > maxQuietPods {
-		c.gaps.AddText(podsFile, check.Plural(unremarkableCount-maxQuietPods, "pod")+" with unremarkable CPU and memory figures were judged by those figures alone",
+		s.gaps.AddText(podsFile, check.Plural(unremarkableCount-maxQuietPods, "pod")+" with unremarkable CPU and memory figures were judged by those figures alone",
 			"their placement and configuration", "a narrower selection: -n or -l")
 	}
 	out := make([]*corev1.Pod, len(names))
@@ -142,11 +147,11 @@ const maxQuietPods = 100
 const nearlyFull = 0.8
 
 // hasNotableUsage reports whether a pod is throttled, waits for CPU, was OOM-killed or is near its memory limit, so that a rule may warn.
-func hasNotableUsage(r *report.TopPod) bool {
+func hasNotableUsage(row *report.TopPod) bool {
 	atLeast := func(share *float64, least float64) bool { return share != nil && *share >= least }
-	throttled := r.CPU.Throttled != nil && atLeast(r.CPU.Throttled.Share, cputime.ThrottledShare)
-	waitsForCPU := r.CPU.Waiting != nil && r.CPU.Waiting.Share >= cpu.WaitingShare
-	oomKilled := r.OOMKills != nil && *r.OOMKills > 0
-	lacksMemory := oomKilled || atLeast(r.Memory.Share, nearlyFull)
+	throttled := row.CPU.Throttled != nil && atLeast(row.CPU.Throttled.Share, cputime.ThrottledShare)
+	waitsForCPU := row.CPU.Waiting != nil && row.CPU.Waiting.Share >= cpu.WaitingShare
+	oomKilled := row.OOMKills != nil && *row.OOMKills > 0
+	lacksMemory := oomKilled || atLeast(row.Memory.Share, nearlyFull)
 	return throttled || waitsForCPU || lacksMemory
 }

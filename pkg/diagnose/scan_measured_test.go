@@ -73,7 +73,7 @@ func TestScanBoundsQuietPods(t *testing.T) {
 			t.Errorf("%d quiet pods: %q", quiet, got)
 		}
 		i := slices.IndexFunc(r.Gaps, func(g report.Gap) bool { return g.Wanted == podsFile })
-		if (i >= 0) != (want != "") || i >= 0 && !strings.HasPrefix(r.Gaps[i].Reason, want) {
+		if (i >= 0) != (want != "") || (i >= 0 && !strings.HasPrefix(r.Gaps[i].Reason, want)) {
 			t.Errorf("%d quiet pods: %+v", quiet, r.Gaps)
 		}
 	}

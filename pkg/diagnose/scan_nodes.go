@@ -24,14 +24,15 @@ type notReadyNodePods struct {
 }
 
 // findNotReadyNodes records since when each node has been NotReady, except for nodes that are being deleted.
-func (c *scanner) findNotReadyNodes() {
-	c.notReadySince, c.podsOnNotReady = map[string]time.Time{}, map[string]*notReadyNodePods{}
-	nodes, _ := c.s.Nodes()
+func (s *scanner) findNotReadyNodes() {
+	s.notReadySince = map[string]time.Time{}
+	s.podsOnNotReady = map[string]*notReadyNodePods{}
+	nodes, _ := s.s.Nodes()
 	for i := range nodes {
 		for _, cond := range nodes[i].Status.Conditions {
 			// A node that is being deleted is expected not to be ready, and has no row for that.
 			if cond.Type == corev1.NodeReady && cond.Status != corev1.ConditionTrue && nodes[i].DeletionTimestamp == nil {
-				c.notReadySince[nodes[i].Name] = cond.LastTransitionTime.Time
+				s.notReadySince[nodes[i].Name] = cond.LastTransitionTime.Time
 			}
 		}
 	}
@@ -39,19 +40,20 @@ func (c *scanner) findNotReadyNodes() {
 
 // attributeToNotReadyNodes counts a group's pods on NotReady nodes toward the scan rows of those nodes, and returns a copy of the group
 // without these pods.
-func (c *scanner) attributeToNotReadyNodes(group *workload.Look, owner string) *workload.Look {
+func (s *scanner) attributeToNotReadyNodes(group *workload.Look, owner string) *workload.Look {
 	rest := *group
 	rest.On = map[string]int{}
 	for node, pods := range group.On {
-		if _, notReady := c.notReadySince[node]; !notReady {
+		if _, notReady := s.notReadySince[node]; !notReady {
 			rest.On[node] = pods
 			continue
 		}
-		rest.Pods, rest.Down = rest.Pods-pods, max(0, rest.Down-pods)
-		affected := c.podsOnNotReady[node]
+		rest.Pods = rest.Pods - pods
+		rest.Down = max(0, rest.Down-pods)
+		affected := s.podsOnNotReady[node]
 		if affected == nil {
 			affected = &notReadyNodePods{}
-			c.podsOnNotReady[node] = affected
+			s.podsOnNotReady[node] = affected
 		}
 		affected.pods += pods
 		if subject := scan.SubjectOf(group.Of); !slices.Contains(affected.workloads, subject) {
@@ -65,63 +67,67 @@ func (c *scanner) attributeToNotReadyNodes(group *workload.Look, owner string) *
 }
 
 // scanNodes checks the nodes that have an unhealthy condition, and those whose data was read.
-func (c *scanner) scanNodes() {
-	nodes, err := c.s.Nodes()
+func (s *scanner) scanNodes() {
+	nodes, err := s.s.Nodes()
 	if err != nil && !absent(err) {
-		c.gaps.AddError("cluster/nodes.json", err, "which nodes are unhealthy", "")
+		s.gaps.AddError("cluster/nodes.json", err, "which nodes are unhealthy", "")
 	}
-	read := c.s.ReadNodes()
+	read := s.s.ReadNodes()
 	for i := range nodes {
 		node := &nodes[i]
 		pool := node.Labels[karpenter.NodePoolLabel]
-		if c.scope.NodePool != "" && pool != c.scope.NodePool {
+		if s.scope.NodePool != "" && pool != s.scope.NodePool {
 			continue
 		}
-		c.out.Nodes.Total++
+		s.out.Nodes.Total++
 		wasRead := slices.Contains(read, node.Name)
 		if wasRead {
-			c.out.Nodes.Measured++
+			s.out.Nodes.Measured++
 		}
 		if !wasRead && conditionsHealthy(node) {
 			continue
 		}
-		c.scanNode(node)
+		s.scanNode(node)
 	}
-	if len(nodes) == 0 && c.scope.NodePool == "" { // of which there are only files, such as a kubelet's log
+	if len(nodes) == 0 && s.scope.NodePool == "" { // of which there are only files, such as a kubelet's log
 		for _, name := range read {
-			c.out.Nodes.Total++
-			c.out.Nodes.Measured++
-			c.scanNode(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}})
+			s.out.Nodes.Total++
+			s.out.Nodes.Measured++
+			s.scanNode(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}})
 		}
 	}
 }
 
 // scanNode runs the rules on one node, of which only the name may be known, and adds the result to the scan.
-func (c *scanner) scanNode(node *corev1.Node) {
+func (s *scanner) scanNode(node *corev1.Node) {
 	var since time.Time
 	for _, cond := range node.Status.Conditions {
 		if (cond.Type == corev1.NodeReady) != (cond.Status == corev1.ConditionTrue) {
 			since = earliest(since, cond.LastTransitionTime.Time)
 		}
 	}
-	found, answer := nodeQuestion(c.cachedHost(node.Name).Node).Answer() // the rows of its pool say what keeps it
+	found, answer := nodeQuestion(s.cachedHost(node.Name).Node).Answer() // the rows of its pool say what keeps it
 	if len(found) == 0 {
 		return
 	}
-	if c.lacksPodsOf(node.Name) { // what is otherwise a note beside the pods' own rows is all that is known of them
+	if s.lacksPodsOf(node.Name) { // what is otherwise a note beside the pods' own rows is all that is known of them
 		for i := range found {
 			if f := &found[i]; f.Severity == report.Info && f.Plays() == report.RoleCause && f.Code.Group() == report.GroupMemory {
 				f.Severity = report.Warning
 			}
 		}
 	}
-	c.results = append(c.results, scan.Judged{
+	s.results = append(s.results, scan.Judged{
 		Report: report.Report{Metadata: report.Metadata{Name: node.Name}, Answer: answer, Findings: check.Output(found)},
-		Owner:  node.Labels[c.scope.OwnerLabel], Pool: node.Labels[karpenter.NodePoolLabel], Since: since,
+		Owner:  node.Labels[s.scope.OwnerLabel], Pool: node.Labels[karpenter.NodePoolLabel], Since: since,
 	})
-	if affected := c.podsOnNotReady[node.Name]; affected != nil {
-		result := &c.results[len(c.results)-1]
-		result.Pods, result.Down, result.Nodes, result.Workloads, result.Owners = affected.pods, affected.pods, 1, affected.workloads, affected.owners
+	if affected := s.podsOnNotReady[node.Name]; affected != nil {
+		result := &s.results[len(s.results)-1]
+		result.Pods = affected.pods
+		result.Down = affected.pods
+		result.Nodes = 1
+		result.Workloads = affected.workloads
+		result.Owners = affected.owners
 	}
 }
 
@@ -141,20 +147,20 @@ func conditionsHealthy(node *corev1.Node) bool {
 
 // scanPools adds to the scan what blocks the scale-down of each selected NodePool and node group. It returns the names of all pools and
 // groups.
-func (c *scanner) scanPools() (names []string) {
-	if c.options.Removal == nil {
-		c.options.Removal = ReadRemoval(c.s, c.options)
+func (s *scanner) scanPools() (names []string) {
+	if s.options.Removal == nil {
+		s.options.Removal = ReadRemoval(s.s, s.options)
 	}
-	scaledown.SharePodMetrics(c.options.Removal.Cluster, c.metrics)
-	names = c.options.Removal.NodePools()
-	names = append(names, c.options.Removal.NodeGroups()...)
+	scaledown.SharePodMetrics(s.options.Removal.Cluster, s.metrics)
+	names = s.options.Removal.NodePools()
+	names = append(names, s.options.Removal.NodeGroups()...)
 	for _, name := range names {
-		if c.scope.NodePool != "" && name != c.scope.NodePool {
+		if s.scope.NodePool != "" && name != s.scope.NodePool {
 			continue
 		}
-		r, err := NodePool(c.s, name, c.options)
+		r, err := NodePool(s.s, name, s.options)
 		if err != nil {
-			c.gaps.AddError("NodePool "+name, err, "what blocks its scale-down", "")
+			s.gaps.AddError("NodePool "+name, err, "what blocks its scale-down", "")
 			continue
 		}
 		if len(r.Findings) > 0 {
@@ -162,15 +168,15 @@ func (c *scanner) scanPools() (names []string) {
 			check.Mark(findings, r.LeadIndex()) // the pool's screen lists its causes in a table, but here each needs a row
 			r.Findings = check.Output(findings)
 		}
-		c.results = append(c.results, scan.Judged{Report: r, Pool: name})
+		s.results = append(s.results, scan.Judged{Report: r, Pool: name})
 	}
 	return names
 }
 
 // lacksPodsOf reports whether the input has no list of pods, or is a pasted text without a pod of this node.
-func (c *scanner) lacksPodsOf(node string) bool {
-	pods, err := c.s.Pods()
-	if err != nil || c.s.Manifest().Tool != snapshot.PastedText {
+func (s *scanner) lacksPodsOf(node string) bool {
+	pods, err := s.s.Pods()
+	if err != nil || s.s.Manifest().Tool != snapshot.PastedText {
 		return err != nil
 	}
 	return !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Spec.NodeName == node })

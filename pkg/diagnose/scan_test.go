@@ -61,8 +61,8 @@ func lines(r report.Report) []string {
 	var out []string
 	for _, row := range r.Scan.Rows {
 		text := fmt.Sprintf("%s %s/%s", row.Code, row.Subject.Namespace, row.Subject.Name)
-		for _, w := range row.Workloads {
-			text += fmt.Sprintf(" %s/%s", w.Namespace, w.Name)
+		for _, subject := range row.Workloads {
+			text += fmt.Sprintf(" %s/%s", subject.Namespace, subject.Name)
 		}
 		out = append(out, text)
 	}
@@ -112,7 +112,9 @@ func clusterOf(t *testing.T, pods ...corev1.Pod) *snapshot.Snapshot {
 		node := corev1.Node{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Node"}, ObjectMeta: metav1.ObjectMeta{Name: name}}
 		ready := corev1.NodeCondition{Type: corev1.NodeReady, Status: corev1.ConditionTrue, LastTransitionTime: before(time.Hour), LastHeartbeatTime: before(time.Minute)}
 		if name == "dead" {
-			ready.Status, ready.Reason, ready.LastHeartbeatTime = corev1.ConditionUnknown, "NodeStatusUnknown", before(time.Hour)
+			ready.Status = corev1.ConditionUnknown
+			ready.Reason = "NodeStatusUnknown"
+			ready.LastHeartbeatTime = before(time.Hour)
 		}
 		node.Status.Conditions = []corev1.NodeCondition{ready}
 		b.Nodes = append(b.Nodes, node)
@@ -131,7 +133,8 @@ func podOf(set string, i int, node string, edit func(*corev1.Pod)) corev1.Pod {
 	p := corev1.Pod{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"}, ObjectMeta: metav1.ObjectMeta{
 		Namespace: "shop", Name: fmt.Sprintf("%s-%d", set, i), UID: types.UID(fmt.Sprintf("u-%s-%d", set, i)), CreationTimestamp: start, Labels: map[string]string{"team": set},
 		OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "StatefulSet", Name: set, Controller: &isController}}}}
-	p.Spec.NodeName, p.Spec.Containers = node, []corev1.Container{{Name: "app", Image: "registry.example/" + set + ":1"}}
+	p.Spec.NodeName = node
+	p.Spec.Containers = []corev1.Container{{Name: "app", Image: "registry.example/" + set + ":1"}}
 	p.Status = corev1.PodStatus{Phase: corev1.PodRunning, StartTime: &start, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue, LastTransitionTime: before(time.Hour)}},
 		ContainerStatuses: []corev1.ContainerStatus{{Name: "app", Ready: true, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: start}}}}}
 	if edit != nil {
@@ -141,7 +144,8 @@ func podOf(set string, i int, node string, edit func(*corev1.Pod)) corev1.Pod {
 }
 
 func unready(p *corev1.Pod, since time.Duration) {
-	p.Status.Conditions[0].Status, p.Status.Conditions[0].LastTransitionTime = corev1.ConditionFalse, before(since)
+	p.Status.Conditions[0].Status = corev1.ConditionFalse
+	p.Status.Conditions[0].LastTransitionTime = before(since)
 	p.Status.ContainerStatuses[0].Ready = false
 }
 
@@ -180,8 +184,10 @@ func TestScanRows(t *testing.T) {
 		"all pods of a dead node":                 {[]corev1.Pod{podOf("web", 0, "dead", silent), podOf("api", 0, "dead", silent), podOf("db", 0, "dead", silent)}, []string{"node-not-ready Node/dead 3"}},
 		"on a dead node, and on one that is well": {[]corev1.Pod{podOf("web", 0, "dead", silent), podOf("web", 1, "n1", silent)}, []string{"node-not-ready Node/dead 1", "evidence-missing StatefulSet/web 1"}},
 		"deleted two hours ago": {[]corev1.Pod{podOf("web", 0, "n1", func(p *corev1.Pod) {
-			at, grace := before(2*time.Hour), int64(30)
-			p.DeletionTimestamp, p.DeletionGracePeriodSeconds = &at, &grace
+			at := before(2 * time.Hour)
+			grace := int64(30)
+			p.DeletionTimestamp = &at
+			p.DeletionGracePeriodSeconds = &grace
 		})}, []string{"node-not-ready Node/dead 0", "pod-not-gone StatefulSet/web 1"}},
 	} {
 		r, err := Scan(clusterOf(t, c.pods...), Scope{Pods: &workload.Selection{}, Nodes: true, OwnerLabel: "team"}, Options{})

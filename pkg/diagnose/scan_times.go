@@ -11,8 +11,8 @@ import (
 
 // problemStart returns when the problem of a group of pods began, using the events of one example pod.
 // It returns the zero time if only the latest occurrence is known.
-func (c *scanner) problemStart(group *workload.Look, pod *corev1.Pod) time.Time {
-	if first := c.firstProblemEventTime(pod); !first.IsZero() {
+func (s *scanner) problemStart(group *workload.Look, pod *corev1.Pod) time.Time {
+	if first := s.firstProblemEventTime(pod); !first.IsZero() {
 		return earliest(group.Since, first)
 	}
 	const manyRestarts = 3 // the last restart then says nothing of when the problem began
@@ -26,7 +26,7 @@ func (c *scanner) problemStart(group *workload.Look, pod *corev1.Pod) time.Time 
 
 // isStarting reports whether a pod may still become ready by itself: it waits for a scheduling gate, or it runs without restarts and
 // started less than five minutes ago, or within the longer time that its startup probe allows.
-func (c *scanner) isStarting(pod *corev1.Pod) bool {
+func (s *scanner) isStarting(pod *corev1.Pod) bool {
 	if len(pod.Spec.SchedulingGates) > 0 && pod.Spec.NodeName == "" {
 		return true // a controller will remove the scheduling gate
 	}
@@ -47,15 +47,15 @@ func (c *scanner) isStarting(pod *corev1.Pod) bool {
 			started = at
 		}
 	}
-	age := c.options.At.Sub(started) // negative if --at is earlier
+	age := s.options.At.Sub(started) // negative if --at is earlier
 	young := !started.IsZero() && age >= 0 && age < allowed
 	return pod.Status.Phase == corev1.PodRunning && young
 }
 
 // firstProblemEventTime returns the time of the pod's first failure event, such as BackOff or FailedMount, or the zero time.
-func (c *scanner) firstProblemEventTime(pod *corev1.Pod) time.Time {
+func (s *scanner) firstProblemEventTime(pod *corev1.Pod) time.Time {
 	var first time.Time
-	for _, e := range c.s.EventsFor("BackOff", "Unhealthy", "Failed", "FailedScheduling", "FailedMount", "FailedAttachVolume", "FailedCreatePodSandBox") {
+	for _, e := range s.s.EventsFor("BackOff", "Unhealthy", "Failed", "FailedScheduling", "FailedMount", "FailedAttachVolume", "FailedCreatePodSandBox") {
 		involved := e.InvolvedObject
 		sameName := involved.Kind == "Pod" && involved.Namespace == pod.Namespace && involved.Name == pod.Name
 		if sameName && (involved.UID == "" || involved.UID == pod.UID) {
@@ -66,9 +66,9 @@ func (c *scanner) firstProblemEventTime(pod *corev1.Pod) time.Time {
 }
 
 // earliest is the earlier of two times, ignoring one that is zero.
-func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
-		return b
+func earliest(left, right time.Time) time.Time {
+	if left.IsZero() || (!right.IsZero() && right.Before(left)) {
+		return right
 	}
-	return a
+	return left
 }

@@ -27,7 +27,8 @@ func screenOf(t *testing.T, r report.Report) string {
 func rowsOf(screen string) (rows int, overlong string) {
 	for line := range strings.SplitSeq(strings.TrimSuffix(screen, "\n"), "\n") {
 		width := utf8.RuneCountInString(line)
-		if rows += max(1, (width+79)/80); width > 80 && !strings.HasPrefix(line, "    ") {
+		rows += max(1, (width+79)/80)
+		if width > 80 && !strings.HasPrefix(line, "    ") {
 			overlong = line
 		}
 	}
@@ -40,7 +41,8 @@ func TestEveryScreenFitsAndNamesItsCode(t *testing.T) {
 		screen := screenOf(t, r)
 		checkScreen(t, at, r, screen)
 		rows, overlong := rowsOf(screen)
-		if all++; rows > 24 {
+		all++
+		if rows > 24 {
 			scrolling++
 		}
 		// Only what a fix rests on makes a screen scroll.
@@ -48,7 +50,8 @@ func TestEveryScreenFitsAndNamesItsCode(t *testing.T) {
 			t.Errorf("%s: %d rows, code %s:\n%s", at, rows, r.Answer.Code, screen)
 		}
 	})
-	if t.Logf("%d of %d screens scroll", scrolling, all); scrolling > all/25 {
+	t.Logf("%d of %d screens scroll", scrolling, all)
+	if scrolling > all/25 {
 		t.Errorf("%d of %d screens scroll", scrolling, all)
 	}
 }
@@ -56,30 +59,31 @@ func TestEveryScreenFitsAndNamesItsCode(t *testing.T) {
 // What kubectl shows for the pod, or for the container that the answer is about, is on the screen unchanged.
 func TestStatusReasonReachesTheScreen(t *testing.T) {
 	seen := map[string]bool{}
-	for _, b := range allRecorded() {
-		pods, _ := b.s.Pods()
+	for _, recording := range allRecorded() {
+		pods, _ := recording.s.Pods()
 		for _, p := range pods {
-			r, ok := b.reports["pod/"+p.Namespace+"/"+p.Name]
+			r, ok := recording.reports["pod/"+p.Namespace+"/"+p.Name]
 			if !ok {
 				continue
 			}
 			reasons := []string{p.Status.Reason}
-			for _, k := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
-				if k.Name != r.Findings[r.LeadIndex()].Subject.Container {
+			for _, status := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
+				if status.Name != r.Findings[r.LeadIndex()].Subject.Container {
 					continue
 				}
-				if w := k.State.Waiting; w != nil {
+				if w := status.State.Waiting; w != nil {
 					reasons = append(reasons, w.Reason)
 				}
-				if end := k.State.Terminated; end != nil && end.ExitCode != 0 {
+				if end := status.State.Terminated; end != nil && end.ExitCode != 0 {
 					reasons = append(reasons, end.Reason)
 				}
 			}
 			screen := screenOf(t, r)
 			for _, reason := range reasons {
 				// Old kubelets put whole messages into the field.
-				if seen[reason] = true; !strings.Contains(reason, " ") && !strings.Contains(screen, reason) {
-					t.Errorf("%s %s: no %s in\n%s", b.name, p.Name, reason, screen)
+				seen[reason] = true
+				if !strings.Contains(reason, " ") && !strings.Contains(screen, reason) {
+					t.Errorf("%s %s: no %s in\n%s", recording.name, p.Name, reason, screen)
 				}
 			}
 		}

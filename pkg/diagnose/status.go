@@ -44,7 +44,8 @@ func statusReasonsOf(pod *facts.Pod, container string) statusReasons {
 			s.terminated = end.Reason
 		}
 		s.exitUnseen = pod.Unseen(fragment.ExitCode(ctr.Name))
-		if s.container = ctr; s.waiting != "" || s.terminated != "" {
+		s.container = ctr
+		if s.waiting != "" || s.terminated != "" {
 			break
 		}
 	}
@@ -55,6 +56,7 @@ func statusReasonsOf(pod *facts.Pod, container string) statusReasons {
 func (s statusReasons) titleFor(f check.Finding) string {
 	switch category := f.Category(); {
 	case f.Plays() == report.RolePast, f.Code.Has(report.ChildProcess):
+		return ""
 	case category == report.CategoryOOMKill && s.terminated == "OOMKilled":
 		return s.terminated
 	case category == report.CategoryEvicted, category == report.CategoryRejected && !f.Code.Has(report.Standing):

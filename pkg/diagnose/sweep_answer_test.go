@@ -71,17 +71,18 @@ func changesOf(fix *report.Fix) []string {
 // or the row refers to explain. Otherwise, explain lists the row's fix among the remedies of that finding.
 func TestSweepScanPrescribesWhatExplainDoes(t *testing.T) {
 	rows := 0
-	for _, b := range swept() {
-		all, err := Scan(b.s, Scope{Pods: &workload.Selection{}, Nodes: true}, Options{})
+	for _, recording := range swept() {
+		all, err := Scan(recording.s, Scope{Pods: &workload.Selection{}, Nodes: true}, Options{})
 		if err != nil {
-			t.Errorf("%s: %v", b.name, err)
+			t.Errorf("%s: %v", recording.name, err)
 			continue
 		}
 		for i, row := range all.Scan.Rows {
-			f, scanned := all.Findings[i], changesOf(row.Answer.Fix)
-			explained := b.explanationsOf(t, f.Subject, row.Examples)
+			f := all.Findings[i]
+			scanned := changesOf(row.Answer.Fix)
+			explained := recording.explanationsOf(t, f.Subject, row.Examples)
 			if len(row.KeptBy) > 0 { // the row shows the fix for the whole pool
-				explained = append(explained, b.explanationsOf(t, report.Subject{Kind: "NodePool", Name: row.KeptBy[0].Pool}, nil)...)
+				explained = append(explained, recording.explanationsOf(t, report.Subject{Kind: "NodePool", Name: row.KeptBy[0].Pool}, nil)...)
 			}
 			rows += min(len(explained), 1)
 			agrees := func(r report.Report) bool {
@@ -94,7 +95,7 @@ func TestSweepScanPrescribesWhatExplainDoes(t *testing.T) {
 				return len(scanned) == 0 || offers(r, f.Code, scanned)
 			}
 			if (len(scanned) > 0 || len(explained) > 0) && !slices.ContainsFunc(explained, agrees) {
-				t.Errorf("%s: %s of %+v: scan prescribes %q", b.name, f.Code, f.Subject, scanned)
+				t.Errorf("%s: %s of %+v: scan prescribes %q", recording.name, f.Code, f.Subject, scanned)
 				for _, r := range explained {
 					t.Logf("explain %s: %s %q", r.Metadata.Name, r.Answer.Code, changesOf(r.Answer.Fix))
 				}
@@ -105,7 +106,7 @@ func TestSweepScanPrescribesWhatExplainDoes(t *testing.T) {
 }
 
 // explanationsOf returns the report on a subject. If explain takes no such subject, it returns those on the row's examples.
-func (b recorded) explanationsOf(t *testing.T, subject report.Subject, examples []report.Metadata) (out []report.Report) {
+func (recording recorded) explanationsOf(t *testing.T, subject report.Subject, examples []report.Metadata) (out []report.Report) {
 	t.Helper()
 	var keys []string
 	switch subject.Kind {
@@ -114,19 +115,19 @@ func (b recorded) explanationsOf(t *testing.T, subject report.Subject, examples 
 	case "Node", "NodePool":
 		keys = []string{strings.ToLower(subject.Kind) + "/" + subject.Name}
 	}
-	if len(keys) == 0 || subject.Kind == "Pod" && slices.ContainsFunc(examples, func(e report.Metadata) bool { return e.Namespace == "" }) {
-		for _, e := range examples {
-			if e.Namespace == "" {
-				keys = append(keys, "node/"+e.Name)
+	if len(keys) == 0 || (subject.Kind == "Pod" && slices.ContainsFunc(examples, func(metadata report.Metadata) bool { return metadata.Namespace == "" })) {
+		for _, metadata := range examples {
+			if metadata.Namespace == "" {
+				keys = append(keys, "node/"+metadata.Name)
 			} else {
-				keys = append(keys, "pod/"+e.Namespace+"/"+e.Name)
+				keys = append(keys, "pod/"+metadata.Namespace+"/"+metadata.Name)
 			}
 		}
 	}
 	for _, key := range keys {
-		if r, ok := b.reports[key]; ok {
+		if r, ok := recording.reports[key]; ok {
 			out = append(out, r)
-		} else if r, err := asker(b.s)(key); err == nil {
+		} else if r, err := asker(recording.s)(key); err == nil {
 			out = append(out, r)
 		}
 	}
@@ -135,8 +136,8 @@ func (b recorded) explanationsOf(t *testing.T, subject report.Subject, examples 
 
 func offers(r report.Report, code report.Code, changes []string) bool {
 	return slices.ContainsFunc(r.Findings, func(f report.Finding) bool {
-		return f.Code == code && slices.ContainsFunc(f.Remedies, func(m report.Remedy) bool {
-			return slices.Equal(changes, changesOf(&report.Fix{Edits: m.Edits, Settings: m.Settings}))
+		return f.Code == code && slices.ContainsFunc(f.Remedies, func(remedy report.Remedy) bool {
+			return slices.Equal(changes, changesOf(&report.Fix{Edits: remedy.Edits, Settings: remedy.Settings}))
 		})
 	})
 }

@@ -58,10 +58,10 @@ func ablations(t *testing.T) []ablation {
 	bundles := swept()
 	of := make([][]ablation, len(bundles))
 	t.Run("ablate", func(t *testing.T) {
-		for i, b := range bundles {
-			t.Run(b.name, func(t *testing.T) {
+		for i, recording := range bundles {
+			t.Run(recording.name, func(t *testing.T) {
 				t.Parallel()
-				of[i] = ablate(t, b)
+				of[i] = ablate(t, recording)
 			})
 		}
 	})
@@ -69,9 +69,9 @@ func ablations(t *testing.T) []ablation {
 	return allAblations
 }
 
-func ablate(t *testing.T, b recorded) (out []ablation) {
+func ablate(t *testing.T, recording recorded) (out []ablation) {
 	t.Helper()
-	files, err := bundletest.ArchiveFiles(b.name)
+	files, err := bundletest.ArchiveFiles(recording.name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,10 +86,10 @@ func ablate(t *testing.T, b recorded) (out []ablation) {
 		}
 		s := snapshotOf(t, rest)
 		ask := asker(s)
-		for _, key := range b.keys() {
+		for _, key := range recording.keys() {
 			if less, err := ask(key); err == nil {
 				_, unread := checksWithoutInput(s, less)
-				out = append(out, ablation{o, b.name + " " + key + " without " + o.name, b.reports[key], less, unread})
+				out = append(out, ablation{o, recording.name + " " + key + " without " + o.name, recording.reports[key], less, unread})
 			}
 		}
 	}
@@ -102,13 +102,14 @@ func sameNames(a, b map[string]string) bool {
 
 func TestSweepMissingMeasurementGivesNoProvenAllClear(t *testing.T) {
 	for _, a := range ablations(t) {
-		was, now := a.whole.Answer, a.less.Answer
+		was := a.whole.Answer
+		now := a.less.Answer
 		completed := now.Reason == "Completed" // its status proves that, and nothing is left to measure
 		if now.Role != report.RoleHealthy || now.Confidence != report.Proven || completed {
 			continue
 		}
 		hadProblem := was.Role != report.RoleUnknown && a.whole.Findings[a.whole.LeadIndex()].Severity != report.Info
-		if hadProblem || a.unmeasured && a.less.Kind != report.NodePoolReport {
+		if hadProblem || (a.unmeasured && a.less.Kind != report.NodePoolReport) {
 			t.Errorf("%s: proven %s; with it: %s %s", a.at, now.Code, was.Confidence, was.Code)
 		}
 	}
@@ -118,31 +119,35 @@ func TestSweepMissingMeasurementGivesNoProvenAllClear(t *testing.T) {
 var changedValue = regexp.MustCompile(`=.*`)
 
 // changedFields leaves out the values, because more evidence may give a better size.
-func changedFields(m report.Remedy) string {
-	return changedValue.ReplaceAllString(strings.Join(bundletest.Changes(m.Edits), "\n"), "")
+func changedFields(remedy report.Remedy) string {
+	return changedValue.ReplaceAllString(strings.Join(bundletest.Changes(remedy.Edits), "\n"), "")
 }
 
 // More evidence keeps a simulated cure. It may replace a fix that is only admissible, but for the same cause not by none.
 func TestSweepMoreEvidenceKeepsACure(t *testing.T) {
 	cures := 0
-	changesSomething := func(m report.Remedy) bool { return len(m.Edits)+len(m.Settings) > 0 }
+	changesSomething := func(remedy report.Remedy) bool { return len(remedy.Edits)+len(remedy.Settings) > 0 }
 	for _, a := range ablations(t) {
 		for _, f := range a.less.Findings {
-			i := slices.IndexFunc(a.whole.Findings, func(g report.Finding) bool { return g.Code == f.Code && g.Subject == f.Subject && g.Key == f.Key })
+			i := slices.IndexFunc(a.whole.Findings, func(finding report.Finding) bool {
+				return finding.Code == f.Code && finding.Subject == f.Subject && finding.Key == f.Key
+			})
 			if i < 0 {
 				continue // more evidence shows another problem, or none
 			}
 			whole := a.whole.Findings[i]
 			for _, cure := range f.Remedies {
 				kept := true
+				// Only the lead has the first step of the pool's plan, and with prices another step comes first.
+				ledByPlan := a.less.Kind == report.NodePoolReport && f.Lead && !whole.Lead && a.whole.Answer.Fix != nil && len(a.whole.Answer.Fix.Edits) > 0
 				switch {
-				case cure.Check == nil, !changesSomething(cure):
-				case a.less.Kind == report.NodePoolReport && f.Lead && !whole.Lead && a.whole.Answer.Fix != nil && len(a.whole.Answer.Fix.Edits) > 0:
-					// Only the lead has the first step of the pool's plan, and with prices another step comes first.
+				case cure.Check == nil, !changesSomething(cure), ledByPlan:
+					continue
 				case f.Code.Group() == report.GroupShrinking && len(cure.Check.Frees) == 0: // lifts a blocker, which alone is no cure
+					continue
 				case cure.Check.Outcome == report.Clears:
 					cures++
-					kept = slices.ContainsFunc(whole.Remedies, func(m report.Remedy) bool { return changedFields(m) == changedFields(cure) })
+					kept = slices.ContainsFunc(whole.Remedies, func(remedy report.Remedy) bool { return changedFields(remedy) == changedFields(cure) })
 				case cure.Check.Outcome == report.Admissible && f.Reason == whole.Reason:
 					cures++
 					kept = slices.ContainsFunc(whole.Remedies, changesSomething)
@@ -178,12 +183,14 @@ func tunesProgram(fix *report.Fix) bool {
 func TestSweepLessEvidenceGivesNoOtherCauseOrBolderFix(t *testing.T) {
 	compared := 0
 	for _, a := range ablations(t) {
-		was, now := a.whole.Answer, a.less.Answer
+		was := a.whole.Answer
+		now := a.less.Answer
 		if a.less.Kind != report.PodReport || was.Code.Group() != report.GroupMemory || now.Code.Group() != report.GroupMemory {
 			continue
 		}
 		compared++
-		before, after := statedCause(was), statedCause(now)
+		before := statedCause(was)
+		after := statedCause(now)
 		vaguer := after == "" || (before == "JVMIgnoresLimit" && after == "HeapExceedsLimit") // the first says why the heap is too large
 		if before != "" && before != after && !vaguer {
 			t.Errorf("%s: the cause is %s (%s); with it: %s", a.at, after, now.CauseConfidence, before)
@@ -222,12 +229,12 @@ func inputWasRead(s *snapshot.Snapshot, name report.CheckName) bool {
 // checksWithoutInput lists the checks that a report claims although their data was not read.
 func checksWithoutInput(s *snapshot.Snapshot, r report.Report) (claimed int, unread []report.CheckName) {
 	for _, f := range r.Findings {
-		for _, m := range f.Remedies {
-			if m.Check == nil {
+		for _, remedy := range f.Remedies {
+			if remedy.Check == nil {
 				continue
 			}
-			claimed += len(m.Check.Passed)
-			for _, name := range m.Check.Passed {
+			claimed += len(remedy.Check.Passed)
+			for _, name := range remedy.Check.Passed {
 				if !inputWasRead(s, name) {
 					unread = append(unread, name)
 				}
@@ -239,9 +246,10 @@ func checksWithoutInput(s *snapshot.Snapshot, r report.Report) (claimed int, unr
 
 func TestSweepChecksRanOnDataThatWasRead(t *testing.T) {
 	checks := 0
-	sweepReports(func(at string, b recorded, r report.Report) {
-		claimed, unread := checksWithoutInput(b.s, r)
-		if checks += claimed; len(unread) > 0 {
+	sweepReports(func(at string, recording recorded, r report.Report) {
+		claimed, unread := checksWithoutInput(recording.s, r)
+		checks += claimed
+		if len(unread) > 0 {
 			t.Errorf("%s: passed %q without their data", at, unread)
 		}
 	})

@@ -25,7 +25,7 @@ import (
 // Each fix is applied to the recorded objects as kubectl patch does it, without the plugin's own code for edits.
 func TestSweepPatchesDoWhatChangesSay(t *testing.T) {
 	var applied, undone, named int
-	sweepReports(func(at string, b recorded, r report.Report) {
+	sweepReports(func(at string, recording recorded, r report.Report) {
 		for _, f := range r.Findings {
 			for _, remedy := range f.Remedies {
 				fail := func(format string, args ...any) {
@@ -35,7 +35,7 @@ func TestSweepPatchesDoWhatChangesSay(t *testing.T) {
 					continue
 				}
 				named += checkNamedFields(remedy, fail)
-				for object, before := range patchedObjects(b.s, remedy.Edits) {
+				for object, before := range patchedObjects(recording.s, remedy.Edits) {
 					after, err := patchAll(object, before, remedy.Edits)
 					if err != nil {
 						fail("%v", err)
@@ -43,7 +43,7 @@ func TestSweepPatchesDoWhatChangesSay(t *testing.T) {
 					}
 					applied++
 					checkChanges(object, scalarsOf(before), scalarsOf(after), remedy.Changes, fail)
-					if undo := remedy.Undo; undo != nil && undo.Irreversible == "" && patchedObjects(b.s, undo.Edits)[object] != nil {
+					if undo := remedy.Undo; undo != nil && undo.Irreversible == "" && patchedObjects(recording.s, undo.Edits)[object] != nil {
 						undone++
 						if restored, err := patchAll(object, after, undo.Edits); err != nil || len(differing(scalarsOf(before), scalarsOf(restored))) > 0 {
 							fail("the undo leaves %v: %v", differing(scalarsOf(before), scalarsOf(restored)), err)
@@ -185,12 +185,14 @@ var (
 // checkChanges requires a change for each field that differs, and a field that differs for each change.
 func checkChanges(o change.Object, before, after map[string]string, changes []change.FieldChange, fail func(string, ...any)) {
 	own := slices.DeleteFunc(slices.Clone(changes), func(c change.FieldChange) bool { return c.Object != o })
-	paths, shown := differing(before, after), make([]bool, len(own))
+	paths := differing(before, after)
+	shown := make([]bool, len(own))
 	for _, path := range paths {
 		found := false
 		for i, c := range own {
 			if describes(c, path, before, after) {
-				found, shown[i] = true, true
+				found = true
+				shown[i] = true
 			}
 		}
 		// A request that is written as the pod had it by default changes nothing.

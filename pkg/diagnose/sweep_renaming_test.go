@@ -54,11 +54,11 @@ func newRenaming(s *snapshot.Snapshot, files map[string]string) renaming {
 			objects = append(objects, p.Name)
 		}
 		all := slices.Concat(p.Spec.InitContainers, p.Spec.Containers)
-		for _, k := range all {
-			if system || namedByWebhook.MatchString(k.Name) { // not the user's choice
-				fixed = append(fixed, k.Name)
+		for _, container := range all {
+			if system || namedByWebhook.MatchString(container.Name) { // not the user's choice
+				fixed = append(fixed, container.Name)
 			} else if len(all) > 1 {
-				containers = append(containers, k.Name)
+				containers = append(containers, container.Name)
 			}
 		}
 	}
@@ -112,7 +112,8 @@ func (r renaming) files(t *testing.T, files map[string]string) map[string]string
 	for name, text := range files {
 		var document any
 		d := json.NewDecoder(strings.NewReader(text))
-		if d.UseNumber(); strings.HasSuffix(name, ".json") && d.Decode(&document) == nil {
+		d.UseNumber()
+		if strings.HasSuffix(name, ".json") && d.Decode(&document) == nil {
 			r.document(document)
 			data, err := json.Marshal(document)
 			if err != nil {
@@ -196,35 +197,37 @@ func (r renaming) verdict(of report.Report) []string {
 
 func TestSweepReversingNamesChangesOnlyNames(t *testing.T) {
 	compared := 0
-	for _, b := range swept() {
-		files, err := bundletest.ArchiveFiles(b.name)
+	for _, recording := range swept() {
+		files, err := bundletest.ArchiveFiles(recording.name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		names := newRenaming(b.s, files)
+		names := newRenaming(recording.s, files)
 		if len(names.objects)+len(names.containers) == 0 {
 			continue
 		}
 		ask := asker(snapshotOf(t, names.files(t, files)))
 		// A fix that frees some of several equal nodes is shown for those that the simulation takes first, which their names decide.
 		var nodeFixesBefore, nodeFixesAfter []string
-		for _, key := range b.keys() {
+		for _, key := range recording.keys() {
 			after, err := ask(names.text(key))
 			if err != nil {
-				t.Errorf("%s %s: %v", b.name, key, err)
+				t.Errorf("%s %s: %v", recording.name, key, err)
 				continue
 			}
 			compared++
-			was, now := names.verdict(b.reports[key]), names.verdict(after)
+			was := names.verdict(recording.reports[key])
+			now := names.verdict(after)
 			if strings.HasPrefix(key, "node/") {
-				was, now = moveFixes(was, &nodeFixesBefore), moveFixes(now, &nodeFixesAfter)
+				was = moveFixes(was, &nodeFixesBefore)
+				now = moveFixes(now, &nodeFixesAfter)
 			}
 			if lost, gained := difference(was, now); len(lost)+len(gained) > 0 {
-				t.Errorf("%s %s: was %q, now %q", b.name, key, lost, gained)
+				t.Errorf("%s %s: was %q, now %q", recording.name, key, lost, gained)
 			}
 		}
 		if lost, gained := difference(nodeFixesBefore, nodeFixesAfter); len(lost)+len(gained) > 0 {
-			t.Errorf("%s: the fixes of its nodes were %q, now %q", b.name, lost, gained)
+			t.Errorf("%s: the fixes of its nodes were %q, now %q", recording.name, lost, gained)
 		}
 	}
 	atLeast(t, compared, 1000, "answers")

@@ -70,6 +70,7 @@ func checkScreen(t *testing.T, at string, r report.Report, screen string) {
 	for _, f := range r.Answer.Figures {
 		switch {
 		case f.Share == nil:
+			continue
 		case *f.Share > 1:
 			faults = append(faults, "a share above 100%")
 		case f.Name == "memory" && !measuredAt.MatchString(f.Text):
@@ -101,11 +102,11 @@ func TestScreenOfAStarvedPod(t *testing.T) {
 // default to the new limit.
 func TestSweepPatchOfAPodOnlyChanges(t *testing.T) {
 	patches := 0
-	sweepReports(func(at string, b recorded, r report.Report) {
+	sweepReports(func(at string, recording recorded, r report.Report) {
 		if r.Answer.Fix == nil || r.Answer.Fix.Command == "" {
 			return
 		}
-		pods, _ := b.s.Pods()
+		pods, _ := recording.s.Pods()
 		for _, e := range r.Answer.Fix.Edits {
 			i := slices.IndexFunc(pods, func(p corev1.Pod) bool { return p.Namespace == e.Namespace && (p.Name == e.Name || p.Name == e.CopyOf) })
 			var patch corev1.Pod
@@ -130,10 +131,10 @@ func amountsOf(spec corev1.PodSpec) (out []string) {
 	if spec.Resources != nil {
 		containers = append(containers, corev1.Container{Resources: *spec.Resources})
 	}
-	for _, k := range containers {
-		for kind, list := range map[string]corev1.ResourceList{"requests": k.Resources.Requests, "limits": k.Resources.Limits} {
+	for _, container := range containers {
+		for kind, list := range map[string]corev1.ResourceList{"requests": container.Resources.Requests, "limits": container.Resources.Limits} {
 			for name, q := range list {
-				out = append(out, k.Name+" "+kind+"."+string(name)+"="+q.String())
+				out = append(out, container.Name+" "+kind+"."+string(name)+"="+q.String())
 			}
 		}
 	}

@@ -20,19 +20,19 @@ var swept = sync.OnceValue(func() []recorded {
 })
 
 // keys are in the order in which askAll asks: a Removal simulates only the fixes of its first questions.
-func (b recorded) keys() []string {
+func (recording recorded) keys() []string {
 	kinds := []string{"pod", "nodepool", "node"}
 	rank := func(key string) int {
 		kind, _, _ := strings.Cut(key, "/")
 		return slices.Index(kinds, kind)
 	}
-	return slices.SortedFunc(maps.Keys(b.reports), func(x, y string) int { return cmp.Or(rank(x)-rank(y), cmp.Compare(x, y)) })
+	return slices.SortedFunc(maps.Keys(recording.reports), func(x, y string) int { return cmp.Or(rank(x)-rank(y), cmp.Compare(x, y)) })
 }
 
-func sweepReports(visit func(at string, b recorded, r report.Report)) {
-	for _, b := range swept() {
-		for _, key := range b.keys() {
-			visit(b.name+" "+key, b, b.reports[key])
+func sweepReports(visit func(at string, recording recorded, r report.Report)) {
+	for _, recording := range swept() {
+		for _, key := range recording.keys() {
+			visit(recording.name+" "+key, recording, recording.reports[key])
 		}
 	}
 }

@@ -22,9 +22,9 @@ func leadingRemedy(r report.Report) (report.Remedy, bool) {
 		return report.Remedy{}, false
 	}
 	for _, f := range slices.Concat(r.Findings[r.LeadIndex():], r.Findings) {
-		for _, m := range f.Remedies {
-			if m.Command == fix.Command && slices.Equal(m.Settings, fix.Settings) && slices.Equal(bundletest.Changes(m.Edits), bundletest.Changes(fix.Edits)) {
-				return m, true
+		for _, remedy := range f.Remedies {
+			if remedy.Command == fix.Command && slices.Equal(remedy.Settings, fix.Settings) && slices.Equal(bundletest.Changes(remedy.Edits), bundletest.Changes(fix.Edits)) {
+				return remedy, true
 			}
 		}
 	}
@@ -52,9 +52,9 @@ func TestSweepWarningIsInEveryFormat(t *testing.T) {
 		warned++
 		lead := r.Findings[r.LeadIndex()]
 		omitsFix := map[string]bool{"patch": len(remedy.Edits) == 0 || lead.Plays() == report.RoleHealthy, "junit": lead.Severity == report.Info}
-		for _, w := range warnings {
-			if !slices.Contains(r.Answer.Fix.Cautions, w) {
-				t.Errorf("%s: %s: the answer lacks the warning %+v", at, r.Answer.Code, w)
+		for _, caution := range warnings {
+			if !slices.Contains(r.Answer.Fix.Cautions, caution) {
+				t.Errorf("%s: %s: the answer lacks the warning %+v", at, r.Answer.Code, caution)
 			}
 		}
 		for name, write := range formats {
@@ -62,9 +62,9 @@ func TestSweepWarningIsInEveryFormat(t *testing.T) {
 			if err := write(&out, []report.Report{r}); err != nil {
 				t.Fatal(err)
 			}
-			for _, w := range warnings {
-				if !omitsFix[name] && !shows(markup.Replace(html.UnescapeString(out.String())), markup.Replace(w.Text)) {
-					t.Errorf("%s: %s: -o %s lacks the warning %+v", at, r.Answer.Code, name, w)
+			for _, caution := range warnings {
+				if !omitsFix[name] && !shows(markup.Replace(html.UnescapeString(out.String())), markup.Replace(caution.Text)) {
+					t.Errorf("%s: %s: -o %s lacks the warning %+v", at, r.Answer.Code, name, caution)
 				}
 			}
 		}
@@ -77,12 +77,12 @@ func TestSweepRisksAreWarnings(t *testing.T) {
 	risk := regexp.MustCompile(`(?i)revert|overwrit|delet|\blos[et]|restart|replac|downtime`)
 	sweepReports(func(at string, _ recorded, r report.Report) {
 		for _, f := range r.Findings {
-			for _, m := range f.Remedies {
-				if m.Caution != m.Cautions.String() {
-					t.Errorf("%s: %s: the caution %q is not that of %+v", at, f.Code, m.Caution, m.Cautions)
+			for _, remedy := range f.Remedies {
+				if remedy.Caution != remedy.Cautions.String() {
+					t.Errorf("%s: %s: the caution %q is not that of %+v", at, f.Code, remedy.Caution, remedy.Cautions)
 				}
-				if len(m.Edits) > 0 && m.Steps.Effect() == change.Deletes && len(m.Cautions.Essential()) == 0 {
-					t.Errorf("%s: %s: deletes without a warning: %s", at, f.Code, m.Summary)
+				if len(remedy.Edits) > 0 && remedy.Steps.Effect() == change.Deletes && len(remedy.Cautions.Essential()) == 0 {
+					t.Errorf("%s: %s: deletes without a warning: %s", at, f.Code, remedy.Summary)
 				}
 			}
 		}

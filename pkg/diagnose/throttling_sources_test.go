@@ -90,7 +90,10 @@ func raisesToOneCPU(f report.Finding) bool {
 }
 
 func TestSameCountersFromEverySource(t *testing.T) {
-	const sustained, occasional = check.ReasonSustainedThrottling, check.ReasonOccasionalThrottling
+	const (
+		sustained  = check.ReasonSustainedThrottling
+		occasional = check.ReasonOccasionalThrottling
+	)
 	for _, tc := range []struct {
 		counters
 		code   report.Code
@@ -130,7 +133,7 @@ func TestThrottlingByUsageAlone(t *testing.T) {
 			b.Pod().Namespace, b.Pod().Name, usage)
 		r := explainBundle(t, b)
 		cleared := slices.ContainsFunc(r.Findings, func(f report.Finding) bool { return f.Code == report.CPUNotThrottled })
-		if f := throttlingIn(r); f.Code != want || cleared || want != "" && (f.Confidence != report.Likely || !raisesToOneCPU(f)) {
+		if f := throttlingIn(r); f.Code != want || cleared || (want != "" && (f.Confidence != report.Likely || !raisesToOneCPU(f))) {
 			t.Errorf("%s: %q %s, want %q; cleared: %t", usage, f.Code, f.Confidence, want, cleared)
 		}
 	}

@@ -51,25 +51,26 @@ func rejectionReport(n *facts.Node, r lifecycle.Refusal) report.Report {
 }
 
 // addRejectedPods adds the rows for pods that the API server rejected.
-func (c *scanner) addRejectedPods() {
-	n := facts.NewNode(c.s, "", c.options.At)
-	templates := templateLabels{s: c.s}
-	for _, r := range rejectionsOf(c.s, n, *c.scope.Pods) {
+func (s *scanner) addRejectedPods() {
+	n := facts.NewNode(s.s, "", s.options.At)
+	templates := templateLabels{s: s.s}
+	for _, r := range rejectionsOf(s.s, n, *s.scope.Pods) {
 		missing := int(max(r.Wants-r.Has, 1))
 		down := missing
 		if r.HasAllReplicas() {
 			down = 0
 		}
 		report := rejectionReport(n, r)
-		c.results = append(c.results, scan.Judged{Report: report, Of: report.Findings[0].Subject, Pods: missing, Down: down, Last: r.At,
-			Owner: c.ownerOf(templates.lookup(r), r.Of.Namespace), NoPods: r.Wants > 0 && r.Has == 0})
+		s.results = append(s.results, scan.Judged{Report: report, Of: report.Findings[0].Subject, Pods: missing, Down: down, Last: r.At,
+			Owner: s.ownerOf(templates.lookup(r), r.Of.Namespace), NoPods: r.Wants > 0 && r.Has == 0})
 	}
 }
 
 // rejectionsOf returns the latest rejected pod creation of each selected workload. A label selector is matched against the pod template.
 // A field selector matches nothing, because there is no pod.
 func rejectionsOf(s *snapshot.Snapshot, n *facts.Node, sel workload.Selection) []lifecycle.Refusal {
-	byLabel, byField := sel.Labels != nil && !sel.Labels.Empty(), sel.Fields != nil && !sel.Fields.Empty()
+	byLabel := sel.Labels != nil && !sel.Labels.Empty()
+	byField := sel.Fields != nil && !sel.Fields.Empty()
 	if byField {
 		return nil
 	}
@@ -117,7 +118,7 @@ func WithoutExplained(err error, reports []report.Report) error {
 func latestRejections(s *snapshot.Snapshot, n *facts.Node, requested []workload.Ref) []lifecycle.Refusal {
 	var out []lifecycle.Refusal
 	add := func(r lifecycle.Refusal) {
-		i := slices.IndexFunc(out, func(o lifecycle.Refusal) bool { return o.Of.String() == r.Of.String() })
+		i := slices.IndexFunc(out, func(refusal lifecycle.Refusal) bool { return refusal.Of.String() == r.Of.String() })
 		if i < 0 {
 			out = append(out, r)
 			return
@@ -182,11 +183,11 @@ func latestRejections(s *snapshot.Snapshot, n *facts.Node, requested []workload.
 	return slices.DeleteFunc(out, func(r lifecycle.Refusal) bool { return r.HasAllReplicas() && !r.SetLacksPods })
 }
 
-func hasNoReadyPod(o *facts.Workload) bool {
-	if o == nil {
+func hasNoReadyPod(owner *facts.Workload) bool {
+	if owner == nil {
 		return false
 	}
-	ready, known := o.ReadyPods()
+	ready, known := owner.ReadyPods()
 	return known && ready == 0
 }
 
@@ -207,7 +208,8 @@ func upToDateDaemonSets(s *snapshot.Snapshot) map[types.NamespacedName]*appsv1.D
 // setDaemonSetCounts copies a DaemonSet's desired and current pod counts into r, and reports whether it still lacks a pod.
 // With maxSurge, a rollout lacks pods even while every node has an old pod.
 func setDaemonSetCounts(r *lifecycle.Refusal, d *appsv1.DaemonSet) (lacksPod bool) {
-	r.Wants, r.Has = int64(d.Status.DesiredNumberScheduled), int64(d.Status.CurrentNumberScheduled)
+	r.Wants = int64(d.Status.DesiredNumberScheduled)
+	r.Has = int64(d.Status.CurrentNumberScheduled)
 	r.SetLacksPods = d.Spec.UpdateStrategy.Type != appsv1.OnDeleteDaemonSetStrategyType && d.Status.UpdatedNumberScheduled < d.Status.DesiredNumberScheduled
 	return r.Has < r.Wants || r.SetLacksPods
 }
@@ -274,10 +276,11 @@ func (t *templateLabels) lookup(r lifecycle.Refusal) labels.Set {
 
 // createdPodSince reports whether the controller that event e is about has created a pod after that event.
 func createdPodSince(s *snapshot.Snapshot, n *facts.Node, e corev1.Event) bool {
-	at, controller := facts.LastSeen(e), e.InvolvedObject
-	if len(n.EventsOf(func(o *corev1.Event) bool {
-		sameObject := o.InvolvedObject.Kind == controller.Kind && o.InvolvedObject.Namespace == controller.Namespace && o.InvolvedObject.Name == controller.Name
-		return sameObject && facts.LastSeen(*o).After(at)
+	at := facts.LastSeen(e)
+	controller := e.InvolvedObject
+	if len(n.EventsOf(func(event *corev1.Event) bool {
+		sameObject := event.InvolvedObject.Kind == controller.Kind && event.InvolvedObject.Namespace == controller.Namespace && event.InvolvedObject.Name == controller.Name
+		return sameObject && facts.LastSeen(*event).After(at)
 	}, "SuccessfulCreate")) > 0 {
 		return true
 	}
@@ -295,7 +298,8 @@ func topLevelOwner(objectsByKind map[string][]workload.Object, ref workload.Ref)
 		if controller := metav1.GetControllerOfNoCopy(o); controller != nil {
 			owner, _ := workload.Selectable(controller.Kind)
 			if through, indirect := owner.Through(); indirect && through.Kind == ref.Kind.Kind {
-				ref.Kind, ref.Name = owner, controller.Name
+				ref.Kind = owner
+				ref.Name = controller.Name
 				return ref
 			}
 		}
@@ -306,7 +310,8 @@ func topLevelOwner(objectsByKind map[string][]workload.Object, ref workload.Ref)
 	for i := range objectsByKind[workload.Deployment.Kind] { // the ReplicaSet was not read, but its name is the Deployment's plus a hash
 		o := &objectsByKind[workload.Deployment.Kind][i]
 		if hash, ok := strings.CutPrefix(ref.Name, o.Name+"-"); ok && o.Namespace == ref.Namespace && !strings.Contains(hash, "-") {
-			ref.Kind, ref.Name = workload.Deployment, o.Name
+			ref.Kind = workload.Deployment
+			ref.Name = o.Name
 			return ref
 		}
 	}

@@ -25,12 +25,13 @@ func BenchmarkFixCheck(b *testing.B) {
 				if err != nil {
 					b.Fatal(err)
 				}
-				c := facts.NewPod(facts.NewNode(s, pod.Spec.NodeName, time.Time{}), pod)
-				findings := podQuestion(c, Options{}).Findings()
+				podFacts := facts.NewPod(facts.NewNode(s, pod.Spec.NodeName, time.Time{}), pod)
+				findings := podQuestion(podFacts, Options{}).Findings()
 				explained := time.Now()
-				checkPodFixes(c, findings)
+				checkPodFixes(podFacts, findings)
 				finalizeFixes(s, findings)
-				explaining, checking = explaining+explained.Sub(start), checking+time.Since(explained)
+				explaining = explaining + explained.Sub(start)
+				checking = checking + time.Since(explained)
 			}
 			b.ReportMetric(100*checking.Seconds()/explaining.Seconds(), "%added")
 		})

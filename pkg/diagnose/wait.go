@@ -115,13 +115,15 @@ func (w *Wait) Observe(s *snapshot.Snapshot, left time.Duration) (WaitProgress, 
 		r := &recorded[i]
 		anotherFits := !noNextRun && left > r.Lasted()+max(untilStart, 0) && r.Source == runs.FromNode
 		if w.isAwaitedRun(pods, r) && (r.FromStart() || !anotherFits) {
-			p.Pod, peakKnown = r.Pod, r.Exact || r.Source != runs.FromNode
+			p.Pod = r.Pod
+			peakKnown = r.Exact || r.Source != runs.FromNode
 		}
 	}
 	switch {
 	case p.Pod != "":
 		// The sample that follows the end, with the kernel's peak, may still be on its way.
-		if w.settling++; peakKnown || w.settling > maxSettling || left <= 0 {
+		w.settling++
+		if peakKnown || w.settling > maxSettling || left <= 0 {
 			p.Stop = runs.RunEnded
 		}
 	case noNextRun:
@@ -159,8 +161,8 @@ func (w *Wait) isAwaitedRun(pods []corev1.Pod, r *runs.Run) bool {
 	if i < 0 || r.End == nil {
 		return false
 	}
-	return slices.ContainsFunc(facts.ContainersOf(&pods[i]), func(k facts.Container) bool {
-		return k.Name == r.Container && w.exitEndsWait(&pods[i], k, r.End.Failed())
+	return slices.ContainsFunc(facts.ContainersOf(&pods[i]), func(container facts.Container) bool {
+		return container.Name == r.Container && w.exitEndsWait(&pods[i], container, r.End.Failed())
 	})
 }
 
@@ -182,9 +184,9 @@ func (w *Wait) observeTerminations(n *facts.Node, pods []corev1.Pod, recorded []
 		if first {
 			w.known[pod.UID] = true
 		}
-		if o := facts.NewPodWithoutCgroups(n, pod).Workload(); o != nil && w.subject.IsPod() {
-			kind, _ := workload.Selectable(o.Kind)
-			w.owner = workload.Ref{Kind: kind, Namespace: o.Namespace, Name: o.Name}
+		if owner := facts.NewPodWithoutCgroups(n, pod).Workload(); owner != nil && w.subject.IsPod() {
+			kind, _ := workload.Selectable(owner.Kind)
+			w.owner = workload.Ref{Kind: kind, Namespace: owner.Namespace, Name: owner.Name}
 		}
 		for _, container := range facts.ContainersOf(pod) {
 			end := container.End()
@@ -214,7 +216,9 @@ func (w *Wait) wasFollowed(pod *corev1.Pod) bool {
 func (w *Wait) selectPodsToRecord(pods []corev1.Pod) []corev1.Pod {
 	live := slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool { return !facts.IsActivePod(&pod) || pod.DeletionTimestamp != nil })
 	isNewOrFailing := func(pod corev1.Pod) bool {
-		return !w.known[pod.UID] || slices.ContainsFunc(facts.ContainersOf(&pod), func(k facts.Container) bool { return w.waitsForContainer(k.Name) && lastRunFailed(k) })
+		return !w.known[pod.UID] || slices.ContainsFunc(facts.ContainersOf(&pod), func(container facts.Container) bool {
+			return w.waitsForContainer(container.Name) && lastRunFailed(container)
+		})
 	}
 	if slices.ContainsFunc(live, isNewOrFailing) {
 		live = slices.DeleteFunc(live, func(pod corev1.Pod) bool { return !isNewOrFailing(pod) })
@@ -228,8 +232,9 @@ func (w *Wait) selectPodsToRecord(pods []corev1.Pod) []corev1.Pod {
 		}
 		return 1
 	}
-	slices.SortStableFunc(live, func(a, b corev1.Pod) int { return rank(a) - rank(b) })
-	live, w.followed = live[:min(len(live), recordedPods)], nil
+	slices.SortStableFunc(live, func(left, right corev1.Pod) int { return rank(left) - rank(right) })
+	live = live[:min(len(live), recordedPods)]
+	w.followed = nil
 	for i := range live {
 		w.followed = append(w.followed, live[i].UID)
 	}
@@ -258,7 +263,8 @@ func (w *Wait) timeToNextStart(n *facts.Node, object *facts.Workload, live []cor
 	for i := range live {
 		for _, container := range facts.ContainersOf(&live[i]) {
 			if at, ok := termination.NextStart(container); ok && w.waitsForContainer(container.Name) && (!known || at.Sub(n.At) < due) {
-				due, known = at.Sub(n.At), true
+				due = at.Sub(n.At)
+				known = true
 			}
 		}
 	}
@@ -281,14 +287,17 @@ func (w *Wait) describeProgress(p *WaitProgress, n *facts.Node, live []corev1.Po
 			}
 		}
 	}
-	if p.Running = slices.Compact(p.Running); len(p.Running) > 0 {
+	p.Running = slices.Compact(p.Running)
+	if len(p.Running) > 0 {
 		return
 	}
 	p.Phase = "waiting for the next start"
 	if len(live) == 0 && w.subject.Kind.Kind == workload.CronJob.Kind {
-		p.Phase, p.RunNow = "waiting for the next Job", watch.StartJob(w.subject, n.At)
+		p.Phase = "waiting for the next Job"
+		p.RunNow = watch.StartJob(w.subject, n.At)
 	}
-	switch p.Text = p.Phase; {
+	p.Text = p.Phase
+	switch {
 	case startKnown && untilStart > 0:
 		p.Text += ", due in " + watch.Duration(untilStart)
 	case startKnown:

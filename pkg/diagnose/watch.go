@@ -51,9 +51,9 @@ func NewWatch(o WatchOptions) *Watch {
 // Observe records the state of the watched workload and its pods from a snapshot, including their Prometheus history.
 // An error means that the workload cannot be verified.
 func (w *Watch) Observe(s *snapshot.Snapshot) error {
-	o, pods, err := findWorkloadAndPods(s, &w.log.Ref)
+	owner, pods, err := findWorkloadAndPods(s, &w.log.Ref)
 	if err == nil {
-		err = w.log.Observe(s, o, pods)
+		err = w.log.Observe(s, owner, pods)
 	}
 	if err == nil {
 		w.log.AddHistory(Options{}.podHistory(s, &gap.Log{}))
@@ -101,7 +101,11 @@ func (w *Watch) Progress() WatchProgress {
 	v := w.log.Judge()
 	p := WatchProgress{Done: v.Final, RolledOut: !w.log.RolledOut.IsZero(), Sample: w.log.ToSample(WatchedPods), Hurried: w.log.Hurried()}
 	p.Text, p.Phase = v.Progress()
-	p.Extension, p.Elapsed, p.Bound, p.Plan, p.RunNow = v.Extension(), w.log.Elapsed(), w.log.Bound(), w.log.Plan(), v.RunNow()
+	p.Extension = v.Extension()
+	p.Elapsed = w.log.Elapsed()
+	p.Bound = w.log.Bound()
+	p.Plan = w.log.Plan()
+	p.RunNow = v.RunNow()
 	for _, pod := range v.ToExplain(WatchedPods) {
 		p.Explain = append(p.Explain, pod.Name)
 	}
@@ -150,11 +154,11 @@ func findWorkloadAndPods(s *snapshot.Snapshot, ref *workload.Ref) (*facts.Worklo
 	if err != nil && !errors.As(err, new(*workload.NoPodsError)) {
 		return nil, nil, err
 	}
-	o := facts.ReadWorkloads(s)[facts.ObjectRefOf(*ref)]
-	if o == nil {
+	owner := facts.ReadWorkloads(s)[facts.ObjectRefOf(*ref)]
+	if owner == nil {
 		return nil, nil, &workload.NotFoundError{Ref: *ref, In: "the bundle"}
 	}
-	return o, found.Pods, nil
+	return owner, found.Pods, nil
 }
 
 // Watched builds the verify report, which says whether a fix worked, from the watch samples stored in the snapshot.
@@ -177,7 +181,9 @@ func Watched(s *snapshot.Snapshot, o WatchOptions) (report.Report, error) {
 	r := report.Report{APIVersion: report.APIVersion, Kind: report.VerifyReport, Metadata: report.Metadata{Namespace: o.Of.Namespace, Name: o.Of.Name, UID: string(w.log.UID)},
 		ObservedAt: metav1.NewTime(s.Manifest().CapturedAt), Answer: answer, Findings: check.Output(findings), Verification: verification}
 	if pod != nil {
-		r.Versions, r.Gaps, r.Run = pod.Versions(), pod.Gaps.List(), reportedRun(pod, findings[r.LeadIndex()])
+		r.Versions = pod.Versions()
+		r.Gaps = pod.Gaps.List()
+		r.Run = reportedRun(pod, findings[r.LeadIndex()])
 	}
 	return withFailedReads(s, r), nil
 }
@@ -218,7 +224,8 @@ func (w *Watch) choosePodToReport(s *snapshot.Snapshot, verdict *watch.Verdict) 
 // answer offers the undo.
 func watchQuestion(s *snapshot.Snapshot, pod *facts.Pod, q check.Question, verdict *watch.Verdict, verification *report.Verification) check.Question {
 	q.Combine = append(q.Combine, func(findings []check.Finding) []check.Finding {
-		if findings = verdict.Add(pod, findings); verdict.State == report.StateFixed && pod != nil {
+		findings = verdict.Add(pod, findings)
+		if verdict.State == report.StateFixed && pod != nil {
 			findings[len(findings)-1].Remedies = rightsizingRemedies(pod, verdict, findings)
 		}
 		return findings
@@ -232,7 +239,7 @@ func watchQuestion(s *snapshot.Snapshot, pod *facts.Pod, q check.Question, verdi
 	q.Tiers = watchTiers
 	q.Describe = func(findings []check.Finding, _ int, d *check.Draft) {
 		for i, f := range findings { // the answer shows the rollout of the fix as Applied
-			findings[i].Repeats = f.Repeats || f.OfWorkload && f.Reason == trace.Rollout
+			findings[i].Repeats = f.Repeats || (f.OfWorkload && f.Reason == trace.Rollout)
 		}
 		verdict.Describe(d)
 		d.Again = verdict.Command()
@@ -245,7 +252,8 @@ func watchQuestion(s *snapshot.Snapshot, pod *facts.Pod, q check.Question, verdi
 		undo := []check.Finding{{Remedies: []check.Remedy{verdict.Undo(s, pod)}}}
 		finalizeFixes(s, undo)
 		undo[0].Remedies[0].Verify = verdict.Again()
-		d.Remedies, verification.Undo = undo[0].Remedies, &report.Undo{Command: undo[0].Remedies[0].Steps.String()}
+		verification.Undo = &report.Undo{Command: undo[0].Remedies[0].Steps.String()}
+		d.Remedies = undo[0].Remedies
 		if r := d.Remedies[0]; !r.Steps.Runnable() {
 			verification.Undo.Irreversible = r.Summary
 		}

@@ -16,7 +16,8 @@ import (
 )
 
 func TestHistoryStandsInForAWatch(t *testing.T) {
-	leaking, throttled := steady(20), steady(20)
+	leaking := steady(20)
+	throttled := steady(20)
 	leaking.Anon = func(age time.Duration) float64 { return (20 + 20*age.Hours()) * mebi }
 	throttled.Throttled = truth.Always(0.5)
 	for want, life := range map[string]truth.Life{"fixed NoFailure": steady(20), "too-early TooShort": steady(3), "failing MemoryLeak": leaking, "failing Throttled": throttled} {
@@ -41,11 +42,13 @@ func TestOneMomentOfRecordedPrograms(t *testing.T) {
 	files, _ := filepath.Glob("testdata/programs/*.tar.gz")
 	failing := 0
 	for _, file := range files {
-		s, parts := bundletest.OpenTestBundle(t, file), strings.Split(filepath.Base(file), ".")
+		s := bundletest.OpenTestBundle(t, file)
+		parts := strings.Split(filepath.Base(file), ".")
 		for _, kind := range workload.Kinds() {
 			r, err := diagnose.Watched(s, diagnose.WatchOptions{Of: workload.Ref{Kind: kind, Name: parts[0]}, RolloutTimeout: time.Hour})
 			switch works := parts[1] == "healthy" || parts[1] == "cured"; {
 			case err != nil:
+				continue
 			case r.Answer.State == report.StateFailing && !works:
 				failing++
 			case r.Answer.State != report.StateTooEarly:

@@ -33,7 +33,8 @@ func (c *Cluster) RepairPlanOf(n *Node, now time.Time) (plan RepairPlan, ok bool
 		notBefore = reboot.LastTransitionTime.Time
 	}
 	repairs := repairsOf(n.Node, c.RepairPolicies, notBefore)
-	if plan.Repair, ok = firstOf(repairs); !ok {
+	plan.Repair, ok = firstOf(repairs)
+	if !ok {
 		return plan, false
 	}
 	if now.Before(plan.At) {
@@ -54,11 +55,11 @@ func (c *Cluster) RepairPlanOf(n *Node, now time.Time) (plan RepairPlan, ok bool
 }
 
 // shorter returns the shorter of two durations, where nil means unlimited.
-func shorter(a, b *time.Duration) *time.Duration {
-	if a == nil || (b != nil && *b < *a) {
-		return b
+func shorter(left, right *time.Duration) *time.Duration {
+	if left == nil || (right != nil && *right < *left) {
+		return right
 	}
-	return a
+	return left
 }
 
 // repairIgnoresCheck reports whether repair ignores a check that blocks every other method. A node that never became ready is repaired even

@@ -100,7 +100,8 @@ func TestRepairMethod(t *testing.T) {
 			change(tt.node)
 		}
 		c := clusterOf(t, []*Node{tt.node}, pdbFor("a", 0))
-		c.Rules, c.RepairPolicies = rulesOf(t, "1.15"), AWSMethodPolicies(false)
+		c.Rules = rulesOf(t, "1.15")
+		c.RepairPolicies = AWSMethodPolicies(false)
 		if tt.endless {
 			for i := range c.RepairPolicies {
 				c.RepairPolicies[i].Drain = nil

@@ -76,11 +76,13 @@ func rootOf(mounted string) string {
 // Dir returns the most likely directory. The one that most drivers mount overrides the distribution's default, which users can change. On a
 // distribution with its own directory, a driver that mounts the usual one is ignored.
 func (f *Finder) Dir() string {
-	dir, maxPods := f.distribution, 0
+	dir := f.distribution
+	maxPods := 0
 	for mounted, pods := range f.mounted {
 		better := pods > maxPods || (pods == maxPods && mounted < dir)
 		if mounted != Usual && better {
-			dir, maxPods = mounted, pods
+			dir = mounted
+			maxPods = pods
 		}
 	}
 	if f.distribution == Usual && f.mounted[Usual] >= maxPods {

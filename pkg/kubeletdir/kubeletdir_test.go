@@ -10,7 +10,8 @@ import (
 func TestFinder(t *testing.T) {
 	node := func(version string, labels map[string]string) *corev1.Node {
 		n := &corev1.Node{}
-		n.Labels, n.Status.NodeInfo.KubeletVersion = labels, version
+		n.Labels = labels
+		n.Status.NodeInfo.KubeletVersion = version
 		return n
 	}
 	usual := node("v1.36.3", nil)

@@ -32,7 +32,8 @@ func ParseMetrics(data []byte) (map[Cgroup]corev1.ResourceList, error) {
 	}
 	out := map[Cgroup]corev1.ResourceList{}
 	for _, item := range list.Items {
-		at, sum := Cgroup{Namespace: item.Metadata.Namespace, Pod: item.Metadata.Name}, item.Usage
+		at := Cgroup{Namespace: item.Metadata.Namespace, Pod: item.Metadata.Name}
+		sum := item.Usage
 		if sum == nil {
 			sum = corev1.ResourceList{}
 		}
@@ -52,10 +53,11 @@ func ParseMetrics(data []byte) (map[Cgroup]corev1.ResourceList, error) {
 // SharesOfLimits returns the largest shares of their CPU and memory limits that a pod's containers use. A container without a limit
 // counts against the pod's. Known is false if the Metrics API has no figures of the pod.
 func SharesOfLimits(usage map[Cgroup]corev1.ResourceList, pod *corev1.Pod) (cpu, memory float64, known bool) {
-	for _, k := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
-		used, ok := usage[Cgroup{pod.Namespace, pod.Name, k.Name}]
+	for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+		used, ok := usage[Cgroup{pod.Namespace, pod.Name, container.Name}]
 		share := func(name corev1.ResourceName) float64 {
-			amount, limit := used[name], k.Resources.Limits[name]
+			amount := used[name]
+			limit := container.Resources.Limits[name]
 			if limit.Sign() <= 0 && pod.Spec.Resources != nil {
 				limit = pod.Spec.Resources.Limits[name]
 			}
@@ -64,7 +66,9 @@ func SharesOfLimits(usage map[Cgroup]corev1.ResourceList, pod *corev1.Pod) (cpu,
 			}
 			return amount.AsApproximateFloat64() / limit.AsApproximateFloat64()
 		}
-		cpu, memory, known = max(cpu, share(corev1.ResourceCPU)), max(memory, share(corev1.ResourceMemory)), known || ok
+		cpu = max(cpu, share(corev1.ResourceCPU))
+		memory = max(memory, share(corev1.ResourceMemory))
+		known = known || ok
 	}
 	return cpu, memory, known
 }

@@ -37,7 +37,8 @@ func asNodePools(document []byte) []byte {
 		}
 	}
 	found := blocks{values: !isExcerpt(root)}
-	if found.find(root, "", ""); len(found.pools) == 0 {
+	found.find(root, "", "")
+	if len(found.pools) == 0 {
 		return document
 	}
 	list, err := json.Marshal(map[string]any{"kind": "List", "items": found.pools})
@@ -86,7 +87,8 @@ func (b *blocks) addOwn(value map[string]any, name, path string) {
 	disruption, hasDisruption := value["disruption"].(map[string]any)
 	budgets, hasBudgets := value["budgets"].([]any)
 	if hasDisruption && hasBudgets && disruption["budgets"] == nil {
-		disruption["budgets"], hasBudgets = budgets, false
+		disruption["budgets"] = budgets
+		hasBudgets = false
 	}
 	if hasDisruption {
 		b.add(disruption, name, below(path, "disruption"))
@@ -125,7 +127,8 @@ func (b *blocks) add(disruption map[string]any, name, path string) {
 	if b.names == nil {
 		b.names = map[string]int{}
 	}
-	if b.names[name]++; b.names[name] > 1 {
+	b.names[name]++
+	if b.names[name] > 1 {
 		name += "-" + strconv.Itoa(b.names[name])
 	}
 	if disruption["consolidateAfter"] == nil {

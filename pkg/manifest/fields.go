@@ -122,6 +122,7 @@ func fieldsOf(t reflect.Type) map[string]reflect.Type {
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		switch {
 		case name == "-" || !f.IsExported():
+			continue
 		case name == "" && (f.Anonymous || strings.Contains(options, "inline")):
 			maps.Copy(out, fieldsOf(f.Type))
 		case name == "":

@@ -87,7 +87,8 @@ func parse(data []byte, file string, complete completion) ([]Object, error) {
 var objectKey = regexp.MustCompile(`(?m)(?:^|[\s{,])"?(?:kind|apiVersion|metadata|spec)"?:`)
 
 func parseText(text []byte, file string, complete completion) ([]Object, error) {
-	documents, place := documents(text), file
+	documents := documents(text)
+	place := file
 	if place == "-" {
 		place = "standard input"
 	}
@@ -98,7 +99,8 @@ func parseText(text []byte, file string, complete completion) ([]Object, error) 
 			o.Place = fmt.Sprintf("%s, document %d", place, i+1)
 		}
 		var err error
-		if o.JSON, err = toJSON(document); err != nil {
+		o.JSON, err = toJSON(document)
+		if err != nil {
 			return nil, o.Wrap(fmt.Errorf("not an object in YAML or JSON: %w%s", err, notYAML(document)))
 		}
 		if complete != nil {
@@ -108,7 +110,8 @@ func parseText(text []byte, file string, complete completion) ([]Object, error) 
 		if err != nil {
 			return nil, err
 		}
-		if objects = append(objects, found...); len(objects) > maxObjects {
+		objects = append(objects, found...)
+		if len(objects) > maxObjects {
 			return nil, fmt.Errorf("%s: more than %d objects", file, maxObjects)
 		}
 	}
@@ -167,11 +170,15 @@ func (o Object) items(nested bool) ([]Object, error) {
 	if err := json.Unmarshal(o.JSON, &head); err != nil {
 		return nil, o.Wrap(fmt.Errorf("not an object in YAML or JSON: %w", err))
 	}
-	o.APIVersion, o.Kind, o.Namespace, o.Name = head.APIVersion, head.Kind, head.Metadata.Namespace, head.Metadata.Name
+	o.APIVersion = head.APIVersion
+	o.Kind = head.Kind
+	o.Namespace = head.Metadata.Namespace
+	o.Name = head.Metadata.Name
 	if o.Name == "" {
 		o.Name = head.Metadata.GenerateName
 	}
-	if o.ValuesKey = head.ValuesKey; o.ValuesKey != "" {
+	o.ValuesKey = head.ValuesKey
+	if o.ValuesKey != "" {
 		o.JSON = withoutField(o.JSON, valuesKeyField)
 	}
 	switch {
@@ -238,7 +245,9 @@ func documents(text []byte) [][]byte {
 		}
 	}
 	var out [][]byte
-	from, at, content := 0, 0, false
+	from := 0
+	at := 0
+	content := false
 	cut := func() {
 		if content {
 			out = append(out, text[from:at])

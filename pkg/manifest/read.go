@@ -48,7 +48,8 @@ func read(in io.Reader, names []string, recursive bool, complete completion) ([]
 			if err != nil && !(errors.Is(err, ErrEmpty) && file != name) { // as in a folder
 				return nil, err
 			}
-			if objects = append(objects, found...); len(objects) > maxObjects {
+			objects = append(objects, found...)
+			if len(objects) > maxObjects {
 				return nil, fmt.Errorf("%s: more than %d objects", file, maxObjects)
 			}
 		}

@@ -78,7 +78,8 @@ func ReadAutoscaler(file func(string) ([]byte, error), since time.Duration, unti
 
 func (a *Autoscaler) count(all []Series) {
 	// Of several copies of a counter, the most complete one counts.
-	totals, changes := map[string]int{}, map[string][]Resize{}
+	totals := map[string]int{}
+	changes := map[string][]Resize{}
 	for _, s := range all {
 		name := s.Labels["__name__"]
 		if name == GroupTarget || s.Labels["reason"] == "unready" {
@@ -92,17 +93,19 @@ func (a *Autoscaler) count(all []Series) {
 		total := 0
 		for at, by := range a.increments(s.Points) {
 			if nodes := wholeNodes(by); nodes > 0 {
-				own, total = append(own, Resize{at, sign * nodes}), total+nodes
+				own = append(own, Resize{at, sign * nodes})
+				total = total + nodes
 			}
 		}
 		if id := identity(s.Labels, scrapeLabels...); total > totals[id] {
-			totals[id], changes[id] = total, own
+			totals[id] = total
+			changes[id] = own
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(changes)) {
 		a.Cluster = append(a.Cluster, changes[id]...)
 	}
-	slices.SortStableFunc(a.Cluster, func(x, y Resize) int { return x.At.Compare(y.At) })
+	slices.SortStableFunc(a.Cluster, func(left, right Resize) int { return left.At.Compare(right.At) })
 }
 
 // follow joins the targets that successive leaders reported for each group.
@@ -131,7 +134,8 @@ func (a *Autoscaler) follow(all []Series) {
 			if size != before {
 				a.Groups[group] = append(a.Groups[group], Resize{Point{Millis: millis}.At(), size - before})
 			}
-			before, a.Peaks[group] = size, max(a.Peaks[group], size)
+			before = size
+			a.Peaks[group] = max(a.Peaks[group], size)
 		}
 	}
 }

@@ -64,13 +64,13 @@ func (h *History) Ends(pod types.NamespacedName, container string) []End {
 			h.markOOM(out, g)
 		}
 	}
-	slices.SortStableFunc(out, func(a, b End) int { return a.At.Compare(b.At) })
+	slices.SortStableFunc(out, func(left, right End) int { return left.At.Compare(right.At) })
 	return out
 }
 
 // sameExactTime reports whether both terminations have a reported time, and it is the same.
-func sameExactTime(a, b End) bool {
-	return a.After.Equal(a.At) && b.After.Equal(b.At) && a.At.Equal(b.At)
+func sameExactTime(left, right End) bool {
+	return left.After.Equal(left.At) && right.After.Equal(right.At) && left.At.Equal(right.At)
 }
 
 // restarted returns the terminations behind an increase of the restart counter. The status has the reason of only the last one.
@@ -83,7 +83,8 @@ func (h *History) restarted(at key, g Growth) []End {
 	e.Reason, only = h.lastReason(at, g, e.ExitCode)
 	// The termination and the restart can appear in consecutive scrapes.
 	if finished, ok := h.momentAt(LastFinished, at, g.Until); ok && finished.After(g.From.Add(-h.Silence())) && !finished.After(g.Until) {
-		e.After, e.At = finished, finished
+		e.After = finished
+		e.At = finished
 	}
 	if e.Count == 1 || only {
 		return []End{e}
@@ -107,7 +108,9 @@ func (h *History) lastReason(at key, g Growth, exitCode int) (reason string, onl
 	var all []string
 	rank := 0
 	for _, t := range tracks {
-		now, before, after := isSetAt(t, g.Until), isSetAt(t, g.From), isSetAt(t, g.Until.Add(h.Step))
+		now := isSetAt(t, g.Until)
+		before := isSetAt(t, g.From)
+		after := isSetAt(t, g.Until.Add(h.Step))
 		if (now || before) && !slices.Contains(all, t.Of) {
 			all = append(all, t.Of)
 		}
@@ -125,7 +128,8 @@ func (h *History) lastReason(at key, g Growth, exitCode int) (reason string, onl
 			r = 1
 		}
 		if r > rank {
-			rank, reason = r, t.Of
+			rank = r
+			reason = t.Of
 		}
 	}
 	if rank == 0 { // a scrape of the status came late
@@ -147,7 +151,8 @@ func (h *History) finalTermination(at key) (End, bool) {
 		for first > 0 && points[first].At().Sub(points[first-1].At()) <= h.Silence() {
 			first--
 		}
-		begin, end := points[first].At(), points[len(points)-1].At()
+		begin := points[first].At()
+		end := points[len(points)-1].At()
 		stays := end.Sub(begin) >= max(2*h.Step, 5*time.Minute) || t.Of == "OOMKilled"
 		if stays && begin.After(h.From.Add(h.Silence())) && begin.After(last.At) { // else it had ended before
 			last = End{After: begin.Add(-h.Step), At: begin, Count: 1, Reason: t.Of, ExitCode: -1}
@@ -158,7 +163,8 @@ func (h *History) finalTermination(at key) (End, bool) {
 
 // markOOM attributes OOM events to the nearest termination. The two come from different scrapes, so their times differ.
 func (h *History) markOOM(ends []End, g Growth) {
-	nearest, apart := -1, time.Duration(0)
+	nearest := -1
+	apart := time.Duration(0)
 	for i, e := range ends {
 		if e.At.Before(g.From.Add(-h.Step)) || e.After.After(g.Until.Add(h.Step)) || e.Reason == "Completed" {
 			continue
@@ -167,7 +173,8 @@ func (h *History) markOOM(ends []End, g Growth) {
 			return
 		}
 		if d := e.At.Sub(g.Until).Abs(); nearest < 0 || d < apart {
-			nearest, apart = i, d
+			nearest = i
+			apart = d
 		}
 	}
 	if nearest >= 0 {
@@ -178,7 +185,7 @@ func (h *History) markOOM(ends []End, g Growth) {
 // endsByCgroups counts each cgroup after a pod's first as a restart. It needs the id label.
 func (h *History) endsByCgroups(pod types.NamespacedName, container string) []End {
 	tracks := slices.Clone(h.tracks[CPUSeconds][key{pod, container}])
-	slices.SortFunc(tracks, func(a, b Track) int { return a.Points[0].At().Compare(b.Points[0].At()) })
+	slices.SortFunc(tracks, func(left, right Track) int { return left.Points[0].At().Compare(right.Points[0].At()) })
 	var out []End
 	for i, t := range tracks[min(1, len(tracks)):] {
 		if path.Dir(t.Of) != path.Dir(tracks[i].Of) {

@@ -15,7 +15,7 @@ func (h *History) firstRestarts(at key) (g Growth, unplaced bool) {
 	if len(tracks) == 0 {
 		return Growth{}, false
 	}
-	first := slices.MinFunc(tracks, func(a, b Track) int { return a.Points[0].At().Compare(b.Points[0].At()) })
+	first := slices.MinFunc(tracks, func(left, right Track) int { return left.Points[0].At().Compare(right.Points[0].At()) })
 	p := first.Points[0]
 	if p.Value < 1 || !p.At().After(h.From) {
 		return Growth{}, false
@@ -35,7 +35,8 @@ func (h *History) firstRestarts(at key) (g Growth, unplaced bool) {
 		g.From = p.At().Add(-h.Step)
 		return g, false
 	case finishedKnown && !h.awaitedRestart(at, first, finished):
-		g.From, g.By = finished.Add(-time.Second), 1
+		g.From = finished.Add(-time.Second)
+		g.By = 1
 		return g, late && p.Value > 1
 	}
 	return Growth{}, late

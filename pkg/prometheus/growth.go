@@ -50,12 +50,13 @@ func (h *History) Growths(metric string, pod types.NamespacedName, container str
 		for i, p := range t.Points[1:] {
 			by := p.Value - t.Points[i].Value
 			if by < 0 {
-				by, began = p.Value, p.At()
+				by = p.Value
+				began = p.At()
 			}
 			out = append(out, Growth{t.Points[i].At(), p.At(), by, t.Of, !began.IsZero() && t.Points[i].At().Before(began.Add(startUp))})
 		}
 	}
-	slices.SortStableFunc(out, func(a, b Growth) int { return a.Until.Compare(b.Until) })
+	slices.SortStableFunc(out, func(left, right Growth) int { return left.Until.Compare(right.Until) })
 	return out
 }
 

@@ -24,7 +24,8 @@ func (h *History) Highest(metric string, pod types.NamespacedName, container str
 		for _, p := range t.Points {
 			inRange := !p.At().Before(from) && !p.At().After(until.Add(h.Step))
 			if inRange && (!found || p.Value > highest.Value) {
-				highest, found = p, true
+				highest = p
+				found = true
 			}
 		}
 	}
@@ -58,7 +59,8 @@ func (h *History) valueBefore(metric string, pod types.NamespacedName, container
 	for _, t := range h.tracks[metric][key{pod, container}] {
 		for _, p := range t.Points {
 			if !p.At().After(at.Add(h.Step)) && (!found || p.Millis > last.Millis) {
-				last, found = p, true
+				last = p
+				found = true
 			}
 		}
 	}
@@ -104,7 +106,7 @@ func (h *History) Lives(metric string, pod types.NamespacedName, container strin
 			out = append(out, Life{points})
 		}
 	}
-	slices.SortFunc(out, func(a, b Life) int { return int(min(max(a.Points[0].Millis-b.Points[0].Millis, -1), 1)) })
+	slices.SortFunc(out, func(left, right Life) int { return int(min(max(left.Points[0].Millis-right.Points[0].Millis, -1), 1)) })
 	return out
 }
 
@@ -128,7 +130,8 @@ const (
 // Leak returns the growth per hour if the run leaks: after its first quarter, which is start-up, its minimum rises from each part of the
 // time to the next, by 20% in total. Memory that is freed periodically, or growth that has stopped, is no leak.
 func (l Life) Leak() (perHour float64, ok bool) {
-	first, last := l.Points[0].At(), l.Points[len(l.Points)-1].At()
+	first := l.Points[0].At()
+	last := l.Points[len(l.Points)-1].At()
 	if last.Sub(first) < minLeakDuration {
 		return 0, false
 	}
@@ -140,7 +143,8 @@ func (l Life) Leak() (perHour float64, ok bool) {
 		if since := p.At().Sub(begin); since >= 0 {
 			i := min(int(since/max(width, 1)), leakParts-1)
 			if !seen[i] || p.Value < floors[i] {
-				floors[i], seen[i] = p.Value, true
+				floors[i] = p.Value
+				seen[i] = true
 			}
 		}
 	}

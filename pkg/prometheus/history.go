@@ -204,18 +204,18 @@ func (h *History) add(found map[string]map[key]map[string][]Point, s podSeries) 
 
 // inOrder sorts points by time and keeps of several at one moment the highest: two servers that scrape the same write it twice.
 func inOrder(points []Point) []Point {
-	slices.SortFunc(points, func(a, b Point) int {
+	slices.SortFunc(points, func(left, right Point) int {
 		switch {
-		case a.Millis != b.Millis:
-			return int(min(max(a.Millis-b.Millis, -1), 1))
-		case a.Value > b.Value:
+		case left.Millis != right.Millis:
+			return int(min(max(left.Millis-right.Millis, -1), 1))
+		case left.Value > right.Value:
 			return -1
-		case a.Value < b.Value:
+		case left.Value < right.Value:
 			return 1
 		}
 		return 0
 	})
-	return slices.CompactFunc(points, func(a, b Point) bool { return a.Millis == b.Millis })
+	return slices.CompactFunc(points, func(left, right Point) bool { return left.Millis == right.Millis })
 }
 
 // Pods returns all pods that have a series.
@@ -226,7 +226,7 @@ func (h *History) Pods() []types.NamespacedName {
 			seen[at.pod] = true
 		}
 	}
-	return slices.SortedFunc(maps.Keys(seen), func(a, b types.NamespacedName) int { return strings.Compare(a.String(), b.String()) })
+	return slices.SortedFunc(maps.Keys(seen), func(left, right types.NamespacedName) int { return strings.Compare(left.String(), right.String()) })
 }
 
 // Seen divides the window into cells, and reports for each whether the pod has any sample in it.
@@ -271,10 +271,12 @@ func (h *History) Node(pod types.NamespacedName) string { return h.NodeAt(pod, h
 
 // NodeAt is the one that a pod of this name was on at a moment.
 func (h *History) NodeAt(pod types.NamespacedName, at time.Time) string {
-	last, node := int64(0), ""
+	last := int64(0)
+	node := ""
 	for _, i := range h.infos[pod] {
 		if i.node != "" && i.last.Millis >= last && !i.first.At().After(at) {
-			last, node = i.last.Millis, i.node
+			last = i.last.Millis
+			node = i.node
 		}
 	}
 	return node

@@ -146,7 +146,7 @@ func controllerSeries(file func(string) ([]byte, error), folder, controller stri
 	}
 	var labels []map[string]string
 	for _, s := range all {
-		slices.SortStableFunc(s.Points, func(a, b Point) int { return cmp.Compare(a.Millis, b.Millis) })
+		slices.SortStableFunc(s.Points, func(left, right Point) int { return cmp.Compare(left.Millis, right.Millis) })
 		labels = append(labels, s.Labels)
 	}
 	if label, clusters := severalClusters(labels); label != "" {
@@ -261,7 +261,8 @@ func (k *Karpenter) setNodeCounts(all []Series) {
 	for pool, byTime := range sizes {
 		var sum float64
 		for _, nodes := range byTime {
-			pool.PeakNodes, sum = max(pool.PeakNodes, nodes), sum+nodes
+			pool.PeakNodes = max(pool.PeakNodes, nodes)
+			sum = sum + nodes
 		}
 		pool.MeanNodes = sum / float64(max(len(byTime), 1))
 	}

@@ -43,11 +43,13 @@ type incarnation struct {
 // dropped with an error.
 func withoutOtherClusters(all []podSeries, live map[types.UID]bool, step time.Duration) ([]podSeries, error) {
 	const lingers = 10 * time.Minute // a kubelet reports a container for some minutes after its end
-	foreign, foreignLabels, ambiguous := map[types.UID]bool{}, map[[2]string]bool{}, map[types.NamespacedName][]string{}
+	foreign := map[types.UID]bool{}
+	foreignLabels := map[[2]string]bool{}
+	ambiguous := map[types.NamespacedName][]string{}
 	for pod, list := range incarnations(all) {
-		ours := slices.IndexFunc(list, func(p *incarnation) bool { return live[p.uid] })
-		overlap := func(a, b *incarnation) bool {
-			return a != b && min(a.last, b.last)-max(a.first, b.first) > (step+lingers).Milliseconds()
+		ours := slices.IndexFunc(list, func(incarnation *incarnation) bool { return live[incarnation.uid] })
+		overlap := func(left, right *incarnation) bool {
+			return left != right && min(left.last, right.last)-max(left.first, right.first) > (step+lingers).Milliseconds()
 		}
 		if ours >= 0 {
 			for _, other := range list {
@@ -86,7 +88,7 @@ func withoutOtherClusters(all []podSeries, live map[types.UID]bool, step time.Du
 	if len(ambiguous) == 0 {
 		return all, nil
 	}
-	pod := slices.MinFunc(slices.Collect(maps.Keys(ambiguous)), func(a, b types.NamespacedName) int { return strings.Compare(a.String(), b.String()) })
+	pod := slices.MinFunc(slices.Collect(maps.Keys(ambiguous)), func(left, right types.NamespacedName) int { return strings.Compare(left.String(), right.String()) })
 	return all, fmt.Errorf("several pods named %s ran at the same time, so the server stores several clusters: select one with --prometheus-match %s=VALUE",
 		pod, append(ambiguous[pod], "LABEL")[0])
 }
@@ -97,14 +99,18 @@ func incarnations(all []podSeries) map[types.NamespacedName][]*incarnation {
 	if slices.ContainsFunc(all, func(s podSeries) bool { return s.query.Metric == Restarts && s.Labels["uid"] != "" }) {
 		metric = Restarts
 	}
-	byName, byUID := map[types.NamespacedName][]*incarnation{}, map[types.UID]*incarnation{}
+	byName := map[types.NamespacedName][]*incarnation{}
+	byUID := map[types.UID]*incarnation{}
 	for _, s := range all {
 		if s.query.Metric != metric {
 			continue
 		}
-		uid, first, last := uidOf(s.Labels), s.Points[0].Millis, s.Points[len(s.Points)-1].Millis
+		uid := uidOf(s.Labels)
+		first := s.Points[0].Millis
+		last := s.Points[len(s.Points)-1].Millis
 		if known := byUID[uid]; known != nil {
-			known.first, known.last = min(known.first, first), max(known.last, last)
+			known.first = min(known.first, first)
+			known.last = max(known.last, last)
 		} else if uid != "" {
 			byUID[uid] = &incarnation{uid: uid, first: first, last: last}
 			if metric == Restarts { // a kubelet's series have the labels of their node too
@@ -114,14 +120,14 @@ func incarnations(all []podSeries) map[types.NamespacedName][]*incarnation {
 		}
 	}
 	for _, list := range byName {
-		slices.SortStableFunc(list, func(a, b *incarnation) int { return int(min(max(a.first-b.first, -1), 1)) })
+		slices.SortStableFunc(list, func(left, right *incarnation) int { return int(min(max(left.first-right.first, -1), 1)) })
 	}
 	return byName
 }
 
 // differing are the labels that tell the clusters of two pods apart.
-func differing(a, b *incarnation) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(b.labels)), func(label string) bool {
-		return a.labels[label] == b.labels[label] || label == "__name__" || slices.Contains(ownLabels, label)
+func differing(left, right *incarnation) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(right.labels)), func(label string) bool {
+		return left.labels[label] == right.labels[label] || label == "__name__" || slices.Contains(ownLabels, label)
 	})
 }

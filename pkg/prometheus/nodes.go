@@ -74,7 +74,9 @@ func ReadNodes(file func(string) ([]byte, error), since time.Duration, until tim
 
 func (n *Nodes) add(s Series) {
 	label := func(name string) string { return cmp.Or(s.Labels["exported_"+name], s.Labels[name]) }
-	node, first, last := s.Labels["node"], s.Points[0].At(), s.Points[len(s.Points)-1].At()
+	node := s.Labels["node"]
+	first := s.Points[0].At()
+	last := s.Points[len(s.Points)-1].At()
 	switch s.Labels["__name__"] {
 	case NodeInfo:
 		if last.After(n.Last[node]) {

@@ -87,7 +87,8 @@ func (h *History) points(metric string, pods []types.NamespacedName, container s
 func (h *History) usage(points []Point) (u Usage) {
 	seen := map[int64]bool{}
 	for _, p := range points {
-		u.Peak, seen[(p.Millis-1)/h.Step.Milliseconds()] = max(u.Peak, p.Value), true
+		u.Peak = max(u.Peak, p.Value)
+		seen[(p.Millis-1)/h.Step.Milliseconds()] = true
 	}
 	u.Covered = time.Duration(max(len(seen)-2, 0)) * h.Step
 	return u

@@ -33,11 +33,11 @@ func TestWindow(t *testing.T) {
 			t.Errorf("%s: steps of %s in %d pages from %s", c.length, w.Step, len(pages), w.From)
 		}
 		at := w.From
-		for _, p := range pages {
-			if !p.From.Equal(at) || p.Until.Sub(p.From)%w.Step != 0 {
-				t.Errorf("%s: a page from %s to %s after %s", c.length, p.From, p.Until, at)
+		for _, window := range pages {
+			if !window.From.Equal(at) || window.Until.Sub(window.From)%w.Step != 0 {
+				t.Errorf("%s: a page from %s to %s after %s", c.length, window.From, window.Until, at)
 			}
-			at = p.Until
+			at = window.Until
 		}
 		if !at.Equal(w.Until) {
 			t.Errorf("%s: the pages end at %s", c.length, at)
@@ -79,7 +79,8 @@ func TestAnswers(t *testing.T) {
 func historyOf(t *testing.T, series map[string]map[string][]float64) *History {
 	t.Helper()
 	w := NewWindow(noon, 12*time.Hour)
-	index, files := Index{Server: "a test", Window: w}, map[string][]byte{}
+	index := Index{Server: "a test", Window: w}
+	files := map[string][]byte{}
 	for metric, byID := range series {
 		q := Query{File: metric + ".json", Metric: metric, StepSeconds: 60, Labels: UsualLabels, Window: w}
 		index.Queries = append(index.Queries, q)
@@ -146,7 +147,7 @@ func TestLeak(t *testing.T) {
 		{"by day and by night", life(24, func(h float64) float64 { return 200 + 50*float64(int(h/6)%2) }), false},
 		{"too short", life(2, func(h float64) float64 { return 100 + 100*h }), false},
 	} {
-		if perHour, got := c.life.Leak(); got != c.want || got && (perHour < 9 || perHour > 11) {
+		if perHour, got := c.life.Leak(); got != c.want || (got && (perHour < 9 || perHour > 11)) {
 			t.Errorf("%s: %v, %.1f an hour", c.name, got, perHour)
 		}
 	}
@@ -186,21 +187,21 @@ func FuzzRead(f *testing.F) {
 		if h == nil {
 			return
 		}
-		for _, p := range h.Pods() {
-			for _, c := range h.Containers(p) {
-				for _, e := range h.Ends(p, c) {
+		for _, name := range h.Pods() {
+			for _, c := range h.Containers(name) {
+				for _, e := range h.Ends(name, c) {
 					if e.Count < 1 {
 						t.Error("an end that was none")
 					}
 				}
-				for _, l := range h.Lives(Anon, p, c) {
+				for _, l := range h.Lives(Anon, name, c) {
 					l.Leak()
 				}
-				if cells := h.Join(h.Throttled(p, c), 48); len(cells) != 48 {
+				if cells := h.Join(h.Throttled(name, c), 48); len(cells) != 48 {
 					t.Error("cells are missing")
 				}
 			}
-			h.Seen(p, 48)
+			h.Seen(name, 48)
 		}
 	})
 }

@@ -39,9 +39,9 @@ func NewWindow(until time.Time, length time.Duration) Window {
 
 func windowOf(until time.Time, length time.Duration, stepLimit int) Window {
 	step := steps[len(steps)-1]
-	for _, s := range steps {
-		if length <= time.Duration(stepLimit)*s {
-			step = s
+	for _, duration := range steps {
+		if length <= time.Duration(stepLimit)*duration {
+			step = duration
 			break
 		}
 	}

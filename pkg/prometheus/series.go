@@ -78,7 +78,9 @@ func OneCluster(series []map[string]string, uids map[types.UID]bool) ([]string, 
 		if !clusterLabel.MatchString(label) {
 			continue
 		}
-		all, ours, unlabelled := map[string]bool{}, map[string]bool{}, false
+		all := map[string]bool{}
+		ours := map[string]bool{}
+		unlabelled := false
 		for _, s := range series {
 			value := s[label]
 			if value == "" { // only some scrape jobs may add the label
@@ -94,6 +96,7 @@ func OneCluster(series []map[string]string, uids map[types.UID]bool) ([]string, 
 		own := slices.Collect(maps.Keys(ours))
 		switch {
 		case len(all) < 2:
+			continue
 		case len(own) != 1:
 			return nil, fmt.Errorf("the server has such pods in several clusters (%s): select one with --prometheus-match %s=NAME", strings.Join(slices.Sorted(maps.Keys(all)), ", "), label)
 		case unlabelled:

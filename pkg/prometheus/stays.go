@@ -54,11 +54,12 @@ func joinStays(all []Stay) []Stay {
 			if known.Last.After(s.Last) {
 				s, known = known, s
 			}
-			s.Node, s.First = cmp.Or(s.Node, known.Node), slices.MinFunc([]time.Time{s.First, known.First}, time.Time.Compare)
+			s.Node = cmp.Or(s.Node, known.Node)
+			s.First = slices.MinFunc([]time.Time{s.First, known.First}, time.Time.Compare)
 		}
 		joined[identity{s.Pod, s.UID}] = s
 	}
-	return slices.SortedFunc(maps.Values(joined), func(a, b Stay) int {
-		return cmp.Or(cmp.Compare(a.Pod.String(), b.Pod.String()), a.Last.Compare(b.Last), cmp.Compare(a.UID, b.UID))
+	return slices.SortedFunc(maps.Values(joined), func(left, right Stay) int {
+		return cmp.Or(cmp.Compare(left.Pod.String(), right.Pod.String()), left.Last.Compare(right.Last), cmp.Compare(left.UID, right.UID))
 	})
 }

@@ -66,7 +66,8 @@ func (t Totals) Add(h *History) {
 func (t *Total) add(h *History, at key) {
 	if len(h.tracks[Restarts][at]) > 0 {
 		if t.Restarts == nil {
-			t.Restarts, t.Kills = new(uint64), new(uint64)
+			t.Restarts = new(uint64)
+			t.Kills = new(uint64)
 		}
 		_, unplaced := h.firstRestarts(at)
 		t.Partial = t.Partial || unplaced || h.Partial
@@ -128,8 +129,8 @@ func (t Totals) Sorted() []Total {
 	for _, total := range t {
 		out = append(out, *total)
 	}
-	slices.SortFunc(out, func(a, b Total) int {
-		return cmp.Or(strings.Compare(a.Pod.Namespace, b.Pod.Namespace), strings.Compare(a.Pod.Name, b.Pod.Name), strings.Compare(a.Container, b.Container))
+	slices.SortFunc(out, func(left, right Total) int {
+		return cmp.Or(strings.Compare(left.Pod.Namespace, right.Pod.Namespace), strings.Compare(left.Pod.Name, right.Pod.Name), strings.Compare(left.Container, right.Container))
 	})
 	return out
 }

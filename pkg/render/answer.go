@@ -92,18 +92,20 @@ func (p *page) fitted(r report.Report, others []report.Metadata) (text string) {
 		}
 	}
 	in := func(l layout) string {
-		q := page{style: p.style, palette: p.palette}
-		q.answerWith(r, others, l)
-		return q.out.String()
+		page := page{style: p.style, palette: p.palette}
+		page.answerWith(r, others, l)
+		return page.out.String()
 	}
 	for _, l := range layouts {
-		if text = in(l); p.style.Width < answerWidth || p.rows(text) <= height {
+		text = in(l)
+		if p.style.Width < answerWidth || p.rows(text) <= height {
 			return text
 		}
 	}
 	for _, l := range lastResorts {
 		short := in(l)
-		if short = withoutBlankLines(short, p.rows(short)-height); p.rows(short) <= height {
+		short = withoutBlankLines(short, p.rows(short)-height)
+		if p.rows(short) <= height {
 			return short
 		}
 	}

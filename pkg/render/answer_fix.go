@@ -33,7 +33,8 @@ func VerifyText(f report.Fix) string {
 
 // fix writes the fix of an answer that has one.
 func (p *page) fix(a report.Answer) {
-	f, label := a.Fix, FixLabel(*a.Fix, a.State)
+	f := a.Fix
+	label := FixLabel(*a.Fix, a.State)
 	if a.Record != nil && a.Record.Decides {
 		p.runOffer(a.Record, false)
 		label = "For now"
@@ -152,7 +153,8 @@ func ChangeRows(changes []change.FieldChange) (rows []ChangeRow) {
 	for _, c := range changes {
 		same := func(g group) bool {
 			other := c
-			other.Object.Namespace, other.Object.Name = g.Object.Namespace, g.Object.Name
+			other.Object.Namespace = g.Object.Namespace
+			other.Object.Name = g.Object.Name
 			return g.FieldChange == other
 		}
 		if i := slices.IndexFunc(groups, same); i >= 0 {
@@ -170,10 +172,9 @@ func ChangeRows(changes []change.FieldChange) (rows []ChangeRow) {
 	for _, g := range groups {
 		var of []string
 		switch {
-		case g.Object.Kind == "":
-		case g.count > 1:
+		case g.Object.Kind != "" && g.count > 1:
 			of = append(of, countOf(g.count, g.Object.Kind))
-		case len(objects) > 1:
+		case g.Object.Kind != "" && len(objects) > 1:
 			of = append(of, g.Object.Kind+" "+g.Object.Name)
 		}
 		if g.Container != "" && len(containers) > 1 {
@@ -202,7 +203,8 @@ func joinEqualAmounts(rows []ChangeRow) []ChangeRow {
 // changeLines aligns the rows in two columns, within a width (0 for none).
 func changeLines(changes []change.FieldChange, width int) (lines []string) {
 	const maxFieldCells = 30
-	rows, column := joinEqualAmounts(ChangeRows(changes)), 0
+	rows := joinEqualAmounts(ChangeRows(changes))
+	column := 0
 	for _, row := range rows {
 		if cells := lipgloss.Width(Escape(row.Field)); cells <= maxFieldCells {
 			column = max(column, cells)

@@ -100,12 +100,12 @@ func EvidenceText(a report.Answer) string {
 		return sources
 	}
 	text := string(a.Confidence)
-	switch {
-	case a.CauseConfidence == "" || a.CauseConfidence.Rank() <= a.Confidence.Rank():
-	case a.Confidence == report.Proven:
-		text = "the " + symptomOf(a) + " is proven and its cause is " + string(a.CauseConfidence)
-	default:
-		text += ", with a " + string(a.CauseConfidence) + " cause"
+	if a.CauseConfidence != "" && a.CauseConfidence.Rank() > a.Confidence.Rank() {
+		if a.Confidence == report.Proven {
+			text = "the " + symptomOf(a) + " is proven and its cause is " + string(a.CauseConfidence)
+		} else {
+			text += ", with a " + string(a.CauseConfidence) + " cause"
+		}
 	}
 	if sources == "" {
 		return text
@@ -155,9 +155,11 @@ func (p *page) proof(a report.Answer) {
 	lines := wrap(Escape(EvidenceText(a)), width)
 	label := "Evidence"
 	for i, line := range lines {
-		lines[i], label = pad(label, labelCells, false)+line, ""
+		lines[i] = pad(label, labelCells, false) + line
+		label = ""
 	}
-	code, room := Escape(ShownCode(a)), p.style.Width-2
+	code := Escape(ShownCode(a))
+	room := p.style.Width - 2
 	switch n := len(lines); {
 	case n > 0 && lipgloss.Width(lines[n-1])+gap+lipgloss.Width(code) <= room:
 		lines[n-1] = strings.TrimRight(pad(lines[n-1], room-lipgloss.Width(code), false)+code, " ")

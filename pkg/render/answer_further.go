@@ -18,10 +18,12 @@ func (p *page) further(r report.Report, causes int) (notes []string, left int) {
 	if r.Answer.More == 0 {
 		return nil, 0
 	}
-	shown, lead := 1, r.LeadIndex()
+	shown := 1
+	lead := r.LeadIndex()
 	for i, f := range r.Findings {
 		switch {
 		case i == lead || f.Severity == report.Info || f.Repeats:
+			continue
 		case f.Code.Has(report.Coverage): // it limits the answer, and is no second problem
 			notes = append(notes, headlineOf(f))
 		case shown < causes:
@@ -54,7 +56,8 @@ func hasOwnFix(f report.Finding, r report.Report) bool {
 	if len(f.Remedies) == 0 || f.Consequence || f.Remedies[0].NoChange {
 		return false
 	}
-	changes, shown := f.Remedies[0].Changes, r.Answer.Fix
+	changes := f.Remedies[0].Changes
+	shown := r.Answer.Fix
 	sameSubject := f.Subject == r.Findings[r.LeadIndex()].Subject
 	repeats := shown != nil && len(changes) > 0 && slices.Equal(changes, shown.Changes)
 	return !sameSubject || !repeats

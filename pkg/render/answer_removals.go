@@ -27,12 +27,13 @@ func isOfWorkload(f report.Finding) bool {
 // removals lists those of a finding that does not lead, unless the screen has them already.
 func (p *page) removals(r report.Report) {
 	i := removalsBeside(r)
-	if i < 0 || isOfWorkload(r.Findings[i]) && p.shownRemovals[r.Findings[i].Removals[0].Workload] {
+	if i < 0 || (isOfWorkload(r.Findings[i]) && p.shownRemovals[r.Findings[i].Removals[0].Workload]) {
 		return
 	}
-	f, subject := r.Findings[i], ""
-	if w := f.Removals[0].Workload; isOfWorkload(f) {
-		subject = lower(w.Kind) + " " + qualified(w.Namespace, w.Name)
+	f := r.Findings[i]
+	subject := ""
+	if owner := f.Removals[0].Workload; isOfWorkload(f) {
+		subject = lower(owner.Kind) + " " + qualified(owner.Namespace, owner.Name)
 	}
 	p.blank()
 	p.headline(alsoTitle+f.Heading(), subject, headlineOf(f), f.Severity)

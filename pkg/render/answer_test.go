@@ -32,7 +32,8 @@ func killedReport(containers int) report.Report {
 		f.Remedies = []report.Remedy{{Summary: "Raise the limit, for what it needs above that was never seen until now."}}
 		r.Findings = append(r.Findings, f)
 		if i > 0 {
-			r.Findings[i].Repeats, r.Findings[0].Alike = true, append(r.Findings[0].Alike, f.Subject.Container)
+			r.Findings[i].Repeats = true
+			r.Findings[0].Alike = append(r.Findings[0].Alike, f.Subject.Container)
 		}
 	}
 	r.Answer = &report.Answer{State: "OOM-killed", Subject: "shop/web, container app-0", Headline: r.Findings[0].Headline, Code: report.ContainerMemoryLimitOOM, Confidence: report.Proven,
@@ -150,7 +151,8 @@ func TestForeignTextInAnswers(t *testing.T) {
 		for _, width := range []int{40, 80} {
 			for _, utf8Locale := range []bool{true, false} {
 				r := killedReport(1)
-				r.Answer.Headline, r.Findings[0].Headline = says, says
+				r.Answer.Headline = says
+				r.Findings[0].Headline = says
 				r.Answer.Figures = []report.Figure{{Name: "says", Text: says}}
 				r.Answer.Fix = &report.Fix{Summary: says, Command: "kubectl get pods"}
 				text := answerText(t, r, Style{Width: width, Unicode: utf8Locale})
@@ -194,8 +196,10 @@ func TestWhatTheFixRestsOnStays(t *testing.T) {
 	a.Figures = append(a.Figures, report.FigureUptime.Row("2 h before the kill"))
 	a.Fix.Command = strings.Repeat("kubectl get pods\n", 6) + "kubectl get nodes"
 	a.Fix.Changes = []change.FieldChange{{Field: "limits.memory", Old: "1Gi", New: "2Gi"}}
-	a.Fix.Verify, a.Fix.Instead = "kubectl noderes verify deploy/web --for 4h", []string{"Lower the heap."}
-	a.Unread, a.UnreadCommand = strings.Repeat("the image cannot be pulled ", 16)+"at all", "kubectl noderes explain pod web --access=node"
+	a.Fix.Verify = "kubectl noderes verify deploy/web --for 4h"
+	a.Fix.Instead = []string{"Lower the heap."}
+	a.Unread = strings.Repeat("the image cannot be pulled ", 16) + "at all"
+	a.UnreadCommand = "kubectl noderes explain pod web --access=node"
 	for _, s := range []Style{{Width: 80, Height: 24}, {Width: 120, Height: 40}} {
 		text := answerText(t, r, s)
 		for _, want := range []string{"2 h before the kill", "limits.memory  1Gi -> 2Gi", a.Fix.Caution, a.Fix.Verify, a.Fix.Instead[0], a.UnreadCommand} {

@@ -38,7 +38,8 @@ func (p *page) timeline(v View) {
 }
 
 func (p *page) strips(pool []report.CalendarSegment, zone *report.Zone) {
-	marks, zoneName := p.style.stripMarks(), "UTC"
+	marks := p.style.stripMarks()
+	zoneName := "UTC"
 	if zone != nil {
 		zoneName = Escape(zone.Name)
 	}
@@ -125,7 +126,8 @@ func strip(pool []report.CalendarSegment, reason string, day time.Time, zone *re
 		if s.Reason != reason {
 			continue
 		}
-		from, to := wallClock(zone, s.From.Time).Sub(day), wallClock(zone, s.To.Add(-1)).Sub(day)
+		from := wallClock(zone, s.From.Time).Sub(day)
+		to := wallClock(zone, s.To.Add(-1)).Sub(day)
 		for i := max(0, int(from/stripCell)); to >= 0 && i <= int(to/stripCell) && i < len(cells); i++ {
 			if mark := marks.of(s.Nodes); slices.Index(order, mark) < slices.Index(order, cells[i]) {
 				cells[i] = mark

@@ -17,15 +17,15 @@ func BudgetAnswer(w io.Writer, reports []report.Report, calendar bool, s Style) 
 		if i > 0 {
 			p.blank()
 		}
-		q := answerPage(s)
+		page := answerPage(s)
 		for _, pool := range r.Budgets {
-			q.week(pool, r)
+			page.week(pool, r)
 		}
 		if r.Answer != nil {
 			r.Answer = new(belowWeek(*r.Answer))
 		}
-		q.answer(r)
-		p.out.WriteString(q.out.String())
+		page.answer(r)
+		p.out.WriteString(page.out.String())
 	}
 	if calendar {
 		for _, r := range reports {
@@ -41,7 +41,8 @@ func belowWeek(a report.Answer) report.Answer {
 	shown.Figures = slices.DeleteFunc(slices.Clone(a.Figures), isStrip)
 	if a.Fix != nil && len(a.Fix.Budgets) > 0 {
 		fix := *a.Fix
-		fix.Changes, shown.Fix = nil, &fix
+		shown.Fix = &fix
+		fix.Changes = nil
 	}
 	return shown
 }
@@ -103,10 +104,12 @@ func setBy(pool report.NodePoolBudgets, indexes []int) string {
 
 // nowRows are the numbers for the nodes that the pool has at the report's moment.
 func nowRows(pool report.NodePoolBudgets, r report.Report) [][]string {
-	allowed, used := []string{"now, of " + countOf(*pool.Nodes, "node")}, []string{"in use now"}
+	allowed := []string{"now, of " + countOf(*pool.Nodes, "node")}
+	used := []string{"in use now"}
 	var until time.Time
 	for _, reason := range pool.Reasons {
-		allowed, used = append(allowed, limitText(reason.Allowed)), append(used, strconv.Itoa(reason.Used))
+		allowed = append(allowed, limitText(reason.Allowed))
+		used = append(used, strconv.Itoa(reason.Used))
 		if !reason.Until.IsZero() && (until.IsZero() || reason.Until.Time.Before(until)) {
 			until = reason.Until.Time
 		}
@@ -139,7 +142,8 @@ func WeekNotes(pool report.NodePoolBudgets) (notes []string) {
 		if i < 0 {
 			continue
 		}
-		b, reasons := pool.Budgets[i], "every reason"
+		b := pool.Budgets[i]
+		reasons := "every reason"
 		if b.Reasons != nil {
 			reasons = reasonList(b.Reasons)
 		}

@@ -15,7 +15,8 @@ import (
 func commandLines(command string, width int) []string {
 	var lines []string
 	for _, words := range change.Words(command) {
-		line, words := "", withValues(words, width)
+		line := ""
+		words := withValues(words, width)
 		for i, word := range words {
 			more := 0 // cells of " \\", which the last line does without
 			if i < len(words)-1 {
@@ -26,7 +27,8 @@ func commandLines(command string, width int) []string {
 				if line != "" {
 					lines = append(lines, line+" \\")
 				}
-				lines, line = append(lines, operations[:len(operations)-1]...), operations[len(operations)-1]
+				lines = append(lines, operations[:len(operations)-1]...)
+				line = operations[len(operations)-1]
 			case line == "":
 				line = word
 			case width == 0, isOperator(word), lipgloss.Width(line)+1+lipgloss.Width(word)+more <= width:
@@ -53,7 +55,8 @@ func patchLines(word string, width int) (lines []string) {
 		return nil
 	}
 	for i, op := range operations {
-		before, after := strings.Repeat(" ", len(flag)+len("'[")), ","
+		before := strings.Repeat(" ", len(flag)+len("'["))
+		after := ","
 		if i == 0 {
 			before = flag + "'["
 		}
@@ -62,7 +65,8 @@ func patchLines(word string, width int) (lines []string) {
 		}
 		line := before + string(op) + after
 		if head, value, ok := strings.Cut(line, `","value":`); ok && lipgloss.Width(line) > width {
-			lines, line = append(lines, head+`",`), strings.Repeat(" ", len(before)+1)+`"value":`+value
+			lines = append(lines, head+`",`)
+			line = strings.Repeat(" ", len(before)+1) + `"value":` + value
 		}
 		lines = append(lines, wrapJSON(line, strings.Repeat(" ", len(before)+len(` "value":{`)), width)...)
 	}
@@ -71,7 +75,9 @@ func patchLines(word string, width int) (lines []string) {
 
 // wrapJSON breaks a line after commas that are outside strings, where white space does not change the value.
 func wrapJSON(line, indent string, width int) (lines []string) {
-	inString, escaped, end := false, false, 0
+	inString := false
+	escaped := false
+	end := 0
 	for i, r := range line {
 		switch {
 		case escaped:

@@ -40,8 +40,12 @@ func (p *page) nodeBlockers(r report.Report) bool {
 	if r.Consolidation == nil || len(r.Consolidation.BlockedBy) < 2 {
 		return false
 	}
-	const maxListed, maxNameCells = 8, 50
-	all, column := r.Consolidation.BlockedBy, len("BLOCKED BY")
+	const (
+		maxListed    = 8
+		maxNameCells = 50
+	)
+	all := r.Consolidation.BlockedBy
+	column := len("BLOCKED BY")
 	shown := all[:min(len(all), maxListed)]
 	for _, b := range shown {
 		column = min(max(column, lipgloss.Width(Escape(b.Summary))), maxNameCells, max(p.style.Width/2+10, minTextCells))
@@ -49,9 +53,11 @@ func (p *page) nodeBlockers(r report.Report) bool {
 	p.blank()
 	p.line(2, p.palette.strong, pad("BLOCKED BY", column+gap, false)+"ENDS WHEN")
 	for _, b := range shown {
-		names, ends := wrap(Escape(b.Summary), column), wrap(Escape(b.Ends), max(p.style.Width-2-column-gap, minTextCells))
+		names := wrap(Escape(b.Summary), column)
+		ends := wrap(Escape(b.Ends), max(p.style.Width-2-column-gap, minTextCells))
 		for i := range max(len(names), len(ends)) {
-			names, ends = append(names, ""), append(ends, "")
+			names = append(names, "")
+			ends = append(ends, "")
 			if i > 0 && names[i] != "" {
 				names[i] = " " + names[i]
 			}

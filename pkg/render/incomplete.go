@@ -16,7 +16,8 @@ const maxIncomplete = 3
 // fit a screen.
 func Incomplete(reads []report.FailedRead, all bool) []string {
 	var causes []string
-	requests, denied := map[string][]string{}, []string{}
+	requests := map[string][]string{}
+	denied := []string{}
 	for _, read := range reads {
 		if read.LacksPermission() {
 			denied = appendNew(denied, read.Request)

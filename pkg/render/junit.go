@@ -17,11 +17,13 @@ func JUnit(w io.Writer, reports []report.Report) error {
 	b.WriteString(`<?xml version="1.0" encoding="UTF-8"?>` + "\n<testsuites name=\"kubectl noderes\">\n")
 	for _, r := range reports {
 		ignored := slices.DeleteFunc(slices.Clone(r.Incomplete), func(read report.FailedRead) bool { return !read.Ignored })
-		tests, unread := testsOf(r), Incomplete(slices.DeleteFunc(slices.Clone(r.Incomplete), func(read report.FailedRead) bool { return read.Ignored }), true)
+		tests := testsOf(r)
+		unread := Incomplete(slices.DeleteFunc(slices.Clone(r.Incomplete), func(read report.FailedRead) bool { return read.Ignored }), true)
 		for _, text := range Incomplete(ignored, true) {
 			tests = append(tests, testCase{name: "forbidden reads", skipped: text})
 		}
-		failures, skipped := 0, 0
+		failures := 0
+		skipped := 0
 		for _, t := range tests {
 			if t.failure != "" {
 				failures++
@@ -63,15 +65,17 @@ func testsOf(r report.Report) []testCase {
 		return []testCase{verifiedTest(r)}
 	}
 	var out []testCase
-	for _, a := range r.WhatIf {
-		t := testCase{name: "node " + a.Node + " admits the pod"}
-		if n := a.Replicas; n != nil && n.Admitted != nil && *n.Admitted < n.Wanted {
-			t.name = fmt.Sprintf("node %s admits %d of %d replicas", a.Node, *n.Admitted, n.Wanted)
+	for _, whatIf := range r.WhatIf {
+		t := testCase{name: "node " + whatIf.Node + " admits the pod"}
+		if whatIfReplicas := whatIf.Replicas; whatIfReplicas != nil && whatIfReplicas.Admitted != nil && *whatIfReplicas.Admitted < whatIfReplicas.Wanted {
+			t.name = fmt.Sprintf("node %s admits %d of %d replicas", whatIf.Node, *whatIfReplicas.Admitted, whatIfReplicas.Wanted)
 		}
-		if a.Admitted == nil {
+		if whatIf.Admitted == nil {
 			t.skipped = "the admission could not be replayed"
-		} else if !*a.Admitted {
-			t.kind, t.failure, t.text = a.Reason, a.Reason, a.Message
+		} else if !*whatIf.Admitted {
+			t.kind = whatIf.Reason
+			t.failure = whatIf.Reason
+			t.text = whatIf.Message
 			if t.failure == "" {
 				t.failure = "rejected"
 			}
@@ -99,6 +103,7 @@ func testsOf(r report.Report) []testCase {
 	case r.Scan != nil && Unmeasured(*r.Scan) != "":
 		out = append(out, testCase{name: "CPU throttling and memory usage", skipped: Unmeasured(*r.Scan)})
 	case len(out) > 0:
+		return out
 	case len(r.Incomplete) > 0 && (a == nil || a.Reason != report.PodsInTrouble):
 		out = append(out, testCase{name: "no problems", skipped: "not everything could be read"})
 	case r.Scan != nil && (r.Scan.Pods.AtLeast || r.Scan.Nodes.AtLeast):
@@ -119,7 +124,8 @@ func testsOf(r report.Report) []testCase {
 
 // fixText is the fix of a finding: that of the answer made from it, or else its first remedy.
 func fixText(r report.Report, i int) string {
-	f, a := r.Findings[i], r.Answer
+	f := r.Findings[i]
+	a := r.Answer
 	if r.Scan != nil {
 		a = r.Scan.Rows[i].Answer
 	}

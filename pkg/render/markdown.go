@@ -45,7 +45,8 @@ func markdownFix(b *strings.Builder, a report.Answer) {
 			b.WriteString("\n**" + label + ":** " + markdownText(text) + "\n")
 		}
 	}
-	f, label := a.Fix, FixLabel(*a.Fix, a.State)
+	f := a.Fix
+	label := FixLabel(*a.Fix, a.State)
 	if f.Safer != "" {
 		labelled(label, f.Safer)
 		label = "Instead"

@@ -41,7 +41,8 @@ func Patches(w io.Writer, reports []report.Report) error {
 			if e.Kind == change.KubeletKind {
 				p.comments = append(p.comments, "For the kubelet of node "+e.Name+".")
 			}
-			objects[e.Object], order = p, append(order, p)
+			objects[e.Object] = p
+			order = append(order, p)
 		case join(p.fields, fields):
 			p.comments = append(p.comments, summary)
 		default:
@@ -54,7 +55,9 @@ func Patches(w io.Writer, reports []report.Report) error {
 			caution := strings.TrimSpace(warning("", essentialWarning(remedy)) + " " + otherManualSteps(remedy))
 			for _, e := range editsOf(remedy) {
 				if p := add(remedy.Summary, e); p != nil && caution != "" {
-					p.comments, caution = append(p.comments, caution), "" // once, above the first edit
+					// once, above the first edit
+					p.comments = append(p.comments, caution)
+					caution = ""
 				}
 			}
 		}
@@ -65,7 +68,8 @@ func Patches(w io.Writer, reports []report.Report) error {
 		if p.fields != nil {
 			b.WriteString("---\n")
 			var err error
-			if text, err = yaml.Marshal(p.fields); err != nil {
+			text, err = yaml.Marshal(p.fields)
+			if err != nil {
 				return err
 			}
 		}
@@ -111,6 +115,7 @@ func leadingRemedies(r report.Report) []report.Remedy {
 		optional := f.Plays() == report.RoleHealthy && r.Verification == nil // a lower limit is an option, not a fix
 		switch {
 		case i < 0 || f.Consequence || optional:
+			continue
 		case f.Lead:
 			out = slices.Insert(out, 0, f.Remedies[i])
 		default:
@@ -125,7 +130,8 @@ func join(into, more map[string]any) (changed bool) {
 	for key, value := range more {
 		existing, known := into[key]
 		if !known {
-			into[key], changed = value, true
+			into[key] = value
+			changed = true
 			continue
 		}
 		switch value := value.(type) {
@@ -136,7 +142,8 @@ func join(into, more map[string]any) (changed bool) {
 		case []any:
 			if existing, ok := existing.([]any); ok {
 				joined, more := joinNamed(existing, value)
-				into[key], changed = joined, more || changed
+				into[key] = joined
+				changed = more || changed
 			}
 		}
 	}
@@ -158,7 +165,8 @@ func joinNamed(into, more []any) (joined []any, changed bool) {
 			}
 		}
 		if !found {
-			into, changed = append(into, item), true
+			into = append(into, item)
+			changed = true
 		}
 	}
 	return into, changed

@@ -19,7 +19,8 @@ func Plan(w io.Writer, r report.Report, s Style, wide bool) error {
 	}
 	var p *page
 	for _, room := range planRooms {
-		if p = planScreen(r, s, room); strings.Count(p.out.String(), "\n") <= maxPlanLines {
+		p = planScreen(r, s, room)
+		if strings.Count(p.out.String(), "\n") <= maxPlanLines {
 			break
 		}
 	}
@@ -59,7 +60,8 @@ func planScreen(r report.Report, s Style, room planRoom) *page {
 
 func planTables(r report.Report, s Style, room planRoom) *page {
 	p := answerPage(s)
-	plan, wide := r.Plan, room == planAll
+	plan := r.Plan
+	wide := room == planAll
 	paragraph := func(lines []string, t table) {
 		if len(lines)+len(t.rows) > 0 && room.blanks {
 			p.blank()
@@ -94,7 +96,8 @@ func planTables(r report.Report, s Style, room planRoom) *page {
 }
 
 func planWide(r report.Report, s Style) *page {
-	p, plan := planTables(r, s, planAll), r.Plan
+	p := planTables(r, s, planAll)
+	plan := r.Plan
 	p.incomplete(r, true)
 	for _, line := range planWarnings(r, planAll.warnings) {
 		p.labelled(0, "Warning:", len("Warning: "), p.palette.doubtful, line)
@@ -137,7 +140,8 @@ type PlanText struct {
 func (v View) Plan() PlanText {
 	plan := v.r.Plan
 	titled := func(title string, t table) []Table {
-		t.title, t.keys = title, 1
+		t.title = title
+		t.keys = 1
 		return exported([]table{t})
 	}
 	out := PlanText{Headline: planHeadline(v.r), Later: planOutlook(v.r), Result: planResult(v.r, true), Warnings: planWarnings(v.r, planAll.warnings),
@@ -168,7 +172,8 @@ func planSaving(plan *report.Plan) string {
 	if plan.Saves == nil || len(plan.Steps) == 0 {
 		return planForecast(plan)
 	}
-	amount, after := strings.TrimPrefix(planMoney(*plan.Saves), "-"), planSize(plan.Steps[len(plan.Steps)-1].After)
+	amount := strings.TrimPrefix(planMoney(*plan.Saves), "-")
+	after := planSize(plan.Steps[len(plan.Steps)-1].After)
 	if plan.Saves.HourlyCost != nil || plan.Saves.PricedCost != nil {
 		amount += "/month"
 	}
@@ -284,7 +289,8 @@ func planSteps(plan *report.Plan, width, maxChanges int) table {
 			changes = append(slices.Clip(changes[:maxChanges-1]), fmt.Sprintf("%d more (-o wide)", len(changes)-maxChanges+1))
 		}
 		for j, text := range changes {
-			if text = Escape(text); j > 0 {
+			text = Escape(text)
+			if j > 0 {
 				text = "and " + text
 			}
 			if target, action, ok := strings.Cut(text, ": "); ok && len(text) > width-others {
@@ -342,16 +348,17 @@ func planBasis(plan *report.Plan) string {
 
 func planResult(r report.Report, withBasis bool) (lines []string) {
 	plan := r.Plan
-	switch {
-	case plan.Settled == nil || len(plan.Steps) > 0:
-	case len(plan.Turnover) == 0 && len(plan.Later) > 0:
-		lines = append(lines, "Nothing to do but wait: no fix was found that frees a node sooner.")
-	case len(plan.Turnover) == 0 && plan.Settled.Nodes < plan.Now.Nodes:
-		lines = append(lines, "No fix was found that frees a further node now.")
-	case len(plan.Turnover) == 0:
-		lines = append(lines, "No fix was found that frees a node now.")
-	case len(plan.Turnover) < len(plan.Pools) && r.Metadata.Name == "":
-		lines = append(lines, "No fix was found that frees a node of another pool now.")
+	if plan.Settled != nil && len(plan.Steps) == 0 {
+		switch {
+		case len(plan.Turnover) == 0 && len(plan.Later) > 0:
+			lines = append(lines, "Nothing to do but wait: no fix was found that frees a node sooner.")
+		case len(plan.Turnover) == 0 && plan.Settled.Nodes < plan.Now.Nodes:
+			lines = append(lines, "No fix was found that frees a further node now.")
+		case len(plan.Turnover) == 0:
+			lines = append(lines, "No fix was found that frees a node now.")
+		case len(plan.Turnover) < len(plan.Pools) && r.Metadata.Name == "":
+			lines = append(lines, "No fix was found that frees a node of another pool now.")
+		}
 	}
 	if plan.Settled != nil && withBasis {
 		lines = append(lines, planBasis(plan))

@@ -18,7 +18,8 @@ type planChange struct {
 }
 
 func changeOf(r report.Report) (c planChange) {
-	a, step := r.Plan.Applied, r.Plan.Steps[0]
+	a := r.Plan.Applied
+	step := r.Plan.Steps[0]
 	var harms []string
 	if len(a.Pending) > 0 {
 		harms = append(harms, fmt.Sprintf("%s would stay Pending: %s.", planCount(len(a.Pending), "pod"), planSome(a.Pending)))
@@ -37,9 +38,11 @@ func changeOf(r report.Report) (c planChange) {
 	case len(a.MayDrift) > 0:
 		c.headline = driftHeadline(a.MayDrift, "may replace", "may drift", r)
 	case len(harms) > 0:
-		c.headline, harms = harms[0], harms[1:]
+		c.headline = harms[0]
+		harms = harms[1:]
 	case r.Plan.Severity == report.Warning:
-		c.headline, cost = cost[0], nil
+		c.headline = cost[0]
+		cost = nil
 	case len(r.Incomplete) > 0:
 		c.headline = "This change was not fully checked" + uncheckedNames(a.Unchecked) + "."
 	case len(step.Changes) == 0:
@@ -54,7 +57,8 @@ func changeOf(r report.Report) (c planChange) {
 	for _, d := range a.MayDrift {
 		c.details = append(c.details, driftDetails(d, false, several, r))
 	}
-	c.details, c.warnings = slices.Concat(c.details, cost), slices.Concat(harms, c.warnings)
+	c.details = slices.Concat(c.details, cost)
+	c.warnings = slices.Concat(harms, c.warnings)
 	return c
 }
 
@@ -72,9 +76,11 @@ func uncheckedNames(unchecked []report.PlanUnchecked) string {
 // driftHeadline uses the verb replaces unless some of the nodes would stay.
 func driftHeadline(all []report.PlanDrift, replaces, drifts string, r report.Report) string {
 	var pools []string
-	nodes, verb := 0, replaces
+	nodes := 0
+	verb := replaces
 	for _, d := range all {
-		nodes, pools = nodes+len(d.Nodes), append(pools, d.NodePool)
+		nodes = nodes + len(d.Nodes)
+		pools = append(pools, d.NodePool)
 		if d.AtOnce == 0 || d.Held > 0 || stuck(d, r) > 0 {
 			verb = drifts
 		}
@@ -120,14 +126,16 @@ func driftDetails(d report.PlanDrift, certain, severalPools bool, r report.Repor
 		verb = "may drift"
 	}
 	var sentences []string
-	switch text := fmt.Sprintf("NodePool %s: %s %s", d.NodePool, planCount(len(d.Nodes), "node"), verb); {
-	case !severalPools: // the headline has the count and the pace
-	case d.AtOnce == 0:
-		sentences = []string{text + ".", "Its budgets allow no replacement within a week."}
-	case d.Held < len(d.Nodes):
-		sentences = []string{text + ", " + driftPace(d, r) + "."}
-	default:
-		sentences = []string{text + "."}
+	// For one pool, the headline has the count and the pace.
+	if severalPools {
+		switch text := fmt.Sprintf("NodePool %s: %s %s", d.NodePool, planCount(len(d.Nodes), "node"), verb); {
+		case d.AtOnce == 0:
+			sentences = []string{text + ".", "Its budgets allow no replacement within a week."}
+		case d.Held < len(d.Nodes):
+			sentences = []string{text + ", " + driftPace(d, r) + "."}
+		default:
+			sentences = []string{text + "."}
+		}
 	}
 	sentences = append(sentences, "The cause is the change to "+strings.Join(causes, " and ")+".")
 	if !certain {

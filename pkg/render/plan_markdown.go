@@ -68,9 +68,11 @@ func planTable(b *strings.Builder, t table) {
 	if len(t.rows) == 0 {
 		return
 	}
-	head, rule := "\n|", "|"
+	head := "\n|"
+	rule := "|"
 	for _, c := range t.columns {
-		head, rule = head+" "+c.head+" |", rule+map[bool]string{false: "---|", true: "--:|"}[c.figure]
+		head = head + " " + c.head + " |"
+		rule = rule + map[bool]string{false: "---|", true: "--:|"}[c.figure]
 	}
 	b.WriteString(head + "\n" + rule + "\n")
 	for _, row := range t.rows {

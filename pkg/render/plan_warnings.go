@@ -28,15 +28,19 @@ func planStepWarnings(steps []report.PlanStep, limit int) (lines []string) {
 			numbers[c] = append(numbers[c], strconv.Itoa(i+1))
 		}
 	}
-	shown, lineOf, hidden := map[report.CautionKind]int{}, map[string]int{}, 0
+	shown := map[report.CautionKind]int{}
+	lineOf := map[string]int{}
+	hidden := 0
 	for _, c := range cautions {
-		if shown[c.Kind]++; shown[c.Kind] > limit {
+		shown[c.Kind]++
+		if shown[c.Kind] > limit {
 			hidden++
 			continue
 		}
 		of := map[bool]string{false: "Step ", true: "Steps "}[len(numbers[c]) > 1] + strings.Join(numbers[c], ", ") + ":"
 		if _, begun := lineOf[of]; !begun {
-			lineOf[of], lines = len(lines), append(lines, of)
+			lineOf[of] = len(lines)
+			lines = append(lines, of)
 		}
 		lines[lineOf[of]] += " " + c.Text
 	}

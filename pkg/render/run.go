@@ -51,6 +51,7 @@ func (p *page) lastRun(r *report.Run) {
 func (p *page) runOffer(o *report.RunOffer, terse bool) {
 	switch {
 	case o == nil:
+		return
 	case o.Decides:
 		p.list("Next", []string{"The right fix depends on " + o.Shows + ". Record the next run:"})
 		p.command(o.Command)

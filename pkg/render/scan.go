@@ -68,6 +68,7 @@ func Scanned(s report.Scan) string {
 	}{{s.Pods, "pod"}, {s.Nodes, "node"}} {
 		switch {
 		case c.count.Hurt == 0:
+			continue
 		case c.count.Total < c.count.Hurt: // how many there are is not known
 			of = append(of, countOf(c.count.Hurt, c.noun))
 		case c.count.AtLeast:
@@ -76,12 +77,14 @@ func Scanned(s report.Scan) string {
 			of = append(of, fmt.Sprintf("%d of %s", c.count.Hurt, countOf(c.count.Total, c.noun)))
 		}
 	}
+	const partlyChecked = "Partly checked: no problem in what was read"
 	what := "No problems found"
 	if s.Incomplete {
-		what = "Partly checked: no problem in what was read"
+		what = partlyChecked
 	}
 	switch n := len(s.Rows); {
 	case n+s.Pods.Total+s.Filtered == 0 && s.Incomplete:
+		what = partlyChecked
 	case n+s.Pods.Total+s.Filtered == 0 && s.Manifests > 0 && !s.Pods.AtLeast:
 		what = "No problems found in " + countOf(s.Manifests, "pod spec")
 	case n == 0 && s.Pods.Total+s.Nodes.Total+s.Manifests == 0:
@@ -146,7 +149,8 @@ func age(now, at time.Time) string {
 
 // scanRow writes a row in full: its headline, figures, affected objects and fix.
 func (p *page) scanRow(r report.Report, i int) {
-	row, a := r.Scan.Rows[i], r.Scan.Rows[i].Answer
+	row := r.Scan.Rows[i]
+	a := r.Scan.Rows[i].Answer
 	p.headline(a.Heading(), cmp.Or(a.Subject, rowSubject(row)), a.Headline, row.Severity)
 	if len(a.Figures) > 0 {
 		p.blank()
@@ -179,8 +183,8 @@ func affectedText(row report.ScanRow, now time.Time) string {
 	}
 	if len(row.Workloads) > 1 {
 		var names []string
-		for _, w := range row.Workloads {
-			names = append(names, qualified(w.Namespace, w.Name))
+		for _, subject := range row.Workloads {
+			names = append(names, qualified(subject.Namespace, subject.Name))
 		}
 		text += ": " + firstOf(names)
 	}

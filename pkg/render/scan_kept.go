@@ -35,8 +35,11 @@ func keptRows(rows []report.ScanRow) (out []*keptRow) {
 				out = append(out, byObject[key])
 			}
 			k := byObject[key]
-			if k.nodes, k.saves = max(k.nodes, b.Nodes), cmp.Or(k.saves, b.Saves); !slices.Contains(k.codes, b.Code) {
-				k.codes, k.causes = append(k.codes, b.Code), append(k.causes, b.Summary)
+			k.nodes = max(k.nodes, b.Nodes)
+			k.saves = cmp.Or(k.saves, b.Saves)
+			if !slices.Contains(k.codes, b.Code) {
+				k.codes = append(k.codes, b.Code)
+				k.causes = append(k.causes, b.Summary)
 			}
 		}
 	}
@@ -46,10 +49,10 @@ func keptRows(rows []report.ScanRow) (out []*keptRow) {
 		}
 		return *cmp.Or(k.saves.HourlyCost, k.saves.PricedCost, new(0.0)), k.saves.CPUs
 	}
-	slices.SortStableFunc(out, func(a, b *keptRow) int {
-		dollarsA, cpusA := amounts(a)
-		dollarsB, cpusB := amounts(b)
-		return cmp.Or(cmp.Compare(dollarsB, dollarsA), cmp.Compare(cpusB, cpusA), b.nodes-a.nodes)
+	slices.SortStableFunc(out, func(left, right *keptRow) int {
+		dollarsA, cpusA := amounts(left)
+		dollarsB, cpusB := amounts(right)
+		return cmp.Or(cmp.Compare(dollarsB, dollarsA), cmp.Compare(cpusB, cpusA), right.nodes-left.nodes)
 	})
 	return out
 }
@@ -61,7 +64,8 @@ func (p *page) keptBy(r report.Report) {
 		return
 	}
 	t := table{gap: gap, columns: []column{{head: "POOL"}, {head: "NODES", figure: true}, {head: "SAVES", figure: true}, {head: "KEPT BY"}}}
-	shown, poolCells := rows, len("POOL")
+	shown := rows
+	poolCells := len("POOL")
 	if p.style.Width > 0 {
 		shown = rows[:min(len(rows), maxKeptRows)]
 	}

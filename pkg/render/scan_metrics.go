@@ -17,7 +17,9 @@ func ScanMetrics(w io.Writer, r report.Report) error {
 	}
 	// Two rows of the same labels would make the whole file invalid.
 	var order []string
-	pods, down, nodes := map[string]int{}, map[string]int{}, map[string]int{}
+	pods := map[string]int{}
+	down := map[string]int{}
+	nodes := map[string]int{}
 	for _, row := range r.Scan.Rows {
 		s := row.Subject
 		labels := labelSet("code", string(row.Code), "severity", string(row.Severity), "kind", s.Kind, "namespace", s.Namespace, "name", s.Name, "owner", row.Owner)

@@ -40,7 +40,8 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 	t := scanTable(r, o.Namespaces, false)
 	left := 0
 	if s.Width > 0 && len(t.rows) > maxScanRows {
-		t.rows, left = t.rows[:maxScanRows], len(t.rows)-maxScanRows
+		left = len(t.rows) - maxScanRows
+		t.rows = t.rows[:maxScanRows]
 	}
 	if len(t.rows) > 0 {
 		if s.Width >= answerWidth { // a narrower terminal would be left with the names alone
@@ -60,7 +61,8 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 
 func scanTable(r report.Report, namespaces, withBlockers bool) table {
 	t := table{gap: gap, columns: []column{{head: "NAMESPACE", wide: "namespace"}, {head: "NAME"}, {head: "PODS"}, {head: "REASON"}, {head: "AGE"}, {head: "OWNER", wide: "owner"}, {head: "FIX"}}}
-	first, reasons := "", scanReasons(r)
+	first := ""
+	reasons := scanReasons(r)
 	for i, row := range r.Scan.Rows {
 		if len(row.KeptBy) > 0 && !withBlockers {
 			continue
@@ -69,7 +71,8 @@ func scanTable(r report.Report, namespaces, withBlockers bool) table {
 			t.columns[len(t.columns)-2].wide = ""
 		}
 		namespace := row.Subject.Namespace
-		if first = cmp.Or(first, namespace); namespace != "" && (namespaces || namespace != first) {
+		first = cmp.Or(first, namespace)
+		if namespace != "" && (namespaces || namespace != first) {
 			t.columns[0].wide = ""
 		}
 		owner := orNone(Escape(row.Owner))
@@ -91,7 +94,8 @@ var shortKinds = map[string]string{"Deployment": "deploy", "StatefulSet": "sts",
 // scanName is the TYPE/NAME that explain takes, and how many other nodes or workloads share the row.
 func scanName(row report.ScanRow) string {
 	s := row.Subject
-	name, others := cmp.Or(shortKinds[s.Kind], lower(s.Kind))+"/"+Escape(cmp.Or(s.Name, "<unknown>")), len(row.Workloads)-1
+	name := cmp.Or(shortKinds[s.Kind], lower(s.Kind)) + "/" + Escape(cmp.Or(s.Name, "<unknown>"))
+	others := len(row.Workloads) - 1
 	switch s.Kind {
 	case "Node":
 		others = row.Nodes - 1
@@ -142,9 +146,11 @@ func (p *page) folded(t table, width int) {
 		p.block(0, t, 0)
 		return
 	}
-	heads, widths := make([]string, len(t.columns)), make([]int, len(t.columns))
+	heads := make([]string, len(t.columns))
+	widths := make([]int, len(t.columns))
 	for i, c := range t.columns {
-		heads[i], widths[i] = c.head, len(c.head)
+		heads[i] = c.head
+		widths[i] = len(c.head)
 		for _, row := range t.rows {
 			if w := lipgloss.Width(row[i]); w <= width/2 {
 				widths[i] = max(widths[i], w)

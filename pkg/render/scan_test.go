@@ -99,7 +99,7 @@ func TestJUnit(t *testing.T) {
 			} `xml:"testsuite"`
 		}
 		d := xml.NewDecoder(&b)
-		if err := d.Decode(&suites); err != nil && err != io.EOF || len(suites.Suites) != 3 {
+		if err := d.Decode(&suites); (err != nil && err != io.EOF) || len(suites.Suites) != 3 {
 			t.Fatalf("%q: %v, %+v", text, err, suites)
 		}
 		for i, want := range [][2]int{{2, 1}, {2, 1}, {1, 0}} {
@@ -132,7 +132,8 @@ func TestScanTableFits(t *testing.T) {
 func TestScanLines(t *testing.T) {
 	for _, text := range texts {
 		r := scanOf(text)
-		r.Scan.Rows, r.Findings = append(r.Scan.Rows, r.Scan.Rows[0]), append(r.Findings, r.Findings[0])
+		r.Scan.Rows = append(r.Scan.Rows, r.Scan.Rows[0])
+		r.Findings = append(r.Findings, r.Findings[0])
 		var b bytes.Buffer
 		if err := ScanLines(&b, r); err != nil {
 			t.Fatal(err)
@@ -171,7 +172,8 @@ func TestJUnitSkipsWhatWasNotChecked(t *testing.T) {
 // A narrow terminal folds a row between its cells; a pipe gets one line for each row.
 func TestScanTableFolds(t *testing.T) {
 	r := scanOf("web")
-	r.Scan.Rows[0].Owner, r.Scan.Rows[0].Answer = "", &report.Answer{Title: "TopologyAffinityError"}
+	r.Scan.Rows[0].Owner = ""
+	r.Scan.Rows[0].Answer = &report.Answer{Title: "TopologyAffinityError"}
 	for width, lines := range map[int]int{0: 2, 80: 2, 40: 3} {
 		var b bytes.Buffer
 		if err := Scan(&b, r, false, Style{Width: width}); err != nil {
@@ -187,8 +189,10 @@ func TestScanTableFolds(t *testing.T) {
 
 func TestScanTellsContainersApart(t *testing.T) {
 	r := scanOf("web")
-	r.Scan.Rows, r.Findings = append(r.Scan.Rows, r.Scan.Rows[0]), append(r.Findings, r.Findings[0])
-	r.Findings[0].Subject.Container, r.Findings[1].Subject.Container = "app", "proxy"
+	r.Scan.Rows = append(r.Scan.Rows, r.Scan.Rows[0])
+	r.Findings = append(r.Findings, r.Findings[0])
+	r.Findings[0].Subject.Container = "app"
+	r.Findings[1].Subject.Container = "proxy"
 	var b strings.Builder
 	if err := ScanTable(&b, r, ScanOptions{}, Style{}); err != nil || !strings.Contains(b.String(), "(app)") || !strings.Contains(b.String(), "(proxy)") {
 		t.Errorf("%v\n%s", err, &b)

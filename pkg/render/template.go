@@ -31,7 +31,8 @@ func Columns(w io.Writer, document any, printer printers.ResourcePrinter) error 
 	case report.Top:
 		rows = append(anys(d.Pods), anys(d.Nodes)...)
 	case report.Report:
-		if rows = []any{d}; d.Scan != nil {
+		rows = []any{d}
+		if d.Scan != nil {
 			rows = anys(d.Scan.Rows)
 		}
 	default:

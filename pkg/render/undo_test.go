@@ -15,9 +15,9 @@ func TestUndoIsOnRequest(t *testing.T) {
 	r.Findings = []report.Finding{{Remedies: []report.Remedy{{Summary: "Change it.", Undo: undo}}}}
 	all := []report.Report{r}
 	for format, write := range map[string]func(*bytes.Buffer) error{
-		"screen":   func(w *bytes.Buffer) error { return Answer(w, all, Style{}) },
-		"wide":     func(w *bytes.Buffer) error { return Text(w, all, Style{}) },
-		"markdown": func(w *bytes.Buffer) error { return Markdown(w, all) },
+		"screen":   func(buf *bytes.Buffer) error { return Answer(buf, all, Style{}) },
+		"wide":     func(buf *bytes.Buffer) error { return Text(buf, all, Style{}) },
+		"markdown": func(buf *bytes.Buffer) error { return Markdown(buf, all) },
 	} {
 		out, _, _ := strings.Cut(written(t, write), "<details>")
 		if shown := strings.Contains(out, undo.Command) && strings.Contains(out, undo.Irreversible); shown == (format == "screen") {
@@ -30,8 +30,8 @@ func TestYAMLIsWholeOrLeftToThePatch(t *testing.T) {
 	for lines, fits := range map[int]bool{4: true, 30: false} {
 		r := bareReport()
 		r.Answer = &report.Answer{Fix: &report.Fix{Summary: "Change it.", YAML: "list:\n" + strings.Repeat("  - item\n", lines)}}
-		out := written(t, func(w *bytes.Buffer) error { return Answer(w, []report.Report{r}, Style{}) })
-		if items := strings.Count(out, "\n      - item"); fits && items != lines || !fits && items > 0 || fits == strings.Contains(out, "-o patch") {
+		out := written(t, func(buf *bytes.Buffer) error { return Answer(buf, []report.Report{r}, Style{}) })
+		if items := strings.Count(out, "\n      - item"); (fits && items != lines) || (!fits && items > 0) || fits == strings.Contains(out, "-o patch") {
 			t.Errorf("%d lines:\n%s", lines, out)
 		}
 	}

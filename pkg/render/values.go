@@ -26,7 +26,8 @@ func Values(w io.Writer, reports []report.Report) error {
 			continue
 		}
 		if id := cmp.Or(fix.ReleaseID, report.ReleaseID{Name: fix.Release}); !seen[id] {
-			seen[id], releases = true, append(releases, id.String())
+			seen[id] = true
+			releases = append(releases, id.String())
 		}
 		comments = append(comments, fix.summary, warning("", fix.caution))
 		for _, manual := range fix.Manual {

@@ -11,7 +11,8 @@ import (
 
 // verification writes the answer of verify and what its watch measured, which the findings do not have.
 func (p *page) verification(r report.Report) {
-	v, a := r.Verification, r.Answer
+	v := r.Verification
+	a := r.Answer
 	if v == nil || a == nil {
 		return
 	}
@@ -36,9 +37,9 @@ func watchedContainers(v *report.Verification) []table {
 	if v.NeededSeconds > 0 {
 		t.remark += ", needed " + seconds(v.NeededSeconds)
 	}
-	for _, k := range v.Containers {
-		t.rows = append(t.rows, []string{Escape(k.Name), cmp.Or(Escape(k.Source), absent), strconv.Itoa(k.Samples), strconv.Itoa(int(k.Restarts)), size(k.PeakBytes), cmp.Or(Escape(k.Growth), absent),
-			optional(k.PeakCPU, func(cpus float64) string { return fmt.Sprintf("%.0fm", cpus*1000) }), optional(k.Throttled, func(share float64) string { return fmt.Sprintf("%.1f%%", share*100) })})
+	for _, container := range v.Containers {
+		t.rows = append(t.rows, []string{Escape(container.Name), cmp.Or(Escape(container.Source), absent), strconv.Itoa(container.Samples), strconv.Itoa(int(container.Restarts)), size(container.PeakBytes), cmp.Or(Escape(container.Growth), absent),
+			optional(container.PeakCPU, func(cpus float64) string { return fmt.Sprintf("%.0fm", cpus*1000) }), optional(container.Throttled, func(share float64) string { return fmt.Sprintf("%.1f%%", share*100) })})
 	}
 	return []table{t}
 }
@@ -48,9 +49,12 @@ func (v View) Watch() []Table { return exported(watchedContainers(v.r.Verificati
 
 // verifiedTest fails as the exit status of verify does.
 func verifiedTest(r report.Report) testCase {
-	t, a := testCase{name: "the fix works"}, r.Answer
+	t := testCase{name: "the fix works"}
+	a := r.Answer
 	if a.State != report.StateFixed {
-		t.kind, t.failure, t.text = a.State, a.Heading()+": "+a.Headline, a.Subject+fixText(r, r.LeadIndex())
+		t.kind = a.State
+		t.failure = a.Heading() + ": " + a.Headline
+		t.text = a.Subject + fixText(r, r.LeadIndex())
 	}
 	return t
 }

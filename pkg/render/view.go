@@ -38,15 +38,16 @@ type Table struct {
 func exported(all []table) []Table {
 	var out []Table
 	for _, t := range all {
-		if t = t.said(); len(t.rows) == 0 {
+		t = t.said()
+		if len(t.rows) == 0 {
 			continue
 		}
-		e := Table{Title: t.title, Remark: t.remark, Keys: t.keys, Rows: t.rows}
+		table := Table{Title: t.title, Remark: t.remark, Keys: t.keys, Rows: t.rows}
 		for i, c := range t.columns {
-			e.Heads = append(e.Heads, c.head)
-			e.Figures = append(e.Figures, c.figure && i >= t.keys)
+			table.Heads = append(table.Heads, c.head)
+			table.Figures = append(table.Figures, c.figure && i >= t.keys)
 		}
-		out = append(out, e)
+		out = append(out, table)
 	}
 	return out
 }
@@ -82,7 +83,9 @@ func (v View) OnNUMANode(id int) (lines []string) {
 	}
 	here := slices.DeleteFunc(slices.Clone(v.r.Placement.Devices), func(d report.PlacementDevice) bool { return !slices.Contains(d.NUMANodes, id) })
 	for _, row := range devices(here).rows {
-		name, count, owner := row[0], row[2], row[3]
+		name := row[0]
+		count := row[2]
+		owner := row[3]
 		if owner == none {
 			owner = "free"
 		}
@@ -122,18 +125,18 @@ type Exhibit struct{ Field, Value, Origin, Means string }
 func (v View) Evidence(f report.Finding) []Exhibit {
 	var out []Exhibit
 	for _, e := range f.Because {
-		x := exhibitOf(e, v.paths, v.r.ObservedAt)
-		out = append(out, Exhibit{x.field, x.value, x.origin, Escape(x.means)})
+		exhibit := exhibitOf(e, v.paths, v.r.ObservedAt)
+		out = append(out, Exhibit{exhibit.field, exhibit.value, exhibit.origin, Escape(exhibit.means)})
 	}
 	return out
 }
 
 func exhibitOf(e report.Evidence, paths paths, observed metav1.Time) exhibit {
-	x := exhibit{field: fieldName(e), value: shown(e.Value) + byteRemark(e), origin: trimRight(Escape(paths.fold(e.Source))), means: e.Means}
+	exhibit := exhibit{field: fieldName(e), value: shown(e.Value) + byteRemark(e), origin: trimRight(Escape(paths.fold(e.Source))), means: e.Means}
 	if !e.At.IsZero() {
-		x.origin = strings.TrimSpace(x.origin + " at " + clock(e.At, observed))
+		exhibit.origin = strings.TrimSpace(exhibit.origin + " at " + clock(e.At, observed))
 	}
-	return x
+	return exhibit
 }
 
 // Subject names what a finding is about, as far as the report's own subject does not.
@@ -188,10 +191,9 @@ func Bytes(n uint64) string { return byteSize(n) }
 func MemoryUse(m report.MemoryFacts) string {
 	text := "memory limit " + limit(m.Max, byteSize)
 	switch {
-	case m.Current == nil:
-	case m.Max == nil || m.Max.Unlimited:
+	case m.Current != nil && (m.Max == nil || m.Max.Unlimited):
 		text = size(m.Current) + " memory used, no limit"
-	default:
+	case m.Current != nil:
 		text = size(m.Current) + " of " + limit(m.Max, byteSize) + " memory used"
 	}
 	if m.Peak != nil {

@@ -16,7 +16,8 @@ func TestFormatsKeepTheWarning(t *testing.T) {
 	for _, command := range []string{"kubectl patch pod web", ""} {
 		answer := &report.Answer{Fix: &report.Fix{Summary: "Change it.", Command: command, Edits: edits, Cautions: cautions, Caution: cautions.String()}}
 		finding := report.Finding{Severity: report.Warning, Remedies: []report.Remedy{{Summary: "Change it.", Command: command, Edits: edits, Cautions: cautions, Caution: cautions.String()}}}
-		explained, found := []report.Report{{Answer: answer}}, []report.Report{{Findings: []report.Finding{finding}}}
+		explained := []report.Report{{Answer: answer}}
+		found := []report.Report{{Findings: []report.Finding{finding}}}
 		second := []report.Report{{Answer: &report.Answer{More: 1}, Findings: []report.Finding{{Lead: true}, finding}}}
 		scanned := report.Report{Scan: &report.Scan{Rows: []report.ScanRow{{Answer: answer}}}}
 		planned := report.Report{Plan: &report.Plan{Steps: []report.PlanStep{{Command: command, Edits: edits, Warnings: cautions, Cautions: cautions.Texts()}}}}
@@ -64,7 +65,8 @@ func TestCauseAndWarningStayOnAFullScreen(t *testing.T) {
 }
 
 func TestBarsStayTogether(t *testing.T) {
-	r, share := killedReport(1), 0.5
+	r := killedReport(1)
+	share := 0.5
 	r.Answer.Figures = []report.Figure{{Name: "NUMA 0", Share: &share}, {Name: "NUMA 1", Share: &share}, report.FigureCause.Row("the cause")}
 	r.Answer.Fix.Summary = strings.Repeat("filler ", 70)
 	if text := answerText(t, r, Style{Width: 80}); !strings.Contains(text, "NUMA 1") {

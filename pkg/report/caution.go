@@ -57,7 +57,7 @@ func (c Cautions) And(more Cautions) Cautions {
 			out = append(out, one)
 		}
 	}
-	slices.SortStableFunc(out, func(a, b Caution) int { return a.Kind.Rank() - b.Kind.Rank() })
+	slices.SortStableFunc(out, func(left, right Caution) int { return left.Kind.Rank() - right.Kind.Rank() })
 	return out
 }
 

@@ -14,7 +14,10 @@ func TestCautionsAreOrderedAndDistinct(t *testing.T) {
 }
 
 func TestTopDropsFiguresByRank(t *testing.T) {
-	usage, limit, uptime, cause := Figure{Name: "usage"}, Figure{Name: "limit"}, FigureUptime.Row("1h"), FigureCause.Row("why")
+	usage := Figure{Name: "usage"}
+	limit := Figure{Name: "limit"}
+	uptime := FigureUptime.Row("1h")
+	cause := FigureCause.Row("why")
 	all := Figures{usage, uptime, limit, cause}
 	for n, want := range [][]Figure{{}, {cause}, {usage, cause}, {usage, limit, cause}, all, all} {
 		if got := all.Top(n); !slices.Equal(got, want) {

@@ -21,9 +21,9 @@ func (r *Report) Connect(c change.Connection) {
 			f.Caution = f.Cautions.String()
 		}
 	}
-	for _, m := range r.remedies() {
-		m.Cautions = warned(m.Cautions, m.Command+"\n"+m.Verify)
-		m.Caution = m.Cautions.String()
+	for _, remedy := range r.remedies() {
+		remedy.Cautions = warned(remedy.Cautions, remedy.Command+"\n"+remedy.Verify)
+		remedy.Caution = remedy.Cautions.String()
 	}
 	for _, step := range r.planSteps() {
 		step.Warnings = warned(step.Warnings, step.Command)
@@ -56,11 +56,11 @@ func (r *Report) eachCommand(visit func(command *string)) {
 			undo(f.Undo)
 		}
 	}
-	for _, m := range r.remedies() {
-		steps(m.Procedure)
-		visit(&m.Command)
-		visit(&m.Verify)
-		undo(m.Undo)
+	for _, remedy := range r.remedies() {
+		steps(remedy.Procedure)
+		visit(&remedy.Command)
+		visit(&remedy.Verify)
+		undo(remedy.Undo)
 	}
 	for _, step := range r.planSteps() {
 		visit(&step.Command)

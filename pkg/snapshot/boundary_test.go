@@ -31,7 +31,7 @@ func TestDamagedKernelFiles(t *testing.T) {
 		n := bundleOf(t, map[string]string{root + c.file: c.content, root + folder + "/other": c.sibling}).Node("n")
 		for _, files := range []fs.FS{n.Files(), n.Samples()[0].Files} {
 			data, err := fs.ReadFile(files, c.file)
-			if c.damaged && Reason(err) != ReasonUnreadable || !c.damaged && (err != nil || string(data) != c.content) {
+			if (c.damaged && Reason(err) != ReasonUnreadable) || (!c.damaged && (err != nil || string(data) != c.content)) {
 				t.Errorf("%s: %q, %v", name, data, err)
 			}
 		}
@@ -115,7 +115,9 @@ func TestCoverageOfSavedLists(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if cluster, node := s.Partial("cluster/pods.json"), s.Partial("nodes/n/pods.json"); (cluster == nil) != c.cluster || (node == nil) != c.node {
+		cluster := s.Partial("cluster/pods.json")
+		node := s.Partial("nodes/n/pods.json")
+		if (cluster == nil) != c.cluster || (node == nil) != c.node {
 			t.Errorf("%s: cluster %v, node %v", name, cluster, node)
 		}
 	}

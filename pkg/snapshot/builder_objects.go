@@ -116,8 +116,10 @@ func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	o := &b.objects
-	if o.calls++; o.lists == nil {
-		o.lists, o.nodes = map[string]*builtList{}, map[string]bool{}
+	o.calls++
+	if o.lists == nil {
+		o.lists = map[string]*builtList{}
+		o.nodes = map[string]bool{}
 	}
 	added := Added{Kept: map[string]int{}, Other: map[string]int{}}
 	// An unreadable part without a kind may have held objects of any kind in the input, so it counts as a loss for each.
@@ -148,7 +150,8 @@ func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 		return added, err
 	}
 	for _, t := range lists {
-		if added.Lists = append(added.Lists, t.Kind); isSupportedType(t) {
+		added.Lists = append(added.Lists, t.Kind)
+		if isSupportedType(t) {
 			affected[t.Kind] = true
 		}
 	}
@@ -229,12 +232,16 @@ func (l *builtList) decode(item objectstream.Item) ([]byte, error) {
 	return intake.JSON(raw)
 }
 
-const listHead, listEnd = `{"items":[`, "]}"
+const (
+	listHead = `{"items":[`
+	listEnd  = "]}"
+)
 
 // appendJSON counts an item and appends its JSON. Once the list exceeds the file size limit, all of its JSON is dropped.
 func (l *builtList) appendJSON(raw []byte) {
 	l.count++
-	if l.oversize = l.oversize || len(listHead)+len(l.items)+len(",")+len(raw)+len(listEnd) > MaxFileBytes; l.oversize {
+	l.oversize = l.oversize || len(listHead)+len(l.items)+len(",")+len(raw)+len(listEnd) > MaxFileBytes
+	if l.oversize {
 		l.items = nil
 		return
 	}
@@ -273,7 +280,8 @@ func (b *Builder) NodeNames() []string {
 func (b *Builder) addObjectLists() (map[string]any, error) {
 	decoded := map[string]any{}
 	for _, kind := range slices.Sorted(maps.Keys(b.objects.lists)) {
-		l, resource := b.objects.lists[kind], savedKinds[kind].resource
+		l := b.objects.lists[kind]
+		resource := savedKinds[kind].resource
 		path := listPath(resource)
 		b.addListGaps(l, path, kind == "Pod")
 		if l.count == 0 && l.lost.count > 0 { // unreadable, which is not empty
@@ -286,7 +294,9 @@ func (b *Builder) addObjectLists() (map[string]any, error) {
 		if l.oversize {
 			b.tree.tree.withdraw(path)
 		}
-		if l.addedByCall, l.items = nil, nil; l.decoder != nil {
+		l.addedByCall = nil
+		l.items = nil
+		if l.decoder != nil {
 			decoded[resource] = l.decoder.result()
 		}
 	}

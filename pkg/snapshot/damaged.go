@@ -76,7 +76,8 @@ func (s *Snapshot) siblingsLackNewlines(file string) bool {
 		if hasFinalNewline(data) {
 			return false
 		}
-		if stripped++; stripped == enough {
+		stripped++
+		if stripped == enough {
 			break
 		}
 	}
@@ -89,7 +90,8 @@ func (n *Node) checkKernelLog(whole []byte) error {
 		whole = text
 	}
 	for line := range bytes.Lines(whole) {
-		if line = bytes.TrimSpace(line); len(line) > 0 && !isToolMessage(line) {
+		line = bytes.TrimSpace(line)
+		if len(line) > 0 && !isToolMessage(line) {
 			return nil
 		}
 	}

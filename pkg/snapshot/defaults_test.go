@@ -8,7 +8,8 @@ import (
 )
 
 func TestDefaultsOfOldObjects(t *testing.T) {
-	one, two := resource.MustParse("1"), resource.MustParse("2")
+	one := resource.MustParse("1")
+	two := resource.MustParse("2")
 	pod := func(qos corev1.PodQOSClass, requests corev1.ResourceList) corev1.Pod {
 		r := corev1.ResourceRequirements{Limits: corev1.ResourceList{"cpu": two}, Requests: requests}
 		return corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Resources: r}}}, Status: corev1.PodStatus{QOSClass: qos}}

@@ -48,14 +48,14 @@ func (s *Snapshot) WithFailedReads(reads []FailedRead) (*Snapshot, error) {
 }
 
 // indexFailedReads records which of the gaps are failed requests. data is the gaps.json that they were parsed from.
-func (x *gapIndex) indexFailedReads(data []byte) error {
+func (g *gapIndex) indexFailedReads(data []byte) error {
 	if bytes.Contains(data, []byte(`"request"`)) {
-		if err := kjson.UnmarshalCaseSensitivePreserveInts(data, &x.recorded); err != nil {
+		if err := kjson.UnmarshalCaseSensitivePreserveInts(data, &g.recorded); err != nil {
 			return harmless(err)
 		}
 	}
-	for i := range x.all {
-		read := x.entry(i)
+	for i := range g.all {
+		read := g.entry(i)
 		if read.Request == "" && isFailedList(read.Gap) { // older bundles do not name the request
 			read.Request = defaultRequestText(read.Gap)
 		}
@@ -66,20 +66,20 @@ func (x *gapIndex) indexFailedReads(data []byte) error {
 			read.Node, _, _ = strings.Cut(below, "/")
 		}
 		read.Request = mask.Text(read.Request)
-		x.failed = append(x.failed, read)
-		if x.byPath[read.Path].Reason == ReasonRefused { // a failure is more informative than "only selected objects"
-			x.byPath[read.Path] = read.Gap
+		g.failed = append(g.failed, read)
+		if g.byPath[read.Path].Reason == ReasonRefused { // a failure is more informative than "only selected objects"
+			g.byPath[read.Path] = read.Gap
 		}
 	}
 	return nil
 }
 
 // entry returns the i-th record of missing data, with the failed request and node that gaps.json gives for it, if any.
-func (x *gapIndex) entry(i int) FailedRead {
-	if i >= len(x.recorded) {
-		return FailedRead{Gap: x.all[i]}
+func (g *gapIndex) entry(i int) FailedRead {
+	if i >= len(g.recorded) {
+		return FailedRead{Gap: g.all[i]}
 	}
-	return FailedRead{Gap: x.all[i], Request: x.recorded[i].Request, Node: x.recorded[i].Node}
+	return FailedRead{Gap: g.all[i], Request: g.recorded[i].Request, Node: g.recorded[i].Node}
 }
 
 // isFailedList reports whether a gap is for a list in cluster/ that was forbidden, timed out or was unreadable.

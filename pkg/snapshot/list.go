@@ -118,9 +118,11 @@ func decodeList[T any, P object[T]](r io.Reader, want schema.GroupVersionKind, l
 	case err != nil:
 		return nil, err
 	case d.count > 0:
+		return d.takeItems(), nil
 	case lost.count > 0:
 		return nil, errors.New(lost.String())
 	case slices.ContainsFunc(lists, func(t objectstream.Type) bool { return !isOtherType(t.APIVersion, t.Kind, want) }):
+		return d.takeItems(), nil
 	case other != "":
 		return nil, fmt.Errorf("a %s, not a List of %ss", quote(other), want.Kind)
 	default:
@@ -174,11 +176,13 @@ func (d *decoder[T, P]) add(raw []byte) ([]byte, error) {
 	*chunk = append(*chunk, decoded)
 	item := &(*chunk)[len(*chunk)-1]
 	var similar reflect.Value // items of a long list share their equal parts, to save memory
-	if d.count++; d.count > shareFrom {
+	d.count++
+	if d.count > shareFrom {
 		similar = reflect.ValueOf(d.similarItem(item)).Elem()
 	}
 	size, _ := shareMemory(reflect.ValueOf(item).Elem(), similar)
-	if d.memory += size + int64(reflect.TypeFor[T]().Size()); d.memory > maxListMemory {
+	d.memory += size + int64(reflect.TypeFor[T]().Size())
+	if d.memory > maxListMemory {
 		return nil, errListMemory
 	}
 	d.last = item
@@ -202,7 +206,8 @@ func (d *decoder[T, P]) similarItem(item *T) *T {
 
 // takeItems returns the decoded items as one slice, and resets the decoder.
 func (d *decoder[T, P]) takeItems() []T {
-	chunks, count := d.chunks, d.count
+	chunks := d.chunks
+	count := d.count
 	*d = decoder[T, P]{}
 	if len(chunks) == 1 {
 		return slices.Clip(chunks[0])
@@ -213,7 +218,8 @@ func (d *decoder[T, P]) takeItems() []T {
 			debug.FreeOSMemory()
 			freed = len(items)
 		}
-		items, chunks[i] = append(items, chunks[i]...), nil
+		items = append(items, chunks[i]...)
+		chunks[i] = nil
 	}
 	return items
 }
@@ -229,13 +235,15 @@ func decodeItem[T any, P object[T]](raw []byte, item *T, want schema.GroupVersio
 			return nil, err
 		}
 		var err error
-		if raw, err = intake.JSON(raw); err != nil {
+		raw, err = intake.JSON(raw)
+		if err != nil {
 			return nil, err
 		}
 		if err = kjson.UnmarshalCaseSensitivePreserveInts(raw, item); err == nil {
 			break
 		}
-		if raw = repairQuotes(raw, err); raw == nil || repairs == maxRepairs {
+		raw = repairQuotes(raw, err)
+		if raw == nil || repairs == maxRepairs {
 			return nil, err
 		}
 		*item = *new(T)

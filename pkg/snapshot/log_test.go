@@ -38,12 +38,12 @@ func TestLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, s := range map[string]*Snapshot{"folder": folder, "tree": tree} {
-		f, err := s.Node("n1").Log("kernel.log")
+		file, err := s.Node("n1").Log("kernel.log")
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		got, err := io.ReadAll(f)
-		f.Close()
+		got, err := io.ReadAll(file)
+		file.Close()
 		if err != nil || !bytes.Equal(got, text) {
 			t.Errorf("%s: %d bytes, %v", name, len(got), err)
 		}

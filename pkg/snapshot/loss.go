@@ -22,18 +22,19 @@ type skippedItems struct {
 const maxNamedLosses = 3
 
 // add records an unreadable item, unless err is nil. source names its file if that is not the list's own file.
-func (l *skippedItems) add(source string, item objectstream.Item, err error) error {
+func (s *skippedItems) add(source string, item objectstream.Item, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case l.count >= maxListItems:
+	case s.count >= maxListItems:
 		return ErrTooManyEntries
 	}
-	if l.count++; l.nodes == nil {
-		l.nodes = map[string]bool{}
+	s.count++
+	if s.nodes == nil {
+		s.nodes = map[string]bool{}
 	}
-	l.nodes[objectstream.String(item.JSON, "spec", "nodeName")] = true
-	if len(l.first) == maxNamedLosses {
+	s.nodes[objectstream.String(item.JSON, "spec", "nodeName")] = true
+	if len(s.first) == maxNamedLosses {
 		return nil
 	}
 	place := fmt.Sprintf("line %d", item.Line)
@@ -43,38 +44,38 @@ func (l *skippedItems) add(source string, item objectstream.Item, err error) err
 	if item.Name != "" {
 		place = fmt.Sprintf("%s (%s)", printable(cut(strings.TrimPrefix(item.Namespace+"/"+item.Name, "/"), 100)), place)
 	}
-	l.first = append(l.first, place+": "+harmless(err).Error())
+	s.first = append(s.first, place+": "+harmless(err).Error())
 	return nil
 }
 
-func (l *skippedItems) merge(other *skippedItems) {
-	if l.nodes == nil {
-		l.nodes = map[string]bool{}
+func (s *skippedItems) merge(other *skippedItems) {
+	if s.nodes == nil {
+		s.nodes = map[string]bool{}
 	}
-	l.count += other.count
-	l.first = append(l.first, other.first[:min(len(other.first), maxNamedLosses-len(l.first))]...)
-	maps.Copy(l.nodes, other.nodes)
+	s.count += other.count
+	s.first = append(s.first, other.first[:min(len(other.first), maxNamedLosses-len(s.first))]...)
+	maps.Copy(s.nodes, other.nodes)
 }
 
-func (l *skippedItems) String() string {
-	text := "skipped " + strings.Join(l.first, "; ")
-	if more := l.count - len(l.first); more > 0 {
+func (s *skippedItems) String() string {
+	text := "skipped " + strings.Join(s.first, "; ")
+	if more := s.count - len(s.first); more > 0 {
 		text += fmt.Sprintf("; and %d more", more)
 	}
 	return text
 }
 
 // toGap returns a gap for path that describes the skipped items.
-func (l *skippedItems) toGap(path string) Gap {
-	return Gap{Path: path, Reason: ReasonUnreadable, Detail: l.String()}
+func (s *skippedItems) toGap(path string) Gap {
+	return Gap{Path: path, Reason: ReasonUnreadable, Detail: s.String()}
 }
 
 // gapAfterRead returns the Gap that describes what could not be parsed in the list at path, given the error from reading it. It returns
 // false if everything was parsed, or if the list itself is missing.
-func (l *skippedItems) gapAfterRead(path string, err error) (Gap, bool) {
+func (s *skippedItems) gapAfterRead(path string, err error) (Gap, bool) {
 	switch {
 	case err == nil:
-		return l.toGap(path), l.count > 0
+		return s.toGap(path), s.count > 0
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, ErrNotCollected), errors.As(err, new(*GapError)):
 		return Gap{}, false
 	}
@@ -82,7 +83,7 @@ func (l *skippedItems) gapAfterRead(path string, err error) (Gap, bool) {
 }
 
 // affectsNode reports whether a skipped pod may be one of the node's.
-func (l *skippedItems) affectsNode(node string) bool { return l.nodes[node] || l.nodes[""] }
+func (s *skippedItems) affectsNode(node string) bool { return s.nodes[node] || s.nodes[""] }
 
 func nodePodsPath(node string) string { return "nodes/" + node + "/pods.json" }
 
@@ -91,7 +92,8 @@ func nodePodsPath(node string) string { return "nodes/" + node + "/pods.json" }
 func (s *Snapshot) skippedItemsGap(path string) (Gap, bool) {
 	list := path
 	node, isNodePods := strings.CutPrefix(strings.TrimSuffix(path, "/pods.json"), "nodes/")
-	if isNodePods = isNodePods && path == nodePodsPath(node); isNodePods {
+	isNodePods = isNodePods && path == nodePodsPath(node)
+	if isNodePods {
 		list = listPath("pods")
 	}
 	read := s.losses[list]
@@ -136,6 +138,6 @@ func (s *Snapshot) FailedParses() []FailedRead {
 			reads = append(reads, FailedRead{Gap: gap, Request: defaultRequestText(gap)})
 		}
 	}
-	slices.SortFunc(reads, func(a, b FailedRead) int { return strings.Compare(a.Path, b.Path) })
+	slices.SortFunc(reads, func(left, right FailedRead) int { return strings.Compare(left.Path, right.Path) })
 	return reads
 }

@@ -33,7 +33,8 @@ func (s *Snapshot) With(edits ...change.Edit) (*Snapshot, error) {
 		}
 		switch e.Kind {
 		case "Pod":
-			overlay.podsByNode, overlay.podsByOwner = sync.OnceValue(overlay.indexPods), sync.OnceValue(overlay.indexOwners)
+			overlay.podsByNode = sync.OnceValue(overlay.indexPods)
+			overlay.podsByOwner = sync.OnceValue(overlay.indexOwners)
 		case "Node":
 			overlay.nodesByName = sync.OnceValue(overlay.indexNodes)
 		}

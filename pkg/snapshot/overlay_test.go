@@ -30,25 +30,25 @@ func overlayBase(t *testing.T) *Snapshot {
 func TestOverlayLeavesItsBaseAlone(t *testing.T) {
 	s := overlayBase(t)
 	limit := change.Field([]any{map[string]any{"name": "proxy", "resources": change.Field("1Gi", "limits", "memory")}}, "spec", "containers")
-	o, err := s.With(change.StrategicPatch(change.Pod("shop", "a"), limit).Then(
+	snapshot, err := s.With(change.StrategicPatch(change.Pod("shop", "a"), limit).Then(
 		change.Delete(change.Pod("shop", "b")),
 		change.MergePatch(change.NodePool("p"), change.Field("1m", "spec", "disruption", "consolidateAfter"))).Edits()...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if pods, _ := o.PodsOf("n1"); len(pods) != 1 || len(pods[0].Spec.Containers) != 2 || pods[0].Spec.Containers[1].Resources.Limits.Memory().String() != "1Gi" {
+	if pods, _ := snapshot.PodsOf("n1"); len(pods) != 1 || len(pods[0].Spec.Containers) != 2 || pods[0].Spec.Containers[1].Resources.Limits.Memory().String() != "1Gi" {
 		t.Errorf("the overlay's pods: %+v", pods)
 	}
 	if pods, _ := s.PodsOf("n1"); len(pods) != 2 || pods[0].Spec.Containers[1].Resources.Limits != nil {
 		t.Errorf("the base's pods: %+v", pods)
 	}
-	for snap, want := range map[*Snapshot]string{s: "Never", o: "1m"} {
+	for snap, want := range map[*Snapshot]string{s: "Never", snapshot: "1m"} {
 		if pools, _ := snap.CustomList("nodepools.karpenter.sh"); !strings.Contains(string(pools), want) {
 			t.Errorf("%s lacks %s", pools, want)
 		}
 	}
 	before, _ := s.Nodes()
-	if after, _ := o.Nodes(); &before[0] != &after[0] {
+	if after, _ := snapshot.Nodes(); &before[0] != &after[0] {
 		t.Error("a list without edits was copied")
 	}
 }

@@ -65,7 +65,8 @@ func ReadPacked(packed []byte) (*Snapshot, error) {
 	if end < 0 {
 		return nil, errPacked
 	}
-	index, rest := string(data[:end+1]), data[end+2:]
+	index := string(data[:end+1])
+	rest := data[end+2:]
 	b := newMemTreeBuilder(standardLimits())
 	b.tree.files = make(map[string][]byte, strings.Count(index, "\n"))
 	for line := range strings.Lines(index) {

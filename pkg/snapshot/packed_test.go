@@ -35,11 +35,11 @@ func TestPacked(t *testing.T) {
 			t.Errorf("%s: %q, %v", name, got, err)
 		}
 	}
-	var a, b bytes.Buffer
-	if err := s.WriteArchive(&a); err != nil {
+	var buf, b bytes.Buffer
+	if err := s.WriteArchive(&buf); err != nil {
 		t.Fatal(err)
 	}
-	if err := again.WriteArchive(&b); err != nil || !bytes.Equal(a.Bytes(), b.Bytes()) {
+	if err := again.WriteArchive(&b); err != nil || !bytes.Equal(buf.Bytes(), b.Bytes()) {
 		t.Errorf("it makes another archive, %v", err)
 	}
 	whole := packed.Bytes()

@@ -65,7 +65,8 @@ type pageScanner struct {
 
 // next returns the next byte of the page, or errPageTooLong once the size limit is reached.
 func (p *pageScanner) next() (byte, error) {
-	if p.left--; p.left < 0 {
+	p.left--
+	if p.left < 0 {
 		return 0, errPageTooLong
 	}
 	return p.r.ReadByte()
@@ -86,7 +87,8 @@ func (p *pageScanner) findBundleLink() (io.Reader, error) {
 		tag, end, err := p.readName()
 		for err == nil && end != '>' {
 			var value io.Reader
-			if value, end, err = p.readAttribute(tag, end); value != nil {
+			value, end, err = p.readAttribute(tag, end)
+			if value != nil {
 				return value, nil
 			}
 		}
@@ -139,7 +141,9 @@ func (p *pageScanner) readName() (name string, end byte, err error) {
 // readAttribute reads a tag's next attribute. before is the byte that ended the previous token, and end the byte that ended this one.
 // value is non-nil only for the href of a download link, and reads its base64 data.
 func (p *pageScanner) readAttribute(tag string, before byte) (value io.Reader, end byte, err error) {
-	name, end, err := "", before, error(nil)
+	name := ""
+	end = before
+	err = error(nil)
 	for name == "" && end != '>' && err == nil {
 		name, end, err = p.readName()
 	}
@@ -159,19 +163,19 @@ func (p *pageScanner) readAttribute(tag string, before byte) (value io.Reader, e
 	if err != nil || quote == '>' {
 		return nil, quote, err
 	}
-	v := &attributeReader{p: p, quote: quote}
+	attributeReader := &attributeReader{p: p, quote: quote}
 	if quote != '"' && quote != '\'' {
-		v.quote = 0
+		attributeReader.quote = 0
 		if err := p.r.UnreadByte(); err != nil {
 			return nil, 0, err
 		}
 	}
-	if tag == "a" && name == "href" && v.consumePrefix(PageLink) {
-		v.p = &pageScanner{r: p.r, left: int(^uint(0) >> 1)} // from here on, the archive's size limits apply
-		return v, 0, nil
+	if tag == "a" && name == "href" && attributeReader.consumePrefix(PageLink) {
+		attributeReader.p = &pageScanner{r: p.r, left: int(^uint(0) >> 1)} // from here on, the archive's size limits apply
+		return attributeReader, 0, nil
 	}
-	_, err = io.Copy(io.Discard, v)
-	return nil, v.end, err
+	_, err = io.Copy(io.Discard, attributeReader)
+	return nil, attributeReader.end, err
 }
 
 func isBlank(c byte) bool { return strings.IndexByte(" \n\r\t\f", c) >= 0 }
@@ -185,9 +189,9 @@ type attributeReader struct {
 }
 
 // consumePrefix reports whether the value starts with prefix, ignoring case. It consumes the bytes that it compares.
-func (v *attributeReader) consumePrefix(prefix string) bool {
+func (a *attributeReader) consumePrefix(prefix string) bool {
 	for i := range len(prefix) {
-		c, err := v.next()
+		c, err := a.next()
 		if err != nil || c|0x20 != prefix[i]|0x20 {
 			return false
 		}
@@ -196,39 +200,40 @@ func (v *attributeReader) consumePrefix(prefix string) bool {
 }
 
 // isTerminator reports whether c ends the attribute value: its closing quote or, if it is unquoted, whitespace or '>'.
-func (v *attributeReader) isTerminator(c byte) bool {
-	if v.quote != 0 {
-		return c == v.quote
+func (a *attributeReader) isTerminator(c byte) bool {
+	if a.quote != 0 {
+		return c == a.quote
 	}
 	return isBlank(c) || c == '>'
 }
 
 // next returns the value's next byte, or io.EOF at its end. It decodes percent escapes and skips whitespace.
-func (v *attributeReader) next() (byte, error) {
-	for !v.ended {
-		c, err := v.p.next()
+func (a *attributeReader) next() (byte, error) {
+	for !a.ended {
+		c, err := a.p.next()
 		switch {
 		case err == io.EOF:
 			return 0, io.ErrUnexpectedEOF
 		case err != nil:
 			return 0, err
-		case v.isTerminator(c):
-			v.ended, v.end = true, c
+		case a.isTerminator(c):
+			a.ended = true
+			a.end = c
 		case c == '%': // a browser may percent-encode a line break
-			ahead, _ := v.p.r.Peek(2)
+			ahead, _ := a.p.r.Peek(2)
 			if n, ok := parseHexByte(ahead); ok {
-				_, _ = v.p.r.Discard(2)
+				_, _ = a.p.r.Discard(2)
 				c = n
 			}
 		}
-		if !v.ended && !isBlank(c) {
+		if !a.ended && !isBlank(c) {
 			return c, nil
 		}
 	}
 	return 0, io.EOF
 }
 
-func (v *attributeReader) Read(data []byte) (int, error) { return readBytes(data, v.next) }
+func (a *attributeReader) Read(data []byte) (int, error) { return readBytes(data, a.next) }
 
 // readBytes fills data by calling next for each byte.
 func readBytes(data []byte, next func() (byte, error)) (int, error) {
@@ -248,24 +253,24 @@ func readBytes(data []byte, next func() (byte, error)) (int, error) {
 // quotedPrintableReader decodes quoted-printable text: a trailing = continues a line, and =3D is an =. Other bytes pass through unchanged.
 type quotedPrintableReader struct{ r *bufio.Reader }
 
-func (u *quotedPrintableReader) Read(data []byte) (int, error) { return readBytes(data, u.next) }
+func (q *quotedPrintableReader) Read(data []byte) (int, error) { return readBytes(data, q.next) }
 
 // next returns the next decoded byte.
-func (u *quotedPrintableReader) next() (byte, error) {
+func (q *quotedPrintableReader) next() (byte, error) {
 	for {
-		c, err := u.r.ReadByte()
+		c, err := q.r.ReadByte()
 		if err != nil || c != '=' {
 			return c, err
 		}
-		ahead, _ := u.r.Peek(2)
+		ahead, _ := q.r.Peek(2)
 		switch {
 		case len(ahead) > 0 && ahead[0] == '\n':
-			_, _ = u.r.Discard(1)
+			_, _ = q.r.Discard(1)
 		case string(ahead) == "\r\n":
-			_, _ = u.r.Discard(2)
+			_, _ = q.r.Discard(2)
 		default:
 			if n, ok := parseHexByte(ahead); ok {
-				_, _ = u.r.Discard(2)
+				_, _ = q.r.Discard(2)
 				return n, nil
 			}
 			return c, nil

@@ -34,7 +34,8 @@ func TestReadPage(t *testing.T) {
 	wrapped := ""
 	for rest := link; rest != ""; {
 		n := min(len(rest), 60)
-		wrapped, rest = wrapped+rest[:n]+"=\r\n", rest[n:]
+		wrapped = wrapped + rest[:n] + "=\r\n"
+		rest = rest[n:]
 	}
 	for name, text := range map[string]string{
 		"as written":                     page,

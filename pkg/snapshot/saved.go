@@ -59,7 +59,9 @@ func (s *Snapshot) readListFile(resource string) (data []byte, name string, err 
 			break
 		}
 		if saved, savedErr := s.file("cluster/" + resource + end); savedErr == nil {
-			data, name, err = saved, "cluster/"+resource+end, nil
+			data = saved
+			name = "cluster/" + resource + end
+			err = nil
 		}
 	}
 	if err != nil {
@@ -92,14 +94,16 @@ func readObjects(r io.Reader, name string) (*Snapshot, error) {
 		return readNonObjectText(io.MultiReader(bytes.NewReader(bytes.Join(start.parts, nil)), r), name, start.size > MaxFileBytes, err)
 	}
 	start.parts = nil
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case len(b.objects.lists) > 0:
-	case len(added.Other) == 0 && slices.Contains(added.Lists, ""): // kubectl get of a namespace without pods: its List names no kind
+	}
+	if len(b.objects.lists) == 0 {
+		// kubectl get of a namespace without pods prints a List that names no kind.
+		emptyNamespace := len(added.Other) == 0 && slices.Contains(added.Lists, "")
+		if !emptyNamespace {
+			return nil, &textError{"no pods, nodes or other supported objects, only " + cmp.Or(formatKindCounts(added.Other), "empty lists of other kinds"), ErrNoObjects}
+		}
 		b.objects.ensureList("Pod")
-	default:
-		return nil, &textError{"no pods, nodes or other supported objects, only " + cmp.Or(formatKindCounts(added.Other), "empty lists of other kinds"), ErrNoObjects}
 	}
 	var m Manifest
 	if added.IsClusterInfoDump() {
@@ -121,11 +125,12 @@ type replayBuffer struct {
 	size   int64
 }
 
-func (s *replayBuffer) Write(p []byte) (int, error) {
-	if s.size += int64(len(p)); s.size > MaxFileBytes || !s.needed() {
-		s.parts = nil
+func (r *replayBuffer) Write(p []byte) (int, error) {
+	r.size += int64(len(p))
+	if r.size > MaxFileBytes || !r.needed() {
+		r.parts = nil
 	} else {
-		s.parts = append(s.parts, bytes.Clone(p))
+		r.parts = append(r.parts, bytes.Clone(p))
 	}
 	return len(p), nil
 }

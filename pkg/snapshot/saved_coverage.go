@@ -36,7 +36,8 @@ func (b *Builder) addPartialListGaps(decoded map[string]any) {
 	}
 	if l := b.objects.lists["Pod"]; l != nil && !allNamespaces {
 		for _, node := range b.NodeNames() {
-			if gap.Path = nodePodsPath(node); !l.lost.affectsNode(node) {
+			gap.Path = nodePodsPath(node)
+			if !l.lost.affectsNode(node) {
 				b.Gap(gap)
 			}
 		}

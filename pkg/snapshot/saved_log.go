@@ -35,7 +35,8 @@ func IsLog(text []byte) bool {
 // else under node, and returns that name. It returns "" if data is not such a log.
 func (b *Builder) AddLog(data []byte, node string) (string, error) {
 	start := data[:min(logSniffBytes, len(data))]
-	byKubelet, byKernel := kubeletLine.FindSubmatch(start), findKernelLine(data)
+	byKubelet := kubeletLine.FindSubmatch(start)
+	byKernel := findKernelLine(data)
 	if byKubelet == nil && byKernel == nil {
 		return "", nil
 	}

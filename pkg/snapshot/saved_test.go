@@ -10,7 +10,10 @@ import (
 
 // A file of objects is a bundle, and a list within a bundle, in each of the forms that people save.
 func TestSavedObjects(t *testing.T) {
-	const a, b = `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"a"}}`, `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"b"}}`
+	const (
+		a = `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"a"}}`
+		b = `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"b"}}`
+	)
 	inUTF16 := "\xff\xfe"
 	for _, c := range a {
 		inUTF16 += string([]byte{byte(c), 0})

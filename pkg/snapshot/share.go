@@ -12,7 +12,8 @@ func shareMemory(v, like reflect.Value) (size int64, equal bool) {
 	equal = like.IsValid()
 	switch v.Kind() {
 	case reflect.String:
-		size, equal = int64(v.Len()), equal && v.String() == like.String()
+		size = int64(v.Len())
+		equal = equal && v.String() == like.String()
 	case reflect.Pointer:
 		if v.IsNil() {
 			return 0, equal && like.IsNil()
@@ -29,7 +30,8 @@ func shareMemory(v, like reflect.Value) (size int64, equal bool) {
 		if v.IsNil() {
 			return 0, equal && like.IsNil()
 		}
-		if equal = equal && v.Len() == like.Len() && reflect.DeepEqual(v.Interface(), like.Interface()); !equal {
+		equal = equal && v.Len() == like.Len() && reflect.DeepEqual(v.Interface(), like.Interface())
+		if !equal {
 			size = estimateMapBytes(v)
 		}
 	case reflect.Struct:
@@ -58,7 +60,8 @@ func shareSlice(v, like reflect.Value) (size int64, equal bool) {
 			other = like.Index(i)
 		}
 		n, same := shareMemory(v.Index(i), other)
-		size, equal = size+n, equal && same
+		size = size + n
+		equal = equal && same
 	}
 	if spare := int64(v.Cap()-v.Len()) * int64(v.Type().Elem().Size()); !equal && like.IsValid() && spare > 0 { // the decoder doubles a slice as it grows
 		exact := reflect.MakeSlice(v.Type(), v.Len(), v.Len())
@@ -82,7 +85,8 @@ func shareStruct(v, like reflect.Value) (size int64, equal bool) {
 			other = like.Field(i)
 		}
 		n, same := shareMemory(v.Field(i), other)
-		size, equal = size+n, equal && same
+		size = size + n
+		equal = equal && same
 	}
 	return size, equal
 }

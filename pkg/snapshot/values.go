@@ -28,7 +28,8 @@ func (s *Snapshot) withOverlayFile(path string, data []byte) *Snapshot {
 	with := *s
 	with.added = map[string][]byte{}
 	maps.Copy(with.added, s.added)
-	if with.added[path] = data; data == nil {
+	with.added[path] = data
+	if data == nil {
 		delete(with.added, path)
 	}
 	return &with

@@ -79,8 +79,8 @@ func SubjectOf(pod *metav1.ObjectMeta) Subject {
 	if ref, ok := Of(pod); ok {
 		return Subject{ref.Kind.Kind, pod.Namespace, ref.Name}
 	}
-	if c := metav1.GetControllerOfNoCopy(pod); c != nil && c.Kind != "Node" {
-		return Subject{c.Kind, pod.Namespace, c.Name}
+	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && owner.Kind != "Node" {
+		return Subject{owner.Kind, pod.Namespace, owner.Name}
 	}
 	return Subject{"Pod", pod.Namespace, pod.Name}
 }
@@ -120,7 +120,8 @@ func (c *Census) Count(pod *corev1.Pod) (held bool) {
 	}
 	since, last := problemTimes(pod)
 	if overdue {
-		since, last = pod.DeletionTimestamp.Time, c.At
+		since = pod.DeletionTimestamp.Time
+		last = c.At
 	}
 	if !since.IsZero() && (group.Since.IsZero() || since.Before(group.Since)) {
 		group.Since = since
@@ -128,8 +129,9 @@ func (c *Census) Count(pod *corev1.Pod) (held bool) {
 	if last.After(group.Last) {
 		group.Last = last
 	}
-	i, _ := slices.BinarySearchFunc(group.examples, health, func(k examplePod, h PodHealth) int { return k.health.Compare(h) })
-	if held = i < MostJudged; held {
+	i, _ := slices.BinarySearchFunc(group.examples, health, func(examplePod examplePod, h PodHealth) int { return examplePod.health.Compare(h) })
+	held = i < MostJudged
+	if held {
 		group.examples = slices.Insert(group.examples, i, examplePod{health, pod})
 		group.examples = group.examples[:min(len(group.examples), MostJudged)]
 	}
@@ -149,11 +151,11 @@ func (c *Census) Close() {
 		}
 		return retried
 	})
-	worse := func(a, b *Look) int {
-		return cmp.Or(a.examples[0].health.Compare(b.examples[0].health), strings.Compare(a.key, b.key))
+	worse := func(left, right *Look) int {
+		return cmp.Or(left.examples[0].health.Compare(right.examples[0].health), strings.Compare(left.key, right.key))
 	}
 	// Keep those with the most pods.
-	slices.SortFunc(c.Looks, func(a, b *Look) int { return cmp.Or(cmp.Compare(b.Pods, a.Pods), worse(a, b)) })
+	slices.SortFunc(c.Looks, func(left, right *Look) int { return cmp.Or(cmp.Compare(right.Pods, left.Pods), worse(left, right)) })
 	for _, look := range c.Looks[min(len(c.Looks), maxLooks):] {
 		c.Left += look.Pods
 		delete(c.byKey, look.key)
@@ -197,14 +199,17 @@ func symptomKey(pod *corev1.Pod) string {
 	for _, list := range [][]corev1.ContainerStatus{pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses} {
 		for _, s := range list {
 			state := ""
-			switch {
-			case s.State.Waiting != nil && s.State.Waiting.Reason == "CrashLoopBackOff": // keyed by its last termination below
-			case s.State.Waiting != nil:
-				state = s.State.Waiting.Reason + " " + normalizedMessage(s.State.Waiting.Message, pod)
-			case s.State.Terminated != nil:
-				state = terminationKey(s.State.Terminated)
-			case !s.Ready:
-				state = "unready"
+			// A container in back-off is keyed by its last termination below.
+			inBackOff := s.State.Waiting != nil && s.State.Waiting.Reason == "CrashLoopBackOff"
+			if !inBackOff {
+				switch {
+				case s.State.Waiting != nil:
+					state = s.State.Waiting.Reason + " " + normalizedMessage(s.State.Waiting.Message, pod)
+				case s.State.Terminated != nil:
+					state = terminationKey(s.State.Terminated)
+				case !s.Ready:
+					state = "unready"
+				}
 			}
 			if last := s.LastTerminationState.Terminated; last != nil {
 				// A container in back-off alternates between terminated and waiting; both must give the same key.

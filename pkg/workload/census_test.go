@@ -36,7 +36,8 @@ func TestCensus(t *testing.T) {
 	if c.Pods != 81 || len(c.Looks) != 2 {
 		t.Fatalf("%d pods, %d looks", c.Pods, len(c.Looks))
 	}
-	kills, waits := c.Looks[0], c.Looks[1]
+	kills := c.Looks[0]
+	waits := c.Looks[1]
 	if kills.Pods != 40 || kills.Down != 0 || !kills.Since.Equal(at.Add(-40*time.Minute)) || !kills.Last.Equal(at.Add(-time.Minute)) || fmt.Sprint(kills.Judged) != "[db-39 db-38]" {
 		t.Errorf("kills: %+v", kills)
 	}

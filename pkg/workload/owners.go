@@ -19,24 +19,26 @@ type Owners struct {
 }
 
 // Add records a workload or a controller of pods, so that pod names can be matched to it.
-func (o *Owners) Add(w Subject) {
+func (o *Owners) Add(subject Subject) {
 	if o.known == nil {
-		o.byPrefix, o.parents, o.known = map[[2]string]Subject{}, map[Subject]Subject{}, map[Subject]bool{}
+		o.byPrefix = map[[2]string]Subject{}
+		o.parents = map[Subject]Subject{}
+		o.known = map[Subject]bool{}
 	}
-	o.known[w] = true
-	if w.Kind != Deployment.Kind && w.Kind != CronJob.Kind && w.Kind != rolloutKind {
-		prefix := w.Name + "-"
-		o.byPrefix[[2]string{w.Namespace, prefix[:min(len(prefix), maxGeneratedPrefix)]}] = w
+	o.known[subject] = true
+	if subject.Kind != Deployment.Kind && subject.Kind != CronJob.Kind && subject.Kind != rolloutKind {
+		prefix := subject.Name + "-"
+		o.byPrefix[[2]string{subject.Namespace, prefix[:min(len(prefix), maxGeneratedPrefix)]}] = subject
 	}
 }
 
 // AddObject records a workload and, for a ReplicaSet or the Job of a CronJob, the controller that owns it.
 func (o *Owners) AddObject(kind string, object *metav1.ObjectMeta) {
-	w := Subject{kind, object.Namespace, object.Name}
-	o.Add(w)
-	o.parents[w] = w
-	if owner := metav1.GetControllerOfNoCopy(object); owner != nil && (kind == ReplicaSet.Kind || kind == Job.Kind && owner.Kind == CronJob.Kind) {
-		o.parents[w] = Subject{owner.Kind, object.Namespace, owner.Name}
+	subject := Subject{kind, object.Namespace, object.Name}
+	o.Add(subject)
+	o.parents[subject] = subject
+	if owner := metav1.GetControllerOfNoCopy(object); owner != nil && (kind == ReplicaSet.Kind || (kind == Job.Kind && owner.Kind == CronJob.Kind)) {
+		o.parents[subject] = Subject{owner.Kind, object.Namespace, owner.Name}
 	}
 }
 
@@ -46,11 +48,12 @@ func (o *Owners) AddPod(pod *metav1.ObjectMeta) {
 	if owner == nil || owner.Kind == "Node" {
 		return
 	}
-	controller, w := Subject{owner.Kind, pod.Namespace, owner.Name}, SubjectOf(pod)
+	controller := Subject{owner.Kind, pod.Namespace, owner.Name}
+	subject := SubjectOf(pod)
 	o.Add(controller)
-	if w != controller {
-		o.Add(w)
-		o.parents[controller] = w
+	if subject != controller {
+		o.Add(subject)
+		o.parents[controller] = subject
 	}
 }
 
@@ -60,15 +63,15 @@ func (o *Owners) Controller(namespace, pod string) (Subject, bool) {
 	const suffix = 5
 	parent, last := cutLastDash(pod)
 	if isNumber(last) {
-		if w, ok := o.byPrefix[[2]string{namespace, parent + "-"}]; ok && w.Kind != ReplicaSet.Kind && w.Kind != DaemonSet.Kind {
-			return w, true
+		if subject, ok := o.byPrefix[[2]string{namespace, parent + "-"}]; ok && subject.Kind != ReplicaSet.Kind && subject.Kind != DaemonSet.Kind {
+			return subject, true
 		}
 	}
 	if len(pod) <= suffix || !isGenerated(pod[len(pod)-suffix:]) {
 		return Subject{}, false
 	}
-	if w, ok := o.byPrefix[[2]string{namespace, pod[:len(pod)-suffix]}]; ok && w.Kind != StatefulSet.Kind {
-		return w, true
+	if subject, ok := o.byPrefix[[2]string{namespace, pod[:len(pod)-suffix]}]; ok && subject.Kind != StatefulSet.Kind {
+		return subject, true
 	}
 	if len(last) != suffix {
 		return Subject{}, false
@@ -86,8 +89,8 @@ func (o *Owners) Controller(namespace, pod string) (Subject, bool) {
 
 // Workload returns the Deployment, Rollout or CronJob that owns a controller, or else the controller itself.
 func (o *Owners) Workload(controller Subject) Subject {
-	if w, ok := o.parents[controller]; ok {
-		return w
+	if subject, ok := o.parents[controller]; ok {
+		return subject
 	}
 	name, hash := cutLastDash(controller.Name)
 	var kinds []string
@@ -97,8 +100,8 @@ func (o *Owners) Workload(controller Subject) Subject {
 		kinds = []string{Deployment.Kind, rolloutKind}
 	}
 	for _, kind := range kinds {
-		if w := (Subject{kind, controller.Namespace, name}); o.known[w] {
-			return w
+		if subject := (Subject{kind, controller.Namespace, name}); o.known[subject] {
+			return subject
 		}
 	}
 	return controller

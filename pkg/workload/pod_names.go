@@ -52,7 +52,8 @@ func PeerNames(pod *metav1.ObjectMeta) string {
 	case ReplicaSet.Kind:
 		ref.Kind = ReplicaSet
 		if name, ok := DeploymentOf(owner.Name, pod.Labels); ok {
-			ref.Kind, ref.Name = Deployment, name
+			ref.Kind = Deployment
+			ref.Name = name
 		}
 	default:
 		return ""

@@ -15,10 +15,11 @@ var rolloutNames = []string{"ro", "rollout", "rollouts", "rollout.argoproj.io", 
 // argoRolloutName returns the name of the Argo Rollout that owns a pod, which is its ReplicaSet's name without the
 // rollouts-pod-template-hash suffix. It returns false for any other pod.
 func argoRolloutName(pod *metav1.ObjectMeta) (string, bool) {
-	c, hash := metav1.GetControllerOfNoCopy(pod), pod.Labels["rollouts-pod-template-hash"]
-	if c == nil || hash == "" || !isKind(c, ReplicaSet) {
+	owner := metav1.GetControllerOfNoCopy(pod)
+	hash := pod.Labels["rollouts-pod-template-hash"]
+	if owner == nil || hash == "" || !isKind(owner, ReplicaSet) {
 		return "", false
 	}
-	name, ok := strings.CutSuffix(c.Name, "-"+hash)
+	name, ok := strings.CutSuffix(owner.Name, "-"+hash)
 	return name, ok && name != ""
 }

@@ -21,9 +21,11 @@ const minSlowedShare = 0.25
 
 // With returns the pod's health changed to the state of s, such as Throttled, if the pod was slowed for at least 25% of the time. A problem
 // in the pod's status takes precedence.
-func (l PodHealth) With(s Slowness) PodHealth {
-	if s.Share >= minSlowedShare && l.grave > slowed && l.grave != succeeded {
-		l.grave, l.State, l.share = slowed, s.State, s.Share
+func (p PodHealth) With(s Slowness) PodHealth {
+	if s.Share >= minSlowedShare && p.grave > slowed && p.grave != succeeded {
+		p.grave = slowed
+		p.State = s.State
+		p.share = s.Share
 	}
-	return l
+	return p
 }

@@ -46,7 +46,7 @@ func TestOneFunctionBuildsAnAnswer(t *testing.T) {
 		})
 		eachWrite(p, func(n ast.Node, field string, literal bool) {
 			withdraws := strings.HasSuffix(p.Fset.Position(n.Pos()).Filename, "check/incomplete.go")
-			if inDiagnose(p) && !literal && !withdraws && (strings.HasPrefix(field, "Answer.") && field != "Answer.More" || strings.HasPrefix(field, "Fix.") && p.Name != "check") {
+			if inDiagnose(p) && !literal && !withdraws && ((strings.HasPrefix(field, "Answer.") && field != "Answer.More") || (strings.HasPrefix(field, "Fix.") && p.Name != "check")) {
 				report(n, "changes "+field+"; reword the check.Draft")
 			}
 		})
@@ -68,6 +68,7 @@ func TestOneFunctionChoosesTheLead(t *testing.T) {
 			name, ok := n.(*ast.Ident)
 			switch {
 			case !ok:
+				return
 			case uses(p, name, "Lead") && function != "check.leadIndex" && !definesTiers.MatchString(p.Fset.Position(n.Pos()).Filename):
 				report(n, "chooses a lead; give the check.Question its Tiers")
 			case uses(p, name, "Mark") && function != "check.Answer" && function != "diagnose.scanPools": // which keeps the pool's lead

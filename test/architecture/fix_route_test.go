@@ -56,7 +56,9 @@ func TestOnlyFixPatchesAPodTemplate(t *testing.T) {
 		if strings.HasPrefix(p.PkgPath, internal+"fix") {
 			return
 		}
-		text, patched, templates := ownText{p: p}, map[string]ast.Node{}, map[string]bool{}
+		text := ownText{p: p}
+		patched := map[string]ast.Node{}
+		templates := map[string]bool{}
 		eachFunction(p, func(function string, n ast.Node) {
 			if e, ok := n.(ast.Expr); ok && templatePath.MatchString(text.constant(e)) {
 				templates[function] = true
@@ -66,7 +68,8 @@ func TestOnlyFixPatchesAPodTemplate(t *testing.T) {
 				return
 			}
 			if object, ok := call.Args[0].(*ast.CallExpr); !ok || text.callee(object) != "change.NodePool" {
-				patched[function], patches = n, patches+1
+				patched[function] = n
+				patches = patches + 1
 			}
 		})
 		for function, n := range patched {

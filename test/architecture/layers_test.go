@@ -25,7 +25,8 @@ func layerOf(path string) (dir string, layer int) {
 	for i, dirs := range layers {
 		for _, candidate := range dirs {
 			if strings.HasPrefix(path+"/", module+"pkg/"+candidate+"/") && len(candidate) > len(dir) {
-				dir, layer = candidate, i
+				dir = candidate
+				layer = i
 			}
 		}
 	}

@@ -85,7 +85,7 @@ func (o ownText) constant(e ast.Expr) string {
 }
 
 func (o ownText) holds(e ast.Expr) bool {
-	if t, _ := o.p.TypesInfo.TypeOf(e).(*types.Basic); t == nil || t.Info()&types.IsString == 0 {
+	if basic, _ := o.p.TypesInfo.TypeOf(e).(*types.Basic); basic == nil || basic.Info()&types.IsString == 0 {
 		return false
 	}
 	switch e := ast.Unparen(e).(type) {
@@ -97,7 +97,7 @@ func (o ownText) holds(e ast.Expr) bool {
 		return o.holds(e.X) || o.holds(e.Y)
 	case *ast.CallExpr:
 		name := o.callee(e)
-		return textFuncs.MatchString(name) || strings.HasPrefix(name, "strings.") && len(e.Args) > 0 && o.holds(e.Args[0])
+		return textFuncs.MatchString(name) || (strings.HasPrefix(name, "strings.") && len(e.Args) > 0 && o.holds(e.Args[0]))
 	}
 	return false
 }
@@ -217,7 +217,8 @@ func decide(f Figure, g Gap, message string) bool { `
 			t.Fatal(err)
 		}
 		got := 0
-		if findTextReads(p, func(ast.Node, string) { got++ }); got != want {
+		findTextReads(p, func(ast.Node, string) { got++ })
+		if got != want {
 			t.Errorf("%s: %d reads found, want %d", body, got, want)
 		}
 	}

@@ -85,7 +85,8 @@ func (in *Input) Planner(h Header) (*placement.Planner, []*disruption.Node, erro
 	}
 	o := &in.Cluster
 	c := &disruption.Cluster{Pools: map[string]*karpenter.NodePool{}, Types: metrics.Types}
-	if c.Rules, _, err = karpenter.RulesFor(h.Karpenter); err != nil {
+	c.Rules, _, err = karpenter.RulesFor(h.Karpenter)
+	if err != nil {
 		return nil, nil, err
 	}
 	for _, raw := range o.NodePools {
@@ -95,7 +96,8 @@ func (in *Input) Planner(h Header) (*placement.Planner, []*disruption.Node, erro
 		}
 		c.Pools[pool.Name] = &pool
 	}
-	if c.PDBs, err = disruption.NewPDBs(o.PDBs); err != nil {
+	c.PDBs, err = disruption.NewPDBs(o.PDBs)
+	if err != nil {
 		return nil, nil, err
 	}
 	c.Nodes, _ = disruption.Join(o.Nodes, o.NodeClaims, o.Pods)

@@ -49,13 +49,17 @@ func (s *Score) Add(h Header, r *Record) error {
 		}
 	}
 	for _, pool := range planner.Settle().Pools {
-		before, want, got := r.Out.Before[pool.Name], r.Out.After[pool.Name], Size{pool.Settled.Nodes, pool.Settled.Cost}
-		kind, right := PoolChanges, Near(got, want)
+		before := r.Out.Before[pool.Name]
+		want := r.Out.After[pool.Name]
+		got := Size{pool.Settled.Nodes, pool.Settled.Cost}
+		kind := PoolChanges
+		right := Near(got, want)
 		switch {
 		case slices.Contains(r.Out.Unstable, pool.Name):
 			kind = PoolVaries
 		case same(before, want):
-			kind, right = PoolRests, same(got, want)
+			kind = PoolRests
+			right = same(got, want)
 		}
 		s.count(kind, right, "%s/%s: from %+v to %+v, simulated %+v", r.In.ID, pool.Name, before, want, got)
 	}
@@ -67,24 +71,29 @@ func Near(got, want Size) bool {
 	return max(got.Nodes-want.Nodes, want.Nodes-got.Nodes) <= 1 && math.Abs(got.Price-want.Price) <= 1e-6+0.1*want.Price
 }
 
-func same(a, b Size) bool { return a.Nodes == b.Nodes && math.Abs(a.Price-b.Price) <= 1e-6 }
+func same(left, right Size) bool {
+	return left.Nodes == right.Nodes && math.Abs(left.Price-right.Price) <= 1e-6
+}
 
 func (s *Score) addNode(id string, planner *placement.Planner, n *disruption.Node, want Verdict) {
 	v := planner.Consolidate(n)
 	got := spell(v)
-	kind, right := want.Verdict, got.Verdict == want.Verdict
+	kind := want.Verdict
+	right := got.Verdict == want.Verdict
 	if want.Verdict == "stays" {
-		kind, right = Needed, right && (got.Reason == want.Reason || want.Reason == "min-values" && got.Reason == "no-cheaper")
+		kind = Needed
+		right = right && (got.Reason == want.Reason || (want.Reason == "min-values" && got.Reason == "no-cheaper"))
 		if !slices.Contains(slices.Collect(maps.Values(whys)), want.Reason) {
 			// Karpenter names the first pod that it comes across.
-			kind, right = Blocked, right || slices.ContainsFunc(v.Blockers, func(b disruption.Blocker) bool { return checks[b.Check] == want.Reason })
+			kind = Blocked
+			right = right || slices.ContainsFunc(v.Blockers, func(b disruption.Blocker) bool { return checks[b.Check] == want.Reason })
 		}
 	}
 	s.count(kind, right, "%s: Karpenter %+v, simulated %+v", id, want, got)
 	if right && want.Price > 0 {
 		s.count(Priced, math.Abs(got.Price-want.Price) < 1e-9, "%s: Karpenter %v, simulated %+v", id, want.Price, v.Replacement)
 	}
-	if a := planner.Of(n); want.Verdict == Delete && a.Outcome == placement.CannotDelete || want.Verdict == Replace && (len(a.Nowhere()) > 0 || a.NowhereTogether()) {
+	if a := planner.Of(n); (want.Verdict == Delete && a.Outcome == placement.CannotDelete) || (want.Verdict == Replace && (len(a.Nowhere()) > 0 || a.NowhereTogether())) {
 		s.FalseProofs++
 		s.Differences = append(s.Differences, id+": proven to stay, and Karpenter says "+want.Verdict)
 	}
@@ -118,9 +127,11 @@ func spell(v *placement.Verdict) Verdict {
 
 func (s *Score) count(kind string, right bool, format string, args ...any) {
 	if s.Total == nil {
-		s.Right, s.Total = map[string]int{}, map[string]int{}
+		s.Right = map[string]int{}
+		s.Total = map[string]int{}
 	}
-	if s.Total[kind]++; right {
+	s.Total[kind]++
+	if right {
 		s.Right[kind]++
 		return
 	}
@@ -135,7 +146,8 @@ func (s *Score) Failures(random bool) []string {
 		out = append(out, fmt.Sprintf("%d false proofs", s.FalseProofs))
 	}
 	for _, kind := range slices.Sorted(maps.Keys(least)) {
-		share, total := least[kind], float64(s.Total[kind])
+		share := least[kind]
+		total := float64(s.Total[kind])
 		want := share * total
 		if random {
 			want -= 3 * math.Sqrt(total*share*(1-share))

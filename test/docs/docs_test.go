@@ -52,7 +52,7 @@ func deadLinks(path string, pages map[string]string) (dead []string) {
 		if m[1] != "" {
 			target = filepath.Join(filepath.Dir(path), m[1])
 		}
-		if _, err := os.Stat(target); err != nil || m[2] != "" && !slices.Contains(anchors(pages[target]), m[2]) {
+		if _, err := os.Stat(target); err != nil || (m[2] != "" && !slices.Contains(anchors(pages[target]), m[2])) {
 			dead = append(dead, strings.Trim(m[0], "]()"))
 		}
 	}

@@ -66,7 +66,8 @@ func grow(t *testing.T, from []*snapshot.Snapshot, copies int, nodesAlone bool) 
 			manifest.CapturedAt = s.Manifest().CapturedAt
 		}
 		objects := map[string][]object{}
-		copied, single := map[string]bool{}, map[string]bool{}
+		copied := map[string]bool{}
+		single := map[string]bool{}
 		for i, resource := range lists {
 			objects[resource] = read(t, s, resource)
 			for _, o := range objects[resource] {
@@ -74,10 +75,12 @@ func grow(t *testing.T, from []*snapshot.Snapshot, copies int, nodesAlone bool) 
 				case resource == "events" && slices.Contains([]string{"Pod", "Node", "NodeClaim"}, o.InvolvedObject.Kind) && !single[o.InvolvedObject.Name]:
 					copied[o.InvolvedObject.Name] = true // some are gone
 				case resource == "events":
+					continue
 				case nodesAlone && i >= moving:
 					single[o.Metadata.Name] = true
 				default:
-					copied[o.Metadata.Name], copied[o.Metadata.UID] = true, true
+					copied[o.Metadata.Name] = true
+					copied[o.Metadata.UID] = true
 				}
 			}
 		}

@@ -53,9 +53,9 @@ func TestGrowth(t *testing.T) {
 			{"top pods", []string{"top", "pods"}, []string{"top", "pods"}},
 		} {
 			t.Run(kind.name+"/"+c.name, func(t *testing.T) {
-				a, b := sideBySide(t, command{c.of, few}, command{c.ofMany, many})
-				ratio := float64(b) / float64(a)
-				t.Logf("%d and %d nodes: %s and %s of CPU time, %.1f times as much", len(fewNodes), len(manyNodes), a.Round(time.Millisecond), b.Round(time.Millisecond), ratio)
+				duration, length := sideBySide(t, command{c.of, few}, command{c.ofMany, many})
+				ratio := float64(length) / float64(duration)
+				t.Logf("%d and %d nodes: %s and %s of CPU time, %.1f times as much", len(fewNodes), len(manyNodes), duration.Round(time.Millisecond), length.Round(time.Millisecond), ratio)
 				if ratio > most {
 					t.Errorf("ten times the input takes %.1f times the CPU time, at most %d are wanted", ratio, most)
 				}
@@ -81,7 +81,8 @@ func sideBySide(t *testing.T, small, large command) (ofSmall, ofLarge time.Durat
 		defer close(done)
 		for range largeRuns {
 			took, err := large.cpuTime(t.Context())
-			ofLarge, largeErr = ofLarge+took, errors.Join(largeErr, err)
+			ofLarge = ofLarge + took
+			largeErr = errors.Join(largeErr, err)
 		}
 	}()
 	for runs := time.Duration(1); ; runs++ {

@@ -18,12 +18,16 @@ import (
 
 // A pod finds its OOM kills without reading those of the other pods on its node.
 func TestScanOfKills(t *testing.T) {
-	const pods, killsEach = 50, 10
+	const (
+		pods      = 50
+		killsEach = 10
+	)
 	scan := []string{"scan", "-A"}
-	few, many := crashedNode(t, pods, killsEach), crashedNode(t, 10*pods, killsEach)
-	a, b := sideBySide(t, command{scan, few}, command{scan, many})
-	ratio := float64(b) / float64(a)
-	t.Logf("%d and %d pods with %d kills each: %s and %s of CPU time, %.1f times as much", pods, 10*pods, killsEach, a.Round(time.Millisecond), b.Round(time.Millisecond), ratio)
+	few := crashedNode(t, pods, killsEach)
+	many := crashedNode(t, 10*pods, killsEach)
+	duration, length := sideBySide(t, command{scan, few}, command{scan, many})
+	ratio := float64(length) / float64(duration)
+	t.Logf("%d and %d pods with %d kills each: %s and %s of CPU time, %.1f times as much", pods, 10*pods, killsEach, duration.Round(time.Millisecond), length.Round(time.Millisecond), ratio)
 	if ratio > most {
 		t.Errorf("ten times the pods and kills take %.1f times the CPU time, at most %d are wanted", ratio, most)
 	}
@@ -43,8 +47,10 @@ func crashedNode(t *testing.T, count, killsEach int) string {
 	var pods []corev1.Pod
 	var log strings.Builder
 	for n := range count * killsEach {
-		i, at := n%count, now.Add(time.Duration(n-count*killsEach)*time.Second)
-		uid, id := fmt.Sprintf("00000000-0000-4000-8000-%012d", i), fmt.Sprintf("%064x", n+1)
+		i := n % count
+		at := now.Add(time.Duration(n-count*killsEach) * time.Second)
+		uid := fmt.Sprintf("00000000-0000-4000-8000-%012d", i)
+		id := fmt.Sprintf("%064x", n+1)
 		group := "/kubepods/burstable/pod" + uid + "/" + id
 		for _, line := range []string{
 			"app invoked oom-killer: gfp_mask=0xcc0(GFP_KERNEL), order=0, oom_score_adj=999",
@@ -57,7 +63,8 @@ func crashedNode(t *testing.T, count, killsEach int) string {
 		if n/count < killsEach-1 {
 			continue
 		}
-		name, controller := fmt.Sprintf("app-%d", i), true
+		name := fmt.Sprintf("app-%d", i)
+		controller := true
 		pods = append(pods, corev1.Pod{
 			ObjectMeta: metav1.ObjectMeta{
 				Namespace: "shop", Name: name + "-0", UID: types.UID(uid), CreationTimestamp: metav1.NewTime(now.Add(-24 * time.Hour)),

@@ -28,7 +28,8 @@ func addPolicy(t *testing.T, c *cluster, label, group, resources, expression str
 	if group != "" {
 		rule.Operations = append(rule.Operations, registrationv1.Update)
 	}
-	name, api := metav1.ObjectMeta{Name: label}, c.admin.AdmissionregistrationV1()
+	name := metav1.ObjectMeta{Name: label}
+	api := c.admin.AdmissionregistrationV1()
 	_, err := api.ValidatingAdmissionPolicies().Create(t.Context(), &registrationv1.ValidatingAdmissionPolicy{ObjectMeta: name, Spec: registrationv1.ValidatingAdmissionPolicySpec{
 		MatchConstraints: &registrationv1.MatchResources{ResourceRules: []registrationv1.NamedRuleWithOperations{{RuleWithOperations: rule}}, NamespaceSelector: withLabel(label)},
 		Validations:      []registrationv1.Validation{{Expression: expression, Message: "memory is against the rules"}},

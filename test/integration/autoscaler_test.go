@@ -53,7 +53,8 @@ func TestIdleNodeOfAutoscaler(t *testing.T) {
 		{node: "idle-marked", marks: map[string]string{"cluster-autoscaler.kubernetes.io/scale-down-disabled": "true"}, want: noderes.CAScaleDownDisabled, state: "stays", says: "scale-down-disabled"},
 		{node: "idle-least", group: "fixed", want: noderes.CAMinSize, state: "stays", says: "minimum size of 1 node"},
 	}
-	workers, pods := 1, 0
+	workers := 1
+	pods := 0
 	live.idleNode(ctx, t, "busy-1", "workers", nil)
 	for _, s := range situations {
 		group := s.group

@@ -32,7 +32,8 @@ func (c *cluster) deleteNode(t *testing.T, name string) {
 // deleteNodeAndPods is for a node whose pods no other cleanup deletes. The node goes first, so that no DaemonSet recreates them.
 func (c *cluster) deleteNodeAndPods(t *testing.T, name string) {
 	t.Helper()
-	ctx, core := context.WithoutCancel(t.Context()), c.admin.CoreV1()
+	ctx := context.WithoutCancel(t.Context())
+	core := c.admin.CoreV1()
 	deleted := func(err error) {
 		if !apierrors.IsNotFound(err) {
 			noError(t, err)

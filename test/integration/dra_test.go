@@ -20,7 +20,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-const draNode, draDriver = "dra-node", "gpu.example.com"
+const (
+	draNode   = "dra-node"
+	draDriver = "gpu.example.com"
+)
 
 // TestDRA: the real scheduler allocates a claim, and the plugin reads it, its device's NUMA node, and nothing of the driver's own.
 func TestDRA(t *testing.T) {
@@ -73,7 +76,10 @@ func TestDRA(t *testing.T) {
 // makeDRAObjects makes a node with one device, a pod that the scheduler puts there, and one whose claim does not exist.
 func makeDRAObjects(t *testing.T, namespace string) {
 	t.Helper()
-	ctx, api, core, now := t.Context(), live.admin.ResourceV1(), live.admin.CoreV1(), metav1.DeleteOptions{GracePeriodSeconds: new(int64(0))}
+	ctx := t.Context()
+	api := live.admin.ResourceV1()
+	core := live.admin.CoreV1()
+	now := metav1.DeleteOptions{GracePeriodSeconds: new(int64(0))}
 	made := func(remove func(context.Context, string, metav1.DeleteOptions) error) func(metav1.Object, error) {
 		return func(o metav1.Object, err error) {
 			t.Helper()
@@ -96,7 +102,8 @@ func makeDRAObjects(t *testing.T, namespace string) {
 			"resource.kubernetes.io/numaNode": {IntValue: new(int64(1))}, "serial": {StringValue: new("hush")},
 		}}},
 	}}, metav1.CreateOptions{}))
-	claims, pods := api.ResourceClaims(namespace), core.Pods(namespace)
+	claims := api.ResourceClaims(namespace)
+	pods := core.Pods(namespace)
 	made(claims.Delete)(claims.Create(ctx, &resourcev1.ResourceClaim{ObjectMeta: metav1.ObjectMeta{Name: "gpu"}, Spec: resourcev1.ResourceClaimSpec{Devices: resourcev1.DeviceClaim{
 		Requests: []resourcev1.DeviceRequest{{Name: "gpu", Exactly: &resourcev1.ExactDeviceRequest{DeviceClassName: draDriver}}},
 		Config:   []resourcev1.DeviceClaimConfiguration{{DeviceConfiguration: secret}},

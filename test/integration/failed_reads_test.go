@@ -95,7 +95,8 @@ func (c *cluster) proxyTo(t *testing.T) http.Handler {
 	}
 	server, _ := url.Parse(config.Host)
 	proxy := httputil.NewSingleHostReverseProxy(server)
-	if proxy.Transport, err = rest.TransportFor(config); err != nil {
+	proxy.Transport, err = rest.TransportFor(config)
+	if err != nil {
 		t.Fatal(err)
 	}
 	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
@@ -186,7 +187,8 @@ func (trial linkTrial) judge(truth, got linkOutcome) string {
 func (s *still) addRejectedDeployment(t *testing.T, at time.Time) {
 	t.Helper()
 	const namespace = "down"
-	ctx, app := t.Context(), map[string]string{"app": "api"}
+	ctx := t.Context()
+	app := map[string]string{"app": "api"}
 	_, err := s.admin.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}, metav1.CreateOptions{})
 	noError(t, err)
 	selector := &metav1.LabelSelector{MatchLabels: app}
@@ -212,7 +214,8 @@ func (s *still) addRejectedDeployment(t *testing.T, at time.Time) {
 func trialsOf(requests []string) (trials []linkTrial) {
 	for _, request := range requests {
 		for _, fault := range linkFaults {
-			if trials = append(trials, linkTrial{request: request, fault: fault, lasting: true}); fault.name != "403" {
+			trials = append(trials, linkTrial{request: request, fault: fault, lasting: true})
+			if fault.name != "403" {
 				trials = append(trials, linkTrial{request: request, fault: fault})
 			}
 		}
@@ -228,11 +231,14 @@ func TestEachRequestFails(t *testing.T) {
 	karpenter := startStill(t)
 	recorded, _ := karpenter.situation(t, "karpenter-04-do-not-disrupt")
 	karpenter.addRejectedDeployment(t, recorded.Manifest().CapturedAt.Add(-time.Minute))
-	karpenterAt, podsAt := "--at="+recorded.Manifest().CapturedAt.Format(time.RFC3339), "--at="+live.recorded.Manifest().CapturedAt.Format(time.RFC3339)
-	toKarpenter, toPods := karpenter.proxyTo(t), live.proxyTo(t)
+	karpenterAt := "--at=" + recorded.Manifest().CapturedAt.Format(time.RFC3339)
+	podsAt := "--at=" + live.recorded.Manifest().CapturedAt.Format(time.RFC3339)
+	toKarpenter := karpenter.proxyTo(t)
+	toPods := live.proxyTo(t)
 	var mu sync.Mutex
 	var running sync.WaitGroup
-	scores, busy := map[string]map[string]int{}, make(chan struct{}, maxBusy)
+	scores := map[string]map[string]int{}
+	busy := make(chan struct{}, maxBusy)
 	for _, c := range []struct {
 		proxy http.Handler
 		// reaches is a part of a request that the command must make.
@@ -258,7 +264,8 @@ func TestEachRequestFails(t *testing.T) {
 		if c.reaches == dryRunQuery { // its other requests are those of the command before
 			requests = slices.DeleteFunc(requests, func(request string) bool { return !strings.Contains(request, dryRunQuery) })
 		}
-		score, trials := map[string]int{}, trialsOf(requests)
+		score := map[string]int{}
+		trials := trialsOf(requests)
 		scores[fmt.Sprintf("%s: status %d, %d requests", c.command, truth.status, len(requests))] = score
 		for i := 0; i < len(trials); i += *everyNthTrial {
 			busy <- struct{}{}

@@ -83,7 +83,10 @@ func hpa(bounds string) string {
 }
 
 func setUps() map[string]setUp {
-	const recreate, unresizable = "strategy: {type: Recreate},", `annotations: {` + noResize + `: "yes"},`
+	const (
+		recreate    = "strategy: {type: Recreate},"
+		unresizable = `annotations: {` + noResize + `: "yes"},`
+	)
 	// The quota must have room for the surge pod of the next rollout too.
 	const rolledOut = "kubectl rollout status deploy/web --timeout=2m"
 	const rollOutAgain = rolledOut + " && kubectl rollout restart deploy/web && " + rolledOut
@@ -269,7 +272,7 @@ func (h *hungry) replicaOutlastsTheHPA(t *testing.T) {
 }
 
 // specs are those of the objects that a fix patches or creates, nil for one that does not exist.
-func (l terminal) specs(t *testing.T, fix printedFix) map[string]map[string]any {
+func (terminal terminal) specs(t *testing.T, fix printedFix) map[string]map[string]any {
 	t.Helper()
 	all := map[string]map[string]any{}
 	for _, e := range fix.Edits {
@@ -277,11 +280,12 @@ func (l terminal) specs(t *testing.T, fix printedFix) map[string]map[string]any 
 			continue
 		}
 		name := strings.ToLower(e.Kind) + "/" + e.Name
-		out, err := l.run(t.Context(), "kubectl get --ignore-not-found -o json "+name+" 2>stderr.txt")
+		out, err := terminal.run(t.Context(), "kubectl get --ignore-not-found -o json "+name+" 2>stderr.txt")
 		if err != nil {
 			t.Fatalf("get %s: %v", name, err)
 		}
-		if all[name] = nil; strings.TrimSpace(out) == "" {
+		all[name] = nil
+		if strings.TrimSpace(out) == "" {
 			continue
 		}
 		all[name] = mustJSON[struct{ Spec map[string]any }](t, []byte(out)).Spec
@@ -293,14 +297,14 @@ func (l terminal) specs(t *testing.T, fix printedFix) map[string]map[string]any 
 }
 
 // undo pastes the undo of a fix, and expects the specs from before it.
-func (l terminal) undo(t *testing.T, fix printedFix, original map[string]map[string]any) {
+func (terminal terminal) undo(t *testing.T, fix printedFix, original map[string]map[string]any) {
 	t.Helper()
 	t.Logf("undo: %+v", fix.Undo)
 	if len(original) == 0 && (fix.Undo.Irreversible == "" || fix.Caution == "") {
 		t.Errorf("a fix that only deletes must say that it is irreversible, and warn: %+v", fix)
 	}
-	l.must(t, fix.Undo.Command)
-	if restored := l.specs(t, fix); !reflect.DeepEqual(restored, original) {
+	terminal.must(t, fix.Undo.Command)
+	if restored := terminal.specs(t, fix); !reflect.DeepEqual(restored, original) {
 		t.Errorf("after the undo\n%v\nwant\n%v", restored, original)
 	}
 }
@@ -393,7 +397,8 @@ func (h *hungry) addNode(t *testing.T, name, namespace, memory string) *corev1.N
 func (h *hungry) addNeighbour(t *testing.T, node *corev1.Node, container corev1.Container) {
 	t.Helper()
 	h.ensureNamespace(t.Context(), t, "neighbours")
-	container.Name, container.Image = "app", "app.invalid/app"
+	container.Name = "app"
+	container.Image = "app.invalid/app"
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: node.Name}, Spec: corev1.PodSpec{NodeName: node.Name, Containers: []corev1.Container{container}}}
 	if _, err := h.admin.CoreV1().Pods("neighbours").Create(t.Context(), pod, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
@@ -410,12 +415,12 @@ func (c *cluster) terminalOf(t *testing.T, user string, groups ...string) termin
 	return newTerminal(t, c.plugin, kubeconfig, "#!/bin/sh\nexec \"$KUBECTL\" ${NAMESPACE:+-n \"$NAMESPACE\"} \"$@\"\n")
 }
 
-func (l terminal) must(t *testing.T, command string) {
+func (terminal terminal) must(t *testing.T, command string) {
 	t.Helper()
 	if command == "" {
 		return
 	}
-	if out, err := l.run(t.Context(), command); err != nil {
+	if out, err := terminal.run(t.Context(), command); err != nil {
 		t.Fatalf("%v\n%s\n%s", err, command, out)
 	}
 }

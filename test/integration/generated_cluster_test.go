@@ -168,7 +168,8 @@ func (r *recorder) hold() (round int) {
 	const quiet = 700 * time.Millisecond
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	round, r.active = r.round, time.Now()
+	round = r.round
+	r.active = time.Now()
 	for r.round == round {
 		if r.forwarded == 0 && time.Since(r.active) >= quiet {
 			r.round++
@@ -185,11 +186,13 @@ func (r *recorder) hold() (round int) {
 func (r *recorder) forward(seen recordedRequest) (answered func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.requests, r.forwarded = append(r.requests, seen), r.forwarded+1
+	r.requests = append(r.requests, seen)
+	r.forwarded = r.forwarded + 1
 	return func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.forwarded, r.active = r.forwarded-1, time.Now()
+		r.forwarded = r.forwarded - 1
+		r.active = time.Now()
 	}
 }
 
@@ -230,7 +233,8 @@ func (r *recorder) summary() (writes []string, dryRuns, sequential int) {
 	for _, one := range r.requests {
 		switch {
 		case one.dryRun:
-			rounds[one.round], dryRuns = true, dryRuns+1
+			rounds[one.round] = true
+			dryRuns = dryRuns + 1
 		case one.method == http.MethodGet && strings.HasSuffix(one.path, "/web"):
 			reread = &one
 		case one.method != http.MethodGet && !strings.HasPrefix(one.path, "/apis/authorization.k8s.io/"): // a review is not stored

@@ -51,9 +51,9 @@ type serving struct {
 func generateServing(seed uint64, i int) serving {
 	rng := rand.New(rand.NewPCG(seed, uint64(i)))
 	states := []string{needsTeam, webhookDown, podSecurity, noAccount, unlistedQuota, heldRollout, sharedValues, undisturbed}
-	w := serving{namespace: fmt.Sprint("serving-", i), state: states[i%len(states)], replicas: pick(rng, 1, 1, 2, 3), room: pick(rng, 260, 400, 600, 2048)}
+	serving := serving{namespace: fmt.Sprint("serving-", i), state: states[i%len(states)], replicas: pick(rng, 1, 1, 2, 3), room: pick(rng, 260, 400, 600, 2048)}
 	shapes := [][2]string{{"StatefulSet", ""}, {"DaemonSet", ""}, {"Deployment", "strategy: {type: Recreate},"}, {"Deployment", ""}}
-	switch w.state {
+	switch serving.state {
 	case heldRollout:
 		shapes = [][2]string{{"StatefulSet", "updateStrategy: {rollingUpdate: {partition: 3}},"}, {"StatefulSet", "updateStrategy: {type: OnDelete},"},
 			{"DaemonSet", "updateStrategy: {type: OnDelete},"}, {"Deployment", ""}}
@@ -61,20 +61,22 @@ func generateServing(seed uint64, i int) serving {
 		shapes = shapes[:3]
 	}
 	shape := pick(rng, shapes...)
-	if w.kind, w.spec = shape[0], shape[1]; w.kind == "DaemonSet" {
-		w.replicas = 1
+	serving.kind = shape[0]
+	serving.spec = shape[1]
+	if serving.kind == "DaemonSet" {
+		serving.replicas = 1
 	} else {
-		w.spec += fmt.Sprintf(" replicas: %d,", w.replicas)
+		serving.spec += fmt.Sprintf(" replicas: %d,", serving.replicas)
 	}
-	return w
+	return serving
 }
 
 // fixable reports whether the cluster accepts a fix that is worth a restart.
-func (w serving) fixable() bool {
-	return w.state == undisturbed || w.state == heldRollout || ((w.state == unlistedQuota || w.state == sharedValues) && w.room >= 400)
+func (s serving) fixable() bool {
+	return s.state == undisturbed || s.state == heldRollout || ((s.state == unlistedQuota || s.state == sharedValues) && s.room >= 400)
 }
 
-func (w serving) subject() string { return strings.ToLower(w.kind) + "/web" }
+func (s serving) subject() string { return strings.ToLower(s.kind) + "/web" }
 
 // generatedOutcomes pastes each fix. Once the rollout has settled, no workload may have fewer Ready pods, and a pod may differ from
 // the one that it replaced only by what the answer showed.
@@ -86,22 +88,23 @@ func generatedOutcomes(t *testing.T) {
 	counts := map[string]int{}
 	t.Run("workload", func(t *testing.T) {
 		for i := range *generatedStates {
-			w := generateServing(*generatedSeed, i)
-			t.Run(fmt.Sprint(i, "-", w.state), func(t *testing.T) {
+			serving := generateServing(*generatedSeed, i)
+			t.Run(fmt.Sprint(i, "-", serving.state), func(t *testing.T) {
 				t.Parallel()
-				t.Logf("%+v", w)
+				t.Logf("%+v", serving)
 				pasted := false
 				defer func() {
 					mu.Lock()
 					defer mu.Unlock()
-					counts[fmt.Sprintf("fixable %t, pasted %t, failed %t", w.fixable(), pasted, t.Failed())]++
+					counts[fmt.Sprintf("fixable %t, pasted %t, failed %t", serving.fixable(), pasted, t.Failed())]++
 				}()
-				admin, user := h.serve(t, w)
-				before := h.until(t, w.namespace, "the pods are listed", func([]corev1.Pod) bool { return true })
-				fix := w.ask(t, user)
-				if pasted = user.pasteFix(t, fix); pasted {
-					w.judge(t, fix, before, h.settled(t, w, admin, before))
-				} else if w.fixable() {
+				admin, user := h.serve(t, serving)
+				before := h.until(t, serving.namespace, "the pods are listed", func([]corev1.Pod) bool { return true })
+				fix := serving.ask(t, user)
+				pasted = user.pasteFix(t, fix)
+				if pasted {
+					serving.judge(t, fix, before, h.settled(t, serving, admin, before))
+				} else if serving.fixable() {
 					t.Error("no command")
 				}
 			})
@@ -128,19 +131,20 @@ func (h *hungry) addBrokenWebhook(t *testing.T) {
 }
 
 // serve starts the workload, and then brings about its state. It returns an admin's terminal and that of the user who asks.
-func (h *hungry) serve(t *testing.T, w serving) (admin, user terminal) {
+func (h *hungry) serve(t *testing.T, serving serving) (admin, user terminal) {
 	t.Helper()
-	ns, pods := w.namespace, w.replicas
+	ns := serving.namespace
+	pods := serving.replicas
 	h.addNode(t, ns, ns, "32Gi")
 	h.ensureNamespace(t.Context(), t, ns)
 	admin = h.terminalOf(t, "admin", "system:masters")
 	user = admin
 	admin.env = append(slices.Clone(admin.env), "NAMESPACE="+ns)
-	manifest := strings.ReplaceAll(apps(w.kind, "", w.spec, usual), "NAMESPACE", ns)
-	switch w.state {
+	manifest := strings.ReplaceAll(apps(serving.kind, "", serving.spec, usual), "NAMESPACE", ns)
+	switch serving.state {
 	case sharedValues:
 		pods += 2
-		admin.installShared(t, w)
+		admin.installShared(t, serving)
 	case noAccount:
 		admin.must(t, "kubectl create serviceaccount web")
 		manifest = strings.Replace(manifest, "nodeSelector:", "serviceAccountName: web, nodeSelector:", 1)
@@ -153,9 +157,9 @@ func (h *hungry) serve(t *testing.T, w serving) (admin, user terminal) {
 	h.until(t, ns, "all pods were killed and are Ready", func(all []corev1.Pod) bool {
 		return len(all) == pods && !slices.ContainsFunc(all, func(p corev1.Pod) bool { return !isReady(&p) || p.Status.ContainerStatuses[0].RestartCount == 0 })
 	})
-	switch w.state {
+	switch serving.state {
 	case needsTeam, webhookDown:
-		admin.must(t, "kubectl label namespace "+ns+" "+w.state+"=yes")
+		admin.must(t, "kubectl label namespace "+ns+" "+serving.state+"=yes")
 		h.awaitRefusal(t, ns, "default")
 	case podSecurity:
 		admin.must(t, "kubectl label namespace "+ns+" pod-security.kubernetes.io/enforce=restricted")
@@ -164,39 +168,39 @@ func (h *hungry) serve(t *testing.T, w serving) (admin, user terminal) {
 		admin.must(t, "kubectl delete serviceaccount web")
 		h.awaitRefusal(t, ns, "web")
 	case heldRollout:
-		if w.kind == "Deployment" {
-			admin.must(t, "kubectl rollout pause "+w.subject())
+		if serving.kind == "Deployment" {
+			admin.must(t, "kubectl rollout pause "+serving.subject())
 		}
-		admin.must(t, "kubectl set image "+w.subject()+" app=app.invalid/app:canary")
+		admin.must(t, "kubectl set image "+serving.subject()+" app=app.invalid/app:canary")
 	case unlistedQuota:
 		admin.must(t, "kubectl create role user --verb=get,list,create,patch,delete --resource=pods,events,limitranges,deployments,replicasets,statefulsets,daemonsets")
 		admin.must(t, "kubectl create rolebinding user --role=user --user="+ns)
 		user = h.terminalOf(t, ns)
 		fallthrough
 	case sharedValues:
-		admin.must(t, fmt.Sprintf("kubectl create quota team --hard=limits.memory=%dMi", pods*w.room))
+		admin.must(t, fmt.Sprintf("kubectl create quota team --hard=limits.memory=%dMi", pods*serving.room))
 		admin.must(t, "kubectl wait --timeout=60s --for=jsonpath={.status.used} resourcequota/team")
 	}
-	admin.awaitController(t, w)
+	admin.awaitController(t, serving)
 	return admin, user
 }
 
 // installShared installs a chart whose workloads web and web-worker use the same key.
-func (l terminal) installShared(t *testing.T, w serving) {
+func (terminal terminal) installShared(t *testing.T, serving serving) {
 	t.Helper()
 	helm, err := exec.LookPath("helm")
 	if err != nil {
 		prerequisite.Missing(t, "there is no helm")
 	}
-	noError(t, os.Symlink(helm, filepath.Join(l.dir, "programs", "helm")))
-	noError(t, os.MkdirAll(filepath.Join(l.dir, "CHART", "templates"), 0o700))
+	noError(t, os.Symlink(helm, filepath.Join(terminal.dir, "programs", "helm")))
+	noError(t, os.MkdirAll(filepath.Join(terminal.dir, "CHART", "templates"), 0o700))
 	const shared = `{{ toJson .Values.resources }}, env: [{name: MAX_BYTES, value: {{ quote .Values.maxBytes }} }] `
 	const labels = "labels: {helm.sh/chart: shop-1.0.0},"
 	worker := strings.NewReplacer("name: web", "name: web-worker", "app: web", "app: web-worker").Replace(apps("Deployment", labels, "replicas: 2, strategy: {type: Recreate},", shared))
-	l.write(t, "CHART/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0")
-	l.write(t, "CHART/values.yaml", "resources: "+usual)
-	l.write(t, "CHART/templates/all.yaml", strings.ReplaceAll(apps(w.kind, labels, w.spec, shared)+"\n---\n"+worker, "NAMESPACE", w.namespace))
-	l.must(t, "helm install web CHART --set maxBytes=10485760 -n "+w.namespace)
+	terminal.write(t, "CHART/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0")
+	terminal.write(t, "CHART/values.yaml", "resources: "+usual)
+	terminal.write(t, "CHART/templates/all.yaml", strings.ReplaceAll(apps(serving.kind, labels, serving.spec, shared)+"\n---\n"+worker, "NAMESPACE", serving.namespace))
+	terminal.must(t, "helm install web CHART --set maxBytes=10485760 -n "+serving.namespace)
 }
 
 // awaitRefusal waits until admission, which reads from caches, refuses a pod.
@@ -211,9 +215,9 @@ func (h *hungry) awaitRefusal(t *testing.T, namespace, account string) {
 }
 
 // awaitController waits until the workload's controller has seen its present spec.
-func (l terminal) awaitController(t *testing.T, w serving) {
+func (terminal terminal) awaitController(t *testing.T, serving serving) {
 	t.Helper()
-	l.must(t, fmt.Sprintf(`kubectl wait --timeout=60s %s --for=jsonpath={.status.observedGeneration}="$(kubectl get %[1]s -o jsonpath={.metadata.generation})"`, w.subject()))
+	terminal.must(t, fmt.Sprintf(`kubectl wait --timeout=60s %s --for=jsonpath={.status.observedGeneration}="$(kubectl get %[1]s -o jsonpath={.metadata.generation})"`, serving.subject()))
 }
 
 // servingFix is the leading fix, with the words that are shown around it.
@@ -222,11 +226,11 @@ type servingFix struct {
 	Summary string
 }
 
-func (w serving) ask(t *testing.T, user terminal) servingFix {
+func (s serving) ask(t *testing.T, user terminal) servingFix {
 	t.Helper()
-	command := "kubectl noderes explain " + w.subject() + " -n " + w.namespace + " --access=api --check=server --sample=0 --timeout=2m -o json"
-	if w.state == sharedValues {
-		command = "helm get values web --all -n " + w.namespace + " | " + command + " --values -"
+	command := "kubectl noderes explain " + s.subject() + " -n " + s.namespace + " --access=api --check=server --sample=0 --timeout=2m -o json"
+	if s.state == sharedValues {
+		command = "helm get values web --all -n " + s.namespace + " | " + command + " --values -"
 	}
 	fix := mustJSON[struct {
 		Items []struct{ Answer struct{ Fix servingFix } }
@@ -236,42 +240,51 @@ func (w serving) ask(t *testing.T, user terminal) servingFix {
 }
 
 // pasteFix runs the commands of a fix, and reports whether it has any.
-func (l terminal) pasteFix(t *testing.T, fix servingFix) (pasted bool) {
+func (terminal terminal) pasteFix(t *testing.T, fix servingFix) (pasted bool) {
 	t.Helper()
-	l.write(t, "fix.yaml", fix.Values.YAML)
+	terminal.write(t, "fix.yaml", fix.Values.YAML)
 	if len(fix.Steps) == 0 {
-		l.must(t, fix.Command)
+		terminal.must(t, fix.Command)
 		return fix.Command != ""
 	}
 	for _, step := range fix.Steps {
-		l.must(t, step.Command)
+		terminal.must(t, step.Command)
 	}
 	return fix.lastCommand() != ""
 }
 
 // settled returns the pods once all are as many and as Ready as before, and nothing has changed for a while. It gives up on missing ones.
-func (h *hungry) settled(t *testing.T, w serving, admin terminal, before []corev1.Pod) []corev1.Pod {
+func (h *hungry) settled(t *testing.T, serving serving, admin terminal, before []corev1.Pod) []corev1.Pod {
 	t.Helper()
-	const quiet, patience = 3 * time.Second, 45 * time.Second
-	admin.awaitController(t, w)
-	last, changed := "", time.Now()
-	return h.until(t, w.namespace, "the rollout has settled", func(pods []corev1.Pod) bool {
-		versions, ready := "", 0
+	const (
+		quiet    = 3 * time.Second
+		patience = 45 * time.Second
+	)
+	admin.awaitController(t, serving)
+	last := ""
+	changed := time.Now()
+	return h.until(t, serving.namespace, "the rollout has settled", func(pods []corev1.Pod) bool {
+		versions := ""
+		ready := 0
 		for i := range pods {
-			if versions += pods[i].ResourceVersion + " "; isReady(&pods[i]) && pods[i].DeletionTimestamp == nil {
+			versions += pods[i].ResourceVersion + " "
+			if isReady(&pods[i]) && pods[i].DeletionTimestamp == nil {
 				ready++
 			}
 		}
 		if versions != last {
-			last, changed = versions, time.Now()
+			last = versions
+			changed = time.Now()
 		}
 		return time.Since(changed) > patience || (ready == len(pods) && ready >= len(before) && time.Since(changed) > quiet)
 	})
 }
 
-func (w serving) judge(t *testing.T, fix servingFix, before, after []corev1.Pod) {
+func (s serving) judge(t *testing.T, fix servingFix, before, after []corev1.Pod) {
 	t.Helper()
-	old, missing, words := map[string]map[string]string{}, map[string]int{}, fix.Summary+" "+fix.Caution
+	old := map[string]map[string]string{}
+	missing := map[string]int{}
+	words := fix.Summary + " " + fix.Caution
 	for i := range before {
 		app := before[i].Labels["app"]
 		old[app] = fieldsOfPod(&before[i])

@@ -44,12 +44,15 @@ func generatedChanges(t *testing.T) {
 		flags = append(flags, "--check=server")
 	}
 	var mu sync.Mutex
-	outcomes, sequences := map[string]int{}, map[int]int{}
+	outcomes := map[string]int{}
+	sequences := map[int]int{}
 	t.Run("workload", func(t *testing.T) {
 		for i := range *generatedWorkloads {
 			t.Run(fmt.Sprint(i), func(t *testing.T) {
 				t.Parallel()
-				w, outcome, sequential := generate(*generatedSeed, i), "wrong", 0
+				generated := generate(*generatedSeed, i)
+				outcome := "wrong"
+				sequential := 0
 				defer func() {
 					mu.Lock()
 					defer mu.Unlock()
@@ -57,10 +60,10 @@ func generatedChanges(t *testing.T) {
 						outcome = "wrong"
 					}
 					outcomes[outcome]++
-					outcomes[outcome+" "+w.problem]++
+					outcomes[outcome+" "+generated.problem]++
 					sequences[sequential]++
 				}()
-				outcome, sequential = g.paste(t, w, flags, i%5 == 0)
+				outcome, sequential = g.paste(t, generated, flags, i%5 == 0)
 			})
 		}
 	})
@@ -78,22 +81,23 @@ func generatedChanges(t *testing.T) {
 
 // paste returns whether there was a command, and the sequential requests of the check if it accepted the first fix. Only a
 // thorough run counts these, and compares the answer with that from its bundle.
-func (g *guarded) paste(t *testing.T, w *generated, flags []string, thorough bool) (outcome string, sequential int) {
+func (g *guarded) paste(t *testing.T, generated *generated, flags []string, thorough bool) (outcome string, sequential int) {
 	ctx := t.Context()
-	g.create(t, w)
-	t.Log(w)
-	before, err := g.nextPod(ctx, w, "")
+	g.create(t, generated)
+	t.Log(generated)
+	before, err := g.nextPod(ctx, generated, "")
 	noError(t, err)
 	var running int64 // MiB
-	for _, k := range before.Spec.Containers {
-		if w.kind != "CronJob" || w.problem == "cpu" {
-			running += k.Resources.Limits.Memory().Value() >> 20
+	for _, container := range before.Spec.Containers {
+		if generated.kind != "CronJob" || generated.problem == "cpu" {
+			running += container.Resources.Limits.Memory().Value() >> 20
 		}
 	}
-	g.chargeQuota(t, w, running)
+	g.chargeQuota(t, generated, running)
 
-	proxy, bundle := g.record(t, thorough, func() string { return g.cadvisor(ctx, w) }), filepath.Join(t.TempDir(), "bundle.tar.gz")
-	ask := slices.Concat([]string{"explain", "pod", w.failed, "-n", w.namespace}, flags)
+	proxy := g.record(t, thorough, func() string { return g.cadvisor(ctx, generated) })
+	bundle := filepath.Join(t.TempDir(), "bundle.tar.gz")
+	ask := slices.Concat([]string{"explain", "pod", generated.failed, "-n", generated.namespace}, flags)
 	out, errs, err := g.noderes(t, proxy.kubeconfig, append(slices.Clip(ask), "--save-bundle", bundle)...)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, errs)
@@ -104,7 +108,10 @@ func (g *guarded) paste(t *testing.T, w *generated, flags []string, thorough boo
 		}
 	}
 	writes, dryRuns, sequential := proxy.summary()
-	const first, search = 3, 8 // the control, the new pod and the command; then the search, for the fix and perhaps the next one
+	const (
+		first  = 3 // the control, the new pod and the command
+		search = 8 // for the fix, and perhaps the next one
+	)
 	if len(writes) > 0 || dryRuns > 2*(first+search) {
 		t.Errorf("%d dry runs, and these requests without dryRun=All: %v", dryRuns, writes)
 	}
@@ -114,28 +121,28 @@ func (g *guarded) paste(t *testing.T, w *generated, flags []string, thorough boo
 	fix := mustJSON[struct{ Answer struct{ Fix shownFix } }](t, out).Answer.Fix
 	t.Logf("%s\n%s", fix.Summary, fix.Command)
 	if fix.Command == "" || len(fix.Edits) == 0 {
-		if unhindered := w.admission == "" && w.limitRange != "max" && !w.quota && w.drift == ""; unhindered && w.problem == "memory" {
+		if unhindered := generated.admission == "" && generated.limitRange != "max" && !generated.quota && generated.drift == ""; unhindered && generated.problem == "memory" {
 			t.Error("no command")
 		}
 		return "no command", sequential
 	}
 
 	g.shell.must(t, fix.Command)
-	if w.kind != "Deployment" || w.recreate {
+	if generated.kind != "Deployment" || generated.recreate {
 		running = 0 // the old pod goes first
 	}
-	g.chargeQuota(t, w, running)
+	g.chargeQuota(t, generated, running)
 	copied := ""
 	for _, e := range fix.Edits {
 		if e.Type == "create" {
 			copied = e.Name
 		}
 	}
-	after, err := g.nextPod(ctx, w, copied)
+	after, err := g.nextPod(ctx, generated, copied)
 	if err != nil {
 		t.Fatalf("the new pod is rejected: %v", err)
 	}
-	w.compare(t, fix, fieldsOfPod(before), fieldsOfPod(after))
+	generated.compare(t, fix, fieldsOfPod(before), fieldsOfPod(after))
 
 	if fix.Undo.Command == "" {
 		if fix.Undo.Irreversible == "" && !maps.Equal(fieldsOfPod(before), fieldsOfPod(after)) {
@@ -144,22 +151,24 @@ func (g *guarded) paste(t *testing.T, w *generated, flags []string, thorough boo
 		return "pasted", sequential
 	}
 	g.shell.must(t, fix.Undo.Command)
-	g.chargeQuota(t, w, 0)
-	restored, err := g.nextPod(ctx, w, "")
+	g.chargeQuota(t, generated, 0)
+	restored, err := g.nextPod(ctx, generated, "")
 	noError(t, err)
-	if got, want := fieldsOfPod(restored), fieldsOfPod(before); !maps.Equal(got, want) {
+	got := fieldsOfPod(restored)
+	want := fieldsOfPod(before)
+	if !maps.Equal(got, want) {
 		t.Errorf("after the undo %v, want %v", got, want)
 	}
 	return "pasted", sequential
 }
 
 // compare expects that the pods differ exactly by Changes.
-func (w *generated) compare(t *testing.T, fix shownFix, before, after map[string]string) {
+func (g *generated) compare(t *testing.T, fix shownFix, before, after map[string]string) {
 	t.Helper()
 	shown := map[string]bool{}
 	for _, c := range fix.Changes {
 		field := cmp.Or(c.Container, "app") + " " + strings.TrimPrefix(c.Field, "args ")
-		ofPod := slices.Contains([]string{"", w.kind}, c.Object.Kind) && c.Field != "name" && c.Field != "nodeName"
+		ofPod := slices.Contains([]string{"", g.kind}, c.Object.Kind) && c.Field != "name" && c.Field != "nodeName"
 		if byHand := c.Object.Kind == "" && after[field] == ""; !ofPod || byHand {
 			continue
 		}
@@ -176,37 +185,38 @@ func (w *generated) compare(t *testing.T, fix shownFix, before, after map[string
 		}
 	}
 	switch unchanged := maps.Equal(before, after); {
-	case w.drift == "corrected" && !unchanged:
+	case g.drift == "corrected" && !unchanged:
 		t.Error("the fix overrides a correction")
-	case unchanged && w.drift != "corrected" && w.problem != "configmap":
+	case unchanged && g.drift != "corrected" && g.problem != "configmap":
 		t.Error("the command changes nothing in the pod")
 	}
 }
 
 func sameValue(shown, actual string) bool {
-	a, errA := resource.ParseQuantity(shown)
-	b, errB := resource.ParseQuantity(actual)
-	return shown == cmp.Or(actual, "<none>") || (errA == nil && errB == nil && a.Equal(b))
+	quantity, errA := resource.ParseQuantity(shown)
+	actualQuantity, errB := resource.ParseQuantity(actual)
+	return shown == cmp.Or(actual, "<none>") || (errA == nil && errB == nil && quantity.Equal(actualQuantity))
 }
 
 // fieldsOfPod names the fields of the containers as Changes does.
 func fieldsOfPod(pod *corev1.Pod) map[string]string {
 	fields := map[string]string{}
-	for _, k := range pod.Spec.Containers {
-		fields[k.Name+" image"], fields[k.Name+" command"] = k.Image, strings.Join(k.Command, " ")
-		for side, list := range map[string]corev1.ResourceList{"limits": k.Resources.Limits, "requests": k.Resources.Requests} {
+	for _, container := range pod.Spec.Containers {
+		fields[container.Name+" image"] = container.Image
+		fields[container.Name+" command"] = strings.Join(container.Command, " ")
+		for side, list := range map[string]corev1.ResourceList{"limits": container.Resources.Limits, "requests": container.Resources.Requests} {
 			for name, q := range list {
-				fields[fmt.Sprintf("%s %s.%s", k.Name, side, name)] = q.String()
+				fields[fmt.Sprintf("%s %s.%s", container.Name, side, name)] = q.String()
 			}
 		}
-		for _, e := range k.Env {
-			fields[k.Name+" env "+e.Name] = e.Value
+		for _, e := range container.Env {
+			fields[container.Name+" env "+e.Name] = e.Value
 		}
-		for i, argument := range k.Args {
+		for i, argument := range container.Args {
 			if heap, ok := strings.CutPrefix(argument, "-Xmx"); ok {
-				fields[k.Name+" -Xmx"] = heap
+				fields[container.Name+" -Xmx"] = heap
 			} else {
-				fields[fmt.Sprintf("%s args[%d]", k.Name, i)] = argument
+				fields[fmt.Sprintf("%s args[%d]", container.Name, i)] = argument
 			}
 		}
 	}

@@ -42,108 +42,121 @@ func mebibytes(n int64) resource.Quantity { return *resource.NewQuantity(n<<20, 
 
 func generate(seed uint64, i int) *generated {
 	rng := rand.New(rand.NewPCG(seed, uint64(i)))
-	w := &generated{namespace: fmt.Sprint("generated-", i),
+	generated := &generated{namespace: fmt.Sprint("generated-", i),
 		kind:    pick(rng, "Deployment", "Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "CronJob", "Job", "Pod"),
 		problem: pick(rng, "memory", "memory", "memory", "memory", "cpu", "cpu", "args", "env", "configmap"),
 		limit:   pick[int64](rng, 256, 384, 512, 768), recreate: rng.IntN(2) == 0, equal: rng.IntN(3) == 0,
 		admission:  pick(rng, "", "", capsPods, capsPods, capsWorkloads, demandsEqual, clampsLimit, raisesRequest, addsSidecar),
 		limitRange: pick(rng, "", "", "", "defaults", "max"), quota: rng.IntN(5) == 0, drift: pick(rng, "", "", "", "image", "corrected")}
-	w.bound = w.limit + pick(rng, 0, w.limit/2, 344, w.limit, 8*w.limit)
-	if w.kind == "Job" || w.kind == "Pod" {
-		w.drift, w.quota = "", false // immutable; and the command would wait for the quota's controller
-		w.problem = strings.Replace(w.problem, "cpu", "memory", 1)
+	generated.bound = generated.limit + pick(rng, 0, generated.limit/2, 344, generated.limit, 8*generated.limit)
+	if generated.kind == "Job" || generated.kind == "Pod" {
+		// immutable; and the command would wait for the quota's controller
+		generated.drift = ""
+		generated.quota = false
+		generated.problem = strings.Replace(generated.problem, "cpu", "memory", 1)
 	}
-	w.equal = w.equal || w.admission == demandsEqual
-	w.container = corev1.Container{Name: "app", Image: "app.invalid/app:1", Resources: w.resources()}
-	if w.limitRange == "defaults" {
-		w.container.Resources = corev1.ResourceRequirements{}
+	generated.equal = generated.equal || generated.admission == demandsEqual
+	generated.container = corev1.Container{Name: "app", Image: "app.invalid/app:1", Resources: generated.resources()}
+	if generated.limitRange == "defaults" {
+		generated.container.Resources = corev1.ResourceRequirements{}
 	}
-	switch heap := fmt.Sprintf("-Xmx%dm", w.limit); w.problem {
+	switch heap := fmt.Sprintf("-Xmx%dm", generated.limit); generated.problem {
 	case "args":
-		w.container.Command, w.container.Args = []string{"java"}, []string{"-Dmode=web", heap, "-jar", "app.jar"}
+		generated.container.Command = []string{"java"}
+		generated.container.Args = []string{"-Dmode=web", heap, "-jar", "app.jar"}
 	case "env":
-		w.container.Command, w.container.Env = []string{"java", "-jar", "app.jar"}, []corev1.EnvVar{{Name: "MODE", Value: "web"}, {Name: "JAVA_TOOL_OPTIONS", Value: heap}}
+		generated.container.Command = []string{"java", "-jar", "app.jar"}
+		generated.container.Env = []corev1.EnvVar{{Name: "MODE", Value: "web"}, {Name: "JAVA_TOOL_OPTIONS", Value: heap}}
 	case "configmap":
-		w.container.Command, w.container.VolumeMounts = []string{"mariadbd"}, []corev1.VolumeMount{{Name: "config", MountPath: "/etc/app"}}
+		generated.container.Command = []string{"mariadbd"}
+		generated.container.VolumeMounts = []corev1.VolumeMount{{Name: "config", MountPath: "/etc/app"}}
 	}
-	return w
+	return generated
 }
 
-func (w *generated) String() string {
+func (g *generated) String() string {
 	return fmt.Sprintf("%s, %s, limit %dMi, recreate %t, equal %t, admission %q, LimitRange %q, quota %t, bound %dMi, drift %q",
-		w.kind, w.problem, w.limit, w.recreate, w.equal, w.admission, w.limitRange, w.quota, w.bound, w.drift)
+		g.kind, g.problem, g.limit, g.recreate, g.equal, g.admission, g.limitRange, g.quota, g.bound, g.drift)
 }
 
-func (w *generated) resources() corev1.ResourceRequirements {
-	r := corev1.ResourceRequirements{Limits: corev1.ResourceList{"cpu": resource.MustParse("200m"), "memory": mebibytes(w.limit)},
-		Requests: corev1.ResourceList{"cpu": resource.MustParse("50m"), "memory": mebibytes(w.limit / 2)}}
-	if w.equal {
-		r.Requests["memory"] = mebibytes(w.limit)
+func (g *generated) resources() corev1.ResourceRequirements {
+	r := corev1.ResourceRequirements{Limits: corev1.ResourceList{"cpu": resource.MustParse("200m"), "memory": mebibytes(g.limit)},
+		Requests: corev1.ResourceList{"cpu": resource.MustParse("50m"), "memory": mebibytes(g.limit / 2)}}
+	if g.equal {
+		r.Requests["memory"] = mebibytes(g.limit)
 	}
 	return r
 }
 
 // create makes the objects, as their controllers and a kubelet would.
-func (g *guarded) create(t *testing.T, w *generated) {
+func (g *guarded) create(t *testing.T, generated *generated) {
 	t.Helper()
-	ctx, ns, core := t.Context(), w.namespace, g.admin.CoreV1()
+	ctx := t.Context()
+	ns := generated.namespace
+	core := g.admin.CoreV1()
 	labels := map[string]string{}
-	if w.admission != "" {
-		labels[w.admission] = fmt.Sprintf("%dMi", w.bound)
+	if generated.admission != "" {
+		labels[generated.admission] = fmt.Sprintf("%dMi", generated.bound)
 	}
 	g.addNamespace(t, ns, labels)
-	if item := (corev1.LimitRangeItem{Type: corev1.LimitTypeContainer, Default: w.resources().Limits, DefaultRequest: w.resources().Requests}); w.limitRange != "" {
-		if w.limitRange == "max" {
-			item.Max = corev1.ResourceList{"memory": mebibytes(w.bound + w.limit), "cpu": resource.MustParse("600m")}
+	if item := (corev1.LimitRangeItem{Type: corev1.LimitTypeContainer, Default: generated.resources().Limits, DefaultRequest: generated.resources().Requests}); generated.limitRange != "" {
+		if generated.limitRange == "max" {
+			item.Max = corev1.ResourceList{"memory": mebibytes(generated.bound + generated.limit), "cpu": resource.MustParse("600m")}
 		}
 		_, err := core.LimitRanges(ns).Create(ctx, &corev1.LimitRange{ObjectMeta: metav1.ObjectMeta{Name: "sizes"}, Spec: corev1.LimitRangeSpec{Limits: []corev1.LimitRangeItem{item}}}, metav1.CreateOptions{})
 		noError(t, err)
 	}
 	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": "web"}},
-		Spec: corev1.PodSpec{Containers: []corev1.Container{w.container}, TerminationGracePeriodSeconds: ptr.To[int64](0)}}
-	if w.problem == "configmap" {
+		Spec: corev1.PodSpec{Containers: []corev1.Container{generated.container}, TerminationGracePeriodSeconds: ptr.To[int64](0)}}
+	if generated.problem == "configmap" {
 		_, err := core.ConfigMaps(ns).Create(ctx, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "config"}, Data: map[string]string{"my.cnf": "innodb_buffer_pool_size=1G\n"}}, metav1.CreateOptions{})
 		noError(t, err)
 		template.Spec.Volumes = []corev1.Volume{{Name: "config", VolumeSource: corev1.VolumeSource{ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: "config"}}}}}
 	}
-	pod := g.createOwners(t, w, template)
+	pod := g.createOwners(t, generated, template)
 	g.addNode(t, ns)
 	pod.Spec.NodeName = ns
 	pod, err := core.Pods(ns).Create(ctx, pod, metav1.CreateOptions{})
 	noError(t, err)
-	w.failed = pod.Name
+	generated.failed = pod.Name
 	began := metav1.NewTime(time.Now().Add(-time.Hour))
 	pod.CreationTimestamp = began
-	setStatus(pod, w.problem != "cpu")
-	if running := pod.Status.ContainerStatuses[0].State.Running; running != nil && w.problem == "cpu" {
-		running.StartedAt, pod.Status.ContainerStatuses[0].ContainerID = began, "containerd://"+strings.Repeat("a", 64)
+	setStatus(pod, generated.problem != "cpu")
+	if running := pod.Status.ContainerStatuses[0].State.Running; running != nil && generated.problem == "cpu" {
+		running.StartedAt = began
+		pod.Status.ContainerStatuses[0].ContainerID = "containerd://" + strings.Repeat("a", 64)
 	}
 	_, err = core.Pods(ns).UpdateStatus(ctx, pod, metav1.UpdateOptions{})
 	noError(t, err)
 }
 
 // createOwners returns the pod that they would create. Their template has drifted from it already.
-func (g *guarded) createOwners(t *testing.T, w *generated, old corev1.PodTemplateSpec) *corev1.Pod {
+func (g *guarded) createOwners(t *testing.T, generated *generated, old corev1.PodTemplateSpec) *corev1.Pod {
 	t.Helper()
-	ctx, ns, apps, batch, options := t.Context(), w.namespace, g.admin.AppsV1(), g.admin.BatchV1(), metav1.CreateOptions{}
-	if w.kind == "Job" || w.kind == "CronJob" {
+	ctx := t.Context()
+	ns := generated.namespace
+	apps := g.admin.AppsV1()
+	batch := g.admin.BatchV1()
+	options := metav1.CreateOptions{}
+	if generated.kind == "Job" || generated.kind == "CronJob" {
 		old.Spec.RestartPolicy = corev1.RestartPolicyNever
-		if w.problem == "cpu" {
+		if generated.problem == "cpu" {
 			old.Spec.RestartPolicy = corev1.RestartPolicyOnFailure
 		}
 	}
 	present := *old.DeepCopy()
-	switch k := &present.Spec.Containers[0]; {
-	case w.drift == "image":
-		k.Image = "app.invalid/app:2"
-	case w.drift == "corrected" && w.problem == "args":
-		k.Args[1] = "-Xmx100m"
-	case w.drift == "corrected" && w.problem == "env":
-		k.Env[1].Value = "-Xmx100m"
+	switch container := &present.Spec.Containers[0]; {
+	case generated.drift == "image":
+		container.Image = "app.invalid/app:2"
+	case generated.drift == "corrected" && generated.problem == "args":
+		container.Args[1] = "-Xmx100m"
+	case generated.drift == "corrected" && generated.problem == "env":
+		container.Env[1].Value = "-Xmx100m"
 	default:
-		w.drift = ""
+		generated.drift = ""
 	}
-	name, selector := metav1.ObjectMeta{Name: "web"}, &metav1.LabelSelector{MatchLabels: maps.Clone(old.Labels)}
+	name := metav1.ObjectMeta{Name: "web"}
+	selector := &metav1.LabelSelector{MatchLabels: maps.Clone(old.Labels)}
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "web-0", Labels: maps.Clone(old.Labels)}, Spec: old.Spec}
 	ownedBy := func(owner metav1.Object, err error) func(group, kind string) []metav1.OwnerReference {
 		noError(t, err)
@@ -151,31 +164,32 @@ func (g *guarded) createOwners(t *testing.T, w *generated, old corev1.PodTemplat
 			return []metav1.OwnerReference{{APIVersion: group + "/v1", Kind: kind, Name: owner.GetName(), UID: owner.GetUID(), Controller: ptr.To(true)}}
 		}
 	}
-	switch w.kind {
+	switch generated.kind {
 	case "Deployment":
 		d := &appsv1.Deployment{ObjectMeta: name, Spec: appsv1.DeploymentSpec{Selector: selector, Template: present}}
-		if w.recreate {
+		if generated.recreate {
 			d.Spec.Strategy.Type = appsv1.RecreateDeploymentStrategyType
 		}
-		pod.Name, pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] = "web-5c8b7d9f66-x", "5c8b7d9f66"
+		pod.Name = "web-5c8b7d9f66-x"
+		pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] = "5c8b7d9f66"
 		old.Labels = pod.Labels
-		set := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Name: "web-5c8b7d9f66", Labels: pod.Labels, OwnerReferences: ownedBy(apps.Deployments(ns).Create(ctx, d, options))("apps", w.kind)},
+		set := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Name: "web-5c8b7d9f66", Labels: pod.Labels, OwnerReferences: ownedBy(apps.Deployments(ns).Create(ctx, d, options))("apps", generated.kind)},
 			Spec: appsv1.ReplicaSetSpec{Selector: &metav1.LabelSelector{MatchLabels: pod.Labels}, Template: old}}
 		pod.OwnerReferences = ownedBy(apps.ReplicaSets(ns).Create(ctx, set, options))("apps", "ReplicaSet")
 	case "StatefulSet":
-		pod.OwnerReferences = ownedBy(apps.StatefulSets(ns).Create(ctx, &appsv1.StatefulSet{ObjectMeta: name, Spec: appsv1.StatefulSetSpec{Selector: selector, Template: present}}, options))("apps", w.kind)
+		pod.OwnerReferences = ownedBy(apps.StatefulSets(ns).Create(ctx, &appsv1.StatefulSet{ObjectMeta: name, Spec: appsv1.StatefulSetSpec{Selector: selector, Template: present}}, options))("apps", generated.kind)
 	case "DaemonSet":
-		pod.OwnerReferences = ownedBy(apps.DaemonSets(ns).Create(ctx, &appsv1.DaemonSet{ObjectMeta: name, Spec: appsv1.DaemonSetSpec{Selector: selector, Template: present}}, options))("apps", w.kind)
+		pod.OwnerReferences = ownedBy(apps.DaemonSets(ns).Create(ctx, &appsv1.DaemonSet{ObjectMeta: name, Spec: appsv1.DaemonSetSpec{Selector: selector, Template: present}}, options))("apps", generated.kind)
 	case "ReplicaSet":
-		pod.OwnerReferences = ownedBy(apps.ReplicaSets(ns).Create(ctx, &appsv1.ReplicaSet{ObjectMeta: name, Spec: appsv1.ReplicaSetSpec{Selector: selector, Template: present}}, options))("apps", w.kind)
+		pod.OwnerReferences = ownedBy(apps.ReplicaSets(ns).Create(ctx, &appsv1.ReplicaSet{ObjectMeta: name, Spec: appsv1.ReplicaSetSpec{Selector: selector, Template: present}}, options))("apps", generated.kind)
 	case "CronJob":
 		cron := &batchv1.CronJob{ObjectMeta: name, Spec: batchv1.CronJobSpec{Schedule: "@daily", JobTemplate: batchv1.JobTemplateSpec{Spec: batchv1.JobSpec{Template: present}}}}
-		name = metav1.ObjectMeta{Name: "web-first", OwnerReferences: ownedBy(batch.CronJobs(ns).Create(ctx, cron, options))("batch", w.kind)}
+		name = metav1.ObjectMeta{Name: "web-first", OwnerReferences: ownedBy(batch.CronJobs(ns).Create(ctx, cron, options))("batch", generated.kind)}
 		fallthrough
 	case "Job":
 		job, err := batch.Jobs(ns).Create(ctx, &batchv1.Job{ObjectMeta: name, Spec: batchv1.JobSpec{Template: old}}, options)
 		pod.OwnerReferences = ownedBy(job, err)("batch", "Job")
-		if w.problem != "cpu" {
+		if generated.problem != "cpu" {
 			job.Status = batchv1.JobStatus{StartTime: ptr.To(metav1.Now()), Failed: 1, Conditions: []batchv1.JobCondition{
 				{Type: batchv1.JobFailureTarget, Status: corev1.ConditionTrue}, {Type: batchv1.JobFailed, Status: corev1.ConditionTrue}}}
 			_, err = batch.Jobs(ns).UpdateStatus(ctx, job, metav1.UpdateOptions{})
@@ -188,13 +202,13 @@ func (g *guarded) createOwners(t *testing.T, w *generated, old corev1.PodTemplat
 }
 
 // cadvisor has the counters of a container that has been throttled all its life, and is empty for another problem.
-func (g *guarded) cadvisor(ctx context.Context, w *generated) string {
-	pod, err := g.admin.CoreV1().Pods(w.namespace).Get(ctx, w.failed, metav1.GetOptions{})
-	if err != nil || w.problem != "cpu" {
+func (g *guarded) cadvisor(ctx context.Context, generated *generated) string {
+	pod, err := g.admin.CoreV1().Pods(generated.namespace).Get(ctx, generated.failed, metav1.GetOptions{})
+	if err != nil || generated.problem != "cpu" {
 		return ""
 	}
 	id := strings.Repeat("a", 64)
-	labels := fmt.Sprintf(`{container="app",id="/kubepods/burstable/pod%s/%s",name=%q,namespace=%q,pod=%q}`, pod.UID, id, id, w.namespace, w.failed)
+	labels := fmt.Sprintf(`{container="app",id="/kubepods/burstable/pod%s/%s",name=%q,namespace=%q,pod=%q}`, pod.UID, id, id, generated.namespace, generated.failed)
 	var text strings.Builder
 	for _, metric := range []string{"cfs_periods_total%s 36000", "cfs_throttled_periods_total%s 34000", "cfs_throttled_seconds_total%s 2500", "usage_seconds_total%s 710"} {
 		fmt.Fprintf(&text, "container_cpu_"+metric+" %d\n", labels, time.Now().UnixMilli())
@@ -203,15 +217,15 @@ func (g *guarded) cadvisor(ctx context.Context, w *generated) string {
 }
 
 // chargeQuota does the work of the quota's controller, for pods that use that much memory.
-func (g *guarded) chargeQuota(t *testing.T, w *generated, used int64) {
+func (g *guarded) chargeQuota(t *testing.T, generated *generated, used int64) {
 	t.Helper()
-	if !w.quota {
+	if !generated.quota {
 		return
 	}
-	quotas := g.admin.CoreV1().ResourceQuotas(w.namespace)
+	quotas := g.admin.CoreV1().ResourceQuotas(generated.namespace)
 	q, err := quotas.Get(t.Context(), "team", metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
-		hard := corev1.ResourceList{"limits.memory": mebibytes(w.bound + w.limit + 128)}
+		hard := corev1.ResourceList{"limits.memory": mebibytes(generated.bound + generated.limit + 128)}
 		q, err = quotas.Create(t.Context(), &corev1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Name: "team"}, Spec: corev1.ResourceQuotaSpec{Hard: hard}}, metav1.CreateOptions{})
 	}
 	noError(t, err)
@@ -222,28 +236,37 @@ func (g *guarded) chargeQuota(t *testing.T, w *generated, used int64) {
 
 // nextPod is the pod that the workload leads to now: the API server's dry run of its template, or the bare pod. A copy takes the place
 // of its original.
-func (g *guarded) nextPod(ctx context.Context, w *generated, copied string) (pod *corev1.Pod, err error) {
-	ns, name, apps, get := w.namespace, cmp.Or(copied, "web"), g.admin.AppsV1(), metav1.GetOptions{}
+func (g *guarded) nextPod(ctx context.Context, generated *generated, copied string) (pod *corev1.Pod, err error) {
+	ns := generated.namespace
+	name := cmp.Or(copied, "web")
+	apps := g.admin.AppsV1()
+	get := metav1.GetOptions{}
 	var template *corev1.PodTemplateSpec
-	switch w.kind {
+	switch generated.kind {
 	case "Deployment":
-		o, e := apps.Deployments(ns).Get(ctx, name, get)
-		template, err = &o.Spec.Template, e
+		deployment, e := apps.Deployments(ns).Get(ctx, name, get)
+		template = &deployment.Spec.Template
+		err = e
 	case "StatefulSet":
-		o, e := apps.StatefulSets(ns).Get(ctx, name, get)
-		template, err = &o.Spec.Template, e
+		statefulSet, e := apps.StatefulSets(ns).Get(ctx, name, get)
+		template = &statefulSet.Spec.Template
+		err = e
 	case "DaemonSet":
-		o, e := apps.DaemonSets(ns).Get(ctx, name, get)
-		template, err = &o.Spec.Template, e
+		daemonSet, e := apps.DaemonSets(ns).Get(ctx, name, get)
+		template = &daemonSet.Spec.Template
+		err = e
 	case "ReplicaSet":
-		o, e := apps.ReplicaSets(ns).Get(ctx, name, get)
-		template, err = &o.Spec.Template, e
+		replicaSet, e := apps.ReplicaSets(ns).Get(ctx, name, get)
+		template = &replicaSet.Spec.Template
+		err = e
 	case "CronJob":
-		o, e := g.admin.BatchV1().CronJobs(ns).Get(ctx, name, get)
-		template, err = &o.Spec.JobTemplate.Spec.Template, e
+		cronJob, e := g.admin.BatchV1().CronJobs(ns).Get(ctx, name, get)
+		template = &cronJob.Spec.JobTemplate.Spec.Template
+		err = e
 	case "Job":
-		o, e := g.admin.BatchV1().Jobs(ns).Get(ctx, name, get)
-		template, err = &o.Spec.Template, e
+		job, e := g.admin.BatchV1().Jobs(ns).Get(ctx, name, get)
+		template = &job.Spec.Template
+		err = e
 	default:
 		return g.admin.CoreV1().Pods(ns).Get(ctx, name, get)
 	}

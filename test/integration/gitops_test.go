@@ -39,10 +39,10 @@ func (c upstreamCRD) file(t *testing.T) string {
 	return filepath.Join(downloaded.Dir, c.path)
 }
 
-func (l terminal) installCRD(t *testing.T, file string) {
+func (terminal terminal) installCRD(t *testing.T, file string) {
 	t.Helper()
 	// kubectl wait fails while the new object has no conditions.
-	l.must(t, "kubectl create -f '"+file+"' && until kubectl wait --for=condition=Established -f '"+file+"'; do :; done")
+	terminal.must(t, "kubectl create -f '"+file+"' && until kubectl wait --for=condition=Established -f '"+file+"'; do :; done")
 }
 
 // TestInlineValues edits a real Application and HelmRelease as the fix says. No controller runs: the test renders their values with Helm.
@@ -61,12 +61,13 @@ func TestInlineValues(t *testing.T) {
  chart: {spec: {chart: store, sourceRef: {kind: HelmRepository, name: charts}}}, values: ` + inline + `}}`},
 	} {
 		t.Run(namespace, func(t *testing.T) {
-			l, kubectl := h.withHelm(t, namespace), "kubectl -n "+namespace+" "
-			l.installCRD(t, c.crd.file(t))
-			l.write(t, "object.yaml", "---\n"+strings.ReplaceAll(c.object, "NAMESPACE", namespace))
-			l.must(t, kubectl+"apply -f object.yaml")
+			terminal := h.withHelm(t, namespace)
+			kubectl := "kubectl -n " + namespace + " "
+			terminal.installCRD(t, c.crd.file(t))
+			terminal.write(t, "object.yaml", "---\n"+strings.ReplaceAll(c.object, "NAMESPACE", namespace))
+			terminal.must(t, kubectl+"apply -f object.yaml")
 			sync := func() {
-				l.must(t, kubectl+"get "+c.resource+" store -o jsonpath={."+c.field+"} | helm template store CHART -f - | "+kubectl+"apply -f - && "+kubectl+c.marker+" --overwrite")
+				terminal.must(t, kubectl+"get "+c.resource+" store -o jsonpath={."+c.field+"} | helm template store CHART -f - | "+kubectl+"apply -f - && "+kubectl+c.marker+" --overwrite")
 			}
 			merge := func(values string) {
 				var patch any
@@ -77,26 +78,29 @@ func TestInlineValues(t *testing.T) {
 					patch = map[string]any{key: patch}
 				}
 				data, _ := json.Marshal(patch)
-				l.must(t, kubectl+"patch "+c.resource+" store --type=merge -p '"+string(data)+"'")
+				terminal.must(t, kubectl+"patch "+c.resource+" store --type=merge -p '"+string(data)+"'")
 				sync()
 			}
 			sync()
 			explain := "kubectl noderes explain pod " + h.killedPod(t, namespace, "api") + " -n " + namespace + " --access=api"
-			before, fix := h.containers(t, namespace), l.fixOf(t, explain+" --save-bundle bundle.tar.gz")
-			if t.Log(l.withoutSecret(t, explain)); fix.Values.Field != c.field || fix.Command+fix.lastCommand() != "" {
+			before := h.containers(t, namespace)
+			fix := terminal.fixOf(t, explain+" --save-bundle bundle.tar.gz")
+			t.Log(terminal.withoutSecret(t, explain))
+			if fix.Values.Field != c.field || fix.Command+fix.lastCommand() != "" {
 				t.Fatalf("%+v, want the field %s and no command", fix, c.field)
 			}
-			l.wantNoSecretIn(t, "bundle.tar.gz")
+			terminal.wantNoSecretIn(t, "bundle.tar.gz")
 
-			l.must(t, kubectl+"create role pods --verb=get,list --resource=pods,deployments,replicasets && "+kubectl+"create rolebinding pods --role=pods --user=viewer")
+			terminal.must(t, kubectl+"create role pods --verb=get,list --resource=pods,deployments,replicasets && "+kubectl+"create rolebinding pods --role=pods --user=viewer")
 			if denied := h.terminalOf(t, "viewer").fixOf(t, explain); denied.Values.YAML != "" || !strings.Contains(denied.Steps[0].Manual, c.resource) {
 				t.Errorf("without the permission: %+v", denied)
 			}
 
 			merge(fix.Values.YAML)
 			wantOnlyRaised(t, "store-api", before, h.containers(t, namespace))
-			l.wantNoFailure(t, fix)
-			if merge(fix.Values.Undo); !equality.Semantic.DeepEqual(h.containers(t, namespace), before) {
+			terminal.wantNoFailure(t, fix)
+			merge(fix.Values.Undo)
+			if !equality.Semantic.DeepEqual(h.containers(t, namespace), before) {
 				t.Errorf("after the undo: %v", h.containers(t, namespace))
 			}
 		})
@@ -106,33 +110,39 @@ func TestInlineValues(t *testing.T) {
 // TestOperatorPatch runs the printed patch and its undo on a real Prometheus resource. The test creates the operator's StatefulSet.
 func TestOperatorPatch(t *testing.T) {
 	h := startHungry(t)
-	l, kubectl := h.withHelm(t, "monitoring"), "kubectl -n monitoring "
-	l.installCRD(t, prometheusCRD.file(t))
+	terminal := h.withHelm(t, "monitoring")
+	kubectl := "kubectl -n monitoring "
+	terminal.installCRD(t, prometheusCRD.file(t))
 	const block = `{requests: {cpu: 100m}, limits: {memory: 256Mi}}`
-	l.write(t, "object.yaml", "---\n{apiVersion: monitoring.coreos.com/v1, kind: Prometheus, metadata: {name: main}, spec: {externalLabels: {token: "+plantedSecret+"}, resources: "+block+"}}")
-	l.must(t, kubectl+"apply -f object.yaml")
+	terminal.write(t, "object.yaml", "---\n{apiVersion: monitoring.coreos.com/v1, kind: Prometheus, metadata: {name: main}, spec: {externalLabels: {token: "+plantedSecret+"}, resources: "+block+"}}")
+	terminal.must(t, kubectl+"apply -f object.yaml")
 	get := func(path string) string {
-		return l.withoutSecret(t, kubectl+"get prometheus main -o jsonpath={"+path+"}")
+		return terminal.withoutSecret(t, kubectl+"get prometheus main -o jsonpath={"+path+"}")
 	}
 	owner := "ownerReferences: [{apiVersion: monitoring.coreos.com/v1, kind: Prometheus, name: main, controller: true, uid: " + get(".metadata.uid") + "}],"
-	l.write(t, "set.yaml", "---\n"+strings.ReplaceAll(apps("StatefulSet", owner, "", block), "NAMESPACE", "monitoring"))
-	l.must(t, kubectl+"create -f set.yaml")
+	terminal.write(t, "set.yaml", "---\n"+strings.ReplaceAll(apps("StatefulSet", owner, "", block), "NAMESPACE", "monitoring"))
+	terminal.must(t, kubectl+"create -f set.yaml")
 
 	explain := "kubectl noderes explain pod " + h.killedPod(t, "monitoring", "web") + " -n monitoring --access=api"
-	before, fix := get(".spec.resources"), l.fixOf(t, explain+" --save-bundle bundle.tar.gz")
-	if t.Log(l.withoutSecret(t, explain)); !slices.Equal(fix.Values.Keys, []string{"spec.resources"}) || fix.Verify == "" {
+	before := get(".spec.resources")
+	fix := terminal.fixOf(t, explain+" --save-bundle bundle.tar.gz")
+	t.Log(terminal.withoutSecret(t, explain))
+	if !slices.Equal(fix.Values.Keys, []string{"spec.resources"}) || fix.Verify == "" {
 		t.Fatalf("%+v", fix)
 	}
-	l.wantNoSecretIn(t, "bundle.tar.gz")
-	l.must(t, fix.Command)
-	if memory, cpu := get(".spec.resources.limits.memory"), get(".spec.resources.requests.cpu"); memory != "1Gi" || cpu != "100m" {
+	terminal.wantNoSecretIn(t, "bundle.tar.gz")
+	terminal.must(t, fix.Command)
+	memory := get(".spec.resources.limits.memory")
+	cpu := get(".spec.resources.requests.cpu")
+	if memory != "1Gi" || cpu != "100m" {
 		t.Errorf("after the fix: %s", get(".spec.resources"))
 	}
 	// As the operator does, and then the fix's manual step.
-	l.must(t, kubectl+`patch sts web --type=json -p '[{"op":"replace","path":"/spec/template/spec/containers/0/resources","value":`+get(".spec.resources")+`}]'`)
-	l.must(t, kubectl+"delete pod --all --wait=false")
-	l.wantNoFailure(t, fix)
-	if l.must(t, fix.Undo.Command); get(".spec.resources") != before {
+	terminal.must(t, kubectl+`patch sts web --type=json -p '[{"op":"replace","path":"/spec/template/spec/containers/0/resources","value":`+get(".spec.resources")+`}]'`)
+	terminal.must(t, kubectl+"delete pod --all --wait=false")
+	terminal.wantNoFailure(t, fix)
+	terminal.must(t, fix.Undo.Command)
+	if get(".spec.resources") != before {
 		t.Errorf("after the undo: %s, want %s", get(".spec.resources"), before)
 	}
 }
@@ -145,23 +155,25 @@ func TestKustomizePatch(t *testing.T) {
 		"in-overlay": {"", "namespace: in-overlay\n", "{path: fix.yaml, target: {kind: Deployment, name: web}}"},
 	} {
 		t.Run(namespace, func(t *testing.T) {
-			l := h.withHelm(t, namespace)
-			l.write(t, "web.yaml", "---\n"+strings.ReplaceAll(apps("Deployment", c.metadata+" labels: {kustomize.toolkit.fluxcd.io/name: apps},", "", usual), "NAMESPACE", namespace))
+			terminal := h.withHelm(t, namespace)
+			terminal.write(t, "web.yaml", "---\n"+strings.ReplaceAll(apps("Deployment", c.metadata+" labels: {kustomize.toolkit.fluxcd.io/name: apps},", "", usual), "NAMESPACE", namespace))
 			const apply = "kubectl kustomize . | kubectl apply -f -"
-			l.write(t, "kustomization.yaml", c.overlay+"resources: [web.yaml]")
-			l.must(t, apply)
+			terminal.write(t, "kustomization.yaml", c.overlay+"resources: [web.yaml]")
+			terminal.must(t, apply)
 			explain := "kubectl noderes explain pod " + h.killedPod(t, namespace, "web") + " -n " + namespace + " --access=api"
-			before, fix := h.containers(t, namespace), l.fixOf(t, explain)
+			before := h.containers(t, namespace)
+			fix := terminal.fixOf(t, explain)
 			if fix.Command != "" || !strings.Contains(fix.Steps[0].Manual, "Kustomize") {
 				t.Errorf("%+v", fix)
 			}
-			l.withoutSecret(t, explain+" -o patch >fix.yaml")
-			l.write(t, "kustomization.yaml", c.overlay+"resources: [web.yaml]\npatches: ["+c.patch+"]")
-			l.must(t, apply)
+			terminal.withoutSecret(t, explain+" -o patch >fix.yaml")
+			terminal.write(t, "kustomization.yaml", c.overlay+"resources: [web.yaml]\npatches: ["+c.patch+"]")
+			terminal.must(t, apply)
 			wantOnlyRaised(t, "web", before, h.containers(t, namespace))
-			l.wantNoFailure(t, fix)
-			l.write(t, "kustomization.yaml", c.overlay+"resources: [web.yaml]")
-			if l.must(t, apply); !equality.Semantic.DeepEqual(h.containers(t, namespace), before) {
+			terminal.wantNoFailure(t, fix)
+			terminal.write(t, "kustomization.yaml", c.overlay+"resources: [web.yaml]")
+			terminal.must(t, apply)
+			if !equality.Semantic.DeepEqual(h.containers(t, namespace), before) {
 				t.Errorf("without the patch: %v", h.containers(t, namespace))
 			}
 		})

@@ -82,8 +82,8 @@ func (r release) oomFix(t *testing.T) managedFix {
 	template := r.live(t).Spec.Template
 	app := template.Spec.Containers[0]
 	isKilled := func(p corev1.Pod) bool {
-		k := p.Spec.Containers[0]
-		current := p.DeletionTimestamp == nil && k.Image == app.Image && k.Resources.Limits.Memory().Equal(*app.Resources.Limits.Memory())
+		container := p.Spec.Containers[0]
+		current := p.DeletionTimestamp == nil && container.Image == app.Image && container.Resources.Limits.Memory().Equal(*app.Resources.Limits.Memory())
 		// A pod from before a restart has the same containers, and is about to be deleted.
 		const restartedAt = "kubectl.kubernetes.io/restartedAt"
 		return current && p.Annotations[restartedAt] == template.Annotations[restartedAt] && len(p.Status.ContainerStatuses) > 0 && p.Status.ContainerStatuses[0].RestartCount > 0
@@ -143,7 +143,8 @@ func (r release) interruptUpgrade(t *testing.T) {
 	t.Helper()
 	r.starved.Store(r.namespace, true)
 	upgrade := exec.CommandContext(t.Context(), filepath.Join(r.dir, "programs", "helm"), "upgrade", "search", "CHART", "-n", r.namespace, "--reuse-values", "--set", "image=shop/search:2", "--wait")
-	upgrade.Dir, upgrade.Env = r.dir, r.env
+	upgrade.Dir = r.dir
+	upgrade.Env = r.env
 	if err := upgrade.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -170,7 +171,9 @@ func (r release) removalFix(t *testing.T) managedFix {
 		case "cluster/deployments.json":
 			list := mustJSON[appsv1.DeploymentList](t, data)
 			d := &list.Items[slices.IndexFunc(list.Items, func(d appsv1.Deployment) bool { return d.Name == live.Name })]
-			d.Labels, d.Annotations, d.ManagedFields = live.Labels, live.Annotations, live.ManagedFields
+			d.Labels = live.Labels
+			d.Annotations = live.Annotations
+			d.ManagedFields = live.ManagedFields
 			data, _ = json.Marshal(list)
 		}
 		return data

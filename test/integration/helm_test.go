@@ -53,23 +53,23 @@ func (f managedFix) undoCommand() string {
 }
 
 // withoutSecret runs a command and returns its standard output. It fails if the command prints the planted secret.
-func (l terminal) withoutSecret(t *testing.T, command string) string {
+func (terminal terminal) withoutSecret(t *testing.T, command string) string {
 	t.Helper()
-	out, err := l.run(t.Context(), command+" 2>stderr")
-	if errs, _ := os.ReadFile(filepath.Join(l.dir, "stderr")); err != nil || strings.Contains(out+string(errs), plantedSecret) {
+	out, err := terminal.run(t.Context(), command+" 2>stderr")
+	if errs, _ := os.ReadFile(filepath.Join(terminal.dir, "stderr")); err != nil || strings.Contains(out+string(errs), plantedSecret) {
 		t.Fatalf("%v, or a secret in the output\n%s\n%s%s", err, command, out, errs)
 	}
 	return out
 }
 
-func (l terminal) fixOf(t *testing.T, command string) managedFix {
+func (terminal terminal) fixOf(t *testing.T, command string) managedFix {
 	t.Helper()
-	return mustJSON[struct{ Answer struct{ Fix managedFix } }](t, []byte(l.withoutSecret(t, command+" -o json"))).Answer.Fix
+	return mustJSON[struct{ Answer struct{ Fix managedFix } }](t, []byte(terminal.withoutSecret(t, command+" -o json"))).Answer.Fix
 }
 
-func (l terminal) write(t *testing.T, name, text string) {
+func (terminal terminal) write(t *testing.T, name, text string) {
 	t.Helper()
-	if err := os.WriteFile(filepath.Join(l.dir, name), []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(terminal.dir, name), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -83,14 +83,14 @@ func (h *hungry) withHelm(t *testing.T, namespace string) terminal {
 	}
 	h.addNode(t, namespace, namespace, "16Gi")
 	h.ensureNamespace(t.Context(), t, namespace)
-	l := h.terminalOf(t, "admin", "system:masters")
-	if err := os.Symlink(helm, filepath.Join(l.dir, "programs", "helm")); err != nil {
+	terminal := h.terminalOf(t, "admin", "system:masters")
+	if err := os.Symlink(helm, filepath.Join(terminal.dir, "programs", "helm")); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.CopyFS(filepath.Join(l.dir, "CHART"), os.DirFS("testdata/chart")); err != nil {
+	if err := os.CopyFS(filepath.Join(terminal.dir, "CHART"), os.DirFS("testdata/chart")); err != nil {
 		t.Fatal(err)
 	}
-	return l
+	return terminal
 }
 
 // killedPod starves a namespace, and returns an OOMKilled pod with the label app.
@@ -122,7 +122,8 @@ func (h *hungry) containers(t *testing.T, namespace string) map[string]corev1.Co
 func wantOnlyRaised(t *testing.T, name string, before, after map[string]corev1.Container) {
 	t.Helper()
 	for deployment, old := range before {
-		was, now := old.Resources, after[deployment].Resources
+		was := old.Resources
+		now := after[deployment].Resources
 		keptCPU := now.Requests.Cpu().Equal(*was.Requests.Cpu()) && now.Limits.Cpu().Equal(*was.Limits.Cpu())
 		switch {
 		case deployment != name && !equality.Semantic.DeepEqual(old, after[deployment]):
@@ -134,23 +135,23 @@ func wantOnlyRaised(t *testing.T, name string, before, after map[string]corev1.C
 }
 
 // wantNoFailure runs the printed verify. No kubelet reports usage here, so a watch without a restart is the best answer.
-func (l terminal) wantNoFailure(t *testing.T, fix managedFix) {
+func (terminal terminal) wantNoFailure(t *testing.T, fix managedFix) {
 	t.Helper()
-	out, _ := l.run(t.Context(), fix.Verify+" --for=2s --access=api -o json 2>stderr")
+	out, _ := terminal.run(t.Context(), fix.Verify+" --for=2s --access=api -o json 2>stderr")
 	if a := mustJSON[verified](t, []byte(out)).Answer; a.State != "too-early" || a.Reason != "TooShort" {
 		t.Errorf("verify answers %s, %s", a.State, a.Reason)
 	}
 }
 
 // asSubchart makes CHART an umbrella chart, with the test's chart under the alias backend. Its own key has the same amounts.
-func (l terminal) asSubchart(t *testing.T) {
+func (terminal terminal) asSubchart(t *testing.T) {
 	t.Helper()
-	chart := filepath.Join(l.dir, "CHART")
+	chart := filepath.Join(terminal.dir, "CHART")
 	if err := errors.Join(os.RemoveAll(chart), os.CopyFS(filepath.Join(chart, "charts", "store"), os.DirFS("testdata/chart"))); err != nil {
 		t.Fatal(err)
 	}
-	l.write(t, "CHART/Chart.yaml", "apiVersion: v2\nname: platform\nversion: 0.3.0\ndependencies: [{name: store, version: 1.4.2, alias: backend}]")
-	l.write(t, "CHART/values.yaml", "api: {resources: {requests: {cpu: 100m, memory: 128Mi}, limits: {memory: 256Mi}}}")
+	terminal.write(t, "CHART/Chart.yaml", "apiVersion: v2\nname: platform\nversion: 0.3.0\ndependencies: [{name: store, version: 1.4.2, alias: backend}]")
+	terminal.write(t, "CHART/values.yaml", "api: {resources: {requests: {cpu: 100m, memory: 128Mi}, limits: {memory: 256Mi}}}")
 }
 
 // TestHelm runs the printed commands as they are: the pipeline, helm upgrade, verify, and the upgrade with the undo.
@@ -164,52 +165,55 @@ func TestHelm(t *testing.T) {
 		"heap":     {app: "api", javaOpts: "-XX:+UseSerialGC -Xmx256m -XX:+ExitOnOutOfMemoryError", keys: "api.resources"},
 	} {
 		t.Run(namespace, func(t *testing.T) {
-			l := h.withHelm(t, namespace)
-			mine, version := "{nodeSelector: {for: "+namespace+"}, api: {password: "+plantedSecret+", javaOpts: '"+c.javaOpts+"'}}", "1.4.2"
+			terminal := h.withHelm(t, namespace)
+			mine := "{nodeSelector: {for: " + namespace + "}, api: {password: " + plantedSecret + ", javaOpts: '" + c.javaOpts + "'}}"
+			version := "1.4.2"
 			if namespace == "umbrella" {
-				l.asSubchart(t)
-				mine, version = "backend: "+mine, "INSTALLED"
+				terminal.asSubchart(t)
+				mine = "backend: " + mine
+				version = "INSTALLED"
 			}
-			l.write(t, "mine.yaml", "---\n"+mine)
-			l.must(t, "helm install store CHART -f mine.yaml -n "+namespace)
-			deployment, pod := "store-"+c.app, h.killedPod(t, namespace, c.app)
+			terminal.write(t, "mine.yaml", "---\n"+mine)
+			terminal.must(t, "helm install store CHART -f mine.yaml -n "+namespace)
+			deployment := "store-" + c.app
+			pod := h.killedPod(t, namespace, c.app)
 			before := h.containers(t, namespace)
 
-			first := l.fixOf(t, "kubectl noderes explain pod "+pod+" -n "+namespace+" --access=api")
+			first := terminal.fixOf(t, "kubectl noderes explain pod "+pod+" -n "+namespace+" --access=api")
 			if first.Command != "" || first.Values.YAML != "" {
 				t.Fatalf("a command or YAML without values: %+v", first)
 			}
 			pipeline := first.lastCommand() + " --access=api"
-			fix := l.fixOf(t, pipeline+" --save-bundle bundle.tar.gz")
+			fix := terminal.fixOf(t, pipeline+" --save-bundle bundle.tar.gz")
 			if strings.Join(fix.Values.Keys, " ") != c.keys || fix.Values.Release != "store" {
 				t.Fatalf("%+v, want the keys %s", fix.Values, c.keys)
 			}
 			if !strings.Contains(fix.lastCommand(), "--version "+version) { // Helm ignores it for a local chart
 				t.Errorf("%s, want the version %s", fix.lastCommand(), version)
 			}
-			if saved := l.fixOf(t, "kubectl noderes explain pod "+pod+" --from bundle.tar.gz"); saved.Values.YAML != fix.Values.YAML {
+			if saved := terminal.fixOf(t, "kubectl noderes explain pod "+pod+" --from bundle.tar.gz"); saved.Values.YAML != fix.Values.YAML {
 				t.Errorf("the bundle gives\n%s\nwant\n%s", saved.Values.YAML, fix.Values.YAML)
 			}
-			l.wantNoSecretIn(t, "bundle.tar.gz")
+			terminal.wantNoSecretIn(t, "bundle.tar.gz")
 			if *helmRecording != "" && namespace == "shop" {
-				l.withoutSecret(t, pipeline+" --save-bundle '"+*helmRecording+"'")
+				terminal.withoutSecret(t, pipeline+" --save-bundle '"+*helmRecording+"'")
 			}
-			t.Log(l.withoutSecret(t, pipeline))
+			t.Log(terminal.withoutSecret(t, pipeline))
 
-			l.withoutSecret(t, pipeline+" -o values >fix.yaml")
-			preview := l.withoutSecret(t, fix.Steps[len(fix.Steps)-2].Command)
+			terminal.withoutSecret(t, pipeline+" -o values >fix.yaml")
+			preview := terminal.withoutSecret(t, fix.Steps[len(fix.Steps)-2].Command)
 			if !strings.HasPrefix(preview, "Deployment "+deployment+": changed") || !equality.Semantic.DeepEqual(h.containers(t, namespace), before) {
 				t.Errorf("the preview names another object, or has changed one:\n%s", preview)
 			}
-			l.must(t, fix.lastCommand())
+			terminal.must(t, fix.lastCommand())
 			wantOnlyRaised(t, deployment, before, h.containers(t, namespace))
 			if after := h.containers(t, namespace)[deployment]; !slices.Equal(after.Env, before[deployment].Env) {
 				t.Errorf("the variables changed to %v", after.Env)
 			}
-			l.wantNoFailure(t, fix)
+			terminal.wantNoFailure(t, fix)
 
-			l.write(t, "fix.yaml", fix.Values.Undo)
-			l.must(t, fix.undoCommand())
+			terminal.write(t, "fix.yaml", fix.Values.Undo)
+			terminal.must(t, fix.undoCommand())
 			if restored := h.containers(t, namespace); !equality.Semantic.DeepEqual(restored, before) {
 				t.Errorf("after the undo\n%s%v\nwant\n%v", fix.Values.Undo, restored[deployment].Resources, before[deployment].Resources)
 			}
@@ -217,9 +221,9 @@ func TestHelm(t *testing.T) {
 	}
 }
 
-func (l terminal) wantNoSecretIn(t *testing.T, bundle string) {
+func (terminal terminal) wantNoSecretIn(t *testing.T, bundle string) {
 	t.Helper()
-	content, err := exec.CommandContext(t.Context(), "gzip", "-dc", filepath.Join(l.dir, bundle)).Output()
+	content, err := exec.CommandContext(t.Context(), "gzip", "-dc", filepath.Join(terminal.dir, bundle)).Output()
 	if err != nil || strings.Contains(string(content), plantedSecret) {
 		t.Errorf("%v, or a secret in the bundle", err)
 	}

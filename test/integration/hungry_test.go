@@ -47,7 +47,8 @@ func startHungry(t *testing.T) *hungry {
 	}
 	t.Cleanup(p.Stop)
 	h := &hungry{cluster: cluster{Plane: p, plugin: live.plugin}}
-	if h.admin, err = h.client("admin", "system:masters"); err != nil {
+	h.admin, err = h.client("admin", "system:masters")
+	if err != nil {
 		t.Fatal(err)
 	}
 	var running sync.WaitGroup
@@ -79,7 +80,8 @@ func (h *hungry) syncPods(ctx context.Context) {
 		return
 	}
 	for i := range list.Items {
-		pod, pods := &list.Items[i], h.admin.CoreV1().Pods(list.Items[i].Namespace)
+		pod := &list.Items[i]
+		pods := h.admin.CoreV1().Pods(list.Items[i].Namespace)
 		_, starved := h.starved.Load(pod.Namespace)
 		_, flapping := h.flapping.Load(pod.Namespace)
 		killed := starved && memoryLimit(pod).Cmp(needed) < 0
@@ -87,36 +89,43 @@ func (h *hungry) syncPods(ctx context.Context) {
 		case pod.DeletionTimestamp != nil:
 			_ = pods.Delete(ctx, pod.Name, metav1.DeleteOptions{GracePeriodSeconds: ptr.To[int64](0), Preconditions: metav1.NewUIDPreconditions(string(pod.UID))})
 		case pod.Annotations[slowStart] != "" && time.Since(pod.CreationTimestamp.Time) < 2*time.Second:
+			continue
 		case pod.Status.Phase == corev1.PodPending, pod.Status.Phase == corev1.PodRunning && isReady(pod) == killed:
 			setStatus(pod, killed)
 			_, _ = pods.UpdateStatus(ctx, pod, metav1.UpdateOptions{})
 		case flapping && memoryLimit(pod).Cmp(needed) < 0 && pod.Status.ContainerStatuses[0].RestartCount == 0:
 			setStatus(pod, true)
-			pod.Status.Conditions[0].Status, pod.Status.ContainerStatuses[0].Ready = corev1.ConditionTrue, true
+			pod.Status.Conditions[0].Status = corev1.ConditionTrue
+			pod.Status.ContainerStatuses[0].Ready = true
 			_, _ = pods.UpdateStatus(ctx, pod, metav1.UpdateOptions{})
 		}
 	}
 }
 
 func setStatus(pod *corev1.Pod, killed bool) {
-	now, app := metav1.Now(), pod.Spec.Containers[0]
+	now := metav1.Now()
+	app := pod.Spec.Containers[0]
 	ready := corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionTrue, LastTransitionTime: now}
 	status := corev1.ContainerStatus{Name: app.Name, Image: app.Image, Ready: !killed, Resources: &app.Resources,
 		State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: now}}}
 	if pod.Annotations[noResize] != "" {
 		status.Resources = nil
 	}
-	pod.Status.Phase, pod.Status.StartTime = corev1.PodRunning, &pod.CreationTimestamp
+	pod.Status.Phase = corev1.PodRunning
+	pod.Status.StartTime = &pod.CreationTimestamp
 	if killed {
 		ready.Status = corev1.ConditionFalse
 		end := corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{Reason: "OOMKilled", ExitCode: 137, StartedAt: pod.CreationTimestamp, FinishedAt: now}}
 		if pod.Spec.RestartPolicy == corev1.RestartPolicyNever {
-			pod.Status.Phase, status.State = corev1.PodFailed, end
+			pod.Status.Phase = corev1.PodFailed
+			status.State = end
 		} else {
-			status.LastTerminationState, status.RestartCount = end, 3
+			status.LastTerminationState = end
+			status.RestartCount = 3
 		}
 	}
-	pod.Status.Conditions, pod.Status.ContainerStatuses = []corev1.PodCondition{ready}, []corev1.ContainerStatus{status}
+	pod.Status.Conditions = []corev1.PodCondition{ready}
+	pod.Status.ContainerStatuses = []corev1.ContainerStatus{status}
 }
 
 func memoryLimit(pod *corev1.Pod) *resource.Quantity {

@@ -12,7 +12,11 @@ import (
 
 // TestLatency is a benchmark: at 100 ms a request, explain takes at most 1.5 times as long as kubectl describe pod.
 func TestLatency(t *testing.T) {
-	const roundTrip, runs, bound = 100 * time.Millisecond, 7, 1.5
+	const (
+		roundTrip = 100 * time.Millisecond
+		runs      = 7
+		bound     = 1.5
+	)
 	admin, _ := live.watchable(t, "latency")
 	proxy := live.proxyTo(t)
 	slow := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -34,7 +38,8 @@ func TestLatency(t *testing.T) {
 	median := func(i int) time.Duration { return slices.Sorted(slices.Values(times[i]))[runs/2] }
 	for i, command := range commands {
 		ratio := float64(median(i)) / float64(median(0))
-		if t.Logf("RATIO %.2f, %s: %s", ratio, median(i).Round(time.Millisecond), command); ratio > bound {
+		t.Logf("RATIO %.2f, %s: %s", ratio, median(i).Round(time.Millisecond), command)
+		if ratio > bound {
 			t.Errorf("%s takes more than %.1f times as long as kubectl", command, bound)
 		}
 	}

@@ -46,7 +46,7 @@ func TestPoolsAreMended(t *testing.T) {
 				return s.answered(t, kubeconfig, "nodepool", pool, "--at", recorded.Manifest().CapturedAt.Format(time.RFC3339))
 			}
 			now := ask()
-			if code != "" && !now.has(code) || now.change() == "" {
+			if (code != "" && !now.has(code)) || now.change() == "" {
 				t.Fatalf("nothing to mend: %+v", now.Findings)
 			}
 			var done []string
@@ -57,7 +57,8 @@ func TestPoolsAreMended(t *testing.T) {
 				if out, err := shell.run(t.Context(), command); err != nil {
 					t.Fatalf("%v\n%s\n%s", err, command, out)
 				}
-				done, now = append(done, command), ask()
+				done = append(done, command)
+				now = ask()
 			}
 			if now.has(code) {
 				t.Errorf("%s is still there after %q: %+v", code, done, now.Findings)

@@ -53,7 +53,8 @@ func ofDeployment(t *testing.T) (bundle string) {
 			pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "leaky-5d4f", Controller: &yes}}
 		}
 	}
-	if data, err = json.Marshal(list); err == nil {
+	data, err = json.Marshal(list)
+	if err == nil {
 		err = os.WriteFile(file, data, 0o600)
 	}
 	if err != nil {

@@ -103,7 +103,10 @@ func TestNodePodLimitRange(t *testing.T) {
 // TestVia: on a node at its maximum of pods no pod is made, not even a critical one; the gap names the DaemonSet that mounts the node's
 // files, and with that flag they are read in its pod, by who may run commands there and make none.
 func TestVia(t *testing.T) {
-	const name, namespace = "full", "agents"
+	const (
+		name      = "full"
+		namespace = "agents"
+	)
 	live.shaken(t, name, 99, func(node *corev1.Node) {
 		ready(corev1.ConditionTrue)(node)
 		node.Status.Allocatable[corev1.ResourcePods] = resource.MustParse("1")
@@ -138,7 +141,8 @@ func TestVia(t *testing.T) {
 		{"via", namespace, "exec.yaml", flag, "", 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			user, bundle := live.nodeUser(t, c.namespace, roleOf(t, c.role)), filepath.Join(t.TempDir(), "bundle.tar.gz")
+			user := live.nodeUser(t, c.namespace, roleOf(t, c.role))
+			bundle := filepath.Join(t.TempDir(), "bundle.tar.gz")
 			_, errs, err := live.within(t, 20*time.Second, user, "collect", name, "-o", bundle, "--access=node", "--sample=0", c.flag)
 			if err != nil || strings.Count(string(errs), "warning: ") != c.warnings {
 				t.Fatalf("%v\n%s", err, errs)

@@ -22,7 +22,10 @@ import (
 )
 
 // The replicas of a Deployment share loadMilliCPU, and each uses loadMiB.
-const loadMilliCPU, loadMiB = 180, 40
+const (
+	loadMilliCPU = 180
+	loadMiB      = 40
+)
 
 // resized is a change of the requests of three replicas, from 100m and 100Mi, under an HPA that is at rest.
 type resized struct {
@@ -59,13 +62,13 @@ func TestPlanPredictsTheHPA(t *testing.T) {
 		"memory":    {corev1.ResourceMemory, 50, 4, 100, 64},
 	}
 	var all sync.WaitGroup // t.Parallel would limit them to the number of CPUs
-	for name, c := range cases {
-		all.Go(func() { t.Run(name, func(t *testing.T) { h.comparePrediction(t, name, c) }) })
+	for name, resized := range cases {
+		all.Go(func() { t.Run(name, func(t *testing.T) { h.comparePrediction(t, name, resized) }) })
 	}
 	all.Wait()
 }
 
-func (h *hungry) comparePrediction(t *testing.T, namespace string, c resized) {
+func (h *hungry) comparePrediction(t *testing.T, namespace string, resized resized) {
 	admin, _ := h.prepare(t, namespace, setUp{workload: requesting("replicas: 3,", 100, 100), pods: 3})
 	eventually(t, func(ctx context.Context) error {
 		data, err := h.admin.CoreV1().RESTClient().Get().AbsPath(podMetricsPath(namespace)).DoRaw(ctx)
@@ -74,7 +77,7 @@ func (h *hungry) comparePrediction(t *testing.T, namespace string, c resized) {
 		}
 		return err
 	})
-	for file, manifest := range map[string]string{"hpa.yaml": c.hpa(), "web.yaml": requesting("", c.milliCPU, c.mib)} {
+	for file, manifest := range map[string]string{"hpa.yaml": resized.hpa(), "web.yaml": requesting("", resized.milliCPU, resized.mib)} {
 		if err := os.WriteFile(filepath.Join(admin.dir, file), []byte("---\n"+strings.NewReplacer("NAMESPACE", namespace, "\t", " ").Replace(manifest)), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -92,11 +95,11 @@ func (h *hungry) comparePrediction(t *testing.T, namespace string, c resized) {
 	if len(replicas) != 1 || replicas[0].Now != 3 {
 		t.Fatalf("no prediction for 3 replicas:\n%s", out)
 	}
-	admin.must(t, fmt.Sprintf("kubectl set resources deploy/web --requests=cpu=%dm,memory=%dMi", c.milliCPU, c.mib))
+	admin.must(t, fmt.Sprintf("kubectl set resources deploy/web --requests=cpu=%dm,memory=%dMi", resized.milliCPU, resized.mib))
 	// While a new pod has no metrics the controller holds still for one period of 15 s, and looks as if it were at rest.
 	moved := time.Now()
 	pods := h.until(t, namespace, "the HPA is at rest", func(pods []corev1.Pod) bool {
-		if !h.atRest(t.Context(), namespace, c, pods) {
+		if !h.atRest(t.Context(), namespace, resized, pods) {
 			moved = time.Now()
 		}
 		return time.Since(moved) > 20*time.Second
@@ -109,14 +112,14 @@ func (h *hungry) comparePrediction(t *testing.T, namespace string, c resized) {
 }
 
 // atRest reports whether the HPA has seen the utilization of exactly these pods, with the new requests, and wants no other number.
-func (h *hungry) atRest(ctx context.Context, namespace string, c resized, pods []corev1.Pod) bool {
+func (h *hungry) atRest(ctx context.Context, namespace string, resized resized, pods []corev1.Pod) bool {
 	hpa, err := h.admin.AutoscalingV2().HorizontalPodAutoscalers(namespace).Get(ctx, "web", metav1.GetOptions{})
 	if err != nil || len(pods) == 0 || len(hpa.Status.CurrentMetrics) == 0 || hpa.Status.CurrentMetrics[0].Resource == nil {
 		return false
 	}
-	want := 100 * loadMilliCPU / (len(pods) * c.milliCPU)
-	if c.resource == corev1.ResourceMemory {
-		want = 100 * loadMiB / c.mib
+	want := 100 * loadMilliCPU / (len(pods) * resized.milliCPU)
+	if resized.resource == corev1.ResourceMemory {
+		want = 100 * loadMiB / resized.mib
 	}
 	seen := hpa.Status.CurrentMetrics[0].Resource.Current.AverageUtilization
 	return seen != nil && math.Abs(float64(int(*seen)-want)) <= 0.02*float64(want) && int(hpa.Status.CurrentReplicas) == len(pods) && int(hpa.Status.DesiredReplicas) == len(pods) &&

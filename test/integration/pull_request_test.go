@@ -65,7 +65,8 @@ func pullRequestRole(t *testing.T) []rbacv1.PolicyRule {
 func (s *still) checkChange(t *testing.T, user, manifests string) (status int, comment string) {
 	t.Helper()
 	dir := t.TempDir()
-	file, bundle := filepath.Join(dir, "change.json"), filepath.Join(dir, "bundle.tar.gz")
+	file := filepath.Join(dir, "change.json")
+	bundle := filepath.Join(dir, "bundle.tar.gz")
 	kubeconfig, err := s.Kubeconfig(user)
 	if err := errors.Join(err, os.WriteFile(file, []byte(manifests), 0o600)); err != nil {
 		t.Fatal(err)

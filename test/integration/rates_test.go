@@ -36,16 +36,17 @@ func TestRatesAtOnce(t *testing.T) {
 		if s := r.Resources.SampleSeconds; s < 5 || s > 20 {
 			t.Errorf("rates of %v s", s)
 		}
-		if !slices.ContainsFunc(r.Findings, func(f rated) bool {
-			return f.Code == "cpu-quota-throttled" && f.Confidence == "proven" && strings.Contains(f.Summary, "(100%) within") &&
-				slices.ContainsFunc(f.Because, func(e evidence) bool {
+		if !slices.ContainsFunc(r.Findings, func(rated rated) bool {
+			return rated.Code == "cpu-quota-throttled" && rated.Confidence == "proven" && strings.Contains(rated.Summary, "(100%) within") &&
+				slices.ContainsFunc(rated.Because, func(e evidence) bool {
 					return e.Source == "kubelet:/metrics/cadvisor" && e.Field == "container_cpu_cfs_throttled_periods_total" && time.Since(e.At) < time.Minute
 				})
 		}) {
 			t.Errorf("no rate of throttling in\n%s", out)
 		}
 	}
-	if t.Logf("the fastest of three reports took %s", fastest.Round(time.Millisecond)); fastest > 2*time.Second {
+	t.Logf("the fastest of three reports took %s", fastest.Round(time.Millisecond))
+	if fastest > 2*time.Second {
 		t.Errorf("a report with rates took %s", fastest)
 	}
 }

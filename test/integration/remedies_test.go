@@ -81,11 +81,12 @@ func newTerminal(t *testing.T, plugin, kubeconfig, script string) terminal {
 }
 
 // run gives what a command wrote, and the error of any part of it.
-func (l terminal) run(ctx context.Context, command string) (string, error) {
+func (terminal terminal) run(ctx context.Context, command string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "/bin/bash", "-e", "-o", "pipefail", "-c", command)
-	cmd.Dir, cmd.Env = l.dir, l.env
+	cmd.Dir = terminal.dir
+	cmd.Env = terminal.env
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
@@ -330,7 +331,8 @@ func (s *still) loadPatched(t *testing.T, recorded *snapshot.Snapshot, commands 
 				Spec     map[string]any
 			}
 		}](t, data).Items {
-			client, name := s.dynamic.Resource(gvr).Namespace(item.Metadata.Namespace), item.Metadata.Name
+			client := s.dynamic.Resource(gvr).Namespace(item.Metadata.Namespace)
+			name := item.Metadata.Name
 			object := &unstructured.Unstructured{Object: map[string]any{"apiVersion": gvr.GroupVersion().String(), "kind": kind, "metadata": map[string]any{"name": name}, "spec": item.Spec}}
 			if _, err := client.Create(t.Context(), object, metav1.CreateOptions{}); err != nil {
 				t.Fatal(err)
@@ -350,7 +352,8 @@ func (s *still) kubeletWithLogs(ctx context.Context, t *testing.T, recorded *cor
 		}
 		node.Status.Addresses = []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: "10.244.1.1"}}
 		node.Status.DaemonEndpoints.KubeletEndpoint.Port = 10250
-		if recorded, err = s.admin.CoreV1().Nodes().UpdateStatus(ctx, node, metav1.UpdateOptions{}); err != nil {
+		recorded, err = s.admin.CoreV1().Nodes().UpdateStatus(ctx, node, metav1.UpdateOptions{})
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -417,7 +420,8 @@ func (s *still) workload(ctx context.Context, t *testing.T, ref workload.Ref, po
 	template.Spec.EphemeralContainers = nil // a node is kept: some templates name one, which is what is wrong with them
 	standin.Complete(&template.Spec)
 	spec := map[string]any{}
-	if template.Spec.RestartPolicy = corev1.RestartPolicyAlways; ref.Kind.Kind == workload.Job.Kind {
+	template.Spec.RestartPolicy = corev1.RestartPolicyAlways
+	if ref.Kind.Kind == workload.Job.Kind {
 		template.Spec.RestartPolicy = corev1.RestartPolicyNever
 	} else if ref.Kind.Kind != "ReplicationController" { // its selector defaults to the template's labels
 		spec["selector"] = map[string]any{"matchLabels": map[string]any{"of": ref.Name}}

@@ -87,12 +87,13 @@ func (s removalScene) running(app string, count int, gone ...corev1.Pod) (pods [
 			return p.Status.Phase != corev1.PodRunning || p.DeletionTimestamp != nil || slices.ContainsFunc(gone, func(old corev1.Pod) bool { return old.UID == p.UID })
 		})
 	})
-	slices.SortFunc(pods, func(a, b corev1.Pod) int { return strings.Compare(a.Spec.NodeName, b.Spec.NodeName) })
+	slices.SortFunc(pods, func(left, right corev1.Pod) int { return strings.Compare(left.Spec.NodeName, right.Spec.NodeName) })
 	return pods
 }
 
 func (s removalScene) kubeletEvent(ctx context.Context, node string, of corev1.ObjectReference, reason, message string) {
-	now, namespace := metav1.Now(), of.Namespace
+	now := metav1.Now()
+	namespace := of.Namespace
 	if namespace == "" {
 		namespace = metav1.NamespaceDefault
 	}
@@ -134,7 +135,8 @@ func (s removalScene) awaitEvent(namespace, name, reason string) {
 
 // play returns, by workload and pod, the removals as "node actor cause".
 func (s removalScene) play() map[string]map[string]string {
-	ctx, nodes := s.t.Context(), s.admin.CoreV1().Nodes()
+	ctx := s.t.Context()
+	nodes := s.admin.CoreV1().Nodes()
 	s.must(s.admin.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: removalsNamespace}}, metav1.CreateOptions{}))
 	s.must(s.admin.SchedulingV1().PriorityClasses().Create(ctx, &schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: "indexing"}, Value: 1000}, metav1.CreateOptions{}))
 	s.t.Cleanup(func() {
@@ -146,7 +148,8 @@ func (s removalScene) play() map[string]map[string]string {
 		_ = s.admin.SchedulingV1().PriorityClasses().Delete(ctx, "indexing", metav1.DeleteOptions{})
 	})
 	s.reportStops("worker-lost")
-	inMedia, inOther := map[string]string{"removals": "media"}, map[string]string{"removals": "other"}
+	inMedia := map[string]string{"removals": "media"}
+	inOther := map[string]string{"removals": "other"}
 
 	// The garbage collector takes a minute, so this comes first.
 	s.addNodes("other", "worker-lost")
@@ -227,7 +230,8 @@ func (s removalScene) ask(user string, args ...string) (map[string]string, []byt
 
 // namespaceUser may read only the namespace of the scene.
 func (s removalScene) namespaceUser() string {
-	rbac, meta := s.admin.RbacV1(), metav1.ObjectMeta{Name: "reader"}
+	rbac := s.admin.RbacV1()
+	meta := metav1.ObjectMeta{Name: "reader"}
 	s.must(rbac.Roles(removalsNamespace).Create(s.t.Context(), &rbacv1.Role{ObjectMeta: meta,
 		Rules: []rbacv1.PolicyRule{{APIGroups: []string{"*"}, Resources: []string{"*"}, Verbs: []string{"get", "list"}}}}, metav1.CreateOptions{}))
 	s.must(rbac.RoleBindings(removalsNamespace).Create(s.t.Context(), &rbacv1.RoleBinding{ObjectMeta: meta, RoleRef: rbacv1.RoleRef{Kind: "Role", Name: meta.Name},
@@ -254,7 +258,8 @@ func (s removalScene) prevention(user, subject, kind string) *noderes.Remedy {
 
 // checkPreventions runs the printed commands and their undo. A change is offered only while it is not made.
 func (s removalScene) checkPreventions(user, drained string) {
-	t, ctx := s.t, s.t.Context()
+	t := s.t
+	ctx := s.t.Context()
 	shell := s.terminalOf(t, "admin", "system:masters")
 	try := func(subject, kind string, applied func() bool) {
 		remedy := s.prevention(user, subject, kind)
@@ -277,7 +282,8 @@ func (s removalScene) checkPreventions(user, drained string) {
 	})
 
 	// No autoscaler runs here, so the scene evicts a pod as Cluster Autoscaler does.
-	pod, now := s.running("quiet", 1)[0], metav1.Now()
+	pod := s.running("quiet", 1)[0]
+	now := metav1.Now()
 	s.must(s.admin.CoreV1().Events(removalsNamespace).Create(ctx, &corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: pod.Name + ".scaledown"},
 		InvolvedObject: corev1.ObjectReference{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID}, Reason: "ScaleDown", Message: "deleting pod for node scale down",
 		Source: corev1.EventSource{Component: "cluster-autoscaler"}, FirstTimestamp: now, LastTimestamp: now, Count: 1}, metav1.CreateOptions{}))

@@ -156,7 +156,8 @@ func TestBuiltInRoles(t *testing.T) {
 			user := live.boundTo(t, role, "shop")
 			inNamespace(t, user, "shop")
 			for _, c := range roleCases {
-				home, want := t.TempDir(), c.view
+				home := t.TempDir()
+				want := c.view
 				if role == "edit" && c.edit != nil {
 					want = c.edit
 				}

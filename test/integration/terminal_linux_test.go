@@ -57,78 +57,85 @@ func onTerminal(t *testing.T, kubeconfig string, width int, args ...string) *con
 	defer tty.Close()
 	cmd := exec.CommandContext(t.Context(), live.plugin, args...)
 	cmd.Env = []string{"HOME=" + t.TempDir(), "KUBECONFIG=" + kubeconfig, "NO_COLOR=1"}
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = tty, tty, tty
+	cmd.Stdin = tty
+	cmd.Stdout = tty
+	cmd.Stderr = tty
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true} // so that Ctrl-C is a signal
 	must(cmd.Start())
 	return &console{t: t, cmd: cmd, master: master, width: width, begin: time.Now()}
 }
 
 // read is false once the plugin has exited.
-func (m *console) read() bool {
+func (c *console) read() bool {
 	chunk := make([]byte, 4096)
-	n, err := m.master.Read(chunk)
-	m.written = append(m.written, chunk[:n]...)
+	n, err := c.master.Read(chunk)
+	c.written = append(c.written, chunk[:n]...)
 	return err == nil
 }
 
 // await returns how long after the start a text appeared.
-func (m *console) await(text string) time.Duration {
-	m.t.Helper()
-	for !bytes.Contains(m.written, []byte(text)) {
-		if !m.read() {
-			m.t.Fatalf("no %q in %q", text, m.written)
+func (c *console) await(text string) time.Duration {
+	c.t.Helper()
+	for !bytes.Contains(c.written, []byte(text)) {
+		if !c.read() {
+			c.t.Fatalf("no %q in %q", text, c.written)
 		}
 	}
-	return time.Since(m.begin)
+	return time.Since(c.begin)
 }
 
-func (m *console) interrupt() {
-	m.t.Helper()
-	if _, err := m.master.WriteString("\x03"); err != nil {
-		m.t.Fatal(err)
+func (c *console) interrupt() {
+	c.t.Helper()
+	if _, err := c.master.WriteString("\x03"); err != nil {
+		c.t.Fatal(err)
 	}
 }
 
 // end waits for the exit status, and returns the words that are left on the screen.
-func (m *console) end(status int) string {
-	m.t.Helper()
-	for m.read() {
+func (c *console) end(status int) string {
+	c.t.Helper()
+	for c.read() {
 	}
-	_ = m.cmd.Wait()
-	screen := m.screen()
-	m.t.Logf("%v:\n%s", m.cmd.Args[1:], screen)
-	if got := m.cmd.ProcessState.ExitCode(); got != status {
-		m.t.Errorf("status %d, want %d", got, status)
+	_ = c.cmd.Wait()
+	screen := c.screen()
+	c.t.Logf("%v:\n%s", c.cmd.Args[1:], screen)
+	if got := c.cmd.ProcessState.ExitCode(); got != status {
+		c.t.Errorf("status %d, want %d", got, status)
 	}
 	words := strings.Join(strings.Fields(screen), " ")
 	for _, leftover := range []string{"\x1b", "nodes done", "starting a pod"} {
 		if strings.Contains(words, leftover) {
-			m.t.Errorf("%q is left on the screen", leftover)
+			c.t.Errorf("%q is left on the screen", leftover)
 		}
 	}
 	return words
 }
 
 // screen applies the controls that the plugin uses, and wraps at the right edge as a terminal does.
-func (m *console) screen() string {
-	rows, row, column := [][]byte{nil}, 0, 0
+func (c *console) screen() string {
+	rows := [][]byte{nil}
+	row := 0
+	column := 0
 	down := func() {
-		if row++; row == len(rows) {
+		row++
+		if row == len(rows) {
 			rows = append(rows, nil)
 		}
 	}
-	for rest := m.written; len(rest) > 0; rest = rest[1:] {
+	for rest := c.written; len(rest) > 0; rest = rest[1:] {
 		switch {
 		case bytes.HasPrefix(rest, []byte("\x1b[K")):
-			rows[row], rest = rows[row][:min(column, len(rows[row]))], rest[2:]
+			rows[row] = rows[row][:min(column, len(rows[row]))]
+			rest = rest[2:]
 		case bytes.HasPrefix(rest, []byte("\x1b[A")):
-			row, rest = max(row-1, 0), rest[2:]
+			row = max(row-1, 0)
+			rest = rest[2:]
 		case rest[0] == '\r':
 			column = 0
 		case rest[0] == '\n':
 			down()
 		default:
-			if column == m.width {
+			if column == c.width {
 				down()
 				column = 0
 			}
@@ -174,28 +181,29 @@ func TestFirstAnswer(t *testing.T) {
 		readOnly := onTerminal(t, user, 80, append(ask, "--access=api")...)
 		least := readOnly.await("OOMKilled")
 		wantCounts(t, readOnly.end(0), map[string]int{headline: 1, announced: 0})
-		m := onTerminal(t, user, 80, append(ask, "--timeout=5s")...)
-		first := m.await(firstAnswer)
+		console := onTerminal(t, user, 80, append(ask, "--timeout=5s")...)
+		first := console.await(firstAnswer)
 		t.Logf("first answer after %s; the report of --access=api took %s", first, least)
 		if first > least+time.Second {
 			t.Error("the first answer is late")
 		}
-		wantCounts(t, m.end(0), map[string]int{headline: 1, firstAnswer: 0, announced: 1, "did not start": 1})
+		wantCounts(t, console.end(0), map[string]int{headline: 1, firstAnswer: 0, announced: 1, "did not start": 1})
 	})
 	t.Run("narrow terminal", func(t *testing.T) {
 		defer live.noLeftover(t)
-		m := onTerminal(t, user, 24, append(ask, "--timeout=3s")...)
-		m.await(firstAnswer)
-		wantCounts(t, m.end(0), map[string]int{"OOMKilled": 1, firstAnswer: 0, announced: 1, "to avoid this. OOMKilled": 1})
+		console := onTerminal(t, user, 24, append(ask, "--timeout=3s")...)
+		console.await(firstAnswer)
+		wantCounts(t, console.end(0), map[string]int{"OOMKilled": 1, firstAnswer: 0, announced: 1, "to avoid this. OOMKilled": 1})
 	})
 	t.Run("hanging kubelet and Ctrl-C", func(t *testing.T) {
 		defer live.noLeftover(t)
 		const hangs = 3 * time.Second
 		live.kubelet.Delay(hangs)
 		defer live.kubelet.Delay(0)
-		m := onTerminal(t, user, 24, ask...)
-		first := m.await(firstAnswer)
-		if t.Logf("first answer after %s", first); first >= hangs {
+		console := onTerminal(t, user, 24, ask...)
+		first := console.await(firstAnswer)
+		t.Logf("first answer after %s", first)
+		if first >= hangs {
 			t.Error("the first answer waited for the kubelet")
 		}
 		eventually(t, func(ctx context.Context) error {
@@ -204,8 +212,8 @@ func TestFirstAnswer(t *testing.T) {
 			}
 			return nil
 		})
-		m.interrupt()
-		wantCounts(t, m.end(1), map[string]int{headline: 1, firstAnswer: 0, "Incomplete:": 1, "error: interrupted": 1})
+		console.interrupt()
+		wantCounts(t, console.end(1), map[string]int{headline: 1, firstAnswer: 0, "Incomplete:": 1, "error: interrupted": 1})
 	})
 	t.Run("piped", func(t *testing.T) {
 		defer live.noLeftover(t)
@@ -221,7 +229,10 @@ func TestLookingAtANode(t *testing.T) {
 	user := live.nodeUser(t, "default", roleOf(t, "node.yaml"))
 	live.karpenterNode(t, "quiet")
 	live.karpenterNode(t, "full", corev1.NodeCondition{Type: corev1.NodeMemoryPressure, Status: corev1.ConditionTrue, LastTransitionTime: metav1.Now()})
-	const spared, warned = "No debug pod is started", "a debug pod restarts consolidateAfter"
+	const (
+		spared = "No debug pod is started"
+		warned = "a debug pod restarts consolidateAfter"
+	)
 
 	pods := live.admin.CoreV1().Pods("")
 	before, err := pods.List(t.Context(), metav1.ListOptions{LabelSelector: nodePods})

@@ -59,47 +59,49 @@ func twins(t *testing.T) terminal {
 			t.Fatal(err)
 		}
 		context := own.Contexts[own.CurrentContext]
-		merged.Clusters[name], merged.AuthInfos[name] = own.Clusters[context.Cluster], own.AuthInfos[context.AuthInfo]
-		merged.Contexts[name], merged.CurrentContext = &clientcmdapi.Context{Cluster: name, AuthInfo: name}, name
+		merged.Clusters[name] = own.Clusters[context.Cluster]
+		merged.AuthInfos[name] = own.AuthInfos[context.AuthInfo]
+		merged.Contexts[name] = &clientcmdapi.Context{Cluster: name, AuthInfo: name}
+		merged.CurrentContext = name
 	}
 	kubeconfig := filepath.Join(t.TempDir(), "config")
 	if err := clientcmd.WriteToFile(*merged, kubeconfig); err != nil {
 		t.Fatal(err)
 	}
-	l := newTerminal(t, live.plugin, kubeconfig, "#!/bin/sh\nexec \"$KUBECTL\" \"$@\"\n")
+	terminal := newTerminal(t, live.plugin, kubeconfig, "#!/bin/sh\nexec \"$KUBECTL\" \"$@\"\n")
 	merged.CurrentContext = "prod"
-	if err := clientcmd.WriteToFile(*merged, filepath.Join(l.dir, "prod.yaml")); err != nil {
+	if err := clientcmd.WriteToFile(*merged, filepath.Join(terminal.dir, "prod.yaml")); err != nil {
 		t.Fatal(err)
 	}
 	for context := range merged.Contexts {
-		fillTwin(t, l, "kubectl --context "+context)
+		fillTwin(t, terminal, "kubectl --context "+context)
 	}
-	return l
+	return terminal
 }
 
-func fillTwin(t *testing.T, l terminal, kubectl string) {
+func fillTwin(t *testing.T, terminal terminal, kubectl string) {
 	t.Helper()
 	create := func(manifest string) {
-		if err := os.WriteFile(filepath.Join(l.dir, "manifest.yaml"), []byte(manifest), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(terminal.dir, "manifest.yaml"), []byte(manifest), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		l.must(t, kubectl+" create --validate=false -f manifest.yaml")
+		terminal.must(t, kubectl+" create --validate=false -f manifest.yaml")
 	}
 	owners, pods, _ := strings.Cut(twinObjects(), "PODS\n")
 	create(owners)
-	create(strings.ReplaceAll(pods, "UID-db", l.output(t, kubectl+" get sts/db -o jsonpath={.metadata.uid}")))
+	create(strings.ReplaceAll(pods, "UID-db", terminal.output(t, kubectl+" get sts/db -o jsonpath={.metadata.uid}")))
 	const killed = `{"status":{"phase":"Running","containerStatuses":[{"name":"app","image":"app","imageID":"","ready":false,"restartCount":3,%s,` +
 		`"lastState":{"terminated":{"reason":"OOMKilled","exitCode":137}}}]}}`
-	l.must(t, kubectl+" patch --subresource=status pod web-5d7f9c8b6b-x2x4z db-0 resized bundled -p '"+fmt.Sprintf(killed, `"state":{"waiting":{"reason":"CrashLoopBackOff"}}`)+"'")
+	terminal.must(t, kubectl+" patch --subresource=status pod web-5d7f9c8b6b-x2x4z db-0 resized bundled -p '"+fmt.Sprintf(killed, `"state":{"waiting":{"reason":"CrashLoopBackOff"}}`)+"'")
 	// A running container without resources in its status shows a node that cannot resize.
-	l.must(t, kubectl+" patch --subresource=status pod copied -p '"+fmt.Sprintf(killed, `"state":{"running":{}}`)+"'")
+	terminal.must(t, kubectl+" patch --subresource=status pod copied -p '"+fmt.Sprintf(killed, `"state":{"running":{}}`)+"'")
 }
 
-func (l terminal) output(t *testing.T, command string) string {
+func (terminal terminal) output(t *testing.T, command string) string {
 	t.Helper()
-	out, err := l.run(t.Context(), "{ "+command+"\n} 2>stderr.txt")
+	out, err := terminal.run(t.Context(), "{ "+command+"\n} 2>stderr.txt")
 	if err != nil {
-		errs, _ := os.ReadFile(filepath.Join(l.dir, "stderr.txt"))
+		errs, _ := os.ReadFile(filepath.Join(terminal.dir, "stderr.txt"))
 		t.Fatalf("%v\n%s\n%s%s", err, command, out, errs)
 	}
 	return out
@@ -107,12 +109,12 @@ func (l terminal) output(t *testing.T, command string) string {
 
 // TestFixReachesTheClusterThatWasAsked pastes each kind of fix and its undo while another context is current.
 func TestFixReachesTheClusterThatWasAsked(t *testing.T) {
-	l := twins(t)
+	terminal := twins(t)
 	versions := func(context string) string {
-		return l.output(t, "kubectl --context "+context+" get nodes,deploy,sts,pods -o custom-columns=NAME:.metadata.name,VERSION:.metadata.resourceVersion")
+		return terminal.output(t, "kubectl --context "+context+" get nodes,deploy,sts,pods -o custom-columns=NAME:.metadata.name,VERSION:.metadata.resourceVersion")
 	}
 	staging := versions("staging")
-	l.must(t, "kubectl noderes collect pod/bundled --context prod --access=api -o prod.tar.gz")
+	terminal.must(t, "kubectl noderes collect pod/bundled --context prod --access=api -o prod.tar.gz")
 	for _, c := range []struct{ question, runs string }{
 		{"pod web-5d7f9c8b6b-x2x4z --context prod", "set resources"},
 		{"pod db-0 --context prod --as admin --as-group system:masters", "delete pod"},
@@ -123,7 +125,7 @@ func TestFixReachesTheClusterThatWasAsked(t *testing.T) {
 	} {
 		answer := mustJSON[struct {
 			Answer struct{ Fix printedFix }
-		}](t, []byte(l.output(t, "kubectl noderes explain "+c.question+" --access=api --sample=0 -o json"))).Answer
+		}](t, []byte(terminal.output(t, "kubectl noderes explain "+c.question+" --access=api --sample=0 -o json"))).Answer
 		fix := answer.Fix
 		t.Logf("%s:\n%s\n%s", c.question, fix.Command, fix.Undo.Command)
 		if !strings.Contains(fix.Command, c.runs) || fix.Undo.Command == "" {
@@ -131,7 +133,7 @@ func TestFixReachesTheClusterThatWasAsked(t *testing.T) {
 		}
 		for _, command := range []string{fix.Command, fix.Undo.Command} {
 			before := versions("prod")
-			l.must(t, command)
+			terminal.must(t, command)
 			if versions("prod") == before {
 				t.Errorf("%s: prod is unchanged after\n%s", c.question, command)
 			}

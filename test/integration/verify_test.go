@@ -73,7 +73,8 @@ func TestVerifyAfterFix(t *testing.T) {
 			if exitStatus(err) != 2 || a.State != c.state || a.Reason != c.reason {
 				t.Fatalf("%v: %s, %s; want %s, %s\n%s", err, a.State, a.Reason, c.state, c.reason, out)
 			}
-			if t.Logf("%s\n%s", a.Fix.Summary, a.Fix.Command); c.state != "worse" {
+			t.Logf("%s\n%s", a.Fix.Summary, a.Fix.Command)
+			if c.state != "worse" {
 				return
 			}
 			admin.must(t, a.Fix.Command)
@@ -89,7 +90,10 @@ func TestVerifyAfterFix(t *testing.T) {
 
 // Twenty healthy replicas roll out one at a time, for longer than the progress deadline. The controller never calls that stuck.
 func TestVerifySlowRollout(t *testing.T) {
-	const namespace, deadline = "slow", 15 * time.Second
+	const (
+		namespace = "slow"
+		deadline  = 15 * time.Second
+	)
 	h := startHungry(t)
 	spec := "replicas: 20, progressDeadlineSeconds: 15, strategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}},"
 	workload := strings.Replace(apps("Deployment", "", spec, `{requests: {memory: 64Mi}, limits: {memory: 512Mi}}`), "template: {metadata: {", `template: {metadata: {annotations: {`+slowStart+`: "yes"}, `, 1)
@@ -103,10 +107,11 @@ func TestVerifySlowRollout(t *testing.T) {
 	if a := verify("--rollout-timeout=5s").Answer; a.State != "too-early" || a.Reason != "RolloutIncomplete" {
 		t.Errorf("at the timeout: %s, %s: %s", a.State, a.Reason, a.Fix.Command)
 	}
-	r := verify()
-	waited := r.Verification.RolledOutAt.Sub(r.Verification.StartedAt)
-	if t.Log("waited", waited); r.Answer.Reason != "TooShort" || waited < deadline {
-		t.Errorf("%s, %s after %s", r.Answer.State, r.Answer.Reason, waited)
+	verified := verify()
+	waited := verified.Verification.RolledOutAt.Sub(verified.Verification.StartedAt)
+	t.Log("waited", waited)
+	if verified.Answer.Reason != "TooShort" || waited < deadline {
+		t.Errorf("%s, %s after %s", verified.Answer.State, verified.Answer.Reason, waited)
 	}
 }
 
@@ -120,7 +125,8 @@ func TestVerifyEndsWithoutRunningPod(t *testing.T) {
 	defer cancel()
 	var out bytes.Buffer
 	cmd := exec.CommandContext(ctx, h.plugin, "verify", "deploy/web", "-n", namespace, "--for=15s", "--rollout-timeout=15s", "--access=api")
-	cmd.Env, cmd.Stdout = []string{"HOME=" + t.TempDir(), "KUBECONFIG=" + admin.kubeconfig}, &out
+	cmd.Env = []string{"HOME=" + t.TempDir(), "KUBECONFIG=" + admin.kubeconfig}
+	cmd.Stdout = &out
 	progress, err := cmd.StderrPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -130,13 +136,15 @@ func TestVerifyEndsWithoutRunningPod(t *testing.T) {
 	}
 	deleted := false
 	for lines := bufio.NewScanner(progress); lines.Scan(); {
-		if t.Log(lines.Text()); !deleted && strings.Contains(lines.Text(), "no failure") {
+		t.Log(lines.Text())
+		if !deleted && strings.Contains(lines.Text(), "no failure") {
 			deleted = true
 			admin.must(t, "kubectl delete pods --all --wait=false")
 		}
 	}
 	err = cmd.Wait()
-	if t.Log(out.String()); exitStatus(err) != 2 || !strings.HasPrefix(out.String(), "Too early") || !strings.Contains(out.String(), "Unschedulable") {
+	t.Log(out.String())
+	if exitStatus(err) != 2 || !strings.HasPrefix(out.String(), "Too early") || !strings.Contains(out.String(), "Unschedulable") {
 		t.Errorf("%v, deleted the pod: %t", err, deleted)
 	}
 }
@@ -151,7 +159,8 @@ func TestVerifyAsksForAJob(t *testing.T) {
 	admin.must(t, "kubectl set resources cronjob/web --limits=memory=1Gi")
 	cmd := exec.CommandContext(t.Context(), h.plugin, "verify", "cronjob/web", "-n", namespace, "--for=15s", "--rollout-timeout=1m", "--access=api")
 	var out bytes.Buffer
-	cmd.Env, cmd.Stdout = []string{"HOME=" + t.TempDir(), "KUBECONFIG=" + admin.kubeconfig}, &out
+	cmd.Env = []string{"HOME=" + t.TempDir(), "KUBECONFIG=" + admin.kubeconfig}
+	cmd.Stdout = &out
 	progress, err := cmd.StderrPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -159,7 +168,8 @@ func TestVerifyAsksForAJob(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	started, followed := 0, false
+	started := 0
+	followed := false
 	for lines := bufio.NewScanner(progress); lines.Scan(); {
 		t.Log(lines.Text())
 		if _, command, asks := strings.Cut(lines.Text(), "to start a Job now, run: "); asks {
@@ -169,7 +179,8 @@ func TestVerifyAsksForAJob(t *testing.T) {
 		followed = followed || strings.Contains(lines.Text(), "waiting for completion")
 	}
 	err = cmd.Wait()
-	if t.Log(out.String()); exitStatus(err) != 2 || started != 1 || !followed {
+	t.Log(out.String())
+	if exitStatus(err) != 2 || started != 1 || !followed {
 		t.Errorf("%v, started %d Jobs, followed one: %t", err, started, followed)
 	}
 }
@@ -183,14 +194,16 @@ func TestVerifyEnds(t *testing.T) {
 		status int
 		says   string
 	}{
-		"deleted": {func(t *testing.T, l terminal, _ *exec.Cmd, _ *wire) { l.must(t, "kubectl delete deploy/web") }, 1, "error: deployment verify-deleted/web was deleted during the watch"},
-		"ctrl-c":  {func(_ *testing.T, _ terminal, cmd *exec.Cmd, _ *wire) { _ = cmd.Process.Signal(os.Interrupt) }, 2, "then interrupted"},
-		"lost":    {func(_ *testing.T, _ terminal, _ *exec.Cmd, w *wire) { w.cut() }, 1, "cannot connect to the API server"},
-		"stuck": {func(t *testing.T, l terminal, _ *exec.Cmd, _ *wire) {
-			l.must(t, `kubectl patch deploy/web -p '{"spec":{"progressDeadlineSeconds":2,"template":{"spec":{"containers":[{"name":"app","image":"missing:1"}]}}}}'`)
+		"deleted": {func(t *testing.T, terminal terminal, _ *exec.Cmd, _ *wire) {
+			terminal.must(t, "kubectl delete deploy/web")
+		}, 1, "error: deployment verify-deleted/web was deleted during the watch"},
+		"ctrl-c": {func(_ *testing.T, _ terminal, cmd *exec.Cmd, _ *wire) { _ = cmd.Process.Signal(os.Interrupt) }, 2, "then interrupted"},
+		"lost":   {func(_ *testing.T, _ terminal, _ *exec.Cmd, w *wire) { w.cut() }, 1, "cannot connect to the API server"},
+		"stuck": {func(t *testing.T, terminal terminal, _ *exec.Cmd, _ *wire) {
+			terminal.must(t, `kubectl patch deploy/web -p '{"spec":{"progressDeadlineSeconds":2,"template":{"spec":{"containers":[{"name":"app","image":"missing:1"}]}}}}'`)
 		}, 2, "rollout undo deployment/web --to-revision=1"},
-		"forbidden": {func(t *testing.T, l terminal, _ *exec.Cmd, _ *wire) {
-			l.must(t, "kubectl delete rolebinding workloads")
+		"forbidden": {func(t *testing.T, terminal terminal, _ *exec.Cmd, _ *wire) {
+			terminal.must(t, "kubectl delete rolebinding workloads")
 		}, 1,
 			`needed: get deployments.apps in namespace "verify-forbidden"`},
 	} {
@@ -206,7 +219,9 @@ func TestVerifyEnds(t *testing.T) {
 			var printed bytes.Buffer
 			cmd := exec.CommandContext(t.Context(), live.plugin, "verify", "deploy/web", "-n", namespace, "--node-pod-namespace", namespace,
 				"--for=50s", "--interval=1s", "--timeout=5s", "--rollout-timeout=20s", "--sample=0")
-			cmd.Env, cmd.Stdout, cmd.Stderr = []string{"HOME=" + t.TempDir(), "KUBECONFIG=" + kubeconfig}, &printed, &printed
+			cmd.Env = []string{"HOME=" + t.TempDir(), "KUBECONFIG=" + kubeconfig}
+			cmd.Stdout = &printed
+			cmd.Stderr = &printed
 			if err := cmd.Start(); err != nil {
 				t.Fatal(err)
 			}
@@ -214,7 +229,8 @@ func TestVerifyEnds(t *testing.T) {
 			c.end(t, admin, cmd, w)
 			err = cmd.Wait()
 			text := strings.Join(strings.Fields(printed.String()), " ")
-			if t.Log(printed.String()); exitStatus(err) != c.status || !strings.Contains(text, c.says) || !strings.Contains(text, "Keeping a debug pod") {
+			t.Log(printed.String())
+			if exitStatus(err) != c.status || !strings.Contains(text, c.says) || !strings.Contains(text, "Keeping a debug pod") {
 				t.Errorf("%v, want status %d and %q", err, c.status, c.says)
 			}
 			if name == "lost" {

@@ -118,7 +118,9 @@ func TestRefusedPodIsMade(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pod.Status.Phase, pod.Status.Reason, pod.Status.ContainerStatuses = corev1.PodFailed, "TopologyAffinityError", nil
+	pod.Status.Phase = corev1.PodFailed
+	pod.Status.Reason = "TopologyAffinityError"
+	pod.Status.ContainerStatuses = nil
 	if _, err := pods.UpdateStatus(t.Context(), pod, metav1.UpdateOptions{}); err != nil {
 		t.Fatal(err)
 	}

@@ -73,7 +73,9 @@ func (q *budgetQuestion) ask(plugin string) ([]json.RawMessage, error) {
 		file.Write(append(c.pool(i, nil), '\n'))
 	}
 	cmd := exec.Command(plugin, append([]string{"budgets", "-f", "-", "-o", "json", "--at", q.at.Format(time.RFC3339)}, q.flags...)...)
-	cmd.Stdin, cmd.Stderr, cmd.Env = &file, &stderr, append(os.Environ(), "KUBECONFIG="+os.DevNull, "KUBERNETES_SERVICE_HOST=")
+	cmd.Stdin = &file
+	cmd.Stderr = &stderr
+	cmd.Env = append(os.Environ(), "KUBECONFIG="+os.DevNull, "KUBERNETES_SERVICE_HOST=")
 	data, err := cmd.Output()
 	if err != nil {
 		return nil, fmt.Errorf("%q: %w: %s", cmd.Args, err, &stderr)
@@ -115,7 +117,8 @@ func (q *budgetQuestion) judge(c budgetCase, list json.RawMessage) (fault string
 	}
 	const week = 7 * 24 * time.Hour
 	for at := q.clockChange.Add(-week); at.Before(q.clockChange.Add(week)); at = at.Add(15 * time.Minute) {
-		base, allowed := meant.at(at), got.at(at)
+		base := meant.at(at)
+		allowed := got.at(at)
 		for i, cell := range budgetCells {
 			want := base[i]
 			if q.blocks != nil && q.blocks(cell.reason, at) {

@@ -60,13 +60,19 @@ func randomBudgetQuestion(r *rand.Rand, run int) *budgetQuestion {
 }
 
 func (q *budgetQuestion) addWish(r *rand.Rand, zone *time.Location) {
-	const day, week = 24 * 60, 7 * 24 * 60
-	flag, reasons := pick(r, "--block", "--allow-only"), pick(r, evicting, evicting, []string{"Drifted"}, []string{"Empty", "Underutilized", "Drifted"})
+	const (
+		day  = 24 * 60
+		week = 7 * 24 * 60
+	)
+	flag := pick(r, "--block", "--allow-only")
+	reasons := pick(r, evicting, evicting, []string{"Drifted"}, []string{"Empty", "Underutilized", "Drifted"})
 	days := map[string][]int{"": {0, 1, 2, 3, 4, 5, 6}, "Mon-Fri ": {1, 2, 3, 4, 5}, "Fri-Mon ": {5, 6, 0, 1}, "Tue,Thu ": {2, 4}, "Sun ": {0}}
 	var inside [week]bool
 	for range 1 + r.IntN(3) {
 		// An allowed window is longer than any freeze of randomList, which thus never covers it.
-		names, start, length := pick(r, "", "Mon-Fri ", "Fri-Mon ", "Tue,Thu ", "Sun "), 15*r.IntN(96), 300+15*r.IntN(24)
+		names := pick(r, "", "Mon-Fri ", "Fri-Mon ", "Tue,Thu ", "Sun ")
+		start := 15 * r.IntN(96)
+		length := 300 + 15*r.IntN(24)
 		end := (start + length) % day
 		q.flags = append(q.flags, flag, fmt.Sprintf("%s%02d:%02d-%02d:%02d", names, start/60, start%60, end/60, end%60))
 		for _, weekday := range days[names] {
@@ -92,7 +98,8 @@ func randomList(r *rand.Rand) (list []writtenBudget) {
 	for i := range 1 + r.IntN(3) {
 		b := writtenBudget{Nodes: pick(r, "1", "3", "10%", "25%", "100%"), Reasons: pick(r, nil, nil, evicting, []string{"Drifted"}, []string{"Empty"})}
 		if r.IntN(2) == 0 {
-			b.Schedule, b.Duration = fmt.Sprintf("%d %d %s", 15*r.IntN(4), r.IntN(24), pick(r, "* * *", "* * mon-fri", "* * 0,6", "1-15 * *")), pick(r, "45m", "2h", "3h30m")
+			b.Schedule = fmt.Sprintf("%d %d %s", 15*r.IntN(4), r.IntN(24), pick(r, "* * *", "* * mon-fri", "* * 0,6", "1-15 * *"))
+			b.Duration = pick(r, "45m", "2h", "3h30m")
 			if i == 0 {
 				b.Nodes = "0"
 			}
@@ -103,7 +110,9 @@ func randomList(r *rand.Rand) (list []writtenBudget) {
 }
 
 func randomMistake(r *rand.Rand) budgetCase {
-	hour, length, days := r.IntN(13), 3+r.IntN(8), pick(r, "*", "1-5", "mon-fri")
+	hour := r.IntN(13)
+	length := 3 + r.IntN(8)
+	days := pick(r, "*", "1-5", "mon-fri")
 	window := func(nodes string, reasons []string) writtenBudget {
 		return writtenBudget{nodes, reasons, fmt.Sprintf("0 %d * * %s", hour, days), fmt.Sprintf("%dh", length)}
 	}
@@ -114,8 +123,10 @@ func randomMistake(r *rand.Rand) budgetCase {
 		}
 		return list
 	}
-	general, tenth := writtenBudget{Nodes: pick(r, "3", "20%")}, writtenBudget{Nodes: "10%"}
-	drifted, others := []string{"Drifted"}, []string{"Empty", "Underutilized"}
+	general := writtenBudget{Nodes: pick(r, "3", "20%")}
+	tenth := writtenBudget{Nodes: "10%"}
+	drifted := []string{"Drifted"}
+	others := []string{"Empty", "Underutilized"}
 	switch r.IntN(7) {
 	case 0: // other reasons have no limit
 		own := writtenBudget{Nodes: pick(r, "5", "80%"), Reasons: drifted}

@@ -32,7 +32,8 @@ import (
 
 // compareConsolidation scores the simulator on random clusters, or records what the real code does with them.
 func compareConsolidation(seed int64, n int, record, atLimits bool, out io.Writer) (failed bool, err error) {
-	r, m := newRandom(seed), newMarket()
+	r := newRandom(seed)
+	m := newMarket()
 	header := consolidation.Header{Karpenter: version, Metrics: m.metrics}
 	lines := json.NewEncoder(out)
 	if record {
@@ -47,10 +48,12 @@ func compareConsolidation(seed int64, n int, record, atLimits bool, out io.Write
 			r.atLimits(f)
 		}
 		var line consolidation.Record
-		if line.In, err = f.input(fmt.Sprintf("%d-%d", seed, i)); err != nil {
+		line.In, err = f.input(fmt.Sprintf("%d-%d", seed, i))
+		if err != nil {
 			return true, err
 		}
-		if line.Out, err = f.judge(line.In.Cluster.Pods); err != nil {
+		line.Out, err = f.judge(line.In.Cluster.Pods)
+		if err != nil {
 			return true, fmt.Errorf("%s: %w", line.In.ID, err)
 		}
 		if record {
@@ -146,7 +149,8 @@ func (d *disrupter) command(m disruption.Method, only string) (command *disrupti
 	if err != nil {
 		return nil, nil, err
 	}
-	if budgets, err = disruption.BuildDisruptionBudgetMapping(d.ctx, d.state, d.clock, d.kube, d.provider, silent{}, m.Reason()); err != nil {
+	budgets, err = disruption.BuildDisruptionBudgetMapping(d.ctx, d.state, d.clock, d.kube, d.provider, silent{}, m.Reason())
+	if err != nil {
 		return nil, nil, err
 	}
 	candidates = slices.DeleteFunc(candidates, func(c *disruption.Candidate) bool { return only != "" && c.Name() != only })
@@ -228,7 +232,8 @@ func (d *disrupter) alone(n *state.StateNode) (v consolidation.Verdict, err erro
 	if candidate.IsEmpty() {
 		m = d.methods()[0]
 	}
-	if d.notes.last = ""; !m.ShouldDisrupt(d.ctx, candidate) {
+	d.notes.last = ""
+	if !m.ShouldDisrupt(d.ctx, candidate) {
 		return reasonOf(d.notes.last, "timer"), nil
 	}
 	command, budgets, err := d.command(m, n.Name())
@@ -253,7 +258,8 @@ func cheapest(r *disruption.Replacement) (t *cloudprovider.InstanceType, at *clo
 	for _, option := range r.InstanceTypeOptions {
 		for _, o := range option.Offerings.Compatible(r.Requirements) {
 			if at == nil || o.Price < at.Price {
-				t, at = option, o
+				t = option
+				at = o
 			}
 		}
 	}
@@ -274,11 +280,13 @@ func (f *fleet) settle(pods []corev1.Pod) (spent time.Duration, err error) {
 		var command *disruption.Command
 		began := cpuTime()
 		for _, m := range d.methods() {
-			if command, _, err = d.command(m, ""); command != nil || err != nil {
+			command, _, err = d.command(m, "")
+			if command != nil || err != nil {
 				break
 			}
 		}
-		if spent += cpuTime() - began; command == nil {
+		spent += cpuTime() - began
+		if command == nil {
 			return spent, err
 		}
 		f.carryOut(command)

@@ -20,7 +20,8 @@ func cpuTime() time.Duration {
 
 // benchSettling settles the same clusters with the real methods and with the simulator, whose time includes reading the prices.
 func benchSettling(out io.Writer) error {
-	r, m := newRandom(1), newMarket()
+	r := newRandom(1)
+	m := newMarket()
 	for _, nodes := range []int{10, 30, 60} {
 		f := r.fleet(m, nodes, 0)
 		in, err := f.input("bench")

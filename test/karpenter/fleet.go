@@ -56,7 +56,8 @@ func newMarket() *market {
 			arch = "arm64"
 		}
 		for i, size := range []string{"large", "xlarge", "2xlarge", "4xlarge"} {
-			cores, pods := int64(2)<<i, []int64{29, 58, 58, 234}[i]
+			cores := int64(2) << i
+			pods := []int64{29, 58, 58, 234}[i]
 			t := &cloudprovider.InstanceType{Name: family + "." + size,
 				Capacity: corev1.ResourceList{corev1.ResourceCPU: *resource.NewQuantity(cores, resource.DecimalSI), corev1.ResourcePods: *resource.NewQuantity(pods, resource.DecimalSI),
 					corev1.ResourceMemory: *resource.NewQuantity(cores*perCore*960<<20, resource.BinarySI)},
@@ -105,14 +106,15 @@ func newFleet(m *market) *fleet {
 }
 
 func (f *fleet) clone() *fleet {
-	c := newFleet(f.market)
-	c.launched, c.prices = f.launched, maps.Clone(f.prices)
+	copied := newFleet(f.market)
+	copied.launched = f.launched
+	copied.prices = maps.Clone(f.prices)
 	for _, objects := range f.objects {
 		for _, o := range objects {
-			c.add(o.DeepCopyObject().(client.Object))
+			copied.add(o.DeepCopyObject().(client.Object))
 		}
 	}
-	return c
+	return copied
 }
 
 func (f *fleet) named(namespace, name string) metav1.ObjectMeta {
@@ -141,7 +143,8 @@ func (f *fleet) launch(pool *v1.NodePool, t *cloudprovider.InstanceType, at *clo
 		claim.Labels[key] = r.Any()
 	}
 	maps.Copy(claim.Labels, pool.Spec.Template.Labels)
-	claim.Labels[corev1.LabelTopologyZone], claim.Labels[v1.CapacityTypeLabelKey] = at.Zone(), at.CapacityType()
+	claim.Labels[corev1.LabelTopologyZone] = at.Zone()
+	claim.Labels[v1.CapacityTypeLabelKey] = at.CapacityType()
 	claim.Status = v1.NodeClaimStatus{NodeName: name, ProviderID: "test:///" + name, Conditions: f.holding(v1.ConditionTypeLaunched, v1.ConditionTypeRegistered, v1.ConditionTypeInitialized, v1.ConditionTypeConsolidatable)}
 	node := &corev1.Node{ObjectMeta: f.named("", name), Spec: corev1.NodeSpec{ProviderID: claim.Status.ProviderID, Taints: claim.Spec.Taints},
 		Status: corev1.NodeStatus{Capacity: t.Capacity, Allocatable: t.Allocatable(), Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}}}
@@ -149,7 +152,9 @@ func (f *fleet) launch(pool *v1.NodePool, t *cloudprovider.InstanceType, at *clo
 	f.add(claim, node)
 	for _, d := range all[*appsv1.DaemonSet](f.store) {
 		pod := &corev1.Pod{ObjectMeta: f.named(d.Namespace, d.Name+"-"+name), Spec: *d.Spec.Template.Spec.DeepCopy(), Status: corev1.PodStatus{Phase: corev1.PodRunning}}
-		if pod.OwnerReferences, pod.Spec.NodeName = controlledBy("apps/v1", "DaemonSet", d.Name), name; admits(node, pod) {
+		pod.OwnerReferences = controlledBy("apps/v1", "DaemonSet", d.Name)
+		pod.Spec.NodeName = name
+		if admits(node, pod) {
 			f.add(pod)
 		}
 	}

@@ -34,13 +34,15 @@ type planned struct {
 
 // comparePlans applies the edits of the plugin's plans, and lets the real code settle each cluster with and without them.
 func comparePlans(plugin string, seed int64, n int, out io.Writer) (failed bool, err error) {
-	r, m := newRandom(seed), newMarket()
+	r := newRandom(seed)
+	m := newMarket()
 	var plans, kept, more int
 	var found, findable float64
 	for i := range n {
 		f := r.fleet(m, 6+r.Intn(10), 0.5)
 		if i%3 > 0 { // most clusters have been left to Karpenter for a while
-			if f, err = f.settled(); err != nil {
+			f, err = f.settled()
+			if err != nil {
 				return true, err
 			}
 		}
@@ -73,7 +75,9 @@ func comparePlans(plugin string, seed int64, n int, out io.Writer) (failed bool,
 			if err != nil {
 				return true, err
 			}
-			if found, findable = found+saved, findable+most; saved < leastFound*most-1e-9 {
+			found = found + saved
+			findable = findable + most
+			if saved < leastFound*most-1e-9 {
 				fmt.Fprintf(out, "%d-%d: saved $%.3f an hour (%s), the greedy search $%.3f (%s)\n", seed, i, saved, p, most, strings.Join(changes, "; "))
 			}
 		}
@@ -97,7 +101,8 @@ func (p *planned) String() string {
 func (r random) usage(f *fleet) (items []any) {
 	percent := map[string]int64{}
 	for _, pod := range all[*corev1.Pod](f.store) {
-		app, c := pod.Labels["app"], pod.Spec.Containers[0]
+		app := pod.Labels["app"]
+		c := pod.Spec.Containers[0]
 		if percent[app] == 0 {
 			percent[app] = of[int64](r, 10, 50, 60, 70, 80)
 		}
@@ -122,14 +127,16 @@ func (f *fleet) ask(plugin string, usage []any) (*planned, error) {
 		lists["pods.metrics.k8s.io"] = usage
 	}
 	files := map[string][]byte{"cluster/karpenter-metrics.txt": []byte(f.metrics)}
-	if files["bundle.json"], err = json.Marshal(map[string]any{"formatVersion": 1, "capturedAt": f.now}); err != nil {
+	files["bundle.json"], err = json.Marshal(map[string]any{"formatVersion": 1, "capturedAt": f.now})
+	if err != nil {
 		return nil, err
 	}
 	for name, items := range lists {
 		if items == nil {
 			items = []any{}
 		}
-		if files["cluster/"+name+".json"], err = json.Marshal(map[string]any{"apiVersion": "v1", "kind": "List", "items": items}); err != nil {
+		files["cluster/"+name+".json"], err = json.Marshal(map[string]any{"apiVersion": "v1", "kind": "List", "items": items})
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -192,20 +199,20 @@ func (f *fleet) savedAs(edited *fleet) (float64, error) {
 
 // settled is a copy that the real code has nothing left to do with.
 func (f *fleet) settled() (*fleet, error) {
-	c := f.clone()
-	c.countPDBs()
+	copied := f.clone()
+	copied.countPDBs()
 	var settings []corev1.Pod
-	for _, pod := range all[*corev1.Pod](c.store) {
+	for _, pod := range all[*corev1.Pod](copied.store) {
 		settings = append(settings, *pod)
 	}
-	_, err := c.settle(settings)
-	c.countPDBs()
-	return c, err
+	_, err := copied.settle(settings)
+	copied.countPDBs()
+	return copied, err
 }
 
 func (f *fleet) settledCost() (cost float64, err error) {
-	c, err := f.settled()
-	for _, size := range c.sizes() {
+	copied, err := f.settled()
+	for _, size := range copied.sizes() {
 		cost += size.Price
 	}
 	return cost, err

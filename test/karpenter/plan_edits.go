@@ -74,6 +74,7 @@ func (e edit) patched(o client.Object) ([]byte, error) {
 func (f *fleet) rollOut(selector *metav1.LabelSelector, template *corev1.PodTemplateSpec) {
 	for _, pod := range f.selectedBy(selector) {
 		own := template.DeepCopy()
-		pod.Annotations, pod.Spec.Containers = own.Annotations, own.Spec.Containers
+		pod.Annotations = own.Annotations
+		pod.Spec.Containers = own.Spec.Containers
 	}
 }

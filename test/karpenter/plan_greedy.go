@@ -55,7 +55,8 @@ func (f *fleet) candidates() (out []edit) {
 // greedy makes the change with which the real code settles cheapest, again and again. Where none saves alone, it tries all that are left
 // together. The saving is that of a further run, so that the luckiest of many does not count.
 func (f *fleet) greedy() (saving float64, changes []string, err error) {
-	at, left := f, f.candidates()
+	at := f
+	left := f.candidates()
 	least, err := f.settledCost()
 	if err != nil {
 		return 0, nil, err
@@ -75,7 +76,9 @@ func (f *fleet) greedy() (saving float64, changes []string, err error) {
 				return 0, nil, err
 			}
 			if cost < least-1e-6 {
-				best, least, taken = edited, cost, slices.Clone(edits)
+				best = edited
+				least = cost
+				taken = slices.Clone(edits)
 			}
 		}
 		if best == nil {
@@ -83,7 +86,9 @@ func (f *fleet) greedy() (saving float64, changes []string, err error) {
 		}
 		for _, e := range taken {
 			changes = append(changes, fmt.Sprintf("%s %s %s", e.Kind, e.Name, e.Patch))
-			left = slices.DeleteFunc(left, func(o edit) bool { return o.Kind == e.Kind && o.Name == e.Name && slices.Equal(o.Patch, e.Patch) })
+			left = slices.DeleteFunc(left, func(edit edit) bool {
+				return edit.Kind == e.Kind && edit.Name == e.Name && slices.Equal(edit.Patch, e.Patch)
+			})
 		}
 		at = best
 	}

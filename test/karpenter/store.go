@@ -59,8 +59,11 @@ func (s *store) List(_ context.Context, into client.ObjectList, options ...clien
 	for _, o := range s.objects[reflect.PointerTo(items.Type.Elem())] {
 		switch {
 		case asked.Namespace != "" && asked.Namespace != o.GetNamespace():
+			continue
 		case asked.LabelSelector != nil && !asked.LabelSelector.Matches(labels.Set(o.GetLabels())):
+			continue
 		case asked.FieldSelector != nil && !asked.FieldSelector.Matches(fields.Set{"spec.nodeName": o.(*corev1.Pod).Spec.NodeName}):
+			continue
 		default:
 			found = append(found, o.DeepCopyObject())
 		}

@@ -31,7 +31,7 @@ func answers(t *testing.T, plugin func(args ...string) string) {
 		}
 		err := json.Unmarshal([]byte(out), &report)
 		hasCode := slices.Contains(report.Findings, struct{ Code string }{c.code})
-		if err != nil || report.Kind != c.kind || c.code != "" && !hasCode {
+		if err != nil || report.Kind != c.kind || (c.code != "" && !hasCode) {
 			t.Errorf("%s: want a %s with the code %q, got %v and:\n%s", c.command, c.kind, c.code, err, out)
 		}
 	}
@@ -41,7 +41,8 @@ func answers(t *testing.T, plugin func(args ...string) string) {
 func runIn(t *testing.T, dir string, env []string, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), env...)
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), env...)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%s: %v\n%s", args, err, out)
@@ -62,7 +63,8 @@ func TestInstallFromArchive(t *testing.T) {
 
 // TestGoInstall installs a tagged copy of the source, which git serves in place of the published repository.
 func TestGoInstall(t *testing.T) {
-	repository, bin := copySource(t), t.TempDir()
+	repository := copySource(t)
+	bin := t.TempDir()
 	// The module cache never forgets a version, so each run takes a new one and removes it.
 	version := fmt.Sprintf("v0.0.%d", time.Now().Unix())
 	env := []string{

@@ -24,7 +24,9 @@ func goEnvironment(t *testing.T) []string {
 
 // TestReadme runs the README's commands in order, in one shell, as a person would who has only a clone, Go and kubectl.
 func TestReadme(t *testing.T) {
-	tools, home, clone := t.TempDir(), t.TempDir(), copySource(t)
+	tools := t.TempDir()
+	home := t.TempDir()
+	clone := copySource(t)
 	for _, program := range []string{"go", "kubectl", "make"} {
 		path, err := exec.LookPath(program)
 		if err != nil {
@@ -52,7 +54,8 @@ func TestReadme(t *testing.T) {
 		`make help >"$HOME/help"`)
 
 	cmd := exec.CommandContext(t.Context(), "bash", "-e", "-x", "-c", strings.Join(commands, "\n"))
-	cmd.Dir, cmd.Env = clone, append(goEnvironment(t), "HOME="+home, "PATH="+tools+":/usr/bin:/bin")
+	cmd.Env = append(goEnvironment(t), "HOME="+home, "PATH="+tools+":/usr/bin:/bin")
+	cmd.Dir = clone
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -69,7 +72,8 @@ func TestReadme(t *testing.T) {
 }
 
 func TestInstallKrew(t *testing.T) {
-	w, clone := newWorld(t, t.Context()), copySource(t)
+	w := newWorld(t, t.Context())
+	clone := copySource(t)
 	compiler, err := exec.LookPath("go")
 	if err != nil {
 		t.Fatal(err)

@@ -60,15 +60,18 @@ func start(n *conformance.Node) (conformance.Managers, scenario.SetupResult, err
 
 	m := &managers{}
 	var err error
-	if m.topology, err = topologymanager.NewManager(log, info.Topology, k.TopologyManagerPolicy, k.TopologyManagerScope,
-		k.TopologyManagerPolicyOptions); err != nil {
+	m.topology, err = topologymanager.NewManager(log, info.Topology, k.TopologyManagerPolicy, k.TopologyManagerScope,
+		k.TopologyManagerPolicyOptions)
+	if err != nil {
 		return failed("topology", err)
 	}
-	if m.cpu, err = cpumanager.NewManager(log, k.CPUManagerPolicy, k.CPUManagerPolicyOptions, conformance.Never, info, n.Reserved,
-		n.Reservation, n.Folder, m.topology); err != nil {
+	m.cpu, err = cpumanager.NewManager(log, k.CPUManagerPolicy, k.CPUManagerPolicyOptions, conformance.Never, info, n.Reserved,
+		n.Reservation, n.Folder, m.topology)
+	if err != nil {
 		return failed("cpu", err)
 	}
-	if m.memory, err = memorymanager.NewManager(log, k.MemoryManagerPolicy, info, n.Reservation, memory, n.Folder, m.topology); err != nil {
+	m.memory, err = memorymanager.NewManager(log, k.MemoryManagerPolicy, info, n.Reservation, memory, n.Folder, m.topology)
+	if err != nil {
 		return failed("memory", err)
 	}
 	m.topology.AddHintProvider(log, devices{n})
@@ -106,7 +109,8 @@ func (m *managers) Collect(nobody *corev1.Pod) {
 }
 
 func (m *managers) Container(pod *corev1.Pod, c *corev1.Container) scenario.ContainerResult {
-	uid, log := string(pod.UID), klog.Background()
+	uid := string(pod.UID)
+	log := klog.Background()
 	_, own := m.cpu.State().GetCPUSet(uid, c.Name)
 	hint := m.topology.GetAffinity(log, uid, c.Name)
 	merged := &scenario.Hint{Preferred: hint.Preferred}
@@ -125,7 +129,8 @@ func (m *managers) Container(pod *corev1.Pod, c *corev1.Container) scenario.Cont
 }
 
 func (m *managers) State() *scenario.State {
-	cpu, memory := m.cpu.State(), m.memory.State()
+	cpu := m.cpu.State()
+	memory := m.memory.State()
 	s := conformance.CPUState(cpu.GetDefaultCPUSet(), cpu.GetCPUAssignments())
 	for uid, pod := range cpu.GetPodCPUAssignments() {
 		if s.PodAssignments == nil {

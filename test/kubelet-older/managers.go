@@ -59,15 +59,18 @@ func start(n *conformance.Node) (conformance.Managers, scenario.SetupResult, err
 
 	m := &managers{}
 	var err error
-	if m.topology, err = topologymanager.NewManager(info.Topology, k.TopologyManagerPolicy, k.TopologyManagerScope,
-		k.TopologyManagerPolicyOptions); err != nil {
+	m.topology, err = topologymanager.NewManager(info.Topology, k.TopologyManagerPolicy, k.TopologyManagerScope,
+		k.TopologyManagerPolicyOptions)
+	if err != nil {
 		return failed("topology", err)
 	}
-	if m.cpu, err = cpumanager.NewManager(k.CPUManagerPolicy, k.CPUManagerPolicyOptions, conformance.Never, info, n.Reserved,
-		n.Reservation, n.Folder, m.topology); err != nil {
+	m.cpu, err = cpumanager.NewManager(k.CPUManagerPolicy, k.CPUManagerPolicyOptions, conformance.Never, info, n.Reserved,
+		n.Reservation, n.Folder, m.topology)
+	if err != nil {
 		return failed("cpu", err)
 	}
-	if m.memory, err = memorymanager.NewManager(k.MemoryManagerPolicy, info, n.Reservation, memory, n.Folder, m.topology); err != nil {
+	m.memory, err = memorymanager.NewManager(k.MemoryManagerPolicy, info, n.Reservation, memory, n.Folder, m.topology)
+	if err != nil {
 		return failed("memory", err)
 	}
 	m.topology.AddHintProvider(devices{n})
@@ -122,7 +125,8 @@ func (m *managers) Container(pod *corev1.Pod, c *corev1.Container) scenario.Cont
 }
 
 func (m *managers) State() *scenario.State {
-	cpu, memory := m.cpu.State(), m.memory.State()
+	cpu := m.cpu.State()
+	memory := m.memory.State()
 	s := conformance.CPUState(cpu.GetDefaultCPUSet(), cpu.GetCPUAssignments())
 	conformance.SetMemory(s, memory.GetMachineState(), memory.GetMemoryAssignments())
 	return s

@@ -114,7 +114,8 @@ var nodePool = kind{name: "NodePool", apiVersion: "karpenter.sh/v1",
 func (k kind) manifest(name string, chosen map[string]string) object {
 	spec := *decode[object]([]byte(k.fixed))
 	for path, value := range chosen {
-		parent, keys := spec, strings.Split(path, ".")
+		parent := spec
+		keys := strings.Split(path, ".")
 		for _, key := range keys[:len(keys)-1] {
 			parent = parent[key].(object)
 		}
@@ -209,19 +210,25 @@ func (c cluster) drifted(t *testing.T, manifests []any) map[string]bool {
 func TestDriftAgreesWithTheHash(t *testing.T) {
 	for _, k := range []kind{ec2, aks, nodePool} {
 		t.Run(k.name, func(t *testing.T) {
-			r, fields := rand.New(rand.NewPCG(*seed, 0)), slices.Sorted(maps.Keys(k.values))
-			c, manifests, truths := cluster{"pods": {}, "poddisruptionbudgets": {}, "daemonsets": {}}, []any{}, map[string]bool{}
+			r := rand.New(rand.NewPCG(*seed, 0))
+			fields := slices.Sorted(maps.Keys(k.values))
+			c := cluster{"pods": {}, "poddisruptionbudgets": {}, "daemonsets": {}}
+			manifests := []any{}
+			truths := map[string]bool{}
 			described := map[string]string{}
 			for i := range *edits {
-				name, before := fmt.Sprint("n", i), map[string]string{}
+				name := fmt.Sprint("n", i)
+				before := map[string]string{}
 				for _, field := range fields {
 					before[field] = k.values[field][r.IntN(len(k.values[field]))]
 				}
-				after, field := maps.Clone(before), fields[r.IntN(len(fields))]
+				after := maps.Clone(before)
+				field := fields[r.IntN(len(fields))]
 				for after[field] == before[field] {
 					after[field] = k.values[field][r.IntN(len(k.values[field]))]
 				}
-				old, edited := k.stored(k.manifest(name, before)), k.manifest(name, after)
+				old := k.stored(k.manifest(name, before))
+				edited := k.manifest(name, after)
 				truths[name] = k.hash(encode(old)) != k.hash(encode(k.stored(edited)))
 				described[name] = fmt.Sprintf("%s from %s to %s", field, before[field], after[field])
 				pool := old
@@ -229,7 +236,8 @@ func TestDriftAgreesWithTheHash(t *testing.T) {
 					c[k.resource] = append(c[k.resource], old)
 					pool = nodePool.stored(nodePool.manifest(name, map[string]string{"template.spec.nodeClassRef": fmt.Sprintf(`{"kind":%q,"name":%q}`, k.name, name)}))
 				}
-				c["nodepools.karpenter.sh"], manifests = append(c["nodepools.karpenter.sh"], pool), append(manifests, edited)
+				c["nodepools.karpenter.sh"] = append(c["nodepools.karpenter.sh"], pool)
+				manifests = append(manifests, edited)
 				c.addNode(name)
 			}
 			drifted := c.drifted(t, manifests)

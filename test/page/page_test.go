@@ -53,7 +53,8 @@ func TestPages(t *testing.T) {
 	if err != nil {
 		t.Fatalf("make page-test fetches it: %v", err)
 	}
-	program, dir := plugin(t), t.TempDir()
+	program := plugin(t)
+	dir := t.TempDir()
 	pod := filepath.Join(dir, "pod.json")
 	if err := os.WriteFile(pod, []byte(markupPod), 0o600); err != nil {
 		t.Fatal(err)

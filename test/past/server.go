@@ -23,16 +23,17 @@ var matcher = regexp.MustCompile(`([a-z_][a-z0-9_]*)(=~|=)("(?:[^"\\]|\\.)*")`)
 
 // Get answers a path of the API.
 func (s Server) Get(_ context.Context, path string, query url.Values) ([]byte, error) {
-	start, end := moment(query.Get("start")), moment(query.Get("end"))
+	start := moment(query.Get("start"))
+	end := moment(query.Get("end"))
 	switch path {
 	case "/api/v1/series":
 		var found []map[string]string
 		for _, selector := range query["match[]"] {
 			is := matches(selector)
-			for _, x := range s {
-				inside := slices.ContainsFunc(x.Samples, func(p Sample) bool { return !p.At.Before(start) && !p.At.After(end) })
-				if inside && is(x.Labels) {
-					found = append(found, x.Labels)
+			for _, series := range s {
+				inside := slices.ContainsFunc(series.Samples, func(sample Sample) bool { return !sample.At.Before(start) && !sample.At.After(end) })
+				if inside && is(series.Labels) {
+					found = append(found, series.Labels)
 				}
 			}
 		}
@@ -53,23 +54,25 @@ func (s Server) queryRange(query string, start, end time.Time, step string) ([]b
 	width := time.Duration(over) * time.Second
 	is := matches(parts[3])
 	result := []any{}
-	for _, x := range s {
-		if x.Labels["__name__"] != parts[2] || !is(x.Labels) {
+	for _, series := range s {
+		if series.Labels["__name__"] != parts[2] || !is(series.Labels) {
 			continue
 		}
 		values := [][2]any{}
 		next := 0
 		for at := start; !at.After(end); at = at.Add(time.Duration(every) * time.Second) {
-			value, found := math.Inf(-1), false
-			for next < len(x.Samples) && !x.Samples[next].At.After(at.Add(-width)) {
+			value := math.Inf(-1)
+			found := false
+			for next < len(series.Samples) && !series.Samples[next].At.After(at.Add(-width)) {
 				next++
 			}
-			for _, p := range x.Samples[next:] {
-				if p.At.After(at) {
+			for _, sample := range series.Samples[next:] {
+				if sample.At.After(at) {
 					break
 				}
-				if found = true; parts[1] == "last" || p.Value > value {
-					value = p.Value
+				found = true
+				if parts[1] == "last" || sample.Value > value {
+					value = sample.Value
 				}
 			}
 			if found {
@@ -78,7 +81,7 @@ func (s Server) queryRange(query string, start, end time.Time, step string) ([]b
 		}
 		if len(values) > 0 {
 			labels := map[string]string{}
-			for name, text := range x.Labels {
+			for name, text := range series.Labels {
 				if (name != "__name__" || parts[1] == "last") && text != "" {
 					labels[name] = text
 				}
@@ -116,17 +119,17 @@ func moment(text string) time.Time {
 
 // OpenMetrics writes the series as promtool takes them for blocks.
 func OpenMetrics(w io.Writer, all []Series) error {
-	for i, x := range all {
-		name := x.Labels["__name__"]
+	for i, series := range all {
+		name := series.Labels["__name__"]
 		if i == 0 || all[i-1].Labels["__name__"] != name {
 			// Counters would have to be named as the format wants them.
 			if _, err := fmt.Fprintf(w, "# TYPE %s unknown\n", name); err != nil {
 				return err
 			}
 		}
-		key := Key(x.Labels)
-		for _, p := range x.Samples {
-			if _, err := fmt.Fprintf(w, "%s %s %d\n", key, strings.TrimSuffix(strconv.FormatFloat(p.Value, 'f', -1, 64), ".0"), p.At.Unix()); err != nil {
+		key := Key(series.Labels)
+		for _, sample := range series.Samples {
+			if _, err := fmt.Fprintf(w, "%s %s %d\n", key, strings.TrimSuffix(strconv.FormatFloat(sample.Value, 'f', -1, 64), ".0"), sample.At.Unix()); err != nil {
 				return err
 			}
 		}

@@ -105,7 +105,9 @@ func (r *recorder) add(at time.Time, value float64, labels map[string]string) {
 				labels["exported_"+label] = labels[label]
 			}
 		}
-		labels["namespace"], labels["pod"], labels["container"] = "monitoring", "kube-state-metrics-0", "kube-state-metrics"
+		labels["namespace"] = "monitoring"
+		labels["pod"] = "kube-state-metrics-0"
+		labels["container"] = "kube-state-metrics"
 	}
 	key := Key(labels)
 	if r.all[key] == nil {
@@ -143,7 +145,7 @@ func (w World) Scrape(from, until time.Time) []Series {
 		before := from.Add(-w.Every)
 		for i, due := 0, from; !due.After(until); i, due = i+1, due.Add(w.Every) {
 			at := due.Add(w.Late * time.Duration(i*7%10) / 10)
-			if at.Before(p.Began) || !p.Gone.IsZero() && !at.Before(p.Gone) {
+			if at.Before(p.Began) || (!p.Gone.IsZero() && !at.Before(p.Gone)) {
 				continue
 			}
 			silent := slices.ContainsFunc(w.Gaps, func(g [2]time.Time) bool { return !at.Before(g[0]) && at.Before(g[1]) })
@@ -185,7 +187,7 @@ func (r *recorder) pod(p Pod, at time.Time, every time.Duration, counters map[st
 	for _, c := range p.Containers {
 		c.status(at, state, add)
 		for i, l := range c.Lives {
-			if l.Start.After(at) || !l.End.IsZero() && !l.End.After(at) {
+			if l.Start.After(at) || (!l.End.IsZero() && !l.End.After(at)) {
 				if l.End.After(at.Add(-every)) && !l.End.After(at) { // its peak was reached after the last scrape
 					counters["peak"] = max(counters["peak"], l.held(l.End.Sub(l.Start)))
 				}
@@ -219,7 +221,7 @@ func (c Container) status(at time.Time, state func(name, container string, more 
 			continue
 		}
 		// For a moment its state is that it ended; then it waits for its next start, and that was its last state.
-		if i == len(c.Lives)-1 || c.Lives[i+1].Start.After(at) && at.Sub(l.End) < stopped {
+		if i == len(c.Lives)-1 || (c.Lives[i+1].Start.After(at) && at.Sub(l.End) < stopped) {
 			add(1, state("kube_pod_container_status_terminated_reason", c.Name, "reason", l.Reason))
 		} else {
 			last = l

@@ -54,7 +54,8 @@ func TestCheckAPIAcceptsOnlyListedAdditions(t *testing.T) {
 		{"", one, 0, ""},
 	} {
 		cmd := exec.CommandContext(t.Context(), "bash", strings.Fields("hack/check-api "+step.flag+" v1.0.0 apidiff@v1")...)
-		cmd.Dir, cmd.Env = home, []string{"HOME=" + home, "TMPDIR=" + home, "PATH=" + home + ":/usr/bin:/bin", "REPORT=" + step.report}
+		cmd.Dir = home
+		cmd.Env = []string{"HOME=" + home, "TMPDIR=" + home, "PATH=" + home + ":/usr/bin:/bin", "REPORT=" + step.report}
 		out, err := cmd.CombinedOutput()
 		if cmd.ProcessState.ExitCode() != step.status || !strings.Contains(string(out), step.names) {
 			t.Errorf("step %d: %v, want status %d and %q:\n%s", i, err, step.status, step.names, out)

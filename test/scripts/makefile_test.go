@@ -23,7 +23,8 @@ func names(pattern *regexp.Regexp, text string) (all []string) {
 
 func TestHelpListsEveryTarget(t *testing.T) {
 	makefile := read(t, filepath.Join(root, "Makefile"))
-	targets, listed := names(rule, makefile), names(described, makefile)
+	targets := names(rule, makefile)
+	listed := names(described, makefile)
 	partsOfLint := []string{"fmt", "vet", "staticcheck", "golangci-lint"}
 	for _, target := range targets {
 		isPart := strings.HasSuffix(target, "-build") || slices.Contains(partsOfLint, target)
@@ -45,7 +46,8 @@ func TestDocsNameOnlyTargetsThatExist(t *testing.T) {
 		pages, _ := filepath.Glob(filepath.Join(root, pattern))
 		for _, page := range pages {
 			for _, target := range names(mentioned, read(t, page)) {
-				if checked++; !slices.Contains(targets, target) {
+				checked++
+				if !slices.Contains(targets, target) {
 					t.Errorf("%s names make %s, which does not exist", page, target)
 				}
 			}

@@ -32,7 +32,8 @@ func run(t *testing.T, env []string, script string, args ...string) (string, int
 	// Reading the script makes go test run again when it changes.
 	read(t, filepath.Join(root, script))
 	cmd := exec.CommandContext(t.Context(), "./"+script, args...)
-	cmd.Dir, cmd.Env = root, env
+	cmd.Dir = root
+	cmd.Env = env
 	out, err := cmd.CombinedOutput()
 	if cmd.ProcessState == nil {
 		t.Fatal(err)

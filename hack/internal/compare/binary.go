@@ -100,7 +100,9 @@ func (b binary) output(r run, inputHash, format string) (output, error) {
 	defer cancel()
 	var stdout, stderr strings.Builder
 	cmd := exec.CommandContext(ctx, b.path, args...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = r.dir, &stdout, &stderr
+	cmd.Dir = r.dir
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	// A fixed environment makes output repeatable. The Go settings save CPU time in a process this short.
 	cmd.Env = []string{"KUBECONFIG=" + os.DevNull, "LANG=C.UTF-8", "TZ=UTC", "GOGC=off", "GOMEMLIMIT=1GiB", "GOMAXPROCS=1"}
 	if err := cmd.Run(); cmd.ProcessState == nil || !cmd.ProcessState.Exited() {
@@ -115,22 +117,22 @@ func load(file string) (out output, err error) {
 	if err != nil {
 		return out, err
 	}
-	z, err := gzip.NewReader(bytes.NewReader(data))
+	unzipped, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {
 		return out, err
 	}
-	err = gob.NewDecoder(z).Decode(&out)
+	err = gob.NewDecoder(unzipped).Decode(&out)
 	return out, err
 }
 
 // store need not be atomic: load fails on a partial file, and the command runs again.
 func store(file string, out output) error {
 	var data bytes.Buffer
-	z, err := gzip.NewWriterLevel(&data, gzip.BestSpeed)
+	zipped, err := gzip.NewWriterLevel(&data, gzip.BestSpeed)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(gob.NewEncoder(z).Encode(out), z.Close()); err != nil {
+	if err := errors.Join(gob.NewEncoder(zipped).Encode(out), zipped.Close()); err != nil {
 		return err
 	}
 	return os.WriteFile(file, data.Bytes(), 0o644)

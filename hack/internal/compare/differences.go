@@ -68,8 +68,8 @@ func (s summary) add(name string, pairs []pair) {
 }
 
 func (s summary) print(w io.Writer, all bool) {
-	order := slices.SortedFunc(maps.Keys(s), func(a, b difference) int {
-		return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(len(s[b]), len(s[a])), cmp.Compare(a.what, b.what))
+	order := slices.SortedFunc(maps.Keys(s), func(left, right difference) int {
+		return cmp.Or(cmp.Compare(left.kind, right.kind), cmp.Compare(len(s[right]), len(s[left])), cmp.Compare(left.what, right.what))
 	})
 	for i, d := range order {
 		if i == 0 || order[i-1].kind != d.kind {
@@ -114,7 +114,8 @@ func (f fields) add(path string, value any) {
 			f.add(path+"."+key, item)
 		}
 	case []any:
-		seen, order := map[string]int{}, ""
+		seen := map[string]int{}
+		order := ""
 		for _, item := range v {
 			id := identity(item)
 			order += id + " "
@@ -176,8 +177,11 @@ func jsonDifferences(was, now fields) (found []difference) {
 		}
 	}
 	for answer := range answers {
-		before, after := was.edits(answer), now.edits(answer)
-		if a, b := was.lead(answer), now.lead(answer); a != b {
+		before := was.edits(answer)
+		after := now.edits(answer)
+		a := was.lead(answer)
+		b := now.lead(answer)
+		if a != b {
 			found = append(found, difference{lead, a + " -> " + b})
 		} else if !maps.Equal(before, after) {
 			found = append(found, difference{fixEdits, now[answer+".code"] + ": " + before.without(after) + " -> " + after.without(before)})
@@ -233,7 +237,9 @@ func printDiffs(work string, r run, pairs []pair) error {
 			return err
 		}
 		diff := exec.Command("diff", "-u", "-L", "old", "-L", "new", "was", "now")
-		diff.Dir, diff.Stdout, diff.Stderr = work, os.Stdout, os.Stderr
+		diff.Dir = work
+		diff.Stdout = os.Stdout
+		diff.Stderr = os.Stderr
 		if err := diff.Run(); diff.ProcessState.ExitCode() != 1 { // 1 means that the files differ
 			return err
 		}

@@ -21,7 +21,8 @@ func TestDifferencesAreGroupedByKind(t *testing.T) {
 		{`"findings":[`, `"findings":[{"code":"new"},`, 0, []difference{{otherJSON, "+findings[].code=new"}, {otherJSON, "+findings" + orderField}, {textOnly, "text"}}},
 		{`{"answer"`, `{ "answer"`, 0, []difference{{textOnly, "json"}, {textOnly, "text"}}},
 	} {
-		got, want := summary{}, summary{}
+		got := summary{}
+		want := summary{}
 		got.add("run", []pair{{"json", output{Stdout: document}, output{Stdout: strings.Replace(document, c.from, c.to, 1), Status: c.status}}, text})
 		for _, d := range c.want {
 			want[d] = nil

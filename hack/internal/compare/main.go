@@ -78,7 +78,8 @@ func main() {
 }
 
 func (o options) compare(oldName, newName string) (identical bool, err error) {
-	if o.cache, err = filepath.Abs(o.cache); err != nil {
+	o.cache, err = filepath.Abs(o.cache)
+	if err != nil {
 		return false, err
 	}
 	work, err := o.prepareCache()
@@ -98,7 +99,8 @@ func (o options) compare(oldName, newName string) (identical bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	pairs, errs := make([][]pair, len(runs)), make([]error, len(runs))
+	pairs := make([][]pair, len(runs))
+	errs := make([]error, len(runs))
 	slots := make(chan struct{}, o.jobs)
 	var wg sync.WaitGroup
 	for i, r := range runs {
@@ -112,7 +114,8 @@ func (o options) compare(oldName, newName string) (identical bool, err error) {
 	if err := errors.Join(errs...); err != nil {
 		return false, err
 	}
-	found, different := summary{}, 0
+	found := summary{}
+	different := 0
 	for i, r := range runs {
 		different += min(len(pairs[i]), 1)
 		found.add(r.name, pairs[i])

@@ -40,7 +40,7 @@ func (r run) inputHash() (string, error) {
 	var parts []string
 	for i, arg := range r.args[:len(r.args)-1] {
 		path := r.args[i+1]
-		if arg != "--from" && arg != "-f" || strings.HasPrefix(path, "demo/") {
+		if (arg != "--from" && arg != "-f") || strings.HasPrefix(path, "demo/") {
 			continue
 		}
 		err := filepath.WalkDir(filepath.Join(r.dir, path), func(file string, entry fs.DirEntry, err error) error {
@@ -62,7 +62,10 @@ func (r run) inputHash() (string, error) {
 func (o options) runs(work string) ([]run, error) {
 	var all []run
 	var errs []error
-	add := func(runs []run, err error) { all, errs = append(all, runs...), append(errs, err) }
+	add := func(runs []run, err error) {
+		all = append(all, runs...)
+		errs = append(errs, err)
+	}
 	testdata := filepath.Join(o.root, "pkg", "diagnose", "testdata")
 	for _, set := range o.sets {
 		switch set {

@@ -73,6 +73,6 @@ func (c Config) Misnamed() []Misnamed {
 			out = append(out, Misnamed{name, settings[i]})
 		}
 	}
-	slices.SortFunc(out, func(a, b Misnamed) int { return cmp.Compare(a.Field, b.Field) })
+	slices.SortFunc(out, func(left, right Misnamed) int { return cmp.Compare(left.Field, right.Field) })
 	return out
 }

@@ -24,7 +24,8 @@ const maxWeight = 100
 func parseWeights(text string) (map[string]int, error) {
 	weights := map[string]int{}
 	for entry := range strings.SplitSeq(text, ",") {
-		if entry = strings.TrimSpace(entry); entry == "" {
+		entry = strings.TrimSpace(entry)
+		if entry == "" {
 			continue
 		}
 		resource, value, ok := strings.Cut(entry, "=")

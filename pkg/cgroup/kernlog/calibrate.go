@@ -33,7 +33,7 @@ type syncPoint struct {
 	unknown bool
 }
 
-func (f syncPoint) jumped() bool { return f.unknown || f.by.Abs() > maxDrift }
+func (s syncPoint) jumped() bool { return s.unknown || s.by.Abs() > maxDrift }
 
 // calibrate corrects the log's dates, and removes those that a jump of the clock leaves in doubt.
 func (p *parser) calibrate() {
@@ -48,10 +48,10 @@ func (p *parser) calibrate() {
 			sortSyncPoints(points)
 		}
 	}
-	for _, f := range points {
-		p.log.ClockJumped = p.log.ClockJumped || f.jumped()
-		if f.by.Abs() > p.log.ClockError.Abs() {
-			p.log.ClockError = -f.by
+	for _, syncPoint := range points {
+		p.log.ClockJumped = p.log.ClockJumped || syncPoint.jumped()
+		if syncPoint.by.Abs() > p.log.ClockError.Abs() {
+			p.log.ClockError = -syncPoint.by
 		}
 	}
 	for _, s := range p.log.stamps() {
@@ -72,7 +72,8 @@ func (p *parser) anchorUptime() {
 			continue
 		}
 		if run, _ := p.clock.Run(id); run.OOMKilled && !run.Finished.IsZero() {
-			p.clock.Wall, p.clock.Uptime = run.Finished, r.Time.Uptime
+			p.clock.Wall = run.Finished
+			p.clock.Uptime = r.Time.Uptime
 			return
 		}
 	}
@@ -116,7 +117,7 @@ func (p *parser) syncPoints() []syncPoint {
 }
 
 func sortSyncPoints(points []syncPoint) {
-	slices.SortStableFunc(points, func(a, b syncPoint) int { return a.logged.Compare(b.logged) })
+	slices.SortStableFunc(points, func(left, right syncPoint) int { return left.logged.Compare(right.logged) })
 }
 
 // corrected is the true time of a logged one. It is false if the clock may have jumped between that time and the nearest sync point.
@@ -124,18 +125,21 @@ func corrected(points []syncPoint, logged time.Time) (time.Time, bool) {
 	if len(points) == 0 {
 		return logged, true
 	}
-	i, _ := slices.BinarySearchFunc(points, logged, func(f syncPoint, t time.Time) int { return f.logged.Compare(t) })
-	before, after := points[max(i-1, 0)], points[min(i, len(points)-1)]
-	nearest := slices.MinFunc([]syncPoint{before, after}, func(a, b syncPoint) int {
-		return cmp.Compare(a.logged.Sub(logged).Abs(), b.logged.Sub(logged).Abs())
+	i, _ := slices.BinarySearchFunc(points, logged, func(syncPoint syncPoint, t time.Time) int { return syncPoint.logged.Compare(t) })
+	before := points[max(i-1, 0)]
+	after := points[min(i, len(points)-1)]
+	nearest := slices.MinFunc([]syncPoint{before, after}, func(left, right syncPoint) int {
+		return cmp.Compare(left.logged.Sub(logged).Abs(), right.logged.Sub(logged).Abs())
 	})
 	distance := nearest.logged.Sub(logged).Abs()
 	between := i > 0 && i < len(points)
 	switch {
 	case nearest.unknown:
+		return time.Time{}, false
 	case distance <= groupGap:
 		return logged.Add(nearest.by), true
 	case before.unknown || after.unknown || (before.by-after.by).Abs() > maxDrift:
+		return time.Time{}, false
 	case between || distance <= maxSyncDistance:
 		return logged.Add(nearest.by), true
 	case !nearest.jumped():

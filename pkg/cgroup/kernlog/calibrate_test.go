@@ -10,8 +10,9 @@ import (
 
 func TestCalibrate(t *testing.T) {
 	const (
-		minute, hour = time.Minute, time.Hour
-		undated      = time.Duration(-1)
+		minute  = time.Minute
+		hour    = time.Hour
+		undated = time.Duration(-1)
 	)
 	// All times count from the boot that the log's clock and the uptime suggest.
 	type kill struct {
@@ -78,11 +79,13 @@ func TestCalibrate(t *testing.T) {
 			return run, ok
 		}}
 		if !c.saved {
-			clock.Wall, clock.Uptime = wall.Add(100*hour), 100*hour
+			clock.Wall = wall.Add(100 * hour)
+			clock.Uptime = 100 * hour
 		}
 		log := parse([]byte(text.String()), clock)
 		for _, k := range log.Kills {
-			if got = append(got, undated); k.Time.HasWall {
+			got = append(got, undated)
+			if k.Time.HasWall {
 				got[len(got)-1] = k.Time.Wall.Sub(wall)
 			}
 		}

@@ -57,12 +57,15 @@ func (h *head) stamp() Stamp {
 	}
 	t, zoned, ok := parseWall(string(h.wall), h.layout)
 	if offset, known := zoneOffset(h.zone); ok && !zoned && known {
-		t, zoned = t.Add(-offset), true
+		t = t.Add(-offset)
+		zoned = true
 	}
 	if zoned {
-		s.Wall, s.HasWall = t, ok
+		s.Wall = t
+		s.HasWall = ok
 	} else {
-		s.Local, s.HasLocal = t, ok
+		s.Local = t
+		s.HasLocal = ok
 	}
 	return s
 }
@@ -161,14 +164,14 @@ func zoneOffset(zone []byte) (time.Duration, bool) {
 }
 
 // within reports whether b is at most d after a. It is true if they have no clock in common.
-func within(a, b Stamp, d time.Duration) bool {
+func within(left, right Stamp, d time.Duration) bool {
 	switch {
-	case a.HasUptime && b.HasUptime:
-		return b.Uptime-a.Uptime <= d
-	case a.HasWall && b.HasWall:
-		return b.Wall.Sub(a.Wall) <= d
-	case a.HasLocal && b.HasLocal:
-		return b.Local.Sub(a.Local) <= d
+	case left.HasUptime && right.HasUptime:
+		return right.Uptime-left.Uptime <= d
+	case left.HasWall && right.HasWall:
+		return right.Wall.Sub(left.Wall) <= d
+	case left.HasLocal && right.HasLocal:
+		return right.Local.Sub(left.Local) <= d
 	}
 	return true
 }

@@ -24,7 +24,8 @@ func shaped(text []byte, shape string) bool {
 		return false
 	}
 	for i := range len(shape) {
-		c, ok := text[i], false
+		c := text[i]
+		ok := false
 		switch shape[i] {
 		case '0':
 			ok = isDigit(c)
@@ -75,14 +76,16 @@ func (h *head) cutDate(b []byte) (rest []byte, ok bool) {
 		if end > 40 || end == len(b) || !strings.ContainsRune(cellSeparators, rune(b[end])) {
 			return b, false
 		}
-		h.wall, h.layout = b[:end], layoutISO
+		h.wall = b[:end]
+		h.layout = layoutISO
 		return b[end+1:], true
 	case shaped(b, "0000-00-00 00:00:00"):
 		return h.cutSpacedDate(b), true
 	case shaped(b, "aaa 0000-00-00 00:00:00"): // journalctl -o short-full
 		return h.cutSpacedDate(b[4:]), true
 	case shaped(b, "0000000000.000000 "):
-		h.wall, h.layout = b[:17], layoutUnix
+		h.wall = b[:17]
+		h.layout = layoutUnix
 		return b[18:], true
 	}
 	return h.cutSyslogDate(b)
@@ -107,7 +110,8 @@ func dateEnd(b []byte, zone string) int {
 // missing, and what follows then is the host.
 func (h *head) cutSpacedDate(b []byte) []byte {
 	end := dateEnd(b, "")
-	h.wall, h.layout = b[:end], layoutISO
+	h.wall = b[:end]
+	h.layout = layoutISO
 	rest := bytes.TrimPrefix(b[end:], []byte(" "))
 	for {
 		word, after, ok := cutWord(rest)
@@ -147,13 +151,15 @@ func (h *head) cutSyslogDate(b []byte) (rest []byte, ok bool) {
 	if end == len(b) || b[end] != ' ' {
 		return b, false
 	}
-	h.wall, h.layout = b[:end], layoutSyslog
+	h.wall = b[:end]
+	h.layout = layoutSyslog
 	return b[end+1:], true
 }
 
 // isMonthName reports whether a word can be "Nov", "nov.", "déc." or "11월".
 func isMonthName(word []byte) bool {
-	digits, others := 0, 0
+	digits := 0
+	others := 0
 	for _, c := range word {
 		switch {
 		case isDigit(c):
@@ -161,6 +167,7 @@ func isMonthName(word []byte) bool {
 		case c >= utf8.RuneSelf:
 			others++
 		case c == '.', isLetter(c):
+			continue
 		default:
 			return false
 		}

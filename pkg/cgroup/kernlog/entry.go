@@ -40,7 +40,8 @@ func (e *entry) read(in *lines, line []byte) bool {
 	case e.form == exportEntry && isFieldName(line):
 		e.readExport(in, line)
 	case e.form == jsonEntry && bytes.HasPrefix(text, []byte("}")):
-		e.done, e.again = true, bytes.HasSuffix(text, []byte("{"))
+		e.done = true
+		e.again = bytes.HasSuffix(text, []byte("{"))
 	case e.form == jsonEntry && (len(text) == 0 || bytes.IndexByte([]byte(`"{[]`), text[0]) >= 0):
 		e.readJSONField(in.number, text)
 	default:
@@ -63,6 +64,7 @@ func isFieldName(line []byte) bool {
 	for i, c := range line {
 		switch {
 		case c >= 'A' && c <= 'Z', c == '_', isDigit(c) && i > 0:
+			continue
 		default:
 			return c == '=' && i > 0
 		}
@@ -92,7 +94,8 @@ func (e *entry) begin(in *lines, line []byte) bool {
 	if json.Unmarshal(text, &fields) != nil {
 		return false
 	}
-	e.done, e.line = true, in.number
+	e.done = true
+	e.line = in.number
 	for key, value := range fields {
 		e.set(key, jsonText(value))
 	}
@@ -154,11 +157,15 @@ func jsonText(value []byte) []byte {
 func (e *entry) set(key string, value []byte) {
 	switch key {
 	case "MESSAGE", "msg":
-		e.message, e.hasMessage, e.fromDmesg = value, true, key == "msg"
+		e.message = value
+		e.hasMessage = true
+		e.fromDmesg = key == "msg"
 	case "_TRANSPORT":
-		e.transport, e.hasSender = string(value), true
+		e.transport = string(value)
+		e.hasSender = true
 	case "SYSLOG_IDENTIFIER":
-		e.writer, e.hasSender = string(value), true
+		e.writer = string(value)
+		e.hasSender = true
 	case "_HOSTNAME":
 		e.host = string(value)
 	case "pri":
@@ -184,7 +191,8 @@ func (e *entry) record() (head, []byte) {
 	}
 	fromKernel := e.transport == "kernel" || (e.transport == "" && e.writer == "kernel")
 	if e.hasSender && !fromKernel {
-		h.foreign, h.writer = true, []byte(e.writer)
+		h.foreign = true
+		h.writer = []byte(e.writer)
 	}
 	if e.fromDmesg {
 		if n, ok := parseUint([]byte(e.priority)); ok {
@@ -202,7 +210,8 @@ func (e *entry) record() (head, []byte) {
 	}
 	for _, usec := range []string{e.sourceRealtime, e.realtime} {
 		if n, ok := parseUint([]byte(usec)); ok && h.wall == nil {
-			h.wall, h.layout = fmt.Appendf(nil, "%d.%06d", n/1e6, n%1e6), layoutUnix
+			h.wall = fmt.Appendf(nil, "%d.%06d", n/1e6, n%1e6)
+			h.layout = layoutUnix
 		}
 	}
 	return h, e.message

@@ -105,7 +105,8 @@ func wrapWords(log string) []byte {
 		for len(line) > 90 {
 			at := strings.LastIndexByte(line[:91], ' ')
 			if at <= 0 {
-				if at = strings.IndexByte(line, ' '); at < 0 {
+				at = strings.IndexByte(line, ' ')
+				if at < 0 {
 					break
 				}
 			}
@@ -130,7 +131,8 @@ func reltime(log string) []byte {
 		if fields[0] != last {
 			stamp = fields[0]
 		}
-		last, before = fields[0], at
+		last = fields[0]
+		before = at
 		return "[" + stamp + "] " + fields[2]
 	})(log)
 }
@@ -215,7 +217,8 @@ var forms = []form{
 	}, nil},
 	{"journalctl -o json", exact, func(s said, at time.Time) string { return printed(journal(s, at), "") }, nil},
 	{"journalctl -o json of bytes", exact, func(s said, at time.Time) string {
-		entry, numbers := journal(s, at), []int{}
+		entry := journal(s, at)
+		numbers := []int{}
 		for _, c := range []byte(s.text) {
 			numbers = append(numbers, int(c))
 		}

@@ -36,7 +36,10 @@ const (
 )
 
 // The messages between the first line of a report and its verdict.
-const firstOfBody, lastOfBody = kindTrace, kindTasks
+const (
+	firstOfBody = kindTrace
+	lastOfBody  = kindTasks
+)
 
 var forkPrefix = "cgroup: fork rejected by pids controller in "
 

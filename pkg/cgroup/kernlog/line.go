@@ -11,16 +11,18 @@ type prior struct {
 }
 
 // keep copies what of the head is part of its line.
-func (l *prior) keep(h head, indent int) {
-	l.text = l.text[:0]
+func (p *prior) keep(h head, indent int) {
+	p.text = p.text[:0]
 	for _, part := range [...]*[]byte{&h.uptime, &h.usec, &h.wall, &h.zone, &h.delta} {
 		if *part != nil {
-			l.text = append(l.text, *part...)
-			*part = l.text[len(l.text)-len(*part):]
+			p.text = append(p.text, *part...)
+			*part = p.text[len(p.text)-len(*part):]
 		}
 	}
-	h.host, h.writer = nil, nil
-	l.head, l.indent = h, indent
+	h.host = nil
+	h.writer = nil
+	p.head = h
+	p.indent = indent
 }
 
 // line reads a line of text.
@@ -137,7 +139,8 @@ func splitPrefixed(line []byte) (head, []byte) {
 			if numbered && c != ' ' && !shaped(line, "00:00") {
 				return head{}, rest
 			}
-			if tries++; tries == maxPrefixes {
+			tries++
+			if tries == maxPrefixes {
 				return head{}, line
 			}
 		}

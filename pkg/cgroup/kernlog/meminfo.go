@@ -20,6 +20,7 @@ func (p *parser) memInfo(number int, h *head, text []byte) bool {
 		}
 		switch full, large := usedUp(text); {
 		case !large, p.zoneHasRoom != nil && within(*p.zoneHasRoom, p.stampOf(h), groupGap):
+			return isHuge
 		case full:
 			p.addNote(ZoneUsedUp, number, h, text)
 		case !bytes.Contains(text, []byte(" DMA32 ")): // DMA32 is reserved against allocations that can use other zones
@@ -58,11 +59,15 @@ func usedUp(text []byte) (full, large bool) {
 	var kb [5]uint64
 	for i, key := range [...]string{" free:", " high:", " active_file:", " inactive_file:", " managed:"} {
 		var ok bool
-		if kb[i], ok = numberBehind(text, key); !ok {
+		kb[i], ok = numberBehind(text, key)
+		if !ok {
 			return false, false
 		}
 	}
-	free, high, cache, all := kb[0], kb[1], kb[2]+kb[3], kb[4]
+	free := kb[0]
+	high := kb[1]
+	cache := kb[2] + kb[3]
+	all := kb[4]
 	return free < high && cache < all/100, all > largeZoneKB
 }
 

@@ -14,10 +14,12 @@ func (p *parser) dropOtherNodes() {
 	var roots, trees []string
 	for _, k := range p.log.Kills {
 		if p.isOwn(containerID(k.TaskMemcg)) {
-			roots, trees = append(roots, nodeContainer(k.TaskMemcg)), append(trees, podTree(k.TaskMemcg))
+			roots = append(roots, nodeContainer(k.TaskMemcg))
+			trees = append(trees, podTree(k.TaskMemcg))
 		}
 	}
-	root, tree := agreed(roots), agreed(trees)
+	root := agreed(roots)
+	tree := agreed(trees)
 	other := func(k Kill) bool {
 		if in := nodeContainer(k.TaskMemcg); in != "" && len(roots) == 0 && p.clock.NoPodKilled {
 			return k.OOMMemcg != "" && isBelow(k.OOMMemcg, in)
@@ -31,7 +33,8 @@ func (p *parser) dropOtherNodes() {
 		return !isBelow(k.OOMMemcg, root) && !isBelow(root, k.OOMMemcg)
 	}
 	p.log.NodeCgroup = root
-	p.log.Kills, p.log.NoKillable = slices.DeleteFunc(p.log.Kills, other), slices.DeleteFunc(p.log.NoKillable, other)
+	p.log.Kills = slices.DeleteFunc(p.log.Kills, other)
+	p.log.NoKillable = slices.DeleteFunc(p.log.NoKillable, other)
 }
 
 // isOwn reports whether the API knows a container on this node.
@@ -47,7 +50,8 @@ func (p *parser) isOwn(id string) (known bool) {
 
 // agreed is the value that all have, else "".
 func agreed(values []string) string {
-	if values = slices.Compact(values); len(values) != 1 {
+	values = slices.Compact(values)
+	if len(values) != 1 {
 		return ""
 	}
 	return values[0]

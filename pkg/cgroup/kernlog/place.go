@@ -65,7 +65,8 @@ func (p *parser) learn(h *head, text []byte) {
 	utc, ok := timeIn(text)
 	atBoot := !ok && bytes.HasPrefix(text, []byte("Linux version ")) && !p.clock.Wall.IsZero()
 	if atBoot {
-		utc, ok = p.clock.Wall.Add(-p.clock.Uptime), true
+		utc = p.clock.Wall.Add(-p.clock.Uptime)
+		ok = true
 	}
 	if !ok {
 		return
@@ -75,7 +76,8 @@ func (p *parser) learn(h *head, text []byte) {
 		p.anchor(s.Local, utc, time.Minute)
 	}
 	if s.HasUptime && !atBoot && p.clock.Wall.IsZero() {
-		p.clock.Wall, p.clock.Uptime = utc, s.Uptime
+		p.clock.Wall = utc
+		p.clock.Uptime = s.Uptime
 	}
 }
 
@@ -127,7 +129,8 @@ func (p *placer) place(s *Stamp) {
 		p.placeLocal(s)
 	}
 	if s.hasOnlyUptime() && !p.clock.Wall.IsZero() {
-		s.Wall, s.HasWall = p.ofUptime(s.Uptime), true
+		s.Wall = p.ofUptime(s.Uptime)
+		s.HasWall = true
 	}
 }
 
@@ -146,12 +149,15 @@ func (p *placer) placeLocal(s *Stamp) {
 		// Syslog files span boots: then this is another's uptime, and no zone fits.
 		drift := (s.Uptime - p.clock.Uptime).Abs() / 50000
 		if own, fits := zoneBetween(local, p.ofUptime(s.Uptime), 5*time.Second+drift); fits {
-			offset, ok = own, true
+			offset = own
+			ok = true
 		}
 	}
 	if ok {
-		s.Wall, s.HasWall = local.Add(-offset), true
-		s.Local, s.HasLocal = time.Time{}, false
+		s.Wall = local.Add(-offset)
+		s.HasWall = true
+		s.Local = time.Time{}
+		s.HasLocal = false
 	}
 }
 
@@ -160,13 +166,15 @@ func (p *placer) placeLocal(s *Stamp) {
 func (p *placer) offsetAt(local time.Time) (offset time.Duration, ok bool) {
 	for i, a := range p.anchors {
 		if i == 0 || !a.local.After(local) {
-			offset, ok = a.offset, true
+			offset = a.offset
+			ok = true
 		}
 	}
 	if !ok && p.clock.Zone != nil {
 		at := time.Date(local.Year(), local.Month(), local.Day(), local.Hour(), local.Minute(), local.Second(), 0, p.clock.Zone)
 		_, seconds := at.Zone()
-		offset, ok = time.Duration(seconds)*time.Second, true
+		offset = time.Duration(seconds) * time.Second
+		ok = true
 	}
 	return offset, ok
 }
@@ -206,7 +214,8 @@ func (p *placer) anchorAnyKill(reports []*report) {
 		}
 	}
 	if len(found.anchors) == 1 {
-		p.anchors, p.latest = found.anchors, found.latest
+		p.anchors = found.anchors
+		p.latest = found.latest
 	}
 }
 
@@ -234,7 +243,8 @@ func containerID(memcg string) string {
 			run = 0
 			continue
 		}
-		if run++; run == length {
+		run++
+		if run == length {
 			return memcg[i : i+length]
 		}
 	}

@@ -44,7 +44,7 @@ func TestPlacedWithoutZone(t *testing.T) {
 	} {
 		got := parse([]byte(c.log), c.clock)
 		at := got.Kills[len(got.Kills)-1].Time
-		if at.HasWall != !c.want.IsZero() || at.HasWall && !at.Wall.Equal(c.want) {
+		if at.HasWall != !c.want.IsZero() || (at.HasWall && !at.Wall.Equal(c.want)) {
 			t.Errorf("%s: %+v, want %v", name, at, c.want)
 		}
 		if !at.HasWall && !at.HasLocal {

@@ -14,7 +14,8 @@ const orderSampleBytes = 16 << 10
 func newestFirst(start []byte) bool {
 	var before Stamp
 	var beforeKind kind
-	back, forward := 0, 0
+	back := 0
+	forward := 0
 	for line := range bytes.Lines(start) {
 		h, text := headOf(bytes.TrimRight(line, "\r\n"))
 		if !h.timed() {
@@ -32,7 +33,8 @@ func newestFirst(start []byte) bool {
 		case beforeKind == kindSwapUsage && k == kindUsage, beforeKind == kindTrace && k == kindInvoked, beforeKind == kindChosen && k == kindTaskRow:
 			back += 2
 		}
-		before, beforeKind = at, k
+		before = at
+		beforeKind = k
 	}
 	return back >= 2 && back > 4*forward
 }
@@ -55,31 +57,36 @@ func (p *parser) backwards(in *lines) {
 	var held []numbered
 	size := 0
 	for line, ok := in.next(); ok; line, ok = in.next() {
-		if size += len(line) + perLine; size > maxReversed {
+		size += len(line) + perLine
+		if size > maxReversed {
 			p.log.Sifted = true
 			continue
 		}
 		held = append(held, numbered{in.number, bytes.Clone(line)})
 	}
 	// A store that sorts by whole seconds leaves the lines of one in their order.
-	continues, sameTime := make([]bool, len(held)), make([]bool, len(held))
+	continues := make([]bool, len(held))
+	sameTime := make([]bool, len(held))
 	var before Stamp
 	var beforeKind kind
 	forward := 0
-	for i, l := range held {
-		h, text := headOf(l.text)
-		if continues[i] = !h.known; continues[i] {
+	for i, numbered := range held {
+		h, text := headOf(numbered.text)
+		continues[i] = !h.known
+		if continues[i] {
 			continue
 		}
 		at := h.stamp()
 		k, _ := kindOf(text)
-		if sameTime[i] = within(at, before, 0); k == kindOther || k > kindGlobalVictim {
+		sameTime[i] = within(at, before, 0)
+		if k == kindOther || k > kindGlobalVictim {
 			k = beforeKind
 		}
 		if sameTime[i] && beforeKind != kindOther {
 			forward += cmp.Compare(k, beforeKind) // kinds are numbered nearly as a report has them
 		}
-		before, beforeKind = at, k
+		before = at
+		beforeKind = k
 	}
 	end := len(held)
 	for i := range slices.Backward(held) {
@@ -87,8 +94,8 @@ func (p *parser) backwards(in *lines) {
 		if i > 0 && staysWithPrevious {
 			continue
 		}
-		for _, l := range held[i:end] {
-			p.line(l.number, l.text)
+		for _, numbered := range held[i:end] {
+			p.line(numbered.number, numbered.text)
 		}
 		end = i
 	}

@@ -20,7 +20,8 @@ func TestNewestFirst(t *testing.T) {
 	for i, block := range sampleBlocks(t)[:8] {
 		for _, f := range []form{forms[0], {name: "journalctl -r", line: dated(time.Stamp, " node-1 kernel: ")}} {
 			log := f.log(recorded(block.Log), time.UTC)
-			want, got := parse(log, boot), parse(reversed(log), boot)
+			want := parse(log, boot)
+			got := parse(reversed(log), boot)
 			if diff := cmp.Diff(want.Kills, got.Kills, sameKill); diff != "" {
 				t.Fatalf("block %d, %s (-want +got)\n%s", i, f.name, diff)
 			}

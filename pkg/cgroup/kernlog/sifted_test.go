@@ -78,7 +78,7 @@ func TestAnyPartOfAReport(t *testing.T) {
 				told := false
 				for _, k := range parse([]byte(text), Clock{}).Kills {
 					told = told || k.Global || k.Constraint != ConstraintUnknown
-					if k.Global && !whole[0].Global || k.Constraint == ConstraintMemcg && whole[0].Global {
+					if (k.Global && !whole[0].Global) || (k.Constraint == ConstraintMemcg && whole[0].Global) {
 						t.Fatalf("%+v of\n%s", k, text)
 					}
 				}

@@ -62,7 +62,8 @@ func (l *lines) next() ([]byte, bool) {
 	if err != nil && len(line) == 0 {
 		return nil, false
 	}
-	l.number, l.cut = l.number+1, err != nil
+	l.number = l.number + 1
+	l.cut = err != nil
 	return clean(l.unwrap(line)), true
 }
 

@@ -51,6 +51,7 @@ func (p *parser) unitOOM(number int, h *head, text []byte) {
 	unit, event, ok := strings.Cut(message, ": ")
 	switch {
 	case !ok || !isUnitName(unit):
+		return
 	case event == "A process of this unit has been killed by the OOM killer.":
 		p.oomUnit = unit
 	case unit == p.oomUnit && strings.HasPrefix(event, "Killing process ") && strings.HasSuffix(strings.TrimSuffix(event, "."), " with signal SIGKILL"):
@@ -62,7 +63,8 @@ func (p *parser) unitOOM(number int, h *head, text []byte) {
 // userKill notes a kill.
 func (p *parser) userKill(number int, h *head, k UserKill) {
 	if len(p.log.UserKills) < maxUserKills {
-		k.Time, k.Line = p.stampOf(h), number
+		k.Time = p.stampOf(h)
+		k.Line = number
 		p.log.UserKills = append(p.log.UserKills, k)
 	}
 }
@@ -75,7 +77,6 @@ func parseUserKill(h *head, text []byte) (k UserKill, ok bool) {
 		k, ok = parseTalos(message)
 	case string(h.writer) == "oomd", bytes.HasPrefix(message, []byte("oomd kill: ")):
 		k, ok = parseMetaOOMD(string(message))
-	case h.writer == nil:
 	case string(h.writer) == "systemd-oomd":
 		k, ok = parseOOMD(string(message))
 	case string(h.writer) == "systemd":
@@ -95,7 +96,8 @@ func parseOOMD(text string) (UserKill, bool) {
 	rest, ok := strings.CutPrefix(text, "Killed ")
 	middle := " due to "
 	if !ok {
-		if rest, ok = strings.CutPrefix(text, "Marked "); !ok {
+		rest, ok = strings.CutPrefix(text, "Marked ")
+		if !ok {
 			return UserKill{}, false
 		}
 		middle = " for killing due to "
@@ -155,7 +157,8 @@ func parseEarlyOOM(text []byte) (UserKill, bool) {
 		return k, false
 	}
 	digits, rest, _ := bytes.Cut(rest, []byte(" "))
-	if k.PID, ok = parseID(digits); !ok {
+	k.PID, ok = parseID(digits)
+	if !ok {
 		return k, false
 	}
 	_, name, ok := bytes.Cut(rest[:min(len(rest), 64)], []byte(`"`))
@@ -163,6 +166,7 @@ func parseEarlyOOM(text []byte) (UserKill, bool) {
 	if !ok || end < 0 {
 		return k, false
 	}
-	k.Task, k.Cause = string(name[:min(end, maxComm)]), "low memory on the node"
+	k.Task = string(name[:min(end, maxComm)])
+	k.Cause = "low memory on the node"
 	return k, true
 }

@@ -8,7 +8,10 @@ import (
 // A pasted log may be wrapped at a terminal's width, or at a space, as in an email. Such lines are joined again.
 
 // The widths that lines are thought to be wrapped at.
-const narrowest, widest = 60, 400
+const (
+	narrowest = 60
+	widest    = 400
+)
 
 // wrapping is how the lines of a log were wrapped.
 type wrapping struct {
@@ -20,15 +23,21 @@ type wrapping struct {
 // line, or had no room for the next word.
 func wrapOf(start []byte) wrapping {
 	start = start[:bytes.LastIndexByte(start, '\n')+1] // the last may not be there to its end
-	longest, ofWords := 0, 0
-	shortest, room := math.MaxInt, math.MaxInt // of those that go on, alone and with the next word
-	headed, continuations, full := 0, 0, 0
+	longest := 0
+	ofWords := 0
+	// of those that go on, alone and with the next word
+	shortest := math.MaxInt
+	room := math.MaxInt
+	headed := 0
+	continuations := 0
+	full := 0
 	var before []byte
 	for len(start) > 0 {
 		var line []byte
 		line, start = cutLine(start)
 		if len(line) > longest {
-			longest, full = len(line), 0
+			longest = len(line)
+			full = 0
 		}
 		if bytes.IndexByte(line, ' ') > 0 {
 			ofWords = max(ofWords, len(line))
@@ -41,7 +50,8 @@ func wrapOf(start []byte) wrapping {
 			if len(before) == longest {
 				full++
 			}
-			shortest, room = min(shortest, len(before)), min(room, withWord(before, line))
+			shortest = min(shortest, len(before))
+			room = min(room, withWord(before, line))
 		}
 		before = line
 	}
@@ -51,6 +61,7 @@ func wrapOf(start []byte) wrapping {
 	enoughSamples := continuations >= 2 && headed >= 3
 	switch {
 	case continuations == 0 || tooFewHeads || tooShort:
+		return wrapping{}
 	case shortest == longest && inRange(longest):
 		return wrapping{width: longest}
 	case enoughSamples && ofWords < room && inRange(room-1):

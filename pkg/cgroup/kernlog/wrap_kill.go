@@ -17,7 +17,9 @@ func (l *lines) unwrapKill(line []byte) []byte {
 	line = l.long
 	joined := bytes.Clone(bytes.TrimRight(line, "\r\n"))
 	indent := joined[:len(joined)-len(bytes.TrimLeft(joined, " \t>"))]
-	whole, taken, used := []byte(nil), 0, 0
+	whole := []byte(nil)
+	taken := 0
+	used := 0
 	next, _ := l.in.Peek(maxMessage)
 	for n, at := 1, 0; n <= maxPieces && at < len(next); n++ {
 		end := bytes.IndexByte(next[at:], '\n') + 1
@@ -34,7 +36,9 @@ func (l *lines) unwrapKill(line []byte) []byte {
 		}
 		joined = append(joined, more...)
 		if isCompleteKillLine(joined) {
-			whole, taken, used = slices.Clone(joined), n, at
+			whole = slices.Clone(joined)
+			taken = n
+			used = at
 		}
 	}
 	if taken == 0 {
@@ -88,7 +92,8 @@ func isCompleteKillLine(line []byte) bool {
 	if start < 0 {
 		return bytes.HasSuffix(line, []byte(" or sacrifice child"))
 	}
-	fields, last := bytes.Fields(line[start:]), -1
+	fields := bytes.Fields(line[start:])
+	last := -1
 	for _, field := range fields {
 		place := slices.IndexFunc(victimFields[:], func(name string) bool { return bytes.HasPrefix(field, []byte(name)) })
 		if place <= last {

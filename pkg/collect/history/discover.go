@@ -36,7 +36,8 @@ func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.
 	if err != nil {
 		return seriesInfo{}, err
 	}
-	out, matchesSubject := seriesInfo{labels: map[string]prometheus.Labels{}, warning: warning}, subject.Matcher()
+	out := seriesInfo{labels: map[string]prometheus.Labels{}, warning: warning}
+	matchesSubject := subject.Matcher()
 	pods := map[string]bool{}
 	for _, s := range series {
 		name := s["__name__"]
@@ -118,7 +119,8 @@ func probeSeries(ctx context.Context, server Server, w prometheus.Window, subjec
 			for _, s := range all {
 				if s.Labels != nil {
 					s.Labels["__name__"] = name
-					series, answered[exporterPrefix(name)] = append(series, s.Labels), true
+					series = append(series, s.Labels)
+					answered[exporterPrefix(name)] = true
 				}
 			}
 		}

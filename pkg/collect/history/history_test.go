@@ -57,9 +57,9 @@ func TestSum(t *testing.T) {
 		t.Fatalf("%d rows", len(got))
 	}
 	about := func(got, want float64) bool { return got > 0.95*want && got < 1.05*want }
-	x := got[0]
-	if *x.Restarts != 7 || *x.Kills != 7 || !about(x.Throttled/x.Periods, 0.1) || !about(x.CPUSeconds/x.CPUTime, 0.25) || !about(x.CPUWaited/x.WaitedTime, 0.2) || x.Memory != 500 || x.Limit != 512 {
-		t.Errorf("%d restarts, %d kills, throttled %.3f, used %.3f, waited %.3f, held %.0f of %.0f", *x.Restarts, *x.Kills, x.Throttled/x.Periods, x.CPUSeconds/x.CPUTime, x.CPUWaited/x.WaitedTime, x.Memory, x.Limit)
+	total := got[0]
+	if *total.Restarts != 7 || *total.Kills != 7 || !about(total.Throttled/total.Periods, 0.1) || !about(total.CPUSeconds/total.CPUTime, 0.25) || !about(total.CPUWaited/total.WaitedTime, 0.2) || total.Memory != 500 || total.Limit != 512 {
+		t.Errorf("%d restarts, %d kills, throttled %.3f, used %.3f, waited %.3f, held %.0f of %.0f", *total.Restarts, *total.Kills, total.Throttled/total.Periods, total.CPUSeconds/total.CPUTime, total.CPUWaited/total.WaitedTime, total.Memory, total.Limit)
 	}
 	if most > 10_000 { // one series of a day, not of a week
 		t.Errorf("an answer of %d bytes was asked for", most)

@@ -45,9 +45,9 @@ var charts = []serviceSignature{
 func Selectors() []string {
 	values := map[string][]string{}
 	var keys []string
-	for _, c := range charts {
+	for _, serviceSignature := range charts {
 		for _, key := range []string{"app.kubernetes.io/name", "app", "operated-prometheus"} {
-			value, ok := c.labels[key]
+			value, ok := serviceSignature.labels[key]
 			if !ok {
 				continue
 			}
@@ -111,8 +111,8 @@ func Find(services []corev1.Service) []Service {
 	}
 	var all []ranked
 	for _, s := range services {
-		rank := slices.IndexFunc(charts, func(c serviceSignature) bool {
-			for key, value := range c.labels {
+		rank := slices.IndexFunc(charts, func(serviceSignature serviceSignature) bool {
+			for key, value := range serviceSignature.labels {
 				if s.Labels[key] != value {
 					return false
 				}
@@ -125,7 +125,9 @@ func Find(services []corev1.Service) []Service {
 		}
 		all = append(all, ranked{Service{types.NamespacedName{Namespace: s.Namespace, Name: s.Name}, port, charts[rank].path, s.Spec.Selector}, rank})
 	}
-	slices.SortFunc(all, func(a, b ranked) int { return cmp.Or(a.rank-b.rank, strings.Compare(a.String(), b.String())) })
+	slices.SortFunc(all, func(left, right ranked) int {
+		return cmp.Or(left.rank-right.rank, strings.Compare(left.String(), right.String()))
+	})
 	var out []Service
 	for _, r := range all {
 		out = append(out, r.Service)

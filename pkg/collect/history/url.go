@@ -71,7 +71,9 @@ func AtURL(address string, credentials Credentials) (Server, error) {
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	parameters := base.RawQuery // such as VictoriaMetrics' extra_label
-	base.User, base.RawQuery, base.Fragment = nil, "", ""
+	base.User = nil
+	base.RawQuery = ""
+	base.Fragment = ""
 	base.Path = strings.TrimSuffix(strings.TrimSuffix(base.Path, "/"), "/api/v1")
 	root := base.String()
 	return Through(client, root, root, func(req *http.Request) {

@@ -115,14 +115,15 @@ func Views(spec *corev1.PodSpec) []View {
 			views = append(views, *best)
 		}
 	}
-	slices.SortStableFunc(views, func(a, b View) int { return cmp.Compare(b.mountedPaths, a.mountedPaths) })
+	slices.SortStableFunc(views, func(left, right View) int { return cmp.Compare(right.mountedPaths, left.mountedPaths) })
 	return views
 }
 
 // mountsHostFile reports whether a container with these mounts sees the node's file at root+file. hostPaths maps volume names to host
 // paths.
 func mountsHostFile(mounts []corev1.VolumeMount, hostPaths map[string]string, root, file string) bool {
-	deepestMount, hostFile := "", ""
+	deepestMount := ""
+	hostFile := ""
 	for _, m := range mounts {
 		folder := path.Clean(m.MountPath)
 		below, ok := strings.CutPrefix(root+file, strings.TrimSuffix(folder, "/"))
@@ -130,7 +131,8 @@ func mountsHostFile(mounts []corev1.VolumeMount, hostPaths map[string]string, ro
 		if !inMount || len(folder) < len(deepestMount) { // the deepest mount wins
 			continue
 		}
-		deepestMount, hostFile = folder, ""
+		deepestMount = folder
+		hostFile = ""
 		if host := hostPaths[m.Name]; host != "" && m.SubPath == "" && m.SubPathExpr == "" {
 			hostFile = path.Join(host, below)
 		}
@@ -160,8 +162,8 @@ func (a *Agents) Add(pod *corev1.Pod) {
 // DaemonSets come first, because they also run on other nodes.
 func (a Agents) Flags() string {
 	const maxFlags = 3
-	slices.SortFunc(a, func(a, b agent) int {
-		return cmp.Or(compareTrueFirst(a.via.DaemonSet, b.via.DaemonSet), cmp.Compare(b.mountedPaths, a.mountedPaths), strings.Compare(a.via.String(), b.via.String()))
+	slices.SortFunc(a, func(left, right agent) int {
+		return cmp.Or(compareTrueFirst(left.via.DaemonSet, right.via.DaemonSet), cmp.Compare(right.mountedPaths, left.mountedPaths), strings.Compare(left.via.String(), right.via.String()))
 	})
 	var flags []string
 	for _, agent := range a[:min(len(a), maxFlags)] {

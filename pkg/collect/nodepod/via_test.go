@@ -84,7 +84,9 @@ func TestAgents(t *testing.T) {
 	} {
 		agents.Add(pod)
 	}
-	if got, want := agents.Flags(), "--via=ds/monitoring/more or --via=ds/monitoring/less or --via=pod/monitoring/agent-x"; got != want {
+	got := agents.Flags()
+	want := "--via=ds/monitoring/more or --via=ds/monitoring/less or --via=pod/monitoring/agent-x"
+	if got != want {
 		t.Errorf("%s", got)
 	}
 	for text, want := range map[string]bool{"ds/monitoring/more": true, "ds/more": true, "ds/other/more": false, "pod/more": false, "pod/agent-x": true, "ds/agent-x": false} {

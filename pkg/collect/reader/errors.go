@@ -34,7 +34,8 @@ func (s *stream) parseErrorLine(line string) (file, message string) {
 	if !ok || colon < 0 {
 		return ".", line
 	}
-	file, message = rest[:colon], rest[colon+2:]
+	file = rest[:colon]
+	message = rest[colon+2:]
 	if quote := before[max(len(before)-1, 0):]; quote == "'" || quote == `"` {
 		file = strings.TrimSuffix(strings.TrimSuffix(file, " for reading"), quote)
 		if i := strings.IndexAny(file, `'"`); i >= 0 {

@@ -54,7 +54,8 @@ func (p Programs) filePatterns() []string {
 
 // programScript returns programs.sh, preceded by the shell variables that it needs.
 func (o Options) programScript() string {
-	p, reduce := o.Programs, ""
+	p := o.Programs
+	reduce := ""
 	if p.CommandLines {
 		reduce = awkAllowlist() + reduceRules
 	}

@@ -25,7 +25,8 @@ func inspecting(root string) Options {
 }
 
 func node(t *testing.T, files map[string]string) string {
-	files["sys/fs/cgroup/cgroup.controllers"], files["proc/uptime"] = "cpu\n", "1.5 1\n"
+	files["sys/fs/cgroup/cgroup.controllers"] = "cpu\n"
+	files["proc/uptime"] = "1.5 1\n"
 	return tree(t, files)
 }
 
@@ -73,8 +74,9 @@ func TestCommandLinesAreReducedOnTheNode(t *testing.T) {
 		for i, c := range cases {
 			name := fmt.Sprintf("proc/%d/cmdline", 10+i)
 			sent, ok := texts(r.Once)[name]
-			got, direct := strings.Join(program.Parse(sent).Words(), " "), strings.Join(program.Parse(files[name]).Words(), " ")
-			if ok != s.hasAwk() || ok && got != c.want || direct != c.want {
+			got := strings.Join(program.Parse(sent).Words(), " ")
+			direct := strings.Join(program.Parse(files[name]).Words(), " ")
+			if ok != s.hasAwk() || (ok && got != c.want) || direct != c.want {
 				t.Errorf("%s: %q: sent %v %q, which is %q; parsed directly %q; want %q", s.name, c.line, ok, sent, got, direct, c.want)
 			}
 		}
@@ -87,7 +89,8 @@ func TestCommandLinesAreReducedOnTheNode(t *testing.T) {
 
 // Whatever the table lists, only a number or one of its words is kept as a value, and nothing of a setting that is only named.
 func TestNoSettingKeepsASecret(t *testing.T) {
-	files, count := map[string]string{}, 0
+	files := map[string]string{}
+	count := 0
 	for _, r := range program.Runtimes() {
 		words := slices.Clone(r.Programs)
 		for _, s := range r.Settings {
@@ -112,7 +115,8 @@ func TestNoSettingKeepsASecret(t *testing.T) {
 			t.Errorf("%s: the pod spec keeps %q", r.Name, kept)
 		}
 		count++
-		files[fmt.Sprintf("proc/%d/cgroup", 10+count)], files[fmt.Sprintf("proc/%d/cmdline", 10+count)] = inAsked, strings.Join(words, "\x00")+"\x00"
+		files[fmt.Sprintf("proc/%d/cgroup", 10+count)] = inAsked
+		files[fmt.Sprintf("proc/%d/cmdline", 10+count)] = strings.Join(words, "\x00") + "\x00"
 	}
 	o := inspecting(node(t, files))
 	for _, s := range shells(t) {

@@ -17,7 +17,8 @@ func (s shell) samples(t *testing.T, o Options) *Samples {
 	t.Helper()
 	cmd := exec.Command(s.argv[0], append(s.argv[1:], o.Command()[1:]...)...)
 	var errs bytes.Buffer
-	cmd.Env, cmd.Stderr = []string{"PATH=" + s.path}, &errs
+	cmd.Env = []string{"PATH=" + s.path}
+	cmd.Stderr = &errs
 	in, _ := cmd.StdinPipe()
 	out, _ := cmd.StdoutPipe()
 	if err := cmd.Start(); err != nil {
@@ -61,7 +62,8 @@ func TestRecordFollowsAChangingTree(t *testing.T) {
 				}
 				files := texts(r.Samples[0].Files)
 				got := slices.DeleteFunc(slices.Sorted(maps.Keys(files)), func(name string) bool { return name == "proc/7/cmdline" })
-				if slices.Sort(want); !slices.Equal(got, want) || !r.Samples[0].Begin.HasUptime {
+				slices.Sort(want)
+				if !slices.Equal(got, want) || !r.Samples[0].Begin.HasUptime {
 					t.Fatalf("%+v: %q, want %q", d, got, want)
 				}
 				return files

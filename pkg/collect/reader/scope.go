@@ -132,23 +132,24 @@ type fileList struct {
 }
 
 // fileLists returns each list of files with the name that the script uses for it.
-func (n scopeFiles) fileLists() []fileList {
-	return []fileList{{"own", n.own}, {"beside", n.beside}, {"later", n.later}, {"changing", n.changing}, {"once", n.once}, {"process", n.process}}
+func (s scopeFiles) fileLists() []fileList {
+	return []fileList{{"own", s.own}, {"beside", s.beside}, {"later", s.later}, {"changing", s.changing}, {"once", s.once}, {"process", s.process}}
 }
 
 // filesToRead returns the files to read for these options, with kubelet files under the node's actual kubelet root directory.
 func (o Options) filesToRead() scopeFiles {
-	n := lists[o.Scope]
-	if o.Devices && len(n.process) > 0 {
-		n.checkpoint = deviceplugin.CheckpointPath
-		n.once = append(slices.Clip(n.once), deviceplugin.PCIDevices+"/*/numa_node", deviceplugin.NVIDIAGPUs+"/*/information")
+	scopeFiles := lists[o.Scope]
+	if o.Devices && len(scopeFiles.process) > 0 {
+		scopeFiles.checkpoint = deviceplugin.CheckpointPath
+		scopeFiles.once = append(slices.Clip(scopeFiles.once), deviceplugin.PCIDevices+"/*/numa_node", deviceplugin.NVIDIAGPUs+"/*/information")
 	}
-	n.programs = o.Programs.filePatterns()
+	scopeFiles.programs = o.Programs.filePatterns()
 	if o.Records {
-		n.recorded, n.programs = recorded, o.Programs.recordedFiles()
+		scopeFiles.recorded = recorded
+		scopeFiles.programs = o.Programs.recordedFiles()
 	}
 	if o.KubeletDir == "" || o.KubeletDir == kubeletdir.Usual {
-		return n
+		return scopeFiles
 	}
 	inKubeletRoot := func(files []string) []string {
 		files = slices.Clone(files)
@@ -159,8 +160,9 @@ func (o Options) filesToRead() scopeFiles {
 		}
 		return files
 	}
-	n.changing, n.once = inKubeletRoot(n.changing), inKubeletRoot(n.once)
-	return n
+	scopeFiles.changing = inKubeletRoot(scopeFiles.changing)
+	scopeFiles.once = inKubeletRoot(scopeFiles.once)
+	return scopeFiles
 }
 
 // Reads reports whether file, a path relative to a node's root, is among the files that the plugin collects.
@@ -176,16 +178,16 @@ func Reads(file string) bool {
 }
 
 // includes reports whether a node's file matches one of the scope's patterns.
-func (n scopeFiles) includes(file string) bool {
+func (s scopeFiles) includes(file string) bool {
 	folder, base := path.Split(file)
 	switch {
-	case strings.HasPrefix(folder, groups+"/") && (matchAny(n.own, base) || matchAny(n.beside, base) || matchAny(n.recorded, base)):
+	case strings.HasPrefix(folder, groups+"/") && (matchAny(s.own, base) || matchAny(s.beside, base) || matchAny(s.recorded, base)):
 		return true
-	case isProcessDir(folder) && matchAny(n.process, base):
+	case isProcessDir(folder) && matchAny(s.process, base):
 		return true
 	}
-	ofNode := file == n.checkpoint || matchAny(n.changing, file) || matchAny(n.once, file)
-	return ofNode || matchAny(n.programs, file)
+	ofNode := file == s.checkpoint || matchAny(s.changing, file) || matchAny(s.once, file)
+	return ofNode || matchAny(s.programs, file)
 }
 
 func matchAny(patterns []string, name string) bool {

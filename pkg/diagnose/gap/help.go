@@ -75,7 +75,8 @@ func (s *supply) add(name string, needed bool) {
 	if needed {
 		names = &s.needed
 	}
-	if s.gaps++; !slices.Contains(*names, name) {
+	s.gaps++
+	if !slices.Contains(*names, name) {
 		*names = append(*names, name)
 	}
 }
@@ -99,18 +100,21 @@ func bestSupply(gaps []report.Gap, needed []report.GapSource, noDebugPod bool) *
 		if noDebugPod && g.Access == report.AccessPrivileged {
 			g.Access = report.AccessDebugPod // the first thing that it lacks
 		}
-		how, name := howToSupply(g), nameOf(g)
+		how := howToSupply(g)
+		name := nameOf(g)
 		s := byHow[how]
 		switch {
 		case how.Text == "":
-			s, name = &supply{how: recorded(g.Fix)}, g.Costs
+			s = &supply{how: recorded(g.Fix)}
+			name = g.Costs
 		case s == nil:
 			s = &supply{how: how}
 			byHow[how] = s
 		}
 		s.ofDebugPod = s.ofDebugPod || g.Source == report.SourceCgroupTree
 		// No access supplies a file that does not exist, so it does not outrank one that can be read.
-		if s.add(name, how.Text != "" && slices.Contains(needed, g.Source)); s.beats(best) {
+		s.add(name, how.Text != "" && slices.Contains(needed, g.Source))
+		if s.beats(best) {
 			best = s
 		}
 	}

@@ -14,7 +14,10 @@ func ofNode(file, reason string) report.Gap {
 var events = report.Gap{Wanted: "cluster/events.json", Reason: "Forbidden: needs list events", Fix: "list events"}
 
 func TestHelpClosesMostGaps(t *testing.T) {
-	const cgroups, checkpoint = "root/sys/fs/cgroup", "root/var/lib/kubelet/cpu_manager_state"
+	const (
+		cgroups    = "root/sys/fs/cgroup"
+		checkpoint = "root/var/lib/kubelet/cpu_manager_state"
+	)
 	for _, c := range []struct {
 		name string
 		gaps []report.Gap

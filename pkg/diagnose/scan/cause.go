@@ -49,7 +49,8 @@ type row struct {
 // causes returns the rows of one report: one for each distinct warning, or one for a pod that has long been unready without any.
 func (j *Judged) causes(at time.Time) []*row {
 	var out []*row
-	findings, lead := j.Report.Findings, j.Report.LeadIndex()
+	findings := j.Report.Findings
+	lead := j.Report.LeadIndex()
 	open := check.FromReport(findings)
 	for i, f := range findings {
 		notable := f.Severity != report.Info || (i == lead && wastesMuch(j.Report.Pool, open[i]))
@@ -76,12 +77,14 @@ func (j *Judged) causes(at time.Time) []*row {
 		if f.Past || j.recovered(f, r.Last.Time, at) {
 			r.Over = true
 			if j.Pods > 0 {
-				r.Severity, r.finding.Severity = report.Info, report.Info
+				r.Severity = report.Info
+				r.finding.Severity = report.Info
 			}
 		}
 		out = append(out, r)
 	}
-	unready, answered := j.Down > 0 && !j.Begins, j.Report.Answer != nil && len(findings) > 0
+	unready := j.Down > 0 && !j.Begins
+	answered := j.Report.Answer != nil && len(findings) > 0
 	if len(out) > 0 || !unready || !answered {
 		return out
 	}
@@ -95,7 +98,8 @@ func (j *Judged) causes(at time.Time) []*row {
 	if f.Code.Has(report.Coverage) && j.Report.Metadata.Node != "" {
 		d := check.NewDraft(open, lead)
 		d.SetState("not ready")
-		d.Status, d.Gaps = answer.Status, j.Report.Gaps
+		d.Status = answer.Status
+		d.Gaps = j.Report.Gaps
 		answer = *check.NewAnswer(d)
 	}
 	return []*row{j.row(f, &answer)}
@@ -165,14 +169,16 @@ func OfNode(r report.Report) bool {
 // the same object, or the rejection that an admission loop repeats. Each blocker of a node needs its own fix.
 func covered(findings []report.Finding, i, lead int) bool {
 	f := findings[i]
-	covers := func(e report.Finding) bool {
-		a, b := e.Subject, f.Subject
-		a.Container, b.Container = "", ""
+	covers := func(finding report.Finding) bool {
+		subject := finding.Subject
+		owner := f.Subject
+		subject.Container = ""
+		owner.Container = ""
 		if f.Code == report.AdmissionLoop {
-			return e.Severity != report.Info && e.Code.Group() == report.GroupAdmission && e.Code != f.Code
+			return finding.Severity != report.Info && finding.Code.Group() == report.GroupAdmission && finding.Code != f.Code
 		}
-		hasRow := e.Severity != report.Info && !e.Repeats && !e.Consequence
-		sameEvent := a == b && e.Happened() == f.Happened()
+		hasRow := finding.Severity != report.Info && !finding.Repeats && !finding.Consequence
+		sameEvent := subject == owner && finding.Happened() == f.Happened()
 		return hasRow && sameEvent && f.Code.Group() != report.GroupShrinking
 	}
 	return covers(findings[lead]) || slices.ContainsFunc(findings[:i], covers)
@@ -182,17 +188,23 @@ func (j *Judged) row(f report.Finding, answer *report.Answer) *row {
 	r := &row{finding: f, pool: j.Pool, noPods: j.NoPods, nodes: map[string]bool{}, ScanRow: report.ScanRow{
 		Code: f.Code, Severity: f.Severity, Subject: f.Subject, Owner: j.Owner, Fix: shortFix(f), Answer: answer, Nodes: j.Nodes,
 	}}
-	r.Subject.Container, r.finding.Lead = "", false
-	r.Since.Time, r.Last.Time = j.Since, j.Last
+	r.Subject.Container = ""
+	r.finding.Lead = false
+	r.Since.Time = j.Since
+	r.Last.Time = j.Last
 	for _, e := range f.Because {
 		if at := e.At.Time; !at.IsZero() && j.Pods > 0 && at.After(r.Last.Time) {
 			r.Last.Time = at
 		}
 	}
 	if len(j.Workloads) > 0 { // those on a node
-		r.Pods, r.Down, r.Workloads, r.Owners = j.Pods, j.Down, j.Workloads, j.Owners
+		r.Pods = j.Pods
+		r.Down = j.Down
+		r.Workloads = j.Workloads
+		r.Owners = j.Owners
 	} else if j.Pods > 0 {
-		r.Pods, r.Down = j.Pods, j.Down
+		r.Pods = j.Pods
+		r.Down = j.Down
 		r.Examples = []report.Metadata{{Namespace: j.Report.Metadata.Namespace, Name: j.Report.Metadata.Name, Node: j.Report.Metadata.Node}}
 		r.Workloads = []report.Subject{j.Of}
 		if f.Subject.Kind == "Pod" {
@@ -237,6 +249,6 @@ func SubjectOf(s workload.Subject) report.Subject {
 	return report.Subject{Kind: s.Kind, Namespace: s.Namespace, Name: s.Name}
 }
 
-func compareSubjects(a, b report.Subject) int {
-	return cmp.Or(strings.Compare(a.Kind, b.Kind), strings.Compare(a.Namespace, b.Namespace), strings.Compare(a.Name, b.Name))
+func compareSubjects(left, right report.Subject) int {
+	return cmp.Or(strings.Compare(left.Kind, right.Kind), strings.Compare(left.Namespace, right.Namespace), strings.Compare(left.Name, right.Name))
 }

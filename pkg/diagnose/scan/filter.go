@@ -27,21 +27,25 @@ func Keep(r *report.Report, f Filter) {
 	var findings []report.Finding
 	for i, row := range r.Scan.Rows {
 		if f.keeps(&row) {
-			rows, findings = append(rows, row), append(findings, r.Findings[i])
+			rows = append(rows, row)
+			findings = append(findings, r.Findings[i])
 		}
 	}
 	r.Scan.Filtered += len(r.Scan.Rows) - len(rows)
-	r.Scan.Rows, r.Findings = append([]report.ScanRow{}, rows...), append([]report.Finding{}, findings...)
+	r.Scan.Rows = append([]report.ScanRow{}, rows...)
+	r.Findings = append([]report.Finding{}, findings...)
 	r.Answer = Answer(r.Scan.Rows)
 	// A pod may have two causes, but a workload has no more pods than its largest row.
-	pods, nodes := map[report.Subject]int{}, map[report.Subject]int{}
+	pods := map[report.Subject]int{}
+	nodes := map[report.Subject]int{}
 	for _, row := range rows {
 		pods[row.Subject] = max(pods[row.Subject], row.Pods)
 		if row.Pods == 0 {
 			nodes[row.Subject] = max(nodes[row.Subject], row.Nodes)
 		}
 	}
-	r.Scan.Pods.Hurt, r.Scan.Nodes.Hurt = sum(pods), sum(nodes)
+	r.Scan.Pods.Hurt = sum(pods)
+	r.Scan.Nodes.Hurt = sum(nodes)
 }
 
 func sum(counts map[report.Subject]int) int {

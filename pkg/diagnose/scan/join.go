@@ -77,40 +77,46 @@ func joinBy(rows []*row, key func(*row) (string, report.Subject, bool)) []*row {
 const maxExamples = 5
 
 // merge adds another row of the same cause. The finding stays that of the one that looks worse.
-func (r *row) merge(o *row) {
-	if compare(o, r) < 0 {
-		r.finding, r.Answer, r.Severity, r.Subject, r.Fix = o.finding, o.Answer, o.Severity, o.Subject, o.Fix
-		r.Examples, o.Examples = o.Examples, r.Examples
+func (r *row) merge(row *row) {
+	if compare(row, r) < 0 {
+		r.finding = row.finding
+		r.Answer = row.Answer
+		r.Severity = row.Severity
+		r.Subject = row.Subject
+		r.Fix = row.Fix
+		r.Examples, row.Examples = row.Examples, r.Examples
 	}
-	r.Pods, r.Down, r.noPods = r.Pods+o.Pods, r.Down+o.Down, r.noPods || o.noPods
-	for node := range o.nodes {
+	r.Pods = r.Pods + row.Pods
+	r.Down = r.Down + row.Down
+	r.noPods = r.noPods || row.noPods
+	for node := range row.nodes {
 		r.nodes[node] = true
 	}
-	if r.Since.IsZero() || (!o.Since.IsZero() && o.Since.Before(&r.Since)) {
-		r.Since = o.Since
+	if r.Since.IsZero() || (!row.Since.IsZero() && row.Since.Before(&r.Since)) {
+		r.Since = row.Since
 	}
-	if r.Last.Before(&o.Last) {
-		r.Last = o.Last
+	if r.Last.Before(&row.Last) {
+		r.Last = row.Last
 	}
-	for _, w := range o.Workloads {
-		if !slices.Contains(r.Workloads, w) {
-			r.Workloads = append(r.Workloads, w)
+	for _, subject := range row.Workloads {
+		if !slices.Contains(r.Workloads, subject) {
+			r.Workloads = append(r.Workloads, subject)
 		}
 	}
-	for _, owner := range append([]string{o.Owner}, o.Owners...) {
+	for _, owner := range append([]string{row.Owner}, row.Owners...) {
 		if owner != "" && owner != r.Owner && !slices.Contains(r.Owners, owner) {
 			r.Owners = append(r.Owners, owner)
 		}
 	}
-	for _, b := range o.KeptBy {
+	for _, b := range row.KeptBy {
 		if !slices.Contains(r.KeptBy, b) {
 			r.KeptBy = append(r.KeptBy, b)
 		}
 	}
-	r.Nodes = max(r.Nodes, o.Nodes)
-	r.Examples = append(r.Examples, o.Examples...)
+	r.Nodes = max(r.Nodes, row.Nodes)
+	r.Examples = append(r.Examples, row.Examples...)
 	r.Examples = r.Examples[:min(len(r.Examples), maxExamples)]
-	if r.pool != o.pool {
+	if r.pool != row.pool {
 		r.pool = ""
 	}
 }

@@ -34,13 +34,14 @@ func Rank(judged []Judged, at time.Time, into *report.Scan) []report.Finding {
 			r.Workloads = nil
 		}
 	}
-	slices.SortStableFunc(rows, func(a, b *row) int {
-		return cmp.Or(cmp.Compare(a.urgency(), b.urgency()), compare(a, b))
+	slices.SortStableFunc(rows, func(left, right *row) int {
+		return cmp.Or(cmp.Compare(left.urgency(), right.urgency()), compare(left, right))
 	})
 	into.Rows = make([]report.ScanRow, len(rows))
 	findings := make([]report.Finding, len(rows))
 	for i, r := range rows {
-		into.Rows[i], findings[i] = r.ScanRow, r.finding
+		into.Rows[i] = r.ScanRow
+		findings[i] = r.finding
 	}
 	return findings
 }
@@ -61,11 +62,11 @@ func (r *row) urgency() int {
 }
 
 // compare puts first what hurts more pods, is graver and surer, and stands first in the catalogue.
-func compare(a, b *row) int {
+func compare(left, right *row) int {
 	return cmp.Or(
-		cmp.Compare(b.Down, a.Down), cmp.Compare(a.Severity.Rank(), b.Severity.Rank()), cmp.Compare(b.Pods, a.Pods), cmp.Compare(b.Nodes, a.Nodes),
-		cmp.Compare(a.finding.Confidence.Rank(), b.finding.Confidence.Rank()), cmp.Compare(a.Code.Position(), b.Code.Position()),
-		cmp.Compare(b.finding.Harm, a.finding.Harm), compareSubjects(a.Subject, b.Subject), strings.Compare(a.finding.Subject.Name, b.finding.Subject.Name))
+		cmp.Compare(right.Down, left.Down), cmp.Compare(left.Severity.Rank(), right.Severity.Rank()), cmp.Compare(right.Pods, left.Pods), cmp.Compare(right.Nodes, left.Nodes),
+		cmp.Compare(left.finding.Confidence.Rank(), right.finding.Confidence.Rank()), cmp.Compare(left.Code.Position(), right.Code.Position()),
+		cmp.Compare(right.finding.Harm, left.finding.Harm), compareSubjects(left.Subject, right.Subject), strings.Compare(left.finding.Subject.Name, right.finding.Subject.Name))
 }
 
 // hurtNodes counts the nodes that rows speak of. A cause of a NodePool's own holds all of its nodes, those with one of their own too.

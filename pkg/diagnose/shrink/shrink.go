@@ -22,7 +22,7 @@ type Answer = diagnose.PoolResult
 
 // Read is [diagnose.ReadRemoval] with a log for the gaps.
 func Read(s *snapshot.Snapshot, at time.Time, gaps *gap.Log, o Options) *Cluster {
-	c := diagnose.ReadRemoval(s, diagnose.Options{At: at, Shrink: o})
-	c.NoteIn(gaps)
-	return c
+	removal := diagnose.ReadRemoval(s, diagnose.Options{At: at, Shrink: o})
+	removal.NoteIn(gaps)
+	return removal
 }

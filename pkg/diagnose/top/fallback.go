@@ -23,21 +23,24 @@ func (n *tableNode) containersOnly() bool {
 }
 
 // completeFromKubelet fills what a container cannot see of itself: rates, and the figures of its pod.
-func (n *topNode) completeFromKubelet(r *report.TopPod, c *tablePod) {
+func (n *topNode) completeFromKubelet(pod *report.TopPod, tablePod *tablePod) {
 	var fromKubelet report.TopPod
-	n.use.fill(&fromKubelet, c, r.Container)
-	if r.CPU.Used == nil {
-		r.CPU.Used, r.CPU.Over = fromKubelet.CPU.Used, fromKubelet.CPU.Over
+	n.use.fill(&fromKubelet, tablePod, pod.Container)
+	if pod.CPU.Used == nil {
+		pod.CPU.Used = fromKubelet.CPU.Used
+		pod.CPU.Over = fromKubelet.CPU.Over
 	}
-	r.CPU.Waiting, r.CPU.Throttled = cmp.Or(r.CPU.Waiting, fromKubelet.CPU.Waiting), cmp.Or(r.CPU.Throttled, fromKubelet.CPU.Throttled)
-	if r.Memory.Current == nil {
-		fromKubelet.Memory.NonReclaimable = cmp.Or(r.Memory.NonReclaimable, fromKubelet.Memory.NonReclaimable)
-		r.Memory = fromKubelet.Memory
+	pod.CPU.Waiting = cmp.Or(pod.CPU.Waiting, fromKubelet.CPU.Waiting)
+	pod.CPU.Throttled = cmp.Or(pod.CPU.Throttled, fromKubelet.CPU.Throttled)
+	if pod.Memory.Current == nil {
+		fromKubelet.Memory.NonReclaimable = cmp.Or(pod.Memory.NonReclaimable, fromKubelet.Memory.NonReclaimable)
+		pod.Memory = fromKubelet.Memory
 	}
-	if r.Memory.Current != nil || r.Container != "" {
+	if pod.Memory.Current != nil || pod.Container != "" {
 		return
 	}
-	sum, rows := uint64(0), n.containerRows(c)
+	sum := uint64(0)
+	rows := n.containerRows(tablePod)
 	for _, row := range rows {
 		if row.Memory.Current == nil {
 			return
@@ -45,7 +48,7 @@ func (n *topNode) completeFromKubelet(r *report.TopPod, c *tablePod) {
 		sum += *row.Memory.Current
 	}
 	if len(rows) > 0 {
-		setMemory(r, c.Object, sum)
+		setMemory(pod, tablePod.Object, sum)
 	}
 }
 
@@ -67,56 +70,61 @@ func readMetricsAPI(s *snapshot.Snapshot, resource string, gaps *gap.Log) metric
 }
 
 // fill sets the CPU and memory of a row that has no other source.
-func (m metricsAPI) fill(r *report.TopPod, pod *corev1.Pod) {
-	complete := r.CPU.Used != nil && r.Memory.Current != nil
+func (m metricsAPI) fill(row *report.TopPod, pod *corev1.Pod) {
+	complete := row.CPU.Used != nil && row.Memory.Current != nil
 	if complete || pod.Status.Phase != corev1.PodRunning {
 		return
 	}
-	usage := m()[kubeletstats.Cgroup{Namespace: r.Namespace, Pod: r.Name, Container: r.Container}]
-	if cpu, ok := usage[corev1.ResourceCPU]; ok && cpu.Sign() >= 0 && r.CPU.Used == nil {
+	usage := m()[kubeletstats.Cgroup{Namespace: row.Namespace, Pod: row.Name, Container: row.Container}]
+	if cpu, ok := usage[corev1.ResourceCPU]; ok && cpu.Sign() >= 0 && row.CPU.Used == nil {
 		cpus := cpu.AsApproximateFloat64()
-		r.CPU.Used, r.CPU.Over, r.CPU.Source = &cpus, report.OverKubelet, "api:"+kubeletstats.PodMetrics
+		row.CPU.Used = &cpus
+		row.CPU.Over = report.OverKubelet
+		row.CPU.Source = "api:" + kubeletstats.PodMetrics
 	}
-	if memory, ok := usage[corev1.ResourceMemory]; ok && memory.Value() >= 0 && r.Memory.Current == nil {
-		setMemory(r, pod, uint64(memory.Value()))
+	if memory, ok := usage[corev1.ResourceMemory]; ok && memory.Value() >= 0 && row.Memory.Current == nil {
+		setMemory(row, pod, uint64(memory.Value()))
 	}
 }
 
 // fillNode is fill for a node.
-func (m metricsAPI) fillNode(r *report.TopNode, node *corev1.Node) {
-	if r.CPU.Used != nil && r.Memory.WorkingSet != nil {
+func (m metricsAPI) fillNode(row *report.TopNode, node *corev1.Node) {
+	if row.CPU.Used != nil && row.Memory.WorkingSet != nil {
 		return
 	}
 	const source = "api:" + kubeletstats.NodeMetrics
-	usage := m()[kubeletstats.Cgroup{Pod: r.Name}]
+	usage := m()[kubeletstats.Cgroup{Pod: row.Name}]
 	var capacity corev1.ResourceList
 	if node != nil {
 		capacity = node.Status.Capacity
 	}
-	if cpu, ok := usage[corev1.ResourceCPU]; ok && cpu.Sign() >= 0 && r.CPU.Used == nil {
+	if cpu, ok := usage[corev1.ResourceCPU]; ok && cpu.Sign() >= 0 && row.CPU.Used == nil {
 		cpus := cpu.AsApproximateFloat64()
-		r.CPU.Used, r.CPU.Over, r.CPU.Source = &cpus, report.OverKubelet, source
-		if count := int(capacity.Cpu().Value()); count > 0 && r.CPU.Online == nil {
-			r.CPU.Online = &count
+		row.CPU.Used = &cpus
+		row.CPU.Over = report.OverKubelet
+		row.CPU.Source = source
+		if count := int(capacity.Cpu().Value()); count > 0 && row.CPU.Online == nil {
+			row.CPU.Online = &count
 		}
 	}
-	if memory, ok := usage[corev1.ResourceMemory]; ok && memory.Value() >= 0 && r.Memory.WorkingSet == nil {
+	if memory, ok := usage[corev1.ResourceMemory]; ok && memory.Value() >= 0 && row.Memory.WorkingSet == nil {
 		working := uint64(memory.Value())
-		r.Memory = report.TopNodeMemory{WorkingSet: &working, Source: source}
+		row.Memory = report.TopNodeMemory{WorkingSet: &working, Source: source}
 		if all := capacity.Memory().Value(); all >= memory.Value() {
 			available := uint64(all) - working
-			r.Memory.Available = &available
+			row.Memory.Available = &available
 		}
 	}
 }
 
 // setMemory sets a row's memory, against the limit in the pod's spec.
-func setMemory(r *report.TopPod, pod *corev1.Pod, current uint64) {
-	limit := memoryLimit(pod, r.Container)
-	r.Memory.Current, r.Memory.Max = &current, &report.Limit{Value: limit, Unlimited: limit == 0}
+func setMemory(row *report.TopPod, pod *corev1.Pod, current uint64) {
+	limit := memoryLimit(pod, row.Container)
+	row.Memory.Current = &current
+	row.Memory.Max = &report.Limit{Value: limit, Unlimited: limit == 0}
 	if limit > 0 {
 		share := float64(current) / float64(limit)
-		r.Memory.Share = &share
+		row.Memory.Share = &share
 	}
 }
 
@@ -130,17 +138,17 @@ func memoryLimit(pod *corev1.Pod, container string) uint64 {
 		return uint64(shared)
 	}
 	statuses := slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses)
-	for i, k := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
-		sidecar := k.RestartPolicy != nil && *k.RestartPolicy == corev1.ContainerRestartPolicyAlways
-		counts := k.Name == container
+	for i, spec := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+		sidecar := spec.RestartPolicy != nil && *spec.RestartPolicy == corev1.ContainerRestartPolicyAlways
+		counts := spec.Name == container
 		if container == "" {
 			counts = sidecar || i >= len(pod.Spec.InitContainers)
 		}
 		if !counts {
 			continue
 		}
-		limits := k.Resources.Limits
-		if j := slices.IndexFunc(statuses, func(s corev1.ContainerStatus) bool { return s.Name == k.Name }); j >= 0 && statuses[j].Resources != nil {
+		limits := spec.Resources.Limits
+		if j := slices.IndexFunc(statuses, func(s corev1.ContainerStatus) bool { return s.Name == spec.Name }); j >= 0 && statuses[j].Resources != nil {
 			limits = statuses[j].Resources.Limits // in force during a resize
 		}
 		if limits.Memory().Value() <= 0 {

@@ -12,31 +12,32 @@ import (
 )
 
 // topCPU is the use, the limit and the waiting of one cgroup.
-func (c *tablePod) topCPU(l *cputime.Level) report.TopCPU {
+func (p *tablePod) topCPU(l *cputime.Level) report.TopCPU {
 	var out report.TopCPU
 	if l.Rate.HasUsage { // after a change of the limit too
 		out.Used = &l.Rate.UsedCPUs
 	}
 	if l.MaxErr == nil {
-		out.Quota, out.Period = &report.Limit{Value: l.Max.Quota, Unlimited: l.Max.Max}, &l.Max.Period
+		out.Quota = &report.Limit{Value: l.Max.Quota, Unlimited: l.Max.Max}
+		out.Period = &l.Max.Period
 	}
-	out.Waiting = c.Host.waiting(
+	out.Waiting = p.Host.waiting(
 		func() (cgroup.Pressure, error) { return l.Group.Pressure("cpu") },
-		func() (uint64, bool) { g, ok := c.GrowthOf(l.Group, facts.PressureSome); return g.Usec, ok },
+		func() (uint64, bool) { g, ok := p.GrowthOf(l.Group, facts.PressureSome); return g.Usec, ok },
 		l.Group.File("cpu.pressure"), "how long "+l.Label()+" waits for CPU")
 	return out
 }
 
 // topThrottled is the throttling of the most throttled container, or of the pod if no container's cgroup exists.
-func (c *tablePod) topThrottled() *report.TopThrottled {
-	containers := cputime.Containers(c.Pod)
+func (p *tablePod) topThrottled() *report.TopThrottled {
+	containers := cputime.Containers(p.Pod)
 	if len(containers) == 0 {
-		return c.throttledMost(cputime.Container{Levels: cputime.Shared(c.Pod)})
+		return p.throttledMost(cputime.Container{Levels: cputime.Shared(p.Pod)})
 	}
 	var worst *report.TopThrottled
 	atLeast := false
-	for _, k := range containers {
-		t := c.throttledMost(k)
+	for _, container := range containers {
+		t := p.throttledMost(container)
 		if t == nil {
 			atLeast = true
 			continue
@@ -54,9 +55,9 @@ func (c *tablePod) topThrottled() *report.TopThrottled {
 }
 
 // throttledMost is the cgroup, from a container up to the root, that is throttled in the largest share of periods. It is nil if unknown.
-func (c *tablePod) throttledMost(k cputime.Container) *report.TopThrottled {
+func (p *tablePod) throttledMost(container cputime.Container) *report.TopThrottled {
 	out := report.TopThrottled{}
-	for i, l := range k.Levels {
+	for i, l := range container.Levels {
 		own := l.Kind == cgroup.Container || l.Kind == cgroup.Pod
 		if _, known := l.ThrottledByQuota(); !known {
 			// The kubelet gives quotas to containers and pods, not above.
@@ -71,12 +72,13 @@ func (c *tablePod) throttledMost(k cputime.Container) *report.TopThrottled {
 		if out.Share != nil && ratio <= *out.Share {
 			continue
 		}
-		level, name := l.Kind, k.Name
-		repeats := i > 0 && cputime.PodQuotaMirrorsContainer(c.Pod, k.Levels[0], l)
+		level := l.Kind
+		name := container.Name
+		repeats := i > 0 && cputime.PodQuotaMirrorsContainer(p.Pod, container.Levels[0], l)
 		if repeats {
 			level = cgroup.Container
 		} else if i > 0 && ratio > 0 {
-			if held, _ := cputime.ThrottledByParent(c.Pod, k); held == facts.No {
+			if held, _ := cputime.ThrottledByParent(p.Pod, container); held == facts.No {
 				ratio = 0
 			}
 		}
@@ -88,7 +90,9 @@ func (c *tablePod) throttledMost(k cputime.Container) *report.TopThrottled {
 		}
 		out = throttledCell(m, level, name, l.Group.Path, out.AtLeast)
 		if ratio != m.Ratio {
-			out.Share, out.Throttled, out.Periods = &ratio, nil, nil
+			out.Share = &ratio
+			out.Throttled = nil
+			out.Periods = nil
 		}
 	}
 	if out.Share == nil {
@@ -102,7 +106,9 @@ func (c *tablePod) throttledMost(k cputime.Container) *report.TopThrottled {
 
 // throttledCell shows a measurement. atLeast says that another cgroup of the row could not be measured.
 func throttledCell(m cputime.Measurement, level cgroup.Level, container, path string, atLeast bool) report.TopThrottled {
-	share, throttled, periods := m.Ratio, m.Throttled, m.Periods
+	share := m.Ratio
+	throttled := m.Throttled
+	periods := m.Periods
 	out := report.TopThrottled{Share: &share, Throttled: &throttled, Periods: &periods, AtLeast: atLeast, Level: string(level), Container: container, Cgroup: path, Over: report.OverLifetime}
 	if m.Sampled() {
 		out.Over = report.OverSample
@@ -120,35 +126,35 @@ func usedOf(g memcg.Group) report.TopMemory {
 }
 
 // topMemory has the usage of own, and the highest share of unreclaimable memory among groups.
-func (c *tablePod) topMemory(own memcg.Group, groups []memcg.Group) report.TopMemory {
+func (p *tablePod) topMemory(own memcg.Group, groups []memcg.Group) report.TopMemory {
 	out := usedOf(own)
-	for _, m := range groups {
-		c.Gaps.AddError(c.FilePath(m.Group.File("memory.stat")), m.StatErr, "how much of the memory is unreclaimable", "")
+	for _, group := range groups {
+		p.Gaps.AddError(p.FilePath(group.Group.File("memory.stat")), group.StatErr, "how much of the memory is unreclaimable", "")
 	}
-	out.NonReclaimable = c.topNonReclaimable(own, groups)
+	out.NonReclaimable = p.topNonReclaimable(own, groups)
 	return out
 }
 
-func (c *tablePod) topNonReclaimable(own memcg.Group, groups []memcg.Group) *report.TopNonReclaimable {
+func (p *tablePod) topNonReclaimable(own memcg.Group, groups []memcg.Group) *report.TopNonReclaimable {
 	out := report.TopNonReclaimable{}
 	unsure := false
-	for _, m := range groups {
-		if m.LimitErr == nil && m.Limit.Max {
+	for _, group := range groups {
+		if group.LimitErr == nil && group.Limit.Max {
 			continue
 		}
-		held, ok := m.Stat.Held()
-		if !m.HasLimit() || m.StatErr != nil || !ok {
+		held, ok := group.Stat.Held()
+		if !group.HasLimit() || group.StatErr != nil || !ok {
 			unsure = true
 			continue
 		}
 		unsure = unsure || held.Floor
-		part := float64(held.Bytes) / float64(m.Limit.Bytes)
+		part := float64(held.Bytes) / float64(group.Limit.Bytes)
 		if out.Share != nil && part <= *out.Share {
 			continue
 		}
-		out = report.TopNonReclaimable{Share: &part, Bytes: &held.Bytes, Max: facts.LimitOrNil(m.Limit, nil), Cgroup: m.Group.Path,
-			Level: string(cgroup.Container), Container: m.Container}
-		if m.IsPod(c.Pod) {
+		out = report.TopNonReclaimable{Share: &part, Bytes: &held.Bytes, Max: facts.LimitOrNil(group.Limit, nil), Cgroup: group.Group.Path,
+			Level: string(cgroup.Container), Container: group.Container}
+		if group.IsPod(p.Pod) {
 			out.Level = string(cgroup.Pod)
 		}
 	}
@@ -160,7 +166,8 @@ func (c *tablePod) topNonReclaimable(own memcg.Group, groups []memcg.Group) *rep
 	default:
 		held, ok := own.Stat.Held()
 		if own.StatErr == nil && ok {
-			out.Bytes, out.AtLeast = &held.Bytes, held.Floor
+			out.Bytes = &held.Bytes
+			out.AtLeast = held.Floor
 		}
 		out.Max = &report.Limit{Unlimited: true}
 	}
@@ -168,29 +175,29 @@ func (c *tablePod) topNonReclaimable(own memcg.Group, groups []memcg.Group) *rep
 }
 
 // repeatedBySlice names the container whose memory limit equals that of the pod's cgroup.
-func (c *tablePod) repeatedBySlice() (string, bool) {
-	for _, k := range c.Containers() {
-		if memcg.PodLimitMirrorsContainer(c.Pod, k) {
-			return k.Name, true
+func (p *tablePod) repeatedBySlice() (string, bool) {
+	for _, container := range p.Containers() {
+		if memcg.PodLimitMirrorsContainer(p.Pod, container) {
+			return container.Name, true
 		}
 	}
 	return "", false
 }
 
 // topCPUs are the containers' exclusive CPUs in the checkpoint, and whether any uses the shared pool. It is nil if unknown.
-func (c *tablePod) topCPUs(containers []facts.Container) *report.TopCPUSet {
-	static, known := c.StaticCPU()
-	_, readable := c.CPUCheckpoint()
-	if lacksCheckpoint := static && !readable; !known || lacksCheckpoint || c.Ended() {
+func (p *tablePod) topCPUs(containers []facts.Container) *report.TopCPUSet {
+	static, known := p.StaticCPU()
+	_, readable := p.CPUCheckpoint()
+	if lacksCheckpoint := static && !readable; !known || lacksCheckpoint || p.Ended() {
 		return nil
 	}
 	out := report.TopCPUSet{}
 	var all cpuset.Set
-	for _, k := range containers {
-		if k.Finished() {
+	for _, container := range containers {
+		if container.Finished() {
 			continue
 		}
-		if set, owns := c.OwnedCPUs(c.UID, k.Name); owns && static {
+		if set, owns := p.OwnedCPUs(p.UID, container.Name); owns && static {
 			all = all.Union(set)
 		} else {
 			out.Shared = true

@@ -53,7 +53,8 @@ func PastPods(totals prometheus.Totals, window prometheus.Window, o Options) (re
 		top.Pods = append(top.Pods, *rows[name])
 	}
 	var err error
-	if top.SortBy, err = sortRows(top.Pods, topPodColumns, o.SortBy, byPodName); err != nil {
+	top.SortBy, err = sortRows(top.Pods, topPodColumns, o.SortBy, byPodName)
+	if err != nil {
 		return report.Top{}, err
 	}
 	in := "the history"
@@ -73,10 +74,13 @@ func pastRow(t prometheus.Total) report.TopPod {
 	}
 	if t.CPUTime > 0 {
 		used := t.CPUSeconds / t.CPUTime
-		row.CPU.Used, row.CPU.Over = &used, report.OverPast
+		row.CPU.Used = &used
+		row.CPU.Over = report.OverPast
 	}
 	if t.Periods > 0 {
-		share, throttled, periods := min(t.Throttled/t.Periods, 1), uint64(t.Throttled), uint64(t.Periods)
+		share := min(t.Throttled/t.Periods, 1)
+		throttled := uint64(t.Throttled)
+		periods := uint64(t.Periods)
 		row.CPU.Throttled = &report.TopThrottled{Share: &share, Throttled: &throttled, Periods: &periods, Over: report.OverPast, Level: "container", Container: t.Container}
 	}
 	if t.WaitedTime > 0 {
@@ -86,7 +90,8 @@ func pastRow(t prometheus.Total) report.TopPod {
 		row.Memory.Current = &most
 		if limit, ok := bytes(t.Limit); ok && limit > 0 {
 			share := min(float64(most)/float64(limit), 1)
-			row.Memory.Max, row.Memory.Share = &report.Limit{Value: limit}, &share
+			row.Memory.Max = &report.Limit{Value: limit}
+			row.Memory.Share = &share
 		}
 	}
 	return row
@@ -116,7 +121,8 @@ func addContainer(row *report.TopPod, of report.TopPod) {
 		sum := *row.CPU.Used + *of.CPU.Used
 		row.CPU.Used = &sum
 	} else if row.CPU.Used == nil {
-		row.CPU.Used, row.CPU.Over = of.CPU.Used, of.CPU.Over
+		row.CPU.Used = of.CPU.Used
+		row.CPU.Over = of.CPU.Over
 	}
 	unmeasured := row.CPU.Throttled == nil || row.CPU.Throttled.Share == nil
 	if t := of.CPU.Throttled; t != nil && (unmeasured || higher(t.Share, row.CPU.Throttled.Share)) {
@@ -126,7 +132,8 @@ func addContainer(row *report.TopPod, of report.TopPod) {
 		row.CPU.Waiting = w
 	}
 	if higher(of.Memory.Share, row.Memory.Share) {
-		row.Memory.Max, row.Memory.Share = of.Memory.Max, of.Memory.Share
+		row.Memory.Max = of.Memory.Max
+		row.Memory.Share = of.Memory.Share
 	}
 }
 

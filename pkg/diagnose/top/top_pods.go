@@ -22,42 +22,43 @@ import (
 )
 
 var topPodColumns = []column[report.TopPod]{
-	{"throttled", func(r *report.TopPod) sortValue {
+	{"throttled", func(row *report.TopPod) sortValue {
 		value := sortValue{order: isUnknown}
-		if t := r.CPU.Throttled; t != nil {
+		if t := row.CPU.Throttled; t != nil {
 			value = sortShare(t.Share, t.Unlimited)
 		}
 		// A pod in a crash loop has no throttling to measure, but belongs before the healthy ones.
-		if kills := ptr.Deref(r.OOMKills, 0); kills > 0 {
-			value.order, value.tieBreak = isNumber, kills
+		if kills := ptr.Deref(row.OOMKills, 0); kills > 0 {
+			value.order = isNumber
+			value.tieBreak = kills
 		}
 		return value
 	}},
-	{"wait", func(r *report.TopPod) sortValue { return sortWaiting(r.CPU.Waiting) }},
-	{"cpu", func(r *report.TopPod) sortValue { return sortKey(r.CPU.Used) }},
-	{"memory", func(r *report.TopPod) sortValue { return sortKey(r.Memory.Current) }},
-	{"memory%", func(r *report.TopPod) sortValue {
-		if k := r.Memory.Closest; k != nil {
-			return sortKey(&k.Share)
+	{"wait", func(row *report.TopPod) sortValue { return sortWaiting(row.CPU.Waiting) }},
+	{"cpu", func(row *report.TopPod) sortValue { return sortKey(row.CPU.Used) }},
+	{"memory", func(row *report.TopPod) sortValue { return sortKey(row.Memory.Current) }},
+	{"memory%", func(row *report.TopPod) sortValue {
+		if topClosest := row.Memory.Closest; topClosest != nil {
+			return sortKey(&topClosest.Share)
 		}
-		return sortShare(r.Memory.Share, r.Memory.Max != nil && r.Memory.Max.Unlimited)
+		return sortShare(row.Memory.Share, row.Memory.Max != nil && row.Memory.Max.Unlimited)
 	}},
-	{"nonreclaimable", func(r *report.TopPod) sortValue {
-		n := r.Memory.NonReclaimable
+	{"nonreclaimable", func(row *report.TopPod) sortValue {
+		n := row.Memory.NonReclaimable
 		if n == nil {
 			return sortValue{order: isUnknown}
 		}
 		return sortShare(n.Share, n.Max != nil && n.Max.Unlimited)
 	}},
-	{"oom", func(r *report.TopPod) sortValue { return sortKey(r.OOMKills) }},
-	{"cpus", func(r *report.TopPod) sortValue {
-		if r.CPUs == nil {
+	{"oom", func(row *report.TopPod) sortValue { return sortKey(row.OOMKills) }},
+	{"cpus", func(row *report.TopPod) sortValue {
+		if row.CPUs == nil {
 			return sortValue{order: isUnknown}
 		}
-		set, _ := cpuset.Parse(r.CPUs.Exclusive)
+		set, _ := cpuset.Parse(row.CPUs.Exclusive)
 		return sortValue{number: float64(set.Size())}
 	}},
-	{"restarts", func(r *report.TopPod) sortValue { return sortKey(r.Restarts) }},
+	{"restarts", func(row *report.TopPod) sortValue { return sortKey(row.Restarts) }},
 	{"name", nil},
 }
 
@@ -94,7 +95,7 @@ func Pods(s *snapshot.Snapshot, o Options) (report.Top, error) {
 			continue
 		}
 		known = append(known, pod.Namespace+"/"+pod.Name)
-		if !wanted.take(pod.Name) || pod.Spec.NodeName == "" && !wanted.named(pod.Name) {
+		if !wanted.take(pod.Name) || (pod.Spec.NodeName == "" && !wanted.named(pod.Name)) {
 			continue
 		}
 		if onNode[pod.Spec.NodeName] == nil {
@@ -108,33 +109,34 @@ func Pods(s *snapshot.Snapshot, o Options) (report.Top, error) {
 	for _, name := range nodes { // one after the other: what is known of a node is large
 		n := newTopNode(s, name, o.Usage)
 		for _, pod := range onNode[name] {
-			c := n.pod(pod)
-			if c.Ended() && c.GroupsErr != nil && !wanted.named(pod.Name) {
+			tablePod := n.pod(pod)
+			if tablePod.Ended() && tablePod.GroupsErr != nil && !wanted.named(pod.Name) {
 				continue
 			}
 			var rows []report.TopPod
 			if o.Containers {
-				rows = n.containerRows(c)
+				rows = n.containerRows(tablePod)
 			} else {
-				rows = append(rows, n.topPod(c))
+				rows = append(rows, n.topPod(tablePod))
 			}
 			for i := range rows {
 				if n.exec {
-					n.completeFromKubelet(&rows[i], c)
+					n.completeFromKubelet(&rows[i], tablePod)
 				}
-				c.fillKillsFromStatus(&rows[i])
+				tablePod.fillKillsFromStatus(&rows[i])
 				if !o.NoMetricsAPI {
 					metrics.fill(&rows[i], pod)
 				}
 				if !o.Containers {
-					rows[i].Memory.Closest = n.closest(c, rows[i].Memory, metrics, o)
+					rows[i].Memory.Closest = n.closest(tablePod, rows[i].Memory, metrics, o)
 				}
 			}
 			top.Pods = append(top.Pods, rows...)
 		}
 		gaps.Join(n.Gaps)
 	}
-	if top.SortBy, err = sortRows(top.Pods, topPodColumns, o.SortBy, byPodName); err != nil {
+	top.SortBy, err = sortRows(top.Pods, topPodColumns, o.SortBy, byPodName)
+	if err != nil {
 		return report.Top{}, err
 	}
 	top.Gaps = gaps.List()
@@ -159,8 +161,8 @@ func (o Options) selects(pod *corev1.Pod) bool {
 		(o.Labels == nil || o.Labels.Matches(labels.Set(pod.Labels)))
 }
 
-func byPodName(a, b *report.TopPod) int {
-	return cmp.Or(strings.Compare(a.Namespace, b.Namespace), strings.Compare(a.Name, b.Name), strings.Compare(a.Container, b.Container))
+func byPodName(left, right *report.TopPod) int {
+	return cmp.Or(strings.Compare(left.Namespace, right.Namespace), strings.Compare(left.Name, right.Name), strings.Compare(left.Container, right.Container))
 }
 
 // topNode is a node with what its pods share.
@@ -175,109 +177,116 @@ type topNode struct {
 func newTopNode(s *snapshot.Snapshot, name string, known Usage) *topNode {
 	n := &topNode{tableNode: read(s, name, s.Manifest().CapturedAt)}
 	n.Only = nil // what the kubelet tells is Usage's
-	if n.exec = n.containersOnly(); n.exec || n.TreeErr != nil {
+	n.exec = n.containersOnly()
+	if n.exec || n.TreeErr != nil {
 		n.use = n.readUse(known)
 	}
 	return n
 }
 
-func (c *tablePod) topRow(container string) report.TopPod {
-	r := report.TopPod{
-		Namespace: c.Object.Namespace, Name: c.Object.Name, Container: container,
-		Node: c.Object.Spec.NodeName, Phase: string(c.Object.Status.Phase), SampleSeconds: c.Host.sampleSeconds(),
+func (p *tablePod) topRow(container string) report.TopPod {
+	row := report.TopPod{
+		Namespace: p.Object.Namespace, Name: p.Object.Name, Container: container,
+		Node: p.Object.Spec.NodeName, Phase: string(p.Object.Status.Phase), SampleSeconds: p.Host.sampleSeconds(),
 	}
-	if c.GroupsErr == nil {
-		r.OOMKills = memcg.ReadEvents(c.Host.Node, c.Groups.Pod).OOMKilledProcesses()
+	if p.GroupsErr == nil {
+		row.OOMKills = memcg.ReadEvents(p.Host.Node, p.Groups.Pod).OOMKilledProcesses()
 	}
-	for _, k := range c.Containers() {
-		if k.Status != nil && (container == "" || k.Name == container) {
-			r.Restarts = ptr.To(ptr.Deref(r.Restarts, 0) + uint64(max(k.Status.RestartCount, 0)))
+	for _, containerFacts := range p.Containers() {
+		if containerFacts.Status != nil && (container == "" || containerFacts.Name == container) {
+			row.Restarts = ptr.To(ptr.Deref(row.Restarts, 0) + uint64(max(containerFacts.Status.RestartCount, 0)))
 		}
 	}
-	return r
+	return row
 }
 
 // fillKillsFromStatus gives a row without a kill counter a lower bound: the containers whose last termination was OOMKilled.
-func (c *tablePod) fillKillsFromStatus(r *report.TopPod) {
-	if r.OOMKills != nil {
+func (p *tablePod) fillKillsFromStatus(row *report.TopPod) {
+	if row.OOMKills != nil {
 		return
 	}
-	for _, k := range c.Containers() {
-		if end := k.End(); end != nil && end.Reason == "OOMKilled" {
-			r.OOMKills, r.OOMKillsAtLeast = ptr.To(ptr.Deref(r.OOMKills, 0)+1), true
+	for _, container := range p.Containers() {
+		if end := container.End(); end != nil && end.Reason == "OOMKilled" {
+			row.OOMKills = ptr.To(ptr.Deref(row.OOMKills, 0) + 1)
+			row.OOMKillsAtLeast = true
 		}
 	}
 }
 
 // closest finds the container that a pod's sum hides.
-func (n *topNode) closest(c *tablePod, pod report.TopMemory, metrics metricsAPI, o Options) *report.TopClosest {
-	running := slices.DeleteFunc(c.Containers(), func(k facts.Container) bool { return !k.Running() })
+func (n *topNode) closest(tablePod *tablePod, pod report.TopMemory, metrics metricsAPI, o Options) *report.TopClosest {
+	running := slices.DeleteFunc(tablePod.Containers(), func(container facts.Container) bool { return !container.Running() })
 	share := pod.Share
-	if len(running) < 2 || share == nil && (pod.Max == nil || !pod.Max.Unlimited) {
+	if len(running) < 2 || (share == nil && (pod.Max == nil || !pod.Max.Unlimited)) {
 		return nil
 	}
 	var out *report.TopClosest
-	for _, k := range running {
-		r := report.TopPod{Namespace: c.Object.Namespace, Name: c.Object.Name, Container: k.Name}
-		if g, ok := c.ContainerGroup(k.Name); ok {
-			r.Memory = usedOf(memcg.ReadGroup(c.Pod, g, "", k.Name, memcg.Events{}))
-		} else if n.use.fill(&r, c, k.Name); r.Memory.Current == nil && !o.NoMetricsAPI {
-			metrics.fill(&r, c.Object)
+	for _, container := range running {
+		row := report.TopPod{Namespace: tablePod.Object.Namespace, Name: tablePod.Object.Name, Container: container.Name}
+		if g, ok := tablePod.ContainerGroup(container.Name); ok {
+			row.Memory = usedOf(memcg.ReadGroup(tablePod.Pod, g, "", container.Name, memcg.Events{}))
+		} else {
+			n.use.fill(&row, tablePod, container.Name)
+			if row.Memory.Current == nil && !o.NoMetricsAPI {
+				metrics.fill(&row, tablePod.Object)
+			}
 		}
-		if own := r.Memory.Share; own != nil && *own > ptr.Deref(share, 0) {
-			out, share = &report.TopClosest{Container: k.Name, Share: *own}, own
+		if own := row.Memory.Share; own != nil && *own > ptr.Deref(share, 0) {
+			out = &report.TopClosest{Container: container.Name, Share: *own}
+			share = own
 		}
 	}
 	return out
 }
 
 // topPod is the row of the pod: its cgroup, and of its containers what is worst.
-func (n *topNode) topPod(c *tablePod) report.TopPod {
-	r := c.topRow("")
-	r.CPUs = c.topCPUs(c.Containers())
-	if c.GroupsErr != nil {
-		n.use.fill(&r, c, "")
-		return r
+func (n *topNode) topPod(pod *tablePod) report.TopPod {
+	row := pod.topRow("")
+	row.CPUs = pod.topCPUs(pod.Containers())
+	if pod.GroupsErr != nil {
+		n.use.fill(&row, pod, "")
+		return row
 	}
-	r.CPU = c.topCPU(cputime.Shared(c.Pod)[0])
-	r.CPU.Throttled = c.topThrottled()
-	own := memcg.ReadGroup(c.Pod, c.Groups.Pod, "", "", memcg.Events{})
+	row.CPU = pod.topCPU(cputime.Shared(pod.Pod)[0])
+	row.CPU.Throttled = pod.topThrottled()
+	own := memcg.ReadGroup(pod.Pod, pod.Groups.Pod, "", "", memcg.Events{})
 	groups := []memcg.Group{own}
-	for _, k := range cputime.Containers(c.Pod) {
-		groups = append(groups, memcg.ReadGroup(c.Pod, k.OwnLevel().Group, "", k.Name, memcg.Events{}))
+	for _, container := range cputime.Containers(pod.Pod) {
+		groups = append(groups, memcg.ReadGroup(pod.Pod, container.OwnLevel().Group, "", container.Name, memcg.Events{}))
 	}
-	r.Memory = c.topMemory(own, groups)
-	if n := r.Memory.NonReclaimable; n != nil && n.Level == string(cgroup.Pod) {
-		if k, ok := c.repeatedBySlice(); ok {
-			n.Level, n.Container = string(cgroup.Container), k
+	row.Memory = pod.topMemory(own, groups)
+	if n := row.Memory.NonReclaimable; n != nil && n.Level == string(cgroup.Pod) {
+		if k, ok := pod.repeatedBySlice(); ok {
+			n.Level = string(cgroup.Container)
+			n.Container = k
 		}
 	}
-	return r
+	return row
 }
 
 // containerRows are the rows of the containers that have not finished for good.
-func (n *topNode) containerRows(c *tablePod) []report.TopPod {
+func (n *topNode) containerRows(tablePod *tablePod) []report.TopPod {
 	pod := memcg.Group{}
-	if c.GroupsErr == nil {
-		pod = memcg.ReadGroup(c.Pod, c.Groups.Pod, "", "", memcg.Events{})
+	if tablePod.GroupsErr == nil {
+		pod = memcg.ReadGroup(tablePod.Pod, tablePod.Groups.Pod, "", "", memcg.Events{})
 	}
 	var out []report.TopPod
-	for _, k := range c.Containers() {
-		if k.Finished() {
+	for _, container := range tablePod.Containers() {
+		if container.Finished() {
 			continue
 		}
-		r := c.topRow(k.Name)
-		r.CPUs = c.topCPUs([]facts.Container{k})
-		if i := slices.IndexFunc(cputime.Containers(c.Pod), func(stands cputime.Container) bool { return stands.Name == k.Name }); i >= 0 {
-			stands := cputime.Containers(c.Pod)[i]
-			r.CPU = c.topCPU(stands.OwnLevel())
-			r.CPU.Throttled = c.throttledMost(stands)
-			own := memcg.ReadGroup(c.Pod, stands.OwnLevel().Group, "", k.Name, memcg.Events{})
-			r.Memory = c.topMemory(own, []memcg.Group{own, pod})
-		} else if c.GroupsErr != nil {
-			n.use.fill(&r, c, k.Name)
+		row := tablePod.topRow(container.Name)
+		row.CPUs = tablePod.topCPUs([]facts.Container{container})
+		if i := slices.IndexFunc(cputime.Containers(tablePod.Pod), func(stands cputime.Container) bool { return stands.Name == container.Name }); i >= 0 {
+			stands := cputime.Containers(tablePod.Pod)[i]
+			row.CPU = tablePod.topCPU(stands.OwnLevel())
+			row.CPU.Throttled = tablePod.throttledMost(stands)
+			own := memcg.ReadGroup(tablePod.Pod, stands.OwnLevel().Group, "", container.Name, memcg.Events{})
+			row.Memory = tablePod.topMemory(own, []memcg.Group{own, pod})
+		} else if tablePod.GroupsErr != nil {
+			n.use.fill(&row, tablePod, container.Name)
 		}
-		out = append(out, r)
+		out = append(out, row)
 	}
 	return out
 }

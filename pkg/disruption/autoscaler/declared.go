@@ -14,14 +14,17 @@ func (s *Settings) addGroup(text string) error {
 	}
 	g := Group{Name: parts[2], Declared: true}
 	var err error
-	if g.Min, err = strconv.ParseInt(parts[0], 10, 32); err != nil {
+	g.Min, err = strconv.ParseInt(parts[0], 10, 32)
+	if err != nil {
 		return err
 	}
-	if g.Max, err = strconv.ParseInt(parts[1], 10, 32); err != nil {
+	g.Max, err = strconv.ParseInt(parts[1], 10, 32)
+	if err != nil {
 		return err
 	}
 	if rest := strings.Split(g.Name, ":"); len(rest) == 3 && !strings.Contains(g.Name, "/") && !strings.Contains(rest[2], "=") {
-		g.InstanceType, g.Name = rest[0], rest[2]
+		g.InstanceType = rest[0]
+		g.Name = rest[2]
 	}
 	s.Groups = append(slices.DeleteFunc(s.Groups, func(earlier Group) bool { return earlier.Name == g.Name }), g)
 	return nil
@@ -31,7 +34,7 @@ func (s *Settings) addGroup(text string) error {
 // has none.
 func MergeGroups(status, declared []Group) []Group {
 	if len(status) == 0 {
-		return slices.SortedFunc(slices.Values(declared), func(a, b Group) int { return strings.Compare(a.Name, b.Name) })
+		return slices.SortedFunc(slices.Values(declared), func(left, right Group) int { return strings.Compare(left.Name, right.Name) })
 	}
 	types := map[string]string{}
 	for _, g := range declared {

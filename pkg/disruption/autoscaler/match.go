@@ -76,13 +76,16 @@ func (g Group) nodeNamePrefix() string {
 
 // NamedAfter is the index of the group after which a node is named, or -1. The longest name wins.
 func NamedAfter(node string, groups []Group) int {
-	best, length := -1, 0
+	best := -1
+	length := 0
 	for i := range groups {
 		stem := groups[i].nodeNamePrefix()
 		switch {
 		case stem == "" || !strings.HasPrefix(node, stem+"-"):
+			continue
 		case len(stem) > length:
-			best, length = i, len(stem)
+			best = i
+			length = len(stem)
 		case len(stem) == length:
 			best = -1
 		}
@@ -112,7 +115,8 @@ func (m *Matches) matchByNamePrefix(workers []*corev1.Node, groups []Group) {
 // matchByInstanceType assigns the workers of an instance type to the only group that declares that type, if they are as many as the group
 // lacks.
 func (m *Matches) matchByInstanceType(workers []*corev1.Node, groups []Group) {
-	byType, claimed := map[string][]*corev1.Node{}, map[string]int{}
+	byType := map[string][]*corev1.Node{}
+	claimed := map[string]int{}
 	for _, node := range workers {
 		name := strings.ToLower(instanceTypeOf(node))
 		byType[name] = append(byType[name], node)
@@ -154,7 +158,9 @@ func (m *Matches) matchByGroupSize(workers []*corev1.Node, groups []Group) {
 	for i := range groups {
 		// If some nodes of a group bear its name, the others do too.
 		if free := m.unmatchedCount(groups, i); free > 0 && m.Counts[i] == 0 {
-			vacant, sizes, total = append(vacant, i), append(sizes, free), total+free
+			vacant = append(vacant, i)
+			sizes = append(sizes, free)
+			total = total + free
 		}
 	}
 	switch {

@@ -56,7 +56,9 @@ func TestDeclaredGroups(t *testing.T) {
 	if len(s.Groups) != 2 || len(s.Invalid) != 1 {
 		t.Fatalf("groups %+v, invalid %v", s.Groups, s.Invalid)
 	}
-	if url, typed := s.Groups[0], s.Groups[1]; url.Name != "https://example.com/zones/a/groups/g" || url.Min != 1 || typed.Name != "ci" || typed.InstanceType != "ccx33" || typed.Max != 2 {
+	url := s.Groups[0]
+	typed := s.Groups[1]
+	if url.Name != "https://example.com/zones/a/groups/g" || url.Min != 1 || typed.Name != "ci" || typed.InstanceType != "ccx33" || typed.Max != 2 {
 		t.Errorf("%+v", s.Groups)
 	}
 }

@@ -35,12 +35,14 @@ func parseTextStatus(text string) Status {
 				counts[c[1]], _ = strconv.ParseInt(c[2], 10, 64)
 			}
 			aspect = s.currentCondition(m[1], counts)
-			aspect.Status, aspect.Candidates = m[2], counts["candidates"]
+			aspect.Status = m[2]
+			aspect.Candidates = counts["candidates"]
 			continue
 		}
 		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
 		switch {
 		case aspect == nil:
+			continue
 		case name == "LastProbeTime":
 			aspect.Probed = parseGoTime(value)
 		case name == "LastTransitionTime":
@@ -53,12 +55,18 @@ func parseTextStatus(text string) Status {
 // currentCondition returns the Health, ScaleUp or ScaleDown condition of the last parsed node group, or of the cluster before the first
 // group. For Health it also stores the counts.
 func (s *Status) currentCondition(kind string, counts map[string]int64) *Condition {
-	health, up, down := &s.Health, &s.ScaleUp, &s.ScaleDown
+	health := &s.Health
+	up := &s.ScaleUp
+	down := &s.ScaleDown
 	if len(s.Groups) > 0 {
 		g := &s.Groups[len(s.Groups)-1]
-		health, up, down = &g.Health, &g.ScaleUp, &g.ScaleDown
+		health = &g.Health
+		up = &g.ScaleUp
+		down = &g.ScaleDown
 		if kind == "Health" {
-			g.Target, g.Min, g.Max = counts["cloudProviderTarget"], counts["minSize"], counts["maxSize"]
+			g.Target = counts["cloudProviderTarget"]
+			g.Min = counts["minSize"]
+			g.Max = counts["maxSize"]
 		}
 	}
 	switch kind {
@@ -67,8 +75,11 @@ func (s *Status) currentCondition(kind string, counts map[string]int64) *Conditi
 	case "ScaleDown":
 		return down
 	}
-	health.Total, health.Ready, health.Unready = counts["registered"], counts["ready"], counts["unready"]
-	health.NotStarted, health.LongUnregistered = counts["notStarted"], counts["longUnregistered"]
+	health.Total = counts["registered"]
+	health.Ready = counts["ready"]
+	health.Unready = counts["unready"]
+	health.NotStarted = counts["notStarted"]
+	health.LongUnregistered = counts["longUnregistered"]
 	return &health.Condition
 }
 

@@ -34,22 +34,23 @@ type catalogBuilder struct {
 
 // readCatalog lists the instance types that have a price. If that list is incomplete, a type without a name stands for the others.
 func (s *simulator) readCatalog() []*instanceType {
-	v := s.newCatalogBuilder()
+	catalogBuilder := s.newCatalogBuilder()
 	prices := s.cluster.Types
 	if prices == nil {
 		prices = s.cluster.Prices
 	}
 	var out []*instanceType
 	for _, name := range slices.Sorted(maps.Keys(prices)) {
-		it := v.buildInstanceType(name)
-		if it.offerings = v.offerings(name, prices[name]); len(it.offerings) > 0 {
+		it := catalogBuilder.buildInstanceType(name)
+		it.offerings = catalogBuilder.offerings(name, prices[name])
+		if len(it.offerings) > 0 {
 			out = append(out, it)
 		}
 	}
-	hasUnpricedType := s.cluster.Types == nil && slices.ContainsFunc(v.samples, func(n *sampleNode) bool { return n.managed && prices[n.name] == nil })
+	hasUnpricedType := s.cluster.Types == nil && slices.ContainsFunc(catalogBuilder.samples, func(n *sampleNode) bool { return n.managed && prices[n.name] == nil })
 	if len(prices) == 0 || hasUnpricedType {
-		it := v.buildInstanceType("")
-		it.offerings = v.offerings("", disruption.Offerings{{Zone: "*", CapacityType: spotCapacity}: 0, {Zone: "*", CapacityType: onDemand}: 0})
+		it := catalogBuilder.buildInstanceType("")
+		it.offerings = catalogBuilder.offerings("", disruption.Offerings{{Zone: "*", CapacityType: spotCapacity}: 0, {Zone: "*", CapacityType: onDemand}: 0})
 		out = append(out, it)
 	}
 	return out
@@ -57,8 +58,9 @@ func (s *simulator) readCatalog() []*instanceType {
 
 // newCatalogBuilder collects the cluster's zones and one sample node of each instance type.
 func (s *simulator) newCatalogBuilder() *catalogBuilder {
-	v := &catalogBuilder{simulator: s, awsDomain: "karpenter.k8s.aws/"}
-	byName, zones := map[string]*sampleNode{}, map[string]bool{}
+	catalogBuilder := &catalogBuilder{simulator: s, awsDomain: "karpenter.k8s.aws/"}
+	byName := map[string]*sampleNode{}
+	zones := map[string]bool{}
 	for _, h := range s.hosts {
 		labels := h.labels.Labels
 		if h.node.Managed() {
@@ -78,7 +80,7 @@ func (s *simulator) newCatalogBuilder() *catalogBuilder {
 			}
 		}
 		if n.labels["eks.amazonaws.com/instance-family"] != "" {
-			v.awsDomain = "eks.amazonaws.com/"
+			catalogBuilder.awsDomain = "eks.amazonaws.com/"
 		}
 		if n.capacity.at(s.cpu) > 0 && n.capacity.at(s.memory) > 0 {
 			byName[name] = n
@@ -93,33 +95,33 @@ func (s *simulator) newCatalogBuilder() *catalogBuilder {
 			}
 		}
 	}
-	v.zones = slices.Sorted(maps.Keys(zones))
-	v.samples = slices.SortedFunc(maps.Values(byName), func(a, b *sampleNode) int { return cmp.Compare(a.name, b.name) })
-	return v
+	catalogBuilder.zones = slices.Sorted(maps.Keys(zones))
+	catalogBuilder.samples = slices.SortedFunc(maps.Values(byName), func(left, right *sampleNode) int { return cmp.Compare(left.name, right.name) })
+	return catalogBuilder
 }
 
 // offerings returns the available offerings of an instance type, cheapest first. It expands the zone "*" to the zones that the cluster
 // uses.
-func (v *catalogBuilder) offerings(name string, prices disruption.Offerings) []offering {
+func (c *catalogBuilder) offerings(name string, prices disruption.Offerings) []offering {
 	var out []offering
 	for o, price := range prices {
 		zones := []string{o.Zone}
 		if o.Zone == "*" {
-			zones = v.zones
+			zones = c.zones
 		}
 		for _, zone := range zones {
 			at := disruption.Offering{Zone: zone, CapacityType: o.CapacityType}
 			_, hasZonalPrice := prices[at]
 			overridden := at != o && hasZonalPrice
-			available, reported := v.known.Available[name][at]
+			available, reported := c.known.Available[name][at]
 			unavailable := reported && !available
 			if !unavailable && !overridden && !math.IsNaN(price) {
 				out = append(out, offering{at, price})
 			}
 		}
 	}
-	slices.SortFunc(out, func(a, b offering) int {
-		return cmp.Or(cmp.Compare(a.price, b.price), cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.CapacityType, b.CapacityType))
+	slices.SortFunc(out, func(left, right offering) int {
+		return cmp.Or(cmp.Compare(left.price, right.price), cmp.Compare(left.Zone, right.Zone), cmp.Compare(left.CapacityType, right.CapacityType))
 	})
 	return out
 }
@@ -136,11 +138,11 @@ func familyOf(name string) string {
 
 // buildInstanceType returns the labels and resources of an instance type: from a node of that type, or else estimated from its name, its
 // nominal size and similar nodes.
-func (v *catalogBuilder) buildInstanceType(name string) *instanceType {
+func (c *catalogBuilder) buildInstanceType(name string) *instanceType {
 	it := &instanceType{name: name, labels: map[string]string{}}
-	size := v.known.Sizes[name]
-	relative := v.nearestSample(size.Cores, func(n *sampleNode) bool { return familyOf(n.name) == familyOf(name) })
-	own := v.nearestSample(0, func(n *sampleNode) bool { return n.name == name })
+	size := c.known.Sizes[name]
+	relative := c.nearestSample(size.Cores, func(n *sampleNode) bool { return familyOf(n.name) == familyOf(name) })
+	own := c.nearestSample(0, func(n *sampleNode) bool { return n.name == name })
 	if relative != nil {
 		for key, value := range relative.labels {
 			if isFamilyLabel(key) {
@@ -148,21 +150,23 @@ func (v *catalogBuilder) buildInstanceType(name string) *instanceType {
 			}
 		}
 		if size.Cores == 0 || size.MemoryBytes == 0 {
-			size = v.sizeByName(name, relative)
+			size = c.sizeByName(name, relative)
 		}
 	}
 	if name != "" {
 		it.labels[corev1.LabelInstanceTypeStable] = name
-		v.labelByName(it, v.known.Sizes[name], size.Cores)
+		c.labelByName(it, c.known.Sizes[name], size.Cores)
 	}
 	if own != nil {
 		maps.Copy(it.labels, own.labels)
-		it.measured, it.labelled = true, own.managed
-		it.capacity, it.allocatable = slices.Clone(own.capacity), own.allocatable
+		it.measured = true
+		it.labelled = own.managed
+		it.capacity = slices.Clone(own.capacity)
+		it.allocatable = own.allocatable
 	} else {
-		v.estimateResources(it, size, relative)
+		c.estimateResources(it, size, relative)
 	}
-	it.capacity.add(v.resource(nodes), 1000)
+	it.capacity.add(c.resource(nodes), 1000)
 	return it
 }
 
@@ -174,18 +178,19 @@ func isFamilyLabel(key string) bool {
 
 // nearestSample returns the sample node, among those that pass the filter, whose number of CPUs is closest to cores, or nil. It prefers
 // Karpenter's nodes.
-func (v *catalogBuilder) nearestSample(cores float64, passes func(*sampleNode) bool) (best *sampleNode) {
+func (c *catalogBuilder) nearestSample(cores float64, passes func(*sampleNode) bool) (best *sampleNode) {
 	bestDistance := math.Inf(1)
-	for _, n := range v.samples {
+	for _, n := range c.samples {
 		if !passes(n) {
 			continue
 		}
-		distance := math.Abs(math.Log2(float64(n.capacity.at(v.cpu)) / 1000 / max(cores, 1)))
+		distance := math.Abs(math.Log2(float64(n.capacity.at(c.cpu)) / 1000 / max(cores, 1)))
 		if !n.managed {
 			distance += 0.5 // another kubelet configuration is a smaller error than twice the size
 		}
 		if distance < bestDistance {
-			best, bestDistance = n, distance
+			best = n
+			bestDistance = distance
 		}
 	}
 	return best
@@ -193,12 +198,13 @@ func (v *catalogBuilder) nearestSample(cores float64, passes func(*sampleNode) b
 
 // sizeByName estimates the size of an EC2 instance type by scaling a node of the same family: large is 2 CPUs and xlarge 4. It returns zero
 // for smaller sizes and metal, which follow no rule.
-func (v *catalogBuilder) sizeByName(name string, relative *sampleNode) disruption.InstanceSize {
-	cores, of := ec2Cores(name), ec2Cores(relative.name)
-	if cores == 0 || of*1000 != float64(relative.capacity.at(v.cpu)) {
+func (c *catalogBuilder) sizeByName(name string, relative *sampleNode) disruption.InstanceSize {
+	cores := ec2Cores(name)
+	of := ec2Cores(relative.name)
+	if cores == 0 || of*1000 != float64(relative.capacity.at(c.cpu)) {
 		return disruption.InstanceSize{}
 	}
-	return disruption.InstanceSize{Cores: cores, MemoryBytes: float64(relative.capacity.at(v.memory)) / 1000 / v.usableShare(relative) * cores / of}
+	return disruption.InstanceSize{Cores: cores, MemoryBytes: float64(relative.capacity.at(c.memory)) / 1000 / c.usableShare(relative) * cores / of}
 }
 
 func ec2Cores(name string) float64 {
@@ -217,12 +223,14 @@ func ec2Cores(name string) float64 {
 }
 
 // labelByName gives an EC2 instance type the labels that its name and nominal size imply.
-func (v *catalogBuilder) labelByName(it *instanceType, nominal disruption.InstanceSize, cores float64) {
+func (c *catalogBuilder) labelByName(it *instanceType, nominal disruption.InstanceSize, cores float64) {
 	parts := ec2Name.FindStringSubmatch(it.name)
 	if parts == nil {
 		return
 	}
-	category, generation, attributes := parts[1], parts[2], parts[3]
+	category := parts[1]
+	generation := parts[2]
+	attributes := parts[3]
 	arch := "amd64"
 	if strings.HasPrefix(attributes, "g") || category+generation == "a1" {
 		arch = "arm64"
@@ -235,7 +243,7 @@ func (v *catalogBuilder) labelByName(it *instanceType, nominal disruption.Instan
 		implied["memory"] = strconv.FormatInt(int64(nominal.MemoryBytes)>>20, 10)
 	}
 	for name, value := range implied {
-		it.labels[v.awsDomain+"instance-"+name] = value
+		it.labels[c.awsDomain+"instance-"+name] = value
 	}
 	it.labels[corev1.LabelArchStable] = cmp.Or(it.labels[corev1.LabelArchStable], arch)
 	it.plain = !slices.Contains([]string{"g", "gr", "p", "inf", "trn", "dl", "vt", "f"}, category)
@@ -243,8 +251,8 @@ func (v *catalogBuilder) labelByName(it *instanceType, nominal disruption.Instan
 
 // usableShare is how much of its nominal memory a node reports as its capacity. The default is the AWS provider's
 // VM_MEMORY_OVERHEAD_PERCENT of 7.5%.
-func (v *catalogBuilder) usableShare(n *sampleNode) float64 {
-	if share := float64(n.capacity.at(v.memory)) / 1000 / v.known.Sizes[n.name].MemoryBytes; share > 0.5 && share <= 1 {
+func (c *catalogBuilder) usableShare(n *sampleNode) float64 {
+	if share := float64(n.capacity.at(c.memory)) / 1000 / c.known.Sizes[n.name].MemoryBytes; share > 0.5 && share <= 1 {
 		return share
 	}
 	return 0.925
@@ -252,13 +260,14 @@ func (v *catalogBuilder) usableShare(n *sampleNode) float64 {
 
 // estimateResources sets the capacity and allocatable of an instance type of which the cluster has no node: its nominal size, minus what
 // the kubelet reserves on the node nearest in size. Devices are copied from relative, a node of the same family.
-func (v *catalogBuilder) estimateResources(it *instanceType, size disruption.InstanceSize, relative *sampleNode) {
-	like := v.nearestSample(size.Cores, func(*sampleNode) bool { return true })
+func (c *catalogBuilder) estimateResources(it *instanceType, size disruption.InstanceSize, relative *sampleNode) {
+	like := c.nearestSample(size.Cores, func(*sampleNode) bool { return true })
 	sized := like != nil && size.Cores > 0 && size.MemoryBytes > 0
-	for i, name := range v.names {
+	for i, name := range c.names {
 		device := strings.Contains(string(name), "/")
 		switch {
 		case name == nodes, device && it.plain && isAccelerator(string(name)):
+			continue
 		case !sized, device && relative == nil:
 			it.allocatable.add(i, most)
 			it.unknown = append(it.unknown, i)
@@ -268,26 +277,26 @@ func (v *catalogBuilder) estimateResources(it *instanceType, size disruption.Ins
 		default:
 			capacity := like.capacity.at(i)
 			switch i {
-			case v.cpu:
+			case c.cpu:
 				capacity = int64(min(size.Cores*1000, most))
-			case v.memory:
-				capacity = int64(min(math.Round(size.MemoryBytes*v.usableShare(like))*1000, most))
+			case c.memory:
+				capacity = int64(min(math.Round(size.MemoryBytes*c.usableShare(like))*1000, most))
 			}
 			it.capacity.add(i, capacity)
 			it.allocatable.add(i, max(0, capacity-like.capacity.at(i)+like.allocatable.at(i)))
 		}
 	}
 	if sized {
-		v.applyEKSDefaults(it, like)
+		c.applyEKSDefaults(it, like)
 		return
 	}
-	it.capacity.add(v.cpu, 1000)
-	it.capacity.add(v.memory, 1000)
+	it.capacity.add(c.cpu, 1000)
+	it.capacity.add(c.memory, 1000)
 }
 
 // applyEKSDefaults corrects the estimate of a type of another size where the node has the defaults of EKS: the number of pods follows
 // from the network interfaces of the size, and the kubelet reserves 11Mi for each.
-func (v *catalogBuilder) applyEKSDefaults(it *instanceType, like *sampleNode) {
+func (c *catalogBuilder) applyEKSDefaults(it *instanceType, like *sampleNode) {
 	byCores := func(milli int64) int64 {
 		switch {
 		case milli <= 2000:
@@ -297,15 +306,19 @@ func (v *catalogBuilder) applyEKSDefaults(it *instanceType, like *sampleNode) {
 		}
 		return 234_000
 	}
-	const perPod, fixed = 11 << 20, (255 + 100) << 20 * 1000
-	pods := v.resource(corev1.ResourcePods)
-	has, wants := like.allocatable.at(pods), byCores(it.capacity.at(v.cpu))
-	if ec2Cores(it.name) == 0 || has != byCores(like.capacity.at(v.cpu)) || like.capacity.at(v.memory)-like.allocatable.at(v.memory) != fixed+has*perPod {
+	const (
+		perPod = 11 << 20
+		fixed  = (255 + 100) << 20 * 1000
+	)
+	pods := c.resource(corev1.ResourcePods)
+	has := like.allocatable.at(pods)
+	wants := byCores(it.capacity.at(c.cpu))
+	if ec2Cores(it.name) == 0 || has != byCores(like.capacity.at(c.cpu)) || like.capacity.at(c.memory)-like.allocatable.at(c.memory) != fixed+has*perPod {
 		return
 	}
 	it.capacity.add(pods, wants-has)
 	it.allocatable.add(pods, wants-has)
-	it.allocatable.add(v.memory, (has-wants)*perPod)
+	it.allocatable.add(c.memory, (has-wants)*perPod)
 }
 
 // offeringOf returns the zone and capacity type in a node's labels.

@@ -24,7 +24,7 @@ type claim struct {
 // placeOnNewNode puts the pod on the emptiest new node that fits it, or else on an additional node from the first NodePool that can launch
 // one. It returns nil if none can.
 func (t *trial) placeOnNewNode(r *resident, at *schedulingAttempt, rules []topologyRule) *claim {
-	slices.SortStableFunc(t.claims, func(a, b *claim) int { return len(a.pods) - len(b.pods) })
+	slices.SortStableFunc(t.claims, func(left, right *claim) int { return len(left.pods) - len(right.pods) })
 	for _, c := range t.claims {
 		if t.addToClaim(c, r, at, rules).Kind == "" {
 			return c
@@ -65,7 +65,8 @@ func (t *trial) newClaim(of *template, r *resident, at *schedulingAttempt, rules
 	exceeded := t.applyPoolLimits(c, r)
 	refusal := t.addToClaim(c, r, at, rules)
 	if exceeded != "" && (refusal.Kind == ByInstanceTypes || refusal.Kind == ByMinValues) {
-		if c.options = t.optionsOf(of); t.addToClaim(c, r, at, rules).Kind == "" {
+		c.options = t.optionsOf(of)
+		if t.addToClaim(c, r, at, rules).Kind == "" {
 			refusal = PoolRefusal{Kind: ByLimits, Key: string(exceeded)}
 		}
 	}
@@ -137,10 +138,12 @@ func (t *trial) addToClaim(c *claim, r *resident, at *schedulingAttempt, rules [
 			continue
 		}
 		var byRules []string
-		if labels, byRules, refusal = narrowByTopology(labels, rules); refusal.Kind != "" {
+		labels, byRules, refusal = narrowByTopology(labels, rules)
+		if refusal.Kind != "" {
 			continue
 		}
-		keys, market := slices.Concat(changed, byVolume, byRules), offeringFilterOf(labels)
+		keys := slices.Concat(changed, byVolume, byRules)
+		market := offeringFilterOf(labels)
 		t.effort -= len(c.options) * (1 + len(keys)) / typesPerEffort
 		options := filterOptions(c.options, func(o *instanceOption) bool {
 			if o.spare.lacks(used) >= 0 || conflict(r.ports, o.ports, true) != nil {
@@ -156,7 +159,11 @@ func (t *trial) addToClaim(c *claim, r *resident, at *schedulingAttempt, rules [
 			refusal = PoolRefusal{Kind: ByMinValues, Key: key}
 			continue
 		}
-		c.labels, c.options, c.used, c.ports, c.pods = labels, options, used, append(c.ports, r.ports...), append(c.pods, r)
+		c.labels = labels
+		c.options = options
+		c.used = used
+		c.ports = append(c.ports, r.ports...)
+		c.pods = append(c.pods, r)
 		return PoolRefusal{}
 	}
 	return refusal
@@ -173,7 +180,8 @@ func narrowByTopology(labels requirement.Set, rules []topologyRule) (narrowed re
 		if len(domains) == 0 || excluded != "" {
 			return nil, nil, PoolRefusal{Kind: rule.kind, Key: rule.key}
 		}
-		narrowed, changed = next, append(changed, keys...)
+		narrowed = next
+		changed = append(changed, keys...)
 	}
 	return narrowed, changed, PoolRefusal{}
 }
@@ -191,7 +199,8 @@ func labelBelowMinValues(options []*instanceOption, labels requirement.Set, minV
 // countValues counts the distinct allowed values of a label among the instance types, and stops at enough. It returns enough if a type's
 // value is not known.
 func countValues(options []*instanceOption, labels requirement.Set, key string, enough int) int {
-	seen, allowed := map[string]bool{}, labels.Get(key)
+	seen := map[string]bool{}
+	allowed := labels.Get(key)
 	for _, o := range options {
 		if !o.knowsLabel(key) {
 			return enough

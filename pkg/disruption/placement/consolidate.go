@@ -115,8 +115,11 @@ func (s *simulator) verdict(h *host) *Verdict {
 	if s.known.PDBsUnknown && v.Decision != Needed && !standing.empty {
 		v = &Verdict{Decision: Undecided, Doubts: append(v.Doubts, Doubt{nil, DoubtPDBs})}
 	}
-	b := s.blockersVerdict(h)
-	v.Node, v.Blockers, v.Reason, v.NoBudget = b.Node, b.Blockers, b.Reason, b.NoBudget
+	verdict := s.blockersVerdict(h)
+	v.Node = verdict.Node
+	v.Blockers = verdict.Blockers
+	v.Reason = verdict.Reason
+	v.NoBudget = verdict.NoBudget
 	return v
 }
 
@@ -135,34 +138,41 @@ func (s *simulator) computeConsolidation(leaving []*host, explain bool) (*Verdic
 	for _, h := range leaving {
 		standing := s.candidateStateOf(h)
 		request.pods = append(request.pods, standing.pods...)
-		v.Saving, v.Priced = v.Saving+standing.price, v.Priced && standing.priced
+		v.Saving = v.Saving + standing.price
+		v.Priced = v.Priced && standing.priced
 	}
 	// A pod that spec.limits keeps pending gets no node until another leaves, so it stays part of the answer.
 	launching := explain && len(s.waiting) > 0 && len(s.runTrial(trialRequest{maxNewNodes: anyNumber}).claims) > 0
 	t := s.runTrial(request)
-	v.Need, v.NewNodes, v.Doubts = t.need, len(t.claims), t.doubts
-	switch {
-	case len(v.Doubts) > 0:
-	case explain && t.dependsOnProvisioning(launching):
-		// The provisioner is about to launch a node for other pods, and the answer will be another then.
-		v.Doubts = []Doubt{{t.homeless.pod, DoubtOthers}}
-	case t.failed != nil:
-		v.Why = NoPlace
-	case len(t.claims) > 1:
-		v.Why = SeveralNodes
-	case len(t.claims) == 1:
-		s.chooseReplacement(v, leaving, t.claims[0])
-	default:
-		v.Decision = Delete
+	v.Need = t.need
+	v.NewNodes = len(t.claims)
+	v.Doubts = t.doubts
+	if len(v.Doubts) == 0 {
+		switch {
+		case explain && t.dependsOnProvisioning(launching):
+			// The provisioner is about to launch a node for other pods, and the answer will be another then.
+			v.Doubts = []Doubt{{t.homeless.pod, DoubtOthers}}
+		case t.failed != nil:
+			v.Why = NoPlace
+		case len(t.claims) > 1:
+			v.Why = SeveralNodes
+		case len(t.claims) == 1:
+			s.chooseReplacement(v, leaving, t.claims[0])
+		default:
+			v.Decision = Delete
+		}
 	}
 	if v.Decision != Needed {
 		s.applyBalancedPolicy(v, leaving)
 	}
 	if len(v.Doubts) > 0 {
-		v.Decision, v.Why = Undecided, ""
+		v.Decision = Undecided
+		v.Why = ""
 	}
 	if v.Decision == Needed || v.Decision == Undecided {
-		v.Replacement, v.Saving, v.Priced = nil, 0, false
+		v.Replacement = nil
+		v.Saving = 0
+		v.Priced = false
 		return v, t
 	}
 	if !v.Priced {
@@ -190,38 +200,40 @@ func (c *claim) hasOnlyWaitingPods() bool {
 // chooseReplacement records in v the cheapest instance type that can replace the leaving nodes at a lower price, or why there is none. If
 // only types with missing data could, it records a doubt.
 func (s *simulator) chooseReplacement(v *Verdict, leaving []*host, c *claim) {
-	m := offeringFilterOf(c.labels)
-	spotToSpot := m.capacityTypes.Allows(spotCapacity) && !slices.ContainsFunc(leaving, func(h *host) bool { return offeringOf(h.labels.Labels).CapacityType != spotCapacity })
+	filter := offeringFilterOf(c.labels)
+	spotToSpot := filter.capacityTypes.Allows(spotCapacity) && !slices.ContainsFunc(leaving, func(h *host) bool { return offeringOf(h.labels.Labels).CapacityType != spotCapacity })
 	if spotToSpot {
-		m.capacityTypes = requirement.In(spotCapacity)
+		filter.capacityTypes = requirement.In(spotCapacity)
 	}
 	s.effort -= len(c.options)
-	cheaper := filterOptions(c.options, func(o *instanceOption) bool { return o.worstPrice(m) < v.Saving })
+	cheaper := filterOptions(c.options, func(o *instanceOption) bool { return o.worstPrice(filter) < v.Saving })
 	if len(leaving) > 1 {
-		cheaper = s.filterOutSameType(cheaper, leaving, m)
+		cheaper = s.filterOutSameType(cheaper, leaving, filter)
 	}
 	var doubt DoubtReason
 	keys := slices.Collect(maps.Keys(c.labels))
 	sure := filterOptions(cheaper, func(o *instanceOption) bool {
-		why := missingTypeData(o, c, keys, m)
+		why := missingTypeData(o, c, keys, filter)
 		doubt = cmp.Or(doubt, why)
 		return why == ""
 	})
 	v.Cheaper = len(sure)
 	single := spotToSpot && len(leaving) == 1
-	switch v.Why = s.whyNoReplacement(sure, c, single); {
+	v.Why = s.whyNoReplacement(sure, c, single)
+	switch {
 	case spotToSpot && !s.known.SpotToSpot:
 		v.Why = SpotToSpotOff
 	case !v.Priced:
 		v.Doubts = []Doubt{{nil, DoubtPrices}}
 	case v.Why == "":
 		// Karpenter would rather launch nothing than an on-demand node that was priced as spot.
-		if m.capacityTypes.Allows(spotCapacity) && m.capacityTypes.Allows(onDemand) && slices.ContainsFunc(sure, func(o *instanceOption) bool {
-			return o.hasOffering(offeringFilter{m.zones, requirement.In(spotCapacity)})
+		if filter.capacityTypes.Allows(spotCapacity) && filter.capacityTypes.Allows(onDemand) && slices.ContainsFunc(sure, func(o *instanceOption) bool {
+			return o.hasOffering(offeringFilter{filter.zones, requirement.In(spotCapacity)})
 		}) {
-			m.capacityTypes = requirement.In(spotCapacity)
+			filter.capacityTypes = requirement.In(spotCapacity)
 		}
-		v.Decision, v.Replacement = Replace, cheapestReplacement(sure, c, m)
+		v.Decision = Replace
+		v.Replacement = cheapestReplacement(sure, c, filter)
 		v.Saving -= v.Replacement.Price
 	case doubt == DoubtPrices, doubt != "" && s.whyNoReplacement(cheaper, c, single) == "":
 		v.Doubts = []Doubt{{nil, doubt}}
@@ -232,7 +244,7 @@ func (s *simulator) chooseReplacement(v *Verdict, leaving []*host, c *claim) {
 
 // filterOutSameType drops the options that cost at least as much as a leaving node whose own instance type is an option, since deleting the
 // other nodes does as well (pkg/controllers/disruption/multinodeconsolidation.go:filterOutSameInstanceType).
-func (s *simulator) filterOutSameType(options []*instanceOption, leaving []*host, m offeringFilter) []*instanceOption {
+func (s *simulator) filterOutSameType(options []*instanceOption, leaving []*host, filter offeringFilter) []*instanceOption {
 	limit := math.MaxFloat64
 	for _, h := range leaving {
 		name := h.labels.Labels[corev1.LabelInstanceTypeStable]
@@ -240,11 +252,11 @@ func (s *simulator) filterOutSameType(options []*instanceOption, leaving []*host
 			limit = price
 		}
 	}
-	return filterOptions(options, func(o *instanceOption) bool { return o.worstPrice(m) < limit })
+	return filterOptions(options, func(o *instanceOption) bool { return o.worstPrice(filter) < limit })
 }
 
 // missingTypeData names the data that is missing to launch the claim as this type, or is "".
-func missingTypeData(o *instanceOption, c *claim, keys []string, m offeringFilter) DoubtReason {
+func missingTypeData(o *instanceOption, c *claim, keys []string, filter offeringFilter) DoubtReason {
 	switch {
 	case o.name == "":
 		return DoubtPrices
@@ -252,7 +264,7 @@ func missingTypeData(o *instanceOption, c *claim, keys []string, m offeringFilte
 		return DoubtSizes
 	case slices.ContainsFunc(keys, func(key string) bool { return !o.knowsLabel(key) }):
 		return DoubtTypeLabels
-	case m.capacityTypes.Allows(reserved) && o.hasOffering(offeringFilter{m.zones, requirement.In(reserved)}):
+	case filter.capacityTypes.Allows(reserved) && o.hasOffering(offeringFilter{filter.zones, requirement.In(reserved)}):
 		return DoubtReserved
 	}
 	return ""
@@ -279,9 +291,9 @@ func (s *simulator) whyNoReplacement(options []*instanceOption, c *claim, single
 }
 
 // cheapestReplacement returns the cheapest allowed offering among the options, or nil if there is none.
-func cheapestReplacement(options []*instanceOption, c *claim, m offeringFilter) (best *Replacement) {
+func cheapestReplacement(options []*instanceOption, c *claim, filter offeringFilter) (best *Replacement) {
 	for _, o := range options {
-		if at := o.cheapestOffering(m); at != nil && (best == nil || at.price < best.Price) {
+		if at := o.cheapestOffering(filter); at != nil && (best == nil || at.price < best.Price) {
 			best = &Replacement{NodePool: c.Name, InstanceType: o.name, Offering: at.Offering, Price: at.price, Estimated: !o.measured, option: o, claim: c}
 		}
 	}
@@ -309,7 +321,8 @@ func (s *simulator) applyBalancedPolicy(v *Verdict, leaving []*host) {
 		case !v.Priced || s.poolBudgets()[of].unpriced:
 			v.Doubts = addDoubt(v.Doubts, nil, DoubtPrices)
 		case !disruption.ScoreMove(saving, share.Disruption, s.poolBudgets()[of].Totals).Approved():
-			v.Decision, v.Why = Needed, BelowThreshold
+			v.Decision = Needed
+			v.Why = BelowThreshold
 		}
 	}
 }

@@ -21,38 +21,39 @@ type priced struct {
 }
 
 func newPriced() *priced {
-	w := &priced{newWorld(), disruption.InstanceTypes{}}
-	w.minor = "1.15.0"
-	for i := range w.nodes {
-		n := &w.nodes[i]
-		n.Labels[corev1.LabelInstanceTypeStable], n.Labels[karpenter.CapacityTypeLabel] = "m5.xlarge", onDemand
+	world := &priced{newWorld(), disruption.InstanceTypes{}}
+	world.minor = "1.15.0"
+	for i := range world.nodes {
+		n := &world.nodes[i]
+		n.Labels[corev1.LabelInstanceTypeStable] = "m5.xlarge"
+		n.Labels[karpenter.CapacityTypeLabel] = onDemand
 		n.Status.Capacity = n.Status.Allocatable.DeepCopy()
 		n.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
 	}
-	w.offer("m5.xlarge", onDemand, 0.2)
-	w.offer("m5.large", onDemand, 0.1)
-	request(&w.pods[1], "cpu", "4")
-	return w
+	world.offer("m5.xlarge", onDemand, 0.2)
+	world.offer("m5.large", onDemand, 0.1)
+	request(&world.pods[1], "cpu", "4")
+	return world
 }
 
-func (w *priced) offer(name, capacityType string, price float64) {
-	if w.types[name] == nil {
-		w.types[name] = disruption.Offerings{}
+func (p *priced) offer(name, capacityType string, price float64) {
+	if p.types[name] == nil {
+		p.types[name] = disruption.Offerings{}
 	}
-	w.types[name][disruption.Offering{Zone: "a", CapacityType: capacityType}] = price
+	p.types[name][disruption.Offering{Zone: "a", CapacityType: capacityType}] = price
 }
 
-func (w *priced) require(key string, operator corev1.NodeSelectorOperator, values ...string) *karpenter.Requirement {
-	all := &w.pool.Spec.Template.Spec.Requirements
+func (p *priced) require(key string, operator corev1.NodeSelectorOperator, values ...string) *karpenter.Requirement {
+	all := &p.pool.Spec.Template.Spec.Requirements
 	*all = append(*all, karpenter.Requirement{NodeSelectorRequirement: corev1.NodeSelectorRequirement{Key: key, Operator: operator, Values: values}})
 	return &(*all)[len(*all)-1]
 }
 
-func (w *priced) planner(t *testing.T) *Planner {
+func (p *priced) planner(t *testing.T) *Planner {
 	t.Helper()
-	c := w.cluster(t)
-	c.Types = w.types
-	return New(c, w.known)
+	c := p.cluster(t)
+	c.Types = p.types
+	return New(c, p.known)
 }
 
 func spellVerdict(v *Verdict) string {
@@ -79,18 +80,23 @@ func spellVerdict(v *Verdict) string {
 }
 
 func TestConsolidate(t *testing.T) {
-	const replaced, forCPU = "Replace; by on-demand m5.large, estimated true; saves 0.10", "; p: Resources cpu, preferred false"
-	apart := func(w *priced) {
-		request(&w.pods[1], "cpu", "1")
-		delete(w.types, "m5.large")
-		w.pods[0].Spec.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{PreferredDuringSchedulingIgnoredDuringExecution: []corev1.WeightedPodAffinityTerm{
+	const (
+		replaced = "Replace; by on-demand m5.large, estimated true; saves 0.10"
+		forCPU   = "; p: Resources cpu, preferred false"
+	)
+	apart := func(world *priced) {
+		request(&world.pods[1], "cpu", "1")
+		delete(world.types, "m5.large")
+		world.pods[0].Spec.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{PreferredDuringSchedulingIgnoredDuringExecution: []corev1.WeightedPodAffinityTerm{
 			{Weight: 1, PodAffinityTerm: corev1.PodAffinityTerm{TopologyKey: corev1.LabelHostname, LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}}}}}}
 	}
-	limited := func(w *priced) { w.pool.Spec.Limits = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("5")} }
-	spot := func(w *priced) {
-		w.nodes[0].Labels[karpenter.CapacityTypeLabel] = spotCapacity
-		w.offer("m5.xlarge", spotCapacity, 0.08)
-		w.offer("m5.large", spotCapacity, 0.04)
+	limited := func(world *priced) {
+		world.pool.Spec.Limits = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("5")}
+	}
+	spot := func(world *priced) {
+		world.nodes[0].Labels[karpenter.CapacityTypeLabel] = spotCapacity
+		world.offer("m5.xlarge", spotCapacity, 0.08)
+		world.offer("m5.large", spotCapacity, 0.04)
 	}
 	for _, c := range []struct {
 		name string
@@ -98,42 +104,44 @@ func TestConsolidate(t *testing.T) {
 		want string
 	}{
 		{"a smaller type of the family", func(*priced) {}, replaced},
-		{"room elsewhere", func(w *priced) { request(&w.pods[1], "cpu", "3") }, "Delete; saves 0.20"},
-		{"too large for it", func(w *priced) { request(&w.pods[0], "cpu", "2001m") }, "NeededNoCheaper" + forCPU},
-		{"a floor on its CPUs", func(w *priced) { w.require("karpenter.k8s.aws/instance-cpu", corev1.NodeSelectorOpGt, "2") }, "NeededNoCheaper" + forCPU},
-		{"not available", func(w *priced) {
-			w.known.Available = map[string]map[disruption.Offering]bool{"m5.large": {{Zone: "a", CapacityType: onDemand}: false}}
+		{"room elsewhere", func(world *priced) { request(&world.pods[1], "cpu", "3") }, "Delete; saves 0.20"},
+		{"too large for it", func(world *priced) { request(&world.pods[0], "cpu", "2001m") }, "NeededNoCheaper" + forCPU},
+		{"a floor on its CPUs", func(world *priced) { world.require("karpenter.k8s.aws/instance-cpu", corev1.NodeSelectorOpGt, "2") }, "NeededNoCheaper" + forCPU},
+		{"not available", func(world *priced) {
+			world.known.Available = map[string]map[disruption.Offering]bool{"m5.large": {{Zone: "a", CapacityType: onDemand}: false}}
 		}, "NeededNoCheaper" + forCPU},
-		{"minValues", func(w *priced) {
-			w.require(corev1.LabelInstanceTypeStable, corev1.NodeSelectorOpExists).MinValues = new(2)
+		{"minValues", func(world *priced) {
+			world.require(corev1.LabelInstanceTypeStable, corev1.NodeSelectorOpExists).MinValues = new(2)
 		}, "NeededTooFewValues" + forCPU},
 		{"a limit that counts whole nodes", limited, "NeededNoPlace" + forCPU + "; pool: Limits cpu"},
 		{"a preference, which a new node can satisfy", apart, "NeededNoCheaper; p: PodAntiAffinity kubernetes.io/hostname, preferred true"},
-		{"a preference that no new node can satisfy", func(w *priced) { apart(w); limited(w) }, "Delete; saves 0.20"},
-		{"a preference that is ignored", func(w *priced) { apart(w); w.known.IgnorePreferences = true }, "Delete; saves 0.20"},
+		{"a preference that no new node can satisfy", func(world *priced) { apart(world); limited(world) }, "Delete; saves 0.20"},
+		{"a preference that is ignored", func(world *priced) { apart(world); world.known.IgnorePreferences = true }, "Delete; saves 0.20"},
 		{"spot", spot, "NeededSpotToSpotOff" + forCPU},
-		{"spot with the gate", func(w *priced) { spot(w); w.known.SpotToSpot = true }, "NeededTooFewSpot" + forCPU},
-		{"what holds behind a blocker", func(w *priced) { w.pods[0].Annotations = map[string]string{karpenter.DoNotDisruptAnnotation: "true"} }, replaced + "; blocked by PodDoNotDisrupt"},
+		{"spot with the gate", func(world *priced) { spot(world); world.known.SpotToSpot = true }, "NeededTooFewSpot" + forCPU},
+		{"what holds behind a blocker", func(world *priced) {
+			world.pods[0].Annotations = map[string]string{karpenter.DoNotDisruptAnnotation: "true"}
+		}, replaced + "; blocked by PodDoNotDisrupt"},
 
-		{"no prices", func(w *priced) { w.types = nil }, "Undecided; " + string(DoubtPrices)},
-		{"no prices, and room elsewhere", func(w *priced) { w.types = nil; request(&w.pods[1], "cpu", "3") }, "Delete"},
-		{"a cheaper type of unknown size", func(w *priced) { delete(w.types, "m5.large"); w.offer("c5.large", onDemand, 0.05) }, "Undecided; " + string(DoubtSizes)},
-		{"one of unknown size beside a known one", func(w *priced) { w.offer("c5.large", onDemand, 0.05) }, replaced},
-		{"its size in the metrics", func(w *priced) {
-			w.offer("c5.large", onDemand, 0.05)
-			w.known.Sizes = map[string]disruption.InstanceSize{"c5.large": {Cores: 2, MemoryBytes: 4 << 30}}
+		{"no prices", func(world *priced) { world.types = nil }, "Undecided; " + string(DoubtPrices)},
+		{"no prices, and room elsewhere", func(world *priced) { world.types = nil; request(&world.pods[1], "cpu", "3") }, "Delete"},
+		{"a cheaper type of unknown size", func(world *priced) { delete(world.types, "m5.large"); world.offer("c5.large", onDemand, 0.05) }, "Undecided; " + string(DoubtSizes)},
+		{"one of unknown size beside a known one", func(world *priced) { world.offer("c5.large", onDemand, 0.05) }, replaced},
+		{"its size in the metrics", func(world *priced) {
+			world.offer("c5.large", onDemand, 0.05)
+			world.known.Sizes = map[string]disruption.InstanceSize{"c5.large": {Cores: 2, MemoryBytes: 4 << 30}}
 		}, "Replace; by on-demand c5.large, estimated true; saves 0.15"},
-		{"a label that its name does not tell", func(w *priced) {
-			w.require("karpenter.k8s.aws/instance-local-nvme", corev1.NodeSelectorOpDoesNotExist)
+		{"a label that its name does not tell", func(world *priced) {
+			world.require("karpenter.k8s.aws/instance-local-nvme", corev1.NodeSelectorOpDoesNotExist)
 		}, "Undecided; " + string(DoubtTypeLabels)},
-		{"a reservation", func(w *priced) { w.offer("m5.large", reserved, 0) }, "Undecided; " + string(DoubtReserved)},
-		{"PDBs that were not read", func(w *priced) { w.known.PDBsUnknown = true }, "Undecided; " + string(DoubtPDBs)},
-		{"devices", func(w *priced) { w.pods[0].Spec.ResourceClaims = []corev1.PodResourceClaim{{}} }, "Undecided; " + string(DoubtDevices)},
+		{"a reservation", func(world *priced) { world.offer("m5.large", reserved, 0) }, "Undecided; " + string(DoubtReserved)},
+		{"PDBs that were not read", func(world *priced) { world.known.PDBsUnknown = true }, "Undecided; " + string(DoubtPDBs)},
+		{"devices", func(world *priced) { world.pods[0].Spec.ResourceClaims = []corev1.PodResourceClaim{{}} }, "Undecided; " + string(DoubtDevices)},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w := newPriced()
-			c.edit(w)
-			p := w.planner(t)
+			world := newPriced()
+			c.edit(world)
+			p := world.planner(t)
 			if got := spellVerdict(p.Consolidate(p.cluster.Nodes[0])); got != c.want {
 				t.Errorf("got  %s\nwant %s", got, c.want)
 			}
@@ -148,24 +156,24 @@ func TestSettle(t *testing.T) {
 		want string
 	}{
 		{"a replacement", func(*priced) {}, "2 nodes, 6 CPUs, $0.30 []"},
-		{"two into a smaller one", func(w *priced) { request(&w.pods[1], "cpu", "1") }, "1 nodes, 2 CPUs, $0.10 []"},
-		{"a budget of none", func(w *priced) { w.pool.Spec.Disruption.Budgets = []karpenter.Budget{{Nodes: "0"}} }, "2 nodes, 8 CPUs, $0.40 []"},
-		{"a pending pod", func(w *priced) {
-			w.pods = append(w.pods, newPod("r", ""))
-			request(&w.pods[2], "cpu", "4")
+		{"two into a smaller one", func(world *priced) { request(&world.pods[1], "cpu", "1") }, "1 nodes, 2 CPUs, $0.10 []"},
+		{"a budget of none", func(world *priced) { world.pool.Spec.Disruption.Budgets = []karpenter.Budget{{Nodes: "0"}} }, "2 nodes, 8 CPUs, $0.40 []"},
+		{"a pending pod", func(world *priced) {
+			world.pods = append(world.pods, newPod("r", ""))
+			request(&world.pods[2], "cpu", "4")
 		}, "3 nodes, 10 CPUs, $0.50 []"},
-		{"a node that is being deleted", func(w *priced) { w.claims[0].DeletionTimestamp = &metav1.Time{Time: now} }, "2 nodes, 6 CPUs, $0.30 []"},
-		{"a drain that is stuck", func(w *priced) {
-			w.claims[0].DeletionTimestamp = &metav1.Time{Time: now}
-			w.pods[0].Annotations = map[string]string{karpenter.DoNotDisruptAnnotation: "true"}
+		{"a node that is being deleted", func(world *priced) { world.claims[0].DeletionTimestamp = &metav1.Time{Time: now} }, "2 nodes, 6 CPUs, $0.30 []"},
+		{"a drain that is stuck", func(world *priced) {
+			world.claims[0].DeletionTimestamp = &metav1.Time{Time: now}
+			world.pods[0].Annotations = map[string]string{karpenter.DoNotDisruptAnnotation: "true"}
 		}, "2 nodes, 8 CPUs, $0.40 []"},
-		{"no prices", func(w *priced) { w.types = nil }, "2 nodes, 8 CPUs, $0.00 [" + string(DoubtPrices) + "]"},
-		{"no PDBs", func(w *priced) { w.known.PDBsUnknown = true }, "2 nodes, 8 CPUs, $0.40 [" + string(DoubtPDBs) + "]"},
+		{"no prices", func(world *priced) { world.types = nil }, "2 nodes, 8 CPUs, $0.00 [" + string(DoubtPrices) + "]"},
+		{"no PDBs", func(world *priced) { world.known.PDBsUnknown = true }, "2 nodes, 8 CPUs, $0.40 [" + string(DoubtPDBs) + "]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w := newPriced()
-			c.edit(w)
-			p := w.planner(t)
+			world := newPriced()
+			c.edit(world)
+			p := world.planner(t)
 			s := p.Settle()
 			var doubts []DoubtReason
 			for _, d := range s.Doubts {
@@ -184,8 +192,8 @@ func TestSettle(t *testing.T) {
 
 // The work is counted, not timed, so that a busy machine does not fail the test.
 func TestSettleLargeCluster(t *testing.T) {
-	q := sprawling(300)
-	s := New(q.cluster, q.known).Settle()
+	problem := sprawling(300)
+	s := New(problem.cluster, problem.known).Settle()
 	size := s.Pools[0]
 	// 9,000 pods request 4,585 CPUs, which no fewer than 144 nodes of 32 hold.
 	if s.Bounded || len(s.Doubts) > 0 || size.Settled.Cores < 4585 || size.Settled.Cost > 0.55*size.Now.Cost || s.Effort > 20_000_000 {

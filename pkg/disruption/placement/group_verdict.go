@@ -146,7 +146,8 @@ func (s *settler) groupVerdict(g *NodeGroup, h *host) *GroupVerdict {
 	if v.Barred(NotUnderutilized) {
 		return v
 	}
-	if v.Doubts = s.unread(false); len(v.Doubts) > 0 {
+	v.Doubts = s.unread(false)
+	if len(v.Doubts) > 0 {
 		return v
 	}
 	request := s.drainRequest(g, h)
@@ -161,9 +162,11 @@ func (s *settler) groupVerdict(g *NodeGroup, h *host) *GroupVerdict {
 	case t.need == nil:
 		v.Doubts = addDoubt(v.Doubts, nil, DoubtOthers)
 	case !mayFit:
-		v.Need, v.Doubts = t.need, nil
+		v.Need = t.need
+		v.Doubts = nil
 		if v.Need.Constraint.Kind == BySpread && request.emptied != autoscaler.Gone {
-			request.emptied, request.explain = autoscaler.Gone, false
+			request.emptied = autoscaler.Gone
+			request.explain = false
 			v.EmptiedNodeCounts = s.runTrial(request).fitsOnExistingNodes()
 		}
 	}
@@ -189,7 +192,8 @@ func (t *trial) countsDrainedNode(g *group) bool {
 // checkEligibility returns Cluster Autoscaler's verdict on a node from its flags, minimum sizes, utilization and blocking pods, without
 // simulating where the pods fit.
 func (s *settler) checkEligibility(g *NodeGroup, h *host) *GroupVerdict {
-	rules, node := s.evaluatePods(g, h), h.node.Node
+	rules := s.evaluatePods(g, h)
+	node := h.node.Node
 	v := rules.verdict
 	bar := func(why Why, applies bool) {
 		if applies && !isBeingRemoved(h) {
@@ -215,6 +219,7 @@ func (s *settler) checkEligibility(g *NodeGroup, h *host) *GroupVerdict {
 	}
 	switch why := g.Retained[node.Name]; {
 	case len(v.Bars)+len(v.Holds) > 0:
+		return &v
 	case why != "":
 		v.Bars = []Why{why}
 	case g.Retained == nil && g.isRemovalOverdue(node, s.known.Now):
@@ -232,7 +237,8 @@ func (s *settler) capacityWithout(leaving *host) (cores, memoryGiB float64) {
 	for _, h := range s.hosts {
 		if h != leaving && countsForTotals(h) {
 			capacity := h.node.Node.Status.Capacity
-			cores, memoryGiB = cores+float64(capacity.Cpu().Value()), memoryGiB+float64(capacity.Memory().Value())/(1<<30)
+			cores = cores + float64(capacity.Cpu().Value())
+			memoryGiB = memoryGiB + float64(capacity.Memory().Value())/(1<<30)
 		}
 	}
 	return cores, memoryGiB
@@ -272,14 +278,17 @@ func (s *settler) evaluatePods(g *NodeGroup, h *host) *podEvaluation {
 	}
 	s.spend(rulesEffort * len(h.residents))
 	rules := &podEvaluation{residents: len(h.residents), verdict: GroupVerdict{Node: h.node, Group: g}}
-	v, node := &rules.verdict, h.node.Node
+	v := &rules.verdict
+	node := h.node.Node
 	objects := g.Controllers
-	if objects.PDBs = s.cluster.PDBs.Matching; s.known.PDBsUnknown {
+	objects.PDBs = s.cluster.PDBs.Matching
+	if s.known.PDBsUnknown {
 		objects.PDBs = nil
 	}
 	marked := g.MarksCurrent && hasDeletionCandidateTaint(h) // which says nothing of pods that arrive later
 	for _, r := range h.residents {
-		v.Pods, marked = append(v.Pods, r.pod), marked && r.pod.Spec.NodeName == node.Name
+		v.Pods = append(v.Pods, r.pod)
+		marked = marked && r.pod.Spec.NodeName == node.Name
 		if r.on == h && !disruption.IsStaticPod(r.pod) && autoscaler.NeedsPlace(r.pod, g.Settings, s.known.Now) {
 			rules.moving = append(rules.moving, r)
 		}
@@ -288,7 +297,8 @@ func (s *settler) evaluatePods(g *NodeGroup, h *host) *podEvaluation {
 		}
 	}
 	var err error
-	if v.Utilization, err = autoscaler.UtilizationOf(node, v.Pods, g.Settings, s.known.Now); err == nil && g.Settings.DRA {
+	v.Utilization, err = autoscaler.UtilizationOf(node, v.Pods, g.Settings, s.known.Now)
+	if err == nil && g.Settings.DRA {
 		v.Utilization = v.Utilization.OfDevices(node, g.Devices[node.Name])
 	}
 	rules.busy = err != nil || v.Utilization.Stays()
@@ -297,7 +307,8 @@ func (s *settler) evaluatePods(g *NodeGroup, h *host) *podEvaluation {
 			_, set := g.Settings.Set[h.Flag]
 			return g.Assumed && h.Flag != "" && !set
 		})
-		v.Overruled, rules.busy = rules.busy || len(v.Holds) < holds, false
+		v.Overruled = rules.busy || len(v.Holds) < holds
+		rules.busy = false
 	}
 	if s.podRules == nil {
 		s.podRules = map[*host]*podEvaluation{}
@@ -310,7 +321,8 @@ func (s *settler) evaluatePods(g *NodeGroup, h *host) *podEvaluation {
 func (v *GroupVerdict) addHolds(pod *corev1.Pod, objects autoscaler.Objects, now time.Time) {
 	budgeted := false
 	for _, b := range autoscaler.Holds(pod, v.Group.Settings, objects, now) {
-		if budgeted = budgeted || b.PDB != nil; b.Over {
+		budgeted = budgeted || b.PDB != nil
+		if b.Over {
 			v.Expired = append(v.Expired, Hold{pod, b})
 		} else {
 			v.Holds = append(v.Holds, Hold{pod, b})

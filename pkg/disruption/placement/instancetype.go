@@ -123,16 +123,18 @@ func offeringFilterOf(set requirement.Set) offeringFilter {
 	return offeringFilter{set.Get(corev1.LabelTopologyZone), set.Get(karpenter.CapacityTypeLabel)}
 }
 
-func (m *offeringFilter) allows(o *offering) bool {
-	return m.capacityTypes.Allows(o.CapacityType) && m.zones.Allows(o.Zone)
+func (f *offeringFilter) allows(o *offering) bool {
+	return f.capacityTypes.Allows(o.CapacityType) && f.zones.Allows(o.Zone)
 }
 
-func (it *instanceType) hasOffering(m offeringFilter) bool { return it.cheapestOffering(m) != nil }
+func (it *instanceType) hasOffering(filter offeringFilter) bool {
+	return it.cheapestOffering(filter) != nil
+}
 
 // cheapestOffering returns the cheapest offering that m allows, or nil.
-func (it *instanceType) cheapestOffering(m offeringFilter) *offering {
+func (it *instanceType) cheapestOffering(filter offeringFilter) *offering {
 	for i := range it.offerings {
-		if m.allows(&it.offerings[i]) {
+		if filter.allows(&it.offerings[i]) {
 			return &it.offerings[i]
 		}
 	}
@@ -141,13 +143,13 @@ func (it *instanceType) cheapestOffering(m offeringFilter) *offering {
 
 // worstPrice is the highest possible price of a launch: that of the most expensive zone, for the capacity type that the provider prefers
 // (pkg/cloudprovider/types.go:WorstLaunchPrice).
-func (it *instanceType) worstPrice(m offeringFilter) float64 {
+func (it *instanceType) worstPrice(filter offeringFilter) float64 {
 	for _, capacityType := range [...]string{reserved, spotCapacity, onDemand} {
-		if !m.capacityTypes.Allows(capacityType) {
+		if !filter.capacityTypes.Allows(capacityType) {
 			continue
 		}
 		for i := len(it.offerings) - 1; i >= 0; i-- {
-			if o := &it.offerings[i]; o.CapacityType == capacityType && m.zones.Allows(o.Zone) {
+			if o := &it.offerings[i]; o.CapacityType == capacityType && filter.zones.Allows(o.Zone) {
 				return o.price
 			}
 		}

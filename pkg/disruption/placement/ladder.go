@@ -119,35 +119,35 @@ const maxRungs = 64
 
 // newRelaxationPlan builds the pod's scheduling attempts, each with one more constraint relaxed, and records what cannot be simulated.
 func (s *simulator) newRelaxationPlan(pod *corev1.Pod, scheduler bool) *relaxationPlan {
-	l := &relaxationPlan{class: s.classOf(pod)}
+	relaxationPlan := &relaxationPlan{class: s.classOf(pod)}
 	c := s.constraintsOf(pod, scheduler)
 	if scheduler {
 		c.toleratePreferNoSchedule()
 	}
 	for {
-		r := &schedulingAttempt{selection: s.selectionOf(c), groups: slices.Concat(c.required, c.affinities, c.antiAffinities)}
+		schedulingAttempt := &schedulingAttempt{selection: s.selectionOf(c), groups: slices.Concat(c.required, c.affinities, c.antiAffinities)}
 		for _, spread := range c.spreads {
-			r.groups = append(r.groups, s.spreadGroup(pod, spread, c, scheduler))
+			schedulingAttempt.groups = append(schedulingAttempt.groups, s.spreadGroup(pod, spread, c, scheduler))
 		}
-		l.rungs = append(l.rungs, r)
+		relaxationPlan.rungs = append(relaxationPlan.rungs, schedulingAttempt)
 		// A NodePool that was not read may launch a node, so that no preference is dropped.
 		keepsPreferences := !scheduler && s.known.PoolsUnknown
-		if len(l.rungs) > maxRungs || keepsPreferences || !s.relax(c) {
+		if len(relaxationPlan.rungs) > maxRungs || keepsPreferences || !s.relax(c) {
 			break
 		}
 	}
 	for why, is := range map[DoubtReason]bool{
 		DoubtDevices:       len(pod.Spec.ResourceClaims) > 0,
 		DoubtDefaultSpread: s.known.DefaultSpread && len(pod.Spec.TopologySpreadConstraints) == 0,
-		DoubtOdd:           l.class.unread || len(l.rungs) > maxRungs,
-		DoubtNamespaces:    slices.ContainsFunc(l.rungs[0].groups, func(g *group) bool { return g.pods.unsure }),
+		DoubtOdd:           relaxationPlan.class.unread || len(relaxationPlan.rungs) > maxRungs,
+		DoubtNamespaces:    slices.ContainsFunc(relaxationPlan.rungs[0].groups, func(g *group) bool { return g.pods.unsure }),
 	} {
 		if is {
-			l.doubts = append(l.doubts, why)
+			relaxationPlan.doubts = append(relaxationPlan.doubts, why)
 		}
 	}
-	slices.Sort(l.doubts)
-	return l
+	slices.Sort(relaxationPlan.doubts)
+	return relaxationPlan
 }
 
 // constraintsOf collects the pod's scheduling constraints. It omits preferences for kube-scheduler, and if Karpenter ignores them.
@@ -165,7 +165,7 @@ func (s *simulator) constraintsOf(pod *corev1.Pod, scheduler bool) *constraints 
 	}
 	if a.NodeAffinity != nil && prefers {
 		c.nodePreferences = slices.Clone(a.NodeAffinity.PreferredDuringSchedulingIgnoredDuringExecution)
-		slices.SortStableFunc(c.nodePreferences, func(a, b corev1.PreferredSchedulingTerm) int { return cmp.Compare(b.Weight, a.Weight) })
+		slices.SortStableFunc(c.nodePreferences, func(left, right corev1.PreferredSchedulingTerm) int { return cmp.Compare(right.Weight, left.Weight) })
 	}
 	read := func(kind ConstraintKind, required []corev1.PodAffinityTerm, preferred []corev1.WeightedPodAffinityTerm) (out []*group) {
 		for _, term := range required {
@@ -174,7 +174,7 @@ func (s *simulator) constraintsOf(pod *corev1.Pod, scheduler bool) *constraints 
 		if !prefers {
 			return nil
 		}
-		for _, term := range slices.SortedStableFunc(slices.Values(preferred), func(a, b corev1.WeightedPodAffinityTerm) int { return cmp.Compare(b.Weight, a.Weight) }) {
+		for _, term := range slices.SortedStableFunc(slices.Values(preferred), func(left, right corev1.WeightedPodAffinityTerm) int { return cmp.Compare(right.Weight, left.Weight) }) {
 			g := s.affinityGroup(pod, kind, term.PodAffinityTerm)
 			g.preferred = true
 			out = append(out, g)

@@ -82,18 +82,23 @@ func (t *trial) explainNoFit(r *resident, at *schedulingAttempt) *Need {
 			continue
 		}
 		c := t.rejectingConstraint(h, r, at, rules)
-		i := slices.IndexFunc(need.All, func(o Constraint) bool { return o.Kind == c.Kind && o.Key == c.Key && o.Preferred == c.Preferred })
+		i := slices.IndexFunc(need.All, func(constraint Constraint) bool {
+			return constraint.Kind == c.Kind && constraint.Key == c.Key && constraint.Preferred == c.Preferred
+		})
 		if i < 0 {
 			need.All = append(need.All, c)
 			continue
 		}
 		same := &need.All[i]
-		if same.Nodes++; c.Free > same.Free || c.Until.Before(same.Until) {
-			same.Example, same.Free, same.Until = c.Example, c.Free, c.Until
+		same.Nodes++
+		if c.Free > same.Free || c.Until.Before(same.Until) {
+			same.Example = c.Example
+			same.Free = c.Free
+			same.Until = c.Until
 		}
 	}
-	slices.SortStableFunc(need.All, func(a, b Constraint) int {
-		return cmp.Or(slices.Index(closeness, b.Kind)-slices.Index(closeness, a.Kind), b.Nodes-a.Nodes)
+	slices.SortStableFunc(need.All, func(left, right Constraint) int {
+		return cmp.Or(slices.Index(closeness, right.Kind)-slices.Index(closeness, left.Kind), right.Nodes-left.Nodes)
 	})
 	if len(need.All) > 0 {
 		need.Constraint = need.All[0]
@@ -108,30 +113,37 @@ func (t *trial) rejectingConstraint(h *host, r *resident, at *schedulingAttempt,
 		return c
 	}
 	rejection := t.checkFit(h, r, at, rules)
-	switch c.Kind = rejection.kind; c.Kind {
+	c.Kind = rejection.kind
+	switch c.Kind {
 	case "":
 		c.Kind = ByUninitialized
 	case ByTaint:
 		taint := untolerated(h.taints, at.tolerations, true)
-		c.Key, c.Preferred = taint.Key, untolerated(h.taints, at.tolerations, false) == nil
+		c.Key = taint.Key
+		c.Preferred = untolerated(h.taints, at.tolerations, false) == nil
 	case ByNodeAffinity:
 		labels := at.required.Unsatisfied(h.labels.Labels)
-		if c.Preferred = len(labels) == 0; c.Preferred {
+		c.Preferred = len(labels) == 0
+		if c.Preferred {
 			labels = at.asked.Unsatisfied(h.labels.Labels)
 		}
 		c.Key = labels[0]
 	case ByResources:
 		i := rejection.resource
-		c.Key, c.Requested, c.Free = string(t.names[i]), r.need.most.at(i), h.spare.at(i)
+		c.Key = string(t.names[i])
+		c.Requested = r.need.most.at(i)
+		c.Free = h.spare.at(i)
 	case ByConsolidateAfter:
 		c.Until = disruption.TimerOf(h.pool.NodePool, h.node.NodeClaim, t.known.Now).Ends
 	case ByVolume:
-		if c.Key = corev1.LabelHostname; !t.autoscaler || r.storage.reaches(h) {
+		c.Key = corev1.LabelHostname
+		if !t.autoscaler || r.storage.reaches(h) {
 			c.Key = r.storage.anyOf[0].Unsatisfied(h.labels.Labels)[0]
 		}
 	}
 	if g := rejection.group; g != nil {
-		c.Key, c.Preferred = g.key, g.preferred
+		c.Key = g.key
+		c.Preferred = g.preferred
 	}
 	return c
 }

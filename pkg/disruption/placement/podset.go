@@ -26,7 +26,8 @@ func (s *simulator) podSetOf(own string, term corev1.PodAffinityTerm) *podSet {
 	if len(namespaces) == 0 && term.NamespaceSelector == nil {
 		namespaces = []string{own}
 	}
-	selector, inNamespace := selectorOf(term.LabelSelector), selectorOf(term.NamespaceSelector)
+	selector := selectorOf(term.LabelSelector)
+	inNamespace := selectorOf(term.NamespaceSelector)
 	key := fmt.Sprintf("%q %t %s\n%t %s", namespaces, selector.Empty(), selector, inNamespace.Empty(), inNamespace)
 	if set := s.topology.sets[key]; set != nil {
 		return set

@@ -33,7 +33,8 @@ func (p *Planner) Excluding(n *disruption.Node) *Exclusion {
 	own := s.templates[at]
 	defer func() { s.templates[at] = own }()
 	for i, r := range own.Spec.Template.Spec.Requirements {
-		if s.templates[at] = s.withoutSizeRequirement(own, i); s.templates[at] == nil {
+		s.templates[at] = s.withoutSizeRequirement(own, i)
+		if s.templates[at] == nil {
 			continue
 		}
 		v, _ := s.computeConsolidation([]*host{h}, false)
@@ -55,7 +56,8 @@ func (s *simulator) withoutSizeRequirement(of *template, index int) *template {
 	}
 	requirements := of.Spec.Template.Spec.Requirements
 	r := requirements[index]
-	key, allowed := requirement.NormalizeLabel(r.Key), requirement.Set{}
+	key := requirement.NormalizeLabel(r.Key)
+	allowed := requirement.Set{}
 	_, name, _ := strings.Cut(key, "/")
 	switch {
 	case key == corev1.LabelInstanceTypeStable && r.Operator == corev1.NodeSelectorOpIn:

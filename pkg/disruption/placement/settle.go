@@ -50,8 +50,8 @@ type Size struct {
 }
 
 // Plus is the size of both together.
-func (s Size) Plus(o Size) Size {
-	return Size{Nodes: s.Nodes + o.Nodes, Cores: s.Cores + o.Cores, Cost: s.Cost + o.Cost, Unpriced: s.Unpriced + o.Unpriced, UnpricedCores: s.UnpricedCores + o.UnpricedCores}
+func (s Size) Plus(size Size) Size {
+	return Size{Nodes: s.Nodes + size.Nodes, Cores: s.Cores + size.Cores, Cost: s.Cost + size.Cost, Unpriced: s.Unpriced + size.Unpriced, UnpricedCores: s.UnpricedCores + size.UnpricedCores}
 }
 
 // Step is what a command is for.
@@ -100,7 +100,8 @@ func (p *Planner) settle(cluster *disruption.Cluster, known Known, limit int) *S
 
 func (p *Planner) newSettler(cluster *disruption.Cluster, known Known, limit int) *settler {
 	s := &settler{simulator: p.With(cluster, known).simulator(), limit: limit, tried: map[*host]*candidateState{}, stuck: map[*host]bool{}}
-	s.before, s.groups = s.poolSizes(), s.readGroups()
+	s.before = s.poolSizes()
+	s.groups = s.readGroups()
 	return s
 }
 
@@ -117,9 +118,12 @@ const prepareEffort = 30
 // Continue goes on from where the cluster settled, with the budgets and timers of a later moment. The receiver's Verdicts are those of
 // the result afterwards.
 func (s *Settlement) Continue(at time.Time) *Settlement {
-	s.sim.known.Now, s.sim.ledgerCache = at, nil
+	s.sim.known.Now = at
+	s.sim.ledgerCache = nil
 	for _, h := range s.sim.hosts {
-		h.protected, h.standing, h.heldKnown = !h.launched && s.sim.isProtected(h.node), nil, false
+		h.protected = !h.launched && s.sim.isProtected(h.node)
+		h.standing = nil
+		h.heldKnown = false
 	}
 	return s.sim.run()
 }
@@ -134,12 +138,16 @@ func (s *settler) run() *Settlement {
 	if s.known.PDBsUnknown {
 		out.Doubts = append(out.Doubts, Doubt{nil, DoubtPDBs})
 	}
-	if out.Simulated = len(out.Doubts) == 0; out.Simulated {
+	out.Simulated = len(out.Doubts) == 0
+	if out.Simulated {
 		s.provision()
 		for s.effort > 0 && (s.runDisruptionPass() || s.scaleDown()) {
 		}
-		out.Commands, out.Doubts, out.Bounded = slices.Clip(s.commands), s.doubts, s.effort <= 0
-		out.Pending, out.LeftOut = s.pending, s.leftOut
+		out.Commands = slices.Clip(s.commands)
+		out.Doubts = s.doubts
+		out.Bounded = s.effort <= 0
+		out.Pending = s.pending
+		out.LeftOut = s.leftOut
 	}
 	settled := s.poolSizes()
 	for _, of := range s.pools {
@@ -240,9 +248,12 @@ func (s *settler) sizeOf(hosts []*host) (size Size) {
 		}
 		price, priced := s.cluster.Price(h.node)
 		cores := float64(s.vectorOf(capacityOf(h.node)).at(s.cpu)) / 1000
-		size.Nodes, size.Cores, size.Cost = size.Nodes+1, size.Cores+cores, size.Cost+price
+		size.Nodes = size.Nodes + 1
+		size.Cores = size.Cores + cores
+		size.Cost = size.Cost + price
 		if !priced {
-			size.Unpriced, size.UnpricedCores = size.Unpriced+1, size.UnpricedCores+cores
+			size.Unpriced = size.Unpriced + 1
+			size.UnpricedCores = size.UnpricedCores + cores
 		}
 	}
 	return size

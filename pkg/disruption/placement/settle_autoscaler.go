@@ -30,7 +30,8 @@ func (s *settler) readGroups() (groups []*nodeGroup) {
 				g.hosts = append(g.hosts, h)
 			}
 		}
-		g.before, groups = s.sizeOf(g.hosts), append(groups, g)
+		g.before = s.sizeOf(g.hosts)
+		groups = append(groups, g)
 	}
 	return groups
 }
@@ -68,10 +69,12 @@ func (s *settler) scaleDown() (removed bool) {
 		request := s.drainRequest(&m.group.NodeGroup, m.host)
 		request.scored = true
 		t := s.runTrial(request)
-		if request.scored = false; !t.fitsOnExistingNodes() {
+		request.scored = false
+		if !t.fitsOnExistingNodes() {
 			t = s.runTrial(request)
 		}
-		if s.addDoubts(t.doubts); !t.fitsOnExistingNodes() || len(t.doubts) > 0 {
+		s.addDoubts(t.doubts)
+		if !t.fitsOnExistingNodes() || len(t.doubts) > 0 {
 			continue
 		}
 		if !isBeingRemoved(m.host) {
@@ -104,7 +107,9 @@ func (s *settler) candidates() (out []groupMember) {
 		}
 		return 2
 	}
-	slices.SortStableFunc(out, func(a, b groupMember) int { return cmp.Or(rank(a)-rank(b), len(a.residents)-len(b.residents)) })
+	slices.SortStableFunc(out, func(left, right groupMember) int {
+		return cmp.Or(rank(left)-rank(right), len(left.residents)-len(right.residents))
+	})
 	return out
 }
 
@@ -131,20 +136,26 @@ func (s *settler) markUnneeded() (unneeded []groupMember) {
 			continue
 		}
 		t := s.runTrial(request)
-		if s.addDoubts(t.doubts); !t.fitsOnExistingNodes() || len(t.doubts) > 0 {
+		s.addDoubts(t.doubts)
+		if !t.fitsOnExistingNodes() || len(t.doubts) > 0 {
 			continue
 		}
 		for _, pdb := range pdbs {
 			evicted[pdb]++
 		}
 		for _, p := range t.placed {
-			if from, to := p.on, p.at.host; from == m.host {
+			from := p.on
+			to := p.at.host
+			if from == m.host {
 				s.occupy(to, p.resident)
-				p.on, arrived[to] = to, append(arrived[to], p.resident)
+				p.on = to
+				arrived[to] = append(arrived[to], p.resident)
 				undo = append(undo, func() { s.release(to, p.resident); p.on = from })
 			}
 		}
-		m.gone, m.unneeded, unneeded = true, true, append(unneeded, m)
+		m.gone = true
+		m.unneeded = true
+		unneeded = append(unneeded, m)
 		s.updateFreeResources(m.host)
 		undo = append(undo, func() { m.gone = false; s.updateFreeResources(m.host) })
 	}
@@ -160,7 +171,8 @@ const scoreEffort = 4
 // bestHost returns the fitting node that kube-scheduler would prefer, or nil. It uses the two scores that matter for scale-down: avoiding
 // the deletion candidate taint, and then least allocated.
 func (t *trial) bestHost(r *resident, at *schedulingAttempt, rules []topologyRule) (best *host) {
-	cpu, memory := r.need.most.at(t.cpu), r.need.most.at(t.memory)
+	cpu := r.need.most.at(t.cpu)
+	memory := r.need.most.at(t.memory)
 	t.effort -= len(t.room) / scoreEffort
 	var highest float64
 	for i, room := range t.room {
@@ -175,8 +187,10 @@ func (t *trial) bestHost(r *resident, at *schedulingAttempt, rules []topologyRul
 		if best != nil && score <= highest {
 			continue
 		}
-		if t.effort--; t.checkFit(h, r, at, rules).kind == "" {
-			best, highest = h, score
+		t.effort--
+		if t.checkFit(h, r, at, rules).kind == "" {
+			best = h
+			highest = score
 		}
 	}
 	return best

@@ -20,7 +20,8 @@ func (s *settler) execute(step Step, leaving []*host, t *trial, replacements ...
 	launched := map[*claim]*host{}
 	for _, r := range replacements {
 		if r != nil {
-			launched[r.claim], command.Launched = s.launch(r), append(command.Launched, *r)
+			launched[r.claim] = s.launch(r)
+			command.Launched = append(command.Launched, *r)
 		}
 	}
 	if t != nil {
@@ -31,7 +32,8 @@ func (s *settler) execute(step Step, leaving []*host, t *trial, replacements ...
 		s.remove(h)
 		command.Removed = append(command.Removed, h.node)
 	}
-	s.commands, s.ledgerCache = append(s.commands, command), nil
+	s.commands = append(s.commands, command)
+	s.ledgerCache = nil
 }
 
 // movePods puts the pods where the trial put them. An evicted pod without a controller is not recreated.
@@ -40,6 +42,7 @@ func (s *settler) movePods(t *trial, launched map[*claim]*host) {
 		to := cmp.Or(p.at.host, launched[p.at.claim])
 		switch {
 		case to == nil:
+			continue
 		case p.on != nil && len(p.pod.OwnerReferences) == 0:
 			p.on = nil
 		default:
@@ -47,7 +50,9 @@ func (s *settler) movePods(t *trial, launched map[*claim]*host) {
 			if p.waits || len(p.on.held) > 0 {
 				to.heldKnown = false // the pod may be a protected one
 			}
-			p.on, to.residents, to.standing = to, append(to.residents, p.resident), nil
+			p.on = to
+			to.residents = append(to.residents, p.resident)
+			to.standing = nil
 		}
 	}
 }
@@ -55,7 +60,8 @@ func (s *settler) movePods(t *trial, launched map[*claim]*host) {
 // dropScheduled forgets the pending pods that a command has found a node for.
 func (s *settler) dropScheduled() {
 	s.waiting = slices.DeleteFunc(s.waiting, func(r *resident) bool {
-		if r.waits = r.on == nil; !r.waits {
+		r.waits = r.on == nil
+		if !r.waits {
 			s.pending = slices.DeleteFunc(slices.Clone(s.pending), func(pod *corev1.Pod) bool { return pod == r.pod })
 		}
 		return !r.waits
@@ -68,7 +74,8 @@ func (s *settler) remove(h *host) {
 			r.on = nil
 		}
 	}
-	if h.gone = true; h.pool != nil {
+	h.gone = true
+	if h.pool != nil {
 		h.pool.used.subtract(h.capacity)
 	}
 	s.updateFreeResources(h)
@@ -84,7 +91,9 @@ func (s *settler) launch(r *Replacement) *host {
 		}
 	}
 	maps.Copy(labels, r.option.labels)
-	labels[corev1.LabelHostname], labels[corev1.LabelTopologyZone], labels[karpenter.CapacityTypeLabel] = name, r.Zone, r.CapacityType
+	labels[corev1.LabelHostname] = name
+	labels[corev1.LabelTopologyZone] = r.Zone
+	labels[karpenter.CapacityTypeLabel] = r.CapacityType
 	meta := metav1.ObjectMeta{Name: name, Labels: labels, CreationTimestamp: metav1.NewTime(s.known.Now)}
 	n := &disruption.Node{Node: &corev1.Node{ObjectMeta: meta}, NodeClaim: &karpenter.NodeClaim{ObjectMeta: meta, Spec: r.claim.Spec.Template.Spec}, OwnPrice: &r.Price}
 	n.Node.Spec.Taints = r.claim.taints
@@ -101,7 +110,8 @@ func (s *settler) launch(r *Replacement) *host {
 // addLaunched adds a newly launched node to the simulation, to its NodePool's usage and to the topology indexes.
 func (s *settler) addLaunched(t *target, capacity vector) *host {
 	h := s.addHost(t)
-	h.launched, h.capacity = true, capacity
+	h.launched = true
+	h.capacity = capacity
 	h.pool.used.addAll(h.capacity)
 	for key, byValue := range s.topology.domains {
 		if value, has := t.labels.Labels[key]; has {

@@ -23,7 +23,8 @@ func (s *settler) provision() {
 			s.lasting = addDoubt(s.lasting, c.pods[0].pod, DoubtOthers)
 			continue
 		}
-		launched[c], command.Launched = s.launch(r), append(command.Launched, *r)
+		launched[c] = s.launch(r)
+		command.Launched = append(command.Launched, *r)
 	}
 	s.movePods(t, launched)
 	for _, h := range s.hosts {
@@ -37,14 +38,17 @@ func (s *settler) provision() {
 	limited := slices.ContainsFunc(s.templates, func(t *template) bool { return len(t.Spec.Limits) > 0 })
 	var waiting []*resident
 	for _, r := range s.waiting {
-		if r.waits = false; r.on == nil && r.to.host == nil && r.to.claim == nil {
+		r.waits = false
+		if r.on == nil && r.to.host == nil && r.to.claim == nil {
 			s.pending = append(s.pending, r.pod)
-			if r.waits = limited; limited {
+			r.waits = limited
+			if limited {
 				waiting = append(waiting, r)
 			}
 		}
 	}
-	s.waiting, s.ledgerCache = waiting, nil
+	s.waiting = waiting
+	s.ledgerCache = nil
 	if len(command.Removed)+len(command.Launched) > 0 {
 		s.commands = append(s.commands, command)
 	}
@@ -52,8 +56,9 @@ func (s *settler) provision() {
 
 // cheapestLaunch is the cheapest node for a claim, nil where too little is known of its instance types.
 func cheapestLaunch(c *claim) *Replacement {
-	m, keys := offeringFilterOf(c.labels), slices.Collect(maps.Keys(c.labels))
-	return cheapestReplacement(filterOptions(c.options, func(o *instanceOption) bool { return missingTypeData(o, c, keys, m) == "" }), c, m)
+	filter := offeringFilterOf(c.labels)
+	keys := slices.Collect(maps.Keys(c.labels))
+	return cheapestReplacement(filterOptions(c.options, func(o *instanceOption) bool { return missingTypeData(o, c, keys, filter) == "" }), c, filter)
 }
 
 // replaceDriftedNode replaces one drifted node with as many nodes as its pods need, at any price, and reports whether it did. Empty nodes
@@ -64,15 +69,16 @@ func (s *settler) replaceDriftedNode() bool {
 		if !h.isDriftCandidate() || s.stuck[h] {
 			continue
 		}
-		if s.candidateStateOf(h); s.poolBudgets()[h.pool].allowed[karpenter.Drifted] > 0 && !slices.ContainsFunc(h.held, func(b disruption.Blocker) bool { return !b.Forgiven }) {
+		s.candidateStateOf(h)
+		if s.poolBudgets()[h.pool].allowed[karpenter.Drifted] > 0 && !slices.ContainsFunc(h.held, func(b disruption.Blocker) bool { return !b.Forgiven }) {
 			hosts = append(hosts, h)
 		}
 	}
 	since := func(h *host) time.Time {
 		return h.node.NodeClaim.Condition(karpenter.ConditionDrifted).LastTransitionTime.Time
 	}
-	slices.SortStableFunc(hosts, func(a, b *host) int {
-		return cmp.Or(min(len(a.standing.pods), 1)-min(len(b.standing.pods), 1), since(a).Compare(since(b)))
+	slices.SortStableFunc(hosts, func(left, right *host) int {
+		return cmp.Or(min(len(left.standing.pods), 1)-min(len(right.standing.pods), 1), since(left).Compare(since(right)))
 	})
 	for _, h := range hosts {
 		t := s.runTrial(trialRequest{leaving: []*host{h}, pods: h.standing.pods, maxNewNodes: anyNumber})
@@ -125,6 +131,7 @@ func (s *settler) runDisruptionPass() bool {
 		}
 		switch standing := s.candidateStateOf(h); {
 		case len(standing.blockers) > 0, s.poolBudgets()[h.pool].allowed[standing.reason()] == 0:
+			continue
 		case standing.empty:
 			empty = append(empty, h)
 		default:
@@ -140,7 +147,8 @@ func (s *settler) runDisruptionPass() bool {
 	}
 	postponed := len(s.tried)+len(s.stuck) > 0 || s.batch != nil
 	s.spend(queueEffort * len(occupied))
-	if occupied = sortCandidates(occupied); s.replaceDriftedNode() || s.consolidateMultiNode(occupied) || s.consolidateSingleNode(occupied) {
+	occupied = sortCandidates(occupied)
+	if s.replaceDriftedNode() || s.consolidateMultiNode(occupied) || s.consolidateSingleNode(occupied) {
 		return true
 	}
 	s.resetFailedCandidates()
@@ -150,7 +158,9 @@ func (s *settler) runDisruptionPass() bool {
 // sortCandidates sorts hosts in place into the order in which Karpenter tries them. Their candidate state must be computed already. Ties,
 // which Karpenter breaks at random, are broken by name.
 func sortCandidates(hosts []*host) []*host {
-	slices.SortFunc(hosts, func(a, b *host) int { return cmp.Or(cmp.Compare(a.standing.order, b.standing.order), a.index-b.index) })
+	slices.SortFunc(hosts, func(left, right *host) int {
+		return cmp.Or(cmp.Compare(left.standing.order, right.standing.order), left.index-right.index)
+	})
 	return hosts
 }
 
@@ -187,7 +197,9 @@ func (s *settler) consolidateMultiNode(candidates []*host) bool {
 	for low, high := 1, len(hosts)-1; low <= high; {
 		last := (low + high) / 2
 		if v, t := s.computeConsolidation(hosts[:last+1], false); v.Decision == Delete || v.Decision == Replace {
-			best, plan, low = v, t, last+1
+			best = v
+			plan = t
+			low = last + 1
 		} else {
 			high = last - 1
 		}
@@ -207,7 +219,8 @@ func (s *settler) consolidateSingleNode(candidates []*host) bool {
 	seen := map[*pool]int{}
 	for _, h := range candidates {
 		turn := seen[h.pool]
-		if seen[h.pool]++; turn == len(turns) {
+		seen[h.pool]++
+		if turn == len(turns) {
 			turns = append(turns, nil)
 		}
 		turns[turn] = append(turns[turn], h)

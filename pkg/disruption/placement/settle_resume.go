@@ -27,10 +27,10 @@ func (s *settler) canResumeFrom(old *settler) bool {
 	if extra := old.hosts[len(s.hosts):]; len(extra) > 0 && !extra[0].launched {
 		return false
 	}
-	return slices.EqualFunc(s.hosts, old.hosts[:len(s.hosts)], func(a, b *host) bool { return !b.launched && a.node.Name() == b.node.Name() }) &&
-		slices.EqualFunc(s.groups, old.groups, func(a, b *nodeGroup) bool { return a.Name == b.Name }) &&
-		slices.EqualFunc(s.residents[:len(old.residents)], old.residents, func(a, b *resident) bool {
-			return a.pod == b.pod || (a.pod.Name == b.pod.Name && a.pod.Namespace == b.pod.Namespace)
+	return slices.EqualFunc(s.hosts, old.hosts[:len(s.hosts)], func(left, right *host) bool { return !right.launched && left.node.Name() == right.node.Name() }) &&
+		slices.EqualFunc(s.groups, old.groups, func(left, right *nodeGroup) bool { return left.Name == right.Name }) &&
+		slices.EqualFunc(s.residents[:len(old.residents)], old.residents, func(left, right *resident) bool {
+			return left.pod == right.pod || (left.pod.Name == right.pod.Name && left.pod.Namespace == right.pod.Namespace)
 		})
 }
 
@@ -41,7 +41,8 @@ func (s *settler) copyHosts(old *settler) {
 	}
 	for i, was := range old.hosts {
 		h := s.hosts[i]
-		if h.unneeded = was.unneeded; was.gone {
+		h.unneeded = was.unneeded
+		if was.gone {
 			s.remove(h)
 		}
 	}
@@ -62,8 +63,10 @@ func (s *settler) copyPodPlacements(old *settler) {
 		}
 	}
 	for i, was := range old.residents {
-		r, from := s.residents[i], s.residents[i].on
-		if r.on = nil; was.on != nil {
+		r := s.residents[i]
+		from := s.residents[i].on
+		r.on = nil
+		if was.on != nil {
 			r.on = s.hosts[was.on.index]
 		}
 		// A pod waits as long as it is pending, or on the node that is being deleted.

@@ -138,7 +138,8 @@ func (s *simulator) addHost(t *target) *host {
 	h.spare.subtract(t.usedMost)
 	if name, _ := n.NodePool(); s.poolBy[name] != nil {
 		h.pool = s.poolBy[name]
-		h.capacity, h.usage = h.pool.by[n], disruption.UsageOf(name, karpenter.Underutilized, []*disruption.Node{n}, s.cluster.Rules)
+		h.capacity = h.pool.by[n]
+		h.usage = disruption.UsageOf(name, karpenter.Underutilized, []*disruption.Node{n}, s.cluster.Rules)
 	}
 	h.closed = n.MarkedForDeletion() || h.hasUnreliableData() || h.isUnschedulable()
 	for _, pod := range n.Pods {
@@ -151,7 +152,9 @@ func (s *simulator) addHost(t *target) *host {
 	if !t.initialized && !h.closed {
 		s.starting = append(s.starting, h)
 	}
-	s.hosts, s.room, s.hostOf[n] = append(s.hosts, h), append(s.room, freeResources{}), h
+	s.hosts = append(s.hosts, h)
+	s.room = append(s.room, freeResources{})
+	s.hostOf[n] = h
 	s.updateFreeResources(h)
 	return h
 }
@@ -185,14 +188,15 @@ func (s *simulator) rankPods() {
 	for i, r := range sorted {
 		r.rank = i
 	}
-	slices.SortFunc(sorted, func(a, b *resident) int {
-		if by := cmp.Or(cmp.Compare(b.need.most.at(s.cpu), a.need.most.at(s.cpu)), cmp.Compare(b.need.most.at(s.memory), a.need.most.at(s.memory))); by != 0 {
+	slices.SortFunc(sorted, func(left, right *resident) int {
+		if by := cmp.Or(cmp.Compare(right.need.most.at(s.cpu), left.need.most.at(s.cpu)), cmp.Compare(right.need.most.at(s.memory), left.need.most.at(s.memory))); by != 0 {
 			return by
 		}
-		return cmp.Or(a.pod.CreationTimestamp.Compare(b.pod.CreationTimestamp.Time), cmp.Compare(a.pod.UID, b.pod.UID), a.rank-b.rank)
+		return cmp.Or(left.pod.CreationTimestamp.Compare(right.pod.CreationTimestamp.Time), cmp.Compare(left.pod.UID, right.pod.UID), left.rank-right.rank)
 	})
 	for i, r := range sorted {
-		if r.rank = i; r.waits {
+		r.rank = i
+		if r.waits {
 			s.waiting = append(s.waiting, r)
 		}
 	}

@@ -34,15 +34,18 @@ func (s *simulator) candidateStateOf(h *host) *candidateState {
 	if h.standing != nil {
 		return h.standing
 	}
-	rules, node := s.cluster.Rules, *h.node
+	rules := s.cluster.Rules
+	node := *h.node
 	node.Pods = nil
 	out := &candidateState{}
 	for _, r := range h.residents {
-		if node.Pods = append(node.Pods, r.pod); r.reschedulable {
+		node.Pods = append(node.Pods, r.pod)
+		if r.reschedulable {
 			out.pods = append(out.pods, r)
 		}
 	}
-	out.empty, out.cost = disruption.IsEmpty(node.Pods, rules), disruption.RescheduleDisruptionCost(node.Pods, rules)
+	out.empty = disruption.IsEmpty(node.Pods, rules)
+	out.cost = disruption.RescheduleDisruptionCost(node.Pods, rules)
 	out.price, out.priced = s.cluster.Price(&node)
 	switch {
 	case !rules.OrderBySavingsRatio && node.Managed():
@@ -53,7 +56,8 @@ func (s *simulator) candidateStateOf(h *host) *candidateState {
 		out.order = -float64(h.capacity.at(s.cpu)) / 1000 * coreHour / out.cost
 	}
 	if !h.heldKnown {
-		h.held, h.heldKnown = slices.DeleteFunc(s.cluster.Blockers(&node, s.known.Now), s.known.Passing.ends), true
+		h.held = slices.DeleteFunc(s.cluster.Blockers(&node, s.known.Now), s.known.Passing.ends)
+		h.heldKnown = true
 	}
 	out.blockers = slices.Clip(h.held)
 	if h.pool != nil && node.Managed() {
@@ -99,25 +103,30 @@ func (s *simulator) poolBudgets() map[*pool]*poolBudget {
 	}
 	s.spend(len(s.hosts) + len(s.pools))
 	for _, of := range s.pools {
-		l := &poolBudget{allowed: map[karpenter.Reason]int{}}
-		s.ledgerCache[of] = l
-		total, consuming := 0, 0
+		poolBudget := &poolBudget{allowed: map[karpenter.Reason]int{}}
+		s.ledgerCache[of] = poolBudget
+		total := 0
+		consuming := 0
 		for _, h := range members[of] {
-			total, consuming = total+h.usage.Total, consuming+len(h.usage.Consumers)
+			total = total + h.usage.Total
+			consuming = consuming + len(h.usage.Consumers)
 			if of.Disruption().ConsolidationPolicy == karpenter.Balanced {
 				standing := s.candidateStateOf(h)
-				l.Cost, l.Disruption, l.unpriced = l.Cost+standing.price, l.Disruption+standing.cost, l.unpriced || !standing.priced
+				poolBudget.Cost = poolBudget.Cost + standing.price
+				poolBudget.Disruption = poolBudget.Disruption + standing.cost
+				poolBudget.unpriced = poolBudget.unpriced || !standing.priced
 			}
 		}
-		if cost := s.cluster.PoolCosts[of.Name]; l.unpriced && cost > 0 {
-			l.Cost, l.unpriced = cost, false
+		if cost := s.cluster.PoolCosts[of.Name]; poolBudget.unpriced && cost > 0 {
+			poolBudget.Cost = cost
+			poolBudget.unpriced = false
 		}
 		if of.budgets == nil {
 			of.budgets = new(budget.NewPool(of.Disruption()))
 		}
 		values := of.budgets.At(total, s.known.BudgetTime(of.Name))
 		for _, reason := range []karpenter.Reason{karpenter.Empty, karpenter.Drifted, karpenter.Underutilized} {
-			l.allowed[reason] = values.Allowed(reason).Remaining(consuming)
+			poolBudget.allowed[reason] = values.Allowed(reason).Remaining(consuming)
 		}
 	}
 	return s.ledgerCache

@@ -38,7 +38,8 @@ func (s *simulator) readTemplates() []*template {
 	region := ""
 	for _, h := range s.hosts {
 		if h.pool != nil {
-			sample[h.pool], region = h, cmp.Or(region, h.labels.Labels[corev1.LabelTopologyRegion])
+			sample[h.pool] = h
+			region = cmp.Or(region, h.labels.Labels[corev1.LabelTopologyRegion])
 		}
 	}
 	var out []*template
@@ -68,8 +69,8 @@ func (s *simulator) readTemplates() []*template {
 		}
 		out = append(out, t)
 	}
-	slices.SortFunc(out, func(a, b *template) int {
-		return cmp.Or(cmp.Compare(b.weight(), a.weight()), cmp.Compare(b.Name, a.Name))
+	slices.SortFunc(out, func(left, right *template) int {
+		return cmp.Or(cmp.Compare(right.weight(), left.weight()), cmp.Compare(right.Name, left.Name))
 	})
 	return out
 }
@@ -113,7 +114,8 @@ func (s *simulator) optionsOf(of *template) []*instanceOption {
 				o.ports = append(o.ports, d.ports...)
 			}
 		}
-		if o.spare.subtract(o.overhead); it.allocatable.lacks(o.overhead) < 0 {
+		o.spare.subtract(o.overhead)
+		if it.allocatable.lacks(o.overhead) < 0 {
 			of.options = append(of.options, o)
 		}
 	}
@@ -128,7 +130,8 @@ func (s *simulator) domainsOf(of *template, key string) []string {
 		return domains
 	}
 	allowed := of.labels.Get(key)
-	if domains = allowed.Only(); domains == nil {
+	domains = allowed.Only()
+	if domains == nil {
 		seen := map[string]bool{}
 		for _, it := range s.catalog {
 			for value := range it.labelValues(key) {

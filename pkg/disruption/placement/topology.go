@@ -61,7 +61,8 @@ func (s *simulator) spreadGroup(pod *corev1.Pod, spread corev1.TopologySpreadCon
 		g.minDomains = int(*spread.MinDomains)
 	}
 	if spread.NodeAffinityPolicy == nil || *spread.NodeAffinityPolicy == corev1.NodeInclusionPolicyHonor {
-		if g.anyOf = c.terms; scheduler {
+		g.anyOf = c.terms
+		if scheduler {
 			g.anyOf = nodeTerms(pod)
 		}
 		if len(g.anyOf[0]) == 0 {
@@ -78,7 +79,8 @@ func (s *simulator) readAntiAffinities() {
 		pods *podSet
 		key  string
 	}
-	groups, byRules := map[groupKey]*group{}, map[string][]*group{}
+	groups := map[groupKey]*group{}
+	byRules := map[string][]*group{}
 	for _, r := range s.residents {
 		a := r.pod.Spec.Affinity
 		if a == nil || a.PodAntiAffinity == nil || len(a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution) == 0 {
@@ -170,7 +172,8 @@ func (t *trial) countPodsByDomain(g *group) {
 		g.counts = map[string]int{}
 	}
 	clear(g.counts)
-	if g.allHosts = t.autoscaler && g.kind == BySpread; g.key != corev1.LabelHostname || g.allHosts {
+	g.allHosts = t.autoscaler && g.kind == BySpread
+	if g.key != corev1.LabelHostname || g.allHosts {
 		t.addEmptyDomains(g)
 	}
 	counted := g.owners
@@ -298,10 +301,12 @@ func (g *group) globalMinimum(own requirement.Values) int {
 	if g.key == corev1.LabelHostname && !g.allHosts {
 		return 0
 	}
-	least, domains := math.MaxInt32, 0
+	least := math.MaxInt32
+	domains := 0
 	for domain, count := range g.counts {
 		if own.Allows(domain) {
-			least, domains = min(least, count), domains+1
+			least = min(least, count)
+			domains = domains + 1
 		}
 	}
 	if domains < g.minDomains {
@@ -339,6 +344,7 @@ func (r *topologyRule) chooseDomains(open requirement.Values) []string {
 	}
 	switch {
 	case len(out) < 2:
+		return out
 	case r.kind == BySpread:
 		return []string{slices.MinFunc(out, func(a, b string) int { return r.counts[a] - r.counts[b] })}
 	case r.first:

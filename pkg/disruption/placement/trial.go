@@ -90,9 +90,10 @@ func (s *simulator) runTrial(request trialRequest) *trial {
 			queue = append(queue, r)
 		}
 	}
-	slices.SortFunc(queue, func(a, b *resident) int { return a.rank - b.rank })
+	slices.SortFunc(queue, func(left, right *resident) int { return left.rank - right.rank })
 	for _, r := range queue {
-		r.trial, r.to = t.id, podLocation{}
+		r.trial = t.id
+		r.to = podLocation{}
 	}
 	t.setLeaving(true)
 	t.scheduleQueue(queue)
@@ -143,6 +144,7 @@ func (t *trial) scheduleQueue(queue []*resident) {
 			case t.effort <= 0, len(t.claims) > t.maxNewNodes, t.failed != nil:
 				return
 			case t.schedule(r):
+				continue
 			case len(t.relaxationPlanOf(r, t.scheduler).rungs[0].groups) > 0:
 				again = append(again, r)
 			default:
@@ -165,7 +167,8 @@ func (t *trial) recordUnschedulable(r *resident) {
 	if r.on == nil || t.failed != nil || len(t.leaving) == 0 {
 		return
 	}
-	t.failed, t.homeless = r, r
+	t.failed = r
+	t.homeless = r
 	if rungs := t.relaxationPlanOf(r, t.scheduler).rungs; t.explain && t.isOnLeavingNode(r) {
 		t.need = t.explainNoFit(r, rungs[len(rungs)-1])
 		t.need.Pools = t.poolRejections(r, rungs[len(rungs)-1])
@@ -206,7 +209,8 @@ func (t *trial) findHost(r *resident, at *schedulingAttempt, rules []topologyRul
 	if t.scored {
 		return t.bestHost(r, at, rules)
 	}
-	cpu, memory := r.need.most.at(t.cpu), r.need.most.at(t.memory)
+	cpu := r.need.most.at(t.cpu)
+	memory := r.need.most.at(t.memory)
 	t.effort -= len(t.room) / scansPerEffort
 	for i, room := range t.room {
 		if room.cpu < cpu || room.memory < memory {
@@ -218,7 +222,8 @@ func (t *trial) findHost(r *resident, at *schedulingAttempt, rules []topologyRul
 		}
 	}
 	for _, h := range t.starting {
-		if t.effort--; !h.leaving && !t.skipsLaunchingHost(h, r) && t.checkFit(h, r, at, rules).kind == "" {
+		t.effort--
+		if !h.leaving && !t.skipsLaunchingHost(h, r) && t.checkFit(h, r, at, rules).kind == "" {
 			return h
 		}
 	}
@@ -285,7 +290,8 @@ func (t *trial) placeOnHost(h *host, r *resident, at *schedulingAttempt) {
 		switch {
 		case !h.initialized:
 			// Karpenter plans onto a node that is starting, and then gives the command up.
-			t.failed, t.homeless = r, r
+			t.failed = r
+			t.homeless = r
 			if t.explain {
 				t.need = t.explainNoFit(r, at)
 			}

@@ -21,7 +21,8 @@ func (r Rates) Of(size disruption.InstanceSize, o disruption.Offering) (price fl
 	cpu, hasCPU := disruption.InstanceTypes(r).Price(PerCPU, o)
 	gib, hasGiB := disruption.InstanceTypes(r).Price(PerGiB, o)
 	price = cpu*size.Cores + gib*size.MemoryBytes/(1<<30)
-	hasRates, hasSize := hasCPU && hasGiB, size.Cores > 0 && size.MemoryBytes > 0
+	hasRates := hasCPU && hasGiB
+	hasSize := size.Cores > 0 && size.MemoryBytes > 0
 	return price, hasRates && hasSize && isPrice(price)
 }
 

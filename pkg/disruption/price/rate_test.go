@@ -9,7 +9,8 @@ import (
 )
 
 func TestRates(t *testing.T) {
-	size, spot := disruption.InstanceSize{Cores: 4, MemoryBytes: 16 << 30}, disruption.Offering{Zone: "z1", CapacityType: "spot"}
+	size := disruption.InstanceSize{Cores: 4, MemoryBytes: 16 << 30}
+	spot := disruption.Offering{Zone: "z1", CapacityType: "spot"}
 	rates, isRates, err := ReadRates("per-cpu=0.5, per-gib=$0.25")
 	if price, ok := rates.Of(size, spot); !isRates || err != nil || !ok || price != 6 {
 		t.Errorf("got %v, %t, %v; want 4 x 0.5 + 16 x 0.25", price, ok, err)

@@ -16,7 +16,8 @@ const largestSize = 1 << 17
 // addSize stores the instance size in a row's optional cpu_cores and memory_gib columns. addRow must have accepted the row. One row of an
 // instance type is enough to give its size.
 func addSize(sizes map[string]disruption.InstanceSize, t table, r row) error {
-	cells, values := make([]string, len(sizeColumns)), make([]float64, len(sizeColumns))
+	cells := make([]string, len(sizeColumns))
+	values := make([]float64, len(sizeColumns))
 	for i, at := range t.sizeAt {
 		if at < len(r.cells) {
 			cells[i] = r.cells[at]
@@ -27,11 +28,13 @@ func addSize(sizes map[string]disruption.InstanceSize, t table, r row) error {
 	}
 	for i, cell := range cells {
 		var err error
-		if values[i], err = strconv.ParseFloat(cell, 64); err != nil || !(values[i] > 0 && values[i] <= largestSize) {
+		values[i], err = strconv.ParseFloat(cell, 64)
+		if err != nil || !(values[i] > 0 && values[i] <= largestSize) {
 			return fmt.Errorf("%s is %.40q: want a number above 0 and up to %d, without a unit", sizeColumns[i], cell, largestSize)
 		}
 	}
-	name, size := r.cells[t.at[instanceType]], disruption.InstanceSize{Cores: values[0], MemoryBytes: values[1] * (1 << 30)}
+	name := r.cells[t.at[instanceType]]
+	size := disruption.InstanceSize{Cores: values[0], MemoryBytes: values[1] * (1 << 30)}
 	if earlier, has := sizes[name]; has && earlier != size {
 		return fmt.Errorf("%.80s has another size in an earlier line", name)
 	}

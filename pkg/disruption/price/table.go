@@ -60,7 +60,10 @@ func readTable(text string) (table, error) {
 		t := table{rows: rows, at: []int{instanceType, zone, capacityType, usdPerHour}}
 		for i, r := range rows {
 			if at := columnIndexes(r.cells, columns); at != nil {
-				t.rows, t.at, t.named, t.sizeAt = rows[i+1:], at, true, columnIndexes(r.cells, sizeColumns)
+				t.rows = rows[i+1:]
+				t.at = at
+				t.named = true
+				t.sizeAt = columnIndexes(r.cells, sizeColumns)
 				return t, nil
 			}
 		}
@@ -77,7 +80,9 @@ func readTable(text string) (table, error) {
 // readRows parses CSV text with the separator. It trims the cells, and drops trailing empty cells and empty rows.
 func readRows(text string, separator rune) ([]row, error) {
 	in := csv.NewReader(strings.NewReader(text))
-	in.Comma, in.FieldsPerRecord, in.TrimLeadingSpace = separator, -1, true
+	in.Comma = separator
+	in.FieldsPerRecord = -1
+	in.TrimLeadingSpace = true
 	var rows []row
 	for {
 		cells, err := in.Read()

@@ -91,7 +91,7 @@ type Container struct {
 // Container is nil if the pod has none of that name.
 func (p *Pod) Container(name string) *Container {
 	for _, list := range [][]Container{p.Containers, p.InitContainers} {
-		if i := slices.IndexFunc(list, func(k Container) bool { return k.Name == name }); i >= 0 {
+		if i := slices.IndexFunc(list, func(container Container) bool { return container.Name == name }); i >= 0 {
 			return &list[i]
 		}
 	}
@@ -116,7 +116,7 @@ func (l Log) Find(r Request) *Result {
 // Encode is the content of [File].
 func (l Log) Encode() []byte {
 	sorted := append(Log{}, l...)
-	slices.SortFunc(sorted, func(a, b Result) int { return cmp.Compare(a.Key, b.Key) })
+	slices.SortFunc(sorted, func(left, right Result) int { return cmp.Compare(left.Key, right.Key) })
 	data, _ := json.Marshal(sorted) // it has only strings and quantities
 	return append(data, '\n')
 }

@@ -69,7 +69,8 @@ func (s NodeSample) groups() (map[string]podState, map[string]containerGroup) {
 	for name, data := range s.Files {
 		files[name] = &fstest.MapFile{Data: data}
 	}
-	pods, containers := map[string]podState{}, map[string]containerGroup{}
+	pods := map[string]podState{}
+	containers := map[string]containerGroup{}
 	for name := range s.Files {
 		folder, isGroup := strings.CutPrefix(path.Dir(name), cgroupRoot)
 		if !isGroup || path.Base(name) != "memory.current" {
@@ -78,6 +79,7 @@ func (s NodeSample) groups() (map[string]podState, map[string]containerGroup) {
 		g := cgroup.Group{FS: files, Path: folder}
 		switch info := cgroup.ParsePath(folder); {
 		case info.Nested != "" || !slices.Contains(s.Pods, info.PodUID):
+			continue
 		case info.Level == cgroup.Pod:
 			pods[info.PodUID] = readPod(g)
 		case info.Level == cgroup.Container:
@@ -102,9 +104,12 @@ func (r *Recorder) AddNode(s NodeSample) Seen {
 	}
 	r.nodes[s.Node] = nodeState{s.Uptime, s.Pods}
 
-	processes, alive, started := s.processes(), map[string]bool{}, map[string]bool{}
+	processes := s.processes()
+	alive := map[string]bool{}
+	started := map[string]bool{}
 	for _, id := range slices.Sorted(maps.Keys(containers)) {
-		g, run := containers[id], r.find(id)
+		g := containers[id]
+		run := r.find(id)
 		sample, measured := g.sample()
 		tasks, err := g.PIDsCurrent()
 		if empty := err == nil && tasks == 0; empty || !measured { // it has not started yet, or has ended
@@ -112,23 +117,30 @@ func (r *Recorder) AddNode(s NodeSample) Seen {
 		}
 		if run == nil || run.Source != FromNode {
 			run = r.begin(id, FromNode, s.Uptime)
-			run.node, run.podUID, started[g.pod] = s.Node, g.pod, true
+			run.node = s.Node
+			run.podUID = g.pod
+			started[g.pod] = true
 			run.startKnown = slices.Contains(before.pods, g.pod) && s.Uptime-before.uptime <= lateStart
 		}
-		alive[id], run.gone, run.Exact, run.pod = true, false, false, pods[g.pod]
+		alive[id] = true
+		run.gone = false
+		run.Exact = false
+		run.pod = pods[g.pod]
 		if run.add(s.Uptime, sample) {
 			run.readLimits(g.Group)
 			run.readPeak(g.Group)
 			seen.NewProgram = seen.NewProgram || run.executed(processes[id])
 			run.addProcesses(processes[id])
 		}
-		seen.Tasks, seen.Youngest = seen.Tasks+tasks, min(seen.Youngest, s.Uptime-run.first)
+		seen.Tasks = seen.Tasks + tasks
+		seen.Youngest = min(seen.Youngest, s.Uptime-run.first)
 	}
 	for _, run := range r.runs {
 		if followed := run.node == s.Node && slices.Contains(s.Pods, run.podUID); !followed || run.gone || alive[run.ContainerID] {
 			continue
 		}
-		run.gone, run.Exact = true, run.readPeak(containers[run.ContainerID].Group)
+		run.Exact = run.readPeak(containers[run.ContainerID].Group)
+		run.gone = true
 		if !run.Exact && !started[run.podUID] {
 			run.peakByPod(pods[run.podUID])
 		}
@@ -165,7 +177,8 @@ func (r *recording) readLimits(g cgroup.Group) {
 			r.MemoryLimit = limit.Bytes
 		}
 		if limit, err := level.CPUMax(); err == nil && !limit.Max && max(limit.Quota, limit.Period) <= maxAmount {
-			r.QuotaUsec, r.PeriodUsec = limit.Quota, limit.Period
+			r.QuotaUsec = limit.Quota
+			r.PeriodUsec = limit.Period
 		}
 	}
 }
@@ -202,7 +215,8 @@ func (r *recording) peakByPod(after podState) {
 	}
 	switch {
 	case after.ooms > r.pod.ooms: // the kernel reclaims the page cache before it kills
-		r.Peak, r.Exact = max(r.Peak, atMost), true
+		r.Peak = max(r.Peak, atMost)
+		r.Exact = true
 	case after.peak > r.pod.peak:
 		r.raisePeak(atMost)
 		r.Exact = true

@@ -81,7 +81,8 @@ func (r *Recorder) AddReading(reading Reading) {
 	if !reading.valid() || reading.Peak > maxAmount {
 		return
 	}
-	at, run := time.Duration(reading.At.UnixNano()), r.find(reading.ContainerID)
+	at := time.Duration(reading.At.UnixNano())
+	run := r.find(reading.ContainerID)
 	if run == nil {
 		run = r.begin(reading.ContainerID, reading.Source, at)
 	}
@@ -94,19 +95,23 @@ func (r *Recorder) AddReading(reading Reading) {
 // add reports whether the sample is newer than the others.
 func (r *recording) add(at time.Duration, s Sample) bool {
 	s.Millis = (at - r.first).Milliseconds()
-	if s.Millis > maxMillis || len(r.Samples) > 0 && s.Millis <= r.Last().Millis {
+	if s.Millis > maxMillis || (len(r.Samples) > 0 && s.Millis <= r.Last().Millis) {
 		return false
 	}
 	if len(r.Samples) == maxSamples {
 		r.Samples = thinned(r.Samples)
 	}
-	r.Samples, r.Peak = append(r.Samples, s), max(r.Peak, s.Held)
+	r.Samples = append(r.Samples, s)
+	r.Peak = max(r.Peak, s.Held)
 	return true
 }
 
 // thinned keeps the first sample, the highest of each equal part of the time, and all of the latest, which may show a spike.
 func thinned(samples []Sample) []Sample {
-	const parts, latest = maxSamples / 2, maxSamples / 10
+	const (
+		parts  = maxSamples / 2
+		latest = maxSamples / 10
+	)
 	older := samples[1 : len(samples)-latest]
 	width := older[len(older)-1].Millis/parts + 1
 	out := []Sample{samples[0]}
@@ -127,7 +132,9 @@ func (r *recording) addProcesses(list []Process) {
 	if len(list) == 0 {
 		return
 	}
-	slices.SortFunc(list, func(a, b Process) int { return cmp.Or(cmp.Compare(b.RSS, a.RSS), cmp.Compare(a.PID, b.PID)) })
+	slices.SortFunc(list, func(left, right Process) int {
+		return cmp.Or(cmp.Compare(right.RSS, left.RSS), cmp.Compare(left.PID, right.PID))
+	})
 	list = list[:min(len(list), maxProcesses)]
 	if r.anonBefore == nil {
 		r.anonBefore = map[int]uint64{}
@@ -139,11 +146,13 @@ func (r *recording) addProcesses(list []Process) {
 	for i, p := range list {
 		key := processKey{p.PID, p.Name}
 		commands[key] = cmp.Or(p.Command, r.commands[key])
-		list[i].Command, list[i].AnonBefore = commands[key], r.anonBefore[p.PID]
+		list[i].Command = commands[key]
+		list[i].AnonBefore = r.anonBefore[p.PID]
 	}
 	r.commands = commands
 	if held := r.Last().Held; held >= r.heldAtProcesses/20*19 {
-		r.Processes, r.heldAtProcesses = list, max(held, r.heldAtProcesses)
+		r.Processes = list
+		r.heldAtProcesses = max(held, r.heldAtProcesses)
 	}
 }
 
@@ -176,11 +185,16 @@ func (r *Recorder) observeEnd(pod *corev1.Pod, container string, t *corev1.Conta
 
 // observe takes in that a run lasted at least from one time to another.
 func (r *recording) observe(pod *corev1.Pod, container string, started, until time.Time) {
-	r.Namespace, r.Pod, r.PodUID, r.Container, r.Started = pod.Namespace, pod.Name, pod.UID, container, started.UTC()
+	r.Namespace = pod.Namespace
+	r.Pod = pod.Name
+	r.PodUID = pod.UID
+	r.Container = container
+	r.Started = started.UTC()
 	// A status lags behind the end of a run, so a later one can show that less was missed.
 	missed := min(max(until.Sub(started).Milliseconds()-r.Last().Millis, 0), maxMillis)
 	if started.Unix() > 0 && (!r.startKnown || missed < r.MissedMillis) {
-		r.MissedMillis, r.startKnown = missed, true
+		r.MissedMillis = missed
+		r.startKnown = true
 	}
 }
 
@@ -193,11 +207,13 @@ func (r *Recorder) Runs() []Run {
 	count := map[[2]string]int{}
 	for _, recorded := range slices.Backward(r.runs) {
 		key := [2]string{string(recorded.PodUID), recorded.Container}
-		if count[key]++; recorded.Container == "" || count[key] > kept {
+		count[key]++
+		if recorded.Container == "" || count[key] > kept {
 			continue
 		}
 		run := recorded.Run
-		run.Samples, run.Processes = slices.Clone(run.Samples), slices.Clone(run.Processes)
+		run.Samples = slices.Clone(run.Samples)
+		run.Processes = slices.Clone(run.Processes)
 		if run.FromStart() {
 			for i := range run.Processes {
 				run.Processes[i].AnonBefore = 0

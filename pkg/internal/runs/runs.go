@@ -214,7 +214,11 @@ func (c CPU) valid() bool {
 }
 
 func (p Process) valid() bool {
-	const maxName, maxThreads, maxSize = 64, 1 << 22, 1 << 50
+	const (
+		maxName    = 64
+		maxThreads = 1 << 22
+		maxSize    = 1 << 50
+	)
 	return len(p.Name) <= maxName && p.Threads >= 0 && p.Threads <= maxThreads && max(p.RSS, p.Anon, p.Shmem, p.Virtual, p.AnonBefore) <= maxSize
 }
 

@@ -28,11 +28,14 @@ var (
 func sampleOf(at time.Duration, held, podPeak uint64, ooms int) NodeSample {
 	files := map[string][]byte{}
 	write := func(dir string, current, peak uint64) {
-		files[dir+"/memory.current"], files[dir+"/memory.peak"] = fmt.Appendln(nil, current), fmt.Appendln(nil, peak)
-		files[dir+"/memory.stat"], files[dir+"/memory.events"] = fmt.Appendf(nil, "anon %d\nfile 0\n", current), fmt.Appendf(nil, "oom %d\n", ooms)
+		files[dir+"/memory.current"] = fmt.Appendln(nil, current)
+		files[dir+"/memory.peak"] = fmt.Appendln(nil, peak)
+		files[dir+"/memory.stat"] = fmt.Appendf(nil, "anon %d\nfile 0\n", current)
+		files[dir+"/memory.events"] = fmt.Appendf(nil, "oom %d\n", ooms)
 		files[dir+"/memory.max"] = fmt.Appendln(nil, 256*mi)
 	}
-	if write(podDir, held+mi, podPeak); held > 0 {
+	write(podDir, held+mi, podPeak)
+	if held > 0 {
 		write(podDir+"/"+id, held, held)
 	}
 	return NodeSample{Node: "n", Uptime: time.Hour + at, Pods: []string{uid}, Files: files}

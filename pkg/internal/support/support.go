@@ -34,7 +34,7 @@ type release struct {
 }
 
 func (r release) reached(v Version) bool {
-	return v.Minor >= r.minor || slices.ContainsFunc(r.backports, func(b Version) bool { return v.Minor == b.Minor && v.Patch >= b.Patch })
+	return v.Minor >= r.minor || slices.ContainsFunc(r.backports, func(version Version) bool { return v.Minor == version.Minor && v.Patch >= version.Patch })
 }
 
 // row is a feature of the upstream releases.

@@ -47,7 +47,8 @@ func parseDates(text string) (d Dates, isDates bool, err error) {
 	if !isRange {
 		to = from
 	}
-	d.first, d.last = parseDate(from), parseDate(to)
+	d.first = parseDate(from)
+	d.last = parseDate(to)
 	if d.first.month+d.last.month == 0 {
 		return d, false, nil
 	}
@@ -93,11 +94,13 @@ func (d date) in(year int, zone *time.Location) time.Time {
 
 // span is the range that starts in a year, in UTC.
 func (d Dates) span(year int, zone *time.Location) (from, to time.Time) {
-	from, after := d.first.in(year, zone), date{d.last.month, d.last.day + 1}
+	from = d.first.in(year, zone)
+	after := date{d.last.month, d.last.day + 1}
 	if d.last == leapDay {
 		after = date{time.March, 1}
 	}
-	if to = after.in(year, zone); !to.After(from) {
+	to = after.in(year, zone)
+	if !to.After(from) {
 		to = after.in(year+1, zone)
 	}
 	return from.UTC(), to.UTC()
@@ -111,11 +114,13 @@ func (d Dates) entry(zone *time.Location, now time.Time, reasons []karpenter.Rea
 	var best karpenter.Budget
 	for candidate := range datedYears {
 		start, _ := d.span(now.Year()+candidate, zone)
-		covers, length := date{start.Month(), start.Day()} != leapDay, time.Duration(0)
+		covers := date{start.Month(), start.Day()} != leapDay
+		length := time.Duration(0)
 		for year := range datedYears {
 			from, to := d.span(now.Year()+year, zone)
 			fires := start.AddDate(year-candidate, 0, 0)
-			covers, length = covers && !fires.After(from), max(length, to.Sub(fires))
+			covers = covers && !fires.After(from)
+			length = max(length, to.Sub(fires))
 		}
 		if covers && (best.Duration == nil || length < best.Duration.Duration) {
 			schedule := fmt.Sprintf("%d %d %d %d *", start.Minute(), start.Hour(), start.Day(), start.Month())

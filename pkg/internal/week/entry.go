@@ -42,7 +42,8 @@ func entryOf(spec karpenter.Budget, origin int) Entry {
 		e.DurationText = durationText(int(spec.Duration.Minutes()))
 	}
 	if fields := e.cron(); fields != nil && !isWeekly(fields) {
-		if _, e.Dated = e.NextChange(sunday); e.Dated {
+		_, e.Dated = e.NextChange(sunday)
+		if e.Dated {
 			return e
 		}
 	}
@@ -106,7 +107,8 @@ func (e *Entry) WithSchedule(schedule string) Entry {
 	spec := e.Budget.Budget
 	spec.Schedule = &schedule
 	out := entryOf(spec, e.Origin)
-	out.DurationText, out.Unknown = e.DurationText, e.Unknown
+	out.DurationText = e.DurationText
+	out.Unknown = e.Unknown
 	return out
 }
 
@@ -136,7 +138,10 @@ func (e *Entry) cron() *cron.SpecSchedule {
 }
 
 func isWeekly(s *cron.SpecSchedule) bool {
-	const everyMonth, everyDate = 1<<13 - 2, 1<<32 - 2
+	const (
+		everyMonth = 1<<13 - 2
+		everyDate  = 1<<32 - 2
+	)
 	return s.Month&everyMonth == everyMonth && s.Dom&everyDate == everyDate
 }
 
@@ -174,7 +179,12 @@ func schedulesOf(times Times) (out []Entry) {
 	if times == Always {
 		return []Entry{entryOf(karpenter.Budget{}, Added)}
 	}
-	const minute, hour, weekday, length = 0, 1, 2, 3
+	const (
+		minute  = 0
+		hour    = 1
+		weekday = 2
+		length  = 3
+	)
 	var rows [][4]uint64 // sets of numbers, but for the length
 	for _, r := range times.runs() {
 		rows = append(rows, [4]uint64{1 << (r.from % Hour), 1 << (r.from % Day / Hour), 1 << (r.from / Day), uint64(r.length)})
@@ -199,7 +209,8 @@ func mergeField(rows [][4]uint64, field int) (out [][4]uint64) {
 			out[i][field] |= row[field]
 			continue
 		}
-		index[key], out = len(out), append(out, row)
+		index[key] = len(out)
+		out = append(out, row)
 	}
 	return out
 }
@@ -216,10 +227,12 @@ func cronField(set uint64, size int) string {
 			n++
 		}
 		if n < 3 {
-			parts, list = append(parts, fmt.Sprint(list[0])), list[1:]
+			parts = append(parts, fmt.Sprint(list[0]))
+			list = list[1:]
 			continue
 		}
-		parts, list = append(parts, fmt.Sprintf("%d-%d", list[0], list[n-1])), list[n:]
+		parts = append(parts, fmt.Sprintf("%d-%d", list[0], list[n-1]))
+		list = list[n:]
 	}
 	return strings.Join(parts, ",")
 }

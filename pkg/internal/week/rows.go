@@ -22,14 +22,15 @@ type Row struct {
 func (w Week) Rows(offset int) (rows []Row) {
 	parts := regions(w.layers)
 	states := group(parts, func(minute int) string { return strings.Join(w.allowedAt(minute), " ") })
-	usual := slices.MaxFunc(states, func(a, b Times) int {
-		return cmp.Or(cmp.Compare(len(summarize(a, offset)), len(summarize(b, offset))), cmp.Compare(a.Length(), b.Length()))
+	usual := slices.MaxFunc(states, func(left, right Times) int {
+		return cmp.Or(cmp.Compare(len(summarize(left, offset)), len(summarize(right, offset))), cmp.Compare(left.Length(), right.Length()))
 	})
 	last := w.row("always", usual, parts)
 	var all []window
 	for _, times := range states {
 		if times != usual {
-			all, last.When = append(all, summarize(times, offset)...), "otherwise"
+			all = append(all, summarize(times, offset)...)
+			last.When = "otherwise"
 		}
 	}
 	slices.SortStableFunc(all, byStart)
@@ -87,7 +88,8 @@ func Changes(before, after Week, offset int) (changes []Change) {
 			for _, one := range summarize(times, offset) {
 				i := slices.IndexFunc(changes, func(c Change) bool { return c.When == one.text && c.Old == pair[0] && c.New == pair[1] })
 				if i < 0 {
-					i, changes = len(changes), append(changes, Change{When: one.text, Old: pair[0], New: pair[1]})
+					i = len(changes)
+					changes = append(changes, Change{When: one.text, Old: pair[0], New: pair[1]})
 				}
 				changes[i].Reasons = append(changes[i].Reasons, reason)
 			}
@@ -127,7 +129,8 @@ func group[K comparable](parts []region, key func(minute int) K) (groups []Times
 	for i := range parts {
 		k := key(parts[i].minute)
 		if _, seen := index[k]; !seen {
-			index[k], groups = len(groups), append(groups, Times{})
+			index[k] = len(groups)
+			groups = append(groups, Times{})
 		}
 		groups[index[k]] = groups[index[k]].Or(parts[i].times)
 	}
@@ -141,7 +144,7 @@ type window struct {
 	start int   // local, counted from Monday
 }
 
-func byStart(a, b window) int { return cmp.Compare(a.start, b.start) }
+func byStart(left, right window) int { return cmp.Compare(left.start, right.start) }
 
 // Describe writes times in a zone that is some minutes ahead of UTC, as windows that [ParseWindow] reads.
 func Describe(times Times, offset int) (texts []string) {
@@ -229,7 +232,8 @@ func daysText(set uint8) string {
 		if !has(first) || has(first-1) {
 			continue
 		}
-		text, last := dayNames[first%7], first
+		text := dayNames[first%7]
+		last := first
 		for has(last + 1) {
 			last++
 		}

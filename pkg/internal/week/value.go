@@ -48,7 +48,7 @@ func (v Value) Of(nodes int) int {
 
 // AtMost reports whether v allows no more than the other, in a pool of any size. A percentage is rounded up, so it allows at least 1.
 func (v Value) AtMost(other Value) bool {
-	return v.N <= other.N && (v.Percent == other.Percent || !v.Percent && v.N <= 1)
+	return v.N <= other.N && (v.Percent == other.Percent || (!v.Percent && v.N <= 1))
 }
 
 // Below reports whether v is stricter than the other, in a pool of any size.

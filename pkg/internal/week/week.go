@@ -187,7 +187,8 @@ func (w Week) lowest(reason karpenter.Reason, applies func(*layer) bool) (a Allo
 		if slices.ContainsFunc(active, func(other *layer) bool { return other.value.Below(l.value) }) {
 			continue
 		}
-		if a.SetBy = append(a.SetBy, l.entry); !slices.Contains(a.Values, l.value) {
+		a.SetBy = append(a.SetBy, l.entry)
+		if !slices.Contains(a.Values, l.value) {
 			a.Values = append(a.Values, l.value)
 		}
 	}

@@ -58,7 +58,9 @@ func TestWriteGivesTheWeek(t *testing.T) {
 			pool.Budgets = append(pool.Budgets, e.Budget)
 		}
 		for minute := 0; minute < Minutes; minute += 30 {
-			at, nodes, reason := sunday.Add(time.Duration(5*Minutes+minute)*time.Minute), pick(r, 1, 7, 60), pick(r, reasons...)
+			at := sunday.Add(time.Duration(5*Minutes+minute) * time.Minute)
+			nodes := pick(r, 1, 7, 60)
+			reason := pick(r, reasons...)
 			want := budget.Unlimited
 			for _, value := range w.At(reason, at).Values {
 				want = min(want, value.Of(nodes))
@@ -73,7 +75,8 @@ func TestWriteGivesTheWeek(t *testing.T) {
 func TestDescribedWindowsParse(t *testing.T) {
 	for seed := range uint64(500) {
 		r := rand.New(rand.NewPCG(seed, 1))
-		times, offset := randomTimes(r), pick(r, 0, 345, -480)
+		times := randomTimes(r)
+		offset := pick(r, 0, 345, -480)
 		var parsed Times
 		for _, text := range Describe(times, offset) {
 			one, err := ParseWindow(text)
@@ -90,7 +93,8 @@ func TestDescribedWindowsParse(t *testing.T) {
 
 // Moving a maintenance window must not block its reason for good.
 func TestAllowOnlyOpensABlockedWindow(t *testing.T) {
-	saturday, sundayMorning := Span(6*Day, 4*Hour), Span(4*Hour, 6*Hour)
+	saturday := Span(6*Day, 4*Hour)
+	sundayMorning := Span(4*Hour, 6*Hour)
 	w, _ := of(nil, reasons).Limit(Always.Without(saturday), Zero, karpenter.Drifted).Write()
 	wish := Wish{AllowOnly: []Times{sundayMorning}, Reasons: reasons[1:2]}
 	after, err := wish.Apply(w, Offsets{0}).Write()
@@ -100,7 +104,8 @@ func TestAllowOnlyOpensABlockedWindow(t *testing.T) {
 }
 
 func TestAllowOnlyTestsEachWindow(t *testing.T) {
-	open, wednesday := Span(4*Hour, 6*Hour), Span(3*Day+4*Hour, 6*Hour)
+	open := Span(4*Hour, 6*Hour)
+	wednesday := Span(3*Day+4*Hour, 6*Hour)
 	w, _ := of(nil, reasons).Limit(Always.Without(open), Zero, karpenter.Drifted).Write()
 	for name, c := range map[string]struct {
 		windows []Times

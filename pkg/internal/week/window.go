@@ -123,11 +123,13 @@ func (p *windowParser) finish() {
 		p.days = numbers(everyDay, 7)
 	}
 	for _, day := range p.days {
-		for _, h := range p.hours {
-			p.Times.add(day*Day+h.from, h.length)
+		for _, run := range p.hours {
+			p.Times.add(day*Day+run.from, run.length)
 		}
 	}
-	p.days, p.hours, p.hoursLead = nil, nil, false
+	p.days = nil
+	p.hours = nil
+	p.hoursLead = false
 }
 
 func (p *windowParser) addDays(text string) error {
@@ -221,13 +223,15 @@ func parseClock(text string) (timeOfDay, error) {
 	hours, minutes, hasMinutes := strings.Cut(digits, ":")
 	military := !hasMinutes && len(hours) == 4
 	if military {
-		hours, minutes = hours[:2], hours[2:]
+		minutes = hours[2:]
+		hours = hours[:2]
 	} else if !hasMinutes {
 		minutes = "00"
 	}
 	h, _ := strconv.Atoi(hours)
 	m, _ := strconv.Atoi(minutes)
-	t, onDial := timeOfDay{hasHalf: digits != text}, h >= 1 && h <= 12
+	t := timeOfDay{hasHalf: digits != text}
+	onDial := h >= 1 && h <= 12
 	if len(hours) > 2 || len(minutes) != 2 || m >= Hour || h*Hour+m > Day || (t.hasHalf && !onDial) {
 		return t, fmt.Errorf("%.20q is not a time of day: use 00:00 to 24:00, or 9am and 5:30pm", text)
 	}
@@ -237,7 +241,8 @@ func parseClock(text string) (timeOfDay, error) {
 	if strings.HasSuffix(text, "pm") {
 		h += 12
 	}
-	t.minute, t.open = h*Hour+m, onDial && !t.hasHalf && !military && hours[0] != '0'
+	t.minute = h*Hour + m
+	t.open = onDial && !t.hasHalf && !military && hours[0] != '0'
 	return t, nil
 }
 

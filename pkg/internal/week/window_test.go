@@ -65,7 +65,8 @@ func TestParseDates(t *testing.T) {
 
 // The budget is active on each of the local days in every year, and not two days before or after.
 func TestAFreezeCoversItsDates(t *testing.T) {
-	now, r := time.Date(2026, time.July, 1, 0, 0, 0, 0, time.UTC), rand.New(rand.NewPCG(1, 0))
+	now := time.Date(2026, time.July, 1, 0, 0, 0, 0, time.UTC)
+	r := rand.New(rand.NewPCG(1, 0))
 	for range 150 {
 		zone, err := ParseZone(pick(r, "UTC", "+05:45", "Pacific/Auckland", "America/Los_Angeles", "Europe/Berlin"), time.LoadLocation)
 		if err != nil {
@@ -79,7 +80,8 @@ func TestAFreezeCoversItsDates(t *testing.T) {
 			t.Fatalf("%s in %s: added %v, and again %v", dates, zone, added, again)
 		}
 		for years := range 6 {
-			from, to := first.AddDate(years, 0, 0), last.AddDate(years, 0, 0).AddDate(0, 0, 1)
+			from := first.AddDate(years, 0, 0)
+			to := last.AddDate(years, 0, 0).AddDate(0, 0, 1)
 			for at, want := range map[time.Time]bool{from: true, to.Add(-time.Minute): true, from.AddDate(0, 0, -2): false, to.AddDate(0, 0, 2): false} {
 				if active, _ := w.Entries[0].Active(at.UTC()); active != want {
 					t.Fatalf("%s in %s: %q for %s is active at %s: %v", dates, zone, w.Entries[0].ScheduleText(), w.Entries[0].DurationText, at, active)

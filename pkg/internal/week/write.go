@@ -36,7 +36,7 @@ func (w Week) Write() (Week, error) {
 	if len(list) > MaxEntries {
 		return w, ErrTooLong
 	}
-	slices.SortStableFunc(list, func(a, b Entry) int { return cmp.Compare(uint(a.Origin), uint(b.Origin)) }) // Added sorts last
+	slices.SortStableFunc(list, func(left, right Entry) int { return cmp.Compare(uint(left.Origin), uint(right.Origin)) }) // Added sorts last
 	return of(list, w.Reasons), nil
 }
 
@@ -62,7 +62,7 @@ func (w Week) values() (values []Value) {
 			values = append(values, value)
 		}
 	}
-	slices.SortStableFunc(values, func(a, b Value) int { return cmp.Compare(a.N, b.N) })
+	slices.SortStableFunc(values, func(left, right Value) int { return cmp.Compare(left.N, right.N) })
 	return values
 }
 
@@ -78,7 +78,8 @@ func (d demand) metBy(times Times) bool { return d.must.Within(times) && times.W
 func (w Week) missing(written Week, value Value) (out []Entry) {
 	var open []demand
 	for _, reason := range w.Reasons {
-		may, stricter := w.atMost(reason, value), w.where(reason, func(v Value) bool { return v.Below(value) })
+		may := w.atMost(reason, value)
+		stricter := w.where(reason, func(v Value) bool { return v.Below(value) })
 		if must := may.Without(stricter).Without(written.atMost(reason, value)); !must.IsEmpty() {
 			open = append(open, demand{reason, must, may})
 		}
@@ -155,7 +156,8 @@ func place(list, dropped []Entry, e Entry) (newList, stillDropped []Entry) {
 		return list, dropped
 	}
 	if i := slices.IndexFunc(dropped, func(old Entry) bool { return old.Times == e.Times || old.Value == e.Value }); i >= 0 {
-		if e.Origin = dropped[i].Origin; slices.Equal(Sorted(dropped[i].Reasons), e.Reasons) {
+		e.Origin = dropped[i].Origin
+		if slices.Equal(Sorted(dropped[i].Reasons), e.Reasons) {
 			e.Reasons = dropped[i].Reasons
 		}
 		dropped = slices.Delete(dropped, i, i+1)

@@ -41,7 +41,8 @@ func ParseZone(name string, load func(string) (*time.Location, error)) (*time.Lo
 
 // ZoneDoubts are about a valid name that is often meant otherwise.
 func ZoneDoubts(zone *time.Location, at time.Time) []string {
-	name, offset := zone.String(), at.In(zone).Format("-07:00")
+	name := zone.String()
+	offset := at.In(zone).Format("-07:00")
 	switch likely := abbreviations[name]; {
 	case likely != "":
 		return []string{fmt.Sprintf("%s is UTC%s all year. For local time with daylight saving, use --timezone %s.", name, offset, likely)}

@@ -21,17 +21,20 @@ var ticks = []time.Duration{time.Minute, 5 * time.Minute, 10 * time.Minute, 15 *
 	24 * time.Hour, 2 * 24 * time.Hour, 7 * 24 * time.Hour, 28 * 24 * time.Hour}
 
 // axis writes the time labels for a UTC offset in seconds.
-func (d *writer) axis(e extent, offset int) {
-	const maxLabels, lastLabelAt = 5, 0.84 // labels that a narrow screen has room for, and where the last may begin
+func (w *writer) axis(e extent, offset int) {
+	const (
+		maxLabels   = 5    // as many as a narrow screen has room for
+		lastLabelAt = 0.84 // where the last label may begin
+	)
 	tick := ticks[len(ticks)-1]
-	for _, t := range ticks {
-		if e.to.Sub(e.from) <= t*maxLabels {
-			tick = t
+	for _, duration := range ticks {
+		if e.to.Sub(e.from) <= duration*maxLabels {
+			tick = duration
 			break
 		}
 	}
 	shift := time.Duration(offset) * time.Second
-	d.Open(markup.SVG, markup.Class.Is("axis"), markup.Hidden.Is("true"))
+	w.Open(markup.SVG, markup.Class.Is("axis"), markup.Hidden.Is("true"))
 	first := e.from.Add(shift).UTC().Truncate(tick)
 	for local := first; ; local = local.Add(tick) {
 		at := local.Add(-shift)
@@ -46,10 +49,10 @@ func (d *writer) axis(e extent, offset int) {
 			form = "01-02"
 		}
 		x := e.part(at)
-		d.Put(markup.Line, "", markup.X1.Part(x), markup.X2.Part(x), markup.Y1.Of(0), markup.Y2.Of(16))
-		d.Open(markup.SVG, markup.X.Part(x)) // shifts its text by some pixels
-		d.Put(markup.SVGText, local.Format(form), markup.X.Of(4), markup.Y.Of(12))
-		d.Shut()
+		w.Put(markup.Line, "", markup.X1.Part(x), markup.X2.Part(x), markup.Y1.Of(0), markup.Y2.Of(16))
+		w.Open(markup.SVG, markup.X.Part(x)) // shifts its text by some pixels
+		w.Put(markup.SVGText, local.Format(form), markup.X.Of(4), markup.Y.Of(12))
+		w.Shut()
 	}
-	d.Shut()
+	w.Shut()
 }

@@ -30,49 +30,49 @@ type Bundle struct {
 }
 
 // bundle writes the footer: a description of the data, the command to query it, and the download link.
-func (d *writer) bundle(b *Bundle) {
+func (w *writer) bundle(b *Bundle) {
 	if b == nil {
 		return
 	}
-	d.Open(markup.Footer)
-	d.Put(markup.H2, "Collected data")
-	d.Open(markup.P)
-	d.Text("The data covers " + b.Holds + ". ")
+	w.Open(markup.Footer)
+	w.Put(markup.H2, "Collected data")
+	w.Open(markup.P)
+	w.Text("The data covers " + b.Holds + ". ")
 	if b.Files != "" {
-		d.Text("For " + b.Files + ", it includes cgroup stats, kubelet checkpoints and the kernel log. ")
+		w.Text("For " + b.Files + ", it includes cgroup stats, kubelet checkpoints and the kernel log. ")
 	}
 	if !b.CapturedAt.IsZero() {
-		d.Text("It was collected at ")
-		d.moment(metav1.NewTime(b.CapturedAt))
-		d.Text(". ")
+		w.Text("It was collected at ")
+		w.moment(metav1.NewTime(b.CapturedAt))
+		w.Text(". ")
 	}
-	d.Text("Only the fields that the rules read are kept, and recognized credentials are masked. Names, labels and messages remain: review them before you share this file, or use --no-bundle.")
-	d.Shut()
+	w.Text("Only the fields that the rules read are kept, and recognized credentials are masked. Names, labels and messages remain: review them before you share this file, or use --no-bundle.")
+	w.Shut()
 	if b.Archive == nil {
-		d.missingBundle(*b)
-		d.Shut()
+		w.missingBundle(*b)
+		w.Shut()
 		return
 	}
-	d.Put(markup.P, "This file contains the bundle. To query it, pass the file to --from:")
-	d.command(b.Question)
-	d.Open(markup.P)
-	d.Attachment("bundle.tar.gz", "Download bundle.tar.gz", b.Archive)
-	d.Put(markup.Span, " "+megabytes(b.Size), markup.Class.Is("remark"))
-	d.Shut()
-	d.Shut()
+	w.Put(markup.P, "This file contains the bundle. To query it, pass the file to --from:")
+	w.command(b.Question)
+	w.Open(markup.P)
+	w.Attachment("bundle.tar.gz", "Download bundle.tar.gz", b.Archive)
+	w.Put(markup.Span, " "+megabytes(b.Size), markup.Class.Is("remark"))
+	w.Shut()
+	w.Shut()
 }
 
 // missingBundle explains why no bundle is embedded, and how to get one.
-func (d *writer) missingBundle(b Bundle) {
+func (w *writer) missingBundle(b Bundle) {
 	if b.Unpacked != "" {
-		d.Put(markup.P, "This file has no bundle, because the data could not be packed: "+b.Unpacked)
+		w.Put(markup.P, "This file has no bundle, because the data could not be packed: "+b.Unpacked)
 		return
 	}
 	text := fmt.Sprintf("This file has no bundle: the bundle takes %s, and the limit for a page is %s.", megabytes(b.Size), megabytes(MostBundle))
 	if b.Live {
 		text += " Add --save-bundle=bundle.tar.gz to save it separately."
 	}
-	d.Put(markup.P, text)
+	w.Put(markup.P, text)
 }
 
 func megabytes(bytes int64) string {

@@ -26,53 +26,54 @@ var spanWords = []struct {
 }
 
 // courses draws the timeline of each finding.
-func (d *writer) courses(r report.Report, v render.View) {
+func (w *writer) courses(r report.Report, v render.View) {
 	open := false
 	for _, f := range r.Findings {
 		if f.Course == nil || len(f.Course.Spans) == 0 || !f.Course.To.After(f.Course.From.Time) {
 			continue
 		}
 		if !open {
-			d.begin("courses", "History")
+			w.begin("courses", "History")
 			open = true
 		}
-		d.course(*f.Course, sentence(v.Subject(f), f.Heading()))
-		d.removals(f.Removals)
+		w.course(*f.Course, sentence(v.Subject(f), f.Heading()))
+		w.removals(f.Removals)
 	}
 	if open {
-		d.Shut()
+		w.Shut()
 	}
 }
 
-func (d *writer) course(c report.Course, name string) {
+func (w *writer) course(c report.Course, name string) {
 	e := extent{c.From.Time, c.To.Time}
-	d.Open(markup.Figure, markup.Class.Is("course"))
-	d.Open(markup.FigCaption)
-	d.Put(markup.Strong, name)
-	d.Put(markup.Span, " from "+utc(c.From)+" to "+utc(c.To)+" UTC", markup.Class.Is("remark"))
-	d.Shut()
-	d.Open(markup.SVG, markup.Class.Is("strip"), markup.Role.Is("img"), markup.Label.Is("timeline; the times are listed below"))
-	d.Put(markup.Rect, "", markup.Class.Is("whole"), markup.Width.Part(1), markup.Height.Part(1))
+	w.Open(markup.Figure, markup.Class.Is("course"))
+	w.Open(markup.FigCaption)
+	w.Put(markup.Strong, name)
+	w.Put(markup.Span, " from "+utc(c.From)+" to "+utc(c.To)+" UTC", markup.Class.Is("remark"))
+	w.Shut()
+	w.Open(markup.SVG, markup.Class.Is("strip"), markup.Role.Is("img"), markup.Label.Is("timeline; the times are listed below"))
+	w.Put(markup.Rect, "", markup.Class.Is("whole"), markup.Width.Part(1), markup.Height.Part(1))
 	seen := map[report.SpanKind]bool{}
 	for _, s := range c.Spans {
 		class := "unknown"
-		for _, w := range spanWords {
-			if w.kind == s.What {
-				class = w.class
+		for _, word := range spanWords {
+			if word.kind == s.What {
+				class = word.class
 			}
 		}
 		seen[s.What] = true
-		from, to := e.part(s.From.Time), e.part(s.To.Time)
+		from := e.part(s.From.Time)
+		to := e.part(s.To.Time)
 		if s.What == report.SpanKilled || s.What == report.SpanEnded || s.What == report.SpanRemoved {
 			at := min(max((from+to)/2, 0.004), 0.996) // moments have no width of their own
-			d.Put(markup.Line, "", markup.Class.Is(class), markup.X1.Part(at), markup.X2.Part(at), markup.Y1.Part(0), markup.Y2.Part(1))
+			w.Put(markup.Line, "", markup.Class.Is(class), markup.X1.Part(at), markup.X2.Part(at), markup.Y1.Part(0), markup.Y2.Part(1))
 			continue
 		}
-		d.Put(markup.Rect, "", markup.Class.Is(class), markup.X.Part(from), markup.Width.Part(to-from), markup.Height.Part(1))
+		w.Put(markup.Rect, "", markup.Class.Is(class), markup.X.Part(from), markup.Width.Part(to-from), markup.Height.Part(1))
 	}
-	d.Shut()
-	d.axis(e, 0)
-	d.fold("All times", legend(seen))
+	w.Shut()
+	w.axis(e, 0)
+	w.fold("All times", legend(seen))
 	t := render.Table{Title: "Times in UTC", Heads: []string{"FROM", "TO", "EVENT"}, Keys: 1}
 	for _, s := range c.Spans {
 		to := utc(s.To)
@@ -81,13 +82,13 @@ func (d *writer) course(c report.Course, name string) {
 		}
 		t.Rows = append(t.Rows, []string{utc(s.From), to, spanText(s.What)})
 	}
-	d.tables([]render.Table{t}, "")
-	d.Shut()
-	d.Shut()
+	w.tables([]render.Table{t}, "")
+	w.Shut()
+	w.Shut()
 }
 
 // removals lists what each mark of a timeline stands for.
-func (d *writer) removals(all []report.Removal) {
+func (w *writer) removals(all []report.Removal) {
 	if len(all) == 0 {
 		return
 	}
@@ -95,7 +96,7 @@ func (d *writer) removals(all []report.Removal) {
 	for _, r := range all {
 		t.Rows = append(t.Rows, []string{utc(r.At), r.Subject.Name, r.Node, r.Summary, string(r.Confidence)})
 	}
-	d.tables([]render.Table{t}, "")
+	w.tables([]render.Table{t}, "")
 }
 
 func legend(seen map[report.SpanKind]bool) string {

@@ -19,35 +19,35 @@ const (
 )
 
 // cpuMap draws a box for each NUMA node or cache, with its cores and each thread's owner mark, and a legend below.
-func (d *writer) cpuMap(l report.Placement, v render.View, own string) {
-	groups := l.Layout
+func (w *writer) cpuMap(placement report.Placement, v render.View, own string) {
+	groups := placement.Layout
 	if len(groups) == 0 {
 		return
 	}
-	d.Open(markup.Div, markup.Class.Is("machine"))
+	w.Open(markup.Div, markup.Class.Is("machine"))
 	for i, g := range groups {
-		d.Open(markup.Figure)
+		w.Open(markup.Figure)
 		name := "Socket " + strconv.Itoa(g.Socket) + " · NUMA node " + strconv.Itoa(g.NUMANode)
 		if g.Cache != "" && g.Cache != g.CPUs {
 			name += " · cache of CPUs " + g.Cache
 		}
-		d.Open(markup.FigCaption)
-		d.Put(markup.Strong, name)
-		d.Put(markup.Span, " CPUs "+g.CPUs, markup.Class.Is("remark"))
-		d.Shut()
-		d.cores(g, v, own)
+		w.Open(markup.FigCaption)
+		w.Put(markup.Strong, name)
+		w.Put(markup.Span, " CPUs "+g.CPUs, markup.Class.Is("remark"))
+		w.Shut()
+		w.cores(g, v, own)
 		if i == len(groups)-1 || groups[i+1].NUMANode != g.NUMANode {
 			for _, line := range v.OnNUMANode(g.NUMANode) {
-				d.Put(markup.P, line, markup.Class.Is("remark"))
+				w.Put(markup.P, line, markup.Class.Is("remark"))
 			}
 		}
-		d.Shut()
+		w.Shut()
 	}
-	d.Shut()
-	d.owners(groups, v)
+	w.Shut()
+	w.owners(groups, v)
 }
 
-func (d *writer) cores(g report.PlacementGroup, v render.View, own string) {
+func (w *writer) cores(g report.PlacementGroup, v render.View, own string) {
 	widest := 1
 	for _, core := range g.Cores {
 		widest = max(widest, len(core))
@@ -55,26 +55,28 @@ func (d *writer) cores(g report.PlacementGroup, v render.View, own string) {
 	step := widest*threadWidth + coreGap
 	row := max(1, (groupWidth+coreGap)/step)
 	rows := (len(g.Cores) + row - 1) / row
-	width, height := min(row, len(g.Cores))*step-coreGap, rows*(coreHeight+coreGap)-coreGap
-	d.Open(markup.SVG, markup.Role.Is("img"), markup.Label.Is(counted(len(g.Cores), "core")+"; the owners are listed below"),
+	width := min(row, len(g.Cores))*step - coreGap
+	height := rows*(coreHeight+coreGap) - coreGap
+	w.Open(markup.SVG, markup.Role.Is("img"), markup.Label.Is(counted(len(g.Cores), "core")+"; the owners are listed below"),
 		markup.Width.Of(float64(width+2)), markup.Height.Of(float64(height+2)), markup.ViewBox.Is("-1 -1 "+strconv.Itoa(width+2)+" "+strconv.Itoa(height+2)))
 	for i, core := range g.Cores {
-		x, y := float64(i%row*step), float64(i/row*(coreHeight+coreGap))
+		x := float64(i % row * step)
+		y := float64(i / row * (coreHeight + coreGap))
 		for t, cpu := range core {
 			at := x + float64(t*threadWidth)
 			class := "cpu " + useClass(cpu.Use)
 			if own != "" && strings.HasPrefix(cpu.Owner, own+"/") {
 				class += " own"
 			}
-			d.Open(markup.G, markup.Class.Is(class))
-			d.Put(markup.Rect, "", markup.X.Of(at), markup.Y.Of(y), markup.Width.Of(threadWidth), markup.Height.Of(coreHeight))
-			d.Put(markup.SVGText, strconv.Itoa(cpu.ID), markup.Class.Is("id"), markup.X.Of(at+threadWidth/2.0), markup.Y.Of(y+11), markup.Anchor.Is("middle"))
-			d.Put(markup.SVGText, v.Mark(cpu), markup.X.Of(at+threadWidth/2.0), markup.Y.Of(y+25), markup.Anchor.Is("middle"))
-			d.Shut()
+			w.Open(markup.G, markup.Class.Is(class))
+			w.Put(markup.Rect, "", markup.X.Of(at), markup.Y.Of(y), markup.Width.Of(threadWidth), markup.Height.Of(coreHeight))
+			w.Put(markup.SVGText, strconv.Itoa(cpu.ID), markup.Class.Is("id"), markup.X.Of(at+threadWidth/2.0), markup.Y.Of(y+11), markup.Anchor.Is("middle"))
+			w.Put(markup.SVGText, v.Mark(cpu), markup.X.Of(at+threadWidth/2.0), markup.Y.Of(y+25), markup.Anchor.Is("middle"))
+			w.Shut()
 		}
-		d.Put(markup.Rect, "", markup.Class.Is("core"), markup.X.Of(x), markup.Y.Of(y), markup.Width.Of(float64(len(core)*threadWidth)), markup.Height.Of(coreHeight), markup.RX.Of(4))
+		w.Put(markup.Rect, "", markup.Class.Is("core"), markup.X.Of(x), markup.Y.Of(y), markup.Width.Of(float64(len(core)*threadWidth)), markup.Height.Of(coreHeight), markup.RX.Of(4))
 	}
-	d.Shut()
+	w.Shut()
 }
 
 func useClass(use report.CPUUse) string {
@@ -86,7 +88,7 @@ func useClass(use report.CPUUse) string {
 }
 
 // owners writes the legend: each mark's owner and CPUs.
-func (d *writer) owners(groups []report.PlacementGroup, v render.View) {
+func (w *writer) owners(groups []report.PlacementGroup, v render.View) {
 	type owner struct {
 		mark, name string
 		cpus       []int
@@ -108,14 +110,14 @@ func (d *writer) owners(groups []report.PlacementGroup, v render.View) {
 			}
 		}
 	}
-	d.Open(markup.DL, markup.Class.Is("owners"))
+	w.Open(markup.DL, markup.Class.Is("owners"))
 	for _, o := range all {
-		d.Open(markup.Div)
-		d.Put(markup.DT, o.mark)
-		d.Put(markup.DD, o.name+": CPUs "+ranges(o.cpus))
-		d.Shut()
+		w.Open(markup.Div)
+		w.Put(markup.DT, o.mark)
+		w.Put(markup.DD, o.name+": CPUs "+ranges(o.cpus))
+		w.Shut()
 	}
-	d.Shut()
+	w.Shut()
 }
 
 // ranges writes numbers as the kernel lists CPUs: 0-3,8.

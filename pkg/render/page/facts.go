@@ -13,105 +13,105 @@ import (
 
 // facts are the parts of a report beside its findings: each as a picture, with its
 // numbers folded below it.
-func (d *writer) facts(r report.Report, v render.View) {
-	d.lastRun(r.Run)
-	d.courses(r, v)
-	for _, w := range r.WhatIf {
-		d.whatIf(w, v)
+func (w *writer) facts(r report.Report, v render.View) {
+	w.lastRun(r.Run)
+	w.courses(r, v)
+	for _, whatIf := range r.WhatIf {
+		w.whatIf(whatIf, v)
 	}
 	if tables := v.Watch(); len(tables) > 0 {
-		d.begin("watch", "Watch")
-		d.numbers(tables, "Containers", "")
-		d.Shut()
+		w.begin("watch", "Watch")
+		w.numbers(tables, "Containers", "")
+		w.Shut()
 	}
 	if tables := v.Consolidation(); len(tables) > 0 {
-		d.begin("consolidation", "Consolidation")
-		d.numbers(tables, "Nodes", "")
-		d.Shut()
+		w.begin("consolidation", "Consolidation")
+		w.numbers(tables, "Nodes", "")
+		w.Shut()
 	}
 	for _, pool := range r.Capacity {
-		d.capacity(pool)
+		w.capacity(pool)
 	}
 	if tables := v.Budgets(); len(tables)+len(r.Timeline) > 0 {
-		d.begin("budgets", "Disruption budgets")
-		d.timeline(v.Calendar(), r.Zone)
+		w.begin("budgets", "Disruption budgets")
+		w.timeline(v.Calendar(), r.Zone)
 		for _, pool := range r.Budgets {
 			for _, note := range render.WeekNotes(pool) {
-				d.labelled("Note", note)
+				w.labelled("Note", note)
 			}
 		}
-		d.numbers(tables, "Budgets", "")
-		d.Shut()
+		w.numbers(tables, "Budgets", "")
+		w.Shut()
 	}
 	if tables := v.Resources(); len(tables) > 0 {
-		d.begin("cgroups", "CPU and memory, by cgroup")
-		d.cgroups(r.Resources.Containers)
-		d.numbers(tables, "Cgroups", "")
-		d.Shut()
+		w.begin("cgroups", "CPU and memory, by cgroup")
+		w.cgroups(r.Resources.Containers)
+		w.numbers(tables, "Cgroups", "")
+		w.Shut()
 	}
 	if r.Placement != nil {
 		own := ""
 		if r.Kind == report.PodReport {
 			own = r.Metadata.Namespace + "/" + r.Metadata.Name
 		}
-		d.placement(*r.Placement, v, own)
+		w.placement(*r.Placement, v, own)
 	}
 }
 
 // begin opens a section of a report with its heading.
-func (d *writer) begin(class, heading string) {
-	d.Open(markup.Section, markup.Class.Is(class))
-	d.Put(markup.Heading(d.level), heading)
+func (w *writer) begin(class, heading string) {
+	w.Open(markup.Section, markup.Class.Is(class))
+	w.Put(markup.Heading(w.level), heading)
 }
 
 // numbers are the tables below a picture, with the source that all share.
-func (d *writer) numbers(tables []render.Table, name, source string) {
+func (w *writer) numbers(tables []render.Table, name, source string) {
 	if len(tables) == 0 {
 		return
 	}
-	d.fold("All numbers", "? = not known")
-	d.tables(tables, name)
+	w.fold("All numbers", "? = not known")
+	w.tables(tables, name)
 	if source != "" {
-		d.Put(markup.P, capital(source), markup.Class.Is("remark"))
+		w.Put(markup.P, capital(source), markup.Class.Is("remark"))
 	}
-	d.Shut()
+	w.Shut()
 }
 
 // placement writes the node's CPU and memory allocation. own is the report's pod, which is highlighted.
-func (d *writer) placement(l report.Placement, v render.View, own string) {
+func (w *writer) placement(placement report.Placement, v render.View, own string) {
 	tables, source := v.Placement()
-	d.begin("placement", "CPUs and NUMA nodes")
-	d.cpuMap(l, v, own)
-	d.terms(policies(l))
-	d.numbers(tables, "Placement", source)
-	d.Shut()
+	w.begin("placement", "CPUs and NUMA nodes")
+	w.cpuMap(placement, v, own)
+	w.terms(policies(placement))
+	w.numbers(tables, "Placement", source)
+	w.Shut()
 }
 
 type term struct{ name, value string }
 
 // terms are names with their values, those without one left out.
-func (d *writer) terms(terms []term) {
+func (w *writer) terms(terms []term) {
 	terms = slices.DeleteFunc(terms, func(t term) bool { return t.value == "" })
 	if len(terms) == 0 {
 		return
 	}
-	d.Open(markup.DL, markup.Class.Is("terms"))
+	w.Open(markup.DL, markup.Class.Is("terms"))
 	for _, t := range terms {
-		d.Open(markup.Div)
-		d.Put(markup.DT, t.name)
-		d.Put(markup.DD, t.value)
-		d.Shut()
+		w.Open(markup.Div)
+		w.Put(markup.DT, t.name)
+		w.Put(markup.DD, t.value)
+		w.Shut()
 	}
-	d.Shut()
+	w.Shut()
 }
 
-func policies(l report.Placement) []term {
-	options := make([]string, 0, len(l.Options))
-	for _, name := range slices.Sorted(maps.Keys(l.Options)) {
-		options = append(options, name+"="+l.Options[name])
+func policies(placement report.Placement) []term {
+	options := make([]string, 0, len(placement.Options))
+	for _, name := range slices.Sorted(maps.Keys(placement.Options)) {
+		options = append(options, name+"="+placement.Options[name])
 	}
-	terms := []term{{"CPU Manager", l.Policy}, {"options", strings.Join(options, ", ")}, {"Topology Manager", l.TopologyPolicy}, {"scope", l.Scope}, {"Memory Manager", l.MemoryPolicy}}
-	if c := l.CPUs; c != nil {
+	terms := []term{{"CPU Manager", placement.Policy}, {"options", strings.Join(options, ", ")}, {"Topology Manager", placement.TopologyPolicy}, {"scope", placement.Scope}, {"Memory Manager", placement.MemoryPolicy}}
+	if c := placement.CPUs; c != nil {
 		terms = append(terms, term{"CPUs", set(c.All)}, term{"online", set(c.Online)}, term{"reserved", set(c.Reserved)}, term{"isolated", set(c.Isolated)},
 			term{"shared", set(c.Shared)}, term{"free", set(c.Free)})
 	}
@@ -130,64 +130,63 @@ func set(cpus *string) string {
 }
 
 // capacity is how many nodes a NodePool has against what its pods need at least.
-func (d *writer) capacity(pool report.NodePoolCapacity) {
+func (w *writer) capacity(pool report.NodePoolCapacity) {
 	has, needs := render.Capacity(pool)
-	d.begin("capacity", "Nodes of "+pool.NodePool)
+	w.begin("capacity", "Nodes of "+pool.NodePool)
 	terms := []term{{"current", has}, {"needed", "at least " + counted(pool.Needed, "node")}}
-	d.terms(terms)
+	w.terms(terms)
 	if len(needs) > 0 {
-		d.fold("How the minimum is calculated", "")
-		d.Open(markup.UL)
+		w.fold("How the minimum is calculated", "")
+		w.Open(markup.UL)
 		for _, n := range needs {
-			d.Put(markup.LI, n)
+			w.Put(markup.LI, n)
 		}
-		d.Shut()
-		d.Put(markup.P, "This is a lower bound from pod requests, after DaemonSet and static pods, on nodes of the current size. Other instance types may need fewer nodes.", markup.Class.Is("remark"))
-		d.Shut()
+		w.Shut()
+		w.Put(markup.P, "This is a lower bound from pod requests, after DaemonSet and static pods, on nodes of the current size. Other instance types may need fewer nodes.", markup.Class.Is("remark"))
+		w.Shut()
 	}
-	d.Shut()
+	w.Shut()
 }
 
 // whatIf is what the kubelet of a node would answer.
-func (d *writer) whatIf(w report.WhatIf, v render.View) {
+func (w *writer) whatIf(whatIf report.WhatIf, v render.View) {
 	answer := "not known"
-	switch {
-	case w.Admitted == nil:
-	case *w.Admitted:
-		answer = "admitted"
-	default:
+	if whatIf.Admitted != nil {
 		answer = "rejected"
-	}
-	d.Open(markup.Section, markup.Class.Is("whatif"))
-	d.Put(markup.Heading(d.level), "Node "+w.Node+": "+answer)
-	d.terms([]term{{"reason", w.Reason}, {"message", w.Message}, {"settings", strings.Join(w.Settings, ", ")}})
-	if r := w.Readmitted; r != nil {
-		d.readmitted(*r)
-	}
-	d.tables(v.Places(w), "Allocation on "+w.Node)
-	if len(w.Nearest) > 0 {
-		d.Put(markup.P, "The simulation admits the pod with any one of these changes:")
-		d.Open(markup.UL)
-		for _, n := range w.Nearest {
-			d.Put(markup.LI, render.NearestText(n))
+		if *whatIf.Admitted {
+			answer = "admitted"
 		}
-		d.Shut()
 	}
-	d.Shut()
+	w.Open(markup.Section, markup.Class.Is("whatif"))
+	w.Put(markup.Heading(w.level), "Node "+whatIf.Node+": "+answer)
+	w.terms([]term{{"reason", whatIf.Reason}, {"message", whatIf.Message}, {"settings", strings.Join(whatIf.Settings, ", ")}})
+	if r := whatIf.Readmitted; r != nil {
+		w.readmitted(*r)
+	}
+	w.tables(v.Places(whatIf), "Allocation on "+whatIf.Node)
+	if len(whatIf.Nearest) > 0 {
+		w.Put(markup.P, "The simulation admits the pod with any one of these changes:")
+		w.Open(markup.UL)
+		for _, n := range whatIf.Nearest {
+			w.Put(markup.LI, render.NearestText(n))
+		}
+		w.Shut()
+	}
+	w.Shut()
 }
 
 // readmitted writes which pods a kubelet restart with other settings would admit and reject.
-func (d *writer) readmitted(r report.Readmitted) {
+func (w *writer) readmitted(r report.Readmitted) {
 	for _, path := range r.CheckpointsRemoved {
-		d.Put(markup.P, "Assumes that "+path+" is deleted; otherwise the kubelet would not start.")
+		w.Put(markup.P, "Assumes that "+path+" is deleted; otherwise the kubelet would not start.")
 	}
-	d.Put(markup.P, counted(r.Admitted, "existing pod")+" readmitted, "+strconv.Itoa(len(r.Refused))+" rejected")
+	w.Put(markup.P, counted(r.Admitted, "existing pod")+" readmitted, "+strconv.Itoa(len(r.Refused))+" rejected")
 	if len(r.Refused) == 0 {
 		return
 	}
-	d.Open(markup.UL)
+	w.Open(markup.UL)
 	for _, refused := range r.Refused {
-		d.Put(markup.LI, refused.Namespace+"/"+refused.Pod+": "+sentence(refused.Reason, refused.Message))
+		w.Put(markup.LI, refused.Namespace+"/"+refused.Pod+": "+sentence(refused.Reason, refused.Message))
 	}
-	d.Shut()
+	w.Shut()
 }

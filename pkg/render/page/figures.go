@@ -11,7 +11,7 @@ import (
 )
 
 // figures writes one row per figure: its name, a bar or marks, and its text.
-func (d *writer) figures(figures []report.Figure) {
+func (w *writer) figures(figures []report.Figure) {
 	if len(figures) == 0 {
 		return
 	}
@@ -19,36 +19,36 @@ func (d *writer) figures(figures []report.Figure) {
 	for _, f := range figures {
 		cells = max(cells, utf8.RuneCountInString(f.Marks))
 	}
-	d.Open(markup.DL, markup.Class.Is("figures"))
+	w.Open(markup.DL, markup.Class.Is("figures"))
 	for _, f := range figures {
-		d.Open(markup.Div)
-		d.Put(markup.DT, f.Label())
-		d.Open(markup.DD)
+		w.Open(markup.Div)
+		w.Put(markup.DT, f.Label())
+		w.Open(markup.DD)
 		if f.Share != nil {
-			d.bar(*f.Share, "bar")
+			w.bar(*f.Share, "bar")
 		}
 		if f.Marks != "" {
-			d.marks(f.Marks, cells)
+			w.marks(f.Marks, cells)
 		}
 		if f.Text != "" {
-			d.Put(markup.Span, strings.ReplaceAll(f.Text, "#", "■"), markup.Class.Is("says"))
+			w.Put(markup.Span, strings.ReplaceAll(f.Text, "#", "■"), markup.Class.Is("says"))
 		}
-		d.Shut()
-		d.Shut()
+		w.Shut()
+		w.Shut()
 	}
-	d.Shut()
+	w.Shut()
 }
 
 // bar is a part of a whole.
-func (d *writer) bar(share float64, class string) {
+func (w *writer) bar(share float64, class string) {
 	if math.IsNaN(share) {
 		share = 0
 	}
 	share = min(max(share, 0), 1)
-	d.Open(markup.SVG, markup.Class.Is(class), markup.Role.Is("img"), markup.Label.Is(percent(share)))
-	d.Put(markup.Rect, "", markup.Class.Is("whole"), markup.Width.Part(1), markup.Height.Part(1))
-	d.Put(markup.Rect, "", markup.Class.Is("part"), markup.Width.Part(share), markup.Height.Part(1))
-	d.Shut()
+	w.Open(markup.SVG, markup.Class.Is(class), markup.Role.Is("img"), markup.Label.Is(percent(share)))
+	w.Put(markup.Rect, "", markup.Class.Is("whole"), markup.Width.Part(1), markup.Height.Part(1))
+	w.Put(markup.Rect, "", markup.Class.Is("part"), markup.Width.Part(share), markup.Height.Part(1))
+	w.Shut()
 }
 
 // percent rounds down, so that only the whole is 100%.
@@ -64,24 +64,24 @@ func percent(share float64) string {
 const cellWidth = 10
 
 // marks draws a strip of time or a row of a map, a cell for each character.
-func (d *writer) marks(marks string, cells int) {
+func (w *writer) marks(marks string, cells int) {
 	cell := 1 / float64(cells)
-	d.Open(markup.SVG, markup.Class.Is("marks"), markup.Role.Is("img"), markup.Label.Is(marks), markup.Width.Of(float64(cells*cellWidth)), markup.Height.Of(16))
+	w.Open(markup.SVG, markup.Class.Is("marks"), markup.Role.Is("img"), markup.Label.Is(marks), markup.Width.Of(float64(cells*cellWidth)), markup.Height.Of(16))
 	at := 0
 	for _, run := range runs(marks) {
 		x := float64(at) * cell
 		switch run.mark {
 		case ' ':
 		case '#':
-			d.Put(markup.Rect, "", markup.Class.Is("full"), markup.X.Part(x), markup.Width.Part(float64(run.cells)*cell), markup.Height.Part(1))
+			w.Put(markup.Rect, "", markup.Class.Is("full"), markup.X.Part(x), markup.Width.Part(float64(run.cells)*cell), markup.Height.Part(1))
 		default:
 			for i := range run.cells {
-				d.Put(markup.SVGText, string(run.mark), markup.X.Part(x+(float64(i)+0.5)*cell), markup.Y.Of(12), markup.Anchor.Is("middle"))
+				w.Put(markup.SVGText, string(run.mark), markup.X.Part(x+(float64(i)+0.5)*cell), markup.Y.Of(12), markup.Anchor.Is("middle"))
 			}
 		}
 		at += run.cells
 	}
-	d.Shut()
+	w.Shut()
 }
 
 type run struct {

@@ -39,20 +39,20 @@ type writer struct {
 // Write writes one page of all reports. Equal reports and bundles give equal bytes.
 func Write(w io.Writer, reports []report.Report, o Options) error {
 	sections := sectionsOf(reports, o.Selection)
-	d := &writer{Writer: markup.New(w, title(sections, o.Selection), markup.Sheet(sheet)), level: 2}
-	d.Open(markup.Main)
+	writer := &writer{Writer: markup.New(w, title(sections, o.Selection), markup.Sheet(sheet)), level: 2}
+	writer.Open(markup.Main)
 	if len(sections) != 1 || o.Selection != nil {
-		d.contents(sections, o.Selection)
-		d.level = 3
+		writer.contents(sections, o.Selection)
+		writer.level = 3
 	}
 	for i, s := range sections {
-		d.prefix = "r" + strconv.Itoa(i+1)
-		d.report(s)
+		writer.prefix = "r" + strconv.Itoa(i+1)
+		writer.report(s)
 	}
-	d.selectionRest(o.Selection)
-	d.Shut()
-	d.bundle(o.Bundle)
-	return d.Close()
+	writer.selectionRest(o.Selection)
+	writer.Shut()
+	writer.bundle(o.Bundle)
+	return writer.Close()
 }
 
 // section is a report that is shown, and the pods that have the same findings.
@@ -69,7 +69,7 @@ func sectionsOf(reports []report.Report, selection *report.Selection) []section 
 			out = append(out, section{Report: r})
 		}
 		if allBudgets(out) {
-			slices.SortStableFunc(out, func(a, b section) int { return a.rank() - b.rank() })
+			slices.SortStableFunc(out, func(left, right section) int { return left.rank() - right.rank() })
 		}
 		return out
 	}
@@ -109,9 +109,9 @@ func title(sections []section, selection *report.Selection) string {
 }
 
 // contents writes the header of a page about a selection or several reports.
-func (d *writer) contents(sections []section, selection *report.Selection) {
-	d.Open(markup.Header, markup.Class.Is("contents"))
-	d.Put(markup.H1, title(sections, selection))
+func (w *writer) contents(sections []section, selection *report.Selection) {
+	w.Open(markup.Header, markup.Class.Is("contents"))
+	w.Put(markup.H1, title(sections, selection))
 	if selection != nil {
 		of := counted(selection.Pods, "pod")
 		if selection.Partial {
@@ -121,72 +121,72 @@ func (d *writer) contents(sections []section, selection *report.Selection) {
 		if len(selection.NotExplained) > 0 {
 			of += ", the least healthy according to " + selection.JudgedBy
 		}
-		d.Put(markup.P, of+".")
+		w.Put(markup.P, of+".")
 		if selection.Refused != "" {
-			d.Put(markup.P, "New pods are rejected: "+selection.Refused)
+			w.Put(markup.P, "New pods are rejected: "+selection.Refused)
 		}
 	}
 	if len(sections) > 1 {
-		d.links(sections)
+		w.links(sections)
 	}
-	d.Shut()
+	w.Shut()
 }
 
 // links lists each report by its headline.
-func (d *writer) links(sections []section) {
-	d.Open(markup.Nav, markup.Label.Is("Reports"))
-	d.Open(markup.UL)
+func (w *writer) links(sections []section) {
+	w.Open(markup.Nav, markup.Label.Is("Reports"))
+	w.Open(markup.UL)
 	for i, s := range sections {
-		d.Open(markup.LI)
-		d.Open(markup.Link, markup.To("r"+strconv.Itoa(i+1)))
+		w.Open(markup.LI)
+		w.Open(markup.Link, markup.To("r"+strconv.Itoa(i+1)))
 		if a := s.Answer; a != nil {
-			d.Put(markup.Span, a.Heading(), markup.Class.Is("state "+severity(s.Report)))
-			d.Text(" " + sentence(a.Subject, a.Headline))
+			w.Put(markup.Span, a.Heading(), markup.Class.Is("state "+severity(s.Report)))
+			w.Text(" " + sentence(a.Subject, a.Headline))
 		} else {
-			d.Text(render.ViewOf(s.Report).Name())
+			w.Text(render.ViewOf(s.Report).Name())
 		}
-		d.Shut()
-		d.Shut()
+		w.Shut()
+		w.Shut()
 	}
-	d.Shut()
-	d.Shut()
+	w.Shut()
+	w.Shut()
 }
 
 // report is the answer, the pictures and the proof of one.
-func (d *writer) report(s section) {
+func (w *writer) report(s section) {
 	v := render.ViewOf(s.Report)
 	if s.Scan != nil {
-		d.scan(s.Report, v)
+		w.scan(s.Report, v)
 		return
 	}
 	if s.Plan != nil {
-		d.plan(s.Report, v)
+		w.plan(s.Report, v)
 		return
 	}
-	d.Open(markup.Article, markup.ID.Is(d.prefix), markup.LabelledBy.Is(d.prefix+"-answer"))
-	d.answer(s, v)
-	d.further(v)
-	d.facts(s.Report, v)
-	d.proof(s.Report, v)
-	d.Shut()
+	w.Open(markup.Article, markup.ID.Is(w.prefix), markup.LabelledBy.Is(w.prefix+"-answer"))
+	w.answer(s, v)
+	w.further(v)
+	w.facts(s.Report, v)
+	w.proof(s.Report, v)
+	w.Shut()
 }
 
 // selectionRest summarizes the pods that have no report.
-func (d *writer) selectionRest(s *report.Selection) {
+func (w *writer) selectionRest(s *report.Selection) {
 	if s == nil || len(s.NotExplained)+len(s.Gaps) == 0 {
 		return
 	}
-	d.Open(markup.Section, markup.Class.Is("rest"))
+	w.Open(markup.Section, markup.Class.Is("rest"))
 	if len(s.NotExplained) > 0 {
-		d.Put(markup.H2, "Not explained")
+		w.Put(markup.H2, "Not explained")
 		var parts []string
 		for _, state := range s.NotExplained {
 			parts = append(parts, strconv.Itoa(state.Pods)+" "+state.State)
 		}
-		d.Put(markup.P, strings.Join(parts, ", "))
+		w.Put(markup.P, strings.Join(parts, ", "))
 	}
-	d.gaps(s.Gaps, 2)
-	d.Shut()
+	w.gaps(s.Gaps, 2)
+	w.Shut()
 }
 
 func severity(r report.Report) string {

@@ -10,48 +10,48 @@ import (
 )
 
 // plan is the forecast, the steps as a table and each with its command, and then the pools and why the other nodes stay.
-func (d *writer) plan(r report.Report, v render.View) {
+func (w *writer) plan(r report.Report, v render.View) {
 	text := v.Plan()
-	d.Open(markup.Article, markup.ID.Is(d.prefix), markup.LabelledBy.Is(d.prefix+"-answer"))
-	d.Open(markup.Header, markup.Class.Is("answer"))
-	d.Open(markup.Heading(d.level-1), markup.ID.Is(d.prefix+"-answer"))
-	d.Put(markup.Span, text.Headline, markup.Class.Is("headline"))
-	d.Shut()
-	d.subject(r, v)
-	d.incomplete(r)
+	w.Open(markup.Article, markup.ID.Is(w.prefix), markup.LabelledBy.Is(w.prefix+"-answer"))
+	w.Open(markup.Header, markup.Class.Is("answer"))
+	w.Open(markup.Heading(w.level-1), markup.ID.Is(w.prefix+"-answer"))
+	w.Put(markup.Span, text.Headline, markup.Class.Is("headline"))
+	w.Shut()
+	w.subject(r, v)
+	w.incomplete(r)
 	for _, line := range text.Later {
-		d.Put(markup.P, line)
+		w.Put(markup.P, line)
 	}
-	d.tables(text.Steps, "")
+	w.tables(text.Steps, "")
 	for _, line := range text.Usage {
-		d.Put(markup.P, line)
+		w.Put(markup.P, line)
 	}
-	d.tables(text.Idle, "")
+	w.tables(text.Idle, "")
 	for _, line := range text.Result {
-		d.Put(markup.P, line)
+		w.Put(markup.P, line)
 	}
 	for _, line := range text.Warnings {
-		d.labelled("Warning", line)
+		w.labelled("Warning", line)
 	}
-	d.Shut()
+	w.Shut()
 	for i, step := range r.Plan.Steps {
 		if step.Command+step.YAML == "" {
 			continue
 		}
-		d.begin("cause", "Step "+strconv.Itoa(i+1)+": "+step.Summary)
-		d.tables(text.Lowered[i], "")
-		d.command(step.Command)
-		d.command(strings.TrimSuffix(render.ManualBlock(step), "\n"))
-		d.command(render.BudgetsBlock(step))
+		w.begin("cause", "Step "+strconv.Itoa(i+1)+": "+step.Summary)
+		w.tables(text.Lowered[i], "")
+		w.command(step.Command)
+		w.command(strings.TrimSuffix(render.ManualBlock(step), "\n"))
+		w.command(render.BudgetsBlock(step))
 		for _, caution := range step.Cautions {
-			d.labelled("Warning", caution)
+			w.labelled("Warning", caution)
 		}
-		d.undo(step.Undo)
-		d.Shut()
+		w.undo(step.Undo)
+		w.Shut()
 	}
-	d.begin("further", "Nodes")
-	d.tables(append(text.Pools, text.Kept...), "Nodes")
-	d.Shut()
-	d.gaps(r.Gaps, d.level)
-	d.Shut()
+	w.begin("further", "Nodes")
+	w.tables(append(text.Pools, text.Kept...), "Nodes")
+	w.Shut()
+	w.gaps(r.Gaps, w.level)
+	w.Shut()
 }

@@ -10,165 +10,165 @@ import (
 
 // proof is all that is known, folded: each finding with its evidence, then the paths that
 // were shortened and what could not be read.
-func (d *writer) proof(r report.Report, v render.View) {
+func (w *writer) proof(r report.Report, v render.View) {
 	if len(r.Findings)+len(r.Gaps) == 0 {
 		return
 	}
-	d.Open(markup.Section, markup.Class.Is("proof"))
-	d.Put(markup.Heading(d.level), "Findings and evidence")
+	w.Open(markup.Section, markup.Class.Is("proof"))
+	w.Put(markup.Heading(w.level), "Findings and evidence")
 	for _, f := range r.Findings {
-		d.finding(f, v)
+		w.finding(f, v)
 	}
 	if paths := v.Paths(); len(paths) > 0 {
-		d.fold("Full paths", "")
-		d.Open(markup.DL, markup.Class.Is("paths"))
+		w.fold("Full paths", "")
+		w.Open(markup.DL, markup.Class.Is("paths"))
 		for _, p := range paths {
-			d.Put(markup.DT, p.Label)
-			d.Put(markup.DD, p.Directory)
+			w.Put(markup.DT, p.Label)
+			w.Put(markup.DD, p.Directory)
 		}
-		d.Shut()
-		d.Shut()
+		w.Shut()
+		w.Shut()
 	}
-	d.Shut()
-	d.gaps(r.Gaps, d.level)
+	w.Shut()
+	w.gaps(r.Gaps, w.level)
 }
 
 // fold begins a part that is opened by its summary.
-func (d *writer) fold(summary, remark string) {
-	d.Open(markup.Details)
-	d.Open(markup.Summary)
-	d.Text(summary)
+func (w *writer) fold(summary, remark string) {
+	w.Open(markup.Details)
+	w.Open(markup.Summary)
+	w.Text(summary)
 	if remark != "" {
-		d.Put(markup.Span, " "+remark, markup.Class.Is("remark"))
+		w.Put(markup.Span, " "+remark, markup.Class.Is("remark"))
 	}
-	d.Shut()
+	w.Shut()
 }
 
-func (d *writer) finding(f report.Finding, v render.View) {
-	d.Open(markup.Details, markup.Class.Is("finding"))
-	d.Open(markup.Summary)
-	d.Put(markup.Span, string(f.Severity), markup.Class.Is("severity "+severityClass(f.Severity)))
-	d.Text(" " + sentence(v.Subject(f), render.HeadlineOf(f)) + " ")
-	d.Put(markup.Span, string(f.Code), markup.Class.Is("code"))
-	d.Text(" ")
-	d.Put(markup.Span, render.ConfidenceText(f.Confidence, f.CauseConfidence), markup.Class.Is("remark"))
-	d.Shut()
-	d.Put(markup.P, f.Summary)
-	d.evidence(v.Evidence(f), string(f.Code))
+func (w *writer) finding(f report.Finding, v render.View) {
+	w.Open(markup.Details, markup.Class.Is("finding"))
+	w.Open(markup.Summary)
+	w.Put(markup.Span, string(f.Severity), markup.Class.Is("severity "+severityClass(f.Severity)))
+	w.Text(" " + sentence(v.Subject(f), render.HeadlineOf(f)) + " ")
+	w.Put(markup.Span, string(f.Code), markup.Class.Is("code"))
+	w.Text(" ")
+	w.Put(markup.Span, render.ConfidenceText(f.Confidence, f.CauseConfidence), markup.Class.Is("remark"))
+	w.Shut()
+	w.Put(markup.P, f.Summary)
+	w.evidence(v.Evidence(f), string(f.Code))
 	if f.Arithmetic != "" {
-		d.labelled("Arithmetic", f.Arithmetic)
+		w.labelled("Arithmetic", f.Arithmetic)
 	}
-	for _, m := range f.Remedies {
-		d.remedy(m)
+	for _, remedy := range f.Remedies {
+		w.remedy(remedy)
 	}
-	d.Shut()
+	w.Shut()
 }
 
-func (d *writer) evidence(exhibits []render.Exhibit, code string) {
+func (w *writer) evidence(exhibits []render.Exhibit, code string) {
 	if len(exhibits) == 0 {
 		return
 	}
-	d.Open(markup.Table, markup.Class.Is("evidence"))
-	d.Put(markup.Caption, "Evidence for "+code, markup.Class.Is("unseen"))
-	d.Open(markup.THead)
-	d.Open(markup.TR)
+	w.Open(markup.Table, markup.Class.Is("evidence"))
+	w.Put(markup.Caption, "Evidence for "+code, markup.Class.Is("unseen"))
+	w.Open(markup.THead)
+	w.Open(markup.TR)
 	for _, head := range []string{"Field", "Value", "Source"} {
-		d.Put(markup.TH, head, markup.Scope.Is("col"))
+		w.Put(markup.TH, head, markup.Scope.Is("col"))
 	}
-	d.Shut()
-	d.Shut()
-	d.Open(markup.TBody)
-	for _, x := range exhibits {
-		d.Open(markup.TR)
-		d.Put(markup.TH, x.Field, markup.Scope.Is("row"))
-		d.Open(markup.TD)
-		d.Put(markup.Code, x.Value)
-		if x.Means != "" {
-			d.Put(markup.Div, x.Means, markup.Class.Is("means"))
+	w.Shut()
+	w.Shut()
+	w.Open(markup.TBody)
+	for _, exhibit := range exhibits {
+		w.Open(markup.TR)
+		w.Put(markup.TH, exhibit.Field, markup.Scope.Is("row"))
+		w.Open(markup.TD)
+		w.Put(markup.Code, exhibit.Value)
+		if exhibit.Means != "" {
+			w.Put(markup.Div, exhibit.Means, markup.Class.Is("means"))
 		}
-		d.Shut()
-		d.Put(markup.TD, x.Origin, markup.Class.Is("origin"))
-		d.Shut()
+		w.Shut()
+		w.Put(markup.TD, exhibit.Origin, markup.Class.Is("origin"))
+		w.Shut()
 	}
-	d.Shut()
-	d.Shut()
+	w.Shut()
+	w.Shut()
 }
 
-func (d *writer) remedy(m report.Remedy) {
-	d.fixOf(m)
-	if m.Effect != "" {
-		d.labelled("Effect", m.Effect)
+func (w *writer) remedy(remedy report.Remedy) {
+	w.fixOf(remedy)
+	if remedy.Effect != "" {
+		w.labelled("Effect", remedy.Effect)
 	}
-	if m.Patch != "" {
-		d.fold("As a patch", "")
-		d.command(m.Patch)
-		d.Shut()
+	if remedy.Patch != "" {
+		w.fold("As a patch", "")
+		w.command(remedy.Patch)
+		w.Shut()
 	}
 }
 
 // gaps lists the missing data, its impact, and how to get it.
-func (d *writer) gaps(gaps []report.Gap, level int) {
+func (w *writer) gaps(gaps []report.Gap, level int) {
 	if len(gaps) == 0 {
 		return
 	}
-	d.Open(markup.Section, markup.Class.Is("gaps"))
-	d.Put(markup.Heading(level), "Missing data")
-	d.fold(counted(len(gaps), "source")+" could not be read", "")
-	d.Open(markup.DL)
+	w.Open(markup.Section, markup.Class.Is("gaps"))
+	w.Put(markup.Heading(level), "Missing data")
+	w.fold(counted(len(gaps), "source")+" could not be read", "")
+	w.Open(markup.DL)
 	for _, g := range gaps {
-		d.Put(markup.DT, g.Wanted)
-		d.Open(markup.DD)
-		d.Put(markup.P, g.Reason)
+		w.Put(markup.DT, g.Wanted)
+		w.Open(markup.DD)
+		w.Put(markup.P, g.Reason)
 		if g.Costs != "" {
-			d.labelled("Impact", g.Costs)
+			w.labelled("Impact", g.Costs)
 		}
 		if g.Fix != "" {
-			d.labelled("Fix", g.Fix)
+			w.labelled("Fix", g.Fix)
 		}
-		d.Shut()
+		w.Shut()
 	}
-	d.Shut()
-	d.Shut()
-	d.Shut()
+	w.Shut()
+	w.Shut()
+	w.Shut()
 }
 
 // tables are facts in rows, each named by its first columns.
-func (d *writer) tables(tables []render.Table, name string) {
+func (w *writer) tables(tables []render.Table, name string) {
 	for i, t := range tables {
 		title := t.Title
 		if title == "" {
 			title = name
 		}
-		d.Open(markup.Div, markup.Class.Is("scroll"), markup.Role.Is("group"), markup.TabIndex.Of(0), markup.Label.Is(title+", table "+strconv.Itoa(i+1)))
-		d.Open(markup.Table, markup.Class.Is("facts"))
-		d.Open(markup.Caption)
-		d.Text(title)
+		w.Open(markup.Div, markup.Class.Is("scroll"), markup.Role.Is("group"), markup.TabIndex.Of(0), markup.Label.Is(title+", table "+strconv.Itoa(i+1)))
+		w.Open(markup.Table, markup.Class.Is("facts"))
+		w.Open(markup.Caption)
+		w.Text(title)
 		if t.Remark != "" {
-			d.Put(markup.Span, " "+t.Remark, markup.Class.Is("remark"))
+			w.Put(markup.Span, " "+t.Remark, markup.Class.Is("remark"))
 		}
-		d.Shut()
-		d.Open(markup.THead)
-		d.Open(markup.TR)
+		w.Shut()
+		w.Open(markup.THead)
+		w.Open(markup.TR)
 		for c, head := range t.Heads {
-			d.Put(markup.TH, head, markup.Scope.Is("col"), figureClass(t, c))
+			w.Put(markup.TH, head, markup.Scope.Is("col"), figureClass(t, c))
 		}
-		d.Shut()
-		d.Shut()
-		d.Open(markup.TBody)
+		w.Shut()
+		w.Shut()
+		w.Open(markup.TBody)
 		for _, row := range t.Rows {
-			d.Open(markup.TR)
+			w.Open(markup.TR)
 			for c, cell := range row {
 				if c == 0 {
-					d.Put(markup.TH, cell, markup.Scope.Is("row"))
+					w.Put(markup.TH, cell, markup.Scope.Is("row"))
 					continue
 				}
-				d.Put(markup.TD, cell, figureClass(t, c))
+				w.Put(markup.TD, cell, figureClass(t, c))
 			}
-			d.Shut()
+			w.Shut()
 		}
-		d.Shut()
-		d.Shut()
-		d.Shut()
+		w.Shut()
+		w.Shut()
+		w.Shut()
 	}
 }
 

@@ -10,63 +10,64 @@ import (
 )
 
 // lastRun plots the memory of a recorded run up to its limit, and below it the throttled periods.
-func (d *writer) lastRun(r *report.Run) {
+func (w *writer) lastRun(r *report.Run) {
 	if r == nil || len(r.Points) == 0 {
 		return
 	}
-	d.begin("run", "Last run")
-	d.Open(markup.Figure, markup.Class.Is("run"))
-	d.Open(markup.FigCaption)
-	d.Put(markup.Strong, "Memory of container "+r.Container+" in pod "+r.Pod)
-	d.Put(markup.Span, " "+render.RunSummary(*r), markup.Class.Is("remark"))
-	d.Shut()
+	w.begin("run", "Last run")
+	w.Open(markup.Figure, markup.Class.Is("run"))
+	w.Open(markup.FigCaption)
+	w.Put(markup.Strong, "Memory of container "+r.Container+" in pod "+r.Pod)
+	w.Put(markup.Span, " "+render.RunSummary(*r), markup.Class.Is("remark"))
+	w.Shut()
 	top := float64(max(r.LimitBytes, r.PeakBytes, 1))
-	d.plot(r, "plot", "memory over time; the samples are listed below", func(p report.RunPoint) float64 { return float64(p.Bytes) / top })
+	w.plot(r, "plot", "memory over time; the samples are listed below", func(p report.RunPoint) float64 { return float64(p.Bytes) / top })
 	if r.Throttled != nil && *r.Throttled > 0 {
-		d.Put(markup.Span, "Throttled CFS periods, from 0 to 100%", markup.Class.Is("remark"))
-		d.plot(r, "strip", "throttling over time; the samples are listed below", func(p report.RunPoint) float64 {
+		w.Put(markup.Span, "Throttled CFS periods, from 0 to 100%", markup.Class.Is("remark"))
+		w.plot(r, "strip", "throttling over time; the samples are listed below", func(p report.RunPoint) float64 {
 			if p.Throttled == nil {
 				return 0
 			}
 			return *p.Throttled
 		})
 	}
-	d.secondsAxis(r.Seconds)
-	d.fold("All samples", strconv.Itoa(len(r.Points))+" points")
-	d.tables([]render.Table{render.RunTable(*r)}, "")
-	d.Shut()
-	d.Shut()
-	d.Shut()
+	w.secondsAxis(r.Seconds)
+	w.fold("All samples", strconv.Itoa(len(r.Points))+" points")
+	w.tables([]render.Table{render.RunTable(*r)}, "")
+	w.Shut()
+	w.Shut()
+	w.Shut()
 }
 
 // plot draws a column for each point, from the point before it. height gives a share of the picture.
-func (d *writer) plot(r *report.Run, class, label string, height func(report.RunPoint) float64) {
+func (w *writer) plot(r *report.Run, class, label string, height func(report.RunPoint) float64) {
 	whole := max(r.Seconds, r.Points[len(r.Points)-1].Seconds, 0.001)
-	d.Open(markup.SVG, markup.Class.Is(class), markup.Role.Is("img"), markup.Label.Is(label))
-	d.Put(markup.Rect, "", markup.Class.Is("whole"), markup.Width.Part(1), markup.Height.Part(1))
+	w.Open(markup.SVG, markup.Class.Is(class), markup.Role.Is("img"), markup.Label.Is(label))
+	w.Put(markup.Rect, "", markup.Class.Is("whole"), markup.Width.Part(1), markup.Height.Part(1))
 	from := max(r.Points[0].Seconds/whole-0.005, 0)
 	for _, p := range r.Points {
-		to, share := p.Seconds/whole, min(max(height(p), 0), 1)
+		to := p.Seconds / whole
+		share := min(max(height(p), 0), 1)
 		if share > 0 && to > from {
-			d.Put(markup.Rect, "", markup.Class.Is("mostly"), markup.X.Part(from), markup.Y.Part(1-share), markup.Width.Part(to-from), markup.Height.Part(share))
+			w.Put(markup.Rect, "", markup.Class.Is("mostly"), markup.X.Part(from), markup.Y.Part(1-share), markup.Width.Part(to-from), markup.Height.Part(share))
 		}
 		from = to
 	}
 	if r.Failed {
-		d.Put(markup.Line, "", markup.Class.Is("killed"), markup.X1.Part(0.998), markup.X2.Part(0.998), markup.Y1.Part(0), markup.Y2.Part(1))
+		w.Put(markup.Line, "", markup.Class.Is("killed"), markup.X1.Part(0.998), markup.X2.Part(0.998), markup.Y1.Part(0), markup.Y2.Part(1))
 	}
-	d.Shut()
+	w.Shut()
 }
 
-func (d *writer) secondsAxis(seconds float64) {
+func (w *writer) secondsAxis(seconds float64) {
 	const labels = 4
-	d.Open(markup.SVG, markup.Class.Is("axis"), markup.Hidden.Is("true"))
+	w.Open(markup.SVG, markup.Class.Is("axis"), markup.Hidden.Is("true"))
 	for i := range labels {
 		x := float64(i) / labels
-		d.Put(markup.Line, "", markup.X1.Part(x), markup.X2.Part(x), markup.Y1.Of(0), markup.Y2.Of(16))
-		d.Open(markup.SVG, markup.X.Part(x)) // shifts its text by some pixels
-		d.Put(markup.SVGText, fmt.Sprintf("%.1f s", x*seconds), markup.X.Of(4), markup.Y.Of(12))
-		d.Shut()
+		w.Put(markup.Line, "", markup.X1.Part(x), markup.X2.Part(x), markup.Y1.Of(0), markup.Y2.Of(16))
+		w.Open(markup.SVG, markup.X.Part(x)) // shifts its text by some pixels
+		w.Put(markup.SVGText, fmt.Sprintf("%.1f s", x*seconds), markup.X.Of(4), markup.Y.Of(12))
+		w.Shut()
 	}
-	d.Shut()
+	w.Shut()
 }

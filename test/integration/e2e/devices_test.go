@@ -28,7 +28,10 @@ import (
 	"github.com/noderes/kubectl-noderes/test/integration/plane"
 )
 
-const nic, gpu = "example.com/nic", "example.com/gpu"
+const (
+	nic = "example.com/nic"
+	gpu = "example.com/gpu"
+)
 
 var record = flag.String("record", "", "a directory for the bundles and the kubelet's verdicts of TestDevices")
 
@@ -145,7 +148,7 @@ func compareWithKubelet(t *testing.T, bundle string, r *rand.Rand, first int) (o
 			t.Errorf("no verdict, although every device can be located: %s", data)
 		case p.Admitted == nil:
 			t.Logf("%s: no verdict; the kubelet: %q", pod.Name, reason)
-		case *p.Admitted != (reason == "") || p.Reason != reason && !bytes.Contains(data, []byte(gpu)): // its position can decide which check rejects first
+		case *p.Admitted != (reason == "") || (p.Reason != reason && !bytes.Contains(data, []byte(gpu))): // its position can decide which check rejects first
 			t.Errorf("predicted %v %q, the kubelet: %q: %s", *p.Admitted, p.Reason, reason, data)
 		default:
 			t.Logf("%s: as predicted: %q", pod.Name, reason)

@@ -37,7 +37,8 @@ func TestSharedMemoryRunsOut(t *testing.T) {
 // wantSharedKill checks that the reports of the victim and of the node prove the cause, and that neither blames the node's memory.
 func wantSharedKill(t *testing.T, bundle, victim string, code noderesreport.Code) {
 	t.Helper()
-	ofPod, ofNode := explainFrom(t, bundle, "pod", victim), explainFrom(t, bundle, "node", node)
+	ofPod := explainFrom(t, bundle, "pod", victim)
+	ofNode := explainFrom(t, bundle, "node", node)
 	if ofPod.Answer.Code != code {
 		t.Errorf("the answer is %s, want %s", ofPod.Answer.Code, code)
 	}

@@ -324,14 +324,14 @@ func wantScores(t *testing.T, r noderesreport.Report) map[string]int {
 		t.Fatalf("the report of %s has no resources", r.Metadata.Name)
 	}
 	scores := map[string]int{}
-	for _, c := range r.Resources.Containers {
-		if c.Level != string(cgroup.Container) {
+	for _, resourceLevel := range r.Resources.Containers {
+		if resourceLevel.Level != string(cgroup.Container) {
 			continue
 		}
-		if c.OOMScoreAdj == nil || !slices.Equal(c.OOMScoreAdjLive, []int{*c.OOMScoreAdj}) {
-			t.Fatalf("container %s has oom_score_adj %v, but the rule is %s", c.Name, c.OOMScoreAdjLive, c.OOMScoreAdjRule)
+		if resourceLevel.OOMScoreAdj == nil || !slices.Equal(resourceLevel.OOMScoreAdjLive, []int{*resourceLevel.OOMScoreAdj}) {
+			t.Fatalf("container %s has oom_score_adj %v, but the rule is %s", resourceLevel.Name, resourceLevel.OOMScoreAdjLive, resourceLevel.OOMScoreAdjRule)
 		}
-		scores[c.Name] = *c.OOMScoreAdj
+		scores[resourceLevel.Name] = *resourceLevel.OOMScoreAdj
 	}
 	if len(scores) == 0 {
 		t.Errorf("the report of %s has no container", r.Metadata.Name)
@@ -352,8 +352,9 @@ func wantNoAlarm(t *testing.T, r noderesreport.Report) {
 func wantSameWithPrivileges(t *testing.T, bundle string) {
 	t.Helper()
 	privileged := collectNode(t, "--privileged")
-	a, b := wantKill(t, bundle), wantKill(t, privileged)
-	if a.Answer.Headline != b.Answer.Headline || !slices.Equal(a.Gaps, b.Gaps) {
-		t.Errorf("%q with gaps %+v, but with --privileged %q with gaps %+v", a.Answer.Headline, a.Gaps, b.Answer.Headline, b.Gaps)
+	report := wantKill(t, bundle)
+	privilegedReport := wantKill(t, privileged)
+	if report.Answer.Headline != privilegedReport.Answer.Headline || !slices.Equal(report.Gaps, privilegedReport.Gaps) {
+		t.Errorf("%q with gaps %+v, but with --privileged %q with gaps %+v", report.Answer.Headline, report.Gaps, privilegedReport.Answer.Headline, privilegedReport.Gaps)
 	}
 }

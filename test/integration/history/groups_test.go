@@ -22,7 +22,11 @@ import (
 // autoscaler is three days of Cluster Autoscaler's metrics, from a leader that changes 10 hours ago. At half past each hour, group flap
 // loses its second node for 6 minutes.
 func (s *stored) autoscaler() (out []past.Series) {
-	const removal, scaleUp = 30, 24 // minutes before the hour
+	// In minutes before the hour.
+	const (
+		removal = 30
+		scaleUp = 24
+	)
 	for pod, hours := range map[string][2]int{"autoscaler-a": {72, 10}, "autoscaler-b": {10, 0}} {
 		add := func(name string, labels map[string]string, value func(minute int) int) {
 			series := past.Series{Labels: map[string]string{"__name__": name, "pod": pod}}

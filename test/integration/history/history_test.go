@@ -75,7 +75,8 @@ func with(programs plane.Programs, run func() int) (int, error) {
 	if err := live.store(ctx); err != nil {
 		return 1, fmt.Errorf("%w\n%s", err, p.Logs())
 	}
-	if live.plugin, err = p.Plugin(ctx, filepath.Join("..", "..", "..")); err != nil {
+	live.plugin, err = p.Plugin(ctx, filepath.Join("..", "..", ".."))
+	if err != nil {
 		return 1, err
 	}
 	status := run()
@@ -110,8 +111,11 @@ func (s *stored) week() past.World {
 // store writes the week into blocks and starts a Prometheus on them.
 func (s *stored) store(ctx context.Context) error {
 	s.truth = slices.Concat(s.week().Scrape(s.ago(7*24+1), s.now), kills.Series(s.ago(1)), s.karpenter(), s.autoscaler(), s.peaks(), past.Removed(s.now))
-	slices.SortStableFunc(s.truth, func(a, b past.Series) int { return strings.Compare(a.Labels["__name__"], b.Labels["__name__"]) })
-	file, data := filepath.Join(s.Dir(), "week.txt"), filepath.Join(s.Dir(), "stored")
+	slices.SortStableFunc(s.truth, func(left, right past.Series) int {
+		return strings.Compare(left.Labels["__name__"], right.Labels["__name__"])
+	})
+	file := filepath.Join(s.Dir(), "week.txt")
+	data := filepath.Join(s.Dir(), "stored")
 	f, err := os.Create(file)
 	if err != nil {
 		return err

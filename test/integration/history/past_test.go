@@ -111,7 +111,8 @@ func TestSpeed(t *testing.T) {
 		begin := time.Now()
 		for _, q := range index.Queries {
 			start, end := q.Range()
-			from, to := strconv.FormatInt(start.Unix(), 10), strconv.FormatInt(end.Unix(), 10)
+			from := strconv.FormatInt(start.Unix(), 10)
+			to := strconv.FormatInt(end.Unix(), 10)
 			args := []string{"query", "range", "--start=" + from, "--end=" + to, "--step=" + strconv.Itoa(q.StepSeconds) + "s"}
 			if from == to { // promtool rejects a range of one step
 				args = []string{"query", "instant", "--time=" + to}
@@ -134,10 +135,11 @@ func TestSpeed(t *testing.T) {
 		}
 		return time.Since(begin)
 	}
-	a, b := min(ours(), ours(), ours()), tool()
-	t.Logf("a week of one pod: %s, promtool with the same %d queries %s: %.2f", a, len(index.Queries), b, a.Seconds()/b.Seconds())
-	if a > b*3/2 {
-		t.Errorf("%s, which is more than one and a half times %s", a, b)
+	duration := min(ours(), ours(), ours())
+	length := tool()
+	t.Logf("a week of one pod: %s, promtool with the same %d queries %s: %.2f", duration, len(index.Queries), length, duration.Seconds()/length.Seconds())
+	if duration > length*3/2 {
+		t.Errorf("%s, which is more than one and a half times %s", duration, length)
 	}
 }
 
@@ -160,7 +162,8 @@ func admin(t *testing.T) kubernetes.Interface {
 }
 
 func TestThroughTheCluster(t *testing.T) {
-	ctx, client := t.Context(), admin(t)
+	ctx := t.Context()
+	client := admin(t)
 	for _, name := range []string{"shop", "monitoring"} {
 		if _, err := client.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}, metav1.CreateOptions{}); err != nil {
 			t.Fatal(err)
@@ -187,7 +190,10 @@ func TestThroughTheCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const address, port = "10.9.0.1", 9090
+	const (
+		address = "10.9.0.1"
+		port    = 9090
+	)
 	server.Status = corev1.PodStatus{Phase: corev1.PodRunning, PodIP: address, PodIPs: []corev1.PodIP{{IP: address}}}
 	if _, err := client.CoreV1().Pods("monitoring").UpdateStatus(ctx, server, metav1.UpdateOptions{}); err != nil {
 		t.Fatal(err)
@@ -201,7 +207,9 @@ func TestThroughTheCluster(t *testing.T) {
 	if _, err := client.CoreV1().Services("monitoring").Create(ctx, service, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	name, number, ready := "http-web", int32(port), true
+	name := "http-web"
+	number := int32(port)
+	ready := true
 	slice := &discoveryv1.EndpointSlice{
 		ObjectMeta:  metav1.ObjectMeta{Name: "prometheus-operated-1", Labels: map[string]string{discoveryv1.LabelServiceName: service.Name}},
 		AddressType: discoveryv1.AddressTypeIPv4,

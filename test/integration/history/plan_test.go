@@ -37,7 +37,9 @@ func (s *stored) peaks() []past.Series {
 			Anon: func(age time.Duration) float64 { return pick(s.ago(from).Add(age), gibi, 1) * 1024 * mebi }}
 		p := past.Pod{Namespace: sizedNamespace, Name: name, UID: name, Node: "sized-0", Began: life.Start}
 		if until > 0 {
-			life.End, life.Reason, p.Gone = s.ago(until), "Completed", s.ago(until)
+			life.End = s.ago(until)
+			life.Reason = "Completed"
+			p.Gone = s.ago(until)
 		}
 		p.Containers = []past.Container{{Name: "app", Lives: []past.Life{life}}}
 		return p
@@ -65,8 +67,11 @@ func must[T any](t *testing.T) func(T, error) T {
 // oversized makes a node group of two nodes, each nearly filled by the one pod of a Deployment.
 func oversized(t *testing.T) {
 	t.Helper()
-	ctx, later, client := t.Context(), context.WithoutCancel(t.Context()), admin(t)
-	core, create := client.CoreV1(), metav1.CreateOptions{}
+	ctx := t.Context()
+	later := context.WithoutCancel(t.Context())
+	client := admin(t)
+	core := client.CoreV1()
+	create := metav1.CreateOptions{}
 	must[*corev1.Namespace](t)(core.Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: sizedNamespace}}, create))
 	must[*corev1.ServiceAccount](t)(core.ServiceAccounts(sizedNamespace).Create(ctx, &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: "default"}}, create))
 	createStatus(t, sizedGroup, 2)
@@ -89,7 +94,8 @@ func oversized(t *testing.T) {
 			OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(set, appsv1.SchemeGroupVersion.WithKind("ReplicaSet"))}}}
 		pod.Spec.NodeName = node.Name
 		pod = must[*corev1.Pod](t)(core.Pods(sizedNamespace).Create(ctx, pod, create))
-		pod.Status.Phase, pod.Status.Conditions = corev1.PodRunning, []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+		pod.Status.Phase = corev1.PodRunning
+		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 		must[*corev1.Pod](t)(core.Pods(sizedNamespace).UpdateStatus(ctx, pod, metav1.UpdateOptions{}))
 	}
 }
@@ -105,8 +111,8 @@ func TestPlanSizesByPeaks(t *testing.T) {
 			t.Fatalf("%v: %v\n%s%s", args, err, errs, out)
 		}
 		for _, step := range r.Plan.Steps {
-			for _, q := range step.Requests {
-				lowered = append(lowered, fmt.Sprint(q.Workload, " ", q.Resource, " ", q.To))
+			for _, planRequest := range step.Requests {
+				lowered = append(lowered, fmt.Sprint(planRequest.Workload, " ", planRequest.Resource, " ", planRequest.To))
 			}
 		}
 		slices.Sort(lowered)

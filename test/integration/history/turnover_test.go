@@ -110,7 +110,8 @@ func TestTurnover(t *testing.T) {
 		perDay                 float64
 	}{{"busy", "24h", 24, 4, 9.3}, {"busy", "6h", 6, 1, 9.3}, {"busy", "7d", 72, 12, 9.3}, {"calm", "24h", 2, 0, 0}} {
 		r, _ := run(kubeconfig, append(source, c.pool, "--since="+c.since)...)
-		got, high := r.Pool.Turnover, c.perDay > 0
+		got := r.Pool.Turnover
+		high := c.perDay > 0
 		if got.Nodes["Underutilized"] != c.underutilized || got.Nodes["Drifted"] != c.drifted || got.Launched != c.underutilized+c.drifted ||
 			max(got.PerDay-c.perDay, c.perDay-got.PerDay) > 0.15 || (r.Answer.Code == report.HighTurnover) != high || slices.Equal(got.Drift, []string{"AMIDrift"}) != high {
 			t.Errorf("%+v: %s, %+v", c, r.Answer.Code, got)

@@ -39,7 +39,8 @@ func TestEmptyLoop(t *testing.T) {
 	c.until(ctx, t, "the load runs", 3*time.Minute, func() bool { return c.running(ctx, t, "-load") == 1 })
 
 	r := c.reports(ctx, t, "flapping", "explain", "nodepool", s.name)[0]
-	a, before := r.Answer, c.emptyRemovals(ctx, t)
+	a := r.Answer
+	before := c.emptyRemovals(ctx, t)
 	if a.Code != noderes.HighTurnover || a.Reason != "Empty" || a.Fix == nil || len(a.Fix.Edits) != 1 {
 		t.Fatalf("want a fix for a loop of empty nodes, got %+v", a)
 	}

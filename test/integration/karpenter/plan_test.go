@@ -62,10 +62,12 @@ func TestPlan(t *testing.T) {
 		}
 	}
 
-	left, changed := plan.Now.Nodes, time.Now()
+	left := plan.Now.Nodes
+	changed := time.Now()
 	c.until(ctx, t, "Karpenter rests", limit, func() bool {
 		if now := len(c.claims(ctx, t)); now != left {
-			left, changed = now, time.Now()
+			left = now
+			changed = time.Now()
 		}
 		return time.Since(changed) > stays
 	})

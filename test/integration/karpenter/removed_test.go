@@ -36,7 +36,8 @@ func TestRemovals(t *testing.T) {
 	c.scale(ctx, t, "swing-load", 0)
 	c.patch(ctx, t, nodePools, "drift", `{"spec":{"template":{"metadata":{"annotations":{"release":"2"}}}}}`)
 	c.until(ctx, t, "the nodes are gone", 4*time.Minute, func() bool {
-		now, left := c.places(ctx, t), c.claims(ctx, t)
+		now := c.places(ctx, t)
+		left := c.claims(ctx, t)
 		for pool := range churned {
 			if _, exists := left[before[pool+"-web"]]; exists || now[pool+"-web"] == "" {
 				return false

@@ -22,7 +22,12 @@ var (
 )
 
 // The NodePools of the soak. All have ordinary life; all but healthyPool also have a fault.
-const healthyPool, pdbPool, frozenPool, pinnedPool = "general", "ledger", "frozen", "pinned"
+const (
+	healthyPool = "general"
+	pdbPool     = "ledger"
+	frozenPool  = "frozen"
+	pinnedPool  = "pinned"
+)
 
 const poolLabel = "karpenter.sh/nodepool"
 
@@ -108,9 +113,9 @@ func wasKilled(pod unstructured.Unstructured) bool {
 func (l *life) awaitPods(ctx context.Context, t *testing.T, count int) {
 	t.Helper()
 	l.until(ctx, t, fmt.Sprintf("%d running pods", count), 3*time.Minute, func() bool {
-		return len(slices.DeleteFunc(l.list(ctx, t, pods), func(p unstructured.Unstructured) bool {
-			phase, _, _ := unstructured.NestedString(p.Object, "status", "phase")
-			return phase != "Running" || p.GetNamespace() != namespace || p.GetLabels()["app"] == "report"
+		return len(slices.DeleteFunc(l.list(ctx, t, pods), func(pod unstructured.Unstructured) bool {
+			phase, _, _ := unstructured.NestedString(pod.Object, "status", "phase")
+			return phase != "Running" || pod.GetNamespace() != namespace || pod.GetLabels()["app"] == "report"
 		})) >= count
 	})
 }
@@ -128,7 +133,10 @@ func (l *life) scale(ctx context.Context, t *testing.T, name string, replicas in
 }
 
 // The steps of a cycle take 5 minutes.
-const stepEvery, cycle = 25 * time.Second, 12
+const (
+	stepEvery = 25 * time.Second
+	cycle     = 12
+)
 
 // step takes the next step of the cycle, and names it. Karpenter launches and consolidates by itself.
 func (l *life) step(ctx context.Context, t *testing.T) string {
@@ -179,13 +187,13 @@ func (l *life) drain(ctx context.Context, t *testing.T) {
 		return
 	}
 	left := 0
-	for _, p := range l.list(ctx, t, pods) {
-		if at, _, _ := unstructured.NestedString(p.Object, "spec", "nodeName"); at != l.draining || p.GetLabels()["app"] == "agent" {
+	for _, pod := range l.list(ctx, t, pods) {
+		if at, _, _ := unstructured.NestedString(pod.Object, "spec", "nodeName"); at != l.draining || pod.GetLabels()["app"] == "agent" {
 			continue
 		}
 		left++
-		eviction := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": map[string]any{"name": p.GetName()}}}
-		_, _ = l.dynamic.Resource(pods).Namespace(p.GetNamespace()).Create(ctx, eviction, metav1.CreateOptions{}, "eviction")
+		eviction := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": map[string]any{"name": pod.GetName()}}}
+		_, _ = l.dynamic.Resource(pods).Namespace(pod.GetNamespace()).Create(ctx, eviction, metav1.CreateOptions{}, "eviction")
 	}
 	if left == 0 {
 		l.remove(ctx, t, nodes, "", l.draining)

@@ -159,16 +159,18 @@ func (sc *score) String() string {
 // observe notes what Karpenter is doing, and returns the nodes of the healthy pool.
 func (s *soak) observe(ctx context.Context, t *testing.T) (healthy []string) {
 	t.Helper()
-	for _, c := range s.list(ctx, t, nodeClaims) {
-		node, _, _ := unstructured.NestedString(c.Object, "status", "nodeName")
-		pool := c.GetLabels()[poolLabel]
-		s.poolOf[node], s.poolOf[c.GetName()] = pool, pool
+	for _, claim := range s.list(ctx, t, nodeClaims) {
+		node, _, _ := unstructured.NestedString(claim.Object, "status", "nodeName")
+		pool := claim.GetLabels()[poolLabel]
+		s.poolOf[node] = pool
+		s.poolOf[claim.GetName()] = pool
 		if node != "" && pool == healthyPool {
 			healthy = append(healthy, node)
 		}
 		switch {
-		case !is(c, "DisruptionReason"):
-		case is(c, "Drifted"):
+		case !is(claim, "DisruptionReason"):
+			continue
+		case is(claim, "Drifted"):
 			s.drifted[node] = true
 		case s.consolidated[node].IsZero():
 			s.consolidated[node] = time.Now()
@@ -180,15 +182,16 @@ func (s *soak) observe(ctx context.Context, t *testing.T) (healthy []string) {
 // readDisruptions adds the nodes that Karpenter removed between two observations, from its events.
 func (s *soak) readDisruptions(ctx context.Context, t *testing.T) {
 	t.Helper()
-	for _, e := range s.list(ctx, t, events) {
-		message, _, _ := unstructured.NestedString(e.Object, "message")
-		node, _, _ := unstructured.NestedString(e.Object, "involvedObject", "name")
+	for _, event := range s.list(ctx, t, events) {
+		message, _, _ := unstructured.NestedString(event.Object, "message")
+		node, _, _ := unstructured.NestedString(event.Object, "involvedObject", "name")
 		switch reason, ok := strings.CutPrefix(message, "Disrupting Node: "); {
 		case !ok:
+			continue
 		case strings.HasPrefix(reason, "Drifted"):
 			s.drifted[node] = true
 		case s.consolidated[node].IsZero():
-			s.consolidated[node] = e.GetCreationTimestamp().Time
+			s.consolidated[node] = event.GetCreationTimestamp().Time
 		}
 	}
 }
@@ -196,7 +199,8 @@ func (s *soak) readDisruptions(ctx context.Context, t *testing.T) {
 // askAll asks one round of questions. A command with several names gives an answer for each.
 func (s *soak) askAll(ctx context.Context, t *testing.T, scores []*score) {
 	t.Helper()
-	healthy, pinned := s.observe(ctx, t), s.places(ctx, t)[pinnedPool]
+	healthy := s.observe(ctx, t)
+	pinned := s.places(ctx, t)[pinnedPool]
 	someNodes := []string{"explain", "node", pinned}
 	if len(healthy) > 0 {
 		someNodes = append(someNodes, healthy[s.round%len(healthy)])
@@ -241,7 +245,10 @@ type reply struct {
 
 func (s *soak) judge(ctx context.Context, t *testing.T, got *reply, pinned string) {
 	t.Helper()
-	sc, question, out, err := got.score, got.question, got.out, got.err
+	sc := got.score
+	question := got.question
+	out := got.out
+	err := got.err
 	var list struct {
 		soakReport
 		Items []soakReport
@@ -270,7 +277,8 @@ func (s *soak) judge(ctx context.Context, t *testing.T, got *reply, pinned strin
 			subject = pinnedPool
 		}
 		if i := slices.IndexFunc(faults, func(f fault) bool { return f.kind == question[1] && f.name == subject }); i >= 0 {
-			if sc.asked[faults[i]]++; r.Answer.Code == faults[i].code {
+			sc.asked[faults[i]]++
+			if r.Answer.Code == faults[i].code {
 				sc.leads[faults[i]]++
 			} else {
 				t.Logf("%s, round %d: %s leads for %s: %s", sc.name, s.round, r.Answer.Code, subject, r.Answer.Headline)
@@ -337,7 +345,8 @@ func (s *soak) wrong(t *testing.T, sc *score, answer []byte, problems map[string
 	sc.wrong++
 	for kind, text := range problems {
 		const examples = 3
-		if sc.kinds[kind]++; sc.kinds[kind] <= examples {
+		sc.kinds[kind]++
+		if sc.kinds[kind] <= examples {
 			t.Logf("%s, round %d: %s: %s", sc.name, s.round, kind, text)
 		}
 	}

@@ -147,7 +147,7 @@ func (c *churn) drive(ctx context.Context, t *testing.T, limit time.Duration, do
 		c.history = append(c.history, counted{time.Now(), c.counts})
 		due := func(pool string, least time.Duration) bool {
 			since := time.Since(c.last[pool].at)
-			if since < least || since < c.patience && c.counts[pool] == c.last[pool].counts[pool] {
+			if since < least || (since < c.patience && c.counts[pool] == c.last[pool].counts[pool]) {
 				return false
 			}
 			c.changes[pool]++
@@ -167,7 +167,7 @@ func (c *churn) drive(ctx context.Context, t *testing.T, limit time.Duration, do
 // within counts the disruptions of the latest time.
 func (c *churn) within(d time.Duration) map[string]int {
 	last := c.history[len(c.history)-1]
-	first := c.history[slices.IndexFunc(c.history, func(h counted) bool { return last.at.Sub(h.at) <= d })]
+	first := c.history[slices.IndexFunc(c.history, func(counted counted) bool { return last.at.Sub(counted.at) <= d })]
 	out := map[string]int{}
 	for pool, n := range last.counts {
 		out[pool] = n - first.counts[pool]
@@ -227,7 +227,8 @@ func (c *churn) askAboutTurnover(ctx context.Context, t *testing.T) (brakes []ed
 		t.Fatalf("%d reports", len(reports))
 	}
 	for _, r := range reports {
-		pool, a := r.Metadata.Name, r.Answer
+		pool := r.Metadata.Name
+		a := r.Answer
 		t.Logf("%s: %s: %s", pool, a.Code, a.Headline)
 		want := churned[pool]
 		if want == "" {
@@ -240,7 +241,8 @@ func (c *churn) askAboutTurnover(ctx context.Context, t *testing.T) (brakes []ed
 			t.Errorf("%s: want a checked fix for %s, got %+v, %+v", pool, want, a, a.Fix)
 			continue
 		}
-		got, nodes := r.Pool.Turnover, 0
+		got := r.Pool.Turnover
+		nodes := 0
 		for reason, n := range got.Nodes {
 			if reason != "Empty" {
 				nodes += n
@@ -263,7 +265,7 @@ func (c *churn) askAboutTurnover(ctx context.Context, t *testing.T) (brakes []ed
 func (c *churn) checkOtherCommands(ctx context.Context, t *testing.T) {
 	t.Helper()
 	for _, r := range c.reports(ctx, t, "budgets", "budgets") {
-		if want := churned[r.Metadata.Name]; (r.Answer.Code == noderes.HighTurnover) != (want != "") || want != "" && r.Answer.Reason != want {
+		if want := churned[r.Metadata.Name]; (r.Answer.Code == noderes.HighTurnover) != (want != "") || (want != "" && r.Answer.Reason != want) {
 			t.Errorf("budgets %s: %s %s", r.Metadata.Name, r.Answer.Code, r.Answer.Reason)
 		}
 	}

@@ -38,7 +38,8 @@ func (c Control) Shell(ctx context.Context, script string) (string, error) {
 	}
 	_, text, _ = strings.Cut(strings.ReplaceAll(text, "\r", ""), "<output>")
 	out, status, _ := strings.Cut(text, "<status>")
-	if status = strings.TrimSpace(status); status != "0" {
+	status = strings.TrimSpace(status)
+	if status != "0" {
 		return out, fmt.Errorf("exit status %s: %s", status, out)
 	}
 	return out, nil

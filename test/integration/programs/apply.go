@@ -88,7 +88,8 @@ func (t *trial) runAgain(ctx context.Context, patch []byte) error {
 	if err != nil {
 		return err
 	}
-	if data, err = strategicpatch.StrategicMergePatch(data, patch, next); err != nil {
+	data, err = strategicpatch.StrategicMergePatch(data, patch, next)
+	if err != nil {
 		return err
 	}
 	if err := json.Unmarshal(data, &next); err != nil {

@@ -169,7 +169,8 @@ func (t *trial) question(ctx context.Context, label string, command []string, li
 	if err != nil {
 		return r, err
 	}
-	r.screen, r.took = string(screen), took
+	r.screen = string(screen)
+	r.took = took
 	logf("%s: answer %s after %d s: %s\n%s", t.pod.Name, label, int(r.took.Seconds()), r, screen)
 	return r, nil
 }
@@ -178,8 +179,12 @@ func (t *trial) question(ctx context.Context, label string, command []string, li
 func (l *lab) follow(ctx context.Context, args []string) (screen, progress []byte, err error) {
 	cmd := exec.CommandContext(ctx, l.plugin, slices.Concat(args, []string{"-n", namespace})...)
 	var out bytes.Buffer
-	cmd.Dir, cmd.Env, cmd.Stdout = l.dir, []string{"HOME=" + l.dir, "KUBECONFIG=" + l.kubeconfig}, &out
-	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, 30*time.Second // it deletes its debug pod
+	cmd.Dir = l.dir
+	cmd.Env = []string{"HOME=" + l.dir, "KUBECONFIG=" + l.kubeconfig}
+	cmd.Stdout = &out
+	// it deletes its debug pod
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	cmd.WaitDelay = 30 * time.Second
 	stderr, err := cmd.StderrPipe()
 	if err == nil {
 		err = cmd.Start()

@@ -58,7 +58,8 @@ func (l *lab) recordDemo(ctx context.Context, dir string) (err error) {
 	var trials, broken []*trial
 	for _, in := range shop {
 		t := &trial{lab: l, incident: in}
-		if trials = append(trials, t); !in.healthy {
+		trials = append(trials, t)
+		if !in.healthy {
 			broken = append(broken, t)
 		}
 		if err := l.deploy(ctx, in); err != nil {
@@ -82,12 +83,14 @@ func (l *lab) recordDemo(ctx context.Context, dir string) (err error) {
 	if err != nil {
 		return err
 	}
-	watches, errs := make([][]byte, len(broken)), make([]error, len(broken))
+	watches := make([][]byte, len(broken))
+	errs := make([]error, len(broken))
 	var fixing sync.WaitGroup
 	for i, t := range broken {
 		fixing.Go(func() { watches[i], errs[i] = t.fixAndVerify(ctx, before) })
 	}
-	if fixing.Wait(); errors.Join(errs...) != nil {
+	fixing.Wait()
+	if errors.Join(errs...) != nil {
 		return errors.Join(errs...)
 	}
 	after, err := l.collectShop(ctx, "shop-fixed")
@@ -149,7 +152,8 @@ func (t *trial) fixAndVerify(ctx context.Context, bundle string) ([]byte, error)
 	if _, err := t.lab.shell(ctx, nil, r.Answer.Fix.script()); err != nil {
 		return nil, err
 	}
-	if r, err = t.verify(ctx, "fixed"); err != nil {
+	r, err = t.verify(ctx, "fixed")
+	if err != nil {
 		return nil, err
 	}
 	seen, err := t.outcome(ctx, patience)

@@ -105,21 +105,25 @@ func (l *lab) start(ctx context.Context) error {
 		return err
 	}
 	l.kubectl = programs["kubectl"]
-	if l.layers, err = layers(ctx, l.dir); err != nil {
+	l.layers, err = layers(ctx, l.dir)
+	if err != nil {
 		return err
 	}
 	if !*hold && !*check {
-		if l.plugin, err = plane.BuildPlugin(ctx, filepath.Join("..", ".."), l.dir); err != nil {
+		l.plugin, err = plane.BuildPlugin(ctx, filepath.Join("..", ".."), l.dir)
+		if err != nil {
 			return err
 		}
 	}
 	if l.kubeconfig != "" {
 		return l.connect()
 	}
-	if l.plane, err = plane.Start(ctx, programs); err != nil {
+	l.plane, err = plane.Start(ctx, programs)
+	if err != nil {
 		return err
 	}
-	if l.kubeconfig, err = l.plane.Kubeconfig("admin", "system:masters"); err != nil {
+	l.kubeconfig, err = l.plane.Kubeconfig("admin", "system:masters")
+	if err != nil {
 		return err
 	}
 	if err := l.connect(); err != nil {
@@ -145,7 +149,9 @@ func (l *lab) start(ctx context.Context) error {
 func (l *lab) connect() error {
 	config, err := clientcmd.BuildConfigFromFlags("", l.kubeconfig)
 	if err == nil {
-		config.QPS, config.Burst = 50, 100 // every trial polls
+		// every trial polls
+		config.QPS = 50
+		config.Burst = 100
 		l.client, err = kubernetes.NewForConfig(config)
 	}
 	return err
@@ -157,13 +163,16 @@ func (l *lab) boot(ctx context.Context, programs plane.Programs) (*plane.Process
 		return nil, err
 	}
 	spec := machine.Spec{Name: nodeName, Shape: machine.TwoCPUs, Busybox: nodepod.DefaultImage}
-	if spec.Tree, err = tree.Find(); err != nil {
+	spec.Tree, err = tree.Find()
+	if err != nil {
 		return nil, err
 	}
-	if spec.Files, err = readDir(files, "node", ""); err != nil {
+	spec.Files, err = readDir(files, "node", "")
+	if err != nil {
 		return nil, err
 	}
-	if spec.Files["base.tar"], err = machine.Archive(machine.Image{Names: []string{"shop/base:1"}, Layers: l.layers[:1]}); err != nil {
+	spec.Files["base.tar"], err = machine.Archive(machine.Image{Names: []string{"shop/base:1"}, Layers: l.layers[:1]})
+	if err != nil {
 		return nil, err
 	}
 	return machine.Start(ctx, l.plane, system, programs, spec)
@@ -207,7 +216,9 @@ func (l *lab) shell(ctx context.Context, stdin []byte, script string, args ...st
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", slices.Concat([]string{"-e", "-o", "pipefail", "-c", script, "bash"}, args)...)
-	cmd.Dir, cmd.Stdin, cmd.WaitDelay = l.dir, bytes.NewReader(stdin), time.Second
+	cmd.Dir = l.dir
+	cmd.Stdin = bytes.NewReader(stdin)
+	cmd.WaitDelay = time.Second
 	cmd.Env = []string{"HOME=" + l.dir, "KUBECONFIG=" + l.kubeconfig, "PATH=" + filepath.Dir(l.kubectl) + ":" + os.Getenv("PATH")}
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
@@ -235,7 +246,8 @@ func readDir(from fs.FS, dir, prefix string) (map[string][]byte, error) {
 	}
 	read := map[string][]byte{}
 	for _, entry := range entries {
-		if read[prefix+entry.Name()], err = fs.ReadFile(from, path.Join(dir, entry.Name())); err != nil {
+		read[prefix+entry.Name()], err = fs.ReadFile(from, path.Join(dir, entry.Name()))
+		if err != nil {
 			return nil, err
 		}
 	}

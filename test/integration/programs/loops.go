@@ -69,7 +69,8 @@ type loopResult struct {
 
 // askLoops fails unless every loop passes.
 func (l *lab) askLoops(ctx context.Context, chosen []incident) error {
-	results, slots := make([]loopResult, len(chosen)), make(chan struct{}, max(1, *parallel))
+	results := make([]loopResult, len(chosen))
+	slots := make(chan struct{}, max(1, *parallel))
 	var running sync.WaitGroup
 	for i, in := range chosen {
 		slots <- struct{}{}
@@ -95,8 +96,10 @@ func (l *lab) askLoop(ctx context.Context, in incident) loopResult {
 	ctx, cancel := context.WithTimeout(ctx, *timeLimit)
 	defer cancel()
 	logf("%s: %s", in.name, in.truth)
-	r, t := loopResult{incident: in}, &trial{lab: l, incident: in}
-	if r.err = l.deploy(ctx, in); r.err == nil {
+	r := loopResult{incident: in}
+	t := &trial{lab: l, incident: in}
+	r.err = l.deploy(ctx, in)
+	if r.err == nil {
 		r.answers, r.err = t.waitAtEachPhase(ctx)
 	}
 	if r.err == nil {
@@ -126,7 +129,8 @@ func (t *trial) waitAtEachPhase(ctx context.Context) (answers [len(loopPhases)]r
 	ask(0)
 	first := t.pod.UID
 	// The first wait starts the next Job, whose container may end between two readings.
-	if errs[1] = t.await(ctx, patience, "", func(context.Context) bool { return t.pod.UID != first || appStatus(t.pod).State.Running != nil }); errs[1] == nil {
+	errs[1] = t.await(ctx, patience, "", func(context.Context) bool { return t.pod.UID != first || appStatus(t.pod).State.Running != nil })
+	if errs[1] == nil {
 		ask(1)
 	}
 	waiting.Wait()
@@ -176,24 +180,24 @@ func (r loopResult) faults() (faults []string) {
 		return []string{r.err.Error()}
 	}
 	first := r.answers[0]
-	for i, a := range r.answers {
+	for i, report := range r.answers {
 		fault := func(text string) { faults = append(faults, loopPhases[i]+": "+text) }
 		switch {
-		case !a.names(r.incident):
+		case !report.names(r.incident):
 			fault("not the cause of its truth")
-		case a.String() != first.String():
+		case report.String() != first.String():
 			fault("another cause")
 		}
-		switch changes := a.Answer.Fix.changes(); {
+		switch changes := report.Answer.Fix.changes(); {
 		case changes == "":
 			fault("no fix")
 		case changes != first.Answer.Fix.changes():
 			fault("another fix")
 		}
 		switch {
-		case a.Run.Source != "node" || a.Run.Reason == "":
+		case report.Run.Source != "node" || report.Run.Reason == "":
 			fault("no whole run was recorded on the node")
-		case math.Abs(a.Run.PeakBytes-r.peak) > peakTolerance*r.peak:
+		case math.Abs(report.Run.PeakBytes-r.peak) > peakTolerance*r.peak:
 			fault("the peak differs from the kernel's")
 		}
 	}
@@ -206,9 +210,9 @@ func (r loopResult) String() string {
 	if faults := r.faults(); len(faults) > 0 {
 		text = "FAIL " + r.name + ": " + strings.Join(faults, "; ")
 	}
-	for i, a := range r.answers {
-		text += fmt.Sprintf("\n  %-7s  %s; %.0f s, %d points, shape %q; peak %.1fMi, and %.1fMi by %s; fix %s", loopPhases[i], a,
-			a.Run.Seconds, len(a.Run.Points), a.Run.Shape, a.Run.PeakBytes/mi, r.peak/mi, r.peakFrom, a.Answer.Fix.changes())
+	for i, report := range r.answers {
+		text += fmt.Sprintf("\n  %-7s  %s; %.0f s, %d points, shape %q; peak %.1fMi, and %.1fMi by %s; fix %s", loopPhases[i], report,
+			report.Run.Seconds, len(report.Run.Points), report.Run.Shape, report.Run.PeakBytes/mi, r.peak/mi, r.peakFrom, report.Answer.Fix.changes())
 	}
 	return text
 }

@@ -16,7 +16,8 @@ func TestLoopFaults(t *testing.T) {
 		"running: the peak differs from the kernel's":    func(r *report) { r.Run.PeakBytes = 89 },
 	} {
 		var good report
-		good.Answer.Reason, good.Answer.Fix.Settings = "HeapExceedsLimit", []setting{{Name: "-Xmx", Value: "112m"}}
+		good.Answer.Reason = "HeapExceedsLimit"
+		good.Answer.Fix.Settings = []setting{{Name: "-Xmx", Value: "112m"}}
 		good.Run = recordedRun{Source: "node", Reason: "OOMKilled", PeakBytes: 91}
 		r := loopResult{incident: incident{cause: pool}, answers: [...]report{good, good}, peak: 100}
 		edit(&r.answers[1])

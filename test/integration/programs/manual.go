@@ -58,7 +58,8 @@ func (c *configuration) set(s setting) error {
 		c.setVariable(variable[1], strings.Join(withOption(strings.Fields(c.variable(variable[1])), s), " "))
 	case c.files != nil:
 		for key, text := range c.files {
-			c.files[key], c.needsRestart = withLine(text, s), true
+			c.files[key] = withLine(text, s)
+			c.needsRestart = true
 		}
 	case replacesImage:
 		c.container.Args = withOption(c.container.Args, s)
@@ -70,9 +71,11 @@ func (c *configuration) set(s setting) error {
 
 // editKey replaces the old text, which must be there as the fix quotes it. Without one, it adds the new text.
 func (c *configuration) editKey(s setting) error {
-	data, separator := c.files, "\n"
+	data := c.files
+	separator := "\n"
 	if data == nil {
-		data, separator = c.variables, " "
+		data = c.variables
+		separator = " "
 	}
 	m := configMapKey.FindStringSubmatch(s.Where)
 	if m == nil || data[m[1]] == "" {
@@ -120,7 +123,8 @@ func withOption(words []string, s setting) []string {
 
 // withLine replaces or adds a line of a configuration file.
 func withLine(text string, s setting) string {
-	lines, line := strings.Split(strings.TrimSpace(text), "\n"), strings.TrimLeft(s.Argument, "-")
+	lines := strings.Split(strings.TrimSpace(text), "\n")
+	line := strings.TrimLeft(s.Argument, "-")
 	if i := slices.IndexFunc(lines, func(old string) bool { return sets(old, s.Name) }); i >= 0 {
 		lines[i] = line
 	} else {
@@ -147,7 +151,8 @@ func (t *trial) setByHand(ctx context.Context, settings []setting) error {
 	}
 	t.version++
 	if c.image.String() != t.entrypoint.String() {
-		t.entrypoint, c.container.Image = c.image, imageName(t.name, 1+t.version)
+		t.entrypoint = c.image
+		c.container.Image = imageName(t.name, 1+t.version)
 		if err := t.lab.push(ctx, image{c.container.Image, t.entrypoint}); err != nil {
 			return err
 		}
@@ -166,7 +171,8 @@ func (t *trial) updateConfigMap(ctx context.Context, c configuration) error {
 	if maps.Equal(c.files, t.files) && maps.Equal(c.variables, t.variables) {
 		return nil
 	}
-	t.files, t.variables = c.files, c.variables
+	t.files = c.files
+	t.variables = c.variables
 	_, err := t.lab.client.CoreV1().ConfigMaps(namespace).Update(ctx, t.configMap(), metav1.UpdateOptions{})
 	return err
 }

@@ -23,7 +23,9 @@ func twin(name string, when askedWhen, needsHeap bool) incident {
 		truth: "-Xms, -Xmx and the limit are 256Mi; 50 MiB are live, and about 100 MiB are outside the heap. Cure: a heap of about 140m, or about 370Mi.",
 	}
 	if needsHeap {
-		in.entrypoint, in.settings, in.cheapest = java("cache 165 64 1500"), nil, "370Mi"
+		in.entrypoint = java("cache 165 64 1500")
+		in.settings = nil
+		in.cheapest = "370Mi"
 		in.truth = "-Xms, -Xmx and the limit are 256Mi; 165 MiB are live, and about 100 MiB are outside the heap. Cure: about 370Mi; no heap that fits 256Mi works."
 	}
 	return in

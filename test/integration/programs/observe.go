@@ -45,7 +45,7 @@ func (t *trial) await(ctx context.Context, limit time.Duration, ignored types.UI
 		if err != nil || len(list.Items) == 0 {
 			return false, nil
 		}
-		newest := slices.MaxFunc(list.Items, func(a, b corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
+		newest := slices.MaxFunc(list.Items, func(left, right corev1.Pod) int { return left.CreationTimestamp.Compare(right.CreationTimestamp.Time) })
 		if newest.DeletionTimestamp != nil || newest.UID == ignored {
 			return false, nil
 		}

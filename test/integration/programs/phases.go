@@ -60,7 +60,10 @@ func scrapePhase(status corev1.ContainerStatus, now time.Time) (int, bool) {
 // restartPhase gives half of the phases to a restarted container's run, and half to its back-off. That doubles each time, so its last
 // phase has no end.
 func restartPhase(status corev1.ContainerStatus, now time.Time) (int, bool) {
-	const half, backOffPhase = phaseCount / 2, 6 * time.Second
+	const (
+		half         = phaseCount / 2
+		backOffPhase = 6 * time.Second
+	)
 	index := func(since time.Time, length time.Duration) int {
 		return min(max(int(now.Sub(since)/length), 0), half-1)
 	}
@@ -131,12 +134,14 @@ func cycleIncidents() (all []incident) {
 
 // askPhases runs all cycles side by side, and fails unless every moment passes.
 func (l *lab) askPhases(ctx context.Context) error {
-	moments, errs := make([][phaseCount]*moment, len(cycles)), make([]error, len(cycles))
+	moments := make([][phaseCount]*moment, len(cycles))
+	errs := make([]error, len(cycles))
 	var running sync.WaitGroup
 	for i, c := range cycles {
 		running.Go(func() {
 			logf("%s: %s", c.name, c.truth)
-			if errs[i] = l.deploy(ctx, c.incident); errs[i] == nil {
+			errs[i] = l.deploy(ctx, c.incident)
+			if errs[i] == nil {
 				moments[i] = c.askAtEachPhase(ctx, l)
 			}
 			if err := l.remove(ctx, c.incident); err != nil {

@@ -32,10 +32,13 @@ func TestEveryPhaseComesUp(t *testing.T) {
 func TestOneBadMomentFailsACycle(t *testing.T) {
 	answer := func(code, role, confidence string) *moment {
 		m := &moment{}
-		m.Answer.Code, m.Answer.Role, m.Answer.Confidence = code, role, confidence
+		m.Answer.Code = code
+		m.Answer.Role = role
+		m.Answer.Confidence = confidence
 		return m
 	}
-	exporter, right := cycles[0], answer("cpu-quota-throttled", "cause", "proven")
+	exporter := cycles[0]
+	right := answer("cpu-quota-throttled", "cause", "proven")
 	for want, m := range map[string]*moment{
 		sameCause:  right,
 		cannotTell: answer("cpu-throttle-history-only", "unknown", "likely"),
@@ -50,7 +53,9 @@ func TestOneBadMomentFailsACycle(t *testing.T) {
 		}
 		moments[3] = m
 		passes := want == sameCause || want == cannotTell
-		if got, err := m.grade(exporter.incident), exporter.print(io.Discard, moments); got != want || (err == nil) != passes {
+		got := m.grade(exporter.incident)
+		err := exporter.print(io.Discard, moments)
+		if got != want || (err == nil) != passes {
 			t.Errorf("%s, want %s; verdict %v", got, want, err)
 		}
 	}

@@ -54,7 +54,10 @@ type result struct {
 }
 
 func (r *result) grade(in incident, first report) {
-	r.asked, r.causeRight, r.falselyProven, r.settingNamed = true, first.names(in), first.falselyProven(in), first.namesSetting(in)
+	r.asked = true
+	r.causeRight = first.names(in)
+	r.falselyProven = first.falselyProven(in)
+	r.settingNamed = first.namesSetting(in)
 }
 
 // counts reports whether the incident was cured without waste.
@@ -62,7 +65,8 @@ func (r result) counts() bool { return r.round > 0 && r.reserved <= mostReserved
 
 // timesCheapest is the request as a multiple of the cheapest cure, which is an amount of CPU if it is written in millicores.
 func timesCheapest(requests corev1.ResourceList, cheapest string) float64 {
-	request, least := requests.Memory(), resource.MustParse(cheapest)
+	request := requests.Memory()
+	least := resource.MustParse(cheapest)
 	if strings.HasSuffix(cheapest, "m") {
 		request = requests.Cpu()
 	}

@@ -40,7 +40,10 @@ func TestGrade(t *testing.T) {
 		"an unproven other code": {"cpu-quota-throttled", "", "likely", "", "", false, false, false},
 	} {
 		first := report{screen: c.screen}
-		first.Answer.Code, first.Answer.Reason, first.Answer.Confidence, first.Answer.CauseConfidence = c.code, c.reason, c.confidence, c.causeConfidence
+		first.Answer.Code = c.code
+		first.Answer.Reason = c.reason
+		first.Answer.Confidence = c.confidence
+		first.Answer.CauseConfidence = c.causeConfidence
 		var r result
 		r.grade(in, first)
 		if r.causeRight != c.right || r.falselyProven != c.falselyProven || r.settingNamed != c.named {
@@ -50,7 +53,8 @@ func TestGrade(t *testing.T) {
 }
 
 func TestHarm(t *testing.T) {
-	killed, stalled := observation{exit: "OOMKilled", limit: 64}, observation{limit: 64}
+	killed := observation{exit: "OOMKilled", limit: 64}
+	stalled := observation{limit: 64}
 	for name, c := range map[string]struct {
 		before, after observation
 		want          bool
@@ -98,7 +102,7 @@ func TestTargets(t *testing.T) {
 		"setting is named ": {asked: true, causeRight: true, round: 1, hasSetting: true},
 	} {
 		err := sum(append(slices.Repeat([]result{good}, 9), last)).missed()
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("want the miss %q, got %v", want, err)
 		}
 	}
@@ -107,7 +111,7 @@ func TestTargets(t *testing.T) {
 func TestEveryIncidentHasItsTruth(t *testing.T) {
 	names := map[string]bool{}
 	for _, in := range slices.Concat(known, healthy, holdout, cases, fresh, kinds, placed) {
-		if names[in.name] || in.truth == "" || in.healthy != (in.cause == 0) || !in.healthy && evidenceOf[in.cause] == nil {
+		if names[in.name] || in.truth == "" || in.healthy != (in.cause == 0) || (!in.healthy && evidenceOf[in.cause] == nil) {
 			t.Errorf("%s: a repeated name, or no truth or cause", in.name)
 		}
 		names[in.name] = true

@@ -44,21 +44,23 @@ func (t *trial) run(ctx context.Context) result {
 	t.result = result{name: t.name, set: t.set, healthy: t.healthy, hasSetting: len(t.settings) > 0}
 	logf("%s: %s", t.name, t.truth)
 	err := t.lab.deploy(ctx, t.incident)
-	switch {
-	case err != nil:
-	case *check:
-		_, err = t.expect(ctx)
-	case t.healthy:
-		err = t.checkHealthy(ctx)
-	case *record:
-		err = t.record(ctx)
-	default:
-		err = t.cure(ctx)
+	if err == nil {
+		switch {
+		case *check:
+			_, err = t.expect(ctx)
+		case t.healthy:
+			err = t.checkHealthy(ctx)
+		case *record:
+			err = t.record(ctx)
+		default:
+			err = t.cure(ctx)
+		}
 	}
 	if err := t.lab.remove(ctx, t.incident); err != nil {
 		logf("%s: not removed: %v", t.name, err)
 	}
-	t.result.err, t.result.took = err, time.Since(start)
+	t.result.err = err
+	t.result.took = time.Since(start)
 	return t.result
 }
 
@@ -75,7 +77,8 @@ func (t *trial) expect(ctx context.Context) (observation, error) {
 	}
 	if seen.verdict == undecided && !t.healthy && appStatus(t.pod).State.Running != nil {
 		var full bool
-		if full, err = t.reachedLimit(ctx); full {
+		full, err = t.reachedLimit(ctx)
+		if full {
 			t.notef("stalled without a restart")
 			seen.verdict = failing
 		}
@@ -137,7 +140,8 @@ func (t *trial) cure(ctx context.Context) error {
 	t.awaitRetry(ctx)
 	if before.exit == "" { // a client can notice a crash before the pod's status has it
 		if now := t.look(ctx); now.exit != "" {
-			before.exit, before.refuses = now.exit, false
+			before.exit = now.exit
+			before.refuses = false
 		}
 	}
 	r, err := t.ask(ctx, "1")
@@ -159,7 +163,8 @@ func (t *trial) cure(ctx context.Context) error {
 			return err
 		}
 		var after observation
-		if r, after, err = t.verifyFix(ctx, "verify-"+strconv.Itoa(round), before.limit); err != nil {
+		r, after, err = t.verifyFix(ctx, "verify-"+strconv.Itoa(round), before.limit)
+		if err != nil {
 			return err
 		}
 		if harmed(before, after) {
@@ -170,7 +175,8 @@ func (t *trial) cure(ctx context.Context) error {
 			return t.settle(ctx, r)
 		}
 		if round < rounds && (r.Answer.State != stateFailing || r.Answer.Fix.empty()) {
-			if r, err = t.ask(ctx, strconv.Itoa(round+1)); err != nil {
+			r, err = t.ask(ctx, strconv.Itoa(round+1))
+			if err != nil {
 				return err
 			}
 		}
@@ -189,7 +195,8 @@ func (t *trial) verifyFix(ctx context.Context, label string, firstLimit int64) (
 	truth := stillFailing
 	switch {
 	case t.unbounded && seen.limit > firstLimit:
-		truth, seen.verdict = leaking, failing
+		truth = leaking
+		seen.verdict = failing
 	case seen.verdict == working:
 		truth = cured
 	}

@@ -144,7 +144,8 @@ func (in incident) podSpec() corev1.PodSpec {
 func (in incident) configure(spec *corev1.PodSpec, app *corev1.Container) {
 	config := corev1.LocalObjectReference{Name: in.name}
 	if in.podArgs != nil {
-		app.Command, app.Args = []string{"/bin/sh", "-c", in.entrypoint.String(), "sh"}, in.podArgs
+		app.Command = []string{"/bin/sh", "-c", in.entrypoint.String(), "sh"}
+		app.Args = in.podArgs
 	}
 	if in.variables != nil {
 		app.EnvFrom = []corev1.EnvFromSource{{ConfigMapRef: &corev1.ConfigMapEnvSource{LocalObjectReference: config}}}
@@ -172,7 +173,8 @@ func (l *lab) deploy(ctx context.Context, in incident) (err error) {
 		}
 	}
 	labels := map[string]string{"app": in.name}
-	meta, selector := metav1.ObjectMeta{Name: in.name, Labels: labels}, &metav1.LabelSelector{MatchLabels: labels}
+	meta := metav1.ObjectMeta{Name: in.name, Labels: labels}
+	selector := &metav1.LabelSelector{MatchLabels: labels}
 	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: in.podSpec()}
 	if config := in.configMap(); config.Data != nil {
 		if _, err := l.client.CoreV1().ConfigMaps(namespace).Create(ctx, config, metav1.CreateOptions{}); err != nil {

@@ -38,18 +38,23 @@ func fill(ctx context.Context, p *plane.Plane, admin kubernetes.Interface, nodes
 	}
 	on := make([]*corev1.Pod, pods)
 	for i := range on {
-		if on[i], err = firstPod(ctx, admin, node.Name, i); err != nil {
+		on[i], err = firstPod(ctx, admin, node.Name, i)
+		if err != nil {
 			return err
 		}
 	}
 	for n := 1; n < nodes; n++ {
-		node.Name, node.UID = nodeName(n), uid(n, pods)
+		node.Name = nodeName(n)
+		node.UID = uid(n, pods)
 		records := make([]plane.Record, 1, 1+pods)
-		if records[0], err = record("minions", node); err != nil {
+		records[0], err = record("minions", node)
+		if err != nil {
 			return err
 		}
 		for i, pod := range on {
-			pod.Name, pod.UID, pod.Spec.NodeName = podName(n), uid(n, i), node.Name
+			pod.Spec.NodeName = node.Name
+			pod.Name = podName(n)
+			pod.UID = uid(n, i)
 			r, err := record("pods", pod)
 			if err != nil {
 				return err
@@ -90,7 +95,9 @@ func firstPod(ctx context.Context, admin kubernetes.Interface, node string, i in
 	if err := yaml.Unmarshal(podManifest, &pod); err != nil {
 		return nil, err
 	}
-	pod.Name, pod.Namespace, pod.Spec.NodeName = podName(0), fmt.Sprintf("team-%02d", i), node
+	pod.Name = podName(0)
+	pod.Namespace = fmt.Sprintf("team-%02d", i)
+	pod.Spec.NodeName = node
 	if _, err := admin.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: pod.Namespace}}, metav1.CreateOptions{}); err != nil {
 		return nil, err
 	}

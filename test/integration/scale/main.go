@@ -67,7 +67,8 @@ func connect(kubeconfig string) (kubernetes.Interface, error) {
 	if err != nil {
 		return nil, err
 	}
-	config.QPS, config.Burst = 500, 1000
+	config.QPS = 500
+	config.Burst = 1000
 	config.WarningHandler = rest.NoWarnings{}
 	return kubernetes.NewForConfig(config)
 }
@@ -85,7 +86,8 @@ func listPods(kubeconfig string) error {
 			return err
 		}
 		count += len(page.Items)
-		if options.Continue = page.Continue; options.Continue == "" {
+		options.Continue = page.Continue
+		if options.Continue == "" {
 			break
 		}
 	}
@@ -160,9 +162,11 @@ type command struct {
 
 func (c *command) run(ctx context.Context, home, kubeconfig string) error {
 	cmd := exec.CommandContext(ctx, c.argv[0], c.argv[1:]...)
-	cmd.Dir, cmd.Env = home, []string{"HOME=" + home, "KUBECONFIG=" + kubeconfig}
+	cmd.Dir = home
+	cmd.Env = []string{"HOME=" + home, "KUBECONFIG=" + kubeconfig}
 	var out lineCounter
-	cmd.Stdout, cmd.Stderr = &out, os.Stderr
+	cmd.Stdout = &out
+	cmd.Stderr = os.Stderr
 	begin := time.Now()
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("%s: %w", c.name, err)
@@ -182,10 +186,10 @@ func (c *command) run(ctx context.Context, home, kubeconfig string) error {
 
 type lineCounter int
 
-func (n *lineCounter) Write(data []byte) (int, error) {
+func (l *lineCounter) Write(data []byte) (int, error) {
 	for _, b := range data {
 		if b == '\n' {
-			*n++
+			*l++
 		}
 	}
 	return len(data), nil
@@ -196,7 +200,8 @@ func compare(commands []*command, nodes int) error {
 	var errs []error
 	fmt.Printf("%8s %8s %8s %8s %8s\n", "CPU", "ratio", "wall", "ratio", "memory")
 	for _, c := range commands {
-		cpu, wall := median(ratios(c.cpu, commands[0].cpu)), median(ratios(c.wall, commands[0].wall))
+		cpu := median(ratios(c.cpu, commands[0].cpu))
+		wall := median(ratios(c.wall, commands[0].wall))
 		fmt.Printf("%6.2f s %8.2f %6.2f s %8.2f %5d MB  %s\n", median(c.cpu).Seconds(), cpu, median(c.wall).Seconds(), wall, c.peak/1e6, c.name)
 		if cpu > mostTime && (nodes >= large || float64(median(c.cpu)-fixed) > mostTime*float64(median(commands[0].cpu))) {
 			errs = append(errs, fmt.Errorf("%s: more than %g times the CPU time of listing", c.name, mostTime))

@@ -41,7 +41,8 @@ const cgroups = "sys/fs/cgroup"
 // Live begins one, until stop is called.
 func (k *Kubelet) Live(recorded *snapshot.Node, uids map[types.UID]types.UID) (l *Life, stop func(), err error) {
 	samples := recorded.Samples()
-	first, last := samples[0], samples[len(samples)-1]
+	first := samples[0]
+	last := samples[len(samples)-1]
 	present := renamer(uids)
 	l = &Life{machine: k.machine, begun: time.Now(), between: last.Uptime - first.Uptime, uptime: last.Uptime, counters: map[string][2]string{}, recorded: k.Answer(CAdvisor, nil)}
 	if err := fs.WalkDir(last.Files, cgroups, func(file string, d fs.DirEntry, err error) error {
@@ -135,7 +136,8 @@ func (l *Life) text(file string, now time.Time) string {
 	before := lastNumber.FindAllString(both[0], -1)
 	i := -1
 	return lastNumber.ReplaceAllStringFunc(both[1], func(number string) string {
-		if i++; i >= len(before) {
+		i++
+		if i >= len(before) {
 			return number
 		}
 		a, errA := strconv.ParseInt(before[i], 10, 64)
@@ -155,7 +157,8 @@ func (l *Life) read(group int, now time.Time) time.Time {
 
 // Counted is how long ago the kubelet has read the last of the cgroups whose path has a word in it.
 func (l *Life) Counted(word string) time.Duration {
-	now, least := time.Now(), housekeeping
+	now := time.Now()
+	least := housekeeping
 	for i, group := range l.groups {
 		if strings.Contains(group, word) {
 			least = min(least, now.Sub(l.read(i, now)))
@@ -188,7 +191,8 @@ func (l *Life) metrics(now time.Time) []byte {
 		if !known {
 			return line
 		}
-		at, value := l.read(group, now), string(m[4])
+		at := l.read(group, now)
+		value := string(m[4])
 		if from, counts := told[string(m[1])]; counts {
 			for text := range strings.Lines(l.text(path.Join(cgroups, string(m[3]), from[0]), at)) {
 				if strings.HasPrefix(text, from[1]+" ") {

@@ -26,12 +26,16 @@ func Series(end time.Time) []past.Series {
 		start := p.Began
 		for _, ago := range killed {
 			life := past.Life{Start: start, End: end.Add(-ago), Reason: "OOMKilled", ExitCode: 137, Anon: past.Held(255 << 20), Use: past.Always(0.1)}
-			p.Containers[0].Lives, start = append(p.Containers[0].Lives, life), life.End.Add(10*time.Second)
+			p.Containers[0].Lives = append(p.Containers[0].Lives, life)
+			start = life.End.Add(10 * time.Second)
 		}
 		p.Containers[0].Lives = append(p.Containers[0].Lives, past.Life{Start: start, Anon: past.Held(100 << 20), Use: past.Always(0.1)})
 		return p
 	}
-	const m, long = time.Minute, 100 * 24 * time.Hour
+	const (
+		m    = time.Minute
+		long = 100 * 24 * time.Hour
+	)
 	early := pod("early", 300*m, 299*m, 298*m, 297*m, 296*m, 294*m, 292*m)
 	early.Gone = end.Add(-2 * time.Hour)
 	world := past.World{Every: 30 * time.Second, Pods: []past.Pod{early, pod("late", long, 5*m), pod("steady", long, 400*m, 200*m, 100*m), pod("before", long, long/2, long/3)}}

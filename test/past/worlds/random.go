@@ -54,7 +54,8 @@ func Random(seed uint64, now time.Time) *Case {
 		c.tell("made anew at %s", pod.Began.Format(time.TimeOnly))
 		former := pod
 		former.UID = "0f6d2c3e-0000-4000-8000-000000000002"
-		former.Began, former.Gone = now.Add(-3*c.Since), pod.Began.Add(-20*time.Second)
+		former.Began = now.Add(-3 * c.Since)
+		former.Gone = pod.Began.Add(-20 * time.Second)
 		former.Containers = []past.Container{{Name: "app", MemoryLimit: app.MemoryLimit, CPULimit: app.CPULimit, Lives: []past.Life{{
 			Start: former.Began, Anon: past.Held(50 * mebi), Use: past.Always(0.1), Throttled: past.Always(0.01),
 		}}}}
@@ -109,7 +110,8 @@ func (c *Case) app(r *rand.Rand, began time.Time) past.Container {
 	if size == 0 {
 		size = 1024 * mebi
 	}
-	anon, cache := past.Held(size*0.3), past.Held(size*0.1)
+	anon := past.Held(size * 0.3)
+	cache := past.Held(size * 0.1)
 	switch r.IntN(4) {
 	case 0:
 		cache = past.Held(size * 0.695) // to the limit, nearly
@@ -134,17 +136,21 @@ func (c *Case) app(r *rand.Rand, began time.Time) past.Container {
 			out.Lives = append(out.Lives, l)
 			return out
 		}
-		l.End, l.Reason, l.ExitCode = end, "Error", 1
+		l.End = end
+		l.Reason = "Error"
+		l.ExitCode = 1
 		switch r.IntN(5) {
 		case 0:
-			l.Reason, l.ExitCode = "Completed", 0
+			l.Reason = "Completed"
+			l.ExitCode = 0
 		case 1:
 			if anon(length) < size*0.9 {
 				l.ExitCode = 137 // by a probe, which memory at its limit would hide
 			}
 		case 2, 3:
 			if out.MemoryLimit > 0 {
-				l.Reason, l.ExitCode = "OOMKilled", 137
+				l.Reason = "OOMKilled"
+				l.ExitCode = 137
 				l.Anon = func(age time.Duration) float64 { // by a spike that no scrape saw
 					if age >= length-time.Second {
 						return size
@@ -168,7 +174,8 @@ func (c *Case) crashLoop(r *rand.Rand, out *past.Container, size float64, thrott
 		l.Throttled = func(at time.Time) float64 { return throttled(at, at.Sub(l.Start)) }
 		l.End = start.Add(time.Duration(10+r.IntN(200)) * time.Second)
 		if out.MemoryLimit > 0 && r.IntN(2) == 0 {
-			l.Reason, l.ExitCode = "OOMKilled", 137
+			l.Reason = "OOMKilled"
+			l.ExitCode = 137
 		}
 		out.Lives = append(out.Lives, l)
 		start = l.End.Add(pick(r, time.Second, 40*time.Second, 5*time.Minute))

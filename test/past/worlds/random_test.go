@@ -63,7 +63,9 @@ func check(c *Case, r report.Report, wrong *[]string) int {
 	w := prometheus.NewWindow(c.Until, c.Since)
 	killed := func(l past.Life) bool { return l.Reason == "OOMKilled" }
 	other := func(l past.Life) bool { return l.Reason != "OOMKilled" }
-	kills, ends, throttled := 0, 0, time.Duration(0)
+	kills := 0
+	ends := 0
+	throttled := time.Duration(0)
 	for _, f := range r.Findings {
 		if f.Subject.Container != "app" && f.Severity != report.Info {
 			say(string(f.Code), "of container", f.Subject.Container)
@@ -121,7 +123,7 @@ func check(c *Case, r report.Report, wrong *[]string) int {
 			}
 		}
 	}
-	if slack := 8*w.Step + batch/10; throttled > batch+slack || throttled < batch-slack-10*time.Minute || batch == 0 && throttled > 0 {
+	if slack := 8*w.Step + batch/10; throttled > batch+slack || throttled < batch-slack-10*time.Minute || (batch == 0 && throttled > 0) {
 		say("throttled", throttled.String()+", not", batch.String())
 	}
 	return kills

@@ -72,17 +72,18 @@ func object(of past.Pod) corev1.Pod {
 		Status:     corev1.PodStatus{Phase: corev1.PodRunning, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}},
 	}
 	if parts := strings.Split(of.Name, "-"); len(parts) == 3 { // of a Deployment
-		pod.GenerateName, pod.Labels = parts[0]+"-"+parts[1]+"-", map[string]string{"pod-template-hash": parts[1]}
+		pod.GenerateName = parts[0] + "-" + parts[1] + "-"
+		pod.Labels = map[string]string{"pod-template-hash": parts[1]}
 	}
 	for _, c := range of.Containers {
-		k := corev1.Container{Name: c.Name, Resources: corev1.ResourceRequirements{Limits: corev1.ResourceList{}}}
+		container := corev1.Container{Name: c.Name, Resources: corev1.ResourceRequirements{Limits: corev1.ResourceList{}}}
 		if c.MemoryLimit > 0 {
-			k.Resources.Limits[corev1.ResourceMemory] = *resource.NewQuantity(int64(c.MemoryLimit), resource.BinarySI)
+			container.Resources.Limits[corev1.ResourceMemory] = *resource.NewQuantity(int64(c.MemoryLimit), resource.BinarySI)
 		}
 		if c.CPULimit > 0 {
-			k.Resources.Limits[corev1.ResourceCPU] = *resource.NewMilliQuantity(int64(c.CPULimit*1000), resource.DecimalSI)
+			container.Resources.Limits[corev1.ResourceCPU] = *resource.NewMilliQuantity(int64(c.CPULimit*1000), resource.DecimalSI)
 		}
-		pod.Spec.Containers = append(pod.Spec.Containers, k)
+		pod.Spec.Containers = append(pod.Spec.Containers, container)
 		last := c.Lives[len(c.Lives)-1]
 		pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, corev1.ContainerStatus{
 			Name: c.Name, RestartCount: int32(len(c.Lives) - 1), State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(last.Start)}},

@@ -82,7 +82,7 @@ func TestKillsInEveryStore(t *testing.T) {
 		"Azure": {
 			request: func(path string, form url.Values) int {
 				length := time.Duration(number(form, "end")-number(form, "start")) * time.Second
-				return rejectIf(http.StatusNotImplemented, length > 32*24*time.Hour || path == "/api/v1/series" && (length > 12*time.Hour || strings.Contains(fmt.Sprint(form), "=~")))
+				return rejectIf(http.StatusNotImplemented, length > 32*24*time.Hour || (path == "/api/v1/series" && (length > 12*time.Hour || strings.Contains(fmt.Sprint(form), "=~"))))
 			},
 			answer: func(data []byte) []byte { return bytes.ReplaceAll(data, []byte("OOMKilled"), []byte("oomkilled")) },
 		},
@@ -156,7 +156,9 @@ func TestNamesakes(t *testing.T) {
 	for _, label := range []string{"k8s_cluster", "env"} {
 		ours := relabelled(kills.Series(morning), func(l map[string]string) { l[label] = "prod" })
 		theirs := relabelled(kills.Series(morning), func(l map[string]string) {
-			l[label], l["id"], l["uid"] = "staging", strings.ReplaceAll(l["id"], "uid", "other"), strings.ReplaceAll(l["uid"], "uid", "other")
+			l[label] = "staging"
+			l["id"] = strings.ReplaceAll(l["id"], "uid", "other")
+			l["uid"] = strings.ReplaceAll(l["uid"], "uid", "other")
 			l["pod"] = map[string]string{"steady": "before", "late": "only-there"}[l["pod"]]
 		})
 		server := history.Server{Get: past.Server(slices.Concat(ours, theirs)).Get}
@@ -178,7 +180,7 @@ func TestLabelsThatChange(t *testing.T) {
 	})
 	var uidDropped []past.Series
 	for _, s := range kills.Series(morning) {
-		i := slices.IndexFunc(s.Samples, func(p past.Sample) bool { return p.At.After(morning.Add(-time.Hour)) })
+		i := slices.IndexFunc(s.Samples, func(sample past.Sample) bool { return sample.At.After(morning.Add(-time.Hour)) })
 		if i > 0 {
 			uidDropped = append(uidDropped, relabelled([]past.Series{{Labels: s.Labels, Samples: s.Samples[i:]}}, func(l map[string]string) { delete(l, "uid") })...)
 			s.Samples = s.Samples[:i]

@@ -105,7 +105,8 @@ func (r *Result) parseObject(top section) *object {
 	kind := "Event"
 	switch {
 	case hasAny(nodeKeys...) && !top.has("Namespace"), slices.ContainsFunc(top.valueLines("Conditions"), nodeCondition.MatchString):
-		kind, o.node = "Node", o.parseNode()
+		kind = "Node"
+		o.node = o.parseNode()
 	case hasAny("Selector", "Pod Template", "API Version"):
 		r.Other++
 		return nil
@@ -113,7 +114,8 @@ func (r *Result) parseObject(top section) *object {
 		kind = "Pod"
 		o.parsePod()
 	case top.has("Name") && top.has("Events") && !top.has("Namespace"):
-		kind, o.node = "Node", o.parseNode()
+		kind = "Node"
+		o.node = o.parseNode()
 	case top.has("Events") && (top.has("Name") || top.has("Status")):
 		kind = "Pod"
 		o.parsePod()
@@ -127,7 +129,8 @@ func (r *Result) parseObject(top section) *object {
 		return nil
 	}
 	if now, from := o.printedAt(); now.After(r.Now) {
-		r.Now, r.NowFrom = now, from
+		r.Now = now
+		r.NowFrom = from
 	}
 	return o
 }

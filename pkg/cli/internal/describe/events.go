@@ -92,7 +92,8 @@ func (o *object) eventsAt(now time.Time) []corev1.Event {
 			e.InvolvedObject.FieldPath, e.Message = eventFieldPath(o.pod, &e.Event)
 		}
 		if e.hasAge && !now.IsZero() {
-			e.FirstTimestamp, e.LastTimestamp = metav1.NewTime(now.Add(-e.first)), metav1.NewTime(now.Add(-e.last))
+			e.FirstTimestamp = metav1.NewTime(now.Add(-e.first))
+			e.LastTimestamp = metav1.NewTime(now.Add(-e.last))
 		}
 		out = append(out, e.Event)
 	}

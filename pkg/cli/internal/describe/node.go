@@ -13,7 +13,8 @@ var nodeCondition = regexp.MustCompile(`^(\S+)\s+(True|False|Unknown)\s+` + date
 
 // parseNode builds a Node from kubectl describe node output, and records when its lease was last renewed.
 func (o *object) parseNode() *corev1.Node {
-	top, info := o.top, o.top.subsection("System Info")
+	top := o.top
+	info := o.top.subsection("System Info")
 	node := &corev1.Node{
 		ObjectMeta: o.parseObjectMeta(),
 		Spec:       corev1.NodeSpec{Unschedulable: top.value("Unschedulable") == "true", ProviderID: top.value("ProviderID"), PodCIDR: top.value("PodCIDR")},

@@ -108,7 +108,8 @@ func parseLines(text string) []line {
 			}
 		}
 		if key, value, found := strings.Cut(l.text, ":"); found {
-			l.key, l.value = key, strings.TrimSpace(value)
+			l.key = key
+			l.value = strings.TrimSpace(value)
 		}
 		if len(lines) == 0 && l.indent == 0 && l.key != "Name" {
 			l.indent = -1
@@ -178,6 +179,7 @@ func (o *outline) addLine(l line) {
 	case slices.Contains(containerKeys, l.key):
 		o.addContainerField(l)
 	case o.addHeadlessState(l):
+		return
 	case o.isSectionHeader(l):
 		o.addSection(l)
 	default:
@@ -262,10 +264,12 @@ func (o *outline) openContainer(name string) {
 		o.appendLine(0, cutMark)
 		o.implied = len(o.objects[len(o.objects)-1])
 		o.appendLine(0, "Containers:")
-		o.section, o.sections = line{key: "Containers"}, append(o.sections, "Containers")
+		o.section = line{key: "Containers"}
+		o.sections = append(o.sections, "Containers")
 	}
 	o.appendLine(2, o.containers.Or(name)+":")
-	o.container, o.field = []string{}, line{}
+	o.container = []string{}
+	o.field = line{}
 	if name == "" {
 		o.appendLine(4, cutMark)
 	}
@@ -280,14 +284,16 @@ func (o *outline) addContainerField(l line) {
 		o.openContainer("")
 	}
 	o.appendLine(4, l.text)
-	o.container, o.field = append(o.container, l.key), l
+	o.container = append(o.container, l.key)
+	o.field = l
 }
 
 // addHeadlessState handles a line such as Reason or Exit Code whose "State:" line was cut off: it infers the missing line and writes
 // both. It reports whether it consumed l.
 func (o *outline) addHeadlessState(l line) bool {
 	n := 0
-	reason, hasExitCode := "", false
+	reason := ""
+	hasExitCode := false
 	for ; n < len(o.rest) && n < len(stateKeys) && slices.Contains(stateKeys, o.rest[n].key); n++ {
 		if o.rest[n].key == "Reason" {
 			if n > 0 {
@@ -339,12 +345,16 @@ func (o *outline) isUnindentedEntry(l line) bool {
 func (o *outline) addSection(l line) {
 	switch {
 	case l.key == "Containers" && o.inContainers() && o.implied >= 0:
-		o.objects[len(o.objects)-1][o.implied], o.implied = "Init Containers:", -1
+		o.objects[len(o.objects)-1][o.implied] = "Init Containers:"
+		o.implied = -1
 	case len(o.objects) == 0, l.key == "Name", slices.Contains(o.sections, l.key):
 		o.startObject()
 	}
 	o.appendLine(0, l.text)
-	o.section, o.sections, o.container, o.field = l, append(o.sections, l.key), nil, line{}
+	o.section = l
+	o.sections = append(o.sections, l.key)
+	o.container = nil
+	o.field = line{}
 }
 
 // addUnindented places a line that has no known key or usable indentation, based on its content and the current section.

@@ -62,7 +62,8 @@ func (o *object) parsePod() {
 	}
 	if m := terminating.FindStringSubmatch(top.value("Status")); m != nil {
 		lasts, _ := parseAge(m[1])
-		o.deleted, pod.Status.Phase = &lasts, corev1.PodPending
+		o.deleted = &lasts
+		pod.Status.Phase = corev1.PodPending
 		if slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return s.State.Waiting == nil || s.RestartCount > 0 }) {
 			pod.Status.Phase = corev1.PodRunning
 		}
@@ -95,7 +96,9 @@ func (o *object) inferPodFields(now time.Time) {
 		case c.Type == corev1.PodInitialized && c.Status == corev1.ConditionTrue:
 			initialized = true
 		case c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse && latest != nil:
-			c.Reason, c.Message = corev1.PodReasonUnschedulable, latest.Message // the scheduler writes the same message to both
+			// the scheduler writes the same message to both
+			c.Reason = corev1.PodReasonUnschedulable
+			c.Message = latest.Message
 		}
 	}
 	if initialized {
@@ -144,7 +147,8 @@ func parseTolerations(lines []string) []corev1.Toleration {
 func (o *object) parseVolumes(s section) []corev1.Volume {
 	var out []corev1.Volume
 	for _, b := range s {
-		v, source := corev1.Volume{Name: b.key}, parseBlocks(b.lines)
+		v := corev1.Volume{Name: b.key}
+		source := parseBlocks(b.lines)
 		switch kind, _, _ := strings.Cut(source.value("Type"), " "); kind {
 		case "EmptyDir":
 			v.EmptyDir = &corev1.EmptyDirVolumeSource{Medium: corev1.StorageMedium(source.value("Medium"))}

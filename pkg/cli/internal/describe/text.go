@@ -114,7 +114,8 @@ func (o *object) parseTime(text string) metav1.Time {
 	if t.Year() <= 1 {
 		return metav1.Time{}
 	}
-	if t = t.UTC(); t.After(o.newest) {
+	t = t.UTC()
+	if t.After(o.newest) {
 		o.newest = t
 	}
 	return metav1.NewTime(t)

@@ -21,7 +21,8 @@ func (s section) isKnown(key string, order []string) bool {
 	}
 	position := slices.Index(order, key)
 	for i := 1; i < len(s); i++ {
-		before, after := slices.Index(order, s[i-1].key), slices.Index(order, s[i].key)
+		before := slices.Index(order, s[i-1].key)
+		after := slices.Index(order, s[i].key)
 		if before >= 0 && before < position && position < after {
 			return true
 		}
@@ -61,7 +62,8 @@ func (o *object) markUnseenContainerFields(name string, fields section, textCont
 // markUnseenPodFields marks the pod fields that the pasted text may have cut off, so that they are not mistaken for unset: the owner,
 // scheduling settings, further containers and the node.
 func (o *object) markUnseenPodFields() {
-	top, meta := o.top, &o.pod.ObjectMeta
+	top := o.top
+	meta := &o.pod.ObjectMeta
 	if !top.has("Controlled By") && !(top.has("Name") && top.isKnown("Controlled By", podKeys)) {
 		fragment.MarkUnseen(meta, fragment.Owner)
 	}
@@ -78,6 +80,7 @@ func (o *object) markUnseenPodFields() {
 	})
 	switch {
 	case top.has("Node"):
+		return
 	case unscheduled:
 		o.pod.Status.Phase = corev1.PodPending
 	default:

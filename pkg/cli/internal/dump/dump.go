@@ -143,6 +143,7 @@ func readArchive(format format, r *io.SectionReader) (*snapshot.Snapshot, Summar
 	var bundle *bundleError
 	switch {
 	case !errors.As(err, &bundle):
+		return s, summary, err
 	case format == tarGzip:
 		s, err = snapshot.ReadArchive(bufio.NewReader(r))
 	default:

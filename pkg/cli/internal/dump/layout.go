@@ -66,7 +66,8 @@ func (r rule) match(parts []string) (skipped int, ok bool) {
 func matchPattern(pattern string, parts []string) bool {
 	for _, part := range parts {
 		var first string
-		if first, pattern, _ = strings.Cut(pattern, "/"); first == "**" {
+		first, pattern, _ = strings.Cut(pattern, "/")
+		if first == "**" {
 			return true
 		}
 		if ok, _ := path.Match(first, part); !ok {
@@ -138,7 +139,8 @@ func (r *reading) readEntry(l *layout, rule rule, e entry, f file) error {
 			return err
 		}
 	}
-	in, err := io.ReadCloser(nil), e.err
+	in := io.ReadCloser(nil)
+	err := e.err
 	if err == nil {
 		in, err = e.open()
 	}
@@ -177,7 +179,8 @@ func (r *reading) setLayout(l *layout, root string) error {
 	if r.layout != nil && (r.layout != l || !sameRoot) {
 		return fmt.Errorf("it holds more than one dump: %s in %q and %s in %q; name one of them", r.layout.name, "./"+r.root, l.name, "./"+root)
 	}
-	r.layout, r.root = l, root
+	r.layout = l
+	r.root = root
 	return nil
 }
 
@@ -187,4 +190,4 @@ type skipError struct{ error }
 // failingReader stands in for a file that could not be opened. Every read returns a skipError.
 type failingReader struct{ err error }
 
-func (u failingReader) Read([]byte) (int, error) { return 0, skipError{u.err} }
+func (f failingReader) Read([]byte) (int, error) { return 0, skipError{f.err} }

@@ -88,7 +88,8 @@ func readJournals(r *reading, f file) error {
 	for atLineStart := true; ; {
 		line, err := in.ReadSlice('\n')
 		if m := journalHost.FindSubmatch(line); atLineStart && m != nil {
-			if log = logs[string(m[1])]; log == nil {
+			log = logs[string(m[1])]
+			if log == nil {
 				if len(logs)+len(r.truncated) >= maxLogHosts {
 					return skipError{fmt.Errorf("more than %d hosts", maxLogHosts)}
 				}
@@ -99,7 +100,8 @@ func readJournals(r *reading, f file) error {
 		if log != nil && !bytes.HasPrefix(line, []byte("-- ")) {
 			_, _ = log.Write(line)
 		}
-		if atLineStart = err == nil; err == io.EOF {
+		atLineStart = err == nil
+		if err == io.EOF {
 			break
 		} else if err != nil && !errors.Is(err, bufio.ErrBufferFull) {
 			return err
@@ -165,7 +167,8 @@ func readAsNodeFile(name string) func(*reading, file) error {
 func readSysinfo(r *reading, f file) error {
 	const maxBytes = 64 << 20
 	files := map[string][]byte{}
-	if r.sysinfos++; r.sysinfos > maxSysinfos {
+	r.sysinfos++
+	if r.sysinfos > maxSysinfos {
 		return skipError{errNodeBudget}
 	}
 	err := walkTar(tarGzip, f, maxBytes, func(e entry) error {

@@ -102,7 +102,8 @@ func (p *paste) classifyBlocks(blocks []unwrap.Block) {
 	var adjacent []unwrap.Block
 	inMessage := false
 	for _, b := range blocks {
-		if inMessage = inMessage && b.Continues && fragment.ContinuesMessage(b.Text); inMessage {
+		inMessage = inMessage && b.Continues && fragment.ContinuesMessage(b.Text)
+		if inMessage {
 			p.lines = append(p.lines, string(b.Text))
 			continue
 		}
@@ -115,7 +116,8 @@ func (p *paste) classifyBlocks(blocks []unwrap.Block) {
 			adjacent = append(adjacent, b)
 		}
 		if !taken && fragment.HasLines(string(b.Text)) && !snapshot.IsLog(b.Text) {
-			p.lines, inMessage = append(p.lines, string(b.Text)), true
+			p.lines = append(p.lines, string(b.Text))
+			inMessage = true
 		}
 	}
 	p.addTextBlocks(adjacent)
@@ -127,9 +129,11 @@ func (p *paste) addYAMLBlock(b unwrap.Block) bool {
 	var s *snapshot.Snapshot
 	if isObject {
 		var err error
-		if s, err = snapshot.Read(bytes.NewReader(b.Text), p.name); err == nil && isComplete(s) {
+		s, err = snapshot.Read(bytes.NewReader(b.Text), p.name)
+		if err == nil && isComplete(s) {
 			pods, _ := s.Pods()
-			p.objects, p.pods = append(p.objects, b.Text), append(p.pods, pods...)
+			p.objects = append(p.objects, b.Text)
+			p.pods = append(p.pods, pods...)
 			return true
 		}
 	}
@@ -146,7 +150,8 @@ func (p *paste) addYAMLBlock(b unwrap.Block) bool {
 			return true
 		}
 	}
-	if isObject = isObject && !snapshot.IsLog(b.Text); isObject { // their reader names what is wrong with them
+	isObject = isObject && !snapshot.IsLog(b.Text)
+	if isObject { // their reader names what is wrong with them
 		p.objects = append(p.objects, b.Text)
 	}
 	return isObject
@@ -180,6 +185,7 @@ func (p *paste) addTextBlocks(blocks []unwrap.Block) {
 	case snapshot.IsLog(text):
 		p.log = append(p.log, text...)
 	case fragment.HasLines(string(text)):
+		return
 	case slices.ContainsFunc(blocks, func(b unwrap.Block) bool { return !b.Prose && !isMarkdown().Match(b.Text) }):
 		p.unknown = append(p.unknown, blocks[0].Line)
 	}
@@ -204,7 +210,8 @@ func (p *paste) notes() []string {
 // at is the time to assume if the text does not reveal when it was printed, and may be zero.
 func (p *paste) build(at time.Time) (*snapshot.Snapshot, Summary, error) {
 	r := newReading()
-	r.summary.Layout, r.summary.Notes = snapshot.PastedText, p.notes()
+	r.summary.Layout = snapshot.PastedText
+	r.summary.Notes = p.notes()
 	if len(p.described) > 0 && len(p.objects)+len(p.log)+len(p.fragments.Pods)+len(p.fragments.Nodes) == 0 {
 		r.summary.Layout = describeLayout
 	}
@@ -232,8 +239,8 @@ func (p *paste) build(at time.Time) (*snapshot.Snapshot, Summary, error) {
 	}
 	// Whole objects have all that their description has.
 	found.Pods = slices.DeleteFunc(found.Pods, func(described corev1.Pod) bool {
-		return slices.ContainsFunc(p.pods, func(o corev1.Pod) bool {
-			return o.Name == described.Name && o.Namespace == described.Namespace && o.Status.Phase != ""
+		return slices.ContainsFunc(p.pods, func(pod corev1.Pod) bool {
+			return pod.Name == described.Name && pod.Namespace == described.Namespace && pod.Status.Phase != ""
 		})
 	})
 	if err := r.addParsedObjects(found, p.name); err != nil {
@@ -276,7 +283,8 @@ func (p *paste) addLog(r *reading) error {
 		const shortest = 12
 		return len(id) >= shortest && (bytes.Contains(p.log, []byte(id)) || bytes.Contains(p.log, []byte(strings.ReplaceAll(id, "-", "_"))))
 	}
-	pods, podsNode := slices.Concat(p.pods, p.fragments.Pods), ""
+	pods := slices.Concat(p.pods, p.fragments.Pods)
+	podsNode := ""
 	for i := range pods {
 		ids := []string{string(pods[i].UID)}
 		for _, status := range pods[i].Status.ContainerStatuses {

@@ -47,7 +47,8 @@ func newReading() *reading {
 
 // warnSkipped records a warning that the named part of the input was skipped. Beyond maxWarnings, warnings are only counted.
 func (r *reading) warnSkipped(name string, err error) {
-	if r.warnings++; r.warnings <= maxWarnings {
+	r.warnings++
+	if r.warnings <= maxWarnings {
 		r.summary.Warnings = append(r.summary.Warnings, fmt.Sprintf("skipped %.200s: %.300s", name, err))
 	}
 }
@@ -55,7 +56,8 @@ func (r *reading) warnSkipped(name string, err error) {
 // updateCaptureTime sets the snapshot's capture time if at is later than the current value. source says where the time was found.
 func (r *reading) updateCaptureTime(at time.Time, source string) {
 	if at.After(r.manifest.CapturedAt) {
-		r.manifest.CapturedAt, r.summary.TimeFrom = at.UTC().Truncate(time.Second), source
+		r.manifest.CapturedAt = at.UTC().Truncate(time.Second)
+		r.summary.TimeFrom = source
 	}
 }
 
@@ -68,8 +70,9 @@ func readObjectsOfKind(kind string) func(*reading, file) error {
 // a gap in the kind's list.
 func (r *reading) addObjectList(f file, kind string) error {
 	r.listed[kind] = true
-	if u, ok := f.Reader.(failingReader); ok {
-		f.Reader, f.path = strings.NewReader(""), fmt.Sprintf("%s (%v)", f.path, u.err)
+	if failingReader, ok := f.Reader.(failingReader); ok {
+		f.Reader = strings.NewReader("")
+		f.path = fmt.Sprintf("%s (%v)", f.path, failingReader.err)
 	}
 	_, err := r.builder.AddObjects(f, f.path, kind)
 	if errors.Is(err, snapshot.ErrNoObjects) {
@@ -91,8 +94,8 @@ func (r *reading) markPartialLists() {
 }
 
 // readIntoMemory reads a file of at most maxBytes, and counts it against the limits on files held in memory.
-func (r *reading) readIntoMemory(f io.Reader, maxBytes int64) ([]byte, error) {
-	data, err := io.ReadAll(io.LimitReader(f, maxBytes+1))
+func (r *reading) readIntoMemory(reader io.Reader, maxBytes int64) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(reader, maxBytes+1))
 	switch {
 	case err != nil:
 		return nil, err
@@ -107,7 +110,8 @@ func (r *reading) reserveMemory(size int) error {
 	if r.files == maxNodeFiles || r.bytes+size > maxNodeBytes {
 		return skipError{errNodeBudget}
 	}
-	r.files, r.bytes = r.files+1, r.bytes+size
+	r.files = r.files + 1
+	r.bytes = r.bytes + size
 	return nil
 }
 
@@ -125,7 +129,8 @@ func (r *reading) bufferTail(name string, log *tail) error {
 	data, cut := log.lines()
 	err := r.reserveMemory(len(data))
 	if err == nil {
-		r.buffered[name], r.truncated[name] = data, cut
+		r.buffered[name] = data
+		r.truncated[name] = cut
 	}
 	return err
 }
@@ -158,7 +163,8 @@ func (r *reading) addNodeFile(node, name string, data []byte) {
 // addLog adds a node's log to the snapshot. If truncated is set, it also records that the beginning of the log is missing.
 func (r *reading) addLog(node, name string, data []byte, truncated bool) {
 	before := r.nodeFiles
-	if r.addNodeFile(node, name, data); truncated && r.nodeFiles > before {
+	r.addNodeFile(node, name, data)
+	if truncated && r.nodeFiles > before {
 		r.builder.Gap(snapshot.Gap{Path: "nodes/" + node + "/" + name, Reason: snapshot.ReasonTooLarge, Detail: fmt.Sprintf("only the last %d MiB were read", maxLogBytes>>20)})
 	}
 }
@@ -204,8 +210,10 @@ type tail struct {
 }
 
 func (t *tail) Write(p []byte) (int, error) {
-	if t.data = append(t.data, p...); len(t.data) > 2*maxLogBytes {
-		t.data, t.cut = append(t.data[:0], t.data[len(t.data)-maxLogBytes:]...), true
+	t.data = append(t.data, p...)
+	if len(t.data) > 2*maxLogBytes {
+		t.data = append(t.data[:0], t.data[len(t.data)-maxLogBytes:]...)
+		t.cut = true
 	}
 	return len(p), nil
 }

@@ -108,6 +108,7 @@ func finishSosreport(r *reading) {
 		relative, ok := strings.CutPrefix(name, strings.TrimPrefix(r.root+"/", "/"))
 		switch bundlePath := bundlePathOfSosFile(relative); {
 		case !ok || bundlePath == "":
+			continue
 		case node == "":
 			r.warnSkipped("the host's own files", errors.New("the report does not name its host"))
 			return

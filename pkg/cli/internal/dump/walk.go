@@ -164,7 +164,8 @@ func walkFolder(root *os.Root, visit visitor) error {
 	n := 0
 	return fs.WalkDir(root.FS(), ".", func(name string, d fs.DirEntry, err error) error {
 		parts := strings.Split(name, "/")
-		switch n++; {
+		n++
+		switch {
 		case err != nil && name == ".":
 			return err
 		case err != nil:
@@ -203,12 +204,13 @@ type limitedReader struct {
 	ended bool
 }
 
-func (m *limitedReader) Read(p []byte) (int, error) {
-	n, err := m.r.Read(p)
-	if m.left -= int64(n); m.left < 0 {
+func (l *limitedReader) Read(p []byte) (int, error) {
+	n, err := l.r.Read(p)
+	l.left -= int64(n)
+	if l.left < 0 {
 		return 0, errTooManyBytes
 	}
-	m.ended = err == io.EOF && n < len(p)
+	l.ended = err == io.EOF && n < len(p)
 	return n, err
 }
 

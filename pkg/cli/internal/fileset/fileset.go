@@ -181,11 +181,13 @@ func (r *reader) readManifestFile(name string) error {
 func (r *reader) add(objects []manifest.Object, origin Object) error {
 	for _, o := range objects {
 		command := renderCommandForObject(o)
-		if origin.Unrendered = command != ""; origin.Unrendered {
+		origin.Unrendered = command != ""
+		if origin.Unrendered {
 			r.Unrendered = append(r.Unrendered, Unrendered{Name: strings.TrimSpace(o.Kind+" "+o.Name) + " in " + o.File, Command: command})
 		}
 		origin.Object = o
-		if r.Objects = append(r.Objects, origin); len(r.Objects) > maxObjects {
+		r.Objects = append(r.Objects, origin)
+		if len(r.Objects) > maxObjects {
 			return fmt.Errorf("%s: more than %d objects", o.File, maxObjects)
 		}
 	}

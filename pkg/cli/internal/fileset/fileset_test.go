@@ -97,7 +97,10 @@ func TestTerraform(t *testing.T) {
 	heredoc := func(text string) string {
 		return resource("kubectl_manifest", "yaml_body = <<-EOT\nkind: NodePool\nmetadata: {name: a}\nspec:\n"+text+"\nEOT")
 	}
-	const object, unrendered = `{kind = "NodePool", metadata = {name = "a"}, spec = `, "render kubectl_manifest.my_pool in main.tf"
+	const (
+		object     = `{kind = "NodePool", metadata = {name = "a"}, spec = `
+		unrendered = "render kubectl_manifest.my_pool in main.tf"
+	)
 	for text, want := range map[string]string{
 		resource("kubernetes_manifest", "manifest = "+object+`{weight = 1, "limits" = {cpu = var.cpu}}}`):   "NodePool a; [[spec limits cpu]]",
 		resource("kubernetes_manifest", `manifest = {kind = "NodePool", metadata = {name = each.key}}`):     "NodePool my-pool; [[metadata name]]",

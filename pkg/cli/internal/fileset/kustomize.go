@@ -127,11 +127,11 @@ func externalDependency(k *types.Kustomization) string {
 	for _, replacement := range k.Replacements {
 		paths = append(paths, replacement.Path)
 	}
-	for _, g := range k.ConfigMapGenerator {
-		paths = slices.Concat(paths, g.FileSources, g.EnvSources)
+	for _, configMapArgs := range k.ConfigMapGenerator {
+		paths = slices.Concat(paths, configMapArgs.FileSources, configMapArgs.EnvSources)
 	}
-	for _, g := range k.SecretGenerator {
-		paths = slices.Concat(paths, g.FileSources, g.EnvSources)
+	for _, secretArgs := range k.SecretGenerator {
+		paths = slices.Concat(paths, secretArgs.FileSources, secretArgs.EnvSources)
 	}
 	if slices.ContainsFunc(paths, remote.MatchString) {
 		return "a remote file or base"

@@ -83,14 +83,19 @@ func parseHCL(name string) (*hclsyntax.Body, error) {
 // isNestedTooDeeply reports whether the tokens have enough nesting or operators to endanger the HCL parser, which recurses for each
 // bracket, prefix operator and condition.
 func isNestedTooDeeply(tokens hclsyntax.Tokens) bool {
-	const maxDepth, maxOperators = 100, 5000
-	depth, operators := 0, 0
+	const (
+		maxDepth     = 100
+		maxOperators = 5000
+	)
+	depth := 0
+	operators := 0
 	for _, token := range tokens {
 		switch token.Type {
 		case hclsyntax.TokenOBrace, hclsyntax.TokenOBrack, hclsyntax.TokenOParen, hclsyntax.TokenTemplateInterp:
 			depth++
 		case hclsyntax.TokenTemplateControl:
-			depth, operators = depth+1, operators+1
+			depth = depth + 1
+			operators = operators + 1
 		case hclsyntax.TokenCBrace, hclsyntax.TokenCBrack, hclsyntax.TokenCParen, hclsyntax.TokenTemplateSeqEnd:
 			depth = max(depth-1, 0)
 		case hclsyntax.TokenBang, hclsyntax.TokenMinus, hclsyntax.TokenQuestion, hclsyntax.TokenStar:

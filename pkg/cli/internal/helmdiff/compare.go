@@ -47,10 +47,12 @@ func diffObjects(before, after map[identity]tree) (objects []Object) {
 	all := maps.Clone(before)
 	maps.Copy(all, after)
 	secrets := slices.Concat(secretValues(before), secretValues(after))
-	for _, id := range slices.SortedFunc(maps.Keys(all), func(a, b identity) int {
-		return cmp.Or(cmp.Compare(a.title(), b.title()), cmp.Compare(a.group, b.group))
+	for _, id := range slices.SortedFunc(maps.Keys(all), func(left, right identity) int {
+		return cmp.Or(cmp.Compare(left.title(), right.title()), cmp.Compare(left.group, right.group))
 	}) {
-		switch old, updated := before[id], after[id]; {
+		old := before[id]
+		updated := after[id]
+		switch {
 		case old == nil:
 			objects = append(objects, Object{Title: id.title(), Action: Created})
 		case updated == nil:
@@ -90,14 +92,18 @@ func secretValues(objects map[identity]tree) (values []string) {
 // changedFields returns the fields that differ between two versions of an object, sorted by path.
 // Their values are hidden if hideAll is set, or if they look sensitive or contain one of secrets.
 func changedFields(old, updated tree, hideAll bool, secrets []string) (fields []Field) {
-	before, after := map[string]leaf{}, map[string]leaf{}
+	before := map[string]leaf{}
+	after := map[string]leaf{}
 	flatten(before, "", "", old)
 	flatten(after, "", "", updated)
 	all := maps.Clone(before)
 	maps.Copy(all, after)
 	for _, path := range slices.Sorted(maps.Keys(all)) {
-		switch oldLeaf, newLeaf := before[path], after[path]; {
+		oldLeaf := before[path]
+		newLeaf := after[path]
+		switch {
 		case oldLeaf.json == newLeaf.json:
+			continue
 		case hideAll || oldLeaf.isSensitive(secrets) || newLeaf.isSensitive(secrets):
 			fields = append(fields, Field{Path: path, Hidden: true})
 		default:

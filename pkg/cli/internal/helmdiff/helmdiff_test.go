@@ -36,7 +36,10 @@ func input(before, after string) string {
 }
 
 func TestPreview(t *testing.T) {
-	const old, added = "---\n{apiVersion: v1, kind: Service, metadata: {name: old}}\n", "---\n{apiVersion: v1, kind: Service, metadata: {name: new, namespace: shop}}\n"
+	const (
+		old   = "---\n{apiVersion: v1, kind: Service, metadata: {name: old}}\n"
+		added = "---\n{apiVersion: v1, kind: Service, metadata: {name: new, namespace: shop}}\n"
+	)
 	got, err := Read(strings.NewReader(input(manifest("hunter22", "256Mi", "10485760")+old, manifest("swordfish", "1Gi", "1.048576e+07")+added)))
 	const app = "spec.containers[app]."
 	want := Preview{Hooks: []string{"Job migrate"}, Objects: []Object{

@@ -91,7 +91,7 @@ func cutOut(archive, namespace, name string) (*Bundle, error) {
 		b.Driver = cgroup.Cgroupfs
 	}
 	for _, e := range events {
-		if o := e.InvolvedObject; o.Kind == "Node" || o.Namespace == namespace && o.Name == name {
+		if o := e.InvolvedObject; o.Kind == "Node" || (o.Namespace == namespace && o.Name == name) {
 			b.Events = append(b.Events, e)
 		}
 	}
@@ -163,12 +163,12 @@ func unpack(name string) (map[string]string, error) {
 		return nil, err
 	}
 	defer f.Close()
-	z, err := gzip.NewReader(f)
+	unzipped, err := gzip.NewReader(f)
 	if err != nil {
 		return nil, err
 	}
 	files := map[string]string{}
-	for r := tar.NewReader(z); ; {
+	for r := tar.NewReader(unzipped); ; {
 		h, err := r.Next()
 		if errors.Is(err, io.EOF) {
 			return withoutTopFolder(files), nil
@@ -209,17 +209,18 @@ func ItemsOf[T any](list string) ([]T, error) {
 
 // Clone gives a bundle that can be changed apart from b.
 func (b *Bundle) Clone() *Bundle {
-	c := *b
-	c.Files = maps.Clone(b.Files)
-	c.Pods, c.Nodes = nil, nil
+	bundle := *b
+	bundle.Files = maps.Clone(b.Files)
+	bundle.Pods = nil
+	bundle.Nodes = nil
 	for i := range b.Pods {
-		c.Pods = append(c.Pods, *b.Pods[i].DeepCopy())
+		bundle.Pods = append(bundle.Pods, *b.Pods[i].DeepCopy())
 	}
 	for i := range b.Nodes {
-		c.Nodes = append(c.Nodes, *b.Nodes[i].DeepCopy())
+		bundle.Nodes = append(bundle.Nodes, *b.Nodes[i].DeepCopy())
 	}
-	c.Events = slices.Clone(b.Events)
-	return &c
+	bundle.Events = slices.Clone(b.Events)
+	return &bundle
 }
 
 // Fsys is the bundle as a tree.
@@ -262,11 +263,11 @@ func (b *Bundle) Object() *corev1.Node { return &b.Nodes[0] }
 // Container is a container of the pod's spec.
 func (b *Bundle) Container(name string) *corev1.Container {
 	b.T.Helper()
-	k, ok := cgroup.FindContainer(b.Pod(), name)
+	container, ok := cgroup.FindContainer(b.Pod(), name)
 	if !ok {
 		b.T.Fatalf("no container %q", name)
 	}
-	return k
+	return container
 }
 
 // Status is a container's status.
@@ -309,7 +310,8 @@ func (b *Bundle) Config(fields map[string]any) {
 		b.T.Fatal(err)
 	}
 	for name, value := range fields {
-		if doc.Config[name] = value; value == nil {
+		doc.Config[name] = value
+		if value == nil {
 			delete(doc.Config, name)
 		}
 	}
@@ -358,7 +360,8 @@ func (b *Bundle) Block(name, id string) string {
 	if err != nil {
 		b.T.Fatal(err)
 	}
-	pod, scope := b.Dir(PodGroup), b.ScopeName(id)
+	pod := b.Dir(PodGroup)
+	scope := b.ScopeName(id)
 	return strings.NewReplacer(
 		"/kubepods.slice/kubepods-pod1.slice/cri-containerd-aaaa.scope", pod+"/"+scope,
 		"/kubepods.slice/kubepods-pod9.slice/cri-containerd-a9.scope", pod+"/"+scope,

@@ -112,7 +112,8 @@ func WithKeys(t testing.TB, text string, values map[string]int64) string {
 		found := false
 		for i, line := range lines {
 			if strings.HasPrefix(line, key+" ") {
-				lines[i], found = key+" "+strconv.FormatInt(value, 10), true
+				lines[i] = key + " " + strconv.FormatInt(value, 10)
+				found = true
 			}
 		}
 		if !found {
@@ -171,7 +172,8 @@ func (b *Bundle) MemEvents(who string, tree, local map[string]int64) {
 // copy of another one's files.
 func (b *Bundle) Stand(name, like string) {
 	b.T.Helper()
-	from, to := b.Dir(like)+"/", b.Dir(name)+"/"
+	from := b.Dir(like) + "/"
+	to := b.Dir(name) + "/"
 	for file, text := range maps.Clone(b.Files) {
 		if strings.Contains(file, from) {
 			b.Files[strings.Replace(file, from, to, 1)] = text

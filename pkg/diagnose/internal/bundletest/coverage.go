@@ -27,7 +27,8 @@ func Codes[P, N any](pod []check.Rule[P], node []check.Rule[N]) []report.Code {
 // Cover fails for each code without data that give it or without a neighbour where it stays silent, by name:
 // a case of the families, or an expectation below the folder of the recorded cases.
 func Cover(t *testing.T, codes []report.Code, families []Family) {
-	produced, silent := map[report.Code]bool{}, map[report.Code]bool{}
+	produced := map[report.Code]bool{}
+	silent := map[report.Code]bool{}
 	for _, f := range families {
 		for _, c := range f.Cases {
 			if c.Bug != "" {
@@ -36,7 +37,7 @@ func Cover(t *testing.T, codes []report.Code, families []Family) {
 			for _, code := range f.Codes {
 				has := slices.ContainsFunc(c.Want, func(w string) bool { return strings.HasPrefix(w, string(code)+"@") })
 				produced[code] = produced[code] || has
-				silent[code] = silent[code] || !has && !c.Loose
+				silent[code] = silent[code] || (!has && !c.Loose)
 			}
 		}
 	}

@@ -166,7 +166,8 @@ var figureOrOperator = regexp.MustCompile(`^([-−$]?\d.*|[-−+×*/÷=<>≤≥]
 func calculation(text string) string {
 	var kept []string
 	for word := range strings.FieldsSeq(text) {
-		if word = strings.Trim(word, ",;:.()"); figureOrOperator.MatchString(word) {
+		word = strings.Trim(word, ",;:.()")
+		if figureOrOperator.MatchString(word) {
 			kept = append(kept, word)
 		}
 	}

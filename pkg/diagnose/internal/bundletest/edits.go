@@ -83,7 +83,8 @@ func OnlyAPI(b *Bundle) { b.Forget("nodes") }
 
 // WithEviction makes the pod one that the kubelet has evicted.
 func WithEviction(b *Bundle) {
-	b.Pod().Status.Phase, b.Pod().Status.Reason = corev1.PodFailed, "Evicted"
+	b.Pod().Status.Phase = corev1.PodFailed
+	b.Pod().Status.Reason = "Evicted"
 	b.Pod().Status.Message = "The node was low on resource: memory. Threshold quantity: 100Mi, available: 93Mi. "
 }
 
@@ -99,6 +100,6 @@ func InVersion(on func(testing.TB) *Bundle, version string) func(testing.TB) *Bu
 func MemoryVolume(b *Bundle, size string) {
 	q := resource.MustParse(size)
 	b.Pod().Spec.Volumes = append(b.Pod().Spec.Volumes, corev1.Volume{Name: "scratch", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{Medium: corev1.StorageMediumMemory, SizeLimit: &q}}})
-	k := b.Container("app")
-	k.VolumeMounts = append(k.VolumeMounts, corev1.VolumeMount{Name: "scratch", MountPath: "/scratch"})
+	container := b.Container("app")
+	container.VolumeMounts = append(container.VolumeMounts, corev1.VolumeMount{Name: "scratch", MountPath: "/scratch"})
 }

@@ -17,5 +17,8 @@ func WithProbe(kind string, before time.Duration) func(*Bundle) {
 
 // WithEnd makes a container's last exit another one.
 func WithEnd(name, reason string, code int32) func(*Bundle) {
-	return func(b *Bundle) { b.End(name).Reason, b.End(name).ExitCode = reason, code }
+	return func(b *Bundle) {
+		b.End(name).Reason = reason
+		b.End(name).ExitCode = code
+	}
 }

@@ -20,7 +20,9 @@ const SMT2Memory = 6084868 << 10
 // WithStatus makes the pod one that the kubelet has evicted, with a message.
 func WithStatus(message string) func(*Bundle) {
 	return func(b *Bundle) {
-		b.Pod().Status.Phase, b.Pod().Status.Reason, b.Pod().Status.Message = corev1.PodFailed, "Evicted", message
+		b.Pod().Status.Phase = corev1.PodFailed
+		b.Pod().Status.Reason = "Evicted"
+		b.Pod().Status.Message = message
 	}
 }
 
@@ -42,7 +44,8 @@ func WithTry(message string, before time.Duration, annotations ...string) func(*
 func WithOther(name string, priority int32, request string) func(*Bundle) {
 	return func(b *Bundle) {
 		p := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "shop", UID: OtherUID}}
-		p.Spec.NodeName, p.Spec.Priority = b.Node, &priority
+		p.Spec.NodeName = b.Node
+		p.Spec.Priority = &priority
 		p.Spec.Containers = []corev1.Container{{Name: "app", Resources: corev1.ResourceRequirements{Requests: Amounts("memory", request)}}}
 		p.Status = corev1.PodStatus{Phase: corev1.PodRunning, QOSClass: corev1.PodQOSBurstable,
 			ContainerStatuses: []corev1.ContainerStatus{{Name: "app", ContainerID: "containerd://" + strings.Repeat("9", 64)}}}

@@ -49,11 +49,12 @@ func (b *Bundle) export(t *testing.T, root string, node bool) {
 func (b *Bundle) archive(t *testing.T) []byte {
 	t.Helper()
 	var out bytes.Buffer
-	z, err := gzip.NewWriterLevel(&out, gzip.BestSpeed)
+	zipped, err := gzip.NewWriterLevel(&out, gzip.BestSpeed)
 	if err != nil {
 		t.Fatal(err)
 	}
-	w, files := tar.NewWriter(z), b.Fsys().Files
+	w := tar.NewWriter(zipped)
+	files := b.Fsys().Files
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		data := files[name]
 		if err := w.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: int64(len(data))}); err != nil {
@@ -63,7 +64,7 @@ func (b *Bundle) archive(t *testing.T) []byte {
 			t.Fatal(err)
 		}
 	}
-	if err := errors.Join(w.Close(), z.Close()); err != nil {
+	if err := errors.Join(w.Close(), zipped.Close()); err != nil {
 		t.Fatal(err)
 	}
 	return out.Bytes()

@@ -100,7 +100,8 @@ func Sparse(ids ...string) func(testing.TB) *Bundle {
 		}
 		for cpu, r := range rows {
 			dir := b.Root(fmt.Sprintf("sys/devices/system/cpu/cpu%d/topology/", cpu))
-			b.Files[dir+"core_id"], b.Files[dir+"physical_package_id"] = fmt.Sprintln(r.Core), fmt.Sprintln(r.Node)
+			b.Files[dir+"core_id"] = fmt.Sprintln(r.Core)
+			b.Files[dir+"physical_package_id"] = fmt.Sprintln(r.Node)
 		}
 		b.Files[b.Root("sys/devices/system/cpu/online")] = fmt.Sprintf("0-%d\n", len(rows)-1)
 		b.Files[b.Root("sys/devices/system/node/online")] = strings.Join(ids, ",") + "\n"
@@ -112,7 +113,8 @@ func Sparse(ids ...string) func(testing.TB) *Bundle {
 func KubeletDown(b *Bundle) {
 	for i := range b.Object().Status.Conditions {
 		if c := &b.Object().Status.Conditions[i]; c.Type == corev1.NodeReady {
-			c.Status, c.Reason = corev1.ConditionUnknown, "NodeStatusUnknown"
+			c.Status = corev1.ConditionUnknown
+			c.Reason = "NodeStatusUnknown"
 		}
 	}
 }

@@ -32,9 +32,12 @@ func (b *Bundle) Processes(container string, list ...Process) {
 		}
 	}
 	for i, p := range list {
-		pid, threads, caught := cmp.Or(p.PID, 70000+100*i), max(1, len(p.Threads)), "0000000000004002"
+		pid := cmp.Or(p.PID, 70000+100*i)
+		threads := max(1, len(p.Threads))
+		caught := "0000000000004002"
 		if p.Go {
-			threads, caught = max(2, threads), "fffffffd7fc1feff"
+			threads = max(2, threads)
+			caught = "fffffffd7fc1feff"
 		}
 		dir := fmt.Sprintf("proc/%d/", pid)
 		b.Files[b.Root(dir+"cgroup")] = "0::" + b.Dir(PodGroup) + "/" + b.ScopeName(id) + "\n"
@@ -48,7 +51,8 @@ func (b *Bundle) Processes(container string, list ...Process) {
 			file := func(sample int) string {
 				return fmt.Sprintf("nodes/%s/samples/%d/root/%stask/%d/schedstat", b.Node, sample, dir, pid+t)
 			}
-			b.Files[file(0)], b.Files[file(1)] = "1000 0 1\n", fmt.Sprintf("%d %d 2\n", 1000+grew[0], grew[1])
+			b.Files[file(0)] = "1000 0 1\n"
+			b.Files[file(1)] = fmt.Sprintf("%d %d 2\n", 1000+grew[0], grew[1])
 		}
 	}
 }

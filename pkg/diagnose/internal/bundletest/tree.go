@@ -24,9 +24,11 @@ func newTree(files int) Tree {
 func (t Tree) Add(file string, data []byte) {
 	t.Files[file] = data
 	for isDir := false; ; isDir = true {
-		folder, name := ".", file
+		folder := "."
+		name := file
 		if i := strings.LastIndexByte(file, '/'); i >= 0 {
-			folder, name = file[:i], file[i+1:]
+			folder = file[:i]
+			name = file[i+1:]
 		}
 		entries, known := t.folders[folder]
 		if i, listed := slices.BinarySearchFunc(entries, name, func(e fs.DirEntry, name string) int { return strings.Compare(e.Name(), name) }); !listed {

@@ -33,8 +33,11 @@ type Draft struct {
 func NewDraft(findings []Finding, lead int) Draft {
 	f := findings[lead]
 	d := Draft{Finding: f, About: SubjectText(f.Subject), Proof: EvidenceSources(f.Because)}
-	d.State, d.Role, d.Past = f.Happened(), f.Plays(), false
-	d.Headline, d.Figures = strings.TrimPrefix(HeadlineOf(f), f.Subject.Container+" "), slices.Clip(f.Figures)
+	d.State = f.Happened()
+	d.Role = f.Plays()
+	d.Past = false
+	d.Headline = strings.TrimPrefix(HeadlineOf(f), f.Subject.Container+" ")
+	d.Figures = slices.Clip(f.Figures)
 	for i, other := range findings {
 		if i != lead && other.Severity != report.Info {
 			d.More++
@@ -44,7 +47,10 @@ func NewDraft(findings []Finding, lead int) Draft {
 }
 
 // SetState sets the state and clears the title, so that the new state's default title is shown.
-func (d *Draft) SetState(state string) { d.State, d.Title = state, "" }
+func (d *Draft) SetState(state string) {
+	d.State = state
+	d.Title = ""
+}
 
 // PrependFigure adds a row of figures at the top of the answer, and drops others to stay within [report.MaxFigures].
 func (d *Draft) PrependFigure(figure report.Figure) {
@@ -61,9 +67,11 @@ func NewAnswer(d Draft) *report.Answer {
 	if d.Unread == "" {
 		advice = gap.AdviceFor(adviceCode, d.Gaps)
 	}
-	unread, command := advice.Text, ""
+	unread := advice.Text
+	command := ""
 	if advice.Flag != "" && len(d.Again) > 0 {
-		unread, command = advice.Missing, d.Again.Flags(advice.Flag).String()
+		unread = advice.Missing
+		command = d.Again.Flags(advice.Flag).String()
 		if len(d.Remedies) > 0 && d.Remedies[0].Steps.Equal(d.Again.Flags(advice.Flag)) {
 			command = "" // the fix is that command
 		}
@@ -111,7 +119,8 @@ func EvidenceSources(evidence []report.Evidence) string {
 	var seen, names []string
 	for _, e := range evidence {
 		if source := sourceName(e.Source); source != "" && !slices.Contains(seen, source) && len(names) < maxSources {
-			seen, names = append(seen, source), append(names, withObjectPart(source, e.Field))
+			seen = append(seen, source)
+			names = append(names, withObjectPart(source, e.Field))
 		}
 	}
 	return strings.Join(names, ", ")

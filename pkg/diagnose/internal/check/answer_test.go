@@ -28,7 +28,8 @@ func TestFixNamesSaferAdviceFirst(t *testing.T) {
 }
 
 func TestAlternativeLeadsOnlyWithoutAnotherRemedy(t *testing.T) {
-	advice, failed := Remedy{Summary: "Free a node."}, Remedy{Summary: "Raise it.", Check: &report.Check{Outcome: report.Fails}}
+	advice := Remedy{Summary: "Free a node."}
+	failed := Remedy{Summary: "Raise it.", Check: &report.Check{Outcome: report.Fails}}
 	alternative := Remedy{Summary: "Lower it.", Alternative: true, Steps: change.Kubectl(change.Modifies, "", "patch")}
 	if fix := SelectFix([]Remedy{alternative, advice}); fix.Summary != advice.Summary || fix.Command != "" || !reflect.DeepEqual(fix.Instead, []string{"Lower it."}) {
 		t.Errorf("got %+v", fix)

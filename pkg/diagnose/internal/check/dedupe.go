@@ -10,7 +10,7 @@ import (
 func DedupeEvidence(in []report.Evidence) []report.Evidence {
 	var out []report.Evidence
 	for _, e := range in {
-		if !slices.ContainsFunc(out, func(o report.Evidence) bool { return o.Source == e.Source && o.Field == e.Field }) {
+		if !slices.ContainsFunc(out, func(evidence report.Evidence) bool { return evidence.Source == e.Source && evidence.Field == e.Field }) {
 			out = append(out, e)
 		}
 	}

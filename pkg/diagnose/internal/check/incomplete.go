@@ -17,17 +17,21 @@ func Incomplete(r report.Report) *report.Answer {
 	i := slices.IndexFunc(r.Incomplete, func(f report.FailedRead) bool { return !f.LacksPermission() })
 	if i >= 0 { // another run helps before more access does
 		read := r.Incomplete[i]
-		a.Unread, a.UnreadCommand = "could not "+read.Request+": "+cmp.Or(read.Error, string(read.Reason)), ""
+		a.Unread = "could not " + read.Request + ": " + cmp.Or(read.Error, string(read.Reason))
+		a.UnreadCommand = ""
 	}
 	switch isVerify := r.Kind == report.VerifyReport; {
 	case isVerify && a.State == report.StateFixed && i >= 0:
-		a.State, a.Fix = report.StateTooEarly, nil
+		a.State = report.StateTooEarly
+		a.Fix = nil
 	case !isVerify && a.Role == report.RoleHealthy:
 		a.State = report.EvidenceMissing.State()
 	default:
 		return &a
 	}
-	a.Title, a.Role, a.Reason = report.TitleIncomplete, report.RoleUnknown, ReasonNotChecked
+	a.Title = report.TitleIncomplete
+	a.Role = report.RoleUnknown
+	a.Reason = ReasonNotChecked
 	a.Cap(report.Likely)
 	return &a
 }

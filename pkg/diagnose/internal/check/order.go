@@ -10,17 +10,17 @@ import (
 // Order sorts findings in place by severity, relevance, confidence, position in the catalogue of codes, measured harm and subject name.
 // The sort is stable, so containers keep the order of the pod spec. Within a severity, a cause then moves ahead of its effects.
 func Order(findings []Finding) {
-	slices.SortStableFunc(findings, func(a, b Finding) int {
+	slices.SortStableFunc(findings, func(left, right Finding) int {
 		return cmp.Or(
-			cmp.Compare(a.Severity.Rank(), b.Severity.Rank()),
-			cmp.Compare(relevanceRank(a), relevanceRank(b)),
-			cmp.Compare(a.Confidence.Rank(), b.Confidence.Rank()),
-			cmp.Compare(catalogueRank(a.Code), catalogueRank(b.Code)),
-			cmp.Compare(b.Harm, a.Harm),
-			cmp.Compare(a.Code.Position(), b.Code.Position()),
-			cmp.Compare(a.Subject.Kind, b.Subject.Kind),
-			cmp.Compare(a.Subject.Namespace, b.Subject.Namespace),
-			cmp.Compare(a.Subject.Name, b.Subject.Name),
+			cmp.Compare(left.Severity.Rank(), right.Severity.Rank()),
+			cmp.Compare(relevanceRank(left), relevanceRank(right)),
+			cmp.Compare(left.Confidence.Rank(), right.Confidence.Rank()),
+			cmp.Compare(catalogueRank(left.Code), catalogueRank(right.Code)),
+			cmp.Compare(right.Harm, left.Harm),
+			cmp.Compare(left.Code.Position(), right.Code.Position()),
+			cmp.Compare(left.Subject.Kind, right.Subject.Kind),
+			cmp.Compare(left.Subject.Namespace, right.Subject.Namespace),
+			cmp.Compare(left.Subject.Name, right.Subject.Name),
 		)
 	})
 	for i, cause := range findings {
@@ -61,9 +61,10 @@ func relevanceRank(f Finding) int {
 // Explains reports whether effect is a consequence of cause. Findings about different objects of one kind never explain each other.
 // Nor do findings about different containers, except for kubelet admission, which applies to the whole pod.
 func Explains(cause, effect Finding) bool {
-	a, b := cause.Subject, effect.Subject
-	otherObject := a.Kind == b.Kind && (a.Namespace != b.Namespace || a.Name != b.Name)
-	otherContainer := differentContainers(a, b) && effect.Code.Group() != report.GroupAdmission
+	subject := cause.Subject
+	owner := effect.Subject
+	otherObject := subject.Kind == owner.Kind && (subject.Namespace != owner.Namespace || subject.Name != owner.Name)
+	otherContainer := differentContainers(subject, owner) && effect.Code.Group() != report.GroupAdmission
 	return slices.Contains(cause.Explains, effect.Code) && !otherObject && !otherContainer
 }
 
@@ -76,7 +77,9 @@ func Mark(findings []Finding, lead int) {
 	var causes []Finding
 	for i := range findings {
 		f := &findings[i]
-		f.Lead, f.Repeats, f.Alike = i == lead, false, nil
+		f.Lead = i == lead
+		f.Repeats = false
+		f.Alike = nil
 		if len(f.Explains) > 0 {
 			causes = append(causes, *f)
 		}
@@ -136,9 +139,9 @@ func isRedundant(lead, f Finding) bool {
 func isOthersFigure(f report.Figure) bool { return f.Kind == report.FigureOthers }
 
 // isSameInOtherContainer reports whether two findings have the same code, reason, key and severity, but are about different containers.
-func isSameInOtherContainer(a, b *Finding) bool {
-	sameIdentity := a.Code == b.Code && a.Reason == b.Reason && a.Key == b.Key
-	return sameIdentity && a.Severity == b.Severity && differentContainers(a.Subject, b.Subject)
+func isSameInOtherContainer(left, right *Finding) bool {
+	sameIdentity := left.Code == right.Code && left.Reason == right.Reason && left.Key == right.Key
+	return sameIdentity && left.Severity == right.Severity && differentContainers(left.Subject, right.Subject)
 }
 
 // sameCause reports whether two findings about one subject describe the same problem: their first fixes have the same steps, or they are
@@ -158,6 +161,6 @@ func isProvenKillOnNode(f *Finding) bool {
 	return f.Subject.Kind == "Node" && f.Category() == report.CategoryOOMKill && f.Confidence == report.Proven
 }
 
-func differentContainers(a, b report.Subject) bool {
-	return a.Container != "" && b.Container != "" && a.Container != b.Container
+func differentContainers(left, right report.Subject) bool {
+	return left.Container != "" && right.Container != "" && left.Container != right.Container
 }

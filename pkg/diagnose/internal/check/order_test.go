@@ -43,8 +43,10 @@ func TestMarkJoinsContainersOfOneCause(t *testing.T) {
 
 func TestHarmOrdersEqualFindings(t *testing.T) {
 	findings := []Finding{finding(report.CPUQuotaThrottled, report.Proven, "a-sidecar"), finding(report.CPUQuotaBurstThrottled, report.Proven, "worker")}
-	findings[0].Harm, findings[1].Harm = 0.1, 3
-	if Order(findings); findings[0].Subject.Container != "worker" {
+	findings[0].Harm = 0.1
+	findings[1].Harm = 3
+	Order(findings)
+	if findings[0].Subject.Container != "worker" {
 		t.Errorf("%s leads, although it waits less", findings[0].Subject.Container)
 	}
 }
@@ -53,7 +55,8 @@ func TestInitContainerIsNoNoteIfItIsTheCause(t *testing.T) {
 	findings := []Finding{finding(report.CPUsExhausted, report.Proven, "app"), finding(report.InitContainerHoldsCPUs, report.Proven, "init")}
 	for reason, want := range map[report.Reason]bool{"": false, ReasonHeldByInitContainer: true} {
 		findings[0].Reason = reason
-		if Mark(findings, 0); findings[1].Repeats != want {
+		Mark(findings, 0)
+		if findings[1].Repeats != want {
 			t.Errorf("reason %q: Repeats should be %t", reason, want)
 		}
 	}

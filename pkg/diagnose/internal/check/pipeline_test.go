@@ -13,8 +13,10 @@ func edit(name string, outcome report.Outcome, reason report.Reason) Remedy {
 }
 
 func TestChecksOrderRemedies(t *testing.T) {
-	cure, fits := edit("cure", report.Clears, ""), edit("fits", report.Admissible, "")
-	unread, rejected := edit("unread", report.NotChecked, "LimitRangeUnreadable"), edit("rejected", report.Fails, "PodWouldBeRejected")
+	cure := edit("cure", report.Clears, "")
+	fits := edit("fits", report.Admissible, "")
+	unread := edit("unread", report.NotChecked, "LimitRangeUnreadable")
+	rejected := edit("rejected", report.Fails, "PodWouldBeRejected")
 	probe := edit("probe", report.NotChecked, report.NotSimulated)
 	search := Remedy{Summary: "search", Steps: change.Plugin("whatif")}
 	setting := Remedy{Summary: "setting", Settings: []report.Setting{{Name: "--workers"}}}

@@ -125,10 +125,11 @@ func confirmationStep(f Finding, usable []Remedy) []Remedy {
 // sortMatching sorts the fixes for which match returns true by the outcome of their checks, and leaves the others in their positions.
 func sortMatching(remedies []Remedy, match func(Remedy) bool) {
 	ranked := slices.DeleteFunc(slices.Clone(remedies), func(r Remedy) bool { return !match(r) })
-	slices.SortStableFunc(ranked, func(a, b Remedy) int { return cmp.Compare(checkRankOf(a), checkRankOf(b)) })
+	slices.SortStableFunc(ranked, func(left, right Remedy) int { return cmp.Compare(checkRankOf(left), checkRankOf(right)) })
 	for i, r := range remedies {
 		if match(r) {
-			remedies[i], ranked = ranked[0], ranked[1:]
+			remedies[i] = ranked[0]
+			ranked = ranked[1:]
 		}
 	}
 }
@@ -137,7 +138,8 @@ func sortMatching(remedies []Remedy, match func(Remedy) bool) {
 // index 0 should be shown before it, because that fix is riskier, only queries other nodes or is not needed.
 func firstActionable(usable []Remedy) (i int, adviceFirst bool) {
 	i = max(0, slices.IndexFunc(usable, isActionable))
-	r, advice := usable[i], usable[0]
+	r := usable[i]
+	advice := usable[0]
 	applicable := r.Steps.Runnable() || len(r.Settings) > 0
 	riskier := applicable && r.Cautions.Risky() && !advice.Cautions.Risky()
 	return i, i > 0 && (IsNodeSearch(r) || riskier || advice.NoChange)
@@ -157,7 +159,10 @@ func SelectFix(remedies []Remedy) *report.Fix {
 	i, adviceFirst := firstActionable(usable)
 	r := usable[i]
 	fix := new(r.Output().AsFix())
-	fix.Cautions, fix.YAML, fix.Verify, fix.Guessed = r.Cautions.Essential(), r.Steps.Snippet(), r.Verify, r.Guessed
+	fix.Cautions = r.Cautions.Essential()
+	fix.YAML = r.Steps.Snippet()
+	fix.Verify = r.Verify
+	fix.Guessed = r.Guessed
 	for _, other := range alternatives[:min(len(alternatives), maxAlternatives)] {
 		if other.Steps.Runs("kubectl", "noderes", "budgets") {
 			fix.Readings = append(fix.Readings, report.Step{Manual: other.Summary, Command: other.Steps.String()})

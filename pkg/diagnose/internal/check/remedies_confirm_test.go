@@ -15,7 +15,8 @@ func TestDestructiveSteps(t *testing.T) {
 	} {
 		for _, steps := range all {
 			f := Finding{Finding: report.Finding{Confidence: report.Likely}, Remedies: []Remedy{{Steps: steps}}}
-			if rankRemedies(&f); (f.Remedies[0].Steps.Effect() == change.Reads) != want {
+			rankRemedies(&f)
+			if (f.Remedies[0].Steps.Effect() == change.Reads) != want {
 				t.Errorf("%s is preceded by %s", steps, f.Remedies[0].Steps)
 			}
 		}
@@ -24,7 +25,8 @@ func TestDestructiveSteps(t *testing.T) {
 
 func TestDestructiveFixNeedsTwoSources(t *testing.T) {
 	steps := change.Kubectl(change.Deletes, "", "drain", "n", "--force").Destructive(change.Describe(change.Node("n")))
-	file, log := report.Evidence{Source: "node:/var/lib/kubelet/cpu_manager_state"}, report.Evidence{Source: "kubelet:log"}
+	file := report.Evidence{Source: "node:/var/lib/kubelet/cpu_manager_state"}
+	log := report.Evidence{Source: "kubelet:log"}
 	for name, c := range map[string]struct {
 		confidence report.Confidence
 		because    []report.Evidence
@@ -36,7 +38,9 @@ func TestDestructiveFixNeedsTwoSources(t *testing.T) {
 	} {
 		f := Finding{Finding: report.Finding{Confidence: c.confidence, Because: c.because}, Remedies: []Remedy{{Steps: steps}}}
 		rankRemedies(&f)
-		if first, last := f.Remedies[0].Steps, f.Remedies[len(f.Remedies)-1].Steps; !first.Runnable() || first.Effect() != c.first || !last.Equal(steps) {
+		first := f.Remedies[0].Steps
+		last := f.Remedies[len(f.Remedies)-1].Steps
+		if !first.Runnable() || first.Effect() != c.first || !last.Equal(steps) {
 			t.Errorf("%s: %+v", name, f.Remedies)
 		}
 	}

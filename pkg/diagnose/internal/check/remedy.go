@@ -80,7 +80,8 @@ func RemedyFromReport(r report.Remedy) Remedy {
 // manualProcedure returns step-by-step instructions for a fix that needs manual work, or nil if commands are enough.
 // Application settings come first, because the commands restart the application.
 func manualProcedure(r Remedy) (out []report.Step) {
-	if r.Settings = report.ManualSettings(r.Settings); len(r.Settings) == 0 && !r.Steps.HasManual() {
+	r.Settings = report.ManualSettings(r.Settings)
+	if len(r.Settings) == 0 && !r.Steps.HasManual() {
 		return nil
 	}
 	for i, s := range r.Settings {

@@ -23,8 +23,8 @@ type Combiner[S any] struct {
 // Combiners binds each [Combiner] to the subject, and returns the functions for [Question.Combine].
 func Combiners[S any](subject S, rules []Combiner[S]) []func([]Finding) []Finding {
 	out := make([]func([]Finding) []Finding, len(rules))
-	for i, r := range rules {
-		out[i] = func(findings []Finding) []Finding { return r.Combine(subject, findings) }
+	for i, combiner := range rules {
+		out[i] = func(findings []Finding) []Finding { return combiner.Combine(subject, findings) }
 	}
 	return out
 }
@@ -49,15 +49,15 @@ func RegistryOf[S, V any](convert func(S) V, lists ...*[]Rule[S]) func(find func
 	return func(find func(V) []Finding, codes ...report.Code) {
 		for _, list := range lists {
 			*list = append(*list, Rule[S]{codes, func(s S) []Finding { return find(convert(s)) }})
-			slices.SortStableFunc(*list, func(a, b Rule[S]) int { return a.Codes[0].Position() - b.Codes[0].Position() })
+			slices.SortStableFunc(*list, func(left, right Rule[S]) int { return left.Codes[0].Position() - right.Codes[0].Position() })
 		}
 	}
 }
 
 // MinConfidence returns the lower of two confidences.
-func MinConfidence(a, b report.Confidence) report.Confidence {
-	if b.Rank() > a.Rank() {
-		return b
+func MinConfidence(left, right report.Confidence) report.Confidence {
+	if right.Rank() > left.Rank() {
+		return right
 	}
-	return a
+	return left
 }

@@ -35,7 +35,8 @@ func Usec(us float64) string {
 // Bytes formats a size in the largest binary unit, with up to two decimals.
 func Bytes(b uint64) string {
 	units := []string{"", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei"}
-	i, v := 0, float64(b)
+	i := 0
+	v := float64(b)
 	for v >= 1024 && i < len(units)-1 {
 		v /= 1024
 		i++

@@ -37,6 +37,7 @@ const (
 func ProblemTier(f Finding) (Tier, bool) {
 	switch role := f.Plays(); {
 	case f.Severity == report.Info:
+		return 0, false
 	case role == report.RoleCause && f.Severity == report.Critical:
 		return TierUrgent, true
 	case role == report.RoleCause:

@@ -24,7 +24,10 @@ func (c Cause) Remedies() []check.Remedy { return append([]check.Remedy{c.Remedy
 
 // Describe copies the cause into a finding and replaces the finding's remedies.
 func (c Cause) Describe(f *check.Finding) {
-	f.Reason, f.Key, f.Headline, f.ShortFix = c.Reason, c.Key, c.Headline, c.ShortFix
+	f.Reason = c.Reason
+	f.Key = c.Key
+	f.Headline = c.Headline
+	f.ShortFix = c.ShortFix
 	f.Remedies = c.Remedies()
 	if c.Confidence != "" {
 		f.Cap(c.Confidence)

@@ -13,29 +13,29 @@ import (
 )
 
 // FilesDiffer reports the cgroup files of a pod and its containers that do not match the spec.
-func FilesDiffer(c *facts.Pod, code report.Code, files ...string) []check.Finding {
-	if c.GroupsErr != nil || c.Ended() {
+func FilesDiffer(pod *facts.Pod, code report.Code, files ...string) []check.Finding {
+	if pod.GroupsErr != nil || pod.Ended() {
 		return nil
 	}
-	files = slices.DeleteFunc(slices.Clone(files), c.SetByCRIO)
+	files = slices.DeleteFunc(slices.Clone(files), pod.SetByCRIO)
 	var out []check.Finding
-	for _, want := range withDefaults(c.PodWants(), files) {
-		out = append(out, CompareFile(c.Node, code, c.Subject(""), "the pod's cgroup", c.Groups.Pod, want)...)
+	for _, want := range withDefaults(pod.PodWants(), files) {
+		out = append(out, CompareFile(pod.Node, code, pod.Subject(""), "the pod's cgroup", pod.Groups.Pod, want)...)
 	}
-	for _, k := range c.Containers() {
-		groups, ok := c.GroupsOf(k.Name)
+	for _, container := range pod.Containers() {
+		groups, ok := pod.GroupsOf(container.Name)
 		if !ok {
 			continue
 		}
-		for _, want := range withDefaults(c.ContainerWants(k.Name), files) {
-			if want.File == "memory.oom.group" && c.SubgroupUnread(k.Name) {
+		for _, want := range withDefaults(pod.ContainerWants(container.Name), files) {
+			if want.File == "memory.oom.group" && pod.SubgroupUnread(container.Name) {
 				continue
 			}
-			out = append(out, CompareFile(c.Node, code, c.Subject(k.Name), "container "+k.Name, groups.Binding(want.File), want)...)
+			out = append(out, CompareFile(pod.Node, code, pod.Subject(container.Name), "container "+container.Name, groups.Binding(want.File), want)...)
 		}
 	}
-	if len(out) > 0 && c.ClaimsCount() {
-		c.Gaps.AddText("status.extraNodeAllocatableResources", "not read", "whether "+check.Join(files)+" of pod "+c.Object.Name+" differ from the spec by what its resource claims add to it", "")
+	if len(out) > 0 && pod.ClaimsCount() {
+		pod.Gaps.AddText("status.extraNodeAllocatableResources", "not read", "whether "+check.Join(files)+" of pod "+pod.Object.Name+" differ from the spec by what its resource claims add to it", "")
 		return nil
 	}
 	return out
@@ -45,7 +45,7 @@ func FilesDiffer(c *facts.Pod, code report.Code, files ...string) []check.Findin
 func withDefaults(wants []cgroup.FileValues, files []string) []cgroup.FileValues {
 	var out []cgroup.FileValues
 	for _, file := range files {
-		i := slices.IndexFunc(wants, func(w cgroup.FileValues) bool { return w.File == file })
+		i := slices.IndexFunc(wants, func(fileValues cgroup.FileValues) bool { return fileValues.File == file })
 		if i >= 0 {
 			out = append(out, wants[i])
 		} else if text, ok := cgroup.DefaultText(file); ok {
@@ -127,8 +127,8 @@ func Alternatives(values []cgroup.Value) string {
 func fileText(g cgroup.Group, file string) (string, error) {
 	switch file {
 	case "cpu.max":
-		v, err := g.CPUMax()
-		return v.String(), err
+		cpuMax, err := g.CPUMax()
+		return cpuMax.String(), err
 	case "cpu.weight":
 		v, err := g.CPUWeight()
 		return strconv.FormatUint(v, 10), err
@@ -145,8 +145,8 @@ func fileText(g cgroup.Group, file string) (string, error) {
 	if !ok {
 		return g.Text(file)
 	}
-	v, err := read()
-	return v.String(), err
+	limit, err := read()
+	return limit.String(), err
 }
 
 // KubepodsDiffer is [FilesDiffer] for the kubepods cgroup.
@@ -168,10 +168,12 @@ func KubepodsDiffer(n *facts.Node, code report.Code, files ...string) []check.Fi
 
 // fileHeadline compares a cgroup file's actual and expected values, in the pod spec's terms where possible.
 func fileHeadline(file, got, want string) string {
-	name, read := file, func(text string) string { return text }
+	name := file
+	read := func(text string) string { return text }
 	switch file {
 	case "cpu.max":
-		name, read = "CPU limit", func(text string) string {
+		name = "CPU limit"
+		read = func(text string) string {
 			var quota, period float64
 			if n, err := fmt.Sscanf(text, "%f %f", &quota, &period); n == 2 && err == nil && period > 0 {
 				return check.Cores(quota / period)
@@ -194,13 +196,16 @@ func fileHeadline(file, got, want string) string {
 		}
 	}
 	if file == "cpu.max" && read(got) == read(want) {
-		name, read = "CFS period", func(text string) string {
+		name = "CFS period"
+		read = func(text string) string {
 			_, period, _ := strings.Cut(text, " ")
 			usec, _ := strconv.ParseUint(period, 10, 64)
 			return check.Usec(float64(usec))
 		}
 	}
-	if a, b := read(got), read(want); a != b {
+	a := read(got)
+	b := read(want)
+	if a != b {
 		return fmt.Sprintf("%s is %s, but the kubelet sets %s", name, a, b)
 	}
 	return fmt.Sprintf("%s is %q, but the kubelet sets %q", name, got, want)

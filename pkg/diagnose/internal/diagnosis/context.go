@@ -29,19 +29,22 @@ func DoubtConfig(n *facts.Node, findings []check.Finding) {
 
 // CountOtherFailures adds to a finding the other pods of the workload that were OOM-killed or evicted, as far as the snapshot has them. A
 // controller replaces such pods, and each replacement counts from 0.
-func CountOtherFailures(c *facts.Pod, f *check.Finding) {
+func CountOtherFailures(pod *facts.Pod, f *check.Finding) {
 	const maxFigures = 4
-	if c.Snap == nil || metav1.GetControllerOfNoCopy(c.Object) == nil {
+	if pod.Snap == nil || metav1.GetControllerOfNoCopy(pod.Object) == nil {
 		return
 	}
-	of := workload.SubjectOf(&c.Object.ObjectMeta)
+	of := workload.SubjectOf(&pod.Object.ObjectMeta)
 	var killed, evicted int
-	for _, p := range c.Snap.Replicas(of) {
+	for _, p := range pod.Snap.Replicas(of) {
 		switch {
-		case p.Name == c.Object.Name:
+		case p.Name == pod.Object.Name:
+			continue
 		case p.Status.Reason == facts.ReasonEvicted:
 			evicted++
-		case slices.ContainsFunc(facts.ContainersOf(p), func(k facts.Container) bool { return k.End() != nil && k.End().Reason == facts.ReasonOOMKilled }):
+		case slices.ContainsFunc(facts.ContainersOf(p), func(container facts.Container) bool {
+			return container.End() != nil && container.End().Reason == facts.ReasonOOMKilled
+		}):
 			killed++
 		}
 	}
@@ -56,7 +59,8 @@ func CountOtherFailures(c *facts.Pod, f *check.Finding) {
 		return
 	}
 	text := fmt.Sprintf("at least %s in %s %s", check.Join(parts), of.Kind, of.Name)
-	if f.Summary += " " + text + "."; len(f.Figures) < maxFigures {
+	f.Summary += " " + text + "."
+	if len(f.Figures) < maxFigures {
 		f.Figures = append(f.Figures, report.FigureOthers.Row(text))
 	}
 }
@@ -68,7 +72,8 @@ func MarkAge(n *facts.Node, f *check.Finding, last time.Time) {
 	if last.IsZero() || age < day {
 		return
 	}
-	f.Past, f.Headline = true, check.Headline(fmt.Sprintf("%d d ago: %s", age/day, f.Headline))
+	f.Past = true
+	f.Headline = check.Headline(fmt.Sprintf("%d d ago: %s", age/day, f.Headline))
 	if age > 7*day {
 		f.Severity = report.Info
 	}

@@ -24,7 +24,10 @@ type Hint struct {
 
 // Describe copies the hint into a finding.
 func (h Hint) Describe(f *check.Finding) {
-	f.Reason, f.State, f.Headline, f.Remedies = h.Reason, h.State, check.Headline(h.Headline), h.Remedies
+	f.Reason = h.Reason
+	f.State = h.State
+	f.Headline = check.Headline(h.Headline)
+	f.Remedies = h.Remedies
 	f.Cap(h.Confidence)
 }
 
@@ -40,10 +43,10 @@ func HintOfNode(n *facts.Node) (Hint, bool) {
 }
 
 // HintOf returns the most severe hint about a pod's containers, or about the named one.
-func HintOf(c *facts.Pod, only string) (Hint, bool) {
+func HintOf(pod *facts.Pod, only string) (Hint, bool) {
 	for _, find := range []func(*facts.Pod, facts.Container) (Hint, bool){atMemoryLimit, noMemoryLimit, underCPULimit, aboveCPURequest} {
-		for _, k := range c.Containers() {
-			if h, ok := find(c, k); ok && (only == "" || k.Name == only) {
+		for _, container := range pod.Containers() {
+			if h, ok := find(pod, container); ok && (only == "" || container.Name == only) {
 				return h, true
 			}
 		}
@@ -52,66 +55,67 @@ func HintOf(c *facts.Pod, only string) (Hint, bool) {
 }
 
 // atMemoryLimit reports usage near the limit when only the total is known, which may be page cache.
-func atMemoryLimit(c *facts.Pod, k facts.Container) (Hint, bool) {
+func atMemoryLimit(pod *facts.Pod, container facts.Container) (Hint, bool) {
 	const near = 0.85
-	m, _ := inuse.MemoryOf(c, k)
-	limit := k.Resources.Limits.Memory()
+	m, _ := inuse.MemoryOf(pod, container)
+	limit := container.Resources.Limits.Memory()
 	share := m.UnreclaimableShare()
 	onlyTotalKnown := m.Basis <= inuse.WorkingSet && m.Cache == 0
 	return Hint{"UsageNearMemoryLimit", "near its limit", fmt.Sprintf("uses %s of limits.memory: %s, including page cache", check.Percent(share), limit), report.Likely,
-		readInside(c, k, "memory", "Check memory.stat. Page cache is reclaimable; if anon or rss is near the limit, raise limits.memory."),
+		readInside(pod, container, "memory", "Check memory.stat. Page cache is reclaimable; if anon or rss is near the limit, raise limits.memory."),
 	}, limit.Sign() > 0 && onlyTotalKnown && share >= near
 }
 
 // noMemoryLimit reports a container without a memory limit that uses much memory, at least twice its request.
-func noMemoryLimit(c *facts.Pod, k facts.Container) (Hint, bool) {
+func noMemoryLimit(pod *facts.Pod, container facts.Container) (Hint, bool) {
 	minUsage := uint64(4 << 30)
-	if o := c.Node.Object; o != nil && o.Status.Capacity.Memory().Sign() > 0 {
-		minUsage = min(minUsage, uint64(o.Status.Capacity.Memory().Value())/4)
+	if node := pod.Node.Object; node != nil && node.Status.Capacity.Memory().Sign() > 0 {
+		minUsage = min(minUsage, uint64(node.Status.Capacity.Memory().Value())/4)
 	}
-	m, _ := inuse.MemoryOf(c, k)
+	m, _ := inuse.MemoryOf(pod, container)
 	held := m.Total
 	if m.Anon > 0 {
 		held = m.Anon + m.Shared
 	}
-	_, podLimited := c.MemoryLimit()
-	unlimited := !podLimited && k.Resources.Limits.Memory().IsZero()
-	return Hint{"NoMemoryLimit", "unbounded", fmt.Sprintf("uses %s of memory, requests %s, and has no limit", check.Bytes(held), check.QuantityOrNone(k.Resources.Requests, corev1.ResourceMemory)), report.Likely,
-		[]check.Remedy{{Summary: fmt.Sprintf("Set requests.memory of container %s close to its usage, and set a limit. The scheduler undercounts it, and it can fill the node.", k.Name)}},
-	}, unlimited && held >= minUsage && held/2 >= uint64(max(k.Resources.Requests.Memory().Value(), 0))
+	_, podLimited := pod.MemoryLimit()
+	unlimited := !podLimited && container.Resources.Limits.Memory().IsZero()
+	return Hint{"NoMemoryLimit", "unbounded", fmt.Sprintf("uses %s of memory, requests %s, and has no limit", check.Bytes(held), check.QuantityOrNone(container.Resources.Requests, corev1.ResourceMemory)), report.Likely,
+		[]check.Remedy{{Summary: fmt.Sprintf("Set requests.memory of container %s close to its usage, and set a limit. The scheduler undercounts it, and it can fill the node.", container.Name)}},
+	}, unlimited && held >= minUsage && held/2 >= uint64(max(container.Resources.Requests.Memory().Value(), 0))
 }
 
 // underCPULimit reports a container whose average usage is a large share of its CPU limit: the average hides throttled bursts.
-func underCPULimit(c *facts.Pod, k facts.Container) (Hint, bool) {
+func underCPULimit(pod *facts.Pod, container facts.Container) (Hint, bool) {
 	const minShare = 1.0 / 3
-	used, _, _ := inuse.CPUUsageOf(c, k)
-	limit := k.Resources.Limits.Cpu()
+	used, _, _ := inuse.CPUUsageOf(pod, container)
+	limit := container.Resources.Limits.Cpu()
 	share := used / limit.AsApproximateFloat64()
-	exclusive, _ := alloc.GuaranteedCPUs(c.Object, k.Name, c.Rules)
-	static, _ := c.StaticCPU()
-	quotaEnabled, inSharedPool := c.ConfigErr != nil || c.Config.CPUCFSQuota, !static || exclusive == 0
+	exclusive, _ := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules)
+	static, _ := pod.StaticCPU()
+	quotaEnabled := pod.ConfigErr != nil || pod.Config.CPUCFSQuota
+	inSharedPool := !static || exclusive == 0
 	throttleable := limit.Sign() > 0 && quotaEnabled && inSharedPool
-	if o := c.Node.Object; o != nil && o.Status.Capacity.Cpu().Sign() > 0 && limit.Cmp(*o.Status.Capacity.Cpu()) >= 0 {
+	if node := pod.Node.Object; node != nil && node.Status.Capacity.Cpu().Sign() > 0 && limit.Cmp(*node.Status.Capacity.Cpu()) >= 0 {
 		return Hint{}, false
 	}
 	return Hint{"UsageNearCPULimit", "may be throttled", fmt.Sprintf("averages %s of limits.cpu: %s, so bursts may be throttled", check.Percent(share), limit), report.Possible,
-		readInside(c, k, "cpu", "If the container is slow and nr_throttled grows, raise or remove limits.cpu."),
+		readInside(pod, container, "cpu", "If the container is slow and nr_throttled grows, raise or remove limits.cpu."),
 	}, throttleable && share >= minShare
 }
 
 // aboveCPURequest reports a container without a CPU limit that uses at least 1.5 times its request.
-func aboveCPURequest(c *facts.Pod, k facts.Container) (Hint, bool) {
+func aboveCPURequest(pod *facts.Pod, container facts.Container) (Hint, bool) {
 	const minUsage = 0.25
-	used, _, _ := inuse.CPUUsageOf(c, k)
-	return Hint{"UsageAboveCPURequest", "busy", fmt.Sprintf("uses %s, requests %s, and has no CPU limit", check.Cores(used), check.QuantityOrNone(k.Resources.Requests, corev1.ResourceCPU)), report.Likely,
-		check.Remedy{Summary: fmt.Sprintf("If container %s needs that much CPU, raise requests.cpu.", k.Name)}.
+	used, _, _ := inuse.CPUUsageOf(pod, container)
+	return Hint{"UsageAboveCPURequest", "busy", fmt.Sprintf("uses %s, requests %s, and has no CPU limit", check.Cores(used), check.QuantityOrNone(container.Resources.Requests, corev1.ResourceCPU)), report.Likely,
+		check.Remedy{Summary: fmt.Sprintf("If container %s needs that much CPU, raise requests.cpu.", container.Name)}.
 			WithInstead("If it should use less, profile it or set limits.cpu."),
-	}, c.Object.Spec.Resources == nil && k.Resources.Limits.Cpu().IsZero() && used >= max(minUsage, 1.5*k.Resources.Requests.Cpu().AsApproximateFloat64())
+	}, pod.Object.Spec.Resources == nil && container.Resources.Limits.Cpu().IsZero() && used >= max(minUsage, 1.5*container.Resources.Requests.Cpu().AsApproximateFloat64())
 }
 
 // readInside reads a cgroup controller's statistics with kubectl exec, which needs no node access. The second path is for cgroup v1.
-func readInside(c *facts.Pod, k facts.Container, controller, summary string) []check.Remedy {
+func readInside(pod *facts.Pod, container facts.Container, controller, summary string) []check.Remedy {
 	const root = "/sys/fs/cgroup/"
 	stat := controller + ".stat"
-	return []check.Remedy{{Summary: summary, Steps: change.Inspect(c.Object.Namespace, "exec", c.Object.Name, "-c", k.Name, "--", "grep", "-hs", ".", root+stat, root+controller+"/"+stat)}}
+	return []check.Remedy{{Summary: summary, Steps: change.Inspect(pod.Object.Namespace, "exec", pod.Object.Name, "-c", container.Name, "--", "grep", "-hs", ".", root+stat, root+controller+"/"+stat)}}
 }

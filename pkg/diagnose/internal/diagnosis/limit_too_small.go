@@ -17,36 +17,39 @@ import (
 const enoughToStart = "64Mi"
 
 // LimitTooSmall rewrites a finding if the runtime's message shows that the memory limit is too small to start the container ("" for the sandbox).
-func LimitTooSmall(c *facts.Pod, container, message string, f *check.Finding) bool {
+func LimitTooSmall(pod *facts.Pod, container, message string, f *check.Finding) bool {
 	if !facts.KilledAtStart(message) {
 		return false
 	}
 	var smallest facts.Container
 	var limit resource.Quantity
-	for _, k := range c.Containers() {
-		own := k.Resources.Limits.Memory()
-		if selected := container == "" || k.Name == container; !selected || own.IsZero() {
+	for _, containerFacts := range pod.Containers() {
+		own := containerFacts.Resources.Limits.Memory()
+		if selected := container == "" || containerFacts.Name == container; !selected || own.IsZero() {
 			continue
 		}
 		if limit.IsZero() || own.Cmp(limit) < 0 {
-			smallest, limit = k, *own
+			smallest = containerFacts
+			limit = *own
 		}
 	}
 	if limit.IsZero() || limit.Value() >= facts.NeededToStart {
 		return false // the runtime's message names any other cause
 	}
 	f.Cap(report.Likely)
-	f.Reason, f.Key, f.ShortFix = "MemoryLimitTooSmall", "", "raise limits.memory"
+	f.Reason = "MemoryLimitTooSmall"
+	f.Key = ""
+	f.ShortFix = "raise limits.memory"
 	written := limit.String()
 	if strings.HasSuffix(written, "m") && limit.Value() >= 1024 { // thousandths of a byte look like a large limit
 		written = check.Bytes(uint64(limit.Value()))
 	}
 	f.Headline = fmt.Sprintf("limits.memory: %s is too small for the runtime to start the container", written)
-	f.Because = append(f.Because, c.PodField(smallest.Field("spec")+".resources.limits.memory", limit.String(), "the runtime's init process and hooks run within this limit"))
-	f.Remedies = []check.Remedy{fix.Change(c, smallest.Name, "Raise limits.memory to "+enoughToStart+" or more. The runtime starts the container within this limit.", nil, corev1.ResourceList{corev1.ResourceMemory: resource.MustParse(enoughToStart)})}
+	f.Because = append(f.Because, pod.PodField(smallest.Field("spec")+".resources.limits.memory", limit.String(), "the runtime's init process and hooks run within this limit"))
+	f.Remedies = []check.Remedy{fix.Change(pod, smallest.Name, "Raise limits.memory to "+enoughToStart+" or more. The runtime starts the container within this limit.", nil, corev1.ResourceList{corev1.ResourceMemory: resource.MustParse(enoughToStart)})}
 	if milli := limit.MilliValue(); milli >= facts.NeededToStart>>20 && milli <= 1<<17 && strings.HasSuffix(limit.String(), "m") {
 		meant := *resource.NewQuantity(milli<<20, resource.BinarySI)
-		f.Remedies = []check.Remedy{fix.Change(c, smallest.Name, fmt.Sprintf("Set the limit to %s. The suffix m means thousandths of a byte.", &meant), nil, corev1.ResourceList{corev1.ResourceMemory: meant})}
+		f.Remedies = []check.Remedy{fix.Change(pod, smallest.Name, fmt.Sprintf("Set the limit to %s. The suffix m means thousandths of a byte.", &meant), nil, corev1.ResourceList{corev1.ResourceMemory: meant})}
 	}
 	return true
 }

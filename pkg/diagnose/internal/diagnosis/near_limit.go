@@ -17,9 +17,11 @@ func NearLimitFinding(m inuse.Memory, subject report.Subject, who string) (check
 	if m.NearLimit() != facts.Yes {
 		return check.Finding{}, false
 	}
-	held, share := m.Held-m.Swappable, min(m.UnreclaimableShare(), 1)
+	held := m.Held - m.Swappable
+	share := min(m.UnreclaimableShare(), 1)
 	left := check.Bytes(m.Limit - min(held, m.Limit))
-	kind, amount := "unreclaimable", check.BytesWithExact(held)
+	kind := "unreclaimable"
+	amount := check.BytesWithExact(held)
 	headline := left + " of memory remains before an OOM kill"
 	switch {
 	case m.Basis == inuse.PartlyUnreclaimable:
@@ -29,11 +31,13 @@ func NearLimitFinding(m inuse.Memory, subject report.Subject, who string) (check
 	case m.Basis == inuse.Anonymous:
 		kind = "anonymous memory"
 	case m.Basis == inuse.WorkingSet:
-		kind, headline = "in use, possibly including page cache", "memory usage is close to the limit"
+		kind = "in use, possibly including page cache"
+		headline = "memory usage is close to the limit"
 	}
 	verb := "uses"
 	if !m.Until.IsZero() {
-		verb, headline = "peaked at", fmt.Sprintf("memory usage peaked at %s of the limit", check.Percent(share))
+		verb = "peaked at"
+		headline = fmt.Sprintf("memory usage peaked at %s of the limit", check.Percent(share))
 	}
 	because := m.HeldBecause
 	if because == nil {
@@ -42,7 +46,8 @@ func NearLimitFinding(m inuse.Memory, subject report.Subject, who string) (check
 	f := check.NewFinding(report.MemoryNearLimit, m.Most, subject, fmt.Sprintf("%s %s %s, %s of its limit of %s. That is %s.",
 		check.Capitalize(who), verb, amount, check.Percent(share), check.BytesWithExact(m.Limit), kind))
 	f.Because = append(append(f.Because, m.LimitBecause...), because...)
-	f.Headline, f.Harm = headline, share
+	f.Headline = headline
+	f.Harm = share
 	f.Arithmetic = strings.TrimPrefix(fmt.Sprintf("%s; %d / %d = %s", m.Arithmetic, held, m.Limit, check.Percent(m.UnreclaimableShare())), "; ")
 	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: memsize.FormatPartOf(held, m.Limit) + " now (" + kind + ")"}}
 	return f, true

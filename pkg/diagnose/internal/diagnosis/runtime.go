@@ -24,16 +24,16 @@ var (
 
 // RuntimeCause is why the runtime cannot create or start a container or the sandbox of the pod. If the message only
 // says that the runtime stopped responding, another event of the pod may name the cause.
-func RuntimeCause(c *facts.Pod, message string) (Cause, bool) {
-	if cause, ok := Recognize(c.Node, message, RuntimeErrors); ok {
-		return refine(c, cause), true
+func RuntimeCause(pod *facts.Pod, message string) (Cause, bool) {
+	if cause, ok := Recognize(pod.Node, message, RuntimeErrors); ok {
+		return refine(pod, cause), true
 	}
-	interrupted, ok := Recognize(c.Node, message, runtimeInterrupted)
+	interrupted, ok := Recognize(pod.Node, message, runtimeInterrupted)
 	if !ok {
-		return Recognize(c.Node, message, runtimeResources)
+		return Recognize(pod.Node, message, runtimeResources)
 	}
-	for _, e := range slices.Backward(c.PodEvents("Failed", "FailedCreatePodSandBox", "FailedKillPod", "FailedSync")) {
-		if cause, ok := Recognize(c.Node, e.Message, RuntimeErrors); ok {
+	for _, e := range slices.Backward(pod.PodEvents("Failed", "FailedCreatePodSandBox", "FailedKillPod", "FailedSync")) {
+		if cause, ok := Recognize(pod.Node, e.Message, RuntimeErrors); ok {
 			return cause, true
 		}
 	}
@@ -41,17 +41,18 @@ func RuntimeCause(c *facts.Pod, message string) (Cause, bool) {
 }
 
 // refine adds what the pod's spec and the kubelet's configuration say about a runtime error.
-func refine(c *facts.Pod, cause Cause) Cause {
+func refine(pod *facts.Pod, cause Cause) Cause {
 	switch cause.Reason {
 	case "CPUQuotaRejected":
-		return rejectedQuota(c, cause)
+		return rejectedQuota(pod, cause)
 	case "CPUPeriodRejected":
-		if period := c.Config.CPUCFSQuotaPeriod; c.ConfigErr == nil && period != 0 && period != 100*time.Millisecond {
-			cause.Headline, cause.ShortFix = fmt.Sprintf("the kernel rejects the kubelet's cpuCFSQuotaPeriod of %s", period), "reset cpuCFSQuotaPeriod"
+		if period := pod.Config.CPUCFSQuotaPeriod; pod.ConfigErr == nil && period != 0 && period != 100*time.Millisecond {
+			cause.Headline = fmt.Sprintf("the kernel rejects the kubelet's cpuCFSQuotaPeriod of %s", period)
+			cause.ShortFix = "reset cpuCFSQuotaPeriod"
 			cause.Remedy = check.Remedy{Summary: "Reset cpuCFSQuotaPeriod to 100ms, update runc on the node, or remove limits.cpu."}
 		}
 	case "RuntimeBusy", "RuntimeTimeout":
-		if relabelsVolumes(c) {
+		if relabelsVolumes(pod) {
 			cause.Remedy = check.Remedy{Summary: "CRI-O relabels every file of the pod's volume for SELinux first, which is slow with many files. Set seLinuxOptions.type: spc_t in the pod's securityContext to skip that. If the volume has few files, restart the runtime."}
 		}
 	}
@@ -59,26 +60,30 @@ func refine(c *facts.Pod, cause Cause) Cause {
 }
 
 // relabelsVolumes reports whether the runtime is CRI-O and the pod has a volume that can hold many files.
-func relabelsVolumes(c *facts.Pod) bool {
-	return c.Node.Object != nil && strings.HasPrefix(c.Node.Object.Status.NodeInfo.ContainerRuntimeVersion, "cri-o:") &&
-		slices.ContainsFunc(c.Object.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.NFS != nil })
+func relabelsVolumes(pod *facts.Pod) bool {
+	return pod.Node.Object != nil && strings.HasPrefix(pod.Node.Object.Status.NodeInfo.ContainerRuntimeVersion, "cri-o:") &&
+		slices.ContainsFunc(pod.Object.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.NFS != nil })
 }
 
 // rejectedQuota explains a rejected CFS quota by a CPU limit that is written like bytes, or is below 1 ms per period.
 // A limit that systemd does not round can only have been rejected for the quota of a cgroup above the pod.
-func rejectedQuota(c *facts.Pod, cause Cause) Cause {
-	const implausibleCPUs, minMilliCPU = 1000 * 1000, 10
+func rejectedQuota(pod *facts.Pod, cause Cause) Cause {
+	const (
+		implausibleCPUs = 1000 * 1000
+		minMilliCPU     = 10
+	)
 	rounded := false
-	for _, k := range c.Containers() {
-		rounded = rounded || k.Resources.Limits.Cpu().MilliValue()%minMilliCPU != 0
-		switch limit := k.Resources.Limits.Cpu(); {
-		case k.Running() || k.Finished(): // its quota was accepted
+	for _, container := range pod.Containers() {
+		rounded = rounded || container.Resources.Limits.Cpu().MilliValue()%minMilliCPU != 0
+		switch limit := container.Resources.Limits.Cpu(); {
+		case container.Running() || container.Finished(): // its quota was accepted
+			continue
 		case limit.Value() >= implausibleCPUs:
 			return Cause{Reason: "CPULimitInBytes", ShortFix: "correct limits.cpu", Headline: fmt.Sprintf("the kernel rejects a CPU limit of %s, which is %d CPUs", limit, limit.Value()),
-				Remedy: check.Remedy{Summary: "Write limits.cpu of " + k.Name + " in CPUs, or in millicores with the suffix m: M and Mi are for bytes."}}
+				Remedy: check.Remedy{Summary: "Write limits.cpu of " + container.Name + " in CPUs, or in millicores with the suffix m: M and Mi are for bytes."}}
 		case limit.Sign() > 0 && limit.MilliValue() < minMilliCPU:
 			return Cause{Reason: "CPULimitTooSmall", ShortFix: "raise limits.cpu", Headline: fmt.Sprintf("the kernel rejects a CPU limit of %s: the minimum quota is 1 ms", limit),
-				Remedy: check.Remedy{Summary: "Give " + k.Name + " a CPU limit of 10m or more, or none."}}
+				Remedy: check.Remedy{Summary: "Give " + container.Name + " a CPU limit of 10m or more, or none."}}
 		}
 	}
 	if !rounded {

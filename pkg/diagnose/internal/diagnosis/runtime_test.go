@@ -29,13 +29,13 @@ func TestWarningsOfARuntimeAreNoCause(t *testing.T) {
 }
 
 func TestUnknownErrorsOfResources(t *testing.T) {
-	c := &facts.Pod{Node: &facts.Node{}}
+	pod := &facts.Pod{Node: &facts.Node{}}
 	for message, want := range map[string]report.Reason{
 		"write /sys/fs/cgroup/pod5b/cpuset.mems: device or resource busy": "CpusetWriteFailed",
 		"writing file `pids.max`: Operation not supported":                "CgroupWriteFailed",
 		"open /data/memory.max: input/output error":                       "",
 	} {
-		if got, _ := diagnosis.RuntimeCause(c, message); got.Reason != want {
+		if got, _ := diagnosis.RuntimeCause(pod, message); got.Reason != want {
 			t.Errorf("%s: %q, want %q", message, got.Reason, want)
 		}
 	}

@@ -52,7 +52,8 @@ func WithArgumentsInPlace(s *snapshot.Snapshot, spec *corev1.PodSpec) *corev1.Po
 		for i := range list {
 			container := &list[i]
 			arguments := ArgumentsOf(s, container)
-			container.Command, container.Args = nil, nil
+			container.Command = nil
+			container.Args = nil
 			for _, a := range arguments {
 				words := ArgumentList(container, a.Field)
 				*words = append(*words, make([]string, max(a.Index+1-len(*words), 0))...)

@@ -56,18 +56,27 @@ func ParseDenial(message string) Denial {
 	if !ok {
 		m, _ = CreationErrors.Match(message)
 	}
-	d.Reason, d.Fix = m.Reason, m.Fix
+	d.Reason = m.Reason
+	d.Fix = m.Fix
 	d.MayConcernUser = slices.Contains([]report.Reason{"", "AdmissionPolicyDenied", "WebhookDenied", "SCCViolation", "PodSecurityPolicyViolation", "ControllerForbidden"}, m.Reason)
 	switch m.Reason {
 	case "AdmissionPolicyDenied":
-		d.By, d.Lasting = "ValidatingAdmissionPolicy "+m.Key, true
+		d.By = "ValidatingAdmissionPolicy " + m.Key
+		d.Lasting = true
 	case "WebhookDenied":
-		d.By, d.Lasting = "webhook "+m.Key, true
+		d.By = "webhook " + m.Key
+		d.Lasting = true
 	case "ExceededQuota":
-		d.By, d.ByQuota = "ResourceQuota "+m.Key, true
-		d.Quota, d.Requested, d.Used, d.Limited = m.Key, m.Groups[2], m.Groups[3], m.Groups[4]
+		d.By = "ResourceQuota " + m.Key
+		d.ByQuota = true
+		d.Quota = m.Key
+		d.Requested = m.Groups[2]
+		d.Used = m.Groups[3]
+		d.Limited = m.Groups[4]
 	case "LimitRangeViolated":
-		d.By, d.ByLimitRange, d.Lasting = "a LimitRange", true, true
+		d.By = "a LimitRange"
+		d.ByLimitRange = true
+		d.Lasting = true
 	case "QuotaRequiresResources", "PodSecurityViolation", "SCCViolation", "InvalidPodTemplate":
 		d.Lasting = true
 	}

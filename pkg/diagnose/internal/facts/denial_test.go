@@ -15,7 +15,8 @@ func TestDenialOf(t *testing.T) {
 			By: "the API server", Says: `Internal error occurred: failed calling webhook "a.example.com": EOF`, Reason: "WebhookUnavailable"},
 	} {
 		got := ParseDenial(message)
-		if want.Fix = got.Fix; got != want || got.Fix == "" {
+		want.Fix = got.Fix
+		if got != want || got.Fix == "" {
 			t.Errorf("%s\ngot  %+v\nwant %+v", message, got, want)
 		}
 	}

@@ -65,9 +65,9 @@ var placeholderNodes = map[string]*corev1.Node{
 
 // placeholderNode returns a Node with only the kubelet version and the label that identify a distribution.
 func placeholderNode(version, label string) *corev1.Node {
-	o := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{label: "true"}}}
-	o.Status.NodeInfo.KubeletVersion = version
-	return o
+	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{label: "true"}}}
+	node.Status.NodeInfo.KubeletVersion = version
+	return node
 }
 
 // Described returns the Node object from which to detect the distribution: the real one, a placeholder derived from the kubelet

@@ -18,14 +18,14 @@ const (
 )
 
 // PodEvents are the events of this pod with one of the reasons, oldest first.
-func (c *Pod) PodEvents(reasons ...string) []corev1.Event {
-	if c.WithoutEvents {
+func (p *Pod) PodEvents(reasons ...string) []corev1.Event {
+	if p.WithoutEvents {
 		return nil
 	}
-	return c.EventsOf(func(e *corev1.Event) bool {
+	return p.EventsOf(func(e *corev1.Event) bool {
 		o := e.InvolvedObject
-		sameName := o.Kind == "Pod" && o.Namespace == c.Object.Namespace && o.Name == c.Object.Name
-		sameUID := o.UID == "" || o.UID == c.Object.UID || string(o.UID) == c.UID
+		sameName := o.Kind == "Pod" && o.Namespace == p.Object.Namespace && o.Name == p.Object.Name
+		sameUID := o.UID == "" || o.UID == p.Object.UID || string(o.UID) == p.UID
 		return sameName && sameUID
 	}, reasons...)
 }
@@ -38,7 +38,7 @@ func (n *Node) EventsOf(match func(*corev1.Event) bool, reasons ...string) []cor
 			out = append(out, *e)
 		}
 	}
-	slices.SortStableFunc(out, func(a, b corev1.Event) int { return LastSeen(a).Compare(LastSeen(b)) })
+	slices.SortStableFunc(out, func(left, right corev1.Event) int { return LastSeen(left).Compare(LastSeen(right)) })
 	return out
 }
 

@@ -39,8 +39,8 @@ func (n *Node) ScaledPeriod(cpuMax cgroup.CPUMax) (report.Evidence, bool) {
 
 // ClaimsCount reports whether the pod's DRA resource claims may add to its CPU and memory. The plugin does not count those
 // amounts.
-func (c *Pod) ClaimsCount() bool {
-	return len(c.Object.Spec.ResourceClaims) > 0 && c.Gate("DRANodeAllocatableResources")
+func (p *Pod) ClaimsCount() bool {
+	return len(p.Object.Spec.ResourceClaims) > 0 && p.Gate("DRANodeAllocatableResources")
 }
 
 // ResourceViews are the resources that a cgroup file may reflect: those in the spec, those that the kubelet admitted, and those that the
@@ -48,27 +48,27 @@ func (c *Pod) ClaimsCount() bool {
 var ResourceViews = []cgroup.Resources{cgroup.Desired, cgroup.Allocated, cgroup.Actuated}
 
 // PodWants returns the acceptable values of each file in the pod's cgroup.
-func (c *Pod) PodWants() []cgroup.FileValues { return slices.Clone(expectedPodCgroup(c)) }
+func (p *Pod) PodWants() []cgroup.FileValues { return slices.Clone(expectedPodCgroup(p)) }
 
 var expectedPodCgroup = MemoizePerPod((*Pod).computeExpectedPodCgroup)
 
 // computeExpectedPodCgroup merges the pod's cgroup values for all stages of an in-place resize and all variants of the kubelet's settings.
-func (c *Pod) computeExpectedPodCgroup() []cgroup.FileValues {
+func (p *Pod) computeExpectedPodCgroup() []cgroup.FileValues {
 	var out []cgroup.FileValues
 	for _, view := range ResourceViews {
-		for _, s := range c.QuotaViews() {
-			out = MergeFileValues(out, cgroup.PodValues(c.Object, view, s))
+		for _, s := range p.QuotaViews() {
+			out = MergeFileValues(out, cgroup.PodValues(p.Object, view, s))
 		}
 	}
 	return out
 }
 
 // ContainerWants returns the acceptable values of each file in the named container's cgroup.
-func (c *Pod) ContainerWants(name string) []cgroup.FileValues {
+func (p *Pod) ContainerWants(name string) []cgroup.FileValues {
 	var out []cgroup.FileValues
 	for _, view := range ResourceViews {
-		for _, s := range c.QuotaViews() {
-			if values, err := cgroup.ContainerValues(c.Object, name, view, s); err == nil {
+		for _, s := range p.QuotaViews() {
+			if values, err := cgroup.ContainerValues(p.Object, name, view, s); err == nil {
 				out = MergeFileValues(out, values)
 			}
 		}
@@ -78,23 +78,24 @@ func (c *Pod) ContainerWants(name string) []cgroup.FileValues {
 
 // QuotaViews returns the variants of the node's settings under which a cgroup file counts as correct: with other page sizes, and
 // with or without a quota on exclusive CPUs, because a leftover quota is reported separately as cpu-quota-on-exclusive-cpus.
-func (c *Pod) QuotaViews() []cgroup.Settings {
-	withoutQuota := c.Settings(c.UID)
+func (p *Pod) QuotaViews() []cgroup.Settings {
+	withoutQuota := p.Settings(p.UID)
 	withQuota := withoutQuota
 	withQuota.Exclusive = nil
 	variants := []cgroup.Settings{withoutQuota, withQuota}
-	if _, known := c.CPUCheckpoint(); !known {
+	if _, known := p.CPUCheckpoint(); !known {
 		// Without the checkpoint, any container that qualifies for exclusive CPUs may have no quota.
 		variants[0].Exclusive = func(name string) bool {
-			n, _ := alloc.GuaranteedCPUs(c.Object, name, c.Rules)
+			n, _ := alloc.GuaranteedCPUs(p.Object, name, p.Rules)
 			return n > 0
 		}
 	}
-	if arch := c.architecture(); arch == "arm64" || arch == "ppc64le" {
+	if arch := p.architecture(); arch == "arm64" || arch == "ppc64le" {
 		// On these architectures the kernel may round limits to pages of 16Ki or 64Ki.
 		for _, s := range variants[:len(variants):len(variants)] {
 			larger := s
-			s.PageSize, larger.PageSize = 16<<10, 64<<10
+			s.PageSize = 16 << 10
+			larger.PageSize = 64 << 10
 			variants = append(variants, s, larger)
 		}
 	}
@@ -104,13 +105,13 @@ func (c *Pod) QuotaViews() []cgroup.Settings {
 // MergeFileValues adds the accepted values of each cgroup file in b to those in a, and returns the updated a.
 func MergeFileValues(a, b []cgroup.FileValues) []cgroup.FileValues {
 	for _, f := range b {
-		i := slices.IndexFunc(a, func(x cgroup.FileValues) bool { return x.File == f.File })
+		i := slices.IndexFunc(a, func(fileValues cgroup.FileValues) bool { return fileValues.File == f.File })
 		if i < 0 {
 			a = append(a, f)
 			continue
 		}
 		for _, v := range f.Accept {
-			if !slices.ContainsFunc(a[i].Accept, func(x cgroup.Value) bool { return x.Text == v.Text }) {
+			if !slices.ContainsFunc(a[i].Accept, func(value cgroup.Value) bool { return value.Text == v.Text }) {
 				a[i].Accept = append(slices.Clip(a[i].Accept), v)
 			}
 		}

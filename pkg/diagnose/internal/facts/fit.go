@@ -61,7 +61,8 @@ func IsDaemon(pod *corev1.Pod) bool {
 
 // withPods returns a copy of f that has exactly these pods, with their requests summed in Used.
 func (f Fit) withPods(pods []*corev1.Pod) Fit {
-	f.Pods, f.Used = pods, map[corev1.ResourceName]int64{}
+	f.Pods = pods
+	f.Used = map[corev1.ResourceName]int64{}
 	for _, pod := range pods {
 		for name, q := range f.requests(pod) {
 			if sum := f.Used[name] + check.CountedAmount(name, q); sum >= f.Used[name] {
@@ -92,15 +93,19 @@ func (i Insufficient) Free() int64 { return max(i.Allocatable-i.Used, 0) }
 // Insufficient returns the resources of which the node has too little for the pod, in the kubelet's order: pods, CPU, memory, ephemeral
 // storage, then by name.
 func (f Fit) Insufficient(pod *corev1.Pod) []Insufficient {
-	return slices.DeleteFunc(f.demands(pod), func(d Insufficient) bool { return d.Requested <= d.Allocatable-d.Used })
+	return slices.DeleteFunc(f.demands(pod), func(insufficient Insufficient) bool {
+		return insufficient.Requested <= insufficient.Allocatable-insufficient.Used
+	})
 }
 
 // CapacityFor returns how many copies of a pod fit in the node's free resources, and the limiting resource.
 func (f Fit) CapacityFor(pod *corev1.Pod) (int64, Insufficient) {
-	count, limiting := int64(math.MaxInt32), Insufficient{}
-	for _, d := range f.demands(pod) {
-		if n := d.Free() / d.Requested; n < count {
-			count, limiting = n, d
+	count := int64(math.MaxInt32)
+	limiting := Insufficient{}
+	for _, insufficient := range f.demands(pod) {
+		if n := insufficient.Free() / insufficient.Requested; n < count {
+			count = n
+			limiting = insufficient
 		}
 	}
 	return count, limiting

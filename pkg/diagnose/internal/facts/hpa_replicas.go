@@ -47,7 +47,8 @@ func (all HPAs) Of(o objectref.Object) *HPA {
 
 // Bounds returns minReplicas and maxReplicas. known is false for snapshots from an earlier release, which did not collect them.
 func (h *HPA) Bounds() (minReplicas, maxReplicas int, known bool) {
-	minReplicas, maxReplicas = max(int(ptr.Deref(h.Spec.MinReplicas, 1)), 1), int(h.Spec.MaxReplicas)
+	minReplicas = max(int(ptr.Deref(h.Spec.MinReplicas, 1)), 1)
+	maxReplicas = int(h.Spec.MaxReplicas)
 	return minReplicas, max(minReplicas, maxReplicas), maxReplicas > 0
 }
 
@@ -60,7 +61,8 @@ func (h *HPA) TargetUtilization(container string, r corev1.ResourceName) (share 
 	}
 	for _, t := range UtilizationTargets(h.HorizontalPodAutoscaler) {
 		if t.Resource == r && t.Percent > 0 && t.covers(container) {
-			share, watched = min(share, float64(t.Percent)/100), true
+			share = min(share, float64(t.Percent)/100)
+			watched = true
 		}
 	}
 	return share, watched
@@ -70,8 +72,11 @@ func (h *HPA) TargetUtilization(container string, r corev1.ResourceName) (share 
 // pod instead of 200m".
 func (h *HPA) DescribeScalingChanges(oldPod, newPod *corev1.Pod) (out []string) {
 	for _, t := range UtilizationTargets(h.HorizontalPodAutoscaler) {
-		if before, after := t.ScalingPoint(oldPod), t.ScalingPoint(newPod); before != after && before > 0 && after > 0 {
-			from, to := Quantity(t.Resource, before), Quantity(t.Resource, after)
+		before := t.ScalingPoint(oldPod)
+		after := t.ScalingPoint(newPod)
+		if before != after && before > 0 && after > 0 {
+			from := Quantity(t.Resource, before)
+			to := Quantity(t.Resource, after)
 			out = append(out, fmt.Sprintf("%s of %s per pod instead of %s", &to, t.Resource, &from))
 		}
 	}
@@ -122,7 +127,8 @@ func (h *HPA) Settle(pod *corev1.Pod, startReplicas int, load Load) Forecast {
 			next.Replicas = out.Replicas
 		}
 		settled := next.Replicas == out.Replicas
-		if out = next; settled {
+		out = next
+		if settled {
 			break
 		}
 	}
@@ -131,14 +137,17 @@ func (h *HPA) Settle(pod *corev1.Pod, startReplicas int, load Load) Forecast {
 
 // reconcileOnce computes the desired replicas of one HPA controller iteration, before minReplicas and maxReplicas apply.
 func (h *HPA) reconcileOnce(pod *corev1.Pod, replicas int, load Load) (out Forecast) {
-	targets, floor := UtilizationTargets(h.HorizontalPodAutoscaler), 0
+	targets := UtilizationTargets(h.HorizontalPodAutoscaler)
+	floor := 0
 	if len(targets) < len(h.Spec.Metrics) {
 		floor = load.Replicas
 	}
 	for _, t := range targets {
 		request := float64(t.request(pod))
 		if request <= 0 || t.Percent <= 0 {
-			out.NoRequest, floor = t.Resource, max(floor, replicas) // a metric that fails prevents scaling down
+			// a metric that fails prevents scaling down
+			out.NoRequest = t.Resource
+			floor = max(floor, replicas)
 			continue
 		}
 		used, measured := load.PerPod(t.container, t.Resource)
@@ -160,7 +169,10 @@ func (h *HPA) reconcileOnce(pod *corev1.Pod, replicas int, load Load) (out Forec
 			wanted = int(min(math.Ceil(ratio*float64(replicas)), math.MaxInt32))
 		}
 		if wanted > out.Replicas || out.Resource == "" {
-			out.Replicas, out.Resource, out.Utilization, out.Target = wanted, t.Resource, int(currentPercent), int(t.Percent)
+			out.Replicas = wanted
+			out.Resource = t.Resource
+			out.Utilization = int(currentPercent)
+			out.Target = int(t.Percent)
 		}
 	}
 	out.Replicas = max(out.Replicas, floor)

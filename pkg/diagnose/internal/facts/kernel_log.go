@@ -41,6 +41,7 @@ func (n *Node) readKernelLog() (kernlog.Log, error) {
 func whyLogIsInconclusive(log kernlog.Log) string {
 	switch {
 	case len(log.Kills)+len(log.NoKillable)+len(log.Notes)+len(log.UserKills)+log.Missed > 0:
+		return ""
 	case log.Lines > 0 && log.Unread == log.Lines:
 		return "it has no line of a kernel log"
 	case log.Cut:
@@ -77,11 +78,11 @@ func logLimitations(log kernlog.Log) []string {
 
 // KilledSinceStatus reports whether the kernel log shows that a container was OOM-killed as a group, although the pod status, which is
 // older, still shows it as running.
-func (c *Pod) KilledSinceStatus(container Container) bool {
+func (p *Pod) KilledSinceStatus(container Container) bool {
 	if !container.Running() || container.Status.ContainerID == "" {
 		return false
 	}
-	log, err := c.KernelLog()
+	log, err := p.KernelLog()
 	id := cgroup.ContainerID(container.Status.ContainerID)
 	return err == nil && slices.ContainsFunc(log.Kills, func(kill kernlog.Kill) bool { return strings.Contains(kill.GroupKill, id) })
 }
@@ -110,12 +111,12 @@ func (n *Node) readUserKills() []UserKill {
 
 // parseOOMLog parses the OOM kills in the node's log file with that name.
 func (n *Node) parseOOMLog(name string) (kernlog.Log, error) {
-	f, err := n.Files.Log(name)
+	file, err := n.Files.Log(name)
 	if err != nil {
 		return kernlog.Log{}, err
 	}
-	defer f.Close()
-	return kernlog.Parse(f, n.kernelLogClock())
+	defer file.Close()
+	return kernlog.Parse(file, n.kernelLogClock())
 }
 
 // noPodKilled reports whether the kubepods cgroup's OOM kill counter is known to be zero. That counter includes deleted pods.
@@ -135,7 +136,8 @@ func (n *Node) kernelLogClock() kernlog.Clock {
 	samples := n.Files.Samples()
 	for i := len(samples) - 1; i >= 0 && c.Wall.IsZero(); i-- {
 		if samples[i].HasTime && samples[i].Uptime > 0 {
-			c.Wall, c.Uptime = samples[i].Time, samples[i].Uptime
+			c.Wall = samples[i].Time
+			c.Uptime = samples[i].Uptime
 		}
 	}
 	for _, t := range []time.Time{c.Wall, c.Captured} {
@@ -155,7 +157,8 @@ func (n *Node) kernelLogClock() kernlog.Clock {
 				if end == nil || end.FinishedAt.IsZero() {
 					continue
 				}
-				oom, killed := end.Reason == ReasonOOMKilled, end.ExitCode == 128+9
+				oom := end.Reason == ReasonOOMKilled
+				killed := end.ExitCode == 128+9
 				runs[cgroup.ContainerID(end.ContainerID)] = kernlog.Run{Started: end.StartedAt.Time, Finished: end.FinishedAt.Time, OOMKilled: oom && killed}
 				if oom || killed {
 					c.OOMKilled = append(c.OOMKilled, end.FinishedAt.Time)

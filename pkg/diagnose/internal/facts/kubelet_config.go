@@ -33,7 +33,8 @@ var configFiles = []string{
 // KubeletConfig returns the configuration as JSON, from /configz or else from a file on the node, whose path it also returns. A file is less
 // reliable: flags override it, and it may have changed since the kubelet started.
 func (n *Node) KubeletConfig() (data []byte, file string, err error) {
-	if data, err = n.Files.File("configz.json"); err == nil {
+	data, err = n.Files.File("configz.json")
+	if err == nil {
 		return data, "", nil
 	}
 	for _, file := range configFiles {
@@ -60,7 +61,8 @@ func (n *Node) addConfigFile(config map[string]any, file string) bool {
 		return false
 	}
 	var parsed map[string]any
-	if data, err = manifest.Text(data); err != nil || yaml.Unmarshal(data, &parsed) != nil || parsed["kind"] != "KubeletConfiguration" {
+	data, err = manifest.Text(data)
+	if err != nil || yaml.Unmarshal(data, &parsed) != nil || parsed["kind"] != "KubeletConfiguration" {
 		return false
 	}
 	mergePatch(config, parsed)
@@ -106,7 +108,8 @@ func (n *Node) readConfig() {
 	if err == nil {
 		n.Config, err = kubeletconfig.Decode(data)
 	}
-	n.ConfigErr, n.ConfigFile = err, file
+	n.ConfigErr = err
+	n.ConfigFile = file
 	switch _, errServed := n.Files.File("configz.json"); {
 	case err != nil:
 		n.Gaps.AddError("nodes/"+n.Name+"/configz.json", err, "the kubelet's configuration: policies, reservations, CFS period", KubeletEndpointAdvice(err, "/configz"))

@@ -28,9 +28,9 @@ func TestKubeletFaults(t *testing.T) {
 		{"", LosesCPUs, ""},
 		{"unknown", LosesCPUs, ""},
 	} {
-		o := &corev1.Node{}
-		o.Status.NodeInfo.KubeletVersion = c.version
-		if got := (&Node{Object: o}).Fault(c.fault); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+		node := &corev1.Node{}
+		node.Status.NodeInfo.KubeletVersion = c.version
+		if got := (&Node{Object: node}).Fault(c.fault); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q, want %q", c.version, got, c.want)
 		}
 	}

@@ -20,7 +20,8 @@ var KlogHead = regexp.MustCompile(`^.{0,100}?\b([IWEF])([0-9]{4} [0-9]{2}:[0-9]{
 // first, as log viewers often do.
 func LogTail(data []byte, maxBytes int) iter.Seq[string] {
 	const look = 16 << 10 // at either end, for a line that has a time
-	first, last := "", ""
+	first := ""
+	last := ""
 	for line := range bytes.SplitSeq(data[:min(look, len(data))], []byte("\n")) {
 		if m := KlogHead.FindSubmatch(line); m != nil && first == "" {
 			first = string(m[2])
@@ -31,7 +32,7 @@ func LogTail(data []byte, maxBytes int) iter.Seq[string] {
 			last = string(m[2])
 		}
 	}
-	spansNewYear := isDecember(first) && isJanuary(last) || isJanuary(first) && isDecember(last) // the times have no year
+	spansNewYear := (isDecember(first) && isJanuary(last)) || (isJanuary(first) && isDecember(last)) // the times have no year
 	if inOrder := first <= last; inOrder != spansNewYear {
 		return strings.SplitSeq(string(data[max(0, len(data)-maxBytes):]), "\n")
 	}
@@ -46,7 +47,11 @@ func isDecember(klogTime string) bool { return strings.HasPrefix(klogTime, "12")
 // readKubeletLogTail returns the last ten minutes of the kubelet log, newest first, up to a few thousand lines. It is empty if the log ended
 // days before the node was read.
 func (n *Node) readKubeletLogTail() []string {
-	const most, lately, stale = 512 << 10, 10 * time.Minute, 48 * time.Hour
+	const (
+		most   = 512 << 10
+		lately = 10 * time.Minute
+		stale  = 48 * time.Hour
+	)
 	data, _ := n.Files.File("kubelet.log")
 	var out []string
 	var end time.Time
@@ -78,7 +83,8 @@ func (n *Node) parseLogTime(line string) (time.Time, bool) {
 		return time.Unix(seconds, 0), true
 	}
 	at, err := time.Parse("0102 15:04:05", m[1])
-	if at = at.AddDate(n.At.Year(), 0, 0); at.Sub(n.At) > 24*time.Hour {
+	at = at.AddDate(n.At.Year(), 0, 0)
+	if at.Sub(n.At) > 24*time.Hour {
 		at = at.AddDate(-1, 0, 0)
 	}
 	return at, err == nil

@@ -66,14 +66,14 @@ func ManagerOf(object *metav1.ObjectMeta, pod *corev1.Pod) Manager {
 }
 
 // Manager returns the tool or operator that manages the pod's workload, such as Helm or Argo CD.
-func (c *Pod) Manager() Manager {
-	if o := WorkloadOf(c); o != nil {
-		return ManagerOf(o.Meta, c.Object)
+func (p *Pod) Manager() Manager {
+	if owner := WorkloadOf(p); owner != nil {
+		return ManagerOf(owner.Meta, p.Object)
 	}
-	if metav1.GetControllerOfNoCopy(c.Object) == nil {
-		return ManagerOf(&c.Object.ObjectMeta, nil)
+	if metav1.GetControllerOfNoCopy(p.Object) == nil {
+		return ManagerOf(&p.Object.ObjectMeta, nil)
 	}
-	return ManagerOf(nil, c.Object)
+	return ManagerOf(nil, p.Object)
 }
 
 // Known reports whether a tool or a custom resource is known to manage the object.
@@ -175,13 +175,13 @@ func (m Manager) displayName() string {
 
 // SourceOf describes where to edit a managed workload, such as the values of its Helm release. It is "" if nothing is known to revert a
 // change made with kubectl.
-func (c *Pod) SourceOf(o *Workload) string {
-	if o.Kind == "Job" { // a Job inherits the labels of a tool that never applied it
-		m := ManagerOf(o.Meta, c.Object)
-		m.Owner = CustomResourceOwner(o.Meta)
-		return m.Source(o.Title())
+func (p *Pod) SourceOf(owner *Workload) string {
+	if owner.Kind == "Job" { // a Job inherits the labels of a tool that never applied it
+		m := ManagerOf(owner.Meta, p.Object)
+		m.Owner = CustomResourceOwner(owner.Meta)
+		return m.Source(owner.Title())
 	}
-	return sourcesOf(c.Node).OriginOf(o.Meta, c.Object).DescribeSourceOfTruth(o.Title())
+	return sourcesOf(p.Node).OriginOf(owner.Meta, p.Object).DescribeSourceOfTruth(owner.Title())
 }
 
 // editableParent describes the object to edit instead of an owner that is immutable or has no resource fields, such as the Knative Service

@@ -202,7 +202,7 @@ func (all markers) writtenBy(managers ...string) bool {
 	wroteSpec := func(e metav1.ManagedFieldsEntry) bool {
 		named := slices.ContainsFunc(managers, func(name string) bool {
 			prefix, wildcard := strings.CutSuffix(name, "*")
-			return e.Manager == name || wildcard && strings.HasPrefix(e.Manager, prefix)
+			return e.Manager == name || (wildcard && strings.HasPrefix(e.Manager, prefix))
 		})
 		return named && e.Subresource == "" && e.FieldsV1 != nil && strings.Contains(e.FieldsV1.String(), `"f:spec"`)
 	}

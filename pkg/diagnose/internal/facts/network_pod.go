@@ -24,7 +24,8 @@ func (n *Node) NetworkPod() (pod *corev1.Pod, trouble string) {
 	for i := range pods {
 		if p := &pods[i]; IsNetworkPlugin(p) && IsActivePod(p) {
 			if problem := DescribePodProblem(p); pod == nil || (trouble == "" && problem != "") {
-				pod, trouble = p, problem
+				pod = p
+				trouble = problem
 			}
 		}
 	}
@@ -34,7 +35,9 @@ func (n *Node) NetworkPod() (pod *corev1.Pod, trouble string) {
 // DescribePodProblem returns a phrase for what is wrong in a pod's status, such as "has not started yet", or "" if the pod is healthy.
 func DescribePodProblem(p *corev1.Pod) string {
 	for _, s := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
-		switch w, end := s.State.Waiting, s.State.Terminated; {
+		w := s.State.Waiting
+		end := s.State.Terminated
+		switch {
 		case w != nil && w.Reason != "" && w.Reason != "PodInitializing":
 			return fmt.Sprintf("is not running: container %s is in %s", s.Name, w.Reason)
 		case end != nil && end.ExitCode != 0:

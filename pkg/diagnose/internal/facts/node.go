@@ -124,7 +124,9 @@ func NewNode(s *snapshot.Snapshot, name string, at time.Time) *Node {
 func (n *Node) Supposing(overrides Settings, config kubeletconfig.Config) *Node {
 	supposed := *n
 	supposed.memo = nil
-	supposed.Supposed, supposed.Config, supposed.ConfigErr = overrides, config, nil
+	supposed.Supposed = overrides
+	supposed.Config = config
+	supposed.ConfigErr = nil
 	supposed.Topology = sync.OnceValues(supposed.readTopology)
 	return &supposed
 }
@@ -135,16 +137,20 @@ const newestKubelet = "v1.38.0"
 // readObjects loads the Node, its pods and the events from the snapshot, and selects the rules for the kubelet's version.
 func (n *Node) readObjects() {
 	var err error
-	if n.Object, err = n.Snap.NodeNamed(n.Name); err != nil {
+	n.Object, err = n.Snap.NodeNamed(n.Name)
+	if err != nil {
 		n.Gaps.AddError("cluster/nodes.json", err, "the kubelet's version, capacity and allocatable are not known", "get nodes")
 	}
-	if n.Pods, err = n.Snap.PodsOf(n.Name); err != nil {
+	n.Pods, err = n.Snap.PodsOf(n.Name)
+	if err != nil {
 		n.Gaps.AddError("cluster/pods.json", err, "the node's pods are not known", "list pods")
 	}
-	if n.PodsErr = n.Snap.Partial("nodes/" + n.Name + "/pods.json"); n.PodsErr != nil {
+	n.PodsErr = n.Snap.Partial("nodes/" + n.Name + "/pods.json")
+	if n.PodsErr != nil {
 		n.Gaps.AddError("nodes/"+n.Name+"/pods.json", n.PodsErr, "the other pods of the node are not known", "list pods")
 	}
-	if n.Events, err = n.Snap.Events(); err != nil {
+	n.Events, err = n.Snap.Events()
+	if err != nil {
 		n.Gaps.AddError("cluster/events.json", err, "the kubelet's events about kills, probes and evictions", "list events")
 	}
 	if n.Object != nil {
@@ -167,7 +173,8 @@ func (n *Node) readSamples() {
 	if len(samples) < 2 {
 		return
 	}
-	first, last := samples[0], samples[len(samples)-1]
+	first := samples[0]
+	last := samples[len(samples)-1]
 	wall := last.Time.Sub(first.Time)
 	if first.Uptime > 0 && last.Uptime > 0 {
 		up := last.Uptime - first.Uptime
@@ -185,7 +192,9 @@ func (n *Node) readSamples() {
 		n.Gaps.AddText(fmt.Sprintf("nodes/%s/samples/*/at.json", n.Name), "the last sample is not later than the first", "rates cannot be computed from the counters", "")
 		return
 	}
-	n.First, n.Last, n.WallUsec = &first, &last, uint64(wall.Microseconds())
+	n.First = &first
+	n.Last = &last
+	n.WallUsec = uint64(wall.Microseconds())
 }
 
 // readCgroupTree detects the cgroup version and finds the kubepods hierarchy. On failure, it sets TreeErr and records the missing data.
@@ -196,7 +205,8 @@ func (n *Node) readCgroupTree() {
 	}
 	n.recordContainerCgroupGaps()
 	mode, err := cgroup.Detect(n.FS)
-	n.Mode, n.TreeErr = mode, err
+	n.Mode = mode
+	n.TreeErr = err
 	switch {
 	case err == nil && mode == cgroup.V2:
 		n.Tree, n.TreeErr = cgroup.FindTree(n.FS)

@@ -56,7 +56,9 @@ func (n *Node) Versions() report.Versions {
 	v := report.Versions{Replay: fmt.Sprintf("kubelet 1.%d rules", n.Rules.Minor)}
 	if n.Object != nil {
 		info := n.Object.Status.NodeInfo
-		v.Kubelet, v.Kernel, v.ContainerRuntime = info.KubeletVersion, info.KernelVersion, info.ContainerRuntimeVersion
+		v.Kubelet = info.KubeletVersion
+		v.Kernel = info.KernelVersion
+		v.ContainerRuntime = info.ContainerRuntimeVersion
 	}
 	switch {
 	case !n.RulesKnown:

@@ -49,15 +49,20 @@ func (all Sources) traceOrigin(object *metav1.ObjectMeta, pod *corev1.Pod, visit
 			break
 		}
 		// An operator copies its resource's labels, so only that resource shows which tool applies it.
-		if o.Generator, visited[owner] = owner, true; owner.Unread == "" {
-			o.Applied, o.Manager = &owner.Metadata, ManagerOf(&owner.Metadata, nil)
+		o.Generator = owner
+		visited[owner] = true
+		if owner.Unread == "" {
+			o.Applied = &owner.Metadata
+			o.Manager = ManagerOf(&owner.Metadata, nil)
 		}
 	}
 	maps.Copy(o.Labels, o.Applied.Labels)
-	if o.Deployer = all.findReferenced(o.Applied, (*values.Source).HoldsValues); !o.DeployerWasRead() {
+	o.Deployer = all.findReferenced(o.Applied, (*values.Source).HoldsValues)
+	if !o.DeployerWasRead() {
 		return o
 	}
-	if o.Charts = o.Deployer.ChartsOf(o.Labels, o.releaseNameFromLabels(pod)); len(o.Charts) > 0 && !visited[o.Deployer] {
+	o.Charts = o.Deployer.ChartsOf(o.Labels, o.releaseNameFromLabels(pod))
+	if len(o.Charts) > 0 && !visited[o.Deployer] {
 		visited[o.Deployer] = true
 		if parent := all.traceOrigin(&o.Deployer.Metadata, nil, visited); parent.Manager.Known() || parent.Generator != nil {
 			o.Parent = &parent

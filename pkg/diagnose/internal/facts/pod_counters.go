@@ -7,16 +7,17 @@ import (
 )
 
 // OwnCadvisor returns the cAdvisor counters of this pod's cgroups, by cgroup path.
-func (c *Pod) OwnCadvisor() (map[string]kubeletstats.Counters, error) {
-	_, err := c.Cadvisor()
-	return ownCounters(c), err
+func (p *Pod) OwnCadvisor() (map[string]kubeletstats.Counters, error) {
+	_, err := p.Cadvisor()
+	return ownCounters(p), err
 }
 
-var ownCounters = MemoizePerPod(func(c *Pod) map[string]kubeletstats.Counters {
-	all, _ := c.Cadvisor()
-	own, inSlice := map[string]kubeletstats.Counters{}, strings.ReplaceAll(c.UID, "-", "_")
+var ownCounters = MemoizePerPod(func(pod *Pod) map[string]kubeletstats.Counters {
+	all, _ := pod.Cadvisor()
+	own := map[string]kubeletstats.Counters{}
+	inSlice := strings.ReplaceAll(pod.UID, "-", "_")
 	for path, counters := range all {
-		if strings.Contains(path, c.UID) || strings.Contains(path, inSlice) {
+		if strings.Contains(path, pod.UID) || strings.Contains(path, inSlice) {
 			own[path] = counters
 		}
 	}

@@ -18,7 +18,7 @@ type Pending struct {
 }
 
 // PendingFor returns the changes in the workload's template that a pod does not have yet.
-func (c *Pod) PendingFor(pod *corev1.Pod, owner *Workload) Pending {
+func (p *Pod) PendingFor(pod *corev1.Pod, owner *Workload) Pending {
 	if owner.Spec == nil || owner.Kind == "Job" || owner.Kind == "CronJob" {
 		return Pending{}
 	}
@@ -26,7 +26,7 @@ func (c *Pod) PendingFor(pod *corev1.Pod, owner *Workload) Pending {
 	d := owner.Deployment
 	statusIsCurrent := d != nil && d.Status.ObservedGeneration > 0 && d.Status.ObservedGeneration >= d.Generation && d.Status.Replicas > 0
 	changedWhilePaused := statusIsCurrent && d.Spec.Paused && d.Status.UpdatedReplicas == 0
-	revision := c.RevisionOf(pod, owner)
+	revision := p.RevisionOf(pod, owner)
 	if revision == CurrentRevision {
 		return Pending{Unseen: changedWhilePaused}
 	}
@@ -35,7 +35,7 @@ func (c *Pod) PendingFor(pod *corev1.Pod, owner *Workload) Pending {
 	}
 	before := inferPodTemplate(&pod.Spec, owner.Spec)
 	if owner.Deployment != nil && revision == OutdatedRevision {
-		before = &FindNamed(c.Snap.ReplicaSets, pod.Namespace, metav1.GetControllerOfNoCopy(pod).Name).Spec.Template.Spec
+		before = &FindNamed(p.Snap.ReplicaSets, pod.Namespace, metav1.GetControllerOfNoCopy(pod).Name).Spec.Template.Spec
 	}
 	fields := PodSpecDifferences(before, owner.Spec)
 	return Pending{Fields: fields, Unseen: (revision == OutdatedRevision || changedWhilePaused) && len(fields) == 0}
@@ -46,7 +46,8 @@ func (c *Pod) PendingFor(pod *corev1.Pod, owner *Workload) Pending {
 // look the same as items removed from the template.
 func inferPodTemplate(pod, template *corev1.PodSpec) *corev1.PodSpec {
 	out := template.DeepCopy()
-	out.InitContainers, out.Containers = containersWithPodValues(out.InitContainers, pod), containersWithPodValues(out.Containers, pod)
+	out.InitContainers = containersWithPodValues(out.InitContainers, pod)
+	out.Containers = containersWithPodValues(out.Containers, pod)
 	maps.DeleteFunc(out.NodeSelector, func(key, value string) bool { return pod.NodeSelector[key] != value })
 	out.Tolerations = commonItems(out.Tolerations, pod.Tolerations)
 	out.Volumes = commonItems(out.Volumes, pod.Volumes)
@@ -70,10 +71,17 @@ func containersWithPodValues(containers []corev1.Container, pod *corev1.PodSpec)
 		if running == nil {
 			continue
 		}
-		container.Image, container.Command, container.Args = running.Image, running.Command, running.Args
-		container.Env, container.EnvFrom, container.VolumeMounts = commonItems(container.Env, running.Env), commonItems(container.EnvFrom, running.EnvFrom), commonItems(container.VolumeMounts, running.VolumeMounts)
-		container.LivenessProbe, container.ReadinessProbe, container.StartupProbe = running.LivenessProbe, running.ReadinessProbe, running.StartupProbe
-		container.Resources.Requests, container.Resources.Limits = restrictToTemplateKeys(container.Resources.Requests, running.Resources.Requests), restrictToTemplateKeys(container.Resources.Limits, running.Resources.Limits)
+		container.Image = running.Image
+		container.Command = running.Command
+		container.Args = running.Args
+		container.Env = commonItems(container.Env, running.Env)
+		container.EnvFrom = commonItems(container.EnvFrom, running.EnvFrom)
+		container.VolumeMounts = commonItems(container.VolumeMounts, running.VolumeMounts)
+		container.LivenessProbe = running.LivenessProbe
+		container.ReadinessProbe = running.ReadinessProbe
+		container.StartupProbe = running.StartupProbe
+		container.Resources.Requests = restrictToTemplateKeys(container.Resources.Requests, running.Resources.Requests)
+		container.Resources.Limits = restrictToTemplateKeys(container.Resources.Limits, running.Resources.Limits)
 		out = append(out, container)
 	}
 	return out

@@ -12,26 +12,26 @@ import (
 
 // Unrequested returns the allocatable amount of a resource that no pod on this node requests, in millicores for CPU. A surge replica
 // of that size fits on the node during a rollout. It returns false if the amount is unknown, and on Fargate.
-func (c *Pod) Unrequested(name corev1.ResourceName) (int64, bool) {
-	fit, known := c.FitOn(c.Node.Object)
-	if !known || c.OnFargate() {
+func (p *Pod) Unrequested(name corev1.ResourceName) (int64, bool) {
+	fit, known := p.FitOn(p.Node.Object)
+	if !known || p.OnFargate() {
 		return 0, false
 	}
 	return max(fit.Free(name), 0), true
 }
 
 // CandidateNodes returns the nodes that pod may be scheduled to, the current one first. If pinned is set, it returns only the current one.
-func (c *Pod) CandidateNodes(pod *corev1.Pod, pinned bool) []*corev1.Node {
+func (p *Pod) CandidateNodes(pod *corev1.Pod, pinned bool) []*corev1.Node {
 	var out []*corev1.Node
-	if own := c.Node.Object; own != nil && (pinned || IsNodeEligible(pod, own)) {
+	if own := p.Node.Object; own != nil && (pinned || IsNodeEligible(pod, own)) {
 		out = append(out, own)
 	}
 	if pinned {
 		return out
 	}
-	nodes, _ := c.Snap.Nodes()
+	nodes, _ := p.Snap.Nodes()
 	for i := range nodes {
-		if n := &nodes[i]; n.Name != c.Node.Name && IsNodeEligible(pod, n) {
+		if n := &nodes[i]; n.Name != p.Node.Name && IsNodeEligible(pod, n) {
 			out = append(out, n)
 		}
 	}
@@ -40,12 +40,12 @@ func (c *Pod) CandidateNodes(pod *corev1.Pod, pinned bool) []*corev1.Node {
 
 // externalResources are the extended resources that the pod was scheduled with although its node does not advertise them.
 // A scheduler extender or a DRA driver provides those.
-var externalResources = MemoizePerPod(func(c *Pod) (out []corev1.ResourceName) {
-	if c.Node.Object == nil {
+var externalResources = MemoizePerPod(func(pod *Pod) (out []corev1.ResourceName) {
+	if pod.Node.Object == nil {
 		return nil
 	}
-	for name := range SchedulerRequests(c.Object) {
-		if _, advertised := c.Node.Object.Status.Allocatable[name]; !advertised && IsExtendedResource(name) {
+	for name := range SchedulerRequests(pod.Object) {
+		if _, advertised := pod.Node.Object.Status.Allocatable[name]; !advertised && IsExtendedResource(name) {
 			out = append(out, name)
 		}
 	}
@@ -54,19 +54,20 @@ var externalResources = MemoizePerPod(func(c *Pod) (out []corev1.ResourceName) {
 
 // FitOn returns the scheduler's view of a node: its allocatable resources and the requests of its active pods, except the
 // excluded pods. known is false if the allocatable resources or the pods were not read.
-func (c *Pod) FitOn(node *corev1.Node, excluded ...*corev1.Pod) (fit Fit, known bool) {
+func (p *Pod) FitOn(node *corev1.Node, excluded ...*corev1.Pod) (fit Fit, known bool) {
 	if node == nil || node.Status.Allocatable.Memory().IsZero() || node.Status.Allocatable.Cpu().IsZero() {
 		return Fit{}, false
 	}
-	pods, err := c.Pods, c.PodsErr
-	if node.Name != c.Node.Name {
-		pods, err = c.Snap.PodsOf(node.Name)
-		err = cmp.Or(err, c.Snap.Partial("nodes/"+node.Name+"/pods.json"), c.Snap.Partial("cluster/pods.json"))
+	pods := p.Pods
+	err := p.PodsErr
+	if node.Name != p.Node.Name {
+		pods, err = p.Snap.PodsOf(node.Name)
+		err = cmp.Or(err, p.Snap.Partial("nodes/"+node.Name+"/pods.json"), p.Snap.Partial("cluster/pods.json"))
 	}
 	if err != nil {
 		return Fit{}, false
 	}
-	fits := fitsOf(c.Node)
+	fits := fitsOf(p.Node)
 	all, cached := fits[node.Name]
 	if !cached {
 		var active []*corev1.Pod
@@ -79,13 +80,15 @@ func (c *Pod) FitOn(node *corev1.Node, excluded ...*corev1.Pod) (fit Fit, known 
 		fits[node.Name] = all
 	}
 	fit = all
-	fit.Pods, fit.Used, fit.external = nil, maps.Clone(all.Used), externalResources(c)
-	for _, p := range all.Pods {
-		if !slices.ContainsFunc(excluded, func(g *corev1.Pod) bool { return g.Name == p.Name && g.Namespace == p.Namespace }) {
-			fit.Pods = append(fit.Pods, p)
+	fit.Pods = nil
+	fit.Used = maps.Clone(all.Used)
+	fit.external = externalResources(p)
+	for _, pod := range all.Pods {
+		if !slices.ContainsFunc(excluded, func(apiPod *corev1.Pod) bool { return apiPod.Name == pod.Name && apiPod.Namespace == pod.Namespace }) {
+			fit.Pods = append(fit.Pods, pod)
 			continue
 		}
-		for name, q := range SchedulerRequests(p) {
+		for name, q := range SchedulerRequests(pod) {
 			fit.Used[name] = max(0, fit.Used[name]-check.CountedAmount(name, q))
 		}
 	}

@@ -17,18 +17,20 @@ const (
 )
 
 // Revision returns whether this pod was created from the workload's current template or an older one.
-func (c *Pod) Revision(o *Workload) RevisionState { return c.RevisionOf(c.Object, o) }
+func (p *Pod) Revision(owner *Workload) RevisionState { return p.RevisionOf(p.Object, owner) }
 
 // RevisionOf returns whether pod was created from the workload's current template or an older one.
-func (c *Pod) RevisionOf(pod *corev1.Pod, owner *Workload) RevisionState {
+func (p *Pod) RevisionOf(pod *corev1.Pod, owner *Workload) RevisionState {
 	var podRevision, newest string
 	switch {
 	case owner.StatefulSet != nil && owner.StatefulSet.Status.ObservedGeneration >= owner.StatefulSet.Generation:
-		podRevision, newest = pod.Labels[appsv1.StatefulSetRevisionLabel], owner.StatefulSet.Status.UpdateRevision
+		podRevision = pod.Labels[appsv1.StatefulSetRevisionLabel]
+		newest = owner.StatefulSet.Status.UpdateRevision
 	case owner.DaemonSet != nil:
-		podRevision, newest = pod.Labels["pod-template-generation"], owner.DaemonSet.Annotations[appsv1.DeprecatedTemplateGeneration]
+		podRevision = pod.Labels["pod-template-generation"]
+		newest = owner.DaemonSet.Annotations[appsv1.DeprecatedTemplateGeneration]
 	case owner.Deployment != nil && owner.Spec != nil:
-		set := FindNamed(c.Snap.ReplicaSets, pod.Namespace, metav1.GetControllerOfNoCopy(pod).Name)
+		set := FindNamed(p.Snap.ReplicaSets, pod.Namespace, metav1.GetControllerOfNoCopy(pod).Name)
 		if set == nil || len(set.Spec.Template.Spec.Containers) == 0 {
 			return UnknownRevision
 		}
@@ -47,11 +49,11 @@ func (c *Pod) RevisionOf(pod *corev1.Pod, owner *Workload) RevisionState {
 }
 
 // NewestReplica returns the most recently created replica of this pod's workload, which may be this pod.
-func (c *Pod) NewestReplica() *corev1.Pod {
-	newest := c.Object
-	for _, p := range ReplicasOf(c) {
-		if p.CreationTimestamp.After(newest.CreationTimestamp.Time) {
-			newest = p
+func (p *Pod) NewestReplica() *corev1.Pod {
+	newest := p.Object
+	for _, pod := range ReplicasOf(p) {
+		if pod.CreationTimestamp.After(newest.CreationTimestamp.Time) {
+			newest = pod
 		}
 	}
 	return newest

@@ -13,17 +13,17 @@ import (
 )
 
 // Template returns the named container from the workload's current pod template, or nil if the template or container is missing.
-func (c *Pod) Template(container string) *corev1.Container {
-	if o := WorkloadOf(c); o != nil && o.Spec != nil {
-		return ContainerIn(o.Spec, container)
+func (p *Pod) Template(container string) *corev1.Container {
+	if owner := WorkloadOf(p); owner != nil && owner.Spec != nil {
+		return ContainerIn(owner.Spec, container)
 	}
 	return nil
 }
 
-func (c *Pod) ContainerNamed(name string) (Container, bool) {
-	for _, k := range c.Containers() {
-		if k.Name == name {
-			return k, true
+func (p *Pod) ContainerNamed(name string) (Container, bool) {
+	for _, container := range p.Containers() {
+		if container.Name == name {
+			return container, true
 		}
 	}
 	return Container{}, false
@@ -50,8 +50,8 @@ func MergeResourceLists(base, overrides corev1.ResourceList) corev1.ResourceList
 
 // ResourcesIn returns a container's resources, nil if the spec has no such container.
 func ResourcesIn(spec *corev1.PodSpec, container string) *corev1.ResourceRequirements {
-	if k := ContainerIn(spec, container); k != nil {
-		return &k.Resources
+	if containerSpec := ContainerIn(spec, container); containerSpec != nil {
+		return &containerSpec.Resources
 	}
 	return nil
 }
@@ -108,20 +108,21 @@ func IsStatic(pod *corev1.Pod) bool {
 func IsBare(pod *corev1.Pod) bool { return metav1.GetControllerOfNoCopy(pod) == nil && !IsStatic(pod) }
 
 // MaySwap reports whether the kubelet lets a container use swap (GetContainerSwapBehavior).
-func (c *Pod) MaySwap(container *corev1.Container) bool {
+func (p *Pod) MaySwap(container *corev1.Container) bool {
 	const systemCritical = 2_000_000_000
-	if c.ConfigErr != nil || c.Config.MemorySwapBehavior != "LimitedSwap" {
+	if p.ConfigErr != nil || p.Config.MemorySwapBehavior != "LimitedSwap" {
 		return false
 	}
-	critical := ptr.Deref(c.Object.Spec.Priority, 0) >= systemCritical
-	return !critical && alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSBurstable && !container.Resources.Requests.Memory().Equal(*container.Resources.Limits.Memory())
+	critical := ptr.Deref(p.Object.Spec.Priority, 0) >= systemCritical
+	return !critical && alloc.QOSClass(p.Object, p.Rules) == corev1.PodQOSBurstable && !container.Resources.Requests.Memory().Equal(*container.Resources.Limits.Memory())
 }
 
 // OnWindows reports whether the pod is a Windows pod, according to its spec.os, its node selector or its node.
-func (c *Pod) OnWindows() bool {
-	os, node := c.Object.Spec.OS, c.Node.Object
+func (p *Pod) OnWindows() bool {
+	os := p.Object.Spec.OS
+	node := p.Node.Object
 	declared := os != nil && os.Name == corev1.Windows
-	selected := c.Object.Spec.NodeSelector[corev1.LabelOSStable] == string(corev1.Windows)
+	selected := p.Object.Spec.NodeSelector[corev1.LabelOSStable] == string(corev1.Windows)
 	scheduled := node != nil && cmp.Or(node.Status.NodeInfo.OperatingSystem, node.Labels[corev1.LabelOSStable]) == string(corev1.Windows)
 	return declared || selected || scheduled
 }

@@ -50,7 +50,8 @@ func (n *Node) ReadingsOf(path string) (Readings, bool) {
 	}
 	r := Readings{Usec: uint64(between.Abs().Microseconds()), From: counters.At, Kubelet: &counters}
 	if between < 0 {
-		r.From, r.Later = n.Only.Time, true
+		r.From = n.Only.Time
+		r.Later = true
 	}
 	return r, true
 }

@@ -20,8 +20,8 @@ type Sharer struct {
 
 // SharersOf returns the containers in other workloads of the Helm release that seem to take their resources from the same
 // values key as the named container.
-func (c *Pod) SharersOf(container string) []Sharer {
-	return sourcesOf(c.Node).ContainersSharingValuesKey(c.Snap, WorkloadOf(c), container)
+func (p *Pod) SharersOf(container string) []Sharer {
+	return sourcesOf(p.Node).ContainersSharingValuesKey(p.Snap, WorkloadOf(p), container)
 }
 
 // ContainersSharingValuesKey returns the containers in other workloads of the Helm release that seem to use the same key of --values as
@@ -30,7 +30,8 @@ func (all Sources) ContainersSharingValuesKey(s *snapshot.Snapshot, owner *Workl
 	if owner == nil || owner.Spec == nil || len(all.Given) == 0 {
 		return nil
 	}
-	release, own := values.ReleaseOf(owner.Meta), ResourcesIn(owner.Spec, container)
+	release := values.ReleaseOf(owner.Meta)
+	own := ResourcesIn(owner.Spec, container)
 	if release == "" || own == nil {
 		return nil
 	}
@@ -49,14 +50,15 @@ func (all Sources) ContainersSharingValuesKey(s *snapshot.Snapshot, owner *Workl
 			if other.Object == owner.Object || other.Spec == nil || values.ReleaseOf(other.Meta) != release {
 				continue
 			}
-			for _, k := range slices.Concat(other.Spec.InitContainers, other.Spec.Containers) {
-				if !equality.Semantic.DeepEqual(k.Resources, *own) {
+			for _, spec := range slices.Concat(other.Spec.InitContainers, other.Spec.Containers) {
+				if !equality.Semantic.DeepEqual(spec.Resources, *own) {
 					continue
 				}
 				// Equal amounts are evidence by themselves. That both have none is not.
-				theirs, hasAmounts := given.Resources(other.valuesTarget(k.Name)), len(own.Requests)+len(own.Limits) > 0
+				theirs := given.Resources(other.valuesTarget(spec.Name))
+				hasAmounts := len(own.Requests)+len(own.Limits) > 0
 				if len(theirs.Entries) > 0 && slices.Equal(theirs.Entries[0].Path, key.Entries[0].Path) && (hasAmounts || theirs.Sure) {
-					sharers = append(sharers, Sharer{&other, k.Name})
+					sharers = append(sharers, Sharer{&other, spec.Name})
 				}
 			}
 		}
@@ -65,13 +67,13 @@ func (all Sources) ContainersSharingValuesKey(s *snapshot.Snapshot, owner *Workl
 }
 
 // valuesTarget returns the workload's name, labels and containers in the form needed to find the named container's key in Helm values.
-func (o *Workload) valuesTarget(container string) values.Target {
+func (w *Workload) valuesTarget(container string) values.Target {
 	labels := map[string]string{}
-	maps.Copy(labels, o.Template.Labels)
-	maps.Copy(labels, o.Meta.Labels)
-	t := values.Target{Kind: o.Kind, Name: o.Name, Release: cmp.Or(labels[instance], o.Meta.Annotations["meta.helm.sh/release-name"]), Labels: labels, Container: container}
-	for i, k := range slices.Concat(o.Spec.InitContainers, o.Spec.Containers) {
-		t.Containers = append(t.Containers, values.Container{Name: k.Name, Image: k.Image, Init: i < len(o.Spec.InitContainers), Resources: k.Resources})
+	maps.Copy(labels, w.Template.Labels)
+	maps.Copy(labels, w.Meta.Labels)
+	t := values.Target{Kind: w.Kind, Name: w.Name, Release: cmp.Or(labels[instance], w.Meta.Annotations["meta.helm.sh/release-name"]), Labels: labels, Container: container}
+	for i, spec := range slices.Concat(w.Spec.InitContainers, w.Spec.Containers) {
+		t.Containers = append(t.Containers, values.Container{Name: spec.Name, Image: spec.Image, Init: i < len(w.Spec.InitContainers), Resources: spec.Resources})
 	}
 	return t
 }
@@ -90,13 +92,13 @@ func (o Origin) PostRendererPatch(t values.Target) *values.Patch {
 }
 
 // PostRendererOf names the post-renderer patch that is certain to override the Helm values for a container's resources, or is "".
-func (c *Pod) PostRendererOf(o *Workload, container string) string {
-	if o.Spec == nil {
+func (p *Pod) PostRendererOf(owner *Workload, container string) string {
+	if owner.Spec == nil {
 		return ""
 	}
-	origin := sourcesOf(c.Node).OriginOf(o.Meta, c.Object)
-	if p := origin.PostRendererPatch(o.valuesTarget(container)); p != nil && !p.BySelector {
-		return p.Path.String() + " of " + origin.Manager.Release()
+	origin := sourcesOf(p.Node).OriginOf(owner.Meta, p.Object)
+	if patch := origin.PostRendererPatch(owner.valuesTarget(container)); patch != nil && !patch.BySelector {
+		return patch.Path.String() + " of " + origin.Manager.Release()
 	}
 	return ""
 }

@@ -16,8 +16,8 @@ import (
 const replicationController = "ReplicationController"
 
 // OnlyReplicates reports whether the workload is a ReplicaSet or ReplicationController. These never replace a running pod.
-func (o *Workload) OnlyReplicates() bool {
-	return o.Kind == workload.ReplicaSet.Kind || o.Kind == replicationController
+func (w *Workload) OnlyReplicates() bool {
+	return w.Kind == workload.ReplicaSet.Kind || w.Kind == replicationController
 }
 
 // replicationControllersAsReplicaSets returns the snapshot's ReplicationControllers converted to ReplicaSets, as kube-controller-manager

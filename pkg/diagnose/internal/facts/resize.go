@@ -30,7 +30,8 @@ func MemoryResizedAt(pod *corev1.Pod, container string) (at time.Time, ok bool) 
 		}
 		wroteLimit := fields.Spec.Containers[key].Resources.Limits["f:memory"] != nil || fields.Spec.Sidecars[key].Resources.Limits["f:memory"] != nil
 		if wroteLimit && entry.Time.After(at) {
-			at, ok = entry.Time.Time, true
+			at = entry.Time.Time
+			ok = true
 		}
 	}
 	return at, ok

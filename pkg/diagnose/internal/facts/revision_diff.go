@@ -56,7 +56,8 @@ var placementFields = []string{"nodeName", "nodeSelector", "affinity", "tolerati
 // values that size a program, so differences in the others are not detected.
 func PodSpecDifferences(old, updated *corev1.PodSpec) []Difference {
 	var out []Difference
-	before, after := ContainersOf(&corev1.Pod{Spec: *old}), ContainersOf(&corev1.Pod{Spec: *updated})
+	before := ContainersOf(&corev1.Pod{Spec: *old})
+	after := ContainersOf(&corev1.Pod{Spec: *updated})
 	for _, container := range after {
 		if i := slices.IndexFunc(before, func(was Container) bool { return was.Name == container.Name }); i >= 0 {
 			out = append(out, containerDifferences(before[i].Container, container.Container, container.Init)...)
@@ -75,7 +76,7 @@ func PodSpecDifferences(old, updated *corev1.PodSpec) []Difference {
 		}
 		out = append(out, d)
 	}
-	slices.SortStableFunc(out, func(a, b Difference) int { return int(a.Kind - b.Kind) })
+	slices.SortStableFunc(out, func(left, right Difference) int { return int(left.Kind - right.Kind) })
 	return out
 }
 
@@ -92,7 +93,8 @@ func containerDifferences(old, updated corev1.Container, init bool) []Difference
 		out = append(out, Difference{Kind: OfProgram, Field: field})
 	}
 	for i := range out {
-		out[i].Container, out[i].Init = updated.Name, init
+		out[i].Container = updated.Name
+		out[i].Init = init
 	}
 	return out
 }
@@ -127,7 +129,8 @@ func differingEnvVars(old, updated []corev1.EnvVar) []string {
 		}
 		return out
 	}
-	a, b := byName(old), byName(updated)
+	a := byName(old)
+	b := byName(updated)
 	return slices.DeleteFunc(sortedKeyUnion(a, b), func(name string) bool { return equality.Semantic.DeepEqual(a[name], b[name]) })
 }
 
@@ -138,7 +141,8 @@ func differingFields(old, updated any, except ...string) []string {
 		_ = json.Unmarshal(data, &out)
 		return out
 	}
-	a, b := fields(old), fields(updated)
+	a := fields(old)
+	b := fields(updated)
 	return slices.DeleteFunc(sortedKeyUnion(a, b), func(field string) bool { return slices.Contains(except, field) || bytes.Equal(a[field], b[field]) })
 }
 

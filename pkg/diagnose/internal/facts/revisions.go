@@ -66,11 +66,11 @@ func RevisionOfPod(kind workload.Kind, pod *corev1.Pod) string {
 
 // LimitsPredate reports whether the workload is a ReplicaSet or ReplicationController that was edited, and whose template sets a
 // limit that differs from the pod's.
-func (o *Workload) LimitsPredate(pod *corev1.Pod) bool {
-	if !o.OnlyReplicates() || o.Meta.Generation < 2 {
+func (w *Workload) LimitsPredate(pod *corev1.Pod) bool {
+	if !w.OnlyReplicates() || w.Meta.Generation < 2 {
 		return false
 	}
-	return slices.ContainsFunc(PodSpecDifferences(&pod.Spec, &o.Template.Spec), func(d Difference) bool { return d.Limit && d.New != "" })
+	return slices.ContainsFunc(PodSpecDifferences(&pod.Spec, &w.Template.Spec), func(d Difference) bool { return d.Limit && d.New != "" })
 }
 
 // WasResized reports whether a pod's spec has changed since its creation, judging by metadata.generation. Increments for ephemeral
@@ -92,14 +92,15 @@ func RolloutOfPod(pod *corev1.Pod) Rollout {
 	}
 	for _, c := range pod.Status.Conditions {
 		if c.Status == corev1.ConditionTrue && (c.Type == corev1.PodResizePending || c.Type == corev1.PodResizeInProgress) {
-			if r.Updated = 0; c.Reason == corev1.PodReasonInfeasible {
+			r.Updated = 0
+			if c.Reason == corev1.PodReasonInfeasible {
 				r.Failed = c.Reason
 			}
 		}
 	}
-	for _, k := range ContainersOf(pod) { // the kubelet may not have seen the resize yet
-		reportsResources := k.Running() && k.Status.Resources != nil
-		if pod.Generation > 1 && reportsResources && !CoversResources(k.Status.Resources.Limits, cpuAndMemoryOnly(k.Resources.Limits)) {
+	for _, container := range ContainersOf(pod) { // the kubelet may not have seen the resize yet
+		reportsResources := container.Running() && container.Status.Resources != nil
+		if pod.Generation > 1 && reportsResources && !CoversResources(container.Status.Resources.Limits, cpuAndMemoryOnly(container.Resources.Limits)) {
 			r.Updated = 0
 		}
 	}
@@ -114,10 +115,13 @@ func RolloutOfPods(pods []corev1.Pod) Rollout {
 	for i := range pods {
 		if IsActivePod(&pods[i]) {
 			one := RolloutOfPod(&pods[i])
-			r.Updated, r.Ready, r.Done = r.Updated+1, r.Ready+one.Ready, r.Done && one.Done && pods[i].DeletionTimestamp == nil
+			r.Updated = r.Updated + 1
+			r.Ready = r.Ready + one.Ready
+			r.Done = r.Done && one.Done && pods[i].DeletionTimestamp == nil
 		}
 	}
-	r.Wanted, r.Done = max(r.Updated, 1), r.Done && r.Updated > 0
+	r.Wanted = max(r.Updated, 1)
+	r.Done = r.Done && r.Updated > 0
 	return r
 }
 
@@ -128,48 +132,53 @@ func cpuAndMemoryOnly(list corev1.ResourceList) corev1.ResourceList {
 
 // Rollout returns the workload's progress. It is stricter than kubectl rollout status, because pods that a partition or OnDelete leaves on
 // an old template may still fail.
-func (o *Workload) Rollout(s *snapshot.Snapshot) Rollout {
+func (w *Workload) Rollout(s *snapshot.Snapshot) Rollout {
 	var r Rollout
 	var observed int64
 	var pods int32
 	switch {
-	case o.Deployment != nil:
-		r, observed, pods = o.deploymentRollout(s), o.Deployment.Status.ObservedGeneration, o.Deployment.Status.Replicas
-	case o.StatefulSet != nil:
-		status := o.StatefulSet.Status
-		r = Rollout{Revision: status.UpdateRevision, Wanted: ptr.Deref(o.StatefulSet.Spec.Replicas, 1), Updated: status.UpdatedReplicas, Ready: status.ReadyReplicas}
-		observed, pods = status.ObservedGeneration, status.Replicas
-	case o.DaemonSet != nil:
-		status := o.DaemonSet.Status
-		r = Rollout{Revision: o.Meta.Annotations[appsv1.DeprecatedTemplateGeneration], Wanted: status.DesiredNumberScheduled, Updated: status.UpdatedNumberScheduled, Ready: status.NumberAvailable}
-		observed, pods = status.ObservedGeneration, status.CurrentNumberScheduled
-	case o.Job != nil:
-		return jobRollout(o.Job, onlyRevision)
-	case o.Kind == workload.CronJob.Kind:
-		return o.cronJobRollout(s)
+	case w.Deployment != nil:
+		r = w.deploymentRollout(s)
+		observed = w.Deployment.Status.ObservedGeneration
+		pods = w.Deployment.Status.Replicas
+	case w.StatefulSet != nil:
+		status := w.StatefulSet.Status
+		r = Rollout{Revision: status.UpdateRevision, Wanted: ptr.Deref(w.StatefulSet.Spec.Replicas, 1), Updated: status.UpdatedReplicas, Ready: status.ReadyReplicas}
+		observed = status.ObservedGeneration
+		pods = status.Replicas
+	case w.DaemonSet != nil:
+		status := w.DaemonSet.Status
+		r = Rollout{Revision: w.Meta.Annotations[appsv1.DeprecatedTemplateGeneration], Wanted: status.DesiredNumberScheduled, Updated: status.UpdatedNumberScheduled, Ready: status.NumberAvailable}
+		observed = status.ObservedGeneration
+		pods = status.CurrentNumberScheduled
+	case w.Job != nil:
+		return jobRollout(w.Job, onlyRevision)
+	case w.Kind == workload.CronJob.Kind:
+		return w.cronJobRollout(s)
 	default:
-		set := o.ReplicaSet
+		set := w.ReplicaSet
 		r = Rollout{Revision: onlyRevision, Wanted: ptr.Deref(set.Spec.Replicas, 1), Updated: set.Status.Replicas, Ready: set.Status.AvailableReplicas}
-		observed, pods = set.Status.ObservedGeneration, set.Status.Replicas
-		r.Updated -= min(o.countOutdatedPods(s), r.Updated)
+		observed = set.Status.ObservedGeneration
+		pods = set.Status.Replicas
+		r.Updated -= min(w.countOutdatedPods(s), r.Updated)
 	}
-	if observed < o.Meta.Generation {
+	if observed < w.Meta.Generation {
 		return Rollout{Wanted: max(r.Wanted, 1)}
 	}
 	allUpdated := r.Updated >= r.Wanted && pods <= r.Updated
 	r.Done = r.Revision != "" && allUpdated && r.Ready >= r.Wanted
-	r.Held = r.Updated < r.Wanted && !o.ReplacesAllPods()
-	if o.OnlyReplicates() {
+	r.Held = r.Updated < r.Wanted && !w.ReplacesAllPods()
+	if w.OnlyReplicates() {
 		r.Held = r.Updated < pods
 	}
 	return r
 }
 
 // countOutdatedPods counts the active pods of a bare ReplicaSet whose limits differ from its template.
-func (o *Workload) countOutdatedPods(s *snapshot.Snapshot) (n int32) {
+func (w *Workload) countOutdatedPods(s *snapshot.Snapshot) (n int32) {
 	pods, _ := s.Pods()
 	for i := range pods {
-		if pod := &pods[i]; metav1.IsControlledBy(pod, o.Meta) && IsActivePod(pod) && o.LimitsPredate(pod) {
+		if pod := &pods[i]; metav1.IsControlledBy(pod, w.Meta) && IsActivePod(pod) && w.LimitsPredate(pod) {
 			n++
 		}
 	}
@@ -178,12 +187,12 @@ func (o *Workload) countOutdatedPods(s *snapshot.Snapshot) (n int32) {
 
 const revisionAnnotation = "deployment.kubernetes.io/revision"
 
-func (o *Workload) deploymentRollout(s *snapshot.Snapshot) Rollout {
-	d := o.Deployment
+func (w *Workload) deploymentRollout(s *snapshot.Snapshot) Rollout {
+	d := w.Deployment
 	r := Rollout{Wanted: ptr.Deref(d.Spec.Replicas, 1), Updated: d.Status.UpdatedReplicas, Ready: d.Status.AvailableReplicas}
 	r.ProgressDeadline = time.Duration(ptr.Deref(d.Spec.ProgressDeadlineSeconds, 600)) * time.Second
 	// While it is paused or removes its old pods, a Deployment has no ReplicaSet with its template, and counts no updated pod.
-	if all := o.Revisions(s); len(all) > 0 && r.Updated > 0 {
+	if all := w.Revisions(s); len(all) > 0 && r.Updated > 0 {
 		r.Revision = all[0].Name
 	}
 	for _, c := range d.Status.Conditions {
@@ -204,6 +213,7 @@ func jobRollout(job *batchv1.Job, revision string) Rollout {
 	for _, c := range status.Conditions {
 		switch {
 		case c.Status != corev1.ConditionTrue:
+			continue
 		case c.Type == batchv1.JobComplete:
 			r.Complete = true
 		case c.Type == batchv1.JobFailed:
@@ -215,15 +225,17 @@ func jobRollout(job *batchv1.Job, revision string) Rollout {
 }
 
 // ownedJobs returns the Jobs that this CronJob controls, oldest first.
-func (o *Workload) ownedJobs(s *snapshot.Snapshot) []*batchv1.Job {
+func (w *Workload) ownedJobs(s *snapshot.Snapshot) []*batchv1.Job {
 	var out []*batchv1.Job
 	all, _ := s.Jobs()
 	for i := range all {
-		if metav1.IsControlledBy(&all[i], o.Meta) {
+		if metav1.IsControlledBy(&all[i], w.Meta) {
 			out = append(out, &all[i])
 		}
 	}
-	slices.SortStableFunc(out, func(a, b *batchv1.Job) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
+	slices.SortStableFunc(out, func(left, right *batchv1.Job) int {
+		return left.CreationTimestamp.Compare(right.CreationTimestamp.Time)
+	})
 	return out
 }
 
@@ -235,14 +247,15 @@ func templateID(spec *corev1.PodSpec) string {
 }
 
 // cronJobRollout returns the progress of the CronJob's newest unfinished Job with the current template. Runs lists all of its Jobs.
-func (o *Workload) cronJobRollout(s *snapshot.Snapshot) Rollout {
-	latest := templateID(&o.Template.Spec)
+func (w *Workload) cronJobRollout(s *snapshot.Snapshot) Rollout {
+	latest := templateID(&w.Template.Spec)
 	r := Rollout{Revision: latest, Batch: true, Wanted: 1}
 	var runs []JobRun
-	for _, job := range o.ownedJobs(s) {
+	for _, job := range w.ownedJobs(s) {
 		progress := jobRollout(job, templateID(&job.Spec.Template.Spec))
 		run := JobRun{Name: job.Name, Revision: progress.Revision, Active: !progress.Complete && progress.Failed == "", Complete: progress.Complete, Failed: progress.Failed}
-		if runs = append(runs, run); run.Active && run.Revision == latest {
+		runs = append(runs, run)
+		if run.Active && run.Revision == latest {
 			r = progress
 		}
 	}
@@ -260,20 +273,20 @@ type Revision struct {
 }
 
 // Revisions returns the workload's templates from its ReplicaSets, ControllerRevisions or Jobs in the snapshot, newest first.
-func (o *Workload) Revisions(s *snapshot.Snapshot) []Revision {
+func (w *Workload) Revisions(s *snapshot.Snapshot) []Revision {
 	var all []Revision
-	if o.Kind == workload.CronJob.Kind {
-		for _, job := range slices.Backward(o.ownedJobs(s)) {
+	if w.Kind == workload.CronJob.Kind {
+		for _, job := range slices.Backward(w.ownedJobs(s)) {
 			if id := templateID(&job.Spec.Template.Spec); !slices.ContainsFunc(all, func(r Revision) bool { return r.Name == id }) {
 				all = append(all, Revision{Spec: &job.Spec.Template.Spec, Name: id, Created: job.CreationTimestamp.Time})
 			}
 		}
 		return all
 	}
-	if o.Deployment != nil {
+	if w.Deployment != nil {
 		sets, _ := s.ReplicaSets()
 		for i := range sets {
-			if number, err := strconv.ParseInt(sets[i].Annotations[revisionAnnotation], 10, 64); err == nil && metav1.IsControlledBy(&sets[i], o.Meta) {
+			if number, err := strconv.ParseInt(sets[i].Annotations[revisionAnnotation], 10, 64); err == nil && metav1.IsControlledBy(&sets[i], w.Meta) {
 				all = append(all, Revision{number, &sets[i].Spec.Template.Spec, sets[i].Name, sets[i].CreationTimestamp.Time})
 			}
 		}
@@ -289,14 +302,14 @@ func (o *Workload) Revisions(s *snapshot.Snapshot) []Revision {
 	}
 	if data, err := s.CustomList(workload.ControllerRevisions); err == nil && json.Unmarshal(data, &list) == nil {
 		for i := range list.Items {
-			if item := &list.Items[i]; metav1.IsControlledBy(&item.Metadata, o.Meta) {
+			if item := &list.Items[i]; metav1.IsControlledBy(&item.Metadata, w.Meta) {
 				all = append(all, Revision{item.Revision, &item.Data.Spec.Template.Spec, item.Metadata.Name, item.Metadata.CreationTimestamp.Time})
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b Revision) int { return cmp.Compare(b.Number, a.Number) })
+	slices.SortStableFunc(all, func(left, right Revision) int { return cmp.Compare(right.Number, left.Number) })
 	return all
 }
 
 // Workload returns the workload whose template the pod comes from, or nil if its controller is not of a built-in kind.
-func (c *Pod) Workload() *Workload { return WorkloadOf(c) }
+func (p *Pod) Workload() *Workload { return WorkloadOf(p) }

@@ -12,14 +12,14 @@ import (
 )
 
 // NextSchedule is when a CronJob starts its next Job. Without spec.timeZone, the controller is taken to run in UTC.
-func (o *Workload) NextSchedule(s *snapshot.Snapshot, after time.Time) (time.Time, bool) {
-	if o.Kind != workload.CronJob.Kind {
+func (w *Workload) NextSchedule(s *snapshot.Snapshot, after time.Time) (time.Time, bool) {
+	if w.Kind != workload.CronJob.Kind {
 		return time.Time{}, false
 	}
 	all, _ := s.CronJobs()
 	for i := range all {
 		job := &all[i]
-		if job.Namespace != o.Namespace || job.Name != o.Name || ptr.Deref(job.Spec.Suspend, false) || strings.Contains(job.Spec.Schedule, "TZ=") {
+		if job.Namespace != w.Namespace || job.Name != w.Name || ptr.Deref(job.Spec.Suspend, false) || strings.Contains(job.Spec.Schedule, "TZ=") {
 			continue
 		}
 		schedule, err := cron.ParseStandard("TZ=" + ptr.Deref(job.Spec.TimeZone, "UTC") + " " + job.Spec.Schedule)

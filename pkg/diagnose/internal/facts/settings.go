@@ -33,9 +33,11 @@ const SetSource = "kubelet:--set"
 // Has reports whether field names one of the overridden kubelet settings. field has the form "a", "a.key" or "a[key]", or lists several.
 func (s Settings) Has(field string) bool {
 	for _, part := range strings.FieldsFunc(field, func(r rune) bool { return strings.ContainsRune(" ,+", r) }) {
-		name, key := part, ""
+		name := part
+		key := ""
 		if i := strings.IndexAny(part, ".["); i >= 0 {
-			name, key = part[:i], strings.TrimSuffix(part[i+1:], "]")
+			name = part[:i]
+			key = strings.TrimSuffix(part[i+1:], "]")
 		}
 		if slices.ContainsFunc(s, func(one Setting) bool { return one.Field == name && (key == "" || key == one.Key) }) {
 			return true

@@ -15,17 +15,17 @@ const maxSiblings = 8
 
 // Siblings returns up to maxSiblings other pods of the workload, on any node, whose cgroups were read and in which the container
 // has never terminated. Their failed reads are not added to this pod's report.
-func (c *Pod) Siblings(container string) []*Pod {
-	if _, ok := workload.Of(&c.Object.ObjectMeta); !ok || c.Snap == nil {
+func (p *Pod) Siblings(container string) []*Pod {
+	if _, ok := workload.Of(&p.Object.ObjectMeta); !ok || p.Snap == nil {
 		return nil
 	}
-	key := replicaKey{workload.SubjectOf(&c.Object.ObjectMeta), container}
-	index := replicasOf(c.Node)
+	key := replicaKey{workload.SubjectOf(&p.Object.ObjectMeta), container}
+	index := replicasOf(p.Node)
 	healthy, ok := index.measured[key]
 	if !ok {
-		healthy = index.findHealthy(c.Node, key)
+		healthy = index.findHealthy(p.Node, key)
 	}
-	out := slices.DeleteFunc(slices.Clone(healthy), func(p *Pod) bool { return p.Object.UID == c.Object.UID })
+	out := slices.DeleteFunc(slices.Clone(healthy), func(pod *Pod) bool { return pod.Object.UID == p.Object.UID })
 	return out[:min(len(out), maxSiblings)]
 }
 
@@ -43,7 +43,8 @@ type replicaIndex struct {
 
 var replicasOf = MemoizePerNode(func(n *Node) replicaIndex {
 	own := *n
-	own.Gaps, own.memo = &gap.Log{}, nil
+	own.Gaps = &gap.Log{}
+	own.memo = nil
 	return replicaIndex{map[replicaKey][]*Pod{}, map[string]*Node{n.Name: &own}}
 })
 

@@ -19,7 +19,8 @@ func (n *Node) setClock() {
 	if n.At.IsZero() {
 		n.At = now
 	}
-	if n.NoClock = !recorded && n.At.Equal(now); n.NoClock && !now.IsZero() {
+	n.NoClock = !recorded && n.At.Equal(now)
+	if n.NoClock && !now.IsZero() {
 		n.Gaps.Add(NoCaptureTimeGap())
 	}
 }
@@ -29,11 +30,13 @@ func (n *Node) setClock() {
 func (n *Node) Clocks(times []time.Time) string {
 	showDates := times[0].Before(n.At.Truncate(24*time.Hour)) || n.At.Before(times[0])
 	var words []string
-	date, last := "", ""
+	date := ""
+	last := ""
 	for _, t := range times {
 		word := t.UTC().Format("15:04")
 		if day := t.UTC().Format(time.DateOnly); showDates && day != date {
-			date, last = day, ""
+			date = day
+			last = ""
 			word = day + " " + word
 		}
 		if !strings.HasSuffix(word, last) || last == "" {

@@ -40,42 +40,44 @@ type Workload struct {
 }
 
 // Title returns the kind and name, such as "Deployment web".
-func (o *Workload) Title() string { return o.Kind + " " + o.Name }
+func (w *Workload) Title() string { return w.Kind + " " + w.Name }
 
 // ReplacesAllPods reports whether a change of the template reaches every pod with no further step.
-func (o *Workload) ReplacesAllPods() bool {
+func (w *Workload) ReplacesAllPods() bool {
 	switch {
-	case o.Deployment != nil:
-		return !o.Deployment.Spec.Paused
-	case o.StatefulSet != nil:
-		strategy := o.StatefulSet.Spec.UpdateStrategy
+	case w.Deployment != nil:
+		return !w.Deployment.Spec.Paused
+	case w.StatefulSet != nil:
+		strategy := w.StatefulSet.Spec.UpdateStrategy
 		partitioned := strategy.RollingUpdate != nil && ptr.Deref(strategy.RollingUpdate.Partition, 0) > 0
 		return strategy.Type != appsv1.OnDeleteStatefulSetStrategyType && !partitioned
-	case o.DaemonSet != nil:
-		return o.DaemonSet.Spec.UpdateStrategy.Type != appsv1.OnDeleteDaemonSetStrategyType
+	case w.DaemonSet != nil:
+		return w.DaemonSet.Spec.UpdateStrategy.Type != appsv1.OnDeleteDaemonSetStrategyType
 	}
 	return false
 }
 
 // RolloutCausesDowntime reports whether no pod is available for a part of a rollout.
-func (o *Workload) RolloutCausesDowntime() bool {
-	if set := o.StatefulSet; set != nil {
-		replicas, atOnce := int(ptr.Deref(set.Spec.Replicas, 1)), 1
+func (w *Workload) RolloutCausesDowntime() bool {
+	if set := w.StatefulSet; set != nil {
+		replicas := int(ptr.Deref(set.Spec.Replicas, 1))
+		atOnce := 1
 		if rolling := set.Spec.UpdateStrategy.RollingUpdate; rolling != nil && rolling.MaxUnavailable != nil && ptr.Deref(rolling.Partition, 0) == 0 {
 			atOnce, _ = intstr.GetScaledValueFromIntOrPercent(rolling.MaxUnavailable, replicas, false)
 		}
 		return replicas <= max(atOnce, 1) || set.Spec.UpdateStrategy.Type == appsv1.RecreateStatefulSetStrategyType
 	}
-	return o.Deployment != nil && o.Deployment.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType
+	return w.Deployment != nil && w.Deployment.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType
 }
 
 // AllowsAllUnavailable reports whether a Deployment's rolling update may delete all old pods before a new one is ready.
-func (o *Workload) AllowsAllUnavailable() bool {
-	if o.Deployment == nil || o.Deployment.Spec.Strategy.RollingUpdate == nil {
+func (w *Workload) AllowsAllUnavailable() bool {
+	if w.Deployment == nil || w.Deployment.Spec.Strategy.RollingUpdate == nil {
 		return false
 	}
-	replicas, _ := o.Replicas()
-	rolling, quarter := o.Deployment.Spec.Strategy.RollingUpdate, intstr.FromString("25%")
+	replicas, _ := w.Replicas()
+	rolling := w.Deployment.Spec.Strategy.RollingUpdate
+	quarter := intstr.FromString("25%")
 	unavailable, _ := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(rolling.MaxUnavailable, quarter), replicas, false)
 	if surge, _ := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(rolling.MaxSurge, quarter), replicas, true); surge == 0 {
 		unavailable = max(unavailable, 1) // as the controller does, so that the rollout can proceed
@@ -84,15 +86,15 @@ func (o *Workload) AllowsAllUnavailable() bool {
 }
 
 // ReadyPods is the number of Ready pods that a Deployment, StatefulSet or DaemonSet counts. known is false if it has no status.
-func (o *Workload) ReadyPods() (ready int32, known bool) {
+func (w *Workload) ReadyPods() (ready int32, known bool) {
 	switch {
-	case o.Deployment != nil:
-		status := o.Deployment.Status
+	case w.Deployment != nil:
+		status := w.Deployment.Status
 		return max(status.ReadyReplicas, status.AvailableReplicas), status.ObservedGeneration > 0
-	case o.StatefulSet != nil:
-		return o.StatefulSet.Status.ReadyReplicas, o.StatefulSet.Status.ObservedGeneration > 0
-	case o.DaemonSet != nil:
-		return o.DaemonSet.Status.NumberReady, o.DaemonSet.Status.ObservedGeneration > 0
+	case w.StatefulSet != nil:
+		return w.StatefulSet.Status.ReadyReplicas, w.StatefulSet.Status.ObservedGeneration > 0
+	case w.DaemonSet != nil:
+		return w.DaemonSet.Status.NumberReady, w.DaemonSet.Status.ObservedGeneration > 0
 	}
 	return 0, false
 }
@@ -117,12 +119,12 @@ func (all Workloads) Of(pod *corev1.Pod) *Workload {
 }
 
 // WorkloadOf is [Workloads.Of] without the index. It is also nil for a pod of an Argo Rollout, which holds the template.
-var WorkloadOf = MemoizePerPod(func(c *Pod) *Workload {
-	if ArgoRolloutOf(&c.Object.ObjectMeta) != "" {
+var WorkloadOf = MemoizePerPod(func(pod *Pod) *Workload {
+	if ArgoRolloutOf(&pod.Object.ObjectMeta) != "" {
 		return nil
 	}
-	return resolveWorkload(c.Object, func(ref workload.Ref) *Workload {
-		for w := range WorkloadsOfKind(c.Snap, ref.Kind) {
+	return resolveWorkload(pod.Object, func(ref workload.Ref) *Workload {
+		for w := range WorkloadsOfKind(pod.Snap, ref.Kind) {
 			if w.Name == ref.Name && w.Namespace == ref.Namespace {
 				return new(w)
 			}
@@ -155,8 +157,8 @@ func resolveWorkload(pod *corev1.Pod, find func(workload.Ref) *Workload) *Worklo
 			return get(workload.Deployment, by.Name)
 		}
 	} else if lastDash := strings.LastIndexByte(ref.Name, '-'); lastDash > 0 {
-		if d := get(workload.Deployment, ref.Name[:lastDash]); d.Meta != nil {
-			return d
+		if owner := get(workload.Deployment, ref.Name[:lastDash]); owner.Meta != nil {
+			return owner
 		}
 	}
 	return w
@@ -174,33 +176,33 @@ func WorkloadsOfKind(s *snapshot.Snapshot, kind workload.Kind) iter.Seq[Workload
 	}
 	switch kind.Kind {
 	case workload.Deployment.Kind:
-		return iterateWorkloads(kind, s.Deployments, func(w *appsv1.Deployment) Workload {
-			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, Deployment: w}
+		return iterateWorkloads(kind, s.Deployments, func(deployment *appsv1.Deployment) Workload {
+			return Workload{Meta: &deployment.ObjectMeta, Selector: deployment.Spec.Selector, Template: &deployment.Spec.Template, Deployment: deployment}
 		})
 	case workload.StatefulSet.Kind:
-		return iterateWorkloads(kind, s.StatefulSets, func(w *appsv1.StatefulSet) Workload {
-			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, StatefulSet: w}
+		return iterateWorkloads(kind, s.StatefulSets, func(statefulSet *appsv1.StatefulSet) Workload {
+			return Workload{Meta: &statefulSet.ObjectMeta, Selector: statefulSet.Spec.Selector, Template: &statefulSet.Spec.Template, StatefulSet: statefulSet}
 		})
 	case workload.DaemonSet.Kind:
-		return iterateWorkloads(kind, s.DaemonSets, func(w *appsv1.DaemonSet) Workload {
-			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, DaemonSet: w}
+		return iterateWorkloads(kind, s.DaemonSets, func(daemonSet *appsv1.DaemonSet) Workload {
+			return Workload{Meta: &daemonSet.ObjectMeta, Selector: daemonSet.Spec.Selector, Template: &daemonSet.Spec.Template, DaemonSet: daemonSet}
 		})
 	case workload.ReplicaSet.Kind:
 		return iterateWorkloads(kind, s.ReplicaSets, workloadFromReplicaSet)
 	case replicationController:
 		return iterateWorkloads(kind, func() ([]appsv1.ReplicaSet, error) { return replicationControllersAsReplicaSets(s), nil }, workloadFromReplicaSet)
 	case workload.Job.Kind:
-		return iterateWorkloads(kind, s.Jobs, func(w *batchv1.Job) Workload {
-			return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, Job: w}
+		return iterateWorkloads(kind, s.Jobs, func(job *batchv1.Job) Workload {
+			return Workload{Meta: &job.ObjectMeta, Selector: job.Spec.Selector, Template: &job.Spec.Template, Job: job}
 		})
 	}
-	return iterateWorkloads(kind, s.CronJobs, func(w *batchv1.CronJob) Workload {
-		return Workload{Meta: &w.ObjectMeta, Template: &w.Spec.JobTemplate.Spec.Template}
+	return iterateWorkloads(kind, s.CronJobs, func(cronJob *batchv1.CronJob) Workload {
+		return Workload{Meta: &cronJob.ObjectMeta, Template: &cronJob.Spec.JobTemplate.Spec.Template}
 	})
 }
 
-func workloadFromReplicaSet(w *appsv1.ReplicaSet) Workload {
-	return Workload{Meta: &w.ObjectMeta, Selector: w.Spec.Selector, Template: &w.Spec.Template, ReplicaSet: w}
+func workloadFromReplicaSet(replicaSet *appsv1.ReplicaSet) Workload {
+	return Workload{Meta: &replicaSet.ObjectMeta, Selector: replicaSet.Spec.Selector, Template: &replicaSet.Spec.Template, ReplicaSet: replicaSet}
 }
 
 // iterateWorkloads yields each object from list as a Workload: it calls convert, and then fills in the object reference and the pod spec.
@@ -275,16 +277,16 @@ func ArgoRolloutOf(pod *metav1.ObjectMeta) string {
 }
 
 // ReplicasOf are the pods of the same workload that the snapshot has and that have not ended, this one included.
-var ReplicasOf = MemoizePerPod(func(c *Pod) []*corev1.Pod {
+var ReplicasOf = MemoizePerPod(func(pod *Pod) []*corev1.Pod {
 	var out []*corev1.Pod
-	if IsActivePod(c.Object) {
-		out = append(out, c.Object)
+	if IsActivePod(pod.Object) {
+		out = append(out, pod.Object)
 	}
-	if c.Snap == nil || metav1.GetControllerOfNoCopy(c.Object) == nil {
+	if pod.Snap == nil || metav1.GetControllerOfNoCopy(pod.Object) == nil {
 		return out
 	}
-	for _, p := range c.Snap.Replicas(workload.SubjectOf(&c.Object.ObjectMeta)) {
-		if p.Name != c.Object.Name && IsActivePod(p) {
+	for _, p := range pod.Snap.Replicas(workload.SubjectOf(&pod.Object.ObjectMeta)) {
+		if p.Name != pod.Object.Name && IsActivePod(p) {
 			out = append(out, p)
 		}
 	}
@@ -292,19 +294,19 @@ var ReplicasOf = MemoizePerPod(func(c *Pod) []*corev1.Pod {
 })
 
 // Replaced reports whether the pod's controller would recreate it. A ReplicaSet that is scaled to 0, as after a rollout, would not.
-func (c *Pod) Replaced() bool {
-	o := metav1.GetControllerOfNoCopy(c.Object)
-	if o == nil || o.Kind != workload.ReplicaSet.Kind || c.Snap == nil {
+func (p *Pod) Replaced() bool {
+	o := metav1.GetControllerOfNoCopy(p.Object)
+	if o == nil || o.Kind != workload.ReplicaSet.Kind || p.Snap == nil {
 		return o != nil
 	}
-	set := FindNamed(c.Snap.ReplicaSets, c.Object.Namespace, o.Name)
+	set := FindNamed(p.Snap.ReplicaSets, p.Object.Namespace, o.Name)
 	return set == nil || set.Spec.Replicas == nil || *set.Spec.Replicas != 0
 }
 
 // NamedNode is the nodeName in the workload's template, "" if it has none or was not read.
-func (c *Pod) NamedNode() string {
-	if o := WorkloadOf(c); o != nil && o.Spec != nil {
-		return o.Spec.NodeName
+func (p *Pod) NamedNode() string {
+	if owner := WorkloadOf(p); owner != nil && owner.Spec != nil {
+		return owner.Spec.NodeName
 	}
 	return ""
 }
@@ -319,24 +321,25 @@ func PodReady(pod *corev1.Pod) bool {
 }
 
 // Replicas is the desired number of pods of the pod's Deployment or StatefulSet. ok is false if that was not read.
-func (c *Pod) Replicas() (n int, ok bool) { return WorkloadOf(c).Replicas() }
+func (p *Pod) Replicas() (n int, ok bool) { return WorkloadOf(p).Replicas() }
 
 // Replicas is the desired number of pods of a Deployment or StatefulSet. It accepts a nil workload.
-func (o *Workload) Replicas() (n int, ok bool) {
+func (w *Workload) Replicas() (n int, ok bool) {
 	switch {
-	case o == nil:
-	case o.Deployment != nil:
-		return int(ptr.Deref(o.Deployment.Spec.Replicas, 1)), true
-	case o.StatefulSet != nil:
-		return int(ptr.Deref(o.StatefulSet.Spec.Replicas, 1)), true
+	case w == nil:
+		return 0, false
+	case w.Deployment != nil:
+		return int(ptr.Deref(w.Deployment.Spec.Replicas, 1)), true
+	case w.StatefulSet != nil:
+		return int(ptr.Deref(w.StatefulSet.Spec.Replicas, 1)), true
 	}
 	return 0, false
 }
 
 // WorkloadCreated is when the pod's workload was created, zero if it was not read.
-func (c *Pod) WorkloadCreated() time.Time {
-	if o := WorkloadOf(c); o != nil && o.Meta != nil {
-		return o.Meta.CreationTimestamp.Time
+func (p *Pod) WorkloadCreated() time.Time {
+	if owner := WorkloadOf(p); owner != nil && owner.Meta != nil {
+		return owner.Meta.CreationTimestamp.Time
 	}
 	return time.Time{}
 }

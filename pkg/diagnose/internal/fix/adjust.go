@@ -69,7 +69,8 @@ func alternativeRemedies(requested check.Remedy, original verdict) []check.Remed
 	var out []check.Remedy
 	if v.rejected == nil && violation != nil {
 		// A policy that denies this size also denies the full one, whatever LimitRange or quota is raised.
-		if out = remediesAfterDryRun(v, func(v verdict) check.Remedy { return v.adjustedRemedy(violation) }); len(out) > 1 {
+		out = remediesAfterDryRun(v, func(v verdict) check.Remedy { return v.adjustedRemedy(violation) })
+		if len(out) > 1 {
 			return out
 		}
 	}
@@ -105,8 +106,10 @@ func alternativeRemedies(requested check.Remedy, original verdict) []check.Remed
 func (v verdict) adjustedRemedy(avoided *policy.Violation) check.Remedy {
 	r := v.plan.toRemedy() // what the rule added is about the values that it asked for
 	r.Short = v.intent.shortFix(v.plan)
-	if r = v.withCheck(r); r.Check.Outcome == report.Admissible {
-		r.Check.Reason, r.Check.Detail = avoided.Reason, check.Sentences(r.Check.Detail, "Adjusted: "+avoided.String()+".")
+	r = v.withCheck(r)
+	if r.Check.Outcome == report.Admissible {
+		r.Check.Reason = avoided.Reason
+		r.Check.Detail = check.Sentences(r.Check.Detail, "Adjusted: "+avoided.String()+".")
 	}
 	return r
 }
@@ -149,7 +152,8 @@ func (v verdict) checkResult(byRule *report.Check) *report.Check {
 	if v.intent.shrinks {
 		out = *notChecked(report.NotSimulated, "Whether the application works with less is not known.")
 	}
-	out.Passed, out.DryRun = v.passed, v.server.state()
+	out.Passed = v.passed
+	out.DryRun = v.server.state()
 	if passed := v.server.passedCheck(); passed != "" {
 		out.Passed = slices.Concat([]report.CheckName{passed}, v.passed)
 	}
@@ -195,13 +199,15 @@ func (v verdict) actionText() string {
 // adjustToFit adjusts a fix whose pod is rejected or fits on no node, by raising a request, deleting the old pod first or lowering the
 // values. It returns the verdict to show, and the violation that forced the adjustment, or nil if none succeeded or was needed.
 func adjustToFit(original verdict) (verdict, *policy.Violation) {
-	v, violation := raiseRequestForRatio(original), original.rejected
+	v := raiseRequestForRatio(original)
+	violation := original.rejected
 	if v.rejected != nil {
 		nearest, ok := findAcceptedVariant(v)
 		if !ok {
 			return v, nil
 		}
-		v, violation = nearest, v.rejected
+		violation = v.rejected
+		v = nearest
 	}
 	if v.unplaced != nil && !canProvisionNode(v.intent.pod, v.result) {
 		if withoutCopy, ok := evaluateWithoutCopy(v); ok && withoutCopy.rejected == nil && withoutCopy.unplaced == nil {
@@ -224,7 +230,8 @@ func adjustToFit(original verdict) (verdict, *policy.Violation) {
 func findAcceptedVariant(v verdict) (verdict, bool) {
 	attempts := []verdict{v}
 	if withoutCopy, ok := evaluateWithoutCopy(v); ok {
-		if attempts = append(attempts, withoutCopy); withoutCopy.rejected == nil {
+		attempts = append(attempts, withoutCopy)
+		if withoutCopy.rejected == nil {
 			return withoutCopy, true
 		}
 	}
@@ -253,7 +260,8 @@ func raiseRequestForRatio(v verdict) verdict {
 	if v.rejected == nil || v.rejected.Reason != policy.LimitRangeRatio {
 		return v
 	}
-	in, name := v.intent, v.rejected.Resource
+	in := v.intent
+	name := v.rejected.Resource
 	limit, changed := in.want.Own.Limits[name]
 	least, limitRange := policy.MinRequestForLimit(name, limit, policiesOf(in.pod).ranges)
 	if !changed || least == 0 {
@@ -290,10 +298,12 @@ func (v verdict) smallerSizes(name corev1.ResourceName, share float64) (sizeRang
 	}
 	s := sizeRange{intent: in, name: name, kind: kind, step: facts.RoundingUnit(name)}
 	wholeCPUs := name == corev1.ResourceCPU && current%1000 == 0 && wanted%1000 == 0
-	if s.exclusive = wholeCPUs && v.result.Status.QOSClass == corev1.PodQOSGuaranteed && in.pod.Config.CPUManagerPolicy == "static"; s.exclusive {
+	s.exclusive = wholeCPUs && v.result.Status.QOSClass == corev1.PodQOSGuaranteed && in.pod.Config.CPUManagerPolicy == "static"
+	if s.exclusive {
 		s.step = 1000
 	}
-	s.least, s.most = (current+max(current/10, int64(share*float64(wanted-current)), 1)-1)/s.step+1, (wanted-1)/s.step
+	s.least = (current+max(current/10, int64(share*float64(wanted-current)), 1)-1)/s.step + 1
+	s.most = (wanted - 1) / s.step
 	return s, true
 }
 
@@ -301,8 +311,10 @@ func (v verdict) smallerSizes(name corev1.ResourceName, share float64) (sizeRang
 // sized for the full amount, it cannot be lowered and is returned as rejected with the given violation.
 func evaluateSize(s sizeRange, steps int64, summary string, violation *policy.Violation) verdict {
 	lowered := s.intent
-	lowered.want, lowered.summary = capResources(lowered.want, corev1.ResourceList{s.name: facts.Quantity(s.name, steps*s.step)}), summary
-	if lowered.lowered = true; lowered.hasSizedSettings() {
+	lowered.want = capResources(lowered.want, corev1.ResourceList{s.name: facts.Quantity(s.name, steps*s.step)})
+	lowered.summary = summary
+	lowered.lowered = true
+	if lowered.hasSizedSettings() {
 		return verdict{intent: lowered, rejected: violation}
 	}
 	return raiseRequestForRatio(lowered.evaluate())
@@ -348,9 +360,11 @@ func findLargestAccepted(v verdict, bound *policy.Violation, share float64, find
 
 // resourceChange returns which field the fix sets for a resource ("limit", or else "request"), with its current and new amounts.
 func (in intent) resourceChange(name corev1.ResourceName) (kind string, current, wanted int64) {
-	want, has := in.want.Pod, facts.PodLevelResources(&in.pod.Object.Spec)
+	want := in.want.Pod
+	has := facts.PodLevelResources(&in.pod.Object.Spec)
 	if container, ok := in.pod.ContainerNamed(in.want.Container); ok && in.want.OfContainer() {
-		want, has = in.want.Own, EffectiveResources(in.pod, container)
+		want = in.want.Own
+		has = EffectiveResources(in.pod, container)
 	}
 	if q, ok := want.Limits[name]; ok {
 		return "limit", check.CountedAmount(name, has.Limits[name]), check.CountedAmount(name, q)

@@ -35,7 +35,8 @@ func newLocalAdmission(s *snapshot.Snapshot, namespace string, pod *corev1.Pod) 
 
 // splitLimitRangeDefaults returns a copy of the pod's spec without the requests and limits that a LimitRange set, and those defaults.
 func splitLimitRangeDefaults(pod *corev1.Pod) (*corev1.PodSpec, corev1.LimitRangeItem) {
-	podFacts, spec := facts.NewPodWithoutCgroups(nil, pod), pod.Spec.DeepCopy()
+	podFacts := facts.NewPodWithoutCgroups(nil, pod)
+	spec := pod.Spec.DeepCopy()
 	defaults := corev1.LimitRangeItem{Type: corev1.LimitTypeContainer, Default: corev1.ResourceList{}, DefaultRequest: corev1.ResourceList{}}
 	for _, container := range slices.Concat(spec.InitContainers, spec.Containers) {
 		for name, q := range container.Resources.Limits {
@@ -66,22 +67,22 @@ func (a localAdmission) admit(template corev1.PodTemplateSpec) *corev1.PodSpec {
 
 // DefaultedResources returns a container's requests and limits in the workload's template, with the defaults that admission would
 // add to a new pod. It returns false if the template was not read or lacks the container.
-func DefaultedResources(c *facts.Pod, container string) (corev1.ResourceRequirements, bool) {
-	k := c.Template(container)
-	if k == nil {
+func DefaultedResources(podFacts *facts.Pod, container string) (corev1.ResourceRequirements, bool) {
+	spec := podFacts.Template(container)
+	if spec == nil {
 		return corev1.ResourceRequirements{}, false
 	}
-	pod := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Resources: *k.Resources.DeepCopy()}}}}
-	policy.ApplyDefaults(pod, currentLimitRanges(c))
+	pod := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Resources: *spec.Resources.DeepCopy()}}}}
+	policy.ApplyDefaults(pod, currentLimitRanges(podFacts))
 	return pod.Spec.Containers[0].Resources, true
 }
 
 // currentLimitRanges returns the LimitRanges of the pod's namespace, or one inferred from the pod if they were not read.
-func currentLimitRanges(c *facts.Pod) []corev1.LimitRange {
-	if c.Snap == nil {
+func currentLimitRanges(pod *facts.Pod) []corev1.LimitRange {
+	if pod.Snap == nil {
 		return nil
 	}
-	return newLocalAdmission(c.Snap, c.Object.Namespace, c.Object).ranges
+	return newLocalAdmission(pod.Snap, pod.Object.Namespace, pod.Object).ranges
 }
 
 // changedDefaults returns the LimitRange defaults that the container would get in a new pod and that differ from its current values.

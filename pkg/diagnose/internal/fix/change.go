@@ -44,15 +44,17 @@ func Configure(pod *facts.Pod, summary string, want change.Resources) check.Reme
 }
 
 // withImpliedResources adds to want the requests and limits that must change with it, such as the requests that keep a pod Guaranteed.
-func withImpliedResources(c *facts.Pod, want change.Resources) change.Resources {
-	amounts := containerChange(c, want.Container, want.Own.Requests, want.Own.Limits)
-	want.Init, want.Own, want.Pod = amounts.Init, amounts.Own, amounts.Pod
+func withImpliedResources(pod *facts.Pod, want change.Resources) change.Resources {
+	amounts := containerChange(pod, want.Container, want.Own.Requests, want.Own.Limits)
+	want.Init = amounts.Init
+	want.Own = amounts.Own
+	want.Pod = amounts.Pod
 	return want
 }
 
 // CompleteResources returns amounts plus the requests and limits that [Change] would set with them, so that a summary can name them all.
-func CompleteResources(c *facts.Pod, container string, amounts corev1.ResourceRequirements) corev1.ResourceRequirements {
-	return containerChange(c, container, amounts.Requests, amounts.Limits).Own
+func CompleteResources(pod *facts.Pod, container string, amounts corev1.ResourceRequirements) corev1.ResourceRequirements {
+	return containerChange(pod, container, amounts.Requests, amounts.Limits).Own
 }
 
 // Recreate returns a fix that sets a container's requests and limits in a new pod, for values that take effect at pod admission. Unlike
@@ -98,19 +100,19 @@ func containerChange(pod *facts.Pod, container string, requests, limits corev1.R
 
 // requestsKeepingQOS returns the requests to set. For a Guaranteed workload, it fills in missing ones from limits, so that it stays
 // Guaranteed.
-func requestsKeepingQOS(c *facts.Pod, requests, limits corev1.ResourceList) corev1.ResourceList {
-	if nextPodQOSClass(c) != corev1.PodQOSGuaranteed {
+func requestsKeepingQOS(pod *facts.Pod, requests, limits corev1.ResourceList) corev1.ResourceList {
+	if nextPodQOSClass(pod) != corev1.PodQOSGuaranteed {
 		return requests
 	}
 	return facts.MergeResourceLists(limits, requests)
 }
 
 // nextPodQOSClass returns the QoS class that a new pod would have without a fix. The template may have changed since this pod was created.
-func nextPodQOSClass(c *facts.Pod) corev1.PodQOSClass {
-	if o := facts.WorkloadOf(c); o != nil && o.Spec != nil && c.Revision(o) != facts.CurrentRevision {
-		return predictPod(c, plan{delivery: fromTemplate}, currentLimitRanges(c)).Status.QOSClass
+func nextPodQOSClass(pod *facts.Pod) corev1.PodQOSClass {
+	if owner := facts.WorkloadOf(pod); owner != nil && owner.Spec != nil && pod.Revision(owner) != facts.CurrentRevision {
+		return predictPod(pod, plan{delivery: fromTemplate}, currentLimitRanges(pod)).Status.QOSClass
 	}
-	return alloc.QOSClass(c.Object, c.Rules)
+	return alloc.QOSClass(pod.Object, pod.Rules)
 }
 
 // intent is the change that a rule requests. It is stored in the fix, so that the check can plan the fix again with other values.
@@ -185,7 +187,8 @@ func (in intent) buildRemedy() check.Remedy {
 	p := in.buildPlan()
 	r := p.toRemedy()
 	in.alreadyInTemplate = p.alreadyInTemplate
-	r.Intent, r.Short = &in, in.shortFix(p)
+	r.Intent = &in
+	r.Short = in.shortFix(p)
 	describedInWords := len(p.steps) == 0 && !p.avoidsRelease && (p.delivery == unknownDelivery || !p.applies.Empty())
 	if describedInWords && !in.want.Empty() && in.pod.VirtualMachine() == "" { // KubeVirt computes the pod's values from others
 		r.Changes = in.changesOfPod()
@@ -219,7 +222,8 @@ func (in intent) buildPlan() plan {
 	if !ok {
 		p = in.planAtSource()
 	}
-	if p = in.withPendingChanges(p); !p.alreadyInTemplate && !p.avoidsRelease {
+	p = in.withPendingChanges(p)
+	if !p.alreadyInTemplate && !p.avoidsRelease {
 		p.settings = slices.Clone(in.program.Settings)
 	}
 	for i := range p.settings {
@@ -283,7 +287,9 @@ func (in intent) planAtSource() plan {
 // missingInput names a part of the pod that the fix's command depends on or would overwrite, but that is missing from partial input
 // such as kubectl describe output. It returns "" if nothing is missing.
 func (in intent) missingInput() string {
-	switch pod, container := in.pod, in.want.Container; {
+	pod := in.pod
+	container := in.want.Container
+	switch {
 	case pod.Unseen(fragment.Owner):
 		return "the pod's owner"
 	case pod.Unseen(fragment.Limits(container)), pod.Unseen(fragment.Requests(container)):
@@ -323,7 +329,8 @@ func (in intent) summaryWithPlace(where string) string {
 // applyResources writes the requests and limits of want to spec, and removes the limit that want.NoLimit names.
 func applyResources(spec *corev1.PodSpec, want change.Resources) {
 	write := func(to *corev1.ResourceRequirements, from corev1.ResourceRequirements) {
-		to.Requests, to.Limits = facts.MergeResourceLists(to.Requests, from.Requests), facts.MergeResourceLists(to.Limits, from.Limits)
+		to.Requests = facts.MergeResourceLists(to.Requests, from.Requests)
+		to.Limits = facts.MergeResourceLists(to.Limits, from.Limits)
 	}
 	if want.OfPod() {
 		if spec.Resources == nil {

@@ -118,7 +118,8 @@ func (s scene) snapshot(t *testing.T) *snapshot.Snapshot {
 	for name, items := range s.lists {
 		lists[name] = items
 	}
-	lists["pods"], lists["nodes"] = pod+","+lists["pods"], node+","+lists["nodes"]
+	lists["pods"] = pod + "," + lists["pods"]
+	lists["nodes"] = node + "," + lists["nodes"]
 	if s.noNodes {
 		delete(lists, "nodes")
 	}
@@ -157,13 +158,13 @@ func (s scene) remedies(t *testing.T) []check.Remedy {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := facts.NewPodWithoutCgroups(facts.NewNode(snap, "n", time.Time{}), &pods[0])
+	pod := facts.NewPodWithoutCgroups(facts.NewNode(snap, "n", time.Time{}), &pods[0])
 	if s.ask == nil {
-		s.ask = func(c *facts.Pod) check.Remedy {
-			return fix.Change(c, "app", "Double the limit to 512Mi.", nil, amounts("memory", "512Mi"))
+		s.ask = func(podFacts *facts.Pod) check.Remedy {
+			return fix.Change(podFacts, "app", "Double the limit to 512Mi.", nil, amounts("memory", "512Mi"))
 		}
 	}
-	return fix.CheckChange(s.ask(c))
+	return fix.CheckChange(s.ask(pod))
 }
 
 func runScenes(t *testing.T, scenes map[string]scene) {
@@ -171,7 +172,8 @@ func runScenes(t *testing.T, scenes map[string]scene) {
 	for name, s := range scenes {
 		t.Run(name, func(t *testing.T) {
 			all := s.remedies(t)
-			r, asked := all[0], all[len(all)-1]
+			r := all[0]
+			asked := all[len(all)-1]
 			if len(all) > 1 && asked.Check.Outcome == report.Admissible {
 				t.Errorf("alternatives to a remedy that passes: %+v", all)
 			}
@@ -183,7 +185,9 @@ func runScenes(t *testing.T, scenes map[string]scene) {
 				target := strings.TrimSuffix(e.Kind+"/"+e.Name+"/"+e.Subresource, "/")
 				edits = append(edits, strings.TrimSpace(fmt.Sprintf("%s %s %s", e.Type, target, e.Patch)))
 			}
-			if got, want := strings.Join(edits, "\n"), strings.Join(s.edits, "\n"); got != want || r.Steps.Runnable() != s.command {
+			got := strings.Join(edits, "\n")
+			want := strings.Join(s.edits, "\n")
+			if got != want || r.Steps.Runnable() != s.command {
 				t.Errorf("command %t, edits\n%s\nwant %t\n%s", r.Steps.Runnable(), got, s.command, want)
 			}
 			outcome := "none"
@@ -222,7 +226,8 @@ func TestChangeReachesAWorkloadsPod(t *testing.T) {
 	sts := func(spec, resources string) map[string]string {
 		return map[string]string{"statefulsets": web("", spec, resources, "updateRevision: new")}
 	}
-	raised, toSts := inTemplate("Deployment", limit("512Mi")), inTemplate("StatefulSet", limit("512Mi"))
+	raised := inTemplate("Deployment", limit("512Mi"))
+	toSts := inTemplate("StatefulSet", limit("512Mi"))
 	partition := func(n int) string {
 		return fmt.Sprintf(`merge StatefulSet/web {"spec":{"updateStrategy":{"rollingUpdate":{"partition":%d}}}}`, n)
 	}
@@ -275,12 +280,12 @@ func TestChangeReachesAWorkloadsPod(t *testing.T) {
 			edits: []string{raised}, command: true},
 		"injected by Istio": {metadata: ofDeployment + `annotations: {sidecar.istio.io/status: "{}"},`, spec: `initContainers: [{name: istio-proxy, restartPolicy: Always, resources: {limits: {cpu: 2, memory: 64Mi}}}],`,
 			lists: deployment("", "", burstable, ""), command: true,
-			ask: func(c *facts.Pod) check.Remedy {
-				return fix.Change(c, "istio-proxy", "", nil, amounts("memory", "128Mi"))
+			ask: func(pod *facts.Pod) check.Remedy {
+				return fix.Change(pod, "istio-proxy", "", nil, amounts("memory", "128Mi"))
 			},
 			edits: []string{`strategic Deployment/web {"spec":{"template":{"metadata":{"annotations":{"sidecar.istio.io/proxyCPU":"2","sidecar.istio.io/proxyCPULimit":"2","sidecar.istio.io/proxyMemory":"64Mi","sidecar.istio.io/proxyMemoryLimit":"128Mi"}}}}}`}},
 		"emptyDir": {metadata: ofDeployment, lists: deployment("", "", burstable, ""), command: true,
-			ask:   func(c *facts.Pod) check.Remedy { return fix.ChangeVolume(c, "tmp", "", resource.MustParse("2Gi")) },
+			ask:   func(pod *facts.Pod) check.Remedy { return fix.ChangeVolume(pod, "tmp", "", resource.MustParse("2Gi")) },
 			edits: []string{`strategic Deployment/web {"spec":{"template":{"spec":{"volumes":[{"emptyDir":{"sizeLimit":"2Gi"},"name":"tmp"}]}}}}`}},
 
 		"running Job": {metadata: ofJob, spec: "restartPolicy: Never,", lists: map[string]string{"jobs": web("", "", burstable, "")}, edits: []string{inTemplate("Job", limit("512Mi"))}},
@@ -313,7 +318,7 @@ func TestChangeNeverDeletesABarePod(t *testing.T) {
 			outcome: "notChecked/KubeletStateUnreadable"},
 		"above the pod's limit": {spec: "resources: {limits: {memory: 300Mi}},", command: true,
 			edits: []string{`strategic Pod/web-0/resize {"spec":{"containers":[{"name":"app","resources":` + limit("512Mi") + `}],"resources":` + limit("512Mi") + `}}`}},
-		"a request above the limit": {ask: func(c *facts.Pod) check.Remedy { return fix.Change(c, "app", "", amounts("memory", "300Mi"), nil) }, edits: []string{resized(both("300Mi", "300Mi"))}, command: true},
+		"a request above the limit": {ask: func(pod *facts.Pod) check.Remedy { return fix.Change(pod, "app", "", amounts("memory", "300Mi"), nil) }, edits: []string{resized(both("300Mi", "300Mi"))}, command: true},
 	})
 }
 
@@ -336,10 +341,10 @@ func TestChangeIsChecked(t *testing.T) {
 	raiseQuota := func(key, to string) string {
 		return `merge ResourceQuota/team {"spec":{"hard":{"` + key + `":"` + to + `"}}}`
 	}
-	quadruple := func(c *facts.Pod) check.Remedy { return fix.Change(c, "app", "", nil, amounts("memory", "1Gi")) }
+	quadruple := func(pod *facts.Pod) check.Remedy { return fix.Change(pod, "app", "", nil, amounts("memory", "1Gi")) }
 	const someNamespaces = `[{"path":"cluster/limitranges.json","reason":"Refused"}]`
 	const used = "limits.memory: 256Mi"
-	moreCPUs := func(c *facts.Pod) check.Remedy { return fix.Change(c, "app", "", nil, amounts("cpu", "7")) }
+	moreCPUs := func(pod *facts.Pod) check.Remedy { return fix.Change(pod, "app", "", nil, amounts("cpu", "7")) }
 	scenes := map[string]scene{
 		"max":                   {lists: ranged(`{type: Container, max: {memory: 384Mi}}`), edits: append([]string{raiseMax("Container", "512Mi")}, to(limit("512Mi"))...), command: true},
 		"max still doubles":     {lists: ranged(`{type: Container, max: {memory: 600Mi}}`), ask: quadruple, edits: to(limit("600Mi")), command: true, outcome: "admissible/LimitRangeMax", says: "1Gi"},
@@ -380,7 +385,7 @@ func TestChangeIsChecked(t *testing.T) {
 			edits: to(both("512Mi", "512Mi")), command: true},
 		"kubelet admits whole cores": {resources: guaranteed, configz: staticCPUs + `,"cpuManagerPolicyOptions":{"full-pcpus-only":"true"}`, lists: with(recreate, guaranteed, "pods", ""), ask: moreCPUs,
 			edits: to(`{"limits":{"cpu":"4"},"requests":{"cpu":"4"}}`), command: true, outcome: "admissible/KubeletRejects"},
-		"Restart would leave no pod": {lists: quoted(recreate, team("", "limits.memory: 100Mi", used)), ask: func(c *facts.Pod) check.Remedy { return fix.Restart(c, "") }, outcome: "fails/QuotaExceeded"},
+		"Restart would leave no pod": {lists: quoted(recreate, team("", "limits.memory: 100Mi", used)), ask: func(pod *facts.Pod) check.Remedy { return fix.Restart(pod, "") }, outcome: "fails/QuotaExceeded"},
 	}
 	for name, s := range scenes {
 		s.metadata = ofDeployment
@@ -399,7 +404,8 @@ func TestChangeMeetsTheSchedulersFilters(t *testing.T) {
 		return map[string]string{"deployments": web("", "strategy: {type: Recreate},", guaranteed, ""), "nodes": large,
 			"pods": `{metadata: {namespace: shop, name: other, labels: {app: web}}, spec: {nodeName: m, ` + podOnIt + `}}`}
 	}
-	lowered, full := []string{inTemplate("Deployment", both("300Mi", "300Mi"))}, []string{inTemplate("Deployment", both("512Mi", "512Mi"))}
+	lowered := []string{inTemplate("Deployment", both("300Mi", "300Mi"))}
+	full := []string{inTemplate("Deployment", both("512Mi", "512Mi"))}
 	scenes := map[string]scene{
 		"host port is free":   {ports: port, lists: withLarge(""), edits: full},
 		"host port is in use": {ports: port, lists: withLarge(`containers: [{name: app, ports: [` + port + `]}]`), edits: lowered, outcome: "admissible/NodeAllocatable"},
@@ -408,14 +414,20 @@ func TestChangeMeetsTheSchedulersFilters(t *testing.T) {
 			edits: full, outcome: "notChecked/NeedsAnotherNode"},
 	}
 	for name, s := range scenes {
-		s.metadata, s.resources, s.nodeMemory, s.command = ofDeployment, guaranteed, cmp.Or(s.nodeMemory, "300Mi"), true
+		s.metadata = ofDeployment
+		s.resources = guaranteed
+		s.nodeMemory = cmp.Or(s.nodeMemory, "300Mi")
+		s.command = true
 		scenes[name] = s
 	}
 	runScenes(t, scenes)
 }
 
 func TestOnlyChecksThatRanAreNamed(t *testing.T) {
-	const ranges, quotas = report.CheckLimitRanges, report.CheckResourceQuotas
+	const (
+		ranges = report.CheckLimitRanges
+		quotas = report.CheckResourceQuotas
+	)
 	raised := []string{inTemplate("Deployment", both("512Mi", "512Mi"))}
 	deployment := map[string]string{"deployments": web("", "", guaranteed, "")}
 	runScenes(t, map[string]scene{
@@ -446,7 +458,7 @@ func TestRaisedPolicyIsSafeToPaste(t *testing.T) {
 }
 
 func TestRestart(t *testing.T) {
-	restart := func(c *facts.Pod) check.Remedy { return fix.Restart(c, "") }
+	restart := func(pod *facts.Pod) check.Remedy { return fix.Restart(pod, "") }
 	runScenes(t, map[string]scene{
 		"Deployment": {metadata: ofDeployment, lists: map[string]string{"deployments": web("", "", burstable, "")}, ask: restart, command: true},
 		"paused":     {metadata: ofDeployment, lists: map[string]string{"deployments": web("", "paused: true,", burstable, "")}, ask: restart, edits: []string{deleteWeb0}, command: true},
@@ -458,12 +470,14 @@ func TestRestart(t *testing.T) {
 
 func TestLimitRangerChecksOnlyWhatAResizeChanges(t *testing.T) {
 	on := func(server, item string, s scene) scene {
-		s.server, s.resources = server, `{requests: {cpu: 100m, memory: 128Mi}, limits: {cpu: 1, memory: 256Mi}}`
+		s.server = server
+		s.resources = `{requests: {cpu: 100m, memory: 128Mi}, limits: {cpu: 1, memory: 256Mi}}`
 		s.lists = map[string]string{"limitranges": caps(item), "deployments": web("", "", s.resources, "")}
 		return s
 	}
 	const moreCPU = `{type: Container, min: {cpu: 200m}}`
-	passes, fails := scene{command: true, edits: []string{resized(limit("512Mi"))}}, scene{outcome: "fails/LimitRangeMin"}
+	passes := scene{command: true, edits: []string{resized(limit("512Mi"))}}
+	fails := scene{outcome: "fails/LimitRangeMin"}
 	runScenes(t, map[string]scene{
 		"1.38":                           on("v1.38.0", moreCPU, passes),
 		"1.38, per pod":                  on("v1.38.0", `{type: Pod, max: {cpu: 500m}}`, passes),

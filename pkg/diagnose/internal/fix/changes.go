@@ -42,7 +42,8 @@ func Changes(s *snapshot.Snapshot, subject report.Subject, r check.Remedy) (out 
 // changesOfPod lists the old and new values of the pod's fields that the intent changes, for a fix that has no edits.
 func (in intent) changesOfPod() []change.FieldChange {
 	pod := in.pod.Object
-	steps, store := change.SetResources(change.Pod(pod.Namespace, pod.Name), in.want), podFallbackStore{snapshotStore: snapshotStore{in.pod.Snap}}
+	steps := change.SetResources(change.Pod(pod.Namespace, pod.Name), in.want)
+	store := podFallbackStore{snapshotStore: snapshotStore{in.pod.Snap}}
 	if in.pod.IsManifest() {
 		return steps.Changes(manifestPodStore{store, pod})
 	}
@@ -128,7 +129,7 @@ func (p podFallbackStore) mayBeOmitted(o change.Object, path []string) bool {
 	} else if slices.Contains(path, "limits") {
 		field = fragment.Limits
 	}
-	return slices.ContainsFunc(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers), func(k corev1.Container) bool {
-		return fragment.Unseen(&pod.ObjectMeta, field(k.Name))
+	return slices.ContainsFunc(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers), func(container corev1.Container) bool {
+		return fragment.Unseen(&pod.ObjectMeta, field(container.Name))
 	})
 }

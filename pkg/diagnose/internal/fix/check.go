@@ -84,7 +84,8 @@ func (in intent) evaluate() verdict {
 	unscheduled := pod.Object.Spec.NodeName == ""
 	nothingToLose := unscheduled || !facts.IsActivePod(pod.Object)
 	v.oldPodSurvives = replacement.Surge || replacement.InPlace || nothingToLose
-	if v.rejected = cmp.Or(policy.Validate(v.result), v.limitRangeViolation(policies), v.quotaViolation(policies)); v.rejected != nil {
+	v.rejected = cmp.Or(policy.Validate(v.result), v.limitRangeViolation(policies), v.quotaViolation(policies))
+	if v.rejected != nil {
 		return v
 	}
 	v.passed = slices.Clone(policies.read)
@@ -92,7 +93,8 @@ func (in intent) evaluate() verdict {
 		v.rejected = fargateViolation(v.result)
 		return v
 	}
-	copied, pendingChanged := v.plan.delivery == asCopy, unscheduled && !v.plan.applies.Empty()
+	copied := v.plan.delivery == asCopy
+	pendingChanged := unscheduled && !v.plan.applies.Empty()
 	if v.placementChanges() {
 		v.checkNewPlacement()
 	} else if copied || pendingChanged || facts.RequestsMore(pod.Object, v.result) {
@@ -107,8 +109,8 @@ func (in intent) evaluate() verdict {
 
 // limitRangeViolation returns the LimitRange violation of the new or resized pod that the fix produces, or nil.
 func (v verdict) limitRangeViolation(ns namespacePolicies) *policy.Violation {
-	if c := v.intent.pod; v.plan.delivery == inPlace {
-		return policy.CheckLimitRangesForResize(v.result, c.Object, ns.ranges, c.ServerMinor())
+	if pod := v.intent.pod; v.plan.delivery == inPlace {
+		return policy.CheckLimitRangesForResize(v.result, pod.Object, ns.ranges, pod.ServerMinor())
 	}
 	return policy.CheckLimitRanges(v.result, ns.ranges)
 }
@@ -117,6 +119,7 @@ func (v verdict) limitRangeViolation(ns namespacePolicies) *policy.Violation {
 func (v *verdict) recordUnchecked(why *report.Check) {
 	switch {
 	case why == nil:
+		return
 	case v.unchecked == nil:
 		v.unchecked = new(*why)
 	default:
@@ -141,7 +144,8 @@ func predictPod(oldPod *facts.Pod, p plan, ranges []corev1.LimitRange) *corev1.P
 		}
 	}
 	if fromOwner && templateChangesPlacement(oldPod, owner) {
-		pod.Spec.NodeSelector, pod.Spec.Affinity = owner.Spec.NodeSelector, owner.Spec.Affinity
+		pod.Spec.NodeSelector = owner.Spec.NodeSelector
+		pod.Spec.Affinity = owner.Spec.Affinity
 		pod.Spec.Tolerations = slices.Concat(pod.Spec.Tolerations, owner.Spec.Tolerations)
 	}
 	applyResources(&pod.Spec, p.applies)
@@ -150,7 +154,8 @@ func predictPod(oldPod *facts.Pod, p plan, ranges []corev1.LimitRange) *corev1.P
 		// Amounts that the old pod has beyond its template came from admission, which will add them again.
 		for _, container := range oldPod.Containers() {
 			r := facts.ResourcesIn(&pod.Spec, container.Name)
-			r.Requests, r.Limits = facts.MergeResourceLists(container.Resources.Requests, r.Requests), facts.MergeResourceLists(container.Resources.Limits, r.Limits)
+			r.Requests = facts.MergeResourceLists(container.Resources.Requests, r.Requests)
+			r.Limits = facts.MergeResourceLists(container.Resources.Limits, r.Limits)
 			if container.Name == p.applies.Container {
 				delete(r.Limits, p.applies.NoLimit)
 			}
@@ -166,8 +171,10 @@ func quotaReplacement(pod *facts.Pod, p plan, newPod *corev1.Pod) policy.Replace
 	r := policy.Replacement{Old: old, New: newPod, Created: 1, InPlace: p.delivery == inPlace}
 	switch {
 	case p.delivery == byRollout:
-		if r.Created, r.Removed, r.Surge = rolloutCounts(facts.WorkloadOf(pod)); r.Surge {
-			r.Removed, r.Recurs = r.Removed-1, true
+		r.Created, r.Removed, r.Surge = rolloutCounts(facts.WorkloadOf(pod))
+		if r.Surge {
+			r.Removed = r.Removed - 1
+			r.Recurs = true
 		} else if facts.WorkloadOf(pod).Kind == "CronJob" && !facts.IsActivePod(pod.Object) {
 			r.Removed = 0 // no quota counts a pod that has ended
 		}
@@ -192,13 +199,15 @@ func (v *verdict) checkKubeletAdmission() {
 		deleted = nil
 	}
 	fit, known := pod.FitOn(pod.Node.Object, pod.Object)
-	doesNotFit, unboundCopy := known && len(facts.Filter(v.result, fit)) > 0, v.plan.delivery == asCopy && v.plan.node == ""
+	doesNotFit := known && len(facts.Filter(v.result, fit)) > 0
+	unboundCopy := v.plan.delivery == asCopy && v.plan.node == ""
 	if doesNotFit || unboundCopy {
 		v.notReplayed = true
 		v.recordUnchecked(notChecked(KubeletStateUnreadable, "The new pod goes to another node, whose kubelet was not replayed."))
 		return
 	}
-	rejection, err := "", pod.ConfigErr
+	rejection := ""
+	err := pod.ConfigErr
 	if err == nil {
 		rejection, err = managers.Of(pod.Node).RejectionAsReplacement(v.result, deleted)
 	}

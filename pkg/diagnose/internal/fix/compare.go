@@ -47,7 +47,8 @@ func podChanges(s *snapshot.Snapshot, pod *corev1.Pod, e change.Edit) (out []cha
 		return nil, false
 	}
 	admission := newLocalAdmission(s, e.Namespace, pod)
-	oldSpec, newSpec := admission.admit(before), admission.admit(after)
+	oldSpec := admission.admit(before)
+	newSpec := admission.admit(after)
 	for _, container := range slices.Concat(oldSpec.InitContainers, oldSpec.Containers) {
 		next := facts.ContainerIn(newSpec, container.Name)
 		if next == nil {
@@ -60,7 +61,8 @@ func podChanges(s *snapshot.Snapshot, pod *corev1.Pod, e change.Edit) (out []cha
 		for _, fieldChange := range slices.Concat(argumentChanges(s, facts.ContainerIn(w.Spec, container.Name), *next),
 			resourceListChanges("limits.", written.Limits, container.Resources.Limits, next.Resources.Limits),
 			resourceListChanges("requests.", written.Requests, container.Resources.Requests, next.Resources.Requests)) {
-			fieldChange.Object, fieldChange.Container = e.Object, container.Name
+			fieldChange.Object = e.Object
+			fieldChange.Container = container.Name
 			out = append(out, fieldChange)
 		}
 	}
@@ -74,7 +76,8 @@ func argumentChanges(s *snapshot.Snapshot, stored *corev1.Container, edited core
 		return nil
 	}
 	for _, arg := range facts.ArgumentsOf(s, stored) {
-		words, newArg := *facts.ArgumentList(&edited, arg.Field), arg.Location
+		words := *facts.ArgumentList(&edited, arg.Field)
+		newArg := arg.Location
 		if arg.Index >= len(words) || words[arg.Index] == arg.Text {
 			continue
 		}

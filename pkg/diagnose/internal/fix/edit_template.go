@@ -70,7 +70,9 @@ func EditTemplate(pod *facts.Pod, w *facts.Workload, patch TemplatePatch, r chec
 		pending := pendingInRollout(pod)
 		if len(pending.Fields) == 0 && !pending.Unseen {
 			next := followUpOf(pod, w)
-			r.Summary, r.Steps, r.Cautions = check.Sentences(r.Summary, next.why), r.Steps.Then(next.steps), r.Cautions.And(next.cautions)
+			r.Summary = check.Sentences(r.Summary, next.why)
+			r.Steps = r.Steps.Then(next.steps)
+			r.Cautions = r.Cautions.And(next.cautions)
 			return r
 		}
 		whyNotRolledOut = "it is paused, and resuming it also rolls out " + describePending(pending.Fields, pending.Unseen, true)
@@ -85,7 +87,8 @@ func EditTemplate(pod *facts.Pod, w *facts.Workload, patch TemplatePatch, r chec
 func EditHealthyTemplate(pod *facts.Pod, w *facts.Workload, patch TemplatePatch, r check.Remedy) check.Remedy {
 	switch {
 	case w.Kind == workload.CronJob.Kind:
-		r.Steps, r.Effect = patch.build(w.Object), "the next Job gets the change"
+		r.Steps = patch.build(w.Object)
+		r.Effect = "the next Job gets the change"
 	case !w.ReplacesAllPods() || w.DaemonSet != nil: // the pods of a DaemonSet go with their nodes
 		return r
 	case w.RolloutCausesDowntime() || w.AllowsAllUnavailable():
@@ -102,7 +105,8 @@ func EditHealthyTemplate(pod *facts.Pod, w *facts.Workload, patch TemplatePatch,
 // manages o and would revert a kubectl command.
 func RedirectToManager(m facts.Manager, o change.Object, r check.Remedy) check.Remedy {
 	if m.Known() {
-		r.Steps, r.Cautions = r.Steps.InSource(), r.Cautions.And(m.Redirect(o.String()))
+		r.Steps = r.Steps.InSource()
+		r.Cautions = r.Cautions.And(m.Redirect(o.String()))
 	}
 	return r
 }

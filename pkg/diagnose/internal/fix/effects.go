@@ -59,7 +59,8 @@ func rolloutWarning(w *facts.Workload, existing report.Cautions) string {
 // serverSideApplyWarning returns a warning that names the field managers whose next server-side apply can conflict with the fix's
 // command or revert it. It returns "" if there are none.
 func (v verdict) serverSideApplyWarning() string {
-	owner, want := facts.WorkloadOf(v.intent.pod), v.plan.applies
+	owner := facts.WorkloadOf(v.intent.pod)
+	want := v.plan.applies
 	if owner.Meta == nil || !v.plan.steps.Runnable() || (want.Empty() && len(v.intent.program.Arguments) == 0) {
 		return ""
 	}
@@ -81,12 +82,14 @@ func (v verdict) serverSideApplyWarning() string {
 
 // resizeWarning returns a warning if the container's resizePolicy restarts it for this resize, and "" otherwise.
 func (v verdict) resizeWarning() string {
-	old, resized := facts.ContainerIn(&v.intent.pod.Object.Spec, v.intent.want.Container), facts.ContainerIn(&v.result.Spec, v.intent.want.Container)
+	old := facts.ContainerIn(&v.intent.pod.Object.Spec, v.intent.want.Container)
+	resized := facts.ContainerIn(&v.result.Spec, v.intent.want.Container)
 	if old == nil {
 		return ""
 	}
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
-		was, now := old.Resources, resized.Resources
+		was := old.Resources
+		now := resized.Resources
 		if same := was.Requests[name].Equal(now.Requests[name]) && was.Limits[name].Equal(now.Limits[name]); !same && restartsOnResize(old, name) {
 			return fmt.Sprintf("This restarts container %s: its resizePolicy for %s is RestartContainer.", old.Name, name)
 		}

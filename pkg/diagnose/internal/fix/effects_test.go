@@ -22,8 +22,8 @@ func hpa(metadata, spec string) string {
 	return fmt.Sprintf(`{metadata: {%s namespace: shop, name: scaler}, spec: {%s scaleTargetRef: {kind: Deployment, name: web}}}`, metadata, spec)
 }
 
-func raiseBoth(c *facts.Pod) check.Remedy {
-	return fix.Change(c, "app", "", amounts("memory", "256Mi"), amounts("memory", "512Mi"))
+func raiseBoth(pod *facts.Pod) check.Remedy {
+	return fix.Change(pod, "app", "", amounts("memory", "256Mi"), amounts("memory", "512Mi"))
 }
 
 func TestChangeUnderAutoscalers(t *testing.T) {
@@ -39,7 +39,10 @@ func TestChangeUnderAutoscalers(t *testing.T) {
 	policies := func(list string) []string {
 		return []string{`merge VerticalPodAutoscaler/sizer {"spec":{"resourcePolicy":{"containerPolicies":[` + list + `]}}}`}
 	}
-	const target, all = `target: {averageUtilization: 50}`, "memory request, memory limit"
+	const (
+		target = `target: {averageUtilization: 50}`
+		all    = "memory request, memory limit"
+	)
 	const bothBounds = `{"containerName":"app","maxAllowed":{"memory":"256Mi"},"minAllowed":{"memory":"256Mi"}}`
 	template := []string{inTemplate("Deployment", both("256Mi", "512Mi"))}
 	scenes := map[string]scene{
@@ -117,12 +120,15 @@ func TestCheckReplicas(t *testing.T) {
 }
 
 func TestChangeFollowsThePlatform(t *testing.T) {
-	const swap, fargate = `"memorySwap":{"swapBehavior":"LimitedSwap"}`, "eks.amazonaws.com/compute-type: fargate"
+	const (
+		swap    = `"memorySwap":{"swapBehavior":"LimitedSwap"}`
+		fargate = "eks.amazonaws.com/compute-type: fargate"
+	)
 	const restarts = burstable + `, resizePolicy: [{resourceName: memory, restartPolicy: RestartContainer}]`
 	onFargate := func(memory, want, outcome string) scene {
 		return scene{metadata: ofDeployment, resources: guaranteed, nodeLabels: fargate, nodeMemory: "256Mi", lists: map[string]string{"deployments": web("", "", guaranteed, "")},
-			ask: func(c *facts.Pod) check.Remedy {
-				return fix.RaiseLimit(c, "app", "", "memory", amounts("memory", memory)["memory"])
+			ask: func(pod *facts.Pod) check.Remedy {
+				return fix.RaiseLimit(pod, "app", "", "memory", amounts("memory", memory)["memory"])
 			},
 			edits: []string{inTemplate("Deployment", both(want, want))}, command: true, outcome: outcome, warns: "Fargate"}
 	}

@@ -41,11 +41,13 @@ func CheckReplicas(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 		if hpa == nil {
 			_, err := s.HorizontalPodAutoscalers()
 			if unread := err != nil || s.Partial("cluster/"+facts.HPAResource+".json") != nil; unread && replicas > 0 && !noted {
-				r, noted = noteHPAsUnread(r), true
+				r = noteHPAsUnread(r)
+				noted = true
 			}
 			continue
 		}
-		title, minReplicas := hpaKind+" "+hpa.Name, int64(ptr.Deref(hpa.Spec.MinReplicas, 1))
+		title := hpaKind + " " + hpa.Name
+		minReplicas := int64(ptr.Deref(hpa.Spec.MinReplicas, 1))
 		switch {
 		case replicas == 0 && minReplicas > 0 && facts.CustomResourceOwner(&hpa.ObjectMeta) == nil: // an HPA leaves 0 replicas alone; KEDA, which owns one, does not
 			continue
@@ -55,7 +57,8 @@ func CheckReplicas(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 			continue
 		}
 		steps, advice := raiseHPABounds(hpa, replicas)
-		r.Steps, r.Summary = slices.Concat(r.Steps[:i], steps, r.Steps[i+1:]), check.Sentences(r.Summary, advice)
+		r.Steps = slices.Concat(r.Steps[:i], steps, r.Steps[i+1:])
+		r.Summary = check.Sentences(r.Summary, advice)
 	}
 	return r
 }
@@ -63,9 +66,11 @@ func CheckReplicas(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 // raiseHPABounds returns the patch that raises minReplicas, and maxReplicas if needed, and its explanation. An HPA removes idle replicas
 // above minReplicas.
 func raiseHPABounds(hpa *autoscalingv2.HorizontalPodAutoscaler, replicas int64) (steps change.Steps, advice string) {
-	spec, fields := map[string]any{"minReplicas": replicas}, "minReplicas"
+	spec := map[string]any{"minReplicas": replicas}
+	fields := "minReplicas"
 	if replicas > int64(hpa.Spec.MaxReplicas) {
-		spec["maxReplicas"], fields = replicas, "minReplicas and maxReplicas"
+		spec["maxReplicas"] = replicas
+		fields = "minReplicas and maxReplicas"
 	}
 	steps = change.MergePatch(change.Object{APIVersion: "autoscaling/v2", Kind: hpaKind, Namespace: hpa.Namespace, Name: hpa.Name}, change.Field(spec, "spec"))
 	advice = fmt.Sprintf("%s %s would undo kubectl scale, so raise its %s.", hpaKind, hpa.Name, fields)
@@ -99,9 +104,10 @@ func scaleTargets(pod *facts.Pod) []change.Object {
 		}
 	}
 	addOwner(&pod.Object.ObjectMeta)
-	if o := facts.WorkloadOf(pod); o != nil {
-		if add(o.Kind, o.Name); o.Meta != nil {
-			addOwner(o.Meta)
+	if owner := facts.WorkloadOf(pod); owner != nil {
+		add(owner.Kind, owner.Name)
+		if owner.Meta != nil {
+			addOwner(owner.Meta)
 		}
 	}
 	if name := facts.ArgoRolloutOf(&pod.Object.ObjectMeta); name != "" {
@@ -116,7 +122,8 @@ func scaleTargets(pod *facts.Pod) []change.Object {
 // withHPAWarnings adds a warning to r if the new requests change the usage at which an HPA scales, if a quota would keep the HPA below
 // maxReplicas, or if HPAs were not read. An HPA measures utilization as usage divided by the request.
 func (v verdict) withHPAWarnings(r check.Remedy) check.Remedy {
-	pod, owner := v.intent.pod, facts.WorkloadOf(v.intent.pod)
+	pod := v.intent.pod
+	owner := facts.WorkloadOf(v.intent.pod)
 	if v.result == nil { // a controller that is not modelled creates the pod
 		v.result = changedPod(pod.Object, v.intent.want)
 	}
@@ -139,7 +146,8 @@ func (v verdict) withHPAWarnings(r check.Remedy) check.Remedy {
 		return r
 	}
 	for _, t := range facts.UtilizationTargets(hpa) {
-		oldThreshold, newThreshold := t.ScalingPoint(pod.Object), t.ScalingPoint(v.result)
+		oldThreshold := t.ScalingPoint(pod.Object)
+		newThreshold := t.ScalingPoint(v.result)
 		moves := oldThreshold != 0 && newThreshold != 0 && oldThreshold != newThreshold
 		if fixedSize := ptr.Deref(hpa.Spec.MinReplicas, 1) == hpa.Spec.MaxReplicas; fixedSize || !moves {
 			continue
@@ -148,7 +156,8 @@ func (v verdict) withHPAWarnings(r check.Remedy) check.Remedy {
 		if newThreshold < oldThreshold {
 			replicas = "more"
 		}
-		from, to := facts.Quantity(t.Resource, oldThreshold), facts.Quantity(t.Resource, newThreshold)
+		from := facts.Quantity(t.Resource, oldThreshold)
+		to := facts.Quantity(t.Resource, newThreshold)
 		r.Warn(report.CautionSideEffect, fmt.Sprintf("%s %s targets %d%% of requests.%s. It will scale at %s per pod instead of %s, and so run %s replicas.",
 			hpaKind, hpa.Name, t.Percent, t.Resource, &to, &from, replicas))
 	}

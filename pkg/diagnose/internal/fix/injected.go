@@ -107,7 +107,8 @@ func (in intent) planInjectedContainer(webhook injector, owner *facts.Workload) 
 	if webhook.where != "" {
 		return plan{summary: in.summaryWithPlaceAndValues(webhook.where), delivery: fromPodSpec, applies: in.want}
 	}
-	want, values := in.want.Own, webhook.annotationsFor(in.want.Own)
+	want := in.want.Own
+	values := webhook.annotationsFor(in.want.Own)
 	onlyAmounts := len(in.want.Env) == 0 && !in.want.OfProbes() && in.want.Volume == "" && in.want.NoLimit == ""
 	if !onlyAmounts || len(values) < len(want.Requests)+len(want.Limits) {
 		return plan{summary: in.summaryWithPlaceAndValues("the configuration of the webhook that injects container " + in.want.Container), delivery: fromPodSpec, applies: in.want}

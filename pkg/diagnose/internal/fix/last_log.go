@@ -10,9 +10,9 @@ import (
 // The fix has no command if the container never terminated or the pod was evicted.
 func ShowLastLog(pod *facts.Pod, container, summary string) check.Remedy {
 	r := check.Remedy{Summary: summary}
-	if k, ok := pod.ContainerNamed(container); ok && k.End() != nil && pod.Object.Status.Reason != facts.ReasonEvicted {
+	if containerFacts, ok := pod.ContainerNamed(container); ok && containerFacts.End() != nil && pod.Object.Status.Reason != facts.ReasonEvicted {
 		r.Steps = change.Inspect(pod.Object.Namespace, "logs", pod.Object.Name, "-c", container)
-		if k.Status.State.Terminated == nil {
+		if containerFacts.Status.State.Terminated == nil {
 			r.Steps = r.Steps.Flags("--previous")
 		}
 	}

@@ -34,23 +34,23 @@ func MostMemory(pod *facts.Pod) (bytes int64, limitedBy string) {
 	return 0, ""
 }
 
-func onAutopilot(c *facts.Pod) bool { return platform.Of(c.Node.Object).Name == platform.Autopilot }
+func onAutopilot(pod *facts.Pod) bool { return platform.Of(pod.Node.Object).Name == platform.Autopilot }
 
 // sizedByRequests reports whether the platform gives a pod no more than it requests. Autopilot does so in clusters without bursting.
-func sizedByRequests(c *facts.Pod) bool { return c.OnFargate() || onAutopilot(c) }
+func sizedByRequests(pod *facts.Pod) bool { return pod.OnFargate() || onAutopilot(pod) }
 
 // growsOnDemand reports whether the pod's node belongs to a NodePool that launches nodes for pending pods. pool may be nil.
-func growsOnDemand(c *facts.Pod, pool *karpenter.NodePool) bool {
-	return c.Node.Object.Labels[karpenter.NodePoolLabel] != "" && (pool == nil || !pool.IsStatic())
+func growsOnDemand(pod *facts.Pod, pool *karpenter.NodePool) bool {
+	return pod.Node.Object.Labels[karpenter.NodePoolLabel] != "" && (pool == nil || !pool.IsStatic())
 }
 
 // nodePoolOf returns the Karpenter NodePool of the pod's node, or nil if there is none or it was not read.
-func nodePoolOf(c *facts.Pod) *karpenter.NodePool {
-	name := c.Node.Object.Labels[karpenter.NodePoolLabel]
-	if name == "" || c.Snap == nil {
+func nodePoolOf(pod *facts.Pod) *karpenter.NodePool {
+	name := pod.Node.Object.Labels[karpenter.NodePoolLabel]
+	if name == "" || pod.Snap == nil {
 		return nil
 	}
-	data, err := c.Snap.CustomList("nodepools.karpenter.sh")
+	data, err := pod.Snap.CustomList("nodepools.karpenter.sh")
 	if err != nil {
 		return nil
 	}
@@ -71,7 +71,8 @@ func maxNodeMemory(pod *facts.Pod, pool *karpenter.NodePool) int64 {
 		return 0
 	}
 	// A larger instance is taken to reserve the same share of its memory as the present one.
-	status, usable := pod.Node.Object.Status, 1.0
+	status := pod.Node.Object.Status
+	usable := 1.0
 	if capacity := status.Capacity.Memory().AsApproximateFloat64(); capacity > 0 {
 		usable = min(status.Allocatable.Memory().AsApproximateFloat64()/capacity, 1)
 	}
@@ -84,7 +85,8 @@ func maxNodeMemory(pod *facts.Pod, pool *karpenter.NodePool) int64 {
 			bounds = append(bounds, maxMemoryOfInstanceTypes(pod, r.Values))
 		}
 	}
-	if bounds = slices.DeleteFunc(bounds, func(bytes int64) bool { return bytes <= 0 }); len(bounds) == 0 {
+	bounds = slices.DeleteFunc(bounds, func(bytes int64) bool { return bytes <= 0 })
+	if len(bounds) == 0 {
 		return 0
 	}
 	return slices.Min(bounds)
@@ -101,8 +103,8 @@ func largestNumber(values []string) (largest int64) {
 }
 
 // maxMemoryOfInstanceTypes returns the largest allocatable memory among the instance types, or 0 unless a node of each type was read.
-func maxMemoryOfInstanceTypes(c *facts.Pod, types []string) (largest int64) {
-	nodes, _ := c.Snap.Nodes()
+func maxMemoryOfInstanceTypes(pod *facts.Pod, types []string) (largest int64) {
+	nodes, _ := pod.Snap.Nodes()
 	for _, name := range types {
 		i := slices.IndexFunc(nodes, func(n corev1.Node) bool { return n.Labels[corev1.LabelInstanceTypeStable] == name })
 		if i < 0 {

@@ -15,7 +15,8 @@ import (
 // request must follow, as in a Guaranteed pod, and avoids that if the node has no room: a Pending pod would fix nothing.
 func RaiseLimit(pod *facts.Pod, container, summary string, name corev1.ResourceName, limit resource.Quantity, env ...corev1.EnvVar) check.Remedy {
 	in := intent{pod: pod, want: containerChange(pod, container, nil, corev1.ResourceList{name: limit}), summary: summary}
-	if in.want.Env = env; name == corev1.ResourceCPU {
+	in.want.Env = env
+	if name == corev1.ResourceCPU {
 		in.short = "raise the CPU limit"
 	}
 	if pod.Object.Spec.Resources != nil {
@@ -35,26 +36,27 @@ func RaiseLimit(pod *facts.Pod, container, summary string, name corev1.ResourceN
 }
 
 // hasStaticManager reports whether the static CPU or Memory Manager runs, so that the QoS class decides the pod's placement.
-func hasStaticManager(c *facts.Pod) bool {
-	return c.ConfigErr == nil && (c.Config.CPUManagerPolicy == "static" || c.Config.MemoryManagerPolicy == "Static")
+func hasStaticManager(pod *facts.Pod) bool {
+	return pod.ConfigErr == nil && (pod.Config.CPUManagerPolicy == "static" || pod.Config.MemoryManagerPolicy == "Static")
 }
 
 // RemoveLimit returns a fix that removes a container's limit from its workload's template. It returns false unless the new pod is known
 // to be admitted, to get no default limit, and to keep its QoS class.
-func RemoveLimit(c *facts.Pod, container, summary string, name corev1.ResourceName) (check.Remedy, bool) {
-	current, _ := c.ContainerNamed(container)
-	template, ns := c.Template(container), policiesOf(c)
-	if template == nil || ns.unread != nil || sizedByRequests(c) {
+func RemoveLimit(pod *facts.Pod, container, summary string, name corev1.ResourceName) (check.Remedy, bool) {
+	current, _ := pod.ContainerNamed(container)
+	template := pod.Template(container)
+	ns := policiesOf(pod)
+	if template == nil || ns.unread != nil || sizedByRequests(pod) {
 		return check.Remedy{}, false
 	}
-	if c.Object.Spec.Resources != nil || alloc.QOSClass(c.Object, c.Rules) != corev1.PodQOSBurstable {
+	if pod.Object.Spec.Resources != nil || alloc.QOSClass(pod.Object, pod.Rules) != corev1.PodQOSBurstable {
 		return check.Remedy{}, false
 	}
 	if written := template.Resources.Limits[name]; written.IsZero() || written.Cmp(current.Resources.Limits[name]) != 0 {
 		return check.Remedy{}, false // admission or a newer revision decides
 	}
-	in := intent{pod: c, want: change.Resources{Container: container, Init: current.Init, NoLimit: name}, summary: summary}
-	newPod := changedPod(c.Object, in.want)
+	in := intent{pod: pod, want: change.Resources{Container: container, Init: current.Init, NoLimit: name}, summary: summary}
+	newPod := changedPod(pod.Object, in.want)
 	policy.ApplyDefaults(newPod, ns.ranges)
 	if _, defaulted := facts.ResourcesIn(&newPod.Spec, container).Limits[name]; defaulted {
 		return check.Remedy{}, false

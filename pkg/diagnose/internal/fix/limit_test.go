@@ -19,23 +19,25 @@ func TestCPULimitsAndProbes(t *testing.T) {
 		bare     = `{limits: {cpu: 400m}}`
 	)
 	raise := func(to string) func(*facts.Pod) check.Remedy {
-		return func(c *facts.Pod) check.Remedy {
-			return fix.RaiseLimit(c, "app", "Raise.", corev1.ResourceCPU, resource.MustParse(to))
+		return func(pod *facts.Pod) check.Remedy {
+			return fix.RaiseLimit(pod, "app", "Raise.", corev1.ResourceCPU, resource.MustParse(to))
 		}
 	}
-	remove := func(c *facts.Pod) check.Remedy {
-		if r, ok := fix.RemoveLimit(c, "app", "Remove.", corev1.ResourceCPU); ok {
+	remove := func(pod *facts.Pod) check.Remedy {
+		if r, ok := fix.RemoveLimit(pod, "app", "Remove.", corev1.ResourceCPU); ok {
 			return r
 		}
 		return check.Remedy{}
 	}
-	probe := func(c *facts.Pod) check.Remedy {
-		return fix.Configure(c, "Wait.", change.Resources{Container: "app", StartupProbe: &corev1.Probe{FailureThreshold: 60}})
+	probe := func(pod *facts.Pod) check.Remedy {
+		return fix.Configure(pod, "Wait.", change.Resources{Container: "app", StartupProbe: &corev1.Probe{FailureThreshold: 60}})
 	}
 	of := func(pod, template string, ask func(*facts.Pod) check.Remedy, resources string, lists ...string) scene {
 		s := scene{metadata: ofDeployment, resources: pod, ready: true, ask: ask, lists: map[string]string{"deployments": web("", "", template, "")}, outcome: "none"}
 		if resources != "" {
-			s.edits, s.command, s.outcome = []string{inTemplate("Deployment", resources)}, true, ""
+			s.edits = []string{inTemplate("Deployment", resources)}
+			s.command = true
+			s.outcome = ""
 		}
 		if len(lists) > 0 {
 			s.lists[lists[0]] = lists[1]

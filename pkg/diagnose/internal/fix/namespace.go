@@ -36,18 +36,18 @@ func (p *namespacePolicies) hardLimits(quota string) corev1.ResourceList {
 	return nil
 }
 
-var policiesOf = facts.MemoizePerPod(func(c *facts.Pod) namespacePolicies {
-	namespace := c.Object.Namespace
-	ranges, errRanges := c.Snap.LimitRanges()
-	quotas, errQuotas := c.Snap.ResourceQuotas()
+var policiesOf = facts.MemoizePerPod(func(pod *facts.Pod) namespacePolicies {
+	namespace := pod.Object.Namespace
+	ranges, errRanges := pod.Snap.LimitRanges()
+	quotas, errQuotas := pod.Snap.ResourceQuotas()
 	p := namespacePolicies{ranges: inNamespace(ranges, namespace), quotas: inNamespace(quotas, namespace)}
-	if errRanges == nil && isListComplete(c, "limitranges", len(p.ranges)) {
+	if errRanges == nil && isListComplete(pod, "limitranges", len(p.ranges)) {
 		p.read = append(p.read, report.CheckLimitRanges)
 	} else {
 		p.unread = notChecked(LimitRangeUnreadable, "LimitRanges in %s were not read.", namespace)
 		p.unread.Unrecorded = errors.Is(errRanges, snapshot.ErrNotCollected) || errors.Is(errRanges, fs.ErrNotExist)
 	}
-	if errQuotas == nil && isListComplete(c, "resourcequotas", len(p.quotas)) {
+	if errQuotas == nil && isListComplete(pod, "resourcequotas", len(p.quotas)) {
 		p.read = append(p.read, report.CheckResourceQuotas)
 	} else {
 		p.unread = cmp.Or(p.unread, notChecked(ResourceQuotaUnreadable, "ResourceQuotas in %s were not read.", namespace))
@@ -58,11 +58,12 @@ var policiesOf = facts.MemoizePerPod(func(c *facts.Pod) namespacePolicies {
 // isListComplete reports whether all objects of a resource in the pod's namespace were read. items is how many the snapshot has there.
 // A live run lists only the namespaces of the selected pods, and records which were empty. Older bundles lack that record, so their
 // RBAC reviews are used instead: those were made in the same namespaces, and for a node also in "default".
-func isListComplete(c *facts.Pod, resource string, items int) bool {
-	if recorded := recordedAsListed(c, resource, items); recorded || !listedByNamespace(c, resource) {
+func isListComplete(pod *facts.Pod, resource string, items int) bool {
+	if recorded := recordedAsListed(pod, resource, items); recorded || !listedByNamespace(pod, resource) {
 		return recorded
 	}
-	reviews, namespace := facts.AccessOf(c.Node), c.Object.Namespace
+	reviews := facts.AccessOf(pod.Node)
+	namespace := pod.Object.Namespace
 	return (namespace != metav1.NamespaceDefault || len(reviews) == 1) &&
 		slices.ContainsFunc(reviews, func(r authorizationv1.SelfSubjectRulesReview) bool { return r.Spec.Namespace == namespace })
 }
@@ -82,18 +83,18 @@ func inNamespace[T any, P interface {
 
 // recordedAsListed reports whether the snapshot records that a resource was listed in the pod's namespace.
 // items is the number of objects that the snapshot has in that namespace.
-func recordedAsListed(c *facts.Pod, resource string, items int) bool {
-	if !listedByNamespace(c, resource) {
-		return c.Snap.Partial("cluster/"+resource+".json") == nil
+func recordedAsListed(pod *facts.Pod, resource string, items int) bool {
+	if !listedByNamespace(pod, resource) {
+		return pod.Snap.Partial("cluster/"+resource+".json") == nil
 	}
-	gaps, _ := c.Snap.Gaps()
+	gaps, _ := pod.Snap.Gaps()
 	return items > 0 || slices.ContainsFunc(gaps, func(g snapshot.Gap) bool {
-		return g.Reason == snapshot.ReasonNotFound && g.Path == "cluster/"+resource+"/"+c.Object.Namespace
+		return g.Reason == snapshot.ReasonNotFound && g.Path == "cluster/"+resource+"/"+pod.Object.Namespace
 	})
 }
 
 // listedByNamespace reports whether the snapshot has a resource only for selected namespaces, and not for the whole cluster.
-func listedByNamespace(c *facts.Pod, resource string) bool {
+func listedByNamespace(pod *facts.Pod, resource string) bool {
 	var gap *snapshot.GapError
-	return errors.As(c.Snap.Partial("cluster/"+resource+".json"), &gap) && gap.Reason == snapshot.ReasonRefused
+	return errors.As(pod.Snap.Partial("cluster/"+resource+".json"), &gap) && gap.Reason == snapshot.ReasonRefused
 }

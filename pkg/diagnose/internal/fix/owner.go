@@ -17,13 +17,16 @@ var runsOnce = map[string]bool{"Build": true, "TaskRun": true, "PipelineRun": tr
 // planCustomOwner plans a change of a pod whose controller is not a built-in workload. The plan has an edit only if the owner object or
 // the Helm values were read, because the field to change must be looked up there.
 func (in intent) planCustomOwner(controller *metav1.OwnerReference) plan {
-	pod, where := in.pod, customOwnerSource(in.pod, controller)
+	pod := in.pod
+	where := customOwnerSource(in.pod, controller)
 	p := plan{summary: in.summaryWithPlaceAndValues(where), unchecked: unknownOwnerCheck(controller)}
 	sources := facts.ReadSources(pod.Snap)
 	owner := sources.OriginOf(&pod.Object.ObjectMeta, nil).Generator
-	ownerRead, hasValues := owner != nil && owner.Unread == "", pod.Manager().InValues && len(sources.Given) > 0
+	ownerRead := owner != nil && owner.Unread == ""
+	hasValues := pod.Manager().InValues && len(sources.Given) > 0
 	if !runsOnce[controller.Kind] && (ownerRead || hasValues) {
-		p.summary, p.steps = in.summary, change.SetResources(change.Pod(pod.Object.Namespace, pod.Object.Name), in.want).InSource()
+		p.summary = in.summary
+		p.steps = change.SetResources(change.Pod(pod.Object.Namespace, pod.Object.Name), in.want).InSource()
 	}
 	return p
 }

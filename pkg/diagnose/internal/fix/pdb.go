@@ -44,7 +44,7 @@ func PDBFor(pod *facts.Pod, w *facts.Workload) (existing string, create change.S
 	}
 	selector := labels.SelectorFromSet(w.Selector.MatchLabels)
 	conflicts := slices.ContainsFunc(all, func(other policyv1.PodDisruptionBudget) bool {
-		return other.Name == w.Name || other.Spec.Selector != nil && selector.Matches(labels.Set(other.Spec.Selector.MatchLabels))
+		return other.Name == w.Name || (other.Spec.Selector != nil && selector.Matches(labels.Set(other.Spec.Selector.MatchLabels)))
 	})
 	pods, _ := pod.Snap.Pods()
 	own := workload.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}

@@ -18,24 +18,25 @@ import (
 // This file finds the other template changes, made since the running pods started, that a fix would roll out too.
 
 // pendingOf returns the changes in the workload's current template that an active pod does not have yet.
-var pendingOf = facts.MemoizePerPod(func(c *facts.Pod) facts.Pending {
-	o := facts.WorkloadOf(c)
-	if o == nil || !facts.IsActivePod(c.Object) {
+var pendingOf = facts.MemoizePerPod(func(pod *facts.Pod) facts.Pending {
+	owner := facts.WorkloadOf(pod)
+	if owner == nil || !facts.IsActivePod(pod.Object) {
 		return facts.Pending{}
 	}
-	return c.PendingFor(c.Object, o)
+	return pod.PendingFor(pod.Object, owner)
 })
 
 // pendingInRollout returns the template changes that this pod or any other replica replaced by the fix does not have yet.
-var pendingInRollout = facts.MemoizePerPod(func(c *facts.Pod) facts.Pending {
-	all, o := pendingOf(c), facts.WorkloadOf(c)
-	compared := map[string]bool{revisionHash(c.Object): facts.IsActivePod(c.Object)}
-	for _, p := range replacedReplicas(c, o) {
+var pendingInRollout = facts.MemoizePerPod(func(pod *facts.Pod) facts.Pending {
+	all := pendingOf(pod)
+	owner := facts.WorkloadOf(pod)
+	compared := map[string]bool{revisionHash(pod.Object): facts.IsActivePod(pod.Object)}
+	for _, p := range replacedReplicas(pod, owner) {
 		if compared[revisionHash(p)] {
 			continue
 		}
 		compared[revisionHash(p)] = true
-		its := c.PendingFor(p, o)
+		its := pod.PendingFor(p, owner)
 		all.Unseen = all.Unseen || its.Unseen
 		for _, d := range its.Fields {
 			if !slices.Contains(all.Fields, d) {
@@ -58,7 +59,8 @@ func replacedReplicas(pod *facts.Pod, w *facts.Workload) []*corev1.Pod {
 // withPendingChanges adds a warning about other template changes that the plan would also roll out. If a pause, a partition or
 // OnDelete holds those changes back, it may instead return a plan that does not trigger the rollout.
 func (in intent) withPendingChanges(p plan) plan {
-	pod, owner := in.pod, facts.WorkloadOf(in.pod)
+	pod := in.pod
+	owner := facts.WorkloadOf(in.pod)
 	if owner == nil || len(p.steps) == 0 {
 		return p
 	}
@@ -66,9 +68,11 @@ func (in intent) withPendingChanges(p plan) plan {
 	var heldBy string
 	switch {
 	case p.delivery == byRollout:
-		pending, heldBy = pendingInRollout(pod), followUpOf(pod, owner).releases
+		pending = pendingInRollout(pod)
+		heldBy = followUpOf(pod, owner).releases
 	case (p.delivery == fromPodSpec || p.delivery == fromTemplate) && p.steps.Effect() == change.Deletes && manualRolloutCause(owner) != "":
-		pending, heldBy = pendingOf(pod), manualRolloutCause(owner)
+		pending = pendingOf(pod)
+		heldBy = manualRolloutCause(owner)
 	}
 	others := slices.DeleteFunc(slices.Clone(pending.Fields), in.changesField)
 	if len(others) == 0 && !pending.Unseen {
@@ -116,12 +120,13 @@ func (in intent) isSizingDifference(d facts.Difference) bool {
 // isSettingDifference reports whether a difference is in a variable or an argument that sizes the container's program.
 func (in intent) isSettingDifference(d facts.Difference) bool {
 	pod := in.pod
-	template, running := pod.Template(d.Container), facts.ContainerIn(&pod.Object.Spec, d.Container)
+	template := pod.Template(d.Container)
+	running := facts.ContainerIn(&pod.Object.Spec, d.Container)
 	if d.Container != in.want.Container || template == nil || running == nil {
 		return false
 	}
 	if d.Field == "args" || d.Field == "command" {
-		return !slices.EqualFunc(facts.ArgumentsOf(pod.Snap, template), facts.ArgumentsOf(pod.Snap, running), func(a, b facts.Argument) bool { return a.Text == b.Text })
+		return !slices.EqualFunc(facts.ArgumentsOf(pod.Snap, template), facts.ArgumentsOf(pod.Snap, running), func(left, right facts.Argument) bool { return left.Text == right.Text })
 	}
 	return slices.ContainsFunc(template.Env, func(e corev1.EnvVar) bool {
 		return d.Field == "env "+e.Name && len(values.SettingsOf(e.Name, e.Value)) > 0
@@ -161,26 +166,30 @@ func (in intent) planWithoutRollout(heldReason string, alreadyInTemplate bool) p
 		return plan{summary: check.Sentences(heldReason, "A fix of this pod would roll that out too, so first finish that rollout or revert the template."),
 			short: "finish the held rollout", avoidsRelease: true, alreadyInTemplate: alreadyInTemplate}
 	}
-	p, pods := in.planResize(), 1
+	p := in.planResize()
+	pods := 1
 	own := facts.ResourcesIn(&pod.Object.Spec, in.want.Container)
 	for _, other := range resizablePeers(pod) {
 		peer := in
 		peer.pod = other
 		if sameSize := equality.Semantic.DeepEqual(facts.ResourcesIn(&other.Object.Spec, in.want.Container), own); sameSize && peer.resizeBlocker() == "" {
-			p.steps, pods = p.steps.Then(peer.planResize().steps), pods+1
+			p.steps = p.steps.Then(peer.planResize().steps)
+			pods = pods + 1
 		}
 	}
 	p.summary = check.Sentences(p.summary, heldReason, fmt.Sprintf("This fix therefore resizes %s in place, which lasts until the rollout continues.", check.Plural(pods, "pod")))
-	p.short, p.avoidsRelease, p.alreadyInTemplate = "resize in place", true, alreadyInTemplate
+	p.short = "resize in place"
+	p.avoidsRelease = true
+	p.alreadyInTemplate = alreadyInTemplate
 	return p
 }
 
 // resizablePeers are up to nine other pods that fail in the same way, each with its node.
-var resizablePeers = facts.MemoizePerPod(func(c *facts.Pod) (peers []*facts.Pod) {
+var resizablePeers = facts.MemoizePerPod(func(pod *facts.Pod) (peers []*facts.Pod) {
 	const maxPeers = 9
-	for _, p := range replicasWithSameFailure(c) {
-		if p != c.Object && p.Spec.NodeName != "" && len(peers) < maxPeers {
-			peers = append(peers, facts.NewPodWithoutCgroups(facts.NewNode(c.Snap, p.Spec.NodeName, c.At), p))
+	for _, p := range replicasWithSameFailure(pod) {
+		if p != pod.Object && p.Spec.NodeName != "" && len(peers) < maxPeers {
+			peers = append(peers, facts.NewPodWithoutCgroups(facts.NewNode(pod.Snap, p.Spec.NodeName, pod.At), p))
 		}
 	}
 	return peers
@@ -193,7 +202,9 @@ func (v verdict) rolloutAlternatives() []check.Remedy {
 		return nil
 	}
 	in := v.intent
-	in.releases, in.summary = true, "" // the leading fix has the summary
+	// the leading fix has the summary
+	in.releases = true
+	in.summary = ""
 	r := in.buildRemedy()
 	r.Intent = nil
 	remedies := checkedRemedies(r, in.evaluate())

@@ -52,7 +52,8 @@ func TestHeldChangesAreNamedAndDoNotLead(t *testing.T) {
 		for _, status := range []string{oomKilled, noResize} {
 			s := scene{metadata: c.metadata, ready: true, status: status, lists: map[string]string{c.list: withCanary(web("generation: 2,", c.spec, burstable, ""))}}
 			all := s.remedies(t)
-			lead, last := check.SelectFix(all), all[len(all)-1]
+			lead := check.SelectFix(all)
+			last := all[len(all)-1]
 			if !strings.Contains(lead.Summary+lead.Caution, "app:canary") || !strings.Contains(last.Cautions.String(), "app:canary") {
 				t.Errorf("%s: the image is not named: %+v", name, all)
 			}
@@ -76,8 +77,8 @@ func TestSettingThatTheTemplateHasIsNotSet(t *testing.T) {
 	heap := change.Resources{Container: "app", Env: []corev1.EnvVar{{Name: "JAVA_TOOL_OPTIONS", Value: "-Xmx256m"}}}
 	for env, want := range map[string]bool{"": true, "env: [{name: JAVA_TOOL_OPTIONS, value: -Xmx256m}],": false} {
 		template := strings.Replace(web("generation: 2,", "paused: true,", burstable, ""), "{name: app,", "{name: app, "+env, 1)
-		scene{metadata: ofDeployment, lists: map[string]string{"deployments": template}, ask: func(c *facts.Pod) check.Remedy {
-			r := fix.Configure(c, "", heap)
+		scene{metadata: ofDeployment, lists: map[string]string{"deployments": template}, ask: func(pod *facts.Pod) check.Remedy {
+			r := fix.Configure(pod, "", heap)
 			if fix.SetsProgramSetting(r) != want || !r.Steps.Runs("kubectl", "-n", "shop", "rollout", "resume") {
 				t.Errorf("template with %q: %s", env, r.Steps)
 			}
@@ -121,7 +122,8 @@ func TestPresentTemplateMeetsTheNodes(t *testing.T) {
 	if r := s.remedies(t)[0]; r.Steps.Runnable() || r.Check.Reason != fix.NeedsAnotherNode {
 		t.Errorf("no node has the label: %s, %+v", r.Steps, r.Check)
 	}
-	if s.nodeLabels = "pool: typo"; !slices.Contains(s.remedies(t)[0].Check.Passed, report.CheckScheduler) {
+	s.nodeLabels = "pool: typo"
+	if !slices.Contains(s.remedies(t)[0].Check.Passed, report.CheckScheduler) {
 		t.Errorf("a node has the label: %+v", s.remedies(t)[0].Check)
 	}
 }
@@ -164,8 +166,8 @@ func TestSharedValuesCountInTheQuota(t *testing.T) {
 		outline, _ := values.Reduce(tree)
 		snap := s.snapshot(t).WithValues(values.Encode([]values.Source{{Parts: []values.Part{{Outline: outline}}}}))
 		pods, _ := snap.Pods()
-		c := facts.NewPodWithoutCgroups(facts.NewNode(snap, "n", snap.Manifest().CapturedAt), &pods[0])
-		all := fix.CheckChange(fix.Change(c, "app", "", nil, amounts("memory", "512Mi")))
+		pod := facts.NewPodWithoutCgroups(facts.NewNode(snap, "n", snap.Manifest().CapturedAt), &pods[0])
+		all := fix.CheckChange(fix.Change(pod, "app", "", nil, amounts("memory", "512Mi")))
 		withinQuota := slices.IndexFunc(all, func(r check.Remedy) bool { return len(r.Steps.Edits()) == 1 })
 		if withinQuota < 0 || limitOf(all[withinQuota].Steps.Edits()[0].Patch) != want {
 			t.Errorf("%s: %+v, want %dMi", given, all, want)

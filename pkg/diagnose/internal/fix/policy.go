@@ -19,7 +19,8 @@ const maxRaisedBounds = 6
 // result and those maxima. ok is false if the fix is still rejected, or if no maximum was raised.
 func evaluateWithRaisedBounds(original verdict) (v verdict, bounds []policy.Bound, ok bool) {
 	v = raiseRequestForRatio(original)
-	in, ns := original.intent, policiesOf(original.intent.pod)
+	in := original.intent
+	ns := policiesOf(original.intent.pod)
 	for tries := 0; v.rejected != nil && v.rejected.Bound != nil && tries < maxRaisedBounds; tries++ {
 		b := *v.rejected.Bound
 		if i := slices.IndexFunc(bounds, b.SameField); i >= 0 {
@@ -46,26 +47,31 @@ func raisePolicyRemedy(requested check.Remedy, original verdict) (r check.Remedy
 	if alternative != nil { // a policy allows less, so the bounds need not rise as far
 		lowered := alternative.intent
 		lowered.policies = nil
-		if r, mayEdit, ok = raisePolicyRemedy(lowered.buildPlan().toRemedy(), lowered.evaluate()); ok && r.Check.Outcome == report.Admissible {
-			r.Check.Reason, r.Check.Detail = v.rejected.Reason, check.Sentences(r.Check.Detail, "Adjusted: "+v.rejected.String()+".")
+		r, mayEdit, ok = raisePolicyRemedy(lowered.buildPlan().toRemedy(), lowered.evaluate())
+		if ok && r.Check.Outcome == report.Admissible {
+			r.Check.Reason = v.rejected.Reason
+			r.Check.Detail = check.Sentences(r.Check.Detail, "Adjusted: "+v.rejected.String()+".")
 		}
 		return r, mayEdit, ok
 	}
 	if v.rejected != nil {
 		return v.withCheck(requested), false, true
 	}
-	if r = requested; !v.plan.steps.Equal(original.plan.steps) {
+	r = requested
+	if !v.plan.steps.Equal(original.plan.steps) {
 		r = v.plan.toRemedy() // a ratio raised the request too
 	}
 	var edits change.Steps
 	var changes, obstacles []string
 	permitted := true
 	for _, b := range bounds {
-		edits, changes = edits.Then(raiseBound(b)), append(changes, b.DescribeIncrease())
+		edits = edits.Then(raiseBound(b))
+		changes = append(changes, b.DescribeIncrease())
 		if v.plan.delivery == inPlace || v.plan.delivery == asCopy { // no controller retries these
 			edits = edits.Then(waitForQuotaSteps(b))
 		}
-		allowed, title := facts.AccessOf(v.intent.pod.Node).Allowed("patch", b.Object(), ""), b.Kind+" "+b.Meta.Name
+		allowed := facts.AccessOf(v.intent.pod.Node).Allowed("patch", b.Object(), "")
+		title := b.Kind + " " + b.Meta.Name
 		permitted = permitted && allowed == facts.Yes
 		if where := facts.ManagerOf(b.Meta, nil).Source(title); where != "" {
 			obstacles = append(obstacles, "Do that in "+where+".")
@@ -78,12 +84,14 @@ func raisePolicyRemedy(requested check.Remedy, original verdict) (r check.Remedy
 	// Pasted lines all run. If the first is forbidden, the rest must not remove a pod whose replacement is rejected.
 	destructive := !v.oldPodSurvives || r.Steps.Effect() == change.Deletes
 	if risksPod := destructive && !permitted; r.Steps.Runnable() && (!mayEdit || risksPod) {
-		r.Summary, r.Steps = check.Sentences(r.Summary, "After the first change, run this again to get the next command."), r.Steps.Manual()
+		r.Summary = check.Sentences(r.Summary, "After the first change, run this again to get the next command.")
+		r.Steps = r.Steps.Manual()
 	}
 	if !mayEdit {
 		edits = edits.Manual()
 	}
-	r.Steps, r.Short = edits.Then(r.Steps), "raise the "+bounds[0].Kind
+	r.Steps = edits.Then(r.Steps)
+	r.Short = "raise the " + bounds[0].Kind
 	r.Warn(report.CautionSideEffect, fmt.Sprintf("The %s applies to the whole namespace: ask its owner first.", bounds[0].Kind))
 	r = v.withCheck(r)
 	if r.Check.Outcome != report.NotChecked {

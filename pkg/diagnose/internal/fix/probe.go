@@ -45,7 +45,10 @@ func ExtendStartupTime(failure exits.ProbeFailure, pod *facts.Pod, container fac
 // RaiseLivenessTimeout returns a fix that raises timeoutSeconds so that a slow liveness probe finishes, and periodSeconds so that it runs
 // at most half of the time.
 func RaiseLivenessTimeout(pod *facts.Pod, container facts.Container) check.Remedy {
-	const least, most = 30, 3600
+	const (
+		least = 30
+		most  = 3600
+	)
 	probe := container.LivenessProbe
 	timeout := max(4*min(probe.TimeoutSeconds, most), least)
 	period := max(probe.PeriodSeconds, 2*timeout)

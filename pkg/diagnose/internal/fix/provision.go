@@ -21,7 +21,8 @@ func canProvisionNode(pod *facts.Pod, newPod *corev1.Pod) bool {
 	if pod.Node.Object == nil {
 		return false
 	}
-	pool, need := nodePoolOf(pod), neededNodeShare(pod, newPod)
+	pool := nodePoolOf(pod)
+	need := neededNodeShare(pod, newPod)
 	if !growsOnDemand(pod, pool) || (pool != nil && !hasRoomForNode(pool, pod.Node.Object, need)) {
 		return false
 	}
@@ -51,14 +52,14 @@ type nodeShare struct{ cpu, memory float64 }
 func (s nodeShare) largest() float64 { return max(s.cpu, s.memory) }
 
 // neededNodeShare returns the requests of newPod plus the daemon pods of the current node, as multiples of that node's allocatable.
-func neededNodeShare(c *facts.Pod, newPod *corev1.Pod) nodeShare {
+func neededNodeShare(podFacts *facts.Pod, newPod *corev1.Pod) nodeShare {
 	pods := []*corev1.Pod{newPod}
-	if fit, known := c.FitOn(c.Node.Object, c.Object); known {
+	if fit, known := podFacts.FitOn(podFacts.Node.Object, podFacts.Object); known {
 		pods = append(pods, fit.Emptied().Pods...)
 	}
 	var sum nodeShare
 	for _, pod := range pods {
-		s := shareOf(facts.SchedulerRequests(pod), c.Node.Object)
+		s := shareOf(facts.SchedulerRequests(pod), podFacts.Node.Object)
 		sum = nodeShare{sum.cpu + s.cpu, sum.memory + s.memory}
 	}
 	return sum

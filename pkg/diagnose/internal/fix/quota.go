@@ -20,12 +20,14 @@ func (v verdict) quotaViolation(ns namespacePolicies) *policy.Violation {
 	if len(ns.quotas) == 0 {
 		return nil
 	}
-	pod, quotas := v.intent.pod, ns.quotas
+	pod := v.intent.pod
+	quotas := ns.quotas
 	var titles []string
 	if v.plan.delivery == byRollout {
 		for _, other := range pod.SharersOf(v.plan.applies.Container) {
 			if other.Namespace == pod.Object.Namespace {
-				quotas, titles = policy.QuotasAfter(quotas, v.replacementOf(other, ns.ranges)), append(titles, other.Title())
+				quotas = policy.QuotasAfter(quotas, v.replacementOf(other, ns.ranges))
+				titles = append(titles, other.Title())
 			}
 		}
 	}
@@ -68,7 +70,8 @@ func (v verdict) hpaQuotaWarning(hpa *autoscalingv2.HorizontalPodAutoscaler) str
 	replicasAllowed := func(pod *corev1.Pod) int {
 		return sort.Search(maxReplicas, func(n int) bool { return violation(pod, n+1) != nil })
 	}
-	before, after := replicasAllowed(v.replacement.Old), replicasAllowed(v.result)
+	before := replicasAllowed(v.replacement.Old)
+	after := replicasAllowed(v.result)
 	if after >= before {
 		return ""
 	}

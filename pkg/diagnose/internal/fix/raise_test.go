@@ -13,8 +13,8 @@ import (
 )
 
 // raiseMemory takes a limit of 256Mi to 1Gi.
-func raiseMemory(c *facts.Pod) check.Remedy {
-	r, _ := memsize.RaiseLimit(c, c.Containers()[0], false, memsize.Need{})
+func raiseMemory(pod *facts.Pod) check.Remedy {
+	r, _ := memsize.RaiseLimit(pod, pod.Containers()[0], false, memsize.Need{})
 	return r
 }
 
@@ -24,9 +24,11 @@ func TestRaiseKeepsANewDefault(t *testing.T) {
 			ask: raiseMemory, command: true, lists: map[string]string{"statefulsets": web("", "", "{}", "updateRevision: old"),
 				"limitranges": caps(`{type: Container, default: {memory: ` + memory + `}, defaultRequest: {memory: 128Mi}}`)}}
 	}
-	same, raised := withDefault("256Mi"), withDefault("4Gi")
+	same := withDefault("256Mi")
+	raised := withDefault("4Gi")
 	same.edits = []string{inTemplate("StatefulSet", both("256Mi", "1Gi")), deleteWeb0}
-	raised.edits, raised.says = []string{deleteWeb0}, "4Gi"
+	raised.edits = []string{deleteWeb0}
+	raised.says = "4Gi"
 	runScenes(t, map[string]scene{"same": same, "raised": raised})
 }
 
@@ -49,8 +51,8 @@ func TestAlternativeStaysAtTheTemplatesLimit(t *testing.T) {
 	java := func(size string) string {
 		return `{limits: {memory: ` + size + `Gi}}, command: [java], args: [-Xmx` + size + `g]`
 	}
-	alternative := func(c *facts.Pod) check.Remedy {
-		p := profile.ForContainerName(c, "app")
+	alternative := func(pod *facts.Pod) check.Remedy {
+		p := profile.ForContainerName(pod, "app")
 		heap, _ := p.ConfiguredHeap(memsize.Gi)
 		return memsize.Choice{Edit: memsize.SetHeap(p, heap, 1200*memsize.Mi), Need: &memsize.Need{Limit: 3 * memsize.Gi}}.Remedies(p)[1]
 	}
@@ -61,9 +63,9 @@ func TestAlternativeStaysAtTheTemplatesLimit(t *testing.T) {
 }
 
 func TestRaiseIgnoresAnInfeasibleResize(t *testing.T) {
-	infeasible := func(c *facts.Pod) check.Remedy {
-		c.Object.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodResizePending, Status: corev1.ConditionTrue, Reason: corev1.PodReasonInfeasible}}
-		return raiseMemory(c)
+	infeasible := func(pod *facts.Pod) check.Remedy {
+		pod.Object.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodResizePending, Status: corev1.ConditionTrue, Reason: corev1.PodReasonInfeasible}}
+		return raiseMemory(pod)
 	}
 	runScenes(t, map[string]scene{"from the limit in force": {metadata: ofDeployment, resources: `{requests: {memory: 4Gi}, limits: {memory: 4Gi}}`, ask: infeasible,
 		status: `containerStatuses: [{name: app, resources: ` + burstable + `}],`, lists: map[string]string{"deployments": web("", "", burstable, "")},

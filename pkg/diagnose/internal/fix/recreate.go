@@ -21,7 +21,8 @@ import (
 // The command never deletes the pod, because pasted lines all run even if the API server rejects the copy.
 // whyNotResized explains why an in-place resize is not possible, and may be empty.
 func (in intent) planRecreateBarePod(whyNotResized string) plan {
-	podFacts, pod := in.pod, in.pod.Object
+	podFacts := in.pod
+	pod := in.pod.Object
 	summary := in.summary
 	if whyNotResized != "" {
 		summary = fmt.Sprintf("%s This needs a new pod: %s.", summary, whyNotResized)
@@ -91,7 +92,8 @@ func copyConflict(pod *corev1.Pod) string {
 	if !facts.IsActivePod(pod) {
 		return ""
 	}
-	writable, ports := map[string]bool{}, pod.Spec.HostNetwork
+	writable := map[string]bool{}
+	ports := pod.Spec.HostNetwork
 	for _, container := range facts.ContainersOf(pod) {
 		for _, m := range container.VolumeMounts {
 			writable[m.Name] = writable[m.Name] || !m.ReadOnly
@@ -134,18 +136,18 @@ func copyName(name string, taken func(string) bool) string {
 // planJob plans a change of a Job. Its template is immutable, so the plan edits its source, resizes the pod in place, or calls for a new
 // Job.
 func (in intent) planJob(job *facts.Workload) plan {
-	c := in.pod
+	pod := in.pod
 	edit := change.SetResources(job.Object, in.want).Manual()
-	if where := c.SourceOf(job); where != "" {
+	if where := pod.SourceOf(job); where != "" {
 		return plan{summary: in.summaryWithPlace(where), steps: edit.InSource(), delivery: fromTemplate, applies: in.want}
 	}
-	if !in.newPod && c.Object.Spec.RestartPolicy == corev1.RestartPolicyOnFailure && in.resizeBlocker() == "" {
+	if !in.newPod && pod.Object.Spec.RestartPolicy == corev1.RestartPolicyOnFailure && in.resizeBlocker() == "" {
 		p := in.planResize()
 		p.summary += " This resizes only this pod: change the Job's manifest too."
 		return p
 	}
 	// A completed Job is run again only if its pod succeeded although one of its processes was killed.
-	lostProcess := c.Object.Status.Phase == corev1.PodSucceeded && !workload.HealthOf(c.Object).Well()
+	lostProcess := pod.Object.Status.Phase == corev1.PodSucceeded && !workload.HealthOf(pod.Object).Well()
 	needsRerun := job.Job != nil && slices.ContainsFunc(job.Job.Status.Conditions, func(c batchv1.JobCondition) bool {
 		if c.Status != corev1.ConditionTrue {
 			return false
@@ -164,7 +166,7 @@ func (in intent) planJob(job *facts.Workload) plan {
 	if maps.Equal(job.Job.Labels, job.Job.Spec.Template.Labels) {
 		metadata = map[string]any{"labels": nil} // defaulted from the template
 	}
-	name := copyName(job.Name, func(name string) bool { return facts.FindNamed(c.Snap.Jobs, job.Namespace, name) != nil })
+	name := copyName(job.Name, func(name string) bool { return facts.FindNamed(pod.Snap.Jobs, job.Namespace, name) != nil })
 	spec := map[string]any{"selector": nil, "template": map[string]any{"metadata": change.Field(generated, "labels"), "spec": in.want.Spec()}}
 	return plan{summary: in.summary + " A Job's template is immutable, so this needs a new Job.", cautions: report.Warn(report.CautionSideEffect, fmt.Sprintf("This runs the Job again, as %s.", name)),
 		steps: change.Copy(job.Object, name, metadata, spec), delivery: fromTemplate, applies: in.want}

@@ -41,15 +41,17 @@ func ReorderContainers(pod *facts.Pod, summary string, oldOrder, newOrder []stri
 		r.Steps = byHand(pod.SourceOf(owner))
 	default:
 		p := intent{pod: pod, summary: summary}.planRollout(owner, change.OrderContainers(owner.Object, containerNames(owner.Spec), newOrder))
-		r.Summary, r.Steps, r.Cautions = p.summary, p.steps, r.Cautions.And(p.cautions)
+		r.Summary = p.summary
+		r.Steps = p.steps
+		r.Cautions = r.Cautions.And(p.cautions)
 		r.Warn(report.CautionRollout, rolloutWarning(owner, r.Cautions))
 	}
 	return r
 }
 
 func containerNames(spec *corev1.PodSpec) (names []string) {
-	for _, k := range spec.Containers {
-		names = append(names, k.Name)
+	for _, container := range spec.Containers {
+		names = append(names, container.Name)
 	}
 	return names
 }

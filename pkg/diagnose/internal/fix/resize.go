@@ -58,7 +58,8 @@ func withoutUnchangedResources(pod *corev1.Pod, want change.Resources) change.Re
 // resizeBlocker returns why the API server or the kubelet would reject the change as an in-place resize, or "" if neither would.
 // It mirrors ValidatePodResize, canResizePod of kubelet 1.33, and podResizesAdmitHandler of kubelet 1.34 to 1.38.
 func (in intent) resizeBlocker() string {
-	pod, want := in.pod, in.want
+	pod := in.pod
+	want := in.want
 	changed := facts.MergeResourceLists(facts.MergeResourceLists(want.Own.Requests, want.Own.Limits), facts.MergeResourceLists(want.Pod.Requests, want.Pod.Limits))
 	_, cpu := changed[corev1.ResourceCPU]
 	_, memory := changed[corev1.ResourceMemory]
@@ -68,7 +69,8 @@ func (in intent) resizeBlocker() string {
 	class := alloc.QOSClass(pod.Object, pod.Rules)
 	guaranteed := class == corev1.PodQOSGuaranteed && pod.ConfigErr == nil
 	if pod.KubeletMinor() == 33 { // its static policies do not look at which resource changes
-		cpu, memory = true, true
+		cpu = true
+		memory = true
 	}
 	switch {
 	case pod.Ended():
@@ -113,11 +115,13 @@ const minorWithoutMemoryDecrease = 33
 // memoryResizeBlocker returns why an in-place resize of a container's memory would be rejected, or "" if it would not.
 // These restrictions do not apply if resizePolicy restarts the container.
 func memoryResizeBlocker(pod *facts.Pod, resized *corev1.Pod, container string) string {
-	old, updated := facts.ContainerIn(&pod.Object.Spec, container), facts.ContainerIn(&resized.Spec, container)
+	old := facts.ContainerIn(&pod.Object.Spec, container)
+	updated := facts.ContainerIn(&resized.Spec, container)
 	if old == nil || restartsOnResize(old, corev1.ResourceMemory) {
 		return ""
 	}
-	oldLimit, limit := old.Resources.Limits.Memory(), updated.Resources.Limits.Memory()
+	oldLimit := old.Resources.Limits.Memory()
+	limit := updated.Resources.Limits.Memory()
 	tightened := !limit.IsZero() && (oldLimit.IsZero() || limit.Cmp(*oldLimit) < 0)
 	switch {
 	case pod.ServerMinor() == minorWithoutMemoryDecrease && tightened:
@@ -128,8 +132,8 @@ func memoryResizeBlocker(pod *facts.Pod, resized *corev1.Pod, container string) 
 	return ""
 }
 
-func restartsOnResize(k *corev1.Container, name corev1.ResourceName) bool {
-	return slices.Contains(k.ResizePolicy, corev1.ContainerResizePolicy{ResourceName: name, RestartPolicy: corev1.RestartContainer})
+func restartsOnResize(container *corev1.Container, name corev1.ResourceName) bool {
+	return slices.Contains(container.ResizePolicy, corev1.ContainerResizePolicy{ResourceName: name, RestartPolicy: corev1.RestartContainer})
 }
 
 // changedPod returns a copy of the pod with the requests and limits of want, and without a status.
@@ -141,8 +145,8 @@ func changedPod(pod *corev1.Pod, want change.Resources) *corev1.Pod {
 
 // statusReportsResources reports whether the status of the first running container has resources, or no container runs. This is how the API
 // server recognises a node that can resize a pod (isPodResizeRequestSupported).
-func statusReportsResources(c *facts.Pod) bool {
-	for _, s := range c.Object.Status.ContainerStatuses {
+func statusReportsResources(pod *facts.Pod) bool {
+	for _, s := range pod.Object.Status.ContainerStatuses {
 		if s.State.Running != nil {
 			return s.Resources != nil
 		}
@@ -151,10 +155,10 @@ func statusReportsResources(c *facts.Pod) bool {
 }
 
 // predatesResize reports whether the cluster is too old for in-place resize. In 1.32 it is off unless a container's status shows otherwise.
-func predatesResize(c *facts.Pod) bool {
-	v, err := version.ParseGeneric(c.Versions().Kubelet)
-	reported := slices.ContainsFunc(c.Object.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return s.Resources != nil })
-	if server := c.ServerMinor(); server > 0 && server < 32 {
+func predatesResize(pod *facts.Pod) bool {
+	v, err := version.ParseGeneric(pod.Versions().Kubelet)
+	reported := slices.ContainsFunc(pod.Object.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return s.Resources != nil })
+	if server := pod.ServerMinor(); server > 0 && server < 32 {
 		return true
 	}
 	if err != nil {
@@ -164,18 +168,18 @@ func predatesResize(c *facts.Pod) bool {
 }
 
 // resizeForbidden reports whether RBAC denies pods/resize, which the roles edit and admin lack in some versions.
-func resizeForbidden(c *facts.Pod) bool {
-	return facts.AccessOf(c.Node).Allowed("patch", change.Pod(c.Object.Namespace, c.Object.Name), "resize") == facts.No
+func resizeForbidden(pod *facts.Pod) bool {
+	return facts.AccessOf(pod.Node).Allowed("patch", change.Pod(pod.Object.Namespace, pod.Object.Name), "resize") == facts.No
 }
 
 // cpuManagerForbidsResize reports whether the CPU Manager forbids a resize of a Guaranteed pod's CPUs.
-func cpuManagerForbidsResize(c *facts.Pod) bool {
-	return c.Config.CPUManagerPolicy == "static" && !c.Gate("InPlacePodVerticalScalingExclusiveCPUs")
+func cpuManagerForbidsResize(pod *facts.Pod) bool {
+	return pod.Config.CPUManagerPolicy == "static" && !pod.Gate("InPlacePodVerticalScalingExclusiveCPUs")
 }
 
 // memoryManagerForbidsResize reports whether the Memory Manager forbids a resize of a Guaranteed pod's memory.
-func memoryManagerForbidsResize(c *facts.Pod) bool {
-	return c.Config.MemoryManagerPolicy == "Static" && !c.Gate("InPlacePodVerticalScalingExclusiveMemory")
+func memoryManagerForbidsResize(pod *facts.Pod) bool {
+	return pod.Config.MemoryManagerPolicy == "Static" && !pod.Gate("InPlacePodVerticalScalingExclusiveMemory")
 }
 
 // ResizeInfeasible reports whether the kubelet has marked the pod's pending resize Infeasible, and so will never apply it.
@@ -206,8 +210,8 @@ func withoutInfeasibleResize(pod *corev1.Pod) *corev1.Pod {
 		return pod
 	}
 	pod = pod.DeepCopy()
-	for _, k := range podFacts.Containers() {
-		*facts.ResourcesIn(&pod.Spec, k.Name) = EffectiveResources(podFacts, k)
+	for _, container := range podFacts.Containers() {
+		*facts.ResourcesIn(&pod.Spec, container.Name) = EffectiveResources(podFacts, container)
 	}
 	return pod
 }

@@ -43,7 +43,8 @@ func Rollback(s *snapshot.Snapshot, regression Regression, pod *facts.Pod) check
 		if !ok {
 			return check.Remedy{Summary: fmt.Sprintf("No earlier revision has requests and limits that would be admitted: %s. Choose new values.", denied)}
 		}
-		regression, r.Summary = older, fmt.Sprintf("Restore %s. The previous revision would be rejected: %s.", describeRestoredFields(older.Fields), denied)
+		regression = older
+		r.Summary = fmt.Sprintf("Restore %s. The previous revision would be rejected: %s.", describeRestoredFields(older.Fields), denied)
 	}
 	patch, restorable := restoringPatch(w, regression.Fields)
 	if where := facts.ManagerOf(w.Meta, &corev1.Pod{ObjectMeta: w.Template.ObjectMeta}).Source(w.Title()); where != "" {
@@ -65,19 +66,21 @@ func Rollback(s *snapshot.Snapshot, regression Regression, pod *facts.Pod) check
 	}
 	if pod != nil {
 		p := intent{pod: pod, summary: r.Summary}.planRollout(w, r.Steps)
-		r.Summary, r.Steps, r.Cautions = p.summary, p.steps, r.Cautions.And(p.cautions)
+		r.Summary = p.summary
+		r.Steps = p.steps
+		r.Cautions = r.Cautions.And(p.cautions)
 	}
 	return r
 }
 
 // rollbackViolation returns why validation or a LimitRange would reject a pod with the restored requests and limits.
 // It returns nil if the pod would be accepted, or if no request or limit is restored.
-func (g Regression) rollbackViolation(s *snapshot.Snapshot) *policy.Violation {
-	if !slices.ContainsFunc(g.Fields, isResourceDifference) {
+func (regression Regression) rollbackViolation(s *snapshot.Snapshot) *policy.Violation {
+	if !slices.ContainsFunc(regression.Fields, isResourceDifference) {
 		return nil
 	}
-	pod := &corev1.Pod{Spec: *g.Workload.Template.Spec.DeepCopy()}
-	for _, d := range g.Fields {
+	pod := &corev1.Pod{Spec: *regression.Workload.Template.Spec.DeepCopy()}
+	for _, d := range regression.Fields {
 		r := facts.ResourcesIn(&pod.Spec, d.Container)
 		if !isResourceDifference(d) || r == nil {
 			continue
@@ -91,37 +94,39 @@ func (g Regression) rollbackViolation(s *snapshot.Snapshot) *policy.Violation {
 			*list = facts.MergeResourceLists(*list, corev1.ResourceList{d.Resource: old})
 		}
 	}
-	ranges := newLocalAdmission(s, g.Workload.Namespace, nil).ranges
+	ranges := newLocalAdmission(s, regression.Workload.Namespace, nil).ranges
 	policy.ApplyDefaults(pod, ranges)
 	return cmp.Or(policy.Validate(pod), policy.CheckLimitRanges(pod, ranges))
 }
 
 // newestAdmissibleRollback returns a Regression that restores the same resources from the newest older revision whose values pass the
 // LimitRanges, or false if there is none.
-func (g Regression) newestAdmissibleRollback(s *snapshot.Snapshot) (Regression, bool) {
+func (regression Regression) newestAdmissibleRollback(s *snapshot.Snapshot) (Regression, bool) {
 	unrelated := func(d facts.Difference) bool {
-		return !isResourceDifference(d) || !slices.ContainsFunc(g.Fields, func(f facts.Difference) bool { return f.Container == d.Container && f.Resource == d.Resource })
+		return !isResourceDifference(d) || !slices.ContainsFunc(regression.Fields, func(difference facts.Difference) bool {
+			return difference.Container == d.Container && difference.Resource == d.Resource
+		})
 	}
-	rest := slices.DeleteFunc(slices.Clone(g.Fields), isResourceDifference)
-	for _, revision := range g.Older {
-		amounts := slices.DeleteFunc(facts.PodSpecDifferences(revision.Spec, &g.Workload.Template.Spec), unrelated)
-		if older := (Regression{Workload: g.Workload, Fields: slices.Concat(amounts, rest)}); len(amounts) > 0 && older.rollbackViolation(s) == nil {
+	rest := slices.DeleteFunc(slices.Clone(regression.Fields), isResourceDifference)
+	for _, revision := range regression.Older {
+		amounts := slices.DeleteFunc(facts.PodSpecDifferences(revision.Spec, &regression.Workload.Template.Spec), unrelated)
+		if older := (Regression{Workload: regression.Workload, Fields: slices.Concat(amounts, rest)}); len(amounts) > 0 && older.rollbackViolation(s) == nil {
 			return older, true
 		}
 	}
-	return g, false
+	return regression, false
 }
 
 func isResourceDifference(d facts.Difference) bool { return d.Kind == facts.OfResources }
 
 // canUndoRollout reports whether to use kubectl rollout undo: the revision exists, no other change must stay, the workload is not paused,
 // and more than resources must be restored.
-func (g Regression) canUndoRollout() bool {
-	if g.Revision == 0 || g.Others {
+func (regression Regression) canUndoRollout() bool {
+	if regression.Revision == 0 || regression.Others {
 		return false
 	}
-	paused := g.Workload.Deployment != nil && g.Workload.Deployment.Spec.Paused // kubectl rejects the undo
-	return !paused && slices.ContainsFunc(g.Fields, func(d facts.Difference) bool { return d.Kind != facts.OfResources })
+	paused := regression.Workload.Deployment != nil && regression.Workload.Deployment.Spec.Paused // kubectl rejects the undo
+	return !paused && slices.ContainsFunc(regression.Fields, func(d facts.Difference) bool { return d.Kind != facts.OfResources })
 }
 
 // describeRestoredFields names up to three fields, with the old values of resources and images, and counts the rest.
@@ -160,11 +165,12 @@ func oldResources(fields []facts.Difference) (change.Resources, bool) {
 }
 
 // restoringPatch returns a patch that sets resources and images to their old values. It returns false if any other field changed.
-func restoringPatch(o *facts.Workload, fields []facts.Difference) (change.Steps, bool) {
+func restoringPatch(owner *facts.Workload, fields []facts.Difference) (change.Steps, bool) {
 	if want, ok := oldResources(fields); ok {
-		return change.SetResources(o.Object, want), true
+		return change.SetResources(owner.Object, want), true
 	}
-	spec, containers := map[string][]any{}, map[string]map[string]any{}
+	spec := map[string][]any{}
+	containers := map[string]map[string]any{}
 	for _, d := range fields {
 		if d.Kind > facts.OfImage {
 			return nil, false
@@ -176,11 +182,12 @@ func restoringPatch(o *facts.Workload, fields []facts.Difference) (change.Steps,
 				list = "initContainers"
 			}
 			containerPatch = map[string]any{"name": d.Container}
-			containers[d.Container], spec[list] = containerPatch, append(spec[list], containerPatch)
+			containers[d.Container] = containerPatch
+			spec[list] = append(spec[list], containerPatch)
 		}
 		restoreField(containerPatch, d)
 	}
-	return change.StrategicPatch(o.Object, change.InTemplate(o.Object, change.Field(spec, "spec"))), true
+	return change.StrategicPatch(owner.Object, change.InTemplate(owner.Object, change.Field(spec, "spec"))), true
 }
 
 // restoreField writes the old image, request or limit of d into the patch of a container.

@@ -19,20 +19,21 @@ func TestRollbackPassesTheLimitRanges(t *testing.T) {
 	s := scene{lists: map[string]string{"limitranges": caps(`{type: Container, max: {memory: 1Gi}}`)}}.snapshot(t)
 	// The earlier limits, newest first, and the one to restore.
 	for history, want := range map[string]string{"1Gi 512Mi": "1Gi", "4Gi 3Gi 1Gi 512Mi": "1Gi", "4Gi 3Gi": "", "4Gi": ""} {
-		template, limits := &corev1.PodTemplateSpec{Spec: *limitedTo("2Gi")}, strings.Fields(history)
-		g := fix.Regression{Workload: &facts.Workload{Object: deploymentWeb, Meta: &template.ObjectMeta, Template: template}, Fields: facts.PodSpecDifferences(limitedTo(limits[0]), &template.Spec)}
+		template := &corev1.PodTemplateSpec{Spec: *limitedTo("2Gi")}
+		limits := strings.Fields(history)
+		regression := fix.Regression{Workload: &facts.Workload{Object: deploymentWeb, Meta: &template.ObjectMeta, Template: template}, Fields: facts.PodSpecDifferences(limitedTo(limits[0]), &template.Spec)}
 		for _, older := range limits[1:] {
-			g.Older = append(g.Older, facts.Revision{Spec: limitedTo(older)})
+			regression.Older = append(regression.Older, facts.Revision{Spec: limitedTo(older)})
 		}
-		if got := fix.Rollback(s, g, nil).Steps.String(); (got == "") != (want == "") || !strings.HasSuffix(got, want) {
+		if got := fix.Rollback(s, regression, nil).Steps.String(); (got == "") != (want == "") || !strings.HasSuffix(got, want) {
 			t.Errorf("after %s: %q, want a limit of %q", history, got, want)
 		}
 	}
 }
 
 func TestRollbackLeavesAnUnchangedRequest(t *testing.T) {
-	restore := func(c *facts.Pod) check.Remedy {
-		return fix.Rollback(c.Snap, fix.Regression{Workload: c.Workload(), Fields: facts.PodSpecDifferences(limitedTo("2Gi"), limitedTo("256Mi"))}, c)
+	restore := func(pod *facts.Pod) check.Remedy {
+		return fix.Rollback(pod.Snap, fix.Regression{Workload: pod.Workload(), Fields: facts.PodSpecDifferences(limitedTo("2Gi"), limitedTo("256Mi"))}, pod)
 	}
 	runScenes(t, map[string]scene{"Guaranteed by the change": {metadata: ofDeployment, resources: guaranteed, ask: restore,
 		lists: map[string]string{"deployments": web("", "", guaranteed, "")}, edits: []string{inTemplate("Deployment", limit("2Gi"))}, command: true}})

@@ -53,13 +53,13 @@ func followUpOf(pod *facts.Pod, w *facts.Workload) rolloutFollowUp {
 
 // manualRolloutCause returns why a workload updates its pods only when they are deleted: it uses OnDelete, or is a ReplicaSet.
 // The result is worded as the subject of a sentence. It is "" for other workloads.
-func manualRolloutCause(o *facts.Workload) string {
+func manualRolloutCause(owner *facts.Workload) string {
 	switch {
-	case o.DaemonSet != nil && o.DaemonSet.Spec.UpdateStrategy.Type == appsv1.OnDeleteDaemonSetStrategyType,
-		o.StatefulSet != nil && o.StatefulSet.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType:
-		return "The updateStrategy OnDelete of " + o.Title()
-	case o.OnlyReplicates():
-		return o.Title() + ", which replaces no running pod,"
+	case owner.DaemonSet != nil && owner.DaemonSet.Spec.UpdateStrategy.Type == appsv1.OnDeleteDaemonSetStrategyType,
+		owner.StatefulSet != nil && owner.StatefulSet.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType:
+		return "The updateStrategy OnDelete of " + owner.Title()
+	case owner.OnlyReplicates():
+		return owner.Title() + ", which replaces no running pod,"
 	}
 	return ""
 }
@@ -67,7 +67,8 @@ func manualRolloutCause(o *facts.Workload) string {
 // deleteFailingPodsFollowUp returns the steps that delete the failing pods of a workload that does not replace pods by itself. Other Ready
 // replicas, except a DaemonSet's, are left to the user, because they must not all be deleted at once.
 func deleteFailingPodsFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowUp {
-	why, pods := "With updateStrategy OnDelete only a deleted pod is replaced.", []*corev1.Pod{pod.Object}
+	why := "With updateStrategy OnDelete only a deleted pod is replaced."
+	pods := []*corev1.Pod{pod.Object}
 	if w.OnlyReplicates() {
 		why = "A " + w.Kind + " does not replace its running pods."
 	} else if w.StatefulSet != nil {
@@ -77,28 +78,31 @@ func deleteFailingPodsFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowU
 	for _, p := range replicasWithSameFailure(pod) {
 		switch {
 		case slices.Contains(pods, p):
+			continue
 		case w.DaemonSet != nil || !facts.PodReady(p):
 			pods = append(pods, p)
 		default:
 			later = append(later, p.Name)
 		}
 	}
-	slices.SortFunc(pods, func(a, b *corev1.Pod) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(pods, func(left, right *corev1.Pod) int { return strings.Compare(left.Name, right.Name) })
 	f := deletePodsFollowUp(why, pods...)
-	if f.releases = manualRolloutCause(w); len(later) > 0 {
+	f.releases = manualRolloutCause(w)
+	if len(later) > 0 {
 		rest := fmt.Sprintf("When all pods are Ready again, delete %s too, one at a time.", check.Join(later))
-		f.why, f.byHand = check.Sentences(f.why, rest), check.Sentences(f.byHand, rest)
+		f.why = check.Sentences(f.why, rest)
+		f.byHand = check.Sentences(f.byHand, rest)
 	}
 	return f
 }
 
 // replicasWithSameFailure returns this pod, unless it has terminated, and the replicas of the same revision in which a container last
 // failed with the same reason and exit code.
-var replicasWithSameFailure = facts.MemoizePerPod(func(c *facts.Pod) []*corev1.Pod {
-	own := lastFailures(c.Object)
-	return slices.DeleteFunc(slices.Clone(facts.ReplicasOf(c)), func(p *corev1.Pod) bool {
+var replicasWithSameFailure = facts.MemoizePerPod(func(pod *facts.Pod) []*corev1.Pod {
+	own := lastFailures(pod.Object)
+	return slices.DeleteFunc(slices.Clone(facts.ReplicasOf(pod)), func(p *corev1.Pod) bool {
 		alike := slices.ContainsFunc(lastFailures(p), func(f containerFailure) bool { return slices.Contains(own, f) })
-		return p != c.Object && (!alike || p.DeletionTimestamp != nil || revisionHash(p) != revisionHash(c.Object))
+		return p != pod.Object && (!alike || p.DeletionTimestamp != nil || revisionHash(p) != revisionHash(pod.Object))
 	})
 })
 
@@ -109,9 +113,9 @@ type containerFailure struct {
 
 // lastFailures returns the last termination of each container, if its exit code was not 0.
 func lastFailures(pod *corev1.Pod) (failures []containerFailure) {
-	for _, k := range facts.ContainersOf(pod) {
-		if end := k.End(); end != nil && end.ExitCode != 0 {
-			failures = append(failures, containerFailure{k.Name, end.Reason, end.ExitCode})
+	for _, container := range facts.ContainersOf(pod) {
+		if end := container.End(); end != nil && end.ExitCode != 0 {
+			failures = append(failures, containerFailure{container.Name, end.Reason, end.ExitCode})
 		}
 	}
 	return failures
@@ -140,7 +144,8 @@ func cronJobFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowUp {
 		return f
 	}
 	f.steps = change.Delete(change.Object{APIVersion: "batch/v1", Kind: "Job", Namespace: job.Namespace, Name: job.Name})
-	f.why, f.byHand = check.Sentences(f.why, blocks+", which keeps failing, is deleted."), "Delete Job "+job.Name+" afterwards, which keeps failing and blocks the next one."
+	f.why = check.Sentences(f.why, blocks+", which keeps failing, is deleted.")
+	f.byHand = "Delete Job " + job.Name + " afterwards, which keeps failing and blocks the next one."
 	f.cautions = report.Warn(report.CautionDataLoss, "Deleting Job "+job.Name+" ends its run, and deletes its pods with their logs.")
 	return f
 }
@@ -158,7 +163,8 @@ func deletePodsFollowUp(why string, pods ...*corev1.Pod) rolloutFollowUp {
 	var names []string
 	var edits []change.Edit
 	for _, p := range pods {
-		edits, names = append(edits, change.Delete(change.Pod(p.Namespace, p.Name)).Edits()...), append(names, p.Name)
+		edits = append(edits, change.Delete(change.Pod(p.Namespace, p.Name)).Edits()...)
+		names = append(names, p.Name)
 	}
 	// One command for all: between two, the controller could replace a pod that the second then deletes again.
 	f.steps = change.Delete(edits[0].Object).Flags(names[1:]...).Making(change.Deletes, edits...)
@@ -184,7 +190,8 @@ func statefulSetFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowUp {
 		return rolloutFollowUp{}
 	}
 	var f rolloutFollowUp
-	index, partition := statefulSetPodIndex(set, pod.Object), int32(0)
+	index := statefulSetPodIndex(set, pod.Object)
+	partition := int32(0)
 	if strategy.RollingUpdate != nil {
 		partition = ptr.Deref(strategy.RollingUpdate.Partition, 0)
 	}
@@ -235,7 +242,7 @@ func podsBlockingRollout(pod *facts.Pod, w *facts.Workload, minIndex int32, incl
 	if includeSelf && len(out) == 0 {
 		out = append(out, pod.Object)
 	}
-	slices.SortFunc(out, func(a, b *corev1.Pod) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(out, func(left, right *corev1.Pod) int { return strings.Compare(left.Name, right.Name) })
 	return out
 }
 
@@ -296,31 +303,40 @@ func (in intent) planRestart() plan {
 
 // rolloutCounts returns how many pods a rollout of the workload creates, and how many old pods exist.
 // surge is true if each old pod keeps running until a new pod is ready.
-func rolloutCounts(o *facts.Workload) (created, old int, surge bool) {
-	var wanted, present int32 = 1, 0
-	resolved := func(v *intstr.IntOrString, fallback intstr.IntOrString, roundUp bool) int {
-		n, _ := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(v, fallback), int(wanted), roundUp)
+func rolloutCounts(owner *facts.Workload) (created, old int, surge bool) {
+	var (
+		wanted  int32 = 1
+		present int32 = 0
+	)
+	resolved := func(value *intstr.IntOrString, fallback intstr.IntOrString, roundUp bool) int {
+		n, _ := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(value, fallback), int(wanted), roundUp)
 		return n
 	}
 	switch {
-	case o.Deployment != nil:
-		d := o.Deployment
-		wanted, present = ptr.Deref(d.Spec.Replicas, 1), d.Status.Replicas
-		rolling, quarter := ptr.Deref(d.Spec.Strategy.RollingUpdate, appsv1.RollingUpdateDeployment{}), intstr.FromString("25%")
+	case owner.Deployment != nil:
+		d := owner.Deployment
+		wanted = ptr.Deref(d.Spec.Replicas, 1)
+		present = d.Status.Replicas
+		rolling := ptr.Deref(d.Spec.Strategy.RollingUpdate, appsv1.RollingUpdateDeployment{})
+		quarter := intstr.FromString("25%")
 		surge = d.Spec.Strategy.Type != appsv1.RecreateDeploymentStrategyType && resolved(rolling.MaxUnavailable, quarter, false) == 0 && resolved(rolling.MaxSurge, quarter, true) > 0
-	case o.StatefulSet != nil:
-		wanted, present = ptr.Deref(o.StatefulSet.Spec.Replicas, 1), o.StatefulSet.Status.Replicas
-	case o.ReplicaSet != nil:
-		wanted, present = ptr.Deref(o.ReplicaSet.Spec.Replicas, 1), o.ReplicaSet.Status.Replicas
-	case o.DaemonSet != nil:
-		wanted, present = o.DaemonSet.Status.DesiredNumberScheduled, o.DaemonSet.Status.CurrentNumberScheduled
-		if rolling := o.DaemonSet.Spec.UpdateStrategy.RollingUpdate; rolling != nil {
+	case owner.StatefulSet != nil:
+		wanted = ptr.Deref(owner.StatefulSet.Spec.Replicas, 1)
+		present = owner.StatefulSet.Status.Replicas
+	case owner.ReplicaSet != nil:
+		wanted = ptr.Deref(owner.ReplicaSet.Spec.Replicas, 1)
+		present = owner.ReplicaSet.Status.Replicas
+	case owner.DaemonSet != nil:
+		wanted = owner.DaemonSet.Status.DesiredNumberScheduled
+		present = owner.DaemonSet.Status.CurrentNumberScheduled
+		if rolling := owner.DaemonSet.Spec.UpdateStrategy.RollingUpdate; rolling != nil {
 			surge = resolved(rolling.MaxSurge, intstr.FromInt32(0), true) > 0
 		}
 	default:
-		surge = o.Kind == "Deployment" // the default strategy, for up to three replicas
+		surge = owner.Kind == "Deployment" // the default strategy, for up to three replicas
 	}
-	if wanted = max(wanted, 1); present <= 0 {
+	wanted = max(wanted, 1)
+	if present <= 0 {
 		present = wanted
 	}
 	return int(wanted), int(present), surge

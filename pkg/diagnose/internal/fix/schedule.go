@@ -13,7 +13,8 @@ import (
 
 // checkScheduling records in v whether the new pods fit on the nodes that were read. With surge, the old pod still occupies its node.
 func (v *verdict) checkScheduling(surge bool) {
-	pod, owner := v.intent.pod, facts.WorkloadOf(v.intent.pod)
+	pod := v.intent.pod
+	owner := facts.WorkloadOf(v.intent.pod)
 	isDaemonSet := owner != nil && owner.Kind == "DaemonSet"
 	bound := v.plan.delivery == inPlace || v.plan.node != "" || pod.NamedNode() != ""
 	oneNodeOnly := bound || isDaemonSet || v.result.Spec.NodeSelector[corev1.LabelHostname] != ""
@@ -41,7 +42,8 @@ func (v *verdict) checkScheduling(surge bool) {
 			misfit = facts.Misfit{Predicate: facts.NodeResources}
 			n, misfit.Insufficient = fit.CapacityFor(v.result)
 		}
-		if slots += n; slots >= int64(max(len(replaced), 1)) {
+		slots += n
+		if slots >= int64(max(len(replaced), 1)) {
 			v.passed = append(v.passed, report.CheckScheduler)
 			return
 		}
@@ -52,7 +54,8 @@ func (v *verdict) checkScheduling(surge bool) {
 			}
 		}
 		if nearestNode == "" || misfit.CloserToFitThan(nearest) {
-			nearest, nearestNode = misfit, node.Name
+			nearest = misfit
+			nearestNode = node.Name
 		}
 	}
 	switch {
@@ -63,27 +66,30 @@ func (v *verdict) checkScheduling(surge bool) {
 	case pinned:
 		v.rejected = schedulingViolation(nearest, nearestNode)
 	default:
-		v.unplaced, v.tooLarge = schedulingViolation(nearest, nearestNode), tooLarge
+		v.unplaced = schedulingViolation(nearest, nearestNode)
+		v.tooLarge = tooLarge
 	}
 }
 
 // templateChangesPlacement reports whether the template's nodeSelector or affinity differs from the pod's. It is false for a DaemonSet,
 // whose pod is either replaced on the same node or not replaced at all.
-func templateChangesPlacement(c *facts.Pod, o *facts.Workload) bool {
-	return o.Kind != "DaemonSet" && slices.ContainsFunc(pendingOf(c).Fields, func(d facts.Difference) bool {
+func templateChangesPlacement(pod *facts.Pod, owner *facts.Workload) bool {
+	return owner.Kind != "DaemonSet" && slices.ContainsFunc(pendingOf(pod).Fields, func(d facts.Difference) bool {
 		return d.Field == "nodeSelector" || d.Field == "affinity"
 	})
 }
 
 // placementChanges reports whether the new pod comes from a template whose nodeSelector or affinity differs from the old pod's.
 func (v *verdict) placementChanges() bool {
-	pod, usesTemplate := v.intent.pod, v.plan.delivery == fromTemplate || v.plan.delivery == byRollout
+	pod := v.intent.pod
+	usesTemplate := v.plan.delivery == fromTemplate || v.plan.delivery == byRollout
 	return usesTemplate && facts.WorkloadOf(pod) != nil && templateChangesPlacement(pod, facts.WorkloadOf(pod))
 }
 
 // checkNewPlacement records in v whether the new pods can be scheduled, when the template's nodeSelector or affinity has changed.
 func (v *verdict) checkNewPlacement() {
-	pod, owner := v.intent.pod, facts.WorkloadOf(v.intent.pod)
+	pod := v.intent.pod
+	owner := facts.WorkloadOf(v.intent.pod)
 	if len(pod.CandidateNodes(v.result, false)) > 0 {
 		v.checkScheduling(v.replacement.Surge)
 		return
@@ -110,9 +116,11 @@ func schedulingViolation(m facts.Misfit, node string) *policy.Violation {
 	v := &policy.Violation{Reason: NodeAllocatable, Resource: m.Resource, By: "node " + node}
 	switch m.Predicate {
 	case facts.NodePorts:
-		v.Reason, v.Detail = HostPortInUse, fmt.Sprintf("has host port %s in use by pod %s/%s", m.Port, m.Holder.Namespace, m.Holder.Name)
+		v.Reason = HostPortInUse
+		v.Detail = fmt.Sprintf("has host port %s in use by pod %s/%s", m.Port, m.Holder.Namespace, m.Holder.Name)
 	case facts.InterPodAffinity:
-		v.Reason, v.Detail = PodAntiAffinity, fmt.Sprintf("is excluded by anti-affinity with pod %s/%s", m.Holder.Namespace, m.Holder.Name)
+		v.Reason = PodAntiAffinity
+		v.Detail = fmt.Sprintf("is excluded by anti-affinity with pod %s/%s", m.Holder.Namespace, m.Holder.Name)
 	default:
 		free := facts.Quantity(m.Resource, m.Free()/facts.RoundingUnit(m.Resource)*facts.RoundingUnit(m.Resource))
 		v.Detail = fmt.Sprintf("has too little unrequested %s (%s)", m.Resource, &free)

@@ -63,11 +63,11 @@ type serverCheck struct {
 
 // passedCheck returns the name of the check that the new pod passed in a dry run, or "" if it was not admitted. If a quota denied the
 // dry run but will not deny the real pod, no pod was returned, so only the admission policies count as passed.
-func (a serverCheck) passedCheck() report.CheckName {
+func (s serverCheck) passedCheck() report.CheckName {
 	switch {
-	case a.outcome != outcomeAdmitted:
+	case s.outcome != outcomeAdmitted:
 		return ""
-	case a.after == nil:
+	case s.after == nil:
 		return report.CheckAdmissionPolicies
 	}
 	return report.CheckAPIServer
@@ -81,8 +81,8 @@ type dryRunState struct {
 	Searching     bool
 }
 
-func (a serverCheck) state() dryRunState {
-	return dryRunState{a.before, a.after, a.object, a.wanted, a.searching}
+func (s serverCheck) state() dryRunState {
+	return dryRunState{s.before, s.after, s.object, s.wanted, s.searching}
 }
 
 // WantedDryRuns returns the dry-run requests that must still be sent to finish checking the fix of a report's main finding.
@@ -110,8 +110,8 @@ func dryRunStateOf(c *report.Check) dryRunState {
 	return s
 }
 
-var dryRunsOf = facts.MemoizePerPod(func(c *facts.Pod) dryrun.Log {
-	data, err := c.Snap.File(dryrun.File)
+var dryRunsOf = facts.MemoizePerPod(func(pod *facts.Pod) dryrun.Log {
+	data, err := pod.Snap.File(dryrun.File)
 	if err != nil {
 		return nil
 	}
@@ -123,8 +123,8 @@ var dryRunsOf = facts.MemoizePerPod(func(c *facts.Pod) dryrun.Log {
 func (v verdict) dryRunRequest() (dryrun.Request, bool) {
 	pod := v.intent.pod
 	r := dryrun.Request{Target: dryrun.NewPod, Object: change.Pod(pod.Object.Namespace, pod.Object.Name), Replica: &pod.Object.ObjectMeta}
-	if o := facts.WorkloadOf(pod); o != nil && v.plan.delivery != inPlace {
-		r.Object = o.Object
+	if owner := facts.WorkloadOf(pod); owner != nil && v.plan.delivery != inPlace {
+		r.Object = owner.Object
 	}
 	for _, e := range v.plan.steps.Edits() {
 		source := e.Object
@@ -147,7 +147,8 @@ func (v verdict) dryRunTargets(r dryrun.Request) (targets []dryrun.Target) {
 	if len(r.Edits) == 0 {
 		return targets
 	}
-	e, verb := r.Edits[0], "patch"
+	e := r.Edits[0]
+	verb := "patch"
 	if e.CopyOf != "" {
 		verb = "create"
 	}
@@ -160,8 +161,8 @@ func (v verdict) dryRunTargets(r dryrun.Request) (targets []dryrun.Target) {
 }
 
 func (v verdict) mayCreatePods() bool {
-	c := v.intent.pod
-	return facts.AccessOf(c.Node).Allowed("create", change.Pod(c.Object.Namespace, ""), "") != facts.No
+	pod := v.intent.pod
+	return facts.AccessOf(pod.Node).Allowed("create", change.Pod(pod.Object.Namespace, ""), "") != facts.No
 }
 
 // evaluateDryRuns evaluates the recorded results of the fix's dry runs, and lists the dry runs that have no result yet.
@@ -184,7 +185,8 @@ func (v verdict) evaluateDryRuns(only ...dryrun.Target) serverCheck {
 			unchanged := r
 			unchanged.Edits = nil
 			server.recordPodResult(v, result, server.findOrQueue(v.intent.pod, unchanged))
-			if server.checkQuotaForReplicas(v, r.Object); len(only) == 0 {
+			server.checkQuotaForReplicas(v, r.Object)
+			if len(only) == 0 {
 				server.probeQuotas(v, r)
 			}
 		} else if result != nil && server.outcome != outcomeDeniedForSize {
@@ -195,47 +197,51 @@ func (v verdict) evaluateDryRuns(only ...dryrun.Target) serverCheck {
 }
 
 // findOrQueue returns the recorded result of a dry run. If there is none, it adds the request to a.wanted and returns nil.
-func (a *serverCheck) findOrQueue(c *facts.Pod, r dryrun.Request) *dryrun.Result {
-	result := dryRunsOf(c).Find(r)
+func (s *serverCheck) findOrQueue(pod *facts.Pod, r dryrun.Request) *dryrun.Result {
+	result := dryRunsOf(pod).Find(r)
 	if result == nil {
-		a.wanted = append(a.wanted, r)
+		s.wanted = append(s.wanted, r)
 	}
 	return result
 }
 
 // recordPodResult sets the outcome from result, the dry run of the new pod. unchanged is the dry run of the pod without the fix,
 // which shows whether the fix causes a denial. Either is nil if it has not run yet.
-func (a *serverCheck) recordPodResult(v verdict, result, unchanged *dryrun.Result) {
+func (s *serverCheck) recordPodResult(v verdict, result, unchanged *dryrun.Result) {
 	if unchanged == nil {
 		return
 	}
-	a.before, a.oldPodAdmitted = unchanged.Pod, v.admitsUnchanged(unchanged)
+	s.before = unchanged.Pod
+	s.oldPodAdmitted = v.admitsUnchanged(unchanged)
 	if result == nil { // until it is known, what stops the unchanged pod stops this one too
 		if blocks := unchanged.Verdict == dryrun.Failed || deniedByPolicy(unchanged); !blocks {
 			return
 		}
-		result, a.searching = unchanged, true
+		result = unchanged
+		s.searching = true
 	}
 	if result.Verdict != dryrun.Denied {
-		a.recordUndenied(result)
+		s.recordUndenied(result)
 		return
 	}
 	d := facts.ParseDenial(result.Message)
 	if d.ByLimitRange && deniedByPolicy(unchanged) { // the LimitRange hides the policy that comes after it
 		d = facts.ParseDenial(unchanged.Message)
 	}
-	if a.dismissDenial(v, d) {
-		a.recordWarnings(result)
+	if s.dismissDenial(v, d) {
+		s.recordWarnings(result)
 		return
 	}
-	a.outcome, a.denial, a.denied = outcomeDeniedForSize, &d, dryrun.NewPod
+	s.outcome = outcomeDeniedForSize
+	s.denial = &d
+	s.denied = dryrun.NewPod
 	if !deniedByPolicy(unchanged) || d.ByQuota {
 		return
 	}
 	// Of several webhooks that deny a pod, the API server reports the fastest.
 	unchangedDenial := facts.ParseDenial(unchanged.Message)
-	if otherRule := unchangedDenial.By == d.By && unchangedDenial.Says != d.Says; !otherRule && !a.deniesCurrentSize(v) {
-		a.outcome = outcomeDeniedAtAnySize
+	if otherRule := unchangedDenial.By == d.By && unchangedDenial.Says != d.Says; !otherRule && !s.deniesCurrentSize(v) {
+		s.outcome = outcomeDeniedAtAnySize
 	}
 }
 
@@ -265,56 +271,59 @@ func exceededQuota(d facts.Denial) policy.Exceeded {
 
 // recordCommandResult records the denial or the warnings from the dry run of the fix's own command. Only a resize also returns an admitted
 // pod.
-func (a *serverCheck) recordCommandResult(v verdict, result *dryrun.Result) {
+func (s *serverCheck) recordCommandResult(v verdict, result *dryrun.Result) {
 	resizes := v.plan.delivery == inPlace
-	a.unanswered = a.unanswered || result.Verdict == dryrun.Forbidden || result.Verdict == dryrun.Failed
+	s.unanswered = s.unanswered || result.Verdict == dryrun.Forbidden || result.Verdict == dryrun.Failed
 	switch {
 	case result.Verdict == dryrun.Denied:
-		if d := facts.ParseDenial(result.Message); !resizes || !a.dismissDenial(v, d) {
-			a.outcome, a.denial, a.denied = outcomeDeniedForSize, &d, dryrun.Command
+		if d := facts.ParseDenial(result.Message); !resizes || !s.dismissDenial(v, d) {
+			s.outcome = outcomeDeniedForSize
+			s.denial = &d
+			s.denied = dryrun.Command
 		}
 	case resizes:
-		a.before = toDryRunPod(&v.intent.pod.Object.Spec)
-		a.recordUndenied(result)
+		s.before = toDryRunPod(&v.intent.pod.Object.Spec)
+		s.recordUndenied(result)
 	default:
-		a.recordWarnings(result)
+		s.recordWarnings(result)
 	}
 }
 
 // recordUndenied stores the result of a dry run that admission did not deny: the admitted pod, or why the request failed.
-func (a *serverCheck) recordUndenied(result *dryrun.Result) {
-	a.unanswered = result.Verdict != dryrun.Admitted
+func (s *serverCheck) recordUndenied(result *dryrun.Result) {
+	s.unanswered = result.Verdict != dryrun.Admitted
 	switch {
 	case result.Verdict == dryrun.Admitted && result.Pod != nil:
-		a.outcome, a.after = outcomeAdmitted, result.Pod
-		a.recordWarnings(result)
+		s.outcome = outcomeAdmitted
+		s.after = result.Pod
+		s.recordWarnings(result)
 	case result.Verdict == dryrun.Forbidden:
-		a.unknown = "The dry run needs the permission to " + check.Truncate(result.Message, maxQuoted) + "."
+		s.unknown = "The dry run needs the permission to " + check.Truncate(result.Message, maxQuoted) + "."
 	default:
-		a.failure = new(facts.ParseDenial(result.Message))
-		a.unknown = "The dry run failed: " + strings.TrimSuffix(check.Truncate(result.Message, maxQuoted), ".") + "."
+		s.failure = new(facts.ParseDenial(result.Message))
+		s.unknown = "The dry run failed: " + strings.TrimSuffix(check.Truncate(result.Message, maxQuoted), ".") + "."
 	}
 }
 
 // recordWarnings stores up to three distinct warnings from dry runs. The API server repeats those about a pod for the workload's template.
-func (a *serverCheck) recordWarnings(result *dryrun.Result) {
+func (s *serverCheck) recordWarnings(result *dryrun.Result) {
 	const maxWarnings = 3
 	for _, text := range result.Warnings {
-		if !slices.Contains(a.warnings, text) && len(a.warnings) < maxWarnings {
-			a.warnings = append(a.warnings, text)
+		if !slices.Contains(s.warnings, text) && len(s.warnings) < maxWarnings {
+			s.warnings = append(s.warnings, text)
 		}
 	}
 }
 
 // dismissDenial reports whether a dry-run denial will not apply to the real pod, because the old pod is gone by then or the fix raises
 // the quota or LimitRange, and records that. ResourceQuota is the last admission plugin, so such a pod has passed all the others.
-func (a *serverCheck) dismissDenial(v verdict, d facts.Denial) bool {
+func (s *serverCheck) dismissDenial(v verdict, d facts.Denial) bool {
 	switch raised := v.intent.policies; {
 	case d.ByQuota && exceededQuota(d).Fits(v.replacement, raised.hardLimits(d.Quota)):
-		a.outcome = outcomeAdmitted
+		s.outcome = outcomeAdmitted
 		return true
 	case d.ByLimitRange && raised != nil:
-		a.unknown = "The present LimitRange ends the dry run before them."
+		s.unknown = "The present LimitRange ends the dry run before them."
 		return true
 	}
 	return false
@@ -323,7 +332,7 @@ func (a *serverCheck) dismissDenial(v verdict, d facts.Denial) bool {
 // deniesCurrentSize reports whether a policy denies the unchanged pod for its size, as after the policy was tightened. It tests that
 // with a dry run of a much smaller pod, which it queues if there is no result yet. Such a policy does not depend on the user, so it also
 // denies the pods that the workload's controller creates.
-func (a *serverCheck) deniesCurrentSize(v verdict) bool {
+func (s *serverCheck) deniesCurrentSize(v verdict) bool {
 	const fraction = 8
 	name, ok := v.intent.mostRaisedResource()
 	r, _ := v.dryRunRequest()
@@ -335,7 +344,7 @@ func (a *serverCheck) deniesCurrentSize(v verdict) bool {
 	small := corev1.ResourceList{name: facts.Quantity(name, max(current/fraction/unit, 1)*unit)}
 	want := change.Resources{Container: v.intent.want.Container, Init: v.intent.want.Init, Own: corev1.ResourceRequirements{Requests: small, Limits: small}}
 	r.Edits = change.SetResources(r.Object, want).Edits()
-	result := a.findOrQueue(v.intent.pod, r)
+	result := s.findOrQueue(v.intent.pod, r)
 	// ResourceQuota is the last admission plugin, so a pod that it denies has passed every policy.
 	return result != nil && (result.Verdict == dryrun.Admitted || (result.Verdict == dryrun.Denied && facts.ParseDenial(result.Message).ByQuota))
 }
@@ -349,28 +358,28 @@ func quoteDenial(d *facts.Denial) string {
 }
 
 // violation converts the API server's denial to a policy violation on the named resource. a.denial must not be nil.
-func (a serverCheck) violation(name corev1.ResourceName) *policy.Violation {
-	if a.replicas > 0 {
-		detail := fmt.Sprintf("has no room for %d pods of that size: it allows %s, and %s is used", a.replicas, a.denial.Limited, a.denial.Used)
-		return &policy.Violation{Reason: DeniedByAdmission, Resource: name, By: a.denial.By, Detail: detail}
+func (s serverCheck) violation(name corev1.ResourceName) *policy.Violation {
+	if s.replicas > 0 {
+		detail := fmt.Sprintf("has no room for %d pods of that size: it allows %s, and %s is used", s.replicas, s.denial.Limited, s.denial.Used)
+		return &policy.Violation{Reason: DeniedByAdmission, Resource: name, By: s.denial.By, Detail: detail}
 	}
 	what := "the new pod"
-	if a.denied == dryrun.Command {
-		what = "the change of " + a.object.Kind + " " + a.object.Name
+	if s.denied == dryrun.Command {
+		what = "the change of " + s.object.Kind + " " + s.object.Name
 	}
-	return &policy.Violation{Reason: DeniedByAdmission, Resource: name, By: a.denial.By, Detail: "denies " + what + ": " + quoteDenial(a.denial)}
+	return &policy.Violation{Reason: DeniedByAdmission, Resource: name, By: s.denial.By, Detail: "denies " + what + ": " + quoteDenial(s.denial)}
 }
 
 // describeChecks returns sentences that say which checks the new pod passed, and which admission checks did not run.
-func (a serverCheck) describeChecks(passed []report.CheckName) string {
-	switch a.passedCheck() {
+func (s serverCheck) describeChecks(passed []report.CheckName) string {
+	switch s.passedCheck() {
 	case report.CheckAPIServer:
 		return report.PassedText(passed)
 	case report.CheckAdmissionPolicies:
 		return check.Sentences(report.PassedText(passed), "A quota ended the dry run, so changes by mutating webhooks were not checked.")
 	}
 	if len(passed) == 0 {
-		return check.Sentences("Admission policies were not checked.", a.unknown)
+		return check.Sentences("Admission policies were not checked.", s.unknown)
 	}
-	return check.Sentences(strings.TrimSuffix(report.PassedText(passed), ".")+" (not checked: admission policies).", a.unknown)
+	return check.Sentences(strings.TrimSuffix(report.PassedText(passed), ".")+" (not checked: admission policies).", s.unknown)
 }

@@ -24,7 +24,8 @@ const mutator = "a mutating webhook or policy"
 func withServerCheck(v verdict, server serverCheck) verdict {
 	if server.outcome == outcomeDeniedForSize {
 		name, _ := v.intent.mostRaisedResource()
-		v.server, v.rejected = server, server.violation(name)
+		v.server = server
+		v.rejected = server.violation(name)
 		return v
 	}
 	if server.after == nil {
@@ -32,7 +33,8 @@ func withServerCheck(v verdict, server serverCheck) verdict {
 		return v.withOutageCheck()
 	}
 	predicted := resourceValues(toDryRunPod(&v.result.Spec))
-	if v.rejected = v.overwriteViolation(server.after, predicted); v.rejected != nil {
+	v.rejected = v.overwriteViolation(server.after, predicted)
+	if v.rejected != nil {
 		return v
 	}
 	if unforeseen := server.unexpectedChanges(predicted); len(unforeseen) > 0 {
@@ -40,7 +42,8 @@ func withServerCheck(v verdict, server serverCheck) verdict {
 		in := v.intent
 		in.admitted = server.after
 		again := in.evaluate()
-		again.intent, again.plan = v.intent, v.plan
+		again.intent = v.intent
+		again.plan = v.plan
 		v = again
 	}
 	v.server = server
@@ -54,15 +57,18 @@ func (v verdict) overwriteViolation(admitted *dryrun.Pod, predicted map[resource
 	violation := func(name corev1.ResourceName, detail string) *policy.Violation {
 		return &policy.Violation{Reason: OverwrittenByAdmission, Resource: name, By: mutator, Detail: detail}
 	}
-	if k := admitted.Container(want.Container); k != nil && len(k.Overwritten) > 0 {
-		return violation("", "overwrites "+check.Truncate(check.Join(k.Overwritten), maxQuoted)+" in every new pod")
+	if container := admitted.Container(want.Container); container != nil && len(container.Overwritten) > 0 {
+		return violation("", "overwrites "+check.Truncate(check.Join(container.Overwritten), maxQuoted)+" in every new pod")
 	}
-	present, got := resourceValues(toDryRunPod(&v.intent.pod.Object.Spec)), resourceValues(admitted)
+	present := resourceValues(toDryRunPod(&v.intent.pod.Object.Spec))
+	got := resourceValues(admitted)
 	for _, f := range v.intent.mainFields() {
 		if got[f] == predicted[f] {
 			continue
 		}
-		currentAmount, requestedAmount, admittedAmount := f.numberIn(present), f.numberIn(predicted), f.numberIn(got)
+		currentAmount := f.numberIn(present)
+		requestedAmount := f.numberIn(predicted)
+		admittedAmount := f.numberIn(got)
 		// As in [findLargestAccepted], less than a tenth is not worth a restart, and a setting was sized for the full amount.
 		useless := admittedAmount == currentAmount || (requestedAmount > currentAmount && admittedAmount > 0 && (admittedAmount < currentAmount+currentAmount/10 || (admittedAmount < requestedAmount && v.intent.hasSizedSettings())))
 		if useless {
@@ -74,9 +80,11 @@ func (v verdict) overwriteViolation(admitted *dryrun.Pod, predicted map[resource
 
 // mainFields returns the limits that a fix sets or removes, and the requests that it sets without also setting the limit.
 func (in intent) mainFields() (fields []resourceField) {
-	container, want := in.want.Container, in.want.Own
+	container := in.want.Container
+	want := in.want.Own
 	if !in.want.OfContainer() {
-		container, want = "", in.want.Pod
+		container = ""
+		want = in.want.Pod
 	}
 	for _, name := range slices.Sorted(maps.Keys(facts.MergeResourceLists(want.Requests, want.Limits))) {
 		if _, limit := want.Limits[name]; name != in.want.NoLimit {
@@ -91,11 +99,12 @@ func (in intent) mainFields() (fields []resourceField) {
 
 // unexpectedChanges describes each request or limit that differs between the dry runs with and without the fix, and whose new value
 // is not the predicted one.
-func (a serverCheck) unexpectedChanges(predicted map[resourceField]string) (texts []string) {
-	if a.before == nil {
+func (s serverCheck) unexpectedChanges(predicted map[resourceField]string) (texts []string) {
+	if s.before == nil {
 		return nil
 	}
-	before, after := resourceValues(a.before), resourceValues(a.after)
+	before := resourceValues(s.before)
+	after := resourceValues(s.after)
 	for _, f := range differingFields(before, after) {
 		if after[f] != predicted[f] {
 			texts = append(texts, f.String()+" to "+f.textIn(after))
@@ -111,7 +120,8 @@ func AsAdmitted(r check.Remedy) check.Remedy {
 	if s.Before == nil || s.After == nil || len(r.Steps) == 0 {
 		return r
 	}
-	before, after := resourceValues(s.Before), resourceValues(s.After)
+	before := resourceValues(s.Before)
+	after := resourceValues(s.After)
 	changes := slices.Clone(r.Changes)
 	all := maps.Clone(before)
 	maps.Copy(all, after)
@@ -121,7 +131,8 @@ func AsAdmitted(r check.Remedy) check.Remedy {
 		case changed && i < 0:
 			changes = append(changes, change.FieldChange{Object: s.Object, Container: f.container, Field: f.String(), Old: f.textIn(before), New: f.textIn(after)})
 		case changed:
-			changes[i].Old, changes[i].New = f.textIn(before), f.textIn(after)
+			changes[i].Old = f.textIn(before)
+			changes[i].New = f.textIn(after)
 		case i >= 0 && changes[i].New != f.textIn(after):
 			changes = slices.Delete(changes, i, i+1)
 		}
@@ -177,15 +188,15 @@ func resourceValues(pod *dryrun.Pod) map[resourceField]string {
 	if pod.Resources != nil {
 		add("", *pod.Resources)
 	}
-	for _, k := range slices.Concat(pod.InitContainers, pod.Containers) {
-		add(k.Name, k.Resources)
+	for _, container := range slices.Concat(pod.InitContainers, pod.Containers) {
+		add(container.Name, container.Resources)
 	}
 	return out
 }
 
 func sortedFields(amounts map[resourceField]string) []resourceField {
-	return slices.SortedFunc(maps.Keys(amounts), func(a, b resourceField) int {
-		return cmp.Or(cmp.Compare(a.container, b.container), cmp.Compare(a.String(), b.String()))
+	return slices.SortedFunc(maps.Keys(amounts), func(left, right resourceField) int {
+		return cmp.Or(cmp.Compare(left.container, right.container), cmp.Compare(left.String(), right.String()))
 	})
 }
 
@@ -198,8 +209,8 @@ func differingFields(a, b map[resourceField]string) []resourceField {
 // toDryRunPod reduces a spec to its container names, requests and limits, for comparison with the result of a dry run.
 func toDryRunPod(spec *corev1.PodSpec) *dryrun.Pod {
 	pod := &dryrun.Pod{Resources: spec.Resources}
-	for _, k := range slices.Concat(spec.InitContainers, spec.Containers) {
-		pod.Containers = append(pod.Containers, dryrun.Container{Name: k.Name, Resources: k.Resources})
+	for _, container := range slices.Concat(spec.InitContainers, spec.Containers) {
+		pod.Containers = append(pod.Containers, dryrun.Container{Name: container.Name, Resources: container.Resources})
 	}
 	return pod
 }
@@ -207,9 +218,9 @@ func toDryRunPod(spec *corev1.PodSpec) *dryrun.Pod {
 // copyAdmittedResources overwrites the requests and limits in spec with those of the pod that the API server admitted.
 func copyAdmittedResources(spec *corev1.PodSpec, admitted *dryrun.Pod) {
 	spec.Resources = admitted.Resources
-	for _, k := range slices.Concat(admitted.InitContainers, admitted.Containers) {
-		if r := facts.ResourcesIn(spec, k.Name); r != nil {
-			*r = k.Resources
+	for _, container := range slices.Concat(admitted.InitContainers, admitted.Containers) {
+		if r := facts.ResourcesIn(spec, container.Name); r != nil {
+			*r = container.Resources
 		}
 	}
 }

@@ -16,8 +16,8 @@ import (
 
 // deletesOldPodsFirst reports whether the fix deletes running pods before their replacements are admitted.
 func (v verdict) deletesOldPodsFirst() bool {
-	o := facts.WorkloadOf(v.intent.pod)
-	if o == nil || o.Kind == "CronJob" || o.Kind == "Job" {
+	owner := facts.WorkloadOf(v.intent.pod)
+	if owner == nil || owner.Kind == "CronJob" || owner.Kind == "Job" {
 		return false
 	}
 	replacesOthers := v.plan.delivery == byRollout && !v.replacement.Surge && v.replacesReadyPod()
@@ -30,12 +30,12 @@ func (v verdict) deletesReadyPodFirst() bool { return v.deletesOldPodsFirst() &&
 // replacesReadyPod reports whether the fix replaces a Ready pod. For a rollout it also uses the workload's status, which counts pods
 // that were not read.
 func (v verdict) replacesReadyPod() bool {
-	c := v.intent.pod
+	pod := v.intent.pod
 	if v.plan.delivery != byRollout {
-		return facts.IsActivePod(c.Object) && facts.PodReady(c.Object)
+		return facts.IsActivePod(pod.Object) && facts.PodReady(pod.Object)
 	}
-	ready, _ := facts.WorkloadOf(c).ReadyPods()
-	return ready > 0 || slices.ContainsFunc(facts.ReplicasOf(c), facts.PodReady)
+	ready, _ := facts.WorkloadOf(pod).ReadyPods()
+	return ready > 0 || slices.ContainsFunc(facts.ReplicasOf(pod), facts.PodReady)
 }
 
 // withOutageCheck guards against an outage if the dry run failed or denied even the unchanged pod. It rejects a fix that deletes old
@@ -68,14 +68,19 @@ func (v verdict) unblockAdmissionRemedy() (check.Remedy, bool) {
 	var short, bypass string
 	switch v.rejected.Reason {
 	case DeniedAtAnySize:
-		if d, short = v.server.denial, "get new pods admitted"; d.MayConcernUser {
+		d = v.server.denial
+		short = "get new pods admitted"
+		if d.MayConcernUser {
 			bypass = "If the policy denies only your user, --check=local prints the command anyway."
 		}
 	case DryRunFailed:
-		if d, short = v.server.failure, "repeat the dry run"; d.WebhookDown() {
+		d = v.server.failure
+		short = "repeat the dry run"
+		if d.WebhookDown() {
 			short = "repair the webhook"
 		} else {
-			d, bypass = &facts.Denial{Fix: "Check the API server and its webhooks."}, "--check=local prints the command without a dry run."
+			d = &facts.Denial{Fix: "Check the API server and its webhooks."}
+			bypass = "--check=local prints the command without a dry run."
 		}
 	default:
 		return check.Remedy{}, false
@@ -107,8 +112,8 @@ func (v verdict) uncheckedDeletionWarning() string {
 }
 
 // serverWarnings returns the API server's warnings as cautions.
-func (a serverCheck) serverWarnings() (cautions report.Cautions) {
-	for _, text := range a.warnings {
+func (s serverCheck) serverWarnings() (cautions report.Cautions) {
+	for _, text := range s.warnings {
 		cautions = cautions.Warn(report.CautionPrecondition, `The API server warns: "`+strings.TrimSuffix(check.Truncate(text, maxQuoted), ".")+`".`)
 	}
 	return cautions

@@ -15,9 +15,10 @@ import (
 
 // probeQuotas queues a dry run of one pod as large as all new pods together, if ResourceQuotas were not read and the fix deletes old
 // pods first. A denial of that pod reveals the quota's limit and usage.
-func (a *serverCheck) probeQuotas(v verdict, r dryrun.Request) {
-	replicas, want := int64(v.replacement.Created), v.plan.applies
-	denied := a.outcome == outcomeDeniedForSize || a.outcome == outcomeDeniedAtAnySize
+func (s *serverCheck) probeQuotas(v verdict, r dryrun.Request) {
+	replicas := int64(v.replacement.Created)
+	want := v.plan.applies
+	denied := s.outcome == outcomeDeniedForSize || s.outcome == outcomeDeniedAtAnySize
 	if denied || replicas < 2 || len(want.Own.Requests)+len(want.Own.Limits) == 0 || slices.Contains(v.passed, report.CheckResourceQuotas) || !v.deletesOldPodsFirst() {
 		return
 	}
@@ -28,13 +29,13 @@ func (a *serverCheck) probeQuotas(v verdict, r dryrun.Request) {
 		all[name] = q
 	}
 	r.Edits = change.SetResources(r.Object, change.Resources{Container: want.Container, Init: want.Init, Own: corev1.ResourceRequirements{Requests: all, Limits: all}}).Edits()
-	a.findOrQueue(v.intent.pod, r)
+	s.findOrQueue(v.intent.pod, r)
 }
 
 // checkQuotaForReplicas changes the outcome from admitted to denied if a ResourceQuota has no room for all new replicas.
 // It handles quotas that were not read, using the amounts in the messages of the workload's denied dry runs.
-func (a *serverCheck) checkQuotaForReplicas(v verdict, workload change.Object) {
-	if a.outcome != outcomeAdmitted || v.replacement.Created < 2 {
+func (s *serverCheck) checkQuotaForReplicas(v verdict, workload change.Object) {
+	if s.outcome != outcomeAdmitted || v.replacement.Created < 2 {
 		return
 	}
 	listed := policiesOf(v.intent.pod)
@@ -43,7 +44,10 @@ func (a *serverCheck) checkQuotaForReplicas(v verdict, workload change.Object) {
 			continue
 		}
 		if d := facts.ParseDenial(result.Message); d.ByQuota && listed.hardLimits(d.Quota) == nil && !exceededQuota(d).WithRequestsOf(v.result).Fits(v.replacement, nil) {
-			a.outcome, a.denial, a.denied, a.replicas = outcomeDeniedForSize, &d, dryrun.NewPod, v.replacement.Created
+			s.outcome = outcomeDeniedForSize
+			s.denial = &d
+			s.denied = dryrun.NewPod
+			s.replicas = v.replacement.Created
 			return
 		}
 	}

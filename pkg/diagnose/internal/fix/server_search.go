@@ -23,7 +23,8 @@ func checkOnServer(v verdict) (checked verdict, alternative *verdict) {
 	if v.rejected != nil {
 		return v, nil
 	}
-	if v = withServerCheck(v, v.evaluateDryRuns()); v.server.outcome != outcomeDeniedForSize {
+	v = withServerCheck(v, v.evaluateDryRuns())
+	if v.server.outcome != outcomeDeniedForSize {
 		return v, nil
 	}
 	if len(v.server.wanted) > 0 { // so far, only the unchanged pod is known to be denied
@@ -31,13 +32,16 @@ func checkOnServer(v verdict) (checked verdict, alternative *verdict) {
 	}
 	search := sizeSearch{denied: v}
 	alternative = search.run()
-	v.server.wanted, v.server.searching = search.wanted, true
+	v.server.wanted = search.wanted
+	v.server.searching = true
 	// Helm or a GitOps controller makes that request, and a policy may well allow it to them.
 	if mayDenyOnlyUser := v.server.denied == dryrun.Command && !v.plan.steps.Runnable() && alternative == nil; mayDenyOnlyUser {
 		denied := v.server
-		v.rejected, v.server = nil, v.evaluateDryRuns(dryrun.NewPod)
+		v.rejected = nil
+		v.server = v.evaluateDryRuns(dryrun.NewPod)
 		v.server.caution = fmt.Sprintf("%s denies this change when you make it: %s.", check.Capitalize(denied.denial.By), quoteDenial(denied.denial))
-		v.server.wanted, v.server.searching = denied.wanted, true
+		v.server.wanted = denied.wanted
+		v.server.searching = true
 		return withServerCheck(v, v.server), nil
 	}
 	return v, alternative
@@ -74,11 +78,14 @@ func (s *sizeSearch) run() *verdict {
 		return nil
 	}
 	var best *verdict
-	low, high := sizes.least-1, sizes.most+1 // the largest size that passed, and the smallest that did not
+	// the largest size that passed, and the smallest that did not
+	low := sizes.least - 1
+	high := sizes.most + 1
 	hints := sizesFromDenial(from.server.denial.Says, sizes)
 	for s.requests < maxSearchRequests-1 && low+1 < high && !s.stopped {
 		steps := roundestBetween(low, high, sizes.roundingUnits())
-		if hints = slices.DeleteFunc(hints, func(n int64) bool { return n <= low || n >= high }); len(hints) > 0 {
+		hints = slices.DeleteFunc(hints, func(n int64) bool { return n <= low || n >= high })
+		if len(hints) > 0 {
 			steps = hints[0]
 		} else if lastChance := best == nil && s.requests == maxSearchRequests-2; lastChance {
 			steps = sizes.least
@@ -89,7 +96,8 @@ func (s *sizeSearch) run() *verdict {
 			summary = fmt.Sprintf("Raise %ss.%s to %s, the most that %s allows.", sizes.kind, name, &amount, from.rejected.By)
 		}
 		if v, passes := s.try(evaluateSize(sizes, steps, summary, from.rejected)); passes {
-			best, low = &v, steps
+			best = &v
+			low = steps
 		} else {
 			high = steps
 		}
@@ -108,7 +116,8 @@ func (s *sizeSearch) try(v verdict) (_ verdict, passes bool) {
 	}
 	s.requests++
 	answer := v.evaluateDryRuns(s.denied.server.denied)
-	if s.stopped = len(answer.wanted) > 0 || answer.unanswered; s.stopped {
+	s.stopped = len(answer.wanted) > 0 || answer.unanswered
+	if s.stopped {
 		s.wanted = answer.wanted
 		return v, false
 	}
@@ -119,7 +128,8 @@ func (s *sizeSearch) try(v verdict) (_ verdict, passes bool) {
 // confirm checks a candidate with all dry runs, not only the one that was denied. It returns nil if it is rejected or a result is missing.
 func (s *sizeSearch) confirm(v verdict) *verdict {
 	v = withServerCheck(v, v.evaluateDryRuns())
-	if s.wanted = v.server.wanted; len(s.wanted) > 0 || v.rejected != nil {
+	s.wanted = v.server.wanted
+	if len(s.wanted) > 0 || v.rejected != nil {
 		return nil
 	}
 	return &v
@@ -131,7 +141,8 @@ func (in intent) mostRaisedResource() (name corev1.ResourceName, ok bool) {
 	most := 1.0
 	for _, candidate := range slices.Sorted(maps.Keys(all)) {
 		if _, now, wanted := in.resourceChange(candidate); float64(wanted) > most*float64(now) {
-			name, most = candidate, float64(wanted)/float64(max(now, 1))
+			name = candidate
+			most = float64(wanted) / float64(max(now, 1))
 		}
 	}
 	return name, name != ""
@@ -167,9 +178,11 @@ func sizesFromDenial(message string, sizes sizeRange) []int64 {
 
 // roundingUnits returns the round amounts in which a policy's maximum is usually written, as multiples of s.step, largest first.
 func (s sizeRange) roundingUnits() []int64 {
-	units, first := []int64{1}, int64(2)
+	units := []int64{1}
+	first := int64(2)
 	if s.name == corev1.ResourceCPU && !s.exclusive {
-		units, first = []int64{1, 10, 50, 100}, 500
+		units = []int64{1, 10, 50, 100}
+		first = 500
 	}
 	for unit := first; unit <= s.most; unit *= 2 {
 		units = append(units, unit)

@@ -63,8 +63,8 @@ func (s scene) checkedBy(t *testing.T, admit admitter, warnings ...string) (show
 	for ; rounds < 20; rounds++ {
 		snap := s.snapshot(t).WithDryRuns(log.Encode())
 		pods, _ := snap.Pods()
-		c := facts.NewPodWithoutCgroups(facts.NewNode(snap, "n", time.Time{}), &pods[0])
-		remedies := fix.CheckChange(fix.Change(c, "app", "Raise the limit.", nil, amounts("memory", "512Mi")))
+		pod := facts.NewPodWithoutCgroups(facts.NewNode(snap, "n", time.Time{}), &pods[0])
+		remedies := fix.CheckChange(fix.Change(pod, "app", "Raise the limit.", nil, amounts("memory", "512Mi")))
 		shown = check.SelectFix(remedies)
 		wanted := fix.WantedDryRuns(&report.Report{Answer: &report.Answer{Fix: shown}, Findings: check.Output([]check.Finding{{Remedies: remedies}})})
 		if len(wanted) == 0 || admit == nil {
@@ -121,6 +121,7 @@ func TestCommandIsForAPodThatStarts(t *testing.T) {
 				case (shown.Command != "") != worthwhile:
 					t.Errorf("%s, %s of %dMi: command %q", name, by, bound, shown.Command)
 				case !worthwhile:
+					continue
 				case limitOf(shown.Edits[0].Patch) > c.most || !shown.Check.ByServer():
 					t.Errorf("%s, %s of %dMi: %s, passed %v", name, by, bound, shown.Command, shown.Check.Passed)
 				case c.most >= 512 && (rounds != 1 || limitOf(shown.Edits[0].Patch) != 512):

@@ -25,7 +25,8 @@ type Program struct {
 func ChangeProgramSettings(pod *facts.Pod, summary string, want change.Resources, program Program) check.Remedy {
 	in := intent{pod: pod, want: withImpliedResources(pod, want), summary: summary, program: program}
 	if in.want.Empty() && program.Restart {
-		in.newPod, in.allReplicas = true, true
+		in.newPod = true
+		in.allReplicas = true
 	}
 	return in.buildRemedy()
 }
@@ -43,9 +44,9 @@ func SetsProgramSetting(r check.Remedy) bool {
 }
 
 // IsManaged reports whether a tool or an operator would overwrite an edit of the pod's workload.
-func IsManaged(c *facts.Pod) bool {
-	o := facts.WorkloadOf(c)
-	return facts.CreatorConfigLocation(c.Object) != "" || (o != nil && c.SourceOf(o) != "")
+func IsManaged(pod *facts.Pod) bool {
+	owner := facts.WorkloadOf(pod)
+	return facts.CreatorConfigLocation(pod.Object) != "" || (owner != nil && pod.SourceOf(owner) != "")
 }
 
 // EditableArguments returns the container's sizing arguments that a kubectl command can replace in the workload's template.
@@ -75,9 +76,9 @@ func (in intent) planWithoutEdit() (p plan, ok bool) {
 }
 
 // isEndedOrJobPod reports whether the pod has terminated, or belongs to a Job or CronJob.
-func isEndedOrJobPod(c *facts.Pod) bool {
-	o := facts.WorkloadOf(c)
-	return c.Ended() || (o != nil && slices.Contains([]string{"Job", "CronJob"}, o.Kind))
+func isEndedOrJobPod(pod *facts.Pod) bool {
+	owner := facts.WorkloadOf(pod)
+	return pod.Ended() || (owner != nil && slices.Contains([]string{"Job", "CronJob"}, owner.Kind))
 }
 
 // RespectEdits avoids overriding a fix that the user has already applied. If the workload's template has one of the fixes, it returns

@@ -18,11 +18,11 @@ import (
 // templateSpec returns the pod spec of the workload's template, or nil without a workload. If the template was not read, it returns the
 // pod's own spec without LimitRange defaults.
 func (in intent) templateSpec() *corev1.PodSpec {
-	switch o := facts.WorkloadOf(in.pod); {
-	case o == nil || in.pod.Snap == nil:
+	switch owner := facts.WorkloadOf(in.pod); {
+	case owner == nil || in.pod.Snap == nil:
 		return nil
-	case o.Spec != nil:
-		return o.Spec
+	case owner.Spec != nil:
+		return owner.Spec
 	}
 	spec, _ := splitLimitRangeDefaults(withoutInfeasibleResize(in.pod.Object))
 	return spec
@@ -62,17 +62,17 @@ func (in intent) planTemplateChange(w *facts.Workload) plan {
 
 // templateEditSteps returns the command that makes the change in a template that was read. If arguments change, its patch is the difference
 // between the template and an edited copy.
-func (in intent) templateEditSteps(o *facts.Workload) change.Steps {
+func (in intent) templateEditSteps(owner *facts.Workload) change.Steps {
 	if len(in.program.Arguments) == 0 {
-		return change.SetResources(o.Object, in.want)
+		return change.SetResources(owner.Object, in.want)
 	}
-	before := facts.WithArgumentsInPlace(in.pod.Snap, o.Spec)
+	before := facts.WithArgumentsInPlace(in.pod.Snap, owner.Spec)
 	after := before.DeepCopy()
 	applyResources(after, in.want)
 	for _, a := range in.program.Arguments {
 		(*facts.ArgumentList(facts.ContainerIn(after, in.want.Container), a.Field))[a.Index] = a.Text
 	}
-	return change.EditArguments(o.Object, before, after)
+	return change.EditArguments(owner.Object, before, after)
 }
 
 // planRollout returns a plan with a template edit and the steps that roll it out to the pod. If a tool would revert a command, the plan
@@ -84,7 +84,8 @@ func (in intent) planRollout(w *facts.Workload, edit change.Steps) plan {
 		if patch := in.pod.PostRendererOf(w, in.want.Container); patch != "" && len(in.want.Own.Requests)+len(in.want.Own.Limits) > 0 {
 			where = patch + ", which overrides the values"
 		}
-		p.summary, p.steps = in.summaryWithPlace(where), edit.InSource()
+		p.summary = in.summaryWithPlace(where)
+		p.steps = edit.InSource()
 		if followUp.byHand != "" {
 			p.steps = p.steps.Then(change.ByHand(followUp.byHand))
 		}
@@ -95,7 +96,8 @@ func (in intent) planRollout(w *facts.Workload, edit change.Steps) plan {
 	if w.Spec == nil {
 		p.unchecked = notChecked(OwnerUnreadable, "%s was not read, so its template and update strategy are not known.", w.Title())
 		if w.Kind == "CronJob" { // only the Job's name says that there is one
-			p.summary, p.steps = in.summaryWithPlaceAndValues(w.Title()+", which by its name created the Job"), edit.Manual()
+			p.summary = in.summaryWithPlaceAndValues(w.Title() + ", which by its name created the Job")
+			p.steps = edit.Manual()
 		}
 	}
 	return p
@@ -147,23 +149,32 @@ func (in intent) diffTemplate(w *facts.Workload) (missing change.Resources, alre
 		if probe := in.want.LivenessProbe; probe != nil && probe.TimeoutSeconds > 0 {
 			switch {
 			case templateContainer.LivenessProbe == nil:
-				missing.LivenessProbe, alreadySet = nil, append(alreadySet, "no liveness probe")
+				missing.LivenessProbe = nil
+				alreadySet = append(alreadySet, "no liveness probe")
 			case templateContainer.LivenessProbe.TimeoutSeconds >= probe.TimeoutSeconds:
-				missing.LivenessProbe, alreadySet = nil, append(alreadySet, fmt.Sprintf("a probe timeout of %ds", templateContainer.LivenessProbe.TimeoutSeconds))
+				missing.LivenessProbe = nil
+				alreadySet = append(alreadySet, fmt.Sprintf("a probe timeout of %ds", templateContainer.LivenessProbe.TimeoutSeconds))
 			}
 		} else if in.want.OfProbes() && facts.StartupProbeBudget(templateContainer) >= facts.StartupProbeBudget(&corev1.Container{StartupProbe: in.want.StartupProbe, LivenessProbe: in.want.LivenessProbe}) {
-			missing.StartupProbe, missing.LivenessProbe, alreadySet = nil, nil, append(alreadySet, "probes that allow "+check.Duration(facts.StartupProbeBudget(templateContainer))+" to start")
+			missing.StartupProbe = nil
+			missing.LivenessProbe = nil
+			alreadySet = append(alreadySet, "probes that allow "+check.Duration(facts.StartupProbeBudget(templateContainer))+" to start")
 		}
 	}
 	for _, v := range w.Spec.Volumes {
 		switch {
 		case v.Name != in.want.Volume || v.EmptyDir == nil:
+			continue
 		case in.want.OnDisk:
 			if v.EmptyDir.Medium == corev1.StorageMediumDefault {
-				missing.Volume, missing.OnDisk, alreadySet = "", false, append(alreadySet, "volume "+v.Name+" on disk")
+				missing.Volume = ""
+				missing.OnDisk = false
+				alreadySet = append(alreadySet, "volume "+v.Name+" on disk")
 			}
 		case v.EmptyDir.SizeLimit != nil && v.EmptyDir.SizeLimit.Cmp(in.want.SizeLimit) >= 0:
-			missing.Volume, missing.MountPath, alreadySet = "", "", append(alreadySet, "a sizeLimit of "+v.EmptyDir.SizeLimit.String())
+			missing.Volume = ""
+			missing.MountPath = ""
+			alreadySet = append(alreadySet, "a sizeLimit of "+v.EmptyDir.SizeLimit.String())
 		}
 	}
 	return missing, alreadySet
@@ -175,12 +186,16 @@ func (in intent) planAlreadyInTemplate(w *facts.Workload, alreadySet []string) p
 	if len(in.program.Made) == 0 && in.podHasValues() {
 		return intent{pod: in.pod, summary: in.summary, newPod: true}.planRestart()
 	}
-	pod, alreadyFixed := in.pod, fmt.Sprintf("%s already has %s.", w.Title(), check.Join(alreadySet))
-	p, alreadyApplied := planNotRolledOut(pod, w, alreadyFixed), pod.Revision(w) != facts.CurrentRevision
+	pod := in.pod
+	alreadyFixed := fmt.Sprintf("%s already has %s.", w.Title(), check.Join(alreadySet))
+	p := planNotRolledOut(pod, w, alreadyFixed)
+	alreadyApplied := pod.Revision(w) != facts.CurrentRevision
 	if noRollout := pod.Revision(w) != facts.OutdatedRevision && !isEndedOrJobPod(pod); noRollout && in.overlapsChangedDefault() {
 		summary := fmt.Sprintf("Recreate the pod. The LimitRange's defaults have changed, so a new pod gets %s.", check.Join(alreadySet))
-		p, alreadyApplied = intent{pod: pod, summary: summary, allReplicas: true}.planRestart(), true
-		if p.short = "recreate the pod"; p.delivery == fromPodSpec {
+		p = intent{pod: pod, summary: summary, allReplicas: true}.planRestart()
+		alreadyApplied = true
+		p.short = "recreate the pod"
+		if p.delivery == fromPodSpec {
 			p.delivery = fromTemplate
 		}
 	}
@@ -232,23 +247,23 @@ func (in intent) podHasValues() bool {
 }
 
 // planDeleteOldPod plans to delete a terminated pod from before the fix. alreadyFixed is the first sentence of the summary.
-func planDeleteOldPod(c *facts.Pod, alreadyFixed string) plan {
+func planDeleteOldPod(pod *facts.Pod, alreadyFixed string) plan {
 	return plan{summary: alreadyFixed + " This pod is left over from before: delete it.", short: "delete the old pod",
-		cautions: report.Warn(report.CautionDataLoss, "Its logs are deleted with it."), steps: change.Delete(change.Pod(c.Object.Namespace, c.Object.Name))}
+		cautions: report.Warn(report.CautionDataLoss, "Its logs are deleted with it."), steps: change.Delete(change.Pod(pod.Object.Namespace, pod.Object.Name))}
 }
 
 // fixedReplicaName returns the name of the workload's newest pod, if it is of another revision and has the requests and limits that
 // this terminated pod lacks. Otherwise it returns "".
 func (in intent) fixedReplicaName() string {
-	c := in.pod
+	podFacts := in.pod
 	hasFix := func(pod *corev1.Pod) bool {
 		r := facts.ResourcesIn(&pod.Spec, in.want.Container)
 		return r != nil && facts.CoversResources(r.Requests, in.want.Own.Requests) && facts.CoversResources(r.Limits, in.want.Own.Limits)
 	}
-	if !c.Ended() || hasFix(c.Object) {
+	if !podFacts.Ended() || hasFix(podFacts.Object) {
 		return ""
 	}
-	if newest := c.NewestReplica(); revisionHash(newest) != revisionHash(c.Object) && hasFix(newest) {
+	if newest := podFacts.NewestReplica(); revisionHash(newest) != revisionHash(podFacts.Object) && hasFix(newest) {
 		return newest.Name
 	}
 	return ""
@@ -261,6 +276,6 @@ func revisionHash(p *corev1.Pod) string {
 
 // limitDropped reports whether a newer revision removed a limit that the pod has and the template lacks.
 // It is false if the pod got that limit from a LimitRange.
-func (in intent) limitDropped(o *facts.Workload, name corev1.ResourceName) bool {
-	return in.pod.Revision(o) == facts.OutdatedRevision && !in.pod.DefaultLimit(in.want.Container, name)
+func (in intent) limitDropped(owner *facts.Workload, name corev1.ResourceName) bool {
+	return in.pod.Revision(owner) == facts.OutdatedRevision && !in.pod.DefaultLimit(in.want.Container, name)
 }

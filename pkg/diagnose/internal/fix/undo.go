@@ -48,7 +48,9 @@ func (u Undoer) Undo(steps change.Steps, cautions report.Cautions, settings ...r
 	cautions = cautions.Warn(report.CautionNoUndo, strings.Join(undo.Unknown, " "))
 	back := u.store.withoutReplacedPods(steps, undo.Steps)
 	back, order := u.store.orderUndo(steps, back)
-	out.Command, out.Edits, out.Condition = back.String(), back.Edits(), check.Sentences(append(undo.Conditions, order)...)
+	out.Command = back.String()
+	out.Edits = back.Edits()
+	out.Condition = check.Sentences(append(undo.Conditions, order)...)
 	return out, cautions
 }
 
@@ -129,7 +131,8 @@ func (st snapshotStore) kubeletConfig(node string) ([]byte, error) {
 // Exact reports whether the stored value at path is complete and unredacted, so that an undo can restore it. It decides by which fields
 // the collector keeps, also for objects that were loaded from files.
 func (st snapshotStore) Exact(o change.Object, path []string, value any) bool {
-	field, parent := path[len(path)-1], ""
+	field := path[len(path)-1]
+	parent := ""
 	if len(path) > 1 {
 		parent = path[len(path)-2]
 	}
@@ -192,8 +195,8 @@ func (st snapshotStore) Refuses(edit, inverse change.Edit) string {
 	if minor := drain.MinorOf(st.s.Manifest().Server); pod == nil || minor != minorWithoutMemoryDecrease || json.Unmarshal(edit.Patch, &resized) != nil {
 		return ""
 	}
-	for _, k := range slices.Concat(resized.Spec.InitContainers, resized.Spec.Containers) {
-		if was := facts.ContainerIn(&pod.Spec, k.Name); was != nil && k.Resources.Limits.Memory().Cmp(*was.Resources.Limits.Memory()) > 0 && !restartsOnResize(was, corev1.ResourceMemory) {
+	for _, container := range slices.Concat(resized.Spec.InitContainers, resized.Spec.Containers) {
+		if was := facts.ContainerIn(&pod.Spec, container.Name); was != nil && container.Resources.Limits.Memory().Cmp(*was.Resources.Limits.Memory()) > 0 && !restartsOnResize(was, corev1.ResourceMemory) {
 			return "Kubernetes 1.33 cannot lower the memory limit again: only a new pod can."
 		}
 	}

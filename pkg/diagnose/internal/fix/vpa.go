@@ -92,8 +92,8 @@ func activeVPAName(pod *facts.Pod, fromAnnotation string) string {
 	if len(active) == 0 {
 		return fromAnnotation
 	}
-	return slices.MinFunc(active, func(a, b listedVPA) int {
-		return cmp.Or(a.Metadata.CreationTimestamp.Compare(b.Metadata.CreationTimestamp.Time), cmp.Compare(a.Metadata.Name, b.Metadata.Name))
+	return slices.MinFunc(active, func(left, right listedVPA) int {
+		return cmp.Or(left.Metadata.CreationTimestamp.Compare(right.Metadata.CreationTimestamp.Time), cmp.Compare(left.Metadata.Name, right.Metadata.Name))
 	}).Metadata.Name
 }
 
@@ -101,13 +101,13 @@ func activeVPAName(pod *facts.Pod, fromAnnotation string) string {
 func vpaOf(pod *facts.Pod, container string) *vpa {
 	name, updates := workload.VPAUpdates(&pod.Object.ObjectMeta)
 	name = activeVPAName(pod, name)
-	k, known := pod.ContainerNamed(container)
-	if name == "" || !known || k.Init {
+	containerFacts, known := pod.ContainerNamed(container)
+	if name == "" || !known || containerFacts.Init {
 		return nil
 	}
 	v := readVPA(pod, name)
 	for part := range strings.SplitSeq(updates, "; ") {
-		if notes, ok := strings.CutPrefix(part, fmt.Sprintf("container %d: ", k.Index)); ok {
+		if notes, ok := strings.CutPrefix(part, fmt.Sprintf("container %d: ", containerFacts.Index)); ok {
 			v.notes = strings.Split(notes, ", ")
 		}
 	}
@@ -121,14 +121,15 @@ func vpaOf(pod *facts.Pod, container string) *vpa {
 }
 
 // readVPA returns the named VerticalPodAutoscaler in the pod's namespace. The result is never nil, but its spec is nil if it was not read.
-func readVPA(c *facts.Pod, name string) *vpa {
-	v := &vpa{Object: change.Object{APIVersion: "autoscaling.k8s.io/v1", Kind: vpaKind, Namespace: c.Object.Namespace, Name: name}}
+func readVPA(pod *facts.Pod, name string) *vpa {
+	v := &vpa{Object: change.Object{APIVersion: "autoscaling.k8s.io/v1", Kind: vpaKind, Namespace: pod.Object.Namespace, Name: name}}
 	var object struct {
 		Metadata metav1.ObjectMeta
 		Spec     *vpaSpec
 	}
-	if data, err := (snapshotStore{c.Snap}).ObjectJSON(v.Object); err == nil && json.Unmarshal(data, &object) == nil && object.Spec != nil {
-		v.spec, v.meta = object.Spec, object.Metadata
+	if data, err := (snapshotStore{pod.Snap}).ObjectJSON(v.Object); err == nil && json.Unmarshal(data, &object) == nil && object.Spec != nil {
+		v.spec = object.Spec
+		v.meta = object.Metadata
 	}
 	return v
 }
@@ -162,9 +163,15 @@ func (v *vpa) controls(name corev1.ResourceName) (request, limit bool) {
 // boundsToSet returns which of "minAllowed" and "maxAllowed" to set so that the VPA moves a resource from current to request.
 // Both may be needed, because minAllowed must not exceed maxAllowed.
 func (v *vpa) boundsToSet(name corev1.ResourceName, current, request resource.Quantity) []string {
-	moved, opposite, bound, direction := "minAllowed", "maxAllowed", v.policy.MaxAllowed, 1
+	moved := "minAllowed"
+	opposite := "maxAllowed"
+	bound := v.policy.MaxAllowed
+	direction := 1
 	if request.Cmp(current) < 0 {
-		moved, opposite, bound, direction = "maxAllowed", "minAllowed", v.policy.MinAllowed, -1
+		moved = "maxAllowed"
+		opposite = "minAllowed"
+		bound = v.policy.MinAllowed
+		direction = -1
 	}
 	q, set := bound[name]
 	crossesBound := set && request.Cmp(q) == direction
@@ -197,17 +204,22 @@ func (v *vpa) patchBounds(container string, bounds map[string]corev1.ResourceLis
 
 // planVPAChange plans a change of resources that a VerticalPodAutoscaler overwrites in every new pod, by editing the VPA's bounds.
 // The VPA sets the request, and scales a limit that it controls in proportion. ok is false if the whole change belongs in the template.
-func (in intent) planVPAChange(o *facts.Workload) (p plan, ok bool) {
-	v, want := vpaOf(in.pod, in.want.Container), in.want.Own
+func (in intent) planVPAChange(owner *facts.Workload) (p plan, ok bool) {
+	v := vpaOf(in.pod, in.want.Container)
+	want := in.want.Own
 	if v == nil {
 		return p, false
 	}
 	container, _ := in.pod.ContainerNamed(in.want.Container)
-	bounds, applies, forTemplate := map[string]corev1.ResourceList{}, in.want, in.want
+	bounds := map[string]corev1.ResourceList{}
+	applies := in.want
+	forTemplate := in.want
 	forTemplate.Own = *want.DeepCopy()
 	var settings []string
 	for _, name := range slices.Sorted(maps.Keys(facts.MergeResourceLists(want.Requests, want.Limits))) {
-		currentRequest, limit, request := container.Resources.Requests[name], container.Resources.Limits[name], want.Requests[name]
+		currentRequest := container.Resources.Requests[name]
+		limit := container.Resources.Limits[name]
+		request := want.Requests[name]
 		setsRequest, setsLimit := v.controls(name)
 		scalesLimit := setsLimit && !limit.IsZero() && !currentRequest.IsZero()
 		switch wanted, limited := want.Limits[name]; {
@@ -230,14 +242,18 @@ func (in intent) planVPAChange(o *facts.Workload) (p plan, ok bool) {
 	p = plan{steps: v.patchBounds(container.Name, bounds).Manual(), delivery: fromPodSpec, applies: applies, summary: fmt.Sprintf(
 		"%s To apply it, set %s for container %s in the containerPolicies of %s %s, which overrides the template, then recreate the pod.", in.summary, check.Join(settings), container.Name, vpaKind, check.Truncate(v.Name, 80))}
 	if where := facts.ReadSources(in.pod.Snap).OriginOf(&v.meta, nil).DescribeSourceOfTruth(facts.KindAndName(vpaKind, v.Name)); where != "" {
-		p.summary, p.steps = fmt.Sprintf("%s Make this change in %s.", p.summary, where), p.steps.InSource()
+		p.summary = fmt.Sprintf("%s Make this change in %s.", p.summary, where)
+		p.steps = p.steps.InSource()
 	}
 	if !forTemplate.Empty() {
-		edit, where := change.SetResources(o.Object, forTemplate).Manual(), o.Title()
-		if source := in.pod.SourceOf(o); source != "" {
-			edit, where = edit.InSource(), source
+		edit := change.SetResources(owner.Object, forTemplate).Manual()
+		where := owner.Title()
+		if source := in.pod.SourceOf(owner); source != "" {
+			edit = edit.InSource()
+			where = source
 		}
-		p.summary, p.steps = fmt.Sprintf("%s Also set %s in %s.", p.summary, forTemplate, where), p.steps.Then(edit)
+		p.summary = fmt.Sprintf("%s Also set %s in %s.", p.summary, forTemplate, where)
+		p.steps = p.steps.Then(edit)
 	}
 	if v.spec == nil {
 		p.cautions = report.Warn(report.CautionOverwrite, "Keep the other containerPolicies, which the edit in -o patch would replace, and keep minAllowed below maxAllowed.")

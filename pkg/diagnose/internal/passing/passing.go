@@ -59,10 +59,14 @@ func Within(usual time.Duration, since, now time.Time) bool {
 }
 
 // Mark makes a finding information about a passing state.
-func Mark(f *check.Finding) { f.Severity, f.Passing = report.Info, true }
+func Mark(f *check.Finding) {
+	f.Severity = report.Info
+	f.Passing = true
+}
 
 // Wait marks a finding, and replaces its fixes, which are for a state that lasts, with a note.
 func Wait(f *check.Finding, note string) {
 	Mark(f)
-	f.ShortFix, f.Remedies = "wait", []check.Remedy{{Summary: note}}
+	f.ShortFix = "wait"
+	f.Remedies = []check.Remedy{{Summary: note}}
 }

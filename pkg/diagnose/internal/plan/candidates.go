@@ -50,7 +50,7 @@ type proposal struct {
 }
 
 // summary returns "target: action", which also identifies the proposal.
-func (f *proposal) summary() string { return f.target + ": " + f.action }
+func (p *proposal) summary() string { return p.target + ": " + p.action }
 
 // candidates turns the fixes in the table of blockers into proposals for one world, each once.
 type candidates struct {
@@ -63,7 +63,8 @@ type candidates struct {
 // newCandidates returns a builder of proposed fixes for the simulated cluster state in o.
 func (s *search) newCandidates(o *outcome) *candidates {
 	fixer := scaledown.NewFixer(&o.world.Overlay)
-	fixer.Sizes, fixer.Windows = map[string]int{}, s.Windows
+	fixer.Sizes = map[string]int{}
+	fixer.Windows = s.Windows
 	for _, pool := range o.Pools {
 		fixer.Sizes[pool.Name] = pool.Settled.Nodes
 	}
@@ -85,20 +86,23 @@ func (c *candidates) proposalsFor(b scaledown.Block, isNeed bool) []*proposal {
 		return all
 	}
 	for _, option := range c.fixer.Options(c.fixer.ExpandToWorkload(b)) {
-		if f := c.newProposal(option); f != nil {
-			if f.removes, f.forNeed = b.Cause(), isNeed; option.CoversAll {
-				f.removes.Object, f.removes.Key = f.target, ""
+		if proposal := c.newProposal(option); proposal != nil {
+			proposal.removes = b.Cause()
+			proposal.forNeed = isNeed
+			if option.CoversAll {
+				proposal.removes.Object = proposal.target
+				proposal.removes.Key = ""
 			}
-			all = append(all, f)
+			all = append(all, proposal)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b *proposal) int { return cmp.Compare(a.tier, b.tier) })
-	for i, f := range slices.Backward(all) {
-		if i+1 < len(all) && all[i+1].tier == f.tier {
-			f.next = all[i+1]
+	slices.SortStableFunc(all, func(left, right *proposal) int { return cmp.Compare(left.tier, right.tier) })
+	for i, proposal := range slices.Backward(all) {
+		if i+1 < len(all) && all[i+1].tier == proposal.tier {
+			proposal.next = all[i+1]
 		}
-		all[i] = cmp.Or(c.bySummary[f.summary()], f)
-		c.bySummary[f.summary()] = all[i]
+		all[i] = cmp.Or(c.bySummary[proposal.summary()], proposal)
+		c.bySummary[proposal.summary()] = all[i]
 	}
 	c.byBlock[id] = all
 	return all
@@ -114,34 +118,36 @@ func (c *candidates) newProposal(option scaledown.FixOption) *proposal {
 		return nil
 	}
 	r := scaledown.RedirectToSource(c.facts, option.Remedy)
-	f := &proposal{advice: r.Summary, risk: cmp.Or(r.Risk, report.Protection), cautions: r.Cautions,
+	proposal := &proposal{advice: r.Summary, risk: cmp.Or(r.Risk, report.Protection), cautions: r.Cautions,
 		target: cmp.Or(option.Target, edits[len(edits)-1].Object.String()), action: cmp.Or(option.Action, r.Short, strings.TrimSuffix(r.Summary, ".")),
 		steps: func(*world) change.Steps { return r.Steps }}
-	f.setting = f.risk.Rank() <= report.ClusterSetting.Rank() && scaledown.EditsOnlyAutoscalerSettings(c.facts, edits)
+	proposal.setting = proposal.risk.Rank() <= report.ClusterSetting.Rank() && scaledown.EditsOnlyAutoscalerSettings(c.facts, edits)
 	if option.Rebuild != nil {
-		f.steps = func(w *world) change.Steps {
+		proposal.steps = func(w *world) change.Steps {
 			return scaledown.RedirectToSource(c.facts, check.Remedy{Steps: option.Rebuild(&w.Overlay)}).Steps
 		}
 	}
 	if onlyPods := edits[len(edits)-1].Kind == "Pod"; onlyPods && len(edits) == 1 { // its siblings get fixes of their own
-		f.target = edits[0].Object.String()
+		proposal.target = edits[0].Object.String()
 	}
-	switch f.irreplaceable = !option.Planned && (c.fixer.ExposesIrreplaceable(edits) || r.Cautions.Has(report.CautionDataLoss)); {
+	proposal.irreplaceable = !option.Planned && (c.fixer.ExposesIrreplaceable(edits) || r.Cautions.Has(report.CautionDataLoss))
+	switch {
 	case option.Planned:
-	case f.irreplaceable, option.OnlySooner, f.risk.Rank() >= report.WeakerPDB.Rank():
-		f.tier = lastResort
+		return proposal
+	case proposal.irreplaceable, option.OnlySooner, proposal.risk.Rank() >= report.WeakerPDB.Rank():
+		proposal.tier = lastResort
 	default:
-		f.tier = unusual
+		proposal.tier = unusual
 	}
-	return f
+	return proposal
 }
 
 // appendUnique appends the proposals whose target and action are not in fixes yet.
 func appendUnique(fixes []*proposal, more ...*proposal) []*proposal {
 	fixes = slices.Clip(fixes)
-	for _, f := range more {
-		if !slices.ContainsFunc(fixes, func(have *proposal) bool { return have.target == f.target && have.action == f.action }) {
-			fixes = append(fixes, f)
+	for _, proposed := range more {
+		if !slices.ContainsFunc(fixes, func(have *proposal) bool { return have.target == proposed.target && have.action == proposed.action }) {
+			fixes = append(fixes, proposed)
 		}
 	}
 	return fixes

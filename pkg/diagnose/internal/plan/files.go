@@ -69,19 +69,19 @@ func (s *search) simulateFiles(out *report.Plan) (*outcome, error) {
 	s.hpas, s.hpasErr = facts.ReadHPAs(s.facts.Snap)
 	workloads, harms := s.applyHPAs(s.Files)
 	var cautions report.Cautions
-	for i, l := range workloads {
-		if note, grows := s.scaleByHPA(&l, applied); grows {
+	for i, workload := range workloads {
+		if note, grows := s.scaleByHPA(&workload, applied); grows {
 			harms = append(harms, note)
 		} else {
 			cautions = cautions.Warn(report.CautionSideEffect, note)
 		}
-		harms = append(belowUsageWarnings(&s.usage, &l, s.workloads[workloadName(l.Ref)], s.podsOf[workloadName(l.Ref)], applied), harms...)
-		exists, err := cluster.rollOut(l)
+		harms = append(belowUsageWarnings(&s.usage, &workload, s.workloads[workloadName(workload.Ref)], s.podsOf[workloadName(workload.Ref)], applied), harms...)
+		exists, err := cluster.rollOut(workload)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", workloadName(l.Ref), err)
+			return nil, fmt.Errorf("%s: %w", workloadName(workload.Ref), err)
 		}
 		if i < len(s.Files.Workloads) {
-			recordApply(workloadName(l.Ref), exists)
+			recordApply(workloadName(workload.Ref), exists)
 		}
 	}
 	for _, hpa := range s.Files.HPAs {
@@ -111,13 +111,15 @@ func (s *search) simulateFiles(out *report.Plan) (*outcome, error) {
 	slices.Sort(applied.Pending)
 	risk := s.filesRisk(after)
 	if text := s.spotWarning(after); text != "" {
-		risk, harms = report.Interruptions, append(harms, text)
+		risk = report.Interruptions
+		harms = append(harms, text)
 	}
 	harms = append(harms, s.fileWarnings(after)...)
 	for _, text := range harms {
 		cautions = cautions.Warn(report.CautionAvailability, text)
 	}
-	out.Steps, out.Applied = []report.PlanStep{withSimulatedResult(report.PlanStep{Changes: changes, Risk: risk, Warnings: cautions}, s.start, after)}, applied
+	out.Steps = []report.PlanStep{withSimulatedResult(report.PlanStep{Changes: changes, Risk: risk, Warnings: cautions}, s.start, after)}
+	out.Applied = applied
 	switch saving := s.saving(s.start, after); {
 	case saving <= -s.least || len(applied.Drift)+len(applied.MayDrift)+len(applied.Pending)+len(harms) > 0:
 		out.Severity = report.Warning
@@ -142,7 +144,9 @@ func (w *world) rollOut(target Workload) (exists bool, err error) {
 		}
 	}
 	// The highest ordinals go first.
-	slices.SortFunc(old, func(a, b *corev1.Pod) int { return cmp.Or(len(a.Name)-len(b.Name), cmp.Compare(a.Name, b.Name)) })
+	slices.SortFunc(old, func(left, right *corev1.Pod) int {
+		return cmp.Or(len(left.Name)-len(right.Name), cmp.Compare(left.Name, right.Name))
+	})
 	replicas := max(len(old), 1)
 	if target.Replicas != nil {
 		replicas = int(*target.Replicas)
@@ -159,8 +163,10 @@ func (w *world) rollOut(target Workload) (exists bool, err error) {
 			oldPod = old[i]
 		}
 		pod := target.newPod(i, oldPod)
-		if touched = append(touched[:min(len(touched), 1)], pod); oldPod != nil && oldPod.Spec.NodeName != "" && fitsOldNode(pod, oldPod) {
-			pod.Spec.NodeName, replacements[oldPod] = oldPod.Spec.NodeName, pod
+		touched = append(touched[:min(len(touched), 1)], pod)
+		if oldPod != nil && oldPod.Spec.NodeName != "" && fitsOldNode(pod, oldPod) {
+			pod.Spec.NodeName = oldPod.Spec.NodeName
+			replacements[oldPod] = pod
 		} else {
 			w.Known.Pending = append(w.Known.Pending, pod)
 		}
@@ -183,10 +189,10 @@ func (w *world) rollOut(target Workload) (exists bool, err error) {
 
 // newPod builds the i-th replica from the template, as a running pod. It keeps the name, labels, volumes and priority of old, the pod that
 // it replaces, which may be nil.
-func (l *Workload) newPod(i int, old *corev1.Pod) *corev1.Pod {
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: l.Namespace, Name: fmt.Sprintf("%s-%d", l.Name, i), Labels: map[string]string{}, Annotations: l.Template.Annotations,
-		OwnerReferences: []metav1.OwnerReference{{APIVersion: l.Kind.APIVersion(), Kind: l.Kind.Kind, Name: l.Name, Controller: new(true)}}},
-		Spec: *l.Template.Spec.DeepCopy(), Status: corev1.PodStatus{Phase: corev1.PodRunning}}
+func (w *Workload) newPod(i int, old *corev1.Pod) *corev1.Pod {
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: fmt.Sprintf("%s-%d", w.Name, i), Labels: map[string]string{}, Annotations: w.Template.Annotations,
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: w.Kind.APIVersion(), Kind: w.Kind.Kind, Name: w.Name, Controller: new(true)}}},
+		Spec: *w.Template.Spec.DeepCopy(), Status: corev1.PodStatus{Phase: corev1.PodRunning}}
 	pod.Spec.NodeName = ""
 	for _, containers := range [][]corev1.Container{pod.Spec.InitContainers, pod.Spec.Containers} {
 		for i := range containers {
@@ -198,11 +204,15 @@ func (l *Workload) newPod(i int, old *corev1.Pod) *corev1.Pod {
 		}
 	}
 	if old != nil {
-		pod.Name, pod.UID, pod.OwnerReferences = old.Name, old.UID, old.OwnerReferences
-		pod.Spec.Volumes, pod.Spec.Priority, pod.Spec.Overhead = old.Spec.Volumes, old.Spec.Priority, old.Spec.Overhead
+		pod.Name = old.Name
+		pod.UID = old.UID
+		pod.OwnerReferences = old.OwnerReferences
+		pod.Spec.Volumes = old.Spec.Volumes
+		pod.Spec.Priority = old.Spec.Priority
+		pod.Spec.Overhead = old.Spec.Overhead
 		maps.Copy(pod.Labels, old.Labels)
 	}
-	maps.Copy(pod.Labels, l.Template.Labels)
+	maps.Copy(pod.Labels, w.Template.Labels)
 	return pod
 }
 
@@ -217,7 +227,7 @@ func fitsOldNode(pod, old *corev1.Pod) bool {
 	}
 	// A toleration of the old pod with a time limit is one that admission added.
 	lost := slices.ContainsFunc(old.Spec.Tolerations, func(t corev1.Toleration) bool {
-		return t.TolerationSeconds == nil && !slices.ContainsFunc(pod.Spec.Tolerations, func(u corev1.Toleration) bool { return t.MatchToleration(&u) })
+		return t.TolerationSeconds == nil && !slices.ContainsFunc(pod.Spec.Tolerations, func(toleration corev1.Toleration) bool { return t.MatchToleration(&toleration) })
 	})
 	return !lost && len(pod.Spec.ResourceClaims) <= len(old.Spec.ResourceClaims) && !addsConstraint(&pod.Spec, &old.Spec)
 }

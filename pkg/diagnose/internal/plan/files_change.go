@@ -42,25 +42,26 @@ type Template struct {
 
 // Templates returns a sample pod before and after the change for each object in the files that has a pod template.
 func (c *Change) Templates() (out []Template) {
-	running, stored := c.before.samplePods(), facts.ReadWorkloads(c.facts.Snap)
+	running := c.before.samplePods()
+	stored := facts.ReadWorkloads(c.facts.Snap)
 	specs := map[string]*corev1.PodSpec{}
 	for _, w := range stored {
 		specs[w.String()] = w.Spec
 	}
-	add := func(l Workload, was *corev1.PodSpec) {
-		t := Template{Of: report.Subject{Kind: l.Kind.Kind, Namespace: l.Namespace, Name: l.Name}, After: l.newPod(0, nil)}
+	add := func(workload Workload, was *corev1.PodSpec) {
+		t := Template{Of: report.Subject{Kind: workload.Kind.Kind, Namespace: workload.Namespace, Name: workload.Name}, After: workload.newPod(0, nil)}
 		if was != nil {
-			l.Template.Spec = *was
-			t.Before = l.newPod(0, nil)
+			workload.Template.Spec = *was
+			t.Before = workload.newPod(0, nil)
 		}
 		out = append(out, t)
 	}
-	for _, l := range c.files.Workloads {
-		was := specs[workloadName(l.Ref)]
-		if pod := running[workloadName(l.Ref)]; was == nil && pod != nil {
+	for _, workload := range c.files.Workloads {
+		was := specs[workloadName(workload.Ref)]
+		if pod := running[workloadName(workload.Ref)]; was == nil && pod != nil {
 			was = &pod.Spec
 		}
-		add(l, was)
+		add(workload, was)
 	}
 	for _, o := range c.files.Others {
 		if template, _ := templateOf(o.JSON); template != nil {
@@ -89,11 +90,14 @@ func (c *Change) Probes(yield func(Probe) bool) {
 	type pair struct{ before, after *corev1.Pod }
 	var rounds []map[string]pair
 	used := map[string]int{}
-	before, after, hosts := c.before.samplePods(), c.after.samplePods(), c.before.autoscaledNodes()
-	for _, l := range c.files.Workloads {
-		if pod := after[workloadName(l.Ref)]; pod != nil {
+	before := c.before.samplePods()
+	after := c.after.samplePods()
+	hosts := c.before.autoscaledNodes()
+	for _, workload := range c.files.Workloads {
+		if pod := after[workloadName(workload.Ref)]; pod != nil {
 			withVolumes := *pod // the simulation keeps those of the old pod
-			withVolumes.Spec.Volumes, after[workloadName(l.Ref)] = l.Template.Spec.Volumes, &withVolumes
+			after[workloadName(workload.Ref)] = &withVolumes
+			withVolumes.Spec.Volumes = workload.Template.Spec.Volumes
 		}
 	}
 	for _, owner := range slices.Sorted(maps.Keys(after)) {
@@ -113,11 +117,16 @@ func (c *Change) Probes(yield func(Probe) bool) {
 		}
 	}
 	for _, round := range rounds {
-		probe, olds, news := Probe{Workloads: map[string]report.Subject{}}, map[string]*corev1.Pod{}, map[string]*corev1.Pod{}
+		probe := Probe{Workloads: map[string]report.Subject{}}
+		olds := map[string]*corev1.Pod{}
+		news := map[string]*corev1.Pod{}
 		for host, p := range round {
-			olds[host], news[host], probe.Workloads[host] = p.before, p.after, subjectOf(p.after)
+			olds[host] = p.before
+			news[host] = p.after
+			probe.Workloads[host] = subjectOf(p.after)
 		}
-		probe.Before, probe.After = c.facts.With(c.before.withOnlyPods(olds)), c.facts.With(c.after.withOnlyPods(news))
+		probe.Before = c.facts.With(c.before.withOnlyPods(olds))
+		probe.After = c.facts.With(c.after.withOnlyPods(news))
 		if !yield(probe) {
 			return
 		}
@@ -128,7 +137,9 @@ func (c *Change) Probes(yield func(Probe) bool) {
 // new workload before the change, so that a missing controller is reported both before and after it.
 func unprotectedCopy(pod *corev1.Pod) *corev1.Pod {
 	plain := *pod
-	plain.Labels, plain.Annotations, plain.Spec.Volumes = nil, nil, nil
+	plain.Labels = nil
+	plain.Annotations = nil
+	plain.Spec.Volumes = nil
 	return &plain
 }
 
@@ -142,7 +153,8 @@ func subjectOf(pod *corev1.Pod) report.Subject {
 
 // samplePods returns one pod for each workload name, if possible from a node that an autoscaler may remove.
 func (w *world) samplePods() map[string]*corev1.Pod {
-	out, hosts := map[string]*corev1.Pod{}, w.autoscaledNodes()
+	out := map[string]*corev1.Pod{}
+	hosts := w.autoscaledNodes()
 	for pod := range w.Pods {
 		owner := scaledown.WorkloadName(pod)
 		if known := out[owner]; known == nil || (hosts[known.Spec.NodeName] == nil && hosts[pod.Spec.NodeName] != nil) {
@@ -194,12 +206,14 @@ func hostFor(pod *corev1.Pod, hosts map[string]*disruption.Node, used map[string
 		}
 		return pod.Spec.NodeName
 	}
-	selector, selected := labels.SelectorFromSet(pod.Spec.NodeSelector), false
+	selector := labels.SelectorFromSet(pod.Spec.NodeSelector)
+	selected := false
 	for _, name := range slices.Sorted(maps.Keys(hosts)) {
 		// A pod that no node suits gets a new one, for which any stands.
 		matches := selector.Matches(labels.Set(hosts[name].Labels()))
 		if host == "" || (matches && !selected) || (matches == selected && used[name] < used[host]) {
-			host, selected = name, matches
+			host = name
+			selected = matches
 		}
 	}
 	return host
@@ -213,8 +227,10 @@ func (w world) withOnlyPods(pods map[string]*corev1.Pod) scaledown.Overlay {
 		if !isHost {
 			return n
 		}
-		host, placed := *n, *pod
-		placed.Spec.NodeName, placed.Status.Phase = n.Name(), corev1.PodRunning
+		host := *n
+		placed := *pod
+		placed.Spec.NodeName = n.Name()
+		placed.Status.Phase = corev1.PodRunning
 		host.Pods = []*corev1.Pod{&placed}
 		return &host
 	})

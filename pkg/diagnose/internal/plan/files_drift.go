@@ -24,7 +24,9 @@ type driftedNodes struct {
 }
 
 func (d *driftedNodes) add(n *disruption.Node, fields, classFields []string) {
-	d.nodes, d.fields, d.classFields = append(d.nodes, n), sortedUnion(d.fields, fields), sortedUnion(d.classFields, classFields)
+	d.nodes = append(d.nodes, n)
+	d.fields = sortedUnion(d.fields, fields)
+	d.classFields = sortedUnion(d.classFields, classFields)
 }
 
 func sortedUnion(a, b []string) []string {
@@ -61,7 +63,8 @@ func (w *world) markDrifted(old map[string]*karpenter.NodePool, classes map[karp
 		if !marked[n] {
 			return n
 		}
-		drifted, claim := *n, *n.NodeClaim
+		drifted := *n
+		claim := *n.NodeClaim
 		claim.Status.Conditions = slices.Concat([]metav1.Condition{condition}, claim.Status.Conditions)
 		drifted.NodeClaim = &claim
 		return &drifted
@@ -89,6 +92,7 @@ func findDriftedNodes(old, pool *karpenter.NodePool, class nodeclass.Difference,
 		effect, classFields := class.On(nodeclass.Node{ImageID: n.NodeClaim.Status.ImageID, Reserved: n.Labels()[karpenter.CapacityTypeLabel] == "reserved"})
 		switch {
 		case n.NodeClaim.IsTrue(karpenter.ConditionDrifted):
+			continue
 		case effect == nodeclass.Drifts:
 			certain.add(n, causes, classFields)
 		case len(causes) > 0:
@@ -107,7 +111,8 @@ func (w *world) describeDrift(pool *karpenter.NodePool, d driftedNodes, total in
 	if ref := nodeClassRefOf(pool); len(d.classFields) > 0 {
 		out.NodeClass = ref.Kind + " " + ref.Name
 	}
-	moves, holds := map[string]bool{}, map[string]bool{}
+	moves := map[string]bool{}
+	holds := map[string]bool{}
 	for _, n := range d.nodes {
 		out.Nodes = append(out.Nodes, n.Name())
 		blockers := w.driftBlockers(n)
@@ -124,9 +129,11 @@ func (w *world) describeDrift(pool *karpenter.NodePool, d driftedNodes, total in
 			}
 		}
 	}
-	out.Moves, out.HeldBy = slices.Sorted(maps.Keys(moves)), slices.Sorted(maps.Keys(holds))
+	out.Moves = slices.Sorted(maps.Keys(moves))
+	out.HeldBy = slices.Sorted(maps.Keys(holds))
 	if at, allowed := scaledown.NextAllowedDisruption(pool, karpenter.Drifted, total, w.Known.Now); allowed > 0 {
-		out.Starts, out.AtOnce = metav1.NewTime(at), min(allowed, len(d.nodes))
+		out.Starts = metav1.NewTime(at)
+		out.AtOnce = min(allowed, len(d.nodes))
 		out.Batches = (len(d.nodes) + out.AtOnce - 1) / out.AtOnce
 	}
 	return out
@@ -137,6 +144,7 @@ func (w *world) driftBlockers(n *disruption.Node) (names []string) {
 	for _, b := range w.Cluster.Blockers(n, w.Known.Now) {
 		switch {
 		case b.Forgiven:
+			continue
 		case b.Check == disruption.CheckNodeDoNotDisrupt:
 			names = append(names, "do-not-disrupt on node "+n.Name())
 		case b.Check == disruption.CheckPodDoNotDisrupt:
@@ -153,20 +161,20 @@ func (w *world) driftBlockers(n *disruption.Node) (names []string) {
 
 // changedHashFields returns the changed template fields that are part of the NodePool's hash, and so drift every node
 // (pkg/apis/v1/nodepool.go:Hash). The hash distinguishes an empty list or map from an absent one, and ignores order.
-func changedHashFields(a, b *karpenter.NodeClaimTemplate) (fields []string) {
+func changedHashFields(left, right *karpenter.NodeClaimTemplate) (fields []string) {
 	same := equality.Semantic.DeepEqual
 	sameTaints := func(a, b []corev1.Taint) bool {
 		return (a == nil) == (b == nil) && same(sortedTaints(a), sortedTaints(b))
 	}
 	sameMap := func(a, b map[string]string) bool { return (a == nil) == (b == nil) && maps.Equal(a, b) }
 	for field, equal := range map[string]bool{
-		"metadata.labels":             sameMap(a.Metadata.Labels, b.Metadata.Labels),
-		"metadata.annotations":        sameMap(hashAnnotations(a.Metadata.Annotations), hashAnnotations(b.Metadata.Annotations)),
-		"spec.taints":                 sameTaints(a.Spec.Taints, b.Spec.Taints),
-		"spec.startupTaints":          sameTaints(a.Spec.StartupTaints, b.Spec.StartupTaints),
-		"spec.nodeClassRef":           a.Spec.NodeClassRef == b.Spec.NodeClassRef,
-		"spec.expireAfter":            a.Spec.ExpireAfter.Set == b.Spec.ExpireAfter.Set && a.Spec.ExpireAfter.Duration == b.Spec.ExpireAfter.Duration,
-		"spec.terminationGracePeriod": same(a.Spec.TerminationGracePeriod, b.Spec.TerminationGracePeriod),
+		"metadata.labels":             sameMap(left.Metadata.Labels, right.Metadata.Labels),
+		"metadata.annotations":        sameMap(hashAnnotations(left.Metadata.Annotations), hashAnnotations(right.Metadata.Annotations)),
+		"spec.taints":                 sameTaints(left.Spec.Taints, right.Spec.Taints),
+		"spec.startupTaints":          sameTaints(left.Spec.StartupTaints, right.Spec.StartupTaints),
+		"spec.nodeClassRef":           left.Spec.NodeClassRef == right.Spec.NodeClassRef,
+		"spec.expireAfter":            left.Spec.ExpireAfter.Set == right.Spec.ExpireAfter.Set && left.Spec.ExpireAfter.Duration == right.Spec.ExpireAfter.Duration,
+		"spec.terminationGracePeriod": same(left.Spec.TerminationGracePeriod, right.Spec.TerminationGracePeriod),
 	} {
 		if !equal {
 			fields = append(fields, field)
@@ -177,7 +185,7 @@ func changedHashFields(a, b *karpenter.NodeClaimTemplate) (fields []string) {
 }
 
 func sortedTaints(taints []corev1.Taint) []corev1.Taint {
-	return slices.SortedFunc(slices.Values(taints), func(a, b corev1.Taint) int { return cmp.Compare(a.ToString(), b.ToString()) })
+	return slices.SortedFunc(slices.Values(taints), func(left, right corev1.Taint) int { return cmp.Compare(left.ToString(), right.ToString()) })
 }
 
 // hashAnnotations returns a copy of the annotations with the values hashed as in a snapshot, so that the two can be compared.

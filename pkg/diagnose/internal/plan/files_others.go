@@ -53,7 +53,8 @@ func compareNodeClasses(s *snapshot.Snapshot, w *world, old map[string]*karpente
 			continue
 		}
 		var why string
-		if differences[ref], why = compareNodeClass(stored[nodeclass.Of(class.Kind)], class); why != "" {
+		differences[ref], why = compareNodeClass(stored[nodeclass.Of(class.Kind)], class)
+		if why != "" {
 			applied.Unchecked = append(applied.Unchecked, report.PlanUnchecked{Object: class.String(), Why: why + ", and a change can replace every node that uses it"})
 		}
 	}
@@ -75,7 +76,8 @@ func compareNodeClass(stored func() (map[string]*nodeclass.Class, error), class 
 	case old == nil:
 		return d, "the cluster's class was not found"
 	}
-	switch d = nodeclass.Compare(old, next); {
+	d = nodeclass.Compare(old, next)
+	switch {
 	case !old.Whole():
 		return d, "the bundle lacks some fields of this NodeClass"
 	case len(d.Unknown) > 0:
@@ -115,7 +117,8 @@ func templateOf(object []byte) (template *corev1.PodTemplateSpec, parallelism in
 	if json.Unmarshal(object, t) != nil {
 		return nil, 0
 	}
-	if t = cmp.Or(t.Spec.JobTemplate, t); t.Spec.Parallelism != nil {
+	t = cmp.Or(t.Spec.JobTemplate, t)
+	if t.Spec.Parallelism != nil {
 		return t.Spec.Template, *t.Spec.Parallelism
 	}
 	return t.Spec.Template, 1

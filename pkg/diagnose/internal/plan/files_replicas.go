@@ -26,7 +26,8 @@ func (s *search) applyHPAs(files *Files) (all []Workload, warnings []string) {
 			ref.Kind = workload.StatefulSet
 		}
 		switch pods := s.podsOf[workloadName(ref)]; {
-		case ref.Kind.Kind == hpa.Spec.ScaleTargetRef.Kind && slices.ContainsFunc(all, func(l Workload) bool { return workloadName(l.Ref) == workloadName(ref) }):
+		case ref.Kind.Kind == hpa.Spec.ScaleTargetRef.Kind && slices.ContainsFunc(all, func(workload Workload) bool { return workloadName(workload.Ref) == workloadName(ref) }):
+			continue
 		case ref.Kind.Kind == hpa.Spec.ScaleTargetRef.Kind && len(pods) > 0:
 			template := corev1.PodTemplateSpec{ObjectMeta: pods[0].ObjectMeta, Spec: pods[0].Spec}
 			template.Spec.Volumes = nil // they are that replica's
@@ -43,7 +44,8 @@ func (s *search) applyHPAs(files *Files) (all []Workload, warnings []string) {
 func (s *search) scaleByHPA(target *Workload, applied *report.PlanApplied) (note string, grows bool) {
 	name := workloadName(target.Ref)
 	pods := slices.DeleteFunc(slices.Clone(s.podsOf[name]), func(pod *corev1.Pod) bool { return pod.DeletionTimestamp != nil })
-	hpa, pod := s.hpas.Of(facts.ObjectRefOf(target.Ref)), s.podWithInjectedContainers(target, pods)
+	hpa := s.hpas.Of(facts.ObjectRefOf(target.Ref))
+	pod := s.podWithInjectedContainers(target, pods)
 	resized := len(pods) > 0 && !sameRequests(pods[0], pod)
 	if hpa == nil {
 		if s.hpasErr != nil && resized {
@@ -99,7 +101,8 @@ func describeHPAForecast(hpa *facts.HPA, f facts.Forecast, name string, current 
 // podWithInjectedContainers returns a new pod of the workload, with the containers that admission added to its current pods. An HPA counts
 // them too.
 func (s *search) podWithInjectedContainers(target *Workload, pods []*corev1.Pod) *corev1.Pod {
-	pod, stored := target.newPod(0, nil), s.workloads[workloadName(target.Ref)]
+	pod := target.newPod(0, nil)
+	stored := s.workloads[workloadName(target.Ref)]
 	if stored == nil || len(pods) == 0 || len(stored.Template.Spec.Containers) == 0 {
 		return pod
 	}
@@ -107,6 +110,7 @@ func (s *search) podWithInjectedContainers(target *Workload, pods []*corev1.Pod)
 	for _, c := range facts.ContainersOf(pods[0]) {
 		switch {
 		case slices.Contains(own, c.Name):
+			continue
 		case c.Sidecar:
 			pod.Spec.InitContainers = append(pod.Spec.InitContainers, c.Container)
 		case !c.Init:
@@ -116,7 +120,7 @@ func (s *search) podWithInjectedContainers(target *Workload, pods []*corev1.Pod)
 	return pod
 }
 
-func sameRequests(a, b *corev1.Pod) bool {
+func sameRequests(left, right *corev1.Pod) bool {
 	requests := func(pod *corev1.Pod) map[string]corev1.ResourceList {
 		out := map[string]corev1.ResourceList{}
 		if pod.Spec.Resources != nil {
@@ -129,5 +133,5 @@ func sameRequests(a, b *corev1.Pod) bool {
 		}
 		return out
 	}
-	return equality.Semantic.DeepEqual(requests(a), requests(b))
+	return equality.Semantic.DeepEqual(requests(left), requests(right))
 }

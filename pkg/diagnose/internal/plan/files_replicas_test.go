@@ -16,18 +16,19 @@ import (
 
 func TestFilesFollowTheHPA(t *testing.T) {
 	requesting := func(cpu, memory string) *Files {
-		l := Workload{Ref: workload.Ref{Kind: workload.StatefulSet, Namespace: "ns", Name: "a"}}
+		workload := Workload{Ref: workload.Ref{Kind: workload.StatefulSet, Namespace: "ns", Name: "a"}}
 		requests := corev1.ResourceList{corev1.ResourceMemory: resource.MustParse(memory)}
 		if cpu != "" {
 			requests[corev1.ResourceCPU] = resource.MustParse(cpu)
 		}
-		l.Template.Spec.Containers = []corev1.Container{{Name: "c", Resources: corev1.ResourceRequirements{Requests: requests}}}
-		return &Files{Workloads: []Workload{l}}
+		workload.Template.Spec.Containers = []corev1.Container{{Name: "c", Resources: corev1.ResourceRequirements{Requests: requests}}}
+		return &Files{Workloads: []Workload{workload}}
 	}
 	scaled := func(spec string, used ...string) *cluster {
 		return idle(open, used...).withMemory().hpa(`"minReplicas":2,"maxReplicas":10,` + spec)
 	}
-	busy, onCPU := []string{"600m", "600m", "600m"}, `"metrics":[`+target("cpu", 60)+`]`
+	busy := []string{"600m", "600m", "600m"}
+	onCPU := `"metrics":[` + target("cpu", 60) + `]`
 	lowerTarget := &Files{HPAs: make([]autoscalingv2.HorizontalPodAutoscaler, 1)}
 	if err := json.Unmarshal([]byte(scaled(`"metrics":[` + target("cpu", 10) + `]`).lists["horizontalpodautoscalers"][0]), &lowerTarget.HPAs[0]); err != nil {
 		t.Fatal(err)
@@ -67,7 +68,10 @@ func TestAllowingSpotWarns(t *testing.T) {
 	allowing := func(types string) string {
 		return `,"requirements":[{"key":"karpenter.sh/capacity-type","operator":"In","values":[` + types + `]}]`
 	}
-	const onDemand, both = `"on-demand"`, `"on-demand","spot"`
+	const (
+		onDemand = `"on-demand"`
+		both     = `"on-demand","spot"`
+	)
 	for _, c := range []struct {
 		was, now string
 		want     report.Risk

@@ -22,11 +22,13 @@ func (s *search) filesRisk(after *outcome) report.Risk {
 		risk = higherRisk(risk, s.rolloutRisk(&s.Files.Workloads[i]))
 	}
 	for _, pdb := range s.Files.PDBs {
-		was, now := s.start.world.PDB(pdb.Namespace, pdb.Name), after.world.PDB(pdb.Namespace, pdb.Name)
+		was := s.start.world.PDB(pdb.Namespace, pdb.Name)
+		now := after.world.PDB(pdb.Namespace, pdb.Name)
 		if was == nil || now.Status.DisruptionsAllowed <= was.Status.DisruptionsAllowed {
 			continue
 		}
-		if risk = higherRisk(risk, report.WeakerPDB); now.Status.DesiredHealthy == 0 {
+		risk = higherRisk(risk, report.WeakerPDB)
+		if now.Status.DesiredHealthy == 0 {
 			risk = higherRisk(risk, report.Downtime)
 		}
 	}
@@ -36,12 +38,14 @@ func (s *search) filesRisk(after *outcome) report.Risk {
 // rolloutRisk returns the risk of rolling out a workload's new template: a removed do-not-disrupt annotation, downtime, lower requests,
 // or only that pods move.
 func (s *search) rolloutRisk(target *Workload) report.Risk {
-	pods, stored := s.podsOf[workloadName(target.Ref)], s.workloads[workloadName(target.Ref)]
+	pods := s.podsOf[workloadName(target.Ref)]
+	stored := s.workloads[workloadName(target.Ref)]
 	if len(pods) == 0 {
 		return report.PodsMove
 	}
 	pod := s.podWithInjectedContainers(target, pods)
-	before, after := amountsOf(podresource.PodRequests(pods[0], podresource.PodResourcesOptions{})), amountsOf(podresource.PodRequests(pod, podresource.PodResourcesOptions{}))
+	before := amountsOf(podresource.PodRequests(pods[0], podresource.PodResourcesOptions{}))
+	after := amountsOf(podresource.PodRequests(pod, podresource.PodResourcesOptions{}))
 	switch {
 	case stored != nil && stored.Template.Annotations[karpenter.DoNotDisruptAnnotation] != "" && pod.Annotations[karpenter.DoNotDisruptAnnotation] == "":
 		return report.Protection
@@ -53,11 +57,11 @@ func (s *search) rolloutRisk(target *Workload) report.Risk {
 	return report.PodsMove
 }
 
-func higherRisk(a, b report.Risk) report.Risk {
-	if b.Rank() > a.Rank() {
-		return b
+func higherRisk(left, right report.Risk) report.Risk {
+	if right.Rank() > left.Rank() {
+		return right
 	}
-	return a
+	return left
 }
 
 // spotWarning returns a warning that names the NodePools and workloads that the files newly allow on spot nodes, or "" if there are none.
@@ -71,15 +75,16 @@ func (s *search) spotWarning(after *outcome) string {
 			names["NodePool "+pool.Name] = true
 		}
 	}
-	for _, l := range s.Files.Workloads {
-		pods, selected := s.podsOf[workloadName(l.Ref)], l.Template.Spec.NodeSelector[karpenter.CapacityTypeLabel]
+	for _, workload := range s.Files.Workloads {
+		pods := s.podsOf[workloadName(workload.Ref)]
+		selected := workload.Template.Spec.NodeSelector[karpenter.CapacityTypeLabel]
 		if len(pods) == 0 {
 			continue
 		}
 		was := pods[0].Spec.NodeSelector[karpenter.CapacityTypeLabel]
 		unpinned := selected == "" && was != "" && slices.ContainsFunc(slices.Collect(maps.Values(after.world.Cluster.Pools)), allowsSpot)
 		if was != spot && (selected == spot || unpinned) {
-			names[workloadName(l.Ref)] = true
+			names[workloadName(workload.Ref)] = true
 		}
 	}
 	if len(names) == 0 {

@@ -20,28 +20,33 @@ func belowUsageWarnings(u *usage, manifest *Workload, stored *facts.Workload, po
 		return nil
 	}
 	usageOf := (&demand{peaks: u.peaks(pods[0])}).highestUsageFunc(u)
-	next, old := manifest.newPod(0, nil), pods[0]
+	next := manifest.newPod(0, nil)
+	old := pods[0]
 	if stored != nil && stored.Spec != nil { // a VerticalPodAutoscaler may have given the pods more than their template
 		old = (&Workload{Template: corev1.PodTemplateSpec{Spec: *stored.Spec}}).newPod(0, nil)
 	}
 	for _, name := range longRunningContainers(next) {
-		c, oldContainer := containerOrInitNamed(next, name), containerOrInitNamed(old, name)
+		c := containerOrInitNamed(next, name)
+		oldContainer := containerOrInitNamed(old, name)
 		if oldContainer == nil {
 			continue
 		}
 		highest := func(r corev1.ResourceName) (highest float64, measured bool) {
 			for _, pod := range pods {
 				used, known := usageOf(pod, name, r)
-				highest, measured = max(highest, used), measured || known
+				highest = max(highest, used)
+				measured = measured || known
 			}
 			return highest, measured
 		}
 		warn := func(r corev1.ResourceName, used float64, field string, amounts corev1.ResourceList, effect string) {
-			rounded, amount := roundUp(r, used, false), amounts[r]
+			rounded := roundUp(r, used, false)
+			amount := amounts[r]
 			out = append(out, fmt.Sprintf("Container %s of %s used %s, more than its new %s.%s of %s, so %s.", name, workloadName(manifest.Ref), &rounded, field, r, &amount, effect))
 		}
 		memory, measured := highest(corev1.ResourceMemory)
-		limits, requests := c.Resources.Limits, c.Resources.Requests
+		limits := c.Resources.Limits
+		requests := c.Resources.Requests
 		switch lowered := lowersLimit(oldContainer, c, corev1.ResourceMemory); {
 		case lowered && !measured:
 			applied.Unchecked = append(applied.Unchecked, report.PlanUnchecked{Object: workloadName(manifest.Ref),
@@ -73,6 +78,7 @@ func containerOrInitNamed(pod *corev1.Pod, name string) *corev1.Container {
 
 // lowersLimit reports whether next has a lower limit of the resource than was, or adds one. A limit of 0 counts as none.
 func lowersLimit(was, next *corev1.Container, r corev1.ResourceName) bool {
-	old, limit := was.Resources.Limits[r], next.Resources.Limits[r]
+	old := was.Resources.Limits[r]
+	limit := next.Resources.Limits[r]
 	return !limit.IsZero() && (old.IsZero() || limit.Cmp(old) < 0)
 }

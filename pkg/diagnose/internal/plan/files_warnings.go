@@ -38,7 +38,8 @@ func (s *search) launchWarnings(pool *karpenter.NodePool, after *outcome) (out [
 	}
 	used := after.Used(pool.Name)
 	for _, name := range slices.Sorted(maps.Keys(pool.Spec.Limits)) {
-		limit, has := pool.Spec.Limits[name], used[name]
+		limit := pool.Spec.Limits[name]
+		has := used[name]
 		if was, limited := old.Spec.Limits[name]; has.Cmp(limit) > 0 && (!limited || limit.Cmp(was) < 0) {
 			out = append(out, fmt.Sprintf("NodePool %s would be at %s, above its new limits.%s of %s, and could launch no node, not even a replacement.", pool.Name, &has, name, &limit))
 		}

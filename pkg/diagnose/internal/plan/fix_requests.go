@@ -84,27 +84,31 @@ type rightsizing struct {
 }
 
 // podSpecUnchangedIn reports whether the workload's pod spec is still unchanged by earlier plan steps in the simulated cluster w.
-func (z *rightsizing) podSpecUnchangedIn(w *world) bool { return !slices.Contains(w.Rolled, z.object) }
+func (r *rightsizing) podSpecUnchangedIn(w *world) bool { return !slices.Contains(w.Rolled, r.object) }
 
 // findOversized finds the workloads on the searched nodes that request more than they use, and stores in s the fixes that lower their
 // requests.
 func (s *search) findOversized() {
 	if !s.usageRead {
-		s.usage, s.usageRead = readUsage(s.facts, s.Options), true
+		s.usage = readUsage(s.facts, s.Options)
+		s.usageRead = true
 		s.hpas, s.hpasErr = facts.ReadHPAs(s.facts.Snap)
 	}
 	s.demands = s.usage.demands(s.searchedNodes())
-	s.oversized, s.sizings, s.oversizedOn = nil, map[change.Object]*rightsizing{}, map[string][]*rightsizing{}
+	s.oversized = nil
+	s.sizings = map[change.Object]*rightsizing{}
+	s.oversizedOn = map[string][]*rightsizing{}
 	for _, d := range s.demands.all {
 		if d.idle <= 0 {
 			break
 		}
 		sizing := s.rightsize(d)
-		if s.sizings[d.object] = sizing; sizing.fix != nil {
+		s.sizings[d.object] = sizing
+		if sizing.fix != nil {
 			s.oversized = append(s.oversized, sizing)
 		}
 	}
-	slices.SortStableFunc(s.oversized, func(a, b *rightsizing) int { return cmp.Compare(b.worth, a.worth) })
+	slices.SortStableFunc(s.oversized, func(left, right *rightsizing) int { return cmp.Compare(right.worth, left.worth) })
 	for _, sizing := range s.oversized {
 		for _, n := range sizing.on {
 			s.oversizedOn[n.Name()] = append(s.oversizedOn[n.Name()], sizing)
@@ -135,7 +139,8 @@ func (s *search) searchedNodes() []*disruption.Node {
 func (s *search) rightsize(d *demand) *rightsizing {
 	result := &rightsizing{demand: d, peaks: true, covered: math.MaxInt64}
 	name := d.object.String()
-	stored, pods := s.workloads[name], s.podsOf[name]
+	stored := s.workloads[name]
+	pods := s.podsOf[name]
 	why := reasonNotToResize(d.object, stored, pods)
 	if why == "" && scaledown.IsAddon(s.facts, d.object) {
 		why = staysAddon
@@ -150,17 +155,21 @@ func (s *search) rightsize(d *demand) *rightsizing {
 	for _, c := range stored.Template.Spec.Containers {
 		requests := corev1.ResourceList{}
 		for i, r := range sized {
-			from, p := c.Resources.Requests[r], d.peaks[peakKey{c.Name, r}]
+			from := c.Resources.Requests[r]
+			p := d.peaks[peakKey{c.Name, r}]
 			to, used, why := s.lowerRequest(d, pods, &c, r)
 			if why != "" {
 				if has := from.AsApproximateFloat64(); has > largest[i] || result.stays[i] == "" {
-					result.stays[i], largest[i] = why, has
+					result.stays[i] = why
+					largest[i] = has
 				}
 				continue
 			}
-			requests[r], freed[i] = to, freed[i]+from.AsApproximateFloat64()-to.AsApproximateFloat64()
+			requests[r] = to
+			freed[i] = freed[i] + from.AsApproximateFloat64() - to.AsApproximateFloat64()
 			containerNamed(resized, c.Name).Resources.Requests[r] = to
-			result.peaks, result.covered = result.peaks && p.daily, min(result.covered, p.Covered)
+			result.peaks = result.peaks && p.daily
+			result.covered = min(result.covered, p.Covered)
 			result.requests = append(result.requests, report.PlanRequest{Workload: name, Container: c.Name, Resource: string(r), From: from.String(), To: to.String(), Used: used.String(), Basis: s.usage.describeBasis(p)})
 		}
 		if len(requests) > 0 {
@@ -226,7 +235,8 @@ func reasonNotToResize(object change.Object, stored *facts.Workload, pods []*cor
 // lowerRequest returns a container's lowered request and the highest usage of any replica, or why the request must stay. A request that
 // equals its limit stays, because it may make the pod Guaranteed.
 func (s *search) lowerRequest(d *demand, pods []*corev1.Pod, c *corev1.Container, r corev1.ResourceName) (to, used resource.Quantity, stays report.Reason) {
-	request, p := c.Resources.Requests[r], d.peaks[peakKey{c.Name, r}]
+	request := c.Resources.Requests[r]
+	p := d.peaks[peakKey{c.Name, r}]
 	limit, limited := c.Resources.Limits[r]
 	switch {
 	case limited && (request.Sign() <= 0 || request.Cmp(limit) >= 0):
@@ -238,18 +248,22 @@ func (s *search) lowerRequest(d *demand, pods []*corev1.Pod, c *corev1.Container
 		return to, used, staysNoRequest
 	}
 	highest, stays := s.highestUsage(pods, c.Name, r, p)
-	margin, requested := bySample, request.AsApproximateFloat64()
+	margin := bySample
+	requested := request.AsApproximateFloat64()
 	if p.daily {
 		margin = byPeak
 	}
-	target, scaledByHPA := 1.0, false
+	target := 1.0
+	scaledByHPA := false
 	if hpa := s.hpas.Of(d.object); hpa != nil {
 		target, scaledByHPA = hpa.TargetUtilization(c.Name, r)
 	}
-	to, used = roundUp(r, max(margin.headroom*highest/target, margin.deepest*requested), true), roundUp(r, highest, false)
+	to = roundUp(r, max(margin.headroom*highest/target, margin.deepest*requested), true)
+	used = roundUp(r, highest, false)
 	const worthwhile = 0.8 // of the request, at most, remains
 	switch {
 	case stays != "":
+		return to, used, stays
 	case r == corev1.ResourceMemory && !p.daily && byPeak.farAbove*highest <= requested:
 		stays = staysNoHistory
 	case to.AsApproximateFloat64() > worthwhile*requested && scaledByHPA && byPeak.farAbove*highest <= requested:
@@ -272,8 +286,10 @@ func (s *search) highestUsage(pods []*corev1.Pod, container string, r corev1.Res
 		used, measured := s.usage.sampledUsage(pod, container, r)
 		status := facts.StatusOf(pod.Status.ContainerStatuses, container)
 		restarted := status != nil && status.State.Running != nil && status.State.Running.StartedAt.After(warm)
-		switch most = max(most, used); {
+		most = max(most, used)
+		switch {
 		case p.daily:
+			continue
 		case !measured:
 			return 0, staysUnmeasured
 		case pod.CreationTimestamp.After(warm) || restarted:
@@ -339,12 +355,18 @@ func largestShare(freed, allocatable amounts) (share float64) {
 
 // roundUp rounds cores up to millicores, or bytes up to MiB. If coarse is set, it rounds up to a nonzero multiple of 50m or 64Mi.
 func roundUp(r corev1.ResourceName, amount float64, coarse bool) resource.Quantity {
-	unit, step, least, suffix := 1e-3, 50.0, 1.0, "m"
+	unit := 1e-3
+	step := 50.0
+	least := 1.0
+	suffix := "m"
 	if r == corev1.ResourceMemory {
-		unit, step, suffix = 1<<20, 64, "Mi"
+		unit = 1 << 20
+		step = 64
+		suffix = "Mi"
 	}
 	if !coarse {
-		step, least = 1, 0
+		step = 1
+		least = 0
 	}
 	return resource.MustParse(fmt.Sprintf("%.0f%s", min(math.Ceil(max(amount/unit/step-1e-6, least))*step, 1e12), suffix))
 }
@@ -352,18 +374,23 @@ func roundUp(r corev1.ResourceName, amount float64, coarse bool) resource.Quanti
 // addRequestChanges adds the lowered requests of several workloads to a plan step, as one change with its warnings. It returns a
 // description of where the usage data came from.
 func (s *search) addRequestChanges(all []*rightsizing, step *report.PlanStep) (usage string) {
-	peaks, sampled, covered := false, false, time.Duration(math.MaxInt64)
-	for _, z := range all {
-		step.Requests = append(step.Requests, z.requests...)
-		if peaks, sampled = peaks || z.peaks, sampled || !z.peaks; z.peaks {
-			covered = min(covered, z.covered)
+	peaks := false
+	sampled := false
+	covered := time.Duration(math.MaxInt64)
+	for _, rightsizing := range all {
+		step.Requests = append(step.Requests, rightsizing.requests...)
+		peaks = peaks || rightsizing.peaks
+		sampled = sampled || !rightsizing.peaks
+		if rightsizing.peaks {
+			covered = min(covered, rightsizing.covered)
 		}
 	}
 	subject := all[0].fix.target
 	if len(all) > 1 {
 		subject = check.Plural(len(all), "workload")
 	}
-	cautions, usage := report.Warn(report.CautionRestart, "Restarts "+subject+"."), s.usage.source
+	cautions := report.Warn(report.CautionRestart, "Restarts "+subject+".")
+	usage = s.usage.source
 	if peaks {
 		usage = s.usage.describeHistory()
 	}
@@ -376,6 +403,7 @@ func (s *search) addRequestChanges(all []*rightsizing, step *report.PlanStep) (u
 	if covered < 6*24*time.Hour {
 		cautions = cautions.Warn(report.CautionPrecondition, "Less than a week of history can miss weekly peaks.")
 	}
-	step.Changes, step.Warnings = append(step.Changes, subject+": lower requests"), cautions
+	step.Changes = append(step.Changes, subject+": lower requests")
+	step.Warnings = cautions
 	return usage
 }

@@ -47,10 +47,12 @@ func (c *cluster) history(hours int, peakCores, peakGi float64, warning string) 
 	c.files = map[string]string{}
 	for i, m := range prometheus.PeakMetrics() {
 		q := m.Queries(prometheus.Subject{}, prometheus.UsualLabels, index.Window, "")[0]
-		usual, peak := [2]float64{0.1, 1 << 30}[i], [2]float64{peakCores, peakGi * (1 << 30)}[i]
+		usual := [2]float64{0.1, 1 << 30}[i]
+		peak := [2]float64{peakCores, peakGi * (1 << 30)}[i]
 		var points []string
 		for hour := range hours {
-			points, peak = append(points, fmt.Sprintf(`[%d,"%f"]`, now.Add(-time.Duration(hour)*time.Hour).Unix(), peak)), usual
+			points = append(points, fmt.Sprintf(`[%d,"%f"]`, now.Add(-time.Duration(hour)*time.Hour).Unix(), peak))
+			peak = usual
 		}
 		index.Queries = append(index.Queries, q)
 		c.files[prometheus.PeaksFolder+"/"+q.File] = fmt.Sprintf(`{"status":"success","warnings":[%q],"data":{"resultType":"matrix","result":[
@@ -67,7 +69,10 @@ func TestLowerRequests(t *testing.T) {
 	hpa := func(metrics string) *cluster {
 		return low().hpa(`"minReplicas":3,"maxReplicas":9,"metrics":[` + metrics + `]`)
 	}
-	const lowered, kept = "3; LowerRequests [a] 1", "3"
+	const (
+		lowered = "3; LowerRequests [a] 1"
+		kept    = "3"
+	)
 	for _, c := range []struct {
 		name           string
 		cluster        *cluster
@@ -102,7 +107,7 @@ func TestLowerRequests(t *testing.T) {
 			if got := spell(plan); got != c.want {
 				t.Fatalf("got  %s\nwant %s", got, c.want)
 			}
-			if (plan.Usage == "") != (c.requests == "") || c.requests != "" && !strings.HasSuffix(plan.Steps[0].Command, "--requests="+c.requests) {
+			if (plan.Usage == "") != (c.requests == "") || (c.requests != "" && !strings.HasSuffix(plan.Steps[0].Command, "--requests="+c.requests)) {
 				t.Errorf("usage %q, steps %+v", plan.Usage, plan.Steps)
 			}
 			if w := plan.Requests.Workloads[0]; w.Reason != c.stays || (w.Step == 1) != (c.requests != "") || (w.Summary == "") != (c.stays == "") {

@@ -18,7 +18,8 @@ import (
 // recordDataGaps records what the plan could not read or simulate, so that the report can list it. current is the cluster's present size,
 // and last is the forecast after the plan's last step.
 func (s *search) recordDataGaps(current placement.Size, last *outcome, plan *report.Plan) {
-	c, known := s.facts, &s.start.world.Known
+	c := s.facts
+	known := &s.start.world.Known
 	for _, list := range []struct {
 		name   string
 		err    error
@@ -34,7 +35,9 @@ func (s *search) recordDataGaps(current placement.Size, last *outcome, plan *rep
 	if !s.start.Simulated {
 		return
 	}
-	source, unpriced, prices := "prices of node groups", "without prices, savings are counted in nodes and CPUs", scaledown.PricesHint
+	source := "prices of node groups"
+	unpriced := "without prices, savings are counted in nodes and CPUs"
+	prices := scaledown.PricesHint
 	if current.Cost > 0 {
 		unpriced = "costs leave out " + check.Plural(current.Unpriced, "node") + " without a price"
 	}
@@ -42,7 +45,8 @@ func (s *search) recordDataGaps(current placement.Size, last *outcome, plan *rep
 		s.recordKarpenterGaps()
 	}
 	if slices.ContainsFunc(s.start.Pools, func(p placement.PoolSizes) bool { return p.Now.Unpriced > 0 }) {
-		source, unpriced = scaledown.MetricsFile, unpriced+", and replacements are not simulated"
+		source = scaledown.MetricsFile
+		unpriced = unpriced + ", and replacements are not simulated"
 		if !scaledown.ProviderOf(c, support.Karpenter).Hosted() {
 			prices = "get pods/proxy on Karpenter's controller, or " + prices
 		}
@@ -55,14 +59,16 @@ func (s *search) recordDataGaps(current placement.Size, last *outcome, plan *rep
 	}
 	s.recordWorkloadGaps(plan)
 	for _, d := range slices.Concat(s.start.Doubts, last.Doubts, s.doubts) {
-		costs, fix := "the plan may keep nodes that can be replaced or deleted: "+string(d.Why), ""
+		costs := "the plan may keep nodes that can be replaced or deleted: " + string(d.Why)
+		fix := ""
 		switch {
 		case d.Why == placement.DoubtPrices && current.Unpriced > 0:
 			continue
 		case d.Pod != nil:
 			costs = fmt.Sprintf("nodes with pods like %s/%s were not simulated: %s", d.Pod.Namespace, d.Pod.Name, d.Why)
 		case d.Why == placement.DoubtPrices:
-			costs, fix = "the plan may keep nodes that can be replaced or deleted: the nodes' own prices are known, but not those of other instance types", prices
+			costs = "the plan may keep nodes that can be replaced or deleted: the nodes' own prices are known, but not those of other instance types"
+			fix = prices
 		case d.Why == placement.DoubtSizes:
 			fix = prices + " with the columns cpu_cores and memory_gib"
 		}
@@ -84,7 +90,8 @@ func (s *search) recordKarpenterGaps() {
 // recordAutoscalerGaps notes for the report what the forecast does not know about Cluster Autoscaler: its flags, its current status, or
 // why it keeps some nodes.
 func (s *search) recordAutoscalerGaps(last *outcome, plan *report.Plan) {
-	c, a := s.facts, s.facts.Autoscaler()
+	c := s.facts
+	a := s.facts.Autoscaler()
 	if !a.FlagsKnown {
 		c.Gaps.AddText("Cluster Autoscaler flags", "its command line was not found", "the default flags of Cluster Autoscaler are assumed", "pass --autoscaler-args")
 	}
@@ -109,7 +116,10 @@ func (s *search) recordAutoscalerGaps(last *outcome, plan *report.Plan) {
 // because a plan without usage data already says that it assumes the current requests.
 func (s *search) recordWorkloadGaps(plan *report.Plan) {
 	if err := s.usage.pastErr; err != nil && (s.Since > 0 || s.usage.past != nil) {
-		const costs, fix = "without a complete history, memory requests stay", "a Prometheus that can be read: --prometheus URL"
+		const (
+			costs = "without a complete history, memory requests stay"
+			fix   = "a Prometheus that can be read: --prometheus URL"
+		)
 		s.facts.Gaps.AddError(prometheus.PeaksFolder, err, costs, fix)
 		s.facts.Gaps.AddFailure(prometheus.PeaksFolder, report.FailureNotFound, "", costs, fix)
 	}

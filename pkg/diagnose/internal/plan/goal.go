@@ -83,7 +83,7 @@ func (s *search) reachesGoal(before *outcome, m *move, after *outcome) bool {
 	}
 	// A saving on other nodes than the intended ones may hang on the order in which the autoscaler happens to act. That is no reason
 	// to give up a protection, and a small one that removes no node may be no more than a shift in the packing.
-	needsOwnNode := m.removesProtection() || e.Saving < s.minStepSaving && e.Saves.Nodes == 0
+	needsOwnNode := m.removesProtection() || (e.Saving < s.minStepSaving && e.Saves.Nodes == 0)
 	return e.Saving >= s.goal.minSaving && (!needsOwnNode || after.removesAny(m.nodes))
 }
 

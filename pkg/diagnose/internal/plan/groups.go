@@ -14,7 +14,8 @@ func recordGroupGaps(c *scaledown.Cluster) {
 	if len(status) == 0 {
 		return
 	}
-	groups, costs := scaledown.GroupsOf(c).All, "nodes that could not be matched to one node group are left out"
+	groups := scaledown.GroupsOf(c).All
+	costs := "nodes that could not be matched to one node group are left out"
 	if len(groups) > len(status) {
 		costs = "nodes that could not be matched to one node group are simulated as " + scaledown.Unmatched + ", with their groups' minimum sizes added up"
 	}
@@ -37,7 +38,8 @@ func recordUngroupedNodes(c *scaledown.Cluster) {
 			names = append(names, state.Name())
 		}
 	}
-	if c.NoteIn(gaps); len(names) > 0 {
+	c.NoteIn(gaps)
+	if len(names) > 0 {
 		c.Gaps.AddText("nodes outside the node groups", "other nodes account for the whole size of each group",
 			fmt.Sprintf("the plan leaves out %s that no autoscaler manages: %s", check.Plural(len(names), "node"), scaledown.JoinFirstFew(names)), "")
 	}

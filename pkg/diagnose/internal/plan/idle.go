@@ -35,9 +35,9 @@ func amountsOf(list corev1.ResourceList) (a amounts) {
 	return a
 }
 
-func (a *amounts) add(b amounts) {
+func (a *amounts) add(amounts amounts) {
 	for i := range a {
-		a[i] += b[i]
+		a[i] += amounts[i]
 	}
 }
 
@@ -97,7 +97,8 @@ func (u *usage) demands(nodes []*disruption.Node) (out demands) {
 			}
 			requested := amountsOf(podresource.PodRequests(pod, podresource.PodResourcesOptions{}))
 			out.requested.add(requested)
-			if d.on = append(d.on, n); !d.addMeasuredPod(u, pod, requested) {
+			d.on = append(d.on, n)
+			if !d.addMeasuredPod(u, pod, requested) {
 				out.unmeasured++
 			}
 		}
@@ -105,12 +106,13 @@ func (u *usage) demands(nodes []*disruption.Node) (out demands) {
 	for _, d := range byObject {
 		for i := range sized {
 			if idle := (d.requested[i] - d.used[i]) * float64(len(nodes)) / allocatable[i]; allocatable[i] > 0 && idle > d.idle {
-				d.idle, d.mostIdle = idle, i
+				d.idle = idle
+				d.mostIdle = i
 			}
 		}
 	}
-	out.all = slices.SortedFunc(maps.Values(byObject), func(a, b *demand) int {
-		return cmp.Or(cmp.Compare(b.idle, a.idle), cmp.Compare(a.object.Namespace, b.object.Namespace), cmp.Compare(a.object.Name, b.object.Name), cmp.Compare(a.object.Kind, b.object.Kind))
+	out.all = slices.SortedFunc(maps.Values(byObject), func(left, right *demand) int {
+		return cmp.Or(cmp.Compare(right.idle, left.idle), cmp.Compare(left.object.Namespace, right.object.Namespace), cmp.Compare(left.object.Name, right.object.Name), cmp.Compare(left.object.Kind, right.object.Kind))
 	})
 	return out
 }
@@ -118,9 +120,11 @@ func (u *usage) demands(nodes []*disruption.Node) (out demands) {
 // addMeasuredPod adds a pod's requests and usage to d if the usage of all its containers is known, and reports whether it did.
 func (d *demand) addMeasuredPod(u *usage, pod *corev1.Pod, requested amounts) (measured bool) {
 	var used amounts
-	usageOf, containers := d.highestUsageFunc(u), longRunningContainers(pod)
+	usageOf := d.highestUsageFunc(u)
+	containers := longRunningContainers(pod)
 	for i, r := range sized {
-		if used[i], measured = sumUsage(containers, func(name string) (float64, bool) { return usageOf(pod, name, r) }); !measured {
+		used[i], measured = sumUsage(containers, func(name string) (float64, bool) { return usageOf(pod, name, r) })
+		if !measured {
 			return false
 		}
 	}
@@ -145,7 +149,8 @@ func (s *search) summarizeRequests(steps []step) *report.PlanRequests {
 	for _, d := range s.demands.all {
 		requested.add(d.requested)
 		used.add(d.used)
-		measured, out.Peaks = measured+d.measured, out.Peaks || len(d.peaks) > 0
+		measured = measured + d.measured
+		out.Peaks = out.Peaks || len(d.peaks) > 0
 		if d.idle >= minListedShare && len(out.Workloads) < maxListed {
 			out.Workloads = append(out.Workloads, s.workloadRow(d, steps))
 		}
@@ -153,7 +158,10 @@ func (s *search) summarizeRequests(steps []step) *report.PlanRequests {
 	if measured == 0 {
 		return out
 	}
-	out.Source, out.Unmeasured, out.Requested, out.Used = s.usage.source, s.demands.unmeasured, requested.toPlanAmount(), new(used.toPlanAmount())
+	out.Source = s.usage.source
+	out.Unmeasured = s.demands.unmeasured
+	out.Requested = requested.toPlanAmount()
+	out.Used = new(used.toPlanAmount())
 	if out.Peaks {
 		out.Source = s.usage.describeHistory()
 	}
@@ -172,7 +180,8 @@ func (s *search) workloadRow(d *demand, steps []step) report.PlanWorkload {
 	if stays == "" && out.Step == 0 {
 		stays = staysNoSaving
 	}
-	out.Reason, out.Summary = stays, stayTexts[stays]
+	out.Reason = stays
+	out.Summary = stayTexts[stays]
 	return out
 }
 
@@ -190,7 +199,8 @@ func IdleFigures(c *scaledown.Cluster, pool string) []report.Figure {
 	if len(all) == 0 || all[0].idle < 0.5 {
 		return nil
 	}
-	d, basis := all[0], "in one sample"
+	d := all[0]
+	basis := "in one sample"
 	if len(d.peaks) > 0 {
 		basis = "at its peak"
 	}
@@ -210,7 +220,10 @@ func IdleFigures(c *scaledown.Cluster, pool string) []report.Figure {
 // IdleCPU returns the pods' total CPU usage in one sample, and whether they are idle: they use at most 5m per pod or 2% of their requests.
 // If a pod was not measured, it returns "" and false.
 func IdleCPU(c *scaledown.Cluster, pods []*corev1.Pod) (used string, idle bool) {
-	const idleCores, idleShare = 0.005, 0.02
+	const (
+		idleCores = 0.005
+		idleShare = 0.02
+	)
 	u := readUsage(c, Options{})
 	var sum, requested float64
 	for _, pod := range pods {
@@ -218,7 +231,8 @@ func IdleCPU(c *scaledown.Cluster, pods []*corev1.Pod) (used string, idle bool) 
 		if !measured {
 			return "", false
 		}
-		sum, requested = sum+own, requested+amountsOf(podresource.PodRequests(pod, podresource.PodResourcesOptions{}))[0]
+		sum = sum + own
+		requested = requested + amountsOf(podresource.PodRequests(pod, podresource.PodResourcesOptions{}))[0]
 	}
 	return new(roundUp(corev1.ResourceCPU, sum, false)).String(), sum <= max(idleCores*float64(len(pods)), idleShare*requested)
 }

@@ -30,14 +30,15 @@ func (s *search) keptNodesByCause(o *outcome) []report.PlanKept {
 	}
 	var out []report.PlanKept
 	for cause, nodes := range counts {
-		cause.Nodes, cause.Summary = nodes, scaledown.BlockerOf(cause.Reason).Name
+		cause.Nodes = nodes
+		cause.Summary = scaledown.BlockerOf(cause.Reason).Name
 		if cause.Reason == report.Reason(disruption.CheckNotConsolidatable) {
 			cause.Reason = "ConsolidateAfter"
 		}
 		out = append(out, cause)
 	}
-	slices.SortFunc(out, func(a, b report.PlanKept) int {
-		return cmp.Or(b.Nodes-a.Nodes, cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Key, b.Key), cmp.Compare(a.Detail, b.Detail))
+	slices.SortFunc(out, func(left, right report.PlanKept) int {
+		return cmp.Or(right.Nodes-left.Nodes, cmp.Compare(left.Reason, right.Reason), cmp.Compare(left.Key, right.Key), cmp.Compare(left.Detail, right.Detail))
 	})
 	return out
 }
@@ -71,9 +72,11 @@ func causeWithoutBlocker(v *placement.Verdict, pool string) report.PlanKept {
 	cause := report.PlanKept{Reason: report.Reason(v.Why), Key: "NodePool " + pool}
 	switch {
 	case len(v.Doubts) > 0 && v.Doubts[0].Why == placement.DoubtOthers:
-		cause.Reason, cause.Detail = notSimulated, "another pod needs a new node first"
+		cause.Reason = notSimulated
+		cause.Detail = "another pod needs a new node first"
 	case len(v.Doubts) > 0:
-		cause.Reason, cause.Detail = notSimulated, string(v.Doubts[0].Why)
+		cause.Reason = notSimulated
+		cause.Detail = string(v.Doubts[0].Why)
 	case v.Decision != placement.Needed:
 		cause.Reason = notSimulated // the simulation was bounded
 	default:
@@ -88,7 +91,8 @@ func withConstraint(cause report.PlanKept, need *placement.Need) report.PlanKept
 		return cause
 	}
 	c := need.Constraint
-	if cause.Detail = scaledown.ConstraintName(c); c.Kind != placement.ByResources {
+	cause.Detail = scaledown.ConstraintName(c)
+	if c.Kind != placement.ByResources {
 		cause.Key = scaledown.WorkloadName(need.Pod)
 	}
 	return cause

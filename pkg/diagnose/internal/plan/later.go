@@ -26,7 +26,8 @@ type moment struct {
 // consolidateAfter timer and the last timed do-not-disrupt annotation expire.
 func (s *search) nextBlockerExpiries() []moment {
 	now := s.start.world.Known.Now
-	moments, ends := map[time.Time]moment{}, map[disruption.Check]time.Time{}
+	moments := map[time.Time]moment{}
+	ends := map[disruption.Check]time.Time{}
 	add := func(m moment) {
 		m.at = m.at.UTC()
 		if _, known := moments[m.at]; !known && m.at.After(now) {
@@ -50,7 +51,7 @@ func (s *search) nextBlockerExpiries() []moment {
 	}
 	add(moment{at: ends[disruption.CheckPodDoNotDisrupt], summary: "timed do-not-disrupt annotations have expired"})
 	add(moment{at: ends[disruption.CheckNotConsolidatable], summary: "consolidateAfter has elapsed, if no pod is added or removed"})
-	sorted := slices.SortedFunc(maps.Values(moments), func(a, b moment) int { return a.at.Compare(b.at) })
+	sorted := slices.SortedFunc(maps.Values(moments), func(left, right moment) int { return left.at.Compare(right.at) })
 	return sorted[:min(len(sorted), maxLaterMoments)]
 }
 
@@ -74,7 +75,8 @@ func (s *search) laterSavings() (out []report.PlanLater) {
 	for _, m := range s.nextBlockerExpiries() {
 		then := s.start.Continue(m.at)
 		if settled := settledSize(then); !then.Bounded && s.measure(size)-s.measure(settled) >= s.least {
-			out, size = append(out, report.PlanLater{At: metav1.NewTime(m.at), Summary: m.summary, Settled: scaledown.ToPlanSize(settled)}), settled
+			out = append(out, report.PlanLater{At: metav1.NewTime(m.at), Summary: m.summary, Settled: scaledown.ToPlanSize(settled)})
+			size = settled
 		}
 	}
 	return out

@@ -13,9 +13,9 @@ func (r *result) protectionsWithoutSaving(last *outcome) (targets []string) {
 	if r.bounded || r.goal.start != r.start {
 		return nil
 	}
-	for f, waits := range r.candidateMoves(last).protections {
+	for proposal, waits := range r.candidateMoves(last).protections {
 		if !waits {
-			targets = append(targets, f.target)
+			targets = append(targets, proposal.target)
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(targets)))
@@ -25,7 +25,8 @@ func (r *result) protectionsWithoutSaving(last *outcome) (targets []string) {
 // fixes for nodes that must first wait for a timer or budget window.
 func (r *result) recordOmittedFixes(last *outcome) {
 	const leftOut = "left out"
-	moves, gaps := r.candidateMoves(last), r.facts.Gaps
+	moves := r.candidateMoves(last)
+	gaps := r.facts.Gaps
 	if slices.ContainsFunc(moves.moves, func(m *move) bool {
 		return r.failed[attemptKey{last, m.key}] >= scaledown.MinSaving(r.start.initialSize())
 	}) {

@@ -42,8 +42,9 @@ type level struct {
 // levelOf returns the search order of a set of fixes: their highest tier and risk, and whether any of them needs a workload's owner.
 func levelOf(fixes []*proposal) level {
 	l := level{risk: highestRisk(fixes)}
-	for _, f := range fixes {
-		l.tier, l.needsOwner = max(l.tier, f.tier), l.needsOwner || !f.setting
+	for _, proposal := range fixes {
+		l.tier = max(l.tier, proposal.tier)
+		l.needsOwner = l.needsOwner || !proposal.setting
 	}
 	return l
 }
@@ -60,7 +61,7 @@ func (l level) compare(other level) int {
 }
 
 func highestRisk(fixes []*proposal) report.Risk {
-	return slices.MaxFunc(fixes, func(a, b *proposal) int { return a.risk.Rank() - b.risk.Rank() }).risk
+	return slices.MaxFunc(fixes, func(left, right *proposal) int { return left.risk.Rank() - right.risk.Rank() }).risk
 }
 
 // removesProtection reports whether the move's fixes weaken a protection that a workload may rely on, such as a PodDisruptionBudget.
@@ -79,12 +80,12 @@ func (m *move) changeCount() float64 {
 
 // newMove returns a move, which is a set of fixes that are tried together. It sorts the fixes, so that equal sets get the same key.
 func newMove(fixes []*proposal) *move {
-	fixes = slices.SortedStableFunc(slices.Values(fixes), func(a, b *proposal) int {
-		return cmp.Or(a.risk.Rank()-b.risk.Rank(), cmp.Compare(a.summary(), b.summary()))
+	fixes = slices.SortedStableFunc(slices.Values(fixes), func(left, right *proposal) int {
+		return cmp.Or(left.risk.Rank()-right.risk.Rank(), cmp.Compare(left.summary(), right.summary()))
 	})
 	var summaries []string
-	for _, f := range fixes {
-		summaries = append(summaries, f.summary())
+	for _, proposal := range fixes {
+		summaries = append(summaries, proposal.summary())
 	}
 	return &move{fixes: fixes, level: levelOf(fixes), key: strings.Join(summaries, "\n"), nodes: map[string]bool{}}
 }
@@ -95,14 +96,15 @@ func mergeMoves(moves []*move) *move {
 	merged := &move{level: moves[0].level, key: fmt.Sprint("all of ", moves[0].level), nodes: map[string]bool{}, divisible: true, parts: moves}
 	seen := map[*proposal]bool{}
 	for _, m := range moves {
-		for _, f := range m.fixes {
-			if !seen[f] {
-				seen[f], merged.fixes = true, append(merged.fixes, f)
+		for _, proposal := range m.fixes {
+			if !seen[proposal] {
+				seen[proposal] = true
+				merged.fixes = append(merged.fixes, proposal)
 			}
 		}
 		maps.Copy(merged.nodes, m.nodes)
 	}
-	merged.fixes = slices.DeleteFunc(merged.fixes, func(f *proposal) bool { return seen[f.next] })
+	merged.fixes = slices.DeleteFunc(merged.fixes, func(proposal *proposal) bool { return seen[proposal.next] })
 	return merged
 }
 
@@ -141,8 +143,8 @@ func (s *search) candidateMoves(from *outcome) *moveCollector {
 		}
 	}
 	m.addLowerRequestMoves()
-	slices.SortFunc(m.moves, func(a, b *move) int {
-		return cmp.Or(a.level.compare(b.level), cmp.Compare(b.worth/b.changeCount(), a.worth/a.changeCount()), cmp.Compare(a.key, b.key))
+	slices.SortFunc(m.moves, func(left, right *move) int {
+		return cmp.Or(left.level.compare(right.level), cmp.Compare(right.worth/right.changeCount(), left.worth/left.changeCount()), cmp.Compare(left.key, right.key))
 	})
 	s.movers[from] = m
 	return m
@@ -167,12 +169,17 @@ func (m *moveCollector) addKarpenterNode(v *placement.Verdict) {
 func (m *moveCollector) addNode(n *disruption.Node, blocks, needs []scaledown.Block) {
 	var fixesPerBlocker [][]*proposal
 	var until time.Time
-	longest, removable := 1, true
+	longest := 1
+	removable := true
 	for _, b := range blocks {
 		if list := m.proposalsFor(b, false); len(list) > 0 {
-			fixesPerBlocker, longest = append(fixesPerBlocker, list), max(longest, len(list))
-		} else if removable = removable && !b.Until.IsZero(); b.Until.After(until) {
-			until = b.Until
+			fixesPerBlocker = append(fixesPerBlocker, list)
+			longest = max(longest, len(list))
+		} else {
+			removable = removable && !b.Until.IsZero()
+			if b.Until.After(until) {
+				until = b.Until
+			}
 		}
 	}
 	m.recordProtections(fixesPerBlocker, !until.IsZero())
@@ -180,7 +187,8 @@ func (m *moveCollector) addNode(n *disruption.Node, blocks, needs []scaledown.Bl
 	case !removable:
 		return
 	case !until.IsZero():
-		if m.waiting[n.Name()] = until; len(fixesPerBlocker) > 0 {
+		m.waiting[n.Name()] = until
+		if len(fixesPerBlocker) > 0 {
 			m.postponed = append(m.postponed, n.Name())
 		}
 		return
@@ -202,8 +210,8 @@ func (m *moveCollector) addNode(n *disruption.Node, blocks, needs []scaledown.Bl
 // waits means that the node must also wait for a timer or budget window.
 func (m *moveCollector) recordProtections(fixesPerBlocker [][]*proposal, waits bool) {
 	for _, list := range fixesPerBlocker {
-		if f := cmp.Or(list[0].next, list[0]); f.tier == routine && f.risk.Rank() > report.LowerRequests.Rank() {
-			m.protections[f] = m.protections[f] || waits
+		if proposal := cmp.Or(list[0].next, list[0]); proposal.tier == routine && proposal.risk.Rank() > report.LowerRequests.Rank() {
+			m.protections[proposal] = m.protections[proposal] || waits
 		}
 	}
 }
@@ -211,13 +219,17 @@ func (m *moveCollector) recordProtections(fixesPerBlocker [][]*proposal, waits b
 // addCombinations adds moves (sets of fixes) for node n: the unblocking fixes alone, together with each single fix that helps the node's
 // pods move elsewhere, and together with the first routine fix from every list in helping.
 func (m *moveCollector) addCombinations(n *disruption.Node, unblocking []*proposal, helping [][]*proposal) {
-	singleHelpers, blocked := slices.Concat(helping...), len(unblocking) > 0
+	singleHelpers := slices.Concat(helping...)
+	blocked := len(unblocking) > 0
 	oversized := m.oversizedOn[n.Name()]
-	if i := slices.IndexFunc(oversized, func(z *rightsizing) bool { return z.worth >= m.minStepSaving && z.podSpecUnchangedIn(m.world) }); i >= 0 && blocked {
+	if i := slices.IndexFunc(oversized, func(rightsizing *rightsizing) bool {
+		return rightsizing.worth >= m.minStepSaving && rightsizing.podSpecUnchangedIn(m.world)
+	}); i >= 0 && blocked {
 		singleHelpers = append(singleHelpers, oversized[i].fix)
 	}
 	if blocked && m.limits.postpone {
-		singleHelpers, helping = slices.DeleteFunc(singleHelpers, func(f *proposal) bool { return f.risk.Rank() <= highestRisk(unblocking).Rank() }), nil
+		singleHelpers = slices.DeleteFunc(singleHelpers, func(proposal *proposal) bool { return proposal.risk.Rank() <= highestRisk(unblocking).Rank() })
+		helping = nil
 	}
 	all := unblocking
 	for _, list := range helping {
@@ -226,11 +238,11 @@ func (m *moveCollector) addCombinations(n *disruption.Node, unblocking []*propos
 		}
 	}
 	sets := [][]*proposal{unblocking, all}
-	for _, f := range singleHelpers {
-		sets = append(sets, appendUnique(unblocking, f))
+	for _, proposal := range singleHelpers {
+		sets = append(sets, appendUnique(unblocking, proposal))
 	}
 	for i, fixes := range sets {
-		if len(fixes) > 0 && (i == 0 && m.node != "" || len(fixes) <= maxFixesPerNode) {
+		if len(fixes) > 0 && ((i == 0 && m.node != "") || len(fixes) <= maxFixesPerNode) {
 			added := m.addMove(fixes, n)
 			added.unblocks = added.unblocks || i == 0
 		}
@@ -242,10 +254,10 @@ func (m *moveCollector) addCombinations(n *disruption.Node, unblocking []*propos
 func (m *moveCollector) addLowerRequestMoves() {
 	for _, risk := range []report.Risk{report.LowerRequests, report.Downtime} {
 		candidate := &move{level: level{needsOwner: true, risk: risk}, key: "requests " + string(risk), nodes: map[string]bool{}, divisible: true}
-		for _, z := range m.oversized {
-			if z.fix.risk.Rank() <= risk.Rank() && z.podSpecUnchangedIn(m.world) {
-				candidate.fixes = append(candidate.fixes, z.fix)
-				m.addTargetNodes(candidate, z.on...)
+		for _, rightsizing := range m.oversized {
+			if rightsizing.fix.risk.Rank() <= risk.Rank() && rightsizing.podSpecUnchangedIn(m.world) {
+				candidate.fixes = append(candidate.fixes, rightsizing.fix)
+				m.addTargetNodes(candidate, rightsizing.on...)
 			}
 		}
 		if len(candidate.fixes) > 0 && highestRisk(candidate.fixes) == risk {
@@ -258,7 +270,8 @@ func (m *moveCollector) addLowerRequestMoves() {
 func (m *moveCollector) addMove(fixes []*proposal, n *disruption.Node) *move {
 	candidate := newMove(fixes)
 	if m.byKey[candidate.key] == nil {
-		m.byKey[candidate.key], m.moves = candidate, append(m.moves, candidate)
+		m.byKey[candidate.key] = candidate
+		m.moves = append(m.moves, candidate)
 	}
 	m.addTargetNodes(m.byKey[candidate.key], n)
 	return m.byKey[candidate.key]
@@ -281,7 +294,8 @@ func (p *Planner) nodeCost(n *disruption.Node) float64 {
 		size.Cores = n.Node.Status.Capacity.Cpu().AsApproximateFloat64()
 	}
 	var priced bool
-	if size.Cost, priced = p.start.world.Cluster.Price(n); !priced {
+	size.Cost, priced = p.start.world.Cluster.Price(n)
+	if !priced {
 		size.UnpricedCores = size.Cores
 	}
 	return p.measure(size)

@@ -72,7 +72,8 @@ func Make(c *scaledown.Cluster, o Options) (*report.Plan, error) {
 			return nil, err
 		}
 		if whole := s.measure(s.start.size); last != s.start {
-			if out.Saves = new(scaledown.Saving(s.start.size, last.size)); whole > 0 {
+			out.Saves = new(scaledown.Saving(s.start.size, last.size))
+			if whole > 0 {
 				out.SavesShare = new(math.Round((whole-s.measure(last.size))/whole*1e4)/1e4 + 0)
 			}
 		}
@@ -98,12 +99,14 @@ func newPlanSearch(c *scaledown.Cluster, o Options) *search {
 
 // fillPlan writes the result's steps, commands and savings to out, and returns the outcome after the last step.
 func (r *result) fillPlan(out *report.Plan) *outcome {
-	current, undoer := r.start, fix.NewUndoer(r.facts.Snap)
+	current := r.start
+	undoer := fix.NewUndoer(r.facts.Snap)
 	var all change.Steps
 	for _, st := range r.steps {
 		all = all.Then(st.steps)
 	}
-	router, settingSteps := managed.NewRouter(r.facts.Snap, all), countSettingSteps(r.steps)
+	router := managed.NewRouter(r.facts.Snap, all)
+	settingSteps := countSettingSteps(r.steps)
 	for i, st := range r.steps {
 		described, usage := r.describeFixes(st.fixes)
 		out.Usage = cmp.Or(usage, out.Usage)
@@ -113,13 +116,21 @@ func (r *result) fillPlan(out *report.Plan) *outcome {
 		if beyondYAML := slices.ContainsFunc(manual, func(step report.Step) bool { return step.YAML == "" }); routed.Routed || beyondYAML {
 			described.Manual = manual
 		}
-		described.Values, described.Warnings, described.Undo = located, routed.Cautions, routed.Undo
-		described.Command, described.YAML, described.Edits = st.steps.String(), st.steps.Snippet(), st.steps.Edits()
-		described.Budgets, described.NeedsOwner = r.changedBudgets(current, st.outcome), i >= settingSteps
+		described.Values = located
+		described.Warnings = routed.Cautions
+		described.Undo = routed.Undo
+		described.Command = st.steps.String()
+		described.YAML = st.steps.Snippet()
+		described.Edits = st.steps.Edits()
+		described.Budgets = r.changedBudgets(current, st.outcome)
+		described.NeedsOwner = i >= settingSteps
 		if wait := r.goal.wait; !wait.at.IsZero() {
-			described.From, described.Warnings = new(metav1.NewTime(wait.at)), r.waitWarning(wait).And(described.Warnings)
+			described.From = new(metav1.NewTime(wait.at))
+			described.Warnings = r.waitWarning(wait).And(described.Warnings)
 		}
-		out.Steps, out.Severity, current = append(out.Steps, withSimulatedResult(described, current, st.outcome)), report.Info, st.outcome
+		out.Steps = append(out.Steps, withSimulatedResult(described, current, st.outcome))
+		out.Severity = report.Info
+		current = st.outcome
 	}
 	afterSettings := r.start
 	if settingSteps > 0 {
@@ -129,7 +140,8 @@ func (r *result) fillPlan(out *report.Plan) *outcome {
 	if settingSteps < len(r.steps) {
 		out.OwnersSave = new(scaledown.Saving(afterSettings.size, current.size))
 	}
-	out.Requests, out.NoSaving = r.summarizeRequests(r.steps), r.protectionsWithoutSaving(current)
+	out.Requests = r.summarizeRequests(r.steps)
+	out.NoSaving = r.protectionsWithoutSaving(current)
 	r.recordOmittedFixes(current)
 	return current
 }
@@ -137,7 +149,7 @@ func (r *result) fillPlan(out *report.Plan) *outcome {
 // safeSteps returns the commands of a plan step. If the step can lose a pod or its data permanently, it returns manual instructions
 // instead, because scripts run a plan's commands unattended.
 func (r *result) safeSteps(from *outcome, st step) change.Steps {
-	if !slices.ContainsFunc(st.fixes, func(f *proposal) bool { return f.irreplaceable }) {
+	if !slices.ContainsFunc(st.fixes, func(proposal *proposal) bool { return proposal.irreplaceable }) {
 		return st.steps
 	}
 	text := "Ask the owner whether the pod and its local data can be lost."
@@ -162,33 +174,36 @@ func (s *search) changedBudgets(before, after *outcome) (out []report.PlanBudget
 
 // describeFixes returns a plan step with the changes, risk, warnings and requests of the fixes. usage names the source of the usage data if
 // they lower requests.
-func (s *search) describeFixes(fixes []*proposal) (r report.PlanStep, usage string) {
+func (s *search) describeFixes(fixes []*proposal) (planStep report.PlanStep, usage string) {
 	var lowered []*rightsizing
-	for _, f := range fixes {
-		if f.sizing != nil {
-			lowered = append(lowered, f.sizing)
-		} else if !slices.Contains(r.Changes, f.summary()) {
-			r.Changes = append(r.Changes, f.summary())
+	for _, proposal := range fixes {
+		if proposal.sizing != nil {
+			lowered = append(lowered, proposal.sizing)
+		} else if !slices.Contains(planStep.Changes, proposal.summary()) {
+			planStep.Changes = append(planStep.Changes, proposal.summary())
 		}
 	}
 	if len(lowered) > 0 {
-		usage = s.addRequestChanges(lowered, &r)
+		usage = s.addRequestChanges(lowered, &planStep)
 	}
-	r.Risk, r.Warnings = highestRisk(fixes), r.Warnings.And(mergedWarnings(fixes))
-	return r, usage
+	planStep.Risk = highestRisk(fixes)
+	planStep.Warnings = planStep.Warnings.And(mergedWarnings(fixes))
+	return planStep, usage
 }
 
 // withSimulatedResult returns the step with its summary, resulting size, saving and eviction warnings. Evicting a pod that nothing
 // recreates raises its risk to downtime.
-func withSimulatedResult(r report.PlanStep, before, after *outcome) report.PlanStep {
+func withSimulatedResult(planStep report.PlanStep, before, after *outcome) report.PlanStep {
 	lost := evictionWarnings(before, after)
 	if lost.Has(report.CautionDataLoss) {
-		r.Risk = higherRisk(r.Risk, report.Downtime)
+		planStep.Risk = higherRisk(planStep.Risk, report.Downtime)
 	}
-	r.Summary, r.After, r.Saves = strings.Join(r.Changes, "; "), scaledown.ToPlanSize(after.size), scaledown.Saving(before.size, after.size)
-	r.Warnings = lost.And(r.Warnings)
-	r.Cautions = r.Warnings.Texts()
-	return r
+	planStep.Summary = strings.Join(planStep.Changes, "; ")
+	planStep.After = scaledown.ToPlanSize(after.size)
+	planStep.Saves = scaledown.Saving(before.size, after.size)
+	planStep.Warnings = lost.And(planStep.Warnings)
+	planStep.Cautions = planStep.Warnings.Texts()
+	return planStep
 }
 
 // evictionWarnings warns of Job pods and pods without a controller on the nodes that are removed in after but not in before.
@@ -207,10 +222,12 @@ func evictionWarnings(before, after *outcome) (cautions report.Cautions) {
 			}
 		}
 	}
-	if slices.Sort(bare); len(bare) > 0 {
+	slices.Sort(bare)
+	if len(bare) > 0 {
 		cautions = cautions.Warn(report.CautionDataLoss, fmt.Sprintf("Evicts %s without a controller, which nothing recreates: %s.", check.Plural(len(bare), "pod"), scaledown.JoinFirstFew(bare)))
 	}
-	if slices.Sort(jobs); len(jobs) > 0 {
+	slices.Sort(jobs)
+	if len(jobs) > 0 {
 		cautions = cautions.Warn(report.CautionRestart, fmt.Sprintf("Evicts %s, whose work starts over: %s.", check.Plural(len(jobs), "running Job pod"), scaledown.JoinFirstFew(jobs)))
 	}
 	return cautions
@@ -239,7 +256,8 @@ func (o *outcome) usesEstimatedSizes() bool {
 func poolRows(start, last *outcome) []report.PlanPool {
 	out := []report.PlanPool{}
 	for i, pool := range slices.Concat(last.Pools, last.Groups) {
-		p, before := report.PlanPool{Name: pool.Name, NodeGroup: i >= len(last.Pools), Now: scaledown.ToPlanSize(pool.Now)}, start.Pools
+		p := report.PlanPool{Name: pool.Name, NodeGroup: i >= len(last.Pools), Now: scaledown.ToPlanSize(pool.Now)}
+		before := start.Pools
 		if p.NodeGroup {
 			before = start.Groups
 		}

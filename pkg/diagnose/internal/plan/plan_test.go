@@ -58,7 +58,8 @@ func (c *cluster) add(list, format string, args ...any) *cluster {
 
 // pods puts one pod of a StatefulSet or a Job on each of the nodes.
 func (c *cluster) pods(kind, name, cpu string, protected bool, nodes ...int) *cluster {
-	annotations, api := "", map[string]string{"StatefulSet": "apps/v1", "Job": "batch/v1"}[kind]
+	annotations := ""
+	api := map[string]string{"StatefulSet": "apps/v1", "Job": "batch/v1"}[kind]
 	if protected {
 		annotations = `"karpenter.sh/do-not-disrupt":"true"`
 	}
@@ -144,7 +145,10 @@ func spell(plan *report.Plan) string {
 }
 
 func TestSearch(t *testing.T) {
-	const set, whenEmpty = "StatefulSet", `"consolidationPolicy":"WhenEmpty"`
+	const (
+		set       = "StatefulSet"
+		whenEmpty = `"consolidationPolicy":"WhenEmpty"`
+	)
 	window := func(schedule, length string) string {
 		return fmt.Sprintf(`{"nodes":"0","schedule":%q,"duration":%q}`, schedule, length)
 	}
@@ -194,7 +198,9 @@ func TestBudgetStaysClosedForDrift(t *testing.T) {
 			t.Errorf("%s: %d allowed, want %d", reason, got, want)
 		}
 	}
-	if got, promised := *mustMake(t, after, Options{}).Settled.HourlyCost, *plan.Steps[0].After.HourlyCost; got != 1 || promised != 1 {
+	got := *mustMake(t, after, Options{}).Settled.HourlyCost
+	promised := *plan.Steps[0].After.HourlyCost
+	if got != 1 || promised != 1 {
 		t.Errorf("settles at $%v, promised $%v, want $1", got, promised)
 	}
 }
@@ -212,7 +218,8 @@ func TestGapsNarrowThePlan(t *testing.T) {
 	}
 	delete(c.lists, "poddisruptionbudgets")
 	read = c.read(t)
-	if plan = mustMake(t, read, Options{}); plan.Settled != nil || len(plan.Steps) > 0 || !wanted(read, "cluster/poddisruptionbudgets.json") {
+	plan = mustMake(t, read, Options{})
+	if plan.Settled != nil || len(plan.Steps) > 0 || !wanted(read, "cluster/poddisruptionbudgets.json") {
 		t.Errorf("without PDBs: %+v, gaps %v", plan, read.Gaps.List())
 	}
 }
@@ -274,17 +281,23 @@ func TestResumedSearchKeepsItsPromise(t *testing.T) {
 	w := world{scaledown.OverlayOf(c)}
 	for _, step := range plan.Steps {
 		var err error
-		if w, err = w.withEdits(step.Edits); err != nil {
+		w, err = w.withEdits(step.Edits)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	if got, want := settledSize(c.Planner().SettleVariant(&w.Cluster, w.Known)).Nodes, plan.Steps[len(plan.Steps)-1].After.Nodes; got != want || want != 16 {
+	got := settledSize(c.Planner().SettleVariant(&w.Cluster, w.Known)).Nodes
+	want := plan.Steps[len(plan.Steps)-1].After.Nodes
+	if got != want || want != 16 {
 		t.Errorf("%d nodes at once, %d promised, want 16: %s", got, want, spell(plan))
 	}
 }
 
 func TestWindowDoesNotDependOnTheHour(t *testing.T) {
-	const day, night = `{"nodes":"0","schedule":"0 6 * * *","duration":"14h"}`, `{"nodes":"0","schedule":"0 20 * * *","duration":"10h"}`
+	const (
+		day   = `{"nodes":"0","schedule":"0 6 * * *","duration":"14h"}`
+		night = `{"nodes":"0","schedule":"0 20 * * *","duration":"10h"}`
+	)
 	for _, c := range []struct {
 		name, budgets string
 		chosen        []string
@@ -300,7 +313,8 @@ func TestWindowDoesNotDependOnTheHour(t *testing.T) {
 			read = scaledown.Read(read.Snap, now.Add(time.Duration(hour)*time.Hour), &gap.Log{}, scaledown.Options{Prices: read.Karpenter.Prices})
 			plan := mustMake(t, read, Options{Windows: c.chosen})
 			steps, _ := json.Marshal(plan.Steps)
-			if first = cmp.Or(first, string(steps)); spell(plan) != "2; PodsMove [p] 1" || first != string(steps) ||
+			first = cmp.Or(first, string(steps))
+			if spell(plan) != "2; PodsMove [p] 1" || first != string(steps) ||
 				strings.Count(plan.Steps[0].Command, c.want) != len(regexp.MustCompile(`/budgets/\d/`).FindAllString(plan.Steps[0].Command, -1)) {
 				t.Errorf("%s, %d hours later: %s", c.name, hour, steps)
 			}
@@ -329,9 +343,9 @@ func TestFiles(t *testing.T) {
 		return files
 	}
 	requesting := func(cpu string, replicas *int32) *Files {
-		l := Workload{Ref: workload.Ref{Kind: workload.StatefulSet, Namespace: "ns", Name: "a"}, Replicas: replicas}
-		l.Template.Spec.Containers = []corev1.Container{{Resources: corev1.ResourceRequirements{Limits: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(cpu)}}}}
-		return &Files{Workloads: []Workload{l}}
+		workload := Workload{Ref: workload.Ref{Kind: workload.StatefulSet, Namespace: "ns", Name: "a"}, Replicas: replicas}
+		workload.Template.Spec.Containers = []corev1.Container{{Resources: corev1.ResourceRequirements{Limits: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(cpu)}}}}
+		return &Files{Workloads: []Workload{workload}}
 	}
 	guarded := requesting("1", nil)
 	guarded.PDBs = make([]policyv1.PodDisruptionBudget, 1)

@@ -97,13 +97,17 @@ func newPlanner(c *scaledown.Cluster, o Options, effort *scaledown.Effort, forec
 
 // Each search passes over the whole cluster, so a command about many pools or nodes searches only for the first ones: minSearches, or
 // in a small cluster as many as pass over searchObjects pods and nodes.
-const minSearches, searchObjects = 8, 8_000
+const (
+	minSearches   = 8
+	searchObjects = 8_000
+)
 
 // solve searches for the steps that shrink the pools or free the node in q, and caches the result. Each search may use half of the
 // remaining simulation budget, so that some is left for later searches.
 func (p *Planner) solve(q question) *result {
 	if p.results[q] == nil {
-		if p.started++; p.started > max(minSearches, searchObjects/(1+len(p.facts.Pods)+len(p.facts.Nodes))) {
+		p.started++
+		if p.started > max(minSearches, searchObjects/(1+len(p.facts.Pods)+len(p.facts.Nodes))) {
 			return &result{search: &search{Planner: p, goal: goal{start: p.start}, bounded: true}}
 		}
 		gaps := p.facts.Gaps
@@ -119,7 +123,8 @@ func (p *Planner) StepsFor(pools []string) (steps []Step, bounded bool) {
 	r := p.solve(question{pools: strings.Join(pools, "\n"), brief: p.limits.brief})
 	current := r.goal.start
 	for _, st := range r.steps {
-		steps, current = append(steps, r.toStep(current, st)), st.outcome
+		steps = append(steps, r.toStep(current, st))
+		current = st.outcome
 	}
 	return steps, r.bounded
 }
@@ -166,7 +171,8 @@ func (p *Planner) simulate(w world) *outcome {
 func (p *Planner) newOutcome(w world, forecast *scaledown.Settlement) *outcome {
 	o := &outcome{world: w, Settlement: forecast, size: settledSize(forecast.Settlement)}
 	o.verdicts = sync.OnceValues(func() ([]*placement.Verdict, []*placement.GroupVerdict) { return o.Verdicts(), o.GroupVerdicts() })
-	if p.simulations++; p.Progress != nil && p.err == nil {
+	p.simulations++
+	if p.Progress != nil && p.err == nil {
 		p.err = p.Progress(p.simulations)
 	}
 	return o

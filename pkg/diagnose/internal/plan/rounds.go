@@ -24,7 +24,8 @@ func (s *search) moveBatches(current *outcome, stepsTaken int) iter.Seq[[]*move]
 					moves = []*move{mergeMoves(moves)}
 				}
 				fresh := slices.DeleteFunc(slices.Clone(moves), func(m *move) bool { return s.limits.postpone && s.triedBefore[m.key] })
-				if later = append(later, moves); !yield(fresh) {
+				later = append(later, moves)
+				if !yield(fresh) {
 					return
 				}
 			}
@@ -89,13 +90,16 @@ func (s *search) combineWithFollowUps(current *outcome, first *move) []*move {
 			m := newMove(appendUnique(first.fixes, second.fixes...))
 			affordable := len(m.fixes) <= max(maxFixesPerNode, len(first.fixes)+1)
 			if !second.divisible && second.sharesNode(first) && affordable && s.candidateMoves(current).byKey[m.key] == nil {
-				m.nodes, m.worth = first.nodes, first.worth
+				m.nodes = first.nodes
+				m.worth = first.worth
 				joined = append(joined, m)
 			}
 		}
 		delete(s.movers, afterFirst) // it holds a whole simulation
 	}
-	slices.SortStableFunc(joined, func(a, b *move) int { return cmp.Or(a.level.compare(b.level), len(a.fixes)-len(b.fixes)) })
+	slices.SortStableFunc(joined, func(left, right *move) int {
+		return cmp.Or(left.level.compare(right.level), len(left.fixes)-len(right.fixes))
+	})
 	s.joined[first] = joined
 	return joined
 }

@@ -86,7 +86,7 @@ func (s *search) shouldStop() bool {
 
 // solve tries the goals in order of preference, and returns the plan steps for the first goal that can be reached.
 func (s *search) solve() *result {
-	if !s.start.complete() || s.node != "" && !s.mayFreeNode() {
+	if !s.start.complete() || (s.node != "" && !s.mayFreeNode()) {
 		return &result{search: s}
 	}
 	if s.node == "" {
@@ -122,7 +122,8 @@ func (s *search) findSteps() (steps []step) {
 		if s.node != "" {
 			return []step{s.minimalStep(m, after)}
 		}
-		steps, current = append(steps, step{m.fixes, after}), after
+		steps = append(steps, step{m.fixes, after})
+		current = after
 	}
 	return s.simplifySteps(steps)
 }
@@ -136,7 +137,8 @@ func (s *search) nextMove(current *outcome, stepsTaken int) (*move, *outcome) {
 			break
 		}
 		best, after := s.bestMove(current, moves)
-		if tried = append(tried, moves...); best == nil && !s.shouldStop() {
+		tried = append(tried, moves...)
+		if best == nil && !s.shouldStop() {
 			continue
 		}
 		for _, m := range tried {
@@ -160,7 +162,9 @@ func (s *search) bestMove(from *outcome, moves []*move) (best *move, after *outc
 			break
 		}
 		if m, o := s.tryMove(from, m); m != nil && (best == nil || s.saving(from, o)/m.changeCount() > bestSaving) {
-			best, after, bestSaving = m, o, s.saving(from, o)/m.changeCount()
+			best = m
+			after = o
+			bestSaving = s.saving(from, o) / m.changeCount()
 		}
 	}
 	return best, after
@@ -183,7 +187,8 @@ func (s *search) tryMove(from *outcome, m *move) (*move, *outcome) {
 		s.addDoubts(o.Doubts)
 	}
 	if !s.reachesGoal(from, m, o) {
-		if s.failed[key] = s.saving(from, o); s.failed[key] >= s.goal.minSaving {
+		s.failed[key] = s.saving(from, o)
+		if s.failed[key] >= s.goal.minSaving {
 			s.failed[key] = 0 // it did not fail for its saving
 		}
 		return nil, nil
@@ -202,7 +207,8 @@ func (s *search) simulateFixes(from *outcome, fixes []*proposal) *outcome {
 		return nil
 	}
 	o := s.newOutcome(w, scaledown.Forecast(&w.Overlay, from.Settlement, s.effort))
-	o.steps, s.bounded = steps, s.bounded || o.Bounded
+	o.steps = steps
+	s.bounded = s.bounded || o.Bounded
 	return o
 }
 
@@ -210,8 +216,8 @@ func (s *search) simulateFixes(from *outcome, fixes []*proposal) *outcome {
 // prints. ok is false if a fix cannot be applied.
 func applyFixes(w world, fixes []*proposal) (_ world, all change.Steps, ok bool) {
 	var edits []change.Edit
-	for i, f := range fixes {
-		steps := f.steps(&w)
+	for i, proposal := range fixes {
+		steps := proposal.steps(&w)
 		if len(steps) == 0 {
 			return w, nil, false
 		}
@@ -225,9 +231,12 @@ func applyFixes(w world, fixes []*proposal) (_ world, all change.Steps, ok bool)
 			}
 		}
 		// Only the steps for a NodePool depend on earlier ones. The others share a pass over the pods.
-		if all, edits = append(all, steps...), append(edits, steps.Edits()...); editsNodePool || i == len(fixes)-1 {
+		all = append(all, steps...)
+		edits = append(edits, steps.Edits()...)
+		if editsNodePool || i == len(fixes)-1 {
 			var err error
-			if w, err = w.withEdits(edits); err != nil {
+			w, err = w.withEdits(edits)
+			if err != nil {
 				return w, nil, false
 			}
 			edits = nil
@@ -238,9 +247,10 @@ func applyFixes(w world, fixes []*proposal) (_ world, all change.Steps, ok bool)
 
 // applicableFixes returns the fixes without those that conflict with an earlier one.
 func applicableFixes(w world, fixes []*proposal) (out []*proposal) {
-	for _, f := range fixes {
-		if next, _, ok := applyFixes(w, []*proposal{f}); ok {
-			w, out = next, append(out, f)
+	for _, proposed := range fixes {
+		if next, _, ok := applyFixes(w, []*proposal{proposed}); ok {
+			w = next
+			out = append(out, proposed)
 		}
 	}
 	return out

@@ -26,18 +26,20 @@ func (r *result) toStep(from *outcome, st step) Step {
 	out := Step{Remedy: check.Remedy{Steps: st.steps, Risk: described.Risk, Cautions: described.Warnings}, Effect: r.effect(from, st.outcome),
 		Starts: cmp.Or(st.world.Starts(), r.goal.wait.at)}
 	if first := st.fixes[0]; len(described.Changes) > 1 {
-		targets, intro := describeByTarget(st.fixes), "Make these changes together: "
+		targets := describeByTarget(st.fixes)
+		intro := "Make these changes together: "
 		if len(targets) == 1 {
 			intro = "Change "
 		}
 		out.Summary = intro + check.Join(targets) + "."
 	} else {
-		out.Summary, out.Short = cmp.Or(first.advice, check.Capitalize(described.Summary)+"."), first.action
+		out.Summary = cmp.Or(first.advice, check.Capitalize(described.Summary)+".")
+		out.Short = first.action
 	}
 	for _, needs := range []bool{false, true} {
-		for _, f := range st.fixes {
-			if f.forNeed == needs {
-				out.Lifts = append(out.Lifts, f.removes)
+		for _, proposal := range st.fixes {
+			if proposal.forNeed == needs {
+				out.Lifts = append(out.Lifts, proposal.removes)
 			}
 		}
 	}
@@ -49,15 +51,15 @@ func (r *result) toStep(from *outcome, st step) Step {
 func describeByTarget(fixes []*proposal) (out []string) {
 	var targets, lowered []string
 	actions := map[string][]string{}
-	for _, f := range fixes {
-		if f.sizing != nil {
-			lowered = append(lowered, f.target)
+	for _, proposal := range fixes {
+		if proposal.sizing != nil {
+			lowered = append(lowered, proposal.target)
 			continue
 		}
-		if actions[f.target] == nil {
-			targets = append(targets, f.target)
+		if actions[proposal.target] == nil {
+			targets = append(targets, proposal.target)
 		}
-		actions[f.target] = append(actions[f.target], f.action)
+		actions[proposal.target] = append(actions[proposal.target], proposal.action)
 	}
 	for _, target := range targets {
 		out = append(out, target+" ("+strings.Join(actions[target], "; ")+")")

@@ -8,11 +8,14 @@ const halvings = 4
 // shortestPrefix uses a bounded binary search to find the shortest prefix of the fixes that saves about as much as all of them. It returns
 // the prefix with its forecast. withAll is the forecast with all the fixes.
 func (s *search) shortestPrefix(from *outcome, fixes []*proposal, withAll *outcome) ([]*proposal, *outcome) {
-	low, high, best := 0, len(fixes), withAll
+	low := 0
+	high := len(fixes)
+	best := withAll
 	for i := 0; i < halvings && high-low > 1 && s.err == nil; i++ {
 		middle := (low + high) / 2
 		if o := s.simulateFixes(from, fixes[:middle]); s.savesAboutAsMuch(from, o, withAll) {
-			high, best = middle, o
+			high = middle
+			best = o
 		} else {
 			low = middle
 		}
@@ -25,11 +28,11 @@ func (s *search) shortestPrefix(from *outcome, fixes []*proposal, withAll *outco
 func (s *search) dropUnusedFixes(from *outcome, m *move, after *outcome) ([]*proposal, *outcome) {
 	used := map[*proposal]bool{}
 	for _, part := range m.parts {
-		for _, f := range part.fixes {
-			used[f] = used[f] || after.removesAny(part.nodes)
+		for _, proposal := range part.fixes {
+			used[proposal] = used[proposal] || after.removesAny(part.nodes)
 		}
 	}
-	fewer := slices.DeleteFunc(slices.Clone(m.fixes), func(f *proposal) bool { return !used[f] && f.sizing == nil })
+	fewer := slices.DeleteFunc(slices.Clone(m.fixes), func(proposal *proposal) bool { return !used[proposal] && proposal.sizing == nil })
 	if len(fewer) > 0 && len(fewer) < len(m.fixes) {
 		if o := s.simulateFixes(from, fewer); s.savesAboutAsMuch(from, o, after) {
 			return fewer, o
@@ -71,39 +74,46 @@ func countSettingSteps(steps []step) int {
 // steps again.
 func (s *search) simplifySteps(steps []step) (out []step) {
 	// The steps that only change settings may be all that gets applied, so a later step does not make one of them unnecessary.
-	settings, needed := countSettingSteps(steps), map[*proposal]bool{}
+	settings := countSettingSteps(steps)
+	needed := map[*proposal]bool{}
 	kept := s.appendNeededFixes(nil, steps[:settings])
-	for _, f := range s.appendNeededFixes(kept, steps[settings:]) {
-		needed[f] = true
+	for _, proposal := range s.appendNeededFixes(kept, steps[settings:]) {
+		needed[proposal] = true
 	}
-	lists, firstWithRequests := make([][]*proposal, len(steps)), -1
+	lists := make([][]*proposal, len(steps))
+	firstWithRequests := -1
 	for i, st := range steps {
-		for _, f := range st.fixes {
+		for _, proposal := range st.fixes {
 			switch {
-			case !needed[f]:
-			case f.sizing == nil:
-				lists[i] = append(lists[i], f)
+			case !needed[proposal]:
+				continue
+			case proposal.sizing == nil:
+				lists[i] = append(lists[i], proposal)
 			default:
 				if firstWithRequests < 0 {
 					firstWithRequests = i
 				}
-				lists[firstWithRequests] = append(lists[firstWithRequests], f)
+				lists[firstWithRequests] = append(lists[firstWithRequests], proposal)
 			}
 		}
 	}
 	var fixes []*proposal // those of a step that no longer saves anything alone join the next
-	current, unchanged := s.goal.start, true
+	current := s.goal.start
+	unchanged := true
 	for i, list := range lists {
 		o := steps[i].outcome
 		unchanged = unchanged && slices.Equal(list, steps[i].fixes)
-		if fixes = append(fixes, list...); len(list) == 0 {
+		fixes = append(fixes, list...)
+		if len(list) == 0 {
 			continue
 		}
 		if !unchanged {
 			o = s.simulateFixes(current, fixes)
 		}
 		if s.savesEnough(current, o) {
-			out, current, fixes = append(out, step{fixes, o}), o, nil
+			out = append(out, step{fixes, o})
+			current = o
+			fixes = nil
 		}
 	}
 	return out

@@ -39,15 +39,18 @@ func readUsage(c *scaledown.Cluster, o Options) usage {
 	now, _ := s.Now()
 	at := check.UTC(now)
 	u := usage{source: "one sample of the Metrics API at " + at, pastPods: map[string][]types.NamespacedName{}}
-	if u.sample, u.err = scaledown.PodMetricsOf(c)(); u.sample == nil {
+	u.sample, u.err = scaledown.PodMetricsOf(c)()
+	if u.sample == nil {
 		_, unread := s.CustomList(kubeletstats.PodMetrics)
 		u.err = cmp.Or(u.err, unread)
-		u.source, u.sample = "one sample of the kubelets' stats at "+at, map[kubeletstats.Cgroup]corev1.ResourceList{}
+		u.source = "one sample of the kubelets' stats at " + at
+		u.sample = map[kubeletstats.Cgroup]corev1.ResourceList{}
 		for _, name := range s.NodeNames() {
 			maps.Copy(u.sample, usageFromSummary(s.Node(name)))
 		}
 	}
-	if u.past, u.pastErr = prometheus.ReadPeaks(s.File, o.Since, o.Until); u.past != nil {
+	u.past, u.pastErr = prometheus.ReadPeaks(s.File, o.Since, o.Until)
+	if u.past != nil {
 		for _, pod := range u.past.Pods() {
 			u.pastPods[pod.Namespace] = append(u.pastPods[pod.Namespace], pod)
 		}
@@ -170,7 +173,8 @@ func averageLoad(pods []*corev1.Pod, used func(*corev1.Pod, string, corev1.Resou
 				names = longRunningContainers(pod)
 			}
 			if own, measured := sumUsage(names, func(name string) (float64, bool) { return used(pod, name, r) }); measured {
-				sum, count = sum+own, count+1
+				sum = sum + own
+				count = count + 1
 			}
 		}
 		return sum / max(count, 1), count > 0

@@ -24,19 +24,20 @@ func mergedWarnings(fixes []*proposal) (out report.Cautions) {
 	}
 	var order []*alike
 	byForm := map[form]*alike{}
-	for _, f := range fixes {
+	for _, proposal := range fixes {
 		kinds := ""
-		for _, c := range f.cautions {
+		for _, c := range proposal.cautions {
 			kinds += string(c.Kind) + " "
 		}
-		for i, c := range f.cautions {
-			form := form{f.action, kinds, i}
+		for i, c := range proposal.cautions {
+			form := form{proposal.action, kinds, i}
 			if byForm[form] == nil {
 				byForm[form] = &alike{}
 				order = append(order, byForm[form])
 			}
 			if a := byForm[form]; !slices.Contains(a.cautions, c) {
-				a.cautions, a.targets = append(a.cautions, c), append(a.targets, f.target)
+				a.cautions = append(a.cautions, c)
+				a.targets = append(a.targets, proposal.target)
 			}
 		}
 	}

@@ -24,9 +24,9 @@ func TestAlikeWarningsAreGivenOnce(t *testing.T) {
 		if len(got) != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
-		for _, f := range c.fixes {
-			if !slices.ContainsFunc(got, func(w report.Caution) bool { return strings.Contains(w.Text, f.target) }) {
-				t.Errorf("%s: no warning names %s: %v", name, f.target, got)
+		for _, proposal := range c.fixes {
+			if !slices.ContainsFunc(got, func(caution report.Caution) bool { return strings.Contains(caution.Text, proposal.target) }) {
+				t.Errorf("%s: no warning names %s: %v", name, proposal.target, got)
 			}
 		}
 	}

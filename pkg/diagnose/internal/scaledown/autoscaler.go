@@ -58,32 +58,34 @@ func (c *Cluster) Autoscaler() *Autoscaler {
 func (c *Cluster) readAutoscaler() *Autoscaler {
 	version, _ := autoscaler.VersionOf(c.Snap.Manifest().Server)
 	version.Guessed = true
-	s := &Autoscaler{Settings: autoscaler.ParseArgs(c.options.AutoscalerArgs, version)}
-	s.userFlags = s.Settings.Set
+	scaler := &Autoscaler{Settings: autoscaler.ParseArgs(c.options.AutoscalerArgs, version)}
+	scaler.userFlags = scaler.Settings.Set
 	text, err := c.Snap.File(StatusFile)
 	if err == nil {
-		s.Status, err = autoscaler.ParseStatus(text)
+		scaler.Status, err = autoscaler.ParseStatus(text)
 	}
-	s.StatusErr = err
+	scaler.StatusErr = err
 	for _, controller := range c.autoscalerContainers() {
-		s.controller = report.Evidence{Source: controller.Source, Field: "image", Value: controller.Container.Image, Means: "the Cluster Autoscaler's controller"}
+		scaler.controller = report.Evidence{Source: controller.Source, Field: "image", Value: controller.Container.Image, Means: "the Cluster Autoscaler's controller"}
 		if v, ok := autoscaler.VersionOf(ImageTag(controller.Container.Image)); ok {
-			s.Tag, version = ImageTag(controller.Container.Image), v
+			scaler.Tag = ImageTag(controller.Container.Image)
+			version = v
 		}
 		args := append(append([]string{}, controller.Container.Command...), controller.Container.Args...)
-		s.FlagsKnown, s.Started = len(args) > 0, controller.Created
-		s.args = append(args, c.options.AutoscalerArgs...)
-		s.Settings = autoscaler.ParseArgs(s.args, version)
-		if s.FlagsKnown {
+		scaler.FlagsKnown = len(args) > 0
+		scaler.Started = controller.Created
+		scaler.args = append(args, c.options.AutoscalerArgs...)
+		scaler.Settings = autoscaler.ParseArgs(scaler.args, version)
+		if scaler.FlagsKnown {
 			break
 		}
 	}
-	if s.controller.Source == "" {
-		s.applyProviderDefaults(c.findProvider(support.ClusterAutoscaler), c.options.AutoscalerArgs)
+	if scaler.controller.Source == "" {
+		scaler.applyProviderDefaults(c.findProvider(support.ClusterAutoscaler), c.options.AutoscalerArgs)
 	}
-	s.Status.Groups = autoscaler.MergeGroups(s.Status.Groups, s.Settings.Groups)
-	c.matchNodesToGroups(s)
-	return s
+	scaler.Status.Groups = autoscaler.MergeGroups(scaler.Status.Groups, scaler.Settings.Groups)
+	c.matchNodesToGroups(scaler)
+	return scaler
 }
 
 // autoscalerContainers returns the Cluster Autoscaler containers of active pods, followed by those of Deployments that have replicas.
@@ -121,8 +123,8 @@ func (c *Cluster) TooManyTies(groups []autoscaler.Group) bool {
 
 // matchNodesToGroups assigns the nodes that Karpenter does not manage to Cluster Autoscaler's node groups, and stores the result in s. A
 // group that is known only from a --nodes flag gets its size from the matched nodes.
-func (c *Cluster) matchNodesToGroups(s *Autoscaler) {
-	groups := s.Status.Groups
+func (c *Cluster) matchNodesToGroups(scaler *Autoscaler) {
+	groups := scaler.Status.Groups
 	if len(groups) == 0 || c.TooManyTies(groups) {
 		return
 	}
@@ -132,41 +134,42 @@ func (c *Cluster) matchNodesToGroups(s *Autoscaler) {
 			nodes = append(nodes, n.Node)
 		}
 	}
-	s.matches = autoscaler.Match(nodes, groups, c.NodesErr == nil)
+	scaler.matches = autoscaler.Match(nodes, groups, c.NodesErr == nil)
 	for i := range groups {
 		if groups[i].Declared {
-			groups[i].Health.Total = s.matches.Counts[i]
+			groups[i].Health.Total = scaler.matches.Counts[i]
 		}
 	}
 }
 
 // applyProviderDefaults sets Cluster Autoscaler's settings to the cloud provider's default flags, overridden by the user's arguments.
-func (s *Autoscaler) applyProviderDefaults(p support.Provider, userArgs []string) {
+func (a *Autoscaler) applyProviderDefaults(p support.Provider, userArgs []string) {
 	var args []string
-	for flag, value := range p.Values(s.Settings.Version.Release()) {
+	for flag, value := range p.Values(a.Settings.Version.Release()) {
 		args = append(args, "--"+string(flag)+"="+value)
 	}
-	s.provider, s.Hosted = p, p.Hosted()
-	s.Settings = autoscaler.ParseArgs(append(args, userArgs...), s.Settings.Version)
-	s.Settings.Set = s.userFlags
+	a.provider = p
+	a.Hosted = p.Hosted()
+	a.Settings = autoscaler.ParseArgs(append(args, userArgs...), a.Settings.Version)
+	a.Settings.Set = a.userFlags
 }
 
 // Runs reports whether there is evidence of a Cluster Autoscaler: its pod or Deployment, a --nodes flag, or its status ConfigMap.
-func (s *Autoscaler) Runs() bool {
-	return s.controller.Source != "" || len(s.Settings.Groups) > 0 || s.StatusErr == nil || errors.Is(s.StatusErr, autoscaler.ErrNothingYet)
+func (a *Autoscaler) Runs() bool {
+	return a.controller.Source != "" || len(a.Settings.Groups) > 0 || a.StatusErr == nil || errors.Is(a.StatusErr, autoscaler.ErrNothingYet)
 }
 
 // StatusSource returns the reference to Cluster Autoscaler's status ConfigMap, for use as the source of evidence.
-func (s *Autoscaler) StatusSource() string {
-	return "api:configmaps/" + cmp.Or(s.Status.Namespace, "kube-system") + "/cluster-autoscaler-status"
+func (a *Autoscaler) StatusSource() string {
+	return "api:configmaps/" + cmp.Or(a.Status.Namespace, "kube-system") + "/cluster-autoscaler-status"
 }
 
 // EmptiedNode returns how this version of Cluster Autoscaler treats a drained node while it simulates the node's removal.
-func (s *Autoscaler) EmptiedNode() autoscaler.Emptied { return s.Settings.Version.Emptied() }
+func (a *Autoscaler) EmptiedNode() autoscaler.Emptied { return a.Settings.Version.Emptied() }
 
 // Logs returns the kubectl logs command for Cluster Autoscaler, or nil if its pod or Deployment was not found.
-func (s *Autoscaler) Logs() change.Steps {
-	parts := strings.Split(strings.TrimPrefix(s.controller.Source, "api:"), "/")
+func (a *Autoscaler) Logs() change.Steps {
+	parts := strings.Split(strings.TrimPrefix(a.controller.Source, "api:"), "/")
 	if len(parts) != 3 {
 		return nil
 	}
@@ -174,11 +177,11 @@ func (s *Autoscaler) Logs() change.Steps {
 }
 
 // runningEvidence returns the evidence that Cluster Autoscaler runs: its status ConfigMap, or else its pod or Deployment.
-func (s *Autoscaler) runningEvidence() report.Evidence {
-	if s.StatusErr == nil {
-		return report.Evidence{Source: s.StatusSource(), Field: "status.autoscalerStatus", Value: check.Truncate(s.Status.Running, 60), Means: "Cluster Autoscaler last updated this status at " + check.UTC(s.Status.Time)}
+func (a *Autoscaler) runningEvidence() report.Evidence {
+	if a.StatusErr == nil {
+		return report.Evidence{Source: a.StatusSource(), Field: "status.autoscalerStatus", Value: check.Truncate(a.Status.Running, 60), Means: "Cluster Autoscaler last updated this status at " + check.UTC(a.Status.Time)}
 	}
-	return s.controller
+	return a.controller
 }
 
 // maxStatusAge is the age above which Cluster Autoscaler's status is out of date. It is written at every scan, by default every 10s.
@@ -186,42 +189,44 @@ const maxStatusAge = 10 * time.Minute
 
 // Writes reports whether Cluster Autoscaler's status ConfigMap was read and is up to date, which shows that the autoscaler is running.
 func (c *Cluster) Writes() bool {
-	s := c.Autoscaler()
-	return s.StatusErr == nil && !s.Stale(c.At)
+	autoscaler := c.Autoscaler()
+	return autoscaler.StatusErr == nil && !autoscaler.Stale(c.At)
 }
 
 // Stale reports whether Cluster Autoscaler's status was last updated more than 10 minutes before the given time.
-func (s *Autoscaler) Stale(at time.Time) bool {
-	return s.StatusErr == nil && !s.Status.Time.IsZero() && at.Sub(s.Status.Time) > maxStatusAge
+func (a *Autoscaler) Stale(at time.Time) bool {
+	return a.StatusErr == nil && !a.Status.Time.IsZero() && at.Sub(a.Status.Time) > maxStatusAge
 }
 
 // NoteAutoscaler records in c.Gaps what is not known about Cluster Autoscaler: a missing or stale status, and unread or invalid flags.
 func (c *Cluster) NoteAutoscaler() {
-	s := c.Autoscaler()
-	if len(s.Settings.Groups) > 0 {
+	scaler := c.Autoscaler()
+	if len(scaler.Settings.Groups) > 0 {
 		c.NoteStatus("node groups are taken from --nodes, and their state is unknown")
 	} else {
 		c.NoteStatus("node group membership, minimum size and state are unknown")
 	}
-	if s.Stale(c.At) {
-		c.Gaps.AddText("current Cluster Autoscaler status", "last updated at "+check.UTC(s.Status.Time)+", "+FormatDuration(c.At.Sub(s.Status.Time))+" ago; Cluster Autoscaler may not be running", "node group sizes and states may be out of date", "check that the Cluster Autoscaler pod is running")
+	if scaler.Stale(c.At) {
+		c.Gaps.AddText("current Cluster Autoscaler status", "last updated at "+check.UTC(scaler.Status.Time)+", "+FormatDuration(c.At.Sub(scaler.Status.Time))+" ago; Cluster Autoscaler may not be running", "node group sizes and states may be out of date", "check that the Cluster Autoscaler pod is running")
 	}
-	if !s.FlagsKnown {
+	if !scaler.FlagsKnown {
 		reason := "no Cluster Autoscaler pod or Deployment was found"
-		if s.controller.Source != "" {
-			reason = strings.TrimPrefix(s.controller.Source, "api:") + " shows no command line"
+		if scaler.controller.Source != "" {
+			reason = strings.TrimPrefix(scaler.controller.Source, "api:") + " shows no command line"
 		}
-		consequence, fix := "defaults were assumed, so findings that depend on a flag are at most likely", "collect its pod or Deployment with the arguments, or pass them in --autoscaler-args"
-		if s.Hosted {
-			reason, fix = "the provider runs it outside the cluster", s.provider.Settings
+		consequence := "defaults were assumed, so findings that depend on a flag are at most likely"
+		fix := "collect its pod or Deployment with the arguments, or pass them in --autoscaler-args"
+		if scaler.Hosted {
+			reason = "the provider runs it outside the cluster"
+			fix = scaler.provider.Settings
 		}
-		if s.Unpublished(autoscaler.FlagUtilization) {
-			consequence = s.provider.Name + " removes more nodes than the assumed defaults do"
+		if scaler.Unpublished(autoscaler.FlagUtilization) {
+			consequence = scaler.provider.Name + " removes more nodes than the assumed defaults do"
 		}
 		c.Gaps.AddText("Cluster Autoscaler flags", reason, consequence, fix)
 	}
 	var invalid []string
-	for _, arg := range s.Settings.Invalid {
+	for _, arg := range scaler.Settings.Invalid {
 		flag, _, _ := strings.Cut(arg, "=") // the value can be any text, even a secret
 		invalid = append(invalid, flag)
 	}
@@ -244,29 +249,29 @@ func (c *Cluster) NoteStatus(consequence string) {
 
 // Setting returns the evidence for a flag of Cluster Autoscaler: its value from --autoscaler-args or from the controller's command line,
 // or else defaultValue. meaning explains the flag's effect to the user.
-func (s *Autoscaler) Setting(flag, defaultValue, meaning string) report.Evidence {
-	if text, ok := s.userFlags[flag]; ok {
+func (a *Autoscaler) Setting(flag, defaultValue, meaning string) report.Evidence {
+	if text, ok := a.userFlags[flag]; ok {
 		return report.Evidence{Source: "flag:--autoscaler-args", Field: "--" + flag, Value: check.Truncate(text, 60), Means: meaning}
 	}
-	if text, ok := s.Settings.Set[flag]; ok {
-		return report.Evidence{Source: s.controller.Source, Field: "--" + flag, Value: check.Truncate(text, 60), Means: meaning}
+	if text, ok := a.Settings.Set[flag]; ok {
+		return report.Evidence{Source: a.controller.Source, Field: "--" + flag, Value: check.Truncate(text, 60), Means: meaning}
 	}
-	source := s.controller.Source
-	if !s.FlagsKnown {
+	source := a.controller.Source
+	if !a.FlagsKnown {
 		source = "assumed:default of the Cluster Autoscaler"
 	}
-	if _, own := s.provider.Values(s.Settings.Version.Release())[support.Feature(flag)]; own {
-		source = "assumed:default of " + s.provider.Name
+	if _, own := a.provider.Values(a.Settings.Version.Release())[support.Feature(flag)]; own {
+		source = "assumed:default of " + a.provider.Name
 	}
 	return report.Evidence{Source: source, Field: "--" + flag, Value: defaultValue, Means: meaning + " (the default)"}
 }
 
 // FlagConfidence returns the highest confidence for a finding that depends on the flag. It is lower if the flag's value is only assumed.
-func (s *Autoscaler) FlagConfidence(flag string) report.Confidence {
-	switch _, stated := s.userFlags[flag]; {
-	case s.Unpublished(flag):
+func (a *Autoscaler) FlagConfidence(flag string) report.Confidence {
+	switch _, stated := a.userFlags[flag]; {
+	case a.Unpublished(flag):
 		return report.Possible
-	case flag != "" && !s.FlagsKnown && !stated:
+	case flag != "" && !a.FlagsKnown && !stated:
 		return report.Likely
 	}
 	return report.Proven
@@ -274,9 +279,9 @@ func (s *Autoscaler) FlagConfidence(flag string) report.Confidence {
 
 // Unpublished reports whether the cloud provider is known to use another value for the flag than the assumed default. It is false if the
 // user passed the flag with --autoscaler-args.
-func (s *Autoscaler) Unpublished(flag string) bool {
-	_, stated := s.userFlags[flag]
-	return !stated && slices.Contains(s.provider.Unpublished, support.Feature(flag))
+func (a *Autoscaler) Unpublished(flag string) bool {
+	_, stated := a.userFlags[flag]
+	return !stated && slices.Contains(a.provider.Unpublished, support.Feature(flag))
 }
 
 // IsAutoscalerEvent reports whether Cluster Autoscaler recorded the event.
@@ -309,18 +314,18 @@ func shortGroupNames(groups []autoscaler.Group) []string {
 // AutoscalerNote returns a message that Cluster Autoscaler is running but its status, which lists the node groups, could not be read. It
 // returns "" if the status was read or no Cluster Autoscaler was detected.
 func (c *Cluster) AutoscalerNote() string {
-	s := c.Autoscaler()
-	if s.StatusErr == nil || !s.Runs() {
+	autoscaler := c.Autoscaler()
+	if autoscaler.StatusErr == nil || !autoscaler.Runs() {
 		return ""
 	}
 	evidence := "its status shows it"
-	if s.controller.Source != "" {
-		evidence = strings.TrimPrefix(s.controller.Source, "api:")
+	if autoscaler.controller.Source != "" {
+		evidence = strings.TrimPrefix(autoscaler.controller.Source, "api:")
 	}
-	if errors.Is(s.StatusErr, fs.ErrNotExist) {
+	if errors.Is(autoscaler.StatusErr, fs.ErrNotExist) {
 		return fmt.Sprintf("Cluster Autoscaler is running (%s), but neither a status nor a --nodes argument names its node groups: explain a node, or pass --autoscaler-args nodes=MIN:MAX:NAME", evidence)
 	}
-	return fmt.Sprintf("Cluster Autoscaler is running (%s) and has no disruption budgets; its node groups are listed in %s: %s", evidence, StatusFile, check.Truncate(s.StatusErr.Error(), 200))
+	return fmt.Sprintf("Cluster Autoscaler is running (%s) and has no disruption budgets; its node groups are listed in %s: %s", evidence, StatusFile, check.Truncate(autoscaler.StatusErr.Error(), 200))
 }
 
 // GroupNamed finds a node group of Cluster Autoscaler by its full name, or by the end of its path if only one group matches.

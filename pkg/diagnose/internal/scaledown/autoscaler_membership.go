@@ -55,17 +55,19 @@ func (n *Node) findMembership() *Membership {
 
 // findEvidence reports whether anything shows that Cluster Autoscaler manages the node. It stores the evidence in a.Tie, and the
 // confidence in a.Belongs.
-func (a *Membership) findEvidence() bool {
-	node := a.node.State.Node
-	found := a.matchByName() || a.matchByCount()
+func (m *Membership) findEvidence() bool {
+	node := m.node.State.Node
+	found := m.matchByName() || m.matchByCount()
 	for _, key := range []string{autoscaler.ToBeDeletedTaint, autoscaler.DeletionCandidateTaint} {
 		if taint, _, ok := autoscaler.TaintOf(node, key); ok {
-			a.Belongs, a.Tie = report.Proven, a.node.Field("spec.taints", check.Truncate(taint.ToString(), 200), "only the Cluster Autoscaler sets this taint, on nodes of its groups")
+			m.Belongs = report.Proven
+			m.Tie = m.node.Field("spec.taints", check.Truncate(taint.ToString(), 200), "only the Cluster Autoscaler sets this taint, on nodes of its groups")
 			return true
 		}
 	}
-	if e, ok := a.node.LastEvent(IsAutoscalerEvent); ok {
-		a.Belongs, a.Tie = report.Proven, a.node.in.EventEvidence(e, "Cluster Autoscaler recorded an event for the node")
+	if e, ok := m.node.LastEvent(IsAutoscalerEvent); ok {
+		m.Belongs = report.Proven
+		m.Tie = m.node.in.EventEvidence(e, "Cluster Autoscaler recorded an event for the node")
 		return true
 	}
 	return found
@@ -73,18 +75,18 @@ func (a *Membership) findEvidence() bool {
 
 // matchByName sets the node's group, or candidate groups, from its provider ID, labels, name or instance type, and reports whether any
 // matched.
-func (a *Membership) matchByName() bool {
-	groups := a.Status.Groups
-	match, matched := a.matches.Ties[a.node.State.Node.Name]
-	if a.matches.Ties == nil {
-		match, matched = autoscaler.TieOf(a.node.State.Node, groups)
+func (m *Membership) matchByName() bool {
+	groups := m.Status.Groups
+	match, matched := m.matches.Ties[m.node.State.Node.Name]
+	if m.matches.Ties == nil {
+		match, matched = autoscaler.TieOf(m.node.State.Node, groups)
 	}
 	if matched {
 		if len(match.Groups) == 1 {
-			a.Group = &groups[match.Groups[0]]
+			m.Group = &groups[match.Groups[0]]
 		} else {
 			for _, i := range match.Groups {
-				a.OneOf = append(a.OneOf, &groups[i])
+				m.OneOf = append(m.OneOf, &groups[i])
 			}
 		}
 		means := "names node group " + groups[match.Groups[0]].Name
@@ -97,9 +99,10 @@ func (a *Membership) matchByName() bool {
 				means = fmt.Sprintf("the number of such nodes matches %d node groups", len(match.Groups))
 			}
 		}
-		a.Belongs, a.Tie = report.Likely, a.node.Field(match.Field, check.Truncate(match.Value, 200), check.Truncate(means, 300))
+		m.Belongs = report.Likely
+		m.Tie = m.node.Field(match.Field, check.Truncate(match.Value, 200), check.Truncate(means, 300))
 		if match.Exact {
-			a.Belongs = report.Proven
+			m.Belongs = report.Proven
 		}
 	}
 	return matched
@@ -107,43 +110,45 @@ func (a *Membership) matchByName() bool {
 
 // matchByCount reports whether the node may be in a node group, judging by the node counts in Cluster Autoscaler's status, or else by the
 // mere presence of the autoscaler. It sets the confidence and the evidence, and the group if only one is possible.
-func (a *Membership) matchByCount() bool {
-	if !a.Runs() {
+func (m *Membership) matchByCount() bool {
+	if !m.Runs() {
 		return false
 	}
-	a.Belongs, a.Tie = report.Possible, a.runningEvidence()
-	if a.StatusErr != nil {
+	m.Belongs = report.Possible
+	m.Tie = m.runningEvidence()
+	if m.StatusErr != nil {
 		// Without a status, a worker is assumed to be in a group, unless other nodes match the declared ones.
-		othersMatch := len(a.matches.Ties) > 0
-		if !IsControlPlane(a.node.State.Node) && !othersMatch {
-			a.Belongs = report.Likely
+		othersMatch := len(m.matches.Ties) > 0
+		if !IsControlPlane(m.node.State.Node) && !othersMatch {
+			m.Belongs = report.Likely
 		}
-		return !IsControlPlane(a.node.State.Node) || !othersMatch
+		return !IsControlPlane(m.node.State.Node) || !othersMatch
 	}
-	if len(a.Status.Groups) == 0 {
+	if len(m.Status.Groups) == 0 {
 		return false
 	}
 	var inGroups int64
-	full := a.matches.Counts != nil && a.node.in.NodesErr == nil
-	for i, g := range a.Status.Groups {
+	full := m.matches.Counts != nil && m.node.in.NodesErr == nil
+	for i, g := range m.Status.Groups {
 		inGroups += max(0, min(g.Health.Total, 1<<32))
-		full = full && a.matches.Counts[i] >= g.Health.Total
+		full = full && m.matches.Counts[i] >= g.Health.Total
 	}
 	if full {
 		return false // other nodes fill every group
 	}
-	total := a.Status.Health.Total
-	if len(a.Status.Groups) == 1 && (inGroups == total || !IsControlPlane(a.node.State.Node)) {
-		a.Group = &a.Status.Groups[0]
+	total := m.Status.Health.Total
+	if len(m.Status.Groups) == 1 && (inGroups == total || !IsControlPlane(m.node.State.Node)) {
+		m.Group = &m.Status.Groups[0]
 	}
-	counts := report.Evidence{Source: a.StatusSource(), Field: "status.clusterWide.health.nodeCounts.registered.total", Value: fmt.Sprint(total),
-		Means: fmt.Sprintf("%d of them in its %s", inGroups, check.Plural(len(a.Status.Groups), "node group"))}
-	countsAllNodes := a.node.in.NodesErr == nil && total > 0 && total == int64(len(a.node.in.Nodes))
+	counts := report.Evidence{Source: m.StatusSource(), Field: "status.clusterWide.health.nodeCounts.registered.total", Value: fmt.Sprint(total),
+		Means: fmt.Sprintf("%d of them in its %s", inGroups, check.Plural(len(m.Status.Groups), "node group"))}
+	countsAllNodes := m.node.in.NodesErr == nil && total > 0 && total == int64(len(m.node.in.Nodes))
 	if countsAllNodes && inGroups == total {
-		a.Belongs, a.Tie = report.Likely, counts
+		m.Belongs = report.Likely
+		m.Tie = counts
 		return true
 	}
-	a.Tie = counts
+	m.Tie = counts
 	return true
 }
 
@@ -156,7 +161,7 @@ func (n *Node) Unmanaged() bool {
 	if !n.NotKarpenters() {
 		return false
 	}
-	if a := n.Autoscaled(); a != nil && a.Belongs != report.Possible {
+	if membership := n.Autoscaled(); membership != nil && membership.Belongs != report.Possible {
 		return false
 	}
 	_, deployments := n.in.Snap.Deployments()
@@ -167,22 +172,22 @@ func (n *Node) Unmanaged() bool {
 // Considered returns the node's group membership if Cluster Autoscaler considers the node for scale-down. It returns nil if the node is
 // not likely to be in a node group, or is already being removed.
 func (n *Node) Considered() *Membership {
-	a := n.Autoscaled()
-	if a == nil || a.Belongs == report.Possible {
+	membership := n.Autoscaled()
+	if membership == nil || membership.Belongs == report.Possible {
 		return nil
 	}
 	if _, _, leaving := autoscaler.TaintOf(n.State.Node, autoscaler.ToBeDeletedTaint); leaving {
 		return nil
 	}
-	return a
+	return membership
 }
 
 // AllAtMinimum reports whether the node could be in any of several node groups, and all of them are at their minimum size.
-func (a *Membership) AllAtMinimum() bool {
-	return len(a.OneOf) > 0 && !slices.ContainsFunc(a.OneOf, func(g *autoscaler.Group) bool { return g.Min == 0 || g.Room() > 0 })
+func (m *Membership) AllAtMinimum() bool {
+	return len(m.OneOf) > 0 && !slices.ContainsFunc(m.OneOf, func(g *autoscaler.Group) bool { return g.Min == 0 || g.Room() > 0 })
 }
 
 // inKnownGroup reports whether the node's group is identified, with a confidence of likely or proven. The receiver may be nil.
-func (a *Membership) inKnownGroup() bool {
-	return a != nil && a.Group != nil && a.Belongs != report.Possible
+func (m *Membership) inKnownGroup() bool {
+	return m != nil && m.Group != nil && m.Belongs != report.Possible
 }

@@ -67,7 +67,8 @@ func (b Block) Cause() Cause {
 		cause.Key = b.PDBs[0].Namespace + "/" + b.PDBs[0].Name
 		subject = PDBName(cause.Key, b.PDBs[0])
 	case len(b.Pods) > 0:
-		cause.Key, subject = WorkloadName(b.Pods[0]), OwnerOrOperatorName(b.Pods[0])
+		cause.Key = WorkloadName(b.Pods[0])
+		subject = OwnerOrOperatorName(b.Pods[0])
 	}
 	if row.NameOf != "" && subject != "" {
 		cause.Name = fmt.Sprintf(row.NameOf, subject)

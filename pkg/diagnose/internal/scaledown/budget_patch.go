@@ -52,7 +52,8 @@ func BudgetPatch(pool *karpenter.NodePool, rules karpenter.Rules, changed week.W
 
 // budgetFieldOps returns the JSON patch operations that turn the budget at path from before into after.
 func budgetFieldOps(path string, before, after *week.Entry) (ops []change.Op) {
-	old, next := budgetFields(before), budgetFields(after)
+	old := budgetFields(before)
+	next := budgetFields(after)
 	for _, name := range slices.Concat([]string{"nodes", "reasons", "schedule", "duration"}, slices.Sorted(maps.Keys(before.Unknown))) {
 		op := change.Op{Op: "replace", Path: path + "/" + strings.NewReplacer("~", "~0", "/", "~1").Replace(name), Value: next[name]}
 		switch {
@@ -123,7 +124,8 @@ func WithBudgets(c *Cluster, r check.Remedy) check.Remedy {
 		if e.Object != edits[i].Object {
 			continue
 		}
-		if patched, err = PatchedNodePool(&patched, e); err != nil {
+		patched, err = PatchedNodePool(&patched, e)
+		if err != nil {
 			return r
 		}
 	}
@@ -134,8 +136,9 @@ func WithBudgets(c *Cluster, r check.Remedy) check.Remedy {
 // BudgetChange returns the disruption budgets of an edited NodePool, and the changes to its weekly schedule. Both are nil if the budgets
 // are unchanged. budgets is also nil if a budget has an unknown field, which the user would drop by pasting the list.
 func BudgetChange(c *Cluster, pool, edited *karpenter.NodePool) (budgets []report.BudgetEntry, rows []report.WeekChange) {
-	before, after := week.Of(pool, c.Release.Rules), week.Of(edited, c.Release.Rules)
-	sameEntry := func(a, b week.Entry) bool { return reflect.DeepEqual(budgetFields(&a), budgetFields(&b)) }
+	before := week.Of(pool, c.Release.Rules)
+	after := week.Of(edited, c.Release.Rules)
+	sameEntry := func(left, right week.Entry) bool { return reflect.DeepEqual(budgetFields(&left), budgetFields(&right)) }
 	if len(after.Entries) > week.MaxEntries || slices.EqualFunc(before.Entries, after.Entries, sameEntry) {
 		return nil, nil
 	}

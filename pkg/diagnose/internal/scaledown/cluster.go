@@ -110,7 +110,8 @@ func Read(s *snapshot.Snapshot, at time.Time, gaps *gap.Log, o Options) *Cluster
 	if err := s.Partial("cluster/events.json"); c.EventsErr == nil && err != nil && snapshot.Reason(err) != snapshot.ReasonRefused {
 		c.EventsErr = err
 	}
-	if c.PDBs, c.PDBsErr = s.PodDisruptionBudgets(); c.PDBsErr == nil {
+	c.PDBs, c.PDBsErr = s.PodDisruptionBudgets()
+	if c.PDBsErr == nil {
 		c.PDBsErr = s.Partial("cluster/poddisruptionbudgets.json")
 	}
 	c.buildModel()
@@ -125,7 +126,8 @@ func (c *Cluster) buildModel() {
 	claims, err := DecodeCustomList(c.Snap, "nodeclaims.karpenter.sh", karpenter.DecodeNodeClaims)
 	c.ClaimsErr = err
 	c.Nodes, c.Unlaunched = disruption.Join(nodes, claims, c.Pods)
-	if c.Matching, err = disruption.NewPDBs(c.PDBs); err != nil {
+	c.Matching, err = disruption.NewPDBs(c.PDBs)
+	if err != nil {
 		c.PDBsErr = err
 	}
 	c.Karpenter = disruption.Cluster{Pools: map[string]*karpenter.NodePool{}, Nodes: c.Nodes, PDBs: c.Matching}
@@ -182,11 +184,11 @@ func (c *Cluster) EventsOn(kind, name string) []corev1.Event {
 			out = append(out, c.Events[i])
 		}
 	}
-	slices.SortStableFunc(out, func(a, b corev1.Event) int {
-		if by := facts.LastSeen(a).Compare(facts.LastSeen(b)); by != 0 {
+	slices.SortStableFunc(out, func(left, right corev1.Event) int {
+		if by := facts.LastSeen(left).Compare(facts.LastSeen(right)); by != 0 {
 			return by
 		}
-		return strings.Compare(a.Name, b.Name)
+		return strings.Compare(left.Name, right.Name)
 	})
 	return out
 }

@@ -38,20 +38,24 @@ func (n *Node) Constrained(pod placement.Pod) (ConstrainedPod, bool) {
 	ok := n.in.Planner().Places(pod.Pod, n.State, func(target *disruption.Node) bool {
 		violation := constraints.Bar(target)
 		n.in.bars++
-		if allExcluded = violation != nil && n.in.bars <= maxConstraintChecks; !allExcluded {
+		allExcluded = violation != nil && n.in.bars <= maxConstraintChecks
+		if !allExcluded {
 			return false
 		}
 		kinds[violation.Constraint.Kind]++
 		result.Barred++
 		if onlyViolation := constraints.Without(&violation.Constraint, target) == nil; result.isBetterTarget(violation, onlyViolation) {
-			result.Bar, result.Target, result.Free = violation, target, onlyViolation
+			result.Bar = violation
+			result.Target = target
+			result.Free = onlyViolation
 		}
 		return true
 	})
 	if n.in.bars > maxConstraintChecks {
 		n.in.Gaps.AddText("pods that scheduling constraints exclude from every other node", "there are too many pods and nodes to simulate", "topology spread or anti-affinity may block more nodes than reported", "")
 	}
-	if result.Kind = floor.AntiAffinity; kinds[floor.TopologySpread] >= kinds[floor.AntiAffinity] {
+	result.Kind = floor.AntiAffinity
+	if kinds[floor.TopologySpread] >= kinds[floor.AntiAffinity] {
 		result.Kind = floor.TopologySpread
 	}
 	return result, ok && allExcluded && result.Bar != nil
@@ -59,23 +63,23 @@ func (n *Node) Constrained(pod placement.Pod) (ConstrainedPod, bool) {
 
 // isBetterTarget reports whether a node with the given constraint violation comes closer to accepting the pod than a.Target does.
 // onlyViolation means that the node violates no other constraint.
-func (a ConstrainedPod) isBetterTarget(violation *floor.Bar, onlyViolation bool) bool {
+func (p ConstrainedPod) isBetterTarget(violation *floor.Bar, onlyViolation bool) bool {
 	switch {
-	case a.Bar == nil:
+	case p.Bar == nil:
 		return true
-	case onlyViolation != a.Free:
+	case onlyViolation != p.Free:
 		return onlyViolation
 	}
-	return isCloserToFitting(violation, a.Bar)
+	return isCloserToFitting(violation, p.Bar)
 }
 
 // isCloserToFitting reports whether a violates its constraint by less than b: by excess skew for two topology spreads, and otherwise by
 // matching pods.
-func isCloserToFitting(a, b *floor.Bar) bool {
-	if a.Constraint.Kind == floor.TopologySpread && b.Constraint.Kind == floor.TopologySpread {
-		return a.Skew-a.Constraint.MaxSkew < b.Skew-b.Constraint.MaxSkew
+func isCloserToFitting(left, right *floor.Bar) bool {
+	if left.Constraint.Kind == floor.TopologySpread && right.Constraint.Kind == floor.TopologySpread {
+		return left.Skew-left.Constraint.MaxSkew < right.Skew-right.Constraint.MaxSkew
 	}
-	return a.Count < b.Count
+	return left.Count < right.Count
 }
 
 // podTopology indexes the spread and anti-affinity constraints of the whole cluster.
@@ -87,34 +91,36 @@ func (c *Cluster) podTopology() *floor.Topology {
 }
 
 // Arithmetic returns, as text, the skew or anti-affinity calculation that keeps the pod off the Target node.
-func (a ConstrainedPod) Arithmetic() string {
-	c := a.Bar.Constraint
-	domain := check.Truncate(a.Bar.Domain, 100)
+func (p ConstrainedPod) Arithmetic() string {
+	c := p.Bar.Constraint
+	domain := check.Truncate(p.Bar.Domain, 100)
 	switch {
 	case c.Kind == floor.AntiAffinity:
-		return fmt.Sprintf("%s=%s has %s matching the anti-affinity, more than 0", c.Key, domain, check.Plural(int(a.Bar.Count), "pod"))
-	case a.Bar.Own != "":
-		own := check.Truncate(a.Bar.Own, 100)
-		return fmt.Sprintf("%d with the pod in %s - %d at most left in %s = %d > maxSkew %d", a.Bar.Skew+a.Bar.OwnCount, domain, a.Bar.OwnCount, own, a.Bar.Skew, c.MaxSkew)
+		return fmt.Sprintf("%s=%s has %s matching the anti-affinity, more than 0", c.Key, domain, check.Plural(int(p.Bar.Count), "pod"))
+	case p.Bar.Own != "":
+		own := check.Truncate(p.Bar.Own, 100)
+		return fmt.Sprintf("%d with the pod in %s - %d at most left in %s = %d > maxSkew %d", p.Bar.Skew+p.Bar.OwnCount, domain, p.Bar.OwnCount, own, p.Bar.Skew, c.MaxSkew)
 	}
-	return fmt.Sprintf("%d with the pod - 0 on a new node that Karpenter could launch = %d > maxSkew %d", a.Bar.Skew, a.Bar.Skew, c.MaxSkew)
+	return fmt.Sprintf("%d with the pod - 0 on a new node that Karpenter could launch = %d > maxSkew %d", p.Bar.Skew, p.Bar.Skew, c.MaxSkew)
 }
 
 // Evidence returns the constraint that keeps the pod off the other nodes, and the topology label of the node that comes closest.
-func (a ConstrainedPod) Evidence() []report.Evidence {
-	c := a.Bar.Constraint
-	constraintOwner, means := a.Pod.Pod, "a node must satisfy this constraint to run the pod"
-	if a.Bar.Inverse && a.Bar.Other != nil {
-		constraintOwner, means = a.Bar.Other, "its constraint; it selects pod "+PodName(a.Pod.Pod)
+func (p ConstrainedPod) Evidence() []report.Evidence {
+	c := p.Bar.Constraint
+	constraintOwner := p.Pod.Pod
+	means := "a node must satisfy this constraint to run the pod"
+	if p.Bar.Inverse && p.Bar.Other != nil {
+		constraintOwner = p.Bar.Other
+		means = "its constraint; it selects pod " + PodName(p.Pod.Pod)
 	}
 	value := fmt.Sprintf("%s, selects %s", c.Key, check.Truncate(c.Selector(), 200))
 	if c.Kind == floor.TopologySpread {
 		value = fmt.Sprintf("%s, maxSkew %d, DoNotSchedule, selects %s", c.Key, c.MaxSkew, check.Truncate(c.Selector(), 200))
 	}
-	targetMeaning := fmt.Sprintf("has the fewest matching pods of the %s passing every other check: %d", check.Plural(a.Barred, "node"), a.Bar.Count)
-	if a.Bar.Other != nil {
-		targetMeaning += ", such as " + PodName(a.Bar.Other)
+	targetMeaning := fmt.Sprintf("has the fewest matching pods of the %s passing every other check: %d", check.Plural(p.Barred, "node"), p.Bar.Count)
+	if p.Bar.Other != nil {
+		targetMeaning += ", such as " + PodName(p.Bar.Other)
 	}
 	return []report.Evidence{PodFieldEvidence(constraintOwner, c.Path, value, means),
-		{Source: "api:nodes/" + a.Target.Node.Name, Field: "metadata.labels[" + c.Key + "]", Value: check.Truncate(a.Bar.Domain, 200), Means: targetMeaning}}
+		{Source: "api:nodes/" + p.Target.Node.Name, Field: "metadata.labels[" + c.Key + "]", Value: check.Truncate(p.Bar.Domain, 200), Means: targetMeaning}}
 }

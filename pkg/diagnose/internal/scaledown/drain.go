@@ -21,15 +21,15 @@ import (
 // Plan returns what kubectl drain would do with the node's pods. It is computed once.
 func (n *Node) Plan() drain.Plan {
 	if n.plan == nil {
-		var o drain.Lookup
+		var lookup drain.Lookup
 		if n.in.PDBsErr == nil {
-			o.PDBs = func(p *corev1.Pod) []*policyv1.PodDisruptionBudget { return n.in.Matching.Matching(p) }
+			lookup.PDBs = func(p *corev1.Pod) []*policyv1.PodDisruptionBudget { return n.in.Matching.Matching(p) }
 		}
 		if sets, err := n.in.Snap.DaemonSets(); err == nil && n.in.Snap.Partial("cluster/daemonsets.json") == nil {
-			o.HasDaemonSet = ExistsFunc(sets, func(s *appsv1.DaemonSet) (string, string) { return s.Namespace, s.Name })
+			lookup.HasDaemonSet = ExistsFunc(sets, func(s *appsv1.DaemonSet) (string, string) { return s.Namespace, s.Name })
 		}
-		o.Minor = ServerMinor(n.in)
-		plan := drain.PlanOf(n.State.Pods, o)
+		lookup.Minor = ServerMinor(n.in)
+		plan := drain.PlanOf(n.State.Pods, lookup)
 		n.plan = &plan
 	}
 	return *n.plan
@@ -68,7 +68,9 @@ func (n *Node) FinalizerFinding(finalizer string) (check.Finding, bool) {
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
 		fmt.Sprintf("The instance of %s no longer exists at the cloud provider, but finalizer %s blocks deletion of the Node object.", n.Title(), finalizer), n.in.EventEvidence(event, "the cloud controller manager found no instance for the node"))
 	f.Headline = "the instance is gone, but finalizer " + finalizer + " remains"
-	f.Reason, f.Key, f.ShortFix = "MachineGone", finalizer, "remove the finalizer"
+	f.Reason = "MachineGone"
+	f.Key = finalizer
+	f.ShortFix = "remove the finalizer"
 	f.Remedies = []check.Remedy{{Summary: "Remove the finalizer: nothing is left to drain or terminate. If this recurs, check the log of the controller that sets it.",
 		Steps:    change.RemoveFinalizers(change.Node(n.State.Node.Name)),
 		Cautions: report.Warn(report.CautionSideEffect, "The Node object is deleted immediately, without the finalizer's cleanup.")}}
@@ -83,11 +85,11 @@ const nodeDeletionTimeout = 15 * time.Minute
 
 // DeletionOverdue reports whether the Node object was deleted at least 15 minutes ago and still has finalizers.
 func (n *Node) DeletionOverdue() bool {
-	o := n.State.Node
-	if o == nil || o.DeletionTimestamp == nil {
+	node := n.State.Node
+	if node == nil || node.DeletionTimestamp == nil {
 		return false
 	}
-	return len(o.Finalizers) > 0 && n.in.At.Sub(o.DeletionTimestamp.Time) >= nodeDeletionTimeout
+	return len(node.Finalizers) > 0 && n.in.At.Sub(node.DeletionTimestamp.Time) >= nodeDeletionTimeout
 }
 
 // Budgeted returns the pods whose PodDisruptionBudgets block the removal of a node that Karpenter does not manage. It applies Cluster

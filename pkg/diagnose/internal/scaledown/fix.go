@@ -87,9 +87,9 @@ func (c *Cluster) isAutoscaler(o change.Object) bool {
 }
 
 // HigherRisk returns the higher of two risks, either of which may be empty.
-func HigherRisk(a, b report.Risk) report.Risk {
-	if a == "" || (b != "" && b.Rank() > a.Rank()) {
-		return b
+func HigherRisk(left, right report.Risk) report.Risk {
+	if left == "" || (right != "" && right.Rank() > left.Rank()) {
+		return right
 	}
-	return a
+	return left
 }

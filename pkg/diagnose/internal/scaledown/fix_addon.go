@@ -59,7 +59,8 @@ var systemTaints = append([]string{"CriticalAddonsOnly"}, platform.ControlPlaneR
 // TolerateSystemTaint returns the fix that lets a kube-system workload tolerate the CriticalAddonsOnly or control plane taint that keeps
 // its pod off the other nodes. ok is false for any other taint, because that taint may protect something.
 func (o *Overlay) TolerateSystemTaint(need *placement.Need) (fix FixOption, ok bool) {
-	pod, c := need.Pod, need.Constraint
+	pod := need.Pod
+	c := need.Constraint
 	reserved := c.Kind == placement.ByTaint && slices.Contains(systemTaints, c.Key)
 	if !reserved || pod.Namespace != metav1.NamespaceSystem || !o.isReplaceable(pod) {
 		return fix, false

@@ -38,6 +38,7 @@ func (c *Cluster) AnnotatePods(annotations []PodAnnotation, r check.Remedy) chec
 	injected := false
 	for _, a := range annotations {
 		w, _ := c.workloadOf(a.Pod)
+		needsTemplateEdit := ControllerOf(a.Pod).Exists() && (w.Template == nil || w.Template.Annotations[a.Key] != a.Value)
 		switch {
 		case facts.CustomResourceOwner(&a.Pod.ObjectMeta) != nil: // its operator writes the pod itself
 			sourceSteps = sourceSteps.Then(change.AnnotatePods(a.Pod.Namespace, []string{a.Pod.Name}, a.Key, a.Value).InSource())
@@ -45,10 +46,10 @@ func (c *Cluster) AnnotatePods(annotations []PodAnnotation, r check.Remedy) chec
 			continue
 		case a.Value == "" && AnnotationIsInjected(c, a.Pod, a.Key):
 			injected = true
-		case !ControllerOf(a.Pod).Exists(), w.Template != nil && w.Template.Annotations[a.Key] == a.Value:
-		case supportsRollout(w):
+		case needsTemplateEdit && supportsRollout(w):
 			if patch := fix.AnnotateTemplate(w, a.Key, a.Value); !slices.ContainsFunc(sourceSteps, func(s change.Step) bool { return patch.Equal(change.Steps{s}) }) {
-				if sourceSteps = sourceSteps.Then(patch); fix.ReachesPods(w, nil) {
+				sourceSteps = sourceSteps.Then(patch)
+				if fix.ReachesPods(w, nil) {
 					restarted = append(restarted, w.String())
 				} else {
 					paused = append(paused, w.String())
@@ -57,7 +58,7 @@ func (c *Cluster) AnnotatePods(annotations []PodAnnotation, r check.Remedy) chec
 			if c.managerOf(w.Object).Known() && fix.ReachesPods(w, nil) {
 				continue // the rollout from the changed source replaces the pod
 			}
-		default:
+		case needsTemplateEdit:
 			uneditedControllers = append(uneditedControllers, check.Truncate(ControllerOf(a.Pod).String(), 120))
 		}
 		same := command{a.Pod.Namespace, a.Key, a.Value}

@@ -61,11 +61,11 @@ func (o *Overlay) OpenWeek(pool *karpenter.NodePool, nodes int, chosenSchedules 
 	if !slices.Contains(reasons, karpenter.Drifted) && !everAllowed(karpenter.Drifted) {
 		r.Summary += " Drifted stays blocked."
 	}
-	opened = RaiseBudgets(week.Of(pool, o.Cluster.Rules), reasons, week.Default, func(b *week.Entry) bool {
-		allowed, err := b.Allowed(nodes, at)
-		closed := err == nil && allowed < 1 && slices.ContainsFunc(requestedReasons, b.AppliesTo)
-		if closed && b.Schedule != nil {
-			r.Warn(report.CautionSideEffect, fmt.Sprintf("This allows disruptions during the %q window.", check.Truncate(*b.Schedule, 60)))
+	opened = RaiseBudgets(week.Of(pool, o.Cluster.Rules), reasons, week.Default, func(entry *week.Entry) bool {
+		allowed, err := entry.Allowed(nodes, at)
+		closed := err == nil && allowed < 1 && slices.ContainsFunc(requestedReasons, entry.AppliesTo)
+		if closed && entry.Schedule != nil {
+			r.Warn(report.CautionSideEffect, fmt.Sprintf("This allows disruptions during the %q window.", check.Truncate(*entry.Schedule, 60)))
 		}
 		ok = ok || closed
 		return closed
@@ -89,16 +89,17 @@ func timeToOpenBudgets(pool *karpenter.NodePool, reason karpenter.Reason, nodes 
 	cost := func(s budget.Segment) (unchosen int, length time.Duration) {
 		unchosen = 1
 		for _, i := range s.DecidedBy {
-			if length += windows.Budgets[i].Duration.Duration; slices.Contains(chosenSchedules, *windows.Budgets[i].Schedule) {
+			length += windows.Budgets[i].Duration.Duration
+			if slices.Contains(chosenSchedules, *windows.Budgets[i].Schedule) {
 				unchosen = 0
 			}
 		}
 		return unchosen, length
 	}
-	best := slices.MinFunc(segments, func(a, b budget.Segment) int {
-		unchosenA, lengthA := cost(a)
-		unchosenB, lengthB := cost(b)
-		return cmp.Or(unchosenA-unchosenB, len(a.DecidedBy)-len(b.DecidedBy), cmp.Compare(lengthA, lengthB), slices.Compare(a.DecidedBy, b.DecidedBy))
+	best := slices.MinFunc(segments, func(left, right budget.Segment) int {
+		unchosenA, lengthA := cost(left)
+		unchosenB, lengthB := cost(right)
+		return cmp.Or(unchosenA-unchosenB, len(left.DecidedBy)-len(right.DecidedBy), cmp.Compare(lengthA, lengthB), slices.Compare(left.DecidedBy, right.DecidedBy))
 	})
 	for i, b := range windows.Budgets {
 		closes := slices.ContainsFunc(segments, func(s budget.Segment) bool { return slices.Contains(s.DecidedBy, i) })
@@ -115,8 +116,8 @@ func (o *Overlay) AllowTwo(pool *karpenter.NodePool, nodes int, at time.Time) (f
 	if budget.NewPool(pool.Disruption()).Allowed(karpenter.Underutilized, nodes, at).Allowed != 1 {
 		return fix, false
 	}
-	steps, _ := BudgetPatch(pool, o.Cluster.Rules, RaiseBudgets(week.Of(pool, o.Cluster.Rules), []karpenter.Reason{karpenter.Underutilized}, week.Value{N: 2}, func(b *week.Entry) bool {
-		allowed, err := b.Allowed(nodes, at)
+	steps, _ := BudgetPatch(pool, o.Cluster.Rules, RaiseBudgets(week.Of(pool, o.Cluster.Rules), []karpenter.Reason{karpenter.Underutilized}, week.Value{N: 2}, func(entry *week.Entry) bool {
+		allowed, err := entry.Allowed(nodes, at)
 		return err == nil && allowed == 1
 	}))
 	return newPoolFix(pool.Name, "budget of 2 for Underutilized", check.Remedy{Summary: "Allow 2 disruptions at a time to enable multi-node consolidation.",

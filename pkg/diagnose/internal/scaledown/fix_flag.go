@@ -23,9 +23,11 @@ func (c *Cluster) autoscalerDeployment() (w *facts.Workload, container int, fiel
 		if !isController || facts.CustomResourceOwner(&d.ObjectMeta) != nil {
 			continue
 		}
-		field, words := "args", d.Spec.Template.Spec.Containers[container].Args
+		field := "args"
+		words := d.Spec.Template.Spec.Containers[container].Args
 		if len(words) == 0 {
-			field, words = "command", d.Spec.Template.Spec.Containers[container].Command
+			field = "command"
+			words = d.Spec.Template.Spec.Containers[container].Command
 		}
 		if len(words) > 0 && strings.HasPrefix(words[len(words)-1], "--") { // not a script
 			return c.workloadOfDeployment(d), container, field
@@ -108,6 +110,7 @@ func (f *Fixer) emptyDirWorkloads() []string {
 		for _, h := range v.Holds {
 			switch {
 			case h.Reason != autoscaler.LocalStorage, f.AtInjector(h, v.Holds) != nil: // an injector has a narrower setting
+				continue
 			case !f.Disposable(h):
 				return nil
 			default:

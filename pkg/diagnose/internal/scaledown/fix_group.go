@@ -35,7 +35,8 @@ const (
 // LargerMachinesRemedy returns the fix that moves a small node group to a larger machine type, so that it needs one node less. It applies
 // if pods that users cannot shrink, such as add-ons or DaemonSet pods, fill the nodes. The fix also removes the node's other blockers.
 func LargerMachinesRemedy(member *Membership) (check.Remedy, bool) {
-	c, v := member.node.in, member.Verdict()
+	c := member.node.in
+	v := member.Verdict()
 	if !member.needsLargerMachines(v) {
 		return check.Remedy{}, false
 	}
@@ -64,7 +65,7 @@ func LargerMachinesRemedy(member *Membership) (check.Remedy, bool) {
 
 // needsLargerMachines reports whether a node of a small group stays for lack of CPU or memory elsewhere, and the cause is an add-on's pod
 // or a large share of per-node pods.
-func (a *Membership) needsLargerMachines(v *placement.GroupVerdict) bool {
+func (m *Membership) needsLargerMachines(v *placement.GroupVerdict) bool {
 	if v.Need == nil || len(v.Bars) > 0 || len(v.Group.Nodes) > smallGroup {
 		return false
 	}
@@ -75,7 +76,7 @@ func (a *Membership) needsLargerMachines(v *placement.GroupVerdict) bool {
 	overhead := slices.ContainsFunc(v.Utilization.Parts, func(p autoscaler.Part) bool {
 		return p.Resource == name && float64(p.OfNode) >= heavyOverhead*float64(p.Allocatable)
 	})
-	return overhead || IsAddonPod(a.node.in, v.Need.Pod)
+	return overhead || IsAddonPod(m.node.in, v.Need.Pod)
 }
 
 // allowAllEvictions combines the routine fixes that let Cluster Autoscaler evict each blocking pod into one remedy, and lists their
@@ -92,7 +93,9 @@ func (o *Overlay) allowAllEvictions(blocking []placement.Hold) (all check.Remedy
 		}
 		if !slices.Contains(targets[fix.Action], fix.Target) {
 			targets[fix.Action] = append(targets[fix.Action], fix.Target)
-			all.Steps, all.Cautions, all.Risk = all.Steps.Then(fix.Steps), all.Cautions.And(fix.Cautions), HigherRisk(all.Risk, fix.Risk)
+			all.Steps = all.Steps.Then(fix.Steps)
+			all.Cautions = all.Cautions.And(fix.Cautions)
+			all.Risk = HigherRisk(all.Risk, fix.Risk)
 		}
 	}
 	for _, action := range slices.Sorted(maps.Keys(targets)) {
@@ -104,14 +107,16 @@ func (o *Overlay) allowAllEvictions(blocking []placement.Hold) (all check.Remedy
 // growUntilRemovable simulates larger nodes in the member's group. It returns how much more of a resource, in milli-units, each other node
 // needs so that the member's node can be removed. ok is false if no increase up to limit was found to be enough.
 func (o Overlay) growUntilRemovable(member *Membership, name corev1.ResourceName, limit int64) (extra int64, ok bool) {
-	v, known := member.Verdict(), GroupsOf(o.in).SimulatorInputs()
+	v := member.Verdict()
+	known := GroupsOf(o.in).SimulatorInputs()
 	group := v.Group
 	for range maxGrowth {
 		if v.Need == nil || v.Need.Constraint.Kind != placement.ByResources || v.Need.Constraint.Key != string(name) {
 			break
 		}
 		more := v.Need.Constraint.Requested - v.Need.Constraint.Free
-		if extra += more; more <= 0 || extra > limit {
+		extra += more
+		if more <= 0 || extra > limit {
 			return 0, false
 		}
 		var self *disruption.Node

@@ -54,8 +54,11 @@ func (o *Overlay) Release(blocked, allBlocked []placement.Hold) FixOption {
 		} else if !slices.ContainsFunc(out.Steps, func(s change.Step) bool { return podFix.Steps.Equal(change.Steps{s}) }) {
 			out.Steps = out.Steps.Then(podFix.Steps)
 		}
-		out.Summary, out.Action, out.Cautions = podFix.Summary, podFix.Action, out.Cautions.And(podFix.Cautions)
-		out.Planned, out.Risk = out.Planned && podFix.Planned && o.isReplaceable(h.Pod), HigherRisk(out.Risk, podFix.Risk)
+		out.Summary = podFix.Summary
+		out.Action = podFix.Action
+		out.Cautions = out.Cautions.And(podFix.Cautions)
+		out.Planned = out.Planned && podFix.Planned && o.isReplaceable(h.Pod)
+		out.Risk = HigherRisk(out.Risk, podFix.Risk)
 	}
 	if len(blocked) > 1 {
 		out.Summary = fmt.Sprintf("If the %d pods are safe to evict, let Cluster Autoscaler evict them.", len(blocked))
@@ -169,10 +172,12 @@ func (o *Overlay) createPDB(pod *corev1.Pod) (option FixOption, ok bool) {
 	option = FixOption{Action: "create a PDB", Remedy: check.Remedy{Summary: fmt.Sprintf("Create a PodDisruptionBudget for pod %s.", PodName(pod)), Risk: report.NewPDB}}
 	w, _ := o.in.workloadOf(pod)
 	key, value, labelled := AppLabel(pod.Labels)
-	selector, name := map[string]string{key: value}, w.Name
+	selector := map[string]string{key: value}
+	name := w.Name
 	switch {
 	case supportsRollout(w) && fix.HasOnlyMatchLabels(w.Selector):
-		selector, option.Planned = w.Selector.MatchLabels, true
+		selector = w.Selector.MatchLabels
+		option.Planned = true
 	case labelled:
 		option.Warn(report.CautionSideEffect, "The PodDisruptionBudget selects every kube-system pod labeled "+key+"="+value+".")
 	default:

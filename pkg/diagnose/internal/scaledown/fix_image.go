@@ -88,7 +88,8 @@ func PinImage(c *Cluster, pool *karpenter.NodePool, reason string) []check.Remed
 		return advice
 	}
 	const path = "/spec/amiSelectorTerms/0/alias"
-	class, alias := classes[i], classes[i].pinnedAlias()
+	class := classes[i]
+	alias := classes[i].pinnedAlias()
 	return []check.Remedy{{
 		Summary: "Pin the image to " + alias + ", which @latest selects now.", Short: "pin the image",
 		Steps: change.JSONPatch(change.Object{APIVersion: "karpenter.k8s.aws/v1", Kind: ref.Kind, Name: ref.Name},

@@ -33,13 +33,15 @@ func restoreLabels(n *disruption.Node, labels []string, r check.Remedy) []FixOpt
 		if _, has := n.Node.Labels[label]; has {
 			continue
 		}
-		if values[label] = n.NodeClaim.Labels[label]; values[label] == "" {
+		values[label] = n.NodeClaim.Labels[label]
+		if values[label] == "" {
 			return nil
 		}
 	}
 	if len(values) == 0 {
 		return nil
 	}
-	r.Steps, r.Risk = change.Label(change.Node(n.Node.Name), values), report.PodsMove
+	r.Steps = change.Label(change.Node(n.Node.Name), values)
+	r.Risk = report.PodsMove
 	return []FixOption{{Remedy: r, Target: "Node " + n.Node.Name, Action: "restore its labels", Planned: true}}
 }

@@ -19,7 +19,8 @@ import (
 // loosenSpread returns the fix that relaxes the topology spread constraint that keeps a pod on its node: a higher maxSkew for Karpenter, or
 // nodeTaintsPolicy: Honor for Cluster Autoscaler.
 func (f *Fixer) loosenSpread(b Block) []FixOption {
-	pod, name := b.Pods[0], WorkloadName(b.Pods[0])
+	pod := b.Pods[0]
+	name := WorkloadName(b.Pods[0])
 	if b.Group != nil {
 		if !b.Group.EmptiedNodeCounts || f.in.Autoscaler().EmptiedNode() == autoscaler.Stays {
 			return nil
@@ -93,7 +94,9 @@ func (f *Fixer) shortenConsolidateAfter(b Block) []FixOption {
 	sinceLastPodEvent := func(n *disruption.Node) time.Duration {
 		return f.Known.Now.Sub(disruption.TimerOf(pool, n.NodeClaim, f.Known.Now).Start).Truncate(time.Second)
 	}
-	latest := slices.MinFunc(destinations, func(a, b *disruption.Node) int { return cmp.Compare(sinceLastPodEvent(a), sinceLastPodEvent(b)) })
+	latest := slices.MinFunc(destinations, func(left, right *disruption.Node) int {
+		return cmp.Compare(sinceLastPodEvent(left), sinceLastPodEvent(right))
+	})
 	if sinceLastPodEvent(latest) < time.Second {
 		return nil
 	}
@@ -104,6 +107,7 @@ func (f *Fixer) shortenConsolidateAfter(b Block) []FixOption {
 		Effect:   "those nodes become consolidation destinations, and all of this node's pods fit in the simulation",
 		Cautions: report.Warn(report.CautionRestart, "Every node in the NodePool without a pod event for that long becomes consolidatable."),
 	})
-	fix.Planned, fix.OnlySooner = false, true
+	fix.Planned = false
+	fix.OnlySooner = true
 	return []FixOption{fix}
 }

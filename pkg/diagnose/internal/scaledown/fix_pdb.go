@@ -35,7 +35,8 @@ func (o *Overlay) PDBFixes(pdb *policyv1.PodDisruptionBudget, blockedPods []*cor
 	selected := o.Selected(pdb)
 	// A plan leaves a budget with unhealthy pods alone: it does its job.
 	planned := s.CurrentHealthy >= s.ExpectedPods && s.DesiredHealthy >= s.ExpectedPods && o.isPDBEditable(pdb, selected)
-	scaleUp, relaxBudget := o.addReplica(pdb, blockedPods, selected), o.allowOneUnavailable(pdb, blockedPods)
+	scaleUp := o.addReplica(pdb, blockedPods, selected)
+	relaxBudget := o.allowOneUnavailable(pdb, blockedPods)
 	changes := slices.Concat(scaleUp, relaxBudget)
 	if len(scaleUp) > 0 && len(scaleUp[0].Steps.Edits()) > 0 && !scaleUp[0].Planned {
 		changes = slices.Concat(relaxBudget, scaleUp) // another replica of a database is no harmless change
@@ -88,7 +89,8 @@ func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, blockedPods, sel
 	if len(blockedPods) == 0 || !fixedMinimum || s.DesiredHealthy < max(s.ExpectedPods, 1) {
 		return nil
 	}
-	pod, replicas := blockedPods[0], int64(s.DesiredHealthy)+1
+	pod := blockedPods[0]
+	replicas := int64(s.DesiredHealthy) + 1
 	// The pods of an operator's own kind may be no replicas at all.
 	if !slices.Contains([]string{"ReplicaSet", "StatefulSet", "ReplicationController", "Rollout"}, ControllerOf(pod).Kind) ||
 		slices.ContainsFunc(selected, func(other *corev1.Pod) bool {
@@ -108,7 +110,9 @@ func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, blockedPods, sel
 	if !supportsRollout(w) {
 		return []FixOption{option}
 	}
-	option.Steps, option.Risk, option.Planned = change.Scale(w.Object, replicas), report.PodsMove, true
+	option.Steps = change.Scale(w.Object, replicas)
+	option.Risk = report.PodsMove
+	option.Planned = true
 	// Only plan lists StatefulSets, so the present replicas are taken from the PodDisruptionBudget.
 	if w.Kind == workload.StatefulSet.Kind && len(selected) == int(s.ExpectedPods) {
 		option.Steps = option.Steps.UndoneBy(change.Scale(w.Object, int64(s.ExpectedPods)))
@@ -130,7 +134,8 @@ func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, blockedPods, sel
 // integer minAvailable, because maxUnavailable and percentages depend on the expected number of replicas (Kubernetes 1.37,
 // pkg/controller/disruption: getExpectedPodCount).
 func (o *Overlay) allowOneUnavailable(pdb *policyv1.PodDisruptionBudget, blockedPods []*corev1.Pod) []FixOption {
-	s, scalable := pdb.Status, len(blockedPods) == 0 || slices.ContainsFunc(blockedPods, hasScalableController)
+	s := pdb.Status
+	scalable := len(blockedPods) == 0 || slices.ContainsFunc(blockedPods, hasScalableController)
 	if syncFailedCondition(pdb) != nil { // its status has no numbers
 		s.ExpectedPods, s.CurrentHealthy, _ = o.countSelected(pdb)
 		scalable = false
@@ -142,7 +147,8 @@ func (o *Overlay) allowOneUnavailable(pdb *policyv1.PodDisruptionBudget, blocked
 		Remedy: check.Remedy{Summary: "If the workload's owner agrees, allow one unavailable pod.", Risk: report.WeakerPDB}}
 	spec := map[string]any{"maxUnavailable": 1, "minAvailable": nil}
 	if s.ExpectedPods <= 1 {
-		fix.Risk, fix.Cautions = report.Downtime, report.Warn(report.CautionAvailability, fix.Target+" protects a single replica, which is down while it moves.")
+		fix.Risk = report.Downtime
+		fix.Cautions = report.Warn(report.CautionAvailability, fix.Target+" protects a single replica, which is down while it moves.")
 	}
 	allowedEvictions := max(0, 1-max(0, int64(s.ExpectedPods)-int64(s.CurrentHealthy)))
 	if !scalable {
@@ -170,7 +176,8 @@ func (o *Overlay) allowUnreadyEviction(pdb *policyv1.PodDisruptionBudget, blocke
 	var deletions change.Steps
 	for _, pod := range blockedPods {
 		if HasReadyStatus(pod, corev1.ConditionFalse) {
-			names, deletions = append(names, PodName(pod)), deletions.Then(change.Delete(change.Pod(pod.Namespace, pod.Name)))
+			names = append(names, PodName(pod))
+			deletions = deletions.Then(change.Delete(change.Pod(pod.Namespace, pod.Name)))
 		}
 	}
 	const minorWithPolicy = 27 // the first minor version that has unhealthyPodEvictionPolicy without a gate
@@ -198,13 +205,15 @@ func (o *Overlay) DropDuplicates(pdbsPerPod ...[]*policyv1.PodDisruptionBudget) 
 			}
 		}
 		all = slices.Clone(all)
-		slices.SortStableFunc(all, func(a, b *policyv1.PodDisruptionBudget) int {
-			return cmp.Compare(b.Status.DesiredHealthy, a.Status.DesiredHealthy)
+		slices.SortStableFunc(all, func(left, right *policyv1.PodDisruptionBudget) int {
+			return cmp.Compare(right.Status.DesiredHealthy, left.Status.DesiredHealthy)
 		})
 		if name := all[0].Namespace + "/" + all[0].Name; !slices.Contains(kept, name) {
-			kept, fix.Planned = append(kept, name), fix.Planned && o.isPDBEditable(all[0], o.Selected(all[0]))
+			kept = append(kept, name)
+			fix.Planned = fix.Planned && o.isPDBEditable(all[0], o.Selected(all[0]))
 			for _, pdb := range all[1:] {
-				fix.Steps, dropped = fix.Steps.Then(change.Delete(PDBObject(pdb))), append(dropped, pdb.Namespace+"/"+pdb.Name)
+				fix.Steps = fix.Steps.Then(change.Delete(PDBObject(pdb)))
+				dropped = append(dropped, pdb.Namespace+"/"+pdb.Name)
 			}
 		}
 	}

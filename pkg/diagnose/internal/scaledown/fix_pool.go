@@ -36,7 +36,8 @@ func (*Fixer) consolidateUnderutilized(b Block) []FixOption {
 		Effect:   "nodes with pods become consolidation candidates; their removal then depends on free capacity and prices",
 		Cautions: report.Warn(report.CautionRestart, "Consolidation then evicts and reschedules running pods.")}
 	if pool.Disruption().ConsolidationPolicy == karpenter.Balanced {
-		r.Summary, r.Effect = "Set consolidationPolicy: WhenEmptyOrUnderutilized, which ignores disruption cost.", ""
+		r.Summary = "Set consolidationPolicy: WhenEmptyOrUnderutilized, which ignores disruption cost."
+		r.Effect = ""
 		r.Cautions = report.Warn(report.CautionRestart, "Karpenter then moves pods for any saving, however small.")
 	}
 	return []FixOption{newPoolFix(pool.Name, string(karpenter.WhenEmptyOrUnderutilized), r)}
@@ -55,10 +56,12 @@ func (*Fixer) enableConsolidation(b Block) []FixOption {
 // raiseLimit returns the fix that raises a NodePool's spec.limits to fit another node of the blocked node's capacity. A node that is being
 // replaced does not count toward the limits, so a limit that its own NodePool exceeds only has to cover the current capacity.
 func (f *Fixer) raiseLimit(b Block) []FixOption {
-	pool, limits := b.Pool, corev1.ResourceList{}
+	pool := b.Pool
+	limits := corev1.ResourceList{}
 	for name, limit := range pool.Spec.Limits {
 		used := f.UsedCapacity(pool, name)
-		exceeded, named := used.Cmp(limit) > 0, string(name) == b.Key
+		exceeded := used.Cmp(limit) > 0
+		named := string(name) == b.Key
 		if (exceeded || named) && (!exceeded || pool != f.poolOf(b.Node)) {
 			used.Add(CapacityOf(b.Node, name))
 		}
@@ -68,9 +71,11 @@ func (f *Fixer) raiseLimit(b Block) []FixOption {
 	}
 	var fields, values []string
 	for _, name := range slices.Sorted(maps.Keys(limits)) {
-		fields, values = append(fields, "limits."+string(name)), append(values, new(limits[name]).String())
+		fields = append(fields, "limits."+string(name))
+		values = append(values, new(limits[name]).String())
 	}
-	field, value := check.Join(fields), check.Join(values)
+	field := check.Join(fields)
+	value := check.Join(values)
 	return []FixOption{newPoolFix(pool.Name, "raise "+field+" to "+value, check.Remedy{Summary: fmt.Sprintf("Raise spec.%s of NodePool %s to %s or more, so that Karpenter can launch a replacement node.", field, pool.Name, value),
 		Steps: patchPoolSpec(pool.Name, limits, "limits"), Effect: "the limit then allows a replacement node",
 		Cautions: report.Warn(report.CautionSideEffect, fmt.Sprintf("NodePool %s can then grow to the new limit.", pool.Name))})}

@@ -35,7 +35,8 @@ func (o *Overlay) UnprotectPods(pods []*corev1.Pod) []FixOption {
 		case RunsToCompletion(pod):
 			advice.Summary = fmt.Sprintf("Wait for pod %s to finish: evicting it would lose its work. If such pods keep arriving, give them their own NodePool.", name)
 		default:
-			controlled, names = append(controlled, pod), append(names, name)
+			controlled = append(controlled, pod)
+			names = append(names, name)
 			continue
 		}
 		if len(manual) < MostNamed {

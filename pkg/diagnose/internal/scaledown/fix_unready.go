@@ -25,7 +25,8 @@ func (o *Overlay) markUnreadySafeToEvict(pdb *policyv1.PodDisruptionBudget, bloc
 		if !HasReadyStatus(pod, corev1.ConditionFalse) || !o.isReplaceable(pod) || pod.Annotations[autoscaler.SafeToEvict] != "" {
 			return nil
 		}
-		names, qualified = append(names, pod.Name), append(qualified, PodName(pod))
+		names = append(names, pod.Name)
+		qualified = append(qualified, PodName(pod))
 	}
 	return []FixOption{{Target: "Pod " + strings.Join(qualified, ","), Action: "safe-to-evict=true", Remedy: check.Remedy{Summary: "Let Cluster Autoscaler evict " + JoinFirstFew(qualified) + " (not ready).",
 		Steps: change.AnnotatePods(pdb.Namespace, names, autoscaler.SafeToEvict, "true"), Risk: report.PodsMove, Effect: "the PodDisruptionBudget still protects ready pods",

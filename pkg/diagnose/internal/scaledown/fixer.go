@@ -82,8 +82,10 @@ func (f *Fixer) ExpandToWorkload(b Block) Block {
 		return b
 	}
 	// The rules that hold one replica are taken to hold them all.
-	group, blocker := *b.Group, b.Holds[0].Blocker
-	group.Holds, b.Holds = nil, nil
+	group := *b.Group
+	blocker := b.Holds[0].Blocker
+	group.Holds = nil
+	b.Holds = nil
 	for _, replica := range b.Pods {
 		b.Holds = append(b.Holds, placement.Hold{Pod: replica, Blocker: blocker})
 		for _, h := range b.Group.Holds {
@@ -117,6 +119,7 @@ func (f *Fixer) ID(b Block) BlockID {
 	id := BlockID{check: b.Check, object: b.Object(), key: b.Key}
 	switch {
 	case f.appliesToWorkload(b):
+		return id
 	case len(b.PDBs) > 0: // only unready pods have fixes of their own
 		for _, pod := range b.Pods {
 			if HasReadyStatus(pod, corev1.ConditionFalse) {

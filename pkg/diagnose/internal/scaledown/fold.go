@@ -64,7 +64,8 @@ func distinctCausesFirst(findings []check.Finding) (sorted []check.Finding, dist
 // summaryFinding returns one finding about owner that summarizes rest, the findings of one code that are not listed individually.
 func summaryFinding(owner report.Subject, listed, rest []check.Finding) check.Finding {
 	var names []string
-	confidence, severity := report.Proven, report.Info
+	confidence := report.Proven
+	severity := report.Info
 	for _, f := range rest {
 		names = append(names, f.Subject.Name)
 		confidence = check.MinConfidence(confidence, f.Confidence)
@@ -79,14 +80,18 @@ func summaryFinding(owner report.Subject, listed, rest []check.Finding) check.Fi
 	entry, _ := report.Lookup(rest[0].Code)
 	f := check.NewFinding(rest[0].Code, confidence, owner,
 		fmt.Sprintf("The same finding applies to %s of %s %s besides the %d listed individually (%s): %s.", check.Plural(others, "other object"), owner.Kind, owner.Name, len(listed), entry.Title, JoinFirstFew(names)))
-	f.Severity, f.Headline = severity, check.Plural(others, "more node")+" like "+listed[0].Subject.Name
+	f.Severity = severity
+	f.Headline = check.Plural(others, "more node") + " like " + listed[0].Subject.Name
 	if others == 0 {
 		f.Summary = fmt.Sprintf("There are %s of this kind (%s) on %s.", check.Plural(len(rest), "more finding"), entry.Title, JoinFirstFew(names))
 		f.Headline = check.Plural(len(rest), "more finding") + " like that of " + listed[0].Subject.Name
 	}
-	f.Because, f.Passing = SampleEvidence(rest), !slices.ContainsFunc(rest, func(other check.Finding) bool { return !other.Passing })
+	f.Because = SampleEvidence(rest)
+	f.Passing = !slices.ContainsFunc(rest, func(other check.Finding) bool { return !other.Passing })
 	if _, causes := distinctCausesFirst(rest); causes == 1 {
-		f.Reason, f.Key, f.ShortFix = rest[0].Reason, rest[0].Key, rest[0].ShortFix
+		f.Reason = rest[0].Reason
+		f.Key = rest[0].Key
+		f.ShortFix = rest[0].ShortFix
 	}
 	f.Remedies = []check.Remedy{{Summary: "Explain one of these nodes to see its blockers and their fixes.", Steps: change.ExplainNode(names[0])}}
 	return f
@@ -100,7 +105,8 @@ func SampleEvidence(findings []check.Finding) []report.Evidence {
 			f.Because = []report.Evidence{{Source: "api:nodes/" + f.Subject.Name, Field: "metadata.name", Value: f.Subject.Name}}
 		}
 		e := f.Because[0]
-		e.Value, e.Means = check.Truncate(e.Value, 200), check.Truncate(f.Summary, 300)
+		e.Value = check.Truncate(e.Value, 200)
+		e.Means = check.Truncate(f.Summary, 300)
 		out = append(out, e)
 	}
 	return out

@@ -26,7 +26,8 @@ func (s *Settlement) Complete() bool { return s.Simulated && !s.Bounded }
 // TotalSizes returns the combined size of all NodePools and node groups, before and after the simulation.
 func TotalSizes(s *placement.Settlement) (now, settled placement.Size) {
 	for _, pool := range slices.Concat(s.Pools, s.Groups) {
-		now, settled = now.Plus(pool.Now), settled.Plus(pool.Settled)
+		now = now.Plus(pool.Now)
+		settled = settled.Plus(pool.Settled)
 	}
 	return now, settled
 }
@@ -91,7 +92,9 @@ func InputsWithGroups(o *Overlay) placement.Known {
 		return known
 	}
 	groups := GroupsOf(o.in).SimulatorInputs()
-	known.Groups, known.NodeClaimsUnknown, known.PoolsUnknown = groups.Groups, groups.NodeClaimsUnknown, groups.PoolsUnknown
+	known.Groups = groups.Groups
+	known.NodeClaimsUnknown = groups.NodeClaimsUnknown
+	known.PoolsUnknown = groups.PoolsUnknown
 	if o.autoscaler != nil {
 		known.Groups = slices.Clone(known.Groups)
 		for i := range known.Groups {
@@ -106,6 +109,7 @@ func InputsWithGroups(o *Overlay) placement.Known {
 func (c *Cluster) Settlement() *Settlement {
 	switch effort := EffortOf(c); {
 	case c.settlement != nil:
+		return c.settlement
 	case c.base == nil:
 		c.settlement = Forecast(new(OverlayOf(c)), nil, effort)
 	case effort.Spent >= effort.Limit:

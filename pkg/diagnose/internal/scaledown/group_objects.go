@@ -121,7 +121,8 @@ func devicePools(c *Cluster) map[string][]autoscaler.DevicePool {
 	// A live run reads the claims of the nodes whose slices it reads.
 	partial := c.Snap.Partial("cluster/resourceclaims.json")
 	claimsKnown := read("resourceclaims", &claims) && (partial == nil || snapshot.Reason(partial) == snapshot.ReasonRefused)
-	allocated, newest := map[device]bool{}, map[string]int64{}
+	allocated := map[device]bool{}
+	newest := map[string]int64{}
 	for _, claim := range claims.Items {
 		for _, d := range claim.Status.Allocation.Devices.Results {
 			allocated[d] = true
@@ -133,16 +134,19 @@ func devicePools(c *Cluster) map[string][]autoscaler.DevicePool {
 	}
 	out := map[string][]autoscaler.DevicePool{}
 	for _, item := range published.Items {
-		s, name := item.Spec, item.Spec.Driver+"/"+item.Spec.Pool.Name
+		s := item.Spec
+		name := item.Spec.Driver + "/" + item.Spec.Pool.Name
 		if s.NodeName == "" || s.Pool.Generation < newest[name] {
 			continue
 		}
 		i := slices.IndexFunc(out[s.NodeName], func(p autoscaler.DevicePool) bool { return p.Name == name })
 		if i < 0 {
-			i, out[s.NodeName] = len(out[s.NodeName]), append(out[s.NodeName], autoscaler.DevicePool{Name: name})
+			i = len(out[s.NodeName])
+			out[s.NodeName] = append(out[s.NodeName], autoscaler.DevicePool{Name: name})
 		}
 		for _, d := range s.Devices {
-			if out[s.NodeName][i].Total++; allocated[device{s.Driver, s.Pool.Name, d.Name}] {
+			out[s.NodeName][i].Total++
+			if allocated[device{s.Driver, s.Pool.Name, d.Name}] {
 				out[s.NodeName][i].Allocated++
 			}
 		}

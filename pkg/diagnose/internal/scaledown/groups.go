@@ -46,11 +46,14 @@ func GroupsOf(c *Cluster) *Groups {
 	if c.base != nil {
 		// What the autoscaler did before the edits says nothing of the nodes that they unblock.
 		base := GroupsOf(c.base).common
-		g.common.Controllers, g.common.Devices, g.common.Retained = base.Controllers, base.Devices, base.Retained
+		g.common.Controllers = base.Controllers
+		g.common.Devices = base.Devices
+		g.common.Retained = base.Retained
 		g.assignNodes()
 		return g
 	}
-	g.common.Controllers, g.common.Devices = controllerLookups(c), devicePools(c)
+	g.common.Controllers = controllerLookups(c)
+	g.common.Devices = devicePools(c)
 	g.assignNodes()
 	g.common.Retained = g.retainedNodes()
 	for i := range g.All {
@@ -61,14 +64,17 @@ func GroupsOf(c *Cluster) *Groups {
 
 // assignNodes builds g.All from Cluster Autoscaler's status, and assigns each autoscaled node to its group or to [Unmatched].
 func (g *Groups) assignNodes() {
-	c, status := g.in, g.in.Autoscaler().Status.Groups
+	c := g.in
+	status := g.in.Autoscaler().Status.Groups
 	if len(status) == 0 || c.TooManyTies(status) {
 		return
 	}
 	g.All = make([]placement.NodeGroup, len(status), len(status)+1) // of points into it
 	for i, name := range shortGroupNames(status) {
-		g.All[i], g.byStatusGroup[&status[i]] = g.common, &g.All[i]
-		g.All[i].Name, g.All[i].Removable = name, int(min(status[i].Room(), math.MaxInt32))
+		g.byStatusGroup[&status[i]] = &g.All[i]
+		g.All[i] = g.common
+		g.All[i].Name = name
+		g.All[i].Removable = int(min(status[i].Room(), math.MaxInt32))
 	}
 	unmatched := g.common
 	unmatched.Name = Unmatched
@@ -97,7 +103,9 @@ func (g *Groups) SimulatorInputs() placement.Known {
 	known := g.in.PlacementInputs()
 	known.Groups = g.All
 	if len(g.in.Karpenter.Pools) == 0 && !slices.ContainsFunc(g.in.Nodes, func(n *disruption.Node) bool { _, labelled := n.NodePool(); return labelled }) {
-		known.NodeClaimsUnknown, known.PoolsUnknown = false, false // there is no Karpenter whose lists could be missed
+		// there is no Karpenter whose lists could be missed
+		known.NodeClaimsUnknown = false
+		known.PoolsUnknown = false
 	}
 	return known
 }
@@ -106,10 +114,11 @@ func (g *Groups) SimulatorInputs() placement.Known {
 func (g *Groups) Of(group *autoscaler.Group) *placement.NodeGroup { return g.byStatusGroup[group] }
 
 // Verdict returns what Cluster Autoscaler would do if the node were its only scale-down candidate. The result is cached.
-func (a *Membership) Verdict() *placement.GroupVerdict {
-	n, g := a.node, GroupsOf(a.node.in)
+func (m *Membership) Verdict() *placement.GroupVerdict {
+	n := m.node
+	g := GroupsOf(m.node.in)
 	if n.groupVerdict == nil {
-		n.groupVerdict = g.simulateRemoval(a)
+		n.groupVerdict = g.simulateRemoval(m)
 	}
 	if v := n.groupVerdict; !v.Barred(placement.NotUnderutilized) {
 		n.recordPlacementGaps(len(v.Moves) > 0)
@@ -122,7 +131,8 @@ func (g *Groups) simulateRemoval(m *Membership) *placement.GroupVerdict {
 	group := g.byStatusGroup[m.Group]
 	if group == nil || m.Belongs == report.Possible {
 		own := g.common
-		if own.Removable = 1; m.Group != nil {
+		own.Removable = 1
+		if m.Group != nil {
 			own.Removable = int(min(m.Group.Room(), 1))
 		} else if m.AllAtMinimum() {
 			own.Removable = 0
@@ -138,7 +148,9 @@ func (g *Groups) simulateRemoval(m *Membership) *placement.GroupVerdict {
 	}
 	v := g.simulated.Verdict(m.node.State, group)
 	if alone := v.Need != nil && len(v.Need.All) == 0; alone && (m.Group == nil || m.Group.Health.Total > 1) {
-		v.Need, v.Doubts = nil, []placement.Doubt{{Why: placement.DoubtNodes}} // the list has just this node
+		// the list has just this node
+		v.Need = nil
+		v.Doubts = []placement.Doubt{{Why: placement.DoubtNodes}}
 	}
 	return v
 }
@@ -150,8 +162,10 @@ const noticeDelay = 20 * time.Minute
 // retainedNodes returns, by name, the nodes that the simulation would remove but that Cluster Autoscaler has kept although it had the time
 // to remove them.
 func (g *Groups) retainedNodes() map[string]placement.Why {
-	c, a := g.in, g.in.Autoscaler()
-	out, cutoff := map[string]placement.Why{}, g.common.Observed.Add(-noticeDelay)
+	c := g.in
+	a := g.in.Autoscaler()
+	out := map[string]placement.Why{}
+	cutoff := g.common.Observed.Add(-noticeDelay)
 	down := a.Status.ScaleDown
 	longUnchanged := !down.Since.IsZero() && down.Since.Before(cutoff)
 	idle := c.Writes() && down.Status == autoscaler.NoCandidates && longUnchanged
@@ -171,6 +185,7 @@ func (g *Groups) retainedNodes() map[string]placement.Why {
 				out[n.Node.Name] = placement.Overdue
 			}
 		case !doubted || m.Group == nil:
+			continue
 		case unchanged && g.simulateRemoval(m).Removable():
 			out[n.Node.Name] = placement.NotACandidate
 		}
@@ -180,10 +195,10 @@ func (g *Groups) retainedNodes() map[string]placement.Why {
 
 // Unfilled returns a node group whose target size counts a node that neither exists nor is starting, or nil. If Cluster Autoscaler cannot
 // lower the target, it ends each scan before scale-down (core/static_autoscaler.go: fixNodeGroupSize).
-func (s *Autoscaler) Unfilled() *autoscaler.Group {
-	for i, g := range s.Status.Groups {
+func (a *Autoscaler) Unfilled() *autoscaler.Group {
+	for i, g := range a.Status.Groups {
 		if h := g.Health; g.Target > h.Total+h.Unregistered+h.LongUnregistered && g.ScaleUp.Status != autoscaler.InProgress {
-			return &s.Status.Groups[i]
+			return &a.Status.Groups[i]
 		}
 	}
 	return nil
@@ -205,7 +220,7 @@ func GroupsNamed(c *Cluster, name string) (out []*autoscaler.Group) {
 			out = append(out, m.Group)
 		}
 	}
-	slices.SortFunc(out, func(a, b *autoscaler.Group) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(out, func(left, right *autoscaler.Group) int { return cmp.Compare(left.Name, right.Name) })
 	return out
 }
 
@@ -242,11 +257,11 @@ func PoolOf(c *Cluster, node string) string {
 		pool, _ := n.State.NodePool()
 		return pool
 	}
-	a := n.Autoscaled()
-	if a == nil || a.Belongs == report.Possible {
+	membership := n.Autoscaled()
+	if membership == nil || membership.Belongs == report.Possible {
 		return ""
 	}
-	if g := GroupsOf(c).Of(a.Group); g != nil {
+	if g := GroupsOf(c).Of(membership.Group); g != nil {
 		return g.Name
 	}
 	return Unmatched

@@ -173,7 +173,8 @@ func (o *Overlay) canUseInjectedVolumeList(pod *corev1.Pod) bool {
 // configuration for new pods. Every other volume stays protected.
 func (o *Overlay) ReleaseInjected(injector *Injector) FixOption {
 	var volumes []string
-	pods, injects := map[string][]string{}, injector.Name+" injects"
+	pods := map[string][]string{}
+	injects := injector.Name + " injects"
 	for v := range o.in.workloadsByInjectedVolume() {
 		if v.by == injector {
 			volumes = append(volumes, v.name)
@@ -187,7 +188,8 @@ func (o *Overlay) ReleaseInjected(injector *Injector) FixOption {
 			pods[pod.Namespace] = append(pods[pod.Namespace], pod.Name)
 			for _, v := range pod.Spec.Volumes {
 				if other := o.in.sharedInjector(pod, v); other != nil && other != injector {
-					volumes, injects = append(volumes, v.Name), injector.Name+" and other webhooks inject"
+					volumes = append(volumes, v.Name)
+					injects = injector.Name + " and other webhooks inject"
 				}
 			}
 		}

@@ -21,7 +21,8 @@ func (c *Cluster) applyKarpenterSettings() {
 	if legacy, _, _ := c.ControllerSetting("LEGACY_NODE_REPAIR", "legacy-node-repair"); strings.EqualFold(legacy, "true") {
 		rules.RepairByMethod = false
 	}
-	c.Release.Rules, c.Karpenter.Rules = rules, rules
+	c.Release.Rules = rules
+	c.Karpenter.Rules = rules
 	if rules.RepairByMethod {
 		gates, _, _ := c.ControllerSetting("AWS_FEATURE_GATES", "aws-feature-gates")
 		reboot := isGateEnabled(gates, "RebootForRepair")

@@ -49,7 +49,8 @@ func WorkloadsKeepingNode(n *Node, v report.NodeVerdict) (out []Keeper) {
 			continue
 		}
 		name := OwnerName(pod)
-		if byName[name] = append(byName[name], pod); len(byName) > maxKeepers {
+		byName[name] = append(byName[name], pod)
+		if len(byName) > maxKeepers {
 			return nil
 		}
 	}

@@ -90,8 +90,8 @@ func visitClaimChanges(claim *karpenter.NodeClaim, visit func(at time.Time, sour
 			visit(c.LastTransitionTime.Time, source, "status.conditions["+name+"]", string(c.Status), "the condition "+name+" of a NodeClaim changed")
 		}
 	}
-	if d := claim.DeletionTimestamp; d != nil {
-		visit(d.Time, source, "metadata.deletionTimestamp", check.UTC(d.Time), "a NodeClaim was deleted")
+	if moment := claim.DeletionTimestamp; moment != nil {
+		visit(moment.Time, source, "metadata.deletionTimestamp", check.UTC(moment.Time), "a NodeClaim was deleted")
 	}
 	if last := claim.Status.LastPodEventTime; !last.IsZero() {
 		visit(last.Time, source, "status.lastPodEventTime", check.UTC(last.Time), "a pod on its node was bound, completed or deleted")

@@ -56,7 +56,8 @@ func formatAmount(c placement.Constraint, thousandths int64) string {
 // UnmovablePodText returns the headline for a pod that fits on no other node. detail is an optional sentence with the facts that the
 // headline leaves out.
 func UnmovablePodText(need *placement.Need) (headline, detail string) {
-	c, pod := need.Constraint, PodName(need.Pod)
+	c := need.Constraint
+	pod := PodName(need.Pod)
 	rest := " fits on no other node: " + ConstraintName(c)
 	switch c.Kind {
 	case "":
@@ -65,10 +66,12 @@ func UnmovablePodText(need *placement.Need) (headline, detail string) {
 		rest = " fits on no other node: insufficient " + check.Truncate(c.Key, 40)
 		detail = fmt.Sprintf(" requests %s: %s, and no other node has more than %s free.", check.Truncate(c.Key, 40), formatAmount(c, c.Requested), formatAmount(c, c.Free))
 		if c.Key == string(corev1.ResourcePods) {
-			rest, detail = " fits on no other node: too many pods", " cannot move, because other nodes are at their pod limit."
+			rest = " fits on no other node: too many pods"
+			detail = " cannot move, because other nodes are at their pod limit."
 		}
 	}
-	switch headline = "pod " + pod + rest; {
+	headline = "pod " + pod + rest
+	switch {
 	case len(headline) > check.LongestHeadline:
 		return check.Headline("a pod" + rest), "Pod " + pod + cmp.Or(detail, " cannot move.")
 	case detail != "":

@@ -108,7 +108,8 @@ func (n *Node) LastEvent(match func(corev1.Event) bool) (last corev1.Event, ok b
 			continue
 		}
 		if !ok || !seen.Before(facts.LastSeen(last)) {
-			last, ok = e, true
+			last = e
+			ok = true
 		}
 	}
 	return last, ok

@@ -77,10 +77,12 @@ func (o Overlay) With(edits []change.Edit) (Overlay, error) {
 		case e.Kind == hpaKind:
 			err = o.editHPA(e)
 		case (editsTemplate || flag != "") && !fix.ReachesPods(o.in.allWorkloads()[e.Object], edits):
+			continue
 		case flag != "":
 			o.addAutoscalerFlag(e.Object, flag)
 		case editsTemplate: // only its pods matter, so the workload need not have been read
-			if podEdits[e.Object] = append(podEdits[e.Object], template); patchesSpec(template) {
+			podEdits[e.Object] = append(podEdits[e.Object], template)
+			if patchesSpec(template) {
 				o.Rolled = append(slices.Clip(o.Rolled), e.Object)
 			}
 			err = o.editKarpenterDeployment(e)
@@ -115,7 +117,8 @@ func patchedCopy[T any](object *T, e change.Edit) (*T, error) {
 
 // PatchedNodePool returns a copy of the NodePool with the edit applied.
 func PatchedNodePool(pool *karpenter.NodePool, e change.Edit) (karpenter.NodePool, error) {
-	data, err := []byte(pool.Raw), error(nil)
+	data := []byte(pool.Raw)
+	err := error(nil)
 	if len(data) == 0 {
 		data, err = json.Marshal(pool)
 	}
@@ -146,7 +149,8 @@ func (o *Overlay) editPool(e change.Edit) error {
 			if _, before := NextAllowedDisruption(original, reason, 1, o.Known.Now); before == 0 {
 				budgetsAt := map[string]time.Time{}
 				maps.Copy(budgetsAt, o.Known.BudgetsAt)
-				budgetsAt[e.Name], o.Known.BudgetsAt = at, budgetsAt
+				o.Known.BudgetsAt = budgetsAt
+				budgetsAt[e.Name] = at
 				break
 			}
 		}
@@ -182,7 +186,8 @@ func (o *Overlay) editNode(e change.Edit) error {
 			if e.Kind != "NodeClaim" || n.NodeClaim == nil || n.NodeClaim.Name != e.Name {
 				return n
 			}
-			edited.Marked, err = true, nil
+			edited.Marked = true
+			err = nil
 		case e.Kind == "Node" && n.Node != nil && n.Node.Name == e.Name:
 			edited.Node, err = patchedCopy(n.Node, e)
 		case e.Kind == "NodeClaim" && n.NodeClaim != nil && n.NodeClaim.Name == e.Name:
@@ -197,7 +202,8 @@ func (o *Overlay) editNode(e change.Edit) error {
 
 // MapNodes replaces each node with the result of edit, which must return the node itself or a changed copy.
 func (o *Overlay) MapNodes(edit func(*disruption.Node) *disruption.Node) {
-	o.Cluster.Nodes, o.inNamespace = slices.Clone(o.Cluster.Nodes), nil
+	o.Cluster.Nodes = slices.Clone(o.Cluster.Nodes)
+	o.inNamespace = nil
 	for i, n := range o.Cluster.Nodes {
 		o.Cluster.Nodes[i] = edit(n)
 	}
@@ -209,7 +215,8 @@ func (o *Overlay) MapPods(edit func(*corev1.Pod) *corev1.Pod) {
 	o.MapNodes(func(n *disruption.Node) *disruption.Node {
 		pods = pods[:0]
 		for _, pod := range n.Pods {
-			if pod = edit(pod); pod != nil {
+			pod = edit(pod)
+			if pod != nil {
 				pods = append(pods, pod)
 			}
 		}
@@ -246,7 +253,8 @@ func (o *Overlay) editKarpenterDeployment(e change.Edit) (err error) {
 	if e.Namespace != d.Namespace || e.Name != d.Name {
 		return nil
 	}
-	if o.controller, err = patchedCopy(cmp.Or(o.controller, d), e); err == nil {
+	o.controller, err = patchedCopy(cmp.Or(o.controller, d), e)
+	if err == nil {
 		o.clusterWithEditedController().readKarpenterSettings(&o.Known)
 	}
 	return err
@@ -297,15 +305,21 @@ func patchedPod(pod *corev1.Pod, e change.Edit) (*corev1.Pod, error) {
 	if e.Kind == "Pod" {
 		return patchedCopy(pod, e)
 	}
-	template, changesSpec := &corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: pod.Labels, Annotations: pod.Annotations}}, patchesSpec(e)
+	template := &corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: pod.Labels, Annotations: pod.Annotations}}
+	changesSpec := patchesSpec(e)
 	if changesSpec {
 		template.Spec = pod.Spec
 	}
 	template, err := patchedCopy(template, e)
 	rolled := *pod
-	if rolled.Labels, rolled.Annotations = template.Labels, template.Annotations; changesSpec {
+	rolled.Labels = template.Labels
+	rolled.Annotations = template.Annotations
+	if changesSpec {
 		rolled.Spec = template.Spec
-		rolled.Status.ContainerStatuses, rolled.Status.Resources, rolled.Status.AllocatedResources = nil, nil, nil // they have the old requests
+		// they have the old requests
+		rolled.Status.ContainerStatuses = nil
+		rolled.Status.Resources = nil
+		rolled.Status.AllocatedResources = nil
 	}
 	return &rolled, err
 }
@@ -326,7 +340,8 @@ func (o *Overlay) editPods(edits map[change.Object][]change.Edit) (err error) {
 		name := change.Pod(pod.Namespace, pod.Name)
 		w, _ := o.in.workloadOf(pod)
 		for _, e := range slices.Concat(edits[name], edits[w.Object]) {
-			if pod, err = patchedPod(pod, e); err != nil {
+			pod, err = patchedPod(pod, e)
+			if err != nil {
 				err = fmt.Errorf("%s: %w", name, err)
 				break
 			}

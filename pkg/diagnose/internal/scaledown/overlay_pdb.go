@@ -42,7 +42,8 @@ func (o *Overlay) editPDB(e change.Edit) error {
 		if err := json.Unmarshal(e.Patch, &pdb); err != nil {
 			return err
 		}
-		pdb.Namespace, pdb.Name = e.Namespace, e.Name
+		pdb.Namespace = e.Namespace
+		pdb.Name = e.Name
 		return o.PutPDB(pdb)
 	case original == nil:
 		return snapshot.ErrNoTarget
@@ -78,7 +79,8 @@ func (o *Overlay) PutPDB(pdb policyv1.PodDisruptionBudget) error {
 // copyPDBsOnWrite clones o.PDBs before its first change since it was indexed, because other copies of the Overlay share the slice.
 func (o *Overlay) copyPDBsOnWrite() {
 	if !o.pdbsEdited {
-		o.PDBs, o.pdbsEdited = slices.Clone(o.PDBs), true
+		o.PDBs = slices.Clone(o.PDBs)
+		o.pdbsEdited = true
 	}
 }
 
@@ -121,7 +123,8 @@ func (o *Overlay) editHPA(e change.Edit) error {
 // scaleUp simulates scaling a workload up: it adds the new replicas as pending pods, and counts them as healthy in their
 // PodDisruptionBudgets.
 func (o *Overlay) scaleUp(target change.Object, to int64) {
-	replicas, pods := int32(min(to, math.MaxInt32)), o.podsOfWorkload(target)
+	replicas := int32(min(to, math.MaxInt32))
+	pods := o.podsOfWorkload(target)
 	if len(pods) == 0 {
 		return
 	}
@@ -134,9 +137,13 @@ func (o *Overlay) scaleUp(target change.Object, to int64) {
 	const maxAdded = 10 // a fix adds one, unless the status is of other pods than those that were read
 	for range min(int(replicas)-len(pods), maxAdded) {
 		pod := *pods[0]
-		pod.Name, pod.UID = fmt.Sprintf("%s-new-%d", target.Name, len(o.added)+1), ""
-		pod.Spec.NodeName, pod.Spec.Volumes, pod.Status = "", nil, corev1.PodStatus{Phase: corev1.PodPending}
-		o.added, o.Known.Pending = append(slices.Clip(o.added), &pod), append(slices.Clip(o.Known.Pending), &pod)
+		pod.Name = fmt.Sprintf("%s-new-%d", target.Name, len(o.added)+1)
+		pod.UID = ""
+		pod.Spec.NodeName = ""
+		pod.Spec.Volumes = nil
+		pod.Status = corev1.PodStatus{Phase: corev1.PodPending}
+		o.added = append(slices.Clip(o.added), &pod)
+		o.Known.Pending = append(slices.Clip(o.Known.Pending), &pod)
 	}
 }
 
@@ -166,12 +173,15 @@ func (o *Overlay) podsInNamespace(namespace string) []*corev1.Pod {
 
 // updatePDBStatus recomputes pdb.Status. If replicas exceeds the expected pods, the additional ones count as healthy.
 func (o *Overlay) updatePDBStatus(pdb *policyv1.PodDisruptionBudget, replicas int32) {
-	expected, healthy, scalable := pdb.Status.ExpectedPods, pdb.Status.CurrentHealthy, true
+	expected := pdb.Status.ExpectedPods
+	healthy := pdb.Status.CurrentHealthy
+	scalable := true
 	if expected == 0 || syncFailedCondition(pdb) != nil {
 		expected, healthy, scalable = o.countSelected(pdb)
 	}
 	if replicas > expected {
-		expected, healthy = replicas, healthy+replicas-expected
+		healthy = healthy + replicas - expected
+		expected = replicas
 	}
 	pdb.Status = computePDBStatus(pdb, expected, healthy, scalable)
 }
@@ -195,7 +205,8 @@ func (o *Overlay) Selected(pdb *policyv1.PodDisruptionBudget) (pods []*corev1.Po
 func (o *Overlay) countSelected(pdb *policyv1.PodDisruptionBudget) (expected, healthy int32, scalable bool) {
 	scalable = true
 	for _, pod := range o.Selected(pdb) {
-		expected, scalable = expected+1, scalable && hasScalableController(pod)
+		expected = expected + 1
+		scalable = scalable && hasScalableController(pod)
 		// The pods that a simulation creates have no conditions.
 		simulated := len(pod.Status.Conditions) == 0 && pod.Status.Phase == corev1.PodRunning
 		if HasReadyStatus(pod, corev1.ConditionTrue) || simulated || slices.Contains(o.added, pod) {

@@ -31,7 +31,8 @@ func (n *Node) PDBFinding(pdb *policyv1.PodDisruptionBudget, pods []string, suff
 	case syncFailedCondition(pdb) != nil:
 		f.Reason = policyv1.SyncFailedReason
 	case s.CurrentHealthy < s.ExpectedPods && s.DesiredHealthy < s.ExpectedPods:
-		f.Reason, f.ShortFix = "UnhealthyPods", "fix the unready pods"
+		f.Reason = "UnhealthyPods"
+		f.ShortFix = "fix the unready pods"
 	default:
 		f.Reason = policyv1.InsufficientPodsReason
 	}
@@ -135,15 +136,17 @@ func PDBEvidence(pdb *policyv1.PodDisruptionBudget) []report.Evidence {
 	}
 	out := []report.Evidence{field("status.disruptionsAllowed", fmt.Sprint(pdb.Status.DisruptionsAllowed), "evictions currently allowed"),
 		field("status.currentHealthy/desiredHealthy", fmt.Sprintf("%d/%d", pdb.Status.CurrentHealthy, pdb.Status.DesiredHealthy), fmt.Sprintf("of %d expected pods", pdb.Status.ExpectedPods))}
-	if v := pdb.Spec.MinAvailable; v != nil {
-		out = append(out, field("spec.minAvailable", v.String(), ""))
+	if value := pdb.Spec.MinAvailable; value != nil {
+		out = append(out, field("spec.minAvailable", value.String(), ""))
 	}
-	if v := pdb.Spec.MaxUnavailable; v != nil {
-		out = append(out, field("spec.maxUnavailable", v.String(), ""))
+	if value := pdb.Spec.MaxUnavailable; value != nil {
+		out = append(out, field("spec.maxUnavailable", value.String(), ""))
 	}
-	selector, means := check.Truncate(metav1.FormatLabelSelector(pdb.Spec.Selector), 300), "the pods that it protects"
+	selector := check.Truncate(metav1.FormatLabelSelector(pdb.Spec.Selector), 300)
+	means := "the pods that it protects"
 	if pdb.Spec.Selector != nil && len(pdb.Spec.Selector.MatchLabels)+len(pdb.Spec.Selector.MatchExpressions) == 0 {
-		selector, means = "{}", "empty: every pod of its namespace"
+		selector = "{}"
+		means = "empty: every pod of its namespace"
 	}
 	return append(out, field("spec.selector", selector, means))
 }

@@ -67,7 +67,9 @@ func (c *Cluster) PlacementInputs() placement.Known {
 	known := placement.Known{Now: c.At, NodesUnknown: c.NodesErr != nil, NodeClaimsUnknown: c.ClaimsErr != nil, PodsUnknown: c.PodsErr != nil, PoolsUnknown: c.PoolsErr != nil}
 	c.readKarpenterSettings(&known)
 	known.Passing = c.transientStates()
-	known.Sizes, known.Available, known.PDBsUnknown = c.Metrics.Sizes, c.Metrics.Available, c.PDBsErr != nil
+	known.Sizes = c.Metrics.Sizes
+	known.Available = c.Metrics.Available
+	known.PDBsUnknown = c.PDBsErr != nil
 	for i := range c.Pods {
 		if c.Pods[i].Spec.NodeName == "" {
 			known.Pending = append(known.Pending, &c.Pods[i])
@@ -99,6 +101,7 @@ func (c *Cluster) readKarpenterSettings(inputs *placement.Known) {
 func (c *Cluster) Planner() *placement.Planner {
 	switch {
 	case c.planner != nil:
+		return c.planner
 	case c.base != nil:
 		c.planner = c.base.Planner().With(&c.Karpenter, c.PlacementInputs())
 	default:

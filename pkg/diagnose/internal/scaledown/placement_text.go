@@ -79,7 +79,8 @@ func NoFitEvidence(pod placement.Pod) (evidence []report.Evidence, calculation s
 			evidence = append(evidence, report.Evidence{Source: "api:nodes/" + r.Example.Name(), Field: nodeFieldOf(r.Check), Value: ReasonText(r), Means: fmt.Sprintf("applies to %s for pod %s", check.Plural(r.Nodes, "node"), PodName(pod.Pod))})
 			continue
 		}
-		need, free := FormatMilli(r.Resource, r.Need), FormatMilli(r.Resource, r.Free)
+		need := FormatMilli(r.Resource, r.Need)
+		free := FormatMilli(r.Resource, r.Free)
 		evidence = append(evidence,
 			PodFieldEvidence(pod.Pod, "spec.containers[].resources.requests."+string(r.Resource), need, "the pod's request"),
 			report.Evidence{Source: "api:nodes/" + r.Example.Name(), Field: "status.allocatable." + string(r.Resource), Value: check.QuantityOrNone(r.Example.Node.Status.Allocatable, r.Resource), Means: fmt.Sprintf("has the most free capacity of the %s with too little: %s", check.Plural(r.Nodes, "node"), free)})
@@ -127,7 +128,8 @@ func MovesEvidence(moves []placement.Move) (evidence []report.Evidence, calculat
 	incoming := map[*disruption.Node][]*corev1.Pod{}
 	for i, m := range moves {
 		if i < maxMoves {
-			cpu, memory := podRequest(m.Pod, corev1.ResourceCPU), podRequest(m.Pod, corev1.ResourceMemory)
+			cpu := podRequest(m.Pod, corev1.ResourceCPU)
+			memory := podRequest(m.Pod, corev1.ResourceMemory)
 			evidence = append(evidence, PodFieldEvidence(m.Pod, "spec.containers[].resources.requests", "cpu "+cpu.String()+", memory "+memory.String(), "the simulation moves the pod to node "+m.To.Name()))
 		}
 		if incoming[m.To] == nil {
@@ -136,8 +138,8 @@ func MovesEvidence(moves []placement.Move) (evidence []report.Evidence, calculat
 		incoming[m.To] = append(incoming[m.To], m.Pod)
 	}
 	var sums []string
-	for _, t := range targets[:min(len(targets), maxMoves)] {
-		sums = append(sums, "node "+t.Name()+": "+freeCapacityText(t, incoming[t], corev1.ResourceCPU)+", "+freeCapacityText(t, incoming[t], corev1.ResourceMemory))
+	for _, node := range targets[:min(len(targets), maxMoves)] {
+		sums = append(sums, "node "+node.Name()+": "+freeCapacityText(node, incoming[node], corev1.ResourceCPU)+", "+freeCapacityText(node, incoming[node], corev1.ResourceMemory))
 	}
 	if more := len(targets) - maxMoves; more > 0 {
 		sums = append(sums, check.Plural(more, "more node"))
@@ -148,7 +150,9 @@ func MovesEvidence(moves []placement.Move) (evidence []report.Evidence, calculat
 // freeCapacityText describes how much of a resource the target node has free, and how much the incoming pods request.
 func freeCapacityText(target *disruption.Node, incoming []*corev1.Pod, name corev1.ResourceName) string {
 	free := target.Node.Status.Allocatable[name].DeepCopy()
-	allocatable, used, wanted := free.DeepCopy(), resource.Quantity{}, resource.Quantity{}
+	allocatable := free.DeepCopy()
+	used := resource.Quantity{}
+	wanted := resource.Quantity{}
 	for _, p := range target.Pods {
 		if p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed {
 			used.Add(podRequest(p, name))

@@ -45,7 +45,9 @@ func (c *Cluster) readPrices() {
 		maps.Copy(sizes, c.Metrics.Sizes)
 		c.Metrics.Sizes = sizes
 	}
-	c.Karpenter.Types, c.Karpenter.Prices, c.Karpenter.PoolCosts = c.Metrics.Types, c.options.Prices, c.Metrics.PoolCosts
+	c.Karpenter.Types = c.Metrics.Types
+	c.Karpenter.Prices = c.options.Prices
+	c.Karpenter.PoolCosts = c.Metrics.PoolCosts
 	for _, n := range c.Karpenter.Nodes {
 		if value, source := c.findPrice(n); source.Source != "" {
 			n.OwnPrice = &value
@@ -132,14 +134,16 @@ func sizeText(size disruption.InstanceSize) string {
 // are filled in, with a line per zone if they differ between zones.
 func PriceFile(c *Cluster) string {
 	type line struct{ instanceType, capacityType string }
-	nodes, capacityTypes := map[line][]*disruption.Node{}, map[string]bool{}
+	nodes := map[line][]*disruption.Node{}
+	capacityTypes := map[string]bool{}
 	for _, n := range c.Nodes {
 		name, offering := offeringOf(n)
 		controlPlane := n.Node != nil && IsControlPlane(n.Node)
 		if controlPlane || !slices.Contains([]string{"on-demand", "spot", "reserved"}, offering.CapacityType) {
 			continue
 		}
-		if capacityTypes[offering.CapacityType] = true; isLabelValue(name) {
+		capacityTypes[offering.CapacityType] = true
+		if isLabelValue(name) {
 			nodes[line{name, offering.CapacityType}] = append(nodes[line{name, offering.CapacityType}], n)
 		}
 	}
@@ -149,8 +153,8 @@ func PriceFile(c *Cluster) string {
 		out.WriteString("# Only listed types are tried as replacements. Add others with their cpu_cores and memory_gib.\n")
 	}
 	out.WriteString("instance_type,zone,capacity_type,usd_per_hour,cpu_cores,memory_gib\n")
-	for _, l := range slices.SortedFunc(maps.Keys(nodes), func(a, b line) int {
-		return cmp.Or(cmp.Compare(a.instanceType, b.instanceType), cmp.Compare(a.capacityType, b.capacityType))
+	for _, l := range slices.SortedFunc(maps.Keys(nodes), func(left, right line) int {
+		return cmp.Or(cmp.Compare(left.instanceType, right.instanceType), cmp.Compare(left.capacityType, right.capacityType))
 	}) {
 		prices := c.pricesByZone(nodes[l])
 		for _, zone := range slices.Sorted(maps.Keys(prices)) {
@@ -169,7 +173,8 @@ func PriceFile(c *Cluster) string {
 func (c *Cluster) pricesByZone(nodes []*disruption.Node) map[string]string {
 	prices := map[string]string{}
 	for _, n := range nodes {
-		zone, text := n.Labels()[corev1.LabelTopologyZone], ""
+		zone := n.Labels()[corev1.LabelTopologyZone]
+		text := ""
 		if value, known := c.Karpenter.Price(n); known {
 			text = strconv.FormatFloat(value, 'f', -1, 64)
 		}
@@ -209,7 +214,8 @@ func ToPlanSize(s placement.Size) report.PlanSize {
 	case s.Unpriced == 0:
 		out.HourlyCost = &cost
 	case cost > 0:
-		out.PricedCost, out.Unpriced = &cost, s.Unpriced
+		out.PricedCost = &cost
+		out.Unpriced = s.Unpriced
 	}
 	return out
 }
@@ -240,6 +246,7 @@ func SizeScorer(now placement.Size) func(placement.Size) float64 {
 func CostText(s report.PlanSize) string {
 	switch {
 	case s.Nodes == 0:
+		return ""
 	case s.HourlyCost != nil:
 		return FormatMonthlyCost(*s.HourlyCost)
 	case s.PricedCost != nil:

@@ -7,7 +7,8 @@ import (
 )
 
 func TestSaving(t *testing.T) {
-	priced, unpriced := placement.Size{Nodes: 1, Cores: 4, Cost: 0.2}, placement.Size{Nodes: 1, Cores: 8, Unpriced: 1, UnpricedCores: 8}
+	priced := placement.Size{Nodes: 1, Cores: 4, Cost: 0.2}
+	unpriced := placement.Size{Nodes: 1, Cores: 8, Unpriced: 1, UnpricedCores: 8}
 	both := priced.Plus(unpriced)
 	if s := Saving(both, unpriced); s.HourlyCost == nil || *s.HourlyCost != 0.2 {
 		t.Errorf("an unpriced node that stays hides the saving: %+v", s)

@@ -104,7 +104,8 @@ func (s *Shortfall) Evidence() []report.Evidence {
 // Remedies returns advice to correct Karpenter's estimate of allocatable and, as an alternative, to lower the pod's request. Neither has a
 // command, because the node class's reservations are not read.
 func (s *Shortfall) Remedies() []check.Remedy {
-	ref, missing := s.node.NodeClaim.Spec.NodeClassRef, FormatMilliRounded(s.Resource, s.claimed.MilliValue()-s.actual.MilliValue())
+	ref := s.node.NodeClaim.Spec.NodeClassRef
+	missing := FormatMilliRounded(s.Resource, s.claimed.MilliValue()-s.actual.MilliValue())
 	where := "the kubelet settings of the node class"
 	if ref.Kind == "EC2NodeClass" {
 		where = "spec.kubelet of EC2NodeClass " + check.Truncate(ref.Name, 80)

@@ -28,9 +28,11 @@ type Tally struct {
 // AddNode records a node's verdict, and adds its CPUs and hourly cost to the pool's totals.
 func (t *Tally) AddNode(v report.NodeVerdict, cores float64) {
 	t.nodes = append(t.nodes, v)
-	t.size.Nodes, t.size.Cores = t.size.Nodes+1, t.size.Cores+cores
+	t.size.Nodes = t.size.Nodes + 1
+	t.size.Cores = t.size.Cores + cores
 	if v.HourlyCost == nil {
-		t.size.Unpriced, t.size.UnpricedCores = t.size.Unpriced+1, t.size.UnpricedCores+cores
+		t.size.Unpriced = t.size.Unpriced + 1
+		t.size.UnpricedCores = t.size.UnpricedCores + cores
 	} else {
 		t.size.Cost += *v.HourlyCost
 	}
@@ -47,8 +49,10 @@ func (t *Tally) AddBlocked(node string, causes []Cause, freeable bool) {
 			b = &Blocking{Cause: cause}
 			t.blocking[cause.Name] = b
 		}
-		if b.Nodes++; freeable {
-			b.Freeable, b.Example = b.Freeable+1, cmp.Or(b.Example, node)
+		b.Nodes++
+		if freeable {
+			b.Freeable = b.Freeable + 1
+			b.Example = cmp.Or(b.Example, node)
 		}
 	}
 }
@@ -73,8 +77,8 @@ func (t *Tally) SortFindings(found []check.Finding) {
 		key := example{b.Code, b.Key, b.Example}
 		freeable[key] = max(freeable[key], b.Freeable)
 	}
-	slices.SortStableFunc(found, func(a, b check.Finding) int {
-		return freeable[example{b.Code, b.Key, b.Subject.Name}] - freeable[example{a.Code, a.Key, a.Subject.Name}]
+	slices.SortStableFunc(found, func(left, right check.Finding) int {
+		return freeable[example{right.Code, right.Key, right.Subject.Name}] - freeable[example{left.Code, left.Key, left.Subject.Name}]
 	})
 }
 
@@ -87,8 +91,8 @@ func (t *Tally) Summary() (out *report.PoolSummary, blocking []Blocking) {
 	for _, b := range t.blocking {
 		blocking = append(blocking, *b)
 	}
-	slices.SortFunc(blocking, func(a, b Blocking) int {
-		return cmp.Or(b.Nodes-a.Nodes, severityRank(a.Code)-severityRank(b.Code), cmp.Compare(a.Name, b.Name))
+	slices.SortFunc(blocking, func(left, right Blocking) int {
+		return cmp.Or(right.Nodes-left.Nodes, severityRank(left.Code)-severityRank(right.Code), cmp.Compare(left.Name, right.Name))
 	})
 	for _, b := range blocking {
 		out.Causes = append(out.Causes, report.PoolCause{Code: b.Code, Summary: b.Name, Nodes: b.Nodes, Needed: b.Nodes - b.Freeable, Object: b.Object})
@@ -97,10 +101,10 @@ func (t *Tally) Summary() (out *report.PoolSummary, blocking []Blocking) {
 		cause.Nodes = nodes
 		out.Causes = append(out.Causes, cause)
 	}
-	slices.SortFunc(out.Causes[len(blocking):], func(a, b report.PoolCause) int {
-		return cmp.Or(b.Nodes-a.Nodes, cmp.Compare(a.Summary, b.Summary), cmp.Compare(a.Code, b.Code))
+	slices.SortFunc(out.Causes[len(blocking):], func(left, right report.PoolCause) int {
+		return cmp.Or(right.Nodes-left.Nodes, cmp.Compare(left.Summary, right.Summary), cmp.Compare(left.Code, right.Code))
 	})
-	slices.SortStableFunc(blocking, func(a, b Blocking) int { return b.Freeable - a.Freeable })
+	slices.SortStableFunc(blocking, func(left, right Blocking) int { return right.Freeable - left.Freeable })
 	return out, blocking
 }
 

@@ -37,11 +37,11 @@ func TurnoverOf(c *Cluster, pool string) *turnover.Pool {
 		for read.base != nil {
 			read = read.base
 		}
-		h, err := prometheus.ReadKarpenter(c.Snap.File, c.options.Since, c.options.Until)
+		karpenter, err := prometheus.ReadKarpenter(c.Snap.File, c.options.Since, c.options.Until)
 		if isHistoryMissing(c, err) {
 			c.Gaps.AddError(prometheus.KarpenterFolder, err, "turnover before the last hour", "a Prometheus that scrapes Karpenter: --since 24h --prometheus URL")
 		}
-		c.turnovers.pools = turnover.Read(turnover.Input{Snap: read.Snap, At: c.At, Pools: read.Karpenter.Pools, Nodes: read.Nodes, Pods: read.Pods, History: h})
+		c.turnovers.pools = turnover.Read(turnover.Input{Snap: read.Snap, At: c.At, Pools: read.Karpenter.Pools, Nodes: read.Nodes, Pods: read.Pods, History: karpenter})
 	})
 	return c.turnovers.pools[pool]
 }
@@ -61,12 +61,14 @@ func groupTurnover(c *Cluster, name string) *turnover.Pool {
 	}
 	t := c.turnovers
 	if t.groups == nil {
-		t.groups, t.named = map[string]*turnover.Pool{}, map[string]*turnover.Pool{}
+		t.groups = map[string]*turnover.Pool{}
+		t.named = map[string]*turnover.Pool{}
 		names := shortGroupNames(all)
 		var history *prometheus.Autoscaler
 		history, t.groupHistoryErr = prometheus.ReadAutoscaler(c.Snap.File, c.options.Since, c.options.Until)
 		for i, p := range turnover.ReadGroups(c.Snap, all, history, c.At) {
-			p.NodePool, t.groups[all[i].Name] = names[i], p
+			p.NodePool = names[i]
+			t.groups[all[i].Name] = p
 		}
 	}
 	highest, known := t.named[name]
@@ -84,24 +86,28 @@ func groupTurnover(c *Cluster, name string) *turnover.Pool {
 // MissingTurnoverNote returns a sentence on why a node group's turnover covers only the last hour although more history was requested, and
 // logs that as missing data. It returns "" if no history is missing.
 func MissingTurnoverNote(c *Cluster, group string) string {
-	const costs, prefix = "turnover before the last hour", "Turnover is counted only for the last hour: "
-	t := TurnoverOf(c, group)
+	const (
+		costs  = "turnover before the last hour"
+		prefix = "Turnover is counted only for the last hour: "
+	)
+	pool := TurnoverOf(c, group)
 	switch err := c.turnovers.groupHistoryErr; {
-	case t == nil || !t.NodeGroup:
+	case pool == nil || !pool.NodeGroup:
+		return ""
 	case isHistoryMissing(c, err):
 		c.Gaps.AddError(prometheus.AutoscalerFolder, err, costs, "a Prometheus that scrapes Cluster Autoscaler: --since 24h --prometheus URL")
 		return prefix + "no history of Cluster Autoscaler's metrics was read."
-	case t.Uncounted != "":
-		c.Gaps.AddText("history of node group "+check.Truncate(group, 200), t.Uncounted, costs, "")
-		return prefix + t.Uncounted + "."
+	case pool.Uncounted != "":
+		c.Gaps.AddText("history of node group "+check.Truncate(group, 200), pool.Uncounted, costs, "")
+		return prefix + pool.Uncounted + "."
 	}
 	return ""
 }
 
 // HasDisruptiveTurnover reports whether a pool's node turnover is high and evicts pods. Fixes must not add evictions in such a pool.
 func HasDisruptiveTurnover(c *Cluster, pool string) bool {
-	t := TurnoverOf(c, pool)
-	return t != nil && t.High && t.Reason != turnover.Empty
+	poolTurnover := TurnoverOf(c, pool)
+	return poolTurnover != nil && poolTurnover.High && poolTurnover.Reason != turnover.Empty
 }
 
 // DisruptionsText lists counts by reason, such as "14 Underutilized, 2 Empty".
@@ -115,15 +121,16 @@ func DisruptionsText(counts map[report.Reason]int) string {
 
 // AddTurnover adds a pool's turnover and its removed nodes by reason to its summary, if there is anything to report.
 func AddTurnover(c *Cluster, pool string, summary *report.PoolSummary) {
-	t := TurnoverOf(c, pool)
-	if t == nil {
+	poolTurnover := TurnoverOf(c, pool)
+	if poolTurnover == nil {
 		return
 	}
-	if noEvents := len(t.Nodes) == 0 && t.Source == turnover.FromEvents; noEvents && !t.High {
+	if noEvents := len(poolTurnover.Nodes) == 0 && poolTurnover.Source == turnover.FromEvents; noEvents && !poolTurnover.High {
 		return
 	}
-	summary.Turnover, summary.Removed = &t.Turnover, map[string]int{}
-	for reason, nodes := range t.Nodes {
+	summary.Turnover = &poolTurnover.Turnover
+	summary.Removed = map[string]int{}
+	for reason, nodes := range poolTurnover.Nodes {
 		summary.Removed[string(reason)] = nodes
 	}
 }

@@ -26,7 +26,8 @@ func (c *Cluster) After(edits []change.Edit) (*Cluster, error) {
 	after := c.copyWithOverlay(&o)
 	after.rescheduled = c.rescheduled || slices.ContainsFunc(edits, func(e change.Edit) bool { return e.Type == change.TypeStrategic || e.Kind == "NodePool" })
 	for _, e := range o.others {
-		if after.Snap, err = after.Snap.With(e); err != nil {
+		after.Snap, err = after.Snap.With(e)
+		if err != nil {
 			return nil, fmt.Errorf("%s: %w", e.Object, err)
 		}
 	}
@@ -38,18 +39,31 @@ func (c *Cluster) After(edits []change.Edit) (*Cluster, error) {
 func (c *Cluster) With(o Overlay) *Cluster {
 	o.others = nil
 	after := c.copyWithOverlay(&o)
-	after.rescheduled, after.effort = true, &Effort{}
+	after.rescheduled = true
+	after.effort = &Effort{}
 	return after
 }
 
 // copyWithOverlay returns a shallow copy of the cluster with the overlay's objects, an empty gap log and no cached simulations.
 func (c *Cluster) copyWithOverlay(o *Overlay) *Cluster {
 	after := *c
-	after.Gaps, after.base, after.nodes, after.overlay = &gap.Log{}, c, map[*disruption.Node]*Node{}, o
-	after.planner, after.settlement, after.topology, after.groups, after.fixer, after.bars = nil, nil, nil, nil, nil, 0
+	after.Gaps = &gap.Log{}
+	after.base = c
+	after.nodes = map[*disruption.Node]*Node{}
+	after.overlay = o
+	after.planner = nil
+	after.settlement = nil
+	after.topology = nil
+	after.groups = nil
+	after.fixer = nil
+	after.bars = 0
 	after.continues = nil
-	after.Karpenter, after.Nodes, after.PDBs, after.Matching = o.Cluster, o.Cluster.Nodes, o.PDBs, o.Cluster.PDBs
-	after.karpenters, after.autoscaler = o.clusterWithEditedController().controllers(), cmp.Or(o.autoscaler, c.autoscaler)
+	after.Karpenter = o.Cluster
+	after.Nodes = o.Cluster.Nodes
+	after.PDBs = o.PDBs
+	after.Matching = o.Cluster.PDBs
+	after.karpenters = o.clusterWithEditedController().controllers()
+	after.autoscaler = cmp.Or(o.autoscaler, c.autoscaler)
 	return &after
 }
 

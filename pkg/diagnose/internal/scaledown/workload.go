@@ -26,9 +26,11 @@ func WorkloadName(pod *corev1.Pod) string {
 		if owner.Controller == nil || !*owner.Controller {
 			continue
 		}
-		kind, name := owner.Kind, owner.Name
+		kind := owner.Kind
+		name := owner.Name
 		if deployment, ok := workload.DeploymentOf(name, pod.Labels); kind == "ReplicaSet" && ok {
-			kind, name = "Deployment", deployment
+			kind = "Deployment"
+			name = deployment
 		}
 		return fmt.Sprintf("%s %s/%s", kind, pod.Namespace, name)
 	}

@@ -28,11 +28,14 @@ var (
 
 // mixed has one or two pools of either autoscaler, and Deployments with every kind of protection and scheduling constraint.
 func mixed(r *rand.Rand, byKarpenter bool, nodes int) (w *world, pools []string) {
-	w, pools = newWorld(), []string{"a", "b"}[:1+r.IntN(2)]
+	w = newWorld()
+	pools = []string{"a", "b"}[:1+r.IntN(2)]
 	sizes := map[string]int{}
 	for i := range nodes {
-		name, pool := fmt.Sprint("n", i), pools[i%len(pools)]
-		if sizes[pool]++; byKarpenter {
+		name := fmt.Sprint("n", i)
+		pool := pools[i%len(pools)]
+		sizes[pool]++
+		if byKarpenter {
 			w.node(pool, name, func(n *corev1.Node, _ *karpenter.NodeClaim) { n.Labels["eks-node-viewer/instance-price"] = "0.2" })
 		} else {
 			w.node("", name, inGroup(pool))
@@ -40,7 +43,8 @@ func mixed(r *rand.Rand, byKarpenter bool, nodes int) (w *world, pools []string)
 	}
 	var groups []string
 	for _, pool := range pools {
-		if groups = append(groups, group(pool, sizes[pool], r.IntN(2))); byKarpenter {
+		groups = append(groups, group(pool, sizes[pool], r.IntN(2)))
+		if byKarpenter {
 			w.pool(pool, func(p *karpenter.NodePool) {
 				p.Spec.Disruption.Budgets = []karpenter.Budget{{Nodes: []string{"0", "1", "10%", "100%", "100%"}[r.IntN(5)]}}
 				if r.IntN(4) == 0 {
@@ -61,7 +65,8 @@ func mixed(r *rand.Rand, byKarpenter bool, nodes int) (w *world, pools []string)
 
 // mixedDeployment adds up to three replicas on different nodes that have room. One in four Deployments is paused.
 func (w *world) mixedDeployment(r *rand.Rand, name string, byKarpenter bool, used []int) {
-	labels, request := map[string]string{"app": name}, []int{200, 500, 900, 1400}[r.IntN(4)]
+	labels := map[string]string{"app": name}
+	request := []int{200, 500, 900, 1400}[r.IntN(4)]
 	selector := &metav1.LabelSelector{MatchLabels: labels}
 	kind := r.IntN(9)
 	constrain := func(p *corev1.Pod) {
@@ -79,26 +84,31 @@ func (w *world) mixedDeployment(r *rand.Rand, name string, byKarpenter bool, use
 			p.Spec.NodeSelector = map[string]string{corev1.LabelHostname: p.Spec.NodeName}
 		}
 	}
-	wanted, replicas := int32(1+r.IntN(3)), int32(0)
+	wanted := int32(1 + r.IntN(3))
+	replicas := int32(0)
 	if kind == 3 {
 		wanted = 1
 	}
 	for _, node := range r.Perm(len(used)) {
 		if replicas < wanted && used[node]+request <= 4000 {
 			w.pod(fmt.Sprint("n", node), fmt.Sprint(name, "-5d8f7c9b6-", replicas), ownedBy("ReplicaSet", name+"-5d8f7c9b6"), cpus(fmt.Sprint(request, "m")), constrain)
-			used[node], replicas = used[node]+request, replicas+1
+			used[node] = used[node] + request
+			replicas = replicas + 1
 		}
 	}
 	if replicas == 0 {
 		return
 	}
-	d, pod := newDeployment(name), w.Pods[len(w.Pods)-1].DeepCopy()
+	d := newDeployment(name)
+	pod := w.Pods[len(w.Pods)-1].DeepCopy()
 	pod.Spec.NodeName = ""
 	d.Spec = appsv1.DeploymentSpec{Replicas: &replicas, Selector: selector, Paused: r.IntN(4) == 0,
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels, Annotations: pod.Annotations}, Spec: pod.Spec}}
-	if w.Deployments = append(w.Deployments, d); kind == 4 {
+	w.Deployments = append(w.Deployments, d)
+	if kind == 4 {
 		w.pdb(name, status(replicas, replicas, replicas, 0), func(b *policyv1.PodDisruptionBudget) {
-			b.Spec.Selector, b.Spec.MinAvailable = selector, new(intstr.FromInt32(replicas))
+			b.Spec.Selector = selector
+			b.Spec.MinAvailable = new(intstr.FromInt32(replicas))
 		})
 	}
 }
@@ -108,7 +118,8 @@ func TestOneResultBehindEveryCommand(t *testing.T) {
 	for _, byKarpenter := range []bool{true, false} {
 		t.Run(fmt.Sprint("karpenter=", byKarpenter), func(t *testing.T) {
 			t.Parallel()
-			questions, fixes := 0, 0
+			questions := 0
+			fixes := 0
 			for i := range *mixedClusters {
 				r := rand.New(rand.NewPCG(*mixedSeed, uint64(i)))
 				nodes := 2 + r.IntN(8)
@@ -116,9 +127,11 @@ func TestOneResultBehindEveryCommand(t *testing.T) {
 					nodes += 49
 				}
 				w, pools := mixed(r, byKarpenter, nodes)
-				questions, fixes = questions+nodes+len(pools), fixes+checkOneResult(t, fmt.Sprint("cluster ", i), w, pools)
+				questions = questions + nodes + len(pools)
+				fixes = fixes + checkOneResult(t, fmt.Sprint("cluster ", i), w, pools)
 			}
-			if t.Logf("%d of %d answers have a fix that frees a node", fixes, questions); fixes == 0 {
+			t.Logf("%d of %d answers have a fix that frees a node", fixes, questions)
+			if fixes == 0 {
 				t.Fail()
 			}
 		})

@@ -67,7 +67,8 @@ func effective(c report.Check) time.Time {
 
 // Every node that the pool's fix frees has a fix of its own. A node's fix removes it in the forecast, or says that it may stay.
 func TestNodeFixesAgreeWithThePool(t *testing.T) {
-	cordoned, mayStay := 0, 0
+	cordoned := 0
+	mayStay := 0
 	for seed := range uint64(150) {
 		w := unsettled(seed)
 		s := w.open(t)

@@ -33,7 +33,8 @@ func withWaitingDestinations(w *world) {
 	}
 	for i := range w.Pods {
 		pod := &w.Pods[i]
-		if protected("true")(pod); pod.Spec.NodeName != "n0" {
+		protected("true")(pod)
+		if pod.Spec.NodeName != "n0" {
 			pod.OwnerReferences = nil
 		}
 	}
@@ -88,7 +89,8 @@ func checkStepsWait(t *testing.T, s *snapshot.Snapshot, plan *report.Plan, from 
 	t.Helper()
 	var edits []change.Edit
 	for _, step := range plan.Steps {
-		if edits = append(edits, step.Edits...); !cmp.Or(step.From, &metav1.Time{}).Time.Equal(from) {
+		edits = append(edits, step.Edits...)
+		if !cmp.Or(step.From, &metav1.Time{}).Time.Equal(from) {
 			t.Errorf("a step takes effect at %v, want %v", step.From, from)
 		}
 	}
@@ -106,7 +108,8 @@ func checkStepsWait(t *testing.T, s *snapshot.Snapshot, plan *report.Plan, from 
 // A node that has been unreachable for minutes may be back by the end of the window.
 func TestPlanForLaterDeletesNoUnreachableNode(t *testing.T) {
 	w := newWorld().pool("a").node("a", "n0").pod("n0", "web-0", cpus("3")).node("a", "n1", func(n *corev1.Node, _ *karpenter.NodeClaim) {
-		n.Status.Conditions[0].Status, n.Status.Conditions[0].LastTransitionTime = corev1.ConditionUnknown, metav1.NewTime(now.Add(-5*time.Minute))
+		n.Status.Conditions[0].Status = corev1.ConditionUnknown
+		n.Status.Conditions[0].LastTransitionTime = metav1.NewTime(now.Add(-5 * time.Minute))
 	})
 	inBlockingWindow(w)
 	w.Pools[0].Spec.Disruption.Budgets[0].Nodes = "1" // the unreachable node uses it up

@@ -80,7 +80,9 @@ func TestAgainstRecordedAutoscaler(t *testing.T) {
 
 func checkRecordedNode(t *testing.T, r report.Report, reasons []string) {
 	t.Helper()
-	name, a, v := r.Metadata.Name, r.Answer, r.Consolidation
+	name := r.Metadata.Name
+	a := r.Answer
+	v := r.Consolidation
 	if removed := v != nil && v.Verdict == report.FateDeleted; removed != (len(reasons) == 0) {
 		t.Errorf("%s: verdict %+v; the autoscaler's reasons are %v", name, v, reasons)
 	}
@@ -92,6 +94,7 @@ func checkRecordedNode(t *testing.T, r report.Report, reasons []string) {
 	}
 	switch {
 	case v == nil, a.Code.Group() != report.GroupShrinking:
+		return
 	case len(reasons) == 0 && a.State != "can go":
 		t.Errorf("%s is removed, but the answer is %s %q", name, a.Code, a.State)
 	case v.Unblocked == report.FateNeeded && !a.Code.Has(report.Need) && !slices.Contains(fixCheck(r).Frees, name):
@@ -113,7 +116,8 @@ func (c recordedCluster) checkForecasts(t *testing.T, s *snapshot.Snapshot, o di
 		if i < 0 {
 			t.Fatalf("the plan has no group %s", name)
 		}
-		pool, slack := planned.Plan.Pools[i], min(1, want.Now-want.Least)
+		pool := planned.Plan.Pools[i]
+		slack := min(1, want.Now-want.Least)
 		if got := pool.Settled.Nodes; pool.Now.Nodes != want.Now || got < want.Least-slack || got > want.Most+slack {
 			t.Errorf("%s: from %d to %d nodes, want %+v", name, pool.Now.Nodes, got, want)
 		}
@@ -132,5 +136,5 @@ func (c recordedCluster) checkForecasts(t *testing.T, s *snapshot.Snapshot, o di
 // outranks reports whether an answer matters more than the removal of some nodes: its fix frees more, or any if it is a warning.
 func outranks(r report.Report, removed int) bool {
 	freed := len(fixCheck(r).Frees)
-	return freed > removed || freed > 0 && r.Findings[slices.IndexFunc(r.Findings, func(f report.Finding) bool { return f.Lead })].Severity != report.Info
+	return freed > removed || (freed > 0 && r.Findings[slices.IndexFunc(r.Findings, func(f report.Finding) bool { return f.Lead })].Severity != report.Info)
 }

@@ -48,7 +48,8 @@ func TestHiddenSettings(t *testing.T) {
 		{"a pod that has just arrived", hosted().pod("n", "p", small, young).pod("other", "q", bare).reporting(autoscaler.NoCandidates, time.Hour), nil, report.ProbablyRemovable, "can go", 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s, o := c.world.open(t), diagnose.Options{Shrink: diagnose.RemovalOptions{AutoscalerArgs: c.args}}
+			s := c.world.open(t)
+			o := diagnose.Options{Shrink: diagnose.RemovalOptions{AutoscalerArgs: c.args}}
 			node, err := diagnose.Node(s, "n", o)
 			if err != nil {
 				t.Fatal(err)

@@ -49,12 +49,13 @@ func patched(t *testing.T, pool karpenter.NodePool, command string) karpenter.No
 			t.Fatalf("no budget %q", op.Path)
 		}
 		before, there := budgets[i][field]
-		if op.Op == "test" && before != op.Value || op.Op == "replace" && !there {
+		if (op.Op == "test" && before != op.Value) || (op.Op == "replace" && !there) {
 			t.Fatalf("%s of %s fails: %v is %v", op.Op, op.Path, before, op.Value)
 		}
 		budgets[i][field] = op.Value
 	}
-	if data, err = json.Marshal(budgets); err != nil {
+	data, err = json.Marshal(budgets)
+	if err != nil {
 		t.Fatal(err)
 	}
 	disruption := *pool.Spec.Disruption
@@ -69,7 +70,10 @@ func patched(t *testing.T, pool karpenter.NodePool, command string) karpenter.No
 // Each patch of a budget applies to the pool as it is, and afterwards the finding is gone.
 func TestBudgetPatches(t *testing.T) {
 	hour := metav1.Duration{Duration: time.Hour}
-	always, window, sunday, seconds := "0 * * * *", "0 11 * * *", "0 0 * * 7", "0 0 6 * * *"
+	always := "0 * * * *"
+	window := "0 11 * * *"
+	sunday := "0 0 * * 7"
+	seconds := "0 0 6 * * *"
 	for _, c := range []struct {
 		name    string
 		budgets []karpenter.Budget
@@ -105,7 +109,11 @@ func TestBudgetPatches(t *testing.T) {
 
 // What a window is for is closed for the rest of the time, to the second; windows that close are left alone.
 func TestOnlyWithin(t *testing.T) {
-	saturday, night, working, hourly, monthly := "0 3 * * sat", "30 23 * * *", "0 8 * * mon-fri", "0 */1 * * *", "0 0 1 * *"
+	saturday := "0 3 * * sat"
+	night := "30 23 * * *"
+	working := "0 8 * * mon-fri"
+	hourly := "0 */1 * * *"
+	monthly := "0 0 1 * *"
 	hours := metav1.Duration{Duration: 2 * time.Hour}
 	for _, c := range []struct {
 		name   string
@@ -149,7 +157,8 @@ func TestDay(t *testing.T) {
 	if !hasValues(f.Headline, "21:30 Seoul 2") {
 		t.Errorf("headline %q", f.Headline)
 	}
-	hours, marks := f.Figures[0], f.Figures[1]
+	hours := f.Figures[0]
+	marks := f.Figures[1]
 	if hours.Name != "Seoul" || hours.Marks != "19          01          07          13" {
 		t.Errorf("hours %+v", hours)
 	}

@@ -22,7 +22,11 @@ func budgetReport(t *testing.T, budgets ...karpenter.Budget) report.Report {
 }
 
 func TestUndercutWindows(t *testing.T) {
-	const h, drifted, underutilized = time.Hour, karpenter.Drifted, karpenter.Underutilized
+	const (
+		h             = time.Hour
+		drifted       = karpenter.Drifted
+		underutilized = karpenter.Underutilized
+	)
 	tenth := window("10%", "", 0)
 	for _, c := range []struct {
 		name    string

@@ -65,7 +65,8 @@ func TestPoolSummary(t *testing.T) {
 
 func TestDebugPodRestartedTheTimer(t *testing.T) {
 	w := newWorld().pool("a").node("a", "x", quietFor(10*time.Second)).event("Pod", "noderes-x-abc", "Killing", "Stopping container reader", 11*time.Second)
-	w.Events[0].InvolvedObject.FieldPath, w.Events[0].Source.Host = "spec.containers{reader}", "x"
+	w.Events[0].InvolvedObject.FieldPath = "spec.containers{reader}"
+	w.Events[0].Source.Host = "x"
 	if a := w.explain(t, "x").Answer; a.Code != report.ConsolidateAfterRunning || a.Reason != "DebugPod" {
 		t.Errorf("%+v", a)
 	}
@@ -73,7 +74,8 @@ func TestDebugPodRestartedTheTimer(t *testing.T) {
 
 func TestNodeThatKeepsBeingNominated(t *testing.T) {
 	w := newWorld().pool("a").node("a", "x").event("Node", "x", "DisruptionBlocked", "Node is nominated for a pending pod", time.Minute)
-	w.Events[0].Count, w.Events[0].FirstTimestamp = 20, metav1.NewTime(now.Add(-time.Hour))
+	w.Events[0].Count = 20
+	w.Events[0].FirstTimestamp = metav1.NewTime(now.Add(-time.Hour))
 	if a := w.explain(t, "x").Answer; a.Reason != "RepeatedlyNominated" {
 		t.Errorf("%+v", a)
 	}

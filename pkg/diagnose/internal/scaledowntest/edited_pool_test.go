@@ -15,10 +15,12 @@ import (
 // Every edit of a NodePool makes it not Ready for a few seconds. Neither that state nor the event that it causes is a lasting cause.
 func TestEditedPool(t *testing.T) {
 	const (
-		eventAge    = 2 * time.Minute
-		otherPool   = "incompatible requirements, key karpenter.sh/nodepool, karpenter.sh/nodepool In [a] not in karpenter.sh/nodepool In [b]"
-		limitsOf    = "all available instance types exceed limits for nodepool (NodePool="
-		yes, no, na = metav1.ConditionTrue, metav1.ConditionFalse, metav1.ConditionUnknown
+		eventAge  = 2 * time.Minute
+		otherPool = "incompatible requirements, key karpenter.sh/nodepool, karpenter.sh/nodepool In [a] not in karpenter.sh/nodepool In [b]"
+		limitsOf  = "all available instance types exceed limits for nodepool (NodePool="
+		yes       = metav1.ConditionTrue
+		no        = metav1.ConditionFalse
+		na        = metav1.ConditionUnknown
 	)
 	for _, c := range []struct {
 		name         string

@@ -196,7 +196,8 @@ func TestScanListsAWastefulPool(t *testing.T) {
 		d.Spec.Template.Spec = w.Pods[0].Spec
 		w.Deployments = append(w.Deployments, d)
 		for i := range busy + 3 {
-			name, requests := fmt.Sprint("n", i), "3900m"
+			name := fmt.Sprint("n", i)
+			requests := "3900m"
 			if i < 3 { // above the threshold, although the pods of one node fit on the other two
 				requests = "1100m"
 				w.pod(name, name+"-1", cpus(requests))
@@ -218,7 +219,8 @@ func TestPlanDeletesADeadNode(t *testing.T) {
 		w := steady(2, byPolicy(karpenter.WhenEmpty), func(p *karpenter.NodePool) { p.Spec.Disruption.Budgets = []karpenter.Budget{{Nodes: "1"}} })
 		w.node("a", "dead", func(n *corev1.Node, _ *karpenter.NodeClaim) {
 			n.Labels["eks-node-viewer/instance-price"] = "0.2"
-			n.Status.Conditions[0].Status, n.Status.Conditions[0].LastTransitionTime = corev1.ConditionUnknown, metav1.NewTime(now.Add(-age))
+			n.Status.Conditions[0].Status = corev1.ConditionUnknown
+			n.Status.Conditions[0].LastTransitionTime = metav1.NewTime(now.Add(-age))
 		})
 		plan := must[report.Report](t)(diagnose.Plan(w.open(t), diagnose.PlanOptions{}, diagnose.Options{})).Plan
 		deletes := slices.DeleteFunc(plan.Steps, func(s report.PlanStep) bool { return s.Edits[0].Type != change.TypeDelete })
@@ -284,7 +286,8 @@ func TestNoEditOfAnAddon(t *testing.T) {
 	if edits() == 0 {
 		t.Error("an ordinary Deployment has no fix")
 	}
-	if w.Deployments[0].Labels = map[string]string{"addonmanager.kubernetes.io/mode": "Reconcile"}; edits() > 0 {
+	w.Deployments[0].Labels = map[string]string{"addonmanager.kubernetes.io/mode": "Reconcile"}
+	if edits() > 0 {
 		t.Error("the add-on is edited")
 	}
 }

@@ -22,7 +22,10 @@ type rhythm struct {
 }
 
 func (w *world) resized(r rhythm) *world {
-	const day, first = 24 * 60, 10
+	const (
+		day   = 24 * 60
+		first = 10
+	)
 	from := now.Add(-day * time.Minute)
 	times := func(minute int) int {
 		if minute < first {

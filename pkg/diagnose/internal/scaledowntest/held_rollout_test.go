@@ -25,8 +25,10 @@ func pausedSpread(image string) *world {
 				{MaxSkew: 1, TopologyKey: corev1.LabelHostname, WhenUnsatisfiable: corev1.DoNotSchedule, LabelSelector: selector}}
 		})
 	}
-	d, spec := newDeployment("web"), w.Pods[0].Spec.DeepCopy()
-	spec.NodeName, spec.Containers[0].Image = "", image
+	d := newDeployment("web")
+	spec := w.Pods[0].Spec.DeepCopy()
+	spec.NodeName = ""
+	spec.Containers[0].Image = image
 	d.Spec = appsv1.DeploymentSpec{Replicas: new(int32(3)), Selector: selector, Paused: true,
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: *spec}}
 	w.Deployments = append(w.Deployments, d)

@@ -19,7 +19,9 @@ func TestUnreadHPAsAreNotedOnce(t *testing.T) {
 		}
 		return fix.CheckReplicas(s, r).Check.Detail
 	}
-	if one, two := detail("web"), detail("web", "api"); one == "" || two != one {
+	one := detail("web")
+	two := detail("web", "api")
+	if one == "" || two != one {
 		t.Errorf("the note is %q for one workload, and %q for two", one, two)
 	}
 }

@@ -35,7 +35,8 @@ func TestBesideDaemon(t *testing.T) {
 func TestEventNamesPendingPod(t *testing.T) {
 	reported := func(node string) *world {
 		w := edited().pod(node, "p").event("Node", "x", "DisruptionBlocked", "Not all pods would schedule, shop/p => did not tolerate a=b:NoSchedule", time.Minute)
-		w.Pools, w.Claims = nil, nil
+		w.Pools = nil
+		w.Claims = nil
 		return w
 	}
 	pending := details{Reasons: []report.Reason{"PendingPod"}}

@@ -28,12 +28,12 @@ func TestWhatAPoolDoesUnderItsBudgets(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := budgeted(3, c.budgets...)
-			a, _ := w.read(t).Budgets("a")
-			if got := a.Findings[0].Happened(); got != c.state {
+			poolResult, _ := w.read(t).Budgets("a")
+			if got := poolResult.Findings[0].Happened(); got != c.state {
 				t.Errorf("%s, want %s", got, c.state)
 			}
-			if a.Now.Text != c.now {
-				t.Errorf("now %q, want %q", a.Now.Text, c.now)
+			if poolResult.Now.Text != c.now {
+				t.Errorf("now %q, want %q", poolResult.Now.Text, c.now)
 			}
 		})
 	}
@@ -42,17 +42,18 @@ func TestWhatAPoolDoesUnderItsBudgets(t *testing.T) {
 // The least counts, whether the nodes are known or not.
 func TestWindowThatChangesNothing(t *testing.T) {
 	w := budgeted(0, window("20%", "0 8 * * *", 4*time.Hour), window("10%", "", 0))
-	w.Claims, w.Nodes = nil, nil
-	a, _ := w.read(t).Budgets("a")
-	if a.Now.Text != "10% of nodes can be disrupted at a time" {
-		t.Errorf("now %q", a.Now.Text)
+	w.Claims = nil
+	w.Nodes = nil
+	poolResult, _ := w.read(t).Budgets("a")
+	if poolResult.Now.Text != "10% of nodes can be disrupted at a time" {
+		t.Errorf("now %q", poolResult.Now.Text)
 	}
-	i := slices.IndexFunc(a.Findings, func(f report.Finding) bool { return f.Code == report.BudgetInert })
-	if i < 0 || a.Findings[i].Reason != "Undercut" || !hasValues(a.Findings[i].Headline, "20% 10%") {
-		t.Fatalf("%+v", a.Findings)
+	i := slices.IndexFunc(poolResult.Findings, func(f report.Finding) bool { return f.Code == report.BudgetInert })
+	if i < 0 || poolResult.Findings[i].Reason != "Undercut" || !hasValues(poolResult.Findings[i].Headline, "20% 10%") {
+		t.Fatalf("%+v", poolResult.Findings)
 	}
 	const rest = `"path":"/spec/disruption/budgets/1/schedule","value":"0 12 * * *"},{"op":"add","path":"/spec/disruption/budgets/1/duration","value":"20h"`
-	if command := a.Findings[i].Remedies[0].Command; !strings.Contains(command, rest) {
+	if command := poolResult.Findings[i].Remedies[0].Command; !strings.Contains(command, rest) {
 		t.Errorf("%s lacks %s", command, rest)
 	}
 }

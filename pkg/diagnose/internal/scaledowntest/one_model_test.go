@@ -58,7 +58,8 @@ func TestExplainAndPlanAgree(t *testing.T) {
 				step := steps[i]
 				var kinds []report.CautionKind
 				for _, warning := range step.Warnings.Essential() {
-					if kinds = append(kinds, warning.Kind); !slices.Contains(fix.Cautions, warning) {
+					kinds = append(kinds, warning.Kind)
+					if !slices.Contains(fix.Cautions, warning) {
 						t.Errorf("only plan warns: %s", warning.Text)
 					}
 				}
@@ -142,7 +143,8 @@ func TestFixLeadsOnlyIfItFrees(t *testing.T) {
 
 func TestFixBesideATimerSaysWhenItFrees(t *testing.T) {
 	r := altered(withRoom(one().pdb("b", atMost(0))), func(w *world) { quietFor(time.Second)(nil, &w.Claims[0]) }).explain(t, "x")
-	c, blockers := fixCheck(r), r.Consolidation.BlockedBy
+	c := fixCheck(r)
+	blockers := r.Consolidation.BlockedBy
 	if len(blockers) != 2 || !slices.Equal(c.Frees, []string{"x"}) || c.From == nil || !c.From.Equal(blockers[1].Until) {
 		t.Errorf("%+v, %+v", blockers, c)
 	}

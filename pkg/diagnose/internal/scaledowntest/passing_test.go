@@ -39,7 +39,8 @@ func TestStatePassesUntilItsUsualTime(t *testing.T) {
 		}},
 		{report.NodeCordoned, 10 * time.Minute, func(ago time.Duration) *world {
 			return newWorld().pool("a").node("a", "x", func(n *corev1.Node, _ *karpenter.NodeClaim) {
-				n.Spec.Unschedulable, n.Spec.Taints = true, []corev1.Taint{{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule, TimeAdded: new(at(ago))}}
+				n.Spec.Unschedulable = true
+				n.Spec.Taints = []corev1.Taint{{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule, TimeAdded: new(at(ago))}}
 			})
 		}},
 		{report.PodDoNotDisrupt, 10 * time.Minute, func(ago time.Duration) *world {
@@ -68,7 +69,8 @@ func inRollout(ago time.Duration) func(*policyv1.PodDisruptionBudget) {
 
 func TestCrashingPodIsNoRollout(t *testing.T) {
 	w := one().pod("x", "q", unready, func(p *corev1.Pod) {
-		p.CreationTimestamp, p.Status.ContainerStatuses = metav1.NewTime(now.Add(-time.Minute)), []corev1.ContainerStatus{{Name: "app", RestartCount: 2}}
+		p.CreationTimestamp = metav1.NewTime(now.Add(-time.Minute))
+		p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "app", RestartCount: 2}}
 	}).pdb("web", inRollout(time.Minute))
 	for _, f := range explainX(t, w).Findings {
 		if f.Code == report.PDBBlocks && !f.Passing {

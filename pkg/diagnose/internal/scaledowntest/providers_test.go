@@ -26,7 +26,8 @@ func twoWorkers(least int, edit ...nodeEdit) *world {
 }
 
 func ofGKE(n *corev1.Node, _ *karpenter.NodeClaim) {
-	n.Spec.ProviderID, n.Labels["cloud.google.com/gke-nodepool"] = "gce://p/workers/"+n.Name, "workers"
+	n.Spec.ProviderID = "gce://p/workers/" + n.Name
+	n.Labels["cloud.google.com/gke-nodepool"] = "workers"
 }
 
 func (w *world) explainWith(t *testing.T, node string, args ...string) report.Report {
@@ -87,7 +88,8 @@ func TestControllersAndLimitsOfTheAutoscaler(t *testing.T) {
 	}
 	const oneReplica = `{"apiVersion":"v1","kind":"ReplicationController","metadata":{"namespace":"shop","name":"c"},"spec":{"replicas":1}}`
 	withGPUs := twoWorkers(0, func(n *corev1.Node, _ *karpenter.NodeClaim) {
-		n.Labels["kubernetes.azure.com/accelerator"], n.Status.Allocatable["nvidia.com/gpu"] = "t4", resource.MustParse("2")
+		n.Labels["kubernetes.azure.com/accelerator"] = "t4"
+		n.Status.Allocatable["nvidia.com/gpu"] = resource.MustParse("2")
 	})
 	for _, c := range []struct {
 		name   string
@@ -105,7 +107,8 @@ func TestControllersAndLimitsOfTheAutoscaler(t *testing.T) {
 		{"2 must stay", withGPUs, []string{"--gpu-total=t4:2:8", "--gpu-total=a100:4:8"}, report.ProbablyRemovable, "", 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			a, edits := c.world.explainWith(t, "n", c.args...).Answer, 0
+			a := c.world.explainWith(t, "n", c.args...).Answer
+			edits := 0
 			if a.Fix != nil {
 				edits = len(a.Fix.Edits)
 			}
@@ -121,7 +124,8 @@ func TestUnreadyPodIsReleasedAlone(t *testing.T) {
 	crashing := func(p *corev1.Pod) { p.Status.Conditions[0].Status = corev1.ConditionFalse }
 	for healthy, frees := range map[int32]bool{1: true, 0: false} {
 		w := twoWorkers(0).pod("n", "p", small, ofDeployment, crashing).withTemplate(nil).budgetOf("shop", "web", 0)
-		w.PDBs[0].Status.CurrentHealthy, w.PDBs[0].Status.ExpectedPods = healthy, 2
+		w.PDBs[0].Status.CurrentHealthy = healthy
+		w.PDBs[0].Status.ExpectedPods = 2
 		fix := w.explainWith(t, "n").Answer.Fix
 		annotates := fix != nil && len(fix.Edits) == 1 && fix.Edits[0].Kind == "Pod" && fix.Check != nil && slices.Contains(fix.Check.Frees, "n")
 		if annotates != frees {
@@ -162,7 +166,8 @@ func TestInvalidFlagValueIsNotQuoted(t *testing.T) {
 // The printed file is accepted once it is filled in, and a line that stays empty costs only its own nodes their price.
 func TestPriceFile(t *testing.T) {
 	large := func(n *corev1.Node, _ *karpenter.NodeClaim) {
-		n.Labels[corev1.LabelInstanceTypeStable], n.Labels["kubernetes.azure.com/scalesetpriority"] = "m-8x", "spot"
+		n.Labels[corev1.LabelInstanceTypeStable] = "m-8x"
+		n.Labels["kubernetes.azure.com/scalesetpriority"] = "spot"
 	}
 	s := newWorld().node("", "big", inGroup("workers"), large).node("", "n", inGroup("workers")).status(group("workers", 2, 0)).
 		pod("big", "q", bare).pod("n", "p", annotated("cluster-autoscaler.kubernetes.io/safe-to-evict", "true")).open(t)

@@ -39,8 +39,14 @@ func unhealthy(kind, status, reason string, ago time.Duration) func(*corev1.Node
 }
 
 func TestRepairQueued(t *testing.T) {
-	const possible, likely = "repair-queued@x possible", "repair-queued@x likely"
-	const gates, on = "FEATURE_GATES", "NodeRepair=true"
+	const (
+		possible = "repair-queued@x possible"
+		likely   = "repair-queued@x likely"
+	)
+	const (
+		gates = "FEATURE_GATES"
+		on    = "NodeRepair=true"
+	)
 	ready := func(ago time.Duration) func(*corev1.Node, *karpenter.NodeClaim) {
 		return unhealthy("Ready", "False", "", ago)
 	}
@@ -105,7 +111,8 @@ func TestRepairQueued(t *testing.T) {
 		{name: "the old controller", world: edited(ready(time.Hour)).controlled(gates, on, "LEGACY_NODE_REPAIR", "true")},
 		{name: "healthy", world: repaired(unhealthy("Ready", "True", "", time.Hour))},
 		{name: "another provider", world: repaired(ready(time.Hour), func(n *corev1.Node, c *karpenter.NodeClaim) {
-			n.Spec.ProviderID, c.Status.ProviderID = "kwok://x", "kwok://x"
+			n.Spec.ProviderID = "kwok://x"
+			c.Status.ProviderID = "kwok://x"
 		})},
 		{name: "going", world: repaired(ready(time.Hour), chosen)},
 	}
@@ -157,7 +164,8 @@ func TestNotInitializedSince115(t *testing.T) {
 func TestStaticDriftAtLimit(t *testing.T) {
 	pool := func(limit string) *world {
 		return edited(with(karpenter.ConditionDrifted, "True", "NodePoolDrifted", "", time.Hour)).edit(func(p *karpenter.NodePool) {
-			p.Spec.Replicas, p.Spec.Limits = ptr(int64(1)), corev1.ResourceList{"nodes": resource.MustParse(limit)}
+			p.Spec.Replicas = ptr(int64(1))
+			p.Spec.Limits = corev1.ResourceList{"nodes": resource.MustParse(limit)}
 		})
 	}
 	const proven = "drift-queued@x proven"

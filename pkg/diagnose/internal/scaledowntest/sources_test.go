@@ -138,16 +138,23 @@ func TestInjectedVolumesAreOneCause(t *testing.T) {
 }
 
 func TestOperatorAdviceHasConditions(t *testing.T) {
-	const brokers, longhorn = "spec.kafka.template.podDisruptionBudget.maxUnavailable=1", "kubernetes-cluster-autoscaler-enabled=true"
+	const (
+		brokers  = "spec.kafka.template.podDisruptionBudget.maxUnavailable=1"
+		longhorn = "kubernetes-cluster-autoscaler-enabled=true"
+	)
 	cleaner := func(deny string) func(*world) {
 		return func(w *world) {
 			w.pod("n2", "cleaner", func(p *corev1.Pod) {
-				p.Labels, p.Spec.Containers[0].Env = map[string]string{"app": "strimzi-drain-cleaner"}, []corev1.EnvVar{{Name: "STRIMZI_DENY_EVICTION", Value: deny}}
+				p.Labels = map[string]string{"app": "strimzi-drain-cleaner"}
+				p.Spec.Containers[0].Env = []corev1.EnvVar{{Name: "STRIMZI_DENY_EVICTION", Value: deny}}
 			})
 		}
 	}
 	instance := func(p *corev1.Pod) { p.Labels["cnpg.io/cluster"] = "db" }
-	inLonghorn := func(w *world) { w.Pods[0].Namespace, w.PDBs[0].Namespace = "longhorn-system", "longhorn-system" }
+	inLonghorn := func(w *world) {
+		w.Pods[0].Namespace = "longhorn-system"
+		w.PDBs[0].Namespace = "longhorn-system"
+	}
 	for _, c := range []struct {
 		name, pdb, owner string
 		edit             func(*world)

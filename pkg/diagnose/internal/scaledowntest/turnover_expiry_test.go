@@ -12,11 +12,17 @@ import (
 // Right after an expiration, the service that it evicted has no pod on any node.
 func TestExpiryWhileTheServiceIsPending(t *testing.T) {
 	pending := func(p *corev1.Pod) { p.Status = corev1.PodStatus{Phase: corev1.PodPending} }
-	ofJob := func(p *corev1.Pod) { p.OwnerReferences[0].APIVersion, p.OwnerReferences[0].Kind = "batch/v1", "Job" }
+	ofJob := func(p *corev1.Pod) {
+		p.OwnerReferences[0].APIVersion = "batch/v1"
+		p.OwnerReferences[0].Kind = "Job"
+	}
 	expired := func(after time.Duration, evicted string) *world {
 		w := steady(1, expiring(after)).lived(0, "", 1, "Drained").event("Pod", evicted, "Evicted", "Evicted pod: Forceful Termination", minutes(1))
 		e := &w.Events[len(w.Events)-1]
-		e.Namespace, e.InvolvedObject.Namespace, e.Source.Component, w.Pods = "shop", "shop", "karpenter", nil
+		e.Namespace = "shop"
+		e.InvolvedObject.Namespace = "shop"
+		e.Source.Component = "karpenter"
+		w.Pods = nil
 		return w
 	}
 	for name, c := range map[string]struct {

@@ -29,7 +29,8 @@ func steady(nodes int, edit ...func(*karpenter.NodePool)) *world {
 	for i := range nodes {
 		name := fmt.Sprint("n", i)
 		w.node("a", name, func(n *corev1.Node, c *karpenter.NodeClaim) {
-			c.CreationTimestamp, c.Spec.ExpireAfter = metav1.NewTime(now.Add(-minutes(90))), w.Pools[0].Spec.Template.Spec.ExpireAfter
+			c.CreationTimestamp = metav1.NewTime(now.Add(-minutes(90)))
+			c.Spec.ExpireAfter = w.Pools[0].Spec.Template.Spec.ExpireAfter
 			n.Labels["eks-node-viewer/instance-price"] = "0.2"
 		}).pod(name, "web-1-"+name, cpus("3"))
 	}
@@ -97,7 +98,11 @@ func (w *world) explainPool(t *testing.T) report.Report {
 }
 
 func TestTurnoverIsNotHigh(t *testing.T) {
-	shrunk, merged, rolled, grown, reclaimed := steady(2), steady(1), steady(5), steady(2), steady(3)
+	shrunk := steady(2)
+	merged := steady(1)
+	rolled := steady(5)
+	grown := steady(2)
+	reclaimed := steady(3)
 	emptied := steady(2)
 	for ago := 50; ago > 10; ago -= 5 {
 		emptied.lived(0, "", ago, "Empty")
@@ -109,7 +114,8 @@ func TestTurnoverIsNotHigh(t *testing.T) {
 	}
 	jobs := steady(2, expiring(2*time.Hour))
 	for i := range jobs.Pods {
-		jobs.Pods[i].OwnerReferences[0].APIVersion, jobs.Pods[i].OwnerReferences[0].Kind = "batch/v1", "Job"
+		jobs.Pods[i].OwnerReferences[0].APIVersion = "batch/v1"
+		jobs.Pods[i].OwnerReferences[0].Kind = "Job"
 	}
 	for name, w := range map[string]*world{
 		"quiet": steady(3), "shrinks once": shrunk, "merges nodes": merged, "one rollout": rolled, "grows": grown, "one wave of interruptions": reclaimed,
@@ -139,7 +145,8 @@ func TestTurnoverBrakes(t *testing.T) {
 		}
 	}
 	autoMode := func(p *karpenter.NodePool) {
-		p.Spec.Template.Spec.NodeClassRef.Group, p.Spec.Template.Spec.TerminationGracePeriod = "eks.amazonaws.com", &metav1.Duration{Duration: 18 * 24 * time.Hour}
+		p.Spec.Template.Spec.NodeClassRef.Group = "eks.amazonaws.com"
+		p.Spec.Template.Spec.TerminationGracePeriod = &metav1.Duration{Duration: 18 * 24 * time.Hour}
 	}
 	image := steady(2, func(p *karpenter.NodePool) {
 		p.Spec.Template.Spec.NodeClassRef = karpenter.NodeClassRef{Group: "karpenter.k8s.aws", Kind: "EC2NodeClass", Name: "default"}
@@ -231,12 +238,15 @@ func TestTurnoverWithholdsFixes(t *testing.T) {
 func TestWorkloadEvicted(t *testing.T) {
 	evictedEvery := func(interval int, component, reason, message string, pods ...string) *world {
 		w := steady(1)
-		w.Pods[0].Labels["pod-template-hash"], w.Pods[0].OwnerReferences[0].Name = "5d8f", "web-5d8f"
+		w.Pods[0].Labels["pod-template-hash"] = "5d8f"
+		w.Pods[0].OwnerReferences[0].Name = "web-5d8f"
 		w.Deployments = append(w.Deployments, newDeployment("web"))
 		w.Deployments[0].Spec.Replicas = new(int32(2))
 		for i, pod := range pods {
 			e := &w.event("Pod", pod, reason, message, minutes(interval*(i+1))).Events[i]
-			e.Namespace, e.InvolvedObject.Namespace, e.Source.Component = "shop", "shop", component
+			e.Namespace = "shop"
+			e.InvolvedObject.Namespace = "shop"
+			e.Source.Component = component
 		}
 		return w
 	}

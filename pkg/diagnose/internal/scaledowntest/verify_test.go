@@ -185,7 +185,8 @@ func TestExpiryBeforeTheBlockerEnds(t *testing.T) {
 		w.Claims[0].Spec.ExpireAfter = karpenter.NillableDuration{Duration: expireAfter, Set: true, Text: expireAfter.String()}
 		return w
 	}
-	closed, open := window("0", "0 8 * * *", 4*time.Hour), window("100%", "", 0)
+	closed := window("0", "0 8 * * *", 4*time.Hour)
+	open := window("100%", "", 0)
 	for _, c := range []struct {
 		name  string
 		world *world

@@ -98,7 +98,10 @@ func (t *Table) Match(message string) (Match, bool) {
 		}
 		expand := func(template string) string { return string(re.ExpandString(nil, template, message, at)) }
 		m := Match{Signature: e.Signature, Groups: re.FindStringSubmatch(message)}
-		m.Key, m.Headline, m.Fix, m.Caution.Text = expand(e.Key), check.Headline(expand(e.Headline)), expand(e.Fix), expand(e.Caution.Text)
+		m.Key = expand(e.Key)
+		m.Headline = check.Headline(expand(e.Headline))
+		m.Fix = expand(e.Fix)
+		m.Caution.Text = expand(e.Caution.Text)
 		m.Values = make(map[string]string, len(e.Values))
 		for name, value := range e.Values {
 			m.Values[name] = expand(value)
@@ -116,7 +119,10 @@ func (t *Table) Is(message string, reason report.Reason) bool {
 
 // Describe gives a finding the match's reason, key, headline and short fix, and caps its confidence.
 func (m Match) Describe(f *check.Finding) {
-	f.Reason, f.Key, f.Headline, f.ShortFix = m.Reason, m.Key, m.Headline, m.ShortFix
+	f.Reason = m.Reason
+	f.Key = m.Key
+	f.Headline = m.Headline
+	f.ShortFix = m.ShortFix
 	if m.Confidence != "" {
 		f.Cap(m.Confidence)
 	}

@@ -20,7 +20,8 @@ func (l *Log) baseline() baseline {
 	b := baseline{old: l.pods(false)}
 	take := func(e *End, replaced bool) {
 		if e.Container != "" && (b.failure == nil || e.Lasted() > b.failure.Lasted()) {
-			b.failure, b.replaced = e, replaced
+			b.failure = e
+			b.replaced = replaced
 		}
 	}
 	for _, p := range b.old {

@@ -18,7 +18,9 @@ import (
 // observeRevisions finds the latest revision, and the one that it replaced: the newest whose pods were Ready or failed, or else its
 // predecessor. A revision that was superseded before it ran is no baseline.
 func (l *Log) observeRevisions(all []facts.Revision) {
-	l.Previous, l.older, l.changed = nil, nil, time.Time{}
+	l.Previous = nil
+	l.older = nil
+	l.changed = time.Time{}
 	latest := slices.IndexFunc(all, func(r facts.Revision) bool {
 		return len(facts.PodSpecDifferences(r.Spec, &l.Workload.Template.Spec)) == 0
 	})
@@ -30,13 +32,15 @@ func (l *Log) observeRevisions(all []facts.Revision) {
 	for _, ran := range []func(*Pod) bool{(*Pod).served, (*Pod).hasFailed} {
 		for i, r := range all {
 			if slices.ContainsFunc(old, func(p *Pod) bool { return p.template() == r.Name && ran(p) }) && l.adjacent(all, i) {
-				l.Previous, l.older = &all[i], all[i+1:]
+				l.Previous = &all[i]
+				l.older = all[i+1:]
 				return
 			}
 		}
 	}
 	if len(all) > 0 {
-		l.Previous, l.older = &all[0], all[1:]
+		l.Previous = &all[0]
+		l.older = all[1:]
 	}
 }
 
@@ -55,7 +59,8 @@ func (l *Log) differences() ([]facts.Difference, bool) {
 	if l.Previous != nil {
 		return facts.PodSpecDifferences(l.Previous.Spec, &l.Workload.Template.Spec), true
 	}
-	old, latest := l.pods(false), l.pods(true)
+	old := l.pods(false)
+	latest := l.pods(true)
 	if len(latest) == 0 {
 		return nil, false
 	}
@@ -71,19 +76,19 @@ func (l *Log) differences() ([]facts.Difference, bool) {
 // specOf has the limits of the containers, and nothing else.
 func specOf(containers []Container) *corev1.PodSpec {
 	spec := &corev1.PodSpec{}
-	for _, k := range containers {
+	for _, container := range containers {
 		limits := corev1.ResourceList{}
-		if k.MemoryLimit > 0 {
-			limits[corev1.ResourceMemory] = *memsize.Quantity(k.MemoryLimit)
+		if container.MemoryLimit > 0 {
+			limits[corev1.ResourceMemory] = *memsize.Quantity(container.MemoryLimit)
 		}
-		if k.MilliCPU > 0 {
-			limits[corev1.ResourceCPU] = *resource.NewMilliQuantity(k.MilliCPU, resource.DecimalSI)
+		if container.MilliCPU > 0 {
+			limits[corev1.ResourceCPU] = *resource.NewMilliQuantity(container.MilliCPU, resource.DecimalSI)
 		}
 		list := &spec.Containers
-		if k.Init {
+		if container.Init {
 			list = &spec.InitContainers
 		}
-		*list = append(*list, corev1.Container{Name: k.Name, Resources: corev1.ResourceRequirements{Limits: limits}})
+		*list = append(*list, corev1.Container{Name: container.Name, Resources: corev1.ResourceRequirements{Limits: limits}})
 	}
 	return spec
 }
@@ -94,24 +99,27 @@ type limits struct {
 	known       bool
 }
 
-func (c limits) raised() bool  { return c.known && isLower(c.before, c.now) }
-func (c limits) lowered() bool { return c.known && isLower(c.now, c.before) }
+func (l limits) raised() bool  { return l.known && isLower(l.before, l.now) }
+func (l limits) lowered() bool { return l.known && isLower(l.now, l.before) }
 
 // isLower compares two limits, of which 0 is unlimited.
 func isLower(a, b uint64) bool { return a > 0 && (b == 0 || a < b) }
 
-func (v *Verdict) limitsOf(k *Container) (memory, cpu limits) {
-	milli := uint64(max(k.MilliCPU, 0))
-	memory, cpu = limits{k.MemoryLimit, k.MemoryLimit, v.changeKnown}, limits{milli, milli, v.changeKnown}
+func (v *Verdict) limitsOf(container *Container) (memory, cpu limits) {
+	milli := uint64(max(container.MilliCPU, 0))
+	memory = limits{container.MemoryLimit, container.MemoryLimit, v.changeKnown}
+	cpu = limits{milli, milli, v.changeKnown}
 	for _, d := range v.changes {
-		if d.Container != k.Name || !d.Limit {
+		if d.Container != container.Name || !d.Limit {
 			continue
 		}
 		switch before, now := d.Amounts(); d.Resource {
 		case corev1.ResourceMemory:
-			memory.before, memory.now = whole(before), whole(now)
+			memory.before = whole(before)
+			memory.now = whole(now)
 		case corev1.ResourceCPU:
-			cpu.before, cpu.now = whole(1000*before), whole(1000*now)
+			cpu.before = whole(1000 * before)
+			cpu.now = whole(1000 * now)
 		}
 	}
 	return memory, cpu

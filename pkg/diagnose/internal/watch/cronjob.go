@@ -78,7 +78,8 @@ func (l *Log) countRuns() (completed, needed int) {
 		podFailed[p.Job] = podFailed[p.Job] || p.hasFailed()
 	}
 	needed = 1
-	hasFailed, streak := map[string]bool{}, map[string]int{}
+	hasFailed := map[string]bool{}
+	streak := map[string]int{}
 	outlast := func(revision string) {
 		if hasFailed[revision] && streak[revision] > 0 {
 			needed = max(needed, minRunsAfterFailure, streak[revision]+2)
@@ -88,7 +89,8 @@ func (l *Log) countRuns() (completed, needed int) {
 		switch {
 		case job.Failed != "" || podFailed[job.Name]:
 			outlast(job.Revision)
-			hasFailed[job.Revision], streak[job.Revision] = true, 0
+			hasFailed[job.Revision] = true
+			streak[job.Revision] = 0
 		case job.Complete:
 			streak[job.Revision]++
 		}
@@ -113,13 +115,16 @@ func (v *Verdict) cronJob() {
 	case v.completedRuns >= v.neededRuns:
 		v.complete()
 	case active && l.Rollout.Done:
-		v.Reason, v.Final = StillRunning, l.timeIsUp()
+		v.Reason = StillRunning
+		v.Final = l.timeIsUp()
 	case active:
 		v.rollout()
 	case v.completedRuns > 0:
-		v.Reason, v.Final = TooFewRuns, l.Elapsed() >= l.For
+		v.Reason = TooFewRuns
+		v.Final = l.Elapsed() >= l.For
 	default:
-		v.Reason, v.Final = NotRunYet, l.Elapsed() >= l.For
+		v.Reason = NotRunYet
+		v.Final = l.Elapsed() >= l.For
 	}
 }
 

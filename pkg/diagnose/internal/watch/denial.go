@@ -38,15 +38,17 @@ func (l *Log) observeDenial(s *snapshot.Snapshot, pods []corev1.Pod) {
 	if message == "" {
 		return
 	}
-	l.denial, l.Rollout.Refused = facts.ParseDenial(message), message
-	if l.deniedAt = (time.Time{}); event != nil {
+	l.denial = facts.ParseDenial(message)
+	l.Rollout.Refused = message
+	l.deniedAt = (time.Time{})
+	if event != nil {
 		l.deniedAt = facts.LastSeen(*event)
 	}
 }
 
 // creators are the objects that create the pods of the latest template.
 func (l *Log) creators(s *snapshot.Snapshot) (kind string, names []string) {
-	switch o := l.Workload; {
+	switch owner := l.Workload; {
 	case l.isCronJob():
 		for _, run := range l.Rollout.Runs {
 			if run.Active && run.Revision == l.Rollout.Revision {
@@ -54,15 +56,15 @@ func (l *Log) creators(s *snapshot.Snapshot) (kind string, names []string) {
 			}
 		}
 		return workload.Job.Kind, names
-	case o.Deployment != nil:
-		all := o.Revisions(s)
-		observed := o.Deployment.Status.ObservedGeneration >= o.Meta.Generation
-		if observed && len(all) > 0 && len(facts.PodSpecDifferences(all[0].Spec, &o.Template.Spec)) == 0 {
+	case owner.Deployment != nil:
+		all := owner.Revisions(s)
+		observed := owner.Deployment.Status.ObservedGeneration >= owner.Meta.Generation
+		if observed && len(all) > 0 && len(facts.PodSpecDifferences(all[0].Spec, &owner.Template.Spec)) == 0 {
 			names = []string{all[0].Name}
 		}
 		return workload.ReplicaSet.Kind, names
 	case l.Rollout.Revision == "": // the controller has not seen the template yet
-		return o.Kind, nil
+		return owner.Kind, nil
 	}
 	return l.Workload.Kind, []string{l.Workload.Name}
 }
@@ -88,7 +90,10 @@ func (l *Log) stillDenied(at time.Time) bool {
 // denied ends the watch if no retry can create the new pods.
 func (v *Verdict) denied() bool {
 	// A quota is freed a moment after a pod is gone, and the controller may then be waiting for its next attempt.
-	const quotaLag, longestWait = 3 * time.Second, 2 * time.Minute
+	const (
+		quotaLag    = 3 * time.Second
+		longestWait = 2 * time.Minute
+	)
 	l := v.log
 	quiet := later(l.Quiet, l.Progressed)
 	quotaStaysFull := l.denial.ByQuota && l.deniedAt.After(quiet.Add(quotaLag))
@@ -104,6 +109,6 @@ func (v *Verdict) deniedFor(d facts.Difference) bool {
 	if d.Kind == facts.OfResources {
 		return v.log.denial.ConcernsResources()
 	}
-	resized := slices.ContainsFunc(v.changes, func(o facts.Difference) bool { return o.Kind == facts.OfResources })
+	resized := slices.ContainsFunc(v.changes, func(difference facts.Difference) bool { return difference.Kind == facts.OfResources })
 	return !resized || !v.log.denial.ConcernsResources()
 }

@@ -16,7 +16,8 @@ import (
 )
 
 func (v *Verdict) headline() string {
-	r, g := v.log.Rollout, v.growth
+	r := v.log.Rollout
+	g := v.growth
 	switch v.Reason {
 	case Completed:
 		if v.neededRuns > 1 {
@@ -102,9 +103,9 @@ func (v *Verdict) confidence() report.Confidence {
 	case v.Reason == Completed:
 		return report.Proven
 	case slices.ContainsFunc(runs, func(r run) bool {
-		return !slices.ContainsFunc(runs, func(o run) bool {
-			hasCounters := len(o.series) > 0 && o.series[0].Source != FromMetrics
-			return o.Name == r.Name && (o.Stored != nil || hasCounters)
+		return !slices.ContainsFunc(runs, func(run run) bool {
+			hasCounters := len(run.series) > 0 && run.series[0].Source != FromMetrics
+			return run.Name == r.Name && (run.Stored != nil || hasCounters)
 		})
 	}):
 		return report.Possible // neither throttling nor the kill of a single process would have shown
@@ -148,10 +149,10 @@ func (v *Verdict) evidence() []report.Evidence {
 	if l.Rollout.Batch {
 		because[0].Value = fmt.Sprintf("complete: %t", v.Reason == Completed)
 	}
-	for _, k := range v.Containers() {
-		if k.PeakBytes != nil {
-			because = append(because, report.Evidence{Source: "bundle:" + workload.WatchFile, Field: "peak of container " + k.Name, Value: fmt.Sprint(*k.PeakBytes),
-				Means: fmt.Sprintf("bytes, in %s from source %s", check.Plural(k.Samples, "sample"), cmp.Or(k.Source, "history"))})
+	for _, container := range v.Containers() {
+		if container.PeakBytes != nil {
+			because = append(because, report.Evidence{Source: "bundle:" + workload.WatchFile, Field: "peak of container " + container.Name, Value: fmt.Sprint(*container.PeakBytes),
+				Means: fmt.Sprintf("bytes, in %s from source %s", check.Plural(container.Samples, "sample"), cmp.Or(container.Source, "history"))})
 		}
 	}
 	return append(slices.Clone(v.logged), because...)
@@ -160,7 +161,8 @@ func (v *Verdict) evidence() []report.Evidence {
 // Describe turns the draft of the leading finding into the answer of the watch.
 func (v *Verdict) Describe(d *check.Draft) {
 	d.SetState(v.State)
-	d.Reason, d.Title = v.Reason, v.title()
+	d.Reason = v.Reason
+	d.Title = v.title()
 	if v.Reason == Interrupted {
 		d.Gaps = nil // the headline says what was not read, and why
 	}
@@ -173,10 +175,11 @@ func (v *Verdict) Describe(d *check.Draft) {
 			d.PrependFigure(f)
 		}
 	} else {
-		first, last := slices.Concat(v.changeFigure(), v.throttledFigure(all)), slices.Concat(v.unmeasuredFigure(), v.timeFigure())
+		first := slices.Concat(v.changeFigure(), v.throttledFigure(all))
+		last := slices.Concat(v.unmeasuredFigure(), v.timeFigure())
 		d.Figures = slices.Concat(first, v.usageFigures(all, report.MaxFigures-len(first)-len(last)), last)
 	}
-	if i := slices.IndexFunc(all, func(k report.WatchedContainer) bool { return k.Samples > 0 }); i >= 0 && Owns(d.Finding) {
+	if i := slices.IndexFunc(all, func(container report.WatchedContainer) bool { return container.Samples > 0 }); i >= 0 && Owns(d.Finding) {
 		from := map[Source]string{FromCgroup: "cgroup files", FromKubelet: "kubelet counters", FromMetrics: "the Metrics API"}[Source(all[i].Source)]
 		d.Proof = fmt.Sprintf("pod status, %s of %s", check.Plural(all[i].Samples, "sample"), from)
 	} else if Owns(d.Finding) {
@@ -201,9 +204,9 @@ func (v *Verdict) showDenial(d *check.Draft) {
 // throttledFigure shows what a higher CPU limit was meant to change, for the container that is still throttled most.
 func (v *Verdict) throttledFigure(all []report.WatchedContainer) []report.Figure {
 	var highest *float64
-	for _, k := range all {
-		if k.Throttled != nil {
-			highest = higher(highest, *k.Throttled)
+	for _, container := range all {
+		if container.Throttled != nil {
+			highest = higher(highest, *container.Throttled)
 		}
 	}
 	if highest == nil || !v.RaisedCPU() {
@@ -235,29 +238,32 @@ func (v *Verdict) title() string {
 // usageFigures fill that many rows: the memory of the changed containers or else the largest, and then their CPU usage.
 func (v *Verdict) usageFigures(all []report.WatchedContainer, rows int) []report.Figure {
 	const maxContainers = 2
-	unchanged := func(k report.WatchedContainer) int {
-		if slices.ContainsFunc(v.changes, func(d facts.Difference) bool { return d.Container == k.Name }) {
+	unchanged := func(container report.WatchedContainer) int {
+		if slices.ContainsFunc(v.changes, func(d facts.Difference) bool { return d.Container == container.Name }) {
 			return 0
 		}
 		return 1
 	}
-	measured := slices.DeleteFunc(slices.Clone(all), func(k report.WatchedContainer) bool { return k.PeakBytes == nil })
-	slices.SortStableFunc(measured, func(a, b report.WatchedContainer) int {
-		return cmp.Or(unchanged(a)-unchanged(b), cmp.Compare(*b.PeakBytes, *a.PeakBytes))
+	measured := slices.DeleteFunc(slices.Clone(all), func(container report.WatchedContainer) bool { return container.PeakBytes == nil })
+	slices.SortStableFunc(measured, func(left, right report.WatchedContainer) int {
+		return cmp.Or(unchanged(left)-unchanged(right), cmp.Compare(*right.PeakBytes, *left.PeakBytes))
 	})
 	var figures []report.Figure
 	var cpu []string
-	for _, k := range measured[:min(len(measured), maxContainers)] {
-		f, suffix := report.Figure{Name: "peak", Text: memsize.FormatSize(*k.PeakBytes) + ", no limit"}, ""
+	for _, container := range measured[:min(len(measured), maxContainers)] {
+		f := report.Figure{Name: "peak", Text: memsize.FormatSize(*container.PeakBytes) + ", no limit"}
+		suffix := ""
 		if len(all) > 1 {
-			suffix = " in " + k.Name
+			suffix = " in " + container.Name
 		}
-		if k.LimitBytes > 0 {
-			f.Share, f.Text = new(min(float64(*k.PeakBytes)/float64(k.LimitBytes), 1)), memsize.FormatSize(*k.PeakBytes)+" of limits.memory: "+memsize.Quantity(k.LimitBytes).String()
+		if container.LimitBytes > 0 {
+			f.Share = new(min(float64(*container.PeakBytes)/float64(container.LimitBytes), 1))
+			f.Text = memsize.FormatSize(*container.PeakBytes) + " of limits.memory: " + memsize.Quantity(container.LimitBytes).String()
 		}
 		f.Text += suffix
-		if figures = append(figures, f); k.PeakCPU != nil {
-			cpu = append(cpu, check.Cores(*k.PeakCPU)+suffix)
+		figures = append(figures, f)
+		if container.PeakCPU != nil {
+			cpu = append(cpu, check.Cores(*container.PeakCPU)+suffix)
 		}
 	}
 	if len(cpu) > 0 {

@@ -24,7 +24,8 @@ func (l *Log) observeEvents(s *snapshot.Snapshot) {
 		}
 	}
 	for _, e := range s.EventsFor("Started") {
-		pod, container := e.InvolvedObject, facts.EventContainer(*e)
+		pod := e.InvolvedObject
+		container := facts.EventContainer(*e)
 		if container == "" || harmless[pod.UID] || !l.ownsGonePod(pod) {
 			continue
 		}
@@ -43,12 +44,12 @@ func isHarmlessStop(e corev1.Event) bool {
 
 // longestMeanRun is the longest of the mean run times in a container's Started events; "" is any container. The pod's status has only the
 // last run. [Log.observeEvents] will find the same time once a fix has replaced the pod.
-func longestMeanRun(c *facts.Pod, container string) time.Duration {
-	if slices.ContainsFunc(c.PodEvents("SandboxChanged", "Killing"), isHarmlessStop) {
+func longestMeanRun(pod *facts.Pod, container string) time.Duration {
+	if slices.ContainsFunc(pod.PodEvents("SandboxChanged", "Killing"), isHarmlessStop) {
 		return 0
 	}
 	var longest time.Duration
-	for _, e := range c.PodEvents("Started") {
+	for _, e := range pod.PodEvents("Started") {
 		if name := facts.EventContainer(e); name != "" && cmp.Or(container, name) == name {
 			lasted, _ := meanRun(&e)
 			longest = max(longest, lasted)
@@ -64,7 +65,12 @@ func (l *Log) ownsGonePod(pod corev1.ObjectReference) bool {
 
 // meanRun is the average time between the starts that an event counts, without the kubelet's default back-off.
 func meanRun(started *corev1.Event) (time.Duration, bool) {
-	const firstBackOff, maxBackOff, backOffReset, maxCount = 10 * time.Second, 5 * time.Minute, 10 * time.Minute, 100_000
+	const (
+		firstBackOff = 10 * time.Second
+		maxBackOff   = 5 * time.Minute
+		backOffReset = 10 * time.Minute
+		maxCount     = 100_000
+	)
 	count := started.Count
 	if started.Series != nil {
 		count = started.Series.Count
@@ -77,7 +83,8 @@ func meanRun(started *corev1.Event) (time.Duration, bool) {
 	if total/restarts < backOffReset+maxBackOff {
 		delay := firstBackOff
 		for range restarts - 1 { // the first restart is immediate
-			total, delay = total-delay, min(2*delay, maxBackOff)
+			total = total - delay
+			delay = min(2*delay, maxBackOff)
 		}
 	}
 	return max(total/restarts, 0).Round(time.Second), true

@@ -18,25 +18,27 @@ import (
 )
 
 // Excuse downgrades the findings about failures from before the watch, which the watch has since tested.
-func (l *Log) Excuse(c *facts.Pod, findings []check.Finding) []check.Finding {
-	p := l.entry(c)
+func (l *Log) Excuse(pod *facts.Pod, findings []check.Finding) []check.Finding {
+	p := l.entry(pod)
 	for i, f := range findings {
 		sameContainer := func(e End) bool { return cmp.Or(f.Subject.Container, e.Container) == e.Container }
 		aboutExit := f.Category() == report.CategoryOOMKill || f.Category() == report.CategoryTerminated
 		if !aboutExit || slices.ContainsFunc(p.Ends, func(e End) bool { return sameContainer(e) && !e.Earlier }) {
 			continue
 		}
-		k := cmp.Or(p.Container(f.Subject.Container), &Container{})
+		container := cmp.Or(p.Container(f.Subject.Container), &Container{})
 		earlierExit := !f.Code.Has(report.ChildProcess) && slices.ContainsFunc(p.Ends, sameContainer)
-		if k.Kills <= k.KillsBefore && (k.Kills > 0 || earlierExit) {
-			findings[i].Severity, findings[i].Past, findings[i].Remedies = report.Info, true, nil
+		if container.Kills <= container.KillsBefore && (container.Kills > 0 || earlierExit) {
+			findings[i].Severity = report.Info
+			findings[i].Past = true
+			findings[i].Remedies = nil
 		}
 	}
 	return findings
 }
 
-func (l *Log) entry(c *facts.Pod) *Pod {
-	if i := slices.IndexFunc(l.Pods, func(p Pod) bool { return p.UID == c.Object.UID && p.Name == c.Object.Name }); i >= 0 {
+func (l *Log) entry(pod *facts.Pod) *Pod {
+	if i := slices.IndexFunc(l.Pods, func(p Pod) bool { return p.UID == pod.Object.UID && p.Name == pod.Object.Name }); i >= 0 {
 		return &l.Pods[i]
 	}
 	return &Pod{}
@@ -59,18 +61,18 @@ func (v *Verdict) ToExplain(limit int) []*Pod {
 		}
 	}
 	peak := func(p *Pod) (sum uint64) {
-		for _, k := range p.Containers {
-			sum += k.Peak
+		for _, container := range p.Containers {
+			sum += container.Peak
 		}
 		return sum
 	}
-	slices.SortStableFunc(pods, func(a, b *Pod) int { return cmp.Compare(peak(b), peak(a)) })
+	slices.SortStableFunc(pods, func(left, right *Pod) int { return cmp.Compare(peak(right), peak(left)) })
 	switch {
 	case v.failed():
 		pods = nil
 	case v.Reason == RolloutIncomplete && v.Final && v.log.RolledOut.IsZero():
 		pods = slices.DeleteFunc(slices.Clone(v.before.old), func(p *Pod) bool { return !p.Live })
-		slices.SortStableFunc(pods, func(a, b *Pod) int { return len(b.Ends) - len(a.Ends) })
+		slices.SortStableFunc(pods, func(left, right *Pod) int { return len(right.Ends) - len(left.Ends) })
 	}
 	if v.Pod != nil {
 		pods = slices.Insert(slices.DeleteFunc(pods, func(p *Pod) bool { return p == v.Pod }), 0, v.Pod)
@@ -79,11 +81,11 @@ func (v *Verdict) ToExplain(limit int) []*Pod {
 }
 
 // Weigh lets a problem that the rules found overrule the samples, and reports whether it did. A pod that is still starting is left alone.
-func (v *Verdict) Weigh(c *facts.Pod, findings []check.Finding) bool {
-	p := v.log.entry(c)
+func (v *Verdict) Weigh(pod *facts.Pod, findings []check.Finding) bool {
+	p := v.log.entry(pod)
 	if v.failed() {
 		if p == v.Pod {
-			v.explainFailure(c, findings)
+			v.explainFailure(pod, findings)
 		}
 		return false
 	}
@@ -95,9 +97,10 @@ func (v *Verdict) Weigh(c *facts.Pod, findings []check.Finding) bool {
 		return false
 	}
 	if i < 0 {
-		return p.Revision == v.log.Rollout.Revision && v.weighLogs(c, p)
+		return p.Revision == v.log.Rollout.Revision && v.weighLogs(pod, p)
 	}
-	f, reason := findings[i], FindingRemains
+	f := findings[i]
+	reason := FindingRemains
 	switch {
 	case f.Code.Has(report.Throttling):
 		reason = Throttled
@@ -106,20 +109,21 @@ func (v *Verdict) Weigh(c *facts.Pod, findings []check.Finding) bool {
 	case f.Code.Has(report.ChildProcess):
 		reason = ProcessOOMKilled
 	}
-	k := p.Container(f.Subject.Container)
+	container := p.Container(f.Subject.Container)
 	if p.Revision != v.log.Rollout.Revision || reason == FindingRemains {
-		k = nil // nothing ties it to a changed limit
+		container = nil // nothing ties it to a changed limit
 	}
-	v.growth, v.load = Growth{}, load{}
-	v.fail(reason, p, k)
+	v.growth = Growth{}
+	v.load = load{}
+	v.fail(reason, p, container)
 	if reason == FindingRemains && p.Revision == v.log.Rollout.Revision {
-		v.weighLogs(c, p) // it links the finding to a lowered memory limit
+		v.weighLogs(pod, p) // it links the finding to a lowered memory limit
 	}
 	return true
 }
 
 // Add adds the finding of the watch to those of the rules, unless one of them explains the failure. c is nil without a pod.
-func (v *Verdict) Add(c *facts.Pod, findings []check.Finding) []check.Finding {
+func (v *Verdict) Add(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	explained := slices.ContainsFunc(findings, IsProblem)
 	switch {
 	case v.State == report.StateFixed:
@@ -129,19 +133,20 @@ func (v *Verdict) Add(c *facts.Pod, findings []check.Finding) []check.Finding {
 		f.Remedies = []check.Remedy{v.next()}
 		return append(findings, f)
 	case v.Reason == MemoryLeak:
-		return v.addLeak(c, findings)
-	case c != nil && v.onlySamplesShowThrottling(findings):
-		k := profile.ForContainerName(c, v.Container.Name).Container
-		wall, quota := time.Duration(min(v.load.WallUsec, 1<<50))*time.Microsecond, cputime.QuotaFor(c, k.Resources.Limits.Cpu().AsApproximateFloat64())
+		return v.addLeak(pod, findings)
+	case pod != nil && v.onlySamplesShowThrottling(findings):
+		container := profile.ForContainerName(pod, v.Container.Name).Container
+		wall := time.Duration(min(v.load.WallUsec, 1<<50)) * time.Microsecond
+		quota := cputime.QuotaFor(pod, container.Resources.Limits.Cpu().AsApproximateFloat64())
 		m := cputime.NewMeasurement(cputime.Sample, v.load.grown, wall, quota, v.evidence()...)
 		if wall == 0 {
 			m.Window = cputime.Lifetime
 		}
-		return append(findings, cpulimit.Finding(c, m.WithContainer(c, cputime.Container{Container: k})))
+		return append(findings, cpulimit.Finding(pod, m.WithContainer(pod, cputime.Container{Container: container})))
 	case explained:
 		return findings
 	}
-	return append(findings, v.unexplained(c))
+	return append(findings, v.unexplained(pod))
 }
 
 // onlySamplesShowThrottling reports whether the watch measured throttling that no rule reports.
@@ -158,18 +163,21 @@ const key = "verify"
 func (v *Verdict) finding(code report.Code, confidence report.Confidence) check.Finding {
 	subject := report.Subject{Kind: v.log.Ref.Kind.Kind, Namespace: v.log.Ref.Namespace, Name: v.log.Ref.Name}
 	if v.Pod != nil && v.State != report.StateTooEarly {
-		subject.Kind, subject.Name = "Pod", v.Pod.Name
+		subject.Kind = "Pod"
+		subject.Name = v.Pod.Name
 		if v.Container != nil {
 			subject.Container = v.Container.Name
 		}
 	}
 	f := check.NewFinding(code, confidence, subject, check.Capitalize(v.headline())+".", v.evidence()...)
-	f.Headline, f.Reason, f.Key = check.Headline(v.headline()), v.Reason, key
+	f.Headline = check.Headline(v.headline())
+	f.Reason = v.Reason
+	f.Key = key
 	return f
 }
 
 // unexplained is a failure that the rules no longer see, as that of a pod which is gone.
-func (v *Verdict) unexplained(c *facts.Pod) check.Finding {
+func (v *Verdict) unexplained(pod *facts.Pod) check.Finding {
 	codes := map[report.Reason]report.Code{OOMKilled: report.OOMCauseUnproven, ProcessOOMKilled: report.OOMVictimChild, Thrashing: report.MemoryReclaimThrash,
 		NotReady: report.ProbeFailing, RolloutStuck: report.PodNotCreated, Throttled: report.CPUQuotaThrottled, OutOfMemoryLogged: report.ProgramLackedMemory}
 	code := cmp.Or(codes[v.Reason], report.ContainerRestarted)
@@ -181,20 +189,20 @@ func (v *Verdict) unexplained(c *facts.Pod) check.Finding {
 	}
 	f := v.finding(code, report.Likely)
 	look := change.Object{APIVersion: "v1", Kind: "Pod", Namespace: v.log.Ref.Namespace, Name: f.Subject.Name}
-	if c == nil && v.log.Workload != nil {
+	if pod == nil && v.log.Workload != nil {
 		look = v.log.Workload.Object
 	}
 	f.Remedies = []check.Remedy{{Summary: "Check its events for the cause.", Steps: change.Describe(look)}}
-	if v.Reason == Restarted && c != nil && c.Object.Name == v.Pod.Name {
-		f.Remedies = []check.Remedy{fix.ShowLastLog(c, v.Container.Name, "Check the log for the cause of the exit.")}
+	if v.Reason == Restarted && pod != nil && pod.Object.Name == v.Pod.Name {
+		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, v.Container.Name, "Check the log for the cause of the exit.")}
 	}
 	if v.Reason == OutOfMemoryLogged {
 		f.Figures = []report.Figure{report.FigureMessage.Row(v.logged[0].Value)}
 		f.Remedies = []check.Remedy{{Summary: "Raise the program's own memory cap together with limits.memory, or reduce what it has to hold. The log shows which requests failed.",
 			Steps: change.Inspect(v.log.Ref.Namespace, "logs", v.Pod.Name, "-c", v.Container.Name, "--tail=50")}}
 	}
-	if aboutMemory := v.Reason == OOMKilled || v.Reason == ProcessOOMKilled || v.Reason == Thrashing; aboutMemory && c != nil && v.Container != nil {
-		if more, ok := memsize.RaiseLimit(c, profile.ForContainerName(c, v.Container.Name).Container, false, memsize.Need{}); ok {
+	if aboutMemory := v.Reason == OOMKilled || v.Reason == ProcessOOMKilled || v.Reason == Thrashing; aboutMemory && pod != nil && v.Container != nil {
+		if more, ok := memsize.RaiseLimit(pod, profile.ForContainerName(pod, v.Container.Name).Container, false, memsize.Need{}); ok {
 			f.Remedies = []check.Remedy{more}
 		}
 	}
@@ -202,8 +210,9 @@ func (v *Verdict) unexplained(c *facts.Pod) check.Finding {
 }
 
 // addLeak keeps the fixes of the rules that bound the growth, and withdraws those that raise the limit again.
-func (v *Verdict) addLeak(c *facts.Pod, findings []check.Finding) []check.Finding {
-	f, g := v.finding(report.MemoryNearLimit, report.Proven), v.growth
+func (v *Verdict) addLeak(pod *facts.Pod, findings []check.Finding) []check.Finding {
+	f := v.finding(report.MemoryNearLimit, report.Proven)
+	g := v.growth
 	f.CapCause(report.Likely)
 	f.Figures = []report.Figure{report.FigureCause.Row("Most likely a leak: the growth has not slowed down in " + check.Duration(g.Span))}
 	f.Arithmetic = fmt.Sprintf("(%d − %d) / %.0f bytes/s = %.0f s until the limit", v.Container.MemoryLimit, g.Now, g.PerSecond, g.Left.Seconds())
@@ -211,14 +220,15 @@ func (v *Verdict) addLeak(c *facts.Pod, findings []check.Finding) []check.Findin
 		if other.Code.Group() != report.GroupMemory || other.Plays() != report.RoleCause || other.Subject.Container != v.Container.Name {
 			continue
 		}
-		f.Explains, findings[i].Remedies = append(f.Explains, other.Code), nil
+		f.Explains = append(f.Explains, other.Code)
+		findings[i].Remedies = nil
 		f.Remedies = append(f.Remedies, slices.DeleteFunc(slices.Clone(other.Remedies), func(r check.Remedy) bool {
 			return len(r.Settings)+len(r.Steps.Edits()) == 0 || slices.ContainsFunc(r.Steps.Edits(), func(e change.Edit) bool { return e.Touches("limits") })
 		})...)
 	}
 	tool := "a heap profiler"
-	if c != nil {
-		tool = cmp.Or(profile.ForContainerName(c, v.Container.Name).Runtime.Profiler, tool)
+	if pod != nil {
+		tool = cmp.Or(profile.ForContainerName(pod, v.Container.Name).Runtime.Profiler, tool)
 	}
 	f.Remedies = append(f.Remedies, check.Remedy{Summary: fmt.Sprintf("Find what grows, with %s. A higher limit only delays the kill.", tool),
 		Effect: "If the program is still loading a data set of a fixed size, the limit has to hold that instead."})

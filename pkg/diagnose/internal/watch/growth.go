@@ -49,23 +49,30 @@ func growthOf(series []Sample, limit uint64, suspect bool) Growth {
 	var begins [quarters]time.Time
 	for i := range quarters {
 		part := series[i*n/quarters : (i+1)*n/quarters]
-		low[i], high[i], begins[i] = float64(slices.MinFunc(part, byUsage).Held), float64(slices.MaxFunc(part, byUsage).Held), part[0].At
+		low[i] = float64(slices.MinFunc(part, byUsage).Held)
+		high[i] = float64(slices.MaxFunc(part, byUsage).Held)
+		begins[i] = part[0].At
 	}
 	rate := func(i int) float64 { return (low[i] - low[i-1]) / max(begins[i].Sub(begins[i-1]).Seconds(), 1) }
 	g := Growth{Trend: Flat, Now: series[n-1].Held, Span: series[n-1].At.Sub(series[0].At)}
-	minGrowth, horizon := float64(noticeable), day
+	minGrowth := float64(noticeable)
+	horizon := day
 	if suspect {
-		minGrowth, horizon = slight, 7*day
+		minGrowth = slight
+		horizon = 7 * day
 	}
 	lately := max(low[3]-low[2], float64(g.Now)-high[2])
 	keepsPace := rate(1) > 0 && rate(2) > 0 && rate(3) >= 0.6*rate(2)
 	switch {
 	case keepsPace && low[3]-low[2] >= minGrowth:
-		if g.Trend, g.PerSecond = Steady, rate(3); pauses(series[n-max(n/8, 2):], g.PerSecond) {
+		g.Trend = Steady
+		g.PerSecond = rate(3)
+		if pauses(series[n-max(n/8, 2):], g.PerSecond) {
 			g.Trend = Rising
 		}
 	case lately > max(noticeable, jitter(series[n/quarters:])):
-		g.Trend, g.PerSecond = Rising, lately/max(begins[3].Sub(begins[2]).Seconds(), 1)
+		g.Trend = Rising
+		g.PerSecond = lately / max(begins[3].Sub(begins[2]).Seconds(), 1)
 	default:
 		return g
 	}
@@ -80,7 +87,7 @@ func growthOf(series []Sample, limit uint64, suspect bool) Growth {
 	return g
 }
 
-func byUsage(a, b Sample) int { return cmp.Compare(a.Held, b.Held) }
+func byUsage(left, right Sample) int { return cmp.Compare(left.Held, right.Held) }
 
 // pauses reports whether the last samples are much closer together than a rate would make them.
 func pauses(last []Sample, perSecond float64) bool {
@@ -93,7 +100,8 @@ func jitter(series []Sample) float64 {
 	var largest, second float64
 	for i := 1; i < len(series); i++ {
 		drop := float64(series[i-1].Held) - float64(series[i].Held)
-		largest, second = max(largest, drop), max(second, min(largest, drop))
+		second = max(second, min(largest, drop))
+		largest = max(largest, drop)
 	}
 	return second
 }

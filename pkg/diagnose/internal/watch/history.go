@@ -43,9 +43,9 @@ func (l *Log) AddHistory(h *prometheus.History) {
 			until := l.Now
 			if i >= 0 {
 				until = l.Pods[i].Created // a StatefulSet reuses names
-				k := l.Pods[i].Container(container)
-				if running := k != nil && l.Pods[i].Live && !k.Init; running && !h.Unasked {
-					k.addHistory(h, name, l.Now, l.Pods[i].Resized)
+				ctr := l.Pods[i].Container(container)
+				if running := ctr != nil && l.Pods[i].Live && !ctr.Init; running && !h.Unasked {
+					ctr.addHistory(h, name, l.Now, l.Pods[i].Resized)
 				}
 			}
 			for _, kill := range storedKills(h, name, container, until) {
@@ -92,7 +92,8 @@ func (c *Container) addHistory(h *prometheus.History, pod types.NamespacedName, 
 	if len(lives) == 0 {
 		return
 	}
-	points, next := lives[len(lives)-1].Points, now
+	points := lives[len(lives)-1].Points
+	next := now
 	first := len(points)
 	continuesRun := func(at time.Time) bool { return at.After(c.Started) && next.Sub(at) <= h.Silence() && hadLimits(at) }
 	for first > 0 && continuesRun(points[first-1].At()) {

@@ -178,23 +178,28 @@ func Read(s *snapshot.Snapshot, ref workload.Ref) (*Log, error) {
 const maxPods = 2000
 
 // Observe records the subject's object, nil for a pod, and its pods. The error says that the subject cannot be verified.
-func (l *Log) Observe(s *snapshot.Snapshot, o *facts.Workload, pods []corev1.Pod) error {
+func (l *Log) Observe(s *snapshot.Snapshot, owner *facts.Workload, pods []corev1.Pod) error {
 	var uid types.UID
-	if l.Workload = o; o != nil {
-		uid, l.Rollout = o.Meta.UID, o.Rollout(s)
+	l.Workload = owner
+	if owner != nil {
+		uid = owner.Meta.UID
+		l.Rollout = owner.Rollout(s)
 	} else if l.Ref.Kind.IsCustom() {
 		if err := l.observeCustom(pods); err != nil {
 			return err
 		}
 	} else {
 		before := l.Rollout
-		uid, l.Rollout = pods[0].UID, facts.RolloutOfPod(&pods[0])
+		uid = pods[0].UID
+		l.Rollout = facts.RolloutOfPod(&pods[0])
 		l.resizing = before.Updated < before.Wanted || l.Rollout.Updated == 0
 	}
 	now := s.Manifest().CapturedAt
 	first := l.Subject == ""
 	if first {
-		l.Subject, l.UID, l.Started = l.Ref.String(), uid, now
+		l.Subject = l.Ref.String()
+		l.UID = uid
+		l.Started = now
 	}
 	switch {
 	case uid != l.UID:
@@ -208,7 +213,8 @@ func (l *Log) Observe(s *snapshot.Snapshot, o *facts.Workload, pods []corev1.Pod
 	newRevision := l.Rollout.Revision != "" && l.Rollout.Revision != l.Revision
 	newResize := l.Ref.IsPod() && l.Rollout.Updated == 0 && !l.RolledOut.IsZero()
 	if newRevision || newResize {
-		l.Revision, l.RolledOut = l.Rollout.Revision, time.Time{}
+		l.Revision = l.Rollout.Revision
+		l.RolledOut = time.Time{}
 	}
 	l.observeJobs(l.Rollout.Runs, first)
 	l.observePods(pods)
@@ -216,8 +222,8 @@ func (l *Log) Observe(s *snapshot.Snapshot, o *facts.Workload, pods []corev1.Pod
 		l.beginRollout()
 	}
 	l.observeProgress(pods)
-	if o != nil {
-		l.observeRevisions(o.Revisions(s))
+	if owner != nil {
+		l.observeRevisions(owner.Revisions(s))
 		l.observeDenial(s, pods)
 	}
 	if first {
@@ -261,7 +267,8 @@ func (l *Log) observeVanished(pods []corev1.Pod) {
 	}
 	for _, p := range live {
 		if !exists[p.UID] {
-			p.Vanished, surplus = surplus <= 0, surplus-1
+			p.Vanished = surplus <= 0
+			surplus = surplus - 1
 		}
 	}
 }
@@ -287,7 +294,7 @@ func (l *Log) pod(pod *corev1.Pod) *Pod {
 
 // Container finds one by its name, nil if the pod has none.
 func (p *Pod) Container(name string) *Container {
-	if i := slices.IndexFunc(p.Containers, func(k Container) bool { return k.Name == name }); i >= 0 {
+	if i := slices.IndexFunc(p.Containers, func(container Container) bool { return container.Name == name }); i >= 0 {
 		return &p.Containers[i]
 	}
 	return nil
@@ -320,12 +327,12 @@ func (l *Log) ToSample(limit int) []string {
 }
 
 func (p *Pod) sampled() bool {
-	return slices.ContainsFunc(p.Containers, func(k Container) bool { return len(k.Samples) > 0 })
+	return slices.ContainsFunc(p.Containers, func(container Container) bool { return len(container.Samples) > 0 })
 }
 
 // justFinished reports whether the cgroup of a completed pod may still be there, with its peak.
 func (p *Pod) justFinished(now time.Time) bool {
-	return slices.ContainsFunc(p.Containers, func(k Container) bool { return !k.Init && now.Sub(k.Finished) < 10*time.Second })
+	return slices.ContainsFunc(p.Containers, func(container Container) bool { return !container.Init && now.Sub(container.Finished) < 10*time.Second })
 }
 
 // Hurried reports whether a container runs, or is about to, that may be over before the next sample.

@@ -27,19 +27,21 @@ func ownOutOfMemory(p *profile.Profile, log profile.Log, counts func(program.Mat
 }
 
 // weighLogs fails the watch if a container that kept running logged that it ran out of memory during it, and reports whether it did.
-func (v *Verdict) weighLogs(c *facts.Pod, pod *Pod) bool {
-	for _, k := range c.Containers() {
-		watched := pod.Container(k.Name)
-		if watched == nil || !k.Running() {
+func (v *Verdict) weighLogs(podFacts *facts.Pod, pod *Pod) bool {
+	for _, container := range podFacts.Containers() {
+		watched := pod.Container(container.Name)
+		if watched == nil || !container.Running() {
 			continue
 		}
-		p := profile.Of(c, k)
+		p := profile.Of(podFacts, container)
 		log := p.CurrentLog()
 		m, found := ownOutOfMemory(p, log, func(m program.Match) bool {
 			return !later(m.Last, watched.Started).Before(v.log.Started) // a line without a timestamp is as old as its container, at most
 		})
 		if found {
-			v.growth, v.load, v.logged = Growth{}, load{}, []report.Evidence{log.Evidence(m, "the container's log")}
+			v.growth = Growth{}
+			v.load = load{}
+			v.logged = []report.Evidence{log.Evidence(m, "the container's log")}
 			v.lostCap = v.lostCapOf(p, m)
 			v.fail(OutOfMemoryLogged, pod, watched)
 			return true
@@ -49,7 +51,7 @@ func (v *Verdict) weighLogs(c *facts.Pod, pod *Pod) bool {
 }
 
 // explainFailure adds what the rules and the log show of a failure that the status left open: whether memory or CPU was lacking.
-func (v *Verdict) explainFailure(c *facts.Pod, findings []check.Finding) {
+func (v *Verdict) explainFailure(pod *facts.Pod, findings []check.Finding) {
 	for _, f := range findings {
 		otherContainer := v.Container != nil && f.Subject.Container != v.Container.Name
 		if IsProblem(f) && !otherContainer {
@@ -58,9 +60,10 @@ func (v *Verdict) explainFailure(c *facts.Pod, findings []check.Finding) {
 		}
 	}
 	if v.Container != nil && v.end != nil {
-		p := profile.ForContainerName(c, v.Container.Name)
+		p := profile.ForContainerName(pod, v.Container.Name)
 		m, found := ownOutOfMemory(p, p.LastLog(), func(program.Match) bool { return true })
-		v.lacksMemory, v.lostCap = v.lacksMemory || found, v.lostCapOf(p, m)
+		v.lacksMemory = v.lacksMemory || found
+		v.lostCap = v.lostCapOf(p, m)
 	}
 	v.blame()
 }

@@ -46,13 +46,15 @@ func roundUp(d time.Duration) time.Duration {
 
 // Offer gives the fixes of a pod's CPU and memory problems the command that verifies them. The command carries the time that the
 // failure took, because the pods that show it are gone after the rollout. h may be nil.
-func Offer(c *facts.Pod, findings []check.Finding, h *prometheus.History) {
-	offer(c, findings, func(container string) time.Duration { return timeToFailure(c, container, h) })
+func Offer(pod *facts.Pod, findings []check.Finding, h *prometheus.History) {
+	offer(pod, findings, func(container string) time.Duration { return timeToFailure(pod, container, h) })
 }
 
 // Offer is [Offer] for the fixes in the report of a watch, which also knows the failures of pods that are gone.
-func (v *Verdict) Offer(c *facts.Pod, findings []check.Finding) {
-	offer(c, findings, func(container string) time.Duration { return max(timeToFailure(c, container, nil), v.before.lasted()) })
+func (v *Verdict) Offer(pod *facts.Pod, findings []check.Finding) {
+	offer(pod, findings, func(container string) time.Duration {
+		return max(timeToFailure(pod, container, nil), v.before.lasted())
+	})
 }
 
 // Command repeats the verification.
@@ -61,7 +63,7 @@ func (v *Verdict) Command() change.Steps { return v.command(0) }
 // Again is the command that verifies the undo.
 func (v *Verdict) Again() string { return v.command(0).String() }
 
-func offer(c *facts.Pod, findings []check.Finding, lasted func(container string) time.Duration) {
+func offer(pod *facts.Pod, findings []check.Finding, lasted func(container string) time.Duration) {
 	for i, f := range findings {
 		if group := f.Code.Group(); group != report.GroupCPU && group != report.GroupMemory && !Owns(f) {
 			continue
@@ -70,12 +72,12 @@ func offer(c *facts.Pod, findings []check.Finding, lasted func(container string)
 			continue
 		}
 		for j, r := range f.Remedies {
-			ref, ok := verified(c, r)
+			ref, ok := verified(pod, r)
 			if !ok {
 				continue
 			}
 			d := neededAfter(lasted(f.Subject.Container))
-			if ref.IsPod() && facts.RolloutOfPod(c.Object).Batch {
+			if ref.IsPod() && facts.RolloutOfPod(pod.Object).Batch {
 				d = max(d, Longest)
 			}
 			findings[i].Remedies[j].Verify = Command(ref, d).String()
@@ -84,17 +86,17 @@ func offer(c *facts.Pod, findings []check.Finding, lasted func(container string)
 }
 
 // timeToFailure is the longest that a container ran until it failed, in this pod, its replicas or their history. "" is any container.
-func timeToFailure(c *facts.Pod, container string, h *prometheus.History) time.Duration {
+func timeToFailure(podFacts *facts.Pod, container string, h *prometheus.History) time.Duration {
 	const maxReplicas = 50
-	pods := []*corev1.Pod{c.Object}
-	if metav1.GetControllerOfNoCopy(c.Object) != nil && c.Snap != nil {
-		replicas := c.Snap.Replicas(workload.SubjectOf(&c.Object.ObjectMeta))
+	pods := []*corev1.Pod{podFacts.Object}
+	if metav1.GetControllerOfNoCopy(podFacts.Object) != nil && podFacts.Snap != nil {
+		replicas := podFacts.Snap.Replicas(workload.SubjectOf(&podFacts.Object.ObjectMeta))
 		pods = append(pods, replicas[:min(len(replicas), maxReplicas)]...)
 	}
-	longest := longestMeanRun(c, container)
+	longest := longestMeanRun(podFacts, container)
 	for _, pod := range pods {
-		for _, k := range facts.ContainersOf(pod) {
-			if end := k.End(); end != nil && cmp.Or(container, k.Name) == k.Name && failed(pod, k, end) {
+		for _, containerFacts := range facts.ContainersOf(pod) {
+			if end := containerFacts.End(); end != nil && cmp.Or(container, containerFacts.Name) == containerFacts.Name && failed(pod, containerFacts, end) {
 				longest = max(longest, End{Started: end.StartedAt.Time, At: end.FinishedAt.Time}.Lasted())
 			}
 		}
@@ -102,10 +104,10 @@ func timeToFailure(c *facts.Pod, container string, h *prometheus.History) time.D
 	if h == nil {
 		return longest
 	}
-	peers, err := regexp.Compile("^(?:" + workload.PeerNames(&c.Object.ObjectMeta) + ")$")
+	peers, err := regexp.Compile("^(?:" + workload.PeerNames(&podFacts.Object.ObjectMeta) + ")$")
 	for _, pod := range h.Pods() {
-		replica := pod.Name == c.Object.Name || (err == nil && peers.MatchString(pod.Name))
-		if pod.Namespace == c.Object.Namespace && replica {
+		replica := pod.Name == podFacts.Object.Name || (err == nil && peers.MatchString(pod.Name))
+		if pod.Namespace == podFacts.Object.Namespace && replica {
 			for _, kill := range storedKills(h, pod, container, h.Until) {
 				longest = max(longest, kill.Lasted())
 			}
@@ -115,13 +117,14 @@ func timeToFailure(c *facts.Pod, container string, h *prometheus.History) time.D
 }
 
 // PodRef names a pod as the subject of a watch.
-func PodRef(c *facts.Pod) workload.Ref {
-	return workload.Ref{Kind: workload.Pod, Namespace: c.Object.Namespace, Name: c.Object.Name}
+func PodRef(pod *facts.Pod) workload.Ref {
+	return workload.Ref{Kind: workload.Pod, Namespace: pod.Object.Namespace, Name: pod.Object.Name}
 }
 
 // verified is what has a fix once it is applied. It is false if the fix does not change the pod, or gives it an unknown name.
-func verified(c *facts.Pod, r check.Remedy) (workload.Ref, bool) {
-	ref, o := PodRef(c), c.Workload()
+func verified(pod *facts.Pod, r check.Remedy) (workload.Ref, bool) {
+	ref := PodRef(pod)
+	owner := pod.Workload()
 	refOf := func(o change.Object) workload.Ref {
 		kind, isWorkload := workload.Selectable(o.Kind)
 		if !isWorkload {
@@ -133,10 +136,10 @@ func verified(c *facts.Pod, r check.Remedy) (workload.Ref, bool) {
 	if i := slices.IndexFunc(edits, func(e change.Edit) bool { return e.CopyOf != "" || e.Subresource == "resize" }); i >= 0 {
 		return refOf(edits[i].Object), true
 	}
-	if o == nil {
-		return ref, len(r.Settings) > 0 && metav1.GetControllerOfNoCopy(c.Object) == nil
+	if owner == nil {
+		return ref, len(r.Settings) > 0 && metav1.GetControllerOfNoCopy(pod.Object) == nil
 	}
-	sizesPods := func(e change.Edit) bool { return e.Object == o.Object || e.Kind == "VerticalPodAutoscaler" }
+	sizesPods := func(e change.Edit) bool { return e.Object == owner.Object || e.Kind == "VerticalPodAutoscaler" }
 	changes := len(r.Settings) > 0 || r.Values != nil || slices.ContainsFunc(edits, sizesPods)
-	return refOf(o.Object), changes && o.Kind != workload.Job.Kind
+	return refOf(owner.Object), changes && owner.Kind != workload.Job.Kind
 }

@@ -31,7 +31,7 @@ func (l *Log) ToRecord(pods []corev1.Pod, limit int) []corev1.Pod {
 }
 
 func (l *Log) isShortLived(p *Pod) bool {
-	return l.Rollout.Batch || slices.ContainsFunc(p.Containers, func(k Container) bool { return k.Init && k.Finished.IsZero() })
+	return l.Rollout.Batch || slices.ContainsFunc(p.Containers, func(container Container) bool { return container.Init && container.Finished.IsZero() })
 }
 
 // LastEnded is the newest pod that has succeeded or failed on a node.
@@ -39,7 +39,8 @@ func LastEnded(pods []corev1.Pod) (last corev1.Pod, found bool) {
 	for i := range pods {
 		pod := &pods[i]
 		if !facts.IsActivePod(pod) && pod.Spec.NodeName != "" && (!found || last.CreationTimestamp.Before(&pod.CreationTimestamp)) {
-			last, found = *pod, true
+			last = *pod
+			found = true
 		}
 	}
 	return last, found
@@ -53,22 +54,23 @@ func (l *Log) AddRuns(all []runs.Run) {
 		if at < 0 || r.End == nil || r.End.Failed() {
 			continue
 		}
-		k := l.Pods[at].Container(r.Container)
-		if k == nil {
+		container := l.Pods[at].Container(r.Container)
+		if container == nil {
 			continue
 		}
-		k.Peak, k.Final = max(k.Peak, r.Peak), r.Exact
+		container.Peak = max(container.Peak, r.Peak)
+		container.Final = r.Exact
 		var samples []Sample
 		for _, s := range r.Samples {
-			k.Cache = max(k.Cache, s.Total-min(s.Total, s.Held))
+			container.Cache = max(container.Cache, s.Total-min(s.Total, s.Held))
 			sample := Sample{At: r.Started.Add(r.Age(s)), Source: FromCgroup, Held: s.Held, Total: s.Total}
 			if c := s.CPU; c != nil {
 				sample.setCounters(cgroup.CPUCounters{Periods: c.Periods, Throttled: c.Throttled, ThrottledUsec: c.ThrottledUsec, UsageUsec: c.UsageUsec, HasBandwidth: c.Periods > 0, HasUsage: true}, s.Millis+1)
 			}
 			samples = append(samples, sample)
 		}
-		if len(samples) > len(k.Samples) {
-			k.Samples = samples
+		if len(samples) > len(container.Samples) {
+			container.Samples = samples
 		}
 	}
 }
@@ -77,14 +79,14 @@ func (l *Log) AddRuns(all []runs.Run) {
 func Readings(s *snapshot.Snapshot, pods []corev1.Pod) []runs.Reading {
 	var out []runs.Reading
 	for i := range pods {
-		c := facts.NewPod(facts.NewNode(s, pods[i].Spec.NodeName, time.Time{}), &pods[i])
-		for _, k := range c.Containers() {
-			m, measured := inuse.MemoryOf(c, k)
-			if !k.Running() || !measured {
+		pod := facts.NewPod(facts.NewNode(s, pods[i].Spec.NodeName, time.Time{}), &pods[i])
+		for _, container := range pod.Containers() {
+			m, measured := inuse.MemoryOf(pod, container)
+			if !container.Running() || !measured {
 				continue
 			}
-			r := read(c, k, m)
-			reading := runs.Reading{ContainerID: cgroup.ContainerID(k.Status.ContainerID), At: c.At, Peak: r.peak, Processes: profile.ProcessesToRecord(c, k),
+			r := read(pod, container, m)
+			reading := runs.Reading{ContainerID: cgroup.ContainerID(container.Status.ContainerID), At: pod.At, Peak: r.peak, Processes: profile.ProcessesToRecord(pod, container),
 				Source: map[Source]runs.Source{FromCgroup: runs.FromExec, FromKubelet: runs.FromKubelet, FromMetrics: runs.FromMetrics}[r.Source],
 				Sample: runs.Sample{Held: r.Held, Total: r.Total}}
 			if r.Millis != 0 {

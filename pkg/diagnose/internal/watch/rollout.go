@@ -34,7 +34,9 @@ func (l *Log) timeIsUp() bool {
 
 // beginRollout restarts the wait for a rollout.
 func (l *Log) beginRollout() {
-	l.RolloutStarted, l.Progressed, l.Progress = l.Now, l.Now, l.progress()
+	l.RolloutStarted = l.Now
+	l.Progressed = l.Now
+	l.Progress = l.progress()
 }
 
 // progress grows as the Deployment controller counts it: when a new pod is created or becomes Ready, or an old one is removed.
@@ -43,6 +45,7 @@ func (l *Log) progress() int {
 	for _, p := range l.Pods {
 		switch latest := p.Revision == l.Rollout.Revision; {
 		case !p.Live:
+			continue
 		case !latest:
 			n--
 		case p.Ready:
@@ -56,7 +59,8 @@ func (l *Log) progress() int {
 func (l *Log) observeProgress(pods []corev1.Pod) {
 	if n := l.progress(); !l.RolloutStarted.IsZero() {
 		if n > l.Progress {
-			l.Progressed, l.Progress = l.Now, n
+			l.Progressed = l.Now
+			l.Progress = n
 		}
 		return
 	}
@@ -87,18 +91,20 @@ func (p *Pod) lastTransition(pod *corev1.Pod, watchBegan time.Time) time.Time {
 	return last
 }
 
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
+func later(left, right time.Time) time.Time {
+	if right.After(left) {
+		return right
 	}
-	return a
+	return left
 }
 
 // rollout judges one that is not complete. It is stuck when its controller says so, or has made no progress for as long as a controller
 // allows. A timeout alone makes it stuck only if no new pod is Ready and Kubernetes reports an error.
 func (v *Verdict) rollout() {
-	l, r := v.log, v.log.Rollout
-	waited, stalled := l.Now.Sub(l.RolloutStarted), l.Now.Sub(l.Progressed)
+	l := v.log
+	r := v.log.Rollout
+	waited := l.Now.Sub(l.RolloutStarted)
+	stalled := l.Now.Sub(l.Progressed)
 	deadline := max(defaultProgressDeadline, l.RolloutTimeout)
 	if r.ProgressDeadline > 0 {
 		deadline = r.ProgressDeadline + grace
@@ -106,7 +112,9 @@ func (v *Verdict) rollout() {
 	timedOut := waited >= l.RolloutBudget()
 	blocker := l.blockingPod()
 	onHold := r.Held && blocker == nil && waited >= min(grace, l.RolloutTimeout)
-	v.Reason, v.Remaining, v.Final = RolloutIncomplete, v.Needed, timedOut || onHold || min(waited, stalled) >= deadline
+	v.Reason = RolloutIncomplete
+	v.Remaining = v.Needed
+	v.Final = timedOut || onHold || min(waited, stalled) >= deadline
 
 	hasError := r.Refused != "" || (blocker != nil && blocker.Waiting != "")
 	noneReady := !slices.ContainsFunc(l.pods(true), (*Pod).served)
@@ -125,6 +133,7 @@ func (l *Log) blockingPod() *Pod {
 	for _, p := range l.pods(true) {
 		switch {
 		case !p.Live, p.Ready && !l.Ref.IsPod():
+			continue
 		case p.Waiting != "":
 			return p
 		default:

@@ -53,8 +53,12 @@ func (s Sample) counters() cgroup.CPUCounters {
 
 func (s *Sample) setCounters(c cgroup.CPUCounters, millis int64) {
 	if c.HasUsage {
-		s.Millis, s.UsageUsec = millis, c.UsageUsec
-		s.Periods, s.Throttled, s.ThrottledUsec, s.HasPeriods = c.Periods, c.Throttled, c.ThrottledUsec, c.HasBandwidth
+		s.Millis = millis
+		s.UsageUsec = c.UsageUsec
+		s.Periods = c.Periods
+		s.Throttled = c.Throttled
+		s.ThrottledUsec = c.ThrottledUsec
+		s.HasPeriods = c.HasBandwidth
 	}
 }
 
@@ -75,26 +79,30 @@ func (l *Log) Sample(s *snapshot.Snapshot) {
 	}
 }
 
-func (l *Log) samplePod(p *Pod, c *facts.Pod) {
-	if c.GroupsErr == nil {
-		if peak, err := c.Groups.Pod.MemoryPeak(); err == nil && peak >= p.Peak {
-			p.Peak, p.PeakAt = peak, l.Now
+func (l *Log) samplePod(p *Pod, pod *facts.Pod) {
+	if pod.GroupsErr == nil {
+		if peak, err := pod.Groups.Pod.MemoryPeak(); err == nil && peak >= p.Peak {
+			p.Peak = peak
+			p.PeakAt = l.Now
 		}
 	}
-	for _, k := range c.Containers() {
-		to := p.Container(k.Name)
-		m, measured := inuse.MemoryOf(c, k)
+	for _, container := range pod.Containers() {
+		to := p.Container(container.Name)
+		m, measured := inuse.MemoryOf(pod, container)
 		if to == nil || !measured {
 			continue
 		}
-		r := read(c, k, m)
+		r := read(pod, container, m)
 		firstReading := len(to.Samples) == 0 && to.Kills == 0
 		if firstReading && p.Resized && to.Started.Before(l.Started) {
 			to.KillsBefore = r.kills
 		}
-		to.Kills, to.Cache = max(to.Kills, r.kills), max(to.Cache, r.Total-min(r.Total, r.Held))
-		to.Peak, to.Exact = max(to.Peak, r.Held, r.peak), to.Exact || r.peak > 0
-		if r.At = l.Now; !l.closed {
+		to.Kills = max(to.Kills, r.kills)
+		to.Cache = max(to.Cache, r.Total-min(r.Total, r.Held))
+		to.Peak = max(to.Peak, r.Held, r.peak)
+		to.Exact = to.Exact || r.peak > 0
+		r.At = l.Now
+		if !l.closed {
 			to.add(r.Sample)
 		}
 	}
@@ -113,8 +121,8 @@ func (l *Log) Inspect(s *snapshot.Snapshot) {
 	cache, _ := p.Flag(program.CacheMax)
 	ceiling := max(heap.Bytes, cache.Bytes)
 	for _, replica := range l.pods(true) {
-		if k := replica.Container(v.Container.Name); k != nil && (ceiling < k.MemoryLimit || k.MemoryLimit == 0) {
-			k.Ceiling = ceiling
+		if container := replica.Container(v.Container.Name); container != nil && (ceiling < container.MemoryLimit || container.MemoryLimit == 0) {
+			container.Ceiling = ceiling
 		}
 	}
 }
@@ -125,20 +133,20 @@ type reading struct {
 	peak, kills uint64
 }
 
-func read(c *facts.Pod, k facts.Container, m inuse.Memory) reading {
+func read(pod *facts.Pod, container facts.Container, m inuse.Memory) reading {
 	r := reading{Sample: Sample{Source: FromMetrics, Held: m.Held, Total: m.Total}}
-	if g, ok := c.ContainerGroup(k.Name); ok && m.Basis >= inuse.PartlyUnreclaimable {
+	if g, ok := pod.ContainerGroup(container.Name); ok && m.Basis >= inuse.PartlyUnreclaimable {
 		r.Source = FromCgroup
-		r.readGroup(c, k, g)
+		r.readGroup(pod, container, g)
 		return r
 	}
-	if len(exits.MemoryVolumes(c)) > 0 { // anonymous memory leaves them out
+	if len(exits.MemoryVolumes(pod)) > 0 { // anonymous memory leaves them out
 		r.Held = m.Total
 	}
-	r.kills, _ = inuse.OOMKillCount(c, k)
-	counters, ok := inuse.CadvisorCounters(c, k.Status.ContainerID)
-	if !ok || k.Status.ContainerID == "" {
-		r.CPUs, _, _ = inuse.CPUUsageOf(c, k)
+	r.kills, _ = inuse.OOMKillCount(pod, container)
+	counters, ok := inuse.CadvisorCounters(pod, container.Status.ContainerID)
+	if !ok || container.Status.ContainerID == "" {
+		r.CPUs, _, _ = inuse.CPUUsageOf(pod, container)
 		return r
 	}
 	r.Source = FromKubelet
@@ -149,23 +157,23 @@ func read(c *facts.Pod, k facts.Container, m inuse.Memory) reading {
 	return r
 }
 
-func (r *reading) readGroup(c *facts.Pod, k facts.Container, g cgroup.Group) {
-	if peak, ok := memcg.PeakOf(c, g); ok {
+func (r *reading) readGroup(pod *facts.Pod, container facts.Container, g cgroup.Group) {
+	if peak, ok := memcg.PeakOf(pod, g); ok {
 		r.peak = peak.Bytes
 	}
 	// A kill of the whole container reaches its status.
-	events := memcg.ReadEvents(c.Node, g)
+	events := memcg.ReadEvents(pod.Node, g)
 	if whole, _ := events.SubtreeCount("oom_group_kill"); whole == 0 {
 		r.kills, _ = events.SubtreeCount("oom_kill")
 	}
 	if pressure, err := g.Pressure("memory"); err == nil && pressure.Some != nil {
 		r.StalledUsec = pressure.Some.Total
 	}
-	millis := c.At.UnixMilli()
-	if all := c.Files.Samples(); len(all) > 0 && all[len(all)-1].HasTime {
+	millis := pod.At.UnixMilli()
+	if all := pod.Files.Samples(); len(all) > 0 && all[len(all)-1].HasTime {
 		millis = all[len(all)-1].Uptime.Milliseconds()
 	}
-	quota, _ := c.QuotaGroup(k.Name)
+	quota, _ := pod.QuotaGroup(container.Name)
 	if stat, err := quota.CPUStat(); err == nil {
 		r.setCounters(stat.Counters(), millis)
 	}
@@ -215,23 +223,26 @@ func loadOf(series []Sample) (load, bool) {
 	if len(series) < 2 {
 		return load{}, false
 	}
-	a, b := series[(len(series)-1)/2], series[len(series)-1]
-	if a.Millis == 0 || b.Millis <= a.Millis {
+	middle := series[(len(series)-1)/2]
+	last := series[len(series)-1]
+	if middle.Millis == 0 || last.Millis <= middle.Millis {
 		return load{}, false
 	}
-	wall := uint64(b.Millis-a.Millis) * 1000
-	t, err := cgroup.Throttling(a.counters(), b.counters(), wall, 0, 0)
+	wall := uint64(last.Millis-middle.Millis) * 1000
+	t, err := cgroup.Throttling(middle.counters(), last.counters(), wall, 0, 0)
 	grown := cgroup.CPUCounters{Periods: int64(t.Periods), Throttled: int64(t.Throttled), ThrottledUsec: t.ThrottledUsec, UsageUsec: t.UsageUsec, HasBandwidth: t.HasBandwidth, HasUsage: t.HasUsage}
-	return load{t, grown, facts.TimeFraction(b.StalledUsec-min(a.StalledUsec, b.StalledUsec), wall)}, err == nil
+	return load{t, grown, facts.TimeFraction(last.StalledUsec-min(middle.StalledUsec, last.StalledUsec), wall)}, err == nil
 }
 
 // peakCPU is the highest average usage between two samples.
 func peakCPU(series []Sample) (peak float64, measured bool) {
 	for i, s := range series {
 		if s.Source == FromMetrics {
-			peak, measured = max(peak, s.CPUs), true
+			peak = max(peak, s.CPUs)
+			measured = true
 		} else if l, ok := loadOf(series[max(i-1, 0) : i+1]); ok {
-			peak, measured = max(peak, l.UsedCPUs), true
+			peak = max(peak, l.UsedCPUs)
+			measured = true
 		}
 	}
 	return peak, measured

@@ -15,8 +15,10 @@ import (
 
 // update records the status of a pod.
 func (l *Log) update(p *Pod, pod *corev1.Pod) {
-	p.Live, p.Scheduled = facts.IsActivePod(pod) && pod.DeletionTimestamp == nil, pod.Spec.NodeName != ""
-	p.Waiting, p.Initializing = "", false
+	p.Live = facts.IsActivePod(pod) && pod.DeletionTimestamp == nil
+	p.Scheduled = pod.Spec.NodeName != ""
+	p.Waiting = ""
+	p.Initializing = false
 	p.WasLive = p.WasLive || p.Live
 	l.updateRevision(p, pod)
 	p.updateResize(pod)
@@ -28,14 +30,14 @@ func (l *Log) update(p *Pod, pod *corev1.Pod) {
 			p.Waiting = c.Reason
 		}
 	}
-	for _, k := range facts.ContainersOf(pod) {
-		if p.Container(k.Name) == nil {
-			p.Containers = append(p.Containers, Container{Name: k.Name, Init: k.Init && !k.Sidecar})
+	for _, container := range facts.ContainersOf(pod) {
+		if p.Container(container.Name) == nil {
+			p.Containers = append(p.Containers, Container{Name: container.Name, Init: container.Init && !container.Sidecar})
 		}
-		if k.Status != nil {
-			l.updateByContainer(p, pod, k)
+		if container.Status != nil {
+			l.updateByContainer(p, pod, container)
 		}
-		p.Container(k.Name).update(k)
+		p.Container(container.Name).update(container)
 	}
 	// A pod that is deleted, preempted or lost with its node has not failed by itself.
 	if reason := pod.Status.Reason; pod.Status.Phase == corev1.PodFailed && reason != "" && !slices.Contains([]string{"Terminated", "NodeShutdown", "Preempting", "NodeLost"}, reason) {
@@ -48,7 +50,8 @@ func (l *Log) update(p *Pod, pod *corev1.Pod) {
 // updateRevision assigns a pod to the template that it runs with, where its labels do not.
 func (l *Log) updateRevision(p *Pod, pod *corev1.Pod) {
 	if by := metav1.GetControllerOfNoCopy(pod); by != nil && l.job(by.Name) != nil {
-		p.Job, p.Revision = by.Name, l.job(by.Name).Revision
+		p.Job = by.Name
+		p.Revision = l.job(by.Name).Revision
 	}
 	// The rollback of a DaemonSet is a new generation, which the pods that already have its template do not get.
 	if l.Ref.Kind.Kind == workload.DaemonSet.Kind && p.Live && l.Rollout.Done {
@@ -61,67 +64,71 @@ func (p *Pod) updateResize(pod *corev1.Pod) {
 	p.Resized = p.Resized || facts.WasResized(pod)
 	var before []Container
 	differs := false
-	for _, k := range facts.ContainersOf(pod) {
-		spec := limitsOnly(k, k.Resources.Limits)
+	for _, container := range facts.ContainersOf(pod) {
+		spec := limitsOnly(container, container.Resources.Limits)
 		old := spec
-		if seen := p.Container(k.Name); seen != nil {
-			old.MemoryLimit, old.MilliCPU = seen.MemoryLimit, seen.MilliCPU
-		} else if p.Resized && k.Running() && k.Status.Resources != nil {
-			old = limitsOnly(k, k.Status.Resources.Limits)
+		if seen := p.Container(container.Name); seen != nil {
+			old.MemoryLimit = seen.MemoryLimit
+			old.MilliCPU = seen.MilliCPU
+		} else if p.Resized && container.Running() && container.Status.Resources != nil {
+			old = limitsOnly(container, container.Status.Resources.Limits)
 		}
 		before = append(before, old)
 		differs = differs || old.MemoryLimit != spec.MemoryLimit || old.MilliCPU != spec.MilliCPU
 	}
 	if differs {
-		p.Resized, p.BeforeResize = true, before
+		p.Resized = true
+		p.BeforeResize = before
 	}
 }
 
-func limitsOnly(k facts.Container, limits corev1.ResourceList) Container {
-	return Container{Name: k.Name, Init: k.Init && !k.Sidecar, MemoryLimit: memsize.Bytes(limits), MilliCPU: limits.Cpu().MilliValue()}
+func limitsOnly(container facts.Container, limits corev1.ResourceList) Container {
+	return Container{Name: container.Name, Init: container.Init && !container.Sidecar, MemoryLimit: memsize.Bytes(limits), MilliCPU: limits.Cpu().MilliValue()}
 }
 
 // isLongRunning reports whether the subject replaces pods that end, as a Deployment does. For a pod or a Job, the end is the result.
 func (l *Log) isLongRunning() bool { return !l.Ref.IsPod() && !l.Rollout.Batch }
 
-func (c *Container) update(k facts.Container) {
-	c.MemoryLimit, c.MilliCPU = memsize.Bytes(k.Resources.Limits), k.Resources.Limits.Cpu().MilliValue()
-	if k.Status == nil {
+func (c *Container) update(container facts.Container) {
+	c.MemoryLimit = memsize.Bytes(container.Resources.Limits)
+	c.MilliCPU = container.Resources.Limits.Cpu().MilliValue()
+	if container.Status == nil {
 		return
 	}
-	c.Restarts = k.Status.RestartCount
-	if running := k.Status.State.Running; running != nil {
+	c.Restarts = container.Status.RestartCount
+	if running := container.Status.State.Running; running != nil {
 		c.Started = running.StartedAt.UTC()
-	} else if end := k.Status.State.Terminated; end != nil && end.ExitCode == 0 {
-		c.Started, c.Finished = end.StartedAt.UTC(), end.FinishedAt.UTC()
+	} else if end := container.Status.State.Terminated; end != nil && end.ExitCode == 0 {
+		c.Started = end.StartedAt.UTC()
+		c.Finished = end.FinishedAt.UTC()
 	}
 }
 
-func (l *Log) updateByContainer(p *Pod, pod *corev1.Pod, k facts.Container) {
-	if !k.Init && (k.Running() || k.End() != nil) {
+func (l *Log) updateByContainer(p *Pod, pod *corev1.Pod, container facts.Container) {
+	if !container.Init && (container.Running() || container.End() != nil) {
 		p.Ran = true
 	}
-	initRuns := k.Init && !k.Sidecar
-	probingStartup := k.StartupProbe != nil && k.Status.Started != nil && !*k.Status.Started
-	if k.Running() && (initRuns || probingStartup) {
+	initRuns := container.Init && !container.Sidecar
+	probingStartup := container.StartupProbe != nil && container.Status.Started != nil && !*container.Status.Started
+	if container.Running() && (initRuns || probingStartup) {
 		p.Initializing = true
 	}
-	if w := k.Status.State.Waiting; w != nil && !slices.Contains([]string{"ContainerCreating", "PodInitializing", "CrashLoopBackOff"}, w.Reason) {
+	if w := container.Status.State.Waiting; w != nil && !slices.Contains([]string{"ContainerCreating", "PodInitializing", "CrashLoopBackOff"}, w.Reason) {
 		p.Waiting = cmp.Or(p.Waiting, w.Reason)
 	}
-	for _, t := range []*corev1.ContainerStateTerminated{k.Status.LastTerminationState.Terminated, k.Status.State.Terminated} {
-		if t == nil || !failed(pod, k, t) {
+	for _, t := range []*corev1.ContainerStateTerminated{container.Status.LastTerminationState.Terminated, container.Status.State.Terminated} {
+		if t == nil || !failed(pod, container, t) {
 			continue
 		}
-		end := End{Container: k.Name, Reason: t.Reason, ExitCode: t.ExitCode, Started: t.StartedAt.UTC(), At: t.FinishedAt.UTC()}
+		end := End{Container: container.Name, Reason: t.Reason, ExitCode: t.ExitCode, Started: t.StartedAt.UTC(), At: t.FinishedAt.UTC()}
 		beforeResize := l.resizing && p.Live
-		end.Earlier = beforeResize || (end.At.Before(l.Started) && l.mayBeFixed(p, pod, k, end))
+		end.Earlier = beforeResize || (end.At.Before(l.Started) && l.mayBeFixed(p, pod, container, end))
 		p.addEnd(end)
 	}
 	// The kubelet can remove a terminated container before its status was read. Then only the count shows the restart.
-	seen := p.Container(k.Name)
-	if restarted := !seen.Started.IsZero() && k.Status.RestartCount > seen.Restarts; restarted && k.End() == nil {
-		p.addEnd(End{Container: k.Name, Started: seen.Started, At: l.Now, Earlier: l.resizing})
+	seen := p.Container(container.Name)
+	if restarted := !seen.Started.IsZero() && container.Status.RestartCount > seen.Restarts; restarted && container.End() == nil {
+		p.addEnd(End{Container: container.Name, Started: seen.Started, At: l.Now, Earlier: l.resizing})
 	}
 }
 
@@ -136,22 +143,22 @@ func (p *Pod) addEnd(end End) {
 }
 
 // failed distinguishes a failure from an exit that is expected or was caused from outside.
-func failed(pod *corev1.Pod, k facts.Container, t *corev1.ContainerStateTerminated) bool {
-	stoppedFromOutside := pod.DeletionTimestamp != nil || k.Sidecar || pod.Status.Reason != ""
-	stopped := t == k.Status.State.Terminated && stoppedFromOutside
+func failed(pod *corev1.Pod, container facts.Container, t *corev1.ContainerStateTerminated) bool {
+	stoppedFromOutside := pod.DeletionTimestamp != nil || container.Sidecar || pod.Status.Reason != ""
+	stopped := t == container.Status.State.Terminated && stoppedFromOutside
 	switch {
 	case t.Reason == facts.ReasonOOMKilled:
 		return true
 	case stopped, facts.TerminatedByNodeRestart(t):
 		return false
 	}
-	mustKeepRunning := !k.Init && pod.Spec.RestartPolicy == corev1.RestartPolicyAlways
+	mustKeepRunning := !container.Init && pod.Spec.RestartPolicy == corev1.RestartPolicyAlways
 	return t.ExitCode != 0 || mustKeepRunning
 }
 
 // mayBeFixed reports whether a failure from before the watch can have been fixed since, without a new pod. An OOM kill under the
 // present spec counts until the container has outlived it, as after a change of a ConfigMap.
-func (l *Log) mayBeFixed(p *Pod, pod *corev1.Pod, k facts.Container, end End) bool {
+func (l *Log) mayBeFixed(p *Pod, pod *corev1.Pod, container facts.Container, end End) bool {
 	switch {
 	case l.ranAgain(p.Job):
 		return true
@@ -159,12 +166,12 @@ func (l *Log) mayBeFixed(p *Pod, pod *corev1.Pod, k facts.Container, end End) bo
 		return l.isLongRunning()
 	case p.Resized, pod.DeletionTimestamp != nil:
 		return true
-	case !k.Running():
-		return !end.OOM() && k.Status.State.Terminated != nil && k.Status.State.Terminated.ExitCode == 0
+	case !container.Running():
+		return !end.OOM() && container.Status.State.Terminated != nil && container.Status.State.Terminated.ExitCode == 0
 	}
-	uptime := l.Started.Sub(k.Status.State.Running.StartedAt.Time)
+	uptime := l.Started.Sub(container.Status.State.Running.StartedAt.Time)
 	if end.OOM() {
 		return uptime > max(2*end.Lasted(), time.Minute)
 	}
-	return k.Status.RestartCount < 2 || uptime > 2*end.Lasted() // it may have waited for a dependency
+	return container.Status.RestartCount < 2 || uptime > 2*end.Lasted() // it may have waited for a dependency
 }

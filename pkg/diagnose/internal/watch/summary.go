@@ -16,7 +16,8 @@ func (v *Verdict) Verification() *report.Verification {
 	seconds := func(d time.Duration) int64 { return int64(d.Seconds()) }
 	out := &report.Verification{Kind: l.Ref.Kind.Kind, StartedAt: metav1.NewTime(l.Started), RolledOutAt: metav1.NewTime(l.RolledOut), Interrupted: l.Interrupted,
 		WatchedSeconds: seconds(v.Watched), HistorySeconds: seconds(v.Stored), NeededSeconds: seconds(v.Needed), RemainingSeconds: seconds(v.Remaining), Containers: v.Containers()}
-	if out.Unchanged = v.unchanged(); !out.Unchanged {
+	out.Unchanged = v.unchanged()
+	if !out.Unchanged {
 		for _, d := range v.changes {
 			out.Changes = append(out.Changes, report.TemplateChange{Container: d.Container, Field: d.Field, Old: d.Old, New: d.New})
 		}
@@ -32,35 +33,38 @@ func (v *Verdict) Containers() []report.WatchedContainer {
 	var out []report.WatchedContainer
 	for _, p := range v.log.pods(true) {
 		for i := range p.Containers {
-			k := &p.Containers[i]
-			j := slices.IndexFunc(out, func(o report.WatchedContainer) bool { return o.Name == k.Name })
+			container := &p.Containers[i]
+			j := slices.IndexFunc(out, func(watched report.WatchedContainer) bool { return watched.Name == container.Name })
 			if j < 0 {
-				j, out = len(out), append(out, report.WatchedContainer{Name: k.Name, Init: k.Init, LimitBytes: k.MemoryLimit})
+				j = len(out)
+				out = append(out, report.WatchedContainer{Name: container.Name, Init: container.Init, LimitBytes: container.MemoryLimit})
 			}
-			v.addTo(&out[j], p, k)
+			v.addTo(&out[j], p, container)
 		}
 	}
 	return out
 }
 
-func (v *Verdict) addTo(sum *report.WatchedContainer, p *Pod, k *Container) {
-	all := k.series(time.Time{})
-	sum.Samples, sum.Restarts = sum.Samples+len(all), sum.Restarts+k.Restarts
+func (v *Verdict) addTo(sum *report.WatchedContainer, p *Pod, container *Container) {
+	all := container.series(time.Time{})
+	sum.Samples = sum.Samples + len(all)
+	sum.Restarts = sum.Restarts + container.Restarts
 	if len(all) > 0 {
 		sum.Source = string(all[0].Source)
 	}
-	if peak, _ := p.peakOf(k); peak > 0 {
+	if peak, _ := p.peakOf(container); peak > 0 {
 		sum.PeakBytes = higher(sum.PeakBytes, peak)
 	}
 	if peak, ok := peakCPU(all); ok {
 		sum.PeakCPU = higher(sum.PeakCPU, peak)
 	}
-	r := v.runOf(p, k)
+	r := v.runOf(p, container)
 	if l, ok := loadOf(r.series); ok && l.Periods > 0 {
 		sum.Throttled = higher(sum.Throttled, l.Ratio)
 	}
-	if r.growth.Trend.rank() > Trend(sum.Growth).rank() && !k.Init {
-		sum.Growth, sum.GrowthPerMinute = string(r.growth.Trend), uint64(r.growth.PerSecond*60)
+	if r.growth.Trend.rank() > Trend(sum.Growth).rank() && !container.Init {
+		sum.Growth = string(r.growth.Trend)
+		sum.GrowthPerMinute = uint64(r.growth.PerSecond * 60)
 	}
 }
 
@@ -73,20 +77,20 @@ func higher[T cmp.Ordered](known *T, value T) *T {
 
 // peakOf is the highest usage of a container, and whether no higher one can have been missed. A container that has finished took its
 // cgroup with it. The pod's peak includes other containers, so it can only confirm that the last sample missed nothing.
-func (p *Pod) peakOf(k *Container) (peak uint64, exact bool) {
-	if k.Finished.IsZero() || !k.Exact || k.Final {
-		return k.Peak, k.Exact || k.Final
+func (p *Pod) peakOf(container *Container) (peak uint64, exact bool) {
+	if container.Finished.IsZero() || !container.Exact || container.Final {
+		return container.Peak, container.Exact || container.Final
 	}
-	readAfterwards := p.Peak > 0 && !p.PeakAt.Before(k.Finished)
-	if readAfterwards && p.Peak <= k.Peak+k.Peak/10+k.Cache {
-		return k.Peak, true
+	readAfterwards := p.Peak > 0 && !p.PeakAt.Before(container.Finished)
+	if readAfterwards && p.Peak <= container.Peak+container.Peak/10+container.Cache {
+		return container.Peak, true
 	}
 	if readAfterwards && len(p.Containers) == 1 {
-		return k.Peak, false
+		return container.Peak, false
 	}
 	// Usage that stood still up to its last seconds has hardly jumped in them.
-	n := len(k.Samples)
-	return k.Peak, n > 2 && k.Finished.Sub(k.Samples[n-1].At) <= 3*time.Second && k.Samples[n-1].Held <= k.Samples[n/2].Held+noticeable
+	n := len(container.Samples)
+	return container.Peak, n > 2 && container.Finished.Sub(container.Samples[n-1].At) <= 3*time.Second && container.Samples[n-1].Held <= container.Samples[n/2].Held+noticeable
 }
 
 // Demand is the memory that a container was measured to need, in the pod that needed most.
@@ -103,21 +107,24 @@ type Demand struct {
 func (v *Verdict) Demands() []Demand {
 	var out []Demand
 	for _, sum := range v.Containers() {
-		d, certain := Demand{Container: sum.Name}, sum.PeakBytes != nil
+		d := Demand{Container: sum.Name}
+		certain := sum.PeakBytes != nil
 		for _, p := range v.log.pods(true) {
-			k := p.Container(sum.Name)
-			if k == nil {
+			container := p.Container(sum.Name)
+			if container == nil {
 				continue
 			}
-			if peak, exact := p.peakOf(k); peak > 0 {
-				d.Peak, d.Cache, certain = max(d.Peak, peak), max(d.Cache, k.Cache), certain && exact
+			if peak, exact := p.peakOf(container); peak > 0 {
+				d.Peak = max(d.Peak, peak)
+				d.Cache = max(d.Cache, container.Cache)
+				certain = certain && exact
 			}
-			if memory, _ := v.limitsOf(k); memory.raised() {
+			if memory, _ := v.limitsOf(container); memory.raised() {
 				d.Failed = memory.before
-			} else if !v.presumedFixed(p, k) {
+			} else if !v.presumedFixed(p, container) {
 				certain = false
 			}
-			if k.Finished.IsZero() {
+			if container.Finished.IsZero() {
 				d.Over = v.Watched + v.Stored
 			}
 		}
@@ -145,8 +152,8 @@ func (v *Verdict) raisedWithoutPeak() []string {
 
 // presumedFixed reports whether a container is the one that a fix was about, where no earlier template shows that: it is the one that was
 // OOMKilled, or the only one.
-func (v *Verdict) presumedFixed(p *Pod, k *Container) bool {
-	return !v.changeKnown && (v.before.killed(k.Name) || len(p.Containers) == 1)
+func (v *Verdict) presumedFixed(p *Pod, container *Container) bool {
+	return !v.changeKnown && (v.before.killed(container.Name) || len(p.Containers) == 1)
 }
 
 // SettlesCPU reports whether a container's CPU request can be sized by its average usage: the fix raised its CPU limit, and every sample

@@ -37,25 +37,25 @@ func (v *Verdict) runs() []run {
 	var out []run
 	for _, p := range v.log.pods(true) {
 		for i := range p.Containers {
-			if k := &p.Containers[i]; p.Live && !k.Init {
-				out = append(out, v.runOf(p, k))
+			if container := &p.Containers[i]; p.Live && !container.Init {
+				out = append(out, v.runOf(p, container))
 			}
 		}
 	}
 	return out
 }
 
-func (v *Verdict) runOf(p *Pod, k *Container) run {
+func (v *Verdict) runOf(p *Pod, container *Container) run {
 	from := v.log.RolledOut
-	if k.Started.After(from) {
-		from = k.Started
+	if container.Started.After(from) {
+		from = container.Started
 	}
-	r := run{pod: p, Container: k, series: k.series(from)}
-	r.memory, r.cpu = v.limitsOf(k)
-	suspect := r.memory.raised() || v.before.killed(k.Name)
-	r.growth = growthOf(r.series, k.MemoryLimit, suspect)
-	if k.Stored != nil {
-		stored := growthOf(k.Stored.Memory, k.MemoryLimit, suspect)
+	r := run{pod: p, Container: container, series: container.series(from)}
+	r.memory, r.cpu = v.limitsOf(container)
+	suspect := r.memory.raised() || v.before.killed(container.Name)
+	r.growth = growthOf(r.series, container.MemoryLimit, suspect)
+	if container.Stored != nil {
+		stored := growthOf(container.Stored.Memory, container.MemoryLimit, suspect)
 		sameButLonger := stored.Trend == r.growth.Trend && stored.Span > r.growth.Span
 		if stored.Trend.rank() > r.growth.Trend.rank() || sameButLonger {
 			r.growth = stored
@@ -69,7 +69,9 @@ func (v *Verdict) usage() {
 	runs := v.runs()
 	v.count(runs)
 	covered := v.Watched+v.Stored >= v.Needed
-	v.Reason, v.Remaining, v.Final = TooShort, max(v.Needed-v.Watched-v.Stored, 0), v.log.timeIsUp()
+	v.Reason = TooShort
+	v.Remaining = max(v.Needed-v.Watched-v.Stored, 0)
+	v.Final = v.log.timeIsUp()
 	for _, r := range runs {
 		if v.leaks(r, covered) {
 			v.growth = r.growth
@@ -85,11 +87,15 @@ func (v *Verdict) usage() {
 	switch {
 	case growing >= 0 && (covered || v.Final):
 		r := runs[growing]
-		v.Reason, v.Pod, v.Container, v.growth = StillGrowing, r.pod, r.Container, r.growth
+		v.Reason = StillGrowing
+		v.Pod = r.pod
+		v.Container = r.Container
+		v.growth = r.growth
 		v.Remaining = max(v.Remaining, v.Watched, Usual) // until the second half of the watch can be flat
 	case !v.log.Rollout.Done:
 		v.Reason = RolloutIncomplete
 	case !covered:
+		return
 	default:
 		v.conclude(runs)
 	}
@@ -104,7 +110,8 @@ func (v *Verdict) count(runs []run) {
 		if !r.Started.IsZero() {
 			oldest[r.Name] = max(oldest[r.Name], v.log.Now.Sub(r.Started))
 		}
-		if stored[r.Name] = max(stored[r.Name], r.Stored.span()); len(r.series) > 0 {
+		stored[r.Name] = max(stored[r.Name], r.Stored.span())
+		if len(r.series) > 0 {
 			v.Needed = max(v.Needed, r.series[0].Source.minSpan())
 		} else if !measured(runs, r.Name) {
 			v.Needed = max(v.Needed, v.neededWithoutUsage(r))
@@ -184,27 +191,34 @@ func (v *Verdict) failIfSlowed(runs []run) bool {
 func (v *Verdict) conclude(runs []run) {
 	aboutMemory := v.before.failure != nil || slices.ContainsFunc(runs, func(r run) bool { return r.memory.raised() })
 	for _, r := range runs {
-		throttlingUnknown := r.MilliCPU > 0 && !slices.ContainsFunc(runs, func(o run) bool { return o.Name == r.Name && o.countsPeriods() })
+		throttlingUnknown := r.MilliCPU > 0 && !slices.ContainsFunc(runs, func(run run) bool { return run.Name == r.Name && run.countsPeriods() })
 		aboutCPU := !aboutMemory || r.cpu.raised() || r.cpu.lowered()
 		aboutOtherContainer := aboutMemory && !r.memory.raised() && !v.before.killed(r.Name)
-		switch {
-		case throttlingUnknown && aboutCPU:
-		case measured(runs, r.Name), v.neededWithoutUsage(r) > 0:
-			continue
-		case slices.ContainsFunc(runs, func(o run) bool { return o.Name == r.Name && len(o.series) > 0 }): // too few samples yet
-			v.Remaining = v.Needed / 2
-			return
-		case aboutOtherContainer && slices.ContainsFunc(runs, func(o run) bool { return v.neededWithoutUsage(o) > 0 }):
-			continue
+		if !throttlingUnknown || !aboutCPU {
+			switch {
+			case measured(runs, r.Name), v.neededWithoutUsage(r) > 0:
+				continue
+			case slices.ContainsFunc(runs, func(run run) bool { return run.Name == r.Name && len(run.series) > 0 }): // too few samples yet
+				v.Remaining = v.Needed / 2
+				return
+			case aboutOtherContainer && slices.ContainsFunc(runs, func(run run) bool { return v.neededWithoutUsage(run) > 0 }):
+				continue
+			}
 		}
-		v.Reason, v.Final, v.Pod, v.Container = NotMeasured, true, r.pod, r.Container
+		v.Reason = NotMeasured
+		v.Final = true
+		v.Pod = r.pod
+		v.Container = r.Container
 		return
 	}
 	if slices.ContainsFunc(v.log.pods(true), hasVanished) {
-		v.Reason, v.Final = PodVanished, true
+		v.Reason = PodVanished
+		v.Final = true
 		return
 	}
-	v.State, v.Reason, v.Final = report.StateFixed, NoFailure, true
+	v.State = report.StateFixed
+	v.Reason = NoFailure
+	v.Final = true
 }
 
 func (r run) countsPeriods() bool {

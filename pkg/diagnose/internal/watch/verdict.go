@@ -83,28 +83,34 @@ func (l *Log) Judge() Verdict {
 	if !l.RolledOut.IsZero() {
 		v.Watched = max(l.Now.Sub(l.RolledOut), 0)
 	}
-	switch {
-	case v.failure(), v.denied():
-	case l.isCronJob():
-		v.cronJob()
-	case l.Rollout.Complete:
-		v.complete()
-	case l.RolledOut.IsZero():
-		v.rollout()
-	case l.Rollout.Batch:
-		v.Reason, v.Final = StillRunning, l.timeIsUp()
-	default:
-		v.usage()
+	if !v.failure() && !v.denied() {
+		switch {
+		case l.isCronJob():
+			v.cronJob()
+		case l.Rollout.Complete:
+			v.complete()
+		case l.RolledOut.IsZero():
+			v.rollout()
+		case l.Rollout.Batch:
+			v.Reason = StillRunning
+			v.Final = l.timeIsUp()
+		default:
+			v.usage()
+		}
 	}
 	if v.State == report.StateFixed && l.Interrupted { // the rules have not seen the logs and the node
-		v.State, v.Reason = report.StateTooEarly, Interrupted
+		v.State = report.StateTooEarly
+		v.Reason = Interrupted
 	}
 	v.Final = v.Final || l.Elapsed() >= l.Bound()
 	return v
 }
 
 func (v *Verdict) complete() {
-	v.State, v.Reason, v.Final, v.Needed = report.StateFixed, Completed, true, 0
+	v.State = report.StateFixed
+	v.Reason = Completed
+	v.Final = true
+	v.Needed = 0
 }
 
 func (v *Verdict) failed() bool {
@@ -112,8 +118,12 @@ func (v *Verdict) failed() bool {
 }
 
 // fail ends the watch.
-func (v *Verdict) fail(reason report.Reason, p *Pod, k *Container) {
-	v.Reason, v.Final, v.Pod, v.Container, v.Remaining = reason, true, p, k, 0
+func (v *Verdict) fail(reason report.Reason, p *Pod, container *Container) {
+	v.Reason = reason
+	v.Final = true
+	v.Pod = p
+	v.Container = container
+	v.Remaining = 0
 	v.blame()
 }
 
@@ -127,8 +137,8 @@ func (v *Verdict) failure() bool {
 			return true
 		}
 		for i := range p.Containers {
-			if k := &p.Containers[i]; k.Kills > k.KillsBefore {
-				v.fail(ProcessOOMKilled, p, k)
+			if container := &p.Containers[i]; container.Kills > container.KillsBefore {
+				v.fail(ProcessOOMKilled, p, container)
 				return true
 			}
 		}
@@ -153,18 +163,18 @@ func (v *Verdict) jobFailure() string {
 }
 
 func (v *Verdict) reasonOfEnd(p *Pod) report.Reason {
-	k := p.Container(v.end.Container)
+	container := p.Container(v.end.Container)
 	switch {
-	case k == nil, !v.end.OOM() && !p.Live:
+	case container == nil, !v.end.OOM() && !p.Live:
 		return PodFailed
 	case !v.end.OOM():
 		return Restarted
 	}
 	// Batch work and init containers grow until they are done.
-	run := slices.DeleteFunc(k.series(v.end.Started), func(s Sample) bool { return !s.At.Before(v.end.At) })
-	memory, _ := v.limitsOf(k)
-	steadyState := !k.Init && !v.log.Rollout.Batch && !v.log.RolledOut.IsZero()
-	g := growthOf(run, k.MemoryLimit, true)
+	run := slices.DeleteFunc(container.series(v.end.Started), func(s Sample) bool { return !s.At.Before(v.end.At) })
+	memory, _ := v.limitsOf(container)
+	steadyState := !container.Init && !v.log.Rollout.Batch && !v.log.RolledOut.IsZero()
+	g := growthOf(run, container.MemoryLimit, true)
 	grewUntilKilled := g.Span >= FromCgroup.minSpan() && g.explains(v.end.Lasted())
 	if memory.raised() && steadyState && grewUntilKilled {
 		v.growth = g

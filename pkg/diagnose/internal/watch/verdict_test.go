@@ -27,17 +27,17 @@ func raised(watched time.Duration, held usage) *Log {
 	spec := func(limit string) corev1.PodSpec {
 		return corev1.PodSpec{Containers: []corev1.Container{{Name: "app", Resources: corev1.ResourceRequirements{Limits: corev1.ResourceList{corev1.ResourceMemory: resource.MustParse(limit)}}}}}
 	}
-	k := Container{Name: "app", MemoryLimit: 512 * mi, Started: start, Exact: true}
+	container := Container{Name: "app", MemoryLimit: 512 * mi, Started: start, Exact: true}
 	for at := time.Duration(0); at <= watched && held != nil; at += 10 * time.Second {
 		bytes := uint64(held(at.Seconds()) * mi)
-		k.add(Sample{At: start.Add(at), Source: FromCgroup, Held: bytes, Total: bytes, Millis: 1 + at.Milliseconds(), UsageUsec: uint64(at.Microseconds() / 10)})
-		k.Peak = max(k.Peak, bytes)
+		container.add(Sample{At: start.Add(at), Source: FromCgroup, Held: bytes, Total: bytes, Millis: 1 + at.Milliseconds(), UsageUsec: uint64(at.Microseconds() / 10)})
+		container.Peak = max(container.Peak, bytes)
 	}
 	return &Log{
 		Ref: workload.Ref{Kind: workload.Deployment, Namespace: "shop", Name: "web"}, RolloutTimeout: 10 * time.Minute,
 		Started: start, RolloutStarted: start, Progressed: start, changed: start, RolledOut: start, Now: start.Add(watched), Rollout: facts.Rollout{Revision: "new", Wanted: 1, Updated: 1, Ready: 1, Done: true},
 		Workload: &facts.Workload{Template: &corev1.PodTemplateSpec{Spec: spec("512Mi")}}, Previous: &facts.Revision{Number: 1, Name: "old", Spec: new(spec("128Mi"))},
-		Pods: []Pod{{Name: "web-new", Revision: "new", Created: start, Live: true, WasLive: true, Scheduled: true, Ran: true, Ready: true, WasReady: true, Containers: []Container{k}}},
+		Pods: []Pod{{Name: "web-new", Revision: "new", Created: start, Live: true, WasLive: true, Scheduled: true, Ran: true, Ready: true, WasReady: true, Containers: []Container{container}}},
 	}
 }
 
@@ -74,9 +74,9 @@ func watchFor(d time.Duration) edit { return func(l *Log) { l.For = d } }
 
 func eachSample(change func(s *Sample, seconds int64)) edit {
 	return func(l *Log) {
-		k := &l.Pods[0].Containers[0]
-		for i := range k.Samples {
-			change(&k.Samples[i], int64(k.Samples[i].At.Sub(start).Seconds()))
+		container := &l.Pods[0].Containers[0]
+		for i := range container.Samples {
+			change(&container.Samples[i], int64(container.Samples[i].At.Sub(start).Seconds()))
 		}
 	}
 }
@@ -84,37 +84,57 @@ func eachSample(change func(s *Sample, seconds int64)) edit {
 // throttledUntil throttles half of the periods up to a moment.
 func throttledUntil(until int64) edit {
 	return eachSample(func(s *Sample, seconds int64) {
-		s.HasPeriods, s.Periods, s.Throttled = true, 10*seconds, 5*min(seconds, until)
+		s.HasPeriods = true
+		s.Periods = 10 * seconds
+		s.Throttled = 5 * min(seconds, until)
 	})
 }
 
 func cpuLimit(l *Log) { l.Pods[0].Containers[0].MilliCPU = 500 }
 
 func byMetricsAPI(l *Log) {
-	eachSample(func(s *Sample, _ int64) { s.Source, s.Millis = FromMetrics, 0 })(l)
+	eachSample(func(s *Sample, _ int64) {
+		s.Source = FromMetrics
+		s.Millis = 0
+	})(l)
 }
 
 func notRolledOut(waiting string) edit {
 	return func(l *Log) {
-		l.RolledOut, l.Rollout.Done = time.Time{}, false
+		l.RolledOut = time.Time{}
+		l.Rollout.Done = false
 		p := &l.Pods[0]
-		p.Ready, p.WasReady, p.Ran, p.Waiting, p.Scheduled = false, false, false, waiting, waiting != corev1.PodReasonUnschedulable
+		p.Ready = false
+		p.WasReady = false
+		p.Ran = false
+		p.Waiting = waiting
+		p.Scheduled = waiting != corev1.PodReasonUnschedulable
 	}
 }
 
 func history(d time.Duration, held usage) edit {
 	return func(l *Log) {
-		k := &l.Pods[0].Containers[0]
-		k.Started, k.Stored = start.Add(-d), &Stored{}
+		container := &l.Pods[0].Containers[0]
+		container.Started = start.Add(-d)
+		container.Stored = &Stored{}
 		for at := time.Duration(0); at <= d; at += 5 * time.Minute {
-			k.Stored.Memory = append(k.Stored.Memory, Sample{At: k.Started.Add(at), Held: uint64(held(at.Seconds()) * mi)})
+			container.Stored.Memory = append(container.Stored.Memory, Sample{At: container.Started.Add(at), Held: uint64(held(at.Seconds()) * mi)})
 		}
 	}
 }
 
 func TestVerdicts(t *testing.T) {
-	const fixed, failing, worse, early = report.StateFixed, report.StateFailing, report.StateWorse, report.StateTooEarly
-	const s, m, h = time.Second, time.Minute, time.Hour
+	const (
+		fixed   = report.StateFixed
+		failing = report.StateFailing
+		worse   = report.StateWorse
+		early   = report.StateTooEarly
+	)
+	const (
+		s = time.Second
+		m = time.Minute
+		h = time.Hour
+	)
 	leak := func(s float64) float64 { return 10 + s/2 }
 	for name, c := range map[string]struct {
 		watched time.Duration
@@ -124,65 +144,86 @@ func TestVerdicts(t *testing.T) {
 		reason  report.Reason
 		final   bool
 	}{
-		"flat":                                  {2 * m, flat, nil, fixed, NoFailure, true},
-		"not watched long enough":               {m, flat, nil, early, TooShort, false},
-		"shorter than twice the old run":        {5 * m, flat, []edit{killedAfter(3 * m)}, early, TooShort, false},
-		"twice the old run":                     {6 * m, flat, []edit{killedAfter(3 * m)}, fixed, NoFailure, true},
-		"--for is shorter than that":            {m, flat, []edit{killedAfter(3 * m), watchFor(m)}, early, TooShort, true},
-		"--for is enough":                       {m, flat, []edit{killedAfter(5 * s), watchFor(m)}, fixed, NoFailure, true},
-		"--for is too short for a trend":        {10 * s, flat, []edit{watchFor(10 * s)}, early, TooShort, true},
-		"the old run is beyond the cap":         {30 * m, flat, []edit{killedAfter(6 * h)}, early, TooShort, true},
-		"interrupted":                           {2 * m, flat, []edit{func(l *Log) { l.Interrupted = true }}, early, Interrupted, true},
-		"history stands in":                     {0, flat, []edit{killedAfter(6 * h), history(13*h, flat)}, fixed, NoFailure, true},
-		"history shows a leak":                  {0, flat, []edit{killedAfter(6 * h), history(13*h, func(s float64) float64 { return 20 + s/200 })}, failing, MemoryLeak, true},
-		"growth that levels off":                {6 * m, func(s float64) float64 { return min(10+s, 180) }, []edit{killedAfter(2 * m)}, fixed, NoFailure, true},
-		"growth that has only just levelled":    {4 * m, func(s float64) float64 { return min(10+s, 180) }, []edit{killedAfter(2 * m)}, early, StillGrowing, false},
-		"a leak below the old limit":            {2 * m, leak, nil, early, StillGrowing, false},
-		"a leak at twice the old limit":         {9 * m, leak, nil, failing, MemoryLeak, true},
-		"a leak that outlives the old run":      {8 * m, leak, []edit{killedAfter(4 * m)}, failing, MemoryLeak, true},
-		"a short ramp beyond the old limit":     {m, func(s float64) float64 { return 10 + 6*s }, nil, early, TooShort, false},
-		"a heap that is still filling":          {9 * m, leak, []edit{func(l *Log) { l.Pods[0].Containers[0].Ceiling = 300 * mi }}, early, StillGrowing, false},
-		"a leak outside the heap":               {9 * m, leak, []edit{func(l *Log) { l.Pods[0].Containers[0].Ceiling = 64 * mi }}, failing, MemoryLeak, true},
-		"a slow leak":                           {2 * m, func(s float64) float64 { return 100 + s/250 }, nil, early, StillGrowing, false},
-		"a slow leak at the cap":                {30 * m, func(s float64) float64 { return 100 + s/100 }, nil, failing, MemoryLeak, true},
-		"a leak in steps":                       {2 * m, func(s float64) float64 { return 100 + 8*math.Floor(s/55) }, nil, early, StillGrowing, false},
-		"a leak below garbage":                  {4 * m, func(s float64) float64 { return 100 + s/10 + 2*math.Mod(s, 30) }, nil, early, StillGrowing, false},
-		"a leak after a spike at the start":     {2 * m, func(s float64) float64 { return max(400-30*s, 50+s/5) }, nil, early, StillGrowing, false},
-		"garbage alone":                         {4 * m, func(s float64) float64 { return 100 + 2*math.Mod(s, 30) }, nil, fixed, NoFailure, true},
-		"a large program that creeps":           {2 * m, func(s float64) float64 { return 300 + s/50 }, []edit{killedAfter(5 * s)}, early, StillGrowing, false},
-		"killed at the start again":             {10 * s, flat, []edit{killedAfter(5 * m), ends(facts.ReasonOOMKilled, 5*s)}, failing, OOMKilled, true},
-		"killed again after steady growth":      {3 * m, func(s float64) float64 { return 10 + 2.7*s }, []edit{ends(facts.ReasonOOMKilled, 3*m)}, failing, MemoryLeak, true},
-		"a child process is killed":             {m, flat, []edit{func(l *Log) { l.Pods[0].Containers[0].Kills = 1 }}, failing, ProcessOOMKilled, true},
-		"a child process was killed before":     {2 * m, flat, []edit{func(l *Log) { l.Pods[0].Containers[0].Kills, l.Pods[0].Containers[0].KillsBefore = 2, 2 }}, fixed, NoFailure, true},
-		"stops being Ready":                     {m, flat, []edit{func(l *Log) { l.Pods[0].LostReadiness = true }}, failing, NotReady, true},
-		"throttling goes on":                    {2 * m, flat, []edit{throttledUntil(999)}, failing, Throttled, true},
-		"throttled only at the start":           {2 * m, flat, []edit{cpuLimit, throttledUntil(30)}, fixed, NoFailure, true},
-		"throttled by a lower limit":            {2 * m, flat, []edit{throttledUntil(999), previousLimit(corev1.ResourceCPU, "1", "500m")}, worse, Throttled, true},
-		"thrashing goes on":                     {2 * m, flat, []edit{eachSample(func(s *Sample, at int64) { s.Total, s.StalledUsec = 511*mi, uint64(at)*400_000 })}, failing, Thrashing, true},
-		"page cache fills the limit":            {2 * m, flat, []edit{eachSample(func(s *Sample, at int64) { s.Total, s.StalledUsec = 511*mi, uint64(at)*1000 })}, fixed, NoFailure, true},
-		"killed at a lower limit":               {10 * s, flat, []edit{previousLimit(corev1.ResourceMemory, "1Gi", "512Mi"), ends(facts.ReasonOOMKilled, 5*s)}, worse, OOMKilled, true},
-		"a crash loop beside healthy old pods":  {10 * s, nil, []edit{sameLimit, newImage, notRolledOut(""), oldPod(), ends("Error", s)}, worse, Restarted, true},
-		"a crash loop after a mere restart":     {10 * s, nil, []edit{sameLimit, notRolledOut(""), oldPod(), ends("Error", s)}, failing, Restarted, true},
-		"crashes much sooner":                   {10 * s, nil, []edit{sameLimit, newImage, notRolledOut(""), killedAfter(10 * m), ends("Error", s)}, worse, Restarted, true},
-		"crashes as before":                     {10 * s, nil, []edit{sameLimit, newImage, notRolledOut(""), killedAfter(2 * s), ends("Error", s)}, failing, Restarted, true},
-		"a rollout in progress":                 {30 * s, nil, []edit{notRolledOut(""), oldPod()}, early, RolloutIncomplete, false},
-		"unschedulable, a node may come":        {3 * m, nil, []edit{notRolledOut(corev1.PodReasonUnschedulable), oldPod()}, early, RolloutIncomplete, false},
-		"unschedulable for good":                {10 * m, nil, []edit{notRolledOut(corev1.PodReasonUnschedulable), killedAfter(m)}, worse, RolloutStuck, true},
-		"the image is not pulled yet":           {m, nil, []edit{notRolledOut("ImagePullBackOff"), sameLimit}, early, RolloutIncomplete, false},
-		"the old image is not pulled":           {10 * m, nil, []edit{notRolledOut("ImagePullBackOff"), sameLimit}, failing, RolloutStuck, true},
-		"a start within the progress deadline":  {10 * m, nil, []edit{notRolledOut(""), func(l *Log) { l.Rollout.ProgressDeadline, l.RolloutLimit = h, h }}, early, RolloutIncomplete, false},
-		"a failure that took a week":            {day, flat, []edit{killedAfter(7 * day), watchFor(day)}, early, TooShort, true},
-		"a paused rollout":                      {m, nil, []edit{notRolledOut(""), func(l *Log) { l.Rollout.Held, l.Rollout.Revision = true, "" }}, early, RolloutIncomplete, true},
-		"a replica is missing at the end":       {2 * m, flat, []edit{func(l *Log) { l.Rollout.Done = false }}, early, RolloutIncomplete, false},
-		"a Job that runs":                       {10 * m, flat, []edit{func(l *Log) { l.Rollout.Batch = true }}, early, StillRunning, false},
-		"a Job that completes":                  {10 * s, leak, []edit{func(l *Log) { l.Rollout.Batch, l.Rollout.Complete = true, true }}, fixed, Completed, true},
-		"a Job that completes at its third try": {10 * s, leak, []edit{ends(facts.ReasonOOMKilled, s), func(l *Log) { l.Rollout.Batch, l.Rollout.Complete = true, true }}, failing, OOMKilled, true},
-		"no usage is readable":                  {2 * m, nil, nil, early, NotMeasured, true},
-		"no usage, but no leak lasts so long":   {2 * m, nil, []edit{killedAfter(10 * s)}, fixed, NoFailure, true},
-		"no usage, and a leak may last longer":  {2 * m, nil, []edit{killedAfter(m)}, early, TooShort, false},
-		"the Metrics API needs longer":          {2 * m, flat, []edit{byMetricsAPI}, early, TooShort, false},
-		"the Metrics API shows memory":          {3 * m, flat, []edit{byMetricsAPI, cpuLimit}, fixed, NoFailure, true},
-		"the Metrics API shows no throttling":   {3 * m, flat, []edit{byMetricsAPI, cpuLimit, previousLimit(corev1.ResourceCPU, "100m", "500m")}, early, NotMeasured, true},
+		"flat":                               {2 * m, flat, nil, fixed, NoFailure, true},
+		"not watched long enough":            {m, flat, nil, early, TooShort, false},
+		"shorter than twice the old run":     {5 * m, flat, []edit{killedAfter(3 * m)}, early, TooShort, false},
+		"twice the old run":                  {6 * m, flat, []edit{killedAfter(3 * m)}, fixed, NoFailure, true},
+		"--for is shorter than that":         {m, flat, []edit{killedAfter(3 * m), watchFor(m)}, early, TooShort, true},
+		"--for is enough":                    {m, flat, []edit{killedAfter(5 * s), watchFor(m)}, fixed, NoFailure, true},
+		"--for is too short for a trend":     {10 * s, flat, []edit{watchFor(10 * s)}, early, TooShort, true},
+		"the old run is beyond the cap":      {30 * m, flat, []edit{killedAfter(6 * h)}, early, TooShort, true},
+		"interrupted":                        {2 * m, flat, []edit{func(l *Log) { l.Interrupted = true }}, early, Interrupted, true},
+		"history stands in":                  {0, flat, []edit{killedAfter(6 * h), history(13*h, flat)}, fixed, NoFailure, true},
+		"history shows a leak":               {0, flat, []edit{killedAfter(6 * h), history(13*h, func(s float64) float64 { return 20 + s/200 })}, failing, MemoryLeak, true},
+		"growth that levels off":             {6 * m, func(s float64) float64 { return min(10+s, 180) }, []edit{killedAfter(2 * m)}, fixed, NoFailure, true},
+		"growth that has only just levelled": {4 * m, func(s float64) float64 { return min(10+s, 180) }, []edit{killedAfter(2 * m)}, early, StillGrowing, false},
+		"a leak below the old limit":         {2 * m, leak, nil, early, StillGrowing, false},
+		"a leak at twice the old limit":      {9 * m, leak, nil, failing, MemoryLeak, true},
+		"a leak that outlives the old run":   {8 * m, leak, []edit{killedAfter(4 * m)}, failing, MemoryLeak, true},
+		"a short ramp beyond the old limit":  {m, func(s float64) float64 { return 10 + 6*s }, nil, early, TooShort, false},
+		"a heap that is still filling":       {9 * m, leak, []edit{func(l *Log) { l.Pods[0].Containers[0].Ceiling = 300 * mi }}, early, StillGrowing, false},
+		"a leak outside the heap":            {9 * m, leak, []edit{func(l *Log) { l.Pods[0].Containers[0].Ceiling = 64 * mi }}, failing, MemoryLeak, true},
+		"a slow leak":                        {2 * m, func(s float64) float64 { return 100 + s/250 }, nil, early, StillGrowing, false},
+		"a slow leak at the cap":             {30 * m, func(s float64) float64 { return 100 + s/100 }, nil, failing, MemoryLeak, true},
+		"a leak in steps":                    {2 * m, func(s float64) float64 { return 100 + 8*math.Floor(s/55) }, nil, early, StillGrowing, false},
+		"a leak below garbage":               {4 * m, func(s float64) float64 { return 100 + s/10 + 2*math.Mod(s, 30) }, nil, early, StillGrowing, false},
+		"a leak after a spike at the start":  {2 * m, func(s float64) float64 { return max(400-30*s, 50+s/5) }, nil, early, StillGrowing, false},
+		"garbage alone":                      {4 * m, func(s float64) float64 { return 100 + 2*math.Mod(s, 30) }, nil, fixed, NoFailure, true},
+		"a large program that creeps":        {2 * m, func(s float64) float64 { return 300 + s/50 }, []edit{killedAfter(5 * s)}, early, StillGrowing, false},
+		"killed at the start again":          {10 * s, flat, []edit{killedAfter(5 * m), ends(facts.ReasonOOMKilled, 5*s)}, failing, OOMKilled, true},
+		"killed again after steady growth":   {3 * m, func(s float64) float64 { return 10 + 2.7*s }, []edit{ends(facts.ReasonOOMKilled, 3*m)}, failing, MemoryLeak, true},
+		"a child process is killed":          {m, flat, []edit{func(l *Log) { l.Pods[0].Containers[0].Kills = 1 }}, failing, ProcessOOMKilled, true},
+		"a child process was killed before": {2 * m, flat, []edit{func(l *Log) {
+			l.Pods[0].Containers[0].Kills = 2
+			l.Pods[0].Containers[0].KillsBefore = 2
+		}}, fixed, NoFailure, true},
+		"stops being Ready":           {m, flat, []edit{func(l *Log) { l.Pods[0].LostReadiness = true }}, failing, NotReady, true},
+		"throttling goes on":          {2 * m, flat, []edit{throttledUntil(999)}, failing, Throttled, true},
+		"throttled only at the start": {2 * m, flat, []edit{cpuLimit, throttledUntil(30)}, fixed, NoFailure, true},
+		"throttled by a lower limit":  {2 * m, flat, []edit{throttledUntil(999), previousLimit(corev1.ResourceCPU, "1", "500m")}, worse, Throttled, true},
+		"thrashing goes on": {2 * m, flat, []edit{eachSample(func(s *Sample, at int64) {
+			s.Total = 511 * mi
+			s.StalledUsec = uint64(at) * 400_000
+		})}, failing, Thrashing, true},
+		"page cache fills the limit": {2 * m, flat, []edit{eachSample(func(s *Sample, at int64) {
+			s.Total = 511 * mi
+			s.StalledUsec = uint64(at) * 1000
+		})}, fixed, NoFailure, true},
+		"killed at a lower limit":              {10 * s, flat, []edit{previousLimit(corev1.ResourceMemory, "1Gi", "512Mi"), ends(facts.ReasonOOMKilled, 5*s)}, worse, OOMKilled, true},
+		"a crash loop beside healthy old pods": {10 * s, nil, []edit{sameLimit, newImage, notRolledOut(""), oldPod(), ends("Error", s)}, worse, Restarted, true},
+		"a crash loop after a mere restart":    {10 * s, nil, []edit{sameLimit, notRolledOut(""), oldPod(), ends("Error", s)}, failing, Restarted, true},
+		"crashes much sooner":                  {10 * s, nil, []edit{sameLimit, newImage, notRolledOut(""), killedAfter(10 * m), ends("Error", s)}, worse, Restarted, true},
+		"crashes as before":                    {10 * s, nil, []edit{sameLimit, newImage, notRolledOut(""), killedAfter(2 * s), ends("Error", s)}, failing, Restarted, true},
+		"a rollout in progress":                {30 * s, nil, []edit{notRolledOut(""), oldPod()}, early, RolloutIncomplete, false},
+		"unschedulable, a node may come":       {3 * m, nil, []edit{notRolledOut(corev1.PodReasonUnschedulable), oldPod()}, early, RolloutIncomplete, false},
+		"unschedulable for good":               {10 * m, nil, []edit{notRolledOut(corev1.PodReasonUnschedulable), killedAfter(m)}, worse, RolloutStuck, true},
+		"the image is not pulled yet":          {m, nil, []edit{notRolledOut("ImagePullBackOff"), sameLimit}, early, RolloutIncomplete, false},
+		"the old image is not pulled":          {10 * m, nil, []edit{notRolledOut("ImagePullBackOff"), sameLimit}, failing, RolloutStuck, true},
+		"a start within the progress deadline": {10 * m, nil, []edit{notRolledOut(""), func(l *Log) {
+			l.Rollout.ProgressDeadline = h
+			l.RolloutLimit = h
+		}}, early, RolloutIncomplete, false},
+		"a failure that took a week": {day, flat, []edit{killedAfter(7 * day), watchFor(day)}, early, TooShort, true},
+		"a paused rollout": {m, nil, []edit{notRolledOut(""), func(l *Log) {
+			l.Rollout.Held = true
+			l.Rollout.Revision = ""
+		}}, early, RolloutIncomplete, true},
+		"a replica is missing at the end": {2 * m, flat, []edit{func(l *Log) { l.Rollout.Done = false }}, early, RolloutIncomplete, false},
+		"a Job that runs":                 {10 * m, flat, []edit{func(l *Log) { l.Rollout.Batch = true }}, early, StillRunning, false},
+		"a Job that completes": {10 * s, leak, []edit{func(l *Log) {
+			l.Rollout.Batch = true
+			l.Rollout.Complete = true
+		}}, fixed, Completed, true},
+		"a Job that completes at its third try": {10 * s, leak, []edit{ends(facts.ReasonOOMKilled, s), func(l *Log) {
+			l.Rollout.Batch = true
+			l.Rollout.Complete = true
+		}}, failing, OOMKilled, true},
+		"no usage is readable":                 {2 * m, nil, nil, early, NotMeasured, true},
+		"no usage, but no leak lasts so long":  {2 * m, nil, []edit{killedAfter(10 * s)}, fixed, NoFailure, true},
+		"no usage, and a leak may last longer": {2 * m, nil, []edit{killedAfter(m)}, early, TooShort, false},
+		"the Metrics API needs longer":         {2 * m, flat, []edit{byMetricsAPI}, early, TooShort, false},
+		"the Metrics API shows memory":         {3 * m, flat, []edit{byMetricsAPI, cpuLimit}, fixed, NoFailure, true},
+		"the Metrics API shows no throttling":  {3 * m, flat, []edit{byMetricsAPI, cpuLimit, previousLimit(corev1.ResourceCPU, "100m", "500m")}, early, NotMeasured, true},
 	} {
 		l := raised(c.watched, c.held)
 		for _, e := range c.edits {
@@ -209,7 +250,9 @@ func TestTimeStillNeeded(t *testing.T) {
 
 func TestLongWatchIsBounded(t *testing.T) {
 	l := raised(day, func(s float64) float64 { return 100 + s/400 })
-	if n, v := len(l.Pods[0].Containers[0].Samples), l.Judge(); n > maxSamples || n < maxSamples/4 || v.Reason != MemoryLeak {
+	n := len(l.Pods[0].Containers[0].Samples)
+	v := l.Judge()
+	if n > maxSamples || n < maxSamples/4 || v.Reason != MemoryLeak {
 		t.Errorf("%d samples, %s", n, v.Reason)
 	}
 }
@@ -232,7 +275,9 @@ func TestPeakOfFinishedContainer(t *testing.T) {
 	} {
 		l := raised(time.Minute, c.held)
 		p := &l.Pods[0]
-		p.Containers[0].Finished, p.Peak, p.PeakAt = end, c.podPeak, c.podPeakAt
+		p.Containers[0].Finished = end
+		p.Peak = c.podPeak
+		p.PeakAt = c.podPeakAt
 		v := l.Judge()
 		if peak, _ := p.peakOf(&p.Containers[0]); peak != c.want || (len(v.Demands()) == 1) != c.wantDemand {
 			t.Errorf("%s: peak %d, demands %v", name, peak, v.Demands())
@@ -249,7 +294,9 @@ func TestDenialBlamesResourcesOnlyIfItNamesThem(t *testing.T) {
 		`failed calling webhook "limits.example.com": connection refused`:                                     report.StateFailing,
 	} {
 		l := raised(3*time.Minute, nil)
-		l.Pods, l.RolledOut, l.denial = nil, time.Time{}, facts.ParseDenial(message)
+		l.Pods = nil
+		l.RolledOut = time.Time{}
+		l.denial = facts.ParseDenial(message)
 		l.Rollout = facts.Rollout{Revision: "new", Wanted: 1, Refused: message}
 		if v := l.Judge(); v.State != want || v.Reason != RolloutStuck || !v.Final {
 			t.Errorf("%s: %s, %s", message, v.State, v.Reason)

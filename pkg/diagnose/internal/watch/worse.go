@@ -24,7 +24,8 @@ var pullErrors = []string{"ErrImagePull", "ImagePullBackOff", "InvalidImageName"
 // blame makes a failure worse if it began with the latest change, and a changed field can cause its kind. A failure alone is no reason to
 // undo a fix that may have been too small.
 func (v *Verdict) blame() {
-	v.State, v.suspects = report.StateFailing, nil
+	v.State = report.StateFailing
+	v.suspects = nil
 	ofOldPod := v.Pod != nil && v.Pod.Revision != v.log.Rollout.Revision
 	if ofOldPod || !v.log.changedRecently() {
 		return
@@ -38,11 +39,14 @@ func (v *Verdict) blame() {
 	}
 	for _, d := range v.changes {
 		// A request and its limit are restored together, so that the pod stays valid and keeps its QoS class.
-		sameResource := func(o facts.Difference) bool {
-			return d.Kind == facts.OfResources && o.Container == d.Container && o.Resource == d.Resource
+		sameResource := func(difference facts.Difference) bool {
+			return d.Kind == facts.OfResources && difference.Container == d.Container && difference.Resource == d.Resource
 		}
-		if slices.ContainsFunc(v.changes, func(o facts.Difference) bool { return (o == d || sameResource(o)) && v.canCause(o) }) {
-			v.State, v.suspects = report.StateWorse, append(v.suspects, d)
+		if slices.ContainsFunc(v.changes, func(difference facts.Difference) bool {
+			return (difference == d || sameResource(difference)) && v.canCause(difference)
+		}) {
+			v.State = report.StateWorse
+			v.suspects = append(v.suspects, d)
 		}
 	}
 	// A limit that explains the failure clears an image or a setting that changed with it.
@@ -129,11 +133,11 @@ func (l *Log) setsRequest(d facts.Difference) bool {
 	if !d.Limit || l.Workload == nil {
 		return !d.Limit
 	}
-	k := facts.ContainerIn(&l.Workload.Template.Spec, d.Container)
-	if k == nil {
+	container := facts.ContainerIn(&l.Workload.Template.Spec, d.Container)
+	if container == nil {
 		return false
 	}
-	_, hasRequest := k.Resources.Requests[d.Resource]
+	_, hasRequest := container.Resources.Requests[d.Resource]
 	return !hasRequest
 }
 
@@ -184,17 +188,17 @@ func (v *Verdict) oldPodsRanLonger() bool {
 }
 
 // Undo is the fix for the state worse. c is the pod that decides, or nil.
-func (v *Verdict) Undo(s *snapshot.Snapshot, c *facts.Pod) check.Remedy {
+func (v *Verdict) Undo(s *snapshot.Snapshot, pod *facts.Pod) check.Remedy {
 	l := v.log
 	if l.Workload == nil {
 		return check.Remedy{Summary: "No undo is known: a pod keeps no earlier revision. Restore the old values from its manifest."}
 	}
 	if lost := v.lostCap; lost != nil {
-		return memsize.RestoreHeap(profile.ForContainerName(c, v.Container.Name), lost.heap, lost.before, !v.before.healthy())
+		return memsize.RestoreHeap(profile.ForContainerName(pod, v.Container.Name), lost.heap, lost.before, !v.before.healthy())
 	}
-	g := fix.Regression{Workload: l.Workload, Fields: v.suspects, Others: len(v.changes) > len(v.suspects), Older: l.older}
+	regression := fix.Regression{Workload: l.Workload, Fields: v.suspects, Others: len(v.changes) > len(v.suspects), Older: l.older}
 	if l.Previous != nil {
-		g.Revision = l.Previous.Number
+		regression.Revision = l.Previous.Number
 	}
-	return fix.Rollback(s, g, c)
+	return fix.Rollback(s, regression, pod)
 }

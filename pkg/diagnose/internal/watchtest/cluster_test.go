@@ -82,17 +82,22 @@ type cluster struct {
 	runs            map[int]int // Jobs by template
 }
 
-const jobLength, schedule = time.Minute, 3 * time.Minute
+const (
+	jobLength = time.Minute
+	schedule  = 3 * time.Minute
+)
 
 // start creates the pods of the first template, which have run for that long when the next is applied.
 func (c *cluster) start(age time.Duration) *cluster {
-	c.now, c.runs = -age, map[int]int{}
+	c.now = -age
+	c.runs = map[int]int{}
 	for c.latest+1 < len(c.templates) && c.templates[c.latest+1].applied < c.now {
 		c.latest++
 	}
 	switch {
 	case c.is(workload.Job):
-		c.now, c.latest = 0, len(c.templates)-1
+		c.now = 0
+		c.latest = len(c.templates) - 1
 		c.addJob()
 	case !c.is(workload.CronJob):
 		for i := range c.replicas {
@@ -117,7 +122,8 @@ func (c *cluster) addPod(ordinal int) *pod {
 	default:
 		p.name = "web-" + suffix(p.id)
 	}
-	c.pods, c.progressed = append(c.pods, p), c.now
+	c.pods = append(c.pods, p)
+	c.progressed = c.now
 	return p
 }
 
@@ -137,14 +143,17 @@ func (c *cluster) addJob() {
 		j.name = fmt.Sprint("web-", 29000000+j.pod.id)
 		j.pod.name = j.name + "-" + suffix(j.pod.id)
 	}
-	j.pod.job, c.jobs = j, append(c.jobs, j)
+	j.pod.job = j
+	c.jobs = append(c.jobs, j)
 }
 
 func (c *cluster) remove(p *pod) {
 	if p.started > c.now { // in back-off, so that start never happens
-		p.restarts, p.started = p.restarts-1, p.last.started
+		p.restarts = p.restarts - 1
+		p.started = p.last.started
 	}
-	c.pods, c.gone = slices.DeleteFunc(c.pods, func(o *pod) bool { return o == p }), append(c.gone, p)
+	c.pods = slices.DeleteFunc(c.pods, func(pod *pod) bool { return pod == p })
+	c.gone = append(c.gone, p)
 }
 
 // replace deletes a pod, and creates one with the latest template.
@@ -163,11 +172,12 @@ func (c *cluster) ready(p *pod) bool {
 	return c.running(p) && c.now-p.started >= c.templates[p.template].startup
 }
 
-func (c *cluster) advanceTo(t time.Duration) {
-	for c.now+tick <= t {
+func (c *cluster) advanceTo(duration time.Duration) {
+	for c.now+tick <= duration {
 		c.now += tick
 		if c.latest+1 < len(c.templates) && c.templates[c.latest+1].applied <= c.now {
-			c.latest, c.progressed = c.latest+1, c.now
+			c.latest = c.latest + 1
+			c.progressed = c.now
 		}
 		for _, p := range c.pods {
 			c.runContainer(p)
@@ -180,7 +190,8 @@ func (c *cluster) runContainer(p *pod) {
 	if !c.running(p) || p.started == c.now {
 		return
 	}
-	t, ran := c.templates[p.template], c.now-p.started
+	t := c.templates[p.template]
+	ran := c.now - p.started
 	failsNow := t.failsAfter > 0 && ran >= t.failsAfter && (p.job == nil || p.job.fails)
 	end := &exit{started: p.started, at: c.now}
 	switch {
@@ -196,30 +207,37 @@ func (c *cluster) runContainer(p *pod) {
 		}
 		return
 	}
-	if p.last, p.over = end, p.job != nil; p.over {
+	p.last = end
+	p.over = p.job != nil
+	if p.over {
 		return
 	}
 	if ran >= 10*time.Minute {
 		p.backOff = 0
 	}
-	p.restarts, p.started, p.backOff = p.restarts+1, c.now+p.backOff, min(max(2*p.backOff, tick), 5*time.Minute)
+	p.restarts = p.restarts + 1
+	p.started = c.now + p.backOff
+	p.backOff = min(max(2*p.backOff, tick), 5*time.Minute)
 }
 
 func (c *cluster) reconcile() {
 	updated, old := c.split()
 	switch {
 	case c.is(workload.Job):
+		return
 	case c.is(workload.CronJob):
 		c.reconcileCronJob()
 	case c.is(workload.Pod):
 		if len(old) > 0 {
-			old[0].template, old[0].resized = c.latest, true
+			old[0].template = c.latest
+			old[0].resized = true
 		}
 	case c.now == c.eviction && len(updated) > 0:
 		if next := c.replace(updated[0]); c.full {
 			next.waiting = "Unschedulable"
 		}
 	case len(old) == 0, slices.ContainsFunc(updated, func(p *pod) bool { return !c.ready(p) }):
+		return
 	case !c.is(workload.Deployment):
 		c.replace(old[len(old)-1])
 	default: // maxSurge 1, maxUnavailable 0
@@ -244,9 +262,10 @@ func (c *cluster) reconcileCronJob() {
 			continue
 		}
 		succeeded := j.pod.last.code == 0
-		if keep[succeeded]--; keep[succeeded] < 0 {
+		keep[succeeded]--
+		if keep[succeeded] < 0 {
 			c.remove(j.pod)
-			c.jobs = slices.DeleteFunc(c.jobs, func(o *job) bool { return o == j })
+			c.jobs = slices.DeleteFunc(c.jobs, func(job *job) bool { return job == j })
 		}
 	}
 }

@@ -21,18 +21,19 @@ var database = workload.Custom("Database")
 
 // meta has the name as UID. The owner's kind is "" for none.
 func meta(name string, created time.Duration, owner workload.Kind, ownerName string) object {
-	m := object{"namespace": "shop", "name": name, "uid": name, "generation": 1, "creationTimestamp": stamp(created)}
+	obj := object{"namespace": "shop", "name": name, "uid": name, "generation": 1, "creationTimestamp": stamp(created)}
 	if version := owner.APIVersion(); owner.Kind != "" {
 		if owner.IsCustom() {
 			version = "example.com/v1"
 		}
-		m["ownerReferences"] = []object{{"apiVersion": version, "kind": owner.Kind, "name": ownerName, "uid": ownerName, "controller": true}}
+		obj["ownerReferences"] = []object{{"apiVersion": version, "kind": owner.Kind, "name": ownerName, "uid": ownerName, "controller": true}}
 	}
-	return m
+	return obj
 }
 
 func (c *cluster) spec(i int) object {
-	t, policy := c.templates[i], "Always"
+	t := c.templates[i]
+	policy := "Always"
 	if c.is(workload.Job) || c.is(workload.CronJob) {
 		policy = "Never"
 	}
@@ -56,41 +57,52 @@ func terminated(e *exit) object {
 }
 
 func (c *cluster) podObject(p *pod) object {
-	owner, ownerName := c.kind, "web"
+	owner := c.kind
+	ownerName := "web"
 	labels := object{}
 	switch {
 	case p.job != nil:
-		owner, ownerName = workload.Job, p.job.name
+		owner = workload.Job
+		ownerName = p.job.name
 	case c.is(workload.Pod):
 		owner = workload.Kind{}
 	case c.is(workload.Deployment):
-		owner, ownerName, labels["pod-template-hash"] = workload.ReplicaSet, "web-"+hash(p.template), hash(p.template)
+		owner = workload.ReplicaSet
+		ownerName = "web-" + hash(p.template)
+		labels["pod-template-hash"] = hash(p.template)
 	case c.is(workload.StatefulSet):
 		labels["controller-revision-hash"] = "web-" + hash(p.template)
 	case c.is(workload.DaemonSet):
-		labels["controller-revision-hash"], labels["pod-template-generation"] = hash(p.template), fmt.Sprint(p.template+1)
+		labels["controller-revision-hash"] = hash(p.template)
+		labels["pod-template-generation"] = fmt.Sprint(p.template + 1)
 	}
-	m, spec := meta(p.name, p.created, owner, ownerName), c.spec(p.template)
-	if m["uid"], m["labels"] = fmt.Sprint("pod-", p.id), labels; p.resized {
-		m["generation"] = 2
+	obj := meta(p.name, p.created, owner, ownerName)
+	spec := c.spec(p.template)
+	obj["uid"] = fmt.Sprint("pod-", p.id)
+	obj["labels"] = labels
+	if p.resized {
+		obj["generation"] = 2
 	}
 	if p.waiting == "Unschedulable" {
-		return object{"metadata": m, "spec": spec, "status": object{"phase": "Pending", "conditions": []object{condition("PodScheduled", false, p.waiting)}}}
+		return object{"metadata": obj, "spec": spec, "status": object{"phase": "Pending", "conditions": []object{condition("PodScheduled", false, p.waiting)}}}
 	}
 	spec["nodeName"] = "n1"
-	phase, container := "Running", object{"name": "app", "ready": c.ready(p), "restartCount": p.restarts, "state": object{"running": object{"startedAt": stamp(p.started)}}}
+	phase := "Running"
+	container := object{"name": "app", "ready": c.ready(p), "restartCount": p.restarts, "state": object{"running": object{"startedAt": stamp(p.started)}}}
 	switch {
 	case p.over:
-		phase, container["state"] = map[bool]string{true: "Succeeded", false: "Failed"}[p.last.code == 0], terminated(p.last)
+		phase = map[bool]string{true: "Succeeded", false: "Failed"}[p.last.code == 0]
+		container["state"] = terminated(p.last)
 	case p.waiting != "":
-		phase, container["state"] = "Pending", object{"waiting": object{"reason": p.waiting}}
+		phase = "Pending"
+		container["state"] = object{"waiting": object{"reason": p.waiting}}
 	case !c.running(p):
 		container["state"] = object{"waiting": object{"reason": "CrashLoopBackOff"}}
 	}
 	if p.last != nil && !p.over {
 		container["lastState"] = terminated(p.last)
 	}
-	return object{"metadata": m, "spec": spec, "status": object{"phase": phase, "conditions": []object{condition("Ready", c.ready(p), "")}, "containerStatuses": []object{container}}}
+	return object{"metadata": obj, "spec": spec, "status": object{"phase": phase, "conditions": []object{condition("Ready", c.ready(p), "")}, "containerStatuses": []object{container}}}
 }
 
 func (c *cluster) jobObject(j *job) object {
@@ -114,15 +126,17 @@ func (c *cluster) addWorkload(lists map[string][]object) {
 	for _, p := range c.pods {
 		ready += map[bool]int{true: 1}[c.ready(p)]
 	}
-	m := meta("web", -never, workload.Kind{}, "")
-	m["generation"], m["annotations"] = c.latest+1, object{"deprecated.daemonset.template.generation": fmt.Sprint(c.latest + 1)}
+	obj := meta("web", -never, workload.Kind{}, "")
+	obj["generation"] = c.latest + 1
+	obj["annotations"] = object{"deprecated.daemonset.template.generation": fmt.Sprint(c.latest + 1)}
 	spec := object{"replicas": c.replicas, "template": c.podTemplate(c.latest)}
 	status := object{"observedGeneration": c.latest + 1, "replicas": len(c.pods), "updatedReplicas": len(updated), "availableReplicas": ready, "readyReplicas": ready}
 	switch {
 	case c.is(workload.Job), c.is(workload.Pod), c.kind.IsCustom():
 		return
 	case c.is(workload.CronJob):
-		spec, status = object{"schedule": "*/3 * * * *", "jobTemplate": object{"spec": object{"template": c.podTemplate(c.latest)}}}, nil
+		spec = object{"schedule": "*/3 * * * *", "jobTemplate": object{"spec": object{"template": c.podTemplate(c.latest)}}}
+		status = nil
 	case c.is(workload.Deployment):
 		if len(old) > 0 && c.now-c.progressed > 10*time.Minute {
 			status["conditions"] = []object{condition("Progressing", false, "ProgressDeadlineExceeded")}
@@ -132,14 +146,14 @@ func (c *cluster) addWorkload(lists map[string][]object) {
 	case c.is(workload.DaemonSet):
 		status = object{"observedGeneration": c.latest + 1, "desiredNumberScheduled": c.replicas, "currentNumberScheduled": len(c.pods), "updatedNumberScheduled": len(updated), "numberAvailable": ready}
 	}
-	lists[c.kind.Resource] = []object{{"metadata": m, "spec": spec, "status": status}}
+	lists[c.kind.Resource] = []object{{"metadata": obj, "spec": spec, "status": status}}
 	for i, t := range c.templates[:c.latest+1] {
-		m := meta("web-"+hash(i), t.applied, c.kind, "web")
+		metadata := meta("web-"+hash(i), t.applied, c.kind, "web")
 		if c.is(workload.Deployment) {
-			m["annotations"] = object{"deployment.kubernetes.io/revision": fmt.Sprint(i + 1)}
-			lists["replicasets"] = append(lists["replicasets"], object{"metadata": m, "spec": object{"template": c.podTemplate(i)}})
+			metadata["annotations"] = object{"deployment.kubernetes.io/revision": fmt.Sprint(i + 1)}
+			lists["replicasets"] = append(lists["replicasets"], object{"metadata": metadata, "spec": object{"template": c.podTemplate(i)}})
 		} else if c.is(workload.StatefulSet) || c.is(workload.DaemonSet) {
-			lists["controllerrevisions"] = append(lists["controllerrevisions"], object{"metadata": m, "revision": i + 1, "data": object{"spec": object{"template": c.podTemplate(i)}}})
+			lists["controllerrevisions"] = append(lists["controllerrevisions"], object{"metadata": metadata, "revision": i + 1, "data": object{"spec": object{"template": c.podTemplate(i)}}})
 		}
 	}
 }
@@ -170,7 +184,8 @@ func (c *cluster) snapshot(t *testing.T) *snapshot.Snapshot {
 		lists["jobs"] = append(lists["jobs"], c.jobObject(j))
 	}
 	for _, p := range c.pods {
-		if lists["pods"] = append(lists["pods"], c.podObject(p)); !c.running(p) {
+		lists["pods"] = append(lists["pods"], c.podObject(p))
+		if !c.running(p) {
 			continue
 		}
 		usage := []object{{"name": "app", "usage": object{"cpu": "100m", "memory": "50Mi"}}}

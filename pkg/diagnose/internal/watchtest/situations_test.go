@@ -30,13 +30,15 @@ func (s situation) check(t *testing.T) {
 	t.Helper()
 	old := template{applied: -200 * 24 * time.Hour, limit: 256, request: 64, image: "app:1", startup: 2 * tick}
 	r := &run{cluster: &cluster{kind: s.kind, replicas: 2, outage: never, eviction: never, templates: []template{old, old}}, options: defaults(), interval: tick}
-	r.templates[1].applied, r.templates[1].limit = 0, 512
+	r.templates[1].applied = 0
+	r.templates[1].limit = 512
 	if s.edit != nil {
 		s.edit(r, &r.templates[0], &r.templates[1])
 	}
 	r.start(3*r.templates[0].failsAfter + 10*time.Minute)
 	got := r.verify(t, s.from)
-	a, command := got.Answer, ""
+	a := got.Answer
+	command := ""
 	if a.Fix != nil {
 		command = a.Fix.Command
 	}
@@ -55,9 +57,18 @@ func (s situation) check(t *testing.T) {
 }
 
 func TestSituations(t *testing.T) {
-	const m, h = time.Minute, time.Hour
-	deploy, sts, cron := workload.Deployment, workload.StatefulSet, workload.CronJob
-	slow := func(r *run, _, latest *template) { r.replicas, r.interval, latest.startup = 20, 3*tick, 7*tick }
+	const (
+		m = time.Minute
+		h = time.Hour
+	)
+	deploy := workload.Deployment
+	sts := workload.StatefulSet
+	cron := workload.CronJob
+	slow := func(r *run, _, latest *template) {
+		r.replicas = 20
+		r.interval = 3 * tick
+		latest.startup = 7 * tick
+	}
 	logs := func(line string, at time.Duration) func(*run, *template, *template) {
 		return func(r *run, _, _ *template) {
 			r.log = func(time.Duration) string { return stamp(at) + " " + line + "\n" }
@@ -67,14 +78,21 @@ func TestSituations(t *testing.T) {
 		return func(r *run, old, fixed *template) {
 			old.failsAfter = failsAfter
 			lowered := *fixed
-			lowered.applied, lowered.limit, lowered.failsAfter = 8*m, 300, failsAfter
+			lowered.applied = 8 * m
+			lowered.limit = 300
+			lowered.failsAfter = failsAfter
 			r.templates = append(r.templates, lowered)
 		}
 	}
 	heapFull := func(before, now string, oldCrashes bool) func(*run, *template, *template) {
 		return func(_ *run, old, latest *template) {
-			old.javaOptions, old.failsAfter, old.crashes = before, tick, oldCrashes
-			latest.javaOptions, latest.limit, latest.failsAfter, latest.crashes = now, old.limit, tick, true
+			old.javaOptions = before
+			old.failsAfter = tick
+			old.crashes = oldCrashes
+			latest.javaOptions = now
+			latest.limit = old.limit
+			latest.failsAfter = tick
+			latest.crashes = true
 			latest.lastLog = `Exception in thread "main" java.lang.OutOfMemoryError: Java heap space`
 		}
 	}
@@ -90,56 +108,96 @@ func TestSituations(t *testing.T) {
 		"a slow rollout outlasts its timeout": {kind: deploy, want: "too-early RolloutIncomplete", command: "verify deploy/web -n shop --for 3m", within: 10 * m,
 			edit: func(r *run, old, latest *template) { slow(r, old, latest); r.options.RolloutLimit = 0 }},
 		"the only pod is replaced by a Pending one": {kind: deploy, want: "too-early RolloutIncomplete", within: 2 * m, edit: func(r *run, _, _ *template) {
-			r.replicas, r.eviction, r.full, r.options.For = 1, 4*tick, true, m
+			r.replicas = 1
+			r.eviction = 4 * tick
+			r.full = true
+			r.options.For = m
 		}},
 		"a pod is gone between two readings": {kind: deploy, want: "too-early PodVanished", command: "verify deploy/web", edit: func(r *run, _, _ *template) { r.eviction = 2 * m }},
 		"a crash months after a limit was lowered": {kind: deploy, want: "failing Restarted", command: "logs", edit: func(r *run, old, latest *template) {
-			old.limit, latest.image, latest.applied, r.outage = 1024, "app:2", -90*24*h, m
+			old.limit = 1024
+			latest.image = "app:2"
+			latest.applied = -90 * 24 * h
+			r.outage = m
 		}},
 		"an OOM kill months after a limit was lowered": {kind: deploy, want: "failing OOMKilled", edit: func(_ *run, old, latest *template) {
-			old.limit, latest.applied, latest.failsAfter = 1024, -90*24*h, 11*m
+			old.limit = 1024
+			latest.applied = -90 * 24 * h
+			latest.failsAfter = 11 * m
 		}},
 		"a lower limit changes nothing about an older OOM kill": {kind: deploy, from: 5 * m, want: "failing OOMKilled", edit: func(_ *run, old, latest *template) {
-			old.limit, old.failsAfter, latest.failsAfter = 520, 90*time.Second, 90*time.Second
+			old.limit = 520
+			old.failsAfter = 90 * time.Second
+			latest.failsAfter = 90 * time.Second
 		}},
 		"a limit is lowered after a fix":                           {kind: deploy, edit: loweredAfterFix(tick), from: 8 * m, want: "worse OOMKilled", command: "--limits=memory=512Mi"},
 		"it is verified when the pods with the fix are gone":       {kind: deploy, edit: loweredAfterFix(tick), from: 12 * m, want: "worse OOMKilled", command: "--limits=memory=512Mi"},
 		"the limit of a StatefulSet is lowered after a fix":        {kind: sts, edit: loweredAfterFix(tick), from: 9 * m, want: "worse OOMKilled", command: "--limits=memory=512Mi"},
 		"the fix did not last long enough to show that it was one": {kind: deploy, edit: loweredAfterFix(12 * m), from: 9 * m, want: "failing OOMKilled"},
 		"an outage after a harmless change": {kind: deploy, want: "failing Restarted", edit: func(r *run, old, latest *template) {
-			old.limit, latest.image, r.outage = 1024, "app:2", 2*m
+			old.limit = 1024
+			latest.image = "app:2"
+			r.outage = 2 * m
 		}},
 		"a lowered limit is restored, and the new image stays": {kind: deploy, want: "worse OOMKilled", command: "set resources deployment/web -c app --limits=memory=1Gi",
-			edit: func(_ *run, old, latest *template) { old.limit, latest.image, latest.failsAfter = 1024, "app:2", tick }},
+			edit: func(_ *run, old, latest *template) {
+				old.limit = 1024
+				latest.image = "app:2"
+				latest.failsAfter = tick
+			}},
 		"a broken image is rolled back": {kind: deploy, want: "worse Restarted", command: "rollout undo deployment/web --to-revision=1",
 			edit: func(_ *run, old, latest *template) {
-				old.limit, latest.image, latest.failsAfter, latest.crashes = 512, "app:2", tick, true
+				old.limit = 512
+				latest.image = "app:2"
+				latest.failsAfter = tick
+				latest.crashes = true
 			}},
 		"a broken image is restored, and the raised limit stays": {kind: deploy, want: "worse RolloutStuck", command: `[{"image":"app:1","name":"app"}]`,
-			edit: func(_ *run, _, latest *template) { latest.image, latest.waiting = "app:2", "ImagePullBackOff" }},
+			edit: func(_ *run, _, latest *template) {
+				latest.image = "app:2"
+				latest.waiting = "ImagePullBackOff"
+			}},
 		"the rollback skips a revision that never ran": {kind: deploy, want: "worse RolloutStuck", command: "--to-revision=1", edit: func(r *run, old, latest *template) {
-			old.limit, latest.image, latest.waiting = 512, "app:2", "ImagePullBackOff"
+			old.limit = 512
+			latest.image = "app:2"
+			latest.waiting = "ImagePullBackOff"
 			r.templates = append(r.templates, *latest)
-			r.templates[2].applied, r.templates[2].image = m, "app:3"
+			r.templates[2].applied = m
+			r.templates[2].image = "app:3"
 		}},
 		"a full cluster is not the change's fault": {kind: sts, want: "failing RolloutStuck", edit: func(_ *run, _, latest *template) { latest.waiting = "Unschedulable" }},
 		"a known failure is outlasted":             {kind: deploy, want: "fixed NoFailure", title: "Fixed", edit: func(_ *run, old, _ *template) { old.failsAfter = 2 * m }},
 		"a failure took 2 hours, and only events show it": {kind: deploy, from: 2 * m, want: "too-early TooShort", command: "verify deploy/web -n shop --for 4h",
-			edit: func(r *run, old, _ *template) { old.failsAfter, r.options.For = 2*h, 3*m }},
+			edit: func(r *run, old, _ *template) {
+				old.failsAfter = 2 * h
+				r.options.For = 3 * m
+			}},
 		"a rollout that changed nothing": {kind: deploy, want: "failing OOMKilled", unchanged: true,
-			edit: func(_ *run, old, latest *template) { old.failsAfter, latest.failsAfter, latest.limit = m, m, 256 }},
+			edit: func(_ *run, old, latest *template) {
+				old.failsAfter = m
+				latest.failsAfter = m
+				latest.limit = 256
+			}},
 		"an unchanged template passes a full watch": {kind: deploy, want: "fixed NoFailure", unchanged: true,
-			edit: func(_ *run, old, latest *template) { old.failsAfter, latest.limit = m, 256 }},
+			edit: func(_ *run, old, latest *template) {
+				old.failsAfter = m
+				latest.limit = 256
+			}},
 		"a broker logs that it is out of memory":  {kind: sts, edit: logs(refused, 2*m), want: "failing OutOfMemoryLogged", command: "logs"},
 		"it logged that before the watch":         {kind: sts, edit: logs(refused, m), from: 5 * m, want: "fixed NoFailure"},
 		"a log shipper repeats the kernel's line": {kind: sts, edit: logs("Out of memory: Killed process 7 (java)", 2*m), want: "fixed NoFailure"},
 		"a CronJob has not run yet":               {kind: cron, from: tick, want: "too-early NotRunYet", command: "create job web-1784019610 --from=cronjob/web", edit: func(_ *run, _, latest *template) { latest.applied = tick }},
 		"a cured CronJob":                         {kind: cron, want: "fixed Completed", title: "Fixed", within: m, edit: func(_ *run, old, _ *template) { old.failsAfter = tick }},
 		"a CronJob fails every other run": {kind: cron, from: 2 * m, want: "failing OOMKilled", unchanged: true, edit: func(r *run, old, latest *template) {
-			old.failsAfter, old.failEvery, r.options.For = tick, 2, 30*m
+			old.failsAfter = tick
+			old.failEvery = 2
+			r.options.For = 30 * m
 			*latest = *old
 		}},
-		"a resized pod": {kind: workload.Pod, want: "fixed NoFailure", title: "Fixed", edit: func(r *run, old, _ *template) { r.replicas, old.failsAfter = 1, m }},
+		"a resized pod": {kind: workload.Pod, want: "fixed NoFailure", title: "Fixed", edit: func(r *run, old, _ *template) {
+			r.replicas = 1
+			old.failsAfter = m
+		}},
 	} {
 		t.Run(name, s.check)
 	}
@@ -192,7 +250,7 @@ func TestSettlesOnlyTheChangedContainer(t *testing.T) {
 
 func TestPodPeakIsNoContainerPeak(t *testing.T) {
 	all := recorded(t, "finished-init-container", workload.Deployment, "site").Verification.Containers
-	if i := slices.IndexFunc(all, func(k report.WatchedContainer) bool { return k.Name == "bucket" }); all[i].PeakBytes != nil {
+	if i := slices.IndexFunc(all, func(container report.WatchedContainer) bool { return container.Name == "bucket" }); all[i].PeakBytes != nil {
 		t.Errorf("a container that was never sampled has a peak of %d", *all[i].PeakBytes)
 	}
 }

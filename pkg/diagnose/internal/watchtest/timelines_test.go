@@ -35,15 +35,18 @@ func (r *run) verify(t *testing.T, from time.Duration) report.Report {
 	t.Helper()
 	r.advanceTo(from)
 	r.options.Of = workload.Ref{Kind: r.kind, Namespace: "shop", Name: "web"}
-	r.began, r.failed = r.now, map[int]bool{}
-	w, bound := diagnose.NewWatch(r.options), time.Duration(0)
+	r.began = r.now
+	r.failed = map[int]bool{}
+	w := diagnose.NewWatch(r.options)
+	bound := time.Duration(0)
 	for _, p := range r.restartedAndGone() {
 		if t := r.templates[p.template]; p.last.code != 1 && !r.kind.IsCustom() {
 			r.slowest = max(r.slowest, t.failsAfter)
 		}
 	}
 	for ; ; r.advanceTo(r.now + r.interval) {
-		if r.took = r.now - r.began; r.took > 0 && r.readFails != nil && r.readFails() {
+		r.took = r.now - r.began
+		if r.took > 0 && r.readFails != nil && r.readFails() {
 			continue
 		}
 		s := r.snapshot(t)
@@ -77,6 +80,7 @@ func (r *run) noteFailures() {
 	for _, p := range r.pods {
 		switch e := p.last; {
 		case e == nil || e.code == 0:
+			continue
 		case e.at > r.began && p.template == r.latest:
 			r.failed[p.template] = true
 		default:
@@ -98,7 +102,8 @@ func (r *run) covered() (longest time.Duration) {
 
 // falseVerdict says why the answer contradicts the truth, or "".
 func (r *run) falseVerdict() string {
-	latest, state := r.templates[r.latest], r.report.Answer.State
+	latest := r.templates[r.latest]
+	state := r.report.Answer.State
 	batch := r.is(workload.Job) || r.is(workload.CronJob)
 	switch {
 	case state == report.StateWorse && !latest.harmful:
@@ -127,22 +132,37 @@ func changed(rng *rand.Rand, t template, applied time.Duration, kind workload.Ki
 	}
 	switch n := rng.IntN(choices); n {
 	case 0, 1:
-		t.limit, t.failsAfter, t.crashes = 2*t.limit, 0, false
+		t.limit = 2 * t.limit
+		t.failsAfter = 0
+		t.crashes = false
 	case 2:
-		t.limit, t.failsAfter = 2*t.limit, 2*t.failsAfter
+		t.limit = 2 * t.limit
+		t.failsAfter = 2 * t.failsAfter
 	case 3:
 		t.limit -= 10
 	case 4:
-		t.limit, t.failsAfter, t.crashes, t.harmful = t.limit-50, oneOf(rng, tick, 40*time.Second, 4*m), false, true
+		t.limit = t.limit - 50
+		t.failsAfter = oneOf(rng, tick, 40*time.Second, 4*m)
+		t.crashes = false
+		t.harmful = true
 	case 5: // a restart, or a Helm upgrade whose values were ignored
 	case 6:
 		t.image += "1"
 	case 7:
-		t.image, t.failsAfter, t.crashes, t.failEvery, t.harmful = t.image+"2", tick, true, 1, true
+		t.image = t.image + "2"
+		t.failsAfter = tick
+		t.crashes = true
+		t.failEvery = 1
+		t.harmful = true
 	case 8:
-		t.image, t.waiting, t.harmful = t.image+"3", "ImagePullBackOff", true
+		t.image = t.image + "3"
+		t.waiting = "ImagePullBackOff"
+		t.harmful = true
 	case 9:
-		t.request, t.limit, t.waiting, t.harmful = 99000, 99000, "Unschedulable", true
+		t.request = 99000
+		t.limit = 99000
+		t.waiting = "Unschedulable"
+		t.harmful = true
 	}
 	if kind.Group == workload.Job.Group { // a later failure would never happen
 		t.failsAfter = min(t.failsAfter, jobLength-tick)
@@ -161,7 +181,10 @@ func timeline(seed uint64) (r *run, from time.Duration) {
 	age := 3*first.failsAfter + 20*m
 	switch {
 	case c.is(workload.Job), c.is(workload.CronJob):
-		first.startup, first.failsAfter, first.failEvery, age = tick, min(first.failsAfter, 2*tick), oneOf(rng, 1, 2, 3), time.Hour
+		first.startup = tick
+		first.failsAfter = min(first.failsAfter, 2*tick)
+		first.failEvery = oneOf(rng, 1, 2, 3)
+		age = time.Hour
 	case c.is(workload.Pod):
 		c.replicas = 1
 	}
@@ -169,7 +192,9 @@ func timeline(seed uint64) (r *run, from time.Duration) {
 	switch n := rng.IntN(8); {
 	case n == 0 || c.kind.IsCustom(): // the last change was months ago, and has nothing to do with what happens now
 		c.templates[1] = first
-		c.templates[1].applied, c.templates[1].limit, c.templates[1].image = -90*24*time.Hour, 256, "app:2"
+		c.templates[1].applied = -90 * 24 * time.Hour
+		c.templates[1].limit = 256
+		c.templates[1].image = "app:2"
 	case n == 1 && !c.is(workload.Job):
 		c.templates = append(c.templates, changed(rng, c.templates[1], oneOf(rng, 3*tick, 2*m, 5*m), c.kind))
 	}
@@ -179,11 +204,14 @@ func timeline(seed uint64) (r *run, from time.Duration) {
 		c.outage = c.templates[len(c.templates)-1].applied.Truncate(tick) + 2*first.startup + oneOf(rng, 2*m, 3*m, 5*m)
 		c.outage = max(c.outage, 2*m)
 	case 1:
-		c.eviction, c.full = oneOf(rng, m, 2*m, 4*m), rng.IntN(2) == 0
+		c.eviction = oneOf(rng, m, 2*m, 4*m)
+		c.full = rng.IntN(2) == 0
 	}
 	r = &run{cluster: c.start(age), options: defaults(), interval: oneOf(rng, 2*tick, 3*tick, 4*tick)}
-	if r.options.For = oneOf(rng, 0, 0, m, 3*m, 10*m); rng.IntN(3) == 0 {
-		r.options.RolloutTimeout, r.options.RolloutLimit = oneOf(rng, m, 5*m), 0
+	r.options.For = oneOf(rng, 0, 0, m, 3*m, 10*m)
+	if rng.IntN(3) == 0 {
+		r.options.RolloutTimeout = oneOf(rng, m, 5*m)
+		r.options.RolloutLimit = 0
 	}
 	if rng.IntN(4) == 0 {
 		r.readFails = func() bool { return rng.IntN(3) == 0 }
@@ -193,7 +221,8 @@ func timeline(seed uint64) (r *run, from time.Duration) {
 
 func checkTimelines(t *testing.T, n uint64) {
 	t.Helper()
-	states, kinds := map[string]int{}, map[string]bool{}
+	states := map[string]int{}
+	kinds := map[string]bool{}
 	for seed := range n {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r, from := timeline(seed)

@@ -56,7 +56,8 @@ func Of(r corev1.NodeSelectorRequirement) Values {
 
 // Intersect returns the values that both v and other allow.
 func (v Values) Intersect(other Values) Values {
-	low, high := max(v.low, other.low), min(v.high, other.high)
+	low := max(v.low, other.low)
+	high := min(v.high, other.high)
 	switch {
 	case low > high:
 		return In()
@@ -183,7 +184,8 @@ func (s Set) Narrow(by Set, provided func(key string) bool) (narrowed Set, chang
 			if changed == nil {
 				narrowed = maps.Clone(s)
 			}
-			narrowed[key], changed = both, append(changed, key)
+			narrowed[key] = both
+			changed = append(changed, key)
 		}
 	}
 	return narrowed, changed, conflict

@@ -89,7 +89,8 @@ var allowed = sync.OnceValue(func() *allowlist {
 
 // Words returns the words of each section of allowlist.txt.
 func Words() map[string][]string {
-	words, section := map[string][]string{}, ""
+	words := map[string][]string{}
+	section := ""
 	for line := range strings.Lines(text) {
 		line, _, _ = strings.Cut(line, "#")
 		for word := range strings.FieldsSeq(line) {

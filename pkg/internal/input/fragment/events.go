@@ -61,11 +61,16 @@ func implyStatus(pod *corev1.Pod, e corev1.Event) bool {
 	}
 	switch {
 	case endsPod(e) && e.Reason == "Evicted":
-		status.Phase, status.Reason, status.Message = corev1.PodFailed, e.Reason, e.Message
+		status.Phase = corev1.PodFailed
+		status.Reason = e.Reason
+		status.Message = e.Message
 	case endsPod(e):
-		status.Phase, status.Reason, status.Message = corev1.PodFailed, e.Reason, "Pod was rejected: "+e.Message
+		status.Phase = corev1.PodFailed
+		status.Reason = e.Reason
+		status.Message = "Pod was rejected: " + e.Message
 	case e.Reason == "FailedScheduling":
-		status.Phase, pod.Spec.NodeName = corev1.PodPending, ""
+		status.Phase = corev1.PodPending
+		pod.Spec.NodeName = ""
 		status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable, Message: e.Message}}
 	case e.Reason == "FailedCreatePodSandBox":
 		status.Phase = corev1.PodPending

@@ -35,13 +35,15 @@ func (s *Set) AddPod(pod corev1.Pod, events []corev1.Event) {
 	pod.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"}
 	for _, e := range events {
 		if m := assigned().FindStringSubmatch(e.Message); m != nil && cmp.Or(pod.Name, m[2]) == m[2] {
-			pod.Namespace, pod.Name = cmp.Or(pod.Namespace, m[1]), m[2]
+			pod.Namespace = cmp.Or(pod.Namespace, m[1])
+			pod.Name = m[2]
 			if IsUnknown(pod.Spec.NodeName) {
 				pod.Spec.NodeName = m[3]
 			}
 		}
 	}
-	pod.Name, pod.Namespace = s.podNames.Or(pod.Name), cmp.Or(pod.Namespace, Unknown)
+	pod.Name = s.podNames.Or(pod.Name)
+	pod.Namespace = cmp.Or(pod.Namespace, Unknown)
 	s.Pods = append(s.Pods, pod)
 	s.addEvents(corev1.ObjectReference{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}, events)
 }
@@ -50,7 +52,8 @@ var assigned = lazyregexp.New(`^Successfully assigned ([a-z0-9][a-z0-9-]*)/([a-z
 
 // AddNode gives a node and its events the name that they lack.
 func (s *Set) AddNode(node corev1.Node, events []corev1.Event) {
-	node.TypeMeta, node.Name = metav1.TypeMeta{APIVersion: "v1", Kind: "Node"}, s.nodeNames.Or(node.Name)
+	node.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Node"}
+	node.Name = s.nodeNames.Or(node.Name)
 	s.Nodes = append(s.Nodes, node)
 	s.addEvents(corev1.ObjectReference{Kind: "Node", Name: node.Name}, events)
 }
@@ -62,8 +65,10 @@ func (s *Set) addEvents(about corev1.ObjectReference, events []corev1.Event) {
 	for _, e := range events {
 		s.eventCounts[about.Name]++
 		about.FieldPath = e.InvolvedObject.FieldPath
-		e.TypeMeta, e.InvolvedObject = metav1.TypeMeta{APIVersion: "v1", Kind: "Event"}, about
-		e.Namespace, e.Name = about.Namespace, fmt.Sprintf("%s.%d", about.Name, s.eventCounts[about.Name])
+		e.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Event"}
+		e.InvolvedObject = about
+		e.Namespace = about.Namespace
+		e.Name = fmt.Sprintf("%s.%d", about.Name, s.eventCounts[about.Name])
 		s.Events = append(s.Events, e)
 	}
 }
@@ -77,7 +82,8 @@ func (s *Set) AddEvents(events []corev1.Event) {
 	for _, e := range events {
 		about := corev1.ObjectReference{Kind: cmp.Or(e.InvolvedObject.Kind, kind), Namespace: e.InvolvedObject.Namespace, Name: e.InvolvedObject.Name}
 		if about.Kind == "Pod" && about.Name == "" {
-			about.Namespace, about.Name = namespace, name
+			about.Namespace = namespace
+			about.Name = name
 		}
 		if groups[about] == nil {
 			order = append(order, about)
@@ -87,6 +93,7 @@ func (s *Set) AddEvents(events []corev1.Event) {
 	for _, about := range order {
 		switch meta := (metav1.ObjectMeta{Namespace: about.Namespace, Name: about.Name}); {
 		case s.addToKnown(about, groups[about]):
+			continue
 		case about.Kind == "Node":
 			s.AddNode(corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: about.Name}}, groups[about])
 		case about.Kind == "Pod":

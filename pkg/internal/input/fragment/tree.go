@@ -131,6 +131,8 @@ func (p *parts) take(key string, o object) bool {
 	kind, _ := o["kind"].(string)
 	switch {
 	case otherLimits().MatchString(kind), key == "managedFields", key == "volumeClaimTemplates":
+		p.count++
+		return true
 	case key == "metadata":
 		if p.meta.Name == "" {
 			p.decode(object{"name": o["name"], "namespace": o["namespace"], "uid": o["uid"], "labels": o["labels"], "ownerReferences": o["ownerReferences"]}, &p.meta)
@@ -202,8 +204,8 @@ func hasAmounts(value any) bool {
 // addParts adds one pod, or one for each container if nothing shows that they share a pod, as in the values of a chart.
 func (s *Set) addParts(p *parts, elided bool) {
 	if loose := p.containers[""]; len(loose) > 1 && len(p.statuses) == 0 && !has(loose[0], "image") {
-		for _, c := range loose {
-			one := &parts{containers: map[string][]object{"": {c}}}
+		for _, obj := range loose {
+			one := &parts{containers: map[string][]object{"": {obj}}}
 			s.addParts(one, elided)
 			p.err = cmp.Or(p.err, one.err)
 		}
@@ -234,7 +236,8 @@ func (s *Set) addParts(p *parts, elided bool) {
 	case unschedulable:
 		pod.Status.Phase = corev1.PodPending
 	case pod.Status.Reason != "" && pod.Status.Phase == "":
-		pod.Status.Phase, pod.Spec.NodeName = corev1.PodFailed, cmp.Or(pod.Spec.NodeName, Unknown)
+		pod.Status.Phase = corev1.PodFailed
+		pod.Spec.NodeName = cmp.Or(pod.Spec.NodeName, Unknown)
 	case len(p.statuses) > 0 || pod.Status.Phase != "":
 		pod.Spec.NodeName = cmp.Or(pod.Spec.NodeName, Unknown)
 	}
@@ -297,7 +300,8 @@ func (s *Set) statuses(p *parts, pod *corev1.Pod, specs *[]corev1.Container, fou
 			continue
 		}
 		spec := corev1.Container{Name: status.Name, Image: status.Image}
-		if MarkUnseen(&pod.ObjectMeta, Settings(spec.Name)); status.Resources != nil { // what the kubelet has applied
+		MarkUnseen(&pod.ObjectMeta, Settings(spec.Name))
+		if status.Resources != nil { // what the kubelet has applied
 			spec.Resources = *status.Resources
 		} else {
 			MarkUnseen(&pod.ObjectMeta, Limits(spec.Name), Requests(spec.Name))

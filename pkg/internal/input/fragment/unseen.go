@@ -28,7 +28,8 @@ func (n *Names) Or(name string) string {
 	if name != "" {
 		return name
 	}
-	if n.count++; n.count == 1 {
+	n.count++
+	if n.count == 1 {
 		return Unknown
 	}
 	return fmt.Sprintf("%s-%d>", UnknownPrefix, n.count)

@@ -118,7 +118,8 @@ func withFirstIndented(lines []string) []string {
 func balanced(text string) string {
 	const maxAdded = 1 << 10 // the parser rejects what is left
 	var open []byte
-	before, inString := "", false
+	before := ""
+	inString := false
 	for i := 0; i < len(text) && len(before) < maxAdded; i++ {
 		switch c := text[i]; {
 		case inString && c == '\\':
@@ -126,9 +127,11 @@ func balanced(text string) string {
 		case c == '"':
 			inString = !inString
 		case inString:
+			continue
 		case c == '{' || c == '[':
 			open = append(open, c)
 		case c != '}' && c != ']':
+			continue
 		case len(open) > 0:
 			open = open[:len(open)-1]
 		case c == '}':

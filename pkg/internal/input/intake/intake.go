@@ -181,19 +181,23 @@ func rewriteStrings(data []byte, rewrite func(at field, value []byte) (string, b
 	for i := 0; i < len(data) && len(outer) <= maxDepth; i++ {
 		switch data[i] {
 		case '{':
-			outer, at = append(outer, at), field{parent: at.key}
+			outer = append(outer, at)
+			at = field{parent: at.key}
 		case '}':
 			if n := len(outer); n > 0 {
-				at, outer = outer[n-1], outer[:n-1]
+				at = outer[n-1]
+				outer = outer[:n-1]
 			}
 		case '"':
 			start := i
 			var value []byte
-			if value, i = stringAt(data, start); isKey(data, i+1) {
+			value, i = stringAt(data, start)
+			if isKey(data, i+1) {
 				at.key = value
 			} else if text, changed := rewrite(at, value); changed {
 				quoted, _ := json.Marshal(text) // a string always has a JSON form
-				out, copied = append(append(out, data[copied:start]...), quoted...), i+1
+				out = append(append(out, data[copied:start]...), quoted...)
+				copied = i + 1
 			}
 		}
 	}

@@ -59,7 +59,8 @@ func (r *logReader) Read(p []byte) (n int, err error) {
 			r.unread = r.line
 		}
 		copied := copy(p[n:], r.unread)
-		n, r.unread = n+copied, r.unread[copied:]
+		n = n + copied
+		r.unread = r.unread[copied:]
 	}
 	return n, nil
 }

@@ -81,7 +81,8 @@ func replace(text string, pattern *regexp.Regexp, with string) string {
 	for _, at := range pattern.FindAllStringSubmatchIndex(text, -1) {
 		isDigest := strings.HasPrefix(text[at[1]-1:], digestMark)
 		if !isDigest && !mirrorQuery().MatchString(text[at[0]:at[1]]) {
-			out, copied = pattern.ExpandString(append(out, text[copied:at[0]]...), with, text, at), at[1]
+			out = pattern.ExpandString(append(out, text[copied:at[0]]...), with, text, at)
+			copied = at[1]
 		}
 	}
 	return string(out) + text[copied:]

@@ -133,7 +133,8 @@ func TestMessageMasksRandomWords(t *testing.T) {
 				leaked++
 			}
 		}
-		if t.Logf("%d of 1000 words of %d characters remain", leaked, c.length); leaked > c.atMost {
+		t.Logf("%d of 1000 words of %d characters remain", leaked, c.length)
+		if leaked > c.atMost {
 			t.Fail()
 		}
 	}

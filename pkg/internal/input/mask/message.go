@@ -21,7 +21,8 @@ func Message(text string, maxBytes int) string {
 	}
 	const omitted = "\n[...]\n"
 	keep := maxBytes/2 - 64 // masking again can lengthen a value at the cut
-	head, tail := text[:keep], text[len(text)-keep:]
+	head := text[:keep]
+	tail := text[len(text)-keep:]
 	if i := strings.LastIndexAny(head, " \n"); i > keep/2 {
 		head = head[:i]
 	}
@@ -32,7 +33,8 @@ func Message(text string, maxBytes int) string {
 }
 
 func maskFreeText(text string) string {
-	if text = Text(text); strings.Contains(text, "="+Masked+" ") {
+	text = Text(text)
+	if strings.Contains(text, "="+Masked+" ") {
 		text = maskNamed(text, true)
 	}
 	return maskRandom(text)
@@ -94,7 +96,10 @@ func maskRun(run string) string {
 }
 
 func isRandomWord(word string, inName bool) bool {
-	const minSingleCase, minDigits = 26, 2
+	const (
+		minSingleCase = 26
+		minDigits     = 2
+	)
 	s := shapeOf(word)
 	switch {
 	case isHex(word):
@@ -148,7 +153,10 @@ func shapeOf(word string) (s shape) {
 const smallLetters = "abcdefghijklmnopqrstuvwxyz"
 
 func (s *shape) add(other shape) {
-	s.lower, s.upper, s.digits, s.pieces = s.lower+other.lower, s.upper+other.upper, s.digits+other.digits, s.pieces+other.pieces
+	s.lower = s.lower + other.lower
+	s.upper = s.upper + other.upper
+	s.digits = s.digits + other.digits
+	s.pieces = s.pieces + other.pieces
 	s.inWords += other.inWords
 }
 

@@ -22,7 +22,8 @@ func maskNamed(text string, freeText bool) string {
 		if from, to := valueOf(text, start, i, freeText); to > from {
 			out.WriteString(text[copied:from])
 			out.WriteString(Masked)
-			copied, i = to, to
+			copied = to
+			i = to
 		}
 	}
 	if copied == 0 {
@@ -33,7 +34,9 @@ func maskNamed(text string, freeText bool) string {
 
 // valueOf locates the credential that follows the name text[start:end]. The range is empty if there is none.
 func valueOf(text string, start, end int, freeText bool) (from, to int) {
-	before, name, rest := text[:start], text[start:end], text[end:]
+	before := text[:start]
+	name := text[start:end]
+	rest := text[end:]
 	if stated := statedValue(name, rest); stated > 0 {
 		opening := quoteAt(rest[stated:])
 		from = end + stated + len(opening)
@@ -72,6 +75,7 @@ func valueOf(text string, start, end int, freeText bool) (from, to int) {
 	var isCredential bool
 	switch {
 	case separator == "":
+		isCredential = false
 	case separator == " ":
 		isCredential = closing == "" && strings.HasPrefix(name, "--") && !strings.HasPrefix(value, "--")
 	case closing != "": // otherwise a quoted object name before an error: volume "api-token": timed out
@@ -79,6 +83,7 @@ func valueOf(text string, start, end int, freeText bool) (from, to int) {
 	case separator != ":":
 		isCredential = true
 	case strings.HasSuffix(before, "/"): // a path, an image or NAMESPACE/NAME
+		isCredential = false
 	case !spaced && opening == "": // a map or a struct as Go prints it, but not an image and its tag
 		inGoValue := strings.Contains(before, "{") || strings.Contains(before, "map[")
 		maybeImage := isProse(name) && (strings.Contains(name, "-") || !looksGenerated(text[from:to]))

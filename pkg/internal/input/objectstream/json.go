@@ -57,7 +57,8 @@ func (s *stream) single(item Item) {
 	case item.Err != nil:
 		item.Type = Type{} // how much is lost with it is not known
 	case strings.HasSuffix(item.Kind, "List") && item.Name == "":
-		item.Type, item.Err = Type{}, errNoItems
+		item.Type = Type{}
+		item.Err = errNoItems
 	case item.Kind == "" && item.Name == "":
 		item.Err = errNoKind
 	default:
@@ -91,7 +92,8 @@ func (s *stream) jsonObject(t *text) (head []byte, l *list, err error) {
 		if len(head) > 1 {
 			head = append(head, ',')
 		}
-		if head, err = t.value(append(append(head, key...), ':')); err != nil {
+		head, err = t.value(append(append(head, key...), ':'))
+		if err != nil {
 			return head, l, err
 		}
 	}
@@ -122,7 +124,8 @@ func (s *stream) jsonItems(t *text, l *list) error {
 		}
 		line := t.line
 		var err error
-		if s.item, err = t.value(s.item[:0]); err != nil && !errors.Is(err, ErrItemTooLarge) {
+		s.item, err = t.value(s.item[:0])
+		if err != nil && !errors.Is(err, ErrItemTooLarge) {
 			return err
 		}
 		l.add(identify(s.item, line, err))
@@ -244,7 +247,8 @@ func valueLength(data []byte) int {
 			depth++
 			continue
 		case '}', ']':
-			if depth--; depth < 0 {
+			depth--
+			if depth < 0 {
 				return i
 			}
 		case ',':

@@ -146,6 +146,7 @@ func (s *stream) emit(item Item) {
 	s.found = s.found || item.Err == nil
 	switch {
 	case s.err != nil:
+		return
 	case s.items > MaxItems:
 		s.err = ErrTooManyItems
 	case s.items > maxMisses && !s.found && item.Kind == "":
@@ -170,11 +171,13 @@ func identify(object []byte, line int, err error) Item {
 		case "kind":
 			item.Kind = stringOf(value)
 		case "metadata":
-			item.Namespace, item.Name = String(value, "namespace"), String(value, "name")
+			item.Namespace = String(value, "namespace")
+			item.Name = String(value, "name")
 		default:
 			continue
 		}
-		if seen++; seen == 3 {
+		seen++
+		if seen == 3 {
 			break
 		}
 	}
@@ -215,7 +218,8 @@ func (l *list) add(item Item) {
 	}
 	item.JSON = bytes.Clone(item.JSON)
 	l.held = append(l.held, item)
-	switch l.size += len(item.JSON); {
+	l.size += len(item.JSON)
+	switch {
 	case l.size > maxHeldBytes:
 		l.s.err = errHeld
 	case len(l.held) > MaxItems:
@@ -248,7 +252,8 @@ type limited struct {
 
 func (l *limited) Read(p []byte) (int, error) {
 	n, err := l.r.Read(p)
-	if l.left -= int64(n); l.left < 0 {
+	l.left -= int64(n)
+	if l.left < 0 {
 		return 0, ErrTooLarge
 	}
 	return n, err

@@ -65,6 +65,7 @@ func toJSON(document []byte) ([]byte, error) {
 func (s *stream) converted(object []byte, line int) {
 	switch {
 	case string(object) == "null":
+		return
 	case jsonStart.Match(object):
 		s.json(&text{in: bufio.NewReaderSize(bytes.NewReader(object), 512), line: line}, true)
 	default:
@@ -92,13 +93,17 @@ func (d *document) add(line []byte) {
 	column := len(line) - len(content)
 	entry := bytes.HasPrefix(content, []byte("-")) && (len(content) == 1 || isSpace(content[1]))
 	if entry && d.line == d.first {
-		d.list, d.bare, d.inItems = &list{s: d.s, of: d.s.assumed}, true, true
+		d.list = &list{s: d.s, of: d.s.assumed}
+		d.bare = true
+		d.inItems = true
 	}
 	atItemColumn := d.dash < 0 || column == d.dash
 	switch {
 	case d.inItems && entry && atItemColumn:
 		d.flush()
-		d.dash, d.itemLine, d.item = column, d.line, append(d.item, line...)
+		d.dash = column
+		d.itemLine = d.line
+		d.item = append(d.item, line...)
 	case d.inItems && (column > 0 || !topKey.Match(line)):
 		if len(d.item) <= MaxItemBytes {
 			d.item = append(d.item, line...)
@@ -109,7 +114,8 @@ func (d *document) add(line []byte) {
 			head, _ := d.own()
 			d.list = &list{s: d.s, of: d.s.itemType(head.Type)}
 		}
-		d.inItems, d.dash = true, -1
+		d.inItems = true
+		d.dash = -1
 	default:
 		d.flush()
 		d.inItems = false

@@ -106,7 +106,8 @@ func (s *splitter) read(line string) {
 	}
 	s.add(content[:at[0]])
 	s.flush()
-	s.fence, s.fenceIndent = closingMark(strings.TrimSpace(content[at[0]:at[1]])), indentOf(content)
+	s.fence = closingMark(strings.TrimSpace(content[at[0]:at[1]]))
+	s.fenceIndent = indentOf(content)
 	if rest := strings.TrimRight(content[at[1]:], " \t"); !language().MatchString(rest) { // Slack begins the content on this line
 		s.addFenced(rest, true)
 	}
@@ -175,7 +176,8 @@ func (s *splitter) add(line string) {
 
 // flush turns the collected lines into blocks, one or more for each command's output.
 func (s *splitter) flush() {
-	lines, from := withoutMargin(s.lines), 0
+	lines := withoutMargin(s.lines)
+	from := 0
 	s.lines = nil
 	for i := range lines {
 		if isPrompt(lines[i:]) {

@@ -9,7 +9,9 @@ import (
 // FindNear is FindSubmatch for a pattern whose matches begin in a line with one of the hints, and end in the next line that is not blank
 // at the latest. It skips the other lines, on which a pattern without a literal prefix spends about a second per megabyte.
 func FindNear(pattern *regexp.Regexp, text []byte, hints ...string) [][]byte {
-	from, to, afterHint := 0, 0, false
+	from := 0
+	to := 0
+	afterHint := false
 	for line := range bytes.Lines(text) {
 		to += len(line)
 		switch {
@@ -21,7 +23,8 @@ func FindNear(pattern *regexp.Regexp, text []byte, hints ...string) [][]byte {
 			if match := pattern.FindSubmatch(text[from:to]); match != nil {
 				return match
 			}
-			from, afterHint = to, false
+			from = to
+			afterHint = false
 		}
 	}
 	return pattern.FindSubmatch(text[from:])

@@ -80,7 +80,8 @@ func Misleading(text []byte) bool {
 	if !bytes.Contains(text, []byte(noBreakSpace)) {
 		return false
 	}
-	indented, noBreak := 0, 0
+	indented := 0
+	noBreak := 0
 	for line := range bytes.Lines(text) {
 		indent := line[:len(line)-len(bytes.TrimLeft(line, " "+noBreakSpace))]
 		if len(indent) > 0 {

@@ -86,7 +86,9 @@ func TestFindNearAgreesWithThePattern(t *testing.T) {
 		for range rng.IntN(14) {
 			text = append(text, parts[rng.IntN(len(parts))]...)
 		}
-		if got, want := FindNear(pattern, text, "Limits:"), pattern.FindSubmatch(text); !slices.EqualFunc(got, want, slices.Equal) {
+		got := FindNear(pattern, text, "Limits:")
+		want := pattern.FindSubmatch(text)
+		if !slices.EqualFunc(got, want, slices.Equal) {
 			t.Fatalf("%q: got %q, want %q", text, got, want)
 		}
 	}

@@ -26,7 +26,8 @@ func (s *Source) addApplication(spec, status Tree) error {
 // addChart follows Argo CD's precedence: parameters, then valuesObject, which replaces values rather than merging with it.
 func (s *Source) addChart(field Path, source any, rendersChart bool) error {
 	helm, configured := at(source, "helm").(Tree)
-	chart, directory := textAt(source, "chart"), textAt(source, "path")
+	chart := textAt(source, "chart")
+	directory := textAt(source, "path")
 	if !configured && !rendersChart && chart == "" {
 		s.Manifests = s.Manifests || directory != "" // a source without a path only supplies values files
 		return nil
@@ -35,7 +36,8 @@ func (s *Source) addChart(field Path, source any, rendersChart bool) error {
 	key := "valuesObject"
 	if text := textAt(helm, "values"); text != "" && !isObject {
 		var err error
-		if inline, err = parseDocuments([]byte(text)); err != nil {
+		inline, err = parseDocuments([]byte(text))
+		if err != nil {
 			return fmt.Errorf("%s: %w", field.Child("helm", "values"), err)
 		}
 		key = "values"
@@ -51,7 +53,8 @@ func (s *Source) addChart(field Path, source any, rendersChart bool) error {
 	}
 	err := s.add(field.Child("helm", key), inline, paths)
 	part := &s.Parts[len(s.Parts)-1]
-	part.Chart, part.InGit = fingerprint(path.Base(cmp.Or(chart, directory))), chart == ""
+	part.Chart = fingerprint(path.Base(cmp.Or(chart, directory)))
+	part.InGit = chart == ""
 	part.Release = fingerprint(cmp.Or(textAt(helm, "releaseName"), s.Object.Name))
 	part.OnlyInline = !part.InGit && !isFilled(helm["valueFiles"])
 	s.External = s.External || !part.OnlyInline

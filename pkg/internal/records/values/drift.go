@@ -7,19 +7,20 @@ import (
 )
 
 // asEdited returns a block with the amounts that kubectl has since set in a container, so that only the others are compared.
-func (e Entry) asEdited(k Container) Entry {
-	if len(k.Edited) == 0 || (e.isEmpty() && e.Preset) {
+func (e Entry) asEdited(container Container) Entry {
+	if len(container.Edited) == 0 || (e.isEmpty() && e.Preset) {
 		return e
 	}
 	edit := func(side string, block Amounts, has corev1.ResourceList) Amounts {
 		edited := corev1.ResourceList{}
 		for name, q := range has {
-			if slices.Contains(k.Edited, side+"."+string(name)) {
+			if slices.Contains(container.Edited, side+"."+string(name)) {
 				edited[name] = q
 			}
 		}
 		return Amounts(overlaid(corev1.ResourceList(block), edited))
 	}
-	e.Requests, e.Limits = edit("requests", e.Requests, k.Resources.Requests), edit("limits", e.Limits, k.Resources.Limits)
+	e.Requests = edit("requests", e.Requests, container.Resources.Requests)
+	e.Limits = edit("limits", e.Limits, container.Resources.Limits)
 	return e
 }

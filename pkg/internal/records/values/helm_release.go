@@ -49,9 +49,11 @@ func validNamespace(name string) string {
 // Take returns the value at the path, and the tree without it. Mappings that become empty are removed too.
 func (p Path) Take(tree Tree) (value any, rest Tree, found bool) {
 	rest = Merge(tree)
-	if value, found = tree[p[0]]; len(p) > 1 {
+	value, found = tree[p[0]]
+	if len(p) > 1 {
 		below, _ := value.(Tree)
-		if value, below, found = p[1:].Take(below); len(below) > 0 {
+		value, below, found = p[1:].Take(below)
+		if len(below) > 0 {
 			rest[p[0]] = below
 			return value, rest, found
 		}

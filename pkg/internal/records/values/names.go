@@ -32,9 +32,9 @@ type Container struct {
 }
 
 func (t Target) container() Container {
-	for _, k := range t.Containers {
-		if k.Name == t.Container {
-			return k
+	for _, container := range t.Containers {
+		if container.Name == t.Container {
+			return container
 		}
 	}
 	return Container{}
@@ -84,7 +84,8 @@ func wordsOf(name string) []string {
 }
 
 func stem(word string) string {
-	if word = strings.ToLower(word); len(word) > 3 {
+	word = strings.ToLower(word)
+	if len(word) > 3 {
 		return strings.TrimSuffix(word, "s")
 	}
 	return word
@@ -126,8 +127,10 @@ func identify(t Target) identity {
 		if _, shared := id.words[word]; shared {
 			continue
 		}
-		if id.words[word] = namesKind; len(t.Containers) > 1 && !slices.Contains(roles, word) {
-			id.words[word], id.own = namesContainer, true
+		id.words[word] = namesKind
+		if len(t.Containers) > 1 && !slices.Contains(roles, word) {
+			id.words[word] = namesContainer
+			id.own = true
 		}
 	}
 	add(namesKind, strings.ToLower(t.Kind))
@@ -184,24 +187,28 @@ func (id identity) affinity(e Entry) affinity {
 		words := wordsOf(segment)
 		joined := id.words[stem(strings.Join(wordPattern.FindAllString(segment, -1), ""))]
 		for _, word := range words {
-			score := max(joined, id.scoreOf(word))
-			switch {
-			case counted[word], isItem(segment), slices.Contains(structural, word):
+			skipped := counted[word] || isItem(segment) || slices.Contains(structural, word)
+			counted[word] = true
+			if skipped {
+				continue
+			}
+			switch score := max(joined, id.scoreOf(word)); {
 			case score > 0:
 				a.score += score
 			case slices.Contains(roles, word):
 				a.score += otherRole
 			default:
-				a.score, a.foreign = a.score+otherComponent, true
+				a.score += otherComponent
+				a.foreign = true
 			}
-			counted[word] = true
 		}
 		if i == 0 {
-			a.inOther, a.inOwn = a.foreign && a.score < namesComponent, !a.foreign && a.score >= namesComponent
+			a.inOther = a.foreign && a.score < namesComponent
+			a.inOwn = !a.foreign && a.score >= namesComponent
 		}
 	}
 	a.score += id.fingerprintScore(e)
-	a.otherImage = e.Image != 0 && !slices.ContainsFunc(id.Containers, func(k Container) bool { return fingerprint(imageName(k.Image)) == e.Image })
+	a.otherImage = e.Image != 0 && !slices.ContainsFunc(id.Containers, func(container Container) bool { return fingerprint(imageName(container.Image)) == e.Image })
 	if e.Idle {
 		a.score += otherComponent
 	}
@@ -223,6 +230,7 @@ func (id identity) fingerprintScore(e Entry) (score float64) {
 	}
 	switch image := fingerprint(imageName(id.container().Image)); {
 	case e.Image == 0 || image == 0:
+		return score
 	case e.Image != image:
 		score -= namesChart
 	case nested && id.own:

@@ -34,6 +34,7 @@ func (o Outline) LongNumbers(changed []Path) (assignments, byHand []string) {
 	for _, e := range o {
 		switch {
 		case !e.isLongNumber(), slices.ContainsFunc(changed, e.Path.hasPrefix):
+			continue
 		case e.Path.InList(), !longNumber.MatchString(e.Text):
 			byHand = append(byHand, e.Path.String())
 		default:

@@ -77,7 +77,8 @@ func (a *Amounts) UnmarshalJSON(data []byte) error {
 		return err
 	}
 	list, valid := parseAmounts(tree)
-	if *a = Amounts(list); !valid {
+	*a = Amounts(list)
+	if !valid {
 		return errors.New("invalid amounts")
 	}
 	return nil
@@ -182,8 +183,10 @@ func (r *reducer) value(p Path, value any, component Entry) {
 				r.value(p.Child(item(i)), tree, component)
 			}
 		}
-		if component.Settings = settingsIn(strings.Join(arguments, " ")); len(component.Settings) > 0 {
-			component.Path, component.Kind = p, Settings
+		component.Settings = settingsIn(strings.Join(arguments, " "))
+		if len(component.Settings) > 0 {
+			component.Path = p
+			component.Kind = Settings
 			r.entries = append(r.entries, component)
 		}
 	default:
@@ -246,7 +249,9 @@ func (e *Entry) asResources(value any) bool {
 	if len(requests)+len(limits) == 0 && !e.Path.namesResources() {
 		return false
 	}
-	e.Kind, e.Requests, e.Limits = Resources, Amounts(requests), Amounts(limits)
+	e.Kind = Resources
+	e.Requests = Amounts(requests)
+	e.Limits = Amounts(limits)
 	return true
 }
 
@@ -299,7 +304,8 @@ func (e *Entry) asField(key string, value any) bool {
 	if countKeys[key] == "" || !isCount || slices.Contains(e.Path, "rollingUpdate") {
 		return false
 	}
-	e.Kind, e.Text = countKeys[key], text
+	e.Kind = countKeys[key]
+	e.Text = text
 	return true
 }
 

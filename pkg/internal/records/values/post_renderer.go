@@ -45,10 +45,10 @@ func (p Patch) Sizes(t Target) bool {
 // position is the container's place in a pod spec, as a JSON patch names it: "containers/0".
 func (t Target) position() string {
 	before := map[bool]int{}
-	for _, k := range t.Containers {
-		if k.Name != t.Container {
-			before[k.Init]++
-		} else if k.Init {
+	for _, container := range t.Containers {
+		if container.Name != t.Container {
+			before[container.Init]++
+		} else if container.Init {
 			return "initContainers/" + strconv.Itoa(before[true])
 		} else {
 			return "containers/" + strconv.Itoa(before[false])
@@ -84,9 +84,11 @@ func patchOf(entry any) (p Patch) {
 	} else if body == nil {
 		body = entry
 	}
-	p.Kind, p.Name = textAt(body, "kind"), regexp.QuoteMeta(textAt(body, "metadata", "name"))
+	p.Kind = textAt(body, "kind")
+	p.Name = regexp.QuoteMeta(textAt(body, "metadata", "name"))
 	if target := at(entry, "target"); target != nil {
-		p.Kind, p.Name = textAt(target, "kind"), textAt(target, "name")
+		p.Kind = textAt(target, "kind")
+		p.Name = textAt(target, "name")
 		p.BySelector = textAt(target, "labelSelector")+textAt(target, "annotationSelector") != ""
 	}
 	operations, _ := body.([]any)

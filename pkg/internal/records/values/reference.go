@@ -26,7 +26,8 @@ func References(m *metav1.ObjectMeta) (refs []objectref.Object) {
 	if application != "" {
 		ref := objectref.Object{APIVersion: applicationGroup + "/", Kind: Application, Name: application}
 		if namespace, name, qualified := strings.Cut(application, "_"); qualified { // outside Argo CD's own namespace
-			ref.Namespace, ref.Name = namespace, name
+			ref.Namespace = namespace
+			ref.Name = name
 		}
 		refs = append(refs, ref)
 	}

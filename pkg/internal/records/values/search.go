@@ -76,7 +76,7 @@ func choose(candidates []candidate) Match {
 	if len(candidates) == 0 {
 		return Match{}
 	}
-	slices.SortStableFunc(candidates, func(a, b candidate) int { return cmp.Compare(b.total(), a.total()) })
+	slices.SortStableFunc(candidates, func(left, right candidate) int { return cmp.Compare(right.total(), left.total()) })
 	const maxNamed = 3
 	best := candidates[0]
 	m := Match{Entries: []Entry{best.Entry}}
@@ -125,7 +125,8 @@ func (o Outline) Resources(t Target) Match {
 	if !m.Sure {
 		return m
 	}
-	block, own := m.Entries[0], t.container()
+	block := m.Entries[0]
+	own := t.container()
 	// A parent chart can have the name of its subchart, so a block of the parent that fits better stays possible.
 	if overall := o.bestBlock(t); overall.Sure && !visible.Has(overall.Entries[0].Path) {
 		return Match{Entries: []Entry{block, overall.Entries[0]}}
@@ -134,18 +135,20 @@ func (o Outline) Resources(t Target) Match {
 		return Match{Entries: m.Entries}
 	}
 	m.ChartWide = block.isFallback()
-	for _, k := range t.Containers {
+	for _, container := range t.Containers {
 		other := t
-		if other.Container = k.Name; k.Name == own.Name {
+		other.Container = container.Name
+		if container.Name == own.Name {
 			continue
 		}
 		if theirs := visible.bestBlock(other); !theirs.Sure || !slices.Equal(theirs.Entries[0].Path, block.Path) {
 			continue
 		}
 		switch {
-		case hasAmounts(own.Resources) && equal(own.Resources, k.Resources), len(own.Edited) > 0 && block.Equals(k.Resources):
-			m.Shared = append(m.Shared, k.Name)
+		case hasAmounts(own.Resources) && equal(own.Resources, container.Resources), len(own.Edited) > 0 && block.Equals(container.Resources):
+			m.Shared = append(m.Shared, container.Name)
 		case !block.isEmpty() && equal(block.Block(), own.Resources): // the other container is the doubtful one
+			continue
 		case !outranks(t, other, block):
 			m.Sure = false
 		}
@@ -155,7 +158,8 @@ func (o Outline) Resources(t Target) Match {
 
 // outranks decides between two containers of a pod that both claim a block whose amounts do not show whose it is.
 func outranks(t, other Target, block Entry) bool {
-	mine, theirs := identify(t), identify(other)
+	mine := identify(t)
+	theirs := identify(other)
 	if lead := mine.affinity(block).score - theirs.affinity(block).score; lead >= margin || lead <= -margin {
 		return lead > 0
 	}
@@ -164,7 +168,8 @@ func outranks(t, other Target, block Entry) bool {
 }
 
 func (o Outline) bestBlock(t Target) Match {
-	id, has := identify(t), t.container().Resources
+	id := identify(t)
+	has := t.container().Resources
 	inherits := slices.ContainsFunc(o, func(e Entry) bool { return e.isFallback() && !e.isEmpty() && equal(e.Block(), has) })
 	isComponent := !t.InOwner && id.isComponent()
 	var likely, unexplained []candidate
@@ -241,9 +246,11 @@ func (e Entry) Equals(r corev1.ResourceRequirements) bool { return equal(e.Block
 func hasAmounts(r corev1.ResourceRequirements) bool { return len(r.Requests)+len(r.Limits) > 0 }
 
 // equal compares as the API server stores a pod, where a missing request is the limit.
-func equal(a, b corev1.ResourceRequirements) bool {
-	same := func(x, y corev1.ResourceList) bool { return maps.EqualFunc(x, y, resource.Quantity.Equal) }
-	return same(a.Limits, b.Limits) && same(overlaid(a.Limits, a.Requests), overlaid(b.Limits, b.Requests))
+func equal(left, right corev1.ResourceRequirements) bool {
+	same := func(first, second corev1.ResourceList) bool {
+		return maps.EqualFunc(first, second, resource.Quantity.Equal)
+	}
+	return same(left.Limits, right.Limits) && same(overlaid(left.Limits, left.Requests), overlaid(right.Limits, right.Requests))
 }
 
 func overlaid(base, over corev1.ResourceList) corev1.ResourceList {

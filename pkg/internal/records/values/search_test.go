@@ -133,7 +133,8 @@ func TestSetting(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m := outlineOf(t, c.values).Setting(target("shop-web", with("app", small)), c.setting, c.old)
-			key, text := "", ""
+			key := ""
+			text := ""
 			if m.Sure {
 				old, _ := m.Entries[0].Holds(c.setting, c.old)
 				if changed, whole := m.Entries[0].With(old, "512m"); whole {

@@ -129,13 +129,21 @@ func (r *reducer) addSettings(e Entry, p Path, name string, value any) {
 		return
 	}
 	_, isString := value.(string)
-	e.Path, e.Kind = p, Settings
+	e.Path = p
+	e.Kind = Settings
 	if s, ok := newSetting(name, text); ok {
-		e.Settings, e.Text, e.Number = []Setting{s}, text, !isString
-	} else if heapKey.MatchString(name) && isSettingValue(text) {
-		e.Settings, e.Text, e.Number = []Setting{{heapSize, text}}, text, !isString
-	} else if e.Settings = settingsIn(text); len(e.Settings) > 0 && onlySettings(text) {
+		e.Settings = []Setting{s}
 		e.Text = text
+		e.Number = !isString
+	} else if heapKey.MatchString(name) && isSettingValue(text) {
+		e.Settings = []Setting{{heapSize, text}}
+		e.Text = text
+		e.Number = !isString
+	} else {
+		e.Settings = settingsIn(text)
+		if len(e.Settings) > 0 && onlySettings(text) {
+			e.Text = text
+		}
 	}
 	if len(e.Settings) > 0 {
 		r.entries = append(r.entries, e)

@@ -146,8 +146,8 @@ func splitKey(key string) Path {
 
 // Encode writes sources as the file of a bundle, in a fixed order.
 func Encode(sources []Source) []byte {
-	sources = slices.SortedFunc(slices.Values(sources), func(a, b Source) int {
-		return cmp.Or(cmp.Compare(a.Release, b.Release), cmp.Compare(a.Object.String(), b.Object.String()))
+	sources = slices.SortedFunc(slices.Values(sources), func(left, right Source) int {
+		return cmp.Or(cmp.Compare(left.Release, right.Release), cmp.Compare(left.Object.String(), right.Object.String()))
 	})
 	data, _ := json.Marshal(sources) // every field has a JSON form
 	return append(data, '\n')
@@ -161,7 +161,8 @@ func Decode(data []byte) ([]Source, error) {
 		return nil, errors.New("not a list of values")
 	}
 	for i, s := range sources {
-		sources[i].Metadata, sources[i].StorageNamespace = markers(s.Metadata), validNamespace(s.StorageNamespace)
+		sources[i].Metadata = markers(s.Metadata)
+		sources[i].StorageNamespace = validNamespace(s.StorageNamespace)
 		sources[i].Overrides = slices.DeleteFunc(s.Overrides, Override.invalid)
 		sources[i].Patches = slices.DeleteFunc(s.Patches, Patch.invalid)
 		for _, part := range s.Parts {

@@ -44,7 +44,8 @@ func Parse(data []byte) (Tree, error) {
 }
 
 func parseDocuments(text []byte) (Tree, error) {
-	if text = helmHeading.ReplaceAll(text, nil); helmError.Match(text) {
+	text = helmHeading.ReplaceAll(text, nil)
+	if helmError.Match(text) {
 		return nil, errors.New("an error message of Helm, not a chart's values")
 	}
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
@@ -107,14 +108,16 @@ func normalize(value any, depth int) (_ any, err error) {
 	case map[any]any:
 		tree := make(Tree, len(v))
 		for key, below := range v {
-			if tree[fmt.Sprint(key)], err = normalize(below, depth+1); err != nil {
+			tree[fmt.Sprint(key)], err = normalize(below, depth+1)
+			if err != nil {
 				return nil, err
 			}
 		}
 		return tree, nil
 	case []any:
 		for i := range v {
-			if v[i], err = normalize(v[i], depth+1); err != nil {
+			v[i], err = normalize(v[i], depth+1)
+			if err != nil {
 				return nil, err
 			}
 		}

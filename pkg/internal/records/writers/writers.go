@@ -33,7 +33,7 @@ func (e entry) isKubectl() bool {
 // by a command that takes a whole manifest, and by the lack of another tool.
 func (e entry) created(onlyKubectl bool) bool {
 	fromManifest := e.applies || e.manager == "kubectl-create" || e.manager == "kubectl-client-side-apply"
-	return e.spec["f:selector"] != nil || e.spec["."] != nil || fromManifest && onlyKubectl
+	return e.spec["f:selector"] != nil || e.spec["."] != nil || (fromManifest && onlyKubectl)
 }
 
 // Reduce keeps of decoded managedFields the managers of the spec, which images they own, which amounts they apply, and the names of the fields that kubectl has
@@ -46,7 +46,7 @@ func Reduce(managedFields []any) (kept []any) {
 		spec, wroteSpec := set["f:spec"].(fieldSet)
 		manager, named := fields["manager"].(string)
 		e := entry{manager, fields["operation"] == apply, fields["subresource"] == "scale", spec}
-		if named && wroteSpec && (fields["subresource"] == nil || e.scales && e.isKubectl()) {
+		if named && wroteSpec && (fields["subresource"] == nil || (e.scales && e.isKubectl())) {
 			entries = append(entries, e)
 		}
 	}
@@ -58,7 +58,8 @@ func Reduce(managedFields []any) (kept []any) {
 	}
 	onlyKubectl := !slices.ContainsFunc(entries, func(e entry) bool { return !e.isKubectl() })
 	for _, e := range entries {
-		spec, created := fieldSet{}, e.created(onlyKubectl)
+		spec := fieldSet{}
+		created := e.created(onlyKubectl)
 		// What kubectl created is no edit, but it conflicts with a tool that has adopted the object by server-side apply.
 		if e.isKubectl() && (!created || len(applied) > 0) {
 			spec = pruner{onlyRendered: created}.prune(nil, e.spec, applied)
@@ -96,10 +97,12 @@ func images(path []string, set fieldSet, amounts bool) fieldSet {
 		at := append(slices.Clip(path), key)
 		switch e, complete := editAt(at); {
 		case !isSet:
+			continue
 		case complete && e.Container != "" && e.Field == "image", complete && amounts && e.IsAmount():
 			kept[key] = fieldSet{}
 		case !complete:
-			if below = images(at, below, amounts); len(below) > 0 && mask.Text(key) == key {
+			below = images(at, below, amounts)
+			if len(below) > 0 && mask.Text(key) == key {
 				kept[key] = below
 			}
 		}
@@ -121,11 +124,13 @@ func (p pruner) prune(path []string, set fieldSet, applied []fieldSet) fieldSet 
 		if !isSet || key == "." || mask.Text(key) != key {
 			continue
 		}
-		at, theirs := append(slices.Clip(path), key), descend(applied, key)
+		at := append(slices.Clip(path), key)
+		theirs := descend(applied, key)
 		switch e, complete := editAt(at); {
 		case !complete:
 			addedContainer := e.Container != "" && e.Field == "" && below["."] != nil && !p.onlyRendered
-			if below = p.prune(at, below, theirs); len(below) > 0 && !addedContainer {
+			below = p.prune(at, below, theirs)
+			if len(below) > 0 && !addedContainer {
 				kept[key] = below
 			}
 		case e.IsAmount(): // a fix changes these, so they conflict even if they were added or are shared
@@ -192,7 +197,8 @@ func editAt(path []string) (e Edit, complete bool) {
 	case len(names) == 1:
 		return e, false
 	}
-	e.Container, names = names[1], names[2:]
+	e.Container = names[1]
+	names = names[2:]
 	switch {
 	case len(names) == 0:
 		return e, false

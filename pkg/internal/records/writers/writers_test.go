@@ -17,7 +17,8 @@ func TestKubectlEdits(t *testing.T) {
 		return `f:template: {f:spec: {f:containers: {'k:{"name":"app"}': {` + fields + `}}}}`
 	}
 	const helm4 = "helm, operation: Apply"
-	image, limit := []Edit{{"app", "image"}}, "f:resources: {f:limits: {.: {}, f:memory: {}}}"
+	image := []Edit{{"app", "image"}}
+	limit := "f:resources: {f:limits: {.: {}, f:memory: {}}}"
 	created := by("kubectl-client-side-apply", "f:selector: {}, f:strategy: {}, "+app(".: {}, f:image: {}, f:imagePullPolicy: {}"))
 	for name, c := range map[string]struct {
 		entries string

@@ -41,15 +41,15 @@ func (p *Provider) Decode(data []byte) (*Class, error) {
 	}
 	c := &Class{Provider: p, Name: object.Metadata.Name, spec: map[string]any{}, status: object.Status}
 	maps.Copy(c.spec, object.Spec)
-	for _, d := range p.defaults {
-		visit(c.spec, strings.Split(d.path, "."), func(value any) any {
+	for _, fieldValue := range p.defaults {
+		visit(c.spec, strings.Split(fieldValue.path, "."), func(value any) any {
 			if value != nil {
 				return value
 			}
-			if _, isObject := d.value.(map[string]any); isObject {
+			if _, isObject := fieldValue.value.(map[string]any); isObject {
 				return map[string]any{}
 			}
-			return d.value
+			return fieldValue.value
 		})
 	}
 	for path, form := range p.forms {

@@ -44,10 +44,12 @@ func Compare(old, next *Class) (d Difference) {
 	maps.Copy(fields, next.spec)
 	for _, field := range slices.Sorted(maps.Keys(fields)) {
 		rule, known := next.Provider.fields[field]
-		was, now := text(old.spec[field]), text(next.spec[field])
+		was := text(old.spec[field])
+		now := text(next.spec[field])
 		wasKept := old.Whole() || (field == amiTerms && aliasOf(old.terms(amiTerms)) != "")
 		switch {
 		case known && rule == nil:
+			continue
 		case !wasKept, !known && was != now, was == now && strings.Contains(now, mask.Masked):
 			d.Unknown = append(d.Unknown, field)
 		case was != now:
@@ -62,7 +64,8 @@ func (d Difference) On(n Node) (effect Effect, fields []string) {
 	for _, c := range d.changes {
 		own := c.next.Provider.fields[c.field](c, n)
 		if own > effect {
-			effect, fields = own, nil
+			effect = own
+			fields = nil
 		}
 		if own == effect && own != Stays {
 			fields = append(fields, c.field)

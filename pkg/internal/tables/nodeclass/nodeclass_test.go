@@ -46,8 +46,16 @@ func ec2Class(t *testing.T, field, terms string) *Class {
 }
 
 func TestSelectorTerms(t *testing.T) {
-	const latest, pinned, tagged = "[{alias: al2023@latest}]", "[{alias: al2023@v20261104}]", "[{tags: {a: b}}]"
-	const groups, subnets, reservations = "securityGroupSelectorTerms", "subnetSelectorTerms", "capacityReservationSelectorTerms"
+	const (
+		latest = "[{alias: al2023@latest}]"
+		pinned = "[{alias: al2023@v20261104}]"
+		tagged = "[{tags: {a: b}}]"
+	)
+	const (
+		groups       = "securityGroupSelectorTerms"
+		subnets      = "subnetSelectorTerms"
+		reservations = "capacityReservationSelectorTerms"
+	)
 	running := Node{ImageID: "ami-1"}
 	for _, c := range []struct {
 		field, old, next string

@@ -118,7 +118,8 @@ func (c *Class) releaseOf(imageID string) string {
 }
 
 func securityGroups(c change, _ Node) Effect {
-	ids, now := c.ids(), idsOf(c.old.status.SecurityGroups)
+	ids := c.ids()
+	now := idsOf(c.old.status.SecurityGroups)
 	switch {
 	case ids == nil || now == nil:
 		return MayDrift
@@ -130,7 +131,8 @@ func securityGroups(c change, _ Node) Effect {
 
 // subnets cannot name the nodes that drift, because a NodeClaim does not show its subnet.
 func subnets(c change, _ Node) Effect {
-	ids, now := c.ids(), idsOf(c.old.status.Subnets)
+	ids := c.ids()
+	now := idsOf(c.old.status.Subnets)
 	switch known := ids != nil && now != nil; {
 	case c.onlyAdds(), known && within(now, ids):
 		return Stays

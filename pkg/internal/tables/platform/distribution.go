@@ -74,11 +74,14 @@ func KubeletOf(node *corev1.Node) Kubelet {
 		if node == nil || !d.is(node) {
 			continue
 		}
-		if out.Settings, out.Arguments = d.settings, d.arguments; d.arguments == "" {
+		out.Settings = d.settings
+		out.Arguments = d.arguments
+		if d.arguments == "" {
 			out.Arguments = d.settings
 		}
 		if d.agent != "" {
-			if out.Unit = d.agent; IsControlPlane(node) {
+			out.Unit = d.agent
+			if IsControlPlane(node) {
 				out.Unit = d.server
 			}
 		}

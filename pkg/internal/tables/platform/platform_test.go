@@ -25,8 +25,11 @@ func TestOf(t *testing.T) {
 		{image: "Rocky Linux 9.5 (Blue Onyx)", login: SSH, debugPod: true, selinux: true},
 	} {
 		var node corev1.Node
-		node.Name, node.Labels, node.Spec.ProviderID = c.name, map[string]string{computeType: c.compute}, c.provider
-		node.Status.NodeInfo.OSImage, node.Status.NodeInfo.KubeletVersion = c.image, c.kubelet
+		node.Name = c.name
+		node.Labels = map[string]string{computeType: c.compute}
+		node.Spec.ProviderID = c.provider
+		node.Status.NodeInfo.OSImage = c.image
+		node.Status.NodeInfo.KubeletVersion = c.kubelet
 		if p := Of(&node); p.Login != c.login || p.NoDebugPod == c.debugPod || (p.SELinuxType != "") != c.selinux {
 			t.Errorf("%+v: %+v", c, p)
 		}

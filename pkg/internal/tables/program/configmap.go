@@ -36,9 +36,9 @@ func (m Mount) Has(key string) bool {
 const rootCertificate = "kube-root-ca.crt"
 
 // MountsOf returns the ConfigMaps that a container mounts.
-func MountsOf(pod *corev1.PodSpec, k *corev1.Container) []Mount {
+func MountsOf(pod *corev1.PodSpec, container *corev1.Container) []Mount {
 	var out []Mount
-	for _, mount := range k.VolumeMounts {
+	for _, mount := range container.VolumeMounts {
 		i := slices.IndexFunc(pod.Volumes, func(v corev1.Volume) bool { return v.Name == mount.Name })
 		if i < 0 {
 			continue
@@ -58,17 +58,17 @@ func MountsOf(pod *corev1.PodSpec, k *corev1.Container) []Mount {
 }
 
 // ConfigMapsOf names the ConfigMaps that may hold a container's settings: those that it mounts, or takes sizing variables from.
-func ConfigMapsOf(pod *corev1.PodSpec, k *corev1.Container) []string {
+func ConfigMapsOf(pod *corev1.PodSpec, container *corev1.Container) []string {
 	var names []string
-	for _, m := range MountsOf(pod, k) {
+	for _, m := range MountsOf(pod, container) {
 		names = append(names, m.ConfigMap)
 	}
-	for _, from := range k.EnvFrom {
+	for _, from := range container.EnvFrom {
 		if from.ConfigMapRef != nil {
 			names = append(names, from.ConfigMapRef.Name)
 		}
 	}
-	for _, e := range Indirect(k) {
+	for _, e := range Indirect(container) {
 		if ref := e.ValueFrom.ConfigMapKeyRef; ref != nil {
 			names = append(names, ref.Name)
 		}
@@ -78,9 +78,9 @@ func ConfigMapsOf(pod *corev1.PodSpec, k *corev1.Container) []string {
 }
 
 // Indirect returns the variables with a valueFrom that size the program, by themselves or through a reference.
-func Indirect(k *corev1.Container) (out []corev1.EnvVar) {
-	references := ReferencesOf(k)
-	for _, e := range k.Env {
+func Indirect(container *corev1.Container) (out []corev1.EnvVar) {
+	references := ReferencesOf(container)
+	for _, e := range container.Env {
 		referred := slices.ContainsFunc(references, func(r Reference) bool { return r.Variable == e.Name })
 		if e.ValueFrom != nil && (referred || IsVariable(e.Name) || HoldsOptions(e.Name)) {
 			out = append(out, e)
@@ -97,18 +97,19 @@ type ReadKey func(DataKey) (string, bool)
 
 // FromConfigMap returns the value that a variable gets from a ConfigMap, and its key, which is empty if there is none. A later envFrom
 // that was not read may override it.
-func FromConfigMap(k *corev1.Container, name string, read ReadKey) (string, DataKey) {
+func FromConfigMap(container *corev1.Container, name string, read ReadKey) (string, DataKey) {
 	var keys []DataKey
-	for _, from := range k.EnvFrom {
+	for _, from := range container.EnvFrom {
 		if from.ConfigMapRef != nil && from.Prefix == "" {
 			keys = append(keys, DataKey{from.ConfigMapRef.Name, name})
 		}
 	}
-	for _, e := range k.Env {
+	for _, e := range container.Env {
 		if e.Name != name {
 			continue
 		}
-		if keys = nil; e.ValueFrom != nil && e.ValueFrom.ConfigMapKeyRef != nil {
+		keys = nil
+		if e.ValueFrom != nil && e.ValueFrom.ConfigMapKeyRef != nil {
 			keys = []DataKey{{e.ValueFrom.ConfigMapKeyRef.Name, e.ValueFrom.ConfigMapKeyRef.Key}}
 		}
 	}

@@ -28,18 +28,19 @@ func MayRefer(text string) bool { return strings.Contains(text, "$(") }
 
 // Expand replaces $(VAR) in a container's command, args and option variables, as the kubelet does. read returns a key of a ConfigMap.
 // A reference stays if its value is unknown, or if it names an option variable, which is read and edited in its own place.
-func Expand(k corev1.Container, read ReadKey) corev1.Container {
+func Expand(container corev1.Container, read ReadKey) corev1.Container {
 	inValue := func(e corev1.EnvVar) bool { return MayRefer(e.Value) }
-	if !slices.ContainsFunc(k.Command, MayRefer) && !slices.ContainsFunc(k.Args, MayRefer) && !slices.ContainsFunc(k.Env, inValue) {
-		return k
+	if !slices.ContainsFunc(container.Command, MayRefer) && !slices.ContainsFunc(container.Args, MayRefer) && !slices.ContainsFunc(container.Env, inValue) {
+		return container
 	}
-	defined, room := map[string]corev1.EnvVar{}, maxExpansion
+	defined := map[string]corev1.EnvVar{}
+	room := maxExpansion
 	valueOf := func(name string) (string, bool) {
 		e, inSpec := defined[name]
 		if inSpec && e.ValueFrom == nil {
 			return e.Value, e.Value != "" // redaction removes values
 		}
-		value, key := FromConfigMap(&corev1.Container{Env: []corev1.EnvVar{e}, EnvFrom: k.EnvFrom}, name, read)
+		value, key := FromConfigMap(&corev1.Container{Env: []corev1.EnvVar{e}, EnvFrom: container.EnvFrom}, name, read)
 		return value, key.ConfigMap != "" && value != ""
 	}
 	replace := func(match string) string {
@@ -51,19 +52,22 @@ func Expand(k corev1.Container, read ReadKey) corev1.Container {
 		room -= len(value)
 		return value
 	}
-	k.Env, k.Command, k.Args = slices.Clone(k.Env), slices.Clone(k.Command), slices.Clone(k.Args)
-	for i, e := range k.Env { // a variable sees only those before it
+	container.Env = slices.Clone(container.Env)
+	container.Command = slices.Clone(container.Command)
+	container.Args = slices.Clone(container.Args)
+	for i, e := range container.Env { // a variable sees only those before it
 		e.Value = reference().ReplaceAllStringFunc(e.Value, replace)
-		if defined[e.Name] = e; HoldsOptions(e.Name) && e.Value != k.Env[i].Value {
-			k.Env[i].Value = e.Value + " " + Omitted // so that no command overwrites the reference
+		defined[e.Name] = e
+		if HoldsOptions(e.Name) && e.Value != container.Env[i].Value {
+			container.Env[i].Value = e.Value + " " + Omitted // so that no command overwrites the reference
 		}
 	}
-	for _, list := range [][]string{k.Command, k.Args} {
+	for _, list := range [][]string{container.Command, container.Args} {
 		for i := range list {
 			list[i] = reference().ReplaceAllStringFunc(list[i], replace)
 		}
 	}
-	return k
+	return container
 }
 
 // Reference is a flag that takes its value from a variable, such as -Xmx$(HEAP).
@@ -91,11 +95,11 @@ func (r Reference) Accepts(value string) bool {
 }
 
 // ReferencesOf returns the references in a container's command, args and option variables.
-func ReferencesOf(k *corev1.Container) (out []Reference) {
-	if line := slices.Concat(k.Command, k.Args); slices.ContainsFunc(line, MayRefer) {
+func ReferencesOf(container *corev1.Container) (out []Reference) {
+	if line := slices.Concat(container.Command, container.Args); slices.ContainsFunc(line, MayRefer) {
 		out = Parse(line...).References
 	}
-	for _, e := range k.Env {
+	for _, e := range container.Env {
 		out = append(out, ReferencesIn(e.Name, e.Value)...)
 	}
 	return out

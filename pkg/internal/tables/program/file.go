@@ -82,7 +82,8 @@ func ParseFile(name, text string) []Line {
 		if len(found) == 0 && raw[0] == line[0] {
 			section = line
 		}
-		if out = append(out, found...); len(out) > 2*maxLines {
+		out = append(out, found...)
+		if len(out) > 2*maxLines {
 			out = slices.Delete(out, 0, len(out)-maxLines)
 		}
 	}
@@ -103,7 +104,10 @@ func parseLine(line, section string) []Line {
 	if m == nil {
 		return nil
 	}
-	text, name, value, closing := m[1], m[2], strings.ReplaceAll(m[3], " ", ""), m[4]
+	text := m[1]
+	name := m[2]
+	value := strings.ReplaceAll(m[3], " ", "")
+	closing := m[4]
 	if closing != "" && closing != name {
 		return nil
 	}
@@ -122,7 +126,8 @@ func ReduceFile(name, text string) string {
 	section := ""
 	for _, line := range ParseFile(name, text) {
 		if line.section != "" && line.section != section {
-			section, kept = line.section, append(kept, line.section)
+			section = line.section
+			kept = append(kept, line.section)
 		}
 		kept = append(kept, line.Text)
 	}

@@ -19,7 +19,8 @@ func TestFiles(t *testing.T) {
 		{"haproxy.cfg", "global\n  maxconn 9000\ndefaults MARKER\n  maxconn 20\n", "global\nmaxconn 9000", "maxconn NEW"},
 		{"jvm.options", "-Dpassword=MARKER\n-Xmx2g\n", "-Xmx2g", "-XmxNEW"},
 	} {
-		lines, kept := ParseFile(c.name, c.text), ReduceFile(c.name, c.text)
+		lines := ParseFile(c.name, c.text)
+		kept := ReduceFile(c.name, c.text)
 		if kept != c.kept || ReduceFile(c.name, kept) != kept || len(lines) != 1 {
 			t.Errorf("%s: %d settings, kept as %q", c.name, len(lines), kept)
 		} else if got := lines[0].With("NEW"); got != c.rewritten {

@@ -71,7 +71,8 @@ func (f Flag) scaled(n float64, suffix string) Flag {
 		f.Number = n
 		return f
 	}
-	unit, base := float64(f.Unit), 1024.0
+	unit := float64(f.Unit)
+	base := 1024.0
 	if f.Decimal && len(suffix) == 1 {
 		base = 1000
 	}
@@ -230,15 +231,18 @@ func parse(program string, words []word, positions map[Name]*position) Command {
 			c.References = slices.DeleteFunc(c.References, func(r Reference) bool { return r.flag.Name == f.Name })
 		case isProgram:
 			c.Direct = c.Direct || i == 0
-			if program = name; !slices.Contains(c.Programs, name) {
+			program = name
+			if !slices.Contains(c.Programs, name) {
 				c.Programs = append(c.Programs, name)
 			}
 			if launcher := RowOf(name).Launcher; launcher != nil {
-				positions[runtime], c.HasMain = &position{valueOptions: launcher.ValueOptions, inShell: !w.whole}, false
+				positions[runtime] = &position{valueOptions: launcher.ValueOptions, inShell: !w.whole}
+				c.HasMain = false
 			}
 		}
 	}
-	c.Flags, c.Ignored = c.Flags[max(0, len(c.Flags)-maxFlags):], c.Ignored[max(0, len(c.Ignored)-maxFlags):]
+	c.Flags = c.Flags[max(0, len(c.Flags)-maxFlags):]
+	c.Ignored = c.Ignored[max(0, len(c.Ignored)-maxFlags):]
 	return c
 }
 
@@ -259,7 +263,8 @@ func parseFlag(program, word, next string) (Flag, bool) {
 		}
 	}
 	if f, ok := spellings()[program+" "+word[:min(len(word), 2)]]; ok {
-		if value = word[2:]; value == "" {
+		value = word[2:]
+		if value == "" {
 			value = next
 		}
 		return f.with(value)

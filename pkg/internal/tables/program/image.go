@@ -46,7 +46,8 @@ func (r Runtime) resembles(name string) bool {
 // OfImage guesses the row from an image's name.
 func OfImage(image string) (Runtime, bool) {
 	repository, _ := SplitImage(image)
-	name, rows := strings.ToLower(path.Base(repository)), Runtimes()
+	name := strings.ToLower(path.Base(repository))
+	rows := Runtimes()
 	i := slices.IndexFunc(rows, func(r Runtime) bool { return r.HasImage(image) })
 	if i < 0 {
 		i = slices.IndexFunc(rows, func(r Runtime) bool { return r.resembles(name) })
@@ -58,7 +59,8 @@ func OfImage(image string) (Runtime, bool) {
 func (r Runtime) Predates(image, version string) bool {
 	_, tag := SplitImage(image)
 	tag, _, _ = strings.Cut(strings.TrimPrefix(tag, "v"), "-")
-	have, want := strings.Split(tag, "."), strings.Split(version, ".")
+	have := strings.Split(tag, ".")
+	want := strings.Split(version, ".")
 	for i := range min(len(have), len(want)) {
 		a, errHave := strconv.Atoi(have[i])
 		b, errWant := strconv.Atoi(want[i])

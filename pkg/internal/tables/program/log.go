@@ -98,9 +98,13 @@ func ScanLog(text []byte) Log {
 			continue
 		}
 		m := &found[i]
-		m.Reason, m.Count, m.FromEnd = Signatures[i].Reason, m.Count+1, log.Lines
-		if at = plausible(at); !at.IsZero() {
-			if m.Last = at; m.First.IsZero() {
+		m.Reason = Signatures[i].Reason
+		m.Count = m.Count + 1
+		m.FromEnd = log.Lines
+		at = plausible(at)
+		if !at.IsZero() {
+			m.Last = at
+			if m.First.IsZero() {
 				m.First = at
 			}
 		}
@@ -119,7 +123,8 @@ func ScanLog(text []byte) Log {
 
 // plausible is a time in whole seconds of UTC, or zero if JSON could not hold it.
 func plausible(at time.Time) time.Time {
-	if at = at.UTC(); at.Year() < 1970 || at.Year() > 9999 {
+	at = at.UTC()
+	if at.Year() < 1970 || at.Year() > 9999 {
 		return time.Time{}
 	}
 	return at.Truncate(time.Second)
@@ -152,14 +157,16 @@ func ParseLog(data []byte) (Log, error) {
 	if err := json.Unmarshal(data, &file); err != nil {
 		return Log{}, errors.New("not a list of log signatures")
 	}
-	log.Lines, log.Truncated = max(0, file.Lines), file.Truncated
+	log.Lines = max(0, file.Lines)
+	log.Truncated = file.Truncated
 	for i, s := range Signatures {
 		at := slices.IndexFunc(file.Matches, func(m Match) bool { return m.Reason == s.Reason && m.Count > 0 && m.FromEnd >= 0 })
 		if at < 0 {
 			continue
 		}
 		m := file.Matches[at]
-		m.First, m.Last = plausible(m.First), plausible(m.Last)
+		m.First = plausible(m.First)
+		m.Last = plausible(m.Last)
 		for name, n := range m.Numbers {
 			isGroup := name != "" && patterns()[i]().SubexpIndex(name) >= 0
 			if !isGroup || n < 0 || n >= 1e16 {

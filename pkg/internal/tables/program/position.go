@@ -19,7 +19,9 @@ func split(arguments []string) []word {
 	var out []word
 	semicolon := false
 	for argument := range strings.SplitSeq(strings.Join(arguments, "\x00"), "\x00") {
-		first, begin, starts := len(out), -1, true
+		first := len(out)
+		begin := -1
+		starts := true
 		var quote rune
 		for i, r := range argument + " " {
 			isQuote := r == '"' || r == '\''
@@ -31,7 +33,9 @@ func split(arguments []string) []word {
 			}
 			if begin >= 0 {
 				out = append(out, word{text: argument[begin:i], first: len(out) == first, shellWord: starts, newCommand: semicolon})
-				begin, starts, semicolon = -1, false, false
+				begin = -1
+				starts = false
+				semicolon = false
 			}
 			semicolon = semicolon || r == ';' || r == '\n'
 			switch {
@@ -69,6 +73,7 @@ func (p *position) advance(w word, kept bool) {
 	case p.inShell && w.first: // the script's $0; "$@" passes on the arguments after it
 		p.inShell = false
 	case p.pastMain || p.lost || !starts:
+		return
 	case p.inShell && (strings.Contains(w.text, "`") || strings.Count(w.text, "(") > strings.Count(w.text, ")")):
 		p.lost = true
 	case p.atValue:

@@ -74,12 +74,14 @@ func TestReduceKeepsPosition(t *testing.T) {
 		{"java|-jar|MARKER.jar", "-Xmx1g"}, {"java", "-jar|MARKER.jar|-Xmx1g"}, {"java|-jar", "MARKER.jar|-Xmx1g"}, {"java", "-cp|MARKER|-Xmx1g|Main"},
 		{"node", "MARKER.js|--max-old-space-size=64"}, {"MARKER.sh", "server|-Xmx1g"}, {"sh|-c", "export A='-Xms1g -Xmx1g'; java $A MARKER"},
 	} {
-		command, args := strings.Split(c[0], "|"), strings.Split(c[1], "|")
+		command := strings.Split(c[0], "|")
+		args := strings.Split(c[1], "|")
 		_, keptCommand := Reduce(command...)
 		_, keptArgs := Reduce(args...)
 		_, again := Reduce(keptArgs...)
 		kept := slices.Concat(keptCommand, keptArgs)
-		got, want := Parse(kept...), Parse(slices.Concat(command, args)...)
+		got := Parse(kept...)
+		want := Parse(slices.Concat(command, args)...)
 		if !reflect.DeepEqual(got.Flags, want.Flags) || !reflect.DeepEqual(got.Ignored, want.Ignored) || !slices.Equal(again, keptArgs) || strings.Contains(strings.Join(kept, " "), "MARKER") {
 			t.Errorf("%q is kept as %q", c, kept)
 		}
@@ -128,7 +130,7 @@ func checkRow(t *testing.T, r Runtime) {
 	for _, name := range r.Programs {
 		_, byPath, _ := Recognize("/usr/bin/" + name + "3.1")
 		_, byProcess, _ := OfProcess(name[:min(len(name), maxProcessName)])
-		if isClass := strings.HasPrefix(name, "org."); byPath != name || RowOf(name).Name != r.Name || !isClass && RowOf(byProcess).Name != r.Name {
+		if isClass := strings.HasPrefix(name, "org."); byPath != name || RowOf(name).Name != r.Name || (!isClass && RowOf(byProcess).Name != r.Name) {
 			t.Errorf("%s: %s is recognized as %q and %q", r.Name, name, byPath, byProcess)
 		}
 	}
@@ -137,7 +139,7 @@ func checkRow(t *testing.T, r Runtime) {
 			t.Errorf("%s: %s does not say what happens at its cap", r.Name, s.Name)
 		}
 		follows := slices.Contains([]Follows{"", Fixed, Unbounded, NodeMemory, NodeCPUs, OpenFiles, Limit}, s.Follows)
-		if s.Name != "" && (s.Role == "" || !follows || s.Follows == Fixed && s.Default == "" || s.Share > 90 || s.Share > 0 && s.Unit == 0 && s.Each == 0) {
+		if s.Name != "" && (s.Role == "" || !follows || (s.Follows == Fixed && s.Default == "") || s.Share > 90 || (s.Share > 0 && s.Unit == 0 && s.Each == 0)) {
 			t.Errorf("%s: %+v", r.Name, s)
 		}
 	}

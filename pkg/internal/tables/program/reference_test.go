@@ -85,7 +85,8 @@ func referencePage() string {
 	var b strings.Builder
 	b.WriteString(referenceHead + "\n| Program | Process or main class | Memory | At the cap | CPU | Pool | Verified | Notes |\n|---|---|---|---|---|---|---|---|\n")
 	for _, r := range Runtimes()[1:] {
-		name, pool := fmt.Sprintf("[%s](%s)", r.Name, r.Docs), ""
+		name := fmt.Sprintf("[%s](%s)", r.Name, r.Docs)
+		pool := ""
 		if r.RunsOn != "" {
 			name += " on " + string(r.RunsOn)
 		}

@@ -18,12 +18,13 @@ func StandsIn(replica, pod *corev1.Pod, container string) bool {
 	})
 }
 
-func sameController(a, b *corev1.Pod) bool {
-	ofA, ofB := metav1.GetControllerOfNoCopy(a), metav1.GetControllerOfNoCopy(b)
+func sameController(left, right *corev1.Pod) bool {
+	ofA := metav1.GetControllerOfNoCopy(left)
+	ofB := metav1.GetControllerOfNoCopy(right)
 	if ofA == nil || ofB == nil {
 		return false
 	}
-	return a.Namespace == b.Namespace && ofA.Kind == ofB.Kind && ofA.Name == ofB.Name
+	return left.Namespace == right.Namespace && ofA.Kind == ofB.Kind && ofA.Name == ofB.Name
 }
 
 // ContainerFolder is where a node's files in a bundle have what was read inside a container.

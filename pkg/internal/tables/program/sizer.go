@@ -62,7 +62,8 @@ func (s Sizer) Amount(runtime Name, limit uint64) uint64 {
 	case bytes >= 64*mib:
 		bytes &^= 8*mib - 1
 	}
-	if bytes = s.RoundDown(bytes) &^ (mib - 1); s.Unit == 0 || bytes < uint64(s.Minimum) {
+	bytes = s.RoundDown(bytes) &^ (mib - 1)
+	if s.Unit == 0 || bytes < uint64(s.Minimum) {
 		return 0
 	}
 	return bytes

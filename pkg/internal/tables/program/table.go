@@ -36,37 +36,39 @@ var loaded = load(table)
 
 func load(text []byte) func() *index {
 	return sync.OnceValue(func() *index {
-		x := &index{rowOf: map[string]int{}, programOf: map[string]string{}}
-		if err := yaml.UnmarshalStrict(text, &x.rows); err != nil {
+		index := &index{rowOf: map[string]int{}, programOf: map[string]string{}}
+		if err := yaml.UnmarshalStrict(text, &index.rows); err != nil {
 			panic(fmt.Sprintf("programs.yaml: %v", err))
 		}
-		for i := range x.rows {
-			x.rows[i].setDefaults()
+		for i := range index.rows {
+			index.rows[i].setDefaults()
 		}
-		for i, r := range x.rows {
+		for i, r := range index.rows {
 			for _, s := range []Sizer{r.Memory, r.AtStart, r.CPU} {
 				if s.Role != "" {
-					x.rows[i].Settings = append(x.rows[i].Settings, s.Setting)
+					index.rows[i].Settings = append(index.rows[i].Settings, s.Setting)
 				}
 			}
 		}
-		for i := range x.rows {
-			r := &x.rows[i]
-			x.resolve(r, &r.Memory)
-			x.resolve(r, &r.AtStart)
-			x.resolve(r, &r.CPU)
+		for i := range index.rows {
+			r := &index.rows[i]
+			index.resolve(r, &r.Memory)
+			index.resolve(r, &r.AtStart)
+			index.resolve(r, &r.CPU)
 			for _, name := range r.Programs {
-				x.rowOf[name], x.programOf[unversioned(name[:min(len(name), maxProcessName)])] = i, name
+				index.rowOf[name] = i
+				index.programOf[unversioned(name[:min(len(name), maxProcessName)])] = name
 			}
 		}
-		x.spellings, x.inFiles = spellingsOf(x.rows), fileSettingsOf(x.rows)
-		for name, f := range x.spellings {
+		index.spellings = spellingsOf(index.rows)
+		index.inFiles = fileSettingsOf(index.rows)
+		for name, f := range index.spellings {
 			if f.Form == Joined && !strings.Contains(name, " ") {
-				x.joined = append(x.joined, name)
+				index.joined = append(index.joined, name)
 			}
 		}
-		slices.Sort(x.joined)
-		return x
+		slices.Sort(index.joined)
+		return index
 	})
 }
 
@@ -92,15 +94,16 @@ func (r *Runtime) setDefaults() {
 }
 
 // resolve completes a sizer that only names its setting.
-func (x *index) resolve(r *Runtime, s *Sizer) {
+func (index *index) resolve(r *Runtime, s *Sizer) {
 	if s.Name == "" || s.Role != "" {
 		return
 	}
-	for _, from := range slices.Concat([]Runtime{*r, x.lookup(r.RunsOn)}, x.rows) {
+	for _, from := range slices.Concat([]Runtime{*r, index.lookup(r.RunsOn)}, index.rows) {
 		if i := slices.IndexFunc(from.Settings, func(own Setting) bool { return own.Name == s.Name }); i >= 0 {
 			own := s.Setting
 			s.Setting = from.Settings[i]
-			s.Risk, s.AtCap = cmp.Or(own.Risk, s.Risk), cmp.Or(own.AtCap, s.AtCap)
+			s.Risk = cmp.Or(own.Risk, s.Risk)
+			s.AtCap = cmp.Or(own.AtCap, s.AtCap)
 			// A borrowed setting was not verified with this program, unless its runtime was run with it.
 			if ofRuntime := from.Name == r.RunsOn && s.Verified == Run; from.Name != r.Name && !ofRuntime {
 				s.Verified = own.Verified
@@ -130,13 +133,13 @@ func (s *Size) UnmarshalJSON(data []byte) error {
 // Lookup returns the row of a runtime. The row without a name has the settings that many programs share.
 func Lookup(name Name) Runtime { return loaded().lookup(name) }
 
-func (x *index) lookup(name Name) Runtime {
-	for i := range x.rows {
-		if x.rows[i].Name == name {
-			return x.rows[i]
+func (index *index) lookup(name Name) Runtime {
+	for i := range index.rows {
+		if index.rows[i].Name == name {
+			return index.rows[i]
 		}
 	}
-	return x.rows[0]
+	return index.rows[0]
 }
 
 // RowOf returns the row that lists a program, or else the one without a name.

@@ -34,12 +34,12 @@ func TestRealPrograms(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range trials(t) {
-		for place, env := range c.places() {
-			t.Run(string(c.Row)+"/"+place, func(t *testing.T) {
+	for _, trial := range trials(t) {
+		for place, env := range trial.places() {
+			t.Run(string(trial.Row)+"/"+place, func(t *testing.T) {
 				t.Parallel()
-				output := runSandboxed(t, string(functions)+c.Script, env)
-				c.judge(t, output)
+				output := runSandboxed(t, string(functions)+trial.Script, env)
+				trial.judge(t, output)
 				if t.Failed() {
 					t.Logf("with %q:\n%s", env, output)
 				}
@@ -68,15 +68,15 @@ func runSandboxed(t *testing.T, script string, env map[string]string) string {
 var reportLine = regexp.MustCompile(`(?m)^=> (\S+) (.*)$`)
 
 // judge compares what a script reported with the values that it was given, and with the table's behavior at the cap.
-func (c trial) judge(t *testing.T, output string) {
+func (trial trial) judge(t *testing.T, output string) {
 	t.Helper()
 	reported := map[string]string{}
 	for _, m := range reportLine.FindAllStringSubmatch(output, -1) {
 		reported[m[1]] = m[2]
 	}
-	for _, name := range c.names() {
-		a := c.advise(name)
-		if !a.tookEffect(reported[name], c.Within) {
+	for _, name := range trial.names() {
+		a := trial.advise(name)
+		if !a.tookEffect(reported[name], trial.Within) {
 			t.Errorf("%s is %q after it was set to %s (%d)", name, reported[name], a.value, a.amount)
 		}
 		if behavior, ok := reported["atCap:"+name]; ok && AtCap(behavior) != a.AtCap {

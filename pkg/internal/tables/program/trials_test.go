@@ -67,15 +67,15 @@ func (r Runtime) sizers() []Sizer {
 	return out
 }
 
-func (c trial) names() []string {
-	names := slices.Clone(c.Set)
+func (trial trial) names() []string {
+	names := slices.Clone(trial.Set)
 	if len(names) == 0 {
-		for _, s := range Lookup(c.Row).sizers() {
+		for _, s := range Lookup(trial.Row).sizers() {
 			names = append(names, s.Name)
 		}
 	}
 	for _, name := range names {
-		names = append(names, c.advise(name).Companions...)
+		names = append(names, trial.advise(name).Companions...)
 	}
 	var unique []string
 	for _, name := range names {
@@ -86,8 +86,8 @@ func (c trial) names() []string {
 	return unique
 }
 
-func (c trial) advise(name string) advised {
-	row := Lookup(c.Row)
+func (trial trial) advise(name string) advised {
+	row := Lookup(trial.Row)
 	var a advised
 	a.Setting, _ = Named(name)
 	if i := slices.IndexFunc(row.sizers(), func(s Sizer) bool { return s.Name == name }); i >= 0 {
@@ -103,17 +103,17 @@ func (c trial) advise(name string) advised {
 	case a.Unit > 0:
 		sample = sampleSize
 	}
-	a.amount = cmp.Or(uint64(c.Values[name]), a.Amount(row.Base(), cmp.Or(uint64(c.Limit), trialLimit)), sample)
+	a.amount = cmp.Or(uint64(trial.Values[name]), a.Amount(row.Base(), cmp.Or(uint64(trial.Limit), trialLimit)), sample)
 	a.value = a.Spell(a.amount)
 	return a
 }
 
 // rowWith is the row whose syntax applies to a setting: the runtime's, if the application has the setting from there.
-func (c trial) rowWith(name string) Runtime {
+func (trial trial) rowWith(name string) Runtime {
 	has := func(r Runtime) bool {
 		return slices.ContainsFunc(r.Settings, func(s Setting) bool { return s.Name == name })
 	}
-	row := Lookup(c.Row)
+	row := Lookup(trial.Row)
 	if base := Lookup(row.Base()); !has(row) && has(base) {
 		return base
 	}
@@ -124,17 +124,18 @@ func (c trial) rowWith(name string) Runtime {
 var howInVariable = regexp.MustCompile(`'(.*VALUE.*)' in ([A-Z_]+)$`)
 
 // places returns the script's environment for each place in which a fix may write the settings.
-func (c trial) places() map[string]map[string]string {
-	env := map[string]string{"NAMES": strings.Join(c.names(), " "), "ARGS": "", "LINES": ""}
+func (trial trial) places() map[string]map[string]string {
+	env := map[string]string{"NAMES": strings.Join(trial.names(), " "), "ARGS": "", "LINES": ""}
 	var flags, args, short, lines []string
-	for _, name := range c.names() {
-		a, row := c.advise(name), c.rowWith(name)
+	for _, name := range trial.names() {
+		a := trial.advise(name)
+		row := trial.rowWith(name)
 		switch how := howInVariable.FindStringSubmatch(a.How); {
 		case how != nil:
 			env[how[2]] = strings.ReplaceAll(how[1], "VALUE", a.value)
 		case a.Form == Variable:
 			env[name] = a.value
-		case c.In != "":
+		case trial.In != "":
 			flags = append(flags, a.Format(a.value))
 		default:
 			if !row.InFileOnly(a.Setting) {
@@ -143,7 +144,7 @@ func (c trial) places() map[string]map[string]string {
 			if row.File.Name != "" {
 				lines = append(lines, row.AsLine(a.Setting, a.value))
 			}
-			if option := a.Short[Lookup(c.Row).Programs[0]]; option != "" {
+			if option := a.Short[Lookup(trial.Row).Programs[0]]; option != "" {
 				short = append(short, option+a.value)
 			}
 		}
@@ -155,7 +156,7 @@ func (c trial) places() map[string]map[string]string {
 			places[place][variable] = text
 		}
 	}
-	add(c.In, c.In, strings.Join(flags, " "))
+	add(trial.In, trial.In, strings.Join(flags, " "))
 	add("args", "ARGS", strings.Join(args, " "))
 	add("file", "LINES", strings.Join(lines, "\n"))
 	if len(short) == len(args) {
@@ -169,15 +170,16 @@ func (c trial) places() map[string]map[string]string {
 
 // The table marks as Run only what a trial starts, and a Checked row names its source.
 func TestVerificationIsBacked(t *testing.T) {
-	started, set := map[Name]bool{}, map[[2]string]bool{}
-	for _, c := range trials(t) {
-		row := Lookup(c.Row)
-		if row.Name != c.Row || row.Verified != Run || len(c.places()) == 0 {
-			t.Errorf("%s has a trial, but no row that is verified as Run", c.Row)
+	started := map[Name]bool{}
+	set := map[[2]string]bool{}
+	for _, trial := range trials(t) {
+		row := Lookup(trial.Row)
+		if row.Name != trial.Row || row.Verified != Run || len(trial.places()) == 0 {
+			t.Errorf("%s has a trial, but no row that is verified as Run", trial.Row)
 		}
 		for _, owner := range []Name{row.Name, row.Base(), ""} {
 			started[owner] = true
-			for _, name := range append(c.names(), c.In) {
+			for _, name := range append(trial.names(), trial.In) {
 				set[[2]string{string(owner), name}] = true
 			}
 		}

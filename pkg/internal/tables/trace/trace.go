@@ -171,6 +171,7 @@ func (s *Sign) readMessage() bool {
 	for i, text := range match {
 		switch name := pattern.SubexpNames()[i]; {
 		case name == "" || text == "":
+			continue
 		case name == "cause":
 			s.Cause = cmp.Or(Voluntary(text), s.Cause)
 		default:

@@ -29,81 +29,81 @@ const policy = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; 
 
 // New begins a document with its title and style sheet. The sheet is the program's own.
 func New(w io.Writer, title string, sheet Sheet) *Writer {
-	d := &Writer{out: bufio.NewWriterSize(w, 1<<16)}
-	d.raw("<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n" +
+	out := &Writer{out: bufio.NewWriterSize(w, 1<<16)}
+	out.raw("<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n" +
 		"<meta http-equiv=\"Content-Security-Policy\" content=\"" + policy + "\">\n" +
 		"<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n" +
 		"<meta name=\"color-scheme\" content=\"light dark\">\n" +
 		"<meta name=\"referrer\" content=\"no-referrer\">\n<title>")
-	d.Text(title)
-	d.raw("</title>\n<style>\n" + string(sheet) + "</style>\n</head>\n<body>\n")
-	return d
+	out.Text(title)
+	out.raw("</title>\n<style>\n" + string(sheet) + "</style>\n</head>\n<body>\n")
+	return out
 }
 
 // Sheet is a style sheet. Only an untyped constant or embedded text is to become one.
 type Sheet string
 
 // Open begins an element, which Shut ends.
-func (d *Writer) Open(e Element, attributes ...Attribute) {
-	if !e.inline() && d.verbatim == 0 {
-		d.raw("\n")
+func (w *Writer) Open(e Element, attributes ...Attribute) {
+	if !e.inline() && w.verbatim == 0 {
+		w.raw("\n")
 	}
-	d.raw("<" + e.name())
+	w.raw("<" + e.name())
 	for _, a := range attributes {
 		if a.name != "" {
-			d.raw(" " + a.name + `="` + escape(a.value) + `"`)
+			w.raw(" " + a.name + `="` + escape(a.value) + `"`)
 		}
 	}
-	d.raw(">")
-	d.open = append(d.open, e)
+	w.raw(">")
+	w.open = append(w.open, e)
 	if e == Pre {
-		d.verbatim++
+		w.verbatim++
 	}
 }
 
 // Shut ends the element that was begun last.
-func (d *Writer) Shut() {
-	if len(d.open) == 0 {
+func (w *Writer) Shut() {
+	if len(w.open) == 0 {
 		return
 	}
-	e := d.open[len(d.open)-1]
-	d.open = d.open[:len(d.open)-1]
+	e := w.open[len(w.open)-1]
+	w.open = w.open[:len(w.open)-1]
 	if e == Pre {
-		d.verbatim--
+		w.verbatim--
 	}
-	d.raw("</" + e.name() + ">")
+	w.raw("</" + e.name() + ">")
 }
 
 // Put is an element that holds a text alone.
-func (d *Writer) Put(e Element, text string, attributes ...Attribute) {
-	d.Open(e, attributes...)
-	d.Text(text)
-	d.Shut()
+func (w *Writer) Put(e Element, text string, attributes ...Attribute) {
+	w.Open(e, attributes...)
+	w.Text(text)
+	w.Shut()
 }
 
 // Text writes text as it is read: what acts on markup stands for itself, and what acts on
 // a terminal, or hides, is shown as [render.Escape] does.
-func (d *Writer) Text(text string) { d.raw(escape(text)) }
+func (w *Writer) Text(text string) { w.raw(escape(text)) }
 
 // Lines writes text that has lines of its own into an element that keeps them.
-func (d *Writer) Lines(text string) {
+func (w *Writer) Lines(text string) {
 	for i, line := range strings.Split(strings.TrimRight(text, "\n"), "\n") {
 		if i > 0 {
-			d.raw("\n")
+			w.raw("\n")
 		}
-		d.Text(line)
+		w.Text(line)
 	}
 }
 
 // Attachment is a link that saves a gzip archive, which the document itself holds.
-func (d *Writer) Attachment(name, text string, archive []byte) {
-	d.raw(`<a class="attachment" download="` + escape(name) + `" href="` + snapshot.PageLink)
-	e := base64.NewEncoder(base64.StdEncoding, &lines{out: d.out})
-	_, _ = e.Write(archive) // the buffer keeps its first error
-	_ = e.Close()
-	d.raw(`">`)
-	d.Text(text)
-	d.raw("</a>")
+func (w *Writer) Attachment(name, text string, archive []byte) {
+	w.raw(`<a class="attachment" download="` + escape(name) + `" href="` + snapshot.PageLink)
+	writer := base64.NewEncoder(base64.StdEncoding, &lines{out: w.out})
+	_, _ = writer.Write(archive) // the buffer keeps its first error
+	_ = writer.Close()
+	w.raw(`">`)
+	w.Text(text)
+	w.raw("</a>")
 }
 
 // lines wraps base64 at a length that mail and editors accept. Browsers ignore line breaks in a URL.
@@ -128,15 +128,15 @@ func (l *lines) Write(data []byte) (int, error) {
 }
 
 // Close ends what is open, and the document.
-func (d *Writer) Close() error {
-	for len(d.open) > 0 {
-		d.Shut()
+func (w *Writer) Close() error {
+	for len(w.open) > 0 {
+		w.Shut()
 	}
-	d.raw("\n</body>\n</html>\n")
-	return d.out.Flush()
+	w.raw("\n</body>\n</html>\n")
+	return w.out.Flush()
 }
 
-func (d *Writer) raw(markup string) { _, _ = d.out.WriteString(markup) }
+func (w *Writer) raw(markup string) { _, _ = w.out.WriteString(markup) }
 
 // escaper names the characters with a meaning in markup, those of attributes too. A text
 // can so stand anywhere.

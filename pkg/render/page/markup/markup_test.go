@@ -14,9 +14,9 @@ import (
 func bodyOf(t testing.TB, write func(*Writer)) string {
 	t.Helper()
 	var out bytes.Buffer
-	d := New(&out, "title", "")
-	write(d)
-	if err := d.Close(); err != nil {
+	w := New(&out, "title", "")
+	write(w)
+	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
 	_, body, _ := strings.Cut(out.String(), "<body>")
@@ -34,16 +34,16 @@ func FuzzText(f *testing.F) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		body := bodyOf(t, func(d *Writer) {
-			d.Open(Div, Class.Is(text), Label.Is(text), To(text))
-			d.Text(text)
-			d.Shut()
-			d.Open(Pre)
-			d.Lines(text)
-			d.Shut()
+		body := bodyOf(t, func(w *Writer) {
+			w.Open(Div, Class.Is(text), Label.Is(text), To(text))
+			w.Text(text)
+			w.Shut()
+			w.Open(Pre)
+			w.Lines(text)
+			w.Shut()
 		})
 		for _, r := range body {
-			if r != '\n' && (unicode.IsControl(r) || r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069) {
+			if r != '\n' && (unicode.IsControl(r) || (r >= 0x202a && r <= 0x202e) || (r >= 0x2066 && r <= 0x2069)) {
 				t.Fatalf("%U in %q", r, body)
 			}
 		}
@@ -73,11 +73,11 @@ func FuzzText(f *testing.F) {
 }
 
 func TestCloseEndsWhatIsOpen(t *testing.T) {
-	got := bodyOf(t, func(d *Writer) {
-		d.Shut() // of nothing
-		d.Open(Section)
-		d.Open(P)
-		d.Text("a")
+	got := bodyOf(t, func(w *Writer) {
+		w.Shut() // of nothing
+		w.Open(Section)
+		w.Open(P)
+		w.Text("a")
 	})
 	if want := "\n\n<section>\n<p>a</p></section>\n"; got != want {
 		t.Errorf("%q, want %q", got, want)
@@ -102,9 +102,9 @@ type full struct{}
 func (full) Write([]byte) (int, error) { return 0, io.ErrShortWrite }
 
 func TestFullDisk(t *testing.T) {
-	d := New(full{}, "", "")
-	d.Attachment("a", "b", bytes.Repeat([]byte("x"), 1<<20))
-	if err := d.Close(); !errors.Is(err, io.ErrShortWrite) {
+	w := New(full{}, "", "")
+	w.Attachment("a", "b", bytes.Repeat([]byte("x"), 1<<20))
+	if err := w.Close(); !errors.Is(err, io.ErrShortWrite) {
 		t.Error(err)
 	}
 }

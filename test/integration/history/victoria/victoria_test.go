@@ -62,7 +62,8 @@ func load(t *testing.T, address string, all []past.Series) {
 		var values []float64
 		var times []int64
 		for _, sample := range s.Samples {
-			values, times = append(values, sample.Value), append(times, sample.At.UnixMilli())
+			values = append(values, sample.Value)
+			times = append(times, sample.At.UnixMilli())
 		}
 		if err := json.NewEncoder(&lines).Encode(map[string]any{"metric": s.Labels, "values": values, "timestamps": times}); err != nil {
 			t.Fatal(err)

@@ -83,7 +83,8 @@ func (l *Level) newMeasurement(w Window, t cgroup.Throttle) Measurement {
 
 // uptime returns how long the cgroup's container has been running, or 0 if that is unknown.
 func (l *Level) uptime() time.Duration {
-	uid, now := cgroup.ParsePath(l.Group.Path).PodUID, l.node.Snap.Manifest().CapturedAt
+	uid := cgroup.ParsePath(l.Group.Path).PodUID
+	now := l.node.Snap.Manifest().CapturedAt
 	if l.node.Last != nil && !l.node.Last.Time.IsZero() {
 		now = l.node.Last.Time
 	}
@@ -123,14 +124,15 @@ type Container struct {
 }
 
 // OwnLevel returns the CPU controller state of the container's own cgroup, as opposed to that of its ancestors.
-func (k *Container) OwnLevel() *Level { return k.Levels[0] }
+func (c *Container) OwnLevel() *Level { return c.Levels[0] }
 
 // ReadLevel reads one cgroup's CPU quota and counters, and computes its throttling between two readings if there are two. expectedValues,
 // which may be nil, returns the file values that the pod spec implies. They supply the quota if cpu.max cannot be read.
 func ReadLevel(n *facts.Node, kind cgroup.Level, name string, g cgroup.Group, expectedValues func() []cgroup.FileValues) *Level {
 	l := &Level{Kind: kind, Name: name, Group: g, node: n}
 	l.Stat, l.StatErr = g.CPUStat()
-	if l.Max, l.MaxErr = g.CPUMax(); l.MaxErr != nil && g.Path != "/" {
+	l.Max, l.MaxErr = g.CPUMax()
+	if l.MaxErr != nil && g.Path != "/" {
 		n.Gaps.AddError(n.FilePath(g.File("cpu.max")), l.MaxErr, "the effective CPU limit of "+string(kind)+" "+name, "")
 		if expectedValues != nil {
 			periods, _ := l.Stat.NrPeriods()
@@ -146,9 +148,11 @@ func ReadLevel(n *facts.Node, kind cgroup.Level, name string, g cgroup.Group, ex
 		l.RateErr = l.StatErr
 		return l
 	}
-	quota, period := uint64(0), uint64(0)
+	quota := uint64(0)
+	period := uint64(0)
 	if l.HasQuota() {
-		quota, period = l.Max.Quota, l.Max.Period
+		quota = l.Max.Quota
+		period = l.Max.Period
 	}
 	latest := l.Stat.Counters()
 	if life, err := cgroup.Lifetime(latest, quota, period); err == nil {
@@ -156,7 +160,8 @@ func ReadLevel(n *facts.Node, kind cgroup.Level, name string, g cgroup.Group, ex
 	}
 	l.RateErr = ErrNoSample
 	var hasTwoReadings bool
-	if l.Between, hasTwoReadings = n.ReadingsOf(g.Path); !hasTwoReadings {
+	l.Between, hasTwoReadings = n.ReadingsOf(g.Path)
+	if !hasTwoReadings {
 		recordMissingReading(n, l)
 		return l
 	}
@@ -210,13 +215,16 @@ func setRateFromKubeletReading(n *facts.Node, l *Level, current cgroup.CPUCounte
 	reportedQuota, reportedPeriod, ok := l.Between.Kubelet.CPUMax()
 	if !reported.HasBandwidth && quota == 0 && reportedQuota == 0 {
 		// The kubelet counts no periods without a quota, and none pass.
-		reported.Periods, reported.Throttled, reported.ThrottledUsec, reported.HasBandwidth = current.Periods, current.Throttled, current.ThrottledUsec, current.HasBandwidth
+		reported.Periods = current.Periods
+		reported.Throttled = current.Throttled
+		reported.ThrottledUsec = current.ThrottledUsec
+		reported.HasBandwidth = current.HasBandwidth
 	}
 	if l.Between.Later {
 		reported, current = current, reported
 	}
 	l.Rate, l.RateErr = cgroup.Throttling(reported, current, l.Between.Usec, quota, period)
-	if ok && l.MaxErr == nil && l.Group.Path != "/" && (reportedQuota != quota || !l.Max.Max && reportedPeriod != period) {
+	if ok && l.MaxErr == nil && l.Group.Path != "/" && (reportedQuota != quota || (!l.Max.Max && reportedPeriod != period)) {
 		l.RateErr = errMaxChanged
 	}
 	if l.RateErr == nil && resizedSince(n, cgroup.ParsePath(l.Group.Path).PodUID, l.Between.From) {
@@ -225,7 +233,9 @@ func setRateFromKubeletReading(n *facts.Node, l *Level, current cgroup.CPUCounte
 	l.validateRate()
 	recordRateGap(n, l)
 	if l.RateErr != nil {
-		l.Rate, l.RateErr, l.Between = cgroup.Throttle{}, ErrNoSample, facts.Readings{}
+		l.Rate = cgroup.Throttle{}
+		l.RateErr = ErrNoSample
+		l.Between = facts.Readings{}
 	}
 }
 
@@ -248,11 +258,11 @@ func recordMissingReading(n *facts.Node, l *Level) {
 // expectedCPUMax returns the quota among the expected cgroup file values, or false if no quota is expected. If hasPeriods is set, the
 // kernel counted CFS periods, so there must be a quota, and an accepted alternative to the first cpu.max value also counts.
 func expectedCPUMax(expected []cgroup.FileValues, hasPeriods bool) (cgroup.CPUMax, bool) {
-	for _, w := range expected {
-		if w.File != "cpu.max" || len(w.Accept) == 0 {
+	for _, fileValues := range expected {
+		if fileValues.File != "cpu.max" || len(fileValues.Accept) == 0 {
 			continue
 		}
-		for i, v := range w.Accept {
+		for i, v := range fileValues.Accept {
 			var m cgroup.CPUMax
 			if n, err := fmt.Sscanf(v.Text, "%d %d", &m.Quota, &m.Period); err == nil && n == 2 && m.Quota > 0 && m.Period > 0 && (i == 0 || hasPeriods) {
 				return m, true

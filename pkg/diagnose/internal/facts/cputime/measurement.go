@@ -85,7 +85,9 @@ func CountersFromCadvisor(periods, throttled, throttledSeconds, usageSeconds flo
 	var c cgroup.CPUCounters
 	c.UsageUsec, c.HasUsage = kubeletstats.Usec(usageSeconds)
 	if min(periods, throttled) >= 0 && max(periods, throttled) <= math.MaxInt32 {
-		c.Periods, c.Throttled, c.HasBandwidth = int64(periods), int64(throttled), true
+		c.Periods = int64(periods)
+		c.Throttled = int64(throttled)
+		c.HasBandwidth = true
 		c.ThrottledUsec, _ = kubeletstats.Usec(throttledSeconds)
 	}
 	return c
@@ -162,7 +164,8 @@ func (m Measurement) Reason() report.Reason {
 
 // Harm returns the fraction of time in which the CPU quota stalled threads. Unknown values count at their upper bound.
 func (m Measurement) Harm() float64 {
-	harm, period := m.Ratio, float64(m.Max.Period)
+	harm := m.Ratio
+	period := float64(m.Max.Period)
 	if m.HasOnlyUsage() {
 		return min(m.UsedOfQuota, 1)
 	}

@@ -9,15 +9,15 @@ import (
 var ancestors = facts.MemoizePerNode(func(*facts.Node) map[string]*Level { return map[string]*Level{} })
 
 // Shared are the pod's level and those above it.
-var Shared = facts.MemoizePerPod(func(c *facts.Pod) []*Level {
-	if c.GroupsErr != nil {
+var Shared = facts.MemoizePerPod(func(pod *facts.Pod) []*Level {
+	if pod.GroupsErr != nil {
 		return nil
 	}
-	out := []*Level{ReadLevel(c.Node, cgroup.Pod, c.Object.Name, c.Groups.Pod, c.PodWants)}
-	above := ancestors(c.Node)
-	for _, g := range c.Groups.Ancestors {
+	out := []*Level{ReadLevel(pod.Node, cgroup.Pod, pod.Object.Name, pod.Groups.Pod, pod.PodWants)}
+	above := ancestors(pod.Node)
+	for _, g := range pod.Groups.Ancestors {
 		if above[g.Path] == nil {
-			above[g.Path] = ReadLevel(c.Node, cgroup.ParsePath(g.Path).Level, g.Path, g, nil)
+			above[g.Path] = ReadLevel(pod.Node, cgroup.ParsePath(g.Path).Level, g.Path, g, nil)
 		}
 		out = append(out, above[g.Path])
 	}
@@ -25,12 +25,12 @@ var Shared = facts.MemoizePerPod(func(c *facts.Pod) []*Level {
 })
 
 // Containers are the levels of every container that has a cgroup.
-var Containers = facts.MemoizePerPod(func(c *facts.Pod) []Container {
+var Containers = facts.MemoizePerPod(func(pod *facts.Pod) []Container {
 	var out []Container
-	for _, k := range c.Containers() {
-		if g, ok := c.QuotaGroup(k.Name); ok {
-			own := ReadLevel(c.Node, cgroup.Container, k.Name, g, func() []cgroup.FileValues { return c.ContainerWants(k.Name) })
-			out = append(out, Container{Container: k, Levels: append([]*Level{own}, Shared(c)...)})
+	for _, container := range pod.Containers() {
+		if g, ok := pod.QuotaGroup(container.Name); ok {
+			own := ReadLevel(pod.Node, cgroup.Container, container.Name, g, func() []cgroup.FileValues { return pod.ContainerWants(container.Name) })
+			out = append(out, Container{Container: container, Levels: append([]*Level{own}, Shared(pod)...)})
 		}
 	}
 	return out

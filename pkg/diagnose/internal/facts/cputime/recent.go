@@ -78,7 +78,10 @@ func (l *Level) throttledTime() time.Duration {
 // recentWaitMatchesLifetime reports whether a recent PSI average of CPU waiting is near lifetimeShare, the share over the container's life.
 // The averages decay within minutes, so if only startup was throttled they are less than half of that share.
 func (l *Level) recentWaitMatchesLifetime(some *cgroup.PressureLine, lifetimeShare float64) bool {
-	const leastPeriods, leastShare = 30, 0.6
+	const (
+		leastPeriods = 30
+		leastShare   = 0.6
+	)
 	age := l.uptime()
 	near := func(percent float64, window time.Duration) bool {
 		return age >= 2*window && percent/100 >= leastShare*lifetimeShare
@@ -101,11 +104,13 @@ func (l *Level) RecentWaitShare() (share float64, window time.Duration) {
 		percent float64
 		window  time.Duration
 	}{{p.Some.Avg60, time.Minute}, {p.Some.Avg300, 5 * time.Minute}} {
-		w, current := average.window.Seconds(), average.percent/100
+		w := average.window.Seconds()
+		current := average.percent / 100
 		fromStart := min(float64(p.Some.Total)/1e6/w, 1) * math.Exp(-max(age-startupSeconds, 0)/w)
 		filled := 1 - math.Exp(-age/w) // an average begins at 0
 		if current >= leastWait && current > fromStart && current/filled > share {
-			share, window = min(current/filled, 1), average.window
+			share = min(current/filled, 1)
+			window = average.window
 		}
 	}
 	return share, window

@@ -12,10 +12,10 @@ import (
 )
 
 // Measurements has one entry for each container with a CPU quota, from the best source that was read.
-var Measurements = facts.MemoizePerPod(func(c *facts.Pod) []Measurement {
+var Measurements = facts.MemoizePerPod(func(pod *facts.Pod) []Measurement {
 	var out []Measurement
-	for _, k := range c.Containers() {
-		if m, ok := measureContainer(c, k); ok {
+	for _, container := range pod.Containers() {
+		if m, ok := measureContainer(pod, container); ok {
 			out = append(out, m)
 		}
 	}
@@ -48,103 +48,105 @@ func measureContainer(pod *facts.Pod, container facts.Container) (Measurement, b
 
 // LevelsEnforcingLimit returns the cgroups whose counters reflect a container's own CPU limit: the container's and, in a pod with one
 // container, also the pod's, which has the same quota with unaligned periods.
-func LevelsEnforcingLimit(c *facts.Pod, k Container) []*Level {
-	if PodQuotaMirrorsContainer(c, k.OwnLevel(), k.Levels[1]) && !c.OwnsCPUs(c.UID, k.Name) {
-		return k.Levels[:2]
+func LevelsEnforcingLimit(pod *facts.Pod, container Container) []*Level {
+	if PodQuotaMirrorsContainer(pod, container.OwnLevel(), container.Levels[1]) && !pod.OwnsCPUs(pod.UID, container.Name) {
+		return container.Levels[:2]
 	}
-	return k.Levels[:1]
+	return container.Levels[:1]
 }
 
 // measureCgroups returns the measurement of the most throttled cgroup among those that enforce the container's CPU limit.
-func measureCgroups(c *facts.Pod, k Container) Measurement {
-	worst := k.OwnLevel().Measure()
-	for _, l := range LevelsEnforcingLimit(c, k) {
+func measureCgroups(pod *facts.Pod, container Container) Measurement {
+	worst := container.OwnLevel().Measure()
+	for _, l := range LevelsEnforcingLimit(pod, container) {
 		if m := l.Measure(); m.IsThrottled() && m.Ratio > worst.Ratio {
 			worst = m
 		}
 	}
-	return worst.WithContainer(c, k)
+	return worst.WithContainer(pod, container)
 }
 
 // measureLifetimeCounters measures throttling from a container's lifetime counters in cAdvisor or cgroup v1. One reading does not show
 // current throttling, so it also records that as missing data.
-func measureLifetimeCounters(c *facts.Pod, k facts.Container) (Measurement, bool) {
-	all := Totals(c)
-	i := slices.IndexFunc(all, func(t Total) bool { return t.Container.Name == k.Name })
+func measureLifetimeCounters(pod *facts.Pod, container facts.Container) (Measurement, bool) {
+	all := Totals(pod)
+	i := slices.IndexFunc(all, func(t Total) bool { return t.Container.Name == container.Name })
 	if i < 0 {
 		return Measurement{}, false
 	}
 	m := all[i].Measurement
-	if m.Limited() && m.Conclusive() && !c.OwnsCPUs(c.UID, k.Name) {
-		c.Gaps.AddText("nodes/"+c.Node.Name+"/samples", "the counters were read only once", "whether containers are throttled now", all[i].secondReading)
+	if m.Limited() && m.Conclusive() && !pod.OwnsCPUs(pod.UID, container.Name) {
+		pod.Gaps.AddText("nodes/"+pod.Node.Name+"/samples", "the counters were read only once", "whether containers are throttled now", all[i].secondReading)
 	}
 	const idle = 0.1 // of the limit
-	used, _, known := inuse.CPUUsageOf(c, k)
+	used, _, known := inuse.CPUUsageOf(pod, container)
 	m.Stopped = known && used < idle*m.LimitCPUs()
 	return m, m.HasBandwidth || m.Max.Max
 }
 
 // measureEarlierRuns measures throttling in the past runs of a pod's only container. It reads the pod's cgroup, which outlives the
 // container's and has the same quota.
-func measureEarlierRuns(c *facts.Pod, k facts.Container) (Measurement, bool) {
-	if c.GroupsErr != nil || len(c.Containers()) != 1 || !wasSampledBetweenRuns(c, k) {
+func measureEarlierRuns(pod *facts.Pod, container facts.Container) (Measurement, bool) {
+	if pod.GroupsErr != nil || len(pod.Containers()) != 1 || !wasSampledBetweenRuns(pod, container) {
 		return Measurement{}, false
 	}
-	m := Shared(c)[0].MeasureLifetime()
-	m.Window, m.Stopped = EarlierRuns, false
+	m := Shared(pod)[0].MeasureLifetime()
+	m.Window = EarlierRuns
+	m.Stopped = false
 	return m, m.Periods >= cgroup.SurePeriods
 }
 
 // measureCurrentOrEarlierRuns measures the current run, or the earlier runs if it began after the last sample and has no CFS period yet.
-func measureCurrentOrEarlierRuns(c *facts.Pod, k Container) Measurement {
-	own := measureCgroups(c, k)
-	if own.Periods > 0 || !k.Running() {
+func measureCurrentOrEarlierRuns(pod *facts.Pod, container Container) Measurement {
+	own := measureCgroups(pod, container)
+	if own.Periods > 0 || !container.Running() {
 		return own
 	}
-	if earlier, ok := measureEarlierRuns(c, k.Container); ok && earlier.Limited() {
-		return earlier.WithContainer(c, Container{Container: k.Container})
+	if earlier, ok := measureEarlierRuns(pod, container.Container); ok && earlier.Limited() {
+		return earlier.WithContainer(pod, Container{Container: container.Container})
 	}
 	return own
 }
 
 // wasSampledBetweenRuns reports whether a container was waiting for its restart when the cgroups were read. The pod's status is read
 // later, so it may show the container running again.
-func wasSampledBetweenRuns(c *facts.Pod, k facts.Container) bool {
-	if c.Ended() || k.End() == nil {
+func wasSampledBetweenRuns(pod *facts.Pod, container facts.Container) bool {
+	if pod.Ended() || container.End() == nil {
 		return false
 	}
-	if !k.Running() {
+	if !container.Running() {
 		return true
 	}
-	samples := c.Files.Samples()
+	samples := pod.Files.Samples()
 	if len(samples) == 0 {
 		return false
 	}
 	last := samples[len(samples)-1]
-	return last.HasTime && !k.Status.State.Running.StartedAt.Time.Before(last.Time)
+	return last.HasTime && !container.Status.State.Running.StartedAt.Time.Before(last.Time)
 }
 
 // measureRecentUsage compares a container's recent CPU usage, from the kubelet or the Metrics API, with limits.cpu. It returns false if
 // the usage is unknown or no CFS quota applies.
-func measureRecentUsage(c *facts.Pod, k facts.Container) (Measurement, bool) {
-	if QuotaDisabled(c) {
+func measureRecentUsage(pod *facts.Pod, container facts.Container) (Measurement, bool) {
+	if QuotaDisabled(pod) {
 		return Measurement{}, false
 	}
-	used, e, known := inuse.CPUUsageOf(c, k)
-	limit := k.Resources.Limits.Cpu()
-	guaranteedCPUs, _ := alloc.GuaranteedCPUs(c.Object, k.Name, c.Rules)
-	static, _ := c.StaticCPU()
+	used, e, known := inuse.CPUUsageOf(pod, container)
+	limit := container.Resources.Limits.Cpu()
+	guaranteedCPUs, _ := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules)
+	static, _ := pod.StaticCPU()
 	if exclusive := static && guaranteedCPUs > 0; !known || limit.Sign() <= 0 || exclusive {
 		return Measurement{}, false
 	}
-	m := NewMeasurement(RecentUsage, cgroup.CPUCounters{HasUsage: true}, 0, QuotaFor(c, limit.AsApproximateFloat64()),
-		e, c.PodField(k.Field("spec")+".resources.limits.cpu", limit.String(), ""))
-	m.UsedCPUs, m.UsedOfQuota = used, used/limit.AsApproximateFloat64()
+	m := NewMeasurement(RecentUsage, cgroup.CPUCounters{HasUsage: true}, 0, QuotaFor(pod, limit.AsApproximateFloat64()),
+		e, pod.PodField(container.Field("spec")+".resources.limits.cpu", limit.String(), ""))
+	m.UsedCPUs = used
+	m.UsedOfQuota = used / limit.AsApproximateFloat64()
 	return m, true
 }
 
 // QuotaDisabled reports whether the kubelet is known not to enforce CPU limits.
-func QuotaDisabled(c *facts.Pod) bool { return c.ConfigErr == nil && !c.Config.CPUCFSQuota }
+func QuotaDisabled(pod *facts.Pod) bool { return pod.ConfigErr == nil && !pod.Config.CPUCFSQuota }
 
 // MeasureKubeletCounters measures CPU throttling between two readings of the kubelet's counters, or else from the lifetime totals of the last reading.
 func MeasureKubeletCounters(p kubeletstats.Pair) Measurement {
@@ -154,8 +156,8 @@ func MeasureKubeletCounters(p kubeletstats.Pair) Measurement {
 	}
 	last := p.Last
 	if seconds, two := p.Seconds(); two {
-		b := p.Before
-		grown := CountersFromCadvisor(last.Periods-b.Periods, last.Throttled-b.Throttled, last.ThrottledSeconds-b.ThrottledSeconds, last.CPU-b.CPU)
+		counters := p.Before
+		grown := CountersFromCadvisor(last.Periods-counters.Periods, last.Throttled-counters.Throttled, last.ThrottledSeconds-counters.ThrottledSeconds, last.CPU-counters.CPU)
 		if m := NewMeasurement(Sample, grown, time.Duration(seconds*float64(time.Second)), limit); m.HasBandwidth {
 			return m
 		}
@@ -165,15 +167,15 @@ func MeasureKubeletCounters(p kubeletstats.Pair) Measurement {
 
 // UsableCPUs returns the size of a container's cpuset, or of the pod's largest if container is "". It falls back to the node's CPU
 // capacity, and returns 0 if that is unknown too.
-func UsableCPUs(c *facts.Pod, container string) int {
+func UsableCPUs(pod *facts.Pod, container string) int {
 	largest := 0
-	for _, k := range Containers(c) {
-		if set, err := k.OwnLevel().Group.CPUSetCPUsEffective(); err == nil && (container == "" || k.Name == container) {
+	for _, ctr := range Containers(pod) {
+		if set, err := ctr.OwnLevel().Group.CPUSetCPUsEffective(); err == nil && (container == "" || ctr.Name == container) {
 			largest = max(largest, set.Size())
 		}
 	}
-	if largest == 0 && c.Node.Object != nil {
-		return int(min(max(c.Node.Object.Status.Capacity.Cpu().Value(), 0), 1<<16))
+	if largest == 0 && pod.Node.Object != nil {
+		return int(min(max(pod.Node.Object.Status.Capacity.Cpu().Value(), 0), 1<<16))
 	}
 	return largest
 }

@@ -56,29 +56,30 @@ func busyText(verb string, share float64) string {
 }
 
 // busyInAllRuns reports whether a container was CPU-bound on average over all its runs, according to the pod's cgroup.
-func busyInAllRuns(c *facts.Pod, k facts.Container) (Busy, bool) {
-	runSeconds, known := totalRunSeconds(c, k)
-	busy, ok := podCounterWithoutOthers(c, k, busyUsec)
+func busyInAllRuns(pod *facts.Pod, container facts.Container) (Busy, bool) {
+	runSeconds, known := totalRunSeconds(pod, container)
+	busy, ok := podCounterWithoutOthers(pod, container, busyUsec)
 	share := float64(busy) / 1e6 / runSeconds
 	if !known || !ok || share < busyShare {
 		return Busy{}, false
 	}
 	meaning := fmt.Sprintf("µs that the pod ran or waited for a CPU, without its other containers, in about %s of runs", time.Duration(min(runSeconds, 1e9))*time.Second)
-	return Busy{busyText("ran or waited", share), []report.Evidence{c.FileEvidence(c.Groups.Pod.File("cpu.stat"), "usage_usec + time waited", fmt.Sprint(busy), meaning)}}, true
+	return Busy{busyText("ran or waited", share), []report.Evidence{pod.FileEvidence(pod.Groups.Pod.File("cpu.stat"), "usage_usec + time waited", fmt.Sprint(busy), meaning)}}, true
 }
 
 // totalRunSeconds estimates how long a container has run across all restarts, assuming that every earlier run was as long as the last one.
-func totalRunSeconds(c *facts.Pod, k facts.Container) (float64, bool) {
-	if len(c.Object.Spec.InitContainers) > 0 && !k.Init && k.Status.RestartCount < 2 {
+func totalRunSeconds(pod *facts.Pod, container facts.Container) (float64, bool) {
+	if len(pod.Object.Spec.InitContainers) > 0 && !container.Init && container.Status.RestartCount < 2 {
 		return 0, false // init containers may account for the pod's CPU time
 	}
-	runs, seconds := float64(k.Status.RestartCount), 0.0
-	if k.Running() {
-		seconds = c.Snap.Manifest().CapturedAt.Sub(k.Status.State.Running.StartedAt.Time).Seconds()
+	runs := float64(container.Status.RestartCount)
+	seconds := 0.0
+	if container.Running() {
+		seconds = pod.Snap.Manifest().CapturedAt.Sub(container.Status.State.Running.StartedAt.Time).Seconds()
 	} else {
 		runs++
 	}
-	if end := k.End(); end != nil && end.StartedAt.Unix() > 0 {
+	if end := container.End(); end != nil && end.StartedAt.Unix() > 0 {
 		seconds += runs * end.FinishedAt.Sub(end.StartedAt.Time).Seconds()
 	} else if runs > 0 {
 		return 0, false
@@ -88,11 +89,12 @@ func totalRunSeconds(c *facts.Pod, k facts.Container) (float64, bool) {
 
 // podCounterWithoutOthers estimates a container's counter across restarts: the value of the pod's cgroup minus those of the other running
 // containers.
-func podCounterWithoutOthers(c *facts.Pod, k facts.Container, counter func(cgroup.Group) (uint64, bool)) (uint64, bool) {
-	total, ok := counter(c.Groups.Pod)
-	for _, other := range Containers(c) {
-		if theirs, known := counter(other.OwnLevel().Group); other.Name != k.Name {
-			total, ok = total-min(total, theirs), ok && known
+func podCounterWithoutOthers(pod *facts.Pod, container facts.Container, counter func(cgroup.Group) (uint64, bool)) (uint64, bool) {
+	total, ok := counter(pod.Groups.Pod)
+	for _, other := range Containers(pod) {
+		if theirs, known := counter(other.OwnLevel().Group); other.Name != container.Name {
+			total = total - min(total, theirs)
+			ok = ok && known
 		}
 	}
 	return total, ok

@@ -29,9 +29,9 @@ func (l *Level) ThrottledByQuota() (throttled, known bool) {
 
 // MaxThrottledShare returns an upper bound of the share of time in which a thread was throttled by the container's or any parent's quota,
 // for kernels without cpu.stat.local. It assumes that a thread waits for the whole of each throttled period.
-func (k *Container) MaxThrottledShare() float64 {
+func (c *Container) MaxThrottledShare() float64 {
 	sum := 0.0
-	for _, l := range k.Levels {
+	for _, l := range c.Levels {
 		t, sampled := l.RateOrLifetime()
 		if t.Throttled > 0 && !sampled {
 			return 1 // without a sample, all throttled periods may be recent
@@ -43,34 +43,34 @@ func (k *Container) MaxThrottledShare() float64 {
 
 // ThrottledByParent reports whether a parent cgroup's quota throttled the container. cpu.stat.local counts that (Linux 6.12 has it,
 // 6.1 does not); PSI counts waiting for any reason.
-func ThrottledByParent(c *facts.Pod, k Container) (facts.Answer, []report.Evidence) {
-	if local, ok := c.GrowthOf(k.OwnLevel().Group, facts.LocalThrottled); ok {
+func ThrottledByParent(pod *facts.Pod, container Container) (facts.Answer, []report.Evidence) {
+	if local, ok := pod.GrowthOf(container.OwnLevel().Group, facts.LocalThrottled); ok {
 		if local.Share() >= ThrottledShare {
-			return facts.Yes, local.Evidence(c.Node, "throttled run-queue time under a quota, its own or one above, summed over CPUs")
+			return facts.Yes, local.Evidence(pod.Node, "throttled run-queue time under a quota, its own or one above, summed over CPUs")
 		}
 		return facts.No, nil
 	}
-	if some, ok := c.GrowthOf(k.OwnLevel().Group, facts.PressureSome); ok {
+	if some, ok := pod.GrowthOf(container.OwnLevel().Group, facts.PressureSome); ok {
 		if some.Share() >= ThrottledShare {
-			return facts.Unknown, some.Evidence(c.Node, "time in which at least one of its threads waited for a CPU, for whatever cause")
+			return facts.Unknown, some.Evidence(pod.Node, "time in which at least one of its threads waited for a CPU, for whatever cause")
 		}
 		return facts.No, nil
 	}
-	if t, sampled := k.OwnLevel().RateOrLifetime(); sampled && t.UsageUsec == 0 {
+	if t, sampled := container.OwnLevel().RateOrLifetime(); sampled && t.UsageUsec == 0 {
 		return facts.No, nil
 	}
 	return facts.Unknown, nil
 }
 
 // PodQuotaMirrorsContainer reports whether the pod's cgroup has the same CPU quota as the container's, and no other container runs.
-func PodQuotaMirrorsContainer(c *facts.Pod, own, pod *Level) bool {
+func PodQuotaMirrorsContainer(podFacts *facts.Pod, own, pod *Level) bool {
 	sameQuota := own.HasQuota() && pod.HasQuota() && own.Max == pod.Max
 	if pod.Kind != cgroup.Pod || !sameQuota {
 		return false
 	}
 	running := 0
-	for _, k := range c.Containers() {
-		if _, exists := c.ContainerGroup(k.Name); exists {
+	for _, container := range podFacts.Containers() {
+		if _, exists := podFacts.ContainerGroup(container.Name); exists {
 			running++
 		}
 	}

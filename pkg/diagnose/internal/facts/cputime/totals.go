@@ -23,23 +23,23 @@ type Total struct {
 }
 
 // Totals are the counters to use if the cgroup v2 files were not read.
-var Totals = facts.MemoizePerPod(func(c *facts.Pod) []Total {
-	if c.GroupsErr == nil || c.Ended() || c.UID == "" {
+var Totals = facts.MemoizePerPod(func(pod *facts.Pod) []Total {
+	if pod.GroupsErr == nil || pod.Ended() || pod.UID == "" {
 		return nil
 	}
-	if out := V1Totals(c); len(out) > 0 {
+	if out := V1Totals(pod); len(out) > 0 {
 		return out
 	}
-	return kubeletTotals(c)
+	return kubeletTotals(pod)
 })
 
 // kubeletTotals returns the lifetime CPU counters of each running container from the kubelet's cAdvisor metrics.
-func kubeletTotals(c *facts.Pod) []Total {
-	groups, err := c.OwnCadvisor()
+func kubeletTotals(podFacts *facts.Pod) []Total {
+	groups, err := podFacts.OwnCadvisor()
 	if err != nil {
 		// If the kubelet was not queried, the gap of the cgroups is enough.
 		if reason := snapshot.Reason(err); reason != snapshot.ReasonNotCollected && reason != snapshot.ReasonRefused {
-			c.Gaps.AddError("nodes/"+c.Node.Name+"/"+facts.CadvisorFile, err, "whether containers were throttled since they started", facts.KubeletEndpointAdvice(err, "/metrics/cadvisor"))
+			podFacts.Gaps.AddError("nodes/"+podFacts.Node.Name+"/"+facts.CadvisorFile, err, "whether containers were throttled since they started", facts.KubeletEndpointAdvice(err, "/metrics/cadvisor"))
 		}
 		return nil
 	}
@@ -47,7 +47,8 @@ func kubeletTotals(c *facts.Pod) []Total {
 	byID := map[string]kubeletstats.Counters{}
 	for _, path := range slices.Sorted(maps.Keys(groups)) {
 		switch at := cgroup.ParsePath(path); {
-		case at.PodUID != c.UID || at.Nested != "":
+		case at.PodUID != podFacts.UID || at.Nested != "":
+			continue
 		case at.Level == cgroup.Pod:
 			m := MeasureKubeletCounters(kubeletstats.Pair{Last: groups[path]})
 			pod = &m
@@ -56,13 +57,13 @@ func kubeletTotals(c *facts.Pod) []Total {
 		}
 	}
 	var out []Total
-	for _, k := range c.Containers() {
-		if !k.Running() {
+	for _, container := range podFacts.Containers() {
+		if !container.Running() {
 			continue
 		}
-		if g, ok := byID[cgroup.ContainerID(k.Status.ContainerID)]; ok {
-			limit := MeasureKubeletCounters(kubeletstats.Pair{Last: g}).Max
-			own := lifetimeMeasurement(c, k, CountersFromCadvisor(g.Periods, g.Throttled, g.ThrottledSeconds, g.CPU), limit, kubeletEvidence(g, limit.Period > 0))
+		if counters, ok := byID[cgroup.ContainerID(container.Status.ContainerID)]; ok {
+			limit := MeasureKubeletCounters(kubeletstats.Pair{Last: counters}).Max
+			own := lifetimeMeasurement(podFacts, container, CountersFromCadvisor(counters.Periods, counters.Throttled, counters.ThrottledSeconds, counters.CPU), limit, kubeletEvidence(counters, limit.Period > 0))
 			out = append(out, Total{own, pod, "the debug pod, which takes two samples"})
 		}
 	}
@@ -70,18 +71,18 @@ func kubeletTotals(c *facts.Pod) []Total {
 }
 
 // lifetimeMeasurement builds a container's throttling measurement from its lifetime counters. If limit is unset, it uses limits.cpu.
-func lifetimeMeasurement(c *facts.Pod, k facts.Container, counters cgroup.CPUCounters, limit cgroup.CPUMax, evidence []report.Evidence) Measurement {
-	if spec := k.Resources.Limits.Cpu(); limit.Period == 0 && !spec.IsZero() {
-		limit = QuotaFor(c, spec.AsApproximateFloat64())
-		evidence = append(evidence, c.PodField(k.Field("spec")+".resources.limits.cpu", spec.String(), "the quota, which the counters lack"))
+func lifetimeMeasurement(pod *facts.Pod, container facts.Container, counters cgroup.CPUCounters, limit cgroup.CPUMax, evidence []report.Evidence) Measurement {
+	if spec := container.Resources.Limits.Cpu(); limit.Period == 0 && !spec.IsZero() {
+		limit = QuotaFor(pod, spec.AsApproximateFloat64())
+		evidence = append(evidence, pod.PodField(container.Field("spec")+".resources.limits.cpu", spec.String(), "the quota, which the counters lack"))
 	}
 	m := NewMeasurement(Lifetime, counters, 0, limit, evidence...)
-	m.Container.Container = k
+	m.Container.Container = container
 	return m
 }
 
 // kubeletEvidence quotes cAdvisor's CPU usage and throttling series, and optionally the quota and period.
-func kubeletEvidence(g kubeletstats.Counters, withQuota bool) []report.Evidence {
+func kubeletEvidence(counters kubeletstats.Counters, withQuota bool) []report.Evidence {
 	all := [][2]string{
 		{kubeletstats.Quota, "quota in µs, of each period"},
 		{kubeletstats.Period, "period in µs"},
@@ -95,7 +96,7 @@ func kubeletEvidence(g kubeletstats.Counters, withQuota bool) []report.Evidence 
 	}
 	var out []report.Evidence
 	for _, series := range all {
-		if text := g.Text(series[0]); text != "" {
+		if text := counters.Text(series[0]); text != "" {
 			out = append(out, report.Evidence{Source: facts.CadvisorSource, Field: series[0], Value: text, Means: series[1]})
 		}
 	}
@@ -103,43 +104,44 @@ func kubeletEvidence(g kubeletstats.Counters, withQuota bool) []report.Evidence 
 }
 
 // V1Totals reads the containers' cgroups on a node with cgroup v1.
-var V1Totals = facts.MemoizePerPod(func(c *facts.Pod) []Total {
-	if c.Mode != cgroup.V1 && c.Mode != cgroup.Hybrid {
+var V1Totals = facts.MemoizePerPod(func(podFacts *facts.Pod) []Total {
+	if podFacts.Mode != cgroup.V1 && podFacts.Mode != cgroup.Hybrid {
 		return nil
 	}
-	tree, ok := cgroup.FindV1(c.FS, "cpu")
+	tree, ok := cgroup.FindV1(podFacts.FS, "cpu")
 	if !ok {
 		return nil
 	}
-	parent, groups, ok := tree.Pod(c.Object)
+	parent, groups, ok := tree.Pod(podFacts.Object)
 	if !ok {
 		return nil
 	}
 	var pod *Measurement
-	if counters, limit, evidence := readCgroupV1CPU(c, parent); len(evidence) > 0 {
+	if counters, limit, evidence := readCgroupV1CPU(podFacts, parent); len(evidence) > 0 {
 		m := NewMeasurement(Lifetime, counters, 0, limit)
 		pod = &m
 	}
 	var out []Total
-	for _, k := range c.Containers() {
-		g, exists := groups[k.Name]
-		if !exists || !k.Running() {
+	for _, container := range podFacts.Containers() {
+		g, exists := groups[container.Name]
+		if !exists || !container.Running() {
 			continue
 		}
-		if counters, limit, evidence := readCgroupV1CPU(c, g); len(evidence) > 0 {
-			out = append(out, Total{lifetimeMeasurement(c, k, counters, limit, evidence), pod, "a second reading of cpu.stat, a few seconds later"})
+		if counters, limit, evidence := readCgroupV1CPU(podFacts, g); len(evidence) > 0 {
+			out = append(out, Total{lifetimeMeasurement(podFacts, container, counters, limit, evidence), pod, "a second reading of cpu.stat, a few seconds later"})
 		}
 	}
 	return out
 })
 
 // readCgroupV1CPU reads the CPU counters and quota of a cgroup v1 group. The evidence is empty if neither could be read.
-func readCgroupV1CPU(c *facts.Pod, g cgroup.V1Group) (counters cgroup.CPUCounters, limit cgroup.CPUMax, evidence []report.Evidence) {
+func readCgroupV1CPU(pod *facts.Pod, g cgroup.V1Group) (counters cgroup.CPUCounters, limit cgroup.CPUMax, evidence []report.Evidence) {
 	quote := func(file, field string, value any, means string) {
-		evidence = append(evidence, c.FileEvidence(g.File(file), field, fmt.Sprint(value), means))
+		evidence = append(evidence, pod.FileEvidence(g.File(file), field, fmt.Sprint(value), means))
 	}
 	if quota, period, err := g.CPUQuota(); err == nil {
-		if limit = (cgroup.CPUMax{Quota: quota, Max: quota == 0, Period: period}); limit.Max {
+		limit = (cgroup.CPUMax{Quota: quota, Max: quota == 0, Period: period})
+		if limit.Max {
 			quote("cpu.cfs_quota_us", "", -1, "no quota")
 		} else {
 			quote("cpu.cfs_quota_us", "", quota, "quota in µs, of each period")

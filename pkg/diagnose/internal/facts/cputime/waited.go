@@ -20,31 +20,31 @@ type Waited struct {
 
 // CPUStarvedAcrossRuns reports whether a container that has restarted spent most of its runs waiting for a CPU, and not for its quota. It
 // reads the pod's cgroup, which outlives the runs, so the answer is the same in back-off as while the container runs.
-func CPUStarvedAcrossRuns(c *facts.Pod, k facts.Container) (Waited, bool) {
-	if c.GroupsErr != nil || c.Ended() || k.End() == nil {
+func CPUStarvedAcrossRuns(pod *facts.Pod, container facts.Container) (Waited, bool) {
+	if pod.GroupsErr != nil || pod.Ended() || container.End() == nil {
 		return Waited{}, false
 	}
-	runSeconds, known := totalRunSeconds(c, k)
-	used, hasUsage := podCounterWithoutOthers(c, k, usageUsec)
-	waited, hasPressure := podCounterWithoutOthers(c, k, waitedUsec)
+	runSeconds, known := totalRunSeconds(pod, container)
+	used, hasUsage := podCounterWithoutOthers(pod, container, usageUsec)
+	waited, hasPressure := podCounterWithoutOthers(pod, container, waitedUsec)
 	if !known || !hasUsage || !hasPressure {
 		return Waited{}, false
 	}
-	podCgroup := c.Groups.Pod
+	podCgroup := pod.Groups.Pod
 	var throttled uint64
-	if limited := !k.Resources.Limits.Cpu().IsZero() || Shared(c)[0].HasQuota(); limited {
+	if limited := !container.Resources.Limits.Cpu().IsZero() || Shared(pod)[0].HasQuota(); limited {
 		// Pressure includes the wait for a quota. A quota that was reached shows in the usage, because a container's own counters are gone.
 		stat, _ := podCgroup.CPUStat()
 		throttled, _ = stat.ThrottledUsec()
-		limit := k.Resources.Limits.Cpu().AsApproximateFloat64()
+		limit := container.Resources.Limits.Cpu().AsApproximateFloat64()
 		if nearLimit := limit > 0 && float64(used)/1e6/runSeconds > limit/2; nearLimit {
 			return Waited{}, false
 		}
 	}
 	w := Waited{Share: min(float64(waited-min(waited, throttled))/1e6/runSeconds, 1), Used: float64(used) / 1e6 / runSeconds, Ran: time.Duration(min(runSeconds, 1e9)) * time.Second}
 	w.Evidence = []report.Evidence{
-		c.FileEvidence(podCgroup.File("cpu.pressure"), "some total", fmt.Sprint(waited), fmt.Sprintf("µs in which the pod waited for a CPU, without its other containers, in about %s of runs", w.Ran)),
-		c.FileEvidence(podCgroup.File("cpu.stat"), "usage_usec", fmt.Sprint(used), "µs of CPU that it used in that time"),
+		pod.FileEvidence(podCgroup.File("cpu.pressure"), "some total", fmt.Sprint(waited), fmt.Sprintf("µs in which the pod waited for a CPU, without its other containers, in about %s of runs", w.Ran)),
+		pod.FileEvidence(podCgroup.File("cpu.stat"), "usage_usec", fmt.Sprint(used), "µs of CPU that it used in that time"),
 	}
 	w.Arithmetic = fmt.Sprintf("(%d µs waited − %d µs throttled) / %.0f s of runs = %.0f%%", waited, throttled, runSeconds, 100*w.Share)
 	// A program with more threads than CPUs waits for itself, but then it also uses much.
@@ -54,7 +54,10 @@ func CPUStarvedAcrossRuns(c *facts.Pod, k facts.Container) (Waited, bool) {
 // IsStarved reports whether a container waits for a CPU so long that this can explain a failed probe. waited is a share of the time, and
 // used is in CPUs. A container with little work cannot wait most of the time, so its wait is also compared with the time that it runs.
 func IsStarved(waited, used float64) bool {
-	const mostOfTheTime, often = 0.5, 0.25
+	const (
+		mostOfTheTime = 0.5
+		often         = 0.25
+	)
 	return waited >= mostOfTheTime || (waited >= often && waited > used)
 }
 

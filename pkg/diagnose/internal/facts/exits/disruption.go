@@ -11,16 +11,16 @@ import (
 )
 
 // DisruptionTarget returns the reason of the pod's DisruptionTarget condition, or the one that its events imply.
-func DisruptionTarget(c *facts.Pod) (reason string, evidence []report.Evidence) {
-	for _, cond := range c.Object.Status.Conditions {
+func DisruptionTarget(pod *facts.Pod) (reason string, evidence []report.Evidence) {
+	for _, cond := range pod.Object.Status.Conditions {
 		if cond.Type == corev1.DisruptionTarget && cond.Status == corev1.ConditionTrue {
 			reason = cond.Reason
-			e := c.PodField("status.conditions[DisruptionTarget]", cond.Reason, cond.Message)
+			e := pod.PodField("status.conditions[DisruptionTarget]", cond.Reason, cond.Message)
 			e.At = cond.LastTransitionTime
 			evidence = append(evidence, e)
 		}
 	}
-	for _, e := range c.PodEvents("TaintManagerEviction") {
+	for _, e := range pod.PodEvents("TaintManagerEviction") {
 		if Stops.Is(e.Message, "DeletionByTaintManager") {
 			reason = cmp.Or(reason, "DeletionByTaintManager")
 			evidence = append(evidence, facts.EventEvidence(e, "caused by a node taint"))
@@ -31,8 +31,8 @@ func DisruptionTarget(c *facts.Pod) (reason string, evidence []report.Evidence) 
 
 // DeletedByControlPlane reports whether the pod is terminated by a taint, preemption, the Eviction API or pod garbage collection. Its
 // containers' exit codes then do not indicate a failure.
-func DeletedByControlPlane(c *facts.Pod) bool {
-	reason, _ := DisruptionTarget(c)
-	return (c.Object.DeletionTimestamp != nil || c.Ended()) &&
+func DeletedByControlPlane(pod *facts.Pod) bool {
+	reason, _ := DisruptionTarget(pod)
+	return (pod.Object.DeletionTimestamp != nil || pod.Ended()) &&
 		slices.Contains([]string{"DeletionByTaintManager", "PreemptionByScheduler", "EvictionByEvictionAPI", "DeletionByPodGC"}, reason)
 }

@@ -20,15 +20,15 @@ const (
 
 // TerminationFigures returns report rows with the time at which a container terminated and the length of its last run. label names the
 // first row, and suffix is appended to its time.
-func TerminationFigures(c *facts.Pod, k facts.Container, label, suffix string) []report.Figure {
-	end := k.End()
+func TerminationFigures(pod *facts.Pod, container facts.Container, label, suffix string) []report.Figure {
+	end := container.End()
 	if end.FinishedAt.IsZero() {
 		return nil
 	}
-	out := []report.Figure{{Kind: report.FigureKilled, Name: label, Text: c.Clocks([]time.Time{end.FinishedAt.Time}) + suffix}}
+	out := []report.Figure{{Kind: report.FigureKilled, Name: label, Text: pod.Clocks([]time.Time{end.FinishedAt.Time}) + suffix}}
 	if end.StartedAt.Unix() > 0 && !end.FinishedAt.Before(&end.StartedAt) {
 		text := check.Duration(end.FinishedAt.Sub(end.StartedAt.Time))
-		if k.Status.RestartCount > 0 {
+		if container.Status.RestartCount > 0 {
 			text += " in the last run"
 		}
 		out = append(out, report.FigureUptime.Row(text))
@@ -37,15 +37,15 @@ func TerminationFigures(c *facts.Pod, k facts.Container, label, suffix string) [
 }
 
 // StartFailed reports whether the runtime could not start the container in its last attempt.
-func StartFailed(c *facts.Pod, k facts.Container) bool {
-	t := k.End()
+func StartFailed(pod *facts.Pod, container facts.Container) bool {
+	t := container.End()
 	return t != nil && (t.Reason == "StartError" || t.Reason == "ContainerCannotRun")
 }
 
 // MemoryVolumes returns the pod's emptyDir volumes with medium Memory.
-func MemoryVolumes(c *facts.Pod) []corev1.Volume {
+func MemoryVolumes(pod *facts.Pod) []corev1.Volume {
 	var out []corev1.Volume
-	for _, v := range c.Object.Spec.Volumes {
+	for _, v := range pod.Object.Spec.Volumes {
 		if v.EmptyDir != nil && v.EmptyDir.Medium == corev1.StorageMediumMemory {
 			out = append(out, v)
 		}

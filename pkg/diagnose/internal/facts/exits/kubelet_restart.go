@@ -22,15 +22,15 @@ type Stop struct {
 
 // FindKubeletRestart searches the pod's events for a sign that the kubelet caused the termination end, either to apply a change or because
 // the pod sandbox changed.
-func FindKubeletRestart(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) (Stop, bool) {
+func FindKubeletRestart(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) (Stop, bool) {
 	const soon = 2 * time.Minute // until the kubelet sees that a sandbox has ended
-	for _, e := range slices.Concat(c.PodEvents("Killing"), c.PodEvents("SandboxChanged")) {
+	for _, e := range slices.Concat(pod.PodEvents("Killing"), pod.PodEvents("SandboxChanged")) {
 		m, _ := Stops.Match(e.Message)
 		if m.Fix == "" {
 			continue
 		}
 		sandbox := m.Reason == "SandboxChanged"
-		explains := namesContainer(e, k.Name) && DuringRun(end, facts.LastSeen(e))
+		explains := namesContainer(e, container.Name) && DuringRun(end, facts.LastSeen(e))
 		if sandbox {
 			explains = facts.LastSeen(e).Sub(end.FinishedAt.Time).Abs() < soon
 		}

@@ -26,25 +26,28 @@ type HookFailure struct {
 }
 
 // FindHookFailure returns the failure of a container's postStart hook, from its status or else its events.
-func FindHookFailure(c *facts.Pod, k facts.Container) (HookFailure, bool) {
+func FindHookFailure(pod *facts.Pod, container facts.Container) (HookFailure, bool) {
 	const means = "the postStart hook failed"
-	if k.Status == nil || k.Lifecycle == nil || k.Lifecycle.PostStart == nil {
+	if container.Status == nil || container.Lifecycle == nil || container.Lifecycle.PostStart == nil {
 		return HookFailure{}, false
 	}
 	var h HookFailure
 	var message string
-	if events := ContainerEvents(c, k, "FailedPostStartHook"); len(events) > 0 {
+	if events := ContainerEvents(pod, container, "FailedPostStartHook"); len(events) > 0 {
 		last := events[len(events)-1]
-		h.InRun = k.End() != nil && DuringRun(k.End(), facts.LastSeen(last))
-		h.Evidence, message = facts.EventEvidence(last, means), last.Message
+		h.InRun = container.End() != nil && DuringRun(container.End(), facts.LastSeen(last))
+		h.Evidence = facts.EventEvidence(last, means)
+		message = last.Message
 	}
 	// Old kubelets append the error to the reason.
-	if w := k.Status.State.Waiting; w != nil && strings.HasPrefix(w.Reason, "PostStartHookError") {
-		h.InRun, h.Evidence = true, c.PodField(k.Field("status")+".state.waiting", strings.TrimSpace(w.Reason+" "+w.Message), means)
+	if w := container.Status.State.Waiting; w != nil && strings.HasPrefix(w.Reason, "PostStartHookError") {
+		h.InRun = true
+		h.Evidence = pod.PodField(container.Field("status")+".state.waiting", strings.TrimSpace(w.Reason+" "+w.Message), means)
 		message = cmp.Or(message, w.Message)
 	}
 	_, output, ok := strings.Cut(message, "message: ")
-	if output = strings.Trim(output, `" `); ok && output != "" {
+	output = strings.Trim(output, `" `)
+	if ok && output != "" {
 		h.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(output))}
 	}
 	return h, h.Evidence.Source != ""

@@ -95,10 +95,10 @@ func FindProbeFailure(pod *facts.Pod, container facts.Container, end *corev1.Con
 }
 
 // ContainerEvents returns the pod's events with that reason that refer to the container.
-func ContainerEvents(c *facts.Pod, k facts.Container, reason string) []corev1.Event {
+func ContainerEvents(pod *facts.Pod, container facts.Container, reason string) []corev1.Event {
 	var out []corev1.Event
-	for _, e := range c.PodEvents(reason) {
-		if name := facts.EventContainer(e); name == k.Name || (name == "" && strings.Contains(e.Message, k.Name)) {
+	for _, e := range pod.PodEvents(reason) {
+		if name := facts.EventContainer(e); name == container.Name || (name == "" && strings.Contains(e.Message, container.Name)) {
 			out = append(out, e)
 		}
 	}
@@ -112,8 +112,8 @@ func DuringRun(end *corev1.ContainerStateTerminated, t time.Time) bool {
 
 // stoppedBeforeFirstPass reports whether the kubelet stopped the container so soon that no probe can have passed. The first probe runs after
 // initialDelaySeconds, and then failureThreshold probes must fail, periodSeconds apart.
-func (p ProbeFailure) stoppedBeforeFirstPass(k facts.Container, end *corev1.ContainerStateTerminated) bool {
-	if k.StartupProbe != nil || p.Probe == nil || end.StartedAt.IsZero() {
+func (p ProbeFailure) stoppedBeforeFirstPass(container facts.Container, end *corev1.ContainerStateTerminated) bool {
+	if container.StartupProbe != nil || p.Probe == nil || end.StartedAt.IsZero() {
 		return false
 	}
 	stopped := end.FinishedAt.Time
@@ -199,6 +199,7 @@ func (p ProbeFailure) Fix() string {
 	_, fix := p.ResultAndFix()
 	switch {
 	case p.undeclaredPortAdvice() != "":
+		return fix
 	case p.Reason == StartupProbeFailed && !p.gotResponse():
 		return "Check the log for how far startup got. If the container only needs more time, raise startupProbe.failureThreshold."
 	case p.refusedSoon:
@@ -266,7 +267,7 @@ func (p ProbeFailure) result() report.Reason {
 func (p ProbeFailure) TimedOut() bool { return p.result() == "Timeout" }
 
 // failedProbeReason determines whether the liveness or the startup probe failed, from the events or else the spec.
-func failedProbeReason(k facts.Container, stopped, failed *corev1.Event) report.Reason {
+func failedProbeReason(container facts.Container, stopped, failed *corev1.Event) report.Reason {
 	if stopped != nil {
 		if m, _ := Stops.Match(stopped.Message); m.Reason != "ProbeFailed" {
 			return m.Reason
@@ -277,7 +278,7 @@ func failedProbeReason(k facts.Container, stopped, failed *corev1.Event) report.
 			return m.Reason
 		}
 	}
-	if k.LivenessProbe == nil && k.StartupProbe != nil {
+	if container.LivenessProbe == nil && container.StartupProbe != nil {
 		return StartupProbeFailed
 	}
 	return LivenessProbeFailed

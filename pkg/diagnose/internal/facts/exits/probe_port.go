@@ -24,12 +24,12 @@ func (p ProbeFailure) undeclaredPortAdvice() string {
 		port = p.Probe.TCPSocket.Port.IntVal
 	}
 	var declared []string
-	for _, k := range facts.ContainersOf(p.Pod) {
-		for _, d := range k.Ports {
-			if d.ContainerPort == port {
+	for _, container := range facts.ContainersOf(p.Pod) {
+		for _, containerPort := range container.Ports {
+			if containerPort.ContainerPort == port {
 				return ""
 			}
-			declared = append(declared, strconv.Itoa(int(d.ContainerPort)))
+			declared = append(declared, strconv.Itoa(int(containerPort.ContainerPort)))
 		}
 	}
 	if port == 0 || len(declared) == 0 {

@@ -12,23 +12,23 @@ import (
 
 // FindNeverPassedProbe returns the failure of a probe that has not passed since the container started, and that restarted it or is about
 // to. It examines the running container if current is set, and otherwise the last run.
-func FindNeverPassedProbe(c *facts.Pod, k facts.Container, current bool) (ProbeFailure, bool) {
-	end := k.End()
-	if current && k.Running() {
-		end = &corev1.ContainerStateTerminated{StartedAt: k.Status.State.Running.StartedAt}
-		end.FinishedAt.Time = c.At
+func FindNeverPassedProbe(pod *facts.Pod, container facts.Container, current bool) (ProbeFailure, bool) {
+	end := container.End()
+	if current && container.Running() {
+		end = &corev1.ContainerStateTerminated{StartedAt: container.Status.State.Running.StartedAt}
+		end.FinishedAt.Time = pod.At
 	}
 	if end == nil {
 		return ProbeFailure{}, false
 	}
-	p, ok := FindProbeFailure(c, k, end)
+	p, ok := FindProbeFailure(pod, container, end)
 	if !ok || p.Probe == nil || !p.MayBeCausedByCPUShortage() {
 		return p, false
 	}
 	// The kubelet drops repeated events, so the length of the run is the better sign.
-	grace := cmp.Or(p.Probe.TerminationGracePeriodSeconds, c.Object.Spec.TerminationGracePeriodSeconds, new(int64(corev1.DefaultTerminationGracePeriodSeconds)))
-	beyondProbeBudget := end.FinishedAt.Sub(end.StartedAt.Time) - facts.StartupProbeBudget(&k.Container)
-	shortRun := k.StartupProbe == nil && !p.RespondedTooSlowly() && beyondProbeBudget.Seconds() <= float64(*grace)+10
+	grace := cmp.Or(p.Probe.TerminationGracePeriodSeconds, pod.Object.Spec.TerminationGracePeriodSeconds, new(int64(corev1.DefaultTerminationGracePeriodSeconds)))
+	beyondProbeBudget := end.FinishedAt.Sub(end.StartedAt.Time) - facts.StartupProbeBudget(&container.Container)
+	shortRun := container.StartupProbe == nil && !p.RespondedTooSlowly() && beyondProbeBudget.Seconds() <= float64(*grace)+10
 	neverPassed := p.Reason == StartupProbeFailed || p.early || p.refusedSoon
 	return p, neverPassed || shortRun
 }

@@ -18,13 +18,13 @@ import (
 )
 
 // MemoryOf returns the current memory of a running container, from the most detailed source.
-func MemoryOf(c *facts.Pod, k facts.Container) (Memory, bool) {
-	if !k.Running() || c.Node.Name == "" {
+func MemoryOf(pod *facts.Pod, container facts.Container) (Memory, bool) {
+	if !container.Running() || pod.Node.Name == "" {
 		return Memory{}, false
 	}
 	var best Memory
 	for _, read := range []func(*facts.Pod, facts.Container) Memory{memoryFromCgroupV2, memoryFromCgroupV1, memoryFromCadvisor, memoryFromStatsSummary, memoryFromMetricsAPI} {
-		if m := read(c, k); m.Basis > best.Basis {
+		if m := read(pod, container); m.Basis > best.Basis {
 			best = m
 		}
 		if best.Basis >= Anonymous {
@@ -32,7 +32,7 @@ func MemoryOf(c *facts.Pod, k facts.Container) (Memory, bool) {
 		}
 	}
 	if best.LimitBecause == nil {
-		best.setLimitFromSpec(c, k)
+		best.setLimitFromSpec(pod, container)
 	}
 	best.Total = max(best.Total, best.Anon+best.Cache+best.Slab)
 	best.Cache -= min(best.Cache, best.Shared)
@@ -41,10 +41,10 @@ func MemoryOf(c *facts.Pod, k facts.Container) (Memory, bool) {
 
 // setLimitFromSpec sets the limit from the spec instead of memory.max. It caps the confidence at Likely, because a resize may not have
 // reached the cgroup.
-func (m *Memory) setLimitFromSpec(c *facts.Pod, k facts.Container) {
-	if own := memcg.ContainerLimits(k); len(own) > 0 {
+func (m *Memory) setLimitFromSpec(pod *facts.Pod, container facts.Container) {
+	if own := memcg.ContainerLimits(container); len(own) > 0 {
 		m.Limit = own[0]
-		m.LimitBecause = []report.Evidence{c.PodField(k.Field("spec")+".resources.limits.memory", k.Resources.Limits.Memory().String(), "")}
+		m.LimitBecause = []report.Evidence{pod.PodField(container.Field("spec")+".resources.limits.memory", container.Resources.Limits.Memory().String(), "")}
 	}
 	if m.Most == report.Proven {
 		m.Most = report.Likely
@@ -63,7 +63,7 @@ const (
 
 // setFromStat sets the anonymous, cache, shared and slab amounts from memory.stat. cgroup v1 has other names for anon and file, and
 // prefixes hierarchical sums with total_.
-func (m *Memory) setFromStat(c *facts.Pod, file string, stat cgroup.MemoryStat) {
+func (m *Memory) setFromStat(pod *facts.Pod, file string, stat cgroup.MemoryStat) {
 	for _, part := range []struct {
 		to    *uint64
 		means string
@@ -76,7 +76,7 @@ func (m *Memory) setFromStat(c *facts.Pod, file string, stat cgroup.MemoryStat) 
 	} {
 		for _, key := range part.keys {
 			if amount, ok := stat.Get(key); ok {
-				m.setAmount(part.to, amount, c.FileEvidence(file, key, "", part.means))
+				m.setAmount(part.to, amount, pod.FileEvidence(file, key, "", part.means))
 				break
 			}
 		}
@@ -85,43 +85,46 @@ func (m *Memory) setFromStat(c *facts.Pod, file string, stat cgroup.MemoryStat) 
 	active, _ := stat.Get("active_anon")
 	inactive, _ := stat.Get("inactive_anon")
 	if _, hasShmem := stat.Get("shmem"); !hasShmem && m.Shared == 0 && active+inactive > m.Anon {
-		m.setAmount(&m.Shared, min(active+inactive-m.Anon, m.Cache), c.FileEvidence(file, "active_anon + inactive_anon − rss", "", shared))
+		m.setAmount(&m.Shared, min(active+inactive-m.Anon, m.Cache), pod.FileEvidence(file, "active_anon + inactive_anon − rss", "", shared))
 	}
 }
 
-func memoryFromCgroupV2(c *facts.Pod, k facts.Container) Memory {
-	g, ok := c.ContainerGroup(k.Name)
+func memoryFromCgroupV2(pod *facts.Pod, container facts.Container) Memory {
+	g, ok := pod.ContainerGroup(container.Name)
 	if !ok {
 		return Memory{}
 	}
-	return MemoryOfCgroup(c, memcg.ReadGroup(c, g, "container "+k.Name, k.Name, memcg.Events{}))
+	return MemoryOfCgroup(pod, memcg.ReadGroup(pod, g, "container "+container.Name, container.Name, memcg.Events{}))
 }
 
 // MemoryOfCgroup returns the memory usage of a container's or pod's cgroup v2. Only this source shows all unreclaimable memory, and swap.
-func MemoryOfCgroup(c *facts.Pod, g memcg.Group) (m Memory) {
+func MemoryOfCgroup(pod *facts.Pod, g memcg.Group) (m Memory) {
 	if g.CurrentErr == nil {
-		m.setAmount(&m.Total, g.Current, c.FileEvidence(g.Group.File("memory.current"), "", "", all))
+		m.setAmount(&m.Total, g.Current, pod.FileEvidence(g.Group.File("memory.current"), "", "", all))
 	}
 	if g.LimitErr == nil {
-		m.LimitBecause = []report.Evidence{c.FileEvidence(g.Group.File("memory.max"), "", g.Limit.String(), g.Who)}
+		m.LimitBecause = []report.Evidence{pod.FileEvidence(g.Group.File("memory.max"), "", g.Limit.String(), g.Who)}
 	}
 	if g.HasLimit() {
 		m.Limit = g.Limit.Bytes
 	}
 	unreclaimable, ok := g.Stat.Held()
 	if g.StatErr == nil {
-		m.setFromStat(c, g.Group.File("memory.stat"), g.Stat)
+		m.setFromStat(pod, g.Group.File("memory.stat"), g.Stat)
 	}
 	if g.StatErr != nil || !ok {
 		return m.withEstimatedUnreclaimable(Usage)
 	}
-	m.Held, m.Basis, m.Most, m.Arithmetic = unreclaimable.Bytes, Unreclaimable, report.Proven, unreclaimable.Arithmetic
+	m.Held = unreclaimable.Bytes
+	m.Basis = Unreclaimable
+	m.Most = report.Proven
+	m.Arithmetic = unreclaimable.Arithmetic
 	if unreclaimable.Floor {
 		m.Basis = PartlyUnreclaimable
 	}
-	m.HeldBecause = g.StatEvidence(c, "anon", memcg.AnonMeans, "shmem", shared, "kernel", "kernel memory",
+	m.HeldBecause = g.StatEvidence(pod, "anon", memcg.AnonMeans, "shmem", shared, "kernel", "kernel memory",
 		"slab_reclaimable", "the reclaimable part of kernel memory", "sock", "socket buffers")
-	switch freeSwap, known := memcg.AvailableSwap(c, g); {
+	switch freeSwap, known := memcg.AvailableSwap(pod, g); {
 	case !known:
 		m.Most = report.Likely
 	case freeSwap > 0:
@@ -133,88 +136,89 @@ func MemoryOfCgroup(c *facts.Pod, g memcg.Group) (m Memory) {
 
 // findV1MemoryCgroup returns a container's cgroup v1 memory cgroup, with own set. Failing that, it returns the pod's cgroup, and ok is
 // true only if the pod has no other container.
-func findV1MemoryCgroup(c *facts.Pod, k facts.Container) (g cgroup.V1Group, own, ok bool) {
-	if c.Mode != cgroup.V1 && c.Mode != cgroup.Hybrid {
+func findV1MemoryCgroup(podFacts *facts.Pod, container facts.Container) (g cgroup.V1Group, own, ok bool) {
+	if podFacts.Mode != cgroup.V1 && podFacts.Mode != cgroup.Hybrid {
 		return g, false, false
 	}
-	tree, ok := cgroup.FindV1(c.FS, "memory")
+	tree, ok := cgroup.FindV1(podFacts.FS, "memory")
 	if !ok {
 		return g, false, false
 	}
-	pod, containers, ok := tree.Pod(c.Object)
-	if g, own = containers[k.Name]; own {
+	pod, containers, ok := tree.Pod(podFacts.Object)
+	g, own = containers[container.Name]
+	if own {
 		return g, true, true
 	}
-	return pod, false, ok && c.OnlyContainerName() == k.Name
+	return pod, false, ok && podFacts.OnlyContainerName() == container.Name
 }
 
 // OOMKillCount counts the OOM-killed processes of a container that is still running, from cgroup v1 or the kubelet.
-func OOMKillCount(c *facts.Pod, k facts.Container) (uint64, report.Evidence) {
+func OOMKillCount(pod *facts.Pod, container facts.Container) (uint64, report.Evidence) {
 	const means = "of the current container"
-	if !k.Running() || k.Status.ContainerID == "" {
+	if !container.Running() || container.Status.ContainerID == "" {
 		return 0, report.Evidence{}
 	}
-	if g, own, _ := findV1MemoryCgroup(c, k); own {
+	if g, own, _ := findV1MemoryCgroup(pod, container); own {
 		if kills, ok := g.OOMKills(); ok {
-			return kills, c.FileEvidence(g.File("memory.oom_control"), "oom_kill", fmt.Sprint(kills), means)
+			return kills, pod.FileEvidence(g.File("memory.oom_control"), "oom_kill", fmt.Sprint(kills), means)
 		}
 	}
-	g, _ := CadvisorCounters(c, k.Status.ContainerID)
-	kills, _ := kubeletstats.Whole(g.OOMKills)
+	counters, _ := CadvisorCounters(pod, container.Status.ContainerID)
+	kills, _ := kubeletstats.Whole(counters.OOMKills)
 	return kills, report.Evidence{Source: facts.CadvisorSource, Field: "container_oom_events_total", Value: fmt.Sprint(kills), Means: means}
 }
 
-func memoryFromCgroupV1(c *facts.Pod, k facts.Container) (m Memory) {
-	g, _, ok := findV1MemoryCgroup(c, k)
+func memoryFromCgroupV1(pod *facts.Pod, container facts.Container) (m Memory) {
+	g, _, ok := findV1MemoryCgroup(pod, container)
 	if !ok {
 		return m
 	}
 	if total, err := g.MemoryUsage(); err == nil {
-		m.setAmount(&m.Total, total, c.FileEvidence(g.File("memory.usage_in_bytes"), "", "", all))
+		m.setAmount(&m.Total, total, pod.FileEvidence(g.File("memory.usage_in_bytes"), "", "", all))
 	}
 	if stat, err := g.MemoryStat(); err == nil {
-		m.setFromStat(c, g.File("memory.stat"), stat)
+		m.setFromStat(pod, g.File("memory.stat"), stat)
 	}
 	return m.withEstimatedUnreclaimable(Usage)
 }
 
 // CadvisorCounters returns the kubelet's cAdvisor counters for a container ID, or for the pod's cgroup if id is "".
-func CadvisorCounters(c *facts.Pod, id string) (kubeletstats.Counters, bool) {
-	if c.Node.Name == "" || c.UID == "" {
+func CadvisorCounters(pod *facts.Pod, id string) (kubeletstats.Counters, bool) {
+	if pod.Node.Name == "" || pod.UID == "" {
 		return kubeletstats.Counters{}, false
 	}
-	groups, _ := c.OwnCadvisor()
+	groups, _ := pod.OwnCadvisor()
 	for _, path := range slices.Sorted(maps.Keys(groups)) {
-		if parsed := cgroup.ParsePath(path); parsed.PodUID == c.UID && parsed.Nested == "" && parsed.ContainerID == cgroup.ContainerID(id) {
+		if parsed := cgroup.ParsePath(path); parsed.PodUID == pod.UID && parsed.Nested == "" && parsed.ContainerID == cgroup.ContainerID(id) {
 			return groups[path], true
 		}
 	}
 	return kubeletstats.Counters{}, false
 }
 
-func memoryFromCadvisor(c *facts.Pod, k facts.Container) (m Memory) {
-	counters, ok := CadvisorCounters(c, k.Status.ContainerID)
-	if !ok || k.Status.ContainerID == "" {
+func memoryFromCadvisor(pod *facts.Pod, container facts.Container) (m Memory) {
+	counters, ok := CadvisorCounters(pod, container.Status.ContainerID)
+	if !ok || container.Status.ContainerID == "" {
 		return m
 	}
 	if rss, ok := kubeletstats.Whole(counters.Anon); ok && rss > 0 {
 		total, _ := kubeletstats.Whole(counters.Memory)
-		m.setAmount(&m.Anon, rss, report.Evidence{Source: facts.CadvisorSource, Field: "container_memory_rss", Means: anon + " of container " + k.Name})
+		m.setAmount(&m.Anon, rss, report.Evidence{Source: facts.CadvisorSource, Field: "container_memory_rss", Means: anon + " of container " + container.Name})
 		m.setAmount(&m.Total, total, report.Evidence{Source: facts.CadvisorSource, Field: "container_memory_usage_bytes", Means: all})
 	}
 	return m.withEstimatedUnreclaimable(Usage)
 }
 
-func memoryFromStatsSummary(c *facts.Pod, k facts.Container) (m Memory) {
-	stats, _ := c.Stats()
-	pod, _ := stats.Pod(c.UID)
+func memoryFromStatsSummary(podFacts *facts.Pod, container facts.Container) (m Memory) {
+	stats, _ := podFacts.Stats()
+	pod, _ := stats.Pod(podFacts.UID)
 	for _, containerStats := range pod.Containers {
-		if containerStats.Name != k.Name || containerStats.Memory == nil {
+		if containerStats.Name != container.Name || containerStats.Memory == nil {
 			continue
 		}
 		setIfPresent := func(to, amount *uint64, field, means string) {
 			if amount != nil {
-				m.setAmount(to, *amount, report.Evidence{Source: nodepressure.StatsSource, Field: fmt.Sprintf("pods[%s].containers[%s].memory.%s", c.Object.Name, k.Name, field), Means: means})
+				m.setAmount(to, *amount, report.Evidence{Source: nodepressure.StatsSource, Field: fmt.Sprintf("pods[%s].containers[%s].memory.%s", podFacts.Object.Name, container.Name, field), Means: means})
 			}
 		}
 		setIfPresent(&m.Anon, containerStats.Memory.RSS, "rssBytes", anon)
@@ -250,26 +254,28 @@ func (m Memory) Text(limit uint64) string {
 }
 
 // PodUsageFigures returns report rows with the CPU and memory usage of up to two containers. If only is set, it names the one to show.
-func PodUsageFigures(c *facts.Pod, only string) (figures []report.Figure, evidence []report.Evidence) {
+func PodUsageFigures(pod *facts.Pod, only string) (figures []report.Figure, evidence []report.Evidence) {
 	const most = 2
 	var memory, cpu []string
-	for _, k := range c.Containers() {
-		if only != "" && k.Name != only {
+	for _, container := range pod.Containers() {
+		if only != "" && container.Name != only {
 			continue
 		}
 		namePrefix := ""
-		if len(c.Object.Spec.Containers) > 1 || k.Init {
-			namePrefix = k.Name + " "
+		if len(pod.Object.Spec.Containers) > 1 || container.Init {
+			namePrefix = container.Name + " "
 		}
-		if m, ok := MemoryOf(c, k); ok && len(memory) < most {
-			memory, evidence = append(memory, namePrefix+m.Text(uint64(max(k.Resources.Limits.Memory().Value(), 0)))), append(evidence, m.Because...)
+		if m, ok := MemoryOf(pod, container); ok && len(memory) < most {
+			memory = append(memory, namePrefix+m.Text(uint64(max(container.Resources.Limits.Memory().Value(), 0))))
+			evidence = append(evidence, m.Because...)
 		}
-		if used, e, ok := CPUUsageOf(c, k); ok && len(cpu) < most {
+		if used, e, ok := CPUUsageOf(pod, container); ok && len(cpu) < most {
 			text := namePrefix + check.Cores(used) + ", no limit"
-			if limit := k.Resources.Limits.Cpu(); limit.Sign() > 0 {
+			if limit := container.Resources.Limits.Cpu(); limit.Sign() > 0 {
 				text = fmt.Sprintf("%s%s, %s of its limit", namePrefix, check.Cores(used), check.Percent(used/limit.AsApproximateFloat64()))
 			}
-			cpu, evidence = append(cpu, text), append(evidence, e)
+			cpu = append(cpu, text)
+			evidence = append(evidence, e)
 		}
 	}
 	figures = []report.Figure{report.FigureMemory.Row(strings.Join(memory, "; ")), {Name: "cpu", Text: strings.Join(cpu, "; ")}}
@@ -277,16 +283,16 @@ func PodUsageFigures(c *facts.Pod, only string) (figures []report.Figure, eviden
 }
 
 // CPUUsageOf returns a running container's usage in CPUs: the kubelet's average of the last 10 to 15 seconds, or else the Metrics API's.
-func CPUUsageOf(c *facts.Pod, k facts.Container) (float64, report.Evidence, bool) {
-	if !k.Running() || c.Node.Name == "" {
+func CPUUsageOf(podFacts *facts.Pod, container facts.Container) (float64, report.Evidence, bool) {
+	if !container.Running() || podFacts.Node.Name == "" {
 		return 0, report.Evidence{}, false
 	}
-	stats, _ := c.Stats()
-	pod, _ := stats.Pod(c.UID)
+	stats, _ := podFacts.Stats()
+	pod, _ := stats.Pod(podFacts.UID)
 	for _, containerStats := range pod.Containers {
-		if containerStats.Name == k.Name && containerStats.CPU != nil && containerStats.CPU.NanoCores != nil {
+		if containerStats.Name == container.Name && containerStats.CPU != nil && containerStats.CPU.NanoCores != nil {
 			return float64(*containerStats.CPU.NanoCores) / 1e9, report.Evidence{Source: nodepressure.StatsSource, Field: "cpu.usageNanoCores", Value: fmt.Sprint(*containerStats.CPU.NanoCores), Means: "the average of the last 10 to 15 seconds"}, true
 		}
 	}
-	return cpuFromMetricsAPI(c, k)
+	return cpuFromMetricsAPI(podFacts, container)
 }

@@ -15,32 +15,35 @@ import (
 
 // MemoryFromHistory returns a container's peak and last memory usage in Prometheus, each with the limit that applied then. last is the
 // zero value if the container was gone before the end of the history.
-func MemoryFromHistory(c *facts.Pod, k facts.Container, h *prometheus.History) (peak, last Memory) {
-	pod := types.NamespacedName{Namespace: c.Object.Namespace, Name: c.Object.Name}
+func MemoryFromHistory(podFacts *facts.Pod, container facts.Container, h *prometheus.History) (peak, last Memory) {
+	pod := types.NamespacedName{Namespace: podFacts.Object.Namespace, Name: podFacts.Object.Name}
 	metric := prometheus.Anon
-	highest, ok := h.Highest(metric, pod, k.Name, h.From, h.Until)
+	highest, ok := h.Highest(metric, pod, container.Name, h.From, h.Until)
 	if !ok {
 		metric = prometheus.WorkingSet
-		if highest, ok = h.Highest(metric, pod, k.Name, h.From, h.Until); !ok {
+		highest, ok = h.Highest(metric, pod, container.Name, h.From, h.Until)
+		if !ok {
 			return peak, last
 		}
 	}
 	memoryAt := func(p prometheus.Point, from time.Time) Memory {
 		m := Memory{From: from, Until: h.Until}
-		amount, means := &m.Anon, anon
+		amount := &m.Anon
+		means := anon
 		if metric == prometheus.WorkingSet {
-			amount, means = &m.Total, workingSet
+			amount = &m.Total
+			means = workingSet
 		}
 		m.setAmount(amount, clampBytes(p.Value), report.Evidence{Source: "prometheus:" + metric, Field: "memory", Means: means, At: metav1.NewTime(p.At())})
-		if limit, stored := h.Limit(string(corev1.ResourceMemory), pod, k.Name, p.At()); stored {
+		if limit, stored := h.Limit(string(corev1.ResourceMemory), pod, container.Name, p.At()); stored {
 			m.Limit = clampBytes(limit)
 		} else {
-			m.setLimitFromSpec(c, k)
+			m.setLimitFromSpec(podFacts, container)
 		}
 		return m.withEstimatedUnreclaimable(WorkingSet)
 	}
 	peak = memoryAt(highest, h.From)
-	for _, life := range h.Lives(metric, pod, k.Name) {
+	for _, life := range h.Lives(metric, pod, container.Name) {
 		peak.Flat = peak.Flat || endsInPlateau(life, peak.Held, peak.Limit)
 		if end := life.Points[len(life.Points)-1]; h.Until.Sub(end.At()) <= h.Silence() {
 			last = memoryAt(end, end.At())

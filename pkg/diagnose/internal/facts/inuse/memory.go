@@ -82,7 +82,8 @@ func IsFlatBelowLimit(peak, usage, limit uint64) bool {
 // setAmount stores an amount in *to and appends its evidence, unless it is 0 or implausibly large.
 func (m *Memory) setAmount(to *uint64, amount uint64, e report.Evidence) {
 	if amount > 0 && amount < 1<<60 {
-		*to, e.Value = amount, fmt.Sprint(amount)
+		*to = amount
+		e.Value = fmt.Sprint(amount)
 		m.Because = append(m.Because, e)
 	}
 }
@@ -92,9 +93,13 @@ func (m *Memory) setAmount(to *uint64, amount uint64, e report.Evidence) {
 func (m Memory) withEstimatedUnreclaimable(totalBasis Basis) Memory {
 	switch {
 	case m.Anon > 0:
-		m.Held, m.Basis, m.Most = m.Anon+m.Shared, Anonymous, report.Likely
+		m.Held = m.Anon + m.Shared
+		m.Basis = Anonymous
+		m.Most = report.Likely
 	case m.Total > 0:
-		m.Held, m.Basis, m.Most = m.Total, totalBasis, report.Possible
+		m.Held = m.Total
+		m.Basis = totalBasis
+		m.Most = report.Possible
 	}
 	return m
 }

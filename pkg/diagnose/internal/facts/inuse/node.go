@@ -18,7 +18,8 @@ func NodeUsageFigures(n *facts.Node) (figures []report.Figure, evidence []report
 	add := func(name string, used, all float64, text string, e ...report.Evidence) {
 		if all > 0 {
 			share := min(used/all, 1)
-			figures, evidence = append(figures, report.Figure{Name: name, Share: &share, Text: text}), append(evidence, e...)
+			figures = append(figures, report.Figure{Name: name, Share: &share, Text: text})
+			evidence = append(evidence, e...)
 		}
 	}
 	statsEvidence := func(field string, value uint64) report.Evidence {
@@ -30,17 +31,22 @@ func NodeUsageFigures(n *facts.Node) (figures []report.Figure, evidence []report
 	}
 	stats, _ := n.Stats()
 	if cpu := stats.Node.CPU; cpu != nil && cpu.NanoCores != nil {
-		used, all := float64(*cpu.NanoCores)/1e9, capacity.Cpu().AsApproximateFloat64()
+		used := float64(*cpu.NanoCores) / 1e9
+		all := capacity.Cpu().AsApproximateFloat64()
 		add("cpu", used, all, fmt.Sprintf("%.2f of %g CPUs in use", used, all), statsEvidence("node.cpu.usageNanoCores", *cpu.NanoCores))
 	}
-	if m, all := stats.Node.Memory, uint64(max(capacity.Memory().Value(), 0)); m != nil && m.WorkingSet != nil {
+	m := stats.Node.Memory
+	all := uint64(max(capacity.Memory().Value(), 0))
+	if m != nil && m.WorkingSet != nil {
 		add("memory", float64(*m.WorkingSet), float64(all), fmt.Sprintf("%s of %s in use now (working set)", check.Bytes(*m.WorkingSet), check.Bytes(all)), statsEvidence("node.memory.workingSetBytes", *m.WorkingSet))
 	}
 	if f, e, ok := lowAllocatableFigure(n); ok {
-		figures, evidence = append(figures, f), append(evidence, e...)
+		figures = append(figures, f)
+		evidence = append(evidence, e...)
 	}
 	if load, e, ok := n.HighLoad(); ok {
-		figures, evidence = append(figures, load), append(evidence, e)
+		figures = append(figures, load)
+		evidence = append(evidence, e)
 	}
 	info, _ := cgroup.ReadMeminfo(n.FS)
 	if free, ok := info["MemAvailable"]; ok {
@@ -71,7 +77,8 @@ func lowAllocatableFigure(n *facts.Node) (report.Figure, []report.Evidence, bool
 	if n.Object == nil {
 		return report.Figure{}, nil, false
 	}
-	capacity, allocatable := n.Object.Status.Capacity.Memory(), n.Object.Status.Allocatable.Memory()
+	capacity := n.Object.Status.Capacity.Memory()
+	allocatable := n.Object.Status.Allocatable.Memory()
 	if allocatable.Sign() <= 0 || allocatable.Value() >= capacity.Value()/4*3 {
 		return report.Figure{}, nil, false
 	}

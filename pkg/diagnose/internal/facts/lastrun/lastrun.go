@@ -46,17 +46,17 @@ type Run struct {
 }
 
 // Of returns the most informative run of a container among those whose usage was recorded, in this pod or in an identical replica.
-func Of(c *facts.Pod, k facts.Container) (Run, bool) {
-	record := Record(c.Node)
+func Of(pod *facts.Pod, container facts.Container) (Run, bool) {
+	record := Record(pod.Node)
 	if record == nil {
 		return Run{}, false
 	}
 	var best Run
 	for i := range record.Runs {
-		r := Run{Run: &record.Runs[i], Own: record.Runs[i].PodUID == c.Object.UID, probed: k.ReadinessProbe != nil || k.StartupProbe != nil}
-		r.limit = cmp.Or(r.MemoryLimit, uint64(max(k.Resources.Limits.Memory().Value(), 0)))
-		sameName := r.Namespace == c.Object.Namespace && r.Container == k.Name
-		if sameName && (r.Own || ranInReplica(c, k, r)) && (best.Run == nil || r.rank() >= best.rank()) {
+		r := Run{Run: &record.Runs[i], Own: record.Runs[i].PodUID == pod.Object.UID, probed: container.ReadinessProbe != nil || container.StartupProbe != nil}
+		r.limit = cmp.Or(r.MemoryLimit, uint64(max(container.Resources.Limits.Memory().Value(), 0)))
+		sameName := r.Namespace == pod.Object.Namespace && r.Container == container.Name
+		if sameName && (r.Own || ranInReplica(pod, container, r)) && (best.Run == nil || r.rank() >= best.rank()) {
 			best = r
 		}
 	}
@@ -67,7 +67,8 @@ func Of(c *facts.Pod, k facts.Container) (Run, bool) {
 // it ran in this pod.
 func (r Run) rank() (rank int) {
 	for _, better := range []bool{r.End.Failed(), r.End != nil, r.FromStart(), r.Own} {
-		if rank *= 2; better {
+		rank *= 2
+		if better {
 			rank++
 		}
 	}
@@ -76,29 +77,32 @@ func (r Run) rank() (rank int) {
 
 // ranInReplica reports whether a recorded run belongs to a pod of the same workload, whose container has the same image, command,
 // environment and resources as k.
-func ranInReplica(c *facts.Pod, k facts.Container, r Run) bool {
-	pods, _ := c.Snap.Pods()
+func ranInReplica(podFacts *facts.Pod, container facts.Container, r Run) bool {
+	pods, _ := podFacts.Snap.Pods()
 	i := slices.IndexFunc(pods, func(pod corev1.Pod) bool { return pod.UID == r.PodUID })
-	if i < 0 || c.Workload() == nil {
+	if i < 0 || podFacts.Workload() == nil {
 		return false
 	}
-	if theirs := facts.NewPodWithoutCgroups(c.Node, &pods[i]).Workload(); theirs == nil || theirs.Object != c.Workload().Object {
+	if theirs := facts.NewPodWithoutCgroups(podFacts.Node, &pods[i]).Workload(); theirs == nil || theirs.Object != podFacts.Workload().Object {
 		return false
 	}
-	program := func(k facts.Container) corev1.Container {
-		return corev1.Container{Name: k.Name, Image: k.Image, Command: k.Command, Args: k.Args, Env: k.Env, EnvFrom: k.EnvFrom, Resources: k.Resources}
+	program := func(containerFacts facts.Container) corev1.Container {
+		return corev1.Container{Name: containerFacts.Name, Image: containerFacts.Image, Command: containerFacts.Command, Args: containerFacts.Args, Env: containerFacts.Env, EnvFrom: containerFacts.EnvFrom, Resources: containerFacts.Resources}
 	}
 	return slices.ContainsFunc(facts.ContainersOf(&pods[i]), func(other facts.Container) bool {
-		return equality.Semantic.DeepEqual(program(other), program(k))
+		return equality.Semantic.DeepEqual(program(other), program(container))
 	})
 }
 
 // OfLastTermination returns the recorded run that matches the container's last termination: the same run, or one with the same exit after a
 // similar time. Any other run is no evidence of why the container terminated.
-func OfLastTermination(c *facts.Pod, k facts.Container) (Run, bool) {
-	const similar, slack = 3, 5 * time.Second
-	r, ok := Of(c, k)
-	end := k.End()
+func OfLastTermination(pod *facts.Pod, container facts.Container) (Run, bool) {
+	const (
+		similar = 3
+		slack   = 5 * time.Second
+	)
+	r, ok := Of(pod, container)
+	end := container.End()
 	if !ok || end == nil || r.End == nil {
 		return Run{}, false
 	}
@@ -138,15 +142,19 @@ type Grower struct {
 // ProcessesWithMostGrowth returns the group of same-named processes whose memory grew most. It returns false if processes explain less
 // than half of the run's memory growth.
 func (r Run) ProcessesWithMostGrowth() (Grower, bool) {
-	grown, counts, total := map[string]uint64{}, map[string]int{}, uint64(0)
+	grown := map[string]uint64{}
+	counts := map[string]int{}
+	total := uint64(0)
 	for _, p := range r.Processes {
 		bytes := p.Anon - min(p.Anon, p.AnonBefore)
-		grown[p.Name], counts[p.Name], total = grown[p.Name]+bytes, counts[p.Name]+1, total+bytes
+		grown[p.Name] = grown[p.Name] + bytes
+		counts[p.Name] = counts[p.Name] + 1
+		total = total + bytes
 	}
 	// Memory in tmpfs or the kernel belongs to no process.
 	if low := r.Samples[0].Held; total == 0 || total < (r.Peak-min(r.Peak, low))/2 {
 		return Grower{}, false
 	}
-	most := slices.MaxFunc(r.Processes, func(a, b runs.Process) int { return cmp.Compare(grown[a.Name], grown[b.Name]) })
+	most := slices.MaxFunc(r.Processes, func(left, right runs.Process) int { return cmp.Compare(grown[left.Name], grown[right.Name]) })
 	return Grower{most.Name, counts[most.Name], float64(grown[most.Name]) / float64(total)}, true
 }

@@ -77,24 +77,30 @@ func (r Run) Shape() Shape {
 	return r.sampledShape()
 }
 
-const leastSamples, leastSpan = 4, 10 * time.Second
+const (
+	leastSamples = 4
+	leastSpan    = 10 * time.Second
+)
 
 // sampledShape classifies the run's memory usage as a spike, steady growth, a plateau or startup, from its samples alone.
 func (r Run) sampledShape() Shape {
-	begin, end := r.Age(r.Samples[0]), r.Age(r.Last())
+	begin := r.Age(r.Samples[0])
+	end := r.Age(r.Last())
 	if len(r.Samples) < leastSamples || r.Peak == 0 {
 		return Shape{}
 	}
 	span := end - begin
 	ageAt := func(share float64) time.Duration { return begin + time.Duration(share*float64(span)) }
-	peakByHalf, peakByThreeQuarters := r.peakUntil(ageAt(0.5)), r.peakUntil(ageAt(0.75))
+	peakByHalf := r.peakUntil(ageAt(0.5))
+	peakByThreeQuarters := r.peakUntil(ageAt(0.75))
 	// A run that was recorded late has grown from more than zero.
 	rise := r.Peak - min(r.Peak, r.Samples[0].Held)
 	pastStartup := end >= Startup || (r.probed && r.WasReady)
 	if r.probed && !r.WasReady && r.FromStart() {
 		pastStartup = false
 	}
-	base, flatFrom := r.peakBetween(ageAt(0.7), ageAt(0.85)), r.peakBetween(ageAt(0.3), ageAt(0.5))
+	base := r.peakBetween(ageAt(0.7), ageAt(0.85))
+	flatFrom := r.peakBetween(ageAt(0.3), ageAt(0.5))
 	flatBeforeEnd := base > 0 && flatFrom > 0 && base <= flatFrom+r.Peak/20
 	minGrowth := max(rise/8, r.Peak/50)
 
@@ -180,11 +186,13 @@ func roundToThousandths(v float64) float64 { return math.Round(v*1000) / 1000 }
 // IntervalPeaks returns the peak memory usage in each of at most n equal intervals. An interval without a sample repeats the previous peak.
 func (r Run) IntervalPeaks(n int) []uint64 {
 	n = min(n, len(r.Samples))
-	levels, width := make([]uint64, n), r.Last().Millis/int64(n)+1
+	levels := make([]uint64, n)
+	width := r.Last().Millis/int64(n) + 1
 	sampled := make([]bool, n)
 	for _, s := range r.Samples {
 		i := s.Millis / width
-		levels[i], sampled[i] = max(levels[i], s.Held), true
+		levels[i] = max(levels[i], s.Held)
+		sampled[i] = true
 	}
 	for i := 1; i < n; i++ {
 		if !sampled[i] {

@@ -9,7 +9,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-const mi, testLimit = 1 << 20, 256 << 20
+const (
+	mi        = 1 << 20
+	testLimit = 256 << 20
+)
 
 // killedRun has a sample every 5 s for two minutes, and is OOM-killed after a gap.
 func killedRun(mib func(second int64) int64, gap time.Duration) Run {
@@ -17,7 +20,8 @@ func killedRun(mib func(second int64) int64, gap time.Duration) Run {
 	r := &runs.Run{Started: start, End: &runs.End{Reason: facts.ReasonOOMKilled, ExitCode: 137, At: start.Add(2*time.Minute + gap)}}
 	for second := int64(0); second <= 120; second += 5 {
 		held := uint64(mib(second)) * mi
-		r.Samples, r.Peak = append(r.Samples, runs.Sample{Millis: 1000 * second, Held: held}), max(r.Peak, held)
+		r.Samples = append(r.Samples, runs.Sample{Millis: 1000 * second, Held: held})
+		r.Peak = max(r.Peak, held)
 	}
 	return Run{Run: r, limit: testLimit}
 }
@@ -25,14 +29,16 @@ func killedRun(mib func(second int64) int64, gap time.Duration) Run {
 func TestFlatRunIsLevelOnlyNearItsLimit(t *testing.T) {
 	for level := int64(8); level <= 256; level += 8 {
 		r := killedRun(func(int64) int64 { return level }, time.Second)
-		want, near := report.ShapeSpike, level > 192
+		want := report.ShapeSpike
+		near := level > 192
 		if near {
 			want = report.ShapeLevel
 		}
 		if s := r.Shape(); s.Kind != want || s.Unsampled == near {
 			t.Errorf("%dMi: %+v, want %s", level, s, want)
 		}
-		if r.Exact = true; !near && r.Shape().Kind != "" {
+		r.Exact = true
+		if !near && r.Shape().Kind != "" {
 			t.Errorf("%dMi is the kernel's peak, so the run did not reach its limit: %+v", level, r.Shape())
 		}
 	}

@@ -29,17 +29,17 @@ type Replay struct {
 
 // SimulateAdmission starts a simulated kubelet from this state, and submits a pod to its CPU, Memory and Topology Manager. It returns an
 // error if the kubelet would not start.
-func (m ReplayInput) SimulateAdmission(pod node.Pod) (*Replay, error) {
-	n, err := m.Start()
+func (i ReplayInput) SimulateAdmission(pod node.Pod) (*Replay, error) {
+	n, err := i.Start()
 	if err != nil {
 		return nil, err
 	}
-	return m.SimulateAdmissionOn(n, pod), nil
+	return i.SimulateAdmissionOn(n, pod), nil
 }
 
 // SimulateAdmissionOn submits a pod to the resource managers of a simulated kubelet that has already started, and changes its state.
-func (m ReplayInput) SimulateAdmissionOn(n *node.Node, pod node.Pod) *Replay {
-	r := &Replay{From: m, Pod: pod, Node: n}
+func (i ReplayInput) SimulateAdmissionOn(n *node.Node, pod node.Pod) *Replay {
+	r := &Replay{From: i, Pod: pod, Node: n}
 	r.Result, r.Crash = n.Admit(pod, &r.Trace)
 	return r
 }
@@ -60,11 +60,13 @@ func (n *Node) ManagerState(running bool) (Host, error) {
 	h := Host{PodsUnknown: podsErr != nil}
 	allNone := n.Config.CPUManagerPolicy == "none" && n.Config.MemoryManagerPolicy == "None" && n.Config.TopologyManagerPolicy == "none"
 	kubeletStarts := running || len(n.Config.CPUManagerPolicyOptions) == 0 // the policy none takes no options
-	if h.Unmanaged = n.ConfigErr == nil && allNone && kubeletStarts; h.Unmanaged {
+	h.Unmanaged = n.ConfigErr == nil && allNone && kubeletStarts
+	if h.Unmanaged {
 		return h, nil
 	}
 	var err error
-	if h.ReplayInput, err = n.ReplayInput(); err != nil {
+	h.ReplayInput, err = n.ReplayInput()
+	if err != nil {
 		return Host{}, err
 	}
 	if h.PodsUnknown {
@@ -99,7 +101,8 @@ func podsFromCheckpoints(s node.State) []node.Pod {
 	var out []node.Pod
 	for _, uid := range slices.Sorted(maps.Keys(containers)) {
 		p := &corev1.Pod{}
-		p.Name, p.UID = "uid "+uid, types.UID(uid)
+		p.Name = "uid " + uid
+		p.UID = types.UID(uid)
 		for _, name := range slices.Sorted(maps.Keys(containers[uid])) {
 			p.Spec.Containers = append(p.Spec.Containers, corev1.Container{Name: name})
 		}
@@ -121,7 +124,8 @@ type Admission struct {
 // Admit simulates the kubelet's admission of a pod: node pressure, the resource managers, and then the resource fit check. It treats the
 // pods with the UIDs in terminated as already gone.
 func (n *Node) Admit(host Host, pod *corev1.Pod, terminated ...types.UID) (a Admission, err error) {
-	if a.Pressure = n.rejectingConditions(pod); len(a.Pressure) > 0 {
+	a.Pressure = n.rejectingConditions(pod)
+	if len(a.Pressure) > 0 {
 		return a, nil
 	}
 	if !host.Unmanaged {
@@ -175,7 +179,8 @@ func (n *Node) RejectionAsReplacement(pod, old *corev1.Pod) (string, error) {
 	var gone []types.UID
 	if old != nil {
 		uid := cgroup.PodUID(old)
-		h.ReplayInput, gone = h.WithoutPod(uid), []types.UID{types.UID(uid)}
+		h.ReplayInput = h.WithoutPod(uid)
+		gone = []types.UID{types.UID(uid)}
 	}
 	pod = n.AsNewlyCreatedPod(pod)
 	switch a, err := n.Admit(h, pod, gone...); {

@@ -17,13 +17,14 @@ import (
 
 // AlignmentFigures returns report rows with a pod's exclusive CPUs, memory and devices on each NUMA node. It is nil unless the pod has
 // devices, or CPUs from an allocator other than the kubelet.
-func AlignmentFigures(c *facts.Pod) []report.Figure {
-	n := Of(c.Node)
-	devices, pinned := n.DevicesOf(c.Object, ""), PinnedContainers(c)
+func AlignmentFigures(pod *facts.Pod) []report.Figure {
+	n := Of(pod.Node)
+	devices := n.DevicesOf(pod.Object, "")
+	pinned := PinnedContainers(pod)
 	if len(devices) == 0 && !slices.ContainsFunc(pinned, func(p Pinned) bool { return p.By != Kubelet }) {
 		return nil
 	}
-	topo, err := c.Topology()
+	topo, err := pod.Topology()
 	if err != nil {
 		return nil
 	}
@@ -32,8 +33,8 @@ func AlignmentFigures(c *facts.Pod) []report.Figure {
 	for _, p := range pinned {
 		cpus = cpus.Union(p.CPUs)
 	}
-	for _, k := range c.Containers() {
-		for _, b := range c.MemoryBlocks(c.UID, k.Name) {
+	for _, container := range pod.Containers() {
+		for _, b := range pod.MemoryBlocks(pod.UID, container.Name) {
 			for _, id := range b.NUMANodes {
 				memory[id] = true
 			}
@@ -48,7 +49,8 @@ func AlignmentFigures(c *facts.Pod) []report.Figure {
 		if memory[node.ID] {
 			parts = append(parts, "memory")
 		}
-		if parts = append(parts, deviceCountTexts(devices, node.ID)...); len(parts) > 0 {
+		parts = append(parts, deviceCountTexts(devices, node.ID)...)
+		if len(parts) > 0 {
 			out = append(out, report.Figure{Name: numaName(node.ID), Text: strings.Join(parts, ", ")})
 		}
 	}
@@ -137,7 +139,10 @@ func freeDevicesFigure(devices []Device, perNUMANode []string) report.Figure {
 // compactMachineFigures returns one short report row per NUMA node with its allocated CPUs, memory and devices. It is for machines that
 // are too large to draw CPU by CPU.
 func (n *Node) compactMachineFigures(m CPUMap) []report.Figure {
-	const cells, mostRows = 8, 16
+	const (
+		cells    = 8
+		mostRows = 16
+	)
 	out := []report.Figure{{Name: "legend", Text: "allocated/total; the bar shows exclusive and reserved CPUs"}}
 	if m.rest == unknownUse {
 		out[0].Text = "? = CPUs whose assignment was not read"

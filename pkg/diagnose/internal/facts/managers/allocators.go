@@ -45,17 +45,17 @@ var OtherAllocatorOn = facts.MemoizePerNode(func(n *facts.Node) OtherAllocator {
 		if !facts.IsActivePod(&n.Pods[i]) {
 			continue
 		}
-		c := facts.NewPodWithoutCgroups(n, &n.Pods[i])
-		for _, k := range c.Containers() {
-			if claim, ok := CPUClaimOf(c, k); ok {
+		pod := facts.NewPodWithoutCgroups(n, &n.Pods[i])
+		for _, container := range pod.Containers() {
+			if claim, ok := CPUClaimOf(pod, container); ok {
 				return OtherAllocator{DRADriver, claim.AllocationEvidence(), true}
 			}
-			if by := allocatorOfImage(k.Image); by != Kubelet && k.Running() {
-				return OtherAllocator{by, c.PodField(k.Field("spec")+".image", k.Image, "assigns CPUs to the node's containers"), true}
+			if by := allocatorOfImage(container.Image); by != Kubelet && container.Running() {
+				return OtherAllocator{by, pod.PodField(container.Field("spec")+".image", container.Image, "assigns CPUs to the node's containers"), true}
 			}
 		}
-		if key := nriAnnotation(c.Object); key != "" {
-			suggested = OtherAllocator{NRIPlugin, c.PodField("metadata.annotations", key, "read by an NRI resource policy"), false}
+		if key := nriAnnotation(pod.Object); key != "" {
+			suggested = OtherAllocator{NRIPlugin, pod.PodField("metadata.annotations", key, "read by an NRI resource policy"), false}
 		}
 	}
 	return suggested
@@ -91,13 +91,13 @@ type Observed struct {
 }
 
 // ReadCPUSet reads the cpuset of a running container's cgroup.
-func ReadCPUSet(c *facts.Pod, k facts.Container) (Observed, bool) {
-	if !k.Running() {
+func ReadCPUSet(pod *facts.Pod, container facts.Container) (Observed, bool) {
+	if !container.Running() {
 		return Observed{}, false
 	}
-	live, file, ok := c.LiveCPUs(k.Name)
+	live, file, ok := pod.LiveCPUs(container.Name)
 	set, err := cpuset.Parse(live)
-	return Observed{c, k, set, file}, ok && err == nil
+	return Observed{pod, container, set, file}, ok && err == nil
 }
 
 // Evidence quotes the container's cpuset file as evidence.
@@ -117,9 +117,9 @@ var allObserved = facts.MemoizePerNode(func(n *facts.Node) []Observed {
 	var out []Observed
 	quiet := withoutGapRecording(n)
 	for i := range n.Pods {
-		c := facts.NewPod(quiet, &n.Pods[i])
-		for _, k := range c.Containers() {
-			if o, ok := ReadCPUSet(c, k); ok && facts.IsActivePod(c.Object) {
+		pod := facts.NewPod(quiet, &n.Pods[i])
+		for _, container := range pod.Containers() {
+			if o, ok := ReadCPUSet(pod, container); ok && facts.IsActivePod(pod.Object) {
 				out = append(out, o)
 			}
 		}
@@ -133,7 +133,8 @@ func (o Observed) OverlappingContainers() (sharing []Observed, compared int) {
 		if other.Pod.UID == o.Pod.UID && other.Name == o.Name {
 			continue
 		}
-		if compared++; !other.CPUs.Intersection(o.CPUs).IsEmpty() {
+		compared++
+		if !other.CPUs.Intersection(o.CPUs).IsEmpty() {
 			sharing = append(sharing, other)
 		}
 	}
@@ -142,52 +143,54 @@ func (o Observed) OverlappingContainers() (sharing []Observed, compared int) {
 
 // RestrictedByOtherAllocator returns a container's cpuset and the component that narrowed it, if that is not the kubelet. Under the none
 // policy the kubelet writes no cpuset, so a container normally has all CPUs of its pod's cgroup.
-func RestrictedByOtherAllocator(c *facts.Pod, k facts.Container) (Observed, Allocator, bool) {
-	if static, known := c.StaticCPU(); static || (!known && OtherAllocatorOn(c.Node).Allocator == Kubelet) {
+func RestrictedByOtherAllocator(pod *facts.Pod, container facts.Container) (Observed, Allocator, bool) {
+	if static, known := pod.StaticCPU(); static || (!known && OtherAllocatorOn(pod.Node).Allocator == Kubelet) {
 		return Observed{}, Kubelet, false
 	}
-	quiet := *c
-	quiet.Node = withoutGapRecording(c.Node)
-	observed, read := ReadCPUSet(&quiet, k)
+	quiet := *pod
+	quiet.Node = withoutGapRecording(pod.Node)
+	observed, read := ReadCPUSet(&quiet, container)
 	if !read {
 		return Observed{}, Kubelet, false
 	}
-	observed.Pod = c
-	podCPUs, err := c.Groups.Pod.CPUSetCPUsEffective()
-	if c.GroupsErr != nil || err != nil {
-		if topo, err := c.Topology(); err == nil {
+	observed.Pod = pod
+	podCPUs, err := pod.Groups.Pod.CPUSetCPUsEffective()
+	if pod.GroupsErr != nil || err != nil {
+		if topo, err := pod.Topology(); err == nil {
 			podCPUs = topo.AllCPUs()
 		}
 	}
-	switch allocator := OtherAllocatorOn(c.Node).Allocator; {
+	switch allocator := OtherAllocatorOn(pod.Node).Allocator; {
 	case podCPUs.Difference(observed.CPUs).IsEmpty():
 		return Observed{}, Kubelet, false
-	case c.Partitioned():
+	case pod.Partitioned():
 		return observed, CRIO, true
 	case allocator != Kubelet:
 		return observed, allocator, true
 	}
 	// A limit on all pods, such as systemd's AllowedCPUs, gives every container the same set.
-	return observed, Unidentified, slices.ContainsFunc(allObserved(c.Node), func(other Observed) bool { return other.CPUs != observed.CPUs })
+	return observed, Unidentified, slices.ContainsFunc(allObserved(pod.Node), func(other Observed) bool { return other.CPUs != observed.CPUs })
 }
 
 // pinnedByOtherAllocator returns a container's exclusive CPUs if the kubelet did not assign them. A cpuset is exclusive if it matches
 // a DRA claim, or if it is no larger than the CPU request and overlaps no other container's.
-func pinnedByOtherAllocator(c *facts.Pod, k facts.Container) (Pinned, bool) {
-	observed, allocator, confined := RestrictedByOtherAllocator(c, k)
+func pinnedByOtherAllocator(pod *facts.Pod, container facts.Container) (Pinned, bool) {
+	observed, allocator, confined := RestrictedByOtherAllocator(pod, container)
 	if !confined || allocator == CRIO {
 		return Pinned{}, false
 	}
-	p := Pinned{Container: k, CPUs: observed.CPUs, Because: []report.Evidence{observed.Evidence()}, Confidence: report.Likely, By: allocator}
-	if claim, ok := CPUClaimOf(c, k); ok {
-		p.Because, p.Confidence, p.By = append(p.Because, claim.AllocationEvidence()), report.Proven, DRADriver
+	p := Pinned{Container: container, CPUs: observed.CPUs, Because: []report.Evidence{observed.Evidence()}, Confidence: report.Likely, By: allocator}
+	if claim, ok := CPUClaimOf(pod, container); ok {
+		p.Because = append(p.Because, claim.AllocationEvidence())
+		p.Confidence = report.Proven
+		p.By = DRADriver
 		return p, claim.Matches(observed.CPUs)
 	}
-	if int64(observed.CPUs.Size()) > k.Resources.Requests.Cpu().MilliValue()/1000 {
+	if int64(observed.CPUs.Size()) > container.Resources.Requests.Cpu().MilliValue()/1000 {
 		return Pinned{}, false
 	}
 	if allocator != Unidentified {
-		p.Because = append(p.Because, OtherAllocatorOn(c.Node).Because)
+		p.Because = append(p.Because, OtherAllocatorOn(pod.Node).Because)
 	}
 	sharing, compared := observed.OverlappingContainers()
 	return p, compared > 0 && len(sharing) == 0

@@ -68,6 +68,7 @@ func (n *Node) unsupportedFormat(version int, sums []checkpoint.Checksum) string
 	badCompatibilityCopy := len(sums) > 1 && !sums[1].OK
 	switch r := n.Rules; {
 	case !n.RulesExact || n.ConfigErr != nil:
+		return ""
 	case version == 1 && r.Minor >= 37:
 		return "entries keyed by container ID, as kubelets before 1.18 wrote them"
 	case version == 3 && r.Minor <= 36 && !r.PodLevelResourceManagers:

@@ -97,6 +97,7 @@ func (d sliceDevice) intAttribute(names ...string) (int, bool) {
 		for _, key := range slices.Sorted(maps.Keys(d.Attributes)) {
 			switch a := d.Attributes[key]; {
 			case path.Base(key) != name:
+				continue
 			case a.Int != nil:
 				return *a.Int, true
 			case len(a.Ints) > 0:
@@ -160,15 +161,15 @@ func (c Claim) Evidence(field, value, meaning string) report.Evidence {
 }
 
 // ClaimsOf lists the DRA ResourceClaims that a container uses, including the claim generated for its extended resources.
-func ClaimsOf(n *facts.Node, pod *corev1.Pod, k facts.Container) []Claim {
+func ClaimsOf(n *facts.Node, pod *corev1.Pod, container facts.Container) []Claim {
 	var out []Claim
-	for _, use := range k.Resources.Claims {
+	for _, use := range container.Resources.Claims {
 		out = append(out, lookupClaim(n, pod.Namespace, claimName(pod, use.Name), use.Request))
 	}
 	if s := pod.Status.ExtendedResourceClaimStatus; s != nil {
-		for _, m := range s.RequestMappings {
-			if m.ContainerName == k.Name {
-				out = append(out, lookupClaim(n, pod.Namespace, s.ResourceClaimName, m.RequestName))
+		for _, request := range s.RequestMappings {
+			if request.ContainerName == container.Name {
+				out = append(out, lookupClaim(n, pod.Namespace, s.ResourceClaimName, request.RequestName))
 			}
 		}
 	}
@@ -211,11 +212,13 @@ func lookupClaim(n *facts.Node, namespace, name, request string) Claim {
 		c.Missing = errors.As(n.Snap.Partial(path.Join("cluster/resourceclaims", namespace, name)), &gap) && gap.Reason == snapshot.ReasonNotFound
 		return c
 	}
-	c.Read, c.requests, c.Allocated = true, object.Spec.Devices.Requests, object.Status.Allocation != nil
+	c.Read = true
+	c.requests = object.Spec.Devices.Requests
+	c.Allocated = object.Status.Allocation != nil
 	if c.Allocated {
-		for _, r := range object.Status.Allocation.Devices.Results {
-			if main, _, _ := strings.Cut(r.Request, "/"); (request == "" || main == request) && !r.AdminAccess {
-				c.results = append(c.results, r)
+		for _, device := range object.Status.Allocation.Devices.Results {
+			if main, _, _ := strings.Cut(device.Request, "/"); (request == "" || main == request) && !device.AdminAccess {
+				c.results = append(c.results, device)
 			}
 		}
 	}
@@ -257,15 +260,16 @@ type CPUClaim struct {
 }
 
 // CPUClaimOf returns the CPUs that the DRA CPU driver allocated to a container, summed over its claims, or false if there are none.
-func CPUClaimOf(c *facts.Pod, k facts.Container) (CPUClaim, bool) {
+func CPUClaimOf(pod *facts.Pod, container facts.Container) (CPUClaim, bool) {
 	var out CPUClaim
-	for _, claim := range ClaimsOf(c.Node, c.Object, k) {
-		for _, r := range claim.results {
-			if r.Driver != cpuDriver {
+	for _, claim := range ClaimsOf(pod.Node, pod.Object, container) {
+		for _, device := range claim.results {
+			if device.Driver != cpuDriver {
 				continue
 			}
-			out.Claim, out.Count = claim, out.Count+claim.cpuCount(r)
-			if id, ok := draOf(c.Node).devices[draDeviceID{r.Driver, r.Pool, r.Device}].intAttribute("cpuID"); ok {
+			out.Claim = claim
+			out.Count = out.Count + claim.cpuCount(device)
+			if id, ok := draOf(pod.Node).devices[draDeviceID{device.Driver, device.Pool, device.Device}].intAttribute("cpuID"); ok {
 				out.CPUs.Add(id)
 			}
 		}
@@ -277,10 +281,10 @@ func CPUClaimOf(c *facts.Pod, k facts.Container) (CPUClaim, bool) {
 }
 
 // cpuCount returns the number of CPUs that an allocated DRA device represents: its consumed or requested capacity, or else 1.
-func (c Claim) cpuCount(r allocatedDevice) int {
-	amount, grouped := r.ConsumedCapacity[cpuCapacity]
+func (c Claim) cpuCount(device allocatedDevice) int {
+	amount, grouped := device.ConsumedCapacity[cpuCapacity]
 	for _, request := range c.requests {
-		if !grouped && request.Name == r.Request {
+		if !grouped && request.Name == device.Request {
 			amount, grouped = request.Exactly.Capacity.Requests[cpuCapacity]
 		}
 	}

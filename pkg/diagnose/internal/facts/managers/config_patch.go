@@ -35,7 +35,8 @@ func (n *Node) applyPatch(patch []byte) *Node {
 	if json.Unmarshal(data, &served) == nil && served.Config != nil {
 		patch = slices.Concat([]byte(`{"kubeletconfig":`), patch, []byte("}"))
 	}
-	if data, err = jsonpatch.MergePatch(data, patch); err != nil {
+	data, err = jsonpatch.MergePatch(data, patch)
+	if err != nil {
 		return nil
 	}
 	var set facts.Settings

@@ -34,7 +34,7 @@ const (
 // the suffix of its name if all names end in a distinct letter, such as "-a". Otherwise letters are assigned in the order of the names.
 func NewCPUMap(machine *topology.Topology, reserved cpuset.Set, holders []CPUHolder) CPUMap {
 	m := CPUMap{topology: machine, reserved: reserved, holders: slices.Clone(holders), rest: freeUse}
-	slices.SortStableFunc(m.holders, func(a, b CPUHolder) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortStableFunc(m.holders, func(left, right CPUHolder) int { return strings.Compare(left.Name, right.Name) })
 	useSuffixes := true
 	var byName, byOrder []string
 	for i, h := range m.holders {
@@ -44,7 +44,8 @@ func NewCPUMap(machine *topology.Topology, reserved cpuset.Set, holders []CPUHol
 		byName = append(byName, suffix)
 		byOrder = append(byOrder, string(mapLetters[i%len(mapLetters)]))
 	}
-	if m.letters = byOrder; useSuffixes {
+	m.letters = byOrder
+	if useSuffixes {
 		m.letters = byName
 	}
 	return m
@@ -67,12 +68,15 @@ const (
 func (m CPUMap) Figure(node topology.NUMANode) report.Figure {
 	f := report.Figure{Name: fmt.Sprintf("NUMA %d", node.ID)}
 	if marks := m.drawCores(node); len(marks) <= mapCells {
-		f.Marks, f.Text = marks, m.legend(node.CPUs, true)
+		f.Marks = marks
+		f.Text = m.legend(node.CPUs, true)
 		return f
 	}
-	all, left := node.CPUs.Size(), m.unassigned(node.CPUs).Size()
+	all := node.CPUs.Size()
+	left := m.unassigned(node.CPUs).Size()
 	share := float64(all-left) / float64(all)
-	f.Share, f.Text = &share, fmt.Sprintf("%d of %d CPUs allocated, %d %s", all-left, all, left, m.rest)
+	f.Share = &share
+	f.Text = fmt.Sprintf("%d of %d CPUs allocated, %d %s", all-left, all, left, m.rest)
 	return f
 }
 
@@ -121,10 +125,14 @@ func (m CPUMap) drawCores(node topology.NUMANode) string {
 
 // legend explains the characters that the CPU map uses for cpus, such as "R = reserved". If withIDs is set, it also lists their CPU IDs.
 func (m CPUMap) legend(cpus cpuset.Set, withIDs bool) string {
-	const named, longestList = 4, 11
+	const (
+		named       = 4
+		longestList = 11
+	)
 	var out []string
 	add := func(mark, use string, set cpuset.Set) {
-		if set = set.Intersection(cpus); set.IsEmpty() {
+		set = set.Intersection(cpus)
+		if set.IsEmpty() {
 			return
 		}
 		which := check.Noun(set.Size(), "CPU") + " " + set.String()
@@ -140,7 +148,8 @@ func (m CPUMap) legend(cpus cpuset.Set, withIDs bool) string {
 	var exclusive cpuset.Set
 	for i, h := range m.holders {
 		if !h.CPUs.Intersection(cpus).IsEmpty() {
-			holderIndexes, exclusive = append(holderIndexes, i), exclusive.Union(h.CPUs)
+			holderIndexes = append(holderIndexes, i)
+			exclusive = exclusive.Union(h.CPUs)
 		}
 	}
 	add("R", "reserved", m.reserved.Difference(exclusive))
@@ -174,7 +183,7 @@ func (m CPUMap) Figures(nodes []topology.NUMANode) []report.Figure {
 			return len(slices.DeleteFunc(slices.Clone(m.holders), func(h CPUHolder) bool { return h.CPUs.Intersection(n.CPUs).IsEmpty() }))
 		}
 		nodes = slices.Clone(nodes)
-		slices.SortStableFunc(nodes, func(a, b topology.NUMANode) int { return min(holderCount(b), 1) - min(holderCount(a), 1) })
+		slices.SortStableFunc(nodes, func(left, right topology.NUMANode) int { return min(holderCount(right), 1) - min(holderCount(left), 1) })
 		omitted++
 		nodes = nodes[:most-1]
 	}
@@ -221,7 +230,8 @@ func (n *Node) ExclusiveCPUSummary() (string, []report.Figure) {
 
 // unusedAllocationFigures returns a report note on exclusive CPUs that are allocated to completed init containers or to unlisted pods.
 func (n *Node) unusedAllocationFigures() []report.Figure {
-	inits, unlisted := n.HeldForInits(), cpuset.Set{}
+	inits := n.HeldForInits()
+	unlisted := cpuset.Set{}
 	for _, h := range n.UnlistedCPUHolders() {
 		unlisted = unlisted.Union(h.CPUs)
 	}
@@ -308,16 +318,16 @@ func (n *Node) ExclusiveCPUOwnerFigures() []report.Figure {
 func (n *Node) cpuHolders() []CPUHolder {
 	var holders []CPUHolder
 	for i := range n.Pods {
-		c := facts.NewPod(withoutGapRecording(n.Node), &n.Pods[i])
+		pod := facts.NewPod(withoutGapRecording(n.Node), &n.Pods[i])
 		var all cpuset.Set
-		for _, k := range PinnedContainers(c) {
-			all = all.Union(k.CPUs)
+		for _, pinned := range PinnedContainers(pod) {
+			all = all.Union(pinned.CPUs)
 		}
-		if h, ok := InitContainerCPUsOf(c); ok && facts.IsActivePod(c.Object) {
+		if h, ok := InitContainerCPUsOf(pod); ok && facts.IsActivePod(pod.Object) {
 			all = all.Union(h.CPUs)
 		}
 		if !all.IsEmpty() {
-			holders = append(holders, CPUHolder{c.Object.Namespace + "/" + c.Object.Name, all})
+			holders = append(holders, CPUHolder{pod.Object.Namespace + "/" + pod.Object.Name, all})
 		}
 	}
 	return append(holders, n.UnlistedCPUHolders()...)

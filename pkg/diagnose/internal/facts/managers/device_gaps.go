@@ -16,7 +16,8 @@ import (
 
 // RecordDeviceGaps records, as missing data, why the NUMA nodes of these extended resources' devices are unknown.
 func (n *Node) RecordDeviceGaps(resources []string) {
-	missingData, file := "the NUMA nodes of "+check.Join(resources), n.FilePath(deviceplugin.CheckpointPath)
+	missingData := "the NUMA nodes of " + check.Join(resources)
+	file := n.FilePath(deviceplugin.CheckpointPath)
 	switch err := n.plugins().err; {
 	case errors.Is(err, fs.ErrNotExist):
 		n.Gaps.AddFailure(file, report.FailureNotFound, "the node has no checkpoint of the device manager", missingData, "")
@@ -52,53 +53,53 @@ func (n *Node) RecordDeviceNUMAGaps(devices []Device) {
 }
 
 // UnreadAllocations names the pod's devices, ResourceClaims and NUMA alignment that the snapshot lacks, and records the missing data.
-func UnreadAllocations(c *facts.Pod) []string {
-	n := Of(c.Node)
+func UnreadAllocations(pod *facts.Pod) []string {
+	n := Of(pod.Node)
 	var out []string
-	for _, name := range requestedDevices(c.Object) {
-		listed := slices.ContainsFunc(n.DevicesOf(c.Object, ""), func(d Device) bool { return d.Resource == name })
-		if !listed && !n.plugins().complete && !servedByClaim(c.Object, name) {
+	for _, name := range requestedDevices(pod.Object) {
+		listed := slices.ContainsFunc(n.DevicesOf(pod.Object, ""), func(d Device) bool { return d.Resource == name })
+		if !listed && !n.plugins().complete && !servedByClaim(pod.Object, name) {
 			out = append(out, name)
 		}
 	}
 	if len(out) > 0 {
 		n.RecordDeviceGaps(out)
 	}
-	for _, claim := range PodClaims(c.Node, c.Object) {
+	for _, claim := range PodClaims(pod.Node, pod.Object) {
 		if !claim.Read && !claim.Missing {
 			out = append(out, "ResourceClaim "+claim.Name)
-			recordDRAListGap(c.Node, "resourceclaims", draOf(c.Node).claimsErr, "the CPUs and devices of the pod's claims", "get resourceclaims")
+			recordDRAListGap(pod.Node, "resourceclaims", draOf(pod.Node).claimsErr, "the CPUs and devices of the pod's claims", "get resourceclaims")
 		}
 	}
-	for _, k := range c.Containers() {
-		if claim, ok := CPUClaimOf(c, k); ok && k.Running() {
-			if _, read := ReadCPUSet(c, k); !read {
+	for _, container := range pod.Containers() {
+		if claim, ok := CPUClaimOf(pod, container); ok && container.Running() {
+			if _, read := ReadCPUSet(pod, container); !read {
 				out = append(out, "the cpuset of ResourceClaim "+claim.Name)
 			}
 		}
 	}
-	if alignmentUnread(c) {
+	if alignmentUnread(pod) {
 		out = append(out, "the NUMA alignment of its exclusive CPUs")
 	}
 	return out
 }
 
 // alignmentUnread reports whether the pod has exclusive CPUs and the node's sysfs was read, but too incompletely to find their NUMA nodes.
-func alignmentUnread(c *facts.Pod) bool {
-	static, _ := c.StaticCPU()
-	exclusive := slices.ContainsFunc(c.Containers(), func(k facts.Container) bool {
-		cpus, _ := alloc.GuaranteedCPUs(c.Object, k.Name, c.Rules)
-		return static && cpus > 0 && k.Running()
+func alignmentUnread(pod *facts.Pod) bool {
+	static, _ := pod.StaticCPU()
+	exclusive := slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool {
+		cpus, _ := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules)
+		return static && cpus > 0 && container.Running()
 	})
-	if _, err := fs.Stat(c.FS, "sys/devices/system/node"); !exclusive || err != nil {
+	if _, err := fs.Stat(pod.FS, "sys/devices/system/node"); !exclusive || err != nil {
 		return false
 	}
-	_, err := c.Topology()
+	_, err := pod.Topology()
 	return err != nil
 }
 
 // servedByClaim reports whether a DRA ResourceClaim provides the pod's extended resource with that name.
 func servedByClaim(pod *corev1.Pod, name string) bool {
 	s := pod.Status.ExtendedResourceClaimStatus
-	return s != nil && slices.ContainsFunc(s.RequestMappings, func(m corev1.ContainerExtendedResourceRequest) bool { return m.ResourceName == name })
+	return s != nil && slices.ContainsFunc(s.RequestMappings, func(request corev1.ContainerExtendedResourceRequest) bool { return request.ResourceName == name })
 }

@@ -38,7 +38,8 @@ func (n *Node) PossibleDeviceLayouts(pod *corev1.Pod) []DeviceLayout {
 		var next []DeviceLayout
 		for _, l := range layouts {
 			ways := l.expandResource(name, nodes)
-			if next = append(next, ways...); len(ways) == 0 || len(next) > maxLayouts {
+			next = append(next, ways...)
+			if len(ways) == 0 || len(next) > maxLayouts {
 				return nil
 			}
 		}
@@ -50,7 +51,8 @@ func (n *Node) PossibleDeviceLayouts(pod *corev1.Pod) []DeviceLayout {
 // expandResource returns one layout for each way to spread a resource's devices with an unknown NUMA node over the given NUMA nodes. It
 // returns nil if there are too many ways.
 func (l DeviceLayout) expandResource(name string, nodes []int) []DeviceLayout {
-	unplaced, located := 0, false
+	unplaced := 0
+	located := false
 	for _, d := range l.plugins().all {
 		if d.Resource == name && d.Unplaced {
 			unplaced++
@@ -65,7 +67,8 @@ func (l DeviceLayout) expandResource(name string, nodes []int) []DeviceLayout {
 		var positions []int
 		var parts []string
 		for i, count := range counts {
-			if positions = append(positions, slices.Repeat([]int{nodes[i]}, count)...); count > 0 {
+			positions = append(positions, slices.Repeat([]int{nodes[i]}, count)...)
+			if count > 0 {
 				parts = append(parts, fmt.Sprintf("%d on NUMA %d", count, nodes[i]))
 			}
 		}
@@ -84,8 +87,10 @@ func (l DeviceLayout) withAssumedNUMANodes(name string, numaNodes []int, text st
 	plugins.all = slices.Clone(plugins.all)
 	for i := range plugins.all {
 		if d := &plugins.all[i]; d.Resource == name && d.Unplaced {
-			if d.Unplaced = false; len(numaNodes) > 0 {
-				d.Nodes, numaNodes = numaNodes[:1], numaNodes[1:]
+			d.Unplaced = false
+			if len(numaNodes) > 0 {
+				d.Nodes = numaNodes[:1]
+				numaNodes = numaNodes[1:]
 			}
 		}
 	}

@@ -99,12 +99,12 @@ func RequestsExtendedResources(pod *corev1.Pod) bool {
 
 // podResourcesCPUs returns the CPUs that PodResources lists for a container. The API omits regular init containers and the shared pool, so
 // a missing entry proves nothing.
-func podResourcesCPUs(c *facts.Pod, name string) (cpuset.Set, bool) {
-	r, err := Of(c.Node).Devices()
+func podResourcesCPUs(pod *facts.Pod, name string) (cpuset.Set, bool) {
+	r, err := Of(pod.Node).Devices()
 	if err != nil {
 		return cpuset.Set{}, false
 	}
-	container, ok := r.Find(c.Object.Namespace, c.Object.Name, name)
+	container, ok := r.Find(pod.Object.Namespace, pod.Object.Name, name)
 	if !ok || len(container.CPUs) == 0 {
 		return cpuset.Set{}, false
 	}
@@ -120,8 +120,8 @@ func podResourcesCPUs(c *facts.Pod, name string) (cpuset.Set, bool) {
 const PodResourcesSource = "kubelet:podresources"
 
 // PodResourcesEvidence compares the CPUs that PodResources lists for a container with those recorded in the checkpoint.
-func PodResourcesEvidence(c *facts.Pod, name string, recorded cpuset.Set) []report.Evidence {
-	set, ok := podResourcesCPUs(c, name)
+func PodResourcesEvidence(pod *facts.Pod, name string, recorded cpuset.Set) []report.Evidence {
+	set, ok := podResourcesCPUs(pod, name)
 	if !ok {
 		return nil
 	}
@@ -136,7 +136,8 @@ func PodResourcesEvidence(c *facts.Pod, name string, recorded cpuset.Set) []repo
 // so that their topology hints cannot be simulated.
 func (n *Node) ResourcesWithUnlocatedDevices(pod *corev1.Pod) []string {
 	return slices.DeleteFunc(requestedDevices(pod), func(name string) bool {
-		plugins, listed := n.plugins(), false
+		plugins := n.plugins()
+		listed := false
 		for _, d := range plugins.all {
 			if d.Resource == name && d.Unplaced {
 				return false
@@ -184,7 +185,8 @@ func (n *Node) DeviceCounts(name string, terminated ...types.UID) (free, total m
 			return nil, nil
 		}
 		if free == nil {
-			free, total = map[int]uint64{}, map[int]uint64{}
+			free = map[int]uint64{}
+			total = map[int]uint64{}
 		}
 		id := d.Nodes[0]
 		total[id]++
@@ -207,8 +209,8 @@ func (n *Node) DeviceSource() string {
 // requestedDevices returns the sorted names of the resources in a pod's limits that a device plugin may serve.
 func requestedDevices(pod *corev1.Pod) []string {
 	var out []string
-	for _, k := range facts.ContainersOf(pod) {
-		for name, q := range k.Resources.Limits {
+	for _, container := range facts.ContainersOf(pod) {
+		for name, q := range container.Resources.Limits {
 			if deviceplugin.MayServe(name) && q.Value() > 0 {
 				out = append(out, string(name))
 			}

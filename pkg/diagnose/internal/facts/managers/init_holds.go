@@ -21,21 +21,23 @@ type InitHold struct {
 
 // InitContainerCPUsOf returns the exclusive CPUs that remain allocated to a pod's completed init containers, and that its app containers
 // do not reuse.
-func InitContainerCPUsOf(c *facts.Pod) (InitHold, bool) {
-	h := InitHold{Pod: c}
-	for _, k := range c.Containers() {
-		set, ok := c.OwnedCPUs(c.UID, k.Name)
+func InitContainerCPUsOf(pod *facts.Pod) (InitHold, bool) {
+	h := InitHold{Pod: pod}
+	for _, container := range pod.Containers() {
+		set, ok := pod.OwnedCPUs(pod.UID, container.Name)
 		switch {
 		case !ok:
-		case initDone(c, k):
-			h.Inits, h.Names = h.Inits.Union(set), append(h.Names, k.Name)
-			h.Because = append(h.Because, c.OwnershipEvidence(k.Name)...)
-			if k.Finished() {
-				h.Because = append(h.Because, c.EndEvidence(k, "the init container has completed"))
+			continue
+		case initDone(pod, container):
+			h.Inits = h.Inits.Union(set)
+			h.Names = append(h.Names, container.Name)
+			h.Because = append(h.Because, pod.OwnershipEvidence(container.Name)...)
+			if container.Finished() {
+				h.Because = append(h.Because, pod.EndEvidence(container, "the init container has completed"))
 			}
 		default:
 			h.Apps = h.Apps.Union(set)
-			h.Because = append(h.Because, c.OwnershipEvidence(k.Name)...)
+			h.Because = append(h.Because, pod.OwnershipEvidence(container.Name)...)
 		}
 	}
 	h.CPUs = h.Inits.Difference(h.Apps)
@@ -71,10 +73,10 @@ func (n *Node) readInitContainerCPUs() cpuset.Set {
 }
 
 // initDone reports whether an init container has completed, by its status or because an app container has started.
-func initDone(c *facts.Pod, k facts.Container) bool {
-	if k.Finished() {
+func initDone(pod *facts.Pod, container facts.Container) bool {
+	if container.Finished() {
 		return true
 	}
 	appStarted := func(other facts.Container) bool { return !other.Init && (other.Running() || other.End() != nil) }
-	return k.RunsToCompletion() && k.Status == nil && slices.ContainsFunc(c.Containers(), appStarted)
+	return container.RunsToCompletion() && container.Status == nil && slices.ContainsFunc(pod.Containers(), appStarted)
 }

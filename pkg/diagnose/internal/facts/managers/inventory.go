@@ -84,11 +84,11 @@ func devicesFromPodResources(r *podresources.Resources) pluginDevices {
 		devices[deviceKey{d.Resource, d.ID}] = &Device{Device: d, Source: PodResourcesSource}
 	}
 	for _, p := range r.Pods {
-		for _, k := range p.Containers {
-			for _, d := range k.Devices {
+		for _, container := range p.Containers {
+			for _, d := range container.Devices {
 				key := deviceKey{d.Resource, d.ID}
 				devices[key] = cmp.Or(devices[key], &Device{Device: d, Source: PodResourcesSource})
-				devices[key].Holders = append(devices[key].Holders, DeviceHolder{p.Namespace, p.Name, k.Name})
+				devices[key].Holders = append(devices[key].Holders, DeviceHolder{p.Namespace, p.Name, container.Name})
 			}
 		}
 	}
@@ -96,7 +96,9 @@ func devicesFromPodResources(r *podresources.Resources) pluginDevices {
 }
 
 func sortedDevices(devices map[deviceKey]*Device) []Device {
-	keys := slices.SortedFunc(maps.Keys(devices), func(a, b deviceKey) int { return cmp.Or(cmp.Compare(a.resource, b.resource), cmp.Compare(a.id, b.id)) })
+	keys := slices.SortedFunc(maps.Keys(devices), func(left, right deviceKey) int {
+		return cmp.Or(cmp.Compare(left.resource, right.resource), cmp.Compare(left.id, right.id))
+	})
 	out := make([]Device, len(keys))
 	for i, key := range keys {
 		out[i] = *devices[key]
@@ -180,7 +182,8 @@ func (n *Node) locateFreeDevices(devices []Device) {
 		if d.Unplaced {
 			continue
 		}
-		withAffinity, withoutAffinity = withAffinity || len(d.Nodes) > 0, withoutAffinity || len(d.Nodes) == 0
+		withAffinity = withAffinity || len(d.Nodes) > 0
+		withoutAffinity = withoutAffinity || len(d.Nodes) == 0
 		if nodes, _, ok := n.pciNUMANodes(d.ID); ok && slices.Equal(nodes, d.Nodes) {
 			confirmed = true
 		} else if ok {
@@ -194,7 +197,10 @@ func (n *Node) locateFreeDevices(devices []Device) {
 		}
 		switch nodes, file, ok := n.pciNUMANodes(d.ID); {
 		case ok && !contradicted:
-			d.Nodes, d.Unplaced, d.Inferred, d.Source = nodes, false, !confirmed, n.Source(file)
+			d.Nodes = nodes
+			d.Unplaced = false
+			d.Inferred = !confirmed
+			d.Source = n.Source(file)
 		case withoutAffinity && !withAffinity:
 			d.Unplaced = false // the plugin reports no topology
 		}
@@ -249,7 +255,8 @@ func (n *Node) draDevices() []Device {
 		if devices[key] == nil {
 			d := &Device{Device: podresources.Device{Resource: id.driver, ID: id.name}, DRA: true, Source: "api:resourceslices"}
 			node, known := published[id].intAttribute("numaNode", "numaNodeID", "numa")
-			if d.Unplaced = !known || node > 63; !d.Unplaced && node >= 0 {
+			d.Unplaced = !known || node > 63
+			if !d.Unplaced && node >= 0 {
 				d.Nodes = []int{node}
 			}
 			devices[key] = d
@@ -266,16 +273,16 @@ func (n *Node) draDevices() []Device {
 		}
 		addHolder := func(claims []Claim, container string) {
 			for _, claim := range claims {
-				for _, r := range claim.results {
-					d := getOrCreate(draDeviceID{r.Driver, r.Pool, r.Device})
+				for _, device := range claim.results {
+					d := getOrCreate(draDeviceID{device.Driver, device.Pool, device.Device})
 					if container != "" || !d.allocatedTo(pod, "") {
 						d.Holders = append(d.Holders, DeviceHolder{pod.Namespace, pod.Name, container})
 					}
 				}
 			}
 		}
-		for _, k := range facts.ContainersOf(pod) {
-			addHolder(ClaimsOf(n.Node, pod, k), k.Name)
+		for _, container := range facts.ContainersOf(pod) {
+			addHolder(ClaimsOf(n.Node, pod, container), container.Name)
 		}
 		addHolder(PodClaims(n.Node, pod), "")
 	}

@@ -144,31 +144,46 @@ func (n *Node) managerFaults(c node.Config) []StartFault {
 		kubelet := &c.Kubelet
 		switch startErr.Stage {
 		case node.TopologyManager:
-			fault.Kind, fault.Field, fault.Value = InvalidConfig, "topologyManagerPolicyOptions", FormatOptions(kubelet.TopologyManagerPolicyOptions)
+			fault.Kind = InvalidConfig
+			fault.Field = "topologyManagerPolicyOptions"
+			fault.Value = FormatOptions(kubelet.TopologyManagerPolicyOptions)
 			if match.Reason == "TooManyNUMANodes" {
-				fault.Kind, fault.Field, fault.Value = TooManyNUMANodes, "topologyManagerPolicy", kubelet.TopologyManagerPolicy
+				fault.Kind = TooManyNUMANodes
+				fault.Field = "topologyManagerPolicy"
+				fault.Value = kubelet.TopologyManagerPolicy
 			}
 			kubelet.TopologyManagerPolicy = "none"
 		case node.CPUManager:
-			fault.Kind, fault.Field, fault.Value = InvalidConfig, "cpuManagerPolicyOptions", FormatOptions(kubelet.CPUManagerPolicyOptions)
+			fault.Kind = InvalidConfig
+			fault.Field = "cpuManagerPolicyOptions"
+			fault.Value = FormatOptions(kubelet.CPUManagerPolicyOptions)
 			switch {
 			case errors.Is(err, hint.ErrWouldHang):
 				fault.Kind = WouldHang
 			case match.Reason == "UnknownPolicy":
-				fault.Field, fault.Value = "cpuManagerPolicy", kubelet.CPUManagerPolicy
+				fault.Field = "cpuManagerPolicy"
+				fault.Value = kubelet.CPUManagerPolicy
 			case match.Reason == "InvalidReservation":
 				fault.Field, fault.Value = CPUReservationField(kubelet)
 			}
-			kubelet.CPUManagerPolicy, kubelet.CPUManagerPolicyOptions, state.CPU = "none", nil, nil
+			kubelet.CPUManagerPolicy = "none"
+			kubelet.CPUManagerPolicyOptions = nil
+			state.CPU = nil
 		case node.MemoryManager:
-			fault.Kind, fault.Field, fault.Value = InvalidConfig, "memoryManagerPolicy", kubelet.MemoryManagerPolicy
+			fault.Kind = InvalidConfig
+			fault.Field = "memoryManagerPolicy"
+			fault.Value = kubelet.MemoryManagerPolicy
 			switch {
 			case match.Reason == "InvalidReservedMemory":
-				fault.Field, fault.Value = "reservedMemory", reservedMemoryText(kubelet.ReservedMemory)
+				fault.Field = "reservedMemory"
+				fault.Value = reservedMemoryText(kubelet.ReservedMemory)
 			case kubelet.MemoryManagerPolicy == "Static":
-				fault.Kind, fault.Field, fault.Value = ReservedMemoryMismatch, "reservedMemory", reservedMemoryText(kubelet.ReservedMemory)
+				fault.Kind = ReservedMemoryMismatch
+				fault.Field = "reservedMemory"
+				fault.Value = reservedMemoryText(kubelet.ReservedMemory)
 			}
-			kubelet.MemoryManagerPolicy, state.Memory = "None", nil
+			kubelet.MemoryManagerPolicy = "None"
+			state.Memory = nil
 		case node.CPUManagerStart:
 			fault.Field = "cpu_manager_state"
 			if state.CPUPolicy != kubelet.CPUManagerPolicy {
@@ -204,10 +219,14 @@ func (n *Node) readableCheckpointState() (node.State, readableStates) {
 	state, err := n.recordedState()
 	var r readableStates
 	if _, e := n.CPUState(); e == nil && state.CPU != nil {
-		s.CPU, s.CPUPolicy, r.cpu = state.CPU, state.CPUPolicy, true
+		s.CPU = state.CPU
+		s.CPUPolicy = state.CPUPolicy
+		r.cpu = true
 	}
 	if _, e := n.MemoryState(); e == nil && err == nil && state.Memory != nil {
-		s.Memory, s.MemoryPolicy, r.memory = state.Memory, state.MemoryPolicy, true
+		s.Memory = state.Memory
+		s.MemoryPolicy = state.MemoryPolicy
+		r.memory = true
 	}
 	return s, r
 }

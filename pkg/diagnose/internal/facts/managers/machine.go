@@ -56,13 +56,18 @@ func parseIsolcpus(cmdline string) (set cpuset.Set, text string, ok bool) {
 			continue
 		}
 		text = check.Clip(list)
-		domain, flags := false, false
+		domain := false
+		flags := false
 		for list != "" && (list[0] < '0' || list[0] > '9') {
 			flag, rest, _ := strings.Cut(list, ",")
-			domain, flags, list = domain || flag == "domain", true, rest
+			domain = domain || flag == "domain"
+			flags = true
+			list = rest
 		}
 		parsed, err := cpuset.Parse(list)
-		if set, ok = parsed, err == nil; flags && !domain {
+		set = parsed
+		ok = err == nil
+		if flags && !domain {
 			set = cpuset.Set{}
 		}
 	}

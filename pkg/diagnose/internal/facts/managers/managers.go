@@ -45,7 +45,8 @@ func newNode(base *facts.Node) *Node {
 	n := &Node{Node: base, edits: map[string]*Node{}}
 	n.ReplayInput = sync.OnceValues(n.readReplayInput)
 	n.PickedCPUs = sync.OnceValues(n.pickReservedCPUs)
-	n.plugins, n.gpus = sync.OnceValue(n.readPluginDevices), sync.OnceValue(n.gpuAddresses)
+	n.plugins = sync.OnceValue(n.readPluginDevices)
+	n.gpus = sync.OnceValue(n.gpuAddresses)
 	n.AllDevices = sync.OnceValue(func() []Device { return slices.Concat(n.plugins().all, n.draDevices()) })
 	n.Devices = sync.OnceValues(n.readDevices)
 	n.recordedState = sync.OnceValues(n.readCheckpointState)

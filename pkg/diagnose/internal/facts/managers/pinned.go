@@ -22,22 +22,22 @@ type Pinned struct {
 
 // ExclusiveCPUs returns a container's exclusive CPUs from the CPU Manager's checkpoint. If that was not read, or another allocator assigns
 // the CPUs, it infers them from the container's cpuset. It returns false if the container has none.
-func ExclusiveCPUs(c *facts.Pod, k facts.Container) (Pinned, bool) {
-	if p, ok := pinnedByOtherAllocator(c, k); ok {
+func ExclusiveCPUs(pod *facts.Pod, container facts.Container) (Pinned, bool) {
+	if p, ok := pinnedByOtherAllocator(pod, container); ok {
 		return p, true
 	}
-	if !CheckpointUnread(c.Node) {
-		set, ok := c.OwnedCPUs(c.UID, k.Name)
-		return Pinned{k, set, c.OwnershipEvidence(k.Name), report.Proven, Kubelet}, ok && !set.IsEmpty()
+	if !CheckpointUnread(pod.Node) {
+		set, ok := pod.OwnedCPUs(pod.UID, container.Name)
+		return Pinned{container, set, pod.OwnershipEvidence(container.Name), report.Proven, Kubelet}, ok && !set.IsEmpty()
 	}
-	sharedPoolOnly := c.ConfigErr == nil && c.Config.CPUManagerPolicy != "static"
-	if guaranteedCPUs, _ := alloc.GuaranteedCPUs(c.Object, k.Name, c.Rules); guaranteedCPUs == 0 || !k.Running() || sharedPoolOnly {
+	sharedPoolOnly := pod.ConfigErr == nil && pod.Config.CPUManagerPolicy != "static"
+	if guaranteedCPUs, _ := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules); guaranteedCPUs == 0 || !container.Running() || sharedPoolOnly {
 		return Pinned{}, false
 	}
-	live, file, read := c.LiveCPUs(k.Name)
-	set, ok := inferExclusiveCPUs(c, k.Name, live)
-	evidence := c.FileEvidence(file, "", live, "the cgroup's cpuset, as many CPUs as the container requests; the checkpoint was not read")
-	return Pinned{k, set, []report.Evidence{evidence}, report.Likely, Kubelet}, read && ok
+	live, file, read := pod.LiveCPUs(container.Name)
+	set, ok := inferExclusiveCPUs(pod, container.Name, live)
+	evidence := pod.FileEvidence(file, "", live, "the cgroup's cpuset, as many CPUs as the container requests; the checkpoint was not read")
+	return Pinned{container, set, []report.Evidence{evidence}, report.Likely, Kubelet}, read && ok
 }
 
 // CheckpointUnread reports whether the snapshot lacks the CPU Manager's checkpoint. A corrupt checkpoint counts as read.
@@ -47,13 +47,13 @@ func CheckpointUnread(n *facts.Node) bool {
 }
 
 // PinnedContainers lists the containers of an active pod that have exclusive CPUs and have not completed.
-func PinnedContainers(c *facts.Pod) []Pinned {
-	if !facts.IsActivePod(c.Object) {
+func PinnedContainers(pod *facts.Pod) []Pinned {
+	if !facts.IsActivePod(pod.Object) {
 		return nil
 	}
 	var out []Pinned
-	for _, k := range c.Containers() {
-		if pinned, ok := ExclusiveCPUs(c, k); ok && !k.Finished() {
+	for _, container := range pod.Containers() {
+		if pinned, ok := ExclusiveCPUs(pod, container); ok && !container.Finished() {
 			out = append(out, pinned)
 		}
 	}
@@ -61,7 +61,7 @@ func PinnedContainers(c *facts.Pod) []Pinned {
 }
 
 // PinnedInTopology returns the pinned containers whose CPUs all exist in the topology.
-func PinnedInTopology(c *facts.Pod, topo *topology.Topology) []Pinned {
+func PinnedInTopology(pod *facts.Pod, topo *topology.Topology) []Pinned {
 	all := topo.AllCPUs()
-	return slices.DeleteFunc(PinnedContainers(c), func(k Pinned) bool { return !k.CPUs.IsSubsetOf(all) })
+	return slices.DeleteFunc(PinnedContainers(pod), func(pinned Pinned) bool { return !pinned.CPUs.IsSubsetOf(all) })
 }

@@ -16,17 +16,17 @@ import (
 )
 
 // PlacementOf returns the report section with the CPUs, NUMA memory and devices assigned to one pod, or nil if nothing is known.
-func PlacementOf(c *facts.Pod) *report.Placement {
-	if c.Node.Name == "" {
+func PlacementOf(pod *facts.Pod) *report.Placement {
+	if pod.Node.Name == "" {
 		return nil
 	}
-	p := Of(c.Node).Placement([]corev1.Pod{*c.Object})
+	p := Of(pod.Node).Placement([]corev1.Pod{*pod.Object})
 	if p == nil {
 		return nil
 	}
-	p.Devices = Of(c.Node).placementDevices(c.Object)
-	if p.Policy == "static" || len(PinnedContainers(c)) > 0 {
-		p.Layout = Of(c.Node).Layout() // else every pod may use every CPU
+	p.Devices = Of(pod.Node).placementDevices(pod.Object)
+	if p.Policy == "static" || len(PinnedContainers(pod)) > 0 {
+		p.Layout = Of(pod.Node).Layout() // else every pod may use every CPU
 	}
 	return p
 }
@@ -36,11 +36,15 @@ func PlacementOf(c *facts.Pod) *report.Placement {
 func (n *Node) Placement(pods []corev1.Pod) *report.Placement {
 	p := &report.Placement{}
 	if n.ConfigErr == nil {
-		p.Policy, p.Options = n.Config.CPUManagerPolicy, n.Config.CPUManagerPolicyOptions
-		p.Scope, p.TopologyPolicy, p.MemoryPolicy = n.Config.TopologyManagerScope, n.Config.TopologyManagerPolicy, n.Config.MemoryManagerPolicy
+		p.Policy = n.Config.CPUManagerPolicy
+		p.Options = n.Config.CPUManagerPolicyOptions
+		p.Scope = n.Config.TopologyManagerScope
+		p.TopologyPolicy = n.Config.TopologyManagerPolicy
+		p.MemoryPolicy = n.Config.MemoryManagerPolicy
 	}
 	p.CPUs = n.placementCPUs()
-	p.NUMANodes, p.Devices = n.placementNUMA(), n.placementDevices(nil)
+	p.NUMANodes = n.placementNUMA()
+	p.Devices = n.placementDevices(nil)
 	for i := range pods {
 		if facts.IsActivePod(&pods[i]) {
 			p.Containers = append(p.Containers, placementContainers(facts.NewPod(n.Node, &pods[i]))...)
@@ -93,49 +97,58 @@ func (n *Node) placementNUMA() []report.NUMANode {
 	mem, memErr := n.MemoryState()
 	var out []report.NUMANode
 	for _, node := range topo.NUMANodes {
-		r := report.NUMANode{ID: node.ID, CPUs: node.CPUs.String()}
+		numaNode := report.NUMANode{ID: node.ID, CPUs: node.CPUs.String()}
 		if node.HasDistances {
-			r.Distances = node.Distances
+			numaNode.Distances = node.Distances
 		}
 		if stateKnown && reservedKnown && state.PolicyName == "static" {
-			r.FreeCPUs = check.CPUSetText(state.Default.Difference(reserved).Intersection(node.CPUs))
+			numaNode.FreeCPUs = check.CPUSetText(state.Default.Difference(reserved).Intersection(node.CPUs))
 		}
 		if memErr == nil {
 			if s, ok := mem.MachineState[node.ID]; ok {
-				for _, t := range slices.Sorted(maps.Keys(s.MemoryMap)) {
-					table := s.MemoryMap[t]
-					r.Memory = append(r.Memory, report.NUMAMemory{Type: string(t), Total: table.Total, Reserved: table.SystemReserved, Free: table.Free})
+				for _, resourceName := range slices.Sorted(maps.Keys(s.MemoryMap)) {
+					table := s.MemoryMap[resourceName]
+					numaNode.Memory = append(numaNode.Memory, report.NUMAMemory{Type: string(resourceName), Total: table.Total, Reserved: table.SystemReserved, Free: table.Free})
 				}
 			}
 		}
-		out = append(out, r)
+		out = append(out, numaNode)
 	}
 	return out
 }
 
 // placementContainers returns the CPUs and NUMA memory assigned to each of a pod's containers for the report.
-func placementContainers(c *facts.Pod) []report.PlacementContainer {
-	state, stateKnown := c.CPUCheckpoint()
+func placementContainers(pod *facts.Pod) []report.PlacementContainer {
+	state, stateKnown := pod.CPUCheckpoint()
 	var out []report.PlacementContainer
-	for _, k := range c.Containers() {
-		p := report.PlacementContainer{Namespace: c.Object.Namespace, Pod: c.Object.Name, Container: k.Name, UID: c.UID, Init: k.Init}
-		if set, owns := c.OwnedCPUs(c.UID, k.Name); owns {
-			p.CPUs, p.Exclusive, p.NUMANodes = check.CPUSetText(set), true, c.NUMANodesOf(set)
-			p.Source = c.Source(facts.CPUStatePath)
-		} else if listed, ok := podResourcesCPUs(c, k.Name); ok && !stateKnown {
-			p.CPUs, p.Exclusive, p.NUMANodes, p.Source = check.CPUSetText(listed), true, c.NUMANodesOf(listed), PodResourcesSource
-			c.Gaps.AddText(c.FilePath(facts.CPUStatePath)+" (PodResources instead)", "the checkpoint was not read", "the shared pool and the CPUs of regular init containers, which PodResources does not report", "the debug pod")
-		} else if stateKnown && state.PolicyName == "static" && !k.Finished() {
-			p.CPUs, p.Source = check.CPUSetText(state.Default), c.Source(facts.CPUStatePath)
+	for _, container := range pod.Containers() {
+		p := report.PlacementContainer{Namespace: pod.Object.Namespace, Pod: pod.Object.Name, Container: container.Name, UID: pod.UID, Init: container.Init}
+		if set, owns := pod.OwnedCPUs(pod.UID, container.Name); owns {
+			p.CPUs = check.CPUSetText(set)
+			p.Exclusive = true
+			p.NUMANodes = pod.NUMANodesOf(set)
+			p.Source = pod.Source(facts.CPUStatePath)
+		} else if listed, ok := podResourcesCPUs(pod, container.Name); ok && !stateKnown {
+			p.CPUs = check.CPUSetText(listed)
+			p.Exclusive = true
+			p.NUMANodes = pod.NUMANodesOf(listed)
+			p.Source = PodResourcesSource
+			pod.Gaps.AddText(pod.FilePath(facts.CPUStatePath)+" (PodResources instead)", "the checkpoint was not read", "the shared pool and the CPUs of regular init containers, which PodResources does not report", "the debug pod")
+		} else if stateKnown && state.PolicyName == "static" && !container.Finished() {
+			p.CPUs = check.CPUSetText(state.Default)
+			p.Source = pod.Source(facts.CPUStatePath)
 		}
-		p.Memory = c.MemoryBlocks(c.UID, k.Name)
-		if live, file, ok := c.LiveCPUs(k.Name); ok {
+		p.Memory = pod.MemoryBlocks(pod.UID, container.Name)
+		if live, file, ok := pod.LiveCPUs(container.Name); ok {
 			p.Live = &live
-			if own, ok := inferExclusiveCPUs(c, k.Name, live); ok && !stateKnown && p.CPUs == nil {
-				p.CPUs, p.Exclusive, p.NUMANodes, p.Source = &live, true, c.NUMANodesOf(own), c.Source(file)
+			if own, ok := inferExclusiveCPUs(pod, container.Name, live); ok && !stateKnown && p.CPUs == nil {
+				p.CPUs = &live
+				p.Exclusive = true
+				p.NUMANodes = pod.NUMANodesOf(own)
+				p.Source = pod.Source(file)
 			}
 		}
-		addAllocatorDetails(c, k, &p)
+		addAllocatorDetails(pod, container, &p)
 		if p.CPUs != nil || p.Live != nil || len(p.Memory) > 0 {
 			out = append(out, p)
 		}
@@ -144,14 +157,17 @@ func placementContainers(c *facts.Pod) []report.PlacementContainer {
 }
 
 // addAllocatorDetails records in p which allocator other than the kubelet set a container's cpuset, and the container's memory nodes.
-func addAllocatorDetails(c *facts.Pod, k facts.Container, p *report.PlacementContainer) {
-	if o, by, confined := RestrictedByOtherAllocator(c, k); confined {
-		_, p.Exclusive = pinnedByOtherAllocator(c, k)
-		p.CPUs, p.NUMANodes, p.Source, p.SetBy = check.CPUSetText(o.CPUs), c.NUMANodesOf(o.CPUs), c.Source(o.File), string(by)
-	} else if c.Partitioned() || c.HasSharedCPUs(k.Name) {
+func addAllocatorDetails(pod *facts.Pod, container facts.Container, p *report.PlacementContainer) {
+	if o, by, confined := RestrictedByOtherAllocator(pod, container); confined {
+		_, p.Exclusive = pinnedByOtherAllocator(pod, container)
+		p.CPUs = check.CPUSetText(o.CPUs)
+		p.NUMANodes = pod.NUMANodesOf(o.CPUs)
+		p.Source = pod.Source(o.File)
+		p.SetBy = string(by)
+	} else if pod.Partitioned() || pod.HasSharedCPUs(container.Name) {
 		p.SetBy = string(CRIO)
 	}
-	if g, ok := c.ContainerGroup(k.Name); ok && (p.Exclusive || p.SetBy != "") {
+	if g, ok := pod.ContainerGroup(container.Name); ok && (p.Exclusive || p.SetBy != "") {
 		if mems, err := g.CPUSetMemsEffective(); err == nil {
 			p.LiveMemoryNodes = check.CPUSetText(mems)
 		}
@@ -160,17 +176,17 @@ func addAllocatorDetails(c *facts.Pod, k facts.Container, p *report.PlacementCon
 
 // inferExclusiveCPUs reports, without the checkpoint, whether a container's cpuset is exclusive: the container qualifies under the static
 // policy, and cpuList has exactly as many CPUs as it requests. It also returns the parsed set.
-func inferExclusiveCPUs(c *facts.Pod, container, cpuList string) (cpuset.Set, bool) {
+func inferExclusiveCPUs(pod *facts.Pod, container, cpuList string) (cpuset.Set, bool) {
 	set, err := cpuset.Parse(cpuList)
-	guaranteedCPUs, _ := alloc.GuaranteedCPUs(c.Object, container, c.Rules)
+	guaranteedCPUs, _ := alloc.GuaranteedCPUs(pod.Object, container, pod.Rules)
 	if err != nil || guaranteedCPUs == 0 || int64(set.Size()) != guaranteedCPUs {
 		return set, false
 	}
-	if c.ConfigErr == nil {
-		return set, c.Config.CPUManagerPolicy == "static"
+	if pod.ConfigErr == nil {
+		return set, pod.Config.CPUManagerPolicy == "static"
 	}
 	// With the policy none, the cgroup has every CPU.
-	topo, err := c.Topology()
+	topo, err := pod.Topology()
 	return set, err == nil && set.Size() < topo.NumCPUs
 }
 

@@ -36,13 +36,18 @@ func toMemoryCheckpoint(memory memorymanager.State) checkpoint.MemoryState {
 // whose checkpoints hold the given CPU and Memory Manager states.
 func (n *Node) PodAfterAdmission(pod *corev1.Pod, cpu cpumanager.State, memory memorymanager.State) *facts.Pod {
 	after := n.Supposing(n.Supposed, n.Config)
-	after.Topology, after.Pods = n.Topology, append(slices.DeleteFunc(slices.Clone(n.Pods), func(p corev1.Pod) bool { return p.UID == pod.UID }), *pod)
+	after.Topology = n.Topology
+	after.Pods = append(slices.DeleteFunc(slices.Clone(n.Pods), func(p corev1.Pod) bool { return p.UID == pod.UID }), *pod)
 	after.CPUState = func() (checkpoint.CPUState, error) {
 		return checkpoint.CPUState{PolicyName: "static", Default: cpu.Default, Entries: cpu.Entries, PodEntries: cpu.PodEntries}, nil
 	}
 	after.MemoryState = func() (checkpoint.MemoryState, error) { return toMemoryCheckpoint(memory), nil }
-	m := Of(after)
-	m.ReplayInput, m.PickedCPUs, m.Devices, m.recordedState = n.ReplayInput, n.PickedCPUs, n.Devices, n.recordedState
-	m.plugins, m.AllDevices = n.plugins, n.AllDevices
+	node := Of(after)
+	node.ReplayInput = n.ReplayInput
+	node.PickedCPUs = n.PickedCPUs
+	node.Devices = n.Devices
+	node.recordedState = n.recordedState
+	node.plugins = n.plugins
+	node.AllDevices = n.AllDevices
 	return facts.NewPodWithoutCgroups(after, pod)
 }

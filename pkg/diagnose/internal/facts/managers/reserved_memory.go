@@ -23,16 +23,16 @@ type MemorySum struct {
 }
 
 // CalculationText shows the sum of reservedMemory beside the total reservation that it must equal.
-func (u MemorySum) CalculationText() string {
+func (m MemorySum) CalculationText() string {
 	given := "0"
-	if len(u.Terms) > 0 {
-		given = strings.Join(u.Terms, " + ") + " = " + u.Given.String()
+	if len(m.Terms) > 0 {
+		given = strings.Join(m.Terms, " + ") + " = " + m.Given.String()
 	}
 	want := "0"
-	if len(u.Reserved.Terms) > 0 {
-		want = u.Reserved.Arithmetic()
+	if len(m.Reserved.Terms) > 0 {
+		want = m.Reserved.Arithmetic()
 	}
-	return fmt.Sprintf("%s: reservedMemory %s; %s", u.Name, given, want)
+	return fmt.Sprintf("%s: reservedMemory %s; %s", m.Name, given, want)
 }
 
 // MemorySums compares reservedMemory with the total reservation, for each type of memory that is in either.
@@ -54,7 +54,8 @@ func MemorySums(given []kubeletconfig.MemoryReservation, reserved map[corev1.Res
 	for name, r := range reserved {
 		if name == corev1.ResourceMemory || strings.HasPrefix(string(name), corev1.ResourceHugePagesPrefix) {
 			sum := sumFor(name)
-			sum.Want, sum.Reserved = r.Quantity, r
+			sum.Want = r.Quantity
+			sum.Reserved = r
 		}
 	}
 	var out []MemorySum

@@ -32,9 +32,9 @@ func (n *Node) PassedStartChecks() (checks []string, evidence []report.Evidence,
 	}
 	evidence = append(evidence, n.ConfigEvidence("reservedMemory", reservedMemoryText(n.Config.ReservedMemory), "the totals match the node's reservation"))
 	var parts []string
-	for _, u := range MemorySums(n.Config.ReservedMemory, reservation) {
-		parts = append(parts, u.CalculationText())
-		evidence = append(evidence, n.ReservationEvidence(u)...)
+	for _, memorySum := range MemorySums(n.Config.ReservedMemory, reservation) {
+		parts = append(parts, memorySum.CalculationText())
+		evidence = append(evidence, n.ReservationEvidence(memorySum)...)
 	}
 	return []string{"the kubelet's configuration", "the reservedMemory totals"}, evidence, strings.Join(parts, "; ")
 }

@@ -67,27 +67,28 @@ type PodEvents struct {
 var errStray = errors.New("the containers are outside the pod's cgroup")
 
 // EventsOf returns the memory events of a pod, which are read only once.
-var EventsOf = facts.MemoizePerPod(func(c *facts.Pod) PodEvents {
+var EventsOf = facts.MemoizePerPod(func(pod *facts.Pod) PodEvents {
 	e := PodEvents{Scopes: map[string]Events{}}
-	if c.GroupsErr == nil {
-		e.Slice = ReadEvents(c.Node, c.Groups.Pod)
-		if c.Groups.Stray {
-			e.Slice.TreeErr, e.Slice.LocalErr = errStray, errStray
+	if pod.GroupsErr == nil {
+		e.Slice = ReadEvents(pod.Node, pod.Groups.Pod)
+		if pod.Groups.Stray {
+			e.Slice.TreeErr = errStray
+			e.Slice.LocalErr = errStray
 		}
 		e.Known = e.Slice.TreeErr == nil
-		for _, k := range c.Containers() {
-			if g, ok := c.ContainerGroup(k.Name); ok {
-				e.Scopes[k.Name] = ReadEvents(c.Node, g)
+		for _, container := range pod.Containers() {
+			if g, ok := pod.ContainerGroup(container.Name); ok {
+				e.Scopes[container.Name] = ReadEvents(pod.Node, g)
 			}
 		}
-		for _, k := range c.Groups.Containers {
-			for _, g := range k.Nested {
-				e.Nested = append(e.Nested, ReadEvents(c.Node, g))
+		for _, group := range pod.Groups.Containers {
+			for _, g := range group.Nested {
+				e.Nested = append(e.Nested, ReadEvents(pod.Node, g))
 			}
 		}
-		for _, g := range c.Groups.Ancestors {
+		for _, g := range pod.Groups.Ancestors {
 			if !g.IsRoot() {
-				e.Above = append(e.Above, ReadEvents(c.Node, g))
+				e.Above = append(e.Above, ReadEvents(pod.Node, g))
 			}
 		}
 	}

@@ -40,26 +40,27 @@ type Group struct {
 
 // ReadGroup reads a cgroup's memory.current, memory.max and memory.stat. label is its display name, such as "container app", and container
 // is the container that findings about it refer to, or "".
-func ReadGroup(c *facts.Pod, g cgroup.Group, label, container string, events Events) Group {
-	m := Group{Group: g, Who: label, Container: container, Events: events}
-	m.Current, m.CurrentErr = g.MemoryCurrent()
-	m.Limit, m.LimitErr = g.MemoryMax()
-	m.Stat, m.StatErr = g.MemoryStat()
-	return m
+func ReadGroup(pod *facts.Pod, g cgroup.Group, label, container string, events Events) Group {
+	group := Group{Group: g, Who: label, Container: container, Events: events}
+	group.Current, group.CurrentErr = g.MemoryCurrent()
+	group.Limit, group.LimitErr = g.MemoryMax()
+	group.Stat, group.StatErr = g.MemoryStat()
+	return group
 }
 
 // IsPod reports whether this is the pod-level cgroup rather than a container's.
-func (m Group) IsPod(c *facts.Pod) bool { return m.Group.Path == c.Groups.Pod.Path }
+func (g Group) IsPod(pod *facts.Pod) bool { return g.Group.Path == pod.Groups.Pod.Path }
 
 // HasLimit reports whether the cgroup has a memory limit.
-func (m Group) HasLimit() bool { return m.LimitErr == nil && !m.Limit.Max && m.Limit.Bytes > 0 }
+func (g Group) HasLimit() bool { return g.LimitErr == nil && !g.Limit.Max && g.Limit.Bytes > 0 }
 
 // EventCount returns a counter from memory.events.local, with local set, or else from memory.events, which includes descendants.
-func (m Group) EventCount(key string) (value uint64, local, ok bool) {
-	if value, ok = m.Events.LocalCount(key); ok {
+func (g Group) EventCount(key string) (value uint64, local, ok bool) {
+	value, ok = g.Events.LocalCount(key)
+	if ok {
 		return value, true, true
 	}
-	value, ok = m.Events.SubtreeCount(key)
+	value, ok = g.Events.SubtreeCount(key)
 	return value, false, ok
 }
 
@@ -67,14 +68,14 @@ func (m Group) EventCount(key string) (value uint64, local, ok bool) {
 const AnonMeans = "heap and stacks; reported as container_memory_rss"
 
 // StatEvidence quotes values of memory.stat. keyAndMeaning alternates keys and their explanations. Keys that the file lacks are skipped.
-func (m Group) StatEvidence(c *facts.Pod, keyAndMeaning ...string) []report.Evidence {
-	if m.StatErr != nil {
+func (g Group) StatEvidence(pod *facts.Pod, keyAndMeaning ...string) []report.Evidence {
+	if g.StatErr != nil {
 		return nil
 	}
 	var out []report.Evidence
 	for pair := range slices.Chunk(keyAndMeaning, 2) {
-		if v, ok := m.Stat.Get(pair[0]); ok {
-			out = append(out, c.FileEvidence(m.Group.File("memory.stat"), pair[0], fmt.Sprint(v), pair[1]))
+		if v, ok := g.Stat.Get(pair[0]); ok {
+			out = append(out, pod.FileEvidence(g.Group.File("memory.stat"), pair[0], fmt.Sprint(v), pair[1]))
 		}
 	}
 	return out

@@ -11,24 +11,24 @@ import (
 
 // PodLimitMirrorsContainer reports whether the pod cgroup's memory limit is just this container's: it has the same value, and no other container
 // runs at the same time.
-func PodLimitMirrorsContainer(c *facts.Pod, k facts.Container) bool {
-	limit, _ := c.MemoryLimit()
-	return LimitMirrorsContainer(c, k, limit)
+func PodLimitMirrorsContainer(pod *facts.Pod, container facts.Container) bool {
+	limit, _ := pod.MemoryLimit()
+	return LimitMirrorsContainer(pod, container, limit)
 }
 
 // LimitMirrorsContainer reports whether limit, a current or earlier memory limit of the pod's cgroup, is just this container's. limit is 0
 // if none or unknown. A pod with one container always has that container's limit, also before a resize.
-func LimitMirrorsContainer(c *facts.Pod, k facts.Container, limit uint64) bool {
-	own := ContainerLimits(k)
+func LimitMirrorsContainer(pod *facts.Pod, container facts.Container, limit uint64) bool {
+	own := ContainerLimits(container)
 	if len(own) == 0 {
 		return false
 	}
-	for _, other := range c.Containers() {
-		if other.Name != k.Name && runsConcurrently(other, k) {
+	for _, other := range pod.Containers() {
+		if other.Name != container.Name && runsConcurrently(other, container) {
 			return false
 		}
 	}
-	alone := len(c.Containers()) == 1 && c.Object.Spec.Resources == nil && len(c.Object.Spec.Overhead) == 0
+	alone := len(pod.Containers()) == 1 && pod.Object.Spec.Resources == nil && len(pod.Object.Spec.Overhead) == 0
 	return limit > 0 && (alone || slices.Contains(own, limit))
 }
 
@@ -45,14 +45,14 @@ func runsConcurrently(other, container facts.Container) bool {
 
 // ContainerLimits returns the memory limits that a container's cgroup may have, rounded down to pages: the limit in the spec, and then that
 // in the status, which differs during a resize. It returns nil if the spec has no limit.
-func ContainerLimits(k facts.Container) []uint64 {
-	spec, ok := k.Resources.Limits[corev1.ResourceMemory]
+func ContainerLimits(container facts.Container) []uint64 {
+	spec, ok := container.Resources.Limits[corev1.ResourceMemory]
 	if !ok || spec.IsZero() {
 		return nil
 	}
 	out := []uint64{PageFloor(uint64(spec.Value()))}
-	if k.Status != nil && k.Status.Resources != nil {
-		if actuated, ok := k.Status.Resources.Limits[corev1.ResourceMemory]; ok && !actuated.IsZero() {
+	if container.Status != nil && container.Status.Resources != nil {
+		if actuated, ok := container.Status.Resources.Limits[corev1.ResourceMemory]; ok && !actuated.IsZero() {
 			out = append(out, PageFloor(uint64(actuated.Value())))
 		}
 	}
@@ -66,11 +66,11 @@ const PageSize = 4096
 func PageFloor(b uint64) uint64 { return b &^ (PageSize - 1) }
 
 // RefusedHugePages returns the huge page sizes for which the pod's limit rejected an allocation.
-func RefusedHugePages(c *facts.Pod) []cgroup.HugePages {
-	if c.GroupsErr != nil {
+func RefusedHugePages(pod *facts.Pod) []cgroup.HugePages {
+	if pod.GroupsErr != nil {
 		return nil
 	}
-	sizes, err := c.Groups.Pod.HugePages()
+	sizes, err := pod.Groups.Pod.HugePages()
 	if err != nil {
 		return nil
 	}

@@ -11,24 +11,24 @@ import (
 
 // AvailableSwap returns how many more bytes of the cgroup's anonymous memory could be swapped out. The pod's cgroup has no swap limit, so
 // its result is the sum over its containers.
-func AvailableSwap(c *facts.Pod, group Group) (room uint64, known bool) {
-	if !group.IsPod(c) {
-		return availableSwapOfCgroup(c.Node, group.Group)
+func AvailableSwap(pod *facts.Pod, group Group) (room uint64, known bool) {
+	if !group.IsPod(pod) {
+		return availableSwapOfCgroup(pod.Node, group.Group)
 	}
-	for _, k := range c.Groups.Containers {
-		own, ok := availableSwapOfCgroup(c.Node, k.Group)
+	for _, containerGroup := range pod.Groups.Containers {
+		own, ok := availableSwapOfCgroup(pod.Node, containerGroup.Group)
 		if !ok {
 			return 0, false
 		}
 		room += min(own, math.MaxUint64-room)
 	}
-	if len(c.Groups.Containers) > 0 {
+	if len(pod.Groups.Containers) > 0 {
 		return room, true
 	}
-	if swapDisabled(c.Node) {
+	if swapDisabled(pod.Node) {
 		return 0, true
 	}
-	return availableSwapOfCgroup(c.Node, group.Group)
+	return availableSwapOfCgroup(pod.Node, group.Group)
 }
 
 // swapDisabled reports whether the kubelet gives no container any swap.

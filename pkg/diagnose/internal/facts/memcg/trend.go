@@ -17,7 +17,7 @@ type Peak struct {
 
 // PeakOf estimates a cgroup's peak unreclaimable memory as memory.peak minus the current page cache. That underestimates a peak that
 // occurred before the cache filled.
-func PeakOf(c *facts.Pod, g cgroup.Group) (Peak, bool) {
+func PeakOf(pod *facts.Pod, g cgroup.Group) (Peak, bool) {
 	peak, errPeak := g.MemoryPeak()
 	current, errCurrent := g.MemoryCurrent()
 	unreclaimable, ok := readUnreclaimableBytes(g)
@@ -27,7 +27,7 @@ func PeakOf(c *facts.Pod, g cgroup.Group) (Peak, bool) {
 	}
 	cache := current - min(current, unreclaimable)
 	return Peak{max(unreclaimable, peak-min(peak, cache)), []report.Evidence{
-		c.FileEvidence(g.File("memory.peak"), "", fmt.Sprint(peak), fmt.Sprintf("the highest usage so far; %d bytes are reclaimable now", cache)),
+		pod.FileEvidence(g.File("memory.peak"), "", fmt.Sprint(peak), fmt.Sprintf("the highest usage so far; %d bytes are reclaimable now", cache)),
 	}}, true
 }
 
@@ -51,30 +51,31 @@ type Trend struct {
 
 // TrendOf returns how a container's unreclaimable memory changed between the two samples. The status lags behind a restart, so the pod's
 // cgroup is used if its only container is not shown as running.
-func TrendOf(c *facts.Pod, k facts.Container) (Trend, bool) {
-	if c.GroupsErr != nil || c.First == nil || c.WallUsec == 0 {
+func TrendOf(pod *facts.Pod, container facts.Container) (Trend, bool) {
+	if pod.GroupsErr != nil || pod.First == nil || pod.WallUsec == 0 {
 		return Trend{}, false
 	}
-	g, own := c.ContainerGroup(k.Name)
+	g, own := pod.ContainerGroup(container.Name)
 	var started time.Time
-	switch end := k.End(); {
-	case own && k.Running():
-		started = k.Status.State.Running.StartedAt.Time
-	case len(c.Containers()) == 1 && end != nil && !k.Running():
-		g, started = c.Groups.Pod, end.FinishedAt.Time
+	switch end := container.End(); {
+	case own && container.Running():
+		started = container.Status.State.Running.StartedAt.Time
+	case len(pod.Containers()) == 1 && end != nil && !container.Running():
+		g = pod.Groups.Pod
+		started = end.FinishedAt.Time
 	}
 	if started.IsZero() {
 		return Trend{}, false
 	}
-	before, okBefore := readUnreclaimableBytes(cgroup.Group{FS: c.First.Files, Path: g.Path})
-	now, okNow := readUnreclaimableBytes(cgroup.Group{FS: c.Last.Files, Path: g.Path})
+	before, okBefore := readUnreclaimableBytes(cgroup.Group{FS: pod.First.Files, Path: g.Path})
+	now, okNow := readUnreclaimableBytes(cgroup.Group{FS: pod.Last.Files, Path: g.Path})
 	const sandbox = 1 << 20
-	onlySandbox := !k.Running() && before < sandbox
+	onlySandbox := !container.Running() && before < sandbox
 	if !okBefore || !okNow || onlySandbox {
 		return Trend{}, false
 	}
-	t := Trend{Before: before, Now: now, Over: time.Duration(min(c.WallUsec, 1<<50)) * time.Microsecond, Age: max(c.Last.Time.Sub(started), 0)}
-	t.Because = []report.Evidence{c.FileEvidence(g.File("memory.stat"), "unreclaimable", fmt.Sprint(now), fmt.Sprintf("%d bytes %s earlier", before, t.Over.Round(time.Millisecond)))}
+	t := Trend{Before: before, Now: now, Over: time.Duration(min(pod.WallUsec, 1<<50)) * time.Microsecond, Age: max(pod.Last.Time.Sub(started), 0)}
+	t.Because = []report.Evidence{pod.FileEvidence(g.File("memory.stat"), "unreclaimable", fmt.Sprint(now), fmt.Sprintf("%d bytes %s earlier", before, t.Over.Round(time.Millisecond)))}
 	return t, true
 }
 

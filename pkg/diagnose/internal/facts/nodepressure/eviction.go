@@ -16,21 +16,21 @@ import (
 )
 
 // IsForDisk reports whether the eviction was for disk space or inodes.
-func (t Eviction) IsForDisk() bool {
-	return t.Resource == "ephemeral-storage" || t.Resource == "inodes"
+func (e Eviction) IsForDisk() bool {
+	return e.Resource == "ephemeral-storage" || e.Resource == "inodes"
 }
 
 // PodCausedPressure reports whether the evicted pod's usage accounts for the node's shortfall below the eviction threshold, and is at least
 // 5% of that threshold. Otherwise something else caused the pressure, and evicting this pod does not relieve it.
-func (t Eviction) PodCausedPressure() bool {
-	threshold, err1 := resource.ParseQuantity(t.Threshold)
-	available, err2 := resource.ParseQuantity(t.Available)
+func (e Eviction) PodCausedPressure() bool {
+	threshold, err1 := resource.ParseQuantity(e.Threshold)
+	available, err2 := resource.ParseQuantity(e.Available)
 	if err1 != nil || err2 != nil {
 		return false
 	}
 	var used int64
-	for _, k := range t.Consumers {
-		if q, err := resource.ParseQuantity(k.Usage); err == nil {
+	for _, consumer := range e.Consumers {
+		if q, err := resource.ParseQuantity(consumer.Usage); err == nil {
 			used += min(q.Value(), 1<<60)
 		}
 	}
@@ -38,24 +38,25 @@ func (t Eviction) PodCausedPressure() bool {
 }
 
 // LargestConsumer returns the container, or the pod, with the highest usage among those that the eviction message lists as above request.
-func (t Eviction) LargestConsumer() (eviction.Consumer, bool) {
+func (e Eviction) LargestConsumer() (eviction.Consumer, bool) {
 	var out eviction.Consumer
 	var most resource.Quantity
-	for _, k := range t.Consumers {
-		if q, err := resource.ParseQuantity(k.Usage); err == nil && (out.Name == "" || q.Cmp(most) > 0) {
-			out, most = k, q
+	for _, consumer := range e.Consumers {
+		if q, err := resource.ParseQuantity(consumer.Usage); err == nil && (out.Name == "" || q.Cmp(most) > 0) {
+			out = consumer
+			most = q
 		}
 	}
 	return out, out.Name != ""
 }
 
 // Headline returns a short clause with the reason for the eviction, such as "the node was low on memory".
-func (t Eviction) Headline() string {
-	switch t.Kind {
+func (e Eviction) Headline() string {
+	switch e.Kind {
 	case eviction.NodeLow:
-		return "the node was low on " + ResourceDisplayName(t.Resource)
+		return "the node was low on " + ResourceDisplayName(e.Resource)
 	case eviction.NodeCondition:
-		return "rejected because the node had " + strings.Join(strings.Fields(t.Conditions), " and ")
+		return "rejected because the node had " + strings.Join(strings.Fields(e.Conditions), " and ")
 	case eviction.EmptyDirLimit, eviction.PodStorageLimit, eviction.ContainerStorageLimit:
 		return "the pod exceeded its local storage limit"
 	}
@@ -68,8 +69,8 @@ func ResourceDisplayName(name string) string {
 }
 
 // FormatAmount formats a quantity from the kubelet's message as a size or a count.
-func (t Eviction) FormatAmount(text string) string {
-	if q, err := resource.ParseQuantity(text); err == nil && (t.Resource == "pids" || t.Resource == "inodes") {
+func (e Eviction) FormatAmount(text string) string {
+	if q, err := resource.ParseQuantity(text); err == nil && (e.Resource == "pids" || e.Resource == "inodes") {
 		return fmt.Sprint(q.Value())
 	}
 	return sizeText(text)
@@ -96,53 +97,55 @@ type Eviction struct {
 
 // LastEviction returns the pod's last eviction by the kubelet, from its events and status. Other components also use the reason Evicted,
 // so an event counts only if it has the kubelet's wording.
-func LastEviction(c *facts.Pod) (Eviction, bool) {
+func LastEviction(pod *facts.Pod) (Eviction, bool) {
 	var result Eviction
-	events := c.PodEvents(facts.ReasonEvicted)
+	events := pod.PodEvents(facts.ReasonEvicted)
 	for i := range slices.Backward(events) {
 		if m := eviction.ParseMessage(events[i].Message); m.Kind != eviction.Unknown {
 			result = Eviction{Message: m, Text: events[i].Message, At: facts.LastSeen(events[i]), Event: &events[i]}
 			break
 		}
 	}
-	s := c.Object.Status
+	s := pod.Object.Status
 	if s.Phase == corev1.PodFailed && s.Reason == facts.ReasonEvicted {
 		result.Done = true
 		// Kubelets 1.8 to 1.10 name an exceeded limit only in the event.
 		fromStatus := eviction.ParseMessage(s.Message)
-		disk, diskPressure := ConditionEvidence(c.Node, "nodefs.available")
+		disk, diskPressure := ConditionEvidence(pod.Node, "nodefs.available")
 		conditionUnnamed := fromStatus.Kind == eviction.NodeCondition && !strings.Contains(s.Message, "[")
-		if conditionUnnamed && diskPressure && !disk.At.After(c.Object.CreationTimestamp.Time) {
+		if conditionUnnamed && diskPressure && !disk.At.After(pod.Object.CreationTimestamp.Time) {
 			fromStatus.Conditions = string(corev1.NodeDiskPressure) // kubelet 1.4 has the same words for its disk
 		}
 		if vague := fromStatus.Threshold == "" && len(fromStatus.Consumers) == 0 && fromStatus.Limit == ""; !vague || result.Limit == "" {
-			result.Message, result.Text = fromStatus, s.Message
+			result.Message = fromStatus
+			result.Text = s.Message
 		}
 	}
-	condition := KubeletDisruptionCondition(c)
+	condition := KubeletDisruptionCondition(pod)
 	// Kubelets from 1.22 on may lose the reason, and call a pod Succeeded whose containers ended with 0 at the SIGTERM.
-	if c.Ended() && s.Reason == "" {
+	if pod.Ended() && s.Reason == "" {
 		if condition != nil && eviction.ParseMessage(condition.Message).Kind == eviction.Unknown {
 			condition = nil // a shutdown of the node and a preemption set it too
 		}
 		if condition != nil && result.Event == nil {
-			result.Message, result.Text = eviction.ParseMessage(condition.Message), condition.Message
+			result.Message = eviction.ParseMessage(condition.Message)
+			result.Text = condition.Message
 		}
-		exitedAfterEvent := !LastTerminationTime(c).Before(result.At.Add(-time.Second)) && LastTerminationTime(c).Sub(result.At) < 5*time.Minute
+		exitedAfterEvent := !LastTerminationTime(pod).Before(result.At.Add(-time.Second)) && LastTerminationTime(pod).Sub(result.At) < 5*time.Minute
 		result.Done = result.Kind != eviction.Unknown && (condition != nil || exitedAfterEvent)
 	}
 	if result.Done && result.At.IsZero() && condition != nil {
 		result.At = condition.LastTransitionTime.Time
 	}
-	inferVolumeOrContainer(c, &result)
+	inferVolumeOrContainer(pod, &result)
 	return result, result.Done || result.Event != nil
 }
 
 // LastTerminationTime is when the pod's last container terminated, zero if unknown.
-func LastTerminationTime(c *facts.Pod) (at time.Time) {
-	for _, k := range c.Containers() {
-		if k.Status != nil && k.Status.State.Terminated != nil && k.Status.State.Terminated.FinishedAt.After(at) {
-			at = k.Status.State.Terminated.FinishedAt.Time
+func LastTerminationTime(pod *facts.Pod) (at time.Time) {
+	for _, container := range pod.Containers() {
+		if container.Status != nil && container.Status.State.Terminated != nil && container.Status.State.Terminated.FinishedAt.After(at) {
+			at = container.Status.State.Terminated.FinishedAt.Time
 		}
 	}
 	return at
@@ -150,7 +153,7 @@ func LastTerminationTime(c *facts.Pod) (at time.Time) {
 
 // inferVolumeOrContainer sets the volume or container whose storage limit was exceeded, from the pod spec, if the kubelet's message does
 // not name it.
-func inferVolumeOrContainer(c *facts.Pod, evicted *Eviction) {
+func inferVolumeOrContainer(pod *facts.Pod, evicted *Eviction) {
 	matchesLimit := func(q *resource.Quantity) bool {
 		limit, err := resource.ParseQuantity(evicted.Limit)
 		if q == nil || q.IsZero() {
@@ -162,18 +165,20 @@ func inferVolumeOrContainer(c *facts.Pod, evicted *Eviction) {
 	switch {
 	case evicted.Kind == eviction.EmptyDirLimit && evicted.Volume == "":
 		var limit string
-		for _, v := range c.Object.Spec.Volumes {
+		for _, v := range pod.Object.Spec.Volumes {
 			if v.EmptyDir != nil && matchesLimit(v.EmptyDir.SizeLimit) {
-				found, limit = append(found, v.Name), v.EmptyDir.SizeLimit.String()
+				found = append(found, v.Name)
+				limit = v.EmptyDir.SizeLimit.String()
 			}
 		}
 		if len(found) == 1 {
-			evicted.Volume, evicted.Limit = found[0], limit
+			evicted.Volume = found[0]
+			evicted.Limit = limit
 		}
 	case evicted.Kind == eviction.ContainerStorageLimit && evicted.Container == "":
-		for _, k := range c.Containers() {
-			if q, ok := k.Resources.Limits[corev1.ResourceEphemeralStorage]; ok && matchesLimit(&q) {
-				found = append(found, k.Name)
+		for _, container := range pod.Containers() {
+			if q, ok := container.Resources.Limits[corev1.ResourceEphemeralStorage]; ok && matchesLimit(&q) {
+				found = append(found, container.Name)
 			}
 		}
 		if len(found) == 1 {
@@ -183,9 +188,9 @@ func inferVolumeOrContainer(c *facts.Pod, evicted *Eviction) {
 }
 
 // KubeletDisruptionCondition returns the DisruptionTarget condition that the kubelet sets on a pod that it terminates, or nil.
-func KubeletDisruptionCondition(c *facts.Pod) *corev1.PodCondition {
-	for i := range c.Object.Status.Conditions {
-		condition := &c.Object.Status.Conditions[i]
+func KubeletDisruptionCondition(pod *facts.Pod) *corev1.PodCondition {
+	for i := range pod.Object.Status.Conditions {
+		condition := &pod.Object.Status.Conditions[i]
 		if condition.Type == corev1.DisruptionTarget && condition.Status == corev1.ConditionTrue && condition.Reason == corev1.PodReasonTerminationByKubelet {
 			return condition
 		}
@@ -194,49 +199,49 @@ func KubeletDisruptionCondition(c *facts.Pod) *corev1.PodCondition {
 }
 
 // CauseText describes the cause of the eviction with its amounts: the resource that the node ran low on, or the limit that was exceeded.
-func (t Eviction) CauseText() string {
-	switch t.Kind {
+func (e Eviction) CauseText() string {
+	switch e.Kind {
 	case eviction.NodeLow:
-		text := "the node was low on " + t.Resource
-		if t.Threshold != "" {
-			text += fmt.Sprintf(" (available %s, below the threshold of %s)", t.Available, t.Threshold)
+		text := "the node was low on " + e.Resource
+		if e.Threshold != "" {
+			text += fmt.Sprintf(" (available %s, below the threshold of %s)", e.Available, e.Threshold)
 		}
 		return text
 	case eviction.NodeCondition:
-		return "the node had the condition " + strings.Join(strings.Fields(t.Conditions), " and ")
+		return "the node had the condition " + strings.Join(strings.Fields(e.Conditions), " and ")
 	case eviction.EmptyDirLimit:
-		if t.Volume == "" {
+		if e.Volume == "" {
 			return "an emptyDir volume exceeded its sizeLimit"
 		}
-		return fmt.Sprintf("emptyDir volume %q exceeded its sizeLimit of %s", t.Volume, t.Limit)
+		return fmt.Sprintf("emptyDir volume %q exceeded its sizeLimit of %s", e.Volume, e.Limit)
 	case eviction.PodStorageLimit:
-		return fmt.Sprintf("the pod's local storage exceeded its containers' total limits.ephemeral-storage of %s", t.Limit)
+		return fmt.Sprintf("the pod's local storage exceeded its containers' total limits.ephemeral-storage of %s", e.Limit)
 	case eviction.ContainerStorageLimit:
-		if t.Container == "" {
-			return "a container exceeded its limits.ephemeral-storage of " + t.Limit
+		if e.Container == "" {
+			return "a container exceeded its limits.ephemeral-storage of " + e.Limit
 		}
-		return fmt.Sprintf("container %s exceeded its limits.ephemeral-storage of %s", t.Container, t.Limit)
+		return fmt.Sprintf("container %s exceeded its limits.ephemeral-storage of %s", e.Container, e.Limit)
 	}
 	return "the eviction message was not recognized"
 }
 
 // ConsumersText lists the containers that used more than they request.
-func (t Eviction) ConsumersText() string {
+func (e Eviction) ConsumersText() string {
 	var parts []string
-	for _, k := range t.Consumers {
-		who := "container " + k.Name
-		if k.Pod {
+	for _, consumer := range e.Consumers {
+		who := "container " + consumer.Name
+		if consumer.Pod {
 			who = "the pod"
 		}
-		parts = append(parts, fmt.Sprintf("%s used %s and requested %s", who, k.Usage, k.Request))
+		parts = append(parts, fmt.Sprintf("%s used %s and requested %s", who, consumer.Usage, consumer.Request))
 	}
 	return check.Join(parts)
 }
 
 // LackedPodStats reports whether the kubelet had no statistics for the pod. Only then does its event lack the starved_resource annotation.
-func (t Eviction) LackedPodStats() bool {
-	if t.Event == nil || t.Kind != eviction.NodeLow {
+func (e Eviction) LackedPodStats() bool {
+	if e.Event == nil || e.Kind != eviction.NodeLow {
 		return false
 	}
-	return t.Threshold != "" && len(t.Consumers) == 0 && t.Event.Annotations[eviction.StarvedResource] == ""
+	return e.Threshold != "" && len(e.Consumers) == 0 && e.Event.Annotations[eviction.StarvedResource] == ""
 }

@@ -54,9 +54,9 @@ func IdentifySignal(n *facts.Node, evicted Eviction) Fired {
 	var thresholds []kubeletconfig.EvictionThreshold
 	if n.ConfigErr == nil {
 		all, _ := n.Config.EvictionThresholds()
-		thresholds = slices.DeleteFunc(all, func(x kubeletconfig.EvictionThreshold) bool {
-			unenforced := x.Signal == SignalAllocatable && !slices.Contains(n.Config.EnforceNodeAllocatable, "pods")
-			return unenforced || !slices.Contains(possible, x.Signal)
+		thresholds = slices.DeleteFunc(all, func(threshold kubeletconfig.EvictionThreshold) bool {
+			unenforced := threshold.Signal == SignalAllocatable && !slices.Contains(n.Config.EnforceNodeAllocatable, "pods")
+			return unenforced || !slices.Contains(possible, threshold.Signal)
 		})
 	}
 	matching, unknown := thresholdsMatchingAmount(n, thresholds, evicted.Threshold)
@@ -64,15 +64,18 @@ func IdentifySignal(n *facts.Node, evicted Eviction) Fired {
 	// If no threshold can be the quoted one, the configuration has changed since.
 	if candidates := firstNonEmpty(matching, unknown); len(candidates) > 0 {
 		f.Signals = slices.DeleteFunc(possible, func(s string) bool {
-			return !slices.ContainsFunc(candidates, func(x kubeletconfig.EvictionThreshold) bool { return x.Signal == s })
+			return !slices.ContainsFunc(candidates, func(threshold kubeletconfig.EvictionThreshold) bool { return threshold.Signal == s })
 		})
 	} else if s, ok := signalByDefaultThreshold(n, evicted); ok {
-		f.Signals, f.Inferred = []string{s}, true
+		f.Signals = []string{s}
+		f.Inferred = true
 	}
 	if len(f.Signals) > 1 {
 		f.narrowSignals(n, evicted)
 	}
-	if i := slices.IndexFunc(matching, func(x kubeletconfig.EvictionThreshold) bool { return slices.Contains(f.Signals, x.Signal) }); i >= 0 {
+	if i := slices.IndexFunc(matching, func(threshold kubeletconfig.EvictionThreshold) bool {
+		return slices.Contains(f.Signals, threshold.Signal)
+	}); i >= 0 {
 		f.Threshold = &matching[i]
 	}
 	return f
@@ -100,33 +103,34 @@ func thresholdsMatchingAmount(n *facts.Node, thresholds []kubeletconfig.Eviction
 	if err != nil {
 		return nil, thresholds
 	}
-	for _, x := range thresholds {
-		switch capacity, known := Capacity(n, x.Signal); {
-		case !known && strings.HasSuffix(x.Text, "%"):
-			unknown = append(unknown, x)
-		case x.Of(capacity) == q.Value():
-			matching = append(matching, x)
+	for _, threshold := range thresholds {
+		switch capacity, known := Capacity(n, threshold.Signal); {
+		case !known && strings.HasSuffix(threshold.Text, "%"):
+			unknown = append(unknown, threshold)
+		case threshold.Of(capacity) == q.Value():
+			matching = append(matching, threshold)
 		}
 	}
 	// The same percentage of a filesystem that was not read may be the same amount.
-	for _, x := range unknown {
-		if x.Signal != SignalAllocatable && len(matching) > 0 && x.Text == matching[0].Text {
-			matching = append(matching, x)
+	for _, threshold := range unknown {
+		if threshold.Signal != SignalAllocatable && len(matching) > 0 && threshold.Text == matching[0].Text {
+			matching = append(matching, threshold)
 		}
 	}
 	return matching, unknown
 }
 
 // signalByDefaultThreshold returns the disk signal whose default percentage threshold equals the amount in the eviction message.
-func signalByDefaultThreshold(n *facts.Node, t Eviction) (string, bool) {
-	q, err := resource.ParseQuantity(t.Threshold)
-	if err != nil || t.Resource != string(corev1.ResourceEphemeralStorage) {
+func signalByDefaultThreshold(n *facts.Node, eviction Eviction) (string, bool) {
+	q, err := resource.ParseQuantity(eviction.Threshold)
+	if err != nil || eviction.Resource != string(corev1.ResourceEphemeralStorage) {
 		return "", false
 	}
 	disk, _ := Capacity(n, "nodefs.available")
-	for _, s := range signalsOf(t.Resource) {
+	for _, s := range signalsOf(eviction.Resource) {
 		capacity, _ := Capacity(n, s)
-		if capacity = cmp.Or(capacity, disk); capacity > 0 && math.Abs(q.AsApproximateFloat64()/float64(capacity)-DefaultShares[s]) < 1e-6 {
+		capacity = cmp.Or(capacity, disk)
+		if capacity > 0 && math.Abs(q.AsApproximateFloat64()/float64(capacity)-DefaultShares[s]) < 1e-6 {
 			return s, true
 		}
 	}
@@ -134,41 +138,43 @@ func signalByDefaultThreshold(n *facts.Node, t Eviction) (string, bool) {
 }
 
 // narrowSignals reduces two candidate eviction signals to one, if both measure the same thing or one currently has clearly less available.
-func (f *Fired) narrowSignals(n *facts.Node, t Eviction) {
+func (f *Fired) narrowSignals(n *facts.Node, evicted Eviction) {
 	stats, _ := n.Stats()
 	disks, known := eviction.DisksOf(stats)
 	oneDisk := known && disks == eviction.OneDisk
-	equivalent := oneDisk && (t.Threshold != "" || t.Resource == "inodes")
-	if !t.IsForDisk() {
-		equivalent = noMemoryReserved(n, t)
+	equivalent := oneDisk && (evicted.Threshold != "" || evicted.Resource == "inodes")
+	if !evicted.IsForDisk() {
+		equivalent = noMemoryReserved(n, evicted)
 	}
 	if equivalent {
 		f.Signals = f.Signals[:1] // both measure the same
 		return
 	}
-	a, okA := CurrentSignal(n, f.Signals[0])
-	b, okB := CurrentSignal(n, f.Signals[1])
-	if !okA || !okB || min(a.Capacity, b.Capacity) <= 0 {
+	first, hasFirst := CurrentSignal(n, f.Signals[0])
+	second, hasSecond := CurrentSignal(n, f.Signals[1])
+	if !hasFirst || !hasSecond || min(first.Capacity, second.Capacity) <= 0 {
 		return
 	}
 	// Evicting a pod raises both memory signals by the same amount, so the lower one stays the lower one.
-	difference := float64(b.Available-a.Available) / float64(a.Capacity)
-	if t.IsForDisk() {
-		difference = float64(b.Available)/float64(b.Capacity) - float64(a.Available)/float64(a.Capacity)
+	difference := float64(second.Available-first.Available) / float64(first.Capacity)
+	if evicted.IsForDisk() {
+		difference = float64(second.Available)/float64(second.Capacity) - float64(first.Available)/float64(first.Capacity)
 	}
 	if math.Abs(difference) < 0.02 {
 		return
 	}
 	if difference < 0 {
-		a, b = b, a
+		first, second = second, first
 	}
-	f.Signals, f.Inferred, f.Evidence = []string{a.Name}, true, []Signal{a, b}
+	f.Signals = []string{first.Name}
+	f.Inferred = true
+	f.Evidence = []Signal{first, second}
 }
 
 // noMemoryReserved reports whether the node reserves no memory beyond the eviction's threshold. Pods may then use all memory down to the
 // threshold, so memory.available is crossed first.
-func noMemoryReserved(n *facts.Node, t Eviction) bool {
-	q, err := resource.ParseQuantity(t.Threshold)
+func noMemoryReserved(n *facts.Node, eviction Eviction) bool {
+	q, err := resource.ParseQuantity(eviction.Threshold)
 	if err != nil || n.Object == nil || n.Object.Status.Allocatable.Memory().IsZero() {
 		return false
 	}

@@ -53,7 +53,7 @@ func Signals(n *facts.Node) []Signal {
 			out = append(out, s)
 		}
 	}
-	slices.SortStableFunc(out, func(a, b Signal) int { return signalRank(a.Name) - signalRank(b.Name) })
+	slices.SortStableFunc(out, func(left, right Signal) int { return signalRank(left.Name) - signalRank(right.Name) })
 	return out
 }
 
@@ -93,7 +93,9 @@ func MemorySignal(n *facts.Node) (Signal, bool) {
 		s.Evidence = append(s.Evidence, n.FileEvidence(root.File("memory.stat"), kv.key, fmt.Sprint(kv.value), "whole node"))
 	}
 	if huge, because := excludedHugePages(n); huge > 0 {
-		s.Available, s.Capacity, s.Evidence = max(s.Available-huge, 0), max(s.Capacity-huge, 0), append(s.Evidence, because...)
+		s.Available = max(s.Available-huge, 0)
+		s.Capacity = max(s.Capacity-huge, 0)
+		s.Evidence = append(s.Evidence, because...)
 		s.Arithmetic = fmt.Sprintf("memory.available = %d − (anon %d + file %d − inactive_file %d) − huge pages %d = %d (kernel memory is not counted)",
 			total, anon, file, inactive, huge, s.Available)
 		return s, true
@@ -168,11 +170,11 @@ func (p Pressure) NearThreshold() bool {
 func (p Pressure) ThresholdMet() bool { return p.margin() < 0 }
 
 // FormatAmount formats a value in the signal's unit.
-func (p Signal) FormatAmount(v int64) string {
+func (s Signal) FormatAmount(v int64) string {
 	switch {
-	case p.Name == SignalPIDs:
+	case s.Name == SignalPIDs:
 		return fmt.Sprintf("%d PIDs", v)
-	case p.CountsInodes():
+	case s.CountsInodes():
 		return fmt.Sprintf("%d inodes", v)
 	case v < 0:
 		return "−" + check.Bytes(uint64(-v))
@@ -181,8 +183,8 @@ func (p Signal) FormatAmount(v int64) string {
 	}
 }
 
-func (p Signal) CountsInodes() bool {
-	return p.Name == "nodefs.inodesFree" || p.Name == "imagefs.inodesFree" || p.Name == "containerfs.inodesFree"
+func (s Signal) CountsInodes() bool {
+	return s.Name == "nodefs.inodesFree" || s.Name == "imagefs.inodesFree" || s.Name == "containerfs.inodesFree"
 }
 
 // Text describes the eviction signal's value and how far it is above or below its threshold.
@@ -191,9 +193,11 @@ func (p Pressure) Text() string {
 	if p.Threshold.Soft {
 		kind = "soft"
 	}
-	side, gap := "above", p.margin()
+	side := "above"
+	gap := p.margin()
 	if p.ThresholdMet() {
-		side, gap = "below", -gap
+		side = "below"
+		gap = -gap
 	}
 	return fmt.Sprintf("%s is %s, %s %s the %s threshold of %s", p.Name, p.FormatAmount(p.Available), p.FormatAmount(gap), side, kind, p.Threshold.Quantity(p.Capacity))
 }
@@ -217,12 +221,12 @@ func CompareWithThresholds(n *facts.Node) []Pressure {
 			}
 		}
 	}
-	slices.SortStableFunc(out, func(a, b Pressure) int {
+	slices.SortStableFunc(out, func(left, right Pressure) int {
 		switch {
-		case a.ThresholdMet() != b.ThresholdMet():
-			return boolToInt(b.ThresholdMet()) - boolToInt(a.ThresholdMet())
-		case signalRank(a.Name) != signalRank(b.Name):
-			return signalRank(a.Name) - signalRank(b.Name)
+		case left.ThresholdMet() != right.ThresholdMet():
+			return boolToInt(right.ThresholdMet()) - boolToInt(left.ThresholdMet())
+		case signalRank(left.Name) != signalRank(right.Name):
+			return signalRank(left.Name) - signalRank(right.Name)
 		}
 		return 0
 	})
@@ -237,9 +241,9 @@ func boolToInt(b bool) int {
 }
 
 // Source returns the file or endpoint that the signal's first piece of evidence was read from, or "".
-func (p Signal) Source() string {
-	if len(p.Evidence) == 0 {
+func (s Signal) Source() string {
+	if len(s.Evidence) == 0 {
 		return ""
 	}
-	return p.Evidence[0].Source
+	return s.Evidence[0].Source
 }

@@ -23,7 +23,10 @@ type Bound struct {
 	ItemType corev1.LimitType
 }
 
-const limitRangeKind, QuotaKind = "LimitRange", "ResourceQuota"
+const (
+	limitRangeKind = "LimitRange"
+	QuotaKind      = "ResourceQuota"
+)
 
 // Object returns a reference to the LimitRange or ResourceQuota that sets the maximum.
 func (b Bound) Object() objectref.Object {
@@ -46,7 +49,8 @@ func (b Bound) DescribeIncrease() string {
 
 // Raised returns copies of the LimitRanges and ResourceQuotas in which this maximum is raised to b.Needed.
 func (b Bound) Raised(ranges []corev1.LimitRange, quotas []corev1.ResourceQuota) ([]corev1.LimitRange, []corev1.ResourceQuota) {
-	ranges, quotas = slices.Clone(ranges), slices.Clone(quotas)
+	ranges = slices.Clone(ranges)
+	quotas = slices.Clone(quotas)
 	for i := range ranges {
 		if b.Kind == limitRangeKind && ranges[i].Name == b.Meta.Name && b.Item < len(ranges[i].Spec.Limits) {
 			ranges[i] = *ranges[i].DeepCopy()

@@ -39,9 +39,13 @@ func findLimitRangeViolation(pod, stored *corev1.Pod, ranges []corev1.LimitRange
 					bounds = withoutUnchanged(item, resources, resourcesForLimitType(stored, item.Type)[position])
 				}
 				if v := checkLimitRangeItem(bounds, resources); v != nil {
-					v.By, v.Detail = "LimitRange "+ranges[i].Name, v.Detail+" per "+strings.ToLower(string(item.Type))
+					v.By = "LimitRange " + ranges[i].Name
+					v.Detail = v.Detail + " per " + strings.ToLower(string(item.Type))
 					if b := v.Bound; b != nil {
-						b.Kind, b.Meta, b.Item, b.ItemType = limitRangeKind, &ranges[i].ObjectMeta, index, item.Type
+						b.Kind = limitRangeKind
+						b.Meta = &ranges[i].ObjectMeta
+						b.Item = index
+						b.ItemType = item.Type
 					}
 					return v
 				}
@@ -88,7 +92,8 @@ func checkLimitRangeItem(item corev1.LimitRangeItem, r corev1.ResourceRequiremen
 		}
 	}
 	for _, name := range sortedNames(item.Max) {
-		maximum, request := item.Max[name], r.Requests[name]
+		maximum := item.Max[name]
+		request := r.Requests[name]
 		if limit, limited := r.Limits[name]; !limited || limit.Cmp(maximum) > 0 || request.Cmp(maximum) > 0 {
 			v := &Violation{Reason: LimitRangeMax, Resource: name, Detail: fmt.Sprintf("requires a %s limit of at most %s", name, &maximum)}
 			if limit.Cmp(maximum) > 0 {
@@ -98,7 +103,9 @@ func checkLimitRangeItem(item corev1.LimitRangeItem, r corev1.ResourceRequiremen
 		}
 	}
 	for _, name := range sortedNames(item.MaxLimitRequestRatio) {
-		ratio, request, limit := item.MaxLimitRequestRatio[name], r.Requests[name], r.Limits[name]
+		ratio := item.MaxLimitRequestRatio[name]
+		request := r.Requests[name]
+		limit := r.Limits[name]
 		if request.IsZero() || limit.IsZero() || exceedsRatio(limit, request, ratio) {
 			return &Violation{Reason: LimitRangeRatio, Resource: name, Detail: fmt.Sprintf("requires a %s limit of at most %g times the request", name, ratio.AsApproximateFloat64())}
 		}
@@ -120,7 +127,8 @@ func MinRequestForLimit(name corev1.ResourceName, limit resource.Quantity, range
 		for _, item := range ranges[i].Spec.Limits {
 			if ratio := item.MaxLimitRequestRatio[name]; item.Type == corev1.LimitTypeContainer && inMilli(ratio) >= 1000 {
 				if request := inMilli(limit) / inMilli(ratio); request > minRequest {
-					minRequest, rangeName = request, ranges[i].Name
+					minRequest = request
+					rangeName = ranges[i].Name
 				}
 			}
 		}

@@ -69,7 +69,9 @@ func Validate(pod *corev1.Pod) *Violation {
 	sum := sumContainerRequests(pod)
 	for _, shared := range []corev1.ResourceList{pod.Spec.Resources.Requests, pod.Spec.Resources.Limits} {
 		for _, name := range sortedNames(shared) {
-			if podLevel, requested := shared[name], sum[name]; requested.Cmp(podLevel) > 0 {
+			podLevel := shared[name]
+			requested := sum[name]
+			if requested.Cmp(podLevel) > 0 {
 				return &Violation{Reason: RequestAboveLimit, Resource: name, By: "the API server", Detail: fmt.Sprintf("rejects container requests of %s %s above the pod's %s", &requested, name, &podLevel)}
 			}
 		}

@@ -31,7 +31,8 @@ func CheckQuotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 	if len(quotas) == 0 {
 		return nil
 	}
-	before, after := quotaUsage(r.Old), quotaUsage(r.New)
+	before := quotaUsage(r.Old)
+	after := quotaUsage(r.New)
 	for i := range quotas {
 		q := &quotas[i]
 		if !inQuotaScope(r.New, q) {
@@ -50,7 +51,8 @@ func CheckQuotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 			if perPod.IsZero() || (r.InPlace && perPod.Cmp(before[key]) <= 0) {
 				continue
 			}
-			hardLimit, needed := hard[key], q.Status.Used[key].DeepCopy()
+			hardLimit := hard[key]
+			needed := q.Status.Used[key].DeepCopy()
 			if inQuotaScope(r.Old, q) {
 				needed.Sub(multiply(before[key], r.Removed))
 			}
@@ -61,7 +63,8 @@ func CheckQuotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 				needed.Add(perPod)
 				needed.Sub(before[key])
 			}
-			if needed.Add(multiply(perPod, r.Created)); needed.Cmp(hardLimit) > 0 {
+			needed.Add(multiply(perPod, r.Created))
+			if needed.Cmp(hardLimit) > 0 {
 				detail := fmt.Sprintf("allows %s of %s, and the namespace would use %s", &hardLimit, key, &needed)
 				if r.Recurs {
 					detail += " with the surge pod of a rollout"
@@ -78,7 +81,8 @@ func CheckQuotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 
 // QuotasAfter returns copies of the quotas whose status.used includes the increase from replacing a workload's pods.
 func QuotasAfter(quotas []corev1.ResourceQuota, r Replacement) []corev1.ResourceQuota {
-	before, after := quotaUsage(r.Old), quotaUsage(r.New)
+	before := quotaUsage(r.Old)
+	after := quotaUsage(r.New)
 	quotas = slices.Clone(quotas)
 	for i := range quotas {
 		q := &quotas[i]
@@ -115,7 +119,9 @@ func (e Exceeded) WithRequestsOf(pod *corev1.Pod) Exceeded {
 // Fits reports whether a ResourceQuota has room to replace the pods, judging by the amounts in its "exceeded quota" error. raised are hard
 // limits that the proposed fix sets first, or nil.
 func (e Exceeded) Fits(r Replacement, raised corev1.ResourceList) bool {
-	requested, used, limited := parseResourceList(e.Requested), parseResourceList(e.Used), parseResourceList(e.Limited)
+	requested := parseResourceList(e.Requested)
+	used := parseResourceList(e.Used)
+	limited := parseResourceList(e.Limited)
 	before := quotaUsage(r.Old)
 	for key, perPod := range requested {
 		inUse, known := used[key]
@@ -126,7 +132,8 @@ func (e Exceeded) Fits(r Replacement, raised corev1.ResourceList) bool {
 		if hard, set := raised[key]; set {
 			hardLimit = hard
 		}
-		withFirstPod, withAllPods := inUse.DeepCopy(), inUse.DeepCopy()
+		withFirstPod := inUse.DeepCopy()
+		withAllPods := inUse.DeepCopy()
 		withFirstPod.Add(perPod)
 		if (r.Surge || r.InPlace) && withFirstPod.Cmp(hardLimit) > 0 {
 			return false
@@ -135,7 +142,8 @@ func (e Exceeded) Fits(r Replacement, raised corev1.ResourceList) bool {
 		if freed := multiply(before[key], r.Removed); freed.Cmp(inUse) <= 0 && !r.InPlace {
 			withAllPods.Sub(freed)
 		}
-		if withAllPods.Add(multiply(perPod, r.Created)); withAllPods.Cmp(hardLimit) > 0 {
+		withAllPods.Add(multiply(perPod, r.Created))
+		if withAllPods.Cmp(hardLimit) > 0 {
 			return false
 		}
 	}
@@ -207,11 +215,13 @@ func inQuotaScope(pod *corev1.Pod, q *corev1.ResourceQuota) bool {
 	if q.Spec.ScopeSelector != nil {
 		terms = append(terms, q.Spec.ScopeSelector.MatchExpressions...)
 	}
-	return !slices.ContainsFunc(terms, func(t corev1.ScopedResourceSelectorRequirement) bool { return !matchesScope(pod, t) })
+	return !slices.ContainsFunc(terms, func(requirement corev1.ScopedResourceSelectorRequirement) bool {
+		return !matchesScope(pod, requirement)
+	})
 }
 
-func matchesScope(pod *corev1.Pod, t corev1.ScopedResourceSelectorRequirement) bool {
-	switch t.ScopeName {
+func matchesScope(pod *corev1.Pod, requirement corev1.ScopedResourceSelectorRequirement) bool {
+	switch requirement.ScopeName {
 	case corev1.ResourceQuotaScopeTerminating:
 		return pod.Spec.ActiveDeadlineSeconds != nil
 	case corev1.ResourceQuotaScopeNotTerminating:
@@ -224,11 +234,11 @@ func matchesScope(pod *corev1.Pod, t corev1.ScopedResourceSelectorRequirement) b
 		return hasCrossNamespaceAffinity(pod.Spec.Affinity)
 	case corev1.ResourceQuotaScopePriorityClass:
 		class := pod.Spec.PriorityClassName
-		switch t.Operator {
+		switch requirement.Operator {
 		case corev1.ScopeSelectorOpIn:
-			return slices.Contains(t.Values, class)
+			return slices.Contains(requirement.Values, class)
 		case corev1.ScopeSelectorOpNotIn:
-			return !slices.Contains(t.Values, class)
+			return !slices.Contains(requirement.Values, class)
 		case corev1.ScopeSelectorOpExists:
 			return class != ""
 		case corev1.ScopeSelectorOpDoesNotExist:
@@ -245,10 +255,12 @@ func hasCrossNamespaceAffinity(a *corev1.Affinity) bool {
 	var terms []corev1.PodAffinityTerm
 	var weighted []corev1.WeightedPodAffinityTerm
 	if p := a.PodAffinity; p != nil {
-		terms, weighted = slices.Concat(terms, p.RequiredDuringSchedulingIgnoredDuringExecution), slices.Concat(weighted, p.PreferredDuringSchedulingIgnoredDuringExecution)
+		terms = slices.Concat(terms, p.RequiredDuringSchedulingIgnoredDuringExecution)
+		weighted = slices.Concat(weighted, p.PreferredDuringSchedulingIgnoredDuringExecution)
 	}
 	if p := a.PodAntiAffinity; p != nil {
-		terms, weighted = slices.Concat(terms, p.RequiredDuringSchedulingIgnoredDuringExecution), slices.Concat(weighted, p.PreferredDuringSchedulingIgnoredDuringExecution)
+		terms = slices.Concat(terms, p.RequiredDuringSchedulingIgnoredDuringExecution)
+		weighted = slices.Concat(weighted, p.PreferredDuringSchedulingIgnoredDuringExecution)
 	}
 	for _, w := range weighted {
 		terms = append(terms, w.PodAffinityTerm)

@@ -27,38 +27,38 @@ var byPod = facts.MemoizePerNode(func(n *facts.Node) map[string]map[string][]cgr
 })
 
 // Of returns the processes of the container's current run, ordered by PID.
-func Of(c *facts.Pod, k facts.Container) []cgroup.Process {
-	if k.Status == nil {
+func Of(pod *facts.Pod, container facts.Container) []cgroup.Process {
+	if container.Status == nil {
 		return nil
 	}
-	return slices.Clone(byPod(c.Node)[c.UID][cgroup.ContainerID(k.Status.ContainerID)])
+	return slices.Clone(byPod(pod.Node)[pod.UID][cgroup.ContainerID(container.Status.ContainerID)])
 }
 
 // Unlisted returns the pod's processes whose container ID is neither k's current nor its previous one, ordered by PID. That includes the
 // processes of the pod's other containers.
-func Unlisted(c *facts.Pod, k facts.Container) []cgroup.Process {
+func Unlisted(pod *facts.Pod, container facts.Container) []cgroup.Process {
 	var out []cgroup.Process
-	for id, list := range byPod(c.Node)[c.UID] {
-		if !slices.Contains(k.IDs(), id) {
+	for id, list := range byPod(pod.Node)[pod.UID] {
+		if !slices.Contains(container.IDs(), id) {
 			out = append(out, list...)
 		}
 	}
-	slices.SortFunc(out, func(a, b cgroup.Process) int { return a.PID - b.PID })
+	slices.SortFunc(out, func(left, right cgroup.Process) int { return left.PID - right.PID })
 	return out
 }
 
 // WithOOMScores returns the processes of a running container whose memory and oom_score_adj were read.
-func WithOOMScores(c *facts.Pod, k facts.Container) []cgroup.Process {
-	if !k.Running() {
+func WithOOMScores(pod *facts.Pod, container facts.Container) []cgroup.Process {
+	if !container.Running() {
 		return nil
 	}
-	return slices.DeleteFunc(Of(c, k), func(p cgroup.Process) bool { return !p.HasOOMScoreAdj || !p.HasMemory })
+	return slices.DeleteFunc(Of(pod, container), func(p cgroup.Process) bool { return !p.HasOOMScoreAdj || !p.HasMemory })
 }
 
 // OOMScoreAdjs returns the distinct oom_score_adj values of a running container's processes.
-func OOMScoreAdjs(c *facts.Pod, k facts.Container) []int {
+func OOMScoreAdjs(pod *facts.Pod, container facts.Container) []int {
 	var out []int
-	for _, p := range WithOOMScores(c, k) {
+	for _, p := range WithOOMScores(pod, container) {
 		out = append(out, p.OOMScoreAdj)
 	}
 	slices.Sort(out)

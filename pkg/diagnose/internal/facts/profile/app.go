@@ -30,7 +30,8 @@ func (p *Profile) allProcesses() []Process {
 // recognizeApp sets p.App to the known application that the container runs. The runtime must be detected first. It tries the strongest
 // indicators first: log messages, the main program, other processes, environment variables and the image.
 func (p *Profile) recognizeApp() {
-	image, processes := p.Container.Image, p.allProcesses()
+	image := p.Container.Image
+	processes := p.allProcesses()
 	matchers := []func(*program.Runtime) bool{
 		func(r *program.Runtime) bool { return p.hasLogged(r.Logged) },
 		func(r *program.Runtime) bool { return slices.Contains(r.Programs, p.Program) },
@@ -90,12 +91,12 @@ func sharedWithRuntime(r *program.Runtime, o program.Options) bool {
 // runsImageProgram reports whether the container can be assumed to run the program of its image. An image also has other programs, such
 // as a shell, a client or a backup tool.
 func (p *Profile) runsImageProgram(r program.Runtime) bool {
-	k := p.Container
-	named := program.Parse(slices.Concat(k.Command, k.Args)...).Programs
+	container := p.Container
+	named := program.Parse(slices.Concat(container.Command, container.Args)...).Programs
 	if slices.ContainsFunc(named, func(name string) bool { return program.RowOf(name).Base() == r.Base() }) {
 		return true
 	}
-	return k.Command == nil && !p.isOneOffTask(r)
+	return container.Command == nil && !p.isOneOffTask(r)
 }
 
 // runsImageApp reports whether the container can be assumed to run the application of its image. If the runtime was detected, a custom
@@ -108,13 +109,13 @@ func (p *Profile) runsImageApp(r program.Runtime) bool {
 // isOneOffTask reports whether the container runs a one-off task rather than its image's server: it is an init container, or it passes
 // arguments to an image other than a language runtime's, in a pod that runs to completion.
 func (p *Profile) isOneOffTask(r program.Runtime) bool {
-	k := p.Container
-	if k.Init && !k.Sidecar {
+	container := p.Container
+	if container.Init && !container.Sidecar {
 		return true
 	}
 	policy := p.Pod.Object.Spec.RestartPolicy
 	runsOnce := policy == corev1.RestartPolicyNever || policy == corev1.RestartPolicyOnFailure
-	return runsOnce && k.Args != nil && !r.Language
+	return runsOnce && container.Args != nil && !r.Language
 }
 
 // mayBeApp reports whether r is a known application that is compatible with the detected runtime. An application with companion processes

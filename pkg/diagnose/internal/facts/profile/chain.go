@@ -35,8 +35,8 @@ func (p *Profile) EnvDefinitions(name string) []corev1.EnvVar {
 	if e, ok := lookupEnv(p.Container.Env, name); ok {
 		out = append(out, e)
 	}
-	if t := p.Pod.Template(p.Container.Name); t != nil {
-		if e, ok := lookupEnv(t.Env, name); ok {
+	if container := p.Pod.Template(p.Container.Name); container != nil {
+		if e, ok := lookupEnv(container.Env, name); ok {
 			out = append(out, e)
 		}
 	}

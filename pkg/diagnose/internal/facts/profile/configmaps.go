@@ -147,7 +147,9 @@ func (p *Profile) mountedFileFlags() []Flag {
 			out = append(out, inFile...)
 		}
 	}
-	slices.SortStableFunc(out, func(a, b Flag) int { return cmp.Or(cmp.Compare(a.Bytes, b.Bytes), cmp.Compare(a.Number, b.Number)) })
+	slices.SortStableFunc(out, func(left, right Flag) int {
+		return cmp.Or(cmp.Compare(left.Bytes, right.Bytes), cmp.Compare(left.Number, right.Number))
+	})
 	return out
 }
 

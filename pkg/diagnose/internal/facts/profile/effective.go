@@ -50,16 +50,18 @@ func defaultValue(r program.Runtime, sizer program.Sizer) Value {
 		v.Source = AppDefault
 	}
 	if f, fixed := sizer.FixedDefault(); fixed {
-		v.Text, v.Bytes, v.Number = f.Value, f.Bytes, f.Number
+		v.Text = f.Value
+		v.Bytes = f.Bytes
+		v.Number = f.Number
 	}
 	return v
 }
 
 // sameSetting reports whether two settings control the same value. A program has several thread pools, but one heap, one cache and one
 // number of workers, whichever flag sets them.
-func sameSetting(a, b program.Setting) bool {
-	single := a.Role == program.HeapMax || a.Role == program.CacheMax || a.Role == program.Workers
-	return a.Name == b.Name || (single && a.Role == b.Role)
+func sameSetting(left, right program.Setting) bool {
+	single := left.Role == program.HeapMax || left.Role == program.CacheMax || left.Role == program.Workers
+	return left.Name == right.Name || (single && left.Role == right.Role)
 }
 
 // bypassesScript reports whether a JVM runs without the default heap that its application's start script would pass.
@@ -99,6 +101,7 @@ func (p *Profile) PreferredSetting(role program.Role) (program.Setting, bool) {
 	for _, s := range slices.Concat(row.Settings, program.Lookup(row.Base()).Settings) {
 		switch {
 		case s.Role != role:
+			continue
 		case len(s.Images) == 0:
 			general = append(general, s)
 		case p.Container.Command == nil && program.IsImage(p.Container.Image, s.Images):

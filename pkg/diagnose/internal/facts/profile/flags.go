@@ -149,7 +149,8 @@ func (p *Profile) ConfiguredHeap(limit uint64) (Heap, bool) {
 	}
 	h := Heap{Percent: p.Runtime.HeapPercent}
 	if size.Source == AppDefault && p.Runtime.Name == program.JVM {
-		if h = (Heap{Percent: size.Default.DefaultPercent(), OfApp: true}); h.Percent == 0 {
+		h = (Heap{Percent: size.Default.DefaultPercent(), OfApp: true})
+		if h.Percent == 0 {
 			return Heap{}, false // it follows the node
 		}
 	}
@@ -175,10 +176,12 @@ func (p *Profile) ConfiguredHeap(limit uint64) (Heap, bool) {
 		if f, presence := p.Flag(program.SmallHeapPercent); presence == Set && f.Number > 0 && f.Number <= 100 {
 			small = Heap{Percent: f.Number, Flag: &f}
 		}
-		if small.Bytes = percentOfLimit(small.Percent); small.Bytes < builtIn {
+		small.Bytes = percentOfLimit(small.Percent)
+		if small.Bytes < builtIn {
 			h = small
 		} else if h.Bytes < builtIn {
-			h.Bytes, h.Percent = builtIn, 0
+			h.Bytes = builtIn
+			h.Percent = 0
 		}
 		if f, presence := p.Flag(program.HeapInitial); presence == Set && f.Bytes > h.Bytes {
 			h = Heap{Bytes: f.Bytes, Flag: &f}
@@ -205,8 +208,10 @@ func (p *Profile) parseSpecCommand() []specCommand {
 	if !program.Launches(p.Program) {
 		line = slices.Concat([]string{p.Program}, line)
 	}
-	command, args := program.Parse(line...), program.Parse(slices.Concat(line, container.Args)...)
-	args.Flags, args.Ignored = args.Flags[min(len(command.Flags), len(args.Flags)):], args.Ignored[min(len(command.Ignored), len(args.Ignored)):]
+	command := program.Parse(line...)
+	args := program.Parse(slices.Concat(line, container.Args)...)
+	args.Flags = args.Flags[min(len(command.Flags), len(args.Flags)):]
+	args.Ignored = args.Ignored[min(len(command.Ignored), len(args.Ignored)):]
 	return []specCommand{{command, container.Field("spec") + ".command"}, {args, container.Field("spec") + ".args"}}
 }
 
@@ -272,7 +277,7 @@ func precedenceOf(o program.Options) flagPrecedence {
 
 // sortByPrecedence sorts flags in place from lowest to highest precedence, and returns them.
 func sortByPrecedence(flags []Flag) []Flag {
-	slices.SortStableFunc(flags, func(a, b Flag) int { return cmp.Compare(a.rank, b.rank) })
+	slices.SortStableFunc(flags, func(left, right Flag) int { return cmp.Compare(left.rank, right.rank) })
 	return flags
 }
 
@@ -311,7 +316,7 @@ func (p *Profile) readFlags() {
 			p.CommandLineRead = !p.Runtime.Retitles && !p.AppOrRuntime().Retitles && !isRetitled(process.Name)
 			for _, f := range process.command.Ignored {
 				p.Ignored = append(p.Ignored, Flag{Flag: f, Source: CommandLine, Evidence: from.processEvidence(process, "cmdline", "", f.String(), noEffect)})
-				flags = slices.DeleteFunc(flags, func(s Flag) bool { return s.rank == inArgs && s.String() == f.String() })
+				flags = slices.DeleteFunc(flags, func(flag Flag) bool { return flag.rank == inArgs && flag.String() == f.String() })
 			}
 			flags = p.mergeProcessFlags(flags, from, process)
 		}
@@ -339,7 +344,8 @@ func (p *Profile) ignoresFlag(f Flag) bool {
 // to the size that it would compute.
 func (p *Profile) derivesHeapFromLimit(heap uint64) bool {
 	const tolerance = 12 // percent of the limit, as the share depends on the node's role and on the limit's size
-	app, limit := p.AppOrRuntime(), p.Container.Resources.Limits.Memory().AsApproximateFloat64()
+	app := p.AppOrRuntime()
+	limit := p.Container.Resources.Limits.Memory().AsApproximateFloat64()
 	usual := app.Memory.DefaultPercent()
 	if !app.SizesItself || usual == 0 || limit == 0 {
 		return app.SizesItself
@@ -386,7 +392,7 @@ func (p *Profile) loggedHeapFlag(reason program.Reason) (Flag, bool) {
 		m, _ := log.Find(reason)
 		for _, name := range slices.Sorted(maps.Keys(m.Numbers)) {
 			for _, f := range program.Parse(fmt.Sprintf(forms[name], strconv.FormatFloat(m.Numbers[name], 'f', -1, 64))).Flags {
-				echoesSpec := slices.ContainsFunc(p.specFlags(), func(s Flag) bool { return s.Role == f.Role && s.rank != inScript })
+				echoesSpec := slices.ContainsFunc(p.specFlags(), func(flag Flag) bool { return flag.Role == f.Role && flag.rank != inScript })
 				if !echoesSpec || reason == program.JVMOverridePickedUp {
 					// People write whole MiB.
 					return Flag{Flag: f, Source: CommandLine, Computed: f.Bytes%(1<<20) != 0, Evidence: log.Evidence(m, "the JVM's environment sets "+f.String())}, true
@@ -409,19 +415,20 @@ func (p *Profile) mergeProcessFlags(spec []Flag, from *Profile, process Process)
 	for _, f := range process.command.Flags {
 		flag := Flag{Flag: f, Source: CommandLine, Evidence: from.processEvidence(process, "cmdline", "", f.String(),
 			fmt.Sprintf("on the command line of %s in pod %s", check.Clip(process.Name), from.podName()))}
-		for _, s := range spec {
-			passedOn := s.rank == inMountedFile || s.rank == inScript || s.rank == inArgs
-			sameValue := s.Value == f.Value || (s.Bytes > 0 && s.Bytes == f.Bytes)
-			if passedOn && s.Role == f.Role && sameValue {
-				flag = s
+		for _, setting := range spec {
+			passedOn := setting.rank == inMountedFile || setting.rank == inScript || setting.rank == inArgs
+			sameValue := setting.Value == f.Value || (setting.Bytes > 0 && setting.Bytes == f.Bytes)
+			if passedOn && setting.Role == f.Role && sameValue {
+				flag = setting
 			}
 		}
-		flag.Observed, flag.rank = true, onCommandLine
+		flag.Observed = true
+		flag.rank = onCommandLine
 		seen = append(seen, flag)
 	}
-	spec = slices.DeleteFunc(spec, func(s Flag) bool {
-		passed := slices.ContainsFunc(seen, func(f Flag) bool { return f.Evidence == s.Evidence })
-		droppedByScript := s.rank == inScript && p.CommandLineRead
+	spec = slices.DeleteFunc(spec, func(flag Flag) bool {
+		passed := slices.ContainsFunc(seen, func(f Flag) bool { return f.Evidence == flag.Evidence })
+		droppedByScript := flag.rank == inScript && p.CommandLineRead
 		return passed || droppedByScript
 	})
 	return sortByPrecedence(append(spec, seen...))

@@ -21,8 +21,10 @@ func (p *Profile) Present() *Profile {
 		return p
 	}
 	next := *p
-	next.Before, next.Container.Container = p, *template
-	podFlags, templateFlags := p.specFlags(), next.specFlags()
+	next.Before = p
+	next.Container.Container = *template
+	podFlags := p.specFlags()
+	templateFlags := next.specFlags()
 	added := slices.DeleteFunc(slices.Clone(templateFlags), func(f Flag) bool { return slices.ContainsFunc(podFlags, f.equals) || p.ignoresFlag(f) })
 	next.Flags = slices.DeleteFunc(slices.Clone(p.Flags), func(f Flag) bool {
 		// Without the revisions, a flag that only the pod has may come from a webhook.
@@ -34,7 +36,8 @@ func (p *Profile) Present() *Profile {
 	}
 	for _, f := range added {
 		if i := slices.IndexFunc(p.Flags, f.sameNameAndSource); i >= 0 { // what was observed of the place still holds
-			f.Observed, f.rank = p.Flags[i].Observed, p.Flags[i].rank
+			f.Observed = p.Flags[i].Observed
+			f.rank = p.Flags[i].rank
 		}
 		next.Flags = append(next.Flags, f)
 	}

@@ -50,7 +50,7 @@ func (p Process) PrivateMemory() uint64 {
 }
 
 func sortByRSSDescending(list []Process) []Process {
-	slices.SortStableFunc(list, func(a, b Process) int { return cmp.Compare(b.RSS, a.RSS) })
+	slices.SortStableFunc(list, func(left, right Process) int { return cmp.Compare(right.RSS, left.RSS) })
 	return list
 }
 
@@ -101,7 +101,8 @@ func (p *Process) parseStatus(status string) {
 		switch size := sizes[key]; {
 		case size != nil:
 			if kb, err := strconv.ParseUint(value, 10, 48); err == nil {
-				*size, p.HasParts = kb<<10, p.HasParts || key == "RssShmem"
+				*size = kb << 10
+				p.HasParts = p.HasParts || key == "RssShmem"
 			}
 		case key == "PPid":
 			p.Parent, _ = strconv.Atoi(value)
@@ -110,8 +111,10 @@ func (p *Process) parseStatus(status string) {
 			if err != nil || p.Runtime == program.Go {
 				continue
 			}
-			if p.NotGo = !program.CatchesLikeGo(mask) || p.Threads <= 1; !p.NotGo {
-				p.Runtime, p.Program = program.Go, ""
+			p.NotGo = !program.CatchesLikeGo(mask) || p.Threads <= 1
+			if !p.NotGo {
+				p.Runtime = program.Go
+				p.Program = ""
 			}
 		}
 	}
@@ -120,7 +123,8 @@ func (p *Process) parseStatus(status string) {
 // setCommand stores the command line and detects the runtime and program from it, because an interpreter's process may be named after its
 // script or main thread.
 func (p *Process) setCommand(command program.Command) {
-	p.command, p.commandRead = command, true
+	p.command = command
+	p.commandRead = true
 	for i, name := range command.Programs {
 		runtime, _, _ := program.Recognize(name)
 		if i == 0 && command.Direct && p.Runtime == "" {
@@ -186,7 +190,9 @@ func newKill(kill kernlog.Kill, complete bool) Kill {
 		}
 	} else {
 		for _, v := range kill.Victims {
-			anon, file, shmem := size(v.AnonRSSKB, 1), size(v.FileRSSKB, 1), size(v.ShmemRSSKB, 1)
+			anon := size(v.AnonRSSKB, 1)
+			file := size(v.FileRSSKB, 1)
+			shmem := size(v.ShmemRSSKB, 1)
 			add(Process{PID: int(v.PID), Name: v.Comm, RSS: anon + file + shmem, Virtual: size(v.TotalVMKB, 1), Anon: anon, File: file, Shmem: shmem, HasParts: v.HasShmem})
 		}
 	}

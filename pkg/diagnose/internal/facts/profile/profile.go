@@ -69,7 +69,8 @@ func Of(pod *facts.Pod, container facts.Container) *Profile {
 	if cache[container.Name] == nil {
 		p := &Profile{Pod: pod, Container: container, Processes: processesOf(pod, container), Replica: recordedProfile(pod, container)}
 		if len(p.Processes) == 0 && p.Replica == nil {
-			if p.Replica = restartedProfile(pod, container); p.Replica == nil {
+			p.Replica = restartedProfile(pod, container)
+			if p.Replica == nil {
 				p.Replica = replicaProfile(pod, container)
 			}
 		}
@@ -84,9 +85,9 @@ func Of(pod *facts.Pod, container facts.Container) *Profile {
 
 // ForContainerName returns the profile of the named container, or an empty profile if the pod has no such container.
 func ForContainerName(pod *facts.Pod, container string) *Profile {
-	for _, k := range pod.Containers() {
-		if k.Name == container {
-			return Of(pod, k)
+	for _, containerFacts := range pod.Containers() {
+		if containerFacts.Name == container {
+			return Of(pod, containerFacts)
 		}
 	}
 	return &Profile{Pod: pod, Runtime: program.Lookup("")}
@@ -128,7 +129,9 @@ func (p *Profile) detectProgram() {
 
 // setRuntime records the detected runtime and the evidence for it. It always returns true, so that a detector can return its result.
 func (p *Profile) setRuntime(name program.Name, basis Basis, evidence report.Evidence) bool {
-	p.Runtime, p.Basis, p.Because = program.Lookup(name), basis, []report.Evidence{evidence}
+	p.Runtime = program.Lookup(name)
+	p.Basis = basis
+	p.Because = []report.Evidence{evidence}
 	return true
 }
 
@@ -193,9 +196,11 @@ func (p *Profile) detectFromLog() bool {
 
 // detectFromSpec sets the runtime from the executable or the flags in the container's spec, and reports whether it did.
 func (p *Profile) detectFromSpec() bool {
-	field, line := "command", p.Container.Command
+	field := "command"
+	line := p.Container.Command
 	if line == nil { // entrypoints run their arguments
-		field, line = "args", p.Container.Args
+		field = "args"
+		line = p.Container.Args
 	}
 	if command := program.Parse(line...); command.Direct {
 		runtime, _, _ := program.Recognize(command.Programs[0])

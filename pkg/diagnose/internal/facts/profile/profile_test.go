@@ -60,11 +60,12 @@ func TestPrecedence(t *testing.T) {
 		{"Redis hides its command line", "redis-server", "redis-server *:6379", nil, []string{"--maxmemory", "96mb"}, program.CacheMax, "--maxmemory=96mb", Args},
 	} {
 		b := running(t)
-		b.Container("app").Command, b.Container("app").Args = nil, c.args
+		b.Container("app").Command = nil
+		b.Container("app").Args = c.args
 		setEnv(b, c.env...)
 		b.Processes("app", process{Name: "sh", Command: "sh -c run -Xmx7m", AnonMiB: 1}, process{Name: c.comm, Command: c.command, AnonMiB: 50})
 		p := profileOf(b)
-		if f, _ := p.Flag(c.role); f.Source != c.source || c.want != "" && f.String() != c.want {
+		if f, _ := p.Flag(c.role); f.Source != c.source || (c.want != "" && f.String() != c.want) {
 			t.Errorf("%s: %s from %d", c.name, f, f.Source)
 		}
 		if want := c.command != "" && c.comm != "redis-server"; p.CommandLineRead != want {
@@ -118,7 +119,8 @@ func TestContainerThatIsDown(t *testing.T) {
 		b.Pod().OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web-1", Controller: ptr.To(true)}}
 		b.Pods = append(b.Pods, *b.Pod().DeepCopy())
 		b.Pods[1].OwnerReferences[0].Name = owner
-		b.Pod().Name, b.Pod().UID = "down", bundletest.OtherUID
+		b.Pod().Name = "down"
+		b.Pod().UID = bundletest.OtherUID
 		crash(b)
 		return b
 	}
@@ -180,7 +182,8 @@ func TestActivity(t *testing.T) {
 	wall := time.Duration(facts.NewNode(two.Open(), two.Node, time.Time{}).WallUsec) * time.Microsecond
 	two.Processes("app", process{PID: 70, Name: "java", AnonMiB: 50, Threads: [][2]time.Duration{{0, 0}, {wall / 10, wall * 9 / 10}, {wall / 4, wall / 4}}})
 
-	one, inside := two.Clone(), two.Clone()
+	one := two.Clone()
+	inside := two.Clone()
 	for file, text := range two.Files {
 		if _, rest, ok := strings.Cut(file, "/samples/0/root/"); ok && strings.HasSuffix(rest, "/schedstat") {
 			one.Files[one.Root(rest)] = text

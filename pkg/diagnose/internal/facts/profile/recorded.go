@@ -30,8 +30,10 @@ func ProcessesIn(r lastrun.Run) []Process {
 	for _, seen := range r.Processes {
 		p := Process{PID: seen.PID, Name: seen.Name, Parent: seen.Parent, Threads: seen.Threads, RSS: seen.RSS, Virtual: seen.Virtual,
 			Anon: seen.Anon, Shmem: seen.Shmem, File: seen.RSS - min(seen.RSS, seen.Anon+seen.Shmem), HasParts: seen.Anon > 0}
-		if p.Runtime, p.Program, _ = program.OfProcess(p.Name); seen.Go && p.Runtime != program.Go {
-			p.Runtime, p.Program = program.Go, ""
+		p.Runtime, p.Program, _ = program.OfProcess(p.Name)
+		if seen.Go && p.Runtime != program.Go {
+			p.Runtime = program.Go
+			p.Program = ""
 		}
 		if seen.Command != nil {
 			p.setCommand(program.Parse(*seen.Command))

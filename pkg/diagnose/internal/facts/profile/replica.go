@@ -36,7 +36,8 @@ func replicaProfile(subject *facts.Pod, container facts.Container) *Profile {
 		if !read || !program.StandsIn(pod, subject.Object, container.Name) {
 			continue
 		}
-		if tried++; tried > maxReplicas {
+		tried++
+		if tried > maxReplicas {
 			break
 		}
 		if node == nil {
@@ -54,9 +55,9 @@ func replicaProfile(subject *facts.Pod, container facts.Container) *Profile {
 
 // runningProfile returns the profile of the named container, or nil if none of its processes were read.
 func runningProfile(pod *facts.Pod, container string) *Profile {
-	for _, k := range pod.Containers() {
-		if k.Name == container && len(processesOf(pod, k)) > 0 {
-			return Of(pod, k)
+	for _, containerFacts := range pod.Containers() {
+		if containerFacts.Name == container && len(processesOf(pod, containerFacts)) > 0 {
+			return Of(pod, containerFacts)
 		}
 	}
 	return nil

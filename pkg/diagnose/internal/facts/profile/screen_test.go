@@ -60,7 +60,8 @@ func processesOf(b *bundletest.Bundle, r program.Runtime, s program.Sizer, mib i
 		b.Log("app", false, program.Match{Reason: r.Logged}.Signature().Text)
 	}
 	if len(s.Images) > 0 {
-		b.Container("app").Image, b.Container("app").Command = s.Images[0], nil
+		b.Container("app").Image = s.Images[0]
+		b.Container("app").Command = nil
 	}
 	count := 1
 	if s.Role == program.Workers {
@@ -289,7 +290,8 @@ func TestEverySignatureChangesAnAnswer(t *testing.T) {
 				_, text := explain(t, b)
 				return text
 			}
-			has, lacks := screen(c.line), screen("ready")
+			has := screen(c.line)
+			lacks := screen("ready")
 			if c.want == "" {
 				has, lacks = lacks, has
 			}

@@ -157,8 +157,10 @@ func TestImageIsOnlyAHint(t *testing.T) {
 		"the server by name":     {func(b *bundletest.Bundle) { b.Container("app").Command = []string{"sh", "-c", "exec postgres"} }, true},
 	} {
 		b := bundletest.OOMPod(t)
-		k := b.Container("app")
-		k.Image, k.Command, k.Args = "postgres:17", nil, nil
+		container := b.Container("app")
+		container.Image = "postgres:17"
+		container.Command = nil
+		container.Args = nil
 		bundletest.InOrder(bundletest.OnlyAPI, c.edit)(b)
 		if _, screen := explain(t, b); strings.Contains(screen, "shared_buffers") != c.want {
 			t.Errorf("%s: %s", name, screen)

@@ -36,7 +36,8 @@ func (p *Profile) ForProcessName(name string) *Profile {
 	runtime, programName, _ := program.OfProcess(name)
 	all := p.allProcesses()
 	if i := slices.IndexFunc(all, func(process Process) bool { return process.Name == name && process.Runtime != "" }); i >= 0 {
-		runtime, programName = all[i].Runtime, all[i].Program
+		runtime = all[i].Runtime
+		programName = all[i].Program
 	}
 	isLargest := len(all) == 0 || all[0].Name == name
 	sameProgram := programName == p.Program || program.RowOf(programName).RunsOn == ""
@@ -67,7 +68,8 @@ func (p *Profile) TableEntry() (row program.Runtime, guess bool) {
 	if len(all) > 0 || p.Basis == ByProcess {
 		return program.Lookup(""), false
 	}
-	if row, _ = program.OfImage(p.Container.Image); p.App.Name != "" {
+	row, _ = program.OfImage(p.Container.Image)
+	if p.App.Name != "" {
 		row = p.App
 	} else if !p.runsImageProgram(row) {
 		return program.Lookup(""), false
@@ -118,7 +120,10 @@ func (p *Profile) MemorySizing() (Sizing, bool) {
 
 // oomKilledAtStartup reports whether the last run was OOM-killed within seconds, despite a limit in which a server normally starts.
 func (p *Profile) oomKilledAtStartup() bool {
-	const enough, seconds = 192 << 20, 5 * time.Second
+	const (
+		enough  = 192 << 20
+		seconds = 5 * time.Second
+	)
 	end := p.Container.End()
 	if end == nil || end.Reason != facts.ReasonOOMKilled {
 		return false
@@ -147,7 +152,9 @@ func (p *Profile) WorkerSizing() (Sizing, bool) {
 		own, _ := r.Setting(program.Workers)
 		return program.Sizer{Setting: own}
 	}, program.NodeCPUs)
-	s.counts, s.Waits = true, false // the caller's count comes from the memory
+	// the caller's count comes from the memory
+	s.counts = true
+	s.Waits = false
 	return s, ok
 }
 
@@ -167,7 +174,8 @@ func (p *Profile) resolveSizing(selectSizer func(program.Runtime) program.Sizer,
 		s.Because = []report.Evidence{p.imageEvidence(row.Name)}
 	}
 	if row.Predates(p.Container.Image, s.Since) {
-		s.Follows, s.Default = nodeResource, ""
+		s.Follows = nodeResource
+		s.Default = ""
 		if s.Role == program.HeapMax && base.Name == program.Go {
 			s.Follows = base.Memory.Follows
 		}
@@ -177,7 +185,9 @@ func (p *Profile) resolveSizing(selectSizer func(program.Runtime) program.Sizer,
 		s.Follows = nodeResource
 	}
 	if f := p.EffectiveValue(s.Setting).Flag; f != nil {
-		if s.Flag, s.Because = f, append(slices.Clip(s.Because), f.Evidence); f.Name != s.Name && (!s.Script || f.Source != CommandLine) {
+		s.Flag = f
+		s.Because = append(slices.Clip(s.Because), f.Evidence)
+		if f.Name != s.Name && (!s.Script || f.Source != CommandLine) {
 			s.Setting = f.Setting
 		}
 	} else if preferred, ok := p.PreferredSetting(s.Role); ok && len(preferred.Images)+len(s.Images) > 0 {

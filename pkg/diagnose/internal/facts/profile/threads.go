@@ -88,7 +88,7 @@ func (p *Profile) ThreadActivity() (Activity, bool) {
 			}
 		}
 	}
-	slices.SortStableFunc(a.Threads, func(x, y Thread) int { return cmp.Compare(y.Ran+y.Waited, x.Ran+x.Waited) })
+	slices.SortStableFunc(a.Threads, func(left, right Thread) int { return cmp.Compare(right.Ran+right.Waited, left.Ran+left.Waited) })
 	a.Complete = len(a.Threads) >= exist
 	return a, len(a.Threads) > 0
 }

@@ -27,8 +27,10 @@ func fromSecret(name string) edit {
 // killedJVM was OOMKilled at 192Mi, and only its API objects were read.
 func killedJVM(t *testing.T, edits ...edit) *bundletest.Bundle {
 	b := restarted(t)
-	k := b.Container("app")
-	k.Command, k.Args, k.Env = []string{"java"}, nil, nil
+	container := b.Container("app")
+	container.Command = []string{"java"}
+	container.Args = nil
+	container.Env = nil
 	bundletest.InOrder(bundletest.OnlyAPI, bundletest.WithEnd("app", "OOMKilled", 137), bundletest.InOrder(edits...), deployed)(b)
 	return b
 }
@@ -64,7 +66,8 @@ func TestExpansionIsBounded(t *testing.T) {
 
 func TestUnreadSecretIsNamed(t *testing.T) {
 	entrypoint := func(b *bundletest.Bundle) {
-		b.Container("app").Command, b.Container("app").Image = nil, "eclipse-temurin:21"
+		b.Container("app").Command = nil
+		b.Container("app").Image = "eclipse-temurin:21"
 	}
 	whole := func(b *bundletest.Bundle) {
 		b.Container("app").EnvFrom = []corev1.EnvFromSource{{SecretRef: &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: "vault"}}}}

@@ -88,7 +88,8 @@ func (l *Log) readClaims() {
 	}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		c := byName[name]
-		if c.pool = pools[ClaimPrefix(name)]; c.pool != nil {
+		c.pool = pools[ClaimPrefix(name)]
+		if c.pool != nil {
 			c.spec = &c.pool.Spec.Template.Spec
 		}
 		if s, ok := c.events.last(trace.Names, distantPast, forever); ok {
@@ -98,11 +99,12 @@ func (l *Log) readClaims() {
 	}
 	for _, object := range decodeList(l, "nodeclaims.karpenter.sh", karpenter.DecodeNodeClaims) {
 		if c := byName[object.Name]; c != nil {
-			c.spec, c.launched = &object.Spec, object.CreationTimestamp.Time
+			c.spec = &object.Spec
+			c.launched = object.CreationTimestamp.Time
 			linkClaimToNode(c, l.nodes[object.Status.NodeName])
 		}
 	}
-	slices.SortStableFunc(l.claims, func(a, b *nodeClaim) int { return a.removed.Compare(b.removed) })
+	slices.SortStableFunc(l.claims, func(left, right *nodeClaim) int { return left.removed.Compare(right.removed) })
 	l.linkClaimsByTime()
 }
 
@@ -116,7 +118,8 @@ func newClaim(object workload.Subject, events timeline) *nodeClaim {
 		c.launched = s.At
 	}
 	if s, ok := events.first(trace.Removes, distantPast, forever); ok {
-		c.removed, c.reason = s.At, &s
+		c.removed = s.At
+		c.reason = &s
 	} else if s, ok := events.first(trace.Terminates, distantPast, forever); ok {
 		c.removed = s.At
 	} else {
@@ -127,7 +130,8 @@ func newClaim(object workload.Subject, events timeline) *nodeClaim {
 
 func linkClaimToNode(c *nodeClaim, n *nodeTimeline) {
 	if n != nil {
-		c.node, n.claim = n, c
+		c.node = n
+		n.claim = c
 	}
 }
 
@@ -138,7 +142,8 @@ func (l *Log) linkClaimsByTime() {
 	claimCount := map[*nodeTimeline]int{}
 	for _, n := range l.nodes {
 		for _, c := range l.candidateClaims(n) {
-			nodesByClaim[c], claimCount[n] = append(nodesByClaim[c], n), claimCount[n]+1
+			nodesByClaim[c] = append(nodesByClaim[c], n)
+			claimCount[n] = claimCount[n] + 1
 		}
 	}
 	for c, nodes := range nodesByClaim {
@@ -184,16 +189,18 @@ func (l *Log) terminationEpisodes(n *nodeTimeline) []episode {
 	if !ok {
 		return nil
 	}
-	v := attributionOf(s)
-	v.cause, v.detail = trace.Deleted, NotInterrupted
+	removal := attributionOf(s)
+	removal.cause = trace.Deleted
+	removal.detail = NotInterrupted
 	claims := l.candidateClaims(n)
 	if len(claims) > 0 && !slices.ContainsFunc(claims, func(c *nodeClaim) bool { return !c.expiredAt(s.At) }) {
-		v = claims[0].attributeToExpiry(v)
+		removal = claims[0].attributeToExpiry(removal)
 	} else if failed, ok := n.activeFailure(s.At); ok && s.At.Sub(failed.At) >= RepairToleration {
-		v.cause, v.detail = trace.Unhealthy, failed.Detail
-		v = v.capConfidence(report.Likely).withEvidence(failed.evidence())
+		removal.cause = trace.Unhealthy
+		removal.detail = failed.Detail
+		removal = removal.capConfidence(report.Likely).withEvidence(failed.evidence())
 	}
-	e := n.newEpisode(s.At, v, inferred, func(Sign) bool { return false })
+	e := n.newEpisode(s.At, removal, inferred, func(Sign) bool { return false })
 	e.from = s.At.Add(-skew)
 	return []episode{e}
 }
@@ -203,17 +210,18 @@ func (c *nodeClaim) expiredAt(t time.Time) bool {
 }
 
 // attributeToExpiry returns v with the NodeClaim's expireAfter as the likely cause of the removal, and adds the evidence for it.
-func (c *nodeClaim) attributeToExpiry(v attribution) attribution {
-	v.cause, v.detail = trace.Expired, c.spec.ExpireAfter.Text
-	evidence := report.Evidence{Source: "api:nodeclaims.karpenter.sh/" + c.name, Field: "spec.expireAfter", Value: v.detail}
+func (c *nodeClaim) attributeToExpiry(removal attribution) attribution {
+	removal.cause = trace.Expired
+	removal.detail = c.spec.ExpireAfter.Text
+	evidence := report.Evidence{Source: "api:nodeclaims.karpenter.sh/" + c.name, Field: "spec.expireAfter", Value: removal.detail}
 	if c.pool != nil && c.spec == &c.pool.Spec.Template.Spec {
-		evidence = report.Evidence{Source: "api:nodepools.karpenter.sh/" + c.pool.Name, Field: "spec.template.spec.expireAfter", Value: v.detail}
+		evidence = report.Evidence{Source: "api:nodepools.karpenter.sh/" + c.pool.Name, Field: "spec.template.spec.expireAfter", Value: removal.detail}
 	}
-	v = v.capConfidence(report.Likely).withEvidence(evidence)
+	removal = removal.capConfidence(report.Likely).withEvidence(evidence)
 	if s, ok := c.events.first(trace.Begins, distantPast, forever); ok {
-		v = v.withEvidence(s.evidence())
+		removal = removal.withEvidence(s.evidence())
 	}
-	return v
+	return removal
 }
 
 // NodeClaimRemoval returns the removal record of a NodeClaim that is deleted or being deleted, and whether there is one.
@@ -232,7 +240,9 @@ func (l *Log) NodeClaimRemoval(name string) (Record, bool) {
 	if !known {
 		r.setAttribution(c.removed, c.attributeRemoval())
 	}
-	r.Subject, r.NodeClaim, r.Pool = report.Subject{Kind: "NodeClaim", Name: name}, name, c.poolName()
+	r.Subject = report.Subject{Kind: "NodeClaim", Name: name}
+	r.NodeClaim = name
+	r.Pool = c.poolName()
 	return r, true
 }
 
@@ -242,9 +252,10 @@ func (c *nodeClaim) attributeRemoval() attribution {
 		return attributionOf(*c.reason)
 	}
 	s, _ := c.events.first(trace.Terminates, distantPast, forever)
-	v := attributionOf(s)
-	if v.cause = trace.Deleted; c.expiredAt(c.removed) {
-		return c.attributeToExpiry(v)
+	removal := attributionOf(s)
+	removal.cause = trace.Deleted
+	if c.expiredAt(c.removed) {
+		return c.attributeToExpiry(removal)
 	}
-	return v
+	return removal
 }

@@ -32,47 +32,49 @@ func (l *Log) combinedDeletion(controller workload.Subject, at time.Time) (Sign,
 
 // attributeToController returns why a controller deleted a pod, such as a rollout, a scale-in or a failed Job.
 func (l *Log) attributeToController(r *Record, deleted Sign) attribution {
-	v := attributionOf(deleted)
-	w := l.owners.Workload(r.Controller)
-	v.actor, v.cause = w.Kind, trace.DeletedByOwner
+	removal := attributionOf(deleted)
+	subject := l.owners.Workload(r.Controller)
+	removal.actor = subject.Kind
+	removal.cause = trace.DeletedByOwner
 	switch r.Controller.Kind {
 	case workload.Job.Kind:
-		v.actor = workload.Job.Kind
+		removal.actor = workload.Job.Kind
 		if end, ok := l.endOfJob(r.Controller, deleted.At.Add(-sameActionWindow)); ok && end.Cause != trace.Completed {
-			v.cause = end.Cause
-			return v.withEvidence(end.Because...)
+			removal.cause = end.Cause
+			return removal.withEvidence(end.Because...)
 		}
 	case workload.StatefulSet.Kind:
-		v = l.refineForStatefulSet(v, r, deleted.At)
+		removal = l.refineForStatefulSet(removal, r, deleted.At)
 	case workload.ReplicaSet.Kind:
-		v = l.refineForReplicaSet(v, w, r.Controller, deleted.At)
+		removal = l.refineForReplicaSet(removal, subject, r.Controller, deleted.At)
 	}
-	if v.cause == trace.ScaledIn {
-		v = l.refineForHPA(v, w, deleted.At)
+	if removal.cause == trace.ScaledIn {
+		removal = l.refineForHPA(removal, subject, deleted.At)
 	}
-	return v
+	return removal
 }
 
 // refineForStatefulSet returns v with the cause of a StatefulSet's pod deletion: a rollout if a pod of the same name was created
 // afterwards, or a scale-in if its ordinal is beyond the replicas.
-func (l *Log) refineForStatefulSet(v attribution, r *Record, at time.Time) attribution {
+func (l *Log) refineForStatefulSet(removal attribution, r *Record, at time.Time) attribution {
 	name := r.Subject.Name
 	if slices.ContainsFunc(l.events[r.Controller].between(at, at.Add(drainTime)), func(s Sign) bool { return s.Role == trace.Creates && s.Pod == name }) {
-		v.cause = trace.Rollout
-		return v.capConfidence(report.Likely)
+		removal.cause = trace.Rollout
+		return removal.capConfidence(report.Likely)
 	}
 	ordinal, err := strconv.Atoi(name[strings.LastIndexByte(name, '-')+1:])
 	set := l.objects[r.Controller].StatefulSet
 	if err != nil || set == nil || set.Spec.Replicas == nil {
-		return v
+		return removal
 	}
 	if set.Spec.Ordinals != nil {
 		ordinal -= int(set.Spec.Ordinals.Start)
 	}
 	if ordinal >= int(*set.Spec.Replicas) {
-		v.cause, v.detail = trace.ScaledIn, strconv.Itoa(int(*set.Spec.Replicas))
+		removal.cause = trace.ScaledIn
+		removal.detail = strconv.Itoa(int(*set.Spec.Replicas))
 	}
-	return v
+	return removal
 }
 
 func revisionOf(set facts.Workload) int {
@@ -85,12 +87,12 @@ func revisionOf(set facts.Workload) int {
 
 // refineForReplicaSet returns v with the cause of a ReplicaSet's pod deletion: a rollout if another ReplicaSet of the same owner
 // took over, or else a scale-in.
-func (l *Log) refineForReplicaSet(v attribution, owner, set workload.Subject, at time.Time) attribution {
+func (l *Log) refineForReplicaSet(removal attribution, owner, set workload.Subject, at time.Time) attribution {
 	if owner == set {
 		if _, read := l.objects[set]; read {
-			v.cause = trace.ScaledIn
+			removal.cause = trace.ScaledIn
 		}
-		return v
+		return removal
 	}
 	var scaleDown *Sign
 	for _, s := range l.events[owner].between(at.Add(-skew), at.Add(time.Second)) {
@@ -99,19 +101,20 @@ func (l *Log) refineForReplicaSet(v attribution, owner, set workload.Subject, at
 		}
 	}
 	if scaleDown != nil {
-		v = v.withEvidence(scaleDown.evidence())
+		removal = removal.withEvidence(scaleDown.evidence())
 	}
 	if next, because, ok := l.successorReplicaSet(owner, set, at); ok {
-		v.cause = trace.Rollout
+		removal.cause = trace.Rollout
 		if n := revisionOf(l.objects[workload.Subject{Kind: set.Kind, Namespace: set.Namespace, Name: next}]); n > 0 {
-			v.detail = strconv.Itoa(n)
+			removal.detail = strconv.Itoa(n)
 		}
-		return v.withEvidence(because)
+		return removal.withEvidence(because)
 	}
 	if scaleDown != nil {
-		v.cause, v.detail = trace.ScaledIn, scaleDown.Size
+		removal.cause = trace.ScaledIn
+		removal.detail = scaleDown.Size
 	}
-	return v
+	return removal
 }
 
 // successorReplicaSet returns the name of the owner's ReplicaSet that was replacing set at the given time, with the evidence.
@@ -145,29 +148,29 @@ func (l *Log) successorReplicaSet(owner, set workload.Subject, at time.Time) (st
 }
 
 // scaledToZero reports whether an event shows that workload w scaled a ReplicaSet to 0 at about that time.
-func (l *Log) scaledToZero(w, set workload.Subject, at time.Time) bool {
-	down, ok := l.events[w].last(trace.ScalesDown, at.Add(-skew), at.Add(time.Second))
+func (l *Log) scaledToZero(subject, set workload.Subject, at time.Time) bool {
+	down, ok := l.events[subject].last(trace.ScalesDown, at.Add(-skew), at.Add(time.Second))
 	return ok && down.Set == set.Name && down.Size == "0"
 }
 
 // refineForHPA returns v with the workload's HPA as the actor of a scale-in, if the HPA set that replica count just before.
-func (l *Log) refineForHPA(v attribution, w workload.Subject, at time.Time) attribution {
-	name := w.Name // the usual one, if the HPAs were not read
-	hpa := facts.HPAOf(l.snap, objectref.Object{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name})
+func (l *Log) refineForHPA(removal attribution, subject workload.Subject, at time.Time) attribution {
+	name := subject.Name // the usual one, if the HPAs were not read
+	hpa := facts.HPAOf(l.snap, objectref.Object{Kind: subject.Kind, Namespace: subject.Namespace, Name: subject.Name})
 	if hpa != nil {
 		name = hpa.Name
 	} else if _, err := l.snap.HorizontalPodAutoscalers(); err == nil {
-		return v
+		return removal
 	}
-	s, ok := l.events[workload.Subject{Kind: trace.HPA, Namespace: w.Namespace, Name: name}].last(trace.Rescales, at.Add(-skew), at.Add(sameActionWindow))
-	if !ok || v.detail != "" && s.Size != v.detail {
-		return v
+	s, ok := l.events[workload.Subject{Kind: trace.HPA, Namespace: subject.Namespace, Name: name}].last(trace.Rescales, at.Add(-skew), at.Add(sameActionWindow))
+	if !ok || (removal.detail != "" && s.Size != removal.detail) {
+		return removal
 	}
-	v.actor = trace.HPA
+	removal.actor = trace.HPA
 	if hpa == nil {
-		v = v.capConfidence(report.Likely)
+		removal = removal.capConfidence(report.Likely)
 	}
-	return v.withEvidence(s.evidence())
+	return removal.withEvidence(s.evidence())
 }
 
 // JobEnd returns a record of how the named Job failed or completed, from its conditions or events, and whether there is one.
@@ -207,11 +210,11 @@ func (l *Log) endOfJob(job workload.Subject, from time.Time) (Record, bool) {
 		}
 	}
 	s, ok := l.events[job].last(trace.Ends, from, forever)
-	if !ok || object != nil && s.Event.InvolvedObject.UID != object.UID {
+	if !ok || (object != nil && s.Event.InvolvedObject.UID != object.UID) {
 		return Record{}, false
 	}
-	v := attributionOf(s)
-	v.actor = workload.Job.Kind
-	r.setAttribution(s.At, v)
+	removal := attributionOf(s)
+	removal.actor = workload.Job.Kind
+	r.setAttribution(s.At, removal)
 	return r, true
 }

@@ -53,9 +53,11 @@ func (l *Log) WithHistory(pods *prometheus.History, nodes *prometheus.Nodes, nod
 	h := &History{log: l, nodes: nodes}
 	var lifetimes []prometheus.Stay
 	if pods != nil {
-		h.Window, lifetimes = pods.Window, pods.Stays()
+		h.Window = pods.Window
+		lifetimes = pods.Stays()
 	} else {
-		h.Window, lifetimes = nodes.Window, nodes.Stays
+		h.Window = nodes.Window
+		lifetimes = nodes.Stays
 	}
 	fromEvents := map[report.Subject][]Record{}
 	for _, r := range l.pods {
@@ -65,23 +67,24 @@ func (l *Log) WithHistory(pods *prometheus.History, nodes *prometheus.Nodes, nod
 	}
 	peers := map[workload.Subject][]prometheus.Stay{}
 	for _, s := range lifetimes {
-		w := l.owners.Workload(h.controllerOf(s))
-		peers[w] = append(peers[w], s)
+		subject := l.owners.Workload(h.controllerOf(s))
+		peers[subject] = append(peers[subject], s)
 	}
 	for _, s := range lifetimes {
 		r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Pod", Namespace: s.Pod.Namespace, Name: s.Pod.Name}, Node: s.Node}, UID: s.UID, Controller: h.controllerOf(s), FromHistory: true}
 		present := l.present[workload.Subject{Kind: "Pod", Namespace: s.Pod.Namespace, Name: s.Pod.Name}]
 		exists := present != nil && (s.UID == "" || s.UID == present.UID)
-		if i := slices.IndexFunc(fromEvents[r.Subject], func(e Record) bool { return e.UID == s.UID || e.UID == "" || s.UID == "" }); i >= 0 {
+		if i := slices.IndexFunc(fromEvents[r.Subject], func(record Record) bool { return record.UID == s.UID || record.UID == "" || s.UID == "" }); i >= 0 {
 			fromEvents[r.Subject][i].Unconfirmed = fromEvents[r.Subject][i].Unconfirmed && !h.Ended(s.Last)
 			continue
 		}
 		if exists {
 			continue
 		}
-		w := l.owners.Workload(r.Controller)
-		r.Workload, r.Unconfirmed = subjectOf(w), !h.Ended(s.Last)
-		r.setAttribution(s.Last, h.attributeRemoval(s, peers[w]).withEvidence(metricEvidence(prometheus.PodInfo, "pod="+s.Pod.Name, "last sample", s.Last)))
+		subject := l.owners.Workload(r.Controller)
+		r.Workload = subjectOf(subject)
+		r.Unconfirmed = !h.Ended(s.Last)
+		r.setAttribution(s.Last, h.attributeRemoval(s, peers[subject]).withEvidence(metricEvidence(prometheus.PodInfo, "pod="+s.Pod.Name, "last sample", s.Last)))
 		if r.Cause == trace.Unknown && r.Node != "" {
 			r.Unread = nodesUnreadReason
 		}
@@ -110,19 +113,19 @@ func (h *History) controllerOf(s prometheus.Stay) workload.Subject {
 // attributeRemoval infers why a pod seen in Prometheus was removed: from its status reason, else a Deployment rollout, else its node.
 // peers are the pods of the same workload.
 func (h *History) attributeRemoval(pod prometheus.Stay, peers []prometheus.Stay) attribution {
-	if v, ok := statusReasons[strings.ToLower(pod.Reason)]; ok {
-		v.confidence = report.Likely
-		return v.withEvidence(metricEvidence(prometheus.PodReason, "reason", pod.Reason, pod.Last))
+	if removal, ok := statusReasons[strings.ToLower(pod.Reason)]; ok {
+		removal.confidence = report.Likely
+		return removal.withEvidence(metricEvidence(prometheus.PodReason, "reason", pod.Reason, pod.Last))
 	}
 	// A pod that a drain removes is replaced from the same ReplicaSet.
 	var newer *prometheus.Stay
 	replaced := false
-	for _, p := range peers {
-		if began := p.First.Sub(pod.Last); p.First.After(pod.First) && began >= -drainTime-h.Step && began <= drainTime+h.Step {
-			if p.OwnerName == pod.OwnerName {
-				replaced = replaced || p.Last.After(pod.Last)
+	for _, stay := range peers {
+		if began := stay.First.Sub(pod.Last); stay.First.After(pod.First) && began >= -drainTime-h.Step && began <= drainTime+h.Step {
+			if stay.OwnerName == pod.OwnerName {
+				replaced = replaced || stay.Last.After(pod.Last)
 			} else {
-				newer = &p
+				newer = &stay
 			}
 		}
 	}
@@ -130,8 +133,8 @@ func (h *History) attributeRemoval(pod prometheus.Stay, peers []prometheus.Stay)
 		return attribution{actor: workload.Deployment.Kind, cause: trace.Rollout, confidence: report.Likely,
 			because: []report.Evidence{metricEvidence(prometheus.PodInfo, "created_by_name", newer.OwnerName, newer.First)}}
 	}
-	if v, ok := h.attributeToNode(pod.Node, pod.Last); ok {
-		return v
+	if removal, ok := h.attributeToNode(pod.Node, pod.Last); ok {
+		return removal
 	}
 	return attribution{cause: trace.Unknown, confidence: report.Likely}
 }
@@ -144,32 +147,34 @@ func (h *History) attributeToNode(name string, end time.Time) (attribution, bool
 	}
 	last, seen := h.nodes.Last[name]
 	gone := seen && h.nodes.Ended(last) && last.Sub(end) <= drainTime+h.Step && end.Sub(last) <= 2*time.Minute+h.Step
-	var v attribution
-	bestRank, began := -1, end
+	var removal attribution
+	bestRank := -1
+	began := end
 	for _, t := range h.nodes.Taints[name] {
 		taint, rank, known := trace.OfTaint(t.Key, t.Value)
 		during := t.First.Sub(end) <= h.Step && end.Sub(t.Last) <= 2*time.Minute+h.Step
 		recent := gone || taint.Role == trace.Removes || end.Sub(t.First) <= EventTTL+h.Step
 		if known && during && recent && (bestRank < 0 || rank < bestRank) {
-			bestRank, began = rank, t.First
-			v = attribution{actor: taint.Actor, cause: taint.Cause, confidence: report.Likely, because: []report.Evidence{metricEvidence(prometheus.NodeTaint, "node="+name, t.Key, t.First)}}
+			bestRank = rank
+			began = t.First
+			removal = attribution{actor: taint.Actor, cause: taint.Cause, confidence: report.Likely, because: []report.Evidence{metricEvidence(prometheus.NodeTaint, "node="+name, t.Key, t.First)}}
 		}
 	}
 	if bestRank < 0 {
-		v = attribution{cause: trace.NodeDeleted, confidence: report.Likely}
+		removal = attribution{cause: trace.NodeDeleted, confidence: report.Likely}
 	}
-	if v.actor == trace.Karpenter {
-		v = h.withKarpenterReason(v, began, end)
+	if removal.actor == trace.Karpenter {
+		removal = h.withKarpenterReason(removal, began, end)
 	}
 	if gone {
-		v = v.withEvidence(metricEvidence(prometheus.NodeInfo, "node="+name, "last sample", last))
+		removal = removal.withEvidence(metricEvidence(prometheus.NodeInfo, "node="+name, "last sample", last))
 	}
-	return v, bestRank >= 0 || gone
+	return removal, bestRank >= 0 || gone
 }
 
 // withKarpenterReason returns v with the disruption reason that Karpenter's metrics counted between from and until.
 // The counter has no node label, so v is unchanged if several different causes were counted.
-func (h *History) withKarpenterReason(v attribution, from, until time.Time) attribution {
+func (h *History) withKarpenterReason(removal attribution, from, until time.Time) attribution {
 	var found *prometheus.Disrupted
 	var cause report.Reason
 	for _, d := range h.nodes.Disruptions {
@@ -178,17 +183,19 @@ func (h *History) withKarpenterReason(v attribution, from, until time.Time) attr
 			continue
 		}
 		if found != nil && other != cause {
-			return v
+			return removal
 		}
-		found, cause = &d, other
+		found = &d
+		cause = other
 	}
 	if found == nil {
-		return v
+		return removal
 	}
-	if v.cause = cause; strings.EqualFold(found.Reason, "spot_interrupted") {
-		v.detail = Spot
+	removal.cause = cause
+	if strings.EqualFold(found.Reason, "spot_interrupted") {
+		removal.detail = Spot
 	}
-	return v.withEvidence(metricEvidence(prometheus.ClaimsDisrupted, "reason", found.Reason, found.At))
+	return removal.withEvidence(metricEvidence(prometheus.ClaimsDisrupted, "reason", found.Reason, found.At))
 }
 
 // Spot is the detail of an interruption that reclaimed spot capacity.
@@ -204,8 +211,8 @@ func (h *History) NodeRemoval(name string) (Record, bool) {
 		return Record{}, false
 	}
 	r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Node", Name: name}, Node: name}, FromHistory: true}
-	v, _ := h.attributeToNode(name, last)
-	r.setAttribution(last, v)
+	removal, _ := h.attributeToNode(name, last)
+	r.setAttribution(last, removal)
 	return r, true
 }
 

@@ -74,8 +74,9 @@ func (n *nodeTimeline) strongestEpisode(match func(episode) bool) (found episode
 		return episode{}, false
 	}
 	for _, e := range n.episodes {
-		if match(e) && (!ok || e.strength < found.strength || e.strength == found.strength && e.at.Sub(found.at) > skew) {
-			found, ok = e, true
+		if match(e) && (!ok || e.strength < found.strength || (e.strength == found.strength && e.at.Sub(found.at) > skew)) {
+			found = e
+			ok = true
 		}
 	}
 	return found, ok
@@ -91,7 +92,7 @@ func (n *nodeTimeline) activeFailure(t time.Time) (Sign, bool) {
 		if s.Role == trace.Fails {
 			failed = append(failed, s)
 		} else if s.Role == trace.Recovers {
-			failed = slices.DeleteFunc(failed, func(f Sign) bool { return f.Detail == s.Detail })
+			failed = slices.DeleteFunc(failed, func(sign Sign) bool { return sign.Detail == s.Detail })
 		}
 	}
 	if len(failed) == 0 {
@@ -127,7 +128,7 @@ func (l *Log) readNodes() {
 	actors := l.findSilentDrainers()
 	for _, n := range l.nodes {
 		n.episodes = slices.Concat(n.announcedEpisodes(), l.terminationEpisodes(n), n.cordonEpisodes(actors), n.deletionEpisodes())
-		slices.SortStableFunc(n.episodes, func(a, b episode) int { return a.at.Compare(b.at) })
+		slices.SortStableFunc(n.episodes, func(left, right episode) int { return left.at.Compare(right.at) })
 		n.setFinalEpisode()
 	}
 }
@@ -136,7 +137,7 @@ func (l *Log) readNodes() {
 // deletion or are still in progress, it picks the earliest with the most direct evidence.
 func (n *nodeTimeline) setFinalEpisode() {
 	for i, e := range n.episodes {
-		lasts := e.covers(n.gone) || n.gone.IsZero() && e.until.Equal(forever)
+		lasts := e.covers(n.gone) || (n.gone.IsZero() && e.until.Equal(forever))
 		if lasts && (n.end == nil || e.strength < n.end.strength) {
 			n.end = &n.episodes[i]
 		}
@@ -145,9 +146,9 @@ func (n *nodeTimeline) setFinalEpisode() {
 
 // newEpisode returns a pod removal period that starts at the given time. It lasts until shortly after the node is deleted, or until
 // endsEpisode returns true for a later event.
-func (n *nodeTimeline) newEpisode(at time.Time, v attribution, strength episodeRank, endsEpisode func(Sign) bool) episode {
+func (n *nodeTimeline) newEpisode(at time.Time, removal attribution, strength episodeRank, endsEpisode func(Sign) bool) episode {
 	const podGC = 2 * time.Minute // the pods of a deleted node are collected after 40 s
-	e := episode{attribution: v, strength: strength, from: at.Add(-sameActionWindow), at: at, until: forever}
+	e := episode{attribution: removal, strength: strength, from: at.Add(-sameActionWindow), at: at, until: forever}
 	for _, later := range n.events.between(at, forever) {
 		if later.Role == trace.Vanishes {
 			e.until = later.At.Add(podGC)
@@ -176,13 +177,17 @@ func (n *nodeTimeline) announcedEpisodes() (out []episode) {
 		if s.Role != trace.Removes {
 			continue
 		}
-		strength, ends := announced, func(o Sign) bool { return isUncordon(o) || o.Role == trace.Cancels && o.Actor == s.Actor }
+		strength := announced
+		ends := func(sign Sign) bool { return isUncordon(sign) || (sign.Role == trace.Cancels && sign.Actor == s.Actor) }
 		if s.Cause == trace.Shutdown {
-			strength, ends = observed, isRecovery
+			strength = observed
+			ends = isRecovery
 		}
 		e := n.newEpisode(s.At, attributionOf(s), strength, ends)
 		// An interruption has several events, of which only one names its kind.
-		if i := slices.IndexFunc(out, func(o episode) bool { return o.cause == e.cause && o.actor == e.actor && o.until.Equal(e.until) }); i < 0 {
+		if i := slices.IndexFunc(out, func(episode episode) bool {
+			return episode.cause == e.cause && episode.actor == e.actor && episode.until.Equal(e.until)
+		}); i < 0 {
 			out = append(out, e)
 		} else if out[i].detail == "" && e.detail != "" {
 			out[i].attribution = e.attribution
@@ -198,25 +203,27 @@ type drainerEvidence struct {
 }
 
 // findSilentDrainers looks for a node termination handler and an EKS node group upgrade, which drain nodes without recording an event.
-func (l *Log) findSilentDrainers() (a drainerEvidence) {
+func (l *Log) findSilentDrainers() (drainerEvidence drainerEvidence) {
 	var handlers []workload.Subject
-	for w := range l.objects {
-		if w.Kind != workload.ReplicaSet.Kind && strings.Contains(w.Name, "termination-handler") {
-			handlers = append(handlers, w)
+	for subject := range l.objects {
+		if subject.Kind != workload.ReplicaSet.Kind && strings.Contains(subject.Name, "termination-handler") {
+			handlers = append(handlers, subject)
 		}
 	}
 	if len(handlers) > 0 {
-		w := slices.MinFunc(handlers, func(a, b workload.Subject) int { return cmp.Compare(a.Namespace+a.Name, b.Namespace+b.Name) })
-		a.handler = []report.Evidence{{Source: "api:" + strings.ToLower(w.Kind) + "s/" + w.Namespace + "/" + w.Name, Field: "metadata.name", Value: w.Name, Means: "the termination handler runs in this cluster"}}
+		subject := slices.MinFunc(handlers, func(left, right workload.Subject) int {
+			return cmp.Compare(left.Namespace+left.Name, right.Namespace+right.Name)
+		})
+		drainerEvidence.handler = []report.Evidence{{Source: "api:" + strings.ToLower(subject.Kind) + "s/" + subject.Namespace + "/" + subject.Name, Field: "metadata.name", Value: subject.Name, Means: "the termination handler runs in this cluster"}}
 	}
 	nodes, _ := l.snap.Nodes()
 	for i := range nodes {
 		if t, ok := strongestTaint(nodes[i].Spec.Taints); ok && t.Actor == trace.EKS {
-			a.upgrade = []report.Evidence{{Source: "api:nodes/" + nodes[i].Name, Field: "spec.taints", Value: trace.EKSNodeGroup + "=unschedulable", Means: "its node group is being upgraded"}}
+			drainerEvidence.upgrade = []report.Evidence{{Source: "api:nodes/" + nodes[i].Name, Field: "spec.taints", Value: trace.EKSNodeGroup + "=unschedulable", Means: "its node group is being upgraded"}}
 			break
 		}
 	}
-	return a
+	return drainerEvidence
 }
 
 // strongestTaint returns the known taint that best identifies who is removing a node.
@@ -224,7 +231,9 @@ func strongestTaint(taints []corev1.Taint) (found trace.Taint, ok bool) {
 	least := 0
 	for _, t := range taints {
 		if sign, rank, known := trace.OfTaint(t.Key, t.Value); known && (!ok || rank < least) {
-			found, least, ok = sign, rank, true
+			found = sign
+			least = rank
+			ok = true
 		}
 	}
 	return found, ok
@@ -262,7 +271,9 @@ func (n *nodeTimeline) cordonEpisodes(drainers drainerEvidence) (out []episode) 
 func (n *nodeTimeline) inferCordonCause(e *episode, drainers drainerEvidence) {
 	const reaction = 2 * time.Minute // of a handler that polls
 	if warned, ok := n.events.last(trace.Warns, e.at.Add(-reaction), e.at.Add(sameActionWindow)); ok {
-		e.cause, e.actor, e.attribution.because = trace.Rebalanced, cmp.Or(e.actor, warned.Actor), slices.Concat([]report.Evidence{warned.evidence()}, e.because, drainers.handler)
+		e.cause = trace.Rebalanced
+		e.actor = cmp.Or(e.actor, warned.Actor)
+		e.attribution.because = slices.Concat([]report.Evidence{warned.evidence()}, e.because, drainers.handler)
 		if len(drainers.handler) > 0 {
 			e.actor = trace.TerminationHandler
 		}
@@ -272,19 +283,23 @@ func (n *nodeTimeline) inferCordonCause(e *episode, drainers drainerEvidence) {
 		return
 	}
 	if rebooted, ok := n.events.first(trace.Reboots, e.at, e.until); ok {
-		e.cause, e.attribution.because = trace.Rebooted, append(e.because, rebooted.evidence())
+		e.cause = trace.Rebooted
+		e.attribution.because = append(e.because, rebooted.evidence())
 	}
 	if n.object != nil {
 		text := n.object.Annotations[trace.KuredReboot]
 		if needed, err := time.Parse(time.RFC3339, text); err == nil && needed.Sub(e.at).Abs() <= drainTime {
-			e.actor, e.cause = trace.Kured, trace.Rebooted
+			e.actor = trace.Kured
+			e.cause = trace.Rebooted
 			e.attribution = e.withEvidence(report.Evidence{Source: "api:nodes/" + n.name, Field: "metadata.annotations[" + trace.KuredReboot + "]", Value: text})
 			return
 		}
 	}
 	if len(drainers.upgrade) > 0 && e.cause == trace.Drained && n.mayBeInEKSNodeGroup() {
 		const drainFirst = 90 * time.Second // EKS cordons a node a minute after it has evicted the pods
-		e.actor, e.cause, e.from = trace.EKS, trace.Upgraded, e.at.Add(-drainFirst)
+		e.actor = trace.EKS
+		e.cause = trace.Upgraded
+		e.from = e.at.Add(-drainFirst)
 		e.attribution = e.withEvidence(drainers.upgrade...)
 	}
 }
@@ -306,12 +321,15 @@ func (n *nodeTimeline) deletionEpisodes() (out []episode) {
 		if s.Role != trace.Vanishes {
 			continue
 		}
-		v, at := attributionOf(s), s.At
+		removal := attributionOf(s)
+		at := s.At
 		if failed, ok := n.activeFailure(s.At); ok && failed.Detail == "" {
-			v.cause, v.detail, at = trace.NodeLost, NotReady, failed.At
-			v = v.withEvidence(failed.evidence())
+			removal.cause = trace.NodeLost
+			removal.detail = NotReady
+			at = failed.At
+			removal = removal.withEvidence(failed.evidence())
 		}
-		e := n.newEpisode(s.At, v, consequence, isRecovery)
+		e := n.newEpisode(s.At, removal, consequence, isRecovery)
 		e.at = at
 		if last := len(out) - 1; last < 0 || !out[last].covers(s.At) {
 			out = append(out, e)
@@ -346,7 +364,9 @@ func (l *Log) NodeRemoval(name string) (Record, bool) {
 func (l *Log) setEmptiedBy(r *Record, n *nodeTimeline) {
 	before := r.At.Add(-skew) // an autoscaler cordons the node itself
 	if e, ok := n.strongestEpisode(func(e episode) bool { return e.strength == observed && e.at.Before(before) && e.covers(r.At.Time) }); ok {
-		r.EmptiedBy, r.EmptiedActor, r.Because = e.cause, e.actor, slices.Concat(r.Because, e.because)
+		r.EmptiedBy = e.cause
+		r.EmptiedActor = e.actor
+		r.Because = slices.Concat(r.Because, e.because)
 		return
 	}
 	for _, pod := range slices.Backward(l.PodRemovalsOnNode(n.name)) {
@@ -355,7 +375,9 @@ func (l *Log) setEmptiedBy(r *Record, n *nodeTimeline) {
 			continue
 		}
 		if !ownEviction && pod.Cause != trace.Unknown {
-			r.EmptiedBy, r.EmptiedActor, r.Because = pod.Cause, pod.Actor, slices.Concat(r.Because, pod.Because)
+			r.EmptiedBy = pod.Cause
+			r.EmptiedActor = pod.Actor
+			r.Because = slices.Concat(r.Because, pod.Because)
 		}
 		return
 	}
@@ -377,7 +399,8 @@ func (l *Log) lastNodeEvent(name string) (e corev1.Event, ok bool) {
 	events, _ := l.snap.Events()
 	for _, other := range events {
 		if of := other.InvolvedObject; of.Kind == "Node" && of.Name == name && (!ok || facts.LastSeen(other).After(facts.LastSeen(e))) {
-			e, ok = other, true
+			e = other
+			ok = true
 		}
 	}
 	return e, ok

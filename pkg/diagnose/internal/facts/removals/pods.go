@@ -57,12 +57,14 @@ func (l *Log) splitByPodInstance(name workload.Subject, events timeline) []*podI
 	}
 	if pod := l.present[name]; pod != nil {
 		p := instanceOf(pod.UID)
-		p.object, p.born = pod, pod.CreationTimestamp.Time
+		p.object = pod
+		p.born = pod.CreationTimestamp.Time
 	}
 	for _, s := range events {
 		p := byUID[uidOf(s)]
 		if uidOf(s) == "" {
-			if p = podInstanceAt(instances, s); p == nil {
+			p = podInstanceAt(instances, s)
+			if p == nil {
 				p = instanceOf("")
 			}
 		}
@@ -81,7 +83,7 @@ func podInstanceAt(instances []*podInstance, s Sign) (found *podInstance) {
 		if !p.stopped.IsZero() && p.stopped.Sub(s.At).Abs() <= sameActionWindow {
 			return p
 		}
-		bornBefore := p.born.Before(s.At) || (s.Role == trace.Creates || s.Role == trace.Begins) && p.born.Sub(s.At) <= sameActionWindow
+		bornBefore := p.born.Before(s.At) || ((s.Role == trace.Creates || s.Role == trace.Begins) && p.born.Sub(s.At) <= sameActionWindow)
 		if bornBefore && (found == nil || p.born.After(found.born)) {
 			found = p
 		}
@@ -153,7 +155,8 @@ func (l *Log) nodeOf(p *podInstance) string {
 // it also records that in r.Unread.
 func (l *Log) addNodeDetails(r *Record) {
 	if n := l.nodes[r.Node]; n != nil && n.claim != nil {
-		r.NodeClaim, r.Pool = n.claim.name, n.claim.poolName()
+		r.NodeClaim = n.claim.name
+		r.Pool = n.claim.poolName()
 	}
 	if dependsOnNode := r.Cause == trace.Unknown || r.Cause == trace.Deleted || r.Cause == trace.Tainted; dependsOnNode {
 		r.Unread = l.unread[r.Node]
@@ -176,7 +179,7 @@ func (l *Log) attributeRemoval(r *Record, p *podInstance) bool {
 		r.setAttribution(deleted.At, l.attributeToController(r, deleted))
 		return true
 	}
-	if r.Running || p.object != nil && p.object.DeletionTimestamp == nil && p.stopped.IsZero() {
+	if r.Running || (p.object != nil && p.object.DeletionTimestamp == nil && p.stopped.IsZero()) {
 		return false
 	}
 	if p.stopped.IsZero() {
@@ -220,7 +223,7 @@ func (p *podInstance) removalEvent(until time.Time, deletion Sign, hasDeletion b
 	if !ok {
 		return Sign{}, false
 	}
-	failed := slices.ContainsFunc(p.events.between(s.At, forever), func(o Sign) bool { return o.Role == trace.Cancels && o.Actor == s.Actor })
+	failed := slices.ContainsFunc(p.events.between(s.At, forever), func(sign Sign) bool { return sign.Role == trace.Cancels && sign.Actor == s.Actor })
 	outlived := !p.stopped.IsZero() && p.stopped.Sub(s.At) > drainTime
 	overtaken := hasDeletion && deletion.At.Sub(s.At).Abs() > sameActionWindow
 	return s, !failed && !outlived && !overtaken
@@ -228,25 +231,27 @@ func (p *podInstance) removalEvent(until time.Time, deletion Sign, hasDeletion b
 
 // attributeFromPodEvent sets the actor and cause of r from the pod's own event, and fills in missing details from its node.
 func (l *Log) attributeFromPodEvent(r *Record, podEvent Sign) {
-	v, n := attributionOf(podEvent), l.nodes[r.Node]
+	removal := attributionOf(podEvent)
+	n := l.nodes[r.Node]
 	e, during := n.episodeAt(podEvent.At)
 	switch {
 	case podEvent.Actor == trace.Scheduler:
-		v.detail = l.preemptor(podEvent)
+		removal.detail = l.preemptor(podEvent)
 	case podEvent.Actor == trace.Descheduler && podEvent.Event.Reason != podEvent.Event.Action && podEvent.Event.Action != "":
-		v.detail = podEvent.Event.Reason // the strategy
+		removal.detail = podEvent.Event.Reason // the strategy
 	case podEvent.Actor == trace.TaintManager:
-		v = l.withTaint(v, r.Node, podEvent.At)
+		removal = l.withTaint(removal, r.Node, podEvent.At)
 	case podEvent.Actor == trace.Karpenter && (podEvent.Cause == trace.Deleted || podEvent.Cause == trace.Unknown):
 		if e, ok := n.episodeByActor(trace.Karpenter, podEvent.At); ok && e.cause != trace.Unknown {
-			v = e.attribution.withEvidence(v.because...)
+			removal = e.attribution.withEvidence(removal.because...)
 		}
 	case podEvent.Actor == trace.TerminationHandler && during && (e.actor == podEvent.Actor || e.cause == trace.Rebalanced):
-		v = v.withEvidence(e.because...)
-		v.cause, v.detail = e.cause, e.detail
+		removal = removal.withEvidence(e.because...)
+		removal.cause = e.cause
+		removal.detail = e.detail
 	}
 	r.Own = &podEvent
-	r.setAttribution(podEvent.At, v)
+	r.setAttribution(podEvent.At, removal)
 }
 
 // preemptor returns the namespace/name of the pod that caused a Preempted event, or "" if it is unknown.
@@ -266,22 +271,22 @@ func (l *Log) preemptor(s Sign) string {
 
 // withTaint returns v with the taint that evicted a pod from a node at the given time: NotReady, or else the NoExecute taints that
 // the node had at that time and still has.
-func (l *Log) withTaint(v attribution, nodeName string, at time.Time) attribution {
+func (l *Log) withTaint(removal attribution, nodeName string, at time.Time) attribution {
 	if failed, ok := l.nodes[nodeName].activeFailure(at); ok && failed.Detail == "" {
-		v.detail = NotReady
-		return v.withEvidence(failed.evidence())
+		removal.detail = NotReady
+		return removal.withEvidence(failed.evidence())
 	}
 	object, _ := l.snap.NodeNamed(nodeName)
 	if object == nil {
-		return v
+		return removal
 	}
 	for _, t := range object.Spec.Taints {
 		if t.Effect == corev1.TaintEffectNoExecute && (t.TimeAdded == nil || !t.TimeAdded.After(at.Add(sameActionWindow))) {
-			v.detail = cmp.Or(v.detail, t.Key)
-			v = v.withEvidence(report.Evidence{Source: "api:nodes/" + nodeName, Field: "spec.taints", Value: t.Key, Means: "effect NoExecute"})
+			removal.detail = cmp.Or(removal.detail, t.Key)
+			removal = removal.withEvidence(report.Evidence{Source: "api:nodes/" + nodeName, Field: "spec.taints", Value: t.Key, Means: "effect NoExecute"})
 		}
 	}
-	return v
+	return removal
 }
 
 // NotReady is the detail of a removal from a node that was not ready.
@@ -330,7 +335,8 @@ func (l *Log) ranUntil(r *Record, p *podInstance, seen, end time.Time) (confiden
 	})
 	unnamedDeletions := hasEventInBetween(r.Controller, func(s Sign) bool { return s.Role == trace.Deletes && s.Combined() })
 	mayComplete := r.Controller.Kind == workload.Job.Kind || r.Controller.Name == ""
-	if confidence = report.Likely; mayComplete || unnamedDeletions {
+	confidence = report.Likely
+	if mayComplete || unnamedDeletions {
 		confidence = report.Possible
 	}
 	return confidence, !nameReused && !jobEnded && !scaledToZero

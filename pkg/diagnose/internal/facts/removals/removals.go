@@ -77,21 +77,26 @@ func (s Sign) evidence() report.Evidence {
 }
 
 // withEvidence returns a copy of v with more evidence appended. It does not modify v's slice, which other records may share.
-func (v attribution) withEvidence(more ...report.Evidence) attribution {
-	v.because = slices.Concat(v.because, more)
-	return v
+func (a attribution) withEvidence(more ...report.Evidence) attribution {
+	a.because = slices.Concat(a.because, more)
+	return a
 }
 
 // capConfidence returns a copy of v whose confidence is no higher than limit.
-func (v attribution) capConfidence(limit report.Confidence) attribution {
-	if limit.Rank() > v.confidence.Rank() {
-		v.confidence = limit
+func (a attribution) capConfidence(limit report.Confidence) attribution {
+	if limit.Rank() > a.confidence.Rank() {
+		a.confidence = limit
 	}
-	return v
+	return a
 }
 
-func (r *Record) setAttribution(at time.Time, v attribution) {
-	r.At, r.Actor, r.Cause, r.Detail, r.Confidence, r.Because = metav1.NewTime(at), v.actor, v.cause, v.detail, v.confidence, v.because
+func (r *Record) setAttribution(at time.Time, removal attribution) {
+	r.At = metav1.NewTime(at)
+	r.Actor = removal.actor
+	r.Cause = removal.cause
+	r.Detail = removal.detail
+	r.Confidence = removal.confidence
+	r.Because = removal.because
 }
 
 // DeletedByController reports whether the workload's own controller deleted the pod.
@@ -133,7 +138,10 @@ func (all timeline) between(from, until time.Time) timeline {
 }
 
 // distantPast and forever are the open ends of a time range.
-var distantPast, forever = time.Time{}, time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
+var (
+	distantPast = time.Time{}
+	forever     = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
+)
 
 // Log has the removals that a snapshot shows up to a moment. It does not change after [Read].
 type Log struct {
@@ -195,8 +203,8 @@ func buildLog(s *snapshot.Snapshot, at time.Time) *Log {
 
 // Sort sorts removal records by time, oldest first, and then by namespace, name and UID.
 func Sort(all []Record) {
-	slices.SortFunc(all, func(a, b Record) int {
-		return cmp.Or(a.At.Compare(b.At.Time), cmp.Compare(a.Subject.Namespace, b.Subject.Namespace), cmp.Compare(a.Subject.Name, b.Subject.Name), cmp.Compare(a.UID, b.UID))
+	slices.SortFunc(all, func(left, right Record) int {
+		return cmp.Or(left.At.Compare(right.At.Time), cmp.Compare(left.Subject.Namespace, right.Subject.Namespace), cmp.Compare(left.Subject.Name, right.Subject.Name), cmp.Compare(left.UID, right.UID))
 	})
 }
 
@@ -215,7 +223,8 @@ func (l *Log) indexObjects() {
 	pods, _ := l.snap.Pods()
 	for i := range pods {
 		pod := &pods[i]
-		l.present[workload.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}], l.byUID[pod.UID] = pod, pod
+		l.present[workload.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}] = pod
+		l.byUID[pod.UID] = pod
 		l.owners.AddPod(&pod.ObjectMeta)
 	}
 }
@@ -235,8 +244,8 @@ func (l *Log) indexEvents() {
 			}
 		}
 	}
-	byTime := func(a, b Sign) int {
-		return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Event.Name, b.Event.Name), cmp.Compare(a.Event.Reason, b.Event.Reason))
+	byTime := func(left, right Sign) int {
+		return cmp.Or(left.At.Compare(right.At), cmp.Compare(left.Event.Name, right.Event.Name), cmp.Compare(left.Event.Reason, right.Event.Reason))
 	}
 	for _, all := range l.events {
 		slices.SortStableFunc(all, byTime)
@@ -273,16 +282,16 @@ func involvedObject(s Sign) workload.Subject {
 	return workload.Subject{Kind: of.Kind, Namespace: of.Namespace, Name: of.Name}
 }
 
-func subjectOf(w workload.Subject) report.Subject {
-	return report.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}
+func subjectOf(subject workload.Subject) report.Subject {
+	return report.Subject{Kind: subject.Kind, Namespace: subject.Namespace, Name: subject.Name}
 }
 
 // PodRemovals returns the removal records of all pods, oldest first. Callers must not modify the result of any method of Log.
 func (l *Log) PodRemovals() []Record { return l.pods }
 
 // PodRemovalsOfWorkload returns the removal records of a workload's pods, oldest first, except for pods that are still running.
-func (l *Log) PodRemovalsOfWorkload(w report.Subject) []Record {
-	return l.byWorkload[workload.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}]
+func (l *Log) PodRemovalsOfWorkload(subject report.Subject) []Record {
+	return l.byWorkload[workload.Subject{Kind: subject.Kind, Namespace: subject.Namespace, Name: subject.Name}]
 }
 
 // PodRemovalsOnNode returns the removal records of the pods that ran on the named node, oldest first.
@@ -308,9 +317,9 @@ func (l *Log) WorkloadOf(pod *corev1.Pod) report.Subject {
 }
 
 // WorkloadObject returns the workload object that w refers to, or nil if the snapshot does not have it.
-func (l *Log) WorkloadObject(w report.Subject) *facts.Workload {
-	if o, ok := l.objects[workload.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}]; ok {
-		return &o
+func (l *Log) WorkloadObject(subject report.Subject) *facts.Workload {
+	if owner, ok := l.objects[workload.Subject{Kind: subject.Kind, Namespace: subject.Namespace, Name: subject.Name}]; ok {
+		return &owner
 	}
 	return nil
 }

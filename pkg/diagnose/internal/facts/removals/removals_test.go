@@ -141,7 +141,10 @@ func TestPods(t *testing.T) {
 }
 
 func TestNodes(t *testing.T) {
-	const empty, scaleDown = "300 Node/n1 karpenter DisruptionTerminating Disrupting Node: Empty", "300 Node/n1 cluster-autoscaler ScaleDown marked the node"
+	const (
+		empty     = "300 Node/n1 karpenter DisruptionTerminating Disrupting Node: Empty"
+		scaleDown = "300 Node/n1 cluster-autoscaler ScaleDown marked the node"
+	)
 	for name, c := range map[string]struct {
 		events []string
 		want   string

@@ -27,12 +27,14 @@ type demand struct {
 func demandOf(pod *facts.Pod, m cputime.Measurement) demand {
 	container := m.Container
 	d := demand{Measurement: m, cpus: cputime.UsableCPUs(pod, container.Name)}
-	switch {
-	case pod.Sandboxed: // the threads that the node sees are those of the sandbox
-	case container.Name != "":
-		d.threads = ThreadsOf(pod, container.Container)
-	case m.Level != nil:
-		d.threads.count = tasksIn(m.Level.Group)
+	// The threads that the node sees of a sandboxed pod are those of the sandbox.
+	if !pod.Sandboxed {
+		switch {
+		case container.Name != "":
+			d.threads = ThreadsOf(pod, container.Container)
+		case m.Level != nil:
+			d.threads.count = tasksIn(m.Level.Group)
+		}
 	}
 	if len(container.Levels) == 0 {
 		return d
@@ -40,10 +42,12 @@ func demandOf(pod *facts.Pod, m cputime.Measurement) demand {
 	// The pod's and the container's quota each count only their own part of the wait; cpu.stat.local has both.
 	throttledInSample := m.Sampled() && m.Throttled > 0
 	if local, ok := pod.GrowthOf(container.OwnLevel().Group, facts.LocalThrottled); ok && throttledInSample && local.Usec > m.ThrottledUsec {
-		d.ThrottledUsec, d.MeanStallUsec = local.Usec, float64(local.Usec)/float64(m.Throttled)
+		d.ThrottledUsec = local.Usec
+		d.MeanStallUsec = float64(local.Usec) / float64(m.Throttled)
 	}
 	if activity, ok := profile.Of(pod, container.Container).ThreadActivity(); ok {
-		d.runnable, d.busyThreads = activity.AverageRunnable(), activity.CountBusy(0.05)
+		d.runnable = activity.AverageRunnable()
+		d.busyThreads = activity.CountBusy(0.05)
 	}
 	return d
 }
@@ -59,18 +63,21 @@ func (d demand) averageUsage() float64 {
 // concurrentCPUs estimates how many CPUs the threads needed at the same time, 0 if unknown. It also returns the calculation as text.
 func (d demand) concurrentCPUs() (int, string) {
 	const clockSkew = 0.1
-	t, wanted, calculation := d.Throttle, 0.0, ""
+	t := d.Throttle
+	wanted := 0.0
+	calculation := ""
+	wasThrottled := t.ThrottledUsec != 0 && t.Throttled != 0
 	switch {
-	case t.ThrottledUsec == 0 || t.Throttled == 0:
-	case d.Steady() && t.HasUsage:
+	case wasThrottled && d.Steady() && t.HasUsage:
 		wanted = (float64(t.UsageUsec) + float64(t.ThrottledUsec)) / float64(t.Periods) / float64(d.Max.Period)
 		calculation = fmt.Sprintf("(%s running + %s throttled) / (%d × %s) = %s", check.Usec(float64(t.UsageUsec)), check.Usec(float64(t.ThrottledUsec)), t.Periods, check.Usec(float64(d.Max.Period)), check.Cores(wanted))
-	default:
+	case wasThrottled:
 		wanted = (float64(d.Max.Quota) + t.MeanStallUsec) / float64(d.Max.Period)
 		calculation = fmt.Sprintf("in an average throttled period, (%d µs running + %s throttled) / %d µs = %s", d.Max.Quota, check.Usec(t.MeanStallUsec), d.Max.Period, check.Cores(wanted))
 	}
 	if d.runnable > wanted {
-		wanted, calculation = d.runnable, fmt.Sprintf("by schedstat, %.1f threads were runnable on average", d.runnable)
+		wanted = d.runnable
+		calculation = fmt.Sprintf("by schedstat, %.1f threads were runnable on average", d.runnable)
 	}
 	if d.threads.MaxParallel() == 1 && d.LimitCPUs() < 1 {
 		return 1, "it has one thread"

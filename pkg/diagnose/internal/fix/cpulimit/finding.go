@@ -28,7 +28,9 @@ func Finding(pod *facts.Pod, m cputime.Measurement) check.Finding {
 
 	d := demandOf(pod, m)
 	cause := d.classifyCause()
-	f.Key, f.Because, f.Remedies = cause.key, append(f.Because, d.threads.Evidence...), d.remedies(pod)
+	f.Key = cause.key
+	f.Because = append(f.Because, d.threads.Evidence...)
+	f.Remedies = d.remedies(pod)
 	f.Figures = slices.Insert(f.Figures, min(1, len(f.Figures)), report.FigureCause.Row(cause.text))
 	f.CapCause(cause.confidence)
 	if pool, _, tooMany := d.oversizedPool(); tooMany && d.threads.canResizePool(pool) {
@@ -40,7 +42,8 @@ func Finding(pod *facts.Pod, m cputime.Measurement) check.Finding {
 // DescribeThrottling sets the headline, figures, calculation and harm of a CPU throttling finding from the measurement m.
 // limitText names the limit that causes the throttling, such as "limits.cpu".
 func DescribeThrottling(pod *facts.Pod, f *check.Finding, m cputime.Measurement, limitText string) {
-	f.Arithmetic, f.Harm = m.CalculationText(), m.Harm()
+	f.Arithmetic = m.CalculationText()
+	f.Harm = m.Harm()
 	switch m.Window {
 	case cputime.RecentUsage:
 		f.Headline = fmt.Sprintf("uses %s of limits.cpu: %s", check.Cores(m.UsedCPUs), m.Container.Resources.Limits.Cpu())
@@ -76,10 +79,13 @@ func throttlingSummary(pod *facts.Pod, m cputime.Measurement) string {
 	if m.Window == cputime.EarlierUsage {
 		return fmt.Sprintf("By its pod's CPU time, container %s used %s while it ran, which is its limit of %s. Its throttling counters were deleted with its cgroup.", name, check.Cores(m.UsedCPUs), m.Container.Resources.Limits.Cpu())
 	}
-	who, verb, limit := "The pod", "was", "its limit"
+	who := "The pod"
+	verb := "was"
+	limit := "its limit"
 	if name != "" {
 		_, whose := pod.LimitField(name, corev1.ResourceCPU)
-		who, limit = "Container "+name, fmt.Sprintf("%s limit", whose)
+		who = "Container " + name
+		limit = fmt.Sprintf("%s limit", whose)
 	}
 	if m.Sampled() {
 		verb = "is"
@@ -115,8 +121,8 @@ func describeUsagePattern(m cputime.Measurement) string {
 }
 
 // limitName names the source of a container's CPU limit: its own field, a LimitRange default or the pod-level limit.
-func limitName(c *facts.Pod, container string) string {
-	switch _, whose := c.LimitField(container, corev1.ResourceCPU); whose {
+func limitName(pod *facts.Pod, container string) string {
+	switch _, whose := pod.LimitField(container, corev1.ResourceCPU); whose {
 	case facts.OwnLimit:
 		return "limits.cpu"
 	case facts.DefaultLimit:
@@ -132,9 +138,11 @@ func usageFigure(m cputime.Measurement) report.Figure {
 	if !m.HasUsage {
 		return report.Figure{Name: "limit", Text: fmt.Sprintf("%s: %s in each %s", check.Cores(cpus), check.Usec(float64(m.Max.Quota)), check.Usec(float64(m.Max.Period)))}
 	}
-	used, when := min(m.UsedOfQuota, 1), " while running"
+	used := min(m.UsedOfQuota, 1)
+	when := " while running"
 	if m.WallUsec > 0 {
-		used, when = min(m.UsedCPUs/cpus, 1), ""
+		used = min(m.UsedCPUs/cpus, 1)
+		when = ""
 	}
 	if m.Window == cputime.HistoryPeak {
 		when = " at the peak"

@@ -64,7 +64,8 @@ func (d demand) remedies(pod *facts.Pod) []check.Remedy {
 	capsNothing := d.cpus > 0 && proposed >= d.cpus
 	capsLittle := proposed > modestCPULimit && float64(proposed) > 4*d.LimitCPUs()
 	if removable && !d.Steady() && enough && (capsNothing || capsLittle) {
-		out[0], out[1] = remove, raise
+		out[0] = remove
+		out[1] = raise
 	}
 	if len(alternatives) == 0 {
 		alternatives = threadAdvice(d)
@@ -82,7 +83,8 @@ func (d demand) raiseLimitRemedy(pod *facts.Pod, mentionPool bool) check.Remedy 
 	var resized threadPool
 	switch {
 	case n == 0:
-		summary, effect = "Raise limits.cpu by a generous step.", "The quota caps usage, and neither the throttled time nor the runnable threads were read, so demand is unknown."
+		summary = "Raise limits.cpu by a generous step."
+		effect = "The quota caps usage, and neither the throttled time nor the runnable threads were read, so demand is unknown."
 	case !enough:
 		summary = "Raise limits.cpu by a generous step."
 		if pool, ok := d.threads.findPoolLargerThan(newLimit, n, d.cpus); ok && d.threads.canResizePool(pool) {
@@ -158,7 +160,8 @@ func (d demand) manualPoolRemedy(pool threadPool, n int) check.Remedy {
 	switch {
 	case pool.sizing != nil:
 		r = setting.FitToLimit(*pool.sizing, uint64(n)).Remedy(fmt.Sprintf("Run %s at once, which fits the limit.", check.Plural(n, "thread")), corev1.ResourceRequirements{})
-		r.Short, r.Effect = "run fewer threads", d.poolEffect(n)
+		r.Short = "run fewer threads"
+		r.Effect = d.poolEffect(n)
 	case pool.condition != "":
 		r.Summary = fmt.Sprintf("Keep the limit, and run at most %s at once. %s, set %s to %d.", check.Plural(n, "thread"), pool.condition, check.Join(pool.variables), n)
 	}
@@ -191,7 +194,8 @@ func (d demand) poolRemedy(pod *facts.Pod, pool threadPool, n int) check.Remedy 
 // threadAdvice returns advice to run fewer threads, for cases where that helps but is not expected to end the throttling.
 // It returns nil if the number of threads already fits the limit.
 func threadAdvice(d demand) []check.Remedy {
-	fits, counted := cgroup.FittingThreads(d.Max.Quota, d.Max.Period), cgroup.CountedCPUs(d.Max.Quota, d.Max.Period)
+	fits := cgroup.FittingThreads(d.Max.Quota, d.Max.Period)
+	counted := cgroup.CountedCPUs(d.Max.Quota, d.Max.Period)
 	if n := d.threads.MaxParallel(); n > 0 && n <= fits {
 		return nil
 	}
@@ -218,10 +222,12 @@ func setLimitRemedy(pod *facts.Pod, container, summary, effect string, cpus floa
 		r = fix.ChangePod(pod, summary, nil, corev1.ResourceList{corev1.ResourceCPU: RoundedQuantity(cpus)})
 	default:
 		// The pod's limit is the sum of its containers': the one that uses most gets what is missing.
-		busiest, used := "", -1.0
-		for _, k := range cputime.Containers(pod) {
-			if m := k.OwnLevel().Measure().WithContainer(pod, k); m.UsedCPUs > used {
-				busiest, used = k.Name, m.UsedCPUs
+		busiest := ""
+		used := -1.0
+		for _, ctr := range cputime.Containers(pod) {
+			if m := ctr.OwnLevel().Measure().WithContainer(pod, ctr); m.UsedCPUs > used {
+				busiest = ctr.Name
+				used = m.UsedCPUs
 			}
 		}
 		if busiest == "" {
@@ -237,9 +243,9 @@ func setLimitRemedy(pod *facts.Pod, container, summary, effect string, cpus floa
 // The limit in effect may be lower, for example during a resize.
 func specLimit(pod *facts.Pod, container string) float64 {
 	if _, whose := pod.LimitField(container, corev1.ResourceCPU); container != "" && facts.IsContainerLimit(whose) {
-		for _, k := range pod.Containers() {
-			if k.Name == container {
-				return k.Resources.Limits.Cpu().AsApproximateFloat64()
+		for _, containerFacts := range pod.Containers() {
+			if containerFacts.Name == container {
+				return containerFacts.Resources.Limits.Cpu().AsApproximateFloat64()
 			}
 		}
 	}

@@ -49,7 +49,8 @@ func ThreadsOf(pod *facts.Pod, container facts.Container) Threads {
 	p := profile.Of(pod, container)
 	threads := Threads{profile: p, runtime: p.Runtime.Name, observed: p.Basis > profile.ByImage, Evidence: slices.Clone(p.Because)}
 	for _, process := range p.Processes {
-		threads.count, threads.largest = min(threads.count+process.Threads, 1<<22), max(threads.largest, process.Threads)
+		threads.count = min(threads.count+process.Threads, 1<<22)
+		threads.largest = max(threads.largest, process.Threads)
 	}
 	if g, ok := pod.QuotaGroup(container.Name); ok && tasksIn(g) > 0 {
 		threads.count = tasksIn(g)
@@ -58,8 +59,9 @@ func ThreadsOf(pod *facts.Pod, container facts.Container) Threads {
 	threads.notGo = len(p.Processes) > 0 && threads.runtime != program.Go && p.Processes[0].NotGo
 	for _, f := range slices.Backward(p.Flags) {
 		sizes := f.Role == program.CPUs || f.Role == program.Threads || f.Role == program.Workers
-		if sizes && !slices.ContainsFunc(threads.settings, func(s profile.Flag) bool { return s.Name == f.Name }) {
-			threads.settings, threads.Evidence = append(threads.settings, f), append(threads.Evidence, f.Evidence)
+		if sizes && !slices.ContainsFunc(threads.settings, func(flag profile.Flag) bool { return flag.Name == f.Name }) {
+			threads.settings = append(threads.settings, f)
+			threads.Evidence = append(threads.Evidence, f.Evidence)
 		}
 	}
 	for _, e := range container.Env {
@@ -70,16 +72,17 @@ func ThreadsOf(pod *facts.Pod, container facts.Container) Threads {
 		if field := e.ValueFrom.ResourceFieldRef; field != nil {
 			source = "from " + check.Clip(field.Resource)
 		}
-		threads.derived, threads.Evidence = append(threads.derived, e.Name), append(threads.Evidence, pod.PodField(container.Field("spec")+".env["+e.Name+"]", source, "sizes the program"))
+		threads.derived = append(threads.derived, e.Name)
+		threads.Evidence = append(threads.Evidence, pod.PodField(container.Field("spec")+".env["+e.Name+"]", source, "sizes the program"))
 	}
 	return threads
 }
 
 // settingValue returns the value of the named flag or variable, or 0 if it is not set to a number.
-func (r Threads) settingValue(name string) int {
-	for _, s := range r.settings {
-		if s.Name == name {
-			return int(s.Number)
+func (t Threads) settingValue(name string) int {
+	for _, flag := range t.settings {
+		if flag.Name == name {
+			return int(flag.Number)
 		}
 	}
 	return 0
@@ -87,11 +90,11 @@ func (r Threads) settingValue(name string) int {
 
 // MaxParallel returns how many threads can run at once, or 0 if that is unknown. It is the container's thread count, capped at
 // GOMAXPROCS unless other processes have threads too.
-func (r Threads) MaxParallel() int {
-	if n := r.settingValue(goThreads); n > 0 && (r.count == 0 || n < r.count && r.count <= r.largest+1 || r.largest == 0 && n < r.count) {
+func (t Threads) MaxParallel() int {
+	if n := t.settingValue(goThreads); n > 0 && (t.count == 0 || (n < t.count && t.count <= t.largest+1) || (t.largest == 0 && n < t.count)) {
 		return n
 	}
-	return r.count
+	return t.count
 }
 
 // threadPool is a pool of compute threads that environment variables size.
@@ -109,69 +112,70 @@ type threadPool struct {
 
 // canResizePool reports whether a fix can safely resize a thread pool by setting its environment variables.
 // If not, the variables may only be mentioned as advice.
-func (r Threads) canResizePool(pool threadPool) bool {
+func (t Threads) canResizePool(pool threadPool) bool {
 	return pool.condition == "" && pool.sizing == nil && !slices.ContainsFunc(pool.variables, func(name string) bool {
 		s, _ := program.Named(name)
-		return !r.profile.CanSetVariable(s)
+		return !t.profile.CanSetVariable(s)
 	})
 }
 
 // withOverwriteWarnings adds to a fix the warnings that setting the pool's variables may replace values from outside the pod spec.
-func (r Threads) withOverwriteWarnings(fix check.Remedy, pool threadPool) check.Remedy {
+func (t Threads) withOverwriteWarnings(fix check.Remedy, pool threadPool) check.Remedy {
 	for _, name := range pool.variables {
-		fix.Cautions = fix.Cautions.And(r.profile.OverwriteWarning(name))
+		fix.Cautions = fix.Cautions.And(t.profile.OverwriteWarning(name))
 	}
 	return fix
 }
 
 // findPoolLargerThan returns a thread pool with more than n threads, from the program's settings or inferred from its runtime.
 // concurrent is how many threads were seen to run at once, and cpus is how many CPUs the container can use.
-func (r Threads) findPoolLargerThan(n, concurrent, cpus int) (threadPool, bool) {
+func (t Threads) findPoolLargerThan(n, concurrent, cpus int) (threadPool, bool) {
 	var p threadPool
-	for _, s := range r.settings {
-		if s.Computes && int(s.Number) > n {
-			p.variables, p.origin = append(p.variables, s.Name), s.String()
+	for _, flag := range t.settings {
+		if flag.Computes && int(flag.Number) > n {
+			p.variables = append(p.variables, flag.Name)
+			p.origin = flag.String()
 		}
 	}
-	if len(p.variables) > 0 || len(r.derived) > 0 || concurrent <= n {
+	if len(p.variables) > 0 || len(t.derived) > 0 || concurrent <= n {
 		return p, len(p.variables) > 0
 	}
-	perCPU := cpus > n && r.largest >= cpus
+	perCPU := cpus > n && t.largest >= cpus
 	var s profile.Sizing
 	known := false
-	if r.profile != nil {
-		s, known = r.profile.CPUSizing()
+	if t.profile != nil {
+		s, known = t.profile.CPUSizing()
 	}
 	switch {
-	case r.runtime == program.Go && r.observed && r.settingValue(goThreads) == 0:
+	case t.runtime == program.Go && t.observed && t.settingValue(goThreads) == 0:
 		return threadPool{variables: []string{goThreads}, origin: "GOMAXPROCS is not set"}, true
-	case r.runtime == program.Python && perCPU && r.settingValue(openMPThreads) == 0:
+	case t.runtime == program.Python && perCPU && t.settingValue(openMPThreads) == 0:
 		// Python's own threads run one at a time, so those that run together are a library's. OpenBLAS and MKL read this variable too.
 		return threadPool{variables: []string{openMPThreads}, origin: "native libraries start one per CPU", spins: true}, true
 	case known && !s.Guess && s.DefaultsToNodeSize() && cpus > n:
 		return threadPool{variables: []string{s.Name}, origin: s.OriginText(), sizing: &s}, true
-	case (r.runtime == "" || !r.observed) && !r.notGo && perCPU && concurrent >= cpus/2 && len(r.settings) == 0:
+	case (t.runtime == "" || !t.observed) && !t.notGo && perCPU && concurrent >= cpus/2 && len(t.settings) == 0:
 		return threadPool{variables: []string{goThreads}, origin: fmt.Sprintf("the node has %d CPUs", cpus), condition: "If it is a Go program"}, true
 	}
 	return p, false
 }
 
 // Advice returns a phrase that says how to limit the detected runtime to n threads, followed by its current thread settings.
-func (r Threads) Advice(n int) string {
+func (t Threads) Advice(n int) string {
 	text := ""
-	if r.profile != nil {
-		if s, ok := r.profile.CPUSizing(); ok {
+	if t.profile != nil {
+		if s, ok := t.profile.CPUSizing(); ok {
 			text = setting.FitToLimit(s, uint64(n)).Clause()
 		}
 	}
-	if text == "" && (r.notGo || r.observed && r.runtime != "") {
+	if text == "" && (t.notGo || (t.observed && t.runtime != "")) {
 		text = "the program's number of threads or workers"
 	} else if text == "" {
 		text = fmt.Sprintf("GOMAXPROCS=%d for a Go program (since Go 1.25 the default follows the limit, with a minimum of 2), %s for Java, or the number of workers", n, javaCount)
 	}
 	var set []string
-	for _, s := range r.settings {
-		set = append(set, s.String())
+	for _, flag := range t.settings {
+		set = append(set, flag.String())
 	}
 	if len(set) > 0 {
 		text += "; it has " + strings.Join(set, " and ")
@@ -181,12 +185,12 @@ func (r Threads) Advice(n int) string {
 
 // shorterStallsAdvice returns advice to lower the program's thread setting if more threads run at once than the limit has CPUs, or nil.
 // Fewer threads shorten each stall, but do no more work and do not end the throttling.
-func (r Threads) shorterStallsAdvice(concurrent int, limit float64) []check.Remedy {
-	if r.profile == nil || float64(concurrent) <= math.Ceil(limit) {
+func (t Threads) shorterStallsAdvice(concurrent int, limit float64) []check.Remedy {
+	if t.profile == nil || float64(concurrent) <= math.Ceil(limit) {
 		return nil
 	}
 	fits := uint64(max(limit, 1))
-	s, known := r.profile.CPUSizing()
+	s, known := t.profile.CPUSizing()
 	if !known || !s.MayExceed(fits) {
 		return nil
 	}
@@ -196,10 +200,10 @@ func (r Threads) shorterStallsAdvice(concurrent int, limit float64) []check.Reme
 
 // JavaNote returns a note on how an older JVM counts CPUs in a container without a limit, or "" if that does not matter. Before 8u352,
 // 11.0.17 and 17.0.5, the JVM used the CPU request as its CPU count, unless the request was exactly 1 CPU.
-func (r Threads) JavaNote(container facts.Container, cpus int) string {
+func (t Threads) JavaNote(container facts.Container, cpus int) string {
 	request := container.Resources.Requests.Cpu().MilliValue()
 	counted := max(1, (request+999)/1000)
-	if r.runtime != program.JVM || counted >= int64(cpus) || r.settingValue(javaCount) > 0 {
+	if t.runtime != program.JVM || counted >= int64(cpus) || t.settingValue(javaCount) > 0 {
 		return ""
 	}
 	sees := fmt.Sprintf("%s of %d", check.Plural(counted, "CPU"), cpus)

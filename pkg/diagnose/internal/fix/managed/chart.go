@@ -46,32 +46,33 @@ type releaseChange struct {
 
 // releaseChangeFor returns the pending values change for the object's Helm release, creating it if needed, and marks it as touched by
 // the current step.
-func (x *routing) releaseChangeFor(o *managedObject) *releaseChange {
-	i := slices.IndexFunc(x.charts, func(c *releaseChange) bool { return c.object.releaseID() == o.releaseID() })
+func (r *routing) releaseChangeFor(o *managedObject) *releaseChange {
+	i := slices.IndexFunc(r.charts, func(c *releaseChange) bool { return c.object.releaseID() == o.releaseID() })
 	if i < 0 {
 		c := &releaseChange{object: o, file: fixFile}
-		if len(x.charts) > 0 {
-			c.file = fmt.Sprintf("fix-%d.yaml", len(x.charts)+1)
+		if len(r.charts) > 0 {
+			c.file = fmt.Sprintf("fix-%d.yaml", len(r.charts)+1)
 		}
-		c.given, c.hasGiven = x.userValues(o)
-		i, x.charts = len(x.charts), append(x.charts, c)
+		c.given, c.hasGiven = r.userValues(o)
+		i = len(r.charts)
+		r.charts = append(r.charts, c)
 	}
-	x.charts[i].touched = true
-	return x.charts[i]
+	r.charts[i].touched = true
+	return r.charts[i]
 }
 
 // routeToValues translates an edit of an object that a Helm chart renders into Helm values, and records them for its release.
 // It returns steps with the YAML to add, or with manual instructions.
-func (x *routing) routeToValues(step change.Step, o *managedObject, parts editParts) change.Steps {
-	release := x.releaseChangeFor(o)
+func (r *routing) routeToValues(step change.Step, o *managedObject, parts editParts) change.Steps {
+	release := r.releaseChangeFor(o)
 	first := len(release.set) == 0
-	locator := keyLocator{routing: x, chart: release, object: o, resizes: len(parts.resizes) > 0}
-	for _, r := range parts.resizes {
-		locator.setResources(r)
+	locator := keyLocator{routing: r, chart: release, object: o, resizes: len(parts.resizes) > 0}
+	for _, containerResize := range parts.resizes {
+		locator.setResources(containerResize)
 	}
 	locator.setCounts(parts.counts)
 	locator.setPodAnnotations(parts.annotations)
-	if locator.setProgramSettings(append(parts.settings, x.settingsOf(o)...)) && len(parts.settings) > 0 {
+	if locator.setProgramSettings(append(parts.settings, r.settingsOf(o)...)) && len(parts.settings) > 0 {
 		step = withoutVariables(step)
 	}
 	if key, value, known := o.argumentKey(step.Edits); known {
@@ -81,14 +82,18 @@ func (x *routing) routeToValues(step change.Step, o *managedObject, parts editPa
 	}
 	locator.extractTargetPathKeys()
 	locator.reportKubectlEdits()
-	release.set, release.undo, release.manual = values.Merge(release.set, locator.set), values.Merge(locator.undo, release.undo), append(release.manual, locator.manual...)
+	release.set = values.Merge(release.set, locator.set)
+	release.undo = values.Merge(locator.undo, release.undo)
+	release.manual = append(release.manual, locator.manual...)
 	sentences := locator.manual
-	switch step.YAML = change.ValuesYAML(locator.set); {
+	step.YAML = change.ValuesYAML(locator.set)
+	switch {
 	case step.YAML != "":
-		sentences = slices.Insert(sentences, 0, x.pasteInstruction(release, first))
+		sentences = slices.Insert(sentences, 0, r.pasteInstruction(release, first))
 	case locator.needsValues:
-		sentence, command := x.findKeyInstruction(release)
-		sentences, step.Aid = slices.Insert(sentences, 0, sentence), command
+		sentence, command := r.findKeyInstruction(release)
+		sentences = slices.Insert(sentences, 0, sentence)
+		step.Aid = command
 	case len(sentences) == 0 && len(step.Edits) == 0:
 		return nil
 	case len(sentences) == 0:
@@ -103,15 +108,15 @@ func (x *routing) routeToValues(step change.Step, o *managedObject, parts editPa
 }
 
 // settingsOf returns the program settings that the fix changes, or nil if the object's pod template lacks the diagnosed container.
-func (x *routing) settingsOf(o *managedObject) (all []setting) {
-	container := x.subject.Container
+func (r *routing) settingsOf(o *managedObject) (all []setting) {
+	container := r.subject.Container
 	if containers := o.template.Spec.Containers; container == "" && len(containers) == 1 {
 		container = containers[0].Name
 	}
 	if facts.ContainerIn(&o.template.Spec, container) == nil {
 		return nil
 	}
-	for i, s := range x.remedy.Settings {
+	for i, s := range r.remedy.Settings {
 		all = append(all, setting{container: container, name: s.Name, old: s.Was, new: s.Value, index: i})
 	}
 	return all
@@ -122,10 +127,12 @@ func (c *releaseChange) isManagedByHelm() bool { return c.object.Manager.Tool ==
 
 // pasteInstruction returns the sentence that tells the user where to put the values YAML. first is true for the release's first block of
 // YAML.
-func (x *routing) pasteInstruction(release *releaseChange, first bool) string {
-	own, printed := "your own values file", " (-o values prints it)"
-	if len(x.releases()) > 1 {
-		own, printed = own+" for release "+check.Truncate(cmp.Or(release.object.releaseID().String(), "RELEASE"), 120), ""
+func (r *routing) pasteInstruction(release *releaseChange, first bool) string {
+	own := "your own values file"
+	printed := " (-o values prints it)"
+	if len(r.releases()) > 1 {
+		own = own + " for release " + check.Truncate(cmp.Or(release.object.releaseID().String(), "RELEASE"), 120)
+		printed = ""
 	}
 	switch {
 	case !release.isManagedByHelm():
@@ -139,30 +146,32 @@ func (x *routing) pasteInstruction(release *releaseChange, first bool) string {
 }
 
 // findKeyInstruction returns text that explains why the key in the Helm values is unknown and how to find it, and a command if one helps.
-func (x *routing) findKeyInstruction(c *releaseChange) (string, change.Steps) {
-	o, why := c.object, ""
-	switch {
-	case o.Deployer == nil:
-	case o.Deployer.Unread != "":
-		why = fmt.Sprintf("The %s was not read: %s.", o.Deployer.Object.Kind, check.Truncate(o.Deployer.Unread, 120))
-	case len(o.Charts) > 1:
-		why = "Several sources of the Application may render " + o.title() + "."
-	case o.Manager.Tool == facts.ArgoCD && !o.ValuesInGit(), !o.Deployer.External:
-		why = "Its inline values do not have the key."
-	case o.Manager.Tool == facts.Flux:
-		why = "Its inline values do not have the key, and those of valuesFrom are not read."
-	default:
-		why = "Its inline values do not have the key, and those in Git are not read."
+func (r *routing) findKeyInstruction(c *releaseChange) (string, change.Steps) {
+	o := c.object
+	why := ""
+	if o.Deployer != nil {
+		switch {
+		case o.Deployer.Unread != "":
+			why = fmt.Sprintf("The %s was not read: %s.", o.Deployer.Object.Kind, check.Truncate(o.Deployer.Unread, 120))
+		case len(o.Charts) > 1:
+			why = "Several sources of the Application may render " + o.title() + "."
+		case o.Manager.Tool == facts.ArgoCD && !o.ValuesInGit(), !o.Deployer.External:
+			why = "Its inline values do not have the key."
+		case o.Manager.Tool == facts.Flux:
+			why = "Its inline values do not have the key, and those of valuesFrom are not read."
+		default:
+			why = "Its inline values do not have the key, and those in Git are not read."
+		}
 	}
 	argument := "-"
-	if names := x.valuesFlagNames(o.releaseID()); !slices.Contains(names, "") {
+	if names := r.valuesFlagNames(o.releaseID()); !slices.Contains(names, "") {
 		argument = cmp.Or(cmp.Or(names...), "RELEASE") + "=-"
 	}
 	if !o.hasRelease() {
 		return check.Sentences(why, "To find the key in "+c.valuesLocation()+", add --values for the chart's values.yaml, then for each of your files."), nil
 	}
 	release := o.helmRelease()
-	return check.Sentences(why, "Print the Helm values to apply:"), change.HelmValues(release.Name, release.Namespace, x.rerunCommand().Flags("--values", argument))
+	return check.Sentences(why, "Print the Helm values to apply:"), change.HelmValues(release.Name, release.Namespace, r.rerunCommand().Flags("--values", argument))
 }
 
 // reportValues converts the change of a Helm release to its form in a report: the keys, the new values and the values that undo them.

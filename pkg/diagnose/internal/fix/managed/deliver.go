@@ -15,8 +15,11 @@ func (r *Router) Deliver(subject report.Subject, remedy check.Remedy, undoer fix
 		remedy.Warn(report.CautionDataLoss, "This command deletes objects, with their status and logs.")
 	}
 	remedy.Undo, remedy.Cautions = undoer.Undo(remedy.Steps, remedy.Cautions, remedy.Settings...)
-	if undo, values := remedy.Undo, remedy.Values; undo != nil && values != nil {
-		undo.Values, undo.Condition = values.Undo, check.Sentences(undo.Condition, values.UndoCondition)
+	undo := remedy.Undo
+	values := remedy.Values
+	if undo != nil && values != nil {
+		undo.Values = values.Undo
+		undo.Condition = check.Sentences(undo.Condition, values.UndoCondition)
 	}
 	return remedy, releaseValues
 }

@@ -46,8 +46,8 @@ type countChange struct {
 }
 
 // isSearchable reports whether the edit has a part whose key can be searched for in Helm values.
-func (d editParts) isSearchable() bool {
-	return len(d.resizes)+len(d.settings)+len(d.counts)+len(d.annotations) > 0
+func (e editParts) isSearchable() bool {
+	return len(e.resizes)+len(e.settings)+len(e.counts)+len(e.annotations) > 0
 }
 
 // splitEdit splits an edit of the object into its changes of resources, program settings, replica or PDB counts, and pod annotations.
@@ -116,9 +116,11 @@ func (o *managedObject) splitTemplatePatch(patch values.Tree) (parts editParts) 
 				continue
 			}
 			settings := changedSettings(old, variable)
-			parts.settings, parts.other = append(parts.settings, settings...), parts.other || len(settings) == 0
+			parts.settings = append(parts.settings, settings...)
+			parts.other = parts.other || len(settings) == 0
 		}
-		updated.Resources, updated.Env = old.Resources, old.Env
+		updated.Resources = old.Resources
+		updated.Env = old.Env
 	}
 	parts.other = parts.other || !equality.Semantic.DeepEqual(o.template.Spec, after.Spec)
 	return parts
@@ -140,7 +142,8 @@ func changedSettings(container corev1.Container, variable corev1.EnvVar) (change
 func currentSettingValue(container corev1.Container, preferredVariable, name string) (value string) {
 	var all, preferred []values.Setting
 	for _, e := range container.Env {
-		if all = append(all, values.SettingsOf(e.Name, e.Value)...); e.Name == preferredVariable {
+		all = append(all, values.SettingsOf(e.Name, e.Value)...)
+		if e.Name == preferredVariable {
 			preferred = values.SettingsOf(e.Name, e.Value)
 		}
 	}

@@ -30,9 +30,11 @@ func (o *managedObject) kubectlResourceFields(container string) (fields []string
 func (l *keyLocator) supersedeResourceEdits(r containerResize) {
 	for _, field := range l.object.kubectlResourceFields(r.container) {
 		side, name, _ := strings.Cut(field, ".")
-		old, changed := r.old.Limits, r.new.Limits
+		old := r.old.Limits
+		changed := r.new.Limits
 		if side == "requests" {
-			old, changed = r.old.Requests, r.new.Requests
+			old = r.old.Requests
+			changed = r.new.Requests
 		}
 		l.superseded = append(l.superseded, writers.Edit{Container: r.container, Field: field})
 		l.chart.conflicts = l.chart.conflicts || !old[corev1.ResourceName(name)].Equal(changed[corev1.ResourceName(name)])
@@ -56,7 +58,8 @@ func (l *keyLocator) reportKubectlEdits() {
 // recordImageDrift records whether a container may run a different image than the Helm values specify. The running image is in a release
 // revision only if Helm is a field manager of the image.
 func (l *keyLocator) recordImageDrift(container string, inValues values.Entry) {
-	o, image := l.object, writers.Edit{Container: container, Field: "image"}
+	o := l.object
+	image := writers.Edit{Container: container, Field: "image"}
 	spec := facts.ContainerIn(&o.template.Spec, container)
 	if spec == nil || slices.Contains(o.drift, image) {
 		return
@@ -91,23 +94,24 @@ func (l *keyLocator) valuesIncludeEdit(e writers.Edit) bool {
 }
 
 // warnOfDrift warns that the managing tool's next apply, sync or upgrade may revert these kubectl edits, or conflict with them.
-func (x *routing) warnOfDrift(o *managedObject, edits []writers.Edit) {
+func (r *routing) warnOfDrift(o *managedObject, edits []writers.Edit) {
 	if len(edits) == 0 || !o.Manager.Known() {
 		return
 	}
 	outcome := "the next apply reverts that or fails with a conflict"
-	switch applied, patched := o.helmApplyMethods(); {
-	case o.Manager.SyncsManifests():
+	if o.Manager.SyncsManifests() {
 		outcome = "the next sync reverts that"
-	case o.Manager.Tool != facts.Helm:
-	case !applied:
-		outcome = "an upgrade reverts that without notice"
-	case patched:
-		outcome = "an upgrade reverts that or fails with a conflict"
-	default:
-		outcome = "an upgrade fails with a conflict, and " + forceConflicts + " reverts that"
+	} else if o.Manager.Tool == facts.Helm {
+		switch applied, patched := o.helmApplyMethods(); {
+		case !applied:
+			outcome = "an upgrade reverts that without notice"
+		case patched:
+			outcome = "an upgrade reverts that or fails with a conflict"
+		default:
+			outcome = "an upgrade fails with a conflict, and " + forceConflicts + " reverts that"
+		}
 	}
-	x.remedy.Warn(report.CautionOverwrite, fmt.Sprintf("kubectl has set %s. If the source has another value, %s.", o.describeEdits(edits), outcome))
+	r.remedy.Warn(report.CautionOverwrite, fmt.Sprintf("kubectl has set %s. If the source has another value, %s.", o.describeEdits(edits), outcome))
 }
 
 // manualUpgradeStep returns the manual step to use instead of a helm upgrade command that would revert or conflict with a kubectl edit.
@@ -131,7 +135,8 @@ func (o *managedObject) describeEdits(edits []writers.Edit) string {
 	const mostNamed = 4
 	var names []string
 	for _, e := range edits[:min(len(edits), mostNamed)] {
-		name, container := check.Truncate(e.Field, 80), facts.ContainerIn(&o.template.Spec, e.Container)
+		name := check.Truncate(e.Field, 80)
+		container := facts.ContainerIn(&o.template.Spec, e.Container)
 		switch {
 		case e.Field == "image" && container != nil:
 			name += " " + check.Truncate(container.Image, 200)

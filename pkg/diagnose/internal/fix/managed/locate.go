@@ -38,7 +38,8 @@ func (l *keyLocator) addManualStep(format string, args ...any) {
 
 // setValue sets a key in the new Helm values, and records its old value for the undo.
 func (l *keyLocator) setValue(key values.Path, value, old any) {
-	l.set, l.undo = values.Merge(l.set, key.Nest(value)), values.Merge(key.Nest(old), l.undo)
+	l.set = values.Merge(l.set, key.Nest(value))
+	l.undo = values.Merge(key.Nest(old), l.undo)
 }
 
 // findKey searches the inline Helm values, which take precedence, and then those from --values. Inline values lack the chart's defaults,
@@ -88,7 +89,8 @@ func (l *keyLocator) setResources(r containerResize) {
 	}
 	l.recordImageDrift(r.container, m.Entries[0])
 	key := m.Entries[0].Path
-	sharedWith, workloads := check.Noun(len(m.Shared), "container")+" "+check.Join(m.Shared), l.sharingWorkloads(r.container)
+	sharedWith := check.Noun(len(m.Shared), "container") + " " + check.Join(m.Shared)
+	workloads := l.sharingWorkloads(r.container)
 	switch {
 	case m.Entries[0].Parameter:
 		l.addManualStep("Change the parameters below %s in %s, which override its values.", key, l.object.Manager.Release())
@@ -198,17 +200,18 @@ func (l *keyLocator) setCounts(changes []countChange) {
 	for _, c := range changes {
 		l.setValue(keyOf(c), valueOrNil(c.new), valueOrNil(c.old))
 		if e := (writers.Edit{Field: string(c.kind)}); slices.Contains(l.object.drift, e) {
-			l.superseded, l.chart.conflicts = append(l.superseded, e), true
+			l.superseded = append(l.superseded, e)
+			l.chart.conflicts = true
 		}
 	}
 }
 
 // valueOrNil returns *v, or an untyped nil, which becomes a null in Helm values.
-func valueOrNil(v *intstr.IntOrString) any {
-	if v == nil {
+func valueOrNil(value *intstr.IntOrString) any {
+	if value == nil {
 		return nil
 	}
-	return *v
+	return *value
 }
 
 // setPodAnnotations writes changed pod annotations to their key in the Helm values, or adds a manual step if the key is uncertain or in a
@@ -294,7 +297,8 @@ func (l *keyLocator) isSetByChart(s setting) bool {
 // addManualSettingStep tells the user to add a setting that the Helm values lack. This cannot be automated, because the key for
 // environment variables differs between charts, and Helm replaces a list as a whole.
 func (l *keyLocator) addManualSettingStep(s setting) {
-	if l.recordSettingLocation(s, l.chart.valuesLocation()); s.variable != "" {
+	l.recordSettingLocation(s, l.chart.valuesLocation())
+	if s.variable != "" {
 		l.addManualStep("Add %s to the variables of container %s in %s, under the chart's key for them.", l.formatEnvSetting(s), s.container, l.chart.valuesLocation())
 	}
 }
@@ -314,7 +318,8 @@ func (l *keyLocator) recordSettingLocation(s setting, where string) {
 		return
 	}
 	reported := &l.remedy.Settings[s.index]
-	if reported.InStep = where == ""; !reported.InStep {
+	reported.InStep = where == ""
+	if !reported.InStep {
 		addSourceToSetting(reported, where)
 	}
 }
@@ -341,7 +346,8 @@ func (l *keyLocator) changeSetting(s setting, e values.Entry, edited map[string]
 	}
 	i := slices.IndexFunc(byHand, func(r manualReplacement) bool { return slices.Equal(r.Path, e.Path) })
 	if i < 0 {
-		i, byHand = len(byHand), append(byHand, manualReplacement{Entry: e})
+		i = len(byHand)
+		byHand = append(byHand, manualReplacement{Entry: e})
 	}
 	byHand[i].texts = append(byHand[i].texts, fmt.Sprintf("%s with %s", old, values.Setting{Name: old.Name, Value: s.new}))
 	return byHand

@@ -113,15 +113,18 @@ func routeCases() []routeCase {
 	heap := []corev1.EnvVar{{Name: "JAVA_TOOL_OPTIONS", Value: "-Xms600m -Xmx600m"}}
 	const upgrade = "(helm get values shop -n prod -o yaml || echo FAILED) |\nhelm upgrade shop CHART --version 1.2.3+b4 -n prod -f - -f fix.yaml"
 	const (
-		helm3, helm4 = "{manager: helm, fieldsV1: {f:spec: {}}}", "{manager: helm, operation: Apply, fieldsV1: {f:spec: {}}}"
-		image, limit = "f:image: {}", "f:resources: {f:limits: {f:memory: {}}}"
-		smaller      = "resources: {limits: {memory: 512Mi}, requests: {cpu: 100m}}"
+		helm3   = "{manager: helm, fieldsV1: {f:spec: {}}}"
+		helm4   = "{manager: helm, operation: Apply, fieldsV1: {f:spec: {}}}"
+		image   = "f:image: {}"
+		limit   = "f:resources: {f:limits: {f:memory: {}}}"
+		smaller = "resources: {limits: {memory: 512Mi}, requests: {cpu: 100m}}"
 	)
 	edited := func(helm, fields string) string {
 		return byHelm + ", managedFields: [" + helm + `, {manager: kubectl-set, fieldsV1: {f:spec: {f:template: {f:spec: {f:containers: {'k:{"name":"app"}': {` + fields + `}}}}}}}]`
 	}
 	imageBy := func(manager string) string { return strings.Replace(edited(helm3, image), "kubectl-set", manager, 1) }
-	atRoot, inlineChart := `{"resources":`+raised+`}`, "{chart: store, helm: {valuesObject: {resources: "+block+"}}}"
+	atRoot := `{"resources":` + raised + `}`
+	inlineChart := "{chart: store, helm: {valuesObject: {resources: " + block + "}}}"
 	twice := strings.Replace(application("[{chart: store, helm: {releaseName: canary, valuesObject: {resources: "+block+"}}}, {chart: store}]"), "source:", "sources:", 1)
 	const worker = "{apiVersion: apps/v1, kind: Deployment, metadata: {name: shop-worker, namespace: ns, " + byHelm + "}, spec: {template: {spec: {containers: [" + container + "]}}}}"
 	postRendered := func(patch string) string {
@@ -249,7 +252,8 @@ func TestRoute(t *testing.T) {
 			v := *cmp.Or(r.Values, &report.Values{})
 			var manual, aid, preview, undoCommand string
 			for _, step := range out.Procedure {
-				if manual += step.Manual + "\n"; isPreview(step) {
+				manual += step.Manual + "\n"
+				if isPreview(step) {
 					preview = step.Command
 				} else {
 					aid += step.Command
@@ -299,7 +303,10 @@ func TestReleasesOfOneNameStayApart(t *testing.T) {
 	staging.Namespace = "staging"
 	remedy := check.Remedy{Steps: change.Scale(web, 2).InSource().Then(change.Scale(staging, 2).InSource())}
 	outline, _ := values.Reduce(values.Tree{"replicaCount": 1.0})
-	const askProd, askStaging = "--values prod/shop=-", "--values staging/shop=-"
+	const (
+		askProd    = "--values prod/shop=-"
+		askStaging = "--values staging/shop=-"
+	)
 	for names, want := range map[string][]string{
 		"":                       {askProd, askStaging},
 		"shop":                   {askProd, askStaging},

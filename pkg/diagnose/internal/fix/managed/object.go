@@ -85,12 +85,14 @@ func (r *Router) loadObject(target change.Object, pod *facts.Pod) *managedObject
 	if data, err := r.snap.ObjectJSON(target); err == nil {
 		_ = json.Unmarshal(data, &o.objectFields) // a NodePool's template is of another type, and stays empty
 	}
-	if o.template = o.Spec.Template; target.Kind == "CronJob" {
+	o.template = o.Spec.Template
+	if target.Kind == "CronJob" {
 		o.template = o.Spec.JobTemplate.Spec.Template
 	}
 	var podObject *corev1.Pod
 	if pod != nil {
-		if podObject = pod.Object; len(o.template.Spec.Containers) == 0 {
+		podObject = pod.Object
+		if len(o.template.Spec.Containers) == 0 {
 			o.template = templateFromPod(pod)
 		}
 	}
@@ -150,8 +152,8 @@ func (o *managedObject) searchTarget(container string) values.Target {
 	if o.Generator != nil {
 		t.Owner = o.Generator.Object.Kind
 	}
-	for i, k := range slices.Concat(o.template.Spec.InitContainers, o.template.Spec.Containers) {
-		t.Containers = append(t.Containers, values.Container{Name: k.Name, Image: k.Image, Init: i < len(o.template.Spec.InitContainers), Resources: k.Resources, Edited: o.kubectlResourceFields(k.Name)})
+	for i, spec := range slices.Concat(o.template.Spec.InitContainers, o.template.Spec.Containers) {
+		t.Containers = append(t.Containers, values.Container{Name: spec.Name, Image: spec.Image, Init: i < len(o.template.Spec.InitContainers), Resources: spec.Resources, Edited: o.kubectlResourceFields(spec.Name)})
 	}
 	return t
 }

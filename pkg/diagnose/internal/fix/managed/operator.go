@@ -23,7 +23,7 @@ func (o *managedObject) hasUnreadOperator() bool {
 
 // routeToOperator redirects a change of requests and limits to the matching field of the operator's custom resource. The steps include a
 // patch command only if no tool, such as Argo CD, manages that custom resource.
-func (x *routing) routeToOperator(step change.Step, o *managedObject, edit editParts) change.Steps {
+func (r *routing) routeToOperator(step change.Step, o *managedObject, edit editParts) change.Steps {
 	owner := o.Generator
 	title := facts.KindAndName(owner.Object.Kind, owner.Object.Name)
 	manual := func(format string, args ...any) change.Steps {
@@ -39,7 +39,8 @@ func (x *routing) routeToOperator(step change.Step, o *managedObject, edit editP
 	if len(edit.resizes) != 1 || len(owner.Parts) != 1 {
 		return manual("Make the change in the spec of %s.", title)
 	}
-	resize, part := edit.resizes[0], owner.Parts[0]
+	resize := edit.resizes[0]
+	part := owner.Parts[0]
 	target := o.searchTarget(resize.container)
 	target.InOwner = true
 	match := part.Outline.Resources(target)
@@ -50,7 +51,8 @@ func (x *routing) routeToOperator(step change.Step, o *managedObject, edit editP
 	if len(match.Entries) == 0 {
 		return manual("No field of %s sets the resources of container %s. See the operator's documentation.", title, resize.container)
 	}
-	if x.remedy.Values = &found; !match.Sure {
+	r.remedy.Values = &found
+	if !match.Sure {
 		return manual("Check whether %s of %s sets the resources of container %s, then change it.", strings.Join(found.Keys, " or "), title, resize.container)
 	}
 	if len(match.Shared) > 0 {
@@ -58,16 +60,17 @@ func (x *routing) routeToOperator(step change.Step, o *managedObject, edit editP
 		if lowersLimit(resize) {
 			return manual("%s Lower it in %s only if that needs no more.", shared, title)
 		}
-		x.remedy.Warn(report.CautionSideEffect, shared)
+		r.remedy.Warn(report.CautionSideEffect, shared)
 	}
-	x.remedy.Changes = fix.Changes(x.snap, x.subject, x.remedy) // the container's fields, which read better than the resource's
+	r.remedy.Changes = fix.Changes(r.snap, r.subject, r.remedy) // the container's fields, which read better than the resource's
 	field := part.Field.Child(match.Entries[0].Path...)
-	steps, undo := patchResourcesAt(owner.Object, field, resize.old, resize.new), patchResourcesAt(owner.Object, field, resize.new, match.Entries[0].Block())
+	steps := patchResourcesAt(owner.Object, field, resize.old, resize.new)
+	undo := patchResourcesAt(owner.Object, field, resize.new, match.Entries[0].Block())
 	if o.Manager.Known() {
-		steps = x.routeToOperatorSource(o, steps.InSource().UndoneBy(undo.Manual()), field, title)
+		steps = r.routeToOperatorSource(o, steps.InSource().UndoneBy(undo.Manual()), field, title)
 	} else {
 		steps = steps.UndoneBy(undo)
-		x.remedy.Summary = check.Sentences(x.remedy.Summary, "Its field is "+field.String()+".")
+		r.remedy.Summary = check.Sentences(r.remedy.Summary, "Its field is "+field.String()+".")
 	}
 	if len(edit.settings)+len(edit.annotations) > 0 || edit.other {
 		steps = change.ByHand("Make the other changes in the spec of " + title + ".").Then(steps)
@@ -77,7 +80,7 @@ func (x *routing) routeToOperator(step change.Step, o *managedObject, edit editP
 
 // routeToOperatorSource makes the steps tell the user to change an operator's custom resource in its source, because the tool that manages
 // it would revert a patch.
-func (x *routing) routeToOperatorSource(o *managedObject, steps change.Steps, field values.Path, title string) change.Steps {
+func (r *routing) routeToOperatorSource(o *managedObject, steps change.Steps, field values.Path, title string) change.Steps {
 	if o.Manager.SyncsManifests() && !field.InList() {
 		return steps.In(manifestLocation(o.Manager, o.Generator.Object))
 	}

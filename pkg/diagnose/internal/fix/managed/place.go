@@ -48,7 +48,8 @@ func (c *releaseChange) findInlineValues() inlineValues {
 	inline.appliedFrom = o.Parent.EditLocation()
 	if owner := facts.CustomResourceOwner(&o.Deployer.Metadata); owner != nil && owner.Kind == "ApplicationSet" {
 		inline.object = &change.Object{APIVersion: owner.APIVersion, Kind: owner.Kind, Namespace: o.Deployer.Object.Namespace, Name: owner.Name}
-		inline.title, inline.field = facts.KindAndName(owner.Kind, owner.Name), values.Path{"spec", "template"}.Child(inline.field...)
+		inline.title = facts.KindAndName(owner.Kind, owner.Name)
+		inline.field = values.Path{"spec", "template"}.Child(inline.field...)
 		inline.cautions = report.Warn(report.CautionSideEffect, fmt.Sprintf("%s reverts an edit of the Application. Its template also serves its other Applications.", inline.title))
 		if inline.appliedFrom == inline.title {
 			inline.appliedFrom = ""
@@ -65,7 +66,9 @@ func (c *releaseChange) findInlineValues() inlineValues {
 
 // valuesLocation describes where the user changes the release's values, such as a field of a HelmRelease or a file in Git.
 func (c *releaseChange) valuesLocation() string {
-	switch o, in := c.object, c.findInlineValues(); {
+	o := c.object
+	in := c.findInlineValues()
+	switch {
 	case in.appliedFrom != "":
 		return in.field.String() + " of " + in.title + ", in " + in.appliedFrom
 	case in.field != nil:
@@ -90,7 +93,8 @@ func (l *keyLocator) extractTargetPathKeys() {
 			continue
 		}
 		old, undo, _ := o.Path.Take(l.undo)
-		l.set, l.undo = set, undo
+		l.set = set
+		l.undo = undo
 		key := fmt.Sprintf("key %s of %s %s/%s", o.Key, o.Kind, l.object.Deployer.Object.Namespace, o.Name)
 		switch {
 		case value == nil:
@@ -105,7 +109,7 @@ func (l *keyLocator) extractTargetPathKeys() {
 
 // warnOfNull warns that a null in the new values may fail to remove its key: if the chart has no default for it, or if client-side apply
 // drops it.
-func (x *routing) warnOfNull(c *releaseChange) {
+func (r *routing) warnOfNull(c *releaseChange) {
 	if !values.HasNull(c.set) {
 		return
 	}
@@ -113,5 +117,5 @@ func (x *routing) warnOfNull(c *releaseChange) {
 	if c.inlineField() != nil {
 		text = check.Sentences(text, "Client-side kubectl apply drops the null, which brings the default back.")
 	}
-	x.remedy.Warn(report.CautionPrecondition, text)
+	r.remedy.Warn(report.CautionPrecondition, text)
 }

@@ -59,52 +59,55 @@ func (r *Router) Route(subject report.Subject, remedy check.Remedy) (check.Remed
 	if r.snap == nil || remedy.Routed || !hasSource {
 		return remedy, nil
 	}
-	remedy.Settings, remedy.Routed = slices.Clone(remedy.Settings), true
-	x := &routing{Router: r, subject: subject, remedy: remedy}
+	remedy.Settings = slices.Clone(remedy.Settings)
+	remedy.Routed = true
+	routing := &routing{Router: r, subject: subject, remedy: remedy}
 	pod := r.subjectPod(subject)
 	// The steps will name the values. A plan keeps the warning, because its screen shows no steps.
 	if subject.Kind != "" && r.editsOnlyValues(remedy.Steps, pod) {
-		x.remedy.Cautions = slices.DeleteFunc(slices.Clone(remedy.Cautions), func(c report.Caution) bool { return c.Kind == report.CautionReverted })
+		routing.remedy.Cautions = slices.DeleteFunc(slices.Clone(remedy.Cautions), func(c report.Caution) bool { return c.Kind == report.CautionReverted })
 	}
 	var steps change.Steps
 	for _, step := range remedy.Steps {
-		steps = steps.Then(x.routeStep(step, r.objectToRoute(step, pod)))
-		for _, c := range x.charts {
+		steps = steps.Then(routing.routeStep(step, r.objectToRoute(step, pod)))
+		for _, c := range routing.charts {
 			if c.touched {
-				c.touched, c.end = false, len(steps)
+				c.touched = false
+				c.end = len(steps)
 			}
 		}
 	}
-	if len(remedy.Settings) > 0 && pod != nil && !x.editsPods {
-		first := x.routeSettings(pod)
-		for _, c := range x.charts {
+	if len(remedy.Settings) > 0 && pod != nil && !routing.editsPods {
+		first := routing.routeSettings(pod)
+		for _, c := range routing.charts {
 			c.end += len(first)
 		}
 		steps = first.Then(steps)
 	}
-	slices.SortStableFunc(x.charts, func(a, b *releaseChange) int { return cmp.Compare(a.end, b.end) })
-	for _, c := range slices.Backward(x.charts) {
-		steps = slices.Insert(steps, c.end, x.upgradeSteps(c)...)
-		x.remedy.Cautions = x.remedy.Cautions.And(c.findInlineValues().cautions)
-		x.warnOfNull(c)
+	slices.SortStableFunc(routing.charts, func(left, right *releaseChange) int { return cmp.Compare(left.end, right.end) })
+	for _, c := range slices.Backward(routing.charts) {
+		steps = slices.Insert(steps, c.end, routing.upgradeSteps(c)...)
+		routing.remedy.Cautions = routing.remedy.Cautions.And(c.findInlineValues().cautions)
+		routing.warnOfNull(c)
 	}
 	var located []report.Values
-	for _, c := range x.charts {
+	for _, c := range routing.charts {
 		if v := c.reportValues(); len(v.Keys) > 0 {
 			located = append(located, v)
 		}
 	}
-	if len(x.charts) == 1 {
-		if x.remedy.Release = x.charts[0].object.releaseID(); len(located) == 1 {
-			x.remedy.Values = &located[0]
+	if len(routing.charts) == 1 {
+		routing.remedy.Release = routing.charts[0].object.releaseID()
+		if len(located) == 1 {
+			routing.remedy.Values = &located[0]
 		}
 	}
-	if outcome := x.remedy.Check; len(x.charts) > 0 && outcome != nil && outcome.Outcome == report.Admissible {
-		x.remedy.Check = new(*outcome) // remedies can share it
-		x.remedy.Check.Detail = check.Sentences(outcome.Detail, "The chart was not rendered, so the rest of the upgrade was not checked.")
+	if outcome := routing.remedy.Check; len(routing.charts) > 0 && outcome != nil && outcome.Outcome == report.Admissible {
+		routing.remedy.Check = new(*outcome) // remedies can share it
+		routing.remedy.Check.Detail = check.Sentences(outcome.Detail, "The chart was not rendered, so the rest of the upgrade was not checked.")
 	}
-	x.remedy.Steps = steps
-	return x.remedy, located
+	routing.remedy.Steps = steps
+	return routing.remedy, located
 }
 
 // editsOnlyValues reports whether every edit of a managed object is made in the values of a Helm release.
@@ -122,21 +125,22 @@ func (r *Router) editsOnlyValues(steps change.Steps, pod *facts.Pod) (found bool
 
 // routeStep redirects a step to where its object is defined: Helm values, an operator's custom resource or a synced manifest. Other steps
 // are returned unchanged.
-func (x *routing) routeStep(step change.Step, o *managedObject) change.Steps {
+func (r *routing) routeStep(step change.Step, o *managedObject) change.Steps {
 	if o == nil {
 		return change.Steps{step}
 	}
-	d := o.splitEdit(step.Edits[0])
+	editParts := o.splitEdit(step.Edits[0])
 	if o.FromChart() {
-		x.editsPods = x.editsPods || len(o.template.Spec.Containers) > 0
-		return x.routeToValues(step, o, d)
+		r.editsPods = r.editsPods || len(o.template.Spec.Containers) > 0
+		return r.routeToValues(step, o, editParts)
 	}
-	x.warnOfDrift(o, o.drift)
+	r.warnOfDrift(o, o.drift)
 	switch {
 	case o.Manager.Tool == facts.OLM: // the Subscription does not have the fields of the ClusterServiceVersion
-	case o.Generator != nil && x.subject.Kind != "": // a plan keeps the edits that it simulated
-		return x.routeToOperator(step, o, d)
-	case o.hasUnreadOperator() && step.IsManual() && x.subject.Kind != "":
+		return change.Steps{step}
+	case o.Generator != nil && r.subject.Kind != "": // a plan keeps the edits that it simulated
+		return r.routeToOperator(step, o, editParts)
+	case o.hasUnreadOperator() && step.IsManual() && r.subject.Kind != "":
 		// YAML for the workload's container would not fit the operator's resource.
 		step.Instruction = fmt.Sprintf(unknownField, facts.KindAndName(o.Manager.Owner.Kind, o.Manager.Owner.Name), "it was not read")
 	case o.Manager.SyncsManifests():
@@ -152,25 +156,25 @@ func manifestLocation(m facts.Manager, o change.Object) string {
 
 // routeSettings redirects the remedy's program settings, such as a heap size, to the source of the pod's workload. It returns steps only
 // if that source is a Helm chart.
-func (x *routing) routeSettings(pod *facts.Pod) change.Steps {
+func (r *routing) routeSettings(pod *facts.Pod) change.Steps {
 	target := change.Pod(pod.Object.Namespace, pod.Object.Name)
 	if w := pod.Workload(); w != nil {
 		target = w.Object
 	}
-	o := x.loadObject(target, pod)
+	o := r.loadObject(target, pod)
 	switch {
 	case o.FromChart():
-		return x.routeToValues(change.Step{Effect: change.Modifies, Transient: true}, o, editParts{})
+		return r.routeToValues(change.Step{Effect: change.Modifies, Transient: true}, o, editParts{})
 	case o.Manager.Known():
-		x.addSourceToSettings(o.DescribeSourceOfTruth(target.Kind + " " + target.Name))
+		r.addSourceToSettings(o.DescribeSourceOfTruth(target.Kind + " " + target.Name))
 	}
 	return nil
 }
 
 // addSourceToSettings notes in each program setting of the remedy that it must be changed in source, such as a manifest in Git.
-func (x *routing) addSourceToSettings(source string) {
-	for i := range x.remedy.Settings {
-		addSourceToSetting(&x.remedy.Settings[i], source)
+func (r *routing) addSourceToSettings(source string) {
+	for i := range r.remedy.Settings {
+		addSourceToSetting(&r.remedy.Settings[i], source)
 	}
 }
 
@@ -187,10 +191,12 @@ func addSourceToSetting(s *report.Setting, source string) {
 
 // valuesFlagNames returns the names that identify the release unambiguously in --values, shortest first. "" means that no name is needed.
 func (r *Router) valuesFlagNames(id report.ReleaseID) []string {
-	alone, nameIsUnique := true, true
+	alone := true
+	nameIsUnique := true
 	for other := range r.releases() {
 		if other != id {
-			alone, nameIsUnique = false, nameIsUnique && other.Name != id.Name
+			alone = false
+			nameIsUnique = nameIsUnique && other.Name != id.Name
 		}
 	}
 	var names []string
@@ -204,9 +210,9 @@ func (r *Router) valuesFlagNames(id report.ReleaseID) []string {
 }
 
 // userValues returns the values that the user passed with --values for an object's release.
-func (x *routing) userValues(o *managedObject) (values.Outline, bool) {
-	for _, name := range slices.Backward(x.valuesFlagNames(o.releaseID())) {
-		if outline, ok := x.sources().ValuesFor(name); ok {
+func (r *routing) userValues(o *managedObject) (values.Outline, bool) {
+	for _, name := range slices.Backward(r.valuesFlagNames(o.releaseID())) {
+		if outline, ok := r.sources().ValuesFor(name); ok {
 			return outline, true
 		}
 	}
@@ -214,29 +220,29 @@ func (x *routing) userValues(o *managedObject) (values.Outline, bool) {
 }
 
 // rerunCommand returns the explain, verify or plan command that produced the remedy. A plan has no subject.
-func (x *routing) rerunCommand() change.Steps {
-	pod := x.subjectPod(x.subject)
-	_, err := x.snap.File(workload.WatchFile)
-	kind, isWorkload := workload.Selectable(x.subject.Kind)
+func (r *routing) rerunCommand() change.Steps {
+	pod := r.subjectPod(r.subject)
+	_, err := r.snap.File(workload.WatchFile)
+	kind, isWorkload := workload.Selectable(r.subject.Kind)
 	switch {
-	case x.subject.Kind == "":
+	case r.subject.Kind == "":
 		return change.Plugin("plan", "-o", "wide")
 	case isWorkload:
 		verb := "verify"
 		if err != nil {
 			verb = "explain"
 		}
-		return change.Plugin(verb, workload.Ref{Kind: kind, Name: x.subject.Name}.Argument(), "-n", x.subject.Namespace)
-	case pod == nil && x.subject.Namespace == "":
-		return change.Plugin("explain", strings.ToLower(x.subject.Kind), x.subject.Name)
+		return change.Plugin(verb, workload.Ref{Kind: kind, Name: r.subject.Name}.Argument(), "-n", r.subject.Namespace)
+	case pod == nil && r.subject.Namespace == "":
+		return change.Plugin("explain", strings.ToLower(r.subject.Kind), r.subject.Name)
 	case pod == nil:
-		return change.Plugin("explain", strings.ToLower(x.subject.Kind), x.subject.Name, "-n", x.subject.Namespace)
+		return change.Plugin("explain", strings.ToLower(r.subject.Kind), r.subject.Name, "-n", r.subject.Namespace)
 	case err != nil:
-		return change.ExplainPod(x.subject.Namespace, x.subject.Name)
+		return change.ExplainPod(r.subject.Namespace, r.subject.Name)
 	}
 	ref, owned := workload.Of(&pod.Object.ObjectMeta)
 	if !owned {
-		ref = workload.Ref{Kind: workload.Pod, Name: x.subject.Name}
+		ref = workload.Ref{Kind: workload.Pod, Name: r.subject.Name}
 	}
-	return change.Plugin("verify", ref.Argument(), "-n", x.subject.Namespace)
+	return change.Plugin("verify", ref.Argument(), "-n", r.subject.Namespace)
 }

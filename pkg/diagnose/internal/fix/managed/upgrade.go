@@ -25,7 +25,8 @@ const (
 
 // helmRelease returns the release name and namespace to pass to helm. By default, Flux stores a release in its HelmRelease's namespace.
 func (o *managedObject) helmRelease() change.HelmRelease {
-	m, storage := o.Applied, ""
+	m := o.Applied
+	storage := ""
 	if o.Deployer != nil {
 		storage = o.Deployer.StorageNamespace
 	}
@@ -49,7 +50,8 @@ func (o *managedObject) helmApplyMethods() (applied, patched bool) {
 	for _, e := range o.Applied.ManagedFields {
 		if isHelmFieldManager(e.Manager) {
 			applies := e.Operation == metav1.ManagedFieldsOperationApply
-			applied, patched = applied || applies, patched || !applies
+			applied = applied || applies
+			patched = patched || !applies
 		}
 	}
 	return applied, patched
@@ -57,7 +59,7 @@ func (o *managedObject) helmApplyMethods() (applied, patched bool) {
 
 // upgradeSteps returns the steps that apply a release's new values, usually a preview and helm upgrade, and adds their warnings to the
 // remedy. There are none if a key is uncertain, or a tool applies the values automatically.
-func (x *routing) upgradeSteps(c *releaseChange) change.Steps {
+func (r *routing) upgradeSteps(c *releaseChange) change.Steps {
 	switch {
 	case c.uncertain || len(c.keys) == 0:
 		return nil
@@ -67,39 +69,43 @@ func (x *routing) upgradeSteps(c *releaseChange) change.Steps {
 		return nil
 	case c.upgradeMayRevertEdits():
 		if len(c.running) > 0 {
-			x.remedy.Warn(report.CautionOverwrite, "The values may lack "+check.Join(c.running)+". An upgrade without it replaces the image or fails with a conflict.")
+			r.remedy.Warn(report.CautionOverwrite, "The values may lack "+check.Join(c.running)+". An upgrade without it replaces the image or fails with a conflict.")
 		}
 		return c.manualUpgradeStep()
 	}
-	release, placeholders := c.object.helmRelease(), []string{"CHART with the chart that you installed"}
-	if release.Version = c.chartVersion(); release.Version == "" {
+	release := c.object.helmRelease()
+	placeholders := []string{"CHART with the chart that you installed"}
+	release.Version = c.chartVersion()
+	if release.Version == "" {
 		placeholders = append(placeholders, "INSTALLED with its version in helm list")
 	}
 	if c.otherImage {
-		release.Revision, placeholders = "REVISION", append(placeholders, "REVISION with the one in helm history that runs")
-		x.remedy.Warn(report.CautionPrecondition, "The values have another image tag than "+c.object.title()+", as after an upgrade that failed before it was applied.")
+		release.Revision = "REVISION"
+		placeholders = append(placeholders, "REVISION with the one in helm history that runs")
+		r.remedy.Warn(report.CautionPrecondition, "The values have another image tag than "+c.object.title()+", as after an upgrade that failed before it was applied.")
 	}
 	command := release.Upgrade(c.file)
-	if numbers := x.largeIntegerAssignments(c); len(numbers) > 0 {
+	if numbers := r.largeIntegerAssignments(c); len(numbers) > 0 {
 		command = command.Flags("--set", strings.Join(numbers, ","))
 	}
-	switch c.flag = c.serverSideApplyFlag(); c.flag {
+	c.flag = c.serverSideApplyFlag()
+	switch c.flag {
 	case clientSide:
-		x.remedy.Warn(report.CautionSideEffect, "The release keeps client-side apply until you upgrade it with --server-side=true.")
+		r.remedy.Warn(report.CautionSideEffect, "The release keeps client-side apply until you upgrade it with --server-side=true.")
 	case forceConflicts:
-		x.remedy.Warn(report.CautionOverwrite, forceConflicts+" also overwrites edits of the release's other objects.")
+		r.remedy.Warn(report.CautionOverwrite, forceConflicts+" also overwrites edits of the release's other objects.")
 	}
 	if c.flag != "" {
 		command = command.Flags(c.flag)
 	}
-	x.remedy.Warn(report.CautionNote, "Helm rejects the upgrade while another one is pending. Wait for that one, or if it was interrupted, run helm rollback with its own revision.")
+	r.remedy.Warn(report.CautionNote, "Helm rejects the upgrade while another one is pending. Wait for that one, or if it was interrupted, run helm rollback with its own revision.")
 	preview := change.ByHand("Preview the upgrade. Replace " + check.Join(placeholders) + ", and repeat any --post-renderer:").Showing(release.Preview(command))
 	return preview.Then(change.ByHand("If the preview shows only the changes that you want, upgrade the release in the same way:").Showing(command))
 }
 
 // largeIntegerAssignments returns the --set assignments that keep Helm from rendering large integers as floats. It warns of those that the
 // command cannot repeat.
-func (x *routing) largeIntegerAssignments(c *releaseChange) []string {
+func (r *routing) largeIntegerAssignments(c *releaseChange) []string {
 	const mostNamed = 4
 	assignments, byHand := c.given.LongNumbers(c.keys)
 	if c.otherImage { // the given values are those of another revision
@@ -113,7 +119,7 @@ func (x *routing) largeIntegerAssignments(c *releaseChange) []string {
 		byHand = append(byHand[:mostNamed], fmt.Sprintf("%d more", more))
 	}
 	if len(byHand) > 0 {
-		x.remedy.Warn(report.CautionPrecondition, "If you set "+check.Join(byHand)+" with --set, add that flag again. Otherwise Helm renders a long number as a float.")
+		r.remedy.Warn(report.CautionPrecondition, "If you set "+check.Join(byHand)+" with --set, add that flag again. Otherwise Helm renders a long number as a float.")
 	}
 	return assignments
 }
@@ -140,6 +146,7 @@ func (c *releaseChange) undoInstruction() string {
 	case !c.isManagedByHelm() || c.upgradeMayRevertEdits():
 		return check.Sentences(c.undoByHand...)
 	case !applied || !values.HasNull(c.undo) || c.flag == clientSide:
+		return again + ". Take the fix out of your own values file."
 	case c.flag == "":
 		again += " with " + clientSide
 	default:

@@ -36,6 +36,7 @@ func ExhaustionAdvice(p *profile.Profile, log profile.Log, reason program.Reason
 	case reason == program.SharedMemoryFull:
 		return sharedMemoryAdvice(p, limit, uint64(m.Numbers["bytes"]))
 	case program.Match{Reason: reason}.Signature().Runtime != p.Runtime.Name:
+		return Advice{}, false
 	case reason == program.JVMHeapFull, reason == program.NodeJSHeapFull, reason == program.DotNetHeapFull:
 		return heapFullAdvice(p, log, limit)
 	case reason == program.JVMDirectMemoryFull:
@@ -84,41 +85,56 @@ func estimateHeapCeiling(p *profile.Profile, log profile.Log, limit uint64) heap
 		// A heap that ended at about that size shows that nothing overrides the flag.
 		endedAtFlag := lastGC >= heap.Bytes/4*3 && lastGC <= heap.Bytes/4*5
 		h.observed = h.observed || endedAtFlag
-		h.text, h.because = fmt.Sprintf("%s (%s)", FormatSize(heap.Bytes), strings.TrimSuffix(setting.DescribeFlag(*heap.Flag), ",")), []report.Evidence{heap.Flag.Evidence}
+		h.text = fmt.Sprintf("%s (%s)", FormatSize(heap.Bytes), strings.TrimSuffix(setting.DescribeFlag(*heap.Flag), ","))
+		h.because = []report.Evidence{heap.Flag.Evidence}
 		// A heap of that size was never filled, so the unread command line sets a smaller one.
 		overridable := heap.Flag.Source == profile.Env && heap.Flag.Form != program.Variable && heap.Flag.Variable != javaOverride
-		unconfirmed, neverFilled := !h.observed && !p.CommandLineRead, measured && peak.Bytes < heap.Bytes/2
+		unconfirmed := !h.observed && !p.CommandLineRead
+		neverFilled := measured && peak.Bytes < heap.Bytes/2
 		if overridable && unconfirmed && neverFilled {
 			h.text = fmt.Sprintf("under %s, the peak usage, so a flag in the image most likely overrides %s", FormatSize(peak.Bytes), setting.DescribeFlag(*heap.Flag))
-			h.Bytes, h.because, h.overridden = peak.Bytes, append(h.because, peak.Because...), true
+			h.Bytes = peak.Bytes
+			h.because = append(h.because, peak.Because...)
+			h.overridden = true
 		}
 		return h
 	}
 	if known && heap.OfApp {
-		h.text, h.because = fmt.Sprintf("%s, the default of %s", FormatSize(heap.Bytes), p.App.Name), p.Because
+		h.text = fmt.Sprintf("%s, the default of %s", FormatSize(heap.Bytes), p.App.Name)
+		h.because = p.Because
 		h.unread = p.HasUnreadOptions()
 		h.observed = p.App.Verified.Confirmed() && !p.MayHaveHiddenOptions()
 		return h
 	}
 	if known {
-		h.text, h.assumed = FormatSize(heap.Bytes)+" by default", !measured
+		h.text = FormatSize(heap.Bytes) + " by default"
+		h.assumed = !measured
 		h.unread = p.HasUnreadOptions() && peak.Bytes < heap.Bytes/4*3
-		h.because, h.observed = peak.Because, h.observed && measured
+		h.because = peak.Because
+		h.observed = h.observed && measured
 		if used := peak.Bytes / 4 * 3; used > heap.Bytes+32*Mi {
-			h.Bytes, h.text, h.observed = used, "about "+FormatSize(used)+", judging by peak usage", false
+			h.Bytes = used
+			h.text = "about " + FormatSize(used) + ", judging by peak usage"
+			h.observed = false
 		}
 		return h
 	}
 	if lastGC > 0 {
-		h.Bytes, h.because = lastGC, []report.Evidence{log.Evidence(gc, "the heap after its last collection")}
+		h.Bytes = lastGC
+		h.because = []report.Evidence{log.Evidence(gc, "the heap after its last collection")}
 		h.text = "about " + FormatSize(h.Bytes)
 	} else if measured {
-		h.Bytes, h.because, h.text = peak.Bytes, peak.Because, "under "+FormatSize(peak.Bytes)
+		h.Bytes = peak.Bytes
+		h.because = peak.Because
+		h.text = "under " + FormatSize(peak.Bytes)
 	} else {
-		h.Bytes, h.text, h.assumed = limit/2, "about "+FormatSize(limit/2)+" by default", true
+		h.Bytes = limit / 2
+		h.text = "about " + FormatSize(limit/2) + " by default"
+		h.assumed = true
 	}
 	// V8 takes about half of a limit up to 4Gi, and at least 256Mi.
-	if h.hidden = !h.assumed && h.Bytes < min(max(limit/3, 128*Mi), Gi); h.hidden {
+	h.hidden = !h.assumed && h.Bytes < min(max(limit/3, 128*Mi), Gi)
+	if h.hidden {
 		h.text += ", most likely by a flag in the image"
 	}
 	h.observed = h.observed && !h.hidden && !h.assumed
@@ -128,7 +144,8 @@ func estimateHeapCeiling(p *profile.Profile, log profile.Log, limit uint64) heap
 // heapFullAdvice explains a full heap, with a fix that raises it to what fits in the memory limit. The fix raises the limit too if the heap
 // would grow by less than half.
 func heapFullAdvice(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) {
-	runtime, current := p.Runtime.Name, estimateHeapCeiling(p, log, limit)
+	runtime := p.Runtime.Name
+	current := estimateHeapCeiling(p, log, limit)
 	followsNode := limit == 0 && current.Flag == nil
 	if current.Bytes == 0 || followsNode {
 		return Advice{}, false
@@ -137,34 +154,41 @@ func heapFullAdvice(p *profile.Profile, log profile.Log, limit uint64) (Advice, 
 		return Advice{Cause: "The heap's ceiling is unknown: variables from a ConfigMap or Secret may set it", Because: current.because, Remedies: []check.Remedy{PrintHeapEnvRemedy(p)}, Assumed: true}, true
 	}
 	a := Advice{Cause: "The heap is capped at " + current.text, Because: current.because, Assumed: current.Flag == nil || current.overridden}
-	heap, raised := p.MaxHeapForLimit(limit), uint64(0)
+	heap := p.MaxHeapForLimit(limit)
+	raised := uint64(0)
 	goal := fmt.Sprintf("Raise the heap to %s, which fits in the current limit.", FormatSize(heap))
 	if limit > 0 {
 		a.Cause += fmt.Sprintf("; limits.memory is %s", Quantity(limit))
 		a.Arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", FormatSize(limit), FormatSize(limit-heap), p.Runtime.OffHeap, FormatSize(heap))
 	}
 	if text, because, ok := DescribeIgnoredHeapFlag(p); ok {
-		a.Cause, a.Because = a.Cause+". "+text, append(slices.Clip(a.Because), because)
+		a.Cause = a.Cause + ". " + text
+		a.Because = append(slices.Clip(a.Because), because)
 	}
 	if heap < current.Bytes/2*3 {
 		heap = RoundUp(max(2*current.Bytes, 128*Mi))
 		if maximum := uint64(p.AppOrRuntime().Memory.Maximum); maximum > 0 && heap > maximum {
-			if heap = maximum; current.Bytes > maximum/10*9 {
-				a.Arithmetic, a.Remedies = "", []check.Remedy{{Summary: fmt.Sprintf("Spread the load over more replicas. %s should not have a heap above %s.", p.AppOrRuntime().Name, FormatSize(maximum))}}
+			heap = maximum
+			if current.Bytes > maximum/10*9 {
+				a.Arithmetic = ""
+				a.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Spread the load over more replicas. %s should not have a heap above %s.", p.AppOrRuntime().Name, FormatSize(maximum))}}
 				return a, true
 			}
 		}
-		goal, a.Arithmetic = fmt.Sprintf("Raise the heap to %s.", FormatSize(heap)), ""
+		goal = fmt.Sprintf("Raise the heap to %s.", FormatSize(heap))
+		a.Arithmetic = ""
 		if limit > 0 {
 			raised = max(LimitForHeap(p, heap), limit)
 			goal = "Raise the heap, and limits.memory to hold it."
 			a.Arithmetic = fmt.Sprintf("heap %s + %s for %s = limit %s", FormatSize(heap), FormatSize(raised-heap), p.Runtime.OffHeap, FormatSize(raised))
 		}
 	}
-	dotNetDefault, computed := runtime == program.DotNet && current.Flag == nil, current.Flag != nil && current.Flag.Computed
+	dotNetDefault := runtime == program.DotNet && current.Flag == nil
+	computed := current.Flag != nil && current.Flag.Computed
 	growsWithLimit := computed || (current.OfApp && current.FollowsLimit())
 	if dotNetDefault || (growsWithLimit && raised > 0) {
-		raised, a.Arithmetic = NextLimitOnNode(p.Pod, limit), ""
+		raised = NextLimitOnNode(p.Pod, limit)
+		a.Arithmetic = ""
 		a.Remedies = []check.Remedy{fix.Configure(p.Pod, "Raise limits.memory. The heap grows with it.", change.Resources{Container: p.Container.Name, Own: ResourcesForLimit(p.Container.Resources, raised)})}
 	} else {
 		a.Remedies = largerHeapRemedies(p, current, heap, goal, limit, raised)
@@ -184,18 +208,19 @@ func largerHeapRemedies(p *profile.Profile, current heapCeiling, heap uint64, go
 	cannotShrink := jvm && limit > 0 && heap >= limit
 	edit := setHeap(p, current.Heap, heap, current.observed)
 	mayOverride := p.App.Name == "" && !fix.IsManaged(p.Pod)
-	switch {
-	case misplaced:
-	case cannotShrink && !current.observed && mayOverride:
-		edit = setJVMOptions(p, nil, heapRoles(), setting.SizeOption(s, heap))
-	case current.overridden && !jvm:
-		edit = setting.Manual(p, setting.InEntrypoint, setting.SizeOption(s, heap))
-	case current.hidden:
-		edit = setting.Manual(p, "the node command line, which overrides NODE_OPTIONS", setting.SizeOption(s, heap))
-	case current.assumed && jvm && p.App.Name == "":
-		// Unlike an override, a percentage cannot shrink a larger heap that the image sets.
-		percent, _ := p.Runtime.Setting(program.HeapPercent)
-		edit = setting.InVariable(p, "JAVA_TOOL_OPTIONS", nil, setting.Option{Setting: percent, Value: fmt.Sprintf("%d.0", (heap*100+Mi)/max(raised, limit))}).AdviceUnless(false)
+	if !misplaced {
+		switch {
+		case cannotShrink && !current.observed && mayOverride:
+			edit = setJVMOptions(p, nil, heapRoles(), setting.SizeOption(s, heap))
+		case current.overridden && !jvm:
+			edit = setting.Manual(p, setting.InEntrypoint, setting.SizeOption(s, heap))
+		case current.hidden:
+			edit = setting.Manual(p, "the node command line, which overrides NODE_OPTIONS", setting.SizeOption(s, heap))
+		case current.assumed && jvm && p.App.Name == "":
+			// Unlike an override, a percentage cannot shrink a larger heap that the image sets.
+			percent, _ := p.Runtime.Setting(program.HeapPercent)
+			edit = setting.InVariable(p, "JAVA_TOOL_OPTIONS", nil, setting.Option{Setting: percent, Value: fmt.Sprintf("%d.0", (heap*100+Mi)/max(raised, limit))}).AdviceUnless(false)
+		}
 	}
 	remedies := []check.Remedy{SettingRemedy(p, edit.AsIncrease(), goal, raised)}
 	runtimeDefault := current.Flag == nil && !current.OfApp && p.Runtime.HeapPercent > 0
@@ -249,13 +274,16 @@ func jvmPoolAdvice(p *profile.Profile, role program.Role, poolName string, limit
 	currentCap := min(loggedCap, maxBytes)
 	a.Cause = fmt.Sprintf("The JVM caps %s at %s", poolName, FormatSize(currentCap))
 	if f, presence := p.Flag(role); presence == profile.Set && f.Bytes > 0 {
-		currentCap, flag, a.Because = min(f.Bytes, maxBytes), &f, []report.Evidence{f.Evidence}
+		currentCap = min(f.Bytes, maxBytes)
+		flag = &f
+		a.Because = []report.Evidence{f.Evidence}
 		a.Cause = fmt.Sprintf("The JVM caps %s at %s (%s)", poolName, FormatSize(currentCap), setting.DescribeFlag(f))
 	}
 	if currentCap == 0 {
 		return a, false
 	}
-	size, raised := RoundUp(max(2*currentCap, min(4*currentCap, 256*Mi))), uint64(0)
+	size := RoundUp(max(2*currentCap, min(4*currentCap, 256*Mi)))
+	raised := uint64(0)
 	goal := fmt.Sprintf("Raise the cap to %s.", FormatSize(size))
 	if peak, ok := peakUsage(p); limit > 0 && (!ok || WithHeadroom(peak.Bytes+size-currentCap) > limit) {
 		raised = RoundUp(limit + size - currentCap)
@@ -273,7 +301,8 @@ func phpMemoryAdvice(p *profile.Profile, limit, loggedScriptLimit uint64) (Advic
 		return Advice{}, false
 	}
 	current := min(loggedScriptLimit, maxBytes)
-	size, raised := RoundUp(2*current), uint64(0)
+	size := RoundUp(2 * current)
+	raised := uint64(0)
 	a := Advice{Cause: fmt.Sprintf("%s is %s", s.Name, FormatSize(current))}
 	goal := fmt.Sprintf("Raise %s.", s.Name)
 	if limit > 0 {
@@ -314,15 +343,19 @@ func DevShmFullAdvice(p *profile.Profile) (Advice, bool) {
 // sharedMemoryAdvice returns advice to enlarge /dev/shm and, if needed, the memory limit. segmentBytes is the size of the segment that
 // did not fit, or 0 if the log does not have it.
 func sharedMemoryAdvice(p *profile.Profile, limit, segmentBytes uint64) (Advice, bool) {
-	pod, container := p.Pod, p.Container
+	pod := p.Pod
+	container := p.Container
 	want := change.Resources{Container: container.Name, Volume: "dev-shm", MountPath: DevShm}
 	currentSize := uint64(defaultShm)
 	if i := slices.IndexFunc(container.VolumeMounts, func(m corev1.VolumeMount) bool { return strings.TrimSuffix(m.MountPath, "/") == DevShm }); i >= 0 {
-		want.Volume, want.MountPath, currentSize = container.VolumeMounts[i].Name, "", 0
+		want.Volume = container.VolumeMounts[i].Name
+		want.MountPath = ""
+		currentSize = 0
 	}
 	for _, v := range pod.Object.Spec.Volumes {
 		switch {
 		case v.Name != want.Volume:
+			continue
 		case want.MountPath != "":
 			return Advice{}, false // the name is taken
 		case v.EmptyDir != nil && v.EmptyDir.SizeLimit != nil:

@@ -28,7 +28,8 @@ func setHeap(p *profile.Profile, current profile.Heap, heap uint64, observed boo
 	if present := p.Present(); present != p {
 		p = present
 		if edited, known := p.ConfiguredHeap(Bytes(p.Container.Resources.Limits)); known && edited.Flag != nil {
-			current, observed = edited, observed && p.IsKnownEffective(edited.Flag)
+			current = edited
+			observed = observed && p.IsKnownEffective(edited.Flag)
 		}
 	}
 	s := heapSetting(p, current.Flag)
@@ -106,7 +107,8 @@ func dependentOptions(p *profile.Profile, s program.Setting, current, size uint6
 // uses the application's own options variable, or else _JAVA_OPTIONS. replaced lists the kinds of options to remove from the variable.
 func setJVMOptions(p *profile.Profile, current *profile.Flag, replaced []program.Role, options ...setting.Option) setting.Edit {
 	if present := p.Present(); present != p {
-		p, current = present, present.TemplateFlagFor(current)
+		p = present
+		current = present.TemplateFlagFor(current)
 	}
 	override := setting.InVariable(p, javaOverride, replaced, options...).WithNote(javaOverride + " overrides the JVM's other options.")
 	appVariable, hasAppVariable := p.AppOptionsVariable()
@@ -121,7 +123,8 @@ func setJVMOptions(p *profile.Profile, current *profile.Flag, replaced []program
 		// The command line beats the variables that the JVM reads by itself, but not those that a start script puts there.
 		o, _ := program.OptionsNamed(current.Variable)
 		inPlace := setting.InVariable(p, current.Variable, replaced, options...)
-		wins, editable := p.CommandLineKnown() || o.Script, inPlace.HasCommand() || staysInPlace
+		wins := p.CommandLineKnown() || o.Script
+		editable := inPlace.HasCommand() || staysInPlace
 		if o.Overrides || (wins && editable) {
 			return inPlace
 		}

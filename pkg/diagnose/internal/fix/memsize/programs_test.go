@@ -44,8 +44,10 @@ type started struct {
 
 func (s started) profile(t *testing.T) *profile.Profile {
 	b := bundletest.Recorded("smt2-k612/bundle", "shop", "throttled")(t)
-	k := b.Container("app")
-	k.Command, k.Args, k.Env = nil, nil, s.env
+	container := b.Container("app")
+	container.Command = nil
+	container.Args = nil
+	container.Env = s.env
 	b.Processes("app", bundletest.Process{Name: s.process, Command: s.process + " " + s.flags, Go: s.process == "server", AnonMiB: 50})
 	return profile.ForContainerName(facts.NewPod(facts.NewNode(b.Open(), b.Node, time.Time{}), b.Pod()), "app")
 }

@@ -42,23 +42,29 @@ func RaiseLimit(pod *facts.Pod, container facts.Container, podLevel bool, need N
 	hasPodLimit := pod.Object.Spec.Resources != nil && !pod.Object.Spec.Resources.Limits.Memory().IsZero()
 	_, limitField := pod.LimitField(container.Name, corev1.ResourceMemory)
 	podLevel = hasPodLimit && (podLevel || !facts.IsContainerLimit(limitField))
-	current, field := fix.EffectiveResources(pod, container), "limits.memory"
+	current := fix.EffectiveResources(pod, container)
+	field := "limits.memory"
 	if podLevel {
-		current, field = *pod.Object.Spec.Resources, "the pod-level limits.memory"
+		current = *pod.Object.Spec.Resources
+		field = "the pod-level limits.memory"
 	}
 	limit := Bytes(current.Limits)
 	if limit == 0 {
 		return check.Remedy{}, false
 	}
-	guess, demandUnknown := need.Limit == 0, fmt.Sprintf("demand above %s is unknown.", current.Limits.Memory())
-	want, measured := RoundUp(need.Limit), need.Limit > limit
+	guess := need.Limit == 0
+	demandUnknown := fmt.Sprintf("demand above %s is unknown.", current.Limits.Memory())
+	want := RoundUp(need.Limit)
+	measured := need.Limit > limit
 	if want <= limit {
 		want = NextLimitOnNode(pod, limit)
 	}
 	if replicas := healthyReplicaPeak(pod, container.Name, need.Replicas); guess && !podLevel && replicas.Count > 0 {
 		peaked := fmt.Sprintf("%s peaked at %s.", facts.HealthyReplicasText(replicas.Count), check.Bytes(replicas.Peak))
 		if replicas.Peak > limit {
-			want, need.Why, measured = WithHeadroom(replicas.Peak), peaked, true
+			want = WithHeadroom(replicas.Peak)
+			need.Why = peaked
+			measured = true
 		} else { // this replica is not like them
 			need.Why = strings.TrimSuffix(cmp.Or(need.Why, demandUnknown), ".") + "; " + peaked
 		}
@@ -66,7 +72,8 @@ func RaiseLimit(pod *facts.Pod, container facts.Container, podLevel bool, need N
 	if allocatable := Allocatable(pod) &^ (fix.WholeSteps - 1); allocatable > 0 && want > allocatable {
 		const larger = "Reduce memory usage or use a larger node. The limit already covers"
 		_, nodeText := fix.MostMemory(pod)
-		switch want = allocatable; {
+		want = allocatable
+		switch {
 		case want <= limit:
 			return check.Remedy{Summary: fmt.Sprintf("%s all allocatable memory of %s.", larger, nodeText)}, true
 		case !CanRaise(pod, limit):
@@ -90,7 +97,8 @@ func RaiseLimit(pod *facts.Pod, container facts.Container, podLevel bool, need N
 	if podLevel {
 		r = fix.ChangePod(pod, summary, amounts.Requests, amounts.Limits)
 	}
-	r.Guessed, r.Alternative = !measured, need.If != ""
+	r.Guessed = !measured
+	r.Alternative = need.If != ""
 	if !podLevel {
 		warnOfDefaultHeap(&r, profile.Of(pod, container), limit, Bytes(amounts.Limits))
 	}
@@ -113,8 +121,10 @@ func resourcesForTemplate(pod *facts.Pod, container string, current corev1.Resou
 	memory := func(bytes uint64) corev1.ResourceList {
 		return corev1.ResourceList{corev1.ResourceMemory: *Quantity(bytes)}
 	}
-	limit, templateLimit := Bytes(current.Limits), Bytes(template.Limits)
-	revision, defaulted := pod.Revision(pod.Workload()), pod.DefaultLimit(container, corev1.ResourceMemory)
+	limit := Bytes(current.Limits)
+	templateLimit := Bytes(template.Limits)
+	revision := pod.Revision(pod.Workload())
+	defaulted := pod.DefaultLimit(container, corev1.ResourceMemory)
 	switch {
 	case templateLimit >= want, guess && templateLimit >= limit/2*3: // a guess is no better than the higher limit that someone has already chosen
 		return corev1.ResourceRequirements{Limits: memory(min(want, templateLimit))}
@@ -134,8 +144,8 @@ func resourcesForTemplate(pod *facts.Pod, container string, current corev1.Resou
 // It skips the cgroup of a replica that reached its limit, because page cache fills any limit.
 func healthyReplicaPeak(pod *facts.Pod, container string, history Replicas) Replicas {
 	var read Replicas
-	for _, s := range pod.Siblings(container) {
-		for _, g := range s.Groups.Containers {
+	for _, podFacts := range pod.Siblings(container) {
+		for _, g := range podFacts.Groups.Containers {
 			if g.Name != container {
 				continue
 			}

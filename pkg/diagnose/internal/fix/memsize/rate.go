@@ -2,9 +2,11 @@ package memsize
 
 // FormatRate formats bytes per second as "8Mi/s", or per minute below 1Mi/s.
 func FormatRate(perSecond float64) string {
-	per, bytes := "/s", uint64(min(max(perSecond, 0), maxBytes/60))
+	per := "/s"
+	bytes := uint64(min(max(perSecond, 0), maxBytes/60))
 	if bytes < Mi {
-		per, bytes = "/min", bytes*60
+		per = "/min"
+		bytes = bytes * 60
 	}
 	if bytes < Mi {
 		return FormatSize(bytes&^1023) + per

@@ -12,8 +12,10 @@ import (
 // RestoreHeap returns a fix that reverts a heap cap in the pod spec that made the program run out of heap. before is the earlier heap size,
 // or 0 if the image set it. With raiseLimit, the memory limit rises too if needed, because the earlier heap would bring back the OOM kill.
 func RestoreHeap(p *profile.Profile, current profile.Heap, before uint64, raiseLimit bool) check.Remedy {
-	limit, raised := Bytes(p.Container.Resources.Limits), uint64(0)
-	heap, goal := before, fmt.Sprintf("Restore the heap of %s.", FormatSize(before))
+	limit := Bytes(p.Container.Resources.Limits)
+	raised := uint64(0)
+	heap := before
+	goal := fmt.Sprintf("Restore the heap of %s.", FormatSize(before))
 	switch {
 	case before == 0:
 		raised = NextLimitOnNode(p.Pod, limit)

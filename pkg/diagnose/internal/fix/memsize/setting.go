@@ -38,7 +38,8 @@ type Choice struct {
 // Remedies returns the fix that edits the program's setting and, if possible, a fix that raises the memory limit. The edit comes first
 // if ch.Leads is set and the edit is known to take effect.
 func (ch Choice) Remedies(p *profile.Profile) []check.Remedy {
-	pod, container := p.Pod, p.Container
+	pod := p.Pod
+	container := p.Container
 	edit := SettingRemedy(p, ch.Edit, ch.Goal, 0)
 	if node := Allocatable(pod); ch.Need == nil || (node > 0 && ch.Need.Limit > node) {
 		return []check.Remedy{edit}

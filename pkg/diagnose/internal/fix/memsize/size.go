@@ -94,7 +94,8 @@ func FormatSize(bytes uint64) string {
 
 // FormatPartOf formats two sizes as "127.05 of 128Mi", or with both units where they differ.
 func FormatPartOf(part, whole uint64) string {
-	a, b := check.Bytes(part), check.Bytes(whole)
+	a := check.Bytes(part)
+	b := check.Bytes(whole)
 	if unit := strings.TrimLeft(b, "0123456789."); strings.TrimLeft(a, "0123456789.") == unit {
 		a = strings.TrimSuffix(a, unit)
 	}
@@ -120,7 +121,9 @@ func ResourcesForLimit(current corev1.ResourceRequirements, limit uint64) corev1
 		return corev1.ResourceList{corev1.ResourceMemory: *Quantity(bytes)}
 	}
 	out := corev1.ResourceRequirements{Limits: memory(limit)}
-	switch request, old := Bytes(current.Requests), Bytes(current.Limits); {
+	request := Bytes(current.Requests)
+	old := Bytes(current.Limits)
+	switch {
 	case request >= old || request > limit:
 		out.Requests = memory(limit)
 	case limit > old:

@@ -32,7 +32,8 @@ func WithKubeletSteps(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 	}
 	n := facts.NewNode(s, edit.Name, time.Time{})
 	settings, _ := n.KubeletSettings()
-	set, rest := r.Steps[:1].In(settings+" on node "+n.Name), r.Steps[1:]
+	set := r.Steps[:1].In(settings + " on node " + n.Name)
+	rest := r.Steps[1:]
 	var files []string
 	for _, checkpoint := range checkpointFields {
 		if slices.ContainsFunc(checkpoint.fields, edit.Touches) {
@@ -40,12 +41,13 @@ func WithKubeletSteps(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 		}
 	}
 	_, up, known := n.Ready()
-	switch down := known && !up; {
-	case rest.Runnable():
-	case len(files) == 0 || down: // a kubelet that does not start has its own finding if it rejects a checkpoint
-		set = set.Then(change.ByHand("Restart the kubelet."))
-	default:
-		set = change.ByHand("Drain the node.").Then(set, change.ByHand("Delete "+check.Join(files)+", and restart the kubelet."), change.ByHand("Uncordon the node."))
+	if !rest.Runnable() {
+		// A kubelet that does not start has its own finding if it rejects a checkpoint.
+		if down := known && !up; len(files) == 0 || down {
+			set = set.Then(change.ByHand("Restart the kubelet."))
+		} else {
+			set = change.ByHand("Drain the node.").Then(set, change.ByHand("Delete "+check.Join(files)+", and restart the kubelet."), change.ByHand("Uncordon the node."))
+		}
 	}
 	r.Steps = set.Then(rest)
 	return r

@@ -16,7 +16,8 @@ import (
 // Shell returns the step that runs scripts as root on the node, in the way that its platform offers, such as SSH. If there is none, the
 // step only gives the reason.
 func Shell(n *facts.Node, effect change.Effect, scripts ...string) change.Steps {
-	p, script := n.Platform(), strings.Join(scripts, "; ")
+	p := n.Platform()
+	script := strings.Join(scripts, "; ")
 	host := strings.TrimPrefix(p.User+"@"+n.Name, "@")
 	if n.Snap != nil && n.Snap.Unnamed() {
 		return change.Run(effect, "sudo", "sh", "-c", script)

@@ -63,8 +63,8 @@ func (e Edit) otherConfigMapUsers() (users []string) {
 		if pod.Namespace != own.Namespace || !facts.IsActivePod(pod) {
 			continue
 		}
-		uses := func(k corev1.Container) bool {
-			return slices.Contains(program.ConfigMapsOf(&pod.Spec, &k), e.seen.ConfigMap)
+		uses := func(container corev1.Container) bool {
+			return slices.Contains(program.ConfigMapsOf(&pod.Spec, &container), e.seen.ConfigMap)
 		}
 		if owner := workload.SubjectOf(&pod.ObjectMeta); owner != own && slices.ContainsFunc(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers), uses) {
 			users = append(users, owner.Kind+" "+owner.Name)

@@ -39,7 +39,8 @@ func (e Edit) isAlreadyInTemplate(resizes bool) bool {
 	if e.profile.Before == nil || !parsed {
 		return false
 	}
-	want, current := max(float64(target.Bytes), target.Number), numericValue(e.profile, o.Setting)
+	want := max(float64(target.Bytes), target.Number)
+	current := numericValue(e.profile, o.Setting)
 	if unchanged := current == numericValue(e.profile.Before, o.Setting); current == 0 || (unchanged && (resizes || e.compareTemplateLimit() <= 0)) {
 		return false
 	}

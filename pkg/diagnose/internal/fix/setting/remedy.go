@@ -28,7 +28,8 @@ func (e Edit) Remedy(goal string, resources corev1.ResourceRequirements) check.R
 // buildRemedy returns the fix that makes the edit and sets the resources, with a command where possible, and warns of its risks. It leaves
 // the setting alone if the template already has it, or has a lower limit that the fix does not change.
 func (e Edit) buildRemedy(summary string, resources corev1.ResourceRequirements) check.Remedy {
-	pod, want := e.profile.Pod, change.Resources{Container: e.profile.Container.Name, Own: resources}
+	pod := e.profile.Pod
+	want := change.Resources{Container: e.profile.Container.Name, Own: resources}
 	resizes := !want.Empty()
 	var r check.Remedy
 	switch {
@@ -193,10 +194,14 @@ func (e Edit) reportSettings() []report.Setting {
 	for _, o := range e.options {
 		s := report.Setting{Name: cmp.Or(o.Label, o.Name), Value: o.Value, Argument: e.owningProgram().AsArgument(o.Setting, o.Value), Where: e.location(), Instruction: e.instruction()}
 		if e.inConfigMap() {
-			s.Argument, s.Source = e.formatOption(o), sourceNames[profile.ConfigMap]
+			s.Argument = e.formatOption(o)
+			s.Source = sourceNames[profile.ConfigMap]
 		}
 		if f := e.currentFlag(o); f != nil {
-			s.Source, s.Was, s.Old, s.In = sourceNames[f.Source], f.Value, cmp.Or(f.Written, f.Text()), f.Variable
+			s.Source = sourceNames[f.Source]
+			s.Was = f.Value
+			s.Old = cmp.Or(f.Written, f.Text())
+			s.In = f.Variable
 			if f.Source == profile.ConfigMap {
 				s.In = f.ConfigMap + "/" + f.Key
 			}

@@ -55,7 +55,8 @@ const (
 // Set returns an edit that sets the options where the first option currently takes effect, such as a ConfigMap, args or a variable.
 func Set(p *profile.Profile, options ...Option) Edit {
 	p = p.Present()
-	first, current := options[0], p.EffectiveValue(options[0].Setting).Flag
+	first := options[0]
+	current := p.EffectiveValue(options[0].Setting).Flag
 	options = append(slices.Clip(options), loweredDependents(p, first)...)
 	envDecides := current == nil || current.Source == profile.Env || first.Script
 	switch {
@@ -92,14 +93,16 @@ func Manual(p *profile.Profile, where string, options ...Option) Edit {
 // InPlaceOf returns an edit that sets the options where flag f was found: in a ConfigMap, the container's args or the image's command line.
 func InPlaceOf(p *profile.Profile, f *profile.Flag, options ...Option) Edit {
 	e := Manual(p, InEntrypoint, options...)
-	switch e.seen = f; f.Source {
+	e.seen = f
+	switch f.Source {
 	case profile.ConfigMap:
 		e.where = "ConfigMap " + f.ConfigMap + ", key " + f.Key
 		if e.inImmutableConfigMap() {
 			e.where = "a copy of the immutable " + e.where
 		}
 	case profile.Args:
-		e.where, e.arguments = inArgs, e.argumentEdits()
+		e.where = inArgs
+		e.arguments = e.argumentEdits()
 	default:
 		if p.Container.Command != nil { // it replaces the entrypoint
 			e.where = "the container's command or its start script"
@@ -132,11 +135,14 @@ func (e Edit) argumentEdits() []change.Argument {
 // value of the first option, or nil.
 func setEnvVars(p *profile.Profile, current *profile.Flag, options []Option) Edit {
 	e := Manual(p, inEnv, options...)
-	e.seen, e.variable, e.cautions = current, options[0].Name, p.OverwriteWarning(options[0].Name)
+	e.seen = current
+	e.variable = options[0].Name
+	e.cautions = p.OverwriteWarning(options[0].Name)
 	for _, o := range options {
 		// Adding a variable with a known risk may need others that no command sets.
 		riskyAddition := current == nil && o.Risk != ""
-		e.env, e.withheld = append(e.env, corev1.EnvVar{Name: o.Name, Value: o.Value}), e.withheld || riskyAddition || !p.CanSetVariable(o.Setting)
+		e.env = append(e.env, corev1.EnvVar{Name: o.Name, Value: o.Value})
+		e.withheld = e.withheld || riskyAddition || !p.CanSetVariable(o.Setting)
 	}
 	return e.AdviceUnless(!e.withheld)
 }
@@ -146,7 +152,8 @@ func setEnvVars(p *profile.Profile, current *profile.Flag, options []Option) Edi
 func InVariable(p *profile.Profile, variable string, replaced []program.Role, options ...Option) Edit {
 	p = p.Present()
 	e := Manual(p, variable, options...)
-	e.variable, e.cautions = variable, p.OverwriteWarning(variable)
+	e.variable = variable
+	e.cautions = p.OverwriteWarning(variable)
 	if f := p.EffectiveValue(options[len(options)-1].Setting).Flag; f != nil && f.Variable == variable {
 		e.seen = f
 	}
@@ -205,7 +212,8 @@ func FitToLimit(s profile.Sizing, limit uint64) Edit {
 	case !fits && (s.Unlimited() || s.Follows == program.Unbounded):
 		e.verb = "cap"
 	case fits && s.MayAlreadyBeLower() && e.how == "":
-		e.condition, e.env = ", unless it is lower already", nil
+		e.condition = ", unless it is lower already"
+		e.env = nil
 	}
 	return e
 }
@@ -214,14 +222,18 @@ func FitToLimit(s profile.Sizing, limit uint64) Edit {
 // and any overrides were all read.
 func (e Edit) AdviceUnless(observed bool) Edit {
 	if !observed {
-		e.env, e.arguments, e.withheld = nil, nil, true
+		e.env = nil
+		e.arguments = nil
+		e.withheld = true
 	}
 	return e
 }
 
 // WithFallback adds the variables of another edit, as a fallback if the arguments cannot be patched.
 func (e Edit) WithFallback(other Edit) Edit {
-	e.env, e.note, e.cautions = other.env, other.note, other.cautions
+	e.env = other.env
+	e.note = other.note
+	e.cautions = other.cautions
 	return e
 }
 

@@ -65,15 +65,19 @@ func (n *nodeView) describeMisfit(m facts.Misfit, pod *corev1.Pod, source string
 		out.message = "Failed to admit pod as the OS field doesn't match node OS"
 		out.evidence = []report.Evidence{{Source: source, Field: "spec.os.name", Value: string(pod.Spec.OS.Name)}}
 	case facts.NodeAffinity:
-		out.message, out.evidence = failed+"didn't match Pod's node affinity/selector", n.affinityEvidence(pod, source)
+		out.message = failed + "didn't match Pod's node affinity/selector"
+		out.evidence = n.affinityEvidence(pod, source)
 	case facts.NodeName:
 		out.message = failed + "didn't match the requested node name"
 		out.evidence = []report.Evidence{{Source: source, Field: "spec.nodeName", Value: pod.Spec.NodeName}}
 	case facts.NodePorts:
-		out.message, out.key, out.holder = failed+"didn't have free ports for the requested pod ports", m.Port, m.Holder.Namespace+"/"+m.Holder.Name
+		out.message = failed + "didn't have free ports for the requested pod ports"
+		out.key = m.Port
+		out.holder = m.Holder.Namespace + "/" + m.Holder.Name
 		out.evidence = []report.Evidence{{Source: source, Field: "hostPort", Value: m.Port}, {Source: "api:pods/" + out.holder, Field: "hostPort", Value: m.Port, Means: "in use"}}
 	case facts.TaintToleration:
-		out.message, out.key = failed+"had taints that the pod didn't tolerate", m.Taint.ToString()
+		out.message = failed + "had taints that the pod didn't tolerate"
+		out.key = m.Taint.ToString()
 		out.evidence = []report.Evidence{n.APIEvidence("spec.taints", out.key, "not tolerated; the kubelet checks only NoExecute taints")}
 	default:
 		out = misfit{reason: out.reason, resource: m.Resource, requested: m.Requested, used: m.Used, allocatable: m.Allocatable,
@@ -111,7 +115,7 @@ func (m misfit) amount(v int64) string {
 
 // rounded is amount for the first screen, where bytes that are no whole Mi are too exact.
 func (m misfit) rounded(v int64) string {
-	if text := m.amount(v); v > 1<<20 && strings.HasSuffix(text, "Ki") || v > 1<<20 && m.resource == corev1.ResourceMemory && v%(1<<10) != 0 {
+	if text := m.amount(v); (v > 1<<20 && strings.HasSuffix(text, "Ki")) || (v > 1<<20 && m.resource == corev1.ResourceMemory && v%(1<<10) != 0) {
 		return check.Bytes(uint64(v))
 	}
 	return m.amount(v)
@@ -145,8 +149,8 @@ func (n *nodeView) affinityEvidence(pod *corev1.Pod, source string) []report.Evi
 		var terms []string
 		for _, t := range a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms {
 			var parts []string
-			for _, e := range append(slices.Clone(t.MatchExpressions), t.MatchFields...) {
-				parts = append(parts, fmt.Sprintf("%s %s %s", e.Key, e.Operator, strings.Join(e.Values, ",")))
+			for _, requirement := range append(slices.Clone(t.MatchExpressions), t.MatchFields...) {
+				parts = append(parts, fmt.Sprintf("%s %s %s", requirement.Key, requirement.Operator, strings.Join(requirement.Values, ",")))
 			}
 			terms = append(terms, strings.Join(parts, " and "))
 		}
@@ -191,23 +195,29 @@ func (n *nodeView) fitRefusal(misfits []misfit, pod *corev1.Pod, subject report.
 			f.Figures = []report.Figure{{Name: "requests", Share: &share, Text: fmt.Sprintf("pods on the node request %s of %s", m.rounded(m.used), m.rounded(m.allocatable)) + " allocatable"}}
 		}
 		f.Arithmetic = fmt.Sprintf("%s + %s = %s > %s; %s left", m.amount(m.used), m.amount(m.requested), m.sum(), m.amount(m.allocatable), m.amount(max(left, 0)))
-		less, instead := fmt.Sprintf("Request at most %s of %s.", m.amount(left), m.resource), "Lower the requests of other pods on the node."
+		less := fmt.Sprintf("Request at most %s of %s.", m.amount(left), m.resource)
+		instead := "Lower the requests of other pods on the node."
 		if left <= 0 {
-			less, instead = fmt.Sprintf("Lower the %s requests of other pods on the node.", m.resource), "Use another node."
+			less = fmt.Sprintf("Lower the %s requests of other pods on the node.", m.resource)
+			instead = "Use another node."
 		}
 		if size, huge := strings.CutPrefix(string(m.resource), corev1.ResourceHugePagesPrefix); huge && m.allocatable == 0 {
 			f.Headline = fmt.Sprintf("%s has no allocatable huge pages of size %s", n.Name, size)
-			less, instead = "Restart the kubelet, which counts huge pages only at startup. If HugePages_Total in /proc/meminfo is 0, set vm.nr_hugepages first.", ""
+			less = "Restart the kubelet, which counts huge pages only at startup. If HugePages_Total in /proc/meminfo is 0, set vm.nr_hugepages first."
+			instead = ""
 		}
 		if i := slices.IndexFunc(misfits, misfit.isPredicate); i >= 0 {
-			less, instead = fmt.Sprintf("Use another node. A smaller request does not help here: %s.", fitHeadline(misfits[i].reason, n.Name)), ""
+			less = fmt.Sprintf("Use another node. A smaller request does not help here: %s.", fitHeadline(misfits[i].reason, n.Name))
+			instead = ""
 		}
 		f.Remedies = check.Remedy{Summary: less}.WithInstead(instead)
 	}
 	f.Reason, f.Key = rejectionIdentity(corev1.PodStatus{Reason: m.reason})
-	f.Key, f.ShortFix = cmp.Or(m.key, f.Key), predicateFixes[m.reason]
+	f.Key = cmp.Or(m.key, f.Key)
+	f.ShortFix = predicateFixes[m.reason]
 	if m.reason == facts.ReasonEvicted {
-		f.Reason, f.Key = "NodePressure", ""
+		f.Reason = "NodePressure"
+		f.Key = ""
 	}
 	f.Because = append(f.Because, report.Evidence{Source: "api:nodes/" + n.Name, Field: "replayed answer", Value: m.reason, Means: m.message})
 	for _, more := range misfits[1:] {
@@ -282,11 +292,13 @@ func (n *nodeView) predicateRemedies(m misfit, pod *corev1.Pod) []check.Remedy {
 			}
 		}
 		if len(lacks) == 1 && slices.Contains(ownLabels, lacks[0]) {
-			key, value := lacks[0], pod.Spec.NodeSelector[lacks[0]]
+			key := lacks[0]
+			value := pod.Spec.NodeSelector[lacks[0]]
 			return append(out, check.Remedy{Summary: fmt.Sprintf("Use a node with %s=%s. The label describes the node and should not be changed.", key, value)}, check.Instead("Remove that selector from the pod."))
 		}
 		if len(lacks) == 1 {
-			summary, instead := "Restore the label if the node should have it.", ""
+			summary := "Restore the label if the node should have it."
+			instead := ""
 			if o := facts.CustomResourceOwner(&pod.ObjectMeta); o != nil {
 				summary = "Label the node if it should run these pods."
 				instead = fmt.Sprintf("Change the selector in the source of %s %s, which assigns its pods to the node directly.", o.Kind, check.Truncate(o.Name, 80))

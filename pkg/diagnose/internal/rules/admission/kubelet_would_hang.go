@@ -40,7 +40,8 @@ func nodeWouldHang(n *nodeView) []check.Finding {
 		f.Remedies = []check.Remedy{{Summary: "Remove the policy option distribute-cpus-across-numa.", Effect: fmt.Sprintf("Kubelet 1.%d then has no CPUs to distribute at startup.", n.Rules.Minor),
 			Steps: change.KubeletConfig(n.Name, change.Field(nil, "cpuManagerPolicyOptions", "distribute-cpus-across-numa"))}, check.Instead("To keep the option, list the reserved CPUs in reservedSystemCPUs.")}
 		nodefix.CheckStart(n.managers, &f.Remedies[0], fault)
-		f.Reason, f.ShortFix = "ReservedCPUDistribution", "set reservedSystemCPUs"
+		f.Reason = "ReservedCPUDistribution"
+		f.ShortFix = "set reservedSystemCPUs"
 		out = append(out, f)
 	}
 	if len(out) == 0 {
@@ -52,12 +53,12 @@ func nodeWouldHang(n *nodeView) []check.Finding {
 // deviceHintsHang speaks of a pod with devices on a machine of many NUMA nodes: before
 // 1.37 the kubelet weighs every set of them, also of those without CPUs, as GPUs with
 // memory of their own are.
-func deviceHintsHang(c *podView) []check.Finding {
-	if c.Ended() || c.Object.Status.StartTime != nil || c.Object.Spec.NodeName == "" || c.ConfigErr != nil || c.Rules.Minor >= 37 ||
-		c.Config.TopologyManagerPolicy == "none" || len(devicesOf(c.Object)) == 0 {
+func deviceHintsHang(pod *podView) []check.Finding {
+	if pod.Ended() || pod.Object.Status.StartTime != nil || pod.Object.Spec.NodeName == "" || pod.ConfigErr != nil || pod.Rules.Minor >= 37 ||
+		pod.Config.TopologyManagerPolicy == "none" || len(devicesOf(pod.Object)) == 0 {
 		return nil
 	}
-	topo, err := c.Topology()
+	topo, err := pod.Topology()
 	if err != nil {
 		return nil
 	}
@@ -68,19 +69,19 @@ func deviceHintsHang(c *podView) []check.Finding {
 	if _, err := hint.Subsets(ids); !errors.Is(err, hint.ErrWouldHang) {
 		return nil
 	}
-	f := check.NewFinding(report.KubeletWouldHang, report.Likely, c.Subject(""),
-		fmt.Sprintf("The kubelet on %s evaluates every subset of its %d NUMA nodes for the pod's devices, 2^%d in total, and never finishes. Other new pods queue behind this one.", c.Node.Name, len(ids), len(ids)),
-		c.managers.NUMANodesEvidence(topo), c.ConfigEvidence("topologyManagerPolicy", c.Config.TopologyManagerPolicy, "makes the kubelet compute topology hints for the pod's devices"))
+	f := check.NewFinding(report.KubeletWouldHang, report.Likely, pod.Subject(""),
+		fmt.Sprintf("The kubelet on %s evaluates every subset of its %d NUMA nodes for the pod's devices, 2^%d in total, and never finishes. Other new pods queue behind this one.", pod.Node.Name, len(ids), len(ids)),
+		pod.managers.NUMANodesEvidence(topo), pod.ConfigEvidence("topologyManagerPolicy", pod.Config.TopologyManagerPolicy, "makes the kubelet compute topology hints for the pod's devices"))
 	f.Arithmetic = fmt.Sprintf("2^%d sets", len(ids))
 	f.Reason = "DeviceHints"
 	f.Headline = fmt.Sprintf("the kubelet hangs computing device hints for %d NUMA nodes", len(ids))
 	f.Remedies = []check.Remedy{
 		{Summary: "Set topologyManagerPolicy to none and restart the kubelet.",
-			Steps:  change.KubeletConfig(c.Node.Name, change.Field("none", "topologyManagerPolicy")).Then(nodefix.RestartKubelet(c.Pod.Node)),
+			Steps:  change.KubeletConfig(pod.Node.Name, change.Field("none", "topologyManagerPolicy")).Then(nodefix.RestartKubelet(pod.Pod.Node)),
 			Effect: "The kubelet then computes no hints. Kubelet 1.37 evaluates only NUMA nodes that have such devices."},
 	}
-	if unknown := c.managers.ResourcesWithUnlocatedDevices(c.Object); len(unknown) > 0 {
-		c.managers.RecordDeviceGaps(unknown)
+	if unknown := pod.managers.ResourcesWithUnlocatedDevices(pod.Object); len(unknown) > 0 {
+		pod.managers.RecordDeviceGaps(unknown)
 	}
 	return []check.Finding{f}
 }
@@ -90,27 +91,28 @@ const begins = 3 * time.Minute
 
 // notBegun speaks of a pod that the kubelet of its node has never taken: one that does not
 // run, or that hangs over this pod or another.
-func notBegun(c *podView) []check.Finding {
-	s := c.Object.Status
+func notBegun(pod *podView) []check.Finding {
+	s := pod.Object.Status
 	i := slices.IndexFunc(s.Conditions, func(cond corev1.PodCondition) bool {
 		return cond.Type == corev1.PodScheduled && cond.Status == corev1.ConditionTrue
 	})
-	if c.Object.Spec.NodeName == "" || s.Phase != corev1.PodPending || s.StartTime != nil || len(s.ContainerStatuses) > 0 || i < 0 || s.Conditions[i].LastTransitionTime.IsZero() {
+	if pod.Object.Spec.NodeName == "" || s.Phase != corev1.PodPending || s.StartTime != nil || len(s.ContainerStatuses) > 0 || i < 0 || s.Conditions[i].LastTransitionTime.IsZero() {
 		return nil
 	}
-	waits := c.At.Sub(s.Conditions[i].LastTransitionTime.Time)
-	if waits < begins || len(deviceHintsHang(c)) > 0 {
+	waits := pod.At.Sub(s.Conditions[i].LastTransitionTime.Time)
+	if waits < begins || len(deviceHintsHang(pod)) > 0 {
 		return nil
 	}
-	f := check.NewFinding(report.KubeletWouldHang, report.Likely, c.Subject(""),
-		fmt.Sprintf("The kubelet on %s responds, but has not picked up the pod for %s. It hangs on this pod or another.", c.Node.Name, check.Duration(waits)))
-	f.Reason, f.ShortFix = "PodNotPickedUp", "read the kubelet's log"
+	f := check.NewFinding(report.KubeletWouldHang, report.Likely, pod.Subject(""),
+		fmt.Sprintf("The kubelet on %s responds, but has not picked up the pod for %s. It hangs on this pod or another.", pod.Node.Name, check.Duration(waits)))
+	f.Reason = "PodNotPickedUp"
+	f.ShortFix = "read the kubelet's log"
 	f.Headline = fmt.Sprintf("the kubelet has not picked up the pod for %s", check.Duration(waits))
-	if _, up, known := c.Node.Ready(); !known || !up {
+	if _, up, known := pod.Node.Ready(); !known || !up {
 		return nil // that is told of as such
 	}
-	f.Because = append(f.Because, c.PodField("status.startTime", "none", "the kubelet sets this field when it picks up the pod"))
-	f.Remedies = []check.Remedy{{Summary: "Read the kubelet's log.", Steps: nodefix.ReadKubeletLog(c.Pod.Node)}}
+	f.Because = append(f.Because, pod.PodField("status.startTime", "none", "the kubelet sets this field when it picks up the pod"))
+	f.Remedies = []check.Remedy{{Summary: "Read the kubelet's log.", Steps: nodefix.ReadKubeletLog(pod.Pod.Node)}}
 	return []check.Finding{f}
 }
 
@@ -144,7 +146,8 @@ func (n *nodeView) crashFinding(p *corev1.Pod, crash error) check.Finding {
 		}
 	}
 	f.Headline = fmt.Sprintf("the kubelet's next start would fail on pod %s/%s", p.Namespace, p.Name)
-	f.Reason, f.ShortFix = "Readmission", "move the pod"
+	f.Reason = "Readmission"
+	f.ShortFix = "move the pod"
 	f.Remedies = []check.Remedy{{Summary: "Cordon the node and move the pod before the kubelet restarts.", Steps: change.Cordon(n.Name)}, check.Instead("Remove the policy option that triggers the bug.")}
 	return f
 }

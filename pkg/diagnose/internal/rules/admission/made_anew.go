@@ -25,20 +25,20 @@ type recreation struct {
 	parts    []string // its assignments, or the reason of the rejection
 }
 
-func (a recreation) text() string { return strings.Join(a.parts, "; ") }
+func (r recreation) text() string { return strings.Join(r.parts, "; ") }
 
 // without returns the parts of the verdict that the other one lacks.
-func (a recreation) without(other recreation) string {
-	parts := slices.DeleteFunc(slices.Clone(a.parts), func(part string) bool { return slices.Contains(other.parts, part) })
+func (r recreation) without(other recreation) string {
+	parts := slices.DeleteFunc(slices.Clone(r.parts), func(part string) bool { return slices.Contains(other.parts, part) })
 	return cmp.Or(strings.Join(parts, "; "), "less")
 }
 
 // replayRecreation replays the recreation of one pod. ok is false if the replay fails or its budget is spent.
-func replayRecreation(m managers.ReplayInput, pod node.Pod) (a recreation, ok bool) {
-	if !m.Budget.TrySpend(m.Config) {
+func replayRecreation(input managers.ReplayInput, pod node.Pod) (recreated recreation, ok bool) {
+	if !input.Budget.TrySpend(input.Config) {
 		return recreation{}, false
 	}
-	nd, err := m.Start()
+	nd, err := input.Start()
 	if err != nil {
 		return recreation{}, false
 	}
@@ -146,7 +146,8 @@ func (n *nodeView) recreatedOtherwise(changes []recreationChange, supposed strin
 	f.Headline = fmt.Sprintf("%s when recreated %s", texts[0], strings.TrimSuffix(n.supposedly(), ","))
 	f.Reason = "WouldBeRejected"
 	if len(refused) == 0 {
-		f.Severity, f.Reason = report.Info, "WouldMove"
+		f.Severity = report.Info
+		f.Reason = "WouldMove"
 	}
 	for _, c := range affected {
 		text := fmt.Sprintf("%s instead of %s", c.after.without(c.before), c.before.without(c.after))
@@ -171,7 +172,8 @@ func (n *nodeView) recreatedOtherwise(changes []recreationChange, supposed strin
 
 // switchedGates quotes the gates that are on by default in one version of the kubelet and off in the other.
 func (n *nodeView) switchedGates(supposed *nodeView) []report.Evidence {
-	before, after := n.Config.Gates(n.Rules.Minor), supposed.Config.Gates(supposed.Rules.Minor)
+	before := n.Config.Gates(n.Rules.Minor)
+	after := supposed.Config.Gates(supposed.Rules.Minor)
 	var out []report.Evidence
 	for _, name := range slices.Sorted(maps.Keys(after)) {
 		was, existed := before[name]

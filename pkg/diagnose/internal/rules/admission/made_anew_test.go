@@ -42,7 +42,9 @@ func TestRecreationChanges(t *testing.T) {
 		t.Errorf("the same version: %q", got)
 	}
 	// Free for a are 1-5 and 7: by number, or one of each core in turn, those with one free first.
-	if got, want := changes("kubeletVersion=1.38"), []string{"ns/a: app CPUs 1-3; app CPUs 1-2,7"}; !slices.Equal(got, want) {
+	got := changes("kubeletVersion=1.38")
+	want := []string{"ns/a: app CPUs 1-3; app CPUs 1-2,7"}
+	if !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
@@ -51,7 +53,8 @@ func TestRecreatedOtherwise(t *testing.T) {
 	n := read(bundletest.Recorded("smt2-k612/bundle", "shop", "frac")(t).Open(), "smt2", time.Time{})
 	change := func(name string, before, after recreation) recreationChange {
 		p := &corev1.Pod{}
-		p.Namespace, p.Name = "ns", name
+		p.Namespace = "ns"
+		p.Name = name
 		return recreationChange{p, before, after}
 	}
 	moved := change("moved", recreation{true, []string{"app CPUs 1-2"}}, recreation{true, []string{"app CPUs 1,3"}})

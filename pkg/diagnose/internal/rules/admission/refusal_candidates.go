@@ -26,29 +26,30 @@ type candidate struct {
 }
 
 // candidates are those for the kubelet's message.
-func (c *podView) candidates() []candidate {
-	words, pod := c.refusedWords(), managers.KubeletPod(c.Object).Pod
+func (p *podView) candidates() []candidate {
+	words := p.refusedWords()
+	pod := managers.KubeletPod(p.Object).Pod
 	if m := unalignedCPUs.FindStringSubmatch(words); m != nil {
 		perCore, _ := strconv.ParseInt(m[2], 10, 64)
-		return slices.Concat(c.wholeCores(pod, perCore, true), c.wholeCores(pod, perCore, false))
+		return slices.Concat(p.wholeCores(pod, perCore, true), p.wholeCores(pod, perCore, false))
 	}
-	_, restarted, _ := c.refusedAgain()
+	_, restarted, _ := p.refusedAgain()
 	switch failure := facts.ManagerErrorReason(words); {
-	case failure == facts.InsufficientCPUs && (restarted || len(c.justTerminated()) > 0), failure == facts.InsufficientMemory && restarted:
-		return []candidate{{c.afresh(), pod}} // what it lacked has been released since
+	case failure == facts.InsufficientCPUs && (restarted || len(p.justTerminated()) > 0), failure == facts.InsufficientMemory && restarted:
+		return []candidate{{p.afresh(), pod}} // what it lacked has been released since
 	}
 	return nil
 }
 
 // wholeCores rounds the CPUs of all containers up or down to whole cores. One container that is left out rejects the pod.
-func (c *podView) wholeCores(pod *corev1.Pod, perCore int64, up bool) []candidate {
+func (p *podView) wholeCores(pod *corev1.Pod, perCore int64, up bool) []candidate {
 	if perCore < 2 {
 		return nil
 	}
 	var each []check.Remedy
 	var sizes []string
-	for _, k := range c.Containers() {
-		q := k.Resources.Requests[corev1.ResourceCPU]
+	for _, container := range p.Containers() {
+		q := container.Resources.Requests[corev1.ResourceCPU]
 		if q.MilliValue()%1000 != 0 || q.Value()%perCore == 0 {
 			continue
 		}
@@ -60,12 +61,14 @@ func (c *podView) wholeCores(pod *corev1.Pod, perCore int64, up bool) []candidat
 			return nil
 		}
 		whole := cpuQuantity(int(count))
-		cpus, size := corev1.ResourceList{corev1.ResourceCPU: whole}, fmt.Sprintf("%d CPUs (whole cores) in container %s", count, k.Name)
-		r := withCut(fix.Recreate(c.Pod, k.Name, "Request "+size+".", cpus, cpus), pod, k.Name, corev1.ResourceCPU, whole)
-		each, sizes = append(each, r), append(sizes, size)
-		pod = requesting(pod, k.Name, corev1.ResourceCPU, whole)
+		cpus := corev1.ResourceList{corev1.ResourceCPU: whole}
+		size := fmt.Sprintf("%d CPUs (whole cores) in container %s", count, container.Name)
+		r := withCut(fix.Recreate(p.Pod, container.Name, "Request "+size+".", cpus, cpus), pod, container.Name, corev1.ResourceCPU, whole)
+		each = append(each, r)
+		sizes = append(sizes, size)
+		pod = requesting(pod, container.Name, corev1.ResourceCPU, whole)
 	}
-	switch machine := c.VirtualMachine(); {
+	switch machine := p.VirtualMachine(); {
 	case len(each) == 0:
 		return nil
 	case machine != "": // KubeVirt computes the pod's request
@@ -78,36 +81,39 @@ func (c *podView) wholeCores(pod *corev1.Pod, perCore int64, up bool) []candidat
 		return []candidate{{each[0], pod}}
 	}
 	all := check.Remedy{Summary: "Request " + check.Join(sizes) + ".", Cut: each[0].Cut}
-	if metav1.GetControllerOfNoCopy(c.Object) != nil { // a copy of a bare pod has the change of only one container
+	if metav1.GetControllerOfNoCopy(p.Object) != nil { // a copy of a bare pod has the change of only one container
 		var steps change.Steps
 		for _, r := range each {
 			steps = steps.Then(r.Steps)
 		}
-		if all.Steps, all.Cautions = steps, each[0].Cautions; len(steps) > 0 {
-			all.Cautions = all.Cautions.And(c.Manager().Warning("the pod's workload"))
+		all.Steps = steps
+		all.Cautions = each[0].Cautions
+		if len(steps) > 0 {
+			all.Cautions = all.Cautions.And(p.Manager().Warning("the pod's workload"))
 		}
 	}
 	return []candidate{{all, pod}}
 }
 
 func uncheckedRemedies(candidates []candidate) (out []check.Remedy) {
-	for _, k := range candidates {
-		out = append(out, k.Remedy)
+	for _, candidate := range candidates {
+		out = append(out, candidate.Remedy)
 	}
 	return out
 }
 
 // checkedRemedies replays each candidate on the node's present state. One that the replay cannot decide stays unchecked.
 func (a *admissionReplay) checkedRemedies(n *nodeView, candidates []candidate) (out []check.Remedy) {
-	for _, k := range candidates {
-		switch answer, rejection := n.admission(a.remedied(), node.Pod{Pod: k.pod}); answer {
+	for _, candidate := range candidates {
+		switch answer, rejection := n.admission(a.remedied(), node.Pod{Pod: candidate.pod}); answer {
 		case facts.Yes:
-			k.Effect, k.Check = replayedEffect, a.admitted()
+			candidate.Effect = replayedEffect
+			candidate.Check = a.admitted()
 		case facts.No:
-			k.Remedy = check.Remedy{Summary: k.Summary, Check: &report.Check{Outcome: report.Fails, Reason: nodefix.PodWouldBeRejected,
+			candidate.Remedy = check.Remedy{Summary: candidate.Summary, Check: &report.Check{Outcome: report.Fails, Reason: nodefix.PodWouldBeRejected,
 				Detail: fmt.Sprintf("Node %s would reject that pod now: %s.", n.Name, rejection)}}
 		}
-		out = append(out, k.Remedy)
+		out = append(out, candidate.Remedy)
 	}
 	return out
 }

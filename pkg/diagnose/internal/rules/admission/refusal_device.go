@@ -103,7 +103,8 @@ func (n *nodeView) deviceState(d deviceRefusal) deviceState {
 		return s
 	}
 	q, ok := n.Object.Status.Allocatable[d.resource]
-	s.allocatable, s.known = q.Value(), ok || len(n.Object.Status.Allocatable) > 0
+	s.allocatable = q.Value()
+	s.known = ok || len(n.Object.Status.Allocatable) > 0
 	if all := n.Object.Status.Capacity[d.resource]; ok {
 		s.unhealthy = max(all.Value()-s.allocatable, 0)
 	}
@@ -132,16 +133,19 @@ func (s deviceState) enough(d deviceRefusal) bool {
 }
 
 // deviceFinding explains a rejection for lack of a device. again means that a restarted kubelet rejected a pod it had admitted.
-func (c *podView) deviceFinding(d deviceRefusal, again bool) check.Finding {
-	state := c.host.deviceState(d)
-	headline, why := c.describeDeviceRejection(d, state, again)
-	f := check.NewFinding(report.RefusalUnexplained, report.Proven, c.Subject(""),
-		fmt.Sprintf("The kubelet on %s rejected the pod (%s): %s.", c.Node.Name, c.Object.Status.Reason, why))
-	f.Reason, f.Key, f.ShortFix, f.Headline = d.cause, string(d.resource), d.shortFix, headline
-	if d.cause == devicesTaken && state.enough(d) && c.PodsErr == nil {
+func (p *podView) deviceFinding(d deviceRefusal, again bool) check.Finding {
+	state := p.host.deviceState(d)
+	headline, why := p.describeDeviceRejection(d, state, again)
+	f := check.NewFinding(report.RefusalUnexplained, report.Proven, p.Subject(""),
+		fmt.Sprintf("The kubelet on %s rejected the pod (%s): %s.", p.Node.Name, p.Object.Status.Reason, why))
+	f.Reason = d.cause
+	f.Key = string(d.resource)
+	f.ShortFix = d.shortFix
+	f.Headline = headline
+	if d.cause == devicesTaken && state.enough(d) && p.PodsErr == nil {
 		f.Figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("%d of %d are free now; they may have been unhealthy or allocated to deleted pods", state.allocatable-state.held, state.allocatable))}
 	}
-	if holders := c.host.holdersOf(d.resource); d.cause == devicesTaken && !state.enough(d) && len(holders) > 0 {
+	if holders := p.host.holdersOf(d.resource); d.cause == devicesTaken && !state.enough(d) && len(holders) > 0 {
 		text := strings.Join(holders[:min(2, len(holders))], ", ")
 		if more := len(holders) - 2; more > 0 {
 			text += fmt.Sprintf(" and %s", check.Plural(more, "other pod"))
@@ -149,7 +153,7 @@ func (c *podView) deviceFinding(d deviceRefusal, again bool) check.Finding {
 		f.Figures = []report.Figure{{Name: "used by", Text: text}}
 	}
 	if d.cause == devicesTaken {
-		c.noteCustomScheduler(&f)
+		p.noteCustomScheduler(&f)
 	}
 	if d.cause == devicesAbsent && state.enough(d) {
 		f.Figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("the node now has %d; the device plugin had probably not registered yet", state.allocatable))}
@@ -159,32 +163,33 @@ func (c *podView) deviceFinding(d deviceRefusal, again bool) check.Finding {
 	}
 	if state.unhealthy > 0 {
 		f.Figures = append(f.Figures, report.Figure{Name: "unhealthy", Text: fmt.Sprintf("%d of the node's %d, according to the device plugin", state.unhealthy, state.unhealthy+state.allocatable)})
-		f.Because = append(f.Because, c.APIEvidence("status.capacity["+string(d.resource)+"]", fmt.Sprint(state.unhealthy+state.allocatable), "includes unhealthy devices"))
+		f.Because = append(f.Because, p.APIEvidence("status.capacity["+string(d.resource)+"]", fmt.Sprint(state.unhealthy+state.allocatable), "includes unhealthy devices"))
 	}
 	if state.known {
-		q := c.Node.Object.Status.Allocatable[d.resource]
-		f.Because = append(f.Because, c.APIEvidence("status.allocatable["+string(d.resource)+"]", q.String(),
+		q := p.Node.Object.Status.Allocatable[d.resource]
+		f.Because = append(f.Because, p.APIEvidence("status.allocatable["+string(d.resource)+"]", q.String(),
 			fmt.Sprintf("healthy now; the active pods request %d", state.held)))
 	}
-	if p := state.plugin; p != nil {
+	if pod := state.plugin; pod != nil {
 		restarts := int32(0)
-		for _, s := range p.Status.ContainerStatuses {
+		for _, s := range pod.Status.ContainerStatuses {
 			restarts += s.RestartCount
 		}
-		f.Because = append(f.Because, report.Evidence{Source: "api:pods/" + p.Namespace + "/" + p.Name, Field: "status.containerStatuses[].restartCount", Value: fmt.Sprint(restarts), Means: "the device plugin, judging by its name"})
+		f.Because = append(f.Because, report.Evidence{Source: "api:pods/" + pod.Namespace + "/" + pod.Name, Field: "status.containerStatuses[].restartCount", Value: fmt.Sprint(restarts), Means: "the device plugin, judging by its name"})
 	}
-	f.Remedies = c.deviceRemedies(d, state)
+	f.Remedies = p.deviceRemedies(d, state)
 	return f
 }
 
 // describeDeviceRejection returns the headline and the explanation of a rejection for lack of a device.
-func (c *podView) describeDeviceRejection(d deviceRefusal, s deviceState, again bool) (headline, why string) {
-	device, node := d.device(), c.Node.Name
+func (p *podView) describeDeviceRejection(d deviceRefusal, s deviceState, again bool) (headline, why string) {
+	device := d.device()
+	node := p.Node.Name
 	switch d.cause {
 	case devicesTaken:
 		headline = fmt.Sprintf("requests %d %s, but %s on %s", d.asked, device, onlyFree(fmt.Sprint(d.free)), node)
 		why = fmt.Sprintf("the pod requests %d %s, and the kubelet counted %d free", d.asked, device, d.free)
-		if s.enough(d) && c.PodsErr == nil {
+		if s.enough(d) && p.PodsErr == nil {
 			why += fmt.Sprintf("; the requests of the active pods leave %d of %d free, so the devices were unhealthy or allocated to terminating or deleted pods", s.allocatable-s.held, s.allocatable)
 		}
 	case devicesLost:
@@ -207,7 +212,7 @@ func (c *podView) describeDeviceRejection(d deviceRefusal, s deviceState, again 
 		headline = "a device plugin on " + node + " returned an error"
 		why = "the device plugin returned an error"
 	}
-	if next := c.successor(); next != nil && !again {
+	if next := p.successor(); next != nil && !again {
 		state := "free"
 		if d.cause == devicesAbsent {
 			state = "registered"
@@ -219,55 +224,54 @@ func (c *podView) describeDeviceRejection(d deviceRefusal, s deviceState, again 
 }
 
 // successor is a later pod of the same controller that runs on the node with such a device.
-func (c *podView) successor() *corev1.Pod {
-	owner := metav1.GetControllerOf(c.Object)
+func (p *podView) successor() *corev1.Pod {
+	owner := metav1.GetControllerOf(p.Object)
 	if owner == nil {
 		return nil
 	}
-	for i := range c.Pods {
-		p := &c.Pods[i]
-		if o := metav1.GetControllerOf(p); o == nil || o.UID != owner.UID {
+	for i := range p.Pods {
+		pod := &p.Pods[i]
+		if o := metav1.GetControllerOf(pod); o == nil || o.UID != owner.UID {
 			continue
 		}
-		if p.Status.Phase == corev1.PodRunning && len(devicesOf(p)) > 0 && p.CreationTimestamp.After(c.Object.CreationTimestamp.Time) {
-			return p
+		if pod.Status.Phase == corev1.PodRunning && len(devicesOf(pod)) > 0 && pod.CreationTimestamp.After(p.Object.CreationTimestamp.Time) {
+			return pod
 		}
 	}
 	return nil
 }
 
 // deviceRemedies repair the node's devices, or recreate the pod if they are available now.
-func (c *podView) deviceRemedies(d deviceRefusal, s deviceState) []check.Remedy {
-	recreate := c.afresh()
-	if c.successor() != nil {
+func (p *podView) deviceRemedies(d deviceRefusal, s deviceState) []check.Remedy {
+	recreate := p.afresh()
+	if p.successor() != nil {
 		return []check.Remedy{{Summary: "Delete the failed pods. The kubelet does not retry them.",
-			Steps:    deleteFailedPods(c.Object.Namespace, c.Node.Name),
+			Steps:    deleteFailedPods(p.Object.Namespace, p.Node.Name),
 			Cautions: report.Warn(report.CautionDataLoss, "This deletes every failed pod of the namespace on that node.")}}
 	}
-	named := slices.ContainsFunc(c.Containers(), func(k facts.Container) bool { _, ok := k.Resources.Limits[d.resource]; return ok })
+	named := slices.ContainsFunc(p.Containers(), func(container facts.Container) bool { _, ok := container.Resources.Limits[d.resource]; return ok })
 	switch {
 	case d.cause == devicesAbsent && named && d.asked == 0:
 		return []check.Remedy{{Summary: fmt.Sprintf("Remove %s: 0 from the pod's resources. The kubelet requires a healthy device even for a request of 0.", d.resource)}}
 	case d.cause == devicesAbsent && s.enough(d):
 		recreate.Effect = fmt.Sprintf("The node now has %d %s.", s.allocatable, d.device())
 		return []check.Remedy{recreate}
-	case s.unhealthy > 0:
-	case d.cause == devicesTaken && s.enough(d) && c.PodsErr == nil:
+	case d.cause == devicesTaken && s.unhealthy == 0 && s.enough(d) && p.PodsErr == nil:
 		recreate.Summary += " If new pods are also rejected, read the device plugin's log, then restart the kubelet."
 		return []check.Remedy{recreate, {
 			Summary: "Recreate the pod. If new pods are also rejected, restart the kubelet to release devices of deleted pods.",
-			Steps:   nodefix.RestartKubelet(c.Pod.Node), Effect: "Running pods keep running, and the kubelet readmits them.",
+			Steps:   nodefix.RestartKubelet(p.Pod.Node), Effect: "Running pods keep running, and the kubelet readmits them.",
 		}}
-	case d.cause == devicesTaken:
-		return c.elsewhere(makeRoom)
+	case d.cause == devicesTaken && s.unhealthy == 0:
+		return p.elsewhere(makeRoom)
 	}
 	look := check.Remedy{Summary: "Read the device plugin's log, fix or restart the plugin, then recreate the pod."}
 	if devicePluginErrors.Is(d.pluginError, "SchedulerMismatch") {
 		look.Summary += " The plugin seems to disagree with its scheduler, so check the pod's schedulerName."
 	}
-	look.Steps = nodefix.DevicePluginLogRemedy(c.Node.Name, c.Pods, d.resource).Steps
-	cordon := check.Remedy{Summary: "Cordon the node until its devices work again. Look for the error in the device plugin's log and the kernel log.", Steps: change.Cordon(c.Node.Name)}
-	if c.host.cordoned(c.Node.Name) {
+	look.Steps = nodefix.DevicePluginLogRemedy(p.Node.Name, p.Pods, d.resource).Steps
+	cordon := check.Remedy{Summary: "Cordon the node until its devices work again. Look for the error in the device plugin's log and the kernel log.", Steps: change.Cordon(p.Node.Name)}
+	if p.host.cordoned(p.Node.Name) {
 		return []check.Remedy{look}
 	}
 	partlyUnhealthy := s.unhealthy > 0 && s.allocatable > 0

@@ -24,61 +24,61 @@ func (a *admissionReplay) hasOrHad() string {
 }
 
 // headline is why the policy says no for this resource, in one clause.
-func (w resourceHints) headline(a *admissionReplay, node string) string {
+func (r resourceHints) headline(a *admissionReplay, node string) string {
 	nodes := "no NUMA node " + a.hasOrHad()
 	if policy := a.from.Config.Kubelet.TopologyManagerPolicy; policy != "single-numa-node" {
-		if least, known := w.least(); known && least > 1 {
+		if least, known := r.least(); known && least > 1 {
 			nodes = fmt.Sprintf("no %d NUMA nodes %s", least, map[string]string{"has": "have", "had": "had"}[a.hasOrHad()])
 		}
 	}
 	switch {
-	case w.free == nil:
-		return nodes + " " + w.text() + " free"
-	case w.sum() < w.need:
-		return fmt.Sprintf("requests %s, but %s on %s", w.text(), onlyFree(w.amount(w.sum())), node)
+	case r.free == nil:
+		return nodes + " " + r.text() + " free"
+	case r.sum() < r.need:
+		return fmt.Sprintf("requests %s, but %s on %s", r.text(), onlyFree(r.amount(r.sum())), node)
 	}
-	if most, at := w.most(w.fewest(a)); most >= w.need {
-		return fmt.Sprintf("%s free on %s, but the pod cannot be placed there", w.text(), numaText(at))
+	if most, at := r.most(r.fewest(a)); most >= r.need {
+		return fmt.Sprintf("%s free on %s, but the pod cannot be placed there", r.text(), numaText(at))
 	}
-	return nodes + " " + w.text() + " free"
+	return nodes + " " + r.text() + " free"
 }
 
 // fewest is the size of the sets of NUMA nodes that the policy admits.
-func (w resourceHints) fewest(a *admissionReplay) int {
-	if least, known := w.least(); known && a.from.Config.Kubelet.TopologyManagerPolicy != "single-numa-node" {
+func (r resourceHints) fewest(a *admissionReplay) int {
+	if least, known := r.least(); known && a.from.Config.Kubelet.TopologyManagerPolicy != "single-numa-node" {
 		return least
 	}
 	return 1
 }
 
 // figures are a line of text and the free amount of each NUMA node. Equal NUMA nodes share a line if there are too many.
-func (a *admissionReplay) figures(w resourceHints, first report.Figure) []report.Figure {
+func (a *admissionReplay) figures(hints resourceHints, first report.Figure) []report.Figure {
 	out := []report.Figure{first}
-	if !w.hasLinePerNode() {
-		for _, nodes := range w.alike(maxFigures - 1) {
-			out = append(out, w.share(nodes))
+	if !hints.hasLinePerNode() {
+		for _, nodes := range hints.alike(maxFigures - 1) {
+			out = append(out, hints.share(nodes))
 		}
 		return out
 	}
 	cpus := a.cpuMap()
-	for _, id := range w.nodes() {
-		if node, ok := a.from.Config.Topology.NUMANode(id); ok && w.name == "cpu" {
+	for _, id := range hints.nodes() {
+		if node, ok := a.from.Config.Topology.NUMANode(id); ok && hints.name == "cpu" {
 			out = append(out, cpus.Figure(node))
 			continue
 		}
-		out = append(out, w.share([]int{id}))
+		out = append(out, hints.share([]int{id}))
 	}
 	return out
 }
 
 // hasLinePerNode reports whether each NUMA node gets its own line.
-func (w resourceHints) hasLinePerNode() bool { return len(w.free) < maxFigures }
+func (r resourceHints) hasLinePerNode() bool { return len(r.free) < maxFigures }
 
 // alike groups the NUMA nodes with equal free and total amounts, and keeps the groups with the most free.
-func (w resourceHints) alike(most int) [][]int {
+func (r resourceHints) alike(most int) [][]int {
 	groups := map[[2]uint64][]int{}
-	for _, id := range w.nodes() {
-		key := [2]uint64{w.free[id], w.total[id]}
+	for _, id := range r.nodes() {
+		key := [2]uint64{r.free[id], r.total[id]}
 		groups[key] = append(groups[key], id)
 	}
 	keys := slices.SortedFunc(maps.Keys(groups), func(x, y [2]uint64) int {
@@ -94,17 +94,18 @@ func (w resourceHints) alike(most int) [][]int {
 }
 
 // short formats an amount without the resource's name, where the unit implies it.
-func (w resourceHints) short(v uint64) string {
-	if w.name == "cpu" {
-		return w.amountOf(v)
+func (r resourceHints) short(v uint64) string {
+	if r.name == "cpu" {
+		return r.amountOf(v)
 	}
-	return w.amount(v)
+	return r.amount(v)
 }
 
 // share is the figure for a group of equal NUMA nodes.
-func (w resourceHints) share(nodes []int) report.Figure {
-	free, total := w.free[nodes[0]], w.total[nodes[0]]
-	f := report.Figure{Name: "NUMA " + ids(nodes), Text: fmt.Sprintf("%s of %s allocated, %s free", w.amount(total-min(free, total)), w.short(total), w.amount(free))}
+func (r resourceHints) share(nodes []int) report.Figure {
+	free := r.free[nodes[0]]
+	total := r.total[nodes[0]]
+	f := report.Figure{Name: "NUMA " + ids(nodes), Text: fmt.Sprintf("%s of %s allocated, %s free", r.amount(total-min(free, total)), r.short(total), r.amount(free))}
 	if len(nodes) > 1 {
 		f.Text += " on each"
 	}
@@ -134,20 +135,20 @@ func (a *admissionReplay) cpuMap() managers.CPUMap {
 }
 
 // freeText lists the free CPUs per NUMA node when the figures are CPU maps, which have no counts.
-func (w resourceHints) freeText() string {
-	if !w.hasLinePerNode() || w.name != "cpu" {
+func (r resourceHints) freeText() string {
+	if !r.hasLinePerNode() || r.name != "cpu" {
 		return ""
 	}
 	var terms []string
-	for _, id := range w.nodes() {
-		terms = append(terms, w.amount(w.free[id]))
+	for _, id := range r.nodes() {
+		terms = append(terms, r.amount(r.free[id]))
 	}
 	return "; the NUMA nodes have " + check.Join(terms) + " free"
 }
 
 // requirementText describes the alignment that the policy required for a resource.
-func (w resourceHints) requirementText(a *admissionReplay, node string) string {
-	return fmt.Sprintf("%s on %s of %s (%s)%s", w.text(), oneOrMore(w.fewest(a)), node, a.from.Config.Kubelet.TopologyManagerPolicy, w.freeText())
+func (r resourceHints) requirementText(a *admissionReplay, node string) string {
+	return fmt.Sprintf("%s on %s of %s (%s)%s", r.text(), oneOrMore(r.fewest(a)), node, a.from.Config.Kubelet.TopologyManagerPolicy, r.freeText())
 }
 
 func oneOrMore(nodes int) string {

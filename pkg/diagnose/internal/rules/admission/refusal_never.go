@@ -22,14 +22,15 @@ const neverFitsShort = "resize the pod or the node"
 
 // rejectedWhenEmpty reports whether the managers reject the pod even if the node runs only its daemons.
 func (a *admissionReplay) rejectedWhenEmpty(n *nodeView) bool {
-	m := a.remedied()
+	input := a.remedied()
 	var gone []types.UID
 	for _, p := range a.remedied().Pods {
 		if !facts.IsDaemon(p.Pod) {
-			m, gone = m.WithoutPod(string(p.UID)), append(gone, p.UID)
+			input = input.WithoutPod(string(p.UID))
+			gone = append(gone, p.UID)
 		}
 	}
-	answer, _ := managersAdmit(m, n.managers.WithCurrentDeviceHints(a.pod, gone...))
+	answer, _ := managersAdmit(input, n.managers.WithCurrentDeviceHints(a.pod, gone...))
 	return answer == facts.No
 }
 
@@ -39,7 +40,8 @@ func (a *admissionReplay) markNeverFits(f *check.Finding) bool {
 	if !aboutRoom || f.Reason != managerReasons[f.Code] {
 		return false
 	}
-	f.Reason, f.ShortFix = reason, neverFitsShort
+	f.Reason = reason
+	f.ShortFix = neverFitsShort
 	f.Summary += " The node would reject the pod even if it ran only its DaemonSet and static pods."
 	if !a.assumesEmptyNode() { // otherwise the figures show an empty node, and say so
 		f.Figures = append(report.Figures(f.Figures).Top(maxFigures-1), report.FigureNote.Row("the node rejects the pod even when empty"))
@@ -48,11 +50,11 @@ func (a *admissionReplay) markNeverFits(f *check.Finding) bool {
 }
 
 // onLargerNode replaces [elsewhere] for a pod that no freed capacity lets onto its node.
-func onLargerNode(c *facts.Pod) []check.Remedy {
-	r := elsewhere(c)[0]
+func onLargerNode(pod *facts.Pod) []check.Remedy {
+	r := elsewhere(pod)[0]
 	if !r.Steps.Runnable() {
 		return check.Remedy{Summary: "Lower the pod's requests. A DaemonSet pod cannot move to another node, and freeing capacity does not help."}.WithInstead("Exclude this machine type from the DaemonSet.")
 	}
-	r.Summary = fmt.Sprintf("Run the pod on a larger machine type: freeing capacity on node %s does not help. This finds a node that admits it (runs a debug pod on each node):", c.Node.Name)
+	r.Summary = fmt.Sprintf("Run the pod on a larger machine type: freeing capacity on node %s does not help. This finds a node that admits it (runs a debug pod on each node):", pod.Node.Name)
 	return []check.Remedy{r}
 }

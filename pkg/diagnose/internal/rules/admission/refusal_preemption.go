@@ -17,8 +17,8 @@ var preemptionShortfall = regexp.MustCompile(`\(res: ([a-z0-9./-]+), q: ([0-9]{1
 
 // preemptionFailed explains a critical pod that did not fit, and for which the kubelet
 // found no pods to evict.
-func (c *podView) preemptionFailed() []check.Finding {
-	words := c.refusedWords()
+func (p *podView) preemptionFailed() []check.Finding {
+	words := p.refusedWords()
 	if facts.ManagerErrorReason(words) != facts.PreemptionFailed {
 		return nil
 	}
@@ -32,23 +32,24 @@ func (c *podView) preemptionFailed() []check.Finding {
 			text = "a pod slot"
 		}
 		lacks = append(lacks, text)
-		if c.Node.Object == nil {
+		if p.Node.Object == nil {
 			continue
 		}
-		if room, ok := c.Node.Object.Status.Allocatable[name]; ok && name == corev1.ResourcePods {
-			figures = append(figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%s allows %s", c.Node.Name, room.String())})
+		if room, ok := p.Node.Object.Status.Allocatable[name]; ok && name == corev1.ResourcePods {
+			figures = append(figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%s allows %s", p.Node.Name, room.String())})
 		} else if ok {
-			figures = append(figures, report.Figure{Name: string(name), Text: fmt.Sprintf("allocatable on %s is %s", c.Node.Name, room.String())})
+			figures = append(figures, report.Figure{Name: string(name), Text: fmt.Sprintf("allocatable on %s is %s", p.Node.Name, room.String())})
 		}
 	}
 	if len(lacks) == 0 {
 		return nil
 	}
-	f := check.NewFinding(report.FitCheckRefused, report.Proven, c.Subject(""),
-		fmt.Sprintf("The kubelet on %s lacked %s for this critical pod and found no pods that it could preempt.", c.Node.Name, check.Join(lacks)))
-	f.Headline = fmt.Sprintf("%s lacked %s, and no pod could be preempted", c.nodeText(), lacks[0])
-	f.Reason, f.ShortFix = facts.PreemptionFailed, "move pods off the node"
+	f := check.NewFinding(report.FitCheckRefused, report.Proven, p.Subject(""),
+		fmt.Sprintf("The kubelet on %s lacked %s for this critical pod and found no pods that it could preempt.", p.Node.Name, check.Join(lacks)))
+	f.Headline = fmt.Sprintf("%s lacked %s, and no pod could be preempted", p.nodeText(), lacks[0])
+	f.Reason = facts.PreemptionFailed
+	f.ShortFix = "move pods off the node"
 	f.Figures = figures
-	f.Remedies = append([]check.Remedy{{Summary: "Move pods off the node. The kubelet preempts only lower-priority pods, and only if that frees enough."}, check.Instead("Increase the node's allocatable resources.")}, elsewhere(c.Pod)...)
+	f.Remedies = append([]check.Remedy{{Summary: "Move pods off the node. The kubelet preempts only lower-priority pods, and only if that frees enough."}, check.Instead("Increase the node's allocatable resources.")}, elsewhere(p.Pod)...)
 	return []check.Finding{f}
 }

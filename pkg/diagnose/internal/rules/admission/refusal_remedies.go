@@ -59,8 +59,9 @@ func requesting(pod *corev1.Pod, container string, name corev1.ResourceName, q r
 
 // admission is the answer of the managers and the fit check once the pods gone have ended. It is Unknown if it depends on
 // devices that were not located. Without the Node object only the managers are asked.
-func (n *nodeView) admission(m managers.ReplayInput, pod node.Pod, gone ...types.UID) (answer facts.Answer, rejection string) {
-	if answer, rejection = managersAdmit(m, n.managers.WithCurrentDeviceHints(pod, gone...)); answer != facts.Yes {
+func (n *nodeView) admission(input managers.ReplayInput, pod node.Pod, gone ...types.UID) (answer facts.Answer, rejection string) {
+	answer, rejection = managersAdmit(input, n.managers.WithCurrentDeviceHints(pod, gone...))
+	if answer != facts.Yes {
 		return answer, rejection
 	}
 	if n.Object != nil {
@@ -68,15 +69,15 @@ func (n *nodeView) admission(m managers.ReplayInput, pod node.Pod, gone ...types
 			return facts.No, misfits[0].reason
 		}
 	}
-	if n.managers.DependsOnUnlocatedDevices(m, pod.Pod, gone...) {
+	if n.managers.DependsOnUnlocatedDevices(input, pod.Pod, gone...) {
 		return facts.Unknown, ""
 	}
 	return facts.Yes, ""
 }
 
 // wouldAdmit reports whether the node is known to admit a pod.
-func (n *nodeView) wouldAdmit(m managers.ReplayInput, pod node.Pod, gone ...types.UID) bool {
-	answer, _ := n.admission(m, pod, gone...)
+func (n *nodeView) wouldAdmit(input managers.ReplayInput, pod node.Pod, gone ...types.UID) bool {
+	answer, _ := n.admission(input, pod, gone...)
 	return answer == facts.Yes
 }
 
@@ -88,12 +89,14 @@ func (a *admissionReplay) requestRemedy(n *nodeView, container string, name core
 		return nil
 	}
 	r := a.resized(container, name, q, fmt.Sprintf("Request %s in container %s, the nearest size that %s admits%s.", sizeText(name, q), container, n.Name, a.whyMore(container, name, q)))
-	if r.Effect = replayedEffect; r.Intent != nil {
+	r.Effect = replayedEffect
+	if r.Intent != nil {
 		r.Check = a.admitted()
 	}
 	if name == corev1.ResourceCPU && q.MilliValue()%1000 != 0 {
 		r.Summary = fmt.Sprintf("Request %s in container %s, which then runs in the shared pool.", sizeText(name, q), container)
-		r.Short, r.Effect = "request fractional CPUs", "Simulated: the container runs in the shared pool and the pod is admitted."
+		r.Short = "request fractional CPUs"
+		r.Effect = "Simulated: the container runs in the shared pool and the pod is admitted."
 	}
 	return []check.Remedy{withCut(r, a.pod.Pod, container, name, q)}
 }
@@ -134,10 +137,11 @@ func (a *admissionReplay) resized(container string, name corev1.ResourceName, q 
 	if a.object == nil || !changeable {
 		return check.Remedy{Summary: summary}
 	}
-	requests, limits := corev1.ResourceList{name: q}, corev1.ResourceList{}
-	for _, k := range a.object.Containers() {
-		limit, limited := k.Resources.Limits[name]
-		if request := k.Resources.Requests[name]; k.Name == container && limited && limit.Cmp(request) == 0 {
+	requests := corev1.ResourceList{name: q}
+	limits := corev1.ResourceList{}
+	for _, containerFacts := range a.object.Containers() {
+		limit, limited := containerFacts.Resources.Limits[name]
+		if request := containerFacts.Resources.Requests[name]; containerFacts.Name == container && limited && limit.Cmp(request) == 0 {
 			limits[name] = q
 		}
 	}
@@ -152,8 +156,8 @@ func (a *admissionReplay) resized(container string, name corev1.ResourceName, q 
 var replacing = []string{"CloneSet", "StatefulSet", "DaemonSet"}
 
 // afresh makes a refused pod anew: by its controller where it has one.
-func (c *podView) afresh() check.Remedy {
-	pod := c.Object
+func (p *podView) afresh() check.Remedy {
+	pod := p.Object
 	if facts.IsStatic(pod) {
 		return check.Remedy{Summary: fix.StaticPodAdvice(pod)}
 	}
@@ -162,13 +166,13 @@ func (c *podView) afresh() check.Remedy {
 			return check.Remedy{Summary: fmt.Sprintf("Rerun the pod through %s %s. The kubelet does not retry a rejected pod.", owner.Kind, owner.Name)}
 		}
 		summary := fmt.Sprintf("Delete the pod. %s %s creates replacements.", owner.Kind, owner.Name)
-		if !c.Replaced() {
+		if !p.Replaced() {
 			summary = fmt.Sprintf("Delete the leftover pod. %s %s no longer needs it.", owner.Kind, owner.Name)
 		}
 		return check.Remedy{Summary: summary, Cautions: report.Warn(report.CautionDataLoss, "Deleting the failed pod also deletes its status and logs."),
 			Steps: change.Delete(change.Pod(pod.Namespace, pod.Name))}
 	}
-	return fix.RestartPod(c.Pod, "Recreate the pod. The kubelet does not retry a rejected pod.")
+	return fix.RestartPod(p.Pod, "Recreate the pod. The kubelet does not retry a rejected pod.")
 }
 
 // AllNodesSelector selects the nodes that can be asked.
@@ -192,17 +196,17 @@ func admittedWithSetting() *report.Check {
 
 // elsewhere asks all nodes, for where nothing that was tried lets the pod in here. A pod that
 // belongs on this one needs room here.
-func elsewhere(c *facts.Pod) []check.Remedy {
-	pod := c.Object
+func elsewhere(podFacts *facts.Pod) []check.Remedy {
+	pod := podFacts.Object
 	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && owner.Kind == "DaemonSet" {
 		return check.Remedy{Summary: "Free capacity on this node. A DaemonSet pod cannot move to another node."}.WithInstead("Lower the pod's requests.")
 	}
 	selector := AllNodesSelector
-	if o := c.Node.Object; o != nil && o.Labels[corev1.LabelOSStable] == "" && o.Labels["beta."+corev1.LabelOSStable] != "" { // before 1.14
+	if node := podFacts.Node.Object; node != nil && node.Labels[corev1.LabelOSStable] == "" && node.Labels["beta."+corev1.LabelOSStable] != "" { // before 1.14
 		selector = "beta." + selector
 	}
 	r := askNodes(selector, "pod/"+pod.Name, "-n", pod.Namespace)
-	if platform.IsControlPlane(c.Node.Object) {
+	if platform.IsControlPlane(podFacts.Node.Object) {
 		r.Summary += " If this is the only node, add a node or lower its pods' requests."
 	}
 	return []check.Remedy{r}
@@ -211,14 +215,14 @@ func elsewhere(c *facts.Pod) []check.Remedy {
 const makeRoom = "free capacity or lower the requests"
 
 // elsewhere says first that a refused pod is over, for no room that is found brings it back. then is what to do if a new one fares no better.
-func (c *podView) elsewhere(then string) []check.Remedy {
-	search := elsewhere(c.Pod)
+func (p *podView) elsewhere(then string) []check.Remedy {
+	search := elsewhere(p.Pod)
 	r := search[0]
 	if !r.Steps.Runnable() {
 		return search
 	}
 	retry := "Recreate the pod"
-	if _, owned := workload.Of(&c.Object.ObjectMeta); owned {
+	if _, owned := workload.Of(&p.Object.ObjectMeta); owned {
 		retry = "Delete the failed pod, and wait for its controller's replacement"
 	}
 	r.Summary = "The kubelet does not retry a rejected pod. " + r.Summary
@@ -301,7 +305,8 @@ func (a *admissionReplay) admittedByNow(n *nodeView) []check.Remedy {
 		r.Summary = fmt.Sprintf("Node %s would admit the pod now, and its %s creates a replacement.", n.Name, owner.Kind)
 	} else {
 		r = fix.RestartPod(a.object, r.Summary)
-		r.Effect, r.Check = replayedEffect, a.admitted()
+		r.Effect = replayedEffect
+		r.Check = a.admitted()
 	}
 	return []check.Remedy{r}
 }
@@ -318,10 +323,10 @@ func (a *admissionReplay) cpuRemedies(n *nodeView, container string, first, step
 }
 
 // deviceRemedies try fewer devices of a resource.
-func (a *admissionReplay) deviceRemedies(n *nodeView, container string, w resourceHints) []check.Remedy {
+func (a *admissionReplay) deviceRemedies(n *nodeView, container string, hints resourceHints) []check.Remedy {
 	const most = 17
-	for count := min(w.need, most); count > 1; count-- {
-		if r := a.requestRemedy(n, container, corev1.ResourceName(w.name), *resource.NewQuantity(int64(count-1), resource.DecimalSI)); len(r) > 0 {
+	for count := min(hints.need, most); count > 1; count-- {
+		if r := a.requestRemedy(n, container, corev1.ResourceName(hints.name), *resource.NewQuantity(int64(count-1), resource.DecimalSI)); len(r) > 0 {
 			return r
 		}
 	}
@@ -333,9 +338,9 @@ func (a *admissionReplay) deviceRemedies(n *nodeView, container string, w resour
 func (a *admissionReplay) memoryRemedies(n *nodeView, container string) []check.Remedy {
 	var out []check.Remedy
 	for _, r := range a.container(container).Memory {
-		w := resourceHints{name: string(r.Type), need: r.Size}
-		w.free, w.total = a.memoryByNode(w.name)
-		if most, _ := w.most(1); most < r.Size && most < 1<<62 {
+		hints := resourceHints{name: string(r.Type), need: r.Size}
+		hints.free, hints.total = a.memoryByNode(hints.name)
+		if most, _ := hints.most(1); most < r.Size && most < 1<<62 {
 			most &^= 1<<20 - 1 // whole Mi, as people write it
 			out = append(out, a.requestRemedy(n, container, r.Type, *resource.NewQuantity(int64(most), resource.BinarySI))...)
 		}
@@ -347,13 +352,13 @@ func (a *admissionReplay) memoryRemedies(n *nodeView, container string) []check.
 func (a *admissionReplay) policyRemedies(n *nodeView) []check.Remedy {
 	var out []check.Remedy
 	try := func(field, value string) {
-		m := a.remedied()
+		input := a.remedied()
 		if field == "topologyManagerScope" {
-			m.Config.Kubelet.TopologyManagerScope = value
+			input.Config.Kubelet.TopologyManagerScope = value
 		} else {
-			m.Config.Kubelet.TopologyManagerPolicy = value
+			input.Config.Kubelet.TopologyManagerPolicy = value
 		}
-		if n.wouldAdmit(m, a.pod) {
+		if n.wouldAdmit(input, a.pod) {
 			outcome := admittedWithSetting()
 			if a.assumesEmptyNode() {
 				outcome = a.admitted()
@@ -391,17 +396,18 @@ func (a *admissionReplay) roomMakers(n *nodeView) []string {
 	const most = 64
 	var names []string
 	tried := 0
-	m := a.remedied()
-	for _, p := range m.Pods {
+	input := a.remedied()
+	for _, p := range input.Pods {
 		uid := string(p.UID)
-		holds := m.Recorded.CPU != nil && len(m.Recorded.CPU.Entries[uid]) > 0 || m.Recorded.Memory != nil && len(m.Recorded.Memory.Entries[uid]) > 0 || managers.RequestsExtendedResources(p.Pod)
+		holds := (input.Recorded.CPU != nil && len(input.Recorded.CPU.Entries[uid]) > 0) || (input.Recorded.Memory != nil && len(input.Recorded.Memory.Entries[uid]) > 0) || managers.RequestsExtendedResources(p.Pod)
 		if !holds || uid == string(a.pod.UID) {
 			continue
 		}
-		if tried++; tried > most {
+		tried++
+		if tried > most {
 			break
 		}
-		if n.wouldAdmit(m.WithoutPod(uid), a.pod, p.UID) {
+		if n.wouldAdmit(input.WithoutPod(uid), a.pod, p.UID) {
 			names = append(names, p.Namespace+"/"+p.Name)
 		}
 	}

@@ -19,15 +19,15 @@ import (
 )
 
 // cpuShortfall is an upper bound on the missing CPUs, from the kubelet's message or else the pod's requests.
-func (c *podView) cpuShortfall(words string) int {
+func (p *podView) cpuShortfall(words string) int {
 	if m := missingCPUs.FindStringSubmatch(words); m != nil {
 		requested, _ := strconv.Atoi(m[1])
 		available, _ := strconv.Atoi(m[2])
 		return requested - available
 	}
 	most := int64(1)
-	for _, k := range c.Containers() {
-		most = max(most, k.Resources.Requests.Cpu().Value())
+	for _, container := range p.Containers() {
+		most = max(most, container.Resources.Requests.Cpu().Value())
 	}
 	return int(most)
 }
@@ -36,63 +36,80 @@ func (c *podView) cpuShortfall(words string) int {
 var missingCPUs = regexp.MustCompile(`requested=([0-9]{1,9}), available=([0-9]{1,9})`)
 
 // rejectionFromStatus explains a rejection from the pod's status alone, when no replay reproduces it.
-func (c *podView) rejectionFromStatus(now string) []check.Finding {
-	reason, words := facts.RejectionReason(c.Object.Status), c.refusedWords()
+func (p *podView) rejectionFromStatus(now string) []check.Finding {
+	reason := facts.RejectionReason(p.Object.Status)
+	words := p.refusedWords()
 	failure := facts.ManagerErrorReason(words)
-	code, confidence, text, headline := report.Code(""), report.Proven, "", ""
+	code := report.Code("")
+	confidence := report.Proven
+	text := ""
+	headline := ""
 	switch {
 	case reason == "SMTAlignmentError":
-		code, text, headline = report.SMTAlignmentRefused, "full-pcpus-only assigns whole cores: "+words, "the CPU request cannot be met with whole cores"
+		code = report.SMTAlignmentRefused
+		text = "full-pcpus-only assigns whole cores: " + words
+		headline = "the CPU request cannot be met with whole cores"
 	case reason == "TopologyAffinityError":
-		code, confidence = report.TopologyAffinityRefused, report.Likely
+		code = report.TopologyAffinityRefused
+		confidence = report.Likely
 		text = "the Topology Manager policy accepted no set of NUMA nodes; the message does not name the resource"
 		headline = "no set of NUMA nodes satisfied all of the pod's requests"
 	case reason == "EmptyPodSharedPoolError":
-		code, text, headline = report.PodPoolEmpty, words, "exclusive containers leave no pod-level resources for the others"
+		code = report.PodPoolEmpty
+		text = words
+		headline = "exclusive containers leave no pod-level resources for the others"
 	case failure == facts.InsufficientCPUs:
-		code, text, headline = report.CPUsExhausted, "a container requested more CPUs than were free: "+words, "too few CPUs were free on "+c.Node.Name
+		code = report.CPUsExhausted
+		text = "a container requested more CPUs than were free: " + words
+		headline = "too few CPUs were free on " + p.Node.Name
 		if m := missingCPUs.FindStringSubmatch(words); m != nil {
-			headline = fmt.Sprintf("requests %s CPUs, but %s on %s", m[1], onlyFree(m[2]), c.Node.Name)
+			headline = fmt.Sprintf("requests %s CPUs, but %s on %s", m[1], onlyFree(m[2]), p.Node.Name)
 		}
 	case failure == facts.NUMAGroupConflict:
-		code, text, headline = report.MemoryGroupConflict, "a NUMA node with other allocations cannot join the group: "+words, "NUMA nodes cannot be grouped to provide the requested memory"
+		code = report.MemoryGroupConflict
+		text = "a NUMA node with other allocations cannot join the group: " + words
+		headline = "NUMA nodes cannot be grouped to provide the requested memory"
 	case failure == facts.InsufficientMemory:
-		code, confidence, text = report.MemoryExhausted, report.Likely, "no set of NUMA nodes that the Memory Manager can use had enough free memory: "+words
+		code = report.MemoryExhausted
+		confidence = report.Likely
+		text = "no set of NUMA nodes that the Memory Manager can use had enough free memory: " + words
 		headline = "the usable NUMA nodes had too little free memory"
 	default:
 		return nil
 	}
-	f := check.NewFinding(code, confidence, c.Subject(""), fmt.Sprintf("The kubelet on %s rejected the pod: %s.%s", c.Node.Name, strings.TrimSuffix(text, "."), behind(now)))
+	f := check.NewFinding(code, confidence, p.Subject(""), fmt.Sprintf("The kubelet on %s rejected the pod: %s.%s", p.Node.Name, strings.TrimSuffix(text, "."), behind(now)))
 	f.Reason = managerReasons[code]
-	if fault, asks := c.alignmentBug(); fault != "" && code == report.TopologyAffinityRefused {
-		f.Summary = fmt.Sprintf("The kubelet on %s rejected the pod for NUMA alignment, although the pod requests %s.", c.Node.Name, asks)
+	if fault, asks := p.alignmentBug(); fault != "" && code == report.TopologyAffinityRefused {
+		f.Summary = fmt.Sprintf("The kubelet on %s rejected the pod for NUMA alignment, although the pod requests %s.", p.Node.Name, asks)
 		f.Headline = "a bug in this kubelet version rejects pods without devices"
-		f.Because = append(f.Because, c.APIEvidence("status.nodeInfo.kubeletVersion", c.Node.Object.Status.NodeInfo.KubeletVersion, fault))
+		f.Because = append(f.Because, p.APIEvidence("status.nodeInfo.kubeletVersion", p.Node.Object.Status.NodeInfo.KubeletVersion, fault))
 		f.Figures = []report.Figure{{Name: "version", Text: fault}}
 		f.Remedies = []check.Remedy{{Summary: "Upgrade the kubelet. Until then, set topologyManagerPolicy to best-effort.", Cautions: report.Warn(report.CautionSideEffect, "This affects all pods on the node."),
-			Steps: change.KubeletConfig(c.Node.Name, change.Field("best-effort", "topologyManagerPolicy"))}}
-		f.Reason, f.ShortFix = "KubeletBug", "upgrade the kubelet"
+			Steps: change.KubeletConfig(p.Node.Name, change.Field("best-effort", "topologyManagerPolicy"))}}
+		f.Reason = "KubeletBug"
+		f.ShortFix = "upgrade the kubelet"
 		return []check.Finding{f}
 	}
 	f.Headline = headline
 	then := makeRoom
 	if code == report.TopologyAffinityRefused {
-		f.Figures, then = c.alignedRequestFigures(), "lower the requests to fit one NUMA node, or set topologyManagerPolicy=best-effort"
-		if m, err := c.managers.ReplayInput(); err == nil {
-			if p := c.managers.ReplayDeviceLayouts(m, managers.KubeletPod(c.Object).Pod); len(p.Rejected) > 0 {
-				f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("probably the unallocated %s, whose NUMA nodes are unknown: the replay rejects the pod with %s", check.Join(p.Resources), layoutsText(p.Rejected))))
+		f.Figures = p.alignedRequestFigures()
+		then = "lower the requests to fit one NUMA node, or set topologyManagerPolicy=best-effort"
+		if input, err := p.managers.ReplayInput(); err == nil {
+			if possibilities := p.managers.ReplayDeviceLayouts(input, managers.KubeletPod(p.Object).Pod); len(possibilities.Rejected) > 0 {
+				f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("probably the unallocated %s, whose NUMA nodes are unknown: the replay rejects the pod with %s", check.Join(possibilities.Resources), layoutsText(possibilities.Rejected))))
 			}
 		}
 	}
-	f.Remedies = c.elsewhere(then)
+	f.Remedies = p.elsewhere(then)
 	f.Remedies[0].Effect = strings.TrimSpace(now)
-	offered := uncheckedRemedies(c.candidates())
+	offered := uncheckedRemedies(p.candidates())
 	f.Remedies = slices.Concat(offered, f.Remedies)
 	if code == report.CPUsExhausted {
-		c.noteJustTerminated(&f, " the CPU Manager releases their CPUs after a delay.", "the kubelet had probably not released their CPUs yet")
-		c.host.heldForInit(&f, c.cpuShortfall(words))
+		p.noteJustTerminated(&f, " the CPU Manager releases their CPUs after a delay.", "the kubelet had probably not released their CPUs yet")
+		p.host.heldForInit(&f, p.cpuShortfall(words))
 	}
-	if _, again, _ := c.refusedAgain(); again && (code == report.CPUsExhausted || code == report.MemoryExhausted) {
+	if _, again, _ := p.refusedAgain(); again && (code == report.CPUsExhausted || code == report.MemoryExhausted) {
 		// Its former allocation has been released.
 		f.Headline = "the kubelet restarted and had too few free CPUs to readmit the pod"
 		if m := missingCPUs.FindStringSubmatch(words); m != nil {
@@ -108,23 +125,23 @@ func (c *podView) rejectionFromStatus(now string) []check.Finding {
 		}
 	}
 	if confidence != report.Proven {
-		c.Gaps.AddText("nodes/"+c.Node.Name+"/root/"+facts.KubeletDir, "the state at the time of the rejection is not recorded", "which resource was short on which NUMA node", "the kubelet's log from that time")
+		p.Gaps.AddText("nodes/"+p.Node.Name+"/root/"+facts.KubeletDir, "the state at the time of the rejection is not recorded", "which resource was short on which NUMA node", "the kubelet's log from that time")
 	}
 	return []check.Finding{f}
 }
 
 // alignmentBug returns the kubelet bug that rejects a pod without devices ("" if none), and a description of the pod's requests.
-func (c *podView) alignmentBug() (fault, asks string) {
-	if managers.RequestsExtendedResources(c.Object) {
+func (p *podView) alignmentBug() (fault, asks string) {
+	if managers.RequestsExtendedResources(p.Object) {
 		return "", ""
 	}
-	for _, k := range c.Containers() {
-		if cpus, _ := alloc.GuaranteedCPUs(c.Object, k.Name, c.Rules); cpus > 0 {
-			return c.Fault(facts.AlignsOnlyDevices), "CPUs and no devices"
+	for _, container := range p.Containers() {
+		if cpus, _ := alloc.GuaranteedCPUs(p.Object, container.Name, p.Rules); cpus > 0 {
+			return p.Fault(facts.AlignsOnlyDevices), "CPUs and no devices"
 		}
 	}
-	fault = c.Fault(facts.AlignsNothing)
-	if fault == "" && c.Node.Object != nil && alloc.QOSClass(c.Object, c.Rules) != corev1.PodQOSGuaranteed {
+	fault = p.Fault(facts.AlignsNothing)
+	if fault == "" && p.Node.Object != nil && alloc.QOSClass(p.Object, p.Rules) != corev1.PodQOSGuaranteed {
 		fault = "a correct kubelet does not align a pod that is not Guaranteed and has no devices"
 	}
 	return fault, "no exclusive CPUs and no devices"
@@ -134,18 +151,18 @@ func (c *podView) alignmentBug() (fault, asks string) {
 var unalignedCPUs = regexp.MustCompile(`requested ([0-9]{1,6}) cpus not multiple cpus per core = ([0-9]{1,3})`)
 
 // alignedRequestFigures lists the pod's requests that the Topology Manager aligns, and its policy.
-func (c *podView) alignedRequestFigures() []report.Figure {
+func (p *podView) alignedRequestFigures() []report.Figure {
 	var asks []string
-	static, known := c.StaticCPU()
-	for _, k := range c.Containers() {
-		if cpus, _ := alloc.GuaranteedCPUs(c.Object, k.Name, c.Rules); cpus > 0 && (static || !known) {
-			asks = append(asks, check.Plural(cpus, "CPU")+" for "+k.Name)
+	static, known := p.StaticCPU()
+	for _, container := range p.Containers() {
+		if cpus, _ := alloc.GuaranteedCPUs(p.Object, container.Name, p.Rules); cpus > 0 && (static || !known) {
+			asks = append(asks, check.Plural(cpus, "CPU")+" for "+container.Name)
 		}
 	}
-	if memory := c.managers.CountedRequests(c.Object)[corev1.ResourceMemory]; c.Config.MemoryManagerPolicy == "Static" && !memory.IsZero() {
+	if memory := p.managers.CountedRequests(p.Object)[corev1.ResourceMemory]; p.Config.MemoryManagerPolicy == "Static" && !memory.IsZero() {
 		asks = append(asks, sizeText(corev1.ResourceMemory, memory))
 	}
-	devices := devicesOf(c.Object)
+	devices := devicesOf(p.Object)
 	for _, name := range slices.Sorted(maps.Keys(devices)) {
 		asks = append(asks, fmt.Sprintf("%d %s", devices[name], name))
 	}
@@ -153,8 +170,8 @@ func (c *podView) alignedRequestFigures() []report.Figure {
 		return nil
 	}
 	text := check.Truncate(strings.Join(asks, ", "), 100)
-	if c.ConfigErr == nil {
-		text += ", under policy " + c.Config.TopologyManagerPolicy
+	if p.ConfigErr == nil {
+		text += ", under policy " + p.Config.TopologyManagerPolicy
 	}
 	return []report.Figure{{Name: "requests", Text: text}}
 }

@@ -13,11 +13,11 @@ import (
 
 // everStarted says whether any container ran: then it is no refusal.
 func everStarted(pod *corev1.Pod) bool {
-	for _, k := range facts.ContainersOf(pod) {
-		if k.Status == nil {
+	for _, container := range facts.ContainersOf(pod) {
+		if container.Status == nil {
 			continue
 		}
-		if k.Running() || k.Status.RestartCount > 0 || k.End() != nil && k.End().Reason != "ContainerStatusUnknown" {
+		if container.Running() || container.Status.RestartCount > 0 || (container.End() != nil && container.End().Reason != "ContainerStatusUnknown") {
 			return true
 		}
 	}

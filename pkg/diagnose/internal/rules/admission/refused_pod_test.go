@@ -51,12 +51,12 @@ func withDevices(name corev1.ResourceName, count int64) func(*bundletest.Bundle)
 
 // initDone gives a pod an init container that has ended.
 func initDone(p corev1.Pod, cpus string) corev1.Pod {
-	k := *p.Spec.Containers[0].DeepCopy()
-	k.Name = "init"
-	for _, list := range []corev1.ResourceList{k.Resources.Requests, k.Resources.Limits} {
+	container := *p.Spec.Containers[0].DeepCopy()
+	container.Name = "init"
+	for _, list := range []corev1.ResourceList{container.Resources.Requests, container.Resources.Limits} {
 		list[corev1.ResourceCPU] = resource.MustParse(cpus)
 	}
-	p.Spec.InitContainers = []corev1.Container{k}
+	p.Spec.InitContainers = []corev1.Container{container}
 	p.Status.InitContainerStatuses = []corev1.ContainerStatus{{Name: "init", State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{Reason: "Completed"}}}}
 	return p
 }
@@ -68,13 +68,19 @@ func otherScheduled(b *bundletest.Bundle) {
 }
 
 func refusedFamily() bundletest.Family {
-	one, two := bundletest.Adjacent(8, 2, 8, 8), bundletest.Adjacent(8, 2, 4, 4) // NUMA nodes
+	// NUMA nodes
+	one := bundletest.Adjacent(8, 2, 8, 8)
+	two := bundletest.Adjacent(8, 2, 4, 4)
 	single := map[string]any{"topologyManagerPolicy": "single-numa-node"}
 	aligned := bundletest.WithOptions("full-pcpus-only")
 	alone := func(rows []bundletest.CPURow, config map[string]any, pool string, pods ...corev1.Pod) func(testing.TB) *bundletest.Bundle {
 		return bundletest.OnMachine(rows, config, pool, nil, pods...)
 	}
-	const smt, topology, exhausted = "smt-alignment-refused@app proven", "topology-affinity-refused@app proven", "cpus-exhausted@app proven"
+	const (
+		smt       = "smt-alignment-refused@app proven"
+		topology  = "topology-affinity-refused@app proven"
+		exhausted = "cpus-exhausted@app proven"
+	)
 	return bundletest.Family{Name: "refused pods", Codes: []report.Code{
 		report.SMTAlignmentRefused, report.TopologyAffinityRefused, report.CPUsExhausted, report.MemoryGroupConflict, report.MemoryExhausted, report.PodPoolEmpty,
 		report.InitContainerNUMATrap, report.FitCheckRefused, report.RefusalUnexplained, report.EvidenceMissing,
@@ -135,7 +141,8 @@ func refusedFamily() bundletest.Family {
 			Want: []string{"fit-check-refused@ proven"}, Text: []string{`"reason":"OutOfResource"`}},
 		{Name: "another node's label, in the words of 1.0", On: alone(one, nil, "0-7", turnedAway("a", 5, "1", "", "")),
 			Edit: func(b *bundletest.Bundle) {
-				b.Pod().Status.Message, b.Pod().Spec.NodeSelector = "Pod cannot be started due to node selector mismatch", map[string]string{"disk": "ssd"}
+				b.Pod().Status.Message = "Pod cannot be started due to node selector mismatch"
+				b.Pod().Spec.NodeSelector = map[string]string{"disk": "ssd"}
 			}, Want: []string{"fit-check-refused@ proven"}, Text: []string{"no such label"}},
 		{Name: "requests beyond allocatable then", On: alone(one, nil, "0-7", turnedAway("a", 5, "6", "OutOfcpu", "Node didn't have enough resource: cpu, requested: 6000, used: 2000, capacity: 7000")),
 			Want: []string{"fit-check-refused@ proven"}, Text: []string{"6000 + 2000 = 8000 \\u003e 7000"}},
@@ -242,19 +249,24 @@ func refusedFamily() bundletest.Family {
 		{Name: "it runs", On: bundletest.OnMachine(one, nil, "0,3-7", bundletest.Holds("a app 1-2"), bundletest.Whole("a", 1, "2")), Loose: true,
 			Not: []string{exhausted, "refusal-unexplained@ proven"}},
 		{Name: "it failed after it ran", On: alone(one, nil, "0-7", bundletest.Whole("a", 1, "2")), Edit: func(b *bundletest.Bundle) {
-			b.Pod().Status.Phase, b.Pod().Status.Reason = corev1.PodFailed, "OutOfcpu"
+			b.Pod().Status.Phase = corev1.PodFailed
+			b.Pod().Status.Reason = "OutOfcpu"
 			b.Pod().Status.ContainerStatuses[0].State = corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 1}}
 		}, Want: nil},
 	}}
 }
 
 func readmissionFamily() bundletest.Family {
-	one, two := bundletest.Adjacent(8, 2, 8, 8), bundletest.Adjacent(8, 2, 4, 4)
+	one := bundletest.Adjacent(8, 2, 8, 8)
+	two := bundletest.Adjacent(8, 2, 4, 4)
 	single := map[string]any{"topologyManagerPolicy": "single-numa-node"}
 	aligned := bundletest.WithOptions("full-pcpus-only")
 	again := turnedAway("a", 5, "4", "SMTAlignmentError", fmt.Sprintf(noCores, 2, 4))
 	old := bundletest.OnMachine(one, aligned, "0-7", nil, again)
-	const proven, likely = "readmission-refused@ proven", "readmission-refused@ likely"
+	const (
+		proven = "readmission-refused@ proven"
+		likely = "readmission-refused@ likely"
+	)
 	restart := func(b *bundletest.Bundle) {
 		b.Events = append(b.Events, corev1.Event{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "n1.1"}, InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: "n1"},
 			Reason: "Starting", Message: "Starting kubelet.", FirstTimestamp: metav1.NewTime(time.Date(2026, 11, 30, 8, 29, 50, 0, time.UTC)), LastTimestamp: metav1.NewTime(time.Date(2026, 11, 30, 8, 29, 50, 0, time.UTC))})
@@ -306,7 +318,11 @@ func loopsFamily() bundletest.Family {
 	for i := range bare {
 		bare[i].OwnerReferences = nil
 	}
-	const proven, likely, possible = "admission-loop@ proven", "admission-loop@ likely", "admission-loop@ possible"
+	const (
+		proven   = "admission-loop@ proven"
+		likely   = "admission-loop@ likely"
+		possible = "admission-loop@ possible"
+	)
 	return bundletest.Family{Name: "loops", Codes: []report.Code{report.AdmissionLoop}, Cases: []bundletest.RuleCase{
 		{Name: "three after each other", On: on(pods(3, each)...), Want: []string{proven}, Text: []string{"ReplicaSet ns/rs", "3 so far within 2m0s", "fits"}},
 		{Name: "asked about the node", On: on(pods(3, each)...), Node: true, Want: []string{proven}, Text: []string{"ReplicaSet ns/rs"}},

@@ -19,12 +19,13 @@ const largeCut = 0.25
 
 // withCut records the share of its request that a container loses. An init container that runs only at the start loses nothing.
 func withCut(r check.Remedy, pod *corev1.Pod, container string, name corev1.ResourceName, q resource.Quantity) check.Remedy {
-	for _, k := range facts.ContainersOf(pod) {
-		was := k.Resources.Requests[name]
-		if runsOnce := k.Init && !k.Sidecar; k.Name != container || runsOnce || was.Cmp(q) <= 0 {
+	for _, containerFacts := range facts.ContainersOf(pod) {
+		was := containerFacts.Resources.Requests[name]
+		if runsOnce := containerFacts.Init && !containerFacts.Sidecar; containerFacts.Name != container || runsOnce || was.Cmp(q) <= 0 {
 			continue
 		}
-		if r.Cut = 1 - q.AsApproximateFloat64()/was.AsApproximateFloat64(); r.Cut > largeCut {
+		r.Cut = 1 - q.AsApproximateFloat64()/was.AsApproximateFloat64()
+		if r.Cut > largeCut {
 			r.Summary = check.Sentences(r.Summary, fmt.Sprintf("That is %.0f%% less than %s.", 100*r.Cut, &was))
 			r.Warn(report.CautionSideEffect, fmt.Sprintf("Container %s may not work with so much less.", container))
 		}
@@ -68,7 +69,7 @@ func rankByLoss(remedies []check.Remedy) []check.Remedy {
 			ranked = append(ranked, r)
 		}
 	}
-	slices.SortStableFunc(ranked, func(a, b check.Remedy) int { return int(lossOf(a) - lossOf(b)) })
+	slices.SortStableFunc(ranked, func(left, right check.Remedy) int { return int(lossOf(left) - lossOf(right)) })
 	first := slices.IndexFunc(ranked, func(r check.Remedy) bool { return !check.Failed(r) })
 	if first < 0 {
 		return ranked
@@ -84,7 +85,7 @@ func rankByLoss(remedies []check.Remedy) []check.Remedy {
 
 // orderRemedies list the rejected container first, if the node then admits the pod.
 func (a *admissionReplay) orderRemedies(n *nodeView, container string) []check.Remedy {
-	i := slices.IndexFunc(a.pod.Spec.Containers, func(k corev1.Container) bool { return k.Name == container })
+	i := slices.IndexFunc(a.pod.Spec.Containers, func(spec corev1.Container) bool { return spec.Name == container })
 	if i <= 0 {
 		return nil
 	}
@@ -95,12 +96,13 @@ func (a *admissionReplay) orderRemedies(n *nodeView, container string) []check.R
 		return nil
 	}
 	names := func(containers []corev1.Container) (out []string) {
-		for _, k := range containers {
-			out = append(out, k.Name)
+		for _, spec := range containers {
+			out = append(out, spec.Name)
 		}
 		return out
 	}
 	r := fix.ReorderContainers(a.object, fmt.Sprintf("List container %s first, so that the kubelet places it before %s.", container, check.Join(names(all[:i]))), names(all), names(pod.Spec.Containers))
-	r.Effect, r.Check = replayedEffect, a.admitted()
+	r.Effect = replayedEffect
+	r.Check = a.admitted()
 	return []check.Remedy{r}
 }

@@ -18,19 +18,20 @@ import (
 )
 
 // resizeDeferred speaks of a resize that waits for room.
-func (c *podView) resizeDeferred(cond corev1.PodCondition, rule resizeRule) check.Finding {
-	changes := c.resizeChanges()
-	f := check.NewFinding(report.ResizePending, report.Proven, c.Subject(changes.container()),
+func (p *podView) resizeDeferred(cond corev1.PodCondition, rule resizeRule) check.Finding {
+	changes := p.resizeChanges()
+	f := check.NewFinding(report.ResizePending, report.Proven, p.Subject(changes.container()),
 		fmt.Sprintf("The resize %sis pending (%s): %s.", changes.text(), cmp.Or(cond.Reason, "no reason given"), strings.TrimSuffix(rule.why, ".")))
 	if kept := changes.kept(); kept != "" {
 		f.Summary += " Until the kubelet accepts it, the pod keeps its allocated resources: " + kept + "."
 	}
-	f.Because = append(f.Because, c.conditionEvidence(cond, "the kubelet's message"))
-	f.Because = append(f.Because, c.generationEvidence(cond)...)
-	f.Because = append(f.Because, changes.evidence(c)...)
+	f.Because = append(f.Because, p.conditionEvidence(cond, "the kubelet's message"))
+	f.Because = append(f.Because, p.generationEvidence(cond)...)
+	f.Because = append(f.Because, changes.evidence(p)...)
 	f.Because = append(f.Because, rule.evidence...)
 	f.Arithmetic = rule.arithmetic
-	f.Reason, f.Key = corev1.PodReasonDeferred, rule.key
+	f.Reason = corev1.PodReasonDeferred
+	f.Key = rule.key
 	f.Headline = "resize pending: " + rule.headline
 	f.Figures = changes.figures()
 	f.Remedies = rule.remedies
@@ -39,25 +40,27 @@ func (c *podView) resizeDeferred(cond corev1.PodCondition, rule resizeRule) chec
 
 // oldResizeStatus is what kubelets before 1.33 say of a resize, in one word, as the
 // condition that later ones give. The reason is found by the node's own figures.
-func (c *podView) oldResizeStatus() (corev1.PodCondition, bool) {
-	said := c.Object.Status.Resize //nolint:staticcheck // of older kubelets it is all there is
+func (p *podView) oldResizeStatus() (corev1.PodCondition, bool) {
+	said := p.Object.Status.Resize //nolint:staticcheck // of older kubelets it is all there is
 	cond := corev1.PodCondition{Type: "resize", Status: corev1.ConditionTrue, Reason: string(said)}
 	if said != corev1.PodResizeStatusInfeasible && said != corev1.PodResizeStatusDeferred {
 		return cond, false
 	}
-	if c.Node.Object == nil {
+	if p.Node.Object == nil {
 		return cond, true
 	}
-	wants := c.managers.CountedRequests(asked(c.Object))
+	wants := p.managers.CountedRequests(asked(p.Object))
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
-		want, has, used := check.CountedAmount(name, wants[name]), check.CountedAmount(name, c.Node.Object.Status.Allocatable[name]), c.host.requestedBut(name, c.Object)
-		if want > has || said == corev1.PodResizeStatusDeferred && want > has-used {
+		want := check.CountedAmount(name, wants[name])
+		has := check.CountedAmount(name, p.Node.Object.Status.Allocatable[name])
+		used := p.host.requestedBut(name, p.Object)
+		if want > has || (said == corev1.PodResizeStatusDeferred && want > has-used) {
 			cond.Message = fmt.Sprintf("Node didn't have enough resource: %s, requested: %d, used: %d, capacity: %d", name, want, used, has)
 			return cond, true
 		}
 	}
 	cond.Message = "kubelets before 1.33 report no reason"
-	if static, _ := c.StaticCPU(); static && said == corev1.PodResizeStatusInfeasible && alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSGuaranteed {
+	if static, _ := p.StaticCPU(); static && said == corev1.PodResizeStatusInfeasible && alloc.QOSClass(p.Object, p.Rules) == corev1.PodQOSGuaranteed {
 		cond.Message = "Resize is infeasible for Guaranteed Pods alongside CPU Manager static policy"
 	}
 	return cond, true
@@ -72,16 +75,17 @@ func asked(pod *corev1.Pod) *corev1.Pod {
 
 // resizeInProgress speaks of a resize that was granted and is on its way to the
 // cgroups, or failed there: which files have not followed.
-func (c *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
-	lag := c.lagging()
+func (p *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
+	lag := p.lagging()
 	var subject string
 	for i, l := range lag {
-		if subject = l.container; i > 0 && lag[0].container != l.container {
+		subject = l.container
+		if i > 0 && lag[0].container != l.container {
 			subject = ""
 			break
 		}
 	}
-	f := check.NewFinding(report.ResizePending, report.Proven, c.Subject(subject), "")
+	f := check.NewFinding(report.ResizePending, report.Proven, p.Subject(subject), "")
 	f.Reason = "InProgress"
 	switch {
 	case cond.Reason == corev1.PodReasonError:
@@ -91,7 +95,7 @@ func (c *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
 			f.Reason = limitBelowUsage
 		}
 		f.Remedies = errorRemedies(f.Reason)
-	case len(lag) == 0 && c.GroupsErr != nil:
+	case len(lag) == 0 && p.GroupsErr != nil:
 		f.Summary = "The resize is in progress; the cgroups were not read, so its progress is unknown"
 		f.Cap(report.Likely)
 	case len(lag) == 0:
@@ -107,10 +111,10 @@ func (c *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
 		f.Summary += "; not yet applied: " + strings.Join(parts, ", ")
 	}
 	f.Summary += "."
-	f.Because = append(f.Because, c.conditionEvidence(cond, "granted"))
-	f.Because = append(f.Because, c.generationEvidence(cond)...)
+	f.Because = append(f.Because, p.conditionEvidence(cond, "granted"))
+	f.Because = append(f.Because, p.generationEvidence(cond)...)
 	for _, l := range lag {
-		f.Because = append(f.Because, c.FileEvidence(l.group.File(l.file), "", l.has, l.who+" should have "+l.wants))
+		f.Because = append(f.Because, p.FileEvidence(l.group.File(l.file), "", l.has, l.who+" should have "+l.wants))
 		if l.arithmetic != "" {
 			if f.Arithmetic != "" {
 				f.Arithmetic += "; "
@@ -123,12 +127,13 @@ func (c *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
 		f.Headline = "the resize was accepted, but applying it fails"
 		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(cond.Message))}
 	}
-	if k, has, ok := c.memoryLowered(); ok && cond.Type == "resize" && len(f.Remedies) == 0 {
+	if container, has, ok := p.memoryLowered(); ok && cond.Type == "resize" && len(f.Remedies) == 0 {
 		f.Cap(report.Likely)
-		f.Headline = fmt.Sprintf("%s keeps its %s memory limit: usage is above the new limit", k.Name, has.String())
-		f.Summary += fmt.Sprintf(" The kubelet does not lower a memory limit below current usage: the limit of container %s is still %s, and the desired limit is %s.", k.Name, has.String(), k.Resources.Limits.Memory().String())
-		f.Because = append(f.Because, c.PodField(k.Field("status")+".resources.limits[memory]", has.String(), "the current limit"))
-		f.Reason, f.Remedies = limitBelowUsage, errorRemedies(limitBelowUsage)
+		f.Headline = fmt.Sprintf("%s keeps its %s memory limit: usage is above the new limit", container.Name, has.String())
+		f.Summary += fmt.Sprintf(" The kubelet does not lower a memory limit below current usage: the limit of container %s is still %s, and the desired limit is %s.", container.Name, has.String(), container.Resources.Limits.Memory().String())
+		f.Because = append(f.Because, p.PodField(container.Field("status")+".resources.limits[memory]", has.String(), "the current limit"))
+		f.Reason = limitBelowUsage
+		f.Remedies = errorRemedies(limitBelowUsage)
 	}
 	if cond.Type == "resize" && len(f.Remedies) == 0 && len(lag) == 0 {
 		f.Headline = "the resize was accepted, but the kubelet does not complete it"
@@ -142,14 +147,15 @@ func (c *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
 }
 
 // memoryLowered is a container whose memory limit is still above the one it is to have.
-func (c *podView) memoryLowered() (k facts.Container, has resource.Quantity, ok bool) {
-	for _, k := range c.Containers() {
-		if k.Status == nil || k.Status.Resources == nil {
+func (p *podView) memoryLowered() (container facts.Container, has resource.Quantity, ok bool) {
+	for _, containerFacts := range p.Containers() {
+		if containerFacts.Status == nil || containerFacts.Status.Resources == nil {
 			continue
 		}
-		has, wants := k.Status.Resources.Limits.Memory(), k.Resources.Limits.Memory()
+		has := containerFacts.Status.Resources.Limits.Memory()
+		wants := containerFacts.Resources.Limits.Memory()
 		if !wants.IsZero() && has.Cmp(*wants) > 0 {
-			return k, *has, true
+			return containerFacts, *has, true
 		}
 	}
 	return facts.Container{}, resource.Quantity{}, false
@@ -180,14 +186,14 @@ type lagFile struct {
 }
 
 // lagging are the files that do not have what the granted resources give.
-func (c *podView) lagging() []lagFile {
-	if c.GroupsErr != nil {
+func (p *podView) lagging() []lagFile {
+	if p.GroupsErr != nil {
 		return nil
 	}
 	var out []lagFile
 	look := func(g cgroup.Group, who, container string, files func(cgroup.Settings) []cgroup.FileValues) {
 		var wants []cgroup.FileValues
-		for _, s := range c.QuotaViews() {
+		for _, s := range p.QuotaViews() {
 			wants = facts.MergeFileValues(wants, files(s))
 		}
 		for _, want := range wants {
@@ -204,11 +210,11 @@ func (c *podView) lagging() []lagFile {
 		}
 	}
 	view := cgroup.Allocated
-	look(c.Groups.Pod, "the pod's cgroup", "", func(s cgroup.Settings) []cgroup.FileValues { return cgroup.PodValues(c.Object, view, s) })
-	for _, k := range c.Containers() {
-		if g, ok := c.ContainerGroup(k.Name); ok {
-			look(g, "container "+k.Name, k.Name, func(s cgroup.Settings) []cgroup.FileValues {
-				values, _ := cgroup.ContainerValues(c.Object, k.Name, view, s)
+	look(p.Groups.Pod, "the pod's cgroup", "", func(s cgroup.Settings) []cgroup.FileValues { return cgroup.PodValues(p.Object, view, s) })
+	for _, container := range p.Containers() {
+		if g, ok := p.ContainerGroup(container.Name); ok {
+			look(g, "container "+container.Name, container.Name, func(s cgroup.Settings) []cgroup.FileValues {
+				values, _ := cgroup.ContainerValues(p.Object, container.Name, view, s)
 				return values
 			})
 		}
@@ -218,9 +224,9 @@ func (c *podView) lagging() []lagFile {
 
 // resizeUnseen speaks of a spec that asks for other requests than allocated
 // where no condition says that the kubelet has looked at it.
-func (c *podView) resizeUnseen() []check.Finding {
+func (p *podView) resizeUnseen() []check.Finding {
 	var changes resizeChanges
-	for _, ch := range c.resizeChanges() {
+	for _, ch := range p.resizeChanges() {
 		if ch.list == "requests" { // limits of the status are the runtime's figures
 			changes = append(changes, ch)
 		}
@@ -228,12 +234,12 @@ func (c *podView) resizeUnseen() []check.Finding {
 	if len(changes) == 0 {
 		return nil
 	}
-	f := check.NewFinding(report.ResizePending, report.Likely, c.Subject(changes.container()),
+	f := check.NewFinding(report.ResizePending, report.Likely, p.Subject(changes.container()),
 		fmt.Sprintf("The resize %sis not accepted, and no condition gives a reason. The kubelet has not processed it yet, or its InPlacePodVerticalScaling feature gate is off.", changes.text()))
 	f.Reason = "NotObserved"
-	f.Because = changes.evidence(c)
-	if seen := c.Object.Status.ObservedGeneration; seen != 0 && seen < c.Object.Generation {
-		f.Because = append(f.Because, c.PodField("status.observedGeneration", fmt.Sprint(seen), fmt.Sprintf("the spec is at generation %d", c.Object.Generation)))
+	f.Because = changes.evidence(p)
+	if seen := p.Object.Status.ObservedGeneration; seen != 0 && seen < p.Object.Generation {
+		f.Because = append(f.Because, p.PodField("status.observedGeneration", fmt.Sprint(seen), fmt.Sprintf("the spec is at generation %d", p.Object.Generation)))
 	}
 	f.Remedies = []check.Remedy{{Summary: "Check again in a minute. If nothing has changed, check that the kubelet responds."}}
 	return []check.Finding{f}

@@ -28,7 +28,8 @@ func withPodCondition(kind corev1.PodConditionType, reason, message string) func
 }
 
 func resizesFamily() bundletest.Family {
-	infeasible, pending := []string{"resize-infeasible@app proven"}, []string{"resize-pending@app proven"}
+	infeasible := []string{"resize-infeasible@app proven"}
+	pending := []string{"resize-pending@app proven"}
 	with := func(edits ...func(*bundletest.Bundle)) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
 			for _, e := range edits {

@@ -14,7 +14,8 @@ import (
 )
 
 func restartsFamily() bundletest.Family {
-	one, two := bundletest.Adjacent(8, 2, 8, 8), bundletest.Adjacent(8, 2, 4, 4)
+	one := bundletest.Adjacent(8, 2, 8, 8)
+	two := bundletest.Adjacent(8, 2, 4, 4)
 	aligned := bundletest.WithOptions("full-pcpus-only")
 	const refused = "would-be-refused-now@ proven"
 	full := bundletest.OnMachine(one, aligned, "0-1,6-7", bundletest.Holds("a app 2-5"), bundletest.Whole("a", 1, "4"))

@@ -29,8 +29,8 @@ func findings(b *bundletest.Bundle, node bool) []report.Finding {
 	if node {
 		found = slices.Concat(check.Apply(NodeRules, n), check.Apply(placement.NodeRules, n), check.Apply(kubelet.NodeRules, n))
 	} else {
-		c := facts.NewPod(n, b.Pod())
-		found = slices.Concat(check.Apply(PodRules, c), check.Apply(placement.PodRules, c), check.Apply(kubelet.PodRules, c))
+		pod := facts.NewPod(n, b.Pod())
+		found = slices.Concat(check.Apply(PodRules, pod), check.Apply(placement.PodRules, pod), check.Apply(kubelet.PodRules, pod))
 	}
 	check.Order(found)
 	out := check.Output(found)
@@ -56,7 +56,8 @@ func answerWhatIf(s *snapshot.Snapshot, t Template, nodes []string, o WhatIfOpti
 	r, q, err := simulator.WhatIf(s, t, nodes, o)
 	if err == nil {
 		findings, answer := q.Answer()
-		r.Findings, r.Answer = check.Output(findings), answer
+		r.Findings = check.Output(findings)
+		r.Answer = answer
 	}
 	return r, err
 }

@@ -18,50 +18,51 @@ import (
 
 // explainBinding explains how a pod was bound to a node without capacity: by spec.nodeName, by a custom scheduler, or by the default
 // scheduler, which stops counting terminated pods before the kubelet does.
-func (c *podView) explainBinding(f *check.Finding) {
-	if _, again, _ := c.refusedAgain(); again {
+func (p *podView) explainBinding(f *check.Finding) {
+	if _, again, _ := p.refusedAgain(); again {
 		ended := 0
-		for i := range c.Pods {
-			if !facts.IsActivePod(&c.Pods[i]) && c.Pods[i].Status.Phase == corev1.PodSucceeded {
+		for i := range p.Pods {
+			if !facts.IsActivePod(&p.Pods[i]) && p.Pods[i].Status.Phase == corev1.PodSucceeded {
 				ended++
 			}
 		}
 		f.Headline = "the kubelet restarted and counted too little free capacity"
-		if fault := c.Fault(facts.CountsEndedAgain); fault != "" && ended > 0 {
+		if fault := p.Fault(facts.CountsEndedAgain); fault != "" && ended > 0 {
 			f.Figures = append([]report.Figure{report.FigureCause.Row(fmt.Sprintf("%s on the node; %s", check.Plural(ended, "terminated pod"), fault))}, f.Figures...)
 		}
 		return
 	}
-	if c.schedulerBypassed() {
-		c.recommendScheduler(f)
+	if p.schedulerBypassed() {
+		p.recommendScheduler(f)
 		return
 	}
-	chosen := c.PodEvents("Scheduled")
-	if static := c.staticPodsOfNewNode(); len(static) > 0 && len(chosen) > 0 {
+	chosen := p.PodEvents("Scheduled")
+	if static := p.staticPodsOfNewNode(); len(static) > 0 && len(chosen) > 0 {
 		e := facts.EventEvidence(chosen[len(chosen)-1], "")
 		f.Summary += " The node was new, and the scheduler counts static pods only after the kubelet creates their mirror pods."
-		f.Because = append(f.Because, e, report.Evidence{Source: "api:nodes/" + c.Node.Name, Field: "metadata.creationTimestamp", Value: check.UTC(c.Node.Object.CreationTimestamp.Time), Means: "just before the rejection; static pods: " + strings.Join(static, ", ")})
+		f.Because = append(f.Because, e, report.Evidence{Source: "api:nodes/" + p.Node.Name, Field: "metadata.creationTimestamp", Value: check.UTC(p.Node.Object.CreationTimestamp.Time), Means: "just before the rejection; static pods: " + strings.Join(static, ", ")})
 		f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("the node was new, and the scheduler did not count its static pods yet (%s)", static[0])))
-		f.Remedies = append([]check.Remedy{c.afresh()}, f.Remedies...)
+		f.Remedies = append([]check.Remedy{p.afresh()}, f.Remedies...)
 		return
 	}
-	if c.noteJustTerminated(f, " the scheduler no longer counts them, but the kubelet does until it has cleaned them up.", "the kubelet still counted them") {
+	if p.noteJustTerminated(f, " the scheduler no longer counts them, but the kubelet does until it has cleaned them up.", "the kubelet still counted them") {
 		if f.Reason == fitsNow {
 			f.Headline = "the kubelet still counted pods that had just terminated"
 		}
 		return
 	}
-	c.noteCustomScheduler(f)
+	p.noteCustomScheduler(f)
 }
 
 // noteCustomScheduler adds to a finding that a custom scheduler chose the node.
-func (c *podView) noteCustomScheduler(f *check.Finding) {
-	name, chosen := c.Object.Spec.SchedulerName, c.PodEvents("Scheduled")
+func (p *podView) noteCustomScheduler(f *check.Finding) {
+	name := p.Object.Spec.SchedulerName
+	chosen := p.PodEvents("Scheduled")
 	if name == "" || name == corev1.DefaultSchedulerName {
 		return
 	}
 	if len(chosen) == 0 {
-		f.Because = append(f.Because, c.PodField("spec.schedulerName", name, "no event shows which scheduler chose the node"))
+		f.Because = append(f.Because, p.PodField("spec.schedulerName", name, "no event shows which scheduler chose the node"))
 		f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("probably scheduled by %s, which may count requests differently from the kubelet", name)))
 		return
 	}
@@ -70,81 +71,81 @@ func (c *podView) noteCustomScheduler(f *check.Finding) {
 }
 
 // noteJustTerminated adds the pods that had just terminated, whose resources the kubelet had not released. It returns false if there were none.
-func (c *podView) noteJustTerminated(f *check.Finding, why, short string) bool {
-	ended := c.justTerminated()
+func (p *podView) noteJustTerminated(f *check.Finding, why, short string) bool {
+	ended := p.justTerminated()
 	if len(ended) == 0 {
 		return false
 	}
 	f.Summary += " Other pods on the node had just terminated:" + why
-	if chosen := c.PodEvents("Scheduled"); len(chosen) > 0 {
+	if chosen := p.PodEvents("Scheduled"); len(chosen) > 0 {
 		f.Because = append(f.Because, facts.EventEvidence(chosen[len(chosen)-1], ""))
 	}
 	f.Because = append(f.Because, report.Evidence{Source: "api:pods", Field: "metadata.name", Value: strings.Join(ended[:min(len(ended), 5)], ", "), Means: fmt.Sprintf("%s on the node terminated in the preceding minute", check.Plural(len(ended), "pod"))})
 	f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("%s had just terminated: %s", check.Plural(len(ended), "pod"), short)))
-	c.noteTerminatedPodBug(f)
+	p.noteTerminatedPodBug(f)
 	return true
 }
 
 // noteTerminatedPodBug adds a note if this kubelet version is known to count terminated pods for too long.
-func (c *podView) noteTerminatedPodBug(f *check.Finding) {
-	if fault := c.Fault(facts.CountsEnded); fault != "" {
+func (p *podView) noteTerminatedPodBug(f *check.Finding) {
+	if fault := p.Fault(facts.CountsEnded); fault != "" {
 		f.Figures = append(report.Figures(f.Figures).Top(report.MaxFigures-1), report.Figure{Name: "version", Text: fault})
 	}
 }
 
 // staticPodsOfNewNode returns the static pods of a node that was created shortly before the rejection.
-func (c *podView) staticPodsOfNewNode() []string {
-	e, ok := c.refusalEvent()
-	if !ok || c.Node.Object == nil {
+func (p *podView) staticPodsOfNewNode() []string {
+	e, ok := p.refusalEvent()
+	if !ok || p.Node.Object == nil {
 		return nil
 	}
-	if age := facts.LastSeen(e).Sub(c.Node.Object.CreationTimestamp.Time); age < 0 || age > 5*time.Minute {
+	if age := facts.LastSeen(e).Sub(p.Node.Object.CreationTimestamp.Time); age < 0 || age > 5*time.Minute {
 		return nil
 	}
 	var out []string
-	for i := range c.Pods {
-		if facts.IsStatic(&c.Pods[i]) {
-			out = append(out, c.Pods[i].Name)
+	for i := range p.Pods {
+		if facts.IsStatic(&p.Pods[i]) {
+			out = append(out, p.Pods[i].Name)
 		}
 	}
 	return out
 }
 
 // refusedAt is the time of the rejection's event or, once that has expired, the start time of a pod that never ran.
-func (c *podView) refusedAt() time.Time {
-	if e, ok := c.refusalEvent(); ok {
+func (p *podView) refusedAt() time.Time {
+	if e, ok := p.refusalEvent(); ok {
 		return facts.LastSeen(e)
 	}
-	if start := c.Object.Status.StartTime; start != nil && !everStarted(c.Object) {
+	if start := p.Object.Status.StartTime; start != nil && !everStarted(p.Object) {
 		return start.Time
 	}
 	return time.Time{}
 }
 
 // justTerminated returns the node's pods that terminated in the minute before the rejection.
-func (c *podView) justTerminated() []string {
-	at := c.refusedAt()
-	if at.IsZero() || c.PodsErr != nil {
+func (p *podView) justTerminated() []string {
+	at := p.refusedAt()
+	if at.IsZero() || p.PodsErr != nil {
 		return nil
 	}
-	short, counted := ReadShortage(c.Object.Status.Message)
+	short, counted := ReadShortage(p.Object.Status.Message)
 	var out []string
-	for i := range c.Pods {
-		p := &c.Pods[i]
-		if facts.IsActivePod(p) || p.UID == c.Object.UID || facts.RejectedByKubelet(p.Status) {
+	for i := range p.Pods {
+		pod := &p.Pods[i]
+		if facts.IsActivePod(pod) || pod.UID == p.Object.UID || facts.RejectedByKubelet(pod.Status) {
 			continue
 		}
-		if held := c.managers.CountedRequests(p)[corev1.ResourceName(short.Resource)]; counted && short.Resource != string(corev1.ResourcePods) && held.IsZero() {
+		if held := p.managers.CountedRequests(pod)[corev1.ResourceName(short.Resource)]; counted && short.Resource != string(corev1.ResourcePods) && held.IsZero() {
 			continue // it did not request the missing resource
 		}
 		var last time.Time
-		for _, s := range p.Status.ContainerStatuses {
+		for _, s := range pod.Status.ContainerStatuses {
 			if t := s.State.Terminated; t != nil && t.FinishedAt.After(last) {
 				last = t.FinishedAt.Time
 			}
 		}
 		if !last.IsZero() && !last.After(at.Add(time.Second)) && at.Sub(last) <= time.Minute {
-			out = append(out, p.Namespace+"/"+p.Name)
+			out = append(out, pod.Namespace+"/"+pod.Name)
 		}
 	}
 	return out
@@ -152,17 +153,17 @@ func (c *podView) justTerminated() []string {
 
 // schedulerBypassed reports whether the pod set spec.nodeName itself. The Scheduled event precedes the rejection's event, so if only
 // the latter exists, although Normal events are kept, no scheduler was involved.
-func (c *podView) schedulerBypassed() bool {
-	if _, again, _ := c.refusedAgain(); again {
+func (p *podView) schedulerBypassed() bool {
+	if _, again, _ := p.refusedAgain(); again {
 		return false // the scheduler's event can be gone by then
 	}
-	if c.NamedNode() != "" {
+	if p.NamedNode() != "" {
 		return true
 	}
-	if _, ok := c.refusalEvent(); !ok || facts.IsStatic(c.Object) || len(c.PodEvents("Scheduled")) > 0 {
+	if _, ok := p.refusalEvent(); !ok || facts.IsStatic(p.Object) || len(p.PodEvents("Scheduled")) > 0 {
 		return false
 	}
-	events, err := c.Snap.Events()
+	events, err := p.Snap.Events()
 	return err == nil && slices.ContainsFunc(events, func(e corev1.Event) bool { return e.Type == corev1.EventTypeNormal })
 }
 
@@ -170,12 +171,14 @@ func (c *podView) schedulerBypassed() bool {
 const runnerLabel = "runner-pod"
 
 // recommendScheduler rewrites a finding so that its fix is to remove spec.nodeName.
-func (c *podView) recommendScheduler(f *check.Finding) {
-	f.Reason, f.Key, f.ShortFix = "SchedulerBypassed", "", "remove nodeName"
+func (p *podView) recommendScheduler(f *check.Finding) {
+	f.Reason = "SchedulerBypassed"
+	f.Key = ""
+	f.ShortFix = "remove nodeName"
 	f.Summary += " The pod sets spec.nodeName, so no scheduler checked the node's free capacity."
-	because := report.Evidence{Source: "api:events/" + c.Object.Namespace, Field: "reason Scheduled", Value: "none for the pod", Means: "the rejection has an event, so a Scheduled event would still be listed before it"}
-	if ref, owned := workload.Of(&c.Object.ObjectMeta); owned && c.NamedNode() != "" {
-		because = report.Evidence{Source: "api:" + ref.Kind.Resource + "/" + ref.Namespace + "/" + ref.Name, Field: "spec.template.spec.nodeName", Value: c.NamedNode(), Means: "the workload's pods bypass the scheduler"}
+	because := report.Evidence{Source: "api:events/" + p.Object.Namespace, Field: "reason Scheduled", Value: "none for the pod", Means: "the rejection has an event, so a Scheduled event would still be listed before it"}
+	if ref, owned := workload.Of(&p.Object.ObjectMeta); owned && p.NamedNode() != "" {
+		because = report.Evidence{Source: "api:" + ref.Kind.Resource + "/" + ref.Namespace + "/" + ref.Name, Field: "spec.template.spec.nodeName", Value: p.NamedNode(), Means: "the workload's pods bypass the scheduler"}
 	}
 	f.Because = append(f.Because, because)
 	f.Figures = append(f.Figures, report.FigureCause.Row("spec.nodeName bypasses the scheduler and its capacity check"))
@@ -183,12 +186,12 @@ func (c *podView) recommendScheduler(f *check.Finding) {
 		Summary:  "Remove nodeName from the pod spec, so that the scheduler picks a node with free capacity.",
 		Cautions: report.Warn(report.CautionNote, "To restrict the pod to certain nodes, use a nodeSelector instead."),
 	}
-	if c.Object.Labels[runnerLabel] != "" {
+	if p.Object.Labels[runnerLabel] != "" {
 		r = check.Remedy{Summary: "Set ACTIONS_RUNNER_USE_KUBE_SCHEDULER=true in the runner's container, so that the scheduler picks a node with free capacity.",
 			Cautions: report.Warn(report.CautionPrecondition, "The runner and the job can then run on different nodes and need a ReadWriteMany volume.")}
 	}
-	if ref, known := workload.Of(&c.Object.ObjectMeta); known && ref.Kind.Kind != workload.Job.Kind {
-		r = fix.EditTemplate(c.Pod, cmp.Or(c.Workload(), &facts.Workload{Object: objectOf(ref)}), fix.RemoveNodeName(), r)
+	if ref, known := workload.Of(&p.Object.ObjectMeta); known && ref.Kind.Kind != workload.Job.Kind {
+		r = fix.EditTemplate(p.Pod, cmp.Or(p.Workload(), &facts.Workload{Object: objectOf(ref)}), fix.RemoveNodeName(), r)
 	}
 	if !r.Steps.Runnable() {
 		f.Remedies = nil // any node would do then

@@ -19,8 +19,10 @@ func supposeFixes(n *nodeView, f *check.Finding) {
 	for i := range f.Remedies {
 		switch r := &f.Remedies[i]; {
 		case len(r.Steps) == 0 || onlyVersion:
+			continue
 		case len(r.Steps.Edits()) > 0:
-			r.Summary, r.Steps = "In the new settings: "+r.Summary, r.Steps.Manual().In("the settings that you plan to apply")
+			r.Summary = "In the new settings: " + r.Summary
+			r.Steps = r.Steps.Manual().In("the settings that you plan to apply")
 		default:
 			r.Summary = "When you apply these settings: " + r.Summary
 		}
@@ -42,7 +44,9 @@ func cgroupV1AfterUpgrade(n *nodeView) []check.Finding {
 	f := check.NewFinding(report.KubeletConfigInvalid, report.Likely, n.Subject(),
 		"Since 1.35, the kubelet does not start on a node with cgroup v1 unless its configuration sets failCgroupV1: false.",
 		n.FileEvidence("sys/fs/cgroup", "", "cgroup v1", "no cgroup.controllers at the root of the hierarchy"))
-	f.Reason, f.Key, f.ShortFix = "CgroupV1", "failCgroupV1", "switch to cgroup v2"
+	f.Reason = "CgroupV1"
+	f.Key = "failCgroupV1"
+	f.ShortFix = "switch to cgroup v2"
 	f.Headline = "kubelet " + n.SupposedVersion + " does not start on cgroup v1 by default"
 	f.Remedies = []check.Remedy{{Summary: "Before the upgrade, switch the node to cgroup v2."}, check.Instead("To stay on cgroup v1, set failCgroupV1: false in the kubelet configuration.")}
 	return []check.Finding{f}

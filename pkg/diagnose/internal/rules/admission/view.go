@@ -26,9 +26,9 @@ func (n *nodeView) with(set facts.Settings) (*nodeView, error) {
 	if len(set) == 0 {
 		return n, nil
 	}
-	m, err := n.managers.With(set)
+	node, err := n.managers.With(set)
 	if err != nil {
 		return nil, err
 	}
-	return nodeOf(m.Node), nil
+	return nodeOf(node.Node), nil
 }

@@ -96,7 +96,8 @@ func describeWhatIf(findings []check.Finding, nodes []nodeAnswer, was *corev1.Po
 		}
 		out.Proof = strings.TrimPrefix(out.Proof+"; "+note, "; ")
 	}
-	admitting, unknown := 0, 0
+	admitting := 0
+	unknown := 0
 	for _, a := range nodes {
 		if a.admits() {
 			admitting++
@@ -120,7 +121,8 @@ func describeWhatIf(findings []check.Finding, nodes []nodeAnswer, was *corev1.Po
 	}
 	if len(nodes) == 1 {
 		if a := nodes[0]; a.admits() {
-			out.Headline, out.Figures = "on node "+a.fact.Node, placeFigures(a.fact.Containers)
+			out.Headline = "on node " + a.fact.Node
+			out.Figures = placeFigures(a.fact.Containers)
 			if text := replicasText(nodes); text != "" {
 				out.Headline = text + ", " + out.Headline
 			}
@@ -157,6 +159,7 @@ func bestNode(nodes []nodeAnswer) string {
 	for _, a := range nodes {
 		switch {
 		case !a.admits():
+			continue
 		case len(a.drawbacks()) == 0:
 			return a.fact.Node
 		case best == "":
@@ -208,8 +211,8 @@ func placeFigures(containers []report.WhatIfContainer) []report.Figure {
 // nodeFigures are the answers of the first nodes, those that admit the pod first.
 func nodeFigures(nodes []nodeAnswer) []report.Figure {
 	sorted := slices.Clone(nodes)
-	slices.SortStableFunc(sorted, func(a, b nodeAnswer) int {
-		return a.rank() - b.rank()
+	slices.SortStableFunc(sorted, func(left, right nodeAnswer) int {
+		return left.rank() - right.rank()
 	})
 	var out []report.Figure
 	for i, a := range sorted {

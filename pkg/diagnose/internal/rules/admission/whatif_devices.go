@@ -39,7 +39,7 @@ func layoutsText(list []managers.Possibility) string {
 
 // undecided is the answer for a pod that is admitted only as far as its devices and claims are left out. If every layout of the
 // devices rejects it, the question is asked again of one of them.
-func (q *whatIf) undecided(fact report.WhatIf, without trial, w world) (report.WhatIf, []check.Finding, bool) {
+func (w *whatIf) undecided(fact report.WhatIf, without trial, world world) (report.WhatIf, []check.Finding, bool) {
 	rejectedAnyway := !without.admitted()
 	if a := without.admissionReplay; a != nil {
 		rejectedAnyway = a.crash != nil || !a.result.Admit
@@ -47,42 +47,48 @@ func (q *whatIf) undecided(fact report.WhatIf, without trial, w world) (report.W
 	if rejectedAnyway {
 		return fact, nil, false
 	}
-	p := q.changed.managers.ReplayDeviceLayouts(w.ReplayInput, q.pod)
-	f := check.NewFinding(report.EvidenceMissing, report.Proven, q.subject(), "",
-		report.Evidence{Source: q.source, Field: "spec.containers[].resources", Value: check.Join(p.Resources), Means: "requested, and not located"})
-	switch claims := q.changed.managers.DRARequestsOf(q.pod); {
+	p := w.changed.managers.ReplayDeviceLayouts(world.ReplayInput, w.pod)
+	f := check.NewFinding(report.EvidenceMissing, report.Proven, w.subject(), "",
+		report.Evidence{Source: w.source, Field: "spec.containers[].resources", Value: check.Join(p.Resources), Means: "requested, and not located"})
+	switch claims := w.changed.managers.DRARequestsOf(w.pod); {
 	case len(p.Rejected) > 0 && len(p.Admitted) == 0:
-		q.changed.managers.RecordDeviceGaps(p.Resources)
+		w.changed.managers.RecordDeviceGaps(p.Resources)
 		t := trial{admissionReplay: replayOf(p.Rejected[len(p.Rejected)/2].Replay)}
-		t.source = q.source
-		fact, findings := q.rejected(fact, t, w)
-		headline, figures := "rejected wherever the free devices are", layoutFigures(p)
+		t.source = w.source
+		fact, findings := w.rejected(fact, t, world)
+		headline := "rejected wherever the free devices are"
+		figures := layoutFigures(p)
 		if i := slices.IndexFunc(without.misfits, func(m misfit) bool { return slices.Contains(p.Resources, string(m.resource)) }); i >= 0 {
 			m := without.misfits[i]
-			headline, figures = check.Headline(fmt.Sprintf("requests %d %s, and the node has %d free", m.requested, m.resource, max(m.allocatable-m.used, 0))), nil
+			headline = check.Headline(fmt.Sprintf("requests %d %s, and the node has %d free", m.requested, m.resource, max(m.allocatable-m.used, 0)))
+			figures = nil
 		}
 		for i := range findings {
 			f := &findings[i]
 			f.Summary += " The positions of the unallocated devices are unknown, and every possibility is rejected."
 			if f.Code != report.WouldBeRefusedNow || len(findings) == 1 {
-				f.Headline, f.Figures = headline, figures
+				f.Headline = headline
+				f.Figures = figures
 			}
 		}
 		return fact, findings, true
 	case !without.admitted():
 		return fact, nil, false // the fit check rejects it in any case
 	case p.MayReject():
-		q.changed.managers.RecordDeviceGaps(p.Resources)
-		f.Reason, f.Figures = "DevicePositionUnknown", layoutFigures(p)
+		w.changed.managers.RecordDeviceGaps(p.Resources)
+		f.Reason = "DevicePositionUnknown"
+		f.Figures = layoutFigures(p)
 		f.Headline = check.Headline("admission depends on the NUMA nodes of " + check.Join(p.Resources))
-		f.Summary = fmt.Sprintf("Admission by the kubelet on %s depends on the NUMA nodes of %s, which are unknown.", q.now.Name, check.Join(p.Resources))
+		f.Summary = fmt.Sprintf("Admission by the kubelet on %s depends on the NUMA nodes of %s, which are unknown.", w.now.Name, check.Join(p.Resources))
 		for _, figure := range f.Figures[1:] {
 			f.Summary += fmt.Sprintf(" The pod is %s %s.", figure.Name, figure.Text)
 		}
 	case len(claims) > 0:
-		f.Reason, f.Headline = "ResourceClaimsNotSimulated", "its other requests fit, but DRA claims are not simulated"
-		f.Because[0].Value, f.Because[0].Means = check.Join(claims), "allocated by the scheduler"
-		f.Summary = fmt.Sprintf("The pod's other requests fit on %s, but whether the scheduler can allocate %s there is not simulated.", q.now.Name, check.Join(claims))
+		f.Reason = "ResourceClaimsNotSimulated"
+		f.Headline = "its other requests fit, but DRA claims are not simulated"
+		f.Because[0].Value = check.Join(claims)
+		f.Because[0].Means = "allocated by the scheduler"
+		f.Summary = fmt.Sprintf("The pod's other requests fit on %s, but whether the scheduler can allocate %s there is not simulated.", w.now.Name, check.Join(claims))
 	default:
 		return fact, nil, false
 	}
@@ -90,14 +96,14 @@ func (q *whatIf) undecided(fact report.WhatIf, without trial, w world) (report.W
 }
 
 // agreedPlaces are the containers' places if every layout of the devices gives the same.
-func (q *whatIf) agreedPlaces(t trial, w world) (trial, bool) {
-	all := q.changed.managers.ReplayDeviceLayouts(w.ReplayInput, q.pod).Admitted
+func (w *whatIf) agreedPlaces(t trial, world world) (trial, bool) {
+	all := w.changed.managers.ReplayDeviceLayouts(world.ReplayInput, w.pod).Admitted
 	if len(all) == 0 {
 		return t, true
 	}
 	t.admissionReplay = replayOf(all[0].Replay)
-	t.source = q.source
+	t.source = w.source
 	return t, !slices.ContainsFunc(all, func(p managers.Possibility) bool {
-		return !reflect.DeepEqual(q.places(trial{admissionReplay: replayOf(p.Replay)}), q.places(t))
+		return !reflect.DeepEqual(w.places(trial{admissionReplay: replayOf(p.Replay)}), w.places(t))
 	})
 }

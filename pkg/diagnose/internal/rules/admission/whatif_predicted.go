@@ -12,18 +12,18 @@ import (
 var predictedCodes = []report.Code{report.SMTSiblingShared, report.IsolatedCPUsInSet, report.NUMASplit, report.UncoreCacheSplit, report.MemoryRemote}
 
 // predicted runs the placement rules on the CPUs and memory that the pod would get.
-func (q *whatIf) predicted(t trial, w world) []check.Finding {
+func (w *whatIf) predicted(t trial, world world) []check.Finding {
 	if t.admissionReplay == nil || t.from.Config.Kubelet.CPUManagerPolicy != "static" {
 		return nil
 	}
-	pod := q.changed.managers.PodAfterAdmission(q.pod, t.node.CPU.State, t.node.Memory.State)
+	pod := w.changed.managers.PodAfterAdmission(w.pod, t.node.CPU.State, t.node.Memory.State)
 	var out []check.Finding
-	for _, rule := range q.rules.Placement {
+	for _, rule := range w.rules.Placement {
 		if slices.ContainsFunc(rule.Codes, func(code report.Code) bool { return slices.Contains(predictedCodes, code) }) {
 			out = append(out, rule.Find(pod)...)
 		}
 	}
-	confidence, _ := q.confidence(t, w)
+	confidence, _ := w.confidence(t, world)
 	for i := range out {
 		podOf(pod).markPredicted(&out[i])
 		out[i].Cap(confidence)
@@ -32,15 +32,17 @@ func (q *whatIf) predicted(t trial, w world) []check.Finding {
 }
 
 // markPredicted rewords a placement finding as a prediction: its evidence is in no checkpoint, and there is no pod to edit yet.
-func (c *podView) markPredicted(f *check.Finding) {
+func (p *podView) markPredicted(f *check.Finding) {
 	f.Summary = "With the predicted placement: " + strings.ToLower(f.Summary[:1]) + f.Summary[1:]
 	for i := range f.Because {
 		e := &f.Because[i]
 		switch {
-		case strings.HasPrefix(e.Field, "entries["+c.UID+"]"):
-			e.Field, e.Means = "replayed entry"+strings.TrimPrefix(e.Field, "entries["+c.UID+"]"), "the allocation that the replay predicts from the current state"
+		case strings.HasPrefix(e.Field, "entries["+p.UID+"]"):
+			e.Field = "replayed entry" + strings.TrimPrefix(e.Field, "entries["+p.UID+"]")
+			e.Means = "the allocation that the replay predicts from the current state"
 		case e.Field == "defaultCpuSet":
-			e.Field, e.Means = "replayed defaultCpuSet", "the shared pool after the pod's admission"
+			e.Field = "replayed defaultCpuSet"
+			e.Means = "the shared pool after the pod's admission"
 		}
 	}
 	if slices.ContainsFunc(f.Remedies, actsOnPod) {

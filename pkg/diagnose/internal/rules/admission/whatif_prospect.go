@@ -18,13 +18,13 @@ type prospect struct {
 	lacks []string
 }
 
-func (q *whatIf) prospect() prospect {
+func (w *whatIf) prospect() prospect {
 	var p prospect
-	n := q.changed
+	n := w.changed
 	if n.Object == nil {
 		return p
 	}
-	misfits, _ := n.fitCheck(q.pod, q.source)
+	misfits, _ := n.fitCheck(w.pod, w.source)
 	for _, m := range misfits {
 		if m.isPredicate() {
 			p.excluded = true
@@ -32,10 +32,10 @@ func (q *whatIf) prospect() prospect {
 			p.missing = max(p.missing, 1-float64(m.allocatable-m.used)/float64(m.requested))
 		}
 	}
-	if q.pod.Spec.NodeName == "" && !p.excluded {
-		p.excluded = slices.ContainsFunc(facts.Filter(q.pod, facts.SchedulerFit(n.Object, n.managers.OtherActivePods(q.pod))), func(m facts.Misfit) bool { return m.Predicate != facts.NodeResources })
+	if w.pod.Spec.NodeName == "" && !p.excluded {
+		p.excluded = slices.ContainsFunc(facts.Filter(w.pod, facts.SchedulerFit(n.Object, n.managers.OtherActivePods(w.pod))), func(m facts.Misfit) bool { return m.Predicate != facts.NodeResources })
 	}
-	for _, name := range slices.Sorted(maps.Keys(devicesOf(q.pod))) {
+	for _, name := range slices.Sorted(maps.Keys(devicesOf(w.pod))) {
 		if n.managers.LacksResource(string(name)) {
 			p.lacks = append(p.lacks, string(name))
 		}
@@ -45,11 +45,11 @@ func (q *whatIf) prospect() prospect {
 
 // byProspect puts the most promising node first.
 func byProspect(nodes []nodeAnswer) []nodeAnswer {
-	return slices.SortedStableFunc(slices.Values(nodes), func(a, b nodeAnswer) int {
+	return slices.SortedStableFunc(slices.Values(nodes), func(left, right nodeAnswer) int {
 		switch {
-		case a.prospect.excluded == b.prospect.excluded:
-			return cmp.Compare(a.prospect.missing, b.prospect.missing)
-		case a.prospect.excluded:
+		case left.prospect.excluded == right.prospect.excluded:
+			return cmp.Compare(left.prospect.missing, right.prospect.missing)
+		case left.prospect.excluded:
 			return 1
 		}
 		return -1

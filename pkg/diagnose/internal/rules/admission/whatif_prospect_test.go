@@ -16,7 +16,8 @@ func TestWhatIfAdvisesForASelectedNode(t *testing.T) {
 	bundletest.OnlyAPI(b)
 	for name, cpu := range map[string]string{"large": "6800m", "small": "3"} {
 		n := *b.Object().DeepCopy()
-		n.Name, n.Labels = name, map[string]string{"pool": "x"}
+		n.Name = name
+		n.Labels = map[string]string{"pool": "x"}
 		n.Status.Allocatable[corev1.ResourceCPU] = resource.MustParse(cpu)
 		b.Nodes = append(b.Nodes, n)
 	}
@@ -28,7 +29,7 @@ func TestWhatIfAdvisesForASelectedNode(t *testing.T) {
 			t.Fatal(err)
 		}
 		fix := r.Answer.Fix.Summary
-		if selected := len(nodes) > 1; strings.Contains(fix, "6800m") != selected || !selected && strings.ContainsAny(strings.ReplaceAll(fix, "smt2", ""), "0123456789") {
+		if selected := len(nodes) > 1; strings.Contains(fix, "6800m") != selected || (!selected && strings.ContainsAny(strings.ReplaceAll(fix, "smt2", ""), "0123456789")) {
 			t.Errorf("%v: %s", nodes, fix)
 		}
 	}

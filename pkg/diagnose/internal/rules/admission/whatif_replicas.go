@@ -39,7 +39,8 @@ func replicasOf(o manifest.Object) (int, error) {
 	} else if err != nil {
 		return 0, err
 	}
-	of, n := object.Spec.sized, int32(1)
+	of := object.Spec.sized
+	n := int32(1)
 	if o.Kind == "CronJob" {
 		of = object.Spec.JobTemplate.Spec
 	}
@@ -64,37 +65,40 @@ func replicasOf(o manifest.Object) (int, error) {
 
 // replicas admits a workload's remaining pods one by one, after the first was admitted in t. Device allocation is not simulated,
 // so the count stays unknown for pods with devices.
-func (q *whatIf) replicas(t trial, w world) *report.WhatIfReplicas {
-	if q.wanted <= 1 {
+func (w *whatIf) replicas(t trial, world world) *report.WhatIfReplicas {
+	if w.wanted <= 1 {
 		return nil
 	}
-	out := &report.WhatIfReplicas{Wanted: q.wanted}
-	if managers.RequestsExtendedResources(q.pod) || !t.fitKnown || w.PodsUnknown {
+	out := &report.WhatIfReplicas{Wanted: w.wanted}
+	if managers.RequestsExtendedResources(w.pod) || !t.fitKnown || world.PodsUnknown {
 		return out
 	}
 	var kubelet *node.Node
-	if !w.Unmanaged {
+	if !world.Unmanaged {
 		var err error
-		if kubelet, err = w.Start(); err != nil {
+		kubelet, err = world.Start()
+		if err != nil {
 			return out
 		}
-		if _, err = kubelet.Admit(node.Pod{Pod: q.pod}, nil); err != nil {
+		if _, err = kubelet.Admit(node.Pod{Pod: w.pod}, nil); err != nil {
 			return out
 		}
 	}
-	pods := append(q.changed.managers.OtherActivePods(q.pod), q.pod)
+	pods := append(w.changed.managers.OtherActivePods(w.pod), w.pod)
 	for admitted := 1; ; admitted++ {
-		if admitted == q.wanted {
+		if admitted == w.wanted {
 			out.Admitted = &admitted
 			return out
 		}
-		if admitted == maxReplicas || !w.Budget.TrySpend(w.Config) {
+		if admitted == maxReplicas || !world.Budget.TrySpend(world.Config) {
 			return out
 		}
-		next := q.pod.DeepCopy()
-		next.UID = types.UID(fmt.Sprintf("%s/%d", q.pod.UID, admitted))
-		if reason, message, ok := q.admitsAnother(kubelet, next, pods); !ok {
-			out.Admitted, out.Reason, out.Message = &admitted, reason, message
+		next := w.pod.DeepCopy()
+		next.UID = types.UID(fmt.Sprintf("%s/%d", w.pod.UID, admitted))
+		if reason, message, ok := w.admitsAnother(kubelet, next, pods); !ok {
+			out.Admitted = &admitted
+			out.Reason = reason
+			out.Message = message
 			return out
 		}
 		pods = append(pods, next)
@@ -102,7 +106,7 @@ func (q *whatIf) replicas(t trial, w world) *report.WhatIfReplicas {
 }
 
 // admitsAnother reports whether the kubelet admits one more pod. kubelet is nil if its resource managers admit every pod.
-func (q *whatIf) admitsAnother(kubelet *node.Node, pod *corev1.Pod, others []*corev1.Pod) (reason, message string, ok bool) {
+func (w *whatIf) admitsAnother(kubelet *node.Node, pod *corev1.Pod, others []*corev1.Pod) (reason, message string, ok bool) {
 	if kubelet != nil {
 		result, err := kubelet.Admit(node.Pod{Pod: pod}, nil)
 		if err != nil {
@@ -112,7 +116,7 @@ func (q *whatIf) admitsAnother(kubelet *node.Node, pod *corev1.Pod, others []*co
 			return result.Reason, result.Message, false
 		}
 	}
-	if misfits, _ := q.changed.fitAmong(pod, q.source, others, q.changed.managers.Requests()); len(misfits) > 0 {
+	if misfits, _ := w.changed.fitAmong(pod, w.source, others, w.changed.managers.Requests()); len(misfits) > 0 {
 		return misfits[0].reason, misfits[0].message, false
 	}
 	return "", "", true
@@ -120,10 +124,13 @@ func (q *whatIf) admitsAnother(kubelet *node.Node, pod *corev1.Pod, others []*co
 
 // replicasText says how many of a workload's pods nodes take together: "all 3 of its pods", "2 of its 3 pods"; "" for a pod alone.
 func replicasText(nodes []nodeAnswer) string {
-	wanted, admitted, known := 0, 0, true
+	wanted := 0
+	admitted := 0
+	known := true
 	for _, a := range nodes {
 		if r := a.fact.Replicas; r != nil {
-			if wanted = r.Wanted; r.Admitted == nil {
+			wanted = r.Wanted
+			if r.Admitted == nil {
 				known = false
 			} else {
 				admitted += *r.Admitted

@@ -100,7 +100,8 @@ func templateIn(o manifest.Object) (t Template, has bool, err error) {
 		}
 		return t, false, nil
 	}
-	if t, err = templateAt(o, path); err != nil {
+	t, err = templateAt(o, path)
+	if err != nil {
 		err = o.Wrap(fmt.Errorf("%s %q: %w", o.Kind, check.Clip(o.Name), err))
 	}
 	return t, true, err
@@ -122,7 +123,8 @@ func templateAt(o manifest.Object, path []string) (Template, error) {
 		if err := json.Unmarshal(text, &fields); err != nil {
 			return Template{}, err
 		}
-		if text = fields[key]; len(text) == 0 {
+		text = fields[key]
+		if len(text) == 0 {
 			return Template{}, fmt.Errorf("%s is missing", strings.Join(path[:i+1], "."))
 		}
 	}
@@ -140,7 +142,8 @@ func templateAt(o manifest.Object, path []string) (Template, error) {
 	if err := manifest.CheckAmounts(text, strings.Join(path, ".")); err != nil {
 		return Template{}, err
 	}
-	if t.Replicas, err = replicasOf(o); err != nil {
+	t.Replicas, err = replicasOf(o)
+	if err != nil {
 		return Template{}, err
 	}
 	if err := kjson.UnmarshalCaseSensitivePreserveInts(text, t.Pod); err != nil { // a pod template has fields of a pod alone
@@ -148,7 +151,8 @@ func templateAt(o manifest.Object, path []string) (Template, error) {
 	}
 	pod := t.Pod
 	pod.Status = corev1.PodStatus{}
-	if pod.Name = o.Name; pod.Namespace == "" || len(path) > 0 {
+	pod.Name = o.Name
+	if pod.Namespace == "" || len(path) > 0 {
 		pod.Namespace = cmp.Or(o.Namespace, corev1.NamespaceDefault)
 	}
 	managers.RoundUp(pod)
@@ -213,7 +217,8 @@ func validResources(r corev1.ResourceRequirements) error {
 		}
 	}
 	for _, name := range managers.SortedNames(r.Requests) {
-		request, limit := r.Requests[name], r.Limits[name]
+		request := r.Requests[name]
+		limit := r.Limits[name]
 		if _, limited := r.Limits[name]; limited && request.Cmp(limit) > 0 {
 			return fmt.Errorf("resources.requests[%s] %s is more than the limit %s", check.Clip(string(name)), request.String(), limit.String())
 		}

@@ -16,8 +16,8 @@ func init() { nodeRule(caLocalStorage, report.CALocalStorage) }
 
 // caLocalStorage: a pod with an emptyDir on disk or a hostPath holds its node
 // (Cluster Autoscaler 1.36, simulator/drainability/rules/localstorage).
-func caLocalStorage(a *Node) []check.Finding {
-	pods := a.heldBy(func(b autoscaler.Blocker) bool { return b.Reason == autoscaler.LocalStorage })
+func caLocalStorage(node *Node) []check.Finding {
+	pods := node.heldBy(func(b autoscaler.Blocker) bool { return b.Reason == autoscaler.LocalStorage })
 	if len(pods) == 0 {
 		return nil
 	}
@@ -25,20 +25,21 @@ func caLocalStorage(a *Node) []check.Finding {
 	for _, h := range pods {
 		texts = append(texts, fmt.Sprintf("%s/%s (%s)", h.pod.Namespace, h.pod.Name, scaledown.JoinFirstFew(volumeTexts(h.blockers[0].Volumes))))
 	}
-	f := a.podsFinding(report.CALocalStorage, a.FlagConfidence(autoscaler.FlagSkipLocalStorage),
+	f := node.podsFinding(report.CALocalStorage, node.FlagConfidence(autoscaler.FlagSkipLocalStorage),
 		scaledown.PodsClause(podNames(pods), "uses local storage (emptyDir or hostPath)", "use local storage (emptyDir or hostPath)"),
-		fmt.Sprintf("%s is blocked by %s with local storage: %s.", a.kept(), check.Plural(len(pods), "pod"), scaledown.JoinFirstFew(texts)), pods,
+		fmt.Sprintf("%s is blocked by %s with local storage: %s.", node.kept(), check.Plural(len(pods), "pod"), scaledown.JoinFirstFew(texts)), pods,
 		func(h heldPod) report.Evidence {
 			return scaledown.PodFieldEvidence(h.pod, "spec.volumes", scaledown.JoinFirstFew(volumeTexts(h.blockers[0].Volumes)), "the data would be lost with the node, so Cluster Autoscaler does not evict the pod")
 		})
-	f.Because = append(f.Because, a.Setting(autoscaler.FlagSkipLocalStorage, "true", "whether local storage blocks scale-down"))
-	by := scaledown.InjectorOf(a.Cluster.Cluster, placement.Hold{Pod: pods[0].pod, Blocker: pods[0].blockers[0]})
+	f.Because = append(f.Because, node.Setting(autoscaler.FlagSkipLocalStorage, "true", "whether local storage blocks scale-down"))
+	by := scaledown.InjectorOf(node.Cluster.Cluster, placement.Hold{Pod: pods[0].pod, Blocker: pods[0].blockers[0]})
 	if by != nil {
 		cause := fmt.Sprintf("The volumes of pod %s are injected by %s, as in other workloads.", scaledown.PodName(pods[0].pod), by.Name)
-		f.Summary, f.Figures = f.Summary+" "+cause, append(f.Figures, report.FigureCause.Row(cause))
+		f.Summary = f.Summary + " " + cause
+		f.Figures = append(f.Figures, report.FigureCause.Row(cause))
 	}
 	// Where a command can set the flag, plan weighs it against the annotations.
-	if how, ok := a.howToSet(autoscaler.FlagSkipLocalStorage, false); ok && a.Hosted {
+	if how, ok := node.howToSet(autoscaler.FlagSkipLocalStorage, false); ok && node.Hosted {
 		f.Remedies = append(f.Remedies, check.Instead("If no pod's local data matters, "+how+"."))
 	}
 	return []check.Finding{f}

@@ -21,75 +21,93 @@ func init() {
 
 // caMinSize: the node group has no more nodes than it must have (Cluster
 // Autoscaler 1.36, core/scaledown/planner: NodeGroupMinSizeReached).
-func caMinSize(a *Node) []check.Finding {
-	g := a.Group
-	if a.AllAtMinimum() {
-		g = a.OneOf[0]
+func caMinSize(node *Node) []check.Finding {
+	g := node.Group
+	if node.AllAtMinimum() {
+		g = node.OneOf[0]
 	}
-	if g == nil || !a.verdict.Barred(placement.MinSizeReached) || !atMinimum(*g) {
+	if g == nil || !node.verdict.Barred(placement.MinSizeReached) || !atMinimum(*g) {
 		return nil
 	}
-	f := a.groupMinSize(*g)
-	f.Subject = a.Subject()
-	f.Cap(a.Belongs)
-	f.Summary = fmt.Sprintf("%s is not scaled down while its node group is at its minimum size: %s.", a.kept(), groupText(*g))
-	if a.Group == nil {
-		f.Headline = fmt.Sprintf("each of the %d node groups that it can be in is at its minimum size", len(a.OneOf))
-		f.Summary = fmt.Sprintf("%s is not scaled down: %s, such as %s.", a.kept(), f.Headline, groupText(*g))
+	f := node.groupMinSize(*g)
+	f.Subject = node.Subject()
+	f.Cap(node.Belongs)
+	f.Summary = fmt.Sprintf("%s is not scaled down while its node group is at its minimum size: %s.", node.kept(), groupText(*g))
+	if node.Group == nil {
+		f.Headline = fmt.Sprintf("each of the %d node groups that it can be in is at its minimum size", len(node.OneOf))
+		f.Summary = fmt.Sprintf("%s is not scaled down: %s, such as %s.", node.kept(), f.Headline, groupText(*g))
 		f.Remedies = []check.Remedy{{Summary: "Look up the node's group at the provider, and lower its minimum size."}}
 	}
-	f.Because = append(f.Because, a.Tie)
-	if a.neededByPods() {
+	f.Because = append(f.Because, node.Tie)
+	if node.neededByPods() {
 		f.Remedies = []check.Remedy{check.NoChange("The node's pods keep it with a lower minimum size too.")}
 	}
 	return []check.Finding{f}
 }
 
-func (a *Node) neededByPods() bool {
-	return a.verdict.Need != nil || a.verdict.Barred(placement.NotUnderutilized)
+func (n *Node) neededByPods() bool {
+	return n.verdict.Need != nil || n.verdict.Barred(placement.NotUnderutilized)
 }
 
 // caMinCapacity: the cluster would have fewer CPUs or GPUs or less memory than a flag requires (core/scaledown/unneeded).
-func caMinCapacity(a *Node) []check.Finding {
-	flag, unit, left, least := autoscaler.FlagCoresTotal, "CPUs", a.verdict.Cores, a.Settings.MinCores
+func caMinCapacity(node *Node) []check.Finding {
+	var flag, unit string
+	var left float64
+	var least int64
 	switch {
-	case a.verdict.Barred(placement.MinCoresReached):
-	case a.verdict.Barred(placement.MinMemoryReached):
-		flag, unit, left, least = autoscaler.FlagMemoryTotal, "GiB of memory", a.verdict.MemoryGiB, a.Settings.MinMemoryGiB
-	case a.verdict.Barred(placement.MinGPUsReached):
-		kind, _ := autoscaler.GPUs(a.State.Node)
-		flag, unit, left, least = autoscaler.FlagGPUTotal, kind+" GPUs", float64(a.verdict.GPUs), a.Settings.MinGPUs[kind]
+	case node.verdict.Barred(placement.MinCoresReached):
+		flag = autoscaler.FlagCoresTotal
+		unit = "CPUs"
+		left = node.verdict.Cores
+		least = node.Settings.MinCores
+	case node.verdict.Barred(placement.MinMemoryReached):
+		flag = autoscaler.FlagMemoryTotal
+		unit = "GiB of memory"
+		left = node.verdict.MemoryGiB
+		least = node.Settings.MinMemoryGiB
+	case node.verdict.Barred(placement.MinGPUsReached):
+		kind, _ := autoscaler.GPUs(node.State.Node)
+		flag = autoscaler.FlagGPUTotal
+		unit = kind + " GPUs"
+		left = float64(node.verdict.GPUs)
+		least = node.Settings.MinGPUs[kind]
 	default:
 		return nil
 	}
 	rest := number(math.Floor(left*10) / 10)
-	f := check.NewFinding(report.CAMinSize, check.MinConfidence(report.Likely, a.Belongs), a.Subject(),
-		fmt.Sprintf("%s is not scaled down: the cluster would have %s %s, and --%s requires at least %d.", a.kept(), rest, unit, flag, least),
-		a.Setting(flag, fmt.Sprint(least), "the least and the most of all nodes together"), a.Tie)
+	f := check.NewFinding(report.CAMinSize, check.MinConfidence(report.Likely, node.Belongs), node.Subject(),
+		fmt.Sprintf("%s is not scaled down: the cluster would have %s %s, and --%s requires at least %d.", node.kept(), rest, unit, flag, least),
+		node.Setting(flag, fmt.Sprint(least), "the least and the most of all nodes together"), node.Tie)
 	f.Headline = fmt.Sprintf("--%s keeps the cluster at %d %s or more", flag, least, unit)
-	f.Reason, f.Key, f.ShortFix = "MinimalResourceLimitExceeded", flag, "lower --"+flag
+	f.Reason = "MinimalResourceLimitExceeded"
+	f.Key = flag
+	f.ShortFix = "lower --" + flag
 	f.Arithmetic = fmt.Sprintf("%s %s without the node < %d", rest, unit, least)
 	f.Remedies = []check.Remedy{check.NoChange("The provider has no setting for that minimum.")}
-	if how, ok := a.howToSet(flag, int64(left)); ok {
+	if how, ok := node.howToSet(flag, int64(left)); ok {
 		f.Remedies = []check.Remedy{{Summary: "To free the node, " + how + "."}}
 	}
 	return needed(f)
 }
 
 // caMinReplicas: a flag protects the pods of ReplicaSets with few replicas (simulator/drainability/rules/replicacount).
-func caMinReplicas(a *Node) []check.Finding {
-	pods := a.heldBy(func(b autoscaler.Blocker) bool { return b.Reason == autoscaler.MinReplicasReached })
+func caMinReplicas(node *Node) []check.Finding {
+	pods := node.heldBy(func(b autoscaler.Blocker) bool { return b.Reason == autoscaler.MinReplicasReached })
 	if len(pods) == 0 {
 		return nil
 	}
-	flag, least, workload := autoscaler.FlagMinReplicaCount, a.Settings.MinReplicaCount, scaledown.WorkloadName(pods[0].pod)
-	f := check.NewFinding(report.CAMinSize, a.Belongs, a.Subject(),
-		fmt.Sprintf("%s is not scaled down: with --%s=%d, Cluster Autoscaler evicts no pod of a ReplicaSet with fewer replicas: %s.", a.kept(), flag, least, scaledown.JoinFirstFew(podNames(pods))),
-		a.Setting(flag, fmt.Sprint(least), "the least replicas of a ReplicaSet whose pods are evicted"), a.Tie)
+	flag := autoscaler.FlagMinReplicaCount
+	least := node.Settings.MinReplicaCount
+	workload := scaledown.WorkloadName(pods[0].pod)
+	f := check.NewFinding(report.CAMinSize, node.Belongs, node.Subject(),
+		fmt.Sprintf("%s is not scaled down: with --%s=%d, Cluster Autoscaler evicts no pod of a ReplicaSet with fewer replicas: %s.", node.kept(), flag, least, scaledown.JoinFirstFew(podNames(pods))),
+		node.Setting(flag, fmt.Sprint(least), "the least replicas of a ReplicaSet whose pods are evicted"), node.Tie)
 	f.Headline = check.Headline(fmt.Sprintf("%s has fewer replicas than --%s=%d", workload, flag, least))
-	f.Reason, f.Key, f.ShortFix = report.Reason(autoscaler.MinReplicasReached), workload, "add a replica"
+	f.Reason = report.Reason(autoscaler.MinReplicasReached)
+	f.Key = workload
+	f.ShortFix = "add a replica"
 	f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Run %d replicas of %s.", least, workload)}}
-	if how, ok := a.howToSet(flag, 0); ok {
+	if how, ok := node.howToSet(flag, 0); ok {
 		f.Remedies = append(f.Remedies, check.Instead("For all workloads, "+how+"."))
 	}
 	return []check.Finding{f}

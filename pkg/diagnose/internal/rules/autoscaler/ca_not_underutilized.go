@@ -20,51 +20,53 @@ func init() { nodeRule(caNotUnderutilized, report.CANotUnderutilized) }
 // caNotUnderutilized: the pods request as much of the node as the threshold or
 // more (Cluster Autoscaler 1.36, core/scaledown/eligibility). A node group may
 // have a threshold of its own, which no API object shows.
-func caNotUnderutilized(a *Node) []check.Finding {
-	if err := a.OwnPodsErr(); err != nil {
-		a.Gaps.AddError("cluster/pods.json", err, "the requests of the node's pods are incomplete, so its utilization is unknown", "list pods of all namespaces")
+func caNotUnderutilized(node *Node) []check.Finding {
+	if err := node.OwnPodsErr(); err != nil {
+		node.Gaps.AddError("cluster/pods.json", err, "the requests of the node's pods are incomplete, so its utilization is unknown", "list pods of all namespaces")
 		return nil
 	}
-	u := a.verdict.Utilization
-	if !a.verdict.Barred(placement.NotUnderutilized) {
+	u := node.verdict.Utilization
+	if !node.verdict.Barred(placement.NotUnderutilized) {
 		return nil
 	}
 	if u.Resource == "" {
-		a.Gaps.AddText("allocatable of node "+a.State.Name(), autoscaler.ErrNoAllocatable.Error(), "the utilization that Cluster Autoscaler computes is unknown", "")
+		node.Gaps.AddText("allocatable of node "+node.State.Name(), autoscaler.ErrNoAllocatable.Error(), "the utilization that Cluster Autoscaler computes is unknown", "")
 		return nil
 	}
-	exactly, limit := "", "less than "+share(u.Threshold)
+	exactly := ""
+	limit := "less than " + share(u.Threshold)
 	if u.GoesAtThreshold {
 		limit = "at most " + share(u.Threshold)
 	} else if u.Ratio == u.Threshold {
 		exactly = "; releases from 1.33.4, 1.34.3 and 1.35 scale down a node at exactly the threshold"
 	}
-	f := check.NewFinding(report.CANotUnderutilized, check.MinConfidence(report.Likely, a.Belongs), a.Subject(),
-		fmt.Sprintf("%s is not underutilized: its pods request %s of its %s, and scale-down requires %s%s.", a.kept(), share(u.Ratio), u.Resource, limit, exactly))
+	f := check.NewFinding(report.CANotUnderutilized, check.MinConfidence(report.Likely, node.Belongs), node.Subject(),
+		fmt.Sprintf("%s is not underutilized: its pods request %s of its %s, and scale-down requires %s%s.", node.kept(), share(u.Ratio), u.Resource, limit, exactly))
 	f.Headline = fmt.Sprintf("pods request %s of the node's %s; scale-down requires %s", share(u.Ratio), u.Resource, limit)
 	if u.Threshold == 0 && u.Ratio == 0 {
 		f.Headline = "with a utilization threshold of 0, this release keeps even empty nodes"
 	}
 	for _, p := range u.Parts {
 		if p.Resource == u.Resource {
-			f.Figures = append([]report.Figure{useFigure(p)}, scaledown.LargestRequests(a.verdict.Pods, p.Resource)...)
+			f.Figures = append([]report.Figure{useFigure(p)}, scaledown.LargestRequests(node.verdict.Pods, p.Resource)...)
 		}
-		f.Because = append(f.Because, a.Field("status.allocatable."+string(p.Resource), check.QuantityOrNone(a.State.Node.Status.Allocatable, p.Resource),
+		f.Because = append(f.Because, node.Field("status.allocatable."+string(p.Resource), check.QuantityOrNone(node.State.Node.Status.Allocatable, p.Resource),
 			fmt.Sprintf("%s requested by %s: %s", scaledown.FormatMilli(p.Resource, p.Requested), check.Plural(p.Pods, "pod"), share(p.Ratio))))
 		if f.Arithmetic != "" {
 			f.Arithmetic += "; "
 		}
 		f.Arithmetic += partArithmetic(p)
 	}
-	f.Because = append(f.Because, a.Setting(u.ThresholdFlag, number(u.Threshold), "nodes above this utilization are not scaled down; a node group can override this"), a.Tie)
+	f.Because = append(f.Because, node.Setting(u.ThresholdFlag, number(u.Threshold), "nodes above this utilization are not scaled down; a node group can override this"), node.Tie)
 	f.Arithmetic += fmt.Sprintf("; the highest applies, %s ≥ %s", share(u.Ratio), share(u.Threshold))
 	if u.GPULabel != "" {
-		f.Because = append(f.Because, a.Field("metadata.labels["+u.GPULabel+"]", check.Truncate(a.State.Node.Labels[u.GPULabel], 100), "on a GPU node only GPU utilization counts"))
+		f.Because = append(f.Because, node.Field("metadata.labels["+u.GPULabel+"]", check.Truncate(node.State.Node.Labels[u.GPULabel], 100), "on a GPU node only GPU utilization counts"))
 	}
-	if f.Cap(a.FlagConfidence(u.ThresholdFlag)); a.Unpublished(u.ThresholdFlag) {
-		f.Figures = append(f.Figures, report.FigureNote.Row("The threshold is assumed. "+scaledown.ProviderOf(a.Cluster.Cluster, support.ClusterAutoscaler).Name+" also removes busier nodes."))
+	f.Cap(node.FlagConfidence(u.ThresholdFlag))
+	if node.Unpublished(u.ThresholdFlag) {
+		f.Figures = append(f.Figures, report.FigureNote.Row("The threshold is assumed. "+scaledown.ProviderOf(node.Cluster.Cluster, support.ClusterAutoscaler).Name+" also removes busier nodes."))
 	}
-	f.Remedies = a.lessUse()
+	f.Remedies = node.lessUse()
 	f.Key = string(u.Resource)
 	return needed(f)
 }
@@ -80,25 +82,26 @@ func useFigure(p autoscaler.Part) report.Figure {
 }
 
 // lessUse names the settings with which the node would be underutilized, as far as the provider has them.
-func (a *Node) lessUse() []check.Remedy {
+func (n *Node) lessUse() []check.Remedy {
 	everywhere := report.Warn(report.CautionSideEffect, "This applies to every node whose node group does not override the threshold.")
 	needed := check.NoChange("The node can only be scaled down if its pods request less.")
-	threshold := append(a.remediesFor(placement.NotUnderutilized), needed)[0]
-	if len(a.verdict.Group.Devices[a.State.Name()]) > 0 {
+	threshold := append(n.remediesFor(placement.NotUnderutilized), needed)[0]
+	if len(n.verdict.Group.Devices[n.State.Name()]) > 0 {
 		return []check.Remedy{threshold}
 	}
-	without := a.Settings
+	without := n.Settings
 	var advice []string
 	for _, perNode := range []struct {
 		flag    string
 		ignored *bool
 	}{{autoscaler.FlagIgnoreDaemonSets, &without.IgnoreDaemonSets}, {autoscaler.FlagIgnoreMirrorPods, &without.IgnoreMirrorPods}} {
-		how, ok := a.howToSet(perNode.flag, true)
+		how, ok := n.howToSet(perNode.flag, true)
 		if !ok || *perNode.ignored {
 			continue
 		}
-		*perNode.ignored, advice = true, append(advice, how)
-		if less, err := autoscaler.UtilizationOf(a.State.Node, a.verdict.Pods, without, a.At); err == nil && !less.Stays() {
+		*perNode.ignored = true
+		advice = append(advice, how)
+		if less, err := autoscaler.UtilizationOf(n.State.Node, n.verdict.Pods, without, n.At); err == nil && !less.Stays() {
 			threshold.Alternative = !threshold.NoChange
 			return []check.Remedy{{Summary: fmt.Sprintf("To ignore DaemonSet and static pods, %s. Utilization then drops to %s.", check.Join(advice), share(less.Ratio)), Cautions: everywhere}, threshold}
 		}

@@ -25,31 +25,33 @@ var removalErrors = signatures.Load("autoscaler-removal")
 
 // caRemovalFailed: the autoscaler has chosen the node, and did not get rid of it
 // (Cluster Autoscaler 1.36, core/scaledown/actuation).
-func caRemovalFailed(a *Node) []check.Finding {
-	event, ok := a.LastEvent(func(e corev1.Event) bool { return scaledown.IsAutoscalerEvent(e) && e.Reason == "ScaleDownFailed" })
-	if !ok || a.At.Sub(facts.LastSeen(event)) > failureValidity {
+func caRemovalFailed(node *Node) []check.Finding {
+	event, ok := node.LastEvent(func(e corev1.Event) bool { return scaledown.IsAutoscalerEvent(e) && e.Reason == "ScaleDownFailed" })
+	if !ok || node.At.Sub(facts.LastSeen(event)) > failureValidity {
 		return nil
 	}
-	age := scaledown.FormatDuration(a.At.Sub(facts.LastSeen(event)))
-	why := a.whyFailed(event.Message)
+	age := scaledown.FormatDuration(node.At.Sub(facts.LastSeen(event)))
+	why := node.whyFailed(event.Message)
 	failure, recognized := removalErrors.Match(why)
 	drainFailed := recognized && (failure.Step == "readLog" || failure.Reason == "EvictionRejected")
-	if drainFailed && scaledown.UnblockedByEdits(a.Node) {
+	if drainFailed && scaledown.UnblockedByEdits(node.Node) {
 		return nil // the simulated fix lifts what failed the drain
 	}
-	f := check.NewFinding(report.CARemovalFailed, report.Proven, a.Subject(),
-		fmt.Sprintf("The Cluster Autoscaler tried to remove %s at %s and failed: %s.", a.Title(), check.UTC(facts.LastSeen(event)), strings.TrimSuffix(check.Truncate(why, 300), ".")),
-		a.EventEvidence(event, "Cluster Autoscaler retries once the node has been unneeded long enough"))
+	f := check.NewFinding(report.CARemovalFailed, report.Proven, node.Subject(),
+		fmt.Sprintf("The Cluster Autoscaler tried to remove %s at %s and failed: %s.", node.Title(), check.UTC(facts.LastSeen(event)), strings.TrimSuffix(check.Truncate(why, 300), ".")),
+		node.EventEvidence(event, "Cluster Autoscaler retries once the node has been unneeded long enough"))
 	f.Headline = "scale-down failed " + age + " ago: " + check.Truncate(why, 90)
 	if event.Count > 2 && !event.FirstTimestamp.IsZero() {
 		f.Headline = fmt.Sprintf("scale-down failed %d times in %s: %s", event.Count, check.Duration(facts.LastSeen(event).Sub(event.FirstTimestamp.Time)), check.Truncate(why, 90))
 	}
 	what := "Fix the error in the message. Cluster Autoscaler selected the node but could not remove it."
-	see := change.Describe(change.Node(a.State.Node.Name))
+	see := change.Describe(change.Node(node.State.Node.Name))
 	if m, known := removalErrors.Match(why); known {
-		f.Reason, what = m.Reason, m.Fix
-		if logs := a.Logs(); (logs != nil || a.Hosted) && m.Step == "readLog" { // the message names no pod
-			if what = "Find the blocking pod in " + a.log() + ": a PodDisruptionBudget protects it, or it terminates too slowly."; logs != nil {
+		f.Reason = m.Reason
+		what = m.Fix
+		if logs := node.Logs(); (logs != nil || node.Hosted) && m.Step == "readLog" { // the message names no pod
+			what = "Find the blocking pod in " + node.log() + ": a PodDisruptionBudget protects it, or it terminates too slowly."
+			if logs != nil {
 				see = logs.Flags("--since=1h")
 			}
 		}
@@ -59,12 +61,12 @@ func caRemovalFailed(a *Node) []check.Finding {
 }
 
 // whyFailed returns the cause in the message of a ScaleDownFailed event.
-func (a *Node) whyFailed(message string) string {
-	if _, why, ok := strings.Cut(message, "failed to delete "+a.State.Node.Name+": "); ok {
+func (n *Node) whyFailed(message string) string {
+	if _, why, ok := strings.Cut(message, "failed to delete "+n.State.Node.Name+": "); ok {
 		return why
 	}
 	// What failed is often said twice, the second time with the node's name.
-	if _, inner, ok := strings.Cut(message, "/"+a.State.Node.Name+": "); ok {
+	if _, inner, ok := strings.Cut(message, "/"+n.State.Node.Name+": "); ok {
 		message = inner
 	}
 	return message

@@ -14,20 +14,20 @@ func init() { nodeRule(caScaleDownDisabled, report.CAScaleDownDisabled) }
 // caScaleDownDisabled: an annotation excepts the node, with the exact value
 // "true" (Cluster Autoscaler 1.36, core/scaledown/eligibility), or a flag keeps
 // the autoscaler from removing any node.
-func caScaleDownDisabled(a *Node) []check.Finding {
+func caScaleDownDisabled(node *Node) []check.Finding {
 	var out []check.Finding
-	if autoscaler.ScaleDownDisabledOn(a.State.Node) {
-		f := check.NewFinding(report.CAScaleDownDisabled, a.Belongs, a.Subject(),
-			fmt.Sprintf("%s is annotated %s: \"true\", which blocks scale-down.", a.kept(), autoscaler.ScaleDownDisabled),
-			a.Field("metadata.annotations["+autoscaler.ScaleDownDisabled+"]", "true", "excludes the node from scale-down, even when empty"), a.Tie)
+	if autoscaler.ScaleDownDisabledOn(node.State.Node) {
+		f := check.NewFinding(report.CAScaleDownDisabled, node.Belongs, node.Subject(),
+			fmt.Sprintf("%s is annotated %s: \"true\", which blocks scale-down.", node.kept(), autoscaler.ScaleDownDisabled),
+			node.Field("metadata.annotations["+autoscaler.ScaleDownDisabled+"]", "true", "excludes the node from scale-down, even when empty"), node.Tie)
 		f.Headline = "the node is annotated scale-down-disabled"
 		f.Reason = "ScaleDownDisabledAnnotation"
-		f.Remedies = a.remediesFor(placement.ScaleDownDisabled)
+		f.Remedies = node.remediesFor(placement.ScaleDownDisabled)
 		out = append(out, f)
 	}
-	if f, ok := a.scaleDownOff(); ok {
-		f.Cap(a.Belongs)
-		f.Because = append(f.Because, a.Tie)
+	if f, ok := node.scaleDownOff(); ok {
+		f.Cap(node.Belongs)
+		f.Because = append(f.Because, node.Tie)
 		out = append(out, f)
 	}
 	return out
@@ -35,15 +35,16 @@ func caScaleDownDisabled(a *Node) []check.Finding {
 
 // scaleDownOff: a flag keeps the autoscaler from removing any node.
 func (c Cluster) scaleDownOff() (check.Finding, bool) {
-	s := c.Autoscaler()
-	if s.Settings.ScaleDownEnabled {
+	scaler := c.Autoscaler()
+	if scaler.Settings.ScaleDownEnabled {
 		return check.Finding{}, false
 	}
-	flag := s.Setting(autoscaler.FlagScaleDownEnabled, "true", "whether scale-down is enabled")
+	flag := scaler.Setting(autoscaler.FlagScaleDownEnabled, "true", "whether scale-down is enabled")
 	f := check.NewFinding(report.CAScaleDownDisabled, report.Proven, report.Subject{Kind: "ClusterAutoscaler", Name: "cluster-autoscaler"},
 		"Scale-down is disabled for the whole cluster: Cluster Autoscaler runs with --"+autoscaler.FlagScaleDownEnabled+"="+flag.Value+".", flag)
 	f.Headline = "scale-down is disabled by --" + autoscaler.FlagScaleDownEnabled + "=" + flag.Value
-	f.Reason, f.ShortFix = "ScaleDownDisabledFlag", "enable scale-down"
+	f.Reason = "ScaleDownDisabledFlag"
+	f.ShortFix = "enable scale-down"
 	how, settable := c.howToSet(autoscaler.FlagScaleDownEnabled, true)
 	if !settable {
 		how = "check --autoscaler-args: the provider has no such setting"

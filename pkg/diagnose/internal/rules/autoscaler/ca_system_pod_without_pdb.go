@@ -15,8 +15,8 @@ func init() { nodeRule(caSystemPodWithoutPDB, report.CASystemPodWithoutPDB) }
 // selects holds its node, since 1.33 only for a time after its creation (Cluster
 // Autoscaler 1.36, simulator/drainability/rules/system). One for which that time
 // is over is told as possible, since a group of an older autoscaler waits on.
-func caSystemPodWithoutPDB(a *Node) []check.Finding {
-	pods := a.heldBy(func(b autoscaler.Blocker) bool { return b.Reason == autoscaler.UnmovableSystemPod })
+func caSystemPodWithoutPDB(node *Node) []check.Finding {
+	pods := node.heldBy(func(b autoscaler.Blocker) bool { return b.Reason == autoscaler.UnmovableSystemPod })
 	if len(pods) == 0 {
 		return nil
 	}
@@ -26,25 +26,27 @@ func caSystemPodWithoutPDB(a *Node) []check.Finding {
 			over++
 		}
 	}
-	if over == len(pods) && (a.Settings.VersionKnown() && a.FlagsKnown || a.Settings.Version.Minor > 0 && a.Hosted) {
+	if over == len(pods) && ((node.Settings.VersionKnown() && node.FlagsKnown) || (node.Settings.Version.Minor > 0 && node.Hosted)) {
 		return nil // this version lets them go
 	}
-	confidence := a.FlagConfidence(autoscaler.FlagSkipSystemPods)
-	kept, lasts := "is blocked by", "each blocks scale-down until a PodDisruptionBudget selects it or the pod is removed"
-	if timeout := a.Settings.SystemPodTimeout; timeout > 0 {
+	confidence := node.FlagConfidence(autoscaler.FlagSkipSystemPods)
+	kept := "is blocked by"
+	lasts := "each blocks scale-down until a PodDisruptionBudget selects it or the pod is removed"
+	if timeout := node.Settings.SystemPodTimeout; timeout > 0 {
 		lasts = fmt.Sprintf("each blocks scale-down for %s after the pod's creation", scaledown.FormatDuration(timeout))
-		if a.Tag == "" {
+		if node.Tag == "" {
 			confidence = check.MinConfidence(confidence, report.Likely)
 			lasts += " since 1.33, and indefinitely in older versions"
 		}
 		if over == len(pods) {
-			confidence, kept = report.Possible, "may be blocked by"
+			confidence = report.Possible
+			kept = "may be blocked by"
 			lasts = fmt.Sprintf("since 1.33 each blocks scale-down for only %s after the pod's creation, which has elapsed; an older version, or a longer --%s, still blocks", scaledown.FormatDuration(timeout), autoscaler.FlagSystemPodTimeout)
 		}
 	}
-	f := a.podsFinding(report.CASystemPodWithoutPDB, confidence,
+	f := node.podsFinding(report.CASystemPodWithoutPDB, confidence,
 		scaledown.PodsClause(podNames(pods), "has no PodDisruptionBudget", "in kube-system have no PodDisruptionBudget"),
-		fmt.Sprintf("%s %s %s in kube-system without a PodDisruptionBudget: %s; %s.", a.kept(), kept, check.Plural(len(pods), "pod"), scaledown.JoinFirstFew(podNames(pods)), lasts), pods,
+		fmt.Sprintf("%s %s %s in kube-system without a PodDisruptionBudget: %s; %s.", node.kept(), kept, check.Plural(len(pods), "pod"), scaledown.JoinFirstFew(podNames(pods)), lasts), pods,
 		func(h heldPod) report.Evidence {
 			b := h.blockers[0]
 			means := "no PodDisruptionBudget selects the pod, and it is not a DaemonSet or static pod"
@@ -56,9 +58,9 @@ func caSystemPodWithoutPDB(a *Node) []check.Finding {
 	if over == len(pods) {
 		f.Severity = report.Info
 	}
-	f.Because = append(f.Because, a.Setting(autoscaler.FlagSkipSystemPods, "true", "whether kube-system pods block scale-down"))
-	if a.Settings.SystemPodTimeout > 0 {
-		f.Because = append(f.Because, a.Setting(autoscaler.FlagSystemPodTimeout, scaledown.FormatDuration(a.Settings.SystemPodTimeout), "how long, since 1.33"))
+	f.Because = append(f.Because, node.Setting(autoscaler.FlagSkipSystemPods, "true", "whether kube-system pods block scale-down"))
+	if node.Settings.SystemPodTimeout > 0 {
+		f.Because = append(f.Because, node.Setting(autoscaler.FlagSystemPodTimeout, scaledown.FormatDuration(node.Settings.SystemPodTimeout), "how long, since 1.33"))
 	}
 	return []check.Finding{f}
 }

@@ -24,13 +24,15 @@ type scaleUps struct {
 // unbrokenScaleUps is the series that keeps the present cooldown going.
 func (c Cluster) unbrokenScaleUps() (out scaleUps) {
 	pauses := slices.DeleteFunc(c.pauses(), func(p pause) bool { return p.flag != autoscaler.FlagDelayAfterAdd })
-	slices.SortStableFunc(pauses, func(a, b pause) int { return b.from.Compare(a.from) })
+	slices.SortStableFunc(pauses, func(left, right pause) int { return right.from.Compare(left.from) })
 	next := c.At
 	for _, p := range pauses {
 		if !p.until().After(next) {
 			break
 		}
-		out.all, out.longestGap, next = append(out.all, p), max(out.longestGap, next.Sub(p.from)), p.from
+		out.all = append(out.all, p)
+		out.longestGap = max(out.longestGap, next.Sub(p.from))
+		next = p.from
 	}
 	return out
 }
@@ -56,7 +58,8 @@ func (c Cluster) overdueGroups() (names []string) {
 
 // describeEndless turns the finding of a cooldown into a warning with a fix, if scale-ups keep restarting it while a node waits.
 func (c Cluster) describeEndless(f *check.Finding) {
-	s, ups := c.Autoscaler().Settings, c.unbrokenScaleUps()
+	s := c.Autoscaler().Settings
+	ups := c.unbrokenScaleUps()
 	if len(ups.all) == 0 {
 		return
 	}
@@ -74,10 +77,13 @@ func (c Cluster) describeEndless(f *check.Finding) {
 	if len(groups) == 0 || (s.DelayTypeLocal && !ownGroupGrew) {
 		return
 	}
-	f.Severity, f.Reason, f.ShortFix = report.Warning, scaledown.ReasonEndlessCooldown, "shorten the cooldown"
+	f.Severity = report.Warning
+	f.Reason = scaledown.ReasonEndlessCooldown
+	f.ShortFix = "shorten the cooldown"
 	f.Headline = "scale-ups have kept scale-down in cooldown for " + scaledown.FormatDuration(lasted)
 	cause := fmt.Sprintf("Scale-ups are at most %s apart, and each stops scale-down for %s.", scaledown.FormatDuration(ups.longestGap), scaledown.FormatDuration(s.DelayAfterAdd))
-	f.Summary, f.Figures = f.Summary+" "+cause, []report.Figure{report.FigureCause.Row(cause)}
+	f.Summary = f.Summary + " " + cause
+	f.Figures = []report.Figure{report.FigureCause.Row(cause)}
 	f.Because = append(f.Because, first.proof)
 	if !ownGroupGrew {
 		f.Remedies = c.setFlag(autoscaler.FlagDelayTypeLocal, false, true, "so that a scale-up pauses only its own node group")

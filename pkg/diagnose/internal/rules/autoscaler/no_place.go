@@ -21,21 +21,23 @@ func init() {
 
 // noPlace: the Cluster Autoscaler removes a node only if each of its pods fits on a node that stays. It adds none for them (Cluster
 // Autoscaler 1.36, simulator/cluster.go: findPlaceFor).
-func noPlace(a *Node) []check.Finding {
-	need := a.verdict.Need
+func noPlace(node *Node) []check.Finding {
+	need := node.verdict.Need
 	if need == nil {
 		return nil
 	}
-	if a.Belongs == report.Possible && needCode(need.Constraint) == report.VolumeZone {
+	if node.Belongs == report.Possible && needCode(need.Constraint) == report.VolumeZone {
 		return nil // the rules of drains report it
 	}
-	c, workload := need.Constraint, scaledown.WorkloadName(need.Pod)
-	f := check.NewFinding(needCode(c), check.MinConfidence(a.needConfidence(), a.Belongs), a.Subject(),
-		fmt.Sprintf("Cluster Autoscaler keeps node %s: pod %s fits on no other node (%s).", a.State.Name(), scaledown.PodName(need.Pod), scaledown.ConstraintsText(need)))
-	f.Because, f.Arithmetic = scaledown.UnmovablePodEvidence(a.Node, need)
-	f.Because = append(f.Because, a.Tie)
+	c := need.Constraint
+	workload := scaledown.WorkloadName(need.Pod)
+	f := check.NewFinding(needCode(c), check.MinConfidence(node.needConfidence(), node.Belongs), node.Subject(),
+		fmt.Sprintf("Cluster Autoscaler keeps node %s: pod %s fits on no other node (%s).", node.State.Name(), scaledown.PodName(need.Pod), scaledown.ConstraintsText(need)))
+	f.Because, f.Arithmetic = scaledown.UnmovablePodEvidence(node.Node, need)
+	f.Because = append(f.Because, node.Tie)
 	var detail string
-	if f.Headline, detail = scaledown.UnmovablePodText(need); detail != "" {
+	f.Headline, detail = scaledown.UnmovablePodText(need)
+	if detail != "" {
 		f.Figures = []report.Figure{report.FigureCause.Row(detail)}
 	}
 	advise := func(format string, args ...any) {
@@ -46,15 +48,17 @@ func noPlace(a *Node) []check.Finding {
 	}
 	switch c.Kind {
 	case placement.ByResources:
-		f.Reason, f.Key, f.ShortFix = "InsufficientResource", c.Key, "lower the requests"
-		f.Figures = append(f.Figures, scaledown.LargestRequests(a.verdict.Pods, corev1.ResourceName(c.Key))...)
-		if r, ok := scaledown.LargerMachinesRemedy(a.Membership); ok {
+		f.Reason = "InsufficientResource"
+		f.Key = c.Key
+		f.ShortFix = "lower the requests"
+		f.Figures = append(f.Figures, scaledown.LargestRequests(node.verdict.Pods, corev1.ResourceName(c.Key))...)
+		if r, ok := scaledown.LargerMachinesRemedy(node.Membership); ok {
 			f.Remedies = []check.Remedy{r}
 		}
 		f.Remedies = append(f.Remedies, check.NoChange("The node can only be scaled down if its pods, or those on other nodes, request less."))
 	case placement.BySpread:
 		f.Key = workload
-		a.emptiedNodeCounts(&f)
+		node.emptiedNodeCounts(&f)
 		advise("If availability allows, raise maxSkew of the topology spread of %s.", workload)
 	case placement.ByPodAntiAffinity:
 		f.Key = workload
@@ -64,23 +68,32 @@ func noPlace(a *Node) []check.Finding {
 		f.Key = workload
 		advise("To free the node, narrow the anti-affinity of the pods on %s that selects %s.", c.Example.Name(), workload)
 	case placement.ByVolume:
-		a.confinedByVolume(&f)
+		node.confinedByVolume(&f)
 	case placement.ByHostPort:
-		f.Reason, f.Key, f.ShortFix = "NodePorts", workload, "remove the hostPort"
+		f.Reason = "NodePorts"
+		f.Key = workload
+		f.ShortFix = "remove the hostPort"
 		advise("Remove the hostPort of %s, which allows only one pod per node.", workload)
 		instead("To keep the hostPort, run fewer replicas of %s.", workload)
 	case placement.ByTaint:
-		f.Reason, f.Key, f.ShortFix = "UntoleratedTaint", c.Key, "tolerate the taint"
-		if f.Remedies = a.constraintRemedies(); len(f.Remedies) > 0 {
+		f.Reason = "UntoleratedTaint"
+		f.Key = c.Key
+		f.ShortFix = "tolerate the taint"
+		f.Remedies = node.constraintRemedies()
+		if len(f.Remedies) > 0 {
 			break
 		}
 		advise("If %s can run on those nodes, let it tolerate the taint %s.", workload, check.Truncate(c.Key, 100))
 	case placement.ByNodeAffinity:
-		f.Reason, f.Key, f.ShortFix = "NodeAffinity", c.Key, "loosen the node selector"
-		f.Remedies = a.constraintRemedies()
+		f.Reason = "NodeAffinity"
+		f.Key = c.Key
+		f.ShortFix = "loosen the node selector"
+		f.Remedies = node.constraintRemedies()
 		advise("To free the node, let %s run on nodes with another value of %s.", workload, check.Truncate(c.Key, 100))
 	default:
-		f.Reason, f.Key, f.ShortFix = "NoOtherNode", c.Key, "add capacity for the pod"
+		f.Reason = "NoOtherNode"
+		f.Key = c.Key
+		f.ShortFix = "add capacity for the pod"
 		f.Remedies = []check.Remedy{check.NoChange(fmt.Sprintf("The node can only be scaled down if %s runs with fewer scheduling constraints.", workload))}
 	}
 	return needed(f)
@@ -101,9 +114,9 @@ func needCode(c placement.Constraint) report.Code {
 }
 
 // needConfidence is proven only if no order of placing the pods gives another result, and the autoscaler gets as far as trying.
-func (a *Node) needConfidence() report.Confidence {
+func (n *Node) needConfidence() report.Confidence {
 	fixed := []placement.ConstraintKind{placement.ByTaint, placement.ByNodeAffinity, placement.ByVolume, placement.ByHostPort}
-	if len(a.verdict.Holds) > 0 || slices.ContainsFunc(a.verdict.Need.All, func(c placement.Constraint) bool { return !slices.Contains(fixed, c.Kind) }) {
+	if len(n.verdict.Holds) > 0 || slices.ContainsFunc(n.verdict.Need.All, func(c placement.Constraint) bool { return !slices.Contains(fixed, c.Kind) }) {
 		return report.Likely
 	}
 	return report.Proven
@@ -111,37 +124,40 @@ func (a *Node) needConfidence() report.Confidence {
 
 // emptiedNodeCounts: some releases keep the node that they would remove in their simulation. A topology spread then counts it as a
 // domain without pods, so that no other node may take a second one.
-func (a *Node) emptiedNodeCounts(f *check.Finding) {
-	if !a.verdict.EmptiedNodeCounts {
+func (n *Node) emptiedNodeCounts(f *check.Finding) {
+	if !n.verdict.EmptiedNodeCounts {
 		return
 	}
 	f.Reason = "EmptiedNodeCounts"
 	f.Summary += " Its topology spread counts the emptied node as a domain with 0 pods, so another pod on any other node exceeds maxSkew."
 	f.Figures = append(f.Figures, report.FigureCause.Row("Cluster Autoscaler's simulation counts the emptied node as a domain with 0 pods."))
-	if a.EmptiedNode() != autoscaler.Stays {
-		f.Remedies = append(f.Remedies, a.constraintRemedies()...)
+	if n.EmptiedNode() != autoscaler.Stays {
+		f.Remedies = append(f.Remedies, n.constraintRemedies()...)
 		return
 	}
 	remedy := check.Remedy{Effect: "the drained node no longer counts as a topology domain",
 		Summary: "Upgrade Cluster Autoscaler to 1.32.3 or later, and set nodeTaintsPolicy: Honor in the topology spread constraint of " + f.Key + " for later versions."}
-	if a.Hosted {
+	if n.Hosted {
 		remedy.Warn(report.CautionNote, "A managed Cluster Autoscaler is upgraded with the cluster.")
 	}
 	f.Remedies = append(f.Remedies, remedy)
 }
 
 // confinedByVolume names the volume that ties the pod to its zone or to the node.
-func (a *Node) confinedByVolume(f *check.Finding) {
-	pod, key := a.verdict.Need.Pod, a.verdict.Need.Constraint.Key
-	place := cmp.Or(check.Truncate(a.State.Node.Labels[key], 100), "its zone")
+func (n *Node) confinedByVolume(f *check.Finding) {
+	pod := n.verdict.Need.Pod
+	key := n.verdict.Need.Constraint.Key
+	place := cmp.Or(check.Truncate(n.State.Node.Labels[key], 100), "its zone")
 	f.Headline = check.Headline(fmt.Sprintf("a volume confines pod %s to %s, where no other node fits", scaledown.PodName(pod), place))
 	f.Remedies = scaledown.ZonalVolumeRemedies(place)
 	if key == corev1.LabelHostname {
-		place, f.Reason, f.ShortFix = a.State.Name(), "LocalVolume", "move the local volume"
+		place = n.State.Name()
+		f.Reason = "LocalVolume"
+		f.ShortFix = "move the local volume"
 		f.Remedies = []check.Remedy{{Summary: "Only if the data is disposable, delete the PersistentVolumeClaim and the pod: the next pod gets a new volume on another node.",
 			Cautions: report.Warn(report.CautionDataLoss, "The volume's data is lost. Make sure first that it is replicated or backed up.")}}
 	}
-	for _, v := range a.VolumesOf(pod) {
+	for _, v := range n.VolumesOf(pod) {
 		if v.Spec.NodeAffinity != nil && f.Key == "" {
 			f.Key = v.Name
 			f.Summary += fmt.Sprintf(" Volume %s can be attached in %s only.", v.Name, place)

@@ -25,15 +25,15 @@ func (c Cluster) howToSet(flag string, value any) (advice string, ok bool) {
 func (c Cluster) fixes() *scaledown.Fixer { return scaledown.FixerOf(c.Cluster) }
 
 // remediesFor are the fixes that the table of blockers has for a reason that keeps the node.
-func (a *Node) remediesFor(why placement.Why) []check.Remedy {
-	return a.fixes().Remedies(scaledown.Block{Check: scaledown.Check(why), Node: a.State, Group: a.verdict})
+func (n *Node) remediesFor(why placement.Why) []check.Remedy {
+	return n.fixes().Remedies(scaledown.Block{Check: scaledown.Check(why), Node: n.State, Group: n.verdict})
 }
 
 // constraintRemedies are the same for the constraint that keeps a pod off the other nodes.
-func (a *Node) constraintRemedies() []check.Remedy {
-	b := scaledown.ConstraintBlock(a.State, a.verdict.Need)
-	b.Group = a.verdict
-	return a.fixes().Remedies(b)
+func (n *Node) constraintRemedies() []check.Remedy {
+	b := scaledown.ConstraintBlock(n.State, n.verdict.Need)
+	b.Group = n.verdict
+	return n.fixes().Remedies(b)
 }
 
 func (c Cluster) log() string {
@@ -58,15 +58,16 @@ func (c Cluster) NodeOf(n *scaledown.Node) *Node {
 	if membership == nil {
 		return nil
 	}
-	a := &Node{Node: n, Cluster: c, Membership: membership, verdict: membership.Verdict()}
-	for _, h := range slices.Concat(a.verdict.Holds, a.verdict.Expired) {
-		i := slices.IndexFunc(a.held, func(held heldPod) bool { return held.pod == h.Pod })
+	node := &Node{Node: n, Cluster: c, Membership: membership, verdict: membership.Verdict()}
+	for _, h := range slices.Concat(node.verdict.Holds, node.verdict.Expired) {
+		i := slices.IndexFunc(node.held, func(held heldPod) bool { return held.pod == h.Pod })
 		if i < 0 {
-			i, a.held = len(a.held), append(a.held, heldPod{pod: h.Pod})
+			i = len(node.held)
+			node.held = append(node.held, heldPod{pod: h.Pod})
 		}
-		a.held[i].blockers = append(a.held[i].blockers, h.Blocker)
+		node.held[i].blockers = append(node.held[i].blockers, h.Blocker)
 	}
-	return a
+	return node
 }
 
 type heldPod struct {
@@ -76,15 +77,15 @@ type heldPod struct {
 
 // Goes: the Cluster Autoscaler is removing the node, so that nothing keeps it
 // from choosing it any more.
-func (a *Node) Goes() bool {
-	_, _, ok := autoscaler.TaintOf(a.State.Node, autoscaler.ToBeDeletedTaint)
+func (n *Node) Goes() bool {
+	_, _, ok := autoscaler.TaintOf(n.State.Node, autoscaler.ToBeDeletedTaint)
 	return ok
 }
 
 // heldBy are the pods that a rule holds, each with what it says.
-func (a *Node) heldBy(is func(autoscaler.Blocker) bool) []heldPod {
+func (n *Node) heldBy(is func(autoscaler.Blocker) bool) []heldPod {
 	var out []heldPod
-	for _, h := range a.held {
+	for _, h := range n.held {
 		for _, b := range h.blockers {
 			if is(b) {
 				out = append(out, heldPod{h.pod, []autoscaler.Blocker{b}})
@@ -110,9 +111,9 @@ func needed(f check.Finding) []check.Finding {
 }
 
 // kept is the subject with the confidence that it is the autoscaler's at all.
-func (a *Node) kept() string {
-	if a.Belongs == report.Possible {
-		return a.Title() + ", if it is in one of the Cluster Autoscaler's node groups,"
+func (n *Node) kept() string {
+	if n.Belongs == report.Possible {
+		return n.Title() + ", if it is in one of the Cluster Autoscaler's node groups,"
 	}
-	return a.Title()
+	return n.Title()
 }

@@ -41,10 +41,11 @@ func (c Cluster) Bounds(groups []*autoscaler.Group) []check.Finding {
 
 // groupOpen says how many nodes the group may lose, which no budget bounds.
 func (c Cluster) groupOpen(g autoscaler.Group) check.Finding {
-	s := c.Autoscaler()
-	atOnce, drained := max(0, s.Settings.ScaleDownParallelism), max(0, s.Settings.DrainParallelism)
-	confidence := s.FlagConfidence(autoscaler.FlagScaleDownParallelism)
-	if s.Stale(c.At) || c.EventsErr != nil || g.Declared {
+	scaler := c.Autoscaler()
+	atOnce := max(0, scaler.Settings.ScaleDownParallelism)
+	drained := max(0, scaler.Settings.DrainParallelism)
+	confidence := scaler.FlagConfidence(autoscaler.FlagScaleDownParallelism)
+	if scaler.Stale(c.At) || c.EventsErr != nil || g.Declared {
 		confidence = report.Likely
 	}
 	f := check.NewFinding(report.BudgetsOpen, confidence, GroupSubject(g),
@@ -52,8 +53,8 @@ func (c Cluster) groupOpen(g autoscaler.Group) check.Finding {
 		c.groupField(g, "health.cloudProviderTarget", fmt.Sprint(g.Size()), "the target size at the cloud provider"),
 		c.groupField(g, "health.minSize", fmt.Sprint(g.Min), "its minimum; its maximum is "+fmt.Sprint(g.Max)),
 		c.groupField(g, "scaleDown.candidates", fmt.Sprint(g.ScaleDown.Candidates), "nodes that it found unneeded"),
-		s.Setting(autoscaler.FlagScaleDownParallelism, fmt.Sprint(atOnce), "nodes removed in parallel"),
-		s.Setting(autoscaler.FlagDrainParallelism, fmt.Sprint(drained), "nodes drained in parallel"))
+		scaler.Setting(autoscaler.FlagScaleDownParallelism, fmt.Sprint(atOnce), "nodes removed in parallel"),
+		scaler.Setting(autoscaler.FlagDrainParallelism, fmt.Sprint(drained), "nodes drained in parallel"))
 	f.Headline = fmt.Sprintf("scale-down can remove %d of %s, down to the minimum size of %d", g.Room(), check.Plural(g.Size(), "node"), g.Min)
 	f.Arithmetic = fmt.Sprintf("%d target - %d minimum = %d", g.Size(), g.Min, g.Room())
 	return f
@@ -81,19 +82,21 @@ func (c Cluster) NodeGroup(name string, groups []*autoscaler.Group, find func(*s
 		nodes := c.members(g)
 		members = append(members, nodes...)
 		f, lacks := c.notMatched(g, len(nodes))
-		if complete = complete && !lacks; lacks && check.Has(result.Findings, report.BudgetsOpen) { // otherwise the cause is known
+		complete = complete && !lacks
+		if lacks && check.Has(result.Findings, report.BudgetsOpen) { // otherwise the cause is known
 			result.Findings = append(doubtOpen(result.Findings), f)
 		}
 	}
-	for _, a := range members {
-		found := find(a.Node)
-		if summary := a.Summary(found); summary != nil {
-			a.count(&tally, *summary, found)
+	for _, node := range members {
+		found := find(node.Node)
+		if summary := node.Summary(found); summary != nil {
+			node.count(&tally, *summary, found)
 		} else {
 			complete = false
 		}
-		d, m := a.ofGroup(found)
-		decisive, moot = append(decisive, d...), append(moot, m...)
+		d, m := node.ofGroup(found)
+		decisive = append(decisive, d...)
+		moot = append(moot, m...)
 	}
 	tally.SortFindings(decisive)
 	result.Findings = append(result.Findings, scaledown.CollapseFindings(subject, append(decisive, moot...))...)
@@ -112,7 +115,7 @@ func (c Cluster) NodeGroup(name string, groups []*autoscaler.Group, find func(*s
 func (c Cluster) members(g *autoscaler.Group) (out []*Node) {
 	for _, node := range c.Nodes {
 		n := c.Cluster.NodeOf(node)
-		if a := n.Autoscaled(); a != nil && a.Group == g {
+		if membership := n.Autoscaled(); membership != nil && membership.Group == g {
 			out = append(out, c.NodeOf(n))
 		}
 	}
@@ -126,7 +129,7 @@ func (c Cluster) members(g *autoscaler.Group) (out []*Node) {
 func (c Cluster) notMatched(g *autoscaler.Group, matched int) (check.Finding, bool) {
 	var candidates []string
 	for _, node := range c.Nodes {
-		if a := c.Cluster.NodeOf(node).Autoscaled(); a != nil && a.Group == nil && !scaledown.IsControlPlane(node.Node) {
+		if membership := c.Cluster.NodeOf(node).Autoscaled(); membership != nil && membership.Group == nil && !scaledown.IsControlPlane(node.Node) {
 			candidates = append(candidates, node.Name())
 		}
 	}
@@ -146,7 +149,9 @@ func (c Cluster) notMatched(g *autoscaler.Group, matched int) (check.Finding, bo
 	f := check.NewFinding(report.ShrinkBlockerUnknown, report.Possible, GroupSubject(*g),
 		fmt.Sprintf("What keeps node group %s is not known: %s. %s", check.Truncate(g.Name, 200), headline, why),
 		c.groupField(*g, "health.nodeCounts.registered.total", fmt.Sprint(g.Health.Total), fmt.Sprintf("%d were identified", matched)))
-	f.Reason, f.Headline, f.Figures = "NodesNotMatched", headline, []report.Figure{report.FigureCause.Row(why)}
+	f.Reason = "NodesNotMatched"
+	f.Headline = headline
+	f.Figures = []report.Figure{report.FigureCause.Row(why)}
 	if len(candidates) > 0 {
 		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Explain the %s that can be in the group: %s.", check.Noun(len(candidates), "node"), scaledown.JoinFirstFew(candidates)),
 			Steps: change.Plugin(append([]string{"explain", "node"}, candidates[:min(len(candidates), scaledown.MostNamed)]...)...)}}
@@ -165,13 +170,15 @@ func doubtOpen(findings []check.Finding) []check.Finding {
 }
 
 // ofGroup selects the node's findings for the report of its group. moot are the blockers of a node that is needed regardless.
-func (a *Node) ofGroup(found []check.Finding) (decisive, moot []check.Finding) {
+func (n *Node) ofGroup(found []check.Finding) (decisive, moot []check.Finding) {
 	for _, f := range found {
 		ofBounds := f.Subject.Kind == "ClusterAutoscaler" || isGroupMinimum(f)
 		switch {
 		case ofBounds, f.Code == report.ProbablyRemovable, f.Code == report.CACooldown: // the forecast stands for the nodes that can go
-		case f.Code.Has(report.Liftable) && a.verdict.Needed() && !a.State.Node.Spec.Unschedulable:
-			f.Severity, f.Role = report.Info, report.RoleContext
+			continue
+		case f.Code.Has(report.Liftable) && n.verdict.Needed() && !n.State.Node.Spec.Unschedulable:
+			f.Severity = report.Info
+			f.Role = report.RoleContext
 			moot = append(moot, f)
 		default:
 			decisive = append(decisive, f)
@@ -183,7 +190,7 @@ func (a *Node) ofGroup(found []check.Finding) (decisive, moot []check.Finding) {
 // weighMinimum withdraws the advice to lower the minimum size of a group whose nodes are all needed for their pods.
 func weighMinimum(findings []check.Finding, members []*Node) {
 	for i, f := range findings {
-		frees := func(a *Node) bool { return GroupSubject(*a.Group) == f.Subject && !a.neededByPods() }
+		frees := func(node *Node) bool { return GroupSubject(*node.Group) == f.Subject && !node.neededByPods() }
 		if isGroupMinimum(f) && !slices.ContainsFunc(members, frees) {
 			findings[i].Severity = report.Info
 			findings[i].Remedies = []check.Remedy{check.NoChange("The pods keep every node with a lower minimum size too.")}
@@ -193,7 +200,8 @@ func weighMinimum(findings []check.Finding, members []*Node) {
 
 // forecast adds where the group settles, and a finding if nodes can be removed.
 func (c Cluster) forecast(result *scaledown.PoolFindings, subject report.Subject, members []*Node) {
-	summary, s := result.Summary, c.Settlement()
+	summary := result.Summary
+	s := c.Settlement()
 	var left scaledown.Tally
 	var names []string
 	for i, v := range summary.Nodes {
@@ -204,7 +212,8 @@ func (c Cluster) forecast(result *scaledown.PoolFindings, subject report.Subject
 			names = append(names, v.Name)
 		}
 	}
-	if summary.Bounded = s.Bounded; s.Complete() {
+	summary.Bounded = s.Bounded
+	if s.Complete() {
 		summary.Settled = new(left.Size())
 	}
 	if len(names) == 0 {

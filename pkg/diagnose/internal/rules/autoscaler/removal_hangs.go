@@ -19,80 +19,86 @@ import (
 
 func init() {
 	removalRule((*Node).hangs, report.DrainStuck)
-	removalRule(func(a *Node) []check.Finding { return []check.Finding{removedByAutoscaler(a)} }, report.AlreadyDisrupting)
+	removalRule(func(node *Node) []check.Finding { return []check.Finding{removedByAutoscaler(node)} }, report.AlreadyDisrupting)
 }
 
 // hangs reports a node that has had the taint ToBeDeletedByClusterAutoscaler for far longer than a removal takes.
-func (a *Node) hangs() []check.Finding {
-	taint, since, ok := autoscaler.TaintOf(a.State.Node, autoscaler.ToBeDeletedTaint)
-	age := a.At.Sub(since)
+func (n *Node) hangs() []check.Finding {
+	taint, since, ok := autoscaler.TaintOf(n.State.Node, autoscaler.ToBeDeletedTaint)
+	age := n.At.Sub(since)
 	if !ok || since.IsZero() || age < placement.LateRemoval {
 		return nil
 	}
-	if silentSince(a.State.Node, since) {
-		f := check.NewFinding(report.DrainStuck, report.Likely, a.Subject(),
-			fmt.Sprintf("Cluster Autoscaler has been removing %s %s, and its kubelet has stopped reporting, but the Node object remains: the cloud controller manager should delete it.", "node "+a.State.Name(), a.Since(metav1.NewTime(since))),
-			a.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when scale-down began"), a.Field("status.conditions[Ready]", "Unknown", "the kubelet stopped reporting"))
+	if silentSince(n.State.Node, since) {
+		f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
+			fmt.Sprintf("Cluster Autoscaler has been removing %s %s, and its kubelet has stopped reporting, but the Node object remains: the cloud controller manager should delete it.", "node "+n.State.Name(), n.Since(metav1.NewTime(since))),
+			n.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when scale-down began"), n.Field("status.conditions[Ready]", "Unknown", "the kubelet stopped reporting"))
 		f.Headline = "Cluster Autoscaler removed the instance, but the Node object remains"
-		f.Reason, f.ShortFix = "MachineGone", "delete the Node object"
+		f.Reason = "MachineGone"
+		f.ShortFix = "delete the Node object"
 		f.Remedies = []check.Remedy{{Summary: "Confirm that the instance is terminated, then delete the Node. If this happens to every node, no cloud controller manager is running.",
-			Steps:    change.Delete(change.Node(a.State.Name())),
+			Steps:    change.Delete(change.Node(n.State.Name())),
 			Cautions: report.Warn(report.CautionDataLoss, "If the instance is still running, its pods are deleted from the API but keep running there.")}}
 		return []check.Finding{f}
 	}
-	if f, ok := a.refilled(taint, since); ok {
+	if f, ok := n.refilled(taint, since); ok {
 		return []check.Finding{f}
 	}
 	left := 0
-	for _, p := range a.State.Pods {
+	for _, p := range n.State.Pods {
 		if !autoscaler.IsDaemonSet(p) && !autoscaler.IsMirror(p) {
 			left++
 		}
 	}
 	what := "the instance to terminate; no pods are left to evict"
 	switch {
-	case a.OwnPodsErr() != nil:
+	case n.OwnPodsErr() != nil:
 		what = "unknown work (the pods were not read)"
 	case left > 0:
 		what = check.Plural(left, "pod") + " to evict"
 	}
-	f := check.NewFinding(report.DrainStuck, report.Likely, a.Subject(),
-		fmt.Sprintf("Cluster Autoscaler has been removing %s %s, which normally takes minutes; remaining: %s.", "node "+a.State.Name(), a.Since(metav1.NewTime(since)), what),
-		a.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when scale-down began, and removed if it fails"))
+	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
+		fmt.Sprintf("Cluster Autoscaler has been removing %s %s, which normally takes minutes; remaining: %s.", "node "+n.State.Name(), n.Since(metav1.NewTime(since)), what),
+		n.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when scale-down began, and removed if it fails"))
 	f.Headline = "scale-down began " + scaledown.FormatDuration(age) + " ago, but the node still exists"
-	f.Reason, f.ShortFix = "RemovalOverdue", "read the autoscaler's log"
+	f.Reason = "RemovalOverdue"
+	f.ShortFix = "read the autoscaler's log"
 	f.Figures = []report.Figure{{Name: "remaining", Text: what}}
-	see := check.Remedy{Summary: "Check " + a.log() + " and the cloud provider to see why the instance is not terminated.", Steps: a.Logs()}
+	see := check.Remedy{Summary: "Check " + n.log() + " and the cloud provider to see why the instance is not terminated.", Steps: n.Logs()}
 	f.Remedies = []check.Remedy{see}
-	if a.Writes() {
+	if n.Writes() {
 		return []check.Finding{f}
 	}
 	f.Remedies = []check.Remedy{see, {Summary: "If Cluster Autoscaler is no longer running, remove its taint yourself.",
-		Steps: change.RemoveTaint(a.State.Node, autoscaler.ToBeDeletedTaint, "")}}
+		Steps: change.RemoveTaint(n.State.Node, autoscaler.ToBeDeletedTaint, "")}}
 	return []check.Finding{f}
 }
 
 // refilled: a pod tolerates the taint of the scale-down and was created after it began, so each replacement of an evicted pod can be
 // scheduled on the node again.
-func (a *Node) refilled(taint corev1.Taint, since time.Time) (check.Finding, bool) {
-	for _, pod := range a.State.Pods {
+func (n *Node) refilled(taint corev1.Taint, since time.Time) (check.Finding, bool) {
+	for _, pod := range n.State.Pods {
 		i := slices.IndexFunc(pod.Spec.Tolerations, func(t corev1.Toleration) bool {
-			coversKey, coversEffect := t.Key == "" || t.Key == taint.Key, t.Effect == "" || t.Effect == taint.Effect
+			coversKey := t.Key == "" || t.Key == taint.Key
+			coversEffect := t.Effect == "" || t.Effect == taint.Effect
 			return t.Operator == corev1.TolerationOpExists && coversKey && coversEffect
 		})
 		evictable := !autoscaler.IsDaemonSet(pod) && !autoscaler.IsMirror(pod) && facts.IsActivePod(pod)
 		if i < 0 || !evictable || !pod.CreationTimestamp.After(since) {
 			continue
 		}
-		name, workload := scaledown.PodName(pod), scaledown.WorkloadName(pod)
-		f := check.NewFinding(report.DrainStuck, report.Likely, a.Subject(),
+		name := scaledown.PodName(pod)
+		workload := scaledown.WorkloadName(pod)
+		f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
 			fmt.Sprintf("Cluster Autoscaler has been removing node %s %s, but pod %s was created at %s and tolerates its taint, so each evicted pod's replacement can return to the node.",
-				a.State.Name(), a.Since(metav1.NewTime(since)), name, check.UTC(pod.CreationTimestamp.Time)),
-			scaledown.PodFieldEvidence(pod, fmt.Sprintf("spec.tolerations[%d]", i), "operator: Exists", "tolerates "+taint.Key), a.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when scale-down began"))
-		f.Reason, f.Key, f.ShortFix = "PodsReturn", workload, "narrow the toleration"
+				n.State.Name(), n.Since(metav1.NewTime(since)), name, check.UTC(pod.CreationTimestamp.Time)),
+			scaledown.PodFieldEvidence(pod, fmt.Sprintf("spec.tolerations[%d]", i), "operator: Exists", "tolerates "+taint.Key), n.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when scale-down began"))
+		f.Reason = "PodsReturn"
+		f.Key = workload
+		f.ShortFix = "narrow the toleration"
 		f.Headline = check.Headline("evicted pods of " + workload + " return to the node")
-		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("Pod %s tolerates the taint %s. Scale-down began %s ago.", name, taint.Key, scaledown.FormatDuration(a.At.Sub(since))))}
-		f.Remedies = []check.Remedy{a.PatchTemplate(pod, nil, check.Remedy{Summary: fmt.Sprintf("Replace that toleration in %s with tolerations for the specific taints that it needs.", workload)})}
+		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("Pod %s tolerates the taint %s. Scale-down began %s ago.", name, taint.Key, scaledown.FormatDuration(n.At.Sub(since))))}
+		f.Remedies = []check.Remedy{n.PatchTemplate(pod, nil, check.Remedy{Summary: fmt.Sprintf("Replace that toleration in %s with tolerations for the specific taints that it needs.", workload)})}
 		return f, true
 	}
 	return check.Finding{}, false
@@ -122,18 +128,18 @@ func (c Cluster) Removed(node string) bool {
 // removedByAutoscaler: the Cluster Autoscaler taints a node before it drains it,
 // and takes the taint off if it fails (Cluster Autoscaler 1.36,
 // core/scaledown/actuation).
-func removedByAutoscaler(a *Node) check.Finding {
-	taint, since, _ := autoscaler.TaintOf(a.State.Node, autoscaler.ToBeDeletedTaint)
+func removedByAutoscaler(node *Node) check.Finding {
+	taint, since, _ := autoscaler.TaintOf(node.State.Node, autoscaler.ToBeDeletedTaint)
 	when := ""
 	if !since.IsZero() {
-		when = " " + a.Since(metav1.NewTime(since))
+		when = " " + node.Since(metav1.NewTime(since))
 	}
-	f := check.NewFinding(report.AlreadyDisrupting, report.Proven, a.Subject(),
-		fmt.Sprintf("%s is being removed by the Cluster Autoscaler%s: it evicts the pods and then deletes the instance, or removes the taint if that fails.", a.Title(), when),
-		a.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when the Cluster Autoscaler begins to remove the node"))
+	f := check.NewFinding(report.AlreadyDisrupting, report.Proven, node.Subject(),
+		fmt.Sprintf("%s is being removed by the Cluster Autoscaler%s: it evicts the pods and then deletes the instance, or removes the taint if that fails.", node.Title(), when),
+		node.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when the Cluster Autoscaler begins to remove the node"))
 	f.Headline = "Cluster Autoscaler is scaling down the node"
-	if !since.IsZero() && !since.After(a.At) {
-		f.Headline += ", started " + scaledown.FormatDuration(a.At.Sub(since)) + " ago"
+	if !since.IsZero() && !since.After(node.At) {
+		f.Headline += ", started " + scaledown.FormatDuration(node.At.Sub(since)) + " ago"
 	}
 	return f
 }

@@ -35,9 +35,9 @@ func Codes() []report.Code {
 
 // Find applies the rules, unless the node is going: then nothing keeps the
 // autoscaler from choosing it any more.
-func (a *Node) Find() []check.Finding {
-	if a.Goes() {
-		return check.Apply(removalRules, a)
+func (n *Node) Find() []check.Finding {
+	if n.Goes() {
+		return check.Apply(removalRules, n)
 	}
-	return check.Apply(rules, a)
+	return check.Apply(rules, n)
 }

@@ -14,70 +14,78 @@ import (
 )
 
 // Summary is the verdict as a report has it, given what the rules found of the node. It is nil if the node may be in no node group.
-func (a *Node) Summary(found []check.Finding) *report.NodeVerdict {
-	if a.Belongs == report.Possible {
+func (n *Node) Summary(found []check.Finding) *report.NodeVerdict {
+	if n.Belongs == report.Possible {
 		return nil
 	}
-	v := a.verdict
-	out := &report.NodeVerdict{Name: a.State.Name(), InstanceType: a.State.Node.Labels[corev1.LabelInstanceTypeStable], Verdict: report.FateUnknown}
-	out.CPU, out.Memory = scaledown.NodeUsage(a.Node)
-	if price, known := a.Cluster.Karpenter.Price(a.State); known {
+	v := n.verdict
+	out := &report.NodeVerdict{Name: n.State.Name(), InstanceType: n.State.Node.Labels[corev1.LabelInstanceTypeStable], Verdict: report.FateUnknown}
+	out.CPU, out.Memory = scaledown.NodeUsage(n.Node)
+	if price, known := n.Cluster.Karpenter.Price(n.State); known {
 		out.HourlyCost = &price
 	}
 	switch {
-	case a.Goes():
+	case n.Goes():
 		out.Verdict = report.FateLeaving
 		return out
 	case v.Needed():
-		if out.Verdict = report.FateNeeded; v.Need != nil {
-			out.NeededBy, out.Constraint = scaledown.PodName(v.Need.Pod), scaledown.ConstraintName(v.Need.Constraint)
+		out.Verdict = report.FateNeeded
+		if v.Need != nil {
+			out.NeededBy = scaledown.PodName(v.Need.Pod)
+			out.Constraint = scaledown.ConstraintName(v.Need.Constraint)
 		}
-	case len(v.Doubts) == 0 && a.Group != nil && !v.Barred(placement.Overdue, placement.NotACandidate):
-		out.Verdict, out.HourlySaving = report.FateDeleted, out.HourlyCost
+	case len(v.Doubts) == 0 && n.Group != nil && !v.Barred(placement.Overdue, placement.NotACandidate):
+		out.Verdict = report.FateDeleted
+		out.HourlySaving = out.HourlyCost
 	}
-	for _, cause := range a.Blockers(found) {
+	for _, cause := range n.Blockers(found) {
 		if !slices.Contains(out.Blockers, cause.Code) {
 			out.Blockers = append(out.Blockers, cause.Code)
 		}
 	}
 	if len(out.Blockers) > 0 {
-		out.Verdict, out.Unblocked = report.FateBlocked, out.Verdict
+		out.Unblocked = out.Verdict
+		out.Verdict = report.FateBlocked
 	}
 	return out
 }
 
 // Blockers names everything that blocks the node, each once. A need is no blocker.
-func (a *Node) Blockers(found []check.Finding) (out []scaledown.Cause) {
+func (n *Node) Blockers(found []check.Finding) (out []scaledown.Cause) {
 	add := func(cause scaledown.Cause) {
 		if !slices.ContainsFunc(out, func(c scaledown.Cause) bool { return c.Name == cause.Name }) {
 			out = append(out, cause)
 		}
 	}
-	blocks, _ := a.fixes().GroupBlocks(a.verdict)
+	blocks, _ := n.fixes().GroupBlocks(n.verdict)
 	for _, b := range blocks {
-		if cause := a.causeOf(b); cause.Code != "" && !cause.Code.Has(report.Need) {
+		if cause := n.causeOf(b); cause.Code != "" && !cause.Code.Has(report.Need) {
 			add(cause)
 		}
 	}
 	if check.Has(found, report.CARemovalFailed) {
-		add(scaledown.Cause{Code: report.CARemovalFailed, Name: "a failed scale-down", Object: "Node " + a.State.Name(), Ends: "a retry succeeds"})
+		add(scaledown.Cause{Code: report.CARemovalFailed, Name: "a failed scale-down", Object: "Node " + n.State.Name(), Ends: "a retry succeeds"})
 	}
 	return out
 }
 
 // causeOf names the flag or the webhook behind a block, where there is one.
-func (a *Node) causeOf(b scaledown.Block) scaledown.Cause {
+func (n *Node) causeOf(b scaledown.Block) scaledown.Cause {
 	cause := b.Cause()
 	switch off := b.Check == scaledown.Check(placement.ScaleDownOff); {
-	case off && a.Settings.ScaleDownEnabled:
-		cause.Code, cause.Name, cause.Object = report.CAUnready, "--"+autoscaler.FlagUnreadyEnabled+"=false", "Cluster Autoscaler"
+	case off && n.Settings.ScaleDownEnabled:
+		cause.Code = report.CAUnready
+		cause.Name = "--" + autoscaler.FlagUnreadyEnabled + "=false"
+		cause.Object = "Cluster Autoscaler"
 	case off:
-		cause.Name, cause.Object = "--"+autoscaler.FlagScaleDownEnabled+"=false", "Cluster Autoscaler"
+		cause.Name = "--" + autoscaler.FlagScaleDownEnabled + "=false"
+		cause.Object = "Cluster Autoscaler"
 	case len(b.Holds) > 0:
 		h := b.Holds[0]
-		if by := scaledown.InjectorOf(a.Cluster.Cluster, h); by != nil {
-			cause.Name, cause.Object = "emptyDirs injected by "+by.Name, by.Name+" injector"
-		} else if h.Reason == autoscaler.NotSafeToEvict && scaledown.AnnotationIsInjected(a.Cluster.Cluster, h.Pod, autoscaler.SafeToEvict) {
+		if by := scaledown.InjectorOf(n.Cluster.Cluster, h); by != nil {
+			cause.Name = "emptyDirs injected by " + by.Name
+			cause.Object = by.Name + " injector"
+		} else if h.Reason == autoscaler.NotSafeToEvict && scaledown.AnnotationIsInjected(n.Cluster.Cluster, h.Pod, autoscaler.SafeToEvict) {
 			cause.Name = "safe-to-evict=false, most likely from an admission webhook"
 		}
 	}
@@ -85,10 +93,11 @@ func (a *Node) causeOf(b scaledown.Block) scaledown.Cause {
 }
 
 // count adds the node to the tally of its group. A needed node counts for its need, whatever else blocks it.
-func (a *Node) count(t *scaledown.Tally, summary report.NodeVerdict, found []check.Finding) {
-	t.AddNode(summary, a.cores())
-	switch v := a.verdict; {
-	case a.Goes():
+func (n *Node) count(t *scaledown.Tally, summary report.NodeVerdict, found []check.Finding) {
+	t.AddNode(summary, n.cores())
+	switch v := n.verdict; {
+	case n.Goes():
+		return
 	case v.Barred(placement.NotUnderutilized):
 		t.AddKept(report.CANotUnderutilized, fmt.Sprintf("needed: requests of %s above the threshold of %s", check.Truncate(string(v.Utilization.Resource), 60), share(v.Utilization.Threshold)))
 	case v.Barred(placement.MinSizeReached):
@@ -100,7 +109,7 @@ func (a *Node) count(t *scaledown.Tally, summary report.NodeVerdict, found []che
 	case v.Needed():
 		t.AddKept(report.CAMinSize, "needed: a minimum in Cluster Autoscaler's flags")
 	case summary.Verdict == report.FateBlocked:
-		t.AddBlocked(summary.Name, a.Blockers(found), true)
+		t.AddBlocked(summary.Name, n.Blockers(found), true)
 	case v.Kept() && slices.ContainsFunc(found, scaledown.StopsScaleDown):
 		t.AddKept(report.CACooldown, "a cooldown that keeps restarting")
 	case v.Kept():
@@ -110,4 +119,4 @@ func (a *Node) count(t *scaledown.Tally, summary report.NodeVerdict, found []che
 	}
 }
 
-func (a *Node) cores() float64 { return a.State.Node.Status.Capacity.Cpu().AsApproximateFloat64() }
+func (n *Node) cores() float64 { return n.State.Node.Status.Capacity.Cpu().AsApproximateFloat64() }

@@ -15,42 +15,45 @@ import (
 
 // Conclude completes what all rules found of the node. That it can be removed is never more than likely: what the autoscaler found
 // last is in its memory.
-func (a *Node) Conclude(found []check.Finding) []check.Finding {
-	v := a.verdict
-	if a.Considered() == nil {
+func (n *Node) Conclude(found []check.Finding) []check.Finding {
+	v := n.verdict
+	if n.Considered() == nil {
 		return found
 	}
-	decidedOtherwise := v.Kept() || (a.EventsErr == nil && v.Removable())
+	decidedOtherwise := v.Kept() || (n.EventsErr == nil && v.Removable())
 	for i, f := range found {
 		blocksOnlyScaleDown := f.Code.Has(report.Liftable) && !f.Code.Has(report.BlocksEviction)
 		switch {
-		case f.Code == report.CACooldown && a.removable(found):
+		case f.Code == report.CACooldown && n.removable(found):
 			found[i].State = "can go"
 		case f.Code == report.CACooldown && !v.Barred(placement.Overdue) && v.Kept():
 			found[i].Role = report.RoleContext // the node stays after the wait too
 		case f.Code == report.CASystemPodWithoutPDB && f.Severity == report.Info && decidedOtherwise:
 			found[i].Role = report.RoleContext // it has timed out, and another finding decides
 		case v.Needed() && blocksOnlyScaleDown && f.Subject.Kind == "Node":
-			found[i].Severity, found[i].Role = report.Info, report.RoleContext // lifting it frees nothing, and no drain waits for it
+			// lifting it frees nothing, and no drain waits for it
+			found[i].Severity = report.Info
+			found[i].Role = report.RoleContext
 		}
 	}
 	switch {
 	case check.Has(found, report.CACooldown) && (v.Removable() || v.Barred(placement.Overdue)):
+		return found
 	case v.Barred(placement.Overdue):
-		return append(found, a.overdue())
+		return append(found, n.overdue())
 	case v.Barred(placement.NotACandidate):
-		return append(found, a.notACandidate())
-	case a.removable(found) && a.EventsErr == nil && !check.Has(found, report.CAUnready):
-		return append(found, a.probablyRemovable())
+		return append(found, n.notACandidate())
+	case n.removable(found) && n.EventsErr == nil && !check.Has(found, report.CAUnready):
+		return append(found, n.probablyRemovable())
 	case !v.Kept() && len(v.Doubts) > 0 && !slices.ContainsFunc(v.Doubts, isUnread):
-		return append(found, a.notSimulated(v.Doubts[0]))
+		return append(found, n.notSimulated(v.Doubts[0]))
 	}
 	return found
 }
 
 // removable: the verdict removes the node, and neither a failed attempt nor a stuck drain says otherwise.
-func (a *Node) removable(found []check.Finding) bool {
-	return a.verdict.Removable() && !slices.ContainsFunc(found, func(f check.Finding) bool {
+func (n *Node) removable(found []check.Finding) bool {
+	return n.verdict.Removable() && !slices.ContainsFunc(found, func(f check.Finding) bool {
 		return f.Severity != report.Info && !slices.Contains([]report.Code{report.CAUnready, report.BarePodLost, report.DoNotDisruptIgnored}, f.Code)
 	})
 }
@@ -60,114 +63,132 @@ func isUnread(d placement.Doubt) bool {
 	return d.Why == placement.DoubtNodes || d.Why == placement.DoubtPods || d.Why == placement.DoubtPDBs
 }
 
-func (a *Node) probablyRemovable() check.Finding {
-	length, setting := a.Unneeded()
-	what, headline := "it has no pod to move", "the node is empty and has no known blocker"
+func (n *Node) probablyRemovable() check.Finding {
+	length, setting := n.Unneeded()
+	what := "it has no pod to move"
+	headline := "the node is empty and has no known blocker"
 	var because []report.Evidence
 	var sum string
-	if moves := a.verdict.Moves; len(moves) > 0 {
+	if moves := n.verdict.Moves; len(moves) > 0 {
 		fits := check.Verb(len(moves), "its pod fits", fmt.Sprintf("its %d pods fit", len(moves))) + " elsewhere"
-		what, headline = fits+" ("+scaledown.MovesText(moves)+")", "no known blocker, and "+fits
+		what = fits + " (" + scaledown.MovesText(moves) + ")"
+		headline = "no known blocker, and " + fits
 		because, sum = scaledown.MovesEvidence(moves)
 	}
-	confidence, group := report.Possible, "unless its node group is at its minimum, which is not known,"
-	if a.Group != nil {
-		confidence, group = report.Likely, fmt.Sprintf("and node group %s can scale down by %s, so", check.Truncate(a.Group.Name, 200), check.Plural(a.Group.Room(), "node"))
+	confidence := report.Possible
+	group := "unless its node group is at its minimum, which is not known,"
+	if n.Group != nil {
+		confidence = report.Likely
+		group = fmt.Sprintf("and node group %s can scale down by %s, so", check.Truncate(n.Group.Name, 200), check.Plural(n.Group.Room(), "node"))
 	}
-	f := check.NewFinding(report.ProbablyRemovable, confidence, a.Subject(),
-		fmt.Sprintf("No known blocker applies to %s: %s, %s Cluster Autoscaler will probably remove it once it has been unneeded for %s.", "node "+a.State.Name(), what, group, scaledown.FormatDuration(length)), append(because, setting, a.Tie)...)
-	f.Headline, f.Arithmetic, f.Figures = headline, sum, a.overruled()
-	if cost, known := a.Cluster.Karpenter.Price(a.State); known {
+	f := check.NewFinding(report.ProbablyRemovable, confidence, n.Subject(),
+		fmt.Sprintf("No known blocker applies to %s: %s, %s Cluster Autoscaler will probably remove it once it has been unneeded for %s.", "node "+n.State.Name(), what, group, scaledown.FormatDuration(length)), append(because, setting, n.Tie)...)
+	f.Headline = headline
+	f.Arithmetic = sum
+	f.Figures = n.overruled()
+	if cost, known := n.Cluster.Karpenter.Price(n.State); known {
 		f.Figures = append(f.Figures, report.FigureNote.Row("Removing the node saves "+scaledown.FormatMonthlyCost(cost)+"."))
-		f.Because = append(f.Because, scaledown.PriceEvidence(a.Node))
+		f.Because = append(f.Because, scaledown.PriceEvidence(n.Node))
 	}
-	if a.Group == nil {
+	if n.Group == nil {
 		f.Headline += ", unless its group is at minimum size"
 	}
-	if _, _, marked := autoscaler.TaintOf(a.State.Node, autoscaler.DeletionCandidateTaint); !marked && a.Writes() && a.Status.ScaleDown.Status != "" {
+	if _, _, marked := autoscaler.TaintOf(n.State.Node, autoscaler.DeletionCandidateTaint); !marked && n.Writes() && n.Status.ScaleDown.Status != "" {
 		f.Figures = append(f.Figures, report.FigureNote.Row("Cluster Autoscaler has not marked the node as a candidate. If it stays for another "+scaledown.FormatDuration(length)+", read the autoscaler's log: other candidates or a hidden setting may keep it."))
 	}
 	return f
 }
 
 // overruled notes that the autoscaler's taint was believed over the settings.
-func (a *Node) overruled() []report.Figure {
-	if !a.verdict.Overruled {
+func (n *Node) overruled() []report.Figure {
+	if !n.verdict.Overruled {
 		return nil
 	}
 	return []report.Figure{report.FigureNote.Row("The known settings would keep the node, but Cluster Autoscaler has marked it. Pass its real settings in --autoscaler-args.")}
 }
 
-func (a *Node) notSimulated(d placement.Doubt) check.Finding {
-	why, proof := string(d.Why), a.Tie
+func (n *Node) notSimulated(d placement.Doubt) check.Finding {
+	why := string(d.Why)
+	proof := n.Tie
 	if d.Pod != nil {
-		why, proof = "pod "+scaledown.PodName(d.Pod)+": "+why, scaledown.PodFieldEvidence(d.Pod, "spec.nodeName", a.State.Name(), string(d.Why))
+		why = "pod " + scaledown.PodName(d.Pod) + ": " + why
+		proof = scaledown.PodFieldEvidence(d.Pod, "spec.nodeName", n.State.Name(), string(d.Why))
 	}
-	f := check.NewFinding(report.ShrinkBlockerUnknown, report.Possible, a.Subject(),
-		fmt.Sprintf("No known blocker applies to node %s, but whether its pods fit on other nodes is not known: %s.", a.State.Name(), why), proof)
-	f.Reason, f.Headline = "NotSimulated", "no known blocker, but the pods' new places were not simulated"
+	f := check.NewFinding(report.ShrinkBlockerUnknown, report.Possible, n.Subject(),
+		fmt.Sprintf("No known blocker applies to node %s, but whether its pods fit on other nodes is not known: %s.", n.State.Name(), why), proof)
+	f.Reason = "NotSimulated"
+	f.Headline = "no known blocker, but the pods' new places were not simulated"
 	f.Figures = []report.Figure{report.FigureCause.Row(check.Capitalize(why) + ".")}
 	return f
 }
 
 // overdue: the node has been a candidate for far longer than it needs to be, and nothing known holds it, so waiting does not help.
-func (a *Node) overdue() check.Finding {
-	taint, since, _ := autoscaler.TaintOf(a.State.Node, autoscaler.DeletionCandidateTaint)
-	age := a.Snap.Manifest().CapturedAt.Sub(since) // a later --at does not show that nothing happened
-	length, setting := a.Unneeded()
-	if autoscaler.Unready(a.State.Node) != "" {
-		length = max(length, a.Settings.UnreadyTime)
+func (n *Node) overdue() check.Finding {
+	taint, since, _ := autoscaler.TaintOf(n.State.Node, autoscaler.DeletionCandidateTaint)
+	age := n.Snap.Manifest().CapturedAt.Sub(since) // a later --at does not show that nothing happened
+	length, setting := n.Unneeded()
+	if autoscaler.Unready(n.State.Node) != "" {
+		length = max(length, n.Settings.UnreadyTime)
 	}
-	f := check.NewFinding(report.ShrinkBlockerUnknown, report.Likely, a.Subject(),
-		fmt.Sprintf("%s has been unneeded since %s, for %s instead of %s. No known blocker applies, but Cluster Autoscaler does not remove it.", a.Title(), check.UTC(since), scaledown.FormatDuration(age), scaledown.FormatDuration(length)),
-		a.Field("spec.taints", check.Truncate(taint.ToString(), 200), "when Cluster Autoscaler found it unneeded: "+check.UTC(since)), setting, a.Tie)
-	f.Reason, f.State, f.Role, f.ShortFix = "RemovalOverdue", "stays", report.RoleCause, "read the autoscaler's log"
+	f := check.NewFinding(report.ShrinkBlockerUnknown, report.Likely, n.Subject(),
+		fmt.Sprintf("%s has been unneeded since %s, for %s instead of %s. No known blocker applies, but Cluster Autoscaler does not remove it.", n.Title(), check.UTC(since), scaledown.FormatDuration(age), scaledown.FormatDuration(length)),
+		n.Field("spec.taints", check.Truncate(taint.ToString(), 200), "when Cluster Autoscaler found it unneeded: "+check.UTC(since)), setting, n.Tie)
+	f.Reason = "RemovalOverdue"
+	f.State = "stays"
+	f.Role = report.RoleCause
+	f.ShortFix = "read the autoscaler's log"
 	f.Headline = fmt.Sprintf("unneeded for %s, but scale-down was due after %s", scaledown.FormatDuration(age.Truncate(time.Minute)), scaledown.FormatDuration(length))
 	f.Figures = []report.Figure{report.FigureCause.Row("No blocker was found, but Cluster Autoscaler has not removed the node.")}
-	f.Remedies = []check.Remedy{{Summary: "Search " + a.log() + " for the node.", Steps: a.Logs()}}
-	if !a.Hosted {
+	f.Remedies = []check.Remedy{{Summary: "Search " + n.log() + " for the node.", Steps: n.Logs()}}
+	if !n.Hosted {
 		f.Remedies[0].Summary += " Check that its version matches the cluster's, and whether the node group overrides the unneeded time."
 	}
 	return f
 }
 
 // notACandidate: the simulation removes the node, and the autoscaler has long said that it finds none to remove.
-func (a *Node) notACandidate() check.Finding {
-	down := a.Status.ScaleDown
-	age := scaledown.FormatDuration(a.Snap.Manifest().CapturedAt.Sub(down.Since).Truncate(time.Minute))
-	f := check.NewFinding(report.ShrinkBlockerUnknown, report.Likely, a.Subject(),
-		fmt.Sprintf("No known blocker applies to node %s, but Cluster Autoscaler has reported no candidates since %s.", a.State.Name(), check.UTC(down.Since)),
-		report.Evidence{Source: a.StatusSource(), Field: "status.clusterWide.scaleDown.status", Value: down.Status, Means: "since " + check.UTC(down.Since)}, a.Tie)
-	f.Reason, f.State, f.Role, f.ShortFix = report.Reason(placement.NotACandidate), "stays", report.RoleCause, "read the autoscaler's log"
+func (n *Node) notACandidate() check.Finding {
+	down := n.Status.ScaleDown
+	age := scaledown.FormatDuration(n.Snap.Manifest().CapturedAt.Sub(down.Since).Truncate(time.Minute))
+	f := check.NewFinding(report.ShrinkBlockerUnknown, report.Likely, n.Subject(),
+		fmt.Sprintf("No known blocker applies to node %s, but Cluster Autoscaler has reported no candidates since %s.", n.State.Name(), check.UTC(down.Since)),
+		report.Evidence{Source: n.StatusSource(), Field: "status.clusterWide.scaleDown.status", Value: down.Status, Means: "since " + check.UTC(down.Since)}, n.Tie)
+	f.Reason = report.Reason(placement.NotACandidate)
+	f.State = "stays"
+	f.Role = report.RoleCause
+	f.ShortFix = "read the autoscaler's log"
 	f.Headline = "no known blocker, but Cluster Autoscaler has had no candidates for " + age
-	cause, fix := "A setting that the cluster does not show may keep the node, such as "+a.likelySetting()+".", "Look up the autoscaler's settings at your provider, and pass them in --autoscaler-args. Its log names the reason for each node."
-	if a.Hosted {
-		fix = "Search " + a.log() + " for the node. " + check.Capitalize(scaledown.ProviderOf(a.Cluster.Cluster, support.ClusterAutoscaler).Settings) + "."
+	cause := "A setting that the cluster does not show may keep the node, such as " + n.likelySetting() + "."
+	fix := "Look up the autoscaler's settings at your provider, and pass them in --autoscaler-args. Its log names the reason for each node."
+	if n.Hosted {
+		fix = "Search " + n.log() + " for the node. " + check.Capitalize(scaledown.ProviderOf(n.Cluster.Cluster, support.ClusterAutoscaler).Settings) + "."
 	}
-	if g := a.Unfilled(); g != nil {
-		f.Reason, f.Key = "TargetSizeMismatch", check.Truncate(g.Name, 200)
+	if g := n.Unfilled(); g != nil {
+		f.Reason = "TargetSizeMismatch"
+		f.Key = check.Truncate(g.Name, 200)
 		f.Headline = fmt.Sprintf("a node group's target size is %d, but it has %s", g.Target, check.Plural(g.Health.Total, "node"))
-		f.Because = append(f.Because, a.groupField(*g, "health.cloudProviderTarget", fmt.Sprint(g.Target), fmt.Sprintf("%d nodes are registered, and no scale-up is in progress", g.Health.Total)))
+		f.Because = append(f.Because, n.groupField(*g, "health.cloudProviderTarget", fmt.Sprint(g.Target), fmt.Sprintf("%d nodes are registered, and no scale-up is in progress", g.Health.Total)))
 		cause = fmt.Sprintf("If Cluster Autoscaler cannot correct the target of %s, it skips scale-down. It has had no candidates for %s.", f.Key, age)
-		fix = "Search " + a.log() + ` for "Failed to fix node group sizes". Set the group's size at the provider to its number of nodes. If the error persists, restart the autoscaler.`
+		fix = "Search " + n.log() + ` for "Failed to fix node group sizes". Set the group's size at the provider to its number of nodes. If the error persists, restart the autoscaler.`
 	}
-	f.Summary, f.Figures = f.Summary+" "+cause, []report.Figure{report.FigureCause.Row(cause)}
-	f.Remedies = []check.Remedy{{Summary: fix, Steps: a.Logs()}}
-	suspected := a.Unfilled() == nil && scaledown.PodBlockedByLocalStorage(a.Cluster.Cluster, a.verdict) != nil
-	if how, ok := a.howToSet(autoscaler.FlagSkipLocalStorage, false); ok && suspected {
+	f.Summary = f.Summary + " " + cause
+	f.Figures = []report.Figure{report.FigureCause.Row(cause)}
+	f.Remedies = []check.Remedy{{Summary: fix, Steps: n.Logs()}}
+	suspected := n.Unfilled() == nil && scaledown.PodBlockedByLocalStorage(n.Cluster.Cluster, n.verdict) != nil
+	if how, ok := n.howToSet(autoscaler.FlagSkipLocalStorage, false); ok && suspected {
 		f.Remedies = append(f.Remedies, check.Instead("If that setting is true and no pod's local data matters, "+how+"."))
 	}
 	return f
 }
 
 // likelySetting is the first flag whose other value would keep the node.
-func (a *Node) likelySetting() string {
-	if pod := scaledown.PodBlockedByLocalStorage(a.Cluster.Cluster, a.verdict); pod != nil {
+func (n *Node) likelySetting() string {
+	if pod := scaledown.PodBlockedByLocalStorage(n.Cluster.Cluster, n.verdict); pod != nil {
 		return "--" + autoscaler.FlagSkipLocalStorage + "=true, for pod " + scaledown.PodName(pod)
 	}
-	if len(a.verdict.Expired) > 0 {
+	if len(n.verdict.Expired) > 0 {
 		return "a longer --" + autoscaler.FlagSystemPodTimeout
 	}
-	u := a.verdict.Utilization
+	u := n.verdict.Utilization
 	return fmt.Sprintf("a --%s below the node's %s", u.ThresholdFlag, share(u.Ratio))
 }

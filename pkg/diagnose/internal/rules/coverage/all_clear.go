@@ -21,7 +21,7 @@ func passed(findings []check.Finding, group report.Group) bool {
 
 // Healthy reports whether a pod gets the all-clear: it is Ready or about to be, both its memory and its CPU time were
 // checked, and nothing else was found.
-func Healthy(c *facts.Pod, findings []check.Finding) bool {
+func Healthy(pod *facts.Pod, findings []check.Finding) bool {
 	notable := func(f check.Finding) bool {
 		role := f.Plays()
 		benign := role == report.RoleHealthy || role == report.RoleContext || f.Code.Has(report.Harmless)
@@ -29,17 +29,21 @@ func Healthy(c *facts.Pod, findings []check.Finding) bool {
 	}
 	checked := passed(findings, report.GroupCPU) && passed(findings, report.GroupMemory)
 	allClear := checked && !slices.ContainsFunc(findings, notable)
-	return allClear && (c.PodReady() || awaitsReadiness(c))
+	return allClear && (pod.PodReady() || awaitsReadiness(pod))
 }
 
 // awaitsReadiness reports whether a running container has yet to pass its readiness probe.
-func awaitsReadiness(c *facts.Pod) bool {
-	return slices.ContainsFunc(c.Containers(), func(k facts.Container) bool { return k.Running() && k.ReadinessProbe != nil && !k.Status.Ready })
+func awaitsReadiness(pod *facts.Pod) bool {
+	return slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool {
+		return container.Running() && container.ReadinessProbe != nil && !container.Status.Ready
+	})
 }
 
 // DescribeHealthy words the all-clear for the pod as a whole.
-func DescribeHealthy(c *facts.Pod, findings []check.Finding, d *check.Draft) {
-	d.About, d.Headline, d.Remedies = c.Object.Namespace+"/"+c.Object.Name, "no memory problem, and not throttled", nil
+func DescribeHealthy(pod *facts.Pod, findings []check.Finding, d *check.Draft) {
+	d.About = pod.Object.Namespace + "/" + pod.Object.Name
+	d.Headline = "no memory problem, and not throttled"
+	d.Remedies = nil
 	if check.Has(findings, report.CPUThrottleHistoryOnly) {
 		d.Headline += " now"
 	}
@@ -51,7 +55,7 @@ func DescribeHealthy(c *facts.Pod, findings []check.Finding, d *check.Draft) {
 	if i := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Reason == cputime.RequestDiffersFromUsage }); i >= 0 {
 		d.Figures = append(d.Figures, findings[i].Figures[len(findings[i].Figures)-1])
 	}
-	if !c.PodReady() {
+	if !pod.PodReady() {
 		d.Headline += "; the pod is not Ready yet"
 		d.Cap(report.Likely)
 	}
@@ -59,55 +63,61 @@ func DescribeHealthy(c *facts.Pod, findings []check.Finding, d *check.Draft) {
 
 // capAllClear makes an all-clear no more confident than its weakest check. Without cpu.stat, the lack of a quota proves that a
 // container is not throttled, but not that it gets the CPU time that it needs.
-func capAllClear(c *facts.Pod, findings []check.Finding, d *check.Draft) {
+func capAllClear(pod *facts.Pod, findings []check.Finding, d *check.Draft) {
 	for _, f := range findings {
 		if f.Code.Has(report.AllClear) {
 			d.Cap(f.Confidence)
 		}
 	}
-	if slices.ContainsFunc(cputime.Containers(c), func(k cputime.Container) bool { return k.OwnLevel().StatErr != nil }) {
+	if slices.ContainsFunc(cputime.Containers(pod), func(container cputime.Container) bool { return container.OwnLevel().StatErr != nil }) {
 		d.Cap(report.Likely)
 	}
 }
 
 // DescribeUnchecked withdraws an all-clear for which CPU time, memory or a requested device was not checked.
-func DescribeUnchecked(c *facts.Pod, findings []check.Finding, d *check.Draft) {
+func DescribeUnchecked(pod *facts.Pod, findings []check.Finding, d *check.Draft) {
 	if d.Role != report.RoleHealthy {
 		return
 	}
-	capAllClear(c, findings, d)
+	capAllClear(pod, findings, d)
 	requestDiffers := d.Reason == cputime.RequestDiffersFromUsage
 	withdraw := func(headline string) {
 		d.SetState(report.EvidenceMissing.State())
-		d.Role, d.Reason, d.Headline = report.RoleUnknown, check.ReasonNotChecked, headline
+		d.Role = report.RoleUnknown
+		d.Reason = check.ReasonNotChecked
+		d.Headline = headline
 		d.Cap(report.Likely)
 	}
-	cpu, memory := passed(findings, report.GroupCPU), passed(findings, report.GroupMemory)
+	cpu := passed(findings, report.GroupCPU)
+	memory := passed(findings, report.GroupMemory)
+	oneChecked := cpu != memory && d.Code != report.NothingHappened
 	switch {
-	case cpu == memory || d.Code == report.NothingHappened:
-	case cpu:
+	case oneChecked && cpu:
 		withdraw("no CPU throttling now; " + memoryUnchecked(d.Figures))
 		d.Title = check.TitlePartlyChecked
 		if requestDiffers { // the figure has that advice, which is an option and not a fix
 			d.Remedies = nil
 		}
 		return
-	default:
+	case oneChecked:
 		withdraw("no memory problem; CPU throttling was not checked")
-		d.Title, d.Remedies = check.TitlePartlyChecked, nil // a lower limit is an option, not a fix
-		if slices.ContainsFunc(cputime.Containers(c), hasTooFewPeriods) {
-			d.Unread, d.UnreadFlag = "a longer CPU sample: this one has too few CFS periods", "--sample=60s"
+		// a lower limit is an option, not a fix
+		d.Title = check.TitlePartlyChecked
+		d.Remedies = nil
+		if slices.ContainsFunc(cputime.Containers(pod), hasTooFewPeriods) {
+			d.Unread = "a longer CPU sample: this one has too few CFS periods"
+			d.UnreadFlag = "--sample=60s"
 		}
 		return
 	}
-	if c.Object.Status.Phase != corev1.PodRunning {
+	if pod.Object.Status.Phase != corev1.PodRunning {
 		return
 	}
 	if len(d.Figures) == 0 {
-		d.Figures = managers.AlignmentFigures(c)
+		d.Figures = managers.AlignmentFigures(pod)
 	}
-	unread := managers.UnreadAllocations(c)
-	if slices.ContainsFunc(cputime.Containers(c), lacksPressure) {
+	unread := managers.UnreadAllocations(pod)
+	if slices.ContainsFunc(cputime.Containers(pod), lacksPressure) {
 		unread = append(unread, "CPU contention")
 	}
 	if len(unread) > 0 {
@@ -125,15 +135,15 @@ func memoryUnchecked(figures report.Figures) string {
 }
 
 // hasTooFewPeriods reports whether a container was throttled in a sample that is too short to show how often.
-func hasTooFewPeriods(k cputime.Container) bool {
-	return slices.ContainsFunc(k.Levels, func(l *cputime.Level) bool { return l.HasQuota() && cputime.ThrottledInTooFewPeriods(l.Rate) })
+func hasTooFewPeriods(container cputime.Container) bool {
+	return slices.ContainsFunc(container.Levels, func(l *cputime.Level) bool { return l.HasQuota() && cputime.ThrottledInTooFewPeriods(l.Rate) })
 }
 
 // lacksPressure reports that a container's cpu.pressure was not read, although a parent shows that the kernel keeps it.
-func lacksPressure(k cputime.Container) bool {
+func lacksPressure(container cputime.Container) bool {
 	has := func(l *cputime.Level) bool {
 		p, err := l.Group.Pressure("cpu")
 		return err == nil && p.Some != nil
 	}
-	return len(k.Levels) > 1 && !has(k.OwnLevel()) && slices.ContainsFunc(k.Levels[1:], has)
+	return len(container.Levels) > 1 && !has(container.OwnLevel()) && slices.ContainsFunc(container.Levels[1:], has)
 }

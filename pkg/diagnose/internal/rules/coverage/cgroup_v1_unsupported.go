@@ -22,12 +22,12 @@ func init() {
 // (or hybrid): of its figures only those of CPU time, CPU sets and the use of memory are read, and only where a
 // person kept them, for no node pod does. What the API says still holds.
 // Kubelets refuse to start there by default since 1.35 (failCgroupV1).
-func podCgroupV1(c *facts.Pod) []check.Finding { return cgroupV1(c.Node, c.Subject("")) }
+func podCgroupV1(pod *facts.Pod) []check.Finding { return cgroupV1(pod.Node, pod.Subject("")) }
 
 func nodeCgroupV1(n *facts.Node) []check.Finding { return cgroupV1(n, n.Subject()) }
 
 func cgroupV1(n *facts.Node, subject report.Subject) []check.Finding {
-	if n.TreeErr != nil || n.Mode != cgroup.V1 && n.Mode != cgroup.Hybrid {
+	if n.TreeErr != nil || (n.Mode != cgroup.V1 && n.Mode != cgroup.Hybrid) {
 		return nil
 	}
 	what := "cgroup v1"
@@ -59,7 +59,8 @@ func weighCgroupV1(_ *facts.Pod, findings []check.Finding) []check.Finding {
 		return findings
 	}
 	if slices.ContainsFunc(findings, quotesV1) {
-		findings[i].Severity, findings[i].Headline = report.Info, ""
+		findings[i].Severity = report.Info
+		findings[i].Headline = ""
 		findings[i].Summary += " The files in the bundle were read."
 	}
 	for i := range findings {

@@ -17,28 +17,33 @@ const (
 )
 
 // SpecOnly is the finding of a manifest in which no rule found a problem. It is no all-clear: nothing has run.
-func SpecOnly(c *facts.Pod) check.Finding {
-	f := check.NewFinding(report.EvidenceMissing, report.Proven, c.Subject(""), "Only the spec was checked ("+SpecChecks+"), and it shows no problem.")
-	for _, k := range c.Containers() {
-		f.Because = append(f.Because, c.PodField(k.Field("spec")+".resources", "read", "the input has no status"))
+func SpecOnly(pod *facts.Pod) check.Finding {
+	f := check.NewFinding(report.EvidenceMissing, report.Proven, pod.Subject(""), "Only the spec was checked ("+SpecChecks+"), and it shows no problem.")
+	for _, container := range pod.Containers() {
+		f.Because = append(f.Because, pod.PodField(container.Field("spec")+".resources", "read", "the input has no status"))
 	}
-	f.Reason, f.Title, f.Headline = "SpecOnly", check.TitlePartlyChecked, "no problem in the spec; nothing that runs was checked"
+	f.Reason = "SpecOnly"
+	f.Title = check.TitlePartlyChecked
+	f.Headline = "no problem in the spec; nothing that runs was checked"
 	f.Figures = []report.Figure{{Name: "checked", Text: SpecChecks}}
-	if !slices.ContainsFunc(c.Containers(), func(k facts.Container) bool { return !c.Unseen(fragment.Limits(k.Name)) }) {
+	if !slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool { return !pod.Unseen(fragment.Limits(container.Name)) }) {
 		f.Summary = "The input shows neither the pod's status nor a memory limit."
-		f.Reason, f.Title, f.Headline, f.Figures = check.ReasonNotChecked, "", "the input shows neither its status nor a memory limit", nil
+		f.Reason = check.ReasonNotChecked
+		f.Title = ""
+		f.Headline = "the input shows neither its status nor a memory limit"
+		f.Figures = nil
 	}
-	if text := limitsText(c); text != "" {
+	if text := limitsText(pod); text != "" {
 		f.Figures = append(f.Figures, report.Figure{Name: "limits", Text: text})
 	}
 	return f
 }
 
 // Unseen names what a fragment does not show of a pod and of a container, or of any container for "". It is "" if it shows all.
-func Unseen(c *facts.Pod, container string) string {
+func Unseen(pod *facts.Pod, container string) string {
 	inContainer := func(field func(string) fragment.Field) bool {
-		return slices.ContainsFunc(c.Containers(), func(k facts.Container) bool {
-			return (container == "" || k.Name == container) && c.Unseen(field(k.Name))
+		return slices.ContainsFunc(pod.Containers(), func(containerFacts facts.Container) bool {
+			return (container == "" || containerFacts.Name == container) && pod.Unseen(field(containerFacts.Name))
 		})
 	}
 	var parts []string
@@ -47,7 +52,7 @@ func Unseen(c *facts.Pod, container string) string {
 		unseen bool
 	}{
 		{"limits", inContainer(fragment.Limits)}, {"requests", inContainer(fragment.Requests)}, {"probes, env", inContainer(fragment.Settings)},
-		{"other containers", c.Unseen(fragment.OtherContainers)}, {"owner", c.Unseen(fragment.Owner)}, {"node", fragment.IsUnknown(c.Object.Spec.NodeName)},
+		{"other containers", pod.Unseen(fragment.OtherContainers)}, {"owner", pod.Unseen(fragment.Owner)}, {"node", fragment.IsUnknown(pod.Object.Spec.NodeName)},
 	} {
 		if part.unseen {
 			parts = append(parts, part.name)

@@ -26,16 +26,19 @@ func addUsage(f *check.Finding, figures []report.Figure, because []report.Eviden
 	if f.Code == report.EvidenceMissing {
 		f.Figures = nil // the usage figures name the limits too
 		if f.Reason == check.ReasonNotChecked && f.Subject.Kind == "Pod" {
-			f.Title, f.Headline = check.TitlePartlyChecked, "current usage is known, but not whether it is throttled or short of memory"
+			f.Title = check.TitlePartlyChecked
+			f.Headline = "current usage is known, but not whether it is throttled or short of memory"
 		}
 	}
-	f.Figures, f.Because = append(f.Figures, figures...), check.DedupeEvidence(append(f.Because, because...))
+	f.Figures = append(f.Figures, figures...)
+	f.Because = check.DedupeEvidence(append(f.Because, because...))
 	return true
 }
 
 // unexplained is the finding that will lead because no rule found a problem or a cause, or nil.
 func unexplained(findings []check.Finding) *check.Finding {
-	gap, passed := -1, -1
+	gap := -1
+	passed := -1
 	for i := range findings {
 		switch f := &findings[i]; {
 		case Unchecked(*f) && (f.Severity != report.Info || f.Code == report.EvidenceMissing):
@@ -57,16 +60,17 @@ func unexplained(findings []check.Finding) *check.Finding {
 }
 
 // podUsage shows what a pod uses where no cause was found, and what stands out of that.
-func podUsage(c *facts.Pod, findings []check.Finding) []check.Finding {
+func podUsage(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	f := unexplained(findings)
 	if f == nil {
 		return findings
 	}
-	figures, because := inuse.PodUsageFigures(c, c.Only)
-	looksHealthy := c.PodReady() && len(c.FailedContainers()) == 0
+	figures, because := inuse.PodUsageFigures(pod, pod.Only)
+	looksHealthy := pod.PodReady() && len(pod.FailedContainers()) == 0
 	if addUsage(f, figures, because) && Unchecked(*f) && looksHealthy {
-		f.Severity, f.Remedies = report.Info, nil
-		if h, ok := diagnosis.HintOf(c, c.Only); ok {
+		f.Severity = report.Info
+		f.Remedies = nil
+		if h, ok := diagnosis.HintOf(pod, pod.Only); ok {
 			h.Describe(f)
 		}
 	}
@@ -85,7 +89,8 @@ func nodeUsage(n *facts.Node, findings []check.Finding) []check.Finding {
 	f := &findings[i]
 	figures, because := inuse.NodeUsageFigures(n)
 	if _, ready, _ := n.Ready(); addUsage(f, figures, because) && ready && f.Code != report.NodeHealthy {
-		f.Severity, f.Remedies = report.Info, nil
+		f.Severity = report.Info
+		f.Remedies = nil
 		if h, ok := diagnosis.HintOfNode(n); ok {
 			h.Describe(f)
 		}
@@ -94,15 +99,19 @@ func nodeUsage(n *facts.Node, findings []check.Finding) []check.Finding {
 }
 
 // nodePressure reports that the node of a pod about which little is known is evicting pods.
-func nodePressure(c *facts.Pod, findings []check.Finding) []check.Finding {
+func nodePressure(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	i := check.Index(findings, report.EvidenceMissing)
-	if i < 0 || !c.PodReady() || eviction.Critical(c.Object) {
+	if i < 0 || !pod.PodReady() || eviction.Critical(pod.Object) {
 		return findings
 	}
-	if f, pressures := &findings[i], nodepressure.ActiveConditions(c.Node); len(pressures) > 0 {
-		f.Reason, f.State, f.Headline = "NodePressure", "may be evicted", check.Headline("its node reports "+check.Join(pressures))
-		f.Because = append(f.Because, c.APIEvidence("status.conditions["+pressures[0]+"]", "True", "the kubelet evicts pods until the pressure ends"))
-		f.Remedies = []check.Remedy{{Summary: "Check what uses the node's resources.", Steps: change.ExplainNode(c.Node.Name)}}
+	f := &findings[i]
+	pressures := nodepressure.ActiveConditions(pod.Node)
+	if len(pressures) > 0 {
+		f.Reason = "NodePressure"
+		f.State = "may be evicted"
+		f.Headline = check.Headline("its node reports " + check.Join(pressures))
+		f.Because = append(f.Because, pod.APIEvidence("status.conditions["+pressures[0]+"]", "True", "the kubelet evicts pods until the pressure ends"))
+		f.Remedies = []check.Remedy{{Summary: "Check what uses the node's resources.", Steps: change.ExplainNode(pod.Node.Name)}}
 	}
 	return findings
 }

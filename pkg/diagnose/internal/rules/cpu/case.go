@@ -17,8 +17,8 @@ type Node struct {
 	Time func() (nodeTime, bool)
 }
 
-var nodeOf = facts.MemoizePerNode(func(e *facts.Node) *Node {
-	n := &Node{Node: e}
+var nodeOf = facts.MemoizePerNode(func(node *facts.Node) *Node {
+	n := &Node{Node: node}
 	n.Pool = sync.OnceValues(n.sharedPoolState)
 	n.Time = sync.OnceValues(n.readTime)
 	return n
@@ -32,10 +32,10 @@ type Pod struct {
 	Contended func() []Contention
 }
 
-var podOf = facts.MemoizePerPod(func(e *facts.Pod) *Pod {
-	c := &Pod{Pod: e, Host: nodeOf(e.Node)}
-	c.Contended = sync.OnceValue(c.contentions)
-	return c
+var podOf = facts.MemoizePerPod(func(pod *facts.Pod) *Pod {
+	podFacts := &Pod{Pod: pod, Host: nodeOf(pod.Node)}
+	podFacts.Contended = sync.OnceValue(podFacts.contentions)
+	return podFacts
 })
 
 // Level, Container and Measurement are the facts that all rules here read.
@@ -46,12 +46,12 @@ type (
 )
 
 // CPU is what is known of each container's CPU time.
-func (c *Pod) CPU() []Container { return cputime.Containers(c.Pod) }
+func (p *Pod) CPU() []Container { return cputime.Containers(p.Pod) }
 
 // throttledNow reports whether any level of the pod's containers throttles.
-func (c *Pod) throttledNow() bool {
-	for _, k := range c.CPU() {
-		for _, l := range k.Levels {
+func (p *Pod) throttledNow() bool {
+	for _, container := range p.CPU() {
+		for _, l := range container.Levels {
 			if l.Measure().IsThrottled() {
 				return true
 			}

@@ -28,7 +28,8 @@ func wholeNode(archive, namespace, name string) func(testing.TB) *bundletest.Bun
 			return nil, err
 		}
 		b := &bundletest.Bundle{Files: map[string]string{}}
-		if b.Pods, err = bundletest.ItemsOf[corev1.Pod](all["cluster/pods.json"]); err != nil {
+		b.Pods, err = bundletest.ItemsOf[corev1.Pod](all["cluster/pods.json"])
+		if err != nil {
 			return nil, err
 		}
 		b.Pods = slices.DeleteFunc(b.Pods, func(p corev1.Pod) bool { return p.Namespace == namespace && p.Name == name })
@@ -108,9 +109,11 @@ func idle(b *bundletest.Bundle, percent int, cpus ...int) {
 	for k := range 2 {
 		text := "cpu  0 0 0 0 0 0 0 0 0 0\n"
 		for cpu := range 8 {
-			busy, idle := 1000+3800*k, 1000
+			busy := 1000 + 3800*k
+			idle := 1000
 			if slices.Contains(cpus, cpu) {
-				busy, idle = 1000+38*(100-percent)*k, 1000+38*percent*k
+				busy = 1000 + 38*(100-percent)*k
+				idle = 1000 + 38*percent*k
 			}
 			text += fmt.Sprintf("cpu%d %d 0 0 %d 0 0 0 0 0 0\n", cpu, busy, idle)
 		}
@@ -138,7 +141,8 @@ func evenly(b *bundletest.Bundle) {
 }
 
 func contentionFamily() bundletest.Family {
-	weight, crowded := "cpu-starved-by-weight@app ", "cpu-shared-pool-crowded@app "
+	weight := "cpu-starved-by-weight@app "
+	crowded := "cpu-shared-pool-crowded@app "
 	return bundletest.Family{Name: "contention", Codes: []report.Code{report.CPUStarvedByWeight, report.CPUSharedPoolCrowded}, Cases: []bundletest.RuleCase{
 		{Name: "BestEffort in a busy pool, exclusive CPUs idle", On: starvedPod, Want: []string{weight + "likely", crowded + "likely"},
 			CauseConfidence: report.Likely, Edits: []string{"requests.cpu=1500m"},
@@ -363,15 +367,15 @@ func TestRivalsAreOthers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := podIn(s, b.Node, &pods[0])
-	waiting := c.Contended()
+	pod := podIn(s, b.Node, &pods[0])
+	waiting := pod.Contended()
 	if len(waiting) != 1 {
 		t.Fatalf("%d containers wait", len(waiting))
 	}
-	for _, r := range waiting[0].rungs {
-		for _, o := range r.rivals {
-			if o.group.Path == r.level.Group.Path || path.Dir(o.group.Path) != path.Dir(r.level.Group.Path) {
-				t.Errorf("%s competes with %s", r.level.Group.Path, o.group.Path)
+	for _, level := range waiting[0].rungs {
+		for _, rival := range level.rivals {
+			if rival.group.Path == level.level.Group.Path || path.Dir(rival.group.Path) != path.Dir(level.level.Group.Path) {
+				t.Errorf("%s competes with %s", level.level.Group.Path, rival.group.Path)
 			}
 		}
 	}

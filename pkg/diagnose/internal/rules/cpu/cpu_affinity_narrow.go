@@ -23,18 +23,18 @@ var startsContainers = regexp.MustCompile(`^(?:containerd|containerd-shim.*|crio
 // cpuAffinityNarrow reports containers whose processes may run on fewer CPUs than their cgroup has, as they took over the affinity of
 // the service that started them (CPUAffinity of systemd). Newer kernels keep it when the cgroup's set is written. What a program sets
 // for itself is its own affair.
-func cpuAffinityNarrow(c *Pod) []check.Finding {
-	if c.Ended() {
+func cpuAffinityNarrow(pod *Pod) []check.Finding {
+	if pod.Ended() {
 		return nil
 	}
-	starter, wanted, ok := c.Host.narrowService()
+	starter, wanted, ok := pod.Host.narrowService()
 	if !ok {
 		return nil
 	}
 	var out []check.Finding
-	for _, k := range c.Containers() {
-		processes := procs.Of(c.Pod, k)
-		all, known := c.allowedBy(k)
+	for _, container := range pod.Containers() {
+		processes := procs.Of(pod.Pod, container)
+		all, known := pod.allowedBy(container)
 		narrow := wanted.Intersection(all)
 		properSubset := narrow.Size() > 0 && narrow != all
 		if !known || len(processes) == 0 || !properSubset {
@@ -50,17 +50,17 @@ func cpuAffinityNarrow(c *Pod) []check.Finding {
 		}
 		main := processes[0]
 		unit := path.Base(starter.Cgroup)
-		f := check.NewFinding(report.CPUAffinityNarrow, report.Likely, c.Subject(k.Name),
-			fmt.Sprintf("The processes of container %s can run only on CPUs %s, although the cgroup has %s: they inherited the CPU affinity of %s, which started them.", k.Name, narrow, all, starter.Name),
-			c.FileEvidence(main.Dir()+"/status", "Cpus_allowed_list", main.CPUsAllowed, "of "+check.Clip(main.Name)),
-			c.FileEvidence(starter.Dir()+"/status", "Cpus_allowed_list", starter.CPUsAllowed, "of "+check.Clip(starter.Name)))
+		f := check.NewFinding(report.CPUAffinityNarrow, report.Likely, pod.Subject(container.Name),
+			fmt.Sprintf("The processes of container %s can run only on CPUs %s, although the cgroup has %s: they inherited the CPU affinity of %s, which started them.", container.Name, narrow, all, starter.Name),
+			pod.FileEvidence(main.Dir()+"/status", "Cpus_allowed_list", main.CPUsAllowed, "of "+check.Clip(main.Name)),
+			pod.FileEvidence(starter.Dir()+"/status", "Cpus_allowed_list", starter.CPUsAllowed, "of "+check.Clip(starter.Name)))
 		f.Harm = float64(all.Size() - narrow.Size())
 		f.Headline = fmt.Sprintf("runs on %d of %d CPUs, inherited from %s", narrow.Size(), all.Size(), starter.Name)
 		f.Figures = []report.Figure{{Name: "CPUs", Text: fmt.Sprintf("%s, from the CPUAffinity of %s", narrow, unit)}}
 		f.Remedies = []check.Remedy{{
 			Summary: fmt.Sprintf("Remove CPUAffinity from %s and restart that unit. Then recreate the pod.", unit),
 			Effect:  "The setting is in the unit, a drop-in or /etc/systemd/system.conf.",
-			Steps:   nodefix.Shell(c.Pod.Node, change.Reads, "systemctl show -p CPUAffinity "+change.Quote(unit)),
+			Steps:   nodefix.Shell(pod.Pod.Node, change.Reads, "systemctl show -p CPUAffinity "+change.Quote(unit)),
 		}}
 		out = append(out, f)
 	}
@@ -68,16 +68,16 @@ func cpuAffinityNarrow(c *Pod) []check.Finding {
 }
 
 // allowedBy are the CPUs that a container's cgroup lets it run on.
-func (c *Pod) allowedBy(k facts.Container) (cpuset.Set, bool) {
-	if g, ok := c.ContainerGroup(k.Name); ok {
+func (p *Pod) allowedBy(container facts.Container) (cpuset.Set, bool) {
+	if g, ok := p.ContainerGroup(container.Name); ok {
 		if set, err := g.CPUSetCPUsEffective(); err == nil && !set.IsEmpty() {
 			return set, true
 		}
 	}
-	if _, owns := c.OwnedCPUs(c.UID, k.Name); owns {
+	if _, owns := p.OwnedCPUs(p.UID, container.Name); owns {
 		return cpuset.Set{}, false
 	}
-	return c.OnlineCPUs()
+	return p.OnlineCPUs()
 }
 
 // narrowService is a service that starts containers and may not run on all CPUs of the node.

@@ -17,19 +17,19 @@ import (
 // cgroups used that may run on them. The kubelet reports that of the whole node and of
 // its own tree, not which CPUs it was. Where the bounds do not decide, the CPUs'
 // use is not known.
-func (c *Pod) boundTimes(w *Contention) {
-	root := cgroup.Group{FS: c.FS, Path: "/"}
-	between, ok := c.ReadingsOf(root.Path)
-	now, errTimes := cgroup.ReadCPUTimes(c.FS)
+func (p *Pod) boundTimes(contention *Contention) {
+	root := cgroup.Group{FS: p.FS, Path: "/"}
+	between, ok := p.ReadingsOf(root.Path)
+	now, errTimes := cgroup.ReadCPUTimes(p.FS)
 	stat, errStat := root.CPUStat()
 	if !ok || errTimes != nil || errStat != nil {
 		return
 	}
-	if !c.countsWhole(root) {
+	if !p.countsWhole(root) {
 		return
 	}
-	total, ok := c.usageGrowth(root, between)
-	pods, okPods := c.usageGrowth(cgroup.Group{FS: c.FS, Path: c.Tree.Kubepods}, between)
+	total, ok := p.usageGrowth(root, between)
+	pods, okPods := p.usageGrowth(cgroup.Group{FS: p.FS, Path: p.Tree.Kubepods}, between)
 	if !ok || !okPods {
 		return
 	}
@@ -43,40 +43,42 @@ func (c *Pod) boundTimes(w *Contention) {
 	}
 	all := now.CPUs()
 	outside := total - min(total, pods) // daemons, which may run on any CPU
-	w.usedOf = func(set cpuset.Set) float64 {
+	contention.usedOf = func(set cpuset.Set) float64 {
 		if all.IsSubsetOf(set) {
 			return facts.TimeFraction(total, between.Usec)
 		}
-		ofPods, _ := c.usedOn(cgroup.Group{FS: c.FS, Path: c.Tree.Kubepods}, set, between, 0)
+		ofPods, _ := p.usedOn(cgroup.Group{FS: p.FS, Path: p.Tree.Kubepods}, set, between, 0)
 		return facts.TimeFraction(ofPods+outside, between.Usec)
 	}
-	w.nodeIdle, w.nodeIdleKnown = 1-min(1, w.usedOf(all)/float64(all.Size())), true
-	w.others = all.Difference(w.set)
-	if !w.setKnown {
+	contention.nodeIdle = 1 - min(1, contention.usedOf(all)/float64(all.Size()))
+	contention.nodeIdleKnown = true
+	contention.others = all.Difference(contention.set)
+	if !contention.setKnown {
 		return
 	}
 	unsure := stolen
-	if !w.others.IsEmpty() {
+	if !contention.others.IsEmpty() {
 		unsure += outside
 	}
-	size := float64(w.set.Size())
-	most := w.usedOf(w.set) / size
+	size := float64(contention.set.Size())
+	most := contention.usedOf(contention.set) / size
 	least := most - facts.TimeFraction(unsure, between.Usec)/size
 	if least < busyShare && most >= busyShare {
 		return
 	}
-	w.busy, w.busyKnown = min(most, 1), true
+	contention.busy = min(most, 1)
+	contention.busyKnown = true
 	if used, ok := stat.UsageUsec(); ok {
-		w.times = append(w.times, c.FileEvidence(root.File("cpu.stat"), "usage_usec", fmt.Sprint(used),
-			fmt.Sprintf("+%d µs in %s: the node used %s of %d; the CPUs the container may use were %s busy", total, between.Name(), check.Cores(facts.TimeFraction(total, between.Usec)), all.Size(), check.Percent(w.busy))))
-		w.times = append(w.times, between.Evidence(kubeletstats.UsageSeconds)...)
+		contention.times = append(contention.times, p.FileEvidence(root.File("cpu.stat"), "usage_usec", fmt.Sprint(used),
+			fmt.Sprintf("+%d µs in %s: the node used %s of %d; the CPUs the container may use were %s busy", total, between.Name(), check.Cores(facts.TimeFraction(total, between.Usec)), all.Size(), check.Percent(contention.busy))))
+		contention.times = append(contention.times, between.Evidence(kubeletstats.UsageSeconds)...)
 	}
 }
 
 // countsWhole reports whether the root has counted about as much as the groups below it
 // have together. Theirs is the scheduler's time, the root's is counted in ticks, of
 // which a machine can lose many that is itself a guest.
-func (c *Pod) countsWhole(root cgroup.Group) bool {
+func (p *Pod) countsWhole(root cgroup.Group) bool {
 	all, ok := usedTotal(root)
 	names, err := root.Children()
 	if !ok || err != nil {

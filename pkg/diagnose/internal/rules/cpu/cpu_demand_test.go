@@ -37,7 +37,8 @@ func (l load) bundle(t *testing.T) *bundletest.Bundle {
 	b.Put("app", "cpuset.cpus.effective", "0-31")
 	b.Put("app", "pids.current", fmt.Sprint(max(len(l.process.Threads), 1)))
 	b.Processes("app", l.process)
-	b.Container("app").Env, b.Container("app").Resources.Limits[corev1.ResourceCPU] = l.env, cpulimit.RoundedQuantity(l.limit)
+	b.Container("app").Env = l.env
+	b.Container("app").Resources.Limits[corev1.ResourceCPU] = cpulimit.RoundedQuantity(l.limit)
 	return b
 }
 
@@ -125,7 +126,7 @@ func TestSettlesAfterAGenerousStep(t *testing.T) {
 					got = string(f.Remedies[0].Steps.Edits()[0].Patch)
 				}
 			}
-			if !strings.Contains(got, tc.want) || tc.want == "" && got != "" {
+			if !strings.Contains(got, tc.want) || (tc.want == "" && got != "") {
 				t.Errorf("%s, want %s", got, tc.want)
 			}
 		})
@@ -134,8 +135,8 @@ func TestSettlesAfterAGenerousStep(t *testing.T) {
 
 // A sibling that uses less than its share leaves the rest to those that want more.
 func TestClaim(t *testing.T) {
-	r := weightLevel{weight: 20, rivals: []rival{{weight: 40, cpus: 1.4}, {weight: 100, cpus: 0.2}}}
-	if got := r.claim(2); got < 0.599 || got > 0.601 {
+	level := weightLevel{weight: 20, rivals: []rival{{weight: 40, cpus: 1.4}, {weight: 100, cpus: 0.2}}}
+	if got := level.claim(2); got < 0.599 || got > 0.601 {
 		t.Errorf("%v, want (2 − 0.2) × 20 / 60", got)
 	}
 }

@@ -16,18 +16,19 @@ func init() { podRule(cpuLimitBelowNodeCPUs, report.CPULimitBelowNodeCPUs) }
 // cpuLimitBelowNodeCPUs says, where no counters say more, what a runtime that
 // counts the node's CPUs would do to a smaller limit: N threads spend the
 // quota in 1/N of its length and stand still for the rest of the period.
-func cpuLimitBelowNodeCPUs(c *Pod) []check.Finding {
+func cpuLimitBelowNodeCPUs(podFacts *Pod) []check.Finding {
 	var out []check.Finding
-	for _, k := range c.CPU() {
-		own := k.OwnLevel()
-		if !own.HasQuota() || own.StatErr == nil || c.Node.Object == nil {
+	for _, container := range podFacts.CPU() {
+		own := container.OwnLevel()
+		if !own.HasQuota() || own.StatErr == nil || podFacts.Node.Object == nil {
 			continue
 		}
-		if pod := k.Levels[1]; pod.StatErr == nil && cputime.PodQuotaMirrorsContainer(c.Pod, own, pod) {
+		if pod := container.Levels[1]; pod.StatErr == nil && cputime.PodQuotaMirrorsContainer(podFacts.Pod, own, pod) {
 			continue // the pod's counters are those of the same limit
 		}
-		cpus := c.Node.Object.Status.Capacity.Cpu().Value()
-		quota, period := float64(own.Max.Quota), float64(own.Max.Period)
+		cpus := podFacts.Node.Object.Status.Capacity.Cpu().Value()
+		quota := float64(own.Max.Quota)
+		period := float64(own.Max.Period)
 		if set, err := own.Group.CPUSetCPUsEffective(); err == nil && int64(set.Size()) < cpus {
 			cpus = int64(set.Size())
 		}
@@ -35,19 +36,19 @@ func cpuLimitBelowNodeCPUs(c *Pod) []check.Finding {
 			continue
 		}
 		run := quota / float64(cpus)
-		f := check.NewFinding(report.CPULimitBelowNodeCPUs, report.Possible, c.Subject(k.Name),
+		f := check.NewFinding(report.CPULimitBelowNodeCPUs, report.Possible, podFacts.Subject(container.Name),
 			fmt.Sprintf("Container %s may use %s of %d CPUs: a runtime that starts one thread per CPU runs for %s of each %s and is throttled for %s.",
-				k.Name, check.Cores(quota/period), cpus, check.Usec(run), check.Usec(period), check.Usec(period-run)),
-			c.FileEvidence(own.Group.File("cpu.max"), "", own.Max.String(), "quota and period in µs"),
-			c.APIEvidence("status.capacity.cpu", fmt.Sprint(c.Node.Object.Status.Capacity.Cpu().Value()), "what a runtime unaware of the limit counts"))
+				container.Name, check.Cores(quota/period), cpus, check.Usec(run), check.Usec(period), check.Usec(period-run)),
+			podFacts.FileEvidence(own.Group.File("cpu.max"), "", own.Max.String(), "quota and period in µs"),
+			podFacts.APIEvidence("status.capacity.cpu", fmt.Sprint(podFacts.Node.Object.Status.Capacity.Cpu().Value()), "what a runtime unaware of the limit counts"))
 		f.Harm = 1 - run/period
 		f.Arithmetic = fmt.Sprintf("%d µs / %d threads = %s; %s − %s = %s", own.Max.Quota, cpus, check.Usec(run), check.Usec(period), check.Usec(run), check.Usec(period-run))
 		f.Headline = fmt.Sprintf("limits.cpu is %s, but the app may start threads for %d CPUs", check.Cores(quota/period), cpus)
 		f.Figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("%d threads would run for %s of each %s and be throttled for the rest", cpus, check.Usec(run), check.Usec(period)))}
-		r := cpulimit.ThreadsOf(c.Pod, k.Container)
-		f.Because = append(f.Because, r.Evidence...)
+		threads := cpulimit.ThreadsOf(podFacts.Pod, container.Container)
+		f.Because = append(f.Because, threads.Evidence...)
 		f.Remedies = []check.Remedy{{
-			Summary: fmt.Sprintf("Check how many threads the runtime starts, and match them to the limit: %s.", r.Advice(cgroup.CountedCPUs(own.Max.Quota, own.Max.Period))),
+			Summary: fmt.Sprintf("Check how many threads the runtime starts, and match them to the limit: %s.", threads.Advice(cgroup.CountedCPUs(own.Max.Quota, own.Max.Period))),
 			Effect:  "cpu.stat was not read, so it is unknown whether the container is throttled.",
 		}}
 		out = append(out, f)
@@ -58,21 +59,23 @@ func cpuLimitBelowNodeCPUs(c *Pod) []check.Finding {
 // SpentByAll says of the smallest CPU limit of the pod how soon threads on all CPUs of the node use it up. A limit is time, not CPUs,
 // and many programs start a thread for each CPU that they see.
 func SpentByAll(pod *facts.Pod) []report.Figure {
-	c := podOf(pod)
-	if c.Node.Object == nil {
+	podFacts := podOf(pod)
+	if podFacts.Node.Object == nil {
 		return nil
 	}
-	cpus := float64(c.Node.Object.Status.Capacity.Cpu().Value())
-	least, name := 0.0, ""
-	for _, k := range c.Containers() {
-		if limit := k.Resources.Limits.Cpu().AsApproximateFloat64(); k.Running() && limit > 0 && (name == "" || limit < least) {
-			least, name = limit, k.Name
+	cpus := float64(podFacts.Node.Object.Status.Capacity.Cpu().Value())
+	least := 0.0
+	name := ""
+	for _, container := range podFacts.Containers() {
+		if limit := container.Resources.Limits.Cpu().AsApproximateFloat64(); container.Running() && limit > 0 && (name == "" || limit < least) {
+			least = limit
+			name = container.Name
 		}
 	}
 	if name == "" || cpus < 2*least {
 		return nil
 	}
-	period := float64(c.Config.CPUCFSQuotaPeriod.Microseconds())
+	period := float64(podFacts.Config.CPUCFSQuotaPeriod.Microseconds())
 	return []report.Figure{report.FigureNote.Row(fmt.Sprintf("%s can run on all %.0f CPUs at once; that many threads would spend its quota in %s and be throttled for the rest of each %s",
 		name, cpus, check.Usec(least*period/cpus), check.Usec(period)))}
 }

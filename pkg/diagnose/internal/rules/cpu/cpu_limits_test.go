@@ -66,7 +66,8 @@ func started(name string, before time.Duration) func(*bundletest.Bundle) {
 }
 
 func initFamily() bundletest.Family {
-	history, idle := "cpu-throttle-history-only@app proven", "cpu-throttle-history-only@app likely"
+	history := "cpu-throttle-history-only@app proven"
+	idle := "cpu-throttle-history-only@app likely"
 	young := func(before time.Duration, from, by bundletest.CPUCounts) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
 			both(from, by)(b)
@@ -106,7 +107,7 @@ func initFamily() bundletest.Family {
 		}, Want: nil},
 		{Name: "a pod without init containers", On: bundletest.SidecarPod, Edit: func(b *bundletest.Bundle) {
 			gone(b)
-			b.Pod().Spec.InitContainers = slices.DeleteFunc(b.Pod().Spec.InitContainers, func(k corev1.Container) bool { return k.Name == "setup" })
+			b.Pod().Spec.InitContainers = slices.DeleteFunc(b.Pod().Spec.InitContainers, func(container corev1.Container) bool { return container.Name == "setup" })
 		}, Want: nil},
 		{Name: "no counters of a container that stands", On: bundletest.SidecarPod, Edit: func(b *bundletest.Bundle) {
 			gone(b)
@@ -123,7 +124,9 @@ func initFamily() bundletest.Family {
 }
 
 func kernelFamily() bundletest.Family {
-	bug, burst, quota := "kernel-quota-bug@app ", "cpu-quota-burst-throttled@app ", "cpu-quota-throttled@app "
+	bug := "kernel-quota-bug@app "
+	burst := "cpu-quota-burst-throttled@app "
+	quota := "cpu-quota-throttled@app "
 	on := func(kernel string, by bundletest.CPUCounts) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
 			b.Object().Status.NodeInfo.KernelVersion = kernel
@@ -163,7 +166,8 @@ func kernelFamily() bundletest.Family {
 
 // adviceFamily looks at what a throttled container is told to do.
 func adviceFamily() bundletest.Family {
-	burst, quota := "cpu-quota-burst-throttled@app proven", "cpu-quota-throttled@app proven"
+	burst := "cpu-quota-burst-throttled@app proven"
+	quota := "cpu-quota-throttled@app proven"
 	stalls := func(by bundletest.CPUCounts) func(*bundletest.Bundle) {
 		return bundletest.InOrder(both(young, by), func(b *bundletest.Bundle) {
 			b.Inherits("app", by.ThrottledUsec)

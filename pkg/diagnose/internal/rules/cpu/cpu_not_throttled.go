@@ -18,14 +18,14 @@ func init() { podRule(cpuNotThrottled, report.CPUNotThrottled) }
 // throttled in the sample.
 //
 // Where cgroups were not read the kubelet's own counters stand in.
-func cpuNotThrottled(c *Pod) []check.Finding {
-	out := c.quietByTotals()
-	for _, k := range c.CPU() {
-		if t, _ := k.OwnLevel().RateOrLifetime(); t.Ratio >= cputime.ThrottledShare && c.OwnsCPUs(c.UID, k.Name) {
+func cpuNotThrottled(pod *Pod) []check.Finding {
+	out := pod.quietByTotals()
+	for _, container := range pod.CPU() {
+		if t, _ := container.OwnLevel().RateOrLifetime(); t.Ratio >= cputime.ThrottledShare && pod.OwnsCPUs(pod.UID, container.Name) {
 			continue // cpu-quota-on-exclusive-cpus
 		}
-		if state, f := c.notThrottled(k); state == facts.Yes && !wasThrottled(k.OwnLevel().MeasureLifetime()) {
-			c.settle(k, &f)
+		if state, f := pod.notThrottled(container); state == facts.Yes && !wasThrottled(container.OwnLevel().MeasureLifetime()) {
+			pod.settle(container, &f)
 			out = append(out, f)
 		}
 	}
@@ -33,22 +33,23 @@ func cpuNotThrottled(c *Pod) []check.Finding {
 }
 
 // quietByTotals reports the containers without cgroup v2 files that have no quota or were hardly ever throttled.
-func (c *Pod) quietByTotals() []check.Finding {
+func (p *Pod) quietByTotals() []check.Finding {
 	var out []check.Finding
-	for _, t := range cputime.Totals(c.Pod) {
-		k := t.Container
+	for _, t := range cputime.Totals(p.Pod) {
+		container := t.Container
 		quiet := func(why string, because ...report.Evidence) check.Finding {
-			return check.NewFinding(report.CPUNotThrottled, t.Ceiling, c.Subject(k.Name), fmt.Sprintf("Container %s is not throttled: %s.", k.Name, why), because...)
+			return check.NewFinding(report.CPUNotThrottled, t.Ceiling, p.Subject(container.Name), fmt.Sprintf("Container %s is not throttled: %s.", container.Name, why), because...)
 		}
-		switch noLimit := k.Resources.Limits.Cpu().IsZero() && c.Object.Spec.Resources == nil; {
-		case c.OwnsCPUs(c.UID, k.Name):
+		switch noLimit := container.Resources.Limits.Cpu().IsZero() && p.Object.Spec.Resources == nil; {
+		case p.OwnsCPUs(p.UID, container.Name):
+			continue
 		case !t.Limited() && noLimit:
-			f := quiet("it has no CPU limit", c.PodField(k.Field("spec")+".resources.limits[cpu]", "none", "no quota"))
-			c.addJavaNote(k, &f)
+			f := quiet("it has no CPU limit", p.PodField(container.Field("spec")+".resources.limits[cpu]", "none", "no quota"))
+			p.addJavaNote(container, &f)
 			out = append(out, f)
 		case t.Max.Max:
 			out = append(out, quiet("its cgroup has no quota, regardless of its limit", t.Evidence()...))
-		case t.Limited() && t.Conclusive() && !cputime.IsSignificantThrottling(t.Throttle) && c.podQuiet(t.Pod):
+		case t.Limited() && t.Conclusive() && !cputime.IsSignificantThrottling(t.Throttle) && p.podQuiet(t.Pod):
 			f := quiet(countText(t.Measurement), t.Evidence()...)
 			f.Figures = quietFigures(t.Measurement)
 			out = append(out, f)
@@ -58,21 +59,21 @@ func (c *Pod) quietByTotals() []check.Finding {
 }
 
 // podQuiet reports that the pod's quota does not throttle either. If it was not read, it has to be that of the only container.
-func (c *Pod) podQuiet(pod *Measurement) bool {
+func (p *Pod) podQuiet(pod *Measurement) bool {
 	if pod == nil {
-		return len(c.Object.Spec.Containers) == 1 && c.Object.Spec.Resources == nil
+		return len(p.Object.Spec.Containers) == 1 && p.Object.Spec.Resources == nil
 	}
-	return !pod.Limited() || pod.Periods > 0 && !cputime.IsSignificantThrottling(pod.Throttle)
+	return !pod.Limited() || (pod.Periods > 0 && !cputime.IsSignificantThrottling(pod.Throttle))
 }
 
 // notThrottled says whether every level of the container is known not to throttle,
 // and gives the finding that says so.
-func (c *Pod) notThrottled(k Container) (facts.Answer, check.Finding) {
+func (p *Pod) notThrottled(container Container) (facts.Answer, check.Finding) {
 	var because []report.Evidence
 	why := "neither its cgroup nor a parent has a quota"
 	known := false
 	confidence := report.Proven
-	for i, l := range k.Levels {
+	for i, l := range container.Levels {
 		if i > 0 && l.MaxErr != nil && l.StatErr != nil {
 			// An ancestor that was not read. The kubelet gives a pod a quota, what
 			// is above it gets none; the root cannot have one.
@@ -81,18 +82,19 @@ func (c *Pod) notThrottled(k Container) (facts.Answer, check.Finding) {
 			}
 			continue
 		}
-		if l.MaxErr != nil && (i == 0 && !l.Assumed || l.StatErr != nil) {
+		if l.MaxErr != nil && ((i == 0 && !l.Assumed) || l.StatErr != nil) {
 			return facts.Unknown, check.Finding{}
 		}
 		if !l.HasQuota() && l.MaxErr == nil {
 			if i == 0 {
 				known = true
-				because = append(because, c.FileEvidence(l.Group.File("cpu.max"), "", l.Max.String(), "no quota"))
+				because = append(because, p.FileEvidence(l.Group.File("cpu.max"), "", l.Max.String(), "no quota"))
 			}
 			continue
 		}
 		m := l.Measure()
-		t, sampled := m.Throttle, m.Sampled()
+		t := m.Throttle
+		sampled := m.Sampled()
 		measured := m.HasBandwidth // false also if the two readings contradict each other
 		switch {
 		case i > 0 && l.HasQuota() && l.StatErr != nil && facts.IsAbsent(l.StatErr):
@@ -101,7 +103,7 @@ func (c *Pod) notThrottled(k Container) (facts.Answer, check.Finding) {
 		case !measured, sampled && cputime.ThrottledInTooFewPeriods(t):
 			return facts.Unknown, check.Finding{}
 		case sampled && m.IsThrottled():
-			if held, _ := cputime.ThrottledByParent(c.Pod, k); i > 0 && held == facts.No {
+			if held, _ := cputime.ThrottledByParent(p.Pod, container); i > 0 && held == facts.No {
 				continue
 			}
 			return facts.No, check.Finding{}
@@ -122,19 +124,19 @@ func (c *Pod) notThrottled(k Container) (facts.Answer, check.Finding) {
 	if !known {
 		return facts.Unknown, check.Finding{}
 	}
-	return facts.Yes, c.quietFinding(k, confidence, why, because)
+	return facts.Yes, p.quietFinding(container, confidence, why, because)
 }
 
-func (c *Pod) quietFinding(k Container, confidence report.Confidence, why string, because []report.Evidence) check.Finding {
-	if k.OwnLevel().HasQuota() && (k.OwnLevel().Assumed || c.SubgroupUnread(k.Name)) {
+func (p *Pod) quietFinding(container Container, confidence report.Confidence, why string, because []report.Evidence) check.Finding {
+	if container.OwnLevel().HasQuota() && (container.OwnLevel().Assumed || p.SubgroupUnread(container.Name)) {
 		confidence = report.Likely
 	}
-	f := check.NewFinding(report.CPUNotThrottled, confidence, c.Subject(k.Name),
-		fmt.Sprintf("Container %s is not throttled: %s%s.", k.Name, why, usedText(k.OwnLevel())), because...)
-	if k.OwnLevel().HasQuota() {
-		f.Figures = quietFigures(k.OwnLevel().Measure())
-	} else if !c.OwnsCPUs(c.UID, k.Name) {
-		c.addJavaNote(k, &f)
+	f := check.NewFinding(report.CPUNotThrottled, confidence, p.Subject(container.Name),
+		fmt.Sprintf("Container %s is not throttled: %s%s.", container.Name, why, usedText(container.OwnLevel())), because...)
+	if container.OwnLevel().HasQuota() {
+		f.Figures = quietFigures(container.OwnLevel().Measure())
+	} else if !p.OwnsCPUs(p.UID, container.Name) {
+		p.addJavaNote(container, &f)
 	}
 	return f
 }
@@ -151,10 +153,11 @@ func quietFigures(m Measurement) []report.Figure {
 }
 
 // addJavaNote names what else can slow a JVM without a limit. Nothing shows its version or that it is slow, so this is no fix.
-func (c *Pod) addJavaNote(k Container, f *check.Finding) {
-	threads := cpulimit.ThreadsOf(c.Pod, k.Container)
-	if note := threads.JavaNote(k.Container, cputime.UsableCPUs(c.Pod, k.Name)); note != "" {
-		f.Summary, f.Because = f.Summary+" "+note, append(f.Because, threads.Evidence...)
+func (p *Pod) addJavaNote(container Container, f *check.Finding) {
+	threads := cpulimit.ThreadsOf(p.Pod, container.Container)
+	if note := threads.JavaNote(container.Container, cputime.UsableCPUs(p.Pod, container.Name)); note != "" {
+		f.Summary = f.Summary + " " + note
+		f.Because = append(f.Because, threads.Evidence...)
 	}
 }
 
@@ -168,7 +171,7 @@ func countText(m Measurement) string {
 // usedText says how far the use is from the limit; "" where it was read once.
 func usedText(l *Level) string {
 	t, sampled := l.RateOrLifetime()
-	if !sampled || !t.HasUsage || !l.HasQuota() && t.UsedCPUs < 0.001 {
+	if !sampled || !t.HasUsage || (!l.HasQuota() && t.UsedCPUs < 0.001) {
 		return ""
 	}
 	text := "; it used " + check.Cores(t.UsedCPUs)

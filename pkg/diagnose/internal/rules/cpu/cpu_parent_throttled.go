@@ -19,61 +19,62 @@ func init() { podRule(cpuParentThrottled, report.CPUParentThrottled) }
 
 // cpuParentThrottled reports containers that a parent cgroup throttles while their own quota does not: a pod-level limit, a pod's
 // total that a neighbor uses up, or a quota that someone set higher up. An idle container is not affected.
-func cpuParentThrottled(c *Pod) []check.Finding {
+func cpuParentThrottled(pod *Pod) []check.Finding {
 	var out []check.Finding
-	for _, k := range c.CPU() {
-		own := k.OwnLevel()
+	for _, container := range pod.CPU() {
+		own := container.OwnLevel()
 		if own.Measure().IsThrottled() {
 			continue
 		}
 		var worst Measurement
-		for _, l := range k.Levels[1:] {
-			if m := l.Measure(); m.IsThrottled() && m.Ratio > worst.Ratio && !cputime.PodQuotaMirrorsContainer(c.Pod, own, l) {
+		for _, l := range container.Levels[1:] {
+			if m := l.Measure(); m.IsThrottled() && m.Ratio > worst.Ratio && !cputime.PodQuotaMirrorsContainer(pod.Pod, own, l) {
 				worst = m
 			}
 		}
 		if worst.Level == nil {
 			continue
 		}
-		held, because := cputime.ThrottledByParent(c.Pod, k)
+		held, because := cputime.ThrottledByParent(pod.Pod, container)
 		if held == facts.No {
 			continue
 		}
-		f := check.NewFinding(report.CPUParentThrottled, worst.Ceiling, c.Subject(k.Name),
-			fmt.Sprintf("Container %s is throttled by %s, which was throttled in %s; its own quota does not throttle it.", k.Name, worst.Level.Label(), worst.CountsText()),
+		f := check.NewFinding(report.CPUParentThrottled, worst.Ceiling, pod.Subject(container.Name),
+			fmt.Sprintf("Container %s is throttled by %s, which was throttled in %s; its own quota does not throttle it.", container.Name, worst.Level.Label(), worst.CountsText()),
 			slices.Concat(worst.Evidence(), own.Evidence(), because)...)
 		if held != facts.Yes {
 			f.Cap(report.Likely)
 		}
 		by := "a parent cgroup's quota"
 		if worst.Level.Kind == cgroup.Pod {
-			by, f.Because = "the pod-level limit", append(f.Because, c.sharersEvidence(k)...)
+			by = "the pod-level limit"
+			f.Because = append(f.Because, pod.sharersEvidence(container)...)
 		}
-		cpulimit.DescribeThrottling(c.Pod, &f, worst.WithContainer(c.Pod, k), by)
-		f.Harm *= c.waitingShare(k) // the parent's counters are the same for all its containers
-		f.Because = append(f.Because, c.scaledEvidence(worst.Level)...)
-		f.Remedies = c.parentRemedies(worst)
+		cpulimit.DescribeThrottling(pod.Pod, &f, worst.WithContainer(pod.Pod, container), by)
+		f.Harm *= pod.waitingShare(container) // the parent's counters are the same for all its containers
+		f.Because = append(f.Because, pod.scaledEvidence(worst.Level)...)
+		f.Remedies = pod.parentRemedies(worst)
 		out = append(out, f)
 	}
 	return out
 }
 
 // waitingShare is the share of the sample in which a container waited for a CPU, or 1 if that is unknown.
-func (c *Pod) waitingShare(k Container) float64 {
-	if some, ok := c.GrowthOf(k.OwnLevel().Group, facts.PressureSome); ok {
+func (p *Pod) waitingShare(container Container) float64 {
+	if some, ok := p.GrowthOf(container.OwnLevel().Group, facts.PressureSome); ok {
 		return some.Share()
 	}
-	if local, ok := c.GrowthOf(k.OwnLevel().Group, facts.LocalThrottled); ok {
+	if local, ok := p.GrowthOf(container.OwnLevel().Group, facts.LocalThrottled); ok {
 		return local.Share()
 	}
 	return 1
 }
 
-func (c *Pod) parentRemedies(m Measurement) []check.Remedy {
+func (p *Pod) parentRemedies(m Measurement) []check.Remedy {
 	if l := m.Level; l.Kind != cgroup.Pod {
 		return []check.Remedy{{
 			Summary: "Find what set a CPU quota on " + l.Name + ". The kubelet sets none above a pod.",
-			Steps:   nodefix.Shell(c.Pod.Node, change.Reads, "systemctl show -p CPUQuotaPerSecUSec -p DropInPaths "+path.Base(l.Group.Path)),
+			Steps:   nodefix.Shell(p.Pod.Node, change.Reads, "systemctl show -p CPUQuotaPerSecUSec -p DropInPaths "+path.Base(l.Group.Path)),
 		}}
 	}
 	r := check.Remedy{
@@ -81,25 +82,25 @@ func (c *Pod) parentRemedies(m Measurement) []check.Remedy {
 		Summary:     "Set limits.cpu on the busy container.",
 		Effect:      "All containers of the pod share this quota, so one busy container throttles the others.",
 	}
-	for _, k := range c.CPU() {
-		if t, sampled := k.OwnLevel().RateOrLifetime(); sampled {
-			r.Effect += fmt.Sprintf(" %s used %s.", k.Name, check.Cores(t.UsedCPUs))
+	for _, container := range p.CPU() {
+		if t, sampled := container.OwnLevel().RateOrLifetime(); sampled {
+			r.Effect += fmt.Sprintf(" %s used %s.", container.Name, check.Cores(t.UsedCPUs))
 		}
 	}
-	return append(cpulimit.Remedies(c.Pod, m), r)
+	return append(cpulimit.Remedies(p.Pod, m), r)
 }
 
 // sharersEvidence says what the pod's other containers used of its quota.
-func (c *Pod) sharersEvidence(k Container) []report.Evidence {
+func (p *Pod) sharersEvidence(container Container) []report.Evidence {
 	var out []report.Evidence
-	for _, o := range c.CPU() {
-		t, sampled := o.OwnLevel().RateOrLifetime()
-		total, ok := o.OwnLevel().Stat.UsageUsec()
-		if o.Name == k.Name || !sampled || !t.HasUsage || !ok {
+	for _, ctr := range p.CPU() {
+		t, sampled := ctr.OwnLevel().RateOrLifetime()
+		total, ok := ctr.OwnLevel().Stat.UsageUsec()
+		if ctr.Name == container.Name || !sampled || !t.HasUsage || !ok {
 			continue
 		}
-		out = append(out, c.FileEvidence(o.OwnLevel().Group.File("cpu.stat"), "usage_usec", fmt.Sprint(total),
-			fmt.Sprintf("+%d µs in %s: container %s used %s of the same quota", t.UsageUsec, o.OwnLevel().Between.Name(), o.Name, check.Cores(t.UsedCPUs))))
+		out = append(out, p.FileEvidence(ctr.OwnLevel().Group.File("cpu.stat"), "usage_usec", fmt.Sprint(total),
+			fmt.Sprintf("+%d µs in %s: container %s used %s of the same quota", t.UsageUsec, ctr.OwnLevel().Between.Name(), ctr.Name, check.Cores(t.UsedCPUs))))
 	}
 	return out
 }

@@ -31,41 +31,46 @@ var recentOf = facts.MemoizePerNode(func(n *facts.Node) map[kubeletstats.Cgroup]
 
 // cpuPressureByKubelet reports containers that wait for a CPU according to the kubelet's PSI, where cgroups were not
 // read. PSI also counts throttling and a container's own threads, so it takes one without a limit that uses little.
-func cpuPressureByKubelet(c *Pod) []check.Finding {
-	if c.GroupsErr == nil || c.Node.Name == "" || c.Object.Spec.Resources != nil {
+func cpuPressureByKubelet(pod *Pod) []check.Finding {
+	if pod.GroupsErr == nil || pod.Node.Name == "" || pod.Object.Spec.Resources != nil {
 		return nil
 	}
 	var out []check.Finding
-	for _, k := range c.Containers() {
-		recent := recentOf(c.Node)[kubeletstats.Cgroup{Namespace: c.Object.Namespace, Pod: c.Object.Name, Container: k.Name}]
+	for _, container := range pod.Containers() {
+		recent := recentOf(pod.Node)[kubeletstats.Cgroup{Namespace: pod.Object.Namespace, Pod: pod.Object.Name, Container: container.Name}]
 		measured := recent.CPU != nil && recent.NanoCores != nil
-		if !k.Running() || !k.Resources.Limits.Cpu().IsZero() || !measured {
+		if !container.Running() || !container.Resources.Limits.Cpu().IsZero() || !measured {
 			continue
 		}
-		waited, used := min(*recent.CPU/100, 1), float64(*recent.NanoCores)/1e9
+		waited := min(*recent.CPU/100, 1)
+		used := float64(*recent.NanoCores) / 1e9
 		if waited >= pressuredShare && used < busyShare {
-			out = append(out, c.pressureFinding(k, waited, used))
+			out = append(out, pod.pressureFinding(container, waited, used))
 		}
 	}
 	return out
 }
 
-func (c *Pod) pressureFinding(k facts.Container, waited, used float64) check.Finding {
-	t, known := c.Host.Time()
-	static, _ := c.StaticCPU()
-	code, why := report.CPUStarvedByWeight, "other containers use the CPUs"
+func (p *Pod) pressureFinding(container facts.Container, waited, used float64) check.Finding {
+	t, known := p.Host.Time()
+	static, _ := p.StaticCPU()
+	code := report.CPUStarvedByWeight
+	why := "other containers use the CPUs"
 	if static && known && t.used < (1-idleShare)*t.cpus {
-		code, why = report.CPUSharedPoolCrowded, "the node has idle CPUs, which the static CPU Manager policy probably keeps out of the shared pool"
+		code = report.CPUSharedPoolCrowded
+		why = "the node has idle CPUs, which the static CPU Manager policy probably keeps out of the shared pool"
 	}
-	f := check.NewFinding(code, report.Likely, c.Subject(k.Name),
-		fmt.Sprintf("Container %s has no CPU limit, uses %s, and waited for a CPU %s of the last 10 s: %s.", k.Name, check.Cores(used), check.Percent(waited), why),
+	f := check.NewFinding(code, report.Likely, p.Subject(container.Name),
+		fmt.Sprintf("Container %s has no CPU limit, uses %s, and waited for a CPU %s of the last 10 s: %s.", container.Name, check.Cores(used), check.Percent(waited), why),
 		report.Evidence{Source: nodepressure.StatsSource, Field: "cpu.psi.some.avg10", Value: fmt.Sprintf("%.2f", 100*waited), Means: "percent of the time in which a thread waited for a CPU"},
-		c.PodField(k.Field("spec")+".resources.limits[cpu]", "none", "no quota throttles it"))
-	f.Reason, f.Headline = "CPUPressure", fmt.Sprintf("waited for a CPU %s of the last 10 s, although it has no CPU limit", check.Percent(waited))
+		p.PodField(container.Field("spec")+".resources.limits[cpu]", "none", "no quota throttles it"))
+	f.Reason = "CPUPressure"
+	f.Headline = fmt.Sprintf("waited for a CPU %s of the last 10 s, although it has no CPU limit", check.Percent(waited))
 	f.Figures = []report.Figure{{Name: "waiting", Share: &waited, Text: check.Percent(waited) + " of the time for a CPU, while using " + check.Cores(used)}}
 	f.Starved = cputime.IsStarved(waited, used)
 	// PSI shows the wait, but not for whom. Only a node without idle CPUs points to other containers.
-	if f.Harm = waited; known && t.used >= busyShare*t.cpus {
+	f.Harm = waited
+	if known && t.used >= busyShare*t.cpus {
 		f.CapCause(report.Likely)
 	} else {
 		f.CapCause(report.Possible)
@@ -78,13 +83,13 @@ func (c *Pod) pressureFinding(k facts.Container, waited, used float64) check.Fin
 	f.Arithmetic = fmt.Sprintf("%s / (1 - %s) = %s wanted, at most 1 CPU", check.Cores(used), check.Percent(waited), check.Cores(wanted))
 	if code == report.CPUSharedPoolCrowded {
 		f.Figures = append(f.Figures, report.FigureCause.Row("The node has idle CPUs, which other pods may hold exclusively"))
-		f.Remedies = append(f.Remedies, check.Remedy{Summary: "See which pods hold exclusive CPUs, and how many CPUs are left to share.", Steps: change.Plugin("placement", c.Node.Name)})
+		f.Remedies = append(f.Remedies, check.Remedy{Summary: "See which pods hold exclusive CPUs, and how many CPUs are left to share.", Steps: change.Plugin("placement", p.Node.Name)})
 	}
-	if wanted > k.Resources.Requests.Cpu().AsApproximateFloat64() {
+	if wanted > container.Resources.Requests.Cpu().AsApproximateFloat64() {
 		request := corev1.ResourceList{corev1.ResourceCPU: cpulimit.RoundedQuantity(wanted)}
-		f.Remedies = append(f.Remedies, fix.Change(c.Pod, k.Name, "Raise requests.cpu: under contention, CPU time is shared in proportion to it.", request, nil))
+		f.Remedies = append(f.Remedies, fix.Change(p.Pod, container.Name, "Raise requests.cpu: under contention, CPU time is shared in proportion to it.", request, nil))
 	} else {
-		f.Remedies = append(f.Remedies, check.Remedy{Summary: "See which pods use the node's CPUs.", Steps: change.Plugin("top", "pods", "--node", c.Node.Name)})
+		f.Remedies = append(f.Remedies, check.Remedy{Summary: "See which pods use the node's CPUs.", Steps: change.Plugin("top", "pods", "--node", p.Node.Name)})
 	}
 	return f
 }

@@ -14,19 +14,20 @@ import (
 )
 
 // quotaArithmetic is how the counters of a quota that throttles a container add up.
-func (c *Pod) quotaArithmetic(m Measurement) string {
-	parts := slices.Concat([]string{m.CalculationText()}, c.threadsText(m), c.metersText(m))
-	for _, above := range c.throttledAbove(m) {
+func (p *Pod) quotaArithmetic(m Measurement) string {
+	parts := slices.Concat([]string{m.CalculationText()}, p.threadsText(m), p.metersText(m))
+	for _, above := range p.throttledAbove(m) {
 		parts = append(parts, fmt.Sprintf("its parent, %s, throttles as well, in %s, at %s", above.Label(), above.Measure().CountsText(), above.Max))
 	}
-	return strings.Join(slices.Concat(parts, c.unusedText(m), c.waitText(m)), "; ")
+	return strings.Join(slices.Concat(parts, p.unusedText(m), p.waitText(m)), "; ")
 }
 
 // threadsText says how T threads share one quota: it lasts quota/T, then
 // all of them stand still until the period ends.
-func (c *Pod) threadsText(m Measurement) []string {
+func (p *Pod) threadsText(m Measurement) []string {
 	var out []string
-	quota, period := float64(m.Max.Quota), float64(m.Max.Period)
+	quota := float64(m.Max.Quota)
+	period := float64(m.Max.Period)
 	// More stall per throttled period than a period lasts: several CPUs'
 	// run queues were throttled together. A tenth is left to skewed clocks.
 	if m.RunQueueFactor > 1.1 {
@@ -34,12 +35,12 @@ func (c *Pod) threadsText(m Measurement) []string {
 		out = append(out, fmt.Sprintf("more than one period of %s, so at least %d CPUs were throttled together: %s each",
 			check.Usec(period), int(cpus), check.Usec(m.MeanStallUsec/cpus)))
 	}
-	cpus := cputime.UsableCPUs(c.Pod, m.Container.Name)
+	cpus := cputime.UsableCPUs(p.Pod, m.Container.Name)
 	if cpus > 1 {
 		out = append(out, fmt.Sprintf("with all %d usable CPUs busy, the quota of %s lasts %s and all threads are throttled for the remaining %s",
 			cpus, check.Usec(quota), check.Usec(quota/float64(cpus)), check.Usec(max(0, period-quota/float64(cpus)))))
 	}
-	if n := cpulimit.ThreadsOf(c.Pod, m.Container.Container).MaxParallel(); n > 1 && (cpus == 0 || n < cpus) {
+	if n := cpulimit.ThreadsOf(p.Pod, m.Container.Container).MaxParallel(); n > 1 && (cpus == 0 || n < cpus) {
 		run, stall := cgroup.BurstStall(m.Max.Quota, m.Max.Period, n, n)
 		out = append(out, fmt.Sprintf("with its %d threads running at once it lasts %s, and they are throttled for up to %s", n, check.Usec(run), check.Usec(stall)))
 	}
@@ -50,11 +51,11 @@ func (c *Pod) threadsText(m Measurement) []string {
 // and the container's periods begin at different instants, so each refill of
 // the one finds the other still dry, and each books only its own part of the
 // wait.
-func (c *Pod) metersText(m Measurement) []string {
+func (p *Pod) metersText(m Measurement) []string {
 	var parts []string
-	for _, l := range cputime.LevelsEnforcingLimit(c.Pod, m.Container) {
-		if t := l.Measure(); t.IsThrottled() {
-			parts = append(parts, fmt.Sprintf("%s %d of %d periods, %s each", l.Label(), t.Throttled, t.Periods, check.Usec(t.MeanStallUsec)))
+	for _, l := range cputime.LevelsEnforcingLimit(p.Pod, m.Container) {
+		if measurement := l.Measure(); measurement.IsThrottled() {
+			parts = append(parts, fmt.Sprintf("%s %d of %d periods, %s each", l.Label(), measurement.Throttled, measurement.Periods, check.Usec(measurement.MeanStallUsec)))
 		}
 	}
 	if len(parts) < 2 {
@@ -64,8 +65,8 @@ func (c *Pod) metersText(m Measurement) []string {
 }
 
 // unusedText says why periods can be throttled while quota is left: CPUs keep unused slices.
-func (c *Pod) unusedText(m Measurement) []string {
-	cpus := cputime.UsableCPUs(c.Pod, m.Container.Name)
+func (p *Pod) unusedText(m Measurement) []string {
+	cpus := cputime.UsableCPUs(p.Pod, m.Container.Name)
 	stranded := cgroup.StrandedUsec(cpus)
 	if !m.HasUsage || m.AtLimit() || stranded == 0 {
 		return nil
@@ -78,14 +79,14 @@ func (c *Pod) unusedText(m Measurement) []string {
 }
 
 // waitText says between what the wait of a thread lies.
-func (c *Pod) waitText(m Measurement) []string {
+func (p *Pod) waitText(m Measurement) []string {
 	own := m.Container.OwnLevel()
-	some, okSome := c.GrowthOf(own.Group, facts.PressureSome)
-	full, okFull := c.GrowthOf(own.Group, facts.PressureFull)
+	some, okSome := p.GrowthOf(own.Group, facts.PressureSome)
+	full, okFull := p.GrowthOf(own.Group, facts.PressureFull)
 	if okSome && okFull && full.Usec <= some.Usec {
 		return []string{fmt.Sprintf("of %s all of its runnable threads waited for %s (PSI full), at least one for %s (PSI some): a thread's wait is no longer than that", check.Usec(float64(some.Between.Usec)), check.Usec(float64(full.Usec)), check.Usec(float64(some.Usec)))}
 	}
-	if cpus := cputime.UsableCPUs(c.Pod, m.Container.Name); cpus > 0 {
+	if cpus := cputime.UsableCPUs(p.Pod, m.Container.Name); cpus > 0 {
 		_, stall := cgroup.BurstStall(own.Max.Quota, own.Max.Period, cpus, cpus)
 		return []string{fmt.Sprintf("without PSI a thread's wait is only bounded: at most %s in each throttled period", check.Usec(stall))}
 	}

@@ -13,68 +13,68 @@ import (
 )
 
 // quotaReadings are the cgroup files that bear on a measurement, apart from its own counters.
-func (c *Pod) quotaReadings(m Measurement) []report.Evidence {
-	k := m.Container
+func (p *Pod) quotaReadings(m Measurement) []report.Evidence {
+	container := m.Container
 	var out []report.Evidence
-	for _, l := range slices.Concat(cputime.LevelsEnforcingLimit(c.Pod, k), c.throttledAbove(m)) {
+	for _, l := range slices.Concat(cputime.LevelsEnforcingLimit(p.Pod, container), p.throttledAbove(m)) {
 		if l != m.Level {
 			out = append(out, l.Evidence()...)
 		}
 	}
-	switch _, whose := c.LimitField(k.Name, corev1.ResourceCPU); {
+	switch _, whose := p.LimitField(container.Name, corev1.ResourceCPU); {
 	case !facts.IsContainerLimit(whose):
-		out = append(out, c.PodField("spec.resources.limits.cpu", check.QuantityOrNone(c.Object.Spec.Resources.Limits, corev1.ResourceCPU),
-			"container "+k.Name+" has no limit, so its cgroup gets the pod-level limit"))
+		out = append(out, p.PodField("spec.resources.limits.cpu", check.QuantityOrNone(p.Object.Spec.Resources.Limits, corev1.ResourceCPU),
+			"container "+container.Name+" has no limit, so its cgroup gets the pod-level limit"))
 	case m.Level.Assumed:
-		out = append(out, c.PodField(k.Field("spec")+".resources.limits.cpu", check.QuantityOrNone(k.Resources.Limits, corev1.ResourceCPU), "used in place of cpu.max"))
+		out = append(out, p.PodField(container.Field("spec")+".resources.limits.cpu", check.QuantityOrNone(container.Resources.Limits, corev1.ResourceCPU), "used in place of cpu.max"))
 	}
-	return slices.Concat(out, c.burstEvidence(m.Level), c.scaledEvidence(m.Level), c.waitEvidence(k))
+	return slices.Concat(out, p.burstEvidence(m.Level), p.scaledEvidence(m.Level), p.waitEvidence(container))
 }
 
 // throttledAbove are the levels above a container that throttle by another limit.
-func (c *Pod) throttledAbove(m Measurement) []*Level {
-	above := m.Container.Levels[len(cputime.LevelsEnforcingLimit(c.Pod, m.Container)):]
+func (p *Pod) throttledAbove(m Measurement) []*Level {
+	above := m.Container.Levels[len(cputime.LevelsEnforcingLimit(p.Pod, m.Container)):]
 	return slices.DeleteFunc(slices.Clone(above), func(l *Level) bool { return !l.Measure().IsThrottled() })
 }
 
 // burstEvidence shows that a level may spend the unused quota of earlier periods.
-func (c *Pod) burstEvidence(l *Level) []report.Evidence {
+func (p *Pod) burstEvidence(l *Level) []report.Evidence {
 	burst, err := l.Group.CPUMaxBurst()
 	if err != nil || burst == 0 {
 		return nil
 	}
-	out := []report.Evidence{c.FileEvidence(l.Group.File("cpu.max.burst"), "", fmt.Sprint(burst), "µs of unused quota that later periods may use on top; the kubelet never sets it")}
+	out := []report.Evidence{p.FileEvidence(l.Group.File("cpu.max.burst"), "", fmt.Sprint(burst), "µs of unused quota that later periods may use on top; the kubelet never sets it")}
 	if n, ok := l.Stat.NrBursts(); ok {
-		out = append(out, c.FileEvidence(l.Group.File("cpu.stat"), "nr_bursts", fmt.Sprint(n), "periods that used it, since the cgroup was created"))
+		out = append(out, p.FileEvidence(l.Group.File("cpu.stat"), "nr_bursts", fmt.Sprint(n), "periods that used it, since the cgroup was created"))
 	}
 	return out
 }
 
 // scaledEvidence shows that the kernel itself has changed a level's period and
 // quota, if its log has a line with these values. The line names no cgroup.
-func (c *Pod) scaledEvidence(l *Level) []report.Evidence {
-	if e, ok := c.ScaledPeriod(l.Max); ok {
+func (p *Pod) scaledEvidence(l *Level) []report.Evidence {
+	if e, ok := p.ScaledPeriod(l.Max); ok {
 		return []report.Evidence{e}
 	}
 	return nil
 }
 
 // waitEvidence shows how long a container waited, and what each counter of waiting counts.
-func (c *Pod) waitEvidence(k Container) []report.Evidence {
+func (p *Pod) waitEvidence(container Container) []report.Evidence {
 	var out []report.Evidence
-	own := k.OwnLevel()
-	if local, ok := c.GrowthOf(own.Group, facts.LocalThrottled); ok {
+	own := container.OwnLevel()
+	if local, ok := p.GrowthOf(own.Group, facts.LocalThrottled); ok {
 		means := "throttled run-queue time under its own quota or one above, summed over CPUs"
 		if ownRate, sampled := own.RateOrLifetime(); sampled && local.Usec > ownRate.ThrottledUsec {
 			means += fmt.Sprintf("; %d µs more than its own cpu.stat counts, which is the part of a level above", local.Usec-ownRate.ThrottledUsec)
 		}
-		out = append(out, local.Evidence(c.Host, means)...)
+		out = append(out, local.Evidence(p.Host, means)...)
 	}
-	if some, ok := c.GrowthOf(own.Group, facts.PressureSome); ok {
-		out = append(out, some.Evidence(c.Host, "time in which at least one thread waited for a CPU, for a quota or for other threads: no thread waited longer")...)
+	if some, ok := p.GrowthOf(own.Group, facts.PressureSome); ok {
+		out = append(out, some.Evidence(p.Host, "time in which at least one thread waited for a CPU, for a quota or for other threads: no thread waited longer")...)
 	}
-	if full, ok := c.GrowthOf(own.Group, facts.PressureFull); ok {
-		out = append(out, full.Evidence(c.Host, "time in which all runnable threads waited")...)
+	if full, ok := p.GrowthOf(own.Group, facts.PressureFull); ok {
+		out = append(out, full.Evidence(p.Host, "time in which all runnable threads waited")...)
 	}
 	return out
 }

@@ -16,24 +16,24 @@ import (
 func init() { podRule(cpuQuotaThrottled, report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled) }
 
 // cpuQuotaThrottled reports containers that their own CPU limit throttles, from whichever source was read.
-func cpuQuotaThrottled(c *Pod) []check.Finding {
+func cpuQuotaThrottled(pod *Pod) []check.Finding {
 	var out []check.Finding
-	for _, m := range c.throttled() {
-		if c.starved(m.Container) || m.CoversEarlierRuns() && !c.killedWhileThrottled(m) {
+	for _, m := range pod.throttled() {
+		if pod.starved(m.Container) || (m.CoversEarlierRuns() && !pod.killedWhileThrottled(m)) {
 			continue
 		}
-		f := cpulimit.Finding(c.Pod, m)
+		f := cpulimit.Finding(pod.Pod, m)
 		if len(m.Container.Levels) > 0 {
-			c.addCgroupDetails(&f, m)
+			pod.addCgroupDetails(&f, m)
 		} else if m.Window == cputime.EarlierRuns && m.Level != nil {
-			c.addMemoryPeak(&f, m)
+			pod.addMemoryPeak(&f, m)
 		} else if !m.Steady() {
-			c.addKernelQuotaBug(m.Throttle, &f)
+			pod.addKernelQuotaBug(m.Throttle, &f)
 		}
 		if m.Window == cputime.EarlierUsage {
 			f.RunShows = "how much it is throttled"
 		}
-		if k := m.Container.Container; m.Reason() == check.ReasonSustainedThrottling && c.gaveUp(k) {
+		if container := m.Container.Container; m.Reason() == check.ReasonSustainedThrottling && pod.gaveUp(container) {
 			f.Explains = append(f.Explains, report.ProgramEnded)
 			f.Figures = append(report.Figures(f.Figures).Top(report.MaxFigures-1), report.FigureNote.Row("Its last run was CPU-bound until it exited, so a timeout may have expired. If its log shows another error, fix that first."))
 		}
@@ -43,55 +43,55 @@ func cpuQuotaThrottled(c *Pod) []check.Finding {
 }
 
 // throttled are the containers that their own limit throttles. A quota on exclusive CPUs has a code of its own.
-func (c *Pod) throttled() []Measurement {
-	return slices.DeleteFunc(slices.Clone(cputime.Measurements(c.Pod)), func(m Measurement) bool {
-		return !m.IsThrottled() || c.OwnsCPUs(c.UID, m.Container.Name)
+func (p *Pod) throttled() []Measurement {
+	return slices.DeleteFunc(slices.Clone(cputime.Measurements(p.Pod)), func(m Measurement) bool {
+		return !m.IsThrottled() || p.OwnsCPUs(p.UID, m.Container.Name)
 	})
 }
 
 // killedWhileThrottled reports whether the throttling of earlier runs explains why the container is not running.
-func (c *Pod) killedWhileThrottled(m Measurement) bool {
-	k := m.Container.Container
-	p, failed := exits.FindProbeFailure(c.Pod, k, k.End())
+func (p *Pod) killedWhileThrottled(m Measurement) bool {
+	container := m.Container.Container
+	probeFailure, failed := exits.FindProbeFailure(p.Pod, container, container.End())
 	if m.Reason() != check.ReasonSustainedThrottling {
 		return false
 	}
-	return (failed && p.MayBeCausedByCPUShortage()) || c.gaveUp(k)
+	return (failed && probeFailure.MayBeCausedByCPUShortage()) || p.gaveUp(container)
 }
 
 // gaveUp reports whether a container exited with an error after a run that it spent on a CPU or waiting for one, as a program does
 // whose own timeout expires. A run of a few seconds is rather a failed start.
-func (c *Pod) gaveUp(k facts.Container) bool {
+func (p *Pod) gaveUp(container facts.Container) bool {
 	const leastRun = 10 * time.Second
-	end := k.End()
+	end := container.End()
 	if end == nil || end.Reason != "Error" || end.StartedAt.IsZero() {
 		return false
 	}
 	if _, signalled := facts.SignalOf(end.ExitCode); signalled || end.FinishedAt.Sub(end.StartedAt.Time) < leastRun {
 		return false
 	}
-	_, busy := cputime.CPUBound(c.Pod, k)
+	_, busy := cputime.CPUBound(p.Pod, container)
 	return busy
 }
 
 // addCgroupDetails adds what only the files of a running container show.
-func (c *Pod) addCgroupDetails(f *check.Finding, m Measurement) {
-	f.Because = slices.Insert(f.Because, len(m.Evidence()), c.quotaReadings(m)...) // ahead of the threads
-	f.Arithmetic = c.quotaArithmetic(m)
-	if c.mayExpireSlices(m.Throttle) {
+func (p *Pod) addCgroupDetails(f *check.Finding, m Measurement) {
+	f.Because = slices.Insert(f.Because, len(m.Evidence()), p.quotaReadings(m)...) // ahead of the threads
+	f.Arithmetic = p.quotaArithmetic(m)
+	if p.mayExpireSlices(m.Throttle) {
 		f.Cap(report.Likely)
 		f.CapCause(report.Possible) // kernel-quota-bug looks like bursts
 	}
-	if c.leastForNone(m.Container.Name) {
+	if p.leastForNone(m.Container.Name) {
 		f.Remedies = otherRuntime()
 	}
 }
 
 // addMemoryPeak notes a peak near the memory limit: garbage collection can be what used the CPU time.
-func (c *Pod) addMemoryPeak(f *check.Finding, m Measurement) {
+func (p *Pod) addMemoryPeak(f *check.Finding, m Measurement) {
 	limit := m.Container.Resources.Limits.Memory()
 	if peak, err := m.Level.Group.MemoryPeak(); err == nil && !limit.IsZero() && float64(peak) > 0.9*limit.AsApproximateFloat64() {
 		f.Summary += fmt.Sprintf(" Its memory peaked at %s of %s, including page cache, so check that too once it has more CPU.", check.Bytes(peak), limit)
-		f.Because = append(f.Because, c.FileEvidence(m.Level.Group.File("memory.peak"), "", fmt.Sprint(peak), "the most that the pod has used"))
+		f.Because = append(f.Because, p.FileEvidence(m.Level.Group.File("memory.peak"), "", fmt.Sprint(peak), "the most that the pod has used"))
 	}
 }

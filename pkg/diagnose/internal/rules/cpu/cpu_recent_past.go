@@ -21,21 +21,23 @@ const (
 )
 
 func recentPast(pod *facts.Pod, findings []check.Finding) []check.Finding {
-	c := podOf(pod)
-	for _, k := range c.CPU() {
-		ofCPU := func(f check.Finding) bool { return f.Subject.Container == k.Name && f.Code.Group() == report.GroupCPU }
+	podFacts := podOf(pod)
+	for _, container := range podFacts.CPU() {
+		ofCPU := func(f check.Finding) bool {
+			return f.Subject.Container == container.Name && f.Code.Group() == report.GroupCPU
+		}
 		i := slices.IndexFunc(findings, func(f check.Finding) bool { return ofCPU(f) && f.Code.Has(report.AllClear) })
 		explained := slices.ContainsFunc(findings, func(f check.Finding) bool { return f.Code.Group() == report.GroupCPU && f.Severity != report.Info })
 		if i < 0 || explained {
 			continue
 		}
-		if k.OwnLevel().Recurrence() == cputime.Undecided {
-			c.withdrawAsMayRecur(k, &findings[i])
-		} else if share, when, evidence := c.recentWait(k); share >= longWait {
+		if container.OwnLevel().Recurrence() == cputime.Undecided {
+			podFacts.withdrawAsMayRecur(container, &findings[i])
+		} else if share, when, evidence := podFacts.recentWait(container); share >= longWait {
 			f := &findings[i]
 			f.Headline = fmt.Sprintf("not throttled, but waited for a CPU %.0f%% of %s", 100*share, when)
 			f.Summary += fmt.Sprintf(" A thread waited for a CPU %.0f%% of %s, and the data do not show why.", 100*share, when)
-			c.withdraw(f, reasonUnexplainedWait, evidence)
+			podFacts.withdraw(f, reasonUnexplainedWait, evidence)
 		}
 	}
 	return findings
@@ -45,44 +47,47 @@ func recentPast(pod *facts.Pod, findings []check.Finding) []check.Finding {
 const longWait = 2.5 * WaitingShare
 
 // recentWait is the share of time in which a thread waited for a CPU: in the sample, or in the last minutes if that is more.
-func (c *Pod) recentWait(k Container) (share float64, when string, evidence []report.Evidence) {
-	own := k.OwnLevel()
-	if p, err := own.Group.Pressure("cpu"); err == nil && p.Some != nil {
+func (p *Pod) recentWait(container Container) (share float64, when string, evidence []report.Evidence) {
+	own := container.OwnLevel()
+	if pressure, err := own.Group.Pressure("cpu"); err == nil && pressure.Some != nil {
 		if _, window := own.RecentWaitShare(); window > 0 {
-			share, when = p.Some.Avg60/100, "the last minute"
-			evidence = []report.Evidence{c.FileEvidence(own.Group.File("cpu.pressure"), "some avg60", fmt.Sprintf("%.2f", p.Some.Avg60), "percent of the last 60 s in which a thread waited for a CPU")}
+			share = pressure.Some.Avg60 / 100
+			when = "the last minute"
+			evidence = []report.Evidence{p.FileEvidence(own.Group.File("cpu.pressure"), "some avg60", fmt.Sprintf("%.2f", pressure.Some.Avg60), "percent of the last 60 s in which a thread waited for a CPU")}
 		}
 	}
-	if some, ok := c.GrowthOf(own.Group, facts.PressureSome); ok && some.Share() > share {
-		return min(some.Share(), 1), "the sample", some.Evidence(c, "time in which at least one thread waited for a CPU")
+	if some, ok := p.GrowthOf(own.Group, facts.PressureSome); ok && some.Share() > share {
+		return min(some.Share(), 1), "the sample", some.Evidence(p, "time in which at least one thread waited for a CPU")
 	}
 	return share, when, evidence
 }
 
-func (c *Pod) withdrawAsMayRecur(k Container, f *check.Finding) {
-	own := k.OwnLevel()
-	totals := own.MeasureLifetime().WithContainer(c.Pod, k)
+func (p *Pod) withdrawAsMayRecur(container Container, f *check.Finding) {
+	own := container.OwnLevel()
+	totals := own.MeasureLifetime().WithContainer(p.Pod, container)
 	f.Headline = fmt.Sprintf("throttled in %s of CFS periods since start, but not in this sample", check.Percent(totals.Ratio))
 	f.Figures = quietFigures(totals)
 	var evidence []report.Evidence
 	if share, window := own.RecentWaitShare(); window > 0 {
 		text := fmt.Sprintf("%s of the last %s spent waiting for a CPU", check.Percent(share), check.Duration(window))
 		f.Figures = append(f.Figures, report.Figure{Name: "waiting", Share: &share, Text: text})
-		evidence = append(evidence, c.FileEvidence(own.Group.File("cpu.pressure"), fmt.Sprintf("some avg%.0f", window.Seconds()), check.Percent(share), "share of the time in which a thread waited, for any cause"))
+		evidence = append(evidence, p.FileEvidence(own.Group.File("cpu.pressure"), fmt.Sprintf("some avg%.0f", window.Seconds()), check.Percent(share), "share of the time in which a thread waited, for any cause"))
 	}
 	f.Summary += " The data do not show whether the throttling has ended or recurs between samples."
 	f.Figures = append(f.Figures, report.FigureNote.Row("The data do not show whether the throttling has ended or recurs."))
-	c.withdraw(f, reasonMayRecur, evidence)
+	p.withdraw(f, reasonMayRecur, evidence)
 }
 
 // withdraw turns an all-clear into an open question, with the command that decides it.
-func (c *Pod) withdraw(f *check.Finding, reason report.Reason, evidence []report.Evidence) {
+func (p *Pod) withdraw(f *check.Finding, reason report.Reason, evidence []report.Evidence) {
 	f.Figures = report.Figures(f.Figures).Without(cputime.SettleFigure)
-	f.Role, f.Reason, f.Title = report.RoleUnknown, reason, "Inconclusive"
+	f.Role = report.RoleUnknown
+	f.Reason = reason
+	f.Title = "Inconclusive"
 	f.Because = append(f.Because, evidence...)
 	f.Cap(report.Likely)
 	f.Remedies = []check.Remedy{{
 		Summary: "Watch the pod through a full cycle of its work.",
-		Steps:   change.Plugin("top", "pods", c.Object.Name, "-n", c.Object.Namespace, "-w"),
+		Steps:   change.Plugin("top", "pods", p.Object.Name, "-n", p.Object.Namespace, "-w"),
 	}, check.Instead("To read its history from Prometheus, add --since=24h.")}
 }

@@ -13,30 +13,30 @@ func init() { podRule(cpuSandboxThrottled, report.CPUParentThrottled, report.CPU
 
 // cpuSandboxThrottled reports a pod whose containers run in a sandbox: one quota
 // holds for all of them, and only the pod's cgroup counts.
-func cpuSandboxThrottled(c *Pod) []check.Finding {
-	if !c.Sandboxed {
+func cpuSandboxThrottled(pod *Pod) []check.Finding {
+	if !pod.Sandboxed {
 		return nil
 	}
-	l := cputime.Shared(c.Pod)[0]
+	l := cputime.Shared(pod.Pod)[0]
 	switch m := l.Measure(); {
 	case m.IsThrottled():
-		f := check.NewFinding(report.CPUParentThrottled, m.Ceiling, c.Subject(""),
+		f := check.NewFinding(report.CPUParentThrottled, m.Ceiling, pod.Subject(""),
 			fmt.Sprintf("The pod's sandbox, in which all of its containers run, was throttled in %s by the pod's limit of %s.", m.CountsText(), check.Cores(m.LimitCPUs())), m.Evidence()...)
-		cpulimit.DescribeThrottling(c.Pod, &f, m, "the pod's total CPU limit")
-		f.Remedies = c.sandboxRemedies(m)
+		cpulimit.DescribeThrottling(pod.Pod, &f, m, "the pod's total CPU limit")
+		f.Remedies = pod.sandboxRemedies(m)
 		return []check.Finding{f}
 	case l.MaxErr == nil && (l.Max.Max || sampledEnough(m)):
-		return []check.Finding{check.NewFinding(report.CPUNotThrottled, report.Proven, c.Subject(""),
+		return []check.Finding{check.NewFinding(report.CPUNotThrottled, report.Proven, pod.Subject(""),
 			fmt.Sprintf("The pod's sandbox, in which all of its containers run, is not throttled: %s.", m.CountsText()), m.Evidence()...)}
 	}
 	return nil
 }
 
 // sandboxRemedies raise the limit of the only container, for the pod's is the sum of theirs.
-func (c *Pod) sandboxRemedies(m Measurement) []check.Remedy {
-	if k := c.Object.Spec.Containers; len(k) == 1 && !k[0].Resources.Limits.Cpu().IsZero() {
+func (p *Pod) sandboxRemedies(m Measurement) []check.Remedy {
+	if k := p.Object.Spec.Containers; len(k) == 1 && !k[0].Resources.Limits.Cpu().IsZero() {
 		m.Container.Name = k[0].Name
-		return cpulimit.Remedies(c.Pod, m)
+		return cpulimit.Remedies(p.Pod, m)
 	}
 	return []check.Remedy{{
 		Summary: "Raise limits.cpu of the busy container; the sandbox's limit is the sum of all. Which one is busy is not visible from outside the sandbox.",

@@ -19,25 +19,27 @@ const minSettledUsage = 0.1
 // settle adds the request to settle on to the finding that a container is not throttled, if its request is far from its usage, as it
 // is after a generous step. The kernel keeps no peak of CPU usage, so the larger of two averages stands in. A limit reserves
 // nothing and absorbs bursts, so it is lowered only where it is also the request.
-func (c *Pod) settle(k Container, f *check.Finding) {
-	t, sampled := k.OwnLevel().RateOrLifetime()
+func (p *Pod) settle(container Container, f *check.Finding) {
+	t, sampled := container.OwnLevel().RateOrLifetime()
 	measured := sampled && t.HasUsage && t.UsedCPUs >= minSettledUsage
-	longRunning := k.Running() && (!k.Init || k.Sidecar)
+	longRunning := container.Running() && (!container.Init || container.Sidecar)
 	if !measured || !longRunning {
 		return
 	}
-	if c.Object.Spec.Resources != nil || c.OwnsCPUs(c.UID, k.Name) || c.starved(k) {
+	if p.Object.Spec.Resources != nil || p.OwnsCPUs(p.UID, container.Name) || p.starved(container) {
 		return
 	}
-	peak := max(t.UsedCPUs, k.OwnLevel().MeasureLifetime().WithContainer(c.Pod, k).UsedCPUs)
-	request, limit := k.Resources.Requests.Cpu().AsApproximateFloat64(), k.Resources.Limits.Cpu().AsApproximateFloat64()
-	guaranteed := alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSGuaranteed
+	peak := max(t.UsedCPUs, container.OwnLevel().MeasureLifetime().WithContainer(p.Pod, container).UsedCPUs)
+	request := container.Resources.Requests.Cpu().AsApproximateFloat64()
+	limit := container.Resources.Limits.Cpu().AsApproximateFloat64()
+	guaranteed := alloc.QOSClass(p.Object, p.Rules) == corev1.PodQOSGuaranteed
 	factor := 1.25
 	if guaranteed {
 		factor = 1.4
 	}
 	want := cpulimit.RoundedQuantity(factor * peak)
-	requestFits, reachesLimit := request >= peak && request <= 2*peak, limit > 0 && want.AsApproximateFloat64() >= limit
+	requestFits := request >= peak && request <= 2*peak
+	reachesLimit := limit > 0 && want.AsApproximateFloat64() >= limit
 	if requestFits || reachesLimit {
 		return
 	}
@@ -46,11 +48,12 @@ func (c *Pod) settle(k Container, f *check.Finding) {
 	var r check.Remedy
 	if guaranteed {
 		advice = fmt.Sprintf("If this is its peak load and it has no bursts, set requests.cpu and limits.cpu to %s.", &want)
-		r = fix.Change(c.Pod, k.Name, advice, amounts, amounts)
+		r = fix.Change(p.Pod, container.Name, advice, amounts, amounts)
 	} else {
-		r = fix.Change(c.Pod, k.Name, advice, amounts, nil)
+		r = fix.Change(p.Pod, container.Name, advice, amounts, nil)
 	}
 	r.Effect = fmt.Sprintf("%g × %s, the larger of the averages in the sample and since the start. Keep the present values if the load is higher at other times.", factor, check.Cores(peak))
-	f.Reason, f.Remedies = cputime.RequestDiffersFromUsage, append([]check.Remedy{r}, f.Remedies...)
-	f.Figures = append(f.Figures, report.Figure{Kind: cputime.SettleFigure, Name: "cpu", Text: fmt.Sprintf("%s uses %s and requests %s. %s", k.Name, check.Cores(peak), check.Cores(request), advice)})
+	f.Reason = cputime.RequestDiffersFromUsage
+	f.Remedies = append([]check.Remedy{r}, f.Remedies...)
+	f.Figures = append(f.Figures, report.Figure{Kind: cputime.SettleFigure, Name: "cpu", Text: fmt.Sprintf("%s uses %s and requests %s. %s", container.Name, check.Cores(peak), check.Cores(request), advice)})
 }

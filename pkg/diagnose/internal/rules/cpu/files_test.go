@@ -24,7 +24,8 @@ func withQuotas(app, pod string) func(*bundletest.Bundle) {
 }
 
 func cpuFilesFamily() bundletest.Family {
-	app, pod := "cpu-files-differ-from-spec@app proven", "cpu-files-differ-from-spec@ proven"
+	app := "cpu-files-differ-from-spec@app proven"
+	pod := "cpu-files-differ-from-spec@ proven"
 	period := func(quota string) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
 			b.Config(map[string]any{"cpuCFSQuotaPeriod": "50ms"})

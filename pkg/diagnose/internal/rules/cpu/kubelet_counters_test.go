@@ -56,7 +56,9 @@ func withoutLines(text, prefix string) string {
 }
 
 func countersFamily() bundletest.Family {
-	quota, burst, quiet := "cpu-quota-throttled@app likely", "cpu-quota-burst-throttled@app likely", "cpu-not-throttled@app likely"
+	quota := "cpu-quota-throttled@app likely"
+	burst := "cpu-quota-burst-throttled@app likely"
+	quiet := "cpu-not-throttled@app likely"
 	none := [4]float64{1000, 0, 1, 0}
 	return bundletest.Family{Name: "the kubelet's counters", Codes: []report.Code{report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled, report.CPUNotThrottled, report.CPUThrottleHistoryOnly}, Cases: []bundletest.RuleCase{
 		{Name: "use at the quota", On: bundletest.ThrottledPod, Edit: metrics([4]float64{1000, 990, 5, 5000}, none), Want: []string{quota},

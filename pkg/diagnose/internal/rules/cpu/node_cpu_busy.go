@@ -62,28 +62,30 @@ func (n *Node) waits(t nodeTime) facts.Answer {
 
 // podCPUBusy says the same of a pod that waits for CPUs on such a node. Where it is not known whether it waits, the node's use by the
 // kubelet's figures makes it possible.
-func podCPUBusy(c *Pod) []check.Finding {
-	if c.Ended() || !c.runs() {
+func podCPUBusy(pod *Pod) []check.Finding {
+	if pod.Ended() || !pod.runs() {
 		return nil
 	}
-	t, ok := c.Host.Time()
+	t, ok := pod.Host.Time()
 	if !ok {
 		return nil
 	}
 	if t.sampled {
-		fills := func(w Contention) bool { return w.fills() && w.setKnown && float64(w.set.Size()) >= t.cpus }
-		if own, known := c.takes(t); known && slices.ContainsFunc(c.Contended(), fills) {
-			return c.fillsNode(t, own)
+		fills := func(contention Contention) bool {
+			return contention.fills() && contention.setKnown && float64(contention.set.Size()) >= t.cpus
 		}
-		if !t.usedOutsidePods() || len(c.Contended()) == 0 {
+		if own, known := pod.takes(t); known && slices.ContainsFunc(pod.Contended(), fills) {
+			return pod.fillsNode(t, own)
+		}
+		if !t.usedOutsidePods() || len(pod.Contended()) == 0 {
 			return nil // cpu-starved-by-weight has the rest
 		}
-		return c.Host.shortOfCPU(t, c.Subject(""), facts.Yes)
+		return pod.Host.shortOfCPU(t, pod.Subject(""), facts.Yes)
 	}
-	if own, known := c.takes(t); known && own.cpus >= 0.5*t.cpus {
-		return c.fillsNode(t, own)
+	if own, known := pod.takes(t); known && own.cpus >= 0.5*t.cpus {
+		return pod.fillsNode(t, own)
 	}
-	out := c.Host.shortOfCPU(t, c.Subject(""), c.Host.waits(t))
+	out := pod.Host.shortOfCPU(t, pod.Subject(""), pod.Host.waits(t))
 	for i := range out {
 		out[i].Cap(report.Possible)
 	}
@@ -91,9 +93,9 @@ func podCPUBusy(c *Pod) []check.Finding {
 }
 
 // runs reports whether a container of the pod is running, or failed its probes while it ran. Only then can it have waited for a CPU.
-func (c *Pod) runs() bool {
-	for _, k := range c.Containers() {
-		if k.Running() || (k.End() != nil && len(exits.ContainerEvents(c.Pod, k, "Unhealthy")) > 0) {
+func (p *Pod) runs() bool {
+	for _, container := range p.Containers() {
+		if container.Running() || (container.End() != nil && len(exits.ContainerEvents(p.Pod, container, "Unhealthy")) > 0) {
 			return true
 		}
 	}
@@ -101,21 +103,21 @@ func (c *Pod) runs() bool {
 }
 
 // takes is what the pod itself uses.
-func (c *Pod) takes(t nodeTime) (taker, bool) {
-	for _, k := range t.takers {
-		if k.pod != nil && k.pod.UID == c.Object.UID {
-			return k, true
+func (p *Pod) takes(t nodeTime) (taker, bool) {
+	for _, taker := range t.takers {
+		if taker.pod != nil && taker.pod.UID == p.Object.UID {
+			return taker, true
 		}
 	}
 	return taker{}, false
 }
 
 // fillsNode reports a pod that uses most of its node's CPUs itself.
-func (c *Pod) fillsNode(t nodeTime, own taker) []check.Finding {
+func (p *Pod) fillsNode(t nodeTime, own taker) []check.Finding {
 	if t.used < busyShare*t.cpus {
 		return nil
 	}
-	f := check.NewFinding(report.NodeCPUBusy, report.Likely, c.Subject(""), fmt.Sprintf("The pod uses %s of the %.3g CPUs of its node, which has no idle CPU time.", check.Cores(own.cpus), t.cpus), t.because...)
+	f := check.NewFinding(report.NodeCPUBusy, report.Likely, p.Subject(""), fmt.Sprintf("The pod uses %s of the %.3g CPUs of its node, which has no idle CPU time.", check.Cores(own.cpus), t.cpus), t.because...)
 	f.Harm = t.used / t.cpus
 	f.Headline = fmt.Sprintf("the pod itself uses %.1f of its node's %.3g CPUs, and none are idle", own.cpus, t.cpus)
 	f.Remedies = []check.Remedy{{Summary: "Run the pod on a node with more CPUs."}, check.Instead("To spread the load, add replicas."), check.Instead("If this usage is unexpected, profile the program.")}
@@ -140,8 +142,11 @@ func (n *Node) shortOfCPU(t nodeTime, subject report.Subject, waits facts.Answer
 	}
 	finding := func(code report.Code, headline string, figures []report.Figure, fix ...check.Remedy) []check.Finding {
 		f := check.NewFinding(code, confidence, subject, fmt.Sprintf("%s is short of CPU time: %s within %s.", whose, headline, t.window), t.because...)
-		f.Headline, f.Figures, f.Remedies = headline, figures, fix
-		if f.Harm = t.used / t.cpus; code == report.NodeCPUSlowed {
+		f.Headline = headline
+		f.Figures = figures
+		f.Remedies = fix
+		f.Harm = t.used / t.cpus
+		if code == report.NodeCPUSlowed {
 			f.Harm = t.stolen / t.cpus
 		}
 		return []check.Finding{f}
@@ -179,7 +184,8 @@ func (n *Node) shortOfCPU(t nodeTime, subject report.Subject, waits facts.Answer
 		n.addStarvedPods(&out[0])
 	}
 	if load, e, ok := n.HighLoad(); ok {
-		out[0].Figures, out[0].Because = append(out[0].Figures, load), append(out[0].Because, e)
+		out[0].Figures = append(out[0].Figures, load)
+		out[0].Because = append(out[0].Because, e)
 	}
 	return out
 }

@@ -49,11 +49,11 @@ var slowing = []struct {
 func nodeCPUSlowed(n *Node) []check.Finding { return n.slowed(n.Subject(), slowedLately) }
 
 // podCPUSlowed says so of a pod that was there when a CPU stood still.
-func podCPUSlowed(c *Pod) []check.Finding {
-	if c.Ended() || !c.runs() {
+func podCPUSlowed(pod *Pod) []check.Finding {
+	if pod.Ended() || !pod.runs() {
 		return nil
 	}
-	return slices.DeleteFunc(c.Host.slowed(c.Subject(""), slowsPod), func(f check.Finding) bool { return f.Confidence != report.Proven })
+	return slices.DeleteFunc(pod.Host.slowed(pod.Subject(""), slowsPod), func(f check.Finding) bool { return f.Confidence != report.Proven })
 }
 
 func (n *Node) slowed(subject report.Subject, lately time.Duration) []check.Finding {
@@ -71,7 +71,8 @@ func (n *Node) slowed(subject report.Subject, lately time.Duration) []check.Find
 		if note.Time.HasWall && n.At.Sub(note.Time.Wall) > lately {
 			continue
 		}
-		confidence, when := report.Likely, ""
+		confidence := report.Likely
+		when := ""
 		if note.Time.HasWall {
 			when = ", last at " + note.Time.Wall.UTC().Format("15:04") + " UTC"
 			if s.kind == kernlog.CPUStuck {

@@ -66,12 +66,15 @@ func (n *Node) sampledTime() (nodeTime, bool) {
 	}
 	t := nodeTime{cpus: float64(all.Size()), sampled: true, window: check.Usec(float64(n.WallUsec))}
 	part := func(ticks uint64) float64 { return t.cpus * float64(ticks) / total }
-	t.used, t.interrupts, t.stolen = part(u.Busy), part(u.Interrupts), part(u.Stolen)
+	t.used = part(u.Busy)
+	t.interrupts = part(u.Interrupts)
+	t.stolen = part(u.Stolen)
 	t.because = []report.Evidence{n.FileEvidence(file, "cpu", fmt.Sprintf("+%d busy, +%d of it in interrupts, +%d idle, +%d stolen", u.Busy, u.Interrupts, u.Idle, u.Stolen), "ticks in the sample, of all CPUs")}
 	for _, id := range all.List() {
-		a, b := before[id], after[id]
-		spent := b.Busy - a.Busy + b.Idle - min(a.Idle, b.Idle)
-		if float64(b.Interrupts-min(a.Interrupts, b.Interrupts)) >= interruptedShare*float64(max(spent, 1)) {
+		cpuTime := before[id]
+		time := after[id]
+		spent := time.Busy - cpuTime.Busy + time.Idle - min(cpuTime.Idle, time.Idle)
+		if float64(time.Interrupts-min(cpuTime.Interrupts, time.Interrupts)) >= interruptedShare*float64(max(spent, 1)) {
 			t.interrupted = append(t.interrupted, id)
 		}
 	}
@@ -107,7 +110,7 @@ func (n *Node) timeFromKubelet() (nodeTime, bool) {
 }
 
 func sortTakers(list []taker) {
-	slices.SortStableFunc(list, func(a, b taker) int { return compareDesc(a.cpus, b.cpus) })
+	slices.SortStableFunc(list, func(left, right taker) int { return compareDesc(left.cpus, right.cpus) })
 }
 
 // podOf is the pod with that UID of the kubelet's, nil for none.
@@ -155,7 +158,10 @@ func (n *Node) takersBelow(g cgroup.Group, depth int) []taker {
 
 // service names the group below one outside of pods that used nearly all of it.
 func (n *Node) service(g cgroup.Group, used float64) taker {
-	const nearlyAll, deepest = 0.7, 6
+	const (
+		nearlyAll = 0.7
+		deepest   = 6
+	)
 	for range deepest {
 		names, _ := g.Children()
 		i := slices.IndexFunc(names[:min(len(names), maxSiblings)], func(name string) bool {
@@ -169,7 +175,8 @@ func (n *Node) service(g cgroup.Group, used float64) taker {
 	}
 	t := taker{name: strings.TrimPrefix(g.Path, "/"), cpus: used}
 	if unit := path.Base(g.Path); strings.HasSuffix(unit, ".service") || strings.HasSuffix(unit, ".scope") || strings.HasSuffix(unit, ".slice") {
-		t.name, t.unit = unit, unit
+		t.name = unit
+		t.unit = unit
 	}
 	return t
 }
@@ -177,9 +184,9 @@ func (n *Node) service(g cgroup.Group, used float64) taker {
 // shown names those who used most, in a few words.
 func (t nodeTime) shown() string {
 	var parts []string
-	for _, k := range t.takers[:min(len(t.takers), 3)] {
-		if k.cpus >= 0.05*t.cpus {
-			parts = append(parts, fmt.Sprintf("%s (%s)", k.name, check.Cores(k.cpus)))
+	for _, taker := range t.takers[:min(len(t.takers), 3)] {
+		if taker.cpus >= 0.05*t.cpus {
+			parts = append(parts, fmt.Sprintf("%s (%s)", taker.name, check.Cores(taker.cpus)))
 		}
 	}
 	return strings.Join(parts, ", ")

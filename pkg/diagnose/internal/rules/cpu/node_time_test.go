@@ -67,9 +67,13 @@ func exited(failedProbes int) func(*bundletest.Bundle) {
 }
 
 func nodeTimeFamily() bundletest.Family {
-	const stuck, hot = "watchdog: BUG: soft lockup - CPU#2 stuck for 23s! [kworker/2:1:12345]", "mce: CPU3: Core temperature above threshold, cpu clock throttled (total events = 1817)"
+	const (
+		stuck = "watchdog: BUG: soft lockup - CPU#2 stuck for 23s! [kworker/2:1:12345]"
+		hot   = "mce: CPU3: Core temperature above threshold, cpu clock throttled (total events = 1817)"
+	)
 	edits := bundletest.InOrder
-	busy, slowed := "node-cpu-busy@ ", "node-cpu-slowed@ "
+	busy := "node-cpu-busy@ "
+	slowed := "node-cpu-slowed@ "
 	return bundletest.Family{Name: "CPU time of the node", Codes: []report.Code{report.NodeCPUBusy, report.NodeCPUSlowed}, Cases: []bundletest.RuleCase{
 		{Name: "full, and pods wait", On: starvedPod, Node: true, Edit: edits(spends(98, 1, 0), podsWait(20e6)), Want: []string{busy + "proven"}},
 		{Name: "full, and nobody waits", On: starvedPod, Node: true, Edit: edits(spends(98, 1, 0), podsWait(1000)), Want: nil},

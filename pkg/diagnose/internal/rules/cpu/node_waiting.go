@@ -49,7 +49,9 @@ func (n *Node) mayWait(pod *corev1.Pod) bool {
 }
 
 func inBackOff(pod *corev1.Pod) bool {
-	return slices.ContainsFunc(facts.ContainersOf(pod), func(k facts.Container) bool { return !k.Init && !k.Running() && k.End() != nil })
+	return slices.ContainsFunc(facts.ContainersOf(pod), func(container facts.Container) bool {
+		return !container.Init && !container.Running() && container.End() != nil
+	})
 }
 
 // sampledWait is the part of the sample in which a pod waited for a CPU. A sample says nothing about a pod in back-off.
@@ -78,7 +80,7 @@ func (n *Node) waitingPods() []*corev1.Pod {
 			out = append(out, &n.Pods[i])
 		}
 	}
-	slices.SortStableFunc(out, func(a, b *corev1.Pod) int { return cmp.Compare(cpuRequest(a), cpuRequest(b)) })
+	slices.SortStableFunc(out, func(left, right *corev1.Pod) int { return cmp.Compare(cpuRequest(left), cpuRequest(right)) })
 	return out
 }
 
@@ -95,8 +97,8 @@ func (n *Node) starvedContainers() []starvedContainer {
 			out = append(out, starvedContainer{pod, s})
 		}
 	}
-	slices.SortStableFunc(out, func(a, b starvedContainer) int {
-		return cmp.Or(cmp.Compare(cpuRequest(a.pod), cpuRequest(b.pod)), cmp.Compare(b.waited, a.waited))
+	slices.SortStableFunc(out, func(left, right starvedContainer) int {
+		return cmp.Or(cmp.Compare(cpuRequest(left.pod), cpuRequest(right.pod)), cmp.Compare(right.waited, left.waited))
 	})
 	return out
 }
@@ -133,6 +135,7 @@ func (n *Node) addStarvedPods(f *check.Finding) {
 		return cpuRequest(pod) < cpuRequest(first.pod) && !sampled
 	})
 	if !unjudged {
-		f.Arithmetic, f.Remedies = own.Arithmetic, own.Remedies
+		f.Arithmetic = own.Arithmetic
+		f.Remedies = own.Remedies
 	}
 }

@@ -11,7 +11,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-const starvedCase, starvedName = "starved-until-the-probe-kills-it/", "linstor-controller-6c8d7f9b54-k4w9d"
+const (
+	starvedCase = "starved-until-the-probe-kills-it/"
+	starvedName = "linstor-controller-6c8d7f9b54-k4w9d"
+)
 
 func findingOf(list []report.Finding, code report.Code) (report.Finding, bool) {
 	i := slices.IndexFunc(list, func(f report.Finding) bool { return f.Code == code })

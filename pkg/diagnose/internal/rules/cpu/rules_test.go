@@ -31,13 +31,13 @@ func findings(b *bundletest.Bundle, node bool) []report.Finding {
 	if !node {
 		name = b.Pod().Spec.NodeName
 	}
-	e := facts.NewNode(b.Open(), name, time.Time{})
+	nodeFacts := facts.NewNode(b.Open(), name, time.Time{})
 	var found []check.Finding
 	if node {
-		found = slices.Concat(check.Apply(NodeRules, e), check.Apply(memory.NodeRules, e))
+		found = slices.Concat(check.Apply(NodeRules, nodeFacts), check.Apply(memory.NodeRules, nodeFacts))
 	} else {
-		c := facts.NewPod(e, b.Pod())
-		found = slices.Concat(check.Apply(PodRules, c), check.Apply(memory.PodRules, c))
+		pod := facts.NewPod(nodeFacts, b.Pod())
+		found = slices.Concat(check.Apply(PodRules, pod), check.Apply(memory.PodRules, pod))
 	}
 	check.Order(found)
 	out := check.Output(found)
@@ -55,6 +55,6 @@ func TestEveryCodeHasItsData(t *testing.T) {
 }
 
 func podIn(s *snapshot.Snapshot, node string, pod *corev1.Pod) *Pod {
-	e := facts.NewNode(s, node, time.Time{})
-	return podOf(facts.NewPod(e, pod))
+	nodeFacts := facts.NewNode(s, node, time.Time{})
+	return podOf(facts.NewPod(nodeFacts, pod))
 }

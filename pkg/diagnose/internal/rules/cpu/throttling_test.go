@@ -52,10 +52,12 @@ func throttlingFamily() bundletest.Family {
 	quota := "cpu-quota-throttled@app proven"
 	burst := "cpu-quota-burst-throttled@app proven"
 	parent := "cpu-parent-throttled@app proven"
-	history, idleNow := "cpu-throttle-history-only@app proven", "cpu-throttle-history-only@app likely"
+	history := "cpu-throttle-history-only@app proven"
+	idleNow := "cpu-throttle-history-only@app likely"
 	quiet := "cpu-not-throttled@app proven"
 	recurring := "cpu-quota-throttled@app likely"
-	old, idle := bundletest.Counts(20_000, 19_000, 1_800_000_000, 95_000_000), bundletest.CPUCounts{}
+	old := bundletest.Counts(20_000, 19_000, 1_800_000_000, 95_000_000)
+	idle := bundletest.CPUCounts{}
 	return bundletest.Family{Name: "throttling", Codes: []report.Code{
 		report.CPUQuotaOnExclusiveCPUs, report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled, report.CPUParentThrottled,
 		report.CPUNotThrottled, report.CPUThrottleHistoryOnly, report.CPULimitBelowNodeCPUs,
@@ -101,7 +103,8 @@ func throttlingFamily() bundletest.Family {
 			b.OneReading()
 		}, Want: []string{"cpu-not-throttled@app likely"}},
 		{Name: "samples out of order", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
-			a, z := "nodes/smt2/samples/0/at.json", "nodes/smt2/samples/1/at.json"
+			a := "nodes/smt2/samples/0/at.json"
+			z := "nodes/smt2/samples/1/at.json"
 			b.Files[a], b.Files[z] = b.Files[z], b.Files[a]
 		}, Want: []string{"cpu-quota-throttled@app likely"}},
 		{Name: "counters went down", On: bundletest.ThrottledPod, Edit: both(old, bundletest.Counts(-19_000, -18_500, -1_790_000_000, -94_000_000)), Want: nil},
@@ -283,9 +286,9 @@ func TestManyContainers(t *testing.T) {
 	b := bundletest.ThrottledPod(t)
 	first := b.Pod().Spec.Containers[0]
 	for i := range 200 {
-		k := *first.DeepCopy()
-		k.Name = fmt.Sprintf("c%d", i)
-		b.Pod().Spec.Containers = append(b.Pod().Spec.Containers, k)
+		container := *first.DeepCopy()
+		container.Name = fmt.Sprintf("c%d", i)
+		b.Pod().Spec.Containers = append(b.Pod().Spec.Containers, container)
 	}
 	data, err := json.Marshal(findings(b, false))
 	if err != nil {

@@ -9,9 +9,9 @@ import (
 // UnmeasuredQuota says how quickly a pod whose throttling was not read can spend its quota.
 var UnmeasuredQuota = check.Combiner[*facts.Pod]{Combine: unmeasuredQuota}
 
-func unmeasuredQuota(c *facts.Pod, findings []check.Finding) []check.Finding {
+func unmeasuredQuota(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	if i := check.Index(findings, report.EvidenceMissing); i >= 0 && findings[i].Reason == check.ReasonNotChecked && !check.Has(findings, report.ExclusiveCPUs) {
-		findings[i].Figures = append(findings[i].Figures, SpentByAll(c)...)
+		findings[i].Figures = append(findings[i].Figures, SpentByAll(pod)...)
 	}
 	return findings
 }

@@ -19,7 +19,8 @@ func leaving(n *Node) []check.Finding {
 	if len(out) > 0 || !n.NotKarpenters() {
 		return out
 	}
-	if out = n.PodsNotGone(); len(out) == 0 && len(n.Plan().Held) == 0 {
+	out = n.PodsNotGone()
+	if len(out) == 0 && len(n.Plan().Held) == 0 {
 		out = n.DrainFails()
 	}
 	return out

@@ -29,21 +29,21 @@ var (
 
 // ConfigFailed: OpenShift's operator says that it cannot update the node, and why.
 func (n *Node) ConfigFailed() []check.Finding {
-	o := n.State.Node
-	if o == nil || !slices.Contains([]string{"Degraded", "Unreconcilable"}, o.Annotations[configState]) {
+	node := n.State.Node
+	if node == nil || !slices.Contains([]string{"Degraded", "Unreconcilable"}, node.Annotations[configState]) {
 		return nil
 	}
-	reason := o.Annotations[configReason]
+	reason := node.Annotations[configReason]
 	f := check.NewFinding(report.NodeUpdateFailed, report.Proven, n.Subject(),
 		fmt.Sprintf("OpenShift's Machine Config Operator cannot update %s: %s.", n.Title(), check.Clip(reason)),
-		n.Field("metadata.annotations["+configState+"]", o.Annotations[configState], "the update has failed for now"),
+		n.Field("metadata.annotations["+configState+"]", node.Annotations[configState], "the update has failed for now"),
 		n.Field("metadata.annotations["+configReason+"]", check.Clip(reason), "the operator's error message"))
 	f.Headline = "OpenShift's Machine Config Operator cannot update the node"
 	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(reason))}
 	see := check.Remedy{Summary: "Fix the error in the message. The operator retries automatically.", Steps: change.Inspect("", "get", "machineconfigpools")}
-	if t, known := configErrors.Match(reason); known {
-		t.Describe(&f)
-		see.Summary = t.Fix
+	if match, known := configErrors.Match(reason); known {
+		match.Describe(&f)
+		see.Summary = match.Fix
 	}
 	f.Remedies = []check.Remedy{see}
 	return []check.Finding{f}
@@ -82,11 +82,11 @@ var talosEvicts = regexp.MustCompile(`\[talos\].*failed to evict pod ([\w.-]+/[\
 
 // talosDrain reports a failed drain by Talos, which records it only in the kernel log.
 func (n *Node) talosDrain() []check.Finding {
-	o := n.State.Node
-	if !strings.HasPrefix(o.Status.NodeInfo.OSImage, "Talos") {
+	node := n.State.Node
+	if !strings.HasPrefix(node.Status.NodeInfo.OSImage, "Talos") {
 		return nil
 	}
-	log, err := n.Snap.Node(o.Name).File("kernel.log")
+	log, err := n.Snap.Node(node.Name).File("kernel.log")
 	if err != nil {
 		return nil
 	}
@@ -94,7 +94,9 @@ func (n *Node) talosDrain() []check.Finding {
 	if len(found) == 0 {
 		return nil
 	}
-	line, pod, why := string(found[len(found)-1][0]), string(found[len(found)-1][1]), string(found[len(found)-1][2])
+	line := string(found[len(found)-1][0])
+	pod := string(found[len(found)-1][1])
+	why := string(found[len(found)-1][2])
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(), fmt.Sprintf("Talos cannot drain %s: %s.", n.Title(), check.Clip(line)),
 		report.Evidence{Source: "node:kernel.log", Field: "last line of the drain", Value: check.Clip(line), Means: "Talos drains the node before an upgrade or a reboot"})
 	f.Headline = "Talos cannot evict pod " + check.Truncate(pod, 100)
@@ -102,9 +104,10 @@ func (n *Node) talosDrain() []check.Finding {
 	f.Remedies = []check.Remedy{{Summary: "Find the PodDisruptionBudget that allows 0 disruptions. The usual causes are an unhealthy pod or a single replica.", Steps: change.Inspect("", "get", "poddisruptionbudgets", "-A")}}
 	f.Reason = "DrainFailed"
 	if drainErrors.Is(why, "EvictedPodMoved") {
-		f.Reason, f.ShortFix = "EvictedPodMoved", "reboot the node"
+		f.Reason = "EvictedPodMoved"
+		f.ShortFix = "reboot the node"
 		f.Headline = "Talos waits for pod " + check.Truncate(pod, 100) + ", which has already moved to another node"
-		f.Remedies = []check.Remedy{{Summary: "Reboot the node, then upgrade it without another drain. Update Talos, which should not wait for a pod that has moved.", Steps: change.Run(change.Modifies, "talosctl", "-n", o.Name, "reboot").Irreversible("The containers that a reboot stops cannot be restored."),
+		f.Remedies = []check.Remedy{{Summary: "Reboot the node, then upgrade it without another drain. Update Talos, which should not wait for a pod that has moved.", Steps: change.Run(change.Modifies, "talosctl", "-n", node.Name, "reboot").Irreversible("The containers that a reboot stops cannot be restored."),
 			Cautions: report.Warn(report.CautionRestart, "The pods that are still on the node restart.")}}
 	}
 	return []check.Finding{f}

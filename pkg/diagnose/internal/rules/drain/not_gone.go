@@ -20,27 +20,29 @@ const karpenterFinalizer = "karpenter.sh/termination"
 
 // NotGone reports a deleted Node that finalizers keep. idle means that Karpenter is not running to remove its own.
 func (n *Node) NotGone(idle bool) []check.Finding {
-	o := n.State.Node
+	node := n.State.Node
 	if !n.DeletionOverdue() {
 		return nil
 	}
-	late := scaledown.FormatDuration(n.At.Sub(o.DeletionTimestamp.Time))
-	i := max(0, slices.Index(o.Finalizers, karpenterFinalizer))
-	finalizer := check.Truncate(o.Finalizers[i], 80)
+	late := scaledown.FormatDuration(n.At.Sub(node.DeletionTimestamp.Time))
+	i := max(0, slices.Index(node.Finalizers, karpenterFinalizer))
+	finalizer := check.Truncate(node.Finalizers[i], 80)
 	if f, gone := n.FinalizerFinding(finalizer); gone {
 		return []check.Finding{f}
 	}
 	owner := facts.FinalizerOwner(finalizer)
-	deleted := n.Field("metadata.deletionTimestamp", check.UTC(o.DeletionTimestamp.Time), "when deletion of the Node was requested")
-	deleted.At = *o.DeletionTimestamp
+	deleted := n.Field("metadata.deletionTimestamp", check.UTC(node.DeletionTimestamp.Time), "when deletion of the Node was requested")
+	deleted.At = *node.DeletionTimestamp
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
-		fmt.Sprintf("%s was deleted %s ago but still exists: the API server keeps it until its finalizers are removed: %s.", n.Title(), late, scaledown.JoinFirstFew(o.Finalizers)),
-		n.Field("metadata.finalizers", check.Truncate(strings.Join(o.Finalizers, ", "), 300), "the API server keeps the node until they are removed"), deleted)
+		fmt.Sprintf("%s was deleted %s ago but still exists: the API server keeps it until its finalizers are removed: %s.", n.Title(), late, scaledown.JoinFirstFew(node.Finalizers)),
+		n.Field("metadata.finalizers", check.Truncate(strings.Join(node.Finalizers, ", "), 300), "the API server keeps the node until they are removed"), deleted)
 	f.Headline = "deleted " + late + " ago, but finalizer " + finalizer + " remains"
-	f.Reason, f.Key, f.ShortFix = "Finalizer", finalizer, "check the finalizer"
-	off := check.Remedy{Steps: change.RemoveFinalizers(change.Node(o.Name)),
+	f.Reason = "Finalizer"
+	f.Key = finalizer
+	f.ShortFix = "check the finalizer"
+	off := check.Remedy{Steps: change.RemoveFinalizers(change.Node(node.Name)),
 		Cautions: report.Warn(report.CautionPrecondition, "Removing the finalizer skips its cleanup. Confirm that the instance is terminated at the cloud provider.")}
-	if others := slices.Delete(slices.Clone(o.Finalizers), i, i+1); len(others) > 0 {
+	if others := slices.Delete(slices.Clone(node.Finalizers), i, i+1); len(others) > 0 {
 		off.Warn(report.CautionSideEffect, "The command also removes "+check.Clip(scaledown.JoinFirstFew(others))+".")
 	}
 	switch {
@@ -70,7 +72,7 @@ func (n *Node) PodsNotGone() []check.Finding {
 	if len(late) == 0 {
 		return nil
 	}
-	slices.SortStableFunc(late, func(a, b *corev1.Pod) int { return a.DeletionTimestamp.Compare(b.DeletionTimestamp.Time) })
+	slices.SortStableFunc(late, func(left, right *corev1.Pod) int { return left.DeletionTimestamp.Compare(right.DeletionTimestamp.Time) })
 	first := late[0]
 	span := scaledown.FormatDuration(n.At.Sub(first.DeletionTimestamp.Time))
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
@@ -89,7 +91,8 @@ func (n *Node) PodsNotGone() []check.Finding {
 	f.Remedies = []check.Remedy{{Summary: "Find out why the pod is stuck in Terminating.", Steps: change.ExplainPod(first.Namespace, first.Name)}}
 	if n.State.ReadyStatus() == corev1.ConditionUnknown {
 		f.Headline = "a drain waits for " + check.Plural(len(late), "pod") + " stuck in Terminating: the kubelet is unreachable"
-		f.Reason, f.ShortFix = "NodeUnreachable", "taint it out-of-service"
+		f.Reason = "NodeUnreachable"
+		f.ShortFix = "taint it out-of-service"
 		const withTaint = 26 // the first minor version that acts on the taint without a gate
 		r := check.Remedy{Summary: "If the machine is permanently off, taint the node out-of-service. Kubernetes then deletes the pods and detaches their volumes.",
 			Steps:    change.Taint(n.State.Node, corev1.Taint{Key: corev1.TaintNodeOutOfService, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute}),

@@ -38,26 +38,27 @@ func notManaged(n *Node) []check.Finding {
 	} else {
 		n.Gaps.AddError("cluster/nodeclaims.karpenter.sh.json", n.ClaimsErr, "only the node's labels show that Karpenter does not manage it", "collect nodeclaims.karpenter.sh (list)")
 	}
-	s := n.Autoscaler()
+	autoscaler := n.Autoscaler()
 	removed := "is"
 	by := "Karpenter does not manage it, and no Cluster Autoscaler was found"
-	switch a := n.Autoscaled(); {
-	case a != nil:
-		confidence, removed = report.Possible, "may be"
+	switch membership := n.Autoscaled(); {
+	case membership != nil:
+		confidence = report.Possible
+		removed = "may be"
 		by = "Karpenter does not manage it, and it could not be matched to a Cluster Autoscaler node group, though it may be in one"
-		because = append(because, a.Tie)
-	case s.StatusErr == nil:
+		because = append(because, membership.Tie)
+	case autoscaler.StatusErr == nil:
 		by = "Karpenter does not manage it, and it is in none of the Cluster Autoscaler's node groups"
-		because = append(because, report.Evidence{Source: n.Autoscaler().StatusSource(), Field: "status.nodeGroups", Value: check.Plural(len(s.Status.Groups), "node group"), Means: "other nodes account for their whole size"})
+		because = append(because, report.Evidence{Source: n.Autoscaler().StatusSource(), Field: "status.nodeGroups", Value: check.Plural(len(autoscaler.Status.Groups), "node group"), Means: "other nodes account for their whole size"})
 	default:
 		n.NoteStatus("no Cluster Autoscaler pod was found, but one may run outside the cluster")
 	}
 	f := check.NewFinding(report.NotManaged, confidence, n.Subject(), "", because...)
 	f.Headline = "neither Karpenter nor Cluster Autoscaler manages the node"
-	if a := n.Autoscaled(); a != nil {
+	if membership := n.Autoscaled(); membership != nil {
 		f.Headline = "no autoscaler is known to manage the node: it matches no node group"
 	}
-	if other, ok := n.otherAutoscaler(); ok && n.Autoscaled() == nil && s.StatusErr != nil {
+	if other, ok := n.otherAutoscaler(); ok && n.Autoscaled() == nil && autoscaler.StatusErr != nil {
 		f.Cap(report.Possible)
 		f.Reason = "OtherAutoscaler"
 		f.Headline = "neither Karpenter nor Cluster Autoscaler manages the node"
@@ -90,10 +91,12 @@ func notManaged(n *Node) []check.Finding {
 
 // machineOf is the Machine of the node: OpenShift's, or that of Cluster API.
 func machineOf(node *corev1.Node) (resource, namespace, name string, ok bool) {
-	if namespace, name, ok = strings.Cut(node.Annotations["machine.openshift.io/machine"], "/"); ok {
+	namespace, name, ok = strings.Cut(node.Annotations["machine.openshift.io/machine"], "/")
+	if ok {
 		return "machines.machine.openshift.io", namespace, name, true
 	}
-	namespace, name = node.Annotations["cluster.x-k8s.io/cluster-namespace"], node.Annotations["cluster.x-k8s.io/machine"]
+	namespace = node.Annotations["cluster.x-k8s.io/cluster-namespace"]
+	name = node.Annotations["cluster.x-k8s.io/machine"]
 	return "machines.cluster.x-k8s.io", namespace, name, namespace != "" && name != ""
 }
 
@@ -105,7 +108,7 @@ func (n *Node) otherAutoscaler() (string, bool) {
 	pods, _ := n.Snap.Pods()
 	for i := range pods {
 		p := &pods[i]
-		if facts.IsActivePod(p) && (otherAutoscalers.MatchString(p.Name) || slices.ContainsFunc(p.Spec.Containers, func(k corev1.Container) bool { return otherAutoscalers.MatchString(k.Image) })) {
+		if facts.IsActivePod(p) && (otherAutoscalers.MatchString(p.Name) || slices.ContainsFunc(p.Spec.Containers, func(container corev1.Container) bool { return otherAutoscalers.MatchString(container.Image) })) {
 			return p.Namespace + "/" + p.Name, true
 		}
 	}

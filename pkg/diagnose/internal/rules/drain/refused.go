@@ -41,7 +41,8 @@ func (n *Node) Refused() []check.Finding {
 		f.Remedies = []check.Remedy{{Summary: "Make only one PodDisruptionBudget select the pod: narrow the selectors of " + scaledown.JoinFirstFew(names) + ".",
 			Steps: change.Inspect(h.Pod.Namespace, "get", "poddisruptionbudgets"), Effect: "the remaining PodDisruptionBudget then decides"}, check.Instead("If they are duplicates, delete all but one.")}
 		if n.Considered() != nil { // a blocker of the node, whose fix is simulated
-			f.Subject, f.Headline = n.Subject(), check.Headline(fmt.Sprintf("%d PodDisruptionBudgets select pod %s, so it cannot be evicted", len(h.PDBs), name))
+			f.Subject = n.Subject()
+			f.Headline = check.Headline(fmt.Sprintf("%d PodDisruptionBudgets select pod %s, so it cannot be evicted", len(h.PDBs), name))
 			f.Remedies = append(scaledown.Remedies(scaledown.BaseOverlay(n.Cluster).DropDuplicates(h.PDBs)...), f.Remedies...)
 		}
 		reported := slices.ContainsFunc(out, func(other check.Finding) bool { return other.Subject == f.Subject && other.Key == f.Key })

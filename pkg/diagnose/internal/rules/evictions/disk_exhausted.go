@@ -77,20 +77,21 @@ func podWithMostProcesses(n *facts.Node) (whose string, most uint64, ok bool) {
 	}
 	for _, p := range stats.Pods {
 		if p.Processes != nil && p.Processes.Count != nil && *p.Processes.Count > most {
-			whose, most = p.PodRef.Namespace+"/"+p.PodRef.Name, *p.Processes.Count
+			whose = p.PodRef.Namespace + "/" + p.PodRef.Name
+			most = *p.Processes.Count
 		}
 	}
 	return whose, most, most > 0
 }
 
 // podDiskExhausted repeats the finding for a pod whose events show "no space left".
-func podDiskExhausted(c *facts.Pod) []check.Finding {
-	events := c.PodEvents("Unhealthy", "Failed", "FailedCreatePodSandBox", "FailedMount", "FailedPostStartHook", "FailedPreStopHook", "BackOff")
+func podDiskExhausted(pod *facts.Pod) []check.Finding {
+	events := pod.PodEvents("Unhealthy", "Failed", "FailedCreatePodSandBox", "FailedMount", "FailedPostStartHook", "FailedPreStopHook", "BackOff")
 	i := slices.IndexFunc(events, func(e corev1.Event) bool { return diskEvents.Is(e.Message, "NoSpaceLeft") })
-	if i < 0 || c.Node.Name == "" {
+	if i < 0 || pod.Node.Name == "" {
 		return nil
 	}
-	out := diskExhausted(c.Node)
+	out := diskExhausted(pod.Node)
 	for j := range out {
 		out[j].Because = append(out[j].Because, facts.EventEvidence(events[i], "the error in the pod"))
 	}

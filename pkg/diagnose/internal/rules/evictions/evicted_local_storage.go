@@ -22,36 +22,39 @@ func init() { podRule(evictedLocalStorage, report.EvictedLocalStorage) }
 // of its own for the node's disk, whatever room the node had: sizeLimit of an
 // emptyDir volume, limits.ephemeral-storage of one container, or of all together
 // (kubelet 1.34 to 1.38, localStorageEviction).
-func evictedLocalStorage(c *facts.Pod) []check.Finding {
-	t, ok := nodepressure.LastEviction(c)
-	if !ok || !t.Done {
+func evictedLocalStorage(pod *facts.Pod) []check.Finding {
+	evicted, ok := nodepressure.LastEviction(pod)
+	if !ok || !evicted.Done {
 		return nil
 	}
-	subject, counted, limit := c.Subject(""), "", asLimit(t.Limit)
+	subject := pod.Subject("")
+	counted := ""
+	limit := asLimit(evicted.Limit)
 	var because []report.Evidence
 	var arithmetic string
 	var remedies []check.Remedy
 	var headline string
-	switch t.Kind {
+	switch evicted.Kind {
 	case eviction.EmptyDirLimit:
-		headline = fmt.Sprintf("volume %s exceeded its sizeLimit of %s", t.Volume, limit)
+		headline = fmt.Sprintf("volume %s exceeded its sizeLimit of %s", evicted.Volume, limit)
 		counted = "all files in the volume"
-		for i, v := range c.Object.Spec.Volumes {
-			if v.Name != t.Volume || v.EmptyDir == nil {
+		for i, v := range pod.Object.Spec.Volumes {
+			if v.Name != evicted.Volume || v.EmptyDir == nil {
 				continue
 			}
 			size := "none"
 			if v.EmptyDir.SizeLimit != nil {
 				size = v.EmptyDir.SizeLimit.String()
 			}
-			because = append(because, c.PodField(fmt.Sprintf("spec.volumes[%d].emptyDir.sizeLimit", i), size, "volume "+v.Name+mediumText(v.EmptyDir.Medium)+mountedBy(c, v.Name)))
+			because = append(because, pod.PodField(fmt.Sprintf("spec.volumes[%d].emptyDir.sizeLimit", i), size, "volume "+v.Name+mediumText(v.EmptyDir.Medium)+mountedBy(pod, v.Name)))
 		}
-		remedies = check.Remedy{Summary: fmt.Sprintf("Raise the sizeLimit of volume %s.", t.Volume)}.WithInstead("Write the data to a PersistentVolumeClaim.")
-		if t.Volume == "" {
-			headline, remedies[0].Summary = "an emptyDir volume exceeded its sizeLimit", "Raise the sizeLimit of the busiest emptyDir volume."
+		remedies = check.Remedy{Summary: fmt.Sprintf("Raise the sizeLimit of volume %s.", evicted.Volume)}.WithInstead("Write the data to a PersistentVolumeClaim.")
+		if evicted.Volume == "" {
+			headline = "an emptyDir volume exceeded its sizeLimit"
+			remedies[0].Summary = "Raise the sizeLimit of the busiest emptyDir volume."
 		} else if size, ok := twice(limit); ok {
-			remedies = []check.Remedy{fix.ChangeVolume(c, t.Volume, fmt.Sprintf("Raise sizeLimit to %s. Demand above the current limit is unknown, so check usage afterwards.", size.String()), size)}
-			if all := resourcehelper.PodLimits(c.Object, resourcehelper.PodResourcesOptions{})[corev1.ResourceEphemeralStorage]; !all.IsZero() && all.Cmp(size) <= 0 {
+			remedies = []check.Remedy{fix.ChangeVolume(pod, evicted.Volume, fmt.Sprintf("Raise sizeLimit to %s. Demand above the current limit is unknown, so check usage afterwards.", size.String()), size)}
+			if all := resourcehelper.PodLimits(pod.Object, resourcehelper.PodResourcesOptions{})[corev1.ResourceEphemeralStorage]; !all.IsZero() && all.Cmp(size) <= 0 {
 				remedies[0].Summary += fmt.Sprintf(" Also raise limits.ephemeral-storage (%s), which includes the volume.", all.String())
 			}
 		}
@@ -60,60 +63,62 @@ func evictedLocalStorage(c *facts.Pod) []check.Finding {
 		counted = "writable layers, logs and emptyDir volumes of all containers"
 		headline = "the pod exceeded its total ephemeral-storage limit of " + limit
 		var terms []string
-		for _, k := range c.Containers() {
-			if q, ok := k.Resources.Limits[corev1.ResourceEphemeralStorage]; ok {
+		for _, container := range pod.Containers() {
+			if q, ok := container.Resources.Limits[corev1.ResourceEphemeralStorage]; ok {
 				terms = append(terms, q.String())
-				because = append(because, c.PodField(k.Field("spec")+".resources.limits.ephemeral-storage", q.String(), ""))
+				because = append(because, pod.PodField(container.Field("spec")+".resources.limits.ephemeral-storage", q.String(), ""))
 			}
 		}
 		if len(terms) > 0 {
 			arithmetic = strings.Join(terms, ", ") + " → " + limit + " (only the largest init container counts)"
 		}
-		only := c.OnlyContainerName()
-		if of := runningWithStorageLimit(c); only == "" && len(of) == 1 {
+		only := pod.OnlyContainerName()
+		if of := runningWithStorageLimit(pod); only == "" && len(of) == 1 {
 			only = of[0]
 			headline = fmt.Sprintf("the pod exceeded %s of ephemeral-storage, the limit set only on %s", limit, only)
 		}
-		remedies = moreStorage(c, only, limit, "Raise limits.ephemeral-storage of the container that writes the most. The kubelet does not report which container that is.")
+		remedies = moreStorage(pod, only, limit, "Raise limits.ephemeral-storage of the container that writes the most. The kubelet does not report which container that is.")
 		remedies[0].Effect = "The sum of the containers' limits applies to the whole pod, including emptyDir volumes."
 	case eviction.ContainerStorageLimit:
 		counted = "the writable layer and logs"
 		headline = "exceeded limits.ephemeral-storage of " + limit
-		subject = c.Subject(t.Container)
-		if t.Container == "" {
+		subject = pod.Subject(evicted.Container)
+		if evicted.Container == "" {
 			headline = "a container exceeded limits.ephemeral-storage of " + limit
 		}
-		for _, k := range c.Containers() {
-			if k.Name == t.Container {
-				because = append(because, c.PodField(k.Field("spec")+".resources.limits.ephemeral-storage", check.QuantityOrNone(k.Resources.Limits, corev1.ResourceEphemeralStorage), ""))
+		for _, container := range pod.Containers() {
+			if container.Name == evicted.Container {
+				because = append(because, pod.PodField(container.Field("spec")+".resources.limits.ephemeral-storage", check.QuantityOrNone(container.Resources.Limits, corev1.ResourceEphemeralStorage), ""))
 			}
 		}
-		remedies = moreStorage(c, t.Container, limit, "Raise limits.ephemeral-storage of container "+t.Container+".")
+		remedies = moreStorage(pod, evicted.Container, limit, "Raise limits.ephemeral-storage of container "+evicted.Container+".")
 		remedies[0].Effect = "Volumes count toward the pod's total limit, but not toward a single container's limit."
 	default:
 		return nil
 	}
 	summary := "The kubelet evicted the pod"
-	if !t.At.IsZero() {
-		summary += " at " + check.UTC(t.At)
+	if !evicted.At.IsZero() {
+		summary += " at " + check.UTC(evicted.At)
 	}
-	f := check.NewFinding(report.EvictedLocalStorage, report.Proven, subject, fmt.Sprintf("%s: %s (%s count). The pod exceeded its own limit; the node was not short of disk or memory.", summary, t.CauseText(), counted))
+	f := check.NewFinding(report.EvictedLocalStorage, report.Proven, subject, fmt.Sprintf("%s: %s (%s count). The pod exceeded its own limit; the node was not short of disk or memory.", summary, evicted.CauseText(), counted))
 	f.Reason = "EphemeralStorageLimit"
-	if t.Kind == eviction.EmptyDirLimit {
-		f.Reason, f.Key = "EmptyDirSizeLimit", t.Volume
+	if evicted.Kind == eviction.EmptyDirLimit {
+		f.Reason = "EmptyDirSizeLimit"
+		f.Key = evicted.Volume
 	}
-	f.Headline, f.Figures = headline, evictionFigures(c, t)
-	f.Because = append(evictionEvidence(c, t), because...)
+	f.Headline = headline
+	f.Figures = evictionFigures(pod, evicted)
+	f.Because = append(evictionEvidence(pod, evicted), because...)
 	f.Arithmetic = arithmetic
 	f.Remedies = remedies
 	return []check.Finding{f}
 }
 
 // runningWithStorageLimit leaves out init containers, which have ended, and whose limits are not added to the pod's.
-func runningWithStorageLimit(c *facts.Pod) (names []string) {
-	for _, k := range c.Containers() {
-		if _, limited := k.Resources.Limits[corev1.ResourceEphemeralStorage]; limited && (!k.Init || k.Sidecar) {
-			names = append(names, k.Name)
+func runningWithStorageLimit(pod *facts.Pod) (names []string) {
+	for _, container := range pod.Containers() {
+		if _, limited := container.Resources.Limits[corev1.ResourceEphemeralStorage]; limited && (!container.Init || container.Sidecar) {
+			names = append(names, container.Name)
 		}
 	}
 	return names
@@ -121,12 +126,12 @@ func runningWithStorageLimit(c *facts.Pod) (names []string) {
 
 // moreStorage doubles a container's limit for the node's disk; otherwise is what to do
 // where the limit cannot be read, or is not one container's.
-func moreStorage(c *facts.Pod, container, limit, otherwise string) []check.Remedy {
+func moreStorage(pod *facts.Pod, container, limit, otherwise string) []check.Remedy {
 	size, ok := twice(limit)
 	if !ok || container == "" {
 		return check.Remedy{Summary: otherwise}.WithInstead("Keep fewer temporary files and logs in the container.")
 	}
-	return []check.Remedy{fix.Change(c, container, "Raise limits.ephemeral-storage. Demand above the current limit is unknown, so check usage afterwards.", nil, corev1.ResourceList{corev1.ResourceEphemeralStorage: size})}
+	return []check.Remedy{fix.Change(pod, container, "Raise limits.ephemeral-storage. Demand above the current limit is unknown, so check usage afterwards.", nil, corev1.ResourceList{corev1.ResourceEphemeralStorage: size})}
 }
 
 // asLimit is a limit of the kubelet's message as people write it: the kubelet adds up the
@@ -161,12 +166,12 @@ func mediumText(m corev1.StorageMedium) string {
 }
 
 // mountedBy names the containers that can write to a volume.
-func mountedBy(c *facts.Pod, volume string) string {
+func mountedBy(pod *facts.Pod, volume string) string {
 	var names []string
-	for _, k := range c.Containers() {
-		for _, m := range k.VolumeMounts {
+	for _, container := range pod.Containers() {
+		for _, m := range container.VolumeMounts {
 			if m.Name == volume && !m.ReadOnly {
-				names = append(names, k.Name)
+				names = append(names, container.Name)
 				break
 			}
 		}

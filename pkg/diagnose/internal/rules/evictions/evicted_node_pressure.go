@@ -28,36 +28,40 @@ func init() { podRule(evictedNodePressure, report.EvictedNodePressure) }
 // the node was short of memory, disk space, inodes or process numbers (kubelet 1.34 to
 // 1.37, eviction manager). Only a pod that has ended was evicted; the
 // event alone is an attempt.
-func evictedNodePressure(c *facts.Pod) []check.Finding {
-	t, ok := nodepressure.LastEviction(c)
+func evictedNodePressure(pod *facts.Pod) []check.Finding {
+	evicted, ok := nodepressure.LastEviction(pod)
 	if !ok {
-		return namesakeEvicted(c)
+		return namesakeEvicted(pod)
 	}
-	if !t.Done {
+	if !evicted.Done {
 		return nil
 	}
-	switch t.Kind {
+	switch evicted.Kind {
 	case eviction.NodeLow, eviction.NodeCondition, eviction.Unknown:
-		return []check.Finding{evictedFinding(c, t)}
+		return []check.Finding{evictedFinding(pod, evicted)}
 	}
 	return nil
 }
 
 // namesakeEvicted speaks of the pod that had this one's name before, as a StatefulSet makes them. Only its events are left.
-func namesakeEvicted(c *facts.Pod) []check.Finding {
-	events := evictionsOfName(c)
+func namesakeEvicted(pod *facts.Pod) []check.Finding {
+	events := evictionsOfName(pod)
 	for _, e := range slices.Backward(events) {
-		t := nodepressure.Eviction{Message: eviction.ParseMessage(e.Message), At: facts.LastSeen(e)}
+		eviction := nodepressure.Eviction{Message: eviction.ParseMessage(e.Message), At: facts.LastSeen(e)}
 
-		f := check.NewFinding(report.EvictedNodePressure, report.Likely, c.Subject(""), fmt.Sprintf("The previous pod with this name was evicted at %s: %s.", check.UTC(t.At), t.CauseText()),
+		f := check.NewFinding(report.EvictedNodePressure, report.Likely, pod.Subject(""), fmt.Sprintf("The previous pod with this name was evicted at %s: %s.", check.UTC(eviction.At), eviction.CauseText()),
 			facts.EventEvidence(e, "event for a pod with the same name and a different UID"))
-		f.Severity, f.State, f.Headline, f.Figures = report.Info, "made anew", "the previous pod was evicted: "+t.Headline(), evictionFigures(c, t)
-		if n := evictionCount(c); n > 1 {
-			f.Severity, f.Harm = report.Warning, float64(n)
-			f.Headline = check.Headline(fmt.Sprintf("evicted %d times: %s", n, t.Headline()))
-			f.Remedies = evictionRemedies(c.Node, t)
+		f.Severity = report.Info
+		f.State = "made anew"
+		f.Headline = "the previous pod was evicted: " + eviction.Headline()
+		f.Figures = evictionFigures(pod, eviction)
+		if n := evictionCount(pod); n > 1 {
+			f.Severity = report.Warning
+			f.Harm = float64(n)
+			f.Headline = check.Headline(fmt.Sprintf("evicted %d times: %s", n, eviction.Headline()))
+			f.Remedies = evictionRemedies(pod.Node, eviction)
 		}
-		if more, ok := requestUse(c, t); ok {
+		if more, ok := requestUse(pod, eviction); ok {
 			f.Remedies = more
 		}
 		return []check.Finding{f}
@@ -65,130 +69,135 @@ func namesakeEvicted(c *facts.Pod) []check.Finding {
 	return nil
 }
 
-func evictedFinding(c *facts.Pod, t nodepressure.Eviction) check.Finding {
+func evictedFinding(pod *facts.Pod, evicted nodepressure.Eviction) check.Finding {
 	did := "evicted the pod"
-	if t.Kind == eviction.NodeCondition {
+	if evicted.Kind == eviction.NodeCondition {
 		did = "rejected the pod at admission"
 	}
 	summary := "The kubelet " + did
-	if !t.At.IsZero() {
-		summary += " at " + check.UTC(t.At)
+	if !evicted.At.IsZero() {
+		summary += " at " + check.UTC(evicted.At)
 	}
-	summary += ": " + t.CauseText()
-	if who := t.ConsumersText(); who != "" {
+	summary += ": " + evicted.CauseText()
+	if who := evicted.ConsumersText(); who != "" {
 		summary += "; " + who
 	}
-	rank, because := rank(c, t)
+	rank, because := rank(pod, evicted)
 	if rank != "" {
 		summary += "; " + rank
 	}
-	f := check.NewFinding(report.EvictedNodePressure, report.Proven, c.Subject(""), summary+". This was not an OOM kill.")
-	signal := nodepressure.IdentifySignal(c.Node, t).Signal()
-	f.Reason, f.Key = facts.ReasonEvicted, cmp.Or(t.Resource, t.Conditions)
-	if t.Kind == eviction.Unknown {
+	f := check.NewFinding(report.EvictedNodePressure, report.Proven, pod.Subject(""), summary+". This was not an OOM kill.")
+	signal := nodepressure.IdentifySignal(pod.Node, evicted).Signal()
+	f.Reason = facts.ReasonEvicted
+	f.Key = cmp.Or(evicted.Resource, evicted.Conditions)
+	if evicted.Kind == eviction.Unknown {
 		f.Cap(report.Likely)
 	}
-	f.Headline, _ = shortage(c.Node, t)
-	f.Figures, f.Because = evictionFigures(c, t), append(evictionEvidence(c, t), because...)
-	addSignal(c.Node, &f, t)
-	f.Because = append(f.Because, noOOM(c)...)
-	f.Remedies = evictionRemedies(c.Node, t)
-	if disk, ok := freedSince(c.Node, t); ok {
-		disk.describe(c, t, &f)
+	f.Headline, _ = shortage(pod.Node, evicted)
+	f.Figures = evictionFigures(pod, evicted)
+	f.Because = append(evictionEvidence(pod, evicted), because...)
+	addSignal(pod.Node, &f, evicted)
+	f.Because = append(f.Because, noOOM(pod)...)
+	f.Remedies = evictionRemedies(pod.Node, evicted)
+	if disk, ok := freedSince(pod.Node, evicted); ok {
+		disk.describe(pod, evicted, &f)
 	}
-	if t.Resource == string(corev1.ResourceMemory) && len(t.Consumers) == 0 && t.Threshold != "" && signal != nodepressure.SignalAllocatable && alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSGuaranteed {
+	if evicted.Resource == string(corev1.ResourceMemory) && len(evicted.Consumers) == 0 && evicted.Threshold != "" && signal != nodepressure.SignalAllocatable && alloc.QOSClass(pod.Object, pod.Rules) == corev1.PodQOSGuaranteed {
 		f.Remedies = []check.Remedy{{Summary: "Free memory on the node. A Guaranteed pod is evicted only because of other usage, such as system services."}, check.Instead("To have other pods evicted first, raise the pod's priority."), check.Instead("If the eviction threshold is higher than the node needs, lower it.")}
 	}
-	if since := clearedAt(c.Node, corev1.NodeConditionType(t.Conditions)); since.After(c.Object.CreationTimestamp.Time) && len(nodepressure.ActiveConditions(c.Node)) == 0 {
-		f.Figures = append(f.Figures, report.FigureNote.Row("the pressure cleared at "+c.Clocks([]time.Time{since})))
-		f.Remedies = []check.Remedy{{Summary: "Delete this pod and recreate it, unless its controller already has. The node accepts pods again; if the pressure returns, check what fills the node.", Steps: change.Delete(change.Pod(c.Object.Namespace, c.Object.Name))}}
-		if metav1.GetControllerOfNoCopy(c.Object) == nil { // deleting it would lose its spec
-			f.Remedies[0] = fix.RestartPod(c, "Recreate this pod: the node accepts pods again. If the pressure returns, check what fills the node.")
+	if since := clearedAt(pod.Node, corev1.NodeConditionType(evicted.Conditions)); since.After(pod.Object.CreationTimestamp.Time) && len(nodepressure.ActiveConditions(pod.Node)) == 0 {
+		f.Figures = append(f.Figures, report.FigureNote.Row("the pressure cleared at "+pod.Clocks([]time.Time{since})))
+		f.Remedies = []check.Remedy{{Summary: "Delete this pod and recreate it, unless its controller already has. The node accepts pods again; if the pressure returns, check what fills the node.", Steps: change.Delete(change.Pod(pod.Object.Namespace, pod.Object.Name))}}
+		if metav1.GetControllerOfNoCopy(pod.Object) == nil { // deleting it would lose its spec
+			f.Remedies[0] = fix.RestartPod(pod, "Recreate this pod: the node accepts pods again. If the pressure returns, check what fills the node.")
 		}
 	}
-	if _, still := nodepressure.ConditionEvidence(c.Node, nodepressure.SignalMemory); still && t.Resource == string(corev1.ResourceMemory) && signal != nodepressure.SignalAllocatable {
-		if beside, ok := memoryOutsidePods(c.Node); ok {
-			f.Figures, f.Because, f.Remedies = append(f.Figures, beside.figure), append(f.Because, beside.evidence), append([]check.Remedy{beside.remedy}, f.Remedies...)
+	if _, still := nodepressure.ConditionEvidence(pod.Node, nodepressure.SignalMemory); still && evicted.Resource == string(corev1.ResourceMemory) && signal != nodepressure.SignalAllocatable {
+		if beside, ok := memoryOutsidePods(pod.Node); ok {
+			f.Figures = append(f.Figures, beside.figure)
+			f.Because = append(f.Because, beside.evidence)
+			f.Remedies = append([]check.Remedy{beside.remedy}, f.Remedies...)
 		}
 	}
-	if lower, because, ok := strictThreshold(c.Node, nodepressure.IdentifySignal(c.Node, t).Signals...); ok {
-		if _, sized := requestUse(c, t); sized && !t.IsForDisk() {
+	if lower, because, ok := strictThreshold(pod.Node, nodepressure.IdentifySignal(pod.Node, evicted).Signals...); ok {
+		if _, sized := requestUse(pod, evicted); sized && !evicted.IsForDisk() {
 			lower.Alternative = true
 		}
-		f.Remedies, f.Because = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}, append(f.Because, because)
+		f.Remedies = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}
+		f.Because = append(f.Because, because)
 	}
-	if own, ok := ownDoing(t); ok {
+	if own, ok := ownDoing(evicted); ok {
 		f.Remedies = own
 	}
-	f.Remedies = withRequest(c, t, f.Remedies)
-	if n := evictionCount(c); n > 1 && len(evictionsOfName(c)) > 1 {
+	f.Remedies = withRequest(pod, evicted, f.Remedies)
+	if n := evictionCount(pod); n > 1 && len(evictionsOfName(pod)) > 1 {
 		f.Headline = check.Headline(fmt.Sprintf("evicted %d times: %s", n, f.Headline))
 	}
-	diagnosis.CountOtherFailures(c, &f)
+	diagnosis.CountOtherFailures(pod, &f)
 	return f
 }
 
 // withRequest adds the answer to why this pod was chosen: it was above its request. That leads unless other usage filled the disk,
 // where a request only has the kubelet evict another pod.
-func withRequest(c *facts.Pod, t nodepressure.Eviction, remedies []check.Remedy) []check.Remedy {
-	request, ok := requestUse(c, t)
+func withRequest(pod *facts.Pod, eviction nodepressure.Eviction, remedies []check.Remedy) []check.Remedy {
+	request, ok := requestUse(pod, eviction)
 	switch {
 	case !ok:
 		return remedies
-	case !t.IsForDisk():
+	case !eviction.IsForDisk():
 		remedies = slices.DeleteFunc(remedies, func(r check.Remedy) bool { return len(r.Steps) == 0 && !r.Alternative })
-	case !t.PodCausedPressure() && (t.Threshold != "" || !wroteMuch(c, t)):
-		return append(remedies, diskRequestInstead(c, t)...)
+	case !eviction.PodCausedPressure() && (eviction.Threshold != "" || !wroteMuch(pod, eviction)):
+		return append(remedies, diskRequestInstead(pod, eviction)...)
 	}
 	return append(request, remedies...)
 }
 
 // wroteMuch says whether the pod held so much of the disk that it matters. Old kubelets do not say how much was missing.
-func wroteMuch(c *facts.Pod, t nodepressure.Eviction) bool {
-	disk, _ := nodepressure.Capacity(c.Node, "nodefs.available")
+func wroteMuch(pod *facts.Pod, eviction nodepressure.Eviction) bool {
+	disk, _ := nodepressure.Capacity(pod.Node, "nodefs.available")
 	much := max(1<<30, disk/100)
-	k, ok := t.LargestConsumer()
-	used, err := resource.ParseQuantity(k.Usage)
+	consumer, ok := eviction.LargestConsumer()
+	used, err := resource.ParseQuantity(consumer.Usage)
 	return ok && err == nil && used.Value() >= much
 }
 
 // evictionFigures are when it was, how far the node was down, and what the pod used.
-func evictionFigures(c *facts.Pod, t nodepressure.Eviction) []report.Figure {
+func evictionFigures(pod *facts.Pod, eviction nodepressure.Eviction) []report.Figure {
 	var out []report.Figure
-	if !t.At.IsZero() {
-		out = append(out, report.Figure{Name: "time", Text: c.Clocks([]time.Time{t.At})})
+	if !eviction.At.IsZero() {
+		out = append(out, report.Figure{Name: "time", Text: pod.Clocks([]time.Time{eviction.At})})
 	}
-	if free, ok := signalFigure(c.Node, t); ok {
+	if free, ok := signalFigure(pod.Node, eviction); ok {
 		out = append(out, free)
 	}
-	if grace := c.Object.Spec.TerminationGracePeriodSeconds; atHardThreshold(c, t) && grace != nil && *grace > 1 {
+	if grace := pod.Object.Spec.TerminationGracePeriodSeconds; atHardThreshold(pod, eviction) && grace != nil && *grace > 1 {
 		out = append(out, report.Figure{Name: "grace", Text: fmt.Sprintf("1s instead of the pod's %ds, because the threshold is hard", *grace)})
 	}
-	if k, ok := t.LargestConsumer(); ok {
-		text := fmt.Sprintf("%s by %s, which requested %s", t.FormatAmount(k.Usage), k.Name, t.FormatAmount(k.Request))
-		if k.Pod {
-			text = fmt.Sprintf("%s, with a request of %s", t.FormatAmount(k.Usage), t.FormatAmount(k.Request))
+	if consumer, ok := eviction.LargestConsumer(); ok {
+		text := fmt.Sprintf("%s by %s, which requested %s", eviction.FormatAmount(consumer.Usage), consumer.Name, eviction.FormatAmount(consumer.Request))
+		if consumer.Pod {
+			text = fmt.Sprintf("%s, with a request of %s", eviction.FormatAmount(consumer.Usage), eviction.FormatAmount(consumer.Request))
 		}
-		if unit := counted[t.Resource]; unit != "" {
-			text = fmt.Sprintf("%s %s by %s", t.FormatAmount(k.Usage), unit, k.Name)
+		if unit := counted[eviction.Resource]; unit != "" {
+			text = fmt.Sprintf("%s %s by %s", eviction.FormatAmount(consumer.Usage), unit, consumer.Name)
 		}
-		for _, other := range t.Consumers {
-			if size, err := resource.ParseQuantity(other.Usage); err == nil && other.Name != k.Name && size.Value() >= 256<<20 {
-				text += fmt.Sprintf("; %s by %s, which requested %s", t.FormatAmount(other.Usage), other.Name, t.FormatAmount(other.Request))
+		for _, other := range eviction.Consumers {
+			if size, err := resource.ParseQuantity(other.Usage); err == nil && other.Name != consumer.Name && size.Value() >= 256<<20 {
+				text += fmt.Sprintf("; %s by %s, which requested %s", eviction.FormatAmount(other.Usage), other.Name, eviction.FormatAmount(other.Request))
 				break
 			}
 		}
-		most := atMost(c, t)
-		if t.IsForDisk() && !k.Pod && hasEmptyDir(c) {
+		most := atMost(pod, eviction)
+		if eviction.IsForDisk() && !consumer.Pod && hasEmptyDir(pod) {
 			text += "; emptyDir usage is additional and not reported"
-		} else if t.IsForDisk() && (t.Threshold != "" && !most.PodCausedPressure() || t.Threshold == "" && !wroteMuch(c, most)) {
-			if used, _ := resource.ParseQuantity(k.Usage); used.Value() < 10<<20 && t.Resource != "inodes" {
+		} else if eviction.IsForDisk() && ((eviction.Threshold != "" && !most.PodCausedPressure()) || (eviction.Threshold == "" && !wroteMuch(pod, most))) {
+			if used, _ := resource.ParseQuantity(consumer.Usage); used.Value() < 10<<20 && eviction.Resource != "inodes" {
 				text += ": too little to have filled the disk"
 			} else {
 				text += ": other usage also filled the disk"
 			}
 		}
-		if t.Resource == string(corev1.ResourceMemory) && usedLittle(c, most) {
+		if eviction.Resource == string(corev1.ResourceMemory) && usedLittle(pod, most) {
 			text += ": other workloads filled the node"
 		}
 		out = append(out, report.Figure{Name: "usage", Text: text})
@@ -197,8 +206,8 @@ func evictionFigures(c *facts.Pod, t nodepressure.Eviction) []report.Figure {
 }
 
 // hasEmptyDir says whether the pod has a volume on the node's disk, which the kubelet's message counts for no container.
-func hasEmptyDir(c *facts.Pod) bool {
-	return slices.ContainsFunc(c.Object.Spec.Volumes, func(v corev1.Volume) bool {
+func hasEmptyDir(pod *facts.Pod) bool {
+	return slices.ContainsFunc(pod.Object.Spec.Volumes, func(v corev1.Volume) bool {
 		return v.EmptyDir != nil && v.EmptyDir.Medium == corev1.StorageMediumDefault
 	})
 }
@@ -207,27 +216,27 @@ func hasEmptyDir(c *facts.Pod) bool {
 var counted = map[string]string{"pids": "processes", "inodes": "files"}
 
 // atMost adds the containers that the kubelet does not list, as they stayed below their requests: each may have used that much.
-func atMost(c *facts.Pod, t nodepressure.Eviction) nodepressure.Eviction {
-	listed := t.Consumers
-	t.Consumers = slices.Clone(listed)
-	for _, k := range c.Containers() {
-		request, ok := k.Resources.Requests[corev1.ResourceName(t.Resource)]
-		if ok && !slices.ContainsFunc(listed, func(l eviction.Consumer) bool { return l.Pod || l.Name == k.Name }) {
-			t.Consumers = append(t.Consumers, eviction.Consumer{Name: k.Name, Usage: request.String(), Request: request.String()})
+func atMost(pod *facts.Pod, evicted nodepressure.Eviction) nodepressure.Eviction {
+	listed := evicted.Consumers
+	evicted.Consumers = slices.Clone(listed)
+	for _, container := range pod.Containers() {
+		request, ok := container.Resources.Requests[corev1.ResourceName(evicted.Resource)]
+		if ok && !slices.ContainsFunc(listed, func(consumer eviction.Consumer) bool { return consumer.Pod || consumer.Name == container.Name }) {
+			evicted.Consumers = append(evicted.Consumers, eviction.Consumer{Name: container.Name, Usage: request.String(), Request: request.String()})
 		}
 	}
-	return t
+	return evicted
 }
 
 // usedLittle says whether the pod held so little memory that any node is filled by others.
-func usedLittle(c *facts.Pod, t nodepressure.Eviction) bool {
+func usedLittle(pod *facts.Pod, eviction nodepressure.Eviction) bool {
 	least := int64(2 << 30) // of a node
-	if c.Node.Object != nil && !c.Node.Object.Status.Capacity.Memory().IsZero() {
-		least = c.Node.Object.Status.Capacity.Memory().Value()
+	if pod.Node.Object != nil && !pod.Node.Object.Status.Capacity.Memory().IsZero() {
+		least = pod.Node.Object.Status.Capacity.Memory().Value()
 	}
 	var used int64
-	for _, k := range t.Consumers {
-		if q, err := resource.ParseQuantity(k.Usage); err == nil {
+	for _, consumer := range eviction.Consumers {
+		if q, err := resource.ParseQuantity(consumer.Usage); err == nil {
 			used += min(q.Value(), 1<<50)
 		}
 	}
@@ -235,53 +244,56 @@ func usedLittle(c *facts.Pod, t nodepressure.Eviction) bool {
 }
 
 // mostOfNode says whether so many bytes are more than half of the node's memory.
-func mostOfNode(c *facts.Pod, bytes int64) bool {
-	return c.Node.Object != nil && !c.Node.Object.Status.Capacity.Memory().IsZero() && bytes > c.Node.Object.Status.Capacity.Memory().Value()/2
+func mostOfNode(pod *facts.Pod, bytes int64) bool {
+	return pod.Node.Object != nil && !pod.Node.Object.Status.Capacity.Memory().IsZero() && bytes > pod.Node.Object.Status.Capacity.Memory().Value()/2
 }
 
-func unlimited(c *facts.Pod, container string) bool {
-	return slices.ContainsFunc(c.Containers(), func(k facts.Container) bool { return k.Name == container && k.Resources.Limits.Memory().IsZero() })
+func unlimited(pod *facts.Pod, container string) bool {
+	return slices.ContainsFunc(pod.Containers(), func(containerFacts facts.Container) bool {
+		return containerFacts.Name == container && containerFacts.Resources.Limits.Memory().IsZero()
+	})
 }
 
 // findForker is for a node that runs out of process numbers.
 var findForker = check.Remedy{Summary: "Find the pod that leaks processes or threads. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs."}
 
-func evictionRemedies(n *facts.Node, t nodepressure.Eviction) []check.Remedy {
+func evictionRemedies(n *facts.Node, evicted nodepressure.Eviction) []check.Remedy {
 	switch {
-	case t.Kind == eviction.NodeCondition:
+	case evicted.Kind == eviction.NodeCondition:
 		const effect = "The condition remains for evictionPressureTransitionPeriod (5m by default) after the pressure clears."
 		switch {
-		case strings.Contains(t.Conditions, string(corev1.NodeDiskPressure)):
+		case strings.Contains(evicted.Conditions, string(corev1.NodeDiskPressure)):
 			remedies := diskRemedies(n, false)
 			r := &remedies[0]
-			r.Summary, r.Effect = "Free disk space on the node, which admits only critical pods until then. "+r.Summary, effect
+			r.Summary = "Free disk space on the node, which admits only critical pods until then. " + r.Summary
+			r.Effect = effect
 			return remedies
-		case strings.Contains(t.Conditions, string(corev1.NodePIDPressure)):
+		case strings.Contains(evicted.Conditions, string(corev1.NodePIDPressure)):
 			return []check.Remedy{{Summary: "Find the pod that leaks processes or threads. Until then, the node admits only critical pods.", Effect: effect}}
 		}
 		return []check.Remedy{{
 			Summary: "Set requests.memory on the pod. Under MemoryPressure, the node rejects only BestEffort pods.",
 			Effect:  effect,
 		}, check.Instead("Recreate the pod after the pressure has cleared.")}
-	case t.Resource == "memory":
+	case evicted.Resource == "memory":
 		out := []check.Remedy{{
 			Summary:  "Set requests.memory close to actual usage, and set limits on workloads that can grow. Look for pods on the node that are far above their requests.",
 			Effect:   "Pods below their request are evicted only after all pods above theirs.",
 			Cautions: report.Warn(report.CautionSideEffect, "The evicted pod may not be the one that filled the node: the kubelet ranks by priority and usage above the request, not by size."),
 		}}
-		if lower, ok := reservationRemedy(n); ok && nodepressure.IdentifySignal(n, t).Signal() == nodepressure.SignalAllocatable {
+		if lower, ok := reservationRemedy(n); ok && nodepressure.IdentifySignal(n, evicted).Signal() == nodepressure.SignalAllocatable {
 			out = append(out, lower)
 		}
 		return out
-	case onOwnImageDisk(n, nodepressure.IdentifySignal(n, t)):
+	case onOwnImageDisk(n, nodepressure.IdentifySignal(n, evicted)):
 		return imageDiskRemedies(n)
-	case t.IsForDisk():
-		if disk, freed := freedSince(n, t); freed {
+	case evicted.IsForDisk():
+		if disk, freed := freedSince(n, evicted); freed {
 			return disk.remedies()
 		}
-		return diskRemedies(n, t.Resource == "inodes")
+		return diskRemedies(n, evicted.Resource == "inodes")
 	}
-	if t.Resource == "pids" {
+	if evicted.Resource == "pids" {
 		return []check.Remedy{findForker}
 	}
 	return []check.Remedy{{Summary: "Find what uses the resource on the node, and raise the priority of pods that must not be evicted."}}
@@ -297,16 +309,16 @@ func newBarePod(n *facts.Node, pod *corev1.Pod) *facts.Pod {
 const evictionGrace = 30 * time.Second
 
 // ownDoing is what to do about a pod that held most of what was missing of a resource that nobody can ask for.
-func ownDoing(t nodepressure.Eviction) ([]check.Remedy, bool) {
-	k, ok := t.LargestConsumer()
-	if !ok || !t.PodCausedPressure() {
+func ownDoing(eviction nodepressure.Eviction) ([]check.Remedy, bool) {
+	consumer, ok := eviction.LargestConsumer()
+	if !ok || !eviction.PodCausedPressure() {
 		return nil, false
 	}
-	switch t.Resource {
+	switch eviction.Resource {
 	case "pids":
-		return []check.Remedy{{Summary: fmt.Sprintf("Find what starts so many processes or threads in %s. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs.", k.Name)}}, true
+		return []check.Remedy{{Summary: fmt.Sprintf("Find what starts so many processes or threads in %s. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs.", consumer.Name)}}, true
 	case "inodes":
-		return check.Remedy{Summary: fmt.Sprintf("Make %s keep fewer files on the node's disk.", k.Name)}.WithInstead("Move the files to a dedicated volume."), true
+		return check.Remedy{Summary: fmt.Sprintf("Make %s keep fewer files on the node's disk.", consumer.Name)}.WithInstead("Move the files to a dedicated volume."), true
 	}
 	return nil, false
 }

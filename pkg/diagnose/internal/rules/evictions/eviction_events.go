@@ -14,17 +14,17 @@ import (
 )
 
 // evictionEvidence quotes status, event and what the node says of it.
-func evictionEvidence(c *facts.Pod, t nodepressure.Eviction) []report.Evidence {
+func evictionEvidence(pod *facts.Pod, evicted nodepressure.Eviction) []report.Evidence {
 	var out []report.Evidence
-	s := c.Object.Status
-	if t.Done {
-		out = []report.Evidence{c.PodField("status.reason", s.Reason, "phase "+string(s.Phase)+": a completed eviction"),
-			c.PodField("status.message", check.Clip(s.Message), "")}
+	s := pod.Object.Status
+	if evicted.Done {
+		out = []report.Evidence{pod.PodField("status.reason", s.Reason, "phase "+string(s.Phase)+": a completed eviction"),
+			pod.PodField("status.message", check.Clip(s.Message), "")}
 		if s.Reason == "" {
-			out = []report.Evidence{c.PodField("status.phase", string(s.Phase), "the pod terminated at the time of the eviction, and the kubelet lost the reason")}
+			out = []report.Evidence{pod.PodField("status.phase", string(s.Phase), "the pod terminated at the time of the eviction, and the kubelet lost the reason")}
 		}
-		if condition := nodepressure.KubeletDisruptionCondition(c); condition != nil {
-			e := c.PodField("status.conditions[DisruptionTarget]", string(condition.Reason), "the kubelet terminated the pod")
+		if condition := nodepressure.KubeletDisruptionCondition(pod); condition != nil {
+			e := pod.PodField("status.conditions[DisruptionTarget]", string(condition.Reason), "the kubelet terminated the pod")
 			if s.Message == "" {
 				e.Means += ": " + check.Clip(condition.Message)
 			}
@@ -32,25 +32,25 @@ func evictionEvidence(c *facts.Pod, t nodepressure.Eviction) []report.Evidence {
 			out = append(out, e)
 		}
 	} else {
-		out = append(out, c.PodField("status.phase", string(s.Phase), "a completed eviction sets phase Failed and reason Evicted"))
+		out = append(out, pod.PodField("status.phase", string(s.Phase), "a completed eviction sets phase Failed and reason Evicted"))
 	}
-	if t.Event != nil {
-		out = append(out, facts.EventEvidence(*t.Event, "emitted before the pod is killed"))
+	if evicted.Event != nil {
+		out = append(out, facts.EventEvidence(*evicted.Event, "emitted before the pod is killed"))
 		for _, key := range []string{eviction.StarvedResource, eviction.OffendingContainers, eviction.OffendingContainersUsage} {
-			if v := t.Event.Annotations[key]; v != "" {
-				out = append(out, report.Evidence{Source: "api:events/" + t.Event.Namespace + "/" + t.Event.Name, Field: "metadata.annotations[" + key + "]", Value: check.Clip(v)})
+			if v := evicted.Event.Annotations[key]; v != "" {
+				out = append(out, report.Evidence{Source: "api:events/" + evicted.Event.Namespace + "/" + evicted.Event.Name, Field: "metadata.annotations[" + key + "]", Value: check.Clip(v)})
 			}
 		}
 	}
-	for _, e := range c.EventsOf(c.Node.IsNodeEvent, "EvictionThresholdMet") {
-		if t.At.IsZero() || check.AbsDuration(facts.LastSeen(e).Sub(t.At)) <= time.Minute {
+	for _, e := range pod.EventsOf(pod.Node.IsNodeEvent, "EvictionThresholdMet") {
+		if evicted.At.IsZero() || check.AbsDuration(facts.LastSeen(e).Sub(evicted.At)) <= time.Minute {
 			out = append(out, facts.EventEvidence(e, "the kubelet started evicting"))
 		}
 	}
-	if t.Kind == eviction.NodeLow {
-		out = append(out, thresholdEvidence(c, t)...)
-		for _, signal := range eviction.Signals(t.Resource)[:min(1, len(eviction.Signals(t.Resource)))] {
-			if e, ok := nodepressure.ConditionEvidence(c.Node, signal); ok {
+	if evicted.Kind == eviction.NodeLow {
+		out = append(out, thresholdEvidence(pod, evicted)...)
+		for _, signal := range eviction.Signals(evicted.Resource)[:min(1, len(eviction.Signals(evicted.Resource)))] {
+			if e, ok := nodepressure.ConditionEvidence(pod.Node, signal); ok {
 				out = append(out, e)
 			}
 		}
@@ -60,29 +60,29 @@ func evictionEvidence(c *facts.Pod, t nodepressure.Eviction) []report.Evidence {
 
 // thresholdEvidence is the threshold of the configuration that the message
 // names.
-func thresholdEvidence(c *facts.Pod, t nodepressure.Eviction) []report.Evidence {
-	x := nodepressure.IdentifySignal(c.Node, t).Threshold
-	if x == nil {
+func thresholdEvidence(pod *facts.Pod, eviction nodepressure.Eviction) []report.Evidence {
+	threshold := nodepressure.IdentifySignal(pod.Node, eviction).Threshold
+	if threshold == nil {
 		return nil
 	}
 	means := "hard threshold, with a 1s grace period"
-	if x.Soft {
-		means = fmt.Sprintf("soft threshold, met for %s", x.Grace)
+	if threshold.Soft {
+		means = fmt.Sprintf("soft threshold, met for %s", threshold.Grace)
 	}
-	return []report.Evidence{c.ConfigEvidence(x.Field, x.Text, "the threshold that was met; "+means)}
+	return []report.Evidence{pod.ConfigEvidence(threshold.Field, threshold.Text, "the threshold that was met; "+means)}
 }
 
 // atHardThreshold says whether the kubelet gave the pod no time of its own to end.
-func atHardThreshold(c *facts.Pod, t nodepressure.Eviction) bool {
-	x := nodepressure.IdentifySignal(c.Node, t).Threshold
-	return x != nil && !x.Soft
+func atHardThreshold(pod *facts.Pod, eviction nodepressure.Eviction) bool {
+	threshold := nodepressure.IdentifySignal(pod.Node, eviction).Threshold
+	return threshold != nil && !threshold.Soft
 }
 
 // rank says why this pod: by the kubelet's own list in its log, or by what the
 // event shows of the rule.
-func rank(c *facts.Pod, t nodepressure.Eviction) (string, []report.Evidence) {
-	name := c.Object.Namespace + "/" + c.Object.Name
-	if list, line, ok := rankedInLog(c.Node, t.At); ok {
+func rank(pod *facts.Pod, evicted nodepressure.Eviction) (string, []report.Evidence) {
+	name := pod.Object.Namespace + "/" + pod.Object.Name
+	if list, line, ok := rankedInLog(pod.Node, evicted.At); ok {
 		if i := slices.Index(list, name); i >= 0 {
 			const most = 5
 			return fmt.Sprintf("the kubelet ranked it %d of %d", i+1, len(list)), []report.Evidence{{Source: "kubelet:log", Field: fmt.Sprintf("line %d, pods ranked for eviction", line),
@@ -90,11 +90,11 @@ func rank(c *facts.Pod, t nodepressure.Eviction) (string, []report.Evidence) {
 		}
 	}
 	switch {
-	case t.LackedPodStats():
+	case evicted.LackedPodStats():
 		return "the event has no starved_resource annotation, so the kubelet had no stats for the pod, and such pods are evicted first regardless of usage", nil
-	case len(t.Consumers) > 0:
+	case len(evicted.Consumers) > 0:
 		return "the kubelet evicts pods above their request first, then by lower priority, then by larger excess", nil
-	case t.Event != nil && t.Kind == eviction.NodeLow && t.Threshold != "":
+	case evicted.Event != nil && evicted.Kind == eviction.NodeLow && evicted.Threshold != "":
 		return "no container exceeded its request, so either the pod as a whole did or no pod above its request remained", nil
 	}
 	return "", nil
@@ -121,7 +121,9 @@ func rankedInLog(n *facts.Node, at time.Time) (pods []string, line int, ok bool)
 		if !closed || err != nil || logged.Before(at.Add(-time.Minute)) || logged.After(at.Add(30*time.Second)) {
 			continue
 		}
-		pods, line, ok = nil, i+1, true
+		pods = nil
+		line = i + 1
+		ok = true
 		for name := range strings.SplitSeq(list, ",") {
 			pods = append(pods, strings.Trim(name, `" `))
 		}
@@ -141,24 +143,24 @@ func logTime(line string) (time.Time, error) {
 
 // noOOM sets the eviction apart from an OOM kill, with what the pod's counters
 // and containers show.
-func noOOM(c *facts.Pod) []report.Evidence {
+func noOOM(pod *facts.Pod) []report.Evidence {
 	var out []report.Evidence
-	if c.GroupsErr == nil {
-		events, err := c.Groups.Pod.MemoryEvents()
+	if pod.GroupsErr == nil {
+		events, err := pod.Groups.Pod.MemoryEvents()
 		if kills, ok := events.OOMKill(); err == nil && ok && kills == 0 {
-			out = append(out, c.FileEvidence(c.Groups.Pod.File("memory.events"), "oom_kill", "0", "no OOM kill in the pod's cgroup or its descendants"))
+			out = append(out, pod.FileEvidence(pod.Groups.Pod.File("memory.events"), "oom_kill", "0", "no OOM kill in the pod's cgroup or its descendants"))
 		}
 	}
-	for _, k := range c.Containers() {
-		end := k.End()
+	for _, container := range pod.Containers() {
+		end := container.End()
 		if end == nil || end.FinishedAt.IsZero() {
 			continue
 		}
 		switch {
 		case end.Reason == facts.ReasonOOMKilled:
-			out = append(out, c.EndEvidence(k, "a kernel OOM kill, separate from the eviction"))
+			out = append(out, pod.EndEvidence(container, "a kernel OOM kill, separate from the eviction"))
 		case end.ExitCode == 137 || end.ExitCode == 143:
-			out = append(out, c.EndEvidence(k, "SIGTERM or SIGKILL from the eviction, not an OOM kill"))
+			out = append(out, pod.EndEvidence(container, "SIGTERM or SIGKILL from the eviction, not an OOM kill"))
 		}
 	}
 	return out

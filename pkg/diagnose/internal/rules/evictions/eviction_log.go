@@ -36,7 +36,8 @@ func lastRound(n *facts.Node) (r loggedRound, ok bool) {
 			r.pod = m[1] + m[2]
 		}
 		if m := loggedResource.FindStringSubmatch(line); m != nil {
-			r.line, r.Message = line, eviction.ParseMessage("The node was low on resource: "+m[1]+".")
+			r.line = line
+			r.Message = eviction.ParseMessage("The node was low on resource: " + m[1] + ".")
 			return r, r.Kind == eviction.NodeLow
 		}
 	}
@@ -65,7 +66,9 @@ func evictedByLog(n *facts.Node) []check.Finding {
 		return nil
 	}
 	f := check.NewFinding(report.EvictedNodePressure, report.Likely, n.Subject(), "The node was low on "+nodepressure.ResourceDisplayName(r.Resource)+" at the end of the kubelet log.")
-	f.Severity, f.State, f.Headline = report.Info, "was short", "the node was low on "+nodepressure.ResourceDisplayName(r.Resource)+", according to the kubelet log"
+	f.Severity = report.Info
+	f.State = "was short"
+	f.Headline = "the node was low on " + nodepressure.ResourceDisplayName(r.Resource) + ", according to the kubelet log"
 	f.Remedies = evictionRemedies(n, r.Eviction)
 	addReclaimOutcome(n, &f, r)
 	return []check.Finding{f}

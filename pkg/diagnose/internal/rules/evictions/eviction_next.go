@@ -31,8 +31,8 @@ func nodeEvictionNext(n *facts.Node) []check.Finding {
 }
 
 // podEvictionNext says it on the report of the pod that goes next.
-func podEvictionNext(c *facts.Pod) []check.Finding {
-	if f, uid, ok := evictionNext(c.Node); ok && uid == c.UID {
+func podEvictionNext(pod *facts.Pod) []check.Finding {
+	if f, uid, ok := evictionNext(pod.Node); ok && uid == pod.UID {
 		return []check.Finding{f}
 	}
 	return nil
@@ -117,10 +117,13 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 		}
 	}
 	if lower, because, ok := strictThreshold(n, p.Name); ok && p.ThresholdMet() && p.Available > p.Capacity/5 {
-		f.Remedies, f.Because = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}, append(f.Because, because)
+		f.Remedies = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}
+		f.Because = append(f.Because, because)
 	}
 	if beside, ok := memoryOutsidePods(n); ok && p.ThresholdMet() && nodepressure.ConditionOf(p.Name) == corev1.NodeMemoryPressure {
-		f.Figures, f.Because, f.Remedies = append(f.Figures, beside.figure), append(f.Because, beside.evidence), append([]check.Remedy{beside.remedy}, f.Remedies...)
+		f.Figures = append(f.Figures, beside.figure)
+		f.Because = append(f.Because, beside.evidence)
+		f.Remedies = append([]check.Remedy{beside.remedy}, f.Remedies...)
 	}
 	if !next.Known {
 		f.Remedies[len(f.Remedies)-1].Summary = "Get one of the pod's containers running. A pod with no running container is evicted first, regardless of request and priority."
@@ -129,25 +132,25 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 }
 
 // requestOfNext sizes the request of a pod that is next because it is above it. Once a disk is full, freeing it comes first.
-func requestOfNext(c *facts.Pod, p nodepressure.Pressure, next eviction.Candidate) []check.Remedy {
-	if !next.Exceeds() || len(c.Object.Spec.Containers) == 0 {
+func requestOfNext(pod *facts.Pod, p nodepressure.Pressure, next eviction.Candidate) []check.Remedy {
+	if !next.Exceeds() || len(pod.Object.Spec.Containers) == 0 {
 		return nil
 	}
 	const why = "Raise requests.%s to cover the usage. Pods below their request are evicted last."
 	var r check.Remedy
 	var ok bool
-	switch k := c.Object.Spec.Containers[0]; {
+	switch container := pod.Object.Spec.Containers[0]; {
 	case resourceOf(p.Name) == string(corev1.ResourceEphemeralStorage):
 		// The kubelet compares the pod's usage with the sum of its requests, so one container can request the excess.
-		used := min(next.Excess(), maxUsage) + min(k.Resources.Requests.StorageEphemeral().Value(), maxUsage)
+		used := min(next.Excess(), maxUsage) + min(container.Resources.Requests.StorageEphemeral().Value(), maxUsage)
 		if p.ThresholdMet() {
-			return requestInstead(c, k.Name, used, "")
+			return requestInstead(pod, container.Name, used, "")
 		}
-		r, ok = requestOf(c, k.Name, corev1.ResourceEphemeralStorage, used, int64(memsize.WithHeadroom(uint64(max(used, 0)))), fmt.Sprintf(why, corev1.ResourceEphemeralStorage))
-	case nodepressure.ConditionOf(p.Name) == corev1.NodeMemoryPressure && c.OnlyContainerName() != "":
-		r, ok = requestOf(c, k.Name, corev1.ResourceMemory, next.Usage, next.Usage, fmt.Sprintf(why, corev1.ResourceMemory))
-		if ok && mostOfNode(c, next.Usage) {
-			return r.WithInstead(limitInstead(c, k.Name))
+		r, ok = requestOf(pod, container.Name, corev1.ResourceEphemeralStorage, used, int64(memsize.WithHeadroom(uint64(max(used, 0)))), fmt.Sprintf(why, corev1.ResourceEphemeralStorage))
+	case nodepressure.ConditionOf(p.Name) == corev1.NodeMemoryPressure && pod.OnlyContainerName() != "":
+		r, ok = requestOf(pod, container.Name, corev1.ResourceMemory, next.Usage, next.Usage, fmt.Sprintf(why, corev1.ResourceMemory))
+		if ok && mostOfNode(pod, next.Usage) {
+			return r.WithInstead(limitInstead(pod, container.Name))
 		}
 	}
 	if !ok {
@@ -166,7 +169,8 @@ func mostMemory(n *facts.Node) (report.Figure, bool) {
 	var whose string
 	for _, p := range stats.Pods {
 		if p.Memory != nil && p.Memory.WorkingSet != nil && *p.Memory.WorkingSet > most {
-			most, whose = *p.Memory.WorkingSet, p.PodRef.Namespace+"/"+p.PodRef.Name
+			most = *p.Memory.WorkingSet
+			whose = p.PodRef.Namespace + "/" + p.PodRef.Name
 		}
 	}
 	return report.Figure{Name: "largest", Text: fmt.Sprintf("%s by pod %s", check.Bytes(most), whose)}, most > *stats.Node.Memory.WorkingSet/4

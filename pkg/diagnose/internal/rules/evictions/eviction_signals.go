@@ -111,7 +111,8 @@ func weighByCgroup(n *facts.Node, c *eviction.Candidate, q *evictionQueue) bool 
 		return false
 	}
 	inactive, _ := stat.InactiveFile()
-	c.Known, c.Usage = true, int64(working)
+	c.Known = true
+	c.Usage = int64(working)
 	q.evidence[cgroup.PodUID(c.Pod)] = n.FileEvidence(groups.Pod.File("memory.current"), "minus memory.stat inactive_file", fmt.Sprintf("%d − %d = %d", current, inactive, working), "")
 	return true
 }
@@ -140,6 +141,7 @@ func tellThresholds(n *facts.Node, f *check.Finding, signal string) {
 	}
 	if lower, because, ok := strictThreshold(n, eviction.Signals(resource)...); ok {
 		f.Headline = "the kubelet evicts pods for " + nodepressure.ResourceDisplayName(resource) + " at an unusually high threshold"
-		f.Remedies, f.Because = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}, append(f.Because, because)
+		f.Remedies = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}
+		f.Because = append(f.Because, because)
 	}
 }

@@ -25,84 +25,88 @@ const maxUsage = 1 << 56
 
 // usageToRequest returns the container that used the most at an eviction, and what its request has to cover. That is 0 if it is
 // unknown, or if the resource cannot be requested.
-func usageToRequest(t nodepressure.Eviction) (k eviction.Consumer, used int64, whose string) {
-	name := corev1.ResourceName(t.Resource)
-	k, named := t.LargestConsumer()
-	usage, err := resource.ParseQuantity(k.Usage)
+func usageToRequest(eviction nodepressure.Eviction) (consumer eviction.Consumer, used int64, whose string) {
+	name := corev1.ResourceName(eviction.Resource)
+	consumer, named := eviction.LargestConsumer()
+	usage, err := resource.ParseQuantity(consumer.Usage)
 	if requestable := name == corev1.ResourceMemory || name == corev1.ResourceEphemeralStorage; !named || err != nil || !requestable {
-		return k, 0, ""
+		return consumer, 0, ""
 	}
-	used, whose = min(usage.Value(), maxUsage), "the container"
-	if excess := othersExcess(t, k.Name); excess > 0 || k.Pod { // the kubelet ranks the pod as a whole
-		used, whose = used+excess, "the pod"
+	used = min(usage.Value(), maxUsage)
+	whose = "the container"
+	if excess := othersExcess(eviction, consumer.Name); excess > 0 || consumer.Pod { // the kubelet ranks the pod as a whole
+		used = used + excess
+		whose = "the pod"
 	}
-	return k, used, whose
+	return consumer, used, whose
 }
 
 // diskRequestInstead is the request for a pod that did not fill the disk, as an alternative to freeing it.
-func diskRequestInstead(c *facts.Pod, t nodepressure.Eviction) []check.Remedy {
-	k, used, _ := usageToRequest(t)
+func diskRequestInstead(pod *facts.Pod, eviction nodepressure.Eviction) []check.Remedy {
+	consumer, used, _ := usageToRequest(eviction)
 	plus := ""
-	if hasEmptyDir(c) {
+	if hasEmptyDir(pod) {
 		plus = ", plus what its emptyDir holds"
 	}
-	return requestInstead(c, k.Name, used, plus)
+	return requestInstead(pod, consumer.Name, used, plus)
 }
 
 // requestInstead requests ephemeral storage with headroom, and is empty if the container has that already. plus ends the sentence.
-func requestInstead(c *facts.Pod, container string, used int64, plus string) []check.Remedy {
+func requestInstead(pod *facts.Pod, container string, used int64, plus string) []check.Remedy {
 	const name = corev1.ResourceEphemeralStorage
-	k, _ := c.ContainerNamed(container)
+	containerFacts, _ := pod.ContainerNamed(container)
 	want := memsize.Quantity(memsize.WithHeadroom(uint64(max(used, 0))))
-	if limit, ok := k.Resources.Limits[name]; ok && want.Cmp(limit) > 0 {
+	if limit, ok := containerFacts.Resources.Limits[name]; ok && want.Cmp(limit) > 0 {
 		want = &limit
 	}
 	summary := fmt.Sprintf("To have other pods evicted first, set requests.%s of container %s to %s%s.", name, container, want, plus)
-	r, ok := requestOf(c, container, name, used, want.Value(), summary)
-	if r.Alternative = true; !ok {
+	r, ok := requestOf(pod, container, name, used, want.Value(), summary)
+	r.Alternative = true
+	if !ok {
 		return nil
 	}
 	return []check.Remedy{r}
 }
 
 // requestUse raises the request of the container that used the most above its usage at the eviction, which is a lower bound of its need.
-func requestUse(c *facts.Pod, t nodepressure.Eviction) ([]check.Remedy, bool) {
-	name := corev1.ResourceName(t.Resource)
-	k, used, whose := usageToRequest(t)
+func requestUse(pod *facts.Pod, eviction nodepressure.Eviction) ([]check.Remedy, bool) {
+	name := corev1.ResourceName(eviction.Resource)
+	consumer, used, whose := usageToRequest(eviction)
 	if used <= 0 {
 		return nil, false
 	}
 	want := int64(memsize.WithHeadroom(uint64(used)))
 	why := fmt.Sprintf("Raise requests.%s above the %s that %s used, because pods below their request are evicted last.", name, check.Bytes(uint64(used)), whose)
 	if name != corev1.ResourceMemory {
-		r, ok := requestOf(c, k.Name, name, used, want, why)
+		r, ok := requestOf(pod, consumer.Name, name, used, want, why)
 		return r.WithInstead("Write the data to a persistent volume."), ok
 	}
-	if reason := needsLargerNode(c, k.Name, used); reason != "" {
+	if reason := needsLargerNode(pod, consumer.Name, used); reason != "" {
 		r := check.Remedy{Short: "use a larger node", Summary: fmt.Sprintf("Run the pod on a larger node, with requests.memory of %s: %s.", memsize.Quantity(uint64(want)), reason)}
-		return r.WithInstead(limitInstead(c, k.Name)), true
+		return r.WithInstead(limitInstead(pod, consumer.Name)), true
 	}
-	if room, known := roomOnEmptyNode(c, k.Name); known && want > room {
+	if room, known := roomOnEmptyNode(pod, consumer.Name); known && want > room {
 		const reserve = 50 // a fiftieth stays free, in case a daemon's request grows
-		want, why = (room-room/reserve)&^(fix.WholeSteps-1), why+" The new request is the most that this type of node can hold."
+		want = (room - room/reserve) &^ (fix.WholeSteps - 1)
+		why = why + " The new request is the most that this type of node can hold."
 	}
-	if k.Pod {
-		r, ok := podRequestOf(c, want, why)
+	if consumer.Pod {
+		r, ok := podRequestOf(pod, want, why)
 		return []check.Remedy{r}, ok
 	}
-	r, ok := requestOf(c, k.Name, name, used, want, why)
+	r, ok := requestOf(pod, consumer.Name, name, used, want, why)
 	switch {
-	case usedLittle(c, atMost(c, t)):
+	case usedLittle(pod, atMost(pod, eviction)):
 		r.Warn(report.CautionSideEffect, "The kubelet then evicts other pods first: limit those that are far above their requests.")
-	case mostOfNode(c, used):
-		return r.WithInstead(limitInstead(c, k.Name)), ok
+	case mostOfNode(pod, used):
+		return r.WithInstead(limitInstead(pod, consumer.Name)), ok
 	}
 	return []check.Remedy{r}, ok
 }
 
 // othersExcess is how much the other containers used above their requests.
-func othersExcess(t nodepressure.Eviction, container string) (excess int64) {
-	for _, other := range t.Consumers {
+func othersExcess(eviction nodepressure.Eviction, container string) (excess int64) {
+	for _, other := range eviction.Consumers {
 		usage, errUsage := resource.ParseQuantity(other.Usage)
 		request, errRequest := resource.ParseQuantity(other.Request)
 		if parsed := errUsage == nil && errRequest == nil; parsed && other.Name != container && !other.Pod {
@@ -113,37 +117,38 @@ func othersExcess(t nodepressure.Eviction, container string) (excess int64) {
 }
 
 // limitInstead is the alternative for a container that should not have used so much. It is "" if the container has a limit.
-func limitInstead(c *facts.Pod, container string) string {
-	if !unlimited(c, container) {
+func limitInstead(pod *facts.Pod, container string) string {
+	if !unlimited(pod, container) {
 		return ""
 	}
 	return fmt.Sprintf("If %s should not use so much, set limits.memory to what it should use.", container)
 }
 
 // roomOnEmptyNode is the most memory that a container can request on this type of node, beside the daemons and its pod's other containers.
-func roomOnEmptyNode(c *facts.Pod, container string) (room int64, known bool) {
-	if c.Node.Object == nil || c.Node.Object.Status.Allocatable.Memory().Sign() <= 0 {
+func roomOnEmptyNode(pod *facts.Pod, container string) (room int64, known bool) {
+	if pod.Node.Object == nil || pod.Node.Object.Status.Allocatable.Memory().Sign() <= 0 {
 		return 0, false
 	}
-	room = c.Node.Object.Status.Allocatable.Memory().Value()
-	if fit, known := c.FitOn(c.Node.Object, c.Object); known {
+	room = pod.Node.Object.Status.Allocatable.Memory().Value()
+	if fit, known := pod.FitOn(pod.Node.Object, pod.Object); known {
 		room = fit.Emptied().Free(corev1.ResourceMemory)
 	}
-	for _, k := range c.Containers() {
-		if runsBeside := !k.Init || k.Sidecar; runsBeside && k.Name != container && c.Object.Spec.Resources == nil {
-			room -= k.Resources.Requests.Memory().Value()
+	for _, containerFacts := range pod.Containers() {
+		if runsBeside := !containerFacts.Init || containerFacts.Sidecar; runsBeside && containerFacts.Name != container && pod.Object.Spec.Resources == nil {
+			room -= containerFacts.Resources.Requests.Memory().Value()
 		}
 	}
-	own, _ := c.ContainerNamed(container)
+	own, _ := pod.ContainerNamed(container)
 	return room, room >= own.Resources.Requests.Memory().Value() // otherwise the node has changed since it admitted the pod
 }
 
 // needsLargerNode returns why no request helps on this type of node, or "".
-func needsLargerNode(c *facts.Pod, container string, used int64) string {
-	room, known := roomOnEmptyNode(c, container)
+func needsLargerNode(pod *facts.Pod, container string, used int64) string {
+	room, known := roomOnEmptyNode(pod, container)
 	const minHeadroom = 20 // a twentieth
-	switch count := evictionCount(c); {
+	switch count := evictionCount(pod); {
 	case !known:
+		return ""
 	case used+used/minHeadroom > room:
 		return fmt.Sprintf("it used %s, and this type of node has %s for it", check.Bytes(uint64(used)), check.Bytes(uint64(max(room, 0))))
 	case count >= repeatedEvictions && int64(memsize.WithHeadroom(uint64(used))) > room:
@@ -153,29 +158,29 @@ func needsLargerNode(c *facts.Pod, container string, used int64) string {
 }
 
 // evictionsOfName are the kubelet's eviction events for this pod and for earlier ones of its name, as a StatefulSet creates them.
-func evictionsOfName(c *facts.Pod) []corev1.Event {
-	events := c.EventsOf(func(e *corev1.Event) bool {
-		return e.InvolvedObject.Kind == "Pod" && e.InvolvedObject.Namespace == c.Object.Namespace && e.InvolvedObject.Name == c.Object.Name
+func evictionsOfName(pod *facts.Pod) []corev1.Event {
+	events := pod.EventsOf(func(e *corev1.Event) bool {
+		return e.InvolvedObject.Kind == "Pod" && e.InvolvedObject.Namespace == pod.Object.Namespace && e.InvolvedObject.Name == pod.Object.Name
 	}, facts.ReasonEvicted)
 	return slices.DeleteFunc(slices.Clone(events), func(e corev1.Event) bool { return eviction.ParseMessage(e.Message).Kind != eviction.NodeLow })
 }
 
 // evictionCount counts the pods of this name, and the other pods of the workload on this node, that node pressure evicted.
-func evictionCount(c *facts.Pod) int {
+func evictionCount(pod *facts.Pod) int {
 	evicted := map[types.UID]bool{}
-	for _, e := range evictionsOfName(c) {
+	for _, e := range evictionsOfName(pod) {
 		evicted[e.InvolvedObject.UID] = true
 	}
-	for _, p := range append([]*corev1.Pod{c.Object}, facts.ReplicasOf(c)...) {
-		if p.Status.Reason == facts.ReasonEvicted && p.Spec.NodeName == c.Node.Name {
+	for _, p := range append([]*corev1.Pod{pod.Object}, facts.ReplicasOf(pod)...) {
+		if p.Status.Reason == facts.ReasonEvicted && p.Spec.NodeName == pod.Node.Name {
 			evicted[p.UID] = true
 		}
 	}
 	return len(evicted)
 }
 
-func podRequestOf(c *facts.Pod, bytes int64, why string) (check.Remedy, bool) {
-	shared := c.Object.Spec.Resources
+func podRequestOf(pod *facts.Pod, bytes int64, why string) (check.Remedy, bool) {
+	shared := pod.Object.Spec.Resources
 	if shared == nil {
 		return check.Remedy{}, false
 	}
@@ -183,23 +188,24 @@ func podRequestOf(c *facts.Pod, bytes int64, why string) (check.Remedy, bool) {
 	if limit := shared.Limits.Memory(); !limit.IsZero() && want.Cmp(*limit) > 0 {
 		want = *limit
 	}
-	return fix.ChangePod(c, why, corev1.ResourceList{corev1.ResourceMemory: want}, nil), want.Cmp(*shared.Requests.Memory()) > 0
+	return fix.ChangePod(pod, why, corev1.ResourceList{corev1.ResourceMemory: want}, nil), want.Cmp(*shared.Requests.Memory()) > 0
 }
 
 // requestOf requests an amount for a container that used so much, rounded up, but no more than its limit.
-func requestOf(c *facts.Pod, container string, name corev1.ResourceName, used, bytes int64, why string) (check.Remedy, bool) {
-	k, ok := c.ContainerNamed(container)
+func requestOf(pod *facts.Pod, container string, name corev1.ResourceName, used, bytes int64, why string) (check.Remedy, bool) {
+	containerFacts, ok := pod.ContainerNamed(container)
 	if !ok || bytes <= 0 || bytes > 1<<60 {
 		return check.Remedy{}, false
 	}
 	want := *resource.NewQuantity((bytes+fix.WholeSteps-1)&^(fix.WholeSteps-1), resource.BinarySI)
-	if limit, ok := k.Resources.Limits[name]; ok && want.Cmp(limit) > 0 {
-		if want = limit; used > limit.Value()+fix.WholeSteps {
+	if limit, ok := containerFacts.Resources.Limits[name]; ok && want.Cmp(limit) > 0 {
+		want = limit
+		if used > limit.Value()+fix.WholeSteps {
 			why += " This container's limit caps the request, so request the rest on the other containers."
 		}
 	}
-	if want.Cmp(k.Resources.Requests[name]) <= 0 {
+	if want.Cmp(containerFacts.Resources.Requests[name]) <= 0 {
 		return check.Remedy{}, false
 	}
-	return fix.Change(c, container, why, corev1.ResourceList{name: want}, nil), true
+	return fix.Change(pod, container, why, corev1.ResourceList{name: want}, nil), true
 }

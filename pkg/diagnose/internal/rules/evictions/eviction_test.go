@@ -16,10 +16,10 @@ import (
 // withCondition gives the node a condition that is true.
 func withCondition(kind corev1.NodeConditionType) func(*bundletest.Bundle) {
 	return func(b *bundletest.Bundle) {
-		o := b.Object()
-		for i := range o.Status.Conditions {
-			if o.Status.Conditions[i].Type == kind {
-				o.Status.Conditions[i].Status = corev1.ConditionTrue
+		node := b.Object()
+		for i := range node.Status.Conditions {
+			if node.Status.Conditions[i].Type == kind {
+				node.Status.Conditions[i].Status = corev1.ConditionTrue
 			}
 		}
 	}
@@ -121,8 +121,10 @@ func withProcesses(n int) func(*bundletest.Bundle) {
 }
 
 func evictionsFamily() bundletest.Family {
-	pressure, local := "evicted-node-pressure@ proven", "evicted-local-storage@ proven"
-	unfinished, next := "eviction-unfinished@ proven", "eviction-next@ likely"
+	pressure := "evicted-node-pressure@ proven"
+	local := "evicted-local-storage@ proven"
+	unfinished := "eviction-unfinished@ proven"
+	next := "eviction-next@ likely"
 	none := []string(nil)
 	low := withAvailable(93 << 20)
 	// The disk of withSummary is short as well; where memory is asked about it is not.
@@ -207,7 +209,8 @@ func evictionsFamily() bundletest.Family {
 		}), Want: []string{"eviction-unfinished@ likely"}},
 		{Name: "an attempt without a time", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			e := &b.Events[len(b.Events)-1]
-			e.FirstTimestamp, e.LastTimestamp = metav1.Time{}, metav1.Time{}
+			e.FirstTimestamp = metav1.Time{}
+			e.LastTimestamp = metav1.Time{}
 		}), Want: []string{unfinished}, HasNot: details{Parts: []string{"0001"}}},
 		{Name: "an attempt under way", On: bundletest.OOMPod, Edit: bundletest.WithTry(bundletest.LowOnMemory, 20*time.Second), Want: []string{"eviction-unfinished@ likely"},
 			Has: details{Values: []string{"2026-11-30T07:07:27Z"}}, Wording: bundletest.InSummary},

@@ -14,12 +14,12 @@ import (
 )
 
 // signalFigure names the signal that fired, with its value at the time. Old kubelets do not report the value.
-func signalFigure(n *facts.Node, t nodepressure.Eviction) (report.Figure, bool) {
-	if t.Available == "" {
-		return thresholdsFigure(n, t.Resource)
+func signalFigure(n *facts.Node, eviction nodepressure.Eviction) (report.Figure, bool) {
+	if eviction.Available == "" {
+		return thresholdsFigure(n, eviction.Resource)
 	}
-	fired := nodepressure.IdentifySignal(n, t)
-	text := fmt.Sprintf("%s, below the threshold of %s", t.FormatAmount(t.Available), t.FormatAmount(t.Threshold))
+	fired := nodepressure.IdentifySignal(n, eviction)
+	text := fmt.Sprintf("%s, below the threshold of %s", eviction.FormatAmount(eviction.Available), eviction.FormatAmount(eviction.Threshold))
 	if len(fired.Signals) > 0 {
 		text = fired.Name() + ": " + text
 	}
@@ -40,19 +40,19 @@ func onOwnImageDisk(n *facts.Node, fired nodepressure.Fired) bool {
 }
 
 // shortage says what was short, and whether that is something other than the node's own memory or disk.
-func shortage(n *facts.Node, t nodepressure.Eviction) (text string, other bool) {
-	switch fired := nodepressure.IdentifySignal(n, t); {
+func shortage(n *facts.Node, eviction nodepressure.Eviction) (text string, other bool) {
+	switch fired := nodepressure.IdentifySignal(n, eviction); {
 	case fired.Signal() == nodepressure.SignalAllocatable:
 		return "pods used up the node's allocatable memory", true
 	case onOwnImageDisk(n, fired):
-		return "the image filesystem was low on " + nodepressure.ResourceDisplayName(t.Resource), true
+		return "the image filesystem was low on " + nodepressure.ResourceDisplayName(eviction.Resource), true
 	}
-	return t.Headline(), false
+	return eviction.Headline(), false
 }
 
 // addSignal adds what the choice of the signal rests on. A headline that goes beyond the kubelet's message is only as sure as that.
-func addSignal(n *facts.Node, f *check.Finding, t nodepressure.Eviction) {
-	fired := nodepressure.IdentifySignal(n, t)
+func addSignal(n *facts.Node, f *check.Finding, eviction nodepressure.Eviction) {
+	fired := nodepressure.IdentifySignal(n, eviction)
 	if len(fired.Signals) == 0 {
 		return
 	}
@@ -61,10 +61,11 @@ func addSignal(n *facts.Node, f *check.Finding, t nodepressure.Eviction) {
 		f.Because = append(f.Because, s.Evidence...)
 	}
 	if len(fired.Evidence) == 2 {
-		a, b := fired.Evidence[0], fired.Evidence[1]
-		f.Arithmetic = fmt.Sprintf("now %s is %s of %s, and %s is %s of %s", a.Name, a.FormatAmount(a.Available), a.FormatAmount(a.Capacity), b.Name, b.FormatAmount(b.Available), b.FormatAmount(b.Capacity))
+		first := fired.Evidence[0]
+		second := fired.Evidence[1]
+		f.Arithmetic = fmt.Sprintf("now %s is %s of %s, and %s is %s of %s", first.Name, first.FormatAmount(first.Available), first.FormatAmount(first.Capacity), second.Name, second.FormatAmount(second.Available), second.FormatAmount(second.Capacity))
 	}
-	if _, other := shortage(n, t); other && fired.Inferred {
+	if _, other := shortage(n, eviction); other && fired.Inferred {
 		f.Cap(report.Likely)
 	}
 }

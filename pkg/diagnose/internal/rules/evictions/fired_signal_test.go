@@ -72,9 +72,16 @@ func TestEverySignalIsNamed(t *testing.T) {
 	root := filesystem{pool{60 * gi, 100 * gi}, pool{5_000_000, 6_500_000}}
 	second := filesystem{pool{150 * gi, 300 * gi}, pool{15_000_000, 19_000_000}}
 	one := func(*evictingNode) {}
-	runtimeDisk := func(n *evictingNode) { n.imagefs, n.containerfs = second, second }
+	runtimeDisk := func(n *evictingNode) {
+		n.imagefs = second
+		n.containerfs = second
+	}
 	imageDisk := func(n *evictingNode) { n.imagefs = second }
-	const own, images, pods = "the node was low on", "the image filesystem", "allocatable memory"
+	const (
+		own    = "the node was low on"
+		images = "the image filesystem"
+		pods   = "allocatable memory"
+	)
 	for _, tc := range []struct {
 		name, signal, threshold string
 		edit                    func(*evictingNode)
@@ -82,7 +89,10 @@ func TestEverySignalIsNamed(t *testing.T) {
 		want, headline, fix     string
 		confidence              report.Confidence
 	}{
-		{name: "the host uses more than is reserved", signal: "memory.available", threshold: "500Mi", edit: func(n *evictingNode) { n.memory.available, n.pods.available = 2*gi, 9*gi },
+		{name: "the host uses more than is reserved", signal: "memory.available", threshold: "500Mi", edit: func(n *evictingNode) {
+			n.memory.available = 2 * gi
+			n.pods.available = 9 * gi
+		},
 			want: "most likely memory.available:", headline: own},
 		{name: "17Gi of the node are free", signal: "allocatableMemory.available", threshold: "500Mi", edit: one,
 			want: "most likely allocatableMemory.available:", headline: pods, confidence: report.Likely},
@@ -103,7 +113,9 @@ func TestEverySignalIsNamed(t *testing.T) {
 		{name: "image disk", signal: "containerfs.inodesFree", threshold: "5%", edit: imageDisk, want: "nodefs.inodesFree:", headline: own},
 		{name: "one amount for two disks", signal: "imagefs.available", threshold: "5Gi", edit: func(n *evictingNode) {
 			runtimeDisk(n)
-			n.imagefs.bytes.available, n.hard["nodefs.available"], n.hard["imagefs.available"] = 8*gi, "5Gi", "5Gi"
+			n.imagefs.bytes.available = 8 * gi
+			n.hard["nodefs.available"] = "5Gi"
+			n.hard["imagefs.available"] = "5Gi"
 			n.containerfs = n.imagefs
 		}, want: "most likely imagefs.available:", headline: images, confidence: report.Likely},
 		{name: "only the API", signal: "imagefs.available", threshold: "15%", edit: one, noConfig: true, noStats: true, want: "most likely imagefs.available:", headline: own},

@@ -18,10 +18,10 @@ type freedDisk struct {
 	bytes uint64
 }
 
-func freedSince(n *facts.Node, t nodepressure.Eviction) (freedDisk, bool) {
-	then, err := resource.ParseQuantity(t.Available)
+func freedSince(n *facts.Node, eviction nodepressure.Eviction) (freedDisk, bool) {
+	then, err := resource.ParseQuantity(eviction.Available)
 	now, measured := nodepressure.CurrentSignal(n, "nodefs.available")
-	if t.Resource != string(corev1.ResourceEphemeralStorage) || err != nil || !measured || onOwnImageDisk(n, nodepressure.IdentifySignal(n, t)) {
+	if eviction.Resource != string(corev1.ResourceEphemeralStorage) || err != nil || !measured || onOwnImageDisk(n, nodepressure.IdentifySignal(n, eviction)) {
 		return freedDisk{}, false
 	}
 	const noticeable = 20 // a twentieth of the disk
@@ -34,20 +34,20 @@ func freedSince(n *facts.Node, t nodepressure.Eviction) (freedDisk, bool) {
 }
 
 // describe adds the size of the disk, and what the evicted pod may have had on it.
-func (d freedDisk) describe(c *facts.Pod, t nodepressure.Eviction, f *check.Finding) {
+func (d freedDisk) describe(pod *facts.Pod, eviction nodepressure.Eviction, f *check.Finding) {
 	size := d.now.FormatAmount(d.now.Capacity)
 	f.Figures = append(f.Figures, report.Figure{Name: "disk", Text: fmt.Sprintf("%s in all; %s were freed since, so its usage now does not show what filled it", size, check.Bytes(d.bytes))})
 	f.Because = check.DedupeEvidence(append(f.Because, d.now.Evidence...))
-	arithmetic := fmt.Sprintf("%s available now − %s at the eviction = %s freed", d.now.FormatAmount(d.now.Available), t.FormatAmount(t.Available), check.Bytes(d.bytes))
+	arithmetic := fmt.Sprintf("%s available now − %s at the eviction = %s freed", d.now.FormatAmount(d.now.Available), eviction.FormatAmount(eviction.Available), check.Bytes(d.bytes))
 	if f.Arithmetic != "" {
 		arithmetic = f.Arithmetic + "; " + arithmetic
 	}
 	f.Arithmetic = arithmetic
 	f.Remedies = d.remedies()
-	if hasEmptyDir(c) {
+	if hasEmptyDir(pod) {
 		f.Remedies[0].Summary += " The pod's emptyDir was on this disk, and may have held the freed space."
 		f.Remedies = f.Remedies[0].WithInstead("Replace the emptyDir with a persistent or generic ephemeral volume.")
-	} else if t.PodCausedPressure() {
+	} else if eviction.PodCausedPressure() {
 		f.Remedies = f.Remedies[:1]
 	}
 }

@@ -37,13 +37,13 @@ func diskRemedies(n *facts.Node, inodes bool) []check.Remedy {
 	if tool := containerTool(n); tool != "" && !inodes && noPodDominates {
 		return []check.Remedy{sharedDiskRemedy(tool)}
 	}
-	if b := usageOutsidePods(n); b.bytes > used && !inodes {
+	if otherFiles := usageOutsidePods(n); otherFiles.bytes > used && !inodes {
 		where := "outside pods and images."
-		if b.withImages {
+		if otherFiles.withImages {
 			where = "outside pods, in images or other files."
 		}
 		return []check.Remedy{{
-			Summary: fmt.Sprintf("Check files on the host: at least %s of the node's disk usage is %s%s List the largest directories:", check.Bytes(b.bytes), where, onNodeDisk(b.claims)),
+			Summary: fmt.Sprintf("Check files on the host: at least %s of the node's disk usage is %s%s List the largest directories:", check.Bytes(otherFiles.bytes), where, onNodeDisk(otherFiles.claims)),
 			Steps:   nodefix.Shell(n, change.Reads, "du -xkd 4 / | sort -n | tail -20"),
 		}}
 	}
@@ -123,9 +123,12 @@ func strictThreshold(n *facts.Node, signals ...string) (check.Remedy, report.Evi
 		if !known || capacity == 0 || !slices.Contains(signals, t.Signal) {
 			continue
 		}
-		usual, strict := check.Percent(nodepressure.DefaultShares[t.Signal]), 1.5*nodepressure.DefaultShares[t.Signal]*float64(capacity)
+		usual := check.Percent(nodepressure.DefaultShares[t.Signal])
+		strict := 1.5 * nodepressure.DefaultShares[t.Signal] * float64(capacity)
 		if nodepressure.ConditionOf(t.Signal) == corev1.NodeMemoryPressure {
-			usual, strict = "100Mi", max(300<<20, float64(capacity)/10) // large nodes have good reason for more than the usual
+			// large nodes have good reason for more than the usual
+			usual = "100Mi"
+			strict = max(300<<20, float64(capacity)/10)
 		}
 		if strict == 0 || float64(t.Of(capacity)) < strict {
 			continue
@@ -150,7 +153,8 @@ func largestWriter(n *facts.Node) (kubeletstats.PodStats, uint64, bool) {
 	}
 	for _, p := range stats.Pods {
 		if p.Ephemeral != nil && p.Ephemeral.Used != nil && *p.Ephemeral.Used > most {
-			out, most = p, *p.Ephemeral.Used
+			out = p
+			most = *p.Ephemeral.Used
 		}
 	}
 	return out, most, most > *stats.Node.Fs.Capacity/10
@@ -166,7 +170,8 @@ func largestInodeUser(n *facts.Node) (kubeletstats.PodStats, uint64, bool) {
 	}
 	for _, p := range stats.Pods {
 		if p.Ephemeral != nil && p.Ephemeral.InodesUsed != nil && *p.Ephemeral.InodesUsed > most {
-			out, most = p, *p.Ephemeral.InodesUsed
+			out = p
+			most = *p.Ephemeral.InodesUsed
 		}
 	}
 	return out, most, most > *stats.Node.Fs.InodesUsed/3
@@ -225,9 +230,9 @@ func diskBreakdownFigure(n *facts.Node) (report.Figure, bool) {
 // logsOf is what the logs of a pod's containers take.
 func logsOf(p kubeletstats.PodStats) uint64 {
 	var sum uint64
-	for _, k := range p.Containers {
-		if k.Logs != nil && k.Logs.Used != nil {
-			sum += min(*k.Logs.Used, 1<<50)
+	for _, stats := range p.Containers {
+		if stats.Logs != nil && stats.Logs.Used != nil {
+			sum += min(*stats.Logs.Used, 1<<50)
 		}
 	}
 	return sum
@@ -256,6 +261,7 @@ func usageOutsidePods(n *facts.Node) (out otherFiles) {
 		for _, fs := range []*kubeletstats.FsStats{r.ImageFs, r.ContainerFs} {
 			switch {
 			case fs == nil, hasSize(fs) && !sameDisk(disk, fs):
+				continue
 			case fs.Used == nil:
 				out.withImages = true
 			case sameDisk(disk, fs):
@@ -278,7 +284,8 @@ func usageOutsidePods(n *facts.Node) (out otherFiles) {
 		return otherFiles{}
 	}
 	slices.Sort(out.claims)
-	out.bytes, out.claims = *disk.Used-counted, slices.Compact(out.claims)
+	out.bytes = *disk.Used - counted
+	out.claims = slices.Compact(out.claims)
 	return out
 }
 
@@ -305,11 +312,11 @@ func inodesOutsidePods(n *facts.Node) (most, withImages bool) {
 }
 
 // sameDisk reports whether two samples, which may be a minute apart, are of the same filesystem.
-func sameDisk(a, b *kubeletstats.FsStats) bool {
-	if !hasSize(a) || !hasSize(b) || *a.Capacity != *b.Capacity {
+func sameDisk(left, right *kubeletstats.FsStats) bool {
+	if !hasSize(left) || !hasSize(right) || *left.Capacity != *right.Capacity {
 		return false
 	}
-	return max(*a.Available, *b.Available)-min(*a.Available, *b.Available) <= *a.Capacity/50
+	return max(*left.Available, *right.Available)-min(*left.Available, *right.Available) <= *left.Capacity/50
 }
 
 func onNodeDisk(claims []string) string {

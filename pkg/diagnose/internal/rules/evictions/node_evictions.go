@@ -27,24 +27,25 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 	var names []string
 	var because []report.Evidence
 	for i := range n.Pods {
-		c := newBarePod(n, &n.Pods[i])
-		t, ok := nodepressure.LastEviction(c)
-		if !ok || !t.Done || t.Kind != eviction.NodeLow {
+		pod := newBarePod(n, &n.Pods[i])
+		evicted, ok := nodepressure.LastEviction(pod)
+		if !ok || !evicted.Done || evicted.Kind != eviction.NodeLow {
 			continue
 		}
-		names = append(names, c.Object.Namespace+"/"+c.Object.Name)
+		names = append(names, pod.Object.Namespace+"/"+pod.Object.Name)
 		if len(because) < rows {
-			because = append(because, c.PodField("status.message", check.Clip(c.Object.Status.Message), "evicted"))
-			if c.Object.Status.Message == "" {
-				because[len(because)-1] = evictionEvidence(c, t)[1]
+			because = append(because, pod.PodField("status.message", check.Clip(pod.Object.Status.Message), "evicted"))
+			if pod.Object.Status.Message == "" {
+				because[len(because)-1] = evictionEvidence(pod, evicted)[1]
 			}
 		}
-		if t.At.IsZero() {
-			t.At = nodepressure.LastTerminationTime(c)
-			undated = undated || t.At.IsZero()
+		if evicted.At.IsZero() {
+			evicted.At = nodepressure.LastTerminationTime(pod)
+			undated = undated || evicted.At.IsZero()
 		}
-		if t.At.After(newest.At) || newest.Resource == "" {
-			newest, last = t, c
+		if evicted.At.After(newest.At) || newest.Resource == "" {
+			newest = evicted
+			last = pod
 		}
 	}
 	if len(names) == 0 {
@@ -80,7 +81,8 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 	}
 	f.Remedies = evictionRemedies(n, newest)
 	if lower, because, ok := strictThreshold(n, nodepressure.IdentifySignal(n, newest).Signals...); ok {
-		f.Remedies, f.Because = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}, append(f.Because, because)
+		f.Remedies = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}
+		f.Because = append(f.Because, because)
 	}
 	if most, ok := mostMemory(n); ok && f.State == "low on memory" {
 		f.Figures = append(f.Figures, most)
@@ -106,7 +108,8 @@ func markPast(n *facts.Node, f *check.Finding, newest nodepressure.Eviction, und
 		}
 	}
 	last := slices.MaxFunc(signs, time.Time.Compare)
-	if diagnosis.MarkAge(n, f, last); f.Past && len(nodepressure.ActiveConditions(n)) > 0 {
+	diagnosis.MarkAge(n, f, last)
+	if f.Past && len(nodepressure.ActiveConditions(n)) > 0 {
 		f.Severity = report.Info
 	}
 }
@@ -118,8 +121,8 @@ func clearedAt(n *facts.Node, condition corev1.NodeConditionType) time.Time {
 	}
 	for _, c := range n.Object.Status.Conditions {
 		// All conditions change at once when a kubelet answers again.
-		withReady := slices.ContainsFunc(n.Object.Status.Conditions, func(o corev1.NodeCondition) bool {
-			return o.Type == corev1.NodeReady && o.LastTransitionTime.Sub(c.LastTransitionTime.Time).Abs() < time.Minute
+		withReady := slices.ContainsFunc(n.Object.Status.Conditions, func(nodeCondition corev1.NodeCondition) bool {
+			return nodeCondition.Type == corev1.NodeReady && nodeCondition.LastTransitionTime.Sub(c.LastTransitionTime.Time).Abs() < time.Minute
 		})
 		cleared := c.Type == condition && c.Status == corev1.ConditionFalse
 		if cleared && !withReady && c.LastTransitionTime.Sub(n.Object.CreationTimestamp.Time) > 5*time.Minute {
@@ -139,11 +142,14 @@ func markOngoing(n *facts.Node, f *check.Finding, newest nodepressure.Eviction, 
 	if !now {
 		return
 	}
-	f.State, f.Headline = "low on disk", "the kubelet evicts pods and rejects new ones until disk space is freed"
+	f.State = "low on disk"
+	f.Headline = "the kubelet evicts pods and rejects new ones until disk space is freed"
 	if nodepressure.ConditionOf(signals[0]) == corev1.NodeMemoryPressure {
-		f.State, f.Headline = "low on memory", "the kubelet rejects new BestEffort pods under MemoryPressure"
+		f.State = "low on memory"
+		f.Headline = "the kubelet rejects new BestEffort pods under MemoryPressure"
 	} else if nodepressure.ConditionOf(signals[0]) == corev1.NodePIDPressure {
-		f.Headline, f.Explains = "the kubelet evicts pods and rejects new ones until PIDs are freed", append(f.Explains, report.EvictionNext)
+		f.Headline = "the kubelet evicts pods and rejects new ones until PIDs are freed"
+		f.Explains = append(f.Explains, report.EvictionNext)
 	} else if newest.Resource == "inodes" {
 		f.Headline = "the node is almost out of inodes and rejects new pods"
 	}

@@ -21,7 +21,10 @@ func nodeMemoryShort(n *facts.Node) []check.Finding {
 	mem, err := cgroup.ReadMeminfo(n.FS)
 	free, known := mem["MemAvailable"]
 	total := mem["MemTotal"] - min(mem["Hugetlb"], mem["MemTotal"])
-	const hundredth, enough = 100, 1 << 30
+	const (
+		hundredth = 100
+		enough    = 1 << 30
+	)
 	if measured := err == nil && known && total > 0; !measured || free >= min(total/hundredth, enough) || evictsForMemory(n) {
 		return nil
 	}
@@ -33,7 +36,8 @@ func nodeMemoryShort(n *facts.Node) []check.Finding {
 	f.Figures = []report.Figure{{Name: "memory", Text: fmt.Sprintf("%s total, including %s of page cache", check.Bytes(total), check.Bytes(mem["Cached"]+mem["Buffers"]))}}
 	if load, e, ok := n.HighLoad(); ok {
 		load.Text += ": most tasks are waiting for disk I/O"
-		f.Figures, f.Because = append(f.Figures, load), append(f.Because, e)
+		f.Figures = append(f.Figures, load)
+		f.Because = append(f.Because, e)
 	}
 	settings, _ := n.KubeletSettings()
 	f.Remedies = []check.Remedy{{

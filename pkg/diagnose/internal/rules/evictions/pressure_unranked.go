@@ -31,7 +31,8 @@ func pressureUnranked(n *facts.Node) []check.Finding {
 		f := check.NewFinding(report.EvictionNext, report.Likely, n.Subject(), fmt.Sprintf(
 			"The node reports %s, and the kubelet evicts pods until it clears. Pod usage was not read, so the next pod to be evicted is unknown.", nodepressure.ConditionOf(signal)), condition)
 		f.Reason = report.Reason(nodepressure.ConditionOf(signal))
-		f.State, f.Headline = "evicts pods", fmt.Sprintf("the kubelet evicts pods while the node reports %s", nodepressure.ConditionOf(signal))
+		f.State = "evicts pods"
+		f.Headline = fmt.Sprintf("the kubelet evicts pods while the node reports %s", nodepressure.ConditionOf(signal))
 		for _, e := range n.EventsOf(n.IsNodeEvent, "EvictionThresholdMet") {
 			f.Because = append(f.Because, facts.EventEvidence(e, "the kubelet started evicting"))
 		}
@@ -76,15 +77,19 @@ func pressureUnranked(n *facts.Node) []check.Finding {
 				f.Figures = append(f.Figures, most)
 			}
 			if beside, ok := memoryOutsidePods(n); ok {
-				f.Figures, f.Because, f.Remedies = append(f.Figures, beside.figure), append(f.Because, beside.evidence), []check.Remedy{beside.remedy}
+				f.Figures = append(f.Figures, beside.figure)
+				f.Because = append(f.Because, beside.evidence)
+				f.Remedies = []check.Remedy{beside.remedy}
 			}
 		}
 		tellThresholds(n, &f, signal)
 		if i := slices.IndexFunc(nodepressure.Signals(n), func(s nodepressure.Signal) bool { return s.Name == signal }); i >= 0 && len(f.Figures) == 0 && !reclaimsInodes(n) {
 			p := nodepressure.Pressure{Signal: nodepressure.Signals(n)[i]}
-			f.Figures, f.Because = []report.Figure{{Name: "free", Text: p.FormatAmount(p.Available) + " of " + p.FormatAmount(p.Capacity)}}, append(f.Because, p.Evidence...)
+			f.Figures = []report.Figure{{Name: "free", Text: p.FormatAmount(p.Available) + " of " + p.FormatAmount(p.Capacity)}}
+			f.Because = append(f.Because, p.Evidence...)
 			if nodepressure.ConditionOf(signal) == corev1.NodeDiskPressure && float64(p.Available) > nodepressure.DefaultShares["imagefs.available"]*float64(p.Capacity) {
-				f.State, f.Headline = "disk pressure", "the node rejects new pods, although free space is above the default thresholds"
+				f.State = "disk pressure"
+				f.Headline = "the node rejects new pods, although free space is above the default thresholds"
 				f.Figures = append(f.Figures, report.FigureCause.Row("possibly inodes, another disk, a custom threshold, or pressure that cleared in the last 5m"))
 				f.Remedies = []check.Remedy{{Summary: "Check free space and inodes on both nodefs and imagefs, and clean up the one that is low.",
 					Steps: diskSpace(n)}}
@@ -130,7 +135,10 @@ func reclaimsInodes(n *facts.Node) bool {
 
 // imageGCFailing reports image garbage collection that fails repeatedly, for a reason other than all images being in use.
 func imageGCFailing(n *facts.Node) []check.Finding {
-	const often, recent = 3, 30 * time.Minute
+	const (
+		often  = 3
+		recent = 30 * time.Minute
+	)
 	events := n.EventsOf(n.IsNodeEvent, "ImageGCFailed")
 	if len(events) == 0 {
 		return nil
@@ -141,8 +149,10 @@ func imageGCFailing(n *facts.Node) []check.Finding {
 	}
 	f := check.NewFinding(report.EvictedNodePressure, report.Likely, n.Subject(),
 		"Image garbage collection fails repeatedly on this node. Unused images accumulate until the disk is full.", facts.EventEvidence(last, "the kubelet's error"))
-	f.Reason, f.ShortFix = "ImageGCFailed", "restart the runtime"
-	f.State, f.Headline = "images stay", "the kubelet cannot delete unused images (ImageGCFailed)"
+	f.Reason = "ImageGCFailed"
+	f.ShortFix = "restart the runtime"
+	f.State = "images stay"
+	f.Headline = "the kubelet cannot delete unused images (ImageGCFailed)"
 	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(last.Message))}
 	f.Remedies = []check.Remedy{nodefix.RestartRuntimeAndKubeletRemedy(n)}
 	f.Remedies[0].Summary = "Restart the container runtime, then the kubelet. The kubelet gets image and disk stats from the runtime."
@@ -165,8 +175,10 @@ func imageGCInsufficient(n *facts.Node) []check.Finding {
 	}
 	f := check.NewFinding(report.EvictedNodePressure, report.Likely, n.Subject(),
 		"Image filesystem usage is above imageGCHighThresholdPercent (85% by default), and deleting unused images did not free enough space. If usage grows further, the kubelet evicts pods.", kept)
-	f.State, f.Headline = "disk fills", "image garbage collection frees too little disk space"
-	f.Reason, f.ShortFix = "FreeDiskSpaceFailed", "free the node's disk"
+	f.State = "disk fills"
+	f.Headline = "image garbage collection frees too little disk space"
+	f.Reason = "FreeDiskSpaceFailed"
+	f.ShortFix = "free the node's disk"
 	if diskEvents.Is(kept.Value, "NoUnusedImages") {
 		f.Headline = "image garbage collection finds no unused images to delete"
 	}
@@ -184,7 +196,8 @@ func outOfDisk(n *facts.Node) []check.Finding {
 			continue
 		}
 		f := check.NewFinding(report.DiskExhausted, report.Proven, n.Subject(), "The node reports OutOfDisk. The kubelet rejects new pods until disk space is freed.", n.APIEvidence("status.conditions[OutOfDisk]", string(c.Status), c.Message))
-		f.Headline, f.Remedies = "the node reports OutOfDisk and rejects new pods", diskRemedies(n, false)
+		f.Headline = "the node reports OutOfDisk and rejects new pods"
+		f.Remedies = diskRemedies(n, false)
 		return []check.Finding{f}
 	}
 	return nil
@@ -198,18 +211,20 @@ func evictedLately(n *facts.Node) []check.Finding {
 	}
 	last := events[len(events)-1]
 	resource := strings.TrimPrefix(last.Message, "Attempting to reclaim ")
-	t := nodepressure.Eviction{Message: eviction.ParseMessage("The node was low on resource: " + resource + ".")}
-	if t.Kind != eviction.NodeLow {
+	evicted := nodepressure.Eviction{Message: eviction.ParseMessage("The node was low on resource: " + resource + ".")}
+	if evicted.Kind != eviction.NodeLow {
 		return nil
 	}
-	f := check.NewFinding(report.EvictedNodePressure, report.Likely, n.Subject(), fmt.Sprintf("The node was low on %s, most recently at %s. The kubelet reclaimed unused resources or evicted pods, and the node conditions show that the pressure has cleared.", nodepressure.ResourceDisplayName(t.Resource), check.UTC(facts.LastSeen(last))),
+	f := check.NewFinding(report.EvictedNodePressure, report.Likely, n.Subject(), fmt.Sprintf("The node was low on %s, most recently at %s. The kubelet reclaimed unused resources or evicted pods, and the node conditions show that the pressure has cleared.", nodepressure.ResourceDisplayName(evicted.Resource), check.UTC(facts.LastSeen(last))),
 		facts.EventEvidence(last, "the kubelet started reclaiming"))
-	f.State, f.Headline = "was short", fmt.Sprintf("the node was low on %s; the pressure has cleared", nodepressure.ResourceDisplayName(t.Resource))
+	f.State = "was short"
+	f.Headline = fmt.Sprintf("the node was low on %s; the pressure has cleared", nodepressure.ResourceDisplayName(evicted.Resource))
 	f.Figures = []report.Figure{{Name: "last", Text: n.Clocks([]time.Time{facts.LastSeen(last)})}}
-	if e, ok := imageGCEvent(n); ok && t.IsForDisk() {
-		f.Because, f.Figures = append(f.Because, e), append(f.Figures, imageGCFigure)
+	if e, ok := imageGCEvent(n); ok && evicted.IsForDisk() {
+		f.Because = append(f.Because, e)
+		f.Figures = append(f.Figures, imageGCFigure)
 	}
-	f.Remedies = evictionRemedies(n, t)
+	f.Remedies = evictionRemedies(n, evicted)
 	return []check.Finding{f}
 }
 

@@ -16,33 +16,40 @@ import (
 func init() { podRule(volumeFull, report.VolumeFull) }
 
 // volumeFull reports PersistentVolumeClaims without free space or inodes, from the kubelet's statistics. No node condition covers them.
-func volumeFull(c *facts.Pod) []check.Finding {
-	if c.Ended() || c.Node.Name == "" {
+func volumeFull(podFacts *facts.Pod) []check.Finding {
+	if podFacts.Ended() || podFacts.Node.Name == "" {
 		return nil
 	}
-	stats, err := c.Stats()
+	stats, err := podFacts.Stats()
 	if err != nil {
 		return nil
 	}
-	pod, _ := stats.Pod(c.UID)
+	pod, _ := stats.Pod(podFacts.UID)
 	var out []check.Finding
 	for _, v := range pod.Volumes {
 		// A local volume is full when the node's disk is, and one that is only read may well be.
 		onNodefs := stats.Node.Fs != nil && sameDisk(stats.Node.Fs, &v.FsStats)
-		if v.Claim == nil || mountedBy(c, v.Name) == "" || onNodefs {
+		if v.Claim == nil || mountedBy(podFacts, v.Name) == "" || onNodefs {
 			continue
 		}
-		left, all, field, unit := v.Available, v.Capacity, "availableBytes", func(n uint64) string { return check.Bytes(n) }
+		left := v.Available
+		all := v.Capacity
+		field := "availableBytes"
+		unit := func(n uint64) string { return check.Bytes(n) }
 		what := "space"
 		if usedUp(v.InodesFree, v.Inodes) {
-			left, all, field, unit, what = v.InodesFree, v.Inodes, "inodesFree", func(n uint64) string { return fmt.Sprintf("%d inodes", n) }, "inodes"
+			left = v.InodesFree
+			all = v.Inodes
+			field = "inodesFree"
+			unit = func(n uint64) string { return fmt.Sprintf("%d inodes", n) }
+			what = "inodes"
 		}
 		if !usedUp(left, all) {
 			continue
 		}
-		f := check.NewFinding(report.VolumeFull, report.Proven, c.Subject(""), fmt.Sprintf(
+		f := check.NewFinding(report.VolumeFull, report.Proven, podFacts.Subject(""), fmt.Sprintf(
 			"Volume %s (PersistentVolumeClaim %s) has %s of %s free. Writes to it fail with \"No space left on device\".", v.Name, v.Claim.Name, unit(*left), unit(*all)),
-			report.Evidence{Source: nodepressure.StatsSource, Field: fmt.Sprintf("pods[%s].volume[%s].%s", c.Object.Name, v.Name, field), Value: fmt.Sprint(*left), Means: "of " + fmt.Sprint(*all)})
+			report.Evidence{Source: nodepressure.StatsSource, Field: fmt.Sprintf("pods[%s].volume[%s].%s", podFacts.Object.Name, v.Name, field), Value: fmt.Sprint(*left), Means: "of " + fmt.Sprint(*all)})
 		f.Headline = fmt.Sprintf("PersistentVolumeClaim %s has no %s left", v.Claim.Name, what)
 		if what == "inodes" && hasSize(&v.FsStats) && *v.Available > *v.Capacity/20 {
 			f.Figures = []report.Figure{{Name: "space", Text: check.Bytes(*v.Available) + " free, but new files also need inodes"}}

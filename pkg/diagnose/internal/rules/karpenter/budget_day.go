@@ -62,7 +62,8 @@ func dayMark(allowed int) string {
 // dayLegend gives the range of allowed disruptions in the filled cells. seen has 0 and another value.
 func dayLegend(seen map[int]bool) string {
 	values := slices.Sorted(maps.Keys(seen))
-	least, most := values[1], values[len(values)-1]
+	least := values[1]
+	most := values[len(values)-1]
 	amount := check.Plural(most, "node")
 	switch {
 	case least == budget.Unlimited:
@@ -82,7 +83,8 @@ func (p *Pool) spare() []report.Figure {
 	if !podsKnown || !p.NodesKnown() || p.waiting > 0 {
 		return nil
 	}
-	pool, needed := floor.Of(p.Members), 0
+	pool := floor.Of(p.Members)
+	needed := 0
 	for _, f := range pool.Floors() {
 		needed = max(needed, f.Nodes)
 	}
@@ -116,16 +118,18 @@ func (p *Pool) whyZero(group []ReasonState) report.Figure {
 		}
 	}
 	w, open := b.Current(p.At)
-	switch e := &p.Week().Entries[i]; {
-	case b.Schedule == nil:
+	entry := &p.Week().Entries[i]
+	if b.Schedule == nil {
 		text += " at all times"
-	case !open || shorterThanDay(w):
-	case e.Times == week.Always:
-		text += " in a window that never closes"
-	case e.Dated:
-		text += " until " + p.Clock(w.To)
-	default:
-		text += " " + p.timesText(e.Times)
+	} else if open && !shorterThanDay(w) {
+		switch {
+		case entry.Times == week.Always:
+			text += " in a window that never closes"
+		case entry.Dated:
+			text += " until " + p.Clock(w.To)
+		default:
+			text += " " + p.timesText(entry.Times)
+		}
 	}
 	if b.Reasons == nil && len(group) < len(p.States) {
 		text += "; it lists no reasons, so it covers " + named(group)

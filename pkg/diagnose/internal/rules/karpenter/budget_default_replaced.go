@@ -41,8 +41,10 @@ func budgetDefaultReplaced(p *Pool) []check.Finding {
 	}
 	if p.inValues() {
 		f.Cap(report.Possible)
-		f.Severity, f.Summary = report.Info, f.Summary+" That holds only if the chart adds no budget to these values."
-		f.Title, f.Headline = "Not checked", "unless the chart adds a budget, "+f.Headline
+		f.Severity = report.Info
+		f.Summary = f.Summary + " That holds only if the chart adds no budget to these values."
+		f.Title = "Not checked"
+		f.Headline = "unless the chart adds a budget, " + f.Headline
 		f.Remedies = []check.Remedy{{Summary: "Check the rendered NodePool: " + renderChart}}
 		return []check.Finding{f}
 	}
@@ -107,13 +109,15 @@ func addLimits(w week.Week, open []karpenter.Reason, onlyThen bool) (e weekEdit,
 		value, exists := limitFor(w, reason)
 		switch isOpen := slices.Contains(open, reason); {
 		case isOpen && onlyThen && hasOwnWindow(w, reason, open):
-			value, confined = week.Zero, append(confined, reason)
+			value = week.Zero
+			confined = append(confined, reason)
 		case isOpen && !exists:
 			return e, false
 		case !exists, !hasGap(w, reason):
 			continue
 		default: // an unused reason gets the limit too, which keeps the list short
-			if limited[value] = append(limited[value], reason); !slices.Contains(values, value) {
+			limited[value] = append(limited[value], reason)
+			if !slices.Contains(values, value) {
 				values = append(values, value)
 			}
 		}
@@ -159,7 +163,8 @@ func hasOwnWindow(w week.Week, reason karpenter.Reason, open []karpenter.Reason)
 func (p *Pool) otherReadings(w week.Week, open []karpenter.Reason) []check.Remedy {
 	if slices.ContainsFunc(open, func(reason karpenter.Reason) bool { return hasOwnWindow(w, reason, open) }) {
 		e, ok := addLimits(w, open, false)
-		if e.summary = "If disruptions are also intended outside the window, allow 10% there."; ok {
+		e.summary = "If disruptions are also intended outside the window, allow 10% there."
+		if ok {
 			return []check.Remedy{p.instead(e)}
 		}
 		return nil
@@ -169,7 +174,8 @@ func (p *Pool) otherReadings(w week.Week, open []karpenter.Reason) []check.Remed
 	for _, reason := range open {
 		times := week.Always.Without(w.Unlimited(reason)).Without(w.Blocked(reason))
 		if reason != karpenter.Empty && !times.IsEmpty() && (windows.IsEmpty() || times == windows) {
-			windows, reasons = times, append(reasons, reason)
+			windows = times
+			reasons = append(reasons, reason)
 		}
 	}
 	readings := p.reading("To evict pods only in the windows:", "--allow-only", windows, reasons)

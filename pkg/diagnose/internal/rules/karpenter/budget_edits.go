@@ -37,7 +37,8 @@ func (p *Pool) openAlways(group []ReasonState) check.Remedy {
 	after := p.budgetsAfter(r)
 	for _, s := range after.Timeline(reasons[len(reasons)-1], nodes, p.At, p.At.Add(oneWeek)) {
 		if s.Allowed > 0 {
-			r.Risk, r.Cautions = fix.Risk, fix.Cautions
+			r.Risk = fix.Risk
+			r.Cautions = fix.Cautions
 			r.Effect = strings.TrimPrefix(p.evaluated(after, s.From)+"; a schedule with a duration, or a list of reasons, keeps the 0 where it is needed", "; ")
 			return r
 		}
@@ -71,7 +72,8 @@ func (p *Pool) repairSchedule(i int) check.Remedy {
 			schedule = repaired
 		}
 		if fixed := e.WithSchedule(schedule); fixed.ScheduleError() == nil {
-			if edit.week = edit.week.Edit(k, fixed); zone == "" {
+			edit.week = edit.week.Edit(k, fixed)
+			if zone == "" {
 				written = append(written, fmt.Sprintf("%q", schedule))
 			}
 			zones[k] = zone
@@ -88,12 +90,14 @@ func (p *Pool) repairSchedule(i int) check.Remedy {
 		if !ok || edit.week.Invalid() {
 			return byHand
 		}
-		if edit.week = moved.week; k == i {
+		edit.week = moved.week
+		if k == i {
 			edit.summary = moved.summary + " Budget schedules do not support time zones."
 		}
 	}
 	r := p.fixOfBlocker(edit)
-	if r.Effect = p.evaluated(p.budgetsAfter(r), p.At); len(written) > 0 {
+	r.Effect = p.evaluated(p.budgetsAfter(r), p.At)
+	if len(written) > 0 {
 		r.Effect = strings.TrimSuffix("the schedule is then "+check.Join(written)+"; "+r.Effect, "; ")
 	}
 	return r
@@ -111,7 +115,8 @@ func cutZone(schedule string) (zone, rest string) {
 // overSunday splits a range of weekdays that wraps around, such as sat-sun, in two: a cron week begins on Sunday.
 func overSunday(days string) string {
 	from, to, isRange := strings.Cut(days, "-")
-	a, b := weekday(from), weekday(to)
+	a := weekday(from)
+	b := weekday(to)
 	if wraps := b >= 0 && a > b; !isRange || !wraps {
 		return days
 	}

@@ -21,7 +21,8 @@ func (p *Pool) BudgetFacts() report.NodePoolBudgets {
 		r := report.BudgetReason{Reason: string(s.Reason), DecidedBy: s.Allowance.DecidedBy}
 		if p.NodesKnown() {
 			total := s.Usage.Total
-			out.Nodes, r.Used = &total, len(s.Usage.Consumers)
+			out.Nodes = &total
+			r.Used = len(s.Usage.Consumers)
 		}
 		if p.told(s) {
 			r.Allowed = limit(s.Allowance.Allowed)
@@ -127,8 +128,8 @@ func (p *Pool) consumers() []disruption.Consumer {
 
 func consumptions(c disruption.Consumer) []string {
 	var why []string
-	for _, w := range c.Why {
-		why = append(why, string(w))
+	for _, consumption := range c.Why {
+		why = append(why, string(consumption))
 	}
 	return why
 }

@@ -33,7 +33,8 @@ func (p *Pool) Week() week.Week {
 func (p *Pool) remedy(e weekEdit) check.Remedy {
 	r := check.Remedy{Summary: e.summary}
 	var err error
-	if r.Steps, err = scaledown.BudgetPatch(p.Object, p.Release.Rules, e.week); err != nil {
+	r.Steps, err = scaledown.BudgetPatch(p.Object, p.Release.Rules, e.week)
+	if err != nil {
 		r.Warn(report.CautionPrecondition, "No patch is given: "+err.Error()+".")
 	}
 	if len(r.Steps) == 0 {
@@ -82,11 +83,13 @@ func (p *Pool) corrected(first weekEdit) weekEdit {
 			continue
 		}
 		if written, err := e.week.Write(); err == nil {
-			w, sentences[c.position] = written, e.summary
+			w = written
+			sentences[c.position] = e.summary
 		}
 	}
 	if e, unmet := p.wishEdit(w); unmet {
-		w, sentences = e.week, append(sentences, e.summary)
+		w = e.week
+		sentences = append(sentences, e.summary)
 	}
 	return weekEdit{w, strings.Join(slices.DeleteFunc(slices.Insert(sentences, 0, first.summary), func(s string) bool { return s == "" }), " ")}
 }

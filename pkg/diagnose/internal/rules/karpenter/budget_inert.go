@@ -21,11 +21,13 @@ func budgetInert(p *Pool) []check.Finding {
 		var proof report.Evidence
 		switch {
 		case b.IsInert():
-			why, remedy = "its reasons list is empty", "List the reasons to limit. Without the field, the budget limits every reason."
+			why = "its reasons list is empty"
+			remedy = "List the reasons to limit. Without the field, the budget limits every reason."
 			proof = p.Field(budgetPath(i, "reasons"), "[]", "an empty list applies to no reason; an absent one to all")
 		case b.NeverActive():
 			reason = "NoDuration"
-			why, remedy = "its duration is 0", "Set a duration above 0."
+			why = "its duration is 0"
+			remedy = "Set a duration above 0."
 			duration := "not set"
 			if b.Duration != nil {
 				duration = b.Duration.Duration.String()
@@ -43,7 +45,8 @@ func budgetInert(p *Pool) []check.Finding {
 		f := check.NewFinding(report.BudgetInert, report.Proven, p.Subject(),
 			fmt.Sprintf("budgets[%d] of NodePool %s (nodes %q) has no effect: %s.", i, p.Object.Name, b.Nodes, why), proof)
 		f.Headline = fmt.Sprintf("disruption budget [%d] has no effect: %s", i, why)
-		f.Reason, f.Key = reason, budgetPath(i, "")
+		f.Reason = reason
+		f.Key = budgetPath(i, "")
 		f.Remedies = []check.Remedy{{Summary: remedy, Steps: p.openEditor()}}
 		out = append(out, f)
 	}
@@ -61,7 +64,9 @@ func (p *Pool) nodesOmitted(i int) []check.Finding {
 		fmt.Sprintf("budgets[%d] of NodePool %s omits nodes, which defaults to 10%%, so it does not block disruption.", i, p.Object.Name),
 		p.Field(budgetPath(i, "nodes"), "(absent)", "the API server sets it to 10%"))
 	f.Headline = fmt.Sprintf("disruption budget [%d] omits nodes, so it allows 10%% instead of blocking", i)
-	f.Reason, f.Key, f.ShortFix = "NodesOmitted", budgetPath(i, ""), "set the budget's nodes"
+	f.Reason = "NodesOmitted"
+	f.Key = budgetPath(i, "")
+	f.ShortFix = "set the budget's nodes"
 	f.Remedies = []check.Remedy{{Summary: `To block disruption, set nodes: "0".`}, check.Instead(`If the default is intended, set nodes: "10%".`)}
 	return []check.Finding{f}
 }

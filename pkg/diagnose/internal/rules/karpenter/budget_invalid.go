@@ -27,7 +27,8 @@ func BudgetInvalid(p *Pool) []check.Finding {
 				fmt.Sprintf("NodePool %s allows 0 disruptions for every reason at all times: schedule %q of budgets[%d] is invalid, and one invalid disruption budget blocks all disruption.", p.Object.Name, schedule, i),
 				p.Field(budgetPath(i, "schedule"), schedule, b.ScheduleError().Error()))
 			f.Headline = fmt.Sprintf("invalid disruption budget schedule %q blocks all disruption", check.Truncate(schedule, 30))
-			f.Reason, f.Key = "InvalidSchedule", budgetPath(i, "")
+			f.Reason = "InvalidSchedule"
+			f.Key = budgetPath(i, "")
 			repair := p.repairSchedule(i)
 			repair.Warn(report.CautionPrecondition, "The API server accepts an invalid schedule, and no NodePool condition reports it.")
 			f.Remedies = []check.Remedy{repair}
@@ -36,7 +37,9 @@ func BudgetInvalid(p *Pool) []check.Finding {
 				fmt.Sprintf("NodePool %s allows 0 disruptions for every reason while budgets[%d] is active: nodes value %q is invalid.", p.Object.Name, i, b.Nodes),
 				p.Field(budgetPath(i, "nodes"), b.Nodes, b.NodesError().Error()))
 			f.Headline = fmt.Sprintf("invalid nodes value %q in disruption budget [%d] blocks all disruption", check.Truncate(b.Nodes, 20), i)
-			f.Reason, f.Key, f.ShortFix = "InvalidNodes", budgetPath(i, ""), "fix the number of nodes"
+			f.Reason = "InvalidNodes"
+			f.Key = budgetPath(i, "")
+			f.ShortFix = "fix the number of nodes"
 			f.Remedies = []check.Remedy{{Summary: "Set nodes to a percentage or an integer below 2147483648.", Steps: p.openEditor()}}
 		default:
 			continue

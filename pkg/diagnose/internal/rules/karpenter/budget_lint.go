@@ -58,10 +58,14 @@ func BudgetOneBarsMultiNode(p *Pool) []check.Finding {
 	if !p.NodesKnown() || p.hasInvalid() || total < 2 || p.Object.IsStatic() || p.Object.Disruption().ConsolidationPolicy == karpenter.WhenEmpty || !p.Object.Disruption().ConsolidateAfter.Set {
 		return nil
 	}
-	most, decided, at := 0, []int(nil), p.At
+	most := 0
+	decided := []int(nil)
+	at := p.At
 	for _, segment := range p.Spec.Timeline(karpenter.Underutilized, total, p.At, p.At.Add(7*24*time.Hour)) {
 		if segment.Allowed > most {
-			most, decided, at = segment.Allowed, segment.DecidedBy, segment.From
+			most = segment.Allowed
+			decided = segment.DecidedBy
+			at = segment.From
 		}
 	}
 	if most != 1 {

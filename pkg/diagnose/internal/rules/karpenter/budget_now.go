@@ -25,7 +25,8 @@ func (p *Pool) keeps(group []ReasonState) string {
 	of := func(reason karpenter.Reason) bool {
 		return slices.ContainsFunc(group, func(s ReasonState) bool { return s.Reason == reason })
 	}
-	empty, used := closed(karpenter.Empty), closed(karpenter.Underutilized) || p.OnlyEmpty()
+	empty := closed(karpenter.Empty)
+	used := closed(karpenter.Underutilized) || p.OnlyEmpty()
 	aboutConsolidation := of(karpenter.Empty) || of(karpenter.Underutilized)
 	switch {
 	case p.noNodes(), aboutConsolidation && empty && used:
@@ -45,6 +46,7 @@ func (p *Pool) moot(group []ReasonState) bool {
 	for _, s := range group {
 		switch {
 		case s.Reason == karpenter.Underutilized && p.OnlyEmpty():
+			continue
 		case s.Reason == karpenter.Drifted:
 			if scaledown.BudgetQuestionOf(p.Cluster.Cluster).ExpectsDrift || slices.ContainsFunc(p.Members, func(n *disruption.Node) bool {
 				return n.NodeClaim != nil && n.NodeClaim.IsTrue(karpenter.ConditionDrifted)
@@ -92,7 +94,8 @@ func (p *Pool) nowText() (text string, open bool) {
 		if s.Reason == karpenter.Underutilized && p.OnlyEmpty() {
 			continue // no node of the pool goes for it
 		}
-		amount, until := p.amountNow(s), ""
+		amount := p.amountNow(s)
+		until := ""
 		if s.changes {
 			until = " until " + p.Clock(s.until)
 		}
@@ -112,11 +115,11 @@ func (p *Pool) nowText() (text string, open bool) {
 		}
 		return groups[0].amount + " can be disrupted at a time" + groups[0].until, open
 	}
-	slices.SortStableFunc(groups, func(a, b group) int { return len(a.amount) - len(b.amount) })
-	slices.SortStableFunc(groups, func(a, b group) int {
-		if a.closed == b.closed {
+	slices.SortStableFunc(groups, func(left, right group) int { return len(left.amount) - len(right.amount) })
+	slices.SortStableFunc(groups, func(left, right group) int {
+		if left.closed == right.closed {
 			return 0
-		} else if b.closed {
+		} else if right.closed {
 			return -1
 		}
 		return 1

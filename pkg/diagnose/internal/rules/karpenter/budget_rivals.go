@@ -22,7 +22,7 @@ type rivals struct {
 	indexes []int
 }
 
-func rivalsOf(w week.Week, i int, stricter func(a, b week.Value) bool) rivals {
+func rivalsOf(w week.Week, i int, stricter func(left, right week.Value) bool) rivals {
 	e := &w.Entries[i]
 	r := rivals{week: w, times: week.Always}
 	if e.IsWindow() {
@@ -57,17 +57,19 @@ func (r rivals) covered(indexes []int, reasons []karpenter.Reason) []karpenter.R
 }
 
 // undercutOf finds the budgets that keep one from ever deciding: for all its reasons, or with 0 for a reason that its schedule names.
-func undercutOf(w week.Week, i int, stricter func(a, b week.Value) bool) (u undercutting) {
-	e, all := &w.Entries[i], w.ReasonsOf(i)
+func undercutOf(w week.Week, i int, stricter func(left, right week.Value) bool) (u undercutting) {
+	e := &w.Entries[i]
+	all := w.ReasonsOf(i)
 	if w.Invalid() || len(all) == 0 || e.NeverActive() {
 		return u
 	}
 	r := rivalsOf(w, i, stricter)
 	zeros := r.where(func(other *week.Entry) bool { return other.Value == week.Zero })
-	if frozen := r.covered(zeros, all); len(frozen) == len(all) || e.Schedule != nil && e.Reasons != nil {
+	if frozen := r.covered(zeros, all); len(frozen) == len(all) || (e.Schedule != nil && e.Reasons != nil) {
 		u.frozen = frozen
 	}
-	if u.reasons = r.covered(r.indexes, all); len(u.reasons) < len(all) {
+	u.reasons = r.covered(r.indexes, all)
+	if len(u.reasons) < len(all) {
 		u.reasons = u.frozen
 	}
 	u.by = r.where(func(other *week.Entry) bool {

@@ -37,7 +37,9 @@ func budgetScheduleMismatch(p *Pool) (out []check.Finding) {
 
 func (p *Pool) mismatch(i int, reason report.Reason, headline, detail string, because report.Evidence) check.Finding {
 	f := check.NewFinding(report.BudgetScheduleMismatch, report.Proven, p.Subject(), fmt.Sprintf("In NodePool %s, %s: %s.", p.Object.Name, headline, detail), because)
-	f.Reason, f.Key, f.Headline = reason, budgetPath(i, ""), headline
+	f.Reason = reason
+	f.Key = budgetPath(i, "")
+	f.Headline = headline
 	f.Figures = []report.Figure{report.FigureCause.Row(detail)}
 	return f
 }
@@ -96,6 +98,7 @@ func (p *Pool) hourRange(i int, e *week.Entry, s stretch) check.Finding {
 	f.Remedies = []check.Remedy{p.fixOfWarnings(own)}
 	switch now := week.MinuteOf(p.At); {
 	case e.Value != week.Zero:
+		return f
 	case e.Times == week.Always:
 		f.Explains = []report.Code{report.BudgetZeroAlways}
 	case e.Times.Has(now) && !s.once.Times.Has(now) && !p.Stated(p.Object.Name):
@@ -114,7 +117,8 @@ func (p *Pool) startOnce(w week.Week) (edit weekEdit, found bool) {
 		if !ok || !s.clear() {
 			continue
 		}
-		edit.week, schedules = edit.week.Edit(i, s.once), append(schedules, fmt.Sprintf("%q", *s.once.Schedule))
+		edit.week = edit.week.Edit(i, s.once)
+		schedules = append(schedules, fmt.Sprintf("%q", *s.once.Schedule))
 		for _, reason := range w.ReasonsOf(i) {
 			// A window that was the only opening stays the only one.
 			if e.Value != week.Zero && e.IsWindow() && week.Always.Without(e.Times).Within(w.Blocked(reason)) {
@@ -167,7 +171,8 @@ func zoneField(e *week.Entry) string {
 }
 
 func (p *Pool) unknownField(i int, e *week.Entry) check.Finding {
-	name, detail := zoneField(e), "the API server rejects or drops it"
+	name := zoneField(e)
+	detail := "the API server rejects or drops it"
 	if name == "" {
 		name = slices.Min(slices.Collect(maps.Keys(e.Unknown)))
 	} else {
@@ -190,7 +195,8 @@ func (p *Pool) removeUnknownFields(w week.Week) (edit weekEdit, found bool) {
 			if found {
 				one.summary = "Remove the fields that Karpenter does not have, and convert windows with a time zone to UTC, covering daylight saving time."
 			}
-			edit, found = one, true
+			edit = one
+			found = true
 		}
 	}
 	return edit, found
@@ -199,8 +205,10 @@ func (p *Pool) removeUnknownFields(w week.Week) (edit weekEdit, found bool) {
 // withoutUnknown removes the unknown fields of an entry. It fails for a time zone that it cannot turn into a schedule in UTC.
 func (p *Pool) withoutUnknown(w week.Week, i int) (weekEdit, bool) {
 	e := w.Entries[i]
-	names, field := check.Truncate(check.Join(slices.Sorted(maps.Keys(e.Unknown))), 80), zoneField(&e)
-	zone, unknown := e.Unknown[field], len(e.Unknown) > 0
+	names := check.Truncate(check.Join(slices.Sorted(maps.Keys(e.Unknown))), 80)
+	field := zoneField(&e)
+	zone := e.Unknown[field]
+	unknown := len(e.Unknown) > 0
 	e.Unknown = nil
 	if field == "" {
 		return weekEdit{w.Edit(i, e), "Remove " + names + "."}, unknown
@@ -213,7 +221,8 @@ func (p *Pool) withoutUnknown(w week.Week, i int) (weekEdit, bool) {
 // inUTC moves a window that was written in the hours of a time zone. With daylight saving time, a window that restricts covers the hours
 // of both seasons, and one that allows more only those common to both.
 func (p *Pool) inUTC(w week.Week, i int, zoneName string) (weekEdit, bool) {
-	e, load := &w.Entries[i], scaledown.BudgetQuestionOf(p.Cluster.Cluster).LoadZone
+	e := &w.Entries[i]
+	load := scaledown.BudgetQuestionOf(p.Cluster.Cluster).LoadZone
 	if load == nil || e.Dated || zoneName == "" {
 		return weekEdit{}, false
 	}
@@ -223,9 +232,11 @@ func (p *Pool) inUTC(w week.Week, i int, zoneName string) (weekEdit, bool) {
 	}
 	offsets := week.OffsetsOf(zone, p.At)
 	restricts := e.Value == week.Zero || slices.ContainsFunc(w.Entries, func(other week.Entry) bool { return other.Schedule == nil && e.Value.Below(other.Value) })
-	times, seasons := offsets.InAll(e.Times), ", for the hours common to summer and winter time"
+	times := offsets.InAll(e.Times)
+	seasons := ", for the hours common to summer and winter time"
 	if restricts {
-		times, seasons = offsets.InAny(e.Times), ", for the hours of both summer and winter time"
+		times = offsets.InAny(e.Times)
+		seasons = ", for the hours of both summer and winter time"
 	}
 	if len(offsets) == 1 {
 		seasons = ""

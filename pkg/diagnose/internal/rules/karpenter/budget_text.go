@@ -94,7 +94,8 @@ func (p *Pool) windowText(b *budget.Budget) string {
 		if !opens {
 			return ""
 		}
-		if w, ok = b.Current(from); !ok {
+		w, ok = b.Current(from)
+		if !ok {
 			return ""
 		}
 	}

@@ -19,7 +19,8 @@ func (p *Pool) letWiderWin(w week.Week) (edit weekEdit, found bool) {
 			if found {
 				one.summary = "Apply the lower budgets only outside the windows that allow more."
 			}
-			edit, found = one, true
+			edit = one
+			found = true
 		}
 	}
 	return edit, found
@@ -29,11 +30,13 @@ func lifted(w week.Week, i int, u undercutting) weekEdit {
 	e := &w.Entries[i]
 	var values []string
 	for _, k := range u.by {
-		value, reasons := w.Entries[k].Value, u.reasons
+		value := w.Entries[k].Value
+		reasons := u.reasons
 		if value == week.Zero {
 			reasons = u.frozen
 		}
-		if w = w.Lift(k, e.Times, reasons...); !slices.Contains(values, value.String()) {
+		w = w.Lift(k, e.Times, reasons...)
+		if !slices.Contains(values, value.String()) {
 			values = append(values, value.String())
 		}
 	}
@@ -91,10 +94,12 @@ func (p *Pool) windowUnderZero(i int) (f check.Finding, found bool) {
 	f = p.undercutFinding(i, u)
 	f.Key = budgetPath(i, "reasons")
 	if evictsNothing := slices.Contains(frozen, karpenter.Underutilized) && slices.Contains(frozen, karpenter.Drifted); !evictsNothing || p.OnlyEmpty() {
-		f.Severity, f.Remedies = report.Info, []check.Remedy{p.remedy(lift), p.keepZero(i, u)}
+		f.Severity = report.Info
+		f.Remedies = []check.Remedy{p.remedy(lift), p.keepZero(i, u)}
 		return f, true
 	}
-	f.Remedies, f.Explains = []check.Remedy{p.fixOfBlocker(lift), p.keepZero(i, u)}, u.explained(w)
+	f.Remedies = []check.Remedy{p.fixOfBlocker(lift), p.keepZero(i, u)}
+	f.Explains = u.explained(w)
 	return f, true
 }
 
@@ -104,7 +109,7 @@ func (p *Pool) neverDecides(i int) (f check.Finding, found bool) {
 	u := undercutOf(w, i, week.Value.Below)
 	bySize := len(u.by) == 0 && e.Schedule != nil && p.NodesKnown() && p.total() > 0
 	if bySize {
-		u = undercutOf(w, i, func(a, b week.Value) bool { return a.Of(p.total()) < b.Of(p.total()) })
+		u = undercutOf(w, i, func(left, right week.Value) bool { return left.Of(p.total()) < right.Of(p.total()) })
 	}
 	inFile := p.Stated(p.Object.Name)
 	if len(u.by) == 0 || (e.Schedule == nil && ((e.Reasons == nil && !inFile) || len(u.frozen) > 0)) {
@@ -113,13 +118,17 @@ func (p *Pool) neverDecides(i int) (f check.Finding, found bool) {
 	f = p.undercutFinding(i, u)
 	fix := p.fixOfWarnings
 	if bySize {
-		f.Severity, f.Summary, fix = report.Info, f.Summary+" This holds for the current "+p.nodeCount()+".", p.remedy
+		f.Severity = report.Info
+		f.Summary = f.Summary + " This holds for the current " + p.nodeCount() + "."
+		fix = p.remedy
 	}
 	switch {
 	case e.Schedule == nil && e.Reasons == nil:
-		f.ShortFix, f.Remedies = "remove one budget", []check.Remedy{{Summary: fmt.Sprintf("Remove budgets[%d], or give the lower budget a schedule or reasons.", i)}}
+		f.ShortFix = "remove one budget"
+		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Remove budgets[%d], or give the lower budget a schedule or reasons.", i)}}
 	case e.Schedule == nil:
-		f.ShortFix, f.Remedies = "list the other reasons", []check.Remedy{p.remedy(lifted(w, i, u))}
+		f.ShortFix = "list the other reasons"
+		f.Remedies = []check.Remedy{p.remedy(lifted(w, i, u))}
 		if !inFile {
 			f.Severity = report.Info // in a cluster it is no fault, because the stricter budget holds
 		}
@@ -129,7 +138,9 @@ func (p *Pool) neverDecides(i int) (f check.Finding, found bool) {
 			f.Remedies = []check.Remedy{{Summary: "Remove the window, or move it to hours in which no stricter budget applies."}}
 			break
 		}
-		if f.Remedies, f.Explains = []check.Remedy{r}, u.explained(w); len(u.frozen) > 0 {
+		f.Remedies = []check.Remedy{r}
+		f.Explains = u.explained(w)
+		if len(u.frozen) > 0 {
 			f.Remedies = append(f.Remedies, p.keepZero(i, u))
 		}
 	default:
@@ -151,11 +162,16 @@ func (p *Pool) keepZero(i int, u undercutting) check.Remedy {
 
 func (p *Pool) undercutFinding(i int, u undercutting) check.Finding {
 	w := p.Week()
-	e, k := &w.Entries[i], u.by[0]
-	lower, scope := &w.Entries[k], u.scope(w, i)
-	where, when, applies := "in its window", "at all times", "always applies"
+	e := &w.Entries[i]
+	k := u.by[0]
+	lower := &w.Entries[k]
+	scope := u.scope(w, i)
+	where := "in its window"
+	when := "at all times"
+	applies := "always applies"
 	if lower.IsWindow() {
-		when, applies = "at the same times", "applies too"
+		when = "at the same times"
+		applies = "applies too"
 	}
 	headline := fmt.Sprintf("the scheduled disruption budget of %s has no effect%s: %s %s", e.Nodes, scope, lower.Nodes, applies)
 	if e.Schedule == nil {
@@ -170,6 +186,9 @@ func (p *Pool) undercutFinding(i int, u undercutting) check.Finding {
 	f := check.NewFinding(report.BudgetInert, report.Proven, p.Subject(),
 		fmt.Sprintf("budgets[%d] of NodePool %s allows %s %s but has no effect%s: %s, and the most restrictive budget applies.", i, p.Object.Name, e.Nodes, where, scope, cause),
 		p.Field(budgetPath(i, "nodes"), e.Nodes, where), p.Field(budgetPath(k, "nodes"), lower.Nodes, when))
-	f.Headline, f.Reason, f.Key, f.ShortFix = headline, "Undercut", budgetPath(i, ""), "schedule the lower budget"
+	f.Headline = headline
+	f.Reason = "Undercut"
+	f.Key = budgetPath(i, "")
+	f.ShortFix = "schedule the lower budget"
 	return f
 }

@@ -82,7 +82,8 @@ func (p *Pool) goingOn(consumers []disruption.Consumer) bool {
 
 // busy says what the nodes that count against a budget do.
 func busy(consumers []disruption.Consumer) string {
-	unready, restarting := 0, 0
+	unready := 0
+	restarting := 0
 	for _, c := range consumers {
 		switch {
 		case slices.Contains(c.Why, disruption.Reboot):

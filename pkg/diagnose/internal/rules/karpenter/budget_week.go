@@ -53,7 +53,8 @@ func (p *Pool) weekNotes() (notes []string) {
 	if wish := scaledown.BudgetQuestionOf(p.Cluster.Cluster).Wish; wish != nil {
 		notes = append(notes, wish.Doubts...)
 	}
-	if notes = append(notes, p.utcNote()...); p.OnlyEmpty() {
+	notes = append(notes, p.utcNote()...)
+	if p.OnlyEmpty() {
 		notes = append(notes, "consolidationPolicy is WhenEmpty, so no node is disrupted for Underutilized, whatever the budgets allow.")
 	}
 	if i := slices.IndexFunc(p.Week().Entries, readsAsRate); i >= 0 {
@@ -110,7 +111,8 @@ func (p *Pool) Calendar(length time.Duration) (out []report.CalendarSegment) {
 	moments = slices.CompactFunc(moments, time.Time.Equal)
 	for _, reason := range w.Reasons {
 		for i, from := range moments[:len(moments)-1] {
-			a, to := w.At(reason, from), metav1.NewTime(moments[i+1])
+			a := w.At(reason, from)
+			to := metav1.NewTime(moments[i+1])
 			if last := len(out) - 1; i > 0 && out[last].Nodes == a.String() && slices.Equal(out[last].DecidedBy, a.SetBy) {
 				out[last].To = to
 				continue

@@ -20,14 +20,16 @@ func budgetWish(p *Pool) []check.Finding {
 	if wish == nil || p.hasInvalid() {
 		return nil
 	}
-	w, offsets := p.Week(), week.OffsetsOf(p.ClockZone(), p.At)
+	w := p.Week()
+	offsets := week.OffsetsOf(p.ClockZone(), p.At)
 	blocked := wish.Blocked(offsets)
 	proof := p.Field("spec.disruption.budgets", check.Plural(len(w.Entries), "budget"), "compared with the requested windows in every minute of the week")
 	edit, unmet := p.wishEdit(w)
 	if !unmet {
 		f := check.NewFinding(report.BudgetWishMet, report.Proven, p.Subject(),
 			fmt.Sprintf("The disruption budgets of NodePool %s block %s at all requested times.", p.Object.Name, joinReasons(wish.Reasons)), proof)
-		f.Headline, f.Figures = "the budgets "+p.wishText(wish, w, "block", "allow"), p.wishFigures(wish, w, offsets)
+		f.Headline = "the budgets " + p.wishText(wish, w, "block", "allow")
+		f.Figures = p.wishFigures(wish, w, offsets)
 		if other := p.openOverlap(wish, w, w); other != nil {
 			f.Remedies = append([]check.Remedy{check.NoChange("Keep the other budgets if they are meant to block a part of the window.")}, other...)
 		}
@@ -37,7 +39,8 @@ func budgetWish(p *Pool) []check.Finding {
 	var reasons []karpenter.Reason
 	for _, reason := range wish.Reasons {
 		if gaps := blocked.Without(w.Blocked(reason)); !gaps.IsEmpty() {
-			open, reasons = open.Or(gaps), append(reasons, reason)
+			open = open.Or(gaps)
+			reasons = append(reasons, reason)
 		}
 		opened = opened.Or(w.Blocked(reason).Without(edit.week.Blocked(reason)))
 	}
@@ -57,7 +60,8 @@ func budgetWish(p *Pool) []check.Finding {
 			edit.summary = check.Sentences(known.summary, edit.summary)
 		}
 	}
-	f.Headline, f.Figures = headline, p.wishFigures(wish, edit.week, offsets)
+	f.Headline = headline
+	f.Figures = p.wishFigures(wish, edit.week, offsets)
 	r := p.remedy(edit)
 	r.Effect = p.evaluated(p.budgetsAfter(r), p.At)
 	if slices.ContainsFunc(wish.Reasons, func(reason karpenter.Reason) bool { return !w.Blocked(reason).Within(edit.week.Blocked(reason)) }) {
@@ -129,9 +133,13 @@ func (p *Pool) weeklyText(wish *week.Wish, w week.Week, block, allow string) str
 	if len(p.overlapped(wish, w)) > 0 {
 		return allow + " " + p.openText(w, wish.Reasons)
 	}
-	verb, only, times := block, "", wish.Block
+	verb := block
+	only := ""
+	times := wish.Block
 	if len(wish.AllowOnly) > 0 {
-		verb, only, times = allow, " only", wish.Allowed()
+		verb = allow
+		only = " only"
+		times = wish.Allowed()
 	}
 	if times == week.Always {
 		return fmt.Sprintf("%s %s at all times", verb, joinReasons(wish.Reasons))

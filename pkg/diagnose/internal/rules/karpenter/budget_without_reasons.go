@@ -34,7 +34,8 @@ func budgetWithoutReasons(p *Pool) []check.Finding {
 	f.Headline = "a disruption budget blocks even empty nodes " + blocked
 	fix := p.fixOfWarnings
 	if !blocksEmptyLong(w) {
-		f.Severity, fix = report.Info, p.remedy
+		f.Severity = report.Info
+		fix = p.remedy
 	}
 	f.Remedies = []check.Remedy{p.withEmptyEffect(fix(own), own.week)}
 	// A short opening is usually a maintenance window.

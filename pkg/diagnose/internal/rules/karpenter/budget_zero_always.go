@@ -27,7 +27,10 @@ func (p *Pool) ZeroAlways(states []ReasonState) []check.Finding {
 		f.Figures = []report.Figure{p.whyZero(group)}
 		f.Remedies = p.zeroAlwaysRemedies(group)
 		if p.moot(group) {
-			f.Severity, f.Headline, f.Remedies = report.Info, "", nil // the pool is open for all that counts
+			// the pool is open for all that counts
+			f.Severity = report.Info
+			f.Headline = ""
+			f.Remedies = nil
 		}
 		out = append(out, f)
 	}

@@ -69,11 +69,14 @@ func (p *Pool) ZeroNow(states []ReasonState) []check.Finding {
 		f.Figures = slices.Concat(p.day(first), []report.Figure{p.whyZero(group)})
 		switch {
 		case p.moot(group):
-			f.Severity, f.Headline = report.Info, "" // the pool is open for all that counts
+			// the pool is open for all that counts
+			f.Severity = report.Info
+			f.Headline = ""
 		case p.judgedAsWritten():
 			f.Severity = report.Info
 		default:
-			if f.Remedies = p.zeroRemedies(group); !p.WithoutPods {
+			f.Remedies = p.zeroRemedies(group)
+			if !p.WithoutPods {
 				f.Title = "Paused"
 			}
 		}
@@ -156,7 +159,8 @@ func (p *Pool) zeroRemedies(states []ReasonState) []check.Remedy {
 	open := p.remedy(weekEdit{scaledown.RaiseBudgets(p.Week(), []karpenter.Reason{karpenter.Underutilized}, week.Default, func(e *week.Entry) bool {
 		return e.Value == week.Zero && e.Times.Has(week.MinuteOf(p.At))
 	}), "Allow 10% for Underutilized during the window."})
-	open.Effect, open.Risk = p.evaluated(p.budgetsAfter(open), p.At), report.PodsMove
+	open.Effect = p.evaluated(p.budgetsAfter(open), p.At)
+	open.Risk = report.PodsMove
 	open.Warn(report.CautionRestart, "Pods are then evicted during the hours that the window protects.")
 	return append([]check.Remedy{wait, open}, exempt...)
 }

@@ -75,10 +75,12 @@ func (p *Pool) evaluate() []ReasonState {
 		// Every percentage of no nodes is 0. What would stop the first node is the cause, and says when that ends.
 		deciding := total
 		if one := p.Spec.Allowed(reason, 1, p.At); total == 0 && one.Err == nil && one.Allowed <= 0 {
-			s.Allowance, deciding = one, 1
+			s.Allowance = one
+			deciding = 1
 		}
 		s.remaining = s.Allowance.Remaining(len(s.Usage.Consumers))
-		if s.until, s.changes = p.Spec.NextChange(reason, deciding, p.At); s.changes {
+		s.until, s.changes = p.Spec.NextChange(reason, deciding, p.At)
+		if s.changes {
 			s.next = p.Spec.Allowed(reason, total, s.until)
 		}
 		out = append(out, s)
@@ -125,9 +127,9 @@ func (p *Pool) windows() []int {
 	return out
 }
 
-func Later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
+func Later(left, right time.Time) time.Time {
+	if left.After(right) {
+		return left
 	}
-	return b
+	return right
 }

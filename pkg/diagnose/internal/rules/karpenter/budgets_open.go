@@ -23,7 +23,10 @@ func budgetsOpen(p *Pool) []check.Finding {
 		}
 		return []check.Finding{p.openAsWritten()}
 	}
-	var now, because = []string{}, []report.Evidence{}
+	var (
+		now     = []string{}
+		because = []report.Evidence{}
+	)
 	next := ""
 	for _, s := range p.States {
 		if (p.AtZero(s) || p.IsUsedUp(s)) && !p.moot([]ReasonState{s}) {

@@ -61,12 +61,13 @@ func (n *nodeCase) causes() []scaledown.Cause {
 		timer.Until = n.timer().Ends
 		add(timer.Cause())
 	}
-	switch d := n.need(); {
-	case d == nil:
-	case len(d.waitsFor) > 0:
+	switch need := n.need(); {
+	case need == nil:
+		return out
+	case len(need.waitsFor) > 0:
 		add(n.block(scaledown.Check(placement.ByConsolidateAfter)).Cause())
-	case d.why == placement.NoPlace && n.drifted():
-		if pool, resource := n.limitedBy(d); pool != nil {
+	case need.why == placement.NoPlace && n.drifted():
+		if pool, resource := n.limitedBy(need); pool != nil {
 			add(n.limitBlock(pool, resource).Cause())
 		}
 	}
@@ -94,16 +95,24 @@ func (n *nodeCase) poolCauses() (out []scaledown.Cause) {
 	for _, reason := range reasons {
 		s, _ := p.stateOf(reason)
 		cause := n.block(scaledown.CheckBudget).Cause()
-		switch cause.Key = string(reason); {
+		cause.Key = string(reason)
+		switch {
 		case !p.closed(reason):
 			continue
 		case s.Allowance.Err != nil:
-			cause.Code, cause.Key, cause.Name, cause.Ends = report.BudgetInvalid, "", "an invalid disruption budget", "the budget is corrected"
+			cause.Code = report.BudgetInvalid
+			cause.Key = ""
+			cause.Name = "an invalid disruption budget"
+			cause.Ends = "the budget is corrected"
 			return append(out, cause)
 		case p.IsUsedUp(s):
-			cause.Code, cause.Name, cause.Ends = report.BudgetUsedUp, fmt.Sprintf("disruption budget for %s is used up", reason), "other disruptions end"
+			cause.Code = report.BudgetUsedUp
+			cause.Name = fmt.Sprintf("disruption budget for %s is used up", reason)
+			cause.Ends = "other disruptions end"
 		case s.changes:
-			cause.Code, cause.Until, cause.Ends = report.BudgetZeroNow, s.until, "the window ends"
+			cause.Code = report.BudgetZeroNow
+			cause.Until = s.until
+			cause.Ends = "the window ends"
 			cause.Name = fmt.Sprintf("disruption budget [%d]: 0 for %s until %s", s.Allowance.DecidedBy[0], reason, p.Clock(s.until))
 		case p.Spec.Budgets[s.Allowance.DecidedBy[0]].Schedule != nil: // several windows add up, and a fix may change another one
 			cause.Name = fmt.Sprintf("disruption budgets: always 0 for %s", reason)

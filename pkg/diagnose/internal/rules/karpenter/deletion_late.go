@@ -66,7 +66,8 @@ func (n *nodeCase) karpenterNotRunning(d disruption.Drain) *check.Finding {
 		fmt.Sprintf("%s was deleted %s ago, but Karpenter is not running to drain it and terminate its instance.", n.Title(), late),
 		n.claimField("metadata.finalizers", check.Truncate(strings.Join(claim.Finalizers, ", "), 200), "Karpenter removes the finalizer once the instance is terminated"))
 	f.Headline = "deleted " + late + " ago, but Karpenter is not running to terminate the node"
-	f.Reason, f.ShortFix = "KarpenterNotRunning", "start Karpenter"
+	f.Reason = "KarpenterNotRunning"
+	f.ShortFix = "start Karpenter"
 	f.Remedies = []check.Remedy{{Summary: "Start Karpenter to finish the deletion. If it is uninstalled, remove its finalizers from the NodeClaim and the Node, and terminate the instance yourself.",
 		Steps:    change.RemoveFinalizers(change.NodeClaim(claim.Name)),
 		Cautions: report.Warn(report.CautionSideEffect, "The instance keeps running, and is billed, until you terminate it at the cloud provider.")}}
@@ -104,7 +105,8 @@ func (n *nodeCase) notEvicted(d disruption.Drain) *check.Finding {
 		f.Because = append(f.Because, n.EventEvidence(event, "the event counts the pods but does not name their blockers"))
 	}
 	f.Headline = "draining for " + scaledown.FormatDuration(n.At.Sub(d.Started)) + ", but Karpenter has not evicted " + scaledown.PodsClause(names, "", "")
-	f.Reason, f.ShortFix = "PodsNotEvicted", "restart Karpenter"
+	f.Reason = "PodsNotEvicted"
+	f.ShortFix = "restart Karpenter"
 	f.Headline = strings.TrimSpace(f.Headline)
 	f.Remedies = []check.Remedy{{
 		Summary:  "Delete the pods yourself. If this recurs, restart Karpenter to reset its eviction queue.",
@@ -133,13 +135,17 @@ func (n *nodeCase) notDetached(d disruption.Drain) *check.Finding {
 	proof := n.claimField("status.conditions["+karpenter.ConditionVolumesDetached+"]", string(waits.Status)+" "+waits.Reason, "Karpenter keeps the instance until its VolumeAttachments are deleted")
 	proof.At = waits.LastTransitionTime
 	because := []report.Evidence{proof}
-	which, steps, named := "VolumeAttachments", change.Inspect("", "get", "volumeattachments"), false
+	which := "VolumeAttachments"
+	steps := change.Inspect("", "get", "volumeattachments")
+	named := false
 	event, recorded := n.LastEvent(func(e corev1.Event) bool { return attachments.MatchString(e.Message) })
 	if recorded {
 		because = append(because, n.EventEvidence(event, "the remaining VolumeAttachments"))
 		if names := strings.Split(attachments.FindStringSubmatch(event.Message)[1], ", "); names[0] != "" {
 			names[0] = check.Truncate(names[0], 100)
-			which, steps, named = "VolumeAttachment "+names[0], change.InspectNamed("", "describe", []string{"volumeattachments", names[0]}), true
+			which = "VolumeAttachment " + names[0]
+			steps = change.InspectNamed("", "describe", []string{"volumeattachments", names[0]})
+			named = true
 			if len(names) > 1 {
 				which += " and others"
 			}
@@ -153,7 +159,8 @@ func (n *nodeCase) notDetached(d disruption.Drain) *check.Finding {
 	f := check.NewFinding(report.DrainStuck, report.Proven, n.Subject(),
 		fmt.Sprintf("%s is being deleted and drained, and Karpenter has been waiting %s for its volumes to be detached: %s is still there; %s.", n.Title(), n.Since(waits.LastTransitionTime), which, ends), because...)
 	f.Headline = "drained, but " + which + " has blocked termination for " + late
-	f.Reason, f.ShortFix = "AwaitingVolumeDetachment", "detach the volume"
+	f.Reason = "AwaitingVolumeDetachment"
+	f.ShortFix = "detach the volume"
 	if !named {
 		f.Headline = "drained, but " + which + " have blocked termination for " + late
 	}
@@ -184,7 +191,8 @@ func (n *nodeCase) drainedNotDeleted(d disruption.Drain) *check.Finding {
 		f.Because = append(f.Because, n.Field("status.volumesAttached", check.Truncate(string(volumes[0].Name), 200), "the volume is still attached; Karpenter keeps the instance until it is detached"))
 		f.Summary = fmt.Sprintf("%s is being deleted and has had no pods to evict %s, but Karpenter is waiting for volume %s to detach.", n.Title(), n.Since(metav1.NewTime(since)), name)
 		f.Headline = "drained, but volume " + name + " is still attached after " + late
-		f.Reason, f.ShortFix = "AwaitingVolumeDetachment", "detach the volume"
+		f.Reason = "AwaitingVolumeDetachment"
+		f.ShortFix = "detach the volume"
 		f.Remedies[0].Summary = "Check the CSI controller, which detaches the volume. If the volume no longer exists, delete its VolumeAttachment."
 		f.Remedies[0].Warn(report.CautionDataLoss, "Deleting the VolumeAttachment of a mounted volume can corrupt its data.")
 	}
@@ -206,7 +214,8 @@ func (n *nodeCase) notTerminated() *check.Finding {
 	f := check.NewFinding(report.DrainStuck, report.Proven, n.Subject(),
 		fmt.Sprintf("%s is drained, and its instance %s has been terminating %s; Karpenter keeps the node until the cloud provider confirms termination.", n.Title(), check.Truncate(claim.Status.ProviderID, 100), n.Since(asked)), proof)
 	f.Headline = "drained, but the instance has been terminating for " + scaledown.FormatDuration(n.At.Sub(asked.Time))
-	f.Reason, f.ShortFix = "InstanceTerminating", "check the instance"
+	f.Reason = "InstanceTerminating"
+	f.ShortFix = "check the instance"
 	f.Remedies = []check.Remedy{{
 		Summary: "Check the instance at the cloud provider, and " + scaledown.AutoscalerLogName(n.Cluster.Cluster, support.Karpenter) + " for denied calls. Look for a missing permission or termination protection.",
 		Steps:   change.Get(change.NodeClaim(claim.Name)),

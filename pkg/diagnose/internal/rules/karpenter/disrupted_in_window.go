@@ -19,8 +19,8 @@ func init() { budgetRule(disruptedInWindow, report.DisruptedInWindow) }
 
 // recent are the pool's disruptions that events and NodeClaims still show, the oldest first.
 func (p *Pool) recent() []turnover.Disruption {
-	if t := scaledown.TurnoverOf(p.Cluster.Cluster, p.Object.Name); t != nil {
-		return t.Recent
+	if pool := scaledown.TurnoverOf(p.Cluster.Cluster, p.Object.Name); pool != nil {
+		return pool.Recent
 	}
 	return nil
 }
@@ -76,7 +76,8 @@ func (p *Pool) disruptionsFigure(all []turnover.Disruption) report.Figure {
 	counts := map[kind]int{}
 	for _, d := range slices.Backward(all) {
 		k := kind{d.Reason, p.allowedBy(d)}
-		if counts[k]++; counts[k] == 1 {
+		counts[k]++
+		if counts[k] == 1 {
 			latest = append(latest, d)
 		}
 	}
@@ -124,7 +125,8 @@ func disruptedInWindow(p *Pool) []check.Finding {
 	f := check.NewFinding(report.DisruptedInWindow, report.Likely, p.Subject(),
 		fmt.Sprintf("NodePool %s removed %s while %s was active: %s.", p.Object.Name, check.Plural(len(inside), "node"), p.budgetText(i), removed.Text),
 		append(p.BudgetEvidence([]int{i}, "was active"), last.Evidence)...)
-	f.Headline, f.Key = check.Plural(len(inside), "node")+" removed inside a window that allows 0", budgetPath(i, "")
+	f.Headline = check.Plural(len(inside), "node") + " removed inside a window that allows 0"
+	f.Key = budgetPath(i, "")
 	window := fmt.Sprintf("budgets[%d]", i)
 	if text := p.windowText(&p.Spec.Budgets[i]); text != "" {
 		window += " (" + text + ")"
@@ -136,11 +138,13 @@ func disruptedInWindow(p *Pool) []check.Finding {
 		}
 	}
 	if len(open) == 0 {
-		f.Reason, f.Remedies = "NotBudgeted", notBudgetedAdvice(last.Reason)
+		f.Reason = "NotBudgeted"
+		f.Remedies = notBudgetedAdvice(last.Reason)
 		f.Figures = []report.Figure{removed, report.FigureCause.Row(window + " cannot delay expiration, interruptions or repairs")}
 		return []check.Finding{f}
 	}
-	f.Reason, f.Remedies = "ReasonNotListed", p.closeWindowFor(i, open, inside)
+	f.Reason = "ReasonNotListed"
+	f.Remedies = p.closeWindowFor(i, open, inside)
 	f.Figures = []report.Figure{removed, report.FigureCause.Row(fmt.Sprintf("%s does not list %s among its reasons", window, joinReasons(open)))}
 	return []check.Finding{f}
 }
@@ -162,7 +166,8 @@ func (p *Pool) closeWindowFor(i int, reasons []karpenter.Reason, inside []turnov
 	r := p.remedy(weekEdit{p.Week().Edit(i, e), fmt.Sprintf("If no node may be removed in that window, add %s to the reasons of budgets[%d].", joinReasons(reasons), i)})
 	r.Short = "add the reason"
 	r.Warn(report.CautionSideEffect, "Such nodes are then kept, and billed, until the window ends.")
-	after, blocked := p.budgetsAfter(r), 0
+	after := p.budgetsAfter(r)
+	blocked := 0
 	for _, d := range inside {
 		if p.budgeted(d.Reason) && after.Allowed(karpenter.Reason(d.Reason), manyNodes, d.At).Allowed <= 0 {
 			blocked++

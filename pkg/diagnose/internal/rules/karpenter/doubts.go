@@ -97,10 +97,10 @@ const maxDoubts = 6
 // undecided is why the simulation does not show that the node is deleted or replaced.
 func (n *nodeCase) undecided() []doubt {
 	v := n.outcome()
-	if d := n.need(); d != nil && d.Need != nil {
-		open := doubt{text: fmt.Sprintf("it cannot be deleted, because pod %s fits on no other node (%s); %s", scaledown.PodName(d.Pod), scaledown.ConstraintsText(d.Need), n.replacementText(d))}
-		open.headline, open.detail = scaledown.UnmovablePodText(d.Need)
-		open.evidence, open.sum = scaledown.UnmovablePodEvidence(n.Node, d.Need)
+	if need := n.need(); need != nil && need.Need != nil {
+		open := doubt{text: fmt.Sprintf("it cannot be deleted, because pod %s fits on no other node (%s); %s", scaledown.PodName(need.Pod), scaledown.ConstraintsText(need.Need), n.replacementText(need))}
+		open.headline, open.detail = scaledown.UnmovablePodText(need.Need)
+		open.evidence, open.sum = scaledown.UnmovablePodEvidence(n.Node, need.Need)
 		return []doubt{open}
 	}
 	if removes(v) || n.mergedWith() != nil {
@@ -110,6 +110,7 @@ func (n *nodeCase) undecided() []doubt {
 	for _, why := range v.Doubts[:min(len(v.Doubts), maxDoubts)] {
 		switch {
 		case why.Why == placement.DoubtPDBs: // reported for every node
+			continue
 		case why.Pod == nil:
 			out = append(out, doubt{text: string(why.Why)})
 		default:

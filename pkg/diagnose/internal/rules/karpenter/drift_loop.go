@@ -51,7 +51,9 @@ func driftLoop(p *Pool) []check.Finding {
 			marked = append(marked, drifted{n.NodeClaim, c.Reason, c.LastTransitionTime})
 		}
 	}
-	slices.SortStableFunc(marked, func(a, b drifted) int { return a.claim.CreationTimestamp.Compare(b.claim.CreationTimestamp.Time) })
+	slices.SortStableFunc(marked, func(left, right drifted) int {
+		return left.claim.CreationTimestamp.Compare(right.claim.CreationTimestamp.Time)
+	})
 	for _, late := range slices.Backward(marked) {
 		if late.age() < 0 || late.age() > soonDrifted {
 			continue

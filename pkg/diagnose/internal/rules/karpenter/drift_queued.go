@@ -25,10 +25,14 @@ func driftQueued(n *nodeCase) []check.Finding {
 	}
 	claim := n.State.NodeClaim
 	computed := n.unmarkedDrift()
-	reason, confidence, when := string(computed), report.Likely, "according to its objects, although Karpenter has not marked it yet (it checks every 5m)"
+	reason := string(computed)
+	confidence := report.Likely
+	when := "according to its objects, although Karpenter has not marked it yet (it checks every 5m)"
 	var because []report.Evidence
 	if c := claim.Condition(karpenter.ConditionDrifted); c != nil && c.Status == "True" {
-		reason, confidence, when = c.Reason, report.Proven, n.Since(c.LastTransitionTime)
+		reason = c.Reason
+		confidence = report.Proven
+		when = n.Since(c.LastTransitionTime)
 		e := n.claimField("status.conditions["+karpenter.ConditionDrifted+"]", c.Reason, driftMeans(reason))
 		e.At = c.LastTransitionTime
 		because = append(because, e)
@@ -90,7 +94,8 @@ func (n *nodeCase) driftAllowed() bool {
 // is none: each has those of its pool's requirements from its launch on, so that
 // the bundle holds it in part.
 func (n *nodeCase) unmarkedDrift() disruption.DriftReason {
-	claim, pool := n.State.NodeClaim, n.pool.Object
+	claim := n.State.NodeClaim
+	pool := n.pool.Object
 	computed := n.Karpenter.DriftOf(pool, claim, n.At)
 	if computed != disruption.RequirementsDrifted {
 		return computed
@@ -116,7 +121,8 @@ func driftMeans(reason string) string {
 }
 
 func (n *nodeCase) driftEvidence(reason string) []report.Evidence {
-	claim, pool := n.State.NodeClaim, n.pool
+	claim := n.State.NodeClaim
+	pool := n.pool
 	switch disruption.DriftReason(reason) {
 	case disruption.NodePoolDrifted:
 		field := "metadata.annotations[" + karpenter.NodePoolHashAnnotation + "]"

@@ -30,7 +30,7 @@ func expiryIgnoresBudget(n *nodeCase) []check.Finding {
 	claim := n.State.NodeClaim
 	at, ok := disruption.ExpiresAt(claim)
 	deleted := claim.DeletionTimestamp
-	if !ok || claim.CreationTimestamp.IsZero() || deleted != nil && deleted.Time.Before(at) {
+	if !ok || claim.CreationTimestamp.IsZero() || (deleted != nil && deleted.Time.Before(at)) {
 		return nil
 	}
 	then, closed := n.allowedAt(at)
@@ -91,7 +91,8 @@ func (n *nodeCase) expiresFirst(expiry *check.Finding, found []check.Finding) {
 	if len(expiry.Explains) == 0 {
 		return
 	}
-	expiry.Role, expiry.Reason = report.RoleCause, "ExpiresBeforeBlockerEnds"
+	expiry.Role = report.RoleCause
+	expiry.Reason = "ExpiresBeforeBlockerEnds"
 	expiry.Headline = fmt.Sprintf("expires at %s (expireAfter %s), regardless of disruption budgets", n.Clock(at), scaledown.FormatDuration(claim.Spec.ExpireAfter.Duration))
 	expiry.Remedies = []check.Remedy{check.NoChange("Karpenter launches no replacement first, so the pods are Pending until a new node is ready.")}
 }

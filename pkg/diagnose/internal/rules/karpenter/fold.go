@@ -94,7 +94,8 @@ func (p *Pool) inOne(code report.Code, of []check.Finding) check.Finding {
 		}
 	}
 	slices.Sort(names)
-	text, headline := "", ""
+	text := ""
+	headline := ""
 	remedy := check.Remedy{Summary: "Explain one of these nodes to see where its pods fit, or which data is missing.", Steps: change.ExplainNode(names[0])}
 	switch code {
 	case report.ProbablyRemovable:

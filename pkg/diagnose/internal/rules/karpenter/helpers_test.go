@@ -53,7 +53,7 @@ func TestUnmet(t *testing.T) {
 		"Not all pods would schedule, shop/p => exceeds":                                                                                           "",
 	} {
 		got, ok := unmet(message)
-		if ok != (want != "") || ok && got.String() != want {
+		if ok != (want != "") || (ok && got.String() != want) {
 			t.Errorf("%s: %v, want %q", message, got, want)
 		}
 	}
@@ -65,7 +65,7 @@ func TestRepairedSchedule(t *testing.T) {
 		"0 0 * * sat-sun": "0 0 * * 6,0", "0 0 * * FRI-mon": "0 0 * * 5-6,0-1", "0 0 * * mon-fri": "",
 		"0 25 * * *": "", "15 30 8 * * 1": "", "TZ=Asia/Seoul 0 0 * * *": "", "0 0 * * 1": "", "": "",
 	} {
-		if got, ok := repairedSchedule(schedule); ok != (want != "") || ok && got != want {
+		if got, ok := repairedSchedule(schedule); ok != (want != "") || (ok && got != want) {
 			t.Errorf("%q: %q, %v; want %q", schedule, got, ok, want)
 		}
 	}

@@ -38,7 +38,8 @@ func (n *nodeCase) byEvents() (check.Finding, bool) {
 		return check.Finding{}, false
 	}
 	m, known := blockedMessages.Match(event.Message)
-	code, age := report.Code(m.Values["code"]), n.At.Sub(facts.LastSeen(event))
+	code := report.Code(m.Values["code"])
+	age := n.At.Sub(facts.LastSeen(event))
 	if nominationExpired := code == report.NodeNominated && age > passing.Nomination; !known || nominationExpired {
 		return check.Finding{}, false
 	}
@@ -51,7 +52,8 @@ func (n *nodeCase) byEvents() (check.Finding, bool) {
 	m.Describe(&f)
 	f.Remedies = []check.Remedy{{Summary: m.Fix, Steps: n.describeNamed(m)}}
 	if pod := n.pendingIn(event.Message); pod != "" && code == report.PodsFitNowhere {
-		f.Reason, f.ShortFix = "PendingPod", "fix the pending pod"
+		f.Reason = "PendingPod"
+		f.ShortFix = "fix the pending pod"
 		f.Headline = "unschedulable pod " + pod + " blocks consolidation"
 		f.Remedies[0].Summary = "Fix or delete that pod. This Karpenter version removes no node while any pod is unschedulable."
 	}

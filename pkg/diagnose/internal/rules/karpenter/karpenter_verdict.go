@@ -44,7 +44,7 @@ func (n *nodeCase) statement() *statement {
 		})
 		s = parseStatement(e)
 	}
-	if !ok || s.pod != "" && n.PodsErr == nil && n.podCalled(s.pod) == nil {
+	if !ok || (s.pod != "" && n.PodsErr == nil && n.podCalled(s.pod) == nil) {
 		return nil
 	}
 	if n.blamesLaunch(s.Message) || n.simulatedWithoutPool(s) {
@@ -91,11 +91,12 @@ func (n *nodeCase) lastVerdict() (last corev1.Event, ok bool) {
 	}
 	for _, e := range append(n.EventsOn("NodeClaim", n.State.NodeClaim.Name), n.EventsOn("Node", n.State.Node.Name)...) {
 		seen := facts.LastSeen(e)
-		if e.Reason != "Unconsolidatable" && e.Reason != "ConsolidationCandidate" || seen.After(n.At) || seen.Before(timer.Ends.Truncate(time.Second)) || n.At.Sub(seen) > repeated && !n.blockedSince(seen) {
+		if (e.Reason != "Unconsolidatable" && e.Reason != "ConsolidationCandidate") || seen.After(n.At) || seen.Before(timer.Ends.Truncate(time.Second)) || (n.At.Sub(seen) > repeated && !n.blockedSince(seen)) {
 			continue
 		}
 		if !ok || !seen.Before(facts.LastSeen(last)) {
-			last, ok = e, true
+			last = e
+			ok = true
 		}
 	}
 	return last, ok && last.Reason == "Unconsolidatable"

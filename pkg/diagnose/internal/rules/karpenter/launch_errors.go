@@ -17,9 +17,9 @@ var launchErrors = signatures.Load("karpenter-launch")
 
 // launchError returns why a NodeClaim got no instance, from its Launched condition or its last warning.
 func (c *Cluster) launchError(claim *karpenter.NodeClaim) string {
-	l := claim.Condition(karpenter.ConditionLaunched)
-	if failed := l != nil && l.Status != "True" && l.Reason != "AwaitingReconciliation"; failed && l.Message != "" {
-		return l.Reason + ": " + l.Message
+	condition := claim.Condition(karpenter.ConditionLaunched)
+	if failed := condition != nil && condition.Status != "True" && condition.Reason != "AwaitingReconciliation"; failed && condition.Message != "" {
+		return condition.Reason + ": " + condition.Message
 	}
 	var last corev1.Event
 	for _, e := range c.EventsOn("NodeClaim", claim.Name) {
@@ -48,7 +48,9 @@ func (c *Cluster) noInstance(f *check.Finding, claim *karpenter.NodeClaim) {
 	f.Headline = "launch failed: " + m.Headline
 	see := check.Remedy{Summary: m.Fix, Steps: change.Describe(change.NodeClaim(claim.Name))}
 	if m.Step == "describeNodeClass" {
-		if kind, name := claim.Spec.NodeClassRef.Kind, claim.Spec.NodeClassRef.Name; kind != "" && name != "" {
+		kind := claim.Spec.NodeClassRef.Kind
+		name := claim.Spec.NodeClassRef.Name
+		if kind != "" && name != "" {
 			see.Steps = change.InspectNamed("", "describe", []string{strings.ToLower(kind), name})
 		}
 	}

@@ -36,7 +36,8 @@ func missingPriceLabels(n *nodeCase) []check.Finding {
 		fmt.Sprintf("Node %s lacks %s, so consolidation skips it: Karpenter cannot look up its price.", n.State.Name(), check.Join(missing)), because...)
 	f.Headline = "Karpenter cannot price the node without " + check.Join(missing)
 	f.Key = strings.Join(missing, ",")
-	if f.Remedies = remediesFor(n, disruption.CheckInstanceTypeNotFound); len(f.Remedies) == 0 {
+	f.Remedies = remediesFor(n, disruption.CheckInstanceTypeNotFound)
+	if len(f.Remedies) == 0 {
 		f.Remedies = []check.Remedy{{Summary: "Find out what removed the labels. The cloud provider sets them when the node joins."}}
 	}
 	return []check.Finding{f}

@@ -33,9 +33,9 @@ type need struct {
 }
 
 // explained reports whether a finding says why the node stays. Otherwise it cannot be deleted, and its replacement is in doubt.
-func (d *need) explained() bool {
-	constrained := d.Need != nil && slices.Contains(floorConstraints, d.Constraint.Kind)
-	return d.why != "" || len(d.waitsFor) > 0 || constrained
+func (n *need) explained() bool {
+	constrained := n.Need != nil && slices.Contains(floorConstraints, n.Constraint.Kind)
+	return n.why != "" || len(n.waitsFor) > 0 || constrained
 }
 
 // movable reports whether consolidation would have to find other nodes for the node's pods.
@@ -59,31 +59,31 @@ func (n *nodeCase) need() *need {
 }
 
 func (n *nodeCase) findNeed(v *placement.Verdict) *need {
-	d := &need{Need: v.Need, verdict: v, why: v.Why, reported: n.statement()}
-	if d.reported != nil && n.refutedByLaunch(d.reported, v) {
-		d.reported = nil
+	need := &need{Need: v.Need, verdict: v, why: v.Why, reported: n.statement()}
+	if need.reported != nil && n.refutedByLaunch(need.reported, v) {
+		need.reported = nil
 	}
 	// That the pods do not fit is outdated once they do. Prices, which only Karpenter knows, are not.
-	aboutFit := d.reported != nil && (d.reported.why == placement.NoPlace || d.reported.why == placement.SeveralNodes)
+	aboutFit := need.reported != nil && (need.reported.why == placement.NoPlace || need.reported.why == placement.SeveralNodes)
 	outdated := aboutFit && v.Decision == placement.Delete
+	probablyNeeded := v.Decision == placement.Undecided && v.Need != nil && !slices.ContainsFunc(v.Doubts, ofPlacement)
 	switch {
-	case d.reported != nil && !outdated:
-		d.why = d.reported.why
+	case need.reported != nil && !outdated:
+		need.why = need.reported.why
 	case v.Decision == placement.Needed && n.mergedWith() == nil:
-		d.reported = nil
-	case v.Decision == placement.Undecided && v.Need != nil && !slices.ContainsFunc(v.Doubts, ofPlacement):
-	default:
+		need.reported = nil
+	case !probablyNeeded:
 		return nil
 	}
-	if d.Need != nil && d.Constraint.Kind == placement.ByConsolidateAfter {
+	if need.Need != nil && need.Constraint.Kind == placement.ByConsolidateAfter {
 		protected, lasting := n.Planner().AfterTimers(n.State)
 		if n.outlastedBy(protected) {
-			d.waitsFor = protected
+			need.waitsFor = protected
 		} else if lasting != nil {
-			d.Need = lasting
+			need.Need = lasting
 		}
 	}
-	return d
+	return need
 }
 
 // refutedByLaunch reports whether an event that no node can be launched for the pods is outdated: the simulation finds no obstacle, and the
@@ -93,8 +93,8 @@ func (n *nodeCase) refutedByLaunch(s *statement, v *placement.Verdict) bool {
 	if s.why != placement.NoPlace || !launchable || n.pool == nil {
 		return false
 	}
-	return slices.ContainsFunc(n.pool.Members, func(m *disruption.Node) bool {
-		return m.NodeClaim != nil && m.NodeClaim.CreationTimestamp.After(facts.LastSeen(s.Event))
+	return slices.ContainsFunc(n.pool.Members, func(node *disruption.Node) bool {
+		return node.NodeClaim != nil && node.NodeClaim.CreationTimestamp.After(facts.LastSeen(s.Event))
 	})
 }
 
@@ -118,22 +118,23 @@ func (n *nodeCase) mergedWith() *placement.Command {
 // needed explains a node that consolidation keeps for its pods (Karpenter 1.15, pkg/controllers/disruption/consolidation.go). There is
 // a finding for Karpenter's reason, and one that explains it where a constraint of the pod is the cause.
 func needed(n *nodeCase) []check.Finding {
-	d := n.need()
-	if d == nil {
+	need := n.need()
+	if need == nil {
 		return nil
 	}
 	var cause []check.Finding
-	if len(d.waitsFor) > 0 {
-		if cause = n.destinationConsolidateAfter(d.Need, d.waitsFor); d.reported == nil || d.why == placement.NoPlace {
+	if len(need.waitsFor) > 0 {
+		cause = n.destinationConsolidateAfter(need.Need, need.waitsFor)
+		if need.reported == nil || need.why == placement.NoPlace {
 			return cause
 		}
-	} else if d.Need != nil && d.why != placement.BelowThreshold {
-		cause = n.constrained(d)
+	} else if need.Need != nil && need.why != placement.BelowThreshold {
+		cause = n.constrained(need)
 	}
-	if d.why == "" || (d.why == placement.BelowThreshold && n.scoresTooLow()) {
+	if need.why == "" || (need.why == placement.BelowThreshold && n.scoresTooLow()) {
 		return cause
 	}
-	f := n.reasonFinding(d)
+	f := n.reasonFinding(need)
 	if len(cause) > 0 && f.Reason != limitsExceeded {
 		cause[0].Explains = []report.Code{f.Code}
 	}
@@ -141,35 +142,37 @@ func needed(n *nodeCase) []check.Finding {
 }
 
 // needFinding has what all findings of a need share. It is never proven: Karpenter breaks ties at random.
-func (n *nodeCase) needFinding(code report.Code, d *need) check.Finding {
+func (n *nodeCase) needFinding(code report.Code, need *need) check.Finding {
 	f := check.NewFinding(code, report.Likely, n.Subject(), "")
-	rest := n.replacementText(d)
-	f.Headline, f.Summary = rest, fmt.Sprintf("Consolidation keeps node %s: %s.", n.State.Name(), rest)
-	if d.Need != nil {
+	rest := n.replacementText(need)
+	f.Headline = rest
+	f.Summary = fmt.Sprintf("Consolidation keeps node %s: %s.", n.State.Name(), rest)
+	if need.Need != nil {
 		var detail string
-		f.Headline, detail = scaledown.UnmovablePodText(d.Need)
-		f.Summary = fmt.Sprintf("Node %s cannot be deleted: in the simulation, pod %s fits on no other node (%s). %s.", n.State.Name(), scaledown.PodName(d.Pod), scaledown.ConstraintsText(d.Need), check.Capitalize(rest))
-		f.Because, f.Arithmetic = scaledown.UnmovablePodEvidence(n.Node, d.Need)
+		f.Headline, detail = scaledown.UnmovablePodText(need.Need)
+		f.Summary = fmt.Sprintf("Node %s cannot be deleted: in the simulation, pod %s fits on no other node (%s). %s.", n.State.Name(), scaledown.PodName(need.Pod), scaledown.ConstraintsText(need.Need), check.Capitalize(rest))
+		f.Because, f.Arithmetic = scaledown.UnmovablePodEvidence(n.Node, need.Need)
 		f.Figures = []report.Figure{report.FigureCause.Row(scaledown.JoinSentences(detail, check.Capitalize(rest)+"."))}
 	}
-	if d.Need != nil && d.Constraint.Kind == placement.ByResources {
+	if need.Need != nil && need.Constraint.Kind == placement.ByResources {
 		moving := slices.DeleteFunc(slices.Clone(n.State.Pods), func(pod *corev1.Pod) bool { return !disruption.IsReschedulable(pod) })
-		f.Figures = append(f.Figures, scaledown.LargestRequests(moving, corev1.ResourceName(d.Constraint.Key))...)
+		f.Figures = append(f.Figures, scaledown.LargestRequests(moving, corev1.ResourceName(need.Constraint.Key))...)
 	}
-	if d.reported != nil {
-		f.Because = append([]report.Evidence{n.verdictEvidence(d.reported.Event)}, f.Because...)
-		f.Summary += " Karpenter reported this at " + check.UTC(facts.LastSeen(d.reported.Event)) + "."
-		if d.verdict.Decision == placement.Delete || d.verdict.Decision == placement.Replace {
+	if need.reported != nil {
+		f.Because = append([]report.Evidence{n.verdictEvidence(need.reported.Event)}, f.Because...)
+		f.Summary += " Karpenter reported this at " + check.UTC(facts.LastSeen(need.reported.Event)) + "."
+		if need.verdict.Decision == placement.Delete || need.verdict.Decision == placement.Replace {
 			f.Summary += " The simulation would remove the node, but Karpenter's own result takes precedence."
 		}
 	}
 	if cost, priced, known := n.savings(); known {
-		f.Summary, f.Because = f.Summary+" The node costs "+cost+".", append(f.Because, priced...)
+		f.Summary = f.Summary + " The node costs " + cost + "."
+		f.Because = append(f.Because, priced...)
 	}
-	if d.why != "" && !n.drifted() {
+	if need.why != "" && !n.drifted() {
 		f.Title = report.TitleNeeded
 	}
-	if d.reported == nil && neededUnblocked(d.verdict) {
+	if need.reported == nil && neededUnblocked(need.verdict) {
 		if n.Settlement().Removed(n.State.Name()) {
 			f.Figures = append(f.Figures, report.FigureNote.Row("The simulation removes the node later, after other nodes."))
 		}
@@ -178,11 +181,11 @@ func (n *nodeCase) needFinding(code report.Code, d *need) check.Finding {
 }
 
 // keep is the remedy of a node that is needed.
-func keep(d *need) check.Remedy {
+func keep(need *need) check.Remedy {
 	switch {
-	case d.why == "":
+	case need.why == "":
 		return check.Remedy{Summary: "Pass --prices FILE to see whether a cheaper node could replace this one. plan -o prices prints a file to fill in."}
-	case d.Need != nil && d.Constraint.Kind == placement.ByResources:
+	case need.Need != nil && need.Constraint.Kind == placement.ByResources:
 		return check.NoChange("The node can only be scaled down if its pods, or those on other nodes, request less.")
 	}
 	return check.NoChange("The node can only be scaled down if the pods run with lower requests or fewer scheduling constraints.")

@@ -13,47 +13,50 @@ import (
 var floorConstraints = []placement.ConstraintKind{placement.BySpread, placement.ByPodAntiAffinity, placement.ByOthersAntiAffinity, placement.ByVolume}
 
 // constrained is the finding of a topology spread, an anti-affinity or a volume that keeps the pod off nodes with enough capacity.
-func (n *nodeCase) constrained(d *need) []check.Finding {
+func (n *nodeCase) constrained(need *need) []check.Finding {
 	var f check.Finding
-	c, workload := d.Constraint, scaledown.WorkloadName(d.Pod)
+	c := need.Constraint
+	workload := scaledown.WorkloadName(need.Pod)
 	switch c.Kind {
 	case placement.BySpread:
-		f = n.needFinding(report.TopologySpreadFloor, d)
-		f.Key, f.Remedies = workload, n.fixes().Remedies(scaledown.ConstraintBlock(n.State, d.Need))
+		f = n.needFinding(report.TopologySpreadFloor, need)
+		f.Key = workload
+		f.Remedies = n.fixes().Remedies(scaledown.ConstraintBlock(n.State, need.Need))
 	case placement.ByPodAntiAffinity:
-		f = n.needFinding(report.AntiAffinityFloor, d)
+		f = n.needFinding(report.AntiAffinityFloor, need)
 		f.Key = workload
 		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("If the replicas of %s can share a node, remove its anti-affinity.", workload),
 			Effect: "a preferred anti-affinity would not help: by default Karpenter treats it as required if a new node could satisfy it"},
 			check.Instead(fmt.Sprintf("To keep them apart, run fewer replicas of %s.", workload))}
 	case placement.ByOthersAntiAffinity:
-		f = n.needFinding(report.AntiAffinityFloor, d)
+		f = n.needFinding(report.AntiAffinityFloor, need)
 		f.Key = workload
 		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("To free the node, narrow the anti-affinity of the pods on %s that selects %s.", c.Example.Name(), workload)}}
 	case placement.ByVolume:
-		f = n.volumeZone(d)
+		f = n.volumeZone(need)
 	default:
 		return nil
 	}
 	if c.Preferred {
-		f.Reason, f.Severity = "Preferred", report.Info
+		f.Reason = "Preferred"
+		f.Severity = report.Info
 		f.Summary += " Karpenter treats a preference as required if a new node could satisfy it."
 		f.Remedies = remediesFor(n, scaledown.CheckPreference)
 	}
 	if len(f.Remedies) == 0 || len(f.Remedies[0].Steps) > 0 {
-		f.Remedies = append(f.Remedies, keep(d))
+		f.Remedies = append(f.Remedies, keep(need))
 	}
 	return []check.Finding{f}
 }
 
-func (n *nodeCase) volumeZone(d *need) check.Finding {
-	f := n.needFinding(report.VolumeZone, d)
-	zone := check.Truncate(n.State.Labels()[d.Constraint.Key], 100)
+func (n *nodeCase) volumeZone(need *need) check.Finding {
+	f := n.needFinding(report.VolumeZone, need)
+	zone := check.Truncate(n.State.Labels()[need.Constraint.Key], 100)
 	if zone == "" {
 		zone = "its zone"
 	}
-	f.Headline = check.Headline(fmt.Sprintf("a volume confines pod %s to %s, where no other node fits", scaledown.PodName(d.Pod), zone))
-	for _, v := range n.VolumesOf(d.Pod) {
+	f.Headline = check.Headline(fmt.Sprintf("a volume confines pod %s to %s, where no other node fits", scaledown.PodName(need.Pod), zone))
+	for _, v := range n.VolumesOf(need.Pod) {
 		if v.Spec.NodeAffinity != nil && f.Key == "" {
 			f.Key = v.Name
 			f.Summary += fmt.Sprintf(" Volume %s can be attached in %s only.", v.Name, zone)

@@ -18,44 +18,47 @@ import (
 const limitsExceeded report.Reason = "LimitsExceeded"
 
 // reasonFinding is why the node is not replaced, with the changes that may alter that. The driver drops those that do not.
-func (n *nodeCase) reasonFinding(d *need) check.Finding {
+func (n *nodeCase) reasonFinding(need *need) check.Finding {
 	var f check.Finding
-	preferred := d.Need != nil && d.Constraint.Preferred
-	switch d.why {
+	preferred := need.Need != nil && need.Constraint.Preferred
+	switch need.why {
 	case placement.NoPlace:
-		return n.podsFitNowhere(d)
+		return n.podsFitNowhere(need)
 	case placement.SeveralNodes:
-		f = n.needFinding(report.NeedsSeveralReplacements, d)
+		f = n.needFinding(report.NeedsSeveralReplacements, need)
 		if pod, key := n.prefersApart(); pod != nil {
-			f.Reason, f.Key, preferred = "PreferredAntiAffinity", scaledown.WorkloadName(pod), true
+			f.Reason = "PreferredAntiAffinity"
+			f.Key = scaledown.WorkloadName(pod)
+			preferred = true
 			f.Summary += fmt.Sprintf(" The pods of %s prefer to spread on %s, which Karpenter treats as required if new nodes could satisfy it.", f.Key, check.Truncate(key, 100))
 		}
 	case placement.SpotToSpotOff:
-		f = n.needFinding(report.SpotToSpotBarred, d)
-		if f.Reason = "SpotToSpotDisabled"; !n.gateIsMoot(d) || !scaledown.Settable(n.Cluster.Cluster, support.SpotToSpot) {
-			f.Remedies = remediesFor(n, d.why)
+		f = n.needFinding(report.SpotToSpotBarred, need)
+		f.Reason = "SpotToSpotDisabled"
+		if !n.gateIsMoot(need) || !scaledown.Settable(n.Cluster.Cluster, support.SpotToSpot) {
+			f.Remedies = remediesFor(n, need.why)
 		}
 	case placement.TooFewSpot:
-		f = n.needFinding(report.SpotToSpotBarred, d)
+		f = n.needFinding(report.SpotToSpotBarred, need)
 		f.Reason = "TooFewSpotTypes"
 		f.Remedies = []check.Remedy{{Summary: "To let Karpenter replace the node, allow more instance types in the NodePool's requirements.",
 			Effect: "deletion and multi-node consolidation have no such minimum"}}
 	case placement.BelowThreshold:
-		f = n.needFinding(report.BalancedScoreBelow, d)
+		f = n.needFinding(report.BalancedScoreBelow, need)
 		if n.pool != nil {
-			f.Remedies = remediesFor(n, d.why)
+			f.Remedies = remediesFor(n, need.why)
 		}
 	default:
-		f = n.needFinding(report.NoCheaperReplacement, d)
-		if d.why == placement.TooFewValues {
+		f = n.needFinding(report.NoCheaperReplacement, need)
+		if need.why == placement.TooFewValues {
 			f.Reason = "MinValues"
 		}
-		n.excludedByRequirement(&f, d)
+		n.excludedByRequirement(&f, need)
 	}
 	if preferred {
 		f.Remedies = append(f.Remedies, remediesFor(n, scaledown.CheckPreference)...)
 	}
-	f.Remedies = append(f.Remedies, keep(d))
+	f.Remedies = append(f.Remedies, keep(need))
 	return f
 }
 
@@ -84,95 +87,116 @@ func (n *nodeCase) prefersApart() (*corev1.Pod, string) {
 }
 
 // excludedByRequirement names a requirement of the NodePool, such as a floor on instance-cpu, that excludes every cheaper type.
-func (n *nodeCase) excludedByRequirement(f *check.Finding, d *need) {
-	if d.verdict.Why != placement.NoCheaper || n.pool == nil {
+func (n *nodeCase) excludedByRequirement(f *check.Finding, need *need) {
+	if need.verdict.Why != placement.NoCheaper || n.pool == nil {
 		return
 	}
-	x := n.Planner().Excluding(n.State)
-	if x == nil {
+	exclusion := n.Planner().Excluding(n.State)
+	if exclusion == nil {
 		return
 	}
-	r := n.pool.Object.Spec.Template.Spec.Requirements[x.Index]
-	fix, ok := scaledown.AllowCheaperType(n.pool.Object, x)
+	r := n.pool.Object.Spec.Template.Spec.Requirements[exclusion.Index]
+	fix, ok := scaledown.AllowCheaperType(n.pool.Object, exclusion)
 	if !ok {
 		return
 	}
 	rule := check.Truncate(fmt.Sprintf("%s %s %v", r.Key, r.Operator, r.Values), 100)
-	f.Reason, f.Key, f.Title, f.ShortFix = "ExcludedByRequirement", r.Key, "", "allow smaller instances"
+	f.Reason = "ExcludedByRequirement"
+	f.Key = r.Key
+	f.Title = ""
+	f.ShortFix = "allow smaller instances"
 	f.Headline = "a NodePool requirement excludes every cheaper instance type that fits"
-	f.Summary += fmt.Sprintf(" Without requirement %s, it would be replaced by %s, saving %s.", rule, x.Replacement.InstanceType, scaledown.FormatMonthlyCost(x.Saving))
-	f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("%s excludes %s", rule, x.Replacement.InstanceType))}
-	f.Because = append(f.Because, n.pool.Field(fmt.Sprintf("spec.template.spec.requirements[%d]", x.Index), rule, "excludes "+x.Replacement.InstanceType))
+	f.Summary += fmt.Sprintf(" Without requirement %s, it would be replaced by %s, saving %s.", rule, exclusion.Replacement.InstanceType, scaledown.FormatMonthlyCost(exclusion.Saving))
+	f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("%s excludes %s", rule, exclusion.Replacement.InstanceType))}
+	f.Because = append(f.Because, n.pool.Field(fmt.Sprintf("spec.template.spec.requirements[%d]", exclusion.Index), rule, "excludes "+exclusion.Replacement.InstanceType))
 	f.Remedies = scaledown.Remedies(fix)
 }
 
 // podsFitNowhere: a pod fits on no other node, and no NodePool can launch one for it.
-func (n *nodeCase) podsFitNowhere(d *need) check.Finding {
-	f := n.needFinding(report.PodsFitNowhere, d)
-	f.Reason, f.ShortFix = "PodWouldNotSchedule", "see the Karpenter event"
-	if pool, name := n.limitedBy(d); pool != nil {
+func (n *nodeCase) podsFitNowhere(need *need) check.Finding {
+	f := n.needFinding(report.PodsFitNowhere, need)
+	f.Reason = "PodWouldNotSchedule"
+	f.ShortFix = "see the Karpenter event"
+	if pool, name := n.limitedBy(need); pool != nil {
 		limit := pool.Object.Spec.Limits[name]
-		f.Reason, f.Key, f.ShortFix = limitsExceeded, string(name), ""
+		f.Reason = limitsExceeded
+		f.Key = string(name)
+		f.ShortFix = ""
 		f.Because = append(f.Because, pool.Field("spec.limits."+string(name), limit.String(), "Karpenter launches no node that would exceed this limit"))
 		total := n.fixes().UsedCapacity(pool.Object, name)
 		f.Arithmetic = strings.TrimPrefix(fmt.Sprintf("%s; %s of NodePool %s: its nodes have %s of the limit of %s", f.Arithmetic, name, pool.Object.Name, &total, &limit), "; ")
-		f.Remedies = append(n.fixes().Remedies(n.limitBlock(pool, name)), keep(d))
+		f.Remedies = append(n.fixes().Remedies(n.limitBlock(pool, name)), keep(need))
 		return f
 	}
-	if d.Need != nil {
-		n.nameNoFit(&f, d)
+	if need.Need != nil {
+		n.nameNoFit(&f, need)
 	}
-	if d.reported != nil {
-		if rule, ok := unmet(d.reported.Message); ok {
-			f.Headline, f.Figures = check.Headline(fmt.Sprintf("pod %s cannot be rescheduled because of its %s", d.reported.pod, rule)), nil
-			f.Reason, f.Key, f.ShortFix = "UnsatisfiableTopology", rule.key, "loosen the constraint"
-			if pod := n.podCalled(d.reported.pod); pod != nil {
+	if need.reported != nil {
+		if rule, ok := unmet(need.reported.Message); ok {
+			f.Headline = check.Headline(fmt.Sprintf("pod %s cannot be rescheduled because of its %s", need.reported.pod, rule))
+			f.Figures = nil
+			f.Reason = "UnsatisfiableTopology"
+			f.Key = rule.key
+			f.ShortFix = "loosen the constraint"
+			if pod := n.podCalled(need.reported.pod); pod != nil {
 				f.Remedies = append([]check.Remedy{n.loosen(rule, pod)}, f.Remedies...)
 			}
 		}
 		f.Remedies = append(f.Remedies, check.Remedy{Summary: "Read Karpenter's event for the scheduling failure in each NodePool.", Steps: change.Describe(change.Node(n.State.Node.Name))})
 	}
-	f.Remedies = append(f.Remedies, keep(d))
+	f.Remedies = append(f.Remedies, keep(need))
 	return f
 }
 
 // nameNoFit gives the finding the reason and key of the closest constraint.
-func (n *nodeCase) nameNoFit(f *check.Finding, d *need) {
-	switch c := d.Constraint; c.Kind {
+func (n *nodeCase) nameNoFit(f *check.Finding, need *need) {
+	switch c := need.Constraint; c.Kind {
 	case placement.ByResources:
-		f.Reason, f.Key, f.ShortFix = "InsufficientResource", c.Key, "lower the request"
+		f.Reason = "InsufficientResource"
+		f.Key = c.Key
+		f.ShortFix = "lower the request"
 	case placement.ByTaint:
-		f.Reason, f.Key, f.ShortFix = "UntoleratedTaint", c.Key, "tolerate the taint"
+		f.Reason = "UntoleratedTaint"
+		f.Key = c.Key
+		f.ShortFix = "tolerate the taint"
 	case placement.ByHostPort:
-		f.Reason, f.ShortFix = "NodePorts", "remove the hostPort"
+		f.Reason = "NodePorts"
+		f.ShortFix = "remove the hostPort"
 	case placement.ByVolume:
-		f.Reason, f.ShortFix = "VolumeZone", "allow the volume's zone"
+		f.Reason = "VolumeZone"
+		f.ShortFix = "allow the volume's zone"
 	case placement.ByNodeAffinity:
-		f.Reason, f.Key, f.ShortFix = "NodeAffinity", c.Key, "loosen the node selector"
-		f.Remedies = n.fixes().Remedies(scaledown.ConstraintBlock(n.State, d.Need))
+		f.Reason = "NodeAffinity"
+		f.Key = c.Key
+		f.ShortFix = "loosen the node selector"
+		f.Remedies = n.fixes().Remedies(scaledown.ConstraintBlock(n.State, need.Need))
 	case "":
-		f.Reason, f.ShortFix = "NoOtherNode", "add capacity for the pod"
+		f.Reason = "NoOtherNode"
+		f.ShortFix = "add capacity for the pod"
 	default:
-		f.Reason, f.Key, f.ShortFix = "UnsatisfiableTopology", c.Key, "loosen the constraint"
+		f.Reason = "UnsatisfiableTopology"
+		f.Key = c.Key
+		f.ShortFix = "loosen the constraint"
 	}
 }
 
 // limitedBy is the NodePool whose limit prevents a new node, by the simulation or by Karpenter's event; nil where there is none.
-func (n *nodeCase) limitedBy(d *need) (*Pool, corev1.ResourceName) {
-	if d.Need != nil {
-		for _, r := range d.Pools {
+func (n *nodeCase) limitedBy(need *need) (*Pool, corev1.ResourceName) {
+	if need.Need != nil {
+		for _, r := range need.Pools {
 			if r.Kind == placement.ByLimits {
 				return n.poolOf(n.Karpenter.Pools[r.NodePool]), corev1.ResourceName(r.Key)
 			}
 		}
 	}
-	if d.reported == nil || n.pool == nil || !poolFailures.Is(d.reported.Message, limitsExceeded) {
+	if need.reported == nil || n.pool == nil || !poolFailures.Is(need.reported.Message, limitsExceeded) {
 		return nil, ""
 	}
 	// The event does not name the resource: it is one of which another node like this would be too much.
 	for _, name := range sortedResources(n.pool.Object.Spec.Limits) {
 		with := n.fixes().UsedCapacity(n.pool.Object, name)
-		if with.Add(scaledown.CapacityOf(n.State, name)); with.Cmp(n.pool.Object.Spec.Limits[name]) > 0 {
+		with.Add(scaledown.CapacityOf(n.State, name))
+		if with.Cmp(n.pool.Object.Spec.Limits[name]) > 0 {
 			return n.pool, name
 		}
 	}

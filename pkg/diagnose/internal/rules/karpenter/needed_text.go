@@ -9,29 +9,29 @@ import (
 )
 
 // replacementText says why no new node takes the node's place.
-func (n *nodeCase) replacementText(d *need) string {
-	switch d.why {
+func (n *nodeCase) replacementText(need *need) string {
+	switch need.why {
 	case "":
-		return "whether a cheaper node could replace this one is not known: " + string(d.verdict.Doubts[0].Why)
+		return "whether a cheaper node could replace this one is not known: " + string(need.verdict.Doubts[0].Why)
 	case placement.NoPlace:
-		return n.noNewNodeText(d)
+		return n.noNewNodeText(need)
 	case placement.SeveralNodes:
-		return fmt.Sprintf("the pods would need %s new nodes, and Karpenter launches at most 1", d.count(d.verdict.NewNodes))
+		return fmt.Sprintf("the pods would need %s new nodes, and Karpenter launches at most 1", need.count(need.verdict.NewNodes))
 	case placement.SpotToSpotOff:
-		if n.gateIsMoot(d) && d.verdict.Cheaper == 0 {
+		if n.gateIsMoot(need) && need.verdict.Cheaper == 0 {
 			return "no cheaper instance type fits, so enabling SpotToSpotConsolidation would not replace this node by itself"
-		} else if n.gateIsMoot(d) {
-			return fmt.Sprintf("%s, too few to replace a single spot node; multi-node consolidation has no such minimum", cheaperTypes(fmt.Sprint(d.verdict.Cheaper)))
+		} else if n.gateIsMoot(need) {
+			return fmt.Sprintf("%s, too few to replace a single spot node; multi-node consolidation has no such minimum", cheaperTypes(fmt.Sprint(need.verdict.Cheaper)))
 		}
 		return "the replacement would be spot, and SpotToSpotConsolidation is disabled"
 	case placement.TooFewSpot:
-		return fmt.Sprintf("%s; spot-to-spot consolidation requires %d", cheaperTypes(d.count(d.verdict.Cheaper)), placement.MinSpotTypes)
+		return fmt.Sprintf("%s; spot-to-spot consolidation requires %d", cheaperTypes(need.count(need.verdict.Cheaper)), placement.MinSpotTypes)
 	case placement.TooFewValues:
 		return "too few instance types are cheaper to satisfy the NodePool's minValues"
 	case placement.BelowThreshold:
 		return "the savings are too small for consolidationPolicy: Balanced"
 	}
-	if d.reported != nil {
+	if need.reported != nil {
 		return "Karpenter found no cheaper replacement node"
 	}
 	if n.Karpenter.Types == nil && len(n.Karpenter.Prices) > 0 {
@@ -48,30 +48,30 @@ func cheaperTypes(count string) string {
 }
 
 // count is the number in Karpenter's event, or else the simulated one.
-func (d *need) count(simulated int) string {
-	if d.reported != nil {
-		return d.reported.count
+func (n *need) count(simulated int) string {
+	if n.reported != nil {
+		return n.reported.count
 	}
 	return fmt.Sprint(simulated)
 }
 
 // gateIsMoot reports whether the prices show that the spot node would stay with the feature gate too.
-func (n *nodeCase) gateIsMoot(d *need) bool {
-	return d.verdict.Why == placement.SpotToSpotOff && n.Karpenter.Types != nil && d.verdict.Cheaper < placement.MinSpotTypes
+func (n *nodeCase) gateIsMoot(need *need) bool {
+	return need.verdict.Why == placement.SpotToSpotOff && n.Karpenter.Types != nil && need.verdict.Cheaper < placement.MinSpotTypes
 }
 
-func (n *nodeCase) noNewNodeText(d *need) string {
-	if pool, resource := n.limitedBy(d); pool != nil {
+func (n *nodeCase) noNewNodeText(need *need) string {
+	if pool, resource := n.limitedBy(need); pool != nil {
 		return fmt.Sprintf("a new node would exceed spec.limits.%s of NodePool %s", resource, pool.Object.Name)
 	}
-	if d.Need == nil || d.Pools == nil {
-		if d.reported != nil && d.reported.pod != "" {
-			return "Karpenter found that pod " + d.reported.pod + " would be unschedulable"
+	if need.Need == nil || need.Pools == nil {
+		if need.reported != nil && need.reported.pod != "" {
+			return "Karpenter found that pod " + need.reported.pod + " would be unschedulable"
 		}
 		return "the node's pods would not all be schedulable without it"
 	}
 	var pools []string
-	for _, r := range d.Pools {
+	for _, r := range need.Pools {
 		pools = append(pools, fmt.Sprintf("%s (%s)", r.NodePool, scaledown.ConstraintName(placement.Constraint{Kind: r.Kind, Key: r.Key})))
 	}
 	const most = 2

@@ -31,9 +31,9 @@ type nodeCase struct {
 
 // Find applies the rules to one node.
 func (c *Cluster) Find(n *scaledown.Node) []check.Finding {
-	k := c.nodeOf(n.State)
-	k.missing()
-	return k.markPassing(check.Apply(nodeRules, k))
+	node := c.nodeOf(n.State)
+	node.missing()
+	return node.markPassing(check.Apply(nodeRules, node))
 }
 
 // Conclude adds the verdict to what all rules found of a node that is Karpenter's, or looks like it.
@@ -74,7 +74,8 @@ func (n *nodeCase) describeDrift(found []check.Finding) {
 	for i := range found {
 		f := &found[i]
 		if scaledown.BlocksRemoval(*f) && f.Code.Has(report.Liftable|report.Need) {
-			f.Severity, f.Role = report.Info, report.RoleContext
+			f.Severity = report.Info
+			f.Role = report.RoleContext
 		}
 		if grace := n.State.NodeClaim.Spec.TerminationGracePeriod; f.Code == report.DriftQueued && grace != nil && slices.ContainsFunc(n.blockers, disruption.Blocker.OfPod) {
 			f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("Protected pods delay its drain by up to %s (terminationGracePeriod), and are then deleted.", scaledown.FormatDuration(grace.Duration))))
@@ -91,8 +92,8 @@ func (c *Cluster) Awaited(name string) []check.Finding {
 	}
 	for i := range nodes {
 		if nodes[i].Name == name && nodes[i].Labels[karpenter.NodePoolLabel] != "" {
-			k := &nodeCase{Cluster: c, Node: c.NodeOf(&disruption.Node{Node: &nodes[i]})}
-			return c.capConfidence(k.conclusion())
+			node := &nodeCase{Cluster: c, Node: c.NodeOf(&disruption.Node{Node: &nodes[i]})}
+			return c.capConfidence(node.conclusion())
 		}
 	}
 	return nil
@@ -110,18 +111,18 @@ func (c *Cluster) nodeOf(n *disruption.Node) *nodeCase {
 }
 
 func (c *Cluster) nodeCase(n *disruption.Node) *nodeCase {
-	k := &nodeCase{Cluster: c, Node: c.NodeOf(n), blockers: c.Karpenter.Blockers(n, c.At)}
-	k.blockers = append(k.blockers, c.behindAnnotations(n, k.blockers)...)
+	node := &nodeCase{Cluster: c, Node: c.NodeOf(n), blockers: c.Karpenter.Blockers(n, c.At)}
+	node.blockers = append(node.blockers, c.behindAnnotations(n, node.blockers)...)
 	if n.Managed() && n.NodeClaim.DeletionTimestamp != nil {
 		// Pods keep nobody from choosing a node that is being deleted. What they do to its drain stands with that.
-		k.blockers = slices.DeleteFunc(k.blockers, disruption.Blocker.OfPod)
+		node.blockers = slices.DeleteFunc(node.blockers, disruption.Blocker.OfPod)
 	}
 	if name, ok := n.NodePool(); ok {
 		if pool := c.Karpenter.Pools[name]; pool != nil {
-			k.pool = c.poolOf(pool)
+			node.pool = c.poolOf(pool)
 		}
 	}
-	return k
+	return node
 }
 
 // behindAnnotations are the PodDisruptionBudgets that would only show once do-not-disrupt is removed from their pods.

@@ -20,7 +20,8 @@ func nodeDoNotDisrupt(n *nodeCase) []check.Finding {
 	}
 	key := karpenter.DoNotDisruptAnnotation
 	field := "metadata.annotations[" + key + "]"
-	from, proof := "", n.claimField(field, "true", "blocks all voluntary disruption until it is removed")
+	from := ""
+	proof := n.claimField(field, "true", "blocks all voluntary disruption until it is removed")
 	if n.State.Node != nil && n.State.Registered() {
 		proof = n.Field(field, "true", proof.Means)
 	}

@@ -73,7 +73,9 @@ func nodeNominated(n *nodeCase) []check.Finding {
 		f.Headline = "the node is nominated for pending pod " + pod.String()
 		if waits := n.pendingFor(pod); waits > passing.Nomination {
 			f.Severity = report.Warning
-			f.Reason, f.Key, f.ShortFix = "PodStaysPending", pod.String(), "fix the pending pod"
+			f.Reason = "PodStaysPending"
+			f.Key = pod.String()
+			f.ShortFix = "fix the pending pod"
 			f.Headline = "pending pod " + pod.String() + " has kept the node nominated for " + scaledown.FormatDuration(waits)
 			f.Remedies = []check.Remedy{{Summary: "Find out why the pod stays Pending, then fix or delete it. Until then the nomination blocks disruption.",
 				Steps: change.Describe(change.Pod(pod.Namespace, pod.Name))}}
@@ -90,7 +92,7 @@ func (n *nodeCase) nominated() bool {
 	const often = 3
 	e, reported := n.nominatedEvent()
 	repeated := e.Count >= often && !e.FirstTimestamp.IsZero() && facts.LastSeen(e).Sub(e.FirstTimestamp.Time) >= patience && n.At.Sub(facts.LastSeen(e)) <= freshEvent
-	return reported && (repeated || n.withinNomination(e)) || slices.ContainsFunc(n.nominations()[n.State.Node.Name], n.withinNomination)
+	return (reported && (repeated || n.withinNomination(e))) || slices.ContainsFunc(n.nominations()[n.State.Node.Name], n.withinNomination)
 }
 
 func (n *nodeCase) withinNomination(e corev1.Event) bool {
@@ -111,7 +113,8 @@ func (n *nodeCase) keepsBeingNominated(e corev1.Event) []check.Finding {
 	f := check.NewFinding(report.NodeNominated, report.Likely, n.Subject(),
 		fmt.Sprintf("Karpenter found %s nominated for pending pods %d times in %s, and each nomination blocks disruption.", lowerTitle(n), e.Count, scaledown.FormatDuration(span)),
 		n.EventEvidence(e, "Karpenter keeps planning new pods onto the node"))
-	f.Reason, f.Headline = "RepeatedlyNominated", fmt.Sprintf("the node keeps being nominated for pending pods: %d times in %s", e.Count, scaledown.FormatDuration(span))
+	f.Reason = "RepeatedlyNominated"
+	f.Headline = fmt.Sprintf("the node keeps being nominated for pending pods: %d times in %s", e.Count, scaledown.FormatDuration(span))
 	f.Remedies = []check.Remedy{{Summary: "Look for a pod that stays Pending, and fix it.",
 		Steps: change.Inspect("", "get", "pods", "-A", "--field-selector", "status.phase=Pending")}, check.Instead("If short-lived pods keep arriving, move them to another NodePool.")}
 	return []check.Finding{f}

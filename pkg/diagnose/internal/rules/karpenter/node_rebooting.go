@@ -35,9 +35,11 @@ func nodeRebooting(n *nodeCase) []check.Finding {
 		return nil
 	}
 	c := n.State.NodeClaim.Condition(karpenter.ConditionRebooting)
-	stage, headline := "its pods are being evicted before the instance reboots", "Karpenter is draining the node to reboot it"
+	stage := "its pods are being evicted before the instance reboots"
+	headline := "Karpenter is draining the node to reboot it"
 	if c.Reason == rebootIssued {
-		stage, headline = "its instance is rebooting, and Karpenter replaces it unless it is Ready within 20m", "Karpenter is rebooting the node"
+		stage = "its instance is rebooting, and Karpenter replaces it unless it is Ready within 20m"
+		headline = "Karpenter is rebooting the node"
 	}
 	e := n.claimField("status.conditions["+karpenter.ConditionRebooting+"]", cmp.Or(check.Truncate(c.Reason, 60), "True"), cmp.Or(check.Truncate(c.Message, 200), "the node is rebooted in place"))
 	e.At = c.LastTransitionTime

@@ -19,7 +19,8 @@ func (c *Cluster) Summary(n *scaledown.Node) *report.NodeVerdict {
 }
 
 func (n *nodeCase) summary() report.NodeVerdict {
-	v, labels := n.verdict(), n.State.Labels()
+	v := n.verdict()
+	labels := n.State.Labels()
 	out := report.NodeVerdict{Name: n.State.Name(), InstanceType: labels[corev1.LabelInstanceTypeStable], CapacityType: labels[karpenter.CapacityTypeLabel], Verdict: v.fate}
 	out.CPU, out.Memory = scaledown.NodeUsage(n.Node)
 	if price, known := n.Karpenter.Price(n.State); known {
@@ -39,17 +40,19 @@ func (n *nodeCase) summary() report.NodeVerdict {
 	switch {
 	case v.drifts && v.fate != report.FateDeleted:
 		out.Verdict = report.FateReplaced
-	case v.drifts:
-	case len(out.Blockers) > 0:
-		out.Verdict, out.Unblocked = report.FateBlocked, v.fate
-	case len(v.doubts) > 0 && v.reported == nil:
+	case !v.drifts && len(out.Blockers) > 0:
+		out.Verdict = report.FateBlocked
+		out.Unblocked = v.fate
+	case !v.drifts && len(v.doubts) > 0 && v.reported == nil:
 		out.Verdict = report.FateUnknown
 	}
-	switch d := n.need(); {
+	switch need := n.need(); {
 	case v.drifts:
-	case d != nil && d.Need != nil:
-		out.NeededBy, out.Constraint = scaledown.PodName(d.Pod), scaledown.ConstraintName(d.Constraint)
-	case d == nil && v.fate != report.FateUnknown && out.Verdict != report.FateUnknown:
+		return out
+	case need != nil && need.Need != nil:
+		out.NeededBy = scaledown.PodName(need.Pod)
+		out.Constraint = scaledown.ConstraintName(need.Constraint)
+	case need == nil && v.fate != report.FateUnknown && out.Verdict != report.FateUnknown:
 		n.describeRemoval(&out)
 	}
 	return out

@@ -59,7 +59,8 @@ func nodeClaimNotInitialized(n *nodeCase) []check.Finding {
 	case n.State.Node == nil:
 		state = fmt.Sprintf("is not initialized %s, because no node has joined", since)
 	case len(held) == 0:
-		state, confidence = fmt.Sprintf("is not initialized %s, and neither its conditions nor its node show why", since), report.Likely
+		state = fmt.Sprintf("is not initialized %s, and neither its conditions nor its node show why", since)
+		confidence = report.Likely
 	}
 	f := check.NewFinding(report.NodeClaimNotInitialized, confidence, n.Subject(),
 		fmt.Sprintf("%s %s: %s applies to it, and it does not count toward disruption budgets.", n.Title(), state, n.lookers()), because...)
@@ -83,9 +84,12 @@ func nodeClaimNotInitialized(n *nodeCase) []check.Finding {
 	case n.State.Node == nil:
 		f.Reason = "NodeNotFound"
 	case len(n.leftTaints()) > 0:
-		f.Reason, f.Key = "StartupTaintsExist", n.leftTaints()[0].Key
+		f.Reason = "StartupTaintsExist"
+		f.Key = n.leftTaints()[0].Key
 	case known:
-		f.Reason, f.Key, f.ShortFix = m.Reason, m.Key, m.ShortFix
+		f.Reason = m.Reason
+		f.Key = m.Key
+		f.ShortFix = m.ShortFix
 	}
 	return []check.Finding{f}
 }
@@ -174,8 +178,8 @@ func (n *nodeCase) initialize() []check.Remedy {
 			Steps:   change.Describe(change.NodeClaim(n.State.NodeClaim.Name)),
 		})
 	}
-	if t, known := n.waitsFor(); known {
-		out = append(out, check.Remedy{Summary: t.Fix, Steps: change.Inspect("", "get", "pods", "-A", "-o", "wide", "--field-selector", "spec.nodeName="+n.State.Name())})
+	if match, known := n.waitsFor(); known {
+		out = append(out, check.Remedy{Summary: match.Fix, Steps: change.Inspect("", "get", "pods", "-A", "-o", "wide", "--field-selector", "spec.nodeName="+n.State.Name())})
 	}
 	if len(out) == 0 {
 		out = append(out, check.Remedy{

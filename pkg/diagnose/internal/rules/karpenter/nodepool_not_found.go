@@ -38,7 +38,8 @@ func nodePoolNotFound(n *nodeCase) []check.Finding {
 			fmt.Sprintf("%s is managed by Karpenter but has no label %s, so Karpenter never disrupts it.", n.Title(), karpenter.NodePoolLabel),
 			n.claimField("metadata.name", n.State.NodeClaim.Name, "its NodeClaim, by providerID"))
 		f.Headline = "the node lacks the label " + karpenter.NodePoolLabel
-		f.Reason, f.ShortFix = "LabelMissing", "restore the label"
+		f.Reason = "LabelMissing"
+		f.ShortFix = "restore the label"
 		f.Remedies = []check.Remedy{{Summary: "Label the node with the name of its NodePool. No object records which NodePool that was."}}
 		if pool := n.State.NodeClaim.Labels[karpenter.NodePoolLabel]; pool != "" && n.State.Node != nil {
 			f.Because = append(f.Because, n.claimField("metadata.labels["+karpenter.NodePoolLabel+"]", pool, "the correct value of the node's label"))
@@ -55,7 +56,8 @@ func nodePoolNotFound(n *nodeCase) []check.Finding {
 			fmt.Sprintf("%s belongs to NodePool %s, which no longer exists: Karpenter does not disrupt it, %s.", n.Title(), check.Truncate(name, 100), goes),
 			report.Evidence{Source: "api:nodepools.karpenter.sh", Field: "metadata.name", Value: scaledown.JoinFirstFew(n.NodePools()), Means: "the existing NodePools"})
 		f.Headline = "NodePool " + check.Truncate(name, 63) + " no longer exists"
-		f.Reason, f.Key = "NodePoolDeleted", name
+		f.Reason = "NodePoolDeleted"
+		f.Key = name
 		f.Because = append(f.Because, n.quote(disruptionBlocked, karpenter.BlockedEvent(karpenter.NodePoolNotFound(name), n.Release.Rules))...)
 		f.Remedies = []check.Remedy{{Summary: "If the node is no longer wanted, delete its NodeClaim.", Steps: change.Delete(change.NodeClaim(n.State.NodeClaim.Name)),
 			Cautions: report.Warn(report.CautionAvailability, "The node is drained and its instance terminated; no replacement is launched first.")},
@@ -77,7 +79,9 @@ func nodePoolNotFound(n *nodeCase) []check.Finding {
 	}
 	f.Remedies = []check.Remedy{{Summary: "Check the NodePool's NodeClass and " + scaledown.AutoscalerLogName(n.Cluster.Cluster, support.Karpenter) + ".", Steps: change.Describe(change.NodePool(name))}}
 	f.Headline = "Karpenter cannot list the instance types of NodePool " + name
-	f.Reason, f.Key, f.ShortFix = "InstanceTypesUnavailable", name, "check the NodeClass"
+	f.Reason = "InstanceTypesUnavailable"
+	f.Key = name
+	f.ShortFix = "check the NodeClass"
 	return []check.Finding{f}
 }
 

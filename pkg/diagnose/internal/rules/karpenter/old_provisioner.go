@@ -93,7 +93,8 @@ func (n *nodeCase) doNotEvict() (check.Finding, bool) {
 	var names []string
 	for _, p := range n.State.Pods {
 		if p.Annotations[doNotEvict] == "true" && facts.IsActivePod(p) {
-			marked, names = append(marked, p), append(names, p.Namespace+"/"+p.Name)
+			marked = append(marked, p)
+			names = append(names, p.Namespace+"/"+p.Name)
 		}
 	}
 	if len(marked) == 0 {
@@ -106,7 +107,8 @@ func (n *nodeCase) doNotEvict() (check.Finding, bool) {
 		}
 	}
 	f.Headline = scaledown.PodsClause(names, "is annotated karpenter.sh/do-not-evict", "are annotated karpenter.sh/do-not-evict")
-	f.Reason, f.Key = "DoNotEvict", scaledown.WorkloadName(marked[0])
+	f.Reason = "DoNotEvict"
+	f.Key = scaledown.WorkloadName(marked[0])
 	f.Remedies = []check.Remedy{n.AnnotatePods(scaledown.Annotations(marked, doNotEvict, ""), check.Remedy{Summary: "Once the pod is safe to move, remove the annotation from the pod and its template."})}
 	return f, true
 }

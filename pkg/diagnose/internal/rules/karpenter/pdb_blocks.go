@@ -42,6 +42,6 @@ func (n *nodeCase) blockingPDBs() (keys []types.NamespacedName) {
 	for _, b := range n.blocked(disruption.CheckPDB) {
 		keys = append(keys, b.PDBs[0])
 	}
-	slices.SortFunc(keys, func(a, b types.NamespacedName) int { return cmp.Compare(n.pdbsOf[a], n.pdbsOf[b]) })
+	slices.SortFunc(keys, func(left, right types.NamespacedName) int { return cmp.Compare(n.pdbsOf[left], n.pdbsOf[right]) })
 	return slices.Compact(keys)
 }

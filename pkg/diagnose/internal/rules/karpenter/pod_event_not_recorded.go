@@ -31,17 +31,19 @@ func podEventNotRecorded(n *nodeCase) []check.Finding {
 	claim := n.State.NodeClaim
 	recorded := claim.Status.LastPodEventTime.Time
 	// Of a node that goes the question is why it went so early.
-	at, counts := n.At, "becomes"
+	at := n.At
+	counts := "becomes"
 	if n.going() {
 		if claim.DeletionTimestamp == nil || claim.DeletionTimestamp.After(n.At) {
 			return nil
 		}
-		at, counts = claim.DeletionTimestamp.Time, "became"
+		at = claim.DeletionTimestamp.Time
+		counts = "became"
 	}
 	timer := disruption.TimerOf(n.pool.Object, claim, at)
 	events := slices.DeleteFunc(append(n.podEvents(), n.stoppedSince(recorded)...), func(e podEvent) bool { return e.at.After(at) })
-	slices.SortStableFunc(events, func(a, b podEvent) int { return a.at.Compare(b.at) })
-	if recorded.IsZero() || len(events) == 0 || timer.State != disruption.TimerRunning && timer.State != disruption.TimerElapsed {
+	slices.SortStableFunc(events, func(left, right podEvent) int { return left.at.Compare(right.at) })
+	if recorded.IsZero() || len(events) == 0 || (timer.State != disruption.TimerRunning && timer.State != disruption.TimerElapsed) {
 		return nil
 	}
 	last := events[len(events)-1]

@@ -64,7 +64,8 @@ func (p *Pool) withUnread(findings []check.Finding) []check.Finding {
 	}
 	f := check.NewFinding(report.ShrinkBlockerUnknown, report.Possible, p.Subject(),
 		fmt.Sprintf("Whether Karpenter can remove nodes of NodePool %s is not known: the %s could not be read.", p.Object.Name, check.Join(unread)), because...)
-	f.Reason, f.Headline = "ObjectsUnread", "the budgets allow disruption, but the "+check.Join(unread)+" were not read"
+	f.Reason = "ObjectsUnread"
+	f.Headline = "the budgets allow disruption, but the " + check.Join(unread) + " were not read"
 	return append(findings, f)
 }
 
@@ -110,7 +111,7 @@ func (p *Pool) emptyNode() string {
 		return ""
 	}
 	for _, node := range p.Members {
-		if k := p.nodeOf(node); node.Node != nil && node.Managed() && !k.going() && len(k.blockers) == 0 && k.Empty() {
+		if nodeCase := p.nodeOf(node); node.Node != nil && node.Managed() && !nodeCase.going() && len(nodeCase.blockers) == 0 && nodeCase.Empty() {
 			return node.Name()
 		}
 	}

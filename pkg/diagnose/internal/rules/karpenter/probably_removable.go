@@ -31,10 +31,12 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 	s, _ := n.pool.stateOf(n.disruptionReason())
 	leaves := fmt.Sprintf("the disruption budgets of NodePool %s allow %s for %s", n.pool.Object.Name, Amount(RemainingOf(s)), s.Reason)
 	c := n.contradicted()
-	but, because := c.clause, c.because
+	but := c.clause
+	because := c.because
 	var summary, headline, outlook, sum string
 	if s.Reason == karpenter.Empty {
-		headline, outlook = "the node is empty and has no known blocker", "the node is empty"
+		headline = "the node is empty and has no known blocker"
+		outlook = "the node is empty"
 		empty := "it is empty, with no pod to move"
 		if cheap, proof := n.costNothing(); cheap > 0 {
 			empty = fmt.Sprintf("Karpenter treats it as empty, because evicting its %s has no disruption cost, and does not simulate rescheduling", check.Plural(cheap, "pod"))
@@ -47,7 +49,8 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 		headline = check.Headline("no known blocker, and " + outlook)
 		summary = fmt.Sprintf("No known blocker applies to %s: in the simulation %s, and %s, so Karpenter will probably consolidate it, alone or with other nodes%s.", lowerTitle(n), plan, leaves, but)
 		proof, room := scaledown.MovesEvidence(n.outcome().Moves)
-		because, sum = append(proof, because...), room
+		because = append(proof, because...)
+		sum = room
 	}
 	because = append(because, n.pool.BudgetEvidence(s.Allowance.DecidedBy, "decides for "+string(s.Reason))...)
 	because = append(because, n.clockEvidence())
@@ -61,7 +64,8 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 		summary = strings.TrimSuffix(summary, ".") + "; it costs " + text + "."
 	}
 	f := check.NewFinding(report.ProbablyRemovable, c.confidence, n.Subject(), summary, because...)
-	f.Headline, f.Arithmetic = headline, sum
+	f.Headline = headline
+	f.Arithmetic = sum
 	f.Reason = report.Reason(s.Reason)
 	if v := n.outcome(); v.Priced {
 		f.Figures = []report.Figure{{Name: "saving", Text: scaledown.FormatMonthlyCost(v.Saving) + " (simulated)"}}
@@ -77,7 +81,8 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 		f.Figures = append(f.Figures, report.FigureNote.Row("In the forecast other nodes go first, and this one then stays."))
 	}
 	if c.headline != "" {
-		f.Title, f.Headline = "Not removed yet", c.headline
+		f.Title = "Not removed yet"
+		f.Headline = c.headline
 		f.Figures = append([]report.Figure{report.FigureNote.Row(check.Capitalize(outlook) + ".")}, f.Figures...)
 		f.Remedies = []check.Remedy{{Summary: "Check " + scaledown.AutoscalerLogName(n.Cluster.Cluster, support.Karpenter) + " for this node, and for timeouts or failed validations of consolidation."}}
 	}
@@ -87,7 +92,9 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 // describeStaysAfter is for a node that Karpenter would remove alone, but only by using an empty node that it removes before.
 func (n *nodeCase) describeStaysAfter(f *check.Finding, empty *disruption.Node) {
 	f.Cap(report.Possible)
-	f.Title, f.Reason, f.Key = "Removable, but likely to stay", "NeedsEmptyNode", empty.Name()
+	f.Title = "Removable, but likely to stay"
+	f.Reason = "NeedsEmptyNode"
+	f.Key = empty.Name()
 	f.Headline = check.Headline("its pods fit only by using empty node " + empty.Name() + ", which goes first")
 	then := "Whether the node can be removed afterwards is not known."
 	if rest := n.withoutEmpty(); rest != nil && rest.Need != nil {
@@ -95,7 +102,8 @@ func (n *nodeCase) describeStaysAfter(f *check.Finding, empty *disruption.Node) 
 	}
 	f.Summary = fmt.Sprintf("No known blocker applies to %s, and its pods fit elsewhere (%s), but only by using %s, which is empty and is removed first. %s",
 		lowerTitle(n), scaledown.MovesText(n.outcome().Moves), empty.Name(), then)
-	f.Figures, f.Arithmetic = []report.Figure{report.FigureCause.Row("Karpenter removes empty nodes before it consolidates others. " + then)}, ""
+	f.Figures = []report.Figure{report.FigureCause.Row("Karpenter removes empty nodes before it consolidates others. " + then)}
+	f.Arithmetic = ""
 	f.Remedies = []check.Remedy{check.NoChange("Karpenter removes the empty node instead.")}
 }
 
@@ -129,7 +137,8 @@ func (n *nodeCase) drainSticks() (text string, because []report.Evidence) {
 		if b.Check != disruption.CheckSeveralPDBs {
 			continue
 		}
-		if pods = append(pods, b.Pod.String()); len(pods) > scaledown.MostNamed {
+		pods = append(pods, b.Pod.String())
+		if len(pods) > scaledown.MostNamed {
 			continue
 		}
 		var names []string
@@ -156,7 +165,8 @@ func (n *nodeCase) costNothing() (pods int, because []report.Evidence) {
 		if !disruption.IsReschedulable(p) {
 			continue
 		}
-		if pods++; pods > scaledown.MostNamed {
+		pods++
+		if pods > scaledown.MostNamed {
 			continue
 		}
 		cost := fmt.Sprintf("eviction cost %.4g, no more than 0", disruption.EvictionCost(p, n.Release.Rules))
@@ -186,7 +196,8 @@ func (n *nodeCase) contradicted() contradiction {
 		c.confidence = report.Possible
 	}
 	if e, ok := n.LastEvent(consolidates); ok && e.Reason == "ConsolidationRejected" && n.At.Sub(facts.LastSeen(e)) <= patience {
-		c.confidence, c.headline = report.Possible, "no known blocker, but Karpenter abandoned its last attempt"
+		c.confidence = report.Possible
+		c.headline = "no known blocker, but Karpenter abandoned its last attempt"
 		c.because = append(c.because, n.EventEvidence(e, "Karpenter abandoned a consolidation before acting, and recomputes it in later passes"))
 	}
 	if !n.At.Equal(n.Snap.Manifest().CapturedAt) {

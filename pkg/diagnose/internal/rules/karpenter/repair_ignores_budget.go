@@ -35,9 +35,11 @@ func repairIgnoresBudget(n *nodeCase) []check.Finding {
 	if known && !gate {
 		return nil
 	}
-	confidence, if_ := report.Likely, ""
+	confidence := report.Likely
+	if_ := ""
 	if !known {
-		confidence, if_ = report.Possible, n.repairUnknown()
+		confidence = report.Possible
+		if_ = n.repairUnknown()
 	}
 	pool, _ := n.State.NodePool()
 	breaker := disruption.BreakerOf(pool, n.nodesOf[pool], disruption.AWSRepairPolicies)

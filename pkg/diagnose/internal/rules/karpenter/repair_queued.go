@@ -31,9 +31,11 @@ func repairQueued(n *nodeCase) []check.Finding {
 		return nil
 	}
 	_, proof, known := n.FeatureGate(karpenter.GateNodeRepair)
-	confidence, condition := report.Likely, ""
+	confidence := report.Likely
+	condition := ""
 	if !known {
-		confidence, condition = report.Possible, n.repairUnknown()
+		confidence = report.Possible
+		condition = n.repairUnknown()
 	}
 	when := "due for repair at " + check.UTC(plan.At)
 	if !plan.At.After(n.At) {
@@ -53,7 +55,9 @@ func repairQueued(n *nodeCase) []check.Finding {
 	switch {
 	case held.reason != "":
 		f.Reason = held.reason
-		f.Headline, f.State, f.Remedies = fmt.Sprintf("%s=%s, but repair is blocked: %s", plan.Policy.Type, plan.Policy.Status, held.headline), "stays", held.remedies
+		f.Headline = fmt.Sprintf("%s=%s, but repair is blocked: %s", plan.Policy.Type, plan.Policy.Status, held.headline)
+		f.State = "stays"
+		f.Remedies = held.remedies
 	case !known:
 		f.Headline = fmt.Sprintf("%s=%s since %s; repaired only if NodeRepair is enabled", plan.Policy.Type, plan.Policy.Status, n.Clock(plan.Since))
 	}
@@ -62,9 +66,11 @@ func repairQueued(n *nodeCase) []check.Finding {
 
 // repairText is how the node is repaired, and what becomes of its pods.
 func (n *nodeCase) repairText(plan disruption.RepairPlan) string {
-	ends, after := "with no time limit", ""
+	ends := "with no time limit"
+	after := ""
 	if plan.Drain != nil {
-		ends, after = "for "+scaledown.FormatDuration(*plan.Drain)+" at most", ", and then deletes the remaining pods"
+		ends = "for " + scaledown.FormatDuration(*plan.Drain) + " at most"
+		after = ", and then deletes the remaining pods"
 	}
 	if plan.Reboot {
 		return "Karpenter evicts its pods, respecting PodDisruptionBudgets, " + ends + ", and reboots the instance"
@@ -90,15 +96,14 @@ func (n *nodeCase) repairHeld(plan disruption.RepairPlan) held {
 			blocker = &left[0]
 		}
 	}
-	switch {
-	case blocker == nil:
-	case blocker.Check == disruption.CheckDoNotRepair:
+	if blocker != nil && blocker.Check == disruption.CheckDoNotRepair {
 		key := karpenter.DoNotRepairAnnotation
 		return held{text: "but the annotation " + key + " on the node blocks repair", reason: "DoNotRepair", headline: "do-not-repair annotation",
 			because:  append([]report.Evidence{n.Field("metadata.annotations["+key+"]", "true", "blocks repair regardless of disruption budgets")}, n.quote(disruptionBlocked, karpenter.DoNotRepair)...),
 			remedies: []check.Remedy{{Summary: "Remove the annotation once you no longer need to preserve the node.", Steps: change.RemoveAnnotation(change.Node(n.State.Node.Name), key)}}}
-	case blocker.Check == disruption.CheckNodePoolNotFound && n.PoolsErr != nil:
-	default:
+	}
+	poolUnread := blocker != nil && blocker.Check == disruption.CheckNodePoolNotFound && n.PoolsErr != nil
+	if blocker != nil && !poolUnread {
 		return held{text: "but another blocker must clear first (" + check.Truncate(blocker.Text, 200) + ")", reason: "Blocked", headline: check.Truncate(blocker.Text, 60)}
 	}
 	if n.pool == nil || !n.pool.NodesKnown() {

@@ -42,23 +42,28 @@ func (n *nodeCase) verdict() *verdict {
 		return n.decided
 	}
 	v := &verdict{fate: report.FateUnknown}
-	switch n.decided = v; {
+	n.decided = v
+	switch {
 	case !n.State.Managed():
-		if v.kept = n.NotKarpenters() || n.DeletionOverdue(); !v.kept {
+		v.kept = n.NotKarpenters() || n.DeletionOverdue()
+		if !v.kept {
 			v.doubts = n.unclaimed()
 		}
 	case n.going():
 		v.fate = report.FateLeaving
 	default:
-		v.causes, v.fate = n.causes(), n.fate()
-		if v.kept = n.State.Node == nil || n.kept(); !v.kept {
+		v.causes = n.causes()
+		v.fate = n.fate()
+		v.kept = n.State.Node == nil || n.kept()
+		if !v.kept {
 			v.doubts = n.doubts()
 		}
 		v.drifts = v.kept && n.goesByDrift() && n.podsHaveAPlace() && len(n.hangingClaims()) == 0 && !n.nominated() && !n.poolUnusable()
 	}
 	if len(v.doubts) > 0 && (n.pool == nil || n.PodsErr != nil) {
 		if f, told := n.byEvents(); told {
-			if v.reported = &f; n.State.Managed() && f.Code.Has(report.Blocker) && !f.Code.Has(report.Need) {
+			v.reported = &f
+			if n.State.Managed() && f.Code.Has(report.Blocker) && !f.Code.Has(report.Need) {
 				v.causes = append(v.causes, scaledown.Cause{Code: f.Code, Key: f.Key, Name: check.HeadlineOf(f)})
 			}
 		}
@@ -87,16 +92,19 @@ func (n *nodeCase) fate() report.Fate {
 	if n.State.Node == nil || n.pool == nil || n.pool.Object.IsStatic() {
 		return report.FateUnknown
 	}
-	switch d := n.need(); {
-	case d == nil:
-	case len(d.waitsFor) > 0:
-		return report.FateDeleted
-	case d.why == "":
-		return report.FateUnknown
-	default:
-		return report.FateNeeded
+	if need := n.need(); need != nil {
+		switch {
+		case len(need.waitsFor) > 0:
+			return report.FateDeleted
+		case need.why == "":
+			return report.FateUnknown
+		default:
+			return report.FateNeeded
+		}
 	}
-	switch v, merged := n.outcome(), n.mergedWith(); {
+	v := n.outcome()
+	merged := n.mergedWith()
+	switch {
 	case v.Decision == placement.Replace, merged != nil && len(merged.Launched) > 0:
 		return report.FateReplaced
 	case v.Decision == placement.Delete, merged != nil:
@@ -107,10 +115,10 @@ func (n *nodeCase) fate() report.Fate {
 
 // podsHaveAPlace reports whether the simulation finds nodes for the pods, old or new and at any price.
 func (n *nodeCase) podsHaveAPlace() bool {
-	if d := n.need(); d != nil {
-		return d.why != placement.NoPlace
+	if need := n.need(); need != nil {
+		return need.why != placement.NoPlace
 	}
-	return n.movable() && removes(n.outcome()) || n.Empty()
+	return (n.movable() && removes(n.outcome())) || n.Empty()
 }
 
 // kept reports whether a blocker or a need is known that keeps the node from consolidation.
@@ -120,7 +128,7 @@ func (n *nodeCase) kept() bool {
 	}
 	// Nothing is weighed, and no place looked for, where there is nothing to move.
 	empty := n.pool != nil && n.PodsErr == nil && n.Empty()
-	if d := n.need(); !empty && (d != nil && d.explained() || n.lacksPriceLabels() || n.scoresTooLow()) {
+	if need := n.need(); !empty && ((need != nil && need.explained()) || n.lacksPriceLabels() || n.scoresTooLow()) {
 		return true
 	}
 	if slices.ContainsFunc(n.blockers, func(b disruption.Blocker) bool {
@@ -136,7 +144,7 @@ func (n *nodeCase) kept() bool {
 		return true
 	case disruption.TimerStatic:
 		d := n.pool.Object.Disruption()
-		return n.pool.Static() || !d.ConsolidateAfter.Set || n.pool.OnlyEmpty() && n.PodsErr == nil && !empty
+		return n.pool.Static() || !d.ConsolidateAfter.Set || (n.pool.OnlyEmpty() && n.PodsErr == nil && !empty)
 	}
 	if n.PodsErr != nil {
 		return n.pool.closed(karpenter.Empty) && n.pool.closed(karpenter.Underutilized)
@@ -231,11 +239,11 @@ func (n *nodeCase) emptyTarget(moves []placement.Move) *disruption.Node {
 
 // goesEmpty: nothing known keeps Emptiness from the node.
 func (c *Cluster) goesEmpty(node *disruption.Node) bool {
-	k := c.nodeOf(node)
-	if !k.Empty() || !k.candidate() {
+	nodeCase := c.nodeOf(node)
+	if !nodeCase.Empty() || !nodeCase.candidate() {
 		return false
 	}
-	s, ok := k.pool.stateOf(karpenter.Empty)
+	s, ok := nodeCase.pool.stateOf(karpenter.Empty)
 	return ok && RemainingOf(s) > 0
 }
 

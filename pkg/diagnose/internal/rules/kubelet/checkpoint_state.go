@@ -20,6 +20,7 @@ func (n *nodeView) stateFindings() []check.Finding {
 	for _, fault := range n.managers.StartFaults() {
 		switch {
 		case fault.Kind != managers.InvalidCheckpoint:
+			continue
 		case fault.Stage == node.CPUManagerStart:
 			out = append(out, n.cpuStateFinding(fault))
 		case fault.Stage == node.MemoryManagerStart:
@@ -35,7 +36,8 @@ func (n *nodeView) cpuStateFinding(fault managers.StartFault) check.Finding {
 	f := check.NewFinding(report.KubeletCheckpointInvalid, report.Proven, n.Subject(),
 		fmt.Sprintf("The CPU manager's checkpoint /%s does not match the hardware and configuration, so the kubelet %s: %s.", facts.CPUStatePath, n.managers.StartFailureVerb(), fault.Message),
 		n.FileEvidence(facts.CPUStatePath, "defaultCpuSet", state.Default.String(), "the shared pool; the kubelet's message: "+fault.Message+"; invalid state, please drain node and remove policy state file"))
-	f.Reason, f.Key = "CheckpointMismatch", fault.Field
+	f.Reason = "CheckpointMismatch"
+	f.Key = fault.Field
 	f.Headline = "cpu_manager_state does not match the node" + n.managers.StartFailureSuffix()
 	missing := cpuset.Set{}
 	reserved, reservedKnown := n.managers.ReservedCPUs()
@@ -73,7 +75,8 @@ func (n *nodeView) cpuStateFinding(fault managers.StartFault) check.Finding {
 		f.Headline = "a pod holds reserved CPUs, which stops the kubelet" + n.managers.StartFailureSuffix()
 		f.Remedies[0].Summary = fmt.Sprintf("Reserve whole cores (reservedSystemCPUs: %q), or the problem recurs. ", whole) + f.Remedies[0].Summary
 		f.Remedies[0].Steps = n.reserveCPUs(whole).Then(f.Remedies[0].Steps)
-		f.Reason, f.ShortFix = "ReservedCPUsAssigned", "reserve whole cores"
+		f.Reason = "ReservedCPUsAssigned"
+		f.ShortFix = "reserve whole cores"
 	}
 	if n.strictReservation() && missing.IsEmpty() && state.Default.IsEmpty() && len(state.Assignments()) > 0 {
 		n.explainFullPool(&f, state)
@@ -109,7 +112,8 @@ func (n *nodeView) machineCPUs() cpuset.Set {
 func (n *nodeView) memoryStateFinding(fault managers.StartFault) check.Finding {
 	f := check.NewFinding(report.KubeletCheckpointInvalid, report.Proven, n.Subject(),
 		fmt.Sprintf("The memory manager's checkpoint /%s does not match the hardware and configuration, so the kubelet %s: %s.", facts.MemoryStatePath, n.managers.StartFailureVerb(), fault.Message))
-	f.Reason, f.Key = "CheckpointMismatch", fault.Field
+	f.Reason = "CheckpointMismatch"
+	f.Key = fault.Field
 	f.Headline = "memory_manager_state does not match the node" + n.managers.StartFailureSuffix()
 	f.Because = n.managers.MemoryCheckpointMismatches()
 	if len(f.Because) == 0 {

@@ -19,7 +19,8 @@ func devicesUnhealthy(n *nodeView) []check.Finding {
 	}
 	var out []check.Finding
 	for _, name := range managers.SortedNames(n.Object.Status.Capacity) {
-		all, healthy := n.Object.Status.Capacity[name], n.Object.Status.Allocatable[name]
+		all := n.Object.Status.Capacity[name]
+		healthy := n.Object.Status.Allocatable[name]
 		if !facts.IsExtendedResource(name) || all.Value() <= 0 || healthy.Cmp(all) >= 0 {
 			continue
 		}

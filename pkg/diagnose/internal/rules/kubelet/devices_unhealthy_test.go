@@ -13,7 +13,9 @@ func devicesFamily() bundletest.Family {
 			b.Object().Status.Capacity["nvidia.com/gpu"] = resource.MustParse(all)
 			b.Object().Status.Allocatable["nvidia.com/gpu"] = resource.MustParse(healthy)
 			plugin := *b.Pod().DeepCopy()
-			plugin.Namespace, plugin.Name, plugin.UID = "kube-system", "nvidia-device-plugin-x", "plugin"
+			plugin.Namespace = "kube-system"
+			plugin.Name = "nvidia-device-plugin-x"
+			plugin.UID = "plugin"
 			b.Pods = append(b.Pods, plugin)
 		}
 	}

@@ -24,8 +24,10 @@ func ignoredSetting(n *nodeView) []check.Finding {
 		name := check.Clip(m.Field)
 		f := check.NewFinding(report.KubeletConfigInvalid, report.Likely, n.Subject(), fmt.Sprintf("The kubelet ignores %s in its configuration file, because no such field exists.", name),
 			n.ConfigEvidence(name, "set", "not a KubeletConfiguration field"))
-		f.Severity, f.State = report.Warning, "setting ignored"
-		f.Reason, f.Key = "SettingIgnored", name
+		f.Severity = report.Warning
+		f.State = "setting ignored"
+		f.Reason = "SettingIgnored"
+		f.Key = name
 		f.Headline = fmt.Sprintf("the kubelet ignores the unknown field %s", check.Truncate(name, 30))
 		settings, arguments := n.KubeletSettings()
 		r := check.Remedy{Summary: fmt.Sprintf("Rename the field to %s in %s, then restart the kubelet.", m.Meant, settings), Steps: n.renameSetting(m.Field, m.Meant).Then(nodefix.RestartKubelet(n.Node))}

@@ -44,17 +44,20 @@ func checkpointInvalid(n *nodeView) []check.Finding {
 }
 
 // podCheckpointInvalid repeats the finding in a pod's report, because its containers' placement is then unknown.
-func podCheckpointInvalid(c *podView) []check.Finding {
-	if c.Node.Name == "" || c.Ended() {
+func podCheckpointInvalid(pod *podView) []check.Finding {
+	if pod.Node.Name == "" || pod.Ended() {
 		return nil
 	}
-	return checkpointInvalid(c.host)
+	return checkpointInvalid(pod.host)
 }
 
 func (n *nodeView) checkpointFinding(fault managers.CheckpointFault) check.Finding {
-	at, file, manager := fault.Path, "/"+fault.Path, fault.Manager
+	at := fault.Path
+	file := "/" + fault.Path
+	manager := fault.Manager
 	f := check.NewFinding(report.KubeletCheckpointInvalid, report.Proven, n.Subject(), "")
-	f.Reason, f.Key = fault.Reason, path.Base(file)
+	f.Reason = fault.Reason
+	f.Key = path.Base(file)
 	f.Remedies = nodefix.CheckpointRemedies(n.managers, file)
 	switch fault.Reason {
 	case managers.CheckpointCorrupt:
@@ -68,7 +71,8 @@ func (n *nodeView) checkpointFinding(fault managers.CheckpointFault) check.Findi
 		f.Headline = path.Base(file) + " cannot be read"
 		// The kubelet replaces the file atomically, so it may be the copy that was cut.
 		logged := n.managers.LogEvidence("could not restore state from checkpoint")
-		if f.Because = append(f.Because, logged...); len(logged) == 0 {
+		f.Because = append(f.Because, logged...)
+		if len(logged) == 0 {
 			f.Cap(report.Likely)
 		}
 	case managers.CheckpointPolicyChanged:

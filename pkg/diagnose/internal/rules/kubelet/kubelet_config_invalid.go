@@ -32,7 +32,8 @@ func kubeletConfigInvalid(n *nodeView) []check.Finding {
 			n.ConfigEvidence(fault.Field, check.Clip(cmp.Or(fault.Value, "as configured")), "the kubelet's message: "+check.Clip(fault.Message)))
 		f.Because = append(f.Because, n.managers.LogEvidence(fault.Message)...)
 		f.Because = append(f.Because, n.ReadyEvidence()...)
-		f.Reason, f.Key = managers.ConfigReason(fault.Message), fault.Field
+		f.Reason = managers.ConfigReason(fault.Message)
+		f.Key = fault.Field
 		// The kubelet rejects the setting before it reads a checkpoint.
 		f.Explains = []report.Code{report.KubeletCheckpointInvalid}
 		f.Headline = "the kubelet rejects " + cmp.Or(fault.Field, "its configuration") + n.managers.StartFailureSuffix()
@@ -44,14 +45,14 @@ func kubeletConfigInvalid(n *nodeView) []check.Finding {
 }
 
 // podStartFaults reports, for a pod on a NotReady node, why that node's kubelet does not start.
-func podStartFaults(c *podView) []check.Finding {
-	_, up, known := c.Node.Ready()
-	if kubeletDown := known && !up; !kubeletDown || c.Node.Name == "" || c.Ended() {
+func podStartFaults(pod *podView) []check.Finding {
+	_, up, known := pod.Node.Ready()
+	if kubeletDown := known && !up; !kubeletDown || pod.Node.Name == "" || pod.Ended() {
 		return nil
 	}
 	var out []check.Finding
 	for _, find := range []func(*nodeView) []check.Finding{reservedMemoryMismatch, tooManyNUMANodes, kubeletConfigInvalid} {
-		out = append(out, find(c.host)...)
+		out = append(out, find(pod.host)...)
 	}
 	return out
 }

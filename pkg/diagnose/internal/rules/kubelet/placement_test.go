@@ -8,7 +8,8 @@ import (
 )
 
 func checkpointsFamily() bundletest.Family {
-	invalid, perhapsCut := []string{"kubelet-checkpoint-invalid@ proven"}, []string{"kubelet-checkpoint-invalid@ likely"}
+	invalid := []string{"kubelet-checkpoint-invalid@ proven"}
+	perhapsCut := []string{"kubelet-checkpoint-invalid@ likely"}
 	state := func(manager, text string) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) { b.Files[b.Root("var/lib/kubelet/"+manager+"_manager_state")] = text }
 	}
@@ -45,7 +46,8 @@ func checkpointsFamily() bundletest.Family {
 			}, Want: nil},
 			{Name: "policy none on both sides", On: bundletest.ExclusivePod, Edit: bundletest.WithPolicyNone, Want: nil},
 		} {
-			if c.Node = node; node {
+			c.Node = node
+			if node {
 				c.Name = "asked about the node: " + c.Name
 			}
 			f.Cases = append(f.Cases, c)

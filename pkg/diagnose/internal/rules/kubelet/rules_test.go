@@ -25,8 +25,8 @@ func findings(b *bundletest.Bundle, node bool) []report.Finding {
 	if node {
 		found = check.Apply(NodeRules, n)
 	} else {
-		c := facts.NewPod(n, b.Pod())
-		found = check.Apply(PodRules, c)
+		pod := facts.NewPod(n, b.Pod())
+		found = check.Apply(PodRules, pod)
 	}
 	check.Order(found)
 	out := check.Output(found)

@@ -36,7 +36,8 @@ func tooManyNUMANodes(n *nodeView) []check.Finding {
 			n.ConfigEvidence("topologyManagerPolicy", fault.Value, "the kubelet's message: "+fault.Message))
 		limit := n.ConfigEvidence("topologyManagerPolicyOptions.max-allowable-numa-nodes", allowed, "")
 		if !set {
-			limit.Value, limit.Means = "not set", "8 by default"
+			limit.Value = "not set"
+			limit.Means = "8 by default"
 		}
 		f.Because = append(f.Because, limit)
 		f.Because = append(f.Because, n.managers.LogEvidence(fault.Message)...)

@@ -35,16 +35,18 @@ func unevenCoreAverages(n *nodeView) []check.Finding {
 	}
 	average := topo.CPUsPerCore()
 	sizes := map[int]cpuset.Set{}
-	largest, smallest := 0, topo.NumCPUs
+	largest := 0
+	smallest := topo.NumCPUs
 	for _, core := range topo.Cores {
 		size := core.CPUs.Size()
 		sizes[size] = sizes[size].Union(core.CPUs)
-		largest, smallest = max(largest, size), min(smallest, size)
+		largest = max(largest, size)
+		smallest = min(smallest, size)
 	}
 	overlap, who := n.overlaps()
 	lost, whose := n.lostCPUs()
 	averaged := !n.Rules.GroupsByOwnSize
-	if largest == smallest && largest == average || !averaged && overlap.IsEmpty() && lost.IsEmpty() {
+	if (largest == smallest && largest == average) || (!averaged && overlap.IsEmpty() && lost.IsEmpty()) {
 		return nil
 	}
 	f := check.NewFinding(report.UnevenCoreAverages, report.Proven, n.Subject(), "")
@@ -137,7 +139,7 @@ func (n *nodeView) wholeReserved() (whole cpuset.Set, split bool) {
 	for _, core := range topo.Cores {
 		if !core.CPUs.Intersection(reserved).IsEmpty() {
 			whole = whole.Union(core.CPUs)
-			split = split || core.CPUs.Size() > topo.CPUsPerCore() && !core.CPUs.IsSubsetOf(reserved)
+			split = split || (core.CPUs.Size() > topo.CPUsPerCore() && !core.CPUs.IsSubsetOf(reserved))
 		}
 	}
 	return whole, split
@@ -152,13 +154,13 @@ type twice struct {
 
 // nextTwice finds the smallest pod that the CPU Manager would give such CPUs as things stand.
 func (n *nodeView) nextTwice() (twice, bool) {
-	m, err := n.managers.ReplayInput()
+	input, err := n.managers.ReplayInput()
 	if err != nil || n.Rules.GroupsByOwnSize {
 		return twice{}, false
 	}
 	const most = 64
-	for asked := 1; asked <= most && m.Budget.TrySpend(m.Config); asked++ {
-		nd, err := m.Start()
+	for asked := 1; asked <= most && input.Budget.TrySpend(input.Config); asked++ {
+		nd, err := input.Start()
 		if err != nil {
 			return twice{}, false
 		}
@@ -187,7 +189,8 @@ const probeName = "probe"
 func probe(cpus int) node.Pod {
 	list := corev1.ResourceList{corev1.ResourceCPU: *resource.NewQuantity(int64(cpus), resource.DecimalSI), corev1.ResourceMemory: resource.MustParse("1Mi")}
 	p := &corev1.Pod{}
-	p.UID, p.Name = probeName, probeName
+	p.UID = probeName
+	p.Name = probeName
 	p.Spec.Containers = []corev1.Container{{Name: probeName, Resources: corev1.ResourceRequirements{Requests: list, Limits: list}}}
 	return node.Pod{Pod: p}
 }
@@ -205,7 +208,8 @@ func (n *nodeView) lostCPUs() (lost cpuset.Set, whose string) {
 			continue
 		}
 		if set := state.PodEntries[uid].Difference(state.Default); !set.IsEmpty() {
-			lost, uids = lost.Union(set), append(uids, check.Clip(uid))
+			lost = lost.Union(set)
+			uids = append(uids, check.Clip(uid))
 		}
 	}
 	return lost, check.Join(uids)
@@ -232,25 +236,25 @@ func (n *nodeView) overlaps() (cpuset.Set, string) {
 }
 
 // podUnevenCores says it of a pod that got CPUs which others have as well.
-func podUnevenCores(c *podView) []check.Finding {
-	if !facts.IsActivePod(c.Object) {
+func podUnevenCores(pod *podView) []check.Finding {
+	if !facts.IsActivePod(pod.Object) {
 		return nil
 	}
-	twice, _ := c.host.overlaps()
-	reserved, _ := c.managers.ReservedCPUs()
-	for _, k := range c.Containers() {
-		set, ok := c.OwnedCPUs(c.UID, k.Name)
+	twice, _ := pod.host.overlaps()
+	reserved, _ := pod.managers.ReservedCPUs()
+	for _, container := range pod.Containers() {
+		set, ok := pod.OwnedCPUs(pod.UID, container.Name)
 		both := set.Intersection(twice)
 		if !ok || both.IsEmpty() {
 			continue
 		}
-		out := unevenCoreAverages(c.host)
+		out := unevenCoreAverages(pod.host)
 		for i := range out {
 			whose := "also assigned elsewhere"
 			if both.IsSubsetOf(reserved) {
 				whose = "reserved"
 			}
-			out[i].Subject = c.Subject(k.Name)
+			out[i].Subject = pod.Subject(container.Name)
 			out[i].Headline = fmt.Sprintf("%s %s %s %s: the kubelet miscounts cores of different sizes", check.Noun(both.Size(), "CPU"), both, check.Verb(both.Size(), "is", "are"), whose)
 		}
 		return out

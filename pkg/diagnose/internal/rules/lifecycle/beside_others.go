@@ -15,9 +15,9 @@ import (
 )
 
 // sameDomain reports whether two nodes are in the same topology domain.
-func sameDomain(key string, a, b *corev1.Node) bool {
-	value, ok := a.Labels[key]
-	return ok && value == b.Labels[key]
+func sameDomain(key string, left, right *corev1.Node) bool {
+	value, ok := left.Labels[key]
+	return ok && value == right.Labels[key]
 }
 
 // conflictingTerm returns the first anti-affinity term that keeps a pod out of another pod's topology domain, or nil.
@@ -32,19 +32,20 @@ func conflictingTerm(pod *corev1.Pod, other scheduledPod, at *corev1.Node) *core
 }
 
 // antiAffinityConflict names the pods that conflict with this one, by its anti-affinity or by theirs.
-func antiAffinityConflict(c *facts.Pod) (detail, bool) {
-	rooms, _ := eligibleNodes(c)
-	nodes, _ := c.Snap.Nodes()
-	others := scheduledPods(c, nodes)
+func antiAffinityConflict(pod *facts.Pod) (detail, bool) {
+	rooms, _ := eligibleNodes(pod)
+	nodes, _ := pod.Snap.Nodes()
+	others := scheduledPods(pod, nodes)
 	var holders []scheduledPod
 	var texts []string
 	var theirs bool
 	key := ""
-	for _, r := range rooms {
-		for _, o := range others {
-			term := conflictingTerm(c.Object, o, r.Node)
+	for _, fit := range rooms {
+		for _, scheduled := range others {
+			term := conflictingTerm(pod.Object, scheduled, fit.Node)
 			if term == nil {
-				if term = conflictingTerm(o.pod, scheduledPod{c.Object, r.Node}, o.node); term == nil {
+				term = conflictingTerm(scheduled.pod, scheduledPod{pod.Object, fit.Node}, scheduled.node)
+				if term == nil {
 					continue
 				}
 				theirs = theirs || len(holders) == 0
@@ -52,8 +53,8 @@ func antiAffinityConflict(c *facts.Pod) (detail, bool) {
 			if len(holders) == 0 {
 				key = term.TopologyKey
 			}
-			holders = append(holders, o)
-			texts = append(texts, fmt.Sprintf("%s on %s", o.pod.Name, o.node.Name))
+			holders = append(holders, scheduled)
+			texts = append(texts, fmt.Sprintf("%s on %s", scheduled.pod.Name, scheduled.node.Name))
 			break
 		}
 	}
@@ -62,7 +63,7 @@ func antiAffinityConflict(c *facts.Pod) (detail, bool) {
 	}
 	first := holders[0].pod
 	d := detail{figures: []report.Figure{report.FigureCause.Row(check.Truncate("anti-affinity with "+names(texts, 3), maxReasonLength/2))},
-		because: []report.Evidence{c.PodField("spec.affinity.podAntiAffinity", key, "not beside "+first.Namespace+"/"+first.Name)}}
+		because: []report.Evidence{pod.PodField("spec.affinity.podAntiAffinity", key, "not beside "+first.Namespace+"/"+first.Name)}}
 	if theirs {
 		d.because = []report.Evidence{{Source: "api:pods/" + first.Namespace + "/" + first.Name, Field: "spec.affinity.podAntiAffinity", Value: key, Means: "not beside this pod"}}
 	}
@@ -70,12 +71,12 @@ func antiAffinityConflict(c *facts.Pod) (detail, bool) {
 	if key != corev1.LabelHostname {
 		place = "place with the same " + key
 	}
-	ref, owned := workload.Of(&c.Object.ObjectMeta)
+	ref, owned := workload.Of(&pod.Object.ObjectMeta)
 	other, _ := workload.Of(&first.ObjectMeta)
 	switch {
 	case owned && other.String() == ref.String() && len(holders) == len(rooms):
 		d.headline = fmt.Sprintf("each node that it may be on has a pod of the same %s already", ref.Kind.Kind)
-		if hash := appsv1.DefaultDeploymentUniqueLabelKey; ref.Kind.Kind == workload.Deployment.Kind && c.Object.Labels[hash] != first.Labels[hash] {
+		if hash := appsv1.DefaultDeploymentUniqueLabelKey; ref.Kind.Kind == workload.Deployment.Kind && pod.Object.Labels[hash] != first.Labels[hash] {
 			d.remedy = terminateOldPodsFirst(ref)
 			return d, true
 		}
@@ -89,27 +90,27 @@ func antiAffinityConflict(c *facts.Pod) (detail, bool) {
 }
 
 // podAffinityTargets reports where the pods that its pod affinity selects run, or that there are none.
-func podAffinityTargets(c *facts.Pod) (detail, bool) {
-	a := c.Object.Spec.Affinity
-	nodes, known := clusterNodes(c)
+func podAffinityTargets(pod *facts.Pod) (detail, bool) {
+	a := pod.Object.Spec.Affinity
+	nodes, known := clusterNodes(pod)
 	if a == nil || a.PodAffinity == nil || !known {
 		return detail{}, false
 	}
-	others := scheduledPods(c, nodes)
+	others := scheduledPods(pod, nodes)
 	for _, term := range a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
 		var at []string
-		for _, o := range others {
-			if facts.TermMatches(&term, c.Object, o.pod) {
-				at = append(at, fmt.Sprintf("%s on %s", o.pod.Name, o.node.Name))
+		for _, scheduled := range others {
+			if facts.TermMatches(&term, pod.Object, scheduled.pod) {
+				at = append(at, fmt.Sprintf("%s on %s", scheduled.pod.Name, scheduled.node.Name))
 			}
 		}
 		selects := check.Clip(metav1.FormatLabelSelector(term.LabelSelector))
-		because := []report.Evidence{c.PodField("spec.affinity.podAffinity", selects, "pods that have to be in the same "+term.TopologyKey)}
+		because := []report.Evidence{pod.PodField("spec.affinity.podAffinity", selects, "pods that have to be in the same "+term.TopologyKey)}
 		switch {
 		case len(at) > 0:
 			return detail{figures: []report.Figure{report.FigureCause.Row(check.Truncate("pod affinity requires a node with "+names(at, 3), maxReasonLength/2))}, because: because,
 				remedy: check.Remedy{Summary: "Free capacity on the nodes of those pods, or make the pod affinity preferred."}}, true
-		case allPodsKnown(c) && !facts.TermMatches(&term, c.Object, c.Object): // the first pod of a self-affine group may run anywhere
+		case allPodsKnown(pod) && !facts.TermMatches(&term, pod.Object, pod.Object): // the first pod of a self-affine group may run anywhere
 			return detail{headline: fmt.Sprintf("its affinity wants it beside a pod with %s, and none runs", selects), because: because,
 				remedy: check.Remedy{Summary: "Start those pods first, correct the labels in the pod affinity, or make it preferred."}}, true
 		}

@@ -22,41 +22,41 @@ func init() {
 
 var containerErrors = signatures.Load("container-creation")
 
-func containerNotCreated(c *facts.Pod, w Wait) check.Finding {
-	return containerNotCreatedAs(c, w, w.Code)
+func containerNotCreated(pod *facts.Pod, w Wait) check.Finding {
+	return containerNotCreatedAs(pod, w, w.Code)
 }
 
-func containerNotCreatedAs(c *facts.Pod, w Wait, code report.Code) check.Finding {
-	if f, ok := w.limitTooSmall(c, code); ok {
+func containerNotCreatedAs(pod *facts.Pod, w Wait, code report.Code) check.Finding {
+	if f, ok := w.limitTooSmall(pod, code); ok {
 		return f
 	}
 	var because []report.Evidence
-	if events := c.PodEvents("SecurityProfilePullFailed"); len(events) > 0 && strings.Contains(w.reason, "SecurityProfile") {
+	if events := pod.PodEvents("SecurityProfilePullFailed"); len(events) > 0 && strings.Contains(w.reason, "SecurityProfile") {
 		w.message = events[len(events)-1].Message
 		because = []report.Evidence{facts.EventEvidence(events[len(events)-1], "why")}
 	}
-	d := whyNotCreated(c, w)
+	d := whyNotCreated(pod, w)
 	d.because = append(d.because, because...)
-	return w.finding(c, code, d)
+	return w.finding(pod, code, d)
 }
 
-func whyNotCreated(c *facts.Pod, w Wait) detail {
-	if d, ok := missingReference(c, w.message); ok {
+func whyNotCreated(pod *facts.Pod, w Wait) detail {
+	if d, ok := missingReference(pod, w.message); ok {
 		return d
 	}
-	own, isOwn := recognize(c, w.reason+": "+w.message, containerErrors)
+	own, isOwn := recognize(pod, w.reason+": "+w.message, containerErrors)
 	if isOwn && own.reason != "CPUManagerUpdateFailed" {
-		if own.reason == "InsufficientExclusiveCPUs" && metav1.GetControllerOf(c.Object) != nil {
-			own.remedy = deletePod(c.Object, "Delete the pod: its replacement may be scheduled on a node with more free CPUs.")
+		if own.reason == "InsufficientExclusiveCPUs" && metav1.GetControllerOf(pod.Object) != nil {
+			own.remedy = deletePod(pod.Object, "Delete the pod: its replacement may be scheduled on a node with more free CPUs.")
 		}
 		return own
 	}
-	cause, known := diagnosis.RuntimeCause(c, w.message)
-	if w.reason != "" && w.reason == c.Object.Status.Reason {
-		cause, known = diagnosis.Recognize(c.Node, w.reason+": "+w.message, facts.AdmissionErrors)
+	cause, known := diagnosis.RuntimeCause(pod, w.message)
+	if w.reason != "" && w.reason == pod.Object.Status.Reason {
+		cause, known = diagnosis.Recognize(pod.Node, w.reason+": "+w.message, facts.AdmissionErrors)
 	}
 	switch {
-	case cause.Reason == "ServicesNotSynced" && c.NewerThanServer():
+	case cause.Reason == "ServicesNotSynced" && pod.NewerThanServer():
 		return detail{reason: "KubeletNewerThanAPIServer", shortFix: "update the API server", headline: "the node's kubelet is newer than the API server",
 			remedy: check.Remedy{Summary: "Update all API servers first, or downgrade the kubelet: from 1.31 it lists Services in a way that older API servers reject."}}
 	case known && cause.Remedy.Summary != "":
@@ -64,7 +64,7 @@ func whyNotCreated(c *facts.Pod, w Wait) detail {
 	case isOwn:
 		return own
 	}
-	return detail{remedy: check.Remedy{Summary: "Fix the error that the runtime reports, in the pod template or on the node. Its log has more.", Steps: nodefix.ReadRuntimeLog(c.Node)}}
+	return detail{remedy: check.Remedy{Summary: "Fix the error that the runtime reports, in the pod template or on the node. Its log has more.", Steps: nodefix.ReadRuntimeLog(pod.Node)}}
 }
 
 // Messages of the kubelet about what a pod refers to.
@@ -78,8 +78,8 @@ var (
 var earlyHook = regexp.MustCompile(`pre-?(?:install|upgrade)`)
 
 // isEarlyHookPod guesses from the Job's name that the pod is such a hook. Only the Job has the hook annotation.
-func isEarlyHookPod(c *facts.Pod) bool {
-	owner := metav1.GetControllerOf(c.Object)
+func isEarlyHookPod(pod *facts.Pod) bool {
+	owner := metav1.GetControllerOf(pod.Object)
 	return owner != nil && owner.Kind == "Job" && earlyHook.MatchString(owner.Name)
 }
 
@@ -87,16 +87,17 @@ func isEarlyHookPod(c *facts.Pod) bool {
 var generatedObjects = signatures.Load("generated-objects")
 
 // missingReference names the ConfigMap or Secret, or the key of one, that the message says is missing.
-func missingReference(c *facts.Pod, message string) (detail, bool) {
+func missingReference(pod *facts.Pod, message string) (detail, bool) {
 	if m := notFound.FindStringSubmatch(message); m != nil {
-		kind, name := "Secret", m[2]
+		kind := "Secret"
+		name := m[2]
 		if strings.EqualFold(m[1], "configmap") {
 			kind = "ConfigMap"
 		}
-		d := missingObject(kind, c.Object.Namespace, name)
+		d := missingObject(kind, pod.Object.Namespace, name)
 		if m, ok := generatedObjects.Match(kind + "/" + name); ok {
 			d.remedy.Summary = m.Fix
-		} else if isEarlyHookPod(c) {
+		} else if isEarlyHookPod(pod) {
 			d.remedy.Summary = fmt.Sprintf("The Job appears to be a Helm hook, which runs before the chart's objects are created. If the chart creates %s %s, that is too late: update the chart, or create it first.", kind, name)
 		}
 		return d, true

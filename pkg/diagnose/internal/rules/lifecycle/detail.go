@@ -32,19 +32,19 @@ func detailOf(c diagnosis.Cause) detail {
 }
 
 // matched is the cause that a signature stands for.
-func matched(c *facts.Pod, m signatures.Match) detail {
-	d := detailOf(diagnosis.CauseOf(c.Node, m))
+func matched(pod *facts.Pod, m signatures.Match) detail {
+	d := detailOf(diagnosis.CauseOf(pod.Node, m))
 	if step := steps[m.Step]; step != nil {
-		d.remedy.Steps = step(c)
+		d.remedy.Steps = step(pod)
 	}
 	return d
 }
 
 // recognize returns the cause of a message by the first table that knows it.
-func recognize(c *facts.Pod, message string, tables ...*signatures.Table) (detail, bool) {
+func recognize(pod *facts.Pod, message string, tables ...*signatures.Table) (detail, bool) {
 	for _, table := range tables {
 		if m, ok := table.Match(message); ok {
-			return matched(c, m), true
+			return matched(pod, m), true
 		}
 	}
 	return detail{}, false
@@ -52,14 +52,16 @@ func recognize(c *facts.Pod, message string, tables ...*signatures.Table) (detai
 
 // identified gives a detail the identity by which scan groups it.
 func (d detail) identified(reason report.Reason, key, shortFix string) detail {
-	d.reason, d.key, d.shortFix = reason, key, shortFix
+	d.reason = reason
+	d.key = key
+	d.shortFix = shortFix
 	return d
 }
 
 // clusterNodes are all nodes; false where some may not be known.
-func clusterNodes(c *facts.Pod) ([]corev1.Node, bool) {
-	nodes, err := c.Snap.Nodes()
-	return nodes, err == nil && len(nodes) > 0 && c.Snap.Partial("cluster/nodes.json") == nil
+func clusterNodes(pod *facts.Pod) ([]corev1.Node, bool) {
+	nodes, err := pod.Snap.Nodes()
+	return nodes, err == nil && len(nodes) > 0 && pod.Snap.Partial("cluster/nodes.json") == nil
 }
 
 // scheduledPod is a pod that runs, with its node.
@@ -69,8 +71,8 @@ type scheduledPod struct {
 }
 
 // scheduledPods are the running pods of the nodes that are known.
-func scheduledPods(c *facts.Pod, nodes []corev1.Node) []scheduledPod {
-	pods, err := c.Snap.Pods()
+func scheduledPods(pod *facts.Pod, nodes []corev1.Node) []scheduledPod {
+	pods, err := pod.Snap.Pods()
 	if err != nil {
 		return nil
 	}
@@ -88,8 +90,8 @@ func scheduledPods(c *facts.Pod, nodes []corev1.Node) []scheduledPod {
 }
 
 // allPodsKnown reports whether the pods of the whole cluster were read, so that a missing pod does not exist.
-func allPodsKnown(c *facts.Pod) bool {
-	return c.Snap.Partial("cluster/pods.json") == nil && allNamespaces(c)
+func allPodsKnown(pod *facts.Pod) bool {
+	return pod.Snap.Partial("cluster/pods.json") == nil && allNamespaces(pod)
 }
 
 // names joins the distinct words of a list, up to a maximum.

@@ -18,9 +18,15 @@ import (
 // What the cluster's objects add to the scheduler's words: the label, the claim or the pod that
 // these leave out, on a node n1 in zone a with a pod b.
 func TestDetails(t *testing.T) {
-	const labels, apart, spread = "0/1 nodes are available: 1 node(s) didn't match Pod's node affinity/selector.", "0/1 nodes are available: 1 node(s) didn't match pod anti-affinity rules.",
-		"0/2 nodes are available: 1 node(s) didn't match pod topology spread constraints, 1 node(s) had untolerated taint {control: }."
-	const unbound, reach = "0/1 nodes are available: 1 node(s) didn't find available persistent volumes to bind.", "0/1 nodes are available: 1 node(s) had volume node affinity conflict."
+	const (
+		labels = "0/1 nodes are available: 1 node(s) didn't match Pod's node affinity/selector."
+		apart  = "0/1 nodes are available: 1 node(s) didn't match pod anti-affinity rules."
+		spread = "0/2 nodes are available: 1 node(s) didn't match pod topology spread constraints, 1 node(s) had untolerated taint {control: }."
+	)
+	const (
+		unbound = "0/1 nodes are available: 1 node(s) didn't find available persistent volumes to bind."
+		reach   = "0/1 nodes are available: 1 node(s) had volume node affinity conflict."
+	)
 	karpenter := func(reason, message string) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
 			b.Object().Labels["karpenter.sh/nodepool"] = "default"
@@ -85,14 +91,17 @@ func TestDetails(t *testing.T) {
 		{"a rollout", apart, bundletest.InOrder(anti, ownedBy("web-2", "web-1")), []string{"Let its rollout end the old pods first", "deployment/web"}},
 		{"the anti-affinity of the other", apart, func(b *bundletest.Bundle) {
 			anti(b)
-			b.Pods[1].Spec.Affinity, b.Pods[0].Spec.Affinity = b.Pods[0].Spec.Affinity, nil
+			b.Pods[1].Spec.Affinity = b.Pods[0].Spec.Affinity
+			b.Pods[0].Spec.Affinity = nil
 		}, []string{"anti-affinity of ns/b"}},
 		{"a spread that counts a node that is not for it", spread, func(b *bundletest.Bundle) {
 			anti(b)
 			b.Pod().Spec.Affinity = nil
 			b.Pod().Spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{MaxSkew: 1, TopologyKey: corev1.LabelHostname, WhenUnsatisfiable: corev1.DoNotSchedule, LabelSelector: web}}
 			n2 := b.Object().DeepCopy()
-			n2.Name, n2.Labels, n2.Spec.Taints = "n2", map[string]string{corev1.LabelHostname: "n2"}, []corev1.Taint{{Key: "control", Effect: corev1.TaintEffectNoSchedule}}
+			n2.Name = "n2"
+			n2.Labels = map[string]string{corev1.LabelHostname: "n2"}
+			n2.Spec.Taints = []corev1.Taint{{Key: "control", Effect: corev1.TaintEffectNoSchedule}}
 			b.Nodes = append(b.Nodes, *n2)
 		}, []string{"n2, whose taints it does not tolerate", "n2 0, n1 1; maxSkew 1", "nodeTaintsPolicy: Honor"}},
 		{"no such class", unbound, says(`storageclass.storage.k8s.io "fast" not found`), []string{"StorageClassNotFound", "kubectl get storageclasses"}},
@@ -137,8 +146,10 @@ func TestDetails(t *testing.T) {
 		{"a volume without the labels", unbound, claims(`, "selector": {"matchLabels": {"tier": "db"}}`, `"storageClassName": "fast"}, "status": {"phase": "Available"}`), []string{"lacks the labels that the claim selects", "tier=db"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			waiting, other := bundletest.Whole("a", 5, "1"), bundletest.Whole("b", 1, "2")
-			waiting.Spec.NodeName, waiting.Status = "", corev1.PodStatus{Phase: corev1.PodPending, Conditions: []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable, Message: c.message,
+			waiting := bundletest.Whole("a", 5, "1")
+			other := bundletest.Whole("b", 1, "2")
+			waiting.Spec.NodeName = ""
+			waiting.Status = corev1.PodStatus{Phase: corev1.PodPending, Conditions: []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable, Message: c.message,
 				LastTransitionTime: metav1.NewTime(time.Date(2026, 11, 30, 8, 5, 0, 0, time.UTC))}}}
 			b := bundletest.OnMachine(bundletest.Adjacent(8, 2, 8, 8), nil, "0-7", nil, waiting, other)(t)
 			b.Object().Labels = map[string]string{corev1.LabelHostname: "n1", "zone": "a", corev1.LabelTopologyZone: "a", "node-role.kubernetes.io/control-plane": ""}

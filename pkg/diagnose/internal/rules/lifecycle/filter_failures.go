@@ -143,10 +143,11 @@ func (fs *failures) add(nodes int, words string) {
 	case m.Values["excludes"] != "":
 		f.rank = excluded
 	case m.Values["plural"] == "" || nodes == 0: // before 1.19 a reason about the pod was counted for each node
-		f.nodes, f.rank = 0, ofPod
+		f.nodes = 0
+		f.rank = ofPod
 	}
-	i := slices.IndexFunc(fs.list, func(o failure) bool {
-		return o.Pattern == f.Pattern && (o.Key == f.Key || f.Reason == untoleratedTaint)
+	i := slices.IndexFunc(fs.list, func(failure failure) bool {
+		return failure.Pattern == f.Pattern && (failure.Key == f.Key || f.Reason == untoleratedTaint)
 	})
 	if i < 0 {
 		fs.list = append(fs.list, f)
@@ -158,26 +159,29 @@ func (fs *failures) add(nodes int, words string) {
 		keys = append(keys, f.Key)
 		slices.Sort(keys)
 		several, _ := schedulerMessages.Match("had untolerated taint(s)")
-		several.Pattern, several.Key = into.Pattern, strings.Join(keys, ",")
+		several.Pattern = into.Pattern
+		several.Key = strings.Join(keys, ",")
 		into.Match = several
 	}
 }
 
 func (fs failures) sort() {
-	slices.SortStableFunc(fs.list, func(a, b failure) int { return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(b.nodes, a.nodes)) })
+	slices.SortStableFunc(fs.list, func(left, right failure) int {
+		return cmp.Or(cmp.Compare(left.rank, right.rank), cmp.Compare(right.nodes, left.nodes))
+	})
 }
 
 // failuresOf parses the message and checks it against the nodes. The scheduler names only the first filter that a
 // node fails, so a cordoned node is no cause if it would reject the pod anyway.
-func failuresOf(c *facts.Pod, message string) failures {
+func failuresOf(pod *facts.Pod, message string) failures {
 	fs := parseFailures(message)
 	i := slices.IndexFunc(fs.list, func(f failure) bool { return f.Reason == nodeUnschedulable })
 	if i < 0 || len(fs.list) == 1 {
 		return fs
 	}
-	nodes, _ := c.Snap.Nodes()
+	nodes, _ := pod.Snap.Nodes()
 	cordoned := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !n.Spec.Unschedulable })
-	if len(cordoned) >= fs.list[i].nodes && !slices.ContainsFunc(cordoned, func(n corev1.Node) bool { return uncordonHelps(c, n) }) {
+	if len(cordoned) >= fs.list[i].nodes && !slices.ContainsFunc(cordoned, func(n corev1.Node) bool { return uncordonHelps(pod, n) }) {
 		fs.list[i].rank = incidental
 		fs.sort()
 	}
@@ -185,10 +189,10 @@ func failuresOf(c *facts.Pod, message string) failures {
 }
 
 // uncordonHelps reports whether a node is a worker whose labels and other taints admit the pod.
-func uncordonHelps(c *facts.Pod, n corev1.Node) bool {
+func uncordonHelps(pod *facts.Pod, n corev1.Node) bool {
 	n.Spec.Unschedulable = false
 	n.Spec.Taints = slices.DeleteFunc(slices.Clone(n.Spec.Taints), func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeUnschedulable })
-	return facts.IsNodeEligible(c.Object, &n) && !platform.IsControlPlane(&n)
+	return facts.IsNodeEligible(pod.Object, &n) && !platform.IsControlPlane(&n)
 }
 
 // of completes a subject such as "2 nodes".
@@ -229,7 +233,8 @@ func (fs failures) counts() string {
 	if fs.all > 0 {
 		text = first.of(fmt.Sprintf("%d of %d nodes", first.nodes, fs.all))
 	}
-	rest, others := 0, 0
+	rest := 0
+	others := 0
 	for _, f := range fs.list[1:] {
 		switch joined := text + ", " + f.of(strconv.Itoa(f.nodes)); {
 		case f.rank >= excluded && first.rank < excluded:
@@ -267,11 +272,11 @@ func (fs failures) brief(n newNode) string {
 }
 
 // cause is the leading reason with its generic fix.
-func (fs failures) cause(c *facts.Pod) detail {
+func (fs failures) cause(pod *facts.Pod) detail {
 	if len(fs.list) == 0 {
 		return detail{remedy: check.Remedy{Summary: "Read the scheduler's message. The scheduler retries when the cluster changes."}}
 	}
-	d := matched(c, fs.list[0].Match)
+	d := matched(pod, fs.list[0].Match)
 	d.headline = fs.clause()
 	for _, f := range fs.list[1:] {
 		if also := f.Values["also"]; also != "" {
@@ -295,24 +300,26 @@ var details = map[string]func(*facts.Pod) (detail, bool){
 
 // withDetail adds what the objects say about the first reason on which they say anything. If that is the leading
 // reason, it also returns their fix.
-func (fs failures) withDetail(c *facts.Pod, d detail) (detail, []check.Remedy) {
+func (fs failures) withDetail(pod *facts.Pod, d detail) (detail, []check.Remedy) {
 	for i, f := range fs.list {
 		find := details[f.Values["detail"]]
 		if find == nil {
 			continue
 		}
-		more, ok := find(c)
+		more, ok := find(pod)
 		if !ok {
 			continue
 		}
-		d.figures, d.because = append(d.figures, more.figures...), append(d.because, more.because...)
+		d.figures = append(d.figures, more.figures...)
+		d.because = append(d.because, more.because...)
 		if i > 0 {
 			break
 		}
 		if more.reason != "" {
 			d = d.identified(more.reason, more.key, more.shortFix)
 		}
-		d.headline, d.confidence = cmp.Or(more.headline, d.headline), more.confidence
+		d.headline = cmp.Or(more.headline, d.headline)
+		d.confidence = more.confidence
 		return d, more.remedies()
 	}
 	return d, nil
@@ -323,8 +330,8 @@ func selectorKeys(pod *corev1.Pod) []string {
 	keys := slices.Collect(maps.Keys(pod.Spec.NodeSelector))
 	if a := pod.Spec.Affinity; a != nil && a.NodeAffinity != nil && a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution != nil {
 		for _, term := range a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms {
-			for _, e := range term.MatchExpressions {
-				keys = append(keys, e.Key)
+			for _, requirement := range term.MatchExpressions {
+				keys = append(keys, requirement.Key)
 			}
 		}
 	}

@@ -48,10 +48,10 @@ func TestParseFailures(t *testing.T) {
 // A misspelled name in a table would silently drop a command or a detail.
 func TestTablesNameKnownSteps(t *testing.T) {
 	b := bundletest.OOMPod(t)
-	c := facts.NewPod(facts.NewNode(b.Open(), b.Node, time.Time{}), b.Pod())
+	pod := facts.NewPod(facts.NewNode(b.Open(), b.Node, time.Time{}), b.Pod())
 	for _, table := range []*signatures.Table{schedulerMessages, claimErrors, volumeErrors, volumeTimeouts, genericVolumeErrors, imagePullErrors, deviceClaimErrors, diagnosis.RuntimeErrors, diagnosis.NetworkErrors} {
 		for _, s := range table.Signatures() {
-			if s.Step != "" && !matched(c, signatures.Match{Signature: s}).remedy.Steps.Runnable() {
+			if s.Step != "" && !matched(pod, signatures.Match{Signature: s}).remedy.Steps.Runnable() {
 				t.Errorf("%s: no command for step %s", s.Reason, s.Step)
 			}
 			if name := s.Values["detail"]; name != "" && details[name] == nil {

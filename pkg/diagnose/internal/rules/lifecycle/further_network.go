@@ -18,26 +18,28 @@ const networksAnnotation = "k8s.v1.cni.cncf.io/networks"
 
 // additionalNetwork explains a pod that got the default network but not its additional ones. Multus emits an event for each interface that it
 // adds, eth0 first.
-func additionalNetwork(c *facts.Pod, w Wait) (headline string, r check.Remedy, because []report.Evidence, ok bool) {
-	networks := strings.TrimSpace(c.Object.Annotations[networksAnnotation])
-	added := c.PodEvents("AddedInterface")
+func additionalNetwork(pod *facts.Pod, w Wait) (headline string, r check.Remedy, because []report.Evidence, ok bool) {
+	networks := strings.TrimSpace(pod.Object.Annotations[networksAnnotation])
+	added := pod.PodEvents("AddedInterface")
 	i := slices.IndexFunc(added, func(e corev1.Event) bool { return strings.HasPrefix(e.Message, "Add eth0 ") })
 	if networks == "" || i < 0 || !networkError.MatchString(w.message) {
 		return "", r, nil, false
 	}
-	name, which := networks, "network-attachment-definitions"
+	name := networks
+	which := "network-attachment-definitions"
 	if !strings.ContainsAny(networks, ",[{ ") {
 		namespace, plain, other := strings.Cut(networks, "/")
 		if !other {
-			namespace, plain = c.Object.Namespace, networks
+			namespace = pod.Object.Namespace
+			plain = networks
 		}
 		plain, _, _ = strings.Cut(plain, "@")
 		r.Steps = change.InspectNamed(namespace, "get", []string{which, plain}, "-o", "yaml")
 	} else {
 		name = "that it requests"
-		r.Steps = change.Inspect(c.Object.Namespace, "get", which, "-o", "yaml")
+		r.Steps = change.Inspect(pod.Object.Namespace, "get", which, "-o", "yaml")
 	}
 	r.Summary = "The cluster's own network is fine. Check whether the node has the device or interface that the NetworkAttachmentDefinition names, and whether its plugin is in /opt/cni/bin."
 	return check.Truncate(fmt.Sprintf("the further network %s cannot be given to it", name), check.LongestHeadline), r,
-		[]report.Evidence{c.PodField("metadata.annotations["+networksAnnotation+"]", networks, "its networks besides the cluster's"), facts.EventEvidence(added[i], "the cluster's network was there")}, true
+		[]report.Evidence{pod.PodField("metadata.annotations["+networksAnnotation+"]", networks, "its networks besides the cluster's"), facts.EventEvidence(added[i], "the cluster's network was there")}, true
 }

@@ -17,7 +17,8 @@ func PodOfEvents(namespace, name string, events []corev1.Event) *corev1.Pod {
 	waits := map[string]*corev1.ContainerStateWaiting{}
 	for _, e := range events {
 		if pod.UID == "" {
-			pod.UID, pod.CreationTimestamp = e.InvolvedObject.UID, metav1.NewTime(facts.FirstSeen(e))
+			pod.CreationTimestamp = metav1.NewTime(facts.FirstSeen(e))
+			pod.UID = e.InvolvedObject.UID
 		}
 		if e.Source.Component == "kubelet" && e.Source.Host != "" {
 			pod.Spec.NodeName = e.Source.Host
@@ -36,7 +37,7 @@ func PodOfEvents(namespace, name string, events []corev1.Event) *corev1.Pod {
 		switch {
 		case e.Reason == "Failed" && pull:
 			image, _, _ = strings.Cut(image, "\"")
-			pod.Spec.Containers[slices.IndexFunc(pod.Spec.Containers, func(k corev1.Container) bool { return k.Name == container })].Image = image
+			pod.Spec.Containers[slices.IndexFunc(pod.Spec.Containers, func(spec corev1.Container) bool { return spec.Name == container })].Image = image
 			waits[container] = &corev1.ContainerStateWaiting{Reason: "ErrImagePull", Message: e.Message}
 		case e.Reason == "Failed" && failed && !aboutPull:
 			waits[container] = &corev1.ContainerStateWaiting{Reason: "CreateContainerError", Message: createError}
@@ -44,22 +45,22 @@ func PodOfEvents(namespace, name string, events []corev1.Event) *corev1.Pod {
 			waits[container] = nil
 		}
 	}
-	for _, k := range pod.Spec.Containers {
-		state := corev1.ContainerState{Waiting: waits[k.Name]}
+	for _, container := range pod.Spec.Containers {
+		state := corev1.ContainerState{Waiting: waits[container.Name]}
 		if state.Waiting == nil {
 			state.Running = &corev1.ContainerStateRunning{}
 		}
-		pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, corev1.ContainerStatus{Name: k.Name, State: state})
+		pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, corev1.ContainerStatus{Name: container.Name, State: state})
 	}
 	return pod
 }
 
 // ByEvents explains why a pod from [PodOfEvents] does not start, or did not before it was deleted.
-func ByEvents(c *facts.Pod, deleted bool) []check.Finding {
-	if len(c.PodEvents(append([]string{"Failed", "FailedScheduling"}, setupFailureReasons...)...)) == 0 {
+func ByEvents(pod *facts.Pod, deleted bool) []check.Finding {
+	if len(pod.PodEvents(append([]string{"Failed", "FailedScheduling"}, setupFailureReasons...)...)) == 0 {
 		return nil
 	}
-	found := check.Apply(PodRules, c)
+	found := check.Apply(PodRules, pod)
 	for i := range found {
 		if !deleted {
 			break

@@ -37,78 +37,82 @@ const (
 	imageNotFound     report.Reason = "ImageNotFound"
 )
 
-func imageOf(c *facts.Pod, container string) string {
-	for _, k := range c.Containers() {
-		if k.Name == container {
-			return k.Image
+func imageOf(pod *facts.Pod, container string) string {
+	for _, containerFacts := range pod.Containers() {
+		if containerFacts.Name == container {
+			return containerFacts.Image
 		}
 	}
 	return ""
 }
 
-func imageNotPulled(c *facts.Pod, w Wait) check.Finding {
-	image := imageOf(c, w.Container)
-	d := whyNotPulled(c, w, image)
-	switch registry, _, _ := splitImage(image); {
-	case d.key != "":
-	case slices.ContainsFunc([]string{"Registry", "Mirror", "Proxy"}, func(p string) bool { return strings.HasPrefix(string(d.reason), p) }):
-		d.key = cmp.Or(registry, "docker.io")
-	default:
+func imageNotPulled(pod *facts.Pod, w Wait) check.Finding {
+	image := imageOf(pod, w.Container)
+	d := whyNotPulled(pod, w, image)
+	if d.key == "" {
 		d.key = image
+		blamesRegistry := slices.ContainsFunc([]string{"Registry", "Mirror", "Proxy"}, func(p string) bool { return strings.HasPrefix(string(d.reason), p) })
+		if blamesRegistry {
+			registry, _, _ := splitImage(image)
+			d.key = cmp.Or(registry, "docker.io")
+		}
 	}
 	if image != "" && !strings.Contains(facts.InnermostError(w.message), image) {
 		d.figures = append(d.figures, report.Figure{Name: "image", Text: image})
 	}
 	if d.reason == imageAccessDenied || d.reason == imageNotFound {
-		if m, ok := movedImages.Match(image); ok && c.At.UTC().Format(time.DateOnly) > m.Values["since"] {
-			d.remedy.Summary, d.confidence = m.Fix, report.Likely // a wrong tag looks the same
+		if m, ok := movedImages.Match(image); ok && pod.At.UTC().Format(time.DateOnly) > m.Values["since"] {
+			// a wrong tag looks the same
+			d.remedy.Summary = m.Fix
+			d.confidence = report.Likely
 		}
 	}
-	f := w.finding(c, w.Code, d)
-	if back, ok := rollBackImage(c, w.Container, image); ok && w.reason != pulling {
+	f := w.finding(pod, w.Code, d)
+	if back, ok := rollBackImage(pod, w.Container, image); ok && w.reason != pulling {
 		f.Remedies = append([]check.Remedy{back}, f.Remedies...)
 	}
 	return f
 }
 
 // whyNotPulled goes by the kubelet's message. The cluster has no data on what a registry holds, so most fixes have no command.
-func whyNotPulled(c *facts.Pod, w Wait, image string) detail {
+func whyNotPulled(pod *facts.Pod, w Wait, image string) detail {
 	message := withoutImage(w.message, image)
 	switch w.reason {
 	case pulling:
-		return detail{shortFix: "wait for the pull", headline: "its image is still being pulled", remedy: check.Remedy{Steps: nodefix.ReadRuntimeLog(c.Node),
+		return detail{shortFix: "wait for the pull", headline: "its image is still being pulled", remedy: check.Remedy{Steps: nodefix.ReadRuntimeLog(pod.Node),
 			Summary: "The image may be large, the registry slow, or another pull ahead of it: pulls are serial unless serializeImagePulls is false. Check the container runtime's log."}}
 	case "ErrImageNeverPull":
 		return detail{shortFix: "change imagePullPolicy", headline: "the image is not on the node, and imagePullPolicy is Never",
 			remedy: check.Remedy{Summary: "Set imagePullPolicy to IfNotPresent, or load the image onto the node."}}
 	case "InvalidImageName":
-		if d, ok := recognize(c, w.message, imageNameErrors); ok {
+		if d, ok := recognize(pod, w.message, imageNameErrors); ok {
 			return d
 		}
 		return detail{shortFix: "correct the image name", headline: "the image name is invalid", remedy: check.Remedy{Summary: "Correct the image name: look for a space or a second colon."}}
 	case "ImageInspectError": // no registry is involved
-		if d, ok := recognize(c, message, imagePullErrors, diagnosis.RuntimeErrors); ok {
+		if d, ok := recognize(pod, message, imagePullErrors, diagnosis.RuntimeErrors); ok {
 			return d
 		}
 	}
 	denial, denied := imageDenials.Match(message)
 	if denied && denial.Reason != imageAccessDenied {
-		return wrongPlatform(c, matched(c, denial), message)
+		return wrongPlatform(pod, matched(pod, denial), message)
 	}
-	if events := c.PodEvents("FailedToRetrieveImagePullSecret"); denied && len(events) > 0 {
+	if events := pod.PodEvents("FailedToRetrieveImagePullSecret"); denied && len(events) > 0 {
 		last := events[len(events)-1]
-		if d, ok := recognize(c, last.Message, imagePullErrors); ok {
-			d.key, d.because = c.Object.Namespace+"/"+d.key, []report.Evidence{facts.EventEvidence(last, "it pulls without the secret")}
+		if d, ok := recognize(pod, last.Message, imagePullErrors); ok {
+			d.key = pod.Object.Namespace + "/" + d.key
+			d.because = []report.Evidence{facts.EventEvidence(last, "it pulls without the secret")}
 			return d
 		}
 	}
-	if d, ok := recognize(c, message, imagePullErrors); ok {
+	if d, ok := recognize(pod, message, imagePullErrors); ok {
 		return d
 	}
 	if denied {
-		return deniedImage(c, matched(c, denial), w.message, image)
+		return deniedImage(pod, matched(pod, denial), w.message, image)
 	}
-	if d, ok := recognize(c, message, registryErrors); ok {
+	if d, ok := recognize(pod, message, registryErrors); ok {
 		return d
 	}
 	if !strings.Contains(w.message, ": ") { // an old kubelet, whose events have expired
@@ -122,7 +126,8 @@ func whyNotPulled(c *facts.Pod, w Wait, image string) detail {
 func splitImage(image string) (registry, repository, tag string) {
 	repository, _, _ = strings.Cut(image, "@")
 	if first, rest, ok := strings.Cut(repository, "/"); ok && (strings.ContainsAny(first, ".:") || first == "localhost") {
-		registry, repository = first, rest
+		registry = first
+		repository = rest
 	}
 	repository, tag, _ = strings.Cut(repository, ":")
 	return registry, repository, tag
@@ -150,11 +155,11 @@ func withoutImage(message, image string) string {
 var officialImage = regexp.MustCompile(`pull access denied for [^/\s,]+,|docker\.io/library/`)
 
 // deniedImage chooses the advice for a denied pull. Private and unknown images look alike.
-func deniedImage(c *facts.Pod, d detail, message, image string) detail {
+func deniedImage(pod *facts.Pod, d detail, message, image string) detail {
 	if !strings.Contains(image, "/") && officialImage.MatchString(message) {
 		d.remedy.Summary = "Give the image's full name, with its registry or account: a short name means one of Docker Hub's official images, which need no secret. " +
 			"If you built it locally, push it, or load it onto the node and set imagePullPolicy to IfNotPresent."
-	} else if s := c.Object.Spec.ImagePullSecrets; len(s) > 0 {
+	} else if s := pod.Object.Spec.ImagePullSecrets; len(s) > 0 {
 		d.remedy.Summary = fmt.Sprintf("Check the image name: registries also deny unknown images. If it is correct, renew secret %s, or give its account access to this image.", s[0].Name)
 	} else if m, ok := registryAccess.Match(image); ok {
 		d.remedy.Summary = m.Fix
@@ -164,10 +169,10 @@ func deniedImage(c *facts.Pod, d detail, message, image string) detail {
 }
 
 // wrongPlatform names the platform that the image would have to be built for.
-func wrongPlatform(c *facts.Pod, d detail, message string) detail {
+func wrongPlatform(pod *facts.Pod, d detail, message string) detail {
 	var info corev1.NodeSystemInfo
-	if c.Node.Object != nil {
-		info = c.Node.Object.Status.NodeInfo
+	if pod.Node.Object != nil {
+		info = pod.Node.Object.Status.NodeInfo
 	}
 	switch {
 	case info.OperatingSystem == "windows":
@@ -183,12 +188,12 @@ func wrongPlatform(c *facts.Pod, d detail, message string) detail {
 }
 
 // rollBackImage undoes a rollout where other pods of the workload run with another image.
-func rollBackImage(c *facts.Pod, container, image string) (check.Remedy, bool) {
-	ref, ok := workload.Of(&c.Object.ObjectMeta)
-	if !ok || !slices.Contains([]string{workload.Deployment.Kind, workload.StatefulSet.Kind, workload.DaemonSet.Kind}, ref.Kind.Kind) || c.Manager().Known() {
+func rollBackImage(pod *facts.Pod, container, image string) (check.Remedy, bool) {
+	ref, ok := workload.Of(&pod.Object.ObjectMeta)
+	if !ok || !slices.Contains([]string{workload.Deployment.Kind, workload.StatefulSet.Kind, workload.DaemonSet.Kind}, ref.Kind.Kind) || pod.Manager().Known() {
 		return check.Remedy{}, false
 	}
-	pods, err := c.Snap.Pods()
+	pods, err := pod.Snap.Pods()
 	if err != nil {
 		return check.Remedy{}, false
 	}
@@ -198,10 +203,10 @@ func rollBackImage(c *facts.Pod, container, image string) (check.Remedy, bool) {
 		if !ok || !sameWorkload {
 			continue
 		}
-		for _, k := range facts.ContainersOf(&pods[i]) {
-			runsOtherImage := k.Name == container && k.Image != image && k.Running()
-			if runsOtherImage && pods[i].CreationTimestamp.Before(&c.Object.CreationTimestamp) {
-				return check.Remedy{Summary: fmt.Sprintf("Go back to %s, with which %s runs.", k.Image, pods[i].Name),
+		for _, containerFacts := range facts.ContainersOf(&pods[i]) {
+			runsOtherImage := containerFacts.Name == container && containerFacts.Image != image && containerFacts.Running()
+			if runsOtherImage && pods[i].CreationTimestamp.Before(&pod.Object.CreationTimestamp) {
+				return check.Remedy{Summary: fmt.Sprintf("Go back to %s, with which %s runs.", containerFacts.Image, pods[i].Name),
 					Steps: change.Rollout("undo", facts.ObjectRefOf(ref))}, true
 			}
 		}

@@ -17,20 +17,20 @@ import (
 var unnamedTaints = regexp.MustCompile(`([0-9]{1,9}) (?:node\(s\) had (?:untolerated taint\(s\)|taints that the pod didn't tolerate)|PodToleratesNodeTaints)|PodToleratesNodeTaints \(([0-9]{1,9})\)`)
 
 // withTaints adds the nodes' taints to such a message. It is unchanged unless as many nodes have them as the scheduler counted.
-func withTaints(c *facts.Pod, message string) string {
+func withTaints(pod *facts.Pod, message string) string {
 	m := unnamedTaints.FindStringSubmatch(message)
-	nodes, known := clusterNodes(c)
+	nodes, known := clusterNodes(pod)
 	if m == nil || !known {
 		return message
 	}
 	var all, selected []corev1.Taint
 	for i := range nodes {
-		taint, barred := facts.UntoleratedTaint(c.Object, &nodes[i])
+		taint, barred := facts.UntoleratedTaint(pod.Object, &nodes[i])
 		if !barred {
 			continue
 		}
 		all = append(all, taint)
-		if facts.MatchesNodeAffinity(c.Object, &nodes[i]) {
+		if facts.MatchesNodeAffinity(pod.Object, &nodes[i]) {
 			selected = append(selected, taint)
 		}
 	}
@@ -44,13 +44,13 @@ func withTaints(c *facts.Pod, message string) string {
 	}
 	var parts []string
 	for i, t := range all {
-		same := func(o corev1.Taint) bool { return o.Key == t.Key && o.Value == t.Value }
+		same := func(taint corev1.Taint) bool { return taint.Key == t.Key && taint.Value == t.Value }
 		if slices.IndexFunc(all, same) != i {
 			continue
 		}
 		n := 0
-		for _, o := range all {
-			if same(o) {
+		for _, taint := range all {
+			if same(taint) {
 				n++
 			}
 		}

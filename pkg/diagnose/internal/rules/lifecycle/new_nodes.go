@@ -29,11 +29,11 @@ const (
 
 // lastAutoscalerEvent returns the last Cluster Autoscaler or Karpenter event for the pod, and whether a node may be coming. Without events, one
 // may.
-func lastAutoscalerEvent(c *facts.Pod) (says *corev1.Event, comes bool) {
-	if _, err := c.Snap.Events(); err != nil || c.Object.Status.NominatedNodeName != "" {
+func lastAutoscalerEvent(pod *facts.Pod) (says *corev1.Event, comes bool) {
+	if _, err := pod.Snap.Events(); err != nil || pod.Object.Status.NominatedNodeName != "" {
 		return nil, true
 	}
-	for _, e := range slices.Backward(c.PodEvents(caAddsNode, caAddsNone, caFails, karpenterAddsNode, karpenterAddsNone)) {
+	for _, e := range slices.Backward(pod.PodEvents(caAddsNode, caAddsNone, caFails, karpenterAddsNode, karpenterAddsNone)) {
 		if e.Reason == karpenterAddsNone && e.Source.Component != karpenterSourceName && e.ReportingController != karpenterSourceName {
 			continue
 		}
@@ -69,10 +69,10 @@ type newNode struct {
 	remedy      check.Remedy
 }
 
-func newNodeOf(c *facts.Pod, w Wait) (n newNode) {
-	says, comes := lastAutoscalerEvent(c)
+func newNodeOf(pod *facts.Pod, w Wait) (n newNode) {
+	says, comes := lastAutoscalerEvent(pod)
 	if says == nil {
-		return ignoredByAutoscaler(c, comes)
+		return ignoredByAutoscaler(pod, comes)
 	}
 	who := "Cluster Autoscaler"
 	if says.Reason == karpenterAddsNode || says.Reason == karpenterAddsNone {
@@ -80,7 +80,7 @@ func newNodeOf(c *facts.Pod, w Wait) (n newNode) {
 	}
 	text := says.Message
 	if scaleUpErrors.Is(text, "ScaleUpBackoff") { // the earlier failure is more specific
-		if failed := c.EventsOf(func(*corev1.Event) bool { return true }, caFails); len(failed) > 0 {
+		if failed := pod.EventsOf(func(*corev1.Event) bool { return true }, caFails); len(failed) > 0 {
 			text = failed[len(failed)-1].Message
 			n.because = append(n.because, facts.EventEvidence(failed[len(failed)-1], "why the last node could not be launched"))
 		}
@@ -88,12 +88,16 @@ func newNodeOf(c *facts.Pod, w Wait) (n newNode) {
 	n.says = fmt.Sprintf("%s: %s", who, karpenterMessagePrefix().ReplaceAllString(text, ""))
 	if insufficientResource.MatchString(w.message) || !strings.HasSuffix(text, "if a new node is added)") { // older autoscalers give no reason
 		if m, ok := scaleUpErrors.Match(text); ok {
-			n.headline, n.remedy, n.shortFix, n.namesLabels = m.Headline, nodefix.RemedyFor(c.Node, m), m.ShortFix, m.Values["names"] != ""
+			n.headline = m.Headline
+			n.remedy = nodefix.RemedyFor(pod.Node, m)
+			n.shortFix = m.ShortFix
+			n.namesLabels = m.Values["names"] != ""
 		}
 	}
-	n.remedy = newNodeForVolume(c, text, n.remedy)
-	if at := nodeThatFitsIfEmpty(c); at != "" && strings.HasSuffix(text, "if a new node is added)") {
-		n.headline, n.shortFix = "", "check the node groups"
+	n.remedy = newNodeForVolume(pod, text, n.remedy)
+	if at := nodeThatFitsIfEmpty(pod); at != "" && strings.HasSuffix(text, "if a new node is added)") {
+		n.headline = ""
+		n.shortFix = "check the node groups"
 		n.remedy = check.Remedy{Summary: fmt.Sprintf("Check which node groups the autoscaler has (--nodes, --node-group-auto-discovery), and the labels and taints of their nodes: an empty node like %s would fit the pod.", at)}
 	}
 	if !comes {
@@ -103,22 +107,25 @@ func newNodeOf(c *facts.Pod, w Wait) (n newNode) {
 	if m := newNodeClaim().FindStringSubmatch(text); m != nil {
 		n.remedy = inspectNodeClaim(m[1])
 		if m := nominatedNode().FindStringSubmatch(text); m != nil {
-			n.remedy = check.Remedy{Summary: fmt.Sprintf("Check why the scheduler rejects %s, which Karpenter nominated for this pod.", m[1]), Steps: whatIf(c, "--node", m[1])}
+			n.remedy = check.Remedy{Summary: fmt.Sprintf("Check why the scheduler rejects %s, which Karpenter nominated for this pod.", m[1]), Steps: whatIf(pod, "--node", m[1])}
 		}
-		if s := scaledown.ShortfallOfClaim(c.Snap, m[1], c.Object); s != nil {
-			n.says, n.remedy, n.because = s.Text(), s.Remedies()[0], append(n.because, s.Evidence()...)
-			n.headline, n.shortFix = "each new node is smaller than its NodeClaim", n.remedy.Short
+		if s := scaledown.ShortfallOfClaim(pod.Snap, m[1], pod.Object); s != nil {
+			n.says = s.Text()
+			n.remedy = s.Remedies()[0]
+			n.because = append(n.because, s.Evidence()...)
+			n.headline = "each new node is smaller than its NodeClaim"
+			n.shortFix = n.remedy.Short
 		}
-	} else if m := grownGroup().FindStringSubmatch(text); m != nil && !nodeCreatedSince(c, *says) {
-		n.headline = fmt.Sprintf("a new node was requested %s ago and has not joined", check.Duration(c.At.Sub(facts.LastSeen(*says))))
+	} else if m := grownGroup().FindStringSubmatch(text); m != nil && !nodeCreatedSince(pod, *says) {
+		n.headline = fmt.Sprintf("a new node was requested %s ago and has not joined", check.Duration(pod.At.Sub(facts.LastSeen(*says))))
 		n.remedy = check.Remedy{Summary: fmt.Sprintf("Check with the cloud provider why the new instance of node group %s did not launch, or in its log why it has not joined.", m[1])}
 	}
 	return n
 }
 
 // nodeCreatedSince reports whether a node was created after an event. It is true if the nodes were not read.
-func nodeCreatedSince(c *facts.Pod, e corev1.Event) bool {
-	nodes, known := clusterNodes(c)
+func nodeCreatedSince(pod *facts.Pod, e corev1.Event) bool {
+	nodes, known := clusterNodes(pod)
 	return !known || slices.ContainsFunc(nodes, func(n corev1.Node) bool { return n.CreationTimestamp.After(facts.LastSeen(e)) })
 }
 
@@ -126,24 +133,24 @@ func nodeCreatedSince(c *facts.Pod, e corev1.Event) bool {
 const expendablePriorityCutoff = -10
 
 // ignoredByAutoscaler explains an expendable pod, for which Cluster Autoscaler adds no node.
-func ignoredByAutoscaler(c *facts.Pod, comes bool) (n newNode) {
-	priority := c.Object.Spec.Priority
+func ignoredByAutoscaler(pod *facts.Pod, comes bool) (n newNode) {
+	priority := pod.Object.Spec.Priority
 	expendable := priority != nil && *priority < expendablePriorityCutoff
-	if comes || !expendable || !hasAutoscaler(c) {
+	if comes || !expendable || !hasAutoscaler(pod) {
 		return n
 	}
 	n.headline = fmt.Sprintf("no node is added for a priority of %d", *priority)
 	n.shortFix = "raise the pod's priority"
-	n.because = []report.Evidence{c.PodField("spec.priority", fmt.Sprint(*priority), fmt.Sprintf("the Cluster Autoscaler adds no nodes for pods below %d", expendablePriorityCutoff))}
+	n.because = []report.Evidence{pod.PodField("spec.priority", fmt.Sprint(*priority), fmt.Sprintf("the Cluster Autoscaler adds no nodes for pods below %d", expendablePriorityCutoff))}
 	n.remedy = check.Remedy{Summary: fmt.Sprintf("If the pod is to run in any case, give it a priorityClassName of %d or more: the Cluster Autoscaler adds no nodes for pods below (--expendable-pods-priority-cutoff).", expendablePriorityCutoff)}
 	return n
 }
 
 // hasAutoscaler reports whether the Cluster Autoscaler runs in the cluster, by its pods or its events.
-func hasAutoscaler(c *facts.Pod) bool {
-	pods, _ := c.Snap.Pods()
+func hasAutoscaler(pod *facts.Pod) bool {
+	pods, _ := pod.Snap.Pods()
 	return slices.ContainsFunc(pods, func(p corev1.Pod) bool {
 		return facts.IsActivePod(&p) && strings.Contains(p.Name, "cluster-autoscaler")
 	}) ||
-		len(c.EventsOf(func(*corev1.Event) bool { return true }, caAddsNode, caAddsNone, caFails)) > 0
+		len(pod.EventsOf(func(*corev1.Event) bool { return true }, caAddsNode, caAddsNone, caFails)) > 0
 }

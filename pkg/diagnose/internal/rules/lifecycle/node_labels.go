@@ -42,18 +42,18 @@ type requiredLabel struct {
 	is    corev1.NodeSelectorRequirement
 }
 
-func (d requiredLabel) text() string {
+func (r requiredLabel) text() string {
 	switch {
-	case d.is.Operator == corev1.NodeSelectorOpIn && len(d.is.Values) == 1:
-		return d.is.Key + "=" + d.is.Values[0]
-	case d.is.Operator == corev1.NodeSelectorOpExists:
-		return d.is.Key
+	case r.is.Operator == corev1.NodeSelectorOpIn && len(r.is.Values) == 1:
+		return r.is.Key + "=" + r.is.Values[0]
+	case r.is.Operator == corev1.NodeSelectorOpExists:
+		return r.is.Key
 	}
-	return fmt.Sprintf("%s %s (%s)", d.is.Key, d.is.Operator, strings.Join(d.is.Values, ", "))
+	return fmt.Sprintf("%s %s (%s)", r.is.Key, r.is.Operator, strings.Join(r.is.Values, ", "))
 }
 
-func (d requiredLabel) metBy(n *corev1.Node) bool {
-	s, err := nodeaffinity.NewNodeSelector(&corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchExpressions: []corev1.NodeSelectorRequirement{d.is}}}})
+func (r requiredLabel) metBy(n *corev1.Node) bool {
+	s, err := nodeaffinity.NewNodeSelector(&corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchExpressions: []corev1.NodeSelectorRequirement{r.is}}}})
 	return err != nil || s.Match(n)
 }
 
@@ -65,8 +65,8 @@ func requiredLabels(pod *corev1.Pod) []requiredLabel {
 	}
 	if a := pod.Spec.Affinity; a != nil && a.NodeAffinity != nil && a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution != nil {
 		if terms := a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms; len(terms) == 1 {
-			for _, e := range terms[0].MatchExpressions {
-				out = append(out, requiredLabel{"spec.affinity.nodeAffinity.required[" + e.Key + "]", e})
+			for _, requirement := range terms[0].MatchExpressions {
+				out = append(out, requiredLabel{"spec.affinity.nodeAffinity.required[" + requirement.Key + "]", requirement})
 			}
 		}
 	}
@@ -74,10 +74,10 @@ func requiredLabels(pod *corev1.Pod) []requiredLabel {
 }
 
 // selectedTainted explains a pod whose selected nodes all have an untolerated taint.
-func selectedTainted(c *facts.Pod, selected []corev1.Node) (detail, bool) {
+func selectedTainted(pod *facts.Pod, selected []corev1.Node) (detail, bool) {
 	var first corev1.Taint
 	for i := range selected {
-		taint, barred := facts.UntoleratedTaint(c.Object, &selected[i])
+		taint, barred := facts.UntoleratedTaint(pod.Object, &selected[i])
 		if _, passes := conditionTaints[taint.Key]; !barred || passes {
 			return detail{}, false
 		}
@@ -98,46 +98,47 @@ func selectedTainted(c *facts.Pod, selected []corev1.Node) (detail, bool) {
 }
 
 // missingNodeLabel names a required label that no node has, and the values that the nodes have instead.
-func missingNodeLabel(c *facts.Pod) (detail, bool) {
-	nodes, ok := clusterNodes(c)
+func missingNodeLabel(pod *facts.Pod) (detail, bool) {
+	nodes, ok := clusterNodes(pod)
 	if !ok {
 		return detail{}, false
 	}
-	if selected := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !facts.MatchesNodeAffinity(c.Object, &n) }); len(selected) > 0 {
-		return selectedTainted(c, selected) // by now one has them
+	if selected := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !facts.MatchesNodeAffinity(pod.Object, &n) }); len(selected) > 0 {
+		return selectedTainted(pod, selected) // by now one has them
 	}
-	demands := requiredLabels(c.Object)
-	i := slices.IndexFunc(demands, func(d requiredLabel) bool {
-		return !slices.ContainsFunc(nodes, func(n corev1.Node) bool { return d.metBy(&n) })
+	demands := requiredLabels(pod.Object)
+	i := slices.IndexFunc(demands, func(label requiredLabel) bool {
+		return !slices.ContainsFunc(nodes, func(n corev1.Node) bool { return label.metBy(&n) })
 	})
 	if i < 0 {
 		if len(demands) < 2 {
 			return detail{}, false
 		}
 		var texts []string
-		for _, d := range demands {
-			texts = append(texts, d.text())
+		for _, label := range demands {
+			texts = append(texts, label.text())
 		}
 		return detail{reason: nodeAffinityMismatch, key: strings.Join(texts, ", "), shortFix: matchLabels, headline: "no node has all the labels that it selects", figures: []report.Figure{{Name: "selector", Text: check.Truncate(strings.Join(texts, ", ")+": each is on some node, but no node has all", maxReasonLength/2)}},
-			because: []report.Evidence{c.PodField("spec.nodeSelector", check.Clip(strings.Join(texts, ", ")), "what its node has to have")},
-			remedy:  check.Remedy{Summary: "Add all of these labels to one node, or remove one from the pod template.", Steps: listLabels(c)}}, true
+			because: []report.Evidence{pod.PodField("spec.nodeSelector", check.Clip(strings.Join(texts, ", ")), "what its node has to have")},
+			remedy:  check.Remedy{Summary: "Add all of these labels to one node, or remove one from the pod template.", Steps: listLabels(pod)}}, true
 	}
-	d := demands[i]
-	key, values := d.is.Key, map[string]int{}
+	label := demands[i]
+	key := label.is.Key
+	values := map[string]int{}
 	for j := range nodes {
 		if value, has := nodes[j].Labels[key]; has {
 			values[value]++
 		}
 	}
-	out := detail{reason: nodeAffinityMismatch, key: d.text(), shortFix: matchLabels, headline: fmt.Sprintf("no node has the label %s that it selects", d.text()), because: []report.Evidence{c.PodField(d.field, d.text(), "no node has it")}}
-	if key == corev1.LabelHostname && len(d.is.Values) == 1 {
-		out.headline = fmt.Sprintf("it selects the node %s, and there is none of that name", d.is.Values[0])
+	out := detail{reason: nodeAffinityMismatch, key: label.text(), shortFix: matchLabels, headline: fmt.Sprintf("no node has the label %s that it selects", label.text()), because: []report.Evidence{pod.PodField(label.field, label.text(), "no node has it")}}
+	if key == corev1.LabelHostname && len(label.is.Values) == 1 {
+		out.headline = fmt.Sprintf("it selects the node %s, and there is none of that name", label.is.Values[0])
 	}
 	var has []string
 	for _, value := range slices.SortedFunc(maps.Keys(values), func(a, b string) int { return cmp.Or(cmp.Compare(values[b], values[a]), cmp.Compare(a, b)) }) {
 		has = append(has, cmp.Or(value, `""`))
 	}
-	out.remedy = labelRemedy(c, nodes, d, has)
+	out.remedy = labelRemedy(pod, nodes, label, has)
 	if len(has) > 0 {
 		out.figures = []report.Figure{{Name: "labels", Text: check.Truncate(fmt.Sprintf("nodes have %s: %s", key, strings.Join(has, ", ")), maxReasonLength/2)}}
 	}
@@ -145,28 +146,28 @@ func missingNodeLabel(c *facts.Pod) (detail, bool) {
 }
 
 // labelRemedy corrects the pod's selector if nodes have the label with another value, and otherwise labels a node.
-func labelRemedy(c *facts.Pod, nodes []corev1.Node, d requiredLabel, has []string) check.Remedy {
-	key := d.is.Key
+func labelRemedy(pod *facts.Pod, nodes []corev1.Node, label requiredLabel, has []string) check.Remedy {
+	key := label.is.Key
 	if now := renamedLabels[key]; now != "" && len(has) == 0 && slices.ContainsFunc(nodes, func(n corev1.Node) bool { _, ok := n.Labels[now]; return ok }) {
 		return check.Remedy{Summary: fmt.Sprintf("Select %s instead, in the pod template: that is what the label is called by now.", now), Steps: change.Inspect("", "get", "nodes", "-L", now)}
 	}
 	switch {
 	case key == corev1.LabelHostname:
-		return check.Remedy{Summary: "Correct the name in the pod template. If that node and its volume are permanently gone, recreate the PVC.", Steps: listNodes(c)}
+		return check.Remedy{Summary: "Correct the name in the pod template. If that node and its volume are permanently gone, recreate the PVC.", Steps: listNodes(pod)}
 	case slices.Contains(machineLabels, key):
-		return check.Remedy{Summary: fmt.Sprintf("Add a node with %s, or select in the pod template what the nodes have.", d.text()), Steps: listLabels(c)}
+		return check.Remedy{Summary: fmt.Sprintf("Add a node with %s, or select in the pod template what the nodes have.", label.text()), Steps: listLabels(pod)}
 	case len(has) > 0 && len(has) <= 3:
-		return check.Remedy{Summary: fmt.Sprintf("If the pod should run on a node with %s, correct the selector in the pod template. Otherwise, add the label to a node.", check.Join(has)), Steps: listLabels(c)}
-	case d.is.Operator == corev1.NodeSelectorOpIn || d.is.Operator == corev1.NodeSelectorOpExists:
+		return check.Remedy{Summary: fmt.Sprintf("If the pod should run on a node with %s, correct the selector in the pod template. Otherwise, add the label to a node.", check.Join(has)), Steps: listLabels(pod)}
+	case label.is.Operator == corev1.NodeSelectorOpIn || label.is.Operator == corev1.NodeSelectorOpExists:
 		value := ""
-		if len(d.is.Values) > 0 {
-			value = d.is.Values[0]
+		if len(label.is.Values) > 0 {
+			value = label.is.Values[0]
 		}
 		if pool := commonPoolLabel(nodes); pool != "" {
-			return check.Remedy{Summary: fmt.Sprintf("Add the label %s to the node pool (%s) for this pod, so that new nodes get it too, or remove it from the pod template.", d.text(), pool), Steps: listLabels(c)}
+			return check.Remedy{Summary: fmt.Sprintf("Add the label %s to the node pool (%s) for this pod, so that new nodes get it too, or remove it from the pod template.", label.text(), pool), Steps: listLabels(pod)}
 		}
 		canTakeLabel := func(n corev1.Node) bool { // another value would be overwritten, and other pods may select that one
-			_, barred := facts.UntoleratedTaint(c.Object, &n)
+			_, barred := facts.UntoleratedTaint(pod.Object, &n)
 			return !barred && n.Labels[key] == ""
 		}
 		if i := slices.IndexFunc(nodes, canTakeLabel); i >= 0 {
@@ -174,7 +175,7 @@ func labelRemedy(c *facts.Pod, nodes []corev1.Node, d requiredLabel, has []strin
 				Cautions: report.Warn(report.CautionSideEffect, "Whatever else selects the label may come there too.")}
 		}
 	}
-	return check.Remedy{Summary: "Correct one of both: the labels of the nodes, or what the pod template selects.", Steps: listLabels(c)}
+	return check.Remedy{Summary: "Correct one of both: the labels of the nodes, or what the pod template selects.", Steps: listLabels(pod)}
 }
 
 // poolLabels mark nodes that a cloud or Karpenter creates. A label added by hand is lost when such a node is replaced.
@@ -183,7 +184,8 @@ var poolLabels = []string{"karpenter.sh/nodepool", "eks.amazonaws.com/nodegroup"
 // commonPoolLabel returns the node pool label if every worker has one.
 func commonPoolLabel(nodes []corev1.Node) string {
 	for _, label := range poolLabels {
-		with, without := 0, 0
+		with := 0
+		without := 0
 		for i := range nodes {
 			_, has := nodes[i].Labels[label]
 			control := platform.IsControlPlane(&nodes[i])

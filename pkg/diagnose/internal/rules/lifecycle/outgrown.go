@@ -32,12 +32,12 @@ func sized(name corev1.ResourceName, v int64) string {
 }
 
 // exceedsEveryNode explains a pod that requests more of a resource than any eligible node has. most is the largest amount on one.
-func exceedsEveryNode(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, wants, most int64) (headline, text string, remedy check.Remedy) {
-	asks := "requests " + quantity(name, wants) + requestBreakdown(c, name, wants)
+func exceedsEveryNode(pod *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, wants, most int64) (headline, text string, remedy check.Remedy) {
+	asks := "requests " + quantity(name, wants) + requestBreakdown(pod, name, wants)
 	if n, all := unhealthy(rooms, name); n != nil {
-		return "", fmt.Sprintf("%s; %s has %s, and %s can be used", asks, n.Name, quantity(name, all), quantity(name, check.CountedAmount(name, n.Status.Allocatable[name]))), inspectDevicePlugin(c, n.Name, name)
+		return "", fmt.Sprintf("%s; %s has %s, and %s can be used", asks, n.Name, quantity(name, all), quantity(name, check.CountedAmount(name, n.Status.Allocatable[name]))), inspectDevicePlugin(pod, n.Name, name)
 	}
-	if n, why, fix := ineligibleLargeNode(c, name, wants); n != nil {
+	if n, why, fix := ineligibleLargeNode(pod, name, wants); n != nil {
 		if facts.IsExtendedResource(name) {
 			headline = check.Truncate(fmt.Sprintf("%s, which has %s, %s", n.Name, name, why), check.LongestHeadline)
 		}
@@ -57,15 +57,15 @@ func exceedsEveryNode(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName,
 		return "", text, check.Remedy{Summary: "Take the request for ephemeral-storage out: these kubelets do not count it (before 1.10 only with the feature gate LocalStorageCapacityIsolation, later unless localStorageCapacityIsolation is false)."}
 	}
 	headline = check.Truncate(fmt.Sprintf("no eligible node offers %s", name), check.LongestHeadline)
-	if at := nodeWithIdlePlugin(c, rooms, name); at != "" {
-		return headline, fmt.Sprintf("%s; %s offers none, though a device plugin runs there", asks, at), inspectDevicePlugin(c, at, name)
+	if at := nodeWithIdlePlugin(pod, rooms, name); at != "" {
+		return headline, fmt.Sprintf("%s; %s offers none, though a device plugin runs there", asks, at), inspectDevicePlugin(pod, at, name)
 	}
 	return headline, text, check.Remedy{Summary: fmt.Sprintf("Add a node with %s, or start what offers it on the nodes (a device plugin).", name)}
 }
 
 // ineligibleLargeNode returns a worker that has enough of a resource, and why the pod cannot run there.
-func ineligibleLargeNode(c *facts.Pod, name corev1.ResourceName, wants int64) (n *corev1.Node, why string, fix check.Remedy) {
-	nodes, known := clusterNodes(c)
+func ineligibleLargeNode(pod *facts.Pod, name corev1.ResourceName, wants int64) (n *corev1.Node, why string, fix check.Remedy) {
+	nodes, known := clusterNodes(pod)
 	if !known {
 		return nil, "", fix
 	}
@@ -74,10 +74,10 @@ func ineligibleLargeNode(c *facts.Pod, name corev1.ResourceName, wants int64) (n
 		if check.CountedAmount(name, n.Status.Allocatable[name]) < wants {
 			continue
 		}
-		if !facts.MatchesNodeAffinity(c.Object, n) {
-			return n, "does not have the labels that it selects", check.Remedy{Summary: fmt.Sprintf("Make the pod template select %s too, or remove its node selector.", n.Name), Steps: listLabels(c)}
+		if !facts.MatchesNodeAffinity(pod.Object, n) {
+			return n, "does not have the labels that it selects", check.Remedy{Summary: fmt.Sprintf("Make the pod template select %s too, or remove its node selector.", n.Name), Steps: listLabels(pod)}
 		}
-		taint, barred := facts.UntoleratedTaint(c.Object, n)
+		taint, barred := facts.UntoleratedTaint(pod.Object, n)
 		if state, passes := conditionTaints[taint.Key]; barred && passes {
 			return n, state, check.Remedy{Summary: fmt.Sprintf("Check why %s %s: no other node has enough %s.", n.Name, state, name), Steps: change.ExplainNode(n.Name)}
 		}

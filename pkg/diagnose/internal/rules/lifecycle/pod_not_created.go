@@ -56,7 +56,8 @@ func NotCreated(n *facts.Node, r Refusal) check.Finding {
 		cause = diagnosis.CauseOf(n, m)
 		cause.Remedy.Steps = inspectRejection(m.Step, r.Of.Namespace, says)
 	}
-	if cause.Describe(&f); r.Down {
+	cause.Describe(&f)
+	if r.Down {
 		f.Severity = report.Critical
 	}
 	if r.HasAllReplicas() {

@@ -41,43 +41,43 @@ func withoutVolumeNames(message string) string {
 	return volumeNames.ReplaceAllString(strings.ReplaceAll(message, `\"`, `"`), `$1$2""`)
 }
 
-func volumeNotMounted(c *facts.Pod, w Wait) check.Finding {
+func volumeNotMounted(pod *facts.Pod, w Wait) check.Finding {
 	if w.found != nil { // no event is left, see volumeCauseWithoutEvents
 		d := *w.found
 		d.confidence = report.Likely
-		return w.finding(c, w.Code, d)
+		return w.finding(pod, w.Code, d)
 	}
-	if says := volumeInLog(c, w.message); says != "" {
+	if says := volumeInLog(pod, w.message); says != "" {
 		w.message = says
 		w.because = append(slices.Clip(w.because), facts.KubeletLogEvidence(says, "the kubelet's message about the volume"))
 	}
-	return w.finding(c, w.Code, whyNotMounted(c, w.message))
+	return w.finding(pod, w.Code, whyNotMounted(pod, w.message))
 }
 
-func whyNotMounted(c *facts.Pod, message string) detail {
-	if headline, figures, remedy, held := heldElsewhere(c, message); held {
+func whyNotMounted(pod *facts.Pod, message string) detail {
+	if headline, figures, remedy, held := heldElsewhere(pod, message); held {
 		return volumeInUse(headline, figures, remedy)
 	}
 	for _, find := range []func(*facts.Pod, string) (detail, bool){unusableClaim, volumeAffinityConflict, driverNotRunning, applyingFSGroup, missingVolumeReference} {
-		if d, ok := find(c, message); ok {
+		if d, ok := find(pod, message); ok {
 			return d
 		}
 	}
 	for _, table := range []*signatures.Table{volumeErrors, volumeTimeouts, diagnosis.RuntimeErrors, genericVolumeErrors} {
-		d, ok := recognize(c, withoutVolumeNames(message), table)
+		d, ok := recognize(pod, withoutVolumeNames(message), table)
 		if !ok {
 			continue
 		}
 		if table == volumeTimeouts || table == genericVolumeErrors { // these name no cause
-			d.key = namedVolume(c, message).driver()
+			d.key = namedVolume(pod, message).driver()
 			if advice, ok := storageDrivers.Match(d.key); ok {
 				d.remedy.Summary = advice.Fix
 			}
 		}
 		return d
 	}
-	headline, remedy := waitsForVolume(c, message)
-	return detail{key: namedVolume(c, message).driver(), shortFix: "see the mount error", headline: headline, remedy: remedy}
+	headline, remedy := waitsForVolume(pod, message)
+	return detail{key: namedVolume(pod, message).driver(), shortFix: "see the mount error", headline: headline, remedy: remedy}
 }
 
 var storageDrivers = signatures.Load("storage-drivers")
@@ -90,41 +90,41 @@ func volumeInUse(headline string, figures []report.Figure, remedy check.Remedy) 
 var unmounted = lazyregexp.New(`(?:unmounted volumes=|list of (?:unmounted|unattached/unmounted) volumes=)\[([^\]\s]{1,100})`)
 
 // waitsForVolume gives advice by the type of the volume, if no message has the cause.
-func waitsForVolume(c *facts.Pod, message string) (headline string, r check.Remedy) {
-	namespace := c.Object.Namespace
+func waitsForVolume(pod *facts.Pod, message string) (headline string, r check.Remedy) {
+	namespace := pod.Object.Namespace
 	m := unmounted().FindStringSubmatch(message)
 	if m == nil {
-		if slices.ContainsFunc(c.Object.Spec.Volumes, isClaim) {
-			return "", inspectStorage(c, namedVolume(c, message))
+		if slices.ContainsFunc(pod.Object.Spec.Volumes, isClaim) {
+			return "", inspectStorage(pod, namedVolume(pod, message))
 		}
 		return "", check.Remedy{Summary: "Fix the error in the message, in the pod template or on the node. The kubelet retries."}
 	}
 	name := m[1]
 	if tokenVolumeName.MatchString(name) {
 		return "the kubelet does not mount the token of its service account", check.Remedy{
-			Summary: "The kubelet mounts this volume itself. Check its log, or delete the pod to retry.", Steps: nodefix.ReadKubeletLog(c.Node)}
+			Summary: "The kubelet mounts this volume itself. Check its log, or delete the pod to retry.", Steps: nodefix.ReadKubeletLog(pod.Node)}
 	}
 	headline = check.Truncate(fmt.Sprintf("its volume %s is not there in time", name), check.LongestHeadline)
-	i := slices.IndexFunc(c.Object.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == name })
+	i := slices.IndexFunc(pod.Object.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == name })
 	if i < 0 {
-		return headline, check.Remedy{Summary: "Check the kubelet's log for why the volume is not mounted.", Steps: nodefix.ReadKubeletLog(c.Node)}
+		return headline, check.Remedy{Summary: "Check the kubelet's log for why the volume is not mounted.", Steps: nodefix.ReadKubeletLog(pod.Node)}
 	}
-	switch v := c.Object.Spec.Volumes[i]; {
+	switch v := pod.Object.Spec.Volumes[i]; {
 	case isClaim(v):
-		if twin := mountedDuplicate(c, v, message); twin != "" {
+		if twin := mountedDuplicate(pod, v, message); twin != "" {
 			return check.Truncate(fmt.Sprintf("its volume %s is the same claim as %s, and not mounted again", name, twin), check.LongestHeadline),
 				check.Remedy{Summary: fmt.Sprintf("Name the claim in one volume of the pod template, and mount that one wherever %s is mounted now.", name)}
 		}
-		of := namedVolume(c, message)
+		of := namedVolume(pod, message)
 		if of.claim != nil && of.claim.Status.Phase == corev1.ClaimPending {
-			if d, ok := unboundClaim(c); ok {
+			if d, ok := unboundClaim(pod); ok {
 				return d.headline, d.remedy
 			}
 		}
-		if len(c.PodEvents("SuccessfulAttachVolume")) > 0 && of.claim != nil {
+		if len(pod.PodEvents("SuccessfulAttachVolume")) > 0 && of.claim != nil {
 			headline = check.Truncate(fmt.Sprintf("its volume %s is attached, and not mounted in time", name), check.LongestHeadline)
 		}
-		return headline, inspectStorage(c, of)
+		return headline, inspectStorage(pod, of)
 	case v.ConfigMap != nil:
 		return headline, check.Remedy{Summary: fmt.Sprintf("Check whether ConfigMap %s exists and has the keys that the volume names.", v.ConfigMap.Name), Steps: change.Inspect(namespace, "describe", "configmap/"+v.ConfigMap.Name)}
 	case v.Secret != nil:
@@ -132,23 +132,23 @@ func waitsForVolume(c *facts.Pod, message string) (headline string, r check.Reme
 	case v.NFS != nil:
 		return headline, inspectNFS(v.NFS)
 	case v.CSI != nil:
-		r = nodefix.ListPodsRemedy(c.Node)
+		r = nodefix.ListPodsRemedy(pod.Node)
 		r.Summary = fmt.Sprintf("Check whether the pod of the storage driver %s runs on the node, and what it logs.", v.CSI.Driver)
 		return headline, r
 	}
-	return headline, check.Remedy{Summary: "Check the kubelet's log for why the volume is not mounted.", Steps: nodefix.ReadKubeletLog(c.Node)}
+	return headline, check.Remedy{Summary: "Check the kubelet's log for why the volume is not mounted.", Steps: nodefix.ReadKubeletLog(pod.Node)}
 }
 
 // mountedDuplicate returns another volume of the pod that uses the same PVC and was mounted, or "". Some kubelets mount a PVC once per pod, and wait
 // forever for the second.
-func mountedDuplicate(c *facts.Pod, v corev1.Volume, message string) string {
+func mountedDuplicate(pod *facts.Pod, v corev1.Volume, message string) string {
 	if v.PersistentVolumeClaim == nil {
 		return ""
 	}
 	_, list, _ := strings.Cut(message, "mounted volumes=[")
 	list, _, whole := strings.Cut(list, "]")
 	waits := strings.Fields(list)
-	for _, other := range c.Object.Spec.Volumes {
+	for _, other := range pod.Object.Spec.Volumes {
 		sameClaim := other.Name != v.Name && other.PersistentVolumeClaim != nil && other.PersistentVolumeClaim.ClaimName == v.PersistentVolumeClaim.ClaimName
 		if whole && sameClaim && !slices.Contains(waits, other.Name) {
 			return other.Name
@@ -162,47 +162,47 @@ func isClaim(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.
 // networkError matches errors that involve a CNI plugin.
 var networkError = regexp.MustCompile(`(?i)network|plugin|\bcni\b`)
 
-func sandboxNotCreated(c *facts.Pod, w Wait) check.Finding {
-	if f, ok := w.limitTooSmall(c, w.Code); ok {
+func sandboxNotCreated(podFacts *facts.Pod, w Wait) check.Finding {
+	if f, ok := w.limitTooSmall(podFacts, w.Code); ok {
 		return f
 	}
 	if w.cause == nodeRestarted {
 		d := detail{shortFix: "recreate the pod", confidence: report.Likely,
-			remedy: fix.RestartPod(c, "Recreate the pod to get a new sandbox. If that does not start either, its events and the kubelet's log say why.")}
-		for _, k := range c.Containers() {
-			if facts.TerminatedByNodeRestart(k.End()) {
-				d.because = append(d.because, c.EndEvidence(k, "its runtime found it dead, and has no exit code for it"))
+			remedy: fix.RestartPod(podFacts, "Recreate the pod to get a new sandbox. If that does not start either, its events and the kubelet's log say why.")}
+		for _, container := range podFacts.Containers() {
+			if facts.TerminatedByNodeRestart(container.End()) {
+				d.because = append(d.because, podFacts.EndEvidence(container, "its runtime found it dead, and has no exit code for it"))
 			}
 		}
-		return w.finding(c, w.Code, d)
+		return w.finding(podFacts, w.Code, d)
 	}
-	d := whyNoSandbox(c, w)
-	if pod, trouble := c.NetworkPod(); trouble != "" && networkError.MatchString(w.message) {
+	d := whyNoSandbox(podFacts, w)
+	if pod, trouble := podFacts.NetworkPod(); trouble != "" && networkError.MatchString(w.message) {
 		name := pod.Namespace + "/" + pod.Name
 		d.figures = append(d.figures, report.Figure{Name: "plugin", Text: check.Truncate(name+" "+trouble, maxReasonLength/2)})
 		d.because = append(d.because, report.Evidence{Source: "api:pods/" + name, Field: "status.containerStatuses", Value: check.Clip(trouble), Means: "the network plugin's pod on the node"})
 	}
-	return w.finding(c, w.Code, d)
+	return w.finding(podFacts, w.Code, d)
 }
 
-func whyNoSandbox(c *facts.Pod, w Wait) detail {
-	cause, known := diagnosis.Recognize(c.Node, w.message, deviceClaimErrors, diagnosis.NetworkErrors)
+func whyNoSandbox(pod *facts.Pod, w Wait) detail {
+	cause, known := diagnosis.Recognize(pod.Node, w.message, deviceClaimErrors, diagnosis.NetworkErrors)
 	if !known {
-		cause, known = diagnosis.RuntimeCause(c, w.message)
+		cause, known = diagnosis.RuntimeCause(pod, w.message)
 	}
 	// If the cluster network was set up, an error of "the" network plugin is that of an additional network.
-	if headline, remedy, because, ok := additionalNetwork(c, w); ok && (!known || strings.HasPrefix(string(cause.Reason), "CNI")) {
+	if headline, remedy, because, ok := additionalNetwork(pod, w); ok && (!known || strings.HasPrefix(string(cause.Reason), "CNI")) {
 		return detail{reason: "AdditionalNetworkFailed", shortFix: "check the attachment", headline: headline, remedy: remedy, because: because}
 	}
 	switch {
 	case known:
 		return detailOf(cause)
 	case networkError.MatchString(w.message):
-		remedy := nodefix.ListPodsRemedy(c.Node)
-		remedy.Summary = fmt.Sprintf("Check that the network plugin runs on %s.", c.Object.Spec.NodeName)
+		remedy := nodefix.ListPodsRemedy(pod.Node)
+		remedy.Summary = fmt.Sprintf("Check that the network plugin runs on %s.", pod.Object.Spec.NodeName)
 		return detail{shortFix: "check the network plugin", remedy: remedy}
 	}
-	d := detail{shortFix: "check the kubelet's log", remedy: check.Remedy{Summary: "Check the kubelet's log for the container runtime's error.", Steps: nodefix.ReadKubeletLog(c.Node)}}
+	d := detail{shortFix: "check the kubelet's log", remedy: check.Remedy{Summary: "Check the kubelet's log for the container runtime's error.", Steps: nodefix.ReadKubeletLog(pod.Node)}}
 	if strings.HasSuffix(strings.TrimSpace(w.message), "pod sandbox.") { // kubelets before 1.10 say no more
 		d.headline = "the node cannot create the sandbox, and no event says why"
 	}

@@ -16,20 +16,20 @@ import (
 func init() { podRule(unusual(report.PodUnschedulable, podUnschedulable), report.PodUnschedulable) }
 
 // waitsForNode quotes the scheduler.
-func waitsForNode(c *facts.Pod) []Wait {
-	for _, cond := range c.Object.Status.Conditions {
+func waitsForNode(pod *facts.Pod) []Wait {
+	for _, cond := range pod.Object.Status.Conditions {
 		if cond.Type != corev1.PodScheduled || cond.Status == corev1.ConditionTrue {
 			continue
 		}
 		w := Wait{Code: report.PodUnschedulable, since: cond.LastTransitionTime.Time, usual: passing.Scheduling,
-			because: []report.Evidence{c.PodField("status.conditions[PodScheduled]", cond.Reason, cond.Message)}}
+			because: []report.Evidence{pod.PodField("status.conditions[PodScheduled]", cond.Reason, cond.Message)}}
 		if w.since.IsZero() {
-			w.since = c.Object.CreationTimestamp.Time
+			w.since = pod.Object.CreationTimestamp.Time
 		}
-		if gates := c.Object.Spec.SchedulingGates; cond.Reason == corev1.PodReasonSchedulingGated && len(gates) > 0 {
+		if gates := pod.Object.Spec.SchedulingGates; cond.Reason == corev1.PodReasonSchedulingGated && len(gates) > 0 {
 			w.Code = ""
 			w.cause = corev1.PodReasonSchedulingGated
-			w.message, w.remedy = gated(c, gates[0].Name)
+			w.message, w.remedy = gated(pod, gates[0].Name)
 			return []Wait{w}
 		}
 		if cond.Message == "" {
@@ -38,8 +38,8 @@ func waitsForNode(c *facts.Pod) []Wait {
 		// What follows the first sentence is about preemption.
 		first, _, _ := strings.Cut(cond.Message, ". ")
 		w.says = strings.TrimSuffix(first, ".")
-		w.message = withTaints(c, w.says)
-		if says, comes := lastAutoscalerEvent(c); comes && !lacksClaim(w.message) && !launchedInOtherZone(c, says) {
+		w.message = withTaints(pod, w.says)
+		if says, comes := lastAutoscalerEvent(pod); comes && !lacksClaim(w.message) && !launchedInOtherZone(pod, says) {
 			w.usual = passing.NewNode
 			if says != nil {
 				w.because = append(w.because, facts.EventEvidence(*says, "a new node was expected"))
@@ -48,10 +48,10 @@ func waitsForNode(c *facts.Pod) []Wait {
 		}
 		return []Wait{w}
 	}
-	if w := waitByEvents(c); len(w) > 0 {
+	if w := waitByEvents(pod); len(w) > 0 {
 		return w
 	}
-	return noScheduler(c)
+	return noScheduler(pod)
 }
 
 // lacksClaim reports whether the pod waits for a PVC, which no new node provides.
@@ -62,29 +62,30 @@ func lacksClaim(message string) bool {
 
 // waitByEvents quotes the scheduler's event where the pod's status has no condition: up to
 // Kubernetes 1.2, and of schedulers that write none.
-func waitByEvents(c *facts.Pod) []Wait {
-	events := slices.DeleteFunc(c.PodEvents("FailedScheduling", "failedScheduling"), func(e corev1.Event) bool { return e.Source.Component == karpenterSourceName })
-	if len(events) == 0 || c.Object.Spec.NodeName != "" {
+func waitByEvents(pod *facts.Pod) []Wait {
+	events := slices.DeleteFunc(pod.PodEvents("FailedScheduling", "failedScheduling"), func(e corev1.Event) bool { return e.Source.Component == karpenterSourceName })
+	if len(events) == 0 || pod.Object.Spec.NodeName != "" {
 		return nil
 	}
 	last := events[len(events)-1]
 	first, _, _ := strings.Cut(last.Message, ". ")
 	says := strings.TrimSuffix(first, ".")
-	return []Wait{{Code: report.PodUnschedulable, since: c.Object.CreationTimestamp.Time, usual: passing.Scheduling, message: withTaints(c, says), says: says,
+	return []Wait{{Code: report.PodUnschedulable, since: pod.Object.CreationTimestamp.Time, usual: passing.Scheduling, message: withTaints(pod, says), says: says,
 		because: []report.Evidence{facts.EventEvidence(last, "the scheduler's last word")}}}
 }
 
-func podUnschedulable(c *facts.Pod, w Wait) check.Finding {
+func podUnschedulable(pod *facts.Pod, w Wait) check.Finding {
 	if w.cause == notScheduled {
-		return withoutScheduler(c, w)
+		return withoutScheduler(pod, w)
 	}
-	fs, node := failuresOf(c, w.message), newNodeOf(c, w)
-	d, remedies := whyUnschedulable(c, w, fs, node)
+	fs := failuresOf(pod, w.message)
+	node := newNodeOf(pod, w)
+	d, remedies := whyUnschedulable(pod, w, fs, node)
 	if node.says != "" {
 		d.figures = slices.Insert(d.figures, 0, report.Figure{Name: "nodes", Text: check.Truncate(node.says, maxReasonLength/2)})
 	}
 	d.because = slices.Concat(node.because, d.because)
-	f := w.finding(c, w.Code, d)
+	f := w.finding(pod, w.Code, d)
 	if len(remedies) > 0 {
 		f.Remedies = remedies
 	}
@@ -92,23 +93,26 @@ func podUnschedulable(c *facts.Pod, w Wait) check.Finding {
 }
 
 // whyUnschedulable is the cause, and the fixes that replace its own if the objects give better ones.
-func whyUnschedulable(c *facts.Pod, w Wait, fs failures, node newNode) (detail, []check.Remedy) {
-	if d, ok := newNodeInOtherZone(c); ok { // whatever capacity the other nodes have
+func whyUnschedulable(pod *facts.Pod, w Wait, fs failures, node newNode) (detail, []check.Remedy) {
+	if d, ok := newNodeInOtherZone(pod); ok { // whatever capacity the other nodes have
 		return d.identified("NewNodeInWrongZone", "", "select the volume's zone"), nil
 	}
-	if d, ok := preemptionInProgress(c); ok {
+	if d, ok := preemptionInProgress(pod); ok {
 		return d.identified("WaitingForPreemption", "", "wait for the preemption"), nil
 	}
-	d := fs.cause(c)
-	room := explainCapacity(c, w.message)
-	d.headline, d.figures, d.because = cmp.Or(room.headline, d.headline), room.figures, room.because
+	d := fs.cause(pod)
+	room := explainCapacity(pod, w.message)
+	d.headline = cmp.Or(room.headline, d.headline)
+	d.figures = room.figures
+	d.because = room.because
 	remedies := room.remedies
 	if room.fits { // the nodes' own figures contradict the scheduler
 		d = d.identified("FitsNow", "", "wait for the retry")
-		d.confidence, d.headline = report.Likely, "the scheduler found no node, but one has enough capacity now"
+		d.confidence = report.Likely
+		d.headline = "the scheduler found no node, but one has enough capacity now"
 	} else {
 		var first []check.Remedy
-		d, first = fs.withDetail(c, d)
+		d, first = fs.withDetail(pod, d)
 		remedies = append(first, remedies...)
 		if room.never != "" && len(first) == 0 && !facts.IsExtendedResource(room.never) {
 			d = d.identified(facts.ExceedsAllocatable, string(room.never), "add a larger node")
@@ -117,7 +121,7 @@ func whyUnschedulable(c *facts.Pod, w Wait, fs failures, node newNode) (detail, 
 			d.headline = brief + ", and " + node.headline
 		}
 	}
-	if selects := selectedLabels(c); selects != "" && len(remedies) == 0 && fs.leads(nodeAffinityMismatch) {
+	if selects := selectedLabels(pod); selects != "" && len(remedies) == 0 && fs.leads(nodeAffinityMismatch) {
 		d.key = selects
 		d.figures = append(d.figures, report.Figure{Name: "selector", Text: check.Truncate(selects, maxReasonLength/2)})
 	}
@@ -129,13 +133,13 @@ func whyUnschedulable(c *facts.Pod, w Wait, fs failures, node newNode) (detail, 
 }
 
 // selectedLabels are the labels that the pod requires of its node, or only their keys if it has alternatives.
-func selectedLabels(c *facts.Pod) string {
+func selectedLabels(pod *facts.Pod) string {
 	var texts []string
-	for _, d := range requiredLabels(c.Object) {
-		texts = append(texts, d.text())
+	for _, label := range requiredLabels(pod.Object) {
+		texts = append(texts, label.text())
 	}
 	if len(texts) == 0 {
-		texts = selectorKeys(c.Object)
+		texts = selectorKeys(pod.Object)
 	}
 	return strings.Join(texts, ", ")
 }

@@ -14,30 +14,30 @@ import (
 )
 
 // portTaken names the pod that holds the host port: an older pod of the same rollout, or one of another workload.
-func portTaken(c *facts.Pod, rooms []facts.Fit) (f report.Figure, because report.Evidence, remedy check.Remedy, taken bool) {
-	for _, r := range rooms {
-		port, holder := facts.PortConflict(c.Object, r.Pods)
+func portTaken(pod *facts.Pod, rooms []facts.Fit) (f report.Figure, because report.Evidence, remedy check.Remedy, taken bool) {
+	for _, fit := range rooms {
+		port, holder := facts.PortConflict(pod.Object, fit.Pods)
 		if holder == nil {
 			continue
 		}
-		because = report.Evidence{Source: "api:pods/" + holder.Namespace + "/" + holder.Name, Field: "hostPort", Value: port, Means: "it has the port on " + r.Node.Name}
+		because = report.Evidence{Source: "api:pods/" + holder.Namespace + "/" + holder.Name, Field: "hostPort", Value: port, Means: "it has the port on " + fit.Node.Name}
 		number := port[strings.LastIndex(port, ":")+1:]
-		f = report.Figure{Name: "port", Text: fmt.Sprintf("%s is taken on %s by %s/%s", number, r.Node.Name, holder.Namespace, holder.Name)}
-		ref, owned := workload.Of(&c.Object.ObjectMeta)
+		f = report.Figure{Name: "port", Text: fmt.Sprintf("%s is taken on %s by %s/%s", number, fit.Node.Name, holder.Namespace, holder.Name)}
+		ref, owned := workload.Of(&pod.Object.ObjectMeta)
 		const loadBalancer = "svclb-" // k3s makes such pods for services
-		if strings.HasPrefix(c.Object.Name, loadBalancer) && strings.HasPrefix(holder.Name, loadBalancer) {
+		if strings.HasPrefix(pod.Object.Name, loadBalancer) && strings.HasPrefix(holder.Name, loadBalancer) {
 			return f, because, check.Remedy{Summary: "k3s uses host ports for both LoadBalancer Services. Remove one Service or change its port; --disable=traefik removes the built-in Traefik."}, true
 		}
 		if other, _ := workload.Of(&holder.ObjectMeta); !owned || other.String() != ref.String() {
-			if c.Object.Spec.HostNetwork {
+			if pod.Object.Spec.HostNetwork {
 				return f, because, check.Remedy{Summary: "With hostNetwork, every container port is a host port. Remove hostNetwork if possible, or change one of the ports."}, true
 			}
 			return f, because, check.Remedy{Summary: "Only one of the two can have the port on a node: remove one, or give it another hostPort."}, true
 		}
-		f.Text = fmt.Sprintf("%s is taken on %s by a pod of the same %s", number, r.Node.Name, ref.Kind.Kind)
+		f.Text = fmt.Sprintf("%s is taken on %s by a pod of the same %s", number, fit.Node.Name, ref.Kind.Kind)
 		const hash = appsv1.DefaultDeploymentUniqueLabelKey
 		strategy := map[string]string{"DaemonSet": "updateStrategy", "Deployment": "strategy"}[ref.Kind.Kind]
-		sameDeploymentRevision := strategy == "strategy" && c.Object.Labels[hash] == holder.Labels[hash]
+		sameDeploymentRevision := strategy == "strategy" && pod.Object.Labels[hash] == holder.Labels[hash]
 		if strategy == "" || sameDeploymentRevision {
 			return f, because, check.Remedy{Summary: "Each node can have only one such pod: add a node, or have fewer of them."}, true
 		}

@@ -55,11 +55,11 @@ func TestRoomByNowHeedsPorts(t *testing.T) {
 	with := func(name string, running ...*corev1.Pod) facts.Fit {
 		return facts.SchedulerFit(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{Allocatable: corev1.ResourceList{corev1.ResourcePods: resource.MustParse("9")}}}, running)
 	}
-	c := &facts.Pod{Object: pod("a")}
-	if at := nodeThatFitsNow(c, []facts.Fit{with("n1", pod("b"))}); at != "" {
+	podFacts := &facts.Pod{Object: pod("a")}
+	if at := nodeThatFitsNow(podFacts, []facts.Fit{with("n1", pod("b"))}); at != "" {
 		t.Error(at)
 	}
-	if at := nodeThatFitsNow(c, []facts.Fit{with("n1", pod("b")), with("n2")}); at != "n2" {
+	if at := nodeThatFitsNow(podFacts, []facts.Fit{with("n1", pod("b")), with("n2")}); at != "n2" {
 		t.Error(at)
 	}
 }

@@ -27,13 +27,13 @@ var insufficientResource = regexp.MustCompile(`\bInsufficient ([A-Za-z0-9](?:[A-
 var unnamedResource = regexp.MustCompile(`resource fit failed|PodFitsResources|didn't have enough resource`)
 
 // namedResources are the resources that the message names, or all that the pod requests where it names none.
-func namedResources(c *facts.Pod, message string) []corev1.ResourceName {
+func namedResources(pod *facts.Pod, message string) []corev1.ResourceName {
 	var out []corev1.ResourceName
 	for _, m := range insufficientResource.FindAllStringSubmatch(message, -1) {
 		out = append(out, corev1.ResourceName(m[1]))
 	}
 	if len(out) == 0 && unnamedResource.MatchString(message) {
-		return slices.Sorted(maps.Keys(requestsOf(c.Object)))
+		return slices.Sorted(maps.Keys(requestsOf(pod.Object)))
 	}
 	return out
 }
@@ -55,50 +55,56 @@ const maxFigures = 3
 
 // explainCapacity uses allocatable and requests to show why the pod fits no eligible node, and what would help. It is empty if the nodes or
 // their pods were not read.
-func explainCapacity(c *facts.Pod, message string) capacity {
-	fs := failuresOf(c, message)
-	rooms, states := eligibleNodes(c)
+func explainCapacity(pod *facts.Pod, message string) capacity {
+	fs := failuresOf(pod, message)
+	rooms, states := eligibleNodes(pod)
 	if slices.ContainsFunc(fs.list, func(f failure) bool { return f.rank == incidental }) {
 		states = slices.DeleteFunc(states, func(s nodeState) bool { return s.taint.Key == corev1.TaintNodeUnschedulable })
 	}
-	figures, because, remedies := describeStates(c, fs, states)
-	headline, fits, never := "", false, corev1.ResourceName("")
+	figures, because, remedies := describeStates(pod, fs, states)
+	headline := ""
+	fits := false
+	never := corev1.ResourceName("")
 	if len(rooms) == 0 {
 		return capacity{figures: figures, because: because, remedies: remedies}
 	}
 	if fs.leads(hostPortConflict) {
-		if f, e, r, taken := portTaken(c, rooms); taken {
-			figures, because, remedies = append(figures, f), append(because, e), append(remedies, r)
+		if f, e, r, taken := portTaken(pod, rooms); taken {
+			figures = append(figures, f)
+			because = append(because, e)
+			remedies = append(remedies, r)
 		}
 	}
-	all := allNamespaces(c) // otherwise only allocatable is reliable
-	if !all && !knowsNodesOf(c, message) {
+	all := allNamespaces(pod) // otherwise only allocatable is reliable
+	if !all && !knowsNodesOf(pod, message) {
 		return capacity{figures: figures, because: because, remedies: remedies}
 	}
 	if all && fs.has(tooManyPods) {
-		if r, ok := fullest(rooms); ok {
-			most := r.Node.Status.Allocatable[corev1.ResourcePods]
-			figures = append(figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%s has %d of %d", r.Node.Name, len(r.Pods), most.Value())})
-			because = append(because, report.Evidence{Source: "api:nodes/" + r.Node.Name, Field: "status.allocatable.pods", Value: most.String(), Means: fmt.Sprintf("it has %s", check.Plural(len(r.Pods), "pod"))})
-			remedies = append(remedies, raiseMaxPods(c, r.Node)...)
+		if fit, ok := fullest(rooms); ok {
+			most := fit.Node.Status.Allocatable[corev1.ResourcePods]
+			figures = append(figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%s has %d of %d", fit.Node.Name, len(fit.Pods), most.Value())})
+			because = append(because, report.Evidence{Source: "api:nodes/" + fit.Node.Name, Field: "status.allocatable.pods", Value: most.String(), Means: fmt.Sprintf("it has %s", check.Plural(len(fit.Pods), "pod"))})
+			remedies = append(remedies, raiseMaxPods(pod, fit.Node)...)
 		}
 	}
-	for _, name := range namedResources(c, message) {
+	for _, name := range namedResources(pod, message) {
 		if name == corev1.ResourcePods || len(figures) >= maxFigures {
 			continue
 		}
-		h, f, e, r := shortfall(c, rooms, name, all)
+		h, f, e, r := shortfall(pod, rooms, name, all)
 		headline = cmp.Or(headline, h)
-		if most := maxFreeIfEmpty(rooms, name); most > 0 && check.CountedAmount(name, requestsOf(c.Object)[name]) > most {
+		if most := maxFreeIfEmpty(rooms, name); most > 0 && check.CountedAmount(name, requestsOf(pod.Object)[name]) > most {
 			never = cmp.Or(never, name)
 		}
-		if len(f) > 1 && (len(figures) > 0 || len(namedResources(c, message)) > 1) {
+		if len(f) > 1 && (len(figures) > 0 || len(namedResources(pod, message)) > 1) {
 			f = f[:1] // with several resources, show only the shortfall
 		}
-		figures, because, remedies = append(figures, f...), append(because, e...), append(remedies, r...)
+		figures = append(figures, f...)
+		because = append(because, e...)
+		remedies = append(remedies, r...)
 	}
 	onlyStaleReasons := len(remedies) == 0 && verifiableFromNodes(fs)
-	if at := nodeThatFitsNow(c, rooms); all && onlyStaleReasons && at != "" {
+	if at := nodeThatFitsNow(pod, rooms); all && onlyStaleReasons && at != "" {
 		fits = true
 		because = append(because, report.Evidence{Source: "api:nodes/" + at, Field: "status.allocatable", Value: "enough", Means: "less what its pods request"})
 		figures = append(figures, report.FigureNote.Row(fmt.Sprintf("by pod requests, %s has enough free capacity", at)))
@@ -114,20 +120,21 @@ type nodeState struct {
 }
 
 // describeStates names the first nodes that accept no pods, with a fix if their state is the cause.
-func describeStates(c *facts.Pod, fs failures, states []nodeState) (figures []report.Figure, because []report.Evidence, remedies []check.Remedy) {
+func describeStates(pod *facts.Pod, fs failures, states []nodeState) (figures []report.Figure, because []report.Evidence, remedies []check.Remedy) {
 	for _, s := range states[:min(2, len(states))] {
 		text := s.node + " " + conditionTaints[s.taint.Key]
 		figures = append(figures, report.Figure{Name: "node", Text: text})
 		because = append(because, report.Evidence{Source: "api:nodes/" + s.node, Field: "spec.taints", Value: s.taint.ToString(), Means: text})
 		switch {
 		case len(remedies) > 0:
+			continue
 		case s.taint.Key == corev1.TaintNodeUnschedulable && fs.leads(nodeUnschedulable):
 			remedies = []check.Remedy{{Summary: "Uncordon the node if it can accept pods again. It was cordoned manually or by an upgrade.", Steps: change.Uncordon(s.node)}}
 		case s.taint.Key == corev1.TaintNodeUnreachable && fs.leads(nodeUnreachable):
 			remedies = []check.Remedy{{Summary: fmt.Sprintf("Check why the kubelet of %s does not respond, or replace the node.", s.node), Steps: change.ExplainNode(s.node)}}
 		case s.taint.Key == corev1.TaintNodeNotReady:
 			remedies = []check.Remedy{{Summary: fmt.Sprintf("Wait for node %s, or see why it is not ready.", s.node), Steps: change.ExplainNode(s.node)}}
-			if said := notReadyMessage(c, s.node); said != "" {
+			if said := notReadyMessage(pod, s.node); said != "" {
 				figures = append(figures, report.Figure{Name: "kubelet", Text: check.Truncate(said, maxReasonLength/2)})
 				if withoutNetwork.MatchString(said) {
 					remedies[0].Summary = "Install a network plugin, or see why its pods do not run: until then no node is ready."
@@ -142,8 +149,8 @@ func describeStates(c *facts.Pod, fs failures, states []nodeState) (figures []re
 var withoutNetwork = regexp.MustCompile(`NetworkPluginNotReady|cni config uninitialized|cni plugin not initialized`)
 
 // notReadyMessage returns the kubelet's reason why a node is NotReady.
-func notReadyMessage(c *facts.Pod, name string) string {
-	node, err := c.Snap.NodeNamed(name)
+func notReadyMessage(pod *facts.Pod, name string) string {
+	node, err := pod.Snap.NodeNamed(name)
 	if err != nil || node == nil {
 		return ""
 	}
@@ -156,11 +163,12 @@ func notReadyMessage(c *facts.Pod, name string) string {
 }
 
 // raiseMaxPods explains how to raise maxPods on the node's platform.
-func raiseMaxPods(c *facts.Pod, n *corev1.Node) []check.Remedy {
+func raiseMaxPods(pod *facts.Pod, n *corev1.Node) []check.Remedy {
 	has := func(label string) bool { _, ok := n.Labels[label]; return ok }
 	version := n.Status.NodeInfo.KubeletVersion
-	room, raise := fmt.Sprintf("Remove pods from %s, or add a node.", n.Name), "Raise maxPods in the kubelet's configuration and restart the kubelet."
-	if owner := metav1.GetControllerOfNoCopy(c.Object); owner != nil && owner.Kind == "DaemonSet" {
+	room := fmt.Sprintf("Remove pods from %s, or add a node.", n.Name)
+	raise := "Raise maxPods in the kubelet's configuration and restart the kubelet."
+	if owner := metav1.GetControllerOfNoCopy(pod.Object); owner != nil && owner.Kind == "DaemonSet" {
 		room = fmt.Sprintf("Remove pods from %s, the only node that this pod can use.", n.Name)
 	}
 	switch {
@@ -182,22 +190,22 @@ func verifiableFromNodes(fs failures) bool {
 }
 
 // nodeThatFitsNow is a node that passes the scheduler's filters, "" if none does.
-func nodeThatFitsNow(c *facts.Pod, rooms []facts.Fit) string {
-	for _, r := range rooms {
-		if len(facts.Filter(c.Object, r)) == 0 {
-			return r.Node.Name
+func nodeThatFitsNow(pod *facts.Pod, rooms []facts.Fit) string {
+	for _, fit := range rooms {
+		if len(facts.Filter(pod.Object, fit)) == 0 {
+			return fit.Node.Name
 		}
 	}
 	return ""
 }
 
 // nodeThatFitsIfEmpty is a node that would take the pod if it ran only its daemons.
-func nodeThatFitsIfEmpty(c *facts.Pod) string {
-	rooms, _ := eligibleNodes(c)
-	for i, r := range rooms {
-		rooms[i] = r.Emptied()
+func nodeThatFitsIfEmpty(pod *facts.Pod) string {
+	rooms, _ := eligibleNodes(pod)
+	for i, fit := range rooms {
+		rooms[i] = fit.Emptied()
 	}
-	return nodeThatFitsNow(c, rooms)
+	return nodeThatFitsNow(pod, rooms)
 }
 
 // conditionTaints describes the taints that mirror node conditions.
@@ -212,23 +220,23 @@ var conditionTaints = map[string]string{
 }
 
 // eligibleNodes returns the nodes that are eligible except for resources, with their known pods. states are the nodes that accept no pods.
-func eligibleNodes(c *facts.Pod) (out []facts.Fit, states []nodeState) {
-	nodes, err := c.Snap.Nodes()
-	if err != nil || c.Snap.Partial("cluster/nodes.json") != nil || c.Snap.Partial("cluster/pods.json") != nil {
+func eligibleNodes(pod *facts.Pod) (out []facts.Fit, states []nodeState) {
+	nodes, err := pod.Snap.Nodes()
+	if err != nil || pod.Snap.Partial("cluster/nodes.json") != nil || pod.Snap.Partial("cluster/pods.json") != nil {
 		return nil, nil
 	}
 	for i := range nodes {
 		n := &nodes[i]
-		if !facts.MatchesNodeAffinity(c.Object, n) {
+		if !facts.MatchesNodeAffinity(pod.Object, n) {
 			continue
 		}
-		if taint, barred := facts.UntoleratedTaint(c.Object, n); barred {
+		if taint, barred := facts.UntoleratedTaint(pod.Object, n); barred {
 			if _, ok := conditionTaints[taint.Key]; ok {
 				states = append(states, nodeState{n.Name, taint})
 			}
 			continue
 		}
-		pods, err := c.Snap.PodsOf(n.Name)
+		pods, err := pod.Snap.PodsOf(n.Name)
 		if err != nil {
 			return nil, nil
 		}
@@ -239,16 +247,16 @@ func eligibleNodes(c *facts.Pod) (out []facts.Fit, states []nodeState) {
 
 // allNamespaces reports whether the pods seem to be those of the whole cluster: a bundle made
 // by hand may have those of one namespace, whose sums would say too little.
-func allNamespaces(c *facts.Pod) bool {
-	pods, err := c.Snap.Pods()
+func allNamespaces(pod *facts.Pod) bool {
+	pods, err := pod.Snap.Pods()
 	return err == nil && slices.ContainsFunc(pods, func(p corev1.Pod) bool {
 		return p.Namespace == "kube-system" || strings.HasPrefix(p.Namespace, "openshift-")
 	})
 }
 
 // knowsNodesOf reports whether the snapshot has as many nodes as the scheduler counted in "0/3 nodes are available".
-func knowsNodesOf(c *facts.Pod, message string) bool {
-	nodes, err := c.Snap.Nodes()
+func knowsNodesOf(pod *facts.Pod, message string) bool {
+	nodes, err := pod.Snap.Nodes()
 	count, ok := strings.CutPrefix(message, "0/")
 	count, _, _ = strings.Cut(count, " ")
 	n, errCount := strconv.Atoi(count)
@@ -258,57 +266,59 @@ func knowsNodesOf(c *facts.Pod, message string) bool {
 
 // fullest returns the node with the fewest free pod slots, or false if it has a free one.
 func fullest(rooms []facts.Fit) (facts.Fit, bool) {
-	left := func(r facts.Fit) int64 {
-		q := r.Node.Status.Allocatable[corev1.ResourcePods]
-		return q.Value() - int64(len(r.Pods))
+	left := func(fit facts.Fit) int64 {
+		q := fit.Node.Status.Allocatable[corev1.ResourcePods]
+		return q.Value() - int64(len(fit.Pods))
 	}
-	r := slices.MinFunc(rooms, func(a, b facts.Fit) int { return cmp.Compare(left(a), left(b)) })
-	return r, left(r) <= 0
+	fit := slices.MinFunc(rooms, func(first, second facts.Fit) int { return cmp.Compare(left(first), left(second)) })
+	return fit, left(fit) <= 0
 }
 
 // maxFreeIfEmpty is the most of a resource that a node has left after its daemons. Where those use all of it, they are
 // what has to change, so the allocatable counts.
 func maxFreeIfEmpty(rooms []facts.Fit, name corev1.ResourceName) int64 {
 	var left, allocatable int64
-	for _, r := range rooms {
-		left, allocatable = max(left, r.Emptied().Free(name)), max(allocatable, r.Allocatable(name))
+	for _, fit := range rooms {
+		left = max(left, fit.Emptied().Free(name))
+		allocatable = max(allocatable, fit.Allocatable(name))
 	}
 	return cmp.Or(left, allocatable)
 }
 
 // shortfall compares the pod's request with the largest allocatable, and with the most that is free if all pods are known.
-func shortfall(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, all bool) (headline string, figures []report.Figure, because []report.Evidence, remedies []check.Remedy) {
-	wants := check.CountedAmount(name, requestsOf(c.Object)[name])
-	freest := slices.MaxFunc(rooms, func(a, b facts.Fit) int { return cmp.Compare(a.Free(name), b.Free(name)) })
-	most, free := maxFreeIfEmpty(rooms, name), max(freest.Free(name), 0)
+func shortfall(pod *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, all bool) (headline string, figures []report.Figure, because []report.Evidence, remedies []check.Remedy) {
+	wants := check.CountedAmount(name, requestsOf(pod.Object)[name])
+	freest := slices.MaxFunc(rooms, func(left, right facts.Fit) int { return cmp.Compare(left.Free(name), right.Free(name)) })
+	most := maxFreeIfEmpty(rooms, name)
+	free := max(freest.Free(name), 0)
 	mayFit := free >= wants || (!all && wants <= most)
 	if wants == 0 || mayFit {
 		return "", nil, nil, nil // by now there is room, or another check rules these nodes out
 	}
 	amount := func(v int64) string { return quantity(name, v) }
-	figure := report.Figure{Name: shortName(name), Text: fmt.Sprintf("requests %s%s; at most %s is free, on %s", amount(wants), requestBreakdown(c, name, wants), amount(free), freest.Node.Name)}
+	figure := report.Figure{Name: shortName(name), Text: fmt.Sprintf("requests %s%s; at most %s is free, on %s", amount(wants), requestBreakdown(pod, name, wants), amount(free), freest.Node.Name)}
 	because = []report.Evidence{
-		c.PodField("requests."+string(name), amount(wants), "as the scheduler counts the pod"),
+		pod.PodField("requests."+string(name), amount(wants), "as the scheduler counts the pod"),
 		{Source: "api:nodes/" + freest.Node.Name, Field: "status.allocatable." + string(name), Value: amount(check.CountedAmount(name, freest.Node.Status.Allocatable[name])), Means: fmt.Sprintf("its pods request %s", amount(freest.Used[name]))},
 	}
 	remedy := check.Remedy{Summary: fmt.Sprintf("Request at most %s of %s, free capacity on a node, or add a node.", amount(free), name)}
 	if free == 0 {
 		remedy.Summary = fmt.Sprintf("Free capacity on a node, or add one: pod requests use all %s.", name)
 	}
-	if slices.ContainsFunc(c.Containers(), func(k facts.Container) bool { return c.DefaultRequest(k.Name, name) }) && free > 0 {
+	if slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool { return pod.DefaultRequest(container.Name, name) }) && free > 0 {
 		figure.Text = fmt.Sprintf("requests %s by the namespace's default; at most %s is free, on %s", amount(wants), amount(free), freest.Node.Name)
 		remedy = check.Remedy{Summary: fmt.Sprintf("Give its containers requests of their own: without one they get that of the namespace's LimitRange. At most %s of %s would fit.", amount(free), name),
-			Steps: change.Inspect(c.Object.Namespace, "describe", "limitranges")}
+			Steps: change.Inspect(pod.Object.Namespace, "describe", "limitranges")}
 	}
-	if waits, asks := pendingResize(c, freest.Node.Name, name); waits != "" {
+	if waits, asks := pendingResize(pod, freest.Node.Name, name); waits != "" {
 		figure.Text += fmt.Sprintf(", where a resize of %s to %s is pending and already counts", waits, asks)
 		remedy.Summary = fmt.Sprintf("Revert or lower the resize of %s. The scheduler counts the new request although it was not granted.", waits)
 	}
-	if owner := metav1.GetControllerOfNoCopy(c.Object); owner != nil && owner.Kind == "DaemonSet" {
+	if owner := metav1.GetControllerOfNoCopy(pod.Object); owner != nil && owner.Kind == "DaemonSet" {
 		remedy.Summary = fmt.Sprintf("Free capacity on %s, or raise the DaemonSet's priorityClassName so that the scheduler preempts other pods.", freest.Node.Name)
 	}
 	if wants > most {
-		headline, figure.Text, remedy = exceedsEveryNode(c, rooms, name, wants, most)
+		headline, figure.Text, remedy = exceedsEveryNode(pod, rooms, name, wants, most)
 		return headline, []report.Figure{figure}, because, []check.Remedy{remedy}
 	}
 	figures = []report.Figure{figure}
@@ -319,8 +329,8 @@ func shortfall(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, all bo
 }
 
 // pendingResize returns a pod on the node with a pending in-place resize.
-func pendingResize(c *facts.Pod, node string, name corev1.ResourceName) (pod, asks string) {
-	pods, _ := c.Snap.PodsOf(node)
+func pendingResize(podFacts *facts.Pod, node string, name corev1.ResourceName) (pod, asks string) {
+	pods, _ := podFacts.Snap.PodsOf(node)
 	for i := range pods {
 		p := &pods[i]
 		pending := slices.ContainsFunc(p.Status.Conditions, func(cond corev1.PodCondition) bool {
@@ -334,16 +344,16 @@ func pendingResize(c *facts.Pod, node string, name corev1.ResourceName) (pod, as
 }
 
 // inspectDevicePlugin is the advice to inspect the device plugin of a resource on a node.
-func inspectDevicePlugin(c *facts.Pod, node string, name corev1.ResourceName) check.Remedy {
-	pods, _ := c.Snap.PodsOf(node)
+func inspectDevicePlugin(pod *facts.Pod, node string, name corev1.ResourceName) check.Remedy {
+	pods, _ := pod.Snap.PodsOf(node)
 	return nodefix.DevicePluginLogRemedy(node, pods, name)
 }
 
 // nodeWithIdlePlugin is a node on which the resource's device plugin runs and offers nothing.
-func nodeWithIdlePlugin(c *facts.Pod, rooms []facts.Fit, name corev1.ResourceName) string {
-	for _, r := range rooms {
-		if pods, err := c.Snap.PodsOf(r.Node.Name); err == nil && facts.IsExtendedResource(name) && facts.DevicePlugin(pods, name) != nil {
-			return r.Node.Name
+func nodeWithIdlePlugin(pod *facts.Pod, rooms []facts.Fit, name corev1.ResourceName) string {
+	for _, fit := range rooms {
+		if pods, err := pod.Snap.PodsOf(fit.Node.Name); err == nil && facts.IsExtendedResource(name) && facts.DevicePlugin(pods, name) != nil {
+			return fit.Node.Name
 		}
 	}
 	return ""
@@ -371,10 +381,11 @@ func amountText(name corev1.ResourceName, v int64) string {
 
 // unhealthy returns the node with the most unhealthy devices, and its total of devices.
 func unhealthy(rooms []facts.Fit, name corev1.ResourceName) (node *corev1.Node, all int64) {
-	for _, r := range rooms {
-		has := check.CountedAmount(name, r.Node.Status.Capacity[name])
-		if facts.IsExtendedResource(name) && has > all && has > check.CountedAmount(name, r.Node.Status.Allocatable[name]) {
-			node, all = r.Node, has
+	for _, fit := range rooms {
+		has := check.CountedAmount(name, fit.Node.Status.Capacity[name])
+		if facts.IsExtendedResource(name) && has > all && has > check.CountedAmount(name, fit.Node.Status.Allocatable[name]) {
+			node = fit.Node
+			all = has
 		}
 	}
 	return node, all

@@ -74,7 +74,8 @@ func TestRoomOnNodes(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			waiting := bundletest.Whole("a", 5, "1")
-			waiting.Spec.NodeName, waiting.Status = "", corev1.PodStatus{Phase: corev1.PodPending}
+			waiting.Spec.NodeName = ""
+			waiting.Status = corev1.PodStatus{Phase: corev1.PodPending}
 			other := bundletest.Whole("b", 1, "2")
 			other.Namespace = "kube-system"
 			b := bundletest.OnMachine(bundletest.Adjacent(8, 2, 8, 8), nil, "0-7", nil, waiting, other)(t)
@@ -82,9 +83,11 @@ func TestRoomOnNodes(t *testing.T) {
 			c.edit(b)
 			n := facts.NewNode(b.Open(), "", time.Time{})
 			got := explainCapacity(facts.NewPod(n, b.Pod()), c.message)
-			figures, because, remedies := got.figures, got.because, check.Finding{Remedies: got.remedies}.Output().Remedies
+			figures := got.figures
+			because := got.because
+			remedies := check.Finding{Remedies: got.remedies}.Output().Remedies
 			said, _ := json.Marshal([]any{figures, remedies})
-			if c.want == "" && len(figures)+len(remedies) > 0 || !strings.Contains(string(said), c.want) {
+			if (c.want == "" && len(figures)+len(remedies) > 0) || !strings.Contains(string(said), c.want) {
 				t.Errorf("%s, want %q", said, c.want)
 			}
 			if len(figures) > 0 && len(because) == 0 {

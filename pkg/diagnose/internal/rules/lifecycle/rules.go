@@ -14,11 +14,11 @@ var podRule = check.Registry(&PodRules)
 
 // unusual runs a rule on each wait of its code that lasts longer than a healthy pod's.
 func unusual(code report.Code, rule func(*facts.Pod, Wait) check.Finding) func(*facts.Pod) []check.Finding {
-	return func(c *facts.Pod) []check.Finding {
+	return func(pod *facts.Pod) []check.Finding {
 		var out []check.Finding
-		for _, w := range WaitsOf(c) {
-			if w.Code == code && w.Unusual(c) {
-				out = append(out, rule(c, w))
+		for _, w := range WaitsOf(pod) {
+			if w.Code == code && w.Unusual(pod) {
+				out = append(out, rule(pod, w))
 			}
 		}
 		return out

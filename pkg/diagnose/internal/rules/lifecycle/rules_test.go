@@ -27,8 +27,8 @@ func age(d time.Duration) func(*bundletest.Bundle) {
 
 func waiting(reason, message string) func(*bundletest.Bundle) {
 	return func(b *bundletest.Bundle) {
-		k := &b.Pod().Status.ContainerStatuses[0]
-		*k = corev1.ContainerStatus{Name: k.Name, State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason, Message: message}}}
+		status := &b.Pod().Status.ContainerStatuses[0]
+		*status = corev1.ContainerStatus{Name: status.Name, State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason, Message: message}}}
 	}
 }
 
@@ -53,14 +53,15 @@ func ended(reason string, code int32, before time.Duration) func(*bundletest.Bun
 	return func(b *bundletest.Bundle) {
 		at := metav1.NewTime(facts.NewNode(b.Open(), "", time.Time{}).At.Add(-before))
 		b.Pod().Status.Phase = corev1.PodRunning
-		k := &b.Pod().Status.ContainerStatuses[0]
-		*k = corev1.ContainerStatus{Name: k.Name, ContainerID: "containerd://0d1f", State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{Reason: reason, ExitCode: code, FinishedAt: at}}}
+		status := &b.Pod().Status.ContainerStatuses[0]
+		*status = corev1.ContainerStatus{Name: status.Name, ContainerID: "containerd://0d1f", State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{Reason: reason, ExitCode: code, FinishedAt: at}}}
 	}
 }
 
 func unscheduled(reason, message string) func(*bundletest.Bundle) {
 	return func(b *bundletest.Bundle) {
-		b.Pod().Spec.NodeName, b.Pod().Status.ContainerStatuses = "", nil
+		b.Pod().Spec.NodeName = ""
+		b.Pod().Status.ContainerStatuses = nil
 		b.Pod().Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: reason, Message: message}}
 	}
 }
@@ -100,7 +101,7 @@ func TestGone(t *testing.T) {
 		b.Events = []corev1.Event{e}
 		pod := PodOfEvents("shop", "web", b.Events)
 		found := ByEvents(facts.NewPodWithoutCgroups(facts.NewNode(b.Open(), pod.Spec.NodeName, time.Time{}), pod), true)
-		if (len(found) > 0) != (m[3] != "") || len(found) > 0 && (found[0].State != "gone" || string(found[0].Reason) != m[3]) {
+		if (len(found) > 0) != (m[3] != "") || (len(found) > 0 && (found[0].State != "gone" || string(found[0].Reason) != m[3])) {
 			t.Errorf("%s: %+v", m[2], found)
 		}
 	}
@@ -113,7 +114,8 @@ func startingFamily() bundletest.Family {
 	noSecret := `MountVolume.SetUp failed for volume "tls" : secret "tls" not found`
 	f := bundletest.Family{Name: "starting", Codes: bundletest.Codes[*facts.Pod, *facts.Node](PodRules, nil), Cases: []bundletest.RuleCase{
 		{Name: "only an event tells, as of old schedulers", Edit: pending(func(b *bundletest.Bundle) {
-			b.Pod().Spec.NodeName, b.Pod().Status.Conditions = "", nil
+			b.Pod().Spec.NodeName = ""
+			b.Pod().Status.Conditions = nil
 			b.Event("FailedScheduling", "", "Failed for reason PodFitsResources and possibly others", b.Pod().CreationTimestamp.Add(time.Minute))
 		}, age(10*time.Minute)), Want: []string{"pod-unschedulable@ proven"}, Text: []string{"InsufficientResources"}},
 		{Name: "no room", Edit: pending(unscheduled("Unschedulable", full), age(10*time.Minute)), Want: []string{"pod-unschedulable@ proven"},
@@ -269,7 +271,9 @@ func volumeUsedOn(node string, ready corev1.ConditionStatus) func(*bundletest.Bu
 			p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web-" + hash, UID: "1", Controller: &yes}}
 		}
 		old := p.DeepCopy()
-		old.Name, old.UID, old.Spec.NodeName = "web-old", "2", node
+		old.Name = "web-old"
+		old.UID = "2"
+		old.Spec.NodeName = node
 		of(p, "bbb")
 		of(old, "aaa")
 		b.Pods = append(b.Pods, *old)
@@ -289,7 +293,8 @@ func withOlderReplica(b *bundletest.Bundle) {
 	b.Pod().OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "StatefulSet", Name: "web", UID: "1", Controller: &yes}}
 	b.Container("app").Image = "example.com/web:2"
 	old := b.Pod().DeepCopy()
-	old.Name, old.UID = "web-old", "2"
+	old.Name = "web-old"
+	old.UID = "2"
 	old.CreationTimestamp = metav1.NewTime(old.CreationTimestamp.Add(-time.Hour))
 	old.Spec.Containers[0].Image = "example.com/web:1"
 	old.Status.ContainerStatuses[0].State = corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}
@@ -298,8 +303,8 @@ func withOlderReplica(b *bundletest.Bundle) {
 
 func findings(b *bundletest.Bundle, _ bool) []report.Finding {
 	b.T.Helper()
-	e := facts.NewNode(b.Open(), b.Pod().Spec.NodeName, time.Time{})
-	found := check.Apply(PodRules, facts.NewPod(e, b.Pod()))
+	node := facts.NewNode(b.Open(), b.Pod().Spec.NodeName, time.Time{})
+	found := check.Apply(PodRules, facts.NewPod(node, b.Pod()))
 	check.Order(found)
 	out := check.Output(found)
 	bundletest.Answered(b.T, out)

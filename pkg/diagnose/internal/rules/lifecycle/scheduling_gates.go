@@ -29,17 +29,17 @@ var gates = []gate{
 }
 
 // gated names the controller behind a scheduling gate, and where to see its reason.
-func gated(c *facts.Pod, name string) (message string, remedy check.Remedy) {
+func gated(pod *facts.Pod, name string) (message string, remedy check.Remedy) {
 	for _, g := range gates {
 		if name != g.name && !(strings.HasSuffix(g.name, "/") && strings.HasPrefix(name, g.name)) {
 			continue
 		}
-		if queue := c.Object.Labels["kueue.x-k8s.io/queue-name"]; queue != "" && strings.HasPrefix(name, "kueue.") {
+		if queue := pod.Object.Labels["kueue.x-k8s.io/queue-name"]; queue != "" && strings.HasPrefix(name, "kueue.") {
 			g.waits += " (queue " + queue + ")"
 		}
 		remedy = check.Remedy{Summary: g.fix}
 		if g.resource != "" {
-			remedy.Steps = change.Inspect(c.Object.Namespace, "describe", g.resource)
+			remedy.Steps = change.Inspect(pod.Object.Namespace, "describe", g.resource)
 		}
 		return g.waits, remedy
 	}

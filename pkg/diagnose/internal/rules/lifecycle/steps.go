@@ -37,7 +37,7 @@ var steps = map[string]func(*facts.Pod) change.Steps{
 	"ListTaints":            inCluster("get", "nodes", "-o", "custom-columns=NODE:.metadata.name,TAINTS:.spec.taints[*].key"),
 	"ListWebhooks":          listWebhooks,
 	"UntaintControlPlane":   untaintControlPlane,
-	"WhatIf":                func(c *facts.Pod) change.Steps { return whatIf(c, "-l", "kubernetes.io/os=linux") },
+	"WhatIf":                func(pod *facts.Pod) change.Steps { return whatIf(pod, "-l", "kubernetes.io/os=linux") },
 }
 
 var (
@@ -53,22 +53,22 @@ func inCluster(args ...string) func(*facts.Pod) change.Steps {
 }
 
 func inNamespace(args ...string) func(*facts.Pod) change.Steps {
-	return func(c *facts.Pod) change.Steps { return change.Inspect(c.Object.Namespace, args...) }
+	return func(pod *facts.Pod) change.Steps { return change.Inspect(pod.Object.Namespace, args...) }
 }
 
-func listFilteringEvents(c *facts.Pod) change.Steps {
-	return change.Inspect(c.Object.Namespace, "get", "events", "--field-selector", "reason=FilteringFailed,involvedObject.name="+c.Object.Name)
+func listFilteringEvents(pod *facts.Pod) change.Steps {
+	return change.Inspect(pod.Object.Namespace, "get", "events", "--field-selector", "reason=FilteringFailed,involvedObject.name="+pod.Object.Name)
 }
 
 // whatIf replays the pod on the nodes that the flags select.
-func whatIf(c *facts.Pod, flags ...string) change.Steps {
-	return change.Plugin("whatif", "pod/"+c.Object.Name, "-n", c.Object.Namespace).Flags(flags...).Flags("--access=api")
+func whatIf(pod *facts.Pod, flags ...string) change.Steps {
+	return change.Plugin("whatif", "pod/"+pod.Object.Name, "-n", pod.Object.Namespace).Flags(flags...).Flags("--access=api")
 }
 
 // listLabels shows the node labels that the pod selects or spreads over.
-func listLabels(c *facts.Pod) change.Steps {
-	keys := selectorKeys(c.Object)
-	for _, s := range c.Object.Spec.TopologySpreadConstraints {
+func listLabels(pod *facts.Pod) change.Steps {
+	keys := selectorKeys(pod.Object)
+	for _, s := range pod.Object.Spec.TopologySpreadConstraints {
 		keys = append(keys, s.TopologyKey)
 	}
 	if len(keys) == 0 {
@@ -78,8 +78,8 @@ func listLabels(c *facts.Pod) change.Steps {
 }
 
 // untaintControlPlane opens the first tainted control plane node to workloads.
-func untaintControlPlane(c *facts.Pod) change.Steps {
-	nodes, _ := c.Snap.Nodes()
+func untaintControlPlane(pod *facts.Pod) change.Steps {
+	nodes, _ := pod.Snap.Nodes()
 	for i := range nodes {
 		for _, t := range nodes[i].Spec.Taints {
 			if slices.Contains(platform.ControlPlaneRoles, t.Key) {
@@ -87,7 +87,7 @@ func untaintControlPlane(c *facts.Pod) change.Steps {
 			}
 		}
 	}
-	return listNodes(c)
+	return listNodes(pod)
 }
 
 // deletePod is a fix that works by making a controller recreate a pod.

@@ -17,18 +17,19 @@ var (
 // StillWaiting quotes what a pod waits for, where it has no problem and the wait is not unusually long yet.
 var StillWaiting = check.Combiner[*facts.Pod]{Codes: []report.Code{report.EvidenceMissing}, Combine: stillWaiting}
 
-func stillWaiting(c *facts.Pod, findings []check.Finding) []check.Finding {
+func stillWaiting(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	if slices.ContainsFunc(findings, func(f check.Finding) bool { return f.Severity != report.Info || f.Code == report.CrashLoopBackOff }) {
 		return findings
 	}
-	for _, w := range WaitsOf(c) {
-		otherContainer := c.Only != "" && w.Container != "" && c.Only != w.Container
-		if w.Unusual(c) || otherContainer {
+	for _, w := range WaitsOf(pod) {
+		otherContainer := pod.Only != "" && w.Container != "" && pod.Only != w.Container
+		if w.Unusual(pod) || otherContainer {
 			continue
 		}
-		f := w.Finding(c, report.EvidenceMissing)
-		f.Role, f.State = report.RoleCause, stateNotStarted
-		if c.Object.Spec.NodeName == "" {
+		f := w.Finding(pod, report.EvidenceMissing)
+		f.Role = report.RoleCause
+		f.State = stateNotStarted
+		if pod.Object.Spec.NodeName == "" {
 			f.State = stateNotScheduled
 		}
 		return append(findings, f)

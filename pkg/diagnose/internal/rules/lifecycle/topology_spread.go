@@ -26,13 +26,13 @@ type domain struct {
 
 // spreadOver counts the pods of a topology spread constraint by domain, as the scheduler does:
 // nodes that the pod does not select are left out, and tainted ones are not unless it says so.
-func spreadOver(c *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []corev1.Node, others []scheduledPod) map[string]*domain {
+func spreadOver(pod *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []corev1.Node, others []scheduledPod) map[string]*domain {
 	selector, err := metav1.LabelSelectorAsSelector(s.LabelSelector)
 	if err != nil {
 		return nil
 	}
 	for _, key := range s.MatchLabelKeys { // from 1.34 on the selector has them already
-		if value, ok := c.Object.Labels[key]; ok {
+		if value, ok := pod.Object.Labels[key]; ok {
 			if r, err := labels.NewRequirement(key, "=", []string{value}); err == nil {
 				selector = selector.Add(*r)
 			}
@@ -48,8 +48,8 @@ func spreadOver(c *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []corev1
 	for i := range nodes {
 		n := &nodes[i]
 		value, ok := n.Labels[s.TopologyKey]
-		_, barred := facts.UntoleratedTaint(c.Object, n)
-		excludedByAffinity := honors(s.NodeAffinityPolicy, corev1.NodeInclusionPolicyHonor) && !facts.MatchesNodeAffinity(c.Object, n)
+		_, barred := facts.UntoleratedTaint(pod.Object, n)
+		excludedByAffinity := honors(s.NodeAffinityPolicy, corev1.NodeInclusionPolicyHonor) && !facts.MatchesNodeAffinity(pod.Object, n)
 		excludedByTaint := honors(s.NodeTaintsPolicy, corev1.NodeInclusionPolicyIgnore) && barred
 		if !ok || excludedByAffinity || excludedByTaint {
 			continue
@@ -59,10 +59,11 @@ func spreadOver(c *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []corev1
 			d = &domain{}
 			out[value] = d
 		}
-		d.nodes, d.open = append(d.nodes, n), d.open || facts.IsNodeEligible(c.Object, n)
-		for _, o := range others {
-			counted := o.pod.Namespace == c.Object.Namespace && o.pod.DeletionTimestamp == nil
-			if o.node == n && counted && selector.Matches(labels.Set(o.pod.Labels)) {
+		d.nodes = append(d.nodes, n)
+		d.open = d.open || facts.IsNodeEligible(pod.Object, n)
+		for _, scheduled := range others {
+			counted := scheduled.pod.Namespace == pod.Object.Namespace && scheduled.pod.DeletionTimestamp == nil
+			if scheduled.node == n && counted && selector.Matches(labels.Set(scheduled.pod.Labels)) {
 				d.pods++
 			}
 		}
@@ -71,15 +72,15 @@ func spreadOver(c *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []corev1
 }
 
 // unevenSpread counts the pods per domain for the constraint that excludes the most nodes, and names the domains that remain.
-func unevenSpread(c *facts.Pod) (detail, bool) {
-	nodes, ok := clusterNodes(c)
-	if !ok || c.Snap.Partial("cluster/pods.json") != nil {
+func unevenSpread(pod *facts.Pod) (detail, bool) {
+	nodes, ok := clusterNodes(pod)
+	if !ok || pod.Snap.Partial("cluster/pods.json") != nil {
 		return detail{}, false
 	}
-	others := scheduledPods(c, nodes)
-	for i := range c.Object.Spec.TopologySpreadConstraints {
-		s := &c.Object.Spec.TopologySpreadConstraints[i]
-		domains := spreadOver(c, s, nodes, others)
+	others := scheduledPods(pod, nodes)
+	for i := range pod.Object.Spec.TopologySpreadConstraints {
+		s := &pod.Object.Spec.TopologySpreadConstraints[i]
+		domains := spreadOver(pod, s, nodes, others)
 		if s.WhenUnsatisfiable != corev1.DoNotSchedule || len(domains) == 0 {
 			continue
 		}
@@ -88,18 +89,20 @@ func unevenSpread(c *facts.Pod) (detail, bool) {
 			least = 0
 		}
 		self := 0 // it counts itself, where the selector has it
-		if selector, err := metav1.LabelSelectorAsSelector(s.LabelSelector); err == nil && selector.Matches(labels.Set(c.Object.Labels)) {
+		if selector, err := metav1.LabelSelectorAsSelector(s.LabelSelector); err == nil && selector.Matches(labels.Set(pod.Object.Labels)) {
 			self = 1
 		}
 		var counts, may []string
-		open, barred := false, 0
+		open := false
+		barred := 0
 		for _, name := range slices.SortedFunc(maps.Keys(domains), func(a, b string) int {
 			return cmp.Or(cmp.Compare(domains[a].pods, domains[b].pods), cmp.Compare(a, b))
 		}) {
 			d := domains[name]
 			counts = append(counts, fmt.Sprintf("%s %d", name, d.pods))
 			if d.pods+self-least <= int(s.MaxSkew) {
-				may, open = append(may, name), open || d.open
+				may = append(may, name)
+				open = open || d.open
 			} else {
 				barred++
 			}
@@ -107,12 +110,12 @@ func unevenSpread(c *facts.Pod) (detail, bool) {
 		if barred == 0 {
 			continue
 		}
-		return spreadDetail(c, s, counts, may, open), true
+		return spreadDetail(pod, s, counts, may, open), true
 	}
 	return detail{}, false
 }
 
-func spreadDetail(c *facts.Pod, s *corev1.TopologySpreadConstraint, counts, may []string, open bool) detail {
+func spreadDetail(pod *facts.Pod, s *corev1.TopologySpreadConstraint, counts, may []string, open bool) detail {
 	const most = 4
 	if len(counts) > most {
 		counts = append(counts[:most:most], "…")
@@ -120,7 +123,7 @@ func spreadDetail(c *facts.Pod, s *corev1.TopologySpreadConstraint, counts, may 
 	where := names(may, 2)
 	d := detail{
 		figures: []report.Figure{{Name: "spread", Text: check.Truncate(fmt.Sprintf("%s; maxSkew %d", strings.Join(counts, ", "), s.MaxSkew), maxReasonLength/2)}},
-		because: []report.Evidence{c.PodField("spec.topologySpreadConstraints["+s.TopologyKey+"]", fmt.Sprintf("maxSkew %d", s.MaxSkew), "pods by "+s.TopologyKey+": "+strings.Join(counts, ", "))},
+		because: []report.Evidence{pod.PodField("spec.topologySpreadConstraints["+s.TopologyKey+"]", fmt.Sprintf("maxSkew %d", s.MaxSkew), "pods by "+s.TopologyKey+": "+strings.Join(counts, ", "))},
 	}
 	switch {
 	case len(may) == 0:
@@ -132,7 +135,7 @@ func spreadDetail(c *facts.Pod, s *corev1.TopologySpreadConstraint, counts, may 
 	default:
 		d.headline = fmt.Sprintf("topology spread requires %s, where no node fits it", where)
 		room := fmt.Sprintf("Free capacity on %s or add a node there", where)
-		if len(facts.AntiAffinity(c.Object)) > 0 {
+		if len(facts.AntiAffinity(pod.Object)) > 0 {
 			room = fmt.Sprintf("Add a node to %s, because its anti-affinity may exclude the existing ones", where)
 		}
 		d.remedy = check.Remedy{Summary: room + "."}

@@ -26,23 +26,23 @@ var (
 )
 
 // unusableClaim explains a PVC that is missing, unbound, owned by another pod or in use.
-func unusableClaim(c *facts.Pod, message string) (detail, bool) {
-	namespace := c.Object.Namespace
+func unusableClaim(pod *facts.Pod, message string) (detail, bool) {
+	namespace := pod.Object.Namespace
 	if readWriteOncePodError.MatchString(message) {
-		return readWriteOncePodHolder(c)
+		return readWriteOncePodHolder(pod)
 	}
 	if m := noClaim().FindStringSubmatch(message); m != nil {
-		d, ok := deletedStatefulSetClaim(c)
+		d, ok := deletedStatefulSetClaim(pod)
 		if !ok {
-			d.remedy = check.Remedy{Summary: "Create it, or correct its name in the pod template. These are there:", Steps: listClaims(c)}
+			d.remedy = check.Remedy{Summary: "Create it, or correct its name in the pod template. These are there:", Steps: listClaims(pod)}
 		}
 		d.headline = check.Truncate("there is no PersistentVolumeClaim "+m[1], check.LongestHeadline)
 		return d.identified(pvcNotFound, m[1], "create the PVC"), true
 	}
 	if claimFree.MatchString(message) {
-		d, ok := unboundClaim(c)
+		d, ok := unboundClaim(pod)
 		if !ok {
-			d.remedy = check.Remedy{Summary: "Check why no volume was provisioned for the PVC. Its StorageClass may be missing, or the provisioner may be down.", Steps: describeClaims(c)}
+			d.remedy = check.Remedy{Summary: "Check why no volume was provisioned for the PVC. Its StorageClass may be missing, or the provisioner may be down.", Steps: describeClaims(pod)}
 		}
 		return orUnbound(d), true
 	}
@@ -56,16 +56,18 @@ func unusableClaim(c *facts.Pod, message string) (detail, bool) {
 
 // orUnbound completes a detail that says no more than that the PVC is not bound.
 func orUnbound(d detail) detail {
-	d.reason, d.shortFix, d.headline = cmp.Or(d.reason, unboundPVC), cmp.Or(d.shortFix, "bind the PVC"), cmp.Or(d.headline, "the pod's PVC is not bound")
+	d.reason = cmp.Or(d.reason, unboundPVC)
+	d.shortFix = cmp.Or(d.shortFix, "bind the PVC")
+	d.headline = cmp.Or(d.headline, "the pod's PVC is not bound")
 	return d
 }
 
 var volumeAffinityError = regexp.MustCompile(`no matching NodeSelectorTerms|NodeAffinity check failed`)
 
 // volumeAffinityConflict explains a pod that bypassed the scheduler, on a node outside its volume's node affinity.
-func volumeAffinityConflict(c *facts.Pod, message string) (detail, bool) {
-	of := namedVolume(c, message)
-	if !volumeAffinityError.MatchString(message) || of.stored == nil || c.Node.Object == nil {
+func volumeAffinityConflict(pod *facts.Pod, message string) (detail, bool) {
+	of := namedVolume(pod, message)
+	if !volumeAffinityError.MatchString(message) || of.stored == nil || pod.Node.Object == nil {
 		return detail{}, false
 	}
 	key, values := placeOf(of.stored)
@@ -74,7 +76,7 @@ func volumeAffinityConflict(c *facts.Pod, message string) (detail, bool) {
 	}
 	d := detail{reason: "VolumeNodeAffinityConflict", shortFix: "reschedule the pod", because: []report.Evidence{{Source: "api:persistentvolumes/" + of.stored.Name, Field: "spec.nodeAffinity", Value: key + "=" + check.Join(values), Means: "where the volume is"}},
 		remedy: check.Remedy{Summary: "Delete the pod, so that the scheduler puts it where the volume is. If nodeName or a DaemonSet pins it to this node, remove nodeName or use a volume that all nodes can reach."}}
-	at := placeLabel(c.Node.Object, key)
+	at := placeLabel(pod.Node.Object, key)
 	switch {
 	case key == corev1.LabelHostname:
 		d.headline = fmt.Sprintf("its volume is on node %s, not on this one", check.Join(values[:min(len(values), 3)]))
@@ -92,9 +94,9 @@ func volumeAffinityConflict(c *facts.Pod, message string) (detail, bool) {
 const fsGroupInProgress = "VolumePermissionChangeInProgress"
 
 // applyingFSGroup explains a volume with so many files that applying fsGroup exceeds the mount timeout.
-func applyingFSGroup(c *facts.Pod, _ string) (detail, bool) {
-	events := c.PodEvents(fsGroupInProgress)
-	if len(events) == 0 || c.At.Sub(facts.LastSeen(events[len(events)-1])) > passing.Rollout {
+func applyingFSGroup(pod *facts.Pod, _ string) (detail, bool) {
+	events := pod.PodEvents(fsGroupInProgress)
+	if len(events) == 0 || pod.At.Sub(facts.LastSeen(events[len(events)-1])) > passing.Rollout {
 		return detail{}, false
 	}
 	return detail{reason: fsGroupInProgress, shortFix: "set fsGroupChangePolicy", headline: "the kubelet still changes the owner of all files on its volume",
@@ -103,8 +105,8 @@ func applyingFSGroup(c *facts.Pod, _ string) (detail, bool) {
 }
 
 // inspectStorage gives advice by storage type, for a mount that times out without a cause.
-func inspectStorage(c *facts.Pod, of volumeRef) check.Remedy {
-	if r, ok := slowFSGroup(c, of); ok {
+func inspectStorage(pod *facts.Pod, of volumeRef) check.Remedy {
+	if r, ok := slowFSGroup(pod, of); ok {
 		return r
 	}
 	switch driver := of.driver(); {
@@ -114,13 +116,13 @@ func inspectStorage(c *facts.Pod, of volumeRef) check.Remedy {
 		at := of.stored.Spec.CSI.VolumeAttributes
 		return inspectNFS(&corev1.NFSVolumeSource{Server: at["server"], Path: cmp.Or(at["share"], "its share")})
 	case driver != "":
-		r := nodefix.ListPodsRemedy(c.Node)
+		r := nodefix.ListPodsRemedy(pod.Node)
 		r.Summary = fmt.Sprintf("Check whether the pod of the storage driver %s runs on the node, and what it logs.", driver)
 		return r
 	case of.claim != nil && of.claim.Status.Phase == corev1.ClaimBound:
-		return check.Remedy{Summary: "The PVC is bound. Check the kubelet's log for why the volume is not mounted.", Steps: nodefix.ReadKubeletLog(c.Node)}
+		return check.Remedy{Summary: "The PVC is bound. Check the kubelet's log for why the volume is not mounted.", Steps: nodefix.ReadKubeletLog(pod.Node)}
 	}
-	return check.Remedy{Summary: "Check whether its PVCs are bound, and the storage driver's events for them.", Steps: describeClaims(c)}
+	return check.Remedy{Summary: "Check whether its PVCs are bound, and the storage driver's events for them.", Steps: describeClaims(pod)}
 }
 
 func inspectNFS(v *corev1.NFSVolumeSource) check.Remedy {
@@ -128,19 +130,19 @@ func inspectNFS(v *corev1.NFSVolumeSource) check.Remedy {
 }
 
 // slowFSGroup suggests fsGroupChangePolicy if an attached volume times out and the kubelet applies fsGroup to every file.
-func slowFSGroup(c *facts.Pod, of volumeRef) (check.Remedy, bool) {
-	s := c.Object.Spec.SecurityContext
+func slowFSGroup(pod *facts.Pod, of volumeRef) (check.Remedy, bool) {
+	s := pod.Object.Spec.SecurityContext
 	hasFSGroup := s != nil && s.FSGroup != nil
 	always := hasFSGroup && (s.FSGroupChangePolicy == nil || *s.FSGroupChangePolicy == corev1.FSGroupChangeAlways)
 	bound := of.claim != nil && of.claim.Status.Phase == corev1.ClaimBound
-	if !always || !bound || len(c.PodEvents("SuccessfulAttachVolume")) == 0 {
+	if !always || !bound || len(pod.PodEvents("SuccessfulAttachVolume")) == 0 {
 		return check.Remedy{}, false
 	}
-	return check.Remedy{Summary: "If the volume has many files, applying fsGroup is slow: set securityContext.fsGroupChangePolicy: OnRootMismatch. Otherwise check the kubelet's log.", Steps: nodefix.ReadKubeletLog(c.Node)}, true
+	return check.Remedy{Summary: "If the volume has many files, applying fsGroup is slow: set securityContext.fsGroupChangePolicy: OnRootMismatch. Otherwise check the kubelet's log.", Steps: nodefix.ReadKubeletLog(pod.Node)}, true
 }
 
 // mountedSince reports whether a failure is resolved: a later event no longer lists its volume as unmounted.
-func mountedSince(c *facts.Pod, failure, later corev1.Event) bool {
+func mountedSince(pod *facts.Pod, failure, later corev1.Event) bool {
 	m := volumeSpecName().FindStringSubmatch(failure.Message)
 	if m == nil {
 		m = volumeName().FindStringSubmatch(failure.Message)
@@ -151,39 +153,41 @@ func mountedSince(c *facts.Pod, failure, later corev1.Event) bool {
 	if m == nil || !listsUnmounted || !facts.LastSeen(later).After(facts.LastSeen(failure)) {
 		return false
 	}
-	of := namedVolume(c, failure.Message).volume
-	identified := of != nil && (of.Name == m[1] || claimOf(c.Object, of) != "")
+	of := namedVolume(pod, failure.Message).volume
+	identified := of != nil && (of.Name == m[1] || claimOf(pod.Object, of) != "")
 	return identified && !slices.Contains(strings.Fields(list), of.Name)
 }
 
 // volumeCauseWithoutEvents finds a PVC that is missing, unbound or in use elsewhere from the objects, after the events have expired.
-func volumeCauseWithoutEvents(c *facts.Pod) (d detail, ok bool) {
-	claims, err := c.Snap.PersistentVolumeClaims()
+func volumeCauseWithoutEvents(pod *facts.Pod) (d detail, ok bool) {
+	claims, err := pod.Snap.PersistentVolumeClaims()
 	if err != nil {
 		return d, false
 	}
-	for _, name := range unboundOf(c) {
-		if slices.ContainsFunc(claims, func(p corev1.PersistentVolumeClaim) bool { return p.Namespace == c.Object.Namespace && p.Name == name }) {
-			d, ok = unboundClaim(c)
+	for _, name := range unboundOf(pod) {
+		if slices.ContainsFunc(claims, func(p corev1.PersistentVolumeClaim) bool {
+			return p.Namespace == pod.Object.Namespace && p.Name == name
+		}) {
+			d, ok = unboundClaim(pod)
 			return orUnbound(d), ok
 		}
 	}
-	holder := holderOfVolume(c)
+	holder := holderOfVolume(pod)
 	if holder == nil {
 		return d, false
 	}
 	held := claimNames(holder)
-	volumes, _ := c.Snap.PersistentVolumes()
+	volumes, _ := pod.Snap.PersistentVolumes()
 	for i := range claims {
 		claim := &claims[i]
-		if claim.Namespace != c.Object.Namespace || !slices.Contains(held, claim.Name) || !slices.Contains(claimNames(c.Object), claim.Name) {
+		if claim.Namespace != pod.Object.Namespace || !slices.Contains(held, claim.Name) || !slices.Contains(claimNames(pod.Object), claim.Name) {
 			continue
 		}
 		k := slices.IndexFunc(volumes, func(v corev1.PersistentVolume) bool { return v.Name == claim.Spec.VolumeName })
 		if k >= 0 && len(volumes[k].Spec.AccessModes) > 0 && !slices.ContainsFunc(volumes[k].Spec.AccessModes, func(m corev1.PersistentVolumeAccessMode) bool {
 			return m == corev1.ReadWriteMany || m == corev1.ReadOnlyMany
 		}) {
-			d = volumeInUse(heldBy(c, holder))
+			d = volumeInUse(heldBy(pod, holder))
 			d.because = []report.Evidence{{Source: "api:persistentvolumes/" + volumes[k].Name, Field: "spec.accessModes", Value: string(volumes[k].Spec.AccessModes[0]), Means: "one node at a time can have it"}}
 			return d, true
 		}

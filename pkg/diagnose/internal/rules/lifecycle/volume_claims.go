@@ -40,13 +40,13 @@ const maxProvisionerRetry = 15 * time.Minute
 var provisionerErrorPrefix = lazyregexp.New(`^(?i:failed to provision volume with StorageClass "[^"]{1,253}": )?(?:rpc error: code = \w+ desc = )?`)
 
 // unboundClaim explains an unbound PVC from its events, or else from the available PersistentVolumes.
-func unboundClaim(c *facts.Pod) (detail, bool) {
-	claims := unboundOf(c)
-	events := c.EventsOf(func(e *corev1.Event) bool {
+func unboundClaim(pod *facts.Pod) (detail, bool) {
+	claims := unboundOf(pod)
+	events := pod.EventsOf(func(e *corev1.Event) bool {
 		o := e.InvolvedObject
-		return o.Kind == "PersistentVolumeClaim" && o.Namespace == c.Object.Namespace && slices.Contains(claims, o.Name)
+		return o.Kind == "PersistentVolumeClaim" && o.Namespace == pod.Object.Namespace && slices.Contains(claims, o.Name)
 	}, "ProvisioningFailed", "FailedBinding", "ExternalProvisioning", "VolumeMismatch", "ProvisioningCleanupFailed")
-	if d, ok := waitsForScheduler(c, claims); ok {
+	if d, ok := waitsForScheduler(pod, claims); ok {
 		return d, true
 	}
 	if len(events) > 0 {
@@ -63,7 +63,8 @@ func unboundClaim(c *facts.Pod) (detail, bool) {
 		if !ok || i >= rank {
 			continue
 		}
-		best, rank = matched(c, m), i
+		best = matched(pod, m)
+		rank = i
 		best.because = []report.Evidence{facts.EventEvidence(e, "of claim "+e.InvolvedObject.Name)}
 		best.figures = []report.Figure{{Name: "claim", Text: check.Truncate(e.InvolvedObject.Name+": "+provisionerErrorPrefix().ReplaceAllString(e.Message, ""), maxReasonLength/2)}}
 	}
@@ -71,49 +72,51 @@ func unboundClaim(c *facts.Pod) (detail, bool) {
 		return best, true
 	}
 	// That event only says that no volume matches; the objects show why.
-	if d, ok := unmatchedClaim(c, claims); ok && (best.reason == "" || d.reason != unboundPVC) {
+	if d, ok := unmatchedClaim(pod, claims); ok && (best.reason == "" || d.reason != unboundPVC) {
 		return d, true
 	}
 	return best, best.reason != ""
 }
 
 // waitsForScheduler explains a WaitForFirstConsumer PVC whose pod bypassed the scheduler.
-func waitsForScheduler(c *facts.Pod, claims []string) (detail, bool) {
-	events := c.EventsOf(func(e *corev1.Event) bool {
+func waitsForScheduler(pod *facts.Pod, claims []string) (detail, bool) {
+	events := pod.EventsOf(func(e *corev1.Event) bool {
 		o := e.InvolvedObject
-		return o.Kind == "PersistentVolumeClaim" && o.Namespace == c.Object.Namespace && slices.Contains(claims, o.Name)
+		return o.Kind == "PersistentVolumeClaim" && o.Namespace == pod.Object.Namespace && slices.Contains(claims, o.Name)
 	}, "WaitForFirstConsumer")
-	if len(events) == 0 || c.Object.Spec.NodeName == "" {
+	if len(events) == 0 || pod.Object.Spec.NodeName == "" {
 		return detail{}, false
 	}
 	last := events[len(events)-1]
 	return detail{reason: "WaitForFirstConsumer", shortFix: "remove nodeName", headline: "its PVC waits for the scheduler, which nodeName bypasses",
-		because: []report.Evidence{facts.EventEvidence(last, "of claim "+last.InvolvedObject.Name), c.PodField("spec.nodeName", c.Object.Spec.NodeName, "a scheduler binds the claim before it sets it")},
+		because: []report.Evidence{facts.EventEvidence(last, "of claim "+last.InvolvedObject.Name), pod.PodField("spec.nodeName", pod.Object.Spec.NodeName, "a scheduler binds the claim before it sets it")},
 		remedy: check.Remedy{Summary: fmt.Sprintf("Remove nodeName from the pod template; the volume is provisioned only after scheduling. To keep this node, use the nodeSelector %s: %s.",
-			corev1.LabelHostname, c.Object.Spec.NodeName)}}, true
+			corev1.LabelHostname, pod.Object.Spec.NodeName)}}, true
 }
 
 // unboundOf lists the pod's PVCs that are not known to be bound.
-func unboundOf(c *facts.Pod) []string {
-	claims, _ := c.Snap.PersistentVolumeClaims()
-	return slices.DeleteFunc(claimNames(c.Object), func(name string) bool {
+func unboundOf(pod *facts.Pod) []string {
+	claims, _ := pod.Snap.PersistentVolumeClaims()
+	return slices.DeleteFunc(claimNames(pod.Object), func(name string) bool {
 		return slices.ContainsFunc(claims, func(p corev1.PersistentVolumeClaim) bool {
-			return p.Namespace == c.Object.Namespace && p.Name == name && p.Status.Phase == corev1.ClaimBound
+			return p.Namespace == pod.Object.Namespace && p.Name == name && p.Status.Phase == corev1.ClaimBound
 		})
 	})
 }
 
 // deletedStatefulSetClaim explains a StatefulSet pod whose PVC was deleted. Older controllers create PVCs only when they create the pod.
-func deletedStatefulSetClaim(c *facts.Pod) (detail, bool) {
-	owner := metav1.GetControllerOfNoCopy(c.Object)
+func deletedStatefulSetClaim(pod *facts.Pod) (detail, bool) {
+	owner := metav1.GetControllerOfNoCopy(pod.Object)
 	if owner == nil || owner.Kind != workload.StatefulSet.Kind {
 		return detail{}, false
 	}
-	claims, err := c.Snap.PersistentVolumeClaims()
-	for _, name := range claimNames(c.Object) {
-		there := err == nil && slices.ContainsFunc(claims, func(p corev1.PersistentVolumeClaim) bool { return p.Namespace == c.Object.Namespace && p.Name == name })
-		if !there && strings.HasSuffix(name, "-"+c.Object.Name) {
-			return detail{reason: pvcNotFound, shortFix: "recreate the pod", remedy: deletePod(c.Object, fmt.Sprintf("Delete the pod. StatefulSet %s recreates it and its PVCs.", owner.Name))}, true
+	claims, err := pod.Snap.PersistentVolumeClaims()
+	for _, name := range claimNames(pod.Object) {
+		there := err == nil && slices.ContainsFunc(claims, func(p corev1.PersistentVolumeClaim) bool {
+			return p.Namespace == pod.Object.Namespace && p.Name == name
+		})
+		if !there && strings.HasSuffix(name, "-"+pod.Object.Name) {
+			return detail{reason: pvcNotFound, shortFix: "recreate the pod", remedy: deletePod(pod.Object, fmt.Sprintf("Delete the pod. StatefulSet %s recreates it and its PVCs.", owner.Name))}, true
 		}
 	}
 	return detail{}, false
@@ -134,13 +137,13 @@ func classOf(claim *corev1.PersistentVolumeClaim) (class string, named bool) {
 }
 
 // unmatchedClaim compares an unbound PVC with the available PersistentVolumes.
-func unmatchedClaim(c *facts.Pod, names []string) (detail, bool) {
-	claims, err := c.Snap.PersistentVolumeClaims()
+func unmatchedClaim(pod *facts.Pod, names []string) (detail, bool) {
+	claims, err := pod.Snap.PersistentVolumeClaims()
 	if err != nil {
 		return detail{}, false
 	}
 	i := slices.IndexFunc(claims, func(p corev1.PersistentVolumeClaim) bool {
-		return p.Namespace == c.Object.Namespace && slices.Contains(names, p.Name) && p.Status.Phase != corev1.ClaimLost
+		return p.Namespace == pod.Object.Namespace && slices.Contains(names, p.Name) && p.Status.Phase != corev1.ClaimLost
 	})
 	if i < 0 {
 		return detail{}, false
@@ -162,11 +165,11 @@ func unmatchedClaim(c *facts.Pod, names []string) (detail, bool) {
 	for _, key := range provisionerAnnotations {
 		if by := claim.Annotations[key]; by != "" {
 			d.headline = check.Truncate(fmt.Sprintf("%s has not provisioned a volume for PVC %s", by, claim.Name), check.LongestHeadline)
-			d.remedy = check.Remedy{Summary: fmt.Sprintf("Check whether the pods of %s run, and what they log.", by), Steps: listAllPods(c)}
+			d.remedy = check.Remedy{Summary: fmt.Sprintf("Check whether the pods of %s run, and what they log.", by), Steps: listAllPods(pod)}
 			return d.identified("ExternalProvisioning", by, "check the provisioner"), true
 		}
 	}
-	volumes, err := c.Snap.PersistentVolumes()
+	volumes, err := pod.Snap.PersistentVolumes()
 	if err != nil {
 		return d, true
 	}
@@ -187,7 +190,8 @@ func unmatchedClaim(c *facts.Pod, names []string) (detail, bool) {
 				d.remedy.Summary = fmt.Sprintf("Make a StorageClass the default, or recreate the PVC with a storageClassName. Volume %s is free in class %s.", v.Name, its)
 				return d.identified("NoStorageClass", "", "set a StorageClass"), true
 			}
-			d.headline, d.remedy = check.Truncate(bars[0].headline, check.LongestHeadline), bars[0].remedy
+			d.headline = check.Truncate(bars[0].headline, check.LongestHeadline)
+			d.remedy = bars[0].remedy
 			d.because = append(d.because, report.Evidence{Source: "api:persistentvolumes/" + v.Name, Field: "status.phase", Value: string(v.Status.Phase)})
 			return d.identified("VolumeMismatch", v.Name, "match the PVC to its PV"), true
 		}
@@ -200,7 +204,9 @@ func bindingMismatches(v *corev1.PersistentVolume, claim *corev1.PersistentVolum
 	add := func(headline, fix string) {
 		bars = append(bars, detail{headline: headline, remedy: check.Remedy{Summary: fix}})
 	}
-	of, has, wants := v.Spec.ClaimRef, v.Spec.Capacity[corev1.ResourceStorage], claim.Spec.Resources.Requests[corev1.ResourceStorage]
+	of := v.Spec.ClaimRef
+	has := v.Spec.Capacity[corev1.ResourceStorage]
+	wants := claim.Spec.Resources.Requests[corev1.ResourceStorage]
 	class, _ := classOf(claim)
 	switch {
 	case v.Status.Phase == corev1.VolumeBound:

@@ -38,41 +38,42 @@ const doubleMountWarning = "Only if the machine is surely off: two that write to
 var outOfServiceTaintSince = version.MustParseGeneric("1.26")
 
 // heldElsewhere names the pod that holds a ReadWriteOnce volume on another node, and how to release it.
-func heldElsewhere(c *facts.Pod, message string) (headline string, figures []report.Figure, r check.Remedy, held bool) {
+func heldElsewhere(pod *facts.Pod, message string) (headline string, figures []report.Figure, r check.Remedy, held bool) {
 	if !multiAttachError.MatchString(message) {
 		return "", nil, r, false
 	}
 	isThisNode := func(machine string) bool {
-		return c.Node.Object != nil && (machine == c.Node.Name || strings.HasSuffix(c.Node.Object.Spec.ProviderID, "/"+machine))
+		return pod.Node.Object != nil && (machine == pod.Node.Name || strings.HasSuffix(pod.Node.Object.Spec.ProviderID, "/"+machine))
 	}
 	if m := usedByMachine().FindStringSubmatch(message); m != nil && isThisNode(m[1]+m[2]) {
 		return "the cloud has its disk attached to this node already, and the cluster has not", nil,
-			deletePod(c.Object, "Delete the pod, so that its volume is detached and reattached. If that does not help, detach the disk with the cloud provider."), true
+			deletePod(pod.Object, "Delete the pod, so that its volume is detached and reattached. If that does not help, detach the disk with the cloud provider."), true
 	}
-	holder := holderOfVolume(c)
+	holder := holderOfVolume(pod)
 	if holder == nil {
-		headline, figures, r = heldWithoutPod(c, message)
+		headline, figures, r = heldWithoutPod(pod, message)
 		return headline, figures, r, true
 	}
-	headline, figures, r = heldBy(c, holder)
+	headline, figures, r = heldBy(pod, holder)
 	return headline, figures, r, true
 }
 
 // heldBy explains how to release a volume that a pod on another node uses.
-func heldBy(c *facts.Pod, holder *corev1.Pod) (headline string, figures []report.Figure, r check.Remedy) {
-	on, name := holder.Spec.NodeName, holder.Name
+func heldBy(pod *facts.Pod, holder *corev1.Pod) (headline string, figures []report.Figure, r check.Remedy) {
+	on := holder.Spec.NodeName
+	name := holder.Name
 	figures = []report.Figure{{Name: "used by", Text: fmt.Sprintf("%s on %s", name, on)}}
-	if node, err := c.Snap.NodeNamed(on); err == nil && node != nil && isUnreachable(node) {
+	if node, err := pod.Snap.NodeNamed(on); err == nil && node != nil && isUnreachable(node) {
 		headline = check.Truncate(fmt.Sprintf("node %s has its volume and does not answer", on), check.LongestHeadline)
-		return headline, figures, detachFromUnreachable(c, node, name)
+		return headline, figures, detachFromUnreachable(pod, node, name)
 	}
 	headline = check.Truncate(fmt.Sprintf("pod %s still has its volume on another node", name), check.LongestHeadline)
-	ref, owned := workload.Of(&c.Object.ObjectMeta)
+	ref, owned := workload.Of(&pod.Object.ObjectMeta)
 	other, _ := workload.Of(&holder.ObjectMeta)
-	ends, old := useRecreateStrategy(c, holder)
+	ends, old := useRecreateStrategy(pod, holder)
 	switch {
 	case holder.DeletionTimestamp != nil:
-		return headline, figures, check.Remedy{Summary: "That pod is terminating. Check why that takes so long.", Steps: change.ExplainPod(c.Object.Namespace, name)}
+		return headline, figures, check.Remedy{Summary: "That pod is terminating. Check why that takes so long.", Steps: change.ExplainPod(pod.Object.Namespace, name)}
 	case old:
 		return headline, figures, ends
 	case owned && ref.String() == other.String():
@@ -82,18 +83,18 @@ func heldBy(c *facts.Pod, holder *corev1.Pod) (headline string, figures []report
 }
 
 // heldWithoutPod is a volume that another node has, where no pod is known that uses it there.
-func heldWithoutPod(c *facts.Pod, message string) (headline string, figures []report.Figure, r check.Remedy) {
+func heldWithoutPod(pod *facts.Pod, message string) (headline string, figures []report.Figure, r check.Remedy) {
 	if m := usedByPods().FindStringSubmatch(message); m != nil {
 		return check.Truncate(fmt.Sprintf("pod %s still has its volume on another node", m[1]), check.LongestHeadline), nil, check.Remedy{
 			Summary: "Only one node at a time can have the volume: end that pod, have both on one node, or use a volume of ReadWriteMany.",
-			Steps:   change.InspectNamed(c.Object.Namespace, "get", []string{"pod", m[1]}, "-o", "wide")}
+			Steps:   change.InspectNamed(pod.Object.Namespace, "get", []string{"pod", m[1]}, "-o", "wide")}
 	}
 	if ofOtherWorld.MatchString(message) {
 		return "a pod of another namespace has the disk of its volume", nil, check.Remedy{
 			Summary: "Two PersistentVolumes name the same disk: give each claim a disk of its own, or end the other pod.", Steps: change.Inspect("", "get", "persistentvolumes", "-o", "wide")}
 	}
-	of := namedVolume(c, message)
-	on, there := machineWith(c, of, message)
+	of := namedVolume(pod, message)
+	on, there := machineWith(pod, of, message)
 	attachments := check.Remedy{
 		Summary: "Stop the pod that uses the volume there. If there is none or the node is gone, find that node's stale VolumeAttachment by the volume's name and delete it.",
 		Steps:   change.Inspect("", "get", "volumeattachments")}
@@ -109,7 +110,7 @@ func heldWithoutPod(c *facts.Pod, message string) (headline string, figures []re
 		attachments.Summary = "Detach the disk from that machine in the cloud, if it is still there, and delete what is left over of it here: its VolumeAttachment."
 		return check.Truncate(fmt.Sprintf("%s still has its volume, and is no node of the cluster", on), check.LongestHeadline), figures, attachments
 	case isUnreachable(there):
-		return check.Truncate(fmt.Sprintf("node %s has its volume and does not answer", on), check.LongestHeadline), figures, detachFromUnreachable(c, there, "")
+		return check.Truncate(fmt.Sprintf("node %s has its volume and does not answer", on), check.LongestHeadline), figures, detachFromUnreachable(pod, there, "")
 	}
 	if stillMounted.MatchString(message) {
 		return check.Truncate(fmt.Sprintf("node %s still has its volume mounted", on), check.LongestHeadline), figures, check.Remedy{
@@ -121,14 +122,14 @@ func heldWithoutPod(c *facts.Pod, message string) (headline string, figures []re
 }
 
 // detachFromUnreachable explains how to release a volume from an unreachable node, and from its pod there if one is known.
-func detachFromUnreachable(c *facts.Pod, node *corev1.Node, pod string) check.Remedy {
+func detachFromUnreachable(podFacts *facts.Pod, node *corev1.Node, pod string) check.Remedy {
 	if v, err := version.ParseGeneric(node.Status.NodeInfo.KubeletVersion); err == nil && v.LessThan(outOfServiceTaintSince) {
 		if pod == "" {
 			return check.Remedy{Summary: "Bring that node back. If its machine is off for good, delete the node: the volume comes free some 6 minutes later.", Steps: change.Delete(change.Node(node.Name)), Cautions: report.Warn(report.CautionDataLoss, doubleMountWarning)}
 		}
 		return check.Remedy{
 			Summary:  "Bring that node back. If its machine is off for good, delete that pod by force: the volume comes free some 6 minutes later.",
-			Steps:    change.Delete(change.Pod(c.Object.Namespace, pod)).Flags("--grace-period=0", "--force"),
+			Steps:    change.Delete(change.Pod(podFacts.Object.Namespace, pod)).Flags("--grace-period=0", "--force"),
 			Cautions: report.Warn(report.CautionDataLoss, doubleMountWarning)}
 	}
 	taint := change.Taint(node, corev1.Taint{Key: corev1.TaintNodeOutOfService, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute})
@@ -140,8 +141,8 @@ func detachFromUnreachable(c *facts.Pod, node *corev1.Node, pod string) check.Re
 
 // machineWith finds the machine that has the volume attached, from the message or the nodes' status. node is nil if it is not in the
 // cluster.
-func machineWith(c *facts.Pod, of volumeRef, message string) (name string, node *corev1.Node) {
-	nodes, known := clusterNodes(c)
+func machineWith(pod *facts.Pod, of volumeRef, message string) (name string, node *corev1.Node) {
+	nodes, known := clusterNodes(pod)
 	if m := usedByMachine().FindStringSubmatch(message); m != nil {
 		name = m[1] + m[2]
 		for i := range nodes {
@@ -158,7 +159,7 @@ func machineWith(c *facts.Pod, of volumeRef, message string) (name string, node 
 		return "", nil
 	}
 	for i := range nodes {
-		if nodes[i].Name != c.Object.Spec.NodeName && slices.ContainsFunc(nodes[i].Status.VolumesAttached, func(v corev1.AttachedVolume) bool {
+		if nodes[i].Name != pod.Object.Spec.NodeName && slices.ContainsFunc(nodes[i].Status.VolumesAttached, func(v corev1.AttachedVolume) bool {
 			return strings.HasSuffix(string(v.Name), "/"+of.stored.Spec.CSI.Driver+"^"+of.stored.Spec.CSI.VolumeHandle)
 		}) {
 			return nodes[i].Name, &nodes[i]
@@ -176,20 +177,20 @@ func attachmentName(of volumeRef, node string) string {
 }
 
 // holderOfVolume is a pod on another node that uses one of the pod's claims.
-func holderOfVolume(c *facts.Pod) *corev1.Pod {
-	return sharesClaim(c, func(p *corev1.Pod) bool { return p.Spec.NodeName != c.Object.Spec.NodeName })
+func holderOfVolume(pod *facts.Pod) *corev1.Pod {
+	return sharesClaim(pod, func(p *corev1.Pod) bool { return p.Spec.NodeName != pod.Object.Spec.NodeName })
 }
 
 // sharesClaim is another pod that runs and uses one of the pod's claims.
-func sharesClaim(c *facts.Pod, match func(*corev1.Pod) bool) *corev1.Pod {
-	pods, err := c.Snap.Pods()
+func sharesClaim(pod *facts.Pod, match func(*corev1.Pod) bool) *corev1.Pod {
+	pods, err := pod.Snap.Pods()
 	if err != nil {
 		return nil
 	}
-	claims := claimNames(c.Object)
+	claims := claimNames(pod.Object)
 	for i := range pods {
 		p := &pods[i]
-		otherScheduledPod := p.Namespace == c.Object.Namespace && p.Name != c.Object.Name && p.Spec.NodeName != ""
+		otherScheduledPod := p.Namespace == pod.Object.Namespace && p.Name != pod.Object.Name && p.Spec.NodeName != ""
 		if !otherScheduledPod || !match(p) || !facts.IsActivePod(p) {
 			continue
 		}
@@ -204,34 +205,34 @@ func sharesClaim(c *facts.Pod, match func(*corev1.Pod) bool) *corev1.Pod {
 var readWriteOncePodError = regexp.MustCompile(`uses the ReadWriteOncePod access mode and is already in use`)
 
 // readWriteOncePodHolder names the pod that uses a ReadWriteOncePod volume.
-func readWriteOncePodHolder(c *facts.Pod) (detail, bool) {
+func readWriteOncePodHolder(pod *facts.Pod) (detail, bool) {
 	d := detail{reason: "ReadWriteOncePodConflict", shortFix: "stop the other pod", headline: "another pod uses its volume, which only one at a time may",
 		remedy: check.Remedy{Summary: "Stop the other pod, or recreate the PVC as ReadWriteOnce (shared on one node) or ReadWriteMany."}}
-	other := sharesClaim(c, func(*corev1.Pod) bool { return true })
+	other := sharesClaim(pod, func(*corev1.Pod) bool { return true })
 	if other == nil {
 		return d, true
 	}
 	d.headline = check.Truncate(fmt.Sprintf("pod %s uses its volume, which only one at a time may", other.Name), check.LongestHeadline)
 	d.because = []report.Evidence{{Source: "api:pods/" + other.Namespace + "/" + other.Name, Field: "spec.volumes", Value: names(claimNames(other), 3), Means: "the same claim"}}
 	d.figures = []report.Figure{{Name: "used by", Text: fmt.Sprintf("%s on %s", other.Name, other.Spec.NodeName)}}
-	if remedy, ok := useRecreateStrategy(c, other); ok {
+	if remedy, ok := useRecreateStrategy(pod, other); ok {
 		d.remedy = remedy
 	}
 	return d, true
 }
 
 // useRecreateStrategy switches a Deployment to Recreate if its old pod holds the volume.
-func useRecreateStrategy(c *facts.Pod, holder *corev1.Pod) (r check.Remedy, ok bool) {
-	ref, owned := workload.Of(&c.Object.ObjectMeta)
+func useRecreateStrategy(pod *facts.Pod, holder *corev1.Pod) (r check.Remedy, ok bool) {
+	ref, owned := workload.Of(&pod.Object.ObjectMeta)
 	other, _ := workload.Of(&holder.ObjectMeta)
 	const hash = appsv1.DefaultDeploymentUniqueLabelKey
 	sameDeployment := owned && ref.Kind.Kind == workload.Deployment.Kind && ref.String() == other.String()
-	if !sameDeployment || c.Object.Labels[hash] == holder.Labels[hash] {
+	if !sameDeployment || pod.Object.Labels[hash] == holder.Labels[hash] {
 		return r, false
 	}
 	r.Summary = "Let its Deployment end the old pod before it starts the new one: only one at a time can have the volume."
 	r.Steps = change.MergePatch(facts.ObjectRefOf(ref), change.Field(map[string]any{"type": "Recreate", "rollingUpdate": nil}, "spec", "strategy"))
-	if by := c.Manager().Tool; by != "" {
+	if by := pod.Manager().Tool; by != "" {
 		r.Summary = fmt.Sprintf("Set strategy.type: Recreate in the Deployment's source for %s. Only one pod can have the volume, so the old one must stop first.", by)
 		r.Steps = r.Steps.Manual()
 	}

@@ -32,7 +32,7 @@ type volumeRef struct {
 }
 
 // namedVolume finds the volume that a message refers to, or else the pod's only one.
-func namedVolume(c *facts.Pod, message string) volumeRef {
+func namedVolume(pod *facts.Pod, message string) volumeRef {
 	name := ""
 	for _, re := range []*regexp.Regexp{volumeSpecName(), volumeName(), unmounted()} {
 		if m := re.FindStringSubmatch(message); m != nil {
@@ -40,14 +40,16 @@ func namedVolume(c *facts.Pod, message string) volumeRef {
 			break
 		}
 	}
-	claims, _ := c.Snap.PersistentVolumeClaims()
-	volumes, _ := c.Snap.PersistentVolumes()
+	claims, _ := pod.Snap.PersistentVolumeClaims()
+	volumes, _ := pod.Snap.PersistentVolumes()
 	var out, only volumeRef
-	for i := range c.Object.Spec.Volumes {
-		v := &c.Object.Spec.Volumes[i]
+	for i := range pod.Object.Spec.Volumes {
+		v := &pod.Object.Spec.Volumes[i]
 		found := volumeRef{volume: v}
-		if claim := claimOf(c.Object, v); claim != "" {
-			if k := slices.IndexFunc(claims, func(p corev1.PersistentVolumeClaim) bool { return p.Namespace == c.Object.Namespace && p.Name == claim }); k >= 0 {
+		if claim := claimOf(pod.Object, v); claim != "" {
+			if k := slices.IndexFunc(claims, func(p corev1.PersistentVolumeClaim) bool {
+				return p.Namespace == pod.Object.Namespace && p.Name == claim
+			}); k >= 0 {
 				found.claim = &claims[k]
 				if k := slices.IndexFunc(volumes, func(p corev1.PersistentVolume) bool { return p.Name == found.claim.Spec.VolumeName }); k >= 0 {
 					found.stored = &volumes[k]
@@ -72,19 +74,19 @@ func namedVolume(c *facts.Pod, message string) volumeRef {
 }
 
 // volumeInLog returns the kubelet log's error for a volume whose event has only a timeout, or "".
-func volumeInLog(c *facts.Pod, message string) string {
-	if !genericVolumeTimeout().MatchString(message) || c.Files == nil {
+func volumeInLog(pod *facts.Pod, message string) string {
+	if !genericVolumeTimeout().MatchString(message) || pod.Files == nil {
 		return ""
 	}
-	data, err := c.Files.File("kubelet.log")
+	data, err := pod.Files.File("kubelet.log")
 	if err != nil {
 		return ""
 	}
-	of := namedVolume(c, message)
-	keys := []string{string(c.Object.UID)}
+	of := namedVolume(pod, message)
+	keys := []string{string(pod.Object.UID)}
 	if of.volume != nil {
 		if kind, name := sourceOfKey(of.volume, false, ""); kind != "" {
-			keys = append(keys, c.Object.Namespace+"/"+name)
+			keys = append(keys, pod.Object.Namespace+"/"+name)
 		}
 	}
 	if of.stored != nil {
@@ -111,12 +113,12 @@ var (
 )
 
 // driver is what stores the volume, "" where that is not known.
-func (n volumeRef) driver() string {
+func (v volumeRef) driver() string {
 	switch {
-	case n.stored != nil && n.stored.Spec.CSI != nil:
-		return n.stored.Spec.CSI.Driver
-	case n.volume != nil && n.volume.CSI != nil:
-		return n.volume.CSI.Driver
+	case v.stored != nil && v.stored.Spec.CSI != nil:
+		return v.stored.Spec.CSI.Driver
+	case v.volume != nil && v.volume.CSI != nil:
+		return v.volume.CSI.Driver
 	}
 	return ""
 }
@@ -141,37 +143,38 @@ var (
 )
 
 // missingVolumeReference names the missing object that the volume or its storage refers to.
-func missingVolumeReference(c *facts.Pod, message string) (detail, bool) {
+func missingVolumeReference(pod *facts.Pod, message string) (detail, bool) {
 	if m := storageSecretError().FindStringSubmatch(message); m != nil {
-		namespace, name := m[1]+m[4], m[2]+m[3]
+		namespace := m[1] + m[4]
+		name := m[2] + m[3]
 		d := missingObject("Secret", namespace, name)
 		d.headline += ", which its storage needs"
 		d.remedy.Summary = fmt.Sprintf("Create it in namespace %s, or correct its name in the StorageClass and the PersistentVolume. These exist:", namespace)
 		return d, true
 	}
 	neededByStorage := func(secret string) bool {
-		return !namesSecret(c.Object, secret) && slices.ContainsFunc(c.Object.Spec.Volumes, isClaim) && !tokenVolumeName.MatchString(secret)
+		return !namesSecret(pod.Object, secret) && slices.ContainsFunc(pod.Object.Spec.Volumes, isClaim) && !tokenVolumeName.MatchString(secret)
 	}
 	if m := missingSecret().FindStringSubmatch(message); m != nil && neededByStorage(m[1]) {
-		d := missingObject("Secret", c.Object.Namespace, m[1])
+		d := missingObject("Secret", pod.Object.Namespace, m[1])
 		d.headline += ", which its storage needs"
 		d.remedy = check.Remedy{Summary: "Create it where the PersistentVolume says, or correct its name there and in the StorageClass.", Steps: change.Inspect("", "get", "persistentvolumes", "-o", "yaml")}
 		return d, true
 	}
 	if m := nonExistentKey.FindStringSubmatch(message); m != nil {
-		if v := namedVolume(c, message).volume; v != nil {
+		if v := namedVolume(pod, message).volume; v != nil {
 			if kind, name := sourceOfKey(v, m[1] == "secret", m[2]); name != "" {
-				return missingKey(kind, c.Object.Namespace, name, m[2]), true
+				return missingKey(kind, pod.Object.Namespace, name, m[2]), true
 			}
 		}
 	}
-	return missingReference(c, message)
+	return missingReference(pod, message)
 }
 
 // sourceOfKey returns the ConfigMap or Secret from which a volume projects a key.
 func sourceOfKey(v *corev1.Volume, secret bool, key string) (kind, name string) {
 	has := func(items []corev1.KeyToPath) bool {
-		return slices.ContainsFunc(items, func(i corev1.KeyToPath) bool { return i.Key == key })
+		return slices.ContainsFunc(items, func(keyToPath corev1.KeyToPath) bool { return keyToPath.Key == key })
 	}
 	switch {
 	case v.ConfigMap != nil:
@@ -181,12 +184,12 @@ func sourceOfKey(v *corev1.Volume, secret bool, key string) (kind, name string) 
 	case v.Projected == nil:
 		return "", ""
 	}
-	for _, s := range v.Projected.Sources {
-		if s.Secret != nil && secret && has(s.Secret.Items) {
-			return "Secret", s.Secret.Name
+	for _, projection := range v.Projected.Sources {
+		if projection.Secret != nil && secret && has(projection.Secret.Items) {
+			return "Secret", projection.Secret.Name
 		}
-		if s.ConfigMap != nil && !secret && has(s.ConfigMap.Items) {
-			return "ConfigMap", s.ConfigMap.Name
+		if projection.ConfigMap != nil && !secret && has(projection.ConfigMap.Items) {
+			return "ConfigMap", projection.ConfigMap.Name
 		}
 	}
 	return "", ""
@@ -196,8 +199,8 @@ func sourceOfKey(v *corev1.Volume, secret bool, key string) (kind, name string) 
 func namesSecret(pod *corev1.Pod, name string) bool {
 	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
 		direct := v.Secret != nil && v.Secret.SecretName == name
-		projected := v.Projected != nil && slices.ContainsFunc(v.Projected.Sources, func(s corev1.VolumeProjection) bool {
-			return s.Secret != nil && s.Secret.Name == name
+		projected := v.Projected != nil && slices.ContainsFunc(v.Projected.Sources, func(projection corev1.VolumeProjection) bool {
+			return projection.Secret != nil && projection.Secret.Name == name
 		})
 		forCSI := v.CSI != nil && v.CSI.NodePublishSecretRef != nil && v.CSI.NodePublishSecretRef.Name == name
 		return direct || projected || forCSI
@@ -208,7 +211,7 @@ func namesSecret(pod *corev1.Pod, name string) bool {
 var missingDriver = lazyregexp.New(`driver name (\S{1,100}) not found in the list of registered CSI drivers|does not contain driver (\S{1,100})|dial unix \S*/plugins/([^/\s]{1,100})/\S*: connect`)
 
 // driverNotRunning explains why the CSI driver is not running on the pod's node, from the driver's pods if they were read.
-func driverNotRunning(c *facts.Pod, message string) (d detail, ok bool) {
+func driverNotRunning(pod *facts.Pod, message string) (d detail, ok bool) {
 	m := missingDriver().FindStringSubmatch(message)
 	if m == nil {
 		return d, false
@@ -216,9 +219,9 @@ func driverNotRunning(c *facts.Pod, message string) (d detail, ok bool) {
 	driver := cmp.Or(m[1], m[2], m[3])
 	d = d.identified("CSIDriverNotRegistered", driver, "check the CSI driver")
 	d.headline = check.Truncate(fmt.Sprintf("the storage driver %s does not run on the node", driver), check.LongestHeadline)
-	d.remedy = nodefix.ListPodsRemedy(c.Node)
+	d.remedy = nodefix.ListPodsRemedy(pod.Node)
 	d.remedy.Summary = "Check why its pod does not run there: it may not tolerate the node's taints."
-	pods, err := c.Snap.Pods()
+	pods, err := pod.Snap.Pods()
 	if err != nil {
 		return d, true
 	}
@@ -228,32 +231,32 @@ func driverNotRunning(c *facts.Pod, message string) (d detail, ok bool) {
 		switch {
 		case !servesDriver(p, driver):
 			continue
-		case p.Spec.NodeName != c.Object.Spec.NodeName:
+		case p.Spec.NodeName != pod.Object.Spec.NodeName:
 			elsewhere = p
 			continue
 		}
 		d.because = []report.Evidence{{Source: "api:pods/" + p.Namespace + "/" + p.Name, Field: "status.phase", Value: string(p.Status.Phase), Means: "the driver's pod on the node"}}
 		d.figures = []report.Figure{{Name: "driver", Text: check.Truncate(fmt.Sprintf("pod %s/%s is on the node", p.Namespace, p.Name), maxReasonLength/2)}}
 		d.remedy = check.Remedy{Summary: "Check why its pod there is not ready.", Steps: change.ExplainPod(p.Namespace, p.Name)}
-		if slices.ContainsFunc(p.Status.Conditions, func(s corev1.PodCondition) bool {
-			return s.Type == corev1.PodReady && s.Status == corev1.ConditionTrue
+		if slices.ContainsFunc(p.Status.Conditions, func(podCondition corev1.PodCondition) bool {
+			return podCondition.Type == corev1.PodReady && podCondition.Status == corev1.ConditionTrue
 		}) {
 			d.headline = check.Truncate(fmt.Sprintf("the kubelet does not know the storage driver %s", driver), check.LongestHeadline)
 			d.remedy = deletePod(p, "The driver's pod is running. If this persists, delete that pod so that it registers with the kubelet again.")
 		}
 		return d, true
 	}
-	if !allPodsKnown(c) {
+	if !allPodsKnown(pod) {
 		return d, true
 	}
 	if elsewhere == nil {
 		d.remedy = check.Remedy{Summary: "No pod of it is in the cluster: install the driver, with its add-on or chart. Removed by an upgrade, it comes back so too.", Steps: change.Inspect("", "get", "csidrivers")}
 		return d, true
 	}
-	d.figures = []report.Figure{{Name: "driver", Text: check.Truncate(fmt.Sprintf("pod %s/%s runs on %s, none on %s", elsewhere.Namespace, elsewhere.Name, elsewhere.Spec.NodeName, c.Object.Spec.NodeName), maxReasonLength/2)}}
+	d.figures = []report.Figure{{Name: "driver", Text: check.Truncate(fmt.Sprintf("pod %s/%s runs on %s, none on %s", elsewhere.Namespace, elsewhere.Name, elsewhere.Spec.NodeName, pod.Object.Spec.NodeName), maxReasonLength/2)}}
 	d.remedy = check.Remedy{Summary: "Its DaemonSet leaves the node out: let it tolerate the node's taints, and correct its node selector.", Steps: change.Inspect(elsewhere.Namespace, "get", "daemonsets")}
-	if c.Node.Object != nil {
-		if taint, barred := facts.UntoleratedTaint(elsewhere, c.Node.Object); barred {
+	if pod.Node.Object != nil {
+		if taint, barred := facts.UntoleratedTaint(elsewhere, pod.Node.Object); barred {
 			d.remedy.Summary = fmt.Sprintf("Its DaemonSet does not tolerate the node's taint %s: add that to its tolerations.", taint.Key)
 		}
 	}

@@ -25,14 +25,17 @@ func TestVolumesByTheirObjects(t *testing.T) {
 	others := func(edit func(p *corev1.Pod)) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
 			p := b.Pod().DeepCopy()
-			p.Name, p.UID, p.Spec.NodeName = "other", "2", "n8"
+			p.Name = "other"
+			p.UID = "2"
+			p.Spec.NodeName = "n8"
 			edit(p)
 			b.Pods = append(b.Pods, *p)
 		}
 	}
 	driver := func(node string, ready corev1.ConditionStatus) func(*bundletest.Bundle) {
 		return others(func(p *corev1.Pod) {
-			p.Namespace, p.Spec.NodeName = "kube-system", node
+			p.Namespace = "kube-system"
+			p.Spec.NodeName = node
 			p.Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: "/var/lib/kubelet/plugins/disk.example.com/"}}}}
 			p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: ready}}
 		})
@@ -69,7 +72,10 @@ func TestVolumesByTheirObjects(t *testing.T) {
 		{"the driver leaves the node out", "FailedMount", unregistered, claimData, bundletest.InOrder(driver("n8", corev1.ConditionTrue), whole, func(b *bundletest.Bundle) {
 			b.Object().Spec.Taints = []corev1.Taint{{Key: "gpu", Effect: corev1.TaintEffectNoSchedule}}
 		}), []string{"pod kube-system/other runs on n8, none on smt2", "does not tolerate the node's taint gpu"}},
-		{"the driver is nowhere", "FailedMount", unregistered, claimData, bundletest.InOrder(whole, others(func(p *corev1.Pod) { p.Namespace, p.Spec.Volumes = "kube-system", nil })), []string{"install the driver"}},
+		{"the driver is nowhere", "FailedMount", unregistered, claimData, bundletest.InOrder(whole, others(func(p *corev1.Pod) {
+			p.Namespace = "kube-system"
+			p.Spec.Volumes = nil
+		})), []string{"install the driver"}},
 		{"whether the driver is anywhere is not known", "FailedMount", unregistered, claimData, none, []string{"CSIDriverNotRegistered"}},
 		{"many files change their owner", "FailedMount", "rpc error: code = DeadlineExceeded desc = context deadline exceeded", claimData, event(fsGroupInProgress, "", "Setting volume ownership is taking longer than expected"), []string{"fsGroupChangePolicy: OnRootMismatch"}},
 		{"a claim that comes late", "FailedMount", "Unable to attach or mount volumes: unmounted volumes=[data], unattached volumes=[data]: timed out waiting for the condition", claimData, none, []string{"its volume data is not there in time", "storage driver disk.example.com"}},
@@ -120,7 +126,8 @@ func TestVolumesByTheirObjects(t *testing.T) {
 				event(c.reason, "", c.message)(b)
 			}
 			if c.claims != "" {
-				b.Files["cluster/persistentvolumeclaims.json"], b.Files["cluster/persistentvolumes.json"] = c.claims, volumePV1
+				b.Files["cluster/persistentvolumeclaims.json"] = c.claims
+				b.Files["cluster/persistentvolumes.json"] = volumePV1
 			}
 			c.edit(b)
 			found := findings(b, false)

@@ -44,50 +44,50 @@ type Wait struct {
 
 // Unusual reports whether the wait is a problem: it is longer than that of a healthy pod, or its cause is permanent.
 // A wait whose start is unknown is not too long. Without a clock, every reported failure counts.
-func (w Wait) Unusual(c *facts.Pod) bool {
-	if w.Code == "" || c.Object.DeletionTimestamp != nil {
+func (w Wait) Unusual(pod *facts.Pod) bool {
+	if w.Code == "" || pod.Object.DeletionTimestamp != nil {
 		return false
 	}
 	failed := w.cause == "" && w.comes == "" // Kubernetes reports a failure, not work in progress
-	overdue := !w.since.IsZero() && c.At.Sub(w.since) > w.usual
-	untimedFailure := failed && c.NoClock
-	return overdue || untimedFailure || w.permanent(c)
+	overdue := !w.since.IsZero() && pod.At.Sub(w.since) > w.usual
+	untimedFailure := failed && pod.NoClock
+	return overdue || untimedFailure || w.permanent(pod)
 }
 
 // permanent reports whether the kubelet's retries fail the same way until somebody changes the pod or the registry.
-func (w Wait) permanent(c *facts.Pod) bool {
+func (w Wait) permanent(pod *facts.Pod) bool {
 	switch w.Code {
 	case report.ImageNotPulled:
-		return w.reason == "InvalidImageName" || whyNotPulled(c, w, imageOf(c, w.Container)).reason == imageNotFound
+		return w.reason == "InvalidImageName" || whyNotPulled(pod, w, imageOf(pod, w.Container)).reason == imageNotFound
 	case report.ContainerNotCreated, report.SandboxNotCreated:
-		return diagnosis.LimitTooSmall(c, w.Container, w.message, &check.Finding{})
+		return diagnosis.LimitTooSmall(pod, w.Container, w.message, &check.Finding{})
 	default:
 		return false
 	}
 }
 
 // WaitsOf returns a pod's waits. A pod that is running, has terminated or was just created has none.
-func WaitsOf(c *facts.Pod) []Wait {
-	if c.Ended() {
+func WaitsOf(pod *facts.Pod) []Wait {
+	if pod.Ended() {
 		return nil
 	}
-	if c.Object.Spec.NodeName == "" {
-		return waitsForNode(c)
+	if pod.Object.Spec.NodeName == "" {
+		return waitsForNode(pod)
 	}
 	var out []Wait
-	for _, k := range c.Containers() {
-		if k.Status == nil || k.Status.State.Waiting == nil || startFailed(k) {
+	for _, container := range pod.Containers() {
+		if container.Status == nil || container.Status.State.Waiting == nil || startFailed(container) {
 			continue
 		}
-		if code := codeOf(k.Status.State.Waiting.Reason); code != "" {
-			out = append(out, waitOfContainer(c, k, code))
+		if code := codeOf(container.Status.State.Waiting.Reason); code != "" {
+			out = append(out, waitOfContainer(pod, container, code))
 		}
 	}
 	if len(out) > 0 {
 		return out
 	}
 	for _, find := range []func(*facts.Pod) []Wait{waitsForInit, waitsForPull, waitsForVolumesOrSandbox, waitsAfterFailed, waitsWithoutEvent} {
-		if out := find(c); len(out) > 0 {
+		if out := find(pod); len(out) > 0 {
 			return out
 		}
 	}
@@ -95,10 +95,10 @@ func WaitsOf(c *facts.Pod) []Wait {
 }
 
 // startFailed reports whether the container was created but failed to start. container-start-failed and container-start-oom cover that.
-func startFailed(k facts.Container) bool {
-	end := k.End()
+func startFailed(container facts.Container) bool {
+	end := container.End()
 	startError := end != nil && (end.Reason == "StartError" || end.Reason == "ContainerCannotRun")
-	return k.Status.State.Waiting.Reason == "RunContainerError" && startError
+	return container.Status.State.Waiting.Reason == "RunContainerError" && startError
 }
 
 // codeOf maps a container's waiting reason to a code. It is "" for a normal start and for CrashLoopBackOff.
@@ -112,20 +112,24 @@ func codeOf(reason string) report.Code {
 	return report.ContainerNotCreated
 }
 
-func waitOfContainer(c *facts.Pod, k facts.Container, code report.Code) Wait {
-	w := k.Status.State.Waiting
-	out := Wait{Code: code, Container: k.Name, reason: w.Reason, message: w.Message, since: beganToStart(c, k), usual: passing.ContainerCreation,
-		because: []report.Evidence{c.PodField(k.Field("status")+".state.waiting", w.Reason, w.Message)}}
-	if s := c.Object.Status; w.Reason == "Blocked" && s.Message != "" { // by checks of older kubelets that leave a pod Pending
-		out.reason, out.message, out.usual = s.Reason, s.Message, 0
-		out.because = append(out.because, c.PodField("status.message", s.Message, "why it is blocked"))
+func waitOfContainer(pod *facts.Pod, container facts.Container, code report.Code) Wait {
+	w := container.Status.State.Waiting
+	out := Wait{Code: code, Container: container.Name, reason: w.Reason, message: w.Message, since: beganToStart(pod, container), usual: passing.ContainerCreation,
+		because: []report.Evidence{pod.PodField(container.Field("status")+".state.waiting", w.Reason, w.Message)}}
+	if s := pod.Object.Status; w.Reason == "Blocked" && s.Message != "" { // by checks of older kubelets that leave a pod Pending
+		out.reason = s.Reason
+		out.message = s.Message
+		out.usual = 0
+		out.because = append(out.because, pod.PodField("status.message", s.Message, "why it is blocked"))
 	} else if strings.Contains(w.Reason, " ") { // old kubelets put the error there, and the step that failed into the message
-		out.reason, out.message = w.Message, w.Reason
+		out.reason = w.Message
+		out.message = w.Reason
 	}
 	// Before 1.32 the message names the image alone; the event has the cause.
-	for _, e := range slices.Backward(c.PodEvents("Failed")) {
-		if strings.HasPrefix(e.Message, "Failed to pull image") && facts.EventContainer(e) == k.Name && !strings.Contains(w.Message, ": ") {
-			out.message, out.because = e.Message, append(out.because, facts.EventEvidence(e, "why the image was not pulled"))
+	for _, e := range slices.Backward(pod.PodEvents("Failed")) {
+		if strings.HasPrefix(e.Message, "Failed to pull image") && facts.EventContainer(e) == container.Name && !strings.Contains(w.Message, ": ") {
+			out.message = e.Message
+			out.because = append(out.because, facts.EventEvidence(e, "why the image was not pulled"))
 			break
 		}
 	}
@@ -134,27 +138,27 @@ func waitOfContainer(c *facts.Pod, k facts.Container, code report.Code) Wait {
 
 // beganToStart is the earliest time at which a container could have started: after its pod reached the node, its last exit, and the init
 // containers before it.
-func beganToStart(c *facts.Pod, k facts.Container) time.Time {
-	last := onNodeSince(c)
-	for _, o := range c.Containers() {
-		precedes := o.RunsToCompletion() && (!k.Init || o.Index < k.Index)
-		if o.Name != k.Name && !precedes {
+func beganToStart(pod *facts.Pod, container facts.Container) time.Time {
+	last := onNodeSince(pod)
+	for _, containerFacts := range pod.Containers() {
+		precedes := containerFacts.RunsToCompletion() && (!container.Init || containerFacts.Index < container.Index)
+		if containerFacts.Name != container.Name && !precedes {
 			continue
 		}
-		if end := o.End(); end != nil && end.FinishedAt.After(last) {
+		if end := containerFacts.End(); end != nil && end.FinishedAt.After(last) {
 			last = end.FinishedAt.Time
 		}
 	}
 	return last
 }
 
-func onNodeSince(c *facts.Pod) time.Time {
-	for _, cond := range c.Object.Status.Conditions {
+func onNodeSince(pod *facts.Pod) time.Time {
+	for _, cond := range pod.Object.Status.Conditions {
 		if cond.Type == corev1.PodScheduled && cond.Status == corev1.ConditionTrue && !cond.LastTransitionTime.IsZero() {
 			return cond.LastTransitionTime.Time
 		}
 	}
-	return c.Object.CreationTimestamp.Time
+	return pod.Object.CreationTimestamp.Time
 }
 
 // setupFailureReasons are the event reasons for a pod whose volumes or sandbox cannot be set up. Old kubelets use FailedSync.
@@ -173,31 +177,34 @@ const (
 )
 
 // waitsForVolumesOrSandbox quotes the volume or sandbox failure of a pod in which no container can start. That can recur after a node reboot.
-func waitsForVolumesOrSandbox(c *facts.Pod) []Wait {
-	since, lost := onNodeSince(c), false
-	for _, k := range c.Containers() {
-		if k.Status == nil {
+func waitsForVolumesOrSandbox(pod *facts.Pod) []Wait {
+	since := onNodeSince(pod)
+	lost := false
+	for _, container := range pod.Containers() {
+		if container.Status == nil {
 			continue
 		}
-		end := k.Status.State.Terminated
-		done := k.RunsToCompletion() && end != nil && end.ExitCode == 0
-		waits := k.Status.State.Waiting
+		end := container.Status.State.Terminated
+		done := container.RunsToCompletion() && end != nil && end.ExitCode == 0
+		waits := container.Status.State.Waiting
 		hasStarted := waits == nil || waits.Reason == "CrashLoopBackOff"
 		if hasStarted && !done && !facts.TerminatedByNodeRestart(end) {
 			return nil
 		}
 		lost = lost || facts.TerminatedByNodeRestart(end)
-		if end := k.End(); end != nil && end.FinishedAt.After(since) {
+		if end := container.End(); end != nil && end.FinishedAt.After(since) {
 			since = end.FinishedAt.Time
 		}
 	}
 	w := Wait{since: since, usual: passing.PodSetup}
-	events := slices.DeleteFunc(c.PodEvents(setupFailureReasons...), func(e corev1.Event) bool { return facts.LastSeen(e).Before(since) })
+	events := slices.DeleteFunc(pod.PodEvents(setupFailureReasons...), func(e corev1.Event) bool { return facts.LastSeen(e).Before(since) })
 	if len(events) == 0 {
 		if !lost {
 			return nil
 		}
-		w.Code, w.cause, w.message = report.SandboxNotCreated, nodeRestarted, "its node restarted, and its kubelet has not started it again"
+		w.Code = report.SandboxNotCreated
+		w.cause = nodeRestarted
+		w.message = "its node restarted, and its kubelet has not started it again"
 		return []Wait{w}
 	}
 	// FailedSync repeats what another event says, if there is one.
@@ -206,12 +213,14 @@ func waitsForVolumesOrSandbox(c *facts.Pod) []Wait {
 	}
 	last := events[len(events)-1]
 	for _, e := range slices.Backward(events) {
-		if !genericVolumeTimeout().MatchString(e.Message) && !mountedSince(c, e, last) {
+		if !genericVolumeTimeout().MatchString(e.Message) && !mountedSince(pod, e, last) {
 			last = e
 			break
 		}
 	}
-	w.Code, w.reason, w.message = report.SandboxNotCreated, last.Reason, systemdScopePrefix.ReplaceAllString(last.Message, "")
+	w.Code = report.SandboxNotCreated
+	w.reason = last.Reason
+	w.message = systemdScopePrefix.ReplaceAllString(last.Message, "")
 	oldVolumeTimeout := last.Reason == "FailedSync" && strings.Contains(last.Message, "waiting for volumes")
 	if slices.Contains([]string{"FailedMount", "FailedAttachVolume", "FailedMapVolume"}, last.Reason) || oldVolumeTimeout {
 		w.Code = report.VolumeNotMounted
@@ -226,51 +235,54 @@ const (
 )
 
 // Finding reports a wait that is not unusual yet, as evidence-missing: nothing is wrong, and nothing else is known.
-func (w Wait) Finding(c *facts.Pod, code report.Code) check.Finding {
+func (w Wait) Finding(pod *facts.Pod, code report.Code) check.Finding {
 	var f check.Finding
 	switch {
 	case w.Code == report.ContainerNotCreated && w.message != "":
-		f = containerNotCreatedAs(c, w, code)
+		f = containerNotCreatedAs(pod, w, code)
 	case w.comes != "":
-		return w.nodeOnItsWay(c, code)
+		return w.nodeOnItsWay(pod, code)
 	case w.Code == report.PodUnschedulable && len(parseFailures(w.message).list) > 0:
-		fs := failuresOf(c, w.message)
-		d, remedies := fs.withDetail(c, fs.cause(c))
-		if f = w.finding(c, code, d); len(remedies) > 0 {
+		fs := failuresOf(pod, w.message)
+		d, remedies := fs.withDetail(pod, fs.cause(pod))
+		f = w.finding(pod, code, d)
+		if len(remedies) > 0 {
 			f.Remedies = remedies
 		}
 	default:
-		return w.finding(c, code, detail{})
+		return w.finding(pod, code, detail{})
 	}
 	f.Remedies[0].Summary = "Wait a few minutes. If the pod still has not started: " + f.Remedies[0].Summary
 	return f
 }
 
-func (w Wait) nodeOnItsWay(c *facts.Pod, code report.Code) check.Finding {
+func (w Wait) nodeOnItsWay(pod *facts.Pod, code report.Code) check.Finding {
 	d := detail{reason: "WaitingForNewNode", shortFix: "wait for the new node", headline: "a node is on its way for it, as is usual",
 		figures: []report.Figure{{Name: "node", Text: check.Truncate(w.comes, maxReasonLength/2)}}}
-	if waited := c.At.Sub(w.since); waited > passing.Join {
+	if waited := pod.At.Sub(w.since); waited > passing.Join {
 		d.headline = "a new node is launching for it, and is taking unusually long: " + check.Duration(waited)
 		if m := newNodeClaim().FindStringSubmatch(w.comes); m != nil {
 			d.remedy = inspectNodeClaim(m[1])
 		}
 	}
-	return w.finding(c, code, d)
+	return w.finding(pod, code, d)
 }
 
 // kubernetesReason excludes the free text that old kubelets put into a reason field.
 var kubernetesReason = regexp.MustCompile(`^[A-Z][A-Za-z0-9]{1,63}$`)
 
 // finding reports the wait with a cause. Kubernetes' own message is always shown: as the headline if the cause has none.
-func (w Wait) finding(c *facts.Pod, code report.Code, d detail) check.Finding {
+func (w Wait) finding(pod *facts.Pod, code report.Code, d detail) check.Finding {
 	text := w.message
 	if w.reason != "" {
 		text = strings.TrimSuffix(w.reason+": "+w.message, ": ")
 	}
-	f := check.NewFinding(code, report.Proven, c.Subject(w.Container),
-		fmt.Sprintf("%s%s: %s.", w.what(), w.lasts(c), strings.TrimSuffix(check.Clip(text), ".")), slices.Concat(w.because, d.because)...)
+	f := check.NewFinding(code, report.Proven, pod.Subject(w.Container),
+		fmt.Sprintf("%s%s: %s.", w.what(), w.lasts(pod), strings.TrimSuffix(check.Clip(text), ".")), slices.Concat(w.because, d.because)...)
 	f.Reason = cmp.Or(d.reason, w.cause, report.Reason(kubernetesReason.FindString(w.reason)), "Pending")
-	f.Key, f.ShortFix, f.Headline = d.key, cmp.Or(d.shortFix, "see the pod's events"), check.Headline(d.headline)
+	f.Key = d.key
+	f.ShortFix = cmp.Or(d.shortFix, "see the pod's events")
+	f.Headline = check.Headline(d.headline)
 	if d.confidence != "" {
 		f.Cap(d.confidence)
 	}
@@ -283,27 +295,30 @@ func (w Wait) finding(c *facts.Pod, code report.Code, d detail) check.Finding {
 		}
 	}
 	f.Figures = report.Figures(d.figures).Top(maxFigures)
-	says, quoted := facts.InnermostError(cmp.Or(w.says, w.message)), w.cause == "" && w.message != ""
+	says := facts.InnermostError(cmp.Or(w.says, w.message))
+	quoted := w.cause == "" && w.message != ""
 	if d.headline == "" {
 		line, _, _ := strings.Cut(says, "\n")
-		f.Headline, quoted = check.Truncate(line, maxHeadlineReason), true
+		f.Headline = check.Truncate(line, maxHeadlineReason)
+		quoted = true
 		if len(text) <= maxHeadlineReason {
-			f.Headline, quoted = strings.TrimSuffix(text, "."), false
+			f.Headline = strings.TrimSuffix(text, ".")
+			quoted = false
 		}
 	}
 	if quoted {
 		f.Figures = append(f.Figures, report.FigureMessage.Row(check.TruncateMiddle(says, maxReasonLength)))
 	}
 	if code == w.Code && !w.since.IsZero() && len(f.Figures) <= maxFigures {
-		f.Figures = append(f.Figures, report.Figure{Name: "waiting", Text: fmt.Sprintf("since %s, for %s", c.Clocks([]time.Time{w.since}), check.Duration(c.At.Sub(w.since)))})
+		f.Figures = append(f.Figures, report.Figure{Name: "waiting", Text: fmt.Sprintf("since %s, for %s", pod.Clocks([]time.Time{w.since}), check.Duration(pod.At.Sub(w.since)))})
 	}
 	return f
 }
 
 // limitTooSmall reports a container or sandbox that cannot be created within its memory limit.
-func (w Wait) limitTooSmall(c *facts.Pod, code report.Code) (check.Finding, bool) {
-	f := w.finding(c, code, detail{headline: "the memory limit is too small"})
-	ok := diagnosis.LimitTooSmall(c, w.Container, w.message, &f)
+func (w Wait) limitTooSmall(pod *facts.Pod, code report.Code) (check.Finding, bool) {
+	f := w.finding(pod, code, detail{headline: "the memory limit is too small"})
+	ok := diagnosis.LimitTooSmall(pod, w.Container, w.message, &f)
 	return f, ok
 }
 
@@ -325,9 +340,9 @@ func (w Wait) what() string {
 	return "The pod has waited for a node"
 }
 
-func (w Wait) lasts(c *facts.Pod) string {
-	if w.since.IsZero() || c.At.Before(w.since) {
+func (w Wait) lasts(pod *facts.Pod) string {
+	if w.since.IsZero() || pod.At.Before(w.since) {
 		return ""
 	}
-	return " for " + check.Duration(c.At.Sub(w.since))
+	return " for " + check.Duration(pod.At.Sub(w.since))
 }

@@ -15,23 +15,26 @@ import (
 )
 
 // requestBreakdown lists the containers that make up a pod's request, if there are several: " (proxy 3500m, app 1)".
-func requestBreakdown(c *facts.Pod, name corev1.ResourceName, wants int64) string {
+func requestBreakdown(pod *facts.Pod, name corev1.ResourceName, wants int64) string {
 	var parts []string
 	var sum int64
-	for _, k := range c.Containers() {
-		asks := check.CountedAmount(name, k.Resources.Requests[name])
+	for _, container := range pod.Containers() {
+		asks := check.CountedAmount(name, container.Resources.Requests[name])
 		switch {
 		case asks == 0:
-		case k.Init && !k.Sidecar:
+			continue
+		case container.Init && !container.Sidecar:
 			if asks == wants { // an init container, whose request exceeds the sum of the others
-				return fmt.Sprintf(" (for init container %s)", k.Name)
+				return fmt.Sprintf(" (for init container %s)", container.Name)
 			}
 		default:
-			parts, sum = append(parts, k.Name+" "+quantity(name, asks)), sum+asks
+			parts = append(parts, container.Name+" "+quantity(name, asks))
+			sum = sum + asks
 		}
 	}
-	if overhead := check.CountedAmount(name, c.Object.Spec.Overhead[name]); overhead > 0 {
-		parts, sum = append(parts, "overhead of its RuntimeClass "+quantity(name, overhead)), sum+overhead
+	if overhead := check.CountedAmount(name, pod.Object.Spec.Overhead[name]); overhead > 0 {
+		parts = append(parts, "overhead of its RuntimeClass "+quantity(name, overhead))
+		sum = sum + overhead
 	}
 	const most = 3
 	if len(parts) < 2 || len(parts) > most || sum != wants {
@@ -41,13 +44,13 @@ func requestBreakdown(c *facts.Pod, name corev1.ResourceName, wants int64) strin
 }
 
 // largestRequests shows the total that a node's pods request of a resource, and the largest requests.
-func largestRequests(r facts.Fit, name corev1.ResourceName) (f report.Figure, ok bool) {
+func largestRequests(fit facts.Fit, name corev1.ResourceName) (f report.Figure, ok bool) {
 	type holder struct {
 		name string
 		asks int64
 	}
 	var holders []holder
-	for _, pod := range r.Pods {
+	for _, pod := range fit.Pods {
 		if asks := check.CountedAmount(name, requestsOf(pod)[name]); asks > 0 {
 			holders = append(holders, holder{pod.Namespace + "/" + pod.Name, asks})
 		}
@@ -55,13 +58,13 @@ func largestRequests(r facts.Fit, name corev1.ResourceName) (f report.Figure, ok
 	if len(holders) == 0 {
 		return f, false
 	}
-	slices.SortStableFunc(holders, func(a, b holder) int { return cmp.Compare(b.asks, a.asks) })
+	slices.SortStableFunc(holders, func(left, right holder) int { return cmp.Compare(right.asks, left.asks) })
 	const most = 2
 	var parts []string
 	for _, h := range holders[:min(most, len(holders))] {
 		parts = append(parts, fmt.Sprintf("%s %s", h.name, quantity(name, h.asks)))
 	}
-	text := fmt.Sprintf("its pods request %s of %s, used or not: %s", quantity(name, r.Used[name]), quantity(name, check.CountedAmount(name, r.Node.Status.Allocatable[name])), strings.Join(parts, ", "))
+	text := fmt.Sprintf("its pods request %s of %s, used or not: %s", quantity(name, fit.Used[name]), quantity(name, check.CountedAmount(name, fit.Node.Status.Allocatable[name])), strings.Join(parts, ", "))
 	if more := len(holders) - most; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}
@@ -69,9 +72,9 @@ func largestRequests(r facts.Fit, name corev1.ResourceName) (f report.Figure, ok
 }
 
 // preemptionInProgress explains a pod that waits for the victims of its preemption to terminate.
-func preemptionInProgress(c *facts.Pod) (detail, bool) {
-	node := c.Object.Status.NominatedNodeName
-	pods, err := c.Snap.PodsOf(node)
+func preemptionInProgress(pod *facts.Pod) (detail, bool) {
+	node := pod.Object.Status.NominatedNodeName
+	pods, err := pod.Snap.PodsOf(node)
 	if node == "" || err != nil {
 		return detail{}, false
 	}
@@ -82,9 +85,9 @@ func preemptionInProgress(c *facts.Pod) (detail, bool) {
 		}
 		name := p.Namespace + "/" + p.Name
 		d := detail{headline: check.Truncate(fmt.Sprintf("preempted pod %s on %s is still terminating", name, node), check.LongestHeadline),
-			because: []report.Evidence{c.PodField("status.nominatedNodeName", node, "where the scheduler preempts pods"),
+			because: []report.Evidence{pod.PodField("status.nominatedNodeName", node, "where the scheduler preempts pods"),
 				{Source: "api:pods/" + name, Field: "metadata.deletionTimestamp", Value: check.UTC(p.DeletionTimestamp.Time), Means: "when its grace period is over"}}}
-		if left := p.DeletionTimestamp.Sub(c.At); left > 0 {
+		if left := p.DeletionTimestamp.Sub(pod.At); left > 0 {
 			d.figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("its grace period ends in %s", check.Duration(left)))}
 			d.remedy = check.Remedy{Summary: "Wait for it, or give that workload a shorter terminationGracePeriodSeconds."}
 		} else {

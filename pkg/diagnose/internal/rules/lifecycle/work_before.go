@@ -26,22 +26,22 @@ func init() {
 }
 
 // waitsForInit returns the wait of a pod whose init container is still running.
-func waitsForInit(c *facts.Pod) []Wait {
-	for _, k := range c.Containers() {
-		if !k.Init || k.Sidecar || !k.Running() {
+func waitsForInit(pod *facts.Pod) []Wait {
+	for _, container := range pod.Containers() {
+		if !container.Init || container.Sidecar || !container.Running() {
 			continue
 		}
-		since := k.Status.State.Running.StartedAt.Time
-		w := Wait{Code: report.InitContainerRuns, Container: k.Name, cause: "InitContainerRunning", message: "the pod waits for it: it still runs", since: since, usual: passing.Rollout,
-			because: []report.Evidence{c.PodField(k.Field("status")+".state.running.startedAt", check.UTC(since), "the containers after it start when it completes")}}
-		if what, host := polledTarget(&k.Container); what != "" {
+		since := container.Status.State.Running.StartedAt.Time
+		w := Wait{Code: report.InitContainerRuns, Container: container.Name, cause: "InitContainerRunning", message: "the pod waits for it: it still runs", since: since, usual: passing.Rollout,
+			because: []report.Evidence{pod.PodField(container.Field("status")+".state.running.startedAt", check.UTC(since), "the containers after it start when it completes")}}
+		if what, host := polledTarget(&container.Container); what != "" {
 			w.message = "it waits for " + what
-			w.because = append(w.because, c.PodField(k.Field("spec")+".command", what, "what it polls until it gets a response"))
-			w.remedy = inspectService(c, what, host)
+			w.because = append(w.because, pod.PodField(container.Field("spec")+".command", what, "what it polls until it gets a response"))
+			w.remedy = inspectService(pod, what, host)
 		}
-		if again := k.Status.RestartCount; again > 0 { // some give up, and are started again
-			w.since = onNodeSince(c)
-			w.because = append(w.because, c.PodField(k.Field("status")+".restartCount", fmt.Sprint(again), "it exited before completing"))
+		if again := container.Status.RestartCount; again > 0 { // some give up, and are started again
+			w.since = onNodeSince(pod)
+			w.because = append(w.because, pod.PodField(container.Field("status")+".restartCount", fmt.Sprint(again), "it exited before completing"))
 		}
 		return []Wait{w}
 	}
@@ -49,8 +49,8 @@ func waitsForInit(c *facts.Pod) []Wait {
 }
 
 // inspectService is the advice to inspect the host that an init container polls.
-func inspectService(c *facts.Pod, what, host string) check.Remedy {
-	service, namespace := serviceOf(host, c.Object.Namespace)
+func inspectService(pod *facts.Pod, what, host string) check.Remedy {
+	service, namespace := serviceOf(host, pod.Object.Namespace)
 	if service == "" {
 		return check.Remedy{Summary: fmt.Sprintf("Check whether %s exists and responds to the node's pods.", what)}
 	}
@@ -59,14 +59,14 @@ func inspectService(c *facts.Pod, what, host string) check.Remedy {
 }
 
 // initContainerRuns explains a long-running init container. Many wait for a Service.
-func initContainerRuns(c *facts.Pod, w Wait) check.Finding {
-	lasts := check.Duration(c.At.Sub(w.since))
+func initContainerRuns(pod *facts.Pod, w Wait) check.Finding {
+	lasts := check.Duration(pod.At.Sub(w.since))
 	if w.remedy.Summary != "" {
-		return w.finding(c, w.Code, detail{shortFix: "check what it waits for", headline: fmt.Sprintf("%s, for %s so far", w.message, lasts)})
+		return w.finding(pod, w.Code, detail{shortFix: "check what it waits for", headline: fmt.Sprintf("%s, for %s so far", w.message, lasts)})
 	}
-	return w.finding(c, w.Code, detail{shortFix: "read the init log", headline: "the pod waits for it: it runs for " + lasts,
+	return w.finding(pod, w.Code, detail{shortFix: "read the init log", headline: "the pod waits for it: it runs for " + lasts,
 		remedy: check.Remedy{Summary: "Check its log. If it waits for a service, check that the service is running.",
-			Steps: change.Inspect(c.Object.Namespace, "logs", c.Object.Name, "-c", w.Container, "--tail=50")}})
+			Steps: change.Inspect(pod.Object.Namespace, "logs", pod.Object.Name, "-c", w.Container, "--tail=50")}})
 }
 
 // pollCommands matches common commands that poll a host, and captures the host and port.
@@ -84,15 +84,15 @@ var pollCommands = sync.OnceValue(func() []*regexp.Regexp {
 var variable = regexp.MustCompile(`\$(?:\w+|\{\w+\}|\(\w+\))`)
 
 // polledTarget returns the target that a container's script polls, and its host; "" if unknown.
-func polledTarget(k *corev1.Container) (what, host string) {
-	script := strings.Join(slices.Concat(k.Command, k.Args), " ")
+func polledTarget(container *corev1.Container) (what, host string) {
+	script := strings.Join(slices.Concat(container.Command, container.Args), " ")
 	expand := func(text string) string {
 		return variable.ReplaceAllStringFunc(text, func(name string) string {
-			i := slices.IndexFunc(k.Env, func(e corev1.EnvVar) bool { return e.Name == strings.Trim(name, "${}()") })
+			i := slices.IndexFunc(container.Env, func(e corev1.EnvVar) bool { return e.Name == strings.Trim(name, "${}()") })
 			if i < 0 {
 				return name
 			}
-			return k.Env[i].Value
+			return container.Env[i].Value
 		})
 	}
 	for _, pattern := range pollCommands() {
@@ -100,7 +100,8 @@ func polledTarget(k *corev1.Container) (what, host string) {
 		if m == nil {
 			continue
 		}
-		if host = expand(m[1]); host == "" || strings.Contains(host, "$") {
+		host = expand(m[1])
+		if host == "" || strings.Contains(host, "$") {
 			return "", ""
 		}
 		if len(m) > 2 && m[2] != "" && !strings.Contains(expand(m[2]), "$") {
@@ -129,19 +130,19 @@ func serviceOf(host, namespace string) (service, in string) {
 const pulling = "Pulling"
 
 // waitsForPull returns the wait of a container whose last event is Pulling.
-func waitsForPull(c *facts.Pod) []Wait {
-	events := c.PodEvents(append([]string{pulling, "Pulled", "Failed", "BackOff", "Created"}, setupFailureReasons...)...)
+func waitsForPull(pod *facts.Pod) []Wait {
+	events := pod.PodEvents(append([]string{pulling, "Pulled", "Failed", "BackOff", "Created"}, setupFailureReasons...)...)
 	if len(events) == 0 || events[len(events)-1].Reason != pulling {
 		return nil
 	}
 	last := events[len(events)-1]
-	i := slices.IndexFunc(c.Containers(), func(k facts.Container) bool {
-		return k.Name == facts.EventContainer(last) && k.Status != nil && k.Status.State.Waiting != nil
+	i := slices.IndexFunc(pod.Containers(), func(container facts.Container) bool {
+		return container.Name == facts.EventContainer(last) && container.Status != nil && container.Status.State.Waiting != nil
 	})
 	if i < 0 {
 		return nil
 	}
-	return []Wait{{Code: report.ImageNotPulled, Container: c.Containers()[i].Name, reason: pulling, cause: pulling, message: "its image is still being pulled", since: facts.LastSeen(last), usual: passing.Rollout,
+	return []Wait{{Code: report.ImageNotPulled, Container: pod.Containers()[i].Name, reason: pulling, cause: pulling, message: "its image is still being pulled", since: facts.LastSeen(last), usual: passing.Rollout,
 		because: []report.Evidence{facts.EventEvidence(last, "the kubelet's last word about it")}}}
 }
 
@@ -149,72 +150,72 @@ func waitsForPull(c *facts.Pod) []Wait {
 const maxDaemonSetBackoff = 15 * time.Minute
 
 // waitsAfterFailed returns the wait of a DaemonSet pod whose predecessors on the node failed and were deleted. Only they had the reason.
-func waitsAfterFailed(c *facts.Pod) []Wait {
-	by := metav1.GetControllerOfNoCopy(c.Object)
+func waitsAfterFailed(pod *facts.Pod) []Wait {
+	by := metav1.GetControllerOfNoCopy(pod.Object)
 	ofDaemonSet := by != nil && by.Kind == "DaemonSet"
-	if !ofDaemonSet || c.Object.Status.Phase != corev1.PodPending || slices.ContainsFunc(c.Containers(), facts.Container.Running) {
+	if !ofDaemonSet || pod.Object.Status.Phase != corev1.PodPending || slices.ContainsFunc(pod.Containers(), facts.Container.Running) {
 		return nil
 	}
-	failed := c.EventsOf(func(e *corev1.Event) bool {
+	failed := pod.EventsOf(func(e *corev1.Event) bool {
 		o := e.InvolvedObject
-		aboutOwner := o.Kind == by.Kind && o.Name == by.Name && o.Namespace == c.Object.Namespace
-		recent := !facts.LastSeen(*e).Before(c.Object.CreationTimestamp.Add(-maxDaemonSetBackoff))
-		return aboutOwner && recent && strings.Contains(e.Message, " on node "+c.Object.Spec.NodeName+",")
+		aboutOwner := o.Kind == by.Kind && o.Name == by.Name && o.Namespace == pod.Object.Namespace
+		recent := !facts.LastSeen(*e).Before(pod.Object.CreationTimestamp.Add(-maxDaemonSetBackoff))
+		return aboutOwner && recent && strings.Contains(e.Message, " on node "+pod.Object.Spec.NodeName+",")
 	}, "FailedDaemonPod")
 	if len(failed) == 0 {
 		return nil
 	}
 	last := failed[len(failed)-1]
-	return []Wait{{cause: "FailedDaemonPod", message: "the pod before it failed on this node, and was deleted", since: onNodeSince(c),
+	return []Wait{{cause: "FailedDaemonPod", message: "the pod before it failed on this node, and was deleted", since: onNodeSince(pod),
 		remedy: check.Remedy{Summary: "If this one fails too, its status says why until it is deleted. Watch for it:",
-			Steps: change.Inspect(c.Object.Namespace, "get", "pods", "-w", "--field-selector", "spec.nodeName="+c.Object.Spec.NodeName+",status.phase=Failed", "-o", "custom-columns=POD:.metadata.name,REASON:.status.reason,MESSAGE:.status.message")},
+			Steps: change.Inspect(pod.Object.Namespace, "get", "pods", "-w", "--field-selector", "spec.nodeName="+pod.Object.Spec.NodeName+",status.phase=Failed", "-o", "custom-columns=POD:.metadata.name,REASON:.status.reason,MESSAGE:.status.message")},
 		because: []report.Evidence{facts.EventEvidence(last, "its DaemonSet creates a new pod for each that fails")}}}
 }
 
 // waitsWithoutEvent returns the wait of a pod that is stuck without an event that explains it. Events expire after an hour.
-func waitsWithoutEvent(c *facts.Pod) []Wait {
-	all := c.Containers()
-	creating := func(k facts.Container) bool {
-		if k.Status == nil || k.Status.State.Waiting == nil {
+func waitsWithoutEvent(pod *facts.Pod) []Wait {
+	all := pod.Containers()
+	creating := func(container facts.Container) bool {
+		if container.Status == nil || container.Status.State.Waiting == nil {
 			return false
 		}
-		return k.Status.State.Waiting.Reason == "ContainerCreating" || k.Status.State.Waiting.Reason == "PodInitializing"
+		return container.Status.State.Waiting.Reason == "ContainerCreating" || container.Status.State.Waiting.Reason == "PodInitializing"
 	}
-	since := onNodeSince(c)
-	noKubeletStatus := len(c.Object.Status.ContainerStatuses) == 0 && c.Object.Status.StartTime == nil
-	unseen := c.Object.Spec.NodeName != "" && c.Object.Status.Phase == corev1.PodPending && noKubeletStatus
+	since := onNodeSince(pod)
+	noKubeletStatus := len(pod.Object.Status.ContainerStatuses) == 0 && pod.Object.Status.StartTime == nil
+	unseen := pod.Object.Spec.NodeName != "" && pod.Object.Status.Phase == corev1.PodPending && noKubeletStatus
 	starting := (unseen || slices.ContainsFunc(all, creating)) && !slices.ContainsFunc(all, facts.Container.Running)
-	if c.Object.DeletionTimestamp != nil || !starting || c.At.Sub(since) < passing.PodSetup {
+	if pod.Object.DeletionTimestamp != nil || !starting || pod.At.Sub(since) < passing.PodSetup {
 		return nil
 	}
-	if _, err := c.Snap.Events(); err != nil {
+	if _, err := pod.Snap.Events(); err != nil {
 		return nil
 	}
-	message := fmt.Sprintf("not started for %s, and no event is left that says why", check.Duration(c.At.Sub(since)))
+	message := fmt.Sprintf("not started for %s, and no event is left that says why", check.Duration(pod.At.Sub(since)))
 	if unseen {
-		message = fmt.Sprintf("the kubelet of %s has not begun with it for %s", check.Truncate(c.Object.Spec.NodeName, 40), check.Duration(c.At.Sub(since)))
+		message = fmt.Sprintf("the kubelet of %s has not begun with it for %s", check.Truncate(pod.Object.Spec.NodeName, 40), check.Duration(pod.At.Sub(since)))
 	}
-	if last, ok := lastWarning(c); ok { // of a reason that is not known here
+	if last, ok := lastWarning(pod); ok { // of a reason that is not known here
 		message = last.Reason + ": " + last.Message
-	} else if d, ok := volumeCauseWithoutEvents(c); ok {
+	} else if d, ok := volumeCauseWithoutEvents(pod); ok {
 		return []Wait{{Code: report.VolumeNotMounted, cause: d.reason, message: d.headline, found: &d, since: since, usual: passing.PodSetup, remedy: d.remedy,
-			because: []report.Evidence{c.PodField("status.phase", string(corev1.PodPending), "its containers are still being created")}}}
+			because: []report.Evidence{pod.PodField("status.phase", string(corev1.PodPending), "its containers are still being created")}}}
 	}
 	return []Wait{{cause: "ContainerCreating", message: message, since: since,
-		remedy:  check.Remedy{Summary: "Check the kubelet's log, or recreate the pod: a new pod's events show the cause.", Steps: nodefix.ReadKubeletLog(c.Node)},
-		because: []report.Evidence{c.PodField("status.phase", string(corev1.PodPending), "its containers are still being created")}}}
+		remedy:  check.Remedy{Summary: "Check the kubelet's log, or recreate the pod: a new pod's events show the cause.", Steps: nodefix.ReadKubeletLog(pod.Node)},
+		because: []report.Evidence{pod.PodField("status.phase", string(corev1.PodPending), "its containers are still being created")}}}
 }
 
 // lastWarning returns the pod's last Warning event that is not about scheduling.
-func lastWarning(c *facts.Pod) (corev1.Event, bool) {
-	all, _ := c.Snap.Events()
+func lastWarning(pod *facts.Pod) (corev1.Event, bool) {
+	all, _ := pod.Snap.Events()
 	var reasons []string
 	for i := range all {
-		if all[i].Type == corev1.EventTypeWarning && all[i].InvolvedObject.Name == c.Object.Name && all[i].Reason != "FailedScheduling" {
+		if all[i].Type == corev1.EventTypeWarning && all[i].InvolvedObject.Name == pod.Object.Name && all[i].Reason != "FailedScheduling" {
 			reasons = append(reasons, all[i].Reason)
 		}
 	}
-	events := c.PodEvents(reasons...)
+	events := pod.PodEvents(reasons...)
 	if len(events) == 0 {
 		return corev1.Event{}, false
 	}
@@ -222,23 +223,23 @@ func lastWarning(c *facts.Pod) (corev1.Event, bool) {
 }
 
 // noScheduler returns the wait of a pod that no scheduler has tried to schedule.
-func noScheduler(c *facts.Pod) []Wait {
-	since := c.Object.CreationTimestamp.Time
-	if c.Object.Status.Phase != corev1.PodPending || since.IsZero() || len(c.Object.Spec.SchedulingGates) > 0 {
+func noScheduler(pod *facts.Pod) []Wait {
+	since := pod.Object.CreationTimestamp.Time
+	if pod.Object.Status.Phase != corev1.PodPending || since.IsZero() || len(pod.Object.Spec.SchedulingGates) > 0 {
 		return nil
 	}
 	return []Wait{{Code: report.PodUnschedulable, cause: notScheduled, message: "no scheduler has looked at it", since: since, usual: passing.Scheduling,
-		because: []report.Evidence{c.PodField("status.conditions[PodScheduled]", "", "each scheduler writes there why it finds no node")}}}
+		because: []report.Evidence{pod.PodField("status.conditions[PodScheduled]", "", "each scheduler writes there why it finds no node")}}}
 }
 
 // withoutScheduler names the scheduler that should have handled the pod.
-func withoutScheduler(c *facts.Pod, w Wait) check.Finding {
-	d := detail{key: cmp.Or(c.Object.Spec.SchedulerName, corev1.DefaultSchedulerName), shortFix: "check the scheduler", confidence: report.Likely,
+func withoutScheduler(pod *facts.Pod, w Wait) check.Finding {
+	d := detail{key: cmp.Or(pod.Object.Spec.SchedulerName, corev1.DefaultSchedulerName), shortFix: "check the scheduler", confidence: report.Likely,
 		remedy: check.Remedy{Summary: "Check that kube-scheduler runs, and its log.", Steps: change.Inspect("kube-system", "get", "pods", "-l", "component=kube-scheduler")}}
 	if d.key != corev1.DefaultSchedulerName {
 		d.headline = fmt.Sprintf("its scheduler %s has not looked at it", d.key)
-		d.because = []report.Evidence{c.PodField("spec.schedulerName", d.key, "the only one that may place it")}
+		d.because = []report.Evidence{pod.PodField("spec.schedulerName", d.key, "the only one that may place it")}
 		d.remedy = check.Remedy{Summary: fmt.Sprintf("Check that the scheduler %s runs, or remove schedulerName from the pod template.", d.key)}
 	}
-	return w.finding(c, w.Code, d)
+	return w.finding(pod, w.Code, d)
 }

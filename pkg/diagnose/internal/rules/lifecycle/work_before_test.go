@@ -22,7 +22,8 @@ func TestAsksFor(t *testing.T) {
 		"/app/manage migrate": {"", "", ""},
 	} {
 		what, host := polledTarget(&corev1.Container{Command: []string{"sh", "-c"}, Args: []string{script}, Env: env})
-		service, namespace := "", ""
+		service := ""
+		namespace := ""
 		if what != "" {
 			service, namespace = serviceOf(host, "shop")
 		}

@@ -22,7 +22,7 @@ import (
 
 // limitFromBareKill takes the limit from a "Killed process" line without its OOM report, as left by grep or by the kernel's rate
 // limit. The line names no cgroup, but shows whether a cgroup's limit was hit or the node ran out of memory.
-func limitFromBareKill(c *facts.Pod, e oomEvidence, v *oomVerdict) bool {
+func limitFromBareKill(pod *facts.Pod, e oomEvidence, v *oomVerdict) bool {
 	end := v.container.End()
 	if end == nil {
 		return false
@@ -30,7 +30,7 @@ func limitFromBareKill(c *facts.Pod, e oomEvidence, v *oomVerdict) bool {
 	var of *loneKill
 	for i := range e.lone {
 		k := &e.lone[i]
-		if !mayHaveEnded(c, k.Kill, v.container, end) {
+		if !mayHaveEnded(pod, k.Kill, v.container, end) {
 			continue
 		}
 		if of != nil && of.Global != k.Global {
@@ -39,53 +39,59 @@ func limitFromBareKill(c *facts.Pod, e oomEvidence, v *oomVerdict) bool {
 		of = k
 	}
 	sure := report.Likely
-	if i := slices.IndexFunc(e.lone, func(kill loneKill) bool { return onlyCandidate(c, kill.Kill, v.container, end) }); of == nil && i >= 0 {
-		of, sure = &e.lone[i], report.Possible
+	if i := slices.IndexFunc(e.lone, func(kill loneKill) bool { return onlyCandidate(pod, kill.Kill, v.container, end) }); of == nil && i >= 0 {
+		of = &e.lone[i]
+		sure = report.Possible
 		if end.Reason == facts.ReasonOOMKilled && !of.Global { // the status alone would make that likely
 			sure = report.Likely
 		}
 	}
 	if of == nil {
-		earlier, confidence, ok := killedEarlier(c, v.container)
+		earlier, confidence, ok := killedEarlier(pod, v.container)
 		if !ok {
 			return false
 		}
-		of, sure, v.earlier = &earlier, confidence, true
+		of = &earlier
+		sure = confidence
+		v.earlier = true
 	}
 	switch {
 	case of.Global:
-		v.limit, v.why = limitNode, "the log line names no cgroup limit"
+		v.limit = limitNode
+		v.why = "the log line names no cgroup limit"
 	case of.Constraint == kernlog.ConstraintMemcg && len(memcg.ContainerLimits(v.container)) > 0:
-		v.limit, v.why = limitContainer, "the log line reports a cgroup limit, and the container's limit is the closest"
+		v.limit = limitContainer
+		v.why = "the log line reports a cgroup limit, and the container's limit is the closest"
 	default:
 		return false
 	}
-	v.confidence, v.line = sure, &of.Kill
+	v.confidence = sure
+	v.line = &of.Kill
 	v.because = append(v.because, of.quote("the only record of the kill"))
 	return true
 }
 
 // killedEarlier returns the last kill without a cgroup that most likely terminated an earlier run, which the status no longer shows.
-func killedEarlier(c *facts.Pod, k facts.Container) (loneKill, report.Confidence, bool) {
-	end := k.End()
-	if c.GroupsErr == nil || end == nil || k.Status.RestartCount == 0 {
+func killedEarlier(pod *facts.Pod, container facts.Container) (loneKill, report.Confidence, bool) {
+	end := container.End()
+	if pod.GroupsErr == nil || end == nil || container.Status.RestartCount == 0 {
 		return loneKill{}, "", false
 	}
 	if end.Reason == facts.ReasonOOMKilled || end.ExitCode == exits.SIGKILL {
 		return loneKill{}, "", false
 	}
-	for _, kill := range slices.Backward(oomOf(c).lone) {
+	for _, kill := range slices.Backward(oomOf(pod).lone) {
 		at := kill.Time
 		afterLastRun := !end.StartedAt.IsZero() && at.Wall.After(end.FinishedAt.Time)
-		outsideRuns := at.HasWall && (at.Wall.Before(c.Object.CreationTimestamp.Time) || afterLastRun)
-		if outsideRuns || !mayHaveFilled(c, kill.Kill, k) {
+		outsideRuns := at.HasWall && (at.Wall.Before(pod.Object.CreationTimestamp.Time) || afterLastRun)
+		if outsideRuns || !mayHaveFilled(pod, kill.Kill, container) {
 			continue
 		}
-		s := signsOf(c.Object, c.Node, k, kill.Kill)
+		s := signsOf(pod.Object, pod.Node, container, kill.Kill)
 		if !s.strong() || s.scored == facts.No {
 			continue
 		}
-		if othersFit(c, kill.Kill, s) {
+		if othersFit(pod, kill.Kill, s) {
 			return kill, report.Possible, true
 		}
 		return kill, report.Likely, true
@@ -94,13 +100,14 @@ func killedEarlier(c *facts.Pod, k facts.Container) (loneKill, report.Confidence
 }
 
 // mayHaveFilled reports whether the victim's memory fits in the container's limit. It is always true for a node OOM.
-func mayHaveFilled(c *facts.Pod, kill kernlog.Kill, k facts.Container) bool {
+func mayHaveFilled(pod *facts.Pod, kill kernlog.Kill, container facts.Container) bool {
 	if kill.Global {
 		return true
 	}
-	limit, limited := c.MemoryLimit()
-	if own := memcg.ContainerLimits(k); len(own) > 0 {
-		limit, limited = own[0], true
+	limit, limited := pod.MemoryLimit()
+	if own := memcg.ContainerLimits(container); len(own) > 0 {
+		limit = own[0]
+		limited = true
 	}
 	return limited && (len(kill.Victims) == 0 || kill.Victims[0].AnonRSSKB <= limit>>10)
 }
@@ -176,17 +183,17 @@ func lastBareKill(e oomEvidence) (report.Evidence, bool) {
 }
 
 // UntiedKill returns the last kill that the log attributes to no pod, if it may have been in this pod and no counter excludes that.
-func UntiedKill(c *facts.Pod) (report.Figure, report.Evidence, bool) {
-	if c.GroupsErr == nil || c.Node.Name == "" {
+func UntiedKill(pod *facts.Pod) (report.Figure, report.Evidence, bool) {
+	if pod.GroupsErr == nil || pod.Node.Name == "" {
 		return report.Figure{}, report.Evidence{}, false
 	}
-	lone := oomOf(c).lone
+	lone := oomOf(pod).lone
 	for _, k := range slices.Backward(lone[max(0, len(lone)-maxAttributed):]) {
-		fits := slices.ContainsFunc(c.Containers(), func(in facts.Container) bool {
-			return (k.Constraint != kernlog.ConstraintMemcg || mayHaveFilled(c, k.Kill, in)) && signsOf(c.Object, c.Node, in, k.Kill).scored != facts.No
+		fits := slices.ContainsFunc(pod.Containers(), func(in facts.Container) bool {
+			return (k.Constraint != kernlog.ConstraintMemcg || mayHaveFilled(pod, k.Kill, in)) && signsOf(pod.Object, pod.Node, in, k.Kill).scored != facts.No
 		})
-		tooOld := k.Time.HasWall && (k.Time.Wall.Before(c.Object.CreationTimestamp.Time) || c.At.Sub(k.Time.Wall) > 24*time.Hour)
-		if !fits || tooOld || matchesOtherExit(c, k.Kill) {
+		tooOld := k.Time.HasWall && (k.Time.Wall.Before(pod.Object.CreationTimestamp.Time) || pod.At.Sub(k.Time.Wall) > 24*time.Hour)
+		if !fits || tooOld || matchesOtherExit(pod, k.Kill) {
 			continue
 		}
 		text := "the kernel OOM-killed " + victimName(k.Kill)
@@ -200,35 +207,35 @@ func UntiedKill(c *facts.Pod) (report.Figure, report.Evidence, bool) {
 
 // mayHaveEnded reports whether a kill without a cgroup matches a container's exit: within two seconds, or less closely but with the
 // oom_score_adj that the kubelet assigned.
-func mayHaveEnded(c *facts.Pod, kill kernlog.Kill, k facts.Container, end *corev1.ContainerStateTerminated) bool {
+func mayHaveEnded(pod *facts.Pod, kill kernlog.Kill, container facts.Container, end *corev1.ContainerStateTerminated) bool {
 	if kill.Time.HasWall && !end.FinishedAt.IsZero() {
 		apart := check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall))
 		if apart <= 2*time.Second || apart > killLag {
 			return apart <= killLag
 		}
 	}
-	if !kill.Time.HasWall && signsOf(c.Object, c.Node, k, kill).named && mayHaveFilled(c, kill, k) {
+	if !kill.Time.HasWall && signsOf(pod.Object, pod.Node, container, kill).named && mayHaveFilled(pod, kill, container) {
 		return end.Reason == facts.ReasonOOMKilled || end.ExitCode == exits.SIGKILL
 	}
-	if len(kill.Victims) == 0 || !kill.Victims[0].HasOOMScoreAdj || c.Node.Object == nil {
+	if len(kill.Victims) == 0 || !kill.Victims[0].HasOOMScoreAdj || pod.Node.Object == nil {
 		return false
 	}
-	capacity := c.Node.Object.Status.Capacity.Memory().Value()
-	adj, _, err := cgroup.OOMScoreAdj(c.Object, k.Name, capacity, c.KubeletMinor())
+	capacity := pod.Node.Object.Status.Capacity.Memory().Value()
+	adj, _, err := cgroup.OOMScoreAdj(pod.Object, container.Name, capacity, pod.KubeletMinor())
 	return err == nil && adj == kill.Victims[0].OOMScoreAdj
 }
 
 // onlyCandidate reports whether a kill without a timestamp fits this container, and no other on the node exited by SIGKILL.
-func onlyCandidate(c *facts.Pod, kill kernlog.Kill, k facts.Container, end *corev1.ContainerStateTerminated) bool {
+func onlyCandidate(pod *facts.Pod, kill kernlog.Kill, container facts.Container, end *corev1.ContainerStateTerminated) bool {
 	if kill.Time.HasWall || end.ExitCode != exits.SIGKILL {
 		return false
 	}
-	if !mayHaveFilled(c, kill, k) || signsOf(c.Object, c.Node, k, kill).scored == facts.No {
+	if !mayHaveFilled(pod, kill, container) || signsOf(pod.Object, pod.Node, container, kill).scored == facts.No {
 		return false
 	}
-	for i := range c.Pods {
-		for _, other := range facts.ContainersOf(&c.Pods[i]) {
-			itself := c.Pods[i].UID == c.Object.UID && other.Name == k.Name
+	for i := range pod.Pods {
+		for _, other := range facts.ContainersOf(&pod.Pods[i]) {
+			itself := pod.Pods[i].UID == pod.Object.UID && other.Name == container.Name
 			if last := other.End(); last != nil && last.ExitCode == exits.SIGKILL && !itself {
 				return false
 			}
@@ -239,31 +246,31 @@ func onlyCandidate(c *facts.Pod, kill kernlog.Kill, k facts.Container, end *core
 
 // endedWithBareKill reports whether a container's SIGKILL matches a kill without a cgroup, and has no other known cause. It is false
 // if the pod's counters were read, because they decide.
-func endedWithBareKill(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) bool {
-	e := oomOf(c)
+func endedWithBareKill(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) bool {
+	e := oomOf(pod)
 	if _, counted := e.Slice.SubtreeCount("oom_kill"); counted || end.ExitCode != exits.SIGKILL {
 		return false
 	}
 	fits := slices.ContainsFunc(e.lone, func(kill loneKill) bool {
-		s := signsOf(c.Object, c.Node, k, kill.Kill)
-		if onlyCandidate(c, kill.Kill, k, end) {
+		s := signsOf(pod.Object, pod.Node, container, kill.Kill)
+		if onlyCandidate(pod, kill.Kill, container, end) {
 			return true
 		}
 		corroborated := kill.Time.HasWall || s.strong()
-		return mayHaveEnded(c, kill.Kill, k, end) && s.scored != facts.No && corroborated
+		return mayHaveEnded(pod, kill.Kill, container, end) && s.scored != facts.No && corroborated
 	})
 	if !fits {
 		return false
 	}
-	cause, found := whoKilled(c, k, end)
+	cause, found := whoKilled(pod, container, end)
 	return !found || !cause.sure
 }
 
 // ownBareKill returns the last kill without a cgroup that may have been in a container that is still running, with the reason and
 // the confidence.
-func ownBareKill(c *facts.Pod, k facts.Container) (loneKill, string, report.Confidence, bool) {
-	e := oomOf(c)
-	if c.GroupsErr == nil || !k.Running() {
+func ownBareKill(pod *facts.Pod, container facts.Container) (loneKill, string, report.Confidence, bool) {
+	e := oomOf(pod)
+	if pod.GroupsErr == nil || !container.Running() {
 		return loneKill{}, "", "", false
 	}
 	var last loneKill
@@ -275,20 +282,23 @@ func ownBareKill(c *facts.Pod, k facts.Container) (loneKill, string, report.Conf
 			continue
 		}
 		switch {
-		case !mayHaveFilled(c, kill.Kill, k):
+		case !mayHaveFilled(pod, kill.Kill, container):
 			continue
-		case !kill.Time.HasWall && k.Status.RestartCount > 0:
+		case !kill.Time.HasWall && container.Status.RestartCount > 0:
 			continue // it may have been of an earlier run
-		case kill.Time.HasWall && (kill.Time.Wall.Before(k.Status.State.Running.StartedAt.Time) || kill.Time.Wall.After(c.At)):
+		case kill.Time.HasWall && (kill.Time.Wall.Before(container.Status.State.Running.StartedAt.Time) || kill.Time.Wall.After(pod.At)):
 			continue
 		}
-		s := signsOf(c.Object, c.Node, k, kill.Kill)
-		s.named = s.named || slices.ContainsFunc(procs.Of(c, k), func(p cgroup.Process) bool { return p.Name == kill.Task })
-		unsupported, contradicted := !s.strong() && !s.sized, s.scored == facts.No && !s.named
-		if unsupported || contradicted || matchesOtherExit(c, kill.Kill) {
+		s := signsOf(pod.Object, pod.Node, container, kill.Kill)
+		s.named = s.named || slices.ContainsFunc(procs.Of(pod, container), func(p cgroup.Process) bool { return p.Name == kill.Task })
+		unsupported := !s.strong() && !s.sized
+		contradicted := s.scored == facts.No && !s.named
+		if unsupported || contradicted || matchesOtherExit(pod, kill.Kill) {
 			continue
 		}
-		last, why, sure = kill, "the process name matches the container's program", report.Possible
+		last = kill
+		why = "the process name matches the container's program"
+		sure = report.Possible
 		switch {
 		case !s.strong():
 			why = "the process used almost as much memory as the container's limit"
@@ -296,9 +306,9 @@ func ownBareKill(c *facts.Pod, k facts.Container) (loneKill, string, report.Conf
 			why = "the process had the oom_score_adj that the kubelet assigned to the container"
 		}
 		// At a limit the largest process dies: a small one is of this container only if it has very many.
-		small := !kill.Global && victimBytes(kill.Kill) > 0 && victimBytes(kill.Kill) < uint64(k.Resources.Limits.Memory().Value())/50
+		small := !kill.Global && victimBytes(kill.Kill) > 0 && victimBytes(kill.Kill) < uint64(container.Resources.Limits.Memory().Value())/50
 		wellMatched := s.strong() && kill.Time.HasWall && !small
-		if wellMatched && !othersFit(c, kill.Kill, s) {
+		if wellMatched && !othersFit(pod, kill.Kill, s) {
 			sure = report.Likely
 		}
 	}
@@ -314,33 +324,35 @@ func victimBytes(k kernlog.Kill) uint64 {
 	return min(kb, 1<<50) << 10
 }
 
-func within(a, b kernlog.Kill, d time.Duration) bool {
-	return a.Time.HasWall && b.Time.HasWall && check.AbsDuration(a.Time.Wall.Sub(b.Time.Wall)) <= d
+func within(left, right kernlog.Kill, d time.Duration) bool {
+	return left.Time.HasWall && right.Time.HasWall && check.AbsDuration(left.Time.Wall.Sub(right.Time.Wall)) <= d
 }
 
 // victimByLine reports a running container that most likely lost a process, judging by a log line without a cgroup.
-func victimByLine(c *facts.Pod, k facts.Container) (check.Finding, bool) {
-	kill, why, sure, ok := ownBareKill(c, k)
+func victimByLine(pod *facts.Pod, container facts.Container) (check.Finding, bool) {
+	kill, why, sure, ok := ownBareKill(pod, container)
 	if !ok {
 		return check.Finding{}, false
 	}
-	where, remedies := "at a memory limit", []check.Remedy(nil)
-	if more, ok := memsize.RaiseLimit(c, k, false, memsize.Need{}); ok {
+	where := "at a memory limit"
+	remedies := []check.Remedy(nil)
+	if more, ok := memsize.RaiseLimit(pod, container, false, memsize.Need{}); ok {
 		remedies = []check.Remedy{more}
 	}
 	if kill.Global {
-		where, remedies = "when the node ran out of memory", nodeOOMRemedies(c.Node)
+		where = "when the node ran out of memory"
+		remedies = nodeOOMRemedies(pod.Node)
 	}
 	likely := "most likely"
 	if sure == report.Possible {
 		likely = "possibly"
 	}
-	f := check.NewFinding(report.OOMVictimChild, sure, c.Subject(k.Name), fmt.Sprintf(
-		"The kernel killed process %d (%s) %s. The log does not name the container. The process %s belonged to container %s, which is still running: %s.", kill.PID, quoteName(kill.Task), where, likely, k.Name, why))
+	f := check.NewFinding(report.OOMVictimChild, sure, pod.Subject(container.Name), fmt.Sprintf(
+		"The kernel killed process %d (%s) %s. The log does not name the container. The process %s belonged to container %s, which is still running: %s.", kill.PID, quoteName(kill.Task), where, likely, container.Name, why))
 	f.Headline = fmt.Sprintf("still running, but %s lost its process %s %s", likely, quoteName(kill.Task), where)
-	f.Because = []report.Evidence{kill.quote(why), c.PodField(k.Field("status")+".state.running.startedAt", check.UTC(k.Status.State.Running.StartedAt.Time), "start of the running container")}
+	f.Because = []report.Evidence{kill.quote(why), pod.PodField(container.Field("status")+".state.running.startedAt", check.UTC(container.Status.State.Running.StartedAt.Time), "start of the running container")}
 	if kill.Time.HasWall {
-		f.Figures = []report.Figure{{Kind: report.FigureKilled, Name: "killed", Text: c.Clocks([]time.Time{kill.Time.Wall})}}
+		f.Figures = []report.Figure{{Kind: report.FigureKilled, Name: "killed", Text: pod.Clocks([]time.Time{kill.Time.Wall})}}
 	}
 	f.Remedies = remedies
 	return f, true

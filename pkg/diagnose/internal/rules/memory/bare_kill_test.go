@@ -29,7 +29,10 @@ func loneLine(begin string, more int, after time.Duration) func(*bundletest.Bund
 
 // A log of which grep left the "Killed process" lines.
 func loneLinesFamily() bundletest.Family {
-	const memcg, global = "Memory cgroup out of memory: ", "Out of memory: "
+	const (
+		memcg  = "Memory cgroup out of memory: "
+		global = "Out of memory: "
+	)
 	byStatus := []string{"container-memory-limit-oom@app likely"}
 	return bundletest.Family{Name: "a line of a kill alone", Codes: oomLimitCodes, Cases: []bundletest.RuleCase{
 		{Name: "at some cgroup's limit", On: bundletest.OOMPod, Edit: loneLine(memcg, 0, -time.Second), Want: []string{"container-memory-limit-oom@app likely"},
@@ -50,7 +53,8 @@ func loneLinesFamily() bundletest.Family {
 			Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Wording: bundletest.InFigures},
 		{Name: "of another program, at a time that is not known, and another container was killed", On: bundletest.OOMPod, Edit: bundletest.InOrder(untimedLine("chrome"), endedAs("Error"), func(b *bundletest.Bundle) {
 			twin := *b.Pod().DeepCopy()
-			twin.Name, twin.UID = "twin", bundletest.OtherUID
+			twin.Name = "twin"
+			twin.UID = bundletest.OtherUID
 			b.Pods = append(b.Pods, twin)
 		}), Want: nil},
 		{Name: "in a run before the last, which ended otherwise", On: bundletest.OOMPod, Edit: bundletest.InOrder(untimedLine("eat"), endedAs("Unknown"), withExitCode(255)), Want: []string{"container-memory-limit-oom@app likely"},
@@ -107,9 +111,12 @@ func lonelyChildFamily() bundletest.Family {
 	line := func(at, task string, rssKB, adj int) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
 			b.ForgetTree()
-			k := b.Container("app")
-			k.Image, k.Command, k.Args = "registry.example/shop/worker-pool:2", []string{"/usr/bin/gunicorn", "app"}, nil
-			k.Resources.Requests[corev1.ResourceMemory], k.Resources.Limits[corev1.ResourceMemory] = resource.MustParse("64Mi"), resource.MustParse("128Mi")
+			container := b.Container("app")
+			container.Image = "registry.example/shop/worker-pool:2"
+			container.Command = []string{"/usr/bin/gunicorn", "app"}
+			container.Args = nil
+			container.Resources.Requests[corev1.ResourceMemory] = resource.MustParse("64Mi")
+			container.Resources.Limits[corev1.ResourceMemory] = resource.MustParse("128Mi")
 			if at != "" {
 				when := b.Status("app").State.Running.StartedAt
 				after, err := time.ParseDuration(at)
@@ -140,7 +147,8 @@ func lonelyChildFamily() bundletest.Family {
 		{Name: "one of another pod", On: bundletest.ThrottledPod, Edit: line("5s", "other", 9000, 1), Want: nil},
 		{Name: "one that another pod may have lost", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(line("5s", "gunicorn", 9000, 0), func(b *bundletest.Bundle) {
 			twin := *b.Pod().DeepCopy()
-			twin.Name, twin.UID = "twin", bundletest.OtherUID
+			twin.Name = "twin"
+			twin.UID = bundletest.OtherUID
 			b.Pods = append(b.Pods, twin)
 		}), Want: lost("possible")},
 	}}

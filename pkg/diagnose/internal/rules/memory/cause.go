@@ -18,8 +18,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// full is what is known about a container that filled a memory limit, or nearly has.
-type full struct {
+// exhaustedLimit is what is known about a container that filled a memory limit, or nearly has.
+type exhaustedLimit struct {
 	*profile.Profile
 	limit uint64
 	// podLevel: the limit is that of the pod, so the container need not be the one that filled it.
@@ -72,25 +72,25 @@ func provenIf(exclusive bool) report.Confidence {
 // that explains the usage before growth, which a cache or a heap also shows on the way to its ceiling.
 var (
 	// sharedCauses do not depend on which container's program is to blame.
-	sharedCauses  = []func(full) (cause, bool){kernelMemory, memoryVolume, pinnedCache}
-	programCauses = []func(full) (cause, bool){
+	sharedCauses  = []func(exhaustedLimit) (cause, bool){kernelMemory, memoryVolume, pinnedCache}
+	programCauses = []func(exhaustedLimit) (cause, bool){
 		execCopy, savedDataSet, sharedBuffers, cacheTooLarge, measuredForkCopy, forkCopy, sparkOverhead, jvmIgnoresLimit, heapTooLarge, workersPerCPU,
 		unboundedCache, sizedByNode, poolTooLarge, sessionMemory, sharedMemory, recordedGrowth, unboundedGrowth, offHeap, heapNotSeen, ownSoftLimit, goIgnoresLimit, manyWorkers,
 	}
 )
 
-func (u full) cause() cause {
-	why := u.firstCause()
-	why.runShows = u.runShows(why)
-	if text, because, ok := memsize.DescribeIgnoredHeapFlag(u.Profile); ok && !u.podLevel {
+func (e exhaustedLimit) cause() cause {
+	why := e.firstCause()
+	why.runShows = e.runShows(why)
+	if text, because, ok := memsize.DescribeIgnoredHeapFlag(e.Profile); ok && !e.podLevel {
 		why.remark(text)
 		why.because = append(slices.Clip(why.because), because)
 	}
-	source := u.SecretVariable()
+	source := e.SecretVariable()
 	if why.flagUnseen {
-		source = cmp.Or(source, u.UnreadFlagSource())
+		source = cmp.Or(source, e.UnreadFlagSource())
 	}
-	if source != "" && !u.podLevel {
+	if source != "" && !e.podLevel {
 		why.remark(source + " may hold a memory setting, but was not read")
 	}
 	return why
@@ -106,17 +106,17 @@ func (why *cause) remark(text string) {
 	why.text += text
 }
 
-func (u full) firstCause() cause {
-	ranked := slices.Concat(sharedCauses, []func(full) (cause, bool){sharedMemory})
-	if !u.podLevel && u.limit > 0 {
+func (e exhaustedLimit) firstCause() cause {
+	ranked := slices.Concat(sharedCauses, []func(exhaustedLimit) (cause, bool){sharedMemory})
+	if !e.podLevel && e.limit > 0 {
 		ranked = slices.Concat(sharedCauses, programCauses)
 	}
 	for _, find := range ranked {
-		if found, ok := find(u); ok {
+		if found, ok := find(e); ok {
 			return found
 		}
 	}
-	return unknownDemand(u)
+	return unknownDemand(e)
 }
 
 // maxFigures is the most figures that a finding may have.
@@ -125,7 +125,8 @@ const maxFigures = 4
 // describe adds the cause to a finding, below its first figure if that is a measurement.
 func (why cause) describe(f *check.Finding) {
 	if why.reason != "" {
-		f.Reason, f.ShortFix = why.reason, why.shortFix
+		f.Reason = why.reason
+		f.ShortFix = why.shortFix
 	}
 	if why.reason != "" || why.text != "" {
 		f.CapCause(cmp.Or(why.confidence, report.Proven))
@@ -142,63 +143,68 @@ func (why cause) describe(f *check.Finding) {
 	}
 	f.Because = check.DedupeEvidence(append(f.Because, why.because...))
 	f.Arithmetic = strings.Trim(why.arithmetic+"; "+f.Arithmetic, "; ")
-	f.Remedies, f.RunShows, f.RunDecides = why.remedies, why.runShows, why.runDecides
+	f.Remedies = why.remedies
+	f.RunShows = why.runShows
+	f.RunDecides = why.runDecides
 }
 
 // fullAtKill describes a kill at a container's or a pod's limit.
-func fullAtKill(c *facts.Pod, v oomVerdict) full {
-	k := v.container
-	u := full{Profile: profile.ForContainerName(c, k.Name), limit: metLimit(c, v), killed: true, swapped: v.swapped(), life: lifeOf(c, v)}
-	u.podLevel = v.limit == limitPod || len(memcg.ContainerLimits(k)) == 0
-	u.fill, _ = fillOf(c, v)
-	if kill, ok := u.LastOOMKill(); ok {
-		u.kill, u.processes = kill, kill.Processes
+func fullAtKill(pod *facts.Pod, v oomVerdict) exhaustedLimit {
+	container := v.container
+	exhausted := exhaustedLimit{Profile: profile.ForContainerName(pod, container.Name), limit: metLimit(pod, v), killed: true, swapped: v.swapped(), life: lifeOf(pod, v)}
+	exhausted.podLevel = v.limit == limitPod || len(memcg.ContainerLimits(container)) == 0
+	exhausted.fill, _ = fillOf(pod, v)
+	if kill, ok := exhausted.LastOOMKill(); ok {
+		exhausted.kill = kill
+		exhausted.processes = kill.Processes
 	}
-	u.trend, u.sampled = memcg.TrendOf(c, k)
-	if u = u.withRun(); u.Runtime.Name == "" { // the status may not show the kill yet
-		u.Profile = u.program()
+	exhausted.trend, exhausted.sampled = memcg.TrendOf(pod, container)
+	exhausted = exhausted.withRun()
+	if exhausted.Runtime.Name == "" { // the status may not show the kill yet
+		exhausted.Profile = exhausted.program()
 	}
-	return u
+	return exhausted
 }
 
 // fullNow describes a running container. name is "" for a limit that several share.
-func fullNow(c *facts.Pod, name string, limit uint64) full {
-	u := full{Profile: profile.ForContainerName(c, name), limit: limit}
-	u.podLevel, u.processes = len(memcg.ContainerLimits(u.Container)) == 0, u.Processes
-	for _, f := range fillsOf(c) {
-		if f.subject == name && f.group != nil && f.shmem >= u.fill.shmem {
-			u.fill = f
+func fullNow(pod *facts.Pod, name string, limit uint64) exhaustedLimit {
+	exhausted := exhaustedLimit{Profile: profile.ForContainerName(pod, name), limit: limit}
+	exhausted.podLevel = len(memcg.ContainerLimits(exhausted.Container)) == 0
+	exhausted.processes = exhausted.Processes
+	for _, f := range fillsOf(pod) {
+		if f.subject == name && f.group != nil && f.shmem >= exhausted.fill.shmem {
+			exhausted.fill = f
 		}
 	}
-	u.trend, u.sampled = memcg.TrendOf(c, u.Container)
-	return u
+	exhausted.trend, exhausted.sampled = memcg.TrendOf(pod, exhausted.Container)
+	return exhausted
 }
 
 // startup is how long a program without a probe is assumed to be starting.
 const startup = lastrun.Startup
 
 // neverReady is the evidence of a kill during startup: the killed run never passed its readiness or startup probe.
-func (u full) neverReady() bool {
-	k := u.Container
-	probed := k.ReadinessProbe != nil || k.StartupProbe != nil
-	if u.life == 0 || !probed {
+func (e exhaustedLimit) neverReady() bool {
+	container := e.Container
+	probed := container.ReadinessProbe != nil || container.StartupProbe != nil
+	if e.life == 0 || !probed {
 		return false
 	}
-	if len(u.Pod.Object.Spec.Containers) != 1 || k.End() == nil {
+	if len(e.Pod.Object.Spec.Containers) != 1 || container.End() == nil {
 		return false
 	}
-	return slices.ContainsFunc(u.Pod.Object.Status.Conditions, func(cond corev1.PodCondition) bool {
+	return slices.ContainsFunc(e.Pod.Object.Status.Conditions, func(cond corev1.PodCondition) bool {
 		unready := cond.Type == corev1.ContainersReady && cond.Status == corev1.ConditionFalse
-		return unready && !cond.LastTransitionTime.IsZero() && !cond.LastTransitionTime.After(k.End().StartedAt.Time)
+		return unready && !cond.LastTransitionTime.IsZero() && !cond.LastTransitionTime.After(container.End().StartedAt.Time)
 	})
 }
 
 // shortRun reports whether the killed run may still have been starting. That is a reason for caution, not evidence of a start.
-func (u full) shortRun() bool { return (u.life > 0 && u.life < startup) || u.neverReady() }
+func (e exhaustedLimit) shortRun() bool { return (e.life > 0 && e.life < startup) || e.neverReady() }
 
 // raise is the fix that sets a higher limit, with its alternatives.
-func (u full) raise(need memsize.Need, instead ...check.Remedy) []check.Remedy {
-	r, ok := memsize.RaiseLimit(u.Pod, u.Container, u.podLevel, need)
+func (e exhaustedLimit) raise(need memsize.Need, instead ...check.Remedy) []check.Remedy {
+	r, ok := memsize.RaiseLimit(e.Pod, e.Container, e.podLevel, need)
 	if !ok {
 		r = check.Remedy{Summary: "Raise limits.memory or reduce memory usage."}
 	}
@@ -206,27 +212,27 @@ func (u full) raise(need memsize.Need, instead ...check.Remedy) []check.Remedy {
 }
 
 // toStay is the alternative to a higher limit.
-func (u full) toStay(clause string) check.Remedy {
-	return check.Instead(memsize.StayAtText(u.limit) + ", " + clause + ".")
+func (e exhaustedLimit) toStay(clause string) check.Remedy {
+	return check.Instead(memsize.StayAtText(e.limit) + ", " + clause + ".")
 }
 
 // more is the need of a container whose demand is unknown.
-func (u full) more() memsize.Need {
-	if held := u.limit + u.swapped; memsize.WithHeadroom(held) > memsize.NextLimitOnNode(u.Pod, u.limit) {
+func (e exhaustedLimit) more() memsize.Need {
+	if held := e.limit + e.swapped; memsize.WithHeadroom(held) > memsize.NextLimitOnNode(e.Pod, e.limit) {
 		return memsize.Need{Limit: memsize.WithHeadroom(held), Why: fmt.Sprintf("including swap, the container already used %s.", check.Bytes(held))}
 	}
-	if !u.killed && !u.stalled {
-		return memsize.HeadroomNeed(u.limit)
+	if !e.killed && !e.stalled {
+		return memsize.HeadroomNeed(e.limit)
 	}
 	return memsize.Need{}
 }
 
 // experiment is one raise that distinguishes bounded from unbounded growth. It is empty if no higher limit can be set.
-func (u full) experiment(bounded, find string) []check.Remedy {
+func (e exhaustedLimit) experiment(bounded, find string) []check.Remedy {
 	why := fmt.Sprintf("Do this once, as a test. If usage levels off, %s. If usage keeps growing, it is a leak that no limit fixes: %s.", bounded, find)
-	r, ok := u.raiseWithHeap(why)
+	r, ok := e.raiseWithHeap(why)
 	if !ok {
-		r, ok = memsize.RaiseLimit(u.Pod, u.Container, u.podLevel, memsize.Need{Why: why})
+		r, ok = memsize.RaiseLimit(e.Pod, e.Container, e.podLevel, memsize.Need{Why: why})
 	}
 	if !ok {
 		return nil
@@ -235,65 +241,74 @@ func (u full) experiment(bounded, find string) []check.Remedy {
 }
 
 // unknownDemand is what remains: the program needs more than the limit, and nothing shows how much.
-func unknownDemand(u full) cause {
-	why := cause{remedies: u.raise(u.more(), u.settingInstead()...)}
-	if !u.killed {
+func unknownDemand(exhausted exhaustedLimit) cause {
+	why := cause{remedies: exhausted.raise(exhausted.more(), exhausted.settingInstead()...)}
+	if !exhausted.killed {
 		return why
 	}
-	subject := u.name()
-	_, named := u.holder()
+	subject := exhausted.name()
+	_, named := exhausted.holder()
 	if named {
 		subject = "The " + subject + " process" // a bare name, such as node, can be misread
 	}
-	needs := fmt.Sprintf("%s most likely needs more than %s", subject, memsize.FormatSize(u.limit))
-	flat := u.sampled && !u.trend.Growing() && u.trend.Now < u.limit/4*3
+	needs := fmt.Sprintf("%s most likely needs more than %s", subject, memsize.FormatSize(exhausted.limit))
+	flat := exhausted.sampled && !exhausted.trend.Growing() && exhausted.trend.Now < exhausted.limit/4*3
 	switch {
-	case u.podLevel:
+	case exhausted.podLevel:
 		return why
-	case named && u.Pod.VirtualMachine() != "" && strings.HasPrefix(u.name(), "qemu"):
-		why.text, why.confidence = "The limit is the guest's memory plus a fixed overhead, and QEMU most likely needs more overhead", report.Likely
-	case u.byShape(needs) != "":
-		why.text, why.because, why.confidence = u.byShape(needs), u.shape.Because, report.Likely
-	case u.neverReady():
-		// A pod that was never ready also fits a leak, or load that arrives at once.
-		why.text, why.confidence = needs+" at startup: it never became ready", report.Likely
-	case flat && u.mayBeSpike():
-		why.text, why.because = fmt.Sprintf("Most likely a spike: between kills, usage is flat at %s", memsize.FormatSize(u.trend.Now)), u.trend.Because
+	case named && exhausted.Pod.VirtualMachine() != "" && strings.HasPrefix(exhausted.name(), "qemu"):
+		why.text = "The limit is the guest's memory plus a fixed overhead, and QEMU most likely needs more overhead"
 		why.confidence = report.Likely
-	case u.life >= 24*time.Hour && !u.finishes():
-		why.text, why.confidence = "An occasional spike or a slow leak", report.Possible
-	case u.shortRun():
-		why.text, why.confidence = needs+": it was killed soon after it started", report.Likely
+	case exhausted.byShape(needs) != "":
+		why.text = exhausted.byShape(needs)
+		why.because = exhausted.shape.Because
+		why.confidence = report.Likely
+	case exhausted.neverReady():
+		// A pod that was never ready also fits a leak, or load that arrives at once.
+		why.text = needs + " at startup: it never became ready"
+		why.confidence = report.Likely
+	case flat && exhausted.mayBeSpike():
+		why.text = fmt.Sprintf("Most likely a spike: between kills, usage is flat at %s", memsize.FormatSize(exhausted.trend.Now))
+		why.because = exhausted.trend.Because
+		why.confidence = report.Likely
+	case exhausted.life >= 24*time.Hour && !exhausted.finishes():
+		why.text = "An occasional spike or a slow leak"
+		why.confidence = report.Possible
+	case exhausted.shortRun():
+		why.text = needs + ": it was killed soon after it started"
+		why.confidence = report.Likely
 	case named:
-		why.text, why.confidence = needs, report.Likely
+		why.text = needs
+		why.confidence = report.Likely
 	}
-	if others, ok := u.severalHolders(); ok {
-		why.text, why.confidence = others, report.Likely
+	if others, ok := exhausted.severalHolders(); ok {
+		why.text = others
+		why.confidence = report.Likely
 	}
-	if hint, ok := u.reservedByNode(); ok && why.text != "" {
+	if hint, ok := exhausted.reservedByNode(); ok && why.text != "" {
 		why.text += ". " + hint
 	}
-	servedBeforeKill := u.life > 0 && !u.finishes() && !u.neverReady()
-	if noLeak := flat || u.shape.Kind == report.ShapeSpike || u.shape.Kind == report.ShapeLevel; servedBeforeKill && !noLeak {
+	servedBeforeKill := exhausted.life > 0 && !exhausted.finishes() && !exhausted.neverReady()
+	if noLeak := flat || exhausted.shape.Kind == report.ShapeSpike || exhausted.shape.Kind == report.ShapeLevel; servedBeforeKill && !noLeak {
 		why.remedies[0].Warn(report.CautionNote, "If usage keeps growing afterwards, it is a leak, which no limit fixes.")
 	}
-	if goLimit, ok := u.goLimit(); ok {
+	if goLimit, ok := exhausted.goLimit(); ok {
 		why.remedies = append(why.remedies, check.Instead(fmt.Sprintf("If the live heap is smaller than the limit, %s alone is enough.", goLimit)))
 	}
 	return why
 }
 
 // finishes reports whether the container runs to completion, so that its growth ends with its input.
-func (u full) finishes() bool {
-	policy := u.Pod.Object.Spec.RestartPolicy
+func (e exhaustedLimit) finishes() bool {
+	policy := e.Pod.Object.Spec.RestartPolicy
 	inBatchPod := policy == corev1.RestartPolicyNever || policy == corev1.RestartPolicyOnFailure
-	return !u.Container.Sidecar && (u.Container.Init || inBatchPod)
+	return !e.Container.Sidecar && (e.Container.Init || inBatchPod)
 }
 
 // mayBeSpike reports whether a server was killed within its first hour, but not while it was starting.
-func (u full) mayBeSpike() bool {
-	if u.life <= 0 || u.life >= time.Hour || u.finishes() {
+func (e exhaustedLimit) mayBeSpike() bool {
+	if e.life <= 0 || e.life >= time.Hour || e.finishes() {
 		return false
 	}
-	return !u.shortRun() || u.trend.Age > u.life
+	return !e.shortRun() || e.trend.Age > e.life
 }

@@ -20,86 +20,89 @@ import (
 )
 
 // memoryVolume: files in a memory-backed emptyDir count against the limit, and outlive the container.
-func memoryVolume(u full) (cause, bool) {
-	v, ok := fullestVolume(u.Pod)
-	mapped := slices.ContainsFunc(u.processes, func(p profile.Process) bool { return p.Shmem > u.fill.shmem/2 })
-	used, measured := volumeUse(u.Pod, v.Name)
-	sharedSegment := mapped && (!measured || used < u.fill.shmem/2)
-	if !ok || u.fill.largest() != shmemMember || sharedSegment {
+func memoryVolume(exhausted exhaustedLimit) (cause, bool) {
+	v, ok := fullestVolume(exhausted.Pod)
+	mapped := slices.ContainsFunc(exhausted.processes, func(p profile.Process) bool { return p.Shmem > exhausted.fill.shmem/2 })
+	used, measured := volumeUse(exhausted.Pod, v.Name)
+	sharedSegment := mapped && (!measured || used < exhausted.fill.shmem/2)
+	if !ok || exhausted.fill.largest() != shmemMember || sharedSegment {
 		return cause{}, false
 	}
-	why := cause{reason: reasonVolumeFull, because: volumeEvidence(u.Pod),
+	why := cause{reason: reasonVolumeFull, because: volumeEvidence(exhausted.Pod),
 		text: fmt.Sprintf("Files in memory-backed volume %s count against the limit and survive restarts", v.Name)}
 	var fix check.Remedy
-	fix, why.shortFix = volumeFix(u.Pod, u.Container, v, u.limit)
+	fix, why.shortFix = volumeFix(exhausted.Pod, exhausted.Container, v, exhausted.limit)
 	why.remedies = []check.Remedy{fix}
 	return why, true
 }
 
 // fullestVolume is the memory-backed volume that most likely holds the pod's tmpfs pages.
-func fullestVolume(c *facts.Pod) (corev1.Volume, bool) {
-	volumes := exits.MemoryVolumes(c)
+func fullestVolume(pod *facts.Pod) (corev1.Volume, bool) {
+	volumes := exits.MemoryVolumes(pod)
 	var fullest corev1.Volume
 	var most uint64
 	for _, v := range volumes {
-		if used, _ := volumeUse(c, v.Name); used > most || len(volumes) == 1 {
-			fullest, most = v, used
+		if used, _ := volumeUse(pod, v.Name); used > most || len(volumes) == 1 {
+			fullest = v
+			most = used
 		}
 	}
 	return fullest, fullest.Name != ""
 }
 
-func atDevShm(c *facts.Pod, v corev1.Volume) bool {
-	return slices.ContainsFunc(c.Containers(), func(k facts.Container) bool {
-		return slices.ContainsFunc(k.VolumeMounts, func(m corev1.VolumeMount) bool {
+func atDevShm(pod *facts.Pod, v corev1.Volume) bool {
+	return slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool {
+		return slices.ContainsFunc(container.VolumeMounts, func(m corev1.VolumeMount) bool {
 			return m.Name == v.Name && strings.TrimSuffix(m.MountPath, "/") == memsize.DevShm
 		})
 	})
 }
 
 // volumeFix adds a volume's size to the limit. One that can fill the whole limit moves to disk, unless it has to be in memory.
-func volumeFix(c *facts.Pod, k facts.Container, v corev1.Volume, limit uint64) (remedy check.Remedy, shortFix string) {
+func volumeFix(pod *facts.Pod, container facts.Container, v corev1.Volume, limit uint64) (remedy check.Remedy, shortFix string) {
 	size := uint64(0)
 	if v.EmptyDir.SizeLimit != nil {
 		size = uint64(max(v.EmptyDir.SizeLimit.Value(), 0))
 	}
-	if belowLimit := size > 0 && size < limit; belowLimit || atDevShm(c, v) {
+	if belowLimit := size > 0 && size < limit; belowLimit || atDevShm(pod, v) {
 		var need memsize.Need
 		if size > 0 {
 			need = memsize.Need{Limit: limit + size, Why: fmt.Sprintf("the increase equals the volume's sizeLimit of %s.", v.EmptyDir.SizeLimit)}
 		}
-		if r, ok := memsize.RaiseLimit(c, k, k.Name == "", need); ok {
+		if r, ok := memsize.RaiseLimit(pod, container, container.Name == "", need); ok {
 			return r, "raise the memory limit"
 		}
 		return check.Remedy{Summary: "Raise limits.memory by the size of the volume."}, "raise the memory limit"
 	}
-	remedy = fix.Configure(c, fmt.Sprintf("Move volume %s to disk. In memory, it can fill the whole limit.", v.Name), change.Resources{Volume: v.Name, OnDisk: true})
+	remedy = fix.Configure(pod, fmt.Sprintf("Move volume %s to disk. In memory, it can fill the whole limit.", v.Name), change.Resources{Volume: v.Name, OnDisk: true})
 	return memsize.WithSideEffect(remedy, "The files then go to the node's disk: delete old ones, and keep secrets out of them."), "move the volume to disk"
 }
 
 // sharedBuffers: PostgreSQL's buffer pool is shared memory, which the kernel cannot reclaim.
-func sharedBuffers(u full) (cause, bool) {
-	flag, presence := u.Flag(program.SharedBuffers)
+func sharedBuffers(exhausted exhaustedLimit) (cause, bool) {
+	flag, presence := exhausted.Flag(program.SharedBuffers)
 	seen := presence == profile.Set
-	fits := memsize.RoundDown(u.limit / 4)
-	filled := u.fill.largest() == shmemMember
-	if u.Runtime.Name != program.PostgreSQL || fits == 0 {
+	fits := memsize.RoundDown(exhausted.limit / 4)
+	filled := exhausted.fill.largest() == shmemMember
+	if exhausted.Runtime.Name != program.PostgreSQL || fits == 0 {
 		return cause{}, false
 	}
-	smallEnough, otherMemory := seen && flag.Bytes <= u.limit/2, !filled && (!seen || u.fill.total > 0)
+	smallEnough := seen && flag.Bytes <= exhausted.limit/2
+	otherMemory := !filled && (!seen || exhausted.fill.total > 0)
 	if smallEnough || otherMemory {
 		return cause{}, false
 	}
-	why := cause{reason: reasonSharedBuffers, shortFix: "lower shared_buffers", confidence: provenIf(seen && filled), because: u.Because,
-		text: "Most likely PostgreSQL's shared_buffers is too large for the limit", arithmetic: fmt.Sprintf("25%% of %s = %s", memsize.FormatSize(u.limit), memsize.FormatSize(fits))}
-	s, _ := u.Runtime.Setting(program.SharedBuffers)
+	why := cause{reason: reasonSharedBuffers, shortFix: "lower shared_buffers", confidence: provenIf(seen && filled), because: exhausted.Because,
+		text: "Most likely PostgreSQL's shared_buffers is too large for the limit", arithmetic: fmt.Sprintf("25%% of %s = %s", memsize.FormatSize(exhausted.limit), memsize.FormatSize(fits))}
+	s, _ := exhausted.Runtime.Setting(program.SharedBuffers)
 	// Shared memory that fills the limit is evidence of the pool, even if its size was not seen.
-	choice := memsize.Choice{Edit: setting.Set(u.Profile, setting.SizeOption(s, fits)), Goal: "Give the buffer pool a quarter of the limit.", Leads: true, Need: &memsize.Need{}, If: "To keep the buffer pool's size"}
+	choice := memsize.Choice{Edit: setting.Set(exhausted.Profile, setting.SizeOption(s, fits)), Goal: "Give the buffer pool a quarter of the limit.", Leads: true, Need: &memsize.Need{}, If: "To keep the buffer pool's size"}
 	if seen {
-		why.text, why.because = setting.DescribeFlag(flag)+" is too large for the limit", append(slices.Clip(why.because), flag.Evidence)
+		why.text = setting.DescribeFlag(flag) + " is too large for the limit"
+		why.because = append(slices.Clip(why.because), flag.Evidence)
 		choice.Need = needOfCache(flag.Bytes)
 	}
-	why.remedies = choice.Remedies(u.Profile)
+	why.remedies = choice.Remedies(exhausted.Profile)
 	return why, true
 }
 
@@ -109,72 +112,74 @@ func needOfCache(size uint64) *memsize.Need {
 }
 
 // cacheTooLarge: a cache fills the size that it is given. Half of the limit leaves the rest for connections, fragmentation and forks.
-func cacheTooLarge(u full) (cause, bool) {
-	flag, presence := u.Flag(program.CacheMax)
+func cacheTooLarge(exhausted exhaustedLimit) (cause, bool) {
+	flag, presence := exhausted.Flag(program.CacheMax)
 	seen := presence == profile.Set
-	fits := memsize.RoundDown(u.limit / 2)
-	if !seen || flag.Bytes <= u.limit/5*4 || fits == 0 {
+	fits := memsize.RoundDown(exhausted.limit / 2)
+	if !seen || flag.Bytes <= exhausted.limit/5*4 || fits == 0 {
 		return cause{}, false
 	}
 	why := cause{reason: reasonCacheExceedsLimit, shortFix: "shrink the cache", because: []report.Evidence{flag.Evidence},
 		text: fmt.Sprintf("%s lets the cache grow to %s, and the program needs memory beyond that", setting.DescribeFlag(flag), memsize.FormatSize(flag.Bytes))}
 	if minimum := uint64(flag.Minimum); fits < minimum {
-		raised := max(memsize.RoundUp(2*minimum), memsize.NextLimitOnNode(u.Pod, u.limit))
+		raised := max(memsize.RoundUp(2*minimum), memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit))
 		why.shortFix = "raise the memory limit"
 		if flag.Bytes <= raised/2 {
-			why.remedies = u.raise(memsize.Need{Limit: raised, Why: fmt.Sprintf("the cache cannot be smaller than %s.", memsize.FormatSize(minimum))})
+			why.remedies = exhausted.raise(memsize.Need{Limit: raised, Why: fmt.Sprintf("the cache cannot be smaller than %s.", memsize.FormatSize(minimum))})
 			return why, true
 		}
 		goal := "Raise limits.memory, and give the cache half of it."
-		why.remedies = []check.Remedy{memsize.SettingRemedy(u.Profile, setting.Set(u.Profile, setting.SizeOption(flag.Setting, raised/2)), goal, raised)}
+		why.remedies = []check.Remedy{memsize.SettingRemedy(exhausted.Profile, setting.Set(exhausted.Profile, setting.SizeOption(flag.Setting, raised/2)), goal, raised)}
 		return why, true
 	}
-	why.arithmetic = fmt.Sprintf("50%% of %s = %s", memsize.FormatSize(u.limit), memsize.FormatSize(fits))
+	why.arithmetic = fmt.Sprintf("50%% of %s = %s", memsize.FormatSize(exhausted.limit), memsize.FormatSize(fits))
 	goal := "Give the cache half of the limit."
 	if rounded := flag.RoundDown(fits); rounded < fits {
-		fits, goal = rounded, "Give the cache at most half of the limit."
+		fits = rounded
+		goal = "Give the cache at most half of the limit."
 		why.arithmetic += fmt.Sprintf(", which the program would round up; the next lower size is %s", memsize.FormatSize(fits))
 	}
-	why.remedies = memsize.Choice{Edit: setting.Set(u.Profile, setting.SizeOption(flag.Setting, fits)), Goal: goal,
-		Leads: u.BehaviorAtCap(flag.Setting).KeepsServing(), Need: needOfCache(flag.Bytes), If: "To keep its size"}.Remedies(u.Profile)
+	why.remedies = memsize.Choice{Edit: setting.Set(exhausted.Profile, setting.SizeOption(flag.Setting, fits)), Goal: goal,
+		Leads: exhausted.BehaviorAtCap(flag.Setting).KeepsServing(), Need: needOfCache(flag.Bytes), If: "To keep its size"}.Remedies(exhausted.Profile)
 	return why, true
 }
 
 // unboundedCache: Redis has no maxmemory by default. It overwrites its command line, so a value in the image is never visible.
-func unboundedCache(u full) (cause, bool) {
-	flag, presence := u.Flag(program.CacheMax)
+func unboundedCache(exhausted exhaustedLimit) (cause, bool) {
+	flag, presence := exhausted.Flag(program.CacheMax)
 	seen := presence == profile.Set
-	fits := memsize.RoundDown(u.limit / 2)
+	fits := memsize.RoundDown(exhausted.limit / 2)
 	// maxmemory does not apply while a saved data set is loaded.
-	loading := u.shortRun() && slices.ContainsFunc(u.Pod.Object.Spec.Volumes, func(v corev1.Volume) bool {
+	loading := exhausted.shortRun() && slices.ContainsFunc(exhausted.Pod.Object.Spec.Volumes, func(v corev1.Volume) bool {
 		survivesRestart := v.EmptyDir != nil || v.Ephemeral != nil
 		return survivesRestart || v.PersistentVolumeClaim != nil || v.HostPath != nil
 	})
-	if u.Runtime.Name != program.Redis || fits == 0 {
+	if exhausted.Runtime.Name != program.Redis || fits == 0 {
 		return cause{}, false
 	}
-	capped, stable := seen && flag.Bytes > 0, !u.killed && !u.trend.Growing() && u.trend.Now <= u.limit/100*97
+	capped := seen && flag.Bytes > 0
+	stable := !exhausted.killed && !exhausted.trend.Growing() && exhausted.trend.Now <= exhausted.limit/100*97
 	if capped || loading || stable {
 		return cause{}, false
 	}
-	why := cause{reason: reasonUnboundedCache, shortFix: "set maxmemory", confidence: report.Likely, because: u.Because,
+	why := cause{reason: reasonUnboundedCache, shortFix: "set maxmemory", confidence: report.Likely, because: exhausted.Because,
 		text:       "Most likely Redis has no maxmemory below the limit, so its data fills any limit",
-		arithmetic: fmt.Sprintf("50%% of %s = %s; the rest is for %s", memsize.FormatSize(u.limit), memsize.FormatSize(fits), u.Runtime.OffHeap)}
-	if u.growsAsBefore() {
-		why.text += "; it grows " + rate(u.trend)
-		why.because = slices.Concat(why.because, u.trend.Because)
+		arithmetic: fmt.Sprintf("50%% of %s = %s; the rest is for %s", memsize.FormatSize(exhausted.limit), memsize.FormatSize(fits), exhausted.Runtime.OffHeap)}
+	if exhausted.growsAsBefore() {
+		why.text += "; it grows " + rate(exhausted.trend)
+		why.because = slices.Concat(why.because, exhausted.trend.Because)
 	}
-	size, _ := u.Runtime.Setting(program.CacheMax)
-	policy, _ := u.Runtime.Setting(program.EvictionPolicy)
+	size, _ := exhausted.Runtime.Setting(program.CacheMax)
+	policy, _ := exhausted.Runtime.Setting(program.EvictionPolicy)
 	options := []setting.Option{setting.SizeOption(size, fits)}
-	chosen := u.EffectiveValue(policy).Flag != nil
+	chosen := exhausted.EffectiveValue(policy).Flag != nil
 	if !chosen {
 		options = append(options, setting.Option{Setting: policy, Value: "allkeys-lru"})
 	}
 	// A policy that was chosen stays, and with noeviction the cap would reject writes.
-	evicts := !chosen || u.BehaviorAtCap(size).KeepsServing()
-	why.remedies = memsize.Choice{Edit: setting.Set(u.Profile, options...), Goal: "Cap the data set at half of the memory limit.", Leads: evicts, Need: &memsize.Need{},
-		If: "If Redis must keep all keys"}.Remedies(u.Profile)
+	evicts := !chosen || exhausted.BehaviorAtCap(size).KeepsServing()
+	why.remedies = memsize.Choice{Edit: setting.Set(exhausted.Profile, options...), Goal: "Cap the data set at half of the memory limit.", Leads: evicts, Need: &memsize.Need{},
+		If: "If Redis must keep all keys"}.Remedies(exhausted.Profile)
 	if !chosen {
 		why.remedies[0].Warn(report.CautionDataLoss, "allkeys-lru deletes keys, so use it only if Redis is a cache.")
 	}

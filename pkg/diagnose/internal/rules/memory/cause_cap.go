@@ -14,37 +14,37 @@ import (
 
 // capLeads reports whether a lower heap may be the first fix. A cap is a bet that the live data fit, and a program that loses it fails
 // at every start. Neither -Xms nor a long run says how much is live.
-func (u full) capLeads(heap, capped uint64) bool {
-	maximum := uint64(u.AppOrRuntime().Memory.Maximum)
+func (e exhaustedLimit) capLeads(heap, capped uint64) bool {
+	maximum := uint64(e.AppOrRuntime().Memory.Maximum)
 	aboveDocumentedMaximum := maximum > 0 && heap > maximum
-	return u.liveDataFit(capped) || aboveDocumentedMaximum || !memsize.CanRaise(u.Pod, u.limit)
+	return e.liveDataFit(capped) || aboveDocumentedMaximum || !memsize.CanRaise(e.Pod, e.limit)
 }
 
 // liveDataFit reports whether the data show that a program works with a heap of this size: its recorded run served with less, or it is
 // a Go program, whose limit is soft, and GOGC explains the garbage.
-func (u full) liveDataFit(heap uint64) bool {
-	flatBelow := u.shape.Kind == report.ShapeSpike && !u.shape.Unsampled && u.shape.From <= heap
-	return u.collectsLazily() || (flatBelow && !u.finishes() && !u.shortRun())
+func (e exhaustedLimit) liveDataFit(heap uint64) bool {
+	flatBelow := e.shape.Kind == report.ShapeSpike && !e.shape.Unsampled && e.shape.From <= heap
+	return e.collectsLazily() || (flatBelow && !e.finishes() && !e.shortRun())
 }
 
 // servedLong reports whether a server worked within its limit for long after its start.
-func (u full) servedLong() bool {
+func (e exhaustedLimit) servedLong() bool {
 	const long = 10 * time.Minute
-	if !u.killed && u.Container.Running() {
-		return u.Pod.At.Sub(u.Container.Status.State.Running.StartedAt.Time) >= long
+	if !e.killed && e.Container.Running() {
+		return e.Pod.At.Sub(e.Container.Status.State.Running.StartedAt.Time) >= long
 	}
-	return !u.finishes() && !u.neverReady() && u.life >= long
+	return !e.finishes() && !e.neverReady() && e.life >= long
 }
 
 // collectsLazily reports whether GOGC lets garbage fill the heap, whatever is live.
-func (u full) collectsLazily() bool {
-	gc, presence := u.Flag(program.GCPercent)
+func (e exhaustedLimit) collectsLazily() bool {
+	gc, presence := e.Flag(program.GCPercent)
 	return presence == profile.Set && (gc.Number == 0 || gc.Number > 100)
 }
 
 // warnOfCap says how the program fails if its live data exceed a heap cap.
-func (u full) warnOfCap(r *check.Remedy, heap uint64) {
-	failure, fails := map[program.Name]string{program.JVM: "OutOfMemoryError", program.NodeJS: "a heap error", program.DotNet: "OutOfMemoryException"}[u.Runtime.Name]
+func (e exhaustedLimit) warnOfCap(r *check.Remedy, heap uint64) {
+	failure, fails := map[program.Name]string{program.JVM: "OutOfMemoryError", program.NodeJS: "a heap error", program.DotNet: "OutOfMemoryException"}[e.Runtime.Name]
 	if !fails || !fix.SetsProgramSetting(*r) {
 		return
 	}
@@ -56,19 +56,19 @@ func (u full) warnOfCap(r *check.Remedy, heap uint64) {
 }
 
 // keepHeap raises the limit, and keeps a heap that would follow it at its present size. It is false if the setting has no known value.
-func (u full) keepHeap(heap profile.Heap, raised uint64) (check.Remedy, bool) {
+func (e exhaustedLimit) keepHeap(heap profile.Heap, raised uint64) (check.Remedy, bool) {
 	size := heap.Bytes &^ (memsize.Mi - 1)
 	goal := fmt.Sprintf("Raise limits.memory and keep the heap at %s, which leaves room for off-heap memory.", memsize.FormatSize(size))
-	edit, isPercentage := memsize.ScalePercentages(u.Profile, heap, u.limit, raised)
+	edit, isPercentage := memsize.ScalePercentages(e.Profile, heap, e.limit, raised)
 	if isPercentage {
 		goal = fmt.Sprintf("Raise limits.memory, and lower %s so that the heap stays at about %s.", heap.Flag.Name, memsize.FormatSize(size))
 	} else {
-		edit = memsize.SetHeap(u.Profile, heap, size)
+		edit = memsize.SetHeap(e.Profile, heap, size)
 	}
-	r := memsize.SettingRemedy(u.Profile, edit, goal, raised)
+	r := memsize.SettingRemedy(e.Profile, edit, goal, raised)
 	if !isPercentage && heap.Percent > 0 && !edit.Reliable() {
 		// An option that was not read may set a larger heap, which a fixed size would shrink.
-		r = u.raise(memsize.Need{Limit: raised, Why: "an option that was not read may set the heap size."})[0]
+		r = e.raise(memsize.Need{Limit: raised, Why: "an option that was not read may set the heap size."})[0]
 		r.Summary = check.Sentences(r.Summary, "If none does, also "+edit.Clause()+", or the heap grows with the limit.")
 	}
 	r.Short = "raise the memory limit"
@@ -77,19 +77,20 @@ func (u full) keepHeap(heap profile.Heap, raised uint64) (check.Remedy, bool) {
 
 // raiseWithHeap raises the limit by a step, and with it a fixed heap that takes most of it. If that heap is what grows, the limit alone
 // would only turn the OOM kill into a heap error or constant garbage collection. why is a sentence that follows the goal.
-func (u full) raiseWithHeap(why string) (check.Remedy, bool) {
-	heap, known := u.Heap(u.limit)
+func (e exhaustedLimit) raiseWithHeap(why string) (check.Remedy, bool) {
+	heap, known := e.Heap(e.limit)
 	isFixed := known && heap.Flag != nil && !heap.FollowsLimit()
-	if !isFixed || heap.Bytes < u.limit/2 || heap.Bytes >= u.limit || u.podLevel || !u.heapFills() {
+	if !isFixed || heap.Bytes < e.limit/2 || heap.Bytes >= e.limit || e.podLevel || !e.heapFills() {
 		return check.Remedy{}, false
 	}
-	raised, node := memsize.NextLimitOnNode(u.Pod, u.limit), memsize.Allocatable(u.Pod)
-	size := memsize.RoundDown(uint64(float64(heap.Bytes) / float64(u.limit) * float64(raised)))
-	edit := memsize.SetHeap(u.Profile, heap, size).AsIncrease()
+	raised := memsize.NextLimitOnNode(e.Pod, e.limit)
+	node := memsize.Allocatable(e.Pod)
+	size := memsize.RoundDown(uint64(float64(heap.Bytes) / float64(e.limit) * float64(raised)))
+	edit := memsize.SetHeap(e.Profile, heap, size).AsIncrease()
 	if tooLarge := node > 0 && raised > node; tooLarge || size <= heap.Bytes || !edit.Reliable() {
 		return check.Remedy{}, false
 	}
-	r := memsize.SettingRemedy(u.Profile, edit, "Raise limits.memory, and the heap with it. "+why, raised)
+	r := memsize.SettingRemedy(e.Profile, edit, "Raise limits.memory, and the heap with it. "+why, raised)
 	r.Guessed = true
 	return r, true
 }

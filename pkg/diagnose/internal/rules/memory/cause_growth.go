@@ -17,18 +17,19 @@ import (
 )
 
 // growsAsBefore reports whether the current run grows at a rate that would end it after about as long as the killed one.
-func (u full) growsAsBefore() bool {
-	expected := u.trend.Age + u.trend.TimeToLimit(u.limit)
-	pastStartup, similar := u.life > 0 && !u.shortRun(), expected >= u.life/3 && expected/3 <= u.life
-	growing := u.sampled && u.trend.Growing()
+func (e exhaustedLimit) growsAsBefore() bool {
+	expected := e.trend.Age + e.trend.TimeToLimit(e.limit)
+	pastStartup := e.life > 0 && !e.shortRun()
+	similar := expected >= e.life/3 && expected/3 <= e.life
+	growing := e.sampled && e.trend.Growing()
 	return growing && pastStartup && similar
 }
 
 // growsSinceStart reports whether the current run is past its start, and has grown at the same rate throughout.
-func (u full) growsSinceStart() bool {
-	ready := u.Container.Running() && u.Container.Status.Ready
-	steady := u.sampled && u.trend.Steady()
-	return ready && steady && u.trend.Age >= startup
+func (e exhaustedLimit) growsSinceStart() bool {
+	ready := e.Container.Running() && e.Container.Status.Ready
+	steady := e.sampled && e.trend.Steady()
+	return ready && steady && e.trend.Age >= startup
 }
 
 func rate(t memcg.Trend) string {
@@ -37,33 +38,35 @@ func rate(t memcg.Trend) string {
 
 // unboundedGrowth needs two measurements that agree: the slope between the samples, and either the length of the killed run or
 // the growth since the start. A cache that fills shows the same, until a higher limit lets it level off.
-func unboundedGrowth(u full) (cause, bool) {
-	if grows := u.growsAsBefore() || u.growsSinceStart(); u.finishes() || !grows {
+func unboundedGrowth(exhausted exhaustedLimit) (cause, bool) {
+	if grows := exhausted.growsAsBefore() || exhausted.growsSinceStart(); exhausted.finishes() || !grows {
 		return cause{}, false
 	}
-	t, tool := u.trend, cmp.Or(u.Runtime.Profiler, "a heap profiler")
-	either := u.leakOrCache()
+	t := exhausted.trend
+	tool := cmp.Or(exhausted.Runtime.Profiler, "a heap profiler")
+	either := exhausted.leakOrCache()
 	why := cause{reason: reasonUnboundedGrowth, shortFix: "find the memory leak", confidence: report.Likely, because: t.Because,
-		text: fmt.Sprintf("%s: usage grows %s, from %s now to the limit in about %s", either, rate(t), memsize.FormatSize(t.Now), check.Duration(t.TimeToLimit(u.limit))),
+		text: fmt.Sprintf("%s: usage grows %s, from %s now to the limit in about %s", either, rate(t), memsize.FormatSize(t.Now), check.Duration(t.TimeToLimit(exhausted.limit))),
 		arithmetic: fmt.Sprintf("(%d − %d) / %.1f s = %.0f bytes/s; (%d − %d) / %.0f = %.0f s",
-			t.Now, t.Before, t.Over.Seconds(), t.BytesPerSecond(), u.limit, t.Now, t.BytesPerSecond(), t.TimeToLimit(u.limit).Seconds()),
+			t.Now, t.Before, t.Over.Seconds(), t.BytesPerSecond(), exhausted.limit, t.Now, t.BytesPerSecond(), t.TimeToLimit(exhausted.limit).Seconds()),
 		remedies: []check.Remedy{findGrowth(tool)},
 	}
-	if !u.killed {
+	if !exhausted.killed {
 		why.text = fmt.Sprintf("%s: usage has grown %s since the start %s ago", either, rate(t), check.Duration(t.Age))
 	}
-	if u.killed || float64(t.Now) >= nearLimit*float64(u.limit) { // with room left, the present limit is the test
-		why.remedies, why.shortFix = append(u.experiment("it was a cache", "find it with "+tool), why.remedies...), "raise the limit as a test"
-		if _, sized := u.sizing(); sized {
-			why.remedies = append(why.remedies, u.settingInstead()...)
+	if exhausted.killed || float64(t.Now) >= nearLimit*float64(exhausted.limit) { // with room left, the present limit is the test
+		why.remedies = append(exhausted.experiment("it was a cache", "find it with "+tool), why.remedies...)
+		why.shortFix = "raise the limit as a test"
+		if _, sized := exhausted.sizing(); sized {
+			why.remedies = append(why.remedies, exhausted.settingInstead()...)
 		}
 	}
 	return why, true
 }
 
 // leakOrCache names what steady growth can be.
-func (u full) leakOrCache() string {
-	if s, sized := u.sizing(); sized && s.Fills {
+func (e exhaustedLimit) leakOrCache() string {
+	if s, sized := e.sizing(); sized && s.Fills {
 		return fmt.Sprintf("Most likely %s is still filling its %s", s.Program, s.Label())
 	}
 	return "A leak, or a cache that is still filling"
@@ -90,34 +93,43 @@ func bounded(p *profile.Profile, limit uint64) (has, fits bool) {
 }
 
 // growing reports a container that has not reached its limit, but will if it keeps growing as it has since its start.
-func growing(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
-	const warmUp, soon, ever = 3 * time.Minute, 15 * time.Minute, 24 * time.Hour
-	if m.IsPod(c) {
+func growing(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
+	const (
+		warmUp = 3 * time.Minute
+		soon   = 15 * time.Minute
+		ever   = 24 * time.Hour
+	)
+	if group.IsPod(pod) {
 		return check.Finding{}, false
 	}
-	k := profile.ForContainerName(c, m.Container).Container
-	if t, ok := memcg.TrendOf(c, k); !ok || !t.Steady() || t.TimeToLimit(m.Limit.Bytes) > ever {
+	container := profile.ForContainerName(pod, group.Container).Container
+	if t, ok := memcg.TrendOf(pod, container); !ok || !t.Steady() || t.TimeToLimit(group.Limit.Bytes) > ever {
 		return check.Finding{}, false
 	}
-	u := fullNow(c, m.Container, m.Limit.Bytes)
-	ceiling, fits := bounded(u.Profile, u.limit)
-	if _, grows := unboundedGrowth(u); !grows || fits {
+	exhausted := fullNow(pod, group.Container, group.Limit.Bytes)
+	ceiling, fits := bounded(exhausted.Profile, exhausted.limit)
+	if _, grows := unboundedGrowth(exhausted); !grows || fits {
 		return check.Finding{}, false
 	}
-	t, left := u.trend, u.trend.TimeToLimit(u.limit)
-	f := check.NewFinding(report.MemoryNearLimit, report.Likely, c.Subject(k.Name), fmt.Sprintf(
+	t := exhausted.trend
+	left := exhausted.trend.TimeToLimit(exhausted.limit)
+	f := check.NewFinding(report.MemoryNearLimit, report.Likely, pod.Subject(container.Name), fmt.Sprintf(
 		"Container %s uses %s of its limit of %s and grows %s, as it has on average since it started %s ago. At that rate it is OOM-killed in %s.",
-		k.Name, check.BytesWithExact(t.Now), check.BytesWithExact(u.limit), rate(t), check.Duration(t.Age), check.Duration(left)),
-		c.FileEvidence(m.Group.File("memory.max"), "", m.Limit.String(), m.Who))
+		container.Name, check.BytesWithExact(t.Now), check.BytesWithExact(exhausted.limit), rate(t), check.Duration(t.Age), check.Duration(left)),
+		pod.FileEvidence(group.Group.File("memory.max"), "", group.Limit.String(), group.Who))
 	f.Headline = fmt.Sprintf("memory grows steadily; at this rate, an OOM kill in %s", check.Duration(left))
-	share := min(float64(t.Now)/float64(u.limit), 1)
-	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: memsize.FormatPartOf(t.Now, u.limit) + " now (unreclaimable)"}}
-	why, early := u.cause(), t.Age < warmUp && left/2 > t.Age // a short run says little about a much longer time
+	share := min(float64(t.Now)/float64(exhausted.limit), 1)
+	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: memsize.FormatPartOf(t.Now, exhausted.limit) + " now (unreclaimable)"}}
+	// a short run says little about a much longer time
+	why := exhausted.cause()
+	early := t.Age < warmUp && left/2 > t.Age
 	if early && why.reason == reasonUnboundedGrowth {
 		why.text = fmt.Sprintf("Usage has grown %s since the start %s ago: too early to tell a leak from warm-up", rate(t), check.Duration(t.Age))
-		why.shortFix, why.remedies = "check again later", []check.Remedy{{Summary: "Watch whether the usage levels off.", Steps: watch.Command(watch.PodRef(c), 0)}}
+		why.shortFix = "check again later"
+		why.remedies = []check.Remedy{{Summary: "Watch whether the usage levels off.", Steps: watch.Command(watch.PodRef(pod), 0)}}
 	}
-	why.because, f.Harm = append(why.because, t.Because...), share
+	why.because = append(why.because, t.Because...)
+	f.Harm = share
 	why.describe(&f)
 	if ceiling || early || left > soon { // it may level off
 		f.Severity = report.Info
@@ -127,11 +139,14 @@ func growing(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
 }
 
 // flat reports whether a container that nearly fills its limit stays there: it does not grow, and has never used much more.
-func flat(c *facts.Pod, name string, limit uint64) bool {
-	const settled, lasts = 30 * time.Second, time.Hour
-	p := profile.ForContainerName(c, name)
-	g, exists := c.ContainerGroup(name)
-	t, sampled := memcg.TrendOf(c, p.Container)
+func flat(pod *facts.Pod, name string, limit uint64) bool {
+	const (
+		settled = 30 * time.Second
+		lasts   = time.Hour
+	)
+	p := profile.ForContainerName(pod, name)
+	g, exists := pod.ContainerGroup(name)
+	t, sampled := memcg.TrendOf(pod, p.Container)
 	if !exists || !sampled {
 		return false
 	}
@@ -141,7 +156,7 @@ func flat(c *facts.Pod, name string, limit uint64) bool {
 	if heap, ok := p.Heap(limit); ok && heap.Bytes >= limit {
 		return false
 	}
-	peak, measured := memcg.PeakOf(c, g)
+	peak, measured := memcg.PeakOf(pod, g)
 	ceiling, _ := bounded(p, limit)
 	levelsOff := t.TimeToLimit(limit) >= lasts || (ceiling && t.GrowthBytes() <= limit/500)
 	return measured && inuse.IsFlatBelowLimit(peak.Bytes, t.Now, limit) && levelsOff

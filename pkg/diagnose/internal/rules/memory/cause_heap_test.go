@@ -37,12 +37,14 @@ func TestFirstFixKeepsAChosenHeap(t *testing.T) {
 	const limit = 192
 	heaps := map[string]int64{}
 	for _, size := range []int64{130, limit, 2 * limit, 5 * limit} {
-		heaps[fmt.Sprintf("-Xmx%dm", size)], heaps[fmt.Sprintf("-Xms%[1]dm -Xmx%[1]dm", size)] = size, size
+		heaps[fmt.Sprintf("-Xmx%dm", size)] = size
+		heaps[fmt.Sprintf("-Xms%[1]dm -Xmx%[1]dm", size)] = size
 	}
 	for _, percent := range []int64{70, 100} {
 		heaps[fmt.Sprintf("-XX:InitialRAMPercentage=%[1]d -XX:MinRAMPercentage=%[1]d -XX:MaxRAMPercentage=%[1]d", percent)] = limit * percent / 100
 	}
-	newLimit, newPercent := regexp.MustCompile(`\d+[MG]i`), regexp.MustCompile(`MaxRAMPercentage=(\d+)`)
+	newLimit := regexp.MustCompile(`\d+[MG]i`)
+	newPercent := regexp.MustCompile(`MaxRAMPercentage=(\d+)`)
 	for options, heap := range heaps {
 		for _, life := range []time.Duration{20 * time.Second, time.Hour} {
 			f := oomKill(t, javaWith("java"), env("JAVA_TOOL_OPTIONS", options), lived(life))
@@ -51,12 +53,14 @@ func TestFirstFixKeepsAChosenHeap(t *testing.T) {
 				t.Errorf("%s, %s: sets %q, but %q without the command line", options, life, fix, unread)
 			}
 			q, err := resource.ParseQuantity(newLimit.FindString(fix))
-			raised, after := q.Value()/mi, heap
+			raised := q.Value() / mi
+			after := heap
 			if m := newPercent.FindStringSubmatch(fix); m != nil {
 				percent, _ := strconv.ParseInt(m[1], 10, 64)
 				after = raised * percent / 100
 			}
-			holdsHeap, usualStep := raised >= after+60, heap > 2*limit && raised == 4*limit
+			holdsHeap := raised >= after+60
+			usualStep := heap > 2*limit && raised == 4*limit
 			if keeps := !strings.Contains(fix, "-Xm") && after >= heap; err != nil || !keeps || (!holdsHeap && !usualStep) {
 				t.Errorf("%s, %s: sets %q", options, life, fix)
 			}

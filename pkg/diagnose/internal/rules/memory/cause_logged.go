@@ -9,43 +9,43 @@ import (
 )
 
 // loggedSize is a size in MiB that the killed run wrote to its log.
-func (u full) loggedSize(reason program.Reason, number string) (program.Match, uint64) {
+func (e exhaustedLimit) loggedSize(reason program.Reason, number string) (program.Match, uint64) {
 	const maxMiB = 1 << 30
-	m, _ := u.LastLog().Find(reason)
-	if !u.killed || u.Runtime.Name != program.Redis {
+	m, _ := e.LastLog().Find(reason)
+	if !e.killed || e.Runtime.Name != program.Redis {
 		return m, 0
 	}
 	return m, uint64(min(m.Numbers[number], maxMiB) * memsize.Mi)
 }
 
 // savedDataSet: Redis logs the size of a saved data set before it loads it, and maxmemory does not apply while it does.
-func savedDataSet(u full) (cause, bool) {
-	m, size := u.loggedSize(program.RedisDatasetLoaded, "usedMiB")
-	if size <= u.limit/10*9 {
+func savedDataSet(exhausted exhaustedLimit) (cause, bool) {
+	m, size := exhausted.loggedSize(program.RedisDatasetLoaded, "usedMiB")
+	if size <= exhausted.limit/10*9 {
 		return cause{}, false
 	}
 	need := memsize.WithHeadroom(size)
 	return cause{shortFix: "raise the memory limit", confidence: report.Likely,
 		text:       fmt.Sprintf("Redis loads a saved data set of %s, whatever its maxmemory is", memsize.FormatSize(size)),
-		because:    []report.Evidence{u.LastLog().Evidence(m, "the memory that the data set needed when it was saved")},
+		because:    []report.Evidence{exhausted.LastLog().Evidence(m, "the memory that the data set needed when it was saved")},
 		arithmetic: fmt.Sprintf("%s + 25%% ≈ %s", memsize.FormatSize(size), memsize.FormatSize(need)),
-		remedies:   u.raise(memsize.Need{Limit: need, Why: "it has to hold the data set. A snapshot under writes needs more."}),
+		remedies:   exhausted.raise(memsize.Need{Limit: need, Why: "it has to hold the data set. A snapshot under writes needs more."}),
 	}, true
 }
 
 // measuredForkCopy is [forkCopy] with the size of the copies that Redis logged for an earlier snapshot.
-func measuredForkCopy(u full) (cause, bool) {
-	m, copied := u.loggedSize(program.RedisCopyOnWrite, "peakMiB")
-	why, forked := forkCopy(u)
+func measuredForkCopy(exhausted exhaustedLimit) (cause, bool) {
+	m, copied := exhausted.loggedSize(program.RedisCopyOnWrite, "peakMiB")
+	why, forked := forkCopy(exhausted)
 	if !forked || copied == 0 {
 		return cause{}, false
 	}
 	why.text += fmt.Sprintf("; an earlier snapshot copied %s", memsize.FormatSize(copied))
-	why.because = append(why.because, u.LastLog().Evidence(m, "the pages that an earlier snapshot copied"))
-	if len(u.processes) == 0 && copied > u.limit/5*3 { // more than forkCopy assumes without the sizes of the processes
-		need := memsize.WithHeadroom(u.limit + copied)
-		why.arithmetic = fmt.Sprintf("%s + %s + 25%% ≈ %s", memsize.FormatSize(u.limit), memsize.FormatSize(copied), memsize.FormatSize(need))
-		why.remedies = u.raise(memsize.Need{Limit: need, Why: "it has to hold the data set and those copies."})
+	why.because = append(why.because, exhausted.LastLog().Evidence(m, "the pages that an earlier snapshot copied"))
+	if len(exhausted.processes) == 0 && copied > exhausted.limit/5*3 { // more than forkCopy assumes without the sizes of the processes
+		need := memsize.WithHeadroom(exhausted.limit + copied)
+		why.arithmetic = fmt.Sprintf("%s + %s + 25%% ≈ %s", memsize.FormatSize(exhausted.limit), memsize.FormatSize(copied), memsize.FormatSize(need))
+		why.remedies = exhausted.raise(memsize.Need{Limit: need, Why: "it has to hold the data set and those copies."})
 	}
 	return why, true
 }

@@ -43,81 +43,92 @@ func (f fill) largest() member {
 func (f fill) mayBeAnon() bool { return f.largest() <= anonMember }
 
 // kernelMemory names the part of kernel memory that fills the limit.
-func kernelMemory(u full) (cause, bool) {
-	f := u.fill
+func kernelMemory(exhausted exhaustedLimit) (cause, bool) {
+	f := exhausted.fill
 	// Each worker has page tables and sockets of its own.
-	if _, crowded := workersPerCPU(u); (crowded && !u.podLevel) || f.largest() != kernelMember {
+	if _, crowded := workersPerCPU(exhausted); (crowded && !exhausted.podLevel) || f.largest() != kernelMember {
 		return cause{}, false
 	}
-	if strings.HasPrefix(u.Pod.Versions().Kernel, "3.10.") {
+	if strings.HasPrefix(exhausted.Pod.Versions().Kernel, "3.10.") {
 		return cause{reason: reasonKernelMemory, shortFix: "upgrade the node's kernel", confidence: report.Likely, remedies: []check.Remedy{{
 			Summary: "Upgrade the node's kernel. Linux 3.10 leaks kernel memory charged to containers and would also fill a higher limit.",
 			Effect:  "Until then, recreating the pod resets the leaked memory charge.",
 		}, check.Instead("To keep this kernel, boot it with cgroup.memory=nokmem.")}}, true
 	}
-	sock, tables, stacks := f.stat("sock"), f.stat("pagetables"), f.stat("kernel_stack")
+	sock := f.stat("sock")
+	tables := f.stat("pagetables")
+	stacks := f.stat("kernel_stack")
 	objects := f.kernel - min(f.kernel, saturated(sock, tables, stacks))
-	why, advice := cause{shortFix: "raise the memory limit"}, ""
+	why := cause{shortFix: "raise the memory limit"}
+	advice := ""
 	switch max(objects, sock, tables, stacks) {
 	case objects:
-		return kernelObjects(u, objects)
+		return kernelObjects(exhausted, objects)
 	case sock:
-		why.reason, why.text = reasonSocketBuffers, fmt.Sprintf("Socket buffers hold %s: data that a peer or the program has not read yet", memsize.FormatSize(sock))
+		why.reason = reasonSocketBuffers
+		why.text = fmt.Sprintf("Socket buffers hold %s: data that a peer or the program has not read yet", memsize.FormatSize(sock))
 		advice = "use fewer connections or smaller socket buffers (SO_SNDBUF, SO_RCVBUF)"
 	case tables:
-		why.reason, why.text = reasonPageTables, fmt.Sprintf("Page tables hold %s: each process has its own for all memory that it maps", memsize.FormatSize(tables))
+		why.reason = reasonPageTables
+		why.text = fmt.Sprintf("Page tables hold %s: each process has its own for all memory that it maps", memsize.FormatSize(tables))
 		advice = "run fewer processes or use huge pages"
 	default:
-		why.reason, why.text = reasonThreadStacks, fmt.Sprintf("Kernel stacks hold %s: each thread and process has one", memsize.FormatSize(stacks))
+		why.reason = reasonThreadStacks
+		why.text = fmt.Sprintf("Kernel stacks hold %s: each thread and process has one", memsize.FormatSize(stacks))
 		advice = "run fewer threads"
 	}
-	why.remedies = u.raise(u.more(), u.toStay(advice))
+	why.remedies = exhausted.raise(exhausted.more(), exhausted.toStay(advice))
 	return why, true
 }
 
 // kernelObjects are the slab caches and pipe buffers. The counters do not show whether their number is bounded.
-func kernelObjects(u full, bytes uint64) (cause, bool) {
-	if u.fill.kernel < u.fill.limit/3 { // a report that was cut lacks the other members
+func kernelObjects(exhausted exhaustedLimit, bytes uint64) (cause, bool) {
+	if exhausted.fill.kernel < exhausted.fill.limit/3 { // a report that was cut lacks the other members
 		return cause{}, false
 	}
 	why := cause{reason: reasonKernelMemory, shortFix: "find the kernel objects", remedies: []check.Remedy{{
 		Summary: "Find the kernel objects that fill the limit, and make the program create fewer files, sockets or threads. A higher limit may only delay the kill.",
-		Steps:   nodefix.Shell(u.Pod.Node, change.Reads, "slabtop -o -s c"),
+		Steps:   nodefix.Shell(exhausted.Pod.Node, change.Reads, "slabtop -o -s c"),
 	}}}
-	if u.fill.stat("anon") > 0 { // cgroup v1 counts kernel memory without its parts, and may leak it
+	if exhausted.fill.stat("anon") > 0 { // cgroup v1 counts kernel memory without its parts, and may leak it
 		why.text = fmt.Sprintf("Kernel objects, such as open files, inodes and pipe buffers, hold %s", memsize.FormatSize(bytes))
-		why.remedies, why.shortFix = append(u.experiment("the number of objects is bounded", "find them with slabtop on the node"), why.remedies...), "raise the limit as a test"
+		why.remedies = append(exhausted.experiment("the number of objects is bounded", "find them with slabtop on the node"), why.remedies...)
+		why.shortFix = "raise the limit as a test"
 	}
 	return why, true
 }
 
 // sharedMemory is tmpfs that no volume explains. Pages that no process maps are files.
-func sharedMemory(u full) (cause, bool) {
-	if u.fill.largest() != shmemMember {
+func sharedMemory(exhausted exhaustedLimit) (cause, bool) {
+	if exhausted.fill.largest() != shmemMember {
 		return cause{}, false
 	}
 	why := cause{reason: reasonSharedMemory, shortFix: "raise the memory limit", confidence: report.Likely,
-		text: fmt.Sprintf("Shared memory or files in a tmpfs such as /dev/shm hold %s, which the kernel cannot reclaim", memsize.FormatSize(u.fill.shmem))}
-	instead := []check.Remedy{u.toStay("delete the files or write them to disk")}
-	if i := slices.IndexFunc(u.processes, func(p profile.Process) bool { return p.Shmem > u.fill.shmem/2 }); i >= 0 {
-		why.text = fmt.Sprintf("%s maps %s of shared memory, which the kernel cannot reclaim", quoteName(u.processes[i].Name), memsize.FormatSize(u.processes[i].Shmem))
-		if instead = u.settingInstead(); len(instead) == 0 {
-			instead = []check.Remedy{u.toStay("configure a smaller shared memory segment")}
+		text: fmt.Sprintf("Shared memory or files in a tmpfs such as /dev/shm hold %s, which the kernel cannot reclaim", memsize.FormatSize(exhausted.fill.shmem))}
+	instead := []check.Remedy{exhausted.toStay("delete the files or write them to disk")}
+	if i := slices.IndexFunc(exhausted.processes, func(p profile.Process) bool { return p.Shmem > exhausted.fill.shmem/2 }); i >= 0 {
+		why.text = fmt.Sprintf("%s maps %s of shared memory, which the kernel cannot reclaim", quoteName(exhausted.processes[i].Name), memsize.FormatSize(exhausted.processes[i].Shmem))
+		instead = exhausted.settingInstead()
+		if len(instead) == 0 {
+			instead = []check.Remedy{exhausted.toStay("configure a smaller shared memory segment")}
 		}
 	}
-	why.remedies = u.raise(u.more(), instead...)
+	why.remedies = exhausted.raise(exhausted.more(), instead...)
 	return why, true
 }
 
 // pinnedCache: page cache causes a kill only if the kernel cannot free it in time.
-func pinnedCache(u full) (cause, bool) {
-	f := u.fill
+func pinnedCache(exhausted exhaustedLimit) (cause, bool) {
+	f := exhausted.fill
 	splitAtKill := f.group == nil && !f.unsplit
-	if !u.killed || !splitAtKill || f.largest() != fileMember {
+	if !exhausted.killed || !splitAtKill || f.largest() != fileMember {
 		return cause{}, false
 	}
-	why, advice := cause{reason: reasonPinnedPageCache, shortFix: "raise the memory limit", confidence: report.Likely}, ""
-	switch unwritten, locked := saturated(f.stat("file_dirty"), f.stat("file_writeback")), f.stat("unevictable"); {
+	why := cause{reason: reasonPinnedPageCache, shortFix: "raise the memory limit", confidence: report.Likely}
+	advice := ""
+	unwritten := saturated(f.stat("file_dirty"), f.stat("file_writeback"))
+	locked := f.stat("unevictable")
+	switch {
 	case locked > f.file/2:
 		why.text = fmt.Sprintf("%s of mapped files is locked in memory, so the kernel cannot reclaim it", memsize.FormatSize(min(locked, f.file)))
 		advice = "turn off the program's memory locking (mlock)"
@@ -127,8 +138,9 @@ func pinnedCache(u full) (cause, bool) {
 	default:
 		why.text = fmt.Sprintf("Files in use hold %s, of which %s is mapped, and reclaim did not keep up", memsize.FormatSize(f.file), memsize.FormatSize(f.stat("file_mapped")))
 	}
-	if why.remedies = u.raise(u.more()); advice != "" {
-		why.remedies = append(why.remedies, u.toStay(advice))
+	why.remedies = exhausted.raise(exhausted.more())
+	if advice != "" {
+		why.remedies = append(why.remedies, exhausted.toStay(advice))
 	}
 	return why, true
 }

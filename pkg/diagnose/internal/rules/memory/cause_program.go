@@ -17,80 +17,84 @@ import (
 )
 
 // program is the profile of the processes that hold most of the memory.
-func (u full) program() *profile.Profile {
-	if h, ok := u.holder(); ok {
-		return u.ForProcessName(h.processes[0].Name)
+func (e exhaustedLimit) program() *profile.Profile {
+	if h, ok := e.holder(); ok {
+		return e.ForProcessName(h.processes[0].Name)
 	}
-	return u.Profile
+	return e.Profile
 }
 
 // sizing is the setting that sizes the program by the table of programs. A heap has causes of its own.
-func (u full) sizing() (profile.Sizing, bool) {
-	s, ok := u.program().MemorySizing()
-	if !ok || u.podLevel || s.Role == program.HeapMax {
+func (e exhaustedLimit) sizing() (profile.Sizing, bool) {
+	s, ok := e.program().MemorySizing()
+	if !ok || e.podLevel || s.Role == program.HeapMax {
 		return s, false
 	}
-	return s, s.Role != program.SharedBuffers || u.fill.largest() != anonMember
+	return s, s.Role != program.SharedBuffers || e.fill.largest() != anonMember
 }
 
 // settingInstead names that setting as the alternative to a higher limit, if there is one.
-func (u full) settingInstead() []check.Remedy {
-	s, ok := u.sizing()
-	isHeap := s.Role == program.HeapMax && !u.podLevel
-	row, _ := u.program().TableEntry()
+func (e exhaustedLimit) settingInstead() []check.Remedy {
+	s, ok := e.sizing()
+	isHeap := s.Role == program.HeapMax && !e.podLevel
+	row, _ := e.program().TableEntry()
 	// GOMEMLIMIT has an alternative of its own, because it does not bound live data.
-	heapFilled := u.killed && u.heapFills() && u.Runtime.Name != program.Go
+	heapFilled := e.killed && e.heapFills() && e.Runtime.Name != program.Go
 	alreadyFew := s.Flag == nil && s.Unit == 0 && s.Follows == program.Limit
 	switch {
 	case isHeap && row.GrowsWith != "":
-		return []check.Remedy{u.toStay("reduce " + row.GrowsWith)}
-	case s.AtMinimum(u.limit), alreadyFew && u.Container.Resources.Limits.Cpu().Value() == 1:
+		return []check.Remedy{e.toStay("reduce " + row.GrowsWith)}
+	case s.AtMinimum(e.limit), alreadyFew && e.Container.Resources.Limits.Cpu().Value() == 1:
 		return nil
 	case ok, isHeap && heapFilled:
-		return []check.Remedy{setting.FitToLimit(s, u.limit).AsAlternative(memsize.StayAtText(u.limit))}
+		return []check.Remedy{setting.FitToLimit(s, e.limit).AsAlternative(memsize.StayAtText(e.limit))}
 	}
 	return nil
 }
 
 // immediate reports whether the killed run ended within seconds, before a pool could fill.
-func (u full) immediate() bool { return u.life > 0 && u.life <= 5*time.Second }
+func (e exhaustedLimit) immediate() bool { return e.life > 0 && e.life <= 5*time.Second }
 
 // bySetting chooses between a setting at the present limit and a higher limit. A pod that completed has to be run again, which only
 // the command of the higher limit does.
-func (u full) bySetting(choice memsize.Choice) []check.Remedy {
-	choice.Leads = choice.Leads && u.Pod.Object.Status.Phase != corev1.PodSucceeded
+func (e exhaustedLimit) bySetting(choice memsize.Choice) []check.Remedy {
+	choice.Leads = choice.Leads && e.Pod.Object.Status.Phase != corev1.PodSucceeded
 	if choice.Need == nil {
-		choice.Need = new(u.more())
+		choice.Need = new(e.more())
 	}
-	return choice.Remedies(u.program())
+	return choice.Remedies(e.program())
 }
 
 // sizedByNode: the program's default follows the node, not the container's limit. A file in the image may set another value, so that
 // is never proven, and the setting leads only if the address space or the number of threads matches the default.
-func sizedByNode(u full) (cause, bool) {
-	s, ok := u.sizing()
-	if byNode := ok && s.DefaultsToNodeSize(); !byNode || !u.fill.mayBeAnon() || !u.filled() {
+func sizedByNode(exhausted exhaustedLimit) (cause, bool) {
+	s, ok := exhausted.sizing()
+	if byNode := ok && s.DefaultsToNodeSize(); !byNode || !exhausted.fill.mayBeAnon() || !exhausted.filled() {
 		return cause{}, false
 	}
 	why := cause{reason: reasonSizedByNode, shortFix: "set " + s.Label(), confidence: report.Likely, because: s.Because, text: s.OriginText()}
-	edit, virtual, matches := setting.FitToLimit(s, u.limit), u.virtual(), false
+	edit := setting.FitToLimit(s, exhausted.limit)
+	virtual := exhausted.virtual()
+	matches := false
 	switch s.Follows {
 	case program.NodeMemory:
-		ok = !s.Guess && nodeMemory(u.Pod) > u.limit/2*3
-		matches = s.Role != program.MemoryMax && virtual/2 >= u.limit && virtual >= nodeMemory(u.Pod)/10 // a mere ceiling reserves nothing
-		why.text += fmt.Sprintf(", and the node has %s", memsize.FormatSize(nodeMemory(u.Pod)))
+		ok = !s.Guess && nodeMemory(exhausted.Pod) > exhausted.limit/2*3
+		matches = s.Role != program.MemoryMax && virtual/2 >= exhausted.limit && virtual >= nodeMemory(exhausted.Pod)/10 // a mere ceiling reserves nothing
+		why.text += fmt.Sprintf(", and the node has %s", memsize.FormatSize(nodeMemory(exhausted.Pod)))
 	case program.OpenFiles: // a usual limit on open files costs little
-		ok = virtual/4 >= u.limit || (virtual == 0 && u.immediate())
+		ok = virtual/4 >= exhausted.limit || (virtual == 0 && exhausted.immediate())
 		matches = ok && (virtual > 0 || !s.Guess)
 		why.text += " (nofile), which some runtimes set to a billion"
 	default:
-		threads, counted := u.program().CPUSizing()
-		want := u.ownCPUs()
+		threads, counted := exhausted.program().CPUSizing()
+		want := exhausted.ownCPUs()
 		sizesThreads := counted && threads.Name == s.Name && s.Role != program.Workers
-		ok = sizesThreads && !s.Guess && u.nodeCPUs() >= 4*want
-		matches = slices.ContainsFunc(u.Processes, func(p profile.Process) bool { return uint64(p.Threads) >= u.nodeCPUs() })
+		ok = sizesThreads && !s.Guess && exhausted.nodeCPUs() >= 4*want
+		matches = slices.ContainsFunc(exhausted.Processes, func(p profile.Process) bool { return uint64(p.Threads) >= exhausted.nodeCPUs() })
 		if ok {
-			why.reason, why.text, edit = reasonWorkerPerCPU, fmt.Sprintf("%s, of which there are %d", why.text, u.nodeCPUs()), setting.FitToLimit(threads, want)
+			why.reason = reasonWorkerPerCPU
+			why.text = fmt.Sprintf("%s, of which there are %d", why.text, exhausted.nodeCPUs())
+			edit = setting.FitToLimit(threads, want)
 		}
 	}
 	if !ok {
@@ -99,36 +103,36 @@ func sizedByNode(u full) (cause, bool) {
 	if s.Guess || !matches {
 		why.confidence = report.Possible
 	}
-	if u.killed && virtual/4 >= u.limit {
-		why.text += fmt.Sprintf(". %s had reserved %s", u.name(), memsize.FormatSize(virtual))
+	if exhausted.killed && virtual/4 >= exhausted.limit {
+		why.text += fmt.Sprintf(". %s had reserved %s", exhausted.name(), memsize.FormatSize(virtual))
 	}
 	usualDefault := s.Follows == program.OpenFiles && s.Count > 0 // as on a host with an ordinary open-file limit
-	why.remedies = u.bySetting(memsize.Choice{Edit: edit, Leads: matches && (s.KeepsServing() || usualDefault), If: "If it is set already",
+	why.remedies = exhausted.bySetting(memsize.Choice{Edit: edit, Leads: matches && (s.KeepsServing() || usualDefault), If: "If it is set already",
 		Goal: fmt.Sprintf("Set %s, so that %s no longer derives it from the node.", s.Label(), s.Program)})
 	return why, true
 }
 
 // virtual is the address space of the largest process of the largest program, 0 if unknown.
-func (u full) virtual() uint64 {
-	if h, ok := u.holder(); ok {
+func (e exhaustedLimit) virtual() uint64 {
+	if h, ok := e.holder(); ok {
 		return h.processes[0].Virtual
 	}
 	return 0
 }
 
 // ownCPUs is how many CPUs the container can count on.
-func (u full) ownCPUs() uint64 {
-	resources := u.Container.Resources
+func (e exhaustedLimit) ownCPUs() uint64 {
+	resources := e.Container.Resources
 	return uint64(max(resources.Limits.Cpu().Value(), resources.Requests.Cpu().Value(), 1))
 }
 
 // reservedByNode is a hint for a program outside the table. Language runtimes reserve a few Gi that they never use, so it needs far
 // more than that, and a kill within seconds.
-func (u full) reservedByNode() (string, bool) {
+func (e exhaustedLimit) reservedByNode() (string, bool) {
 	const beyondRuntimes = 4 * memsize.Gi
-	virtual := u.virtual()
-	farBeyondLimit := virtual >= beyondRuntimes && virtual/16 >= u.limit
-	if u.program().Runtime.Name != "" || !u.immediate() || !farBeyondLimit {
+	virtual := e.virtual()
+	farBeyondLimit := virtual >= beyondRuntimes && virtual/16 >= e.limit
+	if e.program().Runtime.Name != "" || !e.immediate() || !farBeyondLimit {
 		return "", false
 	}
 	return fmt.Sprintf("It had reserved %s, so it may size itself by the node's memory or open-file limit", memsize.FormatSize(virtual)), true
@@ -136,46 +140,48 @@ func (u full) reservedByNode() (string, bool) {
 
 // poolTooLarge: the program fills a pool or buffer by design, and its size is unlimited or leaves too little for the rest. Growth
 // toward that size is no leak. A size that was not seen needs evidence: the program itself holds the limit, and the pool is its cache.
-func poolTooLarge(u full) (cause, bool) {
-	s, ok := u.sizing()
-	h, named := u.holder()
+func poolTooLarge(exhausted exhaustedLimit) (cause, bool) {
+	s, ok := exhausted.sizing()
+	h, named := exhausted.holder()
 	// Redis and PostgreSQL have causes of their own, and a kill at once came before any pool was full.
-	own := s.Role == program.Workers || s.Role == program.SharedBuffers || u.program().Runtime.Name == program.Redis
+	own := s.Role == program.Workers || s.Role == program.SharedBuffers || exhausted.program().Runtime.Name == program.Redis
 	if !ok || own || s.Guess {
 		return cause{}, false
 	}
-	if otherMemory := (len(u.processes) > 0 && !named) || u.fill.largest() == fileMember; otherMemory || !u.filled() || u.immediate() {
+	if otherMemory := (len(exhausted.processes) > 0 && !named) || exhausted.fill.largest() == fileMember; otherMemory || !exhausted.filled() || exhausted.immediate() {
 		return cause{}, false
 	}
 	why := cause{reason: reasonCacheExceedsLimit, shortFix: "lower " + s.Label(), confidence: report.Likely, because: s.Because}
-	choice := memsize.Choice{Edit: setting.FitToLimit(s, memsize.CurrentLimit(u.Profile, u.limit)), Leads: s.KeepsServing(), If: "If the program needs more", Goal: fmt.Sprintf("Fit %s into the limit.", s.Label())}
+	choice := memsize.Choice{Edit: setting.FitToLimit(s, memsize.CurrentLimit(exhausted.Profile, exhausted.limit)), Leads: s.KeepsServing(), If: "If the program needs more", Goal: fmt.Sprintf("Fit %s into the limit.", s.Label())}
 	if s.Share > 0 {
 		choice.Goal = fmt.Sprintf("Give %s %d%% of the limit.", s.Label(), s.Share)
 	}
-	_, fits := s.ValueForLimit(u.limit)
-	switch seenTooLarge := s.Flag != nil && s.Flag.Bytes > u.limit/5*3; {
+	_, fits := s.ValueForLimit(exhausted.limit)
+	switch seenTooLarge := s.Flag != nil && s.Flag.Bytes > exhausted.limit/5*3; {
 	case s.Unlimited():
-		why.reason, why.text = reasonUnboundedCache, setting.DescribeFlag(*s.Flag)+" removes the cap, so it most likely fills any limit"
+		why.reason = reasonUnboundedCache
+		why.text = setting.DescribeFlag(*s.Flag) + " removes the cap, so it most likely fills any limit"
 		choice.Goal = fmt.Sprintf("Cap %s.", s.Label())
 	case seenTooLarge && (fits || !s.Confirmed()):
-		why.text, choice.Need = setting.DescribeFlag(*s.Flag)+" leaves too little of the limit for the rest of the program", needOfCache(s.Flag.Bytes)
-	case s.Flag == nil && named && u.mayBeFullCache(s):
+		why.text = setting.DescribeFlag(*s.Flag) + " leaves too little of the limit for the rest of the program"
+		choice.Need = needOfCache(s.Flag.Bytes)
+	case s.Flag == nil && named && exhausted.mayBeFullCache(s):
 		why.text = fmt.Sprintf("Most likely %s's %s is too large for the limit", s.Program, s.Label())
 		// Only a value up to the default is sure not to enlarge a cache that nobody has set.
-		choice.Leads = choice.Leads && s.Amount("", u.limit) <= s.FixedSize()
+		choice.Leads = choice.Leads && s.Amount("", exhausted.limit) <= s.FixedSize()
 	default:
 		return cause{}, false
 	}
 	if named {
-		why.text += fmt.Sprintf(": %s holds %s", h.name(), memsize.FormatSize(min(h.bytes, u.limit)))
+		why.text += fmt.Sprintf(": %s holds %s", h.name(), memsize.FormatSize(min(h.bytes, exhausted.limit)))
 	}
-	why.remedies = u.bySetting(choice)
+	why.remedies = exhausted.bySetting(choice)
 	return why, true
 }
 
 // mayBeFullCache reports whether a cache whose size was not seen can be what filled the limit.
-func (u full) mayBeFullCache(s profile.Sizing) bool {
-	defaultFits := s.FixedSize() > 0 && s.FixedSize() <= u.limit/5*3
+func (e exhaustedLimit) mayBeFullCache(s profile.Sizing) bool {
+	defaultFits := s.FixedSize() > 0 && s.FixedSize() <= e.limit/5*3
 	if s.Presence() == profile.Unset && defaultFits {
 		return false
 	}
@@ -183,32 +189,32 @@ func (u full) mayBeFullCache(s profile.Sizing) bool {
 }
 
 // sessionMemory: a database's sessions each have memory of their own for sorts and hashes, beside the shared pool.
-func sessionMemory(u full) (cause, bool) {
+func sessionMemory(exhausted exhaustedLimit) (cause, bool) {
 	const usual = 4 * memsize.Mi // PostgreSQL's default
-	p := u.program()
+	p := exhausted.program()
 	s, ok := p.Runtime.Setting(program.WorkMemory)
-	h, named := u.holder()
-	if isPostgres := ok && p.Runtime.Name == program.PostgreSQL; !isPostgres || !named || u.fill.largest() != anonMember {
+	h, named := exhausted.holder()
+	if isPostgres := ok && p.Runtime.Name == program.PostgreSQL; !isPostgres || !named || exhausted.fill.largest() != anonMember {
 		return cause{}, false
 	}
-	largest := slices.MaxFunc(h.processes, func(a, b profile.Process) int { return cmp.Compare(a.PrivateMemory(), b.PrivateMemory()) })
-	why := cause{reason: reasonSessionMemory, shortFix: "raise the memory limit", confidence: report.Likely, because: u.Because,
-		text: fmt.Sprintf("%s holds %s outside the shared pool, and each sort or hash may use %s", h.name(), memsize.FormatSize(u.fill.anon), s.Name)}
+	largest := slices.MaxFunc(h.processes, func(left, right profile.Process) int { return cmp.Compare(left.PrivateMemory(), right.PrivateMemory()) })
+	why := cause{reason: reasonSessionMemory, shortFix: "raise the memory limit", confidence: report.Likely, because: exhausted.Because,
+		text: fmt.Sprintf("%s holds %s outside the shared pool, and each sort or hash may use %s", h.name(), memsize.FormatSize(exhausted.fill.anon), s.Name)}
 	now := p.EffectiveValue(s)
 	if now.Flag != nil {
-		why.text = fmt.Sprintf("%s holds %s outside the shared pool: %s applies to each sort or hash", h.name(), memsize.FormatSize(u.fill.anon), setting.DescribeFlag(*now.Flag))
+		why.text = fmt.Sprintf("%s holds %s outside the shared pool: %s applies to each sort or hash", h.name(), memsize.FormatSize(exhausted.fill.anon), setting.DescribeFlag(*now.Flag))
 		why.because = append(slices.Clip(why.because), now.Flag.Evidence)
 	}
 	largeSession := largest.HasParts && largest.PrivateMemory() >= 6*usual
 	if alreadySmall := now.Flag != nil && now.Bytes <= usual; alreadySmall || (now.Flag == nil && !largeSession) {
-		why.remedies = u.raise(u.more(), u.toStay("lower max_connections"))
+		why.remedies = exhausted.raise(exhausted.more(), exhausted.toStay("lower max_connections"))
 		return why, true
 	}
 	why.shortFix = "lower " + s.Name
-	why.remedies = u.bySetting(memsize.Choice{Edit: setting.Set(p, setting.SizeOption(s, usual)), Goal: "Let large sorts use the disk, as PostgreSQL's default does.",
-		Leads: largeSession || now.Bytes*uint64(len(h.processes)) > u.limit, If: "If the sorts must stay in memory"})
+	why.remedies = exhausted.bySetting(memsize.Choice{Edit: setting.Set(p, setting.SizeOption(s, usual)), Goal: "Let large sorts use the disk, as PostgreSQL's default does.",
+		Leads: largeSession || now.Bytes*uint64(len(h.processes)) > exhausted.limit, If: "If the sorts must stay in memory"})
 	return why, true
 }
 
 // filled reports whether the container was killed, or its usage was measured.
-func (u full) filled() bool { return u.killed || u.fill.total > 0 }
+func (e exhaustedLimit) filled() bool { return e.killed || e.fill.total > 0 }

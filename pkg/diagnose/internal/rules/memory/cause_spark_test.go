@@ -20,7 +20,8 @@ func TestSparkOverheadIsAbsolute(t *testing.T) {
 	} {
 		b := leakAfterKill(t)
 		bundletest.InOrder(runs(bundletest.Process{Name: "java", Command: c.command, AnonMiB: 100}), env("SPARK_EXECUTOR_MEMORY", c.variable))(b)
-		b.Pod().Labels, b.Pod().OwnerReferences = map[string]string{sparkRoleLabel: c.role}, nil
+		b.Pod().Labels = map[string]string{sparkRoleLabel: c.role}
+		b.Pod().OwnerReferences = nil
 		list := findings(b, false)
 		i := slices.IndexFunc(list, func(f report.Finding) bool { return f.Code == report.ContainerMemoryLimitOOM })
 		if i < 0 {

@@ -132,8 +132,14 @@ func changes(f report.Finding) string {
 }
 
 func TestCauses(t *testing.T) {
-	const killed, near, healthy = report.ContainerMemoryLimitOOM, report.MemoryNearLimit, report.MemoryHealthy
-	all, steady, longRun := bundletest.InOrder, holdsMiB(100, 100), lived(time.Hour)
+	const (
+		killed  = report.ContainerMemoryLimitOOM
+		near    = report.MemoryNearLimit
+		healthy = report.MemoryHealthy
+	)
+	all := bundletest.InOrder
+	steady := holdsMiB(100, 100)
+	longRun := lived(time.Hour)
 	java := func(command string) edit {
 		return runs(bundletest.Process{Name: "java", Command: command, AnonMiB: 100})
 	}
@@ -168,7 +174,8 @@ func TestCauses(t *testing.T) {
 		return all(inKernelLog("postgres", "thumbnailer"), inKernelLog(`26568`, "0"), func(b *bundletest.Bundle) {
 			bundletest.MemoryVolume(b, "1Mi")
 			dir := b.Pod().Spec.Volumes[len(b.Pod().Spec.Volumes)-1].EmptyDir
-			if dir.SizeLimit = nil; size != "" {
+			dir.SizeLimit = nil
+			if size != "" {
 				amounts := bundletest.Amounts("memory", size)
 				dir.SizeLimit = amounts.Memory()
 			}
@@ -312,7 +319,7 @@ func TestHolder(t *testing.T) {
 		"":        {process("server", 40), process("indexer", 35), process("shipper", 25)},
 	} {
 		got := ""
-		if h, ok := (full{limit: 100 << 20, processes: processes}).holder(); ok {
+		if h, ok := (exhaustedLimit{limit: 100 << 20, processes: processes}).holder(); ok {
 			got = h.processes[0].Name
 		}
 		if got != want {
@@ -347,7 +354,9 @@ func TestOtherPodsOfTheWorkloadAreCounted(t *testing.T) {
 	b := largeStart(t)
 	for i, reason := range []string{"", "", "Evicted"} {
 		other := b.Pod().DeepCopy()
-		other.Name, other.UID, other.Status.Reason = fmt.Sprint("ranker-", i), "", reason
+		other.Name = fmt.Sprint("ranker-", i)
+		other.UID = ""
+		other.Status.Reason = reason
 		b.Pods = append(b.Pods, *other)
 	}
 	var got check.Finding
@@ -367,7 +376,9 @@ func TestCacheIsNotRoundedUp(t *testing.T) {
 	if len(list) == 0 {
 		t.Fatal("no finding")
 	}
-	if got, want := changes(list[0]), "--innodb-buffer-pool-size=256M"; got != want {
+	got := changes(list[0])
+	want := "--innodb-buffer-pool-size=256M"
+	if got != want {
 		t.Errorf("the fix sets %q, want %q", got, want)
 	}
 }

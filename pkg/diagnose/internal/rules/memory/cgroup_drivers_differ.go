@@ -13,17 +13,17 @@ func init() { podRule(cgroupDriversDiffer, report.CgroupDriversDiffer) }
 
 // cgroupDriversDiffer reports containers outside their pod's cgroup. With the systemd driver in the kubelet and cgroupfs in the
 // runtime, the runtime takes a unit's name for a directory. Container limits still apply; pod limits and node allocatable do not.
-func cgroupDriversDiffer(c *facts.Pod) []check.Finding {
-	f := check.NewFinding(report.CgroupDriversDiffer, report.Proven, c.Subject(""),
+func cgroupDriversDiffer(pod *facts.Pod) []check.Finding {
+	f := check.NewFinding(report.CgroupDriversDiffer, report.Proven, pod.Subject(""),
 		"The containers run outside the pod's cgroup because the kubelet uses the systemd cgroup driver and the runtime uses cgroupfs. The pod's limits and CPU weight, and the node allocatable limit, do not apply to them.")
 	switch {
-	case c.GroupsErr == nil && c.Groups.Stray:
-		for _, k := range c.Groups.Containers {
-			f.Because = append(f.Because, c.FileEvidence(k.Group.File(""), "", "exists", "container "+k.Name))
+	case pod.GroupsErr == nil && pod.Groups.Stray:
+		for _, group := range pod.Groups.Containers {
+			f.Because = append(f.Because, pod.FileEvidence(group.Group.File(""), "", "exists", "container "+group.Name))
 		}
-		f.Because = append(f.Because, c.FileEvidence(c.Groups.Pod.File(""), "", "no container", "the pod's cgroup"))
-	case c.GroupsErr != nil:
-		for _, k := range oomOf(c).kills {
+		f.Because = append(f.Because, pod.FileEvidence(pod.Groups.Pod.File(""), "", "no container", "the pod's cgroup"))
+	case pod.GroupsErr != nil:
+		for _, k := range oomOf(pod).kills {
 			if cgroup.ParsePath(k.TaskMemcg).Stray {
 				f.Because = []report.Evidence{killEvidence(k, "a container cgroup outside the pod's cgroup")}
 			}
@@ -35,11 +35,11 @@ func cgroupDriversDiffer(c *facts.Pod) []check.Finding {
 	default:
 		return nil
 	}
-	if c.ConfigErr == nil {
-		f.Because = append(f.Because, c.ConfigEvidence("cgroupDriver", c.Config.CgroupDriver, "the kubelet's cgroup driver"))
+	if pod.ConfigErr == nil {
+		f.Because = append(f.Because, pod.ConfigEvidence("cgroupDriver", pod.Config.CgroupDriver, "the kubelet's cgroup driver"))
 	}
 	f.Headline = "cgroup driver mismatch: pod-level limits do not apply to the containers"
-	runtime := cmp.Or(c.Versions().ContainerRuntime, "the runtime")
+	runtime := cmp.Or(pod.Versions().ContainerRuntime, "the runtime")
 	f.Remedies = []check.Remedy{{
 		Summary: "On the node, set SystemdCgroup = true for runc in the containerd configuration. Restart containerd, then recreate the node's pods.",
 		Effect:  "The setting is cgroup_manager in CRI-O and native.cgroupdriver in Docker. This node runs " + runtime + ".",

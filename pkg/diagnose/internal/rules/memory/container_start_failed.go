@@ -15,43 +15,44 @@ import (
 func init() { podRule(containerStartFailed, report.ContainerStartFailed) }
 
 // containerStartFailed reports a container that the runtime created but could not start, for a reason other than memory.
-func containerStartFailed(c *facts.Pod) []check.Finding {
+func containerStartFailed(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
-	for _, k := range c.Containers() {
-		end := k.End()
-		if end == nil || !exits.StartFailed(c, k) || startOOM(c, k) {
+	for _, container := range pod.Containers() {
+		end := container.End()
+		if end == nil || !exits.StartFailed(pod, container) || startOOM(pod, container) {
 			continue
 		}
 		message := facts.InnermostError(end.Message)
-		f := check.NewFinding(report.ContainerStartFailed, report.Proven, c.Subject(k.Name),
-			fmt.Sprintf("The runtime created container %s but failed to start it, most recently at %s: %s.", k.Name, check.UTC(end.FinishedAt.Time), strings.TrimSuffix(check.Clip(message), ".")),
-			c.EndEvidence(k, check.Clip(end.Message)))
-		cause, known := diagnosis.RuntimeCause(c, end.Message)
+		f := check.NewFinding(report.ContainerStartFailed, report.Proven, pod.Subject(container.Name),
+			fmt.Sprintf("The runtime created container %s but failed to start it, most recently at %s: %s.", container.Name, check.UTC(end.FinishedAt.Time), strings.TrimSuffix(check.Clip(message), ".")),
+			pod.EndEvidence(container, check.Clip(end.Message)))
+		cause, known := diagnosis.RuntimeCause(pod, end.Message)
 		if !known {
 			cause = diagnosis.Cause{Reason: "StartError", Headline: "the runtime failed to start the container", ShortFix: "see the runtime's error",
 				Remedy: check.Remedy{Summary: "Fix the error that the runtime reports. The container has no log because its program never ran."}}
 		}
 		cause.Describe(&f)
-		if diedUnexplained(c, k) {
+		if diedUnexplained(pod, container) {
 			f.Cap(report.Likely)
 		}
 		if message != "" {
 			const longest = 200
 			f.Figures = []report.Figure{report.FigureMessage.Row(check.TruncateMiddle(message, longest))}
 		}
-		diagnosis.LimitTooSmall(c, k.Name, end.Message, &f)
+		diagnosis.LimitTooSmall(pod, container.Name, end.Message, &f)
 		out = append(out, f)
 	}
-	return startedSince(c, out)
+	return startedSince(pod, out)
 }
 
 // startedSince marks a failed start as past if the container is running now.
-func startedSince(c *facts.Pod, failed []check.Finding) []check.Finding {
-	for _, k := range c.Containers() {
+func startedSince(pod *facts.Pod, failed []check.Finding) []check.Finding {
+	for _, container := range pod.Containers() {
 		for i := range failed {
-			if f := &failed[i]; f.Subject.Container == k.Name && k.Running() {
-				since := c.Clocks([]time.Time{k.Status.State.Running.StartedAt.Time})
-				f.State, f.Figures = "a start failed", append([]report.Figure{report.FigureNote.Row("running since " + since + ", after a retry")}, f.Figures...)
+			if f := &failed[i]; f.Subject.Container == container.Name && container.Running() {
+				since := pod.Clocks([]time.Time{container.Status.State.Running.StartedAt.Time})
+				f.State = "a start failed"
+				f.Figures = append([]report.Figure{report.FigureNote.Row("running since " + since + ", after a retry")}, f.Figures...)
 				f.Summary += " The container is running now."
 				f.Role = report.RolePast
 			}
@@ -61,7 +62,7 @@ func startedSince(c *facts.Pod, failed []check.Finding) []check.Finding {
 }
 
 // startOOM reports whether a start failed for lack of memory, which container-start-oom covers.
-func startOOM(c *facts.Pod, k facts.Container) bool {
-	ooms, _ := oomOf(c).Slice.SubtreeCount("oom")
-	return ooms > 0 || saidOOM(k)
+func startOOM(pod *facts.Pod, container facts.Container) bool {
+	ooms, _ := oomOf(pod).Slice.SubtreeCount("oom")
+	return ooms > 0 || saidOOM(container)
 }

@@ -30,34 +30,34 @@ const (
 // containerStartOOM speaks of containers that the runtime cannot even start:
 // what a container before left behind, a memory-backed emptyDir above all, is
 // still charged to the pod and leaves too little under the limit.
-func containerStartOOM(c *facts.Pod) []check.Finding {
-	e := oomOf(c)
+func containerStartOOM(podFacts *facts.Pod) []check.Finding {
+	e := oomOf(podFacts)
 	var out []check.Finding
-	for _, k := range c.Containers() {
-		if !exits.StartFailed(c, k) {
-			out = append(out, runtimeKilled(c, k)...)
+	for _, container := range podFacts.Containers() {
+		if !exits.StartFailed(podFacts, container) {
+			out = append(out, runtimeKilled(podFacts, container)...)
 			continue
 		}
-		said := saidOOM(k)
+		said := saidOOM(container)
 		ooms, known := e.Slice.SubtreeCount("oom")
 		if (!known || ooms == 0) && !said {
-			if volume, ok := mayFill(c, k); ok && diedUnexplained(c, k) {
-				out = append(out, volumeMayFill(c, k, volume))
+			if volume, ok := mayFill(podFacts, container); ok && diedUnexplained(podFacts, container) {
+				out = append(out, volumeMayFill(podFacts, container, volume))
 			}
 			continue
 		}
 		pod := e.Slice.Group
-		limit, limited := c.MemoryLimit()
+		limit, limited := podFacts.MemoryLimit()
 		var stat cgroup.MemoryStat
 		var current uint64
 		var statErr, curErr error
-		if c.GroupsErr == nil {
+		if podFacts.GroupsErr == nil {
 			stat, statErr = pod.MemoryStat()
 			current, curErr = pod.MemoryCurrent()
 		}
-		if c.GroupsErr != nil || !limited || statErr != nil || curErr != nil {
+		if podFacts.GroupsErr != nil || !limited || statErr != nil || curErr != nil {
 			if said {
-				out = append(out, startLimitTooLow(c, k))
+				out = append(out, startLimitTooLow(podFacts, container))
 			}
 			continue
 		}
@@ -67,13 +67,13 @@ func containerStartOOM(c *facts.Pod) []check.Finding {
 		full := float64(current) >= nearLimit*float64(limit) || float64(shmem) >= tmpfsShare*float64(limit)
 		if !full {
 			if said {
-				out = append(out, startLimitTooLow(c, k))
+				out = append(out, startLimitTooLow(podFacts, container))
 			}
 			continue
 		}
-		f := check.NewFinding(report.ContainerStartOOM, report.Proven, c.Subject(k.Name),
+		f := check.NewFinding(report.ContainerStartOOM, report.Proven, podFacts.Subject(container.Name),
 			fmt.Sprintf("Container %s %s: before it runs, the pod already uses %s of its memory limit of %s (%s), including %s of tmpfs%s.",
-				k.Name, cannotStart(k), check.Bytes(current), check.BytesWithExact(limit), check.Percent(float64(current)/float64(limit)), check.BytesWithExact(shmem), volumesText(c, ", in ")))
+				container.Name, cannotStart(container), check.Bytes(current), check.BytesWithExact(limit), check.Percent(float64(current)/float64(limit)), check.BytesWithExact(shmem), volumesText(podFacts, ", in ")))
 		f.Reason = reasonVolumeFull
 		if float64(shmem) < tmpfsShare*float64(limit) {
 			f.Reason = reasonPodFull
@@ -82,58 +82,58 @@ func containerStartOOM(c *facts.Pod) []check.Finding {
 		f.Headline = fmt.Sprintf("the pod already uses %s of memory before the container starts", memsize.FormatPartOf(current, limit))
 		held := min(float64(shmem)/float64(limit), 1)
 		f.Figures = []report.Figure{{Name: "tmpfs", Share: &held, Text: memsize.FormatPartOf(shmem, limit) + " remains from the previous container"}}
-		f.Because = append(f.Because, c.EndEvidence(k, "the runtime failed to start the container"),
-			c.FileEvidence(pod.File("memory.current"), "", fmt.Sprint(current), "current usage of the pod"),
-			c.FileEvidence(pod.File("memory.stat"), "shmem", fmt.Sprint(shmem), "tmpfs pages remain after the container that wrote them exits"))
+		f.Because = append(f.Because, podFacts.EndEvidence(container, "the runtime failed to start the container"),
+			podFacts.FileEvidence(pod.File("memory.current"), "", fmt.Sprint(current), "current usage of the pod"),
+			podFacts.FileEvidence(pod.File("memory.stat"), "shmem", fmt.Sprint(shmem), "tmpfs pages remain after the container that wrote them exits"))
 		if l, err := pod.MemoryMax(); err == nil {
-			f.Because = append(f.Because, c.FileEvidence(pod.File("memory.max"), "", l.String(), "the pod's limit"))
+			f.Because = append(f.Because, podFacts.FileEvidence(pod.File("memory.max"), "", l.String(), "the pod's limit"))
 		}
-		f.Because = append(f.Because, eventsEvidence(c.Node, e.Slice, false, "the pod's cgroup", "oom", "oom_kill")...)
-		f.Because = append(f.Because, volumeEvidence(c)...)
-		if kills := e.of(k.Name); len(kills) > 0 {
+		f.Because = append(f.Because, eventsEvidence(podFacts.Node, e.Slice, false, "the pod's cgroup", "oom", "oom_kill")...)
+		f.Because = append(f.Because, volumeEvidence(podFacts)...)
+		if kills := e.of(container.Name); len(kills) > 0 {
 			f.Because = append(f.Because, killEvidence(kills[len(kills)-1], "the latest kill in the kernel log"))
 		}
 		f.Arithmetic = fmt.Sprintf("%d / %d = %s", current, limit, check.Percent(float64(current)/float64(limit)))
-		recreate := fix.Restart(c, "Recreate the pod to empty its memory-backed emptyDir. To prevent a repeat, set emptyDir.sizeLimit well below limits.memory.")
+		recreate := fix.Restart(podFacts, "Recreate the pod to empty its memory-backed emptyDir. To prevent a repeat, set emptyDir.sizeLimit well below limits.memory.")
 		recreate.Effect = "The new pod starts with an empty volume."
 		f.Remedies = []check.Remedy{recreate, {
 			Summary: "Set a sizeLimit on the memory-backed emptyDir that leaves the container enough memory.",
 			Effect:  "Writes beyond sizeLimit fail with ENOSPC instead of filling the pod's memory.",
 		}, check.Instead("If the volume must hold that much, raise limits.memory by its size.")}
 		if f.Reason == reasonVolumeFull {
-			fixVolume(c, k, &f, limit)
+			fixVolume(podFacts, container, &f, limit)
 		}
 		out = append(out, f)
 	}
-	return startedSince(c, out)
+	return startedSince(podFacts, out)
 }
 
 // fixVolume gives a failed start the same fix as the kill that left the volume full. Recreating the pod helps only until the
 // volume fills again.
-func fixVolume(c *facts.Pod, k facts.Container, f *check.Finding, limit uint64) {
-	if v, ok := fullestVolume(c); ok && !atDevShm(c, v) {
+func fixVolume(pod *facts.Pod, container facts.Container, f *check.Finding, limit uint64) {
+	if v, ok := fullestVolume(pod); ok && !atDevShm(pod, v) {
 		var fix check.Remedy
-		fix, f.ShortFix = volumeFix(c, k, v, limit)
+		fix, f.ShortFix = volumeFix(pod, container, v, limit)
 		f.Remedies = []check.Remedy{fix, f.Remedies[0]}
 	}
 }
 
 // runtimeKilled speaks of a container with a tiny limit that has never run, where the kernel log alone tells that the runtime's
 // own process was killed at a limit.
-func runtimeKilled(c *facts.Pod, k facts.Container) []check.Finding {
-	if k.Status == nil || k.Status.State.Waiting == nil || k.Status.State.Waiting.Reason != "ContainerCreating" || k.End() != nil {
+func runtimeKilled(pod *facts.Pod, container facts.Container) []check.Finding {
+	if container.Status == nil || container.Status.State.Waiting == nil || container.Status.State.Waiting.Reason != "ContainerCreating" || container.End() != nil {
 		return nil
 	}
-	if len(c.PodEvents("FailedMount", "FailedAttachVolume", "FailedCreatePodSandBox")) > 0 {
+	if len(pod.PodEvents("FailedMount", "FailedAttachVolume", "FailedCreatePodSandBox")) > 0 {
 		return nil // these have words of their own
 	}
-	for _, kill := range slices.Backward(oomOf(c).lone) {
-		if kill.Global || !strings.HasPrefix(kill.Task, "runc") && kill.Task != "crun" || kill.Time.HasWall && kill.Time.Wall.Before(c.Object.CreationTimestamp.Time) {
+	for _, kill := range slices.Backward(oomOf(pod).lone) {
+		if kill.Global || (!strings.HasPrefix(kill.Task, "runc") && kill.Task != "crun") || (kill.Time.HasWall && kill.Time.Wall.Before(pod.Object.CreationTimestamp.Time)) {
 			continue
 		}
-		f := check.NewFinding(report.ContainerStartOOM, report.Likely, c.Subject(k.Name),
-			fmt.Sprintf("Container %s does not start, and the kernel killed a runtime process at a memory limit.", k.Name), kill.quote("the log line names no pod"))
-		if diagnosis.LimitTooSmall(c, k.Name, "OOM-killed", &f) {
+		f := check.NewFinding(report.ContainerStartOOM, report.Likely, pod.Subject(container.Name),
+			fmt.Sprintf("Container %s does not start, and the kernel killed a runtime process at a memory limit.", container.Name), kill.quote("the log line names no pod"))
+		if diagnosis.LimitTooSmall(pod, container.Name, "OOM-killed", &f) {
 			return []check.Finding{f}
 		}
 	}
@@ -141,21 +141,22 @@ func runtimeKilled(c *facts.Pod, k facts.Container) []check.Finding {
 }
 
 // saidOOM says whether the runtime's words on a failed start are of memory.
-func saidOOM(k facts.Container) bool {
-	message, limit := k.End().Message, k.Resources.Limits.Memory()
-	return facts.StartKills.Is(message, "OOMKilled") || !limit.IsZero() && limit.Value() < facts.NeededToStart && facts.KilledAtStart(message)
+func saidOOM(container facts.Container) bool {
+	message := container.End().Message
+	limit := container.Resources.Limits.Memory()
+	return facts.StartKills.Is(message, "OOMKilled") || (!limit.IsZero() && limit.Value() < facts.NeededToStart && facts.KilledAtStart(message))
 }
 
 // mayFill names a memory-backed volume of the container that may hold all of its limit, where the limit is far above what a start takes.
-func mayFill(c *facts.Pod, k facts.Container) (string, bool) {
+func mayFill(pod *facts.Pod, container facts.Container) (string, bool) {
 	const ample = 2 * leastLimit
-	limit := k.Resources.Limits.Memory()
+	limit := container.Resources.Limits.Memory()
 	if limit.Value() < ample {
 		return "", false
 	}
-	for _, v := range exits.MemoryVolumes(c) {
+	for _, v := range exits.MemoryVolumes(pod) {
 		size := v.EmptyDir.SizeLimit
-		mounted := slices.ContainsFunc(k.VolumeMounts, func(m corev1.VolumeMount) bool { return m.Name == v.Name })
+		mounted := slices.ContainsFunc(container.VolumeMounts, func(m corev1.VolumeMount) bool { return m.Name == v.Name })
 		if mounted && (size == nil || size.IsZero() || size.Value() >= limit.Value()-ample/2) {
 			return v.Name, true
 		}
@@ -165,46 +166,49 @@ func mayFill(c *facts.Pod, k facts.Container) (string, bool) {
 
 // startLimitTooLow speaks of a start that the runtime itself calls an OOM where
 // nothing is known to be left behind: the limit is too small for the start.
-func startLimitTooLow(c *facts.Pod, k facts.Container) check.Finding {
-	e := oomOf(c)
-	limit := check.QuantityOrNone(k.Resources.Limits, corev1.ResourceMemory)
-	f := check.NewFinding(report.ContainerStartOOM, report.Likely, c.Subject(k.Name),
-		fmt.Sprintf("Container %s %s: the runtime reports that its init process was OOM-killed, or that the limit could not be set. The memory limit of %s is too low to start a container, or leftover files fill it.", k.Name, cannotStart(k), limit),
-		c.EndEvidence(k, check.Clip(k.End().Message)),
-		c.PodField(k.Field("spec")+".resources.limits.memory", limit, "the runtime needs a few MiB to start a container"))
-	f.Because = append(f.Because, eventsEvidence(c.Node, e.Slice, false, "the pod's cgroup", "oom", "oom_kill")...)
-	if kills := e.of(k.Name); len(kills) > 0 {
+func startLimitTooLow(pod *facts.Pod, container facts.Container) check.Finding {
+	e := oomOf(pod)
+	limit := check.QuantityOrNone(container.Resources.Limits, corev1.ResourceMemory)
+	f := check.NewFinding(report.ContainerStartOOM, report.Likely, pod.Subject(container.Name),
+		fmt.Sprintf("Container %s %s: the runtime reports that its init process was OOM-killed, or that the limit could not be set. The memory limit of %s is too low to start a container, or leftover files fill it.", container.Name, cannotStart(container), limit),
+		pod.EndEvidence(container, check.Clip(container.End().Message)),
+		pod.PodField(container.Field("spec")+".resources.limits.memory", limit, "the runtime needs a few MiB to start a container"))
+	f.Because = append(f.Because, eventsEvidence(pod.Node, e.Slice, false, "the pod's cgroup", "oom", "oom_kill")...)
+	if kills := e.of(container.Name); len(kills) > 0 {
 		f.Because = append(f.Because, killEvidence(kills[len(kills)-1], "the latest kill in the kernel log"))
 	}
-	if k.Resources.Limits.Memory().IsZero() {
-		f.Summary = fmt.Sprintf("Container %s %s: the runtime reports that its init process was OOM-killed. The container has no memory limit, so the pod reached its limit or the node ran out of memory.", k.Name, cannotStart(k))
-		f.Reason, f.ShortFix = "NoContainerLimit", "read the kernel log"
+	if container.Resources.Limits.Memory().IsZero() {
+		f.Summary = fmt.Sprintf("Container %s %s: the runtime reports that its init process was OOM-killed. The container has no memory limit, so the pod reached its limit or the node ran out of memory.", container.Name, cannotStart(container))
+		f.Reason = "NoContainerLimit"
+		f.ShortFix = "read the kernel log"
 		f.Headline = "the runtime's init process was OOM-killed; the container has no memory limit"
-		f.Remedies = catchNextOOM(c)
+		f.Remedies = catchNextOOM(pod)
 		return f
 	}
-	if volume, ok := mayFill(c, k); ok {
-		f.Reason, f.Key = reasonVolumeFull, volume
+	if volume, ok := mayFill(pod, container); ok {
+		f.Reason = reasonVolumeFull
+		f.Key = volume
 		f.Headline = fmt.Sprintf("files in memory-backed volume %s fill the %s memory limit", volume, limit)
-		f.Because = append(f.Because, volumeEvidence(c)...)
-		recreate := fix.Restart(c, "Recreate the pod to empty its memory-backed emptyDir. To prevent a repeat, set emptyDir.sizeLimit well below limits.memory.")
+		f.Because = append(f.Because, volumeEvidence(pod)...)
+		recreate := fix.Restart(pod, "Recreate the pod to empty its memory-backed emptyDir. To prevent a repeat, set emptyDir.sizeLimit well below limits.memory.")
 		recreate.Effect = "The new pod starts with an empty volume."
 		f.Remedies = []check.Remedy{recreate}
-		fixVolume(c, k, &f, memsize.Bytes(k.Resources.Limits))
+		fixVolume(pod, container, &f, memsize.Bytes(container.Resources.Limits))
 		return f
 	}
 	const ample = 2 * leastLimit // far above what a start takes
-	if k.Resources.Limits.Memory().Value() >= ample {
+	if container.Resources.Limits.Memory().Value() >= ample {
 		f.Reason = reasonPodFull
 		f.Headline = fmt.Sprintf("the %s memory limit is full before the container starts", limit)
-		recreate := fix.Restart(c, "Recreate the pod: files left in /dev/shm survive restarts and most likely fill the limit. If that does not help, raise limits.memory.")
+		recreate := fix.Restart(pod, "Recreate the pod: files left in /dev/shm survive restarts and most likely fill the limit. If that does not help, raise limits.memory.")
 		recreate.Effect = "/dev/shm belongs to the pod, not to the container."
 		f.Remedies = []check.Remedy{recreate}
 		return f
 	}
-	f.Reason, f.ShortFix = "MemoryLimitTooSmall", "raise limits.memory"
+	f.Reason = "MemoryLimitTooSmall"
+	f.ShortFix = "raise limits.memory"
 	f.Headline = "limits.memory of " + limit + " is too low to start a container"
-	more, ok := memsize.RaiseLimit(c, k, false, memsize.Need{Limit: max(leastLimit, 2*memsize.Bytes(k.Resources.Limits)), Why: "the runtime needs a few MiB to start a container."})
+	more, ok := memsize.RaiseLimit(pod, container, false, memsize.Need{Limit: max(leastLimit, 2*memsize.Bytes(container.Resources.Limits)), Why: "the runtime needs a few MiB to start a container."})
 	if !ok {
 		more.Summary = "Raise limits.memory. The runtime needs a few MiB to start a container."
 	}
@@ -215,29 +219,31 @@ func startLimitTooLow(c *facts.Pod, k facts.Container) check.Finding {
 
 // diedUnexplained reports whether the runtime's first process died without an error message, as it does at a
 // memory limit, and the counters that would tell were not read.
-func diedUnexplained(c *facts.Pod, k facts.Container) bool {
-	_, counted := oomOf(c).Slice.SubtreeCount("oom")
-	_, died := facts.StartKills.Match(k.End().Message)
+func diedUnexplained(pod *facts.Pod, container facts.Container) bool {
+	_, counted := oomOf(pod).Slice.SubtreeCount("oom")
+	_, died := facts.StartKills.Match(container.End().Message)
 	return died && !counted
 }
 
 // volumeMayFill offers a memory-backed volume as the cause of a start that the runtime does not explain.
-func volumeMayFill(c *facts.Pod, k facts.Container, volume string) check.Finding {
-	limit := k.Resources.Limits.Memory()
-	f := check.NewFinding(report.ContainerStartOOM, report.Likely, c.Subject(k.Name), fmt.Sprintf(
+func volumeMayFill(pod *facts.Pod, container facts.Container, volume string) check.Finding {
+	limit := container.Resources.Limits.Memory()
+	f := check.NewFinding(report.ContainerStartOOM, report.Likely, pod.Subject(container.Name), fmt.Sprintf(
 		"Container %s %s: the runtime's init process exited without an error message. Memory-backed volume %s can fill the memory limit of %s and survives restarts, so the process was most likely OOM-killed. The pod's cgroup would confirm this but was not read.",
-		k.Name, cannotStart(k), volume, limit), append([]report.Evidence{c.EndEvidence(k, check.Clip(k.End().Message))}, volumeEvidence(c)...)...)
-	f.Reason, f.Key, f.Explains = reasonVolumeFull, volume, []report.Code{report.ContainerStartFailed}
+		container.Name, cannotStart(container), volume, limit), append([]report.Evidence{pod.EndEvidence(container, check.Clip(container.End().Message))}, volumeEvidence(pod)...)...)
+	f.Reason = reasonVolumeFull
+	f.Key = volume
+	f.Explains = []report.Code{report.ContainerStartFailed}
 	f.Headline = check.Headline(fmt.Sprintf("memory-backed volume %s most likely fills the limit of %s", volume, limit))
-	recreate := fix.Restart(c, "Set the volume's sizeLimit well below limits.memory, then recreate the pod: a restart keeps the volume's files.")
+	recreate := fix.Restart(pod, "Set the volume's sizeLimit well below limits.memory, then recreate the pod: a restart keeps the volume's files.")
 	recreate.Effect = "The new pod starts with an empty volume."
 	f.Remedies = []check.Remedy{recreate}
 	return f
 }
 
 // cannotStart is in the past tense for a container that has started since.
-func cannotStart(k facts.Container) string {
-	if k.Running() {
+func cannotStart(container facts.Container) string {
+	if container.Running() {
 		return "could not start"
 	}
 	return "cannot start"

@@ -40,63 +40,69 @@ type sigkillCause struct {
 // exit137NotOOM speaks of exit code 137 (128 + SIGKILL) that no OOM kill
 // explains: a failed probe, a stop whose grace period ran out, an eviction, or
 // a signal from elsewhere.
-func exit137NotOOM(c *facts.Pod) []check.Finding {
-	if s := c.Object.Status; s.Phase == corev1.PodFailed && facts.RejectedByKubelet(s) && s.Reason != "NodeShutdown" {
+func exit137NotOOM(pod *facts.Pod) []check.Finding {
+	if s := pod.Object.Status; s.Phase == corev1.PodFailed && facts.RejectedByKubelet(s) && s.Reason != "NodeShutdown" {
 		return nil // a restarted kubelet did not take the pod again, as its refusal says
 	}
 	var out []check.Finding
-	for _, k := range c.Containers() {
-		end := k.End()
+	for _, container := range pod.Containers() {
+		end := container.End()
 		if end == nil || end.ExitCode != exits.SIGKILL || end.Reason == "ContainerStatusUnknown" {
 			continue
 		}
-		if _, stale := oomOf(c).killsBefore(end); end.Reason == facts.ReasonOOMKilled && !stale {
+		if _, stale := oomOf(pod).killsBefore(end); end.Reason == facts.ReasonOOMKilled && !stale {
 			continue
 		}
-		if killedByOOMD(c, k, end) {
+		if killedByOOMD(pod, container, end) {
 			continue // systemd-oomd-kill
 		}
-		noKill, because := noOOMKill(c, k, end)
+		noKill, because := noOOMKill(pod, container, end)
 		if noKill == facts.No {
 			continue
 		}
-		cause, found := whoKilled(c, k, end)
+		cause, found := whoKilled(pod, container, end)
 		if noKill == facts.Unknown && !found {
-			if !endedWithNodeOOM(c, k, end) && !endedWithBareKill(c, k, end) && !endedAtPeak(c, k, end) && !exits.DeletedByControlPlane(c) {
-				out = append(out, unexplained(c, k, end))
+			if !endedWithNodeOOM(pod, container, end) && !endedWithBareKill(pod, container, end) && !endedAtPeak(pod, container, end) && !exits.DeletedByControlPlane(pod) {
+				out = append(out, unexplained(pod, container, end))
 			}
 			continue
 		}
 		confidence := report.Likely
-		if noKill == facts.Yes && found && cause.sure || noKill == facts.Yes && !found && end.Reason != facts.ReasonOOMKilled {
+		if (noKill == facts.Yes && found && cause.sure) || (noKill == facts.Yes && !found && end.Reason != facts.ReasonOOMKilled) {
 			confidence = report.Proven
 		}
-		summary := fmt.Sprintf("Container %s was terminated by SIGKILL (exit code 137) at %s, and no OOM kill explains it", k.Name, check.UTC(end.FinishedAt.Time))
+		summary := fmt.Sprintf("Container %s was terminated by SIGKILL (exit code 137) at %s, and no OOM kill explains it", container.Name, check.UTC(end.FinishedAt.Time))
 		if noKill == facts.Unknown {
-			summary = fmt.Sprintf("Container %s was terminated by SIGKILL (exit code 137) at %s", k.Name, check.UTC(end.FinishedAt.Time))
+			summary = fmt.Sprintf("Container %s was terminated by SIGKILL (exit code 137) at %s", container.Name, check.UTC(end.FinishedAt.Time))
 		}
 		if found {
 			summary += ": " + cause.text
 		} else {
 			summary += "; the sender of the signal is unknown"
 		}
-		f := check.NewFinding(report.Exit137NotOOM, confidence, c.Subject(k.Name), summary+".")
-		f.Harm = float64(endings(k))
-		f.Headline, f.Figures = cause.headline, append(exits.TerminationFigures(c, k, "killed", cause.after()), cause.figures...)
-		f.Reason, f.Key, f.ShortFix = cause.reason, cause.key, cause.shortFix
+		f := check.NewFinding(report.Exit137NotOOM, confidence, pod.Subject(container.Name), summary+".")
+		f.Harm = float64(endings(container))
+		f.Headline = cause.headline
+		f.Figures = append(exits.TerminationFigures(pod, container, "killed", cause.after()), cause.figures...)
+		f.Reason = cause.reason
+		f.Key = cause.key
+		f.ShortFix = cause.shortFix
 		if !found {
 			f.Reason = "UnknownSender"
 			// A bundle of another pod has the events of that one alone.
-			if err := c.Snap.Partial("cluster/events.json"); err != nil && len(c.PodEvents("Scheduled", "Pulled", "Created", "Started", "Killing", "Unhealthy", "BackOff")) == 0 {
-				c.Gaps.AddError("cluster/events.json (of this pod)", err, "whether a failed probe or a pod shutdown terminated the container", "collect a bundle for this pod")
+			if err := pod.Snap.Partial("cluster/events.json"); err != nil && len(pod.PodEvents("Scheduled", "Pulled", "Created", "Started", "Killing", "Unhealthy", "BackOff")) == 0 {
+				pod.Gaps.AddError("cluster/events.json (of this pod)", err, "whether a failed probe or a pod shutdown terminated the container", "collect a bundle for this pod")
 			}
-			f.Headline, cause.fix = "SIGKILL from an unknown sender, not an OOM kill", "Check the container's last log lines, then look on the node for a process that sends SIGKILL."
+			f.Headline = "SIGKILL from an unknown sender, not an OOM kill"
+			cause.fix = "Check the container's last log lines, then look on the node for a process that sends SIGKILL."
 		}
-		if t, _ := nodepressure.LastEviction(c); t.Done {
-			f.Severity, f.Headline = report.Info, "" // the finding of the eviction tells the cause and what helps
+		if eviction, _ := nodepressure.LastEviction(pod); eviction.Done {
+			// the finding of the eviction tells the cause and what helps
+			f.Severity = report.Info
+			f.Headline = ""
 		}
-		f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, cause.fix)}
-		f.Because = append(f.Because, c.EndEvidence(k, "137 = 128 + 9 is SIGKILL"))
+		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, cause.fix)}
+		f.Because = append(f.Because, pod.EndEvidence(container, "137 = 128 + 9 is SIGKILL"))
 		f.Because = append(f.Because, cause.evidence...)
 		f.Because = append(f.Because, because...)
 		out = append(out, f)
@@ -113,8 +119,8 @@ func (s sigkillCause) after() string {
 }
 
 // noOOMKill says whether this exit is known not to be an OOM kill.
-func noOOMKill(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) (facts.Answer, []report.Evidence) {
-	e := oomOf(c)
+func noOOMKill(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) (facts.Answer, []report.Evidence) {
+	e := oomOf(pod)
 	id := cgroup.ContainerID(end.ContainerID)
 	if last, stale := e.killsBefore(end); stale {
 		return facts.Yes, []report.Evidence{killEvidence(last, fmt.Sprintf("the latest OOM kill in this container, %s before it exited", end.FinishedAt.Sub(last.Time.Wall).Round(time.Second)))}
@@ -124,12 +130,12 @@ func noOOMKill(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTermin
 	}
 	kills, counted := e.Slice.SubtreeCount("oom_kill")
 	if counted && kills == 0 {
-		return facts.Yes, eventsEvidence(c.Node, e.Slice, false, "the pod's cgroup", "oom_kill", "oom", "max")
+		return facts.Yes, eventsEvidence(pod.Node, e.Slice, false, "the pod's cgroup", "oom_kill", "oom", "max")
 	}
-	if scope, ok := e.Scopes[k.Name]; ok && !counted {
+	if scope, ok := e.Scopes[container.Name]; ok && !counted {
 		// The scope of the container that ended, if it is still there.
-		if n, ok := scope.SubtreeCount("oom_kill"); ok && n == 0 && !k.Running() && cgroup.ContainerID(k.Status.ContainerID) == id {
-			return facts.Yes, eventsEvidence(c.Node, scope, false, "the container's cgroup", "oom_kill", "oom", "max")
+		if n, ok := scope.SubtreeCount("oom_kill"); ok && n == 0 && !container.Running() && cgroup.ContainerID(container.Status.ContainerID) == id {
+			return facts.Yes, eventsEvidence(pod.Node, scope, false, "the container's cgroup", "oom_kill", "oom", "max")
 		}
 	}
 	if e.logErr == nil && !e.log.Sifted && id != "" && e.log.First.HasWall && e.log.Last.HasWall &&
@@ -147,7 +153,7 @@ func noOOMKill(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTermin
 func (e oomEvidence) sandboxKilled(end *corev1.ContainerStateTerminated) bool {
 	return slices.ContainsFunc(e.kills, func(k podKill) bool {
 		after := end.FinishedAt.Sub(k.Time.Wall)
-		return k.Task == "pause" && (!k.Time.HasWall || after > -2*time.Second && after < killLag)
+		return k.Task == "pause" && (!k.Time.HasWall || (after > -2*time.Second && after < killLag))
 	})
 }
 
@@ -156,56 +162,58 @@ func (e oomEvidence) sandboxKilled(end *corev1.ContainerStateTerminated) bool {
 func (e oomEvidence) bareKill(end *corev1.ContainerStateTerminated) bool {
 	return slices.ContainsFunc(e.noVictimCgroup, func(k kernlog.Kill) bool {
 		return !k.Time.HasWall ||
-			!k.Time.Wall.Before(end.StartedAt.Time) && !k.Time.Wall.After(end.FinishedAt.Add(2*time.Second))
+			(!k.Time.Wall.Before(end.StartedAt.Time) && !k.Time.Wall.After(end.FinishedAt.Add(2*time.Second)))
 	})
 }
 
 // whoKilled looks for the sender of SIGKILL in status and events.
-func whoKilled(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) (sigkillCause, bool) {
-	if cause, ok := endedByKubelet(c); ok {
+func whoKilled(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) (sigkillCause, bool) {
+	if cause, ok := endedByKubelet(pod); ok {
 		return cause, true
 	}
 	var stop *corev1.Event
-	for _, e := range exits.ContainerEvents(c, k, "Killing") {
+	for _, e := range exits.ContainerEvents(pod, container, "Killing") {
 		if exits.Stops.Is(e.Message, "Stopping") {
 			stop = &e
 		}
 	}
 	grace := int64(corev1.DefaultTerminationGracePeriodSeconds)
-	if g := c.Object.Spec.TerminationGracePeriodSeconds; g != nil {
+	if g := pod.Object.Spec.TerminationGracePeriodSeconds; g != nil {
 		grace = *g
 	}
-	graceEvidence := c.PodField("spec.terminationGracePeriodSeconds", fmt.Sprint(grace), "seconds between SIGTERM and SIGKILL")
+	graceEvidence := pod.PodField("spec.terminationGracePeriodSeconds", fmt.Sprint(grace), "seconds between SIGTERM and SIGKILL")
 	if stop != nil && exits.DuringRun(end, facts.LastSeen(*stop)) {
 		at := facts.LastSeen(*stop)
 		took := end.FinishedAt.Sub(at).Round(time.Second)
 		cause := sigkillCause{reason: "GracePeriodExceeded", shortFix: "exit on SIGTERM", sure: true, headline: fmt.Sprintf("did not exit within the %ds grace period after SIGTERM", grace), fix: graceFix(grace),
 			text:     fmt.Sprintf("the kubelet sent SIGTERM at %s, the container did not exit within the %ds grace period, and SIGKILL followed %s later", check.UTC(at), grace, took),
 			evidence: []report.Evidence{facts.EventEvidence(*stop, "SIGTERM was sent"), graceEvidence}}
-		if hook, ok := hookTookAll(c, k, at.Add(time.Duration(grace)*time.Second)); ok {
-			cause.reason, cause.shortFix = "FailedPreStopHook", "raise the grace period"
+		if hook, ok := hookTookAll(pod, container, at.Add(time.Duration(grace)*time.Second)); ok {
+			cause.reason = "FailedPreStopHook"
+			cause.shortFix = "raise the grace period"
 			cause.headline = fmt.Sprintf("the preStop hook used the whole %ds grace period", grace)
 			cause.text = fmt.Sprintf("termination began at %s, and the preStop hook did not finish within the %ds grace period; SIGTERM is sent only after the hook", check.UTC(at), grace)
 			cause.fix = "Raise terminationGracePeriodSeconds to cover the preStop hook and the program's shutdown."
 			cause.evidence = append(cause.evidence, hook)
 		}
 		if took+2*time.Second < time.Duration(grace)*time.Second {
-			cause.reason, cause.shortFix = "GracePeriodShortened", "check the pod's events"
+			cause.reason = "GracePeriodShortened"
+			cause.shortFix = "check the pod's events"
 			cause.headline = fmt.Sprintf("killed %ds after SIGTERM, before the grace period elapsed", int(took.Seconds()))
 			cause.text = fmt.Sprintf("the kubelet sent SIGTERM at %s and SIGKILL %s later, before the %ds grace period elapsed", check.UTC(at), took, grace)
 			cause.fix = "Check the pod's events for the reason it was stopped. That stop used a shorter grace period than the pod specifies."
 		}
 		return cause, true
 	}
-	if hook, failed := exits.FindHookFailure(c, k); failed {
+	if hook, failed := exits.FindHookFailure(pod, container); failed {
 		return sigkillCause{reason: "FailedPostStartHook", shortFix: exits.HookShortFix, deaf: true, sure: hook.InRun, headline: exits.HookHeadline, fix: exits.HookFix, figures: hook.Figures,
 			text:     "the postStart hook failed, the container ignored SIGTERM, and SIGKILL followed after the grace period",
 			evidence: []report.Evidence{hook.Evidence, graceEvidence}}, true
 	}
-	if s, ok := exits.FindKubeletRestart(c, k, end); ok {
+	if s, ok := exits.FindKubeletRestart(pod, container, end); ok {
 		return sigkillCause{reason: s.Reason, shortFix: s.ShortFix, text: s.Headline, headline: s.Headline, fix: s.Fix, sure: s.Sure, evidence: []report.Evidence{s.Event}}, true
 	}
-	if p, failed := exits.FindProbeFailure(c, k, end); failed {
+	if p, failed := exits.FindProbeFailure(pod, container, end); failed {
 		cause := sigkillCause{reason: "ProbeFailed", key: exits.ProbeKind(p.Reason), shortFix: "check the failing probe", deaf: p.InRun, sure: p.InRun, headline: "the " + p.Name() + " failed", fix: p.Fix(), figures: p.Figure(),
 			text: "the " + p.Name() + " failed, the container ignored SIGTERM, and SIGKILL followed after the grace period"}
 		if p.Stopped != nil && exits.DuringRun(end, facts.LastSeen(*p.Stopped)) {
@@ -221,19 +229,19 @@ func whoKilled(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTermin
 	}
 	// The timestamp is the request plus the grace period: one asked for after the
 	// exit did not cause it.
-	if t := c.Object.DeletionTimestamp; t != nil && !t.Add(-time.Duration(grace)*time.Second).After(end.FinishedAt.Time) {
+	if t := pod.Object.DeletionTimestamp; t != nil && !t.Add(-time.Duration(grace)*time.Second).After(end.FinishedAt.Time) {
 		return sigkillCause{reason: "GracePeriodExceeded", shortFix: "exit on SIGTERM", text: "the pod is being deleted and did not exit within its grace period",
 			headline: fmt.Sprintf("did not exit within the %ds grace period after SIGTERM", grace), fix: graceFix(grace),
-			evidence: []report.Evidence{c.PodField("metadata.deletionTimestamp", check.UTC(t.Time), ""), graceEvidence}}, true
+			evidence: []report.Evidence{pod.PodField("metadata.deletionTimestamp", check.UTC(t.Time), ""), graceEvidence}}, true
 	}
 	return sigkillCause{}, false
 }
 
 // hookTookAll says whether the container's preStop hook was cut off when the grace period was over:
 // it fails then, and not before.
-func hookTookAll(c *facts.Pod, k facts.Container, over time.Time) (report.Evidence, bool) {
-	events := exits.ContainerEvents(c, k, "FailedPreStopHook")
-	if len(events) == 0 || k.Lifecycle == nil || k.Lifecycle.PreStop == nil || facts.LastSeen(events[len(events)-1]).Before(over.Add(-2*time.Second)) {
+func hookTookAll(pod *facts.Pod, container facts.Container, over time.Time) (report.Evidence, bool) {
+	events := exits.ContainerEvents(pod, container, "FailedPreStopHook")
+	if len(events) == 0 || container.Lifecycle == nil || container.Lifecycle.PreStop == nil || facts.LastSeen(events[len(events)-1]).Before(over.Add(-2*time.Second)) {
 		return report.Evidence{}, false
 	}
 	return facts.EventEvidence(events[len(events)-1], "the hook was still running when the grace period elapsed"), true
@@ -251,24 +259,26 @@ func graceFix(seconds int64) string {
 }
 
 // endedByKubelet tells pods that were ended as a whole, by their status.
-func endedByKubelet(c *facts.Pod) (sigkillCause, bool) {
-	s := c.Object.Status
-	because := []report.Evidence{c.PodField("status.reason", s.Reason, s.Message)}
+func endedByKubelet(pod *facts.Pod) (sigkillCause, bool) {
+	s := pod.Object.Status
+	because := []report.Evidence{pod.PodField("status.reason", s.Reason, s.Message)}
 	for _, cond := range s.Conditions {
 		if cond.Type == corev1.DisruptionTarget && cond.Status == corev1.ConditionTrue {
-			e := c.PodField("status.conditions[DisruptionTarget]", cond.Reason, cond.Message)
+			e := pod.PodField("status.conditions[DisruptionTarget]", cond.Reason, cond.Message)
 			e.At = cond.LastTransitionTime
 			because = append(because, e)
 		}
 	}
-	text, fix := "", "No change to the container is needed: the kubelet terminated the whole pod."
-	switch t, _ := nodepressure.LastEviction(c); {
-	case t.Done, s.Reason == facts.ReasonEvicted:
+	text := ""
+	fix := "No change to the container is needed: the kubelet terminated the whole pod."
+	switch eviction, _ := nodepressure.LastEviction(pod); {
+	case eviction.Done, s.Reason == facts.ReasonEvicted:
 		text = "the kubelet evicted the pod"
 	case s.Reason == "DeadlineExceeded":
-		text, fix = "the pod exceeded activeDeadlineSeconds", "Raise activeDeadlineSeconds if the pod needs more time."
-		if d := c.Object.Spec.ActiveDeadlineSeconds; d != nil {
-			because = append(because, c.PodField("spec.activeDeadlineSeconds", fmt.Sprint(*d), "s"))
+		text = "the pod exceeded activeDeadlineSeconds"
+		fix = "Raise activeDeadlineSeconds if the pod needs more time."
+		if d := pod.Object.Spec.ActiveDeadlineSeconds; d != nil {
+			because = append(because, pod.PodField("spec.activeDeadlineSeconds", fmt.Sprint(*d), "s"))
 		}
 	case s.Reason == "NodeShutdown", s.Reason == "Terminated" && strings.Contains(s.Message, "shutdown"):
 		text = "the node shut down, and the kubelet terminated its pods"

@@ -18,40 +18,42 @@ var SpecRules = []check.Rule[*facts.Pod]{{Codes: []report.Code{report.ContainerS
 // minStartableLimit is the smallest limit that Docker accepts. runc alone takes about as much to start a container.
 const minStartableLimit = 6 << 20
 
-func limitsInSpec(c *facts.Pod) []check.Finding {
+func limitsInSpec(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
-	for _, k := range c.Containers() {
-		switch limit := memsize.Bytes(k.Resources.Limits); {
-		case k.Resources.Limits.Memory().IsZero():
+	for _, container := range pod.Containers() {
+		switch limit := memsize.Bytes(container.Resources.Limits); {
+		case container.Resources.Limits.Memory().IsZero():
+			continue
 		case limit < minStartableLimit:
-			f := check.NewFinding(report.ContainerStartOOM, report.Likely, c.Subject(k.Name),
-				fmt.Sprintf("Container %s will not start: its memory limit of %s is below the %s that a runtime needs.", k.Name, k.Resources.Limits.Memory(), memsize.FormatSize(minStartableLimit)))
-			if diagnosis.LimitTooSmall(c, k.Name, "OOM-killed", &f) {
+			f := check.NewFinding(report.ContainerStartOOM, report.Likely, pod.Subject(container.Name),
+				fmt.Sprintf("Container %s will not start: its memory limit of %s is below the %s that a runtime needs.", container.Name, container.Resources.Limits.Memory(), memsize.FormatSize(minStartableLimit)))
+			if diagnosis.LimitTooSmall(pod, container.Name, "OOM-killed", &f) {
 				out = append(out, f)
 			}
 		default:
-			out = append(out, heapInSpec(c, k, limit)...)
+			out = append(out, heapInSpec(pod, container, limit)...)
 		}
 	}
 	return out
 }
 
 // heapInSpec reports a heap that alone can fill the limit. GOMEMLIMIT covers all of Go's memory, so it may equal the limit.
-func heapInSpec(c *facts.Pod, k facts.Container, limit uint64) []check.Finding {
-	u := full{Profile: profile.Of(c, k), limit: limit}
-	heap, known := u.Heap(limit)
-	fits := heap.Bytes < limit || (heap.Bytes == limit && u.Runtime.Name == program.Go)
+func heapInSpec(pod *facts.Pod, container facts.Container, limit uint64) []check.Finding {
+	exhausted := exhaustedLimit{Profile: profile.Of(pod, container), limit: limit}
+	heap, known := exhausted.Heap(limit)
+	fits := heap.Bytes < limit || (heap.Bytes == limit && exhausted.Runtime.Name == program.Go)
 	if !known || heap.Flag == nil || fits {
 		return nil
 	}
-	why, tooLarge := heapTooLarge(u)
+	why, tooLarge := heapTooLarge(exhausted)
 	if !tooLarge {
 		return nil
 	}
-	f := check.NewFinding(report.MemoryNearLimit, report.Likely, c.Subject(k.Name),
-		fmt.Sprintf("Container %s allows a heap of %s within a memory limit of %s. It is OOM-killed before the heap is full.", k.Name, memsize.FormatSize(heap.Bytes), memsize.FormatSize(limit)),
-		c.PodField(k.Field("spec")+".resources.limits.memory", k.Resources.Limits.Memory().String(), ""))
-	f.Title, f.Headline = "Heap too large", fmt.Sprintf("a heap of %s does not fit in the %s memory limit", memsize.FormatSize(heap.Bytes), memsize.FormatSize(limit))
+	f := check.NewFinding(report.MemoryNearLimit, report.Likely, pod.Subject(container.Name),
+		fmt.Sprintf("Container %s allows a heap of %s within a memory limit of %s. It is OOM-killed before the heap is full.", container.Name, memsize.FormatSize(heap.Bytes), memsize.FormatSize(limit)),
+		pod.PodField(container.Field("spec")+".resources.limits.memory", container.Resources.Limits.Memory().String(), ""))
+	f.Title = "Heap too large"
+	f.Headline = fmt.Sprintf("a heap of %s does not fit in the %s memory limit", memsize.FormatSize(heap.Bytes), memsize.FormatSize(limit))
 	why.describe(&f)
 	return []check.Finding{f}
 }

@@ -21,10 +21,12 @@ const maxPages = 1 << 38
 // their sum is an upper bound.
 func largestPrograms(k kernlog.Kill) string {
 	const maxShown = 3
-	pages, count := map[string]uint64{}, map[string]int{}
+	pages := map[string]uint64{}
+	count := map[string]int{}
 	var names []string
 	for _, t := range k.Tasks {
-		if count[t.Name]++; count[t.Name] == 1 {
+		count[t.Name]++
+		if count[t.Name] == 1 {
 			names = append(names, t.Name)
 		}
 		pages[t.Name] = min(pages[t.Name]+min(t.RSS, maxPages), maxPages)
@@ -37,7 +39,8 @@ func largestPrograms(k kernlog.Kill) string {
 		}
 		for _, name := range names {
 			if pages[name] > all+all/4 {
-				pages[name], count[name] = largest[name], 1
+				pages[name] = largest[name]
+				count[name] = 1
 			}
 		}
 	}
@@ -48,7 +51,9 @@ func largestPrograms(k kernlog.Kill) string {
 		size := check.Bytes(pages[name] * k.PageKB() << 10)
 		switch {
 		case pages[name] == 0:
+			continue
 		case pages[name] < pages[names[0]]/10 && name != single:
+			continue
 		case count[name] == 1:
 			parts = append(parts, size+" by "+quoteName(name))
 		default:
@@ -66,12 +71,14 @@ func largest(k kernlog.Kill) (name string, bytes uint64) {
 	page := k.PageKB() << 10
 	for _, t := range k.Tasks {
 		if held := min(t.RSS, maxPages) * page; held > bytes {
-			name, bytes = t.Name, held
+			name = t.Name
+			bytes = held
 		}
 	}
 	for _, v := range k.Victims {
 		if held := min(v.AnonRSSKB, maxPages) << 10; held > bytes {
-			name, bytes = v.Comm, held
+			name = v.Comm
+			bytes = held
 		}
 	}
 	return name, bytes
@@ -110,7 +117,8 @@ func describeUnfreed(n *facts.Node, k kernlog.Kill, f *check.Finding) {
 	if !plausibleRAM || k.HighMemPages > 0 {
 		return
 	}
-	all, page := k.RAMPages-k.ReservedPages, k.PageKB()<<10
+	all := k.RAMPages - k.ReservedPages
+	page := k.PageKB() << 10
 	slab, _ := k.MemInfo.Get("slab_unreclaimable")
 	shmem, _ := k.MemInfo.Get("shmem")
 	huge := k.HugeKB / k.PageKB()
@@ -120,7 +128,7 @@ func describeUnfreed(n *facts.Node, k kernlog.Kill, f *check.Finding) {
 		{huge, "reserved for huge pages", "hugepages_total × hugepages_size", "Reserve fewer huge pages. Ordinary allocations cannot use huge pages.", "grep -i huge /proc/meminfo"},
 		{uncounted(k.MemInfo, all-min(all, huge)), "not accounted for by the kernel", "pages RAM − reserved − huge pages − " + strings.Join(accounted, " − "),
 			"Look for memory that the kernel does not account for: a hypervisor balloon, the ZFS cache, socket buffers or a driver.", "cat /proc/net/sockstat /proc/meminfo"},
-	}, func(a, b unfreed) int { return cmp.Compare(a.pages, b.pages) })
+	}, func(left, right unfreed) int { return cmp.Compare(left.pages, right.pages) })
 	if largest.pages <= all/2 || largest.pages > all {
 		return
 	}

@@ -12,7 +12,9 @@ import (
 
 func TestHeldMost(t *testing.T) {
 	k := kernlog.Kill{Task: "php", Tasks: []kernlog.Task{{Name: "java", RSS: 512}, {Name: "php", RSS: 256}, {Name: "sh", RSS: 1}, {Name: "php", RSS: 256}, {Name: "php", RSS: 256}}}
-	if got, want := largestPrograms(k), "up to 3Mi by 3 × php, 2Mi by java"; got != want {
+	got := largestPrograms(k)
+	want := "up to 3Mi by 3 × php, 2Mi by java"
+	if got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

@@ -21,11 +21,11 @@ func init() { podRule(hugePagesRefused, report.HugePagesRefused) }
 
 // hugePagesRefused reports huge page allocations that failed at the pod's limit, which is 0 unless set. A program can map pages that
 // are free on the node, because the limit is checked only at the first access, which then raises SIGBUS.
-func hugePagesRefused(c *facts.Pod) []check.Finding {
+func hugePagesRefused(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
-	for _, h := range memcg.RefusedHugePages(c) {
-		if k, end, ok := afterSIGBUS(c); ok {
-			out = append(out, hugePagesFinding(c, h, k, end))
+	for _, h := range memcg.RefusedHugePages(pod) {
+		if container, end, ok := afterSIGBUS(pod); ok {
+			out = append(out, hugePagesFinding(pod, h, container, end))
 		}
 	}
 	return out
@@ -33,48 +33,51 @@ func hugePagesRefused(c *facts.Pod) []check.Finding {
 
 // afterSIGBUS returns the container that exited with SIGBUS, or else one that exited with an error: its main process may have
 // outlived the one that received the signal.
-func afterSIGBUS(c *facts.Pod) (k facts.Container, sure, ok bool) {
-	for _, one := range c.Containers() {
+func afterSIGBUS(pod *facts.Pod) (container facts.Container, sure, ok bool) {
+	for _, one := range pod.Containers() {
 		switch end := one.End(); {
 		case end == nil || end.ExitCode == 0:
+			continue
 		case end.ExitCode == exits.SIGBUS:
 			return one, true, true
 		case ok || end.Reason == facts.ReasonOOMKilled:
-		case end.ExitCode < 128 && mayHaveTouched(c, one):
-			k, ok = one, true
+			continue
+		case end.ExitCode < 128 && mayHaveTouched(pod, one):
+			container = one
+			ok = true
 		}
 	}
-	return k, false, ok
+	return container, false, ok
 }
 
 // mayHaveTouched reports whether a container's other processes can have received SIGBUS. On a node without huge pages the mapping
 // itself fails, and a program such as PostgreSQL goes on without them.
-func mayHaveTouched(c *facts.Pod, k facts.Container) bool {
-	if _, logged := profile.Of(c, k).LastLog().Find(program.BusError); logged != profile.Unread {
+func mayHaveTouched(pod *facts.Pod, container facts.Container) bool {
+	if _, logged := profile.Of(pod, container).LastLog().Find(program.BusError); logged != profile.Unread {
 		return logged == profile.Set
 	}
-	if c.Node.Object != nil {
-		for name, amount := range c.Node.Object.Status.Capacity {
+	if pod.Node.Object != nil {
+		for name, amount := range pod.Node.Object.Status.Capacity {
 			if strings.HasPrefix(string(name), corev1.ResourceHugePagesPrefix) && !amount.IsZero() {
 				return true
 			}
 		}
 	}
-	mem, err := cgroup.ReadMeminfo(c.FS)
+	mem, err := cgroup.ReadMeminfo(pod.FS)
 	return err != nil || mem["HugePages_Total"] > 0 || mem["Hugetlb"] > 0
 }
 
-func hugePagesFinding(c *facts.Pod, h cgroup.HugePages, k facts.Container, sure bool) check.Finding {
+func hugePagesFinding(pod *facts.Pod, h cgroup.HugePages, container facts.Container, sure bool) check.Finding {
 	name := h.Resource()
 	limit := "a limit that was not read"
-	g := c.Groups.Pod
-	because := []report.Evidence{c.FileEvidence(g.File(h.File("events")), "max", fmt.Sprint(h.Refused), "failed huge page allocations in the pod")}
+	g := pod.Groups.Pod
+	because := []report.Evidence{pod.FileEvidence(g.File(h.File("events")), "max", fmt.Sprint(h.Refused), "failed huge page allocations in the pod")}
 	if h.Max != nil {
 		limit = "the pod's limit of " + check.Bytes(h.Max.Bytes)
-		because = append(because, c.FileEvidence(g.File(h.File("max")), "", h.Max.String(), "the pod's huge page limit, in bytes"))
+		because = append(because, pod.FileEvidence(g.File(h.File("max")), "", h.Max.String(), "the pod's huge page limit, in bytes"))
 	}
-	f := check.NewFinding(report.HugePagesRefused, report.Proven, c.Subject(k.Name), fmt.Sprintf(
-		"Container %s was terminated by SIGBUS (exit code 135): it accessed mapped huge pages of %s, and the allocation failed at %s (%s).", k.Name, h.Size, limit, check.Plural(h.Refused, "time")))
+	f := check.NewFinding(report.HugePagesRefused, report.Proven, pod.Subject(container.Name), fmt.Sprintf(
+		"Container %s was terminated by SIGBUS (exit code 135): it accessed mapped huge pages of %s, and the allocation failed at %s (%s).", container.Name, h.Size, limit, check.Plural(h.Refused, "time")))
 	f.Headline = "SIGBUS: the container exceeded its huge page limit"
 	if h.Max != nil && !h.Max.Max && h.Max.Bytes == 0 {
 		f.Headline = "SIGBUS: the container uses huge pages, but its huge page limit is 0"
@@ -82,14 +85,14 @@ func hugePagesFinding(c *facts.Pod, h cgroup.HugePages, k facts.Container, sure 
 	if !sure {
 		f.Cap(report.Likely)
 		f.Summary = fmt.Sprintf("Allocating huge pages of %s failed %s in the pod at %s. The process received SIGBUS, and container %s exited with code %d.",
-			h.Size, check.Plural(h.Refused, "time"), limit, k.Name, k.End().ExitCode)
+			h.Size, check.Plural(h.Refused, "time"), limit, container.Name, container.End().ExitCode)
 	}
-	f.Because = append(append(f.Because, because...), c.EndEvidence(k, "135 = 128 + 7 is SIGBUS"))
-	own, has := k.Resources.Limits[name]
-	f.Because = append(f.Because, c.PodField(k.Field("spec")+".resources.limits."+string(name), check.QuantityOrNone(k.Resources.Limits, name), "without this limit the pod cannot use huge pages"))
-	if mem, err := cgroup.ReadMeminfo(c.FS); err == nil {
+	f.Because = append(append(f.Because, because...), pod.EndEvidence(container, "135 = 128 + 7 is SIGBUS"))
+	own, has := container.Resources.Limits[name]
+	f.Because = append(f.Because, pod.PodField(container.Field("spec")+".resources.limits."+string(name), check.QuantityOrNone(container.Resources.Limits, name), "without this limit the pod cannot use huge pages"))
+	if mem, err := cgroup.ReadMeminfo(pod.FS); err == nil {
 		if free, ok := mem["HugePages_Free"]; ok {
-			f.Because = append(f.Because, c.FileEvidence("proc/meminfo", "HugePages_Free", fmt.Sprint(free), "free on the node, so programs detect huge pages as available"))
+			f.Because = append(f.Because, pod.FileEvidence("proc/meminfo", "HugePages_Free", fmt.Sprint(free), "free on the node, so programs detect huge pages as available"))
 		}
 	}
 	const off = "Disable huge pages in the program (PostgreSQL: huge_pages = off)."
@@ -98,7 +101,7 @@ func hugePagesFinding(c *facts.Pod, h cgroup.HugePages, k facts.Container, sure 
 		more := own.DeepCopy()
 		more.Add(own)
 		list := corev1.ResourceList{name: more}
-		f.Remedies = []check.Remedy{fix.Recreate(c, k.Name, fmt.Sprintf("Raise limits.%s to %s. The amount that the program maps is unknown.", name, more.String()), list, list), check.Instead(off)}
+		f.Remedies = []check.Remedy{fix.Recreate(pod, container.Name, fmt.Sprintf("Raise limits.%s to %s. The amount that the program maps is unknown.", name, more.String()), list, list), check.Instead(off)}
 	}
 	return f
 }

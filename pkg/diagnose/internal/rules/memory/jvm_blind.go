@@ -29,8 +29,8 @@ type blindJVM struct {
 const defaultRAMPercentage = 25
 
 // findBlindJVM detects such a JVM by its address space at the kill, which includes the reserved heap, or else by /proc/cgroups.
-func findBlindJVM(c *facts.Pod, k facts.Container, limit uint64) (blindJVM, bool) {
-	p := profile.Of(c, k)
+func findBlindJVM(pod *facts.Pod, container facts.Container, limit uint64) (blindJVM, bool) {
+	p := profile.Of(pod, container)
 	if p.Runtime.Name != program.JVM || limit == 0 {
 		return blindJVM{}, false
 	}
@@ -42,7 +42,7 @@ func findBlindJVM(c *facts.Pod, k facts.Container, limit uint64) (blindJVM, bool
 	if f, presence := p.Flag(program.HeapPercent); presence == profile.Set && f.Number <= 100 {
 		b.percent = f.Number
 	}
-	b.heap = uint64(b.percent / 100 * float64(nodeMemory(c)))
+	b.heap = uint64(b.percent / 100 * float64(nodeMemory(pod)))
 	if b.heap <= limit {
 		return blindJVM{}, false
 	}
@@ -50,26 +50,28 @@ func findBlindJVM(c *facts.Pod, k facts.Container, limit uint64) (blindJVM, bool
 		b.because = f.Evidence
 		return b, true
 	}
-	if space, because, logged := jvmAddressSpace(c, k); logged {
-		reservesHeap := space >= b.heap && space > uint64(b.percent/100*float64(limit))+besideJVMHeap(c)
+	if space, because, logged := jvmAddressSpace(pod, container); logged {
+		reservesHeap := space >= b.heap && space > uint64(b.percent/100*float64(limit))+besideJVMHeap(pod)
 		// An -Xmx that was not read reserves address space too, but is rarely more than twice the limit.
-		mayBeXmx := sized == profile.Unread && space <= 2*limit+besideJVMHeap(c)
+		mayBeXmx := sized == profile.Unread && space <= 2*limit+besideJVMHeap(pod)
 		if !reservesHeap || !mayBeXmx {
 			b.because = because
 			return b, reservesHeap
 		}
 	}
-	if program.JVMSeesNoLimit(k.Image, c.Mode == cgroup.V2) {
-		b.old, b.because = true, c.PodField(k.Field("spec")+".image", k.Image, "a JVM version that does not detect container limits")
+	if program.JVMSeesNoLimit(container.Image, pod.Mode == cgroup.V2) {
+		b.old = true
+		b.because = pod.PodField(container.Field("spec")+".image", container.Image, "a JVM version that does not detect container limits")
 		return b, true
 	}
-	list, err := fs.ReadFile(c.FS, "proc/cgroups")
+	list, err := fs.ReadFile(pod.FS, "proc/cgroups")
 	if err != nil || !bytes.HasPrefix(list, []byte("#subsys_name")) {
 		return blindJVM{}, false
 	}
 	for _, controller := range []string{"memory", "cpuset"} { // without either, the JVM turns container support off
 		if !bytes.Contains(list, []byte("\n"+controller+"\t")) {
-			b.inferred, b.because = true, c.FileEvidence("proc/cgroups", controller, "not listed", "where JDK 8 to 24 look for the controller")
+			b.inferred = true
+			b.because = pod.FileEvidence("proc/cgroups", controller, "not listed", "where JDK 8 to 24 look for the controller")
 			return b, true
 		}
 	}
@@ -77,8 +79,8 @@ func findBlindJVM(c *facts.Pod, k facts.Container, limit uint64) (blindJVM, bool
 }
 
 // jvmAddressSpace is the virtual size of a JVM at its kill.
-func jvmAddressSpace(c *facts.Pod, k facts.Container) (uint64, report.Evidence, bool) {
-	for _, kill := range oomOf(c).of(k.Name) {
+func jvmAddressSpace(pod *facts.Pod, container facts.Container) (uint64, report.Evidence, bool) {
+	for _, kill := range oomOf(pod).of(container.Name) {
 		for _, v := range kill.Victims {
 			if v.Comm == "java" && v.HasSizes {
 				space := min(v.TotalVMKB, 1<<50) << 10
@@ -91,21 +93,24 @@ func jvmAddressSpace(c *facts.Pod, k facts.Container) (uint64, report.Evidence, 
 
 // besideJVMHeap is the address space that a JVM has beside its heap at confidence: class space and code cache, and eight arenas of
 // malloc for each CPU.
-func besideJVMHeap(c *facts.Pod) uint64 {
-	const classes, arenas = 2 << 30, 8 * 64 << 20
+func besideJVMHeap(pod *facts.Pod) uint64 {
+	const (
+		classes = 2 << 30
+		arenas  = 8 * 64 << 20
+	)
 	cpus := int64(16)
-	if c.Node.Object != nil {
-		cpus = c.Node.Object.Status.Capacity.Cpu().Value()
+	if pod.Node.Object != nil {
+		cpus = pod.Node.Object.Status.Capacity.Cpu().Value()
 	}
 	return classes + arenas*uint64(min(max(cpus, 1), 4096))
 }
 
 // nodeMemory is all that the node has, 0 where it is not known.
-func nodeMemory(c *facts.Pod) uint64 {
-	if c.Node.Object != nil && !c.Node.Object.Status.Capacity.Memory().IsZero() {
-		return uint64(c.Node.Object.Status.Capacity.Memory().Value())
+func nodeMemory(pod *facts.Pod) uint64 {
+	if pod.Node.Object != nil && !pod.Node.Object.Status.Capacity.Memory().IsZero() {
+		return uint64(pod.Node.Object.Status.Capacity.Memory().Value())
 	}
-	if mem, err := cgroup.ReadMeminfo(c.FS); err == nil {
+	if mem, err := cgroup.ReadMeminfo(pod.FS); err == nil {
 		return mem["MemTotal"]
 	}
 	return 0
@@ -113,33 +118,33 @@ func nodeMemory(c *facts.Pod) uint64 {
 
 // jvmIgnoresLimit caps the heap: such a JVM would also fill a higher limit. Unless it has served within the present limit,
 // the limit rises too.
-func jvmIgnoresLimit(u full) (cause, bool) {
-	b, ok := findBlindJVM(u.Pod, u.Container, u.limit)
-	heap := u.MaxHeapForLimit(u.limit)
+func jvmIgnoresLimit(exhausted exhaustedLimit) (cause, bool) {
+	b, ok := findBlindJVM(exhausted.Pod, exhausted.Container, exhausted.limit)
+	heap := exhausted.MaxHeapForLimit(exhausted.limit)
 	if !ok || heap == 0 {
 		return cause{}, false
 	}
-	why := cause{reason: reasonJVMIgnoresLimit, shortFix: "fit the heap to the limit", confidence: provenIf(!b.inferred && u.CommandLineRead && !u.HasUnreadOptions()),
+	why := cause{reason: reasonJVMIgnoresLimit, shortFix: "fit the heap to the limit", confidence: provenIf(!b.inferred && exhausted.CommandLineRead && !exhausted.HasUnreadOptions()),
 		because: []report.Evidence{b.because},
 		text:    fmt.Sprintf("The JVM most likely does not detect the limit, and sizes its heap at %g%% of node memory, %s", b.percent, check.Bytes(b.heap))}
 	newer := "JDK 25 or later"
-	if b.old || u.Pod.Mode == cgroup.V1 {
+	if b.old || exhausted.Pod.Mode == cgroup.V1 {
 		newer = "a newer JDK (8u372, 11.0.16, 17)"
 	}
 	upgrade := check.Instead(fmt.Sprintf("To let the heap follow the limit, use %s.", newer))
-	capped := memsize.SetHeap(u.Profile, profile.Heap{}, heap)
-	if raised := memsize.NextLimitOnNode(u.Pod, u.limit); !u.capLeads(0, heap) && !u.servedLong() {
-		larger := u.MaxHeapForLimit(raised)
+	capped := memsize.SetHeap(exhausted.Profile, profile.Heap{}, heap)
+	if raised := memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit); !exhausted.capLeads(0, heap) && !exhausted.servedLong() {
+		larger := exhausted.MaxHeapForLimit(raised)
 		goal := "Raise limits.memory and cap the heap. Without a cap, the heap would fill any limit."
 		why.shortFix = "raise the limit, cap the heap"
-		why.remedies = []check.Remedy{memsize.SettingRemedy(u.Profile, memsize.SetHeap(u.Profile, profile.Heap{}, larger), goal, raised), capped.AsAlternative(memsize.StayAtText(u.limit)), upgrade}
+		why.remedies = []check.Remedy{memsize.SettingRemedy(exhausted.Profile, memsize.SetHeap(exhausted.Profile, profile.Heap{}, larger), goal, raised), capped.AsAlternative(memsize.StayAtText(exhausted.limit)), upgrade}
 		why.remedies[0].Guessed = true
-		u.warnOfCap(&why.remedies[0], larger)
-		u.warnOfCap(&why.remedies[1], heap)
+		exhausted.warnOfCap(&why.remedies[0], larger)
+		exhausted.warnOfCap(&why.remedies[1], heap)
 		return why, true
 	}
 	goal := fmt.Sprintf("Cap the heap at %s. Uncapped, it would also fill a higher limit.", memsize.FormatSize(heap))
-	why.remedies = []check.Remedy{memsize.SettingRemedy(u.Profile, capped, goal, 0), upgrade}
-	u.warnOfCap(&why.remedies[0], heap)
+	why.remedies = []check.Remedy{memsize.SettingRemedy(exhausted.Profile, capped, goal, 0), upgrade}
+	exhausted.warnOfCap(&why.remedies[0], heap)
 	return why, true
 }

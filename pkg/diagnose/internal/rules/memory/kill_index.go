@@ -46,13 +46,13 @@ func invoker(kill kernlog.Kill) (string, bool) {
 }
 
 // of returns the positions of a pod's kills, oldest first. An invoker counts only if it has a limit of its own.
-func (index killIndex) of(c *facts.Pod) []int {
-	positions := slices.Clone(index.byPod[c.UID])
-	for _, k := range c.Containers() {
-		if len(memcg.ContainerLimits(k)) == 0 {
+func (index killIndex) of(pod *facts.Pod) []int {
+	positions := slices.Clone(index.byPod[pod.UID])
+	for _, container := range pod.Containers() {
+		if len(memcg.ContainerLimits(container)) == 0 {
 			continue
 		}
-		for _, id := range k.IDs() {
+		for _, id := range container.IDs() {
 			positions = append(positions, index.byInvoker[id]...)
 		}
 	}

@@ -27,40 +27,39 @@ type signs struct {
 func (s signs) strong() bool { return s.named || s.scored == facts.Yes }
 
 // signsOf compares a kill with a container's spec.
-func signsOf(pod *corev1.Pod, n *facts.Node, k facts.Container, kill kernlog.Kill) (s signs) {
-	s.named = slices.ContainsFunc(programsOf(k), func(name string) bool { return isProcessOf(kill.Task, name) })
+func signsOf(pod *corev1.Pod, n *facts.Node, container facts.Container, kill kernlog.Kill) (s signs) {
+	s.named = slices.ContainsFunc(programsOf(container), func(name string) bool { return isProcessOf(kill.Task, name) })
 	if runtime, name, _ := program.OfProcess(kill.Task); !s.named && runtime != program.Go {
-		s.named = profile.SpecSuggestsRuntime(k, runtime)
+		s.named = profile.SpecSuggestsRuntime(container, runtime)
 	} else if !s.named {
-		s.named = program.RowOf(name).HasImage(k.Image) // Go programs share no process name
+		s.named = program.RowOf(name).HasImage(container.Image) // Go programs share no process name
 	}
 	if len(kill.Victims) == 0 {
 		return s
 	}
 	victim := kill.Victims[0]
 	if victim.HasOOMScoreAdj && n.Object != nil {
-		adj, _, err := cgroup.OOMScoreAdj(pod, k.Name, n.Object.Status.Capacity.Memory().Value(), n.KubeletMinor())
+		adj, _, err := cgroup.OOMScoreAdj(pod, container.Name, n.Object.Status.Capacity.Memory().Value(), n.KubeletMinor())
 		sharedByMany := adj <= 2 || adj >= 1000
 		switch {
-		case err != nil:
-		case adj == victim.OOMScoreAdj && sharedByMany:
-		case adj == victim.OOMScoreAdj:
-			s.scored = facts.Yes
-		default:
+		case err == nil && adj != victim.OOMScoreAdj:
 			s.scored = facts.No
+		case err == nil && !sharedByMany:
+			s.scored = facts.Yes
 		}
 	}
-	held, limit := (victim.AnonRSSKB+victim.FileRSSKB+victim.ShmemRSSKB)<<10, uint64(k.Resources.Limits.Memory().Value())
+	held := (victim.AnonRSSKB + victim.FileRSSKB + victim.ShmemRSSKB) << 10
+	limit := uint64(container.Resources.Limits.Memory().Value())
 	s.sized = kill.Constraint == kernlog.ConstraintMemcg && held <= limit && held > limit/10*6
 	return s
 }
 
 // programsOf are the names that a container's processes may well have.
-func programsOf(k facts.Container) []string {
-	image, _, _ := strings.Cut(path.Base(k.Image), "@")
+func programsOf(container facts.Container) []string {
+	image, _, _ := strings.Cut(path.Base(container.Image), "@")
 	image, _, _ = strings.Cut(image, ":")
 	out := []string{image}
-	for _, words := range [][]string{k.Command, k.Args} {
+	for _, words := range [][]string{container.Command, container.Args} {
 		if len(words) > 0 && !strings.HasPrefix(words[0], "-") {
 			out = append(out, path.Base(words[0]))
 		}
@@ -69,27 +68,28 @@ func programsOf(k facts.Container) []string {
 }
 
 // matchesOtherExit reports whether a container that was OOM-killed at the same time matches the kill at least as well as this pod's.
-func matchesOtherExit(c *facts.Pod, kill kernlog.Kill) bool {
-	named := slices.ContainsFunc(c.Containers(), func(k facts.Container) bool { return signsOf(c.Object, c.Node, k, kill).named })
-	return slices.ContainsFunc(oomEnds(c.Node, kill.Time.Wall), func(o owner) bool {
-		return slices.ContainsFunc(facts.ContainersOf(o.Pod), func(k facts.Container) bool {
-			s := signsOf(o.Pod, c.Node, k, kill)
+func matchesOtherExit(pod *facts.Pod, kill kernlog.Kill) bool {
+	named := slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool { return signsOf(pod.Object, pod.Node, container, kill).named })
+	return slices.ContainsFunc(oomEnds(pod.Node, kill.Time.Wall), func(o owner) bool {
+		return slices.ContainsFunc(facts.ContainersOf(o.Pod), func(container facts.Container) bool {
+			s := signsOf(o.Pod, pod.Node, container, kill)
 			atLeastAsWell := s.named || !named
-			return k.Name == o.Container && s.scored != facts.No && atLeastAsWell
+			return container.Name == o.Container && s.scored != facts.No && atLeastAsWell
 		})
 	})
 }
 
 // othersFit reports whether a container of another pod on the node matches the kill equally well.
-func othersFit(c *facts.Pod, kill kernlog.Kill, own signs) bool {
-	for i := range c.Pods {
-		pod := &c.Pods[i]
-		if pod.UID == c.Object.UID {
+func othersFit(podFacts *facts.Pod, kill kernlog.Kill, own signs) bool {
+	for i := range podFacts.Pods {
+		pod := &podFacts.Pods[i]
+		if pod.UID == podFacts.Object.UID {
 			continue
 		}
-		for _, k := range facts.ContainersOf(pod) {
-			s := signsOf(pod, c.Node, k, kill)
-			sameName, sameScore := s.named && own.named, s.scored == facts.Yes && own.scored == facts.Yes
+		for _, container := range facts.ContainersOf(pod) {
+			s := signsOf(pod, podFacts.Node, container, kill)
+			sameName := s.named && own.named
+			sameScore := s.scored == facts.Yes && own.scored == facts.Yes
 			if sameName || sameScore {
 				return true
 			}
@@ -106,14 +106,16 @@ func likelyOwner(n *facts.Node, kill kernlog.Kill) (owner, bool) {
 	invoked = invoked && kill.Constraint == kernlog.ConstraintMemcg // the process that hits a limit is in that cgroup
 	for i := range n.Pods {
 		pod := &n.Pods[i]
-		for _, k := range facts.ContainersOf(pod) {
-			s, end := signsOf(pod, n, k, kill), k.End()
-			o := owner{Pod: pod, PodUID: string(pod.UID), Container: k.Name}
+		for _, container := range facts.ContainersOf(pod) {
+			s := signsOf(pod, n, container, kill)
+			end := container.End()
+			o := owner{Pod: pod, PodUID: string(pod.UID), Container: container.Name}
 			killed := end != nil && end.ExitCode == exits.SIGKILL
 			switch {
-			case invoked && slices.Contains(k.IDs(), id):
+			case invoked && slices.Contains(container.IDs(), id):
 				return o, true
 			case s.scored == facts.No:
+				continue
 			case killed && kill.Time.HasWall && check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall)) <= 2*time.Second:
 				ended = append(ended, o)
 			case s.strong() && facts.IsActivePod(pod):
@@ -132,8 +134,8 @@ func likelyOwner(n *facts.Node, kill kernlog.Kill) (owner, bool) {
 
 // endedBySIGKILL reports whether the container's last exit code was 137.
 func endedBySIGKILL(o owner) bool {
-	return slices.ContainsFunc(facts.ContainersOf(o.Pod), func(k facts.Container) bool {
-		return k.Name == o.Container && k.End() != nil && k.End().ExitCode == exits.SIGKILL
+	return slices.ContainsFunc(facts.ContainersOf(o.Pod), func(container facts.Container) bool {
+		return container.Name == o.Container && container.End() != nil && container.End().ExitCode == exits.SIGKILL
 	})
 }
 

@@ -16,8 +16,10 @@ import (
 // oomStatus are the codes that say how a kill and a container's status go
 // together.
 func oomStatusFamily() bundletest.Family {
-	limit, group := "container-memory-limit-oom@app proven", "oom-group-kill@app proven"
-	stale, child := "oom-reason-stale@app proven", "oom-victim-child@app proven"
+	limit := "container-memory-limit-oom@app proven"
+	group := "oom-group-kill@app proven"
+	stale := "oom-reason-stale@app proven"
+	child := "oom-victim-child@app proven"
 	return bundletest.Family{Name: "OOM and status", Codes: []report.Code{report.OOMReasonStale, report.OOMVictimChild, report.OOMGroupKill, report.ContainerMemoryLimitOOM, report.OOMCauseUnproven, report.Exit137NotOOM, report.MemoryHealthy}, Cases: []bundletest.RuleCase{
 		{Name: "OOMKilled with exit code 137", On: bundletest.OOMPod, Want: []string{limit, group}, Reason: "ContainerLimit", CauseConfidence: report.Likely,
 			Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Has: details{Arithmetic: []string{"32 − 16 = 16"}}},
@@ -51,7 +53,8 @@ func oomStatusFamily() bundletest.Family {
 
 // exits are ends by SIGKILL.
 func exitsFamily() bundletest.Family {
-	proven, likely := "exit-137-not-oom@app proven", "exit-137-not-oom@app likely"
+	proven := "exit-137-not-oom@app proven"
+	likely := "exit-137-not-oom@app likely"
 	limit := "container-memory-limit-oom@app proven"
 	noEvents := func(b *bundletest.Bundle) { b.Events = []corev1.Event{} }
 	// earlier is a log of the whole run, with a kill of an earlier container.
@@ -112,7 +115,8 @@ func exitsFamily() bundletest.Family {
 		{Name: "an unknown sender, and no probe or stop that can have been it", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
 			bundletest.OnlyAPI(b)
-			b.Container("app").LivenessProbe, b.Container("app").StartupProbe = nil, nil
+			b.Container("app").LivenessProbe = nil
+			b.Container("app").StartupProbe = nil
 		}, Want: []string{"sigkill-unexplained@app likely"}, Reason: "SuspectedOOMKill", Wording: bundletest.InFigures},
 		{Name: "an OOM of the node at that moment, and nothing else known", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
@@ -175,13 +179,16 @@ func exitsFamily() bundletest.Family {
 			b.Container("app").Lifecycle = &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{Exec: &corev1.ExecAction{Command: []string{"x"}}}}
 		}, Want: []string{"exit-137-not-oom@app proven"}, Reason: "FailedPreStopHook"},
 		{Name: "a deadline", On: sigkillPod, Edit: bundletest.InOrder(noEvents, bundletest.OnlyAPI, func(b *bundletest.Bundle) {
-			b.Pod().Status.Phase, b.Pod().Status.Reason = corev1.PodFailed, "DeadlineExceeded"
+			b.Pod().Status.Phase = corev1.PodFailed
+			b.Pod().Status.Reason = "DeadlineExceeded"
 		}), Want: []string{likely}, Reason: "DeadlineExceeded"},
 		{Name: "a refusal after a restart of the kubelet", On: sigkillPod, Edit: bundletest.InOrder(noEvents, bundletest.OnlyAPI, func(b *bundletest.Bundle) {
-			b.Pod().Status.Phase, b.Pod().Status.Reason = corev1.PodFailed, "UnexpectedAdmissionError"
+			b.Pod().Status.Phase = corev1.PodFailed
+			b.Pod().Status.Reason = "UnexpectedAdmissionError"
 		})},
 		{Name: "a node that was shut down", On: sigkillPod, Edit: bundletest.InOrder(noEvents, bundletest.OnlyAPI, func(b *bundletest.Bundle) {
-			b.Pod().Status.Phase, b.Pod().Status.Reason = corev1.PodFailed, "Terminated"
+			b.Pod().Status.Phase = corev1.PodFailed
+			b.Pod().Status.Reason = "Terminated"
 			b.Pod().Status.Message = "Pod was terminated in response to imminent node shutdown."
 		}), Want: []string{likely}, Reason: "Terminated", Wording: bundletest.InSummary},
 	}}

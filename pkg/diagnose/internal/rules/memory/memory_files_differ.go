@@ -19,11 +19,11 @@ func init() {
 }
 
 // memoryFilesDifferFromSpec compares the cgroup files of a pod and its containers with every value that their resources can produce.
-func memoryFilesDifferFromSpec(c *facts.Pod) []check.Finding {
-	if !c.RulesExact || c.ConfigErr != nil {
-		return diagnosis.FilesDiffer(c, report.MemoryFilesDifferFromSpec, "memory.max")
+func memoryFilesDifferFromSpec(pod *facts.Pod) []check.Finding {
+	if !pod.RulesExact || pod.ConfigErr != nil {
+		return diagnosis.FilesDiffer(pod, report.MemoryFilesDifferFromSpec, "memory.max")
 	}
-	return slices.Concat(diagnosis.FilesDiffer(c, report.MemoryFilesDifferFromSpec, "memory.max", "memory.low", "memory.min", "memory.oom.group"), swapDiffers(c), tooFewHugePages(c), pidsDiffer(c))
+	return slices.Concat(diagnosis.FilesDiffer(pod, report.MemoryFilesDifferFromSpec, "memory.max", "memory.low", "memory.min", "memory.oom.group"), swapDiffers(pod), tooFewHugePages(pod), pidsDiffer(pod))
 }
 
 // harmless lowers differences that have no effect now to Info.
@@ -36,38 +36,38 @@ func harmless(differs []check.Finding) []check.Finding {
 
 // pidsDiffer compares the pod's pids.max with podPidsLimit. A pod keeps the limit that it was created with, and hitting the limit
 // has its own finding.
-func pidsDiffer(c *facts.Pod) []check.Finding {
-	if c.GroupsErr != nil || c.Ended() {
+func pidsDiffer(pod *facts.Pod) []check.Finding {
+	if pod.GroupsErr != nil || pod.Ended() {
 		return nil
 	}
-	for _, want := range c.PodWants() {
-		if _, err := c.Groups.Pod.Text(want.File); want.File == "pids.max" && err == nil {
-			return harmless(diagnosis.CompareFile(c.Node, report.MemoryFilesDifferFromSpec, c.Subject(""), "the pod's cgroup", c.Groups.Pod, want))
+	for _, want := range pod.PodWants() {
+		if _, err := pod.Groups.Pod.Text(want.File); want.File == "pids.max" && err == nil {
+			return harmless(diagnosis.CompareFile(pod.Node, report.MemoryFilesDifferFromSpec, pod.Subject(""), "the pod's cgroup", pod.Groups.Pod, want))
 		}
 	}
 	return nil
 }
 
 // swapDiffers reports containers that use more swap than the kubelet allows. The limit is lost when systemd reloads, for example.
-func swapDiffers(c *facts.Pod) []check.Finding {
+func swapDiffers(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
-	for _, k := range c.Containers() {
-		g, exists := c.ContainerGroup(k.Name)
+	for _, container := range pod.Containers() {
+		g, exists := pod.ContainerGroup(container.Name)
 		if !exists {
 			continue
 		}
 		used, err := g.MemorySwapCurrent()
-		if noSwap := used == 0 && c.SwapCapacity() <= 0; err != nil || noSwap {
+		if noSwap := used == 0 && pod.SwapCapacity() <= 0; err != nil || noSwap {
 			continue
 		}
-		for _, want := range swapWants(c, k.Name) {
+		for _, want := range swapWants(pod, container.Name) {
 			if want.File != "memory.swap.max" {
 				continue
 			}
-			differs := diagnosis.CompareFile(c.Node, report.MemoryFilesDifferFromSpec, c.Subject(k.Name), "container "+k.Name, g, want)
+			differs := diagnosis.CompareFile(pod.Node, report.MemoryFilesDifferFromSpec, pod.Subject(container.Name), "container "+container.Name, g, want)
 			if used == 0 {
 				differs = harmless(differs)
-			} else if limit, err := g.MemorySwapMax(); err == nil && limit.Max && c.HasDocker() {
+			} else if limit, err := g.MemorySwapMax(); err == nil && limit.Max && pod.HasDocker() {
 				for i := range differs {
 					differs[i].Headline = fmt.Sprintf("%s is in swap: cri-dockerd does not limit swap", check.Bytes(used))
 					differs[i].Remedies = []check.Remedy{{
@@ -84,18 +84,18 @@ func swapDiffers(c *facts.Pod) []check.Finding {
 
 // swapWants are the values that the container's files may have under either swapBehavior and under an older kubelet, because a
 // running container keeps what it was started with.
-func swapWants(c *facts.Pod, container string) []cgroup.FileValues {
-	wants := c.ContainerWants(container)
-	other := c.Settings(c.UID)
+func swapWants(pod *facts.Pod, container string) []cgroup.FileValues {
+	wants := pod.ContainerWants(container)
+	other := pod.Settings(pod.UID)
 	if other.Swap == cgroup.LimitedSwap {
 		other.Swap = cgroup.NoSwap
 	} else {
 		other.Swap = cgroup.LimitedSwap
 	}
-	older := c.Settings(c.UID)
+	older := pod.Settings(pod.UID)
 	older.Minor = min(older.Minor, 37)
 	for _, s := range []cgroup.Settings{other, older} {
-		if earlier, err := cgroup.ContainerValues(c.Object, container, cgroup.Actuated, s); err == nil {
+		if earlier, err := cgroup.ContainerValues(pod.Object, container, cgroup.Actuated, s); err == nil {
 			wants = facts.MergeFileValues(wants, earlier)
 		}
 	}
@@ -104,8 +104,8 @@ func swapWants(c *facts.Pod, container string) []cgroup.FileValues {
 
 // tooFewHugePages reports a huge page limit below the request, at which a program gets SIGBUS. A higher one does no harm, and
 // containerd sets none on containers.
-func tooFewHugePages(c *facts.Pod) []check.Finding {
-	if c.GroupsErr != nil || c.Ended() {
+func tooFewHugePages(pod *facts.Pod) []check.Finding {
+	if pod.GroupsErr != nil || pod.Ended() {
 		return nil
 	}
 	var out []check.Finding
@@ -122,16 +122,16 @@ func tooFewHugePages(c *facts.Pod) []check.Finding {
 				return err != nil || errLimit != nil || limit >= asked
 			})
 			if !enough {
-				out = append(out, diagnosis.CompareFile(c.Node, report.MemoryFilesDifferFromSpec, c.Subject(container), who, g, want)...)
+				out = append(out, diagnosis.CompareFile(pod.Node, report.MemoryFilesDifferFromSpec, pod.Subject(container), who, g, want)...)
 			} else if container == "" && want.Accept[0].Text != "0" {
-				out = append(out, harmless(diagnosis.CompareFile(c.Node, report.MemoryFilesDifferFromSpec, c.Subject(""), who, g, want))...)
+				out = append(out, harmless(diagnosis.CompareFile(pod.Node, report.MemoryFilesDifferFromSpec, pod.Subject(""), who, g, want))...)
 			}
 		}
 	}
-	compare("", "the pod's cgroup", c.Groups.Pod, c.PodWants())
-	for _, k := range c.Containers() {
-		if g, exists := c.ContainerGroup(k.Name); exists {
-			compare(k.Name, "container "+k.Name, g, cgroup.HugePageValues(k.Resources.Requests))
+	compare("", "the pod's cgroup", pod.Groups.Pod, pod.PodWants())
+	for _, container := range pod.Containers() {
+		if g, exists := pod.ContainerGroup(container.Name); exists {
+			compare(container.Name, "container "+container.Name, g, cgroup.HugePageValues(container.Resources.Requests))
 		}
 	}
 	return out

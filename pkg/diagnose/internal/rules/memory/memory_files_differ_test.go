@@ -12,7 +12,8 @@ import (
 )
 
 func memoryFilesFamily() bundletest.Family {
-	app, pod := "memory-files-differ-from-spec@app proven", "memory-files-differ-from-spec@ proven"
+	app := "memory-files-differ-from-spec@app proven"
+	pod := "memory-files-differ-from-spec@ proven"
 	decimal := func(limit, shown string) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
 			b.Container("app").Resources.Limits[corev1.ResourceMemory] = bundletest.Amounts("memory", limit)[corev1.ResourceMemory]

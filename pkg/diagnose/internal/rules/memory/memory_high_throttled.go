@@ -22,32 +22,32 @@ func init() { podRule(memoryHighThrottled, report.MemoryHighThrottled) }
 //
 // The counter alone proves no harm: page cache above memory.high is taken back
 // at once. PSI tells the two apart, and without it what there is to take.
-func memoryHighThrottled(c *facts.Pod) []check.Finding {
+func memoryHighThrottled(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
-	for _, m := range memoryGroups(c) {
-		if f, ok := highThrottled(c, m); ok {
+	for _, group := range memoryGroups(pod) {
+		if f, ok := highThrottled(pod, group); ok {
 			out = append(out, f)
 		}
 	}
 	return out
 }
 
-func highThrottled(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
-	high, highErr := m.Group.MemoryHigh()
+func highThrottled(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
+	high, highErr := group.Group.MemoryHigh()
 	if highErr == nil && high.Max {
 		return check.Finding{}, false
 	}
-	times, _, counted := m.EventCount("high")
-	if counted && times == 0 || !counted && highErr != nil {
+	times, _, counted := group.EventCount("high")
+	if (counted && times == 0) || (!counted && highErr != nil) {
 		return check.Finding{}, false
 	}
-	now, grown, sampled := atMemoryHigh(c, m)
+	now, grown, sampled := atMemoryHigh(pod, group)
 	if !now {
 		return check.Finding{}, false // in the past, if ever
 	}
-	left, leftKnown := reclaimable(c, m)
-	nothingLeft := leftKnown && float64(left) < memcg.LittleLeft*float64(m.Current)
-	psi, psiKnown := memoryStall(c, m.Group)
+	left, leftKnown := reclaimable(pod, group)
+	nothingLeft := leftKnown && float64(left) < memcg.LittleLeft*float64(group.Current)
+	psi, psiKnown := memoryStall(pod, group.Group)
 
 	confidence := report.Proven
 	switch {
@@ -55,51 +55,51 @@ func highThrottled(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
 		return check.Finding{}, false // reclaim copes
 	case sampled && grown == 0 && psi.most() < 0.1:
 		return check.Finding{}, false // it waits for memory at another level
-	case psiKnown && (sampled && grown == 0 || !counted || !sampled && !nothingLeft && psi.full < 0.1):
+	case psiKnown && ((sampled && grown == 0) || !counted || (!sampled && !nothingLeft && psi.full < 0.1)):
 		confidence = report.Likely
-	case psiKnown:
-	case nothingLeft:
+	case !psiKnown && nothingLeft:
 		confidence = report.Likely
-	case leftKnown:
+	case !psiKnown && leftKnown:
 		return check.Finding{}, false
-	default:
+	case !psiKnown:
 		confidence = report.Possible
 	}
 	if highErr != nil && grown == 0 {
 		confidence = check.MinConfidence(confidence, report.Likely)
 	}
-	if hit, _, ok := m.EventCount("max"); ok && hit > 0 && m.HasLimit() && float64(m.Current) >= memcg.AtHigh*float64(m.Limit.Bytes) {
+	if hit, _, ok := group.EventCount("max"); ok && hit > 0 && group.HasLimit() && float64(group.Current) >= memcg.AtHigh*float64(group.Limit.Bytes) {
 		confidence = check.MinConfidence(confidence, report.Likely) // its limit is met as well
 	}
-	f := check.NewFinding(report.MemoryHighThrottled, confidence, c.Subject(m.Container), highSummary(m, high, highErr, times, grown, sampled, psi, psiKnown, left, leftKnown))
-	f.Because = memoryCount(c, m, "high", "memory.high throttling events")
+	f := check.NewFinding(report.MemoryHighThrottled, confidence, pod.Subject(group.Container), highSummary(group, high, highErr, times, grown, sampled, psi, psiKnown, left, leftKnown))
+	f.Because = memoryCount(pod, group, "high", "memory.high throttling events")
 	if highErr == nil {
-		f.Because = append(f.Because, c.FileEvidence(m.Group.File("memory.high"), "", high.String(), m.Who))
+		f.Because = append(f.Because, pod.FileEvidence(group.Group.File("memory.high"), "", high.String(), group.Who))
 	}
-	if m.CurrentErr == nil {
-		f.Because = append(f.Because, c.FileEvidence(m.Group.File("memory.current"), "", fmt.Sprint(m.Current), "current usage"))
+	if group.CurrentErr == nil {
+		f.Because = append(f.Because, pod.FileEvidence(group.Group.File("memory.current"), "", fmt.Sprint(group.Current), "current usage"))
 	}
-	if m.LimitErr == nil {
-		f.Because = append(f.Because, c.FileEvidence(m.Group.File("memory.max"), "", m.Limit.String(), "the limit that triggers an OOM kill"))
+	if group.LimitErr == nil {
+		f.Because = append(f.Because, pod.FileEvidence(group.Group.File("memory.max"), "", group.Limit.String(), "the limit that triggers an OOM kill"))
 	}
 	f.Because = append(f.Because, psi.evidence...)
-	f.Because = append(f.Because, m.StatEvidence(c, "anon", memcg.AnonMeans, "file", "page cache, including tmpfs", "shmem", "tmpfs")...)
-	f.Because = append(f.Because, memoryCount(c, m, "max", "times the limit was reached")...)
-	f.Because = append(f.Because, memoryCount(c, m, "oom", "OOMs")...)
-	if swap, err := m.Group.MemorySwapMax(); err == nil {
-		f.Because = append(f.Because, c.FileEvidence(m.Group.File("memory.swap.max"), "", swap.String(), "swap limit"))
+	f.Because = append(f.Because, group.StatEvidence(pod, "anon", memcg.AnonMeans, "file", "page cache, including tmpfs", "shmem", "tmpfs")...)
+	f.Because = append(f.Because, memoryCount(pod, group, "max", "times the limit was reached")...)
+	f.Because = append(f.Because, memoryCount(pod, group, "oom", "OOMs")...)
+	if swap, err := group.Group.MemorySwapMax(); err == nil {
+		f.Because = append(f.Because, pod.FileEvidence(group.Group.File("memory.swap.max"), "", swap.String(), "swap limit"))
 	}
-	origin := highOriginOf(c, m, high, highErr)
+	origin := highOriginOf(pod, group, high, highErr)
 	f.Because = append(f.Because, origin.because...)
 	f.Arithmetic = origin.arithmetic
 	f.Headline = "throttled by memory reclaim"
 	if highErr == nil {
 		f.Headline = "throttled at memory.high of " + check.Bytes(high.Bytes)
-		if m.HasLimit() && high.Bytes < m.Limit.Bytes {
-			f.Headline = fmt.Sprintf("throttled at memory.high of %s, below the %s limit", check.Bytes(high.Bytes), check.Bytes(m.Limit.Bytes))
+		if group.HasLimit() && high.Bytes < group.Limit.Bytes {
+			f.Headline = fmt.Sprintf("throttled at memory.high of %s, below the %s limit", check.Bytes(high.Bytes), check.Bytes(group.Limit.Bytes))
 		}
 	}
-	f.Figures, f.Harm = psi.figures(), psi.some
+	f.Figures = psi.figures()
+	f.Harm = psi.some
 	f.Remedies = append(origin.remedies, check.Remedy{
 		Summary: "Reduce the container's memory usage. The memory-filled-by findings show what uses it.",
 	})
@@ -107,42 +107,42 @@ func highThrottled(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
 }
 
 // atMemoryHigh says whether a group is at its memory.high now or met it in the sample, which counts how often.
-func atMemoryHigh(c *facts.Pod, m memcg.Group) (now bool, grown uint64, sampled bool) {
-	grown, sampled = grownEvent(c, m, "high")
-	high, err := m.Group.MemoryHigh()
+func atMemoryHigh(pod *facts.Pod, group memcg.Group) (now bool, grown uint64, sampled bool) {
+	grown, sampled = grownEvent(pod, group, "high")
+	high, err := group.Group.MemoryHigh()
 	if err != nil && !sampled { // then only a stall tells that it goes on
-		psi, known := memoryStall(c, m.Group)
+		psi, known := memoryStall(pod, group.Group)
 		return known && psi.most() >= memcg.StalledShare, 0, false
 	}
-	return grown > 0 || err == nil && !high.Max && m.CurrentErr == nil && float64(m.Current) >= memcg.AtHigh*float64(high.Bytes), grown, sampled
+	return grown > 0 || (err == nil && !high.Max && group.CurrentErr == nil && float64(group.Current) >= memcg.AtHigh*float64(high.Bytes)), grown, sampled
 }
 
 // reclaimable is what the kernel can take from the group: page cache, slab and,
 // as far as there is swap, anonymous memory.
-func reclaimable(c *facts.Pod, m memcg.Group) (uint64, bool) {
-	if m.StatErr != nil || m.CurrentErr != nil {
+func reclaimable(pod *facts.Pod, group memcg.Group) (uint64, bool) {
+	if group.StatErr != nil || group.CurrentErr != nil {
 		return 0, false
 	}
-	left, ok := m.Stat.Evictable()
+	left, ok := group.Stat.Evictable()
 	if !ok {
 		return 0, false
 	}
-	swap, known := memcg.AvailableSwap(c, m)
+	swap, known := memcg.AvailableSwap(pod, group)
 	if !known {
 		return 0, false
 	}
-	anon, _ := m.Stat.Anon()
-	shmem, _ := m.Stat.Shmem()
+	anon, _ := group.Stat.Anon()
+	shmem, _ := group.Stat.Shmem()
 	return left + min(swap, anon+min(shmem, math.MaxUint64-anon)), true
 }
 
-func highSummary(m memcg.Group, high cgroup.Limit, highErr error, times, grown uint64, sampled bool, psi stall, psiKnown bool, left uint64, leftKnown bool) string {
+func highSummary(group memcg.Group, high cgroup.Limit, highErr error, times, grown uint64, sampled bool, psi stall, psiKnown bool, left uint64, leftKnown bool) string {
 	var b strings.Builder
 	limit := "memory.high, whose value was not read"
 	if highErr == nil {
 		limit = fmt.Sprintf("memory.high of %s", check.BytesWithExact(high.Bytes))
 	}
-	fmt.Fprintf(&b, "%s is throttled by %s", check.Capitalize(m.Who), limit)
+	fmt.Fprintf(&b, "%s is throttled by %s", check.Capitalize(group.Who), limit)
 	if times > 0 {
 		fmt.Fprintf(&b, ": its tasks were forced into reclaim %s", check.Plural(times, "time"))
 		if sampled {
@@ -152,14 +152,14 @@ func highSummary(m memcg.Group, high cgroup.Limit, highErr error, times, grown u
 	if psiKnown {
 		fmt.Fprintf(&b, "; for %s %s at least one thread waited for memory, and for %s all threads did", check.Percent(psi.some), psi.over, check.Percent(psi.full))
 	}
-	if m.CurrentErr == nil {
-		fmt.Fprintf(&b, ". Current usage is %s", check.BytesWithExact(m.Current))
+	if group.CurrentErr == nil {
+		fmt.Fprintf(&b, ". Current usage is %s", check.BytesWithExact(group.Current))
 		if leftKnown {
 			fmt.Fprintf(&b, ", of which %s is reclaimable", check.Bytes(left))
 		}
 	}
-	if m.HasLimit() && highErr == nil && high.Bytes < m.Limit.Bytes {
-		fmt.Fprintf(&b, "; usage cannot reach the %s limit, so no OOM kill restarts the workload", check.Bytes(m.Limit.Bytes))
+	if group.HasLimit() && highErr == nil && high.Bytes < group.Limit.Bytes {
+		fmt.Fprintf(&b, "; usage cannot reach the %s limit, so no OOM kill restarts the workload", check.Bytes(group.Limit.Bytes))
 	}
 	return b.String() + "."
 }

@@ -22,7 +22,10 @@ func kubeletOnly(file, text string) func(*bundletest.Bundle) {
 }
 
 func kubeletMemoryFamily() bundletest.Family {
-	const stats, metrics = "stats-summary.json", "metrics-cadvisor.txt"
+	const (
+		stats   = "stats-summary.json"
+		metrics = "metrics-cadvisor.txt"
+	)
 	summary := func(fields string) string {
 		return fmt.Sprintf(`{"pods":[{"podRef":{"uid":"UID"},"containers":[{"name":"app","memory":{%s}}]}]}`, fields)
 	}

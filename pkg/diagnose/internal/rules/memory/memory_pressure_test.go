@@ -78,7 +78,10 @@ func thrashes(b *bundletest.Bundle) {
 }
 
 func memoryPressureFamily() bundletest.Family {
-	high, near, thrash, well := "memory-high-throttled@app proven", "memory-near-limit@app proven", "memory-reclaim-thrash@app proven", "memory-healthy@ proven"
+	high := "memory-high-throttled@app proven"
+	near := "memory-near-limit@app proven"
+	thrash := "memory-reclaim-thrash@app proven"
+	well := "memory-healthy@ proven"
 	after := func(first func(*bundletest.Bundle), then func(*bundletest.Bundle)) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
 			first(b)

@@ -20,11 +20,13 @@ func init() { podRule(memoryReclaimThrash, report.MemoryReclaimThrash) }
 // and again, no OOM comes because there is always a page to take, and the pages
 // taken are the ones needed next, so that they are read back (workingset_refault).
 // A limit full of cache that is read once does no harm, and has no refaults.
-func memoryReclaimThrash(c *facts.Pod) []check.Finding {
+func memoryReclaimThrash(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
-	for _, m := range memoryGroups(c) {
-		f, ok := thrash(c, m)
-		repeats := slices.ContainsFunc(out, func(o check.Finding) bool { return m.Container != "" && o.Subject.Container == m.Container })
+	for _, group := range memoryGroups(pod) {
+		f, ok := thrash(pod, group)
+		repeats := slices.ContainsFunc(out, func(finding check.Finding) bool {
+			return group.Container != "" && finding.Subject.Container == group.Container
+		})
 		if ok && !repeats {
 			out = append(out, f)
 		}
@@ -32,26 +34,26 @@ func memoryReclaimThrash(c *facts.Pod) []check.Finding {
 	return out
 }
 
-func thrash(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
-	if m.StatErr != nil || !m.HasLimit() {
+func thrash(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
+	if group.StatErr != nil || !group.HasLimit() {
 		return check.Finding{}, false
 	}
-	if _, throttled := highThrottled(c, m); throttled {
+	if _, throttled := highThrottled(pod, group); throttled {
 		return check.Finding{}, false
 	}
-	met, local, ok := m.EventCount("max")
-	if !ok || met == 0 || !local && m.IsPod(c) && m.Container == "" {
+	met, local, ok := group.EventCount("max")
+	if !ok || met == 0 || (!local && group.IsPod(pod) && group.Container == "") {
 		return check.Finding{}, false // or it was a container's limit
 	}
-	r := refaultsOf(c, m)
+	r := refaultsOf(pod, group)
 	if r.count == 0 {
-		return thrashBetweenSamples(c, m, r)
+		return thrashBetweenSamples(pod, group, r)
 	}
-	psi, psiKnown := memoryStall(c, m.Group)
-	f := check.NewFinding(report.MemoryReclaimThrash, report.Proven, c.Subject(m.Container), "")
+	psi, psiKnown := memoryStall(pod, group.Group)
+	f := check.NewFinding(report.MemoryReclaimThrash, report.Proven, pod.Subject(group.Container), "")
 	f.Harm = psi.some
-	if psiKnown && (psi.most() < memcg.StalledShare || occasional(m, psi)) {
-		slowed, ok := slowedWhileBusy(c, m, r)
+	if psiKnown && (psi.most() < memcg.StalledShare || occasional(group, psi)) {
+		slowed, ok := slowedWhileBusy(pod, group, r)
 		if !ok {
 			return check.Finding{}, false // reclaim keeps up
 		}
@@ -60,14 +62,14 @@ func thrash(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
 	}
 	// Reclaim and refaults run on the CPU quota of the container.
 	f.Explains = []report.Code{report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled, report.CPUInitThrottled}
-	grown, sampled := grownEvent(c, m, "max")
+	grown, sampled := grownEvent(pod, group, "max")
 	switch {
 	case sampled && r.sampled:
-		ooms, counted := grownEvent(c, m, "oom")
+		ooms, counted := grownEvent(pod, group, "oom")
 		if grown == 0 || ooms > 0 {
 			return check.Finding{}, false
 		}
-		if !psiKnown && float64(r.bytes) < 0.1*float64(m.Limit.Bytes) {
+		if !psiKnown && float64(r.bytes) < 0.1*float64(group.Limit.Bytes) {
 			return check.Finding{}, false
 		}
 		if !psiKnown || !counted {
@@ -75,43 +77,47 @@ func thrash(c *facts.Pod, m memcg.Group) (check.Finding, bool) {
 		}
 	default:
 		// One reading: the counters are a life's totals, only PSI is of now.
-		if ooms, _, ok := m.EventCount("oom"); !ok || ooms > 0 || !psiKnown || psi.most() < 0.05 ||
-			m.CurrentErr != nil || float64(m.Current) < memcg.NearLimitShare*float64(m.Limit.Bytes) || r.bytes < m.Limit.Bytes {
+		if ooms, _, ok := group.EventCount("oom"); !ok || ooms > 0 || !psiKnown || psi.most() < 0.05 ||
+			group.CurrentErr != nil || float64(group.Current) < memcg.NearLimitShare*float64(group.Limit.Bytes) || r.bytes < group.Limit.Bytes {
 			return check.Finding{}, false
 		}
 		f.Cap(report.Likely)
-		c.Gaps.AddText("nodes/"+c.Node.Name+"/samples", "no second sample", "whether reclaim and refaults continue", "collect with two samples")
+		pod.Gaps.AddText("nodes/"+pod.Node.Name+"/samples", "no second sample", "whether reclaim and refaults continue", "collect with two samples")
 	}
-	what, remedy := "page cache", "the files in active use, including program code, do not fit in the limit"
+	what := "page cache"
+	remedy := "the files in active use, including program code, do not fit in the limit"
 	if r.anon > r.file {
-		what, remedy = "swapped memory", "the heap does not fit in the limit, so pages are repeatedly swapped out and in"
+		what = "swapped memory"
+		remedy = "the heap does not fit in the limit, so pages are repeatedly swapped out and in"
 	}
-	over, times := "since the cgroup was created", met
+	over := "since the cgroup was created"
+	times := met
 	if sampled && r.sampled {
-		over, times = "during a sample of "+check.Usec(float64(c.WallUsec)), grown
+		over = "during a sample of " + check.Usec(float64(pod.WallUsec))
+		times = grown
 	}
 	f.Summary = fmt.Sprintf("%s reached its limit of %s %s %s without an OOM kill, and %s of reclaimed %s was read again",
-		check.Capitalize(m.Who), check.BytesWithExact(m.Limit.Bytes), check.Plural(times, "time"), over, check.Bytes(r.bytes), what)
+		check.Capitalize(group.Who), check.BytesWithExact(group.Limit.Bytes), check.Plural(times, "time"), over, check.Bytes(r.bytes), what)
 	if psiKnown {
 		f.Summary += fmt.Sprintf("; for %s %s at least one thread waited for memory", check.Percent(psi.some), psi.over)
 	}
 	f.Summary += ": " + remedy + "."
-	f.Because = append(f.Because, memoryCount(c, m, "max", "times the limit was reached")...)
-	f.Because = append(f.Because, memoryCount(c, m, "oom", "OOMs")...)
+	f.Because = append(f.Because, memoryCount(pod, group, "max", "times the limit was reached")...)
+	f.Because = append(f.Because, memoryCount(pod, group, "oom", "OOMs")...)
 	f.Because = append(f.Because, r.evidence...)
 	f.Because = append(f.Because, psi.evidence...)
-	f.Because = append(f.Because, c.FileEvidence(m.Group.File("memory.max"), "", m.Limit.String(), m.Who))
-	f.Because = append(f.Because, m.StatEvidence(c, "anon", memcg.AnonMeans, "file", "page cache, including tmpfs", "pgmajfault", "major faults, which read from disk")...)
+	f.Because = append(f.Because, pod.FileEvidence(group.Group.File("memory.max"), "", group.Limit.String(), group.Who))
+	f.Because = append(f.Because, group.StatEvidence(pod, "anon", memcg.AnonMeans, "file", "page cache, including tmpfs", "pgmajfault", "major faults, which read from disk")...)
 	f.Arithmetic = fmt.Sprintf("%d pages × %d bytes = %d bytes read again", r.count, memcg.PageSize, r.bytes)
-	f.Headline = fmt.Sprintf("thrashing at the %s memory limit: reread %s from disk", check.Bytes(m.Limit.Bytes), check.Bytes(r.bytes))
+	f.Headline = fmt.Sprintf("thrashing at the %s memory limit: reread %s from disk", check.Bytes(group.Limit.Bytes), check.Bytes(r.bytes))
 	f.Figures = psi.figures()
-	thrashCause(c, m, r).describe(&f)
+	thrashCause(pod, group, r).describe(&f)
 	return f, true
 }
 
 // thrashCause tells files that do not fit from a program whose own memory leaves no room for them.
-func thrashCause(c *facts.Pod, m memcg.Group, r refaults) cause {
-	more, ok := limitOfGroup(c, m, memsize.Need{Why: "the pages in active use do not fit in the current limit."})
+func thrashCause(pod *facts.Pod, group memcg.Group, r refaults) cause {
+	more, ok := limitOfGroup(pod, group, memsize.Need{Why: "the pages in active use do not fit in the current limit."})
 	var instead string
 	if !ok {
 		more.Summary = "Raise limits.memory to fit the pages in active use."
@@ -119,21 +125,25 @@ func thrashCause(c *facts.Pod, m memcg.Group, r refaults) cause {
 	}
 	more.Effect = "The counters do not show how much more memory is needed."
 	why := cause{remedies: more.WithInstead(instead)}
-	u := fullNow(c, m.Container, m.Limit.Bytes)
-	u.stalled = true
-	now, read := fillNow(c, m.Container, m)
+	exhausted := fullNow(pod, group.Container, group.Limit.Bytes)
+	exhausted.stalled = true
+	now, read := fillNow(pod, group.Container, group)
 	switch {
 	case r.anon > 0 || !read:
-	case mostlyFull(m):
+		return why
+	case mostlyFull(group):
 		// Such a program can thrash on its own code for minutes before the OOM kill. The causes are those of a kill.
-		if why = u.cause(); why.text == "" && why.reason == "" {
-			why.confidence, why.text = report.Likely, fmt.Sprintf("%s holds %s of anonymous memory, which leaves %s for its code and files. An OOM kill may follow", u.name(), memsize.FormatSize(now.anon), memsize.FormatSize(now.file))
+		why = exhausted.cause()
+		if why.text == "" && why.reason == "" {
+			why.confidence = report.Likely
+			why.text = fmt.Sprintf("%s holds %s of anonymous memory, which leaves %s for its code and files. An OOM kill may follow", exhausted.name(), memsize.FormatSize(now.anon), memsize.FormatSize(now.file))
 		}
 	default:
-		why.reason, why.shortFix = reasonFilesInUse, "raise the memory limit"
+		why.reason = reasonFilesInUse
+		why.shortFix = "raise the memory limit"
 		why.text = fmt.Sprintf("The files in use need more than the %s of page cache that fits beside %s of anonymous memory", memsize.FormatSize(now.file), memsize.FormatSize(now.anon))
-		if instead := u.settingInstead(); len(instead) > 0 && now.anon > now.file {
-			why.remedies = u.raise(u.more(), instead...)
+		if instead := exhausted.settingInstead(); len(instead) > 0 && now.anon > now.file {
+			why.remedies = exhausted.raise(exhausted.more(), instead...)
 		}
 		if mapped := now.stat("file_mapped"); mapped > now.file/2 {
 			why.text += fmt.Sprintf("; %s of the cache is memory-mapped", memsize.FormatSize(mapped))
@@ -146,13 +156,17 @@ func thrashCause(c *facts.Pod, m memcg.Group, r refaults) cause {
 // cause no major faults, and their pages were not in active use when they were reclaimed. Random reads lose few such pages, but
 // nearly all that they read again was reclaimed only just before, so that the kernel activates it.
 func needsPagesAgain(stat func(key string) (uint64, bool)) bool {
-	const leastFaults, leastShare, leastRandomShare = 100, 4, 100
+	const (
+		leastFaults      = 100
+		leastShare       = 4
+		leastRandomShare = 100
+	)
 	faults, _ := stat("pgmajfault")
 	restored, _ := stat("workingset_restore_file")
 	reread, _ := stat("workingset_refault_file")
 	activated, _ := stat("workingset_activate_file")
 	random := restored > 0 && restored >= reread/leastRandomShare && activated >= reread-reread/10
-	return faults >= leastFaults || random || restored >= leastFaults && restored >= reread/leastShare
+	return faults >= leastFaults || random || (restored >= leastFaults && restored >= reread/leastShare)
 }
 
 // stalledOfBusy is the least time spent waiting for memory, as a share of CPU time, that slows a program.
@@ -166,64 +180,73 @@ func usedUsec(g cgroup.Group) (uint64, bool) {
 
 // slowedWhileBusy finds thrashing in a program that is mostly idle, so that its stalls are a small share of the sample but not of
 // its work.
-func slowedWhileBusy(c *facts.Pod, m memcg.Group, r refaults) (report.Evidence, bool) {
-	stalled, _ := c.Node.Grown(m.Group, stalledUsec("some"))
-	busy, measured := c.Node.Grown(m.Group, usedUsec)
-	again := needsPagesAgain(func(key string) (uint64, bool) { return grownStat(c, m, key) })
-	if !measured || busy == 0 || !again || !r.recur(m) || float64(stalled) < stalledOfBusy*float64(busy) {
+func slowedWhileBusy(pod *facts.Pod, group memcg.Group, r refaults) (report.Evidence, bool) {
+	stalled, _ := pod.Node.Grown(group.Group, stalledUsec("some"))
+	busy, measured := pod.Node.Grown(group.Group, usedUsec)
+	again := needsPagesAgain(func(key string) (uint64, bool) { return grownStat(pod, group, key) })
+	if !measured || busy == 0 || !again || !r.recur(group) || float64(stalled) < stalledOfBusy*float64(busy) {
 		return report.Evidence{}, false
 	}
-	return c.FileEvidence(m.Group.File("cpu.stat"), "usage_usec", fmt.Sprintf("+%d", busy),
+	return pod.FileEvidence(group.Group.File("cpu.stat"), "usage_usec", fmt.Sprintf("+%d", busy),
 		fmt.Sprintf("CPU time during the sample; waiting for memory added %s to it", check.Percent(float64(stalled)/float64(busy)))), true
 }
 
 // thrashBetweenSamples judges by the lifetime counters where the sample fell between two bursts of work.
-func thrashBetweenSamples(c *facts.Pod, m memcg.Group, r refaults) (check.Finding, bool) {
-	const recently, faultShare = 0.1, 100 // percent of the last minute; refaults for each major fault, given readahead
-	psi, err := m.Group.Pressure("memory")
-	busy, measured := usedUsec(m.Group)
+func thrashBetweenSamples(pod *facts.Pod, group memcg.Group, r refaults) (check.Finding, bool) {
+	const (
+		recently   = 0.1 // percent of the last minute
+		faultShare = 100 // refaults for each major fault, given readahead
+	)
+	psi, err := group.Group.Pressure("memory")
+	busy, measured := usedUsec(group.Group)
 	if err != nil || psi.Some == nil || psi.Some.Avg60 < recently || !measured || busy == 0 || float64(psi.Some.Total) < stalledOfBusy*float64(busy) {
 		return check.Finding{}, false
 	}
-	worked, sampled := c.Node.Grown(m.Group, usedUsec)
-	faults, _ := m.Stat.Get("pgmajfault")
-	ooms, _, _ := m.EventCount("oom")
-	idle, atLimit := sampled && worked < c.WallUsec/100, m.CurrentErr == nil && float64(m.Current) >= memcg.NearLimitShare*float64(m.Limit.Bytes)
-	if !idle || !atLimit || ooms > 0 || !r.recur(m) || faults < r.lifetime/faultShare {
+	worked, sampled := pod.Node.Grown(group.Group, usedUsec)
+	faults, _ := group.Stat.Get("pgmajfault")
+	ooms, _, _ := group.EventCount("oom")
+	idle := sampled && worked < pod.WallUsec/100
+	atLimit := group.CurrentErr == nil && float64(group.Current) >= memcg.NearLimitShare*float64(group.Limit.Bytes)
+	if !idle || !atLimit || ooms > 0 || !r.recur(group) || faults < r.lifetime/faultShare {
 		return check.Finding{}, false
 	}
-	reread, share := min(r.lifetime, math.MaxUint64/memcg.PageSize)*memcg.PageSize, float64(psi.Some.Total)/float64(busy)
-	f := check.NewFinding(report.MemoryReclaimThrash, report.Likely, c.Subject(m.Container), fmt.Sprintf(
+	reread := min(r.lifetime, math.MaxUint64/memcg.PageSize) * memcg.PageSize
+	share := float64(psi.Some.Total) / float64(busy)
+	f := check.NewFinding(report.MemoryReclaimThrash, report.Likely, pod.Subject(group.Container), fmt.Sprintf(
 		"%s was idle during the sample. Since its start it has read %s again after reclaim at its limit of %s, and waiting for memory added %s to its CPU time.",
-		check.Capitalize(m.Who), check.Bytes(reread), check.BytesWithExact(m.Limit.Bytes), check.Percent(share)),
-		c.FileEvidence(m.Group.File("memory.pressure"), "some total", fmt.Sprint(psi.Some.Total), "µs spent waiting for memory since the cgroup was created"),
-		c.FileEvidence(m.Group.File("cpu.stat"), "usage_usec", fmt.Sprint(busy), "µs of CPU used since then"))
-	f.Because = append(f.Because, m.StatEvidence(c, "workingset_refault_file", "pages read again after reclaim", "pgmajfault", "major faults, which read from disk")...)
-	f.Headline = fmt.Sprintf("thrashing at the %s memory limit: reread %s since start", check.Bytes(m.Limit.Bytes), check.Bytes(reread))
-	f.Harm, f.Arithmetic = min(psi.Some.Avg60/100, 1), fmt.Sprintf("%d µs / %d µs = %s", psi.Some.Total, busy, check.Percent(share))
-	thrashCause(c, m, r).describe(&f)
+		check.Capitalize(group.Who), check.Bytes(reread), check.BytesWithExact(group.Limit.Bytes), check.Percent(share)),
+		pod.FileEvidence(group.Group.File("memory.pressure"), "some total", fmt.Sprint(psi.Some.Total), "µs spent waiting for memory since the cgroup was created"),
+		pod.FileEvidence(group.Group.File("cpu.stat"), "usage_usec", fmt.Sprint(busy), "µs of CPU used since then"))
+	f.Because = append(f.Because, group.StatEvidence(pod, "workingset_refault_file", "pages read again after reclaim", "pgmajfault", "major faults, which read from disk")...)
+	f.Headline = fmt.Sprintf("thrashing at the %s memory limit: reread %s since start", check.Bytes(group.Limit.Bytes), check.Bytes(reread))
+	f.Harm = min(psi.Some.Avg60/100, 1)
+	f.Arithmetic = fmt.Sprintf("%d µs / %d µs = %s", psi.Some.Total, busy, check.Percent(share))
+	thrashCause(pod, group, r).describe(&f)
 	return f, true
 }
 
 // mayThrash reports a container without a finding for which thrashing is not excluded: it has reached its limit, and its refaults
 // are unknown, or recur and were not seen to be free.
-func mayThrash(c *facts.Pod, m memcg.Group) bool {
-	if reached, _, counted := m.EventCount("max"); !m.HasLimit() || counted && reached == 0 {
+func mayThrash(pod *facts.Pod, group memcg.Group) bool {
+	if reached, _, counted := group.EventCount("max"); !group.HasLimit() || (counted && reached == 0) {
 		return false
 	}
-	r := refaultsOf(c, m)
+	r := refaultsOf(pod, group)
 	if !r.known {
-		return m.CurrentErr != nil || float64(m.Current) >= memcg.NearLimitShare*float64(m.Limit.Bytes)
+		return group.CurrentErr != nil || float64(group.Current) >= memcg.NearLimitShare*float64(group.Limit.Bytes)
 	}
-	_, err := m.Group.Pressure("memory")
-	return r.recur(m) && err != nil && !r.sampled
+	_, err := group.Group.Pressure("memory")
+	return r.recur(group) && err != nil && !r.sampled
 }
 
 // occasional reports whether the sample caught one pass over a large file: the stall is moderate, and the kernel's averages over
 // 1 and 5 minutes show that it does not last.
-func occasional(m memcg.Group, now stall) bool {
-	const moderate, lasting = 0.5, 10.0 // a share, and a percentage
-	p, err := m.Group.Pressure("memory")
+func occasional(group memcg.Group, now stall) bool {
+	const (
+		moderate = 0.5  // a share
+		lasting  = 10.0 // a percentage
+	)
+	p, err := group.Group.Pressure("memory")
 	return err == nil && p.Some != nil && now.most() < moderate && p.Some.Avg300 > 0 && max(p.Some.Avg60, p.Some.Avg300) < lasting
 }
 
@@ -237,21 +260,26 @@ type refaults struct {
 }
 
 // recur reports whether the cgroup has reread its whole limit several times.
-func (r refaults) recur(m memcg.Group) bool { return r.lifetime/3 >= m.Limit.Bytes/memcg.PageSize }
+func (r refaults) recur(group memcg.Group) bool {
+	return r.lifetime/3 >= group.Limit.Bytes/memcg.PageSize
+}
 
 // refaultsOf reads workingset_refault_file and _anon, between the samples where
 // there are two. Kernels before 5.9 have one key for both.
-func refaultsOf(c *facts.Pod, m memcg.Group) refaults {
+func refaultsOf(pod *facts.Pod, group memcg.Group) refaults {
 	r := refaults{sampled: true}
 	for _, key := range []string{"workingset_refault_file", "workingset_refault_anon", "workingset_refault"} {
-		total, ok := m.Stat.Get(key)
+		total, ok := group.Stat.Get(key)
 		if !ok {
 			continue
 		}
-		r.known, r.lifetime = true, saturated(r.lifetime, total)
-		pages, means := total, "pages read again after reclaim since the cgroup was created"
-		if grown, ok := grownStat(c, m, key); ok {
-			pages, means = grown, fmt.Sprintf("+%d during the sample: pages read again after reclaim", grown)
+		r.known = true
+		r.lifetime = saturated(r.lifetime, total)
+		pages := total
+		means := "pages read again after reclaim since the cgroup was created"
+		if grown, ok := grownStat(pod, group, key); ok {
+			pages = grown
+			means = fmt.Sprintf("+%d during the sample: pages read again after reclaim", grown)
 		} else {
 			r.sampled = false
 		}
@@ -261,7 +289,7 @@ func refaultsOf(c *facts.Pod, m memcg.Group) refaults {
 			r.file += min(pages, math.MaxUint64-r.file)
 		}
 		if pages > 0 {
-			r.evidence = append(r.evidence, c.FileEvidence(m.Group.File("memory.stat"), key, fmt.Sprint(total), means))
+			r.evidence = append(r.evidence, pod.FileEvidence(group.Group.File("memory.stat"), key, fmt.Sprint(total), means))
 		}
 	}
 	r.count = r.file + min(r.anon, math.MaxUint64-r.file)

@@ -26,8 +26,10 @@ const mi = 1 << 20
 
 func fillsFamily() bundletest.Family {
 	codes := []report.Code{report.MemoryFilledByAnon, report.MemoryFilledByTmpfs, report.MemoryFilledByPageCache, report.MemoryFilledByKernel}
-	anon, tmpfs := "memory-filled-by-anon@app proven", "memory-filled-by-tmpfs@app proven"
-	cache, kernel := "memory-filled-by-page-cache@app proven", "memory-filled-by-kernel@app proven"
+	anon := "memory-filled-by-anon@app proven"
+	tmpfs := "memory-filled-by-tmpfs@app proven"
+	cache := "memory-filled-by-page-cache@app proven"
+	kernel := "memory-filled-by-kernel@app proven"
 	// logged takes the statistics of a kernel's report for the last OOM.
 	logged := func(block string, values counted) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {

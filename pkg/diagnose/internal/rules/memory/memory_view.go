@@ -13,30 +13,30 @@ import (
 )
 
 // memoryGroups are the groups of the pod's containers, then the pod's own.
-func memoryGroups(c *facts.Pod) []memcg.Group {
-	if c.GroupsErr != nil || c.Ended() {
+func memoryGroups(pod *facts.Pod) []memcg.Group {
+	if pod.GroupsErr != nil || pod.Ended() {
 		return nil
 	}
-	e := oomOf(c)
+	e := oomOf(pod)
 	var out []memcg.Group
-	for _, k := range c.Containers() {
-		if g, ok := c.ContainerGroup(k.Name); ok {
-			out = append(out, memcg.ReadGroup(c, g, "container "+k.Name, k.Name, e.Scopes[k.Name]))
+	for _, container := range pod.Containers() {
+		if g, ok := pod.ContainerGroup(container.Name); ok {
+			out = append(out, memcg.ReadGroup(pod, g, "container "+container.Name, container.Name, e.Scopes[container.Name]))
 		}
 	}
 	only := ""
-	for _, k := range c.Containers() {
-		if memcg.PodLimitMirrorsContainer(c, k) {
-			only = k.Name
+	for _, container := range pod.Containers() {
+		if memcg.PodLimitMirrorsContainer(pod, container) {
+			only = container.Name
 		}
 	}
-	return append(out, memcg.ReadGroup(c, c.Groups.Pod, "the pod's cgroup", only, e.Slice))
+	return append(out, memcg.ReadGroup(pod, pod.Groups.Pod, "the pod's cgroup", only, e.Slice))
 }
 
 // countEvidence quotes an event with what was added to it in the sample.
 // memoryCount quotes an event with what the sample added to it.
-func memoryCount(c *facts.Pod, m memcg.Group, key, what string) []report.Evidence {
-	value, local, ok := m.EventCount(key)
+func memoryCount(pod *facts.Pod, group memcg.Group, key, what string) []report.Evidence {
+	value, local, ok := group.EventCount(key)
 	if !ok {
 		return nil
 	}
@@ -45,19 +45,19 @@ func memoryCount(c *facts.Pod, m memcg.Group, key, what string) []report.Evidenc
 		file = "memory.events.local"
 	}
 	means := what + " since the cgroup was created"
-	if grown, ok := grownEvent(c, m, key); ok {
+	if grown, ok := grownEvent(pod, group, key); ok {
 		means = fmt.Sprintf("+%d during the sample: %s", grown, what)
 	}
-	return []report.Evidence{c.FileEvidence(m.Group.File(file), key, fmt.Sprint(value), means)}
+	return []report.Evidence{pod.FileEvidence(group.Group.File(file), key, fmt.Sprint(value), means)}
 }
 
 // grownEvent is the growth of the counter that count reads.
-func grownEvent(c *facts.Pod, m memcg.Group, key string) (uint64, bool) {
-	_, local, ok := m.EventCount(key)
+func grownEvent(pod *facts.Pod, group memcg.Group, key string) (uint64, bool) {
+	_, local, ok := group.EventCount(key)
 	if !ok {
 		return 0, false
 	}
-	return c.Node.Grown(m.Group, func(g cgroup.Group) (uint64, bool) {
+	return pod.Node.Grown(group.Group, func(g cgroup.Group) (uint64, bool) {
 		read := g.MemoryEvents
 		if local {
 			read = g.MemoryEventsLocal
@@ -68,8 +68,8 @@ func grownEvent(c *facts.Pod, m memcg.Group, key string) (uint64, bool) {
 }
 
 // grownStat is the growth of a key of memory.stat.
-func grownStat(c *facts.Pod, m memcg.Group, key string) (uint64, bool) {
-	return c.Node.Grown(m.Group, func(g cgroup.Group) (uint64, bool) {
+func grownStat(pod *facts.Pod, group memcg.Group, key string) (uint64, bool) {
+	return pod.Node.Grown(group.Group, func(g cgroup.Group) (uint64, bool) {
 		s, err := g.MemoryStat()
 		if err != nil {
 			return 0, false
@@ -97,10 +97,10 @@ func (s stall) figures() []report.Figure {
 
 // memoryStall is false where the kernel keeps no such figures, or they were not
 // read.
-func memoryStall(c *facts.Pod, g cgroup.Group) (stall, bool) {
+func memoryStall(pod *facts.Pod, g cgroup.Group) (stall, bool) {
 	now, err := g.Pressure("memory")
 	if err != nil {
-		c.Gaps.AddError(c.FilePath(g.File("memory.pressure")), err, "how much time reclaim costs", "")
+		pod.Gaps.AddError(pod.FilePath(g.File("memory.pressure")), err, "how much time reclaim costs", "")
 		return stall{}, false
 	}
 	s := stall{over: "of the last 10s"}
@@ -111,11 +111,12 @@ func memoryStall(c *facts.Pod, g cgroup.Group) (stall, bool) {
 		}
 		who := map[string]string{"some": "at least one thread", "full": "all threads"}[kind]
 		share := min(line.Avg10/100, 1)
-		e := c.FileEvidence(g.File("memory.pressure"), kind+" avg10", fmt.Sprintf("%.2f", line.Avg10), "percentage of 10s in which "+who+" waited for memory")
+		e := pod.FileEvidence(g.File("memory.pressure"), kind+" avg10", fmt.Sprintf("%.2f", line.Avg10), "percentage of 10s in which "+who+" waited for memory")
 		quoted := []report.Evidence{e}
-		if waited, ok := c.GrowthOf(g, memoryStalls[kind]); ok {
-			share, s.over = waited.Share(), "of "+waited.Between.Timed()
-			e = c.FileEvidence(g.File("memory.pressure"), kind+" total", fmt.Sprint(line.Total), fmt.Sprintf("+%d µs in %s: %s waited for memory", waited.Usec, waited.Between.Timed(), who))
+		if waited, ok := pod.GrowthOf(g, memoryStalls[kind]); ok {
+			share = waited.Share()
+			s.over = "of " + waited.Between.Timed()
+			e = pod.FileEvidence(g.File("memory.pressure"), kind+" total", fmt.Sprint(line.Total), fmt.Sprintf("+%d µs in %s: %s waited for memory", waited.Usec, waited.Between.Timed(), who))
 			quoted = append([]report.Evidence{e}, waited.Between.Evidence(waited.Meter.Series)...)
 		}
 		if kind == "some" {
@@ -159,11 +160,11 @@ func pressureLine(p cgroup.Pressure, kind string) *cgroup.PressureLine {
 func (s stall) most() float64 { return max(s.some, s.full) }
 
 // limitOfGroup raises the limit of a container's or the pod's cgroup.
-func limitOfGroup(c *facts.Pod, m memcg.Group, need memsize.Need) (check.Remedy, bool) {
-	for _, k := range c.Containers() {
-		if k.Name == m.Container {
-			return memsize.RaiseLimit(c, k, false, need)
+func limitOfGroup(pod *facts.Pod, group memcg.Group, need memsize.Need) (check.Remedy, bool) {
+	for _, container := range pod.Containers() {
+		if container.Name == group.Container {
+			return memsize.RaiseLimit(pod, container, false, need)
 		}
 	}
-	return memsize.RaiseLimit(c, facts.Container{}, true, need)
+	return memsize.RaiseLimit(pod, facts.Container{}, true, need)
 }

@@ -92,9 +92,10 @@ func allocatableFinding(n *facts.Node, events memcg.Events, kills []nodeKill) ch
 
 // sameGroup compares a cgroup path in the kernel log with one in the tree. The log has a prefix if the node is a container.
 func sameGroup(logged, path string) bool {
-	a, b := cgroup.ParsePath(logged), cgroup.ParsePath(path)
-	samePlace := a.Level == b.Level && a.QOS == b.QOS && a.PodUID == b.PodUID
-	return samePlace && a.Nested == b.Nested && a.Level != cgroup.Other
+	pathInfo := cgroup.ParsePath(logged)
+	info := cgroup.ParsePath(path)
+	samePlace := pathInfo.Level == info.Level && pathInfo.QOS == info.QOS && pathInfo.PodUID == info.PodUID
+	return samePlace && pathInfo.Nested == info.Nested && pathInfo.Level != cgroup.Other
 }
 
 // allocatableArithmetic derives the limit of kubepods.

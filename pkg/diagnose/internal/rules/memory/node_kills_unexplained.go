@@ -29,7 +29,8 @@ func nodeKillsUnexplained(n *facts.Node) []check.Finding {
 	if !isOwnLog(n, log) && !mayBeOwnLog(n, log) {
 		return nil
 	}
-	last, kills := log.Kills[len(log.Kills)-1], check.Plural(len(log.Kills), "OOM kill")
+	last := log.Kills[len(log.Kills)-1]
+	kills := check.Plural(len(log.Kills), "OOM kill")
 	f := check.NewFinding(report.OOMCauseUnproven, report.Likely, n.Subject(),
 		"The kernel log has "+kills+" but not the lines that show whether a limit was reached or the node ran out of memory.")
 	f.Headline = kills + ", either at a memory limit or because the node ran out of memory"

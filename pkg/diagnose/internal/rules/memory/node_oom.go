@@ -111,8 +111,10 @@ func killsAbovePods(n *facts.Node) (out aboveKills) {
 	}
 	ownLog := isOwnLog(n, log)
 	events := n.EventsOf(n.IsNodeEvent, "SystemOOM")
-	stands, holds := map[string]bool{}, holdsPods(n, log)
-	above, foreign := 0, 0
+	stands := map[string]bool{}
+	holds := holdsPods(n, log)
+	above := 0
+	foreign := 0
 	for i, k := range log.Kills {
 		if group, ok := reservationMet(n, k); ok && (ownLog || mayBeOwnLog(n, log)) {
 			k.OOMMemcg = group
@@ -131,7 +133,7 @@ func killsAbovePods(n *facts.Node) (out aboveKills) {
 		if kill.victim.Unknown && i >= len(log.Kills)-maxAttributed {
 			if o, ok := likelyOwner(n, k); ok {
 				kill.likelyOf = ", most likely in " + o.Whose()
-				fits = fits || isGlobal && endedBySIGKILL(o)
+				fits = fits || (isGlobal && endedBySIGKILL(o))
 			}
 		}
 		uid := kill.victim.PodUID
@@ -282,7 +284,7 @@ func globalOOM(n *facts.Node, kills []nodeKill, explained bool) []check.Finding 
 			Summary: fmt.Sprintf("Run fewer OOM-protected pods on the node: processes with oom_score_adj %d (Guaranteed and critical pods) used %s. Check that their pods still exist.", spared.adj, check.Bytes(spared.bytes)),
 		}}, f.Remedies...)
 	}
-	if last.Task == "" || len(last.Tasks) == 0 && len(limitHolder(n, largest.Kill)) == 0 && nodepressure.MayEvictOn(n, nodepressure.SignalMemory) {
+	if last.Task == "" || (len(last.Tasks) == 0 && len(limitHolder(n, largest.Kill)) == 0 && nodepressure.MayEvictOn(n, nodepressure.SignalMemory)) {
 		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Find the largest consumer in the kernel's full OOM report and limit it.", Steps: nodefix.ReadOOMKills(n)}, check.Instead("If no process is too large, add node memory and set systemReserved."))
 	}
 	describeUnfreed(n, last.Kill, &f)
@@ -368,17 +370,17 @@ func sparedMost(k kernlog.Kill) (sparedTasks, bool) {
 // victimOf explains the newest victim that can be explained.
 func victimOf(n *facts.Node, f *check.Finding, kills []nodeKill) []report.Evidence {
 	for _, k := range slices.Backward(kills) {
-		t, ok := choiceOf(n, k.Kill)
+		choice, ok := choiceOf(n, k.Kill)
 		if !ok {
 			continue
 		}
-		why := t.Why()
+		why := choice.Why()
 		if why == "" {
 			return nil
 		}
 		f.Summary += "; " + why
-		f.Arithmetic = joinText(f.Arithmetic, t.Points())
-		return t.Evidence(k.Kill)
+		f.Arithmetic = joinText(f.Arithmetic, choice.Points())
+		return choice.Evidence(k.Kill)
 	}
 	return nil
 }

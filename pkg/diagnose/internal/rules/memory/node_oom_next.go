@@ -27,12 +27,12 @@ func nodeOOMNext(n *facts.Node) []check.Finding {
 }
 
 // podOOMNext says it on the report of the pod that would be hit.
-func podOOMNext(c *facts.Pod) []check.Finding {
-	q, ok := rankForOOM(c.Node)
-	if !ok || q.processes[0].PodUID != c.UID {
+func podOOMNext(pod *facts.Pod) []check.Finding {
+	q, ok := rankForOOM(pod.Node)
+	if !ok || q.processes[0].PodUID != pod.UID {
 		return nil
 	}
-	return []check.Finding{oomNextFinding(c.Node, q)}
+	return []check.Finding{oomNextFinding(pod.Node, q)}
 }
 
 func oomNextFinding(n *facts.Node, q oomQueue) check.Finding {
@@ -57,27 +57,27 @@ func oomNextFinding(n *facts.Node, q oomQueue) check.Finding {
 	}
 	seen := map[string]bool{first.Scope: first.Scope != ""}
 	shown := 1
-	for i, p := range q.processes {
+	for i, inQueue := range q.processes {
 		if shown == rows {
 			break
 		}
-		if p.Scope != "" && seen[p.Scope] {
+		if inQueue.Scope != "" && seen[inQueue.Scope] {
 			continue // one process stands for its container
 		}
-		seen[p.Scope] = true
+		seen[inQueue.Scope] = true
 		if i > 0 {
 			shown++
-			f.Because = append(f.Because, oomRow(n, q, p, i+1))
+			f.Because = append(f.Because, oomRow(n, q, inQueue, i+1))
 		}
 	}
 	f.Arithmetic = fmt.Sprintf("pages = (%d + %d) kB / %d = %d; points = rss + swap + page tables / %d + oom_score_adj × (pages / 1000) = %s",
 		q.mem["MemTotal"]/1024, q.mem["SwapTotal"]/1024, first.task.PageBytes/1024, q.total, first.task.PageBytes, first.task.Arithmetic(q.total))
 	if first.Pod != nil && first.Container != "" {
-		c := facts.NewPod(n, first.Pod)
-		if adj, arithmetic, err := c.OOMScoreAdj(first.Container); err == nil && adj == first.OOMScoreAdj {
+		pod := facts.NewPod(n, first.Pod)
+		if adj, arithmetic, err := pod.OOMScoreAdj(first.Container); err == nil && adj == first.OOMScoreAdj {
 			f.Arithmetic += "; oom_score_adj from the kubelet: " + arithmetic
 		}
-		if g, ok := c.ContainerGroup(first.Container); ok {
+		if g, ok := pod.ContainerGroup(first.Container); ok {
 			if group, err := g.MemoryOOMGroup(); err == nil && group {
 				f.Because = append(f.Because, n.FileEvidence(g.File("memory.oom.group"), "", "1", "all processes in the container are killed together"))
 			}

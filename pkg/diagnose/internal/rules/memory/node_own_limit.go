@@ -31,7 +31,7 @@ func ownLimitOf(k kernlog.Kill) (ownLimit, bool) {
 }
 
 // findOwnLimit returns the node's own limit if a container was killed at it, by the kernel log or the counters above the pods.
-func findOwnLimit(c *facts.Pod, v oomVerdict) (ownLimit, bool) {
+func findOwnLimit(pod *facts.Pod, v oomVerdict) (ownLimit, bool) {
 	if v.limit != limitAbovePods {
 		return ownLimit{}, false
 	}
@@ -40,7 +40,7 @@ func findOwnLimit(c *facts.Pod, v oomVerdict) (ownLimit, bool) {
 			return l, true
 		}
 	}
-	for _, e := range oomOf(c).Above {
+	for _, e := range oomOf(pod).Above {
 		if oom, ok := e.LocalCount("oom"); ok && oom > 0 && cgroup.ParsePath(e.Group.Path).Level == cgroup.Other {
 			l := ownLimit{group: e.Group.Path}
 			if limit, err := e.Group.MemoryMax(); err == nil && !limit.Max {

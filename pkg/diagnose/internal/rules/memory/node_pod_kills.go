@@ -40,7 +40,8 @@ func nodePodKills(n *facts.Node) []check.Finding {
 	if len(kills) == 0 {
 		return nil
 	}
-	last, count := kills[len(kills)-1], 0
+	last := kills[len(kills)-1]
+	count := 0
 	for _, k := range kills {
 		count += max(k.times, 1)
 	}
@@ -63,7 +64,8 @@ func nodePodKills(n *facts.Node) []check.Finding {
 		f.Headline += " since " + n.Clocks([]time.Time{first.at})
 	}
 	if anonymous {
-		f.State, f.Headline = "OOM-killed", check.Plural(count, "OOM kill")+" at memory limits, not from a node memory shortage"
+		f.State = "OOM-killed"
+		f.Headline = check.Plural(count, "OOM kill") + " at memory limits, not from a node memory shortage"
 		if count == 1 && !strings.Contains(last.task, " ") {
 			f.Headline = check.Headline(last.task + " hit a memory limit; the node did not run out of memory")
 		}
@@ -146,7 +148,8 @@ func limitKills(n *facts.Node) []limitKill {
 				kill.at = k.Time.Wall
 			}
 			if victim.Pod != nil {
-				kill.who, kill.explain = victim.Whose(), change.ExplainPod(victim.Pod.Namespace, victim.Pod.Name)
+				kill.who = victim.Whose()
+				kill.explain = change.ExplainPod(victim.Pod.Namespace, victim.Pod.Name)
 			} else if i >= len(log.Kills)-maxAttributed {
 				nameVictim(n, &kill, k)
 			}
@@ -173,16 +176,19 @@ func nameVictim(n *facts.Node, kill *limitKill, k kernlog.Kill) {
 		kill.who = "the pod with UID " + uid
 		kill.explain = change.Inspect("", "get", "pods", "-A", "--field-selector", "spec.nodeName="+n.Name, "-o", "custom-columns=UID:.metadata.uid,NAMESPACE:.metadata.namespace,NAME:.metadata.name")
 		if n.PodsErr == nil && len(n.Pods) > 0 {
-			kill.who, kill.gone = "a deleted pod", uid
+			kill.who = "a deleted pod"
+			kill.gone = uid
 		}
 		return
 	}
 	if ended := oomEnds(n, kill.at); len(ended) > 0 {
-		kill.who, kill.explain = ended[0].Whose(), change.ExplainPod(ended[0].Pod.Namespace, ended[0].Pod.Name)
+		kill.who = ended[0].Whose()
+		kill.explain = change.ExplainPod(ended[0].Pod.Namespace, ended[0].Pod.Name)
 		return
 	}
 	if o, ok := likelyOwner(n, k); ok {
-		kill.who, kill.explain = o.Whose()+" (most likely)", change.ExplainPod(o.Pod.Namespace, o.Pod.Name)
+		kill.who = o.Whose() + " (most likely)"
+		kill.explain = change.ExplainPod(o.Pod.Namespace, o.Pod.Name)
 	}
 }
 

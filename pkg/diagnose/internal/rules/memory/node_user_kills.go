@@ -24,7 +24,7 @@ func nodeUserKills(n *facts.Node) []check.Finding {
 	var order []kernlog.Killer
 	for _, k := range n.UserKills() {
 		of := byKiller[k.Killer]
-		if slices.ContainsFunc(of[max(0, len(of)-maxAttributed):], func(o facts.UserKill) bool { return sameKill(o, k) }) {
+		if slices.ContainsFunc(of[max(0, len(of)-maxAttributed):], func(userKill facts.UserKill) bool { return sameKill(userKill, k) }) {
 			continue
 		}
 		if len(of) == 0 {
@@ -60,7 +60,8 @@ func userKillsFinding(n *facts.Node, killer kernlog.Killer, kills []facts.UserKi
 		"%s killed processes on the node %s, most recently because of %s. It runs in user space and does not depend on a memory limit; pod status shows only exit code 137 or 143.", killer, check.Plural(len(kills), "time"), cause))
 	f.CapCause(provenIf(last.Cause != ""))
 	f.Harm = float64(len(kills))
-	f.Reason, f.State = killers[killer].reason, "lost processes"
+	f.Reason = killers[killer].reason
+	f.State = "lost processes"
 	f.Headline = fmt.Sprintf("%s by %s, not at a pod memory limit", check.Plural(len(kills), "kill"), killer)
 	text := userVictim(n, last)
 	if last.Time.HasWall {

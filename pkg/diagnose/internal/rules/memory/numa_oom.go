@@ -32,7 +32,8 @@ func numaOOMOf(n *facts.Node, k kernlog.Kill) numaOOM {
 		o.restricted = "process " + quoteName(k.InvokedBy)
 	}
 	if k.Constraint == kernlog.ConstraintMemoryPolicy {
-		o.reason, o.nodes = reasonMemoryPolicy, "NUMA "+nodesText(k.Nodemask)
+		o.reason = reasonMemoryPolicy
+		o.nodes = "NUMA " + nodesText(k.Nodemask)
 		return o
 	}
 	id, _, inContainer := cgroup.ParseContainerDir(k.InvokedIn)
@@ -40,7 +41,8 @@ func numaOOMOf(n *facts.Node, k kernlog.Kill) numaOOM {
 		return o
 	}
 	if k.TaskMemcg != "" && cgroup.ParsePath(k.TaskMemcg).ContainerID != id {
-		o.reason, o.restricted = reasonPinnedNeighbor, "another container"
+		o.reason = reasonPinnedNeighbor
+		o.restricted = "another container"
 	}
 	for _, pod := range podsByUID(n) {
 		for _, c := range facts.ContainersOf(pod) {
@@ -91,7 +93,9 @@ func numaOOMOfNode(n *facts.Node, kills []nodeKill) []check.Finding {
 	o := numaOOMOf(n, last.Kill)
 	summary := fmt.Sprintf("The kernel log has %s on full NUMA nodes. The latest victim was %s of %s. %s.", check.Plural(len(kills), "OOM kill"), last.process(), last.victim.Whose(), o.cause())
 	f := check.NewFinding(report.NUMAConstrainedOOM, confidenceOf(kills), n.Subject(), summary, killEvidence(podKill{Kill: last.Kill}, o.headline()))
-	f.Reason, f.Headline, f.Remedies = o.reason, o.headline(), o.remedies()
+	f.Reason = o.reason
+	f.Headline = o.headline()
+	f.Remedies = o.remedies()
 	f.Figures = []report.Figure{report.FigureCause.Row(o.cause()), {Name: "victim", Text: last.victimText()}}
 	return []check.Finding{f}
 }

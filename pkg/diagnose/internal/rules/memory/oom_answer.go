@@ -13,37 +13,37 @@ import (
 )
 
 // oomHeadline says how often, and at whose limit.
-func oomHeadline(c *facts.Pod, v oomVerdict) string {
+func oomHeadline(pod *facts.Pod, v oomVerdict) string {
 	if v.line != nil && v.confidence == report.Possible {
-		return "possibly " + oomHow(c, v)
+		return "possibly " + oomHow(pod, v)
 	}
-	return oomHow(c, v)
+	return oomHow(pod, v)
 }
 
-func oomHow(c *facts.Pod, v oomVerdict) string {
+func oomHow(pod *facts.Pod, v oomVerdict) string {
 	size := ""
-	if bytes := metLimit(c, v); bytes > 0 {
-		size = asWritten(c, v.container, bytes) + " "
+	if bytes := metLimit(pod, v); bytes > 0 {
+		size = asWritten(pod, v.container, bytes) + " "
 	}
 	switch v.limit {
 	case limitContainer:
-		_, whose := c.LimitField(v.container.Name, corev1.ResourceMemory)
+		_, whose := pod.LimitField(v.container.Name, corev1.ResourceMemory)
 		switch whose {
 		case facts.OwnLimit:
-			return killedAt(c, v, "its "+size+"memory limit")
+			return killedAt(pod, v, "its "+size+"memory limit")
 		case facts.DefaultLimit:
-			return killedAt(c, v, "the LimitRange's default "+size+"memory limit")
+			return killedAt(pod, v, "the LimitRange's default "+size+"memory limit")
 		}
-		return killedAt(c, v, "the pod's "+size+"memory limit")
+		return killedAt(pod, v, "the pod's "+size+"memory limit")
 	case limitPod:
-		return killedAt(c, v, "the pod's "+size+"memory limit")
+		return killedAt(pod, v, "the pod's "+size+"memory limit")
 	case limitAllocatable:
 		return "the node's pods together hit the " + size + "allocatable memory limit"
 	case limitNode, limitAbovePods:
 		if low, ok := v.lowMemory(); ok {
 			return lowMemoryHeadline("the node's", low)
 		}
-		if l, ok := findOwnLimit(c, v); ok {
+		if l, ok := findOwnLimit(pod, v); ok {
 			return "the node " + l.met()
 		}
 		if v.earlier && v.mayBeOfLastRun() {
@@ -53,41 +53,42 @@ func oomHow(c *facts.Pod, v oomVerdict) string {
 			return "the node ran out of memory during an earlier run"
 		}
 		onlyStatus := len(v.because) <= 1 && !v.logged()
-		if hasNoLimit(c, v.container) && onlyStatus {
+		if hasNoLimit(pod, v.container) && onlyStatus {
 			return "most likely the node ran out of memory; the container has no limit"
 		}
-		if _, other := largerThanVictim(c, v); hasNoLimit(c, v.container) && !other {
+		if _, other := largerThanVictim(pod, v); hasNoLimit(pod, v.container) && !other {
 			return "the node ran out of memory, and the container has no memory limit"
 		}
 		return "the node ran out of memory"
 	case limitNUMA:
-		return numaOOMOf(c.Node, v.last()).headline()
+		return numaOOMOf(pod.Node, v.last()).headline()
 	}
 	return "the available data does not show which memory limit was reached"
 }
 
 // killedAt says what a container lost at a limit, and how often.
-func killedAt(c *facts.Pod, v oomVerdict, limit string) string {
-	k, end := v.container, v.container.End()
-	n := killsInHeadline(c, v)
-	firstRun := end == nil && k.Running() && k.Status.RestartCount == 0
-	inferred := v.confidence == report.Likely && !v.logged() && c.GroupsErr != nil
+func killedAt(pod *facts.Pod, v oomVerdict, limit string) string {
+	container := v.container
+	end := v.container.End()
+	n := killsInHeadline(pod, v)
+	firstRun := end == nil && container.Running() && container.Status.RestartCount == 0
+	inferred := v.confidence == report.Likely && !v.logged() && pod.GroupsErr != nil
 	switch {
 	case v.earlier && v.mayBeOfLastRun():
 		return "lost a process at " + limit
 	case v.earlier:
 		return "hit " + limit + " in an earlier run"
-	case livesOn(c, v):
-		return "lost " + killsText(lostProcesses(c, k)) + " at " + limit
+	case livesOn(pod, v):
+		return "lost " + killsText(lostProcesses(pod, container)) + " at " + limit
 	case n > 0:
 		text := fmt.Sprintf("hit %s %d times", limit, n)
-		if processes := oomOf(c).Slice.OOMKilledProcesses(); processes != nil && *processes > n && len(oomVictims(c, oomOf(c))) == 1 { // each took several
+		if processes := oomOf(pod).Slice.OOMKilledProcesses(); processes != nil && *processes > n && len(oomVictims(pod, oomOf(pod))) == 1 { // each took several
 			text += ", killing " + killsText(*processes)
 		}
 		return text
-	case end != nil && end.ExitCode != exits.SIGKILL && !k.Running():
+	case end != nil && end.ExitCode != exits.SIGKILL && !container.Running():
 		return "lost a process at " + limit
-	case firstRun && c.GroupsErr != nil && !c.KilledSinceStatus(k):
+	case firstRun && pod.GroupsErr != nil && !pod.KilledSinceStatus(container):
 		return "still running, but lost a process at " + limit
 	case inferred:
 		return "most likely hit " + limit
@@ -96,9 +97,9 @@ func killedAt(c *facts.Pod, v oomVerdict, limit string) string {
 }
 
 // killsInHeadline is the number of times that the container was killed at its own or its pod's limit, if that is known and more than one.
-func killsInHeadline(c *facts.Pod, v oomVerdict) uint64 {
-	endedAtOwnLimit := (v.limit == limitContainer || v.limit == limitPod) && !v.earlier && !livesOn(c, v)
-	if n, counted := deaths(c, v); endedAtOwnLimit && counted && n > 1 {
+func killsInHeadline(pod *facts.Pod, v oomVerdict) uint64 {
+	endedAtOwnLimit := (v.limit == limitContainer || v.limit == limitPod) && !v.earlier && !livesOn(pod, v)
+	if n, counted := deaths(pod, v); endedAtOwnLimit && counted && n > 1 {
 		return n
 	}
 	return 0
@@ -117,10 +118,10 @@ func (v oomVerdict) mayBeOfLastRun() bool {
 }
 
 // asWritten is a limit as the pod's spec has it, if it does.
-func asWritten(c *facts.Pod, k facts.Container, bytes uint64) string {
-	lists := []corev1.ResourceList{k.Resources.Limits}
-	if c.Object.Spec.Resources != nil {
-		lists = append(lists, c.Object.Spec.Resources.Limits)
+func asWritten(pod *facts.Pod, container facts.Container, bytes uint64) string {
+	lists := []corev1.ResourceList{container.Resources.Limits}
+	if pod.Object.Spec.Resources != nil {
+		lists = append(lists, pod.Object.Spec.Resources.Limits)
 	}
 	for _, list := range lists {
 		if q := list.Memory(); !q.IsZero() && memcg.PageFloor(uint64(q.Value())) == bytes {
@@ -131,13 +132,13 @@ func asWritten(c *facts.Pod, k facts.Container, bytes uint64) string {
 }
 
 // metLimit is the size of the limit that was met, 0 where it is not known.
-func metLimit(c *facts.Pod, v oomVerdict) uint64 {
+func metLimit(pod *facts.Pod, v oomVerdict) uint64 {
 	if n := len(v.kills); n > 0 && v.kills[n-1].limitBytes() > 0 {
 		return v.kills[n-1].limitBytes()
 	}
 	switch v.limit {
 	case limitContainer:
-		if resizedSinceKill(c, v) {
+		if resizedSinceKill(pod, v) {
 			return pendingFrom(v.container)
 		}
 		if own := memcg.ContainerLimits(v.container); len(own) > 0 {
@@ -145,7 +146,7 @@ func metLimit(c *facts.Pod, v oomVerdict) uint64 {
 		}
 		fallthrough
 	case limitPod:
-		limit, _ := c.MemoryLimit()
+		limit, _ := pod.MemoryLimit()
 		return limit
 	}
 	return 0
@@ -153,8 +154,8 @@ func metLimit(c *facts.Pod, v oomVerdict) uint64 {
 
 // deaths counts the container's kills at the limit that it hit last. The counters are the pod's, so the count is unknown if they
 // include kills at other limits, or if several containers were killed and their exits do not add up to the kills.
-func deaths(c *facts.Pod, v oomVerdict) (uint64, bool) {
-	e := oomOf(c)
+func deaths(pod *facts.Pod, v oomVerdict) (uint64, bool) {
+	e := oomOf(pod)
 	ooms, okO := e.Slice.SubtreeCount("oom")
 	kills, okK := e.Slice.SubtreeCount("oom_kill")
 	if groups, ok := e.Slice.SubtreeCount("oom_group_kill"); ok && groups > 0 {
@@ -163,10 +164,10 @@ func deaths(c *facts.Pod, v oomVerdict) (uint64, bool) {
 	if counted := okO && okK; !counted || kills == 0 || kills > ooms {
 		return 0, false
 	}
-	if victims := oomVictims(c, e); len(victims) != 1 {
+	if victims := oomVictims(pod, e); len(victims) != 1 {
 		all := uint64(0)
-		for _, k := range victims {
-			all += endings(k)
+		for _, container := range victims {
+			all += endings(container)
 		}
 		if all != kills {
 			return 0, false
@@ -174,7 +175,7 @@ func deaths(c *facts.Pod, v oomVerdict) (uint64, bool) {
 		kills = endings(v.container)
 	}
 	for _, k := range v.kills {
-		if limit := k.limitBytes(); limit > 0 && limit != metLimit(c, v) {
+		if limit := k.limitBytes(); limit > 0 && limit != metLimit(pod, v) {
 			return 0, false // it was resized between them
 		}
 	}
@@ -183,25 +184,25 @@ func deaths(c *facts.Pod, v oomVerdict) (uint64, bool) {
 
 // timesKilled is the best count of a container's OOM kills that any source has. A status shows only the last exit, so its restarts
 // stand in where that was a kill.
-func timesKilled(c *facts.Pod, v oomVerdict) uint64 {
-	if n, counted := deaths(c, v); counted {
+func timesKilled(pod *facts.Pod, v oomVerdict) uint64 {
+	if n, counted := deaths(pod, v); counted {
 		return n
 	}
-	k := v.container
-	n := max(1, uint64(len(v.kills)), lostProcesses(c, k))
-	if end := k.End(); end != nil && end.Reason == facts.ReasonOOMKilled {
-		return max(n, endings(k))
+	container := v.container
+	n := max(1, uint64(len(v.kills)), lostProcesses(pod, container))
+	if end := container.End(); end != nil && end.Reason == facts.ReasonOOMKilled {
+		return max(n, endings(container))
 	}
 	return n
 }
 
 // endings counts how often a container ended.
-func endings(k facts.Container) uint64 {
-	if k.Status == nil {
+func endings(container facts.Container) uint64 {
+	if container.Status == nil {
 		return 0
 	}
-	n := uint64(max(k.Status.RestartCount, 0))
-	if k.End() != nil && !k.Running() {
+	n := uint64(max(container.Status.RestartCount, 0))
+	if container.End() != nil && !container.Running() {
 		n++
 	}
 	return n

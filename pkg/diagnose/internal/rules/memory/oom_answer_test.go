@@ -28,8 +28,8 @@ func TestClocks(t *testing.T) {
 		"2026-11-30 07:05:00": "2026-11-29 23:58  2026-11-30 06:44  07:00 UTC",
 		"2026-12-01 07:05:00": "2026-11-29 23:58  2026-11-30 06:44  07:00 UTC",
 	} {
-		c := &facts.Pod{Node: &facts.Node{At: at(now)}}
-		if got := c.Clocks(kills); got != want {
+		pod := &facts.Pod{Node: &facts.Node{At: at(now)}}
+		if got := pod.Clocks(kills); got != want {
 			t.Errorf("at %s: %q, want %q", now, got, want)
 		}
 	}

@@ -16,9 +16,9 @@ import (
 )
 
 // peak is the peak usage of the pod's cgroup, from the kubelet's metrics. Unlike a container's counters, it survives restarts.
-func peak(c *facts.Pod) (uint64, report.Evidence, bool) {
-	g, measured := inuse.CadvisorCounters(c, "")
-	peak, whole := kubeletstats.Whole(g.Peak)
+func peak(pod *facts.Pod) (uint64, report.Evidence, bool) {
+	counters, measured := inuse.CadvisorCounters(pod, "")
+	peak, whole := kubeletstats.Whole(counters.Peak)
 	return peak, report.Evidence{Source: facts.CadvisorSource, Field: kubeletstats.Peak, Value: fmt.Sprint(peak), Means: "peak memory usage of the pod's cgroup"}, measured && whole && peak > 0
 }
 
@@ -26,18 +26,18 @@ func peak(c *facts.Pod) (uint64, report.Evidence, bool) {
 const atLimit = 0.99
 
 // peakAtLimit reports whether the pod has met its limit. Page cache does so too, without a kill.
-func peakAtLimit(c *facts.Pod) (report.Evidence, bool) {
-	peak, e, ok := peak(c)
-	limit, limited := c.MemoryLimit()
+func peakAtLimit(pod *facts.Pod) (report.Evidence, bool) {
+	peak, e, ok := peak(pod)
+	limit, limited := pod.MemoryLimit()
 	hasLimit := limited && limit > 0
 	return e, ok && hasLimit && float64(peak) >= atLimit*float64(limit)
 }
 
 // peakBelowLimit reports that the whole pod never used as much as this container's limit. A cgroup that was recreated by a reboot,
 // or a limit that was raised in place, would look the same.
-func peakBelowLimit(c *facts.Pod, k facts.Container) (report.Figure, report.Evidence, bool) {
-	peak, e, ok := peak(c)
-	own := memcg.ContainerLimits(k)
+func peakBelowLimit(pod *facts.Pod, container facts.Container) (report.Figure, report.Evidence, bool) {
+	peak, e, ok := peak(pod)
+	own := memcg.ContainerLimits(container)
 	if !ok || len(own) == 0 || float64(peak) >= nearLimit*float64(slices.Min(own)) {
 		return report.Figure{}, e, false
 	}
@@ -45,29 +45,31 @@ func peakBelowLimit(c *facts.Pod, k facts.Container) (report.Figure, report.Evid
 }
 
 // endedAtPeak reports whether a container exited by SIGKILL in a pod whose peak reached its limit, and nothing else explains it.
-func endedAtPeak(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) bool {
-	e := oomOf(c)
+func endedAtPeak(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) bool {
+	e := oomOf(pod)
 	if _, counted := e.Slice.SubtreeCount("oom_kill"); counted || end.ExitCode != exits.SIGKILL || end.Reason != "Error" {
 		return false
 	}
-	if e.logWouldShow(end) || maybeStopped(c, k) {
+	if e.logWouldShow(end) || maybeStopped(pod, container) {
 		return false
 	}
-	_, met := peakAtLimit(c)
-	_, found := whoKilled(c, k, end)
-	_, short := nodeShort(c, end)
+	_, met := peakAtLimit(pod)
+	_, found := whoKilled(pod, container, end)
+	_, short := nodeShort(pod, end)
 	otherCause := found || short
-	return met && !otherCause && !killedByOOMD(c, k, end)
+	return met && !otherCause && !killedByOOMD(pod, container, end)
 }
 
 // limitFromPeak takes the limit from the peak, where no counter of kills was read.
-func limitFromPeak(c *facts.Pod, v *oomVerdict) bool {
-	e, met := peakAtLimit(c)
+func limitFromPeak(pod *facts.Pod, v *oomVerdict) bool {
+	e, met := peakAtLimit(pod)
 	if !met {
 		return false
 	}
-	v.limit, v.confidence, v.why = limitPod, report.Likely, "peak usage equals the pod's limit"
-	if len(memcg.ContainerLimits(v.container)) > 0 && c.Object.Spec.Resources == nil {
+	v.limit = limitPod
+	v.confidence = report.Likely
+	v.why = "peak usage equals the pod's limit"
+	if len(memcg.ContainerLimits(v.container)) > 0 && pod.Object.Spec.Resources == nil {
 		v.limit = limitContainer // the pod's is the sum of such limits
 	}
 	v.because = append(v.because, e)

@@ -18,7 +18,7 @@ import (
 )
 
 // othersKilled names the other containers that were killed at the pod's limit, where the victim need not be the one that grew.
-func othersKilled(c *facts.Pod, v oomVerdict, all []oomVerdict) (report.Figure, bool) {
+func othersKilled(pod *facts.Pod, v oomVerdict, all []oomVerdict) (report.Figure, bool) {
 	const maxShown = 3
 	var parts []string
 	for _, o := range all {
@@ -26,11 +26,11 @@ func othersKilled(c *facts.Pod, v oomVerdict, all []oomVerdict) (report.Figure, 
 			continue
 		}
 		text := "container " + o.container.Name
-		if n, ok := deaths(c, o); ok {
+		if n, ok := deaths(pod, o); ok {
 			text += " was killed " + check.Times(n)
 		}
 		if end := o.container.End(); end != nil && !end.FinishedAt.IsZero() {
-			text += ", last " + c.Clocks([]time.Time{end.FinishedAt.Time})
+			text += ", last " + pod.Clocks([]time.Time{end.FinishedAt.Time})
 		}
 		parts = append(parts, text)
 	}
@@ -41,16 +41,16 @@ func othersKilled(c *facts.Pod, v oomVerdict, all []oomVerdict) (report.Figure, 
 }
 
 // oomFigures are what filled the memory, when it was killed and how long it lived.
-func oomFigures(c *facts.Pod, v oomVerdict) []report.Figure {
+func oomFigures(pod *facts.Pod, v oomVerdict) []report.Figure {
 	var out []report.Figure
-	fill, filled := fillFigure(c, v)
+	fill, filled := fillFigure(pod, v)
 	if filled {
 		out = append(out, fill)
 	}
-	if swapped := v.swapped(); swapped > metLimit(c, v)/10 {
+	if swapped := v.swapped(); swapped > metLimit(pod, v)/10 {
 		out = append(out, report.Figure{Name: "swap", Text: check.Bytes(swapped) + " more was swapped out"})
 	}
-	if text := killTimes(c, v); text != "" {
+	if text := killTimes(pod, v); text != "" {
 		out = append(out, report.FigureKilled.Row(text))
 	}
 	if end := v.container.End(); v.earlier && end != nil {
@@ -63,23 +63,23 @@ func oomFigures(c *facts.Pod, v oomVerdict) []report.Figure {
 		}
 		out = append(out, report.FigureNote.Row(text))
 	}
-	if life := lifeOf(c, v); life > 0 {
+	if life := lifeOf(pod, v); life > 0 {
 		out = append(out, report.FigureUptime.Row(check.Duration(life)+" in the last run"))
 	}
-	if text := runningSinceKill(c, v); text != "" {
+	if text := runningSinceKill(pod, v); text != "" {
 		out = append(out, report.FigureNote.Row(text))
 	}
-	if v.container.Init && !v.container.Sidecar && c.Object.Status.Phase == corev1.PodPending {
+	if v.container.Init && !v.container.Sidecar && pod.Object.Status.Phase == corev1.PodPending {
 		waits := report.FigureNote.Row("the other containers start only after this init container succeeds")
-		if c.Object.Spec.RestartPolicy == corev1.RestartPolicyNever {
+		if pod.Object.Spec.RestartPolicy == corev1.RestartPolicyNever {
 			waits = report.FigureNote.Row("restartPolicy Never prevents a restart, so the pod must be recreated")
 		}
 		out = append(out, waits)
 	}
-	if others := survivorText(c, v); others != "" {
+	if others := survivorText(pod, v); others != "" {
 		out = append(out, report.FigureNote.Row("restartPolicy Never prevents a restart, and the pod stays Running while "+others))
 	}
-	if livesOn(c, v) {
+	if livesOn(pod, v) {
 		out = append(out, report.FigureNote.Row("the last kill did not end the main process"))
 	}
 	// A victim that held almost nothing, such as pause, says nothing about the usage.
@@ -90,31 +90,31 @@ func oomFigures(c *facts.Pod, v oomVerdict) []report.Figure {
 }
 
 // runningSinceKill describes a container that has run for days since its last kill, "" for any other.
-func runningSinceKill(c *facts.Pod, v oomVerdict) string {
+func runningSinceKill(pod *facts.Pod, v oomVerdict) string {
 	const long = 48 * time.Hour
 	end := v.container.End()
-	if !v.container.Running() || livesOn(c, v) {
+	if !v.container.Running() || livesOn(pod, v) {
 		return ""
 	}
 	if end == nil || end.FinishedAt.IsZero() || v.container.Status.State.Running.StartedAt.IsZero() {
 		return ""
 	}
-	if runs := c.At.Sub(v.container.Status.State.Running.StartedAt.Time); runs > long {
+	if runs := pod.At.Sub(v.container.Status.State.Running.StartedAt.Time); runs > long {
 		return fmt.Sprintf("running for %s without another OOM kill", check.Duration(runs))
 	}
 	return ""
 }
 
 // survivorText names a container that keeps the pod Running although the killed one is not restarted, "" for none.
-func survivorText(c *facts.Pod, v oomVerdict) string {
-	runsWithoutRestarts := c.Object.Spec.RestartPolicy == corev1.RestartPolicyNever && c.Object.Status.Phase == corev1.PodRunning
+func survivorText(pod *facts.Pod, v oomVerdict) string {
+	runsWithoutRestarts := pod.Object.Spec.RestartPolicy == corev1.RestartPolicyNever && pod.Object.Status.Phase == corev1.PodRunning
 	terminated := v.container.Status != nil && v.container.Status.State.Terminated != nil
 	if !runsWithoutRestarts || v.container.Init || !terminated {
 		return ""
 	}
-	for _, k := range c.Containers() {
-		if !k.Init && k.Running() {
-			return k.Name + " runs"
+	for _, container := range pod.Containers() {
+		if !container.Init && container.Running() {
+			return container.Name + " runs"
 		}
 	}
 	return ""
@@ -124,11 +124,11 @@ func survivorText(c *facts.Pod, v oomVerdict) string {
 const tmpfsText = "tmpfs and shared memory"
 
 // fillOf is the memory.stat of the last kill, or the present one if that is mostly tmpfs, which outlives its writer.
-func fillOf(c *facts.Pod, v oomVerdict) (fill, bool) {
+func fillOf(pod *facts.Pod, v oomVerdict) (fill, bool) {
 	if v.limit != limitContainer && v.limit != limitPod {
 		return fill{}, false
 	}
-	for _, f := range fillsOf(c) {
+	for _, f := range fillsOf(pod) {
 		describesKill := f.group == nil || f.shmem > f.total/2
 		if f.subject == v.container.Name && f.limit > 0 && describesKill {
 			return f, true
@@ -138,18 +138,20 @@ func fillOf(c *facts.Pod, v oomVerdict) (fill, bool) {
 }
 
 // fillFigure is the largest part of it.
-func fillFigure(c *facts.Pod, v oomVerdict) (report.Figure, bool) {
-	f, ok := fillOf(c, v)
+func fillFigure(pod *facts.Pod, v oomVerdict) (report.Figure, bool) {
+	f, ok := fillOf(pod, v)
 	if !ok {
 		return report.Figure{}, false
 	}
-	largest, what := f.anon, "anonymous RSS"
+	largest := f.anon
+	what := "anonymous RSS"
 	for _, part := range []struct {
 		bytes uint64
 		what  string
 	}{{f.shmem, tmpfsText}, {f.file, "page cache"}, {f.kernel, "kernel memory"}} {
 		if part.bytes > largest {
-			largest, what = part.bytes, part.what
+			largest = part.bytes
+			what = part.what
 		}
 	}
 	when := "at the kill"
@@ -161,7 +163,7 @@ func fillFigure(c *facts.Pod, v oomVerdict) (report.Figure, bool) {
 }
 
 // killTimes lists the times of the kills, or only the last one if there are too many or some have no time.
-func killTimes(c *facts.Pod, v oomVerdict) string {
+func killTimes(pod *facts.Pod, v oomVerdict) string {
 	const maxShown = 4
 	var at []time.Time
 	for _, k := range v.kills {
@@ -181,15 +183,15 @@ func killTimes(c *facts.Pod, v oomVerdict) string {
 		return ""
 	}
 	at = at[max(0, len(at)-maxShown):]
-	minutes := slices.CompactFunc(slices.Clone(at), func(a, b time.Time) bool { return a.Truncate(time.Minute).Equal(b.Truncate(time.Minute)) })
-	if timesKilled(c, v) > uint64(len(minutes)) {
-		return "last at " + c.Clocks(at[len(at)-1:])
+	minutes := slices.CompactFunc(slices.Clone(at), func(left, right time.Time) bool { return left.Truncate(time.Minute).Equal(right.Truncate(time.Minute)) })
+	if timesKilled(pod, v) > uint64(len(minutes)) {
+		return "last at " + pod.Clocks(at[len(at)-1:])
 	}
-	return c.Clocks(at)
+	return pod.Clocks(at)
 }
 
 // killCourse is the timeline of the kills in the kernel log, up to the time of collection.
-func killCourse(c *facts.Pod, v oomVerdict) *report.Course {
+func killCourse(pod *facts.Pod, v oomVerdict) *report.Course {
 	const maxShown = 200
 	var out report.Course
 	for _, k := range v.kills[max(0, len(v.kills)-maxShown):] {
@@ -201,24 +203,25 @@ func killCourse(c *facts.Pod, v oomVerdict) *report.Course {
 	if len(out.Spans) < 2 {
 		return nil
 	}
-	out.From, out.To = out.Spans[0].From, out.Spans[len(out.Spans)-1].To
-	if read := metav1.NewTime(c.Snap.Manifest().CapturedAt); out.To.Before(&read) {
+	out.From = out.Spans[0].From
+	out.To = out.Spans[len(out.Spans)-1].To
+	if read := metav1.NewTime(pod.Snap.Manifest().CapturedAt); out.To.Before(&read) {
 		out.To = read
 	}
 	return &out
 }
 
 // lifeOf is how long the container ran before its last kill, 0 if its last exit is not that kill.
-func lifeOf(c *facts.Pod, v oomVerdict) time.Duration {
+func lifeOf(pod *facts.Pod, v oomVerdict) time.Duration {
 	end := v.container.End()
 	if end == nil {
-		return lifeOfFirstRun(c, v)
+		return lifeOfFirstRun(pod, v)
 	}
 	if v.earlier || end.StartedAt.Unix() <= 0 || end.FinishedAt.Before(&end.StartedAt) {
 		return 0
 	}
-	_, stale := oomOf(c).killsBefore(end)
-	oomKilled := end.Reason == facts.ReasonOOMKilled || v.line != nil || oomOf(c).ofID(cgroup.ContainerID(end.ContainerID))
+	_, stale := oomOf(pod).killsBefore(end)
+	oomKilled := end.Reason == facts.ReasonOOMKilled || v.line != nil || oomOf(pod).ofID(cgroup.ContainerID(end.ContainerID))
 	if stale || !oomKilled {
 		return 0
 	}
@@ -227,14 +230,16 @@ func lifeOf(c *facts.Pod, v oomVerdict) time.Duration {
 
 // lifeOfFirstRun is from the first Started event to the kill in the kernel log. The status loses its lastState when the kubelet
 // garbage-collects the dead container.
-func lifeOfFirstRun(c *facts.Pod, v oomVerdict) time.Duration {
-	k, started := v.container, exits.ContainerEvents(c, v.container, "Started")
-	secondRun, oneTimedKill := k.Running() && k.Status.RestartCount == 1, len(v.kills) == 1 && v.kills[0].Time.HasWall
+func lifeOfFirstRun(pod *facts.Pod, v oomVerdict) time.Duration {
+	container := v.container
+	started := exits.ContainerEvents(pod, v.container, "Started")
+	secondRun := container.Running() && container.Status.RestartCount == 1
+	oneTimedKill := len(v.kills) == 1 && v.kills[0].Time.HasWall
 	if !secondRun || !oneTimedKill || len(started) == 0 {
 		return 0
 	}
 	killed := v.kills[0].Time.Wall
-	if killed.After(k.Status.State.Running.StartedAt.Time) {
+	if killed.After(container.Status.State.Running.StartedAt.Time) {
 		return 0 // a process of the current run
 	}
 	return max(killed.Sub(facts.FirstSeen(started[0])), 0)
@@ -245,7 +250,8 @@ func (v oomVerdict) swapped() uint64 {
 	if atOwnLimit := v.limit == limitContainer || v.limit == limitPod; len(v.kills) == 0 || !atOwnLimit {
 		return 0
 	}
-	k, pages := v.kills[len(v.kills)-1], uint64(0)
+	k := v.kills[len(v.kills)-1]
+	pages := uint64(0)
 	for _, t := range k.Tasks {
 		pages += min(t.SwapEnts, 1<<40)
 	}

@@ -8,16 +8,18 @@ import (
 )
 
 // killWithUnseenLimit reports a kill of which only the status is known. Without the limit, it proves none and excludes none.
-func killWithUnseenLimit(c *facts.Pod, v oomVerdict) (check.Finding, bool) {
-	k := v.container
-	if !c.Unseen(fragment.Limits(k.Name)) || len(v.kills) > 0 || k.End() == nil {
+func killWithUnseenLimit(pod *facts.Pod, v oomVerdict) (check.Finding, bool) {
+	container := v.container
+	if !pod.Unseen(fragment.Limits(container.Name)) || len(v.kills) > 0 || container.End() == nil {
 		return check.Finding{}, false
 	}
 	v.limit = limitUnknown
-	f := check.NewFinding(v.code(), report.Proven, c.Subject(k.Name),
+	f := check.NewFinding(v.code(), report.Proven, pod.Subject(container.Name),
 		"The container was OOMKilled. The input does not show its memory limit, so it may have hit that limit, or the node may have run out of memory.",
-		c.EndEvidence(k, "the runtime reported the kill"))
-	f.Reason, f.Headline, f.Figures = "LimitNotInInput", "its memory limit is not in the input", oomFigures(c, v)
+		pod.EndEvidence(container, "the runtime reported the kill"))
+	f.Reason = "LimitNotInInput"
+	f.Headline = "its memory limit is not in the input"
+	f.Figures = oomFigures(pod, v)
 	f.Remedies = []check.Remedy{{Summary: "If the container has a memory limit, it most likely hit it: raise limits.memory. If it has none, the node ran out of memory: " +
 		"set requests.memory to its usage. To find out, pass the whole output of kubectl describe pod."}}
 	return f, true

@@ -12,8 +12,8 @@ func init() { podRule(oomGroupKill, report.OOMGroupKill) }
 
 // oomGroupKill says that memory.oom.group made all processes of a container
 // die together, and why oom_kill counts more than died.
-func oomGroupKill(c *facts.Pod) []check.Finding {
-	e := oomOf(c)
+func oomGroupKill(pod *facts.Pod) []check.Finding {
+	e := oomOf(pod)
 	groups, ok := e.Slice.SubtreeCount("oom_group_kill")
 	if !ok || groups == 0 {
 		return nil
@@ -24,12 +24,12 @@ func oomGroupKill(c *facts.Pod) []check.Finding {
 	}
 	ooms, _ := e.Slice.SubtreeCount("oom")
 	name := ""
-	if v := oomVictims(c, e); len(v) == 1 {
+	if v := oomVictims(pod, e); len(v) == 1 {
 		name = v[0].Name
 	}
-	f := check.NewFinding(report.OOMGroupKill, report.Proven, c.Subject(name),
+	f := check.NewFinding(report.OOMGroupKill, report.Proven, pod.Subject(name),
 		fmt.Sprintf("memory.oom.group killed all processes of a container together: %s in %s, counted as %s.", check.Plural(groups, "group kill"), check.Plural(ooms, "OOM"), check.Plural(kills, "kill")),
-		eventsEvidence(c.Node, e.Slice, false, "the pod's cgroup", "oom_group_kill", "oom_kill", "oom")...)
+		eventsEvidence(pod.Node, e.Slice, false, "the pod's cgroup", "oom_group_kill", "oom_kill", "oom")...)
 	f.Arithmetic = killArithmetic(e)
 	for i := len(e.kills) - 1; i >= 0; i-- {
 		if k := e.kills[i]; k.GroupKill != "" {

@@ -98,7 +98,8 @@ func serviceKill(head, limit string) func(*bundletest.Bundle) {
 	reason := "CONSTRAINT_NONE,nodemask=(null),cpuset=/,mems_allowed=0,global_oom"
 	verdict := "Out of memory"
 	if limit != "" {
-		reason, verdict = "CONSTRAINT_MEMCG,nodemask=(null),cpuset=/,mems_allowed=0,oom_memcg="+limit, "Memory cgroup out of memory"
+		reason = "CONSTRAINT_MEMCG,nodemask=(null),cpuset=/,mems_allowed=0,oom_memcg=" + limit
+		verdict = "Memory cgroup out of memory"
 	}
 	text := "kubelet invoked oom-killer: gfp_mask=0xcc0(GFP_KERNEL), order=0, oom_score_adj=-999\n"
 	if limit != "" {
@@ -113,11 +114,15 @@ func serviceKill(head, limit string) func(*bundletest.Bundle) {
 
 func nodeOOMFamily() bundletest.Family {
 	service := "service-memory-limit-oom@ proven"
-	plain, ofThisNode, ofAnother := "[  147.358790] ", "Nov 30 07:00:00 smt2 kernel: ", "Nov 30 07:00:00 other kernel: "
+	plain := "[  147.358790] "
+	ofThisNode := "Nov 30 07:00:00 smt2 kernel: "
+	ofAnother := "Nov 30 07:00:00 other kernel: "
 	enforce := func(b *bundletest.Bundle) {
 		b.Config(map[string]any{"kubeReserved": map[string]string{"memory": "100Mi"}, "kubeReservedCgroup": "/podruntime.slice", "enforceNodeAllocatable": []string{"pods", "kube-reserved"}})
 	}
-	oom, allocatable, pods := "node-oom@ proven", "node-allocatable-oom@ proven", "pods-oom-killed@ proven"
+	oom := "node-oom@ proven"
+	allocatable := "node-allocatable-oom@ proven"
+	pods := "pods-oom-killed@ proven"
 	elsewhere := func(b *bundletest.Bundle, s string) string {
 		return strings.ReplaceAll(s, strings.TrimSuffix(b.Dir(bundletest.PodGroup)[strings.LastIndex(b.Dir(bundletest.PodGroup), "pod"):], ".slice"), "pod"+strings.ReplaceAll(bundletest.OtherUID, "-", "_"))
 	}

@@ -53,28 +53,28 @@ const (
 )
 
 // oomReason says which limit was hit, where the verdict's code has several. A cause inside the container replaces it.
-func oomReason(c *facts.Pod, v oomVerdict) report.Reason {
+func oomReason(pod *facts.Pod, v oomVerdict) report.Reason {
 	switch v.limit {
 	case limitContainer:
-		return containerLimitReason(c, v)
+		return containerLimitReason(pod, v)
 	case limitPod:
 		return reasonPodLimit
 	case limitNode, limitAbovePods:
 		if _, ok := v.lowMemory(); ok {
 			return reasonLowMemory
 		}
-		if _, ok := findOwnLimit(c, v); ok {
+		if _, ok := findOwnLimit(pod, v); ok {
 			return reasonNodeCgroupLimit
 		}
 		return reasonNodeMemory
 	case limitNUMA:
-		return numaOOMOf(c.Node, v.last()).reason
+		return numaOOMOf(pod.Node, v.last()).reason
 	}
 	return ""
 }
 
-func containerLimitReason(c *facts.Pod, v oomVerdict) report.Reason {
-	switch _, whose := c.LimitField(v.container.Name, corev1.ResourceMemory); whose {
+func containerLimitReason(pod *facts.Pod, v oomVerdict) report.Reason {
+	switch _, whose := pod.LimitField(v.container.Name, corev1.ResourceMemory); whose {
 	case facts.OwnLimit:
 		return reasonContainerLimit
 	case facts.DefaultLimit:

@@ -19,39 +19,39 @@ func init() { podRule(oomReasonStale, report.OOMReasonStale) }
 // oomReasonStale speaks of a status that says OOMKilled although the container
 // ended otherwise: the runtime keeps the reason of any OOM kill in the
 // container's life, of a child or of an exec'd probe too.
-func oomReasonStale(c *facts.Pod) []check.Finding {
+func oomReasonStale(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
-	for _, k := range c.Containers() {
-		end := k.End()
-		if end == nil || end.Reason != facts.ReasonOOMKilled || k.Init && !k.Sidecar && end.ExitCode == 0 {
+	for _, container := range pod.Containers() {
+		end := container.End()
+		if end == nil || end.Reason != facts.ReasonOOMKilled || (container.Init && !container.Sidecar && end.ExitCode == 0) {
 			continue // an init container counts as failed by the kill, whatever its code
 		}
-		if _, spared := oomOf(c).spared(end); end.ExitCode == 137 && !spared {
-			if f, ok := staleByTime(c, k); ok {
+		if _, spared := oomOf(pod).spared(end); end.ExitCode == 137 && !spared {
+			if f, ok := staleByTime(pod, container); ok {
 				out = append(out, f)
 			}
 			continue
 		}
-		f := check.NewFinding(report.OOMReasonStale, report.Proven, c.Subject(k.Name),
+		f := check.NewFinding(report.OOMReasonStale, report.Proven, pod.Subject(container.Name),
 			fmt.Sprintf("Container %s is reported as OOMKilled, but it exited with code %d at %s, not 137 (SIGKILL). The reason refers to an earlier kill of a child process or probe.",
-				k.Name, end.ExitCode, check.UTC(end.FinishedAt.Time)),
-			c.EndEvidence(k, "the reason does not match the exit code"))
+				container.Name, end.ExitCode, check.UTC(end.FinishedAt.Time)),
+			pod.EndEvidence(container, "the reason does not match the exit code"))
 		f.Reason = "ChildKilled"
 		f.Headline = fmt.Sprintf("exited with code %d after a child process was OOM-killed", end.ExitCode)
-		if kill, ok := oomOf(c).killAtEnd(end); ok {
-			f.Summary = fmt.Sprintf("Container %s exited with code %d at %s, within seconds of the OOM kill of one of its processes (%s). That kill most likely caused the exit.", k.Name, end.ExitCode, check.UTC(end.FinishedAt.Time), quoteName(kill.Task))
+		if kill, ok := oomOf(pod).killAtEnd(end); ok {
+			f.Summary = fmt.Sprintf("Container %s exited with code %d at %s, within seconds of the OOM kill of one of its processes (%s). That kill most likely caused the exit.", container.Name, end.ExitCode, check.UTC(end.FinishedAt.Time), quoteName(kill.Task))
 			f.Because = append(f.Because, killEvidence(kill, "the kill just before the exit"))
 		}
 		perhaps := "The OOM kill of a child process may have caused it"
-		if met, ok := oomOf(c).spared(end); ok {
+		if met, ok := oomOf(pod).spared(end); ok {
 			perhaps = "The kernel killed no process, so an allocation may have failed"
 			f.Summary = fmt.Sprintf("Container %s is reported as OOMKilled, but no process was killed. A memory limit was reached %s (oom %d, oom_kill 0), and the container exited with code %d at %s.",
-				k.Name, check.Times(met), met, end.ExitCode, check.UTC(end.FinishedAt.Time))
+				container.Name, check.Times(met), met, end.ExitCode, check.UTC(end.FinishedAt.Time))
 			f.Reason = "NoProcessKilled"
 			f.Headline = fmt.Sprintf("hit its memory limit; reported as OOMKilled, but exited by itself with code %d", end.ExitCode)
-			f.Because = append(f.Because, eventsEvidence(c.Node, oomOf(c).Slice, false, "the pod's cgroup", "oom", "oom_kill")...)
+			f.Because = append(f.Because, eventsEvidence(pod.Node, oomOf(pod).Slice, false, "the pod's cgroup", "oom", "oom_kill")...)
 		}
-		f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, fmt.Sprintf("Check the log for why the main process exited with code %d. %s.", end.ExitCode, perhaps))}
+		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, fmt.Sprintf("Check the log for why the main process exited with code %d. %s.", end.ExitCode, perhaps))}
 		out = append(out, f)
 	}
 	return out
@@ -71,19 +71,19 @@ func (e oomEvidence) killAtEnd(end *corev1.ContainerStateTerminated) (podKill, b
 
 // staleByTime speaks of an end by SIGKILL long after the kernel log's last OOM
 // kill in that container.
-func staleByTime(c *facts.Pod, k facts.Container) (check.Finding, bool) {
-	end := k.End()
-	last, stale := oomOf(c).killsBefore(end)
+func staleByTime(pod *facts.Pod, container facts.Container) (check.Finding, bool) {
+	end := container.End()
+	last, stale := oomOf(pod).killsBefore(end)
 	if !stale {
 		return check.Finding{}, false
 	}
-	f := check.NewFinding(report.OOMReasonStale, report.Likely, c.Subject(k.Name),
+	f := check.NewFinding(report.OOMReasonStale, report.Likely, pod.Subject(container.Name),
 		fmt.Sprintf("Container %s is reported as OOMKilled, but it exited at %s, %s after its last OOM kill in the kernel log. The reason refers to that kill; the exit has another cause.",
-			k.Name, check.UTC(end.FinishedAt.Time), end.FinishedAt.Sub(last.Time.Wall).Round(time.Second)),
-		c.EndEvidence(k, "the runtime reports OOMKilled after any OOM kill in the container's lifetime"), killEvidence(last, "the latest OOM kill in this container"))
+			container.Name, check.UTC(end.FinishedAt.Time), end.FinishedAt.Sub(last.Time.Wall).Round(time.Second)),
+		pod.EndEvidence(container, "the runtime reports OOMKilled after any OOM kill in the container's lifetime"), killEvidence(last, "the latest OOM kill in this container"))
 	f.Arithmetic = fmt.Sprintf("%s − %s = %s", check.UTC(end.FinishedAt.Time), check.UTC(last.Time.Wall), end.FinishedAt.Sub(last.Time.Wall).Round(time.Second))
 	f.Reason = "EarlierKill"
 	f.Headline = fmt.Sprintf("exited %s after its last OOM kill, for another reason", check.Duration(end.FinishedAt.Sub(last.Time.Wall)))
-	f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, "Check whether a probe, a pod deletion or an eviction stopped the container. The earlier OOM kill is unrelated.")}
+	f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, "Check whether a probe, a pod deletion or an eviction stopped the container. The earlier OOM kill is unrelated.")}
 	return f, true
 }

@@ -56,7 +56,8 @@ var oomLimitCodes = []report.Code{
 // onlyPodLimit leaves the API objects of a pod whose container has no limit of its own.
 func onlyPodLimit(limit string) func(*bundletest.Bundle) {
 	return bundletest.InOrder(bundletest.OnlyAPI, bundletest.WithEnd("app", facts.ReasonOOMKilled, 137), func(b *bundletest.Bundle) {
-		b.Container("app").Resources, b.Status("app").Resources = corev1.ResourceRequirements{}, nil
+		b.Container("app").Resources = corev1.ResourceRequirements{}
+		b.Status("app").Resources = nil
 		b.Pod().Spec.Resources = &corev1.ResourceRequirements{Requests: bundletest.Amounts("memory", "128Mi"), Limits: bundletest.Amounts("memory", limit)}
 	})
 }
@@ -81,9 +82,10 @@ func oomLimitsFamily() bundletest.Family {
 		{Name: "nginx with a worker for each CPU of the node", On: bundletest.OOMPod, Edit: func(b *bundletest.Bundle) {
 			withoutLog(b)
 			b.Object().Status.Capacity[corev1.ResourceCPU] = resource.MustParse("128")
-			k := &b.Pod().Spec.Containers[0]
-			k.Image, k.Resources.Limits = "registry.example/nginx:1.29", corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("2"), corev1.ResourceMemory: k.Resources.Limits[corev1.ResourceMemory]}
-			end := b.Status(k.Name).LastTerminationState.Terminated
+			spec := &b.Pod().Spec.Containers[0]
+			spec.Image = "registry.example/nginx:1.29"
+			spec.Resources.Limits = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("2"), corev1.ResourceMemory: spec.Resources.Limits[corev1.ResourceMemory]}
+			end := b.Status(spec.Name).LastTerminationState.Terminated
 			end.StartedAt = metav1.NewTime(end.FinishedAt.Add(-3 * time.Second))
 		}, Want: []string{"container-memory-limit-oom@app proven"}, Reason: reasonWorkerPerCPU, CauseConfidence: report.Likely,
 			Has: details{Values: []string{"128", "worker_processes 2"}}},

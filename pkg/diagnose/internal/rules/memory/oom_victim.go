@@ -13,25 +13,25 @@ import (
 
 // explainVictim adds to a finding about a kill why it hit this process, where
 // several pods or containers shared the limit that was met.
-func explainVictim(c *facts.Pod, f *check.Finding, v oomVerdict) {
+func explainVictim(pod *facts.Pod, f *check.Finding, v oomVerdict) {
 	switch v.limit {
 	case limitNode, limitAbovePods, limitPod:
 	case limitAllocatable:
-		if met, ok := metGroup(c, v); ok && cgroup.ParsePath(met).Level == cgroup.Kubepods {
-			f.Arithmetic = joinText(f.Arithmetic, allocatableArithmetic(c.Node))
+		if met, ok := metGroup(pod, v); ok && cgroup.ParsePath(met).Level == cgroup.Kubepods {
+			f.Arithmetic = joinText(f.Arithmetic, allocatableArithmetic(pod.Node))
 		}
 	default:
 		return
 	}
 	for _, kill := range slices.Backward(v.kills) {
-		t, ok := choiceOf(c.Node, kill.Kill)
+		choice, ok := choiceOf(pod.Node, kill.Kill)
 		if !ok {
 			continue
 		}
-		if why := t.Why(); why != "" {
-			f.Because = append(f.Because, t.Evidence(kill.Kill)...)
-			f.Arithmetic = joinText(f.Arithmetic, t.Points())
-			if adj, arithmetic, err := c.OOMScoreAdj(v.container.Name); err == nil && adj == t.Adj() {
+		if why := choice.Why(); why != "" {
+			f.Because = append(f.Because, choice.Evidence(kill.Kill)...)
+			f.Arithmetic = joinText(f.Arithmetic, choice.Points())
+			if adj, arithmetic, err := pod.OOMScoreAdj(v.container.Name); err == nil && adj == choice.Adj() {
 				f.Arithmetic += "; oom_score_adj from the kubelet: " + arithmetic
 			}
 			if v.limit == limitPod {
@@ -45,16 +45,16 @@ func explainVictim(c *facts.Pod, f *check.Finding, v oomVerdict) {
 }
 
 // tellOthers says who filled the memory that all pods share, where that was not the victim.
-func tellOthers(c *facts.Pod, f *check.Finding, v oomVerdict) {
-	if v.limit != limitNode && v.limit != limitAllocatable || len(v.kills) == 0 {
+func tellOthers(pod *facts.Pod, f *check.Finding, v oomVerdict) {
+	if (v.limit != limitNode && v.limit != limitAllocatable) || len(v.kills) == 0 {
 		return
 	}
 	kill := v.last()
-	if name, ok := largerThanVictim(c, v); ok {
+	if name, ok := largerThanVictim(pod, v); ok {
 		f.Figures = slices.Insert(f.Figures, 0, report.Figure{Name: "largest", Text: largestPrograms(kill)})
 		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: fmt.Sprintf("Set a memory limit for %s, the largest process. To protect this container, set requests.memory close to its usage.", quoteName(name))})
 	}
-	describeUnfreed(c.Node, kill, f)
+	describeUnfreed(pod.Node, kill, f)
 }
 
 func joinText(a, b string) string {
@@ -65,11 +65,11 @@ func joinText(a, b string) string {
 }
 
 // largerThanVictim names the process that held far more memory than the victim did.
-func largerThanVictim(c *facts.Pod, v oomVerdict) (string, bool) {
+func largerThanVictim(pod *facts.Pod, v oomVerdict) (string, bool) {
 	if len(v.kills) == 0 {
 		return "", false
 	}
 	kill := v.last()
 	name, most := largest(kill)
-	return name, v.held() > 0 && name != kill.Task && most > 4*max(v.held(), heldAs(kill, kill.Task)) && most > nodeMemory(c)/8
+	return name, v.held() > 0 && name != kill.Task && most > 4*max(v.held(), heldAs(kill, kill.Task)) && most > nodeMemory(pod)/8
 }

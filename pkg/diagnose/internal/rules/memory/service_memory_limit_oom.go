@@ -41,7 +41,8 @@ func serviceFinding(n *facts.Node, group string, kills []nodeKill) check.Finding
 	const rows = 4
 	last := kills[len(kills)-1]
 	limit := podKill{Kill: last.Kill}.limitBytes()
-	size, when := "", ""
+	size := ""
+	when := ""
 	if limit > 0 {
 		size = " of " + check.Bytes(limit)
 	}
@@ -70,12 +71,12 @@ func serviceFinding(n *facts.Node, group string, kills []nodeKill) check.Finding
 	}
 	f.Because = append(f.Because, victimOf(n, &f, kills)...)
 	f.Summary += "."
-	if r, ok := enforcedOn(n, group); ok {
-		f.Because = append(f.Because, n.ConfigEvidence(r.groupField, group, "the cgroup of these services"),
-			n.ConfigEvidence(r.field+".memory", cmp.Or(r.memory, "none"), "the kubelet sets this as memory.max because enforceNodeAllocatable includes "+r.enforce))
-		f.Figures = []report.Figure{{Name: "limit", Text: fmt.Sprintf("%s for all of %s: the kubelet enforces %s", cmp.Or(r.memory, "shared"), group, r.field)}}
+	if enforced, ok := enforcedOn(n, group); ok {
+		f.Because = append(f.Because, n.ConfigEvidence(enforced.groupField, group, "the cgroup of these services"),
+			n.ConfigEvidence(enforced.field+".memory", cmp.Or(enforced.memory, "none"), "the kubelet sets this as memory.max because enforceNodeAllocatable includes "+enforced.enforce))
+		f.Figures = []report.Figure{{Name: "limit", Text: fmt.Sprintf("%s for all of %s: the kubelet enforces %s", cmp.Or(enforced.memory, "shared"), group, enforced.field)}}
 		f.Reason = "ReservationEnforced"
-		f.Remedies = []check.Remedy{r.raise(n.Name, limit)}
+		f.Remedies = []check.Remedy{enforced.raise(n.Name, limit)}
 		return f
 	}
 	f.Figures = []report.Figure{{Name: "cgroup", Text: check.Truncate(path.Base(group), 64)}}
@@ -104,7 +105,7 @@ func reservationMet(n *facts.Node, k kernlog.Kill) (group string, ok bool) {
 		groups = []string{n.Config.KubeReservedCgroup, n.Config.SystemReservedCgroup}
 	}
 	for _, group := range groups {
-		if r, ok := enforcedOn(n, group); ok && r.memory != "" {
+		if enforced, ok := enforcedOn(n, group); ok && enforced.memory != "" {
 			return group, true
 		}
 	}
@@ -135,15 +136,15 @@ func enforcedOn(n *facts.Node, group string) (enforced, bool) {
 }
 
 // raise doubles the reservation, because demand above a limit is unknown.
-func (r enforced) raise(node string, limit uint64) check.Remedy {
+func (e enforced) raise(node string, limit uint64) check.Remedy {
 	out := check.Remedy{
-		Summary:  fmt.Sprintf("Raise %s.memory in the kubelet configuration and restart the kubelet.", r.field),
-		Effect:   fmt.Sprintf("Without %s in enforceNodeAllocatable, the reservation only reduces allocatable memory and is not a limit.", r.enforce),
+		Summary:  fmt.Sprintf("Raise %s.memory in the kubelet configuration and restart the kubelet.", e.field),
+		Effect:   fmt.Sprintf("Without %s in enforceNodeAllocatable, the reservation only reduces allocatable memory and is not a limit.", e.enforce),
 		Cautions: report.Warn(report.CautionSideEffect, "The node's allocatable memory shrinks by the same amount."),
 	}
 	if limit > 0 {
-		out.Summary = fmt.Sprintf("Set %s.memory to %s in the kubelet configuration and restart the kubelet. Demand above the current limit is unknown.", r.field, memsize.Quantity(2*min(limit, 1<<60)).String())
-		out.Steps = change.KubeletConfig(node, change.Field(memsize.Quantity(2*min(limit, 1<<60)).String(), r.field, "memory"))
+		out.Summary = fmt.Sprintf("Set %s.memory to %s in the kubelet configuration and restart the kubelet. Demand above the current limit is unknown.", e.field, memsize.Quantity(2*min(limit, 1<<60)).String())
+		out.Steps = change.KubeletConfig(node, change.Field(memsize.Quantity(2*min(limit, 1<<60)).String(), e.field, "memory"))
 	}
 	return out
 }

@@ -25,17 +25,17 @@ type sizing struct {
 	cached bool // page cache is a large part of its usage
 }
 
-func sizingOf(c *facts.Pod, k facts.Container) (sizing, bool) {
-	g, exists := c.ContainerGroup(k.Name)
-	if !exists || !k.Running() || k.Status.State.Running.StartedAt.IsZero() {
+func sizingOf(pod *facts.Pod, container facts.Container) (sizing, bool) {
+	g, exists := pod.ContainerGroup(container.Name)
+	if !exists || !container.Running() || container.Status.State.Running.StartedAt.IsZero() {
 		return sizing{}, false
 	}
-	peak, measured := memcg.PeakOf(c, g)
-	s := sizing{container: k, peak: peak, limit: memsize.Bytes(k.Resources.Limits)}
+	peak, measured := memcg.PeakOf(pod, g)
+	s := sizing{container: container, peak: peak, limit: memsize.Bytes(container.Resources.Limits)}
 	if !measured || s.limit == 0 {
 		return sizing{}, false
 	}
-	p := profile.Of(c, k)
+	p := profile.Of(pod, container)
 	for _, process := range p.Processes { // a peak before the page cache filled
 		if process.HasParts && process.PeakRSS > process.File {
 			s.peak.Bytes = max(s.peak.Bytes, min(process.PeakRSS-process.File, s.limit))
@@ -44,10 +44,10 @@ func sizingOf(c *facts.Pod, k facts.Container) (sizing, bool) {
 	floor, known := reserved(p, s.limit, s.peak.Bytes)
 	files, counted := filesInUse(g, p.Processes, s.limit)
 	s.cached = files > s.peak.Bytes/2
-	t, sampled := memcg.TrendOf(c, k)
-	enough := holds(s.peak.Bytes, files, floor, cacheSettled(c, g))
+	t, sampled := memcg.TrendOf(pod, container)
+	enough := holds(s.peak.Bytes, files, floor, cacheSettled(pod, g))
 	// A run that follows a failure may not have reached what ended the last one.
-	failed := k.End() != nil && k.End().ExitCode != 0
+	failed := container.End() != nil && container.End().ExitCode != 0
 	stillGrowing := sampled && t.Growing() && t.Now > s.peak.Bytes/10*9
 	oversized := s.limit > saturated(s.peak.Bytes, files)/2*3 && enough < s.limit
 	demandKnown := known && counted && !failed
@@ -58,10 +58,10 @@ func sizingOf(c *facts.Pod, k facts.Container) (sizing, bool) {
 }
 
 // cacheSettled reports whether the limit has never forced reclaim, and the page cache did not grow during the sample.
-func cacheSettled(c *facts.Pod, g cgroup.Group) bool {
+func cacheSettled(pod *facts.Pod, g cgroup.Group) bool {
 	events, err := g.MemoryEvents()
 	reached, counted := events.Max()
-	grown, sampled := grownStat(c, memcg.Group{Group: g}, "file")
+	grown, sampled := grownStat(pod, memcg.Group{Group: g}, "file")
 	neverReclaimed := err == nil && counted && reached == 0
 	return neverReclaimed && sampled && grown < memsize.Mi/4
 }
@@ -116,14 +116,14 @@ func reserved(p *profile.Profile, limit, peak uint64) (uint64, bool) {
 }
 
 // describe adds the peak to a finding, and the limit to settle on.
-func (s sizing) describe(c *facts.Pod, f *check.Finding) {
-	k := s.container
+func (s sizing) describe(pod *facts.Pod, f *check.Finding) {
+	container := s.container
 	share := min(float64(s.peak.Bytes)/float64(s.limit), 1)
-	running := max(c.Snap.Manifest().CapturedAt.Sub(k.Status.State.Running.StartedAt.Time), 0)
+	running := max(pod.Snap.Manifest().CapturedAt.Sub(container.Status.State.Running.StartedAt.Time), 0)
 	uptime := check.Duration(running)
-	text := fmt.Sprintf("%s of limits.memory: %s", memsize.FormatSize(s.peak.Bytes), k.Resources.Limits.Memory())
-	if len(c.Containers()) > 1 {
-		text += " in " + k.Name
+	text := fmt.Sprintf("%s of limits.memory: %s", memsize.FormatSize(s.peak.Bytes), container.Resources.Limits.Memory())
+	if len(pod.Containers()) > 1 {
+		text += " in " + container.Name
 	}
 	if s.cached {
 		text += ", plus page cache"
@@ -137,12 +137,12 @@ func (s sizing) describe(c *facts.Pod, f *check.Finding) {
 		enough := memsize.Quantity(s.enough)
 		f.Figures = append(f.Figures, report.Figure{Name: "sizing", Text: fmt.Sprintf("a limit of %s is enough, if the last %s included peak load", enough, uptime)})
 	}
-	r := settleOn(c, k, s.peak.Bytes, s.enough)
+	r := settleOn(pod, container, s.peak.Bytes, s.enough)
 	f.Remedies = []check.Remedy{memsize.WithSideEffect(r, "The peak covers only %s of uptime, so wait until the workload has seen its highest load.", uptime)}
 }
 
 // describeSizing does so for the container whose limit can be lowered most, or else the fullest.
-func describeSizing(c *facts.Pod, f *check.Finding) {
+func describeSizing(pod *facts.Pod, f *check.Finding) {
 	var best sizing
 	spare := func(s sizing) uint64 {
 		if s.enough == 0 {
@@ -151,8 +151,8 @@ func describeSizing(c *facts.Pod, f *check.Finding) {
 		return s.limit - s.enough
 	}
 	share := func(s sizing) float64 { return float64(s.peak.Bytes) / float64(max(s.limit, 1)) }
-	for _, k := range c.Containers() {
-		s, ok := sizingOf(c, k)
+	for _, container := range pod.Containers() {
+		s, ok := sizingOf(pod, container)
 		fuller := spare(best) == 0 && share(s) > share(best)
 		if ok && (spare(s) > spare(best) || fuller) {
 			best = s
@@ -161,7 +161,7 @@ func describeSizing(c *facts.Pod, f *check.Finding) {
 	if best.limit == 0 {
 		return
 	}
-	best.describe(c, f)
+	best.describe(pod, f)
 	if best.enough > 0 {
 		f.Reason = reasonLimitAbovePeak
 	}
@@ -169,7 +169,8 @@ func describeSizing(c *facts.Pod, f *check.Finding) {
 
 // raisedSince reports whether the container's limit is at least 1.5 times that of its last kill.
 func raisedSince(v oomVerdict) bool {
-	s, end := v.container.Status, v.container.End()
+	s := v.container.Status
+	end := v.container.End()
 	if hasResources := s != nil && s.Resources != nil; v.limit != limitContainer || len(v.kills) == 0 || !hasResources {
 		return false
 	}
@@ -180,12 +181,14 @@ func raisedSince(v oomVerdict) bool {
 }
 
 // describeRaised describes a kill after which the pod was resized in place. It is no longer a warning once the container runs.
-func describeRaised(c *facts.Pod, v oomVerdict, f *check.Finding) {
-	k := v.container
-	f.Remedies = []check.Remedy{check.NoChange(fmt.Sprintf("Monitor the container. limits.memory was raised to %s after the last kill.", k.Status.Resources.Limits.Memory()))}
-	if s, ok := sizingOf(c, k); ok {
-		f.Severity, f.Past, f.Figures = report.Info, true, nil
+func describeRaised(pod *facts.Pod, v oomVerdict, f *check.Finding) {
+	container := v.container
+	f.Remedies = []check.Remedy{check.NoChange(fmt.Sprintf("Monitor the container. limits.memory was raised to %s after the last kill.", container.Status.Resources.Limits.Memory()))}
+	if s, ok := sizingOf(pod, container); ok {
+		f.Severity = report.Info
+		f.Past = true
+		f.Figures = nil
 		f.Headline = check.Headline(f.Headline + " before the limit was raised")
-		s.describe(c, f)
+		s.describe(pod, f)
 	}
 }

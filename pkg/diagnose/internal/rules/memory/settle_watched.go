@@ -17,29 +17,33 @@ import (
 )
 
 // Settle returns a fix for each container whose limit is far above what a watch measured, the largest saving first.
-func Settle(c *facts.Pod, demands []watch.Demand) []check.Remedy {
+func Settle(pod *facts.Pod, demands []watch.Demand) []check.Remedy {
 	type saving struct {
 		bytes  uint64
 		remedy check.Remedy
 	}
 	var all []saving
 	for _, d := range demands {
-		p := profile.ForContainerName(c, d.Container)
-		k, files, counted, settled := p.Container, d.Cache, true, d.Over == 0
-		limit := memsize.Bytes(k.Resources.Limits)
-		if s, ok := sizingOf(c, k); ok {
-			g, _ := c.ContainerGroup(k.Name)
+		p := profile.ForContainerName(pod, d.Container)
+		container := p.Container
+		files := d.Cache
+		counted := true
+		settled := d.Over == 0
+		limit := memsize.Bytes(container.Resources.Limits)
+		if s, ok := sizingOf(pod, container); ok {
+			g, _ := pod.ContainerGroup(container.Name)
 			files, counted = filesInUse(g, p.Processes, limit)
-			settled = cacheSettled(c, g)
-			d.Peak, files = max(d.Peak, s.peak.Bytes), max(files, d.Cache)
+			settled = cacheSettled(pod, g)
+			d.Peak = max(d.Peak, s.peak.Bytes)
+			files = max(files, d.Cache)
 		}
 		floor, known := reserved(p, limit, d.Peak)
 		enough := max(holds(d.Peak, files, floor, settled), memsize.WithHeadroom(d.Failed))
 		if oversized := limit > d.Peak/2*3 && enough < limit; known && counted && oversized {
-			all = append(all, saving{limit - enough, settleWatched(c, k, d, enough)})
+			all = append(all, saving{limit - enough, settleWatched(pod, container, d, enough)})
 		}
 	}
-	slices.SortStableFunc(all, func(a, b saving) int { return cmp.Compare(b.bytes, a.bytes) })
+	slices.SortStableFunc(all, func(left, right saving) int { return cmp.Compare(right.bytes, left.bytes) })
 	var out []check.Remedy
 	for _, s := range all {
 		out = append(out, s.remedy)
@@ -47,10 +51,10 @@ func Settle(c *facts.Pod, demands []watch.Demand) []check.Remedy {
 	return out
 }
 
-func settleWatched(c *facts.Pod, k facts.Container, d watch.Demand, enough uint64) check.Remedy {
-	r := settleOn(c, k, d.Peak, enough)
-	if c.Workload() == nil && !k.Running() { // its command would run the pod again
-		r = check.Remedy{Summary: fmt.Sprintf("Lower limits.memory to %s for container %s in the pod's manifest.", memsize.Quantity(enough), k.Name)}
+func settleWatched(pod *facts.Pod, container facts.Container, d watch.Demand, enough uint64) check.Remedy {
+	r := settleOn(pod, container, d.Peak, enough)
+	if pod.Workload() == nil && !container.Running() { // its command would run the pod again
+		r = check.Remedy{Summary: fmt.Sprintf("Lower limits.memory to %s for container %s in the pod's manifest.", memsize.Quantity(enough), container.Name)}
 	}
 	if d.Over == 0 {
 		r.Warn(report.CautionPrecondition, "The peak is that of one run: other input, or a heap that follows the limit, may need more.")
@@ -70,10 +74,10 @@ func holds(peak, files, floor uint64, settled bool) uint64 {
 }
 
 // settleOn lowers a limit, and raises the request to the peak.
-func settleOn(c *facts.Pod, k facts.Container, peak, enough uint64) check.Remedy {
-	want := memsize.ResourcesForLimit(k.Resources, enough)
-	if request := memsize.RoundUp(peak); want.Requests == nil && memsize.Bytes(k.Resources.Requests) < request {
+func settleOn(pod *facts.Pod, container facts.Container, peak, enough uint64) check.Remedy {
+	want := memsize.ResourcesForLimit(container.Resources, enough)
+	if request := memsize.RoundUp(peak); want.Requests == nil && memsize.Bytes(container.Resources.Requests) < request {
 		want.Requests = corev1.ResourceList{corev1.ResourceMemory: *memsize.Quantity(request)}
 	}
-	return fix.Change(c, k.Name, fmt.Sprintf("Lower limits.memory to %s, which holds the measured peak of %s with headroom.", memsize.Quantity(enough), memsize.FormatSize(peak)), want.Requests, want.Limits)
+	return fix.Change(pod, container.Name, fmt.Sprintf("Lower limits.memory to %s, which holds the measured peak of %s with headroom.", memsize.Quantity(enough), memsize.FormatSize(peak)), want.Requests, want.Limits)
 }

@@ -18,34 +18,37 @@ import (
 )
 
 // unexplained reports a SIGKILL whose sender is unknown, and that may have been an OOM kill.
-func unexplained(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) check.Finding {
-	f := check.NewFinding(report.SIGKILLUnexplained, report.Proven, c.Subject(k.Name), fmt.Sprintf(
+func unexplained(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) check.Finding {
+	f := check.NewFinding(report.SIGKILLUnexplained, report.Proven, pod.Subject(container.Name), fmt.Sprintf(
 		"Container %s was terminated by SIGKILL (exit code 137) at %s, and the available data does not show the sender. Possible causes: an OOM kill that the runtime missed, a stop or failed probe whose event has expired, or a user or process on the node.",
-		k.Name, check.UTC(end.FinishedAt.Time)), c.EndEvidence(k, "137 = 128 + 9 is SIGKILL; the runtime did not report an OOM kill"))
-	f.Reason, f.Harm = "UnknownSender", float64(endings(k))
-	f.Headline, f.Figures = "SIGKILL (exit code 137) from an unknown sender", exits.TerminationFigures(c, k, "killed", "")
-	f.Remedies = catchNextOOM(c)
+		container.Name, check.UTC(end.FinishedAt.Time)), pod.EndEvidence(container, "137 = 128 + 9 is SIGKILL; the runtime did not report an OOM kill"))
+	f.Reason = "UnknownSender"
+	f.Harm = float64(endings(container))
+	f.Headline = "SIGKILL (exit code 137) from an unknown sender"
+	f.Figures = exits.TerminationFigures(pod, container, "killed", "")
+	f.Remedies = catchNextOOM(pod)
 	f.Remedies[0].Summary = "Collect a bundle soon after the next kill. The kernel log records OOM kills, and probe and stop events last for an hour."
-	if _, err := c.KernelLog(); err != nil {
-		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Check the kernel log for an OOM kill and the limit that caused it.", Steps: nodefix.ReadOOMKills(c.Node)})
+	if _, err := pod.KernelLog(); err != nil {
+		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Check the kernel log for an OOM kill and the limit that caused it.", Steps: nodefix.ReadOOMKills(pod.Node)})
 	}
-	if maybeStopped(c, k) || oomOf(c).logWouldShow(end) {
+	if maybeStopped(pod, container) || oomOf(pod).logWouldShow(end) {
 		return f
 	}
 	const others = "a user or process on the node"
-	short, isShort := nodeShort(c, end)
-	peak, peakEvidence, below := peakBelowLimit(c, k)
+	short, isShort := nodeShort(pod, end)
+	peak, peakEvidence, below := peakBelowLimit(pod, container)
 	if below && !isShort {
-		f.Figures, f.Because = append(f.Figures, peak), append(f.Because, peakEvidence)
+		f.Figures = append(f.Figures, peak)
+		f.Because = append(f.Because, peakEvidence)
 	}
-	if !isShort && (below || hasNoLimit(c, k)) {
+	if !isShort && (below || hasNoLimit(pod, container)) {
 		f.Figures = append(f.Figures, report.FigureCause.Row("possibly the node ran out of memory, or the signal came from "+others))
 		f.CapCause(report.Possible)
 		return f
 	}
 	f.Cap(report.Likely)
 	f.Summary = fmt.Sprintf("Container %s was terminated by SIGKILL (exit code 137) at %s. It has no liveness or startup probe and the pod was not stopped, so the runtime most likely missed an OOM kill. Otherwise the signal came from %s.",
-		k.Name, check.UTC(end.FinishedAt.Time), others)
+		container.Name, check.UTC(end.FinishedAt.Time), others)
 	f.Reason = "SuspectedOOMKill"
 	f.Headline = "SIGKILL, most likely an OOM kill that the runtime missed"
 	if isShort {
@@ -54,7 +57,7 @@ func unexplained(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerm
 		f.Because = append(f.Because, short)
 		f.Figures = append(f.Figures, report.Figure{Name: "node", Text: short.Means})
 		f.Remedies[0].Summary += " If the node ran out of memory, raise requests.memory."
-	} else if more, ok := memsize.RaiseLimit(c, k, false, memsize.Need{}); ok {
+	} else if more, ok := memsize.RaiseLimit(pod, container, false, memsize.Need{}); ok {
 		f.Remedies[0].Summary += " If it was the container's limit, raise limits.memory."
 		f.Remedies = append(f.Remedies, more)
 	}
@@ -65,29 +68,31 @@ func unexplained(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerm
 // logWouldShow reports whether the kernel log would have an OOM kill at a container's exit. A quiet kernel logs nothing, so a
 // complete log need not extend beyond the exit.
 func (e oomEvidence) logWouldShow(end *corev1.ContainerStateTerminated) bool {
-	complete, startsBeforeRun := !e.log.Sifted && e.log.Missed == 0, e.log.First.HasWall && e.log.First.Wall.Before(end.StartedAt.Time)
+	complete := !e.log.Sifted && e.log.Missed == 0
+	startsBeforeRun := e.log.First.HasWall && e.log.First.Wall.Before(end.StartedAt.Time)
 	return e.covers(end) || (complete && startsBeforeRun)
 }
 
 // nodeShort reports that the node has almost no memory available, within an hour of a container's exit.
-func nodeShort(c *facts.Pod, end *corev1.ContainerStateTerminated) (report.Evidence, bool) {
-	if c.Snap.Manifest().CapturedAt.Sub(end.FinishedAt.Time) > time.Hour {
+func nodeShort(pod *facts.Pod, end *corev1.ContainerStateTerminated) (report.Evidence, bool) {
+	if pod.Snap.Manifest().CapturedAt.Sub(end.FinishedAt.Time) > time.Hour {
 		return report.Evidence{}, false
 	}
-	if e, ok := nodepressure.ConditionEvidence(c.Node, nodepressure.SignalMemory); ok {
+	if e, ok := nodepressure.ConditionEvidence(pod.Node, nodepressure.SignalMemory); ok {
 		e.Means = "reports MemoryPressure"
 		return e, true
 	}
-	mem, err := cgroup.ReadMeminfo(c.FS)
+	mem, err := cgroup.ReadMeminfo(pod.FS)
 	free, known := mem["MemAvailable"]
 	if err != nil || !known || free >= mem["MemTotal"]/20 {
 		return report.Evidence{}, false
 	}
-	return c.FileEvidence("proc/meminfo", "MemAvailable", fmt.Sprintf("%d kB", free>>10), memsize.FormatPartOf(free, mem["MemTotal"])+" is available now"), true
+	return pod.FileEvidence("proc/meminfo", "MemAvailable", fmt.Sprintf("%d kB", free>>10), memsize.FormatPartOf(free, mem["MemTotal"])+" is available now"), true
 }
 
 // maybeStopped reports whether the kubelet can have sent the signal: for a probe, or as the pod was stopped.
-func maybeStopped(c *facts.Pod, k facts.Container) bool {
-	probed, stopping := k.LivenessProbe != nil || k.StartupProbe != nil, c.Object.DeletionTimestamp != nil || c.Object.Status.Reason != ""
-	return probed || stopping || len(exits.ContainerEvents(c, k, "Killing")) > 0
+func maybeStopped(pod *facts.Pod, container facts.Container) bool {
+	probed := container.LivenessProbe != nil || container.StartupProbe != nil
+	stopping := pod.Object.DeletionTimestamp != nil || pod.Object.Status.Reason != ""
+	return probed || stopping || len(exits.ContainerEvents(pod, container, "Killing")) > 0
 }

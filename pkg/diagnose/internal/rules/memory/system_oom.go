@@ -16,9 +16,9 @@ import (
 )
 
 // systemOOM are the kubelet's events of OOMs that no cgroup limit explains.
-func systemOOM(c *facts.Pod) []corev1.Event {
-	return c.EventsOf(func(e *corev1.Event) bool {
-		return e.InvolvedObject.Kind == "Node" && e.InvolvedObject.Name == c.Node.Name
+func systemOOM(pod *facts.Pod) []corev1.Event {
+	return pod.EventsOf(func(e *corev1.Event) bool {
+		return e.InvolvedObject.Kind == "Node" && e.InvolvedObject.Name == pod.Node.Name
 	}, "SystemOOM")
 }
 
@@ -35,23 +35,26 @@ func overreportsSystemOOM(n *facts.Node) bool {
 }
 
 // limitFromSystemOOM takes the limit from such an event at the container's end.
-func limitFromSystemOOM(c *facts.Pod, v *oomVerdict) {
-	v.limit, v.confidence, v.why = limitNode, report.Likely, "the kubelet reported an OOM kill outside any cgroup limit at that time"
+func limitFromSystemOOM(pod *facts.Pod, v *oomVerdict) {
+	v.limit = limitNode
+	v.confidence = report.Likely
+	v.why = "the kubelet reported an OOM kill outside any cgroup limit at that time"
 	means := "an OOM kill outside any cgroup limit, within seconds of the exit"
-	if overreportsSystemOOM(c.Node) && len(memcg.ContainerLimits(v.container)) > 0 && !beyondNode(c, v.container) {
-		v.limit, v.why = limitContainer, "the kubelet reported an OOM kill at that time, and the container's limit is the first that applies"
+	if overreportsSystemOOM(pod.Node) && len(memcg.ContainerLimits(v.container)) > 0 && !beyondNode(pod, v.container) {
+		v.limit = limitContainer
+		v.why = "the kubelet reported an OOM kill at that time, and the container's limit is the first that applies"
 		means = "an OOM kill within seconds of the exit; this kubelet version also reports kills at limits as SystemOOM"
 	}
-	for _, ev := range systemOOMNear(c, v.container.End().FinishedAt.Time) {
+	for _, ev := range systemOOMNear(pod, v.container.End().FinishedAt.Time) {
 		v.because = append(v.because, facts.EventEvidence(ev, means))
 	}
 }
 
 // systemOOMNear are those around a container's end.
-func systemOOMNear(c *facts.Pod, at time.Time) []corev1.Event {
+func systemOOMNear(pod *facts.Pod, at time.Time) []corev1.Event {
 	const near = 15 * time.Second
 	var out []corev1.Event
-	for _, e := range systemOOM(c) {
+	for _, e := range systemOOM(pod) {
 		if facts.LastSeen(e).Sub(at).Abs() <= near {
 			out = append(out, e)
 		}
@@ -61,17 +64,17 @@ func systemOOMNear(c *facts.Pod, at time.Time) []corev1.Event {
 
 // endedWithNodeOOM reports whether a container exited by SIGKILL at a SystemOOM event, with no other known cause. The runtime does
 // not report every such kill as OOMKilled. It is false if the pod's counters were read, because they decide.
-func endedWithNodeOOM(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) bool {
-	if _, counted := oomOf(c).Slice.SubtreeCount("oom_kill"); counted || end.ExitCode != exits.SIGKILL || len(systemOOMNear(c, end.FinishedAt.Time)) == 0 {
+func endedWithNodeOOM(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) bool {
+	if _, counted := oomOf(pod).Slice.SubtreeCount("oom_kill"); counted || end.ExitCode != exits.SIGKILL || len(systemOOMNear(pod, end.FinishedAt.Time)) == 0 {
 		return false
 	}
-	cause, found := whoKilled(c, k, end)
+	cause, found := whoKilled(pod, container, end)
 	return !found || !cause.sure
 }
 
 // limitFromOthers infers a node OOM if pods of several workloads were OOM-killed at once. Replicas of one workload, and pods that
 // started together, may hit their own limits together.
-func limitFromOthers(c *facts.Pod, v *oomVerdict) bool {
+func limitFromOthers(pod *facts.Pod, v *oomVerdict) bool {
 	const several = 3
 	end := v.container.End()
 	if end == nil || end.Reason != facts.ReasonOOMKilled {
@@ -79,9 +82,9 @@ func limitFromOthers(c *facts.Pod, v *oomVerdict) bool {
 	}
 	workloads := map[workload.Subject]bool{}
 	var because []report.Evidence
-	for _, o := range oomEnds(c.Node, end.FinishedAt.Time) {
-		young := slices.ContainsFunc(facts.ContainersOf(o.Pod), func(k facts.Container) bool {
-			return k.Name == o.Container && k.End() != nil && k.End().FinishedAt.Sub(k.End().StartedAt.Time) < 10*time.Minute
+	for _, o := range oomEnds(pod.Node, end.FinishedAt.Time) {
+		young := slices.ContainsFunc(facts.ContainersOf(o.Pod), func(container facts.Container) bool {
+			return container.Name == o.Container && container.End() != nil && container.End().FinishedAt.Sub(container.End().StartedAt.Time) < 10*time.Minute
 		})
 		if of := workload.SubjectOf(&o.Pod.ObjectMeta); !young && !workloads[of] && len(workloads) < several {
 			workloads[of] = true
@@ -91,6 +94,9 @@ func limitFromOthers(c *facts.Pod, v *oomVerdict) bool {
 	if len(workloads) < several {
 		return false
 	}
-	v.limit, v.confidence, v.why, v.because = limitNode, report.Likely, "pods of several workloads were killed at the same time", because
+	v.limit = limitNode
+	v.confidence = report.Likely
+	v.why = "pods of several workloads were killed at the same time"
+	v.because = because
 	return true
 }

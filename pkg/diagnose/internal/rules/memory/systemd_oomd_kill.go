@@ -38,39 +38,39 @@ const oomdSlack = 10 * time.Second
 // pressure or swap: a signal from outside the kernel, which oom_kill does not count,
 // so that the status says Error, exit code 137. Lines of the node's log that name a
 // cgroup of this pod tell it; those of other pods, or of another machine, do not.
-func systemdOOMDKill(c *facts.Pod) []check.Finding {
+func systemdOOMDKill(pod *facts.Pod) []check.Finding {
 	last := map[string]oomdKill{}
 	count := map[string]int{}
-	for _, k := range oomdKills(c) {
+	for _, k := range oomdKills(pod) {
 		count[k.container]++
 		if old, ok := last[k.container]; !ok || k.Cause != "" || old.Cause == "" {
 			last[k.container] = k
 		}
 	}
 	var out []check.Finding
-	for _, name := range append([]string{""}, facts.ContainerNames(c.Object)...) {
+	for _, name := range append([]string{""}, facts.ContainerNames(pod.Object)...) {
 		if k, ok := last[name]; ok {
-			out = append(out, oomdFinding(c, k))
+			out = append(out, oomdFinding(pod, k))
 		}
 	}
 	return out
 }
 
 // oomdKills are the lines that name a cgroup of this pod, oldest first.
-func oomdKills(c *facts.Pod) []oomdKill {
-	if c.Node.Name == "" {
+func oomdKills(pod *facts.Pod) []oomdKill {
+	if pod.Node.Name == "" {
 		return nil
 	}
 	var out []oomdKill
-	for _, k := range c.UserKills() {
+	for _, k := range pod.UserKills() {
 		if k.Killer == kernlog.EarlyOOM {
-			if name, ok := endedWith(c, k); ok {
+			if name, ok := endedWith(pod, k); ok {
 				out = append(out, oomdKill{UserKill: k, container: name})
 			}
 			continue
 		}
-		if k.Killer == kernlog.UnitOOM && holdsNode(c, k.Cgroup) || standsBelow(c, k.Cgroup) {
-			for _, one := range c.Containers() {
+		if (k.Killer == kernlog.UnitOOM && holdsNode(pod, k.Cgroup)) || standsBelow(pod, k.Cgroup) {
+			for _, one := range pod.Containers() {
 				if end := one.End(); end != nil && end.ExitCode == exits.SIGKILL && end.Reason != facts.ReasonOOMKilled && k.Time.HasWall && check.AbsDuration(end.FinishedAt.Sub(k.Time.Wall)) <= oomdSlack {
 					out = append(out, oomdKill{UserKill: k, container: one.Name})
 				}
@@ -82,26 +82,26 @@ func oomdKills(c *facts.Pod) []oomdKill {
 		if id == "" {
 			id, _, _ = cgroup.ParseContainerDir(path.Base(k.Cgroup)) // systemd names the unit alone
 		}
-		name, known := c.ContainerOfID(id)
-		if info.PodUID != c.UID && !known {
+		name, known := pod.ContainerOfID(id)
+		if info.PodUID != pod.UID && !known {
 			continue
 		}
 		out = append(out, oomdKill{UserKill: k, container: name})
 	}
-	slices.SortStableFunc(out, func(a, b oomdKill) int { return a.Time.Wall.Compare(b.Time.Wall) })
+	slices.SortStableFunc(out, func(left, right oomdKill) int { return left.Time.Wall.Compare(right.Time.Wall) })
 	return out
 }
 
 // standsBelow says whether a cgroup is that of all pods, or of the pod's QoS class.
-func standsBelow(c *facts.Pod, group string) bool {
+func standsBelow(pod *facts.Pod, group string) bool {
 	at := cgroup.ParsePath(group)
-	return at.Nested == "" && (at.Level == cgroup.Kubepods || at.Level == cgroup.QOS && at.QOS == c.Object.Status.QOSClass)
+	return at.Nested == "" && (at.Level == cgroup.Kubepods || (at.Level == cgroup.QOS && at.QOS == pod.Object.Status.QOSClass))
 }
 
 // holdsNode says whether the node as a whole runs in a unit, as a node of kind or k3d does in a container: a process of a pod
 // was killed below it.
-func holdsNode(c *facts.Pod, unit string) bool {
-	log, err := c.KernelLog()
+func holdsNode(pod *facts.Pod, unit string) bool {
+	log, err := pod.KernelLog()
 	return err == nil && slices.ContainsFunc(log.Kills, func(k kernlog.Kill) bool {
 		above, _, ok := strings.Cut(k.TaskMemcg, "/"+unit+"/")
 		return ok && cgroup.ParsePath(above).PodUID == "" && cgroup.ParsePath(k.TaskMemcg).PodUID != ""
@@ -110,21 +110,21 @@ func holdsNode(c *facts.Pod, unit string) bool {
 
 // endedWith is the container that a signal ended when earlyoom killed a process, of
 // which its line tells no cgroup, and nothing else explains the end.
-func endedWith(c *facts.Pod, kill facts.UserKill) (string, bool) {
-	for _, k := range c.Containers() {
-		end := k.End()
-		if end == nil || !kill.Time.HasWall || end.ExitCode != 137 && end.ExitCode != 143 || end.Reason == facts.ReasonOOMKilled ||
+func endedWith(pod *facts.Pod, kill facts.UserKill) (string, bool) {
+	for _, container := range pod.Containers() {
+		end := container.End()
+		if end == nil || !kill.Time.HasWall || (end.ExitCode != 137 && end.ExitCode != 143) || end.Reason == facts.ReasonOOMKilled ||
 			check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall)) > oomdSlack {
 			continue
 		}
-		if _, explained := whoKilled(c, k, end); !explained {
-			return k.Name, true
+		if _, explained := whoKilled(pod, container, end); !explained {
+			return container.Name, true
 		}
 	}
 	return "", false
 }
 
-func oomdFinding(c *facts.Pod, kill oomdKill) check.Finding {
+func oomdFinding(pod *facts.Pod, kill oomdKill) check.Finding {
 	what := "A cgroup of the pod"
 	if kill.container != "" {
 		what = "Container " + kill.container
@@ -133,14 +133,15 @@ func oomdFinding(c *facts.Pod, kill oomdKill) check.Finding {
 	if kill.Time.HasWall {
 		at = " at " + check.UTC(kill.Time.Wall)
 	}
-	cause, account := kill.Cause, "the daemon's log line"
+	cause := kill.Cause
+	account := "the daemon's log line"
 	if kill.Killer == kernlog.SystemdOOMD {
 		account = "systemd's log line"
 	}
 	if cause == "" {
 		cause = "memory pressure or swap usage (the daemon's log would show which)"
 	}
-	f := check.NewFinding(report.SystemdOOMDKill, report.Proven, c.Subject(kill.container),
+	f := check.NewFinding(report.SystemdOOMDKill, report.Proven, pod.Subject(kill.container),
 		fmt.Sprintf("%s was killed by %s%s because of %s. The killer runs in user space: no pod memory limit was reached, and oom_kill does not count the kill.", what, kill.Killer, at, cause))
 	f.Reason = killers[kill.Killer].reason
 	if kill.Killer == kernlog.EarlyOOM {
@@ -154,7 +155,7 @@ func oomdFinding(c *facts.Pod, kill oomdKill) check.Finding {
 		f.CapCause(report.Proven) // the killer logged it
 	}
 	if kill.Time.HasWall {
-		f.Figures = append(f.Figures, report.Figure{Kind: report.FigureKilled, Name: "killed", Text: c.Clocks([]time.Time{kill.Time.Wall})})
+		f.Figures = append(f.Figures, report.Figure{Kind: report.FigureKilled, Name: "killed", Text: pod.Clocks([]time.Time{kill.Time.Wall})})
 	}
 	if kill.File == "kubelet.log" {
 		line.Source = "kubelet:log"
@@ -164,22 +165,22 @@ func oomdFinding(c *facts.Pod, kill oomdKill) check.Finding {
 	}
 	f.Because = append(f.Because, line)
 	confidence := report.Likely
-	e := oomOf(c)
+	e := oomOf(pod)
 	kills, counted := e.Slice.SubtreeCount("oom_kill")
-	f.Because = append(f.Because, eventsEvidence(c.Node, e.Slice, false, "kernel OOM kills in the pod's cgroup", "oom_kill")...)
-	for _, k := range c.Containers() {
-		if end := k.End(); end != nil && (k.Name == kill.container || kill.container == "" && oomdEnded(end, kill)) {
-			f.Because = append(f.Because, c.EndEvidence(k, "SIGKILL gives exit code 137"))
-			if k.Name == kill.container && kill.Killer != kernlog.EarlyOOM && oomdEnded(end, kill) && counted && kills == 0 {
+	f.Because = append(f.Because, eventsEvidence(pod.Node, e.Slice, false, "kernel OOM kills in the pod's cgroup", "oom_kill")...)
+	for _, container := range pod.Containers() {
+		if end := container.End(); end != nil && (container.Name == kill.container || (kill.container == "" && oomdEnded(end, kill))) {
+			f.Because = append(f.Because, pod.EndEvidence(container, "SIGKILL gives exit code 137"))
+			if container.Name == kill.container && kill.Killer != kernlog.EarlyOOM && oomdEnded(end, kill) && counted && kills == 0 {
 				confidence = report.Proven
 			}
 		}
 	}
 	f.Cap(confidence)
-	f.Remedies = killerRemedies(c.Node, kill.Killer)
-	if limit, all := c.MemoryLimit(); kill.Killer == kernlog.TalosOOM && all && limit > 0 {
+	f.Remedies = killerRemedies(pod.Node, kill.Killer)
+	if limit, all := pod.MemoryLimit(); kill.Killer == kernlog.TalosOOM && all && limit > 0 {
 		f.Remedies[0].Summary = "Find the source of memory pressure on the node. An OOMConfig document in the machine configuration controls when and what Talos kills."
-	} else if names := containersWithoutLimit(c); kill.Killer == kernlog.TalosOOM && len(names) > 0 {
+	} else if names := containersWithoutLimit(pod); kill.Killer == kernlog.TalosOOM && len(names) > 0 {
 		f.ShortFix = "set limits.memory"
 		f.Remedies[0].Summary = fmt.Sprintf("Set limits.memory on %s %s. By default Talos kills only pods in which a container or init container has no memory limit.", check.Noun(len(names), "container"), check.Join(names))
 	}
@@ -230,28 +231,28 @@ func oomdEnded(end *corev1.ContainerStateTerminated, kill oomdKill) bool {
 		return kill.container != "" && check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall)) <= oomdSlack
 	}
 	return end.ExitCode == 137 && (strings.Contains(kill.Cgroup, cgroup.ContainerID(end.ContainerID)) ||
-		!kill.Time.HasWall && cgroup.ParsePath(kill.Cgroup).Level == cgroup.Pod ||
-		kill.Time.HasWall && check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall)) <= oomdSlack)
+		(!kill.Time.HasWall && cgroup.ParsePath(kill.Cgroup).Level == cgroup.Pod) ||
+		(kill.Time.HasWall && check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall)) <= oomdSlack))
 }
 
 // killedByOOMD says whether an exit was systemd-oomd's doing.
-func killedByOOMD(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) bool {
-	return slices.ContainsFunc(oomdKills(c), func(kill oomdKill) bool {
+func killedByOOMD(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) bool {
+	return slices.ContainsFunc(oomdKills(pod), func(kill oomdKill) bool {
 		if !kill.Time.HasWall && kill.container == "" {
-			if _, found := whoKilled(c, k, end); found {
+			if _, found := whoKilled(pod, container, end); found {
 				return false // the line may be of any run
 			}
 		}
-		return (kill.container == k.Name || kill.container == "") && oomdEnded(end, kill)
+		return (kill.container == container.Name || kill.container == "") && oomdEnded(end, kill)
 	})
 }
 
 // containersWithoutLimit names the containers and init containers that set no memory limit.
-func containersWithoutLimit(c *facts.Pod) []string {
+func containersWithoutLimit(pod *facts.Pod) []string {
 	var names []string
-	for _, k := range c.Containers() {
-		if len(memcg.ContainerLimits(k)) == 0 {
-			names = append(names, k.Name)
+	for _, container := range pod.Containers() {
+		if len(memcg.ContainerLimits(container)) == 0 {
+			names = append(names, container.Name)
 		}
 	}
 	return names

@@ -11,15 +11,16 @@ import (
 // ShowUntiedKill shows a kill in the kernel log that belongs to no known pod, beside an exit that nothing explains.
 var ShowUntiedKill = check.Combiner[*facts.Pod]{Combine: showUntiedKill}
 
-func showUntiedKill(c *facts.Pod, findings []check.Finding) []check.Finding {
+func showUntiedKill(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	i := check.Index(findings, report.CrashLoopBackOff, report.EvidenceMissing, report.ProgramEnded)
 	explains := func(f check.Finding) bool { return f.Severity != report.Info && f.Plays() == report.RoleCause }
-	if i < 0 || len(c.FailedContainers()) == 0 || slices.ContainsFunc(findings[:i], explains) {
+	if i < 0 || len(pod.FailedContainers()) == 0 || slices.ContainsFunc(findings[:i], explains) {
 		return findings
 	}
-	if figure, e, ok := UntiedKill(c); ok {
+	if figure, e, ok := UntiedKill(pod); ok {
 		f := &findings[i]
-		f.Figures, f.Because = slices.Insert(f.Figures, 0, figure), append(f.Because, e)
+		f.Figures = slices.Insert(f.Figures, 0, figure)
+		f.Because = append(f.Because, e)
 	}
 	return findings
 }

@@ -58,7 +58,8 @@ func nodeKernelMemory(n *Node) []check.Finding {
 			line.At = metav1.NewTime(note.Time.Wall)
 		}
 		f := check.NewFinding(report.NodeImpaired, report.Likely, n.Subject(), fmt.Sprintf("By the node's kernel log, %s.", trouble.headline), line)
-		f.Reason, f.Headline = trouble.reason, trouble.headline
+		f.Reason = trouble.reason
+		f.Headline = trouble.headline
 		f.Figures = []report.Figure{report.FigureMessage.Row(check.Truncate(note.Text, 140))}
 		f.Remedies = []check.Remedy{{Summary: trouble.fix}}
 		out = append(out, f)
@@ -68,7 +69,9 @@ func nodeKernelMemory(n *Node) []check.Finding {
 		headline := fmt.Sprintf("memory ran out %s where the kernel may kill no process", check.Times(uint64(len(log.NoKillable))))
 		f := check.NewFinding(report.NodeImpaired, report.Likely, n.Subject(), "By the node's kernel log, "+headline+".",
 			report.Evidence{Source: "kernel:log", Field: fmt.Sprintf("line %d", last.Line), Value: "Out of memory and no killable processes", Means: last.OOMMemcg})
-		f.Severity, f.Headline = report.Info, headline // a container's trouble, not the node's
+		// a container's trouble, not the node's
+		f.Severity = report.Info
+		f.Headline = headline
 		f.Reason = "NoKillableProcess"
 		diagnosis.MarkAge(n.Node, &f, last.Time.Wall)
 		f.Remedies = []check.Remedy{{Summary: "Raise the limit of the cgroup that the kernel's report names: its processes have oom_score_adj -1000, and hang at it.", Steps: nodefix.ReadOOMKills(n.Node)}}

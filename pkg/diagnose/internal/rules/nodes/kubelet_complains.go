@@ -42,19 +42,23 @@ func kubeletComplains(n *Node) []check.Finding {
 			reasons[j] = m.Reason
 		}
 	}
-	for _, t := range kubeletWarnings.Signatures() {
+	for _, signature := range kubeletWarnings.Signatures() {
 		var last report.Evidence
 		var words string
 		times := 0
 		for _, e := range events {
-			if n.At.Sub(facts.LastSeen(e)) < 10*time.Minute && kubeletWarnings.Is(e.Message, t.Reason) {
-				times, words, last = max(times, int(e.Count)), e.Message, facts.EventEvidence(e, "what it complains of")
+			if n.At.Sub(facts.LastSeen(e)) < 10*time.Minute && kubeletWarnings.Is(e.Message, signature.Reason) {
+				times = max(times, int(e.Count))
+				words = e.Message
+				last = facts.EventEvidence(e, "what it complains of")
 			}
 		}
 		for j, logged := 0, 0; j < len(lines) && times < again; j++ {
-			if reasons[j] == t.Reason {
+			if reasons[j] == signature.Reason {
 				logged++
-				times, words, last = max(times, logged), lines[j], facts.KubeletLogEvidence(lines[j], "what it complains of")
+				times = max(times, logged)
+				words = lines[j]
+				last = facts.KubeletLogEvidence(lines[j], "what it complains of")
 			}
 		}
 		// In a short excerpt, the user chose each line, so one occurrence counts.

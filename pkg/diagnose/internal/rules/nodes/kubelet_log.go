@@ -21,10 +21,10 @@ type logEntry struct {
 	times       int // number of occurrences
 }
 
-func (s logEntry) known() bool { return s.words != "" }
+func (l logEntry) known() bool { return l.words != "" }
 
-func (s logEntry) evidence(means string) report.Evidence {
-	return facts.KubeletLogEvidence(s.line, means)
+func (l logEntry) evidence(means string) report.Evidence {
+	return facts.KubeletLogEvidence(l.line, means)
 }
 
 // kubeletLog holds the last unresolved problem of each kind in a kubelet log.
@@ -204,7 +204,11 @@ func (r *logReader) read(line string) {
 func (r *logReader) readHealth(text, line string) {
 	for _, sign := range startedPhrases {
 		if strings.Contains(text, sign) {
-			r.log.exitCause, r.service, r.weight, r.off, r.log.runs = logEntry{}, logEntry{}, 0, logEntry{}, true
+			r.log.exitCause = logEntry{}
+			r.service = logEntry{}
+			r.weight = 0
+			r.off = logEntry{}
+			r.log.runs = true
 			if strings.HasPrefix(sign, "SyncLoop") { // the sync loop runs only while the runtime is healthy
 				r.log.runtime = logEntry{}
 			}
@@ -214,7 +218,9 @@ func (r *logReader) readHealth(text, line string) {
 		r.log.plugin = logEntry{m[1], strings.TrimSpace(line), r.log.plugin.times + 1}
 	}
 	if becameReady.MatchString(text) {
-		r.log.runtime, r.log.network, r.log.runs = logEntry{}, logEntry{}, true
+		r.log.runtime = logEntry{}
+		r.log.network = logEntry{}
+		r.log.runs = true
 	}
 	for _, phrase := range notReadyPhrases {
 		i := strings.Index(text, phrase)
@@ -225,11 +231,14 @@ func (r *logReader) readHealth(text, line string) {
 		if words == "" {
 			return
 		}
-		to, at := &r.log.runtime, &r.runtimeAt
+		to := &r.log.runtime
+		at := &r.runtimeAt
 		if strings.Contains(words, "NetworkReady=false") && !strings.Contains(words, "PLEG") && !strings.Contains(words, "container runtime is down") {
-			to, at = &r.log.network, &r.networkAt
+			to = &r.log.network
+			at = &r.networkAt
 		}
-		*to, *at = logEntry{words, strings.TrimSpace(line), to.times + 1}, r.at
+		*to = logEntry{words, strings.TrimSpace(line), to.times + 1}
+		*at = r.at
 		r.log.lastNotReadyCause = *to
 		return
 	}
@@ -304,8 +313,11 @@ var specificCauses = []lazyregexp.Regexp{
 func (r *logReader) readEnd(text, line, grave string, head []int) {
 	line = strings.TrimSpace(line)
 	end := func(words string) {
-		if words = strings.TrimSpace(words); words != "" {
-			r.log.exitCause, r.log.runs, r.off = logEntry{words, line, 1}, false, logEntry{}
+		words = strings.TrimSpace(words)
+		if words != "" {
+			r.log.exitCause = logEntry{words, line, 1}
+			r.log.runs = false
+			r.off = logEntry{}
 		}
 	}
 	if m := legacyExitError().FindStringSubmatch(text); m != nil {
@@ -364,7 +376,8 @@ func (r *logReader) readService(text, line string) {
 		if m == nil || cleanExit.MatchString(m[1]) {
 			continue
 		}
-		r.service, r.weight = logEntry{strings.TrimSpace(m[1]), line, 1}, len(systemdExitMessages)-i
+		r.service = logEntry{strings.TrimSpace(m[1]), line, 1}
+		r.weight = len(systemdExitMessages) - i
 		if r.disabled {
 			r.service.words += ", and disabled"
 		}

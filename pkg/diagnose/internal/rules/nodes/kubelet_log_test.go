@@ -81,7 +81,7 @@ func TestReadLog(t *testing.T) {
 			got = "runs"
 		}
 		head, words, _ := strings.Cut(c.want, ": ")
-		if !strings.HasPrefix(got, head) || !strings.Contains(got, words) || c.want == "" && got != "" {
+		if !strings.HasPrefix(got, head) || !strings.Contains(got, words) || (c.want == "" && got != "") {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
 	}

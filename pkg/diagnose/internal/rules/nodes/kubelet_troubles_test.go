@@ -47,7 +47,10 @@ func TestRefusedSettings(t *testing.T) {
 
 // Where a setting is written, and how a node gets new credentials, depends on who made it.
 func TestRemediesOfDistributions(t *testing.T) {
-	const expired, swap = "the certificate is expired", "running with swap on is not supported"
+	const (
+		expired = "the certificate is expired"
+		swap    = "running with swap on is not supported"
+	)
 	for _, c := range []struct{ version, os, label, message, want string }{
 		{"v1.34.1", "Ubuntu 24.04", "", swap, "/var/lib/kubelet/config.yaml"},
 		{"v1.34.1", "Talos (v1.11.0)", "", swap, "machine.kubelet.extraConfig"},
@@ -66,10 +69,11 @@ func TestRemediesOfDistributions(t *testing.T) {
 		{"v1.34.1", "Ubuntu 22.04", "kubernetes.azure.com/cluster", swap, "--kubelet-config"},
 		{"v1.33.4", "Red Hat Enterprise Linux CoreOS 9.6", "", swap, "MachineConfigPool"},
 	} {
-		o := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1", Labels: map[string]string{c.label: "true"}}}
-		o.Status.NodeInfo.KubeletVersion, o.Status.NodeInfo.OSImage = c.version, c.os
+		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1", Labels: map[string]string{c.label: "true"}}}
+		node.Status.NodeInfo.KubeletVersion = c.version
+		node.Status.NodeInfo.OSImage = c.os
 		n := newNode(facts.NewNode(bundletest.OOMPod(t).Open(), "n1", time.Time{}))
-		n.Object = o
+		n.Object = node
 		if _, _, r := n.startErrorMeans(c.message); !strings.Contains(r[0].Summary, c.want) {
 			t.Errorf("%s on %s: %s", c.version, c.os, r[0].Summary)
 		}

@@ -34,7 +34,8 @@ func (n *Node) noNetwork(f *check.Finding) {
 		moreRelevant := here == nil || (why == "" && trouble != "")
 		switch {
 		case p.Spec.NodeName == n.Name && moreRelevant:
-			here, why = p, trouble
+			here = p
+			why = trouble
 		case p.Spec.NodeName == "" && meantFor(p, n.Name):
 			waits = p
 		case p.Spec.NodeName != "" && p.Spec.NodeName != n.Name:
@@ -74,7 +75,8 @@ func (n *Node) noNetwork(f *check.Finding) {
 		if !n.noneReady() {
 			return
 		}
-		f.Reason, f.ShortFix = "NoNetworkPlugin", "install a network plugin"
+		f.Reason = "NoNetworkPlugin"
+		f.ShortFix = "install a network plugin"
 		f.Headline = "it has no pod network, for the cluster has no network plugin"
 		f.Remedies = []check.Remedy{{Summary: "Install a network plugin, such as Flannel, Calico or Cilium: kubeadm brings none. The nodes are ready a minute later."}}
 	}
@@ -97,8 +99,8 @@ func (n *Node) pluginByLog(f *check.Finding) {
 // noneReady reports whether no node is Ready, and none has an embedded CNI plugin as k3s does.
 func (n *Node) noneReady() bool {
 	nodes, err := n.Snap.Nodes()
-	return err == nil && !slices.ContainsFunc(nodes, func(o corev1.Node) bool {
-		return strings.Contains(o.Status.NodeInfo.KubeletVersion, "k3s") || slices.ContainsFunc(o.Status.Conditions, func(c corev1.NodeCondition) bool {
+	return err == nil && !slices.ContainsFunc(nodes, func(node corev1.Node) bool {
+		return strings.Contains(node.Status.NodeInfo.KubeletVersion, "k3s") || slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 			return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
 		})
 	})
@@ -122,8 +124,8 @@ func meantFor(pod *corev1.Pod, node string) bool {
 		return false
 	}
 	return slices.ContainsFunc(a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms, func(t corev1.NodeSelectorTerm) bool {
-		return slices.ContainsFunc(t.MatchFields, func(f corev1.NodeSelectorRequirement) bool {
-			return f.Key == metav1.ObjectNameField && slices.Contains(f.Values, node)
+		return slices.ContainsFunc(t.MatchFields, func(requirement corev1.NodeSelectorRequirement) bool {
+			return requirement.Key == metav1.ObjectNameField && slices.Contains(requirement.Values, node)
 		})
 	})
 }

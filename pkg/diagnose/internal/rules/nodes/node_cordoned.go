@@ -46,13 +46,13 @@ var cordoners = []struct {
 }
 
 // marks are a node's annotations and labels, and the values of its taints.
-func marks(o *corev1.Node) map[string]string {
-	out := maps.Clone(o.Labels)
+func marks(node *corev1.Node) map[string]string {
+	out := maps.Clone(node.Labels)
 	if out == nil {
 		out = map[string]string{}
 	}
-	maps.Copy(out, o.Annotations)
-	for _, t := range o.Spec.Taints {
+	maps.Copy(out, node.Annotations)
+	for _, t := range node.Spec.Taints {
 		out[t.Key] = cmp.Or(t.Value, string(t.Effect))
 	}
 	return out
@@ -94,11 +94,11 @@ var scaleDownTaints = []string{"ToBeDeletedByClusterAutoscaler", "karpenter.sh/d
 
 // nodeCordoned reports a cordoned node, unless an autoscaler is removing it, which other rules report.
 func nodeCordoned(n *Node) []check.Finding {
-	o := n.Object
-	if o == nil || !o.Spec.Unschedulable {
+	node := n.Object
+	if node == nil || !node.Spec.Unschedulable {
 		return nil
 	}
-	if o.DeletionTimestamp != nil || slices.ContainsFunc(o.Spec.Taints, func(t corev1.Taint) bool { return slices.Contains(scaleDownTaints, t.Key) }) {
+	if node.DeletionTimestamp != nil || slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool { return slices.Contains(scaleDownTaints, t.Key) }) {
 		return nil
 	}
 	f := check.NewFinding(report.NodeCordoned, report.Proven, n.Subject(), "The node is cordoned: the scheduler gives it no new pods, and those that are there go on.", n.APIEvidence("spec.unschedulable", "true", ""))
@@ -106,7 +106,9 @@ func nodeCordoned(n *Node) []check.Finding {
 	f.Remedies = []check.Remedy{{Summary: "Uncordon the node if it can accept pods again. Only the audit log shows who cordoned it; a drain does that too.", Steps: change.Uncordon(n.Name)}}
 	who, key, state := n.cordonedBy()
 	if who != "" {
-		f.Reason, f.Key, f.ShortFix = reasonCordonedByController, key, "wait for the controller"
+		f.Reason = reasonCordonedByController
+		f.Key = key
+		f.ShortFix = "wait for the controller"
 		f.Figures = append(f.Figures, report.FigureCause.Row("cordoned by "+who))
 		if key != "" {
 			f.Because = append(f.Because, n.APIEvidence("metadata["+key+"]", check.Clip(state), "it is at work there"))

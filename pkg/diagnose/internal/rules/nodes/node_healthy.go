@@ -54,7 +54,9 @@ func nodeHealthy(n *facts.Node, findings []check.Finding) []check.Finding {
 	}
 	arithmetic := ""
 	if said, quoted, sums := managers.Of(n).PassedStartChecks(); len(said) > 0 {
-		checked, because, arithmetic = append(checked, said...), append(because, quoted...), sums
+		checked = append(checked, said...)
+		because = append(because, quoted...)
+		arithmetic = sums
 	}
 	if ps := nodepressure.CompareWithThresholds(n); len(ps) > 0 {
 		checked = append(checked, "the eviction signals")
@@ -65,18 +67,23 @@ func nodeHealthy(n *facts.Node, findings []check.Finding) []check.Finding {
 			return nil
 		}
 		f := check.NewFinding(report.EvidenceMissing, report.Proven, n.Subject(), "There is not enough data to diagnose this node: "+unreadSources(n)+".")
-		f.Reason, f.Headline = check.ReasonNotChecked, "not enough data to diagnose the node"
+		f.Reason = check.ReasonNotChecked
+		f.Headline = "not enough data to diagnose the node"
 		LittleKnown(n, &f)
 		return []check.Finding{f}
 	}
 	f := check.NewFinding(report.NodeHealthy, report.Proven, n.Subject(), fmt.Sprintf("No fault found in %s.", check.Join(checked)), because...)
-	f.Headline, f.Arithmetic = "the checks found no fault", arithmetic
+	f.Headline = "the checks found no fault"
+	f.Arithmetic = arithmetic
 	if active := len(slices.DeleteFunc(slices.Clone(n.Pods), func(p corev1.Pod) bool { return !facts.IsActivePod(&p) })); n.PodsErr == nil && len(n.Pods) > 0 {
 		f.Headline = check.Plural(active, "pod") + ", and " + f.Headline
 	}
 	if missing := notChecked(n); len(missing) > 0 {
-		f.Reason, f.Role, f.State = check.ReasonNotChecked, report.RoleUnknown, report.EvidenceMissing.State()
-		f.Title, f.Headline = check.TitlePartlyChecked, "no fault found; not checked: "+strings.Join(missing, ", ")
+		f.Reason = check.ReasonNotChecked
+		f.Role = report.RoleUnknown
+		f.State = report.EvidenceMissing.State()
+		f.Title = check.TitlePartlyChecked
+		f.Headline = "no fault found; not checked: " + strings.Join(missing, ", ")
 		f.Figures = absentLimitNote(n)
 		f.Summary += " Not checked: " + check.Join(missing) + "."
 		f.Cap(report.Likely)

@@ -50,7 +50,10 @@ func nodeImpaired(n *Node) []check.Finding {
 	var out []check.Finding
 	add := func(reason report.Reason, headline string, r check.Remedy, figures []report.Figure, because ...report.Evidence) {
 		f := check.NewFinding(report.NodeImpaired, report.Proven, n.Subject(), fmt.Sprintf("The node is ready by its kubelet, but %s.", headline), because...)
-		f.Reason, f.Headline, f.Figures, f.Remedies = reason, headline, figures, []check.Remedy{r}
+		f.Reason = reason
+		f.Headline = headline
+		f.Figures = figures
+		f.Remedies = []check.Remedy{r}
 		out = append(out, f)
 	}
 	for _, cond := range n.Object.Status.Conditions {
@@ -93,7 +96,8 @@ var recurringEvents = []struct {
 // flaps reports a Ready node that was NotReady several times in a day, most recently within the last hour.
 func (n *Node) flaps() []check.Finding {
 	for _, r := range recurringEvents {
-		times, span := 0, time.Duration(0)
+		times := 0
+		span := time.Duration(0)
 		var last corev1.Event
 		for _, e := range n.EventsOf(n.IsNodeEvent, r.reason) {
 			if n.At.Sub(facts.LastSeen(e)) <= time.Hour && strings.Contains(e.Message, r.says) {
@@ -114,7 +118,9 @@ func (n *Node) flaps() []check.Finding {
 		at := facts.LastSeen(last)
 		f := check.NewFinding(report.NodeImpaired, report.Proven, n.Subject(), fmt.Sprintf("The node is ready now, but %s, last at %s.", headline, check.UTC(at)),
 			facts.EventEvidence(last, fmt.Sprintf("seen %s", check.Times(uint64(times)))))
-		f.Reason, f.Key, f.Headline = "RepeatedEvent", r.reason, headline
+		f.Reason = "RepeatedEvent"
+		f.Key = r.reason
+		f.Headline = headline
 		f.Figures = []report.Figure{{Name: "last", Text: at.UTC().Format("15:04 UTC")}}
 		remedy := r.step(n.Node)
 		remedy.Summary = r.fix
@@ -132,8 +138,11 @@ func (n *Node) underreportsCapacity() []check.Finding {
 		headline := fmt.Sprintf("its kubelet counts %s, and the machine has %s", told, has)
 		f := check.NewFinding(report.NodeImpaired, report.Likely, n.Subject(), "The node is ready, but "+headline+".",
 			n.APIEvidence("status.capacity."+string(name), check.QuantityOrNone(capacity, name), "what the scheduler uses"), machine)
-		f.Reason, f.Key = "CapacityUndercounted", string(name)
-		f.Headline, f.Severity = headline, report.Info // a node that is a container is meant to see a part of its machine
+		f.Reason = "CapacityUndercounted"
+		f.Key = string(name)
+		// a node that is a container is meant to see a part of its machine
+		f.Headline = headline
+		f.Severity = report.Info
 		f.Remedies = []check.Remedy{{Summary: "Restart the kubelet, which counts only at its start. If it stays so, see in its log what it cannot read, and update it.", Steps: nodefix.RestartKubelet(n.Node)}}
 		if n.Config.CPUManagerPolicy == "static" || n.Config.MemoryManagerPolicy == "Static" {
 			f.Remedies[0].Warn(report.CautionPrecondition, "Its checkpoints may no longer fit: drain the node and delete them first.")
@@ -145,7 +154,9 @@ func (n *Node) underreportsCapacity() []check.Finding {
 			report.Evidence{Source: managers.Of(n.Node).CPUsSource(), Field: "CPUs", Value: topo.AllCPUs().String(), Means: "online"})
 	}
 	info, _ := cgroup.ReadMeminfo(n.FS)
-	if told, total := capacity.Memory().Value(), info["MemTotal"]; told > 0 && uint64(told) < total/10*9 {
+	told := capacity.Memory().Value()
+	total := info["MemTotal"]
+	if told > 0 && uint64(told) < total/10*9 {
 		return finding(corev1.ResourceMemory, check.Bytes(uint64(told))+" of memory", check.Bytes(total),
 			n.FileEvidence("proc/meminfo", "MemTotal", fmt.Sprintf("%d kB", total>>10), "all memory"))
 	}

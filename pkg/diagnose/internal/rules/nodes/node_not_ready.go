@@ -92,7 +92,8 @@ var justStarted = regexp.MustCompile(`status check may not have completed yet|ha
 // stillStarting handles a node that is briefly NotReady after it joined or its kubelet restarted.
 func (n *Node) stillStarting(cond corev1.NodeCondition, f *check.Finding) bool {
 	const starts = 2 * time.Minute
-	age, since := n.At.Sub(n.Object.CreationTimestamp.Time), n.At.Sub(cond.LastTransitionTime.Time)
+	age := n.At.Sub(n.Object.CreationTimestamp.Time)
+	since := n.At.Sub(cond.LastTransitionTime.Time)
 	switch {
 	case n.NoClock: // its age is only a lower bound
 		return false
@@ -104,7 +105,10 @@ func (n *Node) stillStarting(cond corev1.NodeCondition, f *check.Finding) bool {
 	default:
 		return false
 	}
-	f.State, f.Reason, f.Key, f.ShortFix = "not ready yet", "NodeStarting", "", "wait for the node"
+	f.State = "not ready yet"
+	f.Reason = "NodeStarting"
+	f.Key = ""
+	f.ShortFix = "wait for the node"
 	f.Remedies = append([]check.Remedy{{Summary: "Wait; this is normal for a few minutes. If it persists, run this again.", Steps: change.Inspect("", "get", "nodes", n.Name, "--watch")}}, f.Remedies...)
 	return true
 }
@@ -131,7 +135,8 @@ func (n *Node) startFailed(e logEntry) check.Finding {
 	}
 	f.Remedies = remedies
 	if fault := n.Fault(facts.NoCgroupV2); fault != "" && cause.Reason == "RootfsInfoUnavailable" {
-		f.Reason, f.ShortFix = "CgroupV2Unsupported", "update the kubelet"
+		f.Reason = "CgroupV2Unsupported"
+		f.ShortFix = "update the kubelet"
 		f.Headline = "its version does not know cgroup v2, which newer systems have"
 		f.Figures = append(f.Figures, report.Figure{Name: "version", Text: fault})
 		f.Remedies = []check.Remedy{{Summary: "Update the kubelet, or boot the node with systemd.unified_cgroup_hierarchy=0. If it has cgroup v1 already (stat -fc %T /sys/fs/cgroup says tmpfs), start the container runtime first, then the kubelet."}}
@@ -229,7 +234,9 @@ func (n *Node) notReady(cond corev1.NodeCondition, log kubeletLog) check.Finding
 
 // explain describes why a node cannot run pods, by the words of its kubelet.
 func (n *Node) explain(f *check.Finding, words string) {
-	f.Reason, f.ShortFix, f.Headline = "KubeletNotReady", "check the kubelet's log", "the kubelet reports the node as not ready"
+	f.Reason = "KubeletNotReady"
+	f.ShortFix = "check the kubelet's log"
+	f.Headline = "the kubelet reports the node as not ready"
 	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(words))}
 	f.Remedies = []check.Remedy{{Summary: "Read the kubelet's log on the node.", Steps: nodefix.ReadKubeletLog(n.Node)}}
 	if cause, known := diagnosis.Recognize(n.Node, words, notReadyMessages); known {
@@ -246,9 +253,12 @@ func (n *Node) unreachable(cond corev1.NodeCondition, log kubeletLog, since stri
 		return n.cannotPostStatus(log.apiError, since)
 	}
 	f := check.NewFinding(report.NodeNotReady, report.Proven, n.Subject(), fmt.Sprintf("The node's kubelet has not answered%s: it does not run, or it does not reach the API server.", since), n.ReadyEvidence()...)
-	f.Reason, f.ShortFix, f.Headline = "NodeStatusUnknown", "check machine and kubelet", "its kubelet has not answered"+since
+	f.Reason = "NodeStatusUnknown"
+	f.ShortFix = "check machine and kubelet"
+	f.Headline = "its kubelet has not answered" + since
 	if cond.Reason == "NodeStatusNeverUpdated" {
-		f.Reason, f.Headline = "NodeStatusNeverUpdated", "its kubelet has never answered"
+		f.Reason = "NodeStatusNeverUpdated"
+		f.Headline = "its kubelet has never answered"
 	}
 	f.Remedies = []check.Remedy{{Summary: "Check whether the machine is up. If it is, read the kubelet's log.", Steps: nodefix.ReadKubeletLog(n.Node)}}
 	if n.Object.Spec.Unschedulable && n.PodsErr == nil && len(n.ownPods()) == 0 {
@@ -256,7 +266,9 @@ func (n *Node) unreachable(cond corev1.NodeCondition, log kubeletLog, since stri
 		f.Remedies[0].Summary = "The node was drained, so it was probably shut down on purpose. If not, check the machine and the kubelet's log."
 	}
 	if slices.ContainsFunc(n.Object.Spec.Taints, func(t corev1.Taint) bool { return t.Key == shutdownTaint }) {
-		f.Reason, f.ShortFix, f.Headline = "InstanceStopped", "start the machine", "its machine is switched off, by the cloud"
+		f.Reason = "InstanceStopped"
+		f.ShortFix = "start the machine"
+		f.Headline = "its machine is switched off, by the cloud"
 		f.Because = append(f.Because, n.APIEvidence("spec.taints", shutdownTaint, "the cloud's controller sees the machine stopped"))
 		f.Remedies = []check.Remedy{{Summary: "Start the machine in the cloud's console."}, {Summary: "If it is to stay off, delete the node, so that its pods go elsewhere.", Steps: change.Delete(change.Node(n.Name)),
 			Cautions: report.Warn(report.CautionDataLoss, "Its pods are deleted, and their data on its disks is lost.")}}
@@ -286,15 +298,18 @@ func (n *Node) unreachable(cond corev1.NodeCondition, log kubeletLog, since stri
 
 // addOutageContext adds the context of the outage: other nodes that became unreachable at the same time, and the node's last warning event.
 func (n *Node) addOutageContext(f *check.Finding, cond corev1.NodeCondition) {
-	const together, shortly = 2 * time.Minute, 10 * time.Minute
+	const (
+		together = 2 * time.Minute
+		shortly  = 10 * time.Minute
+	)
 	at := cond.LastTransitionTime.Time
 	var others []string
 	nodes, _ := n.Snap.Nodes()
-	for _, o := range nodes {
-		for _, c := range o.Status.Conditions {
+	for _, node := range nodes {
+		for _, c := range node.Status.Conditions {
 			unreachable := c.Type == corev1.NodeReady && c.Status == corev1.ConditionUnknown
-			if o.Name != n.Name && unreachable && c.LastTransitionTime.Sub(at).Abs() < together {
-				others = append(others, o.Name)
+			if node.Name != n.Name && unreachable && c.LastTransitionTime.Sub(at).Abs() < together {
+				others = append(others, node.Name)
 			}
 		}
 	}
@@ -322,7 +337,9 @@ func (n *Node) addOutageContext(f *check.Finding, cond corev1.NodeCondition) {
 		f.Figures[len(f.Figures)-1].Text += "; its kubelet had just restarted, and may have reported older kills"
 	} else if nodeWideOOM && len(others) == 0 {
 		f.Cap(report.Likely) // only the timing connects the two
-		f.Reason, f.ShortFix, f.Headline = "SilentAfterOOM", "restart the machine", "it ran out of memory, and has not answered since "+check.UTC(at)
+		f.Reason = "SilentAfterOOM"
+		f.ShortFix = "restart the machine"
+		f.Headline = "it ran out of memory, and has not answered since " + check.UTC(at)
 		f.Remedies[0].Summary = "If the machine does not answer, restart it in its console. Then set memory limits on its pods, and reserve memory for the system (systemReserved)."
 	}
 }

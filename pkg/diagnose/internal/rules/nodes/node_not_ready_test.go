@@ -49,7 +49,9 @@ func notReadyFamily() bundletest.Family {
 	add("its kubelet says why", bundletest.InOrder(down(), func(b *bundletest.Bundle) {
 		for i := range b.Object().Status.Conditions {
 			if c := &b.Object().Status.Conditions[i]; c.Type == corev1.NodeReady {
-				c.Status, c.Reason, c.Message = corev1.ConditionFalse, "KubeletNotReady", "PLEG is not healthy: pleg was last seen active 3m7s ago; threshold is 3m0s"
+				c.Status = corev1.ConditionFalse
+				c.Reason = "KubeletNotReady"
+				c.Message = "PLEG is not healthy: pleg was last seen active 3m7s ago; threshold is 3m0s"
 			}
 		}
 	}), notReady, "pleg was last seen active 3m7s ago", "PLEGNotHealthy")
@@ -71,7 +73,8 @@ func notReadyFamily() bundletest.Family {
 	add("its condition says why it did not start", bundletest.InOrder(down(), func(b *bundletest.Bundle) {
 		for i := range b.Object().Status.Conditions {
 			if c := &b.Object().Status.Conditions[i]; c.Type == corev1.NodeReady {
-				c.Status, c.Reason = corev1.ConditionFalse, "KubeletNotReady"
+				c.Status = corev1.ConditionFalse
+				c.Reason = "KubeletNotReady"
 				c.Message = `Failed to start ContainerManager Failed to enforce System Reserved Cgroup Limits on "system.slice": "system.slice" cgroup does not exist`
 			}
 		}
@@ -79,12 +82,17 @@ func notReadyFamily() bundletest.Family {
 	add("its network plugin has no room there", bundletest.InOrder(down(), func(b *bundletest.Bundle) {
 		for i := range b.Object().Status.Conditions {
 			if c := &b.Object().Status.Conditions[i]; c.Type == corev1.NodeReady {
-				c.Status, c.Reason, c.Message = corev1.ConditionFalse, "KubeletNotReady", "Network plugin returns error: cni plugin not initialized"
+				c.Status = corev1.ConditionFalse
+				c.Reason = "KubeletNotReady"
+				c.Message = "Network plugin returns error: cni plugin not initialized"
 			}
 		}
 		yes := true
 		plugin := *b.Pod().DeepCopy()
-		plugin.Namespace, plugin.Name, plugin.UID, plugin.Spec.NodeName = "kube-system", "aws-node-x", "plugin", ""
+		plugin.Namespace = "kube-system"
+		plugin.Name = "aws-node-x"
+		plugin.UID = "plugin"
+		plugin.Spec.NodeName = ""
 		plugin.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "DaemonSet", Name: "aws-node", Controller: &yes}}
 		plugin.Spec.Affinity = &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{RequiredDuringSchedulingIgnoredDuringExecution: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{
 			MatchFields: []corev1.NodeSelectorRequirement{{Key: "metadata.name", Operator: corev1.NodeSelectorOpIn, Values: []string{b.Object().Name}}}}}}}}
@@ -219,8 +227,11 @@ func cordonedFamily() bundletest.Family {
 		{Name: "by a program that leaves a label", On: recorded, Node: true, Edit: cordoned(func(n *corev1.Node) { n.Labels["nvidia.com/gpu-driver-upgrade-state"] = "drain-required" }), Want: want, Text: []string{"NVIDIA's GPU operator"}, Lacks: []string{"uncordon it."}},
 		{Name: "by an upgrade that fails", On: recorded, Node: true, Edit: bundletest.InOrder(cordoned(func(*corev1.Node) {}), func(b *bundletest.Bundle) {
 			apply := *b.Pod().DeepCopy()
-			apply.Namespace, apply.Name, apply.UID = "system-upgrade", "apply-x", "apply"
-			apply.Labels, apply.Status.Phase = map[string]string{upgradePlan: "agent-plan"}, corev1.PodFailed
+			apply.Namespace = "system-upgrade"
+			apply.Name = "apply-x"
+			apply.UID = "apply"
+			apply.Labels = map[string]string{upgradePlan: "agent-plan"}
+			apply.Status.Phase = corev1.PodFailed
 			b.Pods = append(b.Pods, apply)
 		}), Want: want, Text: []string{"system-upgrade-controller, by its plan agent-plan", "logs apply-x"}},
 		{Name: "as the machine will go", On: recorded, Node: true, Edit: cordoned(func(n *corev1.Node) {

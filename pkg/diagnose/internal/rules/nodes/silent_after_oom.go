@@ -29,7 +29,8 @@ func silentAfterOOM(_ *facts.Node, findings []check.Finding) []check.Finding {
 	if killed := latest(findings[oom]); !killed.IsZero() && killed.Sub(latest(findings[silent])).Abs() > time.Hour {
 		return findings
 	}
-	f, told := &findings[silent], findings[oom].Figures
+	f := &findings[silent]
+	told := findings[oom].Figures
 	f.Figures = append([]report.Figure{report.FigureCause.Row("possibly the node running out of memory, which can stall the kubelet")}, report.Figures(told).Top(report.MaxFigures-1)...)
 	return findings
 }

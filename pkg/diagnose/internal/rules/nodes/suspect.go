@@ -23,7 +23,10 @@ type suspect struct {
 
 // suspects returns none if many such pods started together, as after a node start, because no pod then stands out.
 func (n *Node) suspects(silent time.Time) []suspect {
-	const shortly, many = 10 * time.Minute, 3
+	const (
+		shortly = 10 * time.Minute
+		many    = 3
+	)
 	if n.PodsErr != nil || silent.IsZero() || silent.Sub(n.Object.CreationTimestamp.Time) < shortly {
 		return nil
 	}
@@ -35,16 +38,16 @@ func (n *Node) suspects(silent time.Time) []suspect {
 		if !facts.IsActivePod(pod) || nodeOwned {
 			continue
 		}
-		c := facts.NewPodWithoutCgroups(n.Node, pod)
-		if _, limited := c.MemoryLimit(); limited {
+		podFacts := facts.NewPodWithoutCgroups(n.Node, pod)
+		if _, limited := podFacts.MemoryLimit(); limited {
 			continue
 		}
-		for _, k := range c.Containers() {
-			if !k.Running() || !k.Resources.Limits.Memory().IsZero() {
+		for _, container := range podFacts.Containers() {
+			if !container.Running() || !container.Resources.Limits.Memory().IsZero() {
 				continue
 			}
-			if before := silent.Sub(k.Status.State.Running.StartedAt.Time); before > 0 && before <= shortly {
-				out = append(out, suspect{pod, k.Name, before})
+			if before := silent.Sub(container.Status.State.Running.StartedAt.Time); before > 0 && before <= shortly {
+				out = append(out, suspect{pod, container.Name, before})
 				break
 			}
 		}
@@ -52,7 +55,7 @@ func (n *Node) suspects(silent time.Time) []suspect {
 	if len(out) > many {
 		return nil
 	}
-	slices.SortStableFunc(out, func(a, b suspect) int { return cmp.Compare(a.addOutageContext, b.addOutageContext) })
+	slices.SortStableFunc(out, func(left, right suspect) int { return cmp.Compare(left.addOutageContext, right.addOutageContext) })
 	return out
 }
 
@@ -63,7 +66,8 @@ func (n *Node) suspectOf(f *check.Finding, silent time.Time) {
 		return
 	}
 	s := all[0]
-	name, more := s.pod.Namespace+"/"+s.pod.Name, ""
+	name := s.pod.Namespace + "/" + s.pod.Name
+	more := ""
 	if len(all) > 1 {
 		more = fmt.Sprintf(", and %d more like it", len(all)-1)
 	}

@@ -27,13 +27,13 @@ type Pod struct {
 }
 
 // NewPod joins a pod with a history, which may have no series for it.
-func NewPod(c *facts.Pod, h *prometheus.History) *Pod {
-	return &Pod{Pod: c, History: h, name: types.NamespacedName{Namespace: c.Object.Namespace, Name: c.Object.Name}}
+func NewPod(pod *facts.Pod, h *prometheus.History) *Pod {
+	return &Pod{Pod: pod, History: h, name: types.NamespacedName{Namespace: pod.Object.Namespace, Name: pod.Object.Name}}
 }
 
 // NewGonePod joins a deleted pod with its history, and finds its successor among the existing pods.
-func NewGonePod(c *facts.Pod, h *prometheus.History, existing []corev1.Pod) *Pod {
-	p := NewPod(c, h)
+func NewGonePod(podFacts *facts.Pod, h *prometheus.History, existing []corev1.Pod) *Pod {
+	p := NewPod(podFacts, h)
 	if i := slices.IndexFunc(existing, func(pod corev1.Pod) bool {
 		return pod.Namespace == p.name.Namespace && sameController(&pod, p.name.Name)
 	}); i >= 0 {
@@ -43,20 +43,20 @@ func NewGonePod(c *facts.Pod, h *prometheus.History, existing []corev1.Pod) *Pod
 }
 
 // Gone is the row that shows when a deleted pod was last seen.
-func (c *Pod) Gone() report.Figure {
-	return report.Figure{Name: "pod", Text: "deleted; last seen at " + c.clock(c.History.Last(c.name))}
+func (p *Pod) Gone() report.Figure {
+	return report.Figure{Name: "pod", Text: "deleted; last seen at " + p.clock(p.History.Last(p.name))}
 }
 
 // raised returns the remedy that no change is needed, if the successor's limit is above the one that this pod reached.
-func (c *Pod) raised(container string, r corev1.ResourceName, limitReached float64) (check.Remedy, bool) {
-	if c.successor == nil {
+func (p *Pod) raised(container string, r corev1.ResourceName, limitReached float64) (check.Remedy, bool) {
+	if p.successor == nil {
 		return check.Remedy{}, false
 	}
-	for _, k := range c.successor.Spec.Containers {
-		if k.Name != container {
+	for _, spec := range p.successor.Spec.Containers {
+		if spec.Name != container {
 			continue
 		}
-		now, bounded := k.Resources.Limits[r]
+		now, bounded := spec.Resources.Limits[r]
 		switch {
 		case !bounded || now.IsZero():
 			return check.Remedy{NoChange: true, Summary: fmt.Sprintf("No change is needed: newer pods have no %s limit.", r)}, true
@@ -71,44 +71,45 @@ func (c *Pod) raised(container string, r corev1.ResourceName, limitReached float
 func source(metric string) string { return "prometheus:" + metric }
 
 // since describes the queried time range.
-func (c *Pod) since() string {
-	if c.Over() {
-		return c.between(c.History.From, c.History.Until)
+func (p *Pod) since() string {
+	if p.Over() {
+		return p.between(p.History.From, p.History.Until)
 	}
-	return "since " + c.clock(c.History.From)
+	return "since " + p.clock(p.History.From)
 }
 
-func (c *Pod) between(from, until time.Time) string {
-	return fmt.Sprintf("between %s and %s", strings.TrimSuffix(c.clock(from), " UTC"), c.clock(until))
+func (p *Pod) between(from, until time.Time) string {
+	return fmt.Sprintf("between %s and %s", strings.TrimSuffix(p.clock(from), " UTC"), p.clock(until))
 }
 
 // clock is a time of day, with its date where it is not of the last 24 hours.
-func (c *Pod) clock(t time.Time) string { return c.Clocks([]time.Time{t}) }
+func (p *Pod) clock(t time.Time) string { return p.Clocks([]time.Time{t}) }
 
 // Over reports whether the queried time range ended so long ago that the current state says nothing about it.
-func (c *Pod) Over() bool { return c.At.Sub(c.History.Until) > c.History.Silence() }
+func (p *Pod) Over() bool { return p.At.Sub(p.History.Until) > p.History.Silence() }
 
 // Quiet returns the finding that the history has no problem, with the metrics and the share of the time that it covers.
-func (c *Pod) Quiet() []check.Finding {
-	if !c.History.Complete(c.name) {
-		f := check.NewFinding(report.EvidenceMissing, report.Proven, c.Subject(""), "The history is incomplete: kills and restarts "+c.since()+" cannot be ruled out.")
-		f.Headline, f.Reason = "the history is incomplete", "PartialHistory"
+func (p *Pod) Quiet() []check.Finding {
+	if !p.History.Complete(p.name) {
+		f := check.NewFinding(report.EvidenceMissing, report.Proven, p.Subject(""), "The history is incomplete: kills and restarts "+p.since()+" cannot be ruled out.")
+		f.Headline = "the history is incomplete"
+		f.Reason = "PartialHistory"
 		f.Remedies = []check.Remedy{{Summary: "Run this again when the history store answers in full. -o wide has its warning and the time that the data cover."}}
 		return []check.Finding{f}
 	}
 	known := 0
-	for _, seen := range c.History.Seen(c.name, cells) {
+	for _, seen := range p.History.Seen(p.name, cells) {
 		if seen {
 			known++
 		}
 	}
 	var absent []string
 	var because []report.Evidence
-	if c.History.Tells(prometheus.Restarts, c.name) || c.History.Tells(prometheus.CPUSeconds, c.name) {
+	if p.History.Tells(prometheus.Restarts, p.name) || p.History.Tells(prometheus.CPUSeconds, p.name) {
 		absent = append(absent, "no OOM kill", "no restart")
 		because = append(because, report.Evidence{Source: source(prometheus.Restarts), Field: "restarts", Value: "none"})
 	}
-	if c.History.Tells(prometheus.Periods, c.name) {
+	if p.History.Tells(prometheus.Periods, p.name) {
 		absent = append(absent, "almost no throttling")
 		because = append(because, report.Evidence{Source: source(prometheus.ThrottledPeriods), Field: "throttled", Value: "less than 10 minutes"})
 	}
@@ -116,8 +117,8 @@ func (c *Pod) Quiet() []check.Finding {
 		return nil
 	}
 	text := check.Join(absent)
-	f := check.NewFinding(report.NothingHappened, report.Likely, c.Subject(""), fmt.Sprintf("%s of the pod %s recorded %s.", check.Capitalize(text), check.Verb(len(absent), "is", "are"), c.since()), because...)
-	f.Headline = text + " " + c.since()
+	f := check.NewFinding(report.NothingHappened, report.Likely, p.Subject(""), fmt.Sprintf("%s of the pod %s recorded %s.", check.Capitalize(text), check.Verb(len(absent), "is", "are"), p.since()), because...)
+	f.Headline = text + " " + p.since()
 	if known < cells*9/10 {
 		f.Cap(report.Possible)
 		f.Summary = strings.TrimSuffix(f.Summary, ".") + fmt.Sprintf(", but the history covers only %d%% of that time.", 100*known/cells)

@@ -14,24 +14,25 @@ import (
 func init() { podRule(evicted, report.EvictedNodePressure) }
 
 // evicted reports a pod that the kubelet evicted and that was deleted or recreated since, so that no status has the cause.
-func evicted(c *Pod) []check.Finding {
-	e, ok := c.History.Evicted(c.name)
-	if !ok || c.Object.Status.Reason != "" { // the status has the cause
+func evicted(pod *Pod) []check.Finding {
+	e, ok := pod.History.Evicted(pod.name)
+	if !ok || pod.Object.Status.Reason != "" { // the status has the cause
 		return nil
 	}
 	since := "gone"
-	if c.Object.UID != "" {
+	if pod.Object.UID != "" {
 		since = "recreated"
 	}
-	node, name := "", c.History.NodeAt(c.name, e.After)
+	node := ""
+	name := pod.History.NodeAt(pod.name, e.After)
 	if name != "" {
 		node = " by node " + name
 	}
-	f := check.NewFinding(report.EvictedNodePressure, report.Possible, c.Subject(""),
-		fmt.Sprintf("The pod was evicted%s %s and has since been %s. The history does not record which node resource or pod limit caused that.", node, c.when(e), since))
-	f.Headline = fmt.Sprintf("evicted%s %s, and since %s", node, c.when(e), since)
+	f := check.NewFinding(report.EvictedNodePressure, report.Possible, pod.Subject(""),
+		fmt.Sprintf("The pod was evicted%s %s and has since been %s. The history does not record which node resource or pod limit caused that.", node, pod.when(e), since))
+	f.Headline = fmt.Sprintf("evicted%s %s, and since %s", node, pod.when(e), since)
 	f.Because = []report.Evidence{{Source: source(prometheus.PodReason), Value: "Evicted", At: metav1.NewTime(e.At)}}
-	f.Figures, f.Course = c.strip("evicted", "", func(cell int) rune { return map[bool]rune{true: killed}[c.cellOf(e.At) == cell] })
+	f.Figures, f.Course = pod.strip("evicted", "", func(cell int) rune { return map[bool]rune{true: killed}[pod.cellOf(e.At) == cell] })
 	f.Remedies = []check.Remedy{{Summary: "Check whether the node is under pressure now.", Steps: change.ExplainNode(name)}}
 	if name == "" {
 		f.Remedies[0] = check.Remedy{Summary: "Set requests close to the usage. The kubelet first evicts pods that exceed their requests."}

@@ -58,87 +58,87 @@ const (
 )
 
 // ends returns a container's terminations and marks the OOM kills. Runtimes miss some, which SIGKILL at the memory limit then reveals.
-func (c *Pod) ends(container string) []end {
+func (p *Pod) ends(container string) []end {
 	var out []end
-	runStart := c.History.From
-	ends := c.History.Ends(c.name, container)
-	recordsOOM := c.History.NamesOOM(c.name, container) || slices.ContainsFunc(ends, prometheus.End.Killed)
+	runStart := p.History.From
+	ends := p.History.Ends(p.name, container)
+	recordsOOM := p.History.NamesOOM(p.name, container) || slices.ContainsFunc(ends, prometheus.End.Killed)
 	for _, e := range ends {
-		x := end{End: e, reported: e.Killed()}
-		x.limit, x.size, x.peak = c.limitReached(container, runStart, e.At)
-		x.anon, _ = c.History.Highest(prometheus.Anon, c.name, container, runStart, e.At)
-		x.startOOM = x.limit != noLimitReached && slices.Contains(startErrors, e.Reason)
-		x.oom = x.reported || x.startOOM || c.inferOOM(container, x, runStart, recordsOOM)
-		out = append(out, x)
+		end := end{End: e, reported: e.Killed()}
+		end.limit, end.size, end.peak = p.limitReached(container, runStart, e.At)
+		end.anon, _ = p.History.Highest(prometheus.Anon, p.name, container, runStart, e.At)
+		end.startOOM = end.limit != noLimitReached && slices.Contains(startErrors, e.Reason)
+		end.oom = end.reported || end.startOOM || p.inferOOM(container, end, runStart, recordsOOM)
+		out = append(out, end)
 		runStart = e.At
 	}
 	return out
 }
 
 // inferOOM reports whether an exit at the memory limit was an OOM kill. recordsOOM: the history would have named one.
-func (c *Pod) inferOOM(container string, x end, runStart time.Time, recordsOOM bool) bool {
-	if x.limit == noLimitReached {
+func (p *Pod) inferOOM(container string, end end, runStart time.Time, recordsOOM bool) bool {
+	if end.limit == noLimitReached {
 		return false
 	}
-	anonAtLimit := x.anon.Value >= atLimitShare*x.size
+	anonAtLimit := end.anon.Value >= atLimitShare*end.size
 	switch {
 	case recordsOOM:
-		return x.ExitCode == exitSIGKILL && anonAtLimit
-	case x.ExitCode == exitSIGKILL:
-		return anonAtLimit || !c.filledByCache(container, x, runStart)
+		return end.ExitCode == exitSIGKILL && anonAtLimit
+	case end.ExitCode == exitSIGKILL:
+		return anonAtLimit || !p.filledByCache(container, end, runStart)
 	}
-	unknownExit := x.ExitCode == -1 && x.Reason == ""
+	unknownExit := end.ExitCode == -1 && end.Reason == ""
 	return unknownExit && anonAtLimit
 }
 
 // filledByCache reports whether page cache, which causes no OOM kill, may have filled the limit. Without the metric, it may have.
-func (c *Pod) filledByCache(container string, x end, runStart time.Time) bool {
+func (p *Pod) filledByCache(container string, end end, runStart time.Time) bool {
 	cgroup := container
-	if x.limit == podLimit {
+	if end.limit == podLimit {
 		cgroup = ""
 	}
-	cache, ok := c.History.Highest(prometheus.Cache, c.name, cgroup, runStart, x.At)
+	cache, ok := p.History.Highest(prometheus.Cache, p.name, cgroup, runStart, end.At)
 	if !ok {
-		cache, ok = c.History.Highest(prometheus.Cache, c.name, container, runStart, x.At)
+		cache, ok = p.History.Highest(prometheus.Cache, p.name, container, runStart, end.At)
 	}
-	return !ok || cache.Value+x.anon.Value >= atLimitShare*x.size
+	return !ok || cache.Value+end.anon.Value >= atLimitShare*end.size
 }
 
 // limitReached returns the memory limit that a container reached in a time range. The container's own metrics come first, because the
 // peak of the pod's cgroup outlives its containers.
-func (c *Pod) limitReached(container string, from, until time.Time) (limit, float64, highest) {
+func (p *Pod) limitReached(container string, from, until time.Time) (limit, float64, highest) {
 	var peak highest
-	own, bounded := c.History.Limit(string(corev1.ResourceMemory), c.name, container, until)
+	own, bounded := p.History.Limit(string(corev1.ResourceMemory), p.name, container, until)
 	if !bounded {
-		own, bounded = c.specLimit(container, corev1.ResourceMemory)
+		own, bounded = p.specLimit(container, corev1.ResourceMemory)
 	}
 	for _, metric := range []string{prometheus.Peak, prometheus.WorkingSet, prometheus.Anon} {
-		p, ok := c.History.Highest(metric, c.name, container, from, until)
-		if ok && p.Value > peak.Value {
-			peak = highest{p, metric}
+		point, ok := p.History.Highest(metric, p.name, container, from, until)
+		if ok && point.Value > peak.Value {
+			peak = highest{point, metric}
 		}
-		if ok && bounded && p.Value >= atLimitShare*own {
+		if ok && bounded && point.Value >= atLimitShare*own {
 			return ownLimit, own, peak
 		}
 	}
-	whole, ok := c.History.Highest(prometheus.Peak, c.name, "", from, until)
+	whole, ok := p.History.Highest(prometheus.Peak, p.name, "", from, until)
 	if !ok {
 		return noLimitReached, own, peak
 	}
-	if shared := c.Object.Spec.Resources; shared != nil && !shared.Limits.Memory().IsZero() {
+	if shared := p.Object.Spec.Resources; shared != nil && !shared.Limits.Memory().IsZero() {
 		if size := shared.Limits.Memory().AsApproximateFloat64(); whole.Value >= atLimitShare*size {
 			return podLimit, size, highest{whole, prometheus.Peak}
 		}
-	} else if bounded && whole.Value >= atLimitShare*own && c.onlyContainer(container, from, until) {
+	} else if bounded && whole.Value >= atLimitShare*own && p.onlyContainer(container, from, until) {
 		return ownLimit, own, highest{whole, prometheus.Peak}
 	}
 	return noLimitReached, own, peak
 }
 
 // onlyContainer reports whether no other container is known to have run in a time range, so that the pod's usage was this container's.
-func (c *Pod) onlyContainer(container string, from, until time.Time) bool {
-	for _, other := range c.History.Containers(c.name) {
-		if _, ran := c.History.Highest(prometheus.WorkingSet, c.name, other, from, until); ran && other != container {
+func (p *Pod) onlyContainer(container string, from, until time.Time) bool {
+	for _, other := range p.History.Containers(p.name) {
+		if _, ran := p.History.Highest(prometheus.WorkingSet, p.name, other, from, until); ran && other != container {
 			return false
 		}
 	}
@@ -146,9 +146,9 @@ func (c *Pod) onlyContainer(container string, from, until time.Time) bool {
 }
 
 // specLimit is the limit that the pod has now.
-func (c *Pod) specLimit(container string, r corev1.ResourceName) (float64, bool) {
-	for _, k := range c.Containers() {
-		if q := k.Resources.Limits[r]; k.Name == container && !q.IsZero() {
+func (p *Pod) specLimit(container string, r corev1.ResourceName) (float64, bool) {
+	for _, containerFacts := range p.Containers() {
+		if q := containerFacts.Resources.Limits[r]; containerFacts.Name == container && !q.IsZero() {
 			return q.AsApproximateFloat64(), true
 		}
 	}
@@ -156,58 +156,64 @@ func (c *Pod) specLimit(container string, r corev1.ResourceName) (float64, bool)
 }
 
 // oomKills reports containers that were OOM-killed.
-func oomKills(c *Pod) []check.Finding {
+func oomKills(pod *Pod) []check.Finding {
 	var out []check.Finding
-	for _, container := range c.History.Containers(c.name) {
-		kills, count := []end(nil), 0
-		for _, e := range c.ends(container) {
+	for _, container := range pod.History.Containers(pod.name) {
+		kills := []end(nil)
+		count := 0
+		for _, e := range pod.ends(container) {
 			if e.oom {
 				kills = append(kills, e)
 				count += e.Count
 			}
 		}
 		if len(kills) > 0 {
-			out = append(out, c.killFinding(container, kills, count))
+			out = append(out, pod.killFinding(container, kills, count))
 		}
 	}
 	return out
 }
 
-func (c *Pod) killFinding(container string, kills []end, count int) check.Finding {
+func (p *Pod) killFinding(container string, kills []end, count int) check.Finding {
 	last := kills[len(kills)-1]
-	for _, k := range kills { // a kill with a known limit stands in for the others
-		if last.limit == noLimitReached && k.limit != noLimitReached {
-			last.limit, last.size, last.peak = k.limit, k.size, k.peak
+	for _, end := range kills { // a kill with a known limit stands in for the others
+		if last.limit == noLimitReached && end.limit != noLimitReached {
+			last.limit = end.limit
+			last.size = end.size
+			last.peak = end.peak
 		}
 	}
-	often := "killed " + c.when(last.End)
+	often := "killed " + p.when(last.End)
 	if count > 1 {
-		often = fmt.Sprintf("%d kills %s", count, c.since())
+		often = fmt.Sprintf("%d kills %s", count, p.since())
 	}
-	code, where := report.OOMCauseUnproven, " (which limit was hit is unknown)"
+	code := report.OOMCauseUnproven
+	where := " (which limit was hit is unknown)"
 	switch last.limit {
 	case ownLimit:
-		code, where = report.ContainerMemoryLimitOOM, " at its memory limit of "+check.Bytes(uint64(last.size))
+		code = report.ContainerMemoryLimitOOM
+		where = " at its memory limit of " + check.Bytes(uint64(last.size))
 	case podLimit:
-		code, where = report.PodMemoryLimitOOM, " at the pod's limit of "+check.Bytes(uint64(last.size))
+		code = report.PodMemoryLimitOOM
+		where = " at the pod's limit of " + check.Bytes(uint64(last.size))
 	}
 	if last.startOOM {
-		return c.startOOM(container, last, count)
+		return p.startOOM(container, last, count)
 	}
-	f := check.NewFinding(code, report.Likely, c.Subject(container), fmt.Sprintf("Container %s was OOM-killed %s %s%s, the last time %s.",
-		container, check.Times(uint64(count)), c.since(), where, c.when(last.End)))
+	f := check.NewFinding(code, report.Likely, p.Subject(container), fmt.Sprintf("Container %s was OOM-killed %s %s%s, the last time %s.",
+		container, check.Times(uint64(count)), p.since(), where, p.when(last.End)))
 	if filled := last.anon.Value >= atLimitShare*last.size && last.ExitCode == exitSIGKILL; !last.reported && !filled {
 		f.Cap(report.Possible)
 	}
 	f.Headline = often + where
-	f.Because = c.killEvidence(container, last)
+	f.Because = p.killEvidence(container, last)
 	text := ""
 	if count > 1 {
-		text = "last " + c.clock(last.At)
+		text = "last " + p.clock(last.At)
 	}
-	f.Figures, f.Course = c.strip("killed", strings.TrimSuffix("x = kill; "+text, "; "), func(cell int) rune {
-		for _, k := range kills {
-			if c.cellOf(k.At) == cell {
+	f.Figures, f.Course = p.strip("killed", strings.TrimSuffix("x = kill; "+text, "; "), func(cell int) rune {
+		for _, end := range kills {
+			if p.cellOf(end.At) == cell {
 				return killed
 			}
 		}
@@ -218,17 +224,18 @@ func (c *Pod) killFinding(container string, kills []end, count int) check.Findin
 		f.Figures = append(f.Figures, report.Figure{Name: "memory", Share: &share, Text: check.Bytes(uint64(last.anon.Value)) + " before the kill (anonymous RSS)"})
 	}
 	f.Harm = float64(count)
-	c.moreMemory(&f, container, last, count)
+	p.moreMemory(&f, container, last, count)
 	return f
 }
 
 // startOOM reports a container that could not start, because memory-backed volumes keep their data when a container exits.
-func (c *Pod) startOOM(container string, last end, count int) check.Finding {
+func (p *Pod) startOOM(container string, last end, count int) check.Finding {
 	size := check.Bytes(uint64(last.size))
-	f := check.NewFinding(report.ContainerStartOOM, report.Likely, c.Subject(container), fmt.Sprintf(
-		"Container %s could not be started %s %s: memory that outlives the pod's containers filled the limit of %s, the last time %s.", container, check.Times(uint64(count)), c.since(), size, c.when(last.End)))
-	f.Headline = fmt.Sprintf("%s %s: the memory limit of %s was full", check.Plural(count, "failed start"), c.since(), size)
-	f.Because, f.Harm = c.killEvidence(container, last), float64(count)
+	f := check.NewFinding(report.ContainerStartOOM, report.Likely, p.Subject(container), fmt.Sprintf(
+		"Container %s could not be started %s %s: memory that outlives the pod's containers filled the limit of %s, the last time %s.", container, check.Times(uint64(count)), p.since(), size, p.when(last.End)))
+	f.Headline = fmt.Sprintf("%s %s: the memory limit of %s was full", check.Plural(count, "failed start"), p.since(), size)
+	f.Because = p.killEvidence(container, last)
+	f.Harm = float64(count)
 	f.Remedies = []check.Remedy{{
 		Summary: "Set the sizeLimit of emptyDir volumes with medium: Memory well below limits.memory, or raise that limit.",
 		Effect:  "Their data counts as the container's memory, and remains until the pod is deleted.",
@@ -237,14 +244,14 @@ func (c *Pod) startOOM(container string, last end, count int) check.Finding {
 }
 
 // when describes the time of a termination: exact, or between two scrapes.
-func (c *Pod) when(e prometheus.End) string {
+func (p *Pod) when(e prometheus.End) string {
 	if e.After.Equal(e.At) {
-		return "at " + c.clock(e.At)
+		return "at " + p.clock(e.At)
 	}
-	return c.between(e.After, e.At)
+	return p.between(e.After, e.At)
 }
 
-func (c *Pod) killEvidence(container string, last end) []report.Evidence {
+func (p *Pod) killEvidence(container string, last end) []report.Evidence {
 	at := metav1.NewTime(last.At)
 	var out []report.Evidence
 	add := func(metric, field, value, means string) {

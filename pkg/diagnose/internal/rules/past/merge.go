@@ -23,14 +23,14 @@ var (
 
 // Merge adds the findings of the history to the current ones. Where both have one cause, a proven finding keeps its text and gets the
 // timeline; otherwise the history replaces it. For a time range that ended long ago, current findings are dropped.
-func Merge(c *facts.Pod, now []check.Finding, h *prometheus.History) []check.Finding {
-	p := NewPod(c, h)
+func Merge(pod *facts.Pod, now []check.Finding, h *prometheus.History) []check.Finding {
+	p := NewPod(pod, h)
 	before := check.Apply(PodRules, p)
 	if p.Over() {
 		now = nil
 	}
 	for _, f := range before {
-		i := slices.IndexFunc(now, func(n check.Finding) bool { return sameCause(n, f) })
+		i := slices.IndexFunc(now, func(finding check.Finding) bool { return sameCause(finding, f) })
 		switch {
 		case i < 0:
 			now = append(now, f)
@@ -91,9 +91,11 @@ func mergedRemedies(now, history check.Finding) []check.Remedy {
 // missingFigures returns the Cause row and the bar of a current finding, if the finding that replaces it has none.
 func missingFigures(now, replacement check.Finding) []report.Figure {
 	isBar := func(f report.Figure) bool { return f.Share != nil }
-	hasCause, hasBar := report.Figures(replacement.Figures).Has(report.FigureCause), slices.ContainsFunc(replacement.Figures, isBar)
+	hasCause := report.Figures(replacement.Figures).Has(report.FigureCause)
+	hasBar := slices.ContainsFunc(replacement.Figures, isBar)
 	return slices.DeleteFunc(slices.Clone(now.Figures), func(f report.Figure) bool {
-		missingCause, missingBar := f.Kind == report.FigureCause && !hasCause, isBar(f) && !hasBar
+		missingCause := f.Kind == report.FigureCause && !hasCause
+		missingBar := isBar(f) && !hasBar
 		return !missingCause && !missingBar
 	})
 }
@@ -108,17 +110,17 @@ func withStrip(history, others []report.Figure) []report.Figure {
 }
 
 // FindingsOfGone returns the findings of a deleted pod from its history, for one container or with "" for all.
-func (c *Pod) FindingsOfGone(container string) []check.Finding {
-	findings := check.FilterByContainer(check.Apply(PodRules, c), container)
+func (p *Pod) FindingsOfGone(container string) []check.Finding {
+	findings := check.FilterByContainer(check.Apply(PodRules, p), container)
 	if len(findings) == 0 {
-		findings = c.Quiet()
+		findings = p.Quiet()
 	}
-	if len(c.Object.OwnerReferences) == 0 {
+	if len(p.Object.OwnerReferences) == 0 {
 		withoutPodCommands(findings)
 	}
 	check.Order(findings)
 	if len(findings) > 0 && findings[0].Code != report.EvictedNodePressure { // which says so itself
-		findings[0].Figures = append(findings[0].Figures, c.Gone())
+		findings[0].Figures = append(findings[0].Figures, p.Gone())
 	}
 	return findings
 }

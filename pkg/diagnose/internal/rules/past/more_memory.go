@@ -30,37 +30,37 @@ type need struct {
 	perHour float64
 }
 
-func (c *Pod) need(container string) need {
+func (p *Pod) need(container string) need {
 	var n need
-	for _, pod := range c.History.Pods() {
-		if pod.Namespace != c.name.Namespace || !c.isReplica(pod) {
+	for _, pod := range p.History.Pods() {
+		if pod.Namespace != p.name.Namespace || !p.isReplica(pod) {
 			continue
 		}
-		p, ok := c.History.Highest(prometheus.Anon, pod, container, c.History.From, c.History.Until)
+		point, ok := p.History.Highest(prometheus.Anon, pod, container, p.History.From, p.History.Until)
 		if !ok {
 			continue
 		}
-		n.peak = max(n.peak, p.Value)
+		n.peak = max(n.peak, point.Value)
 		n.pods++
-		for _, life := range c.History.Lives(prometheus.Anon, pod, container) {
+		for _, life := range p.History.Lives(prometheus.Anon, pod, container) {
 			n.later = max(n.later, life.Later())
 		}
-		if cache, ok := c.History.Highest(prometheus.Cache, pod, container, c.History.From, c.History.Until); ok {
+		if cache, ok := p.History.Highest(prometheus.Cache, pod, container, p.History.From, p.History.Until); ok {
 			n.cache = max(n.cache, cache.Value)
 		}
 		killed := false
-		for _, e := range c.History.Ends(pod, container) {
+		for _, e := range p.History.Ends(pod, container) {
 			if e.Killed() {
 				killed = true
 				n.kills += e.Count
 			}
 		}
-		if pod != c.name && !killed {
-			n.healthyPeak = max(n.healthyPeak, p.Value)
+		if pod != p.name && !killed {
+			n.healthyPeak = max(n.healthyPeak, point.Value)
 			n.replicas++
 		}
 	}
-	for _, life := range c.History.Lives(prometheus.Anon, c.name, container) {
+	for _, life := range p.History.Lives(prometheus.Anon, p.name, container) {
 		if perHour, ok := life.Leak(); ok {
 			n.perHour = max(n.perHour, perHour)
 		}
@@ -69,66 +69,66 @@ func (c *Pod) need(container string) need {
 }
 
 // isReplica reports whether a pod has the same owner, by the names that controllers give.
-func (c *Pod) isReplica(pod types.NamespacedName) bool {
-	return pod == c.name || sameController(c.Object, pod.Name)
+func (p *Pod) isReplica(pod types.NamespacedName) bool {
+	return pod == p.name || sameController(p.Object, pod.Name)
 }
 
 // moreMemory raises the limit to what healthy replicas need, or else by the same step as for a current kill. No limit cures a leak.
-func (c *Pod) moreMemory(f *check.Finding, container string, last end, count int) {
+func (p *Pod) moreMemory(f *check.Finding, container string, last end, count int) {
 	if last.limit == noLimitReached || last.size <= 0 {
 		f.Remedies = []check.Remedy{{
 			Summary: "After the next kill, read the kernel log and the pod's cgroup, which show which limit was hit.",
-			Steps:   change.ExplainPod(c.Object.Namespace, c.Object.Name).Flags("--access=node"),
+			Steps:   change.ExplainPod(p.Object.Namespace, p.Object.Name).Flags("--access=node"),
 		}}
 		return
 	}
-	if r, ok := c.raised(container, corev1.ResourceMemory, last.size); ok && last.limit == ownLimit {
+	if r, ok := p.raised(container, corev1.ResourceMemory, last.size); ok && last.limit == ownLimit {
 		f.Remedies = []check.Remedy{r}
 		return
 	}
-	n := c.need(container)
+	n := p.need(container)
 	if n.perHour > 0 {
 		f.CapCause(report.Likely)
 		f.Remedies = []check.Remedy{{
 			Summary: fmt.Sprintf("Find the memory leak: usage grew steadily by %s an hour, and will reach any limit.", check.Bytes(uint64(n.perHour))),
-			Effect:  "A higher limit only lengthens the time between kills. " + c.basis(n, count),
+			Effect:  "A higher limit only lengthens the time between kills. " + p.basis(n, count),
 		}}
 		return
 	}
 	replicas := memsize.Replicas{Count: n.replicas, Peak: uint64(min(n.healthyPeak, 1<<60))}
-	r, ok := c.raise(container, last.limit == podLimit, last.size, memsize.Need{Replicas: replicas})
+	r, ok := p.raise(container, last.limit == podLimit, last.size, memsize.Need{Replicas: replicas})
 	if !ok {
 		r = check.NoChange("No change is needed: the container no longer has a memory limit.")
 	}
-	r.Effect = strings.TrimSpace(r.Effect + " " + c.basis(n, count))
+	r.Effect = strings.TrimSpace(r.Effect + " " + p.basis(n, count))
 	f.Remedies = []check.Remedy{r}
 }
 
 // raise sizes a limit as for a current reading, unless it has been raised since the container reached it.
-func (c *Pod) raise(container string, podLevel bool, reached float64, need memsize.Need) (check.Remedy, bool) {
-	containers := c.Containers()
-	i := slices.IndexFunc(containers, func(k facts.Container) bool { return k.Name == container })
+func (p *Pod) raise(container string, podLevel bool, reached float64, need memsize.Need) (check.Remedy, bool) {
+	containers := p.Containers()
+	i := slices.IndexFunc(containers, func(containerFacts facts.Container) bool { return containerFacts.Name == container })
 	if i < 0 {
 		return check.Remedy{}, false
 	}
 	if now := containers[i].Resources.Limits.Memory(); !podLevel && now.AsApproximateFloat64() >= 1.5*reached {
 		return check.Remedy{NoChange: true, Summary: fmt.Sprintf("No change is needed if that is enough: limits.memory is now %s.", now)}, true
 	}
-	if r, ok := c.raised(container, corev1.ResourceMemory, reached); ok && !podLevel {
+	if r, ok := p.raised(container, corev1.ResourceMemory, reached); ok && !podLevel {
 		return r, true
 	}
-	return memsize.RaiseLimit(c.Pod, containers[i], podLevel, need)
+	return memsize.RaiseLimit(p.Pod, containers[i], podLevel, need)
 }
 
 // basis describes the data behind a proposed limit: the time covered, the number of pods and their usage.
-func (c *Pod) basis(n need, count int) string {
+func (p *Pod) basis(n need, count int) string {
 	known := 0
-	for _, seen := range c.History.Seen(c.name, cells) {
+	for _, seen := range p.History.Seen(p.name, cells) {
 		if seen {
 			known++
 		}
 	}
-	covered := c.History.Until.Sub(c.History.From) * time.Duration(known) / cells
+	covered := p.History.Until.Sub(p.History.From) * time.Duration(known) / cells
 	text := fmt.Sprintf("This is based on %s of this pod", check.Duration(covered.Round(time.Minute)))
 	if n.pods > 1 {
 		text += fmt.Sprintf(" and on %s with the same spec", check.Plural(n.pods-1, "pod"))

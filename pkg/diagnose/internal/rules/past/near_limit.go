@@ -14,24 +14,25 @@ import (
 func init() { podRule(nearMemoryLimit, report.MemoryNearLimit) }
 
 // nearMemoryLimit reports containers that came close to an OOM kill. A current reading or a kill says more, and takes precedence.
-func nearMemoryLimit(c *Pod) []check.Finding {
+func nearMemoryLimit(pod *Pod) []check.Finding {
 	var out []check.Finding
-	for _, k := range c.Containers() {
-		_, measuredNow := inuse.MemoryOf(c.Pod, k)
-		oomKilled := k.End() != nil && k.End().Reason == facts.ReasonOOMKilled
-		if !c.Over() && (measuredNow || oomKilled) {
+	for _, container := range pod.Containers() {
+		_, measuredNow := inuse.MemoryOf(pod.Pod, container)
+		oomKilled := container.End() != nil && container.End().Reason == facts.ReasonOOMKilled
+		if !pod.Over() && (measuredNow || oomKilled) {
 			continue
 		}
-		peak, last := inuse.MemoryFromHistory(c.Pod, k, c.History)
-		f, near := diagnosis.NearLimitFinding(peak, c.Subject(k.Name), "container "+k.Name)
-		if !near || slices.ContainsFunc(c.ends(k.Name), func(e end) bool { return e.oom }) {
+		peak, last := inuse.MemoryFromHistory(pod.Pod, container, pod.History)
+		f, near := diagnosis.NearLimitFinding(peak, pod.Subject(container.Name), "container "+container.Name)
+		if !near || slices.ContainsFunc(pod.ends(container.Name), func(e end) bool { return e.oom }) {
 			continue
 		}
-		f.Headline += " " + c.since()
+		f.Headline += " " + pod.since()
 		if last.NearLimit() != facts.Yes {
-			f.Severity, f.Past = report.Info, true
+			f.Severity = report.Info
+			f.Past = true
 		}
-		if r, ok := c.raise(k.Name, false, float64(peak.Limit), memsize.HeadroomNeed(peak.Limit)); ok {
+		if r, ok := pod.raise(container.Name, false, float64(peak.Limit), memsize.HeadroomNeed(peak.Limit)); ok {
 			f.Remedies = []check.Remedy{r}
 		}
 		out = append(out, f)

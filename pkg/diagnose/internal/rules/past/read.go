@@ -21,7 +21,10 @@ import (
 
 // Read returns a snapshot's history. It is nil if none was requested, or if it could not be read, which is recorded as a gap.
 func Read(s *snapshot.Snapshot, gaps *gap.Log, since time.Duration, until time.Time) *prometheus.History {
-	const costs, fix = "history", "a Prometheus that can be read: --prometheus URL"
+	const (
+		costs = "history"
+		fix   = "a Prometheus that can be read: --prometheus URL"
+	)
 	pods, _ := s.Pods()
 	h, err := prometheus.ReadOf(s.File, since, until, workload.UIDs(pods))
 	if h == nil {
@@ -50,29 +53,31 @@ func GonePods(h *prometheus.History, existing []corev1.Pod) []corev1.Pod {
 		}
 		pod := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: name.Namespace, Name: name.Name}}
 		for _, container := range h.Containers(name) {
-			k := corev1.Container{Name: container}
+			spec := corev1.Container{Name: container}
 			for _, r := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
 				limit, ok := h.Limit(string(r), name, container, h.Until)
 				if !ok || limit <= 0 || limit > 1<<60 {
 					continue
 				}
-				if k.Resources.Limits == nil {
-					k.Resources.Limits = corev1.ResourceList{}
+				if spec.Resources.Limits == nil {
+					spec.Resources.Limits = corev1.ResourceList{}
 				}
 				if r == corev1.ResourceCPU {
-					k.Resources.Limits[r] = *resource.NewMilliQuantity(int64(min(limit, 1e12)*1000), resource.DecimalSI)
+					spec.Resources.Limits[r] = *resource.NewMilliQuantity(int64(min(limit, 1e12)*1000), resource.DecimalSI)
 				} else {
-					k.Resources.Limits[r] = *resource.NewQuantity(int64(limit), resource.BinarySI)
+					spec.Resources.Limits[r] = *resource.NewQuantity(int64(limit), resource.BinarySI)
 				}
 			}
-			pod.Spec.Containers = append(pod.Spec.Containers, k)
+			pod.Spec.Containers = append(pod.Spec.Containers, spec)
 		}
 		if len(pod.Spec.Containers) == 0 {
 			continue
 		}
 		if i := slices.IndexFunc(existing, func(p corev1.Pod) bool { return p.Namespace == name.Namespace && sameController(&p, name.Name) }); i >= 0 {
-			pod.OwnerReferences, pod.GenerateName = existing[i].OwnerReferences, existing[i].GenerateName
-			pod.Labels, pod.Annotations = existing[i].Labels, existing[i].Annotations
+			pod.OwnerReferences = existing[i].OwnerReferences
+			pod.GenerateName = existing[i].GenerateName
+			pod.Labels = existing[i].Labels
+			pod.Annotations = existing[i].Annotations
 		}
 		pod.Spec.NodeName = h.Node(name)
 		pod.Status.Phase = corev1.PodFailed // so that rules expect no running container
@@ -96,9 +101,11 @@ func Adopt(pod *corev1.Pod, r removals.Record) {
 
 // sameController reports whether the pod's controller could have generated that pod name.
 func sameController(pod *corev1.Pod, name string) bool {
-	base, parts := strings.TrimSuffix(pod.GenerateName, "-"), 1
+	base := strings.TrimSuffix(pod.GenerateName, "-")
+	parts := 1
 	if deployment, ok := workload.DeploymentOf(base, pod.Labels); ok {
-		base, parts = deployment, 2
+		base = deployment
+		parts = 2
 	}
 	suffix, ok := strings.CutPrefix(name, base+"-")
 	if base == "" || !ok {

@@ -14,12 +14,12 @@ import (
 func init() { podRule(nonOOMRestarts, report.ContainerRestarted) }
 
 // nonOOMRestarts reports containers that terminated without a recorded OOM kill.
-func nonOOMRestarts(c *Pod) []check.Finding {
+func nonOOMRestarts(pod *Pod) []check.Finding {
 	var out []check.Finding
-	for _, container := range c.History.Containers(c.name) {
+	for _, container := range pod.History.Containers(pod.name) {
 		var others []end
 		count := 0
-		for _, e := range c.ends(container) {
+		for _, e := range pod.ends(container) {
 			if !e.oom {
 				others = append(others, e)
 				count += e.Count
@@ -38,16 +38,16 @@ func nonOOMRestarts(c *Pod) []check.Finding {
 		default:
 			how = "for an unknown reason"
 		}
-		f := check.NewFinding(report.ContainerRestarted, report.Likely, c.Subject(container),
-			fmt.Sprintf("Container %s terminated %s %s, the last time %s, %s.", container, check.Times(uint64(count)), c.since(), c.when(last.End), how))
-		f.Headline = fmt.Sprintf("terminated %s %s, last %s", check.Times(uint64(count)), c.since(), how)
+		f := check.NewFinding(report.ContainerRestarted, report.Likely, pod.Subject(container),
+			fmt.Sprintf("Container %s terminated %s %s, the last time %s, %s.", container, check.Times(uint64(count)), pod.since(), pod.when(last.End), how))
+		f.Headline = fmt.Sprintf("terminated %s %s, last %s", check.Times(uint64(count)), pod.since(), how)
 		f.Because = []report.Evidence{{Source: source(prometheus.Restarts), Field: "restarts", Value: fmt.Sprintf("+%d", count), Means: "restarts", At: metav1.NewTime(last.At)}}
 		if last.Reason != "" {
 			f.Because = append(f.Because, report.Evidence{Source: source(prometheus.LastReason), Field: "reason", Value: check.Clip(last.Reason), At: metav1.NewTime(last.At)})
 		}
-		f.Figures, f.Course = c.strip("exited", "", func(cell int) rune {
+		f.Figures, f.Course = pod.strip("exited", "", func(cell int) rune {
 			for _, e := range others {
-				if c.cellOf(e.At) == cell {
+				if pod.cellOf(e.At) == cell {
 					return ended
 				}
 			}
@@ -57,7 +57,7 @@ func nonOOMRestarts(c *Pod) []check.Finding {
 		if last.limit != noLimitReached && last.ExitCode != 0 && anonFullOrUnknown {
 			f.Figures = append(f.Figures, report.Figure{Name: "memory", Text: fmt.Sprintf("was at the limit of %s, so it may have been OOM-killed", check.Bytes(uint64(last.size)))})
 		}
-		f.Remedies = []check.Remedy{fix.ShowLastLog(c.Pod, container, "Read the log of the previous container.")}
+		f.Remedies = []check.Remedy{fix.ShowLastLog(pod.Pod, container, "Read the log of the previous container.")}
 		out = append(out, f)
 	}
 	return out

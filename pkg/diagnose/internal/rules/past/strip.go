@@ -25,8 +25,8 @@ const (
 )
 
 // strip returns a timeline with one mark per cell below a time axis, and the same data as spans.
-func (c *Pod) strip(name, text string, mark func(cell int) rune) ([]report.Figure, *report.Course) {
-	seen := c.History.Seen(c.name, cells)
+func (p *Pod) strip(name, text string, mark func(cell int) rune) ([]report.Figure, *report.Course) {
+	seen := p.History.Seen(p.name, cells)
 	marks := make([]rune, cells)
 	for i := range marks {
 		marks[i] = unknown
@@ -36,11 +36,11 @@ func (c *Pod) strip(name, text string, mark func(cell int) rune) ([]report.Figur
 			marks[i] = quiet
 		}
 	}
-	axis := c.axis()
+	axis := p.axis()
 	if slices.Contains(marks, unknown) {
 		axis.Text = "blank = no data"
 	}
-	return []report.Figure{axis, {Name: name, Marks: string(marks), Text: cmp.Or(text, legend(marks))}}, c.course(marks)
+	return []report.Figure{axis, {Name: name, Marks: string(marks), Text: cmp.Or(text, legend(marks))}}, p.course(marks)
 }
 
 // legend explains the marks that a strip has.
@@ -61,10 +61,10 @@ func legend(marks []rune) string {
 var spanKinds = map[rune]report.SpanKind{killed: report.SpanKilled, ended: report.SpanEnded, partly: report.SpanPartly, mostly: report.SpanMostly, unknown: report.SpanUnknown}
 
 // course has a span for each run of equal marks, as exact as the cells are.
-func (c *Pod) course(marks []rune) *report.Course {
-	length := c.History.Until.Sub(c.History.From)
+func (p *Pod) course(marks []rune) *report.Course {
+	length := p.History.Until.Sub(p.History.From)
 	edge := func(cell int) metav1.Time {
-		return metav1.NewTime(c.History.From.Add(length * time.Duration(cell) / cells).Truncate(time.Second))
+		return metav1.NewTime(p.History.From.Add(length * time.Duration(cell) / cells).Truncate(time.Second))
 	}
 	out := &report.Course{From: edge(0), To: edge(cells), Spans: []report.Span{}}
 	for start := 0; start < len(marks); {
@@ -81,19 +81,21 @@ func (c *Pod) course(marks []rune) *report.Course {
 }
 
 // cellOf returns the index of the cell that contains t.
-func (c *Pod) cellOf(t time.Time) int {
-	width := c.History.Until.Sub(c.History.From) / cells
-	return min(max(int(t.Sub(c.History.From)/max(width, 1)), 0), cells-1)
+func (p *Pod) cellOf(t time.Time) int {
+	width := p.History.Until.Sub(p.History.From) / cells
+	return min(max(int(t.Sub(p.History.From)/max(width, 1)), 0), cells-1)
 }
 
 // ticks are how far apart the times on an axis may be, in hours.
 var ticks = []int{1, 2, 3, 6, 12, 24, 48, 7 * 24, 28 * 24}
 
 // axis has the hours of a day, in UTC, or the days of a longer time.
-func (c *Pod) axis() report.Figure {
+func (p *Pod) axis() report.Figure {
 	const apart = 6 // cells from one time to the next
-	length := c.History.Until.Sub(c.History.From)
-	tick, name, form := time.Duration(0), "UTC", "15"
+	length := p.History.Until.Sub(p.History.From)
+	tick := time.Duration(0)
+	name := "UTC"
+	form := "15"
 	for _, hours := range ticks {
 		tick = time.Duration(hours) * time.Hour
 		if length/tick*apart <= cells {
@@ -101,26 +103,28 @@ func (c *Pod) axis() report.Figure {
 		}
 	}
 	if tick >= 24*time.Hour {
-		name, form = "date", "01-02"
+		name = "date"
+		form = "01-02"
 	}
 	switch {
 	case length < 2*time.Hour:
-		tick, form = length/4, "15:04"
+		tick = length / 4
+		form = "15:04"
 	case length > 24*time.Hour && tick < 24*time.Hour:
 		form = "15:04" // beside dates
 	}
 	marks := []rune(strings.Repeat(" ", cells))
-	first := c.History.From.Truncate(tick)
+	first := p.History.From.Truncate(tick)
 	if length < 2*time.Hour {
-		first = c.History.From
+		first = p.History.From
 	}
-	for t := first; t.Before(c.History.Until); t = t.Add(tick) {
-		at := c.cellOf(t)
+	for t := first; t.Before(p.History.Until); t = t.Add(tick) {
+		at := p.cellOf(t)
 		label := []rune(t.UTC().Format(form))
 		if form == "15:04" && length > 24*time.Hour && t.Equal(t.Truncate(24*time.Hour)) {
 			label = []rune(t.UTC().Format("01-02"))
 		}
-		if !t.Before(c.History.From) && at+len(label) <= cells {
+		if !t.Before(p.History.From) && at+len(label) <= cells {
 			copy(marks[at:], label)
 		}
 	}

@@ -28,36 +28,36 @@ type spans struct {
 }
 
 // spansOf sums up the steps whose ratio is at least minRatio. Gaps in the history do not count.
-func (c *Pod) spansOf(shares []prometheus.Share, minRatio float64) spans {
+func (p *Pod) spansOf(shares []prometheus.Share, minRatio float64) spans {
 	var s spans
 	counts := func(i int) bool {
 		if i < 0 || i >= len(shares) {
 			return false
 		}
-		scraped := shares[i].Whole > 0 && shares[i].Until.Sub(shares[i].From) <= c.History.Silence()
+		scraped := shares[i].Whole > 0 && shares[i].Until.Sub(shares[i].From) <= p.History.Silence()
 		return scraped && shares[i].Ratio() >= minRatio
 	}
-	for i, x := range shares {
+	for i, share := range shares {
 		if !counts(i) {
 			continue
 		}
 		part := 1.0 // of a step that it began or ended in
 		switch {
 		case counts(i-1) && !counts(i+1):
-			part = min(1, x.Ratio()/shares[i-1].Ratio())
+			part = min(1, share.Ratio()/shares[i-1].Ratio())
 		case counts(i+1) && !counts(i-1):
-			part = min(1, x.Ratio()/shares[i+1].Ratio())
+			part = min(1, share.Ratio()/shares[i+1].Ratio())
 		}
-		s.lasted += time.Duration(part * float64(x.Until.Sub(x.From)))
-		s.all.Part += x.Part
-		s.all.Whole += x.Whole
-		if s.worst.From.IsZero() || perSecond(x) > perSecond(s.worst) {
-			s.worst = x
+		s.lasted += time.Duration(part * float64(share.Until.Sub(share.From)))
+		s.all.Part += share.Part
+		s.all.Whole += share.Whole
+		if s.worst.From.IsZero() || perSecond(share) > perSecond(s.worst) {
+			s.worst = share
 		}
 		if s.all.From.IsZero() {
-			s.all.From = x.From
+			s.all.From = share.From
 		}
-		s.all.Until = x.Until
+		s.all.Until = share.Until
 	}
 	return s
 }
@@ -81,15 +81,15 @@ func steady(shares []prometheus.Share) []prometheus.Share {
 }
 
 // throttled reports containers that their own or their pod's CPU limit throttled.
-func throttled(c *Pod) []check.Finding {
+func throttled(pod *Pod) []check.Finding {
 	var out []check.Finding
-	for _, container := range c.History.Containers(c.name) {
-		if f, ok := c.throttledBy(container, container); ok {
+	for _, container := range pod.History.Containers(pod.name) {
+		if f, ok := pod.throttledBy(container, container); ok {
 			out = append(out, f)
 		}
 	}
 	if len(out) == 0 {
-		if f, ok := c.throttledBy("", c.OnlyContainerName()); ok {
+		if f, ok := pod.throttledBy("", pod.OnlyContainerName()); ok {
 			out = append(out, f)
 		}
 	}
@@ -98,20 +98,20 @@ func throttled(c *Pod) []check.Finding {
 
 // throttledSpans are the steps in which a cgroup was throttled, and whether that lasted longer than a start explains. A history has
 // no throttled time, so only frequent throttling counts.
-func (c *Pod) throttledSpans(cgroup string) ([]prometheus.Share, spans, bool) {
-	shares := steady(c.History.Throttled(c.name, cgroup))
-	s := c.spansOf(shares, cputime.FrequentShare)
+func (p *Pod) throttledSpans(cgroup string) ([]prometheus.Share, spans, bool) {
+	shares := steady(p.History.Throttled(p.name, cgroup))
+	s := p.spansOf(shares, cputime.FrequentShare)
 	return shares, s, s.lasted >= cputime.BeyondStartup
 }
 
 // throttledBy judges a subject by the worst step of one cgroup, a container's or for "" the pod's, and adds the course over time.
-func (c *Pod) throttledBy(cgroup, subject string) (check.Finding, bool) {
-	shares, s, long := c.throttledSpans(cgroup)
+func (p *Pod) throttledBy(cgroup, subject string) (check.Finding, bool) {
+	shares, s, long := p.throttledSpans(cgroup)
 	if !long {
 		return check.Finding{}, false
 	}
-	m := c.measure(cgroup, subject, s.worst)
-	f := cpulimit.Finding(c.Pod, m)
+	m := p.measure(cgroup, subject, s.worst)
+	f := cpulimit.Finding(p.Pod, m)
 	limit := "its own limit"
 	if cgroup == "" {
 		limit = "the pod's limit"
@@ -119,55 +119,56 @@ func (c *Pod) throttledBy(cgroup, subject string) (check.Finding, bool) {
 	if m.Limited() {
 		limit += " of " + check.Cores(m.LimitCPUs())
 	}
-	f.State, f.Headline = "was throttled", fmt.Sprintf("throttled for %s %s by %s", check.Duration(s.lasted), c.since(), limit)
-	f.Summary += fmt.Sprintf(" The peak was at %s. Throttling lasted %s %s, in %s of the periods.", c.clock(s.worst.Until), check.Duration(s.lasted), c.since(), check.Percent(rounded(s.all.Ratio())))
-	f.Harm = s.all.Ratio() * c.shareOfWindow(s.lasted)
+	f.State = "was throttled"
+	f.Headline = fmt.Sprintf("throttled for %s %s by %s", check.Duration(s.lasted), p.since(), limit)
+	f.Summary += fmt.Sprintf(" The peak was at %s. Throttling lasted %s %s, in %s of the periods.", p.clock(s.worst.Until), check.Duration(s.lasted), p.since(), check.Percent(rounded(s.all.Ratio())))
+	f.Harm = s.all.Ratio() * p.shareOfWindow(s.lasted)
 
-	joined := c.History.Join(shares, cells)
+	joined := p.History.Join(shares, cells)
 	var strip []report.Figure
-	strip, f.Course = c.strip("throttled", "", func(cell int) rune { return shareMark(joined[cell], cputime.FrequentShare) })
-	if waits := c.spansOf(c.History.Waited(prometheus.CPUWaiting, c.name, cgroup), cputime.FrequentShare); waits.worst.Whole > 0 {
+	strip, f.Course = p.strip("throttled", "", func(cell int) rune { return shareMark(joined[cell], cputime.FrequentShare) })
+	if waits := p.spansOf(p.History.Waited(prometheus.CPUWaiting, p.name, cgroup), cputime.FrequentShare); waits.worst.Whole > 0 {
 		share := waits.worst.Ratio()
-		strip = append(strip, report.Figure{Name: "waiting", Share: &share, Text: check.Percent(share) + " of the time for a CPU at the peak, " + c.clock(waits.worst.Until)})
+		strip = append(strip, report.Figure{Name: "waiting", Share: &share, Text: check.Percent(share) + " of the time for a CPU at the peak, " + p.clock(waits.worst.Until)})
 	}
 	f.Figures = report.Figures(append(strip, f.Figures...)).Top(report.MaxFigures)
-	if cgroup == "" && c.Object.Spec.Resources != nil {
+	if cgroup == "" && p.Object.Spec.Resources != nil {
 		m.Container = cputime.Container{} // the pod-level limit is the one to raise
-		f.Remedies = cpulimit.Remedies(c.Pod, m)
+		f.Remedies = cpulimit.Remedies(p.Pod, m)
 	}
 	// The alternatives depend on the threads and the limit of now, so they are left to the finding about now.
 	f.Remedies = slices.Clip(f.Remedies[:min(1, len(f.Remedies))])
-	if r, ok := c.raised(subject, corev1.ResourceCPU, m.LimitCPUs()); ok && m.Limited() {
+	if r, ok := p.raised(subject, corev1.ResourceCPU, m.LimitCPUs()); ok && m.Limited() {
 		f.Remedies = []check.Remedy{r}
 	}
 	return f, true
 }
 
-func (c *Pod) shareOfWindow(d time.Duration) float64 {
-	return d.Seconds() / max(c.History.Until.Sub(c.History.From).Seconds(), 1)
+func (p *Pod) shareOfWindow(d time.Duration) float64 {
+	return d.Seconds() / max(p.History.Until.Sub(p.History.From).Seconds(), 1)
 }
 
 // measure is one step of a cgroup's history, under the limit of that time.
-func (c *Pod) measure(group, subject string, step prometheus.Share) cputime.Measurement {
-	limit, known := c.History.Limit(string(corev1.ResourceCPU), c.name, group, step.Until)
+func (p *Pod) measure(group, subject string, step prometheus.Share) cputime.Measurement {
+	limit, known := p.History.Limit(string(corev1.ResourceCPU), p.name, group, step.Until)
 	if !known {
-		limit, _ = c.specLimit(group, corev1.ResourceCPU)
+		limit, _ = p.specLimit(group, corev1.ResourceCPU)
 	}
 	because := []report.Evidence{
-		{Source: source(prometheus.ThrottledPeriods), Field: "throttled", Value: fmt.Sprintf("+%.0f", step.Part), Means: "throttled periods at the peak, " + c.between(step.From, step.Until)},
+		{Source: source(prometheus.ThrottledPeriods), Field: "throttled", Value: fmt.Sprintf("+%.0f", step.Part), Means: "throttled periods at the peak, " + p.between(step.From, step.Until)},
 		{Source: source(prometheus.Periods), Field: "periods", Value: fmt.Sprintf("+%.0f", step.Whole), Means: "periods with runnable threads then"},
 	}
 	used := math.NaN()
-	growths := c.History.Growths(prometheus.CPUSeconds, c.name, group)
+	growths := p.History.Growths(prometheus.CPUSeconds, p.name, group)
 	if i := slices.IndexFunc(growths, func(g prometheus.Growth) bool { return g.From.Equal(step.From) && g.Until.Equal(step.Until) }); i >= 0 {
 		used = growths[i].By
 		because = append(because, report.Evidence{Source: source(prometheus.CPUSeconds), Field: "usage", Value: fmt.Sprintf("+%.1f", used), Means: "seconds of CPU used then"})
 	}
 	counters := cputime.CountersFromCadvisor(math.Round(step.Whole), math.Round(min(step.Part, step.Whole)), math.NaN(), used)
-	m := cputime.NewMeasurement(cputime.HistoryPeak, counters, step.Until.Sub(step.From), cputime.QuotaFor(c.Pod, limit), because...)
+	m := cputime.NewMeasurement(cputime.HistoryPeak, counters, step.Until.Sub(step.From), cputime.QuotaFor(p.Pod, limit), because...)
 	m.Container.Name = subject
-	if i := slices.IndexFunc(c.Containers(), func(k facts.Container) bool { return k.Name == subject }); i >= 0 {
-		m.Container.Container = c.Containers()[i]
+	if i := slices.IndexFunc(p.Containers(), func(container facts.Container) bool { return container.Name == subject }); i >= 0 {
+		m.Container.Container = p.Containers()[i]
 	}
 	return m
 }

@@ -19,26 +19,28 @@ const (
 
 // waitedForCPU reports containers that waited for a CPU without being throttled. Contention is only a possible cause: the history does
 // not show who used the CPUs, and a program with more threads than CPUs waits for itself.
-func waitedForCPU(c *Pod) []check.Finding {
+func waitedForCPU(podFacts *Pod) []check.Finding {
 	var out []check.Finding
-	for _, container := range c.History.Containers(c.name) {
-		_, _, own := c.throttledSpans(container)
-		if _, _, pod := c.throttledSpans(""); own || pod {
+	for _, container := range podFacts.History.Containers(podFacts.name) {
+		_, _, own := podFacts.throttledSpans(container)
+		if _, _, pod := podFacts.throttledSpans(""); own || pod {
 			continue
 		}
-		shares := steady(c.History.Waited(prometheus.CPUWaiting, c.name, container))
-		s := c.spansOf(shares, minWaitShare)
+		shares := steady(podFacts.History.Waited(prometheus.CPUWaiting, podFacts.name, container))
+		s := podFacts.spansOf(shares, minWaitShare)
 		if s.lasted < minWaitTotal {
 			continue
 		}
-		f := check.NewFinding(report.CPUStarvedByWeight, report.Possible, c.Subject(container), fmt.Sprintf(
+		f := check.NewFinding(report.CPUStarvedByWeight, report.Possible, podFacts.Subject(container), fmt.Sprintf(
 			"A thread of container %s waited for a CPU for %s of the time over %s %s, at worst %s (%s), and was not throttled: other containers used the CPUs, or it has more threads than CPUs.",
-			container, check.Percent(rounded(s.all.Ratio())), check.Duration(s.lasted), c.since(), check.Percent(rounded(s.worst.Ratio())), c.clock(s.worst.Until)))
-		f.Severity, f.State, f.Harm = report.Info, "waited for CPU", s.all.Ratio()*c.shareOfWindow(s.lasted)
-		f.Headline = fmt.Sprintf("waited for a CPU for %s %s, without being throttled", check.Duration(s.lasted), c.since())
+			container, check.Percent(rounded(s.all.Ratio())), check.Duration(s.lasted), podFacts.since(), check.Percent(rounded(s.worst.Ratio())), podFacts.clock(s.worst.Until)))
+		f.Severity = report.Info
+		f.State = "waited for CPU"
+		f.Harm = s.all.Ratio() * podFacts.shareOfWindow(s.lasted)
+		f.Headline = fmt.Sprintf("waited for a CPU for %s %s, without being throttled", check.Duration(s.lasted), podFacts.since())
 		f.Because = []report.Evidence{{Source: source(prometheus.CPUWaiting), Field: "waited", Value: fmt.Sprintf("+%.0f", s.all.Part), Means: fmt.Sprintf("seconds of %.0f in which some thread waited", s.all.Whole)}}
-		joined := c.History.Join(shares, cells)
-		f.Figures, f.Course = c.strip("waited", "", func(cell int) rune { return shareMark(joined[cell], minWaitShare) })
+		joined := podFacts.History.Join(shares, cells)
+		f.Figures, f.Course = podFacts.strip("waited", "", func(cell int) rune { return shareMark(joined[cell], minWaitShare) })
 		out = append(out, f)
 	}
 	return out

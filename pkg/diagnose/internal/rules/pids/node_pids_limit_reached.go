@@ -35,9 +35,11 @@ func groupName(n *facts.Node, g cgroup.Group) string {
 // nodeContainerPIDs raises the limit of a node that is a container itself. The kernel log has its path on the machine, which
 // names the tool that made it.
 func nodeContainerPIDs(n *facts.Node) check.Remedy {
-	tool, permanentFix := "docker", "pass --pids-limit when you create it"
+	tool := "docker"
+	permanentFix := "pass --pids-limit when you create it"
 	if log, err := n.KernelLog(); err == nil && slices.ContainsFunc(log.Notes, func(note kernlog.Note) bool { return strings.Contains(note.ForkRejectedIn(), "/libpod-") }) {
-		tool, permanentFix = "podman", "set pids_limit = 0 in containers.conf"
+		tool = "podman"
+		permanentFix = "set pids_limit = 0 in containers.conf"
 	}
 	return check.Remedy{
 		Summary: "Remove the PID limit from the node's container, on the host that runs it.",
@@ -68,11 +70,14 @@ func positive(count *uint64) bool { return count != nil && *count > 0 }
 
 func sharedPIDs(n *facts.Node, p cgroup.PIDs) check.Finding {
 	g := p.Group
-	who, together := "the node's pods", "The node's pods together"
+	who := "the node's pods"
+	together := "The node's pods together"
 	remedy := check.Remedy{Summary: "Find the pod with the highest pids.current, and set podPidsLimit so that one pod cannot use all PIDs."}
 	means := "task limit for all pods: the node's limit minus reserved PIDs"
 	if g.Path != n.Tree.Kubepods {
-		who, together, means = "the node", check.Capitalize(groupName(n, g)), "task limit for everything in this cgroup"
+		who = "the node"
+		together = check.Capitalize(groupName(n, g))
+		means = "task limit for everything in this cgroup"
 		if isNodeContainer(g) {
 			remedy = nodeContainerPIDs(n)
 		}

@@ -31,7 +31,8 @@ func olderKernel(b *bundletest.Bundle, groups ...string) {
 }
 
 func pidsFamily() bundletest.Family {
-	pod, app := "pids-limit-reached@ proven", "pids-limit-reached@app proven"
+	pod := "pids-limit-reached@ proven"
+	app := "pids-limit-reached@app proven"
 	groups := []string{"app", bundletest.PodGroup, bundletest.QosGroup, bundletest.KubepodsGroup}
 	// atPod is the pod at its podPidsLimit of 100, as 6.12 counts it.
 	atPod := func(b *bundletest.Bundle) {

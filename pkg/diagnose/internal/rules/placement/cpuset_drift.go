@@ -20,19 +20,21 @@ func init() {
 }
 
 // podCPUSetDrift compares each container's cpuset with what its allocator promised.
-func podCPUSetDrift(c *podView) []check.Finding {
+func podCPUSetDrift(pod *podView) []check.Finding {
 	var out []check.Finding
 	claimed := map[string]bool{}
-	for _, k := range c.Containers() {
-		if claim, ok := managers.CPUClaimOf(c.Pod, k); ok && facts.IsActivePod(c.Object) {
-			out, claimed[k.Name] = append(out, c.claimDrift(k, claim)...), true
+	for _, container := range pod.Containers() {
+		if claim, ok := managers.CPUClaimOf(pod.Pod, container); ok && facts.IsActivePod(pod.Object) {
+			out = append(out, pod.claimDrift(container, claim)...)
+			claimed[container.Name] = true
 		}
 	}
-	for _, f := range c.checkpointDrift() {
-		if other := managers.OtherAllocatorOn(c.Node); other.Runs {
-			f.Figures, f.Because = []report.Figure{{Name: "cpuset", Text: f.Headline}}, append(f.Because, other.Because)
+	for _, f := range pod.checkpointDrift() {
+		if other := managers.OtherAllocatorOn(pod.Node); other.Runs {
+			f.Figures = []report.Figure{{Name: "cpuset", Text: f.Headline}}
+			f.Because = append(f.Because, other.Because)
 			f.Cap(report.Likely) // that it was this allocator
-			c.conflict(&f, other.Allocator)
+			pod.conflict(&f, other.Allocator)
 		}
 		if !claimed[f.Subject.Container] {
 			out = append(out, f)
@@ -45,20 +47,20 @@ func podCPUSetDrift(c *podView) []check.Finding {
 // the CPU Manager's checkpoint: its own set, or the shared pool. The kubelet
 // repairs a set only when its own wish changes, not when someone else writes
 // the file.
-func (c *podView) checkpointDrift() []check.Finding {
-	if managers.CheckpointUnread(c.Node) {
-		return c.cpusetSizeDiffers()
+func (p *podView) checkpointDrift() []check.Finding {
+	if managers.CheckpointUnread(p.Node) {
+		return p.cpusetSizeDiffers()
 	}
-	state, ok := c.CPUCheckpoint()
-	if !ok || state.PolicyName != "static" || !facts.IsActivePod(c.Object) {
+	state, ok := p.CPUCheckpoint()
+	if !ok || state.PolicyName != "static" || !facts.IsActivePod(p.Object) {
 		return nil
 	}
 	var out []check.Finding
-	for _, k := range c.Containers() {
-		if !k.Running() {
+	for _, container := range p.Containers() {
+		if !container.Running() {
 			continue
 		}
-		live, file, ok := c.LiveCPUs(k.Name)
+		live, file, ok := p.LiveCPUs(container.Name)
 		if !ok {
 			continue
 		}
@@ -66,41 +68,42 @@ func (c *podView) checkpointDrift() []check.Finding {
 		if err != nil {
 			continue
 		}
-		want, owns := c.OwnedCPUs(c.UID, k.Name)
+		want, owns := p.OwnedCPUs(p.UID, container.Name)
 		what := "its exclusive CPUs"
 		if !owns {
-			want, what = state.Default, "the shared pool"
+			want = state.Default
+			what = "the shared pool"
 		}
-		if have == want || c.movedByCRIO(k, have, want, state.Default) {
+		if have == want || p.movedByCRIO(container, have, want, state.Default) {
 			continue
 		}
 		// An offline CPU is missing from the effective set without drift.
 		if strings.HasSuffix(file, ".effective") {
-			if online, ok := c.OnlineCPUs(); ok && have == want.Intersection(online) {
+			if online, ok := p.OnlineCPUs(); ok && have == want.Intersection(online) {
 				continue
 			}
 		}
 		confidence := report.Proven
-		summary := fmt.Sprintf("Container %s runs on CPUs %s, but the checkpoint assigns %s (%s)", k.Name, orNothing(live), orNothing(want.String()), what)
-		started := k.Status.State.Running.StartedAt.Time
-		readAt := c.ReadAt(file).Time
+		summary := fmt.Sprintf("Container %s runs on CPUs %s, but the checkpoint assigns %s (%s)", container.Name, orNothing(live), orNothing(want.String()), what)
+		started := container.Status.State.Running.StartedAt.Time
+		readAt := p.ReadAt(file).Time
 		if readAt.IsZero() {
-			readAt = c.Snap.Manifest().CapturedAt // the end of the reading
+			readAt = p.Snap.Manifest().CapturedAt // the end of the reading
 		}
-		if age := readAt.Sub(started); age < c.host.reconcilePeriod() {
+		if age := readAt.Sub(started); age < p.host.reconcilePeriod() {
 			confidence = report.Possible
-			summary += fmt.Sprintf("; it started %s before collection, within one reconcile period of %s", age.Round(time.Second), c.host.reconcilePeriod())
+			summary += fmt.Sprintf("; it started %s before collection, within one reconcile period of %s", age.Round(time.Second), p.host.reconcilePeriod())
 		}
-		f := check.NewFinding(report.CPUSetDrift, confidence, c.Subject(k.Name), summary+".",
-			c.FileEvidence(file, "", live, "the cgroup"))
+		f := check.NewFinding(report.CPUSetDrift, confidence, p.Subject(container.Name), summary+".",
+			p.FileEvidence(file, "", live, "the cgroup"))
 		if owns {
-			f.Because = append(f.Because, c.OwnershipEvidence(k.Name)...)
+			f.Because = append(f.Because, p.OwnershipEvidence(container.Name)...)
 		} else {
-			f.Because = append(f.Because, c.FileEvidence(facts.CPUStatePath, "defaultCpuSet", state.Default.String(), "the shared pool"))
+			f.Because = append(f.Because, p.FileEvidence(facts.CPUStatePath, "defaultCpuSet", state.Default.String(), "the shared pool"))
 		}
 		f.Reason = "DiffersFromCheckpoint"
 		f.Headline = fmt.Sprintf("runs on CPUs %s, but the kubelet assigned %s", orNothing(live), orNothing(want.String()))
-		again := fix.Restart(c.Pod, "Find what else writes the cpuset (an NRI plugin, a tuning agent, a manual edit), then recreate the pod.")
+		again := fix.Restart(p.Pod, "Find what else writes the cpuset (an NRI plugin, a tuning agent, a manual edit), then recreate the pod.")
 		again.Effect = "The kubelet compares against the cpuset it last wrote, not the cgroup, so it will not correct this."
 		f.Remedies = []check.Remedy{again}
 		out = append(out, f)
@@ -136,25 +139,26 @@ func nodeCPUSetDrift(n *nodeView) []check.Finding {
 }
 
 // cpusetSizeDiffers needs no checkpoint: under the static policy, a container that qualifies for exclusive CPUs has as many as it requests.
-func (c *podView) cpusetSizeDiffers() []check.Finding {
-	if c.ConfigErr != nil || c.Config.CPUManagerPolicy != "static" || !facts.IsActivePod(c.Object) || !c.recordIsLater() {
+func (p *podView) cpusetSizeDiffers() []check.Finding {
+	if p.ConfigErr != nil || p.Config.CPUManagerPolicy != "static" || !facts.IsActivePod(p.Object) || !p.recordIsLater() {
 		return nil
 	}
 	var out []check.Finding
-	for _, k := range c.Containers() {
-		wants, _ := alloc.GuaranteedCPUs(c.Object, k.Name, c.Rules)
-		if wants == 0 || !k.Running() || c.HasSharedCPUs(k.Name) {
+	for _, container := range p.Containers() {
+		wants, _ := alloc.GuaranteedCPUs(p.Object, container.Name, p.Rules)
+		if wants == 0 || !container.Running() || p.HasSharedCPUs(container.Name) {
 			continue
 		}
-		live, file, ok := c.LiveCPUs(k.Name)
+		live, file, ok := p.LiveCPUs(container.Name)
 		have, err := cpuset.Parse(live)
 		if !ok || err != nil || int64(have.Size()) == wants {
 			continue
 		}
-		f := check.NewFinding(report.CPUSetDrift, report.Possible, c.Subject(k.Name),
-			fmt.Sprintf("Container %s qualifies for %s, but its cpuset is %s. The checkpoint was not read.", k.Name, check.Plural(wants, "exclusive CPU"), live),
-			c.FileEvidence(file, "", live, "the cgroup"), c.ConfigEvidence("cpuManagerPolicy", "static", "assigns exclusive CPUs"))
-		f.Reason, f.Headline = "DiffersFromRequest", fmt.Sprintf("runs on %s, but requests %s", check.Plural(have.Size(), "CPU"), check.Plural(wants, "exclusive CPU"))
+		f := check.NewFinding(report.CPUSetDrift, report.Possible, p.Subject(container.Name),
+			fmt.Sprintf("Container %s qualifies for %s, but its cpuset is %s. The checkpoint was not read.", container.Name, check.Plural(wants, "exclusive CPU"), live),
+			p.FileEvidence(file, "", live, "the cgroup"), p.ConfigEvidence("cpuManagerPolicy", "static", "assigns exclusive CPUs"))
+		f.Reason = "DiffersFromRequest"
+		f.Headline = fmt.Sprintf("runs on %s, but requests %s", check.Plural(have.Size(), "CPU"), check.Plural(wants, "exclusive CPU"))
 		f.Remedies = []check.Remedy{{Summary: "Compare the cpuset with cpu_manager_state on the node. If they differ, another program changed it; otherwise recreate the pod."}}
 		out = append(out, f)
 	}

@@ -20,73 +20,75 @@ func init() { podRule(exclusiveCPUs, report.ExclusiveCPUs) }
 
 // exclusiveCPUs says which CPUs a container owns by the CPU Manager's
 // checkpoint, how they lie on the machine, and where its memory is booked.
-func exclusiveCPUs(c *podView) []check.Finding {
-	if !facts.IsActivePod(c.Object) {
+func exclusiveCPUs(pod *podView) []check.Finding {
+	if !facts.IsActivePod(pod.Object) {
 		return nil
 	}
 	var out []check.Finding
-	for _, k := range c.Containers() {
-		pinned, ok := managers.ExclusiveCPUs(c.Pod, k)
+	for _, container := range pod.Containers() {
+		pinned, ok := managers.ExclusiveCPUs(pod.Pod, container)
 		if !ok {
 			continue
 		}
 		set := pinned.CPUs
-		summary := fmt.Sprintf("Container %s has exclusive %s %s", k.Name, check.Noun(set.Size(), "CPU"), set)
-		f := check.NewFinding(report.ExclusiveCPUs, pinned.Confidence, c.Subject(k.Name), "")
+		summary := fmt.Sprintf("Container %s has exclusive %s %s", container.Name, check.Noun(set.Size(), "CPU"), set)
+		f := check.NewFinding(report.ExclusiveCPUs, pinned.Confidence, pod.Subject(container.Name), "")
 		f.Because = pinned.Because
-		if topo, err := c.Topology(); err == nil {
-			text, because := c.layout(topo, set)
+		if topo, err := pod.Topology(); err == nil {
+			text, because := pod.layout(topo, set)
 			summary += text
 			f.Because = append(f.Because, because...)
 		}
-		if blocks := c.MemoryBlocks(c.UID, k.Name); len(blocks) > 0 {
+		if blocks := pod.MemoryBlocks(pod.UID, container.Name); len(blocks) > 0 {
 			summary += "; memory on NUMA node"
 			for i, b := range blocks {
 				if i > 0 {
 					summary += ","
 				}
 				summary += fmt.Sprintf(" %s (%s %s)", facts.FormatIDList(b.NUMANodes), check.Bytes(b.Size), b.Type)
-				f.Because = append(f.Because, c.FileEvidence(facts.MemoryStatePath, "entries["+c.UID+"]["+k.Name+"] "+b.Type, fmt.Sprint(b.Size), "bytes on NUMA node "+facts.FormatIDList(b.NUMANodes)))
+				f.Because = append(f.Because, pod.FileEvidence(facts.MemoryStatePath, "entries["+pod.UID+"]["+container.Name+"] "+b.Type, fmt.Sprint(b.Size), "bytes on NUMA node "+facts.FormatIDList(b.NUMANodes)))
 			}
 		}
-		f.Because = append(f.Because, managers.PodResourcesEvidence(c.Pod, k.Name, set)...)
-		if live, file, ok := c.LiveCPUs(k.Name); ok && !managers.CheckpointUnread(c.Node) && pinned.By == managers.Kubelet {
-			f.Because = append(f.Because, c.FileEvidence(file, "", live, "the cgroup's cpuset"))
+		f.Because = append(f.Because, managers.PodResourcesEvidence(pod.Pod, container.Name, set)...)
+		if live, file, ok := pod.LiveCPUs(container.Name); ok && !managers.CheckpointUnread(pod.Node) && pinned.By == managers.Kubelet {
+			f.Because = append(f.Because, pod.FileEvidence(file, "", live, "the cgroup's cpuset"))
 		}
 		// The allocated request counts: a resize may ask for more than it got.
-		asked, _ := alloc.GuaranteedCPUs(c.Object, k.Name, c.Rules)
+		asked, _ := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules)
 		why := fmt.Sprintf("the pod is Guaranteed and the container requests %d whole CPUs", asked)
-		topo, topoErr := c.Topology()
+		topo, topoErr := pod.Topology()
 		switch {
 		case pinned.By != managers.Kubelet:
 			why = fmt.Sprintf("%s set its cpuset, not the kubelet", pinned.By)
-		case managers.CheckpointUnread(c.Node):
+		case managers.CheckpointUnread(pod.Node):
 			why = "the pod is Guaranteed and its cgroup has as many CPUs as the container requests"
 		case asked == 0, topoErr == nil && !set.IsSubsetOf(topo.AllCPUs()), asked != int64(set.Size()):
 			why = "the CPU Manager's checkpoint assigns them"
 		case asked == 1:
 			why = "the pod is Guaranteed and the container requests one whole CPU"
 		}
-		f.Because = append(f.Because, c.PodField("status.qosClass", string(c.Object.Status.QOSClass), why))
+		f.Because = append(f.Because, pod.PodField("status.qosClass", string(pod.Object.Status.QOSClass), why))
 		f.Summary = summary + ": " + why + "."
-		f.Headline = fmt.Sprintf("%s has exclusive %s %s", k.Name, check.Noun(set.Size(), "CPU"), set)
-		if f.Past = k.Init && !k.Sidecar && c.Object.Status.Phase == corev1.PodRunning; f.Past {
-			f.Headline, f.Repeats = fmt.Sprintf("completed init container %s had exclusive %s %s", k.Name, check.Noun(set.Size(), "CPU"), set), true
+		f.Headline = fmt.Sprintf("%s has exclusive %s %s", container.Name, check.Noun(set.Size(), "CPU"), set)
+		f.Past = container.Init && !container.Sidecar && pod.Object.Status.Phase == corev1.PodRunning
+		if f.Past {
+			f.Headline = fmt.Sprintf("completed init container %s had exclusive %s %s", container.Name, check.Noun(set.Size(), "CPU"), set)
+			f.Repeats = true
 		} else if pinned.By != managers.Kubelet {
 			f.Headline += fmt.Sprintf(", set by %s", pinned.By)
 		}
-		f.Figures = append(c.ownersBeside(k.Name), c.host.hostProcessFigures(set)...)
-		if _, _, read := c.LiveCPUs(k.Name); !read && k.Running() {
+		f.Figures = append(pod.ownersBeside(container.Name), pod.host.hostProcessFigures(set)...)
+		if _, _, read := pod.LiveCPUs(container.Name); !read && container.Running() {
 			f.Remedies = []check.Remedy{{Summary: "Verify which CPUs the container runs on. The checkpoint is fine, but the cgroup was not read.",
-				Steps: change.Inspect(c.Object.Namespace, "exec", c.Object.Name, "-c", k.Name, "--", "grep", "Cpus_allowed_list", "/proc/self/status")}}
+				Steps: change.Inspect(pod.Object.Namespace, "exec", pod.Object.Name, "-c", container.Name, "--", "grep", "Cpus_allowed_list", "/proc/self/status")}}
 		}
-		if _, s, ok := c.pastStep(); ok {
-			f.Arithmetic = whyThese(s.Trace, k.Name)
+		if _, s, ok := pod.pastStep(); ok {
+			f.Arithmetic = whyThese(s.Trace, container.Name)
 		}
 		out = append(out, f)
 	}
 	// The running containers answer the question, not the init containers before them.
-	slices.SortStableFunc(out, func(a, b check.Finding) int { return rank[a.Past] - rank[b.Past] })
+	slices.SortStableFunc(out, func(left, right check.Finding) int { return rank[left.Past] - rank[right.Past] })
 	return out
 }
 
@@ -94,13 +96,13 @@ var rank = map[bool]int{true: 1}
 
 // ownersBeside names the pod's other containers that have CPUs of their own. That a helper has
 // some is seldom wanted: only a fraction in its request makes it share.
-func (c *podView) ownersBeside(name string) []report.Figure {
-	own, _ := c.OwnedCPUs(c.UID, name)
+func (p *podView) ownersBeside(name string) []report.Figure {
+	own, _ := p.OwnedCPUs(p.UID, name)
 	var texts []string
 	helper := false
-	for _, k := range c.Containers() {
-		if set, ok := c.OwnedCPUs(c.UID, k.Name); ok && !set.IsEmpty() && k.Name != name && (!k.Init || k.Sidecar) {
-			texts = append(texts, fmt.Sprintf("%s has exclusive %s %s", k.Name, check.Noun(set.Size(), "CPU"), set))
+	for _, container := range p.Containers() {
+		if set, ok := p.OwnedCPUs(p.UID, container.Name); ok && !set.IsEmpty() && container.Name != name && (!container.Init || container.Sidecar) {
+			texts = append(texts, fmt.Sprintf("%s has exclusive %s %s", container.Name, check.Noun(set.Size(), "CPU"), set))
 			helper = helper || set.Size() < own.Size()
 		}
 	}
@@ -115,23 +117,24 @@ func (c *podView) ownersBeside(name string) []report.Figure {
 }
 
 // layout says where a set lies: NUMA nodes and whole cores.
-func (c *podView) layout(topo *topology.Topology, set cpuset.Set) (string, []report.Evidence) {
+func (p *podView) layout(topo *topology.Topology, set cpuset.Set) (string, []report.Evidence) {
 	if beyond := set.Difference(topo.AllCPUs()); !beyond.IsEmpty() {
 		return fmt.Sprintf(", of which the machine does not have %s", beyond), []report.Evidence{
-			{Source: c.managers.CPUsSource(), Field: "CPUs", Value: topo.AllCPUs().String(), Means: "the node's online CPUs"}}
+			{Source: p.managers.CPUsSource(), Field: "CPUs", Value: topo.AllCPUs().String(), Means: "the node's online CPUs"}}
 	}
 	var nodes []int
 	var because []report.Evidence
 	for _, n := range topo.NUMANodes {
 		if here := n.CPUs.Intersection(set); !here.IsEmpty() {
 			nodes = append(nodes, n.ID)
-			because = append(because, c.managers.TopologyEvidence(topo, n, here))
+			because = append(because, p.managers.TopologyEvidence(topo, n, here))
 		}
 	}
 	if len(nodes) == 0 {
 		return "", nil
 	}
-	touched, whole := 0, 0
+	touched := 0
+	whole := 0
 	for _, core := range topo.Cores {
 		if core.CPUs.Intersection(set).IsEmpty() {
 			continue

@@ -13,13 +13,13 @@ import (
 var SpecRules = []check.Rule[*facts.Pod]{{Codes: []report.Code{report.SidecarBreaksGuaranteed}, Find: guaranteesInSpec}}
 
 // guaranteesInSpec is sidecarBreaksGuaranteed for a node whose CPU Manager policy is unknown.
-func guaranteesInSpec(c *facts.Pod) []check.Finding {
-	if slices.ContainsFunc(c.Containers(), func(k facts.Container) bool {
-		return c.Unseen(fragment.Limits(k.Name)) || c.Unseen(fragment.Requests(k.Name))
+func guaranteesInSpec(pod *facts.Pod) []check.Finding {
+	if slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool {
+		return pod.Unseen(fragment.Limits(container.Name)) || pod.Unseen(fragment.Requests(container.Name))
 	}) {
 		return nil
 	}
-	findings := podOf(c).brokenGuarantees()
+	findings := podOf(pod).brokenGuarantees()
 	for i := range findings {
 		f := &findings[i]
 		f.Cap(report.Likely)

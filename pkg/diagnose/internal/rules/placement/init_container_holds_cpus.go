@@ -19,20 +19,20 @@ func init() {
 // because no later container of the pod took them over: the kubelet frees them
 // with the pod (policy_static.go, updateCPUsToReuse). A pod that was refused is
 // told of the other pods' too.
-func podInitHolds(c *podView) []check.Finding {
-	if !facts.IsActivePod(c.Object) {
-		if refusedByManagers(c) {
-			return nodeInitHolds(c.host)
+func podInitHolds(pod *podView) []check.Finding {
+	if !facts.IsActivePod(pod.Object) {
+		if refusedByManagers(pod) {
+			return nodeInitHolds(pod.host)
 		}
 		return nil
 	}
-	h, ok := managers.InitContainerCPUsOf(c.Pod)
+	h, ok := managers.InitContainerCPUsOf(pod.Pod)
 	if !ok {
 		return nil
 	}
-	f := check.NewFinding(report.InitContainerHoldsCPUs, report.Proven, c.Subject(h.Names[0]), fmt.Sprintf(
+	f := check.NewFinding(report.InitContainerHoldsCPUs, report.Proven, pod.Subject(h.Names[0]), fmt.Sprintf(
 		"%s %s of pod %s/%s %s allocated to %s %s, which %s complete. No later container reused %s, and no other pod can use %s until this pod is deleted.",
-		check.Noun(h.CPUs.Size(), "CPU"), h.CPUs, c.Object.Namespace, c.Object.Name, check.Verb(h.CPUs.Size(), "stays", "stay"), check.Noun(len(h.Names), "init container"), check.Join(h.Names),
+		check.Noun(h.CPUs.Size(), "CPU"), h.CPUs, pod.Object.Namespace, pod.Object.Name, check.Verb(h.CPUs.Size(), "stays", "stay"), check.Noun(len(h.Names), "init container"), check.Join(h.Names),
 		check.Verb(len(h.Names), "is", "are"), check.Verb(h.CPUs.Size(), "it", "them"), check.Verb(h.CPUs.Size(), "it", "them")), h.Because...)
 	f.Headline = h.Text()
 	f.Arithmetic = fmt.Sprintf("%s of init containers − %s of the others = %s", h.Inits, h.Apps, h.CPUs)
@@ -53,10 +53,10 @@ func nodeInitHolds(n *nodeView) []check.Finding {
 
 // refusedByManagers says whether the kubelet's CPU, Memory or Topology Manager
 // refused the pod.
-func refusedByManagers(c *podView) bool {
-	switch c.Object.Status.Reason {
+func refusedByManagers(pod *podView) bool {
+	switch pod.Object.Status.Reason {
 	case "UnexpectedAdmissionError", "SMTAlignmentError", "TopologyAffinityError":
 		return true
 	}
-	return facts.RejectedForManagerShortage(c.Object.Status)
+	return facts.RejectedForManagerShortage(pod.Object.Status)
 }

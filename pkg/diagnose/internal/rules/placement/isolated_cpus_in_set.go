@@ -14,24 +14,26 @@ func init() { podRule(isolatedCPUsInSet, report.IsolatedCPUsInSet) }
 // isolatedCPUsInSet says that a container's CPUs are isolated by the kernel's
 // isolcpus: the scheduler does not move threads between them, all stay where
 // they started. The kubelet does not look at isolcpus.
-func isolatedCPUsInSet(c *podView) []check.Finding {
-	isolatedCPUs, source, known := c.managers.IsolatedCPUs()
-	if !known || !facts.IsActivePod(c.Object) {
+func isolatedCPUsInSet(pod *podView) []check.Finding {
+	isolatedCPUs, source, known := pod.managers.IsolatedCPUs()
+	if !known || !facts.IsActivePod(pod.Object) {
 		return nil
 	}
-	state, ok := c.CPUCheckpoint()
+	state, ok := pod.CPUCheckpoint()
 	if ok && state.PolicyName != "static" {
 		return nil
 	}
 	var out []check.Finding
-	for _, k := range c.Containers() {
-		if k.Finished() {
+	for _, container := range pod.Containers() {
+		if container.Finished() {
 			continue
 		}
-		pinned, owns := managers.ExclusiveCPUs(c.Pod, k)
-		set, confidence := pinned.CPUs, pinned.Confidence
+		pinned, owns := managers.ExclusiveCPUs(pod.Pod, container)
+		set := pinned.CPUs
+		confidence := pinned.Confidence
 		if !owns {
-			set, confidence = state.Default, report.Proven
+			set = state.Default
+			confidence = report.Proven
 		}
 		isolated := set.Intersection(isolatedCPUs)
 		// One CPU needs no balancing.
@@ -42,11 +44,11 @@ func isolatedCPUsInSet(c *podView) []check.Finding {
 		because := pinned.Because
 		if !owns {
 			whose = "runs in the shared pool"
-			because = []report.Evidence{c.FileEvidence(facts.CPUStatePath, "defaultCpuSet", set.String(), "the shared pool")}
+			because = []report.Evidence{pod.FileEvidence(facts.CPUStatePath, "defaultCpuSet", set.String(), "the shared pool")}
 		}
-		f := check.NewFinding(report.IsolatedCPUsInSet, confidence, c.Subject(k.Name), fmt.Sprintf(
+		f := check.NewFinding(report.IsolatedCPUsInSet, confidence, pod.Subject(container.Name), fmt.Sprintf(
 			"Container %s %s %s, of which the kernel isolates %s (isolcpus). The kernel does not balance load across isolated CPUs, so threads stay on their initial CPU while other CPUs are idle.",
-			k.Name, whose, set, isolated), because...)
+			container.Name, whose, set, isolated), because...)
 		f.Because = append(f.Because, source)
 		f.Headline = fmt.Sprintf("threads are not load-balanced across isolated CPUs %s", isolated)
 		f.Figures = []report.Figure{report.FigureCause.Row("isolcpus disables load balancing, so some CPUs idle while others are saturated")}

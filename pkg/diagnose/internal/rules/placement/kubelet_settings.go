@@ -13,8 +13,8 @@ import (
 )
 
 // setKubelet sets one field of the kubelet's configuration.
-func (c *podView) setKubelet(value string, path ...string) change.Steps {
-	return change.KubeletConfig(c.Node.Name, change.Field(value, path...))
+func (p *podView) setKubelet(value string, path ...string) change.Steps {
+	return change.KubeletConfig(p.Node.Name, change.Field(value, path...))
 }
 
 // CheckSettings checks the remedies of this package's findings that edit the kubelet's configuration: it recreates
@@ -35,7 +35,7 @@ func CheckSettings(pod *facts.Pod, findings []check.Finding) {
 				if failed != nil {
 					return failed
 				}
-				if slices.ContainsFunc(PodRules[i].Find(recreated), func(g check.Finding) bool { return g.Code == f.Code && g.Subject == f.Subject }) {
+				if slices.ContainsFunc(PodRules[i].Find(recreated), func(finding check.Finding) bool { return finding.Code == f.Code && finding.Subject == f.Subject }) {
 					return nodefix.NotChecked(nodefix.FindingRemains, "Simulated: the recreated pod has the same problem with this edit alone.")
 				}
 				return &report.Check{Outcome: report.Clears, Detail: "Simulated: the kubelet admits the recreated pod with this edit, and the finding is gone."}
@@ -62,12 +62,12 @@ func recreate(n *managers.Node, pod *facts.Pod) (*facts.Pod, *report.Check) {
 	if n.FailsToStart() {
 		return nil, nodefix.NotChecked("CheckpointMustBeDeleted", "The kubelet starts with this edit only on a drained node without its checkpoint, so the placement is not predicted.")
 	}
-	m, err := n.ReplayInput()
-	if unread := err != nil || n.PodsErr != nil; unread || len(n.ResourcesWithUnlocatedDevices(pod.Object)) > 0 || !m.Budget.TrySpend(m.Config) {
+	input, err := n.ReplayInput()
+	if unread := err != nil || n.PodsErr != nil; unread || len(n.ResourcesWithUnlocatedDevices(pod.Object)) > 0 || !input.Budget.TrySpend(input.Config) {
 		return nil, nodefix.NotChecked(nodefix.ReplayUnavailable, "The pod's admission could not be replayed with this edit.")
 	}
 	var result node.Result
-	started, err := m.WithoutPod(pod.UID).Start()
+	started, err := input.WithoutPod(pod.UID).Start()
 	if err == nil {
 		result, err = started.Admit(n.WithCurrentDeviceHints(managers.KubeletPod(pod.Object)), nil)
 	}

@@ -36,7 +36,7 @@ func TestSettingsAreCheckedByReplay(t *testing.T) {
 		b := bundletest.OnMachine(bundletest.Adjacent(8, 1, 4, 4), map[string]any{"reservedSystemCPUs": "0"}, c.pool,
 			map[string]map[string]string{"a": {"app": "3-4"}, "b": {"app": c.other}}, bundletest.Whole("a", 2, "2"), bundletest.Whole("b", 1, c.cpus))(t)
 		remedies := found(t, b, report.NUMASplit).Remedies
-		if check.Failed(remedies[0]) || c.want.Outcome == report.Fails && len(remedies[0].Steps) > 0 {
+		if check.Failed(remedies[0]) || (c.want.Outcome == report.Fails && len(remedies[0].Steps) > 0) {
 			t.Errorf("%s: the first remedy is %+v", name, remedies[0])
 		}
 		r := remedies[len(remedies)-1]
@@ -53,7 +53,8 @@ func TestSplitBeyondOneNUMANode(t *testing.T) {
 		t.Errorf("the first fix must change nothing: %+v", f)
 	}
 	b.Forget(b.Root("var"))
-	if f = found(t, b, report.NUMASplit); f.Reason != exceedsNUMANode || f.Confidence != report.Likely {
+	f = found(t, b, report.NUMASplit)
+	if f.Reason != exceedsNUMANode || f.Confidence != report.Likely {
 		t.Errorf("without checkpoints: %+v", f)
 	}
 }

@@ -34,31 +34,31 @@ const (
 // memoryRemote says that a good part of a container's anonymous memory is on
 // NUMA nodes on which none of its own CPUs are (memory.numa_stat), or that all
 // of it is kept to such nodes (the Memory Manager's checkpoint).
-func memoryRemote(c *podView) []check.Finding {
-	topo, err := c.Topology()
+func memoryRemote(pod *podView) []check.Finding {
+	topo, err := pod.Topology()
 	if err != nil || topo.NumNUMANodes < 2 {
 		return nil
 	}
 	var out []check.Finding
-	for _, k := range managers.PinnedInTopology(c.Pod, topo) {
-		near := nodeIDs(numaNodesWith(topo, k.CPUs))
-		if f, bound := c.memoryBoundElsewhere(topo, k, near); bound {
+	for _, pinned := range managers.PinnedInTopology(pod.Pod, topo) {
+		near := nodeIDs(numaNodesWith(topo, pinned.CPUs))
+		if f, bound := pod.memoryBoundElsewhere(topo, pinned, near); bound {
 			out = append(out, f)
 			continue
 		}
-		g, ok := c.ContainerGroup(k.Name)
+		g, ok := pod.ContainerGroup(pinned.Name)
 		stat, err := g.MemoryNUMAStat()
 		if !ok || err != nil {
-			if f, far := c.memoryBookedBeyond(k, near); far {
+			if f, far := pod.memoryBookedBeyond(pinned, near); far {
 				out = append(out, f)
 				continue
 			}
 		}
-		if !ok || !k.Running() || len(near) == 0 {
+		if !ok || !pinned.Running() || len(near) == 0 {
 			continue
 		}
 		if err != nil {
-			c.Gaps.AddError(c.FilePath(g.File("memory.numa_stat")), err, "which NUMA nodes hold the memory of container "+k.Name, "the debug pod")
+			pod.Gaps.AddError(pod.FilePath(g.File("memory.numa_stat")), err, "which NUMA nodes hold the memory of container "+pinned.Name, "the debug pod")
 			continue
 		}
 		values, ok := stat.Get("anon")
@@ -78,18 +78,19 @@ func memoryRemote(c *podView) []check.Finding {
 			continue
 		}
 		share := float64(remote) / float64(total)
-		f := check.NewFinding(report.MemoryRemote, k.Confidence, c.Subject(k.Name), fmt.Sprintf(
+		f := check.NewFinding(report.MemoryRemote, pinned.Confidence, pod.Subject(pinned.Name), fmt.Sprintf(
 			"%s of the anonymous memory of container %s (%s of %s) is on other NUMA nodes than its %s %s (%s %s).",
-			check.Percent(share), k.Name, check.Bytes(remote), check.Bytes(total), check.Noun(k.CPUs.Size(), "CPU"), k.CPUs, check.Noun(len(near), "node"), facts.FormatIDList(near)), k.Because...)
-		f.Because = append(f.Because, c.FileEvidence(g.File("memory.numa_stat"), "anon", check.Join(parts), "bytes on each NUMA node"))
+			check.Percent(share), pinned.Name, check.Bytes(remote), check.Bytes(total), check.Noun(pinned.CPUs.Size(), "CPU"), pinned.CPUs, check.Noun(len(near), "node"), facts.FormatIDList(near)), pinned.Because...)
+		f.Because = append(f.Because, pod.FileEvidence(g.File("memory.numa_stat"), "anon", check.Join(parts), "bytes on each NUMA node"))
 		if mems, err := g.CPUSetMemsEffective(); err == nil {
-			f.Because = append(f.Because, c.FileEvidence(g.File("cpuset.mems.effective"), "", mems.String(), "the NUMA nodes that the container can allocate memory from"))
+			f.Because = append(f.Because, pod.FileEvidence(g.File("cpuset.mems.effective"), "", mems.String(), "the NUMA nodes that the container can allocate memory from"))
 		}
-		f.Reason, f.Harm = "PagesRemote", float64(remote)
+		f.Reason = "PagesRemote"
+		f.Harm = float64(remote)
 		f.Headline = fmt.Sprintf("%s of the container's memory is on remote NUMA nodes", check.Percent(share))
 		f.Figures = []report.Figure{{Name: "remote", Share: &share, Text: fmt.Sprintf("%s of %s; the CPUs are on NUMA %s", check.Bytes(remote), check.Bytes(total), facts.FormatIDList(near))}}
 		f.Arithmetic = fmt.Sprintf("%d / %d = %s (thresholds: %s and %s)", remote, total, check.Percent(share), check.Percent(remoteShare), check.Bytes(remoteBytes))
-		f.Remedies = c.nearMemoryRemedies()
+		f.Remedies = pod.nearMemoryRemedies()
 		out = append(out, f)
 	}
 	return out
@@ -97,8 +98,8 @@ func memoryRemote(c *podView) []check.Finding {
 
 // memoryBoundElsewhere says that the Memory Manager keeps a container's memory
 // to NUMA nodes on which none of its own CPUs are.
-func (c *podView) memoryBoundElsewhere(topo *topology.Topology, k managers.Pinned, near []int) (check.Finding, bool) {
-	blocks := c.MemoryBlocks(c.UID, k.Name)
+func (p *podView) memoryBoundElsewhere(topo *topology.Topology, pinned managers.Pinned, near []int) (check.Finding, bool) {
+	blocks := p.MemoryBlocks(p.UID, pinned.Name)
 	var nodes []int
 	for _, b := range blocks {
 		nodes = append(nodes, b.NUMANodes...)
@@ -108,44 +109,44 @@ func (c *podView) memoryBoundElsewhere(topo *topology.Topology, k managers.Pinne
 	if len(near) == 0 || len(nodes) == 0 || slices.ContainsFunc(nodes, func(id int) bool { return slices.Contains(near, id) }) {
 		return check.Finding{}, false
 	}
-	f := check.NewFinding(report.MemoryRemote, k.Confidence, c.Subject(k.Name), fmt.Sprintf(
+	f := check.NewFinding(report.MemoryRemote, pinned.Confidence, p.Subject(pinned.Name), fmt.Sprintf(
 		"The memory of container %s is allocated on NUMA %s %s and restricted to %s, but its %s %s %s on NUMA %s %s, where it cannot allocate memory.",
-		k.Name, check.Noun(len(nodes), "node"), facts.FormatIDList(nodes), check.Verb(len(nodes), "it", "them"), check.Noun(k.CPUs.Size(), "CPU"), k.CPUs, check.Verb(k.CPUs.Size(), "is", "are"), check.Noun(len(near), "node"), facts.FormatIDList(near)), k.Because...)
+		pinned.Name, check.Noun(len(nodes), "node"), facts.FormatIDList(nodes), check.Verb(len(nodes), "it", "them"), check.Noun(pinned.CPUs.Size(), "CPU"), pinned.CPUs, check.Verb(pinned.CPUs.Size(), "is", "are"), check.Noun(len(near), "node"), facts.FormatIDList(near)), pinned.Because...)
 	f.Reason = "BoundToRemoteNode"
 	f.Headline = fmt.Sprintf("CPUs on NUMA %s, memory restricted to NUMA %s", facts.FormatIDList(near), facts.FormatIDList(nodes))
 	for _, b := range blocks {
 		f.Harm += float64(b.Size)
-		f.Because = append(f.Because, c.FileEvidence(facts.MemoryStatePath, "entries["+c.UID+"]["+k.Name+"] "+b.Type, fmt.Sprint(b.Size), "bytes on NUMA node "+facts.FormatIDList(b.NUMANodes)))
+		f.Because = append(f.Because, p.FileEvidence(facts.MemoryStatePath, "entries["+p.UID+"]["+pinned.Name+"] "+b.Type, fmt.Sprint(b.Size), "bytes on NUMA node "+facts.FormatIDList(b.NUMANodes)))
 	}
-	for _, n := range numaNodesWith(topo, k.CPUs) {
-		f.Because = append(f.Because, c.managers.TopologyEvidence(topo, n, n.CPUs.Intersection(k.CPUs)))
+	for _, n := range numaNodesWith(topo, pinned.CPUs) {
+		f.Because = append(f.Because, p.managers.TopologyEvidence(topo, n, n.CPUs.Intersection(pinned.CPUs)))
 	}
-	if g, ok := c.ContainerGroup(k.Name); ok {
+	if g, ok := p.ContainerGroup(pinned.Name); ok {
 		if mems, err := g.CPUSetMemsEffective(); err == nil {
 			if slices.ContainsFunc(near, func(id int) bool { return mems.Contains(id) }) {
 				return check.Finding{}, false // the binding is not in force
 			}
-			f.Because = append(f.Because, c.FileEvidence(g.File("cpuset.mems.effective"), "", mems.String(), "the NUMA nodes that the container can allocate memory from"))
+			f.Because = append(f.Because, p.FileEvidence(g.File("cpuset.mems.effective"), "", mems.String(), "the NUMA nodes that the container can allocate memory from"))
 		}
 	}
-	if c.ConfigErr == nil {
-		f.Because = append(f.Because, c.ConfigEvidence("topologyManagerPolicy", c.Config.TopologyManagerPolicy, "how strictly the kubelet enforces NUMA alignment"))
+	if p.ConfigErr == nil {
+		f.Because = append(f.Because, p.ConfigEvidence("topologyManagerPolicy", p.Config.TopologyManagerPolicy, "how strictly the kubelet enforces NUMA alignment"))
 	}
-	f.Remedies = c.onePlaceRemedies()
+	f.Remedies = p.onePlaceRemedies()
 	return f, true
 }
 
 // memoryBookedBeyond says that a container has memory booked on the nodes of its CPUs and on others, and more than the near ones
 // have at all: with its limit in use the rest is far, whatever the kernel prefers. Where pages were counted these tell it.
-func (c *podView) memoryBookedBeyond(k managers.Pinned, near []int) (check.Finding, bool) {
-	state, err := c.MemoryState()
+func (p *podView) memoryBookedBeyond(pinned managers.Pinned, near []int) (check.Finding, bool) {
+	state, err := p.MemoryState()
 	if err != nil || len(near) == 0 {
 		return check.Finding{}, false
 	}
 	var booked, far, most uint64
 	var sums []string
 	var because []report.Evidence
-	for _, b := range c.MemoryBlocks(c.UID, k.Name) {
+	for _, b := range p.MemoryBlocks(p.UID, pinned.Name) {
 		var room uint64
 		for _, id := range b.NUMANodes {
 			table := state.MachineState[id].MemoryMap[corev1.ResourceName(b.Type)]
@@ -162,53 +163,54 @@ func (c *podView) memoryBookedBeyond(k managers.Pinned, near []int) (check.Findi
 		}
 		far += b.Size - room
 		sums = append(sums, fmt.Sprintf("%s: %s − %s = %s", b.Type, check.Bytes(b.Size), check.Bytes(room), check.Bytes(b.Size-room)))
-		because = append(because, c.FileEvidence(facts.MemoryStatePath, "entries["+c.UID+"]["+k.Name+"] "+b.Type, fmt.Sprint(b.Size), "bytes on NUMA nodes "+facts.FormatIDList(b.NUMANodes)),
-			c.FileEvidence(facts.MemoryStatePath, "machineState "+b.Type+" total", fmt.Sprint(room), "total bytes on NUMA "+check.Noun(len(near), "node")+" "+facts.FormatIDList(near)))
+		because = append(because, p.FileEvidence(facts.MemoryStatePath, "entries["+p.UID+"]["+pinned.Name+"] "+b.Type, fmt.Sprint(b.Size), "bytes on NUMA nodes "+facts.FormatIDList(b.NUMANodes)),
+			p.FileEvidence(facts.MemoryStatePath, "machineState "+b.Type+" total", fmt.Sprint(room), "total bytes on NUMA "+check.Noun(len(near), "node")+" "+facts.FormatIDList(near)))
 	}
 	if far < remoteBytes || float64(far) < remoteShare*float64(booked) {
 		return check.Finding{}, false
 	}
 	share := float64(far) / float64(booked)
-	f := check.NewFinding(report.MemoryRemote, report.Likely, c.Subject(k.Name), fmt.Sprintf(
+	f := check.NewFinding(report.MemoryRemote, report.Likely, p.Subject(pinned.Name), fmt.Sprintf(
 		"Container %s has %s allocated, more than the capacity of NUMA %s %s, where its %s %s %s. At full usage at least %s (%s) is remote.",
-		k.Name, check.Bytes(booked), check.Noun(len(near), "node"), facts.FormatIDList(near), check.Noun(k.CPUs.Size(), "CPU"), k.CPUs, check.Verb(k.CPUs.Size(), "is", "are"), check.Bytes(far), check.Percent(share)), k.Because...)
+		pinned.Name, check.Bytes(booked), check.Noun(len(near), "node"), facts.FormatIDList(near), check.Noun(pinned.CPUs.Size(), "CPU"), pinned.CPUs, check.Verb(pinned.CPUs.Size(), "is", "are"), check.Bytes(far), check.Percent(share)), pinned.Because...)
 	f.Reason = "AssignedAcrossNUMANodes"
 	f.Headline = fmt.Sprintf("%s of memory allocated, but only %s is local to the CPUs", check.Bytes(booked), check.Bytes(booked-far))
 	f.Figures = []report.Figure{{Name: "remote", Share: &share, Text: fmt.Sprintf("at least %s at full usage", check.Bytes(far))}}
 	f.Because = append(f.Because, because...)
 	f.Arithmetic = strings.Join(sums, "; ")
-	f.Remedies = c.onePlaceRemedies()
-	if q := k.Resources.Limits.Memory(); most > 0 && q.Value() > 0 && uint64(q.Value()) > most {
+	f.Remedies = p.onePlaceRemedies()
+	if q := pinned.Resources.Limits.Memory(); most > 0 && q.Value() > 0 && uint64(q.Value()) > most {
 		fits := corev1.ResourceList{corev1.ResourceMemory: *resource.NewQuantity(int64(min(most, math.MaxInt64)), resource.BinarySI)}
-		f.Reason, f.ShortFix = exceedsNUMANode, largerNUMANode
-		less := fix.Shrink(c.Pod, k.Name, fmt.Sprintf("Request at most %s, which fits one NUMA node. More replicas can take the rest of the load.", check.Bytes(most)), fits)
+		f.Reason = exceedsNUMANode
+		f.ShortFix = largerNUMANode
+		less := fix.Shrink(p.Pod, pinned.Name, fmt.Sprintf("Request at most %s, which fits one NUMA node. More replicas can take the rest of the load.", check.Bytes(most)), fits)
 		less.Warn(report.CautionAvailability, "The container is OOM-killed if it needs more than that.")
-		f.Remedies = []check.Remedy{c.largerNode(check.Bytes(uint64(q.Value())) + " of memory"), less}
+		f.Remedies = []check.Remedy{p.largerNode(check.Bytes(uint64(q.Value())) + " of memory"), less}
 	}
 	return f, true
 }
 
 // nearMemoryRemedies name what of the Memory Manager's policy and the Topology
 // Manager's is not set yet.
-func (c *podView) nearMemoryRemedies() []check.Remedy {
-	if c.ConfigErr == nil && c.Config.MemoryManagerPolicy == "Static" {
-		return c.onePlaceRemedies()
+func (p *podView) nearMemoryRemedies() []check.Remedy {
+	if p.ConfigErr == nil && p.Config.MemoryManagerPolicy == "Static" {
+		return p.onePlaceRemedies()
 	}
 	return []check.Remedy{{
 		Summary:  "Set memoryManagerPolicy to Static, with reservedMemory and a Topology Manager policy. This keeps a Guaranteed pod's memory local to its CPUs.",
-		Steps:    c.staticMemoryPolicy(),
+		Steps:    p.staticMemoryPolicy(),
 		Cautions: report.Warn(report.CautionPrecondition, "The kubelet does not start with the old memory_manager_state. Existing pages do not migrate, so restart the pod."),
 	}}
 }
 
 // staticMemoryPolicy enables the Static policy, with the reservedMemory without which the kubelet does not start.
-func (c *podView) staticMemoryPolicy() change.Steps {
-	topo, topoErr := c.Topology()
-	reserved, err := c.Config.Reservation(c.managers.Capacity(), c.Rules.Minor)
+func (p *podView) staticMemoryPolicy() change.Steps {
+	topo, topoErr := p.Topology()
+	reserved, err := p.Config.Reservation(p.managers.Capacity(), p.Rules.Minor)
 	memory := reserved[corev1.ResourceMemory].Quantity
-	if c.ConfigErr != nil || topoErr != nil || err != nil || memory.IsZero() || len(topo.NUMANodes) == 0 {
+	if p.ConfigErr != nil || topoErr != nil || err != nil || memory.IsZero() || len(topo.NUMANodes) == 0 {
 		return nil
 	}
 	byNode := map[int]corev1.ResourceList{topo.NUMANodes[0].ID: {corev1.ResourceMemory: memory}}
-	return change.KubeletConfig(c.Node.Name, map[string]any{"memoryManagerPolicy": "Static", "reservedMemory": managers.ReservedMemoryPatch(byNode)})
+	return change.KubeletConfig(p.Node.Name, map[string]any{"memoryManagerPolicy": "Static", "reservedMemory": managers.ReservedMemoryPatch(byNode)})
 }

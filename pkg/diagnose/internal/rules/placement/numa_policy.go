@@ -22,12 +22,12 @@ func (n *nodeView) insists() bool {
 
 // policyLetsThrough completes a sentence about a set that is spread although one
 // place could have done: why the policy did not prevent it.
-func (c *podView) policyLetsThrough() string {
-	policy := c.Config.TopologyManagerPolicy
-	if !c.host.insists() {
+func (p *podView) policyLetsThrough() string {
+	policy := p.Config.TopologyManagerPolicy
+	if !p.host.insists() {
 		return fmt.Sprintf("topologyManagerPolicy %s does not enforce alignment", policy)
 	}
-	switch _, s, ok := c.pastStep(); {
+	switch _, s, ok := p.pastStep(); {
 	case ok && (s.Verdict == history.Follows || s.Verdict == history.FollowsListed || s.Verdict == history.NeedsHeld):
 		return fmt.Sprintf("policy %s still admits the pod in the replay", policy)
 	case policy == "single-numa-node":
@@ -39,18 +39,18 @@ func (c *podView) policyLetsThrough() string {
 
 // onePlaceRemedies say how a pod is kept to one place: by a policy that insists
 // on it, or, where one is set, by making the pod anew.
-func (c *podView) onePlaceRemedies() []check.Remedy {
-	if c.ConfigErr != nil {
+func (p *podView) onePlaceRemedies() []check.Remedy {
+	if p.ConfigErr != nil {
 		return nil
 	}
-	if c.host.insists() {
-		again := fix.Restart(c.Pod, fmt.Sprintf("Recreate the pod once one NUMA node has enough free capacity. Until then, policy %s would reject it.", c.Config.TopologyManagerPolicy))
+	if p.host.insists() {
+		again := fix.Restart(p.Pod, fmt.Sprintf("Recreate the pod once one NUMA node has enough free capacity. Until then, policy %s would reject it.", p.Config.TopologyManagerPolicy))
 		again.Warn(report.CautionAvailability, "Without enough free capacity the pod is rejected, and its controller recreates it in a loop.")
 		return []check.Remedy{again}
 	}
 	return []check.Remedy{{
 		Summary:  "Set topologyManagerPolicy to restricted. The kubelet then rejects a pod instead of splitting it.",
-		Steps:    c.setKubelet("restricted", "topologyManagerPolicy"),
+		Steps:    p.setKubelet("restricted", "topologyManagerPolicy"),
 		Cautions: report.Warn(report.CautionAvailability, "The policy applies only to new pods. A rejected pod fails, and its controller may recreate it in a loop."),
 	}}
 }
@@ -61,10 +61,10 @@ const exceedsNUMANode = facts.ExceedsNUMANode
 const largerNUMANode = "use larger NUMA nodes"
 
 // largerNode looks for a node on which the container fits into one NUMA node.
-func (c *podView) largerNode(amount string) check.Remedy {
+func (p *podView) largerNode(amount string) check.Remedy {
 	return check.Remedy{
 		Summary: fmt.Sprintf("No NUMA node here has %s. If the application is sensitive to memory latency, find a node with larger NUMA nodes.", amount),
-		Steps:   change.Plugin("whatif", "pod/"+c.Object.Name, "-n", c.Object.Namespace, "-l", corev1.LabelOSStable+"=linux"),
+		Steps:   change.Plugin("whatif", "pod/"+p.Object.Name, "-n", p.Object.Namespace, "-l", corev1.LabelOSStable+"=linux"),
 		Effect:  "The command shows the placement that each node would give the pod.",
 	}
 }

@@ -23,67 +23,71 @@ const (
 )
 
 // claimDrift compares a container's claim of CPUs with the cgroups.
-func (c *podView) claimDrift(k facts.Container, claim managers.CPUClaim) []check.Finding {
-	if !k.Running() {
+func (p *podView) claimDrift(container facts.Container, claim managers.CPUClaim) []check.Finding {
+	if !container.Running() {
 		return nil
 	}
-	o, read := managers.ReadCPUSet(c.Pod, k)
-	f := check.NewFinding(report.CPUSetDrift, report.Proven, c.Subject(k.Name), "", claim.AllocationEvidence())
+	o, read := managers.ReadCPUSet(p.Pod, container)
+	f := check.NewFinding(report.CPUSetDrift, report.Proven, p.Subject(container.Name), "", claim.AllocationEvidence())
 	f.Key = claim.Name
 	promised := fmt.Sprintf("ResourceClaim %s has %s", check.Truncate(claim.Name, 63), claim.AllocationEvidence().Value)
 	if read {
 		f.Because = append(f.Because, o.Evidence())
-		f.Summary = fmt.Sprintf("Container %s runs on CPUs %s, and %s.", k.Name, o.CPUs, promised)
+		f.Summary = fmt.Sprintf("Container %s runs on CPUs %s, and %s.", container.Name, o.CPUs, promised)
 		f.Figures = []report.Figure{{Name: "cpuset", Text: o.CPUs.String() + ", but " + promised}}
 	}
-	switch static, known := c.StaticCPU(); {
+	switch static, known := p.StaticCPU(); {
 	case static:
 		if !read || claim.Matches(o.CPUs) {
 			f.Cap(report.Likely) // the kubelet overwrites it when its shared pool next changes
-			f.Summary, f.Figures = fmt.Sprintf("For container %s, %s.", k.Name, promised), []report.Figure{{Name: "claim", Text: promised}}
+			f.Summary = fmt.Sprintf("For container %s, %s.", container.Name, promised)
+			f.Figures = []report.Figure{{Name: "claim", Text: promised}}
 		}
-		c.conflict(&f, managers.DRADriver)
+		p.conflict(&f, managers.DRADriver)
 	case !read:
 		return nil
 	case !claim.Matches(o.CPUs):
-		f.Reason, f.ShortFix, f.Headline = differsFromClaim, "check the DRA driver", "does not run on the CPUs of its ResourceClaim"
-		f.Remedies = []check.Remedy{c.checkDriver()}
+		f.Reason = differsFromClaim
+		f.ShortFix = "check the DRA driver"
+		f.Headline = "does not run on the CPUs of its ResourceClaim"
+		f.Remedies = []check.Remedy{p.checkDriver()}
 		if !known {
 			f.Remedies[0].Summary += " The kubelet's cpuManagerPolicy must be none."
 		}
 	default:
-		if !c.neighborsOn(&f, o, claim) {
+		if !p.neighborsOn(&f, o, claim) {
 			return nil
 		}
 	}
-	if read && c.Snap.Manifest().CapturedAt.Sub(k.Status.State.Running.StartedAt.Time) < c.host.reconcilePeriod() {
+	if read && p.Snap.Manifest().CapturedAt.Sub(container.Status.State.Running.StartedAt.Time) < p.host.reconcilePeriod() {
 		f.Cap(report.Possible)
 	}
 	return []check.Finding{f}
 }
 
 // conflict describes the kubelet's static policy beside another allocator.
-func (c *podView) conflict(f *check.Finding, other managers.Allocator) {
-	f.Reason, f.ShortFix = twoAllocators, "set cpuManagerPolicy none"
+func (p *podView) conflict(f *check.Finding, other managers.Allocator) {
+	f.Reason = twoAllocators
+	f.ShortFix = "set cpuManagerPolicy none"
 	f.Headline = fmt.Sprintf("the static CPU Manager and %s both set its cpuset", other)
 	f.Summary += fmt.Sprintf(" The kubelet's static policy and %s overwrite each other's cpusets.", other)
-	if c.ConfigErr == nil {
-		f.Because = append(f.Because, c.ConfigEvidence("cpuManagerPolicy", "static", "the kubelet writes the cpuset of every container"))
+	if p.ConfigErr == nil {
+		f.Because = append(f.Because, p.ConfigEvidence("cpuManagerPolicy", "static", "the kubelet writes the cpuset of every container"))
 	}
 	f.Remedies = []check.Remedy{{
 		Summary:  fmt.Sprintf("Turn the static CPU Manager off, so that only %s sets cpusets.", other),
-		Steps:    change.KubeletConfig(c.Node.Name, change.Field("none", "cpuManagerPolicy")),
+		Steps:    change.KubeletConfig(p.Node.Name, change.Field("none", "cpuManagerPolicy")),
 		Cautions: report.Warn(report.CautionPrecondition, "The kubelet then gives no pod exclusive CPUs. It does not start with the old cpu_manager_state."),
 	}, check.Instead(fmt.Sprintf("Keep the static policy, and remove %s from this node.", other))}
 }
 
-func (c *podView) checkDriver() check.Remedy {
+func (p *podView) checkDriver() check.Remedy {
 	return check.Remedy{Summary: "Check that NRI is enabled in the container runtime, then restart the dra.cpu driver on this node, which rewrites all cpusets.",
-		Steps: change.Inspect("", "get", "pods", "-A", "--field-selector", "spec.nodeName="+c.Node.Name)}
+		Steps: change.Inspect("", "get", "pods", "-A", "--field-selector", "spec.nodeName="+p.Node.Name)}
 }
 
 // neighborsOn describes the containers that run on a claim's CPUs without using the claim.
-func (c *podView) neighborsOn(f *check.Finding, o managers.Observed, claim managers.CPUClaim) bool {
+func (p *podView) neighborsOn(f *check.Finding, o managers.Observed, claim managers.CPUClaim) bool {
 	sharing, _ := o.OverlappingContainers()
 	sharing = slices.DeleteFunc(sharing, func(other managers.Observed) bool {
 		same, ok := managers.CPUClaimOf(other.Pod, other.Container)
@@ -99,56 +103,59 @@ func (c *podView) neighborsOn(f *check.Finding, o managers.Observed, claim manag
 	neighbor := fmt.Sprintf("%s/%s, container %s, has CPUs %s", first.Pod.Object.Namespace, first.Pod.Object.Name, first.Name, first.CPUs)
 	f.Summary += fmt.Sprintf(" They are not exclusive: %s.", neighbor)
 	f.Figures = []report.Figure{{Name: "claim", Text: fmt.Sprintf("%s has CPUs %s", claim.Name, o.CPUs)}, {Name: "neighbor", Text: neighbor}}
-	f.Because, f.Remedies = append(f.Because, first.Evidence()), []check.Remedy{c.checkDriver()}
+	f.Because = append(f.Because, first.Evidence())
+	f.Remedies = []check.Remedy{p.checkDriver()}
 	return true
 }
 
 // movedByCRIO reports whether the pod's annotations explain a cpuset that differs from the kubelet's.
-func (c *podView) movedByCRIO(k facts.Container, have, want, pool cpuset.Set) bool {
-	reserved, known := c.managers.ReservedCPUs()
-	if c.Partitioned() {
+func (p *podView) movedByCRIO(container facts.Container, have, want, pool cpuset.Set) bool {
+	reserved, known := p.managers.ReservedCPUs()
+	if p.Partitioned() {
 		return !known || have.IsSubsetOf(reserved)
 	}
-	return c.HasSharedCPUs(k.Name) && want.IsSubsetOf(have) && have.Difference(want).IsSubsetOf(pool.Union(reserved))
+	return p.HasSharedCPUs(container.Name) && want.IsSubsetOf(have) && have.Difference(want).IsSubsetOf(pool.Union(reserved))
 }
 
 // sharedUnderOther replaces the kubelet's reasons for a shared pool where another allocator decides. It gives no finding for a
 // container whose exclusive CPUs would not be visible.
-func (c *podView) sharedUnderOther(k facts.Container, static bool) (findings []check.Finding, decides bool) {
-	if _, claimed := managers.CPUClaimOf(c.Pod, k); claimed {
+func (p *podView) sharedUnderOther(container facts.Container, static bool) (findings []check.Finding, decides bool) {
+	if _, claimed := managers.CPUClaimOf(p.Pod, container); claimed {
 		return nil, true
 	}
-	unread := slices.ContainsFunc(managers.ClaimsOf(c.Node, c.Object, k), func(claim managers.Claim) bool { return !claim.Read })
+	unread := slices.ContainsFunc(managers.ClaimsOf(p.Node, p.Object, container), func(claim managers.Claim) bool { return !claim.Read })
 	if static {
-		return nil, unread || c.Partitioned()
+		return nil, unread || p.Partitioned()
 	}
-	if _, pinned := managers.ExclusiveCPUs(c.Pod, k); pinned || unread {
+	if _, pinned := managers.ExclusiveCPUs(p.Pod, container); pinned || unread {
 		return nil, true
 	}
-	other := managers.OtherAllocatorOn(c.Node)
-	f := check.NewFinding(report.SharedPolicyNone, report.Likely, c.Subject(k.Name), "")
+	other := managers.OtherAllocatorOn(p.Node)
+	f := check.NewFinding(report.SharedPolicyNone, report.Likely, p.Subject(container.Name), "")
 	f.Reason = "OtherAllocator"
-	if o, by, confined := managers.RestrictedByOtherAllocator(c.Pod, k); confined {
-		f.Summary = fmt.Sprintf("Container %s runs on CPUs %s, set by %s. The kubelet's CPU Manager policy is none.", k.Name, o.CPUs, by)
-		f.Headline, f.Because = check.Headline(fmt.Sprintf("runs on CPUs %s, set by %s", o.CPUs, by)), []report.Evidence{o.Evidence()}
+	if o, by, confined := managers.RestrictedByOtherAllocator(p.Pod, container); confined {
+		f.Summary = fmt.Sprintf("Container %s runs on CPUs %s, set by %s. The kubelet's CPU Manager policy is none.", container.Name, o.CPUs, by)
+		f.Headline = check.Headline(fmt.Sprintf("runs on CPUs %s, set by %s", o.CPUs, by))
+		f.Because = []report.Evidence{o.Evidence()}
 		return []check.Finding{f}, true
 	}
 	if !other.Runs {
 		return nil, false
 	}
-	f.Summary = fmt.Sprintf("The kubelet gives container %s no exclusive CPUs. On this node, %s assigns them.", k.Name, other.Allocator)
+	f.Summary = fmt.Sprintf("The kubelet gives container %s no exclusive CPUs. On this node, %s assigns them.", container.Name, other.Allocator)
 	f.Because = []report.Evidence{other.Because}
 	return []check.Finding{f}, true
 }
 
 // forAnyAllocator replaces a rule's fixes where the kubelet's settings have no effect on the container's CPUs or devices.
 func forAnyAllocator(find func(*podView) []check.Finding, goal, shortFix string) func(*podView) []check.Finding {
-	return func(c *podView) []check.Finding {
-		out := find(c)
-		for _, k := range managers.PinnedContainers(c.Pod) {
+	return func(pod *podView) []check.Finding {
+		out := find(pod)
+		for _, pinned := range managers.PinnedContainers(pod.Pod) {
 			for i := range out {
-				if f := &out[i]; k.By != managers.Kubelet && f.Subject.Container == k.Name && f.Reason != exceedsNUMANode {
-					f.ShortFix, f.Remedies = shortFix, []check.Remedy{allocatorRemedy(k.By, goal)}
+				if f := &out[i]; pinned.By != managers.Kubelet && f.Subject.Container == pinned.Name && f.Reason != exceedsNUMANode {
+					f.ShortFix = shortFix
+					f.Remedies = []check.Remedy{allocatorRemedy(pinned.By, goal)}
 				}
 			}
 		}
@@ -169,25 +176,30 @@ func allocatorRemedy(by managers.Allocator, goal string) check.Remedy {
 }
 
 // claimNotAllocated finds a claim that keeps a pod on a node from starting. Only the scheduler allocates claims, before it binds a pod.
-func claimNotAllocated(c *podView) []check.Finding {
-	if c.Object.Spec.NodeName == "" || c.Object.Status.Phase != corev1.PodPending || c.Object.DeletionTimestamp != nil {
+func claimNotAllocated(pod *podView) []check.Finding {
+	if pod.Object.Spec.NodeName == "" || pod.Object.Status.Phase != corev1.PodPending || pod.Object.DeletionTimestamp != nil {
 		return nil
 	}
-	for _, claim := range managers.PodClaims(c.Node, c.Object) {
+	for _, claim := range managers.PodClaims(pod.Node, pod.Object) {
 		if unknown := !claim.Read && !claim.Missing; claim.Allocated || unknown {
 			continue
 		}
-		state, fix := "was never allocated", "Recreate the pod without spec.nodeName, so that the scheduler allocates the claim. Use a nodeSelector to choose the node."
+		state := "was never allocated"
+		fix := "Recreate the pod without spec.nodeName, so that the scheduler allocates the claim. Use a nodeSelector to choose the node."
 		if claim.Missing {
-			state, fix = "does not exist", "Create the ResourceClaim, then recreate the pod without spec.nodeName."
-		} else if class := claim.MissingClass(c.Node); class != "" {
+			state = "does not exist"
+			fix = "Create the ResourceClaim, then recreate the pod without spec.nodeName."
+		} else if class := claim.MissingClass(pod.Node); class != "" {
 			fix = fmt.Sprintf("Install the driver that provides DeviceClass %s, which does not exist. Then recreate the pod without spec.nodeName.", check.Clip(class))
 		}
-		f := check.NewFinding(report.SandboxNotCreated, report.Proven, c.Subject(""),
-			fmt.Sprintf("The pod is bound to %s, but its ResourceClaim %s %s, so the kubelet cannot start it.", c.Node.Name, claim.Name, state),
-			claim.Evidence("status.allocation", "absent", "the scheduler sets it before it binds a pod"), c.PodField("spec.nodeName", c.Node.Name, ""))
-		f.Reason, f.Key, f.ShortFix = "ResourceClaimNotReserved", claim.Name, "remove spec.nodeName"
-		f.Headline, f.Remedies = fmt.Sprintf("ResourceClaim %s %s", check.TruncateMiddle(claim.Name, 40), state), []check.Remedy{{Summary: fix}}
+		f := check.NewFinding(report.SandboxNotCreated, report.Proven, pod.Subject(""),
+			fmt.Sprintf("The pod is bound to %s, but its ResourceClaim %s %s, so the kubelet cannot start it.", pod.Node.Name, claim.Name, state),
+			claim.Evidence("status.allocation", "absent", "the scheduler sets it before it binds a pod"), pod.PodField("spec.nodeName", pod.Node.Name, ""))
+		f.Reason = "ResourceClaimNotReserved"
+		f.Key = claim.Name
+		f.ShortFix = "remove spec.nodeName"
+		f.Headline = fmt.Sprintf("ResourceClaim %s %s", check.TruncateMiddle(claim.Name, 40), state)
+		f.Remedies = []check.Remedy{{Summary: fix}}
 		return []check.Finding{f}
 	}
 	return nil

@@ -20,7 +20,8 @@ func observed(a, b string) func(testing.TB) *bundletest.Bundle {
 		bundle.Files[bundle.Root("var/lib/kubelet/cpu_manager_state")] = `{"policyName":"none","defaultCpuSet":""}`
 		bundle.Files[bundle.Root("sys/fs/cgroup/cgroup.controllers")] = "cpuset cpu memory\n"
 		for i, set := range []string{a, b} {
-			id, pod := strings.Repeat(fmt.Sprint(i+1), 64), &bundle.Pods[i]
+			id := strings.Repeat(fmt.Sprint(i+1), 64)
+			pod := &bundle.Pods[i]
 			pod.Status.ContainerStatuses[0].ContainerID = "containerd://" + id
 			bundle.Files[bundle.Root(fmt.Sprintf("sys/fs/cgroup/kubepods.slice/kubepods-pod%s.slice/cri-containerd-%s.scope/cpuset.cpus.effective", pod.UID, id))] = set + "\n"
 		}

@@ -17,19 +17,23 @@ func init() { nodeRule(nodeDiffers, report.PlacementDiffers) }
 
 // nodeReplayed sums up the replay of all pods that hold CPUs or memory.
 func nodeReplayed(n *nodeView) []check.Finding {
-	e, err := n.recordedReplay()
+	recordedReplay, err := n.recordedReplay()
 	if err != nil {
 		if errors.Is(err, errRecordInvalid) {
 			f := check.NewFinding(report.EvidenceMissing, report.Proven, n.Subject(), fmt.Sprintf(
 				"Nothing was replayed, because the kubelet would reject the checkpoint (%s).", check.Clip(err.Error())))
-			f.Reason, f.Headline = "CheckpointInvalid", "the kubelet would reject the checkpoint"
+			f.Reason = "CheckpointInvalid"
+			f.Headline = "the kubelet would reject the checkpoint"
 			return []check.Finding{f}
 		}
 		f := check.NewFinding(report.EvidenceMissing, report.Proven, n.Subject(), fmt.Sprintf(
 			"The node's placement cannot be verified by replay: %s.", check.Clip(facts.ShortReadError(err))))
-		f.Reason, f.Headline = "ReplayUnavailable", "not enough data to show the CPU assignments"
-		if f.Figures = n.managers.ExclusiveCPUOwnerFigures(); len(f.Figures) > 0 {
-			f.State, f.Headline = "placed", "these pods have exclusive CPUs; all other pods share the rest"
+		f.Reason = "ReplayUnavailable"
+		f.Headline = "not enough data to show the CPU assignments"
+		f.Figures = n.managers.ExclusiveCPUOwnerFigures()
+		if len(f.Figures) > 0 {
+			f.State = "placed"
+			f.Headline = "these pods have exclusive CPUs; all other pods share the rest"
 			f.Figures = append(f.Figures, report.Figure{Name: "unknown", Text: "their cores and NUMA nodes, and why the kubelet chose them"})
 			f.Because = []report.Evidence{n.FileEvidence(facts.CPUStatePath, "entries", f.Figures[0].Text, "the CPU assignments")}
 		} else {
@@ -38,7 +42,7 @@ func nodeReplayed(n *nodeView) []check.Finding {
 		return []check.Finding{f}
 	}
 	var holders, open []history.Step
-	for _, s := range e.Steps {
+	for _, s := range recordedReplay.Steps {
 		if s.Verdict != history.Nothing {
 			holders = append(holders, s)
 			if s.Verdict != history.Follows && s.Verdict != history.FollowsListed {
@@ -47,13 +51,13 @@ func nodeReplayed(n *nodeView) []check.Finding {
 		}
 	}
 	if len(open) > 0 {
-		return n.mismatchFindings(e.Explanation, holders, open)
+		return n.mismatchFindings(recordedReplay.Explanation, holders, open)
 	}
 	f := check.NewFinding(report.PlacementReplayed, report.Proven, n.Subject(), "", n.placementEvidence(holders)...)
 	if !n.RulesExact {
 		f.Cap(report.Likely)
 	}
-	how := fmt.Sprintf("from an empty node in the order of %s", e.Order)
+	how := fmt.Sprintf("from an empty node in the order of %s", recordedReplay.Order)
 	switch {
 	case len(holders) == 0 && n.Config.CPUManagerPolicy != "static" && n.Config.MemoryManagerPolicy != "Static":
 		f.Summary = "The CPU Manager and Memory Manager policies are none, so the kubelet pins no container and there is nothing to replay."
@@ -62,15 +66,15 @@ func nodeReplayed(n *nodeView) []check.Finding {
 		}
 	case len(holders) == 0:
 		f.Summary = "No container has exclusive CPUs or pinned memory, in the checkpoint or in the replay."
-	case !e.All(history.Nothing, history.Follows):
+	case !recordedReplay.All(history.Nothing, history.Follows):
 		f.Summary = fmt.Sprintf("Replaying the %s with exclusive CPUs or pinned memory, %s, matches the checkpoint if terminated pods that are still listed or checkpointed are included.",
 			check.Plural(len(holders), "pod"), how)
 	default:
 		f.Summary = fmt.Sprintf("Replaying the %s with exclusive CPUs or pinned memory, %s, matches the checkpoint.",
 			check.Plural(len(holders), "pod"), how)
 	}
-	if e.invalid != nil {
-		f.Summary += fmt.Sprintf(" The kubelet would still reject the checkpoint at its next start (%s).", check.Clip(e.invalid.Error()))
+	if recordedReplay.invalid != nil {
+		f.Summary += fmt.Sprintf(" The kubelet would still reject the checkpoint at its next start (%s).", check.Clip(recordedReplay.invalid.Error()))
 	}
 	if left := len(n.managers.UnlistedCPUHolders()); left > 0 {
 		f.Summary += fmt.Sprintf(" The checkpoint also has entries for %s missing from the collected data.", check.Plural(left, "pod"))
@@ -84,12 +88,12 @@ func (n *nodeView) mismatchFindings(e history.Explanation, holders, open []histo
 	byCode := map[report.Code][]check.Finding{}
 	for _, s := range open {
 		for i := range n.Pods {
-			c := n.pod(&n.Pods[i])
-			if c.UID != string(s.Pod.UID) {
+			pod := n.pod(&n.Pods[i])
+			if pod.UID != string(s.Pod.UID) {
 				continue
 			}
-			f := c.replayFinding(e, s)
-			f.Because = append(c.recordEvidence(s), c.orderEvidence(e))
+			f := pod.replayFinding(e, s)
+			f.Because = append(pod.recordEvidence(s), pod.orderEvidence(e))
 			byCode[f.Code] = append(byCode[f.Code], f)
 		}
 	}
@@ -113,7 +117,9 @@ func (n *nodeView) mismatchFindings(e history.Explanation, holders, open []histo
 				f.Because = append(f.Because, one.Because...)
 			}
 			if i == 0 {
-				f.Reason, f.Arithmetic, f.Remedies = one.Reason, one.Arithmetic, one.Remedies
+				f.Reason = one.Reason
+				f.Arithmetic = one.Arithmetic
+				f.Remedies = one.Remedies
 			}
 		}
 		if len(list) > maxPods {

@@ -166,7 +166,8 @@ func replaysFamily() bundletest.Family {
 				b.Events = append(b.Events, e)
 			}
 			end := b.Events[0]
-			end.Name, end.Reason = "over-end", "Killing"
+			end.Name = "over-end"
+			end.Reason = "Killing"
 			end.LastTimestamp = metav1.NewTime(end.LastTimestamp.Add(time.Minute))
 			b.Events = append(b.Events, end)
 		}, Want: []string{"placement-needs-gone-pods@ likely"}, Text: []string{"Events name pod ns/gone,"}},

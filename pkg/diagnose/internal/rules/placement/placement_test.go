@@ -72,7 +72,8 @@ func poolsFamily() bundletest.Family {
 		}),
 			Want: []string{"shared-pool-not-guaranteed@app proven", "shared-pool-not-guaranteed@proxy proven"}},
 		{Name: "a sidecar breaks it for an app of half a CPU", On: bundletest.SidecarPod, Edit: wholeApp(func(app, proxy *corev1.Container) {
-			app.Resources.Requests, app.Resources.Limits = bundletest.Amounts("cpu", "500m", "memory", "64Mi"), bundletest.Amounts("cpu", "500m", "memory", "64Mi")
+			app.Resources.Requests = bundletest.Amounts("cpu", "500m", "memory", "64Mi")
+			app.Resources.Limits = bundletest.Amounts("cpu", "500m", "memory", "64Mi")
 			delete(proxy.Resources.Limits, corev1.ResourceMemory)
 		}), Want: []string{"shared-pool-not-guaranteed@app proven", "shared-pool-not-guaranteed@proxy proven"}},
 		{Name: "a sidecar breaks it where nobody owns CPUs", On: bundletest.SidecarPod, Edit: bundletest.InOrder(bundletest.WithPolicyNone, wholeApp(func(_, proxy *corev1.Container) { delete(proxy.Resources.Limits, corev1.ResourceMemory) })),

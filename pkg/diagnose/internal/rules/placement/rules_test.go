@@ -27,8 +27,8 @@ func findings(b *bundletest.Bundle, node bool) []report.Finding {
 	if node {
 		found = slices.Concat(check.Apply(NodeRules, n), check.Apply(kubelet.NodeRules, n))
 	} else {
-		c := facts.NewPod(n, b.Pod())
-		found = slices.Concat(check.Apply(PodRules, c), check.Apply(kubelet.PodRules, c))
+		pod := facts.NewPod(n, b.Pod())
+		found = slices.Concat(check.Apply(PodRules, pod), check.Apply(kubelet.PodRules, pod))
 	}
 	check.Order(found)
 	out := check.Output(found)

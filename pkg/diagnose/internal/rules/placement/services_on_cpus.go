@@ -14,7 +14,9 @@ import (
 func (n *nodeView) hostProcessFigures(set cpuset.Set) []report.Figure {
 	const keptOff = " can also run on these CPUs: the kubelet excludes only pods (isolcpus, or CPUAffinity in systemd's system.conf, excludes services)"
 	processes, _ := n.Processes()
-	first, others, known := "", 0, false
+	first := ""
+	others := 0
+	known := false
 	for _, p := range processes {
 		allowed, err := cpuset.Parse(p.CPUsAllowed)
 		hostProcess := p.HasMemory && p.Cgroup != "" && cgroup.ParsePath(p.Cgroup).PodUID == ""
@@ -24,6 +26,7 @@ func (n *nodeView) hostProcessFigures(set cpuset.Set) []report.Figure {
 		known = true
 		switch {
 		case allowed.Intersection(set).IsEmpty():
+			continue
 		case first == "":
 			first = p.Name
 		default:

@@ -24,36 +24,36 @@ func init() {
 
 // sharedPool says why a container has no CPUs of its own: the first condition
 // of the CPU Manager's static policy that fails (kubelet, guaranteedCPUs).
-func sharedPool(c *podView) []check.Finding {
-	static, known := c.StaticCPU()
-	if !facts.IsActivePod(c.Object) || !known || c.Node.Name == "" {
+func sharedPool(pod *podView) []check.Finding {
+	static, known := pod.StaticCPU()
+	if !facts.IsActivePod(pod.Object) || !known || pod.Node.Name == "" {
 		return nil
 	}
 	var out []check.Finding
-	for _, k := range c.Containers() {
-		if _, owns := c.OwnedCPUs(c.UID, k.Name); owns || k.Finished() {
+	for _, container := range pod.Containers() {
+		if _, owns := pod.OwnedCPUs(pod.UID, container.Name); owns || container.Finished() {
 			continue
 		}
-		if findings, decides := c.sharedUnderOther(k, static); decides {
+		if findings, decides := pod.sharedUnderOther(container, static); decides {
 			out = append(out, findings...)
 			continue
 		}
-		n, why := alloc.GuaranteedCPUs(c.Object, k.Name, c.Rules)
+		n, why := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules)
 		if static && n > 0 {
 			continue // eligible: that it has none is for the replay to explain
 		}
-		code, text, because := c.sharedReason(k, static, why)
+		code, text, because := pod.sharedReason(container, static, why)
 		if code == "" {
 			continue
 		}
-		pool, poolEvidence := c.poolOf(k)
-		summary := fmt.Sprintf("Container %s has no exclusive CPUs: %s", k.Name, text)
+		pool, poolEvidence := pod.poolOf(container)
+		summary := fmt.Sprintf("Container %s has no exclusive CPUs: %s", container.Name, text)
 		if pool != "" {
 			summary += "; it runs on CPUs " + pool
 		}
-		f := check.NewFinding(code, report.Proven, c.Subject(k.Name), summary+".", append(because, poolEvidence...)...)
-		f.Harm = k.Resources.Requests.Cpu().AsApproximateFloat64()
-		c.toOwnCPUs(&f, k)
+		f := check.NewFinding(code, report.Proven, pod.Subject(container.Name), summary+".", append(because, poolEvidence...)...)
+		f.Harm = container.Resources.Requests.Cpu().AsApproximateFloat64()
+		pod.toOwnCPUs(&f, container)
 		out = append(out, f)
 	}
 	return out
@@ -61,10 +61,11 @@ func sharedPool(c *podView) []check.Finding {
 
 // toOwnCPUs says what lacks to a container that looks as if it were to have CPUs of its own: it asks for one or more with a limit as
 // high, and its pod is Guaranteed or misses that by its memory alone.
-func (c *podView) toOwnCPUs(f *check.Finding, k facts.Container) {
-	request, limit := k.Resources.Requests.Cpu(), k.Resources.Limits.Cpu()
-	guaranteed := alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSGuaranteed
-	if k.Init || request.MilliValue() < 1000 && c.Object.Spec.Resources == nil || request.Cmp(*limit) != 0 {
+func (p *podView) toOwnCPUs(f *check.Finding, container facts.Container) {
+	request := container.Resources.Requests.Cpu()
+	limit := container.Resources.Limits.Cpu()
+	guaranteed := alloc.QOSClass(p.Object, p.Rules) == corev1.PodQOSGuaranteed
+	if container.Init || (request.MilliValue() < 1000 && p.Object.Spec.Resources == nil) || request.Cmp(*limit) != 0 {
 		return
 	}
 	const wish = "For exclusive CPUs, "
@@ -74,26 +75,26 @@ func (c *podView) toOwnCPUs(f *check.Finding, k facts.Container) {
 		if guaranteed && whole.Value() > 0 {
 			amount := corev1.ResourceList{corev1.ResourceCPU: *whole}
 			f.Headline = fmt.Sprintf("no exclusive CPUs: requests.cpu %s is not an integer", request)
-			f.Remedies = []check.Remedy{fix.Recreate(c.Pod, k.Name, wish+"request a whole number of CPUs.", amount, amount)}
+			f.Remedies = []check.Remedy{fix.Recreate(p.Pod, container.Name, wish+"request a whole number of CPUs.", amount, amount)}
 		}
 	case report.SharedPolicyNone:
 		if guaranteed && alloc.IsWhole(*request) {
 			f.Headline = "no exclusive CPUs: cpuManagerPolicy is none"
 			f.Remedies = []check.Remedy{{Summary: wish + "set cpuManagerPolicy: static and reservedSystemCPUs on the kubelet.",
-				Steps: change.KubeletConfig(c.Node.Name, map[string]any{"cpuManagerPolicy": "static", "reservedSystemCPUs": "0"})}}
+				Steps: change.KubeletConfig(p.Node.Name, map[string]any{"cpuManagerPolicy": "static", "reservedSystemCPUs": "0"})}}
 		}
 	case report.SharedNotGuaranteed:
-		offenders := alloc.QOSOffenders(c.Object, c.Rules)
-		if own := slices.ContainsFunc(offenders, func(o alloc.Offender) bool { return o.Container == k.Name }); own && alloc.IsWhole(*request) {
-			f.Headline = "no exclusive CPUs: " + notGuaranteedBecause(k)
+		offenders := alloc.QOSOffenders(p.Object, p.Rules)
+		if own := slices.ContainsFunc(offenders, func(o alloc.Offender) bool { return o.Container == container.Name }); own && alloc.IsWhole(*request) {
+			f.Headline = "no exclusive CPUs: " + notGuaranteedBecause(container)
 			for _, o := range offenders[:min(3, len(offenders))] {
 				f.Figures = append(f.Figures, offenderFigure(o))
 			}
-			f.Remedies = c.guaranteedRemedies(offenders)
+			f.Remedies = p.guaranteedRemedies(offenders)
 			f.Remedies[0].Summary = wish + strings.ToLower(f.Remedies[0].Summary[:1]) + f.Remedies[0].Summary[1:]
 		}
 	case report.SharedPodLevel, report.SharedNoLimit:
-		if c.Object.Spec.Resources == nil {
+		if p.Object.Spec.Resources == nil {
 			return
 		}
 		f.Headline = "no exclusive CPUs: resources are set on the pod, not the container"
@@ -101,41 +102,41 @@ func (c *podView) toOwnCPUs(f *check.Finding, k facts.Container) {
 	}
 }
 
-func (c *podView) sharedReason(k facts.Container, static bool, why alloc.NoExclusive) (report.Code, string, []report.Evidence) {
-	requests := c.PodField(k.Field("spec")+".resources.requests.cpu", check.QuantityOrNone(k.Resources.Requests, corev1.ResourceCPU), "")
+func (p *podView) sharedReason(container facts.Container, static bool, why alloc.NoExclusive) (report.Code, string, []report.Evidence) {
+	requests := p.PodField(container.Field("spec")+".resources.requests.cpu", check.QuantityOrNone(container.Resources.Requests, corev1.ResourceCPU), "")
 	if !static {
-		because := c.ConfigEvidence("cpuManagerPolicy", c.Config.CPUManagerPolicy, "no container on the node gets exclusive CPUs")
-		if c.ConfigErr != nil {
-			state, _ := c.CPUState()
-			because = c.FileEvidence(facts.CPUStatePath, "policyName", state.PolicyName, "no container on the node gets exclusive CPUs")
+		because := p.ConfigEvidence("cpuManagerPolicy", p.Config.CPUManagerPolicy, "no container on the node gets exclusive CPUs")
+		if p.ConfigErr != nil {
+			state, _ := p.CPUState()
+			because = p.FileEvidence(facts.CPUStatePath, "policyName", state.PolicyName, "no container on the node gets exclusive CPUs")
 		}
 		return report.SharedPolicyNone, "the kubelet's CPU Manager policy is none", []report.Evidence{because}
 	}
 	switch why {
 	case alloc.NotGuaranteed:
-		text := "the pod is " + string(alloc.QOSClass(c.Object, c.Rules)) + ", not Guaranteed"
-		because := []report.Evidence{c.PodField("status.qosClass", string(alloc.QOSClass(c.Object, c.Rules)), "")}
-		offenders, offences := c.offenders()
+		text := "the pod is " + string(alloc.QOSClass(p.Object, p.Rules)) + ", not Guaranteed"
+		because := []report.Evidence{p.PodField("status.qosClass", string(alloc.QOSClass(p.Object, p.Rules)), "")}
+		offenders, offences := p.offenders()
 		if offenders != "" {
 			text += " (" + offenders + ")"
 		}
 		because = append(because, offences...)
 		return report.SharedNotGuaranteed, text, because
 	case alloc.Fractional:
-		return report.SharedFractionalCPU, fmt.Sprintf("it requests %s, which is not a whole number of CPUs", k.Resources.Requests.Cpu()), []report.Evidence{requests}
+		return report.SharedFractionalCPU, fmt.Sprintf("it requests %s, which is not a whole number of CPUs", container.Resources.Requests.Cpu()), []report.Evidence{requests}
 	case alloc.Uncountable:
-		return report.SharedFractionalCPU, fmt.Sprintf("it requests %s CPUs, which overflows int64 in millicores and fails the kubelet's integer check", k.Resources.Requests.Cpu()), []report.Evidence{requests}
+		return report.SharedFractionalCPU, fmt.Sprintf("it requests %s CPUs, which overflows int64 in millicores and fails the kubelet's integer check", container.Resources.Requests.Cpu()), []report.Evidence{requests}
 	case alloc.NoRequest:
-		if q, ok := k.Resources.Requests[corev1.ResourceCPU]; ok {
+		if q, ok := container.Resources.Requests[corev1.ResourceCPU]; ok {
 			return report.SharedNoLimit, fmt.Sprintf("its CPU request is %s, not above zero", q.String()), []report.Evidence{requests}
 		}
 		return report.SharedNoLimit, "it has no CPU request", []report.Evidence{requests}
 	case alloc.PodLevelResources:
 		return report.SharedPodLevel, "the pod has pod-level resources, and the PodLevelResourceManagers feature gate is off",
-			[]report.Evidence{c.PodField("spec.resources", podLevelText(c.Object), "")}
+			[]report.Evidence{p.PodField("spec.resources", podLevelText(p.Object), "")}
 	case alloc.ContainerNotGuaranteed:
 		return report.SharedPodLevel, "the pod has pod-level resources, and the container does not set equal CPU and memory requests and limits",
-			[]report.Evidence{c.PodField("spec.resources", podLevelText(c.Object), ""), requests}
+			[]report.Evidence{p.PodField("spec.resources", podLevelText(p.Object), ""), requests}
 	default:
 		return "", "", nil
 	}
@@ -143,12 +144,12 @@ func (c *podView) sharedReason(k facts.Container, static bool, why alloc.NoExclu
 
 // poolOf is the CPU set that a sharing container runs on: the cgroup's, else
 // the checkpoint's default set.
-func (c *podView) poolOf(k facts.Container) (string, []report.Evidence) {
-	if live, file, ok := c.LiveCPUs(k.Name); ok {
-		return live, []report.Evidence{c.FileEvidence(file, "", live, "the cgroup's cpuset")}
+func (p *podView) poolOf(container facts.Container) (string, []report.Evidence) {
+	if live, file, ok := p.LiveCPUs(container.Name); ok {
+		return live, []report.Evidence{p.FileEvidence(file, "", live, "the cgroup's cpuset")}
 	}
-	if state, ok := c.CPUCheckpoint(); ok && state.PolicyName == "static" {
-		return state.Default.String(), []report.Evidence{c.FileEvidence(facts.CPUStatePath, "defaultCpuSet", state.Default.String(), "the shared pool")}
+	if state, ok := p.CPUCheckpoint(); ok && state.PolicyName == "static" {
+		return state.Default.String(), []report.Evidence{p.FileEvidence(facts.CPUStatePath, "defaultCpuSet", state.Default.String(), "the shared pool")}
 	}
 	return "", nil
 }
@@ -156,27 +157,27 @@ func (c *podView) poolOf(k facts.Container) (string, []report.Evidence) {
 // sidecarBreaksGuaranteed speaks of a container that would own CPUs if another
 // one of its pod did not keep the pod from being Guaranteed. Init containers
 // count for the QoS class.
-func sidecarBreaksGuaranteed(c *podView) []check.Finding {
-	if static, known := c.StaticCPU(); !facts.IsActivePod(c.Object) || !static || !known {
+func sidecarBreaksGuaranteed(pod *podView) []check.Finding {
+	if static, known := pod.StaticCPU(); !facts.IsActivePod(pod.Object) || !static || !known {
 		return nil
 	}
-	return c.brokenGuarantees()
+	return pod.brokenGuarantees()
 }
 
 // brokenGuarantees is what the spec alone decides of that.
-func (c *podView) brokenGuarantees() []check.Finding {
-	if alloc.QOSClass(c.Object, c.Rules) == corev1.PodQOSGuaranteed || c.Object.Spec.Resources != nil {
+func (p *podView) brokenGuarantees() []check.Finding {
+	if alloc.QOSClass(p.Object, p.Rules) == corev1.PodQOSGuaranteed || p.Object.Spec.Resources != nil {
 		return nil
 	}
-	offenders := alloc.QOSOffenders(c.Object, c.Rules)
+	offenders := alloc.QOSOffenders(p.Object, p.Rules)
 	broken := func(name string) bool {
 		return slices.ContainsFunc(offenders, func(o alloc.Offender) bool { return o.Container == name })
 	}
 	var losers []string
-	for _, k := range c.Containers() {
-		cpu := k.Resources.Requests.Cpu()
-		if !k.Init && len(k.Resources.Claims) == 0 && !broken(k.Name) && cpu.Sign() > 0 && alloc.IsWhole(*cpu) {
-			losers = append(losers, k.Name)
+	for _, container := range p.Containers() {
+		cpu := container.Resources.Requests.Cpu()
+		if !container.Init && len(container.Resources.Claims) == 0 && !broken(container.Name) && cpu.Sign() > 0 && alloc.IsWhole(*cpu) {
+			losers = append(losers, container.Name)
 		}
 	}
 	if len(losers) == 0 {
@@ -184,18 +185,18 @@ func (c *podView) brokenGuarantees() []check.Finding {
 	}
 	var out []check.Finding
 	for _, name := range losers {
-		f := check.NewFinding(report.SidecarBreaksGuaranteed, report.Proven, c.Subject(name), "")
-		parts, because := c.offenders()
+		f := check.NewFinding(report.SidecarBreaksGuaranteed, report.Proven, p.Subject(name), "")
+		parts, because := p.offenders()
 		f.Because = append(f.Because, because...)
 		f.Summary = fmt.Sprintf("Container %s requests whole CPUs with equal requests and limits, but gets no exclusive CPUs: the pod is %s because of %s.",
-			name, alloc.QOSClass(c.Object, c.Rules), parts)
+			name, alloc.QOSClass(p.Object, p.Rules), parts)
 		first := offenders[0]
 		f.Headline = "no exclusive CPUs: the pod is not Guaranteed because of " + cmp.Or(first.Container, "its pod-level resources")
 		const most = 3
 		for _, o := range offenders[:min(most, len(offenders))] {
 			f.Figures = append(f.Figures, offenderFigure(o))
 		}
-		f.Remedies = c.guaranteedRemedies(offenders)
+		f.Remedies = p.guaranteedRemedies(offenders)
 		if first.Limit != nil && !first.Limit.IsZero() {
 			f.ShortFix = "raise requests to the limits"
 		}
@@ -206,18 +207,20 @@ func (c *podView) brokenGuarantees() []check.Finding {
 
 // guaranteedRemedies make requests and limits equal: by a command where one container is
 // in the way and has limits, to which its requests can be raised without harm to it.
-func (c *podView) guaranteedRemedies(offenders []alloc.Offender) []check.Remedy {
+func (p *podView) guaranteedRemedies(offenders []alloc.Offender) []check.Remedy {
 	r := check.Remedy{Summary: "Set CPU and memory requests equal to limits in every container, including init containers."}
 	amounts := corev1.ResourceList{}
-	name, known := offenders[0].Container, true
+	name := offenders[0].Container
+	known := true
 	for _, o := range offenders {
-		if known = known && o.Limit != nil && !o.Limit.IsZero() && o.Container != "" && o.Container == name; known {
+		known = known && o.Limit != nil && !o.Limit.IsZero() && o.Container != "" && o.Container == name
+		if known {
 			amounts[o.Resource] = *o.Limit
 		}
 	}
 	switch {
 	case known:
-		r = fix.Recreate(c.Pod, name, fmt.Sprintf("Raise the requests of %s to its limits.", name), amounts, amounts)
+		r = fix.Recreate(p.Pod, name, fmt.Sprintf("Raise the requests of %s to its limits.", name), amounts, amounts)
 	case name != "" && !slices.ContainsFunc(offenders, func(o alloc.Offender) bool { return o.Container != name }):
 		r.Summary = fmt.Sprintf("Set CPU and memory limits on %s, with equal requests. The amounts it needs are unknown.", name)
 	}
@@ -227,14 +230,14 @@ func (c *podView) guaranteedRemedies(offenders []alloc.Offender) []check.Remedy 
 
 // offenders names what keeps the pod from being Guaranteed: the first few, for
 // a pod may have hundreds of containers.
-func (c *podView) offenders() (string, []report.Evidence) {
+func (p *podView) offenders() (string, []report.Evidence) {
 	const most = 6
-	all := alloc.QOSOffenders(c.Object, c.Rules)
+	all := alloc.QOSOffenders(p.Object, p.Rules)
 	var parts []string
 	var because []report.Evidence
 	for _, o := range all[:min(most, len(all))] {
 		parts = append(parts, offenderText(o))
-		because = append(because, c.offenderEvidence(o))
+		because = append(because, p.offenderEvidence(o))
 	}
 	if more := len(all) - most; more > 0 {
 		parts = append(parts, fmt.Sprintf("and %d more", more))
@@ -268,7 +271,7 @@ func orNone(q *resource.Quantity) string {
 	return q.String()
 }
 
-func (c *podView) offenderEvidence(o alloc.Offender) report.Evidence {
+func (p *podView) offenderEvidence(o alloc.Offender) report.Evidence {
 	field := fmt.Sprintf("spec.containers[%s].resources %s", o.Container, o.Resource)
 	switch {
 	case o.Container == "":
@@ -276,7 +279,7 @@ func (c *podView) offenderEvidence(o alloc.Offender) report.Evidence {
 	case o.Init:
 		field = fmt.Sprintf("spec.initContainers[%s].resources %s", o.Container, o.Resource)
 	}
-	return c.PodField(field, fmt.Sprintf("request %s, limit %s", orNone(o.Request), orNone(o.Limit)), "Guaranteed needs both, equal and not zero")
+	return p.PodField(field, fmt.Sprintf("request %s, limit %s", orNone(o.Request), orNone(o.Limit)), "Guaranteed needs both, equal and not zero")
 }
 
 func podLevelText(pod *corev1.Pod) string {
@@ -290,9 +293,9 @@ func podLevelText(pod *corev1.Pod) string {
 }
 
 // notGuaranteedBecause names what keeps a container out of the Guaranteed class.
-func notGuaranteedBecause(k facts.Container) string {
+func notGuaranteedBecause(container facts.Container) string {
 	for _, name := range []corev1.ResourceName{corev1.ResourceMemory, corev1.ResourceCPU} {
-		if limit := k.Resources.Limits[name]; limit.IsZero() {
+		if limit := container.Resources.Limits[name]; limit.IsZero() {
 			return "limits." + string(name) + " is not set"
 		}
 	}

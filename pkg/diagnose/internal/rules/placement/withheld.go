@@ -23,13 +23,13 @@ func (n *nodeView) inferExclusiveCPUs(f *check.Finding) {
 		if !facts.IsActivePod(&n.Pods[i]) {
 			continue
 		}
-		c := n.pod(&n.Pods[i])
-		for _, k := range c.Containers() {
-			own, _ := alloc.GuaranteedCPUs(c.Object, k.Name, c.Rules)
+		pod := n.pod(&n.Pods[i])
+		for _, container := range pod.Containers() {
+			own, _ := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules)
 			entitled += own
-			if live, file, ok := c.LiveCPUs(k.Name); ok && own == 0 && pool.IsEmpty() {
+			if live, file, ok := pod.LiveCPUs(container.Name); ok && own == 0 && pool.IsEmpty() {
 				pool, _ = cpuset.Parse(live)
-				because = []report.Evidence{c.FileEvidence(file, "", live, "a container in the shared pool")}
+				because = []report.Evidence{pod.FileEvidence(file, "", live, "a container in the shared pool")}
 			}
 		}
 	}
@@ -40,7 +40,8 @@ func (n *nodeView) inferExclusiveCPUs(f *check.Finding) {
 	}
 	f.Cap(report.Likely)
 	f.Because = because
-	f.State, f.Headline = "placed", check.Headline(fmt.Sprintf("the shared pool is CPUs %s and excludes %s", pool, withheld))
+	f.State = "placed"
+	f.Headline = check.Headline(fmt.Sprintf("the shared pool is CPUs %s and excludes %s", pool, withheld))
 	if int64(withheld.Size()) > entitled {
 		f.Figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("listed pods account for up to %d; the rest may be allocated to deleted pods", entitled))}
 		f.Remedies = []check.Remedy{{Summary: "Check the assignments in cpu_manager_state. The next admission or a kubelet restart releases the CPUs of deleted pods."}}

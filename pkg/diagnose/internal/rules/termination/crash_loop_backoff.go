@@ -24,37 +24,37 @@ func init() { podRule(crashLoopBackOff, report.CrashLoopBackOff) }
 // rule: the delay that its message names, else the one that the number of
 // restarts gives; both count from the container's last end (kubelet 1.34 to 1.38,
 // doBackOff). Init containers and starts that failed count alike.
-func crashLoopBackOff(c *facts.Pod) []check.Finding {
-	if c.Ended() {
+func crashLoopBackOff(pod *facts.Pod) []check.Finding {
+	if pod.Ended() {
 		return nil
 	}
-	rule := c.Config.RestartBackOff(c.Rules.Minor)
+	rule := pod.Config.RestartBackOff(pod.Rules.Minor)
 	var out []check.Finding
-	for _, k := range c.Containers() {
-		if k.Status == nil {
+	for _, container := range pod.Containers() {
+		if container.Status == nil {
 			continue
 		}
-		switch waiting := k.Status.State.Waiting; {
+		switch waiting := container.Status.State.Waiting; {
 		case waiting != nil && waiting.Reason == "CrashLoopBackOff":
-			out = append(out, backOffFinding(c, k, rule))
-		case waiting == nil && k.Status.State.Terminated != nil && k.Status.RestartCount >= 2 && restarts(c, k) && !facts.TerminatedByNodeRestart(k.Status.State.Terminated):
-			out = append(out, backOffDue(c, k, rule))
+			out = append(out, backOffFinding(pod, container, rule))
+		case waiting == nil && container.Status.State.Terminated != nil && container.Status.RestartCount >= 2 && restarts(pod, container) && !facts.TerminatedByNodeRestart(container.Status.State.Terminated):
+			out = append(out, backOffDue(pod, container, rule))
 		}
 	}
 	return out
 }
 
-func backOffFinding(c *facts.Pod, k facts.Container, rule kubeletconfig.RestartBackOff) check.Finding {
-	waiting := k.Status.State.Waiting
-	f := check.NewFinding(report.CrashLoopBackOff, report.Proven, c.Subject(k.Name), "")
-	f.Because = append(f.Because, c.PodField(k.Field("status")+".state.waiting", waiting.Reason, waiting.Message))
-	end := k.End()
+func backOffFinding(pod *facts.Pod, container facts.Container, rule kubeletconfig.RestartBackOff) check.Finding {
+	waiting := container.Status.State.Waiting
+	f := check.NewFinding(report.CrashLoopBackOff, report.Proven, pod.Subject(container.Name), "")
+	f.Because = append(f.Because, pod.PodField(container.Field("status")+".state.waiting", waiting.Reason, waiting.Message))
+	end := container.End()
 	delay, said := backOffDelay(waiting.Message)
 	if !said {
 		f.Cap(report.Likely)
-		delay = rule.Delay(int(k.Status.RestartCount) + 1)
+		delay = rule.Delay(int(container.Status.RestartCount) + 1)
 	}
-	backOffTimes(c, &f, k, rule, delay, said, end)
+	backOffTimes(pod, &f, container, rule, delay, said, end)
 	return f
 }
 
@@ -65,75 +65,80 @@ var shellCodes = map[int32]struct{ said, fix string }{
 }
 
 // backOffDue speaks of a container that ended and is not yet said to wait.
-func backOffDue(c *facts.Pod, k facts.Container, rule kubeletconfig.RestartBackOff) check.Finding {
-	f := check.NewFinding(report.CrashLoopBackOff, report.Likely, c.Subject(k.Name), "")
-	end := k.Status.State.Terminated
-	delay := rule.Delay(int(k.Status.RestartCount) + 1)
+func backOffDue(pod *facts.Pod, container facts.Container, rule kubeletconfig.RestartBackOff) check.Finding {
+	f := check.NewFinding(report.CrashLoopBackOff, report.Likely, pod.Subject(container.Name), "")
+	end := container.Status.State.Terminated
+	delay := rule.Delay(int(container.Status.RestartCount) + 1)
 	if ranLong(end) {
 		delay = 0
 	}
-	backOffTimes(c, &f, k, rule, delay, false, end)
+	backOffTimes(pod, &f, container, rule, delay, false, end)
 	return f
 }
 
 // backOffTimes words the delay, its rule and the next start.
-func backOffTimes(c *facts.Pod, f *check.Finding, k facts.Container, rule kubeletconfig.RestartBackOff, delay time.Duration, said bool, end *corev1.ContainerStateTerminated) {
-	restarts := check.Plural(int64(k.Status.RestartCount), "restart")
-	if c.Unseen(fragment.Restarts(k.Name)) {
+func backOffTimes(pod *facts.Pod, f *check.Finding, container facts.Container, rule kubeletconfig.RestartBackOff, delay time.Duration, said bool, end *corev1.ContainerStateTerminated) {
+	restarts := check.Plural(int64(container.Status.RestartCount), "restart")
+	if pod.Unseen(fragment.Restarts(container.Name)) {
 		restarts = "an unknown number of restarts"
 	}
-	if ranBefore(c, k) {
-		f.Reason, f.ShortFix = "InitContainerRerun", "recreate the pod"
+	if ranBefore(pod, container) {
+		f.Reason = "InitContainerRerun"
+		f.ShortFix = "recreate the pod"
 		f.Headline = "a completed init container is rerun while the app containers are running"
-		anew := fix.RestartPod(c, "Recreate the pod, and exclude Kubernetes containers from node cleanup such as docker system prune. Old kubelets rerun an init container that was deleted.")
+		anew := fix.RestartPod(pod, "Recreate the pod, and exclude Kubernetes containers from node cleanup such as docker system prune. Old kubelets rerun an init container that was deleted.")
 		f.Remedies = []check.Remedy{anew}
 	}
-	if hook, failed := exits.FindHookFailure(c, k); failed && end != nil && end.ExitCode != exits.SIGKILL {
-		f.Headline, f.Figures = exits.HookHeadline, hook.Figures
-		f.Reason, f.ShortFix = "FailedPostStartHook", exits.HookShortFix
+	if hook, failed := exits.FindHookFailure(pod, container); failed && end != nil && end.ExitCode != exits.SIGKILL {
+		f.Headline = exits.HookHeadline
+		f.Figures = hook.Figures
+		f.Reason = "FailedPostStartHook"
+		f.ShortFix = exits.HookShortFix
 		f.Because = append(f.Because, hook.Evidence)
 		f.Remedies = []check.Remedy{{Summary: exits.HookFix}}
 	}
-	if end != nil && end.ExitCode != exits.SIGKILL && end.ExitCode != exitSIGTERM && !crashed(end) && !exits.StartFailed(c, k) && f.Reason == "" { // these have findings of their own
-		f.Reason, f.Key = reasonExited, fmt.Sprint(end.ExitCode)
+	if end != nil && end.ExitCode != exits.SIGKILL && end.ExitCode != exitSIGTERM && !crashed(end) && !exits.StartFailed(pod, container) && f.Reason == "" { // these have findings of their own
+		f.Reason = reasonExited
+		f.Key = fmt.Sprint(end.ExitCode)
 		f.Headline = fmt.Sprintf("exited with code %d, %s", end.ExitCode, restarts)
-		if k.Init && !k.Sidecar {
+		if container.Init && !container.Sidecar {
 			f.Headline = "blocks pod startup: " + f.Headline
 		}
 		if signal, ok := facts.SignalOf(end.ExitCode); ok {
 			f.Headline = fmt.Sprintf("terminated by %s (exit code %d), %s", signal.Name, end.ExitCode, restarts)
 		}
-		advice := exitAdvice(c, f, k, end, "Check the log for the cause of the exit.")
-		f.Remedies, f.RunShows = []check.Remedy{fix.ShowLastLog(c, k.Name, advice)}, runShows(c, k)
+		advice := exitAdvice(pod, f, container, end, "Check the log for the cause of the exit.")
+		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, advice)}
+		f.RunShows = runShows(pod, container)
 		if said := lastLine(end.Message); said != "" {
 			f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(said)), {Name: "exited", Text: fmt.Sprintf("code %d, %s", end.ExitCode, restarts)}}
 		}
 		if shell, ok := shellCodes[end.ExitCode]; ok {
 			f.Headline = fmt.Sprintf("%s (exit code %d), %s", shell.said, end.ExitCode, restarts)
-			f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, shell.fix)}
+			f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, shell.fix)}
 		}
 		// Sooner than a probe or a stop could have ended it, or without a probe that could.
 		const own = 10 * time.Second
 		ran := end.FinishedAt.Sub(end.StartedAt.Time)
 		soon := !end.StartedAt.IsZero() && ran >= 0 && ran < own
-		if end.ExitCode == 0 && (soon || k.LivenessProbe == nil && k.StartupProbe == nil) {
+		if end.ExitCode == 0 && (soon || (container.LivenessProbe == nil && container.StartupProbe == nil)) {
 			f.Headline = fmt.Sprintf("the main process exits successfully (exit code 0), %s", restarts)
 			f.Remedies = []check.Remedy{{Summary: "Use a long-running command, or run the workload as a Job. The pod restarts every container that exits."}}
 		}
 	}
-	what := "Container " + k.Name
-	if k.Init {
-		what = "Init container " + k.Name
+	what := "Container " + container.Name
+	if container.Init {
+		what = "Init container " + container.Name
 	}
 	ended := ""
 	if end != nil && end.Reason != "" {
 		ended = fmt.Sprintf(" (%s, exit code %d)", end.Reason, end.ExitCode)
 	}
-	f.Because = append(f.Because, backOffRule(c, rule)...)
-	f.Because = append(f.Because, restartRules(c, k, end)...)
+	f.Because = append(f.Because, backOffRule(pod, rule)...)
+	f.Because = append(f.Because, restartRules(pod, container, end)...)
 	if end == nil || end.FinishedAt.IsZero() {
 		f.Cap(report.Likely)
-		addFailedProbe(c, f)
+		addFailedProbe(pod, f)
 		f.Summary = fmt.Sprintf("%s is waiting to restart (%s so far). The back-off is %s, counted from an exit time that the status does not show.", what, restarts, delay)
 		if !said {
 			f.Summary = fmt.Sprintf("%s is waiting to restart (%s so far). The status shows neither the back-off nor the exit time.", what, restarts)
@@ -142,11 +147,11 @@ func backOffTimes(c *facts.Pod, f *check.Finding, k facts.Container, rule kubele
 	}
 	next := end.FinishedAt.Add(delay)
 	state := "the next restart is due at " + check.UTC(next)
-	if !next.After(c.At) {
-		state = fmt.Sprintf("the next restart was due at %s, before the data was collected (%s)", check.UTC(next), check.UTC(c.At))
+	if !next.After(pod.At) {
+		state = fmt.Sprintf("the next restart was due at %s, before the data was collected (%s)", check.UTC(next), check.UTC(pod.At))
 	}
-	evicted, isEvicted := nodepressure.LastEviction(c)
-	if f.Headline == "" && said && next.After(c.At) && !isEvicted {
+	evicted, isEvicted := nodepressure.LastEviction(pod)
+	if f.Headline == "" && said && next.After(pod.At) && !isEvicted {
 		f.Headline = fmt.Sprintf("the next restart is at %s UTC", next.UTC().Format("15:04"))
 	}
 	if isEvicted && !evicted.Done {
@@ -158,20 +163,20 @@ func backOffTimes(c *facts.Pod, f *check.Finding, k facts.Container, rule kubele
 	}
 	f.Summary = fmt.Sprintf("%s %s; %s (%s so far). The back-off doubles from %s up to %s and resets after a run longer than %s.",
 		what, wait, state, restarts, rule.Initial, rule.Max, kubeletconfig.RestartBackOffReset)
-	f.Because = append(f.Because, c.EndEvidence(k, "the back-off starts here"))
+	f.Because = append(f.Because, pod.EndEvidence(container, "the back-off starts here"))
 	f.Arithmetic = fmt.Sprintf("%s + %s = %s", check.UTC(end.FinishedAt.Time), delay, check.UTC(next))
 	if said && !rule.Has(delay) {
-		f.Because = append(f.Because, c.PodField(k.Field("status")+".state.waiting.message", delay.String(),
+		f.Because = append(f.Because, pod.PodField(container.Field("status")+".state.waiting.message", delay.String(),
 			fmt.Sprintf("not a step between %s and %s: the kubelet had different settings when the back-off began", rule.Initial, rule.Max)))
 	}
 }
 
 // addFailedProbe shows the failures of a probe that restarts containers. Without an exit, no other rule can tie them to the restarts.
-func addFailedProbe(c *facts.Pod, f *check.Finding) {
-	if len(c.Containers()) != 1 {
+func addFailedProbe(pod *facts.Pod, f *check.Finding) {
+	if len(pod.Containers()) != 1 {
 		return
 	}
-	for _, e := range slices.Backward(c.PodEvents("Unhealthy")) {
+	for _, e := range slices.Backward(pod.PodEvents("Unhealthy")) {
 		if m, ok := exits.ProbeEvents.Match(e.Message); ok && m.Reason != exits.ReadinessProbeFailed {
 			f.Figures = append(f.Figures, report.FigureProbe.Row(fmt.Sprintf("the %s probe failed %s, which can cause the restarts", exits.ProbeKind(m.Reason), check.Times(uint64(max(e.Count, 1))))))
 			f.Because = append(f.Because, facts.EventEvidence(e, "the kubelet restarts a container that fails this probe"))
@@ -181,44 +186,44 @@ func addFailedProbe(c *facts.Pod, f *check.Finding) {
 }
 
 // ranBefore says whether an init container runs though the containers that wait for it have started already.
-func ranBefore(c *facts.Pod, k facts.Container) bool {
-	end := k.End()
-	return k.Init && !k.Sidecar && end != nil && slices.ContainsFunc(c.Containers(), func(o facts.Container) bool {
-		return !o.Init && o.Running() && o.Status.State.Running.StartedAt.Before(&end.StartedAt)
+func ranBefore(pod *facts.Pod, container facts.Container) bool {
+	end := container.End()
+	return container.Init && !container.Sidecar && end != nil && slices.ContainsFunc(pod.Containers(), func(containerFacts facts.Container) bool {
+		return !containerFacts.Init && containerFacts.Running() && containerFacts.Status.State.Running.StartedAt.Before(&end.StartedAt)
 	})
 }
 
 // backOffRule names what sets the bounds of the delay.
-func backOffRule(c *facts.Pod, rule kubeletconfig.RestartBackOff) []report.Evidence {
+func backOffRule(pod *facts.Pod, rule kubeletconfig.RestartBackOff) []report.Evidence {
 	bounds := fmt.Sprintf("back-off from %s to %s", rule.Initial, rule.Max)
-	if c.Node.Object == nil && c.ConfigErr != nil {
+	if pod.Node.Object == nil && pod.ConfigErr != nil {
 		return nil // not even the kubelet's version is known
 	}
-	if c.ConfigErr != nil {
-		return []report.Evidence{c.APIEvidence("status.nodeInfo.kubeletVersion", c.Versions().Kubelet, "version defaults: "+bounds+"; the kubelet configuration was not read")}
+	if pod.ConfigErr != nil {
+		return []report.Evidence{pod.APIEvidence("status.nodeInfo.kubeletVersion", pod.Versions().Kubelet, "version defaults: "+bounds+"; the kubelet configuration was not read")}
 	}
 	var out []report.Evidence
 	period := "not set"
-	if p := c.Config.MaxContainerRestartPeriod; p != nil {
-		period = p.String()
+	if duration := pod.Config.MaxContainerRestartPeriod; duration != nil {
+		period = duration.String()
 	}
 	if rule.Why == "" {
-		return []report.Evidence{c.ConfigEvidence("crashLoopBackOff.maxContainerRestartPeriod", period,
+		return []report.Evidence{pod.ConfigEvidence("crashLoopBackOff.maxContainerRestartPeriod", period,
 			fmt.Sprintf("ignored because feature gate KubeletCrashLoopBackOffMax is off; default %s", bounds))}
 	}
-	if on := c.Gate("ReduceDefaultCrashLoopBackOffDecay"); on {
-		out = append(out, c.ConfigEvidence("featureGates.ReduceDefaultCrashLoopBackOffDecay", "true", "the initial back-off is 1s instead of 10s"))
+	if on := pod.Gate("ReduceDefaultCrashLoopBackOffDecay"); on {
+		out = append(out, pod.ConfigEvidence("featureGates.ReduceDefaultCrashLoopBackOffDecay", "true", "the initial back-off is 1s instead of 10s"))
 	}
-	if on := c.Gate("KubeletCrashLoopBackOffMax"); on {
-		out = append(out, c.ConfigEvidence("crashLoopBackOff.maxContainerRestartPeriod", period, "in effect (feature gate KubeletCrashLoopBackOffMax): "+bounds))
+	if on := pod.Gate("KubeletCrashLoopBackOffMax"); on {
+		out = append(out, pod.ConfigEvidence("crashLoopBackOff.maxContainerRestartPeriod", period, "in effect (feature gate KubeletCrashLoopBackOffMax): "+bounds))
 	}
 	return out
 }
 
 // restartRules quotes the container's own rules for restarts.
-func restartRules(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) []report.Evidence {
+func restartRules(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) []report.Evidence {
 	var out []report.Evidence
-	for i, r := range k.RestartPolicyRules {
+	for i, r := range container.RestartPolicyRules {
 		if r.ExitCodes == nil {
 			continue
 		}
@@ -226,7 +231,7 @@ func restartRules(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTer
 		hit := false
 		for _, v := range r.ExitCodes.Values {
 			values = append(values, fmt.Sprint(v))
-			hit = hit || end != nil && end.ExitCode == v
+			hit = hit || (end != nil && end.ExitCode == v)
 		}
 		if r.ExitCodes.Operator == corev1.ContainerRestartRuleOnExitCodesOpNotIn {
 			hit = !hit
@@ -234,7 +239,7 @@ func restartRules(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTer
 		if !hit {
 			continue
 		}
-		out = append(out, c.PodField(fmt.Sprintf("%s.restartPolicyRules[%d]", k.Field("spec"), i),
+		out = append(out, pod.PodField(fmt.Sprintf("%s.restartPolicyRules[%d]", container.Field("spec"), i),
 			fmt.Sprintf("%s on exit codes %s [%s]", r.Action, r.ExitCodes.Operator, strings.Join(values, " ")), "this rule restarts the container, with the same back-off"))
 		break
 	}
@@ -242,19 +247,19 @@ func restartRules(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTer
 }
 
 // restarts says whether the kubelet starts the container again after its end.
-func restarts(c *facts.Pod, k facts.Container) bool {
-	end := k.End()
-	if c.Object.DeletionTimestamp != nil || end == nil {
+func restarts(pod *facts.Pod, container facts.Container) bool {
+	end := container.End()
+	if pod.Object.DeletionTimestamp != nil || end == nil {
 		return false
 	}
-	policy := c.Object.Spec.RestartPolicy
-	if k.RestartPolicy != nil {
-		policy = corev1.RestartPolicy(*k.RestartPolicy)
+	policy := pod.Object.Spec.RestartPolicy
+	if container.RestartPolicy != nil {
+		policy = corev1.RestartPolicy(*container.RestartPolicy)
 	}
 	switch {
-	case len(restartRules(c, k, end)) > 0: // they come before the policy
+	case len(restartRules(pod, container, end)) > 0: // they come before the policy
 		return true
-	case k.Init && !k.Sidecar:
+	case container.Init && !container.Sidecar:
 		return end.ExitCode != 0 && policy != corev1.RestartPolicyNever
 	case policy == corev1.RestartPolicyAlways || policy == "":
 		return true

@@ -39,38 +39,41 @@ func crashed(end *corev1.ContainerStateTerminated) bool {
 }
 
 // recovered reports whether a container has run for a day since its last exit, so that current problems come first.
-func recovered(c *facts.Pod, k facts.Container) bool {
-	end := k.End()
-	return k.Running() && !end.FinishedAt.IsZero() && c.At.Sub(end.FinishedAt.Time) > 24*time.Hour
+func recovered(pod *facts.Pod, container facts.Container) bool {
+	end := container.End()
+	return container.Running() && !end.FinishedAt.IsZero() && pod.At.Sub(end.FinishedAt.Time) > 24*time.Hour
 }
 
 // crashedBySignal reports programs that crashed. These signals result from a fault in the program, not from an OOM kill or the kubelet.
-func crashedBySignal(c *facts.Pod) []check.Finding {
+func crashedBySignal(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
-	for _, k := range c.Containers() {
-		end := k.End()
+	for _, container := range pod.Containers() {
+		end := container.End()
 		if end == nil || !crashed(end) {
 			continue
 		}
-		if end.ExitCode == exits.SIGBUS && len(memcg.RefusedHugePages(c)) > 0 {
+		if end.ExitCode == exits.SIGBUS && len(memcg.RefusedHugePages(pod)) > 0 {
 			continue
 		}
-		if _, exhausted := exitResourceError(c, k); exhausted {
+		if _, exhausted := exitResourceError(pod, container); exhausted {
 			continue // program-lacked-memory
 		}
 		crash := crashes[end.ExitCode]
 		signal, _ := facts.SignalOf(end.ExitCode)
-		f := check.NewFinding(report.CrashedBySignal, report.Proven, c.Subject(k.Name), fmt.Sprintf(
-			"Container %s crashed at %s with %s (exit code %d): %s. It was not OOM-killed or stopped.", k.Name, check.UTC(end.FinishedAt.Time), signal.Name, end.ExitCode, crash.means),
-			c.EndEvidence(k, fmt.Sprintf("%d = 128 + %d is %s", end.ExitCode, end.ExitCode-128, signal.Name)))
-		f.Reason, f.Past = report.Reason(signal.Name), recovered(c, k)
+		f := check.NewFinding(report.CrashedBySignal, report.Proven, pod.Subject(container.Name), fmt.Sprintf(
+			"Container %s crashed at %s with %s (exit code %d): %s. It was not OOM-killed or stopped.", container.Name, check.UTC(end.FinishedAt.Time), signal.Name, end.ExitCode, crash.means),
+			pod.EndEvidence(container, fmt.Sprintf("%d = 128 + %d is %s", end.ExitCode, end.ExitCode-128, signal.Name)))
+		f.Reason = report.Reason(signal.Name)
+		f.Past = recovered(pod, container)
 		f.Headline = fmt.Sprintf("crashed with %s (exit code %d)", signal.Name, end.ExitCode)
-		f.Figures = append([]report.Figure{report.FigureCause.Row(crash.means)}, exits.TerminationFigures(c, k, "crashed", "")...)
-		f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, crash.fix)}
+		f.Figures = append([]report.Figure{report.FigureCause.Row(crash.means)}, exits.TerminationFigures(pod, container, "crashed", "")...)
+		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, crash.fix)}
 		if end.ExitCode == exits.SIGBUS {
-			if a, full := memsize.DevShmFullAdvice(profile.Of(c, k)); full {
+			if a, full := memsize.DevShmFullAdvice(profile.Of(pod, container)); full {
 				f.Cap(report.Likely)
-				f.Figures[0].Text, f.Because, f.Remedies = a.Cause, append(f.Because, a.Because...), a.Remedies
+				f.Figures[0].Text = a.Cause
+				f.Because = append(f.Because, a.Because...)
+				f.Remedies = a.Remedies
 			}
 		}
 		out = append(out, f)

@@ -38,19 +38,25 @@ var disruptors = map[string]struct {
 
 // Gone explains why a pod no longer exists. It is a warning only if a disruptor's own event names the pod.
 func Gone(n *facts.Node, r removals.Record) check.Finding {
-	code, text := report.PodDisrupted, summaryOf(r)
+	code := report.PodDisrupted
+	text := summaryOf(r)
 	if r.Actor == "" && r.Cause == trace.Unknown {
 		code = report.EvidenceMissing
 	}
 	f := removalFinding(code, r.Subject, r, fmt.Sprintf("The pod no longer exists: it was %s.", text))
-	f.State, f.Headline, f.Reason, f.Remedies = "gone", check.Headline(text), r.Cause, prevention(n, r, false)
+	f.State = "gone"
+	f.Headline = check.Headline(text)
+	f.Reason = r.Cause
+	f.Remedies = prevention(n, r, false)
 	switch by, disrupts := disruptors[r.Actor]; {
 	case code == report.EvidenceMissing:
 		f.Reason = "Stopping"
 	case disrupts && r.Own != nil:
-		f.Reason, f.Key = by.reason, by.key
+		f.Reason = by.reason
+		f.Key = by.key
 	default:
-		f.Severity, f.Key = report.Info, r.Actor
+		f.Severity = report.Info
+		f.Key = r.Actor
 	}
 	f.Figures = append(preemptorFigure(n, r), timeFigure(n, r))
 	if r.Node != "" {
@@ -93,8 +99,8 @@ func preemptorFigure(n *facts.Node, r removals.Record) []report.Figure {
 }
 
 // LastSeen reports the last problem in the events of a deleted pod.
-func LastSeen(c *facts.Pod) []check.Finding {
-	checkReplacement := check.Remedy{Summary: "Check the replacement pod. The logs were deleted with this pod.", Steps: change.Inspect(c.Object.Namespace, "get", "pods")}
+func LastSeen(pod *facts.Pod) []check.Finding {
+	checkReplacement := check.Remedy{Summary: "Check the replacement pod. The logs were deleted with this pod.", Steps: change.Inspect(pod.Object.Namespace, "get", "pods")}
 	for _, t := range []struct {
 		event    string
 		table    *signatures.Table
@@ -106,14 +112,15 @@ func LastSeen(c *facts.Pod) []check.Finding {
 		{"Unhealthy", exits.ProbeEvents, exits.LivenessProbeFailed, report.RestartedByProbe, "the liveness probe failed before the pod was deleted"},
 		{"Unhealthy", exits.ProbeEvents, exits.StartupProbeFailed, report.RestartedByProbe, "the startup probe failed before the pod was deleted"},
 	} {
-		for _, e := range slices.Backward(c.PodEvents(t.event)) {
+		for _, e := range slices.Backward(pod.PodEvents(t.event)) {
 			if !t.table.Is(e.Message, t.reason) {
 				continue
 			}
-			f := check.NewFinding(t.code, report.Likely, c.Subject(facts.EventContainer(e)), fmt.Sprintf("The pod no longer exists: %s.", t.headline), facts.EventEvidence(e, "the latest such event"))
+			f := check.NewFinding(t.code, report.Likely, pod.Subject(facts.EventContainer(e)), fmt.Sprintf("The pod no longer exists: %s.", t.headline), facts.EventEvidence(e, "the latest such event"))
 			f.Reason = t.reason
-			f.State, f.Headline = "gone", t.headline
-			f.Figures = []report.Figure{{Name: "time", Text: c.Clocks([]time.Time{facts.LastSeen(e)})}, report.FigureMessage.Row(check.Clip(e.Message))}
+			f.State = "gone"
+			f.Headline = t.headline
+			f.Figures = []report.Figure{{Name: "time", Text: pod.Clocks([]time.Time{facts.LastSeen(e)})}, report.FigureMessage.Row(check.Clip(e.Message))}
 			f.Remedies = []check.Remedy{checkReplacement}
 			return []check.Finding{f}
 		}

@@ -35,13 +35,16 @@ func JobEnded(n *facts.Node, r removals.Record) (check.Finding, bool) {
 		text += ", and was deleted"
 	}
 	f := removalFinding(report.JobEnded, r.Subject, r, fmt.Sprintf("Job %s has no pods: %s (%s).", r.Subject.Name, text, r.Cause))
-	f.Reason, f.Title, f.Headline = r.Cause, check.Truncate(string(r.Cause), 40), check.Headline(text)
+	f.Reason = r.Cause
+	f.Title = check.Truncate(string(r.Cause), 40)
+	f.Headline = check.Headline(text)
 	f.Remedies = []check.Remedy{{Summary: "Find out why the Job's pods failed, and run it again."}}
 	if known := preventions[r.Cause]; known != nil {
 		f.Remedies[0].Summary = known[0]
 	}
 	if !failed {
-		f.Severity, f.Remedies = report.Info, []check.Remedy{check.NoChange("No change is needed. ttlSecondsAfterFinished and a CronJob's history limits delete finished Jobs.")}
+		f.Severity = report.Info
+		f.Remedies = []check.Remedy{check.NoChange("No change is needed. ttlSecondsAfterFinished and a CronJob's history limits delete finished Jobs.")}
 	}
 	var pods []removals.Record
 	for _, pod := range log.PodRemovalsOfWorkload(r.Workload) {
@@ -49,7 +52,8 @@ func JobEnded(n *facts.Node, r removals.Record) (check.Finding, bool) {
 			pods = append(pods, pod)
 		}
 	}
-	if f.Figures = rows(n, pods); len(pods) == 0 {
+	f.Figures = rows(n, pods)
+	if len(pods) == 0 {
 		f.Figures = []report.Figure{timeFigure(n, r)}
 	}
 	attach(&f, pods, n.At.Add(-removals.EventTTL), n.At)

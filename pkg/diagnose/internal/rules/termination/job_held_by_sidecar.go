@@ -19,20 +19,21 @@ func init() { podRule(jobHeldBySidecar, report.JobHeldBySidecar) }
 var sidecarNames = regexp.MustCompile(`(?i)istio-proxy|proxyv2|linkerd-proxy|envoy|cloud-?sql|gce-proxy|vault-agent|fluent-?(?:bit|d)|filebeat|promtail|datadog|otel|opentelemetry|jaeger-agent|kuma-sidecar|consul-dataplane|daprd|\bdind\b`)
 
 // jobHeldBySidecar reports a pod that cannot complete because a sidecar keeps running after the main containers have exited.
-func jobHeldBySidecar(c *facts.Pod) []check.Finding {
+func jobHeldBySidecar(pod *facts.Pod) []check.Finding {
 	const shutdownTime = 2 * time.Minute // for a sidecar that was asked to exit
-	alwaysRestarts := c.Object.Spec.RestartPolicy == corev1.RestartPolicyAlways || c.Object.Spec.RestartPolicy == ""
-	if endedOrDeleted(c) || alwaysRestarts {
+	alwaysRestarts := pod.Object.Spec.RestartPolicy == corev1.RestartPolicyAlways || pod.Object.Spec.RestartPolicy == ""
+	if endedOrDeleted(pod) || alwaysRestarts {
 		return nil
 	}
 	var done, sidecars []facts.Container
-	for _, k := range c.Containers() {
+	for _, container := range pod.Containers() {
 		switch {
-		case k.Init || k.Status == nil:
-		case k.Running() && sidecarNames.MatchString(k.Name+" "+k.Image):
-			sidecars = append(sidecars, k)
-		case k.Status.State.Terminated != nil && !restarts(c, k) && c.At.Sub(k.Status.State.Terminated.FinishedAt.Time) > shutdownTime:
-			done = append(done, k)
+		case container.Init || container.Status == nil:
+			continue
+		case container.Running() && sidecarNames.MatchString(container.Name+" "+container.Image):
+			sidecars = append(sidecars, container)
+		case container.Status.State.Terminated != nil && !restarts(pod, container) && pod.At.Sub(container.Status.State.Terminated.FinishedAt.Time) > shutdownTime:
+			done = append(done, container)
 		default:
 			return nil // a main container has not finished
 		}
@@ -40,17 +41,18 @@ func jobHeldBySidecar(c *facts.Pod) []check.Finding {
 	if len(done) == 0 || len(sidecars) == 0 {
 		return nil
 	}
-	sidecar, work := sidecars[0], done[len(done)-1]
+	sidecar := sidecars[0]
+	work := done[len(done)-1]
 	end := work.Status.State.Terminated
-	f := check.NewFinding(report.JobHeldBySidecar, report.Likely, c.Subject(sidecar.Name), fmt.Sprintf(
+	f := check.NewFinding(report.JobHeldBySidecar, report.Likely, pod.Subject(sidecar.Name), fmt.Sprintf(
 		"Container %s exited at %s with code %d, but %s is still running. The pod completes only when all of its containers have exited.", work.Name, check.UTC(end.FinishedAt.Time), end.ExitCode, sidecar.Name),
-		c.EndEvidence(work, "the main container has finished"), c.PodField(sidecar.Field("status")+".state.running.startedAt", check.UTC(sidecar.Status.State.Running.StartedAt.Time), "still running"))
+		pod.EndEvidence(work, "the main container has finished"), pod.PodField(sidecar.Field("status")+".state.running.startedAt", check.UTC(sidecar.Status.State.Running.StartedAt.Time), "still running"))
 	how := "completed"
 	if end.ExitCode != 0 {
 		how = fmt.Sprintf("exited with code %d", end.ExitCode)
 	}
 	f.Headline = check.Truncate(fmt.Sprintf("%s %s, but this sidecar is still running", work.Name, how), check.LongestHeadline)
-	f.Figures = []report.Figure{{Name: "exited", Text: fmt.Sprintf("%s, %s ago", c.Clocks([]time.Time{end.FinishedAt.Time}), check.Duration(c.At.Sub(end.FinishedAt.Time)))}}
+	f.Figures = []report.Figure{{Name: "exited", Text: fmt.Sprintf("%s, %s ago", pod.Clocks([]time.Time{end.FinishedAt.Time}), check.Duration(pod.At.Sub(end.FinishedAt.Time)))}}
 	fix := "Move the sidecar to initContainers with restartPolicy: Always (Kubernetes 1.29+), so that the kubelet stops it when the other containers exit."
 	if strings.Contains(sidecar.Name+sidecar.Image, "istio") {
 		fix = "Set ENABLE_NATIVE_SIDECARS on istiod (Kubernetes 1.29+), or disable injection for Jobs with the label sidecar.istio.io/inject: \"false\"."

@@ -32,7 +32,8 @@ func exhaustedInMessage(end *corev1.ContainerStateTerminated) (m signatures.Matc
 	if !failedByItself(end) || end.Message == "" {
 		return m, "", false
 	}
-	if m, ok = exhaustedResources.Match(end.Message); !ok {
+	m, ok = exhaustedResources.Match(end.Message)
+	if !ok {
 		return m, "", false
 	}
 	for line := range strings.Lines(end.Message) {
@@ -52,19 +53,22 @@ type resourceError struct {
 }
 
 // exitResourceError finds the error that explains a container's last exit, in its termination message or at the end of that run's log.
-func exitResourceError(c *facts.Pod, k facts.Container) (resourceError, bool) {
-	end := k.End()
+func exitResourceError(pod *facts.Pod, container facts.Container) (resourceError, bool) {
+	end := container.End()
 	if !failedByItself(end) {
 		return resourceError{}, false
 	}
-	log := profile.Of(c, k).LastLog()
+	log := profile.Of(pod, container).LastLog()
 	if m, line, ok := exhaustedInMessage(end); ok {
-		evidence := c.PodField(k.EndField()+".message", check.Clip(line), "the termination message")
+		evidence := pod.PodField(container.EndField()+".message", check.Clip(line), "the termination message")
 		evidence.At = end.FinishedAt
 		return resourceError{m, line, log, evidence}, true
 	}
 	// A runtime's fatal error is followed by a stack trace. A general message may have been handled, unless it is nearly the last.
-	const maxTraceLines, last = 200, 20
+	const (
+		maxTraceLines = 200
+		last          = 20
+	)
 	return resourceErrorIn(log, func(m program.Match) bool {
 		lines := last
 		if m.Signature().Runtime != "" {
@@ -97,14 +101,14 @@ var survivable = []program.Reason{program.JVMHeapFull, program.JVMMetaspaceFull,
 
 // runningResourceError finds a recent error in the log of a container that keeps running. Clients also log the errors of their servers, so the
 // message must be one of the container's own runtime.
-func runningResourceError(c *facts.Pod, k facts.Container) (resourceError, bool) {
+func runningResourceError(pod *facts.Pod, container facts.Container) (resourceError, bool) {
 	const recent = time.Hour
-	if !k.Running() {
+	if !container.Running() {
 		return resourceError{}, false
 	}
-	p := profile.Of(c, k)
+	p := profile.Of(pod, container)
 	// Where the kernel's count of OOM kills was read, other rules report them, and a count of zero excludes them.
-	g, counted := c.ContainerGroup(k.Name)
+	g, counted := pod.ContainerGroup(container.Name)
 	if counted {
 		_, err := g.MemoryEvents()
 		counted = err == nil
@@ -115,11 +119,11 @@ func runningResourceError(c *facts.Pod, k facts.Container) (resourceError, bool)
 		if m.Reason == program.SharedMemoryFull && m.Numbers["bytes"] > 0 {
 			from = program.PostgreSQL
 		}
-		postgresImage := p.Basis == profile.Unknown && strings.Contains(k.Image, "postgres")
+		postgresImage := p.Basis == profile.Unknown && strings.Contains(container.Image, "postgres")
 		own := from == "" || from == p.Runtime.Name || postgresImage
 		lostChild := !counted && slices.Contains(lostChildren, m.Reason) && !killedForTimeout(log, m)
 		survived := lostChild || slices.Contains(survivable, m.Reason)
-		return survived && own && loggedWithin(m, recent, c.At)
+		return survived && own && loggedWithin(m, recent, pod.At)
 	})
 }
 

@@ -15,9 +15,9 @@ func TestLastWords(t *testing.T) {
 		{"3 jobs killed, 137 left", ""},
 		{"no such table: users", ""},
 	} {
-		l, line, ok := exhaustedInMessage(&corev1.ContainerStateTerminated{ExitCode: 1, Reason: "Error", Message: "starting\n" + c.said + "\n"})
-		if ok != (c.want != "") || string(l.Reason) != c.want || ok && line != c.said {
-			t.Errorf("%q: %q, want %q", c.said, l.Reason, c.want)
+		match, line, ok := exhaustedInMessage(&corev1.ContainerStateTerminated{ExitCode: 1, Reason: "Error", Message: "starting\n" + c.said + "\n"})
+		if ok != (c.want != "") || string(match.Reason) != c.want || (ok && line != c.said) {
+			t.Errorf("%q: %q, want %q", c.said, match.Reason, c.want)
 		}
 	}
 }

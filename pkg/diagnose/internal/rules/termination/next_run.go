@@ -9,28 +9,28 @@ import (
 )
 
 // NextStart is the end of a container's back-off, if the kubelet's message names its length.
-func NextStart(k facts.Container) (time.Time, bool) {
-	end := k.End()
-	if end == nil || end.FinishedAt.IsZero() || k.Status.State.Waiting == nil {
+func NextStart(container facts.Container) (time.Time, bool) {
+	end := container.End()
+	if end == nil || end.FinishedAt.IsZero() || container.Status.State.Waiting == nil {
 		return time.Time{}, false
 	}
-	delay, named := backOffDelay(k.Status.State.Waiting.Message)
+	delay, named := backOffDelay(container.Status.State.Waiting.Message)
 	return end.FinishedAt.Add(delay), named
 }
 
 // Restarts reports whether the kubelet starts a container again after its last termination.
-func Restarts(c *facts.Pod, k facts.Container) bool { return restarts(c, k) }
+func Restarts(pod *facts.Pod, container facts.Container) bool { return restarts(pod, container) }
 
 // runShows is what a recorded run would add to an exit with an error: a program that is throttled may give up on a timeout. It is "" if
 // that was measured, or if the run was too short for a timeout.
-func runShows(c *facts.Pod, k facts.Container) string {
+func runShows(pod *facts.Pod, container facts.Container) string {
 	const leastRun = 10 * time.Second
-	end := k.End()
-	if !exitedByItself(end) || k.Resources.Limits.Cpu().IsZero() || end.FinishedAt.Sub(end.StartedAt.Time) < leastRun {
+	end := container.End()
+	if !exitedByItself(end) || container.Resources.Limits.Cpu().IsZero() || end.FinishedAt.Sub(end.StartedAt.Time) < leastRun {
 		return ""
 	}
-	measured := slices.ContainsFunc(cputime.Measurements(c), func(m cputime.Measurement) bool { return m.Container.Name == k.Name && m.Conclusive() })
-	if _, busy := cputime.CPUBound(c, k); measured || (c.GroupsErr == nil && !busy) {
+	measured := slices.ContainsFunc(cputime.Measurements(pod), func(m cputime.Measurement) bool { return m.Container.Name == container.Name && m.Conclusive() })
+	if _, busy := cputime.CPUBound(pod, container); measured || (pod.GroupsErr == nil && !busy) {
 		return ""
 	}
 	return "whether limits.cpu throttles it"

@@ -22,7 +22,10 @@ func NodeRemoved(n *facts.Node, r removals.Record, pods []removals.Record) check
 	})
 	text := summaryOf(r)
 	f := removalFinding(report.NodeRemoved, r.Subject, r, fmt.Sprintf("%s %s no longer exists: at %s it was %s.", r.Subject.Kind, r.Subject.Name, check.UTC(r.At.Time), text))
-	f.Reason, f.Key, f.Headline, f.Remedies = r.Cause, r.Actor, check.Headline(text), nodeAdvice(r)
+	f.Reason = r.Cause
+	f.Key = r.Actor
+	f.Headline = check.Headline(text)
+	f.Remedies = nodeAdvice(r)
 	f.Figures = []report.Figure{timeFigure(n, r)}
 	if r.EmptiedBy != "" {
 		emptier := removals.Record{Removal: report.Removal{Subject: report.Subject{Kind: "Pod"}, Actor: r.EmptiedActor, Cause: r.EmptiedBy, Confidence: report.Likely}}

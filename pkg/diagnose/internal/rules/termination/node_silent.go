@@ -22,52 +22,56 @@ func init() { podRule(nodeNotReady, report.NodeNotReady) }
 
 // nodeNotReady reports a pod on a node that is unreachable, so that its status is stale. If the node is only NotReady, that is the cause
 // just for pods that are otherwise healthy or were never started.
-func nodeNotReady(c *facts.Pod) []check.Finding {
-	cond := notReadyCondition(c)
-	if cond == nil || c.Ended() {
+func nodeNotReady(pod *facts.Pod) []check.Finding {
+	cond := notReadyCondition(pod)
+	if cond == nil || pod.Ended() {
 		return nil
 	}
-	if len(podDisrupted(c)) > 0 || len(podNotGone(c)) > 0 {
+	if len(podDisrupted(pod)) > 0 || len(podNotGone(pod)) > 0 {
 		return nil
 	}
-	unreachable, started := cond.Status == corev1.ConditionUnknown, c.Object.Status.StartTime != nil // only a kubelet writes it
-	if !unreachable && started && !onlyNodeAtFault(c) {
+	// only a kubelet writes it
+	unreachable := cond.Status == corev1.ConditionUnknown
+	started := pod.Object.Status.StartTime != nil
+	if !unreachable && started && !onlyNodeAtFault(pod) {
 		return nil
 	}
 	since := check.UTC(cond.LastTransitionTime.Time)
-	ready := c.APIEvidence("status.conditions[Ready]", string(cond.Status), cond.Message)
+	ready := pod.APIEvidence("status.conditions[Ready]", string(cond.Status), cond.Message)
 	ready.At = cond.LastTransitionTime
-	f := check.NewFinding(report.NodeNotReady, report.Proven, c.Subject(""), fmt.Sprintf(
-		"The kubelet on node %s has not reported since %s. The pod's status is stale, and whether it is running is unknown.", c.Node.Name, since), ready)
-	f.Remedies = []check.Remedy{{Summary: "Find out why the node is unreachable and restore it. If the machine is permanently gone, delete the node, which also deletes its pods.", Steps: change.ExplainNode(c.Node.Name)}}
+	f := check.NewFinding(report.NodeNotReady, report.Proven, pod.Subject(""), fmt.Sprintf(
+		"The kubelet on node %s has not reported since %s. The pod's status is stale, and whether it is running is unknown.", pod.Node.Name, since), ready)
+	f.Remedies = []check.Remedy{{Summary: "Find out why the node is unreachable and restore it. If the machine is permanently gone, delete the node, which also deletes its pods.", Steps: change.ExplainNode(pod.Node.Name)}}
 	if unreachable {
 		f.State = "not reached"
 		f.Headline = "the node has been unreachable since " + since
 	} else {
-		f.Summary = fmt.Sprintf("Node %s has been NotReady since %s. Services send no traffic to its pods, regardless of their state.", c.Node.Name, since)
-		f.Headline = fmt.Sprintf("node %s has been NotReady since %s", check.Truncate(c.Node.Name, 30), since)
+		f.Summary = fmt.Sprintf("Node %s has been NotReady since %s. Services send no traffic to its pods, regardless of their state.", pod.Node.Name, since)
+		f.Headline = fmt.Sprintf("node %s has been NotReady since %s", check.Truncate(pod.Node.Name, 30), since)
 		f.Figures = []report.Figure{report.FigureMessage.Row(check.Truncate(cond.Message, 200))}
 		f.Remedies[0].Summary = "Find out why the node is NotReady. The pod is healthy and becomes Ready when the node does."
 	}
 	if !started {
 		f.Remedies[0].Summary = "Find out why the node is NotReady. Its kubelet has not started the pod."
-		if owner := metav1.GetControllerOfNoCopy(c.Object); owner != nil && owner.Kind == workload.ReplicaSet.Kind {
+		if owner := metav1.GetControllerOfNoCopy(pod.Object); owner != nil && owner.Kind == workload.ReplicaSet.Kind {
 			f.Remedies[0].Summary = "Find out why the node is NotReady. The pod never started, so you can delete it and its controller creates a replacement."
 		}
 	}
-	if text := evictionForecast(c, cond); text != "" {
+	if text := evictionForecast(pod, cond); text != "" {
 		f.Figures = append(f.Figures, report.Figure{Name: "next", Text: text})
 	}
-	if !unreachable && !c.NoClock && passing.Within(passing.NodeStart, c.Node.Object.CreationTimestamp.Time, c.At) {
-		f.Headline, f.Figures = fmt.Sprintf("node %s is still starting", check.Truncate(c.Node.Name, 30)), nil
+	if !unreachable && !pod.NoClock && passing.Within(passing.NodeStart, pod.Node.Object.CreationTimestamp.Time, pod.At) {
+		f.Headline = fmt.Sprintf("node %s is still starting", check.Truncate(pod.Node.Name, 30))
+		f.Figures = nil
 		passing.Wait(&f, "Wait: a new node takes a few minutes to become Ready.")
 	}
-	if by, why, removing := nodeBeingRemoved(c); removing {
-		f.Headline, f.Figures = "the node is being removed"+by, nil
-		f.Summary = fmt.Sprintf("Node %s is being removed%s, and its kubelet has not reported since %s. The pod is lost with the node, regardless of its status.", c.Node.Name, by, since)
+	if by, why, removing := nodeBeingRemoved(pod); removing {
+		f.Headline = "the node is being removed" + by
+		f.Figures = nil
+		f.Summary = fmt.Sprintf("Node %s is being removed%s, and its kubelet has not reported since %s. The pod is lost with the node, regardless of its status.", pod.Node.Name, by, since)
 		f.Because = append(f.Because, why...)
-		f.Remedies = []check.Remedy{{Summary: "Wait for the node to be deleted. The pod is deleted with it, and its controller creates a replacement on another node.", Steps: change.ExplainNode(c.Node.Name)}}
-		if metav1.GetControllerOfNoCopy(c.Object) == nil {
+		f.Remedies = []check.Remedy{{Summary: "Wait for the node to be deleted. The pod is deleted with it, and its controller creates a replacement on another node.", Steps: change.ExplainNode(pod.Node.Name)}}
+		if metav1.GetControllerOfNoCopy(pod.Object) == nil {
 			f.Remedies[0].Summary = "Recreate the pod. It has no controller to do so."
 		}
 	}
@@ -75,11 +79,11 @@ func nodeNotReady(c *facts.Pod) []check.Finding {
 }
 
 // notReadyCondition returns the node's Ready condition if it is not True, or nil.
-func notReadyCondition(c *facts.Pod) *corev1.NodeCondition {
-	if c.Node.Object == nil {
+func notReadyCondition(pod *facts.Pod) *corev1.NodeCondition {
+	if pod.Node.Object == nil {
 		return nil
 	}
-	all := c.Node.Object.Status.Conditions
+	all := pod.Node.Object.Status.Conditions
 	i := slices.IndexFunc(all, func(cond corev1.NodeCondition) bool {
 		return cond.Type == corev1.NodeReady && cond.Status != corev1.ConditionTrue
 	})
@@ -91,25 +95,27 @@ func notReadyCondition(c *facts.Pod) *corev1.NodeCondition {
 
 // onlyNodeAtFault reports whether all containers are ready and the pod is not. The node controller marks every pod of a NotReady node
 // this way.
-func onlyNodeAtFault(c *facts.Pod) bool {
-	s := c.Object.Status
-	return len(s.ContainerStatuses) > 0 && !slices.ContainsFunc(s.ContainerStatuses, func(k corev1.ContainerStatus) bool { return !k.Ready }) &&
+func onlyNodeAtFault(pod *facts.Pod) bool {
+	s := pod.Object.Status
+	return len(s.ContainerStatuses) > 0 && !slices.ContainsFunc(s.ContainerStatuses, func(status corev1.ContainerStatus) bool { return !status.Ready }) &&
 		slices.ContainsFunc(s.Conditions, func(cond corev1.PodCondition) bool {
 			return cond.Type == corev1.PodReady && cond.Status == corev1.ConditionFalse
 		})
 }
 
 // evictionForecast describes what happens to the pod if its node does not recover, or returns "" if that is unknown.
-func evictionForecast(c *facts.Pod, cond *corev1.NodeCondition) string {
-	taint, since := corev1.TaintNodeUnreachable, cond.LastTransitionTime.Time
+func evictionForecast(pod *facts.Pod, cond *corev1.NodeCondition) string {
+	taint := corev1.TaintNodeUnreachable
+	since := cond.LastTransitionTime.Time
 	if cond.Status == corev1.ConditionFalse {
 		taint = corev1.TaintNodeNotReady
 	}
 	var toleration *corev1.Toleration
-	for i, t := range c.Object.Spec.Tolerations {
-		matchesKey, matchesEffect := t.Key == "" || t.Key == taint, t.Effect == "" || t.Effect == corev1.TaintEffectNoExecute
+	for i, t := range pod.Object.Spec.Tolerations {
+		matchesKey := t.Key == "" || t.Key == taint
+		matchesEffect := t.Effect == "" || t.Effect == corev1.TaintEffectNoExecute
 		if matchesKey && matchesEffect {
-			toleration = &c.Object.Spec.Tolerations[i]
+			toleration = &pod.Object.Spec.Tolerations[i]
 			break
 		}
 	}
@@ -120,11 +126,11 @@ func evictionForecast(c *facts.Pod, cond *corev1.NodeCondition) string {
 		return "the pod tolerates the taint, so it stays and resumes when the node recovers"
 	}
 	at := since.Add(time.Duration(*toleration.TolerationSeconds) * time.Second)
-	if !at.After(c.At) {
+	if !at.After(pod.At) {
 		return "" // the eviction is overdue, as when most nodes of a zone are unreachable
 	}
 	text := fmt.Sprintf("the pod is evicted at %s, and ", at.UTC().Format("15:04 UTC"))
-	switch owner := metav1.GetControllerOfNoCopy(c.Object); {
+	switch owner := metav1.GetControllerOfNoCopy(pod.Object); {
 	case owner == nil:
 		return text + "no controller recreates it"
 	case owner.Kind == "StatefulSet" && cond.Status == corev1.ConditionUnknown:
@@ -135,19 +141,20 @@ func evictionForecast(c *facts.Pod, cond *corev1.NodeCondition) string {
 }
 
 // nodeBeingRemoved reports whether the pod's node is being deleted, and by which component.
-func nodeBeingRemoved(c *facts.Pod) (by string, why []report.Evidence, removing bool) {
-	node := c.Node.Object
+func nodeBeingRemoved(pod *facts.Pod) (by string, why []report.Evidence, removing bool) {
+	node := pod.Node.Object
 	if node == nil || node.DeletionTimestamp == nil {
 		return "", nil, false
 	}
-	why = []report.Evidence{c.APIEvidence("metadata.deletionTimestamp", check.UTC(node.DeletionTimestamp.Time), "when the node was deleted")}
+	why = []report.Evidence{pod.APIEvidence("metadata.deletionTimestamp", check.UTC(node.DeletionTimestamp.Time), "when the node was deleted")}
 	for _, taint := range node.Spec.Taints {
 		if t, _, ok := trace.OfTaint(taint.Key, taint.Value); ok && t.Actor == trace.Karpenter {
 			by = " by Karpenter"
 		}
 	}
-	if s, ok := logOf(c.Node).LastRemovalEvent(node.Name); ok && s.Actor == trace.Karpenter {
-		if by = " by Karpenter"; s.Cause != trace.Unknown {
+	if s, ok := logOf(pod.Node).LastRemovalEvent(node.Name); ok && s.Actor == trace.Karpenter {
+		by = " by Karpenter"
+		if s.Cause != trace.Unknown {
 			by += ", reason: " + strings.ToLower(string(s.Cause))
 		}
 		why = append(why, facts.EventEvidence(*s.Event, "the reason for the removal"))

@@ -38,25 +38,28 @@ var statusReasons = map[string]struct{ headline, fix string }{
 }
 
 // terminatedByStatus reports a failed pod by its status.reason. If a container was killed for it, exit-137-not-oom reports that instead.
-func terminatedByStatus(c *facts.Pod) []check.Finding {
-	s := c.Object.Status
+func terminatedByStatus(pod *facts.Pod) []check.Finding {
+	s := pod.Object.Status
 	end, ok := statusReasons[s.Reason]
-	killed := slices.ContainsFunc(c.Containers(), func(k facts.Container) bool { return k.End() != nil && k.End().ExitCode == exits.SIGKILL })
+	killed := slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool {
+		return container.End() != nil && container.End().ExitCode == exits.SIGKILL
+	})
 	if !ok || killed || s.Phase != corev1.PodFailed {
 		return nil
 	}
-	f := check.NewFinding(report.PodDisrupted, report.Proven, c.Subject(""), fmt.Sprintf("The pod was terminated: %s. This was not an OOM kill.", end.headline),
-		c.PodField("status.reason", s.Reason, s.Message))
+	f := check.NewFinding(report.PodDisrupted, report.Proven, pod.Subject(""), fmt.Sprintf("The pod was terminated: %s. This was not an OOM kill.", end.headline),
+		pod.PodField("status.reason", s.Reason, s.Message))
 	f.Reason = report.Reason(s.Reason)
-	f.State, f.Headline = "ended", end.headline
+	f.State = "ended"
+	f.Headline = end.headline
 	remedy := check.Remedy{Summary: end.fix}
 	if s.Reason != "DeadlineExceeded" {
-		if owner := metav1.GetControllerOfNoCopy(c.Object); owner != nil {
+		if owner := metav1.GetControllerOfNoCopy(pod.Object); owner != nil {
 			remedy.Summary += fmt.Sprintf(" %s %s creates a replacement, so delete this leftover pod.", owner.Kind, owner.Name)
-			remedy.Steps = change.Delete(change.Pod(c.Object.Namespace, c.Object.Name))
+			remedy.Steps = change.Delete(change.Pod(pod.Object.Namespace, pod.Object.Name))
 			remedy.Warn(report.CautionDataLoss, "Deleting the pod also deletes its status and logs.")
-		} else if !facts.IsStatic(c.Object) {
-			remedy = fix.RestartPod(c, remedy.Summary+" No controller recreates it.")
+		} else if !facts.IsStatic(pod.Object) {
+			remedy = fix.RestartPod(pod, remedy.Summary+" No controller recreates it.")
 		}
 	}
 	f.Remedies = []check.Remedy{remedy}
@@ -64,65 +67,71 @@ func terminatedByStatus(c *facts.Pod) []check.Finding {
 }
 
 // podDisrupted reports a pod that the control plane terminates. The exit codes of its containers are only a consequence.
-func podDisrupted(c *facts.Pod) []check.Finding {
-	reason, because := exits.DisruptionTarget(c)
+func podDisrupted(pod *facts.Pod) []check.Finding {
+	reason, because := exits.DisruptionTarget(pod)
 	d, ok := disruptions[reason]
 	if !ok {
-		return terminatedByStatus(c)
+		return terminatedByStatus(pod)
 	}
-	if c.Object.DeletionTimestamp == nil && !c.Ended() {
+	if pod.Object.DeletionTimestamp == nil && !pod.Ended() {
 		return nil
 	}
-	f := check.NewFinding(report.PodDisrupted, report.Proven, c.Subject(""), fmt.Sprintf("The pod was deleted %s. This was not a failure of the pod or an OOM kill.", d.headline), because...)
-	f.Reason, f.Headline = report.Reason(reason), d.headline
+	f := check.NewFinding(report.PodDisrupted, report.Proven, pod.Subject(""), fmt.Sprintf("The pod was deleted %s. This was not a failure of the pod or an OOM kill.", d.headline), because...)
+	f.Reason = report.Reason(reason)
+	f.Headline = d.headline
 	remedy := check.Remedy{Summary: d.fix}
 	var alternatives []check.Remedy
-	if r, ok := logOf(c.Node).LastPodRemoval(c.Object.Namespace, c.Object.Name, c.Object.UID); ok && !c.WithoutEvents {
+	if r, ok := logOf(pod.Node).LastPodRemoval(pod.Object.Namespace, pod.Object.Name, pod.Object.UID); ok && !pod.WithoutEvents {
 		switch {
 		case reason == corev1.PodReasonPreemptionByScheduler && r.Actor == trace.Scheduler:
-			f.Figures, f.Because = preemptorFigure(c.Node, r), append(f.Because, r.Because...)
+			f.Figures = preemptorFigure(pod.Node, r)
+			f.Because = append(f.Because, r.Because...)
 		case reason == byEvictionAPI && isEviction(r) && r.Cause != trace.Preempted:
-			remedies := prevention(c.Node, r, false)
-			f.Key, f.Headline, remedy, alternatives = cmp.Or(disruptors[r.Actor].key, r.Actor), check.Headline(summaryOf(r)), remedies[0], remedies[1:]
-			if f.Because = append(f.Because, r.Because...); r.Confidence != report.Proven {
+			remedies := prevention(pod.Node, r, false)
+			f.Key = cmp.Or(disruptors[r.Actor].key, r.Actor)
+			f.Headline = check.Headline(summaryOf(r))
+			remedy = remedies[0]
+			alternatives = remedies[1:]
+			f.Because = append(f.Because, r.Because...)
+			if r.Confidence != report.Proven {
 				f.CapCause(r.Confidence)
 			}
 		}
 	}
 	if reason == "DeletionByTaintManager" {
-		remedy.Steps = change.ExplainNode(c.Node.Name)
-		if taints, e := evictingTaints(c); taints != "" {
+		remedy.Steps = change.ExplainNode(pod.Node.Name)
+		if taints, e := evictingTaints(pod); taints != "" {
 			f.Figures = []report.Figure{{Name: "taint", Text: taints}}
 			f.Because = append(f.Because, e)
 		}
 	}
 	f.Remedies = append([]check.Remedy{remedy}, alternatives...)
-	if reason == byEvictionAPI && isBeingReplaced(c) {
+	if reason == byEvictionAPI && isBeingReplaced(pod) {
 		passing.Mark(&f) // evictions that recur are workload-evicted
 	}
 	return []check.Finding{f}
 }
 
 // isBeingReplaced reports whether a pod terminates on time, and has a controller that creates another.
-func isBeingReplaced(c *facts.Pod) bool {
-	deadline := c.Object.DeletionTimestamp
-	if deadline == nil || metav1.GetControllerOfNoCopy(c.Object) == nil {
+func isBeingReplaced(pod *facts.Pod) bool {
+	deadline := pod.Object.DeletionTimestamp
+	if deadline == nil || metav1.GetControllerOfNoCopy(pod.Object) == nil {
 		return false
 	}
-	return c.At.Sub(deadline.Time) < passing.PodCleanup
+	return pod.At.Sub(deadline.Time) < passing.PodCleanup
 }
 
 // evictingTaints lists the node's NoExecute taints.
-func evictingTaints(c *facts.Pod) (string, report.Evidence) {
-	if c.Node.Object == nil {
+func evictingTaints(pod *facts.Pod) (string, report.Evidence) {
+	if pod.Node.Object == nil {
 		return "", report.Evidence{}
 	}
 	var keys []string
-	for _, t := range c.Node.Object.Spec.Taints {
+	for _, t := range pod.Node.Object.Spec.Taints {
 		if t.Effect == corev1.TaintEffectNoExecute {
 			keys = append(keys, t.Key)
 		}
 	}
 	text := check.Join(keys)
-	return text, c.APIEvidence("spec.taints", text, "effect NoExecute")
+	return text, pod.APIEvidence("spec.taints", text, "effect NoExecute")
 }

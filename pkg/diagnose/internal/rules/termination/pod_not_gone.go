@@ -29,48 +29,51 @@ import (
 func init() { podRule(podNotGone, report.PodNotGone) }
 
 // podNotGone reports a pod that still exists after its deletionTimestamp, which is the end of its grace period.
-func podNotGone(c *facts.Pod) []check.Finding {
-	since := c.Object.DeletionTimestamp
-	if since == nil || c.At.Sub(since.Time) < passing.PodCleanup {
+func podNotGone(podFacts *facts.Pod) []check.Finding {
+	since := podFacts.Object.DeletionTimestamp
+	if since == nil || podFacts.At.Sub(since.Time) < passing.PodCleanup {
 		return nil
 	}
-	if unreachableCondition(c) != nil && len(podDisrupted(c)) > 0 { // pod-disrupted reports the unreachable node
+	if unreachableCondition(podFacts) != nil && len(podDisrupted(podFacts)) > 0 { // pod-disrupted reports the unreachable node
 		return nil
 	}
-	late := check.Duration(c.At.Sub(since.Time))
-	f := check.NewFinding(report.PodNotGone, report.Proven, c.Subject(""), "", c.PodField("metadata.deletionTimestamp", check.UTC(since.Time), "the deletion deadline"))
-	f.Figures = []report.Figure{{Name: "overdue", Text: fmt.Sprintf("deletion was due at %s, %s ago", c.Clocks([]time.Time{since.Time}), late)}}
-	name := check.Truncate(c.Object.Spec.NodeName, 40)
-	pod := change.Pod(c.Object.Namespace, c.Object.Name)
+	late := check.Duration(podFacts.At.Sub(since.Time))
+	f := check.NewFinding(report.PodNotGone, report.Proven, podFacts.Subject(""), "", podFacts.PodField("metadata.deletionTimestamp", check.UTC(since.Time), "the deletion deadline"))
+	f.Figures = []report.Figure{{Name: "overdue", Text: fmt.Sprintf("deletion was due at %s, %s ago", podFacts.Clocks([]time.Time{since.Time}), late)}}
+	name := check.Truncate(podFacts.Object.Spec.NodeName, 40)
+	pod := change.Pod(podFacts.Object.Namespace, podFacts.Object.Name)
 	force := check.Remedy{Steps: change.Delete(pod).Flags("--force", "--grace-period=0"), Cautions: report.Warn(report.CautionDataLoss, "If the machine is still running, the old containers keep running alongside the replacement pod.")}
 	switch {
-	case nodeGone(c):
+	case nodeGone(podFacts):
 		f.Reason = "NodeDeleted"
 		f.Headline = fmt.Sprintf("node %s no longer exists, so no kubelet can confirm the deletion", name)
 		force.Summary = "Force-delete the pod. No kubelet is left to confirm that it has stopped."
 		f.Remedies = []check.Remedy{force}
-	case unreachableCondition(c) != nil:
+	case unreachableCondition(podFacts) != nil:
 		f.Reason = "NodeUnreachable"
 		f.Headline = fmt.Sprintf("node %s is unreachable", name)
-		f.Because = append(f.Because, c.APIEvidence("status.conditions[Ready]", string(corev1.ConditionUnknown), unreachableCondition(c).Message))
-		lostWithNode(c, &f, force)
-	case len(c.Object.Finalizers) > 0 && !anyRunning(c):
-		f.Headline = check.Truncate("blocked by finalizer "+c.Object.Finalizers[0], check.LongestHeadline)
-		f.Because = append(f.Because, c.PodField("metadata.finalizers", strings.Join(c.Object.Finalizers, ", "), "the API server keeps the pod until these are removed"))
+		f.Because = append(f.Because, podFacts.APIEvidence("status.conditions[Ready]", string(corev1.ConditionUnknown), unreachableCondition(podFacts).Message))
+		lostWithNode(podFacts, &f, force)
+	case len(podFacts.Object.Finalizers) > 0 && !anyRunning(podFacts):
+		f.Headline = check.Truncate("blocked by finalizer "+podFacts.Object.Finalizers[0], check.LongestHeadline)
+		f.Because = append(f.Because, podFacts.PodField("metadata.finalizers", strings.Join(podFacts.Object.Finalizers, ", "), "the API server keeps the pod until these are removed"))
 		advice := "Check why the finalizer's controller does not remove it. If that controller no longer exists, remove the finalizer:"
-		if owner := facts.FinalizerOwner(c.Object.Finalizers[0]); owner != "" {
+		if owner := facts.FinalizerOwner(podFacts.Object.Finalizers[0]); owner != "" {
 			advice = fmt.Sprintf("Check the status and logs of %s, which owns the finalizer. If it is permanently gone, remove the finalizer:", owner)
 		}
 		f.Remedies = []check.Remedy{{Summary: advice, Steps: change.RemoveFinalizers(pod), Cautions: report.Warn(report.CautionSideEffect, "This skips the cleanup that the finalizers protect.")}}
-		f.Reason, f.Key, f.ShortFix = "Finalizer", c.Object.Finalizers[0], "check the finalizer"
-	case sinceNodeRecovered(c) > 0 && sinceNodeRecovered(c) < recoveryTime:
-		f.Reason, f.ShortFix = "NodeRecovering", "wait"
+		f.Reason = "Finalizer"
+		f.Key = podFacts.Object.Finalizers[0]
+		f.ShortFix = "check the finalizer"
+	case sinceNodeRecovered(podFacts) > 0 && sinceNodeRecovered(podFacts) < recoveryTime:
+		f.Reason = "NodeRecovering"
+		f.ShortFix = "wait"
 		f.Cap(report.Likely)
-		f.Headline = fmt.Sprintf("the node recovered %s ago and has not terminated the pod yet", check.Duration(sinceNodeRecovered(c)))
-		f.Remedies = []check.Remedy{{Summary: "Wait a few minutes while the kubelet cleans up pods deleted during the outage. If the pod remains, check the kubelet log.", Steps: nodefix.ReadKubeletLog(c.Node)}}
+		f.Headline = fmt.Sprintf("the node recovered %s ago and has not terminated the pod yet", check.Duration(sinceNodeRecovered(podFacts)))
+		f.Remedies = []check.Remedy{{Summary: "Wait a few minutes while the kubelet cleans up pods deleted during the outage. If the pod remains, check the kubelet log.", Steps: nodefix.ReadKubeletLog(podFacts.Node)}}
 	default:
 		f.Reason = "KubeletPending"
-		explainKubeletDelay(c, &f)
+		explainKubeletDelay(podFacts, &f)
 	}
 	f.Summary = fmt.Sprintf("The pod's deletion was due at %s, but the pod still exists: %s.", check.UTC(since.Time), f.Headline)
 	return []check.Finding{f}
@@ -80,13 +83,13 @@ func podNotGone(c *facts.Pod) []check.Finding {
 const recoveryTime = 5 * time.Minute
 
 // sinceNodeRecovered returns how long ago the node became Ready, or 0 if that was before the pod's deletion.
-func sinceNodeRecovered(c *facts.Pod) time.Duration {
-	if c.Node.Object == nil || c.Object.DeletionTimestamp == nil {
+func sinceNodeRecovered(pod *facts.Pod) time.Duration {
+	if pod.Node.Object == nil || pod.Object.DeletionTimestamp == nil {
 		return 0
 	}
-	for _, cond := range c.Node.Object.Status.Conditions {
-		if cond.Type == corev1.NodeReady && cond.Status == corev1.ConditionTrue && cond.LastTransitionTime.After(c.Object.DeletionTimestamp.Time) {
-			return c.At.Sub(cond.LastTransitionTime.Time)
+	for _, cond := range pod.Node.Object.Status.Conditions {
+		if cond.Type == corev1.NodeReady && cond.Status == corev1.ConditionTrue && cond.LastTransitionTime.After(pod.Object.DeletionTimestamp.Time) {
+			return pod.At.Sub(cond.LastTransitionTime.Time)
 		}
 	}
 	return 0
@@ -96,18 +99,18 @@ func sinceNodeRecovered(c *facts.Pod) time.Duration {
 const outOfServiceMinor = 26
 
 // lostWithNode adds whether and when a terminating pod on an unreachable node is replaced, and the fix.
-func lostWithNode(c *facts.Pod, f *check.Finding, force check.Remedy) {
+func lostWithNode(pod *facts.Pod, f *check.Finding, force check.Remedy) {
 	force.Summary = "Restore the node, and the deletion completes. If the machine is permanently off, force-delete the pod."
-	owner := metav1.GetControllerOfNoCopy(c.Object)
-	if other := replacement(c, owner); other != nil {
+	owner := metav1.GetControllerOfNoCopy(pod.Object)
+	if other := replacement(pod, owner); other != nil {
 		f.Figures = append(f.Figures, report.FigureNote.Row(check.Truncate(fmt.Sprintf("replaced by %s on %s", other.Name, other.Spec.NodeName), 150)))
 		force.Summary = "Wait: the deletion completes when the node recovers or is deleted. If the machine is permanently off, force-delete the pod."
 	} else if owner != nil && owner.Kind == "StatefulSet" {
 		f.Figures = append(f.Figures, report.Figure{Name: "next", Text: "the StatefulSet creates no replacement until this pod is deleted"})
-		kubelet, err := version.ParseGeneric(c.Node.Object.Status.NodeInfo.KubeletVersion)
+		kubelet, err := version.ParseGeneric(pod.Node.Object.Status.NodeInfo.KubeletVersion)
 		if err == nil && kubelet.Minor() >= outOfServiceMinor {
 			force.Summary = "Restore the node, and the deletion completes. If the machine is permanently off, taint the node out-of-service to release its pods and volumes."
-			force.Steps = change.Taint(c.Node.Object, corev1.Taint{Key: corev1.TaintNodeOutOfService, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute})
+			force.Steps = change.Taint(pod.Node.Object, corev1.Taint{Key: corev1.TaintNodeOutOfService, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute})
 			force.Steps = force.Steps.Making(change.Deletes, force.Steps.Edits()...)
 		}
 	}
@@ -115,16 +118,16 @@ func lostWithNode(c *facts.Pod, f *check.Finding, force check.Remedy) {
 }
 
 // replacement returns a running pod of the same controller that was created after this one was deleted.
-func replacement(c *facts.Pod, owner *metav1.OwnerReference) *corev1.Pod {
+func replacement(pod *facts.Pod, owner *metav1.OwnerReference) *corev1.Pod {
 	if owner == nil {
 		return nil
 	}
-	deleted := c.Object.DeletionTimestamp.Add(-time.Duration(ptr.Deref(c.Object.DeletionGracePeriodSeconds, 0)) * time.Second)
-	pods, _ := c.Snap.Pods()
+	deleted := pod.Object.DeletionTimestamp.Add(-time.Duration(ptr.Deref(pod.Object.DeletionGracePeriodSeconds, 0)) * time.Second)
+	pods, _ := pod.Snap.Pods()
 	for i := range pods {
 		p := &pods[i]
 		by := metav1.GetControllerOfNoCopy(p)
-		sibling := by != nil && by.UID == owner.UID && p.UID != c.Object.UID
+		sibling := by != nil && by.UID == owner.UID && p.UID != pod.Object.UID
 		running := p.DeletionTimestamp == nil && p.Status.Phase == corev1.PodRunning
 		if sibling && running && !p.CreationTimestamp.Time.Before(deleted) {
 			return p
@@ -136,34 +139,34 @@ func replacement(c *facts.Pod, owner *metav1.OwnerReference) *corev1.Pod {
 var teardownErrors = signatures.Load("pod-teardown")
 
 // explainKubeletDelay adds the error for which a healthy kubelet has not terminated the pod.
-func explainKubeletDelay(c *facts.Pod, f *check.Finding) {
+func explainKubeletDelay(pod *facts.Pod, f *check.Finding) {
 	message := ""
-	events := slices.DeleteFunc(c.PodEvents("FailedKillPod", "FailedSync"), func(e corev1.Event) bool { // kubelets up to 1.7 use FailedSync
+	events := slices.DeleteFunc(pod.PodEvents("FailedKillPod", "FailedSync"), func(e corev1.Event) bool { // kubelets up to 1.7 use FailedSync
 		return e.Reason == "FailedSync" && !exits.Stops.Is(e.Message, "FailedKillPod")
 	})
 	if len(events) > 0 {
 		last := events[len(events)-1]
 		message = last.Message
 		f.Because = append(f.Because, facts.EventEvidence(last, "the kubelet failed to stop the pod"))
-	} else if line := lastErrorOfPod(c); line != "" {
+	} else if line := lastErrorOfPod(pod); line != "" {
 		message = line
 		f.Because = append(f.Because, facts.KubeletLogEvidence(line, "the latest error for the pod"))
 	}
 	if message != "" {
 		f.Headline = check.Truncate(facts.InnermostError(message), check.LongestHeadline)
 		f.Figures = append([]report.Figure{report.FigureMessage.Row(check.Clip(facts.InnermostError(message)))}, f.Figures...)
-		f.Remedies = []check.Remedy{{Summary: "Fix the error that the kubelet reports on the node. The kubelet retries automatically.", Steps: nodefix.ReadKubeletLog(c.Node)}}
-		if cause, known := diagnosis.Recognize(c.Node, message, teardownErrors, diagnosis.NetworkErrors, diagnosis.RuntimeErrors); known {
+		f.Remedies = []check.Remedy{{Summary: "Fix the error that the kubelet reports on the node. The kubelet retries automatically.", Steps: nodefix.ReadKubeletLog(pod.Node)}}
+		if cause, known := diagnosis.Recognize(pod.Node, message, teardownErrors, diagnosis.NetworkErrors, diagnosis.RuntimeErrors); known {
 			cause.Describe(f)
 		}
 		return
 	}
 	f.Cap(report.Likely)
 	f.Headline = "the kubelet has not terminated the pod yet"
-	if !anyRunning(c) {
+	if !anyRunning(pod) {
 		f.Headline = "the containers have exited, but the kubelet has not finished cleanup"
 	}
-	f.Remedies = []check.Remedy{{Summary: "Check the kubelet log for a stuck container, network teardown or volume unmount. If the log never mentions the pod, restart the kubelet.", Steps: nodefix.ReadKubeletLog(c.Node)}}
+	f.Remedies = []check.Remedy{{Summary: "Check the kubelet log for a stuck container, network teardown or volume unmount. If the log never mentions the pod, restart the kubelet.", Steps: nodefix.ReadKubeletLog(pod.Node)}}
 }
 
 // failureLine matches a kubelet log line that reports a failure.
@@ -173,13 +176,13 @@ var failureLine = regexp.MustCompile(`(?i)\bfailed\b|\berror\b`)
 var unmountLine = regexp.MustCompile(`(?i)unmount|teardown|GetDeviceMountRefs`)
 
 // volumeNames returns the quoted names of the PersistentVolumes that the pod's claims are bound to.
-func volumeNames(c *facts.Pod) []string {
+func volumeNames(pod *facts.Pod) []string {
 	var out []string
-	claims, _ := c.Snap.PersistentVolumeClaims()
-	for _, v := range c.Object.Spec.Volumes {
+	claims, _ := pod.Snap.PersistentVolumeClaims()
+	for _, v := range pod.Object.Spec.Volumes {
 		for i := range claims {
 			p := &claims[i]
-			mounted := v.PersistentVolumeClaim != nil && p.Name == v.PersistentVolumeClaim.ClaimName && p.Namespace == c.Object.Namespace
+			mounted := v.PersistentVolumeClaim != nil && p.Name == v.PersistentVolumeClaim.ClaimName && p.Namespace == pod.Object.Namespace
 			if mounted && p.Spec.VolumeName != "" {
 				out = append(out, `"`+p.Spec.VolumeName+`"`, `\"`+p.Spec.VolumeName+`\"`)
 			}
@@ -189,16 +192,16 @@ func volumeNames(c *facts.Pod) []string {
 }
 
 // lastErrorOfPod returns the kubelet's last logged failure for the pod, without the klog header.
-func lastErrorOfPod(c *facts.Pod) string {
-	data, err := c.Files.File("kubelet.log")
-	if err != nil || c.UID == "" {
+func lastErrorOfPod(pod *facts.Pod) string {
+	data, err := pod.Files.File("kubelet.log")
+	if err != nil || pod.UID == "" {
 		return ""
 	}
-	volumes := volumeNames(c)
+	volumes := volumeNames(pod)
 	last := ""
 	for line := range strings.SplitSeq(string(data), "\n") {
 		aboutVolume := unmountLine.MatchString(line) && slices.ContainsFunc(volumes, func(name string) bool { return strings.Contains(line, name) })
-		if (aboutVolume || strings.Contains(line, c.UID)) && failureLine.MatchString(line) {
+		if (aboutVolume || strings.Contains(line, pod.UID)) && failureLine.MatchString(line) {
 			last = line
 		}
 	}
@@ -209,24 +212,24 @@ func lastErrorOfPod(c *facts.Pod) string {
 }
 
 // nodeGone reports whether the pod's node was deleted: the API server returned NotFound, or the complete list of nodes lacks it.
-func nodeGone(c *facts.Pod) bool {
-	if c.Object.Spec.NodeName == "" || c.Node.Object != nil {
+func nodeGone(pod *facts.Pod) bool {
+	if pod.Object.Spec.NodeName == "" || pod.Node.Object != nil {
 		return false
 	}
-	nodes, err := c.Snap.Nodes()
+	nodes, err := pod.Snap.Nodes()
 	var gap *snapshot.GapError
-	if errors.As(cmp.Or(err, c.Snap.Partial("cluster/nodes.json")), &gap) {
+	if errors.As(cmp.Or(err, pod.Snap.Partial("cluster/nodes.json")), &gap) {
 		return gap.Reason == snapshot.ReasonNotFound
 	}
 	return err == nil && len(nodes) > 0
 }
 
 // unreachableCondition returns the node's Ready condition if it is Unknown, or nil.
-func unreachableCondition(c *facts.Pod) *corev1.NodeCondition {
-	if c.Node.Object == nil {
+func unreachableCondition(pod *facts.Pod) *corev1.NodeCondition {
+	if pod.Node.Object == nil {
 		return nil
 	}
-	all := c.Node.Object.Status.Conditions
+	all := pod.Node.Object.Status.Conditions
 	i := slices.IndexFunc(all, func(cond corev1.NodeCondition) bool {
 		return cond.Type == corev1.NodeReady && cond.Status == corev1.ConditionUnknown
 	})
@@ -236,6 +239,6 @@ func unreachableCondition(c *facts.Pod) *corev1.NodeCondition {
 	return &all[i]
 }
 
-func anyRunning(c *facts.Pod) bool {
-	return slices.ContainsFunc(c.Containers(), facts.Container.Running)
+func anyRunning(pod *facts.Pod) bool {
+	return slices.ContainsFunc(pod.Containers(), facts.Container.Running)
 }

@@ -24,35 +24,37 @@ const (
 )
 
 // probeFailing reports running containers whose probe fails. Such a pod receives no traffic, or is restarted soon.
-func probeFailing(c *facts.Pod) []check.Finding {
-	if endedOrDeleted(c) {
+func probeFailing(pod *facts.Pod) []check.Finding {
+	if endedOrDeleted(pod) {
 		return nil
 	}
 	var out []check.Finding
-	for _, k := range c.Containers() {
-		if !k.Running() || (k.Init && !k.Sidecar) {
+	for _, container := range pod.Containers() {
+		if !container.Running() || (container.Init && !container.Sidecar) {
 			continue
 		}
-		status, started := k.Status, k.Status.State.Running.StartedAt.Time
-		ran := c.At.Sub(started)
+		status := container.Status
+		started := container.Status.State.Running.StartedAt.Time
+		ran := pod.At.Sub(started)
 		switch {
-		case k.StartupProbe != nil && status.Started != nil && !*status.Started:
+		case container.StartupProbe != nil && status.Started != nil && !*status.Started:
 			if ran >= passing.Probes {
-				out = append(out, failing(c, k, exits.StartupProbeFailed, k.StartupProbe, fmt.Sprintf("has run for %s without passing its startup probe", check.Duration(ran)), report.Proven))
+				out = append(out, failing(pod, container, exits.StartupProbeFailed, container.StartupProbe, fmt.Sprintf("has run for %s without passing its startup probe", check.Duration(ran)), report.Proven))
 			}
-		case k.ReadinessProbe != nil && !status.Ready:
-			if ran >= passing.Probes && (ran >= readyBy(k.ReadinessProbe) || len(probeEvents(c, k, exits.ReadinessProbeFailed)) > 0) {
-				out = append(out, failing(c, k, exits.ReadinessProbeFailed, k.ReadinessProbe, "is running but fails its readiness probe, so it receives no traffic", report.Proven))
+		case container.ReadinessProbe != nil && !status.Ready:
+			if ran >= passing.Probes && (ran >= readyBy(container.ReadinessProbe) || len(probeEvents(pod, container, exits.ReadinessProbeFailed)) > 0) {
+				out = append(out, failing(pod, container, exits.ReadinessProbeFailed, container.ReadinessProbe, "is running but fails its readiness probe, so it receives no traffic", report.Proven))
 			}
-		case k.LivenessProbe != nil:
-			failures, last := 0, time.Time{}
-			for _, e := range probeEvents(c, k, exits.LivenessProbeFailed) {
+		case container.LivenessProbe != nil:
+			failures := 0
+			last := time.Time{}
+			for _, e := range probeEvents(pod, container, exits.LivenessProbeFailed) {
 				failures += int(max(e.Count, 1))
 				last = facts.LastSeen(e)
 			}
-			if failures >= 2 && c.At.Sub(last) <= recentFailure {
-				inRow := cmp.Or(k.LivenessProbe.FailureThreshold, 3)
-				out = append(out, failing(c, k, exits.LivenessProbeFailed, k.LivenessProbe, fmt.Sprintf("the liveness probe is failing; %d failures in a row trigger a restart", inRow), report.Likely))
+			if failures >= 2 && pod.At.Sub(last) <= recentFailure {
+				inRow := cmp.Or(container.LivenessProbe.FailureThreshold, 3)
+				out = append(out, failing(pod, container, exits.LivenessProbeFailed, container.LivenessProbe, fmt.Sprintf("the liveness probe is failing; %d failures in a row trigger a restart", inRow), report.Likely))
 			}
 		}
 	}
@@ -67,30 +69,31 @@ func readyBy(p *corev1.Probe) time.Duration {
 }
 
 // probeEvents returns a probe's Unhealthy events in the container's current run.
-func probeEvents(c *facts.Pod, k facts.Container, reason report.Reason) []corev1.Event {
+func probeEvents(pod *facts.Pod, container facts.Container, reason report.Reason) []corev1.Event {
 	var out []corev1.Event
-	for _, e := range exits.ContainerEvents(c, k, "Unhealthy") {
-		if exits.ProbeEvents.Is(e.Message, reason) && !facts.LastSeen(e).Before(k.Status.State.Running.StartedAt.Time) {
+	for _, e := range exits.ContainerEvents(pod, container, "Unhealthy") {
+		if exits.ProbeEvents.Is(e.Message, reason) && !facts.LastSeen(e).Before(container.Status.State.Running.StartedAt.Time) {
 			out = append(out, e)
 		}
 	}
 	return out
 }
 
-func failing(c *facts.Pod, k facts.Container, reason report.Reason, probe *corev1.Probe, headline string, confidence report.Confidence) check.Finding {
-	f := check.NewFinding(report.ProbeFailing, confidence, c.Subject(k.Name), fmt.Sprintf("Container %s %s.", k.Name, headline))
+func failing(pod *facts.Pod, container facts.Container, reason report.Reason, probe *corev1.Probe, headline string, confidence report.Confidence) check.Finding {
+	f := check.NewFinding(report.ProbeFailing, confidence, pod.Subject(container.Name), fmt.Sprintf("Container %s %s.", container.Name, headline))
 	name := exits.ProbeKind(reason)
 	f.Reason = reason
 	if reason == exits.LivenessProbeFailed { // it may well be ready
 		f.State = "fails its probe"
-		f.Summary = fmt.Sprintf("Container %s is running, but %s.", k.Name, headline)
+		f.Summary = fmt.Sprintf("Container %s is running, but %s.", container.Name, headline)
 	}
 	f.Headline = headline
-	f.Because = []report.Evidence{c.PodField(k.Field("status")+".ready", fmt.Sprint(k.Status.Ready), "set by the container's probes")}
+	f.Because = []report.Evidence{pod.PodField(container.Field("status")+".ready", fmt.Sprint(container.Status.Ready), "set by the container's probes")}
 	fix := fmt.Sprintf("Check the log for why the %s probe fails.", name)
-	if events := probeEvents(c, k, reason); len(events) > 0 {
-		p := exits.ProbeFailure{Reason: reason, Failed: &events[len(events)-1], Probe: probe, Pod: c.Object, CPULimit: *k.Resources.Limits.Cpu()}
-		f.Figures, f.Because = p.Figure(), append(f.Because, p.Evidence()...)
+	if events := probeEvents(pod, container, reason); len(events) > 0 {
+		p := exits.ProbeFailure{Reason: reason, Failed: &events[len(events)-1], Probe: probe, Pod: pod.Object, CPULimit: *container.Resources.Limits.Cpu()}
+		f.Figures = p.Figure()
+		f.Because = append(f.Because, p.Evidence()...)
 		f.ShortFix = p.ShortFix()
 		if text, answered := p.ResultAndFix(); text != "" {
 			fix = answered
@@ -101,17 +104,17 @@ func failing(c *facts.Pod, k facts.Container, reason report.Reason, probe *corev
 				fix = "Raise the probe's timeoutSeconds, and raise limits.cpu if the container is throttled. Check the log for other causes of slowness."
 			}
 			f.Figures = append(f.Figures, report.FigureTimeout.Row(check.Plural(int64(timeout), "second")))
-			f.Because = append(f.Because, c.PodField(fmt.Sprintf("%s.%sProbe.timeoutSeconds", k.Field("spec"), name), fmt.Sprint(timeout), "how long the probe waits for a response"))
+			f.Because = append(f.Because, pod.PodField(fmt.Sprintf("%s.%sProbe.timeoutSeconds", container.Field("spec"), name), fmt.Sprint(timeout), "how long the probe waits for a response"))
 		}
 		const longest = 200
 		f.Figures = append(f.Figures, report.FigureMessage.Row(check.TruncateMiddle(p.Failed.Message, longest)))
 	}
-	if hint := imageHint(k, atProbe); hint != "" {
+	if hint := imageHint(container, atProbe); hint != "" {
 		fix += " " + hint
 	}
 	f.Remedies = []check.Remedy{{
 		Summary: fix,
-		Steps:   change.Inspect(c.Object.Namespace, "logs", c.Object.Name, "-c", k.Name, "--tail=50"),
+		Steps:   change.Inspect(pod.Object.Namespace, "logs", pod.Object.Name, "-c", container.Name, "--tail=50"),
 	}}
 	return f
 }

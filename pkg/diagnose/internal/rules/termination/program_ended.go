@@ -17,53 +17,55 @@ import (
 func init() { podRule(programEnded, report.ProgramEnded) }
 
 // programEnded reports a container whose program chose its exit code: one that is terminated, or one that runs and keeps exiting.
-func programEnded(c *facts.Pod) []check.Finding {
-	_, evicted := nodepressure.LastEviction(c)
-	if evicted || c.Object.DeletionTimestamp != nil || len(podDisrupted(c)) > 0 {
+func programEnded(pod *facts.Pod) []check.Finding {
+	_, evicted := nodepressure.LastEviction(pod)
+	if evicted || pod.Object.DeletionTimestamp != nil || len(podDisrupted(pod)) > 0 {
 		return nil
 	}
 	var out []check.Finding
-	for _, k := range c.Containers() {
-		end := k.End()
+	for _, container := range pod.Containers() {
+		end := container.End()
 		if end == nil || end.FinishedAt.IsZero() {
 			continue
 		}
-		terminated := k.Status.State.Terminated != nil
-		keepsExiting := k.Running() && !c.Ended() && exitsRepeatedly(c, k)
+		terminated := container.Status.State.Terminated != nil
+		keepsExiting := container.Running() && !pod.Ended() && exitsRepeatedly(pod, container)
 		completed := end.ExitCode == 0 && end.Reason == "Completed"
-		exitsCleanly := keepsExiting && completed && restarts(c, k)
+		exitsCleanly := keepsExiting && completed && restarts(pod, container)
 		if !exitedByItself(end) && !exitsCleanly {
 			continue
 		}
-		crashLooping := terminated && k.Status.RestartCount >= 2 && restarts(c, k) // crash-loop-backoff reports it
+		crashLooping := terminated && container.Status.RestartCount >= 2 && restarts(pod, container) // crash-loop-backoff reports it
 		if current := keepsExiting || terminated; !current || crashLooping {
 			continue
 		}
-		if _, exhausted := exitResourceError(c, k); exhausted {
+		if _, exhausted := exitResourceError(pod, container); exhausted {
 			continue // program-lacked-memory
 		}
-		probe, probeFailed := exits.FindProbeFailure(c, k, end)
+		probe, probeFailed := exits.FindProbeFailure(pod, container, end)
 		if probeFailed && probe.InRun {
 			continue // restarted-by-probe
 		}
 		again := "It will not be restarted."
 		switch {
 		case keepsExiting:
-			again = fmt.Sprintf("It was restarted, and had been restarted %s before.", check.Times(uint64(k.Status.RestartCount-1)))
-		case restarts(c, k) && !c.Ended():
+			again = fmt.Sprintf("It was restarted, and had been restarted %s before.", check.Times(uint64(container.Status.RestartCount-1)))
+		case restarts(pod, container) && !pod.Ended():
 			again = "It will be restarted soon."
 		}
-		f := check.NewFinding(report.ProgramEnded, report.Proven, c.Subject(k.Name), fmt.Sprintf(
+		f := check.NewFinding(report.ProgramEnded, report.Proven, pod.Subject(container.Name), fmt.Sprintf(
 			"The main process of container %s exited at %s with code %d. The program set that code itself; an OOM kill or another signal would not produce it. %s",
-			k.Name, check.UTC(end.FinishedAt.Time), end.ExitCode, again), c.EndEvidence(k, "the program set this exit code; no signal produces it"))
-		f.Reason, f.Key = report.Reason(end.Reason), fmt.Sprint(end.ExitCode)
+			container.Name, check.UTC(end.FinishedAt.Time), end.ExitCode, again), pod.EndEvidence(container, "the program set this exit code; no signal produces it"))
+		f.Reason = report.Reason(end.Reason)
+		f.Key = fmt.Sprint(end.ExitCode)
 		advice := "Check the log for the cause of the exit. An unavailable dependency is a common cause."
 		f.Headline = fmt.Sprintf("the main process exited with code %d", end.ExitCode)
-		if k.Init && !k.Sidecar {
+		if container.Init && !container.Sidecar {
 			f.Headline = fmt.Sprintf("the init container exited with code %d; the other containers never started", end.ExitCode)
 		}
 		if shell, ok := shellCodes[end.ExitCode]; ok {
-			f.Headline, advice = fmt.Sprintf("%s (exit code %d)", shell.said, end.ExitCode), shell.fix
+			f.Headline = fmt.Sprintf("%s (exit code %d)", shell.said, end.ExitCode)
+			advice = shell.fix
 		}
 		if terminated {
 			f.State = "ended"
@@ -71,16 +73,18 @@ func programEnded(c *facts.Pod) []check.Finding {
 		if end.Message != "" {
 			f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(lastLine(end.Message)))}
 		}
-		f.Figures = append(f.Figures, exits.TerminationFigures(c, k, "exited", "")...)
+		f.Figures = append(f.Figures, exits.TerminationFigures(pod, container, "exited", "")...)
 		if exitsCleanly {
-			f.Headline, advice = "the main process exits successfully (exit code 0) and is restarted", "Use a long-running command, or run the workload as a Job. If the process should keep running, check the log for why it exits."
+			f.Headline = "the main process exits successfully (exit code 0) and is restarted"
+			advice = "Use a long-running command, or run the workload as a Job. If the process should keep running, check the log for why it exits."
 		}
 		if exitsCleanly && probeFailed { // 0 is also the usual answer to SIGTERM, and repeated events are not all recorded
 			f.Cap(report.Possible)
 			advice = fmt.Sprintf("Its %s failed in an earlier run. Check the log for a shutdown on SIGTERM, which means that it failed again.", probe.Name())
 		}
-		advice = exitAdvice(c, &f, k, end, advice)
-		f.Remedies, f.RunShows = []check.Remedy{fix.ShowLastLog(c, k.Name, advice)}, runShows(c, k)
+		advice = exitAdvice(pod, &f, container, end, advice)
+		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, advice)}
+		f.RunShows = runShows(pod, container)
 		out = append(out, f)
 	}
 	return out
@@ -93,12 +97,12 @@ func exitedByItself(end *corev1.ContainerStateTerminated) bool {
 }
 
 // runsAs returns the non-root user that the spec sets for a container, or "".
-func runsAs(c *facts.Pod, k facts.Container) string {
+func runsAs(pod *facts.Pod, container facts.Container) string {
 	user := (*int64)(nil)
-	if s := c.Object.Spec.SecurityContext; s != nil {
+	if s := pod.Object.Spec.SecurityContext; s != nil {
 		user = s.RunAsUser
 	}
-	if s := k.SecurityContext; s != nil && s.RunAsUser != nil {
+	if s := container.SecurityContext; s != nil && s.RunAsUser != nil {
 		user = s.RunAsUser
 	}
 	if user == nil || *user == 0 {
@@ -109,13 +113,13 @@ func runsAs(c *facts.Pod, k facts.Container) string {
 
 // exitsRepeatedly reports whether a container has restarted often and recently. A restart or two are normal while a dependency starts, so
 // a second one counts only for a few minutes.
-func exitsRepeatedly(c *facts.Pod, k facts.Container) bool {
-	ago := c.At.Sub(k.End().FinishedAt.Time)
-	if k.Status.RestartCount == 2 {
-		return ago <= 5*time.Minute && !c.NoClock
+func exitsRepeatedly(pod *facts.Pod, container facts.Container) bool {
+	ago := pod.At.Sub(container.End().FinishedAt.Time)
+	if container.Status.RestartCount == 2 {
+		return ago <= 5*time.Minute && !pod.NoClock
 	}
-	return k.Status.RestartCount > 2 && ago <= 24*time.Hour
+	return container.Status.RestartCount > 2 && ago <= 24*time.Hour
 }
 
 // endedOrDeleted reports whether the pod is in a terminal phase or is terminating.
-func endedOrDeleted(c *facts.Pod) bool { return c.Ended() || c.Object.DeletionTimestamp != nil }
+func endedOrDeleted(pod *facts.Pod) bool { return pod.Ended() || pod.Object.DeletionTimestamp != nil }

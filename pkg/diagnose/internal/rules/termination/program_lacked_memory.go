@@ -22,68 +22,73 @@ func init() { podRule(programLackedMemory, report.ProgramLackedMemory) }
 
 // programLackedMemory reports programs that say in their log or termination message that memory or threads ran out, although the
 // kernel killed nothing.
-func programLackedMemory(c *facts.Pod) []check.Finding {
+func programLackedMemory(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
-	for _, k := range c.Containers() {
+	for _, container := range pod.Containers() {
 		var f check.Finding
-		logged, exited := exitResourceError(c, k)
+		logged, exited := exitResourceError(pod, container)
 		if exited {
-			end := k.End()
-			f = check.NewFinding(report.ProgramLackedMemory, report.Likely, c.Subject(k.Name), fmt.Sprintf(
-				"Container %s exited at %s with code %d, and its last output shows why: %s. It was not OOM-killed.", k.Name, check.UTC(end.FinishedAt.Time), end.ExitCode, logged.Headline),
-				logged.evidence, c.EndEvidence(k, "the process exited by itself"))
-			f.Figures, f.Explains = exits.TerminationFigures(c, k, "crashed", ""), []report.Code{report.CrashLoopBackOff}
-			f.Past = recovered(c, k)
-		} else if running, ok := runningResourceError(c, k); ok {
+			end := container.End()
+			f = check.NewFinding(report.ProgramLackedMemory, report.Likely, pod.Subject(container.Name), fmt.Sprintf(
+				"Container %s exited at %s with code %d, and its last output shows why: %s. It was not OOM-killed.", container.Name, check.UTC(end.FinishedAt.Time), end.ExitCode, logged.Headline),
+				logged.evidence, pod.EndEvidence(container, "the process exited by itself"))
+			f.Figures = exits.TerminationFigures(pod, container, "crashed", "")
+			f.Explains = []report.Code{report.CrashLoopBackOff}
+			f.Past = recovered(pod, container)
+		} else if running, ok := runningResourceError(pod, container); ok {
 			logged = running
-			f = check.NewFinding(report.ProgramLackedMemory, report.Likely, c.Subject(k.Name), fmt.Sprintf(
-				"Container %s keeps running, but its log shows that %s. It was not OOM-killed.", k.Name, logged.Headline), logged.evidence)
-			f.State, logged.Headline = "out of memory", check.Headline(logged.Headline+"; the container keeps running")
+			f = check.NewFinding(report.ProgramLackedMemory, report.Likely, pod.Subject(container.Name), fmt.Sprintf(
+				"Container %s keeps running, but its log shows that %s. It was not OOM-killed.", container.Name, logged.Headline), logged.evidence)
+			f.State = "out of memory"
+			logged.Headline = check.Headline(logged.Headline + "; the container keeps running")
 			if at := logged.evidence.At; !at.IsZero() {
-				f.Figures = []report.Figure{{Name: "last", Text: c.Clocks([]time.Time{at.Time})}}
+				f.Figures = []report.Figure{{Name: "last", Text: pod.Clocks([]time.Time{at.Time})}}
 			}
 		} else {
 			continue
 		}
 		logged.Describe(&f)
 		f.Figures = append([]report.Figure{report.FigureMessage.Row(check.Clip(logged.line))}, f.Figures...)
-		fixExhausted(c, k, logged, &f)
+		fixExhausted(pod, container, logged, &f)
 		out = append(out, f)
 	}
 	return out
 }
 
 // fixExhausted computes the size that the exhausted resource needs, or else gives the signature's general advice.
-func fixExhausted(c *facts.Pod, k facts.Container, logged resourceError, f *check.Finding) {
-	if a, ok := memsize.ExhaustionAdvice(profile.Of(c, k), logged.log, program.Reason(logged.Reason)); ok {
+func fixExhausted(pod *facts.Pod, container facts.Container, logged resourceError, f *check.Finding) {
+	if a, ok := memsize.ExhaustionAdvice(profile.Of(pod, container), logged.log, program.Reason(logged.Reason)); ok {
 		f.Figures = slices.Insert(f.Figures, 1, report.FigureCause.Row(a.Cause))
-		f.Because, f.Arithmetic, f.Remedies = append(f.Because, a.Because...), a.Arithmetic, a.Remedies
-		if f.CapCause(report.Proven); a.Assumed {
+		f.Because = append(f.Because, a.Because...)
+		f.Arithmetic = a.Arithmetic
+		f.Remedies = a.Remedies
+		f.CapCause(report.Proven)
+		if a.Assumed {
 			f.CapCause(report.Likely)
 		}
 		return
 	}
 	advice := logged.Fix
-	if volume, ok := volumeAt(c, k, memsize.DevShm); ok && logged.Reason == "SharedMemoryFull" {
+	if volume, ok := volumeAt(pod, container, memsize.DevShm); ok && logged.Reason == "SharedMemoryFull" {
 		advice = fmt.Sprintf("Raise limits.memory, which also limits volume %s at /dev/shm.", volume)
 	}
-	if logged.Reason == "ThreadLimit" && c.ConfigErr == nil && c.Config.PodPidsLimit > 0 {
-		limit := fmt.Sprint(c.Config.PodPidsLimit)
-		f.Because = append(f.Because, c.ConfigEvidence("podPidsLimit", limit, "maximum processes and threads per pod on this node"))
+	if logged.Reason == "ThreadLimit" && pod.ConfigErr == nil && pod.Config.PodPidsLimit > 0 {
+		limit := fmt.Sprint(pod.Config.PodPidsLimit)
+		f.Because = append(f.Because, pod.ConfigEvidence("podPidsLimit", limit, "maximum processes and threads per pod on this node"))
 		f.Figures = append(f.Figures, report.Figure{Name: "limit", Text: limit + " processes and threads per pod (the kubelet's podPidsLimit)"})
 		advice = "Raise podPidsLimit in the kubelet configuration, or start fewer threads. The container runtime may enforce an even lower limit."
 	}
-	f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, advice)}
-	if limit := memsize.Bytes(k.Resources.Limits); logged.Reason == "ChildKilled" && limit > 0 {
-		want := memsize.ResourcesForLimit(k.Resources, memsize.NextLimitOnNode(c, limit))
-		f.Remedies = []check.Remedy{fix.Change(c, k.Name, fmt.Sprintf("Raise limits.memory to %s, or start fewer processes at once. The kernel kills one of them when the limit is reached.", want.Limits.Memory()), want.Requests, want.Limits)}
+	f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, advice)}
+	if limit := memsize.Bytes(container.Resources.Limits); logged.Reason == "ChildKilled" && limit > 0 {
+		want := memsize.ResourcesForLimit(container.Resources, memsize.NextLimitOnNode(pod, limit))
+		f.Remedies = []check.Remedy{fix.Change(pod, container.Name, fmt.Sprintf("Raise limits.memory to %s, or start fewer processes at once. The kernel kills one of them when the limit is reached.", want.Limits.Memory()), want.Requests, want.Limits)}
 	}
 }
 
 // volumeAt names the memory-backed volume that a container mounts at a path.
-func volumeAt(c *facts.Pod, k facts.Container, path string) (string, bool) {
-	for _, v := range exits.MemoryVolumes(c) {
-		if slices.ContainsFunc(k.VolumeMounts, func(m corev1.VolumeMount) bool {
+func volumeAt(pod *facts.Pod, container facts.Container, path string) (string, bool) {
+	for _, v := range exits.MemoryVolumes(pod) {
+		if slices.ContainsFunc(container.VolumeMounts, func(m corev1.VolumeMount) bool {
 			return m.Name == v.Name && strings.TrimSuffix(m.MountPath, "/") == path
 		}) {
 			return v.Name, true

@@ -87,7 +87,7 @@ func TestLogNamesWhatRanOut(t *testing.T) {
 					setting = strings.TrimSpace(setting + " " + s.Argument)
 				}
 			}
-			if reason != c.reason || setting != c.setting || !strings.HasSuffix(patch, c.patch) || c.patch == "" && patch != "" {
+			if reason != c.reason || setting != c.setting || !strings.HasSuffix(patch, c.patch) || (c.patch == "" && patch != "") {
 				t.Errorf("reason %q, patch %s, setting %q; want %+v", reason, patch, setting, c)
 			}
 		})

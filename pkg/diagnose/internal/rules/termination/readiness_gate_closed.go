@@ -15,28 +15,30 @@ import (
 func init() { podRule(readinessGateClosed, report.ReadinessGateClosed) }
 
 // readinessGateClosed reports a pod whose containers are ready, but whose readiness gate is not satisfied.
-func readinessGateClosed(c *facts.Pod) []check.Finding {
+func readinessGateClosed(pod *facts.Pod) []check.Finding {
 	conditions := map[corev1.PodConditionType]corev1.PodCondition{}
-	for _, cond := range c.Object.Status.Conditions {
+	for _, cond := range pod.Object.Status.Conditions {
 		conditions[cond.Type] = cond
 	}
 	ready, reported := conditions[corev1.PodReady]
 	onlyContainersReady := reported && ready.Status != corev1.ConditionTrue && conditions[corev1.ContainersReady].Status == corev1.ConditionTrue
-	if !onlyContainersReady || endedOrDeleted(c) || c.At.Sub(ready.LastTransitionTime.Time) < passing.Probes {
+	if !onlyContainersReady || endedOrDeleted(pod) || pod.At.Sub(ready.LastTransitionTime.Time) < passing.Probes {
 		return nil
 	}
-	for _, gate := range c.Object.Spec.ReadinessGates {
+	for _, gate := range pod.Object.Spec.ReadinessGates {
 		cond, set := conditions[gate.ConditionType]
 		if set && cond.Status == corev1.ConditionTrue {
 			continue
 		}
 		name := string(gate.ConditionType)
-		message, state := "no controller has set this condition", "missing"
+		message := "no controller has set this condition"
+		state := "missing"
 		if set {
-			message, state = strings.Trim(cond.Reason+": "+cond.Message, ": "), string(cond.Status)
+			message = strings.Trim(cond.Reason+": "+cond.Message, ": ")
+			state = string(cond.Status)
 		}
-		f := check.NewFinding(report.ReadinessGateClosed, report.Proven, c.Subject(""), fmt.Sprintf("The pod's containers are ready, but readiness gate %s is not satisfied (%s), so the pod receives no traffic.", check.Truncate(name, 100), state),
-			c.PodField("status.conditions["+name+"]", state, message), c.PodField("status.conditions[Ready]", string(ready.Status), ready.Message))
+		f := check.NewFinding(report.ReadinessGateClosed, report.Proven, pod.Subject(""), fmt.Sprintf("The pod's containers are ready, but readiness gate %s is not satisfied (%s), so the pod receives no traffic.", check.Truncate(name, 100), state),
+			pod.PodField("status.conditions["+name+"]", state, message), pod.PodField("status.conditions[Ready]", string(ready.Status), ready.Message))
 		f.Headline = check.Truncate("the containers are ready, but a readiness gate blocks traffic to the pod", check.LongestHeadline)
 		f.Figures = []report.Figure{{Name: "gate", Text: check.Truncate(name, 100)}, report.FigureMessage.Row(check.Clip(message))}
 		f.Remedies = []check.Remedy{{Summary: "Check the controller that sets this condition."}}

@@ -34,7 +34,8 @@ func newPreventer(n *facts.Node, r removals.Record) preventer {
 	p := preventer{Record: r, owner: logOf(n).WorkloadObject(r.Workload), pool: logOf(n).NodePool(r.Pool)}
 	if w := p.owner; w != nil {
 		pod := &corev1.Pod{ObjectMeta: w.Template.ObjectMeta, Spec: w.Template.Spec}
-		pod.Namespace, pod.OwnerReferences = w.Namespace, []metav1.OwnerReference{{APIVersion: w.APIVersion, Kind: w.Kind, Name: w.Name, Controller: new(true)}}
+		pod.Namespace = w.Namespace
+		pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: w.APIVersion, Kind: w.Kind, Name: w.Name, Controller: new(true)}}
 		p.next = facts.NewPodWithoutCgroups(n, pod)
 	}
 	return p

@@ -50,7 +50,8 @@ func prevention(n *facts.Node, r removals.Record, recurs bool) []check.Remedy {
 	}
 	var out []check.Remedy
 	for _, option := range options {
-		if option.Alternative = true; option.NoChange {
+		option.Alternative = true
+		if option.NoChange {
 			note = check.Sentences(note, option.Summary)
 		} else {
 			out = append(out, option)
@@ -60,7 +61,8 @@ func prevention(n *facts.Node, r removals.Record, recurs bool) []check.Remedy {
 	if ordinary := p.hasReplicas() && !recurs; ordinary || len(out) == 0 {
 		return slices.Insert(out, 0, check.NoChange(check.Sentences("No change is needed if the workload tolerates evictions.", note)))
 	}
-	out[0].Summary, out[0].Alternative = check.Sentences(note, out[0].Summary), false
+	out[0].Summary = check.Sentences(note, out[0].Summary)
+	out[0].Alternative = false
 	return out
 }
 
@@ -86,7 +88,8 @@ func (p preventer) options() (note string, options []check.Remedy) {
 	case trace.Upgraded:
 		note = "An upgrade needs the drain."
 	case trace.Drained:
-		if note = "Nothing prevents a drain."; p.Actor == "" {
+		note = "Nothing prevents a drain."
+		if p.Actor == "" {
 			note += " The API server's audit log shows who cordoned the node."
 		}
 	default:

@@ -78,10 +78,12 @@ var nodePhrases = map[report.Reason]phrase{
 // phraseOf also returns who to name as the actor.
 func phraseOf(r removals.Record) (p phrase, actor string) {
 	ofPod := r.Subject.Kind == "Pod"
-	if p, actor = nodePhrases[r.Cause], actorOf(r); ofPod {
+	p = nodePhrases[r.Cause]
+	actor = actorOf(r)
+	if ofPod {
 		p = podPhrases[r.Cause]
 	}
-	if ownDoing := r.Cause == trace.Rollout || r.Cause == trace.ScaledIn && r.Actor != trace.HPA; ownDoing {
+	if ownDoing := r.Cause == trace.Rollout || (r.Cause == trace.ScaledIn && r.Actor != trace.HPA); ownDoing {
 		actor = ""
 	}
 	switch {
@@ -154,7 +156,8 @@ func byCause(all []removals.Record) (groups [][]removals.Record) {
 	for _, r := range slices.Backward(all) {
 		i := slices.IndexFunc(groups, func(g []removals.Record) bool { return g[0].Actor == r.Actor && g[0].Cause == r.Cause })
 		if i < 0 {
-			i, groups = len(groups), append(groups, nil)
+			i = len(groups)
+			groups = append(groups, nil)
 		}
 		groups[i] = append(groups[i], r)
 	}
@@ -182,7 +185,8 @@ func rows(n *facts.Node, all []removals.Record) (out []report.Figure) {
 	groups := byCause(all)
 	var rest []removals.Record
 	if len(groups) > report.MaxFigures {
-		groups, rest = groups[:report.MaxFigures-1], slices.Concat(groups[report.MaxFigures-1:]...)
+		rest = slices.Concat(groups[report.MaxFigures-1:]...)
+		groups = groups[:report.MaxFigures-1]
 	}
 	slices.SortStableFunc(groups, func(a, b []removals.Record) int { return latest(a).At.Compare(latest(b).At.Time) })
 	for _, g := range groups {
@@ -206,7 +210,8 @@ func representative(group []removals.Record) removals.Record {
 			r.Detail = ""
 		}
 		if other.Confidence.Rank() > r.Confidence.Rank() {
-			r.Confidence, r.Own = other.Confidence, other.Own
+			r.Confidence = other.Confidence
+			r.Own = other.Own
 		}
 	}
 	return r
@@ -219,7 +224,8 @@ func nodesOf(all []removals.Record) string {
 			names = append(names, shortNode(r.Node))
 		}
 	}
-	if names = slices.Compact(slices.Sorted(slices.Values(names))); len(names) > 1 {
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	if len(names) > 1 {
 		return fmt.Sprintf("%s and %d more", shortNode(cmp.Or(latest(all).Node, names[0])), len(names)-1)
 	}
 	return strings.Join(names, "")

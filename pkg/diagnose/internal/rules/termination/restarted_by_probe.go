@@ -18,23 +18,24 @@ func init() { podRule(restartedByProbe, report.RestartedByProbe) }
 
 // restartedByProbe reports a container that exited on SIGTERM, often with code 0 or 143, after its liveness or startup probe failed. One
 // that needed SIGKILL is exit-137-not-oom.
-func restartedByProbe(c *facts.Pod) []check.Finding {
+func restartedByProbe(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
-	for _, k := range c.Containers() {
-		end := k.End()
-		if end == nil || wasKilled(end) || exits.StartFailed(c, k) {
+	for _, container := range pod.Containers() {
+		end := container.End()
+		if end == nil || wasKilled(end) || exits.StartFailed(pod, container) {
 			continue
 		}
-		if _, failed := exits.FindHookFailure(c, k); failed {
+		if _, failed := exits.FindHookFailure(pod, container); failed {
 			continue // crash-loop-backoff reports it
 		}
-		p, ok := exits.FindProbeFailure(c, k, end)
-		inLastRun, inEarlierRun := ok && p.InRun, ok && !p.InRun
-		if !inLastRun && end.ExitCode == exitSIGTERM && !endedOrDeleted(c) {
-			out = append(out, sigtermFinding(c, k, end))
+		p, ok := exits.FindProbeFailure(pod, container, end)
+		inLastRun := ok && p.InRun
+		inEarlierRun := ok && !p.InRun
+		if !inLastRun && end.ExitCode == exitSIGTERM && !endedOrDeleted(pod) {
+			out = append(out, sigtermFinding(pod, container, end))
 		}
-		if inEarlierRun && failsEachRun(c, k, p) && fitsProbeStop(end, p.Probe) {
-			out = append(out, repeatedProbeFinding(c, k, p))
+		if inEarlierRun && failsEachRun(pod, container, p) && fitsProbeStop(end, p.Probe) {
+			out = append(out, repeatedProbeFinding(pod, container, p))
 		}
 		if !inLastRun || crashed(end) {
 			continue
@@ -43,20 +44,20 @@ func restartedByProbe(c *facts.Pod) []check.Finding {
 		if signal, ok := facts.SignalOf(end.ExitCode); ok {
 			code += ", " + signal.Name
 		}
-		f := check.NewFinding(report.RestartedByProbe, report.Proven, c.Subject(k.Name), fmt.Sprintf(
-			"The kubelet stopped container %s because its %s failed. It exited at %s (%s).", k.Name, p.Name(), check.UTC(end.FinishedAt.Time), code))
+		f := check.NewFinding(report.RestartedByProbe, report.Proven, pod.Subject(container.Name), fmt.Sprintf(
+			"The kubelet stopped container %s because its %s failed. It exited at %s (%s).", container.Name, p.Name(), check.UTC(end.FinishedAt.Time), code))
 		if !exits.DuringRun(end, facts.LastSeen(*p.Stopped)) {
 			f.Cap(report.Likely) // repeated events are not all recorded
 		}
 		f.Reason = p.Reason
 		f.Headline = "the " + p.Name() + " failed"
-		if c.Ended() && end.ExitCode == 0 && c.Object.Spec.RestartPolicy == corev1.RestartPolicyOnFailure {
+		if pod.Ended() && end.ExitCode == 0 && pod.Object.Spec.RestartPolicy == corev1.RestartPolicyOnFailure {
 			f.Headline += "; OnFailure does not restart after exit code 0"
 			f.Summary += " restartPolicy OnFailure treats exit code 0 as success, so the container was not restarted."
 		}
-		f.Figures = append(exits.TerminationFigures(c, k, "stopped", ""), p.Figure()...)
-		f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, p.Fix())}
-		f.Because = append(p.Evidence(), c.EndEvidence(k, "the resulting exit"))
+		f.Figures = append(exits.TerminationFigures(pod, container, "stopped", ""), p.Figure()...)
+		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, p.Fix())}
+		f.Because = append(p.Evidence(), pod.EndEvidence(container, "the resulting exit"))
 		out = append(out, f)
 	}
 	return out
@@ -64,15 +65,16 @@ func restartedByProbe(c *facts.Pod) []check.Finding {
 
 // failsEachRun reports whether a probe failed often enough for several stops of a container that is restarted again and again, and
 // its last run was long enough for one more. The kubelet drops events of a pod that has had many.
-func failsEachRun(c *facts.Pod, k facts.Container, p exits.ProbeFailure) bool {
+func failsEachRun(pod *facts.Pod, container facts.Container, p exits.ProbeFailure) bool {
 	if p.Failed == nil || p.Probe == nil {
 		return false
 	}
-	crashLooping := k.Status.RestartCount >= 2 && !k.Running()
-	if !crashLooping || endedOrDeleted(c) {
+	crashLooping := container.Status.RestartCount >= 2 && !container.Running()
+	if !crashLooping || endedOrDeleted(pod) {
 		return false
 	}
-	end, failures := k.End(), cmp.Or(p.Probe.FailureThreshold, 3)
+	end := container.End()
+	failures := cmp.Or(p.Probe.FailureThreshold, 3)
 	least := time.Duration(p.Probe.InitialDelaySeconds+(failures-1)*cmp.Or(p.Probe.PeriodSeconds, 10)) * time.Second
 	return p.Failed.Count >= 2*failures && end.FinishedAt.Sub(end.StartedAt.Time) >= least
 }
@@ -97,14 +99,15 @@ func ranUntilProbeKill(end *corev1.ContainerStateTerminated, probe *corev1.Probe
 	return (end.FinishedAt.Sub(end.StartedAt.Time) - shutdown).Seconds() <= float64(seconds)
 }
 
-func repeatedProbeFinding(c *facts.Pod, k facts.Container, p exits.ProbeFailure) check.Finding {
-	f := check.NewFinding(report.RestartedByProbe, report.Likely, c.Subject(k.Name),
-		fmt.Sprintf("The %s of container %s failed in earlier runs and most likely stopped the last run too. Not every repeated event is recorded.", p.Name(), k.Name),
-		append(p.Evidence(), c.EndEvidence(k, "consistent with an exit on SIGTERM"))...)
-	f.Reason, f.Explains = p.Reason, []report.Code{report.CrashLoopBackOff}
+func repeatedProbeFinding(pod *facts.Pod, container facts.Container, p exits.ProbeFailure) check.Finding {
+	f := check.NewFinding(report.RestartedByProbe, report.Likely, pod.Subject(container.Name),
+		fmt.Sprintf("The %s of container %s failed in earlier runs and most likely stopped the last run too. Not every repeated event is recorded.", p.Name(), container.Name),
+		append(p.Evidence(), pod.EndEvidence(container, "consistent with an exit on SIGTERM"))...)
+	f.Reason = p.Reason
+	f.Explains = []report.Code{report.CrashLoopBackOff}
 	f.Headline = "most likely the " + p.Name() + " failed"
-	f.Figures = append(exits.TerminationFigures(c, k, "stopped", ""), p.Figure()...)
-	f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, p.Fix())}
+	f.Figures = append(exits.TerminationFigures(pod, container, "stopped", ""), p.Figure()...)
+	f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, p.Fix())}
 	return f
 }
 
@@ -113,34 +116,38 @@ const exitSIGTERM = 143
 
 // sigtermFinding reports a container that exited on SIGTERM while its pod kept running, without a probe event. The kubelet stops a single
 // container for a failed probe, or to restart it with another image or other resources.
-func sigtermFinding(c *facts.Pod, k facts.Container, end *corev1.ContainerStateTerminated) check.Finding {
-	f := check.NewFinding(report.RestartedByProbe, report.Likely, c.Subject(k.Name), fmt.Sprintf(
-		"Container %s exited on SIGTERM at %s (exit code 143) while the pod kept running. The event with the reason has expired. This was not an OOM kill.", k.Name, check.UTC(end.FinishedAt.Time)),
-		c.EndEvidence(k, "143 = 128 + 15 is SIGTERM"))
-	f.Figures = exits.TerminationFigures(c, k, "stopped", "")
-	if s, ok := exits.FindKubeletRestart(c, k, end); ok {
-		f.Summary = fmt.Sprintf("Container %s exited on SIGTERM at %s (exit code 143): %s.", k.Name, check.UTC(end.FinishedAt.Time), s.Headline)
-		f.Reason, f.ShortFix = s.Reason, s.ShortFix
-		f.Headline, f.Because, f.Remedies = s.Headline, append(f.Because, s.Event), []check.Remedy{check.NoChange(s.Fix)}
+func sigtermFinding(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) check.Finding {
+	f := check.NewFinding(report.RestartedByProbe, report.Likely, pod.Subject(container.Name), fmt.Sprintf(
+		"Container %s exited on SIGTERM at %s (exit code 143) while the pod kept running. The event with the reason has expired. This was not an OOM kill.", container.Name, check.UTC(end.FinishedAt.Time)),
+		pod.EndEvidence(container, "143 = 128 + 15 is SIGTERM"))
+	f.Figures = exits.TerminationFigures(pod, container, "stopped", "")
+	if s, ok := exits.FindKubeletRestart(pod, container, end); ok {
+		f.Summary = fmt.Sprintf("Container %s exited on SIGTERM at %s (exit code 143): %s.", container.Name, check.UTC(end.FinishedAt.Time), s.Headline)
+		f.Reason = s.Reason
+		f.ShortFix = s.ShortFix
+		f.Headline = s.Headline
+		f.Because = append(f.Because, s.Event)
+		f.Remedies = []check.Remedy{check.NoChange(s.Fix)}
 		return f
 	}
 	f.Headline = "SIGTERM (exit code 143) from an unknown sender"
-	f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, "Check the log for what sent SIGTERM, such as another process in the container. It has no liveness or startup probe that could stop it.")}
+	f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, "Check the log for what sent SIGTERM, such as another process in the container. It has no liveness or startup probe that could stop it.")}
 	for _, p := range []struct {
 		reason report.Reason
 		probe  *corev1.Probe
-	}{{exits.LivenessProbeFailed, k.LivenessProbe}, {exits.StartupProbeFailed, k.StartupProbe}} {
+	}{{exits.LivenessProbeFailed, container.LivenessProbe}, {exits.StartupProbeFailed, container.StartupProbe}} {
 		if p.probe == nil {
 			continue
 		}
 		f.Reason = p.reason
 		name := exits.ProbeKind(p.reason)
 		f.Headline = fmt.Sprintf("most likely the %s probe failed and the kubelet sent SIGTERM", name)
-		f.Because = append(f.Because, c.PodField(fmt.Sprintf("%s.%sProbe.timeoutSeconds", k.Field("spec"), name), fmt.Sprint(max(p.probe.TimeoutSeconds, 1)), "the kubelet stops a single container when its probe fails"))
-		f.Remedies = []check.Remedy{fix.ShowLastLog(c, k.Name, "Check the log for slowness before the stop. After the next restart, the Unhealthy event shows the probe's result for an hour.")}
+		f.Because = append(f.Because, pod.PodField(fmt.Sprintf("%s.%sProbe.timeoutSeconds", container.Field("spec"), name), fmt.Sprint(max(p.probe.TimeoutSeconds, 1)), "the kubelet stops a single container when its probe fails"))
+		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, "Check the log for slowness before the stop. After the next restart, the Unhealthy event shows the probe's result for an hour.")}
 		return f
 	}
-	f.Reason, f.ShortFix = "UnknownSender", "check the log"
+	f.Reason = "UnknownSender"
+	f.ShortFix = "check the log"
 	f.Cap(report.Possible)
 	return f
 }

@@ -19,7 +19,8 @@ func sidecarFamily() bundletest.Family {
 	beside := func(name string, policy corev1.RestartPolicy, ago time.Duration) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
 			bundletest.OnlyAPI(b)
-			now, pod := b.Open().Manifest().CapturedAt, b.Pod()
+			now := b.Open().Manifest().CapturedAt
+			pod := b.Pod()
 			pod.Spec.RestartPolicy = policy
 			pod.Spec.Containers = []corev1.Container{{Name: "work", Image: "example.com/work:1"}, {Name: name, Image: "example.com/" + name + ":1"}}
 			pod.Status.ContainerStatuses = []corev1.ContainerStatus{
@@ -47,7 +48,7 @@ func TestLastSeen(t *testing.T) {
 		b.Events = []corev1.Event{}
 		b.Event(m[0], "app", m[1], b.Pod().CreationTimestamp.Add(time.Minute))
 		found := termination.LastSeen(facts.NewPodWithoutCgroups(facts.NewNode(b.Open(), "", time.Time{}), b.Pod()))
-		if (len(found) > 0) != (m[2] != "") || len(found) > 0 && (found[0].State != "gone" || !strings.Contains(found[0].Headline, m[2])) {
+		if (len(found) > 0) != (m[2] != "") || (len(found) > 0 && (found[0].State != "gone" || !strings.Contains(found[0].Headline, m[2]))) {
 			t.Errorf("%s: %+v", m[1], found)
 		}
 	}

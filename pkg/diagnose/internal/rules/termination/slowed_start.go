@@ -22,22 +22,22 @@ func KilledByProbe(f check.Finding) bool {
 	return f.Code == report.RestartedByProbe || (f.Code == report.Exit137NotOOM && f.Reason == "ProbeFailed")
 }
 
-func slowedStart(c *facts.Pod, findings []check.Finding) []check.Finding {
+func slowedStart(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	for i := range findings {
 		f := &findings[i]
-		at := slices.IndexFunc(c.Containers(), func(k facts.Container) bool { return k.Name == f.Subject.Container })
+		at := slices.IndexFunc(pod.Containers(), func(container facts.Container) bool { return container.Name == f.Subject.Container })
 		aboutProbe := KilledByProbe(*f) || f.Code == report.ProbeFailing
 		if at < 0 || !aboutProbe {
 			continue
 		}
-		if slices.ContainsFunc(findings, func(t check.Finding) bool {
-			return t.Subject == f.Subject && (t.Code == report.CPUQuotaThrottled || t.Code == report.CPUNotThrottled)
+		if slices.ContainsFunc(findings, func(finding check.Finding) bool {
+			return finding.Subject == f.Subject && (finding.Code == report.CPUQuotaThrottled || finding.Code == report.CPUNotThrottled)
 		}) {
 			f.Figures = report.Figures(f.Figures).Without(report.FigureCPU)
 		}
 		shortage := cpuShortage(findings, f.Subject)
-		if !stillStarting(c, c.Containers()[at], f, shortage) && shortage != nil {
-			slowedByCPU(c, c.Containers()[at], f, shortage)
+		if !stillStarting(pod, pod.Containers()[at], f, shortage) && shortage != nil {
+			slowedByCPU(pod, pod.Containers()[at], f, shortage)
 		}
 		if starved := shortage != nil && isStarved(*shortage); !starved && check.Has(findings, report.NodeCPUBusy) && len(f.Remedies) > 0 {
 			f.Remedies[0].Summary += " The node is busy, so a higher requests.cpu may also help."
@@ -73,40 +73,43 @@ func mostlyThrottled(f check.Finding) bool {
 
 // stillStarting rewrites the finding if the probe never passed and the container was CPU-bound meanwhile. An idle one waits for
 // something else, or listens elsewhere, and its log says which.
-func stillStarting(c *facts.Pod, k facts.Container, f *check.Finding, shortage *check.Finding) bool {
+func stillStarting(pod *facts.Pod, container facts.Container, f *check.Finding, shortage *check.Finding) bool {
 	if f.Reason == exits.ReadinessProbeFailed {
 		return false
 	}
-	p, starting := exits.FindNeverPassedProbe(c, k, f.Code == report.ProbeFailing)
+	p, starting := exits.FindNeverPassedProbe(pod, container, f.Code == report.ProbeFailing)
 	if !starting || (p.RespondedTooSlowly() && shortage != nil) {
 		return false // more CPU ends the timeouts, whether or not it has started
 	}
-	busy, ok := cputime.CPUBound(c, k)
+	busy, ok := cputime.CPUBound(pod, container)
 	if !ok && shortage == nil {
 		return false
 	}
 	if !ok {
-		if busy.Text = check.HeadlineOf(*shortage); mostlyThrottled(*shortage) {
+		busy.Text = check.HeadlineOf(*shortage)
+		if mostlyThrottled(*shortage) {
 			busy.Text = "is " + busy.Text
 		}
 	}
-	if limit := k.Resources.Limits.Cpu(); ok && shortage != nil && mostlyThrottled(*shortage) && !limit.IsZero() {
+	if limit := container.Resources.Limits.Cpu(); ok && shortage != nil && mostlyThrottled(*shortage) && !limit.IsZero() {
 		busy.Text += ", at limits.cpu: " + limit.String()
 	}
-	allowed := facts.StartupProbeBudget(&k.Container)
+	allowed := facts.StartupProbeBudget(&container.Container)
 	cause := report.FigureCause.Row(fmt.Sprintf("The probe allows %.0fs for startup, and startup is CPU-bound: the container %s.", allowed.Seconds(), busy.Text))
 	f.Figures = slices.Concat([]report.Figure{cause}, report.Figures(p.Figure()).Without(report.FigureCPU), report.Figures(f.Figures).Without(report.FigureCPU, report.FigureProbe, report.FigureUptime, report.FigureMessage, report.FigureTimeout))
 	f.Because = append(f.Because, busy.Evidence...)
-	first := []check.Remedy{fix.ExtendStartupTime(p, c, k)}
-	f.Key, f.ShortFix = "SlowStart", "allow more time to start"
+	first := []check.Remedy{fix.ExtendStartupTime(p, pod, container)}
+	f.Key = "SlowStart"
+	f.ShortFix = "allow more time to start"
 	switch {
 	case f.Code != report.ProbeFailing:
 		f.Headline = "the " + p.Name() + " restarted it before it finished starting"
 		f.Cap(report.Likely) // a program that spins forever looks the same
-	case k.StartupProbe != nil && k.Status.RestartCount == 0:
-		left := allowed - c.At.Sub(k.Status.State.Running.StartedAt.Time)
+	case container.StartupProbe != nil && container.Status.RestartCount == 0:
+		left := allowed - pod.At.Sub(container.Status.State.Running.StartedAt.Time)
 		if left > allowed/3 {
-			f.Headline, f.ShortFix = "is still starting, within the time that its startup probe allows", "wait for the start"
+			f.Headline = "is still starting, within the time that its startup probe allows"
+			f.ShortFix = "wait for the start"
 			f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Wait: the startup probe allows %s more. To start faster, give the container more CPU.", check.Duration(left))}}
 			return true
 		}
@@ -122,39 +125,40 @@ func stillStarting(c *facts.Pod, k facts.Container, f *check.Finding, shortage *
 }
 
 // slowedByCPU gives a probe that fails while its container is short of CPU the cause and the fix of that shortage.
-func slowedByCPU(c *facts.Pod, k facts.Container, f, shortage *check.Finding) {
-	p, _ := exits.FindNeverPassedProbe(c, k, f.Code == report.ProbeFailing)
+func slowedByCPU(pod *facts.Pod, container facts.Container, f, shortage *check.Finding) {
+	p, _ := exits.FindNeverPassedProbe(pod, container, f.Code == report.ProbeFailing)
 	if !p.MayBeCausedByCPUShortage() {
 		return
 	}
 	first := slices.Clone(shortage.Remedies[:1])
 	if isStarved(*shortage) {
-		if f.Code != report.ProbeFailing || p.RespondedTooSlowly() || readinessTimedOut(c, k, f) {
+		if f.Code != report.ProbeFailing || p.RespondedTooSlowly() || readinessTimedOut(pod, container, f) {
 			starvedProbe(f, shortage)
 		}
 		return
 	}
 	if f.Reason != exits.ReadinessProbeFailed && p.Reason == exits.LivenessProbeFailed && p.IsExpensiveExecProbe() {
-		first = slices.Insert(first, 0, costlyProbe(c, k, f))
+		first = slices.Insert(first, 0, costlyProbe(pod, container, f))
 		shortage.Remedies = slices.Concat(first[:1], shortage.Remedies) // one problem, with one fix
 	}
 	if f.Code == report.ProbeFailing {
-		if p.RespondedTooSlowly() || readinessTimedOut(c, k, f) {
+		if p.RespondedTooSlowly() || readinessTimedOut(pod, container, f) {
 			f.Remedies = append(first, f.Remedies...)
 		}
 		return
 	}
 	f.Headline += " while CPU throttled"
 	f.Figures = slices.Insert(report.Figures(f.Figures).Without(report.FigureCPU, report.FigureUptime), 0, report.FigureCPU.Row(check.HeadlineOf(*shortage)))
-	f.Figures, f.Remedies = report.Figures(f.Figures).Top(report.MaxFigures), append(first, f.Remedies...)
+	f.Figures = report.Figures(f.Figures).Top(report.MaxFigures)
+	f.Remedies = append(first, f.Remedies...)
 }
 
 // readinessTimedOut reports whether a finding is about a readiness probe whose last failure was a timeout.
-func readinessTimedOut(c *facts.Pod, k facts.Container, f *check.Finding) bool {
-	if f.Reason != exits.ReadinessProbeFailed || !k.Running() {
+func readinessTimedOut(pod *facts.Pod, container facts.Container, f *check.Finding) bool {
+	if f.Reason != exits.ReadinessProbeFailed || !container.Running() {
 		return false
 	}
-	events := probeEvents(c, k, f.Reason)
+	events := probeEvents(pod, container, f.Reason)
 	return len(events) > 0 && exits.ProbeFailure{Failed: &events[len(events)-1]}.RespondedTooSlowly()
 }
 
@@ -171,17 +175,19 @@ func starvedProbe(f, shortage *check.Finding) {
 	f.Figures = report.Figures(append(figures, others...)).Top(report.MaxFigures)
 	f.CapCause(check.MinConfidence(report.Likely, cmp.Or(shortage.CauseConfidence, report.Likely))) // the program may also hang
 	f.Because = check.DedupeEvidence(append(f.Because, shortage.Because...))
-	f.ShortFix, f.Remedies = "raise the CPU request", slices.Concat(shortage.Remedies, f.Remedies)
+	f.ShortFix = "raise the CPU request"
+	f.Remedies = slices.Concat(shortage.Remedies, f.Remedies)
 }
 
 // costlyProbe states that the probe's own command counts toward the CPU limit, and returns the fix that needs no more CPU.
-func costlyProbe(c *facts.Pod, k facts.Container, f *check.Finding) check.Remedy {
+func costlyProbe(pod *facts.Pod, container facts.Container, f *check.Finding) check.Remedy {
 	quota := "the CPU limit"
-	if limit := k.Resources.Limits.Cpu(); !limit.IsZero() {
+	if limit := container.Resources.Limits.Cpu(); !limit.IsZero() {
 		quota = "limits.cpu: " + limit.String()
 	}
 	cause := report.FigureCause.Row("The slow exec probe shares " + quota + " with the application.")
-	f.Figures, f.ShortFix = report.Figures(slices.Insert(f.Figures, 0, cause)).Top(report.MaxFigures), "raise timeoutSeconds"
+	f.Figures = report.Figures(slices.Insert(f.Figures, 0, cause)).Top(report.MaxFigures)
+	f.ShortFix = "raise timeoutSeconds"
 	f.CapCause(report.Likely)
-	return fix.RaiseLivenessTimeout(c, k)
+	return fix.RaiseLivenessTimeout(pod, container)
 }

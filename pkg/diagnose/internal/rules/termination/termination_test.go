@@ -15,22 +15,25 @@ func endsFamily() bundletest.Family {
 	// probed is a pod that runs for an hour, with a probe that fails at moments before now.
 	probed := func(name, answer string, ready bool, ago ...time.Duration) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
-			k, now := &b.Pod().Spec.Containers[0], b.Open().Manifest().CapturedAt
+			container := &b.Pod().Spec.Containers[0]
+			now := b.Open().Manifest().CapturedAt
 			probe := &corev1.Probe{TimeoutSeconds: 1}
 			if name == "Readiness" {
-				k.ReadinessProbe = probe
+				container.ReadinessProbe = probe
 			} else {
-				k.LivenessProbe = probe
+				container.LivenessProbe = probe
 			}
-			status := b.Status(k.Name)
-			status.Ready, status.State = ready, corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(now.Add(-time.Hour))}}
+			status := b.Status(container.Name)
+			status.Ready = ready
+			status.State = corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(now.Add(-time.Hour))}}
 			for _, before := range ago {
-				b.Event("Unhealthy", k.Name, name+" probe failed: "+answer, now.Add(-before))
+				b.Event("Unhealthy", container.Name, name+" probe failed: "+answer, now.Add(-before))
 			}
 		}
 	}
 
-	probe, crash := "restarted-by-probe@app proven", "crashed-by-signal@app proven"
+	probe := "restarted-by-probe@app proven"
+	crash := "crashed-by-signal@app proven"
 	failing := func(answer string, before time.Duration) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
 			bundletest.WithProbe("liveness", before)(b)
@@ -70,10 +73,13 @@ func endsFamily() bundletest.Family {
 			b.Pod().Status.Conditions = append(b.Pod().Status.Conditions, corev1.PodCondition{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue, Reason: "DeletionByTaintManager"})
 		}), Want: []string{"pod-disrupted@ proven"}, Reason: "DeletionByTaintManager", Has: details{Commands: []string{"kubectl noderes explain node smt2"}}},
 		{Name: "a node that was shut down", On: sigkillPod, Edit: bundletest.InOrder(exit(143), func(b *bundletest.Bundle) {
-			b.Pod().Status.Phase, b.Pod().Status.Reason, b.Pod().Status.Message = corev1.PodFailed, "Terminated", "Pod was terminated in response to imminent node shutdown."
+			b.Pod().Status.Phase = corev1.PodFailed
+			b.Pod().Status.Reason = "Terminated"
+			b.Pod().Status.Message = "Pod was terminated in response to imminent node shutdown."
 		}), Want: []string{"pod-disrupted@ proven"}, Reason: "Terminated", Edits: []string{"Pod shop/sigkill-2 create"}, Wording: bundletest.InSummary},
 		{Name: "a deadline of its own", On: sigkillPod, Edit: bundletest.InOrder(exit(143), func(b *bundletest.Bundle) {
-			b.Pod().Status.Phase, b.Pod().Status.Reason = corev1.PodFailed, "DeadlineExceeded"
+			b.Pod().Status.Phase = corev1.PodFailed
+			b.Pod().Status.Reason = "DeadlineExceeded"
 		}), Want: []string{"pod-disrupted@ proven"}, Reason: "DeadlineExceeded", Has: details{Values: []string{"activeDeadlineSeconds"}}},
 		{Name: "a full /dev/shm by its last words", On: sigkillPod, Edit: bundletest.InOrder(exit(1), func(b *bundletest.Bundle) {
 			b.End("app").Message = "Traceback\nRuntimeError: DataLoader worker (pid 11) is killed by signal: Bus error.\n"
@@ -101,7 +107,8 @@ func endsFamily() bundletest.Family {
 }
 
 func backOffFamily() bundletest.Family {
-	proven, likely := "crash-loop-backoff@app proven", "crash-loop-backoff@app likely"
+	proven := "crash-loop-backoff@app proven"
+	likely := "crash-loop-backoff@app likely"
 	message := func(text string) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) { b.Status("app").State.Waiting.Message = text }
 	}
@@ -113,7 +120,8 @@ func backOffFamily() bundletest.Family {
 	ended := func(restarts int32, code int32) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
 			end := *b.End("app")
-			end.ExitCode, end.Reason = code, "Error"
+			end.ExitCode = code
+			end.Reason = "Error"
 			b.Status("app").State = corev1.ContainerState{Terminated: &end}
 			b.Status("app").RestartCount = restarts
 		}
@@ -139,7 +147,8 @@ func backOffFamily() bundletest.Family {
 		{Name: "an init container", On: initPod, Want: []string{"crash-loop-backoff@migrate proven"},
 			Has: details{Evidence: []string{"status.initContainerStatuses[migrate].state.waiting"}}, Wording: bundletest.InSummary},
 		{Name: "an init container that had done its work", On: initPod, Edit: func(b *bundletest.Bundle) {
-			b.End("migrate").Reason, b.End("migrate").ExitCode = "Error", 1
+			b.End("migrate").Reason = "Error"
+			b.End("migrate").ExitCode = 1
 			b.Status("app").State = corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(b.End("migrate").StartedAt.Add(-time.Hour))}}
 		}, Want: []string{"crash-loop-backoff@migrate proven"}, Reason: "InitContainerRerun", Edits: []string{"Pod shop/oom-init-2 create"}},
 		{Name: "a start that failed", On: tmpfsPod, Want: []string{proven}, Has: details{Values: []string{"StartError 128"}}},
@@ -152,7 +161,8 @@ func backOffFamily() bundletest.Family {
 			b.Status("app").State.Terminated.Message = "starting\ndial tcp 192.0.2.7:5432: connect: connection refused\n"
 		}), Want: []string{likely}, Reason: "DependencyUnreachable", Has: details{Values: []string{"192.0.2.7:5432"}}, Wording: bundletest.InFigures},
 		{Name: "ended at once as another user", On: bundletest.OOMPod, Edit: bundletest.InOrder(ended(3, 1), func(b *bundletest.Bundle) {
-			t, user := b.Status("app").State.Terminated, int64(1000)
+			t := b.Status("app").State.Terminated
+			user := int64(1000)
 			t.StartedAt = t.FinishedAt
 			b.Pod().Spec.SecurityContext = &corev1.PodSecurityContext{RunAsUser: &user}
 		}), Want: []string{likely}, Reason: "Exited", Has: details{Values: []string{"1000"}}},
@@ -194,7 +204,8 @@ func keepsEndingFamily() bundletest.Family {
 			end.Message = message
 			end.FinishedAt = metav1.NewTime(bundletest.Captured.Add(-before))
 			end.StartedAt = metav1.NewTime(end.FinishedAt.Add(-time.Hour))
-			s.LastTerminationState, s.RestartCount = corev1.ContainerState{Terminated: end}, restarts
+			s.LastTerminationState = corev1.ContainerState{Terminated: end}
+			s.RestartCount = restarts
 			s.State = corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: end.FinishedAt}}
 		})
 	}
@@ -217,9 +228,12 @@ func keepsEndingFamily() bundletest.Family {
 // over is a pod that is not started again.
 func over(phase corev1.PodPhase) func(*bundletest.Bundle) {
 	return func(b *bundletest.Bundle) {
-		b.Pod().Status.Phase, b.Pod().Spec.RestartPolicy = phase, corev1.RestartPolicyNever
+		b.Pod().Status.Phase = phase
+		b.Pod().Spec.RestartPolicy = corev1.RestartPolicyNever
 		end := *b.End("app")
-		b.Status("app").State, b.Status("app").LastTerminationState, b.Status("app").RestartCount = corev1.ContainerState{Terminated: &end}, corev1.ContainerState{}, 0
+		b.Status("app").State = corev1.ContainerState{Terminated: &end}
+		b.Status("app").LastTerminationState = corev1.ContainerState{}
+		b.Status("app").RestartCount = 0
 	}
 }
 

@@ -46,8 +46,8 @@ func lastLine(message string) string {
 const atProbe = -1
 
 // imageHint returns the usual cause of that exit code for a well-known image, or "".
-func imageHint(k facts.Container, code int32) string {
-	name, _, _ := strings.Cut(k.Image[strings.LastIndexByte(k.Image, '/')+1:], ":")
+func imageHint(container facts.Container, code int32) string {
+	name, _, _ := strings.Cut(container.Image[strings.LastIndexByte(container.Image, '/')+1:], ":")
 	event := fmt.Sprint(code)
 	if code == atProbe {
 		event = "probe"
@@ -60,9 +60,9 @@ func imageHint(k facts.Container, code int32) string {
 var architectureInImageName = regexp.MustCompile(`(?:^|[-_/:.])(amd64|x86[-_]64|arm64v8|arm64|aarch64|arm32v[67]|armv7|armhf)(?:[-_/:.]|$)`)
 
 // otherArchitecture returns the architecture in the image's name if the node cannot run it, or "".
-func otherArchitecture(c *facts.Pod, k facts.Container) string {
-	m := architectureInImageName.FindStringSubmatch(k.Image)
-	if m == nil || c.Node.Object == nil || c.Node.Object.Status.NodeInfo.Architecture == "" {
+func otherArchitecture(pod *facts.Pod, container facts.Container) string {
+	m := architectureInImageName.FindStringSubmatch(container.Image)
+	if m == nil || pod.Node.Object == nil || pod.Node.Object.Status.NodeInfo.Architecture == "" {
 		return ""
 	}
 	arch := "arm"
@@ -72,7 +72,7 @@ func otherArchitecture(c *facts.Pod, k facts.Container) string {
 	case strings.Contains(m[1], "64"):
 		arch = "arm64"
 	}
-	node := c.Node.Object.Status.NodeInfo.Architecture
+	node := pod.Node.Object.Status.NodeInfo.Architecture
 	if arch == node || (arch == "arm" && node == "arm64") { // arm64 usually runs 32-bit programs too
 		return ""
 	}
@@ -81,30 +81,34 @@ func otherArchitecture(c *facts.Pod, k facts.Container) string {
 
 // exitAdvice returns the fix for a program that exited by itself. If its termination message or its image
 // names the cause, that becomes the finding's reason and headline.
-func exitAdvice(c *facts.Pod, f *check.Finding, k facts.Container, end *corev1.ContainerStateTerminated, otherwise string) string {
-	cause, known := diagnosis.Recognize(c.Node, end.Message, programErrors)
-	if arch := otherArchitecture(c, k); !known && arch != "" {
-		known, cause = true, diagnosis.Cause{Reason: "ExecFormatError", ShortFix: "build for the node's CPU",
-			Headline: fmt.Sprintf("the image is built for %s, but the node is %s", arch, c.Node.Object.Status.NodeInfo.Architecture),
+func exitAdvice(pod *facts.Pod, f *check.Finding, container facts.Container, end *corev1.ContainerStateTerminated, otherwise string) string {
+	cause, known := diagnosis.Recognize(pod.Node, end.Message, programErrors)
+	if arch := otherArchitecture(pod, container); !known && arch != "" {
+		known = true
+		cause = diagnosis.Cause{Reason: "ExecFormatError", ShortFix: "build for the node's CPU",
+			Headline: fmt.Sprintf("the image is built for %s, but the node is %s", arch, pod.Node.Object.Status.NodeInfo.Architecture),
 			Remedy:   check.Remedy{Summary: "Use an image built for the node's architecture, or select matching nodes with kubernetes.io/arch."}}
 	}
 	if known {
-		f.Reason, f.Key, f.ShortFix, f.Headline = cause.Reason, "", cause.ShortFix, fmt.Sprintf("%s (exit code %d)", cause.Headline, end.ExitCode)
+		f.Reason = cause.Reason
+		f.Key = ""
+		f.ShortFix = cause.ShortFix
+		f.Headline = fmt.Sprintf("%s (exit code %d)", cause.Headline, end.ExitCode)
 		f.Cap(report.Likely)
 		return cause.Remedy.Summary
 	}
-	if hint := imageHint(k, end.ExitCode); hint != "" {
+	if hint := imageHint(container, end.ExitCode); hint != "" {
 		return "Check the log for the cause of the exit. " + hint
 	}
 	const immediately = 2 * time.Second
 	if end.StartedAt.IsZero() || end.FinishedAt.Sub(end.StartedAt.Time) > immediately {
 		return otherwise
 	}
-	if user := runsAs(c, k); user != "" {
+	if user := runsAs(pod, container); user != "" {
 		return fmt.Sprintf("Check the log for why the process exited immediately. \"permission denied\" means that it cannot access its files as %s.", user)
 	}
-	if c.Node.Object != nil {
-		if arch := c.Node.Object.Status.NodeInfo.Architecture; arch != "" && arch != "amd64" {
+	if pod.Node.Object != nil {
+		if arch := pod.Node.Object.Status.NodeInfo.Architecture; arch != "" && arch != "amd64" {
 			return fmt.Sprintf("Check the log for why the process exited immediately. \"exec format error\" means that the image is not built for %s.", check.Truncate(arch, 20))
 		}
 	}

@@ -29,8 +29,8 @@ func TestOtherArchitecture(t *testing.T) {
 		{"gcr.io/kuar-demo/kuard-amd64:blue", "amd64", ""}, {"example.com/charm/web:1", "amd64", ""},
 	} {
 		node := &corev1.Node{Status: corev1.NodeStatus{NodeInfo: corev1.NodeSystemInfo{Architecture: m[1]}}}
-		c := &facts.Pod{Node: &facts.Node{Object: node}}
-		if got := otherArchitecture(c, facts.Container{Container: corev1.Container{Image: m[0]}}); got != m[2] {
+		pod := &facts.Pod{Node: &facts.Node{Object: node}}
+		if got := otherArchitecture(pod, facts.Container{Container: corev1.Container{Image: m[0]}}); got != m[2] {
 			t.Errorf("%s on %s: %q", m[0], m[1], got)
 		}
 	}
@@ -48,7 +48,7 @@ func TestUsualFaults(t *testing.T) {
 		{"grafana/grafana:11", atProbe, ""},
 		{"example.com/web:1", 1, ""},
 	} {
-		if got := imageHint(facts.Container{Container: corev1.Container{Image: m.image}}, m.code); !strings.Contains(got, m.says) || m.says == "" && got != "" {
+		if got := imageHint(facts.Container{Container: corev1.Container{Image: m.image}}, m.code); !strings.Contains(got, m.says) || (m.says == "" && got != "") {
 			t.Errorf("%s: %q", m.image, got)
 		}
 	}

@@ -23,61 +23,62 @@ import (
 func init() { podRule(workloadEvicted, report.WorkloadEvicted) }
 
 // workloadEvicted reports what removed earlier pods of the workload, as far as events show.
-func workloadEvicted(c *facts.Pod) []check.Finding {
-	if !hasEarlierPods(c) {
+func workloadEvicted(pod *facts.Pod) []check.Finding {
+	if !hasEarlierPods(pod) {
 		return nil
 	}
-	log := logOf(c.Node)
-	all := earlierPods(c, log.PodRemovalsOfWorkload(log.WorkloadOf(c.Object)))
-	from, when := c.At.Add(-removals.EventTTL), "in the last hour"
+	log := logOf(pod.Node)
+	all := earlierPods(pod, log.PodRemovalsOfWorkload(log.WorkloadOf(pod.Object)))
+	from := pod.At.Add(-removals.EventTTL)
+	when := "in the last hour"
 	if len(all) > 0 && all[0].At.Time.Before(from) { // this API server keeps events for longer
-		when = "since " + c.Clocks([]time.Time{all[0].At.Time})
+		when = "since " + pod.Clocks([]time.Time{all[0].At.Time})
 	}
-	return removedPods(c, all, from, c.At, when)
+	return removedPods(pod, all, from, pod.At, when)
 }
 
 // WithHistory replaces the finding of [workloadEvicted] by one for the time range of a history.
-func WithHistory(c *facts.Pod, findings []check.Finding, h *removals.History) []check.Finding {
-	if h == nil || !hasEarlierPods(c) {
+func WithHistory(pod *facts.Pod, findings []check.Finding, h *removals.History) []check.Finding {
+	if h == nil || !hasEarlierPods(pod) {
 		return findings
 	}
-	w := logOf(c.Node).WorkloadOf(c.Object)
-	when := "since " + c.Clocks([]time.Time{h.From})
-	if c.At.Sub(h.Until) > removals.EventTTL {
-		when = "until " + c.Clocks([]time.Time{h.Until})
+	subject := logOf(pod.Node).WorkloadOf(pod.Object)
+	when := "since " + pod.Clocks([]time.Time{h.From})
+	if pod.At.Sub(h.Until) > removals.EventTTL {
+		when = "until " + pod.Clocks([]time.Time{h.Until})
 	}
-	found := removedPods(c, earlierPods(c, h.Select(func(r removals.Record) bool { return r.Workload == w })), h.From, h.Until, when)
+	found := removedPods(pod, earlierPods(pod, h.Select(func(r removals.Record) bool { return r.Workload == subject })), h.From, h.Until, when)
 	if len(found) == 0 {
 		return findings
 	}
 	return append(slices.DeleteFunc(findings, func(f check.Finding) bool { return f.OfWorkload }), found...)
 }
 
-func hasEarlierPods(c *facts.Pod) bool {
-	return !c.WithoutEvents && c.Object.DeletionTimestamp == nil && metav1.GetControllerOfNoCopy(c.Object) != nil
+func hasEarlierPods(pod *facts.Pod) bool {
+	return !pod.WithoutEvents && pod.Object.DeletionTimestamp == nil && metav1.GetControllerOfNoCopy(pod.Object) != nil
 }
 
 // earlierPods leaves out the pod itself, and the removals that are the normal life of its kind of workload.
-func earlierPods(c *facts.Pod, all []removals.Record) []removals.Record {
+func earlierPods(pod *facts.Pod, all []removals.Record) []removals.Record {
 	return slices.DeleteFunc(slices.Clone(all), func(r removals.Record) bool {
-		itself := r.Subject.Name == c.Object.Name && (r.UID == c.Object.UID || r.UID == "" && !r.At.Before(&c.Object.CreationTimestamp))
+		itself := r.Subject.Name == pod.Object.Name && (r.UID == pod.Object.UID || (r.UID == "" && !r.At.Before(&pod.Object.CreationTimestamp)))
 		switch r.Controller.Kind {
 		case workload.DaemonSet.Kind: // its pods go with their nodes
 			return itself || !slices.Contains([]report.Reason{trace.Preempted, trace.NodePressure, trace.Resized, trace.DeletedByOwner}, r.Cause)
 		case workload.Job.Kind: // its pods end, and are deleted later
-			return itself || r.Own == nil && !r.DeletedByController()
+			return itself || (r.Own == nil && !r.DeletedByController())
 		}
 		return itself || r.Unconfirmed
 	})
 }
 
-func removedPods(c *facts.Pod, all []removals.Record, from, until time.Time, when string) []check.Finding {
+func removedPods(pod *facts.Pod, all []removals.Record, from, until time.Time, when string) []check.Finding {
 	if len(all) == 0 {
 		return nil
 	}
 	// What the workload's own controller does is no disruption. History cannot tell its scale-in from any other deletion.
 	disruptions := slices.DeleteFunc(slices.Clone(all), func(r removals.Record) bool {
-		return r.DeletedByController() || r.FromHistory && r.Actor == "" && r.Cause == trace.Unknown
+		return r.DeletedByController() || (r.FromHistory && r.Actor == "" && r.Cause == trace.Unknown)
 	})
 	groups := byCause(disruptions)
 	if len(groups) == 0 {
@@ -88,11 +89,15 @@ func removedPods(c *facts.Pod, all []removals.Record, from, until time.Time, whe
 	if by := remover(main); by != "" && len(groups[0]) == len(all) {
 		headline = fmt.Sprintf("%s removed %d of its pods %s", by, len(all), when)
 	}
-	f := removalFinding(report.WorkloadEvicted, c.Subject(""), main, fmt.Sprintf("%s %s: %s. At %s, pod %s was %s.",
+	f := removalFinding(report.WorkloadEvicted, pod.Subject(""), main, fmt.Sprintf("%s %s: %s. At %s, pod %s was %s.",
 		main.Workload.Kind, main.Workload.Name, headline, check.UTC(main.At.Time), main.Subject.Name, summaryOf(main)))
-	f.Reason, f.Key, f.Headline, f.Harm = main.Cause, main.Workload.Name, check.Headline(headline), float64(len(all))
-	recurs := keepsBeingEvicted(c, main.Workload, disruptions)
-	f.Figures, f.Remedies = rows(c.Node, all), prevention(c.Node, main, recurs)
+	f.Reason = main.Cause
+	f.Key = main.Workload.Name
+	f.Headline = check.Headline(headline)
+	f.Harm = float64(len(all))
+	recurs := keepsBeingEvicted(pod, main.Workload, disruptions)
+	f.Figures = rows(pod.Node, all)
+	f.Remedies = prevention(pod.Node, main, recurs)
 	if i := slices.IndexFunc(all, func(r removals.Record) bool { return r.Unread != "" }); i >= 0 {
 		f.Figures = append(f.Figures[max(0, len(f.Figures)+1-report.MaxFigures):], missingFigure(all[i])...)
 	}
@@ -106,10 +111,10 @@ func removedPods(c *facts.Pod, all []removals.Record, from, until time.Time, whe
 	}
 	if !recurs {
 		f.Severity = report.Info
-	} else if c.Node.Object != nil && main.Actor == trace.Karpenter && c.Node.Object.Labels[karpenter.NodePoolLabel] != "" {
+	} else if pod.Node.Object != nil && main.Actor == trace.Karpenter && pod.Node.Object.Labels[karpenter.NodePoolLabel] != "" {
 		f.Remedies[0].Alternative = !f.Remedies[0].NoChange
 		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Find out why the NodePool replaces its nodes, and how to slow that down.", Short: "explain the NodePool",
-			Steps: change.Plugin("explain", "nodepool", c.Node.Object.Labels[karpenter.NodePoolLabel])})
+			Steps: change.Plugin("explain", "nodepool", pod.Node.Object.Labels[karpenter.NodePoolLabel])})
 	}
 	return []check.Finding{f}
 }
@@ -146,16 +151,16 @@ func removalFinding(code report.Code, subject report.Subject, r removals.Record,
 }
 
 // keepsBeingEvicted reports whether evictions have hit each replica twice, and outlast a rollout of nodes, which hits each once.
-func keepsBeingEvicted(c *facts.Pod, of report.Subject, all []removals.Record) bool {
+func keepsBeingEvicted(pod *facts.Pod, of report.Subject, all []removals.Record) bool {
 	// Before an HPA's last change, the workload had another number of replicas.
-	hpa := facts.HPAOf(c.Snap, objectref.Object{Kind: of.Kind, Namespace: of.Namespace, Name: of.Name})
+	hpa := facts.HPAOf(pod.Snap, objectref.Object{Kind: of.Kind, Namespace: of.Namespace, Name: of.Name})
 	all = slices.DeleteFunc(slices.Clone(all), func(r removals.Record) bool {
 		rescaled := hpa != nil && hpa.Status.LastScaleTime != nil && hpa.Status.LastScaleTime.After(r.At.Time)
 		// A controller's events are rate limited, so a pod without an event of its own may have gone in a rollout before its node did.
 		inferred := r.Own == nil && r.Confidence != report.Proven
-		return rescaled || inferred || r.FromHistory || r.Actor == "" && r.Cause == trace.Unknown
+		return rescaled || inferred || r.FromHistory || (r.Actor == "" && r.Cause == trace.Unknown)
 	})
-	replicas, known := c.Replicas()
+	replicas, known := pod.Replicas()
 	if !known || len(all) < max(turnover.MinLoops, 2*replicas) {
 		return false
 	}

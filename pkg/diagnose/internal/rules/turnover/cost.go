@@ -10,13 +10,13 @@ import (
 )
 
 // checked validates a brake and simulates its cost. idle is the mean number of nodes that it keeps between a removal and the next launch.
-func (p churning) checked(r check.Remedy, idle float64) []check.Remedy {
-	r = scaledown.RedirectToSource(p.cluster, r)
-	after, err := p.cluster.After(r.Steps.Edits())
+func (c churning) checked(r check.Remedy, idle float64) []check.Remedy {
+	r = scaledown.RedirectToSource(c.cluster, r)
+	after, err := c.cluster.After(r.Steps.Edits())
 	if err == nil {
 		var violations []karpenter.Violation
-		violations, err = karpenter.DisruptionViolations(after.Karpenter.Pools[p.NodePool].Raw, p.cluster.Release.Rules)
-		if before, _ := karpenter.DisruptionViolations(p.object.Raw, p.cluster.Release.Rules); len(violations) > len(before) {
+		violations, err = karpenter.DisruptionViolations(after.Karpenter.Pools[c.NodePool].Raw, c.cluster.Release.Rules)
+		if before, _ := karpenter.DisruptionViolations(c.object.Raw, c.cluster.Release.Rules); len(violations) > len(before) {
 			r.Check = &report.Check{Outcome: report.Fails, Reason: "InvalidNodePool", Detail: "The API server would reject the changed NodePool."}
 			return []check.Remedy{r}
 		}
@@ -25,14 +25,15 @@ func (p churning) checked(r check.Remedy, idle float64) []check.Remedy {
 		r.Check = &report.Check{Outcome: report.NotChecked, Reason: "EditDoesNotApply", Detail: "The change does not apply to the collected objects: " + check.Clip(err.Error()) + "."}
 		return []check.Remedy{r}
 	}
-	r.Check = p.cost(after, idle)
+	r.Check = c.cost(after, idle)
 	return []check.Remedy{r}
 }
 
 // cost is the larger of two estimates, which overlap: the nodes that Karpenter no longer removes from the cluster as it is now, and
 // the idle ones at the recent rate.
-func (p churning) cost(after *scaledown.Cluster, idle float64) *report.Check {
-	was, is := p.cluster.Settlement(), after.Settlement()
+func (c churning) cost(after *scaledown.Cluster, idle float64) *report.Check {
+	was := c.cluster.Settlement()
+	is := after.Settlement()
 	if !was.Complete() || !is.Complete() {
 		why := "The cluster is too large to simulate the cost."
 		if !was.Bounded && !is.Bounded {
@@ -44,14 +45,16 @@ func (p churning) cost(after *scaledown.Cluster, idle float64) *report.Check {
 	priced := true
 	for i, pool := range was.Pools {
 		then := is.Pools[i].Settled
-		nodes, cost = nodes+float64(then.Nodes-pool.Settled.Nodes), cost+then.Cost-pool.Settled.Cost
+		nodes = nodes + float64(then.Nodes-pool.Settled.Nodes)
+		cost = cost + then.Cost - pool.Settled.Cost
 		priced = priced && then.Unpriced == pool.Settled.Unpriced
-		if pool.Name == p.NodePool {
+		if pool.Name == c.NodePool {
 			priced = priced && pool.Now.Unpriced == 0 && pool.Now.Nodes > 0
 			price = pool.Now.Cost / float64(max(pool.Now.Nodes, 1))
 		}
 	}
-	nodes, cost = max(nodes, idle), max(cost, idle*price, 0)
+	nodes = max(nodes, idle)
+	cost = max(cost, idle*price, 0)
 	out := &report.Check{Outcome: report.Clears}
 	if priced {
 		out.HourlyCost = new(scaledown.Rounded(cost))

@@ -10,12 +10,13 @@ import (
 )
 
 // explainEmptier sets the key, the cause and the fix of a loop in which something else empties the nodes.
-func (p churning) explainEmptier(f *check.Finding) (cause string) {
-	e := p.Emptier
-	name, _ := p.timer()
+func (c churning) explainEmptier(f *check.Finding) (cause string) {
+	e := c.Emptier
+	name, _ := c.timer()
 	nodes := fmt.Sprintf("%d of the %d nodes", e.Nodes, e.Of)
 	noTimer := " A longer " + name + " would only keep the emptied nodes."
-	f.Key, f.Because = string(e.Cause), slices.Concat(e.Because, f.Because)
+	f.Key = string(e.Cause)
+	f.Because = slices.Concat(e.Because, f.Because)
 	f.CapCause(report.Likely)
 	switch e.Cause {
 	case trace.Rebalanced:

@@ -16,11 +16,11 @@ var hastening = []report.Code{
 }
 
 // withhold replaces the fixes that add evictions.
-func (p churning) withhold(findings []check.Finding) []check.Finding {
+func (c churning) withhold(findings []check.Finding) []check.Finding {
 	findings = slices.Clone(findings)
 	changes := func(r check.Remedy) bool { return len(r.Steps) > 0 && r.Steps.Effect() != change.Reads }
 	for i, f := range findings {
-		if !p.addsEvictions(f) {
+		if !c.addsEvictions(f) {
 			continue
 		}
 		findings[i].ShortFix = "lower turnover first"
@@ -31,12 +31,12 @@ func (p churning) withhold(findings []check.Finding) []check.Finding {
 	return findings
 }
 
-func (p churning) addsEvictions(f check.Finding) bool {
+func (c churning) addsEvictions(f check.Finding) bool {
 	if f.Code.Has(report.Budgeted) && f.Key == string(karpenter.Empty) {
 		return false
 	}
 	// A drain that has begun must be able to finish.
-	if n := p.cluster.NodeNamed(f.Subject.Name); n != nil && f.Subject.Kind == "Node" && f.Code.Has(report.BlocksEviction) {
+	if n := c.cluster.NodeNamed(f.Subject.Name); n != nil && f.Subject.Kind == "Node" && f.Code.Has(report.BlocksEviction) {
 		if cordoned := n.State.Node != nil && n.State.Node.Spec.Unschedulable; cordoned || n.State.MarkedForDeletion() {
 			return false
 		}

@@ -14,8 +14,8 @@ func families() []bundletest.Family { return []bundletest.Family{unitsFamily()} 
 
 func findings(b *bundletest.Bundle, _ bool) []report.Finding {
 	b.T.Helper()
-	e := facts.NewNode(b.Open(), b.Pod().Spec.NodeName, time.Time{})
-	found := check.Apply(PodRules, facts.NewPod(e, b.Pod()))
+	node := facts.NewNode(b.Open(), b.Pod().Spec.NodeName, time.Time{})
+	found := check.Apply(PodRules, facts.NewPod(node, b.Pod()))
 	check.Order(found)
 	out := check.Output(found)
 	bundletest.Answered(b.T, out)

@@ -16,7 +16,8 @@ func asks(name corev1.ResourceName, request, limit string) func(*bundletest.Bund
 	return func(b *bundletest.Bundle) {
 		r := &b.Container("app").Resources
 		for list, text := range map[*corev1.ResourceList]string{&r.Requests: request, &r.Limits: limit} {
-			if delete(*list, name); text != "" {
+			delete(*list, name)
+			if text != "" {
 				(*list)[name] = resource.MustParse(text)
 			}
 		}
@@ -25,15 +26,19 @@ func asks(name corev1.ResourceName, request, limit string) func(*bundletest.Bund
 
 // beside adds a container with a memory limit of its own.
 func beside(b *bundletest.Bundle, name, limit string) {
-	k := *b.Container("app").DeepCopy()
-	k.Name = name
-	k.Resources = corev1.ResourceRequirements{Limits: corev1.ResourceList{corev1.ResourceMemory: resource.MustParse(limit)}}
-	b.Pod().Spec.Containers = append(b.Pod().Spec.Containers, k)
+	container := *b.Container("app").DeepCopy()
+	container.Name = name
+	container.Resources = corev1.ResourceRequirements{Limits: corev1.ResourceList{corev1.ResourceMemory: resource.MustParse(limit)}}
+	b.Pod().Spec.Containers = append(b.Pod().Spec.Containers, container)
 }
 
 func unitsFamily() bundletest.Family {
-	const memory, cpu = corev1.ResourceMemory, corev1.ResourceCPU
-	likely, possible := []string{"unit-mistake@app likely"}, []string{"unit-mistake@app possible"}
+	const (
+		memory = corev1.ResourceMemory
+		cpu    = corev1.ResourceCPU
+	)
+	likely := []string{"unit-mistake@app likely"}
+	possible := []string{"unit-mistake@app possible"}
 	with := func(edits ...func(*bundletest.Bundle)) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
 			for _, e := range edits {

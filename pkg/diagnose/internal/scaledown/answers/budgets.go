@@ -77,7 +77,8 @@ func (c *Cluster) redirectFixesToFile(findings []check.Finding, pool string) []c
 				last.Edits[0] = resolved // for -o patch
 			}
 			if remedy.Budgets != nil {
-				last.Instruction, last.YAML = "Set spec.disruption.budgets in the manifest to:", report.BudgetsYAML(remedy.Budgets)
+				last.Instruction = "Set spec.disruption.budgets in the manifest to:"
+				last.YAML = report.BudgetsYAML(remedy.Budgets)
 			} else {
 				remedy.Summary += " Make this change in the file."
 				last.InSource = len(last.Edits[0].AsMerge) > 0 // its snippet has the fields that a list of budgets cannot show
@@ -94,9 +95,11 @@ func (c *Cluster) redirectFixesToFile(findings []check.Finding, pool string) []c
 func timeZoneOf(zone *time.Location, pool scaledown.PoolFindings) *report.Zone {
 	var from, to time.Time
 	if n := len(pool.Timeline); n > 0 {
-		from, to = pool.Timeline[0].From.Time, pool.Timeline[n-1].To.Time
+		from = pool.Timeline[0].From.Time
+		to = pool.Timeline[n-1].To.Time
 	} else if n := len(pool.Calendar); n > 0 {
-		from, to = pool.Calendar[0].From.Time, pool.Calendar[n-1].To.Time
+		from = pool.Calendar[0].From.Time
+		to = pool.Calendar[n-1].To.Time
 	}
 	if zone == nil || to.IsZero() {
 		return nil

@@ -67,7 +67,8 @@ func (c *Cluster) withEdits(edits []change.Edit) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.checked[key], c.variants = true, append(c.variants, variant{key, NewCluster(edited)})
+	c.checked[key] = true
+	c.variants = append(c.variants, variant{key, NewCluster(edited)})
 	return c.variants[len(c.variants)-1].Cluster, nil
 }
 
@@ -106,15 +107,16 @@ func (c *Cluster) checkFix(about report.Subject, f *check.Finding, shown bool, g
 	f.Remedies = slices.Clone(f.Remedies) // findings can share them
 	for i := range f.Remedies {
 		remedy := &f.Remedies[i]
-		switch {
-		case !scaledown.CanSimulate(*f, *remedy), remedy.Check != nil:
-		case !shown:
-			remedy.Check = &report.Check{Outcome: report.NotChecked, Reason: "NotShown", Detail: "Only the first fix of the answer and of each warning is checked."}
-		case ofOtherNode && len(c.Pods)+len(c.Nodes) > variantObjects/2:
-			remedy.Check = &report.Check{Outcome: report.NotChecked, Reason: scaledown.ReasonTooManyFixes,
-				Detail: "In a cluster of this size, a pool's report does not check the fixes of single nodes. To check this one, run: " + change.ExplainNode(about.Name).String()}
-		default:
-			remedy.Check = c.simulateFix(about, *f, remedy.Steps.Edits(), goal)
+		if scaledown.CanSimulate(*f, *remedy) && remedy.Check == nil {
+			switch {
+			case !shown:
+				remedy.Check = &report.Check{Outcome: report.NotChecked, Reason: "NotShown", Detail: "Only the first fix of the answer and of each warning is checked."}
+			case ofOtherNode && len(c.Pods)+len(c.Nodes) > variantObjects/2:
+				remedy.Check = &report.Check{Outcome: report.NotChecked, Reason: scaledown.ReasonTooManyFixes,
+					Detail: "In a cluster of this size, a pool's report does not check the fixes of single nodes. To check this one, run: " + change.ExplainNode(about.Name).String()}
+			default:
+				remedy.Check = c.simulateFix(about, *f, remedy.Steps.Edits(), goal)
+			}
 		}
 		if shown && len(remedy.Steps) > 0 && !check.Failed(*remedy) {
 			shown = false
@@ -160,7 +162,8 @@ func (c *Cluster) simulateFix(about report.Subject, f check.Finding, edits []cha
 func (c *Cluster) addAssumptions(out *report.Check, edits []change.Edit, starts time.Time) {
 	text := "Simulated"
 	if !starts.IsZero() {
-		out.From, text = new(metav1.NewTime(starts)), text+" from "+c.Clock(starts)
+		out.From = new(metav1.NewTime(starts))
+		text = text + " from " + c.Clock(starts)
 	}
 	if slices.ContainsFunc(edits, scaledown.SetsReplicas) {
 		text += " with the new replica ready"
@@ -178,7 +181,9 @@ func checkResolved(f check.Finding, afterFix []check.Finding) *report.Check {
 	drifted := scaledown.HasDriftFinding(afterFix)
 	for _, other := range afterFix {
 		if scaledown.IsSameFinding(f, other) {
-			out.Outcome, out.Reason, out.Detail = report.Fails, "StillBlocked", "the change does not resolve this."
+			out.Outcome = report.Fails
+			out.Reason = "StillBlocked"
+			out.Detail = "the change does not resolve this."
 		}
 		bypassed := drifted && scaledown.BlocksOnlyConsolidation(other)
 		if !scaledown.BlocksRemoval(other) || bypassed || slices.Contains(out.Remaining, other.Code) {
@@ -187,6 +192,7 @@ func checkResolved(f check.Finding, afterFix []check.Finding) *report.Check {
 		out.Remaining = append(out.Remaining, other.Code)
 		switch {
 		case out.Outcome == report.Fails, other.Code.Has(report.Need):
+			continue
 		case other.Code == f.Code && f.Code.Has(report.Budgeted) && other.Key != "":
 			closed := strings.Split(other.Key, ",")
 			opened := slices.DeleteFunc(strings.Split(f.Key, ","), func(reason string) bool { return slices.Contains(closed, reason) })

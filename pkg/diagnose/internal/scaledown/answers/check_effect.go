@@ -26,22 +26,27 @@ func (c *Cluster) recordNodeOutcome(after *Cluster, name string, f check.Finding
 	if v == nil || v.Verdict == report.FateLeaving {
 		return
 	}
-	unblocked, drifted := v.Verdict != report.FateBlocked, scaledown.HasDriftFinding(found)
+	unblocked := v.Verdict != report.FateBlocked
+	drifted := scaledown.HasDriftFinding(found)
 	removableAlone := v.Verdict == report.FateDeleted || v.Verdict == report.FateReplaced
 	var effect scaledown.Effect
 	if unblocked || drifted {
 		effect = c.effectOf(after)
 	}
-	removed := slices.Contains(effect.Frees, name) || slices.Contains(effect.Anyway, name) && !isNodeNeededFinding(f)
+	removed := slices.Contains(effect.Frees, name) || (slices.Contains(effect.Anyway, name) && !isNodeNeededFinding(f))
 	switch {
 	case unblocked && v.StaysAfter != "" && !removed:
-		out.Reason, out.Detail = scaledown.ReasonNodeNeeded, "the change frees nothing: the pods fit only by using "+v.StaysAfter+", which is empty and is removed first."
+		out.Reason = scaledown.ReasonNodeNeeded
+		out.Detail = "the change frees nothing: the pods fit only by using " + v.StaysAfter + ", which is empty and is removed first."
 	case removableAlone || removed:
 		c.recordFreedNode(out, name, v, effect)
 	case drifted:
+		return
 	case v.Verdict == report.FateNeeded, v.Unblocked == report.FateNeeded:
-		if out.Reason = scaledown.ReasonNodeNeeded; isNodeNeededFinding(f) {
-			out.Outcome, out.Detail = report.Fails, "the node is still needed after the change."
+		out.Reason = scaledown.ReasonNodeNeeded
+		if isNodeNeededFinding(f) {
+			out.Outcome = report.Fails
+			out.Detail = "the node is still needed after the change."
 		} else if unblocked {
 			out.Detail = "the change removes this blocker but frees nothing: the node is needed."
 		}
@@ -53,8 +58,10 @@ func (c *Cluster) recordNodeOutcome(after *Cluster, name string, f check.Finding
 // recordFreedNode records in out that a fix lets the autoscaler remove the named node, and what that saves. after is the node's verdict
 // once the fix is applied, or nil.
 func (c *Cluster) recordFreedNode(out *report.Check, name string, after *report.NodeVerdict, effect scaledown.Effect) {
-	out.Frees, out.Remaining = []string{name}, nil
-	drifted, byKarpenter := scaledown.HasDrifted(c.Cluster, name), c.Managed(name)
+	out.Frees = []string{name}
+	out.Remaining = nil
+	drifted := scaledown.HasDrifted(c.Cluster, name)
+	byKarpenter := c.Managed(name)
 	out.MayStay = effect.Known && !drifted && !slices.Contains(effect.Frees, name) && !slices.Contains(effect.Anyway, name)
 	futile := effect.Known && !drifted && !effect.Worthwhile && !slices.Contains(effect.Anyway, name)
 	switch {
@@ -76,14 +83,20 @@ func (c *Cluster) recordFreedNode(out *report.Check, name string, after *report.
 	}
 	switch {
 	case futile:
-		if out.ShrinksAnyway, out.RemovedAnyway = true, effect.Anyway; !effect.EndsSmaller() {
-			out.Frees, out.RemovedAnyway = nil, nil
+		out.ShrinksAnyway = true
+		out.RemovedAnyway = effect.Anyway
+		if !effect.EndsSmaller() {
+			out.Frees = nil
+			out.RemovedAnyway = nil
 		}
 	case !effect.Worthwhile:
+		return
 	case len(effect.Frees) > 1 || out.MayStay:
-		out.HourlySaving, out.Detail = effect.HourlySaving(), out.Detail+" In all, the change "+c.savingText(effect)
+		out.HourlySaving = effect.HourlySaving()
+		out.Detail = out.Detail + " In all, the change " + c.savingText(effect)
 	case effect.HourlySaving() != nil:
-		out.HourlySaving, out.Detail = effect.HourlySaving(), out.Detail+" That saves about "+scaledown.FormatMonthlyCost(*effect.HourlySaving())+"."
+		out.HourlySaving = effect.HourlySaving()
+		out.Detail = out.Detail + " That saves about " + scaledown.FormatMonthlyCost(*effect.HourlySaving()) + "."
 	}
 }
 
@@ -93,6 +106,7 @@ func (c *Cluster) recordPoolOutcome(after *Cluster, out *report.Check) {
 	e := c.effectOf(after)
 	switch {
 	case !e.Known:
+		return
 	case len(e.Frees) > 0 && (e.Worthwhile || c.allDrifted(e.Frees)):
 		c.recordSaving(out, e)
 	case len(e.Frees)+len(after.Settlement().Doubts) == 0 && !freesNode(out):
@@ -109,8 +123,12 @@ func (c *Cluster) allDrifted(nodes []string) bool {
 
 // recordSaving records in out the nodes that a fix removes or replaces, and the cost that it saves.
 func (c *Cluster) recordSaving(out *report.Check, e scaledown.Effect) {
-	out.Frees, out.HourlySaving, out.Detail = e.Frees, e.HourlySaving(), c.savingText(e)
-	out.MayStay, out.ShrinksAnyway, out.RemovedAnyway = false, false, nil
+	out.Frees = e.Frees
+	out.HourlySaving = e.HourlySaving()
+	out.Detail = c.savingText(e)
+	out.MayStay = false
+	out.ShrinksAnyway = false
+	out.RemovedAnyway = nil
 }
 
 // savingText describes the effect of a fix, such as "removes 2 nodes, saves about $140/month."

@@ -54,8 +54,8 @@ func (c *Cluster) nodeFindings(name string) []check.Finding {
 	if !n.NotKarpenters() {
 		return c.karpenter.Conclude(n, found)
 	}
-	if a := c.autoscaler.NodeOf(n); a != nil {
-		return a.Conclude(found)
+	if node := c.autoscaler.NodeOf(n); node != nil {
+		return node.Conclude(found)
 	}
 	return found
 }
@@ -76,8 +76,8 @@ func (c *Cluster) redirectManagedFixes(findings []check.Finding) []check.Finding
 // runNodeRules runs the Karpenter, drain and Cluster Autoscaler rules on a node, without the final verdict on its removal.
 func (c *Cluster) runNodeRules(n *scaledown.Node) []check.Finding {
 	found := append(c.karpenter.Find(n), c.drainFindings(n)...)
-	if a := c.autoscaler.NodeOf(n); a != nil {
-		found = append(found, a.Find()...)
+	if node := c.autoscaler.NodeOf(n); node != nil {
+		found = append(found, node.Find()...)
 	}
 	return found
 }

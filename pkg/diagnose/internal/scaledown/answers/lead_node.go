@@ -20,7 +20,8 @@ func NodeTiers(r check.Ranking, verdict *report.NodeVerdict, whatIfRestart bool)
 	settingsAccepted := whatIfRestart && r.Findings[0].Severity == report.Info
 	beingRemoved := inDrain || freeable || slices.ContainsFunc(r.Findings, isRemovableFinding)
 	tiers := r.MapTiers(func(f check.Finding) check.Tier {
-		scaleDown, role := f.Code.Group() == report.GroupShrinking, f.Plays()
+		scaleDown := f.Code.Group() == report.GroupShrinking
+		role := f.Plays()
 		switch tier, problem := check.ProblemTier(f); {
 		case settingsAccepted && f.Code.Has(report.Decisive) && f.Code.Group() == report.GroupAdmission:
 			return check.TierUrgent
@@ -118,7 +119,8 @@ func rankTurnover(r check.Ranking, tiers []check.Tier, askedKind string) []check
 // rankBlockers changes tiers so that a node's blocker ranks before the finding that the node is needed, unless the blocker's fix frees
 // nothing and the node is needed regardless.
 func rankBlockers(r check.Ranking, tiers []check.Tier, v *report.NodeVerdict) {
-	i, consolidates := check.Lead(r.Findings, tiers), scaledown.DependsOnConsolidation(r.Findings)
+	i := check.Lead(r.Findings, tiers)
+	consolidates := scaledown.DependsOnConsolidation(r.Findings)
 	if isNodeNeededFinding(r.Findings[i]) {
 		i = slices.IndexFunc(r.Findings, func(f check.Finding) bool { return scaledown.BlocksRemoval(f) && !isNodeNeededFinding(f) && !f.Passing })
 		if i < 0 || (!consolidates && r.Findings[i].Severity == report.Info) {

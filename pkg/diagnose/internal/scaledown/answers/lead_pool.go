@@ -67,7 +67,8 @@ func isAnswerAboutSize(findings []check.Finding, kind report.Kind, pool scaledow
 func rankPoolBlockers(r check.Ranking, tiers []check.Tier, about report.Subject, pool scaledown.PoolFindings) {
 	pendingRemovals := 0
 	if i := slices.IndexFunc(r.Findings, isRemovableFinding); i >= 0 {
-		if tiers[i] = check.TierRemovable; pool.Summary.Settled != nil {
+		tiers[i] = check.TierRemovable
+		if pool.Summary.Settled != nil {
 			pendingRemovals = pool.Summary.Now.Nodes - pool.Summary.Settled.Nodes
 		}
 		if pendingRemovals > 0 {
@@ -75,7 +76,8 @@ func rankPoolBlockers(r check.Ranking, tiers []check.Tier, about report.Subject,
 		}
 	}
 	if i := slices.IndexFunc(r.Findings, hasPlannedFix); i >= 0 {
-		if tiers[i] = check.TierFrees; isOutweighedByRemoval(r.Findings[i], len(check.FirstFixCheck(r.Findings[i]).Frees), pendingRemovals) {
+		tiers[i] = check.TierFrees
+		if isOutweighedByRemoval(r.Findings[i], len(check.FirstFixCheck(r.Findings[i]).Frees), pendingRemovals) {
 			tiers[i] = check.TierBlocks
 		}
 		return
@@ -100,7 +102,8 @@ func rankPoolBlockers(r check.Ranking, tiers []check.Tier, about report.Subject,
 		case !r.Tried[i], fixFreesNode(r.Findings[i]), !futile && b.Freeable > 0 && !outlasted:
 			tiers[i] = min(tiers[i], check.TierFrees+check.Tier(position))
 		case b.Freeable > 0, !futile:
-			tiers[i], lasting = min(tiers[i], check.TierBlocks+check.Tier(position)), true
+			tiers[i] = min(tiers[i], check.TierBlocks+check.Tier(position))
+			lasting = true
 		}
 	}
 	if need := slices.IndexFunc(r.Findings, isNodeNeededFinding); need >= 0 && scaledown.CountNeededNodes(pool.Summary) > 0 {
@@ -140,6 +143,7 @@ func findingIndex(findings []check.Finding, b scaledown.Blocking) int {
 	for i, f := range findings {
 		switch {
 		case f.Code != b.Code:
+			continue
 		case f.Subject.Name == b.Example && f.Key == b.Key, f.Subject.Kind == "NodePool" && slices.Contains(strings.Split(f.Key, ","), b.Key):
 			return i
 		case closest < 0, f.Key == b.Key && findings[closest].Key != b.Key:

@@ -39,7 +39,8 @@ func (q *NodeQuestion) Findings() []check.Finding { return q.found }
 
 // Combine adds findings on the node turnover of the node's pool, and gives untitled findings the autoscaler's own term as their title.
 func (q *NodeQuestion) Combine(findings []check.Finding) []check.Finding {
-	c, name := q.in, q.about.Name
+	c := q.in
+	name := q.about.Name
 	return titleSetter(c.Managed(name))(turnover.Combine(c.Cluster, scaledown.PoolOf(c.Cluster, name))(findings))
 }
 
@@ -52,7 +53,8 @@ func (q *NodeQuestion) Tiers(r check.Ranking, whatIfRestart bool) []check.Tier {
 // Try checks the fixes of findings[i]. If they do not free the node, it searches once for a fix that does, and attaches it to the finding
 // that it resolves.
 func (q *NodeQuestion) Try(findings []check.Finding, i int) {
-	c, name := q.in, q.about.Name
+	c := q.in
+	name := q.about.Name
 	c.checkFix(q.about, &findings[i], true, forSubject)
 	if !q.nodeStaysAfterFix(findings[i]) || q.searched {
 		return
@@ -64,6 +66,7 @@ func (q *NodeQuestion) Try(findings []check.Finding, i int) {
 	}
 	switch {
 	case step == nil:
+		return
 	case len(step.Steps) == 0:
 		if len(c.blockers(name, findings)) > 1 { // a single blocker says itself when it ends
 			prependRemedies(&findings[i], c.waitRemedy(name, step.Starts))
@@ -127,7 +130,8 @@ func (q *NodeQuestion) CheckFixes(findings []check.Finding) {
 // Describe rewrites the answer d, which is about findings[lead], so that it has one scale-down verdict and one action. It also hides the
 // findings that repeat the answer.
 func (q *NodeQuestion) Describe(findings []check.Finding, lead int, d *check.Draft) {
-	c, name := q.in, q.about.Name
+	c := q.in
+	name := q.about.Name
 	c.describeScaleDown(name, findings, lead, d)
 	if q.verdict() == nil {
 		return
@@ -147,9 +151,9 @@ func (q *NodeQuestion) Describe(findings []check.Finding, lead int, d *check.Dra
 // relevantBlockers filters a node's blockers. For a drifted node it omits those that block only consolidation, and so do not prevent its
 // replacement, unless there are no others.
 func (c *Cluster) relevantBlockers(node string, blockers []scaledown.Cause) []scaledown.Cause {
-	blockingDrift := slices.DeleteFunc(slices.Clone(blockers), func(b scaledown.Cause) bool {
-		otherBudget := b.Code.Has(report.PoolWide) && b.Key != "" && b.Key != string(karpenter.Drifted)
-		return b.Code.Has(report.ConsolidationOnly) || otherBudget
+	blockingDrift := slices.DeleteFunc(slices.Clone(blockers), func(cause scaledown.Cause) bool {
+		otherBudget := cause.Code.Has(report.PoolWide) && cause.Key != "" && cause.Key != string(karpenter.Drifted)
+		return cause.Code.Has(report.ConsolidationOnly) || otherBudget
 	})
 	if scaledown.HasDrifted(c.Cluster, node) && len(blockingDrift) > 0 {
 		return blockingDrift
@@ -163,7 +167,8 @@ func (q *NodeQuestion) Verdict(findings []check.Finding) *report.NodeVerdict {
 	for _, cause := range q.listed {
 		b := report.NodeBlocker{Code: cause.Code, Summary: cause.Name, Ends: cause.Ends}
 		if !cause.Until.IsZero() {
-			b.Until, b.Ends = new(metav1.NewTime(cause.Until)), "it is "+q.in.Clock(cause.Until)
+			b.Until = new(metav1.NewTime(cause.Until))
+			b.Ends = "it is " + q.in.Clock(cause.Until)
 		}
 		v.BlockedBy = append(v.BlockedBy, b)
 	}
@@ -176,8 +181,8 @@ func (c *Cluster) verdictOf(name string, found []check.Finding) *report.NodeVerd
 	if n == nil {
 		return nil
 	}
-	if a := c.autoscaler.NodeOf(n); a != nil {
-		return a.Summary(found)
+	if node := c.autoscaler.NodeOf(n); node != nil {
+		return node.Summary(found)
 	}
 	return c.karpenter.Summary(n)
 }
@@ -185,8 +190,8 @@ func (c *Cluster) verdictOf(name string, found []check.Finding) *report.NodeVerd
 // blockers returns the causes that block the removal of the named node, given its findings. An autoscaler must manage the node.
 func (c *Cluster) blockers(name string, found []check.Finding) []scaledown.Cause {
 	n := c.NodeNamed(name)
-	if a := c.autoscaler.NodeOf(n); a != nil {
-		return a.Blockers(found)
+	if node := c.autoscaler.NodeOf(n); node != nil {
+		return node.Blockers(found)
 	}
 	return c.karpenter.Blockers(n)
 }

@@ -88,7 +88,7 @@ func (c *Cluster) describeScaleDown(name string, findings []check.Finding, lead 
 		for i, f := range findings {
 			allClear := f.Code.Has(report.Coverage) && f.Code.Role() == report.RoleHealthy
 			undecided := f.Code.Group() == report.GroupShrinking && f.Code.Role() == report.RoleUnknown
-			findings[i].Repeats = f.Repeats || allClear || blocked && undecided
+			findings[i].Repeats = f.Repeats || allClear || (blocked && undecided)
 		}
 		if blocked {
 			d.Status = latestBlockedEventText(c.Snap, c.At, "Node", name, findings)
@@ -96,7 +96,8 @@ func (c *Cluster) describeScaleDown(name string, findings []check.Finding, lead 
 	}
 	describeCordon(findings, d)
 	if d.Code.Has(report.PoolWide) {
-		d.State, d.About = "stays", "node "+name+" of "+d.About
+		d.State = "stays"
+		d.About = "node " + name + " of " + d.About
 	}
 	if i := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Code.Has(report.Queued) }); i >= 0 && i != lead {
 		d.PrependFigure(report.FigureNote.Row(findings[i].Headline))
@@ -109,7 +110,7 @@ func (c *Cluster) describeScaleDown(name string, findings []check.Finding, lead 
 func describeCordon(findings []check.Finding, d *check.Draft) {
 	i := slices.IndexFunc(findings, isCordonFinding)
 	stuck := d.Code.Has(report.Blocker) && d.Severity == report.Critical
-	if i < 0 || !stuck && !d.Code.Has(report.BlocksEviction) {
+	if i < 0 || (!stuck && !d.Code.Has(report.BlocksEviction)) {
 		return
 	}
 	if !stuck {

@@ -47,15 +47,19 @@ type PoolQuestion struct {
 // AskPool runs the rules on the named NodePool, or else on the node group of that name, and returns a PoolQuestion that builds the report.
 // kind is report.NodePoolReport or report.BudgetReport.
 func (c *Cluster) AskPool(kind report.Kind, name string) (*PoolQuestion, error) {
-	diagnosePool, diagnoseGroup := c.DiagnoseNodePool, c.DiagnoseNodeGroup
+	diagnosePool := c.DiagnoseNodePool
+	diagnoseGroup := c.DiagnoseNodeGroup
 	if kind == report.BudgetReport {
-		diagnosePool, diagnoseGroup = c.DiagnoseBudgets, c.DiagnoseGroupLimits
+		diagnosePool = c.DiagnoseBudgets
+		diagnoseGroup = c.DiagnoseGroupLimits
 	}
 	q := &PoolQuestion{in: c, kind: kind, name: name, versions: report.Versions{Karpenter: c.Version(), Replay: c.RulesName()}}
 	var ok bool
-	if q.pool, ok = diagnosePool(name); !ok {
+	q.pool, ok = diagnosePool(name)
+	if !ok {
 		q.versions = report.Versions{Replay: autoscaler.Rules}
-		if q.pool, ok = diagnoseGroup(name); !ok {
+		q.pool, ok = diagnoseGroup(name)
+		if !ok {
 			return nil, c.poolNotFoundError(name)
 		}
 	}
@@ -81,7 +85,8 @@ func (c *Cluster) poolNotFoundError(name string) error {
 
 // Report builds the pool's report from the findings and the answer.
 func (q *PoolQuestion) Report(findings []check.Finding, answer *report.Answer) report.Report {
-	c, pool := q.in, q.pool
+	c := q.in
+	pool := q.pool
 	var prices string
 	if pool.Summary != nil {
 		prices = scaledown.PriceFileIfNeeded(c.Cluster, pool.Summary.Now)
@@ -148,7 +153,7 @@ func (c *Cluster) poolDescriber(kind report.Kind, name string, pool scaledown.Po
 	}
 	return func(findings []check.Finding, lead int, d *check.Draft) {
 		addBudgetFigures(kind, pool, findings, d)
-		if node := d.Subject; node.Kind == "Node" && (!byKarpenter || pool.Summary != nil && scaledown.IsAboutPoolSize(d.Finding)) {
+		if node := d.Subject; node.Kind == "Node" && (!byKarpenter || (pool.Summary != nil && scaledown.IsAboutPoolSize(d.Finding))) {
 			c.replaceIneffectiveNodeFix(node.Name, c.DiagnoseNode(node.Name), d)
 		}
 		retitleIfFixFreesNodes(byKarpenter, d)

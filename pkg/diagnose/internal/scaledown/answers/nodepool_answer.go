@@ -20,12 +20,14 @@ func describePool(poolTitle string, pool *report.PoolSummary, findings []check.F
 	headline := ""
 	switch format := scaledown.HeadlineFor(f.Code); {
 	case format != "" && blocked > 0:
-		headline, out.Figures = fmt.Sprintf(format, ofTotal(blocked)), nil
+		headline = fmt.Sprintf(format, ofTotal(blocked))
+		out.Figures = nil
 	case scaledown.AppliesToWholePool(f):
 		headline = f.Headline
 	case f.Code.Has(report.Need) && scaledown.CountNeededNodes(pool) > 0:
 		needed := scaledown.CountNeededNodes(pool)
-		headline, out.Figures = ofTotal(needed)+check.Verb(needed, " is", " are")+" needed with current requests and settings", nil
+		headline = ofTotal(needed) + check.Verb(needed, " is", " are") + " needed with current requests and settings"
+		out.Figures = nil
 		if hasPlannedFix(f) && f.Subject.Kind == "Node" {
 			headline = ofTotal(needed) + check.Verb(needed, " stays", " stay") + " because of current requests and settings"
 		}
@@ -38,19 +40,23 @@ func describePool(poolTitle string, pool *report.PoolSummary, findings []check.F
 	case scaledown.IsWidespreadDrift(pool, f) && f.Reason == "":
 		headline = fmt.Sprintf("%s are drifted (%s) and waiting for replacement", ofTotal(pool.Drifted), f.Key)
 	case isRemovableFinding(f):
-		headline, out.Figures = "no known blocker on "+ofTotal(scaledown.CountNodes(pool, func(v report.NodeVerdict) bool {
+		headline = "no known blocker on " + ofTotal(scaledown.CountNodes(pool, func(v report.NodeVerdict) bool {
 			removed := v.Verdict == report.FateDeleted || v.Verdict == report.FateReplaced
 			return removed && v.StaysAfter == "" && len(v.Blockers) == 0
-		})), nil
-		out.Title, out.Remedies = "", nil
+		}))
+		out.Figures = nil
+		out.Title = ""
+		out.Remedies = nil
 	case f.Subject.Kind == "Node" && scaledown.IsAboutPoolSize(f):
 		headline = "node " + f.Subject.Name + ": " + out.Headline
 		if len(headline) > check.LongestHeadline { // a row has room for the name
-			headline, out.Figures = out.Headline, append(slices.Clip(out.Figures), report.Figure{Name: "example", Text: "node " + f.Subject.Name})
+			headline = out.Headline
+			out.Figures = append(slices.Clip(out.Figures), report.Figure{Name: "example", Text: "node " + f.Subject.Name})
 		}
 	}
 	if headline != "" {
-		out.About, out.Headline = poolTitle, headline
+		out.About = poolTitle
+		out.Headline = headline
 	}
 	out.Figures = slices.Insert(slices.Clone(out.Figures), 0, report.Figure{Name: "nodes", Text: poolSizeText(pool)})
 	if note := turnoverNote(pool.Turnover); note != "" {

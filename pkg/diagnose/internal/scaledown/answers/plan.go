@@ -18,18 +18,18 @@ import (
 // free more nodes.
 func (c *Cluster) Plan(options plan.Options) (report.Report, error) {
 	pools := slices.Concat(c.NodePools(), c.NodeGroups())
-	switch err := c.NodePoolsError(); {
-	case len(pools) > 0:
-	case err != nil:
-		return report.Report{}, noNodePoolsError(c.Snap, err)
-	default:
+	if len(pools) == 0 {
+		if err := c.NodePoolsError(); err != nil {
+			return report.Report{}, noNodePoolsError(c.Snap, err)
+		}
 		return report.Report{}, errors.New("the cluster has no Karpenter NodePool and no Cluster Autoscaler node group")
 	}
 	asked := options.NodePools
 	options.NodePools = nil
 	for _, name := range asked {
 		named := c.resolvePoolName(name)
-		if options.NodePools = append(options.NodePools, named...); len(named) == 0 {
+		options.NodePools = append(options.NodePools, named...)
+		if len(named) == 0 {
 			return report.Report{}, &facts.NotFoundError{What: "nodepools.karpenter.sh", Name: name, In: "what was read", Known: pools}
 		}
 	}

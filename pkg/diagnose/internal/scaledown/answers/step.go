@@ -59,7 +59,7 @@ func (c *Cluster) attachPlanFix(pool string, summary *report.PoolSummary, findin
 func (c *Cluster) remedyFromStep(node string, step plan.Step) check.Remedy {
 	fix := step.Remedy
 	fix.Check = &report.Check{Outcome: report.Clears, Reason: scaledown.ReasonPlanStep}
-	if len(step.Lifts) > 1 && !slices.ContainsFunc(step.Lifts, func(l scaledown.Cause) bool { return !isBlocker(l) }) {
+	if len(step.Lifts) > 1 && !slices.ContainsFunc(step.Lifts, func(cause scaledown.Cause) bool { return !isBlocker(cause) }) {
 		fix.Check.Reason = scaledown.ReasonAllBlockers
 	}
 	c.recordFreedNode(fix.Check, node, nil, step.Effect)
@@ -80,10 +80,10 @@ func isBlocker(cause scaledown.Cause) bool {
 // stepResolves reports whether a plan step removes the blocker that a finding reports.
 func stepResolves(step plan.Step, f check.Finding) bool {
 	onFreedNode := f.Subject.Kind != "Node" || slices.Contains(step.Effect.Frees, f.Subject.Name)
-	return scaledown.BlocksRemoval(f) && slices.ContainsFunc(step.Lifts, func(l scaledown.Cause) bool {
-		sameObject := l.Key == "" || f.Key == l.Key || f.Code.Has(report.Budgeted) && slices.Contains(strings.Split(f.Key, ","), l.Key)
-		anyObject := f.Key == "" || f.Subject.Kind == "Node" && f.Code.Has(report.CoversAllPods|report.Need|report.BlocksEviction) && onFreedNode
-		return f.Code == l.Code && (sameObject || anyObject && onFreedNode)
+	return scaledown.BlocksRemoval(f) && slices.ContainsFunc(step.Lifts, func(cause scaledown.Cause) bool {
+		sameObject := cause.Key == "" || f.Key == cause.Key || (f.Code.Has(report.Budgeted) && slices.Contains(strings.Split(f.Key, ","), cause.Key))
+		anyObject := f.Key == "" || (f.Subject.Kind == "Node" && f.Code.Has(report.CoversAllPods|report.Need|report.BlocksEviction) && onFreedNode)
+		return f.Code == cause.Code && (sameObject || (anyObject && onFreedNode))
 	})
 }
 
@@ -119,14 +119,15 @@ func findingIndexForStep(step plan.Step, findings []check.Finding, preferred int
 func addSavings(causes []report.PoolCause, steps []plan.Step) {
 	for _, step := range steps {
 		lifted := step.Lifts[0]
-		if slices.ContainsFunc(step.Lifts, func(l scaledown.Cause) bool { return l.Object != lifted.Object }) {
+		if slices.ContainsFunc(step.Lifts, func(cause scaledown.Cause) bool { return cause.Object != lifted.Object }) {
 			continue
 		}
 		named := slices.ContainsFunc(causes, func(c report.PoolCause) bool { return c.Object == lifted.Object })
 		for i, c := range causes {
 			// A setting of the autoscaler is the one object to edit for all causes of its kind.
 			if c.Code == lifted.Code && c.Saves == nil && (c.Object == lifted.Object || !named) {
-				causes[i].Object, causes[i].Saves = lifted.Object, &step.Effect.Saves
+				causes[i].Object = lifted.Object
+				causes[i].Saves = &step.Effect.Saves
 			}
 		}
 	}
@@ -136,7 +137,8 @@ func addSavings(causes []report.PoolCause, steps []plan.Step) {
 // end stays first.
 func prependRemedies(f *check.Finding, first ...check.Remedy) {
 	if f.Code == report.BudgetZeroNow && len(f.Remedies) > 0 && f.Remedies[0].NoChange && !first[0].NoChange {
-		first, f.Remedies = slices.Concat(f.Remedies[:1], first), f.Remedies[1:]
+		first = slices.Concat(f.Remedies[:1], first)
+		f.Remedies = f.Remedies[1:]
 	}
 	repeated := func(own check.Remedy) bool {
 		return slices.ContainsFunc(first, func(r check.Remedy) bool { return len(r.Steps) > 0 && own.Steps.Equal(r.Steps) })

@@ -11,6 +11,7 @@ func titleSetter(byKarpenter bool) func([]check.Finding) []check.Finding {
 		for i, f := range findings {
 			switch entry, _ := report.Lookup(f.Code); {
 			case f.Title != "":
+				continue
 			case entry.Heading != "":
 				findings[i].Title = entry.Heading
 			case f.Code.Has(report.PoolWide) && f.Key == "Drifted":
@@ -30,7 +31,8 @@ func retitleIfFixFreesNodes(byKarpenter bool, d *check.Draft) {
 	if fix == nil || !freesNode(fix.Check) || !isNodeNeededFinding(d.Finding) {
 		return
 	}
-	if d.Title = report.TitleScaleDownBlocked; byKarpenter {
+	d.Title = report.TitleScaleDownBlocked
+	if byKarpenter {
 		d.Title = report.TitleOf(d.State)
 	}
 }

@@ -23,7 +23,9 @@ func (p *Pool) findEmptier(log *removals.Log, lifecycles []*nodeLifecycle) {
 	if !p.High {
 		return
 	}
-	unneeded, counts, last := 0, map[report.Reason]int{}, map[report.Reason]removals.Record{}
+	unneeded := 0
+	counts := map[report.Reason]int{}
+	last := map[report.Reason]removals.Record{}
 	for _, l := range lifecycles {
 		if l.reason != Empty && l.reason != ScaleDown {
 			continue
@@ -38,7 +40,8 @@ func (p *Pool) findEmptier(log *removals.Log, lifecycles []*nodeLifecycle) {
 		if r.EmptiedBy == "" || loadPaused {
 			continue
 		}
-		if counts[r.EmptiedBy]++; r.At.After(last[r.EmptiedBy].At.Time) {
+		counts[r.EmptiedBy]++
+		if r.At.After(last[r.EmptiedBy].At.Time) {
 			last[r.EmptiedBy] = r
 		}
 	}

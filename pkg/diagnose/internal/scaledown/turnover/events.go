@@ -40,7 +40,8 @@ func (p *Pool) countEvents(lifecycles []*nodeLifecycle, at time.Time) {
 			p.Drift = append(p.Drift, l.drift)
 		}
 		if !l.launched.Before(from) {
-			launches, p.Recorded = append(launches, l), p.Recorded || l.hasLaunchEvent
+			launches = append(launches, l)
+			p.Recorded = p.Recorded || l.hasLaunchEvent
 		}
 		if !l.removed.Before(from) {
 			removals = append(removals, l)
@@ -48,9 +49,11 @@ func (p *Pool) countEvents(lifecycles []*nodeLifecycle, at time.Time) {
 		}
 	}
 	slices.Sort(p.Drift)
-	slices.SortStableFunc(removals, func(a, b *nodeLifecycle) int { return a.removed.Compare(b.removed) })
-	slices.SortStableFunc(launches, func(a, b *nodeLifecycle) int { return a.launched.Compare(b.launched) })
-	p.Launched, p.Size, p.Type = len(launches), peakNodeCount(lifecycles, from, p.Recorded), commonInstanceType(launches)
+	slices.SortStableFunc(removals, func(left, right *nodeLifecycle) int { return left.removed.Compare(right.removed) })
+	slices.SortStableFunc(launches, func(left, right *nodeLifecycle) int { return left.launched.Compare(right.launched) })
+	p.Launched = len(launches)
+	p.Size = peakNodeCount(lifecycles, from, p.Recorded)
+	p.Type = commonInstanceType(launches)
 
 	for _, l := range removals {
 		p.Recent = append(p.Recent, l.toDisruption())
@@ -67,10 +70,15 @@ func (p *Pool) checkRelaunchRate(loops replacementLoops, removed int, minPerDay 
 	if loops.relaunched < MinLoops {
 		return
 	}
-	if p.markHighIfAtLeast(loops.reason, removed, minPerDay); p.High {
+	p.markHighIfAtLeast(loops.reason, removed, minPerDay)
+	if p.High {
 		p.LastLoop = loops.last
-		p.Loops, p.Relaunched, p.Removals = loops.relaunched, loops.relaunched, loops.quoted
-		p.LongestGap, p.ShortestLife, p.Idle = loops.longestGap, cmp.Or(loops.shortestLife, Soon), float64(loops.absent)/float64(p.Window())
+		p.Loops = loops.relaunched
+		p.Relaunched = loops.relaunched
+		p.Removals = loops.quoted
+		p.LongestGap = loops.longestGap
+		p.ShortestLife = cmp.Or(loops.shortestLife, Soon)
+		p.Idle = float64(loops.absent) / float64(p.Window())
 	}
 }
 
@@ -83,7 +91,9 @@ func (p *Pool) checkEvictionRate(lifecycles, removals, launches []*nodeLifecycle
 			most = l
 		}
 	}
-	p.Loops, p.Relaunched, p.Removals = most.count, most.relaunched, most.quoted
+	p.Loops = most.count
+	p.Relaunched = most.relaunched
+	p.Removals = most.quoted
 	if most.count < MinLoops || p.shrank(lifecycles, removals) {
 		return
 	}
@@ -133,7 +143,7 @@ func peakNodeCount(lifecycles []*nodeLifecycle, from time.Time, launchesRecorded
 			steps = append(steps, step{l.removed, 1})
 		}
 	}
-	slices.SortStableFunc(steps, func(a, b step) int { return b.at.Compare(a.at) })
+	slices.SortStableFunc(steps, func(left, right step) int { return right.at.Compare(left.at) })
 	most := size
 	for _, s := range steps { // backward in time
 		size += s.by
@@ -196,8 +206,10 @@ func findReplacementLoops(reason report.Reason, removals, launches []*nodeLifecy
 			out.followed += 1 + l.removedWith
 		}
 		if followed {
-			lastLaunch, out.last = launches[0].launched, l.removed
-			out.relaunched, out.absent = out.relaunched+1, out.absent+lastLaunch.Sub(l.removed)
+			lastLaunch = launches[0].launched
+			out.last = l.removed
+			out.relaunched = out.relaunched + 1
+			out.absent = out.absent + lastLaunch.Sub(l.removed)
 			out.longestGap = max(out.longestGap, lastLaunch.Sub(l.removed))
 		}
 		if age := l.removed.Sub(l.launched); !l.launched.IsZero() && age > 0 {

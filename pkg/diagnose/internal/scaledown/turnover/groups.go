@@ -62,12 +62,15 @@ func ReadGroups(s *snapshot.Snapshot, groups []autoscaler.Group, history *promet
 // parseScalingEvents returns the scale-ups by node group and the removed nodes from Cluster Autoscaler's events up to at, sorted by time.
 func parseScalingEvents(events []corev1.Event, at time.Time) (scaleUps map[string][]scaleUp, removals []*nodeLifecycle) {
 	scaleUps = map[string][]scaleUp{}
-	byNode, failed := map[string]*nodeLifecycle{}, map[string]time.Time{}
+	byNode := map[string]*nodeLifecycle{}
+	failed := map[string]time.Time{}
 	for i := range events {
 		e := &events[i]
-		seen, name := facts.LastSeen(*e), e.InvolvedObject.Name
+		seen := facts.LastSeen(*e)
+		name := e.InvolvedObject.Name
 		switch {
 		case cmp.Or(e.Source.Component, e.ReportingController) != autoscaler.EventSource, seen.After(at):
+			continue
 		case e.Reason == "TriggeredScaleUp":
 			for _, m := range grownGroup.FindAllStringSubmatch(e.Message, -1) {
 				from, _ := strconv.Atoi(m[2])
@@ -75,6 +78,7 @@ func parseScalingEvents(events []corev1.Event, at time.Time) (scaleUps map[strin
 				scaleUps[m[1]] = append(scaleUps[m[1]], scaleUp{seen, from, to})
 			}
 		case e.InvolvedObject.Kind != "Node":
+			continue
 		case e.Reason == "ScaleDownFailed" && seen.After(failed[name]):
 			failed[name] = seen
 		case e.Reason == "ScaleDown" && (byNode[name] == nil || seen.Before(byNode[name].removed)):
@@ -86,12 +90,12 @@ func parseScalingEvents(events []corev1.Event, at time.Time) (scaleUps map[strin
 			removals = append(removals, l)
 		}
 	}
-	slices.SortFunc(removals, func(a, b *nodeLifecycle) int {
-		return cmp.Or(a.removed.Compare(b.removed), strings.Compare(a.name, b.name))
+	slices.SortFunc(removals, func(left, right *nodeLifecycle) int {
+		return cmp.Or(left.removed.Compare(right.removed), strings.Compare(left.name, right.name))
 	})
 	for name, ups := range scaleUps {
-		slices.SortStableFunc(ups, func(a, b scaleUp) int { return a.at.Compare(b.at) })
-		scaleUps[name] = slices.CompactFunc(ups, func(a, b scaleUp) bool { return a.to == b.to && a.at.Sub(b.at).Abs() <= sameScan })
+		slices.SortStableFunc(ups, func(left, right scaleUp) int { return left.at.Compare(right.at) })
+		scaleUps[name] = slices.CompactFunc(ups, func(left, right scaleUp) bool { return left.to == right.to && left.at.Sub(right.at).Abs() <= sameScan })
 	}
 	return scaleUps, removals
 }
@@ -115,7 +119,8 @@ func assignRemovalsToGroup(removals []*nodeLifecycle, g autoscaler.Group, ups []
 		}
 		for _, l := range removals[first:end] {
 			if l.pool == "" && missing > 0 {
-				l.pool, missing = g.Name, missing-1
+				l.pool = g.Name
+				missing = missing - 1
 			}
 		}
 	}
@@ -129,11 +134,13 @@ func (p *Pool) countScaling(removals []*nodeLifecycle, ups []scaleUp, size int, 
 		from = removals[0].removed
 	}
 	p.setRange(FromEvents, from, at)
-	p.Size, p.Recorded = size, true
+	p.Size = size
+	p.Recorded = true
 	var launches []*nodeLifecycle
 	for _, up := range ups {
 		launches = append(launches, &nodeLifecycle{launched: up.at})
-		p.Launched, p.Size = p.Launched+max(0, up.to-up.from), max(p.Size, up.to)
+		p.Launched = p.Launched + max(0, up.to-up.from)
+		p.Size = max(p.Size, up.to)
 	}
 	if len(removals) == 0 {
 		return

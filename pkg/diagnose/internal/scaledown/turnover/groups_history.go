@@ -23,8 +23,8 @@ type groupHistory struct {
 	onlyElasticGroup string
 }
 
-func newGroupHistory(h *prometheus.Autoscaler, groups []autoscaler.Group) groupHistory {
-	out := groupHistory{Autoscaler: h, removals: slices.DeleteFunc(slices.Clone(h.Cluster), func(r prometheus.Resize) bool { return r.By > 0 })}
+func newGroupHistory(scaler *prometheus.Autoscaler, groups []autoscaler.Group) groupHistory {
+	out := groupHistory{Autoscaler: scaler, removals: slices.DeleteFunc(slices.Clone(scaler.Cluster), func(r prometheus.Resize) bool { return r.By > 0 })}
 	if elastic := slices.DeleteFunc(slices.Clone(groups), func(g autoscaler.Group) bool { return g.Max <= g.Min }); len(elastic) == 1 {
 		out.onlyElasticGroup = elastic[0].Name
 	}
@@ -42,9 +42,13 @@ func (h groupHistory) updateTurnover(p *Pool, g autoscaler.Group) {
 		p.Uncounted = "the steps of so long a range hide loops; use --since=7d"
 		return
 	case hasGroupMetrics:
-		resizes, fromMetrics.Size, fromMetrics.Metric = slices.DeleteFunc(slices.Clone(h.Groups[g.Name]), h.isExternalScaleDown), peak, prometheus.GroupTarget
+		resizes = slices.DeleteFunc(slices.Clone(h.Groups[g.Name]), h.isExternalScaleDown)
+		fromMetrics.Size = peak
+		fromMetrics.Metric = prometheus.GroupTarget
 	case g.Name == h.onlyElasticGroup:
-		resizes, fromMetrics.Size, fromMetrics.Metric = h.Cluster, peakBefore(int(g.Size()), h.Cluster), prometheus.NodesScaledDown
+		resizes = h.Cluster
+		fromMetrics.Size = peakBefore(int(g.Size()), h.Cluster)
+		fromMetrics.Metric = prometheus.NodesScaledDown
 	default:
 		p.Uncounted = fmt.Sprintf("Cluster Autoscaler's removals (%d) name no group without its flag --emit-per-nodegroup-metrics", -netNodeChange(h.removals))
 		return
@@ -62,7 +66,7 @@ func (h groupHistory) isExternalScaleDown(r prometheus.Resize) bool {
 	if r.By > 0 {
 		return false
 	}
-	i, _ := slices.BinarySearchFunc(h.removals, r.At.Add(-h.Step-targetLag), func(e prometheus.Resize, t time.Time) int { return e.At.Compare(t) })
+	i, _ := slices.BinarySearchFunc(h.removals, r.At.Add(-h.Step-targetLag), func(resize prometheus.Resize, t time.Time) int { return resize.At.Compare(t) })
 	return i == len(h.removals) || h.removals[i].At.After(r.At.Add(h.Step))
 }
 
@@ -90,12 +94,15 @@ func (p *Pool) countResizes(resizes []prometheus.Resize, step time.Duration) {
 	var lastLaunch time.Time
 	removed := 0
 	// Within one step, the removal is taken to be the first: --scale-down-delay-after-add makes the other order unlikely.
-	for _, r := range slices.SortedStableFunc(slices.Values(resizes), func(a, b prometheus.Resize) int { return cmp.Or(a.At.Compare(b.At), a.By-b.By) }) {
+	for _, r := range slices.SortedStableFunc(slices.Values(resizes), func(left, right prometheus.Resize) int { return cmp.Or(left.At.Compare(right.At), left.By-right.By) }) {
 		if r.By > 0 {
-			launches, lastLaunch, p.Launched = append(launches, &nodeLifecycle{launched: r.At}), r.At, p.Launched+r.By
+			launches = append(launches, &nodeLifecycle{launched: r.At})
+			lastLaunch = r.At
+			p.Launched = p.Launched + r.By
 			continue
 		}
-		removals, removed = append(removals, &nodeLifecycle{launched: lastLaunch, removed: r.At, reason: ScaleDown, removedWith: -r.By - 1}), removed-r.By
+		removals = append(removals, &nodeLifecycle{launched: lastLaunch, removed: r.At, reason: ScaleDown, removedWith: -r.By - 1})
+		removed = removed - r.By
 	}
 	if removed == 0 {
 		return
@@ -103,7 +110,8 @@ func (p *Pool) countResizes(resizes []prometheus.Resize, step time.Duration) {
 	p.Nodes = map[report.Reason]int{ScaleDown: removed}
 	l := findReplacementLoops(ScaleDown, removals, launches)
 	if replaced := min(l.followed, p.Launched); replaced >= 2*p.Size {
-		l.longestGap, l.shortestLife = l.longestGap+step, l.shortestLife+step
+		l.longestGap = l.longestGap + step
+		l.shortestLife = l.shortestLife + step
 		p.checkRelaunchRate(l, replaced, threshold)
 	}
 }

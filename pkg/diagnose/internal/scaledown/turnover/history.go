@@ -15,13 +15,17 @@ var failedLaunches = []string{"insufficient_capacity", "nodeclass_not_ready", "r
 
 // countHistory replaces the counts from events with counts from Karpenter's metrics, unless only the events show high turnover: a long time
 // range hides turnover that has just begun.
-func (p *Pool) countHistory(h *prometheus.Karpenter) {
-	counts := cmp.Or(h.Pools[p.NodePool], &prometheus.NodePoolCounts{})
+func (p *Pool) countHistory(karpenter *prometheus.Karpenter) {
+	counts := cmp.Or(karpenter.Pools[p.NodePool], &prometheus.NodePoolCounts{})
 	fromMetrics := *p
 	fromMetrics.Turnover = report.Turnover{NodePool: p.NodePool, Nodes: map[report.Reason]int{}, Drift: slices.Clone(p.Drift), Loops: p.Loops, Pods: p.Pods, Workloads: p.Workloads}
-	fromMetrics.setRange(FromHistory, h.From, h.Until)
-	fromMetrics.Launched, fromMetrics.Recorded, fromMetrics.Drained, fromMetrics.Stockouts = counts.Created, true, h.Drained, counts.Disrupted["insufficient_capacity"]
-	fromMetrics.Size, fromMetrics.Idle = cmp.Or(int(counts.PeakNodes), p.Size), counts.PeakNodes-counts.MeanNodes
+	fromMetrics.setRange(FromHistory, karpenter.From, karpenter.Until)
+	fromMetrics.Launched = counts.Created
+	fromMetrics.Recorded = true
+	fromMetrics.Drained = karpenter.Drained
+	fromMetrics.Stockouts = counts.Disrupted["insufficient_capacity"]
+	fromMetrics.Size = cmp.Or(int(counts.PeakNodes), p.Size)
+	fromMetrics.Idle = counts.PeakNodes - counts.MeanNodes
 	evicting := 0
 	for label, nodes := range counts.Disrupted {
 		if slices.Contains(failedLaunches, strings.ToLower(label)) {
@@ -30,12 +34,14 @@ func (p *Pool) countHistory(h *prometheus.Karpenter) {
 		}
 		reason, known := removals.CauseForMetricReason(label)
 		if !known {
-			reason, fromMetrics.OtherLabels = Deleted, append(fromMetrics.OtherLabels, label)
+			reason = Deleted
+			fromMetrics.OtherLabels = append(fromMetrics.OtherLabels, label)
 		}
 		if reason == Interrupted {
 			fromMetrics.Interruptions = append(fromMetrics.Interruptions, strings.ToLower(label))
 		}
-		if fromMetrics.Nodes[reason] += nodes; p.countsAsTurnover(reason) {
+		fromMetrics.Nodes[reason] += nodes
+		if p.countsAsTurnover(reason) {
 			evicting += nodes
 		}
 	}
@@ -52,7 +58,9 @@ func (p *Pool) countHistory(h *prometheus.Karpenter) {
 		fromMetrics.markHighIfAtLeast(reasons[slices.IndexFunc(reasons, p.countsAsTurnover)], replaced, threshold)
 	}
 	if fromMetrics.Reason != p.Reason {
-		fromMetrics.Loops, fromMetrics.Relaunched, fromMetrics.Removals = 0, 0, nil
+		fromMetrics.Loops = 0
+		fromMetrics.Relaunched = 0
+		fromMetrics.Removals = nil
 	}
 	if fromMetrics.High || !p.High {
 		*p = fromMetrics

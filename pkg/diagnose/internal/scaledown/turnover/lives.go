@@ -41,14 +41,17 @@ var becameTrue = regexp.MustCompile(`-> True, Reason: (\w{1,60})`)
 func (l *nodeLifecycle) recordEvent(e *corev1.Event) {
 	at := facts.FirstSeen(*e)
 	launch := func() {
-		if l.hasLaunchEvent = true; l.launched.IsZero() || at.Before(l.launched) {
+		l.hasLaunchEvent = true
+		if l.launched.IsZero() || at.Before(l.launched) {
 			l.launched = at
 		}
 	}
 	remove := func(reason report.Reason) {
 		refines := l.reason == "" && (reason != "" || at.Before(l.removed))
 		if l.event == nil || refines {
-			l.removed, l.reason, l.event = at, reason, e
+			l.removed = at
+			l.reason = reason
+			l.event = e
 		}
 	}
 	switch s, ok := trace.Of(e); {
@@ -59,6 +62,7 @@ func (l *nodeLifecycle) recordEvent(e *corev1.Event) {
 	case e.Reason == "InsufficientCapacityError":
 		l.stockout = true
 	case !ok:
+		return
 	case s.Role == trace.Begins:
 		launch()
 		l.replaces = cmp.Or(s.Cause, l.replaces)
@@ -70,7 +74,8 @@ func (l *nodeLifecycle) recordEvent(e *corev1.Event) {
 // recordNodeClaim updates l with the creation, drift and deletion that an existing NodeClaim shows.
 func (l *nodeLifecycle) recordNodeClaim(n *disruption.Node, at time.Time) {
 	claim := n.NodeClaim
-	l.node, l.launched = n, claim.CreationTimestamp.Time
+	l.node = n
+	l.launched = claim.CreationTimestamp.Time
 	if claim.IsTrue(karpenter.ConditionDrifted) {
 		l.drift = claim.Condition(karpenter.ConditionDrifted).Reason
 	}
@@ -103,7 +108,8 @@ func (l *nodeLifecycle) forcefulReason(pool *karpenter.NodePool) report.Reason {
 
 // readLifecycles returns the launch and removal of each existing or recently deleted NodeClaim of the NodePools, sorted by name.
 func readLifecycles(in Input) []*nodeLifecycle {
-	pools, byName := map[string]string{}, map[string]*nodeLifecycle{}
+	pools := map[string]string{}
+	byName := map[string]*nodeLifecycle{}
 	for _, name := range slices.Sorted(maps.Keys(in.Pools)) {
 		pools[removals.PoolPrefix(name)] = name
 	}

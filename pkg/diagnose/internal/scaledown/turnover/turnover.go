@@ -125,14 +125,16 @@ func (p *Pool) Window() time.Duration { return p.Until.Sub(p.From.Time) }
 
 // Read returns the turnover of each NodePool.
 func Read(in Input) map[string]*Pool {
-	out, lifecycles := map[string]*Pool{}, map[string][]*nodeLifecycle{}
+	out := map[string]*Pool{}
+	lifecycles := map[string][]*nodeLifecycle{}
 	var removed []*nodeLifecycle
 	for _, l := range readLifecycles(in) {
-		if lifecycles[l.pool] = append(lifecycles[l.pool], l); !l.removed.IsZero() {
+		lifecycles[l.pool] = append(lifecycles[l.pool], l)
+		if !l.removed.IsZero() {
 			removed = append(removed, l)
 		}
 	}
-	slices.SortStableFunc(removed, func(a, b *nodeLifecycle) int { return a.removed.Compare(b.removed) })
+	slices.SortStableFunc(removed, func(left, right *nodeLifecycle) int { return left.removed.Compare(right.removed) })
 	for name := range in.Pools {
 		out[name] = &Pool{Turnover: report.Turnover{NodePool: name}}
 	}
@@ -161,19 +163,27 @@ func (p *Pool) countsAsTurnover(reason report.Reason) bool {
 func (p *Pool) markHighIfAtLeast(reason report.Reason, replaced int, minPerDay float64) {
 	perDay := float64(replaced) / float64(max(p.Size, 1)) * float64(day) / float64(p.Window())
 	if perDay >= minPerDay {
-		p.High, p.Reason, p.Replaced, p.PerDay, p.Threshold = true, reason, replaced, roundToTenth(perDay), minPerDay
+		p.High = true
+		p.Reason = reason
+		p.Replaced = replaced
+		p.PerDay = roundToTenth(perDay)
+		p.Threshold = minPerDay
 	}
 }
 
 func roundToTenth(v float64) float64 { return math.Round(v*10) / 10 }
 
 func (p *Pool) setRange(source string, from, until time.Time) {
-	p.Source, p.From, p.Until = source, metav1.NewTime(from), metav1.NewTime(until)
+	p.Source = source
+	p.From = metav1.NewTime(from)
+	p.Until = metav1.NewTime(until)
 }
 
 // ReasonsByFrequency returns the keys of counts, the most frequent first.
 func ReasonsByFrequency(counts map[report.Reason]int) []report.Reason {
-	return slices.SortedFunc(maps.Keys(counts), func(a, b report.Reason) int { return cmp.Or(counts[b]-counts[a], cmp.Compare(a, b)) })
+	return slices.SortedFunc(maps.Keys(counts), func(left, right report.Reason) int {
+		return cmp.Or(counts[right]-counts[left], cmp.Compare(left, right))
+	})
 }
 
 // isLongRunningKind reports whether kind is Deployment, StatefulSet or ReplicaSet.
@@ -202,15 +212,16 @@ func (p *Pool) findExpiringWorkloads(pool *karpenter.NodePool, lifecycles []*nod
 			}
 			seen[report.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}] = true
 			if at, _ := disruption.ExpiresAt(l.node.NodeClaim); l.removed.IsZero() && (p.Next == nil || at.Before(next)) {
-				p.Next, next = l.node, at
+				p.Next = l.node
+				next = at
 			}
 		}
 	}
 	p.Services = slices.SortedFunc(maps.Keys(seen), compareSubjects)
 }
 
-func compareSubjects(a, b report.Subject) int {
-	return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Kind, b.Kind))
+func compareSubjects(left, right report.Subject) int {
+	return cmp.Or(cmp.Compare(left.Namespace, right.Namespace), cmp.Compare(left.Name, right.Name), cmp.Compare(left.Kind, right.Kind))
 }
 
 // checkExpiryRate marks turnover as high if a short expireAfter keeps evicting long-running workloads. It needs no events, which are gone
@@ -223,7 +234,11 @@ func (p *Pool) checkExpiryRate(pool *karpenter.NodePool, at time.Time) {
 	}
 	otherCause := p.High && p.Reason != Expired && p.Reason != Deleted
 	if perDay := roundToTenth(float64(day) / float64(spec.ExpireAfter.Duration)); !otherCause || perDay > p.PerDay {
-		p.High, p.ByExpiry, p.Reason, p.PerDay, p.Threshold = true, true, Expired, perDay, threshold
+		p.High = true
+		p.ByExpiry = true
+		p.Reason = Expired
+		p.PerDay = perDay
+		p.Threshold = threshold
 	}
 }
 
@@ -233,38 +248,41 @@ func addEvictions(in Input, log *removals.Log, pools map[string]*Pool, removed [
 	if len(evictions) == 0 {
 		return
 	}
-	runsIn, placed := map[report.Subject][]string{}, map[report.Subject]bool{}
+	runsIn := map[report.Subject][]string{}
+	placed := map[report.Subject]bool{}
 	for _, n := range in.Nodes {
 		pool, _ := n.NodePool()
 		for _, pod := range n.Pods {
-			w := log.WorkloadOf(pod)
-			if placed[w] = placed[w] || disruption.IsReschedulable(pod); pool != "" && !slices.Contains(runsIn[w], pool) {
-				runsIn[w] = append(runsIn[w], pool)
+			subject := log.WorkloadOf(pod)
+			placed[subject] = placed[subject] || disruption.IsReschedulable(pod)
+			if pool != "" && !slices.Contains(runsIn[subject], pool) {
+				runsIn[subject] = append(runsIn[subject], pool)
 			}
 		}
 	}
 	counts := map[*Pool]map[report.Subject]int{}
 	for _, e := range evictions {
-		w := e.workload
-		p := pools[inferEvictionPool(e, runsIn[w], removed)]
-		if p == nil || w.Kind == workload.DaemonSet.Kind {
+		subject := e.workload
+		p := pools[inferEvictionPool(e, runsIn[subject], removed)]
+		if p == nil || subject.Kind == workload.DaemonSet.Kind {
 			continue
 		}
 		if counts[p] == nil {
 			counts[p] = map[report.Subject]int{}
 		}
-		if e.Reason == Deleted && isLongRunningKind(w.Kind) && !placed[w] {
-			p.displaced = append(p.displaced, w)
+		if e.Reason == Deleted && isLongRunningKind(subject.Kind) && !placed[subject] {
+			p.displaced = append(p.displaced, subject)
 		}
-		counts[p][w]++
-		p.Pods, p.Evictions = p.Pods+1, append(p.Evictions, e)
+		counts[p][subject]++
+		p.Pods = p.Pods + 1
+		p.Evictions = append(p.Evictions, e)
 	}
 	for p, byWorkload := range counts {
-		for w, pods := range byWorkload {
-			p.Workloads = append(p.Workloads, report.TurnoverWorkload{Subject: w, Pods: pods})
+		for subject, pods := range byWorkload {
+			p.Workloads = append(p.Workloads, report.TurnoverWorkload{Subject: subject, Pods: pods})
 		}
-		slices.SortFunc(p.Workloads, func(a, b report.TurnoverWorkload) int {
-			return cmp.Or(b.Pods-a.Pods, compareSubjects(a.Subject, b.Subject))
+		slices.SortFunc(p.Workloads, func(left, right report.TurnoverWorkload) int {
+			return cmp.Or(right.Pods-left.Pods, compareSubjects(left.Subject, right.Subject))
 		})
 	}
 }

@@ -67,7 +67,8 @@ func Each(text string, n int, pick func(int) int, check func(name, wrapped strin
 		for _, layer := range Layers {
 			if pick(2) == 0 {
 				w := layer[pick(len(layer))]
-				names, wrapped = append(names, w.Name), w.Wrap(wrapped)
+				names = append(names, w.Name)
+				wrapped = w.Wrap(wrapped)
 			}
 		}
 		check(strings.Join(names, ", "), wrapped)
