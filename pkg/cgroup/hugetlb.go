@@ -2,12 +2,13 @@ package cgroup
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // addHugepages adds hugetlb.<size>.max of a pod's slice for each page size in
@@ -86,7 +87,7 @@ func (g Group) HugePages() ([]HugePages, error) {
 	var out []HugePages
 	for _, entry := range entries {
 		size, isEvents := strings.CutSuffix(strings.TrimPrefix(entry.Name(), "hugetlb."), ".events")
-		if !isEvents || !strings.HasPrefix(entry.Name(), "hugetlb.") || !pageSizePattern.MatchString(size) {
+		if !isEvents || !strings.HasPrefix(entry.Name(), "hugetlb.") || !pageSizePattern().MatchString(size) {
 			continue
 		}
 		h := HugePages{Size: size}
@@ -103,4 +104,4 @@ func (g Group) HugePages() ([]HugePages, error) {
 	return out, nil
 }
 
-var pageSizePattern = regexp.MustCompile(`^[0-9]{1,4}[KMG]B$`)
+var pageSizePattern = lazyregexp.New(`^[0-9]{1,4}[KMG]B$`)

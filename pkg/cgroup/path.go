@@ -3,11 +3,12 @@ package cgroup
 import (
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // Driver is the kubelet's cgroupDriver: who makes the groups, and so how they
@@ -80,14 +81,14 @@ func PodUID(pod *corev1.Pod) string {
 	return string(pod.UID)
 }
 
-var podDirPattern = regexp.MustCompile(
+var podDirPattern = lazyregexp.New(
 	`(?:^|[-/])pod([0-9a-f]{8}[-_][0-9a-f]{4}[-_][0-9a-f]{4}[-_][0-9a-f]{4}[-_][0-9a-f]{12}|[0-9a-f]{32})(?:\.slice)?$`)
 
 // ParsePodDir returns the UID in the name of a pod's directory, of either
 // driver and below any cgroupRoot. It knows UIDs of the form that Kubernetes
 // makes; a static pod's manifest may set another.
 func ParsePodDir(name string) (uid string, ok bool) {
-	match := podDirPattern.FindStringSubmatch(name)
+	match := podDirPattern().FindStringSubmatch(name)
 	if match == nil {
 		return "", false
 	}
@@ -111,7 +112,7 @@ func ParseContainerDir(name string) (id, runtime string, ok bool) {
 	return id, runtime, true
 }
 
-var strayPattern = regexp.MustCompile(`^([^:/]*kubepods[^:/]*)\.slice:([a-z0-9-]+):([0-9a-f]{64})$`)
+var strayPattern = lazyregexp.New(`^([^:/]*kubepods[^:/]*)\.slice:([a-z0-9-]+):([0-9a-f]{64})$`)
 
 // parseStray takes the name of a container's group apart that should have been a place: a kubelet with the systemd driver asks for
 // "SLICE:PREFIX:ID", and a runtime with the cgroupfs driver makes a directory of that name, outside of kubepods. The place is the path
@@ -120,7 +121,7 @@ func parseStray(name string) (id, place string, ok bool) {
 	if !strings.Contains(name, ":") {
 		return "", "", false
 	}
-	match := strayPattern.FindStringSubmatch(name)
+	match := strayPattern().FindStringSubmatch(name)
 	if match == nil {
 		return "", "", false
 	}

@@ -2,10 +2,11 @@ package cgroup
 
 import (
 	"path"
-	"regexp"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // Level is what a cgroup path leads to.
@@ -105,13 +106,13 @@ func ParsePath(p string) PathInfo {
 	return info
 }
 
-var sliceBelowKubepods = regexp.MustCompile(`^((?:.+-)?kubepods)(-burstable|-besteffort)?(-pod[^-]+)?\.slice$`)
+var sliceBelowKubepods = lazyregexp.New(`^((?:.+-)?kubepods)(-burstable|-besteffort)?(-pod[^-]+)?\.slice$`)
 
 // omittedAncestors returns the directories from kubepods down that a relative path leaves out, or none if the path does not start
 // below kubepods. A systemd slice is named after all its ancestors. A cgroupfs pod directory is not, so its QoS class is unknown.
 func omittedAncestors(elements []string) (ancestors []string, qosKnown bool) {
 	first := elements[0]
-	if match := sliceBelowKubepods.FindStringSubmatch(first); match != nil && !isKubepodsDir(first) {
+	if match := sliceBelowKubepods().FindStringSubmatch(first); match != nil && !isKubepodsDir(first) {
 		kubepods, qos, pod := match[1], match[2], match[3]
 		if qos != "" && pod != "" {
 			return []string{kubepods + sliceSuffix, kubepods + qos + sliceSuffix}, true

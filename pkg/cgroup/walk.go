@@ -3,7 +3,8 @@ package cgroup
 import (
 	"errors"
 	"io/fs"
-	"regexp"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // maxWalkEntries bounds the directory entries that one search looks at; a large
@@ -59,13 +60,13 @@ func walkGroups(start Group, levels, maxEntries int, visit func(Group) step) err
 	return firstErr
 }
 
-var onTheWayPattern = regexp.MustCompile(
+var onTheWayPattern = lazyregexp.New(
 	`kubepods|\.slice$|^pod|^burstable$|^besteffort$|^docker|^kubelet|^container$`)
 
 // mayHoldKubepods says whether the kubepods group of a node, or of a node that
 // is itself a container (kind), can be below a directory of this name.
 func mayHoldKubepods(name string) bool {
-	if onTheWayPattern.MatchString(name) {
+	if onTheWayPattern().MatchString(name) {
 		return true
 	}
 	_, _, isContainer := ParseContainerDir(name)

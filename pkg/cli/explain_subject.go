@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -88,11 +88,11 @@ func (o *ExplainPodOptions) findNamespace(ctx context.Context, refs []workload.R
 }
 
 // reportField matches a template that reads a report's field at the top of the document.
-var reportField = regexp.MustCompile(`[={] ?\$?\.?(answer|findings|gaps|metadata)\b`)
+var reportField = lazyregexp.New(`[={] ?\$?\.?(answer|findings|gaps|metadata)\b`)
 
 // printItemsHint suggests .items[*] if the JSONPath template expects a single report and would print nothing for a list of reports.
 func (o *ExplainPodOptions) printItemsHint() {
-	m := reportField.FindStringSubmatch(o.output)
+	m := reportField().FindStringSubmatch(o.output)
 	if m != nil && strings.HasPrefix(o.output, formatJSONPath) && !strings.Contains(o.output, "items") {
 		printMessage(o.ErrOut, hinted+"a workload or a selection gives a list of reports; use {.items[*]."+m[1]+"} instead of {."+m[1]+"}")
 	}

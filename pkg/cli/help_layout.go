@@ -2,10 +2,11 @@ package cli
 
 import (
 	"io"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // helpWidth returns the width for help text: the terminal's width up to 120, or 80 if w is not a terminal.
@@ -61,12 +62,12 @@ func alignColumns(rows [][2]string, width int) (aligned []string) {
 	return aligned
 }
 
-var flagLine = regexp.MustCompile(`(?m)^( +-.*?)  +(.*)$`)
+var flagLine = lazyregexp.New(`(?m)^( +-.*?)  +(.*)$`)
 
 // flagRows returns the name and description of each flag, as pflag formats them for the help.
 func flagRows(flags *pflag.FlagSet) [][2]string {
 	var rows [][2]string
-	for _, m := range flagLine.FindAllStringSubmatch(flags.FlagUsages(), -1) {
+	for _, m := range flagLine().FindAllStringSubmatch(flags.FlagUsages(), -1) {
 		rows = append(rows, [2]string{m[1], m[2]})
 	}
 	return rows

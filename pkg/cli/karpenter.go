@@ -3,7 +3,6 @@ package cli
 import (
 	"fmt"
 	"os"
-	"regexp"
 	"strings"
 	"time"
 	_ "time/tzdata" // --timezone must not hang on what the machine has
@@ -15,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/price"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/week"
 )
 
@@ -90,20 +90,20 @@ func (o *karpenterOptions) validate() error {
 
 // az aks show prints the autoscaler profile as JSON, with keys such as skipNodesWithLocalStorage.
 var (
-	jsonField = regexp.MustCompile(`"(\w+)":\s*"?([^",\s}]*)"?`)
-	wordStart = regexp.MustCompile(`([a-z])([A-Z])`)
+	jsonField = lazyregexp.New(`"(\w+)":\s*"?([^",\s}]*)"?`)
+	wordStart = lazyregexp.New(`([a-z])([A-Z])`)
 )
 
 // autoscalerWords splits a command line, or NAME=VALUE pairs or a JSON object as providers list them.
 func (o *karpenterOptions) autoscalerWords() []string {
-	text := jsonField.ReplaceAllString(o.autoscalerArgs, "$1=$2")
+	text := jsonField().ReplaceAllString(o.autoscalerArgs, "$1=$2")
 	var words []string
 	for _, word := range strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(",{}", r) || unicode.IsSpace(r) }) {
 		if name, value, paired := strings.Cut(word, "="); paired && !strings.HasPrefix(word, "-") {
 			if value == "null" {
 				continue
 			}
-			word = "--" + strings.ToLower(wordStart.ReplaceAllString(name, "$1-$2")) + "=" + value
+			word = "--" + strings.ToLower(wordStart().ReplaceAllString(name, "$1-$2")) + "=" + value
 		}
 		words = append(words, word)
 	}

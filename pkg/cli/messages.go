@@ -3,9 +3,9 @@ package cli
 import (
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 )
 
@@ -16,14 +16,14 @@ func printMessage(w io.Writer, text string) {
 
 // unbreakableText matches text that must stay on one line so that it can be pasted: a command with the rest of the message, a path
 // with spaces up to its colon, quoted text, and a word with the flags that follow it.
-var unbreakableText = regexp.MustCompile(`kubectl (?:noderes |-).*|(?:--[\w-]+=)?[~.]*/[^:"]*: |(?:"[^"]*"|\B'[^']*'|\S)+(?: --?\w\S*)*`)
+var unbreakableText = lazyregexp.New(`kubectl (?:noderes |-).*|(?:--[\w-]+=)?[~.]*/[^:"]*: |(?:"[^"]*"|\B'[^']*'|\S)+(?: --?\w\S*)*`)
 
 // wrapMessage wraps text without splitting commands, paths or quoted text, and adds a final newline. A width of 0 disables wrapping.
 func wrapMessage(text string, width int) string {
 	if width == 0 || len(text) <= width {
 		return text + "\n"
 	}
-	words := unbreakableText.FindAllString(text, -1)
+	words := unbreakableText().FindAllString(text, -1)
 	for i, word := range words {
 		words[i] = strings.TrimSpace(word)
 	}

@@ -7,12 +7,12 @@ import (
 	"io"
 	"maps"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -30,11 +30,11 @@ func (o *valuesOptions) addFlag(cmd *cobra.Command) {
 		"Helm values in which to find the key of a fix, as from helm get values --all; - is standard input, and [NAMESPACE/]RELEASE=FILE names the release. Can be repeated")
 }
 
-var releaseAndFile = regexp.MustCompile(`^((?:[a-z0-9][a-z0-9-]{0,62}/)?[a-z0-9][a-z0-9.-]{0,52})=(.+)$`)
+var releaseAndFile = lazyregexp.New(`^((?:[a-z0-9][a-z0-9-]{0,62}/)?[a-z0-9][a-z0-9.-]{0,52})=(.+)$`)
 
 // splitValuesArg splits a --values argument of the form [[NAMESPACE/]RELEASE=]FILE.
 func splitValuesArg(arg string) (release, file string) {
-	m := releaseAndFile.FindStringSubmatch(arg)
+	m := releaseAndFile().FindStringSubmatch(arg)
 	if m == nil {
 		return "", arg
 	}

@@ -1,15 +1,15 @@
 package collect
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // authorizerReason matches the API server's own sentence, the user in it, and the reason that an authorizer added.
-var authorizerReason = regexp.MustCompile(`User "([^"]*)" cannot .*? (?:at the cluster scope|in the namespace "[^"]*"): (.+)`)
+var authorizerReason = lazyregexp.New(`User "([^"]*)" cannot .*? (?:at the cluster scope|in the namespace "[^"]*"): (.+)`)
 
 // grantable are words that mark a denial as a missing permission, in messages of RBAC and of GKE's and Azure's IAM.
 var grantable = []string{"rbac", "permission", "role", "opinion"}
@@ -17,7 +17,7 @@ var grantable = []string{"rbac", "permission", "role", "opinion"}
 // describeForbidden returns the reason and detail to record for a Forbidden response. Normally the detail names the missing permission.
 // If an authorizer other than RBAC or IAM denied the request, it says that no role would help, because that authorizer runs first.
 func describeForbidden(message, permission string) (reason, detail string) {
-	m := authorizerReason.FindStringSubmatch(message)
+	m := authorizerReason().FindStringSubmatch(message)
 	if m == nil {
 		return snapshot.ReasonForbidden, "needs " + permission
 	}

@@ -6,27 +6,20 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/allowlist"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
 var (
-	sizeValue = whenUsed(`^[0-9]{1,20}([.,][0-9]{1,9})*[A-Za-z%]{0,3}$|^off$`)
-	jvmOption = whenUsed(`^(-XX:[+-][A-Za-z0-9]{1,60}|-XX:[A-Za-z0-9]{1,60}=[0-9]{1,18}(\.[0-9]{1,9})?[kKmMgGtT]?)$`)
+	sizeValue = lazyregexp.New(`^[0-9]{1,20}([.,][0-9]{1,9})*[A-Za-z%]{0,3}$|^off$`)
+	jvmOption = lazyregexp.New(`^(-XX:[+-][A-Za-z0-9]{1,60}|-XX:[A-Za-z0-9]{1,60}=[0-9]{1,18}(\.[0-9]{1,9})?[kKmMgGtT]?)$`)
 	// workerOption is kept without its program, which may be in another field or in the image.
-	workerOption = whenUsed(`(?:^|\s)-w\s*([0-9]{1,3})(?:\s|$)`)
+	workerOption = lazyregexp.New(`(?:^|\s)-w\s*([0-9]{1,3})(?:\s|$)`)
 )
-
-// whenUsed compiles a pattern when it is first asked for: most commands read no cluster, and these take as long as
-// all else that is made at the start.
-func whenUsed(pattern string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
-}
 
 // redact reduces an API object to the fields in allowlist.txt and gives it its kind. A pod or an event of a rank below own is
 // reduced further. The key orders objects of one resource.

@@ -1,16 +1,17 @@
 package collect
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // settings are those of one program that a bundle keeps: they decide over
 // removing nodes, and none of them is a secret.
 type settings struct {
 	variables []string
-	flag      func() *regexp.Regexp // its name, without dashes
+	flag      lazyregexp.Regexp // its name, without dashes
 }
 
 var (
@@ -20,15 +21,15 @@ var (
 			"DISABLE_CLUSTER_STATE_OBSERVABILITY", "DISABLE_LEADER_ELECTION", "METRICS_PORT",
 			"AWS_FEATURE_GATES", "LEGACY_NODE_REPAIR", schedulerConfig,
 		},
-		flag: whenUsed(`^(aws-feature-gates|legacy-node-repair|feature-gates|preference-policy|min-values-policy|batch-(max|idle)-duration|ignore-dra-requests|disable-cluster-state-observability|disable-leader-election|metrics-port)$`),
+		flag: lazyregexp.New(`^(aws-feature-gates|legacy-node-repair|feature-gates|preference-policy|min-values-policy|batch-(max|idle)-duration|ignore-dra-requests|disable-cluster-state-observability|disable-leader-election|metrics-port)$`),
 	}
 	autoscalerSettings = &settings{
-		flag: whenUsed(`^(scale-down-|skip-nodes-|ignore-(daemonsets|mirror-pods)-utilization|blocking-system-pod-|expendable-pods-|max-|min-replica-count|(cores|memory|gpu)-total$|enable-dynamic-resource-allocation$|ok-total-unready-|unremovable-node-|scan-interval|status-config-map-name|write-status-configmap|new-pod-scale-up-delay|node-deletion-|daemonset-eviction-|force-ds|balance-similar-node-groups$|cloud-provider$|nodes$)`),
+		flag: lazyregexp.New(`^(scale-down-|skip-nodes-|ignore-(daemonsets|mirror-pods)-utilization|blocking-system-pod-|expendable-pods-|max-|min-replica-count|(cores|memory|gpu)-total$|enable-dynamic-resource-allocation$|ok-total-unready-|unremovable-node-|scan-interval|status-config-map-name|write-status-configmap|new-pod-scale-up-delay|node-deletion-|daemonset-eviction-|force-ds|balance-similar-node-groups$|cloud-provider$|nodes$)`),
 	}
-	drainCleanerSettings = &settings{variables: []string{"STRIMZI_DENY_EVICTION"}, flag: whenUsed(`^(kafka|zookeeper)$`)}
-	settingValue         = whenUsed(`^[A-Za-z0-9_.:,=%-]{0,400}$`)
+	drainCleanerSettings = &settings{variables: []string{"STRIMZI_DENY_EVICTION"}, flag: lazyregexp.New(`^(kafka|zookeeper)$`)}
+	settingValue         = lazyregexp.New(`^[A-Za-z0-9_.:,=%-]{0,400}$`)
 	// schedulerValue is YAML of topology spread constraints.
-	schedulerValue = whenUsed(`^[A-Za-z0-9_.:,/"'{}\[\] \n-]{0,1000}$`)
+	schedulerValue = lazyregexp.New(`^[A-Za-z0-9_.:,/"'{}\[\] \n-]{0,1000}$`)
 )
 
 const schedulerConfig = "SCHEDULER_CONFIG"

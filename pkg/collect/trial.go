@@ -6,7 +6,6 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +19,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // Trials checks fixes by dry run. It needs whole objects, which a snapshot does not keep, so it reads each once more and holds it
@@ -207,7 +207,7 @@ func (c *Client) dryRun(ctx context.Context, method, path, contentType string, b
 }
 
 // unauthorized matches the API server's authorization error, and captures the verb and the resource.
-var unauthorized = regexp.MustCompile(`User "[^"]*" cannot (\w+) resource "([^"]+)"`)
+var unauthorized = lazyregexp.New(`User "[^"]*" cannot (\w+) resource "([^"]+)"`)
 
 // isPolicyDenial reports whether an error message is a denial by an admission webhook or a ValidatingAdmissionPolicy.
 // The status code cannot show this, because they choose their own.
@@ -230,7 +230,7 @@ func dryRunVerdict(err error) (dryrun.Verdict, string) {
 		text := status.wholeMessage
 		byPolicy := isPolicyDenial(text)
 		rejected := slices.Contains([]int{http.StatusBadRequest, http.StatusForbidden, http.StatusUnprocessableEntity}, status.code)
-		if m := unauthorized.FindStringSubmatch(text); m != nil && !byPolicy {
+		if m := unauthorized().FindStringSubmatch(text); m != nil && !byPolicy {
 			return dryrun.Forbidden, m[1] + " " + m[2]
 		}
 		if byPolicy || (rejected && text != "" && !strings.Contains(text, "does not support dry run")) {

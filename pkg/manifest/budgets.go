@@ -5,12 +5,13 @@ import (
 	"encoding/json"
 	"io"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	kjson "sigs.k8s.io/json"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // Unnamed is the name of a NodePool that was made from a block without one.
@@ -118,11 +119,11 @@ func below(path, key string) string {
 	return path[:min(len(path), maxPath)]
 }
 
-var notInName = regexp.MustCompile(`[^a-z0-9]+`)
+var notInName = lazyregexp.New(`[^a-z0-9]+`)
 
 func (b *blocks) add(disruption map[string]any, name, path string) {
 	const maxName = 50
-	name = notInName.ReplaceAllString(strings.ToLower(name), "-")
+	name = notInName().ReplaceAllString(strings.ToLower(name), "-")
 	name = cmp.Or(strings.Trim(name[:min(len(name), maxName)], "-"), Unnamed)
 	if b.names == nil {
 		b.names = map[string]int{}

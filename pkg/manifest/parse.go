@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -16,6 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // Object is one object of a file.
@@ -75,7 +75,7 @@ func parse(data []byte, file string, complete completion) ([]Object, error) {
 	}
 	blocks, err := unwrap.Parse(data, func(text []byte) ([]Object, error) {
 		objects, err := parseText(text, file, complete)
-		if err != nil && !objectKey.Match(text) {
+		if err != nil && !objectKey().Match(text) {
 			err = unwrap.Unrelated(err)
 		}
 		return objects, err
@@ -84,7 +84,7 @@ func parse(data []byte, file string, complete completion) ([]Object, error) {
 }
 
 // objectKey is in every text that is meant to hold an object.
-var objectKey = regexp.MustCompile(`(?m)(?:^|[\s{,])"?(?:kind|apiVersion|metadata|spec)"?:`)
+var objectKey = lazyregexp.New(`(?m)(?:^|[\s{,])"?(?:kind|apiVersion|metadata|spec)"?:`)
 
 func parseText(text []byte, file string, complete completion) ([]Object, error) {
 	documents := documents(text)
@@ -287,11 +287,11 @@ func jsonObjects(text []byte) [][]byte {
 	}
 }
 
-var unfilledPattern = regexp.MustCompile(`\{\{[^{}\n]*\}\}|\$\{[^{}\n]*\}`)
+var unfilledPattern = lazyregexp.New(`\{\{[^{}\n]*\}\}|\$\{[^{}\n]*\}`)
 
 // unfilled is the first place that a template fills in.
 func unfilled(document []byte) string {
-	found := string(unfilledPattern.Find(document))
+	found := string(unfilledPattern().Find(document))
 	if len(found) > 60 {
 		found = found[:2] + "…" + found[len(found)-1:]
 	}

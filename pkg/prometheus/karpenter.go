@@ -160,7 +160,7 @@ func severalClusters(series []map[string]string) (label string, clusters []strin
 	values := map[string][]string{}
 	for _, s := range series {
 		for name, value := range s {
-			if value != "" && clusterLabel.MatchString(name) && !slices.Contains(values[name], value) {
+			if value != "" && clusterLabel().MatchString(name) && !slices.Contains(values[name], value) {
 				values[name] = append(values[name], value)
 			}
 		}

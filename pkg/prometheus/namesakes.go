@@ -3,12 +3,13 @@ package prometheus
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // podSeries is a series with the query that returned it. It has points, and names a pod.
@@ -18,11 +19,11 @@ type podSeries struct {
 	pod   types.NamespacedName
 }
 
-var uidInPath = regexp.MustCompile(`pod([0-9a-f]{8}(?:[-_][0-9a-f]{4}){3}[-_][0-9a-f]{12})`)
+var uidInPath = lazyregexp.New(`pod([0-9a-f]{8}(?:[-_][0-9a-f]{4}){3}[-_][0-9a-f]{12})`)
 
 // uidOf is the UID of the pod that a series is of, or "".
 func uidOf(labels map[string]string) types.UID {
-	if m := uidInPath.FindStringSubmatch(labels["id"]); m != nil {
+	if m := uidInPath().FindStringSubmatch(labels["id"]); m != nil {
 		return types.UID(strings.ReplaceAll(m[1], "_", "-"))
 	}
 	return types.UID(labels["uid"])

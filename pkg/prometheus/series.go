@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // KnownLabels are the supported label names, in order of precedence for a series that has several.
@@ -63,7 +65,7 @@ func ParseSeries(data []byte) ([]map[string]string, error) {
 }
 
 // clusterLabel matches the usual names of a label that tells clusters apart.
-var clusterLabel = regexp.MustCompile(`^(?:\w+_)?cluster(?:_?id|_?name)?$`)
+var clusterLabel = lazyregexp.New(`^(?:\w+_)?cluster(?:_?id|_?name)?$`)
 
 // OneCluster returns matchers for the cluster that has the pods with these UIDs, if the server stores several. If that is ambiguous, the
 // error lists the clusters.
@@ -75,7 +77,7 @@ func OneCluster(series []map[string]string, uids map[types.UID]bool) ([]string, 
 		}
 	}
 	for _, label := range slices.Sorted(maps.Keys(labels)) {
-		if !clusterLabel.MatchString(label) {
+		if !clusterLabel().MatchString(label) {
 			continue
 		}
 		all := map[string]bool{}

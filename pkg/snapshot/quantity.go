@@ -5,15 +5,16 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // endlessQuantity is a number with an exponent of six digits and more:
 // apimachinery's quantities then compute powers of ten for ever, in parsing or
 // in the first sum.
-var endlessQuantity = regexp.MustCompile(`^[+-]?[0-9.]+[eE][+-]?0*[1-9][0-9]{5,}$`)
+var endlessQuantity = lazyregexp.New(`^[+-]?[0-9.]+[eE][+-]?0*[1-9][0-9]{5,}$`)
 
 // quantityFields are the fields of pods, nodes and workloads below which
 // quantities stand. A label may look like one: 12e345678.
@@ -128,7 +129,7 @@ func checkQuantities(value any, inside bool) error {
 			}
 		}
 	case string, json.Number:
-		if text := fmt.Sprint(v); inside && endlessQuantity.MatchString(strings.TrimSpace(text)) {
+		if text := fmt.Sprint(v); inside && endlessQuantity().MatchString(strings.TrimSpace(text)) {
 			return fmt.Errorf("a quantity out of range: %s", quote(text))
 		}
 	}

@@ -2,25 +2,25 @@ package snapshot
 
 import (
 	"bytes"
-	"regexp"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // kubeletLine matches a log line of the kubelet, or of a program that embeds it: in journal format, where it captures the host name,
 // or with a klog header.
-var kubeletLine = regexp.MustCompile(`(?m)^(?:[A-Z][a-z]{2} [ 0-9]{2} [0-9:]{8}(?:\.[0-9]{1,9})?|[0-9]{4}-[0-9]{2}-[0-9]{2}T\S{1,40}) ([A-Za-z0-9.-]{1,253}) (?:kubelet|kubenswrapper|k3s|rke2|microk8s|k0s|hyperkube)\S{0,40}: |^[IWEF][0-9]{4} [0-9:.]{8,20} +[0-9]+ [\w.-]+\.go:[0-9]+\] `)
+var kubeletLine = lazyregexp.New(`(?m)^(?:[A-Z][a-z]{2} [ 0-9]{2} [0-9:]{8}(?:\.[0-9]{1,9})?|[0-9]{4}-[0-9]{2}-[0-9]{2}T\S{1,40}) ([A-Za-z0-9.-]{1,253}) (?:kubelet|kubenswrapper|k3s|rke2|microk8s|k0s|hyperkube)\S{0,40}: |^[IWEF][0-9]{4} [0-9:.]{8,20} +[0-9]+ [\w.-]+\.go:[0-9]+\] `)
 
 // nodeAttribute matches the node="NAME" attribute in a kubelet log.
-var nodeAttribute = regexp.MustCompile(`\bnode="([a-z0-9.-]{1,253})"`)
+var nodeAttribute = lazyregexp.New(`\bnode="([a-z0-9.-]{1,253})"`)
 
 // kernelLine is a line of a kernel's log, recognized by its timestamp, its sender, or the text of an OOM kill.
-var kernelLine = regexp.MustCompile(`(?m)^(?:<[0-9]{1,3}>)?\[ *[0-9]{1,9}\.[0-9]{6}\] |^[^\n]{0,80} ([A-Za-z0-9.-]{1,253}) kernel: |invoked oom-killer: |oom-kill:constraint=| killed as a result of limit of |Memory cgroup (?:out of memory|stats for)|Out of memory: Kill|Killed process [0-9]+ \(`)
+var kernelLine = lazyregexp.New(`(?m)^(?:<[0-9]{1,3}>)?\[ *[0-9]{1,9}\.[0-9]{6}\] |^[^\n]{0,80} ([A-Za-z0-9.-]{1,253}) kernel: |invoked oom-killer: |oom-kill:constraint=| killed as a result of limit of |Memory cgroup (?:out of memory|stats for)|Out of memory: Kill|Killed process [0-9]+ \(`)
 
 // findKernelLine returns the submatches of kernelLine for a kernel log line in text, or nil if there is none.
 func findKernelLine(text []byte) [][]byte {
-	return unwrap.FindNear(kernelLine, text, "] ", " kernel: ", "oom-kill", " killed as ", "Memory cgroup ", "Kill")
+	return unwrap.FindNear(kernelLine(), text, "] ", " kernel: ", "oom-kill", " killed as ", "Memory cgroup ", "Kill")
 }
 
 // logSniffBytes is how much of a text is searched for a kubelet log line.
@@ -28,19 +28,19 @@ const logSniffBytes = 64 << 10
 
 // IsLog reports whether a text has lines of a kubelet's or a kernel's log.
 func IsLog(text []byte) bool {
-	return kubeletLine.Match(text[:min(logSniffBytes, len(text))]) || findKernelLine(text) != nil
+	return kubeletLine().Match(text[:min(logSniffBytes, len(text))]) || findKernelLine(text) != nil
 }
 
 // AddLog adds a kubelet log, a kernel log or a journal with both to the snapshot. It stores the log under the node that the log names, or
 // else under node, and returns that name. It returns "" if data is not such a log.
 func (b *Builder) AddLog(data []byte, node string) (string, error) {
 	start := data[:min(logSniffBytes, len(data))]
-	byKubelet := kubeletLine.FindSubmatch(start)
+	byKubelet := kubeletLine().FindSubmatch(start)
 	byKernel := findKernelLine(data)
 	if byKubelet == nil && byKernel == nil {
 		return "", nil
 	}
-	for _, host := range [][][]byte{byKubelet, byKernel, nodeAttribute.FindSubmatch(start)} {
+	for _, host := range [][][]byte{byKubelet, byKernel, nodeAttribute().FindSubmatch(start)} {
 		if host != nil && isElement(string(host[1])) && len(bytes.Trim(host[1], ".-")) > 0 {
 			node = string(host[1])
 			break

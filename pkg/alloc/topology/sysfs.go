@@ -3,11 +3,11 @@ package topology
 import (
 	"fmt"
 	"io/fs"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // FromSysfs reads the machine from a tree that is rooted at the node's "/": sys/devices/system/{cpu,node} and proc/{cpuinfo,meminfo}.
@@ -223,7 +223,7 @@ func (t *Topology) readSiblings(fsys fs.FS, dir string) (cpuset.Set, error) {
 }
 
 // physicalID is a line of proc/cpuinfo that counts as a socket (cadvisor, GetSockets).
-var physicalID = regexp.MustCompile(`^physical id\s*:\s*[0-9]+$`)
+var physicalID = lazyregexp.New(`^physical id\s*:\s*[0-9]+$`)
 
 // readProc reads the socket count, which the kubelet takes from proc/cpuinfo where that names packages, and the machine's memory.
 func (t *Topology) readProc(fsys fs.FS) error {
@@ -233,7 +233,7 @@ func (t *Topology) readProc(fsys fs.FS) error {
 	}
 	sockets := map[string]bool{}
 	for line := range strings.SplitSeq(cpuinfo, "\n") {
-		if strings.HasPrefix(line, "physical id") && physicalID.MatchString(line) {
+		if strings.HasPrefix(line, "physical id") && physicalID().MatchString(line) {
 			sockets[line] = true
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"regexp"
 	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // Kind is why the kubelet evicts a pod.
@@ -57,17 +59,17 @@ const (
 
 var (
 	// People shorten these messages when they quote them, so only the words around the figures have to match.
-	lowPattern       = regexp.MustCompile(`^The node was low on resource: (?:([A-Za-z][A-Za-z0-9./-]*)\.|(memory|ephemeral-storage|inodes|pids)\b)`)
-	thresholdPattern = regexp.MustCompile(`(?i:Threshold(?: quantity)?):?\s+(` + quantity + `)[,;]?\s+(?i:available):?\s+` + lastQuantity)
-	consumerPattern  = regexp.MustCompile(`(Container|Pod) ([a-z0-9][a-z0-9.-]*) was using (` + quantity + `),?\s+(?:request is|which exceeds its request of) ` + lastQuantity)
-	conditionPattern = regexp.MustCompile(`^(?:Pod (?:was rejected: )?)?The node (?:had condition|was low on resource): \[([A-Za-z ]+)\]\.`)
-	emptyDirPattern  = regexp.MustCompile(`^Usage of EmptyDir volume "([^"]+)" exceeds the limit "([^"]+)"\.`)
-	podPattern       = regexp.MustCompile(`(?i)^pod ephemeral local storage usage exceeds the total limit of containers ([0-9A-Za-z+-]+(?:\.[0-9A-Za-z+-]+)?)\.?(?: |$)`)
+	lowPattern       = lazyregexp.New(`^The node was low on resource: (?:([A-Za-z][A-Za-z0-9./-]*)\.|(memory|ephemeral-storage|inodes|pids)\b)`)
+	thresholdPattern = lazyregexp.New(`(?i:Threshold(?: quantity)?):?\s+(` + quantity + `)[,;]?\s+(?i:available):?\s+` + lastQuantity)
+	consumerPattern  = lazyregexp.New(`(Container|Pod) ([a-z0-9][a-z0-9.-]*) was using (` + quantity + `),?\s+(?:request is|which exceeds its request of) ` + lastQuantity)
+	conditionPattern = lazyregexp.New(`^(?:Pod (?:was rejected: )?)?The node (?:had condition|was low on resource): \[([A-Za-z ]+)\]\.`)
+	emptyDirPattern  = lazyregexp.New(`^Usage of EmptyDir volume "([^"]+)" exceeds the limit "([^"]+)"\.`)
+	podPattern       = lazyregexp.New(`(?i)^pod ephemeral local storage usage exceeds the total limit of containers ([0-9A-Za-z+-]+(?:\.[0-9A-Za-z+-]+)?)\.?(?: |$)`)
 	// Kubelets 1.8 to 1.10 name neither volume nor container, and print a quantity as its parts.
-	formerEmptyDir   = regexp.MustCompile(`^emptyDir usage exceeds the limit "([^"]+)"`)
-	formerContainer  = regexp.MustCompile(`^container's ephemeral local storage usage exceeds the limit "([^"]+)"`)
-	formerPod        = regexp.MustCompile(`^pod ephemeral local storage usage exceeds the total limit of containers \{\{([0-9]{1,18}) 0\}`)
-	containerPattern = regexp.MustCompile(`^Container ([a-z0-9][a-z0-9.-]*) exceeded its local ephemeral storage limit "([^"]+)"\.`)
+	formerEmptyDir   = lazyregexp.New(`^emptyDir usage exceeds the limit "([^"]+)"`)
+	formerContainer  = lazyregexp.New(`^container's ephemeral local storage usage exceeds the limit "([^"]+)"`)
+	formerPod        = lazyregexp.New(`^pod ephemeral local storage usage exceeds the total limit of containers \{\{([0-9]{1,18}) 0\}`)
+	containerPattern = lazyregexp.New(`^Container ([a-z0-9][a-z0-9.-]*) exceeded its local ephemeral storage limit "([^"]+)"\.`)
 )
 
 // formerResources are what kubelets up to 1.8 called a resource by its disk.
@@ -92,17 +94,17 @@ func ParseMessage(text string) Message {
 	for _, former := range []struct {
 		pattern *regexp.Regexp
 		kind    Kind
-	}{{formerEmptyDir, EmptyDirLimit}, {formerContainer, ContainerStorageLimit}, {formerPod, PodStorageLimit}} {
+	}{{formerEmptyDir(), EmptyDirLimit}, {formerContainer(), ContainerStorageLimit}, {formerPod(), PodStorageLimit}} {
 		if m := former.pattern.FindStringSubmatch(text); m != nil {
 			return Message{Kind: former.kind, Limit: m[1]}
 		}
 	}
-	if m := lowPattern.FindStringSubmatch(text); m != nil {
+	if m := lowPattern().FindStringSubmatch(text); m != nil {
 		out := Message{Kind: NodeLow, Resource: cmp.Or(formerResources[m[1]], m[1], m[2])}
-		if t := thresholdPattern.FindStringSubmatch(text); t != nil {
+		if t := thresholdPattern().FindStringSubmatch(text); t != nil {
 			out.Threshold, out.Available = t[1], t[2]+t[3]
 		}
-		for _, c := range consumerPattern.FindAllStringSubmatch(text, maxConsumers) {
+		for _, c := range consumerPattern().FindAllStringSubmatch(text, maxConsumers) {
 			out.Consumers = append(out.Consumers, Consumer{Pod: c[1] == "Pod", Name: c[2], Usage: c[3], Request: c[4] + c[5]})
 		}
 		return out
@@ -113,16 +115,16 @@ func ParseMessage(text string) Message {
 	if strings.HasPrefix(text, firstMessage) {
 		return Message{Kind: NodeLow, Resource: "memory"}
 	}
-	if m := conditionPattern.FindStringSubmatch(text); m != nil {
+	if m := conditionPattern().FindStringSubmatch(text); m != nil {
 		return Message{Kind: NodeCondition, Conditions: strings.Join(strings.Fields(m[1]), " ")}
 	}
-	if m := emptyDirPattern.FindStringSubmatch(text); m != nil {
+	if m := emptyDirPattern().FindStringSubmatch(text); m != nil {
 		return Message{Kind: EmptyDirLimit, Volume: m[1], Limit: m[2]}
 	}
-	if m := podPattern.FindStringSubmatch(text); m != nil {
+	if m := podPattern().FindStringSubmatch(text); m != nil {
 		return Message{Kind: PodStorageLimit, Limit: m[1]}
 	}
-	if m := containerPattern.FindStringSubmatch(text); m != nil {
+	if m := containerPattern().FindStringSubmatch(text); m != nil {
 		return Message{Kind: ContainerStorageLimit, Container: m[1], Limit: m[2]}
 	}
 	return Message{}

@@ -2,8 +2,9 @@ package kernlog
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // memInfoKeys are the counts of pages that are kept of the dump behind "Mem-Info:" (mm/show_mem.c).
@@ -31,7 +32,7 @@ func (p *parser) memInfo(number int, h *head, text []byte) bool {
 	}
 	// Up to order 3 the kernel retries until it OOM-kills. Atomic callers, such as network drivers, retry by themselves.
 	const costly = 3
-	if order, ok := numberBehind(text, "page allocation failure: order:"); ok && order > costly && mayWait.Match(text) {
+	if order, ok := numberBehind(text, "page allocation failure: order:"); ok && order > costly && mayWait().Match(text) {
 		p.addNote(NoLargeBlock, number, h, text)
 		return true
 	}
@@ -51,7 +52,7 @@ func (p *parser) memInfo(number int, h *head, text []byte) bool {
 }
 
 // mayWait matches the allocation modes that can block, by name or as old kernels print GFP_KERNEL.
-var mayWait = regexp.MustCompile(`GFP_(?:KERNEL|NOFS|NOIO|USER|HIGHUSER)|mode:0x[0-9a-f]*[cd]0$`)
+var mayWait = lazyregexp.New(`GFP_(?:KERNEL|NOFS|NOIO|USER|HIGHUSER)|mode:0x[0-9a-f]*[cd]0$`)
 
 // usedUp parses a zone's line. full is true if the zone is below its high watermark with less than 1% in page cache.
 func usedUp(text []byte) (full, large bool) {

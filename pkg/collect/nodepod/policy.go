@@ -1,33 +1,34 @@
 package nodepod
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // policyPreamble ends where the API server starts to quote a policy. The names of webhooks and bindings say little about the rule.
-var policyPreamble = regexp.MustCompile(`^.*?denied (?:the )?request:?`)
+var policyPreamble = lazyregexp.New(`^.*?denied (?:the )?request:?`)
 
 const otherNamespace = "try --node-pod-namespace with an exempt namespace"
 
 // policyAdvice maps an admission policy's message to a workaround. The first match wins, and host mounts come first because only
 // --via avoids them.
 var policyAdvice = []struct {
-	objection *regexp.Regexp
+	objection lazyregexp.Regexp
 	advice    string
 }{
-	{regexp.MustCompile(`host[ _-]?path|host[ _-]?filesystem|volume[ _-]?type`), "use --via with a pod that mounts the host, or --node-pod-namespace with an exempt namespace"},
-	{regexp.MustCompile(`pull[ _-]?policy`), "set --node-pod-pull-policy"},
-	{regexp.MustCompile(`pull[ _-]?secret`), "set --node-pod-pull-secret"},
-	{regexp.MustCompile(`\blabels?\b`), "add the label with --node-pod-labels=KEY=VALUE"},
-	{regexp.MustCompile(`\bannotations?\b`), "add the annotation with --node-pod-annotations=KEY=VALUE"},
-	{regexp.MustCompile(`\bimages?\b|\bregistr(?:y|ies)\b|\brepos?\b`), "set an allowed image with --node-pod-image"},
-	{regexp.MustCompile(`priority[ _-]?class`), "set --node-pod-priority-class"},
+	{lazyregexp.New(`host[ _-]?path|host[ _-]?filesystem|volume[ _-]?type`), "use --via with a pod that mounts the host, or --node-pod-namespace with an exempt namespace"},
+	{lazyregexp.New(`pull[ _-]?policy`), "set --node-pod-pull-policy"},
+	{lazyregexp.New(`pull[ _-]?secret`), "set --node-pod-pull-secret"},
+	{lazyregexp.New(`\blabels?\b`), "add the label with --node-pod-labels=KEY=VALUE"},
+	{lazyregexp.New(`\bannotations?\b`), "add the annotation with --node-pod-annotations=KEY=VALUE"},
+	{lazyregexp.New(`\bimages?\b|\bregistr(?:y|ies)\b|\brepos?\b`), "set an allowed image with --node-pod-image"},
+	{lazyregexp.New(`priority[ _-]?class`), "set --node-pod-priority-class"},
 }
 
 // policyReason returns an admission policy's own message, without the API server's "denied the request" prefix.
 func policyReason(message string) string {
-	if reason := strings.TrimSpace(policyPreamble.ReplaceAllString(message, "")); reason != "" {
+	if reason := strings.TrimSpace(policyPreamble().ReplaceAllString(message, "")); reason != "" {
 		return reason
 	}
 	return message
@@ -37,7 +38,7 @@ func policyReason(message string) string {
 func adviceOnPolicy(o Options, message string) string {
 	reason := strings.ToLower(policyReason(message))
 	for _, p := range policyAdvice {
-		if p.objection.MatchString(reason) {
+		if p.objection().MatchString(reason) {
 			return p.advice
 		}
 	}

@@ -7,12 +7,13 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // Bounds of one stream. A node with 500 pods fills a tenth of them.
@@ -315,12 +316,12 @@ func (s *stream) clock(text string) error {
 	return nil
 }
 
-var secondsPattern = regexp.MustCompile(`^[0-9]{1,10}(\.[0-9]{1,9})?$`)
+var secondsPattern = lazyregexp.New(`^[0-9]{1,10}(\.[0-9]{1,9})?$`)
 
 // seconds reads digits and a fraction, without a float's rounding: some 300
 // years at most, which a duration holds.
 func seconds(text string) (time.Duration, bool) {
-	if !secondsPattern.MatchString(text) {
+	if !secondsPattern().MatchString(text) {
 		return 0, false
 	}
 	d, err := time.ParseDuration(text + "s")

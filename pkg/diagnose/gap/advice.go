@@ -1,8 +1,9 @@
 package gap
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // Advice says what is missing, and how to get it.
@@ -47,12 +48,12 @@ func withoutQuote(detail string) string {
 }
 
 // flagAdvice matches the end of a gap's detail that names a flag. Format 1 of the bundle has only that text.
-var flagAdvice = regexp.MustCompile(`(?:(: )(?:collect with|needs|use)|;(?: use)?) (--access=(?:node|exec)|--privileged)(?: may read it| reads it from the node| to read the containers' own cgroups( \(.*))?$`)
+var flagAdvice = lazyregexp.New(`(?:(: )(?:collect with|needs|use)|;(?: use)?) (--access=(?:node|exec)|--privileged)(?: may read it| reads it from the node| to read the containers' own cgroups( \(.*))?$`)
 
 // CutFlag splits a text of [HelpFor] into what is missing and the flag that supplies it, which is "" if none does.
 // [AdviceFor] returns the same parts without parsing.
 func CutFlag(help string) (missing, flag string) {
-	m := flagAdvice.FindStringSubmatch(help)
+	m := flagAdvice().FindStringSubmatch(help)
 	if m == nil {
 		return help, ""
 	}

@@ -2,18 +2,19 @@ package autoscaler
 
 import (
 	"bytes"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // plainStart begins the status as the autoscaler wrote it before 1.30 (clusterstate/api/utils.go: GetReadableString).
 const plainStart = "Cluster-autoscaler status at "
 
 var (
-	aspectLine = regexp.MustCompile(`^\s*(Health|ScaleUp|ScaleDown):\s+(\S+)`)
-	countIn    = regexp.MustCompile(`(\w+)=(\d{1,15})`)
+	aspectLine = lazyregexp.New(`^\s*(Health|ScaleUp|ScaleDown):\s+(\S+)`)
+	countIn    = lazyregexp.New(`(\w+)=(\d{1,15})`)
 )
 
 // parseTextStatus parses Cluster Autoscaler's plain-text status from before 1.30: the conditions of the whole cluster, then a block for
@@ -29,9 +30,9 @@ func parseTextStatus(text string) Status {
 			aspect = nil
 			continue
 		}
-		if m := aspectLine.FindStringSubmatch(line); m != nil {
+		if m := aspectLine().FindStringSubmatch(line); m != nil {
 			counts := map[string]int64{}
-			for _, c := range countIn.FindAllStringSubmatch(line, -1) {
+			for _, c := range countIn().FindAllStringSubmatch(line, -1) {
 				counts[c[1]], _ = strconv.ParseInt(c[2], 10, 64)
 			}
 			aspect = s.currentCondition(m[1], counts)

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	kjson "sigs.k8s.io/json"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // Violation is a rule of the CRD that a disruption block breaks, so that the API server would not store it.
@@ -18,10 +20,10 @@ func (v Violation) String() string { return v.Field + ": " + v.Message }
 
 // The patterns of the CRD karpenter.sh_nodepools. That of schedules is anchored loosely and lets through much that is no schedule.
 var (
-	consolidateAfterPattern = regexp.MustCompile(`^(([0-9]+(s|m|h))+|Never)$`)
-	nodesPattern            = regexp.MustCompile(`^((100|[0-9]{1,2})%|[0-9]+)$`)
-	schedulePattern         = regexp.MustCompile(`^(@(annually|yearly|monthly|weekly|daily|midnight|hourly))|((.+)\s(.+)\s(.+)\s(.+)\s(.+))$`)
-	durationPattern         = regexp.MustCompile(`^((([0-9]+(h|m))|([0-9]+h[0-9]+m))(0s)?)$`)
+	consolidateAfterPattern = lazyregexp.New(`^(([0-9]+(s|m|h))+|Never)$`)
+	nodesPattern            = lazyregexp.New(`^((100|[0-9]{1,2})%|[0-9]+)$`)
+	schedulePattern         = lazyregexp.New(`^(@(annually|yearly|monthly|weekly|daily|midnight|hourly))|((.+)\s(.+)\s(.+)\s(.+)\s(.+))$`)
+	durationPattern         = lazyregexp.New(`^((([0-9]+(h|m))|([0-9]+h[0-9]+m))(0s)?)$`)
 )
 
 const maxItems = 50 // of budgets, and of a budget's reasons
@@ -60,7 +62,7 @@ func (v *violations) disruption(fields map[string]any) {
 	if fields["consolidateAfter"] == nil {
 		v.add(path+".consolidateAfter", "required if spec.disruption is set")
 	}
-	v.text(fields, path, "consolidateAfter", consolidateAfterPattern)
+	v.text(fields, path, "consolidateAfter", consolidateAfterPattern())
 	if policy, ok := v.text(fields, path, "consolidationPolicy", nil); ok && (policy == "" || !v.rules.KnowsPolicy(ConsolidationPolicy(policy))) {
 		v.add(path+".consolidationPolicy", "%.80q is not a consolidationPolicy of Karpenter 1.%d", policy, v.rules.Minor)
 	}
@@ -83,9 +85,9 @@ func (v *violations) budget(fields map[string]any, path string) {
 	if fields["nodes"] == nil {
 		v.add(path+".nodes", "required")
 	}
-	v.text(fields, path, "nodes", nodesPattern)
-	v.text(fields, path, "schedule", schedulePattern)
-	v.text(fields, path, "duration", durationPattern)
+	v.text(fields, path, "nodes", nodesPattern())
+	v.text(fields, path, "schedule", schedulePattern())
+	v.text(fields, path, "duration", durationPattern())
 	if (fields["schedule"] == nil) != (fields["duration"] == nil) {
 		v.add(path, "'schedule' must be set with 'duration'")
 	}

@@ -2,11 +2,11 @@ package karpenter
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 )
 
@@ -57,12 +57,12 @@ const newest = 15
 var whole = []int{0, 6, 11, 13, 14, 15}
 
 // beta are the versions with NodePools before 1.0, whose rules are the nearest to theirs.
-var beta = regexp.MustCompile(`^v?0\.3[2-7]\.\d`)
+var beta = lazyregexp.New(`^v?0\.3[2-7]\.\d`)
 
 // RulesFor returns the rules of a version ("1.14.3", "v1.6.4", an image tag such as "1.14.0-eks"). exact is false for a minor
 // version whose rules were not read whole; for one that is newer than all known the newest stands in.
 func RulesFor(version string) (rules Rules, exact bool, err error) {
-	if beta.MatchString(version) {
+	if beta().MatchString(version) {
 		return rulesOf(support.Version{}), false, nil
 	}
 	minor, err := parseMinor(version)

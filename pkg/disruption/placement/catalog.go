@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // sampleNode is an existing node that shows the size and labels of its instance type.
@@ -127,7 +127,7 @@ func (c *catalogBuilder) offerings(name string, prices disruption.Offerings) []o
 }
 
 // ec2Name is a category, a generation, attributes and a size, as in m7gd.2xlarge.
-var ec2Name = regexp.MustCompile(`^([a-z]+)([0-9]{1,2})([a-z0-9-]*)\.([a-z0-9-]+)$`)
+var ec2Name = lazyregexp.New(`^([a-z]+)([0-9]{1,2})([a-z0-9-]*)\.([a-z0-9-]+)$`)
 
 func familyOf(name string) string {
 	if family, _, ok := strings.Cut(name, "."); ok {
@@ -224,7 +224,7 @@ func ec2Cores(name string) float64 {
 
 // labelByName gives an EC2 instance type the labels that its name and nominal size imply.
 func (c *catalogBuilder) labelByName(it *instanceType, nominal disruption.InstanceSize, cores float64) {
-	parts := ec2Name.FindStringSubmatch(it.name)
+	parts := ec2Name().FindStringSubmatch(it.name)
 	if parts == nil {
 		return
 	}

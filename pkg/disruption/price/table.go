@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // columns of a price file, in the order that they have where no header names them.
@@ -160,13 +160,13 @@ func addRow(types disruption.InstanceTypes, t table, r row) error {
 }
 
 // thousands matches a number whose comma may separate thousands or decimals.
-var thousands = regexp.MustCompile(`^[1-9][0-9]{0,2},[0-9]{3}$`)
+var thousands = lazyregexp.New(`^[1-9][0-9]{0,2},[0-9]{3}$`)
 
 // parsePrice parses an hourly price, with an optional "$" or "USD" and a decimal point or comma. It rejects a comma that could separate
 // thousands.
 func parsePrice(text string) (float64, error) {
 	number := strings.TrimSpace(strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(text), "$"), "USD"))
-	if thousands.MatchString(number) {
+	if thousands().MatchString(number) {
 		return 0, fmt.Errorf("%.40q may be %s or %s dollars an hour: write it with a decimal point", text, strings.Replace(number, ",", ".", 1), strings.Replace(number, ",", "", 1))
 	}
 	if strings.Count(number, ",") == 1 && !strings.Contains(number, ".") {

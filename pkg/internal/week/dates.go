@@ -3,7 +3,6 @@ package week
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // Dates are whole local days of every year, the last one included.
@@ -34,13 +34,13 @@ func (d Dates) String() string {
 
 var (
 	// oneDate is "dec 20", "20 dec", or a day that takes the month of the other end.
-	oneDate  = regexp.MustCompile(`^(?:([a-z]+) )?(\d{1,2})(?:st|nd|rd|th)?(?: ([a-z]+))?$`)
-	withYear = regexp.MustCompile(`\b20\d\d-\d\d-\d\d\b|\b(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]* (?:\d+ )?20\d\d\b`)
+	oneDate  = lazyregexp.New(`^(?:([a-z]+) )?(\d{1,2})(?:st|nd|rd|th)?(?: ([a-z]+))?$`)
+	withYear = lazyregexp.New(`\b20\d\d-\d\d-\d\d\b|\b(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]* (?:\d+ )?20\d\d\b`)
 )
 
 // parseDates reads "dec 20-jan 5", "24-26 dec" or "dec 25". isDates is false for a text without a month.
 func parseDates(text string) (d Dates, isDates bool, err error) {
-	if withYear.MatchString(text) {
+	if withYear().MatchString(text) {
 		return d, true, errors.New("a schedule has no year: write dates such as 'Dec 20 - Jan 5', which repeat every year")
 	}
 	from, to, isRange := strings.Cut(text, "-")
@@ -72,7 +72,7 @@ func parseDates(text string) (d Dates, isDates bool, err error) {
 var leapDay = date{time.February, 29}
 
 func parseDate(text string) (d date) {
-	m := oneDate.FindStringSubmatch(text)
+	m := oneDate().FindStringSubmatch(text)
 	if m == nil {
 		return d
 	}

@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // Window is what one --block or --allow-only says.
@@ -25,33 +26,33 @@ const (
 )
 
 var (
-	acrossDays  = regexp.MustCompile(`^([a-z]+) (` + clockPattern + `)-([a-z]+) (` + clockPattern + `)$`)
-	daysFirst   = regexp.MustCompile(`^(?:(` + daysPattern + `) )?(` + hoursPattern + `)$`)
-	hoursFirst  = regexp.MustCompile(`^(` + hoursPattern + `) (` + daysPattern + `)$`)
-	onlyDays    = regexp.MustCompile(`^` + daysPattern + `$`)
+	acrossDays  = lazyregexp.New(`^([a-z]+) (` + clockPattern + `)-([a-z]+) (` + clockPattern + `)$`)
+	daysFirst   = lazyregexp.New(`^(?:(` + daysPattern + `) )?(` + hoursPattern + `)$`)
+	hoursFirst  = lazyregexp.New(`^(` + hoursPattern + `) (` + daysPattern + `)$`)
+	onlyDays    = lazyregexp.New(`^` + daysPattern + `$`)
 	errNoWindow = errors.New("write days and hours, such as 'weekdays 9am-5pm', 'Mon-Fri 09:00-18:00', '22-06', 'weekends', 'Fri 18:00-Mon 06:00' or 'Dec 20 - Jan 5', and the zone in --timezone")
 )
 
 // spellings turn everyday words into one notation, in this order.
 var spellings = []struct {
-	pattern *regexp.Regexp
+	pattern lazyregexp.Regexp
 	with    string
 }{
-	{regexp.MustCompile(`[–—~]|\b(?:to|through|thru|until|till)\b`), "-"},
-	{regexp.MustCompile(`\bbetween (\S+(?: [ap]m)?) and `), "$1-"},
-	{regexp.MustCompile(`[;&]|\band\b`), ","},
-	{regexp.MustCompile(`\bevery ?day\b`), "daily"},
-	{regexp.MustCompile(`\b(?:nightly|nights?)( (?:from )?\d)`), "$1"},
-	{regexp.MustCompile(`\b(?:on|from|every|the|all day)\b`), ""},
-	{regexp.MustCompile(`\b(?:week ?days?|work(?:ing)? ?days?|business days?)\b`), "mon-fri"},
-	{regexp.MustCompile(`\bweekends?\b`), "sat-sun"},
-	{regexp.MustCompile(`days\b`), "day"},
-	{regexp.MustCompile(`\bnoon\b`), "12pm"},
-	{regexp.MustCompile(`\bmidnight\b`), "12am"},
-	{regexp.MustCompile(`(\d) ?([ap])\.?m\b\.?`), "$1${2}m"},
-	{regexp.MustCompile(`\s+`), " "},
-	{regexp.MustCompile(` ?([-,]) ?`), "$1"},
-	{regexp.MustCompile(`,+`), ","},
+	{lazyregexp.New(`[–—~]|\b(?:to|through|thru|until|till)\b`), "-"},
+	{lazyregexp.New(`\bbetween (\S+(?: [ap]m)?) and `), "$1-"},
+	{lazyregexp.New(`[;&]|\band\b`), ","},
+	{lazyregexp.New(`\bevery ?day\b`), "daily"},
+	{lazyregexp.New(`\b(?:nightly|nights?)( (?:from )?\d)`), "$1"},
+	{lazyregexp.New(`\b(?:on|from|every|the|all day)\b`), ""},
+	{lazyregexp.New(`\b(?:week ?days?|work(?:ing)? ?days?|business days?)\b`), "mon-fri"},
+	{lazyregexp.New(`\bweekends?\b`), "sat-sun"},
+	{lazyregexp.New(`days\b`), "day"},
+	{lazyregexp.New(`\bnoon\b`), "12pm"},
+	{lazyregexp.New(`\bmidnight\b`), "12am"},
+	{lazyregexp.New(`(\d) ?([ap])\.?m\b\.?`), "$1${2}m"},
+	{lazyregexp.New(`\s+`), " "},
+	{lazyregexp.New(` ?([-,]) ?`), "$1"},
+	{lazyregexp.New(`,+`), ","},
 }
 
 // ParseWindow reads a window such as "Mon-Fri 09:00-18:00" or "weekdays 9am-5pm, Sat 10-14". The days are those on which it starts;
@@ -59,7 +60,7 @@ var spellings = []struct {
 func ParseWindow(text string) (Window, error) {
 	text = strings.Join(strings.Fields(strings.ToLower(text)), " ")
 	for _, s := range spellings {
-		text = s.pattern.ReplaceAllString(text, s.with)
+		text = s.pattern().ReplaceAllString(text, s.with)
 	}
 	var p windowParser
 	for part := range strings.SplitSeq(strings.TrimSpace(text), ",") {
@@ -84,18 +85,18 @@ func (p *windowParser) add(part string) error {
 		p.Dates = append(p.Dates, dates)
 		return err
 	}
-	if m := acrossDays.FindStringSubmatch(part); m != nil {
+	if m := acrossDays().FindStringSubmatch(part); m != nil {
 		p.finish()
 		return p.addAcrossDays(m[1], m[2], m[3], m[4])
 	}
-	if m := daysFirst.FindStringSubmatch(part); m != nil {
+	if m := daysFirst().FindStringSubmatch(part); m != nil {
 		// Days after hours, or hours after a list that has both, start another list.
 		if len(p.hours) > 0 && (m[1] != "" || p.hoursLead) {
 			p.finish()
 		}
 		return cmp.Or(p.addDays(m[1]), p.addHours(m[2]))
 	}
-	if m := hoursFirst.FindStringSubmatch(part); m != nil {
+	if m := hoursFirst().FindStringSubmatch(part); m != nil {
 		if len(p.days) > 0 {
 			p.finish()
 		}
@@ -105,7 +106,7 @@ func (p *windowParser) add(part string) error {
 		}
 		return p.addHours(m[1])
 	}
-	if !onlyDays.MatchString(part) {
+	if !onlyDays().MatchString(part) {
 		return errNoWindow
 	}
 	if len(p.hours) > 0 && !p.hoursLead {

@@ -2,10 +2,11 @@ package week
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // abbreviations do not say whether the clocks change. Each has the zone that is most likely meant.
@@ -17,7 +18,7 @@ var abbreviations = map[string]string{
 	"AEST": "Australia/Sydney", "AEDT": "Australia/Sydney", "NZST": "Pacific/Auckland", "NZDT": "Pacific/Auckland", "BRT": "America/Sao_Paulo",
 }
 
-var offsetPattern = regexp.MustCompile(`^(?:UTC|GMT)? ?([+-])(\d{1,2})(?::?([0-5]\d))?$`)
+var offsetPattern = lazyregexp.New(`^(?:UTC|GMT)? ?([+-])(\d{1,2})(?::?([0-5]\d))?$`)
 
 // ParseZone reads the name of a zone, or an offset such as +05:30 or UTC+8.
 func ParseZone(name string, load func(string) (*time.Location, error)) (*time.Location, error) {
@@ -25,7 +26,7 @@ func ParseZone(name string, load func(string) (*time.Location, error)) (*time.Lo
 		return zone, nil
 	}
 	const maxHours = 14
-	if m := offsetPattern.FindStringSubmatch(strings.ToUpper(name)); m != nil {
+	if m := offsetPattern().FindStringSubmatch(strings.ToUpper(name)); m != nil {
 		hours, _ := strconv.Atoi(m[2])
 		minutes, _ := strconv.Atoi(m[3])
 		seconds, _ := strconv.Atoi(m[1] + strconv.Itoa((hours*Hour+minutes)*60))

@@ -1,13 +1,13 @@
 package describe
 
 import (
-	"regexp"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // maxContainers bounds the containers of a pod, because each event searches them.
@@ -86,8 +86,8 @@ func (o *object) parseContainerState(container string, b block) (state corev1.Co
 }
 
 var (
-	fromResource = regexp.MustCompile(` \(((?:limits|requests)\.[\w-]+)\)$`)
-	fromField    = regexp.MustCompile(`\(v1:([^()]+)\)$`)
+	fromResource = lazyregexp.New(` \(((?:limits|requests)\.[\w-]+)\)$`)
+	fromField    = lazyregexp.New(`\(v1:([^()]+)\)$`)
 )
 
 // parseEnv parses the Environment section of kubectl describe output.
@@ -95,9 +95,9 @@ func parseEnv(s section) []corev1.EnvVar {
 	var out []corev1.EnvVar
 	for _, b := range s {
 		v := corev1.EnvVar{Name: b.key}
-		if m := fromResource.FindStringSubmatch(b.value); m != nil {
+		if m := fromResource().FindStringSubmatch(b.value); m != nil {
 			v.ValueFrom = &corev1.EnvVarSource{ResourceFieldRef: &corev1.ResourceFieldSelector{Resource: m[1]}}
-		} else if m := fromField.FindStringSubmatch(b.value); m != nil {
+		} else if m := fromField().FindStringSubmatch(b.value); m != nil {
 			v.ValueFrom = &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: m[1]}}
 		} else if strings.HasPrefix(b.value, "<set to the key ") {
 			v.ValueFrom = &corev1.EnvVarSource{}
@@ -109,13 +109,13 @@ func parseEnv(s section) []corev1.EnvVar {
 	return out
 }
 
-var mount = regexp.MustCompile(`^(.+) from (\S+) \((r[ow])`)
+var mount = lazyregexp.New(`^(.+) from (\S+) \((r[ow])`)
 
 // parseMounts parses the lines of a container's Mounts section, such as "/data from cache (rw)".
 func parseMounts(lines []string) []corev1.VolumeMount {
 	var out []corev1.VolumeMount
 	for _, line := range lines {
-		if m := mount.FindStringSubmatch(line); m != nil {
+		if m := mount().FindStringSubmatch(line); m != nil {
 			out = append(out, corev1.VolumeMount{MountPath: m[1], Name: m[2], ReadOnly: m[3] == "ro"})
 		}
 	}
@@ -123,8 +123,8 @@ func parseMounts(lines []string) []corev1.VolumeMount {
 }
 
 var (
-	probeForm = regexp.MustCompile(`(?s)^(\S+) ?(.*?) ?delay=([0-9]+)s timeout=([0-9]+)s period=([0-9]+)s (?:#success|successThreshold)=([0-9]+) (?:#failure|failureThreshold)=([0-9]+)`)
-	httpProbe = regexp.MustCompile(`^(\w+)://([^/]*):([^/:]*)(/.*)?$`)
+	probeForm = lazyregexp.New(`(?s)^(\S+) ?(.*?) ?delay=([0-9]+)s timeout=([0-9]+)s period=([0-9]+)s (?:#success|successThreshold)=([0-9]+) (?:#failure|failureThreshold)=([0-9]+)`)
+	httpProbe = lazyregexp.New(`^(\w+)://([^/]*):([^/:]*)(/.*)?$`)
 )
 
 // parseProbe parses the text of a Liveness, Readiness or Startup line. It returns nil if the text is empty or invalid.
@@ -133,7 +133,7 @@ func (o *object) parseProbe(container, text string) *corev1.Probe {
 	if text == "" {
 		return nil
 	}
-	m := probeForm.FindStringSubmatch(text)
+	m := probeForm().FindStringSubmatch(text)
 	if m == nil {
 		kind, _, _ := strings.Cut(text, " ") // the rest may hold a token
 		o.skipInvalid("the probe", kind)
@@ -146,7 +146,7 @@ func (o *object) parseProbe(container, text string) *corev1.Probe {
 	}
 	target, _, _ := strings.Cut(m[2], " ")
 	port := intstr.Parse(target[strings.LastIndex(target, ":")+1:])
-	switch u := httpProbe.FindStringSubmatch(m[2]); {
+	switch u := httpProbe().FindStringSubmatch(m[2]); {
 	case m[1] == "http-get" && u != nil:
 		p.HTTPGet = &corev1.HTTPGetAction{Scheme: corev1.URIScheme(strings.ToUpper(u[1])), Host: u[2], Port: intstr.Parse(u[3]), Path: u[4]}
 	case m[1] == "tcp-socket":

@@ -4,7 +4,6 @@ package describe
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // Result holds the objects parsed from kubectl describe output.
@@ -35,9 +35,9 @@ type Broken struct {
 }
 
 var (
-	nameLine = regexp.MustCompile(`^Name:[ \t]+\S+$`)
+	nameLine = lazyregexp.New(`^Name:[ \t]+\S+$`)
 	// signature is a line, or a pair of lines, that only kubectl describe and kubectl get events print.
-	signature = regexp.MustCompile(`(?m)^(?:[0-9]+[:-])?[ \t]*(?:Name:[ \t]+\S+[ \t\r]*\n\s*(?:Namespace|Roles?):|` +
+	signature = lazyregexp.New(`(?m)^(?:[0-9]+[:-])?[ \t]*(?:Name:[ \t]+\S+[ \t\r]*\n\s*(?:Namespace|Roles?):|` +
 		`(?:Last )?State:[ \t]+(?:Running|Waiting|Terminated)[ \t\r]*$|Reason:[ \t]+(?:OOMKilled|Evicted|\w*Error|\w+BackOff|OutOf\w+)[ \t\r]*$|` +
 		`(?:Exit Code|Restart Count):[ \t]+[0-9]+[ \t\r]*$|(?:Limits|Requests|Capacity|Allocatable):\s+[a-z][\w./-]+:[ \t]+[0-9]|` +
 		`(?:Normal|Warning)[ \t]+[A-Z]\w+[ \t]+(?:[0-9]+[smhdy]|<\w+>)|(?:\S+[ \t]+){1,5}(?:Normal|Warning)[ \t]+[A-Z]\w+[ \t]+(?i:pod|node)/|` +
@@ -45,7 +45,9 @@ var (
 )
 
 // Recognizes reports whether text contains any part of kubectl describe output.
-func Recognizes(text []byte) bool { return unwrap.FindNear(signature, text, signatureHints...) != nil }
+func Recognizes(text []byte) bool {
+	return unwrap.FindNear(signature(), text, signatureHints...) != nil
+}
 
 var signatureHints = []string{
 	"Name:", "State:", "Reason:", "Exit Code:", "Restart Count:", "Limits:", "Requests:", "Capacity:", "Allocatable:", "Normal", "Warning", "Ready", "Pressure",
@@ -104,7 +106,7 @@ func (r *Result) parseObject(top section) *object {
 	hasAny := func(keys ...string) bool { return slices.ContainsFunc(keys, top.has) }
 	kind := "Event"
 	switch {
-	case hasAny(nodeKeys...) && !top.has("Namespace"), slices.ContainsFunc(top.valueLines("Conditions"), nodeCondition.MatchString):
+	case hasAny(nodeKeys...) && !top.has("Namespace"), slices.ContainsFunc(top.valueLines("Conditions"), nodeCondition().MatchString):
 		kind = "Node"
 		o.node = o.parseNode()
 	case hasAny("Selector", "Pod Template", "API Version"):

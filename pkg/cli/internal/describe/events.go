@@ -1,7 +1,6 @@
 package describe
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // event is an Event whose first and last occurrences are known only as ages.
@@ -23,18 +23,18 @@ const eventAge = `([0-9][0-9smhdy]*|<\w+>)(?: \(x([0-9]{1,9}) over (\S+)\))?`
 
 var (
 	// describedRow is an event of kubectl describe, and listedRow one of kubectl get events or kubectl events.
-	describedRow = regexp.MustCompile(`^\s*(Normal|Warning)\s+(\S+)\s+` + eventAge + `(\s.*)?$`)
-	listedRow    = regexp.MustCompile(`^\s*(?:([a-z0-9-]+)\s+)??` + eventAge + `\s+(Normal|Warning)\s+(\S+)\s+([A-Za-z]+)/(\S+)\s*(.*)$`)
-	eventHeader  = regexp.MustCompile(`^\s*(?:Type\s+Reason\s+Age\s|----\s+------\s+----\s+----\s|(?:NAMESPACE\s+)?LAST SEEN\s+TYPE\s)`)
-	fieldPath    = regexp.MustCompile(`^(spec\.\w+\{[^}]+\}): `)
-	columnGap    = regexp.MustCompile(`\t+| {2,}`)
+	describedRow = lazyregexp.New(`^\s*(Normal|Warning)\s+(\S+)\s+` + eventAge + `(\s.*)?$`)
+	listedRow    = lazyregexp.New(`^\s*(?:([a-z0-9-]+)\s+)??` + eventAge + `\s+(Normal|Warning)\s+(\S+)\s+([A-Za-z]+)/(\S+)\s*(.*)$`)
+	eventHeader  = lazyregexp.New(`^\s*(?:Type\s+Reason\s+Age\s|----\s+------\s+----\s+----\s|(?:NAMESPACE\s+)?LAST SEEN\s+TYPE\s)`)
+	fieldPath    = lazyregexp.New(`^(spec\.\w+\{[^}]+\}): `)
+	columnGap    = lazyregexp.New(`\t+| {2,}`)
 	// eventSource separates the source from the message where the columns have collapsed.
-	eventSource = regexp.MustCompile(`^((?:kubelet|karpenter|cluster-autoscaler|[a-z-]+-(?:scheduler|controller|monitor))(?:, \S+)?) (.*)$`)
+	eventSource = lazyregexp.New(`^((?:kubelet|karpenter|cluster-autoscaler|[a-z-]+-(?:scheduler|controller|monitor))(?:, \S+)?) (.*)$`)
 )
 
 func isEventRow(text string) bool {
 	hasType := strings.Contains(text, "Normal") || strings.Contains(text, "Warning")
-	return hasType && (describedRow.MatchString(text) || listedRow.MatchString(text))
+	return hasType && (describedRow().MatchString(text) || listedRow().MatchString(text))
 }
 
 // parseEvents parses the Events section into o.events. It accepts the rows of kubectl describe and of kubectl get events.
@@ -43,18 +43,18 @@ func (o *object) parseEvents() {
 	const maxMessageBytes = 4 << 10
 	for _, line := range o.top.get("Events").lines {
 		last := len(o.events) - 1
-		if m := describedRow.FindStringSubmatch(line); m != nil {
+		if m := describedRow().FindStringSubmatch(line); m != nil {
 			e := o.newEvent(m[1], m[2], m[3:6])
 			source, message := splitSource(strings.TrimSpace(m[6]))
 			e.Source.Component, e.Source.Host, _ = strings.Cut(source, ", ")
 			e.Message = message
 			o.events = append(o.events, e)
-		} else if m := listedRow.FindStringSubmatch(line); m != nil {
+		} else if m := listedRow().FindStringSubmatch(line); m != nil {
 			e := o.newEvent(m[5], m[6], m[2:5])
 			e.InvolvedObject = corev1.ObjectReference{Kind: strings.ToUpper(m[7][:1]) + m[7][1:], Namespace: m[1], Name: m[8]}
 			e.Message = m[9]
 			o.events = append(o.events, e)
-		} else if last >= 0 && len(o.events[last].Message) < maxMessageBytes && !eventHeader.MatchString(line) {
+		} else if last >= 0 && len(o.events[last].Message) < maxMessageBytes && !eventHeader().MatchString(line) {
 			o.events[last].Message += "\n" + line
 		}
 	}
@@ -71,10 +71,10 @@ func (o *object) newEvent(eventType, reason string, age []string) event {
 
 // splitSource splits the end of an event row into its From and Message columns, even if the spacing between them was lost.
 func splitSource(text string) (source, message string) {
-	if m := eventSource.FindStringSubmatch(text); m != nil {
+	if m := eventSource().FindStringSubmatch(text); m != nil {
 		return m[1], strings.TrimSpace(m[2])
 	}
-	if columns := columnGap.Split(text, 2); len(columns) == 2 {
+	if columns := columnGap().Split(text, 2); len(columns) == 2 {
 		return columns[0], columns[1]
 	}
 	if strings.Contains(strings.Replace(text, ", ", "", 1), " ") {
@@ -102,19 +102,19 @@ func (o *object) eventsAt(now time.Time) []corev1.Event {
 
 var (
 	containerReasons = []string{"Pulling", "Pulled", "Created", "Started", "Failed", "BackOff", "Killing", "Unhealthy", "ProbeWarning", "FailedPostStartHook", "FailedPreStopHook"}
-	namedContainer   = regexp.MustCompile(`[Cc]ontainer:? ([a-z0-9-]+)`)
+	namedContainer   = lazyregexp.New(`[Cc]ontainer:? ([a-z0-9-]+)`)
 )
 
 // eventFieldPath returns the field path of the container that an event is about, or "", and the message without that path.
 // Newer kubectl versions print the path. Otherwise the container is the one named in the message, or the pod's only container.
 func eventFieldPath(pod *corev1.Pod, e *corev1.Event) (path, message string) {
-	if m := fieldPath.FindStringSubmatch(e.Message); m != nil {
+	if m := fieldPath().FindStringSubmatch(e.Message); m != nil {
 		return m[1], e.Message[len(m[0]):]
 	}
 	if !slices.Contains(containerReasons, e.Reason) {
 		return "", e.Message
 	}
-	named := namedContainer.FindStringSubmatch(e.Message)
+	named := namedContainer().FindStringSubmatch(e.Message)
 	only := len(pod.Spec.InitContainers)+len(pod.Spec.Containers) == 1
 	if only && named != nil && fragment.Unseen(&pod.ObjectMeta, fragment.OtherContainers) {
 		only = len(pod.Spec.Containers) == 1 && fragment.IsUnknown(pod.Spec.Containers[0].Name)

@@ -1,15 +1,16 @@
 package describe
 
 import (
-	"regexp"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 const date = `(\w{3}, [0-9]{2} \w{3} [0-9]{4} [0-9:]{8} [+-][0-9]{4})`
 
-var nodeCondition = regexp.MustCompile(`^(\S+)\s+(True|False|Unknown)\s+` + date + `\s+` + date + `\s*(\S*)\s*(.*)$`)
+var nodeCondition = lazyregexp.New(`^(\S+)\s+(True|False|Unknown)\s+` + date + `\s+` + date + `\s*(\S*)\s*(.*)$`)
 
 // parseNode builds a Node from kubectl describe node output, and records when its lease was last renewed.
 func (o *object) parseNode() *corev1.Node {
@@ -37,7 +38,7 @@ func (o *object) parseNode() *corev1.Node {
 		node.Status.Addresses = append(node.Status.Addresses, corev1.NodeAddress{Type: corev1.NodeAddressType(b.key), Address: b.value})
 	}
 	for _, row := range top.valueLines("Conditions") {
-		m := nodeCondition.FindStringSubmatch(row)
+		m := nodeCondition().FindStringSubmatch(row)
 		switch {
 		case m != nil:
 			node.Status.Conditions = append(node.Status.Conditions, corev1.NodeCondition{

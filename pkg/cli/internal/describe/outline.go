@@ -2,11 +2,11 @@ package describe
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // People paste describe output from any line, leave out its middle, and lose its indentation. The keys still show where a line belongs.
@@ -36,10 +36,10 @@ var (
 	stateKeys  = []string{"Reason", "Message", "Exit Code", "Signal", "Started", "Finished"}
 	endReasons = []string{"OOMKilled", "Error", "Completed", "StartError", "ContainerCannotRun", "ContainerStatusUnknown"}
 
-	stateLine     = regexp.MustCompile(`^(?:Last )?State:\s+(?:Running|Waiting|Terminated)$`)
-	containerName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,62}:$`)
-	amountLine    = regexp.MustCompile(`^(?:cpu|memory|pods|ephemeral-storage|hugepages-\w+|[\w.-]+/[\w.-]+):\s+\S+$`)
-	otherKey      = regexp.MustCompile(`^[A-Z][\w -]{0,40}$`)
+	stateLine     = lazyregexp.New(`^(?:Last )?State:\s+(?:Running|Waiting|Terminated)$`)
+	containerName = lazyregexp.New(`^[a-z0-9][a-z0-9-]{0,62}:$`)
+	amountLine    = lazyregexp.New(`^(?:cpu|memory|pods|ephemeral-storage|hugepages-\w+|[\w.-]+/[\w.-]+):\s+\S+$`)
+	otherKey      = lazyregexp.New(`^[A-Z][\w -]{0,40}$`)
 )
 
 // line is a line of the text, or several if a value has line breaks.
@@ -80,15 +80,15 @@ func splitObjects(text string) ([][]string, error) {
 }
 
 // grepPrefix is what grep -n puts before a line.
-var grepPrefix = regexp.MustCompile(`^[0-9]+[:-]`)
+var grepPrefix = lazyregexp.New(`^[0-9]+[:-]`)
 
 // parseLines splits text into non-empty lines, each with its key, value and indentation.
 // It strips the line numbers that grep -n adds, and keeps a multi-line value together as one line.
 func parseLines(text string) []line {
 	raw := strings.Split(strings.Trim(strings.ReplaceAll(text, "\r", ""), "\n"), "\n")
-	if !slices.ContainsFunc(raw, func(text string) bool { return !grepPrefix.MatchString(text) && text != "--" }) {
+	if !slices.ContainsFunc(raw, func(text string) bool { return !grepPrefix().MatchString(text) && text != "--" }) {
 		for i := range raw {
-			raw[i] = grepPrefix.ReplaceAllString(raw[i], "")
+			raw[i] = grepPrefix().ReplaceAllString(raw[i], "")
 		}
 	}
 	var lines []line
@@ -98,7 +98,7 @@ func parseLines(text string) []line {
 		if l.text == "" {
 			continue
 		}
-		if nameLine.MatchString(l.text) && len(lines) == 0 {
+		if nameLine().MatchString(l.text) && len(lines) == 0 {
 			margin = l.indent
 		}
 		for n := countValueLines(raw[i:]); n > 1; n-- {
@@ -119,20 +119,20 @@ func parseLines(text string) []line {
 	return lines
 }
 
-var execProbe = regexp.MustCompile(`^\s*(?:Liveness|Readiness|Startup): +exec \[`)
+var execProbe = lazyregexp.New(`^\s*(?:Liveness|Readiness|Startup): +exec \[`)
 
 // countValueLines returns how many lines the value that starts in lines[0] spans. Only termination messages and exec probe scripts
 // span several lines, which kubectl prints without indentation.
 func countValueLines(lines []string) int {
 	const maxLines = 200
 	message := strings.HasPrefix(strings.TrimSpace(lines[0]), "Message:")
-	if !message && !execProbe.MatchString(lines[0]) {
+	if !message && !execProbe().MatchString(lines[0]) {
 		return 1
 	}
 	for n, text := range lines[:min(len(lines), maxLines)] {
 		trimmed := strings.TrimSpace(text)
 		switch {
-		case stateLine.MatchString(trimmed):
+		case stateLine().MatchString(trimmed):
 			return 1
 		case message && strings.HasPrefix(trimmed, "Exit Code:"):
 			return n
@@ -162,7 +162,7 @@ func (o *outline) inState() bool { return strings.HasSuffix(o.field.key, "State"
 
 // addLine decides where a line of pasted describe output belongs, and writes it there with kubectl's indentation.
 func (o *outline) addLine(l line) {
-	isState := stateLine.MatchString(l.text)
+	isState := stateLine().MatchString(l.text)
 	switch {
 	case fragment.IsElision(l.text):
 		o.markMissingLines()
@@ -200,11 +200,11 @@ func (o *outline) markMissingLines() {
 
 // belongsToEvents reports whether a line is an event row, the header of an event table, or the continuation of an event's message.
 func (o *outline) belongsToEvents(l line) bool {
-	if isEventRow(l.text) || eventHeader.MatchString(l.text) {
+	if isEventRow(l.text) || eventHeader().MatchString(l.text) {
 		return true
 	}
 	// A message can have several lines.
-	beginsOther := nameLine.MatchString(l.text) || stateLine.MatchString(l.text)
+	beginsOther := nameLine().MatchString(l.text) || stateLine().MatchString(l.text)
 	ofContainer := o.isContainerHeader(l) || slices.Contains(containerKeys, l.key)
 	return o.section.key == "Events" && !beginsOther && !ofContainer
 }
@@ -236,7 +236,7 @@ func (o *outline) stateHasKey(l line) bool {
 
 // isContainerHeader reports whether a line such as "app:" starts a container's block, judging by its position and the next line.
 func (o *outline) isContainerHeader(l line) bool {
-	if !containerName.MatchString(l.text) {
+	if !containerName().MatchString(l.text) {
 		return false
 	}
 	if len(o.rest) > 1 && slices.Contains(containerKeys, o.rest[1].key) {
@@ -329,7 +329,7 @@ func (o *outline) isSectionHeader(l line) bool {
 	}
 	const maxSections = 100
 	inWholeObject := len(o.sections) < maxSections && slices.Contains(o.sections, "Name") && o.container == nil
-	return inWholeObject && otherKey.MatchString(l.key) && l.indent == o.section.indent
+	return inWholeObject && otherKey().MatchString(l.key) && l.indent == o.section.indent
 }
 
 // isUnindentedEntry reports whether a line only looks like a section header because it lost its indentation: Name within Volumes,
@@ -360,9 +360,9 @@ func (o *outline) addSection(l line) {
 // addUnindented places a line that has no known key or usable indentation, based on its content and the current section.
 // A line that fits nowhere is dropped; within a container, it is taken as a sign that lines are missing.
 func (o *outline) addUnindented(l line) {
-	isAmount := amountLine.MatchString(l.text)
+	isAmount := amountLine().MatchString(l.text)
 	switch {
-	case nodeCondition.MatchString(l.text):
+	case nodeCondition().MatchString(l.text):
 		if o.section.key != "Conditions" {
 			o.addSection(line{text: "Conditions:", key: "Conditions"})
 		}

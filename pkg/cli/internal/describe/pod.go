@@ -1,7 +1,6 @@
 package describe
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,6 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // ownerVersions are the API versions of Kubernetes' own controllers, which the text leaves out.
@@ -17,7 +18,7 @@ var ownerVersions = map[string]string{
 	"ReplicaSet": "apps/v1", "StatefulSet": "apps/v1", "DaemonSet": "apps/v1", "Job": "batch/v1", "Node": "v1", "ReplicationController": "v1",
 }
 
-var terminating = regexp.MustCompile(`^Terminating \((?:lasts (\S+)\))?`)
+var terminating = lazyregexp.New(`^Terminating \((?:lasts (\S+)\))?`)
 
 // parsePod builds o.pod from kubectl describe pod output.
 func (o *object) parsePod() {
@@ -26,7 +27,7 @@ func (o *object) parsePod() {
 		ObjectMeta: o.parseObjectMeta(),
 		Spec: corev1.PodSpec{
 			PriorityClassName: top.value("Priority Class Name"), ServiceAccountName: top.value("Service Account"),
-			NodeSelector: parseKeyValues(top.valueLines("Node-Selectors"), label), Tolerations: parseTolerations(top.valueLines("Tolerations")), Volumes: o.parseVolumes(top.subsection("Volumes")),
+			NodeSelector: parseKeyValues(top.valueLines("Node-Selectors"), label()), Tolerations: parseTolerations(top.valueLines("Tolerations")), Volumes: o.parseVolumes(top.subsection("Volumes")),
 		},
 		Status: corev1.PodStatus{
 			Phase: corev1.PodPhase(top.value("Status")), Reason: top.value("Reason"), Message: top.value("Message"), PodIP: top.value("IP"),
@@ -60,7 +61,7 @@ func (o *object) parsePod() {
 			pod.Status.Conditions = append(pod.Status.Conditions, corev1.PodCondition{Type: corev1.PodConditionType(f[0]), Status: corev1.ConditionStatus(f[1])})
 		}
 	}
-	if m := terminating.FindStringSubmatch(top.value("Status")); m != nil {
+	if m := terminating().FindStringSubmatch(top.value("Status")); m != nil {
 		lasts, _ := parseAge(m[1])
 		o.deleted = &lasts
 		pod.Status.Phase = corev1.PodPending
@@ -121,7 +122,7 @@ func markSidecars(pod *corev1.Pod) {
 	}
 }
 
-var toleration = regexp.MustCompile(`^([^=: ]*)(?:=([^: ]*))?(?::(\w+))? ?(op=Exists)?(?: for ([0-9]{1,9})s)?$`)
+var toleration = lazyregexp.New(`^([^=: ]*)(?:=([^: ]*))?(?::(\w+))? ?(op=Exists)?(?: for ([0-9]{1,9})s)?$`)
 
 // parseTolerations parses the lines of a pod's Tolerations section, and skips lines that it does not recognize.
 func parseTolerations(lines []string) []corev1.Toleration {
@@ -130,7 +131,7 @@ func parseTolerations(lines []string) []corev1.Toleration {
 		if strings.HasPrefix(line, "op=Exists") {
 			line = " " + line
 		}
-		m := toleration.FindStringSubmatch(line)
+		m := toleration().FindStringSubmatch(line)
 		if m == nil {
 			continue
 		}

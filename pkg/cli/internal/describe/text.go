@@ -9,6 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // block is a line "Key: value" with the lines that are indented below it.
@@ -76,8 +78,8 @@ func (s section) valueLines(key string) []string {
 }
 
 var (
-	label      = regexp.MustCompile(`^([\w./-]+)=(.*)$`)
-	annotation = regexp.MustCompile(`^([\w./-]+): (.*)$`)
+	label      = lazyregexp.New(`^([\w./-]+)=(.*)$`)
+	annotation = lazyregexp.New(`^([\w./-]+): (.*)$`)
 )
 
 // parseKeyValues parses labels or annotations, using a pattern that captures the key and the value.
@@ -98,7 +100,7 @@ func parseKeyValues(entries []string, pattern *regexp.Regexp) map[string]string 
 func (o *object) parseObjectMeta() metav1.ObjectMeta {
 	return metav1.ObjectMeta{
 		Name: o.top.value("Name"), Namespace: o.top.value("Namespace"), CreationTimestamp: o.parseTime(o.top.value("CreationTimestamp")),
-		Labels: parseKeyValues(o.top.valueLines("Labels"), label), Annotations: parseKeyValues(o.top.valueLines("Annotations"), annotation),
+		Labels: parseKeyValues(o.top.valueLines("Labels"), label()), Annotations: parseKeyValues(o.top.valueLines("Annotations"), annotation()),
 	}
 }
 
@@ -134,11 +136,11 @@ func (o *object) parseInt32(text string) int32 {
 }
 
 // plainQuantity has no long exponent, with which parsing would not end.
-var plainQuantity = regexp.MustCompile(`^[+-]?[0-9.]{1,40}(?:[a-zA-Z]{0,2}|[eE][+-]?[0-9]{1,2})$`)
+var plainQuantity = lazyregexp.New(`^[+-]?[0-9.]{1,40}(?:[a-zA-Z]{0,2}|[eE][+-]?[0-9]{1,2})$`)
 
 // parseQuantity parses a resource quantity and reports whether it is valid. It rejects long exponents, which would hang the parser.
 func parseQuantity(text string) (resource.Quantity, bool) {
-	if !plainQuantity.MatchString(text) {
+	if !plainQuantity().MatchString(text) {
 		return resource.Quantity{}, false
 	}
 	q, err := resource.ParseQuantity(text)
@@ -165,11 +167,11 @@ func (o *object) parseResourceList(s section) corev1.ResourceList {
 	return list
 }
 
-var ageForm = regexp.MustCompile(`^(?:([0-9]{1,2})y)?(?:([0-9]{1,4})d)?((?:[0-9]{1,4}[hms]){0,3})$`)
+var ageForm = lazyregexp.New(`^(?:([0-9]{1,2})y)?(?:([0-9]{1,4})d)?((?:[0-9]{1,4}[hms]){0,3})$`)
 
 // parseAge parses a duration as kubectl prints it, such as 3d4h or 2m30s, and reports whether it is valid.
 func parseAge(text string) (time.Duration, bool) {
-	m := ageForm.FindStringSubmatch(text)
+	m := ageForm().FindStringSubmatch(text)
 	if m == nil || text == "" {
 		return 0, false
 	}

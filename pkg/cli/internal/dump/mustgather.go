@@ -9,11 +9,11 @@ import (
 	"io"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -78,7 +78,7 @@ func lastTimestamp(data []byte) time.Time {
 	return last
 }
 
-var journalHost = regexp.MustCompile(`^[A-Z][a-z]{2} [ 0-9]{2} [0-9:.]{8,18} ([A-Za-z0-9.-]{1,253}) `)
+var journalHost = lazyregexp.New(`^[A-Z][a-z]{2} [ 0-9]{2} [0-9:.]{8,18} ([A-Za-z0-9.-]{1,253}) `)
 
 // readJournals splits a kubelet journal that mixes several hosts by host name, and buffers the end of each host's log.
 func readJournals(r *reading, f file) error {
@@ -87,7 +87,7 @@ func readJournals(r *reading, f file) error {
 	in := bufio.NewReaderSize(f, 64<<10)
 	for atLineStart := true; ; {
 		line, err := in.ReadSlice('\n')
-		if m := journalHost.FindSubmatch(line); atLineStart && m != nil {
+		if m := journalHost().FindSubmatch(line); atLineStart && m != nil {
 			log = logs[string(m[1])]
 			if log == nil {
 				if len(logs)+len(r.truncated) >= maxLogHosts {

@@ -3,10 +3,10 @@ package dump
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -39,14 +39,14 @@ func readScrapedSummary(r *reading, f file) error {
 	return err
 }
 
-var confidential = regexp.MustCompile(`(?i)secret|kubeconfig|configmap|credential|token`)
+var confidential = lazyregexp.New(`(?i)secret|kubeconfig|configmap|credential|token`)
 
 // readSavedObjects adds the API objects in a saved file, and records which kinds and namespaces it lists.
 // It skips files whose path suggests credentials.
 func readSavedObjects(r *reading, f file) error {
 	name := f.parts[0]
 	kind := kinds[trimObjectExt(name)]
-	if kind == "" && confidential.MatchString(f.path) {
+	if kind == "" && confidential().MatchString(f.path) {
 		return skipError{errors.New("not read, because its name suggests credentials")}
 	}
 	added, err := r.builder.AddObjects(f, f.path, "")

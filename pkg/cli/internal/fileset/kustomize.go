@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"sigs.k8s.io/kustomize/api/types"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 )
 
@@ -101,7 +101,7 @@ func (l *localFiles) ReadFile(path string) ([]byte, error) {
 }
 
 // remote matches what kustomize downloads or clones. A generator's file can have a key before it.
-var remote = regexp.MustCompile(`(?i)(?:^|=)(?:git::|https?:|[a-z][a-z0-9+.-]*://|[a-z][a-z0-9-]*@|github\.com[/:])`)
+var remote = lazyregexp.New(`(?i)(?:^|=)(?:git::|https?:|[a-z][a-z0-9+.-]*://|[a-z][a-z0-9-]*@|github\.com[/:])`)
 
 // externalDependency describes what a kustomization needs besides local files: a Helm chart, a plugin or a remote file.
 // It returns "" if local files are enough.
@@ -120,7 +120,7 @@ func externalDependency(k *types.Kustomization) string {
 	}
 	//lint:ignore SA1019 kustomize still loads them
 	for _, patch := range k.PatchesStrategicMerge { //nolint:staticcheck // as above
-		if inline := strings.Contains(strings.TrimSpace(string(patch)), "\n") && !remote.MatchString(strings.Fields(string(patch))[0]); !inline {
+		if inline := strings.Contains(strings.TrimSpace(string(patch)), "\n") && !remote().MatchString(strings.Fields(string(patch))[0]); !inline {
 			paths = append(paths, string(patch))
 		}
 	}
@@ -133,7 +133,7 @@ func externalDependency(k *types.Kustomization) string {
 	for _, secretArgs := range k.SecretGenerator {
 		paths = slices.Concat(paths, secretArgs.FileSources, secretArgs.EnvSources)
 	}
-	if slices.ContainsFunc(paths, remote.MatchString) {
+	if slices.ContainsFunc(paths, remote().MatchString) {
 		return "a remote file or base"
 	}
 	return ""

@@ -3,18 +3,18 @@ package facts
 import (
 	"bytes"
 	"iter"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // KlogHead matches a klog header, after any journald prefix, and captures the severity and the time.
-var KlogHead = regexp.MustCompile(`^.{0,100}?\b([IWEF])([0-9]{4} [0-9]{2}:[0-9]{2}:[0-9]{2})[0-9.]* +[0-9]+ [\w.-]+:[0-9]+\] `)
+var KlogHead = lazyregexp.New(`^.{0,100}?\b([IWEF])([0-9]{4} [0-9]{2}:[0-9]{2}:[0-9]{2})[0-9.]* +[0-9]+ [\w.-]+:[0-9]+\] `)
 
 // LogTail yields the newest lines of a klog file, up to maxBytes, oldest first. It detects and reverses a log that lists the newest line
 // first, as log viewers often do.
@@ -23,12 +23,12 @@ func LogTail(data []byte, maxBytes int) iter.Seq[string] {
 	first := ""
 	last := ""
 	for line := range bytes.SplitSeq(data[:min(look, len(data))], []byte("\n")) {
-		if m := KlogHead.FindSubmatch(line); m != nil && first == "" {
+		if m := KlogHead().FindSubmatch(line); m != nil && first == "" {
 			first = string(m[2])
 		}
 	}
 	for line := range bytes.SplitSeq(data[max(0, len(data)-look):], []byte("\n")) {
-		if m := KlogHead.FindSubmatch(line); m != nil {
+		if m := KlogHead().FindSubmatch(line); m != nil {
 			last = string(m[2])
 		}
 	}
@@ -70,12 +70,12 @@ func (n *Node) readKubeletLogTail() []string {
 	return out
 }
 
-var logTime = regexp.MustCompile(`\b[IWEF]([0-9]{4} [0-9:]{8})|"ts": ?([0-9]{10})`)
+var logTime = lazyregexp.New(`\b[IWEF]([0-9]{4} [0-9:]{8})|"ts": ?([0-9]{10})`)
 
 // parseLogTime returns the timestamp of a klog or JSON log line. A klog timestamp has no year or time zone, so the year is inferred and UTC
 // is assumed.
 func (n *Node) parseLogTime(line string) (time.Time, bool) {
-	m := logTime.FindStringSubmatch(line)
+	m := logTime().FindStringSubmatch(line)
 	if m == nil {
 		return time.Time{}, false
 	}

@@ -2,20 +2,21 @@ package facts
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // networkPlugins matches the DaemonSets of CNI plugins.
-var networkPlugins = regexp.MustCompile(`^(?:aws-node|calico-node|(?:rke2-)?canal|cilium$|anetd|netd|(?:kube-)?flannel|weave-net|kube-router|antrea-agent|ovnkube-node|ovs-ovn|kube-ovn-cni|sdn$|kindnet|azure-(?:cni|cns)|terway|(?:kube-)?multus|rke2-multus)`)
+var networkPlugins = lazyregexp.New(`^(?:aws-node|calico-node|(?:rke2-)?canal|cilium$|anetd|netd|(?:kube-)?flannel|weave-net|kube-router|antrea-agent|ovnkube-node|ovs-ovn|kube-ovn-cni|sdn$|kindnet|azure-(?:cni|cns)|terway|(?:kube-)?multus|rke2-multus)`)
 
 // IsNetworkPlugin reports whether a pod belongs to a CNI plugin.
 func IsNetworkPlugin(p *corev1.Pod) bool {
 	owner := metav1.GetControllerOfNoCopy(p)
-	return owner != nil && owner.Kind == "DaemonSet" && networkPlugins.MatchString(owner.Name)
+	return owner != nil && owner.Kind == "DaemonSet" && networkPlugins().MatchString(owner.Name)
 }
 
 // NetworkPod returns the node's CNI pod, preferring an unhealthy one, or nil. trouble describes its problem, and is "" if it is healthy.

@@ -3,7 +3,6 @@ package facts
 import (
 	"cmp"
 	"iter"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -238,7 +238,7 @@ func FindNamed[T any, P interface {
 }
 
 // scheduledName is the name of a Job that a CronJob created: its own, and the scheduled time in minutes, before 1.21 in seconds.
-var scheduledName = regexp.MustCompile(`^(.+)-([0-9]{8}|[0-9]{10})$`)
+var scheduledName = lazyregexp.New(`^(.+)-([0-9]{8}|[0-9]{10})$`)
 
 // cronJobOf returns the name of the CronJob that created a pod's Job, or "". If the Job was not read, the name is inferred from the Job's
 // name, whose suffix must be a scheduled time within a week of the pod's creation.
@@ -252,7 +252,7 @@ func cronJobOf(pod *corev1.Pod, job *Workload) string {
 		}
 		return ""
 	}
-	m := scheduledName.FindStringSubmatch(job.Name)
+	m := scheduledName().FindStringSubmatch(job.Name)
 	if m == nil {
 		return ""
 	}

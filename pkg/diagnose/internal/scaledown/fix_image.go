@@ -2,7 +2,6 @@ package scaledown
 
 import (
 	"encoding/json"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -31,7 +31,7 @@ type ec2NodeClass struct {
 }
 
 // imageRelease is the version of an alias in the name of an Amazon Linux or Bottlerocket image.
-var imageRelease = regexp.MustCompile(`-(v\d{8}|v\d+\.\d+\.\d+)(?:-[0-9a-f]+)?$`)
+var imageRelease = lazyregexp.New(`-(v\d{8}|v\d+\.\d+\.\d+)(?:-[0-9a-f]+)?$`)
 
 // pinnedAlias returns the class's AMI alias with @latest replaced by the release that it resolves to, such as "al2023@v20240807".
 // It returns "" if the class has no @latest alias, or the release is not known.
@@ -42,7 +42,7 @@ func (c ec2NodeClass) pinnedAlias() string {
 	family, latest := strings.CutSuffix(c.Spec.Terms[0].Alias, "@latest")
 	release := ""
 	for _, image := range c.Status.AMIs {
-		m := imageRelease.FindStringSubmatch(image.Name)
+		m := imageRelease().FindStringSubmatch(image.Name)
 		if m == nil || (release != "" && m[1] != release) {
 			return ""
 		}

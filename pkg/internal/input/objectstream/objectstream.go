@@ -10,11 +10,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 const (
@@ -91,7 +92,7 @@ const (
 )
 
 // jsonStart distinguishes JSON from YAML's flow style and from a kernel log's time stamp.
-var jsonStart = regexp.MustCompile(`^(?:\{\s*["}]|\[\s*[{\]])`)
+var jsonStart = lazyregexp.New(`^(?:\{\s*["}]|\[\s*[{\]])`)
 
 // parts reads what follows each other at the top level.
 func (s *stream) parts(t *text) {
@@ -112,7 +113,7 @@ func (s *stream) parts(t *text) {
 			t.readLine()
 		case bytes.HasPrefix(start, []byte(logsStart)):
 			s.skipLogs(t)
-		case jsonStart.Match(start):
+		case jsonStart().Match(start):
 			s.json(t, false)
 		default:
 			s.yaml(t, indent)

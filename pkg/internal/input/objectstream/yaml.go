@@ -4,9 +4,10 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
-	"regexp"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // wholeBytes is the size up to which a document is converted at once, so that its items may share anchors. Converting takes some
@@ -66,7 +67,7 @@ func (s *stream) converted(object []byte, line int) {
 	switch {
 	case string(object) == "null":
 		return
-	case jsonStart.Match(object):
+	case jsonStart().Match(object):
 		s.json(&text{in: bufio.NewReaderSize(bytes.NewReader(object), 512), line: line}, true)
 	default:
 		s.emit(Item{Line: line, Err: errNotObject})
@@ -86,7 +87,7 @@ type document struct {
 	itemLine    int
 }
 
-var itemsKey = regexp.MustCompile(`^items:[ \t]*(?:#.*)?\r?\n`)
+var itemsKey = lazyregexp.New(`^items:[ \t]*(?:#.*)?\r?\n`)
 
 func (d *document) add(line []byte) {
 	content := bytes.TrimLeft(line, " ")
@@ -104,11 +105,11 @@ func (d *document) add(line []byte) {
 		d.dash = column
 		d.itemLine = d.line
 		d.item = append(d.item, line...)
-	case d.inItems && (column > 0 || !topKey.Match(line)):
+	case d.inItems && (column > 0 || !topKey().Match(line)):
 		if len(d.item) <= MaxItemBytes {
 			d.item = append(d.item, line...)
 		}
-	case itemsKey.Match(line):
+	case itemsKey().Match(line):
 		d.flush()
 		if d.list == nil {
 			head, _ := d.own()
@@ -127,7 +128,7 @@ func (d *document) add(line []byte) {
 }
 
 // topKey is a field of a list. Any other line among the items belongs to an item, and costs only that item.
-var topKey = regexp.MustCompile(`^(?:apiVersion|items|kind|metadata):`)
+var topKey = lazyregexp.New(`^(?:apiVersion|items|kind|metadata):`)
 
 func (d *document) own() (Item, error) {
 	head, err := toJSON(d.head)

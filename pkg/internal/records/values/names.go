@@ -1,11 +1,12 @@
 package values
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // Target is the workload, or one container of it, whose key is searched.
@@ -40,12 +41,12 @@ func (t Target) container() Container {
 	return Container{}
 }
 
-var chartLabel = regexp.MustCompile(`^(.+?)-(v?[0-9]+\.[0-9]+\.[0-9]+[A-Za-z0-9._-]*)$`)
+var chartLabel = lazyregexp.New(`^(.+?)-(v?[0-9]+\.[0-9]+\.[0-9]+[A-Za-z0-9._-]*)$`)
 
 // Chart returns the name and version of the chart that rendered an object, which may be a subchart.
 func Chart(labels map[string]string) (name, version string) {
 	for _, key := range []string{"helm.sh/chart", "chart"} {
-		if m := chartLabel.FindStringSubmatch(labels[key]); m != nil {
+		if m := chartLabel().FindStringSubmatch(labels[key]); m != nil {
 			return m[1], strings.ReplaceAll(m[2], "_", "+") // a label cannot hold a plus sign
 		}
 	}
@@ -70,13 +71,13 @@ var (
 	// roles are what charts call their only or principal component.
 	roles = []string{"server", "controller", "manager", "main", "app", "application"}
 
-	wordPattern = regexp.MustCompile(`[A-Z]+[a-z0-9]*|[a-z0-9]+`)
-	acronym     = regexp.MustCompile(`([A-Z]+)([A-Z][a-z]{2,})`)
+	wordPattern = lazyregexp.New(`[A-Z]+[a-z0-9]*|[a-z0-9]+`)
+	acronym     = lazyregexp.New(`([A-Z]+)([A-Z][a-z]{2,})`)
 )
 
 // wordsOf splits a name at punctuation and at changes of case, and drops a plural's s.
 func wordsOf(name string) []string {
-	words := wordPattern.FindAllString(acronym.ReplaceAllString(name, "$1-$2"), -1)
+	words := wordPattern().FindAllString(acronym().ReplaceAllString(name, "$1-$2"), -1)
 	for i, word := range words {
 		words[i] = stem(word)
 	}
@@ -185,7 +186,7 @@ func (id identity) affinity(e Entry) affinity {
 			continue
 		}
 		words := wordsOf(segment)
-		joined := id.words[stem(strings.Join(wordPattern.FindAllString(segment, -1), ""))]
+		joined := id.words[stem(strings.Join(wordPattern().FindAllString(segment, -1), ""))]
 		for _, word := range words {
 			skipped := counted[word] || isItem(segment) || slices.Contains(structural, word)
 			counted[word] = true

@@ -1,14 +1,14 @@
 package values
 
 import (
-	"regexp"
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // longNumber matches what Helm renders as 1.234567e+06 if it is in a values file, and as 1234567 if it is given with --set.
-var longNumber = regexp.MustCompile(`^-?[1-9][0-9]{6,14}$`)
+var longNumber = lazyregexp.New(`^-?[1-9][0-9]{6,14}$`)
 
 // secretName is the name under which a number without one is recorded. It may be the argument after --password.
 const secretName = "password"
@@ -16,7 +16,7 @@ const secretName = "password"
 // addLongNumber records such a number. name is its key, or the variable that it is the value of. A credential's digits are not kept.
 func (r *reducer) addLongNumber(p Path, name string, value any) {
 	text, _ := scalar(value)
-	if _, quoted := value.(string); quoted || !longNumber.MatchString(text) {
+	if _, quoted := value.(string); quoted || !longNumber().MatchString(text) {
 		return
 	}
 	if assignment := name + "=" + text; mask.Text(assignment) != assignment {
@@ -35,7 +35,7 @@ func (o Outline) LongNumbers(changed []Path) (assignments, byHand []string) {
 		switch {
 		case !e.isLongNumber(), slices.ContainsFunc(changed, e.Path.hasPrefix):
 			continue
-		case e.Path.InList(), !longNumber.MatchString(e.Text):
+		case e.Path.InList(), !longNumber().MatchString(e.Text):
 			byHand = append(byHand, e.Path.String())
 		default:
 			assignments = append(assignments, e.Path.String()+"="+e.Text)

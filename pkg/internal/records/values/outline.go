@@ -8,7 +8,6 @@ import (
 	"hash/crc32"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -16,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // Outline is all that is kept of a tree: the keys that a fix may change, ordered by path.
@@ -132,9 +132,9 @@ func (r *reducer) isCopyOfGlobal(p Path, key string) bool {
 }
 
 // plainKey excludes keys that are data, such as addresses and hashes, and any that would need quoting.
-var plainKey = regexp.MustCompile(`^[0-9]?[A-Za-z_][A-Za-z0-9_./-]{0,62}$`)
+var plainKey = lazyregexp.New(`^[0-9]?[A-Za-z_][A-Za-z0-9_./-]{0,62}$`)
 
-func mayKeepKey(key string) bool { return plainKey.MatchString(key) && mask.Text(key) == key }
+func mayKeepKey(key string) bool { return plainKey().MatchString(key) && mask.Text(key) == key }
 
 // mapping visits the keys of a tree. outer describes the component that contains it.
 func (r *reducer) mapping(p Path, tree Tree, outer Entry) {
@@ -220,11 +220,11 @@ func hasPreset(tree Tree, key string) bool {
 }
 
 var (
-	resourceName = regexp.MustCompile(`^(?:cpu|memory|ephemeral-storage|hugepages-[0-9]{1,4}[KMG]i|[a-z0-9-]{1,40}(?:\.[a-z0-9-]{1,40}){1,4}/[A-Za-z0-9_.-]{1,63})$`)
+	resourceName = lazyregexp.New(`^(?:cpu|memory|ephemeral-storage|hugepages-[0-9]{1,4}[KMG]i|[a-z0-9-]{1,40}(?:\.[a-z0-9-]{1,40}){1,4}/[A-Za-z0-9_.-]{1,63})$`)
 	// amount has no long exponent, which can take the parser of quantities forever.
-	amount = regexp.MustCompile(`^(?:[0-9]{1,15}(?:\.[0-9]{1,9})?|\.[0-9]{1,9})(?:[numk]|[KMGTPE]i?|e-?[0-9]{1,2})?$`)
+	amount = lazyregexp.New(`^(?:[0-9]{1,15}(?:\.[0-9]{1,9})?|\.[0-9]{1,9})(?:[numk]|[KMGTPE]i?|e-?[0-9]{1,2})?$`)
 	// listOfObjects matches keys that hold whole Kubernetes objects or RBAC resources.
-	listOfObjects = regexp.MustCompile(`^(?:extra|additional|custom|controlled|cluster)Resources$`)
+	listOfObjects = lazyregexp.New(`^(?:extra|additional|custom|controlled|cluster)Resources$`)
 )
 
 // asResources fills in the entry if the value is a container's resources, or an empty place for them.
@@ -261,7 +261,7 @@ func (p Path) namesResources() bool {
 	if len(p) > 1 && p[len(p)-2] == "resources" {
 		return key != "limits" && key != "requests"
 	}
-	return strings.HasSuffix(strings.ToLower(key), "resources") && !listOfObjects.MatchString(key)
+	return strings.HasSuffix(strings.ToLower(key), "resources") && !listOfObjects().MatchString(key)
 }
 
 // parseAmounts fails for anything that is not a container's resource, such as a PVC's storage or a template.
@@ -276,7 +276,7 @@ func parseAmounts(value any) (corev1.ResourceList, bool) {
 			continue
 		}
 		text, _ := scalar(v)
-		if !resourceName.MatchString(name) || !amount.MatchString(text) {
+		if !resourceName().MatchString(name) || !amount().MatchString(text) {
 			return nil, false
 		}
 		q, err := resource.ParseQuantity(text)
@@ -290,7 +290,7 @@ func parseAmounts(value any) (corev1.ResourceList, bool) {
 
 var (
 	countKeys = map[string]Kind{"replicas": Replicas, "replicaCount": Replicas, "minReplicas": MinReplicas, "minAvailable": MinAvailable, "maxUnavailable": MaxUnavailable}
-	count     = regexp.MustCompile(`^(?:[0-9]{1,4}%?)?$`)
+	count     = lazyregexp.New(`^(?:[0-9]{1,4}%?)?$`)
 )
 
 // asField fills in the entry if the key is one that a scale-down fix changes. Of annotations, only the path is kept.
@@ -300,7 +300,7 @@ func (e *Entry) asField(key string, value any) bool {
 		return true
 	}
 	text, isScalar := scalar(value)
-	isCount := value == nil || (isScalar && count.MatchString(text))
+	isCount := value == nil || (isScalar && count().MatchString(text))
 	if countKeys[key] == "" || !isCount || slices.Contains(e.Path, "rollingUpdate") {
 		return false
 	}

@@ -7,6 +7,8 @@ import (
 	"strconv"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // Patch is a Kustomize patch in a HelmRelease's postRenderers that sets the resources of containers. It overrides all values.
@@ -75,7 +77,7 @@ func resourcePatches(spec Tree) (patches []Patch) {
 	return patches
 }
 
-var resourcesPointer = regexp.MustCompile(`/((?:initC|c)ontainers/[0-9]{1,3})/resources(?:/|$)`)
+var resourcesPointer = lazyregexp.New(`/((?:initC|c)ontainers/[0-9]{1,3})/resources(?:/|$)`)
 
 func patchOf(entry any) (p Patch) {
 	body := at(entry, "patch")
@@ -93,7 +95,7 @@ func patchOf(entry any) (p Patch) {
 	}
 	operations, _ := body.([]any)
 	for _, op := range operations {
-		if m := resourcesPointer.FindStringSubmatch(textAt(op, "path")); m != nil && textAt(op, "op") != "test" {
+		if m := resourcesPointer().FindStringSubmatch(textAt(op, "path")); m != nil && textAt(op, "op") != "test" {
 			p.Positions = append(p.Positions, m[1])
 		}
 	}

@@ -1,11 +1,11 @@
 package values
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
@@ -32,10 +32,10 @@ func (s Setting) String() string {
 const heapSize = "heap"
 
 var (
-	settingValue = regexp.MustCompile(`^(?:` + program.NumberPattern + `%?|auto|off)$`)
-	heapKey      = regexp.MustCompile(`(?i)^(?:java|jvm)?_?(?:max_?)?(?:heap(?:_?(?:size|max))?|xmx)$`)
+	settingValue = lazyregexp.New(`^(?:` + program.NumberPattern + `%?|auto|off)$`)
+	heapKey      = lazyregexp.New(`(?i)^(?:java|jvm)?_?(?:max_?)?(?:heap(?:_?(?:size|max))?|xmx)$`)
 	// jvmSwitch has no value that could be a secret.
-	jvmSwitch = regexp.MustCompile(`^(?:-XX:[+-][A-Za-z0-9]{1,60}|-server)$`)
+	jvmSwitch = lazyregexp.New(`^(?:-XX:[+-][A-Za-z0-9]{1,60}|-server)$`)
 )
 
 // spellings maps every way to write a setting of the table, as bare returns it, to the setting.
@@ -73,7 +73,7 @@ func newSetting(name, value string) (Setting, bool) {
 }
 
 func isSettingValue(value string) bool {
-	return len(value) <= program.MaxValue && settingValue.MatchString(value)
+	return len(value) <= program.MaxValue && settingValue().MatchString(value)
 }
 
 // parseWord reads NAME=VALUE, or a flag such as -Xmx2g.
@@ -118,7 +118,7 @@ func onlySettings(text string) bool {
 	const maxBytes = 1000
 	return len(text) <= maxBytes && !slices.ContainsFunc(strings.Split(text, " "), func(word string) bool {
 		_, isSetting := parseWord(word)
-		return !isSetting && word != "" && !jvmSwitch.MatchString(word)
+		return !isSetting && word != "" && !jvmSwitch().MatchString(word)
 	})
 }
 
@@ -135,7 +135,7 @@ func (r *reducer) addSettings(e Entry, p Path, name string, value any) {
 		e.Settings = []Setting{s}
 		e.Text = text
 		e.Number = !isString
-	} else if heapKey.MatchString(name) && isSettingValue(text) {
+	} else if heapKey().MatchString(name) && isSettingValue(text) {
 		e.Settings = []Setting{{heapSize, text}}
 		e.Text = text
 		e.Number = !isString

@@ -175,7 +175,9 @@ func Decode(data []byte) ([]Source, error) {
 }
 
 func (p Path) valid() bool {
-	return len(p) <= 2*maxDepth && !slices.ContainsFunc(p, func(segment string) bool { return !plainKey.MatchString(segment) && !listIndex.MatchString(segment) })
+	return len(p) <= 2*maxDepth && !slices.ContainsFunc(p, func(segment string) bool {
+		return !plainKey().MatchString(segment) && !listIndex().MatchString(segment)
+	})
 }
 
 func (e Entry) invalid() bool {
@@ -184,7 +186,7 @@ func (e Entry) invalid() bool {
 			return true
 		}
 	}
-	allowedText := e.Text == "" || longNumber.MatchString(e.Text) || isSettingValue(e.Text) || onlySettings(e.Text)
+	allowedText := e.Text == "" || longNumber().MatchString(e.Text) || isSettingValue(e.Text) || onlySettings(e.Text)
 	return len(e.Path) == 0 || !e.Path.valid() || !allowedText
 }
 

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v2"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // MaxBytes is the size limit of a values file. Helm itself cannot store a release much above 1 MiB.
@@ -28,10 +28,10 @@ type Tree = map[string]any
 
 var (
 	// helmHeading is the first line of helm get values without -o yaml, or a warning from its standard error.
-	helmHeading = regexp.MustCompile(`(?m)^(?:(?:COMPUTED|USER-SUPPLIED) VALUES:[ \t]*\r?|WARNING: .*)$`)
-	helmError   = regexp.MustCompile(`\A\s*Error: `)
+	helmHeading = lazyregexp.New(`(?m)^(?:(?:COMPUTED|USER-SUPPLIED) VALUES:[ \t]*\r?|WARNING: .*)$`)
+	helmError   = lazyregexp.New(`\A\s*Error: `)
 	// templateAction is one that starts a line or a value, which is not YAML.
-	templateAction = regexp.MustCompile(`(?m)(?:^|: )[ \t]*\{\{`)
+	templateAction = lazyregexp.New(`(?m)(?:^|: )[ \t]*\{\{`)
 )
 
 // Parse reads values in YAML or JSON, also as helm get values prints them. Its errors quote nothing of the text.
@@ -44,8 +44,8 @@ func Parse(data []byte) (Tree, error) {
 }
 
 func parseDocuments(text []byte) (Tree, error) {
-	text = helmHeading.ReplaceAll(text, nil)
-	if helmError.Match(text) {
+	text = helmHeading().ReplaceAll(text, nil)
+	if helmError().Match(text) {
 		return nil, errors.New("an error message of Helm, not a chart's values")
 	}
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
@@ -55,7 +55,7 @@ func parseDocuments(text []byte) (Tree, error) {
 		switch err := decoder.Decode(&document); {
 		case errors.Is(err, io.EOF):
 			return merged, nil
-		case err != nil && templateAction.Match(text):
+		case err != nil && templateAction().Match(text):
 			return nil, fmt.Errorf("%w: if it is a template, use the output of helm get values --all", syntaxError(err))
 		case err != nil:
 			return nil, syntaxError(err)
@@ -89,11 +89,11 @@ func isHelmfile(tree Tree) bool {
 	return len(releases) > 0 && textAt(releases[0], "chart") != ""
 }
 
-var errorLine = regexp.MustCompile(`^yaml: line ([0-9]+):`)
+var errorLine = lazyregexp.New(`^yaml: line ([0-9]+):`)
 
 // syntaxError keeps only the line number, because the parser's messages can quote a value.
 func syntaxError(err error) error {
-	if m := errorLine.FindStringSubmatch(err.Error()); m != nil {
+	if m := errorLine().FindStringSubmatch(err.Error()); m != nil {
 		return fmt.Errorf("invalid YAML in line %s", m[1])
 	}
 	return errors.New("invalid YAML")
@@ -152,7 +152,7 @@ type Path []string
 
 func item(i int) string { return "[" + strconv.Itoa(i) + "]" }
 
-var listIndex = regexp.MustCompile(`^\[[0-9]{1,7}\]$`)
+var listIndex = lazyregexp.New(`^\[[0-9]{1,7}\]$`)
 
 func isItem(segment string) bool { return strings.HasPrefix(segment, "[") }
 

@@ -1,9 +1,10 @@
 package nodeclass
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // The selector terms of an EC2NodeClass are not hashed. The provider compares each instance with what they resolve to.
@@ -76,7 +77,7 @@ func within(some, all []string) bool {
 }
 
 // imageName has the release in the name of an image that an alias can select.
-var imageName = regexp.MustCompile(`^(?:amazon-eks-|bottlerocket-).*-(v\d{8}|v\d+\.\d+\.\d+)(?:-[0-9a-f]+)?$`)
+var imageName = lazyregexp.New(`^(?:amazon-eks-|bottlerocket-).*-(v\d{8}|v\d+\.\d+\.\d+)(?:-[0-9a-f]+)?$`)
 
 // images assumes that a named image exists.
 func images(c change, n Node) Effect {
@@ -110,7 +111,7 @@ func images(c change, n Node) Effect {
 // releaseOf is "" if the status does not name the image.
 func (c *Class) releaseOf(imageID string) string {
 	for _, image := range c.status.AMIs {
-		if m := imageName.FindStringSubmatch(image.Name); m != nil && image.ID == imageID && imageID != "" {
+		if m := imageName().FindStringSubmatch(image.Name); m != nil && image.ID == imageID && imageID != "" {
 			return m[1]
 		}
 	}

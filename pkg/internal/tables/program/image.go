@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // SplitImage returns an image's repository and its tag, which may be "".
@@ -75,26 +77,26 @@ func (r Runtime) Predates(image, version string) bool {
 }
 
 var (
-	jvmImage   = regexp.MustCompile(`(^|[-_])(java|openjdk|jdk|jre|temurin|adoptopenjdk|corretto|zulu|tomcat|jetty)[0-9]*([-_:]|$)`)
-	jvmUpdate  = regexp.MustCompile(`(?:^|[^0-9])(?:8u|1\.8\.0[_-]|jdk8u)([0-9]{1,3})(?:[^0-9]|$)`)
-	jvmEleven  = regexp.MustCompile(`(?:^|[^0-9])11\.0\.([0-9]{1,2})(?:[^0-9]|$)`)
-	jvmAncient = regexp.MustCompile(`^(java:.*|.*(openjdk|jdk|jre):?-?[679]([-_].*)?)$`)
+	jvmImage   = lazyregexp.New(`(^|[-_])(java|openjdk|jdk|jre|temurin|adoptopenjdk|corretto|zulu|tomcat|jetty)[0-9]*([-_:]|$)`)
+	jvmUpdate  = lazyregexp.New(`(?:^|[^0-9])(?:8u|1\.8\.0[_-]|jdk8u)([0-9]{1,3})(?:[^0-9]|$)`)
+	jvmEleven  = lazyregexp.New(`(?:^|[^0-9])11\.0\.([0-9]{1,2})(?:[^0-9]|$)`)
+	jvmAncient = lazyregexp.New(`^(java:.*|.*(openjdk|jdk|jre):?-?[679]([-_].*)?)$`)
 )
 
 // JVMSeesNoLimit reports whether an image's name shows a JVM that does not detect the memory limit: any before 8u191, and on
 // cgroup v2 any before 8u372 or 11.0.16. The image java of Docker Hub ended with 8u111.
 func JVMSeesNoLimit(image string, cgroupV2 bool) bool {
 	image, _, _ = strings.Cut(path.Base(image), "@")
-	if !jvmImage.MatchString(image) {
+	if !jvmImage().MatchString(image) {
 		return false
 	}
-	if m := jvmUpdate.FindStringSubmatch(image); m != nil {
+	if m := jvmUpdate().FindStringSubmatch(image); m != nil {
 		update, _ := strconv.Atoi(m[1])
 		return update < 191 || (cgroupV2 && update < 372)
 	}
-	if m := jvmEleven.FindStringSubmatch(image); m != nil {
+	if m := jvmEleven().FindStringSubmatch(image); m != nil {
 		update, _ := strconv.Atoi(m[1])
 		return cgroupV2 && update < 16
 	}
-	return jvmAncient.MatchString(image)
+	return jvmAncient().MatchString(image)
 }

@@ -3,7 +3,6 @@ package exits
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -157,7 +157,7 @@ func (p ProbeFailure) ResultAndFix() (text, fix string) {
 	if p.Failed == nil {
 		return "", fix
 	}
-	m := probeResultPrefix.FindStringIndex(p.Failed.Message)
+	m := probeResultPrefix().FindStringIndex(p.Failed.Message)
 	if m == nil {
 		return "", fix
 	}
@@ -192,7 +192,7 @@ func (p ProbeFailure) ResultAndFix() (text, fix string) {
 }
 
 // probeResultPrefix precedes the result in an Unhealthy event. The kubelet writes "errored" if it could not run the probe.
-var probeResultPrefix = regexp.MustCompile(`probe (?:failed: |errored(?: and resulted in \w+ state)?: )(?:rpc error: code = \w+ desc = )?`)
+var probeResultPrefix = lazyregexp.New(`probe (?:failed: |errored(?: and resulted in \w+ state)?: )(?:rpc error: code = \w+ desc = )?`)
 
 // Fix returns advice on how to fix the failing probe, taking into account whether the container was still starting.
 func (p ProbeFailure) Fix() string {

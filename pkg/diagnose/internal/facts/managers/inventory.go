@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"iter"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/deviceplugin"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -214,7 +214,7 @@ func (n *Node) pciNUMANodes(id string) (nodes []int, file string, ok bool) {
 	if uuid, _, _ := strings.Cut(id, "::"); strings.HasPrefix(uuid, "GPU-") {
 		address = n.gpus()[uuid]
 	}
-	if !pciAddress.MatchString(address) {
+	if !pciAddress().MatchString(address) {
 		return nil, "", false
 	}
 	file = deviceplugin.PCIDevices + "/" + address + "/numa_node"
@@ -229,7 +229,7 @@ func (n *Node) pciNUMANodes(id string) (nodes []int, file string, ok bool) {
 	return nodes, file, true
 }
 
-var pciAddress = regexp.MustCompile(`^[0-9a-f]{4,8}:[0-9a-f]{2}:[0-9a-f]{2}\.[0-7]$`)
+var pciAddress = lazyregexp.New(`^[0-9a-f]{4,8}:[0-9a-f]{2}:[0-9a-f]{2}\.[0-7]$`)
 
 // gpuAddresses are the PCI addresses of NVIDIA GPUs, by UUID.
 func (n *Node) gpuAddresses() map[string]string {

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // kubeletVersion is no field of the configuration.
@@ -53,7 +53,7 @@ func SettableFields() []string {
 }
 
 // A comma separates settings only before the next field: CPU sets have commas.
-var nextSetting = regexp.MustCompile(`,\s*([A-Za-z]+)(?:\.[^=,]+)?=`)
+var nextSetting = lazyregexp.New(`,\s*([A-Za-z]+)(?:\.[^=,]+)?=`)
 
 // ParseSettings reads FIELD=VALUE and FIELD.KEY=VALUE, several separated by
 // commas.
@@ -86,7 +86,7 @@ func ParseSettings(texts []string) (facts.Settings, error) {
 func splitSettings(text string) []string {
 	var out []string
 	from := 0
-	for _, m := range nextSetting.FindAllStringSubmatchIndex(text, -1) {
+	for _, m := range nextSetting().FindAllStringSubmatchIndex(text, -1) {
 		if _, known := settable[text[m[2]:m[3]]]; known {
 			out = append(out, text[from:m[0]])
 			from = m[0] + 1

@@ -29,7 +29,7 @@ type candidate struct {
 func (p *podView) candidates() []candidate {
 	words := p.refusedWords()
 	pod := managers.KubeletPod(p.Object).Pod
-	if m := unalignedCPUs.FindStringSubmatch(words); m != nil {
+	if m := unalignedCPUs().FindStringSubmatch(words); m != nil {
 		perCore, _ := strconv.ParseInt(m[2], 10, 64)
 		return slices.Concat(p.wholeCores(pod, perCore, true), p.wholeCores(pod, perCore, false))
 	}

@@ -2,18 +2,18 @@ package admission
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // preemptionShortfall matches the amounts that a critical pod still lacked after preemption (preemption.go, toString), in millicores and bytes.
-var preemptionShortfall = regexp.MustCompile(`\(res: ([a-z0-9./-]+), q: ([0-9]{1,18})\)`)
+var preemptionShortfall = lazyregexp.New(`\(res: ([a-z0-9./-]+), q: ([0-9]{1,18})\)`)
 
 // preemptionFailed explains a critical pod that did not fit, and for which the kubelet
 // found no pods to evict.
@@ -24,7 +24,7 @@ func (p *podView) preemptionFailed() []check.Finding {
 	}
 	var lacks []string
 	var figures []report.Figure
-	for _, m := range preemptionShortfall.FindAllStringSubmatch(words, maxFigures) {
+	for _, m := range preemptionShortfall().FindAllStringSubmatch(words, maxFigures) {
 		name := corev1.ResourceName(m[1])
 		short, _ := strconv.ParseInt(m[2], 10, 64)
 		text := misfit{resource: name}.amount(short) + " of " + m[1]

@@ -3,7 +3,6 @@ package admission
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,12 +14,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // cpuShortfall is an upper bound on the missing CPUs, from the kubelet's message or else the pod's requests.
 func (p *podView) cpuShortfall(words string) int {
-	if m := missingCPUs.FindStringSubmatch(words); m != nil {
+	if m := missingCPUs().FindStringSubmatch(words); m != nil {
 		requested, _ := strconv.Atoi(m[1])
 		available, _ := strconv.Atoi(m[2])
 		return requested - available
@@ -33,7 +33,7 @@ func (p *podView) cpuShortfall(words string) int {
 }
 
 // missingCPUs has the figures of the CPU Manager's message.
-var missingCPUs = regexp.MustCompile(`requested=([0-9]{1,9}), available=([0-9]{1,9})`)
+var missingCPUs = lazyregexp.New(`requested=([0-9]{1,9}), available=([0-9]{1,9})`)
 
 // rejectionFromStatus explains a rejection from the pod's status alone, when no replay reproduces it.
 func (p *podView) rejectionFromStatus(now string) []check.Finding {
@@ -62,7 +62,7 @@ func (p *podView) rejectionFromStatus(now string) []check.Finding {
 		code = report.CPUsExhausted
 		text = "a container requested more CPUs than were free: " + words
 		headline = "too few CPUs were free on " + p.Node.Name
-		if m := missingCPUs.FindStringSubmatch(words); m != nil {
+		if m := missingCPUs().FindStringSubmatch(words); m != nil {
 			headline = fmt.Sprintf("requests %s CPUs, but %s on %s", m[1], onlyFree(m[2]), p.Node.Name)
 		}
 	case failure == facts.NUMAGroupConflict:
@@ -112,11 +112,11 @@ func (p *podView) rejectionFromStatus(now string) []check.Finding {
 	if _, again, _ := p.refusedAgain(); again && (code == report.CPUsExhausted || code == report.MemoryExhausted) {
 		// Its former allocation has been released.
 		f.Headline = "the kubelet restarted and had too few free CPUs to readmit the pod"
-		if m := missingCPUs.FindStringSubmatch(words); m != nil {
+		if m := missingCPUs().FindStringSubmatch(words); m != nil {
 			f.Headline = fmt.Sprintf("the kubelet restarted and had %s free CPUs, but the pod needs %s", m[2], m[1])
 		}
 	}
-	if m := unalignedCPUs.FindStringSubmatch(words); m != nil {
+	if m := unalignedCPUs().FindStringSubmatch(words); m != nil {
 		f.Reason = notWholeCores
 		asked, _ := strconv.Atoi(m[1])
 		f.Headline = fmt.Sprintf("requests %s, but full-pcpus-only needs a multiple of %s", check.Plural(asked, "CPU"), m[2])
@@ -148,7 +148,7 @@ func (p *podView) alignmentBug() (fault, asks string) {
 }
 
 // unalignedCPUs matches the message for a request that is not a multiple of the CPUs per core.
-var unalignedCPUs = regexp.MustCompile(`requested ([0-9]{1,6}) cpus not multiple cpus per core = ([0-9]{1,3})`)
+var unalignedCPUs = lazyregexp.New(`requested ([0-9]{1,6}) cpus not multiple cpus per core = ([0-9]{1,3})`)
 
 // alignedRequestFigures lists the pod's requests that the Topology Manager aligns, and its policy.
 func (p *podView) alignedRequestFigures() []report.Figure {

@@ -286,7 +286,7 @@ func (c *podView) sameAnswer(a *admissionReplay) bool {
 	}
 	said := c.refusedWords()
 	return cause(said) == cause(a.result.Message) || said == "" ||
-		facts.ManagerErrorReason(said) == facts.InsufficientCPUs && !missingCPUs.MatchString(said) && facts.ManagerErrorReason(a.result.Message) == facts.InsufficientCPUs
+		facts.ManagerErrorReason(said) == facts.InsufficientCPUs && !missingCPUs().MatchString(said) && facts.ManagerErrorReason(a.result.Message) == facts.InsufficientCPUs
 }
 
 // cause is a message without what UnexpectedAdmissionError puts around it: to 1.37 that was the reason where room lacked.

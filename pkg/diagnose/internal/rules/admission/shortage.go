@@ -2,13 +2,13 @@ package admission
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // Shortage is a resource of which a node has too little for a pod, as the kubelet
@@ -20,11 +20,11 @@ type Shortage struct {
 
 // shortageMessage are the kubelet's: in 1.34 and 1.35 a resize beyond the node is
 // Infeasible and names no use; from 1.36 on the fit check answers for it.
-var shortageMessage = regexp.MustCompile(`Node didn't have enough (?:capacity|resource): ([A-Za-z0-9./_-]+), requested: ([0-9]{1,18}), (?:used: ([0-9]{1,18}), )?capacity: ([0-9]{1,18})`)
+var shortageMessage = lazyregexp.New(`Node didn't have enough (?:capacity|resource): ([A-Za-z0-9./_-]+), requested: ([0-9]{1,18}), (?:used: ([0-9]{1,18}), )?capacity: ([0-9]{1,18})`)
 
 // ReadShortage parses a shortage from a kubelet message.
 func ReadShortage(message string) (Shortage, bool) {
-	m := shortageMessage.FindStringSubmatch(message)
+	m := shortageMessage().FindStringSubmatch(message)
 	if m == nil {
 		return Shortage{}, false
 	}

@@ -3,7 +3,6 @@ package cpu
 import (
 	"fmt"
 	"path"
-	"regexp"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
@@ -12,13 +11,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/procs"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 func init() { podRule(cpuAffinityNarrow, report.CPUAffinityNarrow) }
 
 // startsContainers are processes of which a container's can take over the CPU affinity.
-var startsContainers = regexp.MustCompile(`^(?:containerd|containerd-shim.*|crio|conmon|dockerd|k3s.*|rke2|k0s|kubelite)$`)
+var startsContainers = lazyregexp.New(`^(?:containerd|containerd-shim.*|crio|conmon|dockerd|k3s.*|rke2|k0s|kubelite)$`)
 
 // cpuAffinityNarrow reports containers whose processes may run on fewer CPUs than their cgroup has, as they took over the affinity of
 // the service that started them (CPUAffinity of systemd). Newer kernels keep it when the cgroup's set is written. What a program sets
@@ -90,7 +90,7 @@ func (n *Node) narrowService() (cgroup.Process, cpuset.Set, bool) {
 	for _, p := range processes {
 		set, err := cpuset.Parse(p.CPUsAllowed)
 		restricted := err == nil && !set.IsEmpty() && !online.IsSubsetOf(set)
-		if restricted && startsContainers.MatchString(p.Name) && cgroup.ParsePath(p.Cgroup).Level == cgroup.Other {
+		if restricted && startsContainers().MatchString(p.Name) && cgroup.ParsePath(p.Cgroup).Level == cgroup.Other {
 			return p, set, true
 		}
 	}

@@ -2,7 +2,6 @@ package cpu
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -199,12 +199,12 @@ func (n *Node) interruptRemedy() check.Remedy {
 }
 
 // burstable are machine types that get a part of their CPUs only, once their credits are used up.
-var burstable = regexp.MustCompile(`^(?:t2|t3|t3a|t4g)\.|^Standard_B|^(?:e2-(?:micro|small|medium)|f1-micro|g1-small)$`)
+var burstable = lazyregexp.New(`^(?:t2|t3|t3a|t4g)\.|^Standard_B|^(?:e2-(?:micro|small|medium)|f1-micro|g1-small)$`)
 
 // unstolen gets a machine the CPU time that its host keeps from it.
 func (n *Node) unstolen() []check.Remedy {
 	if n.Object != nil {
-		if kind := n.Object.Labels[corev1.LabelInstanceTypeStable]; burstable.MatchString(kind) {
+		if kind := n.Object.Labels[corev1.LabelInstanceTypeStable]; burstable().MatchString(kind) {
 			return []check.Remedy{{Summary: fmt.Sprintf("Use a non-burstable instance type: this %s has spent its CPU credits. On AWS you can also enable unlimited credits.", kind)}}
 		}
 	}
@@ -212,7 +212,7 @@ func (n *Node) unstolen() []check.Remedy {
 }
 
 // ofKubelet are services without which no pod runs, so that none of them is to be limited.
-var ofKubelet = regexp.MustCompile(`^(?:kubelet|containerd|docker|crio?|cri-docker|k3s|rke2|k0s|snap\.microk8s)\b`)
+var ofKubelet = lazyregexp.New(`^(?:kubelet|containerd|docker|crio?|cri-docker|k3s|rke2|k0s|snap\.microk8s)\b`)
 
 // lessOf says how the one that uses most leaves others their share.
 func (n *Node) lessOf(most taker) []check.Remedy {
@@ -227,7 +227,7 @@ func (n *Node) lessOf(most taker) []check.Remedy {
 			return r.WithInstead("If that pod should use less, set a limit on its CPU.")
 		}
 		return check.Remedy{Summary: fmt.Sprintf("Set a CPU limit on %s.", strings.TrimPrefix(most.name, "pod "))}.WithInstead("Move that pod to a dedicated node.")
-	case ofKubelet.MatchString(most.unit):
+	case ofKubelet().MatchString(most.unit):
 		return []check.Remedy{{
 			Summary: fmt.Sprintf("Check the log of %s. Frequent exec probes and restarting containers are common causes of its CPU usage.", most.unit),
 			Steps:   nodefix.Shell(n.Node, change.Reads, "journalctl -u "+change.Quote(most.unit)+" -n 100 --no-pager"),

@@ -2,7 +2,6 @@ package cpu
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
 
@@ -10,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/kernlog"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -25,7 +25,7 @@ const (
 )
 
 // stuckFor is how long a CPU stood still, as the kernel says it.
-var stuckFor = regexp.MustCompile(`CPU#(\d{1,5}) stuck for (\d{1,7})s`)
+var stuckFor = lazyregexp.New(`CPU#(\d{1,5}) stuck for (\d{1,7})s`)
 
 // slowing are the kernel's words for CPUs that are there and do not get on.
 var slowing = []struct {
@@ -34,7 +34,7 @@ var slowing = []struct {
 	fix      string
 }{
 	{kernlog.CPUStuck, func(note kernlog.Note) string {
-		if m := stuckFor.FindStringSubmatch(note.Text); m != nil {
+		if m := stuckFor().FindStringSubmatch(note.Text); m != nil {
 			return fmt.Sprintf("soft lockup: CPU %s was stuck for %s s", m[1], m[2])
 		}
 		return "a CPU was stuck for 10 s or more"

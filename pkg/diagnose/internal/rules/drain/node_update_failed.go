@@ -2,7 +2,6 @@ package drain
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -78,7 +78,7 @@ func (n *Node) DrainFails() []check.Finding {
 }
 
 // talosEvicts is what Talos writes into the kernel log where it cannot empty its node before an upgrade.
-var talosEvicts = regexp.MustCompile(`\[talos\].*failed to evict pod ([\w.-]+/[\w.-]+): (.+)`)
+var talosEvicts = lazyregexp.New(`\[talos\].*failed to evict pod ([\w.-]+/[\w.-]+): (.+)`)
 
 // talosDrain reports a failed drain by Talos, which records it only in the kernel log.
 func (n *Node) talosDrain() []check.Finding {
@@ -90,7 +90,7 @@ func (n *Node) talosDrain() []check.Finding {
 	if err != nil {
 		return nil
 	}
-	found := talosEvicts.FindAllSubmatch(log, -1)
+	found := talosEvicts().FindAllSubmatch(log, -1)
 	if len(found) == 0 {
 		return nil
 	}

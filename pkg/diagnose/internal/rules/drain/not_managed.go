@@ -2,7 +2,6 @@ package drain
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -102,13 +102,13 @@ func machineOf(node *corev1.Node) (resource, namespace, name string, ok bool) {
 
 // otherAutoscalers are programs that add and remove nodes beside Karpenter and the Cluster
 // Autoscaler, by their images or the names of their pods.
-var otherAutoscalers = regexp.MustCompile(`(?i)(?:^|/)(?:escalator|spotinst-kubernetes-cluster-controller|ocean-controller|castai-(?:evictor|cluster-controller)|kubernetes-ec2-autoscaler|acs-engine-autoscaler)`)
+var otherAutoscalers = lazyregexp.New(`(?i)(?:^|/)(?:escalator|spotinst-kubernetes-cluster-controller|ocean-controller|castai-(?:evictor|cluster-controller)|kubernetes-ec2-autoscaler|acs-engine-autoscaler)`)
 
 func (n *Node) otherAutoscaler() (string, bool) {
 	pods, _ := n.Snap.Pods()
 	for i := range pods {
 		p := &pods[i]
-		if facts.IsActivePod(p) && (otherAutoscalers.MatchString(p.Name) || slices.ContainsFunc(p.Spec.Containers, func(container corev1.Container) bool { return otherAutoscalers.MatchString(container.Image) })) {
+		if facts.IsActivePod(p) && (otherAutoscalers().MatchString(p.Name) || slices.ContainsFunc(p.Spec.Containers, func(container corev1.Container) bool { return otherAutoscalers().MatchString(container.Image) })) {
 			return p.Namespace + "/" + p.Name, true
 		}
 	}

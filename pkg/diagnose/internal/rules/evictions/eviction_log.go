@@ -1,7 +1,6 @@
 package evictions
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/eviction"
@@ -10,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -22,8 +22,8 @@ type loggedRound struct {
 }
 
 var (
-	loggedPod      = regexp.MustCompile(`evicted successfully" pod="([^"]{1,100})|pod ([^_ ]{1,100})_\S+ (?:is )?evicted successfully`)
-	loggedResource = regexp.MustCompile(`to reclaim(?:" resourceName="?| )([A-Za-z-]{1,30})`)
+	loggedPod      = lazyregexp.New(`evicted successfully" pod="([^"]{1,100})|pod ([^_ ]{1,100})_\S+ (?:is )?evicted successfully`)
+	loggedResource = lazyregexp.New(`to reclaim(?:" resourceName="?| )([A-Za-z-]{1,30})`)
 )
 
 func lastRound(n *facts.Node) (r loggedRound, ok bool) {
@@ -32,10 +32,10 @@ func lastRound(n *facts.Node) (r loggedRound, ok bool) {
 			continue
 		}
 		r.noneLeft = r.noneLeft || diskEvents.Is(line, "NoEvictablePods")
-		if m := loggedPod.FindStringSubmatch(line); m != nil {
+		if m := loggedPod().FindStringSubmatch(line); m != nil {
 			r.pod = m[1] + m[2]
 		}
-		if m := loggedResource.FindStringSubmatch(line); m != nil {
+		if m := loggedResource().FindStringSubmatch(line); m != nil {
 			r.line = line
 			r.Message = eviction.ParseMessage("The node was low on resource: " + m[1] + ".")
 			return r, r.Kind == eviction.NodeLow

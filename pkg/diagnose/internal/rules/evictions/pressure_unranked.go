@@ -3,7 +3,6 @@ package evictions
 import (
 	"bytes"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -229,7 +229,7 @@ func evictedLately(n *facts.Node) []check.Finding {
 }
 
 // negativeMemory matches a negative memory.available in the kubelet's log, in structured or older format.
-var negativeMemory = regexp.MustCompile(`signal="?memory\.available"?[^\n]*?(?:observed |available: |available=")(-[0-9]+[KMG]?i?)`)
+var negativeMemory = lazyregexp.New(`signal="?memory\.available"?[^\n]*?(?:observed |available: |available=")(-[0-9]+[KMG]?i?)`)
 
 // impossibleMemorySignal finds in the kubelet's log a negative memory.available that exceeds the node's capacity.
 func impossibleMemorySignal(n *facts.Node) (report.Evidence, bool) {
@@ -237,7 +237,7 @@ func impossibleMemorySignal(n *facts.Node) (report.Evidence, bool) {
 	if err != nil || n.Object == nil {
 		return report.Evidence{}, false
 	}
-	m := negativeMemory.FindSubmatchIndex(data)
+	m := negativeMemory().FindSubmatchIndex(data)
 	if m == nil {
 		return report.Evidence{}, false
 	}

@@ -2,7 +2,6 @@ package karpenter
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -118,7 +118,7 @@ func (n *nodeCase) notEvicted(d disruption.Drain) *check.Finding {
 }
 
 // attachments are the names in Karpenter's event, which has at most five.
-var attachments = regexp.MustCompile(`^Awaiting deletion of bound volumeattachments \(([^)]*)\)`)
+var attachments = lazyregexp.New(`^Awaiting deletion of bound volumeattachments \(([^)]*)\)`)
 
 // notDetached: the pods are gone, and VolumeAttachments of the node are not
 // (Karpenter 1.6 to 1.15, pkg/controllers/node/termination/controller.go).
@@ -138,10 +138,10 @@ func (n *nodeCase) notDetached(d disruption.Drain) *check.Finding {
 	which := "VolumeAttachments"
 	steps := change.Inspect("", "get", "volumeattachments")
 	named := false
-	event, recorded := n.LastEvent(func(e corev1.Event) bool { return attachments.MatchString(e.Message) })
+	event, recorded := n.LastEvent(func(e corev1.Event) bool { return attachments().MatchString(e.Message) })
 	if recorded {
 		because = append(because, n.EventEvidence(event, "the remaining VolumeAttachments"))
-		if names := strings.Split(attachments.FindStringSubmatch(event.Message)[1], ", "); names[0] != "" {
+		if names := strings.Split(attachments().FindStringSubmatch(event.Message)[1], ", "); names[0] != "" {
 			names[0] = check.Truncate(names[0], 100)
 			which = "VolumeAttachment " + names[0]
 			steps = change.InspectNamed("", "describe", []string{"volumeattachments", names[0]})

@@ -1,7 +1,6 @@
 package karpenter
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -10,13 +9,14 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // readyLag is how long after a NodePool became Ready an event can still come from a simulation without it. Karpenter reads from a cache.
 const readyLag = 10 * time.Second
 
 // unsuitablePool matches the failures of a NodePool that is not meant for a pod. Karpenter checks limits before taints and labels.
-var unsuitablePool = regexp.MustCompile(`incompatible requirements|did not tolerate|exceed limits|limits have been exhausted`)
+var unsuitablePool = lazyregexp.New(`incompatible requirements|did not tolerate|exceed limits|limits have been exhausted`)
 
 // simulatedWithoutPool reports whether Karpenter found no place for a pod only because the node's NodePool was not Ready then. That
 // happens for a few seconds after every edit of a NodePool, and the event hides the next results for 15 minutes.
@@ -33,6 +33,6 @@ func (n *nodeCase) simulatedWithoutPool(s *statement) bool {
 // onlyOtherPools reports whether a message lists only failures of NodePools that are not meant for the pod, and does not name its own.
 func onlyOtherPools(message, own string) bool {
 	named := strings.Contains(message, "(NodePool="+own+")") || strings.Contains(message, `nodepool "`+own+`"`)
-	suitable := unsatisfiable.MatchString(message) || containsFold(message, "no instance type")
-	return unsuitablePool.MatchString(message) && !named && !suitable
+	suitable := unsatisfiable().MatchString(message) || containsFold(message, "no instance type")
+	return unsuitablePool().MatchString(message) && !named && !suitable
 }

@@ -2,7 +2,6 @@ package karpenter
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -14,11 +13,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 var (
-	unsatisfiable = regexp.MustCompile(`unsatisfiable topology constraint for (topology spread|pod affinity|pod anti-affinity), key=([^\s,()]+)`)
-	nextPod       = regexp.MustCompile(` \S+/\S+ => `)
+	unsatisfiable = lazyregexp.New(`unsatisfiable topology constraint for (topology spread|pod affinity|pod anti-affinity), key=([^\s,()]+)`)
+	nextPod       = lazyregexp.New(` \S+/\S+ => `)
 	poolFailures  = signatures.Load("karpenter-scheduling")
 )
 
@@ -29,14 +29,14 @@ type constraint struct{ kind, key string }
 // so the constraint is not the cause if another NodePool failed on its limits or instance types.
 func unmet(message string) (constraint, bool) {
 	_, of, _ := strings.Cut(message, " => ")
-	if next := nextPod.FindStringIndex(of); next != nil {
+	if next := nextPod().FindStringIndex(of); next != nil {
 		of = of[:next[0]]
 	}
 	if _, other := poolFailures.Match(of); other {
 		return constraint{}, false
 	}
 	var found []constraint
-	for _, m := range unsatisfiable.FindAllStringSubmatch(of, -1) {
+	for _, m := range unsatisfiable().FindAllStringSubmatch(of, -1) {
 		if c := (constraint{kind: m[1], key: m[2]}); !slices.Contains(found, c) {
 			found = append(found, c)
 		}

@@ -2,7 +2,6 @@ package lifecycle
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -13,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -69,18 +69,18 @@ func whyNotCreated(pod *facts.Pod, w Wait) detail {
 
 // Messages of the kubelet about what a pod refers to.
 var (
-	notFound = regexp.MustCompile(`(?i)\b(configmap|secret)s? "([^"]+)" not found`)
-	noKeyOf  = regexp.MustCompile(`couldn't find key (\S+) in (ConfigMap|Secret) ([^/\s]+)/(\S+)`)
-	noKey    = regexp.MustCompile(`references non-existent (?:config|secret) key: (\S+)`)
+	notFound = lazyregexp.New(`(?i)\b(configmap|secret)s? "([^"]+)" not found`)
+	noKeyOf  = lazyregexp.New(`couldn't find key (\S+) in (ConfigMap|Secret) ([^/\s]+)/(\S+)`)
+	noKey    = lazyregexp.New(`references non-existent (?:config|secret) key: (\S+)`)
 )
 
 // earlyHook matches the usual names of Helm's pre-install and pre-upgrade Jobs.
-var earlyHook = regexp.MustCompile(`pre-?(?:install|upgrade)`)
+var earlyHook = lazyregexp.New(`pre-?(?:install|upgrade)`)
 
 // isEarlyHookPod guesses from the Job's name that the pod is such a hook. Only the Job has the hook annotation.
 func isEarlyHookPod(pod *facts.Pod) bool {
 	owner := metav1.GetControllerOf(pod.Object)
-	return owner != nil && owner.Kind == "Job" && earlyHook.MatchString(owner.Name)
+	return owner != nil && owner.Kind == "Job" && earlyHook().MatchString(owner.Name)
 }
 
 // generatedObjects have advice for objects that a controller usually creates.
@@ -88,7 +88,7 @@ var generatedObjects = signatures.Load("generated-objects")
 
 // missingReference names the ConfigMap or Secret, or the key of one, that the message says is missing.
 func missingReference(pod *facts.Pod, message string) (detail, bool) {
-	if m := notFound.FindStringSubmatch(message); m != nil {
+	if m := notFound().FindStringSubmatch(message); m != nil {
 		kind := "Secret"
 		name := m[2]
 		if strings.EqualFold(m[1], "configmap") {
@@ -102,10 +102,10 @@ func missingReference(pod *facts.Pod, message string) (detail, bool) {
 		}
 		return d, true
 	}
-	if m := noKeyOf.FindStringSubmatch(message); m != nil {
+	if m := noKeyOf().FindStringSubmatch(message); m != nil {
 		return missingKey(m[2], m[3], m[4], m[1]), true
 	}
-	if m := noKey.FindStringSubmatch(message); m != nil {
+	if m := noKey().FindStringSubmatch(message); m != nil {
 		return detail{reason: "KeyNotFound", key: m[1], shortFix: "add the missing key", headline: "the ConfigMap or Secret of a volume has no key " + m[1],
 			remedy: check.Remedy{Summary: fmt.Sprintf("Add key %s, or correct its name in the pod template.", m[1])}}, true
 	}

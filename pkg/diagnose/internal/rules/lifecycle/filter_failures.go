@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -72,28 +71,28 @@ func (fs failures) has(reason report.Reason) bool {
 
 var (
 	// counted begins a part of the scheduler's message, such as "3 Insufficient cpu".
-	counted = regexp.MustCompile(`(?:^|, )([0-9]+) `)
+	counted = lazyregexp.New(`(?:^|, )([0-9]+) `)
 	// countedBehind is such a part before 1.9: "Insufficient cpu (3)".
-	countedBehind = regexp.MustCompile(`([^,(]+) \(([0-9]+)\)`)
+	countedBehind = lazyregexp.New(`([^,(]+) \(([0-9]+)\)`)
 	// ofEachNode is such a part from 1.1 to 1.4, a line for each node.
 	ofEachNode = lazyregexp.New(`fit failure on node \([^)\n]{1,253}\): ([^\n]{1,200})`)
-	ofAll      = regexp.MustCompile(`^0/([0-9]{1,9}) nodes are (?:un)?available`)
+	ofAll      = lazyregexp.New(`^0/([0-9]{1,9}) nodes are (?:un)?available`)
 	// taintValue is free text that must not be read as a reason.
-	taintValue = regexp.MustCompile(`(taint \{[^:}]*:)[^}]*\}`)
+	taintValue = lazyregexp.New(`(taint \{[^:}]*:)[^}]*\}`)
 
 	// Before 1.21 the scheduler counted a node twice: for affinity in general, and for its kind.
-	ofAnyAffinity = regexp.MustCompile(`match pod affinity/anti-affinity|MatchInterPodAffinity`)
-	ofOneAffinity = regexp.MustCompile(`satisfy existing pods|match pod (?:anti-)?affinity rules|AffinityRulesNotMatch`)
+	ofAnyAffinity = lazyregexp.New(`match pod affinity/anti-affinity|MatchInterPodAffinity`)
+	ofOneAffinity = lazyregexp.New(`satisfy existing pods|match pod (?:anti-)?affinity rules|AffinityRulesNotMatch`)
 )
 
 func parseFailures(message string) failures {
 	var fs failures
-	if m := ofAll.FindStringSubmatch(message); m != nil {
+	if m := ofAll().FindStringSubmatch(message); m != nil {
 		fs.all, _ = strconv.Atoi(m[1])
 	}
-	message = taintValue.ReplaceAllString(message, "$1 }")
+	message = taintValue().ReplaceAllString(message, "$1 }")
 	add := func(count, words string) {
-		if !ofAnyAffinity.MatchString(words) || !ofOneAffinity.MatchString(message) {
+		if !ofAnyAffinity().MatchString(words) || !ofOneAffinity().MatchString(message) {
 			nodes, _ := strconv.Atoi(count)
 			fs.add(nodes, words)
 		}
@@ -104,7 +103,7 @@ func parseFailures(message string) failures {
 	}
 	var parts [][]int
 	if strings.Contains(message, "available") {
-		parts = counted.FindAllStringSubmatchIndex(list, -1)
+		parts = counted().FindAllStringSubmatchIndex(list, -1)
 	}
 	for i, m := range parts {
 		end := len(list)
@@ -119,7 +118,7 @@ func parseFailures(message string) failures {
 		}
 		fs.all = max(fs.all, len(fits))
 	} else if len(parts) == 0 {
-		for _, m := range countedBehind.FindAllStringSubmatch(list, -1) {
+		for _, m := range countedBehind().FindAllStringSubmatch(list, -1) {
 			add(m[2], m[1])
 		}
 	}

@@ -22,7 +22,7 @@ func additionalNetwork(pod *facts.Pod, w Wait) (headline string, r check.Remedy,
 	networks := strings.TrimSpace(pod.Object.Annotations[networksAnnotation])
 	added := pod.PodEvents("AddedInterface")
 	i := slices.IndexFunc(added, func(e corev1.Event) bool { return strings.HasPrefix(e.Message, "Add eth0 ") })
-	if networks == "" || i < 0 || !networkError.MatchString(w.message) {
+	if networks == "" || i < 0 || !networkError().MatchString(w.message) {
 		return "", r, nil, false
 	}
 	name := networks

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -134,7 +134,7 @@ func splitImage(image string) (registry, repository, tag string) {
 }
 
 // meaningfulHost matches the registry hosts that signatures look for.
-var meaningfulHost = regexp.MustCompile(`\.dkr\.ecr\.|\.svc\b|^localhost|^[0-9.:]+$`)
+var meaningfulHost = lazyregexp.New(`\.dkr\.ecr\.|\.svc\b|^localhost|^[0-9.:]+$`)
 
 // withoutImage masks the image's name in a message, so that a name such as "authentication" is not read as the error.
 func withoutImage(message, image string) string {
@@ -145,18 +145,18 @@ func withoutImage(message, image string) string {
 	tag = cmp.Or(tag, "latest")
 	pairs := []string{repository + ":" + tag, "x:1", "/" + repository, "/x", "for " + repository, "for x", `"` + repository, `"x`, "/manifests/" + tag, "/manifests/1",
 		"manifest " + tag, "manifest 1", ":" + tag + " ", ":1 ", ":" + tag + ":", ":1:", ":" + tag + `"`, `:1"`, url.QueryEscape(":" + repository), "x"}
-	if host, _, _ := strings.Cut(registry, ":"); host != "" && !meaningfulHost.MatchString(registry) {
+	if host, _, _ := strings.Cut(registry, ":"); host != "" && !meaningfulHost().MatchString(registry) {
 		pairs = append(pairs, host, "registry.example")
 	}
 	return strings.NewReplacer(pairs...).Replace(message)
 }
 
 // officialImage is how runtimes name an image that they looked for among Docker Hub's official images.
-var officialImage = regexp.MustCompile(`pull access denied for [^/\s,]+,|docker\.io/library/`)
+var officialImage = lazyregexp.New(`pull access denied for [^/\s,]+,|docker\.io/library/`)
 
 // deniedImage chooses the advice for a denied pull. Private and unknown images look alike.
 func deniedImage(pod *facts.Pod, d detail, message, image string) detail {
-	if !strings.Contains(image, "/") && officialImage.MatchString(message) {
+	if !strings.Contains(image, "/") && officialImage().MatchString(message) {
 		d.remedy.Summary = "Give the image's full name, with its registry or account: a short name means one of Docker Hub's official images, which need no secret. " +
 			"If you built it locally, push it, or load it onto the node and set imagePullPolicy to IfNotPresent."
 	} else if s := pod.Object.Spec.ImagePullSecrets; len(s) > 0 {

@@ -3,7 +3,6 @@ package lifecycle
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,14 +10,15 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // unnamedTaints matches the messages of schedulers that do not name the taint: before 1.18, and since 1.34.
-var unnamedTaints = regexp.MustCompile(`([0-9]{1,9}) (?:node\(s\) had (?:untolerated taint\(s\)|taints that the pod didn't tolerate)|PodToleratesNodeTaints)|PodToleratesNodeTaints \(([0-9]{1,9})\)`)
+var unnamedTaints = lazyregexp.New(`([0-9]{1,9}) (?:node\(s\) had (?:untolerated taint\(s\)|taints that the pod didn't tolerate)|PodToleratesNodeTaints)|PodToleratesNodeTaints \(([0-9]{1,9})\)`)
 
 // withTaints adds the nodes' taints to such a message. It is unchanged unless as many nodes have them as the scheduler counted.
 func withTaints(pod *facts.Pod, message string) string {
-	m := unnamedTaints.FindStringSubmatch(message)
+	m := unnamedTaints().FindStringSubmatch(message)
 	nodes, known := clusterNodes(pod)
 	if m == nil || !known {
 		return message

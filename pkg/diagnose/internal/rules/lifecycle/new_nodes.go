@@ -86,7 +86,7 @@ func newNodeOf(pod *facts.Pod, w Wait) (n newNode) {
 		}
 	}
 	n.says = fmt.Sprintf("%s: %s", who, karpenterMessagePrefix().ReplaceAllString(text, ""))
-	if insufficientResource.MatchString(w.message) || !strings.HasSuffix(text, "if a new node is added)") { // older autoscalers give no reason
+	if insufficientResource().MatchString(w.message) || !strings.HasSuffix(text, "if a new node is added)") { // older autoscalers give no reason
 		if m, ok := scaleUpErrors.Match(text); ok {
 			n.headline = m.Headline
 			n.remedy = nodefix.RemedyFor(pod.Node, m)

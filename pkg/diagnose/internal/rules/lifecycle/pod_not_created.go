@@ -2,7 +2,6 @@ package lifecycle
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
@@ -38,7 +37,7 @@ func (r Refusal) HasAllReplicas() bool { return r.Wants > 0 && r.Has >= r.Wants 
 var controllerErrorPrefix = lazyregexp.New(`^(?:Error creating: |Failed to create new replica set "[^"]{1,253}": |create \w{1,20} \S{1,253}(?: for Pod \S{1,253})? in StatefulSet \S{1,253} failed error: )`)
 
 // webhookService has the namespace of the service behind a webhook.
-var webhookService = regexp.MustCompile(`Post "?https://[a-z0-9-]{1,63}\.([a-z0-9-]{1,63})\.svc`)
+var webhookService = lazyregexp.New(`Post "?https://[a-z0-9-]{1,63}\.([a-z0-9-]{1,63})\.svc`)
 
 // forbidden is what the API server puts before its reason.
 var forbidden = lazyregexp.New(`^\S{1,60} "[^"]{0,253}" is forbidden: `)
@@ -82,7 +81,7 @@ func inspectRejection(step, namespace, message string) change.Steps {
 	case "ListServiceAccounts":
 		return change.Inspect(namespace, "get", "serviceaccounts")
 	case "InspectWebhook":
-		if m := webhookService.FindStringSubmatch(message); m != nil {
+		if m := webhookService().FindStringSubmatch(message); m != nil {
 			return change.Inspect(m[1], "get", "endpoints,pods")
 		}
 		return listWebhooks(nil)

@@ -2,7 +2,6 @@ package lifecycle
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -25,7 +24,7 @@ func init() {
 }
 
 // tokenVolumeName matches the name of the injected service account token volume.
-var tokenVolumeName = regexp.MustCompile(`^(?:[a-z0-9.-]+-token-[a-z0-9]{5}|kube-api-access-[a-z0-9]{5})$`)
+var tokenVolumeName = lazyregexp.New(`^(?:[a-z0-9.-]+-token-[a-z0-9]{5}|kube-api-access-[a-z0-9]{5})$`)
 
 var (
 	volumeErrors        = signatures.Load("volume")
@@ -34,11 +33,11 @@ var (
 	deviceClaimErrors   = signatures.Load("device-claims")
 
 	// volumeNames are the parts of a message that a user named, and that must not be read as the error.
-	volumeNames = regexp.MustCompile(`(for volume |pod |UniqueName: |spec\.Name: |StorageClass )"[^"]*"|(volumes=)\[[^\]]*\]`)
+	volumeNames = lazyregexp.New(`(for volume |pod |UniqueName: |spec\.Name: |StorageClass )"[^"]*"|(volumes=)\[[^\]]*\]`)
 )
 
 func withoutVolumeNames(message string) string {
-	return volumeNames.ReplaceAllString(strings.ReplaceAll(message, `\"`, `"`), `$1$2""`)
+	return volumeNames().ReplaceAllString(strings.ReplaceAll(message, `\"`, `"`), `$1$2""`)
 }
 
 func volumeNotMounted(pod *facts.Pod, w Wait) check.Finding {
@@ -100,7 +99,7 @@ func waitsForVolume(pod *facts.Pod, message string) (headline string, r check.Re
 		return "", check.Remedy{Summary: "Fix the error in the message, in the pod template or on the node. The kubelet retries."}
 	}
 	name := m[1]
-	if tokenVolumeName.MatchString(name) {
+	if tokenVolumeName().MatchString(name) {
 		return "the kubelet does not mount the token of its service account", check.Remedy{
 			Summary: "The kubelet mounts this volume itself. Check its log, or delete the pod to retry.", Steps: nodefix.ReadKubeletLog(pod.Node)}
 	}
@@ -160,7 +159,7 @@ func mountedDuplicate(pod *facts.Pod, v corev1.Volume, message string) string {
 func isClaim(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.Ephemeral != nil }
 
 // networkError matches errors that involve a CNI plugin.
-var networkError = regexp.MustCompile(`(?i)network|plugin|\bcni\b`)
+var networkError = lazyregexp.New(`(?i)network|plugin|\bcni\b`)
 
 func sandboxNotCreated(podFacts *facts.Pod, w Wait) check.Finding {
 	if f, ok := w.limitTooSmall(podFacts, w.Code); ok {
@@ -177,7 +176,7 @@ func sandboxNotCreated(podFacts *facts.Pod, w Wait) check.Finding {
 		return w.finding(podFacts, w.Code, d)
 	}
 	d := whyNoSandbox(podFacts, w)
-	if pod, trouble := podFacts.NetworkPod(); trouble != "" && networkError.MatchString(w.message) {
+	if pod, trouble := podFacts.NetworkPod(); trouble != "" && networkError().MatchString(w.message) {
 		name := pod.Namespace + "/" + pod.Name
 		d.figures = append(d.figures, report.Figure{Name: "plugin", Text: check.Truncate(name+" "+trouble, maxReasonLength/2)})
 		d.because = append(d.because, report.Evidence{Source: "api:pods/" + name, Field: "status.containerStatuses", Value: check.Clip(trouble), Means: "the network plugin's pod on the node"})
@@ -197,7 +196,7 @@ func whyNoSandbox(pod *facts.Pod, w Wait) detail {
 	switch {
 	case known:
 		return detailOf(cause)
-	case networkError.MatchString(w.message):
+	case networkError().MatchString(w.message):
 		remedy := nodefix.ListPodsRemedy(pod.Node)
 		remedy.Summary = fmt.Sprintf("Check that the network plugin runs on %s.", pod.Object.Spec.NodeName)
 		return detail{shortFix: "check the network plugin", remedy: remedy}

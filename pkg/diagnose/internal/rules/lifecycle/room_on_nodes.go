@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,22 +16,23 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // insufficientResource captures the resource in the scheduler's "Insufficient" reason.
-var insufficientResource = regexp.MustCompile(`\bInsufficient ([A-Za-z0-9](?:[A-Za-z0-9./-]*[A-Za-z0-9])?)`)
+var insufficientResource = lazyregexp.New(`\bInsufficient ([A-Za-z0-9](?:[A-Za-z0-9./-]*[A-Za-z0-9])?)`)
 
 // unnamedResource matches old schedulers' messages that do not name the insufficient resource.
-var unnamedResource = regexp.MustCompile(`resource fit failed|PodFitsResources|didn't have enough resource`)
+var unnamedResource = lazyregexp.New(`resource fit failed|PodFitsResources|didn't have enough resource`)
 
 // namedResources are the resources that the message names, or all that the pod requests where it names none.
 func namedResources(pod *facts.Pod, message string) []corev1.ResourceName {
 	var out []corev1.ResourceName
-	for _, m := range insufficientResource.FindAllStringSubmatch(message, -1) {
+	for _, m := range insufficientResource().FindAllStringSubmatch(message, -1) {
 		out = append(out, corev1.ResourceName(m[1]))
 	}
-	if len(out) == 0 && unnamedResource.MatchString(message) {
+	if len(out) == 0 && unnamedResource().MatchString(message) {
 		return slices.Sorted(maps.Keys(requestsOf(pod.Object)))
 	}
 	return out
@@ -136,7 +136,7 @@ func describeStates(pod *facts.Pod, fs failures, states []nodeState) (figures []
 			remedies = []check.Remedy{{Summary: fmt.Sprintf("Wait for node %s, or see why it is not ready.", s.node), Steps: change.ExplainNode(s.node)}}
 			if said := notReadyMessage(pod, s.node); said != "" {
 				figures = append(figures, report.Figure{Name: "kubelet", Text: check.Truncate(said, maxReasonLength/2)})
-				if withoutNetwork.MatchString(said) {
+				if withoutNetwork().MatchString(said) {
 					remedies[0].Summary = "Install a network plugin, or see why its pods do not run: until then no node is ready."
 				}
 			}
@@ -146,7 +146,7 @@ func describeStates(pod *facts.Pod, fs failures, states []nodeState) (figures []
 }
 
 // withoutNetwork matches the Ready message of a node without a working CNI plugin.
-var withoutNetwork = regexp.MustCompile(`NetworkPluginNotReady|cni config uninitialized|cni plugin not initialized`)
+var withoutNetwork = lazyregexp.New(`NetworkPluginNotReady|cni config uninitialized|cni plugin not initialized`)
 
 // notReadyMessage returns the kubelet's reason why a node is NotReady.
 func notReadyMessage(pod *facts.Pod, name string) string {

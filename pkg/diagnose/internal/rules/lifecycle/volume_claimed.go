@@ -3,7 +3,6 @@ package lifecycle
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -21,14 +20,14 @@ import (
 // The kubelet's errors about an unusable PVC, for a pod that bypassed the scheduler or whose PVC changed later.
 var (
 	noClaim     = lazyregexp.New(`persistentvolumeclaims? "([^"]{1,253})" not found`)
-	claimFree   = regexp.MustCompile(`PVC (?:is not bound|has empty pvc\.Spec\.VolumeName)|is not bound yet`)
+	claimFree   = lazyregexp.New(`PVC (?:is not bound|has empty pvc\.Spec\.VolumeName)|is not bound yet`)
 	notItsOwner = lazyregexp.New(`PVC \S*?([^/\s]{1,253}) was not created for pod`)
 )
 
 // unusableClaim explains a PVC that is missing, unbound, owned by another pod or in use.
 func unusableClaim(pod *facts.Pod, message string) (detail, bool) {
 	namespace := pod.Object.Namespace
-	if readWriteOncePodError.MatchString(message) {
+	if readWriteOncePodError().MatchString(message) {
 		return readWriteOncePodHolder(pod)
 	}
 	if m := noClaim().FindStringSubmatch(message); m != nil {
@@ -39,7 +38,7 @@ func unusableClaim(pod *facts.Pod, message string) (detail, bool) {
 		d.headline = check.Truncate("there is no PersistentVolumeClaim "+m[1], check.LongestHeadline)
 		return d.identified(pvcNotFound, m[1], "create the PVC"), true
 	}
-	if claimFree.MatchString(message) {
+	if claimFree().MatchString(message) {
 		d, ok := unboundClaim(pod)
 		if !ok {
 			d.remedy = check.Remedy{Summary: "Check why no volume was provisioned for the PVC. Its StorageClass may be missing, or the provisioner may be down.", Steps: describeClaims(pod)}
@@ -62,12 +61,12 @@ func orUnbound(d detail) detail {
 	return d
 }
 
-var volumeAffinityError = regexp.MustCompile(`no matching NodeSelectorTerms|NodeAffinity check failed`)
+var volumeAffinityError = lazyregexp.New(`no matching NodeSelectorTerms|NodeAffinity check failed`)
 
 // volumeAffinityConflict explains a pod that bypassed the scheduler, on a node outside its volume's node affinity.
 func volumeAffinityConflict(pod *facts.Pod, message string) (detail, bool) {
 	of := namedVolume(pod, message)
-	if !volumeAffinityError.MatchString(message) || of.stored == nil || pod.Node.Object == nil {
+	if !volumeAffinityError().MatchString(message) || of.stored == nil || pod.Node.Object == nil {
 		return detail{}, false
 	}
 	key, values := placeOf(of.stored)

@@ -3,7 +3,6 @@ package lifecycle
 import (
 	"crypto/sha256"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -20,17 +19,17 @@ import (
 )
 
 // multiAttachError matches the errors of Kubernetes and cloud providers for a volume that is attached to another node.
-var multiAttachError = regexp.MustCompile(`Multi-Attach error|^Waiting for detach|RESOURCE_IN_USE_BY_ANOTHER_RESOURCE|VolumeInUse|types\.ResourceInUse|current status is in-use|(?i)already attached to (?:another |a different )?(?:node|instance|vm)|already (?:exclusively )?attached to|rbd image \S+ is still being used|still (?:mounted|attached|in use) on (?:another )?(?:node|host)|attached to (?:another|a different) (?:droplet|server|host|machine)|(?i:failed to lock the file)`)
+var multiAttachError = lazyregexp.New(`Multi-Attach error|^Waiting for detach|RESOURCE_IN_USE_BY_ANOTHER_RESOURCE|VolumeInUse|types\.ResourceInUse|current status is in-use|(?i)already attached to (?:another |a different )?(?:node|instance|vm)|already (?:exclusively )?attached to|rbd image \S+ is still being used|still (?:mounted|attached|in use) on (?:another )?(?:node|host)|attached to (?:another|a different) (?:droplet|server|host|machine)|(?i:failed to lock the file)`)
 
 // These capture the volume's holder in messages of the attach-detach controller and of cloud providers.
 var (
 	usedByPods    = lazyregexp.New(`already used by pod\(s\) ([a-z0-9.-]{1,253})`)
-	ofOtherWorld  = regexp.MustCompile(`already used by \d+ pod\(s\) in different namespaces`)
+	ofOtherWorld  = lazyregexp.New(`already used by \d+ pod\(s\) in different namespaces`)
 	usedByMachine = lazyregexp.New(`(?:attached to|still (?:mounted|attached|in use) on) (?:node|instance|vm)s?[:( ]+"?(?:[^\s()"]{1,300}/)?([A-Za-z0-9._-]{1,253})|used by '[^']{0,300}/instances/([^'/]{1,253})'`)
 )
 
 // stillMounted is what a driver says that mounts without attaching: there is no VolumeAttachment to delete.
-var stillMounted = regexp.MustCompile(`still mounted on`)
+var stillMounted = lazyregexp.New(`still mounted on`)
 
 const doubleMountWarning = "Only if the machine is surely off: two that write to one volume destroy its files."
 
@@ -39,7 +38,7 @@ var outOfServiceTaintSince = version.MustParseGeneric("1.26")
 
 // heldElsewhere names the pod that holds a ReadWriteOnce volume on another node, and how to release it.
 func heldElsewhere(pod *facts.Pod, message string) (headline string, figures []report.Figure, r check.Remedy, held bool) {
-	if !multiAttachError.MatchString(message) {
+	if !multiAttachError().MatchString(message) {
 		return "", nil, r, false
 	}
 	isThisNode := func(machine string) bool {
@@ -89,7 +88,7 @@ func heldWithoutPod(pod *facts.Pod, message string) (headline string, figures []
 			Summary: "Only one node at a time can have the volume: end that pod, have both on one node, or use a volume of ReadWriteMany.",
 			Steps:   change.InspectNamed(pod.Object.Namespace, "get", []string{"pod", m[1]}, "-o", "wide")}
 	}
-	if ofOtherWorld.MatchString(message) {
+	if ofOtherWorld().MatchString(message) {
 		return "a pod of another namespace has the disk of its volume", nil, check.Remedy{
 			Summary: "Two PersistentVolumes name the same disk: give each claim a disk of its own, or end the other pod.", Steps: change.Inspect("", "get", "persistentvolumes", "-o", "wide")}
 	}
@@ -112,7 +111,7 @@ func heldWithoutPod(pod *facts.Pod, message string) (headline string, figures []
 	case isUnreachable(there):
 		return check.Truncate(fmt.Sprintf("node %s has its volume and does not answer", on), check.LongestHeadline), figures, detachFromUnreachable(pod, there, "")
 	}
-	if stillMounted.MatchString(message) {
+	if stillMounted().MatchString(message) {
 		return check.Truncate(fmt.Sprintf("node %s still has its volume mounted", on), check.LongestHeadline), figures, check.Remedy{
 			Summary: "End the pod that uses it there. If there is none, that node did not unmount it: restart the pod of the storage driver there, or the node.",
 			Steps:   change.Inspect("", "get", "pods", "-A", "-o", "wide", "--field-selector", "spec.nodeName="+on)}
@@ -202,7 +201,7 @@ func sharesClaim(pod *facts.Pod, match func(*corev1.Pod) bool) *corev1.Pod {
 }
 
 // readWriteOncePodError matches the kubelet's error for a ReadWriteOncePod volume that is in use.
-var readWriteOncePodError = regexp.MustCompile(`uses the ReadWriteOncePod access mode and is already in use`)
+var readWriteOncePodError = lazyregexp.New(`uses the ReadWriteOncePod access mode and is already in use`)
 
 // readWriteOncePodHolder names the pod that uses a ReadWriteOncePod volume.
 func readWriteOncePodHolder(pod *facts.Pod) (detail, bool) {

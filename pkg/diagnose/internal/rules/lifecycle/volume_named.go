@@ -94,8 +94,8 @@ func volumeInLog(pod *facts.Pod, message string) string {
 	}
 	lines := strings.Split(string(data), "\n")
 	for _, line := range slices.Backward(lines) {
-		says := logLinePrefix.ReplaceAllString(line, "")
-		if !ofMount.MatchString(says) || strings.Contains(says, "waiting for") || !slices.ContainsFunc(keys, func(key string) bool { return key != "" && strings.Contains(says, key) }) {
+		says := logLinePrefix().ReplaceAllString(line, "")
+		if !ofMount().MatchString(says) || strings.Contains(says, "waiting for") || !slices.ContainsFunc(keys, func(key string) bool { return key != "" && strings.Contains(says, key) }) {
 			continue
 		}
 		if _, cause, ok := strings.Cut(says, `Error: "`); ok {
@@ -108,8 +108,8 @@ func volumeInLog(pod *facts.Pod, message string) string {
 
 var (
 	// logLinePrefix matches the journald and klog prefixes of a line.
-	logLinePrefix = regexp.MustCompile(`^.*?\b[EWI]\d{4} [0-9:.]+\s+\d+ [\w.-]+:\d+\] `)
-	ofMount       = regexp.MustCompile(`(?:Mount|Map|Attach|Verify)\w*\.\w+ failed|(?i:couldn't get (?:configmap|secret))|failed to provision`)
+	logLinePrefix = lazyregexp.New(`^.*?\b[EWI]\d{4} [0-9:.]+\s+\d+ [\w.-]+:\d+\] `)
+	ofMount       = lazyregexp.New(`(?:Mount|Map|Attach|Verify)\w*\.\w+ failed|(?i:couldn't get (?:configmap|secret))|failed to provision`)
 )
 
 // driver is what stores the volume, "" where that is not known.
@@ -138,7 +138,7 @@ func claimOf(pod *corev1.Pod, v *corev1.Volume) string {
 var storageSecretError = lazyregexp.New(`(?i)(?:couldn't get secret|NodeStageSecretRef|NodePublishSecretRef) ([a-z0-9-]{1,63})/([a-z0-9.-]{1,253})|secret ([a-z0-9.-]{1,253}) in (?:the )?namespace ([a-z0-9-]{1,63})`)
 
 var (
-	nonExistentKey = regexp.MustCompile(`references non-existent (config|secret) key: (\S+)`)
+	nonExistentKey = lazyregexp.New(`references non-existent (config|secret) key: (\S+)`)
 	missingSecret  = lazyregexp.New(`(?i)secrets? "([^"]{1,253})" not found`)
 )
 
@@ -153,7 +153,7 @@ func missingVolumeReference(pod *facts.Pod, message string) (detail, bool) {
 		return d, true
 	}
 	neededByStorage := func(secret string) bool {
-		return !namesSecret(pod.Object, secret) && slices.ContainsFunc(pod.Object.Spec.Volumes, isClaim) && !tokenVolumeName.MatchString(secret)
+		return !namesSecret(pod.Object, secret) && slices.ContainsFunc(pod.Object.Spec.Volumes, isClaim) && !tokenVolumeName().MatchString(secret)
 	}
 	if m := missingSecret().FindStringSubmatch(message); m != nil && neededByStorage(m[1]) {
 		d := missingObject("Secret", pod.Object.Namespace, m[1])
@@ -161,7 +161,7 @@ func missingVolumeReference(pod *facts.Pod, message string) (detail, bool) {
 		d.remedy = check.Remedy{Summary: "Create it where the PersistentVolume says, or correct its name there and in the StorageClass.", Steps: change.Inspect("", "get", "persistentvolumes", "-o", "yaml")}
 		return d, true
 	}
-	if m := nonExistentKey.FindStringSubmatch(message); m != nil {
+	if m := nonExistentKey().FindStringSubmatch(message); m != nil {
 		if v := namedVolume(pod, message).volume; v != nil {
 			if kind, name := sourceOfKey(v, m[1] == "secret", m[2]); name != "" {
 				return missingKey(kind, pod.Object.Namespace, name, m[2]), true

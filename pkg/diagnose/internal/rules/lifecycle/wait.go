@@ -5,7 +5,6 @@ package lifecycle
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -168,7 +167,7 @@ var setupFailureReasons = []string{"FailedMount", "FailedAttachVolume", "FailedM
 var genericVolumeTimeout = lazyregexp.New(`^(?:Unable to attach or mount volumes|Unable to mount volumes for pod .{1,600}: (?:timeout expired|timed out) waiting|Volume not attached according to node status|Volume has not been added to the list of VolumesInUse)`)
 
 // systemdScopePrefix matches the prefix that systemd-run adds to a mount error.
-var systemdScopePrefix = regexp.MustCompile(`Running scope as unit:? \S+\s*`)
+var systemdScopePrefix = lazyregexp.New(`Running scope as unit:? \S+\s*`)
 
 // Causes of waits that Kubernetes gives no reason for.
 const (
@@ -220,7 +219,7 @@ func waitsForVolumesOrSandbox(pod *facts.Pod) []Wait {
 	}
 	w.Code = report.SandboxNotCreated
 	w.reason = last.Reason
-	w.message = systemdScopePrefix.ReplaceAllString(last.Message, "")
+	w.message = systemdScopePrefix().ReplaceAllString(last.Message, "")
 	oldVolumeTimeout := last.Reason == "FailedSync" && strings.Contains(last.Message, "waiting for volumes")
 	if slices.Contains([]string{"FailedMount", "FailedAttachVolume", "FailedMapVolume"}, last.Reason) || oldVolumeTimeout {
 		w.Code = report.VolumeNotMounted
@@ -269,7 +268,7 @@ func (w Wait) nodeOnItsWay(pod *facts.Pod, code report.Code) check.Finding {
 }
 
 // kubernetesReason excludes the free text that old kubelets put into a reason field.
-var kubernetesReason = regexp.MustCompile(`^[A-Z][A-Za-z0-9]{1,63}$`)
+var kubernetesReason = lazyregexp.New(`^[A-Z][A-Za-z0-9]{1,63}$`)
 
 // finding reports the wait with a cause. Kubernetes' own message is always shown: as the headline if the cause has none.
 func (w Wait) finding(pod *facts.Pod, code report.Code, d detail) check.Finding {
@@ -279,7 +278,7 @@ func (w Wait) finding(pod *facts.Pod, code report.Code, d detail) check.Finding 
 	}
 	f := check.NewFinding(code, report.Proven, pod.Subject(w.Container),
 		fmt.Sprintf("%s%s: %s.", w.what(), w.lasts(pod), strings.TrimSuffix(check.Clip(text), ".")), slices.Concat(w.because, d.because)...)
-	f.Reason = cmp.Or(d.reason, w.cause, report.Reason(kubernetesReason.FindString(w.reason)), "Pending")
+	f.Reason = cmp.Or(d.reason, w.cause, report.Reason(kubernetesReason().FindString(w.reason)), "Pending")
 	f.Key = d.key
 	f.ShortFix = cmp.Or(d.shortFix, "see the pod's events")
 	f.Headline = check.Headline(d.headline)

@@ -18,6 +18,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -81,13 +82,13 @@ var pollCommands = sync.OnceValue(func() []*regexp.Regexp {
 	}
 })
 
-var variable = regexp.MustCompile(`\$(?:\w+|\{\w+\}|\(\w+\))`)
+var variable = lazyregexp.New(`\$(?:\w+|\{\w+\}|\(\w+\))`)
 
 // polledTarget returns the target that a container's script polls, and its host; "" if unknown.
 func polledTarget(container *corev1.Container) (what, host string) {
 	script := strings.Join(slices.Concat(container.Command, container.Args), " ")
 	expand := func(text string) string {
-		return variable.ReplaceAllStringFunc(text, func(name string) string {
+		return variable().ReplaceAllStringFunc(text, func(name string) string {
 			i := slices.IndexFunc(container.Env, func(e corev1.EnvVar) bool { return e.Name == strings.Trim(name, "${}()") })
 			if i < 0 {
 				return name

@@ -3,7 +3,6 @@ package memory
 import (
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -169,12 +169,12 @@ func killsAbovePods(n *facts.Node) (out aboveKills) {
 	return out
 }
 
-var eventPID = regexp.MustCompile(`pid: ([0-9]{1,10})`)
+var eventPID = lazyregexp.New(`pid: ([0-9]{1,10})`)
 
 // eventOfPID is the kubelet's event about a process.
 func eventOfPID(events []corev1.Event, pid int64) *corev1.Event {
 	for i := range events {
-		if m := eventPID.FindStringSubmatch(events[i].Message); m != nil && pid > 0 && m[1] == strconv.FormatInt(pid, 10) {
+		if m := eventPID().FindStringSubmatch(events[i].Message); m != nil && pid > 0 && m[1] == strconv.FormatInt(pid, 10) {
 			return &events[i]
 		}
 	}
@@ -191,14 +191,14 @@ func hasPodGroup(n *facts.Node, uid string) bool {
 	return err == nil
 }
 
-var eventVictim = regexp.MustCompile(`(?:victim process: |Kill(?:ed)? process [0-9]+ \()(.{1,15}?)(?:, pid: [0-9]|\))`)
+var eventVictim = lazyregexp.New(`(?:victim process: |Kill(?:ed)? process [0-9]+ \()(.{1,15}?)(?:, pid: [0-9]|\))`)
 
 // victimsOf names the processes of the kubelet's events, each once.
 func victimsOf(events []corev1.Event) string {
 	const most = 4
 	var names []string
 	for _, e := range events {
-		if m := eventVictim.FindStringSubmatch(e.Message); m != nil && !slices.Contains(names, quoteName(m[1])) {
+		if m := eventVictim().FindStringSubmatch(e.Message); m != nil && !slices.Contains(names, quoteName(m[1])) {
 			names = append(names, quoteName(m[1]))
 		}
 	}

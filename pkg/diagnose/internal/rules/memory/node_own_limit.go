@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -69,7 +69,7 @@ func (l ownLimit) met() string {
 }
 
 // lxcPattern are containers of LXC: numbered ones as Proxmox has them, and the named ones of LXD and Incus.
-var lxcPattern = regexp.MustCompile(`^/lxc(?:\.payload)?[./]([A-Za-z0-9_-]{1,63})(?:/|$)`)
+var lxcPattern = lazyregexp.New(`^/lxc(?:\.payload)?[./]([A-Za-z0-9_-]{1,63})(?:/|$)`)
 
 // container is the command that gives the node's container twice the memory.
 func (l ownLimit) container() (steps change.Steps, ok bool) {
@@ -82,7 +82,7 @@ func (l ownLimit) setTo(mib uint64) (steps change.Steps, ok bool) {
 	if id, tool, ok := foreignContainer(l.group); ok {
 		return change.Run(change.Modifies, tool, "update", "--memory", fmt.Sprintf("%dm", mib), "--memory-swap", fmt.Sprintf("%dm", 2*mib), id[:12]), true
 	}
-	m := lxcPattern.FindStringSubmatch(l.group)
+	m := lxcPattern().FindStringSubmatch(l.group)
 	switch {
 	case m == nil:
 		return nil, false

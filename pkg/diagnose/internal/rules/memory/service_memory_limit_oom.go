@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -171,11 +171,11 @@ func raiseUnit(n *facts.Node, group string, limit uint64) []check.Remedy {
 	}}
 }
 
-var foreignPattern = regexp.MustCompile(`/(docker|libpod)[/-]([0-9a-f]{64})(\.scope)?(/container)?$`)
+var foreignPattern = lazyregexp.New(`/(docker|libpod)[/-]([0-9a-f]{64})(\.scope)?(/container)?$`)
 
 // foreignContainer recognizes the cgroup of a Docker or Podman container outside Kubernetes, and returns its ID and the tool.
 func foreignContainer(group string) (id, tool string, ok bool) {
-	m := foreignPattern.FindStringSubmatch(group)
+	m := foreignPattern().FindStringSubmatch(group)
 	if m == nil || strings.Contains(group, "kubepods") {
 		return "", "", false
 	}

@@ -1,7 +1,6 @@
 package nodes
 
 import (
-	"regexp"
 	"strings"
 	"time"
 
@@ -20,7 +19,7 @@ var (
 	loggedPod       = lazyregexp.New(`\bpod(?:="|: )([a-z0-9./-]{1,120})`)
 )
 
-var usualAtStart = regexp.MustCompile(`invalid capacity 0|in memory cache|failed to get node info|(?i:listAndWatch)`)
+var usualAtStart = lazyregexp.New(`invalid capacity 0|in memory cache|failed to get node info|(?i:listAndWatch)`)
 
 // kubeletComplains reports the most severe warning that repeats in the recent log or events. It is only informational: a healthy kubelet
 // logs several of them at startup, and a log does not show whether they continue.
@@ -62,7 +61,7 @@ func kubeletComplains(n *Node) []check.Finding {
 			}
 		}
 		// In a short excerpt, the user chose each line, so one occurrence counts.
-		inExcerpt := len(lines) <= 2*again && last.Source == "kubelet:log" && !usualAtStart.MatchString(words)
+		inExcerpt := len(lines) <= 2*again && last.Source == "kubelet:log" && !usualAtStart().MatchString(words)
 		if times == 0 || (times < again && !inExcerpt) {
 			continue
 		}
@@ -70,7 +69,7 @@ func kubeletComplains(n *Node) []check.Finding {
 		f := check.NewFinding(report.NodeImpaired, report.Likely, n.Subject(), "By the words of the node's kubelet, "+m.Headline+".", last)
 		f.Severity = report.Info
 		diagnosis.CauseOf(n.Node, m).Describe(&f)
-		f.Figures = []report.Figure{report.FigureMessage.Row(check.TruncateMiddle(facts.InnermostError(facts.KlogHead.ReplaceAllString(words, "")), 200))}
+		f.Figures = []report.Figure{report.FigureMessage.Row(check.TruncateMiddle(facts.InnermostError(facts.KlogHead().ReplaceAllString(words, "")), 200))}
 		if m := loggedPod().FindStringSubmatch(words); m != nil {
 			f.Figures = append(f.Figures, report.Figure{Name: "pod", Text: m[1]})
 		}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -72,11 +71,11 @@ var systemdExitMessages = []lazyregexp.Regexp{
 }
 
 // unitOrProgram captures the systemd unit, or the program that embeds the kubelet.
-var unitOrProgram = regexp.MustCompile(`\b(k3s|k3s-agent|rke2-server|rke2-agent|k0scontroller|k0sworker|snap\.microk8s\.daemon-kubelite|snap\.microk8s\.daemon-kubelet)\.service\b|\b(k3s|rke2|k0s|microk8s\.daemon-kubelite)\[[0-9]+\]: `)
+var unitOrProgram = lazyregexp.New(`\b(k3s|k3s-agent|rke2-server|rke2-agent|k0scontroller|k0sworker|snap\.microk8s\.daemon-kubelite|snap\.microk8s\.daemon-kubelet)\.service\b|\b(k3s|rke2|k0s|microk8s\.daemon-kubelite)\[[0-9]+\]: `)
 
 // unitIn returns the systemd unit that wrote a log; "" for kubelet.service or if unknown.
 func unitIn(data []byte) string {
-	m := unitOrProgram.FindSubmatch(data)
+	m := unitOrProgram().FindSubmatch(data)
 	if m == nil {
 		return ""
 	}
@@ -100,10 +99,10 @@ func unitIn(data []byte) string {
 }
 
 // cleanExit matches a clean exit or SIGTERM.
-var cleanExit = regexp.MustCompile(`status=(?:0/|15/)`)
+var cleanExit = lazyregexp.New(`status=(?:0/|15/)`)
 
 // unitStateChange matches systemd's start and stop messages for the kubelet's unit, and captures their time.
-var unitStateChange = regexp.MustCompile(`^(.{0,40}?)(?: \S+)? systemd\[[0-9]+\]: (Started|Starting|Stopped) (?:.{0,60}(?i:kubelet|kubernetes|k3s|rke2|k0s|microk8s))`)
+var unitStateChange = lazyregexp.New(`^(.{0,40}?)(?: \S+)? systemd\[[0-9]+\]: (Started|Starting|Stopped) (?:.{0,60}(?i:kubelet|kubernetes|k3s|rke2|k0s|microk8s))`)
 
 // apiErrorPhrases are the errors of a running kubelet that cannot post its status. k3s and RKE2 make further requests first.
 var apiErrorPhrases = []string{
@@ -119,7 +118,7 @@ var nodeNotFound = lazyregexp.New(`node \\?"([a-z0-9.-]{1,253})\\?" not found`)
 const notRegistered = "not registered: "
 
 // awaitsCertificate is a kubelet that has asked for its first certificate.
-var awaitsCertificate = regexp.MustCompile(`(?i)certificate signing request (?:\S{1,60} )?is approved, waiting to be issued|Waiting for client certificate to be issued`)
+var awaitsCertificate = lazyregexp.New(`(?i)certificate signing request (?:\S{1,60} )?is approved, waiting to be issued|Waiting for client certificate to be issued`)
 
 // startedPhrases are messages that a kubelet logs only after a successful start.
 var startedPhrases = []string{"Successfully registered node", "Node was previously registered", "SyncLoop ADD", "SyncLoop (ADD", "SyncLoop (PLEG)", "SyncLoop (probe)"}
@@ -128,13 +127,13 @@ var startedPhrases = []string{"Successfully registered node", "Node was previous
 var notReadyPhrases = []string{"kipping pod synchronization", "ontainer runtime not ready", "ontainer runtime sanity check failed", "Node became not ready", "ontainer runtime network not ready"}
 
 // becameReady matches the messages of a node that becomes Ready.
-var becameReady = regexp.MustCompile(`just became ready|event="?NodeReady\b|Recording NodeReady event`)
+var becameReady = lazyregexp.New(`just became ready|event="?NodeReady\b|Recording NodeReady event`)
 
 // runtimeTimeout is a kubelet's error about a question that its container runtime did not answer in time.
-var runtimeTimeout = regexp.MustCompile(`(?i)(?:sandbox|ListContainers|ContainerStatus|getKubeletContainers|garbage collection|GenericPLEG|ListImages|from (?:runtime|image) service failed).*deadline ?exceeded`)
+var runtimeTimeout = lazyregexp.New(`(?i)(?:sandbox|ListContainers|ContainerStatus|getKubeletContainers|garbage collection|GenericPLEG|ListImages|from (?:runtime|image) service failed).*deadline ?exceeded`)
 
 // logrusLine matches a log line of k3s, RKE2 or k0s.
-var logrusLine = regexp.MustCompile(`(?:level=(fatal|error|warning|info) msg=|\b(FATA|ERRO|WARN|INFO)\[[0-9TZ:.+-]+\] )(.*)`)
+var logrusLine = lazyregexp.New(`(?:level=(fatal|error|warning|info) msg=|\b(FATA|ERRO|WARN|INFO)\[[0-9TZ:.+-]+\] )(.*)`)
 
 // resolvedAfter is how long a repeating error must be absent to count as resolved.
 const resolvedAfter = 30 * time.Second
@@ -175,14 +174,14 @@ type logReader struct {
 func (r *logReader) read(line string) {
 	text := strings.TrimSpace(line)
 	grave := ""
-	if m := logrusLine.FindStringSubmatch(text); m != nil {
+	if m := logrusLine().FindStringSubmatch(text); m != nil {
 		grave = map[string]string{"fatal": "F", "FATA": "F", "error": "E", "ERRO": "E"}[m[1]+m[2]]
 		text = m[3]
 		if quoted, err := strconv.QuotedPrefix(text); err == nil {
 			text, _ = strconv.Unquote(quoted)
 		}
 	}
-	head := facts.KlogHead.FindStringSubmatchIndex(text)
+	head := facts.KlogHead().FindStringSubmatchIndex(text)
 	if head != nil {
 		grave = text[head[2]:head[3]]
 		if at, err := time.Parse("0102 15:04:05", text[head[4]:head[5]]); err == nil {
@@ -214,10 +213,10 @@ func (r *logReader) readHealth(text, line string) {
 			}
 		}
 	}
-	if m := cniPodFailure.FindStringSubmatch(text); m != nil {
+	if m := cniPodFailure().FindStringSubmatch(text); m != nil {
 		r.log.plugin = logEntry{m[1], strings.TrimSpace(line), r.log.plugin.times + 1}
 	}
-	if becameReady.MatchString(text) {
+	if becameReady().MatchString(text) {
 		r.log.runtime = logEntry{}
 		r.log.network = logEntry{}
 		r.log.runs = true
@@ -245,7 +244,7 @@ func (r *logReader) readHealth(text, line string) {
 }
 
 // cniPodFailure is a failure with the pod of a network plugin.
-var cniPodFailure = regexp.MustCompile(`(?:Probe failed|Error syncing pod).*\bpod="([a-z0-9-]{1,63}/(?:aws-node|calico-node|canal|rke2-canal|cilium|kube-flannel(?:-ds)?|weave-net|kube-router|antrea-agent|ovnkube-node|kindnet)-[a-z0-9]{5})"`)
+var cniPodFailure = lazyregexp.New(`(?:Probe failed|Error syncing pod).*\bpod="([a-z0-9-]{1,63}/(?:aws-node|calico-node|canal|rke2-canal|cilium|kube-flannel(?:-ds)?|weave-net|kube-router|antrea-agent|ovnkube-node|kindnet)-[a-z0-9]{5})"`)
 
 // conditions are the ways in which a line of the log has the message of the node's condition.
 var conditions = []lazyregexp.Regexp{
@@ -264,12 +263,12 @@ func conditionIn(rest string) string {
 }
 
 // podFromAPI shows that the kubelet reaches the API server again: it logs nothing when its lease recovers.
-var podFromAPI = regexp.MustCompile(`SyncLoop (?:ADD" source="api" pods=\[[^\]]|\(ADD, "api"\): "[^"])`)
+var podFromAPI = lazyregexp.New(`SyncLoop (?:ADD" source="api" pods=\[[^\]]|\(ADD, "api"\): "[^"])`)
 
 // readAPIError looks for what keeps the kubelet from the API server.
 func (r *logReader) readAPIError(text, line string) {
 	line = strings.TrimSpace(line)
-	if strings.Contains(text, startedPhrases[0]) || strings.Contains(text, startedPhrases[1]) || podFromAPI.MatchString(text) {
+	if strings.Contains(text, startedPhrases[0]) || strings.Contains(text, startedPhrases[1]) || podFromAPI().MatchString(text) {
 		r.log.apiError = logEntry{}
 	}
 	// With a wrong node name this error is permanent. With the right one, it appears until the node is registered.
@@ -281,7 +280,7 @@ func (r *logReader) readAPIError(text, line string) {
 		}
 		r.log.apiError = logEntry{words, line, r.log.apiError.times + 1}
 	}
-	if m := awaitsCertificate.FindString(text); m != "" {
+	if m := awaitsCertificate().FindString(text); m != "" {
 		r.log.apiError = logEntry{m, line, r.log.apiError.times + 1}
 	}
 	for _, phrase := range apiErrorPhrases {
@@ -365,7 +364,7 @@ func (r *logReader) readService(text, line string) {
 	if strings.HasPrefix(text, "Loaded: ") {
 		r.disabled = strings.Contains(text, "; disabled")
 	}
-	if m := unitStateChange.FindStringSubmatch(text); m != nil {
+	if m := unitStateChange().FindStringSubmatch(text); m != nil {
 		r.off = logEntry{}
 		if m[2] == "Stopped" {
 			r.off = logEntry{strings.TrimSpace("it was stopped " + m[1]), line, 1}
@@ -373,7 +372,7 @@ func (r *logReader) readService(text, line string) {
 	}
 	for i, of := range systemdExitMessages[:len(systemdExitMessages)-max(r.weight-1, 0)] {
 		m := of().FindStringSubmatch(text)
-		if m == nil || cleanExit.MatchString(m[1]) {
+		if m == nil || cleanExit().MatchString(m[1]) {
 			continue
 		}
 		r.service = logEntry{strings.TrimSpace(m[1]), line, 1}

@@ -24,7 +24,7 @@ func LittleKnown(node *facts.Node, f *check.Finding) {
 	}
 	f.Figures = append(f.Figures, report.Figure{Name: "log", Text: check.Truncate(log.lastError, 300)})
 	f.Because = append(f.Because, facts.KubeletLogEvidence(log.lastError, "its last error"))
-	if runtimeTimeout.MatchString(log.lastError) {
+	if runtimeTimeout().MatchString(log.lastError) {
 		f.Headline = "its container runtime did not answer the kubelet in time"
 		f.Remedies = []check.Remedy{{Summary: "If these errors continue, restart the node's container runtime."}}
 	}

@@ -170,7 +170,7 @@ func (n *Node) lastNotReadyCause(f *check.Finding) {
 		logEntry
 		table *signatures.Table
 	}{{log.exitCause, startErrors}, {log.lastNotReadyCause, notReadyMessages}, {log.apiError, apiErrors}} {
-		if !e.known() || justStarted.MatchString(e.words) {
+		if !e.known() || justStarted().MatchString(e.words) {
 			continue
 		}
 		f.Figures = append(f.Figures, report.Figure{Name: "log", Text: check.Clip(e.words)})

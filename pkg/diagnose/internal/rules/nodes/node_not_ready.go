@@ -3,7 +3,6 @@ package nodes
 import (
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -72,11 +71,11 @@ func nodeNotReady(n *Node) []check.Finding {
 // byLogAlone explains a node from its kubelet log, if the Node or its Ready condition is missing.
 func (n *Node) byLogAlone(log kubeletLog) []check.Finding {
 	const again = 3 // a healthy kubelet logs such errors once or twice
-	if e := log.apiError; e.known() && (e.times >= again || registrationError.MatchString(e.line)) {
+	if e := log.apiError; e.known() && (e.times >= again || registrationError().MatchString(e.line)) {
 		return []check.Finding{n.cannotPostStatus(e, "")}
 	}
 	for _, e := range []logEntry{log.runtime, log.network} {
-		if !e.known() || justStarted.MatchString(e.words) {
+		if !e.known() || justStarted().MatchString(e.words) {
 			continue
 		}
 		f := check.NewFinding(report.NodeNotReady, report.Likely, n.Subject(), fmt.Sprintf("The node cannot run pods, by its kubelet's log: %s.", strings.TrimSuffix(check.Clip(e.words), ".")), e.evidence("the last that the kubelet said of its node"))
@@ -87,7 +86,7 @@ func (n *Node) byLogAlone(log kubeletLog) []check.Finding {
 }
 
 // justStarted matches the Ready messages of a kubelet that has not checked its runtime yet.
-var justStarted = regexp.MustCompile(`status check may not have completed yet|has yet to be successful|missing node capacity|network state unknown`)
+var justStarted = lazyregexp.New(`status check may not have completed yet|has yet to be successful|missing node capacity|network state unknown`)
 
 // stillStarting handles a node that is briefly NotReady after it joined or its kubelet restarted.
 func (n *Node) stillStarting(cond corev1.NodeCondition, f *check.Finding) bool {
@@ -100,7 +99,7 @@ func (n *Node) stillStarting(cond corev1.NodeCondition, f *check.Finding) bool {
 	case age < passing.NodeStart:
 		f.Figures = append([]report.Figure{report.FigureCause.Row(f.Headline)}, f.Figures...)
 		f.Headline = fmt.Sprintf("it joined %s ago and is not ready yet", check.Duration(age))
-	case since < starts && justStarted.MatchString(cond.Message):
+	case since < starts && justStarted().MatchString(cond.Message):
 		f.Headline = fmt.Sprintf("its kubelet started %s ago and is not ready yet", check.Duration(since))
 	default:
 		return false
@@ -117,7 +116,7 @@ func (n *Node) stillStarting(cond corev1.NodeCondition, f *check.Finding) bool {
 const shutdownTaint = "node.cloudprovider.kubernetes.io/shutdown"
 
 // registrationError matches the errors of a kubelet that cannot register or read its Node. A healthy kubelet briefly logs the other errors too.
-var registrationError = regexp.MustCompile(`register node|\*v1\.Node\b|signed certificate|certificate has expired|waiting to be issued|agent configuration`)
+var registrationError = lazyregexp.New(`register node|\*v1\.Node\b|signed certificate|certificate has expired|waiting to be issued|agent configuration`)
 
 // startFailed reports the error with which the kubelet exits at startup.
 func (n *Node) startFailed(e logEntry) check.Finding {
@@ -153,7 +152,7 @@ var stateFile = lazyregexp.New(`checkpoint file "?(/[A-Za-z0-9._/-]{1,200})`)
 
 // startErrorMeans returns the code, the cause and the fixes for an error with which the kubelet exits.
 func (n *Node) startErrorMeans(words string) (report.Code, diagnosis.Cause, []check.Remedy) {
-	if m := reservedCgroup.FindStringSubmatch(words); m != nil {
+	if m := reservedCgroup().FindStringSubmatch(words); m != nil {
 		return report.KubeletConfigInvalid, diagnosis.Cause{Reason: "ReservedCgroupMissing", Key: m[2], Headline: "the cgroup of what it reserves is not there"},
 			[]check.Remedy{reservedCgroupRemedy(strings.ToLower(m[1]), m[2], words, nodefix.RestartKubelet(n.Node))}
 	}
@@ -198,7 +197,7 @@ func (n *Node) rejectedCheckpoint(m signatures.Match, words string) (diagnosis.C
 }
 
 // reservedCgroup matches the error of a kubelet that cannot enforce a reservation on its cgroup.
-var reservedCgroup = regexp.MustCompile(`enforce (System|Kube) Reserved Cgroup Limits on \\?"([^"\\]*)`)
+var reservedCgroup = lazyregexp.New(`enforce (System|Kube) Reserved Cgroup Limits on \\?"([^"\\]*)`)
 
 // reservedCgroupRemedy fixes the cgroup of a reservation. who is "system" or "kube".
 func reservedCgroupRemedy(who, group, words string, restart change.Steps) check.Remedy {

@@ -2,7 +2,6 @@ package termination
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
@@ -10,13 +9,14 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 func init() { podRule(jobHeldBySidecar, report.JobHeldBySidecar) }
 
 // sidecarNames matches the names and images of well-known sidecars, which do not exit by themselves.
-var sidecarNames = regexp.MustCompile(`(?i)istio-proxy|proxyv2|linkerd-proxy|envoy|cloud-?sql|gce-proxy|vault-agent|fluent-?(?:bit|d)|filebeat|promtail|datadog|otel|opentelemetry|jaeger-agent|kuma-sidecar|consul-dataplane|daprd|\bdind\b`)
+var sidecarNames = lazyregexp.New(`(?i)istio-proxy|proxyv2|linkerd-proxy|envoy|cloud-?sql|gce-proxy|vault-agent|fluent-?(?:bit|d)|filebeat|promtail|datadog|otel|opentelemetry|jaeger-agent|kuma-sidecar|consul-dataplane|daprd|\bdind\b`)
 
 // jobHeldBySidecar reports a pod that cannot complete because a sidecar keeps running after the main containers have exited.
 func jobHeldBySidecar(pod *facts.Pod) []check.Finding {
@@ -30,7 +30,7 @@ func jobHeldBySidecar(pod *facts.Pod) []check.Finding {
 		switch {
 		case container.Init || container.Status == nil:
 			continue
-		case container.Running() && sidecarNames.MatchString(container.Name+" "+container.Image):
+		case container.Running() && sidecarNames().MatchString(container.Name+" "+container.Image):
 			sidecars = append(sidecars, container)
 		case container.Status.State.Terminated != nil && !restarts(pod, container) && pod.At.Sub(container.Status.State.Terminated.FinishedAt.Time) > shutdownTime:
 			done = append(done, container)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -22,6 +21,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -170,10 +170,10 @@ func explainKubeletDelay(pod *facts.Pod, f *check.Finding) {
 }
 
 // failureLine matches a kubelet log line that reports a failure.
-var failureLine = regexp.MustCompile(`(?i)\bfailed\b|\berror\b`)
+var failureLine = lazyregexp.New(`(?i)\bfailed\b|\berror\b`)
 
 // unmountLine matches a line about unmounting a volume. Such a line often names no pod.
-var unmountLine = regexp.MustCompile(`(?i)unmount|teardown|GetDeviceMountRefs`)
+var unmountLine = lazyregexp.New(`(?i)unmount|teardown|GetDeviceMountRefs`)
 
 // volumeNames returns the quoted names of the PersistentVolumes that the pod's claims are bound to.
 func volumeNames(pod *facts.Pod) []string {
@@ -200,8 +200,8 @@ func lastErrorOfPod(pod *facts.Pod) string {
 	volumes := volumeNames(pod)
 	last := ""
 	for line := range strings.SplitSeq(string(data), "\n") {
-		aboutVolume := unmountLine.MatchString(line) && slices.ContainsFunc(volumes, func(name string) bool { return strings.Contains(line, name) })
-		if (aboutVolume || strings.Contains(line, pod.UID)) && failureLine.MatchString(line) {
+		aboutVolume := unmountLine().MatchString(line) && slices.ContainsFunc(volumes, func(name string) bool { return strings.Contains(line, name) })
+		if (aboutVolume || strings.Contains(line, pod.UID)) && failureLine().MatchString(line) {
 			last = line
 		}
 	}

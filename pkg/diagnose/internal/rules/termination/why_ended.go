@@ -2,7 +2,6 @@ package termination
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -21,13 +21,13 @@ var (
 )
 
 // errorLine matches a log line that names an error. A stack trace often follows it.
-var errorLine = regexp.MustCompile(`(?i)panic: |\bfatal\b|error: |exception\b|\[emerg\]`)
+var errorLine = lazyregexp.New(`(?i)panic: |\bfatal\b|error: |exception\b|\[emerg\]`)
 
 // lastLine returns the most informative line of a termination message: a known error, any error, or else the last line.
 func lastLine(message string) string {
 	message = strings.TrimSpace(message)
 	at := len(message)
-	if m := errorLine.FindStringIndex(message); m != nil {
+	if m := errorLine().FindStringIndex(message); m != nil {
 		at = m[0]
 	}
 	if whole, ok := programErrors.Match(message); ok {
@@ -57,11 +57,11 @@ func imageHint(container facts.Container, code int32) string {
 }
 
 // architectureInImageName matches a CPU architecture in an image name, in the spelling of Linux, Docker or Go.
-var architectureInImageName = regexp.MustCompile(`(?:^|[-_/:.])(amd64|x86[-_]64|arm64v8|arm64|aarch64|arm32v[67]|armv7|armhf)(?:[-_/:.]|$)`)
+var architectureInImageName = lazyregexp.New(`(?:^|[-_/:.])(amd64|x86[-_]64|arm64v8|arm64|aarch64|arm32v[67]|armv7|armhf)(?:[-_/:.]|$)`)
 
 // otherArchitecture returns the architecture in the image's name if the node cannot run it, or "".
 func otherArchitecture(pod *facts.Pod, container facts.Container) string {
-	m := architectureInImageName.FindStringSubmatch(container.Image)
+	m := architectureInImageName().FindStringSubmatch(container.Image)
 	if m == nil || pod.Node.Object == nil || pod.Node.Object.Status.NodeInfo.Architecture == "" {
 		return ""
 	}

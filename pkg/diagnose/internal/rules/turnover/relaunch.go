@@ -2,7 +2,6 @@ package turnover
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/turnover"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -61,7 +61,7 @@ func (c churning) explainRelaunches(f *check.Finding) (cause string) {
 	return cause
 }
 
-var nominatedClaim = regexp.MustCompile(`nodeclaim/([a-z0-9.-]+)-[a-z0-9]{5}\b`)
+var nominatedClaim = lazyregexp.New(`nodeclaim/([a-z0-9.-]+)-[a-z0-9]{5}\b`)
 
 // neverScheduled is a Pending pod for which the autoscaler has launched nodes of the pool again and again.
 func (c churning) neverScheduled() *corev1.Pod {
@@ -93,7 +93,7 @@ func (c churning) launchesIn(e corev1.Event) int {
 		}
 		return 0
 	}
-	if m := nominatedClaim.FindStringSubmatch(e.Message); e.Reason == "Nominated" && m != nil && m[1] == c.NodePool {
+	if m := nominatedClaim().FindStringSubmatch(e.Message); e.Reason == "Nominated" && m != nil && m[1] == c.NodePool {
 		return 1
 	}
 	return 0

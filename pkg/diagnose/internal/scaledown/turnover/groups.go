@@ -2,7 +2,6 @@ package turnover
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -25,7 +25,7 @@ type scaleUp struct {
 }
 
 // grownGroup matches each group of a TriggeredScaleUp event: "[{ng-1 3->4 (max: 9)}]".
-var grownGroup = regexp.MustCompile(`\{(\S{1,300}) ([0-9]{1,6})->([0-9]{1,6}) `)
+var grownGroup = lazyregexp.New(`\{(\S{1,300}) ([0-9]{1,6})->([0-9]{1,6}) `)
 
 // sameScan is how far apart the events of the pods that trigger one scale-up can be.
 const sameScan = 30 * time.Second
@@ -72,7 +72,7 @@ func parseScalingEvents(events []corev1.Event, at time.Time) (scaleUps map[strin
 		case cmp.Or(e.Source.Component, e.ReportingController) != autoscaler.EventSource, seen.After(at):
 			continue
 		case e.Reason == "TriggeredScaleUp":
-			for _, m := range grownGroup.FindAllStringSubmatch(e.Message, -1) {
+			for _, m := range grownGroup().FindAllStringSubmatch(e.Message, -1) {
 				from, _ := strconv.Atoi(m[2])
 				to, _ := strconv.Atoi(m[3])
 				scaleUps[m[1]] = append(scaleUps[m[1]], scaleUp{seen, from, to})

@@ -3,7 +3,6 @@ package turnover
 import (
 	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -35,7 +35,7 @@ type nodeLifecycle struct {
 }
 
 // becameTrue matches the event for a condition of a NodeClaim, whose reason is the condition's type.
-var becameTrue = regexp.MustCompile(`-> True, Reason: (\w{1,60})`)
+var becameTrue = lazyregexp.New(`-> True, Reason: (\w{1,60})`)
 
 // recordEvent updates l from a NodeClaim event about its launch, drift, removal or lack of capacity.
 func (l *nodeLifecycle) recordEvent(e *corev1.Event) {
@@ -56,7 +56,7 @@ func (l *nodeLifecycle) recordEvent(e *corev1.Event) {
 	}
 	switch s, ok := trace.Of(e); {
 	case e.Reason == karpenter.ConditionDrifted:
-		if m := becameTrue.FindStringSubmatch(e.Message); m != nil {
+		if m := becameTrue().FindStringSubmatch(e.Message); m != nil {
 			l.drift = m[1]
 		}
 	case e.Reason == "InsufficientCapacityError":

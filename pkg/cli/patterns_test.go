@@ -1,4 +1,4 @@
-package diagnose
+package cli
 
 import (
 	"testing"
@@ -6,8 +6,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
+// This package imports all others, so it sees every lazy pattern.
 func TestLazyPatternsCompile(t *testing.T) {
 	if lazyregexp.CompileAll() == 0 {
-		t.Error("the rules have no lazy pattern")
+		t.Error("got no lazy pattern, want some")
 	}
 }
