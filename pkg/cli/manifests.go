@@ -43,16 +43,29 @@ func (o *manifestOptions) read(in io.Reader, allowBareBudgets bool) (*fileset.Fi
 	return fileset.Read(fileset.Options{Names: o.files, In: in, Recursive: o.recursive, Budgets: allowBareBudgets})
 }
 
+// unrenderedInputs returns what was not read, and the objects that stand for others.
+func unrenderedInputs(files *fileset.Files) []fileset.Unread {
+	inputs := slices.Clone(files.Unread)
+	for _, object := range files.Objects {
+		if object.Unrendered {
+			name := strings.TrimSpace(object.Kind+" "+object.Name) + " in " + object.File
+			inputs = append(inputs, fileset.Unread{Name: name, Advice: object.Advice})
+		}
+	}
+	return inputs
+}
+
 // withRenderHint extends an error about a missing object with advice on rendering, if an input needs a tool such as Helm to render it.
 func withRenderHint(err error, files *fileset.Files) error {
-	if err == nil || len(files.Unrendered) == 0 {
+	unrendered := unrenderedInputs(files)
+	if err == nil || len(unrendered) == 0 {
 		return err
 	}
-	u := files.Unrendered[0]
+	u := unrendered[0]
 	if len(files.Objects) == 0 {
-		return fmt.Errorf("%s has no literal manifest: %s", u.Name, u.Advice())
+		return fmt.Errorf("%s has no literal manifest: %s", u.Name, u.Advice)
 	}
-	return fmt.Errorf("%w; for %s, %s", err, u.Name, u.Advice())
+	return fmt.Errorf("%w; for %s, %s", err, u.Name, u.Advice)
 }
 
 // noteSkippedKinds prints a note that counts the objects of unsupported kinds.

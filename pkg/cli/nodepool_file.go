@@ -56,8 +56,8 @@ func (o *BudgetsOptions) readNodePools() (sets []poolSet, unread []report.Failed
 	case o.output == formatText:
 		noteSkippedKinds(o.ErrOut, files.Manifests(), func(kind string) bool { return kind == "NodePool" })
 	}
-	for _, u := range files.Unrendered {
-		printMessage(o.ErrOut, "note: skipped "+u.Name+"; if it has NodePools, "+u.Advice())
+	for _, u := range unrenderedInputs(files) {
+		printMessage(o.ErrOut, "note: skipped "+u.Name+"; if it has NodePools, "+u.Advice)
 	}
 	return sets, unread, nil
 }

@@ -49,8 +49,8 @@ func (o *planOptions) readFiles() (*planInput, error) {
 	}
 	in := &planInput{}
 	seen := map[[3]string]fileset.Object{}
-	for _, u := range parsed.Unrendered {
-		in.addUnchecked(u.Name, u.Advice())
+	for _, u := range unrenderedInputs(parsed) {
+		in.addUnchecked(u.Name, u.Advice)
 	}
 	for _, object := range parsed.Objects {
 		if meant := suggestKind(object.Kind); meant != "" {

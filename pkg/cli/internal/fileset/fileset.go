@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 )
@@ -23,23 +22,31 @@ type Options struct {
 	Recursive bool
 	// Budgets also accepts blocks of disruption budgets, as [manifest.ReadWithBudgets] does.
 	Budgets bool
+	// Head is set when the names are the base revision of other files. A base may be missing or empty, and a named file that is
+	// invalid becomes an [Unread] entry.
+	Head *Files
 }
 
 // Files are the objects that were read, and the places whose objects only another tool can render.
 type Files struct {
-	Objects    []Object
-	Unrendered []Unrendered
+	Objects []Object
+	Unread  []Unread
+	Skipped []Skipped
 }
 
-// Object is a manifest with information about where it came from.
+// Object is a manifest with information about where it came from. An unknown value stays in its JSON, as a string or key that
+// contains ${...}.
 type Object struct {
 	manifest.Object
 	// Overlay is the directory of the kustomization that built it.
 	Overlay string
+	// Source is the same for the same object in another checkout: its file, overlay or Terraform address, relative to the argument.
+	Source string
 	// Unknown are the paths of the fields that depend on a Terraform expression. JSON lacks them.
 	Unknown [][]string
-	// Unrendered is true for an object that stands for others, such as a HelmRelease.
+	// Unrendered is true for an object that stands for others, such as a HelmRelease. Advice then says how to render them.
 	Unrendered bool
+	Advice     string
 }
 
 // Manifests returns the plain manifests of all objects, without their kustomize and Terraform details.
@@ -183,8 +190,9 @@ func (r *reader) add(objects []manifest.Object, origin Object) error {
 		command := renderCommandForObject(o)
 		origin.Unrendered = command != ""
 		if origin.Unrendered {
-			r.Unrendered = append(r.Unrendered, Unrendered{Name: strings.TrimSpace(o.Kind+" "+o.Name) + " in " + o.File, Command: command})
+			origin.Advice = renderAdvice(command)
 		}
+		origin.Source = o.File
 		origin.Object = o
 		r.Objects = append(r.Objects, origin)
 		if len(r.Objects) > maxObjects {

@@ -35,7 +35,7 @@ func summary(files *Files, err error) string {
 			out = append(out, fmt.Sprint(o.Unknown))
 		}
 	}
-	for _, u := range files.Unrendered {
+	for _, u := range files.Unread {
 		out = append(out, "render "+filepath.ToSlash(u.Name))
 	}
 	return strings.Join(out, "; ")
@@ -64,7 +64,7 @@ func TestRead(t *testing.T) {
 		{"repo/prod/kustomization.yaml", false, "Service a-x repo/prod"},
 		{"repo/base/*.yaml", false, "Service a repo/base"},
 		{"repo/base/a.yaml", false, "Service a"},
-		{"flux.yaml", false, "HelmRelease a; render HelmRelease a in flux.yaml"},
+		{"flux.yaml", false, "HelmRelease a"},
 		{"chart", false, "!chart is a Helm chart: render it with `helm template chart`"},
 		{"main.jsonnet", false, "!main.jsonnet: not an object in YAML or JSON, but other text; render it with `jsonnet"},
 		{"repo/variables.tf", false, "!repo/variables.tf contains no object"},

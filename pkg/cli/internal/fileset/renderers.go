@@ -7,14 +7,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 )
 
-// Unrendered stands for objects that only another tool can produce.
-type Unrendered struct {
-	Name, Command string
-}
-
-// Advice returns a sentence that tells the user how to render the objects.
-func (u Unrendered) Advice() string { return renderAdvice(u.Command) }
-
 // renderAdvice returns a sentence that tells the user to run command and pipe its output to -f.
 func renderAdvice(command string) string {
 	return "render it with `" + command + "`, and pass the output to -f -"

@@ -39,7 +39,7 @@ func (r *reader) readTerraformFile(name string) error {
 	if err != nil {
 		return err
 	}
-	before := len(r.Objects) + len(r.Unrendered)
+	before := len(r.Objects) + len(r.Unread)
 	for _, block := range body.Blocks {
 		if block.Type != "resource" || len(block.Labels) != 2 {
 			continue
@@ -55,11 +55,11 @@ func (r *reader) readTerraformFile(name string) error {
 		}
 		for prefix, command := range otherResources {
 			if strings.HasPrefix(block.Labels[0], prefix) {
-				r.Unrendered = append(r.Unrendered, Unrendered{Name: place, Command: command})
+				r.Unread = append(r.Unread, Unread{Kind: TerraformResource, Name: place, ID: place, Advice: renderAdvice(command)})
 			}
 		}
 	}
-	if len(r.Objects)+len(r.Unrendered) == before {
+	if len(r.Objects)+len(r.Unread) == before {
 		return fmt.Errorf("%s %w: it has no kubernetes_manifest or kubectl_manifest resource", name, manifest.ErrEmpty)
 	}
 	return nil
@@ -123,7 +123,7 @@ func (r *reader) addTerraformResource(value any, file, place, label string) erro
 	object, _ := value.(map[string]any)
 	unknown := removeUnknownFields(object, nil)
 	if object["kind"] == nil || slices.ContainsFunc(unknown, func(path []string) bool { return len(path) == 0 }) {
-		r.Unrendered = append(r.Unrendered, Unrendered{Name: place, Command: terraformCommand})
+		r.Unread = append(r.Unread, Unread{Kind: TerraformResource, Name: place, ID: place, Advice: renderAdvice(terraformCommand)})
 		return nil
 	}
 	origin := Object{Unknown: unknown}

@@ -1,0 +1,60 @@
+package fileset
+
+// UnreadKind says what could not be read. Its value is a noun for messages.
+type UnreadKind string
+
+// The kinds of [Unread].
+const (
+	HelmChart         UnreadKind = "Helm chart"
+	HelmValues        UnreadKind = "values file"
+	Template          UnreadKind = "template"
+	RemoteBase        UnreadKind = "remote base"
+	Plugin            UnreadKind = "kustomize plugin"
+	TerraformModule   UnreadKind = "Terraform module"
+	TerraformResource UnreadKind = "Terraform resource"
+	LinkedDirectory   UnreadKind = "linked directory"
+	// SyncedPath is a path of the checkout that a Flux or Argo CD object names, and that no argument includes.
+	SyncedPath UnreadKind = "synced path"
+	// Unreferenced is a manifest below a kustomization that no kustomization uses.
+	Unreferenced UnreadKind = "unreferenced manifest"
+	// Invalid is a file or a kustomization in a directory that its own tool rejects too, or that exceeds a limit.
+	Invalid UnreadKind = "invalid input"
+)
+
+// Unread is an input that could hold objects, and was not read.
+type Unread struct {
+	Kind UnreadKind
+	// Name is for messages, and has the path as the user gave it: "Helm chart deploy/charts/web".
+	Name string
+	// ID is the same for the same input in another checkout. It is unique among the entries of one argument.
+	ID string
+	// Advice says why the input was not read, or how to render it. It quotes no value, and its paths are quoted for a shell.
+	Advice string
+	// Digest changes if anything changes that defines the input's objects, as far as the checkout has it.
+	Digest string
+	// Content is that definition as a JSON object, such as Helm values, so that two revisions can be compared key by key. It differs
+	// exactly if Digest does. It is nil for an input without keys. It is not masked: print its keys, never its values.
+	Content []byte
+	// OnlyIfChanged marks an input that nothing in the tree is known to apply, such as a values file. It is a gap only if a base
+	// revision shows that it changed.
+	OnlyIfChanged bool
+	// Err is set for the kind [Invalid]. It fails the command, unless a base revision shows that the input is unchanged.
+	Err error
+}
+
+// Skipped is a file that gives the cluster no object.
+type Skipped struct {
+	Path string
+	// Unreferenced is true for a manifest that the kustomization beside it leaves out, and false for a file that is no manifest.
+	Unreferenced bool
+}
+
+// Err returns the error of the first invalid input, for a command that has no base revision to compare with.
+func (f *Files) Err() error {
+	for _, unread := range f.Unread {
+		if unread.Err != nil {
+			return unread.Err
+		}
+	}
+	return nil
+}
