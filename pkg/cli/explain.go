@@ -212,7 +212,7 @@ func resourceKind(name string) resourceType {
 		return kindPod
 	case "no", "node", "nodes":
 		return kindNode
-	case "nodepool", "nodepools", "nodepool.karpenter.sh", "nodepools.karpenter.sh":
+	case "nodepool", "nodepools", "nodepool.karpenter.sh", "nodepools.karpenter.sh", "nodegroup", "nodegroups":
 		return kindNodePool
 	}
 	return ""
@@ -232,7 +232,7 @@ func resourceNames(kind resourceType, args []string) ([]string, error) {
 		} else if resourceKind(resource) != kind {
 			return nil, fmt.Errorf("%q is not a %s: this command accepts only that type", arg, kind)
 		}
-		if name == "" || strings.Contains(name, "/") {
+		if name == "" || (kind != kindNodePool && strings.Contains(name, "/")) {
 			return nil, fmt.Errorf("%q is not a valid %s name", arg, kind)
 		}
 		names = append(names, name)

@@ -29,7 +29,7 @@ func NewExplainNodePoolOptions(shared *explainOptions) *ExplainNodePoolOptions {
 func newCmdExplainNodePool(o *ExplainNodePoolOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "nodepool [NAME... | nodepool/NAME...]",
-		Aliases: []string{"nodepools", "nodepools.karpenter.sh"},
+		Aliases: []string{"nodepools", "nodepools.karpenter.sh", "nodegroup", "nodegroups"},
 		Short:   "Explain a NodePool's blocked consolidation or high turnover",
 		Long: templates.LongDesc(`
 			The report gives the size and cost of a NodePool or Cluster Autoscaler node group, where it

@@ -118,7 +118,7 @@ func (m *Membership) Verdict() *placement.GroupVerdict {
 	n := m.node
 	g := GroupsOf(m.node.in)
 	if n.groupVerdict == nil {
-		n.groupVerdict = g.simulateRemoval(m)
+		n.groupVerdict = g.simulateRemoval(m, g.groupOf(m))
 	}
 	if v := n.groupVerdict; !v.Barred(placement.NotUnderutilized) {
 		n.recordPlacementGaps(len(v.Moves) > 0)
@@ -126,19 +126,32 @@ func (m *Membership) Verdict() *placement.GroupVerdict {
 	return n.groupVerdict
 }
 
-// simulateRemoval returns what Cluster Autoscaler would do if the node of m were its only scale-down candidate.
-func (g *Groups) simulateRemoval(m *Membership) *placement.GroupVerdict {
-	group := g.byStatusGroup[m.Group]
-	if group == nil || m.Belongs == report.Possible {
-		own := g.common
-		own.Removable = 1
-		if m.Group != nil {
-			own.Removable = int(min(m.Group.Room(), 1))
-		} else if m.AllAtMinimum() {
-			own.Removable = 0
-		}
-		group = &own
+// VerdictIfUnderutilized returns what Cluster Autoscaler would do with the node if its utilization thresholds did not keep it.
+func (m *Membership) VerdictIfUnderutilized() *placement.GroupVerdict {
+	g := GroupsOf(m.node.in)
+	group := *g.groupOf(m)
+	group.Settings.Utilization = math.Inf(1)
+	group.Settings.GPUUtilization = math.Inf(1)
+	return g.simulateRemoval(m, &group)
+}
+
+// groupOf returns the simulated group of the node of m. A node whose group is not certain gets a group of its own.
+func (g *Groups) groupOf(m *Membership) *placement.NodeGroup {
+	if group := g.byStatusGroup[m.Group]; group != nil && m.Belongs != report.Possible {
+		return group
 	}
+	own := g.common
+	own.Removable = 1
+	if m.Group != nil {
+		own.Removable = int(min(m.Group.Room(), 1))
+	} else if m.AllAtMinimum() {
+		own.Removable = 0
+	}
+	return &own
+}
+
+// simulateRemoval returns what Cluster Autoscaler would do if the node of m were its only scale-down candidate in group.
+func (g *Groups) simulateRemoval(m *Membership, group *placement.NodeGroup) *placement.GroupVerdict {
 	if g.simulated == nil {
 		known := g.SimulatorInputs()
 		if len(known.Groups) == 0 {
@@ -181,12 +194,12 @@ func (g *Groups) retainedNodes() map[string]placement.Why {
 		unchanged := n.Node.CreationTimestamp.Time.Before(cutoff) && !slices.ContainsFunc(n.Pods, func(p *corev1.Pod) bool { return p.CreationTimestamp.After(cutoff) })
 		switch {
 		case marked || leaving:
-			if g.simulateRemoval(m).Barred(placement.Overdue) {
+			if g.simulateRemoval(m, g.groupOf(m)).Barred(placement.Overdue) {
 				out[n.Node.Name] = placement.Overdue
 			}
 		case !doubted || m.Group == nil:
 			continue
-		case unchanged && g.simulateRemoval(m).Removable():
+		case unchanged && g.simulateRemoval(m, g.groupOf(m)).Removable():
 			out[n.Node.Name] = placement.NotACandidate
 		}
 	}

@@ -101,13 +101,13 @@ func TestConsolidateAfterRunning(t *testing.T) {
 		{name: "a condition of later", world: edited(recorded(10*time.Second), with(karpenter.ConditionConsolidatable, "True", "x", "", -20*time.Second)), want: []string{running},
 			has: details{Evidence: []string{"status.conditions[Consolidatable]=True"}}, wording: bundletest.InEvidence},
 		{name: "a pool that is never quiet", world: busy(), want: []string{running},
-			has: details{Values: []string{"5 2026-07-14T08:58:25Z 2026-07-14T08:59:45Z 20s 30s", "19s"}, Edits: []string{"disruption.consolidateAfter=19s"}}},
+			has: details{Values: []string{"5 2026-07-14T08:58:25Z 2026-07-14T08:59:45Z 20s 30s", "10s"}, Edits: []string{"disruption.consolidateAfter=10s"}}},
 		{name: "no node of the pool is quiet for so long", world: quiet(10*time.Second).node("a", "y", waiting, recorded(9*time.Second)).node("a", "z", waiting, recorded(8*time.Second)), want: []string{running},
 			has: details{Values: []string{"3", "consolidateAfter"}}, wording: bundletest.InFigures},
 		{name: "another node is", world: quiet(10*time.Second).node("a", "y", waiting, recorded(9*time.Second)).node("a", "z", waiting, recorded(time.Hour)), want: []string{running},
 			wording: bundletest.InRemedies},
 		{name: "a pool that was quiet for as long once", world: busy().pod("x", "old", job, ended(3*time.Minute), bound(125*time.Second)), want: []string{running},
-			hasNot: details{Edits: []string{"disruption.consolidateAfter=19s"}}, wording: bundletest.InArithmetic},
+			hasNot: details{Edits: []string{"disruption.consolidateAfter=10s"}}, wording: bundletest.InArithmetic},
 	}, report.ConsolidateAfterRunning)
 	checkRules(t, []ruleCase{
 		{name: "a clock that ran out a minute ago, and no condition", world: quiet(90 * time.Second), gap: "condition Consolidatable"},

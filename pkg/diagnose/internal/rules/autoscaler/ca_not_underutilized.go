@@ -81,10 +81,12 @@ func useFigure(p autoscaler.Part) report.Figure {
 	return report.Figure{Name: string(p.Resource), Share: &ratio, Text: text}
 }
 
+const requestLess = "The node can only be scaled down if its pods request less."
+
 // lessUse names the settings with which the node would be underutilized, as far as the provider has them.
 func (n *Node) lessUse() []check.Remedy {
 	everywhere := report.Warn(report.CautionSideEffect, "This applies to every node whose node group does not override the threshold.")
-	needed := check.NoChange("The node can only be scaled down if its pods request less.")
+	needed := check.NoChange(requestLess)
 	threshold := append(n.remediesFor(placement.NotUnderutilized), needed)[0]
 	if len(n.verdict.Group.Devices[n.State.Name()]) > 0 {
 		return []check.Remedy{threshold}

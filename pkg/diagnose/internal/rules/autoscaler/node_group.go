@@ -99,7 +99,7 @@ func (c Cluster) NodeGroup(name string, groups []*autoscaler.Group, find func(*s
 		moot = append(moot, m...)
 	}
 	tally.SortFindings(decisive)
-	result.Findings = append(result.Findings, scaledown.CollapseFindings(subject, append(decisive, moot...))...)
+	result.Findings = append(result.Findings, c.WeighThresholds(scaledown.CollapseFindings(subject, append(decisive, moot...)))...)
 	if complete && len(members) > 0 {
 		result.Summary, result.Blocking = tally.Summary()
 		c.forecast(&result, subject, members)

@@ -141,16 +141,32 @@ func (n *nodeCase) explainGaps(f *check.Finding, after time.Duration) {
 		return
 	}
 	f.Arithmetic += fmt.Sprintf(", less than %s", scaledown.FormatDuration(after))
-	if longest < 2*time.Second {
+	shorter, found := timerWithin(longest)
+	if !found {
+		f.Remedies = []check.Remedy{{Summary: "Move short-lived pods to another NodePool. They come and go too often for any consolidateAfter."}}
 		return
 	}
-	shorter := (longest - time.Second).Round(time.Second)
 	f.Remedies = []check.Remedy{{
-		Summary:  fmt.Sprintf("Set consolidateAfter below the longest interval between pod events (%s).", scaledown.FormatDuration(longest)),
+		Summary:  fmt.Sprintf("Lower consolidateAfter to %s. The longest interval between pod events was %s.", scaledown.FormatDuration(shorter), scaledown.FormatDuration(longest)),
 		Steps:    n.pool.set(scaledown.FormatDuration(shorter), "disruption", "consolidateAfter"),
 		Effect:   fmt.Sprintf("with %s the timer would have elapsed once between the known pod events", scaledown.FormatDuration(shorter)),
 		Cautions: report.Warn(report.CautionSideEffect, "This applies to every node in the NodePool, and may make others consolidation candidates."),
 	}, check.Instead(moveShortLived)}
+}
+
+// roundTimers are the values that a fix gives consolidateAfter, the longest first.
+var roundTimers = []time.Duration{12 * time.Hour, 8 * time.Hour, 4 * time.Hour, 2 * time.Hour, time.Hour, 30 * time.Minute, 15 * time.Minute, 10 * time.Minute,
+	5 * time.Minute, 2 * time.Minute, time.Minute, 30 * time.Second, 10 * time.Second}
+
+// timerWithin returns the longest round consolidateAfter that leaves a quarter of a quiet interval. The next interval will differ, and
+// Karpenter needs time to act after the timer has elapsed.
+func timerWithin(quiet time.Duration) (timer time.Duration, found bool) {
+	for _, timer := range roundTimers {
+		if timer <= quiet-quiet/4 {
+			return timer, true
+		}
+	}
+	return 0, false
 }
 
 // busyPool says where no node of the pool is quiet for long enough: then it is not this node's

@@ -55,7 +55,7 @@ func (c *Cluster) nodeFindings(name string) []check.Finding {
 		return c.karpenter.Conclude(n, found)
 	}
 	if node := c.autoscaler.NodeOf(n); node != nil {
-		return node.Conclude(found)
+		return c.autoscaler.WeighThresholds(node.Conclude(found))
 	}
 	return found
 }

@@ -1,0 +1,64 @@
+package autoscaler
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// WeighThresholds withdraws, in place, the advice to change a utilization setting for each node that would stay anyway. It simulates each
+// such node, so a pool calls it only for the findings that its report keeps.
+func (c Cluster) WeighThresholds(findings []check.Finding) []check.Finding {
+	for i, f := range findings {
+		if f.Code != report.CANotUnderutilized || f.Subject.Kind != "Node" {
+			continue
+		}
+		if node := c.NodeOf(c.NodeNamed(f.Subject.Name)); node != nil {
+			node.weighThreshold(&findings[i])
+		}
+	}
+	return findings
+}
+
+// weighThreshold says in f what else keeps the node. A fix with edits stays, because its own simulation judges it, and the search may
+// combine it with others.
+func (n *Node) weighThreshold(f *check.Finding) {
+	if offersChange := slices.ContainsFunc(f.Remedies, func(r check.Remedy) bool { return !r.NoChange }); !offersChange {
+		return
+	}
+	verdict := n.VerdictIfUnderutilized()
+	if !verdict.Kept() {
+		return
+	}
+	cause := report.FigureCause.Row("A higher threshold alone would not free the node: " + n.whatElseKeeps(verdict) + ".")
+	f.Figures = append(slices.Clip(f.Figures), cause)
+	f.Remedies = slices.DeleteFunc(slices.Clone(f.Remedies), func(r check.Remedy) bool { return len(r.Steps) == 0 })
+	f.Remedies = append(f.Remedies, check.NoChange(scaleDownCondition(verdict)))
+}
+
+// whatElseKeeps words the first reason for which a verdict keeps the node.
+func (n *Node) whatElseKeeps(verdict *placement.GroupVerdict) string {
+	switch {
+	case verdict.Need != nil && verdict.Need.Constraint.Kind == "":
+		return "pod " + scaledown.PodName(verdict.Need.Pod) + " has no other node to move to"
+	case verdict.Need != nil:
+		return fmt.Sprintf("pod %s fits on no other node (%s)", scaledown.PodName(verdict.Need.Pod), scaledown.ConstraintName(verdict.Need.Constraint))
+	case len(verdict.Bars) > 0:
+		return scaledown.BlockerOf(verdict.Bars[0]).Name
+	}
+	hold := verdict.Holds[0]
+	return fmt.Sprintf("%s (%s)", scaledown.BlockerOf(hold.Reason).Name, scaledown.PodName(hold.Pod))
+}
+
+// scaleDownCondition says what has to change before a busy node with this verdict can be removed.
+func scaleDownCondition(verdict *placement.GroupVerdict) string {
+	need := verdict.Need
+	if need == nil || need.Constraint.Kind == placement.ByResources || need.Constraint.Kind == "" {
+		return requestLess
+	}
+	return "The node can only be scaled down if its pods request less, and " + scaledown.WorkloadName(need.Pod) + " can run on another node."
+}
