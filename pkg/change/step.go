@@ -50,6 +50,8 @@ type Step struct {
 	Confirm Steps
 	// Barred is a sentence on why the user cannot run the step. Such a step has no command.
 	Barred string
+	// Optional marks a step that the user's own pipeline can replace, such as helm upgrade. The default screen leaves it to -o wide.
+	Optional bool
 }
 
 // Steps are run in order. Every constructor returns Steps, so that results join with Then.

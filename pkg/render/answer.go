@@ -3,22 +3,19 @@ package render
 import (
 	"fmt"
 	"io"
-	"math"
 	"slices"
 	"strings"
 
 	"github.com/charmbracelet/lipgloss"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 const (
-	answerWidth  = 80 // if the output is not a terminal
-	maxCauses    = 3  // that are shown; the others are counted
-	barCells     = 20 // of a bar on a screen of answerWidth, less on a narrow one
-	labelCells   = 10
-	minTextCells = 16 // cells that a text beside a picture needs
-	screenLines  = 24 // if the terminal's height is less, or not known
+	answerWidth = 80 // if the output is not a terminal
+	maxCauses   = 3  // that are shown; the others are counted
+	screenLines = 24 // if the terminal's height is less, or not known
 )
 
 // Answer writes each report on one screen: the lead cause with its figures and fix, the headlines of two more causes, notes, and missing
@@ -160,6 +157,7 @@ func (p *page) answerWith(r report.Report, others []report.Metadata, l layout) {
 	}
 	listed := l.poolCauses && !a.Code.Has(report.Churn) && p.poolCauses(r)
 	blocked := p.nodeBlockers(r)
+	writeTable(p, a.Table)
 	if a.Fix != nil {
 		p.blank()
 		p.fix(a)
@@ -285,38 +283,10 @@ func (p *page) hanging(lead, text string) {
 }
 
 func (p *page) picture(f report.Figure) string {
-	if f.Share != nil {
-		return bar(*f.Share, min(barCells, max(barCells/4, p.style.Width*barCells/answerWidth)), p.style.Unicode)
-	}
-	return p.blocks(Escape(f.Marks))
+	return pictureOf(screen.Row{Share: f.Share, Marks: f.Marks}, p.style)
 }
 
-// blocks draws full cells where the terminal can.
-func (p *page) blocks(text string) string {
-	if !p.style.Unicode {
-		return asciiLevels.Replace(text)
-	}
-	return strings.ReplaceAll(text, "#", "█")
-}
-
-var asciiLevels = strings.NewReplacer("▁", "_", "▂", ".", "▃", ":", "▄", "-", "▅", "=", "▆", "+", "▇", "*", "█", "#", report.RunFailed, "X")
-
-// bar fills cells in proportion to share, and at least one if share is above zero.
-func bar(share float64, cells int, unicode bool) string {
-	if math.IsNaN(share) {
-		share = 0
-	}
-	share = min(max(share, 0), 1)
-	full := int(share * float64(cells))
-	if share > 0 {
-		full = max(full, 1)
-	}
-	marks := [2]string{"#", "."}
-	if unicode {
-		marks = [2]string{"█", "·"}
-	}
-	return strings.Repeat(marks[0], full) + strings.Repeat(marks[1], cells-full)
-}
+func (p *page) blocks(text string) string { return blocks(text, p.style) }
 
 func (s Style) ellipsis() string {
 	if s.Unicode {

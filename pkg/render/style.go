@@ -50,6 +50,7 @@ func (s Style) rule() string {
 type palette struct {
 	plain, strong, faint, command     lipgloss.Style
 	critical, warning, info, doubtful lipgloss.Style
+	added, removed                    lipgloss.Style
 }
 
 // newPalette takes 16 colours or none. The renderer is told everything, so it
@@ -64,6 +65,7 @@ func newPalette(color bool) palette {
 	r.SetHasDarkBackground(true)
 
 	const red, yellow, cyan = lipgloss.Color("1"), lipgloss.Color("3"), lipgloss.Color("6")
+	const green = lipgloss.Color("2")
 	plain := r.NewStyle()
 	return palette{
 		plain:    plain,
@@ -74,6 +76,8 @@ func newPalette(color bool) palette {
 		warning:  plain.Bold(true).Foreground(yellow),
 		info:     plain.Bold(true).Foreground(cyan),
 		doubtful: plain.Foreground(yellow),
+		added:    plain.Foreground(green),
+		removed:  plain.Foreground(red),
 	}
 }
 

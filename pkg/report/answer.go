@@ -1,6 +1,9 @@
 package report
 
-import "github.com/noderes/kubectl-noderes/pkg/change"
+import (
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+)
 
 // Answer is the summary that an on-call engineer reads first: the problem, its subject, the key figures and the fix. It is built from the
 // lead finding.
@@ -25,7 +28,11 @@ type Answer struct {
 	// Proof lists the sources of the evidence.
 	Proof   string   `json:"proof,omitempty"`
 	Figures []Figure `json:"figures,omitempty"`
-	Fix     *Fix     `json:"fix,omitempty"`
+	// Table lists what the answer is about, such as the causes that keep a pool's nodes. It has all rows.
+	Table *screen.Table `json:"-"`
+	// Action is what the answer asks of its reader. If the fix has Safer advice, it is the action of that advice.
+	Action Action `json:"action,omitempty"`
+	Fix    *Fix   `json:"fix,omitempty"`
 	// Unread names the missing data, and the flag or RBAC permission that helps most.
 	Unread string `json:"unread,omitempty"`
 	// UnreadCommand asks the same question with the access that reads that data.
@@ -36,12 +43,15 @@ type Answer struct {
 	Record *RunOffer `json:"record,omitempty"`
 	// More counts the other findings that are critical or warnings.
 	More int `json:"more,omitempty"`
+	// Brief is the part of the report that the default screen shows. Without it, the screen shows the figures and the fix.
+	Brief *screen.Brief `json:"-"`
 }
 
 // AsFix returns what every format shows of a remedy. An answer adds its alternatives and the command that verifies it.
 func (r Remedy) AsFix() Fix {
 	return Fix{Summary: r.Summary, NoChange: r.NoChange, Command: r.Command, Changes: r.Changes, Steps: r.Procedure, Edits: r.Edits, Settings: r.Settings,
-		Values: r.Values, Risk: r.Risk, Cautions: r.Cautions, Caution: r.Caution, Check: r.Check, Undo: r.Undo, Budgets: r.Budgets, Week: r.Week}
+		Values: r.Values, Risk: r.Risk, Cautions: r.Cautions, Caution: r.Caution, Check: r.Check, Undo: r.Undo, Budgets: r.Budgets, OldBudgets: r.OldBudgets, Week: r.Week,
+		VerifyWhen: r.VerifyWhen}
 }
 
 // Fix is the first thing to do: in words, and as a command that can be pasted.
@@ -59,9 +69,10 @@ type Fix struct {
 	Instead []string `json:"instead,omitempty"`
 	// Readings are the commands for what unclear budgets may have been meant to do, each with a sentence.
 	Readings []Step `json:"readings,omitempty"`
-	// Budgets and Week are those of [Remedy].
-	Budgets []BudgetEntry `json:"budgets,omitempty"`
-	Week    []WeekChange  `json:"week,omitempty"`
+	// Budgets, OldBudgets and Week are those of [Remedy].
+	Budgets    []BudgetEntry `json:"budgets,omitempty"`
+	OldBudgets []BudgetEntry `json:"-"`
+	Week       []WeekChange  `json:"week,omitempty"`
 	// Investigates marks a Command that only reads, and so does not make the change that Summary asks for.
 	Investigates bool `json:"-"`
 	// Risk is that of [Remedy].
@@ -81,6 +92,8 @@ type Fix struct {
 	Undo *Undo  `json:"undo,omitempty"`
 	// Verify is the command that checks whether the applied fix worked.
 	Verify string `json:"verify,omitempty"`
+	// VerifyWhen says when to run it, if not at once.
+	VerifyWhen string `json:"verifyWhen,omitempty"`
 }
 
 // Undo reverts a fix. It has Command, Edits or Manual, Irreversible, or both if only a part can be restored.

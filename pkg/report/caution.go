@@ -38,6 +38,9 @@ func (k CautionKind) Essential() bool { return k != CautionNote }
 type Caution struct {
 	Kind CautionKind `json:"kind"`
 	Text string      `json:"text"`
+	// Routine is set if there is no harm beyond a rolling restart. The default screen then adds this short sentence to the fix, and
+	// shows no warning.
+	Routine string `json:"-"`
 }
 
 // Cautions are the risks of a fix, each once and the most severe first. Its methods do not modify the list.
@@ -47,7 +50,9 @@ type Cautions []Caution
 func Warn(kind CautionKind, text string) Cautions { return Cautions(nil).Warn(kind, text) }
 
 // Warn returns the list with one more caution, unless text is empty.
-func (c Cautions) Warn(kind CautionKind, text string) Cautions { return c.And(Cautions{{kind, text}}) }
+func (c Cautions) Warn(kind CautionKind, text string) Cautions {
+	return c.And(Cautions{{Kind: kind, Text: text}})
+}
 
 // And returns the cautions of both lists.
 func (c Cautions) And(more Cautions) Cautions {

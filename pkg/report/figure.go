@@ -19,6 +19,8 @@ type Figure struct {
 	Marks string `json:"marks,omitempty"`
 	// Text is the value and what it measures.
 	Text string `json:"text,omitempty"`
+	// Wide keeps the figure off the default screen.
+	Wide bool `json:"-"`
 }
 
 // FigureKind is the role of a figure in an answer. A plain measurement has none.

@@ -8,6 +8,8 @@ type Step struct {
 	// Manual is what to do by hand, and YAML what to paste for it.
 	Manual string `json:"manual,omitempty"`
 	YAML   string `json:"yaml,omitempty"`
+	// Optional is that of [change.Step].
+	Optional bool `json:"-"`
 }
 
 // Instead is a remedy that is offered as an alternative to the fix. Its summary must stand alone.

@@ -238,6 +238,8 @@ type Remedy struct {
 	Instead []string `json:"-"`
 	// Cut is the share of a request that the remedy takes from a container.
 	Cut float64 `json:"-"`
+	// Action is what the remedy asks of the reader.
+	Action Action `json:"action,omitempty"`
 	// NoChange marks the conclusion that nothing has to be changed.
 	NoChange bool `json:"noChange,omitempty"`
 	// Guessed marks a size that no measurement supports. Verify measures the need and replaces it.
@@ -247,6 +249,8 @@ type Remedy struct {
 	// Budgets is the whole list of a NodePool after a fix that changes it, and Week has the times at which it then allows something else.
 	Budgets []BudgetEntry `json:"budgets,omitempty"`
 	Week    []WeekChange  `json:"week,omitempty"`
+	// OldBudgets is the list before that fix.
+	OldBudgets []BudgetEntry `json:"-"`
 	// Procedure is set if Command is not the whole fix. It has all steps in their order.
 	Procedure []Step `json:"steps,omitempty"`
 	// Values is set if the key of a managed object was found. Routed marks a remedy for which it was searched,
@@ -274,8 +278,9 @@ type Remedy struct {
 	Check *Check `json:"check,omitempty"`
 	// Undo is set on every remedy whose steps change something.
 	Undo *Undo `json:"undo,omitempty"`
-	// Verify is that of [Fix].
-	Verify string `json:"verify,omitempty"`
+	// Verify and VerifyWhen are those of [Fix].
+	Verify     string `json:"verify,omitempty"`
+	VerifyWhen string `json:"verifyWhen,omitempty"`
 }
 
 // Setting is a flag or a configuration key of the program in a container.
@@ -326,6 +331,8 @@ type Check struct {
 	Reason Reason `json:"reason,omitempty"`
 	// Detail says in one sentence what was checked, or why it was not.
 	Detail string `json:"detail,omitempty"`
+	// Effect is the simulated effect as a sentence of the fix, such as "That frees 9 nodes, $3,749/month."
+	Effect string `json:"-"`
 	// Unrecorded marks a check that lacks only LimitRanges which the input does not include.
 	Unrecorded bool `json:"-"`
 	// Passed are the checks that ran on data that was read, and that accept the resulting pod.

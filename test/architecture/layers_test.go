@@ -10,10 +10,10 @@ import (
 
 // layers has the directories of pkg, lowest first. A package belongs to the longest directory that contains it.
 var layers = [][]string{
-	{"alloc", "kubeletdir", "prometheus", "promtext", "workload", "internal/debugpod", "internal/lazyregexp", "internal/objectref"},
+	{"alloc", "kubeletdir", "prometheus", "promtext", "workload", "internal/debugpod", "internal/lazyregexp", "internal/objectref", "internal/screen"},
 	{"cgroup", "change", "internal/input"},
 	{"kubeletstats", "manifest", "report"},
-	{"cgroup/eviction", "internal/support", "internal/tables"},
+	{"cgroup/eviction", "internal/screen/compose", "internal/support", "internal/tables"},
 	{"disruption", "internal/dryrun", "internal/records", "internal/runs"},
 	{"snapshot", "internal/week"},
 	{"collect", "demo", "diagnose", "render"},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -17,6 +18,8 @@ type Draft struct {
 	About, Status string
 	// Proof names what the confidence rests on.
 	Proof string
+	// Table lists what the answer is about, with all rows. The default screen shows the first ones.
+	Table *screen.Table
 	// Gaps are those that bear on this answer.
 	Gaps []report.Gap
 	// Unread, if set, names what the input lacks, in place of the gaps. UnreadFlag is the flag that supplies it, if one does.
@@ -81,7 +84,8 @@ func NewAnswer(d Draft) *report.Answer {
 	return &report.Answer{
 		State: d.State, Title: d.Heading(), Status: d.Status, Subject: d.About, Headline: d.Headline,
 		Code: d.Code, Reason: d.Reason, Role: d.Role, Confidence: d.Confidence, CauseConfidence: d.CauseConfidence,
-		Proof: d.Proof, Figures: d.Figures, Fix: SelectFix(d.Remedies), Unread: unread, UnreadCommand: command, UnreadAction: advice.Action, Record: d.Record, More: d.More,
+		Proof: d.Proof, Figures: d.Figures, Table: d.Table, Action: actionOf(d, unread != ""), Fix: SelectFix(d.Remedies),
+		Unread: unread, UnreadCommand: command, UnreadAction: advice.Action, Record: d.Record, More: d.More,
 	}
 }
 

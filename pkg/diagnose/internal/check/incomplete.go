@@ -29,6 +29,9 @@ func Incomplete(r report.Report) *report.Answer {
 	default:
 		return &a
 	}
+	if a.Fix == nil {
+		a.Action = report.ActionNext
+	}
 	a.Title = report.TitleIncomplete
 	a.Role = report.RoleUnknown
 	a.Reason = ReasonNotChecked

@@ -38,6 +38,10 @@ func checkRankOf(r Remedy) checkRank {
 // Failed reports whether a remedy was checked and does not work.
 func Failed(r Remedy) bool { return r.Check != nil && r.Check.Outcome == report.Fails }
 
+func withoutFailed(remedies []Remedy) []Remedy {
+	return slices.DeleteFunc(slices.Clone(remedies), Failed)
+}
+
 // IsNodeSearch reports whether a fix only runs whatif to find another node that would admit the pod.
 func IsNodeSearch(r Remedy) bool { return r.Steps.Runs("kubectl", "noderes", "whatif") }
 
@@ -73,7 +77,7 @@ func rankRemedies(f *Finding) {
 		}
 	}
 	if len(usable) == 0 {
-		usable = []Remedy{{Summary: strings.TrimSpace("No fix passed its check. " + preferred.Check.Detail), Short: "no fix passed its check"}}
+		usable = []Remedy{{Summary: strings.TrimSpace("No fix passed its check. " + preferred.Check.Detail), Short: "no fix passed its check", Action: report.ActionNext}}
 	}
 	usable, alternatives := splitAlternatives(usable)
 	// A change of the kubelet affects every pod on the node, so no check moves it ahead of a change of the pod.
@@ -142,7 +146,7 @@ func firstActionable(usable []Remedy) (i int, adviceFirst bool) {
 	advice := usable[0]
 	applicable := r.Steps.Runnable() || len(r.Settings) > 0
 	riskier := applicable && r.Cautions.Risky() && !advice.Cautions.Risky()
-	return i, i > 0 && (IsNodeSearch(r) || riskier || advice.NoChange)
+	return i, i > 0 && (IsNodeSearch(r) || riskier || isPassive(advice))
 }
 
 // maxAlternatives is how many alternatives an answer names.
@@ -151,7 +155,7 @@ const maxAlternatives = 2
 // SelectFix returns the fix that an answer shows: the first actionable remedy, with the summaries of a few alternatives.
 // It returns nil if there is no remedy or all have failed their check.
 func SelectFix(remedies []Remedy) *report.Fix {
-	usable := slices.DeleteFunc(slices.Clone(remedies), Failed)
+	usable := withoutFailed(remedies)
 	if len(usable) == 0 {
 		return nil
 	}

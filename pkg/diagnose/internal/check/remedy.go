@@ -11,16 +11,18 @@ import (
 // Remedy is a fix as rules build it, before it is put in a report. It stores no command, patch or other text derived from its steps, so
 // none can become outdated. Fields without a comment are those of [report.Remedy].
 type Remedy struct {
-	Summary, Short, Effect         string
+	Summary, Short, Effect string
+	// Action is needed only where the steps do not show it, see [Remedy.Does].
+	Action                         report.Action
 	Alternative, NoChange, Guessed bool
 	Cut                            float64
 	Steps                          change.Steps
 	Settings                       []report.Setting
 	Cautions                       report.Cautions
 	Risk                           report.Risk
-	Budgets                        []report.BudgetEntry
+	Budgets, OldBudgets            []report.BudgetEntry
 	Week                           []report.WeekChange
-	Verify                         string
+	Verify, VerifyWhen             string
 	// Intent is the change that a rule requested from package fix. The check consumes it.
 	Intent any
 	Check  *report.Check
@@ -36,7 +38,7 @@ type Remedy struct {
 // Instead returns a text-only fix that is offered as an alternative to the main fix. summary must make sense on its own.
 func Instead(summary string) Remedy { return Remedy{Summary: summary, Alternative: true} }
 
-// NoChange returns a remedy which says that nothing has to be changed.
+// NoChange returns a remedy which says that nothing has to be changed, or that nothing can be done. Its action is OK.
 func NoChange(summary string) Remedy { return Remedy{Summary: summary, NoChange: true} }
 
 // Alternatives returns a text-only alternative fix for each non-empty summary.
@@ -63,6 +65,7 @@ func (r Remedy) Output() report.Remedy {
 	return report.Remedy{
 		Summary: r.Summary, Short: r.Short, Effect: r.Effect, Alternative: r.Alternative, NoChange: r.NoChange, Guessed: r.Guessed,
 		Cut: r.Cut, Steps: r.Steps, Settings: r.Settings, Cautions: r.Cautions, Risk: r.Risk, Budgets: r.Budgets, Week: r.Week, Verify: r.Verify,
+		Action: r.Does(), OldBudgets: r.OldBudgets, VerifyWhen: r.VerifyWhen,
 		Check: r.Check, Changes: r.Changes, Undo: r.Undo, Values: r.Values, Release: r.Release.Name, ReleaseID: r.Release, Routed: r.Routed,
 		Command: r.Steps.String(), Patch: r.Steps.PatchText(), Edits: r.Steps.Edits(), Procedure: manualProcedure(r), Caution: r.Cautions.String(),
 	}
@@ -73,6 +76,7 @@ func RemedyFromReport(r report.Remedy) Remedy {
 	return Remedy{
 		Summary: r.Summary, Short: r.Short, Effect: r.Effect, Alternative: r.Alternative, NoChange: r.NoChange, Guessed: r.Guessed,
 		Cut: r.Cut, Steps: r.Steps, Settings: r.Settings, Cautions: r.Cautions, Risk: r.Risk, Budgets: r.Budgets, Week: r.Week, Verify: r.Verify,
+		Action: r.Action, OldBudgets: r.OldBudgets, VerifyWhen: r.VerifyWhen,
 		Check: r.Check, Changes: r.Changes, Undo: r.Undo, Values: r.Values, Release: r.ReleaseID, Routed: r.Routed,
 	}
 }
@@ -99,7 +103,7 @@ func manualProcedure(r Remedy) (out []report.Step) {
 	}
 	for i, step := range r.Steps {
 		if manual, yaml := r.Steps.Instructions(i); manual != "" {
-			out = append(out, report.Step{Manual: manual, YAML: yaml, Command: step.Aid.String()})
+			out = append(out, report.Step{Manual: manual, YAML: yaml, Command: step.Aid.String(), Optional: step.Optional})
 		} else if len(step.Pipeline) > 0 {
 			out = append(out, report.Step{Command: r.Steps[i : i+1].String()})
 		}

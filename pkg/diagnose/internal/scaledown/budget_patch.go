@@ -130,7 +130,16 @@ func WithBudgets(c *Cluster, r check.Remedy) check.Remedy {
 		}
 	}
 	r.Budgets, r.Week = BudgetChange(c, pool, &patched)
+	r.OldBudgets = BudgetEntries(c, pool)
 	return r
+}
+
+// BudgetEntries returns the disruption budgets of a NodePool as a manifest has them.
+func BudgetEntries(c *Cluster, pool *karpenter.NodePool) (budgets []report.BudgetEntry) {
+	for _, entry := range week.Of(pool, c.Release.Rules).Entries {
+		budgets = append(budgets, budgetEntry(&entry))
+	}
+	return budgets
 }
 
 // BudgetChange returns the disruption budgets of an edited NodePool, and the changes to its weekly schedule. Both are nil if the budgets
@@ -143,9 +152,7 @@ func BudgetChange(c *Cluster, pool, edited *karpenter.NodePool) (budgets []repor
 		return nil, nil
 	}
 	if !slices.ContainsFunc(after.Entries, func(e week.Entry) bool { return len(e.Unknown) > 0 }) {
-		for i := range after.Entries {
-			budgets = append(budgets, budgetEntry(&after.Entries[i]))
-		}
+		budgets = BudgetEntries(c, edited)
 	}
 	for _, row := range week.Changes(before, after, UTCOffset(c)) {
 		rows = append(rows, report.WeekChange{When: row.When, Zone: c.ClockZone().String(), Reasons: ReasonNames(row.Reasons), Old: row.Old, New: row.New})

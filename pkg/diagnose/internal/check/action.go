@@ -1,0 +1,51 @@
+package check
+
+import (
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Next returns a remedy that is a look, not a change: its result decides the fix. steps may be nil.
+func Next(summary string, steps change.Steps) Remedy {
+	return Remedy{Summary: summary, Steps: steps, Action: report.ActionNext}
+}
+
+// Wait returns a remedy which says that the problem ends by itself, and when. The screen's label says "Wait", so summary need not.
+func Wait(summary string) Remedy { return Remedy{Summary: summary, Action: report.ActionWait} }
+
+// Does returns what the remedy asks of the reader: the action that its rule set, or else the one that follows from its steps.
+func (r Remedy) Does() report.Action {
+	onlyReads := r.Steps.Runnable() && r.Steps.Effect() == change.Reads && len(r.Settings) == 0
+	switch {
+	case r.Action != "":
+		return r.Action
+	case r.NoChange:
+		return report.ActionOK
+	case onlyReads:
+		return report.ActionNext
+	}
+	return report.ActionFix
+}
+
+// isPassive reports whether a remedy asks the reader to do nothing.
+func isPassive(r Remedy) bool { return r.Does() == report.ActionOK || r.Does() == report.ActionWait }
+
+// actionOf returns the action of an answer: that of the first remedy that it shows. Without one, missing data is the action only if it
+// keeps the answer open.
+func actionOf(d Draft, lacksData bool) report.Action {
+	if usable := withoutFailed(d.Remedies); len(usable) > 0 {
+		primary, _ := splitAlternatives(usable)
+		i, adviceFirst := firstActionable(primary)
+		if adviceFirst {
+			return primary[0].Does()
+		}
+		return primary[i].Does()
+	}
+	switch {
+	case d.Role == report.RoleUnknown && lacksData:
+		return report.ActionNext
+	case d.Passing:
+		return report.ActionWait
+	}
+	return report.ActionOK
+}

@@ -1,0 +1,126 @@
+package compose
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// BudgetDiff returns the entries of spec.disruption.budgets that differ between two lists. A comment gives the index of each.
+func BudgetDiff(before, after []report.BudgetEntry) (diff []screen.DiffLine) {
+	successors := pairBudgets(before, after)
+	for i, old := range before {
+		var changed []string
+		if next, stays := successors[i]; stays {
+			changed = budgetLines(after[next])
+		}
+		if !slices.Equal(budgetLines(old), changed) {
+			diff = append(diff, withComment(diffFields(budgetLines(old), changed), fmt.Sprintf("budgets[%d]", i))...)
+		}
+	}
+	for i, entry := range after {
+		if !isSuccessor(successors, i) {
+			diff = append(diff, withComment(diffFields(nil, budgetLines(entry)), "new")...)
+		}
+	}
+	return diff
+}
+
+// pairBudgets maps the index of each old entry that stays to its index in the new list. Entries that share the most lines pair first.
+func pairBudgets(before, after []report.BudgetEntry) map[int]int {
+	const maxDifferentLines = 2 // one field with another value
+	successors := map[int]int{}
+	for differences := range maxDifferentLines + 1 {
+		for i, old := range before {
+			for j, entry := range after {
+				_, paired := successors[i]
+				if !paired && !isSuccessor(successors, j) && countDifferences(old, entry) == differences {
+					successors[i] = j
+				}
+			}
+		}
+	}
+	return successors
+}
+
+func isSuccessor(successors map[int]int, index int) bool {
+	for _, next := range successors {
+		if next == index {
+			return true
+		}
+	}
+	return false
+}
+
+func countDifferences(old, changed report.BudgetEntry) (count int) {
+	for _, line := range diffFields(budgetLines(old), budgetLines(changed)) {
+		if line.Sign != screen.Kept {
+			count++
+		}
+	}
+	return count
+}
+
+// budgetLines returns the YAML of an entry, without the key of the list.
+func budgetLines(entry report.BudgetEntry) []string {
+	return strings.Split(strings.TrimSuffix(report.BudgetsYAML([]report.BudgetEntry{entry}), "\n"), "\n")[1:]
+}
+
+// diffFields compares the lines of two entries, whose fields are in the same order.
+func diffFields(old, changed []string) (diff []screen.DiffLine) {
+	for len(old)+len(changed) > 0 {
+		switch {
+		case len(old) > 0 && !slices.Contains(changed, old[0]):
+			diff = append(diff, screen.DiffLine{Sign: screen.Removed, Text: old[0]})
+			old = old[1:]
+		case !slices.Contains(old, changed[0]):
+			diff = append(diff, screen.DiffLine{Sign: screen.Added, Text: changed[0]})
+			changed = changed[1:]
+		default:
+			diff = append(diff, screen.DiffLine{Sign: screen.Kept, Text: old[0]})
+			old = old[1:]
+			changed = changed[1:]
+		}
+	}
+	return diff
+}
+
+func withComment(lines []screen.DiffLine, comment string) []screen.DiffLine {
+	lines[0].Text += "  # " + comment
+	return lines
+}
+
+// WeekSentence says at which hours a change to budgets allows something else, as in "Underutilized: 0 → 10% daily 20:00-07:00 UTC."
+// It names the first few changes, and counts the rest.
+func WeekSentence(week []report.WeekChange) string {
+	const maxNamed = 3
+	var parts []string
+	for i, change := range week[:min(len(week), maxNamed)] {
+		if i > 0 && allowsTheSame(week[i-1], change) {
+			parts[len(parts)-1] += " and " + hoursOf(change)
+			continue
+		}
+		parts = append(parts, fmt.Sprintf("%s: %s → %s %s", strings.Join(change.Reasons, ", "), change.Old, change.New, hoursOf(change)))
+	}
+	if more := len(week) - maxNamed; more > 0 {
+		parts = append(parts, fmt.Sprintf("and %d more", more))
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	return strings.Join(parts, "; ") + "."
+}
+
+func allowsTheSame(left, right report.WeekChange) bool {
+	return left.Old == right.Old && left.New == right.New && slices.Equal(left.Reasons, right.Reasons)
+}
+
+func hoursOf(change report.WeekChange) string {
+	if change.When == "always" {
+		return "at all times"
+	}
+	return change.When + " " + change.Zone[strings.LastIndex(change.Zone, "/")+1:]
+}

@@ -1,0 +1,51 @@
+package screen
+
+import "fmt"
+
+// Table is a list in an answer. A layout never cuts a cell: it wraps the last column, and gives a long name a line of its own.
+type Table struct {
+	Columns []Column
+	Rows    [][]string
+	// Noun is what a row stands for, such as "cause". Omitted counts the rows that were left out.
+	Noun    string
+	Omitted int
+}
+
+// Column is a column of a [Table]. Head is in upper case.
+type Column struct {
+	Head string
+	// Right aligns numbers.
+	Right bool
+}
+
+// Columns returns left-aligned columns.
+func Columns(heads ...string) []Column {
+	columns := make([]Column, len(heads))
+	for i, head := range heads {
+		columns[i].Head = head
+	}
+	return columns
+}
+
+// Add appends a row.
+func (t *Table) Add(cells ...string) { t.Rows = append(t.Rows, cells) }
+
+// First returns a table of at most n lines, of which the last counts the other rows if there are more.
+func (t Table) First(n int) *Table {
+	if len(t.Rows) > n {
+		t.Omitted += len(t.Rows) - (n - 1)
+		t.Rows = t.Rows[:n-1]
+	}
+	return &t
+}
+
+// Rest counts the omitted rows, as in "and 2 more causes". It is empty if there are none.
+func (t Table) Rest() string {
+	switch t.Omitted {
+	case 0:
+		return ""
+	case 1:
+		return "and 1 more " + t.Noun
+	}
+	return fmt.Sprintf("and %d more %ss", t.Omitted, t.Noun)
+}
