@@ -96,7 +96,7 @@ func EditHealthyTemplate(pod *facts.Pod, w *facts.Workload, patch TemplatePatch,
 		r.Warn(report.CautionAvailability, w.Title()+" has no ready pod during a rollout, so make this change with its next planned one.")
 	default:
 		r = EditTemplate(pod, w, patch, r)
-		r.Warn(report.CautionRollout, rolloutWarning(w, nil))
+		r.Cautions = r.Cautions.And(rolloutWarning(w, nil))
 	}
 	return RedirectToManager(facts.ManagerOf(w.Meta, pod.Object), w.Object, r)
 }

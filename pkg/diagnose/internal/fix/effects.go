@@ -21,7 +21,7 @@ func (v verdict) withSideEffectWarnings(r check.Remedy) check.Remedy {
 	}
 	switch v.plan.delivery {
 	case byRollout:
-		r.Warn(report.CautionRollout, rolloutWarning(facts.WorkloadOf(pod), r.Cautions))
+		r.Cautions = r.Cautions.And(rolloutWarning(facts.WorkloadOf(pod), r.Cautions))
 		r.Warn(report.CautionOverwrite, v.serverSideApplyWarning())
 	case inPlace:
 		r.Warn(report.CautionRestart, v.resizeWarning())
@@ -35,25 +35,25 @@ func (v verdict) withSideEffectWarnings(r check.Remedy) check.Remedy {
 	return v.withHPAWarnings(r)
 }
 
-// rolloutWarning returns a warning about the pods that a template change restarts. It returns "" if no pod restarts, or if an existing
+// rolloutWarning returns a warning about the pods that a template change restarts. It returns none if no pod restarts, or if an existing
 // warning already covers the restart of a StatefulSet's only pod.
-func rolloutWarning(w *facts.Workload, existing report.Cautions) string {
+func rolloutWarning(w *facts.Workload, existing report.Cautions) report.Cautions {
 	paused := w.Deployment != nil && w.Deployment.Spec.Paused
 	unread := w.Meta == nil && slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet"}, w.Kind)
 	switch {
 	case !w.ReplacesAllPods() && !paused && !unread:
-		return ""
+		return nil
 	case w.StatefulSet != nil && ptr.Deref(w.StatefulSet.Spec.Replicas, 1) < 2:
 		if existing.Has(report.CautionRestart, report.CautionDataLoss) {
-			return ""
+			return nil
 		}
-		return fmt.Sprintf("This restarts the only pod of %s, which is down meanwhile.", w.Title())
+		return report.Warn(report.CautionRollout, fmt.Sprintf("This restarts the only pod of %s, which is down meanwhile.", w.Title()))
 	case w.RolloutCausesDowntime() && w.StatefulSet != nil && w.StatefulSet.Spec.UpdateStrategy.RollingUpdate != nil:
-		return fmt.Sprintf("This can restart all pods of %s at once (maxUnavailable).", w.Title())
+		return report.Warn(report.CautionRollout, fmt.Sprintf("This can restart all pods of %s at once (maxUnavailable).", w.Title()))
 	case w.RolloutCausesDowntime():
-		return fmt.Sprintf("This restarts all pods of %s at once (strategy Recreate).", w.Title())
+		return report.Warn(report.CautionRollout, fmt.Sprintf("This restarts all pods of %s at once (strategy Recreate).", w.Title()))
 	}
-	return fmt.Sprintf("This restarts the pods of the %s.", w.Kind)
+	return report.Cautions{{Kind: report.CautionRollout, Text: fmt.Sprintf("This restarts the pods of the %s.", w.Kind), Routine: "This restarts the pods."}}
 }
 
 // serverSideApplyWarning returns a warning that names the field managers whose next server-side apply can conflict with the fix's

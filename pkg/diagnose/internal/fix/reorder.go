@@ -44,7 +44,7 @@ func ReorderContainers(pod *facts.Pod, summary string, oldOrder, newOrder []stri
 		r.Summary = p.summary
 		r.Steps = p.steps
 		r.Cautions = r.Cautions.And(p.cautions)
-		r.Warn(report.CautionRollout, rolloutWarning(owner, r.Cautions))
+		r.Cautions = r.Cautions.And(rolloutWarning(owner, r.Cautions))
 	}
 	return r
 }

@@ -128,21 +128,16 @@ func (c *releaseChange) isManagedByHelm() bool { return c.object.Manager.Tool ==
 // pasteInstruction returns the sentence that tells the user where to put the values YAML. first is true for the release's first block of
 // YAML.
 func (r *routing) pasteInstruction(release *releaseChange, first bool) string {
-	own := "your own values file"
-	printed := " (-o values prints it)"
-	if len(r.releases()) > 1 {
-		own = own + " for release " + check.Truncate(cmp.Or(release.object.releaseID().String(), "RELEASE"), 120)
-		printed = ""
-	}
+	own := "your own values file for Helm release " + check.Truncate(cmp.Or(release.object.releaseID().String(), "RELEASE"), 120)
 	switch {
 	case !release.isManagedByHelm():
 		return "Merge this into " + release.valuesLocation() + ":"
+	case !first:
+		return "Also add this to " + own + ":"
 	case release.upgradeMayRevertEdits():
-		return "Add this to " + own + ":"
-	case first:
-		return "Add this to " + own + ", so that it lasts. To apply it now, also save it as " + release.file + printed + ":"
+		return "Add this to " + own + ". Applied alone, it resets the other values:"
 	}
-	return "Merge this into " + release.file + ":"
+	return "Add this to " + own + ", and upgrade it. Applied alone, it resets the other values:"
 }
 
 // findKeyInstruction returns text that explains why the key in the Helm values is unknown and how to find it, and a command if one helps.

@@ -99,8 +99,16 @@ func (r *routing) upgradeSteps(c *releaseChange) change.Steps {
 		command = command.Flags(c.flag)
 	}
 	r.remedy.Warn(report.CautionNote, "Helm rejects the upgrade while another one is pending. Wait for that one, or if it was interrupted, run helm rollback with its own revision.")
-	preview := change.ByHand("Preview the upgrade. Replace " + check.Join(placeholders) + ", and repeat any --post-renderer:").Showing(release.Preview(command))
-	return preview.Then(change.ByHand("If the preview shows only the changes that you want, upgrade the release in the same way:").Showing(command))
+	save := "To upgrade without your own pipeline, save these values as " + c.file
+	if len(r.releases()) == 1 {
+		save += " (-o values prints them)"
+	}
+	preview := change.ByHand(save + ". Preview the upgrade. Replace " + check.Join(placeholders) + ", and repeat any --post-renderer:").Showing(release.Preview(command))
+	steps := preview.Then(change.ByHand("If the preview shows only the changes that you want, upgrade the release in the same way:").Showing(command))
+	for i := range steps {
+		steps[i].Optional = true
+	}
+	return steps
 }
 
 // largeIntegerAssignments returns the --set assignments that keep Helm from rendering large integers as floats. It warns of those that the
