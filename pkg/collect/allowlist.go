@@ -90,6 +90,8 @@ func applyFilter(name string, value any, parent map[string]any, program *setting
 		return redactAnnotations(value)
 	case name == "hashed-annotations":
 		return replaceStrings(value, allowlist.HashedAnnotation)
+	case name == "opaque" && value != nil:
+		return allowlist.Opaque(value)
 	case name == "digest":
 		return replaceStrings(value, func(_, text string) string { return mask.Digest(text) })
 	}

@@ -69,11 +69,12 @@ var ec2 = kind{name: "EC2NodeClass", apiVersion: "karpenter.k8s.aws/v1", resourc
 		"context":                  {``, `""`, `"a"`},
 		"placementGroupSelector":   {``, `{"name":"a"}`, `{"id":"pg-1"}`},
 		"cpuOptions":               {``, `{}`, `{"nestedVirtualization":"enabled"}`},
+		"enclaveOptions":           {``, `{"enabled":false}`, `{"enabled":true}`},
 		"connectionTracking":       {``, `{"udpTimeout":30}`, `{"udpTimeout":60}`},
 		"networkInterfaces": {``, `[{"networkCardIndex":0,"deviceIndex":0,"interfaceType":"interface"},{"networkCardIndex":1,"deviceIndex":0,"interfaceType":"efa-only"}]`,
 			`[{"networkCardIndex":1,"deviceIndex":0,"interfaceType":"efa-only"},{"networkCardIndex":0,"deviceIndex":0,"interfaceType":"interface"}]`},
 		"metadataOptions": {``, `{}`, `{"httpTokens":"required"}`, `{"httpPutResponseHopLimit":1,"httpEndpoint":"enabled"}`, `{"httpPutResponseHopLimit":2}`, `{"httpProtocolIPv6":"enabled"}`},
-		"kubelet": {``, `{}`, `{"maxPods":0}`, `{"maxPods":58}`, `{"clusterDNS":[]}`, `{"clusterDNS":["a","b"]}`, `{"clusterDNS":["b","a"]}`, `{"cpuCFSQuota":false}`,
+		"kubelet": {``, `{}`, `{"maxPods":0}`, `{"maxPods":58}`, `{"maxPods":"vcpus * 8"}`, `{"clusterDNS":[]}`, `{"clusterDNS":["a","b"]}`, `{"clusterDNS":["b","a"]}`, `{"cpuCFSQuota":false}`,
 			`{"evictionSoftGracePeriod":{"memory.available":"1m"}}`, `{"evictionSoftGracePeriod":{"memory.available":"60s"}}`,
 			`{"kubeReserved":{"memory":"1Gi"}}`, `{"kubeReserved":{"memory":"1024Mi"}}`},
 		"blockDeviceMappings": {``, `[]`, `[{"deviceName":"a","ebs":{"volumeSize":"1Ti"}}]`, `[{"deviceName":"a","ebs":{"volumeSize":"1024Gi"}}]`,
@@ -233,6 +234,7 @@ func TestDriftAgreesWithTheHash(t *testing.T) {
 				described[name] = fmt.Sprintf("%s from %s to %s", field, before[field], after[field])
 				pool := old
 				if k.resource != "" {
+					old["metadata"].(object)["annotations"] = object{aws.AnnotationEC2NodeClassHashVersion: aws.EC2NodeClassHashVersion}
 					c[k.resource] = append(c[k.resource], old)
 					pool = nodePool.stored(nodePool.manifest(name, map[string]string{"template.spec.nodeClassRef": fmt.Sprintf(`{"kind":%q,"name":%q}`, k.name, name)}))
 				}

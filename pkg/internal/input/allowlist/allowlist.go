@@ -4,10 +4,12 @@ package allowlist
 
 import (
 	_ "embed"
+	"encoding/json"
 	"slices"
 	"strings"
 	"sync"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/intake"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
 )
 
@@ -29,6 +31,15 @@ func HashedAnnotation(key, value string) string {
 		return digest
 	}
 	return mask.Digest(mask.Text(value)) // a manifest is masked before it is compared
+}
+
+// Opaque is what a snapshot has of a field that this version does not know: a digest, which shows only whether the field changes.
+func Opaque(value any) string {
+	if text, isText := value.(string); isText {
+		return mask.Digest(mask.Text(text))
+	}
+	data, _ := json.Marshal(value)                // it was decoded from JSON
+	return mask.Digest(string(intake.Mask(data))) // a manifest is masked before it is compared
 }
 
 // IsStockReason reports whether Kubernetes writes the messages of a reason or condition type from a fixed template.

@@ -10,6 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/resource"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/allowlist"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
 )
 
@@ -20,6 +21,10 @@ type Class struct {
 
 	spec   map[string]any
 	status status
+
+	// Only an EC2NodeClass has these.
+	hashVersion hashVersion
+	kubeletText string
 }
 
 // status is what the selector terms resolve to now.
@@ -32,15 +37,26 @@ type resolved struct{ ID, Name string }
 // Decode reads one class.
 func (p *Provider) Decode(data []byte) (*Class, error) {
 	var object struct {
-		Metadata struct{ Name string }
-		Spec     map[string]any
-		Status   status
+		Metadata struct {
+			Name        string
+			Annotations map[string]any
+		}
+		Spec   map[string]any
+		Status status
 	}
 	if err := json.Unmarshal(data, &object); err != nil {
 		return nil, fmt.Errorf("%s: %w", p.Kind, err)
 	}
 	c := &Class{Provider: p, Name: object.Metadata.Name, spec: map[string]any{}, status: object.Status}
 	maps.Copy(c.spec, object.Spec)
+	version, _ := object.Metadata.Annotations[hashVersionAnnotation].(string)
+	c.hashVersion = parseHashVersion(version)
+	c.kubeletText = kubeletText(c.spec[kubelet])
+	for field, value := range c.spec {
+		if _, known := p.fields[field]; !known && value != nil {
+			c.spec[field] = allowlist.Opaque(value)
+		}
+	}
 	for _, fieldValue := range p.defaults {
 		visit(c.spec, strings.Split(fieldValue.path, "."), func(value any) any {
 			if value != nil {

@@ -34,25 +34,34 @@ type change struct {
 type Difference struct {
 	// Unknown are the fields that could not be compared.
 	Unknown []string
+	// Rejected is set if a value of the new class has the wrong type. Nothing is applied then, so no node drifts.
+	Rejected error
 
 	changes []change
 }
 
 // Compare takes the cluster's class first.
 func Compare(old, next *Class) (d Difference) {
+	typed := maps.Clone(next.spec)
+	if next.Provider == EC2 && !old.hashVersion.isBefore6() {
+		delete(typed, kubelet)
+	}
+	if err := next.Provider.checkTypes(typed, nil); err != nil {
+		return Difference{Rejected: err}
+	}
 	fields := maps.Clone(old.spec)
 	maps.Copy(fields, next.spec)
 	for _, field := range slices.Sorted(maps.Keys(fields)) {
-		rule, known := next.Provider.fields[field]
-		was := text(old.spec[field])
-		now := text(next.spec[field])
-		wasKept := old.Whole() || (field == amiTerms && aliasOf(old.terms(amiTerms)) != "")
-		switch {
-		case known && rule == nil:
+		if rule, known := next.Provider.fields[field]; known && rule == nil {
 			continue
-		case !wasKept, !known && was != now, was == now && strings.Contains(now, mask.Masked):
+		}
+		outcome := compareField(old, next, field)
+		wasKept := old.Whole() || (field == amiTerms && aliasOf(old.terms(amiTerms)) != "")
+		isMasked := outcome == same && strings.Contains(text(next.spec[field]), mask.Masked)
+		switch {
+		case !wasKept, isMasked, outcome == undecided:
 			d.Unknown = append(d.Unknown, field)
-		case was != now:
+		case outcome == different:
 			d.changes = append(d.changes, change{old, next, field})
 		}
 	}

@@ -13,13 +13,7 @@ import (
 
 func TestEveryComparedFieldIsCollected(t *testing.T) {
 	for _, p := range Providers {
-		var compared []string
-		for field, rule := range p.fields {
-			if rule != nil {
-				compared = append(compared, field)
-			}
-		}
-		slices.Sort(compared)
+		compared := append([]string{"*"}, slices.Sorted(maps.Keys(p.fields))...)
 		if kept := slices.Sorted(maps.Keys(allowlist.Section(p.Resource).Fields["spec"].Fields)); !slices.Equal(kept, compared) {
 			t.Errorf("%s: a bundle has %v, and %v are compared", p.Kind, kept, compared)
 		}
@@ -68,6 +62,9 @@ func TestSelectorTerms(t *testing.T) {
 		{amiTerms, pinned, "[{alias: al2023@v20261209}]", Node{}, Drifts},
 		{amiTerms, pinned, latest, running, MayDrift},
 		{amiTerms, latest, "[{alias: bottlerocket@latest}]", running, Drifts},
+		{amiTerms, "[{alias: bottlerocket@1.54.0}]", "[{alias: bottlerocket@1.62.0}]", running, Drifts},
+		{amiTerms, "[{alias: bottlerocket@1.54.0}]", "[{alias: bottlerocket@v1.54.0}]", running, Stays},
+		{amiTerms, "[{alias: bottlerocket@1.54.0}]", "[{alias: bottlerocket@latest}]", running, MayDrift},
 		{amiTerms, "[{id: ami-1}]", pinned, running, MayDrift},
 		{amiTerms, pinned, "[{id: ami-1}]", running, Stays},
 		{amiTerms, pinned, "[{id: ami-1}, {id: ami-2}]", running, Stays},
@@ -98,5 +95,49 @@ func TestAMaskedValueIsUnknown(t *testing.T) {
 	class := ec2Class(t, "context", "token=xxxxx")
 	if d := Compare(class, class); !slices.Equal(d.Unknown, []string{"context"}) {
 		t.Errorf("unknown: %v", d.Unknown)
+	}
+}
+
+// outcome summarizes a difference as "stays", "drifts", "unknown" or "rejected".
+func outcome(d Difference) string {
+	effect, _ := d.On(Node{})
+	switch {
+	case d.Rejected != nil:
+		return "rejected"
+	case len(d.Unknown) > 0:
+		return "unknown"
+	case effect == Drifts:
+		return "drifts"
+	}
+	return "stays"
+}
+
+func TestHashVersions(t *testing.T) {
+	for _, c := range []struct{ field, old, next, v5, v6, unannotated string }{
+		{kubelet, "{clusterDNS: [a, b]}", "{clusterDNS: [b, a]}", "stays", "drifts", "unknown"},
+		{kubelet, "{evictionSoftGracePeriod: {a: 1m0s}}", "{evictionSoftGracePeriod: {a: 1m}}", "stays", "drifts", "unknown"},
+		{kubelet, "null", "{}", "drifts", "stays", "unknown"},
+		{kubelet, "{maxPods: 58}", "{maxPods: 110}", "drifts", "drifts", "drifts"},
+		{kubelet, "{maxPods: 58}", "{maxPods: '58'}", "rejected", "drifts", "drifts"}, // a CEL expression in version 6
+		{enclaveOptions, "null", "{enabled: true}", "unknown", "drifts", "drifts"},
+		{"detailedMonitoring", "true", "'true'", "rejected", "rejected", "rejected"},
+		{"tags", "{a: '1'}", "{a: 1}", "rejected", "rejected", "rejected"},
+	} {
+		for version, want := range map[hashVersion]string{5: c.v5, 6: c.v6, 0: c.unannotated} {
+			old := ec2Class(t, c.field, c.old)
+			old.hashVersion = version
+			if got := outcome(Compare(old, ec2Class(t, c.field, c.next))); got != want {
+				t.Errorf("%s from %s to %s in version %d: %s, want %s", c.field, c.old, c.next, version, got, want)
+			}
+		}
+	}
+}
+
+func TestAFutureFieldIsComparedByItsDigest(t *testing.T) {
+	collected := ec2Class(t, "future", allowlist.Opaque(map[string]any{"size": 1, "zones": []any{"b", "a"}}))
+	for next, want := range map[string]string{"{zones: [b, a], size: 1}": "stays", "{zones: [b, a], size: 2}": "unknown", "null": "unknown"} {
+		if got := outcome(Compare(collected, ec2Class(t, "future", next))); got != want {
+			t.Errorf("%s: %s, want %s", next, got, want)
+		}
 	}
 }

@@ -13,6 +13,8 @@ type Provider struct {
 	defaults []fieldValue
 	// forms give the values that the provider hashes alike one spelling, by path. Lists are transparent, and * is any key.
 	forms map[string]func(any) any
+	// scalars are the types of fields. The first row that has a path counts.
+	scalars []scalars
 }
 
 type fieldValue struct {
@@ -29,7 +31,7 @@ func hashed(change, Node) Effect { return Drifts }
 // Providers are those whose classes are compared.
 var Providers = []*Provider{EC2, AKS}
 
-// EC2 is the class of AWS. Source: aws/karpenter-provider-aws v1.14.1, pkg/apis/v1/ec2nodeclass.go and pkg/cloudprovider/drift.go.
+// EC2 is the class of AWS. Source: aws/karpenter-provider-aws v1.15.3, pkg/apis/v1/ec2nodeclass.go and pkg/cloudprovider/drift.go.
 var EC2 = &Provider{
 	Kind: "EC2NodeClass", Group: "karpenter.k8s.aws", Version: "v1", Plural: "ec2nodeclasses", Resource: "ec2nodeclasses.karpenter.k8s.aws",
 	Required: "subnetSelectorTerms",
@@ -37,7 +39,8 @@ var EC2 = &Provider{
 		"userData": hashed, "tags": hashed, "role": hashed, "instanceProfile": hashed, "kubelet": hashed, "blockDeviceMappings": hashed,
 		"instanceStorePolicy": hashed, "metadataOptions": hashed, "detailedMonitoring": hashed, "associatePublicIPAddress": hashed,
 		"context": hashed, "placementGroupSelector": hashed, "networkInterfaces": hashed, "connectionTracking": hashed, "cpuOptions": hashed,
-		amiFamily: hashed, // the one in effect, which an alias implies
+		enclaveOptions: hashed,
+		amiFamily:      hashed, // the one in effect, which an alias implies
 
 		amiTerms:                           images,         // AMIDrift
 		"securityGroupSelectorTerms":       securityGroups, // SecurityGroupDrift
@@ -55,6 +58,7 @@ var EC2 = &Provider{
 		"role": absentIfZero, "blockDeviceMappings.rootVolume": absentIfZero,
 		"blockDeviceMappings.ebs.volumeSize": quantity, "kubelet.evictionSoftGracePeriod.*": duration,
 	},
+	scalars: ec2Scalars,
 }
 
 // AKS is the class of Azure. Source: Azure/karpenter-provider-azure v1.14.2, pkg/apis/v1beta1/aksnodeclass.go and
@@ -75,6 +79,7 @@ var AKS = &Provider{
 	forms: map[string]func(any) any{
 		"kubelet.cpuCFSQuotaPeriod": duration, "localDNS.*.cacheDuration": duration, "localDNS.*.serveStaleDuration": duration,
 	},
+	scalars: aksScalars,
 }
 
 // Of returns nil for a kind of another provider.

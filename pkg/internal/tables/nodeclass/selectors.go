@@ -90,15 +90,15 @@ func images(c change, n Node) Effect {
 		}
 		return MayDrift // a newer one of the images may suit the node too
 	}
-	family, release, _ := strings.Cut(aliasOf(c.next.terms(amiTerms)), "@")
-	oldFamily, runs, _ := strings.Cut(aliasOf(c.old.terms(amiTerms)), "@")
-	if !strings.HasPrefix(runs, "v") {
+	family, release := c.next.pinnedRelease()
+	oldFamily, runs := c.old.pinnedRelease()
+	if runs == "" {
 		runs = c.old.releaseOf(n.ImageID)
 	}
 	switch {
 	case family != "" && oldFamily != "" && family != oldFamily:
 		return Drifts
-	case !strings.HasPrefix(release, "v") || runs == "":
+	case release == "" || runs == "":
 		return MayDrift
 	case release != runs:
 		return Drifts
@@ -106,6 +106,19 @@ func images(c change, n Node) Effect {
 		return MayDrift // the alias may select another variant of that release
 	}
 	return Stays
+}
+
+// pinnedRelease returns the family of the alias, and its release as the names of images have it, such as v1.54.0. The release is ""
+// for latest. The provider accepts one of Bottlerocket without the v.
+func (c *Class) pinnedRelease() (family, release string) {
+	family, release, _ = strings.Cut(aliasOf(c.terms(amiTerms)), "@")
+	switch {
+	case family == "bottlerocket" && release != "latest" && release != "":
+		return family, "v" + strings.TrimLeft(release, "v")
+	case strings.HasPrefix(release, "v"):
+		return family, release
+	}
+	return family, ""
 }
 
 // releaseOf is "" if the status does not name the image.

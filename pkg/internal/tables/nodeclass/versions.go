@@ -1,0 +1,68 @@
+package nodeclass
+
+import (
+	"strconv"
+	"strings"
+)
+
+// AWS's provider 1.15 has version 6 of the hash. It adds enclaveOptions, and makes kubelet free-form JSON that is hashed as text.
+
+const (
+	hashVersionAnnotation = "karpenter.k8s.aws/ec2nodeclass-hash-version"
+	kubelet               = "kubelet"
+	enclaveOptions        = "enclaveOptions"
+)
+
+// hashVersion is that of a class in the cluster. It is 0 if the provider has not annotated the class.
+type hashVersion int
+
+func parseHashVersion(annotation string) hashVersion {
+	number, _ := strconv.Atoi(strings.TrimPrefix(annotation, "v"))
+	return hashVersion(max(number, 0))
+}
+
+func (v hashVersion) isBefore6() bool { return 0 < v && v < 6 }
+
+func (v hashVersion) isAtLeast6() bool { return v >= 6 }
+
+// kubeletText is what version 6 hashes. The order of a list and the spelling of a duration count, and an empty object is none.
+func kubeletText(value any) string {
+	if fields, _ := value.(map[string]any); len(fields) == 0 {
+		return "null"
+	}
+	return text(value)
+}
+
+// comparison is the outcome for one field.
+type comparison int
+
+const (
+	same comparison = iota
+	different
+	undecided
+)
+
+func compareTexts(was, now string) comparison {
+	if was == now {
+		return same
+	}
+	return different
+}
+
+// compareField compares a field as the version of the cluster's class hashes it.
+func compareField(old, next *Class, field string) comparison {
+	asValue := compareTexts(text(old.spec[field]), text(next.spec[field]))
+	_, known := next.Provider.fields[field]
+	tooNew := field == enclaveOptions && old.hashVersion.isBefore6()
+	if asValue == different && (!known || tooNew) {
+		return undecided
+	}
+	if next.Provider != EC2 || field != kubelet || old.hashVersion.isBefore6() {
+		return asValue
+	}
+	asText := compareTexts(old.kubeletText, next.kubeletText)
+	if old.hashVersion.isAtLeast6() || asText == asValue {
+		return asText
+	}
+	return undecided
+}
