@@ -26,6 +26,11 @@ func ReadWithBudgets(in io.Reader, names []string, recursive bool) ([]Object, er
 	return read(in, names, recursive, asNodePools)
 }
 
+// DecodeWithBudgets is [Decode] that also accepts what [ReadWithBudgets] does.
+func DecodeWithBudgets(data []byte, file string) ([]Object, error) {
+	return decode(data, file, asNodePools)
+}
+
 // asNodePools returns a list of NodePools for the blocks in a document, or the document itself if it has none or is an object.
 func asNodePools(document []byte) []byte {
 	var root any

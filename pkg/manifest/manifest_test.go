@@ -53,6 +53,10 @@ func TestParse(t *testing.T) {
 		{"nothing", "# only a comment\n---\n", "!f contains no object"},
 		{"no kind", "replicas: 2\n", "!f: it has no kind"},
 		{"a key twice", "kind: Pod\nkind: Service\n", "!f: not an object in YAML or JSON: "},
+		{"a label twice", pod + "  labels: {a: b, a: c}\n", "f: Pod a"},
+		{"a label twice in JSON", `{"kind":"Pod","metadata":{"name":"b","name":"a"}}`, "f: Pod a"},
+		{"a key beside a merge key", "kind: Pod\nx: &x {name: b}\nmetadata: {<<: *x, name: a}\n", "f: Pod a"},
+		{"a custom kind that ends in List", "{kind: AllowList, metadata: {name: a}}", "f: AllowList a"},
 		{"a template of Helm", "kind: Pod\nspec: {{ .Values.spec }}\n", "!f: not an object in YAML or JSON: "},
 		{"no text", "kind: Pod\x00", "!f: not text: it contains a NUL byte"},
 	} {

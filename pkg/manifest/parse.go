@@ -9,11 +9,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
-	kjson "sigs.k8s.io/json"
-	"sigs.k8s.io/yaml"
-
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
@@ -41,25 +38,40 @@ func (o Object) Wrap(err error) error {
 // Kinds summarizes the objects, such as "2 ConfigMaps and 1 Service of app.yaml".
 func Kinds(objects []Object) string {
 	count := map[string]int{}
+	named := map[string]bool{}
 	var files []string
 	for _, o := range objects {
 		count[o.Kind]++
-		if !slices.Contains(files, o.File) {
+		if !named[o.File] {
+			named[o.File] = true
 			files = append(files, o.File)
 		}
 	}
 	var kinds []string
 	for _, kind := range slices.Sorted(maps.Keys(count)) {
-		plural := ""
+		name := kind
 		if count[kind] > 1 {
-			plural = "s"
+			name = plural(kind)
 		}
-		kinds = append(kinds, fmt.Sprintf("%d %s%s", count[kind], kind, plural))
+		kinds = append(kinds, fmt.Sprintf("%d %s", count[kind], name))
 	}
 	if len(files) > maxNamedFiles {
 		files = append(files[:maxNamedFiles], fmt.Sprintf("%d more files", len(files)-maxNamedFiles))
 	}
 	return strings.Join(kinds, ", ") + " of " + strings.Join(files, ", ")
+}
+
+// plural returns the plural of a kind, as its resource spells it.
+func plural(kind string) string {
+	switch {
+	case kind == "Endpoints":
+		return kind
+	case strings.HasSuffix(kind, "s"):
+		return kind + "es"
+	case strings.HasSuffix(kind, "y") && !strings.HasSuffix(kind, "ay") && !strings.HasSuffix(kind, "ey"):
+		return strings.TrimSuffix(kind, "y") + "ies"
+	}
+	return kind + "s"
 }
 
 // maxNamedFiles is how many files are named.
@@ -99,9 +111,9 @@ func parseText(text []byte, file string, complete completion) ([]Object, error) 
 			o.Place = fmt.Sprintf("%s, document %d", place, i+1)
 		}
 		var err error
-		o.JSON, err = toJSON(document)
+		o.JSON, err = safeyaml.ObjectToJSON(document)
 		if err != nil {
-			return nil, o.Wrap(fmt.Errorf("not an object in YAML or JSON: %w%s", err, notYAML(document)))
+			return nil, o.Wrap(fmt.Errorf("not an object in YAML or JSON: %w%s", err, safeyaml.Hint(document)))
 		}
 		if complete != nil {
 			o.JSON = complete(o.JSON)
@@ -119,27 +131,6 @@ func parseText(text []byte, file string, complete completion) ([]Object, error) 
 		return nil, fmt.Errorf("%s %w", file, ErrEmpty)
 	}
 	return objects, nil
-}
-
-// toJSON rejects a duplicate key. JSON is not parsed as YAML, which does not support escaped surrogate pairs.
-func toJSON(document []byte) ([]byte, error) {
-	var object any
-	twice, err := kjson.UnmarshalStrict(document, &object)
-	if err != nil {
-		return yaml.YAMLToJSONStrict(document)
-	}
-	return document, errors.Join(twice...)
-}
-
-// notYAML names what editors put into a text and YAML does not accept.
-func notYAML(document []byte) string {
-	switch {
-	case !utf8.Valid(document):
-		return "; save it as UTF-8"
-	case bytes.Contains(document, []byte("\n\t")) || bytes.Contains(document, []byte(" \t")):
-		return "; it is indented with a tab: use spaces"
-	}
-	return ""
 }
 
 // ErrEmpty is the error for a file without an object.
@@ -186,7 +177,7 @@ func (o Object) items(nested bool) ([]Object, error) {
 		return nil, o.Wrap(errors.New("it has no kind"))
 	case len(o.Kind) > maxKind:
 		return nil, o.Wrap(errors.New("its kind is not a string"))
-	case !strings.HasSuffix(o.Kind, "List"):
+	case !strings.HasSuffix(o.Kind, "List"), head.Items == nil && o.Name != "": // a custom kind can end in List
 		return []Object{o}, nil
 	case nested:
 		return nil, o.Wrap(errors.New("a list inside a list"))
@@ -289,11 +280,17 @@ func jsonObjects(text []byte) [][]byte {
 
 var unfilledPattern = lazyregexp.New(`\{\{[^{}\n]*\}\}|\$\{[^{}\n]*\}`)
 
+// plainReference is a placeholder that only names a value. Any other one may hold a default, which can be a credential.
+var plainReference = lazyregexp.New(`^(?:\{\{-? *\.?[\w.]{1,50} *-?\}\}|\$\{[\w.]{1,50}\})$`)
+
 // unfilled is the first place that a template fills in.
 func unfilled(document []byte) string {
 	found := string(unfilledPattern().Find(document))
-	if len(found) > 60 {
-		found = found[:2] + "…" + found[len(found)-1:]
+	switch {
+	case found == "" || plainReference().MatchString(found):
+		return found
+	case found[0] == '$':
+		return "${…}"
 	}
-	return found
+	return "{{ … }}"
 }

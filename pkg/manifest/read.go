@@ -73,7 +73,7 @@ func decode(data []byte, file string, complete completion) ([]Object, error) {
 // admit takes an object across the boundary for all input. Only the kinds that commands read must have valid names: a ConfigMap
 // beside them may hold anything.
 func (o *Object) admit() (err error) {
-	o.JSON, err = intake.JSON(o.JSON)
+	o.JSON, err = intake.Manifest(o.JSON)
 	readByCommands := o.Kind == "NodePool" || o.Kind == "PodDisruptionBudget" || bytes.Contains(o.JSON, []byte(`"containers"`))
 	if err != nil && readByCommands {
 		return o.Wrap(err)

@@ -18,9 +18,23 @@ import (
 // JSON masks the credentials in an object or a list, and writes its quantities and times as the API server stores them. It fails for a name
 // that a printed command would take for a flag. It never changes data, and returns it if nothing needs a change. Invalid JSON is left
 // to the decoder.
-func JSON(data []byte) ([]byte, error) {
-	var invalid error
+func JSON(data []byte) ([]byte, error) { return admit(data, masking(data)) }
+
+// Manifest is [JSON] for an object from a file, which may have variables. A text with a variable whose digest replaces it stays
+// recognizable as unknown: it becomes ${DIGEST}.
+func Manifest(data []byte) ([]byte, error) {
 	masked := masking(data)
+	return admit(data, func(at field, value []byte) (string, bool) {
+		text, changed := masked(at, value)
+		if !changed || !bytes.Contains(value, []byte("${")) || text != mask.Digest(string(value)) {
+			return text, changed
+		}
+		return "${" + text + "}", true
+	})
+}
+
+func admit(data []byte, masked func(at field, value []byte) (string, bool)) ([]byte, error) {
+	var invalid error
 	out := rewriteStrings(data, func(at field, value []byte) (string, bool) {
 		if invalid == nil && at.hasFlagLikeName(value) {
 			invalid = fmt.Errorf(`%.40s %.80q is invalid: a name cannot begin with "-"`, strings.Trim(fmt.Sprintf("%+q", at.key), `"`), mask.Text(string(value)))
