@@ -55,25 +55,74 @@ func unrenderedInputs(files *fileset.Files) []fileset.Unread {
 	return inputs
 }
 
-// withRenderHint extends an error about a missing object with advice on rendering, if an input needs a tool such as Helm to render it.
+// withRenderHint extends an error about a missing object with the likely cause: an input is invalid, or needs a tool such as Helm.
 func withRenderHint(err error, files *fileset.Files) error {
 	unrendered := unrenderedInputs(files)
-	if err == nil || len(unrendered) == 0 {
+	switch {
+	case err == nil || len(unrendered) == 0:
 		return err
+	case files.Err() != nil:
+		return files.Err()
+	case len(files.Objects) == 0:
+		return fmt.Errorf("%s was not read: %s", unrendered[0].Name, unrendered[0].Advice)
 	}
-	u := unrendered[0]
-	if len(files.Objects) == 0 {
-		return fmt.Errorf("%s has no literal manifest: %s", u.Name, u.Advice)
-	}
-	return fmt.Errorf("%w; for %s, %s", err, u.Name, u.Advice)
+	return fmt.Errorf("%w; for %s, %s", err, unrendered[0].Name, unrendered[0].Advice)
 }
 
-// noteSkippedKinds prints a note that counts the objects of unsupported kinds.
-func noteSkippedKinds(w io.Writer, objects []manifest.Object, supported func(kind string) bool) {
-	others := slices.DeleteFunc(slices.Clone(objects), func(o manifest.Object) bool { return supported(o.Kind) })
-	if len(others) > 0 {
-		fmt.Fprintln(w, render.Escape("note: skipped "+manifest.Kinds(others)))
+// noteSkipped prints one note that counts the objects of unsupported kinds, and the files that are no manifests.
+func noteSkipped(w io.Writer, files *fileset.Files, supported func(kind string) bool) {
+	const maxKinds = 5
+	others := slices.DeleteFunc(files.Manifests(), func(o manifest.Object) bool { return supported(o.Kind) })
+	kinds := map[string]bool{}
+	for _, other := range others {
+		kinds[other.Kind] = true
 	}
+	var parts []string
+	if len(kinds) > maxKinds {
+		parts = append(parts, fmt.Sprintf("%d objects of %d other kinds", len(others), len(kinds)))
+	} else if len(others) > 0 {
+		parts = append(parts, manifest.Kinds(others))
+	}
+	var unreferenced, unrelated []string
+	for _, skipped := range files.Skipped {
+		if skipped.Unreferenced {
+			unreferenced = append(unreferenced, skipped.Path)
+		} else {
+			unrelated = append(unrelated, skipped.Path)
+		}
+	}
+	if len(unreferenced) > 0 {
+		parts = append(parts, firstAndCount(unreferenced)+" (in no kustomization)")
+	}
+	if len(unrelated) > 0 {
+		parts = append(parts, firstAndCount(unrelated)+" (no manifest)")
+	}
+	if len(parts) > 0 {
+		fmt.Fprintln(w, render.Escape("note: skipped "+strings.Join(parts, "; ")))
+	}
+}
+
+// noteUnrendered prints one note about the inputs that could have more of the wanted objects, such as "NodePools".
+func noteUnrendered(w io.Writer, inputs []fileset.Unread, wanted string) {
+	if len(inputs) == 0 {
+		return
+	}
+	names := make([]string, len(inputs))
+	for i, input := range inputs {
+		names[i] = input.Name
+	}
+	first := "it"
+	if len(inputs) > 1 {
+		first = "the first"
+	}
+	fmt.Fprintln(w, render.Escape(fmt.Sprintf("note: not read: %s; if %s has %s, %s", firstAndCount(names), first, wanted, inputs[0].Advice)))
+}
+
+func firstAndCount(names []string) string {
+	if len(names) == 1 {
+		return names[0]
+	}
+	return fmt.Sprintf("%s and %d more", names[0], len(names)-1)
 }
 
 // noteUnknownFields prints a note that lists up to five unknown fields of a manifest. location says where the manifest came from.

@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -17,17 +19,22 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// poolSet is a set of NodePools that can coexist in one cluster. Overlays that have a NodePool of the same name are in different
-// sets.
+// poolSet is a set of NodePools that can coexist in one cluster. Overlays and directories that have a NodePool of the same name are
+// in different sets.
 type poolSet struct {
 	pools   []karpenter.NodePool
 	sources map[string]diagnose.BudgetSource
+	// origins has the overlay or the directory of each NodePool.
+	origins map[string]string
 }
 
 // readNodePools reads the NodePools in the -f files, with API server defaults applied, and skips other kinds.
-// unread lists the NodePools that cannot be checked, because their budgets depend on Terraform expressions.
+// unread lists the NodePools that cannot be checked, because their budgets are unknown or their overlay lacks a part.
 func (o *BudgetsOptions) readNodePools() (sets []poolSet, unread []report.FailedRead, err error) {
 	files, err := o.manifests.read(o.In, true)
+	if err == nil {
+		err = files.ErrConcerning("NodePool", "budgets")
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -39,7 +46,7 @@ func (o *BudgetsOptions) readNodePools() (sets []poolSet, unread []report.Failed
 			return nil, nil, object.Wrap(fmt.Errorf("unknown kind %s: did you mean NodePool?", object.Kind))
 		case object.Kind != "NodePool":
 			continue
-		case object.DependsOnExpression("spec", "disruption", "budgets"):
+		case object.IsUnknown("spec", "disruption", "budgets"):
 			unread = append(unread, report.FailedRead{Request: "check " + object.Place, Reason: report.FailureInsufficient, Error: object.UnknownAdvice()})
 		default:
 			sets, err = o.addNodePool(sets, object)
@@ -54,16 +61,23 @@ func (o *BudgetsOptions) readNodePools() (sets []poolSet, unread []report.Failed
 	case len(sets) == 0:
 		return nil, nil, withRenderHint(fmt.Errorf("no NodePool found in %s", manifest.Kinds(files.Manifests())), files)
 	case o.output == formatText:
-		noteSkippedKinds(o.ErrOut, files.Manifests(), func(kind string) bool { return kind == "NodePool" })
+		noteSkipped(o.ErrOut, files, func(kind string) bool { return kind == "NodePool" })
 	}
-	for _, u := range unrenderedInputs(files) {
-		printMessage(o.ErrOut, "note: skipped "+u.Name+"; if it has NodePools, "+u.Advice)
+	var others []fileset.Unread
+	for _, input := range unrenderedInputs(files) {
+		isBuiltWithPool := func(object fileset.Object) bool { return object.Kind == "NodePool" && object.Overlay == input.Overlay }
+		if input.Overlay != "" && slices.ContainsFunc(files.Objects, isBuiltWithPool) {
+			unread = append(unread, report.FailedRead{Request: "check " + input.Name, Reason: report.FailureInsufficient, Error: input.Advice})
+		} else {
+			others = append(others, input)
+		}
 	}
+	noteUnrendered(o.ErrOut, others, "NodePools")
 	return sets, unread, nil
 }
 
 // addNodePool parses a NodePool and adds it to the first set that has no NodePool of that name, or to a new set.
-// A duplicate name within one kustomize overlay is an error.
+// A duplicate name within one overlay or directory is an error.
 func (o *BudgetsOptions) addNodePool(sets []poolSet, object fileset.Object) ([]poolSet, error) {
 	if err := object.FillUnknown([]byte(neutralNodePool)); err != nil {
 		return nil, err
@@ -80,21 +94,23 @@ func (o *BudgetsOptions) addNodePool(sets []poolSet, object fileset.Object) ([]p
 	}
 	// Unknown fields of a budget are reported as findings, so the note omits them.
 	noteUnknownFields(o.ErrOut, object.Place, slices.DeleteFunc(ignored, func(field string) bool { return strings.HasPrefix(field, "spec.disruption.budgets[") }))
+	origin := cmp.Or(object.Overlay, path.Dir(object.Source))
 	i := 0
 	for ; i < len(sets); i++ {
-		other, taken := sets[i].sources[pool.Name]
+		other, taken := sets[i].origins[pool.Name]
 		if !taken {
 			break
 		}
-		if other.Overlay == source.Overlay {
+		if other == origin {
 			return nil, fmt.Errorf("duplicate NodePool %s", pool.Name)
 		}
 	}
 	if i == len(sets) {
-		sets = append(sets, poolSet{sources: map[string]diagnose.BudgetSource{}})
+		sets = append(sets, poolSet{sources: map[string]diagnose.BudgetSource{}, origins: map[string]string{}})
 	}
 	sets[i].pools = append(sets[i].pools, pool)
 	sets[i].sources[pool.Name] = source
+	sets[i].origins[pool.Name] = origin
 	return sets, nil
 }
 
@@ -108,9 +124,9 @@ func parseBudgetsOnly(object manifest.Object, version string) (pool karpenter.No
 	if json.Unmarshal(object.JSON, &original) != nil || json.Unmarshal([]byte(neutralNodePool), &placeholder) != nil {
 		return pool, false
 	}
-	path := []string{"spec", "disruption", "budgets"}
-	budgets, _, _ := unstructured.NestedFieldNoCopy(original, path...)
-	if budgets == nil || unstructured.SetNestedField(placeholder, budgets, path...) != nil {
+	field := []string{"spec", "disruption", "budgets"}
+	budgets, _, _ := unstructured.NestedFieldNoCopy(original, field...)
+	if budgets == nil || unstructured.SetNestedField(placeholder, budgets, field...) != nil {
 		return pool, false
 	}
 	placeholder["metadata"] = map[string]any{"name": object.Name}

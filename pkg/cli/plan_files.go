@@ -38,6 +38,9 @@ type planInput struct {
 // readFiles reads the manifests of -f, and keeps the objects that affect nodes or resources.
 func (o *planOptions) readFiles() (*planInput, error) {
 	parsed, err := o.manifests.read(o.In, false)
+	if err == nil {
+		err = parsed.Err()
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -276,6 +276,9 @@ func (o *WhatIfOptions) templates() ([]diagnose.Template, error) {
 		return nil, nil
 	}
 	files, err := o.manifests.read(o.In, false)
+	if err == nil {
+		err = files.ErrConcerning("containers")
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -287,8 +290,11 @@ func (o *WhatIfOptions) templates() ([]diagnose.Template, error) {
 	objects := files.Manifests()
 	found, err := diagnose.Templates(objects)
 	err = withRenderHint(err, files)
+	if err == nil {
+		noteUnrendered(o.ErrOut, files.Unread, "pods")
+	}
 	if err == nil && o.output == formatText {
-		noteSkippedKinds(o.ErrOut, objects, diagnose.HoldsPod)
+		noteSkipped(o.ErrOut, files, diagnose.HoldsPod)
 		if len(found) > 1 {
 			fmt.Fprintf(o.ErrOut, "note: each of the %d objects is simulated separately, without the others\n", len(found))
 		}

@@ -1,5 +1,5 @@
-// Package fileset reads the objects of -f and -k for every command: plain manifests, kustomizations and Terraform. For any other
-// wrapping it names the command that renders it.
+// Package fileset reads the objects of -f and -k for every command: plain manifests, kustomizations and Terraform. An input that
+// could hold objects and that it cannot read becomes an [Unread] entry. docs/reference/files.md has the rules and the limits.
 package fileset
 
 import (
@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 )
@@ -27,11 +28,14 @@ type Options struct {
 	Head *Files
 }
 
-// Files are the objects that were read, and the places whose objects only another tool can render.
+// Files are the objects that were read, and the inputs that gave none.
 type Files struct {
 	Objects []Object
 	Unread  []Unread
 	Skipped []Skipped
+
+	// placesInCheckout are the arguments' directories, relative to their checkouts.
+	placesInCheckout []string
 }
 
 // Object is a manifest with information about where it came from. An unknown value stays in its JSON, as a string or key that
@@ -42,11 +46,12 @@ type Object struct {
 	Overlay string
 	// Source is the same for the same object in another checkout: its file, overlay or Terraform address, relative to the argument.
 	Source string
-	// Unknown are the paths of the fields that depend on a Terraform expression. JSON lacks them.
-	Unknown [][]string
 	// Unrendered is true for an object that stands for others, such as a HelmRelease. Advice then says how to render them.
 	Unrendered bool
 	Advice     string
+
+	// terraformLabel is the name of the resource that has the object. It is empty outside Terraform.
+	terraformLabel string
 }
 
 // Manifests returns the plain manifests of all objects, without their kustomize and Terraform details.
@@ -58,159 +63,193 @@ func (f *Files) Manifests() []manifest.Object {
 	return objects
 }
 
-const (
-	maxFile    = 4 << 20
-	maxObjects = 200_000
-)
-
-type reader struct {
+// session is what all the arguments of one [Read] share.
+type session struct {
 	Options
-	Files
+	watchdog *watchdog
+	// streams has the contents of standard input and of pipes, by name.
+	streams map[string][]byte
+	// covered has the real paths of the files and directories that were read.
+	covered map[string]bool
+	synced  []syncedPath
+}
+
+// reader reads one argument.
+type reader struct {
+	*session
+	*Files
+	location
+
+	// namedFile is the real path of an argument that is a Terraform file.
+	namedFile string
+	// used has the real paths of the files that a kustomization or a Terraform module reads.
+	used           map[string]bool
+	kustomizations map[string]*kustomization
+	modules        map[string]*module
+	unreadIDs      map[string]int
+}
+
+func newReader(s *session, files *Files, at location) *reader {
+	return &reader{session: s, Files: files, location: at, used: map[string]bool{},
+		kustomizations: map[string]*kustomization{}, modules: map[string]*module{}, unreadIDs: map[string]int{}}
 }
 
 // Read reads the objects in all the files, directories and glob patterns of o.Names. A directory with a kustomization is built.
 func Read(o Options) (*Files, error) {
-	r := &reader{Options: o}
-	for i, name := range o.Names {
-		if name == "-" && slices.Contains(o.Names[:i], "-") {
-			return nil, errors.New("standard input can be read only once")
-		}
-		if err := r.readPath(name); err != nil {
-			return nil, err
-		}
-	}
-	return &r.Files, nil
-}
-
-// readPath reads one -f argument: a directory, a glob pattern, a kustomization, a file, or "-" for standard input.
-func (r *reader) readPath(name string) error {
-	info, err := os.Stat(name)
-	if name != "-" && err == nil && info.IsDir() {
-		return r.readDir(name)
-	}
-	if matches, _ := filepath.Glob(name); errors.Is(err, fs.ErrNotExist) && len(matches) > 0 {
-		return r.readPaths(matches)
-	}
-	if isKustomization(name) && err == nil {
-		return r.buildKustomization(filepath.Dir(name))
-	}
-	return r.readManifestFile(name)
-}
-
-// readPaths reads the files that a glob pattern or a directory yielded. Files in or below a kustomization's directory are not read
-// directly; the top-level kustomizations are built instead.
-func (r *reader) readPaths(paths []string) error {
-	var dirs []string
-	for _, path := range paths {
-		if isKustomization(path) {
-			dirs = append(dirs, filepath.Dir(path))
-		}
-	}
-	for _, path := range paths {
-		if slices.ContainsFunc(dirs, func(dir string) bool { return isInDir(path, dir) }) {
-			continue
-		}
-		if err := r.readPath(path); err != nil && !errors.Is(err, manifest.ErrEmpty) {
-			return err
-		}
-	}
-	for _, dir := range topLevelOverlays(dirs) {
-		if err := r.buildKustomization(dir); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// isInDir reports whether path is dir or lies below it.
-func isInDir(path, dir string) bool {
-	relative, err := filepath.Rel(dir, path)
-	return err == nil && filepath.IsLocal(relative)
-}
-
-var extensions = []string{".json", ".yaml", ".yml", ".tf"}
-
-// readDir reads the manifests, Terraform files and kustomizations in a directory, and in its subdirectories if r.Recursive is set.
-// A Helm chart is an error that says how to render it.
-func (r *reader) readDir(dir string) error {
-	var paths []string
-	root := dir + string(filepath.Separator) // follows a link
-	err := filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case entry.IsDir():
-			if path != root && (!r.Recursive || entry.Name() == ".terraform") {
-				return fs.SkipDir
-			}
-		case entry.Name() == "Chart.yaml":
-			return fmt.Errorf("%s is a Helm chart: %s", filepath.Dir(path), renderAdvice("helm template "+filepath.Dir(path)))
-		case isKustomization(path) || slices.Contains(extensions, filepath.Ext(path)):
-			if info, err := os.Stat(path); err != nil || !info.IsDir() {
-				paths = append(paths, path)
-			}
-		}
-		return nil
-	})
-	if err == nil && len(paths) == 0 {
-		err = fmt.Errorf("%s has no kustomization and no file that ends in .yaml, .yml, .json or .tf", dir)
-		if !r.Recursive {
-			err = fmt.Errorf("%w; use --recursive to include subdirectories", err)
-		}
-	}
+	streams, err := readStreams(o)
 	if err != nil {
+		return nil, err
+	}
+	s := &session{Options: o, watchdog: &watchdog{bounds: defaultBounds}, streams: streams, covered: map[string]bool{}}
+	files := &Files{}
+	err = s.watchdog.run(func() error {
+		for _, name := range o.Names {
+			if err := s.readArgument(name, files); err != nil {
+				return err
+			}
+		}
+		return s.addSyncedPaths(files)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return files, nil
+}
+
+// readStreams reads standard input and the pipes among the names. It runs first, because waiting for them counts towards no limit.
+func readStreams(o Options) (map[string][]byte, error) {
+	streams := map[string][]byte{}
+	for i, name := range o.Names {
+		var err error
+		switch {
+		case name == "-" && slices.Contains(o.Names[:i], "-"):
+			return nil, errors.New("standard input can be read only once")
+		case name == "-":
+			streams[name], err = readLimited(o.In)
+		case isStream(name):
+			streams[name], err = openAndRead(name)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return streams, nil
+}
+
+func isStream(name string) bool {
+	info, err := os.Stat(name)
+	return err == nil && !info.IsDir() && !info.Mode().IsRegular()
+}
+
+// readArgument reads one -f argument into files.
+func (s *session) readArgument(name string, files *Files) error {
+	s.watchdog.begin(name)
+	if strings.HasPrefix(name, "http://") || strings.HasPrefix(name, "https://") {
+		return fmt.Errorf("%s is not downloaded; pipe it in: curl -fsSL URL | kubectl noderes … -f -", name)
+	}
+	readerAt := func(dir string) *reader {
+		at := locate(dir, s.Head)
+		files.placesInCheckout = append(files.placesInCheckout, at.placeInCheckout())
+		return newReader(s, files, at)
+	}
+	if data, isStream := s.streams[name]; isStream {
+		return readerAt(".").readNamedManifest(name, data)
+	}
+	info, err := os.Stat(name)
+	matches, _ := filepath.Glob(name)
+	isMissing := errors.Is(err, fs.ErrNotExist)
+	switch {
+	case isMissing && len(matches) > 0:
+		return readerAt(globRoot(name)).readMatches(matches)
+	case isMissing && s.Head != nil:
+		return nil
+	case err != nil:
+		return err
+	case info.IsDir():
+		return readerAt(name).readNamedDirectory()
+	}
+	return readerAt(filepath.Dir(name)).readNamedFile(name)
+}
+
+// globRoot returns the directory above the first wildcard of a pattern.
+func globRoot(pattern string) string {
+	if i := strings.IndexAny(pattern, "*?["); i >= 0 {
+		pattern = pattern[:i]
+	}
+	return filepath.Dir(pattern)
+}
+
+// readNamedFile reads a file that is an argument. Unlike one that is found in a directory, it must have an object.
+func (r *reader) readNamedFile(name string) error {
+	path := filepath.Join(r.dir, filepath.Base(name))
+	switch {
+	case isKustomization(name):
+		return r.failUnlessBase(func() error { return r.addOverlay(r.scanKustomization(r.dir)) }, r.shownDir)
+	case isTerraform(name):
+		r.namedFile = path
+		return r.failUnlessBase(func() error { return r.addRootModule(r.dir, []string{path}) }, name)
+	}
+	r.covered[path] = true
+	data, err := readFile(path)
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	return r.readNamedManifest(name, data)
+}
+
+// failUnlessBase calls read, and turns an invalid or empty result into an error. A base revision may be either.
+func (r *reader) failUnlessBase(read func() error, name string) error {
+	objectsBefore := len(r.Objects)
+	unreadBefore := len(r.Unread)
+	if err := read(); err != nil || r.Head != nil {
 		return err
 	}
-	return r.readPaths(paths)
+	added := Files{Objects: r.Objects[objectsBefore:], Unread: r.Unread[unreadBefore:]}
+	if len(added.Objects)+len(added.Unread) == 0 {
+		return fmt.Errorf("%s %w", name, manifest.ErrEmpty)
+	}
+	return added.Err()
 }
 
-// readManifestFile reads a YAML, JSON or Terraform file. If the file's name suggests a template, an error says how to render it.
-func (r *reader) readManifestFile(name string) error {
-	if filepath.Ext(name) == ".tf" {
-		return r.readTerraformFile(name)
+// readNamedManifest adds the objects of a YAML or JSON argument. If its name suggests a template, an error says how to render it.
+func (r *reader) readNamedManifest(name string, data []byte) error {
+	objects, err := r.decode(data, name)
+	switch {
+	case err == nil:
+		return r.add(objects, Object{Source: "."})
+	case r.Head != nil && errors.Is(err, manifest.ErrEmpty):
+		return nil
+	case r.Head != nil:
+		r.addUnread(Unread{Kind: Invalid, Name: name, ID: ".", Digest: digestOf(data), Err: err})
+		return nil
 	}
-	read := manifest.Read
-	if r.Budgets {
-		read = manifest.ReadWithBudgets
-	}
-	objects, err := read(r.In, []string{name}, false)
-	if command := renderCommandForFile(name); err != nil && command != "" && !errors.Is(err, fs.ErrNotExist) {
+	if command := renderCommandForFile(name); command != "" {
 		return fmt.Errorf("%w; %s", err, renderAdvice(command))
 	}
-	if err != nil {
-		return err
-	}
-	return r.add(objects, Object{})
+	return err
 }
 
-// add appends manifests to the result, each with the overlay and unknown fields of origin.
-// It also records the objects that another tool must render, such as a HelmRelease.
+func (r *reader) decode(data []byte, name string) ([]manifest.Object, error) {
+	if r.Budgets {
+		return manifest.DecodeWithBudgets(data, name)
+	}
+	return manifest.Decode(data, name)
+}
+
+// add appends manifests to the result, each with the other fields of origin.
 func (r *reader) add(objects []manifest.Object, origin Object) error {
 	for _, o := range objects {
-		command := renderCommandForObject(o)
-		origin.Unrendered = command != ""
-		if origin.Unrendered {
-			origin.Advice = renderAdvice(command)
+		object := origin
+		object.Object = o
+		if command := renderCommandForObject(o); command != "" {
+			object.Unrendered = true
+			object.Advice = renderAdvice(command)
+			r.noteSyncedPaths(o)
 		}
-		origin.Source = o.File
-		origin.Object = o
-		r.Objects = append(r.Objects, origin)
+		r.Objects = append(r.Objects, object)
 		if len(r.Objects) > maxObjects {
 			return fmt.Errorf("%s: more than %d objects", o.File, maxObjects)
 		}
 	}
 	return nil
-}
-
-// readFile reads a file, and fails if it is larger than maxFile.
-func readFile(name string) ([]byte, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	data, err := io.ReadAll(io.LimitReader(f, maxFile+1))
-	if err == nil && len(data) > maxFile {
-		err = fmt.Errorf("%s: larger than %d MiB", name, maxFile>>20)
-	}
-	return data, errors.Join(err, f.Close())
 }

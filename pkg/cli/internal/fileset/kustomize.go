@@ -1,20 +1,20 @@
 package fileset
 
 import (
-	"cmp"
+	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"sigs.k8s.io/kustomize/api/konfig"
-	"sigs.k8s.io/kustomize/api/krusty"
 	"sigs.k8s.io/kustomize/api/types"
-	"sigs.k8s.io/kustomize/kyaml/filesys"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 )
+
+// A build has two phases, because kustomize has no option to stay offline. The scan reads a kustomization and every file that it
+// names, and takes out the parts that need the network or a program. Kustomize then sees only what the scan has kept.
 
 func isKustomization(path string) bool {
 	return slices.Contains(konfig.RecognizedKustomizationFileNames(), filepath.Base(path))
@@ -22,119 +22,158 @@ func isKustomization(path string) bool {
 
 // Kustomization returns the kustomization file of a directory.
 func Kustomization(dir string) (string, error) {
-	for _, name := range konfig.RecognizedKustomizationFileNames() {
-		if path := filepath.Join(dir, name); filesys.MakeFsOnDisk().Exists(path) {
-			return path, nil
-		}
+	if paths := kustomizationFiles(dir); len(paths) > 0 {
+		return paths[0], nil
 	}
 	return "", fmt.Errorf("%s is not a directory with a kustomization.yaml", dir)
 }
 
-// topLevelOverlays returns the kustomization directories that are not a component, and that no other one in dirs uses as a base.
-// If there are none, as in a cycle, it returns all of dirs.
-func topLevelOverlays(dirs []string) []string {
-	used := map[string]bool{}
-	for _, dir := range dirs {
-		var k types.Kustomization
-		path, _ := Kustomization(dir)
-		if data, err := readFile(path); err != nil || k.Unmarshal(data) != nil {
-			continue // its build has the error
-		}
-		used[dir] = used[dir] || k.Kind == types.ComponentKind
-		k.FixKustomization()
-		for _, base := range slices.Concat(k.Resources, k.Components) {
-			used[filepath.Join(dir, base)] = true
+func kustomizationFiles(dir string) (paths []string) {
+	for _, name := range konfig.RecognizedKustomizationFileNames() {
+		if path := filepath.Join(dir, name); isRegular(path) {
+			paths = append(paths, path)
 		}
 	}
-	dirs = slices.Compact(slices.Sorted(slices.Values(dirs)))
-	if tops := slices.DeleteFunc(slices.Clone(dirs), func(dir string) bool { return used[dir] }); len(tops) > 0 {
-		return tops
-	}
-	return dirs // a cycle, which the build reports
+	return paths
 }
 
-// buildKustomization runs kustomize on dir and adds the resulting objects. It fails if the build needs the network, Helm or a plugin.
-func (r *reader) buildKustomization(dir string) error {
-	absolute, err := filepath.Abs(dir) // kustomize would clone a relative path that looks like a repository
-	if err != nil {
-		return err
-	}
-	files := &localFiles{FileSystem: filesys.MakeFsOnDisk()}
-	built, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(files, absolute)
-	if files.refused != "" {
-		return fmt.Errorf("%s needs %s, which is not loaded here: %s", dir, files.refused, renderAdvice("kubectl kustomize "+dir))
-	}
-	if err != nil {
-		return fmt.Errorf("kustomization %s: %w", dir, err)
-	}
-	text, err := built.AsYaml()
-	if err != nil {
-		return fmt.Errorf("kustomization %s: %w", dir, err)
-	}
-	objects, err := manifest.Decode(text, dir)
-	if err != nil {
-		return err
-	}
-	return r.add(objects, Object{Overlay: dir})
+// kustomization is the result of scanning one directory.
+type kustomization struct {
+	dir string
+	// spec has only local parts.
+	spec types.Kustomization
+	// bases are its resources and components that are directories, and configurations the directories of its plugins.
+	bases, configurations []*kustomization
+	// files has what it reads, by the path that kustomize asks for.
+	files map[string][]byte
+	// yamlTexts are its files and inline patches that kustomize parses. resourceTexts are those with objects.
+	yamlTexts     []namedText
+	resourceTexts [][]byte
+	missing       []missingPart
+	// definition describes every input by its name, also one that could not be read.
+	definition map[string]any
+	size       buildSize
+	// err is the first reason why it cannot be built.
+	err     error
+	scanned bool
 }
 
-// localFiles is a file system that refuses to read a kustomization that would use the network or run a program.
-// Kustomize has no option to disable the network.
-type localFiles struct {
-	filesys.FileSystem
-	refused string
+type namedText struct {
+	name string
+	text []byte
 }
 
-// ReadFile reads a file for kustomize. It fails for a kustomization that needs more than local files, and records why in l.refused.
-func (l *localFiles) ReadFile(path string) ([]byte, error) {
-	data, err := readFile(path)
-	var k types.Kustomization
-	// A link can give a kustomization any name, so every file that parses as one is checked.
-	if err != nil || k.Unmarshal(data) != nil {
-		return data, err
-	}
-	if needs := externalDependency(&k); needs != "" {
-		l.refused = cmp.Or(l.refused, needs)
-		return nil, fmt.Errorf("%s needs %s", path, needs)
-	}
-	return data, nil
-}
+func (k *kustomization) isComponent() bool { return k.spec.Kind == types.ComponentKind }
 
-// remote matches what kustomize downloads or clones. A generator's file can have a key before it.
-var remote = lazyregexp.New(`(?i)(?:^|=)(?:git::|https?:|[a-z][a-z0-9+.-]*://|[a-z][a-z0-9-]*@|github\.com[/:])`)
-
-// externalDependency describes what a kustomization needs besides local files: a Helm chart, a plugin or a remote file.
-// It returns "" if local files are enough.
-func externalDependency(k *types.Kustomization) string {
-	k.FixKustomization()
-	switch {
-	case len(k.HelmCharts) > 0:
-		return "a Helm chart (--enable-helm)"
-	case len(k.Generators)+len(k.Transformers)+len(k.Validators) > 0:
-		return "a plugin"
-	}
-	paths := slices.Concat(k.Resources, k.Components, k.Crds, k.Configurations, []string{k.OpenAPI["path"]})
-	//lint:ignore SA1019 kustomize still loads them
-	for _, patch := range slices.Concat(k.Patches, k.PatchesJson6902) { //nolint:staticcheck // as above
-		paths = append(paths, patch.Path)
-	}
-	//lint:ignore SA1019 kustomize still loads them
-	for _, patch := range k.PatchesStrategicMerge { //nolint:staticcheck // as above
-		if inline := strings.Contains(strings.TrimSpace(string(patch)), "\n") && !remote().MatchString(strings.Fields(string(patch))[0]); !inline {
-			paths = append(paths, string(patch))
+// graph returns the kustomization and all that it builds on, each once.
+func (k *kustomization) graph() []*kustomization {
+	all := []*kustomization{k}
+	seen := map[*kustomization]bool{k: true}
+	for i := 0; i < len(all); i++ {
+		for _, below := range slices.Concat(all[i].bases, all[i].configurations) {
+			if !seen[below] {
+				seen[below] = true
+				all = append(all, below)
+			}
 		}
 	}
-	for _, replacement := range k.Replacements {
-		paths = append(paths, replacement.Path)
+	return all
+}
+
+// scanOverlays scans the kustomizations in dirs, and returns those that no other one uses.
+func (r *reader) scanOverlays(dirs []string) (overlays, unusedComponents []*kustomization) {
+	isUsed := map[*kustomization]bool{}
+	var all []*kustomization
+	for _, dir := range slices.Compact(slices.Sorted(slices.Values(dirs))) {
+		all = append(all, r.scanKustomization(dir))
 	}
-	for _, configMapArgs := range k.ConfigMapGenerator {
-		paths = slices.Concat(paths, configMapArgs.FileSources, configMapArgs.EnvSources)
+	for _, scanned := range r.kustomizations {
+		for _, below := range slices.Concat(scanned.bases, scanned.configurations) {
+			isUsed[below] = true
+		}
 	}
-	for _, secretArgs := range k.SecretGenerator {
-		paths = slices.Concat(paths, secretArgs.FileSources, secretArgs.EnvSources)
+	for _, scanned := range all {
+		switch {
+		case isUsed[scanned]:
+			continue
+		case scanned.isComponent() && scanned.dir != r.dir:
+			unusedComponents = append(unusedComponents, scanned)
+		default:
+			overlays = append(overlays, scanned)
+		}
 	}
-	if slices.ContainsFunc(paths, remote().MatchString) {
-		return "a remote file or base"
+	return overlays, unusedComponents
+}
+
+// addOverlay builds a kustomization, and adds its objects and the parts that the build lacks.
+func (r *reader) addOverlay(overlay *kustomization) error {
+	shown := r.shown(overlay.dir)
+	r.watchdog.begin("kustomization " + shown)
+	build := r.newBuild(overlay)
+	objects, err := build.objects(shown)
+	if err != nil {
+		r.addUnbuiltOverlay(build, err)
+		return nil
 	}
-	return ""
+	r.addMissingParts(build)
+	return r.add(objects, Object{Overlay: shown, Source: r.relative(overlay.dir)})
+}
+
+func (b *build) objects(shown string) ([]manifest.Object, error) {
+	built, err := b.run()
+	if err != nil {
+		return nil, err
+	}
+	var objects []manifest.Object
+	for _, data := range built {
+		decoded, err := manifest.Decode(data, shown)
+		if err != nil && !errors.Is(err, manifest.ErrEmpty) {
+			return nil, err
+		}
+		for _, object := range decoded {
+			object.Place = shown + ", " + object.Kind + " " + object.Name
+			objects = append(objects, object)
+		}
+	}
+	return objects, nil
+}
+
+// addUnbuiltOverlay records a whole overlay as not read. If it lacks a part, kubectl may well be able to build it.
+func (r *reader) addUnbuiltOverlay(b *build, err error) {
+	shown := r.shown(b.top.dir)
+	overlay := Unread{Kind: Invalid, Name: "kustomization " + shown, ID: r.relative(b.top.dir), Overlay: shown, Digest: r.digestOfInputs(b.graph)}
+	missing := b.missingParts()
+	_, byKustomize := errors.AsType[buildError](err)
+	if byKustomize && len(missing) > 0 {
+		overlay.Kind = missing[0].kind
+		overlay.Advice = fmt.Sprintf("it cannot be built without its %s: %s", overlay.Kind, renderAdvice(b.command(shown)))
+		r.addUnread(overlay)
+		return
+	}
+	overlay.Err = fmt.Errorf("kustomization %s: %w", shown, err)
+	if byKustomize {
+		overlay.Err = fmt.Errorf("%w; `%s` shows the details, which can include values", overlay.Err, b.command(shown))
+	}
+	for _, k := range b.graph {
+		if len(k.files) == 0 { // it is not known what the kustomization has
+			overlay.texts = nil
+			break
+		}
+		overlay.texts = slices.AppendSeq(overlay.texts, maps.Values(k.files))
+	}
+	r.addUnread(overlay)
+}
+
+// addUnusedComponent records a component that no kustomization uses. A Kustomization of Flux may.
+func (r *reader) addUnusedComponent(component *kustomization) {
+	r.addUnread(Unread{Kind: Unreferenced, Name: "component " + r.shown(component.dir), ID: r.relative(component.dir), OnlyIfChanged: true,
+		Digest: r.digestOfInputs(component.graph()), Advice: "no kustomization uses it; if Flux does, " + renderAdvice(fluxCommand)})
+}
+
+func (r *reader) digestOfInputs(graph []*kustomization) string {
+	inputs := map[string]any{}
+	for _, k := range graph {
+		inputs[r.relative(k.dir)] = k.definition
+	}
+	return digestOf(toJSON(inputs))
 }

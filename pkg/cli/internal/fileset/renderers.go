@@ -15,32 +15,51 @@ func renderAdvice(command string) string {
 // terraformCommand prints the manifests of a saved plan, for the resources of both providers.
 const terraformCommand = `terraform show -json PLAN | jq -r '.resource_changes[].change.after | .manifest // .yaml_body // empty | "---", .'`
 
+const (
+	helmCommand = "helm template CHART -f VALUES"
+	fluxCommand = "flux build kustomization NAME --path DIRECTORY"
+)
+
+// templateRenderers are by the extension of a file that is no YAML before it is rendered.
+var templateRenderers = map[string]string{
+	".jsonnet": "jsonnet -y FILE", ".libsonnet": "jsonnet -y FILE", ".cue": "cue export --out yaml FILE", ".j2": "jinja2 FILE DATA",
+	".gotmpl": "helmfile template", ".tftpl": terraformCommand, ".tfvars": terraformCommand,
+}
+
+func isTemplateName(path string) bool {
+	return templateRenderers[filepath.Ext(path)] != "" || filepath.Base(path) == "terragrunt.hcl"
+}
+
 // renderCommandForFile returns the command that renders a template file into manifests, judging by its name, or "" if none is known.
 func renderCommandForFile(name string) string {
 	base := filepath.Base(name)
-	switch extension := filepath.Ext(base); {
+	switch {
 	case strings.HasPrefix(base, "helmfile"):
 		return "helmfile template"
-	case base == "Chart.yaml", strings.HasPrefix(base, "values"):
-		return "helm template CHART -f VALUES"
-	case extension == ".jsonnet", extension == ".libsonnet":
-		return "jsonnet -y FILE"
-	case extension == ".cue":
-		return "cue export --out yaml FILE"
-	case extension == ".j2":
-		return "jinja2 FILE DATA"
-	case extension == ".tftpl", extension == ".hcl", extension == ".tfvars":
+	case filepath.Ext(base) == ".hcl":
 		return terraformCommand
+	case isTemplateName(base):
+		return templateRenderers[filepath.Ext(base)]
+	case base == "Chart.yaml", strings.Contains(base, "values"):
+		return helmCommand
 	}
 	return ""
+}
+
+// renderFileAdvice is the advice for a template or a values file, whose tool may be unknown.
+func renderFileAdvice(path string) string {
+	if command := renderCommandForFile(path); command != "" {
+		return renderAdvice(command)
+	}
+	return "render it with the tool that reads it, and pass the output to -f -"
 }
 
 // objectRenderers are by group and kind.
 var objectRenderers = map[[2]string]string{
 	{"kustomize.config.k8s.io", "Kustomization"}:     "kubectl kustomize DIRECTORY",
-	{"kustomize.toolkit.fluxcd.io", "Kustomization"}: "flux build kustomization NAME --path DIRECTORY",
-	{"helm.toolkit.fluxcd.io", "HelmRelease"}:        "helm template CHART -f VALUES",
-	{"helm.cattle.io", "HelmChart"}:                  "helm template CHART -f VALUES",
+	{"kustomize.toolkit.fluxcd.io", "Kustomization"}: fluxCommand,
+	{"helm.toolkit.fluxcd.io", "HelmRelease"}:        helmCommand,
+	{"helm.cattle.io", "HelmChart"}:                  helmCommand,
 	{"argoproj.io", "Application"}:                   "argocd app manifests NAME --revision COMMIT",
 	{"argoproj.io", "ApplicationSet"}:                "argocd app manifests NAME --revision COMMIT",
 	{"kubernetes.crossplane.io", "Object"}:           "yq .spec.forProvider.manifest FILE",

@@ -1,276 +1,261 @@
 package fileset
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
-	"maps"
+	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/hcl/v2"
-	"github.com/hashicorp/hcl/v2/hclsyntax"
-	"github.com/zclconf/go-cty/cty"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"sigs.k8s.io/yaml"
-
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 )
 
 // manifestArguments hold the manifest of a resource type.
 var manifestArguments = map[string]string{"kubernetes_manifest": "manifest", "kubectl_manifest": "yaml_body"}
 
-// otherResources create workloads or their limits without a manifest. Each is a prefix of resource types.
-var otherResources = map[string]string{
-	"helm_release": "helm template CHART -f VALUES", "kubernetes_deployment": asManifest, "kubernetes_stateful_set": asManifest,
-	"kubernetes_daemon": asManifest, "kubernetes_pod": asManifest, "kubernetes_job": asManifest, "kubernetes_cron_job": asManifest,
-	"kubernetes_horizontal_pod_autoscaler": asManifest, "kubernetes_limit_range": asManifest, "kubernetes_resource_quota": asManifest,
+// workloadResources create workloads or their limits without a manifest. Each is a prefix of resource types.
+var workloadResources = []string{
+	"helm_release", "kubernetes_deployment", "kubernetes_stateful_set", "kubernetes_daemon", "kubernetes_pod", "kubernetes_job",
+	"kubernetes_cron_job", "kubernetes_replication_controller", "kubernetes_horizontal_pod_autoscaler", "kubernetes_limit_range",
+	"kubernetes_resource_quota", "kubernetes_priority_class", "kubernetes_node_taint", "kubernetes_env", "kustomization_resource",
+	"k8s_manifest", "argocd_application",
 }
 
-const asManifest = "kubectl get -o yaml, in a cluster where it is applied"
+// concernsCluster reports whether a resource or a module call can create the objects that commands read.
+func concernsCluster(call *block) bool {
+	hasType := func(prefix string) bool { return strings.HasPrefix(call.labels[0], prefix) }
+	return call.kind == "module" || manifestArguments[call.labels[0]] != "" || slices.ContainsFunc(workloadResources, hasType)
+}
 
-// unknownMark stands for the value of an expression, also within the text of a heredoc.
-const unknownMark = "noderes-unknown-expression"
-
-// readTerraformFile adds the literal manifests of a file's kubernetes_manifest and kubectl_manifest resources, and records other
-// workload resources as unrendered. It evaluates no variable and calls no function.
-func (r *reader) readTerraformFile(name string) error {
-	body, err := parseHCL(name)
-	if err != nil {
-		return err
+// addTerraform reads the Terraform files of a directory tree. A module that another one calls is read through that call.
+func (r *reader) addTerraform(files []string) error {
+	byDir := map[string][]string{}
+	for _, file := range files {
+		byDir[filepath.Dir(file)] = append(byDir[filepath.Dir(file)], file)
 	}
-	before := len(r.Objects) + len(r.Unread)
-	for _, block := range body.Blocks {
-		if block.Type != "resource" || len(block.Labels) != 2 {
+	called := map[string]bool{}
+	for _, dir := range sortedKeys(byDir) {
+		if called[dir] {
 			continue
 		}
-		if count := block.Body.Attributes["count"]; count != nil && literalValue(count.Expr) == 0.0 {
+		r.watchdog.begin(r.shown(dir))
+		r.calledModules(r.loadModule(dir), called)
+		delete(called, dir) // in a cycle, the first one is the root
+	}
+	for _, dir := range sortedKeys(byDir) {
+		if called[dir] {
 			continue
 		}
-		place := block.Labels[0] + "." + block.Labels[1] + " in " + name
-		if argument := block.Body.Attributes[manifestArguments[block.Labels[0]]]; argument != nil {
-			if err := r.addTerraformResource(manifestValue(argument.Expr), name, place, block.Labels[1]); err != nil {
-				return err
-			}
+		if err := r.addRootModule(dir, byDir[dir]); err != nil {
+			return err
 		}
-		for prefix, command := range otherResources {
-			if strings.HasPrefix(block.Labels[0], prefix) {
-				r.Unread = append(r.Unread, Unread{Kind: TerraformResource, Name: place, ID: place, Advice: renderAdvice(command)})
-			}
-		}
-	}
-	if len(r.Objects)+len(r.Unread) == before {
-		return fmt.Errorf("%s %w: it has no kubernetes_manifest or kubectl_manifest resource", name, manifest.ErrEmpty)
 	}
 	return nil
 }
 
-func parseHCL(name string) (*hclsyntax.Body, error) {
-	data, err := readFile(name)
-	if err != nil {
-		return nil, err
-	}
-	if tokens, _ := hclsyntax.LexConfig(data, name, hcl.InitialPos); isNestedTooDeeply(tokens) {
-		return nil, fmt.Errorf("%s: its expressions are nested too deeply", name)
-	}
-	file, diagnostics := hclsyntax.ParseConfig(data, name, hcl.InitialPos)
-	if diagnostics.HasErrors() {
-		return nil, diagnostics
-	}
-	return file.Body.(*hclsyntax.Body), nil
-}
-
-// isNestedTooDeeply reports whether the tokens have enough nesting or operators to endanger the HCL parser, which recurses for each
-// bracket, prefix operator and condition.
-func isNestedTooDeeply(tokens hclsyntax.Tokens) bool {
-	const (
-		maxDepth     = 100
-		maxOperators = 5000
-	)
-	depth := 0
-	operators := 0
-	for _, token := range tokens {
-		switch token.Type {
-		case hclsyntax.TokenOBrace, hclsyntax.TokenOBrack, hclsyntax.TokenOParen, hclsyntax.TokenTemplateInterp:
-			depth++
-		case hclsyntax.TokenTemplateControl:
-			depth = depth + 1
-			operators = operators + 1
-		case hclsyntax.TokenCBrace, hclsyntax.TokenCBrack, hclsyntax.TokenCParen, hclsyntax.TokenTemplateSeqEnd:
-			depth = max(depth-1, 0)
-		case hclsyntax.TokenBang, hclsyntax.TokenMinus, hclsyntax.TokenQuestion, hclsyntax.TokenStar:
-			operators++
-		}
-		if depth > maxDepth || operators > maxOperators {
-			return true
-		}
-	}
-	return false
-}
-
-// addTerraformResource adds the manifest of a Terraform resource, given as a map or as YAML text. If its kind cannot be determined, it
-// is recorded as unrendered. If its name depends on an expression, the resource's label is used as the name.
-func (r *reader) addTerraformResource(value any, file, place, label string) error {
-	if text, isText := value.(string); isText {
-		value = nil // stays so for several documents, or if an expression stands for several lines
-		if strings.Contains(strings.TrimSpace(text), "\n---") {
-			text = ""
-		}
-		if err := yaml.UnmarshalStrict([]byte(text), &value); err != nil && !strings.Contains(text, unknownMark) {
-			return fmt.Errorf("%s: %w", place, err)
-		}
-	}
-	object, _ := value.(map[string]any)
-	unknown := removeUnknownFields(object, nil)
-	if object["kind"] == nil || slices.ContainsFunc(unknown, func(path []string) bool { return len(path) == 0 }) {
-		r.Unread = append(r.Unread, Unread{Kind: TerraformResource, Name: place, ID: place, Advice: renderAdvice(terraformCommand)})
-		return nil
-	}
-	origin := Object{Unknown: unknown}
-	if origin.DependsOnExpression("metadata", "name") {
-		metadata, _ := object["metadata"].(map[string]any)
-		object["metadata"] = map[string]any{"name": strings.ReplaceAll(strings.ToLower(label), "_", "-"), "namespace": metadata["namespace"]}
-	}
-	data, err := json.Marshal(object)
-	if err != nil {
-		return fmt.Errorf("%s: %w", place, err)
-	}
-	objects, err := manifest.Decode(data, file)
-	for i := range objects {
-		objects[i].Place = place
-	}
-	return errors.Join(err, r.add(objects, origin))
-}
-
-// literalValue converts an HCL expression to a Go value. Each part that is not a literal becomes unknownMark.
-func literalValue(e hclsyntax.Expression) any {
-	switch e := e.(type) {
-	case *hclsyntax.LiteralValueExpr:
-		return primitiveValue(e.Val)
-	case *hclsyntax.ParenthesesExpr:
-		return literalValue(e.Expression)
-	case *hclsyntax.TemplateExpr:
-		var text strings.Builder
-		for _, part := range e.Parts {
-			if s, isText := literalValue(part).(string); isText {
-				text.WriteString(s)
-			} else {
-				text.WriteString(unknownMark)
-			}
-		}
-		return text.String()
-	case *hclsyntax.TupleConsExpr:
-		items := make([]any, len(e.Exprs))
-		for i, item := range e.Exprs {
-			items[i] = literalValue(item)
-		}
-		return items
-	case *hclsyntax.ObjectConsExpr:
-		fields := map[string]any{}
-		for _, item := range e.Items {
-			fields[objectKey(item.KeyExpr)] = literalValue(item.ValueExpr)
-		}
-		return fields
-	}
-	return unknownMark
-}
-
-// manifestValue returns the literal value of a manifest expression. It unwraps calls such as yamlencode and jsondecode, because the
-// caller accepts both an object and its text.
-func manifestValue(e hclsyntax.Expression) any {
-	if call, ok := e.(*hclsyntax.FunctionCallExpr); ok && len(call.Args) == 1 && slices.Contains([]string{"yamlencode", "yamldecode", "jsonencode", "jsondecode"}, call.Name) {
-		return manifestValue(call.Args[0])
-	}
-	return literalValue(e)
-}
-
-// objectKey returns the key of an item in an HCL object, which is a bare word or an expression.
-func objectKey(e hclsyntax.Expression) string {
-	if key, ok := e.(*hclsyntax.ObjectConsKeyExpr); ok {
-		if word := hcl.ExprAsKeyword(key.Wrapped); word != "" && !key.ForceNonLiteral {
-			return word
-		}
-		e = key.Wrapped
-	}
-	return fmt.Sprint(literalValue(e))
-}
-
-// primitiveValue converts an HCL literal to nil, a string, a bool or a float64.
-func primitiveValue(v cty.Value) any {
-	switch {
-	case v.IsNull():
-		return nil
-	case v.Type() == cty.String:
-		return v.AsString()
-	case v.Type() == cty.Bool:
-		return v.True()
-	}
-	number, _ := v.AsBigFloat().Float64()
-	return number
-}
-
-// removeUnknownFields deletes the fields whose values depend on a Terraform expression, and returns their paths.
-// A list with any such value is deleted as a whole. path is the path of object itself.
-func removeUnknownFields(object map[string]any, path []string) (unknown [][]string) {
-	keys := slices.Sorted(maps.Keys(object))
-	if slices.ContainsFunc(keys, func(key string) bool { return strings.Contains(key, unknownMark) }) {
-		clear(object)
-		return [][]string{path}
-	}
-	for _, key := range keys {
-		fieldPath := append(slices.Clip(path), key)
-		if below, isObject := object[key].(map[string]any); isObject {
-			unknown = append(unknown, removeUnknownFields(below, fieldPath)...)
-		} else if strings.Contains(fmt.Sprint(object[key]), unknownMark) {
-			delete(object, key)
-			unknown = append(unknown, fieldPath)
-		}
-	}
-	return unknown
-}
-
-// DependsOnExpression reports whether a Terraform expression sets the field at path, one of its children or one of its parents.
-func (o *Object) DependsOnExpression(path ...string) bool {
-	return slices.ContainsFunc(o.Unknown, func(unknown []string) bool {
-		n := min(len(unknown), len(path))
-		return slices.Equal(unknown[:n], path[:n])
-	})
-}
-
-// UnknownAdvice returns a message that lists the fields set by Terraform expressions, and says how to render them.
-func (o *Object) UnknownAdvice() string {
-	const maxNamed = 3
-	var names []string
-	for _, path := range o.Unknown[:min(len(o.Unknown), maxNamed)] {
-		names = append(names, strings.Join(path, "."))
-	}
-	if more := len(o.Unknown) - maxNamed; more > 0 {
-		names = append(names, fmt.Sprintf("%d more fields", more))
-	}
-	return "Terraform expressions set " + strings.Join(names, ", ") + ": " + renderAdvice(terraformCommand)
-}
-
-// FillUnknown copies the spec fields that depend on Terraform expressions from stored, the JSON of another version of the object.
-func (o *Object) FillUnknown(stored []byte) error {
-	if len(o.Unknown) == 0 {
-		return nil
-	}
-	var object, from map[string]any
-	if err := errors.Join(json.Unmarshal(o.JSON, &object), json.Unmarshal(stored, &from)); err != nil {
+// addRootModule adds the resources and modules in the given files of a directory. Its other files only define values.
+func (r *reader) addRootModule(dir string, files []string) error {
+	r.watchdog.begin(r.shown(dir))
+	root := &instance{evaluation: &evaluation{reader: r, root: r.loadModule(dir)}, known: map[string]any{}}
+	root.module = root.root
+	r.loadVariableFiles(root.module)
+	if err := root.addCalls(func(file string) bool { return slices.Contains(files, file) }); err != nil {
 		return err
 	}
-	for _, path := range o.Unknown {
-		if path[0] != "spec" {
-			continue // the name stays
+	if root.isExhausted() {
+		return fmt.Errorf("%s: its Terraform expressions expand to more than the limit of %d values", r.shown(dir), maxTerraformSteps)
+	}
+	return nil
+}
+
+// addCalls adds the resources and modules of the wanted files.
+func (i *instance) addCalls(isWanted func(file string) bool) error {
+	for _, file := range keep(sortedKeys(i.module.invalid), isWanted) {
+		i.addInvalid(i.reader.shown(file), filepath.Base(file), fileDigest(file), i.module.invalid[file])
+	}
+	for _, call := range i.module.calls {
+		i.steps++
+		if !isWanted(call.file) || !concernsCluster(call) {
+			continue
 		}
-		value, found, _ := unstructured.NestedFieldNoCopy(from, path...)
-		if !found {
-			unstructured.RemoveNestedField(object, path...)
-		} else if err := unstructured.SetNestedField(object, value, path...); err != nil {
-			return err
+		for _, use := range i.usesOf(call) {
+			if err := use.add(); err != nil || i.isExhausted() {
+				return err
+			}
 		}
 	}
-	var err error
-	o.JSON, err = json.Marshal(object)
-	return err
+	return nil
+}
+
+// id is the same for the same part of a configuration in another checkout, whichever file has it.
+func (i *instance) id(name string) string {
+	return path.Join(i.reader.relative(i.root.dir), i.address+name)
+}
+
+func (i *instance) addInvalid(shown, name, digest string, err error) {
+	i.reader.addUnread(Unread{Kind: Invalid, Name: shown, ID: i.id(name), Digest: digest, Err: fmt.Errorf("%s: %w", shown, err)})
+}
+
+// use is one instance of a resource or of a module call.
+type use struct {
+	scope
+	call *block
+	// name is its address within the module.
+	name string
+}
+
+// usesOf expands count and for_each. If they are unknown, there is one use, and an entry that shows when they change.
+func (i *instance) usesOf(call *block) (uses []use) {
+	const maxUses = 1000
+	single := use{scope: scope{instance: i}, call: call, name: strings.Join(call.labels, ".")}
+	if call.kind == "module" {
+		single.name = "module." + single.name
+	}
+	count, hasCount := single.attribute(call.attributes, "count")
+	items, hasItems := single.attribute(call.attributes, "for_each")
+	number, isNumber := count.(float64)
+	byKey, isCollection := itemsByKey(items)
+	switch {
+	case isNumber && number <= maxUses:
+		for index := range int(number) {
+			uses = append(uses, use{scope: single.with("count", map[string]any{"index": float64(index)}), call: call, name: fmt.Sprintf("%s[%d]", single.name, index)})
+		}
+		return uses
+	case isCollection && len(byKey) <= maxUses:
+		for _, key := range sortedKeys(byKey) {
+			uses = append(uses, use{scope: single.with("each", map[string]any{"key": key, "value": byKey[key]}), call: call, name: fmt.Sprintf("%s[%q]", single.name, key)})
+		}
+		return uses
+	case hasCount || hasItems:
+		single.scope = single.with("count", mark("count", count)).with("each", mark("each", items))
+		single.addUnknownCount(count, items)
+	}
+	return []use{single}
+}
+
+// itemsByKey returns the items of a map or a set whose keys are all known.
+func itemsByKey(value any) (items map[string]any, isKnown bool) {
+	items, isKnown = value.(map[string]any)
+	if set, isSet := value.([]any); isSet {
+		items = map[string]any{}
+		isKnown = true
+		for _, item := range set {
+			items[keyText(item)] = item
+		}
+	}
+	return items, isKnown && !slices.ContainsFunc(sortedKeys(items), func(key string) bool { return isUnknown(key) })
+}
+
+// addUnknownCount is needed only where objects are read, because the content of any other entry has both arguments.
+func (u use) addUnknownCount(count, items any) {
+	isLocalModule := u.call.kind == "module" && u.module.localSource(u.call) != ""
+	if isLocalModule || manifestArguments[u.call.labels[0]] != "" {
+		u.reader.addUnread(Unread{Kind: TerraformResource, Name: "count or for_each of " + u.place(), ID: u.id(u.name + " count"),
+			Digest: digestOf(toJSON([]any{count, items})), OnlyIfChanged: true, Advice: renderAdvice(terraformCommand)})
+	}
+}
+
+func (u use) place() string { return u.address + u.name + " in " + u.reader.shown(u.call.file) }
+
+func (u use) add() error {
+	if u.call.kind == "module" {
+		return u.addModule()
+	}
+	if argument := manifestArguments[u.call.labels[0]]; argument != "" {
+		return u.addManifest(argument)
+	}
+	content := u.blockContent(u.call)
+	command := "kubectl get -o yaml, in a cluster where it is applied"
+	if u.call.labels[0] == "helm_release" {
+		u.describeRelease(content)
+		command = helmCommand
+	}
+	u.addUnread(TerraformResource, content, command)
+	return nil
+}
+
+func (u use) addUnread(kind UnreadKind, content map[string]any, command string) {
+	u.reader.addUnread(Unread{Kind: kind, Name: u.place(), ID: u.id(u.name), Content: withVariables(toJSON(content)), Advice: renderAdvice(command)})
+}
+
+func (u use) addModule() error {
+	child := u.child(u.call, u.address+u.name)
+	if child != nil && len(configurationFiles(child.module.dir)) > 0 {
+		return child.addCalls(func(string) bool { return true })
+	}
+	u.addUnread(TerraformModule, u.blockContent(u.call), terraformCommand)
+	return nil
+}
+
+// describeRelease gives the content of a helm_release the keys of its values, and the files of a local chart.
+func (u use) describeRelease(content map[string]any) {
+	if texts, isList := content["values"].([]any); isList {
+		values := slices.Clone(texts)
+		for i, text := range texts {
+			if document, isDecoded := decodeDocument(text); isDecoded {
+				values[i] = document
+			}
+		}
+		content["values"] = values
+	}
+	settings, _ := content["set"].([]any)
+	if len(settings) > 0 {
+		delete(content, "set")
+	}
+	for _, setting := range settings {
+		content["set."+keyText(pick(setting, []string{"name"}))] = pick(setting, []string{"value"})
+	}
+	chart, _ := content["chart"].(string)
+	if dir := resolve(u.root.dir, chart); isRegular(filepath.Join(dir, "Chart.yaml")) {
+		content["(chart)"] = u.reader.content(u.module.dir, dir)
+	}
+}
+
+// addManifest adds the object of a kubernetes_manifest or kubectl_manifest, or records it as not read if its kind is unknown.
+func (u use) addManifest(argument string) error {
+	value, _ := u.attribute(u.call.attributes, argument)
+	document := value
+	if _, isObject := value.(map[string]any); !isObject {
+		document, _ = decodeDocument(value)
+	}
+	object, _ := plain(document).(map[string]any) // a copy, because locals share their values
+	if !isWholeObject(object) {
+		u.addUnreadManifest(value)
+		return nil
+	}
+	if namespace, isSet := u.attribute(u.call.attributes, "override_namespace"); isSet && namespace != nil && namespace != "" {
+		object["metadata"].(map[string]any)["namespace"] = keyText(namespace)
+	}
+	if argument == "manifest" {
+		convertTypes(object)
+	}
+	data := withVariables(toJSON(object))
+	objects, err := manifest.Decode(data, u.place())
+	if err != nil {
+		u.reader.addUnread(Unread{Kind: Invalid, Name: u.place(), ID: u.id(u.name), Digest: digestOf(data), Err: err, texts: [][]byte{data}})
+		return nil
+	}
+	for i := range objects {
+		objects[i].File = u.reader.shown(u.call.file)
+	}
+	return u.reader.add(objects, Object{Source: u.id(u.name), terraformLabel: u.call.labels[1]})
+}
+
+// isWholeObject reports whether the kind and the top-level keys of a manifest are known, and its metadata is an object.
+func isWholeObject(object map[string]any) bool {
+	_, hasMetadata := object["metadata"].(map[string]any)
+	_, hasKnownKeys := itemsByKey(object)
+	return hasMetadata && hasKnownKeys && object["kind"] != nil && !isUnknown(object["kind"])
+}
+
+// addUnreadManifest records a manifest that depends on too much that is unknown, or whose literal text is invalid.
+func (u use) addUnreadManifest(value any) {
+	if text, isText := value.(string); isText && !isUnknown(text) {
+		if _, err := safeyaml.ObjectToJSON([]byte(text)); err != nil {
+			u.addInvalid(u.place(), u.name, digestOf([]byte(text)), err)
+			return
+		}
+	}
+	u.addUnread(TerraformResource, u.blockContent(u.call), terraformCommand)
 }

@@ -1,5 +1,11 @@
 package fileset
 
+import (
+	"bytes"
+	"slices"
+	"strconv"
+)
+
 // UnreadKind says what could not be read. Its value is a noun for messages.
 type UnreadKind string
 
@@ -38,8 +44,14 @@ type Unread struct {
 	// OnlyIfChanged marks an input that nothing in the tree is known to apply, such as a values file. It is a gap only if a base
 	// revision shows that it changed.
 	OnlyIfChanged bool
-	// Err is set for the kind [Invalid]. It fails the command, unless a base revision shows that the input is unchanged.
+	// Err is set for the kind [Invalid], and for a chart that is an argument. It fails the command, unless a base revision shows that
+	// the input is unchanged.
 	Err error
+	// Overlay is the directory of the kustomization whose build lacks the input.
+	Overlay string
+
+	// texts are the files of an invalid input, if they could be read.
+	texts [][]byte
 }
 
 // Skipped is a file that gives the cluster no object.
@@ -57,4 +69,33 @@ func (f *Files) Err() error {
 		}
 	}
 	return nil
+}
+
+// ErrConcerning is [Files.Err] for the inputs that mention one of the words, or that could not be searched.
+func (f *Files) ErrConcerning(words ...string) error {
+	mentionsWord := func(text []byte) bool {
+		return slices.ContainsFunc(words, func(word string) bool { return bytes.Contains(text, []byte(word)) })
+	}
+	for _, unread := range f.Unread {
+		if unread.Err != nil && (unread.texts == nil || slices.ContainsFunc(unread.texts, mentionsWord)) {
+			return unread.Err
+		}
+	}
+	return nil
+}
+
+// addUnread completes an entry: its ID becomes unique, and its digest and advice follow from its content and error.
+func (r *reader) addUnread(unread Unread) {
+	unread.ID = string(unread.Kind) + " " + unread.ID
+	r.unreadIDs[unread.ID]++
+	if count := r.unreadIDs[unread.ID]; count > 1 {
+		unread.ID += " " + strconv.Itoa(count)
+	}
+	if unread.Content != nil {
+		unread.Digest = digestOf(unread.Content)
+	}
+	if unread.Advice == "" && unread.Err != nil {
+		unread.Advice = unread.Err.Error()
+	}
+	r.Unread = append(r.Unread, unread)
 }

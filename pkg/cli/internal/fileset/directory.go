@@ -1,0 +1,169 @@
+package fileset
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/manifest"
+)
+
+// toolDirectories hold what a tool has downloaded or keeps for itself.
+var toolDirectories = []string{".git", ".terraform", ".terragrunt-cache", "node_modules"}
+
+// listing has the real paths of the inputs in a directory, by the tool that reads them.
+type listing struct {
+	kustomizations, charts, links []string // directories
+	terraform, others             []string // files
+}
+
+func (l *listing) isEmpty() bool {
+	return len(slices.Concat(l.kustomizations, l.charts, l.links, l.terraform, l.others)) == 0
+}
+
+func (l *listing) addFile(path string) {
+	switch {
+	case isKustomization(path):
+		l.kustomizations = append(l.kustomizations, filepath.Dir(path))
+	case isTerraform(path):
+		l.terraform = append(l.terraform, path)
+	case isYAMLOrJSON(path) || isTemplateName(path):
+		l.others = append(l.others, path)
+	}
+}
+
+func isYAMLOrJSON(path string) bool {
+	return slices.Contains([]string{".json", ".yaml", ".yml"}, filepath.Ext(path))
+}
+
+// list adds the inputs of dir, and those of its subdirectories if r.Recursive is set.
+func (r *reader) list(dir string, found *listing) error {
+	return filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return fmt.Errorf("%s: %w", r.shown(path), withoutPath(err))
+		case entry.IsDir():
+			return r.enter(path, path == dir, found)
+		case !isDir(path):
+			found.addFile(path)
+		case r.Recursive:
+			found.links = append(found.links, path)
+		}
+		return nil
+	})
+}
+
+// enter returns fs.SkipDir for a directory whose files are not listed.
+func (r *reader) enter(dir string, isNamed bool, found *listing) error {
+	if !isNamed && (!r.Recursive || slices.Contains(toolDirectories, filepath.Base(dir))) {
+		return fs.SkipDir
+	}
+	r.covered[dir] = true
+	if !isRegular(filepath.Join(dir, "Chart.yaml")) {
+		return nil
+	}
+	found.charts = append(found.charts, dir)
+	return fs.SkipDir
+}
+
+// readNamedDirectory reads a directory that is an argument.
+func (r *reader) readNamedDirectory() error {
+	var found listing
+	if err := r.list(r.dir, &found); err != nil {
+		return err
+	}
+	if !found.isEmpty() || r.Head != nil {
+		return r.readListing(found)
+	}
+	hint := "; use --recursive to include subdirectories"
+	if r.Recursive {
+		hint = ""
+	}
+	return fmt.Errorf("%s %w: it has no kustomization and no file that ends in .yaml, .yml, .json or .tf%s", r.shownDir, manifest.ErrEmpty, hint)
+}
+
+// readMatches reads the files and directories of a glob pattern as if they were in one directory.
+func (r *reader) readMatches(matches []string) error {
+	var found listing
+	for _, match := range matches {
+		path := filepath.Join(realPath(filepath.Dir(match)), filepath.Base(match))
+		switch {
+		case isDir(path):
+			if err := r.list(realPath(path), &found); err != nil {
+				return err
+			}
+		case isKustomization(path) || isTerraform(path):
+			found.addFile(path)
+		default:
+			found.others = append(found.others, path)
+		}
+	}
+	return r.readListing(found)
+}
+
+// readListing reads each input once. Kustomizations and Terraform come first, because a file that they use is no manifest of its own.
+func (r *reader) readListing(found listing) error {
+	overlays, unusedComponents := r.scanOverlays(found.kustomizations)
+	if err := r.addTerraform(found.terraform); err != nil {
+		return err
+	}
+	for _, dir := range found.charts {
+		r.addChart(dir)
+	}
+	kustomized := r.kustomizedDirectories(found.kustomizations)
+	for _, path := range found.others {
+		if err := r.readFoundFile(path, kustomized.placeOf(path)); err != nil {
+			return err
+		}
+	}
+	for _, overlay := range overlays {
+		if err := r.addOverlay(overlay); err != nil {
+			return err
+		}
+	}
+	for _, component := range unusedComponents {
+		r.addUnusedComponent(component)
+	}
+	for _, link := range found.links {
+		r.addLinkedDirectory(link)
+	}
+	return nil
+}
+
+// addChart records a Helm chart that no kustomization or Terraform resource installs.
+func (r *reader) addChart(dir string) {
+	if r.used[dir] {
+		return
+	}
+	shown := r.shown(dir)
+	r.watchdog.begin(shown)
+	chart := Unread{Kind: HelmChart, Name: "Helm chart " + shown, ID: r.relative(dir), Advice: renderAdvice("helm template " + quotePath(shown))}
+	if dir == r.dir {
+		chart.Err = errors.New(shown + " is a Helm chart: " + chart.Advice)
+	}
+	chart.Content = toJSON(r.directoryContent(dir))
+	r.addUnread(chart)
+}
+
+// addLinkedDirectory records a link to a directory that was not read. kubectl does not follow one, but other tools do.
+func (r *reader) addLinkedDirectory(link string) {
+	target := realPath(link)
+	if r.covered[target] {
+		return
+	}
+	shown := r.shown(link)
+	r.watchdog.begin(shown)
+	r.addUnread(Unread{Kind: LinkedDirectory, Name: "linked directory " + shown, ID: r.relative(link),
+		Advice: "links to directories are not followed: add -f " + quotePath(shown), Digest: digestOf(toJSON(r.content(r.dir, target)))})
+}
+
+// quotePath returns a path as an argument of a command, which takes it for no flag.
+func quotePath(path string) string {
+	if path != "" && path[0] == '-' {
+		path = "./" + path
+	}
+	return change.Quote(path)
+}

@@ -1,0 +1,174 @@
+package fileset
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/manifest"
+)
+
+// This file decides what a file is that was found in a directory, and that no kustomization or Terraform module uses.
+
+// place is where a file is, as seen from the kustomizations.
+type place int
+
+const (
+	apart place = iota
+	// besideUsedFiles is a directory from which a kustomization takes other files, so it leaves this one out on purpose.
+	besideUsedFiles
+	// belowKustomization is any other directory below a kustomization. Flux or Argo CD may apply it on its own.
+	belowKustomization
+)
+
+// kustomizedDirs has the directories with a kustomization, and those from which one takes files.
+type kustomizedDirs struct{ roots, sources map[string]bool }
+
+func (r *reader) kustomizedDirectories(roots []string) kustomizedDirs {
+	dirs := kustomizedDirs{roots: map[string]bool{}, sources: map[string]bool{}}
+	for _, root := range roots {
+		dirs.roots[root] = true
+		dirs.sources[root] = true
+		for path := range r.kustomizations[root].files {
+			if isInDir(path, root) {
+				dirs.sources[filepath.Dir(path)] = true
+			}
+		}
+	}
+	return dirs
+}
+
+func (d kustomizedDirs) placeOf(path string) place {
+	if d.sources[filepath.Dir(path)] {
+		return besideUsedFiles
+	}
+	for dir := filepath.Dir(path); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if d.roots[dir] {
+			return belowKustomization
+		}
+	}
+	return apart
+}
+
+// readFoundFile adds the objects of a file, or records why it gave none.
+func (r *reader) readFoundFile(path string, at place) error {
+	target := realPath(path)
+	if r.used[target] {
+		return nil
+	}
+	r.used[target] = true // a link to it is no second file
+	r.covered[target] = true
+	shown := r.shown(path)
+	r.watchdog.begin(shown)
+	if isTemplateName(path) {
+		r.addStrayFile(Template, path)
+		return nil
+	}
+	data, err := readFile(path)
+	var objects []manifest.Object
+	if err == nil {
+		objects, err = r.decode(data, shown)
+	} else {
+		err = fmt.Errorf("%s: %w", shown, err)
+	}
+	switch {
+	case errors.Is(err, manifest.ErrEmpty):
+		return nil
+	case !holdsObject(path, data, objects, err):
+		r.addOtherFile(path, data)
+	case at == besideUsedFiles:
+		r.Skipped = append(r.Skipped, Skipped{Path: shown, Unreferenced: true})
+	case at == belowKustomization:
+		r.addUnread(Unread{Kind: Unreferenced, Name: shown, ID: r.relative(path), Digest: fileDigest(path), OnlyIfChanged: true,
+			Advice: "no kustomization uses it; if another tool applies it, add -f " + quotePath(shown)})
+	case err == nil:
+		return r.add(objects, Object{Source: r.relative(path)})
+	default:
+		r.addUnparsedFile(path, data, err)
+	}
+	return nil
+}
+
+var (
+	topLevelKind = lazyregexp.New(`(?m)^["']?kind["']?\s*:`)
+	anyKind      = lazyregexp.New(`\bkind["']?\s*:`)
+	anyVersion   = lazyregexp.New(`\bapiVersion["']?\s*:`)
+	// templateAction begins an action of Go's templates, Jinja or Terraform.
+	templateAction = lazyregexp.New(`\{\{|\{%|%\{|[\[{,][^\n]*\$\{|(?m)^\s*\$\{`)
+	sizingKey      = lazyregexp.New(`(?m)^\s*(?:requests|limits|replicas|replicaCount):`)
+)
+
+// holdsObject reports whether a file is meant to be a manifest. objects and err are the result of reading it as one.
+func holdsObject(path string, data []byte, objects []manifest.Object, err error) bool {
+	if err == nil {
+		// Helm values can have a key named kind.
+		return slices.ContainsFunc(objects, func(o manifest.Object) bool { return o.APIVersion != "" || o.Name != "" })
+	}
+	if data == nil {
+		return isRegular(path) // it could not be opened
+	}
+	if text, err := manifest.Text(data); err == nil {
+		data = text
+	}
+	if topLevelKind().Match(data) {
+		return true
+	}
+	hasObjectKeys := anyKind().Match(data) && anyVersion().Match(data)
+	if errors.Is(err, errTooLarge) {
+		return hasObjectKeys
+	}
+	document, err := safeyaml.ToJSON(data)
+	if err != nil {
+		return hasObjectKeys
+	}
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal(document, &fields) // a list or a scalar has no field
+	lacksOnlyKind := fields["apiVersion"] != nil && fields["metadata"] != nil
+	return lacksOnlyKind || (fields["kind"] != nil && fields["apiVersion"] != nil)
+}
+
+// addUnparsedFile records a manifest that could not be read.
+func (r *reader) addUnparsedFile(path string, data []byte, err error) {
+	shown := r.shown(path)
+	file := Unread{Kind: Invalid, Name: shown, ID: r.relative(path), Digest: fileDigest(path), Err: err}
+	switch {
+	case errors.Is(err, errTooLarge) || data == nil:
+		r.addUnread(file)
+	case templateAction().Match(data) && safeyaml.CheckAliases(data) == nil:
+		r.addUnread(Unread{Kind: Template, Name: "template " + shown, ID: file.ID, Digest: file.Digest, Advice: renderFileAdvice(path)})
+	default:
+		file.texts = [][]byte{data}
+		r.addUnread(file)
+	}
+}
+
+// addOtherFile records a file that is no manifest. Helm values can still change what a cluster runs.
+func (r *reader) addOtherFile(path string, data []byte) {
+	name := strings.ToLower(r.relative(path))
+	isHidden := strings.HasPrefix(name, ".") || strings.Contains(name, "/.")
+	isNamedValues := strings.Contains(name, "values") || strings.Contains(name, "helmfile")
+	mayBeValues := !isHidden && filepath.Ext(name) != ".json" && !strings.Contains(filepath.Base(name), "compose") && data != nil
+	if mayBeValues && (isNamedValues || sizingKey().Match(data)) {
+		r.addStrayFile(HelmValues, path)
+		return
+	}
+	r.Skipped = append(r.Skipped, Skipped{Path: r.shown(path)})
+	delete(r.covered, realPath(path)) // an Application may still name it as its values
+}
+
+// addStrayFile records a values file or a template, of which the tree does not say who renders it.
+func (r *reader) addStrayFile(kind UnreadKind, path string) {
+	stray := Unread{Kind: kind, Name: string(kind) + " " + r.shown(path), ID: r.relative(path), OnlyIfChanged: true, Advice: renderFileAdvice(path)}
+	content := toJSON(r.content(r.dir, path))
+	if content[0] == '{' {
+		stray.Content = content
+	} else {
+		stray.Digest = digestOf(content)
+	}
+	r.addUnread(stray)
+}

@@ -1,0 +1,149 @@
+package fileset
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"log"
+	"maps"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
+	"sigs.k8s.io/kustomize/api/konfig"
+	"sigs.k8s.io/kustomize/api/krusty"
+	"sigs.k8s.io/kustomize/api/resmap"
+	"sigs.k8s.io/kustomize/api/types"
+	"sigs.k8s.io/kustomize/kyaml/filesys"
+)
+
+// build is one run of kustomize.
+type build struct {
+	top   *kustomization
+	graph []*kustomization
+	files scannedFiles
+	// edits has what each kustomization would do to the objects of the missing parts, by its directory.
+	edits map[string]any
+}
+
+func (r *reader) newBuild(top *kustomization) *build {
+	b := &build{top: top, graph: top.graph(), edits: map[string]any{}}
+	b.files = scannedFiles{FileSystem: filesys.MakeFsOnDisk(), files: map[string][]byte{}}
+	if top.err != nil {
+		return b
+	}
+	for _, k := range b.graph {
+		maps.Copy(b.files.files, k.files)
+	}
+	local := b.localObjects()
+	for _, k := range b.graph {
+		spec := k.spec
+		if local != nil && (k.isComponent() || hasMissingPart(k)) {
+			spec, b.edits[r.relative(k.dir)] = local.split(k)
+		}
+		b.files.setKustomization(k.dir, spec)
+	}
+	return b
+}
+
+// run returns the built objects as JSON.
+func (b *build) run() ([][]byte, error) {
+	if b.top.err != nil {
+		return nil, b.top.err
+	}
+	options := krusty.MakeDefaultOptions()
+	options.LoadRestrictions = types.LoadRestrictionsNone // the scan has applied them
+	objects, err := callKustomize(func() (resmap.ResMap, error) { return krusty.MakeKustomizer(options).Run(b.files, b.top.dir) })
+	if err == nil {
+		return objects, nil
+	}
+	var texts []namedText
+	for _, k := range b.graph {
+		texts = append(texts, k.yamlTexts...)
+	}
+	return nil, cmp.Or(syntaxError(texts), explainBuildError(err))
+}
+
+// scannedFiles is a file system that has only the files of a scan. It takes directories from the disk.
+type scannedFiles struct {
+	filesys.FileSystem
+	files map[string][]byte
+}
+
+// ReadFile returns a file that the scan has loaded.
+func (s scannedFiles) ReadFile(path string) ([]byte, error) {
+	data, loaded := s.files[filepath.Clean(path)]
+	if !loaded {
+		return nil, fs.ErrNotExist
+	}
+	return data, nil
+}
+
+// setKustomization makes spec the only kustomization of dir.
+func (s scannedFiles) setKustomization(dir string, spec types.Kustomization) {
+	for _, name := range konfig.RecognizedKustomizationFileNames() {
+		delete(s.files, filepath.Join(dir, name))
+	}
+	spec.MetaData = &types.ObjectMeta{} // kustomize rejects a kustomization without any field
+	s.files[filepath.Join(dir, konfig.DefaultKustomizationFileName())] = toJSON(spec)
+}
+
+// kustomizeLock guards the settings of the process that callKustomize changes, and kustomize's own schema.
+var kustomizeLock sync.Mutex
+
+var errCrashed = errors.New("kustomize crashed")
+
+// callKustomize returns the objects of a call as JSON. It keeps kustomize from writing to standard error, where it would quote the
+// files unescaped, and from ending the process.
+func callKustomize(call func() (resmap.ResMap, error)) (objects [][]byte, err error) {
+	kustomizeLock.Lock()
+	defer kustomizeLock.Unlock()
+	defer silenceKustomize()()
+	defer func() {
+		if recover() != nil {
+			err = errCrashed
+		}
+	}()
+	jsonpatch.AccumulatedCopySizeLimit = maxCopiedBytes
+	built, err := call()
+	if err != nil {
+		return nil, err
+	}
+	for _, resource := range built.Resources() {
+		data, err := resource.MarshalJSON()
+		if err != nil {
+			return nil, err
+		}
+		objects = append(objects, data)
+	}
+	return objects, nil
+}
+
+// silenceKustomize discards what is written to package log and to os.Stderr, until restore is called.
+func silenceKustomize() (restore func()) {
+	logOutput := log.Writer()
+	stderr := os.Stderr
+	log.SetOutput(fatalTrap{})
+	os.Stderr = nil // a write to a nil file fails, and kustomize ignores that
+	return func() {
+		os.Stderr = stderr
+		log.SetOutput(logOutput)
+	}
+}
+
+// fatalTrap discards log messages. It panics within log.Fatal, before that can end the process.
+type fatalTrap struct{}
+
+func (fatalTrap) Write(message []byte) (int, error) {
+	callers := make([]uintptr, 8)
+	callers = callers[:runtime.Callers(1, callers)]
+	isFatal := func(caller uintptr) bool { return strings.HasPrefix(runtime.FuncForPC(caller-1).Name(), "log.Fatal") }
+	if slices.ContainsFunc(callers, isFatal) {
+		panic(errCrashed)
+	}
+	return len(message), nil
+}

@@ -1,0 +1,125 @@
+package fileset
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/kustomize/api/konfig"
+	"sigs.k8s.io/kustomize/api/provider"
+	"sigs.k8s.io/kustomize/api/resmap"
+)
+
+// builtinPlugins returns the configurations of a field's built-in generators or transformers, each as an inline entry. Kustomize
+// so gets exactly the text whose paths were checked. As there, inline entries come first.
+func (s *scan) builtinPlugins(field string, entries []string) (kept []string) {
+	var inline, loaded [][]byte
+	for _, entry := range entries {
+		if isInline(entry) {
+			inline = append(inline, s.inlineConfigurations(field, entry)...)
+		} else {
+			loaded = append(loaded, s.loadConfigurations(field, entry)...)
+		}
+	}
+	for _, configuration := range slices.Concat(inline, loaded) {
+		if s.keepPlugin(field, configuration) {
+			kept = append(kept, string(configuration))
+		}
+	}
+	return kept
+}
+
+func (s *scan) inlineConfigurations(field, entry string) [][]byte {
+	if !s.checkYAML(s.shown+": an entry of "+field, []byte(entry)) {
+		return nil
+	}
+	return s.decodeConfigurations(field, []byte(entry))
+}
+
+// loadConfigurations returns the objects of a file or of a kustomization's directory, as JSON.
+func (s *scan) loadConfigurations(field, name string) [][]byte {
+	if s.isRemote(name) {
+		s.addRemote(name)
+		return nil
+	}
+	if isDir(resolve(s.dir, name)) {
+		return s.buildConfigurations(name)
+	}
+	data, loaded := s.loadYAML(entryName(field, name), name)
+	if !loaded {
+		return nil
+	}
+	return s.decodeConfigurations(field, data)
+}
+
+func (s *scan) buildConfigurations(name string) [][]byte {
+	below := s.scanBelow(name)
+	s.configurations = append(s.configurations, below...)
+	if len(below) == 0 {
+		return nil
+	}
+	// The annotation local-config removes an object from the output of a build, but not from a list of plugins.
+	top := *below[0]
+	top.spec.CommonAnnotations = map[string]string{konfig.IgnoredByKustomizeAnnotation: "false"}
+	configurations, err := s.reader.newBuild(&top).run()
+	s.fail(err)
+	return configurations
+}
+
+func (s *scan) decodeConfigurations(field string, text []byte) [][]byte {
+	factory := resmap.NewFactory(provider.NewDefaultDepProvider().GetResourceFactory())
+	configurations, err := callKustomize(func() (resmap.ResMap, error) { return factory.NewResMapFromBytes(text) })
+	if err != nil {
+		s.fail(cmp.Or(syntaxError(s.yamlTexts), fmt.Errorf("%s: an entry of %s is not an object with a kind and a name", s.shown, field)))
+	}
+	return configurations
+}
+
+// keepPlugin loads the files of a built-in plugin. It returns false for a plugin that needs a program or the network.
+func (s *scan) keepPlugin(field string, configuration []byte) bool {
+	var fields map[string]any
+	_ = json.Unmarshal(configuration, &fields) // kustomize wrote it
+	kind, _ := fields["kind"].(string)
+	switch {
+	case kind == "HelmChartInflationGenerator":
+		s.addProgram(HelmChart, kind, fields)
+		return false
+	case fields["apiVersion"] != konfig.BuiltinPluginApiVersion:
+		s.addProgram(Plugin, kind, fields)
+		return false
+	}
+	return s.keepPluginFiles(field, fields)
+}
+
+// keepPluginFiles loads the files in the fields that built-in plugins have for them. Kustomize matches their names in any case.
+func (s *scan) keepPluginFiles(field string, fields map[string]any) bool {
+	allLocal := true
+	for _, key := range slices.Sorted(maps.Keys(fields)) {
+		is := func(name string) bool { return strings.EqualFold(key, name) }
+		keepEach := func(isLocal func(entry string) bool) {
+			visitStrings(fields[key], func(entry string) { allLocal = isLocal(entry) && allLocal })
+		}
+		switch {
+		case is("path"), is("targetFilePath"):
+			keepEach(func(name string) bool { return s.keepFile(field, name) })
+		case is("paths"):
+			keepEach(s.keepMergePatch)
+		case is("patch"), is("patches"), is("jsonOp"):
+			keepEach(func(text string) bool { return s.checkYAML(s.shown+": an inline patch", []byte(text)) })
+		case is("files"):
+			keepEach(func(source string) bool { return s.keepData("a file of "+field, sourcePath(source)) })
+		case is("envs"), is("env"):
+			keepEach(func(name string) bool { return s.keepData("a file of "+field, name) })
+		case is("replacements"):
+			replacements, _ := fields[key].([]any)
+			for _, replacement := range replacements {
+				nested, _ := replacement.(map[string]any)
+				allLocal = s.keepPluginFiles(field, nested) && allLocal
+			}
+		}
+	}
+	return allLocal
+}

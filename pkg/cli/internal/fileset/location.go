@@ -1,0 +1,151 @@
+package fileset
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// location is where an argument is. The reader works with real paths, which are absolute and have no linked directory.
+type location struct {
+	// dir is the argument, or the directory that has it. shownDir is the same as the user wrote it.
+	dir, shownDir string
+	// root is the Git checkout that has dir. Outside a checkout, it is dir.
+	root string
+}
+
+// locate finds the checkout of a directory. A base revision need not be one: it has its root at the same place as head.
+func locate(dir string, head *Files) location {
+	at := location{dir: realPath(dir), shownDir: dir}
+	at.root = checkoutOf(at.dir)
+	if head == nil {
+		return at
+	}
+	for _, place := range head.placesInCheckout {
+		if root, found := strings.CutSuffix(at.dir+string(filepath.Separator), place); found {
+			at.root = filepath.Clean(root)
+		}
+	}
+	return at
+}
+
+// placeInCheckout returns the path from the root to the argument, with a separator at both ends.
+func (l location) placeInCheckout() string {
+	return strings.TrimPrefix(l.dir, l.root) + string(filepath.Separator)
+}
+
+func checkoutOf(dir string) string {
+	for above := dir; ; above = filepath.Dir(above) {
+		if _, err := os.Lstat(filepath.Join(above, ".git")); err == nil {
+			return above
+		}
+		if above == filepath.Dir(above) {
+			return dir
+		}
+	}
+}
+
+// realPath returns an absolute path without links. A path that does not exist is only made absolute.
+func realPath(path string) string {
+	if absolute, err := filepath.Abs(path); err == nil {
+		path = absolute
+	}
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return resolved
+	}
+	return path
+}
+
+// resolve returns the path that a name has in a file of dir.
+func resolve(dir, name string) string {
+	if filepath.IsAbs(name) {
+		return filepath.Clean(name)
+	}
+	return filepath.Join(dir, name)
+}
+
+// relative returns a real path as another checkout has it too.
+func (l location) relative(path string) string { return relativeTo(l.dir, path) }
+
+func relativeTo(dir, path string) string {
+	if relative, err := filepath.Rel(dir, path); err == nil {
+		path = relative
+	}
+	return filepath.ToSlash(path)
+}
+
+// shown returns a real path as the user would write it.
+func (l location) shown(path string) string {
+	return resolve(l.shownDir, filepath.FromSlash(l.relative(path)))
+}
+
+// mayRead reports whether a file in dir may include the file at path: that is in dir or in the checkout, and not in Git's own
+// directory, where CI keeps its token.
+func (l location) mayRead(dir, path string) bool {
+	path = realPath(path)
+	inGitDirectory := slices.ContainsFunc(strings.Split(filepath.ToSlash(path), "/"), func(name string) bool { return strings.EqualFold(name, ".git") })
+	return (isInDir(path, dir) || isInDir(path, l.root)) && !inGitDirectory
+}
+
+// isInDir reports whether path is dir or lies below it.
+func isInDir(path, dir string) bool {
+	relative, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(relative)
+}
+
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+func isRegular(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular()
+}
+
+var (
+	errTooLarge   = fmt.Errorf("larger than %d MiB", maxFileBytes>>20)
+	errNotRegular = errors.New("not a regular file")
+)
+
+// readFile reads a regular file, because a pipe or a device may never end. Its errors do not name the file.
+func readFile(path string) ([]byte, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, withoutPath(err)
+	}
+	if !info.Mode().IsRegular() {
+		return nil, errNotRegular
+	}
+	return openAndRead(path)
+}
+
+func openAndRead(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, withoutPath(err)
+	}
+	defer file.Close()
+	return readLimited(file)
+}
+
+// readLimited returns the beginning of a text that is too large, with errTooLarge.
+func readLimited(in io.Reader) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(in, maxFileBytes+1))
+	if err == nil && len(data) > maxFileBytes {
+		err = errTooLarge
+	}
+	return data, withoutPath(err)
+}
+
+func withoutPath(err error) error {
+	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
+		return pathErr.Err
+	}
+	return err
+}

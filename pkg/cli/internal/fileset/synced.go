@@ -1,0 +1,151 @@
+package fileset
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/manifest"
+)
+
+// An object of Flux or Argo CD stays the same when the files that it syncs change. This file finds those files in the checkout.
+
+// syncedPath is a file or directory that an object names.
+type syncedPath struct {
+	path string
+	// checkout is the location of the checkout's root.
+	checkout location
+}
+
+// syncSpec has the fields that name paths of a repository, for all kinds.
+type syncSpec struct {
+	Path       string
+	Components []string
+	Chart      struct {
+		Spec struct {
+			Chart       string
+			ValuesFiles []string
+			SourceRef   struct{ Kind string }
+		}
+	}
+	Source   argoSource
+	Sources  []argoSource
+	Template *struct{ Spec syncSpec }
+}
+
+type argoSource struct {
+	Path string
+	Helm struct{ ValueFiles []string }
+}
+
+// paths returns the paths from the root of the repository.
+func (s *syncSpec) paths() []string {
+	paths := []string{s.Path}
+	for _, component := range s.Components {
+		paths = append(paths, filepath.Join(s.Path, component))
+	}
+	if chart := s.Chart.Spec; chart.SourceRef.Kind == "GitRepository" {
+		paths = append(paths, chart.Chart)
+		paths = append(paths, chart.ValuesFiles...)
+	}
+	for _, source := range append(s.Sources, s.Source) {
+		paths = append(paths, source.paths()...)
+	}
+	if s.Template != nil {
+		paths = append(paths, s.Template.Spec.paths()...)
+	}
+	return paths
+}
+
+func (s *argoSource) paths() []string {
+	paths := []string{s.Path}
+	for _, file := range s.Helm.ValueFiles {
+		if strings.HasPrefix(file, "$") || strings.HasPrefix(file, "/") { // $values is the root of another source
+			_, file, _ = strings.Cut(file, "/")
+		} else {
+			file = filepath.Join(s.Path, file)
+		}
+		paths = append(paths, file)
+	}
+	return paths
+}
+
+// pathParameter is a parameter of an ApplicationSet or a variable of Flux.
+var pathParameter = lazyregexp.New(`\{\{[^}]*\}\}|\$\{[^}]*\}`)
+
+// noteSyncedPaths remembers the paths that an object names and the checkout has. The object may mean another repository.
+func (r *reader) noteSyncedPaths(o manifest.Object) {
+	var object struct{ Spec syncSpec }
+	_ = json.Unmarshal(o.JSON, &object) // the other fields are decoded even if one has another type
+	checkout := location{dir: r.root, shownDir: r.shown(r.root), root: r.root}
+	for _, name := range object.Spec.paths() {
+		pattern := pathParameter().ReplaceAllString(name, "*")
+		if strings.Trim(pattern, "*/.") == "" {
+			continue
+		}
+		for _, path := range globIn(r.root, pattern) {
+			path = realPath(path)
+			if r.mayRead(r.root, path) && !isInDir(r.dir, path) {
+				r.synced = append(r.synced, syncedPath{path: path, checkout: checkout})
+			}
+		}
+	}
+}
+
+// globIn returns the paths that match a pattern relative to dir, whose own name may have any character.
+func globIn(dir, pattern string) []string {
+	escaped := strings.NewReplacer("[", "[[]", "*", "[*]", "?", "[?]").Replace(dir)
+	matches, _ := filepath.Glob(filepath.Join(escaped, pattern))
+	return matches
+}
+
+// addSyncedPaths records the synced paths that no argument covers. Reading one can add more.
+func (s *session) addSyncedPaths(files *Files) error {
+	readByArguments := s.covered
+	s.covered = map[string]bool{}
+	s.Recursive = true
+	done := map[string]bool{}
+	for i := 0; i < len(s.synced); i++ {
+		synced := s.synced[i]
+		if readByArguments[synced.path] || done[synced.path] {
+			continue
+		}
+		done[synced.path] = true
+		r := newReader(s, files, synced.checkout)
+		if !isDir(synced.path) {
+			r.addStrayFile(HelmValues, synced.path)
+			continue
+		}
+		if err := r.addSyncedDirectory(synced.path); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addSyncedDirectory reads a directory only to describe its objects.
+func (r *reader) addSyncedDirectory(dir string) error {
+	shown := r.shown(dir)
+	inner := newReader(r.session, &Files{}, location{dir: dir, shownDir: shown, root: r.root})
+	var found listing
+	if _, err := Kustomization(dir); err == nil {
+		found.kustomizations = []string{dir}
+	} else if err := inner.list(dir, &found); err != nil {
+		return err
+	}
+	if err := inner.readListing(found); err != nil {
+		return err
+	}
+	content := map[string]string{}
+	for _, o := range inner.Objects {
+		key := o.Kind + " " + strings.TrimPrefix(o.Namespace+"/"+o.Name, "/")
+		content[key] = digestOf(append([]byte(content[key]), o.JSON...))
+	}
+	for _, unread := range inner.Unread {
+		content[unread.ID] = unread.Digest
+	}
+	r.addUnread(Unread{Kind: SyncedPath, Name: "synced path " + shown, ID: r.relative(dir), Content: toJSON(content), OnlyIfChanged: true,
+		Advice: "Flux or Argo CD syncs it, and it is not among the arguments: add -R -f " + quotePath(shown)})
+	return nil
+}
