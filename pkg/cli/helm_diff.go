@@ -18,10 +18,13 @@ import (
 func newCmdHelmDiff(streams genericiooptions.IOStreams) *cobra.Command {
 	return &cobra.Command{
 		Use:   "helm-diff",
-		Short: "Show what a Helm upgrade would change, without showing Secrets",
+		Short: "Show what a Helm upgrade would change, without showing credentials",
 		Long: templates.LongDesc(`
 			Compare the manifest of a release with a dry run of its upgrade. Standard input is the output
 			of helm get manifest, followed by that of helm upgrade --dry-run=server -o json.
+
+			Every changed field is listed. Its values are shown only if they are known to be harmless,
+			such as images, requests, limits and heap sizes.
 
 			A fix for a Helm release prints the whole command.`),
 		Example: templates.Examples(`
@@ -52,15 +55,23 @@ func formatHelmDiff(p helmdiff.Preview) string {
 	for _, o := range p.Objects {
 		line("%s: %s", o.Title, o.Action)
 		for _, f := range o.Fields {
-			if f.Hidden {
-				line("  %s: changes, values not shown", f.Path)
-			} else {
-				line("  %s: %s -> %s", f.Path, f.Old, f.New)
-			}
+			line("  %s: %s", f.Path, describeHelmField(f))
 		}
 	}
 	for _, hook := range p.Hooks {
 		line("%s: runs as a hook of the upgrade", hook)
 	}
 	return b.String()
+}
+
+func describeHelmField(field helmdiff.Field) string {
+	switch field.Shows {
+	case helmdiff.Values:
+		return field.Old + " -> " + field.New
+	case helmdiff.Settings:
+		return field.Old + " -> " + field.New + " (only sizing settings shown)"
+	case helmdiff.Order:
+		return "the order of its items changes"
+	}
+	return "changes, values not shown"
 }

@@ -2,14 +2,11 @@ package helmdiff
 
 import (
 	"cmp"
-	"encoding/base64"
-	"encoding/json"
-	"fmt"
 	"maps"
+	"reflect"
 	"slices"
+	"strconv"
 	"strings"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
 )
 
 // Action is what an upgrade does to an object.
@@ -20,29 +17,42 @@ const (
 	Created Action = "created"
 	Changed Action = "changed"
 	Deleted Action = "deleted"
+	// Kept is for an object that leaves the release and stays in the cluster.
+	Kept Action = "removed from the release, but not deleted (helm.sh/resource-policy: keep)"
 )
 
-// Object is an object that the upgrade creates, changes or deletes.
+// Object is an object that the upgrade creates, changes or removes.
 type Object struct {
 	Title  string
 	Action Action
 	Fields []Field
 }
 
-// Field is a changed value. Old and New are JSON, or None.
+// Field is a change in an object.
 type Field struct {
-	Path, Old, New string
-	// Hidden is set instead of the values for a Secret, for what may be a credential, and for a long text.
-	Hidden bool
+	Path  string
+	Shows Detail
+	// Old and New are JSON, or None. They are set for Values and Settings.
+	Old, New string
 }
+
+// Detail is what a [Field] shows of its change.
+type Detail int
+
+const (
+	// Nothing is for values that are not known to be harmless.
+	Nothing Detail = iota
+	Values
+	// Settings are the parts of a text or a command line that size a program. Other parts may change too.
+	Settings
+	// Order is for a list whose items change places.
+	Order
+)
 
 // None is the value of a field that is not set.
 const None = "<none>"
 
-// maxShown is the length of the longest value that is shown. A longer one is a file, which can hold anything.
-const maxShown = 200
-
-// diffObjects returns the objects that are created, changed or deleted between two revisions of a release, sorted by title.
+// diffObjects returns the objects that differ between two revisions of a release, sorted by title.
 func diffObjects(before, after map[identity]tree) (objects []Object) {
 	all := maps.Clone(before)
 	maps.Copy(all, after)
@@ -56,98 +66,99 @@ func diffObjects(before, after map[identity]tree) (objects []Object) {
 		case old == nil:
 			objects = append(objects, Object{Title: id.title(), Action: Created})
 		case updated == nil:
-			objects = append(objects, Object{Title: id.title(), Action: Deleted})
-		default:
-			if fields := changedFields(old, updated, isSecret(id), secrets); len(fields) > 0 {
-				objects = append(objects, Object{id.title(), Changed, fields})
+			objects = append(objects, Object{Title: id.title(), Action: removalOf(old)})
+		case !reflect.DeepEqual(old, updated):
+			comparison := &comparison{secrets: secrets, isSecret: isSecret(id)}
+			comparison.compare("", withHarmlessPart(id, old), withHarmlessPart(id, updated))
+			if len(comparison.fields) > 0 {
+				objects = append(objects, Object{Title: id.title(), Action: Changed, Fields: comparison.fields})
 			}
 		}
 	}
 	return objects
 }
 
-func isSecret(id identity) bool { return strings.HasSuffix(id.kind, "Secret") }
-
-// secretValues returns the values of all Secrets, both encoded and decoded, so that they can be hidden where a chart repeats them.
-// Values shorter than 6 bytes are left out.
-func secretValues(objects map[identity]tree) (values []string) {
-	const shortest = 6
-	for id, object := range objects {
-		for _, field := range []string{"data", "stringData"} {
-			data, _ := object[field].(tree)
-			for _, value := range data {
-				text, _ := value.(string)
-				if decoded, err := base64.StdEncoding.DecodeString(text); err == nil && isSecret(id) && len(decoded) >= shortest {
-					values = append(values, string(decoded))
-				}
-				if isSecret(id) && len(text) >= shortest {
-					values = append(values, text)
-				}
-			}
-		}
+func removalOf(object tree) Action {
+	if (node{value: object}).field("metadata").field("annotations").field("helm.sh/resource-policy").value == "keep" {
+		return Kept
 	}
-	return values
+	return Deleted
 }
 
-// changedFields returns the fields that differ between two versions of an object, sorted by path.
-// Their values are hidden if hideAll is set, or if they look sensitive or contain one of secrets.
-func changedFields(old, updated tree, hideAll bool, secrets []string) (fields []Field) {
-	before := map[string]leaf{}
-	after := map[string]leaf{}
-	flatten(before, "", "", old)
-	flatten(after, "", "", updated)
-	all := maps.Clone(before)
-	maps.Copy(all, after)
-	for _, path := range slices.Sorted(maps.Keys(all)) {
-		oldLeaf := before[path]
-		newLeaf := after[path]
-		switch {
-		case oldLeaf.json == newLeaf.json:
-			continue
-		case hideAll || oldLeaf.isSensitive(secrets) || newLeaf.isSensitive(secrets):
-			fields = append(fields, Field{Path: path, Hidden: true})
-		default:
-			fields = append(fields, Field{Path: path, Old: cmp.Or(oldLeaf.json, None), New: cmp.Or(newLeaf.json, None)})
-		}
-	}
-	return fields
+// comparison collects the changes of one object.
+type comparison struct {
+	// secrets are the values of the release's Secrets, which a chart may repeat anywhere.
+	secrets  []string
+	isSecret bool
+	fields   []Field
 }
 
-// leaf is a scalar, or an empty mapping or list. name is its key, the variable that it is the value of, or the argument before it.
-type leaf struct{ name, text, json string }
-
-// isSensitive reports whether a value must be hidden, because it is very long, looks like a credential or contains one of secrets.
-func (l leaf) isSensitive(secrets []string) bool {
-	assignment := l.name + "=" + l.text
-	masked := len(l.text) > maxShown || mask.Message(assignment, len(assignment)) != assignment
-	return l.json != "" && (masked || slices.ContainsFunc(secrets, func(secret string) bool { return strings.Contains(l.text, secret) }))
+func (c *comparison) compare(path string, old, updated node) {
+	c.compareLeaves(path, old, updated)
+	keys := slices.Concat(old.keys(), updated.keys())
+	slices.Sort(keys)
+	for _, key := range slices.Compact(keys) {
+		c.compare(strings.TrimPrefix(path+"."+c.shownKey(key), "."), old.field(key), updated.field(key))
+	}
+	c.compareItems(path, old, updated)
 }
 
-// flatten adds every leaf of value to into, keyed by its path. List items are keyed by their name field if they have one, so that
-// inserting an item does not shift the others. name is the key, variable or flag that value belongs to, for detecting credentials.
-func flatten(into map[string]leaf, path, name string, value any) {
-	mapping, _ := value.(tree)
-	list, _ := value.([]any)
-	for key, child := range mapping {
-		childName := key
-		if variable, named := mapping["name"].(string); named && key == "value" {
-			childName = variable
+// compareLeaves records a change of a scalar, or of an empty mapping or list.
+func (c *comparison) compareLeaves(path string, old, updated node) {
+	oldText := old.leafText()
+	newText := updated.leafText()
+	isFilledOrEmptied := old.isCollection() && updated.isCollection() && old.hasChildren() != updated.hasChildren()
+	switch {
+	case oldText == newText || isFilledOrEmptied:
+		return
+	case c.mayShow(path, old) && c.mayShow(path, updated):
+		c.fields = append(c.fields, Field{Path: path, Shows: Values, Old: oldText, New: newText})
+	case !c.addSettings(path, old.settings(), updated.settings()):
+		c.fields = append(c.fields, Field{Path: path, Shows: Nothing})
+	}
+}
+
+// addSettings records the settings within a value that is not shown, and reports whether they differ.
+func (c *comparison) addSettings(path, old, updated string) bool {
+	if old == updated || !c.isPrintable(old) || !c.isPrintable(updated) {
+		return false
+	}
+	c.fields = append(c.fields, Field{Path: path, Shows: Settings, Old: old, New: updated})
+	return true
+}
+
+// compareItems matches the items of two lists by name if they have one, so that inserting an item does not shift the others.
+func (c *comparison) compareItems(path string, old, updated node) {
+	oldItems := old.items()
+	newItems := updated.items()
+	var oldOrder, newOrder []string
+	first := len(c.fields)
+	for i, key := range oldItems.keys {
+		if _, stays := newItems.byKey[key]; stays {
+			oldOrder = append(oldOrder, key)
+		} else {
+			c.compare(c.itemPath(path, oldItems.byKey[key], i), oldItems.byKey[key], node{})
 		}
-		flatten(into, strings.TrimPrefix(path+"."+key, "."), childName, child)
 	}
-	used := map[string]bool{}
-	for i, item := range list {
-		fields, _ := item.(tree)
-		label, _ := fields["name"].(string)
-		if label == "" || used[label] {
-			label = fmt.Sprint(i)
+	for i, key := range newItems.keys {
+		if _, existed := oldItems.byKey[key]; existed {
+			newOrder = append(newOrder, key)
 		}
-		used[label] = true
-		flatten(into, path+"["+label+"]", name, item)
-		name, _ = item.(string)
+		c.compare(c.itemPath(path, newItems.byKey[key], i), oldItems.byKey[key], newItems.byKey[key])
 	}
-	if value != nil && len(mapping)+len(list) == 0 {
-		encoded, _ := json.Marshal(value) // it was decoded from JSON
-		into[path] = leaf{name, fmt.Sprint(value), string(encoded)}
+	if slices.ContainsFunc(c.fields[first:], func(field Field) bool { return field.Shows == Nothing }) {
+		c.addSettings(path, old.argumentSettings(), updated.argumentSettings())
 	}
+	if !slices.Equal(oldOrder, newOrder) {
+		c.fields = append(c.fields, Field{Path: path, Shows: Order})
+	}
+}
+
+// itemPath names an item by its index, unless its name may be shown.
+func (c *comparison) itemPath(path string, item node, index int) string {
+	name, _ := item.field("name").value.(string)
+	if name == "" || item.field("name").kept != name || !c.isPlainName(name) {
+		name = strconv.Itoa(index)
+	}
+	return path + "[" + name + "]"
 }

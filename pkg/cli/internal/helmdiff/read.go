@@ -1,4 +1,5 @@
-// Package helmdiff compares the manifest of a Helm release with a dry run of its upgrade. It keeps no value of a Secret.
+// Package helmdiff compares the manifest of a Helm release with a dry run of its upgrade. It keeps only the values that are known
+// to be harmless.
 package helmdiff
 
 import (
@@ -12,8 +13,9 @@ import (
 	"strings"
 
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
-	"sigs.k8s.io/yaml"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
@@ -37,11 +39,11 @@ type release struct {
 	}
 }
 
-// pullProgress matches what Helm prints to standard output when it fetches a chart from an OCI registry.
-var pullProgress = lazyregexp.New(`(?m)^(?:Pulled|Digest): \S+\r?$`)
+// pullProgress begins what Helm prints to standard output when it fetches a chart from an OCI registry.
+var pullProgress = lazyregexp.New(`(?m)^Pulled: \S+\r?$`)
 
-// Read returns the changes that a Helm upgrade would make. The input is the output of helm get manifest, followed by the one-line
-// output of helm upgrade --dry-run -o json.
+// Read returns the changes that a Helm upgrade would make. The input is the output of helm get manifest, followed by that of
+// helm upgrade --dry-run -o json.
 func Read(in io.Reader) (Preview, error) {
 	data, err := io.ReadAll(io.LimitReader(in, maxBytes+1))
 	if err != nil {
@@ -50,13 +52,20 @@ func Read(in io.Reader) (Preview, error) {
 	if len(data) > maxBytes {
 		return Preview{}, fmt.Errorf("standard input has more than %d MiB", maxBytes>>20)
 	}
-	data = bytes.TrimSpace(data)
-	start := bytes.LastIndexByte(data, '\n') + 1
+	data, err = unwrap.Decode(data)
+	if err != nil {
+		return Preview{}, fmt.Errorf("standard input: %w", err)
+	}
+	start := bytes.LastIndex(data, []byte("\n{")) + 1 // also of indented JSON
 	var next release
 	if json.Unmarshal(data[start:], &next) != nil || next.Manifest == nil {
 		return Preview{}, errors.New("standard input does not end with the output of helm upgrade --dry-run=server -o json: did a command before it fail?")
 	}
-	before, err := parseManifest(pullProgress().ReplaceAll(data[:start], nil), next.Namespace)
+	stored := data[:start]
+	if progress := pullProgress().FindIndex(stored); progress != nil {
+		stored = stored[:progress[0]]
+	}
+	before, err := parseManifest(stored, next.Namespace)
 	if err != nil {
 		return Preview{}, fmt.Errorf("the release's manifest: %w", err)
 	}
@@ -94,13 +103,26 @@ func parseManifest(manifest []byte, namespace string) (map[identity]tree, error)
 		if errors.Is(err, io.EOF) {
 			return objects, nil
 		}
-		var object tree
-		keepDigits := func(d *json.Decoder) *json.Decoder { d.UseNumber(); return d }
-		if err != nil || yaml.Unmarshal(document, &object, keepDigits) != nil {
-			return nil, fmt.Errorf("document %d is not a YAML object", n) // the parser's error can quote a Secret
+		if err == nil {
+			document, err = safeyaml.ToJSON(document)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("document %d is not valid YAML", n)
+		}
+		object, err := decodeTree(document)
+		if err != nil {
+			return nil, fmt.Errorf("document %d is not a YAML object", n)
 		}
 		indexObject(objects, object, namespace)
 	}
+}
+
+// decodeTree keeps the digits of numbers.
+func decodeTree(data []byte) (object tree, err error) {
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.UseNumber()
+	err = decoder.Decode(&object)
+	return object, err
 }
 
 // indexObject stores an object in objects under its identity. A List is replaced by its items. namespace is the release's namespace.

@@ -1,0 +1,112 @@
+package helmdiff
+
+import (
+	"encoding/base64"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/noderes/kubectl-noderes/pkg/collect"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+)
+
+// A value is shown only if it is known to be harmless, which means that a bundle would hold it.
+
+// maxShown is the length of the longest value that is shown.
+const maxShown = 200
+
+// withHarmlessPart pairs an object with what a bundle would keep of it.
+func withHarmlessPart(id identity, object tree) node {
+	plural, _ := meta.UnsafeGuessKindToResource(schema.GroupVersionKind{Group: id.group, Kind: id.kind})
+	resource := plural.Resource
+	if strings.Contains(id.group, ".") && id.group != "autoscaling.k8s.io" {
+		resource += "." + id.group
+	}
+	data, _ := collect.RedactObject(resource, []byte(jsonText(object)))
+	kept, _ := decodeTree(data) // after an error, nothing is harmless
+	return node{value: object, kept: kept}
+}
+
+var (
+	// sizePath matches the sizes that an operator's resource has, as pods and workloads do.
+	sizePath  = lazyregexp.New(`\.(?:resources\.(?:requests|limits)\.(?:cpu|memory|storage|ephemeral-storage)|replicas)$`)
+	sizeValue = lazyregexp.New(`^"?[0-9]{1,12}(?:\.[0-9]{1,9})?(?:[mkMGT]|[KMGT]i)?"?$`)
+)
+
+// mayShow reports whether the value of a leaf is harmless.
+func (c *comparison) mayShow(path string, leaf node) bool {
+	text := leaf.leafText()
+	_, isSwitch := leaf.value.(bool)
+	switch {
+	case c.isSecret:
+		return false
+	case text == None || isSwitch || leaf.isCollection():
+		return true
+	}
+	isSize := sizePath().MatchString(path) && sizeValue().MatchString(text)
+	return (isSize || leaf.kept == leaf.value) && c.isPrintable(text)
+}
+
+// isPrintable is false for a text that is long, looks like a credential, or has the value of a Secret in it.
+func (c *comparison) isPrintable(text string) bool {
+	repeatsSecret := slices.ContainsFunc(c.secrets, func(secret string) bool { return strings.Contains(text, secret) })
+	return len(text) <= maxShown && mask.Text(text) == text && !repeatsSecret
+}
+
+// shownKey returns a key for a path. Keys are names, but a mapping can also have tokens as its keys.
+func (c *comparison) shownKey(key string) string {
+	if !c.isPlainName(key) {
+		return mask.Masked
+	}
+	return key
+}
+
+// isPlainName is less strict than isPrintable, because a Secret often holds a word, such as a user's name, that many names contain.
+func (c *comparison) isPlainName(name string) bool {
+	return len(name) <= maxShown && mask.Text(name) == name && !slices.Contains(c.secrets, name)
+}
+
+// settings returns the part of a text that sizes a program, such as the heap in JAVA_OPTS, as JSON. It returns None without one.
+func (n node) settings() string {
+	text, _ := n.kept.(string)
+	if text == "" || mask.Digest(text) == text { // the digest of a short secret gives it away
+		return None
+	}
+	return jsonText(text)
+}
+
+// argumentSettings is [node.settings] for a command line.
+func (n node) argumentSettings() string {
+	var words []string
+	kept, _ := n.kept.([]any)
+	for _, item := range kept {
+		if word, isWord := item.(string); isWord && !strings.HasPrefix(word, "@") { // @ marks the position of a setting
+			words = append(words, word)
+		}
+	}
+	return node{kept: strings.Join(words, " ")}.settings()
+}
+
+func isSecret(id identity) bool { return strings.HasSuffix(id.kind, "Secret") }
+
+// secretValues returns the values of all Secrets, both encoded and decoded. Values shorter than 6 bytes are left out.
+func secretValues(objects map[identity]tree) (values []string) {
+	const shortest = 6
+	for id, object := range objects {
+		if !isSecret(id) {
+			continue
+		}
+		for _, field := range []string{"data", "stringData"} {
+			data, _ := object[field].(tree)
+			for _, value := range data {
+				text, _ := value.(string)
+				decoded, _ := base64.StdEncoding.DecodeString(text)
+				values = append(values, text, strings.TrimSpace(string(decoded)))
+			}
+		}
+	}
+	return slices.DeleteFunc(values, func(value string) bool { return len(value) < shortest })
+}

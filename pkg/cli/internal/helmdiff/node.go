@@ -1,0 +1,90 @@
+package helmdiff
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// node is a part of an object, with what the allowlist of bundles keeps of that part. The zero node is absent.
+type node struct{ value, kept any }
+
+func (n node) field(key string) node {
+	fields, _ := n.value.(tree)
+	keptFields, _ := n.kept.(tree)
+	return node{value: fields[key], kept: keptFields[key]}
+}
+
+func (n node) keys() []string {
+	fields, _ := n.value.(tree)
+	return slices.Collect(maps.Keys(fields))
+}
+
+// items are those of a list. The key of an item is its name, or its index if it has no name of its own.
+type items struct {
+	keys  []string
+	byKey map[string]node
+}
+
+func (n node) items() items {
+	list, _ := n.value.([]any)
+	if len(list) == 0 {
+		return items{}
+	}
+	kept, _ := n.kept.([]any)
+	keptWords := map[string]any{}
+	for _, item := range kept {
+		if word, isWord := item.(string); isWord {
+			keptWords[word] = word
+		}
+	}
+	all := items{byKey: map[string]node{}}
+	for i, value := range list {
+		item := node{value: value}
+		if word, isWord := value.(string); isWord {
+			item.kept = keptWords[word] // the allowlist drops and moves arguments
+		} else if len(kept) == len(list) {
+			item.kept = kept[i]
+		}
+		name, _ := item.field("name").value.(string)
+		key := "name " + name
+		if _, isTaken := all.byKey[key]; isTaken || name == "" {
+			key = "index " + strconv.Itoa(i)
+		}
+		all.keys = append(all.keys, key)
+		all.byKey[key] = item
+	}
+	return all
+}
+
+func (n node) isCollection() bool {
+	switch n.value.(type) {
+	case tree, []any:
+		return true
+	}
+	return false
+}
+
+func (n node) hasChildren() bool {
+	fields, _ := n.value.(tree)
+	list, _ := n.value.([]any)
+	return len(fields)+len(list) > 0
+}
+
+// leafText is the JSON of a scalar or of an empty collection, and None for anything else.
+func (n node) leafText() string {
+	if n.value == nil || n.hasChildren() {
+		return None
+	}
+	return jsonText(n.value)
+}
+
+func jsonText(value any) string {
+	var text strings.Builder
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(value) // it was decoded from JSON
+	return strings.TrimSuffix(text.String(), "\n")
+}
