@@ -23,6 +23,7 @@ const (
 	maxTerraformBytes     = 2 << 20
 	maxTerraformNesting   = 100
 	maxTerraformOperators = 5_000
+	maxTerraformTokens    = 500_000
 	maxHeredocLines       = 10_000
 	maxTerraformSteps     = 2_000_000
 )
@@ -42,6 +43,8 @@ type watchdog struct {
 	bounds
 	step      atomic.Pointer[step]
 	abandoned atomic.Bool
+	// collecting is set while a garbage collection runs that the watchdog has started.
+	collecting atomic.Bool
 }
 
 type step struct {
@@ -61,7 +64,7 @@ func (w *watchdog) begin(name string) {
 func (w *watchdog) run(read func() error) error {
 	w.begin("the files")
 	start := time.Now()
-	memoryLimit := memoryInUse() + w.memoryBytes
+	memoryBefore := readMemory().inUse
 	done := make(chan error, 1)
 	go func() {
 		defer func() {
@@ -78,7 +81,7 @@ func (w *watchdog) run(read func() error) error {
 		case err := <-done:
 			return err
 		case <-ticker.C:
-			if err := w.check(start, memoryLimit); err != nil {
+			if err := w.check(start, memoryBefore); err != nil {
 				w.abandoned.Store(true)
 				return err
 			}
@@ -86,30 +89,38 @@ func (w *watchdog) run(read func() error) error {
 	}
 }
 
-func (w *watchdog) check(start time.Time, memoryLimit uint64) error {
+func (w *watchdog) check(start time.Time, memoryBefore uint64) error {
 	current := w.step.Load()
 	switch {
 	case time.Since(current.start) > w.stepTime:
 		return fmt.Errorf("%s: reading it takes more than the limit of %.0f seconds", current.name, w.stepTime.Seconds())
 	case time.Since(start) > w.totalTime:
 		return fmt.Errorf("reading the files takes more than the limit of %.0f seconds", w.totalTime.Seconds())
-	case needsMoreThan(memoryLimit):
+	case w.needsTooMuchMemory(memoryBefore):
 		return fmt.Errorf("%s: reading it needs more than the limit of %d MiB of memory", current.name, w.memoryBytes>>20)
 	}
 	return nil
 }
 
-// needsMoreThan reports whether the process uses more memory than limit, without its garbage.
-func needsMoreThan(limit uint64) bool {
-	if memoryInUse() <= limit {
-		return false
+// needsTooMuchMemory counts no garbage, unless the heap grows faster than a collection can tell.
+func (w *watchdog) needsTooMuchMemory(before uint64) bool {
+	limit := before + w.memoryBytes
+	now := readMemory()
+	if now.inUse > limit && w.collecting.CompareAndSwap(false, true) {
+		go func() {
+			runtime.GC()
+			w.collecting.Store(false)
+		}()
 	}
-	runtime.GC()
-	return memoryInUse() > limit
+	return now.live > limit || now.inUse > limit+w.memoryBytes/2
 }
 
-func memoryInUse() uint64 {
-	samples := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
+// memory is in bytes. live is as of the last garbage collection.
+type memory struct{ inUse, live uint64 }
+
+func readMemory() memory {
+	samples := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
 	metrics.Read(samples)
-	return samples[0].Value.Uint64() + samples[1].Value.Uint64()
+	stacks := samples[2].Value.Uint64()
+	return memory{inUse: samples[0].Value.Uint64() + stacks, live: samples[1].Value.Uint64() + stacks}
 }

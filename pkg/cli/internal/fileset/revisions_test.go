@@ -34,6 +34,7 @@ namespace: shop@
 resources: [../../base, ../../shared/service.yaml]
 patches: [{path: remote.yaml}, {target: {kind: Job}, path: ops.yaml}]
 patchesStrategicMerge: [both.yaml]
+replicas: [{name: remote, count: 1@}]
 patchesJson6902: [{target: {group: batch, version: v1, kind: Job, name: remote@}, path: ops.yaml}]
 configMapGenerator: [{name: remote, behavior: merge, envs: [remote.env]}]
 helmCharts: [{name: web, version: 1.0.@, valuesFile: chart.yaml}]

@@ -83,7 +83,9 @@ func (s scope) value(expression hclsyntax.Expression) any {
 func (s scope) decide(expression hclsyntax.Expression) (value any, isDecided bool) {
 	switch e := expression.(type) {
 	case *hclsyntax.LiteralValueExpr:
-		return fromCty(e.Val), true
+		literal := fromCty(e.Val)
+		s.charge(literal)
+		return literal, true
 	case *hclsyntax.ParenthesesExpr:
 		return s.value(e.Expression), true
 	case *hclsyntax.TemplateWrapExpr:

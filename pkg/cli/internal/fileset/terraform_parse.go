@@ -88,6 +88,9 @@ func parseTemplate(text []byte) (hclsyntax.Expression, error) {
 // checkTokens returns an error for what would endanger the parser. That recurses for each bracket, prefix operator and condition,
 // and needs quadratic time for the lines of a heredoc.
 func checkTokens(tokens hclsyntax.Tokens) error {
+	if len(tokens) > maxTerraformTokens {
+		return fmt.Errorf("it has more than the limit of %d tokens", maxTerraformTokens)
+	}
 	var depth, operators, heredocLines int
 	for _, token := range tokens {
 		switch token.Type {
@@ -100,16 +103,16 @@ func checkTokens(tokens hclsyntax.Tokens) error {
 			depth = max(depth-1, 0)
 		case hclsyntax.TokenBang, hclsyntax.TokenMinus, hclsyntax.TokenQuestion, hclsyntax.TokenStar:
 			operators++
-		case hclsyntax.TokenStringLit:
+		case hclsyntax.TokenStringLit, hclsyntax.TokenQuotedLit: // a line, or the text between two escapes
 			heredocLines++
-		case hclsyntax.TokenCHeredoc:
+		case hclsyntax.TokenCHeredoc, hclsyntax.TokenCQuote:
 			heredocLines = 0
 		}
 		switch {
 		case depth > maxTerraformNesting || operators > maxTerraformOperators:
 			return errors.New("its expressions are nested too deeply")
 		case heredocLines > maxHeredocLines:
-			return fmt.Errorf("a heredoc has more than the limit of %d lines", maxHeredocLines)
+			return fmt.Errorf("a string has more than the limit of %d lines or parts", maxHeredocLines)
 		}
 	}
 	return nil

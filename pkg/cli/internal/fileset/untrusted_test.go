@@ -61,6 +61,8 @@ func TestSmallFilesCannotExpandWithoutLimit(t *testing.T) {
 		"a crash":                   {tree{"a.yaml": service, "kustomization.yaml": inOverlay + "replacements: [{source: {name: a}, targets: [null]}]"}, "crashed"},
 		"a large file":              {tree{"a.yaml": service + strings.Repeat("#", maxFileBytes)}, "larger than 16 MiB"},
 		"a large Terraform file":    {tree{"a.tf": "a = [" + strings.Repeat("1,", maxTerraformBytes/2) + "]"}, "larger than 2 MiB"},
+		"a long list":               {tree{"a.tf": "a = [" + strings.Repeat("1,", maxTerraformTokens/2) + "]"}, "tokens"},
+		"many escapes":              {tree{"a.tf": `a = "` + strings.Repeat("$$a", 20_000) + `"`}, "limit of 10000 lines or parts"},
 		"a long heredoc":            {tree{"a.tf": heredoc(repeat(20_000, "  a%d: %d\n"))}, "limit of 10000 lines"},
 		"nesting":                   {tree{"a.tf": "a = " + strings.Repeat("(", 100_000)}, "nested too deeply"},
 		"locals that double":        {tree{"a.tf": heredoc("  a: ${local.a60}") + "locals {\na0 = \"x\"\n" + repeat(60, "a%[1]d = \"${local.a%[2]d}${local.a%[2]d}\"\n") + "}"}, "expand to more"},
