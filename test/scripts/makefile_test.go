@@ -25,7 +25,7 @@ func TestHelpListsEveryTarget(t *testing.T) {
 	makefile := read(t, filepath.Join(root, "Makefile"))
 	targets := names(rule, makefile)
 	listed := names(described, makefile)
-	partsOfLint := []string{"fmt", "vet", "staticcheck", "golangci-lint"}
+	partsOfLint := []string{"fmt", "vet", "plaingo", "staticcheck", "golangci-lint"}
 	for _, target := range targets {
 		isPart := strings.HasSuffix(target, "-build") || slices.Contains(partsOfLint, target)
 		if !isPart && !slices.Contains(listed, target) {
