@@ -15,7 +15,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/demo"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
-	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -186,7 +185,7 @@ func (o *ExplainPodOptions) Run(ctx context.Context) error {
 	if o.cluster.answerFirst = true; o.wait.limit > 0 {
 		o.readCluster = o.collectWithNextRun
 	}
-	go program.Runtimes() // the table is parsed while the input is read
+	o.explainsPods = true
 	if o.selection != nil {
 		err := o.runSelection(ctx)
 		if refs := o.selection.Workloads; len(refs) == 1 && !o.allNamespaces {

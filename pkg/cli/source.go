@@ -39,6 +39,8 @@ type sourceOptions struct {
 	opened *snapshot.Snapshot
 	// typeHint is for an argument that names neither a pod nor a controller.
 	typeHint error
+	// explainsPods is set if the command will read the evidence about pods, so that --from can preload it.
+	explainsPods bool
 
 	at time.Time
 }
@@ -100,6 +102,7 @@ func (o *sourceOptions) recording() (name string, ok bool) {
 // read is the snapshot that is asked: the bundle that --from names, else what is
 // wanted of the cluster. Subjects that the cluster did not give have errors.
 func (o *sourceOptions) read(ctx context.Context, want collect.Request) (*snapshot.Snapshot, map[string]error, error) {
+	go preloadTables()
 	if err := o.readValues(); err != nil {
 		return nil, nil, err
 	}
@@ -121,6 +124,9 @@ func (o *sourceOptions) read(ctx context.Context, want collect.Request) (*snapsh
 	s, err := o.open()
 	if err == nil && o.cluster.output.isHTML() {
 		s = redactSnapshot(s)
+	}
+	if err == nil && o.explainsPods {
+		go preloadPodEvidence(s)
 	}
 	return o.values.addToSnapshot(o.cluster.check.hideDryRunsIfLocal(s)), nil, err
 }

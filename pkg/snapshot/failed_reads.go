@@ -68,7 +68,7 @@ func (g *gapIndex) indexFailedReads(data []byte) error {
 		read.Request = mask.Text(read.Request)
 		g.failed = append(g.failed, read)
 		if g.byPath[read.Path].Reason == ReasonRefused { // a failure is more informative than "only selected objects"
-			g.byPath[read.Path] = read.Gap
+			g.byPath[read.Path] = new(read.Gap)
 		}
 	}
 	return nil

@@ -114,25 +114,26 @@ func parseGaps(data []byte) ([]Gap, error) {
 // gapIndex finds the gap that covers a path.
 type gapIndex struct {
 	all    []Gap
-	byPath map[string]Gap
+	byPath map[string]*Gap
 	// recorded are the entries with their requests, if any has one.
 	recorded, failed []FailedRead
 	// sampled holds, for every node, what could not be read of its samples by the
 	// path on the node, "." for a whole sample. A sample of which nothing could
 	// be read leaves no folder behind, only a gap.
-	sampled map[string]map[string]Gap
+	sampled map[string]map[string]*Gap
 }
 
 func indexGaps(gaps []Gap) *gapIndex {
-	x := &gapIndex{all: gaps, byPath: make(map[string]Gap, len(gaps)), sampled: map[string]map[string]Gap{}}
-	for _, g := range gaps {
+	x := &gapIndex{all: gaps, byPath: make(map[string]*Gap, len(gaps)), sampled: map[string]map[string]*Gap{}}
+	for i := range gaps {
+		g := &gaps[i]
 		// Of two that disagree the one that proves less counts.
 		if old, ok := x.byPath[g.Path]; !ok || old.Reason == ReasonNotFound {
 			x.byPath[g.Path] = g
 		}
 		if node, file, ok := samplePath(g.Path); ok && g.Reason != ReasonNotFound && g.Reason != ReasonNotCollected {
 			if x.sampled[node] == nil {
-				x.sampled[node] = map[string]Gap{}
+				x.sampled[node] = map[string]*Gap{}
 			}
 			if _, ok := x.sampled[node][file]; !ok {
 				x.sampled[node][file] = g
@@ -144,19 +145,20 @@ func indexGaps(gaps []Gap) *gapIndex {
 
 // samplePath splits nodes/<node>/samples[/<k>[/root[/<file>]]].
 func samplePath(p string) (node, file string, ok bool) {
-	parts := strings.SplitN(p, "/", 6)
-	if len(parts) < 3 || parts[0] != "nodes" || parts[2] != "samples" {
+	rest, ofNode := strings.CutPrefix(p, "nodes/")
+	node, rest, _ = strings.Cut(rest, "/")
+	folder, rest, _ := strings.Cut(rest, "/")
+	if !ofNode || folder != "samples" {
 		return "", "", false
 	}
-	switch {
-	case len(parts) <= 4:
-		return parts[1], ".", true
-	case parts[4] != "root":
-		return "", "", false
-	case len(parts) == 5:
-		return parts[1], ".", true
+	_, rest, inSample := strings.Cut(rest, "/")
+	if !inSample || rest == "root" {
+		return node, ".", true
 	}
-	return parts[1], parts[5], true
+	if file, ok = strings.CutPrefix(rest, "root/"); !ok {
+		return "", "", false
+	}
+	return node, file, true
 }
 
 // at is the gap on p or on the closest folder above it.
@@ -165,13 +167,13 @@ func (x *gapIndex) at(p string) (Gap, bool) { return closest(x.byPath, p) }
 // inSamples is the gap that kept a node's file from being in any sample.
 func (x *gapIndex) inSamples(node, file string) (Gap, bool) { return closest(x.sampled[node], file) }
 
-func closest(gaps map[string]Gap, p string) (Gap, bool) {
+func closest(gaps map[string]*Gap, p string) (Gap, bool) {
 	if len(gaps) == 0 {
 		return Gap{}, false
 	}
 	for {
 		if g, ok := gaps[p]; ok {
-			return g, true
+			return *g, true
 		}
 		if p == "." {
 			return Gap{}, false
@@ -190,7 +192,7 @@ func (s *Snapshot) Partial(path string) error {
 		return nil
 	}
 	if g, ok := s.gaps.byPath[path]; ok {
-		return &GapError{g}
+		return &GapError{*g}
 	}
 	return nil
 }

@@ -67,9 +67,12 @@ var mirrorQuery = lazyregexp.New(`^/[^?]*/(?:manifests|blobs)/[^?]*\?ns=[a-z0-9.
 
 // Text masks any string, also a name or an argument. Use [Message] for what a program wrote.
 func Text(text string) string {
-	for _, m := range patterns {
-		if slices.ContainsFunc(m.hints, func(hint string) bool { return strings.Contains(text, hint) }) {
+	candidates := candidatePatterns(text)
+	for i := range patterns {
+		m := &patterns[i]
+		if candidates.has(i) && slices.ContainsFunc(m.hints, func(hint string) bool { return strings.Contains(text, hint) }) {
 			text = replace(text, m.pattern(), m.with)
+			candidates = candidatePatterns(text)
 		}
 	}
 	return maskNamed(text, false)

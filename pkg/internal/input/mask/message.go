@@ -43,6 +43,9 @@ func maskFreeText(text string) string {
 // minRandomLength is that of the shortest word that is judged: below it, too many identifiers look random.
 const minRandomLength = 16
 
+// minSingleCase is the same for a word that has only small or only capital letters.
+const minSingleCase = 26
+
 // maskRandom masks the runs of base64 characters that look generated. IDs of containers, images, pods and machines are hexadecimal,
 // and the names of objects are in lower case, so rules lose neither.
 func maskRandom(text string) string {
@@ -53,7 +56,7 @@ func maskRandom(text string) string {
 		for i < len(text) && (isAlphanumeric(text[i]) || isBase64Sign(rune(text[i]))) {
 			i++
 		}
-		if i-start < minRandomLength {
+		if i-start < minRandomLength || !mayBeRandom(text[start:i]) {
 			continue
 		}
 		if masked := maskRun(text[start:i]); masked != text[start:i] {
@@ -68,7 +71,18 @@ func maskRandom(text string) string {
 	return out.String() + text[copied:]
 }
 
-func isBase64Sign(r rune) bool { return strings.ContainsRune("+/-_", r) }
+func isBase64Sign(r rune) bool { return r == '+' || r == '/' || r == '-' || r == '_' }
+
+// mayBeRandom is a quick test that excludes names and the paths of cgroups, which are most of the long words in a log.
+func mayBeRandom(run string) bool {
+	for part := range strings.FieldsFuncSeq(run, isBase64Sign) {
+		hasCapital := strings.ContainsFunc(part, func(r rune) bool { return isUpper(byte(r)) })
+		if (hasCapital || len(part) >= minSingleCase) && !isHex(part) {
+			return true
+		}
+	}
+	return false
+}
 
 // maskRun masks a run as a whole if most of it is random, and otherwise its random parts, as in a path.
 func maskRun(run string) string {
@@ -96,10 +110,7 @@ func maskRun(run string) string {
 }
 
 func isRandomWord(word string, inName bool) bool {
-	const (
-		minSingleCase = 26
-		minDigits     = 2
-	)
+	const minDigits = 2
 	s := shapeOf(word)
 	switch {
 	case isHex(word):

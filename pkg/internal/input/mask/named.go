@@ -19,6 +19,9 @@ func maskNamed(text string, freeText bool) string {
 			i++
 			continue
 		}
+		if i == len(text) || !mayPrecedeValue(text[i]) {
+			continue
+		}
 		if from, to := valueOf(text, start, i, freeText); to > from {
 			out.WriteString(text[copied:from])
 			out.WriteString(Masked)
@@ -30,6 +33,11 @@ func maskNamed(text string, freeText bool) string {
 		return text
 	}
 	return out.String() + text[copied:]
+}
+
+// mayPrecedeValue reports whether the byte after a name can begin a closing quotation mark or a separator.
+func mayPrecedeValue(c byte) bool {
+	return c == ' ' || c == '=' || c == ':' || c == '"' || c == '\'' || c == '\\'
 }
 
 // valueOf locates the credential that follows the name text[start:end]. The range is empty if there is none.

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "rewrite the reference page")
+var update = flag.Bool("update", false, "rewrite programs.json and the reference page")
 
 const referenceHead = `# Programs
 

@@ -1,8 +1,10 @@
 package program
 
 import (
+	"bytes"
 	"cmp"
 	_ "embed"
+	"encoding/json"
 	"fmt"
 	"path"
 	"slices"
@@ -13,7 +15,9 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-//go:embed programs.yaml
+// table is generated from programs.yaml by go test -update, because parsing YAML would take a tenth of a short command.
+//
+//go:embed programs.json
 var table []byte
 
 // Runtimes returns the rows of programs.yaml. It is parsed on first use, so nothing may call it while packages are initialized.
@@ -32,14 +36,12 @@ type index struct {
 	inFiles map[string][]fileSetting
 }
 
-var loaded = load(table)
+var loaded = load("")
 
-func load(text []byte) func() *index {
+// load returns a function that parses and indexes the table, followed by extraRows in YAML.
+func load(extraRows string) func() *index {
 	return sync.OnceValue(func() *index {
-		index := &index{rowOf: map[string]int{}, programOf: map[string]string{}}
-		if err := yaml.UnmarshalStrict(text, &index.rows); err != nil {
-			panic(fmt.Sprintf("programs.yaml: %v", err))
-		}
+		index := &index{rows: parseRows(extraRows), rowOf: map[string]int{}, programOf: map[string]string{}}
 		for i := range index.rows {
 			index.rows[i].setDefaults()
 		}
@@ -72,6 +74,21 @@ func load(text []byte) func() *index {
 	})
 }
 
+func parseRows(extraRows string) []Runtime {
+	rows := make([]Runtime, 0, bytes.Count(table, []byte("\n"))) // rows are large, so growing the slice is slow
+	if err := json.Unmarshal(table, &rows); err != nil {
+		panic(fmt.Sprintf("programs.json: %v", err))
+	}
+	if extraRows == "" {
+		return rows
+	}
+	var extra []Runtime
+	if err := yaml.UnmarshalStrict([]byte(extraRows), &extra); err != nil {
+		panic(fmt.Sprintf("extra rows: %v", err))
+	}
+	return append(rows, extra...)
+}
+
 // setDefaults fills in what a row's settings inherit, or have by their role.
 func (r *Runtime) setDefaults() {
 	r.Verified = cmp.Or(r.Verified, Unchecked)
@@ -98,7 +115,11 @@ func (index *index) resolve(r *Runtime, s *Sizer) {
 	if s.Name == "" || s.Role != "" {
 		return
 	}
-	for _, from := range slices.Concat([]Runtime{*r, index.lookup(r.RunsOn)}, index.rows) {
+	candidates := []*Runtime{r, new(index.lookup(r.RunsOn))}
+	for i := range index.rows {
+		candidates = append(candidates, &index.rows[i])
+	}
+	for _, from := range candidates {
 		if i := slices.IndexFunc(from.Settings, func(own Setting) bool { return own.Name == s.Name }); i >= 0 {
 			own := s.Setting
 			s.Setting = from.Settings[i]
@@ -116,7 +137,7 @@ func (index *index) resolve(r *Runtime, s *Sizer) {
 // Extend adds rows to the table until restore is called. It is for tests that do not run in parallel.
 func Extend(rows string) (restore func()) {
 	before := loaded
-	loaded = load(slices.Concat(table, []byte(rows)))
+	loaded = load(rows)
 	return func() { loaded = before }
 }
 
