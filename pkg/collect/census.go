@@ -13,7 +13,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -52,16 +51,48 @@ type censusState struct {
 	// chosen are the nodes to read. The first unhealthyNodes of them have unhealthy pods.
 	chosen         []string
 	unhealthyNodes int
+
+	// keepAll says whether the scale-down rules need all pods. It may be read once keepAllKnown is closed.
+	keepAll      bool
+	keepAllKnown chan struct{}
+	// counted is closed when the pods have been listed.
+	counted chan struct{}
+}
+
+// setKeepAll says whether a trimmed copy of every pod is stored. Call it once. It does nothing without a scan.
+func (c *censusState) setKeepAll(keepAll bool) {
+	if c != nil {
+		c.keepAll = keepAll
+		close(c.keepAllKnown)
+	}
+}
+
+// keepsAll waits for setKeepAll, and returns its value.
+func (c *censusState) keepsAll() bool {
+	<-c.keepAllKnown
+	return c.keepAll
+}
+
+func (c *censusState) waitUntilCounted() { <-c.counted }
+
+// keptPods returns the names of the example pods.
+func (c *censusState) keptPods() map[types.NamespacedName]bool {
+	names := map[types.NamespacedName]bool{}
+	for _, pod := range c.census.Kept() {
+		names[types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name}] = true
+	}
+	return names
 }
 
 // maxOwnerChains limits how many workloads have their owner chain read.
 const maxOwnerChains = 50
 
 // countPods lists the pods for a scan, counts the selected pods by symptom, and stores the pods of sampled nodes.
-// If keepAll is set, it stores a trimmed copy of every pod in the cluster, which the scale-down rules need.
-func (c *collector) countPods(ctx context.Context, keepAll bool) {
+// After setKeepAll(true), it stores a trimmed copy of every pod in the cluster, which the scale-down rules need.
+func (c *collector) countPods(ctx context.Context) {
 	state := c.counting
-	if state.want.Pods == nil && !keepAll {
+	defer close(state.counted)
+	if state.want.Pods == nil && !state.keepsAll() {
 		return
 	}
 	if state.want.NodePool != "" {
@@ -80,10 +111,14 @@ func (c *collector) countPods(ctx context.Context, keepAll bool) {
 	}
 	namespace := ""
 	query := url.Values{}
-	if sel := state.want.Pods; sel != nil && !keepAll {
-		namespace = sel.Namespace
-		if sel.Labels != nil && !sel.Labels.Empty() {
-			query.Set("labelSelector", sel.Labels.String())
+	if sel := state.want.Pods; sel != nil {
+		byLabel := sel.Labels != nil && !sel.Labels.Empty()
+		// A list of all pods is the same request either way, so it does not wait for the discovery of autoscalers.
+		if (sel.Namespace != "" || byLabel) && !state.keepsAll() {
+			namespace = sel.Namespace
+			if byLabel {
+				query.Set("labelSelector", sel.Labels.String())
+			}
 		}
 	}
 	items := map[string]item{}
@@ -94,6 +129,7 @@ func (c *collector) countPods(ctx context.Context, keepAll bool) {
 		defer cancel()
 	}
 	err := c.listPodsIn(withoutIdleTimeout(ctx), namespace, query, func(l listed) error {
+		keepAll := state.keepsAll()
 		pod, err := state.decodeListedPod(l, keepAll)
 		if err != nil {
 			return errNoPod
@@ -135,7 +171,7 @@ func (c *collector) countPods(ctx context.Context, keepAll bool) {
 		c.recordGap("cluster/pods.json", err, "list pods of all namespaces")
 	}
 	c.putAll("pods", items)
-	if keepAll {
+	if state.keepsAll() {
 		c.mu.Lock()
 		c.complete["pods"] = err == nil
 		c.mu.Unlock()
@@ -229,33 +265,29 @@ func (c *censusState) selectsPod(pod *corev1.Pod) bool {
 // storeCensus stores a scan's pod counts and example pods, and reads their owners, policies and events.
 // It also chooses the nodes whose usage or files should be read, and adds them to nodesToRead.
 func (c *collector) storeCensus(ctx context.Context, nodesToRead map[string]bool) error {
-	<-c.removed
 	state := c.counting
-	if state.err != nil {
+	if state.want.Nodes {
+		c.work.Go(func() { listScannedNodes(withoutIdleTimeout(ctx), c) })
+	}
+	if state.want.Pods != nil {
+		if namespace := state.want.Pods.Namespace; namespace != "" {
+			c.readNamespaceConstraints(ctx, namespace)
+		} else {
+			c.readAllPolicies(withNarrowPolicy(ctx))
+		}
+	}
+	state.waitUntilCounted()
+	if state.err != nil || state.want.Pods == nil {
 		return state.err
 	}
-	if state.want.Nodes && !c.wasListed("nodes") {
-		selector := ""
-		if state.want.NodePool != "" {
-			selector = poolLabel + "=" + state.want.NodePool
-		}
-		_ = c.whole(withoutIdleTimeout(ctx), "nodes", "/api/v1/nodes", selector)
-	}
-	if state.want.Pods == nil {
-		return nil
-	}
-	if namespace := state.want.Pods.Namespace; namespace != "" {
-		c.readNamespaceConstraints(ctx, namespace)
-	} else {
-		c.readAllPolicies(ctx)
-	}
+	keptPods := state.keptPods()
+	c.events.needs.setSelectedPods(keptPods)
 	if state.want.NodePool == "" {
 		c.work.Go(func() { c.readRejectedControllers(ctx, state.want.Pods.Namespace) })
 	}
-	keptPods := map[string]bool{}
+	listsNodes := state.want.Nodes || state.keepsAll()
 	owners := map[workload.Subject]bool{}
 	for _, pod := range state.census.Kept() {
-		keptPods[pod.Namespace+"/"+pod.Name] = true
 		pod.TypeMeta = kinds["pods"]
 		raw, err := json.Marshal(pod)
 		if err == nil {
@@ -269,8 +301,9 @@ func (c *collector) storeCensus(ctx context.Context, nodesToRead map[string]bool
 			c.readOwnerChain(ctx, &pod.ObjectMeta)
 			c.readNamespaceConstraints(ctx, pod.Namespace)
 		}
-		if pod.Spec.NodeName == "" && !c.wasListed("nodes") {
-			_ = c.whole(ctx, "nodes", "/api/v1/nodes", "")
+		if pod.Spec.NodeName == "" && !listsNodes {
+			listsNodes = true
+			c.work.Go(func() { listWholeOnce(ctx, c, "nodes", "/api/v1/nodes") })
 		}
 	}
 	data, err := json.Marshal(&state.census)
@@ -281,7 +314,7 @@ func (c *collector) storeCensus(ctx context.Context, nodesToRead map[string]bool
 		return err
 	}
 	if len(keptPods) > 0 {
-		c.work.Go(func() { c.readPodAndNodeEvents(ctx, state.want.Pods.Namespace, keptPods) })
+		c.work.Go(func() { readScannedEvents(ctx, c, state.want.Pods.Namespace, keptPods) })
 	}
 	state.chosen = state.chooseNodes()
 	for _, name := range state.chosen {
@@ -298,7 +331,7 @@ func (c *collector) storeCensus(ctx context.Context, nodesToRead map[string]bool
 		if err := state.want.Earlier.CopyNode(name, c.builder); err != nil {
 			return fmt.Errorf("earlier data of node %s: %w", name, err)
 		}
-		if !c.wasListed("nodes") && validatePathSegments(name) == nil {
+		if !listsNodes && validatePathSegments(name) == nil {
 			c.work.Go(func() { // without the Node object, fixes for its pods are marked unchecked
 				if data, err := c.client.get(ctx, nodePath(name), nil); err == nil {
 					_ = c.keepAsked("nodes", types.NamespacedName{Name: name}, data)
@@ -307,14 +340,6 @@ func (c *collector) storeCensus(ctx context.Context, nodesToRead map[string]bool
 		}
 	}
 	return nil
-}
-
-// wasListed reports whether a cluster-wide list of the resource has been attempted, even if it failed.
-func (c *collector) wasListed(resource string) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	_, known := c.complete[resource]
-	return known
 }
 
 // chooseNodes returns up to MostNodes nodes for the scan to read: first the nodes of the unhealthy example pods, then the sampled nodes.
@@ -381,33 +406,12 @@ func (c *censusState) needsOnlyUsage(node string) bool {
 	return c != nil && !slices.Contains(c.chosen[:min(c.unhealthyNodes, len(c.chosen))], node)
 }
 
-// readPodAndNodeEvents lists the events of a namespace, or of all namespaces, and keeps those about nodes and the given pods.
-// It uses a single list, because a request per pod would make the API server read all events each time.
-func (c *collector) readPodAndNodeEvents(ctx context.Context, namespace string, pods map[string]bool) {
-	path := "/api/v1/events"
-	permission := "list events of all namespaces"
-	if namespace != "" {
-		path = "/api/v1/namespaces/" + url.PathEscape(namespace) + "/events"
-		permission = "list events in namespace " + namespace
-	}
-	err := c.client.each(ctx, path, nil, protobuf, func(l listed) error {
-		var event corev1.Event
-		if err := l.decode(&event); err != nil {
-			return fmt.Errorf("a list item is not an event: %w", err)
-		}
-		involved := event.InvolvedObject
-		aboutKeptPod := involved.Kind == "Pod" && pods[involved.Namespace+"/"+involved.Name]
-		if involved.Kind != "Node" && !aboutKeptPod {
-			return nil
-		}
-		event.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Event"}
-		raw, err := json.Marshal(event)
-		if err != nil {
-			return err
-		}
-		return c.keep("events", raw)
-	})
-	if err != nil {
-		c.recordGap("cluster/events.json", err, permission)
+// listScannedNodes lists the nodes of the scan's NodePool, or all nodes, unless the scale-down rules need all of them anyway.
+func listScannedNodes(ctx context.Context, c *collector) {
+	pool := c.counting.want.NodePool
+	if pool == "" {
+		listWholeOnce(ctx, c, "nodes", "/api/v1/nodes")
+	} else if !c.counting.keepsAll() {
+		_ = c.whole(ctx, "nodes", "/api/v1/nodes", poolLabel+"="+pool)
 	}
 }

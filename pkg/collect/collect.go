@@ -117,7 +117,10 @@ type collector struct {
 	// asked holds the requests that are made once in a run.
 	asked sync.Map
 
-	nodes *nodeAccess
+	nodes  *nodeAccess
+	events *eventLists
+	// earlyUsage is nil unless the usage of a pod was requested together with its kubelet's.
+	earlyUsage *earlyPodUsage
 	// counting is nil without a census.
 	counting *censusState
 	// unscheduled: a pod that was asked for found no node.
@@ -144,8 +147,10 @@ func newCollector(ctx context.Context, client *Client, want Request) *collector 
 		lists: map[string]map[string]item{}, complete: map[string]bool{}, unbound: map[string]bool{}, holders: map[string]bool{}, failed: map[string]error{}, kubelets: map[string]bool{}, unmeasured: map[string]bool{}, counted: map[string][]byte{},
 	}
 	c.readsRemoval, c.readsReleases = want.Removal != NoRemoval, want.Releases
+	c.events = &eventLists{client: client, needs: newEventNeeds(want)}
 	if want.Census != nil {
-		c.counting = &censusState{want: *want.Census, nodesWithPods: map[string]bool{}, scannedBefore: map[string]bool{}}
+		c.counting = &censusState{want: *want.Census, nodesWithPods: map[string]bool{}, scannedBefore: map[string]bool{},
+			keepAllKnown: make(chan struct{}), counted: make(chan struct{})}
 	}
 	return c
 }
@@ -166,17 +171,22 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 	})
 	c := newCollector(ctx, client, want)
 	if !want.ObjectsOnly {
-		c.work.Go(func() { c.version(ctx) })
+		c.work.Go(func() { c.version(withNarrowPolicy(ctx)) })
 	}
 	c.work.Go(func() {
 		defer close(c.removed)
-		switch {
-		case want.Removal != NoRemoval:
+		if want.Removal != NoRemoval {
 			c.removal(ctx, want)
-		case want.Census != nil:
-			c.countPods(ctx, false)
+		} else {
+			c.counting.setKeepAll(false)
 		}
 	})
+	if want.Census != nil {
+		c.work.Go(func() { c.countPods(ctx) })
+	}
+	if want.Census != nil || want.Select != nil {
+		startEventLists(ctx, c)
+	}
 	nodes := map[string]bool{}
 	for _, name := range want.Nodes {
 		nodes[name] = true
@@ -185,6 +195,7 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 		markSubjectRead() // its pods are a required read
 	}
 	chosen, err := c.resolve(ctx, want, nodes)
+	c.events.needs.setSelectedPods(nil) // unless resolve has set some
 	withHistory := chosen
 	if err == nil && want.Watched != nil {
 		withHistory, err = c.readWatchedObjects(ctx, *want.Watched)
@@ -276,18 +287,22 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 	}
 	var read atomic.Int32
 	tell(0)
+	defer requestUsageEarly(ctx, c, objects)()
+	var nodeReads sync.WaitGroup
 	for name, object := range objects {
-		c.work.Go(func() {
+		nodeReads.Go(func() {
 			c.node(ctx, name, object)
 			tell(read.Add(1))
 		})
 	}
+	nodeReads.Wait()
+	var usageRead sync.WaitGroup
+	usageRead.Go(func() { c.readFallbackMetrics(ctx) })
 	c.work.Wait()
 	c.wholePods.Wait()
-	c.work.Go(func() { c.readFallbackMetrics(ctx) })
 	c.work.Go(func() { c.readFailedPodEvents(ctx, want.Nodes) })
-	c.work.Wait()
 	c.readDRAObjects(ctx, objects)
+	usageRead.Wait()
 	if err := c.missing(ctx, want); err != nil {
 		return nil, nil, err
 	}

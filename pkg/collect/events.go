@@ -2,21 +2,100 @@ package collect
 
 import (
 	"context"
+	"encoding/json"
 	"net/url"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
+
+const eventsFile = "cluster/events.json"
+
+// storeEvents stores events in the snapshot, which then has a list of events even if there are none.
+func (c *collector) storeEvents(events []*corev1.Event, as rank) error {
+	items := make(map[string]item, len(events))
+	for _, event := range events {
+		data, err := json.Marshal(event)
+		if err != nil {
+			return err
+		}
+		object, key, err := redact(data, "events", as)
+		if err != nil {
+			return err
+		}
+		items[key] = item{object, as}
+	}
+	c.putAll("events", items)
+	return nil
+}
+
+// readMatchingEvents stores the events of a namespace, or of all namespaces if it is "", for which wanted returns true.
+func readMatchingEvents(ctx context.Context, c *collector, namespace string, wanted func(*corev1.Event) bool) {
+	events, err := c.events.matching(ctx, namespace, wanted)
+	if err == nil {
+		err = c.storeEvents(events, own)
+	}
+	if err != nil {
+		c.recordGap(eventsFile, err, permissionToListEvents(namespace))
+	}
+}
+
+// storeFoundEvents stores the events that a list yielded, even if it then failed with listErr, and records that failure.
+func storeFoundEvents(c *collector, namespace string, events []*corev1.Event, as rank, listErr error) {
+	if len(events) > 0 {
+		if err := c.storeEvents(events, as); err != nil {
+			c.recordGap(eventsFile, err, permissionToListEvents(namespace))
+		}
+	}
+	if listErr != nil {
+		c.recordGap(eventsFile, listErr, permissionToListEvents(namespace))
+	}
+}
+
+// ofKind returns a filter for the events of objects of a kind.
+func ofKind(kind string) func(*corev1.Event) bool {
+	return func(event *corev1.Event) bool { return event.InvolvedObject.Kind == kind }
+}
+
+// fromSource returns a filter for the events that a component reported.
+func fromSource(component string) func(*corev1.Event) bool {
+	return func(event *corev1.Event) bool { return eventSource(event) == component }
+}
 
 // readObjectEvents reads the events of one object. Node events are in the default namespace.
 func (c *collector) readObjectEvents(ctx context.Context, namespace, kind, name string) {
-	query := url.Values{"fieldSelector": {fields.Set{"involvedObject.kind": kind, "involvedObject.name": name}.AsSelector().String()}}
-	switch err := c.list(ctx, "events", "/api/v1/namespaces/"+url.PathEscape(namespace)+"/events", query, own); {
-	case err != nil && kind == "Node":
-		c.recordNodeGap(name, "cluster/events.json", err, "list events in namespace "+namespace)
-	case err != nil:
-		c.recordGap("cluster/events.json", err, "list events in namespace "+namespace)
+	object := workload.Subject{Kind: kind, Namespace: namespace, Name: name}
+	if c.events.needs.bySelector {
+		readEventsBySelector(ctx, c, object)
+		return
 	}
+	events, err := c.events.about(ctx, object)
+	if err == nil {
+		err = c.storeEvents(events, own)
+	}
+	recordObjectEventsGap(c, object, err)
+}
+
+// readEventsBySelector reads the present events of one object with a request of its own.
+func readEventsBySelector(ctx context.Context, c *collector, object workload.Subject) {
+	selector := fields.AndSelectors(fields.OneTermEqualSelector("involvedObject.kind", object.Kind), fields.OneTermEqualSelector("involvedObject.name", object.Name))
+	err := c.list(withCostlyPolicy(ctx), "events", eventsPath(object.Namespace), url.Values{"fieldSelector": {selector.String()}}, own)
+	recordObjectEventsGap(c, object, err)
+}
+
+// recordObjectEventsGap records why the events of an object could not be read, unless err is nil.
+func recordObjectEventsGap(c *collector, object workload.Subject, err error) {
+	if err == nil {
+		return
+	}
+	if object.Kind == "Node" {
+		c.recordNodeGap(object.Name, eventsFile, err, permissionToListEvents(object.Namespace))
+		return
+	}
+	c.recordGap(eventsFile, err, permissionToListEvents(object.Namespace))
 }
 
 // readPodEvents reads a pod's events. If one is FailedAttachVolume, it also reads the other users of the pod's volumes.
@@ -42,4 +121,32 @@ func (c *collector) readAttachConflicts(ctx context.Context, name types.Namespac
 	if c.hasEvent(name, "FailedAttachVolume") {
 		c.readVolumeHolders(ctx, name)
 	}
+}
+
+// readDebugPodEvents reads the events of earlier debug pods. They only add detail, so a failure leaves no gap.
+func readDebugPodEvents(ctx context.Context, c *collector) {
+	events, err := c.events.matching(ctx, "", func(event *corev1.Event) bool { return event.InvolvedObject.FieldPath == debugContainerPath })
+	if err == nil {
+		_ = c.storeEvents(events, own)
+	}
+}
+
+// startEventLists lists, in the background, the events of the namespaces of a selection or scan, so that they arrive with the pods.
+// Their readers record a failure.
+func startEventLists(ctx context.Context, c *collector) {
+	for namespace := range c.events.needs.podNamespaces {
+		if namespace == "" || validatePathSegments(namespace) == nil {
+			c.work.Go(func() { c.events.covering(ctx, namespace) })
+		}
+	}
+}
+
+// readScannedEvents stores the events of a namespace, or of all namespaces, that are about nodes or the given pods.
+func readScannedEvents(ctx context.Context, c *collector, namespace string, pods map[types.NamespacedName]bool) {
+	events, err := c.events.matching(ctx, namespace, func(event *corev1.Event) bool {
+		object := event.InvolvedObject
+		aboutPod := object.Kind == "Pod" && pods[types.NamespacedName{Namespace: object.Namespace, Name: object.Name}]
+		return aboutPod || object.Kind == "Node"
+	})
+	storeFoundEvents(c, namespace, events, own, err)
 }

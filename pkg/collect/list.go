@@ -49,7 +49,9 @@ func (l listed) decode(object interface{ Unmarshal([]byte) error }) error {
 // time, and none once ctx is done: of a small answer there may be very many.
 func (c *Client) each(ctx context.Context, path string, query url.Values, accept string, take func(listed) error) error {
 	query = clone(query)
-	query.Set("limit", "500")
+	if !query.Has("limit") {
+		query.Set("limit", "500")
+	}
 	var page []byte // a page has several MB, so all share one buffer
 	for n := 0; ; {
 		data, err := c.getAs(ctx, path, query, accept, page)

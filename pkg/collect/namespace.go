@@ -50,8 +50,7 @@ func (c *collector) readNamespaceConstraints(ctx context.Context, name string) {
 // readNamespacePolicy lists a namespace's LimitRanges, ResourceQuotas or HPAs in the background, unless they were already listed.
 func (c *collector) readNamespacePolicy(ctx context.Context, resource, namespace string) {
 	path := policyAPIPath(resource) + "namespaces/" + url.PathEscape(namespace) + "/" + resource
-	// wasListed would be wrong here: the scale-down collector lists HPAs concurrently, and RBAC may deny that list but allow this
-	// one.
+	// Only a successful cluster-wide list counts: RBAC may deny that list but allow this one.
 	if _, inAll := c.asked.Load(policyAPIPath(resource) + resource); inAll || validatePathSegments(namespace) != nil || !c.firstTime(path) {
 		return
 	}

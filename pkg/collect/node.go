@@ -178,8 +178,10 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	case all, counts:
 	case silent != nil:
 		c.recordGap("nodes/"+name+"/"+metricsFile, silent, proxyRight)
-	default:
+	case object.asked:
 		_, _ = c.kubelet(ctx, name, metricsFile, "metrics/cadvisor", trimMetrics)
+	default: // the Metrics API need not wait for it
+		c.work.Go(func() { _, _ = c.kubelet(ctx, name, metricsFile, "metrics/cadvisor", trimMetrics) })
 	}
 	if object.err != nil && object.asked && !c.told(name) {
 		c.recordSubjectError(name, wrapRequestError(object.err, "", "get nodes"))

@@ -4,44 +4,25 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
-	"net/url"
 	"slices"
-	"sync"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/fields"
 )
 
-// maxFailureReasons limits the event list requests, one per reason, because each makes the API server read all events.
+// maxFailureReasons limits the reasons whose events are stored.
 const maxFailureReasons = 4
 
 // readFailedPodEvents reads the events of pods that the given nodes rejected or evicted. Controllers delete such pods, so only events
-// show how many there were. It sends no request unless the nodes have a failed pod or met an eviction threshold.
+// show how many there were. It reads nothing unless the nodes have a failed pod or met an eviction threshold.
 func (c *collector) readFailedPodEvents(ctx context.Context, nodes []string) {
-	var reading sync.WaitGroup
-	for _, reason := range c.failureReasons(nodes) {
-		reading.Go(func() {
-			query := url.Values{"fieldSelector": {fields.Set{"involvedObject.kind": "Pod", "reason": reason}.AsSelector().String()}}
-			err := c.client.each(ctx, "/api/v1/events", query, wholeObjects, func(l listed) error {
-				var event corev1.Event
-				if err := l.decode(&event); err != nil {
-					return err
-				}
-				if !slices.Contains(nodes, event.Source.Host) && !slices.Contains(nodes, event.ReportingInstance) {
-					return nil
-				}
-				object, key, err := redact(l.data, "events", ofNode)
-				if err == nil {
-					c.putAll("events", map[string]item{key: {object, ofNode}})
-				}
-				return err
-			})
-			if err != nil {
-				c.recordGap("cluster/events.json", err, "list events of all namespaces")
-			}
-		})
+	reasons := c.failureReasons(nodes)
+	if len(reasons) == 0 {
+		return
 	}
-	reading.Wait()
+	events, err := c.events.matching(ctx, "", func(event *corev1.Event) bool {
+		return event.InvolvedObject.Kind == "Pod" && slices.Contains(reasons, event.Reason) && isReportedByNode(event, nodes)
+	})
+	storeFoundEvents(c, "", events, ofNode, err)
 }
 
 // failureReasons returns the status reasons of the failed pods on the nodes, plus Evicted if a node met an eviction threshold.

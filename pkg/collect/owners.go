@@ -129,6 +129,12 @@ func onceValue[T any](read func() T) func() T {
 	}
 }
 
+// listWholeOnce lists all objects of a resource, unless the run has done so. Concurrent callers wait for that list.
+func listWholeOnce(ctx context.Context, c *collector, resource, path string) {
+	list, _ := c.asked.LoadOrStore("whole "+path, onceValue(func() error { return c.whole(ctx, resource, path, "") }))
+	_ = list.(func() error)() // a failure leaves a gap
+}
+
 // firstTime reports whether this is the run's first call with this key, so that each read happens once.
 func (c *collector) firstTime(key string) bool {
 	_, asked := c.asked.LoadOrStore(key, true)

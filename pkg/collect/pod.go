@@ -138,9 +138,7 @@ func startWasAttempted(s corev1.ContainerStatus) bool {
 func (c *collector) readVolumeClaims(ctx context.Context, alreadyListed bool) {
 	for namespace := range c.unbound {
 		within := "/api/v1/namespaces/" + url.PathEscape(namespace)
-		c.work.Go(func() {
-			c.eventsOf(ctx, within+"/events", "involvedObject.kind=PersistentVolumeClaim", "list events in namespace "+namespace)
-		})
+		c.work.Go(func() { readMatchingEvents(ctx, c, namespace, ofKind("PersistentVolumeClaim")) })
 		if alreadyListed {
 			continue
 		}

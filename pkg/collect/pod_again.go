@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // refreshPods reads the selected pods on a node again, because a container can be killed in the seconds that it takes to read the node's
@@ -17,7 +19,9 @@ func (c *collector) refreshPods(ctx context.Context, node string) {
 		each.Go(func() {
 			data, err := c.client.get(ctx, "/api/v1/namespaces/"+url.PathEscape(name.Namespace)+"/pods/"+url.PathEscape(name.Name), nil)
 			if err == nil && c.replacePod(name, data) {
-				c.readPodEvents(ctx, name)
+				// The shared list is older than this status.
+				readEventsBySelector(ctx, c, workload.Subject{Kind: "Pod", Namespace: name.Namespace, Name: name.Name})
+				c.readAttachConflicts(ctx, name)
 			}
 		})
 	}

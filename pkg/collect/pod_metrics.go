@@ -58,13 +58,13 @@ func (c *collector) readPodMetrics(ctx context.Context, pods []types.NamespacedN
 		}
 	}
 	read := func(path string, query url.Values) error {
-		return c.client.each(ctx, metricsAPI+path, query, wholeObjects, func(l listed) error {
-			var item metav1.PartialObjectMetadata
-			if err := json.Unmarshal(l.data, &item); err != nil || !wanted[types.NamespacedName{Namespace: item.Namespace, Name: item.Name}] {
+		items, err := c.earlyUsage.resultOr(path, query, func() ([]json.RawMessage, error) { return listPodMetrics(ctx, c.client, path, query, wanted) })
+		for _, item := range items {
+			if err := c.keep(kubeletstats.PodMetrics, item); err != nil {
 				return err
 			}
-			return c.keep(kubeletstats.PodMetrics, l.data)
-		})
+		}
+		return err
 	}
 	if len(namesByNamespace) > maxMetricsLists {
 		if err := read("/pods", nil); !hasStatus(err, http.StatusForbidden) {
@@ -76,16 +76,78 @@ func (c *collector) readPodMetrics(ctx context.Context, pods []types.NamespacedN
 	errs := make([]error, len(namespaces))
 	var reading sync.WaitGroup
 	for i, namespace := range namespaces {
-		query := url.Values{}
-		if names := namesByNamespace[namespace]; len(names) == 1 {
-			query.Set("fieldSelector", fields.OneTermEqualSelector("metadata.name", names[0]).String())
-		}
-		reading.Go(func() { errs[i] = read("/namespaces/"+url.PathEscape(namespace)+"/pods", query) })
+		reading.Go(func() { errs[i] = read(podMetricsRequest(namespace, namesByNamespace[namespace])) })
 	}
 	reading.Wait()
 	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
 		c.recordMetricsGap(kubeletstats.PodMetrics, errs[i], " in namespace "+namespaces[i])
 	}
+}
+
+// podMetricsRequest returns the path below metricsAPI and the query that list the usage of the named pods.
+func podMetricsRequest(namespace string, names []string) (path string, query url.Values) {
+	query = url.Values{}
+	if len(names) == 1 {
+		query.Set("fieldSelector", fields.OneTermEqualSelector("metadata.name", names[0]).String())
+	}
+	return "/namespaces/" + url.PathEscape(namespace) + "/pods", query
+}
+
+// listPodMetrics returns the items of a list of the Metrics API that are about the wanted pods, including those before a failure.
+func listPodMetrics(ctx context.Context, client *Client, path string, query url.Values, wanted map[types.NamespacedName]bool) ([]json.RawMessage, error) {
+	var items []json.RawMessage
+	err := client.each(ctx, metricsAPI+path, query, wholeObjects, func(l listed) error {
+		var item metav1.PartialObjectMetadata
+		if err := json.Unmarshal(l.data, &item); err != nil {
+			return err
+		}
+		if wanted[types.NamespacedName{Namespace: item.Namespace, Name: item.Name}] {
+			items = append(items, slices.Clone(l.data))
+		}
+		return nil
+	})
+	return items, err
+}
+
+// earlyPodUsage is a request to the Metrics API that was sent before its response was known to be needed.
+type earlyPodUsage struct {
+	path  string
+	query url.Values
+	// done is closed when items and err are set.
+	done  chan struct{}
+	items []json.RawMessage
+	err   error
+}
+
+// requestUsageEarly asks the Metrics API together with the kubelet, if the question is about one pod and may use only the API. Such a user
+// often may not read the kubelet, and the request is small. The response is stored only if readFallbackMetrics needs it.
+func requestUsageEarly(ctx context.Context, c *collector, nodes map[string]nodeObject) (cancel func()) {
+	var pods []types.NamespacedName
+	for node := range nodes {
+		pods = append(pods, c.nodes.subjects.on(node)...)
+	}
+	if c.nodes.access != AccessAPI || len(pods) != 1 || validatePathSegments(pods[0].Namespace) != nil {
+		return func() {}
+	}
+	pod := pods[0]
+	early := &earlyPodUsage{done: make(chan struct{})}
+	early.path, early.query = podMetricsRequest(pod.Namespace, []string{pod.Name})
+	c.earlyUsage = early
+	ctx, cancel = context.WithTimeout(ctx, kubeletTimeout)
+	go func() {
+		defer close(early.done)
+		early.items, early.err = listPodMetrics(ctx, c.client, early.path, early.query, map[types.NamespacedName]bool{pod: true})
+	}()
+	return cancel
+}
+
+// resultOr returns the response of the early request if it had this path and query, and otherwise calls list.
+func (e *earlyPodUsage) resultOr(path string, query url.Values, list func() ([]json.RawMessage, error)) ([]json.RawMessage, error) {
+	if e == nil || e.path != path || e.query.Encode() != query.Encode() {
+		return list()
+	}
+	<-e.done
+	return e.items, e.err
 }
 
 // recordMetricsGap records in the snapshot why a Metrics API read failed, if err is not nil. where is the scope, such as " in namespace x".

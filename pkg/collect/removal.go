@@ -10,7 +10,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -75,19 +76,20 @@ const removalShare = 2
 func (c *collector) removal(ctx context.Context, want Request) {
 	// These lists are the subject of the question, and large.
 	ctx = withIdleTimeout(ctx, removalShare, nil)
-	autoscaler := sync.OnceValue(func() bool { return c.autoscaler(ctx) })
+	autoscaler := sync.OnceValue(func() bool { return c.autoscaler(withNarrowPolicy(ctx)) })
 	var part sync.WaitGroup
 	defer part.Wait()
 	if want.Removal == WholeCluster {
 		part.Go(func() { autoscaler() })
 		part.Go(func() { _ = c.whole(ctx, hpas, policyAPIPath(hpas)+hpas, "") }) // one would undo a fix that adds a replica
 	}
-	version, karpenter := c.readNodePools(ctx)
+	version, karpenter := c.readNodePools(withNarrowPolicy(ctx))
 	if err := karpenter; err != nil && !hasStatus(err, http.StatusNotFound) {
 		c.recordSubjectError(NodePools, wrapRequestError(err, "", "list "+NodePools))
 	}
 	served := !hasStatus(karpenter, http.StatusNotFound)
 	if want.Removal == BudgetsOnly {
+		c.counting.setKeepAll(false)
 		if served {
 			c.budgets(ctx, version, want.NodePools)
 		} else {
@@ -98,22 +100,21 @@ func (c *collector) removal(ctx context.Context, want Request) {
 	autoscaled := autoscaler()
 	old := version == withProvisioners
 	if !served && !old && !autoscaled {
+		c.counting.setKeepAll(false)
 		_ = c.whole(ctx, "poddisruptionbudgets", "/apis/policy/v1/poddisruptionbudgets", "") // a drain asks them too
-		if c.counting != nil {
-			c.countPods(ctx, false)
-		}
 		return
 	}
 	for _, list := range cluster {
 		if list.resource == "pods" && c.counting != nil {
-			part.Go(func() { c.countPods(ctx, true) })
+			c.counting.setKeepAll(true)
+			part.Go(c.counting.waitUntilCounted)
 			continue
 		}
 		if list.resource == "deployments" && want.Plan { // untrimmed: a plan lowers the requests in their templates
 			part.Go(func() { c.settle(list.resource, c.list(ctx, list.resource, list.path, url.Values{}, ofNode)) })
 			continue
 		}
-		part.Go(func() { _ = c.whole(ctx, list.resource, list.path, "") })
+		part.Go(func() { listWholeOnce(ctx, c, list.resource, list.path) })
 	}
 	if want.Plan {
 		for _, list := range forPlan {
@@ -124,7 +125,7 @@ func (c *collector) removal(ctx context.Context, want Request) {
 		part.Go(func() { c.readComparedKind(ctx, kind) })
 	}
 	if autoscaled {
-		part.Go(func() { c.eventsBy(ctx, autoscalerSource) })
+		part.Go(func() { readMatchingEvents(ctx, c, "", fromSource(autoscalerSource)) })
 	}
 	if served {
 		part.Go(func() {
@@ -142,8 +143,7 @@ func (c *collector) removal(ctx context.Context, want Request) {
 	}
 	// Both only add detail, so that a failure leaves no gap.
 	if served && len(want.Nodes) > 0 { // an earlier debug pod may have restarted consolidateAfter
-		query := url.Values{"fieldSelector": {"involvedObject.fieldPath=spec.containers{" + nodepod.Container + "}"}}
-		part.Go(func() { _ = c.list(ctx, "events", "/api/v1/events", query, own) })
+		part.Go(func() { readDebugPodEvents(ctx, c) })
 	}
 	if served && want.NodeUsage {
 		part.Go(func() {
@@ -151,7 +151,7 @@ func (c *collector) removal(ctx context.Context, want Request) {
 		})
 	}
 	if served || old {
-		part.Go(func() { c.eventsBy(ctx, karpenterSource) })
+		part.Go(func() { readMatchingEvents(ctx, c, "", fromSource(karpenterSource)) })
 		part.Go(func() { c.controllers(ctx, true) })
 	}
 	if part.Wait(); autoscaled {
@@ -176,9 +176,7 @@ func (c *collector) budgets(ctx context.Context, version string, pools []string)
 		c.readPodsOfShortLivedNodes(ctx)
 	})
 	for _, kind := range []string{"NodePool", "NodeClaim"} {
-		part.Go(func() {
-			c.eventsOf(ctx, "/api/v1/namespaces/default/events", "involvedObject.kind="+kind, "list events in namespace default")
-		})
+		part.Go(func() { readMatchingEvents(ctx, c, metav1.NamespaceDefault, ofKind(kind)) })
 	}
 	part.Go(func() { c.controllers(ctx, false) })
 }
@@ -222,17 +220,6 @@ func rightToList(resource string) string {
 		right += " of all namespaces"
 	}
 	return right
-}
-
-// eventsBy reads what one component said of anything.
-func (c *collector) eventsBy(ctx context.Context, component string) {
-	c.eventsOf(ctx, "/api/v1/events", "source="+component, "list events of all namespaces")
-}
-
-func (c *collector) eventsOf(ctx context.Context, path, selector, right string) {
-	if err := c.list(ctx, "events", path, url.Values{"fieldSelector": {selector}}, own); err != nil {
-		c.recordGap("cluster/events.json", err, right)
-	}
 }
 
 // autoscaler reads the Cluster Autoscaler's status, and reports whether it has one or holds a lease.

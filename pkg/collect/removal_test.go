@@ -162,7 +162,7 @@ func TestBudgetsOnly(t *testing.T) {
 	}
 	few, fewBytes := cost(10)
 	many, manyBytes := cost(1000)
-	if few != 8 || many != few || manyBytes != fewBytes {
+	if few != 7 || many != few || manyBytes != fewBytes {
 		t.Errorf("%d requests and %d bytes beside 10 nodes, %d and %d beside 1000", few, fewBytes, many, manyBytes)
 	}
 }

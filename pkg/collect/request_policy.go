@@ -11,6 +11,8 @@ import (
 	"time"
 
 	utilnet "k8s.io/apimachinery/pkg/util/net"
+
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // This file defines when a request is retried, and how long a read may go without a response.
@@ -39,7 +41,8 @@ type readPolicy struct {
 	subjectRead <-chan struct{}
 	// narrow reads are about a few objects, so more of them run at once.
 	narrow bool
-	// costly reads are slow by nature, and are not sent a second time while the first is under way.
+	// costly reads are slow by nature, and are not sent a second time while the first is under way. Instead, they are retried once after
+	// their idle timeout.
 	costly bool
 }
 
@@ -75,6 +78,16 @@ func withoutIdleTimeout(ctx context.Context) context.Context {
 	return withReadPolicy(ctx, func(p *readPolicy) { p.idleTimeout = 0 })
 }
 
+// withCostlyPolicy returns a context for reads that are expensive for the API server.
+func withCostlyPolicy(ctx context.Context) context.Context {
+	return withReadPolicy(ctx, func(p *readPolicy) { p.costly = true })
+}
+
+// withNarrowPolicy returns a context for reads with small responses, so that they do not wait for the slots of large lists.
+func withNarrowPolicy(ctx context.Context) context.Context {
+	return withReadPolicy(ctx, func(p *readPolicy) { p.narrow = true })
+}
+
 // withSlowQueryPolicy returns a context for a slow query that has its own time limit. The query gets no idle timeout, and no duplicate
 // is sent while its response is pending.
 func withSlowQueryPolicy(ctx context.Context) context.Context {
@@ -89,6 +102,7 @@ func withSlowQueryPolicy(ctx context.Context) context.Context {
 func (c *Client) withRetries(ctx context.Context, attempt func() ([]byte, time.Duration, error)) ([]byte, error) {
 	backoff := firstBackoff
 	retriedLogin := false
+	mayRetryTimeout := readPolicyFrom(ctx).costly
 	for n := 1; ; n++ {
 		if err := c.recentLoginError(); err != nil {
 			return nil, err
@@ -107,6 +121,9 @@ func (c *Client) withRetries(ctx context.Context, attempt func() ([]byte, time.D
 		case server != nil && server.login != loginOK:
 			c.recordLoginError(err)
 			return nil, err
+		case mayRetryTimeout && isTimeout(err) && ctx.Err() == nil:
+			wait = 0
+			mayRetryTimeout = false
 		case wait < 0 && isTransient(err):
 			wait = backoff
 			backoff = 3 * backoff
@@ -127,6 +144,12 @@ func isTransient(err error) bool {
 	var server *serverError
 	var status *statusError
 	return (errors.As(err, &server) && server.passing) || (errors.As(err, &status) && isUnavailable(status.code)) || isOverloaded(err)
+}
+
+// isTimeout reports whether a request was given up because no response came.
+func isTimeout(err error) bool {
+	var server *serverError
+	return errors.Is(err, context.DeadlineExceeded) || (errors.As(err, &server) && server.reason == snapshot.ReasonTimeout)
 }
 
 func isUnavailable(code int) bool {

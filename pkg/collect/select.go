@@ -71,10 +71,6 @@ func (c *collector) choose(ctx context.Context, sel workload.Selection) ([]selec
 		}
 	}
 	for _, ref := range sel.Workloads {
-		if validatePathSegments(ref.Namespace) == nil {
-			// Listed first, so that what the events refer to is read together with the nodes. tracesIn reports a failure.
-			c.work.Go(func() { _, _ = c.listRemovalEvents(ctx, ref.Namespace, notOfNodes) })
-		}
 		if err := c.workload(ctx, ref, &all); err != nil {
 			c.recordSubjectError(ref.String(), err)
 			if ref.Kind.Kind == workload.Job.Kind && (IsGone(err) || errors.As(err, new(*workload.NoPodsError))) {
@@ -90,6 +86,7 @@ func (c *collector) choose(ctx context.Context, sel workload.Selection) ([]selec
 		}
 	}
 	all.cut(mostKept)
+	c.events.needs.setSelectedPods(all.names())
 	if len(all.pods) > max(sel.Most, 1) {
 		c.rankBySlowness(ctx, all.pods)
 	}
@@ -246,6 +243,14 @@ func (c *collector) selectPods(ctx context.Context, namespace string, query url.
 		return nil
 	})
 	return wrapRequestError(err, "", "list pods "+where)
+}
+
+func (s *selected) names() map[types.NamespacedName]bool {
+	names := make(map[types.NamespacedName]bool, len(s.pods))
+	for _, pod := range s.pods {
+		names[pod.name] = true
+	}
+	return names
 }
 
 // cut leaves the worst.

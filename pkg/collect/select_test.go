@@ -143,11 +143,11 @@ func TestSelectCost(t *testing.T) {
 		}
 		return client.Cost()
 	}
-	// version; LimitRanges, quotas, HPAs, VPAs, permissions; deployment, its ReplicaSets, its pods; the pod, its events, those of removals; node, its
+	// version; LimitRanges, quotas, HPAs, VPAs, permissions; deployment, its ReplicaSets, its pods; the pod, the events; node, its
 	// events, its pods, configz, stats/summary, metrics/cadvisor, which of the other node shows who is slow; the pod again
 	requests, size := cost(0)
 	more, moreSize := cost(5000)
-	if requests != 20 || more != requests || moreSize != size {
+	if requests != 19 || more != requests || moreSize != size {
 		t.Errorf("%d requests and %d bytes, beside 5000 pods %d and %d", requests, size, more, moreSize)
 	}
 }

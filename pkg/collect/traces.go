@@ -1,12 +1,11 @@
 package collect
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,16 +13,14 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
-	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // This file reads the events that show who removed a pod. They outlive the pod, so they can be matched only by name.
 
-// traceEvent is an event that can show who removed a pod or node, with its JSON.
+// traceEvent is an event that can show who removed a pod or node.
 type traceEvent struct {
 	trace.Sign
-	raw []byte
 }
 
 func (t traceEvent) involvedObject() workload.Subject {
@@ -36,39 +33,23 @@ func (t traceEvent) podKey() types.NamespacedName {
 	return types.NamespacedName{Namespace: t.Event.InvolvedObject.Namespace, Name: t.PodName()}
 }
 
-// listRemovalEvents lists the events that can show who removed a pod or node, in one namespace or in all (""), and caches the result.
-// It uses one broad request, because the API server reads all events whatever the field selector.
+// listRemovalEvents returns the events that can show who removed a pod or node, in one namespace or in all (""), if their object's kind
+// matches a field selector. They come from the collection's shared list.
 func (c *collector) listRemovalEvents(ctx context.Context, namespace, kindSelector string) ([]traceEvent, error) {
-	type result struct {
-		all []traceEvent
-		err error
+	selector, err := fields.ParseSelector(kindSelector)
+	if err != nil {
+		return nil, err
 	}
-	path := "/api/v1/events"
-	if namespace != "" {
-		path = "/api/v1/namespaces/" + url.PathEscape(namespace) + "/events"
+	list := c.events.covering(ctx, namespace)
+	object := fields.Set{}
+	var found []traceEvent
+	for _, t := range list.removals[namespace] {
+		object["involvedObject.kind"] = t.Event.InvolvedObject.Kind
+		if selector.Matches(object) {
+			found = append(found, t)
+		}
 	}
-	query := url.Values{"fieldSelector": {kindSelector + ",reason!=" + strings.Join(trace.Frequent(), ",reason!=")}}
-	read, _ := c.asked.LoadOrStore("traces of "+kindSelector+" in "+namespace, onceValue(func() (r result) {
-		size := 0
-		r.err = c.client.each(ctx, path, query, wholeObjects, func(l listed) error {
-			var e corev1.Event
-			if err := l.decode(&e); err != nil {
-				return fmt.Errorf("a list item is not an event: %w", err)
-			}
-			e.ManagedFields = nil
-			if s, ok := trace.Of(&e); ok {
-				r.all = append(r.all, traceEvent{s, bytes.Clone(l.data)})
-				size = size + len(l.data)
-			}
-			if size > snapshot.MaxFileBytes {
-				return snapshot.ErrFileTooLarge
-			}
-			return nil
-		})
-		return r
-	}))
-	r := read.(func() result)()
-	return r.all, r.err
+	return found, cmp.Or(list.err, list.removalsErr)
 }
 
 const notOfNodes = "involvedObject.kind!=Node,involvedObject.kind!=NodeClaim"
@@ -85,11 +66,13 @@ func (c *collector) listPodRemovalEvents(ctx context.Context, namespace string) 
 
 // storeMatchingEvents stores in the snapshot the events for which wanted returns true.
 func (c *collector) storeMatchingEvents(events []traceEvent, wanted func(traceEvent) bool) {
+	var found []*corev1.Event
 	for _, t := range events {
 		if wanted(t) {
-			_ = c.keep("events", t.raw) // it has been decoded as an event
+			found = append(found, t.Event)
 		}
 	}
+	storeFoundEvents(c, "", found, own, nil)
 }
 
 // readPeerRemovals reads the events that show why earlier pods of the same workload as pod were removed. allListed means that all of the

@@ -56,13 +56,13 @@ func (c *collector) readNodeRemovalEvents(ctx context.Context, want nodeTraceFil
 			want.names[t.involvedObject().Name] = true
 		}
 	}
+	c.storeMatchingEvents(events, func(t traceEvent) bool { return want.names[t.involvedObject().Name] })
 	gone := map[string]bool{}
 	cordoned := map[string]bool{}
 	byKarpenter := false
 	byNodeGroup := false
 	for _, t := range events {
 		if name := t.involvedObject().Name; want.names[name] {
-			_ = c.keep("events", t.raw)
 			gone[name] = gone[name] || t.Role == trace.Vanishes
 			cordoned[name] = cordoned[name] || t.Role == trace.Cordons
 			byKarpenter = byKarpenter || t.Actor == trace.Karpenter

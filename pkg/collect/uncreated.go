@@ -3,7 +3,6 @@ package collect
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -21,32 +20,19 @@ const maxRejectedControllers = 100
 // readRejectedControllers reads the controllers whose pods the API server rejected, in one namespace or in all (""). Such pods do not
 // exist, so the controllers are found by their events. It reports whether there are any, and whether listing events failed.
 func (c *collector) readRejectedControllers(ctx context.Context, namespace string) (found, failed bool) {
-	path := "/api/v1/events"
-	permission := "list events of all namespaces"
-	if namespace != "" {
-		path = "/api/v1/namespaces/" + url.PathEscape(namespace) + "/events"
-		permission = "list events in namespace " + namespace
+	failures, err := c.events.matching(ctx, namespace, isCreateFailure)
+	if err != nil {
+		c.recordGap(eventsFile, err, permissionToListEvents(namespace))
 	}
 	var controllers []corev1.ObjectReference
-	events := map[corev1.ObjectReference][][]byte{}
-	query := url.Values{"fieldSelector": {"type=Warning,involvedObject.kind!=Pod"}}
-	err := c.client.each(ctx, path, query, wholeObjects, func(l listed) error {
-		var e corev1.Event
-		if err := l.decode(&e); err != nil {
-			return fmt.Errorf("a list item is not an event: %w", err)
-		}
-		controller := corev1.ObjectReference{Kind: e.InvolvedObject.Kind, Namespace: e.InvolvedObject.Namespace, Name: e.InvolvedObject.Name, UID: e.InvolvedObject.UID}
-		if _, known := workload.KindOf(controller.Kind); !known || !slices.Contains(workload.CreateFailures(), e.Reason) {
-			return nil
-		}
+	events := map[corev1.ObjectReference][]*corev1.Event{}
+	for _, event := range failures {
+		object := event.InvolvedObject
+		controller := corev1.ObjectReference{Kind: object.Kind, Namespace: object.Namespace, Name: object.Name, UID: object.UID}
 		if events[controller] == nil {
 			controllers = append(controllers, controller)
 		}
-		events[controller] = append(events[controller], slices.Clone(l.data))
-		return nil
-	})
-	if err != nil {
-		c.recordGap("cluster/events.json", err, permission)
+		events[controller] = append(events[controller], event)
 	}
 	var reading sync.WaitGroup
 	for i, controller := range controllers {
@@ -54,20 +40,26 @@ func (c *collector) readRejectedControllers(ctx context.Context, namespace strin
 			if i < maxRejectedControllers && !c.readControllerIfExists(ctx, controller) {
 				return
 			}
-			for _, event := range events[controller] {
-				if err := c.keep("events", event); err != nil {
-					c.recordGap("cluster/events.json", err, permission)
-				}
-			}
+			storeFoundEvents(c, namespace, events[controller], own, nil)
 		})
 	}
 	reading.Wait()
 	return len(controllers) > 0, err != nil && !hasStatus(err, http.StatusNotFound)
 }
 
+// isCreateFailure reports whether an event says that a controller could not create a pod.
+func isCreateFailure(event *corev1.Event) bool {
+	if event.Type != corev1.EventTypeWarning || !slices.Contains(workload.CreateFailures(), event.Reason) {
+		return false
+	}
+	_, isController := workload.KindOf(event.InvolvedObject.Kind)
+	return isController
+}
+
 // checkForRejectedPods reads the controllers whose pods the API server rejected. It reports whether a selection without pods still needs a
 // report: if there are such controllers, or the read failed. With byLabel a failed read is ignored, in favor of the "no match" error.
 func (c *collector) checkForRejectedPods(ctx context.Context, namespace string, byLabel bool) bool {
+	c.events.needs.setSelectedPods(nil)
 	found, failed := c.readRejectedControllers(ctx, namespace)
 	return found || (failed && !byLabel)
 }

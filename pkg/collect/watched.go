@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/url"
-	"regexp"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -36,44 +36,42 @@ func (c *collector) readWatchedObjects(ctx context.Context, ref workload.Ref) ([
 
 // readFailedCreateEvents reads the FailedCreate events of a workload and of its ReplicaSets or Jobs.
 func (c *collector) readFailedCreateEvents(ctx context.Context, ref workload.Ref) {
-	query := url.Values{"fieldSelector": {"reason=FailedCreate"}}
-	err := c.client.each(ctx, "/api/v1/namespaces/"+url.PathEscape(ref.Namespace)+"/events", query, wholeObjects, func(l listed) error {
-		var e corev1.Event
-		if err := l.decode(&e); err != nil || !strings.HasPrefix(e.InvolvedObject.Name+"-", ref.Name+"-") {
-			return err
-		}
-		return c.keep("events", l.data)
-	})
-	if err != nil {
-		c.recordGap("cluster/events.json", err, "list events in namespace "+ref.Namespace)
+	const reason = "FailedCreate"
+	isOfWorkload := func(event *corev1.Event) bool {
+		return event.Reason == reason && strings.HasPrefix(event.InvolvedObject.Name+"-", ref.Name+"-")
 	}
+	var events []*corev1.Event
+	var err error
+	if c.events.needs.bySelector {
+		err = c.client.eachEvent(ctx, ref.Namespace, url.Values{"fieldSelector": {"reason=" + reason}}, func(event *corev1.Event) error {
+			if isOfWorkload(event) {
+				events = append(events, event)
+			}
+			return nil
+		})
+	} else {
+		events, err = c.events.matching(ctx, ref.Namespace, isOfWorkload)
+	}
+	storeFoundEvents(c, ref.Namespace, events, own, err)
 }
+
+// restartReasons are those of the events that show the restart of a container.
+var restartReasons = []string{"Started", "Killing", "SandboxChanged"}
 
 // readRestartEvents reads, in the background, the events that show restarts of a workload's pods, including deleted pods.
 // Earlier restarts can extend how long the workload is watched.
 func (c *collector) readRestartEvents(ctx context.Context, ref workload.Ref) {
-	if ref.IsPod() || ref.Kind.IsCustom() {
+	podNames := c.events.needs.earlierPods
+	if podNames == nil {
 		return
 	}
-	names, err := regexp.Compile("^(?:" + workload.PodNames(ref) + ")$")
-	if err != nil {
-		return
-	}
-	for _, reason := range []string{"Started", "Killing", "SandboxChanged"} {
-		c.work.Go(func() {
-			query := url.Values{"fieldSelector": {"involvedObject.kind=Pod,reason=" + reason}}
-			err := c.client.each(ctx, "/api/v1/namespaces/"+url.PathEscape(ref.Namespace)+"/events", query, wholeObjects, func(l listed) error {
-				var e corev1.Event
-				if err := l.decode(&e); err != nil || !names.MatchString(e.InvolvedObject.Name) {
-					return err
-				}
-				return c.keep("events", l.data)
-			})
-			if err != nil {
-				c.recordGap("cluster/events.json", err, "list events in namespace "+ref.Namespace)
-			}
+	c.work.Go(func() {
+		events, err := c.events.matching(ctx, ref.Namespace, func(event *corev1.Event) bool {
+			object := event.InvolvedObject
+			return object.Kind == "Pod" && slices.Contains(restartReasons, event.Reason) && podNames.MatchString(object.Name)
 		})
-	}
+		storeFoundEvents(c, ref.Namespace, events, own, err)
+	})
 }
 
 // podGoneError says that a pod does not exist.

@@ -1,0 +1,164 @@
+package collect
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// The API server has no cache or index of events: whatever the field selector, a list makes it read all events of the namespace from etcd.
+// So a collection lists them once, and all readers share that list.
+
+const (
+	// eventPageSize is larger than that of other lists, because events are small and each page costs a round trip.
+	eventPageSize = "5000"
+	// maxEventBytes limits the encoded size of a list's removal events, and separately that of its other events.
+	maxEventBytes = snapshot.MaxFileBytes / 2
+	// clusterEventsShare divides --timeout to give the idle timeout of the list of all namespaces, which is tried twice.
+	clusterEventsShare = 2 * removalShare
+)
+
+// eventLists has the lists of events of one collection.
+type eventLists struct {
+	client *Client
+	needs  *eventNeeds
+	// byNamespace has a func() *eventList for each namespace, and under "" for all namespaces.
+	byNamespace sync.Map
+}
+
+// eventList has the events of a list that a rule may read. If err is set, it has those that arrived before the failure.
+type eventList struct {
+	events   []*corev1.Event
+	byObject map[workload.Subject][]*corev1.Event
+	err      error
+
+	// removals are the events that can show who removed a pod or node, by namespace, and under "" all of them.
+	removals map[string][]traceEvent
+	// removalsErr is set if there were too many of those to keep.
+	removalsErr error
+
+	removalBytes, otherBytes int
+}
+
+// covering returns the list that has the events of a namespace, or of all namespaces if it is "". That list can have other namespaces too.
+func (l *eventLists) covering(ctx context.Context, namespace string) *eventList {
+	if l.needs.clusterWide {
+		all := l.listOnce(ctx, "")
+		if !refuses(all.err) { // otherwise RBAC may still allow the namespace
+			return all
+		}
+	}
+	return l.listOnce(ctx, namespace)
+}
+
+// matching returns the events of a namespace, or of all namespaces if it is "", for which wanted returns true.
+func (l *eventLists) matching(ctx context.Context, namespace string, wanted func(*corev1.Event) bool) ([]*corev1.Event, error) {
+	list := l.covering(ctx, namespace)
+	var found []*corev1.Event
+	for _, event := range list.events {
+		inNamespace := namespace == "" || event.Namespace == namespace
+		if inNamespace && wanted(event) {
+			found = append(found, event)
+		}
+	}
+	return found, list.err
+}
+
+// about returns the events of one object. The namespace of a cluster-scoped object is that of its events.
+func (l *eventLists) about(ctx context.Context, object workload.Subject) ([]*corev1.Event, error) {
+	list := l.covering(ctx, object.Namespace)
+	return list.byObject[object], list.err
+}
+
+func (l *eventLists) listOnce(ctx context.Context, namespace string) *eventList {
+	read, _ := l.byNamespace.LoadOrStore(namespace, onceValue(func() *eventList { return l.list(ctx, namespace) }))
+	return read.(func() *eventList)()
+}
+
+func (l *eventLists) list(ctx context.Context, namespace string) *eventList {
+	if namespace == "" {
+		ctx = withIdleTimeout(ctx, clusterEventsShare, nil)
+	}
+	query := url.Values{"limit": {eventPageSize}}
+	if selector := l.needs.fieldSelector(namespace); selector != "" {
+		query.Set("fieldSelector", selector)
+	}
+	list := &eventList{byObject: map[workload.Subject][]*corev1.Event{}, removals: map[string][]traceEvent{}}
+	list.err = l.client.eachEvent(ctx, namespace, query, func(event *corev1.Event) error {
+		if list.addIfRemoval(event) {
+			return nil
+		}
+		if !l.needs.mayRead(ctx, event) {
+			return nil
+		}
+		list.otherBytes += event.Size()
+		if list.otherBytes > maxEventBytes {
+			return snapshot.ErrFileTooLarge
+		}
+		list.add(event)
+		return nil
+	})
+	return list
+}
+
+func (l *eventList) add(event *corev1.Event) {
+	object := workload.Subject{Kind: event.InvolvedObject.Kind, Namespace: event.Namespace, Name: event.InvolvedObject.Name}
+	l.events = append(l.events, event)
+	l.byObject[object] = append(l.byObject[object], event)
+}
+
+// addIfRemoval adds an event if it matches a row of the table of traces and the list has room for it, and reports whether it did.
+func (l *eventList) addIfRemoval(event *corev1.Event) bool {
+	if l.removalsErr != nil {
+		return false
+	}
+	sign, matches := trace.Of(event)
+	if !matches {
+		return false
+	}
+	l.removalBytes += event.Size()
+	if l.removalBytes > maxEventBytes {
+		l.removalsErr = snapshot.ErrFileTooLarge
+		return false
+	}
+	l.add(event)
+	l.removals[""] = append(l.removals[""], traceEvent{sign})
+	if event.Namespace != "" {
+		l.removals[event.Namespace] = append(l.removals[event.Namespace], traceEvent{sign})
+	}
+	return true
+}
+
+// eachEvent lists the events of a namespace, or of all namespaces if it is "".
+func (c *Client) eachEvent(ctx context.Context, namespace string, query url.Values, visit func(*corev1.Event) error) error {
+	return c.each(withCostlyPolicy(ctx), eventsPath(namespace), query, protobuf, func(item listed) error {
+		event := new(corev1.Event)
+		if err := item.decode(event); err != nil {
+			return fmt.Errorf("a list item is not an event: %w", err)
+		}
+		event.ManagedFields = nil
+		return visit(event)
+	})
+}
+
+func eventsPath(namespace string) string {
+	if namespace == "" {
+		return "/api/v1/events"
+	}
+	return "/api/v1/namespaces/" + url.PathEscape(namespace) + "/events"
+}
+
+// permissionToListEvents names the RBAC permission for the events of a namespace, or of all namespaces if it is "".
+func permissionToListEvents(namespace string) string {
+	if namespace == "" {
+		return "list events of all namespaces"
+	}
+	return "list events in namespace " + namespace
+}

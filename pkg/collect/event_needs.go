@@ -1,0 +1,187 @@
+package collect
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// maxUndecidedEvents limits the pod events that are kept while the selected pods are not known. After that, the list waits for the pods.
+const maxUndecidedEvents = 20_000
+
+// debugContainerPath is the fieldPath in the events of a debug pod's container.
+const debugContainerPath = "spec.containers{" + nodepod.Container + "}"
+
+var (
+	// containerStartReasons are those of most events. Rules read them only for the pods that a question is about.
+	containerStartReasons = []string{"Pulling", "Pulled", "Created", "Started"}
+	// kindsWithEvents are the kinds other than pods and workloads whose events rules read.
+	kindsWithEvents = []string{"Node", "NodeClaim", "NodePool", "PersistentVolumeClaim"}
+)
+
+// eventNeeds says which events the rules may read for a request, besides those that the table of traces matches.
+type eventNeeds struct {
+	// bySelector is set for a question about one pod or node, and for the polls of a watch. The events of an object are then listed with
+	// a field selector, which keeps the response small.
+	bySelector bool
+	// clusterWide is set if the question needs events of all namespaces, so that one list serves every namespace.
+	clusterWide bool
+	// scaleDown is set if the question is also about autoscalers.
+	scaleDown bool
+	// podNamespaces has the namespaces of the pods that the question is about, and "" if they can be in any namespace.
+	podNamespaces map[string]bool
+	nodes         []string
+	namedPods     map[types.NamespacedName]bool
+	// earlierPods matches the names of a watched workload's pods, including deleted ones. It is nil unless they are requested.
+	earlierPods *regexp.Regexp
+
+	// selectedPods may be read once selectionDone is closed.
+	selectedPods  map[types.NamespacedName]bool
+	selectionDone chan struct{}
+	selectOnce    sync.Once
+	undecided     atomic.Int64
+}
+
+func newEventNeeds(want Request) *eventNeeds {
+	needs := &eventNeeds{
+		scaleDown:     want.Removal != NoRemoval,
+		podNamespaces: podNamespacesOf(want),
+		nodes:         want.Nodes,
+		namedPods:     map[types.NamespacedName]bool{},
+		earlierPods:   earlierPodsPattern(want),
+		selectionDone: make(chan struct{}),
+	}
+	for _, pod := range want.Pods {
+		needs.namedPods[pod] = true
+	}
+	selectsPods := want.Select != nil || want.Census != nil
+	if !selectsPods {
+		needs.setSelectedPods(nil)
+	}
+	aboutMany := selectsPods || want.NodeLabels != nil || needs.earlierPods != nil || len(needs.namedPods)+len(want.Nodes) > 1
+	needs.bySelector = !aboutMany
+	needs.clusterWide = want.Removal == WholeCluster || needs.podNamespaces[""]
+	return needs
+}
+
+// podNamespacesOf returns the namespaces of the pods that a request names or selects. "" stands for all namespaces.
+func podNamespacesOf(want Request) map[string]bool {
+	namespaces := map[string]bool{}
+	for _, pod := range slices.Concat(want.Pods, want.Templates) {
+		namespaces[pod.Namespace] = true
+	}
+	if want.Watched != nil {
+		namespaces[want.Watched.Namespace] = true
+	}
+	if want.Census != nil && want.Census.Pods != nil {
+		namespaces[want.Census.Pods.Namespace] = true
+	}
+	if want.Select == nil {
+		return namespaces
+	}
+	if len(want.Select.Workloads) == 0 {
+		namespaces[want.Select.Namespace] = true
+	}
+	for _, ref := range want.Select.Workloads {
+		namespaces[ref.Namespace] = true
+	}
+	return namespaces
+}
+
+// earlierPodsPattern returns a pattern for the pod names of a watched workload, or nil if its earlier failures are not read.
+func earlierPodsPattern(want Request) *regexp.Regexp {
+	ref := want.Watched
+	if ref == nil || !want.EarlierFailures || ref.IsPod() || ref.Kind.IsCustom() {
+		return nil
+	}
+	pattern, _ := regexp.Compile("^(?:" + workload.PodNames(*ref) + ")$") // nil for an invalid name
+	return pattern
+}
+
+// setSelectedPods names the pods of a selection or scan whose events will be read. Only the first call counts.
+func (n *eventNeeds) setSelectedPods(pods map[types.NamespacedName]bool) {
+	n.selectOnce.Do(func() {
+		n.selectedPods = pods
+		close(n.selectionDone)
+	})
+}
+
+// fieldSelector returns the selector for the shared list of a namespace, or of all namespaces if it is "". It leaves out what no reader
+// of that list needs, as far as a selector without alternatives can.
+func (n *eventNeeds) fieldSelector(namespace string) string {
+	hasPods := n.podNamespaces[namespace] || n.podNamespaces[""] || (namespace == "" && len(n.podNamespaces) > 0)
+	hasDebugPods := namespace == "" && n.scaleDown && len(n.nodes) > 0
+	switch {
+	case hasDebugPods, hasPods && !n.bySelector:
+		return ""
+	case namespace == metav1.NamespaceDefault && !hasPods: // it has the events of nodes
+		return "involvedObject.kind!=Pod"
+	case n.bySelector && !n.scaleDown:
+		return excludeReasons(trace.Frequent())
+	}
+	return excludeReasons(containerStartReasons)
+}
+
+func excludeReasons(reasons []string) string {
+	return "reason!=" + strings.Join(reasons, ",reason!=")
+}
+
+// mayRead reports whether a reader of the shared list may need an event. It can wait for the selected pods.
+func (n *eventNeeds) mayRead(ctx context.Context, event *corev1.Event) bool {
+	object := event.InvolvedObject
+	source := eventSource(event)
+	if n.scaleDown && (source == karpenterSource || source == autoscalerSource) {
+		return true
+	}
+	if object.Kind != "Pod" {
+		_, isWorkload := workload.Selectable(object.Kind)
+		return isWorkload || slices.Contains(kindsWithEvents, object.Kind) || slices.Contains(workload.CreateFailures(), event.Reason)
+	}
+	pod := types.NamespacedName{Namespace: event.Namespace, Name: object.Name}
+	isEarlierPod := n.earlierPods != nil && n.earlierPods.MatchString(pod.Name)
+	if n.namedPods[pod] || isEarlierPod || object.FieldPath == debugContainerPath || isReportedByNode(event, n.nodes) {
+		return true
+	}
+	return n.mayBeSelected(ctx, pod)
+}
+
+// mayBeSelected reports whether a pod is selected or may turn out to be, because events are listed at the same time as pods.
+func (n *eventNeeds) mayBeSelected(ctx context.Context, pod types.NamespacedName) bool {
+	select {
+	case <-n.selectionDone:
+		return n.selectedPods[pod]
+	default:
+	}
+	if n.undecided.Add(1) <= maxUndecidedEvents {
+		return true
+	}
+	select {
+	case <-n.selectionDone:
+		return n.selectedPods[pod]
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// eventSource returns the component that reported an event, as the field selector "source" sees it.
+func eventSource(event *corev1.Event) string {
+	if event.Source.Component != "" {
+		return event.Source.Component
+	}
+	return event.ReportingController
+}
+
+func isReportedByNode(event *corev1.Event, nodes []string) bool {
+	return slices.Contains(nodes, event.Source.Host) || slices.Contains(nodes, event.ReportingInstance)
+}
