@@ -272,7 +272,7 @@ bench: bench-startup conformance-build
 bench-startup: build
 	cd test/kubectl && $(GO) build -ldflags '-s -w' -o ../../bin/kubectl .
 	$(GO) run ./hack/bench -runs $(RUNS) -max 1 -a '$(BIN) version' -b 'bin/kubectl version --client'
-	$(GO) run ./hack/bench -runs $(RUNS) -max 2 -a '$(BIN) explain pod --from demo' -b 'bin/kubectl version --client'
+	$(GO) run ./hack/bench -runs $(RUNS) -max 1.3 -a '$(BIN) explain pod --from demo' -b 'bin/kubectl version --client'
 
 ## bench-karpenter: compare the replay's speed with Karpenter's code
 bench-karpenter: conformance-karpenter-build
@@ -294,10 +294,10 @@ bench-plan: build
 bench-from: build
 	$(GO) run ./hack/benchfrom -bin $(BIN)
 
-## bench-latency: `explain pod` and `explain deploy` beside `kubectl describe pod`, at 100 ms a request
+## bench-latency: compare explain and scan with kubectl describe, on a slow link and among 50,000 events
 .PHONY: bench-latency
 bench-latency: integration-build
-	cd test/integration && $(GO) test -count=1 -v -tags bench -run '^TestLatency$$'
+	cd test/integration && $(GO) test -count=1 -v -timeout 20m -tags bench -run '^TestLatency'
 
 ## bench-scale: measure scan and top in a cluster of NODES nodes
 bench-scale: integration-build

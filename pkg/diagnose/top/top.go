@@ -95,21 +95,19 @@ func sortRows[R any](rows []R, columns []column[R], by string, byName func(a, b 
 	}
 	value := columns[i].value
 	// Rows are large, and there may be tens of thousands.
-	order := make([]*R, len(rows))
+	order := make([]int, len(rows))
 	for i := range rows {
-		order[i] = &rows[i]
+		order[i] = i
 	}
-	slices.SortStableFunc(order, func(a, b *R) int {
+	slices.SortStableFunc(order, func(left, right int) int {
+		a := &rows[left]
+		b := &rows[right]
 		if value == nil {
 			return byName(a, b)
 		}
 		return cmp.Or(value(a).compare(value(b)), byName(a, b))
 	})
-	sorted := make([]R, len(rows))
-	for i, row := range order {
-		sorted[i] = *row
-	}
-	copy(rows, sorted)
+	reorder(rows, order)
 	return by, nil
 }
 

@@ -12,7 +12,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
@@ -76,71 +75,29 @@ func PodColumns() []string { return columnNames(topPodColumns) }
 // names that were not found (*NotFoundError, joined) comes with the rows of the
 // others; any other error without a report.
 func Pods(s *snapshot.Snapshot, o Options) (report.Top, error) {
-	pods, err := s.Pods()
-	if err != nil {
-		return report.Top{}, facts.NoPodsError{Err: err}
+	table := podTable{options: o, wanted: newWantedNames(o.Names), rows: []report.TopPod{}}
+	table.metrics = readMetricsAPI(s, kubeletstats.PodMetrics, &table.gaps)
+	parts := s.SplitByNode()
+	if o.Node != "" || o.Usage != nil { // such a caller has decoded all pods
+		parts = slices.Values([]*snapshot.Snapshot{s})
+	}
+	for part := range parts {
+		if err := table.addPods(part); err != nil {
+			return report.Top{}, facts.NoPodsError{Err: err}
+		}
 	}
 	if known := s.NodeNames(); o.Node != "" && !slices.Contains(known, o.Node) {
 		return report.Top{}, &facts.NotFoundError{What: "nodes", Name: o.Node, Known: known}
 	}
-	top := newTop(s)
-	top.Pods = []report.TopPod{}
-	wanted := newWantedNames(o.Names)
-	var known []string
-	onNode := map[string][]*corev1.Pod{}
-	var nodes []string
-	for i := range pods {
-		pod := &pods[i]
-		if !o.selects(pod) {
-			continue
-		}
-		known = append(known, pod.Namespace+"/"+pod.Name)
-		if !wanted.take(pod.Name) || (pod.Spec.NodeName == "" && !wanted.named(pod.Name)) {
-			continue
-		}
-		if onNode[pod.Spec.NodeName] == nil {
-			nodes = append(nodes, pod.Spec.NodeName)
-		}
-		onNode[pod.Spec.NodeName] = append(onNode[pod.Spec.NodeName], pod)
-	}
-	top.Pods = slices.Grow(top.Pods, min(len(known), cmp.Or(len(o.Names), len(known))))
-	var gaps gap.Log
-	metrics := readMetricsAPI(s, kubeletstats.PodMetrics, &gaps)
-	for _, name := range nodes { // one after the other: what is known of a node is large
-		n := newTopNode(s, name, o.Usage)
-		for _, pod := range onNode[name] {
-			tablePod := n.pod(pod)
-			if tablePod.Ended() && tablePod.GroupsErr != nil && !wanted.named(pod.Name) {
-				continue
-			}
-			var rows []report.TopPod
-			if o.Containers {
-				rows = n.containerRows(tablePod)
-			} else {
-				rows = append(rows, n.topPod(tablePod))
-			}
-			for i := range rows {
-				if n.exec {
-					n.completeFromKubelet(&rows[i], tablePod)
-				}
-				tablePod.fillKillsFromStatus(&rows[i])
-				if !o.NoMetricsAPI {
-					metrics.fill(&rows[i], pod)
-				}
-				if !o.Containers {
-					rows[i].Memory.Closest = n.closest(tablePod, rows[i].Memory, metrics, o)
-				}
-			}
-			top.Pods = append(top.Pods, rows...)
-		}
-		gaps.Join(n.Gaps)
-	}
-	top.SortBy, err = sortRows(top.Pods, topPodColumns, o.SortBy, byPodName)
+	sortedBy, err := sortRows(table.rows, topPodColumns, o.SortBy, byPodName)
 	if err != nil {
 		return report.Top{}, err
 	}
-	top.Gaps = gaps.List()
-	return top, wanted.missing("pods", o.searched(), known)
+	top := newTop(s)
+	top.Pods = table.rows
+	top.SortBy = sortedBy
+	top.Gaps = table.gaps.List()
+	return top, table.wanted.missing("pods", o.searched(), table.known)
 }
 
 // searched names where pods were looked for, "" for everywhere.

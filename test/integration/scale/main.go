@@ -28,7 +28,7 @@ import (
 
 const (
 	mostTime   = 1.25 // times the CPU time of the client that only lists
-	mostMemory = 150  // MB, for each 1,000 nodes: a table has a row for each pod
+	mostMemory = 120  // MB, for each 1,000 nodes: a table has a row for each pod
 	// fixed is what up to 50 kubelets take that a command asks, however large the cluster is: in one of fewer than large nodes it is
 	// more than the list.
 	fixed = 3 * time.Second

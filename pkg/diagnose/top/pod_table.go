@@ -1,0 +1,102 @@
+package top
+
+import (
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// podTable collects the rows of a table of pods.
+type podTable struct {
+	options Options
+	wanted  wantedNames
+	metrics metricsAPI
+
+	rows []report.TopPod
+	gaps gap.Log
+	// known are the pods that the error for a missing name can suggest.
+	known []string
+}
+
+// addPods adds the rows of the selected pods in a snapshot, or in a part of one.
+func (t *podTable) addPods(s *snapshot.Snapshot) error {
+	pods, err := s.Pods()
+	if err != nil {
+		return err
+	}
+	podsByNode := map[string][]*corev1.Pod{}
+	var nodeNames []string
+	for i := range pods {
+		pod := &pods[i]
+		if !t.takes(pod) {
+			continue
+		}
+		if podsByNode[pod.Spec.NodeName] == nil {
+			nodeNames = append(nodeNames, pod.Spec.NodeName)
+		}
+		podsByNode[pod.Spec.NodeName] = append(podsByNode[pod.Spec.NodeName], pod)
+	}
+	for _, name := range nodeNames { // one after the other: what is known of a node is large
+		node := newTopNode(s, name, t.options.Usage)
+		for _, pod := range podsByNode[name] {
+			t.addPod(node, node.pod(pod))
+		}
+		t.gaps.Join(node.Gaps)
+	}
+	return nil
+}
+
+// takes reports whether a pod belongs in the table, and notes that its name exists. A pod without a node does only if it was named.
+func (t *podTable) takes(pod *corev1.Pod) bool {
+	if !t.options.selects(pod) {
+		return false
+	}
+	if len(t.options.Names) > 0 {
+		t.known = append(t.known, pod.Namespace+"/"+pod.Name)
+	}
+	return t.wanted.take(pod.Name) && (pod.Spec.NodeName != "" || t.wanted.named(pod.Name))
+}
+
+// addPod adds the row of a pod, or those of its containers.
+func (t *podTable) addPod(node *topNode, pod *tablePod) {
+	if pod.Ended() && pod.GroupsErr != nil && !t.wanted.named(pod.Object.Name) {
+		return
+	}
+	var rows []report.TopPod
+	if t.options.Containers {
+		rows = node.containerRows(pod)
+	} else {
+		rows = append(rows, node.topPod(pod))
+	}
+	for i := range rows {
+		row := &rows[i]
+		if node.exec {
+			node.completeFromKubelet(row, pod)
+		}
+		pod.fillKillsFromStatus(row)
+		if !t.options.NoMetricsAPI {
+			t.metrics.fill(row, pod.Object)
+		}
+		if !t.options.Containers {
+			row.Memory.Closest = node.closest(pod, row.Memory, t.metrics, t.options)
+		}
+	}
+	t.rows = append(t.rows, rows...)
+}
+
+// reorder moves rows[order[i]] to index i, without a second copy of the rows. It overwrites order.
+func reorder[R any](rows []R, order []int) {
+	for start := range order {
+		// Follow the cycle that begins at start, and mark each of its places as done.
+		place := start
+		for order[place] != start {
+			source := order[place]
+			rows[place], rows[source] = rows[source], rows[place]
+			order[place] = place
+			place = source
+		}
+		order[place] = place
+	}
+}
