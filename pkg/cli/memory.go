@@ -23,10 +23,3 @@ func limitMemory(bytes int64) (restore func()) {
 	was := debug.SetMemoryLimit(min(debug.SetMemoryLimit(-1), bytes))
 	return func() { debug.SetMemoryLimit(was) }
 }
-
-// freeOSMemory gives unused memory back to the system.
-func freeOSMemory() {
-	if tunesCollector {
-		debug.FreeOSMemory()
-	}
-}

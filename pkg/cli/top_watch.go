@@ -113,13 +113,10 @@ func (o *topOptions) live(ctx context.Context, q topQuery) error {
 	if o.watch.on {
 		return o.watchSource(ctx, q, read, time.After)
 	}
-	setGCPercent(150) // little is kept yet, so the peak comes later
 	reading, err := read(ctx)
 	if err != nil {
 		return err
 	}
-	setGCPercent(25) // from here on the decoded pods are most of the heap
-	freeOSMemory()   // they are one large slice, which cannot reuse what the responses took
 	notes, err := q.without(reading)
 	for _, note := range notes {
 		printMessage(o.ErrOut, "warning: "+note)

@@ -79,6 +79,7 @@ func (s *Snapshot) withRawPods(pods [][]byte) *Snapshot {
 	maps.Copy(part.added, s.added)
 	part.added[listPath("pods")] = slices.Concat([]byte(listHead), bytes.Join(pods, []byte(",")), []byte(listEnd))
 	part.derived = &sync.Map{}
+	part.nodes = map[string]*Node{} // each Node refers to its snapshot, and would keep the part in memory
 	part.rawIndexes = map[string]func() *rawIndex{}
 	part.losses = maps.Clone(s.losses)
 	part.pods = lazyList[corev1.Pod](&part, "pods", corev1.SchemeGroupVersion, "Pod")
