@@ -17,6 +17,51 @@
   step: DescribeQuotas
   examples:
     - 'pods "a" is forbidden: failed quota: compute: must specify limits.cpu for: app; limits.memory for: app'
+- reason: QuotaScopeMissing
+  pattern: 'insufficient quota to match these scopes: \[\{PriorityClass \w{1,20} \[([^\]]{0,300})\]'
+  headline: its priority class needs a ResourceQuota in this namespace
+  fix: Use another priorityClassName, or create a ResourceQuota whose scopeSelector matches that PriorityClass.
+  shortFix: change the priority class
+  step: DescribeQuotas
+  examples:
+    - 'pods "a" is forbidden: insufficient quota to match these scopes: [{PriorityClass In [system-node-critical system-cluster-critical]}]'
+- reason: QuotaScopeMissing
+  pattern: 'insufficient quota to match these scopes: \[\{(\w{1,60})'
+  key: $1
+  headline: the scope $1 needs a ResourceQuota in this namespace
+  fix: Create a ResourceQuota with the scope $1, or change the pod template so that it is outside that scope.
+  shortFix: create a ResourceQuota
+  step: DescribeQuotas
+  examples:
+    - 'pods "a" is forbidden: insufficient quota to match these scopes: [{CrossNamespacePodAffinity Exists []}]'
+- reason: QuotaRequiresResources
+  pattern: 'insufficient quota to consume: (\S{1,200})'
+  key: $1
+  headline: $1 needs a ResourceQuota in this namespace
+  fix: Create a ResourceQuota that has $1, or remove that resource from the pod template.
+  shortFix: create a ResourceQuota
+  step: DescribeQuotas
+  examples:
+    - 'pods "a" is forbidden: insufficient quota to consume: requests.nvidia.com/gpu'
+- reason: QuotaStatusUnknown
+  pattern: 'status unknown for quota: ([^,\s]{1,253})'
+  key: $1
+  headline: the usage of ResourceQuota $1 is not computed yet
+  fix: The controller retries. If this persists, check that kube-controller-manager can discover all APIs, which its quota controller needs.
+  shortFix: check the quota controller
+  step: DescribeQuotas
+  examples:
+    - 'pods "a" is forbidden: status unknown for quota: compute, resources: limits.cpu,pods'
+- reason: LimitRangeViolated
+  pattern: '(\S{1,100}) max limit to request ratio per (\w{1,30}) is ([^\s,\]]{1,30}), but no (limit|request) is specified'
+  key: $1
+  headline: the LimitRange requires a $1 $4 above 0
+  fix: 'Set a $1 request and limit in each container: the LimitRange allows a ratio of $3 between them.'
+  shortFix: set requests and limits
+  step: DescribeLimitRanges
+  examples:
+    - 'pods "a" is forbidden: memory max limit to request ratio per Container is 2, but no limit is specified or limit is 0'
+    - 'pods "a" is forbidden: cpu max limit to request ratio per Pod is 4, but no request is specified or request is 0'
 - reason: LimitRangeViolated
   pattern: '(maximum|minimum) (\S{1,100}) usage per (\w{1,30}) is ([^\s,\]]{1,30}?)\.? *,? *(?:but (?:limit|request) is ([^\s,\]]{1,30})|No (?:limit|request) is specified)'
   key: $2
