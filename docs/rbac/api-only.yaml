@@ -27,7 +27,7 @@ rules:
 - apiGroups: [""]
   resources: [replicationcontrollers]
   verbs: [get]
-# Only for the undo of verify.
+# Only for the undo of verify, and to tell a restart from an update that is held back.
 - apiGroups: [apps]
   resources: [controllerrevisions]
   verbs: [list]

@@ -7,7 +7,7 @@ import (
 
 // Connection is how a run selected its cluster and its user. Printed commands repeat it, so that they reach the same cluster.
 type Connection struct {
-	// Flags are kubectl's connection flags that hold no secret.
+	// Flags are kubectl's connection flags that hold no secret, and the plugin's flags that limit what it does in the cluster.
 	Flags []Flag
 	// Secrets names the flags that were given but are never printed, such as "token".
 	Secrets []string
@@ -21,6 +21,34 @@ var helmFlags = map[string]string{
 	"kubeconfig": "kubeconfig", "context": "kube-context", "server": "kube-apiserver", "as": "kube-as-user", "as-group": "kube-as-group",
 	"token": "kube-token", "certificate-authority": "kube-ca-file", "tls-server-name": "kube-tls-server-name",
 	"insecure-skip-tls-verify": "kube-insecure-skip-tls-verify",
+}
+
+// pluginFlags are the plugin's own flags that a rerun repeats, each with the commands that have it.
+var pluginFlags = map[string][]string{
+	"access": {"explain", "verify", "placement", "whatif", "scan", "top", "collect"},
+	"check":  {"explain", "verify", "collect"},
+}
+
+// repeatsInPlugin reports whether a command of the plugin has the flag, and does not set it itself as the way to learn more.
+func repeatsInPlugin(words []string, name string) bool {
+	isPlugin := len(words) > 2 && words[0] == "kubectl" && words[1] == "noderes"
+	setsFlag := func(word string) bool { return word == "--"+name || strings.HasPrefix(word, "--"+name+"=") }
+	return isPlugin && slices.Contains(pluginFlags[name], words[2]) && !slices.ContainsFunc(words, setsFlag)
+}
+
+// addPluginFlags adds the plugin's own flags at the end of a command.
+func (c Connection) addPluginFlags(words []string) []string {
+	for _, f := range c.Flags {
+		if !repeatsInPlugin(words, f.Name) {
+			continue
+		}
+		at := slices.IndexFunc(words, func(word string) bool { return slices.Contains([]string{"|", ">", "&&"}, word) })
+		if at < 0 {
+			at = len(words)
+		}
+		words = slices.Insert(words, at, Quote("--"+f.Name+"="+f.Value))
+	}
+	return words
 }
 
 // flagName is a program's name for a flag of kubectl, or "" if it has none.
@@ -42,7 +70,7 @@ func (c Connection) Apply(script string) string {
 	}
 	var lines []string
 	for _, words := range Words(script) {
-		lines = append(lines, strings.Join(c.addTo(words), " "))
+		lines = append(lines, strings.Join(c.addPluginFlags(c.addTo(words)), " "))
 	}
 	return strings.Join(lines, "\n")
 }
@@ -58,7 +86,7 @@ func (c Connection) addTo(words []string) []string {
 	var flags []string
 	for _, f := range c.Flags {
 		switch name := flagName(program, f.Name); {
-		case name == "":
+		case name == "", pluginFlags[f.Name] != nil:
 			continue
 		case f.Name == "insecure-skip-tls-verify", strings.HasPrefix(f.Value, "-"): // a separate word would not be read as the value
 			flags = append(flags, Quote("--"+name+"="+f.Value))
@@ -92,7 +120,7 @@ func (c Connection) Caveats(script string) (caveats []string) {
 			caveats = appendNew(caveats, "Add --"+flagName(program, secret)+" to each "+program+" command: this run used it, and secrets are not printed.")
 		}
 		for _, f := range c.Flags {
-			if flagName(program, f.Name) == "" {
+			if flagName(program, f.Name) == "" && pluginFlags[f.Name] == nil {
 				caveats = appendNew(caveats, "Helm has no --"+f.Name+". Run it only with a context that has the same cluster and user.")
 			}
 		}

@@ -42,7 +42,7 @@ func (e Edit) Document() (map[string]any, bool) {
 func (e Edit) Kustomization() map[string]any {
 	target := map[string]any{"kind": e.Kind, "name": e.Name}
 	if e.Namespace != "" {
-		target["namespace"] = e.Namespace
+		target["namespace"] = e.Namespace + "|default" // a pattern, which also matches a base that leaves the namespace to an overlay
 	}
 	return map[string]any{"target": target, "patch": string(e.Patch)}
 }

@@ -47,6 +47,15 @@ func (r HelmRelease) Preview(upgrade Steps) Steps {
 	})
 }
 
+// Rollback returns the release to Revision, or without one to its previous revision.
+func (r HelmRelease) Rollback() Steps {
+	rollback := Run(Modifies, "helm", "rollback", cmp.Or(r.Name, "RELEASE"))
+	if r.Revision != "" {
+		rollback = rollback.Flags(r.Revision)
+	}
+	return rollback.Flags("-n", r.Namespace)
+}
+
 // HelmUpgrade adds a file to a release's values. The last argument has no effect.
 //
 // Deprecated: Use [HelmRelease.Upgrade].

@@ -44,7 +44,7 @@ func (s Steps) Instructions(i int) (sentence, yaml string) {
 	first := step.Edits[0]
 	yaml = s.snippetOf(step)
 	if yaml != "" {
-		return "Merge this into " + cmp.Or(step.Place, "the source named above") + ":", yaml
+		return "Merge this into " + cmp.Or(step.Place, "the source of "+first.Object.String()) + ":", yaml
 	}
 	place := first.Object.String()
 	if first.Kind == KubeletKind {

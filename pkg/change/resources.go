@@ -29,6 +29,8 @@ type Resources struct {
 	StartupProbe, LivenessProbe *corev1.Probe
 	// NoLimit is a resource whose limit is removed from Container.
 	NoLimit corev1.ResourceName
+	// Others are the changes of further containers, which the same patch makes.
+	Others []Resources
 }
 
 // OfPod reports whether it changes spec.resources.
@@ -70,7 +72,9 @@ func (r Resources) resizes() bool {
 }
 
 // Empty reports whether it changes nothing.
-func (r Resources) Empty() bool { return !r.OfPod() && !r.OfContainer() && r.Volume == "" }
+func (r Resources) Empty() bool {
+	return !r.OfPod() && !r.OfContainer() && r.Volume == "" && len(r.Others) == 0
+}
 
 // Spec is the change as a strategic patch of a pod's spec.
 func (r Resources) Spec() map[string]any {
@@ -81,27 +85,35 @@ func (r Resources) Spec() map[string]any {
 	if r.Volume != "" {
 		spec["volumes"] = []any{map[string]any{"name": r.Volume, "emptyDir": r.emptyDir()}}
 	}
-	if r.OfContainer() {
+	for _, part := range append([]Resources{r}, r.Others...) {
 		list := "containers"
-		if r.Init {
+		if part.Init {
 			list = "initContainers"
 		}
-		container := map[string]any{"name": r.Container}
-		if r.resizes() {
-			container["resources"] = r.containerResources()
+		if part.OfContainer() {
+			containers, _ := spec[list].([]any)
+			spec[list] = append(containers, part.container())
 		}
-		for field, probe := range r.probes() {
-			container[field] = probe
-		}
-		if len(r.Env) > 0 {
-			container["env"] = r.Env
-		}
-		if r.MountPath != "" {
-			container["volumeMounts"] = []corev1.VolumeMount{{Name: r.Volume, MountPath: r.MountPath}}
-		}
-		spec[list] = []any{container}
 	}
 	return spec
+}
+
+// container is the change as a strategic patch of its container.
+func (r Resources) container() map[string]any {
+	container := map[string]any{"name": r.Container}
+	if r.resizes() {
+		container["resources"] = r.containerResources()
+	}
+	for field, probe := range r.probes() {
+		container[field] = probe
+	}
+	if len(r.Env) > 0 {
+		container["env"] = r.Env
+	}
+	if r.MountPath != "" {
+		container["volumeMounts"] = []corev1.VolumeMount{{Name: r.Volume, MountPath: r.MountPath}}
+	}
+	return container
 }
 
 func (r Resources) emptyDir() map[string]any {
@@ -131,8 +143,11 @@ func (r Resources) String() string {
 	for _, field := range slices.Sorted(maps.Keys(r.probes())) {
 		parts = append(parts, field+": "+strings.NewReplacer(`"`, "", ":", ": ", ",", ", ").Replace(string(encode(r.probes()[field]))))
 	}
-	if r.resizes() || r.OfPod() || len(parts) == 0 {
+	if r.resizes() || r.OfPod() || len(parts)+len(r.Others) == 0 {
 		parts = append(parts, r.amounts())
+	}
+	for _, other := range r.Others {
+		parts = append(parts, other.String()+" in container "+other.Container)
 	}
 	return strings.Join(parts, " and ")
 }
@@ -202,7 +217,7 @@ func (r Resources) needsPatch() bool {
 	switch {
 	case r.OfPod(), r.Volume != "", r.Init: // not in spec.containers
 		return true
-	case r.OfProbes(), r.NoLimit != "":
+	case r.OfProbes(), r.NoLimit != "", len(r.Others) > 0:
 		return true
 	}
 	return len(r.Env) > 0 && r.resizes() // two commands would start two rollouts

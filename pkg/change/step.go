@@ -34,6 +34,8 @@ type Step struct {
 	Edits []Edit
 	// InSource: the edits are made in the chart, manifest or custom resource that their object comes from.
 	InSource bool
+	// Kustomize: kustomize builds that source, which may set the object's namespace only later.
+	Kustomize bool
 	// Instruction, Place and Sets describe a step without a command: what to do, where, and the setting that it changes.
 	Instruction, Place string
 	Sets               *FieldChange
@@ -152,11 +154,15 @@ func (s Steps) Manual() Steps {
 	var out Steps
 	for _, step := range s {
 		if step.Instruction != "" && len(step.Edits) == 0 {
+			if step.Aid.Effect() != Reads {
+				step.Aid = nil
+			}
 			out = append(out, step)
 		}
 	}
 	if edits := s.Edits(); len(edits) > 0 {
-		out = append(out, Step{Effect: s.Effect(), Edits: edits})
+		first := slices.IndexFunc(s, func(step Step) bool { return len(step.Edits) > 0 })
+		out = append(out, Step{Effect: s.Effect(), Edits: edits, Place: s[first].Place})
 	}
 	return out
 }

@@ -9,6 +9,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -45,10 +46,23 @@ func (o *clusterOptions) flagsToRepeat() (c change.Connection) {
 	if ptr.Deref(f.Insecure, false) {
 		add("insecure-skip-tls-verify", "true")
 	}
+	add("access", o.access.limitToRepeat())
+	if o.check.mode != checkAuto {
+		add("check", o.check.mode)
+	}
 	if text(f.BearerToken) != "" {
 		c.Secrets = append(c.Secrets, "token")
 	}
 	return c
+}
+
+// limitToRepeat returns the access level if the user has chosen one without a debug pod, so that no suggested command creates one.
+func (o *accessOptions) limitToRepeat() string {
+	chosen := o.fromVariable || (o.accessFlag != nil && o.accessFlag.Changed)
+	if !chosen || o.access == string(collect.AccessNode) {
+		return ""
+	}
+	return o.access
 }
 
 // formatCommand formats a suggested command, with the connection flags of this run.

@@ -116,7 +116,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	}
 	o.data, o.live = s, o.from == ""
 	o.asked = o.selectionArgs(sel)
-	options := diagnose.Options{At: o.at, Container: o.container, Zone: o.karpenter.zone, History: o.history.read(s)}
+	options := diagnose.Options{At: o.at, Container: o.container, OfWorkload: true, Zone: o.karpenter.zone, History: o.history.read(s)}
 	var errs []error
 	reports := diagnose.NotCreated(s, sel, options)
 	manifests := diagnose.Manifests(s, sel, options)

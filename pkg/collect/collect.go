@@ -201,6 +201,7 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 		withHistory, err = c.readWatchedObjects(ctx, *want.Watched)
 		if err == nil && want.EarlierFailures {
 			c.readRestartEvents(ctx, *want.Watched)
+			readWatchedManagers(ctx, c, *want.Watched)
 		}
 	}
 	if len(want.Pods)+len(want.Templates)+len(want.Nodes) == 0 {

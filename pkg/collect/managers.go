@@ -11,9 +11,11 @@ import (
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // maxManagerDepth limits the chain from a pod through an operator's resources to their Application and whatever applies it.
@@ -24,8 +26,23 @@ var argoNamespaces = []string{"argocd", "openshift-gitops"}
 
 // readManagers follows, in the background, the chain of custom resources that manage an object, such as an Argo CD Application, and
 // stores a summary of each. A failed read does not make the report incomplete: only fixes need this data, and they report the failure.
-func (c *collector) readManagers(ctx context.Context, object *metav1.ObjectMeta, depth int) {
-	if c.objectsOnly || depth == maxManagerDepth {
+func (c *collector) readManagers(ctx context.Context, object *metav1.ObjectMeta) {
+	if !c.objectsOnly {
+		followManagers(ctx, c, object, 0)
+	}
+}
+
+// readWatchedManagers reads the managers of a watched workload, which show whether and how long to wait for a sync.
+func readWatchedManagers(ctx context.Context, c *collector, ref workload.Ref) {
+	var object metav1.PartialObjectMetadata
+	data := c.storedObject(ref.Kind.Resource, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name})
+	if json.Unmarshal(data, &object) == nil {
+		followManagers(ctx, c, &object.ObjectMeta, 0)
+	}
+}
+
+func followManagers(ctx context.Context, c *collector, object *metav1.ObjectMeta, depth int) {
+	if depth == maxManagerDepth {
 		return
 	}
 	for _, ref := range values.References(object) {
@@ -37,8 +54,8 @@ func (c *collector) readManagers(ctx context.Context, object *metav1.ObjectMeta,
 			c.mu.Lock()
 			c.managers = append(c.managers, source)
 			c.mu.Unlock()
-			if !source.HoldsValues() || len(source.Parts) > 0 { // plain manifests are in Git, whatever applies their Application
-				c.readManagers(ctx, &source.Metadata, depth+1)
+			if source.MayTakeFix() {
+				followManagers(ctx, c, &source.Metadata, depth+1)
 			}
 		})
 	}

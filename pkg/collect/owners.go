@@ -60,7 +60,7 @@ func (c *collector) listVPAs(ctx context.Context, namespace, name string, podWas
 
 // readController reads, in the background, an object's built-in controller and the custom resources that manage the object.
 func (c *collector) readController(ctx context.Context, object *metav1.ObjectMeta) {
-	c.readManagers(ctx, object, 0)
+	c.readManagers(ctx, object)
 	controller := metav1.GetControllerOfNoCopy(object)
 	if controller == nil {
 		return
@@ -100,6 +100,7 @@ func (c *collector) readOwner(ctx context.Context, ref workload.Ref) {
 		if json.Unmarshal(data, &object) == nil {
 			c.readController(ctx, &object.ObjectMeta)
 			c.readReleaseWorkloads(ctx, &object.ObjectMeta)
+			readHeldRevisions(ctx, c, ref, data)
 		}
 	})
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -28,7 +27,11 @@ func (c *collector) readWatchedObjects(ctx context.Context, ref workload.Ref) ([
 	c.touch("pods")
 	all.cut(mostKept)
 	if ref.Kind.Kind == workload.StatefulSet.Kind || ref.Kind.Kind == workload.DaemonSet.Kind {
-		c.work.Go(func() { c.readRevisions(ctx, ref) })
+		c.work.Go(func() {
+			if err := readRevisions(ctx, c, ref); err != nil {
+				c.recordGap("cluster/"+workload.ControllerRevisions+".json", err, "list "+workload.ControllerRevisions+".apps in namespace "+ref.Namespace)
+			}
+		})
 	}
 	c.work.Go(func() { c.readFailedCreateEvents(ctx, ref) })
 	return all.pods, c.keepSelected(all)
@@ -82,26 +85,6 @@ func (e podGoneError) Error() string { return string(e) }
 // IsGone reports whether an error says that the watched pod or workload does not exist.
 func IsGone(err error) bool {
 	return errors.As(err, new(*workload.NotFoundError)) || errors.As(err, new(podGoneError))
-}
-
-// readRevisions reads the ControllerRevisions of a StatefulSet or DaemonSet.
-func (c *collector) readRevisions(ctx context.Context, ref workload.Ref) {
-	const resource = workload.ControllerRevisions
-	var object workload.Object
-	query := url.Values{}
-	if workload.Decode(c.storedObject(ref.Kind.Resource, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}), &object) == nil && object.Selects() != nil {
-		query.Set("labelSelector", object.Selects().String())
-	}
-	err := c.client.each(ctx, "/apis/apps/v1/namespaces/"+url.PathEscape(ref.Namespace)+"/"+resource, query, wholeObjects, func(l listed) error {
-		var revision metav1.PartialObjectMetadata
-		if err := l.decode(&revision); err != nil || !metav1.IsControlledBy(&revision, &object) {
-			return err
-		}
-		return c.keep(resource, l.data)
-	})
-	if err != nil {
-		c.recordGap("cluster/"+resource+".json", err, "list "+resource+".apps in namespace "+ref.Namespace)
-	}
 }
 
 // Follow sets the names of the pods whose usage later reads of t cover.

@@ -13,6 +13,7 @@ import (
 // in place. Each fix carries its own target pod, which need not be pod.
 func checkPodFixes(pod *facts.Pod, findings []check.Finding) {
 	placement.CheckSettings(pod, findings)
+	fix.RaiseTogether(findings)
 	for i, f := range findings {
 		if !slices.ContainsFunc(f.Remedies, func(r check.Remedy) bool { return r.Intent != nil }) {
 			continue

@@ -21,8 +21,19 @@ import (
 // the RBAC permissions that the user lacks. A fix that failed its check loses its steps.
 func finalizeFixes(s *snapshot.Snapshot, findings []check.Finding) {
 	checkPodFixes(nil, findings) // reports of nodes and whatif have fixes for pods too
+	deliverFixes(s, managed.NewRouter(s, allSteps(findings)), findings)
+}
+
+// finalizePodFixes is [finalizeFixes] for a question about a pod, which a step may ask the user to repeat.
+func finalizePodFixes(pod *facts.Pod, findings []check.Finding) {
+	checkPodFixes(pod, findings)
+	router := managed.NewRouter(pod.Snap, allSteps(findings))
+	router.Rerun = pod.Rerun()
+	deliverFixes(pod.Snap, router, findings)
+}
+
+func deliverFixes(s *snapshot.Snapshot, router *managed.Router, findings []check.Finding) {
 	access := sync.OnceValue(func() facts.Access { return facts.ReadAccess(s) })
-	router := managed.NewRouter(s, allSteps(findings))
 	for i := range findings {
 		remedies := slices.Clone(findings[i].Remedies) // findings can share them
 		for j, r := range remedies {
@@ -47,8 +58,18 @@ func finalizeFixes(s *snapshot.Snapshot, findings []check.Finding) {
 			}
 			remedies[j] = fix.AsAdmitted(r)
 		}
-		findings[i].Remedies = remedies
+		findings[i].Remedies = withObstacle(router, findings[i].Subject, remedies)
 	}
+}
+
+// withObstacle puts the state of a deployer before the first fix that it would not apply.
+func withObstacle(router *managed.Router, subject report.Subject, remedies []check.Remedy) []check.Remedy {
+	for i, r := range remedies {
+		if obstacle, found := router.Obstacle(subject, r); found {
+			return slices.Insert(remedies, i, obstacle)
+		}
+	}
+	return remedies
 }
 
 // withFinalizedFixes returns q with its CheckFixes wrapped, so that finalizeFixes runs afterwards.

@@ -15,6 +15,8 @@ type Options struct {
 	// Container keeps only the findings about this container and about its
 	// pod as a whole.
 	Container string
+	// OfWorkload says that the pod was selected with its replicas, so that a printed rerun names its workload.
+	OfWorkload bool
 	// Zone adds the local time to the answer about a pod.
 	Zone *time.Location
 	// Set supposes other settings of the kubelet, or another version. It is for

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
 	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -72,6 +73,8 @@ type readDependencies struct {
 	fix, budgets, scaleDown bool
 	// measured says that usage was checked, so a missing permission for another source on the node changes nothing.
 	measured bool
+	// sampled says that a watch read the cgroups, which have all that a kubelet or the Metrics API would add to its verdict.
+	sampled bool
 }
 
 // readDependenciesOf returns which reads could have changed a report, based on its kind and findings.
@@ -89,6 +92,7 @@ func readDependenciesOf(r report.Report) readDependencies {
 		d.anyNode = true
 		d.logs = path.Join(program.LogsFolder, r.Metadata.Namespace)
 		d.measured = r.Answer.State == report.StateFixed
+		d.sampled = d.measured && watch.SampledCgroups(r.Verification)
 	case report.NodeReport:
 		d.nodes = []string{r.Metadata.Name}
 		d.budgets = true
@@ -118,6 +122,8 @@ func (d readDependencies) includes(read snapshot.FailedRead) bool {
 	switch {
 	case read.Node != "" && !d.anyNode && !slices.Contains(d.nodes, read.Node):
 		return false
+	case d.sampled && (purpose == forUsage || isFromKubeletAPI(read)):
+		return false
 	case read.Node != "" || purpose == forUsage:
 		return !d.measured || !toReportedRead(read).LacksPermission()
 	case strings.HasPrefix(read.Path, program.LogsFolder+"/"):
@@ -134,6 +140,12 @@ func (d readDependencies) includes(read snapshot.FailedRead) bool {
 		return d.scaleDown
 	}
 	return true
+}
+
+// isFromKubeletAPI reports whether a read goes through nodes/proxy.
+func isFromKubeletAPI(read snapshot.FailedRead) bool {
+	name := path.Base(read.Path)
+	return read.Node != "" && (name == "configz.json" || strings.HasPrefix(name, "metrics") || strings.HasPrefix(name, "stats-"))
 }
 
 // markIncomplete returns r with the relevant failed reads in Incomplete, merged by request and reason. If there are any, a healthy answer

@@ -24,7 +24,9 @@ func Placement(s *snapshot.Snapshot, name string, o Options) (report.Report, err
 		return report.Report{}, &facts.NotFoundError{What: "nodes", Name: name, Known: known}
 	}
 	n := facts.NewNode(s, name, o.At)
-	q := questionOf(s, placementFindings(n))
+	found := placementFindings(n)
+	placement.CheckNodeSettings(n, found)
+	q := questionOf(s, found)
 	m := managers.Of(n)
 	m.RecordDeviceNUMAGaps(m.AllDevices())
 	placed := m.Placement(n.Pods)

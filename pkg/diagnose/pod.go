@@ -83,6 +83,7 @@ func explainPod(s *snapshot.Snapshot, pod *corev1.Pod, o Options) (report.Report
 // podQuestion asks what is wrong with a pod, for explain and for scan.
 func podQuestion(c *facts.Pod, o Options) check.Question {
 	c.Only = o.Container
+	c.OfWorkload = o.OfWorkload
 	var history *prometheus.History
 	withHistory := check.Combiner[*facts.Pod]{Combine: func(c *facts.Pod, findings []check.Finding) []check.Finding {
 		if history = o.podHistory(c.Snap, c.Gaps); history != nil {
@@ -99,8 +100,7 @@ func podQuestion(c *facts.Pod, o Options) check.Question {
 		},
 		Combine: check.Combiners(c, slices.Concat(presentCombiners, []check.Combiner[*facts.Pod]{withHistory}, podCombiners)),
 		CheckFixes: func(findings []check.Finding) {
-			checkPodFixes(c, findings)
-			finalizeFixes(c.Snap, findings)
+			finalizePodFixes(c, findings)
 			watch.Offer(c, findings, history)
 		},
 		Tiers: func(r check.Ranking) []check.Tier { return podTiers(r, coverage.Healthy(c, r.Findings)) },

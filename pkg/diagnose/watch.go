@@ -261,8 +261,8 @@ func watchQuestion(s *snapshot.Snapshot, pod *facts.Pod, q check.Question, verdi
 	return q
 }
 
-// rightsizingRemedies returns the fixes that bring limits and requests down to the measured usage, with CPU first if the verified fix
-// raised CPU. As a side effect, it removes the fixes from the healthy findings.
+// rightsizingRemedies returns the fixes that bring limits and requests to the measured usage. A guessed memory limit gets its final size
+// as the next step, and anything else follows the conclusion. As a side effect, it removes the fixes from the healthy findings.
 func rightsizingRemedies(pod *facts.Pod, verdict *watch.Verdict, findings []check.Finding) []check.Remedy {
 	var cpuFixes []check.Remedy
 	for i, f := range findings {
@@ -274,8 +274,10 @@ func rightsizingRemedies(pod *facts.Pod, verdict *watch.Verdict, findings []chec
 		}
 	}
 	memoryFixes := memory.Settle(pod, verdict.Demands())
-	if verdict.RaisedCPU() {
-		return append(cpuFixes, memoryFixes...)
+	conclusion := []check.Remedy{verdict.Conclusion()}
+	if verdict.RaisedCPU() || len(memoryFixes) == 0 {
+		return slices.Concat(conclusion, cpuFixes, memoryFixes)
 	}
+	memoryFixes[0].Action = report.ActionNext
 	return append(memoryFixes, cpuFixes...)
 }

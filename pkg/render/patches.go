@@ -15,6 +15,28 @@ import (
 type patch struct {
 	comments []string
 	fields   map[string]any // nil for an edit that is no partial object
+	// target is set if kustomize builds the object.
+	target *change.Object
+}
+
+// document returns the fields, or for kustomize an item of its patches. A partial object alone has to match the namespace in the base,
+// which an overlay can replace, and otherwise stops the whole build.
+func (p patch) document() ([]byte, error) {
+	if p.target == nil {
+		return yaml.Marshal(p.fields)
+	}
+	metadata, _ := p.fields["metadata"].(map[string]any)
+	delete(metadata, "namespace")
+	text, err := yaml.Marshal(p.fields)
+	if err != nil {
+		return nil, err
+	}
+	return yaml.Marshal(map[string]any{"target": map[string]any{"kind": p.target.Kind, "name": p.target.Name}, "patch": string(text)})
+}
+
+// isForKustomize reports whether a remedy edits the object in a source that kustomize builds.
+func isForKustomize(r report.Remedy, object change.Object) bool {
+	return slices.ContainsFunc(r.Steps, func(step change.Step) bool { return step.Kustomize && step.Edits[0].Object == object })
 }
 
 // Patches writes the edits of the fixes as one YAML document for each object. Where two edits want different
@@ -23,7 +45,8 @@ func Patches(w io.Writer, reports []report.Report) error {
 	var order []*patch
 	objects := map[change.Object]*patch{}
 	// add returns the patch that got the edit, or nil if the edit adds nothing.
-	add := func(summary string, e change.Edit) *patch {
+	add := func(remedy report.Remedy, e change.Edit) *patch {
+		summary := remedy.Summary
 		fields, ok := e.Document()
 		p := objects[e.Object]
 		switch {
@@ -31,13 +54,17 @@ func Patches(w io.Writer, reports []report.Report) error {
 			p = &patch{comments: []string{"Delete " + e.Object.String() + "; no patch can do that."}}
 			order = append(order, p)
 		case !ok && e.Type == change.TypeJSON:
-			p = &patch{[]string{summary, "This is an item for the patches of a kustomization, because a partial object would replace the whole list."}, e.Kustomization()}
+			p = &patch{comments: []string{summary, "This is an item for the patches of a kustomization, because a partial object would replace the whole list."}, fields: e.Kustomization()}
 			order = append(order, p)
 		case !ok:
 			p = &patch{comments: []string{summary, "JSON patch for " + e.Object.String() + ": " + string(e.Patch)}}
 			order = append(order, p)
 		case p == nil:
-			p = &patch{[]string{summary}, fields}
+			p = &patch{comments: []string{summary}, fields: fields}
+			if isForKustomize(remedy, e.Object) {
+				p.target = &e.Object
+				p.comments = append(p.comments, "This is an item for the patches of the kustomization that has "+e.Object.String()+".")
+			}
 			if e.Kind == change.KubeletKind {
 				p.comments = append(p.comments, "For the kubelet of node "+e.Name+".")
 			}
@@ -54,7 +81,7 @@ func Patches(w io.Writer, reports []report.Report) error {
 		for _, remedy := range leadingRemedies(r) {
 			caution := strings.TrimSpace(warning("", essentialWarning(remedy)) + " " + otherManualSteps(remedy))
 			for _, e := range editsOf(remedy) {
-				if p := add(remedy.Summary, e); p != nil && caution != "" {
+				if p := add(remedy, e); p != nil && caution != "" {
 					// once, above the first edit
 					p.comments = append(p.comments, caution)
 					caution = ""
@@ -68,7 +95,7 @@ func Patches(w io.Writer, reports []report.Report) error {
 		if p.fields != nil {
 			b.WriteString("---\n")
 			var err error
-			text, err = yaml.Marshal(p.fields)
+			text, err = p.document()
 			if err != nil {
 				return err
 			}

@@ -50,6 +50,8 @@ var savedKinds = map[string]savedKind{
 	"ResourceQuota":           {"resourcequotas", "v1", nil},
 	"HorizontalPodAutoscaler": {"horizontalpodautoscalers", "autoscaling/v2", nil},
 	"VerticalPodAutoscaler":   {"verticalpodautoscalers", "autoscaling.k8s.io/v1", nil},
+	"ControllerRevision":      {"controllerrevisions", "apps/v1", nil},
+	"ScaledJob":               {"scaledjobs.keda.sh", "keda.sh/v1alpha1", nil},
 	"NodePool":                {"nodepools.karpenter.sh", "karpenter.sh/v1", nil},
 	"EC2NodeClass":            {"ec2nodeclasses.karpenter.k8s.aws", "karpenter.k8s.aws/v1", nil},
 	"AKSNodeClass":            {"aksnodeclasses.karpenter.azure.com", "karpenter.azure.com/v1beta1", nil},

@@ -54,7 +54,7 @@ func (o *savedObjects) addManagingResource(item objectstream.Item) bool {
 	hasResources := func(p values.Part) bool {
 		return slices.ContainsFunc(p.Outline, func(e values.Entry) bool { return e.Kind == values.Resources })
 	}
-	if err != nil || !(source.HoldsValues() || slices.ContainsFunc(source.Parts, hasResources)) {
+	if err != nil || !(source.IsDeployer() || slices.ContainsFunc(source.Parts, hasResources)) {
 		return false
 	}
 	o.managers = append(o.managers, source)

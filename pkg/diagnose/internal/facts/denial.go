@@ -37,6 +37,14 @@ func (d Denial) ConcernsResources() bool {
 	return d.ByQuota || d.ByLimitRange || d.Reason == "QuotaRequiresResources" || (freeFormMessage && namesAmounts().MatchString(d.Says))
 }
 
+// namesCreator matches the words of a policy that lets only controllers create pods.
+var namesCreator = lazyregexp.New(`(?i)only .{0,40}\bcontrollers?\b.{0,20}\b(may|can|allowed)\b|\b(created|managed|owned) (only )?by .{0,20}\bcontrollers?\b|\b(bare|naked|standalone) pods?\b|\bpods?\b.{0,30}\bdirectly\b`)
+
+// ConcernsCreator reports whether a policy says that it denies the pod because no controller creates it.
+func (d Denial) ConcernsCreator() bool {
+	return d.MayConcernUser && !d.ConcernsResources() && namesCreator().MatchString(d.Says)
+}
+
 // WebhookDown reports whether the API server could not call a webhook that must admit the request.
 func (d Denial) WebhookDown() bool {
 	return slices.Contains([]report.Reason{"WebhookServiceNotFound", "WebhookCertificateInvalid", "WebhookUnavailable"}, d.Reason)
@@ -77,7 +85,7 @@ func ParseDenial(message string) Denial {
 		d.By = "a LimitRange"
 		d.ByLimitRange = true
 		d.Lasting = true
-	case "QuotaRequiresResources", "PodSecurityViolation", "SCCViolation", "InvalidPodTemplate":
+	case "QuotaRequiresResources", "QuotaScopeMissing", "PodSecurityViolation", "SCCViolation", "InvalidPodTemplate":
 		d.Lasting = true
 	}
 	return d

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -26,6 +27,8 @@ type Manager struct {
 
 	// release is the tool's own object, such as "Helm release shop".
 	release string
+	// repository is where the tool reads the object or its values files, such as "apps/web of GitRepository flux-system/fleet".
+	repository string
 	// Name is that of the release, or of the Application.
 	Name string
 	// InValues: the object comes from a chart. Operator: the tool derives it from a custom resource.
@@ -82,6 +85,33 @@ func (m Manager) Known() bool { return m.Tool != "" || m.Owner != nil }
 // Release returns the display name of the release or application that contains the object, such as "Helm release shop", or "".
 func (m Manager) Release() string { return m.release }
 
+// describedBy adds what the tool's own object shows: its namespace, which Flux needs to find it, and its repository.
+func (m Manager) describedBy(deployer *values.Source) Manager {
+	tool := Flux
+	if deployer.Object.Kind == values.Application {
+		tool = ArgoCD
+	}
+	if m.Tool != tool {
+		return m
+	}
+	if m.Tool == Flux && deployer.Object.Namespace != "" {
+		m.release = Flux + " " + KindAndName(deployer.Object.Kind, deployer.Object.Namespace+"/"+deployer.Object.Name)
+	}
+	m.repository = deployer.Sync.Repository
+	if directory := deployer.Sync.Directory; directory != "" && m.repository != "" {
+		m.repository = directory + " of " + m.repository
+	}
+	return m
+}
+
+// InRepository adds the tool's repository to the description of a place in it, if that is known.
+func (m Manager) InRepository(place string) string {
+	if m.repository == "" {
+		return place
+	}
+	return place + " (" + m.repository + ")"
+}
+
 // OwnerIsGenerated reports whether the object's owner is itself derived from another object that must be edited instead, such as a Knative
 // Service or an OLM Subscription.
 func (m Manager) OwnerIsGenerated() bool { return m.editable != "" || m.Tool == OLM }
@@ -118,7 +148,7 @@ func (m Manager) editLocation() string {
 	case m.InValues:
 		return "the values of " + m.release
 	case m.release != "":
-		return "the source of " + m.release
+		return m.InRepository("the source of " + m.release)
 	}
 	return "the configuration of " + m.Tool
 }

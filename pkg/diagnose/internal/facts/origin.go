@@ -20,11 +20,12 @@ type Origin struct {
 	Manager Manager
 	// Labels are the pod's labels, overridden by those of Applied.
 	Labels map[string]string
-	// Deployer is the tool's Application or HelmRelease, if that was read or tried. Charts are its parts that may render the object.
+	// Deployer is the tool's Application, HelmRelease or Kustomization, if that was read or tried. Charts are its parts that may
+	// render the object.
 	Deployer *values.Source
 	Charts   []values.Part
-	// Parent is the origin of the deployer, if something overwrites that too.
-	Parent *Origin
+	// Parent is the origin of a deployer of Charts, if something overwrites that too. PatchParent is the same for one with patches.
+	Parent, PatchParent *Origin
 }
 
 // OriginOf returns the chain of owners and deployment tools that manage a workload, given its metadata and one of its pods.
@@ -44,7 +45,7 @@ func (all Sources) traceOrigin(object *metav1.ObjectMeta, pod *corev1.Pod, visit
 		}
 	}
 	for followsOwners := !o.Manager.OwnerIsGenerated(); followsOwners; {
-		owner := all.findReferenced(o.Applied, func(s *values.Source) bool { return !s.HoldsValues() && !visited[s] })
+		owner := all.findReferenced(o.Applied, func(s *values.Source) bool { return !s.IsDeployer() && !visited[s] })
 		if owner == nil {
 			break
 		}
@@ -57,14 +58,19 @@ func (all Sources) traceOrigin(object *metav1.ObjectMeta, pod *corev1.Pod, visit
 		}
 	}
 	maps.Copy(o.Labels, o.Applied.Labels)
-	o.Deployer = all.findReferenced(o.Applied, (*values.Source).HoldsValues)
+	o.Deployer = all.findReferenced(o.Applied, (*values.Source).IsDeployer)
 	if !o.DeployerWasRead() {
 		return o
 	}
 	o.Charts = o.Deployer.ChartsOf(o.Labels, o.releaseNameFromLabels(pod))
-	if len(o.Charts) > 0 && !visited[o.Deployer] {
-		visited[o.Deployer] = true
-		if parent := all.traceOrigin(&o.Deployer.Metadata, nil, visited); parent.Manager.Known() || parent.Generator != nil {
+	o.Manager = o.Manager.describedBy(o.Deployer)
+	if visited[o.Deployer] || !o.Deployer.MayTakeFix() {
+		return o
+	}
+	visited[o.Deployer] = true
+	if parent := all.traceOrigin(&o.Deployer.Metadata, nil, visited); parent.Manager.Known() || parent.Generator != nil {
+		o.PatchParent = &parent
+		if len(o.Charts) > 0 {
 			o.Parent = &parent
 		}
 	}
@@ -97,7 +103,7 @@ func (all Sources) findReferenced(m *metav1.ObjectMeta, wanted func(*values.Sour
 	return nil
 }
 
-// DeployerWasRead reports whether the Argo CD Application or Flux HelmRelease that deploys the object was read.
+// DeployerWasRead reports whether the Application, HelmRelease or Kustomization that deploys the object was read.
 func (o Origin) DeployerWasRead() bool { return o.Deployer != nil && o.Deployer.Unread == "" }
 
 // FromChart reports whether a Helm chart renders the object, or the custom resource that generates the object.

@@ -23,6 +23,8 @@ type Pod struct {
 	WithoutEvents bool
 	// Only is the container that the question is about, or "" for all.
 	Only string
+	// OfWorkload is set if the question is about the pod's workload, and not about this pod alone.
+	OfWorkload bool
 
 	*Node
 	Object *corev1.Pod

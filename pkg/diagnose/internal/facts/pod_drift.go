@@ -3,7 +3,9 @@ package facts
 import (
 	"maps"
 	"slices"
+	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -38,7 +40,23 @@ func (p *Pod) PendingFor(pod *corev1.Pod, owner *Workload) Pending {
 		before = &FindNamed(p.Snap.ReplicaSets, pod.Namespace, metav1.GetControllerOfNoCopy(pod).Name).Spec.Template.Spec
 	}
 	fields := PodSpecDifferences(before, owner.Spec)
-	return Pending{Fields: fields, Unseen: (revision == OutdatedRevision || changedWhilePaused) && len(fields) == 0}
+	changed := revision == OutdatedRevision || changedWhilePaused
+	return Pending{Fields: fields, Unseen: changed && len(fields) == 0 && !onlyRestarted(owner.Revisions(p.Snap), pod)}
+}
+
+// onlyRestarted reports whether kubectl rollout restart made every revision after the pod's. That command changes nothing but its stamp,
+// so a revision with the stamp of its predecessor has another change.
+func onlyRestarted(revisions []Revision, pod *corev1.Pod) bool {
+	hash := pod.Labels[appsv1.ControllerRevisionHashLabelKey] // a StatefulSet's is the whole name
+	own := slices.IndexFunc(revisions, func(r Revision) bool { return r.Name == hash || strings.HasSuffix(r.Name, "-"+hash) })
+	for i := range max(own, 0) {
+		newer := revisions[i]
+		older := revisions[i+1]
+		if newer.Number != older.Number+1 || newer.RestartedAt <= older.RestartedAt {
+			return false
+		}
+	}
+	return own > 0
 }
 
 // inferPodTemplate approximates the template that a pod was created from: the current one, with the pod's values for the fields that it

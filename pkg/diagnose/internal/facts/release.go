@@ -78,8 +78,8 @@ func (w *Workload) valuesTarget(container string) values.Target {
 	return t
 }
 
-// PostRendererPatch returns the last post-renderer patch of the HelmRelease that sets the target container's resources, or nil.
-func (o Origin) PostRendererPatch(t values.Target) *values.Patch {
+// SizingPatch returns the deployer's last patch that sets the target container's resources, or nil.
+func (o Origin) SizingPatch(t values.Target) *values.Patch {
 	if o.Deployer == nil {
 		return nil
 	}
@@ -91,14 +91,11 @@ func (o Origin) PostRendererPatch(t values.Target) *values.Patch {
 	return nil
 }
 
-// PostRendererOf names the post-renderer patch that is certain to override the Helm values for a container's resources, or is "".
-func (p *Pod) PostRendererOf(owner *Workload, container string) string {
-	if owner.Spec == nil {
-		return ""
+// PatchLocation describes where to edit one of the deployer's patches.
+func (o Origin) PatchLocation(patch *values.Patch) string {
+	place := patch.Path.String() + " of " + o.Manager.Release()
+	if o.PatchParent != nil {
+		place += ", in " + o.PatchParent.EditLocation()
 	}
-	origin := sourcesOf(p.Node).OriginOf(owner.Meta, p.Object)
-	if patch := origin.PostRendererPatch(owner.valuesTarget(container)); patch != nil && !patch.BySelector {
-		return patch.Path.String() + " of " + origin.Manager.Release()
-	}
-	return ""
+	return place
 }

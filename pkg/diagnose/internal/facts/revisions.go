@@ -270,6 +270,8 @@ type Revision struct {
 	Spec    *corev1.PodSpec
 	Name    string
 	Created time.Time
+	// RestartedAt is the stamp of kubectl rollout restart in a ControllerRevision.
+	RestartedAt string
 }
 
 // Revisions returns the workload's templates from its ReplicaSets, ControllerRevisions or Jobs in the snapshot, newest first.
@@ -287,7 +289,7 @@ func (w *Workload) Revisions(s *snapshot.Snapshot) []Revision {
 		sets, _ := s.ReplicaSets()
 		for i := range sets {
 			if number, err := strconv.ParseInt(sets[i].Annotations[revisionAnnotation], 10, 64); err == nil && metav1.IsControlledBy(&sets[i], w.Meta) {
-				all = append(all, Revision{number, &sets[i].Spec.Template.Spec, sets[i].Name, sets[i].CreationTimestamp.Time})
+				all = append(all, Revision{Number: number, Spec: &sets[i].Spec.Template.Spec, Name: sets[i].Name, Created: sets[i].CreationTimestamp.Time})
 			}
 		}
 	}
@@ -303,7 +305,9 @@ func (w *Workload) Revisions(s *snapshot.Snapshot) []Revision {
 	if data, err := s.CustomList(workload.ControllerRevisions); err == nil && json.Unmarshal(data, &list) == nil {
 		for i := range list.Items {
 			if item := &list.Items[i]; metav1.IsControlledBy(&item.Metadata, w.Meta) {
-				all = append(all, Revision{item.Revision, &item.Data.Spec.Template.Spec, item.Metadata.Name, item.Metadata.CreationTimestamp.Time})
+				template := &item.Data.Spec.Template
+				all = append(all, Revision{Number: item.Revision, Spec: &template.Spec, Name: item.Metadata.Name, Created: item.Metadata.CreationTimestamp.Time,
+					RestartedAt: template.Annotations["kubectl.kubernetes.io/restartedAt"]})
 			}
 		}
 	}

@@ -74,7 +74,8 @@ func alternativeRemedies(requested check.Remedy, original verdict) []check.Remed
 			return out
 		}
 	}
-	fullSize := v.rejected == nil && equality.Semantic.DeepEqual(v.intent.want, original.intent.want)
+	keptRequests := violation != nil && v.intent.setsSameLimits(original.intent, violation.Resource)
+	fullSize := v.rejected == nil && (keptRequests || equality.Semantic.DeepEqual(v.intent.want, original.intent.want))
 	if fullSize || original.rejected == nil {
 		return out
 	}
@@ -226,13 +227,20 @@ func adjustToFit(original verdict) (verdict, *policy.Violation) {
 }
 
 // findAcceptedVariant looks for a variant of a rejected fix that passes the local checks. It first tries replacing the pod instead
-// of creating a copy next to it, and then tries lower resource values.
+// of creating a copy next to it, then keeping the requests that a quota has no room for, and then lower resource values.
 func findAcceptedVariant(v verdict) (verdict, bool) {
 	attempts := []verdict{v}
 	if withoutCopy, ok := evaluateWithoutCopy(v); ok {
 		attempts = append(attempts, withoutCopy)
 		if withoutCopy.rejected == nil {
 			return withoutCopy, true
+		}
+	}
+	if v.rejected.Reason == policy.QuotaExceeded {
+		if limitOnly, ok := v.withRequestsKept(v.rejected.Resource, v.rejected.By); ok && limitOnly.rejected == nil {
+			return limitOnly, true
+		} else if ok {
+			attempts = append(attempts, limitOnly)
 		}
 	}
 	for _, attempt := range attempts {
@@ -310,7 +318,8 @@ func (v verdict) smallerSizes(name corev1.ResourceName, share float64) (sizeRang
 // evaluateSize runs the local checks on a fix with its resource capped at steps * s.step. If the fix also has settings that were
 // sized for the full amount, it cannot be lowered and is returned as rejected with the given violation.
 func evaluateSize(s sizeRange, steps int64, summary string, violation *policy.Violation) verdict {
-	lowered := s.intent
+	_, current, wanted := s.intent.resourceChange(s.name)
+	lowered := s.intent.withOthersScaled(s.name, float64(steps*s.step-current)/float64(wanted-current))
 	lowered.want = capResources(lowered.want, corev1.ResourceList{s.name: facts.Quantity(s.name, steps*s.step)})
 	lowered.summary = summary
 	lowered.lowered = true

@@ -110,6 +110,10 @@ func (in intent) withRequestsPreserved(template *corev1.PodSpec) intent {
 	if template == nil || in.restores || facts.ContainerIn(template, in.want.Container) == nil {
 		return in
 	}
+	in.want.Others = slices.Clone(in.want.Others)
+	for i, other := range in.want.Others {
+		in.want.Others[i] = in.forOther(other).withRequestsPreserved(template).want
+	}
 	edited := template.DeepCopy()
 	applyResources(edited, in.want)
 	admission := newLocalAdmission(in.pod.Snap, in.pod.Object.Namespace, in.pod.Object)

@@ -171,6 +171,8 @@ type plan struct {
 	// alreadyInTemplate is set if the workload's template already has the change, so the plan only says why the pod does not.
 	alreadyInTemplate bool
 	settings          []report.Setting
+	// action is set where it does not follow from the steps.
+	action report.Action
 	// short is the next step in a few words, if that is not the change itself.
 	short string
 	// avoidsRelease: the usual plan would release a held rollout with other changes, and this one takes its place.
@@ -212,12 +214,13 @@ func (in intent) shortFix(p plan) string {
 }
 
 func (p plan) toRemedy() check.Remedy {
-	return check.Remedy{Summary: p.summary, Steps: p.steps, Cautions: p.cautions, Settings: p.settings}
+	return check.Remedy{Summary: p.summary, Steps: p.steps, Cautions: p.cautions, Settings: p.settings, Action: p.action}
 }
 
 // buildPlan returns the steps that apply the requested change where the pod's spec comes from, or a plan that explains why no
 // command can do so.
 func (in intent) buildPlan() plan {
+	in.summary = check.Sentences(in.summary, othersText(in.want))
 	p, ok := in.planWithoutEdit()
 	if !ok {
 		p = in.planAtSource()
@@ -264,7 +267,7 @@ func (in intent) planAtSource() plan {
 	if controller == nil {
 		if where := pod.Manager().Source("the pod"); where != "" {
 			edit := change.SetResources(change.Pod(pod.Object.Namespace, pod.Object.Name), in.want)
-			return plan{summary: in.summaryWithPlace(where), steps: edit.InSource(), delivery: fromPodSpec, applies: in.want}
+			return plan{summary: in.summary, steps: edit.InSource().In(where), delivery: fromPodSpec, applies: in.want}
 		}
 		return in.planBarePod()
 	}
@@ -321,9 +324,13 @@ func SummaryWithValues(r check.Remedy) string {
 	return r.Summary
 }
 
-// summaryWithPlace returns the summary followed by where to make the change, for a fix whose edit is shown as YAML.
-func (in intent) summaryWithPlace(where string) string {
-	return fmt.Sprintf("%s Make this change in %s.", in.summary, where)
+// PodWithAmounts returns the pod of a fix with its new requests and limits. It returns false for a fix that sets none.
+func PodWithAmounts(r check.Remedy) (*corev1.Pod, bool) {
+	in, ok := r.Intent.(*intent)
+	if !ok || in.want.Empty() || in.alreadyInTemplate {
+		return nil, false
+	}
+	return changedPod(in.pod.Object, in.want), true
 }
 
 // applyResources writes the requests and limits of want to spec, and removes the limit that want.NoLimit names.
@@ -341,5 +348,8 @@ func applyResources(spec *corev1.PodSpec, want change.Resources) {
 	if r := facts.ResourcesIn(spec, want.Container); r != nil {
 		write(r, want.Own)
 		delete(r.Limits, want.NoLimit)
+	}
+	for _, other := range want.Others {
+		applyResources(spec, other)
 	}
 }

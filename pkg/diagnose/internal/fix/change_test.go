@@ -206,8 +206,12 @@ func runScenes(t *testing.T, scenes map[string]scene) {
 			if s.short != "" && r.Short != s.short {
 				t.Errorf("a scan row says %q, want %q", r.Short, s.short)
 			}
-			if !strings.Contains(r.Summary, s.says) {
-				t.Errorf("%q lacks %q", r.Summary, s.says)
+			says := r.Summary
+			for _, step := range r.Steps {
+				says += " " + step.Place
+			}
+			if !strings.Contains(says, s.says) {
+				t.Errorf("%q lacks %q", says, s.says)
 			}
 			if data, _ := json.Marshal(r.Steps.Edits()); len(edits) > 0 && !strings.Contains(string(data), "512Mi") && strings.Contains(r.Summary, "Double") && !strings.Contains(r.Summary, "VerticalPod") {
 				t.Errorf("the summary has a number that the edits lack: %s", r.Summary)

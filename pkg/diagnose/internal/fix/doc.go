@@ -8,6 +8,7 @@
 //   - The largest pod that a node or its NodePool can take: [MostMemory].
 //   - The size of a new limit: packages memsize and cpulimit.
 //   - The edit of a program's setting: setting.Edit.
+//   - What the state of Flux or Argo CD means for a fix: [SyncTroubleOf].
 //   - The key or field where the fix of a managed object goes: managed.Router.
 //   - The commands for a node: package nodefix.
 package fix

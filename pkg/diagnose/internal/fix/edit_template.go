@@ -105,7 +105,7 @@ func EditHealthyTemplate(pod *facts.Pod, w *facts.Workload, patch TemplatePatch,
 // manages o and would revert a kubectl command.
 func RedirectToManager(m facts.Manager, o change.Object, r check.Remedy) check.Remedy {
 	if m.Known() {
-		r.Steps = r.Steps.InSource()
+		r.Steps = r.Steps.InSource().In(m.EditedIn(o.String()))
 		r.Cautions = r.Cautions.And(m.Redirect(o.String()))
 	}
 	return r

@@ -75,7 +75,7 @@ func raiseHPABounds(hpa *autoscalingv2.HorizontalPodAutoscaler, replicas int64) 
 	steps = change.MergePatch(change.Object{APIVersion: "autoscaling/v2", Kind: hpaKind, Namespace: hpa.Namespace, Name: hpa.Name}, change.Field(spec, "spec"))
 	advice = fmt.Sprintf("%s %s would undo kubectl scale, so raise its %s.", hpaKind, hpa.Name, fields)
 	if where := facts.ManagerOf(&hpa.ObjectMeta, nil).Source("the HPA"); where != "" {
-		return steps.InSource(), advice + " Make this change in " + where + "."
+		return steps.InSource().In(where), advice
 	}
 	return steps, advice
 }

@@ -1,8 +1,8 @@
 package fix
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -129,17 +129,10 @@ func (in intent) planInjectedContainer(webhook injector, owner *facts.Workload) 
 		values = webhook.annotationsFor(corev1.ResourceRequirements{Requests: facts.MergeResourceLists(inTemplate.Requests, want.Requests), Limits: facts.MergeResourceLists(inTemplate.Limits, want.Limits)})
 	}
 	edit := change.StrategicPatch(owner.Object, change.InTemplate(owner.Object, change.Field(values, "metadata", "annotations")))
-	where := in.pod.SourceOf(owner)
-	if where == "" && owner.Kind == "Job" {
-		where = "a new Job"
-	}
-	if where != "" {
-		var pairs []string
-		for _, key := range slices.Sorted(maps.Keys(values)) {
-			pairs = append(pairs, fmt.Sprintf("%s: %q", key, values[key]))
-		}
-		return plan{summary: fmt.Sprintf("Set the pod annotations {%s} in %s. %s", strings.Join(pairs, ", "), where, in.summary), steps: edit.InSource(), delivery: byRollout, applies: in.want}
-	}
 	in.summary += " The container is injected: its resources are annotations of the pod's template."
+	if owner.Kind == "Job" {
+		where := cmp.Or(in.pod.SourceOf(owner), "a new Job")
+		return plan{summary: in.summary, steps: edit.InSource().In(where), delivery: byRollout, applies: in.want}
+	}
 	return in.planRollout(owner, edit)
 }

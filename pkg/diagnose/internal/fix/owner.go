@@ -26,7 +26,7 @@ func (in intent) planCustomOwner(controller *metav1.OwnerReference) plan {
 	hasValues := pod.Manager().InValues && len(sources.Given) > 0
 	if !runsOnce[controller.Kind] && (ownerRead || hasValues) {
 		p.summary = in.summary
-		p.steps = change.SetResources(change.Pod(pod.Object.Namespace, pod.Object.Name), in.want).InSource()
+		p.steps = change.SetResources(change.Pod(pod.Object.Namespace, pod.Object.Name), in.want).InSource().In(where)
 	}
 	return p
 }

@@ -95,6 +95,8 @@ func (in intent) withPendingChanges(p plan) plan {
 func (in intent) changesField(d facts.Difference) bool {
 	want := in.want
 	switch {
+	case slices.ContainsFunc(want.Others, func(other change.Resources) bool { return in.forOther(other).changesField(d) }):
+		return true
 	case d.Container == "":
 		return (d.Field == "volumes" && want.Volume != "") || (d.Field == "resources" && want.OfPod())
 	case d.Container != want.Container:
@@ -160,9 +162,7 @@ func describePending(fields []facts.Difference, unseen, nameContainers bool) str
 // heldReason is a sentence that says what holds the rollout. alreadyInTemplate is set if the template already has the fix.
 func (in intent) planWithoutRollout(heldReason string, alreadyInTemplate bool) plan {
 	pod := in.pod
-	// A size that was computed for the template's settings does not suit a pod with others.
-	needsSettings := len(in.program.Arguments)+len(in.program.Settings) > 0 || slices.ContainsFunc(pendingOf(pod).Fields, in.isSettingDifference)
-	if in.newPod || in.want.Empty() || needsSettings || in.resizeBlocker() != "" {
+	if !in.resizeIsWholeFix() || in.resizeBlocker() != "" {
 		return plan{summary: check.Sentences(heldReason, "A fix of this pod would roll that out too, so first finish that rollout or revert the template."),
 			short: "finish the held rollout", avoidsRelease: true, alreadyInTemplate: alreadyInTemplate}
 	}
@@ -182,6 +182,13 @@ func (in intent) planWithoutRollout(heldReason string, alreadyInTemplate bool) p
 	p.avoidsRelease = true
 	p.alreadyInTemplate = alreadyInTemplate
 	return p
+}
+
+// resizeIsWholeFix reports whether the fix needs neither a new pod nor a program setting. A size that was computed for the template's
+// settings does not suit a pod with others.
+func (in intent) resizeIsWholeFix() bool {
+	needsSettings := len(in.program.Arguments)+len(in.program.Settings) > 0 || slices.ContainsFunc(pendingOf(in.pod).Fields, in.isSettingDifference)
+	return !in.newPod && !in.want.Empty() && !needsSettings
 }
 
 // resizablePeers are up to nine other pods that fail in the same way, each with its node.

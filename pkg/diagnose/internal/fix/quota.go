@@ -42,6 +42,7 @@ func (v verdict) quotaViolation(ns namespacePolicies) *policy.Violation {
 func (v verdict) replacementOf(other facts.Sharer, ranges []corev1.LimitRange) policy.Replacement {
 	want := v.plan.applies
 	want.Container = other.Container
+	want.Others = nil
 	old := &corev1.Pod{Spec: *other.Spec.DeepCopy()}
 	r := policy.Replacement{Old: old, New: changedPod(old, want)}
 	for _, pod := range []*corev1.Pod{r.Old, r.New} {

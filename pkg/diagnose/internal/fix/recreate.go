@@ -139,7 +139,7 @@ func (in intent) planJob(job *facts.Workload) plan {
 	pod := in.pod
 	edit := change.SetResources(job.Object, in.want).Manual()
 	if where := pod.SourceOf(job); where != "" {
-		return plan{summary: in.summaryWithPlace(where), steps: edit.InSource(), delivery: fromTemplate, applies: in.want}
+		return plan{summary: in.summary, steps: edit.InSource().In(where), delivery: fromTemplate, applies: in.want}
 	}
 	if !in.newPod && pod.Object.Spec.RestartPolicy == corev1.RestartPolicyOnFailure && in.resizeBlocker() == "" {
 		p := in.planResize()

@@ -60,6 +60,11 @@ func withoutUnchangedResources(pod *corev1.Pod, want change.Resources) change.Re
 func (in intent) resizeBlocker() string {
 	pod := in.pod
 	want := in.want
+	for _, other := range want.Others {
+		if why := in.forOther(other).resizeBlocker(); why != "" {
+			return why
+		}
+	}
 	changed := facts.MergeResourceLists(facts.MergeResourceLists(want.Own.Requests, want.Own.Limits), facts.MergeResourceLists(want.Pod.Requests, want.Pod.Limits))
 	_, cpu := changed[corev1.ResourceCPU]
 	_, memory := changed[corev1.ResourceMemory]

@@ -49,7 +49,7 @@ func Rollback(s *snapshot.Snapshot, regression Regression, pod *facts.Pod) check
 	patch, restorable := restoringPatch(w, regression.Fields)
 	if where := facts.ManagerOf(w.Meta, &corev1.Pod{ObjectMeta: w.Template.ObjectMeta}).Source(w.Title()); where != "" {
 		r.Summary += " Revert the change in " + where + "."
-		r.Steps = patch.InSource()
+		r.Steps = patch.InSource().In(where)
 		return r
 	}
 	switch {

@@ -29,6 +29,11 @@ type rolloutFollowUp struct {
 	cautionsByHand report.Cautions
 	// releases names what blocks the rollout, if the steps unblock it. It is the subject of a sentence.
 	releases string
+	// deletion is the last of the steps, if it deletes pods or a Job, and deleted are those pods.
+	deletion change.Steps
+	deleted  []*corev1.Pod
+	// whyDelete, beforeDeletion and afterDeletion are byHand in parts, for a fix that shows the command of the deletion.
+	whyDelete, beforeDeletion, afterDeletion string
 }
 
 // followUpOf returns the extra steps that bring a template change to the pod, such as resuming a Deployment or deleting pods. There are
@@ -92,6 +97,7 @@ func deleteFailingPodsFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowU
 		rest := fmt.Sprintf("When all pods are Ready again, delete %s too, one at a time.", check.Join(later))
 		f.why = check.Sentences(f.why, rest)
 		f.byHand = check.Sentences(f.byHand, rest)
+		f.afterDeletion = rest
 	}
 	return f
 }
@@ -145,6 +151,8 @@ func cronJobFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowUp {
 	}
 	f.steps = change.Delete(change.Object{APIVersion: "batch/v1", Kind: "Job", Namespace: job.Namespace, Name: job.Name})
 	f.why = check.Sentences(f.why, blocks+", which keeps failing, is deleted.")
+	f.deletion = f.steps
+	f.whyDelete = "After the sync, delete the Job that keeps failing and blocks the next one:"
 	f.byHand = "Delete Job " + job.Name + " afterwards, which keeps failing and blocks the next one."
 	f.cautions = report.Warn(report.CautionDataLoss, "Deleting Job "+job.Name+" ends its run, and deletes its pods with their logs.")
 	return f
@@ -168,6 +176,9 @@ func deletePodsFollowUp(why string, pods ...*corev1.Pod) rolloutFollowUp {
 	}
 	// One command for all: between two, the controller could replace a pod that the second then deletes again.
 	f.steps = change.Delete(edits[0].Object).Flags(names[1:]...).Making(change.Deletes, edits...)
+	f.deletion = f.steps
+	f.deleted = pods
+	f.whyDelete = check.Sentences(why, "Delete after the sync:")
 	listed := check.Noun(len(pods), "pod") + " " + check.Join(names)
 	f.byHand = fmt.Sprintf("%s Delete %s afterwards.", why, listed)
 	f.cautions = deletionCaution("This deletes "+listed, pods[0])
@@ -217,12 +228,25 @@ func statefulSetFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowUp {
 	if strategy.Type == appsv1.RollingUpdateStatefulSetStrategyType && strategy.RollingUpdate == nil && ptr.Deref(set.Spec.Replicas, 1) > 1 {
 		// Without this field the controller recreates a deleted pod from the old revision (newVersionedStatefulSetPod).
 		f.steps = setPartition(0)
+		f.byHand = "Also set its updateStrategy.rollingUpdate.partition to 0, or a deleted pod comes back unchanged."
 	}
 	deletion := deletePodsFollowUp("A StatefulSet does not replace a pod that is not ready.", unready...)
 	if unseen := int(set.Status.Replicas-set.Status.ReadyReplicas) - len(unready); unseen > 0 && len(facts.ReplicasOf(pod)) < int(set.Status.Replicas) && partition == 0 {
 		deletion.why += fmt.Sprintf(" Delete its %s too.", check.Plural(unseen, "other unready pod"))
 	}
-	return rolloutFollowUp{f.steps.Then(deletion.steps), check.Sentences(f.why, deletion.why), check.Sentences(f.byHand, deletion.byHand), deletion.cautions.And(f.cautions), deletion.cautionsByHand.And(f.cautions), f.releases}
+	return deletion.after(f)
+}
+
+// after returns a deletion that is preceded by a change of the workload's partition.
+func (f rolloutFollowUp) after(partition rolloutFollowUp) rolloutFollowUp {
+	f.steps = partition.steps.Then(f.steps)
+	f.why = check.Sentences(partition.why, f.why)
+	f.byHand = check.Sentences(partition.byHand, f.byHand)
+	f.beforeDeletion = partition.byHand
+	f.cautions = f.cautions.And(partition.cautions)
+	f.cautionsByHand = f.cautionsByHand.And(partition.cautions)
+	f.releases = partition.releases
+	return f
 }
 
 // podsBlockingRollout returns a StatefulSet's unready pods with an index of at least minIndex. Each blocks the rollout, and with

@@ -43,6 +43,9 @@ func (v verdict) replacesReadyPod() bool {
 func (v verdict) withOutageCheck() verdict {
 	server := v.server
 	switch {
+	case server.outcome == outcomeDeniedAtAnySize && server.denial.ConcernsCreator():
+		v.server.unknown = fmt.Sprintf("%s lets only controllers create pods: %s.", check.Capitalize(server.denial.By), quoteDenial(server.denial))
+		v.server.outcome = outcomeUnknown
 	case server.outcome == outcomeDeniedAtAnySize && (v.deletesReadyPodFirst() || (v.deletesOldPodsFirst() && !server.denial.MayConcernUser)):
 		v.rejected = &policy.Violation{Reason: DeniedAtAnySize, By: server.denial.By, Detail: "denies even the unchanged pod in a dry run: " + quoteDenial(server.denial)}
 	case server.outcome == outcomeDeniedAtAnySize:
@@ -71,7 +74,7 @@ func (v verdict) unblockAdmissionRemedy() (check.Remedy, bool) {
 		d = v.server.denial
 		short = "get new pods admitted"
 		if d.MayConcernUser {
-			bypass = "If the policy denies only your user, --check=local prints the command anyway."
+			return v.bypassUserPolicy(), true
 		}
 	case DryRunFailed:
 		d = v.server.failure
@@ -92,6 +95,14 @@ func (v verdict) unblockAdmissionRemedy() (check.Remedy, bool) {
 	return check.Remedy{Short: short, Summary: check.Sentences("Do not restart the pods yet: creating their replacements could fail.", violationSentence(v.rejected), cmp.Or(d.Fix, "Correct that first."), next, bypass)}, true
 }
 
+// bypassUserPolicy is the next step after a denial of the unchanged pod, by a policy that may let the controller create it.
+func (v verdict) bypassUserPolicy() check.Remedy {
+	const advice = "If it denies only your user, --check=local prints the fix. Otherwise do not restart the pods before their replacements are admitted."
+	r := check.Next(check.Sentences(violationSentence(v.rejected), advice), nil)
+	r.Short = "get new pods admitted"
+	return r
+}
+
 // uncheckedDeletionWarning returns a warning if the fix deletes a Ready pod although the API server has not fully checked its
 // replacement. Otherwise it returns "".
 func (v verdict) uncheckedDeletionWarning() string {
@@ -100,9 +111,11 @@ func (v verdict) uncheckedDeletionWarning() string {
 	case !v.deletesReadyPodFirst():
 		return ""
 	case server.passedCheck() == report.CheckAdmissionPolicies:
-		return "A Ready pod is deleted before its replacement exists, and a mutating webhook could revert the change. To check that, make room for one more pod in the quota, and run this again."
+		return "A Ready pod is deleted before its replacement exists, and the quota has no room for a dry run that shows the pod as admitted."
 	case server.outcome != outcomeUnknown:
 		return ""
+	case server.denial != nil:
+		return risk
 	case server.unknown != "" && v.intent.policies != nil:
 		return risk + " To check them, raise only the LimitRange, and run this again."
 	case server.unknown != "" || !v.mayCreatePods():

@@ -56,15 +56,22 @@ type sizeSearch struct {
 	stopped bool
 }
 
-// run returns the admitted fix that is nearest to the denied one: it tries a request equal to the limit, then bisects smaller sizes. It
-// returns nil if none passes, or if a dry run has no result yet.
+// run returns the admitted fix that is nearest to the denied one: it tries the old request for a quota and a request equal to the
+// limit, then bisects smaller sizes. It returns nil if none passes, or if a dry run has no result yet.
 func (s *sizeSearch) run() *verdict {
 	name, raises := s.denied.intent.mostRaisedResource()
 	if !raises {
 		return nil
 	}
 	from := s.denied
-	if equal, ok := from.intent.withRequestEqualToLimit(name); ok {
+	if from.server.denial.ByQuota {
+		if limitOnly, ok := from.withRequestsKept(name, from.rejected.By); ok {
+			if v, passes := s.try(limitOnly); passes {
+				return s.confirm(v)
+			}
+		}
+	}
+	if equal, ok := from.intent.withRequestEqualToLimit(name); ok && !s.stopped {
 		v, passes := s.try(raiseRequestForRatio(equal.evaluate()))
 		if passes {
 			return s.confirm(v)

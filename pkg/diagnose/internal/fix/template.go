@@ -44,6 +44,11 @@ func (in intent) planTemplateChange(w *facts.Workload) plan {
 			unchecked: notChecked(EditDoesNotApply, "The template of %s has no container %s.", w.Title(), in.want.Container)}
 	}
 	missing, alreadySet := in.diffTemplate(w)
+	parts := eachContainer(missing)
+	for i, other := range in.want.Others {
+		parts[i+1], _ = in.forOther(other).diffTemplate(w)
+	}
+	missing = joinContainers(parts)
 	for _, edit := range in.program.Made {
 		if !slices.Contains(alreadySet, edit) {
 			alreadySet = append(alreadySet, edit)
@@ -81,17 +86,7 @@ func (in intent) planRollout(w *facts.Workload, edit change.Steps) plan {
 	followUp := followUpOf(in.pod, w)
 	p := plan{summary: check.Sentences(in.summary, followUp.why), cautions: followUp.cautions, steps: edit.Then(followUp.steps), delivery: byRollout, applies: in.want}
 	if where := in.pod.SourceOf(w); where != "" {
-		if patch := in.pod.PostRendererOf(w, in.want.Container); patch != "" && len(in.want.Own.Requests)+len(in.want.Own.Limits) > 0 {
-			where = patch + ", which overrides the values"
-		}
-		p.summary = in.summaryWithPlace(where)
-		p.steps = edit.InSource()
-		if followUp.byHand != "" {
-			p.steps = p.steps.Then(change.ByHand(followUp.byHand))
-		}
-		if len(followUp.cautionsByHand) > 0 {
-			p.cautions = followUp.cautionsByHand
-		}
+		p = in.planInSource(w, edit, where)
 	}
 	if w.Spec == nil {
 		p.unchecked = notChecked(OwnerUnreadable, "%s was not read, so its template and update strategy are not known.", w.Title())

@@ -242,17 +242,14 @@ func (in intent) planVPAChange(owner *facts.Workload) (p plan, ok bool) {
 	p = plan{steps: v.patchBounds(container.Name, bounds).Manual(), delivery: fromPodSpec, applies: applies, summary: fmt.Sprintf(
 		"%s To apply it, set %s for container %s in the containerPolicies of %s %s, which overrides the template, then recreate the pod.", in.summary, check.Join(settings), container.Name, vpaKind, check.Truncate(v.Name, 80))}
 	if where := facts.ReadSources(in.pod.Snap).OriginOf(&v.meta, nil).DescribeSourceOfTruth(facts.KindAndName(vpaKind, v.Name)); where != "" {
-		p.summary = fmt.Sprintf("%s Make this change in %s.", p.summary, where)
-		p.steps = p.steps.InSource()
+		p.steps = p.steps.InSource().In(where)
 	}
 	if !forTemplate.Empty() {
 		edit := change.SetResources(owner.Object, forTemplate).Manual()
-		where := owner.Title()
 		if source := in.pod.SourceOf(owner); source != "" {
-			edit = edit.InSource()
-			where = source
+			edit = edit.InSource().In(source)
 		}
-		p.summary = fmt.Sprintf("%s Also set %s in %s.", p.summary, forTemplate, where)
+		p.summary = fmt.Sprintf("%s Also set %s in %s.", p.summary, forTemplate, owner.Title())
 		p.steps = p.steps.Then(edit)
 	}
 	if v.spec == nil {

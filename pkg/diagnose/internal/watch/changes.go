@@ -152,8 +152,12 @@ func (v *Verdict) failedLongAfterChange() bool {
 
 // changeFigure shows what differs from the template that the latest one replaced.
 func (v *Verdict) changeFigure() []report.Figure {
-	const maxNamed = 3
+	noArrival := v.noChangeArrived()
 	switch {
+	case v.Reason == NotSynced:
+		return nil
+	case noArrival != "" && v.failed() && (v.unchanged() || len(v.changes) == 0):
+		return []report.Figure{{Name: "applied", Text: noArrival}}
 	case v.unchanged() && (v.before.failure != nil || v.failed()):
 		return []report.Figure{{Name: "applied", Text: "no change: same resources, images, args and env as at the failure"}}
 	case v.unchanged():
@@ -161,12 +165,27 @@ func (v *Verdict) changeFigure() []report.Figure {
 	case len(v.changes) == 0:
 		return nil
 	}
+	text := v.describeChanges()
+	if noArrival != "" && v.failed() {
+		text += "; since then, " + noArrival
+	}
+	return []report.Figure{{Name: "applied", Text: text}}
+}
+
+// describeChanges lists the first changes. A request that moves like its limit shares the values with it.
+func (v *Verdict) describeChanges() string {
+	const maxNamed = 3
 	several := slices.ContainsFunc(v.log.Pods, func(p Pod) bool { return len(p.Containers) > 1 })
+	named := v.changes[:min(len(v.changes), maxNamed)]
 	var parts []string
-	for _, d := range v.changes[:min(len(v.changes), maxNamed)] {
+	for i, d := range named {
 		text := check.Truncate(d.Field, 60)
+		if followedByTwin := i+1 < len(named) && movesAlike(d, named[i+1]); followedByTwin {
+			parts = append(parts, text)
+			continue
+		}
 		if d.Kind <= facts.OfImage {
-			text += " " + shortValue(d.Old) + " to " + shortValue(d.New)
+			text += " " + shortValue(d.Old) + " → " + shortValue(d.New)
 		}
 		if several && d.Container != "" {
 			text += " in " + d.Container
@@ -176,7 +195,12 @@ func (v *Verdict) changeFigure() []report.Figure {
 	if more := len(v.changes) - maxNamed; more > 0 {
 		parts = append(parts, check.Plural(more, "more field"))
 	}
-	return []report.Figure{{Name: "applied", Text: strings.Join(parts, ", ")}}
+	return strings.Join(parts, ", ")
+}
+
+func movesAlike(left, right facts.Difference) bool {
+	sameResource := left.Kind == facts.OfResources && left.Container == right.Container && left.Resource == right.Resource
+	return sameResource && left.Old == right.Old && left.New == right.New
 }
 
 // shortValue is an amount, or an image without its registry and path.

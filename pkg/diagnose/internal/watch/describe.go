@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -31,14 +30,7 @@ func (v *Verdict) headline() string {
 	case OutOfMemoryLogged:
 		return "logged that it ran out of memory, and kept running"
 	case NoFailure:
-		text := "no restart, memory growth or throttling"
-		if v.confidence() == report.Possible {
-			text = "no restart"
-		}
-		if v.before.failure == nil { // the title has the time
-			return text
-		}
-		return text + " in " + v.covered()
+		return v.fixedHeadline()
 	case TooShort:
 		return "no failure in " + v.covered() + ", which is too short for an answer"
 	case StillGrowing:
@@ -50,6 +42,8 @@ func (v *Verdict) headline() string {
 		return "pod " + latest[slices.IndexFunc(latest, hasVanished)].Name + " was deleted between two readings, so it may have failed unseen"
 	case StillRunning:
 		return "still running after " + v.covered() + ", without a failure"
+	case NotSynced:
+		return v.log.origin.Manager.Release() + " has the fix, but has not applied it"
 	case NotRunYet:
 		return "no Job has run with the present template"
 	case RolloutIncomplete:
@@ -85,7 +79,7 @@ func (v *Verdict) headline() string {
 
 func perMinute(g Growth) string { return memsize.FormatSize(uint64(g.PerSecond*60)) + " a minute" }
 
-func (v *Verdict) covered() string { return check.Duration(v.Watched + v.Stored) }
+func (v *Verdict) covered() string { return check.Duration(v.Watched + v.earlier()) }
 
 func (v *Verdict) unmeasured() string {
 	if len(v.Container.Samples) > 0 || v.Container.Stored != nil {
@@ -119,6 +113,8 @@ func (v *Verdict) next() check.Remedy {
 	switch v.Reason {
 	case NotRunYet, TooFewRuns:
 		return v.nextRun()
+	case NotSynced:
+		return v.afterSync()
 	case Interrupted:
 		return check.Remedy{Summary: "Verify again, and let it finish. Out-of-memory lines in the logs are read last.", Steps: v.command(0)}
 	case PodVanished:
@@ -134,10 +130,10 @@ func (v *Verdict) next() check.Remedy {
 	case StillRunning:
 		return check.Remedy{Summary: "Verify again: only completion shows that it works.", Steps: v.command(2 * v.Watched)}
 	}
-	total := v.Watched + v.Stored + v.Remaining
+	total := v.Watched + v.earlier() + v.Remaining
 	r := check.Remedy{Summary: fmt.Sprintf("Watch for %s in total.", Duration(roundUp(max(total, minPrinted)))), Steps: v.command(total)}
-	if total > Longest {
-		r.Summary += " With Prometheus, you need not keep it running: run it after that time with --since."
+	if total > Longest && v.Remaining > minPrinted {
+		r.Summary = fmt.Sprintf("Run this in %s. The time since the rollout counts, so it then takes a few minutes.", check.Duration(roundUp(v.Remaining-minPrinted)))
 	}
 	return r
 }
@@ -175,7 +171,7 @@ func (v *Verdict) Describe(d *check.Draft) {
 			d.PrependFigure(f)
 		}
 	} else {
-		first := slices.Concat(v.changeFigure(), v.throttledFigure(all))
+		first := slices.Concat(v.changeFigure(), v.throttledFigure())
 		last := slices.Concat(v.unmeasuredFigure(), v.timeFigure())
 		d.Figures = slices.Concat(first, v.usageFigures(all, report.MaxFigures-len(first)-len(last)), last)
 	}
@@ -201,18 +197,14 @@ func (v *Verdict) showDenial(d *check.Draft) {
 	d.PrependFigure(message)
 }
 
-// throttledFigure shows what a higher CPU limit was meant to change, for the container that is still throttled most.
-func (v *Verdict) throttledFigure(all []report.WatchedContainer) []report.Figure {
-	var highest *float64
-	for _, container := range all {
-		if container.Throttled != nil {
-			highest = higher(highest, *container.Throttled)
-		}
-	}
-	if highest == nil || !v.RaisedCPU() {
+// throttledFigure shows what a higher CPU limit was meant to change.
+func (v *Verdict) throttledFigure() []report.Figure {
+	share, measured := v.throttledAfterRaise()
+	if !measured {
 		return nil
 	}
-	return []report.Figure{{Name: "throttled", Share: highest, Text: "in " + check.Percent(*highest) + " of CFS periods"}}
+	inHeadline := v.Reason == NoFailure && v.before.failure == nil
+	return []report.Figure{{Name: "throttled", Share: &share, Text: "in " + check.Percent(share) + " of CFS periods", Wide: inHeadline}}
 }
 
 // unmeasuredFigure says why a raised memory limit gets no settle command. A short run can end before its cgroup is read.
@@ -222,17 +214,6 @@ func (v *Verdict) unmeasuredFigure() []report.Figure {
 		return nil
 	}
 	return []report.Figure{{Name: "sizing", Text: "the full peak of " + check.Join(names) + " was not measured, so a lower limit may be enough"}}
-}
-
-// title is "Fixed" only if a failure is known that the watch has outlasted.
-func (v *Verdict) title() string {
-	switch {
-	case v.State != report.StateFixed, v.before.failure != nil:
-		return check.Capitalize(strings.ReplaceAll(v.State, "-", " "))
-	case v.Reason == Completed:
-		return "Completed"
-	}
-	return "No failure in " + v.covered()
 }
 
 // usageFigures fill that many rows: the memory of the changed containers or else the largest, and then their CPU usage.
@@ -260,10 +241,15 @@ func (v *Verdict) usageFigures(all []report.WatchedContainer, rows int) []report
 			f.Share = new(min(float64(*container.PeakBytes)/float64(container.LimitBytes), 1))
 			f.Text = memsize.FormatSize(*container.PeakBytes) + " of limits.memory: " + memsize.Quantity(container.LimitBytes).String()
 		}
+		memory, cpuLimit := v.limitsOf(&Container{Name: container.Name, MemoryLimit: container.LimitBytes})
+		if than := timesOldLimit(float64(*container.PeakBytes), memory); than != "" && container.LimitBytes > 0 {
+			f.Text = memsize.FormatSize(*container.PeakBytes) + than
+		}
 		f.Text += suffix
+		f.Wide = v.RaisedCPU() && !memory.raised()
 		figures = append(figures, f)
 		if container.PeakCPU != nil {
-			cpu = append(cpu, check.Cores(*container.PeakCPU)+suffix)
+			cpu = append(cpu, check.Cores(*container.PeakCPU)+suffix+timesOldLimit(1000**container.PeakCPU, cpuLimit))
 		}
 	}
 	if len(cpu) > 0 {
@@ -271,7 +257,7 @@ func (v *Verdict) usageFigures(all []report.WatchedContainer, rows int) []report
 		if v.RaisedCPU() {
 			at = 0
 		}
-		figures = slices.Insert(figures, at, report.Figure{Name: "cpu", Text: "at most " + check.Join(cpu) + " between two samples"})
+		figures = slices.Insert(figures, at, report.Figure{Name: "cpu", Text: "up to " + check.Join(cpu), Wide: !v.RaisedCPU()})
 	}
 	return figures[:min(len(figures), rows)]
 }
@@ -284,13 +270,16 @@ func (v *Verdict) timeFigure() []report.Figure {
 	if v.Stored > 0 {
 		text += " and " + check.Duration(v.Stored) + " of history"
 	}
+	if v.uptime > v.Stored {
+		text = Duration(v.Watched) + ", and " + check.Duration(v.uptime) + " without a restart before that"
+	}
 	if v.log.Interrupted {
 		text += ", then interrupted"
 	}
 	if v.before.lasted() > 0 {
 		text += "; it used to fail after " + check.Duration(v.before.lasted())
-	} else if v.before.failure == nil {
-		text += "; no earlier failure is known. If there was one, watch twice as long as it took, with --for"
+	} else if _, cpuFix := v.throttledAfterRaise(); v.before.failure == nil && !cpuFix {
+		text += "; no earlier failure is known"
 	}
 	return []report.Figure{{Name: "watched", Text: text}}
 }

@@ -83,6 +83,9 @@ func (v *Verdict) ToExplain(limit int) []*Pod {
 // Weigh lets a problem that the rules found overrule the samples, and reports whether it did. A pod that is still starting is left alone.
 func (v *Verdict) Weigh(pod *facts.Pod, findings []check.Finding) bool {
 	p := v.log.entry(pod)
+	if v.Reason == NotSynced {
+		return false
+	}
 	if v.failed() {
 		if p == v.Pod {
 			v.explainFailure(pod, findings)

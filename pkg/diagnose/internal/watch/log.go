@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -45,6 +46,9 @@ type Log struct {
 	// Quiet is since when no pod was seen terminating, and so holding quota that it is about to free.
 	Quiet time.Time `json:"quiet,omitzero"`
 	Jobs  []Job     `json:"jobs,omitempty"`
+	// SyncTimeout is how long to wait for Flux or Argo CD to change a failing template, and Synced is set once the template has changed.
+	SyncTimeout time.Duration `json:"syncTimeoutNanos,omitempty"`
+	Synced      bool          `json:"synced,omitempty"`
 	// StoredFailure is the slowest failure that history or events record of pods that are gone.
 	StoredFailure *End `json:"storedFailure,omitempty"`
 	// FailedBeforePrevious: every such failure belongs to a revision that is older than Previous.
@@ -62,6 +66,9 @@ type Log struct {
 	// denial is why the API server rejects the latest revision's pods, and deniedAt its last known time.
 	denial   facts.Denial
 	deniedAt time.Time
+	// origin is what applies the workload, if that is a GitOps tool, and trouble the state of that tool.
+	origin  facts.Origin
+	trouble fix.SyncTrouble
 	// closed: the watch is over, so a further snapshot adds failures and peaks, but no time.
 	closed bool
 	// resizing: the latest snapshot or the one before it shows a resize that has not reached the containers.
@@ -220,11 +227,13 @@ func (l *Log) Observe(s *snapshot.Snapshot, owner *facts.Workload, pods []corev1
 	l.observePods(pods)
 	if (newRevision || newResize) && !first {
 		l.beginRollout()
+		l.Synced = l.SyncTimeout > 0
 	}
 	l.observeProgress(pods)
 	if owner != nil {
 		l.observeRevisions(owner.Revisions(s))
 		l.observeDenial(s, pods)
+		l.observeSync(s, first)
 	}
 	if first {
 		l.observeEvents(s)

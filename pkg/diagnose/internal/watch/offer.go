@@ -81,8 +81,18 @@ func offer(pod *facts.Pod, findings []check.Finding, lasted func(container strin
 				d = max(d, Longest)
 			}
 			findings[i].Remedies[j].Verify = Command(ref, d).String()
+			findings[i].Remedies[j].VerifyWhen = whenToVerify(ref, pod, d)
 		}
 	}
+}
+
+// whenToVerify spares the user a long watch of a workload that keeps running: the time since its rollout counts. It is "" otherwise.
+func whenToVerify(ref workload.Ref, pod *facts.Pod, needed time.Duration) string {
+	endsByItself := ref.Kind.Group == workload.Job.Group || facts.RolloutOfPod(pod.Object).Batch
+	if needed <= Longest || endsByItself || ref.IsPod() {
+		return ""
+	}
+	return "Run this " + check.Duration(roundUp(needed)) + " after the rollout. It then takes a few minutes:"
 }
 
 // timeToFailure is the longest that a container ran until it failed, in this pod, its replicas or their history. "" is any container.

@@ -22,7 +22,7 @@ func (l *Log) Budget() time.Duration { return cmp.Or(l.For, Longest) }
 func (l *Log) RolloutBudget() time.Duration { return max(l.RolloutTimeout, l.RolloutLimit) }
 
 // Bound is the time after which every watch ends, whatever the cluster does.
-func (l *Log) Bound() time.Duration { return l.RolloutBudget() + l.Budget() }
+func (l *Log) Bound() time.Duration { return l.SyncTimeout + l.RolloutBudget() + l.Budget() }
 
 // Elapsed is the time since the first reading.
 func (l *Log) Elapsed() time.Duration { return l.Now.Sub(l.Started) }

@@ -125,7 +125,7 @@ func (v *Verdict) Demands() []Demand {
 				certain = false
 			}
 			if container.Finished.IsZero() {
-				d.Over = v.Watched + v.Stored
+				d.Over = v.Watched + v.earlier()
 			}
 		}
 		if certain {
@@ -175,4 +175,12 @@ func (v *Verdict) SettlesCPU(container string) bool {
 // RaisedCPU reports whether the latest revision raised or removed a CPU limit.
 func (v *Verdict) RaisedCPU() bool {
 	return slices.ContainsFunc(v.runs(), func(r run) bool { return r.cpu.raised() })
+}
+
+// SampledCgroups reports whether the usage of every container that keeps running was read from its cgroup.
+func SampledCgroups(verification *report.Verification) bool {
+	unsampled := func(container report.WatchedContainer) bool {
+		return !container.Init && Source(container.Source) != FromCgroup
+	}
+	return verification != nil && len(verification.Containers) > 0 && !slices.ContainsFunc(verification.Containers, unsampled)
 }

@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -68,9 +69,9 @@ func (v *Verdict) runOf(p *Pod, container *Container) run {
 func (v *Verdict) usage() {
 	runs := v.runs()
 	v.count(runs)
-	covered := v.Watched+v.Stored >= v.Needed
+	covered := v.Watched+v.earlier() >= v.Needed
 	v.Reason = TooShort
-	v.Remaining = max(v.Needed-v.Watched-v.Stored, 0)
+	v.Remaining = max(v.Needed-v.Watched-v.earlier(), 0)
 	v.Final = v.log.timeIsUp()
 	for _, r := range runs {
 		if v.leaks(r, covered) {
@@ -126,6 +127,26 @@ func (v *Verdict) count(runs []run) {
 			v.Stored = stored[r.Name]
 		}
 	}
+	if v.Needed > Longest { // nobody waits that long, and the status shows every restart since the rollout
+		v.uptime = min(v.uptimeBeforeWatch(runs), v.Needed-minPrinted)
+	}
+}
+
+// uptimeBeforeWatch is how long every container had run in some pod when the watched time began. A resize has no timestamp, so a resized
+// pod does not count.
+func (v *Verdict) uptimeBeforeWatch(runs []run) time.Duration {
+	longest := map[string]time.Duration{}
+	for _, r := range runs {
+		var uptime time.Duration
+		if !r.Started.IsZero() && !r.pod.Resized {
+			uptime = v.log.RolledOut.Sub(r.Started)
+		}
+		longest[r.Name] = max(longest[r.Name], uptime)
+	}
+	if len(longest) == 0 {
+		return 0
+	}
+	return slices.Min(slices.Collect(maps.Values(longest)))
 }
 
 // measured reports whether any pod shows the trend of a container.

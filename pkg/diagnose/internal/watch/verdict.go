@@ -33,6 +33,7 @@ const (
 	FindingRemains    report.Reason = "FindingRemains"
 
 	RolloutIncomplete report.Reason = "RolloutIncomplete"
+	NotSynced         report.Reason = "NotSynced"
 	NotRunYet         report.Reason = "NotRunYet"
 	TooFewRuns        report.Reason = "TooFewRuns"
 	Interrupted       report.Reason = "Interrupted"
@@ -54,6 +55,10 @@ type Verdict struct {
 	Container *Container
 	// Watched since the rollout and Stored before the watch count toward Needed.
 	Watched, Stored, Needed, Remaining time.Duration
+	// uptime is how long the containers had run with the fix before the watch. It counts instead of Stored if it is longer.
+	uptime time.Duration
+	// awaitsSync is set if the verdict would be final, but a change may still arrive.
+	awaitsSync bool
 
 	log    *Log
 	before baseline
@@ -102,9 +107,13 @@ func (l *Log) Judge() Verdict {
 		v.State = report.StateTooEarly
 		v.Reason = Interrupted
 	}
+	v.awaitSync()
 	v.Final = v.Final || l.Elapsed() >= l.Bound()
 	return v
 }
+
+// earlier is the time before the watch that counts toward Needed.
+func (v *Verdict) earlier() time.Duration { return max(v.Stored, v.uptime) }
 
 func (v *Verdict) complete() {
 	v.State = report.StateFixed

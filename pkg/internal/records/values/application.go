@@ -25,6 +25,7 @@ func (s *Source) addApplication(spec, status Tree) error {
 
 // addChart follows Argo CD's precedence: parameters, then valuesObject, which replaces values rather than merging with it.
 func (s *Source) addChart(field Path, source any, rendersChart bool) error {
+	s.addPatches(field.Child("kustomize"), at(source, "kustomize"))
 	helm, configured := at(source, "helm").(Tree)
 	chart := textAt(source, "chart")
 	directory := textAt(source, "path")

@@ -34,7 +34,10 @@ func (s *Source) addHelmRelease(spec Tree) error {
 			s.Overrides = append(slices.DeleteFunc(s.Overrides, func(earlier Override) bool { return slices.Equal(earlier.Path, o.Path) }), o)
 		}
 	}
-	s.Patches = resourcePatches(spec)
+	renderers, _ := spec["postRenderers"].([]any)
+	for i, renderer := range renderers {
+		s.addPatches(Path{"spec", "postRenderers", item(i), "kustomize"}, at(renderer, "kustomize"))
+	}
 	return s.add(Path{"spec", "values"}, inline, nil)
 }
 

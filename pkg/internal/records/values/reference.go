@@ -10,8 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 )
 
-// References returns the custom resources that an object may be generated from: its owner, and the Application or HelmRelease that
-// applies it. For the last two, APIVersion has only the group, and an Application's namespace is usually unknown.
+// References returns the custom resources that an object may be generated from: its owner, and the deployer that
+// applies it. For a deployer, APIVersion has only the group, and an Application's namespace is usually unknown.
 func References(m *metav1.ObjectMeta) (refs []objectref.Object) {
 	marker := func(key string) string { return cmp.Or(m.Annotations[key], m.Labels[key]) }
 	for _, owner := range m.OwnerReferences {
@@ -31,8 +31,13 @@ func References(m *metav1.ObjectMeta) (refs []objectref.Object) {
 		}
 		refs = append(refs, ref)
 	}
-	if name := marker(helmReleaseGroup + "/name"); name != "" {
-		refs = append(refs, objectref.Object{APIVersion: helmReleaseGroup + "/", Kind: HelmRelease, Namespace: cmp.Or(marker(helmReleaseGroup+"/namespace"), m.Namespace), Name: name})
+	ofFlux := func(group, kind string) objectref.Object {
+		return objectref.Object{APIVersion: group + "/", Kind: kind, Namespace: cmp.Or(marker(group+"/namespace"), m.Namespace), Name: marker(group + "/name")}
+	}
+	if release := ofFlux(helmReleaseGroup, HelmRelease); release.Name != "" {
+		refs = append(refs, release)
+	} else if kustomization := ofFlux(kustomizationGroup, Kustomization); kustomization.Name != "" {
+		refs = append(refs, kustomization)
 	}
 	return refs
 }

@@ -26,13 +26,15 @@ const (
 	ManagersFile = "cluster/managers.json"
 )
 
-// The kinds that hold a chart's values.
+// The kinds with which Argo CD and Flux deploy objects.
 const (
-	Application = "Application"
-	HelmRelease = "HelmRelease"
+	Application   = "Application"
+	HelmRelease   = "HelmRelease"
+	Kustomization = "Kustomization"
 
-	applicationGroup = "argoproj.io"
-	helmReleaseGroup = "helm.toolkit.fluxcd.io"
+	applicationGroup   = "argoproj.io"
+	helmReleaseGroup   = "helm.toolkit.fluxcd.io"
+	kustomizationGroup = "kustomize.toolkit.fluxcd.io"
 )
 
 // Source is what is kept of a values file, or of a custom resource.
@@ -52,10 +54,12 @@ type Source struct {
 	External bool `json:"external,omitempty"`
 	// Manifests is set if an Application has a source that is no chart.
 	Manifests bool `json:"manifests,omitempty"`
-	// StorageNamespace, Overrides and Patches are those of a HelmRelease.
+	// StorageNamespace and Overrides are those of a HelmRelease.
 	StorageNamespace string     `json:"storageNamespace,omitempty"`
 	Overrides        []Override `json:"overrides,omitempty"`
-	Patches          []Patch    `json:"patches,omitempty"`
+	// Patches and Sync are those of a deployer. Older bundles lack Sync.
+	Patches []Patch `json:"patches,omitempty"`
+	Sync    Sync    `json:"sync,omitzero"`
 }
 
 // Part is one tree of a source. An Application can have several charts.
@@ -71,11 +75,16 @@ type Part struct {
 	Release Fingerprint `json:"release,omitempty"`
 }
 
-// HoldsValues reports whether the source is an Application or a HelmRelease, and not an operator's resource.
-func (s Source) HoldsValues() bool {
-	kind := s.Object.Kind + "." + s.Object.GroupResource().Group
-	return kind == Application+"."+applicationGroup || kind == HelmRelease+"."+helmReleaseGroup
+// IsDeployer reports whether the source is an Application, a HelmRelease or a Kustomization, and not an operator's resource.
+func (s Source) IsDeployer() bool {
+	groups := map[string]string{Application: applicationGroup, HelmRelease: helmReleaseGroup, Kustomization: kustomizationGroup}
+	group, known := groups[s.Object.Kind]
+	return known && group == s.Object.GroupResource().Group
 }
+
+// MayTakeFix reports whether a fix can be an edit of the object itself, so that it matters what applies the object. Plain manifests are
+// in Git, whatever applies their deployer.
+func (s Source) MayTakeFix() bool { return !s.IsDeployer() || len(s.Parts)+len(s.Patches) > 0 }
 
 // FromObject reduces a custom resource.
 func FromObject(data []byte) (Source, error) {
@@ -87,22 +96,29 @@ func FromObject(data []byte) (Source, error) {
 	if len(data) > MaxBytes || json.Unmarshal(data, &object) != nil {
 		return Source{}, errors.New("the object cannot be read")
 	}
+	annotations := maps.Clone(object.Metadata.Annotations) // markers drops most
 	s := Source{
 		Object:   objectref.Object{APIVersion: object.APIVersion, Kind: object.Kind, Namespace: object.Metadata.Namespace, Name: object.Metadata.Name},
 		Metadata: markers(object.Metadata),
 	}
 	var err error
 	switch {
-	case !s.HoldsValues():
+	case !s.IsDeployer():
 		if _, set := object.Spec["resources"]; !set && s.Object.GroupResource().Group == "monitoring.coreos.com" && slices.Contains(prometheusKinds, object.Kind) {
 			object.Spec = Merge(object.Spec, Tree{"resources": nil})
 		}
 		err = s.add(Path{"spec"}, object.Spec, nil)
 	case object.Kind == HelmRelease:
+		s.Sync = helmReleaseSync(object.Metadata.Generation, object.Spec, object.Status)
 		err = s.addHelmRelease(object.Spec)
+	case object.Kind == Kustomization:
+		s.Sync = kustomizationSync(s.Object.Namespace, object.Metadata.Generation, object.Spec, object.Status)
+		s.addPatches(Path{"spec"}, object.Spec)
 	default:
+		s.Sync = applicationSync(annotations, object.Spec, object.Status)
 		err = s.addApplication(object.Spec, object.Status)
 	}
+	s.Sync = s.Sync.validated()
 	return s, err
 }
 
@@ -164,6 +180,7 @@ func Decode(data []byte) ([]Source, error) {
 		sources[i].Metadata = markers(s.Metadata)
 		sources[i].StorageNamespace = validNamespace(s.StorageNamespace)
 		sources[i].Overrides = slices.DeleteFunc(s.Overrides, Override.invalid)
+		sources[i].Sync = s.Sync.validated()
 		sources[i].Patches = slices.DeleteFunc(s.Patches, Patch.invalid)
 		for _, part := range s.Parts {
 			if len(part.Outline) > maxEntries || !part.Field.valid() || slices.ContainsFunc(part.Outline, Entry.invalid) {

@@ -19,10 +19,17 @@ func tagIn(component Tree) string {
 	return cmp.Or(tag, imageTag(textAt(component, "image")))
 }
 
-// HasOtherTag reports whether the entry's component has this image with another tag. A chart may add a "v" or a suffix to its tag.
+// HasOtherTag reports whether the entry's component has this image with another tag.
 func (e Entry) HasOtherTag(image string) bool {
+	return e.Image != 0 && e.OverridesTag(image)
+}
+
+// OverridesTag is [Entry.HasOtherTag] for a user's own values, which can leave the image's name to the chart. A chart may add a "v" or a
+// suffix to its tag.
+func (e Entry) OverridesTag(image string) bool {
 	tag := imageTag(image)
-	if e.Tag == 0 || tag == "" || e.Image != fingerprint(imageName(image)) {
+	otherImage := e.Image != 0 && e.Image != fingerprint(imageName(image))
+	if e.Tag == 0 || tag == "" || otherImage {
 		return false
 	}
 	for i, r := range tag + "-" {

@@ -240,3 +240,26 @@ func HasNull(tree Tree) bool {
 	}
 	return false
 }
+
+// WithoutNulls returns a tree without the keys that are null, and the paths of those keys.
+func WithoutNulls(tree Tree) (rest Tree, removed []string) {
+	rest = Tree{}
+	for _, key := range slices.Sorted(maps.Keys(tree)) {
+		below, isMapping := tree[key].(Tree)
+		switch {
+		case tree[key] == nil:
+			removed = append(removed, Path{key}.String())
+		case isMapping:
+			kept, paths := WithoutNulls(below)
+			if len(kept) > 0 {
+				rest[key] = kept
+			}
+			for _, path := range paths {
+				removed = append(removed, Path{key}.String()+"."+path)
+			}
+		default:
+			rest[key] = tree[key]
+		}
+	}
+	return rest, removed
+}

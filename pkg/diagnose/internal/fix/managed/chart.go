@@ -26,12 +26,14 @@ type releaseChange struct {
 
 	keys               []values.Path
 	uncertain          bool
-	set, undo          values.Tree
+	set, old           values.Tree
 	manual, undoByHand []string
 
 	// unkept describes the kubectl edits that the values lack. conflicts is set if the fix changes a field that kubectl owns.
 	unkept    []string
 	conflicts bool
+	// replacesEdits is set if the new values replace an edit made with kubectl, which no revision of the release has.
+	replacesEdits bool
 	// running describes the images that the values may lack, and that neither Helm nor kubectl is known to have set.
 	running []string
 	// otherImage is set if Helm has set an image that the given values do not have, so another revision runs.
@@ -83,7 +85,7 @@ func (r *routing) routeToValues(step change.Step, o *managedObject, parts editPa
 	locator.extractTargetPathKeys()
 	locator.reportKubectlEdits()
 	release.set = values.Merge(release.set, locator.set)
-	release.undo = values.Merge(locator.undo, release.undo)
+	release.old = values.Merge(locator.undo, release.old)
 	release.manual = append(release.manual, locator.manual...)
 	sentences := locator.manual
 	step.YAML = change.ValuesYAML(locator.set)
@@ -150,6 +152,8 @@ func (r *routing) findKeyInstruction(c *releaseChange) (string, change.Steps) {
 			why = fmt.Sprintf("The %s was not read: %s.", o.Deployer.Object.Kind, check.Truncate(o.Deployer.Unread, 120))
 		case len(o.Charts) > 1:
 			why = "Several sources of the Application may render " + o.title() + "."
+		case len(o.Charts) == 1 && len(o.Charts[0].Outline.Resources(o.searchTarget(r.subject.Container)).Entries) > 0:
+			why = "Its inline values do not show which key has the workload's amounts."
 		case o.Manager.Tool == facts.ArgoCD && !o.ValuesInGit(), !o.Deployer.External:
 			why = "Its inline values do not have the key."
 		case o.Manager.Tool == facts.Flux:
@@ -166,21 +170,21 @@ func (r *routing) findKeyInstruction(c *releaseChange) (string, change.Steps) {
 		return check.Sentences(why, "To find the key in "+c.valuesLocation()+", add --values for the chart's values.yaml, then for each of your files."), nil
 	}
 	release := o.helmRelease()
-	return check.Sentences(why, "Print the Helm values to apply:"), change.HelmValues(release.Name, release.Namespace, r.rerunCommand().Flags("--values", argument))
+	return check.Sentences(why, "Print the change for "+c.valuesLocation()+":"), change.HelmValues(release.Name, release.Namespace, r.rerunCommand().Flags("--values", argument))
 }
 
 // reportValues converts the change of a Helm release to its form in a report: the keys, the new values and the values that undo them.
 func (c *releaseChange) reportValues() report.Values {
 	inline := c.findInlineValues()
 	v := report.Values{Release: c.object.releaseName(), ReleaseID: c.object.releaseID(), Object: inline.object, Field: inline.field.String(), AppliedFrom: inline.appliedFrom, Uncertain: c.uncertain,
-		YAML: change.ValuesYAML(c.set), Undo: change.ValuesYAML(c.undo), Manual: c.manual}
+		YAML: change.ValuesYAML(c.set), Undo: change.ValuesYAML(c.old), Manual: c.manual}
 	for _, key := range c.keys {
 		if !slices.Contains(v.Keys, key.String()) {
 			v.Keys = append(v.Keys, key.String())
 		}
 	}
-	if v.Undo != "" {
-		v.UndoCondition = c.undoInstruction()
+	if len(c.old) > 0 {
+		v.UndoCondition = c.undo().Condition
 	}
 	return v
 }

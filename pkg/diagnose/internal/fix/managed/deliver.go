@@ -1,6 +1,8 @@
 package managed
 
 import (
+	"strings"
+
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
@@ -14,12 +16,12 @@ func (r *Router) Deliver(subject report.Subject, remedy check.Remedy, undoer fix
 	if remedy.Steps.Runnable() && remedy.Steps.Effect() == change.Deletes && !remedy.Cautions.Risky() {
 		remedy.Warn(report.CautionDataLoss, "This command deletes objects, with their status and logs.")
 	}
+	ofValues := remedy.Undo
 	remedy.Undo, remedy.Cautions = undoer.Undo(remedy.Steps, remedy.Cautions, remedy.Settings...)
-	undo := remedy.Undo
-	values := remedy.Values
-	if undo != nil && values != nil {
-		undo.Values = values.Undo
-		undo.Condition = check.Sentences(undo.Condition, values.UndoCondition)
+	if undo := remedy.Undo; undo != nil && ofValues != nil {
+		undo.Values = ofValues.Values
+		undo.Command = strings.TrimSpace(ofValues.Command + "\n" + undo.Command)
+		undo.Condition = check.Sentences(undo.Condition, ofValues.Condition)
 	}
 	return remedy, releaseValues
 }

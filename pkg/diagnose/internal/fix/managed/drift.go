@@ -47,6 +47,7 @@ func (l *keyLocator) reportKubectlEdits() {
 	o := l.object
 	notInValues := slices.DeleteFunc(slices.Clone(o.drift), func(e writers.Edit) bool { return slices.Contains(l.superseded, e) || l.valuesIncludeEdit(e) })
 	if len(l.superseded) > 0 {
+		l.chart.replacesEdits = true
 		l.remedy.Warn(report.CautionOverwrite, fmt.Sprintf("kubectl has set %s. The values of this fix replace that edit.", o.describeEdits(l.superseded)))
 	}
 	if len(notInValues) > 0 {

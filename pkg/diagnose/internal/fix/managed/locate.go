@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -83,7 +84,10 @@ func (l *keyLocator) setResources(r containerResize) {
 	if l.routeToPostRenderer(target, r) {
 		return
 	}
-	m, searched := l.findKey(func(o values.Outline) values.Match { return o.Resources(target) })
+	m, searched := l.findUnapplied(target, &r)
+	if !searched {
+		m, searched = l.findKey(func(o values.Outline) values.Match { return o.Resources(target) })
+	}
 	if !searched || !l.recordMatch(m, "the resources of container "+r.container) {
 		return
 	}
@@ -117,19 +121,51 @@ func (l *keyLocator) setResources(r containerResize) {
 	}
 }
 
+// findUnapplied finds a container's block in inline values that the deployer has not applied. It bases the resize on that block, so that
+// the fix keeps the changes which are waiting there.
+func (l *keyLocator) findUnapplied(target values.Target, r *containerResize) (values.Match, bool) {
+	o := l.object
+	if len(o.Charts) != 1 || o.Sync().State == "" || o.Charts[0].Outline.Resources(target).Sure {
+		return values.Match{}, false
+	}
+	block, found := o.Charts[0].Outline.Unapplied(target)
+	if !found {
+		return values.Match{}, false
+	}
+	waiting := block.Block()
+	r.new = corev1.ResourceRequirements{Requests: rebased(waiting.Requests, r.old.Requests, r.new.Requests), Limits: rebased(waiting.Limits, r.old.Limits, r.new.Limits)}
+	r.old = waiting
+	l.chart.field = o.Charts[0].Field
+	return values.Match{Entries: []values.Entry{block}, Sure: true}, true
+}
+
+// rebased applies the change from old to updated to other amounts, of which it keeps those that are already higher than a raise.
+func rebased(other, old, updated corev1.ResourceList) corev1.ResourceList {
+	out := facts.MergeResourceLists(other, nil)
+	for name := range facts.MergeResourceLists(old, updated) {
+		amount, kept := updated[name]
+		alreadyRaised := amount.Cmp(old[name]) > 0 && amount.Cmp(other[name]) < 0
+		if !kept {
+			delete(out, name)
+		} else if !amount.Equal(old[name]) && !alreadyRaised {
+			out = facts.MergeResourceLists(out, corev1.ResourceList{name: amount})
+		}
+	}
+	return out
+}
+
 // routeToPostRenderer adds a manual step and returns true if a post-renderer patch of the HelmRelease sets the resources, so that no value
 // can change them. For a patch with a selector, which may not match, it only warns.
 func (l *keyLocator) routeToPostRenderer(target values.Target, r containerResize) bool {
-	patch := l.object.PostRendererPatch(target)
+	patch := l.object.SizingPatch(target)
 	if patch == nil {
 		return false
 	}
-	place := patch.Path.String() + " of " + l.object.Manager.Release()
 	if patch.BySelector {
-		l.remedy.Warn(report.CautionReverted, "If the selector of "+place+" matches "+l.object.title()+", that patch overrides the values. Change the resources there instead.")
+		l.warnOfSelector(l.object, patch.Path.String())
 		return false
 	}
-	l.addManualStep("Change the resources of container %s in %s, as listed above.", r.container, place)
+	l.addManualStep("Change the resources of container %s in %s, which overrides the values.", r.container, l.object.PatchLocation(patch))
 	return true
 }
 

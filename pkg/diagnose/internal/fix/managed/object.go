@@ -23,6 +23,8 @@ type managedObject struct {
 	objectFields
 	// template is empty for an object without pods.
 	template corev1.PodTemplateSpec
+	// workload is nil for any other object, and without a pod.
+	workload *facts.Workload
 	facts.Origin
 	// drift are the fields that kubectl has set in what the tool applies.
 	drift []writers.Edit
@@ -92,6 +94,9 @@ func (r *Router) loadObject(target change.Object, pod *facts.Pod) *managedObject
 	var podObject *corev1.Pod
 	if pod != nil {
 		podObject = pod.Object
+		if owner := pod.Workload(); owner != nil && owner.Object == target {
+			o.workload = owner
+		}
 		if len(o.template.Spec.Containers) == 0 {
 			o.template = templateFromPod(pod)
 		}

@@ -70,7 +70,7 @@ func (r *routing) routeToOperator(step change.Step, o *managedObject, edit editP
 		steps = r.routeToOperatorSource(o, steps.InSource().UndoneBy(undo.Manual()), field, title)
 	} else {
 		steps = steps.UndoneBy(undo)
-		r.remedy.Summary = check.Sentences(r.remedy.Summary, "Its field is "+field.String()+".")
+		r.remedy.Summary = check.Sentences(r.remedy.Summary, title+" sets it in "+field.String()+".")
 	}
 	if len(edit.settings)+len(edit.annotations) > 0 || edit.other {
 		steps = change.ByHand("Make the other changes in the spec of " + title + ".").Then(steps)

@@ -76,7 +76,7 @@ func (c *releaseChange) valuesLocation() string {
 	case len(o.Charts) > 1:
 		return "the values of the source of " + in.title + " that renders " + o.title()
 	case o.ValuesInGit():
-		return "the values file in Git of " + in.title
+		return o.Manager.InRepository("the values file in Git of " + in.title)
 	}
 	return "the values of " + c.object.Manager.Release()
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -19,6 +20,8 @@ import (
 
 // Router redirects the fixes of one report to the sources of their objects, such as Helm values or a manifest in Git.
 type Router struct {
+	// Rerun repeats the user's question about a pod. Without it, a step asks about the subject of its finding.
+	Rerun   change.Steps
 	snap    *snapshot.Snapshot
 	sources func() facts.Sources
 	// releases are those that the report's fixes concern.
@@ -49,6 +52,8 @@ type routing struct {
 	charts []*releaseChange
 	// editsPods is set once a step has changed a workload in a chart, which also routes the settings.
 	editsPods bool
+	// troubles are the states of deployers that the remedy already names.
+	troubles []string
 }
 
 // Route rewrites a remedy so that managed objects are changed at their source, such as Helm values, and adds the commands that apply the
@@ -101,6 +106,9 @@ func (r *Router) Route(subject report.Subject, remedy check.Remedy) (check.Remed
 		if len(located) == 1 {
 			routing.remedy.Values = &located[0]
 		}
+		if len(located) == 1 && len(routing.charts[0].old) > 0 {
+			routing.remedy.Undo = new(routing.charts[0].undo())
+		}
 	}
 	if outcome := routing.remedy.Check; len(routing.charts) > 0 && outcome != nil && outcome.Outcome == report.Admissible {
 		routing.remedy.Check = new(*outcome) // remedies can share it
@@ -129,6 +137,7 @@ func (r *routing) routeStep(step change.Step, o *managedObject) change.Steps {
 	if o == nil {
 		return change.Steps{step}
 	}
+	r.noteSync(o)
 	editParts := o.splitEdit(step.Edits[0])
 	if o.FromChart() {
 		r.editsPods = r.editsPods || len(o.template.Spec.Containers) > 0
@@ -144,14 +153,14 @@ func (r *routing) routeStep(step change.Step, o *managedObject) change.Steps {
 		// YAML for the workload's container would not fit the operator's resource.
 		step.Instruction = fmt.Sprintf(unknownField, facts.KindAndName(o.Manager.Owner.Kind, o.Manager.Owner.Name), "it was not read")
 	case o.Manager.SyncsManifests():
-		return change.Steps{step}.In(manifestLocation(o.Manager, step.Edits[0].Object))
+		return r.routeToManifest(step, o, editParts).Then(fix.ManualSync(o.Origin))
 	}
 	return change.Steps{step}
 }
 
-// manifestLocation describes the object's manifest as the place to edit, and mentions that -o patch prints a Kustomize patch.
+// manifestLocation describes the object's manifest as the place to edit.
 func manifestLocation(m facts.Manager, o change.Object) string {
-	return "the manifest of " + o.Kind + " " + o.Name + " that " + m.Tool + " applies; -o patch prints it as a Kustomize patch"
+	return "the manifest of " + o.Kind + " " + o.Name + " in " + m.EditedIn(o.Kind+" "+o.Name)
 }
 
 // routeSettings redirects the remedy's program settings, such as a heap size, to the source of the pod's workload. It returns steps only
@@ -162,6 +171,7 @@ func (r *routing) routeSettings(pod *facts.Pod) change.Steps {
 		target = w.Object
 	}
 	o := r.loadObject(target, pod)
+	r.noteSync(o)
 	switch {
 	case o.FromChart():
 		return r.routeToValues(change.Step{Effect: change.Modifies, Transient: true}, o, editParts{})
@@ -237,6 +247,8 @@ func (r *routing) rerunCommand() change.Steps {
 		return change.Plugin("explain", strings.ToLower(r.subject.Kind), r.subject.Name)
 	case pod == nil:
 		return change.Plugin("explain", strings.ToLower(r.subject.Kind), r.subject.Name, "-n", r.subject.Namespace)
+	case err != nil && len(r.Rerun) > 0:
+		return r.Rerun
 	case err != nil:
 		return change.ExplainPod(r.subject.Namespace, r.subject.Name)
 	}

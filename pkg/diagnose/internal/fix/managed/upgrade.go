@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -66,7 +67,7 @@ func (r *routing) upgradeSteps(c *releaseChange) change.Steps {
 	case c.object.Manager.Tool == facts.Rendered:
 		return change.ByHand("Render and apply the chart as you did before. No Helm release owns " + c.object.title() + ".")
 	case !c.isManagedByHelm():
-		return nil
+		return fix.ManualSync(c.object.Origin)
 	case c.upgradeMayRevertEdits():
 		if len(c.running) > 0 {
 			r.remedy.Warn(report.CautionOverwrite, "The values may lack "+check.Join(c.running)+". An upgrade without it replaces the image or fails with a conflict.")
@@ -146,21 +147,25 @@ func (c *releaseChange) serverSideApplyFlag() string {
 	return ""
 }
 
-// undoInstruction returns the text that tells the user how to restore the release's previous Helm values.
-func (c *releaseChange) undoInstruction() string {
-	applied, _ := c.object.helmApplyMethods()
-	again := "Save them as " + c.file + " and run the same upgrade"
-	switch {
-	case !c.isManagedByHelm() || c.upgradeMayRevertEdits():
-		return check.Sentences(c.undoByHand...)
-	case !applied || !values.HasNull(c.undo) || c.flag == clientSide:
-		return again + ". Take the fix out of your own values file."
-	case c.flag == "":
-		again += " with " + clientSide
-	default:
-		again += " with " + clientSide + " instead of " + c.flag
+// undo returns how to restore the release. A null removes a key only if the chart has a default for it, and otherwise fails the chart's
+// schema. So the keys that the fix adds are removed by a rollback, or by hand.
+func (c *releaseChange) undo() report.Undo {
+	const forget = "Take the fix out of your own values file."
+	restored, added := values.WithoutNulls(c.old)
+	undo := report.Undo{Values: change.ValuesYAML(restored), Condition: check.Sentences(c.undoByHand...)}
+	switch byCommand := c.isManagedByHelm() && !c.upgradeMayRevertEdits(); {
+	case byCommand && len(added) == 0:
+		undo.Condition = "Save them as " + c.file + " and run the same upgrade. " + forget
+	case byCommand && c.otherImage:
+		release := c.object.helmRelease()
+		release.Revision = "REVISION"
+		return report.Undo{Command: release.Rollback().String(), Condition: "Replace REVISION as in the upgrade. " + forget}
+	case byCommand && !c.replacesEdits:
+		return report.Undo{Command: c.object.helmRelease().Rollback().String(), Condition: "It returns to the previous revision, so run it only if the fix made the latest one. " + forget}
+	case len(added) > 0:
+		undo.Condition = check.Sentences("Also remove "+check.Join(added)+" from "+c.valuesLocation()+".", undo.Condition)
 	}
-	return again + ". Take the fix out of your own values file."
+	return undo
 }
 
 // chartVersion returns the installed chart version from the object's labels, or "" if the labels may be those of a subchart.

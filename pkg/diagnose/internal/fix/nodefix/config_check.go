@@ -48,6 +48,7 @@ func ConfigEdit(steps change.Steps) (change.Edit, bool) {
 // CheckConfig simulates a remedy's edit of the kubelet's configuration, and sets r.Check. If the kubelet would start, the result comes
 // from evaluate, which gets the edited node. A rejected checkpoint is ignored, because remedies say when to delete it.
 func CheckConfig(n *managers.Node, r *check.Remedy, evaluate func(after *managers.Node) *report.Check) {
+	r.Steps = withOptionGate(n, r.Steps)
 	edit, ok := ConfigEdit(r.Steps)
 	if !ok || len(n.Supposed) > 0 {
 		return

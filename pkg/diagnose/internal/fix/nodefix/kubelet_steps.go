@@ -7,6 +7,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -19,8 +21,11 @@ var checkpointFields = []struct {
 	{facts.MemoryStatePath, []string{"memoryManagerPolicy", "reservedMemory"}},
 }
 
-// WithKubeletSteps completes a remedy whose first step edits the kubelet's configuration. It adds the path of the configuration file and,
-// unless the remedy has commands, steps to restart the kubelet and delete stale checkpoints. These steps are manual, because a user could
+// WithKubeletSteps completes a remedy whose first step edits the kubelet's configuration. It adds the path of the configuration file, an
+// option's feature gate, and the pods that the edit rejects. Unless the remedy has commands, it adds steps to drain the node, delete stale
+// checkpoints and restart the kubelet.
+//
+// These steps are manual, because a user could
 // run commands without making the edit. A remedy that already names the file is returned unchanged.
 func WithKubeletSteps(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 	if s == nil || len(r.Steps) == 0 || r.Steps[0].Place != "" {
@@ -31,6 +36,12 @@ func WithKubeletSteps(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 		return r
 	}
 	n := facts.NewNode(s, edit.Name, time.Time{})
+	r.Steps = withOptionGate(managers.Of(n), r.Steps)
+	edit, _ = ConfigEdit(r.Steps[:1])
+	mayReject := admissionSettingsOf(edit).mayRejectPods()
+	if mayReject {
+		r.Warn(report.CautionAvailability, rejectionWarning(managers.Of(n), edit))
+	}
 	settings, _ := n.KubeletSettings()
 	set := r.Steps[:1].In(settings + " on node " + n.Name)
 	rest := r.Steps[1:]
@@ -43,10 +54,14 @@ func WithKubeletSteps(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 	_, up, known := n.Ready()
 	if !rest.Runnable() {
 		// A kubelet that does not start has its own finding if it rejects a checkpoint.
-		if down := known && !up; len(files) == 0 || down {
-			set = set.Then(change.ByHand("Restart the kubelet."))
-		} else {
-			set = change.ByHand("Drain the node.").Then(set, change.ByHand("Delete "+check.Join(files)+", and restart the kubelet."), change.ByHand("Uncordon the node."))
+		down := known && !up
+		restart := change.ByHand("Restart the kubelet.")
+		if len(files) > 0 && !down {
+			restart = change.ByHand("Delete " + check.Join(files) + ", and restart the kubelet.")
+		}
+		set = set.Then(restart)
+		if needsDrain := len(files) > 0 || mayReject; needsDrain && !down {
+			set = change.ByHand("Drain the node.").Then(set, change.ByHand("Uncordon the node."))
 		}
 	}
 	r.Steps = set.Then(rest)

@@ -65,7 +65,7 @@ func nodeReservedInSharedPool(n *nodeView) []check.Finding {
 	f := n.reservedFinding(r, n.Subject(), fmt.Sprintf(
 		"The reserved %s %s %s part of the shared pool %s by design. Pods without exclusive CPUs run on %s alongside system daemons%s",
 		check.Noun(r.both.Size(), "CPU"), r.both, check.Verb(r.both.Size(), "is", "are"), r.pool, check.Verb(r.both.Size(), "it", "them"), r.only()))
-	f.Headline = fmt.Sprintf("pods also run on reserved %s %s: strict-cpu-reservation is off", check.Noun(r.both.Size(), "CPU"), r.both)
+	f.Headline = fmt.Sprintf("pods also run on reserved %s %s: strict-cpu-reservation is off (-o wide has the steps)", check.Noun(r.both.Size(), "CPU"), r.both)
 	return []check.Finding{f}
 }
 
@@ -136,13 +136,9 @@ func (n *nodeView) reservedFinding(r reservedPool, subject report.Subject, summa
 		f.Remedies = []check.Remedy{{Summary: "Upgrade the kubelet to 1.33 or later, and set the CPU Manager option strict-cpu-reservation=true to keep pods off the reserved CPUs."}}
 		return f
 	}
-	gate, fields := "", map[string]any{"cpuManagerPolicyOptions": map[string]string{strictReservation: "true"}}
-	if cpumanager.IsAlpha(strictReservation, n.Rules) && !n.Rules.With(n.Config).CPUManagerPolicyAlphaOptions {
-		gate, fields["featureGates"] = " and the feature gate CPUManagerPolicyAlphaOptions", map[string]bool{"CPUManagerPolicyAlphaOptions": true}
-	}
 	f.Remedies = []check.Remedy{{
-		Summary: "Set the CPU Manager option strict-cpu-reservation=true" + gate + " to keep pods off the reserved CPUs.",
-		Steps:   change.KubeletConfig(n.Name, fields),
+		Summary: "Set the CPU Manager option strict-cpu-reservation=true to keep pods off the reserved CPUs.",
+		Steps:   change.KubeletConfig(n.Name, change.Field("true", "cpuManagerPolicyOptions", strictReservation)),
 		Effect:  fmt.Sprintf("The shared pool would be %s.", orEmptySet(r.pool.Difference(r.reserved))),
 		Cautions: report.Warn(report.CautionPrecondition, "If exclusive containers then take the whole pool, other pods "+
 			"get no cpuset and can run on all CPUs, including exclusive ones, and the kubelet's next start fails: default cpuset cannot be empty."),

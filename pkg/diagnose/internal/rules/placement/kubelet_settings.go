@@ -3,11 +3,14 @@ package placement
 import (
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -17,34 +20,69 @@ func (p *podView) setKubelet(value string, path ...string) change.Steps {
 	return change.KubeletConfig(p.Node.Name, change.Field(value, path...))
 }
 
-// CheckSettings checks the remedies of this package's findings that edit the kubelet's configuration: it recreates
-// the pod under the edited configuration and runs the finding's rule again. It is not part of the rules, so that
-// only the fixes that are shown cost a replay.
+// CheckSettings checks the remedies of this package's findings that edit the kubelet's configuration or the pod's requests: it recreates
+// the pod with the edit and runs the finding's rule again. It is not part of the rules, so that only the fixes that are shown cost a replay.
 func CheckSettings(pod *facts.Pod, findings []check.Finding) {
 	for at, f := range findings {
 		i := slices.IndexFunc(PodRules, func(r check.Rule[*facts.Pod]) bool { return slices.Contains(r.Codes, f.Code) })
 		if i < 0 || pod == nil {
 			continue
 		}
+		remains := func(recreated *facts.Pod) bool {
+			return slices.ContainsFunc(PodRules[i].Find(recreated), func(finding check.Finding) bool { return finding.Code == f.Code && finding.Subject == f.Subject })
+		}
 		for j := range f.Remedies {
-			if check.Failed(f.Remedies[j]) {
-				continue
+			if !check.Failed(f.Remedies[j]) {
+				simulateSetting(pod, &f.Remedies[j], remains)
 			}
-			nodefix.CheckConfig(managers.Of(pod.Node), &f.Remedies[j], func(after *managers.Node) *report.Check {
-				recreated, failed := recreate(after, pod)
-				if failed != nil {
-					return failed
-				}
-				if slices.ContainsFunc(PodRules[i].Find(recreated), func(finding check.Finding) bool { return finding.Code == f.Code && finding.Subject == f.Subject }) {
-					return nodefix.NotChecked(nodefix.FindingRemains, "Simulated: the recreated pod has the same problem with this edit alone.")
-				}
-				return &report.Check{Outcome: report.Clears, Detail: "Simulated: the kubelet admits the recreated pod with this edit, and the finding is gone."}
-			})
+			if f.Code == report.SMTSiblingShared || f.Code == report.UncoreCacheSplit {
+				simulateRequest(pod, &f.Remedies[j], remains)
+			}
 		}
 		if len(f.Remedies) > 0 && !slices.ContainsFunc(f.Remedies, func(r check.Remedy) bool { return !check.Failed(r) }) {
 			findings[at].Remedies = append([]check.Remedy{makeRoomFirst(f.Remedies[0])}, f.Remedies...)
 		}
 	}
+}
+
+// CheckNodeSettings is [CheckSettings] for findings about several pods of a node.
+func CheckNodeSettings(n *facts.Node, findings []check.Finding) {
+	for at, f := range findings {
+		i := slices.IndexFunc(n.Pods, func(pod corev1.Pod) bool { return pod.Namespace == f.Subject.Namespace && pod.Name == f.Subject.Name })
+		if i >= 0 && f.Subject.Kind == "Pod" {
+			CheckSettings(facts.NewPod(n, &n.Pods[i]), findings[at:at+1])
+		}
+	}
+}
+
+func simulateSetting(pod *facts.Pod, r *check.Remedy, remains func(recreated *facts.Pod) bool) {
+	nodefix.CheckConfig(managers.Of(pod.Node), r, func(after *managers.Node) *report.Check {
+		recreated, failed := recreate(after, pod.Object)
+		if failed != nil {
+			return failed
+		}
+		if remains(recreated) {
+			return nodefix.NotChecked(nodefix.FindingRemains, "Simulated: the recreated pod has the same problem with this edit alone.")
+		}
+		return &report.Check{Outcome: report.Clears, Detail: "Simulated: the kubelet admits the recreated pod with this edit, and the finding is gone."}
+	})
+}
+
+// simulateRequest leaves a rejection to the check of the pod's fix, which also knows other nodes.
+func simulateRequest(pod *facts.Pod, r *check.Remedy, remains func(recreated *facts.Pod) bool) {
+	changed, ok := fix.PodWithAmounts(*r)
+	if !ok {
+		return
+	}
+	recreated, failed := recreate(managers.Of(pod.Node), changed)
+	if failed != nil {
+		return
+	}
+	if remains(recreated) {
+		r.Warn(report.CautionPrecondition, "Simulated: on this node, as it is now, the new pod has the same problem.")
+		return
+	}
+	r.Check = &report.Check{Outcome: report.Clears, Detail: "Simulated: the kubelet admits the new pod, and the finding is gone."}
 }
 
 // makeRoomFirst is the advice for a setting under which the node would reject the pod now. It has no edit, which could be applied too early.
@@ -58,18 +96,18 @@ func wouldBeRejected(reason string) *report.Check {
 }
 
 // recreate admits the pod again while the other pods keep their assignments. The check says why that failed.
-func recreate(n *managers.Node, pod *facts.Pod) (*facts.Pod, *report.Check) {
+func recreate(n *managers.Node, pod *corev1.Pod) (*facts.Pod, *report.Check) {
 	if n.FailsToStart() {
 		return nil, nodefix.NotChecked("CheckpointMustBeDeleted", "The kubelet starts with this edit only on a drained node without its checkpoint, so the placement is not predicted.")
 	}
 	input, err := n.ReplayInput()
-	if unread := err != nil || n.PodsErr != nil; unread || len(n.ResourcesWithUnlocatedDevices(pod.Object)) > 0 || !input.Budget.TrySpend(input.Config) {
+	if unread := err != nil || n.PodsErr != nil; unread || len(n.ResourcesWithUnlocatedDevices(pod)) > 0 || !input.Budget.TrySpend(input.Config) {
 		return nil, nodefix.NotChecked(nodefix.ReplayUnavailable, "The pod's admission could not be replayed with this edit.")
 	}
 	var result node.Result
-	started, err := input.WithoutPod(pod.UID).Start()
+	started, err := input.WithoutPod(string(pod.UID)).Start()
 	if err == nil {
-		result, err = started.Admit(n.WithCurrentDeviceHints(managers.KubeletPod(pod.Object)), nil)
+		result, err = started.Admit(n.WithCurrentDeviceHints(managers.KubeletPod(pod)), nil)
 	}
 	switch {
 	case err != nil:
@@ -77,5 +115,5 @@ func recreate(n *managers.Node, pod *facts.Pod) (*facts.Pod, *report.Check) {
 	case !result.Admit:
 		return nil, wouldBeRejected(result.Reason)
 	}
-	return n.PodAfterAdmission(pod.Object, started.CPU.State, started.Memory.State), nil
+	return n.PodAfterAdmission(pod, started.CPU.State, started.Memory.State), nil
 }

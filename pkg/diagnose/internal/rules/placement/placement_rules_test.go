@@ -75,7 +75,7 @@ func setsFamily() bundletest.Family {
 		{Name: "two nodes that restricted lets through", On: bundletest.OnMachine(two, map[string]any{"topologyManagerPolicy": "restricted", "topologyManagerScope": "pod"}, "0", bundletest.Holds("z app 4-5", "a app 2-3,6-7", "a b 1"), twoApps(bundletest.Whole("a", 2, "4"), "1"), bundletest.Whole("z", 1, "2")),
 			Want: []string{"numa-split@app proven"}, Loose: true, Text: []string{"policy restricted still admits"}},
 		{Name: "single threads under full-pcpus-only", On: bundletest.OnMachine(bundletest.Apart(8), bundletest.WithOptions("full-pcpus-only"), "0,2-7", bundletest.Holds("a app 1"), bundletest.Whole("a", 1, "1")),
-			Want: []string{"smt-sibling-shared@app proven"}, Text: []string{"full-pcpus-only=true is set", "recreate the pod"}, Lacks: []string{"option full-pcpus-only=true"}},
+			Want: []string{"smt-sibling-shared@app proven"}, Text: []string{"Request 2 CPUs"}, Lacks: []string{"option full-pcpus-only=true"}},
 		{Name: "memory kept to another node", On: bundletest.OnMachine(two, map[string]any{"memoryManagerPolicy": "Static"}, "0-3,6-7", bundletest.Holds("a app 4-5"), bundletest.Whole("a", 1, "2")), Edit: booked("[0]"),
 			Want: []string{"memory-remote@app proven"}, Text: []string{`"reason":"BoundToRemoteNode"`, "allocated on NUMA node 0", "CPUs 4-5 are on NUMA node 1", "Set topologyManagerPolicy"}},
 		{Name: "memory kept to another node too", On: bundletest.OnMachine(two, map[string]any{"memoryManagerPolicy": "Static"}, "0-3,6-7", bundletest.Holds("a app 4-5"), bundletest.Whole("a", 1, "2")), Edit: booked("[0,1]"), Want: nil},

@@ -3,12 +3,10 @@ package placement
 import (
 	"fmt"
 
-	"github.com/noderes/kubectl-noderes/pkg/alloc/cpumanager"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -57,23 +55,10 @@ func smtSiblingShared(c *podView) []check.Finding {
 		f.Summary = fmt.Sprintf("Container %s has exclusive %s %s, but not the sibling %s (%s) of the same %s: %s run there and share the core's execution units.",
 			k.Name, check.Noun(mine.Size(), "CPU"), mine, check.Noun(siblings.Size(), "thread"), siblings, check.Noun(mine.Size(), "core"), who)
 		f.Headline = fmt.Sprintf("other workloads can run on sibling %s %s of the container's %s", check.Noun(siblings.Size(), "thread"), siblings, check.Noun(mine.Size(), "core"))
-		f.Remedies = c.wholeCoreRemedies()
+		f.Remedies = c.wholeCoreRemedies(k.Name)
 		out = append(out, f)
 	}
 	return out
-}
-
-// wholeCoreRemedies say how a container gets whole cores: by the option that
-// insists on them, or, where it is set, by making the pod anew.
-func (c *podView) wholeCoreRemedies() []check.Remedy {
-	caution := "With full-pcpus-only, a request that is not a multiple of the threads per core is rejected."
-	if c.ConfigErr == nil && c.Config.CPUManagerPolicyOptions[cpumanager.FullPCPUsOnly] == "true" {
-		again := fix.Restart(c.Pod, "Request whole cores and recreate the pod. full-pcpus-only=true is set, but applies only to pods admitted since.")
-		again.Warn(report.CautionSideEffect, caution)
-		return []check.Remedy{again}
-	}
-	return []check.Remedy{{Summary: "Request whole cores and recreate the pod. The CPU Manager option full-pcpus-only=true enforces this.",
-		Steps: c.setKubelet("true", "cpuManagerPolicyOptions", cpumanager.FullPCPUsOnly), Cautions: report.Warn(report.CautionSideEffect, caution)}}
 }
 
 // usersOf says who may run on CPUs: the shared pool, other owners, the system.

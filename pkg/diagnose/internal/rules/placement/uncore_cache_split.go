@@ -8,7 +8,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -55,17 +54,8 @@ func uncoreCacheSplit(c *podView) []check.Finding {
 				value = "not set"
 			}
 			f.Because = append(f.Because, c.ConfigEvidence("cpuManagerPolicyOptions["+preferUncore+"]", value, "would prefer CPUs that share a cache"))
-			if value != "true" && c.Config.CPUManagerPolicyOptions["distribute-cpus-across-numa"] != "true" && c.Config.CPUManagerPolicyOptions["distribute-cpus-across-cores"] != "true" {
-				f.Remedies = []check.Remedy{{
-					Summary: "Set the kubelet's CPU Manager option " + preferUncore + "=true, then recreate the pod.",
-					Steps:   c.setKubelet("true", "cpuManagerPolicyOptions", preferUncore),
-					Effect:  "New pods get whole caches where possible. This is a preference, not a guarantee.",
-				}}
-			}
 		}
-		if len(f.Remedies) == 0 {
-			f.Remedies = []check.Remedy{fix.Restart(c.Pod, "Recreate the pod when more CPUs are free. The kubelet can assign a whole cache only if one is free.")}
-		}
+		f.Remedies = c.oneCacheRemedies(k.Name)
 		out = append(out, f)
 	}
 	return out

@@ -5,13 +5,15 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
-// Patch is a Kustomize patch in a HelmRelease's postRenderers that sets the resources of containers. It overrides all values.
+// Patch is a Kustomize patch in a deployer that sets the resources of containers. It overrides all values and manifests.
 type Patch struct {
 	Path Path `json:"path"`
 	// Kind and Name are regular expressions for its targets. An empty one matches all.
@@ -20,6 +22,8 @@ type Patch struct {
 	// Containers are those that a strategic merge patch sizes. A JSON patch has their Positions instead.
 	Containers []Fingerprint `json:"containers,omitempty"`
 	Positions  []string      `json:"positions,omitempty"`
+	// Limits are those that it sets, by a container's position or fingerprint. Older bundles lack them.
+	Limits map[string]Amounts `json:"limits,omitempty"`
 	// BySelector is set if a label or annotation selector, which is not kept, narrows the targets.
 	BySelector bool `json:"bySelector,omitempty"`
 }
@@ -44,6 +48,25 @@ func (p Patch) Sizes(t Target) bool {
 	return named && matches(p.Kind, t.Kind) && matches(p.Name, t.Name)
 }
 
+// LimitsOf returns the limits that the patch gives the container of a target.
+func (p Patch) LimitsOf(t Target) corev1.ResourceList {
+	return overlaid(corev1.ResourceList(p.Limits[t.position()]), corev1.ResourceList(p.Limits[fingerprintKey(t.Container)]))
+}
+
+func fingerprintKey(container string) string { return strconv.Itoa(int(fingerprint(container))) }
+
+// addLimits records the limits in a block of resources.
+func (p *Patch) addLimits(container string, block any) {
+	limits, _ := parseAmounts(at(block, "limits"))
+	if len(limits) == 0 {
+		return
+	}
+	if p.Limits == nil {
+		p.Limits = map[string]Amounts{}
+	}
+	p.Limits[container] = Amounts(overlaid(corev1.ResourceList(p.Limits[container]), limits))
+}
+
 // position is the container's place in a pod spec, as a JSON patch names it: "containers/0".
 func (t Target) position() string {
 	before := map[bool]int{}
@@ -59,25 +82,21 @@ func (t Target) position() string {
 	return ""
 }
 
-// resourcePatches reads spec.postRenderers. The API versions before v2 have two more lists of patches.
-func resourcePatches(spec Tree) (patches []Patch) {
-	renderers, _ := spec["postRenderers"].([]any)
-	for i, renderer := range renderers {
-		for _, list := range []string{"patches", "patchesStrategicMerge", "patchesJson6902"} {
-			entries, _ := at(renderer, "kustomize", list).([]any)
-			for j, entry := range entries {
-				p := patchOf(entry)
-				p.Path = Path{"spec", "postRenderers", item(i), "kustomize", list, item(j)}
-				if len(p.Containers)+len(p.Positions) > 0 && !p.invalid() && len(patches) < maxPatches {
-					patches = append(patches, p)
-				}
+// addPatches reads the patches below a field. Flux's earlier API versions have two more lists of them.
+func (s *Source) addPatches(field Path, kustomize any) {
+	for _, list := range []string{"patches", "patchesStrategicMerge", "patchesJson6902"} {
+		entries, _ := at(kustomize, list).([]any)
+		for i, entry := range entries {
+			p := patchOf(entry)
+			p.Path = field.Child(list, item(i))
+			if len(p.Containers)+len(p.Positions) > 0 && !p.invalid() && len(s.Patches) < maxPatches {
+				s.Patches = append(s.Patches, p)
 			}
 		}
 	}
-	return patches
 }
 
-var resourcesPointer = lazyregexp.New(`/((?:initC|c)ontainers/[0-9]{1,3})/resources(?:/|$)`)
+var resourcesPointer = lazyregexp.New(`/((?:initC|c)ontainers/[0-9]{1,3})/(resources(?:/.*)?)$`)
 
 func patchOf(entry any) (p Patch) {
 	body := at(entry, "patch")
@@ -97,6 +116,8 @@ func patchOf(entry any) (p Patch) {
 	for _, op := range operations {
 		if m := resourcesPointer().FindStringSubmatch(textAt(op, "path")); m != nil && textAt(op, "op") != "test" {
 			p.Positions = append(p.Positions, m[1])
+			container := Path(strings.Split(m[2], "/")).Nest(at(op, "value"))
+			p.addLimits(m[1], container["resources"])
 		}
 	}
 	for _, podSpec := range []any{at(body, "spec", "template", "spec"), at(body, "spec", "jobTemplate", "spec", "template", "spec")} {
@@ -105,6 +126,7 @@ func patchOf(entry any) (p Patch) {
 		for _, k := range slices.Concat(initial, regular) {
 			if at(k, "resources") != nil {
 				p.Containers = append(p.Containers, fingerprint(textAt(k, "name")))
+				p.addLimits(fingerprintKey(textAt(k, "name")), at(k, "resources"))
 			}
 		}
 	}

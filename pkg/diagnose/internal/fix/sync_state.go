@@ -1,0 +1,135 @@
+package fix
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// SyncTrouble describes a state of Flux or Argo CD that matters to a change. It offers no command that resumes or syncs, because someone
+// may have stopped the tool on purpose.
+type SyncTrouble struct {
+	// Stops is set if a change should wait until the state has ended.
+	Stops bool
+	// State says what the state is, Advice how to end it, and RollsOut what else the next sync changes. All are sentences.
+	State, Advice, RollsOut string
+	Short                   string
+	// Look shows the tool's own message.
+	Look change.Steps
+}
+
+// SyncTroubleOf returns the trouble on the route of a change, or false if no tool has reported any. owner is nil for an object that is no
+// workload, and container may be empty.
+func SyncTroubleOf(s *snapshot.Snapshot, origin facts.Origin, owner *facts.Workload, container string) (SyncTrouble, bool) {
+	troubled, found := origin.Troubled()
+	if !found {
+		return SyncTrouble{}, false
+	}
+	sync := troubled.Sync()
+	name := troubled.Manager.Release()
+	trouble := SyncTrouble{Stops: sync.State.Stops(), Look: change.Describe(troubled.Deployer.Object), Short: "repair the sync"}
+	switch sync.State {
+	case values.Suspended:
+		trouble.State = name + " is suspended."
+		trouble.Advice = "Find out why before anyone resumes it."
+		trouble.Short = "ask why it is suspended"
+	case values.RolledBack:
+		trouble.State = "The last upgrade of " + name + " failed and was rolled back."
+		trouble.Advice = "First correct or revert that change, or the fix is rolled back with it."
+		if sync.Remediation == values.Uninstall {
+			trouble.State = "The last upgrade of " + name + " failed, and Flux uninstalls the release each time."
+			trouble.Advice = "First correct or revert that change."
+		}
+	case values.Blocked:
+		trouble.State = fmt.Sprintf("%s fails to sync (%s).", name, sync.Reason)
+		trouble.Advice = "Correct that first."
+	case values.Unhealthy:
+		trouble.State = fmt.Sprintf("The last sync of %s failed (%s).", name, sync.Reason)
+	default:
+		trouble.State = name + " has changes that it has not applied."
+	}
+	changes := heldChanges(sync, troubled.Deployer.Object.Kind)
+	if owner != nil {
+		changes = slices.Concat(heldInWorkload(s, origin, owner, container), changes)
+	}
+	if sync.State == values.Suspended && len(sync.OutOfSync) == 0 {
+		changes = append(changes, "whatever else has changed since it was suspended")
+	}
+	if len(changes) > 0 {
+		trouble.RollsOut = "The next sync also rolls out " + check.Join(changes) + "."
+	}
+	return trouble, true
+}
+
+// heldChanges names the changes that a deployer's status shows.
+func heldChanges(sync values.Sync, kind string) (changes []string) {
+	if sync.Revision != "" && kind == values.HelmRelease {
+		changes = append(changes, "chart version "+sync.Revision)
+	} else if sync.Revision != "" {
+		changes = append(changes, "revision "+sync.Revision)
+	}
+	if objects := slices.Clone(sync.OutOfSync); len(objects) > 0 {
+		if sync.More > 0 {
+			objects = append(objects, check.Plural(sync.More, "more object"))
+		}
+		changes = append(changes, "changes of "+check.Join(objects))
+	}
+	return changes
+}
+
+// heldInWorkload names the changes of a workload that its deployer holds. The fix replaces those of the container's own resources.
+func heldInWorkload(s *snapshot.Snapshot, origin facts.Origin, owner *facts.Workload, container string) (changes []string) {
+	if owner.Spec == nil {
+		return nil
+	}
+	several := len(owner.Spec.InitContainers)+len(owner.Spec.Containers) > 1
+	if origin.Sync().State == values.RolledBack {
+		reverted := slices.DeleteFunc(owner.RevertedChanges(s), func(d facts.Difference) bool {
+			return d.Kind == facts.OfResources && d.Container == container
+		})
+		if len(reverted) > 0 {
+			return []string{describeReverted(reverted, several)}
+		}
+	}
+	for _, spec := range slices.Concat(owner.Spec.InitContainers, owner.Spec.Containers) {
+		unapplied := origin.UnappliedTo(owner, spec.Name)
+		if unapplied.OtherTag {
+			changes = append(changes, "another image tag for container "+spec.Name)
+		}
+		if spec.Name != container && len(unapplied.Limits) > 0 {
+			changes = append(changes, describeLimits(unapplied)+" for container "+spec.Name)
+		}
+	}
+	return changes
+}
+
+// describeReverted lists the first changes of an upgrade that was rolled back. An image is named without its registry.
+func describeReverted(reverted []facts.Difference, nameContainers bool) string {
+	const maxNamed = 2
+	named := slices.Clone(reverted[:min(len(reverted), maxNamed)])
+	for i, d := range named {
+		named[i].Old = d.Old[strings.LastIndexByte(d.Old, '/')+1:]
+		named[i].New = d.New[strings.LastIndexByte(d.New, '/')+1:]
+	}
+	text := describePending(named, false, nameContainers)
+	if more := len(reverted) - maxNamed; more > 0 {
+		text += ", and " + check.Plural(more, "more field")
+	}
+	return text
+}
+
+func describeLimits(unapplied facts.Unapplied) string {
+	var texts []string
+	for _, name := range slices.Sorted(maps.Keys(unapplied.Limits)) {
+		limit := unapplied.Limits[name]
+		texts = append(texts, fmt.Sprintf("a %s limit of %s", name, &limit))
+	}
+	return check.Join(texts)
+}

@@ -1,0 +1,92 @@
+package watch
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// This file compares a fixed workload with its state before the fix.
+
+// title is the verdict. It is "Fixed" only if the data show something that was wrong before.
+func (v *Verdict) title() string {
+	switch {
+	case v.State != report.StateFixed, v.before.failure != nil, v.outgrewOldLimit():
+		return check.Capitalize(strings.ReplaceAll(v.State, "-", " "))
+	case v.Reason == Completed:
+		return "Completed"
+	}
+	if _, measured := v.throttledAfterRaise(); measured {
+		return "Fixed"
+	}
+	return "No failure in " + v.covered()
+}
+
+// outgrewOldLimit reports whether a container has used more memory than its old limit allowed.
+func (v *Verdict) outgrewOldLimit() bool {
+	return slices.ContainsFunc(v.Containers(), func(container report.WatchedContainer) bool {
+		memory, _ := v.limitsOf(&Container{Name: container.Name, MemoryLimit: container.LimitBytes})
+		return memory.raised() && container.PeakBytes != nil && *container.PeakBytes > memory.before
+	})
+}
+
+// throttledAfterRaise is the share of CFS periods in which the most throttled container still is, if a higher CPU limit was the fix.
+func (v *Verdict) throttledAfterRaise() (share float64, measured bool) {
+	for _, container := range v.Containers() {
+		if container.Throttled != nil {
+			share = max(share, *container.Throttled)
+			measured = true
+		}
+	}
+	return share, measured && v.RaisedCPU()
+}
+
+// fixedHeadline says what no longer happens.
+func (v *Verdict) fixedHeadline() string {
+	failure := v.before.failure
+	if share, measured := v.throttledAfterRaise(); measured && failure == nil {
+		return fmt.Sprintf("throttled in %s of CFS periods", check.Percent(share))
+	}
+	text := "no restart, memory growth or throttling"
+	if v.confidence() == report.Possible {
+		text = "no restart"
+	}
+	if failure == nil && !v.outgrewOldLimit() { // the title has the time
+		return text
+	}
+	return text + " in " + v.covered()
+}
+
+// Conclusion is the action for a fixed workload whose size needs no further change.
+func (v *Verdict) Conclusion() check.Remedy {
+	_, cpuFix := v.throttledAfterRaise()
+	summary := "If it has failed before, watch twice as long as that took, with --for."
+	switch failure := v.before.failure; {
+	case v.Reason == Completed:
+		summary = "It runs to completion."
+	case failure != nil && failure.OOM():
+		summary = "The OOM kills have stopped."
+	case failure != nil:
+		summary = "The restarts have stopped."
+	case cpuFix:
+		summary = "The throttling has stopped."
+	case v.outgrewOldLimit():
+		summary = "The new limit holds what the old one did not."
+	}
+	return check.Remedy{Summary: summary, Action: report.ActionOK}
+}
+
+// timesOldLimit compares a usage with the limit before the fix. It is "" unless the fix raised that limit and the usage exceeds it.
+func timesOldLimit(usage float64, limit limits) string {
+	if !limit.raised() || usage <= float64(limit.before) {
+		return ""
+	}
+	times := strings.TrimSuffix(fmt.Sprintf("%.1f", usage/float64(limit.before)), ".0")
+	if times == "1" {
+		return ", above the old limit"
+	}
+	return ", " + times + " times the old limit"
+}

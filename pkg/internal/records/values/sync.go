@@ -1,0 +1,158 @@
+package values
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+)
+
+// SyncState is what keeps Flux or Argo CD from applying a change as usual. The zero value is nothing.
+type SyncState string
+
+// The states of a [Sync].
+const (
+	Suspended SyncState = "suspended"
+	// RolledBack: an upgrade failed and was reverted, so the values hold a change that does not run.
+	RolledBack SyncState = "rolledBack"
+	// Blocked: the last attempt ended before it had applied everything.
+	Blocked SyncState = "blocked"
+	// Unhealthy: the last attempt applied everything, and then failed a health check, a hook or a test.
+	Unhealthy SyncState = "unhealthy"
+	// Behind: there are changes that the tool has not applied yet.
+	Behind SyncState = "behind"
+)
+
+// Remediation is what helm-controller does after a failed upgrade. The zero value is nothing.
+type Remediation string
+
+// The remediations of a HelmRelease.
+const (
+	Rollback  Remediation = "rollback"
+	Uninstall Remediation = "uninstall"
+)
+
+// Sync is the state of an Application, HelmRelease or Kustomization, and how it applies a change. It has no message of the tool, because
+// those quote values and Secrets.
+type Sync struct {
+	State SyncState `json:"state,omitempty"`
+	// Reason is the tool's own word for a failure, such as UpgradeFailed.
+	Reason string `json:"reason,omitempty"`
+	// Revision is the commit or the chart version that it has fetched but not applied.
+	Revision string `json:"revision,omitempty"`
+	// OutOfSync names the first objects that an Application would change, as "Deployment web". More counts the rest.
+	OutOfSync []string `json:"outOfSync,omitempty"`
+	More      int      `json:"more,omitempty"`
+
+	// Manual is set if an Application syncs only when someone asks it to.
+	Manual   bool          `json:"manual,omitempty"`
+	Interval time.Duration `json:"intervalNanos,omitempty"`
+	// AwaitsPods is set if an upgrade of a HelmRelease fails unless its pods become Ready.
+	AwaitsPods  bool        `json:"awaitsPods,omitempty"`
+	Remediation Remediation `json:"remediation,omitempty"`
+
+	// Repository and Directory are where it reads manifests or values files. Kustomize is set if it builds them with kustomize.
+	Repository string `json:"repository,omitempty"`
+	Directory  string `json:"directory,omitempty"`
+	Kustomize  bool   `json:"kustomize,omitempty"`
+}
+
+// Stops reports whether a new change does not arrive, or arrives together with one that has failed.
+func (s SyncState) Stops() bool { return s == Suspended || s == RolledBack || s == Blocked }
+
+const (
+	maxOutOfSync = 3
+	maxInterval  = 24 * time.Hour
+)
+
+var (
+	reasonWord = lazyregexp.New(`^[A-Za-z]{1,60}$`)
+	plainName  = lazyregexp.New(`^[A-Za-z0-9_./:@+~ -]{1,200}$`)
+)
+
+// validated drops what a tool cannot have written, and what looks like a secret.
+func (s Sync) validated() Sync {
+	if !s.State.Stops() && s.State != Unhealthy && s.State != Behind {
+		s.State = ""
+	}
+	if s.Remediation != Rollback && s.Remediation != Uninstall {
+		s.Remediation = ""
+	}
+	if !reasonWord().MatchString(s.Reason) {
+		s.Reason = ""
+	}
+	for _, text := range []*string{&s.Revision, &s.Repository, &s.Directory} {
+		if !isPlainName(*text) {
+			*text = ""
+		}
+	}
+	names := slices.DeleteFunc(slices.Clone(s.OutOfSync), func(name string) bool { return !isPlainName(name) })
+	kept := min(len(names), maxOutOfSync)
+	s.More = max(s.More, 0) + len(s.OutOfSync) - kept
+	s.OutOfSync = names[:kept]
+	s.Interval = min(max(s.Interval, 0), maxInterval)
+	return s
+}
+
+func isPlainName(text string) bool { return plainName().MatchString(text) && mask.Text(text) == text }
+
+// condition returns the condition of a type in a status, or nil.
+func condition(status Tree, conditionType string) Tree {
+	conditions, _ := status["conditions"].([]any)
+	for _, item := range conditions {
+		if found, _ := item.(Tree); textAt(found, "type") == conditionType {
+			return found
+		}
+	}
+	return nil
+}
+
+// shortRevision shortens the hash in a revision such as main@sha1:HASH, as git does.
+func shortRevision(revision string) string {
+	const shortHash = 7
+	ref, digest, hasRef := strings.Cut(revision, "@")
+	if !hasRef {
+		digest = revision
+	}
+	hash := digest[strings.LastIndexByte(digest, ':')+1:]
+	if !longHash().MatchString(hash) {
+		return revision
+	}
+	if hasRef {
+		return ref + "@" + hash[:shortHash]
+	}
+	return hash[:shortHash]
+}
+
+var longHash = lazyregexp.New(`^[0-9a-f]{40,128}$`)
+
+// repositoryName returns the host and path of a repository's address, which can also hold credentials.
+func repositoryName(address string) string {
+	if !strings.Contains(address, "://") { // git@host:org/repo
+		address = "ssh://" + strings.Replace(address[strings.LastIndexByte(address, '@')+1:], ":", "/", 1)
+	}
+	u, err := url.Parse(address)
+	if err != nil {
+		return ""
+	}
+	return u.Hostname() + strings.TrimSuffix(u.Path, ".git")
+}
+
+// directoryName is "" for the root of a repository.
+func directoryName(path string) string {
+	if name := strings.Trim(strings.TrimPrefix(path, "./"), "/"); name != "." {
+		return name
+	}
+	return ""
+}
+
+func numberAt(value any, path ...string) float64 {
+	number, _ := at(value, path...).(float64)
+	return number
+}
+
+func failureReason(failed Tree) string { return cmp.Or(textAt(failed, "reason"), "Failed") }

@@ -1,0 +1,102 @@
+package values
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+)
+
+// The rules in this file are those of helm-controller 1.7 and kustomize-controller 1.10. make integration-flux checks them.
+
+// failsAfterApplying are the reasons of a false Ready condition with which Flux has applied all objects.
+var failsAfterApplying = []string{"InstallFailed", "UpgradeFailed", "TestFailed", "HealthCheckFailed", "HealthCheckCanceled", "PruneFailed"}
+
+// fluxSync reads what a HelmRelease and a Kustomization have in common.
+func fluxSync(generation int64, spec, status Tree) Sync {
+	var sync Sync
+	sync.Interval, _ = time.ParseDuration(textAt(spec, "interval"))
+	ready := condition(status, "Ready")
+	failed := textAt(ready, "status") == "False"
+	specIsNewer := status != nil && float64(generation) > numberAt(status, "observedGeneration")
+	switch {
+	case spec["suspend"] == true:
+		sync.State = Suspended
+	case failed && slices.Contains(failsAfterApplying, failureReason(ready)):
+		sync.State = Unhealthy
+		sync.Reason = failureReason(ready)
+	case failed:
+		sync.State = Blocked
+		sync.Reason = failureReason(ready)
+	case specIsNewer:
+		sync.State = Behind
+	}
+	return sync
+}
+
+func kustomizationSync(namespace string, generation int64, spec, status Tree) Sync {
+	sync := fluxSync(generation, spec, status)
+	sync.Kustomize = true
+	sync.Directory = directoryName(textAt(spec, "path"))
+	if source := at(spec, "sourceRef"); source != nil {
+		sync.Repository = textAt(source, "kind") + " " + cmp.Or(textAt(source, "namespace"), namespace) + "/" + textAt(source, "name")
+	}
+	// lastAppliedRevision also stays behind if only a health check fails.
+	attempted := textAt(status, "lastAttemptedRevision")
+	if attempted != textAt(status, "lastAppliedRevision") && sync.State.Stops() {
+		sync.Revision = shortRevision(attempted)
+	}
+	return sync
+}
+
+func helmReleaseSync(generation int64, spec, status Tree) Sync {
+	sync := fluxSync(generation, spec, status)
+	sync.AwaitsPods = at(spec, "upgrade", "disableWait") != true
+	sync.Remediation = remediationOf(at(spec, "upgrade"))
+	// Between two retries, Ready is Unknown.
+	remediated := condition(status, "Remediated") != nil && textAt(condition(status, "Ready"), "status") != "True"
+	if remediated && sync.State != Suspended {
+		sync.State = RolledBack
+		sync.Reason = failureReason(condition(status, "Released"))
+	}
+	if history, _ := status["history"].([]any); len(history) > 0 && sync.State.Stops() {
+		sync.Revision = newChartVersion(spec, status, textAt(history[0], "chartVersion"))
+	}
+	return sync
+}
+
+// newChartVersion returns the version of the chart that the next upgrade installs, or "" if that is not known to differ.
+func newChartVersion(spec, status Tree, installed string) string {
+	version := textAt(spec, "chart", "spec", "version")
+	if !exactVersion().MatchString(version) {
+		version = textAt(status, "lastAttemptedRevision")
+	}
+	if releaseOf(version) == releaseOf(installed) {
+		return ""
+	}
+	return version
+}
+
+func remediationOf(upgrade any) Remediation {
+	remediation := at(upgrade, "remediation")
+	retries := numberAt(remediation, "retries") != 0 // a negative number means without end
+	switch {
+	case textAt(upgrade, "strategy", "name") == "RetryOnFailure":
+		return ""
+	case !retries && at(remediation, "remediateLastFailure") != true:
+		return ""
+	case textAt(remediation, "strategy") == string(Uninstall):
+		return Uninstall
+	}
+	return Rollback
+}
+
+var exactVersion = lazyregexp.New(`^v?[0-9]+\.[0-9]+\.[0-9]+(?:[-+][0-9A-Za-z.+-]+)?$`)
+
+// releaseOf drops the "v" and the build metadata, which Flux adds to a chart from Git or a registry.
+func releaseOf(version string) string {
+	release, _, _ := strings.Cut(strings.TrimPrefix(version, "v"), "+")
+	return release
+}
