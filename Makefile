@@ -171,7 +171,7 @@ scheduled:
 	.ci/scheduled
 
 ##@ Comparisons with the real components
-.PHONY: conformance conformance-build conformance-all conformance-karpenter conformance-karpenter-build conformance-plan integration integration-build integration-karpenter integration-karpenter-build integration-history integration-history-build integration-victoria
+.PHONY: conformance conformance-build conformance-all conformance-karpenter conformance-karpenter-build conformance-plan integration integration-build integration-flux integration-karpenter integration-karpenter-build integration-history integration-history-build integration-victoria
 
 ## conformance: compare the replay with the code of kubelet 1.37
 conformance: conformance-build
@@ -213,10 +213,14 @@ conformance-plan: build conformance-karpenter-build
 
 ## integration: run the plugin and its fixes on a real control plane
 integration: integration-build
-	cd test/integration && $(GO) test -count=1 -timeout 50m
+	cd test/integration && $(GO) test -count=1 -timeout 50m -skip '^TestFlux$$'
 
 integration-build:
 	cd test/integration && $(GO) run .
+
+## integration-flux: follow the fixes under Flux's real controllers
+integration-flux:
+	cd test/integration && $(GO) run . -timeout 60m flux && $(GO) test -count=1 -timeout 20m -parallel 6 -run '^TestFlux$$'
 
 ## integration-karpenter: compare verdicts with what a running Karpenter does
 integration-karpenter: integration-karpenter-build

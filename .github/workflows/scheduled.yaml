@@ -11,7 +11,7 @@ permissions:
 jobs:
   scheduled:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 220
     # .ci/scheduled installs Debian packages as root.
     container: golang:1.26-bookworm
     steps:

@@ -87,17 +87,16 @@ func (g *guarded) paste(t *testing.T, generated *generated, flags []string, thor
 	t.Log(generated)
 	before, err := g.nextPod(ctx, generated, "")
 	noError(t, err)
+	generated.podCharge = generated.charged(before)
 	var running int64 // MiB
-	for _, container := range before.Spec.Containers {
-		if generated.kind != "CronJob" || generated.problem == "cpu" {
-			running += container.Resources.Limits.Memory().Value() >> 20
-		}
+	if generated.kind != "CronJob" || generated.problem == "cpu" {
+		running = generated.podCharge
 	}
 	g.chargeQuota(t, generated, running)
 
 	proxy := g.record(t, thorough, func() string { return g.cadvisor(ctx, generated) })
 	bundle := filepath.Join(t.TempDir(), "bundle.tar.gz")
-	ask := slices.Concat([]string{"explain", "pod", generated.failed, "-n", generated.namespace}, flags)
+	ask := slices.Concat([]string{"explain", "pod", generated.failed, "-n", generated.namespace}, flags, g.restrict(t, generated))
 	out, errs, err := g.noderes(t, proxy.kubeconfig, append(slices.Clip(ask), "--save-bundle", bundle)...)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, errs)
@@ -121,12 +120,15 @@ func (g *guarded) paste(t *testing.T, generated *generated, flags []string, thor
 	fix := mustJSON[struct{ Answer struct{ Fix shownFix } }](t, out).Answer.Fix
 	t.Logf("%s\n%s", fix.Summary, fix.Command)
 	if fix.Command == "" || len(fix.Edits) == 0 {
-		if unhindered := generated.admission == "" && generated.limitRange != "max" && !generated.quota && generated.drift == ""; unhindered && generated.problem == "memory" {
+		if generated.unhindered() {
 			t.Error("no command")
 		}
 		return "no command", sequential
 	}
 
+	if generated.unhindered() && strings.Contains(fix.Command, "resourcequota") {
+		t.Error("the fix raises a quota that a higher limit does not need")
+	}
 	g.shell.must(t, fix.Command)
 	if generated.kind != "Deployment" || generated.recreate {
 		running = 0 // the old pod goes first
@@ -143,6 +145,7 @@ func (g *guarded) paste(t *testing.T, generated *generated, flags []string, thor
 		t.Fatalf("the new pod is rejected: %v", err)
 	}
 	generated.compare(t, fix, fieldsOfPod(before), fieldsOfPod(after))
+	generated.wantAllRaised(t, out, before, after)
 
 	if fix.Undo.Command == "" {
 		if fix.Undo.Irreversible == "" && !maps.Equal(fieldsOfPod(before), fieldsOfPod(after)) {
@@ -160,6 +163,36 @@ func (g *guarded) paste(t *testing.T, generated *generated, flags []string, thor
 		t.Errorf("after the undo %v, want %v", got, want)
 	}
 	return "pasted", sequential
+}
+
+// unhindered reports whether nothing keeps the workload from getting a higher memory limit.
+func (g *generated) unhindered() bool {
+	return g.admission == "" && g.limitRange != "max" && !g.quota && g.drift == "" && g.problem == "memory"
+}
+
+// wantAllRaised expects a higher limit in each container that the report names as killed. A heap that was too large may shrink instead.
+func (g *generated) wantAllRaised(t *testing.T, report []byte, before, after *corev1.Pod) {
+	t.Helper()
+	type finding struct {
+		Code    string
+		Subject struct{ Container string }
+	}
+	findings := mustJSON[struct{ Findings []finding }](t, report).Findings
+	killed := 0
+	for i, container := range before.Spec.Containers {
+		if !slices.ContainsFunc(findings, func(f finding) bool { return f.Subject.Container == container.Name && strings.Contains(f.Code, "oom") }) {
+			continue
+		}
+		killed++
+		old := container.Resources.Limits.Memory()
+		limit := after.Spec.Containers[i].Resources.Limits.Memory()
+		if hasOtherFix := i == 0 && g.problem != "memory"; limit.Cmp(*old) <= 0 && !hasOtherFix {
+			t.Errorf("killed container %s has a limit of %s after the paste, want more than %s", container.Name, limit, old)
+		}
+	}
+	if g.problem == "memory" && killed != 1+len(g.others) {
+		t.Errorf("the report names %d killed containers, want %d", killed, 1+len(g.others))
+	}
 }
 
 // compare expects that the pods differ exactly by Changes.

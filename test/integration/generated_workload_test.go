@@ -13,6 +13,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -34,6 +35,13 @@ type generated struct {
 	drift           string // what was changed in the template since the pod was created
 	container       corev1.Container
 	failed          string // the name of the pod
+	// others are further containers that are OOMKilled. requestQuota makes the quota one of requests.
+	others       []corev1.Container
+	requestQuota bool
+	// podCharge is what the quota counts for the failed pod, in MiB.
+	podCharge int64
+	// user is empty for an administrator, or a key of restrictedVerbs.
+	user string
 }
 
 func pick[T any](rng *rand.Rand, choices ...T) T { return choices[rng.IntN(len(choices))] }
@@ -71,12 +79,72 @@ func generate(seed uint64, i int) *generated {
 		generated.container.Command = []string{"mariadbd"}
 		generated.container.VolumeMounts = []corev1.VolumeMount{{Name: "config", MountPath: "/etc/app"}}
 	}
+	generated.addVariants(rng)
 	return generated
 }
 
+// addVariants draws last, so that the earlier draws of a seed stay the same.
+func (g *generated) addVariants(rng *rand.Rand) {
+	if g.problem != "cpu" {
+		for _, name := range pick(rng, nil, nil, nil, []string{"proxy"}, []string{"proxy", "logs"}) {
+			g.others = append(g.others, corev1.Container{Name: name, Image: "app.invalid/" + name,
+				Resources: corev1.ResourceRequirements{Limits: corev1.ResourceList{"memory": mebibytes(otherLimit)}, Requests: corev1.ResourceList{"memory": mebibytes(otherLimit / 2)}}})
+		}
+	}
+	hasController := g.kind != "Job" && g.kind != "Pod"
+	g.requestQuota = hasController && !g.quota && rng.IntN(4) == 0
+	if hasController {
+		g.user = pick(rng, "", "", "editor", "patcher")
+	}
+}
+
+// otherLimit is that of the further containers, in MiB.
+const otherLimit = 64
+
+// restrictedVerbs are what a user may do with workloads and pods, in the workload's namespace alone.
+var restrictedVerbs = map[string][]string{"editor": {"get", "list", "create", "patch", "delete"}, "patcher": {"get", "list", "patch"}}
+
+// restrict gives the workload's user a Role, and returns the flags that act as that user.
+func (g *guarded) restrict(t *testing.T, generated *generated) []string {
+	t.Helper()
+	if generated.user == "" {
+		return nil
+	}
+	name := metav1.ObjectMeta{Name: generated.user}
+	_, err := g.admin.RbacV1().Roles(generated.namespace).Create(t.Context(), &rbacv1.Role{ObjectMeta: name, Rules: []rbacv1.PolicyRule{
+		{APIGroups: []string{"", "apps", "batch"}, Resources: []string{"pods", "deployments", "replicasets", "statefulsets", "daemonsets", "cronjobs", "jobs", "configmaps"}, Verbs: restrictedVerbs[generated.user]},
+		{APIGroups: []string{""}, Resources: []string{"events", "limitranges", "resourcequotas"}, Verbs: []string{"get", "list"}},
+	}}, metav1.CreateOptions{})
+	noError(t, err)
+	_, err = g.admin.RbacV1().RoleBindings(generated.namespace).Create(t.Context(), &rbacv1.RoleBinding{ObjectMeta: name,
+		RoleRef: rbacv1.RoleRef{Kind: "Role", Name: generated.user}, Subjects: []rbacv1.Subject{{Kind: rbacv1.UserKind, Name: generated.user}}}, metav1.CreateOptions{})
+	noError(t, err)
+	return []string{"--as", generated.user}
+}
+
+// quotaKey is what the namespace's quota counts.
+func (g *generated) quotaKey() corev1.ResourceName {
+	if g.requestQuota {
+		return corev1.ResourceRequestsMemory
+	}
+	return corev1.ResourceLimitsMemory
+}
+
+// charged is what the quota counts for a pod, in MiB.
+func (g *generated) charged(pod *corev1.Pod) (total int64) {
+	for _, container := range pod.Spec.Containers {
+		amounts := container.Resources.Limits
+		if g.requestQuota {
+			amounts = container.Resources.Requests
+		}
+		total += amounts.Memory().Value() >> 20
+	}
+	return total
+}
+
 func (g *generated) String() string {
-	return fmt.Sprintf("%s, %s, limit %dMi, recreate %t, equal %t, admission %q, LimitRange %q, quota %t, bound %dMi, drift %q",
-		g.kind, g.problem, g.limit, g.recreate, g.equal, g.admission, g.limitRange, g.quota, g.bound, g.drift)
+	return fmt.Sprintf("%s, %s, limit %dMi, recreate %t, equal %t, admission %q, LimitRange %q, quota %t, bound %dMi, drift %q, %d more killed, quota on requests %t, user %q",
+		g.kind, g.problem, g.limit, g.recreate, g.equal, g.admission, g.limitRange, g.quota, g.bound, g.drift, len(g.others), g.requestQuota, g.user)
 }
 
 func (g *generated) resources() corev1.ResourceRequirements {
@@ -107,7 +175,7 @@ func (g *guarded) create(t *testing.T, generated *generated) {
 		noError(t, err)
 	}
 	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": "web"}},
-		Spec: corev1.PodSpec{Containers: []corev1.Container{generated.container}, TerminationGracePeriodSeconds: ptr.To[int64](0)}}
+		Spec: corev1.PodSpec{Containers: append([]corev1.Container{generated.container}, generated.others...), TerminationGracePeriodSeconds: ptr.To[int64](0)}}
 	if generated.problem == "configmap" {
 		_, err := core.ConfigMaps(ns).Create(ctx, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "config"}, Data: map[string]string{"my.cnf": "innodb_buffer_pool_size=1G\n"}}, metav1.CreateOptions{})
 		noError(t, err)
@@ -122,6 +190,13 @@ func (g *guarded) create(t *testing.T, generated *generated) {
 	began := metav1.NewTime(time.Now().Add(-time.Hour))
 	pod.CreationTimestamp = began
 	setStatus(pod, generated.problem != "cpu")
+	for _, other := range generated.others {
+		status := pod.Status.ContainerStatuses[0]
+		status.Name = other.Name
+		status.Image = other.Image
+		status.Resources = &other.Resources
+		pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, status)
+	}
 	if running := pod.Status.ContainerStatuses[0].State.Running; running != nil && generated.problem == "cpu" {
 		running.StartedAt = began
 		pod.Status.ContainerStatuses[0].ContainerID = "containerd://" + strings.Repeat("a", 64)
@@ -219,17 +294,20 @@ func (g *guarded) cadvisor(ctx context.Context, generated *generated) string {
 // chargeQuota does the work of the quota's controller, for pods that use that much memory.
 func (g *guarded) chargeQuota(t *testing.T, generated *generated, used int64) {
 	t.Helper()
-	if !generated.quota {
+	if !generated.quota && !generated.requestQuota {
 		return
 	}
 	quotas := g.admin.CoreV1().ResourceQuotas(generated.namespace)
 	q, err := quotas.Get(t.Context(), "team", metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
-		hard := corev1.ResourceList{"limits.memory": mebibytes(generated.bound + generated.limit + 128)}
+		hard := corev1.ResourceList{generated.quotaKey(): mebibytes(generated.bound + generated.limit + 128 + 2*otherLimit*int64(len(generated.others)))}
+		if generated.requestQuota { // room for one more pod like the present one, and no more
+			hard[generated.quotaKey()] = mebibytes(2 * generated.podCharge)
+		}
 		q, err = quotas.Create(t.Context(), &corev1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Name: "team"}, Spec: corev1.ResourceQuotaSpec{Hard: hard}}, metav1.CreateOptions{})
 	}
 	noError(t, err)
-	q.Status = corev1.ResourceQuotaStatus{Hard: q.Spec.Hard, Used: corev1.ResourceList{"limits.memory": mebibytes(used)}}
+	q.Status = corev1.ResourceQuotaStatus{Hard: q.Spec.Hard, Used: corev1.ResourceList{generated.quotaKey(): mebibytes(used)}}
 	_, err = quotas.UpdateStatus(t.Context(), q, metav1.UpdateOptions{})
 	noError(t, err)
 }

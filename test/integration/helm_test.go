@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"os"
@@ -43,14 +44,8 @@ func (f managedFix) lastCommand() (command string) {
 	return command
 }
 
-// undoCommand is the upgrade with the flag that the undo names, if any.
-func (f managedFix) undoCommand() string {
-	const clientSide = " --server-side=false"
-	if !strings.Contains(f.Undo.Condition, clientSide) {
-		return f.lastCommand()
-	}
-	return strings.TrimSuffix(f.lastCommand(), " --force-conflicts") + clientSide
-}
+// undoCommand is a rollback, or else the upgrade that applies the old values.
+func (f managedFix) undoCommand() string { return cmp.Or(f.Undo.Command, f.lastCommand()) }
 
 // withoutSecret runs a command and returns its standard output. It fails if the command prints the planted secret.
 func (terminal terminal) withoutSecret(t *testing.T, command string) string {

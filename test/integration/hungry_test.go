@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -33,9 +34,16 @@ const noResize = "test.noderes.dev/no-resize"
 // slowStart on a pod keeps it Pending for two seconds.
 const slowStart = "test.noderes.dev/slow-start"
 
-func startHungry(t *testing.T) *hungry {
+// backsOff on a pod makes its killed container wait in CrashLoopBackOff.
+const backsOff = "test.noderes.dev/backs-off"
+
+// brokenTag is that of an image whose pods never start.
+const brokenTag = "broken"
+
+// startHungry starts the control plane. parts are the further programs that the test may start.
+func startHungry(t *testing.T, parts ...string) *hungry {
 	t.Helper()
-	programs, err := plane.Find("binaries")
+	programs, err := plane.Find("binaries", parts...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,6 +98,8 @@ func (h *hungry) syncPods(ctx context.Context) {
 			_ = pods.Delete(ctx, pod.Name, metav1.DeleteOptions{GracePeriodSeconds: ptr.To[int64](0), Preconditions: metav1.NewUIDPreconditions(string(pod.UID))})
 		case pod.Annotations[slowStart] != "" && time.Since(pod.CreationTimestamp.Time) < 2*time.Second:
 			continue
+		case strings.HasSuffix(pod.Spec.Containers[0].Image, ":"+brokenTag):
+			continue
 		case pod.Status.Phase == corev1.PodPending, pod.Status.Phase == corev1.PodRunning && isReady(pod) == killed:
 			setStatus(pod, killed)
 			_, _ = pods.UpdateStatus(ctx, pod, metav1.UpdateOptions{})
@@ -122,6 +132,9 @@ func setStatus(pod *corev1.Pod, killed bool) {
 		} else {
 			status.LastTerminationState = end
 			status.RestartCount = 3
+		}
+		if pod.Annotations[backsOff] != "" {
+			status.State = corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}}
 		}
 	}
 	pod.Status.Conditions = []corev1.PodCondition{ready}

@@ -30,6 +30,7 @@ const (
 
 // What is built only for those who ask for it.
 const (
+	Flux       = "flux"
 	Karpenter  = "karpenter"
 	Node       = "node" // what runs on a node: kubelet, containerd, runc
 	Prometheus = "prometheus"
@@ -80,6 +81,11 @@ var sources = []source{
 		packages: []string{"github.com/prometheus/prometheus/cmd/prometheus", "github.com/prometheus/prometheus/cmd/promtool"},
 		programs: []string{"prometheus", "promtool"}, ldflags: "-s -w", tags: "remove_all_sd", toolchain: "go1.27.5",
 	},
+	{
+		module: "flux", part: Flux,
+		packages: []string{"github.com/fluxcd/helm-controller", "github.com/fluxcd/kustomize-controller"},
+		programs: []string{"helm-controller", "kustomize-controller"}, ldflags: "-s -w", toolchain: "go1.27.5",
+	},
 	// runc enters namespaces in C. Static, for the C library of the node is another.
 	{
 		module: "runc", part: Node, packages: []string{"github.com/opencontainers/runc"}, programs: []string{"runc"},
@@ -123,7 +129,7 @@ func Find(binaries string, more ...string) (Programs, error) {
 func Build(ctx context.Context, binaries string, log func(string), more ...string) error {
 	for _, part := range more {
 		if !slices.ContainsFunc(sources, func(s source) bool { return s.part == part }) {
-			return fmt.Errorf("%q is nothing to build: try %s, %s or %s", part, Karpenter, Node, Prometheus)
+			return fmt.Errorf("%q is nothing to build: try %s, %s, %s or %s", part, Flux, Karpenter, Node, Prometheus)
 		}
 	}
 	for _, s := range wanted(more) {
