@@ -90,6 +90,8 @@ func applyFilter(name string, value any, parent map[string]any, program *setting
 		return redactAnnotations(value)
 	case name == "hashed-annotations":
 		return replaceStrings(value, allowlist.HashedAnnotation)
+	case name == "digests":
+		return allowlist.Digests(value)
 	case name == "opaque" && value != nil:
 		return allowlist.Opaque(value)
 	case name == "digest":

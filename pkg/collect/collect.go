@@ -58,6 +58,7 @@ type Request struct {
 	// Plan adds to WholeCluster what decides whether a plan may change a workload, and what its pods use.
 	Plan bool
 	// NodeClasses adds to WholeCluster those that are in use, and Compared the objects of these kinds, for a comparison with files.
+	// If Compared is not nil, the cluster is read even if it has no autoscaler.
 	NodeClasses bool
 	Compared    []string
 	// Access bounds how; the zero value is AccessAPI. NodePods says how node pods

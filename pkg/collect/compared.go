@@ -29,12 +29,22 @@ func (c *collector) readNodeClasses(ctx context.Context, requested bool) {
 	}
 }
 
+// The objects of GitOps tools, which plan -f compares with its files if it has no base revision.
+const (
+	helmReleases       = "helmreleases.helm.toolkit.fluxcd.io"
+	fluxKustomizations = "kustomizations.kustomize.toolkit.fluxcd.io"
+	argoApplications   = "applications.argoproj.io"
+)
+
 // comparedPaths are the lists that Request.Compared can add, by kind.
 var comparedPaths = map[string]struct{ resource, path string }{
 	"Job":                   {"jobs", "/apis/batch/v1/jobs"},
 	"CronJob":               {"cronjobs", "/apis/batch/v1/cronjobs"},
 	"ResourceQuota":         {"resourcequotas", "/api/v1/resourcequotas"},
 	"VerticalPodAutoscaler": {vpas, "/apis/autoscaling.k8s.io/v1/verticalpodautoscalers"},
+	"HelmRelease":           {helmReleases, "/apis/helm.toolkit.fluxcd.io/v2/helmreleases"},
+	"Kustomization":         {fluxKustomizations, "/apis/kustomize.toolkit.fluxcd.io/v1/kustomizations"},
+	"Application":           {argoApplications, "/apis/argoproj.io/v1alpha1/applications"},
 }
 
 // readComparedKind lists all objects of a kind, with their pod templates, for plan -f to compare with its files. It ignores kinds that are

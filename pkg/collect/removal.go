@@ -99,7 +99,8 @@ func (c *collector) removal(ctx context.Context, want Request) {
 	}
 	autoscaled := autoscaler()
 	old := version == withProvisioners
-	if !served && !old && !autoscaled {
+	comparesFiles := want.Plan && want.Compared != nil // the part about pods needs no autoscaler
+	if !served && !old && !autoscaled && !comparesFiles {
 		c.counting.setKeepAll(false)
 		_ = c.whole(ctx, "poddisruptionbudgets", "/apis/policy/v1/poddisruptionbudgets", "") // a drain asks them too
 		return

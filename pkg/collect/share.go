@@ -79,7 +79,8 @@ func redactClusterFile(name string, data []byte, inScope func(string) bool) []by
 		return mask.Log(data)
 	}
 	resource := strings.TrimSuffix(path.Base(name), path.Ext(name))
-	if _, known := kinds[resource]; !known && !slices.Contains([]string{NodePools, "nodeclaims.karpenter.sh", provisioners, ec2NodeClasses, aksNodeClasses, kubeletstats.PodMetrics}, resource) {
+	if _, known := kinds[resource]; !known && !slices.Contains([]string{NodePools, "nodeclaims.karpenter.sh", provisioners, ec2NodeClasses, aksNodeClasses, kubeletstats.PodMetrics,
+		helmReleases, fluxKustomizations, argoApplications}, resource) {
 		return nil
 	}
 	return redactList(data, resource, inScope)

@@ -1,0 +1,49 @@
+package allowlist
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
+)
+
+// plainKeys have texts that match the items of lists, or that a report shows.
+var plainKeys = []string{"name", "cpu", "memory", "ephemeral-storage", "tag", "version", "targetRevision"}
+
+// Digests is what a snapshot has of a release's spec, which can hold credentials anywhere: enough to see which keys differ from a
+// manifest's. It returns a copy, and is idempotent.
+func Digests(spec any) any { return digestsBelow("", spec) }
+
+func digestsBelow(key string, value any) any {
+	switch value := value.(type) {
+	case nil, bool:
+		return value
+	case []any:
+		items := make([]any, len(value))
+		for i, item := range value {
+			items[i] = digestsBelow(key, item)
+		}
+		return items
+	case map[string]any:
+		fields := map[string]any{}
+		for field, below := range value {
+			meaning := field
+			if name, isNamed := value["name"].(string); isNamed && field == "value" { // an environment variable
+				meaning = name
+			}
+			fields[field] = digestsBelow(meaning, below)
+		}
+		return fields
+	}
+	if namesCredential := strings.HasSuffix(mask.Text(key+"=word1234"), mask.Masked); namesCredential {
+		return mask.Masked
+	}
+	text, isText := value.(string)
+	switch {
+	case !isText:
+		return value
+	case slices.Contains(plainKeys, key):
+		return mask.Text(text)
+	}
+	return Opaque(text)
+}
