@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/kustomize/api/resmap"
 	"sigs.k8s.io/kustomize/api/types"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
+	"sigs.k8s.io/kustomize/kyaml/openapi"
 )
 
 // build is one run of kustomize.
@@ -57,7 +58,14 @@ func (b *build) run() ([][]byte, error) {
 	}
 	options := krusty.MakeDefaultOptions()
 	options.LoadRestrictions = types.LoadRestrictionsNone // the scan has applied them
-	objects, err := callKustomize(func() (resmap.ResMap, error) { return krusty.MakeKustomizer(options).Run(b.files, b.top.dir) })
+	objects, err := callKustomize(func() (resmap.ResMap, error) {
+		if slices.ContainsFunc(b.graph, func(k *kustomization) bool { return len(k.spec.OpenAPI) > 0 }) {
+			// The schema is global, and decides how the patches of every build merge.
+			openapi.ResetOpenAPI()
+			defer openapi.ResetOpenAPI()
+		}
+		return krusty.MakeKustomizer(options).Run(b.files, b.top.dir)
+	})
 	if err == nil {
 		return objects, nil
 	}

@@ -1,6 +1,7 @@
 package fileset
 
 import (
+	"fmt"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -133,6 +134,26 @@ func TestAFileOutsideTheOverlayMustBeInTheCheckout(t *testing.T) {
 			"repo/a.yaml": service, "a.yaml": service, c.gitDirectory + "/a.yaml": service})
 		if got := summary(readAll("repo/top/kustomization.yaml")); !matches(got, c.want) {
 			t.Errorf("%s with %s: %s, want %s", c.resource, c.gitDirectory, got, c.want)
+		}
+	}
+}
+
+func TestASchemaAppliesOnlyToItsOwnBuild(t *testing.T) {
+	const (
+		list   = "{apiVersion: a/v1, kind: A, metadata: {name: a}, entries: [{name: %s}]}"
+		schema = `{"definitions": {"A": {"x-kubernetes-group-version-kind": [{"group": "a", "version": "v1", "kind": "A"}], "properties":
+			{"entries": {"type": "array", "items": {}, "x-kubernetes-patch-merge-key": "name", "x-kubernetes-patch-strategy": "merge"}}}}}`
+	)
+	patched := "resources: [../base]\npatches: [{patch: '" + fmt.Sprintf(list, "added") + "'}]\n"
+	inTree(t, tree{"base/kustomization.yaml": "resources: [a.yaml]", "base/a.yaml": fmt.Sprintf(list, "stored"),
+		"merges/kustomization.yaml": patched + "openapi: {path: schema.json}", "merges/schema.json": schema, "replaces/kustomization.yaml": patched})
+	files, err := readAll(".")
+	if err != nil || len(files.Objects) != 2 {
+		t.Fatal(summary(files, err), files.Err())
+	}
+	for _, o := range files.Objects {
+		if isMerged := strings.Contains(string(o.JSON), "stored"); isMerged != (o.Overlay == "merges") {
+			t.Errorf("%s: %s", o.Overlay, o.JSON)
 		}
 	}
 }

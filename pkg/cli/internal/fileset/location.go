@@ -26,9 +26,11 @@ func locate(dir string, head *Files) location {
 	if head == nil {
 		return at
 	}
+	longest := ""
 	for _, place := range head.placesInCheckout {
-		if root, found := strings.CutSuffix(at.dir+string(filepath.Separator), place); found {
+		if root, found := strings.CutSuffix(at.dir+string(filepath.Separator), place); found && len(place) > len(longest) {
 			at.root = filepath.Clean(root)
+			longest = place
 		}
 	}
 	return at

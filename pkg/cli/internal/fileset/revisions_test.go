@@ -96,12 +96,14 @@ module "local" {
 }`,
 	"deploy/infra/env/prod.tfvars": "size = 2@\nother = \"~\"", "deploy/infra/documents/a.txt": "@", "deploy/infra/release.yaml": "# ~\na: 1@",
 	"deploy/infra/loop.txt":  "kind: A\nmetadata: {name: a}\nspec:\n%{ for item in items }\n  ${prefix}${item}: 1@\n%{ endfor }\n",
+	"modules/pool/any.txt":   "@",
 	"local-chart/Chart.yaml": "version: 1@",
 	"modules/pool/main.tf": `variable "limit" {}
 variable "options" {
   type    = object({weight = optional(number, 1@)})
   default = {}
 }
+resource "kubectl_manifest" "any" { yaml_body = file(format("%s/any.txt", path.module)) }
 resource "kubernetes_manifest" "pool" { manifest = {kind = "B", metadata = {name = "b@"}, spec = {limit = var.limit, weight = var.options.weight}} }`,
 }
 
