@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/brief"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
 	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
@@ -149,7 +150,7 @@ func isFromKubeletAPI(read snapshot.FailedRead) bool {
 }
 
 // markIncomplete returns r with the relevant failed reads in Incomplete, merged by request and reason. If there are any, a healthy answer
-// becomes unknown, and a scan is marked incomplete.
+// becomes unknown, and a scan is marked incomplete. The answer is then final, so this also chooses its brief.
 func (d readDependencies) markIncomplete(s *snapshot.Snapshot, r report.Report) report.Report {
 	type key struct {
 		request string
@@ -174,15 +175,14 @@ func (d readDependencies) markIncomplete(s *snapshot.Snapshot, r report.Report) 
 	for i, read := range r.Incomplete {
 		r.Incomplete[i].Nodes = slices.Compact(slices.Sorted(slices.Values(read.Nodes)))
 	}
-	switch {
-	case len(r.Incomplete) == 0:
+	if r.Scan != nil {
+		r.Scan.Incomplete = r.Scan.Incomplete || len(r.Incomplete) > 0
 		return r
-	case r.Scan != nil:
-		r.Scan.Incomplete = true
-	default:
+	}
+	if len(r.Incomplete) > 0 {
 		r.Answer = check.Incomplete(r)
 	}
-	return r
+	return brief.Add(r)
 }
 
 // failedDryRuns returns, as failed reads, the dry runs in a pod report's namespace that admission neither accepted nor denied.

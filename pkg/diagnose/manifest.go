@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/brief"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/coverage"
@@ -85,7 +86,7 @@ func manifestReport(s *snapshot.Snapshot, pod *corev1.Pod, o Options) report.Rep
 			findings[i].Because[j].Source = "file:" + subject.Kind + "/" + subject.Name
 		}
 	}
-	return withoutPlaceholderNames(report.Report{
+	return brief.Add(withoutPlaceholderNames(report.Report{
 		APIVersion: report.APIVersion,
 		Kind:       report.PodReport,
 		Metadata:   report.Metadata{Namespace: pod.Namespace, Name: pod.Name},
@@ -93,7 +94,7 @@ func manifestReport(s *snapshot.Snapshot, pod *corev1.Pod, o Options) report.Rep
 		Answer:     answer,
 		Findings:   check.Output(findings),
 		Gaps:       []report.Gap{specGap},
-	})
+	}))
 }
 
 var specGap = report.Gap{Wanted: podsFile, Reason: "the input has only manifests", Costs: coverage.SpecUnchecked, Fix: "run the command against the cluster"}

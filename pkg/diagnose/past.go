@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/brief"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
@@ -200,7 +201,7 @@ func explainByHistory(s *snapshot.Snapshot, o Options, h *prometheus.History, po
 	q := questionOf(s, found)
 	q.Gaps = gaps.List
 	findings, answer := q.Answer()
-	return report.Report{
+	return brief.Add(report.Report{
 		APIVersion: report.APIVersion,
 		Kind:       report.PodReport,
 		Metadata:   report.Metadata{Namespace: pod.Namespace, Name: pod.Name, Node: pod.Spec.NodeName},
@@ -209,7 +210,7 @@ func explainByHistory(s *snapshot.Snapshot, o Options, h *prometheus.History, po
 		Answer:     answer,
 		Findings:   check.Output(findings),
 		Gaps:       gaps.List(),
-	}
+	})
 }
 
 // refersToPod reports whether ref is the named pod. An empty namespace matches any.

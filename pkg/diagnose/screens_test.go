@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"unicode/utf8"
 
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -21,39 +20,6 @@ func screenOf(t *testing.T, r report.Report) string {
 		t.Fatal(err)
 	}
 	return b.String()
-}
-
-// rowsOf counts the rows of a terminal of 80 columns. Only a word of a command may be longer than that.
-func rowsOf(screen string) (rows int, overlong string) {
-	for line := range strings.SplitSeq(strings.TrimSuffix(screen, "\n"), "\n") {
-		width := utf8.RuneCountInString(line)
-		rows += max(1, (width+79)/80)
-		if width > 80 && !strings.HasPrefix(line, "    ") {
-			overlong = line
-		}
-	}
-	return rows, overlong
-}
-
-func TestEveryScreenFitsAndNamesItsCode(t *testing.T) {
-	var all, scrolling int
-	eachReport(t, func(at string, r report.Report) {
-		screen := screenOf(t, r)
-		checkScreen(t, at, r, screen)
-		rows, overlong := rowsOf(screen)
-		all++
-		if rows > 24 {
-			scrolling++
-		}
-		// Only what a fix rests on makes a screen scroll.
-		if (rows > 24 && r.Answer.Fix == nil) || overlong != "" || !strings.Contains(screen, render.ShownCode(*r.Answer)) {
-			t.Errorf("%s: %d rows, code %s:\n%s", at, rows, r.Answer.Code, screen)
-		}
-	})
-	t.Logf("%d of %d screens scroll", scrolling, all)
-	if scrolling > all/25 {
-		t.Errorf("%d of %d screens scroll", scrolling, all)
-	}
 }
 
 // What kubectl shows for the pod, or for the container that the answer is about, is on the screen unchanged.

@@ -86,7 +86,7 @@ func (s statusReasons) restartsText(killsInHeadline uint64) string {
 	case n == 0, n == killsInHeadline, awaitsRestart:
 		return ""
 	case killsInHeadline > n:
-		return check.Plural(n, "restart") + " (not every kill caused a restart)"
+		return check.Plural(n, "restart") + " (some kills caused none)"
 	}
 	return check.Plural(n, "restart")
 }
@@ -120,7 +120,7 @@ func (s statusReasons) statusLine(reasonInHeadline string, killsInHeadline uint6
 			parts = append(parts, restarts)
 		}
 	}
-	return check.Truncate(strings.Join(parts, ", "), check.LongestHeadline)
+	return check.Truncate(strings.Join(parts, ", "), 2*check.LongestHeadline)
 }
 
 // setStatusTitles sets the title of each of the pod's findings to the status reason that it explains.

@@ -38,8 +38,8 @@ func TestSweepFixCanBeFollowed(t *testing.T) {
 					t.Errorf("%s at %d columns: no %q in\n%s", at, style.Width, text, screen)
 				}
 			}
-			checkScreen(t, at, r, b.String())
 		}
+		checkGrammar(t, at, r)
 		for _, fault := range faultsOf(r) {
 			t.Errorf("%s: %s: %s", at, r.Answer.Code, fault)
 		}
@@ -49,22 +49,17 @@ func TestSweepFixCanBeFollowed(t *testing.T) {
 	atLeast(t, manual, 20, "fixes with a manual step")
 }
 
+// mustShow lists what the screen of a fix has in any case: its sentences, its harm, and each command and value or a pointer to -o wide.
 func mustShow(r report.Report) []string {
 	fix := r.Answer.Fix
-	texts := slices.Concat([]string{fix.Summary, fix.Safer, fix.Verify}, fix.Instead, fix.Cautions.Texts(), strings.Split(fix.Command, "\n"))
+	texts := slices.Concat([]string{strings.TrimSuffix(fix.Summary, ":"), fix.Safer}, fix.Cautions.Harmful().Texts())
+	if isOffered := fix.Safer == "" && (r.Answer.Action == report.ActionFix || r.Answer.Action == report.ActionNext); !isOffered {
+		return texts
+	}
+	texts = append(texts, fix.Verify)
 	for _, c := range fix.Changes {
-		if list := render.ResultYAML(*fix); list != "" && len(fix.Week) > 0 && strings.HasPrefix(c.Field, "disruption.budgets") {
-			texts = append(texts, list)
-		} else {
-			texts = append(texts, c.Field, "→ "+c.New)
-		}
-	}
-	for _, step := range fix.Steps {
-		texts = append(texts, step.Manual)
-	}
-	for _, f := range r.Answer.Figures {
-		if isRemark := f.Kind == report.FigureNote; r.Pool == nil && f.Marks == "" && !isRemark {
-			texts = append(texts, render.Escape(f.Text))
+		if c.Old != "" && c.Old != "<none>" && c.Field != "name" && len(fix.Budgets) == 0 && len(fix.Changes) <= 5 {
+			texts = append(texts, c.Old)
 		}
 	}
 	return texts

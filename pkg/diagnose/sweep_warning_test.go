@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"html"
 	"io"
 	"regexp"
@@ -63,7 +64,11 @@ func TestSweepWarningIsInEveryFormat(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, caution := range warnings {
-				if !omitsFix[name] && !shows(markup.Replace(html.UnescapeString(out.String())), markup.Replace(caution.Text)) {
+				want := caution.Text
+				if name == "text" {
+					want = cmp.Or(caution.Routine, caution.Text)
+				}
+				if !omitsFix[name] && !shows(markup.Replace(html.UnescapeString(out.String())), markup.Replace(want)) {
 					t.Errorf("%s: %s: -o %s lacks the warning %+v", at, r.Answer.Code, name, caution)
 				}
 			}

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/brief"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/lifecycle"
@@ -39,7 +40,7 @@ func NotCreated(s *snapshot.Snapshot, sel workload.Selection, o Options) []repor
 // rejectionReport builds the report for a workload whose pods the API server rejects.
 func rejectionReport(n *facts.Node, r lifecycle.Refusal) report.Report {
 	findings, answer := questionOf(n.Snap, []check.Finding{lifecycle.NotCreated(n, r)}).Answer()
-	return report.Report{
+	return brief.Add(report.Report{
 		APIVersion: report.APIVersion,
 		Kind:       report.PodReport,
 		Metadata:   report.Metadata{Namespace: r.Of.Namespace, Name: r.Of.Name},
@@ -47,7 +48,7 @@ func rejectionReport(n *facts.Node, r lifecycle.Refusal) report.Report {
 		Versions:   n.Versions(),
 		Answer:     answer,
 		Findings:   check.Output(findings),
-	}
+	})
 }
 
 // addRejectedPods adds the rows for pods that the API server rejected.

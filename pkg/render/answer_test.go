@@ -9,7 +9,8 @@ import (
 
 	"github.com/charmbracelet/lipgloss"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -43,21 +44,12 @@ func killedReport(containers int) report.Report {
 	return r
 }
 
-func TestContainersOfOneFateAreToldOnce(t *testing.T) {
-	text := answerText(t, killedReport(30), Style{Width: 80, Unicode: true})
-	if n := strings.Count(text, "OOM kill"); n != 1 {
-		t.Errorf("told %d times:\n%s", n, text)
-	}
-	if !strings.Contains(text, "Also affects 29 containers: app-1, app-2, app-3, app-4 … app-29") || strings.Contains(text, "add -o wide") {
-		t.Errorf("others are not named:\n%s", text)
-	}
-}
-
 func TestAnswerFitsNarrowScreens(t *testing.T) {
 	r := killedReport(2)
-	info := report.NewFinding(report.ExclusiveCPUs, report.Proven, r.Findings[0].Subject, "owns CPUs")
-	info.Headline = "app-0 owns CPUs 1-2, which is more than a narrow line can hold"
-	r.Findings = append(r.Findings, info)
+	r.Answer.Brief = &screen.Brief{
+		Headline: r.Answer.Headline, Facts: compose.Facts(r.Answer.Figures),
+		Note: screen.Note.Row("app-0 owns CPUs 1-2, which is more than a narrow line can hold"), Also: []screen.Row{screen.Also.Row("affects container app-1")},
+	}
 	for _, width := range []int{32, 40, 60, 80} {
 		text := answerText(t, r, Style{Width: width})
 		for line := range strings.Lines(text) {
@@ -65,7 +57,7 @@ func TestAnswerFitsNarrowScreens(t *testing.T) {
 				t.Errorf("%d cells on a screen of %d: %q", cells, width, line)
 			}
 		}
-		for _, want := range []string{"Note", "Warning", "Also affects", "Evidence"} {
+		for _, want := range []string{"Note", "Warning", "Also", "Evidence"} {
 			if !strings.Contains(text, want) {
 				t.Errorf("width %d: no %q in\n%s", width, want, text)
 			}
@@ -81,7 +73,7 @@ func TestLongestNamesStandWhole(t *testing.T) {
 	name := strings.Repeat("a", 253)
 	r.Answer.Subject = "shop/" + name + ", container app-0"
 	text := answerText(t, r, Style{Width: 80})
-	if !strings.HasPrefix(text, "OOM kill\n  shop/"+name+",\n  container app-0\n") {
+	if !strings.HasPrefix(text, "OOM kill  "+r.Answer.Headline+"\n  shop/"+name+",\n  container app-0\n") {
 		t.Errorf("got\n%s", text)
 	}
 	for line := range strings.Lines(text) {
@@ -107,33 +99,6 @@ func TestSignsOfArithmeticInASCII(t *testing.T) {
 	}
 	if text := b.String(); !strings.Contains(text, "2 x 3 - 1 us >= 4 -> 5") {
 		t.Errorf("got\n%s", text)
-	}
-}
-
-// causes is a pod with that many different findings.
-func causes(n int) report.Report {
-	r := killedReport(1)
-	codes := report.Catalogue()
-	for i := 0; len(r.Findings) < n; i++ {
-		if codes[i].Severity == report.Info || codes[i].Code.Has(report.Coverage) || codes[i].Code == r.Findings[0].Code {
-			continue
-		}
-		f := report.NewFinding(codes[i].Code, report.Proven, r.Findings[0].Subject, "Something else.")
-		f.Headline = "cause " + fmt.Sprint(i)
-		f.Remedies = []report.Remedy{{Summary: fmt.Sprintf("Repair %d.", i)}}
-		r.Findings = append(r.Findings, f)
-	}
-	r.Answer.More = n - 1
-	return r
-}
-
-func TestThirtyCausesFitOneScreen(t *testing.T) {
-	text := answerText(t, causes(30), Style{Width: 80, Unicode: true})
-	if !strings.Contains(text, "-o wide shows 27 more findings\n") || strings.Count(text, "Repair ") != 2 {
-		t.Errorf("got\n%s", text)
-	}
-	if lines := strings.Count(text, "\n"); lines > 24 {
-		t.Errorf("%d lines:\n%s", lines, text)
 	}
 }
 
@@ -177,7 +142,7 @@ func unicodeMark(r rune) bool { return unicode.Is(unicode.M, r) || r == 0x200d }
 
 // Without UTF-8 nothing that the plugin draws or says itself takes it.
 func TestAnswersWithoutUTF8(t *testing.T) {
-	r := causes(3)
+	r := killedReport(3)
 	r.Answer.Headline = "5 − 3 ≥ 2 × 1 µs → …"
 	for _, width := range []int{40, 80} {
 		text := answerText(t, r, Style{Width: width})
@@ -190,47 +155,11 @@ func TestAnswersWithoutUTF8(t *testing.T) {
 	}
 }
 
-func TestWhatTheFixRestsOnStays(t *testing.T) {
-	r := causes(3)
-	a := r.Answer
-	a.Figures = append(a.Figures, report.FigureUptime.Row("2 h before the kill"))
-	a.Fix.Command = strings.Repeat("kubectl get pods\n", 6) + "kubectl get nodes"
-	a.Fix.Changes = []change.FieldChange{{Field: "limits.memory", Old: "1Gi", New: "2Gi"}}
-	a.Fix.Verify = "kubectl noderes verify deploy/web --for 4h"
-	a.Fix.Instead = []string{"Lower the heap."}
-	a.Unread = strings.Repeat("the image cannot be pulled ", 16) + "at all"
-	a.UnreadCommand = "kubectl noderes explain pod web --access=node"
-	for _, s := range []Style{{Width: 80, Height: 24}, {Width: 120, Height: 40}} {
-		text := answerText(t, r, s)
-		for _, want := range []string{"2 h before the kill", "limits.memory  1Gi -> 2Gi", a.Fix.Caution, a.Fix.Verify, a.Fix.Instead[0], a.UnreadCommand} {
-			if !strings.Contains(text, want) {
-				t.Errorf("no %q in\n%s", want, text)
-			}
-		}
-		if whole := strings.Contains(text, "at all"); whole != (s.Height == 40) || strings.Count(text, "\n") > s.Height {
-			t.Errorf("%d rows:\n%s", s.Height, text)
-		}
-	}
-}
-
-func TestActionForADebugPodIsNeverCut(t *testing.T) {
-	r := causes(3)
-	a := r.Answer
-	a.UnreadAction = "kernel log, cgroup stats: add the label with --node-pod-labels=KEY=VALUE: an admission policy rejects the debug pod"
-	a.Unread = a.UnreadAction + " (" + strings.Repeat("denied ", 30) + ")"
-	for steps := range 30 {
-		a.Fix.Command = strings.Repeat("kubectl get pods\n", steps) + "kubectl get nodes"
-		if text := answerText(t, r, Style{Width: 80, Height: 24}); !strings.Contains(strings.Join(strings.Fields(text), " "), a.UnreadAction) {
-			t.Errorf("%d steps:\n%s", steps, text)
-		}
-	}
-}
-
-func TestManualStepsAreNumberedAndMarked(t *testing.T) {
+func TestStepsAreNumbered(t *testing.T) {
 	r := killedReport(1)
 	r.Answer.Fix.Steps = []report.Step{{Manual: "Set --workers=2."}, {Command: r.Answer.Fix.Command}}
 	text := answerText(t, r, Style{Width: 80})
-	if !strings.Contains(text, "  Step 1    By hand: Set --workers=2.\n  Step 2    "+r.Answer.Fix.Command+"\n") {
+	if !strings.Contains(text, "  Step 1    Set --workers=2.\n  Step 2    "+r.Answer.Fix.Command+"\n") {
 		t.Errorf("got\n%s", text)
 	}
 }

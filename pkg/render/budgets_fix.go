@@ -28,14 +28,6 @@ func ResultYAML(f report.Fix) string {
 	return strings.TrimSuffix(report.BudgetsYAML(f.Budgets), "\n")
 }
 
-// withoutBudgetFields drops the changed fields of a list of budgets that the fix shows whole.
-func withoutBudgetFields(f report.Fix) report.Fix {
-	if ResultYAML(f) != "" && len(f.Week) > 0 {
-		f.Changes = slices.DeleteFunc(slices.Clone(f.Changes), func(c change.FieldChange) bool { return strings.HasPrefix(c.Field, "disruption.budgets") })
-	}
-	return f
-}
-
 // budgetResult writes the rows of the week that a fix changes, and the list that it results in.
 func (p *page) budgetResult(indent, labelWidth int, f report.Fix) {
 	p.lines(indent, "Week", labelWidth, p.palette.plain, changeLines(WeekChanges(f.Week), p.room(indent+labelWidth)))
@@ -55,11 +47,4 @@ func BudgetsBlock(step report.PlanStep) string {
 		b.WriteString(report.BudgetsYAML(pool.Budgets))
 	}
 	return strings.TrimSuffix(b.String(), "\n")
-}
-
-func (p *page) readings(readings []report.Step) {
-	for _, reading := range readings {
-		p.labelled(2, "Instead", labelCells, p.palette.plain, reading.Manual)
-		p.command(reading.Command)
-	}
 }

@@ -21,9 +21,6 @@ func BudgetAnswer(w io.Writer, reports []report.Report, calendar bool, s Style) 
 		for _, pool := range r.Budgets {
 			page.week(pool, r)
 		}
-		if r.Answer != nil {
-			r.Answer = new(belowWeek(*r.Answer))
-		}
 		page.answer(r)
 		p.out.WriteString(page.out.String())
 	}
@@ -33,18 +30,6 @@ func BudgetAnswer(w io.Writer, reports []report.Report, calendar bool, s Style) 
 		}
 	}
 	return p.flush(w)
-}
-
-// belowWeek is an answer without the strip that repeats the week, and without the changed fields if it shows the whole list.
-func belowWeek(a report.Answer) report.Answer {
-	shown := a
-	shown.Figures = slices.DeleteFunc(slices.Clone(a.Figures), isStrip)
-	if a.Fix != nil && len(a.Fix.Budgets) > 0 {
-		fix := *a.Fix
-		shown.Fix = &fix
-		fix.Changes = nil
-	}
-	return shown
 }
 
 func (p *page) week(pool report.NodePoolBudgets, r report.Report) {

@@ -3,6 +3,7 @@ package render
 import (
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -37,12 +38,7 @@ func essentialWarning(r report.Remedy) string {
 }
 
 // ForbiddenText warns that the user cannot run a fix; it is "" if they can or that is not known.
-func ForbiddenText(c *report.Check) string {
-	if c == nil || len(c.Forbidden) == 0 {
-		return ""
-	}
-	return "Your RBAC permissions do not allow this. It needs: " + strings.Join(c.Forbidden, ", ") + "."
-}
+func ForbiddenText(c *report.Check) string { return compose.Forbidden(c) }
 
 // UncheckedLabel introduces [UncheckedText].
 const UncheckedLabel = "Risk"

@@ -22,7 +22,11 @@ func commandLines(command string, width int) []string {
 			if i < len(words)-1 {
 				more = 2
 			}
-			switch operations := patchLines(word, width); {
+			operations := patchLines(word, width)
+			if operations == nil {
+				operations = objectLines(word, width)
+			}
+			switch {
 			case len(operations) > 1: // a line break inside quotes needs no backslash
 				if line != "" {
 					lines = append(lines, line+" \\")
@@ -71,6 +75,17 @@ func patchLines(word string, width int) (lines []string) {
 		lines = append(lines, wrapJSON(line, strings.Repeat(" ", len(before)+len(` "value":{`)), width)...)
 	}
 	return lines
+}
+
+// objectLines breaks a quoted JSON object that is too wide and has blanks in its values, at which a pager or a chat would break it. It is
+// nil for any other word.
+func objectLines(word string, width int) []string {
+	flag, object, found := strings.Cut(word, "'{")
+	body, closed := strings.CutSuffix(object, "'")
+	if !found || !closed || width == 0 || !strings.Contains(body, " ") || strings.Contains(body, "'") || !json.Valid([]byte("{"+body)) {
+		return nil
+	}
+	return wrapJSON(word, strings.Repeat(" ", len(flag)+1), width)
 }
 
 // wrapJSON breaks a line after commas that are outside strings, where white space does not change the value.

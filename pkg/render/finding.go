@@ -240,7 +240,7 @@ func (p *page) remedies(remedies []report.Remedy) {
 			p.verbatim(6, "Patch", width, p.palette.command, m.Patch)
 		}
 		p.labelled(6, "Effect", width, p.palette.plain, m.Effect)
-		p.labelled(6, "Warning", width, p.palette.doubtful, strings.TrimSpace(m.Caution+" "+ForbiddenText(m.Check)))
+		p.labelled(6, "Warning", width, p.palette.doubtful, strings.Join(strings.Fields(m.Caution+" "+UncheckedText(m.Check)+" "+ForbiddenText(m.Check)), " "))
 		if m.Check != nil {
 			p.labelled(6, "Checked", width, p.palette.plain, CheckText(*m.Check))
 		}

@@ -76,7 +76,7 @@ func forNodes(nodes []string) string {
 func (p *page) incomplete(r report.Report, all bool) {
 	for _, text := range Incomplete(r.Incomplete, all) {
 		for i, line := range wrap(Escape(text), p.room(2)) {
-			p.line(2*min(i, 1), p.palette.doubtful, line)
+			p.line(2*min(i, 1), p.palette.strong, line)
 		}
 	}
 }

@@ -38,7 +38,7 @@ func (p *page) manualBlock(block *blackfriday.Node) {
 			if block.ListFlags&blackfriday.ListTypeOrdered != 0 {
 				bullet = fmt.Sprintf("%d. ", n)
 			}
-			p.hanging(bullet, Escape(inlineText(item)))
+			writeListItem(p, bullet, Escape(inlineText(item)))
 		}
 	case block.Type == blackfriday.Table:
 		// A row is a list item, because sentences in columns do not fit the screen.
@@ -48,7 +48,7 @@ func (p *page) manualBlock(block *blackfriday.Node) {
 			for i := range min(len(cells), len(header)) {
 				cells[i] = header[i] + ": " + cells[i]
 			}
-			p.hanging("- ", Escape(strings.Join(cells, "; ")))
+			writeListItem(p, "- ", Escape(strings.Join(cells, "; ")))
 		}
 	default:
 		p.prose(2, p.palette.plain, inlineText(block))
@@ -74,4 +74,12 @@ func inlineText(node *blackfriday.Node) string {
 		return blackfriday.GoToNext
 	})
 	return strings.Join(strings.Fields(b.String()), " ")
+}
+
+// writeListItem writes a bullet and an escaped text, wrapped with a hanging indent.
+func writeListItem(p *page, bullet, text string) {
+	for _, line := range wrap(text, max(minTextCells, p.style.Width-rowIndent-len(bullet))) {
+		p.line(rowIndent, p.palette.plain, bullet+line)
+		bullet = strings.Repeat(" ", len(bullet))
+	}
 }

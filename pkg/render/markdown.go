@@ -3,8 +3,11 @@ package render
 import (
 	"bytes"
 	"io"
+	"slices"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -16,15 +19,8 @@ func Markdown(w io.Writer, reports []report.Report) error {
 		if i > 0 {
 			b.WriteString("\n---\n\n")
 		}
-		if a := r.Answer; a != nil {
-			b.WriteString("**" + markdownText(a.Heading()) + "** " + markdownText(a.Subject+": "+a.Headline) + "\n")
-			p := answerPage(Style{Unicode: true})
-			p.figures(FiguresOf(*a))
-			fence(&b, "text", p.out.String())
-			if a.Fix != nil {
-				markdownFix(&b, *a)
-			}
-			b.WriteString("\n**Evidence:** " + markdownText(strings.TrimSpace(EvidenceText(*a)+" "+bracketed(ShownCode(*a)))) + "\n")
+		if r.Answer != nil {
+			markdownScreen(&b, compose.Report(r))
 		}
 		markdownIncomplete(&b, r)
 		var whole bytes.Buffer
@@ -39,48 +35,39 @@ func Markdown(w io.Writer, reports []report.Report) error {
 	return err
 }
 
-func markdownFix(b *strings.Builder, a report.Answer) {
-	labelled := func(label, text string) {
-		if text != "" {
-			b.WriteString("\n**" + label + ":** " + markdownText(text) + "\n")
-		}
+// markdownScreen writes what the default screen shows.
+func markdownScreen(b *strings.Builder, s screen.Screen) {
+	b.WriteString("**" + markdownText(s.Title) + "** " + markdownText(s.Subject+": "+s.Headline) + "\n")
+	facts := answerPage(Style{Unicode: true})
+	writeRows(&facts, s.Facts...)
+	writeTable(&facts, s.Table)
+	fence(b, "text", strings.TrimLeft(facts.out.String(), "\n"))
+	for _, row := range slices.Concat(s.Action, s.Notes) {
+		markdownRow(b, row)
 	}
-	f := a.Fix
-	label := FixLabel(*a.Fix, a.State)
-	if f.Safer != "" {
-		labelled(label, f.Safer)
-		label = "Instead"
+	markdownRow(b, screen.Evidence.Row(strings.TrimSpace(s.EvidenceInFull+" "+bracketed(s.Code))))
+	if s.More != "" {
+		b.WriteString("\nThe folded report below is the output of `-o wide`, and has what this summary leaves out.\n")
 	}
-	labelled(label, f.Summary)
-	fence(b, "text", strings.Join(changeLines(f.Changes, 0), "\n"))
-	fence(b, "text", strings.Join(changeLines(WeekChanges(f.Week), 0), "\n"))
-	fence(b, "yaml", escapeLines(ResultYAML(*f)))
-	labelled("Warning", f.Caution)
-	labelled(UncheckedLabel, UncheckedText(f.Check))
-	for _, step := range StepsOf(*f) {
-		labelled(step.Label, step.Text)
-		var lines []string
-		for _, line := range commandLines(step.Command, 0) { // the reader's shell is not known
-			lines = append(lines, Escape(line)+"\n")
-		}
-		fence(b, "sh", strings.Join(lines, ""))
-		fence(b, "yaml", escapeLines(step.YAML))
+}
+
+// markdownRow writes a row as a paragraph, and what is to be read or pasted as blocks of code.
+func markdownRow(b *strings.Builder, row screen.Row) {
+	paragraph := markdownText(row.Text)
+	if row.Label != screen.NoLabel {
+		paragraph = strings.TrimSpace("**" + row.Name() + ":** " + paragraph)
 	}
-	if c := f.Check; c != nil {
-		labelled("Checked", strings.TrimSpace(CheckText(*c)+" "+ForbiddenText(c)))
+	if paragraph != "" {
+		b.WriteString("\n" + paragraph + "\n")
 	}
-	if f.Verify != "" {
-		labelled("Verify", VerifyText(*f))
-		fence(b, "sh", escapeLines(f.Verify))
+	var diff strings.Builder
+	for _, line := range row.Diff {
+		diff.WriteString(string(line.Sign) + " " + Escape(line.Text) + "\n")
 	}
-	for _, reading := range f.Readings {
-		labelled("Instead", reading.Manual)
-		fence(b, "sh", escapeLines(reading.Command))
-	}
-	markdownUndo(b, "Undo", f.Undo)
-	for _, other := range f.Instead {
-		labelled("Instead", other)
-	}
+	fence(b, "text", strings.Join(fieldLines(row.Fields, Style{Unicode: true}, 0), "\n"))
+	fence(b, "diff", diff.String())
+	fence(b, "sh", strings.Join(escapeAll(commandLines(row.Command, 0)), "\n")) // the reader's shell is not known
+	fence(b, "yaml", escapeLines(row.YAML))
 }
 
 // fence writes a block of code that no line of it can end.

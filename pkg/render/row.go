@@ -105,7 +105,14 @@ func fieldLines(fields []screen.Field, s Style, width int) (lines []string) {
 			lines = append(lines, line)
 			continue
 		}
-		lines = append(lines, wrap(name+strings.Repeat(" ", gap)+values, width)...)
+		if line := name + strings.Repeat(" ", gap) + values; width == 0 || lipgloss.Width(line) <= width {
+			lines = append(lines, line)
+			continue
+		}
+		lines = append(lines, wrap(name, width)...)
+		for _, part := range wrap(values, width-gap) {
+			lines = append(lines, strings.Repeat(" ", gap)+part)
+		}
 	}
 	return lines
 }

@@ -80,7 +80,13 @@ func tableLines(cells []string, columns []screen.Column, widths []int, s Style) 
 				lines = append(lines, line)
 				line = ""
 			}
-			line = pad(line, start, false) + strings.TrimRight(pad(part, widths[i], column.Right), " ")
+			text := strings.TrimRight(pad(part, widths[i], column.Right), " ")
+			if overflow := rowIndent + start + lipgloss.Width(text) - s.Width; s.Width > 0 && overflow > 0 && start > 0 {
+				lines = appendLine(lines, line)
+				line = strings.Repeat(" ", max(0, start-overflow)) + text
+				continue
+			}
+			line = pad(line, start, false) + text
 		}
 		start += widths[i] + gap
 	}

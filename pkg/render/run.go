@@ -46,19 +46,3 @@ func (p *page) lastRun(r *report.Run) {
 		p.tables([]table{runTable(*r, rows)})
 	}
 }
-
-// runOffer names the command that records a run. A terse one names only the flag.
-func (p *page) runOffer(o *report.RunOffer, terse bool) {
-	switch {
-	case o == nil:
-		return
-	case o.Decides:
-		p.list("Next", []string{"The right fix depends on " + o.Shows + ". Record the next run:"})
-		p.command(o.Command)
-	case terse:
-		p.list("Next", []string{"Add --wait to see " + o.Shows + "."})
-	default:
-		p.list("Next", []string{"To see " + o.Shows + ", record the next run:"})
-		p.command(o.Command)
-	}
-}

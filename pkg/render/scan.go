@@ -9,6 +9,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/duration"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -150,24 +152,16 @@ func age(now, at time.Time) string {
 // scanRow writes a row in full: its headline, figures, affected objects and fix.
 func (p *page) scanRow(r report.Report, i int) {
 	row := r.Scan.Rows[i]
-	a := r.Scan.Rows[i].Answer
-	p.headline(a.Heading(), cmp.Or(a.Subject, rowSubject(row)), a.Headline, row.Severity)
-	if len(a.Figures) > 0 {
-		p.blank()
-		p.figures(a.Figures)
-	}
-	p.blank()
-	p.labelled(2, "Affects", labelCells, p.palette.plain, affectedText(row, r.ObservedAt.Time))
+	answer := *row.Answer
+	answer.Subject = cmp.Or(answer.Subject, rowSubject(row))
+	answer.Brief = nil
+	s := compose.Answer(answer, row.Severity)
+	s.Facts = append(s.Facts, screen.Detail.Row("affects "+affectedText(row, r.ObservedAt.Time)))
 	if row.Owner != "" && row.Owner != row.Subject.Namespace {
-		p.labelled(2, "Owner", labelCells, p.palette.plain, row.Owner)
+		s.Facts = append(s.Facts, screen.NoLabel.Row("owner: "+row.Owner))
 	}
-	if a.Fix != nil {
-		p.fix(*a)
-	}
-	a = new(*a)
-	a.Record = nil
-	a.Unread = "" // the summary of the scan says it once
-	p.footer(*a, nil, 0, false)
+	s.More = "" // this is -o wide
+	writeScreen(p, s)
 }
 
 // affectedText describes how many pods or nodes a row affects, for how long, and in which workloads.

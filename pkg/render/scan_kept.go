@@ -91,6 +91,6 @@ func (p *page) keptBy(r report.Report) {
 		p.line(0, p.palette.plain, countOf(more, "more row")+": use -o wide")
 	}
 	p.prose(0, p.palette.faint, "Savings are simulated in the order of each pool's plan. For the steps, run:")
-	p.command(r.Connection.Apply(change.Plugin("plan", rows[0].pool).String()))
+	writeCommand(p, r.Connection.Apply(change.Plugin("plan", rows[0].pool).String()))
 	p.blank()
 }

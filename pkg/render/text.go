@@ -41,9 +41,7 @@ type page struct {
 	paths   paths
 	// explained: the report has said what absent means.
 	explained bool
-	// shownRemovals are the workloads whose removed pods the screen has listed.
-	shownRemovals map[report.Subject]bool
-	out           strings.Builder
+	out       strings.Builder
 }
 
 func (p *page) flush(w io.Writer) error {
@@ -174,7 +172,8 @@ func (p *page) report(r report.Report) {
 	p.paths, p.explained = foldPaths(r, p.style), false
 	p.subject(r)
 	p.incomplete(r, true)
-	p.verification(r)
+	writeWholeAnswer(p, r)
+	p.verification(r.Verification)
 	p.lastRun(r.Run)
 	if len(r.Findings) == 0 {
 		p.blank()

@@ -9,15 +9,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// verification writes the answer of verify and what its watch measured, which the findings do not have.
-func (p *page) verification(r report.Report) {
-	v := r.Verification
-	a := r.Answer
-	if v == nil || a == nil {
+// verification writes what the watch of verify measured, which the findings do not have.
+func (p *page) verification(v *report.Verification) {
+	if v == nil {
 		return
 	}
-	p.blank()
-	p.prose(0, p.palette.severity(leadSeverity(r)), a.Heading()+": "+a.Headline)
 	p.undo(2, labelCells, v.Undo)
 	p.tables(watchedContainers(v))
 }

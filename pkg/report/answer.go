@@ -37,8 +37,10 @@ type Answer struct {
 	Unread string `json:"unread,omitempty"`
 	// UnreadCommand asks the same question with the access that reads that data.
 	UnreadCommand string `json:"unreadCommand,omitempty"`
-	// UnreadAction is the start of Unread that says what to do. A full screen shows only that, and never cuts it.
+	// UnreadAction is the start of Unread that says what to do.
 	UnreadAction string `json:"-"`
+	// Gap has the parts of Unread.
+	Gap screen.Gap `json:"-"`
 	// Record is set if recording the next run would settle the cause or the fix.
 	Record *RunOffer `json:"record,omitempty"`
 	// More counts the other findings that are critical or warnings.

@@ -82,6 +82,11 @@ func (c Cautions) Essential() Cautions {
 	return out
 }
 
+// Harmful returns the essential cautions that are more than a routine restart.
+func (c Cautions) Harmful() Cautions {
+	return slices.DeleteFunc(c.Essential(), func(one Caution) bool { return one.Routine != "" })
+}
+
 // Risky reports whether a caution is a reason to prefer another fix. A rollout or a missing undo is not: most fixes have them.
 func (c Cautions) Risky() bool {
 	return slices.ContainsFunc(c, func(one Caution) bool { return one.Kind.Rank() < CautionRollout.Rank() })

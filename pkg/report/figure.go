@@ -5,11 +5,13 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 )
 
 // Figure is one row of key data in an answer. Share, Marks and Text are shown in this order; each is optional.
 type Figure struct {
-	// Kind is what logic selects and ranks a figure by. Name is only shown.
+	// Kind is what logic selects and ranks a figure by. A screen maps Name to one of its labels.
 	Kind FigureKind `json:"-"`
 	Name string     `json:"name"`
 	// Share is a part of a whole, from 0 to 1.
@@ -21,6 +23,10 @@ type Figure struct {
 	Text string `json:"text,omitempty"`
 	// Wide keeps the figure off the default screen.
 	Wide bool `json:"-"`
+	// ShownAs is the label of the figure on a screen, where the one of its name does not fit.
+	ShownAs screen.Label `json:"-"`
+	// Clause is the figure as the end of the headline, for the time of a kill, or as the end of the status, for an uptime.
+	Clause string `json:"-"`
 }
 
 // FigureKind is the role of a figure in an answer. A plain measurement has none.

@@ -30,6 +30,7 @@ func isReportType(t types.Type, name string) bool {
 func inDiagnose(p *packages.Package) bool { return strings.HasPrefix(p.PkgPath, module+"pkg/diagnose") }
 
 // A question rewords a check.Draft. Nothing else makes an answer, and only check.Incomplete changes one afterwards.
+// Package brief adds what the screen shows of it.
 func TestOneFunctionBuildsAnAnswer(t *testing.T) {
 	builders := map[string]string{"Answer": "check.NewAnswer", "Fix": "report.AsFix"}
 	eachPackage(t, func(p *packages.Package, report func(ast.Node, string)) {
@@ -45,7 +46,7 @@ func TestOneFunctionBuildsAnAnswer(t *testing.T) {
 			}
 		})
 		eachWrite(p, func(n ast.Node, field string, literal bool) {
-			withdraws := strings.HasSuffix(p.Fset.Position(n.Pos()).Filename, "check/incomplete.go")
+			withdraws := strings.HasSuffix(p.Fset.Position(n.Pos()).Filename, "check/incomplete.go") || (p.Name == "brief" && (field == "Answer.Brief" || field == "Answer.Table"))
 			if inDiagnose(p) && !literal && !withdraws && ((strings.HasPrefix(field, "Answer.") && field != "Answer.More") || (strings.HasPrefix(field, "Fix.") && p.Name != "check")) {
 				report(n, "changes "+field+"; reword the check.Draft")
 			}

@@ -168,9 +168,11 @@ func (o ownText) searches(call *ast.CallExpr) string {
 
 // textReaders may read our own text, each for the reason given.
 var textReaders = map[string]string{
-	"gap.decoded":       "decodes the reason of a gap that a Go caller read from JSON",
-	"render.gaps":       "prints a long reason only once",
-	"render.scanReason": "matches the kubelet's own waiting reason, which a title carries unchanged",
+	"gap.decoded":          "decodes the reason of a gap that a Go caller read from JSON",
+	"brief.withHarm":       "adds to an alternative only the warnings that it does not state",
+	"brief.countSentences": "leaves out an alternative that is too long",
+	"render.gaps":          "prints a long reason only once",
+	"render.scanReason":    "matches the kubelet's own waiting reason, which a title carries unchanged",
 }
 
 func findTextReads(p *packages.Package, report func(ast.Node, string)) {

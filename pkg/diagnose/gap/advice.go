@@ -14,6 +14,9 @@ type Advice struct {
 	Flag, Missing string
 	// Action is the part of Text that a screen must not cut, because it says how to get a debug pod that could not run.
 	Action string
+	// Sources names the missing data, and Why is Text without that. Needed is set if the rules of the answer read the data.
+	Sources, Why string
+	Needed       bool
 }
 
 func byFlag(verb, flag string) Advice {
@@ -22,6 +25,8 @@ func byFlag(verb, flag string) Advice {
 
 // about names the sources that the advice is about.
 func (a Advice) about(sources string) Advice {
+	a.Sources = sources
+	a.Why = a.Text
 	for _, text := range []*string{&a.Text, &a.Missing, &a.Action} {
 		if *text != "" {
 			*text = sources + ": " + *text

@@ -33,6 +33,7 @@ func AdviceFor(code report.Code, gaps []report.Gap) Advice {
 
 	wantsUsage := len(best.needed) == 0 || slices.Contains(needed, report.SourceMetricsAPI)
 	if smallest := smallestDenied(typed); noDebugPod && wantsUsage && smallest.Text != "" {
+		smallest.Needed = len(best.needed) > 0
 		return smallest
 	}
 	if best.gaps == 0 {
@@ -46,6 +47,7 @@ func AdviceFor(code report.Code, gaps []report.Gap) Advice {
 	if noDebugPod && best.ofDebugPod && best.how.Flag == "" {
 		best.how.Action = withoutQuote(best.how.Text)
 	}
+	best.how.Needed = len(best.needed) > 0
 	return best.how.about(strings.Join(names[:min(len(names), maxNames)], ", "))
 }
 

@@ -17,7 +17,7 @@ const (
 	When
 	Memory
 	CPU
-	Disk
+	Requests
 	Usage
 	Limits
 	Probe
@@ -52,7 +52,7 @@ const (
 )
 
 var labelTexts = [endOfLabels]string{
-	Status: "Status", Cause: "Cause", Message: "Message", When: "When", Memory: "Memory", CPU: "CPU", Disk: "Disk", Usage: "Usage",
+	Status: "Status", Cause: "Cause", Message: "Message", When: "When", Memory: "Memory", CPU: "CPU", Requests: "Requests", Usage: "Usage",
 	Limits: "Limits", Probe: "Probe", Pods: "Pods", Node: "Node", Nodes: "Nodes", Budget: "Budget", NUMA: "NUMA", Applied: "Applied",
 	Detail: "Detail",
 	Fix:    "Fix", Next: "Next", Wait: "Wait", OK: "OK",

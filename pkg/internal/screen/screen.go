@@ -83,8 +83,9 @@ type Screen struct {
 	Action []Row
 	// Notes are the Note, Missing and Also rows.
 	Notes []Row
-	// Evidence, More and Code end the answer. More says what -o wide adds, and is empty if the screen has left nothing out.
-	Evidence, More, Code string
+	// Evidence, More and Code end the answer. Evidence has one source, and EvidenceInFull two, for a line that has room.
+	// More says what -o wide adds, and is empty if the screen has left nothing out.
+	Evidence, EvidenceInFull, More, Code string
 }
 
 // Tone is what a title means for the reader.
@@ -96,3 +97,11 @@ const (
 	Bad
 	Good
 )
+
+// Gap is the missing data that matters most to an answer.
+type Gap struct {
+	// Sources names the data, such as "kernel log, cgroup stats", and Why says why it is missing. Flag supplies it, if one does.
+	Sources, Why, Flag string
+	// Needed is set if the rules of the answer read that data.
+	Needed bool
+}

@@ -5,6 +5,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/render/page/markup"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -34,7 +35,7 @@ func (w *writer) answer(s section, v render.View) {
 	w.Shut()
 	w.figures(render.FiguresOf(*a))
 	if a.Fix != nil {
-		w.fix(*a.Fix, a.State)
+		w.fix(*a.Fix, a.Action)
 	}
 	if ofWorkload := len(s.Findings) > 0 && s.Findings[s.LeadIndex()].OfWorkload; len(s.alsoAffected) > 0 && !ofWorkload {
 		w.Open(markup.P, markup.Class.Is("so-too"))
@@ -117,8 +118,8 @@ func (w *writer) moment(t metav1.Time) {
 }
 
 // fix is what to do, with a command that one click selects.
-func (w *writer) fix(f report.Fix, state string) {
-	label := render.FixLabel(f, state)
+func (w *writer) fix(f report.Fix, action report.Action) {
+	label := compose.ActionLabel(action).String()
 	w.Open(markup.Div, markup.Class.Is("fix"))
 	if f.Safer != "" {
 		w.labelled(label, f.Safer)

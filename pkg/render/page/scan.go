@@ -87,7 +87,7 @@ func (w *writer) rowDetails(r report.Report, v render.View, line render.ScanLine
 	w.figures(row.Answer.Figures)
 	w.labelled("Affects", line.Whom)
 	if f := row.Answer.Fix; f != nil {
-		w.fix(*f, row.Answer.State)
+		w.fix(*f, row.Answer.Action)
 	}
 	w.finding(r.Findings[i], v)
 	w.Shut()

@@ -109,7 +109,7 @@ func (c RuleCase) run(t *testing.T, codes []report.Code, explain Explain) {
 	}
 	findings := explain(b, c.Node)
 	CheckWording(t, withCodes(findings, codes), c.Wording)
-	wrong := c.Check(findings, codes)
+	wrong := append(c.Check(findings, codes), grammarFaultsOfEach(findings, codes)...)
 	switch {
 	case c.Bug == "":
 		for _, w := range wrong {

@@ -66,7 +66,7 @@ func NewAnswer(d Draft) *report.Answer {
 	if d.Role == report.RoleUnknown && d.Code.Group() != report.GroupShrinking {
 		adviceCode = report.EvidenceMissing // what matters is the data of the checks that did not run
 	}
-	advice := gap.Advice{Text: d.Unread, Missing: d.Unread, Flag: d.UnreadFlag}
+	advice := gap.Advice{Text: d.Unread, Missing: d.Unread, Flag: d.UnreadFlag, Needed: true}
 	if d.Unread == "" {
 		advice = gap.AdviceFor(adviceCode, d.Gaps)
 	}
@@ -77,6 +77,7 @@ func NewAnswer(d Draft) *report.Answer {
 		command = d.Again.Flags(advice.Flag).String()
 		if len(d.Remedies) > 0 && d.Remedies[0].Steps.Equal(d.Again.Flags(advice.Flag)) {
 			command = "" // the fix is that command
+			advice.Needed = false
 		}
 	} else if advice.Flag != "" {
 		advice.Action = advice.Text // no command repeats the flag at its end
@@ -86,6 +87,7 @@ func NewAnswer(d Draft) *report.Answer {
 		Code: d.Code, Reason: d.Reason, Role: d.Role, Confidence: d.Confidence, CauseConfidence: d.CauseConfidence,
 		Proof: d.Proof, Figures: d.Figures, Table: d.Table, Action: actionOf(d, unread != ""), Fix: SelectFix(d.Remedies),
 		Unread: unread, UnreadCommand: command, UnreadAction: advice.Action, Record: d.Record, More: d.More,
+		Gap: screen.Gap{Sources: advice.Sources, Why: advice.Why, Flag: advice.Flag, Needed: advice.Needed},
 	}
 }
 

@@ -85,6 +85,7 @@ func CompareFile(n *facts.Node, code report.Code, subject report.Subject, who st
 	}
 	f.Arithmetic = strings.Join(sums, "; ")
 	f.Remedies = []check.Remedy{{
+		Action:  report.ActionNext,
 		Summary: "Find what else writes " + want.File + ": a systemd drop-in, an NRI plugin, a manual change, or a runtime that was replaced under the running container.",
 		Effect:  "Restarting the container (for the pod's own cgroup: deleting the pod) makes the kubelet and the runtime rewrite it.",
 	}}

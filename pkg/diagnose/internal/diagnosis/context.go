@@ -9,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -61,7 +62,9 @@ func CountOtherFailures(pod *facts.Pod, f *check.Finding) {
 	text := fmt.Sprintf("at least %s in %s %s", check.Join(parts), of.Kind, of.Name)
 	f.Summary += " " + text + "."
 	if len(f.Figures) < maxFigures {
-		f.Figures = append(f.Figures, report.FigureOthers.Row(text))
+		others := report.FigureOthers.Row(text)
+		others.ShownAs = screen.Pods
+		f.Figures = append(f.Figures, others)
 	}
 }
 

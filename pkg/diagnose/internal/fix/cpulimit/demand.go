@@ -193,9 +193,9 @@ func (d demand) classifyCause() cause {
 		}
 		return cause{tooManyThreads, fmt.Sprintf("%s run at once and spend %s.", threads, quotaText), confidence}
 	case d.Steady() && n == 1:
-		return cause{steadyDemand, "Steady demand from one thread at a time, which can use up to 1 CPU.", confidence}
+		return cause{steadyDemand, "Steady demand from one thread at a time, which can use 1 CPU.", confidence}
 	case d.Steady():
-		return cause{steadyDemand, fmt.Sprintf("Steady demand. %s are runnable at once, and each can use 1 CPU.", threads), confidence}
+		return cause{steadyDemand, fmt.Sprintf("Steady demand: %s run at once, and each can use 1 CPU.", threads), confidence}
 	case n == 1:
 		return cause{bursts, "Bursts. One thread spends " + quotaText + ".", confidence}
 	}

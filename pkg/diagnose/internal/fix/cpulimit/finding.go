@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -66,7 +67,7 @@ func DescribeThrottling(pod *facts.Pod, f *check.Finding, m cputime.Measurement,
 	}
 	if some, ok := pod.GrowthOf(m.Container.OwnLevel().Group, facts.PressureSome); ok && some.Usec > 0 {
 		share := some.Share()
-		f.Figures = append(f.Figures, report.Figure{Name: "waiting", Share: &share, Text: fmt.Sprintf("%.0f%% of the last %.0fs spent waiting for a CPU", 100*share, max(1, float64(some.Between.Usec)/1e6))})
+		f.Figures = append(f.Figures, report.Figure{Name: "waiting", ShownAs: screen.CPU, Wide: true, Share: &share, Text: fmt.Sprintf("%.0f%% of the last %.0fs spent waiting for a CPU", 100*share, max(1, float64(some.Between.Usec)/1e6))})
 	}
 }
 

@@ -53,7 +53,7 @@ func RaiseLimit(pod *facts.Pod, container facts.Container, podLevel bool, need N
 		return check.Remedy{}, false
 	}
 	guess := need.Limit == 0
-	demandUnknown := fmt.Sprintf("demand above %s is unknown.", current.Limits.Memory())
+	const demandUnknown = "the size is a guess."
 	want := RoundUp(need.Limit)
 	measured := need.Limit > limit
 	if want <= limit {

@@ -37,7 +37,7 @@ func (e Edit) buildRemedy(summary string, resources corev1.ResourceRequirements)
 		return fix.ChangeProgramSettings(pod, summary, want, fix.Program{Made: e.profile.TemplateChanges()})
 	case e.compareTemplateLimit() < 0 && !resizes:
 		limit := e.profile.Container.Resources.Limits[e.resource()]
-		return check.Remedy{Summary: fmt.Sprintf("Check a pod of the new template first. Its %s limit is now only %s, so this pod does not show the right value for %s.",
+		return check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check a pod of the new template first. Its %s limit is now only %s, so this pod does not show the right value for %s.",
 			e.resource(), &limit, cmp.Or(e.primaryOption().Label, e.primaryOption().Name))}
 	case !e.HasValue() && !resizes:
 		r = check.Remedy{Summary: summary}

@@ -169,7 +169,7 @@ func (n *nodeView) fitRefusal(misfits []misfit, pod *corev1.Pod, subject report.
 		f = check.NewFinding(report.FitCheckRefused, report.Likely, subject,
 			fmt.Sprintf("The kubelet on %s rejects this pod while the node is under pressure: %s", n.Name, strings.TrimSpace(m.message)), m.evidence...)
 		f.Headline = "node " + n.Name + " is under pressure"
-		f.Remedies = []check.Remedy{{Summary: "Wait until the node condition clears. MemoryPressure alone rejects only BestEffort pods that do not tolerate it."}}
+		f.Remedies = []check.Remedy{{Action: report.ActionWait, Summary: "The node admits pods again when the condition clears. MemoryPressure alone rejects only BestEffort pods that do not tolerate it."}}
 	} else if m.resource == "" {
 		f = check.NewFinding(report.FitCheckRefused, report.Proven, subject,
 			fmt.Sprintf("The kubelet on %s rejects the pod in its fit check, which runs after the resource managers: %s.", n.Name, m.message), m.evidence...)

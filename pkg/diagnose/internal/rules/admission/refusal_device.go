@@ -265,7 +265,7 @@ func (p *podView) deviceRemedies(d deviceRefusal, s deviceState) []check.Remedy 
 	case d.cause == devicesTaken && s.unhealthy == 0:
 		return p.elsewhere(makeRoom)
 	}
-	look := check.Remedy{Summary: "Read the device plugin's log, fix or restart the plugin, then recreate the pod."}
+	look := check.Remedy{Action: report.ActionNext, Summary: "Read the device plugin's log, fix or restart the plugin, then recreate the pod."}
 	if devicePluginErrors.Is(d.pluginError, "SchedulerMismatch") {
 		look.Summary += " The plugin seems to disagree with its scheduler, so check the pod's schedulerName."
 	}

@@ -252,7 +252,7 @@ func (a *admissionReplay) others() []check.Remedy {
 			return []check.Remedy{askNodes(AllNodesSelector, "pod/"+part[2], "-n", part[1])}
 		}
 	}
-	return []check.Remedy{{Summary: "Find a node that would admit the pod."}}
+	return []check.Remedy{{Action: report.ActionNext, Summary: "Find a node that would admit the pod."}}
 }
 
 // helped completes the remedies of a replayed rejection with those that do not depend on its cause: the candidates, or

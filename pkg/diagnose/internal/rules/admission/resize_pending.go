@@ -141,7 +141,7 @@ func (p *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
 		f.Remedies = []check.Remedy{{Summary: "Recreate the pod with the new resources. Before 1.33, a resize can get stuck if only requests change or a limit is missing."}, check.Instead("To resize in place, upgrade the kubelet.")}
 	}
 	if len(f.Remedies) == 0 {
-		f.Remedies = []check.Remedy{{Summary: "Wait and check again. The kubelet resizes memory before CPU, the pod's cgroup first when growing and the containers first when shrinking."}}
+		f.Remedies = []check.Remedy{{Action: report.ActionWait, Summary: "The resize is under way. The kubelet resizes memory before CPU, the pod's cgroup first when growing and the containers first when shrinking."}}
 	}
 	return f
 }
@@ -172,7 +172,7 @@ func errorRemedies(reason report.Reason) []check.Remedy {
 			Effect:  "The kubelet does not set a limit below memory.current, which includes page cache. Cache alone can block the resize.",
 		}, check.Instead("To get the lower limit, recreate the pod.")}
 	}
-	return []check.Remedy{{Summary: "Look for the failed write in the kubelet and runtime logs."}, check.Instead("Recreate the pod with the new resources.")}
+	return []check.Remedy{{Action: report.ActionNext, Summary: "Look for the failed write in the kubelet and runtime logs."}, check.Instead("Recreate the pod with the new resources.")}
 }
 
 // lagFile is a cgroup file that has not the value of the granted resources.
@@ -241,6 +241,6 @@ func (p *podView) resizeUnseen() []check.Finding {
 	if seen := p.Object.Status.ObservedGeneration; seen != 0 && seen < p.Object.Generation {
 		f.Because = append(f.Because, p.PodField("status.observedGeneration", fmt.Sprint(seen), fmt.Sprintf("the spec is at generation %d", p.Object.Generation)))
 	}
-	f.Remedies = []check.Remedy{{Summary: "Check again in a minute. If nothing has changed, check that the kubelet responds."}}
+	f.Remedies = []check.Remedy{{Action: report.ActionWait, Summary: "The kubelet usually answers within a minute. If it does not, check that the kubelet responds."}}
 	return []check.Finding{f}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -203,7 +204,7 @@ func nearestFix(nodes []nodeAnswer, otherwise []check.Remedy) []check.Remedy {
 func placeFigures(containers []report.WhatIfContainer) []report.Figure {
 	var out []report.Figure
 	for _, c := range containers[:min(maxFigures, len(containers))] {
-		out = append(out, report.Figure{Name: "container", Text: c.Name + " " + placeText(c)})
+		out = append(out, report.Figure{Name: "container", ShownAs: screen.CPU, Text: "container " + c.Name + " " + placeText(c)})
 	}
 	return out
 }

@@ -46,7 +46,7 @@ func (p *podView) markPredicted(f *check.Finding) {
 		}
 	}
 	if slices.ContainsFunc(f.Remedies, actsOnPod) {
-		f.Remedies = append([]check.Remedy{{Summary: "Try other nodes. This one has no better placement now."}, check.Instead("Wait until this node has more free capacity.")}, slices.DeleteFunc(f.Remedies, actsOnPod)...)
+		f.Remedies = append([]check.Remedy{{Action: report.ActionNext, Summary: "Try other nodes. This one has no better placement now."}, check.Instead("Wait until this node has more free capacity.")}, slices.DeleteFunc(f.Remedies, actsOnPod)...)
 	}
 }
 

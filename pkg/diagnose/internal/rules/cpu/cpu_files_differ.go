@@ -114,7 +114,7 @@ func (p *Pod) limitsNotEnforced() []check.Finding {
 		case !total.Max.Max && math.Abs(quota-limit.AsApproximateFloat64()*period) > max(rounding, period/100):
 			f.Headline = fmt.Sprintf("the CFS quota is %s, but limits.cpu is %s", check.Cores(quota/period), limit)
 			f.Arithmetic = fmt.Sprintf("%d µs / %d µs = %s", total.Max.Quota, total.Max.Period, check.Cores(quota/period))
-			f.Remedies = []check.Remedy{{Summary: "Find what else writes cpu.cfs_quota_us: systemd, a node agent or a manual change."}}
+			f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Find what else writes cpu.cfs_quota_us: systemd, a node agent or a manual change."}}
 			if total.Max.Period != cgroup.DefaultPeriodUsec {
 				f.Remedies[0].Summary = "Enable the kubelet feature gate CustomCPUCFSQuotaPeriod. Without it, the quota does not follow the period."
 				f.Remedies = f.Remedies[0].WithInstead("Set cpuCFSQuotaPeriod back to 100ms.")

@@ -48,6 +48,7 @@ func cpuLimitBelowNodeCPUs(podFacts *Pod) []check.Finding {
 		threads := cpulimit.ThreadsOf(podFacts.Pod, container.Container)
 		f.Because = append(f.Because, threads.Evidence...)
 		f.Remedies = []check.Remedy{{
+			Action:  report.ActionNext,
 			Summary: fmt.Sprintf("Check how many threads the runtime starts, and match them to the limit: %s.", threads.Advice(cgroup.CountedCPUs(own.Max.Quota, own.Max.Period))),
 			Effect:  "cpu.stat was not read, so it is unknown whether the container is throttled.",
 		}}

@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -66,7 +67,7 @@ func (p *Pod) pressureFinding(container facts.Container, waited, used float64) c
 		p.PodField(container.Field("spec")+".resources.limits[cpu]", "none", "no quota throttles it"))
 	f.Reason = "CPUPressure"
 	f.Headline = fmt.Sprintf("waited for a CPU %s of the last 10 s, although it has no CPU limit", check.Percent(waited))
-	f.Figures = []report.Figure{{Name: "waiting", Share: &waited, Text: check.Percent(waited) + " of the time for a CPU, while using " + check.Cores(used)}}
+	f.Figures = []report.Figure{{Name: "waiting", ShownAs: screen.CPU, Share: &waited, Text: "waited " + check.Percent(waited) + " of the time, while using " + check.Cores(used)}}
 	f.Starved = cputime.IsStarved(waited, used)
 	// PSI shows the wait, but not for whom. Only a node without idle CPUs points to other containers.
 	f.Harm = waited

@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -69,8 +70,8 @@ func (p *Pod) withdrawAsMayRecur(container Container, f *check.Finding) {
 	f.Figures = quietFigures(totals)
 	var evidence []report.Evidence
 	if share, window := own.RecentWaitShare(); window > 0 {
-		text := fmt.Sprintf("%s of the last %s spent waiting for a CPU", check.Percent(share), check.Duration(window))
-		f.Figures = append(f.Figures, report.Figure{Name: "waiting", Share: &share, Text: text})
+		text := fmt.Sprintf("waited for a CPU %s of the last %s", check.Percent(share), check.Duration(window))
+		f.Figures = append(f.Figures, report.Figure{Name: "waiting", ShownAs: screen.CPU, Share: &share, Text: text})
 		evidence = append(evidence, p.FileEvidence(own.Group.File("cpu.pressure"), fmt.Sprintf("some avg%.0f", window.Seconds()), check.Percent(share), "share of the time in which a thread waited, for any cause"))
 	}
 	f.Summary += " The data do not show whether the throttling has ended or recurs between samples."

@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -384,6 +385,7 @@ func (p *Pod) starvedRemedies(contention Contention, whose string) []check.Remed
 	for _, level := range contention.rungs {
 		if level.idle {
 			out = append(out, check.Remedy{
+				Action:  report.ActionNext,
 				Summary: "Find what set cpu.idle on " + level.level.Label() + ": an NRI plugin, a systemd drop-in or a manual change.",
 				Effect:  "With cpu.idle 0, its weight applies again.",
 			})
@@ -429,7 +431,7 @@ func (p *Pod) generousRequest(contention Contention) float64 {
 
 // waitFigures are what a container got of what it wants, and how long it waited.
 func (c *Contention) waitFigures() []report.Figure {
-	out := []report.Figure{{Name: "waiting", Share: &c.waited, Text: check.Percent(c.waited) + " of the time, measured over " + c.window}}
+	out := []report.Figure{{Name: "waiting", ShownAs: screen.CPU, Share: &c.waited, Text: "waited " + check.Percent(c.waited) + " of " + c.window}}
 	if c.usedKnown && c.wants() > 0 {
 		got := min(c.used/c.wants(), 1)
 		out = slices.Insert(out, 0, report.Figure{Name: "usage", Share: &got, Text: fmt.Sprintf("%s, but it needs at least %s", check.Cores(c.used), check.Cores(c.wants()))})

@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -59,7 +60,7 @@ func (p *Pod) starvedEarlierFinding(container facts.Container, w cputime.Waited,
 		f.Because = append(f.Because, t.because...)
 	}
 	f.CapCause(confidence)
-	f.Figures = []report.Figure{{Name: "waiting", Share: &w.Share, Text: check.Percent(w.Share) + " of the time, in all runs"}, report.FigureCause.Row(cause)}
+	f.Figures = []report.Figure{{Name: "waiting", ShownAs: screen.CPU, Share: &w.Share, Text: "waited " + check.Percent(w.Share) + " of the time, in all runs"}, report.FigureCause.Row(cause)}
 	demand := Contention{Container: Container{Container: container}, waited: w.Share, used: w.Used, usedKnown: true}
 	f.Remedies = p.starvedRemedies(demand, whose)
 	return f

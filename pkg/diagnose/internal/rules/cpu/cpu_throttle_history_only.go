@@ -63,7 +63,7 @@ func (p *Pod) throttledEarlier(totals Measurement, confidence report.Confidence,
 	f := check.NewFinding(report.CPUThrottleHistoryOnly, confidence, p.Subject(name), fmt.Sprintf("Container %s was throttled in %s, but %s.", name, totals.CountsText(), now), because...)
 	f.Arithmetic = totals.CalculationText()
 	f.Harm = totals.Harm()
-	f.Remedies = []check.Remedy{{Summary: "Run this again while the container is slow.", Effect: "Only a sample under load shows whether the limit throttles it."}}
+	f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Run this again while the container is slow.", Effect: "Only a sample under load shows whether the limit throttles it."}}
 	return f
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -127,7 +128,7 @@ func (n *Node) addStarvedPods(f *check.Finding) {
 	}
 	first := starved[0]
 	own := first.finding(" of " + first.pod.Namespace + "/" + first.pod.Name)
-	f.Figures = append(f.Figures, report.Figure{Name: "waiting", Text: text})
+	f.Figures = append(f.Figures, report.Figure{Name: "waiting", ShownAs: screen.Pods, Text: "waiting: " + text})
 	f.Because = check.DedupeEvidence(append(f.Because, own.Because...))
 	// A lighter pod that is down, or that was not read, could not be judged.
 	unjudged := slices.ContainsFunc(n.waitingPods(), func(pod *corev1.Pod) bool {

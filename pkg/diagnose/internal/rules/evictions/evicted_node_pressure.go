@@ -255,7 +255,7 @@ func unlimited(pod *facts.Pod, container string) bool {
 }
 
 // findForker is for a node that runs out of process numbers.
-var findForker = check.Remedy{Summary: "Find the pod that leaks processes or threads. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs."}
+var findForker = check.Remedy{Action: report.ActionNext, Summary: "Find the pod that leaks processes or threads. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs."}
 
 func evictionRemedies(n *facts.Node, evicted nodepressure.Eviction) []check.Remedy {
 	switch {
@@ -269,7 +269,7 @@ func evictionRemedies(n *facts.Node, evicted nodepressure.Eviction) []check.Reme
 			r.Effect = effect
 			return remedies
 		case strings.Contains(evicted.Conditions, string(corev1.NodePIDPressure)):
-			return []check.Remedy{{Summary: "Find the pod that leaks processes or threads. Until then, the node admits only critical pods.", Effect: effect}}
+			return []check.Remedy{{Action: report.ActionNext, Summary: "Find the pod that leaks processes or threads. Until then, the node admits only critical pods.", Effect: effect}}
 		}
 		return []check.Remedy{{
 			Summary: "Set requests.memory on the pod. Under MemoryPressure, the node rejects only BestEffort pods.",
@@ -296,7 +296,7 @@ func evictionRemedies(n *facts.Node, evicted nodepressure.Eviction) []check.Reme
 	if evicted.Resource == "pids" {
 		return []check.Remedy{findForker}
 	}
-	return []check.Remedy{{Summary: "Find what uses the resource on the node, and raise the priority of pods that must not be evicted."}}
+	return []check.Remedy{{Action: report.ActionNext, Summary: "Find what uses the resource on the node, and raise the priority of pods that must not be evicted."}}
 }
 
 // newBarePod is a pod of which only the API is asked.
@@ -316,7 +316,7 @@ func ownDoing(eviction nodepressure.Eviction) ([]check.Remedy, bool) {
 	}
 	switch eviction.Resource {
 	case "pids":
-		return []check.Remedy{{Summary: fmt.Sprintf("Find what starts so many processes or threads in %s. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs.", consumer.Name)}}, true
+		return []check.Remedy{{Action: report.ActionNext, Summary: fmt.Sprintf("Find what starts so many processes or threads in %s. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs.", consumer.Name)}}, true
 	case "inodes":
 		return check.Remedy{Summary: fmt.Sprintf("Make %s keep fewer files on the node's disk.", consumer.Name)}.WithInstead("Move the files to a dedicated volume."), true
 	}

@@ -273,7 +273,7 @@ func (fs failures) brief(n newNode) string {
 // cause is the leading reason with its generic fix.
 func (fs failures) cause(pod *facts.Pod) detail {
 	if len(fs.list) == 0 {
-		return detail{remedy: check.Remedy{Summary: "Read the scheduler's message. The scheduler retries when the cluster changes."}}
+		return detail{remedy: check.Remedy{Action: report.ActionNext, Summary: "Read the scheduler's message. The scheduler retries when the cluster changes."}}
 	}
 	d := matched(pod, fs.list[0].Match)
 	d.headline = fs.clause()

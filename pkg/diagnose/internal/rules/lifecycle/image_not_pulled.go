@@ -117,9 +117,9 @@ func whyNotPulled(pod *facts.Pod, w Wait, image string) detail {
 	}
 	if !strings.Contains(w.message, ": ") { // an old kubelet, whose events have expired
 		return detail{shortFix: "check the image name", headline: "the kubelet cannot pull its image, and no event says why",
-			remedy: check.Remedy{Summary: "Check the image name, and that the node reaches the registry. The events of a new pod show the error."}}
+			remedy: check.Remedy{Action: report.ActionNext, Summary: "Check the image name, and that the node reaches the registry. The events of a new pod show the error."}}
 	}
-	return detail{remedy: check.Remedy{Summary: "Check the image name, and that the node reaches the registry. The kubelet retries."}}
+	return detail{remedy: check.Remedy{Action: report.ActionNext, Summary: "Check the image name, and that the node reaches the registry. The kubelet retries."}}
 }
 
 // splitImage splits an image reference. The registry is empty for Docker Hub's short names.

@@ -98,7 +98,7 @@ func newNodeOf(pod *facts.Pod, w Wait) (n newNode) {
 	if at := nodeThatFitsIfEmpty(pod); at != "" && strings.HasSuffix(text, "if a new node is added)") {
 		n.headline = ""
 		n.shortFix = "check the node groups"
-		n.remedy = check.Remedy{Summary: fmt.Sprintf("Check which node groups the autoscaler has (--nodes, --node-group-auto-discovery), and the labels and taints of their nodes: an empty node like %s would fit the pod.", at)}
+		n.remedy = check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check which node groups the autoscaler has (--nodes, --node-group-auto-discovery), and the labels and taints of their nodes: an empty node like %s would fit the pod.", at)}
 	}
 	if !comes {
 		n.because = append(n.because, facts.EventEvidence(*says, "why no node is added"))
@@ -118,7 +118,7 @@ func newNodeOf(pod *facts.Pod, w Wait) (n newNode) {
 		}
 	} else if m := grownGroup().FindStringSubmatch(text); m != nil && !nodeCreatedSince(pod, *says) {
 		n.headline = fmt.Sprintf("a new node was requested %s ago and has not joined", check.Duration(pod.At.Sub(facts.LastSeen(*says))))
-		n.remedy = check.Remedy{Summary: fmt.Sprintf("Check with the cloud provider why the new instance of node group %s did not launch, or in its log why it has not joined.", m[1])}
+		n.remedy = check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check with the cloud provider why the new instance of node group %s did not launch, or in its log why it has not joined.", m[1])}
 	}
 	return n
 }

@@ -120,7 +120,7 @@ func missingNodeLabel(pod *facts.Pod) (detail, bool) {
 		}
 		return detail{reason: nodeAffinityMismatch, key: strings.Join(texts, ", "), shortFix: matchLabels, headline: "no node has all the labels that it selects", figures: []report.Figure{{Name: "selector", Text: check.Truncate(strings.Join(texts, ", ")+": each is on some node, but no node has all", maxReasonLength/2)}},
 			because: []report.Evidence{pod.PodField("spec.nodeSelector", check.Clip(strings.Join(texts, ", ")), "what its node has to have")},
-			remedy:  check.Remedy{Summary: "Add all of these labels to one node, or remove one from the pod template.", Steps: listLabels(pod)}}, true
+			remedy:  check.Remedy{Action: report.ActionFix, Summary: "Add all of these labels to one node, or remove one from the pod template.", Steps: listLabels(pod)}}, true
 	}
 	label := demands[i]
 	key := label.is.Key
@@ -153,18 +153,18 @@ func labelRemedy(pod *facts.Pod, nodes []corev1.Node, label requiredLabel, has [
 	}
 	switch {
 	case key == corev1.LabelHostname:
-		return check.Remedy{Summary: "Correct the name in the pod template. If that node and its volume are permanently gone, recreate the PVC.", Steps: listNodes(pod)}
+		return check.Remedy{Action: report.ActionFix, Summary: "Correct the name in the pod template. If that node and its volume are permanently gone, recreate the PVC.", Steps: listNodes(pod)}
 	case slices.Contains(machineLabels, key):
-		return check.Remedy{Summary: fmt.Sprintf("Add a node with %s, or select in the pod template what the nodes have.", label.text()), Steps: listLabels(pod)}
+		return check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("Add a node with %s, or select in the pod template what the nodes have.", label.text()), Steps: listLabels(pod)}
 	case len(has) > 0 && len(has) <= 3:
-		return check.Remedy{Summary: fmt.Sprintf("If the pod should run on a node with %s, correct the selector in the pod template. Otherwise, add the label to a node.", check.Join(has)), Steps: listLabels(pod)}
+		return check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("If the pod should run on a node with %s, correct the selector in the pod template. Otherwise, add the label to a node.", check.Join(has)), Steps: listLabels(pod)}
 	case label.is.Operator == corev1.NodeSelectorOpIn || label.is.Operator == corev1.NodeSelectorOpExists:
 		value := ""
 		if len(label.is.Values) > 0 {
 			value = label.is.Values[0]
 		}
 		if pool := commonPoolLabel(nodes); pool != "" {
-			return check.Remedy{Summary: fmt.Sprintf("Add the label %s to the node pool (%s) for this pod, so that new nodes get it too, or remove it from the pod template.", label.text(), pool), Steps: listLabels(pod)}
+			return check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("Add the label %s to the node pool (%s) for this pod, so that new nodes get it too, or remove it from the pod template.", label.text(), pool), Steps: listLabels(pod)}
 		}
 		canTakeLabel := func(n corev1.Node) bool { // another value would be overwritten, and other pods may select that one
 			_, barred := facts.UntoleratedTaint(pod.Object, &n)
@@ -175,7 +175,7 @@ func labelRemedy(pod *facts.Pod, nodes []corev1.Node, label requiredLabel, has [
 				Cautions: report.Warn(report.CautionSideEffect, "Whatever else selects the label may come there too.")}
 		}
 	}
-	return check.Remedy{Summary: "Correct one of both: the labels of the nodes, or what the pod template selects.", Steps: listLabels(pod)}
+	return check.Remedy{Action: report.ActionFix, Summary: "Correct one of both: the labels of the nodes, or what the pod template selects.", Steps: listLabels(pod)}
 }
 
 // poolLabels mark nodes that a cloud or Karpenter creates. A label added by hand is lost when such a node is replaced.

@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // quantity shows a counted amount in bytes, or as people write it.
@@ -75,7 +76,7 @@ func ineligibleLargeNode(pod *facts.Pod, name corev1.ResourceName, wants int64) 
 			continue
 		}
 		if !facts.MatchesNodeAffinity(pod.Object, n) {
-			return n, "does not have the labels that it selects", check.Remedy{Summary: fmt.Sprintf("Make the pod template select %s too, or remove its node selector.", n.Name), Steps: listLabels(pod)}
+			return n, "does not have the labels that it selects", check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("Make the pod template select %s too, or remove its node selector.", n.Name), Steps: listLabels(pod)}
 		}
 		taint, barred := facts.UntoleratedTaint(pod.Object, n)
 		if state, passes := conditionTaints[taint.Key]; barred && passes {

@@ -108,7 +108,7 @@ func explainCapacity(pod *facts.Pod, message string) capacity {
 		fits = true
 		because = append(because, report.Evidence{Source: "api:nodes/" + at, Field: "status.allocatable", Value: "enough", Means: "less what its pods request"})
 		figures = append(figures, report.FigureNote.Row(fmt.Sprintf("by pod requests, %s has enough free capacity", at)))
-		remedies = []check.Remedy{{Summary: "Wait for the scheduler's next try, at most 5 minutes. If the pod is still Pending then, run this again: the node may have pods that were not read."}}
+		remedies = []check.Remedy{{Action: report.ActionWait, Summary: "The scheduler tries again within 5 minutes. If the pod is still Pending then, run this again: the node may have pods that were not read."}}
 	}
 	return capacity{headline, figures, because, remedies, fits, never}
 }
@@ -133,7 +133,7 @@ func describeStates(pod *facts.Pod, fs failures, states []nodeState) (figures []
 		case s.taint.Key == corev1.TaintNodeUnreachable && fs.leads(nodeUnreachable):
 			remedies = []check.Remedy{{Summary: fmt.Sprintf("Check why the kubelet of %s does not respond, or replace the node.", s.node), Steps: change.ExplainNode(s.node)}}
 		case s.taint.Key == corev1.TaintNodeNotReady:
-			remedies = []check.Remedy{{Summary: fmt.Sprintf("Wait for node %s, or see why it is not ready.", s.node), Steps: change.ExplainNode(s.node)}}
+			remedies = []check.Remedy{{Summary: fmt.Sprintf("See why node %s is not ready, if it does not recover.", s.node), Steps: change.ExplainNode(s.node)}}
 			if said := notReadyMessage(pod, s.node); said != "" {
 				figures = append(figures, report.Figure{Name: "kubelet", Text: check.Truncate(said, maxReasonLength/2)})
 				if withoutNetwork().MatchString(said) {

@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // gate is a well-known scheduling gate.
@@ -45,5 +46,5 @@ func gated(pod *facts.Pod, name string) (message string, remedy check.Remedy) {
 	}
 	domain, _, _ := strings.Cut(name, "/")
 	return "scheduling gate " + name + " is not removed",
-		check.Remedy{Summary: fmt.Sprintf("Check whether the controller of %s runs, and what it waits for: the controller that sets a gate must remove it.", cmp.Or(domain, name))}
+		check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check whether the controller of %s runs, and what it waits for: the controller that sets a gate must remove it.", cmp.Or(domain, name))}
 }

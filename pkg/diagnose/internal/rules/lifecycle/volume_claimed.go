@@ -33,7 +33,7 @@ func unusableClaim(pod *facts.Pod, message string) (detail, bool) {
 	if m := noClaim().FindStringSubmatch(message); m != nil {
 		d, ok := deletedStatefulSetClaim(pod)
 		if !ok {
-			d.remedy = check.Remedy{Summary: "Create it, or correct its name in the pod template. These are there:", Steps: listClaims(pod)}
+			d.remedy = check.Remedy{Action: report.ActionFix, Summary: "Create it, or correct its name in the pod template. These are there:", Steps: listClaims(pod)}
 		}
 		d.headline = check.Truncate("there is no PersistentVolumeClaim "+m[1], check.LongestHeadline)
 		return d.identified(pvcNotFound, m[1], "create the PVC"), true
@@ -100,7 +100,7 @@ func applyingFSGroup(pod *facts.Pod, _ string) (detail, bool) {
 	}
 	return detail{reason: fsGroupInProgress, shortFix: "set fsGroupChangePolicy", headline: "the kubelet still changes the owner of all files on its volume",
 		because: []report.Evidence{facts.EventEvidence(events[len(events)-1], "it gives them to the pod's fsGroup")},
-		remedy:  check.Remedy{Summary: "Wait for the ownership change to finish. To skip it next time, set securityContext.fsGroupChangePolicy: OnRootMismatch in the pod template."}}, true
+		remedy:  check.Remedy{Action: report.ActionWait, Summary: "The pod starts when the ownership change has finished. To skip it next time, set securityContext.fsGroupChangePolicy: OnRootMismatch in the pod template."}}, true
 }
 
 // inspectStorage gives advice by storage type, for a mount that times out without a cause.
@@ -125,7 +125,7 @@ func inspectStorage(pod *facts.Pod, of volumeRef) check.Remedy {
 }
 
 func inspectNFS(v *corev1.NFSVolumeSource) check.Remedy {
-	return check.Remedy{Summary: fmt.Sprintf("Check whether the node reaches the NFS server %s (port 2049), and whether it exports %s to the node.", v.Server, v.Path)}
+	return check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check whether the node reaches the NFS server %s (port 2049), and whether it exports %s to the node.", v.Server, v.Path)}
 }
 
 // slowFSGroup suggests fsGroupChangePolicy if an attached volume times out and the kubelet applies fsGroup to every file.

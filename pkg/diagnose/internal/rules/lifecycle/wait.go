@@ -16,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -251,7 +252,8 @@ func (w Wait) Finding(pod *facts.Pod, code report.Code) check.Finding {
 	default:
 		return w.finding(pod, code, detail{})
 	}
-	f.Remedies[0].Summary = "Wait a few minutes. If the pod still has not started: " + f.Remedies[0].Summary
+	f.Remedies[0].Action = report.ActionWait
+	f.Remedies[0].Summary = "This can take a few minutes. If the pod still has not started then: " + f.Remedies[0].Summary
 	return f
 }
 
@@ -309,7 +311,7 @@ func (w Wait) finding(pod *facts.Pod, code report.Code, d detail) check.Finding 
 		f.Figures = append(f.Figures, report.FigureMessage.Row(check.TruncateMiddle(says, maxReasonLength)))
 	}
 	if code == w.Code && !w.since.IsZero() && len(f.Figures) <= maxFigures {
-		f.Figures = append(f.Figures, report.Figure{Name: "waiting", Text: fmt.Sprintf("since %s, for %s", pod.Clocks([]time.Time{w.since}), check.Duration(pod.At.Sub(w.since)))})
+		f.Figures = append(f.Figures, report.Figure{Name: "waiting", ShownAs: screen.When, Text: fmt.Sprintf("waiting since %s, for %s", pod.Clocks([]time.Time{w.since}), check.Duration(pod.At.Sub(w.since)))})
 	}
 	return f
 }

@@ -89,7 +89,7 @@ func preemptionInProgress(pod *facts.Pod) (detail, bool) {
 				{Source: "api:pods/" + name, Field: "metadata.deletionTimestamp", Value: check.UTC(p.DeletionTimestamp.Time), Means: "when its grace period is over"}}}
 		if left := p.DeletionTimestamp.Sub(pod.At); left > 0 {
 			d.figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("its grace period ends in %s", check.Duration(left)))}
-			d.remedy = check.Remedy{Summary: "Wait for it, or give that workload a shorter terminationGracePeriodSeconds."}
+			d.remedy = check.Remedy{Action: report.ActionWait, Summary: "The pod is scheduled once that one has terminated. To shorten such waits, give that workload a shorter terminationGracePeriodSeconds."}
 		} else {
 			d.remedy = check.Remedy{Summary: fmt.Sprintf("Check why %s has not terminated after its grace period.", name), Steps: change.ExplainPod(p.Namespace, p.Name)}
 		}

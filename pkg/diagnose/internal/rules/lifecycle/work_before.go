@@ -53,7 +53,7 @@ func waitsForInit(pod *facts.Pod) []Wait {
 func inspectService(pod *facts.Pod, what, host string) check.Remedy {
 	service, namespace := serviceOf(host, pod.Object.Namespace)
 	if service == "" {
-		return check.Remedy{Summary: fmt.Sprintf("Check whether %s exists and responds to the node's pods.", what)}
+		return check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check whether %s exists and responds to the node's pods.", what)}
 	}
 	return check.Remedy{Summary: fmt.Sprintf("Check whether Service %s exists and has ready endpoints.", service),
 		Steps: change.InspectNamed(namespace, "describe", []string{"service", service})}
@@ -240,7 +240,7 @@ func withoutScheduler(pod *facts.Pod, w Wait) check.Finding {
 	if d.key != corev1.DefaultSchedulerName {
 		d.headline = fmt.Sprintf("its scheduler %s has not looked at it", d.key)
 		d.because = []report.Evidence{pod.PodField("spec.schedulerName", d.key, "the only one that may place it")}
-		d.remedy = check.Remedy{Summary: fmt.Sprintf("Check that the scheduler %s runs, or remove schedulerName from the pod template.", d.key)}
+		d.remedy = check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check that the scheduler %s runs, or remove schedulerName from the pod template.", d.key)}
 	}
 	return w.finding(pod, w.Code, d)
 }

@@ -275,7 +275,7 @@ func unknownDemand(exhausted exhaustedLimit) cause {
 		why.text = "An occasional spike or a slow leak"
 		why.confidence = report.Possible
 	case exhausted.shortRun():
-		why.text = needs + ": it was killed soon after it started"
+		why.text = needs + " as it starts"
 		why.confidence = report.Likely
 	case named:
 		why.text = needs

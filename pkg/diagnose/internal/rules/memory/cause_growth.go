@@ -74,6 +74,7 @@ func (e exhaustedLimit) leakOrCache() string {
 
 func findGrowth(tool string) check.Remedy {
 	return check.Remedy{
+		Action:  report.ActionNext,
 		Summary: fmt.Sprintf("Find what grows, with %s. If usage does not level off, a higher limit only delays the kill.", tool),
 		Effect:  "If the program is still loading a data set of a fixed size, the limit has to hold that instead.",
 	}

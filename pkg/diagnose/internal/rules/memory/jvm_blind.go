@@ -126,7 +126,12 @@ func jvmIgnoresLimit(exhausted exhaustedLimit) (cause, bool) {
 	}
 	why := cause{reason: reasonJVMIgnoresLimit, shortFix: "fit the heap to the limit", confidence: provenIf(!b.inferred && exhausted.CommandLineRead && !exhausted.HasUnreadOptions()),
 		because: []report.Evidence{b.because},
-		text:    fmt.Sprintf("The JVM most likely does not detect the limit, and sizes its heap at %g%% of node memory, %s", b.percent, check.Bytes(b.heap))}
+	}
+	misses := "does not detect"
+	if why.confidence != report.Proven {
+		misses = "most likely " + misses
+	}
+	why.text = fmt.Sprintf("The JVM %s the limit, and sizes its heap at %g%% of node memory, %s", misses, b.percent, check.Bytes(b.heap))
 	newer := "JDK 25 or later"
 	if b.old || exhausted.Pod.Mode == cgroup.V1 {
 		newer = "a newer JDK (8u372, 11.0.16, 17)"

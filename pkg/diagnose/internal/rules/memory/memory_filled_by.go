@@ -308,7 +308,7 @@ func fillRemedies(c *facts.Pod, code report.Code) []check.Remedy {
 	case report.MemoryFilledByAnon:
 		return []check.Remedy{{Summary: "Use the program's heap profiler to see what holds this memory."}}
 	case report.MemoryFilledByKernel:
-		return []check.Remedy{{Summary: "Check what uses kernel memory: sockets, threads, open files, or page tables for shared memory."}}
+		return []check.Remedy{{Action: report.ActionNext, Summary: "Check what uses kernel memory: sockets, threads, open files, or page tables for shared memory."}}
 	default:
 		return nil
 	}

@@ -68,7 +68,7 @@ func highOriginOf(c *facts.Pod, m memcg.Group, high cgroup.Limit, highErr error)
 		o.remedies = append(raise.WithInstead(instead), unset)
 	case !ok:
 		o.because = append(o.because, c.FileEvidence(m.Group.File("memory.high"), "", high.String(), "not set by the kubelet: a systemd drop-in (MemoryHigh), an NRI plugin or a user set it"))
-		o.remedies = []check.Remedy{{Summary: "Find what set memory.high and revert it. Restarting the container restores the kubelet's value."}}
+		o.remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Find what set memory.high and revert it. Restarting the container restores the kubelet's value."}}
 	case stale != "":
 		o.arithmetic = want.Arithmetic
 		o.because = append(o.because, c.FileEvidence(m.Group.File("memory.high"), "", high.String(), "the value for "+stale+": the container predates the current kubelet configuration"))

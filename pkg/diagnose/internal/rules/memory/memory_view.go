@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -92,7 +93,7 @@ func (s stall) figures() []report.Figure {
 		return nil
 	}
 	share := min(s.some, 1)
-	return []report.Figure{{Name: "waiting", Share: &share, Text: fmt.Sprintf("%s %s was spent waiting for memory", check.Percent(s.some), s.over)}}
+	return []report.Figure{{Name: "waiting", ShownAs: screen.Memory, Share: &share, Text: fmt.Sprintf("stalled %s %s", check.Percent(s.some), s.over)}}
 }
 
 // memoryStall is false where the kernel keeps no such figures, or they were not

@@ -50,8 +50,8 @@ func oomFigures(pod *facts.Pod, v oomVerdict) []report.Figure {
 	if swapped := v.swapped(); swapped > metLimit(pod, v)/10 {
 		out = append(out, report.Figure{Name: "swap", Text: check.Bytes(swapped) + " more was swapped out"})
 	}
-	if text := killTimes(pod, v); text != "" {
-		out = append(out, report.FigureKilled.Row(text))
+	if times, known := killTimes(pod, v); known {
+		out = append(out, times)
 	}
 	if end := v.container.End(); v.earlier && end != nil {
 		text := fmt.Sprintf("the last run exited with code %d for an unrelated reason", end.ExitCode)
@@ -64,7 +64,9 @@ func oomFigures(pod *facts.Pod, v oomVerdict) []report.Figure {
 		out = append(out, report.FigureNote.Row(text))
 	}
 	if life := lifeOf(pod, v); life > 0 {
-		out = append(out, report.FigureUptime.Row(check.Duration(life)+" in the last run"))
+		uptime := report.FigureUptime.Row(check.Duration(life) + " in the last run")
+		uptime.Clause = "; last run took " + check.Duration(life)
+		out = append(out, uptime)
 	}
 	if text := runningSinceKill(pod, v); text != "" {
 		out = append(out, report.FigureNote.Row(text))
@@ -163,7 +165,7 @@ func fillFigure(pod *facts.Pod, v oomVerdict) (report.Figure, bool) {
 }
 
 // killTimes lists the times of the kills, or only the last one if there are too many or some have no time.
-func killTimes(pod *facts.Pod, v oomVerdict) string {
+func killTimes(pod *facts.Pod, v oomVerdict) (report.Figure, bool) {
 	const maxShown = 4
 	var at []time.Time
 	for _, k := range v.kills {
@@ -180,14 +182,20 @@ func killTimes(pod *facts.Pod, v oomVerdict) string {
 		at = append(at, end.FinishedAt.Time)
 	}
 	if len(at) == 0 {
-		return ""
+		return report.Figure{}, false
 	}
 	at = at[max(0, len(at)-maxShown):]
 	minutes := slices.CompactFunc(slices.Clone(at), func(left, right time.Time) bool { return left.Truncate(time.Minute).Equal(right.Truncate(time.Minute)) })
-	if timesKilled(pod, v) > uint64(len(minutes)) {
-		return "last at " + pod.Clocks(at[len(at)-1:])
+	last := pod.Clocks(at[len(at)-1:])
+	figure := report.FigureKilled.Row(pod.Clocks(at))
+	figure.Clause = ", last at " + last
+	switch {
+	case timesKilled(pod, v) > uint64(len(minutes)):
+		figure.Text = "last at " + last
+	case len(at) == 1:
+		figure.Clause = " at " + last
 	}
-	return pod.Clocks(at)
+	return figure, true
 }
 
 // killCourse is the timeline of the kills in the kernel log, up to the time of collection.

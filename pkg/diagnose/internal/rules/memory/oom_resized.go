@@ -51,7 +51,7 @@ func describeResized(pod *facts.Pod, v oomVerdict, f *check.Finding) {
 	f.Headline = check.Headline(fmt.Sprintf("%s before the resize to %s", f.Headline, limit))
 	f.ShortFix = "verify the resize"
 	if pendingFrom(v.container) > 0 {
-		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Wait for the resize to %s, which the kubelet has not applied yet.", limit),
+		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Check the resize to %s, which the kubelet has not applied yet.", limit),
 			Steps: change.Describe(change.Pod(pod.Object.Namespace, pod.Object.Name))}}
 		return
 	}

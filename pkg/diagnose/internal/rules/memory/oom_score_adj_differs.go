@@ -104,6 +104,7 @@ func scoreDiffers(c *facts.Pod, k facts.Container, want int, arithmetic string, 
 		c.APIEvidence("status.capacity.memory", capacity.String(), ""))
 	f.Arithmetic = arithmetic
 	f.Remedies = []check.Remedy{{
+		Action:  report.ActionNext,
 		Summary: "Find what changes oom_score_adj: the program (lowering needs CAP_SYS_RESOURCE), an init script, an NRI plugin, or containerd's restrict_oom_score_adj.",
 		Effect:  "With the kubelet's value, containers below their request are killed after containers above theirs.",
 	}}

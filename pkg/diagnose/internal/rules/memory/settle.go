@@ -121,7 +121,7 @@ func (s sizing) describe(pod *facts.Pod, f *check.Finding) {
 	share := min(float64(s.peak.Bytes)/float64(s.limit), 1)
 	running := max(pod.Snap.Manifest().CapturedAt.Sub(container.Status.State.Running.StartedAt.Time), 0)
 	uptime := check.Duration(running)
-	text := fmt.Sprintf("%s of limits.memory: %s", memsize.FormatSize(s.peak.Bytes), container.Resources.Limits.Memory())
+	text := fmt.Sprintf("%s of a %s limit", memsize.FormatSize(s.peak.Bytes), container.Resources.Limits.Memory())
 	if len(pod.Containers()) > 1 {
 		text += " in " + container.Name
 	}

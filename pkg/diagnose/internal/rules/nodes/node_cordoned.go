@@ -113,7 +113,7 @@ func nodeCordoned(n *Node) []check.Finding {
 		if key != "" {
 			f.Because = append(f.Because, n.APIEvidence("metadata["+key+"]", check.Clip(state), "it is at work there"))
 		}
-		f.Remedies[0] = check.Remedy{Summary: "Wait: that controller uncordons or removes the node itself. If it takes long, check its log for a pod that cannot be evicted."}
+		f.Remedies[0] = check.Remedy{Action: report.ActionWait, Summary: "That controller uncordons or removes the node itself. If it takes long, check its log for a pod that cannot be evicted."}
 		if p := n.upgradePod(); key == "" && p != nil && p.Status.Phase == corev1.PodFailed {
 			f.Figures = append(f.Figures, report.Figure{Name: "failing", Text: check.Truncate(p.Namespace+"/"+p.Name, 150)})
 			f.Remedies[0] = check.Remedy{Summary: "Check why the upgrade fails there: the node is uncordoned when it succeeds. If its plan is gone, uncordon the node yourself.",
@@ -139,7 +139,7 @@ func nodeCordoned(n *Node) []check.Finding {
 	}
 	if !n.NoClock && passing.Within(passing.Drain, n.cordonedAt(), n.At) {
 		passing.Mark(&f)
-		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: fmt.Sprintf("Wait if a drain is in progress: the node was cordoned %s ago.", check.Duration(max(0, n.At.Sub(n.cordonedAt()))))})
+		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Action: report.ActionWait, Summary: fmt.Sprintf("A drain may be in progress: the node was cordoned %s ago.", check.Duration(max(0, n.At.Sub(n.cordonedAt()))))})
 	}
 	return []check.Finding{f}
 }

@@ -108,7 +108,7 @@ func (n *Node) stillStarting(cond corev1.NodeCondition, f *check.Finding) bool {
 	f.Reason = "NodeStarting"
 	f.Key = ""
 	f.ShortFix = "wait for the node"
-	f.Remedies = append([]check.Remedy{{Summary: "Wait; this is normal for a few minutes. If it persists, run this again.", Steps: change.Inspect("", "get", "nodes", n.Name, "--watch")}}, f.Remedies...)
+	f.Remedies = append([]check.Remedy{{Action: report.ActionWait, Summary: "This is normal for a few minutes. If it persists, run this again.", Steps: change.Inspect("", "get", "nodes", n.Name, "--watch")}}, f.Remedies...)
 	return true
 }
 

@@ -94,7 +94,7 @@ func (p *Pod) Quiet() []check.Finding {
 		f := check.NewFinding(report.EvidenceMissing, report.Proven, p.Subject(""), "The history is incomplete: kills and restarts "+p.since()+" cannot be ruled out.")
 		f.Headline = "the history is incomplete"
 		f.Reason = "PartialHistory"
-		f.Remedies = []check.Remedy{{Summary: "Run this again when the history store answers in full. -o wide has its warning and the time that the data cover."}}
+		f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Run this again when the history store answers in full. -o wide has its warning and the time that the data cover."}}
 		return []check.Finding{f}
 	}
 	known := 0

@@ -90,6 +90,7 @@ func (p *Pod) moreMemory(f *check.Finding, container string, last end, count int
 	if n.perHour > 0 {
 		f.CapCause(report.Likely)
 		f.Remedies = []check.Remedy{{
+			Action:  report.ActionNext,
 			Summary: fmt.Sprintf("Find the memory leak: usage grew steadily by %s an hour, and will reach any limit.", check.Bytes(uint64(n.perHour))),
 			Effect:  "A higher limit only lengthens the time between kills. " + p.basis(n, count),
 		}}

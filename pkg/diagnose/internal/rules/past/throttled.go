@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -129,7 +130,7 @@ func (p *Pod) throttledBy(cgroup, subject string) (check.Finding, bool) {
 	strip, f.Course = p.strip("throttled", "", func(cell int) rune { return shareMark(joined[cell], cputime.FrequentShare) })
 	if waits := p.spansOf(p.History.Waited(prometheus.CPUWaiting, p.name, cgroup), cputime.FrequentShare); waits.worst.Whole > 0 {
 		share := waits.worst.Ratio()
-		strip = append(strip, report.Figure{Name: "waiting", Share: &share, Text: check.Percent(share) + " of the time for a CPU at the peak, " + p.clock(waits.worst.Until)})
+		strip = append(strip, report.Figure{Name: "waiting", ShownAs: screen.CPU, Share: &share, Text: "waited " + check.Percent(share) + " of the time at the peak, " + p.clock(waits.worst.Until)})
 	}
 	f.Figures = report.Figures(append(strip, f.Figures...)).Top(report.MaxFigures)
 	if cgroup == "" && p.Object.Spec.Resources != nil {

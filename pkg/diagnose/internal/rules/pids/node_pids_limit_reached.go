@@ -72,7 +72,7 @@ func sharedPIDs(n *facts.Node, p cgroup.PIDs) check.Finding {
 	g := p.Group
 	who := "the node's pods"
 	together := "The node's pods together"
-	remedy := check.Remedy{Summary: "Find the pod with the highest pids.current, and set podPidsLimit so that one pod cannot use all PIDs."}
+	remedy := check.Remedy{Action: report.ActionNext, Summary: "Find the pod with the highest pids.current, and set podPidsLimit so that one pod cannot use all PIDs."}
 	means := "task limit for all pods: the node's limit minus reserved PIDs"
 	if g.Path != n.Tree.Kubepods {
 		who = "the node"

@@ -207,6 +207,7 @@ func pidsFinding(c *facts.Pod, chain []pidsLevel, v pidsVerdict) check.Finding {
 		c.Gaps.AddFailure(c.FilePath(l.Group.File("pids.peak")), report.FailureNotCollected, "", "which of several PID limits was reached", "the debug pod")
 	}
 	f.Remedies = []check.Remedy{{
+		Action:  report.ActionNext,
 		Summary: "Check the container's threads for a leak: per-request thread pools, unreaped zombies or hanging probes.",
 		Effect:  "At the limit, fork and pthread_create fail with EAGAIN (\"Resource temporarily unavailable\"). Nothing is killed.",
 	}}
@@ -341,7 +342,7 @@ func refusedInGone(c *facts.Pod) []check.Finding {
 	level := pidsLevel{PIDs: pod, who: "the pod"}
 	f.Because = append(pidsEvidence(c, level, false, "rejected forks, including descendants"), pidsEvidence(c, level, true, "rejected forks at this cgroup's limit")...)
 	f.Because = append(f.Because, pidsFiles(c, level)...)
-	f.Remedies = []check.Remedy{{Summary: "Collect a bundle while the container is running: pids.max and pids.peak identify the limit. The runtime or systemd (DefaultTasksMax) sets it, not the kubelet."}}
+	f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Collect a bundle while the container is running: pids.max and pids.peak identify the limit. The runtime or systemd (DefaultTasksMax) sets it, not the kubelet."}}
 	return []check.Finding{f}
 }
 
@@ -359,7 +360,7 @@ func forkRejectedInLog(c *facts.Pod) []check.Finding {
 	f := check.NewFinding(report.PIDsLimitReached, report.Likely, c.Subject(name),
 		"The kernel rejected a fork in this pod because a PID limit was reached. No remaining counter shows which limit or how often", line)
 	f.Headline = "a fork was rejected at an unknown PID limit"
-	f.Remedies = []check.Remedy{{Summary: "Collect a bundle while forks are failing. The container's pids.events, and pids.peak and pids.max at each level, identify the limit."}}
+	f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Collect a bundle while forks are failing. The container's pids.events, and pids.peak and pids.max at each level, identify the limit."}}
 	level, known := nearestPIDs(c, name)
 	if known {
 		f.Headline = fmt.Sprintf("most likely hit its PID limit of %d processes and threads", level.Max.Bytes)
@@ -380,7 +381,7 @@ func forkRejectedInLog(c *facts.Pod) []check.Finding {
 		f.Summary += "; the kubelet's podPidsLimit is " + limit
 		f.Because = append(f.Because, c.ConfigEvidence("podPidsLimit", limit, "maximum tasks per pod on this node"))
 		settings, _ := c.KubeletSettings()
-		f.Remedies = append([]check.Remedy{{Summary: fmt.Sprintf("Find what starts so many processes or threads, or raise podPidsLimit (%s) and recreate the pod.", settings)}}, f.Remedies...)
+		f.Remedies = append([]check.Remedy{{Action: report.ActionNext, Summary: fmt.Sprintf("Find what starts so many processes or threads, or raise podPidsLimit (%s) and recreate the pod.", settings)}}, f.Remedies...)
 	}
 	f.Summary += "."
 	if c.GroupsErr == nil {

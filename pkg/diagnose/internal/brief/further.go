@@ -1,0 +1,95 @@
+package brief
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// chooseFurtherProblems fills in the Also rows: other containers with the same problem, other problems, and routine removals.
+func chooseFurtherProblems(brief *screen.Brief, r report.Report) {
+	var texts []string
+	if containers := leadOf(r).Alike; len(containers) > 0 {
+		texts = append(texts, "affects "+check.Noun(len(containers), "container")+" "+screen.FirstNames(containers))
+	}
+	for _, finding := range furtherFindings(r) {
+		isInTable := r.Kind == report.NodeReport && r.Answer.Table != nil && finding.Code.Has(report.Blocker)
+		if !finding.Code.Has(report.Coverage) && !isInTable {
+			texts = append(texts, problemText(finding, r))
+		}
+	}
+	for i, finding := range r.Findings {
+		if i != r.LeadIndex() && finding.Severity == report.Info && len(finding.Removals) > 0 && !finding.Repeats {
+			texts = append(texts, removalsText(finding, r))
+		}
+	}
+	shown := min(len(texts), screen.MaxAlso)
+	for _, text := range texts[:shown] {
+		brief.Also = append(brief.Also, screen.Also.Row(text))
+	}
+	brief.MoreFindings = len(texts) - shown
+}
+
+// furtherFindings returns the critical findings and warnings that the answer is not about, each cause once.
+func furtherFindings(r report.Report) (further []report.Finding) {
+	if r.Answer.More == 0 {
+		return nil
+	}
+	for i, finding := range r.Findings {
+		if i != r.LeadIndex() && finding.Severity != report.Info && !finding.Repeats {
+			further = append(further, finding)
+		}
+	}
+	return further
+}
+
+// problemText is a further problem with its short fix, as in "CPU throttled: throttled in 41% of CFS periods; fix: raise the CPU limit".
+func problemText(finding report.Finding, r report.Report) string {
+	text := withSubject(finding, r)
+	if finding.Heading() != r.Answer.Heading() {
+		text = finding.Heading() + ": " + text
+	}
+	if len(finding.Alike) > 0 {
+		text += " (also " + screen.FirstNames(finding.Alike) + ")"
+	}
+	if !hasOwnFix(finding, r) {
+		return text
+	}
+	if fix := cmp.Or(finding.Remedies[0].Short, finding.ShortFix, finding.Code.Fix()); fix != "" {
+		text += "; fix: " + fix
+	}
+	return text
+}
+
+// hasOwnFix is false for a consequence, whose root cause owns the fix, and for changes that the answer shows.
+func hasOwnFix(finding report.Finding, r report.Report) bool {
+	if len(finding.Remedies) == 0 || finding.Consequence {
+		return false
+	}
+	remedy := finding.Remedies[0]
+	shown := r.Answer.Fix
+	repeats := shown != nil && len(remedy.Changes) > 0 && slices.Equal(remedy.Changes, shown.Changes) && finding.Subject == leadOf(r).Subject
+	return remedy.Action != report.ActionOK && remedy.Action != report.ActionWait && !repeats
+}
+
+// withSubject returns the headline of a finding, after as much of its subject as the title does not have.
+func withSubject(finding report.Finding, r report.Report) string {
+	subject := finding.Subject
+	lead := leadOf(r).Subject
+	headline := headlineOf(finding)
+	switch {
+	case subject.Name != lead.Name && subject.Name != r.Metadata.Name:
+		return check.SubjectText(subject) + ": " + headline
+	case subject.Container != "" && lead.Container != "" && subject.Container != lead.Container:
+		return "container " + subject.Container + ": " + strings.TrimPrefix(headline, subject.Container+" ")
+	}
+	return headline
+}
+
+func headlineOf(finding report.Finding) string {
+	return check.HeadlineOf(check.Finding{Finding: finding})
+}

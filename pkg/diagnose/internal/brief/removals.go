@@ -1,0 +1,155 @@
+package brief
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// listedRemovals returns the removed pods that the answer lists, the oldest first. An answer about one removed object lists none: its
+// title and facts have that removal.
+func listedRemovals(r report.Report) []report.Removal {
+	lead := leadOf(r)
+	isOwn := func(removal report.Removal) bool {
+		return removal.Subject.Kind == lead.Subject.Kind && removal.Subject.Name == lead.Subject.Name
+	}
+	if !lead.OfWorkload && slices.ContainsFunc(lead.Removals, isOwn) {
+		return nil
+	}
+	return lead.Removals
+}
+
+// withRemovalCauses adds a figure for each cause of the removals, which their table then only names.
+func withRemovalCauses(figures []report.Figure, removals []report.Removal, answer report.Answer) []report.Figure {
+	figures = slices.DeleteFunc(figures, func(f report.Figure) bool { return strings.HasSuffix(f.Name, " UTC") }) // XXX until the rules drop them
+	if report.Figures(answer.Figures).Has(report.FigureCause) {
+		return figures
+	}
+	groups := byCause(removals)
+	var causes []report.Figure
+	for _, group := range groups {
+		text := group[0].Summary
+		if len(groups) > 1 {
+			text = fmt.Sprintf("%d %s", len(group), text)
+		}
+		causes = append(causes, report.FigureCause.Row(text))
+	}
+	return append(causes, figures...)
+}
+
+// removalTable has a row for each removal. If the screen cannot show all, it shows the latest of each cause first, so that no cause is
+// hidden behind a more frequent one.
+func removalTable(removals []report.Removal, now time.Time) *screen.Table {
+	groups := byCause(removals)
+	if len(removals) > screen.MaxTableRows {
+		removals = eachCauseInTurn(groups)
+	}
+	hasNodes := slices.ContainsFunc(removals, func(removal report.Removal) bool { return removal.Node != "" })
+	table := &screen.Table{Columns: screen.Columns("UTC", "POD"), Noun: "pod"}
+	if hasNodes {
+		table.Columns = append(table.Columns, screen.Column{Head: "NODE"})
+	}
+	if len(groups) > 1 {
+		table.Columns = append(table.Columns, screen.Column{Head: "WHY"})
+	}
+	for _, removal := range removals {
+		cells := []string{clock(removal.At.Time, now), podName(removal, removals)}
+		if hasNodes {
+			cells = append(cells, cmp.Or(removal.Node, "?"))
+		}
+		if len(groups) > 1 {
+			cells = append(cells, actorAndCause(removal))
+		}
+		table.Add(cells...)
+	}
+	return table
+}
+
+func actorAndCause(removal report.Removal) string {
+	if removal.Actor == "" {
+		return string(removal.Cause)
+	}
+	return removal.Actor + ": " + string(removal.Cause)
+}
+
+// podName has the namespace only if the pods are not those of one workload.
+func podName(removal report.Removal, all []report.Removal) string {
+	if removal.Workload.Name != "" && !slices.ContainsFunc(all, func(other report.Removal) bool { return other.Workload != removal.Workload }) {
+		return removal.Subject.Name
+	}
+	return check.SubjectText(removal.Subject)
+}
+
+// byCause groups the removals that have the same actor and cause, the largest group first. In a group, the latest is first.
+func byCause(removals []report.Removal) (groups [][]report.Removal) {
+	for _, removal := range slices.Backward(removals) {
+		i := slices.IndexFunc(groups, func(group []report.Removal) bool {
+			return group[0].Actor == removal.Actor && group[0].Cause == removal.Cause && group[0].Detail == removal.Detail
+		})
+		if i < 0 {
+			i = len(groups)
+			groups = append(groups, nil)
+		}
+		groups[i] = append(groups[i], removal)
+	}
+	slices.SortStableFunc(groups, func(left, right []report.Removal) int { return len(right) - len(left) })
+	return groups
+}
+
+// eachCauseInTurn returns the first removal of each group, then the second of each, and so on.
+func eachCauseInTurn(groups [][]report.Removal) (removals []report.Removal) {
+	for turn := range groups[0] {
+		for _, group := range groups {
+			if turn < len(group) {
+				removals = append(removals, group[turn])
+			}
+		}
+	}
+	return removals
+}
+
+// removalsText is the Also row of routine removals, as in "2 pods were replaced by the rollout of revision 2 (last at 00:44 UTC)".
+func removalsText(finding report.Finding, r report.Report) string {
+	const maxCauses = 2
+	groups := byCause(finding.Removals)
+	var parts []string
+	for _, group := range groups[:min(len(groups), maxCauses)] {
+		parts = append(parts, groupText(group, r.ObservedAt.Time))
+	}
+	if more := len(groups) - maxCauses; more > 0 {
+		parts = append(parts, check.Plural(more, "more cause"))
+	}
+	return strings.Join(parts, "; ")
+}
+
+func groupText(group []report.Removal, now time.Time) string {
+	latest := group[0]
+	kind := strings.ToLower(latest.Subject.Kind)
+	text := fmt.Sprintf("%s %s was %s", kind, latest.Subject.Name, latest.Summary)
+	at := "at "
+	if len(group) > 1 {
+		text = check.Plural(len(group), kind) + " were " + latest.Summary
+		at = "last at "
+	}
+	if latest.At.IsZero() {
+		return text
+	}
+	return text + " (" + at + clock(latest.At.Time, now) + " UTC)"
+}
+
+// clock returns the time of day in UTC, with the date if that is not today's.
+func clock(at, now time.Time) string {
+	switch {
+	case at.IsZero():
+		return "?"
+	case at.UTC().Format(time.DateOnly) == now.UTC().Format(time.DateOnly):
+		return at.UTC().Format("15:04")
+	}
+	return at.UTC().Format("2 Jan 15:04")
+}

@@ -1,0 +1,75 @@
+package bundletest
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+)
+
+var (
+	shareOfTime    = lazyregexp.New(`([\d.]+)% of (the time|the last|CFS periods|the \S+ \S+ sample|[\d.]+ s)`)
+	usageUnchecked = lazyregexp.New(`memory usage (was|were) not (checked|read)|its usage was not read`)
+	memoryAmount   = lazyregexp.New(`^(peak )?\d.* of `)
+	exitAndCount   = lazyregexp.New(`exited with code \d+, \d+ restarts`)
+	fillOfLimit    = lazyregexp.New(`^\d.* of [\d.]+\w+ .*\(`)
+	measuredAt     = lazyregexp.New(`\b(now|(at|before) the kill)\b`)
+)
+
+// contradictionsIn lists the statements of a screen that a reader cannot both believe or both follow, and those that it makes twice.
+func contradictionsIn(s screen.Screen) (faults []string) {
+	rows := slices.Concat(s.Facts, s.Action, s.Notes)
+	all := s.Headline
+	for _, row := range rows {
+		all += "\n" + row.Text
+	}
+	status := textOf(s, screen.Status)
+	memory := textOf(s, screen.Memory)
+	fix := textOf(s, screen.Fix)
+	also := textOf(s, screen.Also)
+	uncordons := strings.HasPrefix(fix, "Uncordon")
+	for name, contradicts := range map[string]bool{
+		"proven beside evidence-missing":         strings.HasPrefix(s.Evidence, "proven") && s.Code == "evidence-missing",
+		"usage that was not checked":             usageUnchecked().MatchString(all) && memoryAmount().MatchString(memory),
+		"no change as a fix":                     strings.HasPrefix(fix, "No change is needed"),
+		"a node that is removed and blocked":     s.Title == "Being removed" && strings.HasPrefix(also, "Consolidation blocked: NodePool"),
+		"an uncordon of a node that must not be": uncordons && strings.Contains(all, "Keep the node cordoned"),
+		"an uncordon during a drain":             uncordons && (s.Title == "Stuck" || strings.Contains(all, "first step of a drain")),
+		"one OOM kill twice":                     s.Title == "OOM kill" && strings.Contains(s.Subject, "container") && strings.HasPrefix(also, "the container keeps running"),
+		"the status twice":                       strings.Contains(status, "restarts") && exitAndCount().MatchString(textOf(s, screen.Note)),
+		"a running container that is terminated": s.Title == "Terminated" && strings.Contains(s.Subject, ", container") && strings.HasPrefix(status, "Running") && strings.Contains(status, "restart"),
+		"a memory bar without its time":          fillOfLimit().MatchString(memory) && !measuredAt().MatchString(memory),
+		"a share above 100%":                     hasShareAboveAll(all),
+		"one row twice":                          hasRowTwice(rows),
+	} {
+		if contradicts {
+			faults = append(faults, name)
+		}
+	}
+	slices.Sort(faults)
+	return faults
+}
+
+func hasShareAboveAll(text string) bool {
+	return slices.ContainsFunc(shareOfTime().FindAllStringSubmatch(text, -1), func(match []string) bool {
+		percent, _ := strconv.ParseFloat(match[1], 64)
+		return percent > 100
+	})
+}
+
+func hasRowTwice(rows []screen.Row) bool {
+	const minLength = 30 // shorter texts can be equal by chance
+	seen := map[string]bool{}
+	for _, row := range rows {
+		if len(row.Text) < minLength || row.Label == screen.NUMA || row.Label == screen.Step {
+			continue
+		}
+		if seen[row.Text] {
+			return true
+		}
+		seen[row.Text] = true
+	}
+	return false
+}

@@ -1,0 +1,175 @@
+package bundletest
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/brief"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// GrammarFaults lists where the screen of a report breaks the grammar of package screen, or contradicts itself.
+func GrammarFaults(r report.Report) []string {
+	if r.Answer.Brief == nil {
+		return []string{"the answer has no brief"}
+	}
+	s := compose.Report(r)
+	return slices.Concat(factFaults(s, *r.Answer), actionFaults(s, *r.Answer), formFaults(s, *r.Answer), asideFaults(s, *r.Answer), contradictionsIn(s))
+}
+
+// grammarFaultsOfEach answers with each finding of the codes in turn, and lists the faults of those screens.
+func grammarFaultsOfEach(findings []report.Finding, codes []report.Code) (faults []string) {
+	for _, lead := range withCodes(findings, codes) {
+		question := check.Question{
+			Run: func() []check.Finding { return check.FromReport(findings) },
+			Tiers: func(ranking check.Ranking) []check.Tier {
+				return ranking.MapTiers(func(f check.Finding) check.Tier {
+					if f.Code == lead.Code && f.Subject == lead.Subject {
+						return check.TierProblem
+					}
+					return check.TierLast
+				})
+			},
+		}
+		ranked, answer := question.Answer()
+		r := brief.Add(report.Report{Metadata: report.Metadata{Name: lead.Subject.Name}, Answer: answer, Findings: check.Output(ranked)})
+		for _, fault := range GrammarFaults(r) {
+			faults = append(faults, fmt.Sprintf("the screen of %s: %s", Spelled(lead), fault))
+		}
+	}
+	return faults
+}
+
+func factFaults(s screen.Screen, answer report.Answer) (faults []string) {
+	isPicture := func(row screen.Row) bool { return row.Marks != "" || row.Label == screen.NUMA }
+	limit := screen.MaxFacts
+	if s.Table != nil || slices.ContainsFunc(s.Facts, func(row screen.Row) bool { return row.Label == screen.NUMA }) {
+		limit = screen.MaxFactsBesideTable
+	}
+	if n := countRows(s.Facts, func(row screen.Row) bool { return row.Label != screen.NoLabel && !isPicture(row) }); n > limit {
+		faults = append(faults, fmt.Sprintf("%d facts, want at most %d", n, limit))
+	}
+	if s.Table != nil && len(s.Table.Rows) > screen.MaxTableRows {
+		faults = append(faults, fmt.Sprintf("a table of %d rows", len(s.Table.Rows)))
+	}
+	for _, row := range s.Facts {
+		if !row.Label.IsFact() {
+			faults = append(faults, "a fact with the label "+row.Name())
+		}
+		if row.Share != nil && *row.Share > 1 {
+			faults = append(faults, "a bar above 100%: "+row.Text)
+		}
+	}
+	for _, figure := range answer.Figures {
+		if figure.Kind == report.FigureCause && !slices.ContainsFunc(s.Facts, func(row screen.Row) bool { return row.Text == figure.Text }) {
+			faults = append(faults, "the cause is left out: "+figure.Text)
+		}
+	}
+	return faults
+}
+
+// actionOrder is the order of the rows below the action. A command without a label stands where the steps do.
+var actionOrder = []screen.Label{screen.Changes, screen.Warning, screen.Step, screen.Verify, screen.Instead}
+
+func actionFaults(s screen.Screen, answer report.Answer) (faults []string) {
+	if len(s.Action) == 0 {
+		if answer.Action != report.ActionOK {
+			faults = append(faults, fmt.Sprintf("the action %q has no row", answer.Action))
+		}
+		return faults
+	}
+	if first := s.Action[0]; first.Label.String() != string(answer.Action) || first.Text == "" {
+		faults = append(faults, fmt.Sprintf("the action is %q, and its row %s %q", answer.Action, first.Name(), first.Text))
+	}
+	reached := 0
+	for _, row := range s.Action[1:] {
+		place := slices.Index(actionOrder, row.Label)
+		if row.Label == screen.NoLabel {
+			place = reached
+		}
+		if row.Label == screen.NoLabel && row.Command+row.YAML != "" {
+			place = slices.Index(actionOrder, screen.Step)
+		}
+		if place < reached {
+			faults = append(faults, "a second action, or a row out of order: "+row.Name()+" "+row.Text)
+		}
+		reached = max(reached, place)
+	}
+	return faults
+}
+
+func formFaults(s screen.Screen, answer report.Answer) (faults []string) {
+	passive := answer.Action == report.ActionOK || answer.Action == report.ActionWait
+	var commands string
+	for _, row := range slices.Concat(s.Action, s.Notes) {
+		if row.Command+row.YAML != "" && (passive || row.Label.IsAside() || row.Label == screen.Also) {
+			faults = append(faults, fmt.Sprintf("%s has a command below %s", answer.Action, row.Name()))
+		}
+		commands += row.Command + "\n"
+	}
+	if strings.Count(commands, `"op":`) > 1 {
+		faults = append(faults, "a JSON patch of several operations")
+	}
+	hasDiff := slices.ContainsFunc(s.Action, func(row screen.Row) bool { return len(row.Diff) > 0 })
+	if hasDiff && strings.Contains(commands, "/budgets") {
+		faults = append(faults, "a change to budgets in two forms")
+	}
+	fix := answer.Fix
+	if fix == nil {
+		return faults
+	}
+	if fix.Undo != nil && fix.Undo.Command != "" && fix.Undo.Command != fix.Command && strings.Contains(commands, fix.Undo.Command+"\n") {
+		faults = append(faults, "the undo can be pasted")
+	}
+	if isOffered := !passive && fix.Safer == ""; isOffered && fix.Verify != "" && !strings.Contains(commands, fix.Verify) {
+		faults = append(faults, "Verify is left out")
+	}
+	return faults
+}
+
+func asideFaults(s screen.Screen, answer report.Answer) (faults []string) {
+	rows := slices.Concat(s.Action, s.Notes)
+	if n := countRows(rows, func(row screen.Row) bool { return row.Label.IsAside() }); n > screen.MaxAsides {
+		faults = append(faults, fmt.Sprintf("%d asides", n))
+	}
+	if n := countRows(rows, func(row screen.Row) bool { return row.Label == screen.Also }); n > screen.MaxAlso {
+		faults = append(faults, fmt.Sprintf("%d further problems", n))
+	}
+	isSettled := answer.Confidence == report.Proven && answer.Role == report.RoleCause && answer.Record == nil
+	if isSettled && textOf(s, screen.Missing) != "" {
+		faults = append(faults, "a proven answer asks for more: "+textOf(s, screen.Missing))
+	}
+	if answer.Fix == nil {
+		return faults
+	}
+	for _, caution := range answer.Fix.Cautions.Harmful() {
+		if !strings.Contains(textOf(s, screen.Warning, screen.Instead), caution.Text) {
+			faults = append(faults, "harm is left out: "+caution.Text)
+		}
+	}
+	return faults
+}
+
+func countRows(rows []screen.Row, matches func(screen.Row) bool) (n int) {
+	for _, row := range rows {
+		if matches(row) {
+			n++
+		}
+	}
+	return n
+}
+
+// textOf joins the texts of the rows that have one of the labels.
+func textOf(s screen.Screen, labels ...screen.Label) string {
+	var texts []string
+	for _, row := range slices.Concat(s.Facts, s.Action, s.Notes) {
+		if slices.Contains(labels, row.Label) {
+			texts = append(texts, row.Text)
+		}
+	}
+	return strings.Join(texts, "\n")
+}

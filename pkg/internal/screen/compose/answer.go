@@ -1,0 +1,74 @@
+package compose
+
+import (
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Report returns the screen of a report that has an answer.
+func Report(r report.Report) screen.Screen {
+	severity := report.Info
+	if len(r.Findings) > 0 {
+		severity = r.Findings[r.LeadIndex()].Severity
+	}
+	return Answer(*r.Answer, severity)
+}
+
+// Answer returns the screen of an answer whose finding has the severity.
+func Answer(answer report.Answer, severity report.Severity) screen.Screen {
+	brief := briefOf(answer)
+	s := screen.Screen{
+		Title: answer.Heading(), Subject: answer.Subject, Headline: brief.Headline, Tone: toneOf(answer, severity),
+		Facts: brief.Facts, Table: brief.Table,
+		Action: []screen.Row{brief.Advice},
+		Notes:  withoutEmpty(append([]screen.Row{brief.Note}, brief.Also...)),
+		Code:   Code(answer),
+	}
+	var form fixForm
+	if answer.Fix != nil {
+		form = formOf(answer)
+		s.Action = append(form.rows, screen.Instead.Row(brief.Instead))
+	}
+	s.Action = withoutEmpty(s.Action)
+	s.Evidence = joinParts("; ", Evidence(answer, 1), form.checked)
+	s.EvidenceInFull = joinParts("; ", Evidence(answer, 2), form.checked)
+	s.More = moreText(form.omitted, brief)
+	return s
+}
+
+// briefOf returns the brief of an answer. Nothing was chosen for one that a caller has built or decoded, so it shows all of its figures.
+func briefOf(answer report.Answer) screen.Brief {
+	if answer.Brief != nil {
+		return *answer.Brief
+	}
+	return screen.Brief{Headline: answer.Headline, Facts: Facts(Figures(answer.Status, answer.Figures)), Table: answer.Table, MoreFindings: answer.More, HasMore: answer.Unread != ""}
+}
+
+func toneOf(answer report.Answer, severity report.Severity) screen.Tone {
+	switch {
+	case answer.Role == report.RoleHealthy, answer.State == report.StateFixed:
+		return screen.Good
+	case severity != report.Info && answer.Role != report.RoleUnknown:
+		return screen.Bad
+	}
+	return screen.Neutral
+}
+
+// moreText says what -o wide adds. omitted is the part of the fix that the screen leaves out.
+func moreText(omitted string, brief screen.Brief) string {
+	findings := ""
+	if brief.MoreFindings > 0 {
+		findings = countOf(brief.MoreFindings, "more finding")
+	}
+	switch named := joinParts(" and ", omitted, findings); {
+	case named != "":
+		return "-o wide has " + named
+	case brief.HasMore:
+		return "more in -o wide"
+	}
+	return ""
+}
+
+func withoutEmpty(rows []screen.Row) []screen.Row { return slices.DeleteFunc(rows, screen.Row.IsEmpty) }

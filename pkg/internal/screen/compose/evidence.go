@@ -1,0 +1,57 @@
+package compose
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Evidence returns an answer's confidence and its first sources. The confidence is that of the cause, on which the action rests. An
+// answer that only reports missing data has none.
+func Evidence(answer report.Answer, maxSources int) string {
+	list, remark, _ := strings.Cut(strings.TrimSpace(answer.Proof), "; ")
+	names := strings.Split(list, ", ")
+	sources := strings.Join(names[:min(len(names), maxSources)], ", ")
+	confidence := answer.Confidence
+	if answer.CauseConfidence != "" && answer.CauseConfidence.Rank() > confidence.Rank() {
+		confidence = answer.CauseConfidence
+	}
+	switch {
+	case onlyReportsGap(answer):
+		return joinParts("; ", cmp.Or(sources, "none"), remark)
+	case confidence == report.Proven:
+		return joinParts("; ", joinParts(" by ", string(confidence), sources), remark)
+	}
+	return joinParts("; ", joinParts(" from ", string(confidence), sources), remark)
+}
+
+func onlyReportsGap(answer report.Answer) bool {
+	unchecked := answer.State == report.EvidenceMissing.State() && (answer.Code == "" || answer.Code.Role() == report.RoleUnknown)
+	provesGap := answer.Confidence == report.Proven && answer.Code.Has(report.Coverage) && answer.Code.Role() == report.RoleUnknown
+	return unchecked || provesGap
+}
+
+// Code is the code beside the evidence. One that would contradict the headline, such as node-healthy below "Pod problems", is left to the
+// other formats.
+func Code(answer report.Answer) string {
+	if answer.State == report.StateFixed || answer.Code == report.NothingHappened || answer.Reason == report.PodsInTrouble {
+		return ""
+	}
+	return string(answer.Code)
+}
+
+// checkedText says in a few words how far a fix was checked.
+func checkedText(check *report.Check) string {
+	switch {
+	case check == nil:
+		return ""
+	case check.ByServer():
+		return "dry run passed"
+	case check.Outcome == report.Clears:
+		return "fix simulated"
+	case check.Outcome == report.Admissible:
+		return "checked locally"
+	}
+	return "fix not checked"
+}

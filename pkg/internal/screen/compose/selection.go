@@ -1,0 +1,114 @@
+package compose
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Selection returns a screen for each group of pods with the same verdict. What the pods of a workload share is shown once. Beside a
+// problem, pods without one get only a title.
+func Selection(list report.List) (screens []screen.Screen) {
+	groups := groupsOf(list)
+	hasProblem := slices.ContainsFunc(groups, func(group podGroup) bool { return !isQuiet(group.first) })
+	var shownNotes []screen.Row
+	var shownWorkloads []report.Subject
+	for _, group := range groups {
+		s := Report(group.first)
+		s.Notes = slices.DeleteFunc(s.Notes, func(row screen.Row) bool {
+			return row.Label == screen.Also && slices.ContainsFunc(shownNotes, func(shown screen.Row) bool { return shown.Text == row.Text })
+		})
+		shownNotes = append(shownNotes, s.Notes...)
+		hasOwnProblem := slices.ContainsFunc(s.Notes, func(row screen.Row) bool { return row.Label == screen.Also })
+		workload, ofWorkload := removalsWorkload(group.first)
+		switch {
+		case ofWorkload && slices.Contains(shownWorkloads, workload) && !hasOwnProblem:
+			continue
+		case ofWorkload:
+			shownWorkloads = append(shownWorkloads, workload)
+		case hasProblem && isQuiet(group.first) && !hasOwnProblem:
+			s = screen.Screen{Title: s.Title, Subject: group.names(), Headline: s.Headline, Tone: s.Tone}
+		case len(group.others) > 0:
+			s = withOtherPods(s, group, list.Selection.Pods)
+		}
+		screens = append(screens, s)
+	}
+	return screens
+}
+
+// podGroup is the report of the first pod with a verdict, and the other pods that have it.
+type podGroup struct {
+	first  report.Report
+	others []report.Metadata
+}
+
+func groupsOf(list report.List) (groups []podGroup) {
+	next := 0
+	for _, verdict := range list.Selection.Verdicts {
+		if next < len(list.Items) && list.Items[next].Answer != nil {
+			groups = append(groups, podGroup{list.Items[next], verdict.Pods[min(1, len(verdict.Pods)):]})
+		}
+		next += max(len(verdict.Pods), 1)
+	}
+	return groups
+}
+
+// otherNames leaves out the namespace of the first pod.
+func (g podGroup) otherNames() (names []string) {
+	for _, pod := range g.others {
+		if pod.Namespace == g.first.Metadata.Namespace {
+			pod.Namespace = ""
+		}
+		names = append(names, strings.TrimPrefix(pod.Namespace+"/"+pod.Name, "/"))
+	}
+	return names
+}
+
+func (g podGroup) names() string {
+	first := strings.TrimPrefix(g.first.Metadata.Namespace+"/"+g.first.Metadata.Name, "/")
+	return screen.FirstNames(append([]string{first}, g.otherNames()...))
+}
+
+// isQuiet reports whether a pod shows no problem, and needs no change.
+func isQuiet(r report.Report) bool {
+	noProblem := r.Answer.Role == report.RoleHealthy || r.Answer.Role == report.RoleUnknown
+	return noProblem && r.Answer.Fix == nil
+}
+
+// removalsWorkload returns the workload whose removed pods an answer is about.
+func removalsWorkload(r report.Report) (report.Subject, bool) {
+	if len(r.Findings) == 0 {
+		return report.Subject{}, false
+	}
+	lead := r.Findings[r.LeadIndex()]
+	if !lead.OfWorkload || len(lead.Removals) == 0 {
+		return report.Subject{}, false
+	}
+	return lead.Removals[0].Workload, true
+}
+
+// withOtherPods adds the Also row that names the other pods with the same answer. It replaces the last further problem if it must.
+func withOtherPods(s screen.Screen, group podGroup, pods int) screen.Screen {
+	text := "true of " + screen.FirstNames(group.otherNames())
+	if affected := len(group.others) + 1; affected <= pods {
+		text += fmt.Sprintf(" (%d of %d pods)", affected, pods)
+	}
+	for _, figure := range group.first.Answer.Figures {
+		if countsOtherPods := figure.Kind == report.FigureOthers && figure.ShownAs == screen.Pods; countsOtherPods {
+			s.Facts = slices.DeleteFunc(slices.Clone(s.Facts), func(row screen.Row) bool { return row.Label == screen.Pods })
+		}
+	}
+	first := slices.IndexFunc(s.Notes, func(row screen.Row) bool { return row.Label == screen.Also })
+	if first < 0 {
+		first = len(s.Notes)
+	}
+	if room := first + screen.MaxAlso - 1; len(s.Notes) > room {
+		s.Notes = s.Notes[:room]
+		s.More = "-o wide has more findings"
+	}
+	s.Notes = append(s.Notes, screen.Also.Row(text))
+	return s
+}

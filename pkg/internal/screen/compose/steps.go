@@ -1,0 +1,156 @@
+package compose
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Limits of what a person reads on a screen. Beyond them, -o wide has the commands or the YAML.
+const (
+	maxCommands  = 3
+	maxYAMLLines = 12
+	// A list of budgets is all that its fix is about.
+	maxBudgetLines = 20
+)
+
+// shownSteps are the steps of a fix, as far as a screen shows them.
+type shownSteps struct {
+	rows []screen.Row
+	// omitted names what only -o wide has.
+	omitted string
+}
+
+func (s shownSteps) hasYAML() bool {
+	return slices.ContainsFunc(s.rows, func(row screen.Row) bool { return row.YAML != "" })
+}
+
+// IsLong reports whether a fix has several steps or YAML to paste. Such a fix takes the room of a table.
+func IsLong(fix report.Fix) bool {
+	steps := stepsOf(fix)
+	return fix.Safer == "" && (len(steps.rows) > 1 || steps.hasYAML())
+}
+
+func stepsOf(fix report.Fix) shownSteps {
+	if len(fix.Steps) > 0 {
+		return procedureOf(fix)
+	}
+	commands := splitCommands(fix.Command)
+	isLong := len(commands) > maxCommands && len(fix.Changes) > 0
+	if len(commands) > 0 && (isLong || hasUnreadablePatch(fix)) {
+		return shownSteps{omitted: commandsText(len(commands))}
+	}
+	if len(commands) <= 1 {
+		return shownSteps{rows: []screen.Row{{Command: fix.Command, YAML: fix.YAML}}}
+	}
+	var rows []screen.Row
+	for _, command := range commands {
+		rows = append(rows, screen.Row{Command: command})
+	}
+	return shownSteps{rows: numbered(rows)}
+}
+
+// procedureOf returns the steps of a fix that commands alone do not complete.
+func procedureOf(fix report.Fix) (shown shownSteps) {
+	maxLines := maxYAMLLines
+	if len(fix.Budgets) > 0 {
+		maxLines = maxBudgetLines
+	}
+	var rows []screen.Row
+	for _, step := range fix.Steps {
+		row := screen.Row{Text: step.Manual, Command: step.Command, YAML: step.YAML}
+		switch {
+		case step.Optional:
+			shown.omitted = "the preview and upgrade"
+			continue
+		case step.Manual == "" && strings.Contains(step.Command, "--type=json") && hasUnreadablePatch(fix):
+			row = screen.Row{Text: "Patch " + patchedObject(step, fix) + " with the command in -o wide."}
+		case strings.Count(step.YAML, "\n") > maxLines: // a part of it is of no use
+			row.Text = strings.TrimSuffix(row.Text, ":") + ". -o wide has the YAML."
+			row.YAML = ""
+		}
+		rows = append(rows, row)
+	}
+	shown.rows = numbered(withoutRepeats(rows))
+	return shown
+}
+
+// withoutRepeats shows once a step that the fix repeats for several releases, and counts the others.
+func withoutRepeats(steps []screen.Row) (rows []screen.Row) {
+	const maxRepeats = 2
+	for len(steps) > 0 {
+		first := steps[0]
+		repeats := 1
+		for repeats < len(steps) && first.Text != "" && steps[repeats].Text == first.Text {
+			repeats++
+		}
+		if repeats > maxRepeats {
+			rows = append(rows, first, screen.Row{Text: fmt.Sprintf("Do the same for the other %d. -o wide has their commands.", repeats-1)})
+		} else {
+			rows = append(rows, steps[:repeats]...)
+		}
+		steps = steps[repeats:]
+	}
+	return rows
+}
+
+// numbered labels rows as steps. A single one has no number.
+func numbered(rows []screen.Row) []screen.Row {
+	for i := range rows {
+		rows[i].Label = screen.Step
+		if len(rows) > 1 {
+			rows[i].Number = strconv.Itoa(i + 1)
+		}
+	}
+	return rows
+}
+
+// splitCommands splits a script into the commands that are pasted one by one. A pipeline or a chain is one command.
+func splitCommands(script string) (commands []string) {
+	continues := false
+	for line := range strings.Lines(script) {
+		line = strings.TrimSuffix(line, "\n")
+		if continues {
+			commands[len(commands)-1] += "\n" + line
+		} else {
+			commands = append(commands, line)
+		}
+		continues = strings.HasSuffix(line, " |") || strings.HasSuffix(line, " &&")
+	}
+	return commands
+}
+
+func commandsText(n int) string {
+	if n == 1 {
+		return "the command"
+	}
+	return "the commands"
+}
+
+// hasUnreadablePatch reports whether the fix changes budgets, or has a JSON patch of several operations.
+func hasUnreadablePatch(fix report.Fix) bool {
+	operations := 0
+	for _, edit := range fix.Edits {
+		var list []json.RawMessage
+		if edit.Type == change.TypeJSON && json.Unmarshal(edit.Patch, &list) == nil {
+			operations += len(list)
+		}
+	}
+	return operations > 1 || len(fix.Budgets) > 0
+}
+
+// patchedObject names the object whose JSON patch a step applies.
+func patchedObject(step report.Step, fix report.Fix) string {
+	for _, edit := range fix.Edits {
+		if edit.Type == change.TypeJSON && strings.Contains(step.Command, edit.Name+" ") {
+			return edit.Kind + " " + edit.Name
+		}
+	}
+	return "the object"
+}

@@ -1,0 +1,52 @@
+package screen
+
+import (
+	"strconv"
+	"testing"
+)
+
+func TestLabelsAreFewAndFitTheirColumn(t *testing.T) {
+	if n := int(endOfLabels) - 1; n > MaxLabels {
+		t.Errorf("%d labels, want at most %d", n, MaxLabels)
+	}
+	seen := map[string]bool{}
+	for label := NoLabel + 1; label < endOfLabels; label++ {
+		text := label.String()
+		if text == "" || len(text) > len("Evidence") || seen[text] {
+			t.Errorf("label %d is %q, want a text of its own with 1 to 8 letters", label, text)
+		}
+		seen[text] = true
+	}
+}
+
+func TestAFigureCannotInventALabel(t *testing.T) {
+	for name, want := range map[string]Row{
+		"cause":          {Label: Cause, Text: "text"},
+		"NUMA 0-1":       {Label: NUMA, Number: "0-1", Text: "text"},
+		"nvidia.com/gpu": {Label: Detail, Text: "nvidia.com/gpu: text"},
+		"Fix":            {Label: Detail, Text: "Fix: text"},
+	} {
+		if got := FigureRow(name, "text"); got.Name() != want.Name() || got.Text != want.Text {
+			t.Errorf("%s: got %+v, want %+v", name, got, want)
+		}
+	}
+	for name, row := range figureRows {
+		if !row.label.IsFact() {
+			t.Errorf("%s has the label %s, want that of a fact", name, row.label)
+		}
+	}
+}
+
+func TestATableCountsWhatItOmits(t *testing.T) {
+	for rows := range 3 * MaxTableRows {
+		all := Table{Noun: "pod"}
+		for i := range rows {
+			all.Add(strconv.Itoa(i))
+		}
+		shown := all.First(MaxTableRows)
+		lines := len(shown.Rows) + min(len(shown.Rest()), 1)
+		if len(shown.Rows)+shown.Omitted != rows || lines != min(rows, MaxTableRows) {
+			t.Errorf("%d rows: got %d and %q, want all of them in at most %d lines", rows, len(shown.Rows), shown.Rest(), MaxTableRows)
+		}
+	}
+}

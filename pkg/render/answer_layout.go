@@ -1,0 +1,87 @@
+package render
+
+import (
+	"strings"
+
+	"github.com/charmbracelet/lipgloss"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+)
+
+// writeScreen is the one layout of an answer. It shows all that the screen holds, whatever the height of the terminal.
+func writeScreen(p *page, s screen.Screen) {
+	writeTitle(p, s)
+	if len(s.Facts) > 0 {
+		p.blank()
+		writeRows(p, s.Facts...)
+	}
+	writeTable(p, s.Table)
+	if len(s.Action) > 0 {
+		p.blank()
+		writeRows(p, s.Action...)
+	}
+	if s.Evidence != "" {
+		p.blank()
+		writeRows(p, s.Notes...)
+		writeEvidence(p, s)
+	}
+}
+
+// writeTitle writes the title, subject and headline on one line if they fit. Otherwise the first of the two that fits stays beside the
+// title, and the other gets its own line.
+func writeTitle(p *page, s screen.Screen) {
+	title := p.style.printable(s.Title)
+	subject := p.style.printable(s.Subject)
+	headline := p.style.printable(s.Headline)
+	fits := func(text string) bool { return text != "" && p.fits(lipgloss.Width(title)+gap+lipgloss.Width(text)) }
+	beside := ""
+	var below []string
+	switch whole := strings.Trim(subject+": "+headline, ": "); {
+	case fits(whole):
+		beside = whole
+	case fits(subject):
+		beside = subject
+		below = []string{headline}
+	case fits(headline):
+		beside = headline
+		below = []string{subject}
+	default:
+		below = []string{subject, headline}
+	}
+	p.out.WriteString(p.palette.title(s.Tone).Render(title))
+	if beside != "" {
+		p.out.WriteString(strings.Repeat(" ", gap) + p.palette.strong.Render(beside))
+	}
+	p.blank()
+	for _, text := range below {
+		for _, line := range wrap(text, p.room(rowIndent)) {
+			p.line(rowIndent, p.palette.strong, line)
+		}
+	}
+}
+
+// writeEvidence writes the last row of an answer, with the code at its right end. If one line cannot hold it all, the hint at -o wide and
+// the code have a second one.
+func writeEvidence(p *page, s screen.Screen) {
+	room := p.room(rowIndent + labelCells)
+	code := Escape(s.Code)
+	holds := func(text string) bool {
+		return lipgloss.Width(strings.TrimSpace(text+strings.Repeat(" ", gap)+code)) <= room
+	}
+	withMore := func(evidence string) string { return p.style.printable(strings.TrimSuffix(evidence+"; "+s.More, "; ")) }
+	var lines []string
+	switch {
+	case holds(withMore(s.EvidenceInFull)):
+		lines = []string{withMore(s.EvidenceInFull)}
+	case holds(withMore(s.Evidence)):
+		lines = []string{withMore(s.Evidence)}
+	default:
+		lines = append(wrap(p.style.printable(s.EvidenceInFull), room), wrap(s.More, room)...)
+	}
+	if !holds(lines[len(lines)-1]) {
+		lines = append(lines, "")
+	}
+	last := len(lines) - 1
+	lines[last] = trimRight(pad(lines[last], room-lipgloss.Width(code), false) + code)
+	p.lines(rowIndent, screen.Evidence.String(), labelCells, p.palette.faint, lines)
+}
