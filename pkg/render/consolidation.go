@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -42,7 +43,7 @@ func nodeVerdicts(nodes []report.NodeVerdict) table {
 		if hourly == nil {
 			return without
 		}
-		return monthly(*hourly)
+		return compose.Monthly(*hourly)
 	}
 	for _, n := range nodes {
 		t.add(Escape(n.Name), Escape(strings.TrimSpace(n.InstanceType+" "+n.CapacityType)), share(&n.CPU.Requested, n.CPU), share(n.CPU.Used, n.CPU),

@@ -37,7 +37,8 @@ func Markdown(w io.Writer, reports []report.Report) error {
 
 // markdownScreen writes what the default screen shows.
 func markdownScreen(b *strings.Builder, s screen.Screen) {
-	b.WriteString("**" + markdownText(s.Title) + "** " + markdownText(s.Subject+": "+s.Headline) + "\n")
+	about := strings.Trim(s.Subject+": "+s.Headline, ": ")
+	b.WriteString(strings.TrimSpace("**"+markdownText(s.Title)+"** "+markdownText(about)) + "\n")
 	facts := answerPage(Style{Unicode: true})
 	writeRows(&facts, s.Facts...)
 	writeTable(&facts, s.Table)

@@ -1,7 +1,6 @@
 package render
 
 import (
-	"fmt"
 	"io"
 	"math"
 	"strings"
@@ -17,34 +16,11 @@ func PlanMarkdown(w io.Writer, r report.Report) error {
 			b.WriteString("\n" + prefix + markdownText(line) + "\n")
 		}
 	}
-	plan := r.Plan
-	b.WriteString("**" + markdownText(planHeadline(r)) + "**\n")
-	if plan.Applied != nil {
+	if r.Plan.Applied != nil {
+		b.WriteString("**" + markdownText(planHeadline(r)) + "**\n")
 		markdownChange(&b, r, paragraphs)
-		_, err := io.WriteString(w, b.String())
-		return err
-	}
-	paragraphs("", planOutlook(r))
-	planTable(&b, planPools(plan))
-	planTable(&b, planSteps(plan, math.MaxInt, planAll.changes))
-	paragraphs("", planUsage(plan.Requests, true))
-	planTable(&b, planIdle(plan, planAll.workloads, true))
-	paragraphs("", planResult(r, true))
-	paragraphs("**Warning:** ", append(planWarnings(r, planAll.warnings), planGaps(r)...))
-	markdownIncomplete(&b, r)
-	for i, step := range plan.Steps {
-		planTable(&b, planLowered(step))
-		for _, block := range [][2]string{{"sh", step.Command}, {"yaml", ManualBlock(step)}, {"yaml", BudgetsBlock(step)}} {
-			if block[1] != "" {
-				fence(&b, block[0], fmt.Sprintf("# Step %d\n%s", i+1, strings.TrimSuffix(escapeLines(block[1]), "\n")))
-			}
-		}
-		markdownUndo(&b, fmt.Sprint("Undo of step ", i+1), step.Undo)
-	}
-	if len(plan.Kept) > 0 {
-		b.WriteString("\n<details><summary>Why the other nodes stay</summary>\n")
-		planTable(&b, planKept(plan))
-		b.WriteString("\n</details>\n")
+	} else {
+		markdownWholePlan(&b, r)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

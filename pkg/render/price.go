@@ -1,35 +1,12 @@
 package render
 
 import (
-	"math"
 	"strconv"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
-
-// planMoney is the monthly cost in whole dollars, with a plus if some nodes have no price, or the CPUs if none has.
-func planMoney(s report.PlanSize) string {
-	switch {
-	case s.HourlyCost != nil:
-		return monthly(*s.HourlyCost)
-	case s.PricedCost != nil:
-		return monthly(*s.PricedCost) + "+"
-	}
-	return strconv.FormatFloat(s.CPUs, 'f', -1, 64) + " CPUs"
-}
-
-func monthly(hourly float64) string {
-	dollars := math.Round(hourly * report.HoursPerMonth)
-	digits := strconv.FormatFloat(math.Abs(dollars), 'f', 0, 64)
-	for i := len(digits) - 3; i > 0; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	if dollars < 0 {
-		return "-$" + digits
-	}
-	return "$" + digits
-}
 
 func planSize(s report.PlanSize) string {
 	nodes := planCount(s.Nodes, "node")
@@ -37,11 +14,18 @@ func planSize(s report.PlanSize) string {
 	case s.Nodes == 0:
 		return nodes
 	case s.HourlyCost != nil:
-		return nodes + ", " + monthly(*s.HourlyCost) + "/month"
+		return nodes + ", " + compose.Monthly(*s.HourlyCost) + "/month"
 	case s.PricedCost != nil:
-		return nodes + ", " + monthly(*s.PricedCost) + "/month plus " + strconv.Itoa(s.Unpriced) + " unpriced"
+		return nodes + ", " + compose.Monthly(*s.PricedCost) + "/month plus " + strconv.Itoa(s.Unpriced) + " unpriced"
 	}
-	return nodes + ", " + planMoney(s)
+	return nodes + ", " + compose.Cost(s)
+}
+
+func planCount(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return strconv.Itoa(n) + " " + noun
 }
 
 // priceFile writes the lines unwrapped, so that they can be copied.

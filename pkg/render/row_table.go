@@ -1,6 +1,8 @@
 package render
 
 import (
+	"math"
+	"slices"
 	"strings"
 
 	"github.com/charmbracelet/lipgloss"
@@ -8,87 +10,135 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 )
 
-// writeTable writes a table below a blank line. It cuts no cell: the last column wraps, and a cell that is wider than its column ends the
-// line, so that a long name has a line of its own.
+// writeTable writes a table of an answer below a blank line.
 func writeTable(p *page, t *screen.Table) {
 	if t == nil || len(t.Rows) == 0 {
 		return
 	}
-	widths := columnWidths(t, p.style)
+	p.blank()
+	writeTableAt(p, t, rowIndent)
+}
+
+// writeTableAt writes a table with an indent. It cuts no cell: one column wraps, and a cell that is wider than its column ends the line,
+// so that a long name has a line of its own.
+func writeTableAt(p *page, t *screen.Table, indent int) {
+	layout := layOutTable(t, p.style, indent)
 	heads := make([]string, len(t.Columns))
 	for i, column := range t.Columns {
 		heads[i] = column.Head
 	}
-	p.blank()
-	for _, line := range tableLines(heads, t.Columns, widths, p.style) {
-		p.line(rowIndent, p.palette.faint, line)
+	for _, line := range layout.lines(heads) {
+		p.line(indent, p.palette.faint, line)
 	}
 	for _, cells := range t.Rows {
-		for _, line := range tableLines(cells, t.Columns, widths, p.style) {
-			p.line(rowIndent, p.palette.plain, line)
+		for _, line := range layout.lines(cells) {
+			p.line(indent, p.palette.plain, line)
 		}
 	}
-	p.line(rowIndent, p.palette.plain, t.Rest())
+	p.line(indent, p.palette.plain, t.Rest())
 }
 
-// columnWidths returns widths that fit the screen. If the last column would be too narrow to wrap, the widest other columns shrink to
-// their heads.
-func columnWidths(t *screen.Table, s Style) []int {
-	const minWrappedCells = 24
-	widths := make([]int, len(t.Columns))
+// tableLayout is a table's columns on a screen.
+type tableLayout struct {
+	table  *screen.Table
+	style  Style
+	widths []int
+	// wrapping is the index of the column that wraps. width is that of the whole table, or 0 for any.
+	wrapping, width int
+}
+
+// layOutTable returns widths that fit the screen. If the wrapping column would be too narrow, the longest cells of other columns get
+// lines of their own.
+func layOutTable(t *screen.Table, s Style, indent int) tableLayout {
+	const (
+		minWrappedCells   = 24
+		roomyWrappedCells = 36
+	)
+	l := tableLayout{table: t, style: s, wrapping: len(t.Columns) - 1}
 	for i, column := range t.Columns {
-		widths[i] = len(column.Head)
-		for _, cells := range t.Rows {
-			widths[i] = max(widths[i], lipgloss.Width(s.printable(cell(cells, i))))
+		l.widths = append(l.widths, l.widestCell(i, math.MaxInt))
+		if column.Wraps {
+			l.wrapping = i
 		}
 	}
-	last := len(widths) - 1
 	if s.Width <= 0 {
-		return widths
+		return l
 	}
-	room := func() int {
-		cells := s.Width - rowIndent
-		for _, width := range widths[:last] {
-			cells -= width + gap
-		}
-		return cells
+	l.width = s.Width - indent
+	whole := l.widths[l.wrapping]
+	if l.roomToWrap() < min(whole, minWrappedCells) {
+		l.makeRoom(min(whole, roomyWrappedCells))
 	}
-	for range last {
-		if room() >= min(widths[last], minWrappedCells) {
-			break
-		}
-		widest := 0
-		for i := range last {
-			if widths[i]-len(t.Columns[i].Head) > widths[widest]-len(t.Columns[widest].Head) {
-				widest = i
-			}
-		}
-		widths[widest] = len(t.Columns[widest].Head)
-	}
-	widths[last] = min(widths[last], max(room(), len(t.Columns[last].Head)))
-	return widths
+	l.widths[l.wrapping] = min(whole, max(l.roomToWrap(), len(t.Columns[l.wrapping].Head)))
+	return l
 }
 
-// tableLines returns the lines of one row.
-func tableLines(cells []string, columns []screen.Column, widths []int, s Style) (lines []string) {
+// widestCell returns the width of a column without the cells that are wider than limit.
+func (l tableLayout) widestCell(column, limit int) int {
+	widest := len(l.table.Columns[column].Head)
+	for _, cells := range l.table.Rows {
+		if width := lipgloss.Width(l.style.printable(cell(cells, column))); width <= limit {
+			widest = max(widest, width)
+		}
+	}
+	return widest
+}
+
+func (l tableLayout) roomToWrap() int {
+	room := l.width
+	for i, width := range l.widths {
+		if i != l.wrapping {
+			room -= width + gap
+		}
+	}
+	return room
+}
+
+// makeRoom narrows the other columns, those that gain the most first, until the wrapping one has some cells.
+func (l tableLayout) makeRoom(cells int) {
+	var others []int
+	for i := range l.widths {
+		if i != l.wrapping {
+			others = append(others, i)
+		}
+	}
+	gain := func(i int) int { return l.widths[i] - len(l.table.Columns[i].Head) }
+	slices.SortStableFunc(others, func(left, right int) int { return gain(right) - gain(left) })
+	for _, i := range others {
+		if lacking := cells - l.roomToWrap(); lacking > 0 {
+			l.widths[i] = l.widestCell(i, l.widths[i]-lacking)
+		}
+	}
+}
+
+// lines returns the lines of one row.
+func (l tableLayout) lines(cells []string) (lines []string) {
+	var wrapped []string
 	line := ""
 	start := 0
-	for i, column := range columns {
-		parts := wrap(s.printable(cell(cells, i)), max(widths[i], s.Width-rowIndent-start))
-		for j, part := range parts {
+	for i, column := range l.table.Columns {
+		room := max(l.widths[i], l.width-start)
+		if i == l.wrapping {
+			room = l.widths[i]
+		}
+		for j, part := range wrap(l.style.printable(cell(cells, i)), room) {
+			if i == l.wrapping && j > 0 {
+				wrapped = append(wrapped, pad("", max(0, min(start, l.width-lipgloss.Width(part))), false)+part)
+				continue
+			}
 			if overlaps := line != "" && lipgloss.Width(line)+gap > start; overlaps || j > 0 {
 				lines = append(lines, line)
 				line = ""
 			}
-			text := strings.TrimRight(pad(part, widths[i], column.Right), " ")
-			if overflow := rowIndent + start + lipgloss.Width(text) - s.Width; s.Width > 0 && overflow > 0 && start > 0 {
+			text := strings.TrimRight(pad(part, l.widths[i], column.Right), " ")
+			if overflow := start + lipgloss.Width(text) - l.width; l.width > 0 && overflow > 0 && start > 0 {
 				lines = appendLine(lines, line)
-				line = strings.Repeat(" ", max(0, start-overflow)) + text
+				line = pad("", max(0, start-overflow), false) + text
 				continue
 			}
 			line = pad(line, start, false) + text
 		}
-		start += widths[i] + gap
+		start += l.widths[i] + gap
 	}
-	return append(lines, line)
+	return slices.Concat(lines, []string{line}, wrapped)
 }

@@ -29,18 +29,39 @@ func Scan(w io.Writer, r report.Report, open bool, s Style) error {
 	return p.flush(w)
 }
 
-// scanSummary counts what was scanned, and warns of what was not.
+// scanSummary counts what was scanned, and says what was not.
 func (p *page) scanSummary(s report.Scan) {
 	p.prose(0, p.palette.strong, Scanned(s))
-	if n := s.NotJudged; n > 0 {
-		p.prose(0, p.palette.doubtful, "Warning: "+countOf(n, "more unhealthy pod")+" not analyzed. Narrow the scan with -n or -l.")
+	writeRows(p, scanGaps(s)...)
+}
+
+func scanNext(s report.Scan) []screen.Row {
+	if s.Next == "" {
+		return nil
 	}
-	if text := Unmeasured(s); text != "" {
-		p.prose(0, p.palette.doubtful, "Warning: "+text)
+	return []screen.Row{{Label: screen.Next, Command: s.Next}}
+}
+
+// scanGaps says what a scan did not check, and what would help. It does not repeat the summary line.
+func scanGaps(s report.Scan) (rows []screen.Row) {
+	if s.NotJudged > 0 {
+		rows = append(rows, screen.Note.Row(countOf(s.NotJudged, "more unhealthy pod")+" not analyzed. Narrow the scan with -n or -l."))
+	}
+	label := screen.Missing
+	if text := Unmeasured(s); text != "" && !leadsWithUnmeasured(s) {
+		rows = append(rows, label.Row(text))
+		label = screen.NoLabel
 	}
 	if s.Missing != "" {
-		p.prose(0, p.palette.doubtful, "Missing "+s.Missing)
+		rows = append(rows, label.Row(s.Missing))
 	}
+	return rows
+}
+
+// leadsWithUnmeasured reports whether unmeasured pods are all that a scan has to say.
+func leadsWithUnmeasured(s report.Scan) bool {
+	isWhole := !s.Pods.AtLeast && !s.Nodes.AtLeast
+	return len(s.Rows)+s.Filtered+s.Starting == 0 && isWhole && s.Pods.Total > 0 && Unmeasured(s) != ""
 }
 
 // Unmeasured returns a warning that counts the pods of which only the status was checked. It is "" if the rows could cover all of them.
@@ -160,8 +181,7 @@ func (p *page) scanRow(r report.Report, i int) {
 	if row.Owner != "" && row.Owner != row.Subject.Namespace {
 		s.Facts = append(s.Facts, screen.NoLabel.Row("owner: "+row.Owner))
 	}
-	s.More = "" // this is -o wide
-	writeScreen(p, s)
+	writeScreen(p, compose.WithAllSteps(s, answer))
 }
 
 // affectedText describes how many pods or nodes a row affects, for how long, and in which workloads.

@@ -2,8 +2,11 @@ package render
 
 import (
 	"io"
+	"slices"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -12,16 +15,10 @@ func ScanMarkdown(w io.Writer, r report.Report) error {
 	var b strings.Builder
 	b.WriteString("**" + markdownText(Scanned(*r.Scan)) + "**\n")
 	markdownIncomplete(&b, r)
-	if len(r.Scan.Rows) > 0 {
-		b.WriteString("\n| Name | Affects | Reason | Age | Fix |\n|---|---|---|---|---|\n")
-	}
-	reasons := scanReasons(r)
-	for i, row := range r.Scan.Rows {
-		b.WriteString("|")
-		for _, cell := range []string{rowSubject(row), affectedCount(row), reasons[i], age(r.ObservedAt.Time, row.Since.Time), row.Fix} {
-			b.WriteString(" " + markdownText(cell) + " |")
-		}
-		b.WriteString("\n")
+	planTable(&b, tableOf(markdownProblems(r)))
+	planTable(&b, tableOf(compose.ScanKept(r.Scan.KeptBy)))
+	for _, row := range slices.Concat(scanNext(*r.Scan), scanGaps(*r.Scan)) {
+		markdownRow(&b, row)
 	}
 	if len(r.Scan.Rows) > 0 {
 		p := answerPage(Style{Unicode: true})
@@ -37,4 +34,16 @@ func ScanMarkdown(w io.Writer, r report.Report) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// markdownProblems has a row for each problem but those that keep nodes, which have their own table.
+func markdownProblems(r report.Report) screen.Table {
+	t := screen.Table{Columns: screen.Columns("Name", "Affects", "Reason", "Age", "Fix")}
+	reasons := scanReasons(r)
+	for i, row := range r.Scan.Rows {
+		if len(row.KeptBy) == 0 {
+			t.Add(rowSubject(row), affectedCount(row), reasons[i], age(r.ObservedAt.Time, row.Since.Time), row.Fix)
+		}
+	}
+	return t
 }

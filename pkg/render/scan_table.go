@@ -4,16 +4,20 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
-	"strings"
 
-	"github.com/charmbracelet/lipgloss"
-
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// maxScanRows is how many rows of a scan fill a screen; -o wide has the others.
-const maxScanRows = 18
+// The lines that the two tables of a scan take on a terminal. A pipe gets every problem, so that grep misses none.
+const (
+	maxScanLines = 15
+	maxKeptLines = 10
+	minKeptLines = 3
+)
 
 // ScanOptions are how the table of a scan looks.
 type ScanOptions struct {
@@ -23,70 +27,122 @@ type ScanOptions struct {
 	Summary io.Writer
 }
 
-// ScanTable writes a scan as kubectl lists objects, with a summary below it.
+// ScanTable writes a scan as kubectl lists objects, with a summary and the next command below it.
 func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
-	p := answerPage(s)
 	if o.Summary != nil {
-		t := scanTable(r, o.Namespaces, true)
-		for i := range t.columns {
-			t.columns[i].head = ""
-		}
-		p.block(0, t, 0)
-		summary := answerPage(Style{Width: s.Width, Unicode: s.Unicode})
-		summary.scanSummary(*r.Scan)
-		summary.incomplete(r, false)
-		return cmp.Or(p.flush(w), summary.flush(o.Summary))
+		return writeScanWithoutHeaders(w, r, o, s)
 	}
-	t := scanTable(r, o.Namespaces, false)
-	left := 0
-	if s.Width > 0 && len(t.rows) > maxScanRows {
-		left = len(t.rows) - maxScanRows
-		t.rows = t.rows[:maxScanRows]
-	}
-	if len(t.rows) > 0 {
-		if s.Width >= answerWidth { // a narrower terminal would be left with the names alone
-			t.fit(s.Width, "AGE", "PODS", "FIX")
+	p := answerPage(s)
+	problems := problemsTable(r, o.Namespaces, len(r.Scan.KeptBy) == 0)
+	hasMore := false
+	if len(problems.Rows) > 0 {
+		if s.Width > 0 {
+			problems = *problems.First(maxScanLines)
 		}
-		p.folded(t, s.Width)
-		if left > 0 {
-			p.line(0, p.palette.plain, countOf(left, "more row")+": use -o wide")
-		}
+		dropEmptyColumns(&problems, "PODS", "AGE", "FIX")
+		dropped := dropColumnsToFit(&problems, p.style, "AGE", "PODS")
+		hasMore = dropped || problems.Omitted > 0
+		writeTableAt(&p, &problems, 0)
 		p.blank()
 	}
-	p.keptBy(r)
-	p.scanSummary(*r.Scan)
+	if len(r.Scan.KeptBy) > 0 {
+		kept := compose.ScanKept(r.Scan.KeptBy).First(max(minKeptLines, maxKeptLines-len(problems.Rows)))
+		dropEmptyColumns(kept, "SAVES")
+		hasMore = hasMore || kept.Omitted > 0
+		writeTableAt(&p, kept, 0)
+		p.blank()
+	}
+	summary := Scanned(*r.Scan)
+	if hasMore {
+		summary += "; more in -o wide"
+	}
+	p.prose(0, p.palette.strong, summary)
+	if rows := append(scanNext(*r.Scan), scanGaps(*r.Scan)...); len(rows) > 0 {
+		p.blank()
+		writeRows(&p, rows...)
+	}
 	p.incomplete(r, false)
 	return p.flush(w)
 }
 
-func scanTable(r report.Report, namespaces, withBlockers bool) table {
-	t := table{gap: gap, columns: []column{{head: "NAMESPACE", wide: "namespace"}, {head: "NAME"}, {head: "PODS"}, {head: "REASON"}, {head: "AGE"}, {head: "OWNER", wide: "owner"}, {head: "FIX"}}}
-	first := ""
+// writeScanWithoutHeaders writes each problem on one line with the same columns, for a script.
+func writeScanWithoutHeaders(w io.Writer, r report.Report, o ScanOptions, s Style) error {
+	t := tableOf(problemsTable(r, o.Namespaces, true))
+	for i := range t.columns {
+		t.columns[i].head = ""
+	}
+	p := answerPage(s)
+	p.block(0, t, 0)
+	summary := answerPage(Style{Width: s.Width, Unicode: s.Unicode})
+	summary.scanSummary(*r.Scan)
+	summary.incomplete(r, false)
+	return cmp.Or(p.flush(w), summary.flush(o.Summary))
+}
+
+// problemsTable has a row for each problem. The columns of namespaces and owners are there only if they tell rows apart.
+func problemsTable(r report.Report, namespaces, withBlockers bool) screen.Table {
+	t := screen.Table{Noun: "row", Columns: screen.Columns("NAMESPACE", "NAME", "PODS", "REASON", "AGE", "OWNER", "FIX")}
+	seen := map[string]bool{}
+	hasOwners := false
 	reasons := scanReasons(r)
 	for i, row := range r.Scan.Rows {
 		if len(row.KeptBy) > 0 && !withBlockers {
 			continue
 		}
-		if row.Owner != "" && row.Owner != row.Subject.Namespace {
-			t.columns[len(t.columns)-2].wide = ""
-		}
 		namespace := row.Subject.Namespace
-		first = cmp.Or(first, namespace)
-		if namespace != "" && (namespaces || namespace != first) {
-			t.columns[0].wide = ""
+		if namespace != "" {
+			seen[namespace] = true
 		}
-		owner := orNone(Escape(row.Owner))
-		if n := len(row.Owners); n > 0 {
-			owner += fmt.Sprintf(" (+%d)", n)
-		}
+		hasOwners = hasOwners || (row.Owner != "" && row.Owner != namespace)
 		pods := none
 		if row.Pods > 0 {
 			pods = strconv.Itoa(row.Pods)
 		}
-		t.add(orNone(Escape(namespace)), scanName(row), pods, Escape(reasons[i]), age(r.ObservedAt.Time, row.Since.Time), owner, orNone(Escape(row.Fix)))
+		t.Add(orNone(namespace), scanName(row), pods, reasons[i], age(r.ObservedAt.Time, row.Since.Time), withOthers(orNone(row.Owner), len(row.Owners)), orNone(row.Fix))
 	}
-	t.narrow("")
+	if needed := len(seen) > 1 || (namespaces && len(seen) > 0); !needed {
+		t.Drop("NAMESPACE")
+	}
+	if !hasOwners {
+		t.Drop("OWNER")
+	}
 	return t
+}
+
+// dropEmptyColumns drops those of the named columns in which no row has a value.
+func dropEmptyColumns(t *screen.Table, heads ...string) {
+	for _, head := range heads {
+		if i := t.Index(head); !slices.ContainsFunc(t.Rows, func(cells []string) bool { return cells[i] != none }) {
+			t.Drop(head)
+		}
+	}
+}
+
+// dropColumnsToFit drops the named columns in order, as far as that lets each row have one line. It reports whether it dropped any.
+func dropColumnsToFit(t *screen.Table, s Style, heads ...string) bool {
+	fits := func(t *screen.Table) bool {
+		whole := layOutTable(t, Style{Unicode: s.Unicode}, 0)
+		whole.width = s.Width
+		return whole.roomToWrap() >= whole.widths[whole.wrapping]
+	}
+	narrower := *t
+	for _, head := range heads {
+		if !fits(&narrower) {
+			narrower.Drop(head)
+		}
+	}
+	if !fits(&narrower) || len(narrower.Columns) == len(t.Columns) {
+		return false
+	}
+	*t = narrower
+	return true
+}
+
+func withOthers(name string, others int) string {
+	if others <= 0 {
+		return name
+	}
+	return fmt.Sprintf("%s (+%d)", name, others)
 }
 
 var shortKinds = map[string]string{"Deployment": "deploy", "StatefulSet": "sts", "DaemonSet": "ds", "ReplicaSet": "rs", "ReplicationController": "rc"}
@@ -94,18 +150,14 @@ var shortKinds = map[string]string{"Deployment": "deploy", "StatefulSet": "sts",
 // scanName is the TYPE/NAME that explain takes, and how many other nodes or workloads share the row.
 func scanName(row report.ScanRow) string {
 	s := row.Subject
-	name := cmp.Or(shortKinds[s.Kind], lower(s.Kind)) + "/" + Escape(cmp.Or(s.Name, "<unknown>"))
-	others := len(row.Workloads) - 1
+	name := cmp.Or(row.ExplainedBy, cmp.Or(shortKinds[s.Kind], lower(s.Kind))+"/"+cmp.Or(s.Name, "<unknown>"))
 	switch s.Kind {
 	case "Node":
-		others = row.Nodes - 1
+		return withOthers(name, row.Nodes-1)
 	case "NodePool":
-		others = 0
+		return name
 	}
-	if others > 0 {
-		name += fmt.Sprintf(" (+%d)", others)
-	}
-	return name
+	return withOthers(name, len(row.Workloads)-1)
 }
 
 // scanReasons returns the reason of each row. Rows of one subject that have the same title also name their container.
@@ -137,37 +189,4 @@ func scanReason(row report.ScanRow) string {
 		return string(row.Answer.Reason)
 	}
 	return row.Answer.Heading()
-}
-
-// folded writes a table for a terminal of some width, 0 for none. A cell that would pass the edge continues on an
-// indented line, and one very long cell does not widen its column for the other rows.
-func (p *page) folded(t table, width int) {
-	if width <= 0 {
-		p.block(0, t, 0)
-		return
-	}
-	heads := make([]string, len(t.columns))
-	widths := make([]int, len(t.columns))
-	for i, c := range t.columns {
-		heads[i] = c.head
-		widths[i] = len(c.head)
-		for _, row := range t.rows {
-			if w := lipgloss.Width(row[i]); w <= width/2 {
-				widths[i] = max(widths[i], w)
-			}
-		}
-	}
-	style := p.palette.strong
-	for _, row := range append([][]string{heads}, t.rows...) {
-		line := ""
-		for i, text := range row {
-			if i > 0 && lipgloss.Width(line+text) > width {
-				p.line(0, style, line)
-				line = strings.Repeat(" ", gap)
-			}
-			line += pad(text, widths[i], false) + strings.Repeat(" ", t.gap)
-		}
-		p.line(0, style, line)
-		style = p.palette.plain
-	}
 }

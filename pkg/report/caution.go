@@ -41,6 +41,8 @@ type Caution struct {
 	// Routine is set if there is no harm beyond a rolling restart. The default screen then adds this short sentence to the fix, and
 	// shows no warning.
 	Routine string `json:"-"`
+	// Implied is set if the caution follows from the words of the fix, or is no harm of it. The default screen leaves it out.
+	Implied bool `json:"-"`
 }
 
 // Cautions are the risks of a fix, each once and the most severe first. Its methods do not modify the list.
@@ -84,7 +86,7 @@ func (c Cautions) Essential() Cautions {
 
 // Harmful returns the essential cautions that are more than a routine restart.
 func (c Cautions) Harmful() Cautions {
-	return slices.DeleteFunc(c.Essential(), func(one Caution) bool { return one.Routine != "" })
+	return slices.DeleteFunc(c.Essential(), func(one Caution) bool { return one.Routine != "" || one.Implied })
 }
 
 // Risky reports whether a caution is a reason to prefer another fix. A rollout or a missing undo is not: most fixes have them.

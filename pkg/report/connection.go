@@ -67,6 +67,14 @@ func (r *Report) eachCommand(visit func(command *string)) {
 		steps(step.Manual)
 		undo(step.Undo)
 	}
+	if r.Plan != nil && r.Plan.Screen != nil {
+		for i := range r.Plan.Screen.Action {
+			visit(&r.Plan.Screen.Action[i].Command)
+		}
+	}
+	if r.Scan != nil {
+		visit(&r.Scan.Next)
+	}
 	if r.Verification != nil {
 		undo(r.Verification.Undo)
 	}

@@ -4,6 +4,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 )
 
 // HoursPerMonth turns an hourly cost into a monthly one.
@@ -11,6 +12,9 @@ const HoursPerMonth = 730
 
 // Plan is where Karpenter's NodePools and Cluster Autoscaler's node groups settle, and which changes make them smaller. All of it is simulated.
 type Plan struct {
+	// Action is what the plan asks of its reader, and Screen is the part of it that is shown by default.
+	Action Action         `json:"action,omitempty"`
+	Screen *screen.Screen `json:"-"`
 	// Now and Settled are the sums of Pools. Settled is absent where too little was read to simulate anything.
 	Now     PlanSize   `json:"now"`
 	Settled *PlanSize  `json:"settled,omitempty"`
@@ -142,6 +146,8 @@ type PlanKept struct {
 	Key    string `json:"key,omitempty"`
 	Detail string `json:"detail,omitempty"`
 	Nodes  int    `json:"nodes"`
+	// NodesOfReason counts the nodes that stay for Reason, whatever their key and detail.
+	NodesOfReason int `json:"nodesOfReason,omitempty"`
 }
 
 // PlanApplied lists the effects of the -f files other than the cluster's size.
@@ -202,6 +208,8 @@ type PlanWorkload struct {
 	HPA       string     `json:"hpa,omitempty"`
 	// Step is the number, from 1, of the step that lowers a request.
 	Step int `json:"step,omitempty"`
+	// Fixed marks a kind of workload whose requests a plan never changes, such as a DaemonSet.
+	Fixed bool `json:"-"`
 	// Reason says why the most idle request stays, and Summary says it in words.
 	Reason  Reason `json:"reason,omitempty"`
 	Summary string `json:"summary,omitempty"`

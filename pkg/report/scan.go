@@ -13,6 +13,10 @@ type Scan struct {
 	Pods  ScanCount `json:"pods"`
 	Nodes ScanCount `json:"nodes,omitzero"`
 	Rows  []ScanRow `json:"rows"`
+	// KeptBy joins the entries of the rows to one for each object to edit, with the largest saving first.
+	KeptBy []ScanBlocker `json:"keptBy,omitempty"`
+	// Next is the command that leads to the fix of the worst problem.
+	Next string `json:"next,omitempty"`
 	// NotJudged counts the unhealthy pods that were not analyzed, because there were too many distinct symptoms.
 	NotJudged int `json:"notJudged,omitempty"`
 	// Starting counts the pods without a row that are not ready yet.
@@ -45,6 +49,8 @@ type ScanRow struct {
 	Severity Severity `json:"severity"`
 	// Subject is the object to fix: a workload, a bare pod, a node or a NodePool.
 	Subject Subject `json:"subject"`
+	// ExplainedBy is the TYPE/NAME to pass to explain if it does not take the subject, which is then Cluster Autoscaler itself.
+	ExplainedBy string `json:"explainedBy,omitempty"`
 	// Owner is the subject's value of --owner-label, or its namespace.
 	Owner string `json:"owner,omitempty"`
 	// Owners are the other affected owners.

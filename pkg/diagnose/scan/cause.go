@@ -188,6 +188,9 @@ func (j *Judged) row(f report.Finding, answer *report.Answer) *row {
 	r := &row{finding: f, pool: j.Pool, noPods: j.NoPods, nodes: map[string]bool{}, ScanRow: report.ScanRow{
 		Code: f.Code, Severity: f.Severity, Subject: f.Subject, Owner: j.Owner, Fix: shortFix(f), Answer: answer, Nodes: j.Nodes,
 	}}
+	if f.Subject.Kind == "ClusterAutoscaler" {
+		r.ExplainedBy = j.argument()
+	}
 	r.Subject.Container = ""
 	r.finding.Lead = false
 	r.Since.Time = j.Since

@@ -35,6 +35,7 @@ func Keep(r *report.Report, f Filter) {
 	r.Scan.Rows = append([]report.ScanRow{}, rows...)
 	r.Findings = append([]report.Finding{}, findings...)
 	r.Answer = Answer(r.Scan.Rows)
+	summarize(r.Scan)
 	// A pod may have two causes, but a workload has no more pods than its largest row.
 	pods := map[report.Subject]int{}
 	nodes := map[report.Subject]int{}

@@ -43,6 +43,7 @@ func Rank(judged []Judged, at time.Time, into *report.Scan) []report.Finding {
 		into.Rows[i] = r.ScanRow
 		findings[i] = r.finding
 	}
+	summarize(into)
 	return findings
 }
 

@@ -1,6 +1,9 @@
 package screen
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Table is a list in an answer. A layout never cuts a cell: it wraps the last column, and gives a long name a line of its own.
 type Table struct {
@@ -9,6 +12,10 @@ type Table struct {
 	// Noun is what a row stands for, such as "cause". Omitted counts the rows that were left out.
 	Noun    string
 	Omitted int
+	// MaxLines replaces [MaxTableRows] for a table that is of little use in part.
+	MaxLines int
+	// Essential keeps the table on the screen beside a long fix.
+	Essential bool
 }
 
 // Column is a column of a [Table]. Head is in upper case.
@@ -16,6 +23,8 @@ type Column struct {
 	Head string
 	// Right aligns numbers.
 	Right bool
+	// Wraps marks the column that wraps in place of the last one.
+	Wraps bool
 }
 
 // Columns returns left-aligned columns.
@@ -48,4 +57,22 @@ func (t Table) Rest() string {
 		return "and 1 more " + t.Noun
 	}
 	return fmt.Sprintf("and %d more %ss", t.Omitted, t.Noun)
+}
+
+// Index returns the index of the column with a head, or -1.
+func (t Table) Index(head string) int {
+	return slices.IndexFunc(t.Columns, func(column Column) bool { return column.Head == head })
+}
+
+// Drop removes the column with a head, if there is one. It does not change the rows of a copy of the table.
+func (t *Table) Drop(head string) {
+	i := t.Index(head)
+	if i < 0 {
+		return
+	}
+	t.Columns = slices.Delete(slices.Clone(t.Columns), i, i+1)
+	t.Rows = slices.Clone(t.Rows)
+	for row, cells := range t.Rows {
+		t.Rows[row] = slices.Delete(slices.Clone(cells), i, i+1)
+	}
 }

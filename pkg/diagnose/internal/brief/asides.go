@@ -117,7 +117,7 @@ func withHarm(summary string, r report.Report) string {
 
 func isHarm(caution report.Caution) bool {
 	harms := []report.CautionKind{report.CautionDataLoss, report.CautionRestart, report.CautionAvailability}
-	return caution.Routine == "" && slices.Contains(harms, caution.Kind)
+	return caution.Routine == "" && !caution.Implied && slices.Contains(harms, caution.Kind)
 }
 
 func countSentences(text string) int { return strings.Count(text, ". ") + 1 }

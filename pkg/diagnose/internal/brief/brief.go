@@ -32,5 +32,5 @@ func tableOf(r report.Report) *screen.Table {
 	if removals := listedRemovals(r); len(removals) > 0 {
 		return removalTable(removals, r.ObservedAt.Time)
 	}
-	return scaleDownTable(r)
+	return nil
 }

@@ -1,6 +1,7 @@
 package brief
 
 import (
+	"cmp"
 	"slices"
 	"unicode/utf8"
 
@@ -25,8 +26,8 @@ func chooseFacts(brief *screen.Brief, r report.Report) {
 	figures = slices.DeleteFunc(figures, func(f report.Figure) bool { return f.Wide || isAutoscalerEvent(f, answer) })
 
 	room := screen.MaxFacts
-	if answer.Table != nil && !hasLongFix(answer) {
-		brief.Table = answer.Table.First(screen.MaxTableRows)
+	if table := answer.Table; table != nil && (table.Essential || !hasLongFix(answer)) {
+		brief.Table = table.First(cmp.Or(table.MaxLines, screen.MaxTableRows))
 	}
 	if brief.Table != nil || hasDiff(answer) { // which take the place of a picture
 		figures = slices.DeleteFunc(figures, compose.IsPicture)

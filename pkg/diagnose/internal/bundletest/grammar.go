@@ -53,7 +53,7 @@ func factFaults(s screen.Screen, answer report.Answer) (faults []string) {
 	if n := countRows(s.Facts, func(row screen.Row) bool { return row.Label != screen.NoLabel && !isPicture(row) }); n > limit {
 		faults = append(faults, fmt.Sprintf("%d facts, want at most %d", n, limit))
 	}
-	if s.Table != nil && len(s.Table.Rows) > screen.MaxTableRows {
+	if s.Table != nil && len(s.Table.Rows) > max(s.Table.MaxLines, screen.MaxTableRows) {
 		faults = append(faults, fmt.Sprintf("a table of %d rows", len(s.Table.Rows)))
 	}
 	for _, row := range s.Facts {
@@ -65,7 +65,7 @@ func factFaults(s screen.Screen, answer report.Answer) (faults []string) {
 		}
 	}
 	for _, figure := range answer.Figures {
-		if figure.Kind == report.FigureCause && !slices.ContainsFunc(s.Facts, func(row screen.Row) bool { return row.Text == figure.Text }) {
+		if isShownCause := figure.Kind == report.FigureCause && !figure.Wide; isShownCause && !slices.ContainsFunc(s.Facts, func(row screen.Row) bool { return row.Text == figure.Text }) {
 			faults = append(faults, "the cause is left out: "+figure.Text)
 		}
 	}

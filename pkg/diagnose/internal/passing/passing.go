@@ -68,5 +68,5 @@ func Mark(f *check.Finding) {
 func Wait(f *check.Finding, note string) {
 	Mark(f)
 	f.ShortFix = "wait"
-	f.Remedies = []check.Remedy{{Summary: note}}
+	f.Remedies = []check.Remedy{check.Wait(note)}
 }

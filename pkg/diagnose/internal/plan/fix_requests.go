@@ -389,7 +389,7 @@ func (s *search) addRequestChanges(all []*rightsizing, step *report.PlanStep) (u
 	if len(all) > 1 {
 		subject = check.Plural(len(all), "workload")
 	}
-	cautions := report.Warn(report.CautionRestart, "Restarts "+subject+".")
+	cautions := report.Cautions{{Kind: report.CautionRestart, Text: "Restarts " + subject + ".", Routine: "This restarts the pods."}}
 	usage = s.usage.source
 	if peaks {
 		usage = s.usage.describeHistory()

@@ -76,11 +76,13 @@ func (s *search) recordDataGaps(current placement.Size, last *outcome, plan *rep
 	}
 }
 
+const daemonSetsFile = "cluster/daemonsets.json"
+
 // recordKarpenterGaps notes for the report that the forecast is less reliable if the DaemonSets were not read or Karpenter is not running.
 func (s *search) recordKarpenterGaps() {
 	c := s.facts
 	if s.start.world.Known.DaemonSets == nil {
-		c.Gaps.AddText("cluster/daemonsets.json", "not read", "every DaemonSet that has a pod is assumed to run on every node", "list daemonsets")
+		c.Gaps.AddText(daemonSetsFile, "not read", "every DaemonSet that has a pod is assumed to run on every node", "list daemonsets")
 	}
 	if c.KarpenterStopped() {
 		c.Gaps.AddText("Karpenter's controller", "no ready pod of it was found", "no Karpenter pod is ready; the forecast assumes that it runs", "")

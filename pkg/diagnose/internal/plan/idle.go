@@ -182,6 +182,7 @@ func (s *search) workloadRow(d *demand, steps []step) report.PlanWorkload {
 	}
 	out.Reason = stays
 	out.Summary = stayTexts[stays]
+	out.Fixed = stays == staysKind
 	return out
 }
 

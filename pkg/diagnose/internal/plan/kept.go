@@ -16,21 +16,27 @@ import (
 // keptNodesByCause counts the nodes that remain in o by the reason that they are not removed, the largest count first.
 func (s *search) keptNodesByCause(o *outcome) []report.PlanKept {
 	counts := map[report.PlanKept]int{}
+	ofReason := map[report.Reason]int{}
+	countNode := func(causes []report.PlanKept) {
+		for i, cause := range causes {
+			counts[cause]++
+			if isNewReason := !slices.ContainsFunc(causes[:i], func(other report.PlanKept) bool { return other.Reason == cause.Reason }); isNewReason {
+				ofReason[cause.Reason]++
+			}
+		}
+	}
 	fixer := s.newCandidates(o).fixer
 	ofKarpenter, inGroups := o.verdicts()
 	for _, v := range ofKarpenter {
-		for _, cause := range karpenterCauses(fixer, v) {
-			counts[cause]++
-		}
+		countNode(karpenterCauses(fixer, v))
 	}
 	for _, v := range inGroups {
-		for _, cause := range groupCauses(v) {
-			counts[cause]++
-		}
+		countNode(groupCauses(v))
 	}
 	var out []report.PlanKept
 	for cause, nodes := range counts {
 		cause.Nodes = nodes
+		cause.NodesOfReason = ofReason[cause.Reason]
 		cause.Summary = scaledown.BlockerOf(cause.Reason).Name
 		if cause.Reason == report.Reason(disruption.CheckNotConsolidatable) {
 			cause.Reason = "ConsolidateAfter"

@@ -28,7 +28,7 @@ func (r *result) toStep(from *outcome, st step) Step {
 	if first := st.fixes[0]; len(described.Changes) > 1 {
 		targets := describeByTarget(st.fixes)
 		intro := "Make these changes together: "
-		if len(targets) == 1 {
+		if len(targets) == 1 { // one object, or several with the same change
 			intro = "Change "
 		}
 		out.Summary = intro + check.Join(targets) + "."
@@ -47,7 +47,7 @@ func (r *result) toStep(from *outcome, st step) Step {
 }
 
 // describeByTarget returns "object (change; change)" for each object that the fixes edit. Workloads whose requests are lowered share one
-// entry.
+// entry, and so do many objects with the same changes.
 func describeByTarget(fixes []*proposal) (out []string) {
 	var targets, lowered []string
 	actions := map[string][]string{}
@@ -61,8 +61,19 @@ func describeByTarget(fixes []*proposal) (out []string) {
 		}
 		actions[proposal.target] = append(actions[proposal.target], proposal.action)
 	}
+	alike := map[string][]string{}
 	for _, target := range targets {
-		out = append(out, target+" ("+strings.Join(actions[target], "; ")+")")
+		changes := strings.Join(actions[target], "; ")
+		alike[changes] = append(alike[changes], target)
+	}
+	for _, target := range targets {
+		changes := strings.Join(actions[target], "; ")
+		switch same := alike[changes]; {
+		case len(same) < minAlike:
+			out = append(out, target+" ("+changes+")")
+		case target == same[0]:
+			out = append(out, firstAndCount(same)+" ("+changes+")")
+		}
 	}
 	switch len(lowered) {
 	case 0:

@@ -47,7 +47,10 @@ func mergedWarnings(fixes []*proposal) (out report.Cautions) {
 			continue
 		}
 		caution := a.cautions[0]
-		if lastOfTargets := i+1 == len(order) || !slices.Equal(order[i+1].targets, a.targets); lastOfTargets {
+		isLaterHarm := func(later *alike) bool {
+			return slices.Equal(later.targets, a.targets) && len(later.cautions.Harmful()) > 0
+		}
+		if len(a.cautions.Harmful()) > 0 && !slices.ContainsFunc(order[i+1:], isLaterHarm) {
 			caution.Text += " Similar warnings apply to " + scaledown.JoinFirstFew(a.targets[1:]) + "."
 		}
 		out = append(out, caution)

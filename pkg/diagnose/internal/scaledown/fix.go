@@ -93,3 +93,15 @@ func HigherRisk(left, right report.Risk) report.Risk {
 	}
 	return left
 }
+
+// WaitWithoutChange returns the advice to wait for a blocker that is meant to be there, such as a budget's window.
+func WaitWithoutChange(summary string) check.Remedy {
+	wait := check.Wait(summary)
+	wait.NoChange = true
+	return wait
+}
+
+// Implied returns a caution that needs no Warning row beside its fix.
+func Implied(kind report.CautionKind, text string) report.Cautions {
+	return report.Cautions{{Kind: kind, Text: text, Implied: true}}
+}

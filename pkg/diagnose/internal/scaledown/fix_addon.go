@@ -50,7 +50,7 @@ func WithoutAddonEdits(c *Cluster, remedies []check.Remedy) []check.Remedy {
 	}
 	addon, _ := editedAddon(c, remedies[0].Steps)
 	return []check.Remedy{{Short: "see the add-on's settings",
-		Summary: fmt.Sprintf("Look for a setting of the add-on at your provider, which reconciles %s and reverts any edit of it.", addon)}}
+		Action: report.ActionNext, Summary: fmt.Sprintf("Look for a setting of the add-on at your provider, which reconciles %s and reverts any edit of it.", addon)}}
 }
 
 // systemTaints reserve nodes for the cluster's own software.

@@ -72,7 +72,7 @@ func (c *Cluster) AnnotatePods(annotations []PodAnnotation, r check.Remedy) chec
 	}
 	r.Steps = r.Steps.Then(sourceSteps)
 	if len(restarted) > 0 {
-		r.Warn(report.CautionRestart, "Changing the template restarts the pods of "+JoinFirstFew(sortedUnique(restarted))+".")
+		r.Cautions = r.Cautions.And(restartOf(JoinFirstFew(sortedUnique(restarted))))
 	}
 	if len(paused) > 0 {
 		r.Warn(report.CautionPrecondition, "The rollout of "+JoinFirstFew(sortedUnique(paused))+" is paused or manual, so a replacement pod may not get this change.")

@@ -65,7 +65,8 @@ func (o *Overlay) OpenWeek(pool *karpenter.NodePool, nodes int, chosenSchedules 
 		allowed, err := entry.Allowed(nodes, at)
 		closed := err == nil && allowed < 1 && slices.ContainsFunc(requestedReasons, entry.AppliesTo)
 		if closed && entry.Schedule != nil {
-			r.Warn(report.CautionSideEffect, fmt.Sprintf("This allows disruptions during the %q window.", check.Truncate(*entry.Schedule, 60)))
+			opens := fmt.Sprintf("This allows disruptions during the %q window.", check.Truncate(*entry.Schedule, 60))
+			r.Cautions = r.Cautions.And(Implied(report.CautionSideEffect, opens))
 		}
 		ok = ok || closed
 		return closed

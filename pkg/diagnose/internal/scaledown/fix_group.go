@@ -52,14 +52,15 @@ func LargerMachinesRemedy(member *Membership) (check.Remedy, bool) {
 		return r, false
 	}
 	least := FormatMilliRounded(resourceName, allocatable.MilliValue()+extra)
-	r.Summary = "Give the node group a larger machine type, so that the pods fit on one fewer node."
+	r.Summary = "Give the node group a larger machine type."
 	if len(actions) > 0 {
 		r.Summary += " With it, " + strings.Join(actions, "; ") + "."
 	}
 	r.Steps = r.Steps.Then(change.ByHand(fmt.Sprintf("Move the node group to a machine type with at least %s of allocatable %s (now %s).", least, resourceName, FormatMilliRounded(resourceName, allocatable.MilliValue()))))
 	r.Short = "use a larger machine type"
 	r.Warn(report.CautionRestart, "A new machine type replaces every node of the group, and has another price.")
-	r.Check = &report.Check{Outcome: report.Clears, Reason: ReasonLargerMachines, Detail: fmt.Sprintf("Simulated with %s of %s on each node: the group needs one node less.", least, resourceName)}
+	r.Check = &report.Check{Outcome: report.Clears, Reason: ReasonLargerMachines, Effect: "The group then needs one node less.",
+		Detail: fmt.Sprintf("Simulated with %s of %s on each node: the group needs one node less.", least, resourceName)}
 	return r, true
 }
 

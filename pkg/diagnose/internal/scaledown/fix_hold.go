@@ -27,15 +27,15 @@ type evictionFix struct {
 // blocked by the same rule, and allBlocked has the node's blocked pods for every rule. PodDisruptionBudgets have separate fixes.
 func (o *Overlay) Release(blocked, allBlocked []placement.Hold) FixOption {
 	if i := slices.IndexFunc(blocked, mustRunToCompletion); i >= 0 {
-		return FixOption{Remedy: check.Remedy{Summary: fmt.Sprintf("Wait for pod %s to complete. It asks not to be evicted, and would lose its work.", PodName(blocked[i].Pod)), Short: "wait for the pod to complete"}}
+		return FixOption{Remedy: check.Remedy{Action: report.ActionWait, Summary: fmt.Sprintf("Let pod %s complete. It asks not to be evicted, and would lose its work.", PodName(blocked[i].Pod)), Short: "wait for the pod to complete"}}
 	}
 	for _, h := range blocked {
 		if h.Reason == autoscaler.ControllerNotFound && IsCustomController(metav1.GetControllerOf(h.Pod)) {
-			advice := "Wait for pod " + PodName(h.Pod) + " to end"
+			advice := "Let pod " + PodName(h.Pod) + " end"
 			if how, ok := HowToSet(o.in, autoscaler.FlagSkipCustomControllers, "false"); ok {
 				advice += ", or " + how
 			}
-			return FixOption{Remedy: check.Remedy{Summary: advice + ".", Short: "wait for the pod to complete"}}
+			return FixOption{Remedy: check.Remedy{Action: report.ActionWait, Summary: advice + ".", Short: "wait for the pod to complete"}}
 		}
 	}
 	injector := o.AtInjector(blocked[0], allBlocked)
@@ -137,7 +137,7 @@ func evictionWarning(pod *corev1.Pod) report.Cautions {
 	if len(pod.OwnerReferences) == 0 {
 		return report.Warn(report.CautionDataLoss, "The pod is evicted with the node and will not be recreated.")
 	}
-	return report.Warn(report.CautionRestart, "The pod is evicted with the node.")
+	return Implied(report.CautionRestart, "The pod is evicted with the node.")
 }
 
 // blockersOverriddenBySafeToEvict returns the blockers of the pod that the annotation safe-to-evict=true would override.

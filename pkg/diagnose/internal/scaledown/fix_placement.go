@@ -30,7 +30,7 @@ func (n *Node) FitRemedies(pod placement.Pod) []check.Remedy {
 		}
 	}
 	if len(out) == 0 {
-		return []check.Remedy{{Summary: "Run with -o wide to see which taints, labels or ports exclude the pod. No single change makes it fit."}}
+		return []check.Remedy{{Action: report.ActionNext, Summary: "Run with -o wide to see which taints, labels or ports exclude the pod. No single change makes it fit."}}
 	}
 	return out
 }

@@ -78,7 +78,7 @@ func (f *Fixer) raiseLimit(b Block) []FixOption {
 	value := check.Join(values)
 	return []FixOption{newPoolFix(pool.Name, "raise "+field+" to "+value, check.Remedy{Summary: fmt.Sprintf("Raise spec.%s of NodePool %s to %s or more, so that Karpenter can launch a replacement node.", field, pool.Name, value),
 		Steps: patchPoolSpec(pool.Name, limits, "limits"), Effect: "the limit then allows a replacement node",
-		Cautions: report.Warn(report.CautionSideEffect, fmt.Sprintf("NodePool %s can then grow to the new limit.", pool.Name))})}
+		Cautions: Implied(report.CautionSideEffect, fmt.Sprintf("NodePool %s can then grow to the new limit.", pool.Name))})}
 }
 
 // UsedCapacity returns how much of a resource counts toward a NodePool's spec.limits: the capacity of its nodes that are not being deleted.

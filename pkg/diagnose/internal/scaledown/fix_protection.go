@@ -33,7 +33,7 @@ func (o *Overlay) UnprotectPods(pods []*corev1.Pod) []FixOption {
 			advice = check.Remedy{Summary: fmt.Sprintf("Run pod %s under a controller, then remove the annotation. Without a controller the pod is lost with its node.", name),
 				Effect: "this pod no longer blocks its node"}
 		case RunsToCompletion(pod):
-			advice.Summary = fmt.Sprintf("Wait for pod %s to finish: evicting it would lose its work. If such pods keep arriving, give them their own NodePool.", name)
+			advice = check.Wait(fmt.Sprintf("Let pod %s finish: evicting it would lose its work. If such pods keep arriving, give them their own NodePool.", name))
 		default:
 			controlled = append(controlled, pod)
 			names = append(names, name)

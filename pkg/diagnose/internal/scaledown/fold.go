@@ -134,4 +134,8 @@ type PoolResult struct {
 type PoolFindings struct {
 	PoolResult
 	Findings []check.Finding
+	// Needs are the reasons for which nodes are needed, blocked or not.
+	Needs []Need
+	// WeekRemarks are the notes without which the week of the budgets would be misread, the most important first.
+	WeekRemarks []string
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -147,5 +148,5 @@ func LargestRequests(pods []*corev1.Pod, name corev1.ResourceName) []report.Figu
 	if len(parts) == 0 {
 		return nil
 	}
-	return []report.Figure{{Name: "largest", Text: strings.Join(parts, ", ")}}
+	return []report.Figure{{Name: "largest", ShownAs: screen.Requests, Text: strings.Join(parts, ", "), Wide: true}}
 }

@@ -56,7 +56,7 @@ func (n *Node) PDBFinding(pdb *policyv1.PodDisruptionBudget, pods []string, suff
 		}
 	}
 	if n.in.Recovering(pdb) {
-		passing.Wait(&f, "Wait: its pods are being replaced, and it allows an eviction once the new ones are Ready.")
+		passing.Wait(&f, "Its pods are being replaced, and it allows an eviction once the new ones are Ready.")
 		return f
 	}
 	block := Block{Check: Check(disruption.CheckPDB), Node: n.State, Pods: blockedPods, PDBs: []*policyv1.PodDisruptionBudget{pdb}}

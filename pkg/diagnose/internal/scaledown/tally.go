@@ -23,6 +23,19 @@ type Tally struct {
 	size     placement.Size
 	blocking map[string]*Blocking // by name
 	others   map[report.PoolCause]int
+	needs    []Need
+}
+
+// Need is a reason for which nodes of a pool would stay even if nothing blocked them.
+type Need struct {
+	Code   report.Code
+	Reason string
+	Nodes  []string
+}
+
+// Cause returns the need as a row of a pool's causes.
+func (n Need) Cause() report.PoolCause {
+	return report.PoolCause{Code: n.Code, Summary: "needed: " + n.Reason, Nodes: len(n.Nodes)}
 }
 
 // AddNode records a node's verdict, and adds its CPUs and hourly cost to the pool's totals.
@@ -63,6 +76,27 @@ func (t *Tally) AddKept(code report.Code, summary string) {
 		t.others = map[report.PoolCause]int{}
 	}
 	t.others[report.PoolCause{Code: code, Summary: summary}]++
+}
+
+// AddNeeded counts a node under the reason for which it is needed.
+func (t *Tally) AddNeeded(node string, code report.Code, reason string) {
+	t.NoteNeed(node, code, reason)
+	t.AddKept(code, Need{Reason: reason}.Cause().Summary)
+}
+
+// NoteNeed records why a node is needed. Alone, it is for a node that is counted under its blockers.
+func (t *Tally) NoteNeed(node string, code report.Code, reason string) {
+	i := slices.IndexFunc(t.needs, func(need Need) bool { return need.Code == code && need.Reason == reason })
+	if i < 0 {
+		i = len(t.needs)
+		t.needs = append(t.needs, Need{Code: code, Reason: reason})
+	}
+	t.needs[i].Nodes = append(t.needs[i].Nodes, node)
+}
+
+// Needs returns why nodes are needed, the most common reason first.
+func (t *Tally) Needs() []Need {
+	return slices.SortedStableFunc(slices.Values(t.needs), func(left, right Need) int { return len(right.Nodes) - len(left.Nodes) })
 }
 
 // SortFindings moves to the front the findings whose causes block the most removable nodes, because [CollapseFindings] keeps only the

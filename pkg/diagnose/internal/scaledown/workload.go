@@ -100,16 +100,22 @@ func (c *Cluster) PatchTemplate(pod *corev1.Pod, spec any, r check.Remedy) check
 	switch {
 	case ok && w.OnlyReplicates():
 		r.Steps = change.Describe(w.Object)
+		r.Action = report.ActionFix
 		r.Warn(report.CautionPrecondition, "Changing a "+w.Kind+" does not update its running pods. Change the object that owns it, or recreate the pods afterwards.")
 	case supportsRollout(w) && spec != nil:
 		r = c.editTemplate(w, fix.PodSpecPatch(spec), r)
-		r.Warn(report.CautionRestart, "Changing the template restarts the pods of "+w.String()+".")
+		r.Cautions = r.Cautions.And(restartOf(w.String()))
 	case c.managerOf(w.Object).Known():
 		r.Cautions = r.Cautions.And(c.managerOf(w.Object).Redirect(w.String()))
 	case supportsRollout(w):
 		r.Steps = change.OpenEditor(w.Object)
 	}
 	return r
+}
+
+// restartOf returns the caution that a change of their template restarts the pods of some workloads.
+func restartOf(workloads string) report.Cautions {
+	return report.Cautions{{Kind: report.CautionRestart, Text: "Changing the template restarts the pods of " + workloads + ".", Routine: "This restarts the pods."}}
 }
 
 // editTemplate returns r with the steps that patch the workload's pod template, and any others needed to roll the change out to its pods.

@@ -31,7 +31,7 @@ func BudgetDiff(before, after []report.BudgetEntry) (diff []screen.DiffLine) {
 
 // pairBudgets maps the index of each old entry that stays to its index in the new list. Entries that share the most lines pair first.
 func pairBudgets(before, after []report.BudgetEntry) map[int]int {
-	const maxDifferentLines = 2 // one field with another value
+	const maxDifferentLines = 3 // one field with another value, and a new one
 	successors := map[int]int{}
 	for differences := range maxDifferentLines + 1 {
 		for i, old := range before {
@@ -122,5 +122,6 @@ func hoursOf(change report.WeekChange) string {
 	if change.When == "always" {
 		return "at all times"
 	}
-	return change.When + " " + change.Zone[strings.LastIndex(change.Zone, "/")+1:]
+	city := change.Zone[strings.LastIndex(change.Zone, "/")+1:]
+	return change.When + " " + strings.ReplaceAll(city, "_", " ")
 }

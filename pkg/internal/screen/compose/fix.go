@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"cmp"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
@@ -63,14 +62,10 @@ func commandOf(fix report.Fix) string {
 
 // effectOf returns the simulated effect of a fix that frees nodes.
 func effectOf(answer report.Answer) string {
-	check := answer.Fix.Check
-	switch {
-	case check == nil:
+	if answer.Fix.Check == nil {
 		return ""
-	case check.Outcome == report.Clears && len(check.Passed) == 0 && answer.Code.Group() == report.GroupShrinking:
-		return cmp.Or(check.Effect, check.Detail)
 	}
-	return check.Effect
+	return answer.Fix.Check.Effect
 }
 
 // routineText returns the clause on a routine restart, which needs no warning.

@@ -38,6 +38,9 @@ func IsLong(fix report.Fix) bool {
 }
 
 func stepsOf(fix report.Fix) shownSteps {
+	if isShorterAsDiff(fix) {
+		return shownSteps{omitted: "the whole list"}
+	}
 	if len(fix.Steps) > 0 {
 		return procedureOf(fix)
 	}
@@ -54,6 +57,15 @@ func stepsOf(fix report.Fix) shownSteps {
 		rows = append(rows, screen.Row{Command: command})
 	}
 	return shownSteps{rows: numbered(rows)}
+}
+
+// isShorterAsDiff reports whether a fix edits a few of the budgets in a file. A single old entry may be the default, which the file lacks.
+func isShorterAsDiff(fix report.Fix) bool {
+	inFile := fix.Check != nil && fix.Check.Reason == "NodePoolFromFile" && len(fix.Steps) == 1
+	if !inFile || len(fix.Budgets) == 0 || len(fix.OldBudgets) < 2 {
+		return false
+	}
+	return len(BudgetDiff(fix.OldBudgets, fix.Budgets))+1 < strings.Count(fix.Steps[0].YAML, "\n")
 }
 
 // procedureOf returns the steps of a fix that commands alone do not complete.

@@ -48,7 +48,11 @@ func caNotUnderutilized(node *Node) []check.Finding {
 	}
 	for _, p := range u.Parts {
 		if p.Resource == u.Resource {
-			f.Figures = append([]report.Figure{useFigure(p)}, scaledown.LargestRequests(node.verdict.Pods, p.Resource)...)
+			f.Figures = []report.Figure{useFigure(p)}
+			for _, largest := range scaledown.LargestRequests(node.verdict.Pods, p.Resource) {
+				largest.Wide = false // no other row names a workload
+				f.Figures = append(f.Figures, largest)
+			}
 		}
 		f.Because = append(f.Because, node.Field("status.allocatable."+string(p.Resource), check.QuantityOrNone(node.State.Node.Status.Allocatable, p.Resource),
 			fmt.Sprintf("%s requested by %s: %s", scaledown.FormatMilli(p.Resource, p.Requested), check.Plural(p.Pods, "pod"), share(p.Ratio))))

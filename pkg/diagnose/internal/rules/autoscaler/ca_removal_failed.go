@@ -56,7 +56,7 @@ func caRemovalFailed(node *Node) []check.Finding {
 			}
 		}
 	}
-	f.Remedies = []check.Remedy{{Summary: what, Steps: see}}
+	f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: what, Steps: see}}
 	return []check.Finding{f}
 }
 

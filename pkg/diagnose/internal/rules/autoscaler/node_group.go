@@ -102,6 +102,7 @@ func (c Cluster) NodeGroup(name string, groups []*autoscaler.Group, find func(*s
 	result.Findings = append(result.Findings, c.WeighThresholds(scaledown.CollapseFindings(subject, append(decisive, moot...)))...)
 	if complete && len(members) > 0 {
 		result.Summary, result.Blocking = tally.Summary()
+		result.Needs = tally.Needs()
 		c.forecast(&result, subject, members)
 		scaledown.AddTurnover(c.Cluster, name, result.Summary)
 		weighMinimum(result.Findings, members)

@@ -64,7 +64,7 @@ func (n *Node) hangs() []check.Finding {
 	f.Reason = "RemovalOverdue"
 	f.ShortFix = "read the autoscaler's log"
 	f.Figures = []report.Figure{{Name: "remaining", Text: what}}
-	see := check.Remedy{Summary: "Check " + n.log() + " and the cloud provider to see why the instance is not terminated.", Steps: n.Logs()}
+	see := check.Remedy{Action: report.ActionNext, Summary: "Check " + n.log() + " and the cloud provider to see why the instance is not terminated.", Steps: n.Logs()}
 	f.Remedies = []check.Remedy{see}
 	if n.Writes() {
 		return []check.Finding{f}

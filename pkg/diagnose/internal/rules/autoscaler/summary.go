@@ -99,15 +99,15 @@ func (n *Node) count(t *scaledown.Tally, summary report.NodeVerdict, found []che
 	case n.Goes():
 		return
 	case v.Barred(placement.NotUnderutilized):
-		t.AddKept(report.CANotUnderutilized, fmt.Sprintf("needed: requests of %s above the threshold of %s", check.Truncate(string(v.Utilization.Resource), 60), share(v.Utilization.Threshold)))
+		t.AddNeeded(summary.Name, report.CANotUnderutilized, fmt.Sprintf("requests of %s above the threshold of %s", check.Truncate(string(v.Utilization.Resource), 60), share(v.Utilization.Threshold)))
 	case v.Barred(placement.MinSizeReached):
-		t.AddKept(report.CAMinSize, "needed: the minimum size of the node group")
+		t.AddNeeded(summary.Name, report.CAMinSize, "the minimum size of the node group")
 	case v.Need != nil && (v.Need.Constraint.Kind == placement.ByResources || v.Need.Constraint.Kind == ""):
-		t.AddKept(report.PodsFitNowhere, "needed: the pods fit on no other node")
+		t.AddNeeded(summary.Name, report.PodsFitNowhere, "the pods fit on no other node")
 	case v.Need != nil:
-		t.AddKept(needCode(v.Need.Constraint), "needed: "+summary.Constraint+" of "+scaledown.WorkloadName(v.Need.Pod))
+		t.AddNeeded(summary.Name, needCode(v.Need.Constraint), summary.Constraint+" of "+scaledown.WorkloadName(v.Need.Pod))
 	case v.Needed():
-		t.AddKept(report.CAMinSize, "needed: a minimum in Cluster Autoscaler's flags")
+		t.AddNeeded(summary.Name, report.CAMinSize, "a minimum in Cluster Autoscaler's flags")
 	case summary.Verdict == report.FateBlocked:
 		t.AddBlocked(summary.Name, n.Blockers(found), true)
 	case v.Kept() && slices.ContainsFunc(found, scaledown.StopsScaleDown):

@@ -139,7 +139,7 @@ func (n *Node) overdue() check.Finding {
 	f.ShortFix = "read the autoscaler's log"
 	f.Headline = fmt.Sprintf("unneeded for %s, but scale-down was due after %s", scaledown.FormatDuration(age.Truncate(time.Minute)), scaledown.FormatDuration(length))
 	f.Figures = []report.Figure{report.FigureCause.Row("No blocker was found, but Cluster Autoscaler has not removed the node.")}
-	f.Remedies = []check.Remedy{{Summary: "Search " + n.log() + " for the node.", Steps: n.Logs()}}
+	f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Search " + n.log() + " for the node.", Steps: n.Logs()}}
 	if !n.Hosted {
 		f.Remedies[0].Summary += " Check that its version matches the cluster's, and whether the node group overrides the unneeded time."
 	}
@@ -173,7 +173,7 @@ func (n *Node) notACandidate() check.Finding {
 	}
 	f.Summary = f.Summary + " " + cause
 	f.Figures = []report.Figure{report.FigureCause.Row(cause)}
-	f.Remedies = []check.Remedy{{Summary: fix, Steps: n.Logs()}}
+	f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: fix, Steps: n.Logs()}}
 	suspected := n.Unfilled() == nil && scaledown.PodBlockedByLocalStorage(n.Cluster.Cluster, n.verdict) != nil
 	if how, ok := n.howToSet(autoscaler.FlagSkipLocalStorage, false); ok && suspected {
 		f.Remedies = append(f.Remedies, check.Instead("If that setting is true and no pod's local data matters, "+how+"."))

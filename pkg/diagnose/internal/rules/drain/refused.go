@@ -38,7 +38,7 @@ func (n *Node) Refused() []check.Finding {
 			fmt.Sprintf("%s cannot be drained of pod %s: %d PodDisruptionBudgets select it, %s, and the eviction API always rejects such a pod.", n.Title(), name, len(h.PDBs), scaledown.JoinFirstFew(names)), because...)
 		f.Headline = fmt.Sprintf("%d PodDisruptionBudgets select the pod, so it cannot be evicted", len(h.PDBs))
 		f.Key = strings.Join(names, ",")
-		f.Remedies = []check.Remedy{{Summary: "Make only one PodDisruptionBudget select the pod: narrow the selectors of " + scaledown.JoinFirstFew(names) + ".",
+		f.Remedies = []check.Remedy{{Action: report.ActionFix, Summary: "Make only one PodDisruptionBudget select the pod: narrow the selectors of " + scaledown.JoinFirstFew(names) + ".",
 			Steps: change.Inspect(h.Pod.Namespace, "get", "poddisruptionbudgets"), Effect: "the remaining PodDisruptionBudget then decides"}, check.Instead("If they are duplicates, delete all but one.")}
 		if n.Considered() != nil { // a blocker of the node, whose fix is simulated
 			f.Subject = n.Subject()

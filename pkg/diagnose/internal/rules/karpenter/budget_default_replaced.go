@@ -45,7 +45,7 @@ func budgetDefaultReplaced(p *Pool) []check.Finding {
 		f.Summary = f.Summary + " That holds only if the chart adds no budget to these values."
 		f.Title = "Not checked"
 		f.Headline = "unless the chart adds a budget, " + f.Headline
-		f.Remedies = []check.Remedy{{Summary: "Check the rendered NodePool: " + renderChart}}
+		f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Check the rendered NodePool: " + renderChart}}
 		return []check.Finding{f}
 	}
 	own, fixable := addLimits(w, open, true)

@@ -21,15 +21,12 @@ func (p *Pool) inValues() bool { return p.source().ValuesKey != "" }
 
 const renderChart = "helm template CHART -f VALUES | kubectl noderes budgets -f -"
 
-// sourceNotes say where the NodePool of a file came from.
-func (p *Pool) sourceNotes() (notes []string) {
-	if overlay := p.source().Overlay; overlay != "" {
-		notes = append(notes, "Built from the kustomization in "+overlay+".")
+// valuesNote says that the budgets in a chart's values may not be all.
+func (p *Pool) valuesNote() []string {
+	if !p.inValues() {
+		return nil
 	}
-	if p.inValues() {
-		notes = append(notes, fmt.Sprintf("This is only %s of the values, and the chart may add budgets. For the whole list, run: %s", p.source().ValuesKey, renderChart))
-	}
-	return notes
+	return []string{fmt.Sprintf("This is only %s of the values, and the chart may add budgets. For the whole list, run: %s", p.source().ValuesKey, renderChart)}
 }
 
 // nodePoolInvalid: a field outside the budgets is invalid, which has no bearing on the week.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -30,7 +31,8 @@ func BudgetInvalid(p *Pool) []check.Finding {
 			f.Reason = "InvalidSchedule"
 			f.Key = budgetPath(i, "")
 			repair := p.repairSchedule(i)
-			repair.Warn(report.CautionPrecondition, "The API server accepts an invalid schedule, and no NodePool condition reports it.")
+			const unreported = "The API server accepts an invalid schedule, and no NodePool condition reports it."
+			repair.Cautions = repair.Cautions.And(scaledown.Implied(report.CautionPrecondition, unreported))
 			f.Remedies = []check.Remedy{repair}
 		case b.NodesError() != nil:
 			f = check.NewFinding(report.BudgetInvalid, report.Proven, p.Subject(),
@@ -56,7 +58,7 @@ func scheduleAdvice(schedule string) string {
 	case strings.HasPrefix(schedule, "TZ=") || strings.HasPrefix(schedule, "CRON_TZ="):
 		return "Remove the time zone and write the hours in UTC. Budget schedules do not support time zones."
 	case len(fields) == 5 && strings.Contains(fields[4], "7"):
-		return "Write the weekday as 0 to 6 (Sunday is 0, there is no 7) or as SUN to SAT; for every day write *."
+		return "Write the weekday as 0 to 6: Sunday is 0, and there is no 7."
 	case len(fields) == 5 && overSunday(fields[4]) != fields[4]:
 		return fmt.Sprintf("Write the weekdays %s as %s: a range cannot wrap past Sunday, the first day of the week.", fields[4], overSunday(fields[4]))
 	case len(fields) == 6:

@@ -54,7 +54,7 @@ func (p *Pool) UsedUp(states []ReasonState) []check.Finding {
 			budget = "budget for " + named(group)
 		}
 		f.Headline = check.Headline(budget + " is used up: " + busy(first.Usage.Consumers))
-		f.Remedies = []check.Remedy{{Summary: "Check node " + check.Truncate(first.Usage.Consumers[0].Node.Name(), 80) + ": a node counts against the budget until it is gone or Ready again.",
+		f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Check node " + check.Truncate(first.Usage.Consumers[0].Node.Name(), 80) + ": a node counts against the budget until it is gone or Ready again.",
 			Steps: change.ExplainNode(first.Usage.Consumers[0].Node.Name())}}
 		out = append(out, f)
 	}

@@ -47,23 +47,43 @@ func (p *Pool) nextDates(e *week.Entry) (dates []string) {
 	return dates
 }
 
-// weekNotes correct the beliefs that a pool's settings can suggest.
+// weekNotes are all notes on the week: its remarks, and what the default screen says elsewhere or leaves out.
 func (p *Pool) weekNotes() (notes []string) {
-	notes = slices.Concat(p.sourceNotes(), week.ZoneDoubts(p.ClockZone(), p.At))
-	if wish := scaledown.BudgetQuestionOf(p.Cluster.Cluster).Wish; wish != nil {
-		notes = append(notes, wish.Doubts...)
+	if overlay := p.source().Overlay; overlay != "" {
+		notes = append(notes, "Built from the kustomization in "+overlay+".")
 	}
-	notes = append(notes, p.utcNote()...)
-	if p.OnlyEmpty() {
-		notes = append(notes, "consolidationPolicy is WhenEmpty, so no node is disrupted for Underutilized, whatever the budgets allow.")
-	}
-	if i := slices.IndexFunc(p.Week().Entries, readsAsRate); i >= 0 {
-		notes = append(notes, fmt.Sprintf("A budget is not a rate: while budgets[%d] is active, the next node is disrupted as soon as one is done.", i))
-	}
-	if age, ok := p.expiresDespiteBudgets(); ok {
-		notes = append(notes, fmt.Sprintf("Expiration ignores budgets: nodes are deleted after %s (expireAfter).", scaledown.FormatDuration(age)))
+	notes = append(notes, p.weekRemarks()...)
+	if scaledown.BudgetQuestionOf(p.Cluster.Cluster).Wish == nil {
+		notes = append(notes, p.expiryNote()...)
 	}
 	return notes
+}
+
+// weekRemarks correct the beliefs that a pool's settings can suggest. That nodes expire anyway matters to a user who wants a freeze.
+func (p *Pool) weekRemarks() (remarks []string) {
+	wish := scaledown.BudgetQuestionOf(p.Cluster.Cluster).Wish
+	remarks = slices.Concat(p.valuesNote(), week.ZoneDoubts(p.ClockZone(), p.At))
+	if wish != nil {
+		remarks = append(remarks, wish.Doubts...)
+	}
+	remarks = append(remarks, p.utcNote()...)
+	if p.OnlyEmpty() {
+		remarks = append(remarks, "Underutilized does not apply: consolidationPolicy is WhenEmpty.")
+	}
+	if i := slices.IndexFunc(p.Week().Entries, readsAsRate); i >= 0 {
+		remarks = append(remarks, fmt.Sprintf("A budget is not a rate: while budgets[%d] is active, the next node is disrupted as soon as one is done.", i))
+	}
+	if wish != nil {
+		remarks = append(remarks, p.expiryNote()...)
+	}
+	return remarks
+}
+
+func (p *Pool) expiryNote() []string {
+	if age, ok := p.expiresDespiteBudgets(); ok {
+		return []string{fmt.Sprintf("Expiration ignores budgets: nodes are deleted after %s (expireAfter).", scaledown.FormatDuration(age))}
+	}
+	return nil
 }
 
 // utcNote translates the first window, for a viewer whose clock differs from UTC.

@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/week"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -172,7 +173,7 @@ func (p *Pool) wishFigures(wish *week.Wish, w week.Week, offsets week.Offsets) (
 	if reasons := p.overlapped(wish, w); len(reasons) > 0 {
 		closed := p.allowedTimes(wish).And(w.Blocked(reasons[0]))
 		alike := slices.DeleteFunc(reasons, func(reason karpenter.Reason) bool { return !closed.Within(w.Blocked(reason)) })
-		figures = append(figures, report.Figure{Name: "overlap", Text: fmt.Sprintf("other budgets still block %s %s", joinReasons(alike), p.timesText(closed))})
+		figures = append(figures, report.Figure{Name: "overlap", ShownAs: screen.Budget, Text: fmt.Sprintf("other budgets still block %s %s", joinReasons(alike), p.timesText(closed))})
 	}
 	return figures
 }

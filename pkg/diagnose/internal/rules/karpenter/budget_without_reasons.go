@@ -78,12 +78,7 @@ func (p *Pool) exemptEmpty(w week.Week) (weekEdit, bool) {
 		return weekEdit{}, false
 	}
 	others := slices.DeleteFunc(week.Sorted(w.Reasons), func(r karpenter.Reason) bool { return r == karpenter.Empty })
-	rest := "Underutilized and Drifted"
-	if p.OnlyEmpty() {
-		rest = "Drifted. WhenEmpty consolidates only empty nodes"
-	}
-	return weekEdit{narrowed(w, windows, others),
-		"Exempt empty nodes from the disruption budget, so that they can be removed at any time. It still applies to " + rest + "."}, true
+	return weekEdit{narrowed(w, windows, others), "Exempt empty nodes from the disruption budget."}, true
 }
 
 func (p *Pool) exemptEmptyIfCostly(w week.Week) (weekEdit, bool) {

@@ -149,7 +149,7 @@ func (p *Pool) zeroRemedies(states []ReasonState) []check.Remedy {
 	if exempt != nil && (p.WithoutPods || len(states) == 1) {
 		return exempt
 	}
-	wait := check.NoChange("Nothing to do: the window ends at " + p.Clock(states[0].until) + ", as scheduled.")
+	wait := scaledown.WaitWithoutChange("The window ends at " + p.Clock(states[0].until) + ", as scheduled.")
 	if exempt != nil && p.emptyNode() != "" {
 		return append([]check.Remedy{wait}, exempt...)
 	}

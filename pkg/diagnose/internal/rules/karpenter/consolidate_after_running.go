@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -60,12 +61,12 @@ func consolidateAfterRunning(n *nodeCase) []check.Finding {
 	if e, ok := n.resetByDebugPod(); ok {
 		f.Reason, f.Because = "DebugPod", append(f.Because, n.EventEvidence(e, "a debug pod of this plugin was on the node at lastPodEventTime"))
 		f.Figures = []report.Figure{report.FigureCause.Row("The debug pod of an earlier kubectl noderes run restarted the timer.")}
-		f.Remedies = []check.Remedy{{Summary: "Wait, and use --access=api for this node, which starts no pod.", Steps: change.ExplainNode(n.State.Name()).Flags("--access=api")}}
+		f.Remedies = []check.Remedy{{Summary: "Look at this node with --access=api, which starts no pod and lets the timer elapse.", Steps: change.ExplainNode(n.State.Name()).Flags("--access=api")}}
 	} else {
 		n.explainGaps(&f, after.Duration)
-		restarts := report.Figure{Name: "timer", Text: "restarts whenever a pod is added to or removed from the node"}
+		restarts := report.Figure{Name: "timer", ShownAs: screen.Detail, Text: "the timer restarts whenever a pod is added to or removed from the node"}
 		if len(f.Remedies) == 0 {
-			restarts = report.Figure{Name: "next", Text: "wait; adding or removing a pod on the node restarts the timer"}
+			restarts = report.Figure{Name: "next", Text: "wait; adding or removing a pod on the node restarts the timer", Wide: true}
 		}
 		f.Figures = append(f.Figures, restarts)
 	}

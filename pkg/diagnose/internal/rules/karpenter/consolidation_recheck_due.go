@@ -58,7 +58,7 @@ func (n *nodeCase) consolidationRecheckDue() (f check.Finding, due bool) {
 	}
 	f.State = report.ProbablyRemovable.State()
 	f.Headline = "no known blocker; Karpenter retries consolidation at about " + n.Clock(next)
-	f.Remedies = []check.Remedy{{Summary: "Wait. Karpenter retries sooner if a node, NodeClaim or pod is added or removed, or a NodePool spec changes."}}
+	f.Remedies = []check.Remedy{check.Wait("Karpenter retries by itself, and sooner if a node, NodeClaim or pod is added or removed, or a NodePool spec changes.")}
 	return f, true
 }
 

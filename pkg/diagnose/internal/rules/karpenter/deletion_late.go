@@ -68,7 +68,7 @@ func (n *nodeCase) karpenterNotRunning(d disruption.Drain) *check.Finding {
 	f.Headline = "deleted " + late + " ago, but Karpenter is not running to terminate the node"
 	f.Reason = "KarpenterNotRunning"
 	f.ShortFix = "start Karpenter"
-	f.Remedies = []check.Remedy{{Summary: "Start Karpenter to finish the deletion. If it is uninstalled, remove its finalizers from the NodeClaim and the Node, and terminate the instance yourself.",
+	f.Remedies = []check.Remedy{{Action: report.ActionFix, Summary: "Start Karpenter to finish the deletion. If it is uninstalled, remove its finalizers from the NodeClaim and the Node, and terminate the instance yourself.",
 		Steps:    change.RemoveFinalizers(change.NodeClaim(claim.Name)),
 		Cautions: report.Warn(report.CautionSideEffect, "The instance keeps running, and is billed, until you terminate it at the cloud provider.")}}
 	return &f
@@ -217,8 +217,8 @@ func (n *nodeCase) notTerminated() *check.Finding {
 	f.Reason = "InstanceTerminating"
 	f.ShortFix = "check the instance"
 	f.Remedies = []check.Remedy{{
-		Summary: "Check the instance at the cloud provider, and " + scaledown.AutoscalerLogName(n.Cluster.Cluster, support.Karpenter) + " for denied calls. Look for a missing permission or termination protection.",
-		Steps:   change.Get(change.NodeClaim(claim.Name)),
+		Action: report.ActionNext, Summary: "Check the instance at the cloud provider, and " + scaledown.AutoscalerLogName(n.Cluster.Cluster, support.Karpenter) + " for denied calls. Look for a missing permission or termination protection.",
+		Steps: change.Get(change.NodeClaim(claim.Name)),
 	}}
 	return &f
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/turnover"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -68,6 +69,9 @@ func (p *Pool) allowedBy(d turnover.Disruption) string {
 
 // disruptionsFigure counts disruptions by reason and by the budget in force, each with its latest time. It has no text without any.
 func (p *Pool) disruptionsFigure(all []turnover.Disruption) report.Figure {
+	if len(all) == 0 {
+		return report.Figure{}
+	}
 	type kind struct {
 		reason report.Reason
 		why    string
@@ -87,7 +91,7 @@ func (p *Pool) disruptionsFigure(all []turnover.Disruption) report.Figure {
 		nodes := counts[kind{d.Reason, why}]
 		parts = append(parts, fmt.Sprintf("%d %s%s %s, %s", nodes, d.Reason, check.Verb(nodes, " at", ", last at"), p.Clock(d.At), why))
 	}
-	return report.Figure{Name: "removed", Text: strings.Join(parts, "; ")}
+	return report.Figure{Name: "removed", ShownAs: screen.Nodes, Text: "removed " + strings.Join(parts, "; ")}
 }
 
 // blockingWindow is the index of a scheduled budget of 0 that was active during a disruption and does not cover its reason, or -1.
@@ -156,7 +160,7 @@ func notBudgetedAdvice(reason report.Reason) []check.Remedy {
 	case turnover.Interrupted:
 		return []check.Remedy{{Summary: "Run the pods that must not move in the window on on-demand nodes.", Short: "use on-demand nodes"}}
 	}
-	return []check.Remedy{{Summary: "Check the audit log and Karpenter's log for what deleted the nodes.", Short: "find what deletes nodes"}}
+	return []check.Remedy{{Action: report.ActionNext, Summary: "Check the audit log and Karpenter's log for what deleted the nodes.", Short: "find what deletes nodes"}}
 }
 
 // closeWindowFor adds reasons to a budget of 0, which can only lower what the budgets allow.
@@ -175,6 +179,7 @@ func (p *Pool) closeWindowFor(i int, reasons []karpenter.Reason, inside []turnov
 	}
 	if blocked > 0 {
 		r.Check = &report.Check{Outcome: report.Clears, Detail: fmt.Sprintf("Evaluated: the changed budgets block %d of these %s.", blocked, check.Plural(len(inside), "removal"))}
+		r.Check.Effect = fmt.Sprintf("That blocks %d of these %s.", blocked, check.Plural(len(inside), "removal"))
 	}
 	return []check.Remedy{r}
 }

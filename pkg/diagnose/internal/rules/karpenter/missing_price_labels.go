@@ -38,7 +38,7 @@ func missingPriceLabels(n *nodeCase) []check.Finding {
 	f.Key = strings.Join(missing, ",")
 	f.Remedies = remediesFor(n, disruption.CheckInstanceTypeNotFound)
 	if len(f.Remedies) == 0 {
-		f.Remedies = []check.Remedy{{Summary: "Find out what removed the labels. The cloud provider sets them when the node joins."}}
+		f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Find out what removed the labels. The cloud provider sets them when the node joins."}}
 	}
 	return []check.Finding{f}
 }

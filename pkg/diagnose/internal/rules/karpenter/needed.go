@@ -184,7 +184,7 @@ func (n *nodeCase) needFinding(code report.Code, need *need) check.Finding {
 func keep(need *need) check.Remedy {
 	switch {
 	case need.why == "":
-		return check.Remedy{Summary: "Pass --prices FILE to see whether a cheaper node could replace this one. plan -o prices prints a file to fill in."}
+		return check.Remedy{Action: report.ActionNext, Summary: "Pass --prices FILE to see whether a cheaper node could replace this one. plan -o prices prints a file to fill in."}
 	case need.Need != nil && need.Constraint.Kind == placement.ByResources:
 		return check.NoChange("The node can only be scaled down if its pods, or those on other nodes, request less.")
 	}

@@ -174,8 +174,8 @@ func (n *nodeCase) initialize() []check.Remedy {
 	}
 	if n.State.Node == nil {
 		out = append(out, check.Remedy{
-			Summary: "Check the node role's access entry or aws-auth, the route to the API server, and the kubelet log. Karpenter replaces the instance after 15 minutes, and the next one fails the same way.",
-			Steps:   change.Describe(change.NodeClaim(n.State.NodeClaim.Name)),
+			Action: report.ActionNext, Summary: "Check the node role's access entry or aws-auth, the route to the API server, and the kubelet log. Karpenter replaces the instance after 15 minutes, and the next one fails the same way.",
+			Steps: change.Describe(change.NodeClaim(n.State.NodeClaim.Name)),
 		})
 	}
 	if match, known := n.waitsFor(); known {

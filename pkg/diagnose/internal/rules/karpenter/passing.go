@@ -20,21 +20,24 @@ func (n *nodeCase) markPassing(found []check.Finding) []check.Finding {
 		case report.NodeClaimNotInitialized:
 			if n.Launching(n.State) {
 				f.Headline = fmt.Sprintf("launched %s ago, and still starting", scaledown.FormatDuration(max(0, n.At.Sub(n.State.NodeClaim.CreationTimestamp.Time))))
-				passing.Wait(f, "Wait: a new node takes a few minutes to join and initialize. If it takes longer than "+scaledown.FormatDuration(passing.Join)+", run this again.")
+				passing.Wait(f, "A new node takes a few minutes to join and initialize. If it takes longer than "+scaledown.FormatDuration(passing.Join)+", run this again.")
 			}
 		case report.PodDoNotDisrupt:
 			if n.onlyNewJobs() {
 				passing.Mark(f)
-				f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Wait: the annotation protects a new Job, and stops blocking when the Job completes."})
+				f.Remedies = slices.Insert(f.Remedies, 0, check.Wait("The annotation protects a new Job, and stops blocking when the Job completes."))
 			}
 		case report.ConsolidateAfterRunning:
 			// The rule suggests a change only for a timer that keeps being reset.
 			// A short one runs on every node after a rollout, so only known resets make it last.
 			noResetsKnown := len(f.Remedies) > 0 && len(f.Remedies[0].Steps) == 0 && n.hasShortTimer()
 			f.Passing = len(f.Remedies) == 0 || f.Reason == "DebugPod" || noResetsKnown
+			if len(f.Remedies) == 0 {
+				f.Remedies = []check.Remedy{check.Wait("The timer elapses at " + n.Clock(n.timer().Ends) + ", unless a pod is added or removed first.")}
+			}
 		case report.DestinationConsolidateAfter:
 			if !slices.ContainsFunc(n.need().waitsFor, func(to *disruption.Node) bool { return !n.nodeOf(to).hasShortTimer() }) {
-				passing.Wait(f, "Wait: those nodes accept pods once their consolidateAfter has elapsed.")
+				passing.Wait(f, "Those nodes accept pods once their consolidateAfter has elapsed.")
 			}
 		case report.NodeNominated:
 			f.Passing = f.Reason == ""

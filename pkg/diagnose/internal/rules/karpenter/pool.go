@@ -29,6 +29,7 @@ func (c *Cluster) NodePool(name string, others func(*scaledown.Node) []check.Fin
 	findings = p.withUnread(append(findings, p.ofNodes(others, nodes)...))
 	summary, blocking := p.summarize(nodes)
 	answer.Findings = c.capConfidence(findings)
+	answer.Needs = nodes.Needs()
 	answer.PoolResult = scaledown.PoolResult{UID: string(pool.UID), Budgets: []report.NodePoolBudgets{p.BudgetFacts()}, Capacity: capacity, Now: p.Now(), Summary: summary, Blocking: blocking}
 	return answer, true
 }
@@ -81,6 +82,7 @@ func (c *Cluster) Budgets(name string) (answer scaledown.PoolFindings, ok bool) 
 	NoteNodes(c.Cluster)
 	facts := p.BudgetFacts()
 	facts.Week = p.weekFacts()
+	answer.WeekRemarks = p.weekRemarks()
 	answer.Findings = c.capConfidence(p.withVerdict(append(check.Apply(budgetRules, p), p.expiryOfPool()...)))
 	answer.PoolResult = scaledown.PoolResult{UID: string(pool.UID), Budgets: []report.NodePoolBudgets{facts},
 		Timeline: p.Timeline(c.Ahead), Calendar: p.Calendar(c.Ahead), Now: p.Now(), Recent: p.disruptionsFigure(p.recent())}

@@ -26,12 +26,16 @@ func (n *nodeCase) count(t *scaledown.Tally, found []check.Finding) {
 	if n.verdict().drifts { // its blockers will apply to its replacement too
 		t.AddBlocked(v.Name, n.verdict().causes, true)
 	}
+	need := slices.IndexFunc(found, func(f check.Finding) bool { return scaledown.IsNeed(f.Code) })
 	switch v.Verdict {
 	case report.FateBlocked:
 		t.AddBlocked(v.Name, n.verdict().causes, v.Unblocked != report.FateNeeded || n.drifted())
+		if need >= 0 && v.Unblocked == report.FateNeeded {
+			t.NoteNeed(v.Name, found[need].Code, needReason(found[need], v))
+		}
 	case report.FateNeeded:
-		if i := slices.IndexFunc(found, func(f check.Finding) bool { return scaledown.IsNeed(f.Code) }); i >= 0 {
-			t.AddKept(found[i].Code, needName(found[i], v))
+		if need >= 0 {
+			t.AddNeeded(v.Name, found[need].Code, needReason(found[need], v))
 		}
 	case report.FateDeleted, report.FateReplaced:
 		if v.StaysAfter != "" {
@@ -42,24 +46,24 @@ func (n *nodeCase) count(t *scaledown.Tally, found []check.Finding) {
 	}
 }
 
-// needName is the cause of a needed node in a list.
-func needName(f check.Finding, v report.NodeVerdict) string {
+// needReason says in a few words why a node is needed.
+func needReason(f check.Finding, v report.NodeVerdict) string {
 	switch f.Code {
 	case report.TopologySpreadFloor, report.AntiAffinityFloor:
-		return "needed: " + v.Constraint + " of " + f.Key
+		return v.Constraint + " of " + f.Key
 	case report.VolumeZone:
-		return "needed: zonal volumes"
+		return "zonal volumes"
 	case report.PodsFitNowhere:
-		return "needed: no other or new node fits the pods"
+		return "no other or new node fits the pods"
 	case report.BalancedScoreBelow:
-		return "needed: savings too small for the Balanced policy"
+		return "savings too small for the Balanced policy"
 	case report.SpotToSpotBarred:
-		return "needed: pods fit on no other node, no spot-to-spot replacement"
+		return "pods fit on no other node, no spot-to-spot replacement"
 	}
 	if f.Reason == "ExcludedByRequirement" {
-		return "needed: requirement " + check.Truncate(f.Key, 100) + " excludes cheaper types"
+		return "requirement " + check.Truncate(f.Key, 100) + " excludes cheaper types"
 	}
-	return "needed: pods fit on no other node, no cheaper replacement"
+	return "pods fit on no other node, no cheaper replacement"
 }
 
 // summarize is nil where the pool's nodes are not all known.

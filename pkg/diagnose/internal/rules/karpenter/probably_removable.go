@@ -84,7 +84,7 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 		f.Title = "Not removed yet"
 		f.Headline = c.headline
 		f.Figures = append([]report.Figure{report.FigureNote.Row(check.Capitalize(outlook) + ".")}, f.Figures...)
-		f.Remedies = []check.Remedy{{Summary: "Check " + scaledown.AutoscalerLogName(n.Cluster.Cluster, support.Karpenter) + " for this node, and for timeouts or failed validations of consolidation."}}
+		f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Check " + scaledown.AutoscalerLogName(n.Cluster.Cluster, support.Karpenter) + " for this node, and for timeouts or failed validations of consolidation."}}
 	}
 	return f
 }

@@ -50,9 +50,9 @@ func severalPDBs(n *nodeCase) []check.Finding {
 		texts = append(texts, fmt.Sprintf("pod %s by %s", b.Pod, scaledown.JoinFirstFew(names)))
 		if len(remedies) < scaledown.MostNamed {
 			remedies = append(remedies, check.Remedy{
-				Summary: fmt.Sprintf("Make only one PodDisruptionBudget select pod %s: narrow the selectors of %s. If they are duplicates, keep only one.", b.Pod, scaledown.JoinFirstFew(names)),
-				Steps:   change.Inspect(b.Pod.Namespace, "get", "poddisruptionbudgets"),
-				Effect:  "the remaining PodDisruptionBudget then decides",
+				Action: report.ActionFix, Summary: fmt.Sprintf("Make only one PodDisruptionBudget select pod %s: narrow the selectors of %s. If they are duplicates, keep only one.", b.Pod, scaledown.JoinFirstFew(names)),
+				Steps:  change.Inspect(b.Pod.Namespace, "get", "poddisruptionbudgets"),
+				Effect: "the remaining PodDisruptionBudget then decides",
 			})
 		}
 	}

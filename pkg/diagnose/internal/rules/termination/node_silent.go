@@ -63,7 +63,7 @@ func nodeNotReady(pod *facts.Pod) []check.Finding {
 	if !unreachable && !pod.NoClock && passing.Within(passing.NodeStart, pod.Node.Object.CreationTimestamp.Time, pod.At) {
 		f.Headline = fmt.Sprintf("node %s is still starting", check.Truncate(pod.Node.Name, 30))
 		f.Figures = nil
-		passing.Wait(&f, "Wait: a new node takes a few minutes to become Ready.")
+		passing.Wait(&f, "A new node takes a few minutes to become Ready.")
 	}
 	if by, why, removing := nodeBeingRemoved(pod); removing {
 		f.Headline = "the node is being removed" + by

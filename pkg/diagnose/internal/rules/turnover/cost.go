@@ -59,16 +59,17 @@ func (c churning) cost(after *scaledown.Cluster, idle float64) *report.Check {
 	if priced {
 		out.HourlyCost = new(scaledown.Rounded(cost))
 	}
-	kept := fmt.Sprintf("Simulated: keeps %s more %s on average", number(nodes), check.Verb(int(max(nodes, 1)+0.95), "node", "nodes"))
+	kept := fmt.Sprintf("keeps %s more %s on average", number(nodes), check.Verb(int(max(nodes, 1)+0.95), "node", "nodes"))
+	effect := "costs nothing now, because the number of nodes does not grow."
 	switch costs := cost*report.HoursPerMonth >= 0.5; {
 	case nodes >= 0.05 && priced:
-		out.Detail = kept + ", costs about " + scaledown.FormatMonthlyCost(cost) + "."
+		effect = kept + ", and costs about " + scaledown.FormatMonthlyCost(cost) + "."
 	case nodes >= 0.05:
-		out.Detail = kept + "; prices are not known."
+		effect = kept + "; prices are not known."
 	case costs:
-		out.Detail = "Simulated: costs about " + scaledown.FormatMonthlyCost(cost) + "."
-	default:
-		out.Detail = "Simulated: the number of nodes does not grow, so it costs nothing now."
+		effect = "costs about " + scaledown.FormatMonthlyCost(cost) + "."
 	}
+	out.Detail = "Simulated: " + effect
+	out.Effect = "That " + effect
 	return out
 }

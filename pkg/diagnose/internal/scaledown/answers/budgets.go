@@ -45,7 +45,9 @@ func addBudgetFigures(kind report.Kind, pool scaledown.PoolFindings, findings []
 	// Only an answer about a removal inside a window repeats what the week says of now.
 	inWeek := hasWeek && !(d.Code.Has(report.Decisive) && d.Code.Role() == report.RoleCause)
 	if pool.Now.Text != "" && !listed && !inWeek && d.Code.Role() != report.RoleHealthy && !d.Code.Has(report.Churn) {
-		d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), pool.Now)
+		now := pool.Now
+		now.Wide = hasWeek || scaledown.BlocksRemoval(d.Finding) // the week has it, or another cause decides
+		d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), now)
 		for i, f := range findings { // the figure says what open budgets allow
 			findings[i].Repeats = f.Repeats || f.Code.Role() == report.RoleHealthy
 		}
@@ -56,7 +58,9 @@ func addBudgetFigures(kind report.Kind, pool scaledown.PoolFindings, findings []
 		}
 	}
 	if pool.Recent.Text != "" && !d.Code.Has(report.Churn|report.Decisive) {
-		addFigure(d, pool.Recent)
+		recent := pool.Recent
+		recent.Wide = len(d.Remedies) > 0 // past removals do not change a fix
+		addFigure(d, recent)
 	}
 }
 
@@ -79,6 +83,9 @@ func (c *Cluster) redirectFixesToFile(findings []check.Finding, pool string) []c
 			if remedy.Budgets != nil {
 				last.Instruction = "Set spec.disruption.budgets in the manifest to:"
 				last.YAML = report.BudgetsYAML(remedy.Budgets)
+				if slices.ContainsFunc(week.Of(c.Karpenter.Pools[pool], c.Release.Rules).Entries, hasUnknownField) {
+					remedy.OldBudgets = nil // a diff would not show that the field goes
+				}
 			} else {
 				remedy.Summary += " Make this change in the file."
 				last.InSource = len(last.Edits[0].AsMerge) > 0 // its snippet has the fields that a list of budgets cannot show
@@ -89,6 +96,8 @@ func (c *Cluster) redirectFixesToFile(findings []check.Finding, pool string) []c
 	}
 	return findings
 }
+
+func hasUnknownField(entry week.Entry) bool { return len(entry.Unknown) > 0 }
 
 // timeZoneOf returns the time zone with each of its UTC offsets during the pool's timeline or calendar. It returns nil without a zone or a
 // time range.

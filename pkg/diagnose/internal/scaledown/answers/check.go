@@ -164,6 +164,7 @@ func (c *Cluster) addAssumptions(out *report.Check, edits []change.Edit, starts 
 	if !starts.IsZero() {
 		out.From = new(metav1.NewTime(starts))
 		text = text + " from " + c.Clock(starts)
+		out.Effect = check.Sentences(out.Effect, "It takes effect at "+c.Clock(starts)+".")
 	}
 	if slices.ContainsFunc(edits, scaledown.SetsReplicas) {
 		text += " with the new replica ready"
@@ -207,6 +208,7 @@ func checkResolved(f check.Finding, afterFix []check.Finding) *report.Check {
 			out.Detail += ", and " + check.Plural(len(remaining)-1, "more blocker")
 		}
 		out.Detail += "."
+		out.Effect = "That is not enough: " + remaining[0] + "."
 	}
 	return out
 }

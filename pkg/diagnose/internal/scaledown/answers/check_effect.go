@@ -1,6 +1,7 @@
 package answers
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -38,6 +39,7 @@ func (c *Cluster) recordNodeOutcome(after *Cluster, name string, f check.Finding
 	case unblocked && v.StaysAfter != "" && !removed:
 		out.Reason = scaledown.ReasonNodeNeeded
 		out.Detail = "the change frees nothing: the pods fit only by using " + v.StaysAfter + ", which is empty and is removed first."
+		out.Effect = "That frees nothing, because the pods would need " + v.StaysAfter + "."
 	case removableAlone || removed:
 		c.recordFreedNode(out, name, v, effect)
 	case drifted:
@@ -49,9 +51,11 @@ func (c *Cluster) recordNodeOutcome(after *Cluster, name string, f check.Finding
 			out.Detail = "the node is still needed after the change."
 		} else if unblocked {
 			out.Detail = "the change removes this blocker but frees nothing: the node is needed."
+			out.Effect = "That frees nothing, because the node is needed."
 		}
 	case unblocked:
 		out.Detail += " Whether the node is then removed is unknown: there is too little data to place its pods."
+		out.Effect = "Whether the node is then removed is unknown."
 	}
 }
 
@@ -81,6 +85,7 @@ func (c *Cluster) recordFreedNode(out *report.Check, name string, after *report.
 	if out.MayStay && !futile {
 		out.Detail += " It may stay, because other nodes go first."
 	}
+	out.Effect = c.freedNodeText(name, effect, out.MayStay, futile)
 	switch {
 	case futile:
 		out.ShrinksAnyway = true
@@ -100,6 +105,23 @@ func (c *Cluster) recordFreedNode(out *report.Check, name string, after *report.
 	}
 }
 
+// freedNodeText is the effect of a fix that makes the named node removable, as a sentence of that fix.
+func (c *Cluster) freedNodeText(name string, effect scaledown.Effect, mayStay, futile bool) string {
+	switch {
+	case futile:
+		return "Do that only if you need this very node removed."
+	case mayStay && effect.Worthwhile:
+		return c.effectText(effect) + " This node may stay, because others go first."
+	case mayStay:
+		return "The node can then be removed, but others go first."
+	case effect.Worthwhile:
+		return c.effectText(effect)
+	case scaledown.HasDrifted(c.Cluster, name):
+		return "Karpenter then replaces the drifted node."
+	}
+	return "That frees the node."
+}
+
 // recordPoolOutcome records in out how many nodes a fix frees and what it saves. after is the cluster with the fix applied. All pools
 // count, because pods move between them.
 func (c *Cluster) recordPoolOutcome(after *Cluster, out *report.Check) {
@@ -114,6 +136,7 @@ func (c *Cluster) recordPoolOutcome(after *Cluster, out *report.Check) {
 		if !slices.ContainsFunc(out.Remaining, scaledown.IsNeed) {
 			out.Detail += " That alone removes no node now."
 		}
+		out.Effect = cmp.Or(out.Effect, "That alone frees no node now.")
 	}
 }
 
@@ -126,6 +149,7 @@ func (c *Cluster) recordSaving(out *report.Check, e scaledown.Effect) {
 	out.Frees = e.Frees
 	out.HourlySaving = e.HourlySaving()
 	out.Detail = c.savingText(e)
+	out.Effect = c.effectText(e)
 	out.MayStay = false
 	out.ShrinksAnyway = false
 	out.RemovedAnyway = nil
@@ -133,15 +157,29 @@ func (c *Cluster) recordSaving(out *report.Check, e scaledown.Effect) {
 
 // savingText describes the effect of a fix, such as "removes 2 nodes, saves about $140/month."
 func (c *Cluster) savingText(e scaledown.Effect) string {
-	text := "replaces " + check.Plural(max(len(e.Frees), 1), "node")
-	switch {
-	case e.Saves.Nodes > 0:
-		text = "removes " + check.Plural(e.Saves.Nodes, "node")
-	case !e.Worthwhile && c.allDrifted(e.Frees):
-		text = "replaces " + check.Plural(len(e.Frees), "drifted node")
-	}
+	text := c.nodesText(e, "removes ")
 	if saving := e.HourlySaving(); saving != nil {
 		text += ", saves about " + scaledown.FormatMonthlyCost(*saving)
 	}
 	return text + "."
+}
+
+// effectText is the same as a sentence of the fix, such as "That frees 2 nodes and saves $140/month."
+func (c *Cluster) effectText(e scaledown.Effect) string {
+	text := "That " + c.nodesText(e, "frees ")
+	if saving := e.HourlySaving(); saving != nil {
+		text += " and saves " + scaledown.FormatMonthlyCost(*saving)
+	}
+	return text + "."
+}
+
+// nodesText counts the nodes that a fix removes, after the verb removes, or else those that it replaces.
+func (c *Cluster) nodesText(e scaledown.Effect, removes string) string {
+	switch {
+	case e.Saves.Nodes > 0:
+		return removes + check.Plural(e.Saves.Nodes, "node")
+	case !e.Worthwhile && c.allDrifted(e.Frees):
+		return "replaces " + check.Plural(len(e.Frees), "drifted node")
+	}
+	return "replaces " + check.Plural(max(len(e.Frees), 1), "node")
 }

@@ -22,6 +22,8 @@ type NodeQuestion struct {
 	// verdict is nil unless an autoscaler manages the node.
 	verdict  func() *report.NodeVerdict
 	searched bool
+	// waitsUntil is set if the node has several blockers, and needs no fix because they end by then.
+	waitsUntil time.Time
 	// listed are the blockers that the answer lists.
 	listed []scaledown.Cause
 }
@@ -69,6 +71,7 @@ func (q *NodeQuestion) Try(findings []check.Finding, i int) {
 		return
 	case len(step.Steps) == 0:
 		if len(c.blockers(name, findings)) > 1 { // a single blocker says itself when it ends
+			q.waitsUntil = step.Starts
 			prependRemedies(&findings[i], c.waitRemedy(name, step.Starts))
 			findings[i].Remedies = markAlternatives(findings[i].Remedies)
 		}
@@ -79,12 +82,12 @@ func (q *NodeQuestion) Try(findings []check.Finding, i int) {
 	}
 }
 
-// waitRemedy returns "Nothing to do" advice for a node whose blockers end by themselves, so that the autoscaler can remove it after from.
+// waitRemedy returns the advice to wait for a node whose blockers end by themselves, so that the autoscaler can remove it after from.
 func (c *Cluster) waitRemedy(node string, from time.Time) check.Remedy {
 	if scaledown.HasDrifted(c.Cluster, node) {
-		return check.NoChange("Nothing to do: Karpenter can replace the drifted node from " + c.Clock(from) + ". Any remaining blockers prevent only consolidation.")
+		return scaledown.WaitWithoutChange("Karpenter can replace the drifted node from " + c.Clock(from) + ". Any remaining blockers prevent only consolidation.")
 	}
-	return check.NoChange("Nothing to do: the autoscaler can remove the node from " + c.Clock(from) + ".")
+	return scaledown.WaitWithoutChange("The autoscaler can remove the node from " + c.Clock(from) + ".")
 }
 
 // nodeStaysAfterFix reports whether the autoscaler is expected to keep the node even if the fix of f is applied. It is false for a critical
@@ -110,7 +113,7 @@ func withWaitFirst(fix check.Remedy) []check.Remedy {
 		return []check.Remedy{fix}
 	}
 	fix.Cautions = slices.Clone(fix.Cautions).Warn(report.CautionSideEffect, "This change is needed only if the node stays.")
-	return []check.Remedy{{Summary: "Wait until the autoscaler has removed the other nodes. It may remove this one instead."}, fix}
+	return []check.Remedy{check.Wait("The autoscaler removes other nodes first, and may remove this one instead."), fix}
 }
 
 // markAlternatives drops advice without steps, and marks every remedy after the first as an alternative, which -o wide shows.
@@ -145,6 +148,10 @@ func (q *NodeQuestion) Describe(findings []check.Finding, lead int, d *check.Dra
 	fix := check.SelectFix(d.Remedies)
 	if freed := fix != nil && freesNode(fix.Check); scaledown.BlocksRemoval(d.Finding) && (freed || !isNodeNeededFinding(d.Finding)) && q.verdict().Verdict == report.FateBlocked {
 		q.listed = c.relevantBlockers(name, blockers)
+		c.addNodeBlockers(q.listed, d)
+	}
+	if onlyWaits := !q.waitsUntil.IsZero() && len(d.Remedies) > 0 && d.Remedies[0].Does() == report.ActionWait; onlyWaits {
+		c.describeWait(name, q.waitsUntil, d)
 	}
 }
 

@@ -3,10 +3,12 @@ package answers
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -29,12 +31,58 @@ func hideCoveredBlockers(blockers []scaledown.Cause, findings []check.Finding, l
 		}
 	}
 	if needed && len(blockers) > 0 {
-		var names []string
-		for _, cause := range blockers {
-			names = append(names, cause.Name)
-		}
-		d.Figures = append(slices.Clip(d.Figures), report.FigureNote.Row("The node would be needed even without "+check.Verb(len(names), "this blocker: ", "these blockers: ")+scaledown.JoinFirstFew(names)+"."))
+		moot := report.FigureNote.Row("The node would be needed even without " + check.Verb(len(blockers), "this blocker: ", "these blockers: ") + blockerNames(blockers) + ".")
+		moot.Wide = mayFreeNodes(d.Remedies) // that fix names what it does about them
+		d.Figures = append(slices.Clip(d.Figures), moot)
 	}
+}
+
+// blockerNames names the first two blockers, and counts the others.
+func blockerNames(blockers []scaledown.Cause) string {
+	const maxNamed = 2
+	var names []string
+	for _, cause := range blockers[:min(len(blockers), maxNamed)] {
+		names = append(names, cause.Name)
+	}
+	if more := len(blockers) - maxNamed; more > 0 {
+		names = append(names, check.Plural(more, "other"))
+	}
+	return check.Join(names)
+}
+
+// addNodeBlockers lists in the answer d the blockers of a node that has several. If the answer is about a need, its fix also lifts them.
+func (c *Cluster) addNodeBlockers(blockers []scaledown.Cause, d *check.Draft) {
+	if len(blockers) < 2 {
+		return
+	}
+	if isNodeNeededFinding(d.Finding) {
+		addFigure(d, report.FigureNote.Row("The fix also lifts "+check.Plural(len(blockers), "blocker")+": "+blockerNames(blockers)+"."))
+		return
+	}
+	d.Table = &screen.Table{Noun: "blocker", Columns: []screen.Column{{Head: "BLOCKED BY", Wraps: true}, {Head: "UNTIL"}}}
+	ownFirst := slices.Concat(
+		slices.DeleteFunc(slices.Clone(blockers), func(cause scaledown.Cause) bool { return cause.Code != d.Code }),
+		slices.DeleteFunc(slices.Clone(blockers), func(cause scaledown.Cause) bool { return cause.Code == d.Code }))
+	for _, cause := range ownFirst {
+		until := "-"
+		if !cause.Until.IsZero() {
+			until = c.Clock(cause.Until)
+		}
+		d.Table.Add(cause.Name, until)
+	}
+	if !slices.ContainsFunc(blockers, func(cause scaledown.Cause) bool { return !cause.Until.IsZero() }) {
+		d.Table.Drop("UNTIL")
+	}
+}
+
+// describeWait rewords the answer d about a node that only has to wait until from, whatever blocker its finding names.
+func (c *Cluster) describeWait(node string, from time.Time, d *check.Draft) {
+	d.Title = "Paused"
+	d.Headline = "blocked until " + c.Clock(from)
+	if scaledown.HasDrifted(c.Cluster, node) {
+		d.Headline = "its replacement is " + d.Headline
+	}
+	d.Remedies = d.Remedies[:1]
 }
 
 // addNoSavingRow adds a first row to the answer d if its fix saves nothing compared with doing nothing.
@@ -43,11 +91,11 @@ func addNoSavingRow(d *check.Draft) {
 	if fix == nil || fix.Check == nil || !fix.Check.ShrinksAnyway {
 		return
 	}
-	text := "None: the forecast is no smaller with the fix."
+	text := "The fix saves nothing: the forecast is no smaller with it."
 	if others := fix.Check.RemovedAnyway; len(others) > 0 {
-		text = "None: without the fix, the autoscaler removes " + scaledown.JoinFirstFew(others) + " instead."
+		text = "The fix saves nothing: without it, " + screen.FirstNames(others) + check.Verb(len(others), " is", " are") + " removed instead."
 	}
-	d.PrependFigure(report.Figure{Name: "saving", Text: text + " Apply the fix only if you need the blocked node itself removed."})
+	d.PrependFigure(report.Figure{Name: "saving", ShownAs: screen.Detail, Text: text})
 }
 
 // replaceIneffectiveFix replaces the fix in the answer d with advice if the simulation shows that its edits leave the node blocked or
@@ -61,7 +109,7 @@ func replaceIneffectiveFix(node report.NodeVerdict, blockers []scaledown.Cause, 
 	if !freesNothing || !scaledown.HasSimulatedFixes(d.Finding) || !scaledown.BlocksRemoval(d.Finding) {
 		return
 	}
-	advice := check.Remedy{Summary: "No tested change frees the node. -o wide shows the fix for each blocker."}
+	advice := check.Remedy{Action: report.ActionNext, Summary: "No tested change frees the node. -o wide shows the fix for each blocker."}
 	adviceIndex := slices.IndexFunc(d.Remedies, func(r check.Remedy) bool { return len(r.Steps.Edits()) == 0 && r.Check == nil })
 	switch c := fix.Check; {
 	case c.Outcome == report.Clears && len(c.Remaining) == 0 && c.Reason != scaledown.ReasonNodeNeeded:

@@ -28,7 +28,7 @@ func (c *Cluster) addNodeWorkloads(v report.NodeVerdict, d *check.Draft) {
 	}
 	tiedToNode := slices.ContainsFunc(keepers, func(k scaledown.Keeper) bool { return k.Hold != "" })
 	if !d.Code.Has(report.Need) || tiedToNode { // a lack of capacity lists the largest requests already
-		addFigure(d, report.Figure{Name: "runs", Text: "only " + joinWorkloadNames(keepers)})
+		addFigure(d, report.Figure{Name: "runs", Text: "only " + joinWorkloadNames(keepers), Wide: !tiedToNode || d.Code.Has(report.Need)})
 	}
 	if len(keepers) > 1 || !scaledown.IsUserScalable(c.Cluster, keepers[0].Pods[0]) {
 		return
@@ -60,7 +60,8 @@ func (c *Cluster) addPoolWorkload(pool *report.PoolSummary, lead check.Finding, 
 	}
 	most := slices.MaxFunc(slices.Sorted(maps.Keys(counts)), func(a, b string) int { return counts[a] - counts[b] })
 	if 3*counts[most] >= len(pool.Nodes) {
-		addFigure(d, report.Figure{Name: "runs", Text: fmt.Sprintf("only %s on %d of %s", most, counts[most], check.Plural(len(pool.Nodes), "node"))})
+		text := fmt.Sprintf("only %s on %d of %s", most, counts[most], check.Plural(len(pool.Nodes), "node"))
+		addFigure(d, report.Figure{Name: "runs", Text: text, Wide: lead.Code.Has(report.Need)}) // the headline of a need names the workload
 	}
 }
 
@@ -81,5 +82,13 @@ func joinWorkloadNames(keepers []scaledown.Keeper) string {
 func addFigure(d *check.Draft, f report.Figure) {
 	if len(d.Figures) < report.MaxFigures {
 		d.Figures = append(slices.Clip(d.Figures), f)
+	}
+}
+
+// hideFigures leaves some rows of the answer d to -o wide.
+func hideFigures(d *check.Draft, hidden func(report.Figure) bool) {
+	d.Figures = slices.Clone(d.Figures)
+	for i, figure := range d.Figures {
+		d.Figures[i].Wide = figure.Wide || hidden(figure)
 	}
 }

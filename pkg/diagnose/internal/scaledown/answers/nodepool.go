@@ -158,11 +158,20 @@ func (c *Cluster) poolDescriber(kind report.Kind, name string, pool scaledown.Po
 		}
 		retitleIfFixFreesNodes(byKarpenter, d)
 		if pool.Summary != nil {
-			describePool(title, pool.Summary, findings, lead, d)
+			describePool(title, pool, findings, lead, d)
 			c.addPoolWorkload(pool.Summary, findings[lead], d)
 			if scaledown.CountNeededNodes(pool.Summary) > 0 && len(d.Figures) < report.MaxFigures && !d.Code.Has(report.Churn) {
-				d.Figures = append(d.Figures, plan.IdleFigures(c.Cluster, name)...)
+				for _, idle := range plan.IdleFigures(c.Cluster, name) {
+					idle.Wide = idle.Wide || !d.Code.Has(report.Need) // lower requests help only nodes that are needed
+					d.Figures = append(d.Figures, idle)
+				}
 			}
+		}
+		if d.Subject.Kind == "NodeGroup" {
+			d.About = "node group " + d.Subject.Name
+		}
+		if kind == report.BudgetReport {
+			c.addWeek(pool, d)
 		}
 		addNoSavingRow(d)
 		if uncounted != "" {

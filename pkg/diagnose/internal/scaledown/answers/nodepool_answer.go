@@ -8,68 +8,128 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/turnover"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// describePool rewords the answer out, which is about findings[lead], to cover the whole pool. It adds the pool's size, and hides the
-// findings that the pool's summary already lists.
-func describePool(poolTitle string, pool *report.PoolSummary, findings []check.Finding, lead int, out *check.Draft) {
-	ofTotal := func(nodes int) string { return fmt.Sprintf("%d of %s", nodes, check.Plural(pool.Now.Nodes, "node")) }
+// describePool rewords the answer out, which is about findings[lead], to cover the whole pool. Its title, headline and table all come from
+// that finding. It adds the pool's size, and hides the findings that the pool's summary already lists.
+func describePool(poolTitle string, result scaledown.PoolFindings, findings []check.Finding, lead int, out *check.Draft) {
+	pool := result.Summary
 	f := findings[lead]
-	blocked := countBlockedNodes(pool, f.Code)
-	headline := ""
-	switch format := scaledown.HeadlineFor(f.Code); {
-	case format != "" && blocked > 0:
-		headline = fmt.Sprintf(format, ofTotal(blocked))
-		out.Figures = nil
-	case scaledown.AppliesToWholePool(f):
-		headline = f.Headline
-	case f.Code.Has(report.Need) && scaledown.CountNeededNodes(pool) > 0:
-		needed := scaledown.CountNeededNodes(pool)
-		headline = ofTotal(needed) + check.Verb(needed, " is", " are") + " needed with current requests and settings"
-		out.Figures = nil
-		if hasPlannedFix(f) && f.Subject.Kind == "Node" {
-			headline = ofTotal(needed) + check.Verb(needed, " stays", " stay") + " because of current requests and settings"
-		}
-		if f.Subject.Kind == "Node" && mayFreeNodes(out.Remedies) {
-			out.Figures = slices.DeleteFunc(slices.Clone(f.Figures), func(row report.Figure) bool { return !row.Essential() })
-		}
-		if !mayFreeNodes(out.Remedies) {
-			out.Remedies = []check.Remedy{check.NoChange("The pool can only shrink if its pods run with lower requests or fewer scheduling constraints.")}
-		}
-	case scaledown.IsWidespreadDrift(pool, f) && f.Reason == "":
-		headline = fmt.Sprintf("%s are drifted (%s) and waiting for replacement", ofTotal(pool.Drifted), f.Key)
-	case isRemovableFinding(f):
-		headline = "no known blocker on " + ofTotal(scaledown.CountNodes(pool, func(v report.NodeVerdict) bool {
-			removed := v.Verdict == report.FateDeleted || v.Verdict == report.FateReplaced
-			return removed && v.StaysAfter == "" && len(v.Blockers) == 0
-		}))
-		out.Figures = nil
-		out.Title = ""
-		out.Remedies = nil
-	case f.Subject.Kind == "Node" && scaledown.IsAboutPoolSize(f):
-		headline = "node " + f.Subject.Name + ": " + out.Headline
-		if len(headline) > check.LongestHeadline { // a row has room for the name
-			headline = out.Headline
-			out.Figures = append(slices.Clip(out.Figures), report.Figure{Name: "example", Text: "node " + f.Subject.Name})
-		}
-	}
-	if headline != "" {
+	if headline := rewordForPool(result, f, out); headline != "" {
 		out.About = poolTitle
 		out.Headline = headline
+		out.Title = cmp.Or(titleOfPoolLosingNodes(f), out.Title)
 	}
-	out.Figures = slices.Insert(slices.Clone(out.Figures), 0, report.Figure{Name: "nodes", Text: poolSizeText(pool)})
+	addPoolCauses(result, f, out)
+	onlyWaits := len(out.Remedies) > 0 && out.Remedies[0].Does() == report.ActionWait
+	isCrowded := out.Table != nil && countShownRows(out.Figures) >= screen.MaxFactsBesideTable
+	size := report.Figure{Name: "nodes", Text: poolSizeText(pool), Wide: onlyWaits && isCrowded}
+	out.Figures = slices.Insert(slices.Clone(out.Figures), 0, size)
 	if note := turnoverNote(pool.Turnover); note != "" {
-		out.Figures = append(out.Figures, report.FigureNote.Row(note))
+		out.Figures = append(out.Figures, report.Figure{Kind: report.FigureNote, Name: "note", Text: note, Wide: mayFreeNodes(out.Remedies)})
 	}
 	for i, other := range findings {
 		listed := slices.ContainsFunc(pool.Causes, func(c report.PoolCause) bool { return c.Code == other.Code })
 		moot := other.Code.Has(report.Liftable) && other.Role == report.RoleContext
-		summarized := listed || moot || other.Code.Has(report.Need|report.InPoolSummary)
+		distantExpiry := other.Code == report.ExpiryIgnoresBudget && other.Severity == report.Info && len(other.Remedies) == 0
+		summarized := listed || moot || distantExpiry || other.Code.Has(report.Need|report.InPoolSummary)
 		if i != lead && (summarized || scaledown.RepeatsLead(f, other)) {
 			findings[i].Repeats = true
 		}
 	}
+}
+
+func countShownRows(figures []report.Figure) int {
+	return len(slices.DeleteFunc(slices.Clone(figures), func(f report.Figure) bool { return f.Wide || compose.IsPicture(f) }))
+}
+
+// rewordForPool returns the headline that f has for the whole pool, and drops from the answer what concerns only one node. It returns ""
+// if the answer stays about f's own subject.
+func rewordForPool(result scaledown.PoolFindings, f check.Finding, out *check.Draft) (headline string) {
+	pool := result.Summary
+	blocked := countBlockedNodes(pool, f.Code)
+	switch format := scaledown.HeadlineFor(f.Code); {
+	case format != "" && blocked > 0:
+		out.Figures = nil
+		return fmt.Sprintf(format, shareOfPool(pool, blocked))
+	case scaledown.AppliesToWholePool(f):
+		return f.Headline
+	case f.Code.Has(report.Need) && scaledown.CountNeededNodes(pool) > 0:
+		return rewordNeed(result, f, out)
+	case scaledown.IsWidespreadDrift(pool, f) && f.Reason == "":
+		return fmt.Sprintf("%s are drifted (%s) and waiting for replacement", shareOfPool(pool, pool.Drifted), f.Key)
+	case isRemovableFinding(f):
+		out.Figures = nil
+		out.Title = ""
+		out.Remedies = nil
+		return "no known blocker on " + shareOfPool(pool, scaledown.CountNodes(pool, isRemovableNode))
+	case f.Subject.Kind != "Node" || !scaledown.IsAboutPoolSize(f):
+		return ""
+	}
+	if headline := "node " + f.Subject.Name + ": " + out.Headline; len(headline) <= check.LongestHeadline {
+		return headline
+	}
+	out.Figures = append(slices.Clip(out.Figures), report.Figure{Name: "example", ShownAs: screen.Node, Text: "such as " + f.Subject.Name})
+	return out.Headline
+}
+
+// rewordNeed returns the headline of a pool whose nodes are needed, with the reason that keeps the node of f.
+func rewordNeed(result scaledown.PoolFindings, f check.Finding, out *check.Draft) (headline string) {
+	out.Figures = nil
+	hasFix := mayFreeNodes(out.Remedies)
+	switch {
+	case !hasFix:
+		out.Remedies = []check.Remedy{check.NoChange("The pool can only shrink if its pods run with lower requests or fewer scheduling constraints.")}
+	case f.Subject.Kind == "Node":
+		out.Figures = slices.DeleteFunc(slices.Clone(f.Figures), func(row report.Figure) bool { return !row.Essential() })
+	}
+	need, known := needOf(result, f)
+	nodes := len(need.Nodes)
+	switch {
+	case !known:
+		nodes = scaledown.CountNeededNodes(result.Summary)
+		return shareOfPool(result.Summary, nodes) + check.Verb(nodes, " is", " are") + " needed: " + check.HeadlineOf(f)
+	case hasFix:
+		return shareOfPool(result.Summary, nodes) + check.Verb(nodes, " stays: ", " stay: ") + need.Reason
+	}
+	return shareOfPool(result.Summary, nodes) + ": " + need.Reason
+}
+
+// needOf returns the need that a finding reports: that of its node, or else the most common one with its code.
+func needOf(result scaledown.PoolFindings, f check.Finding) (need scaledown.Need, known bool) {
+	i := slices.IndexFunc(result.Needs, func(need scaledown.Need) bool { return slices.Contains(need.Nodes, f.Subject.Name) })
+	if i < 0 {
+		i = slices.IndexFunc(result.Needs, func(need scaledown.Need) bool { return need.Code == f.Code })
+	}
+	if i < 0 {
+		return scaledown.Need{}, false
+	}
+	return result.Needs[i], true
+}
+
+// titleOfPoolLosingNodes replaces the title "Being removed", which is true of a node and not of its pool. It is "" for any other finding.
+func titleOfPoolLosingNodes(f check.Finding) string {
+	switch {
+	case f.Title != "":
+		return ""
+	case scaledown.HasDriftFinding([]check.Finding{f}) && f.Category() != report.CategoryBlocked:
+		return "Drifting"
+	case f.Code.Has(report.Queued|report.Forced) && f.Category() != report.CategoryBlocked:
+		return "Removing a node"
+	}
+	return ""
+}
+
+func shareOfPool(pool *report.PoolSummary, nodes int) string {
+	return fmt.Sprintf("%d of %s", nodes, check.Plural(pool.Now.Nodes, "node"))
+}
+
+func isRemovableNode(v report.NodeVerdict) bool {
+	removed := v.Verdict == report.FateDeleted || v.Verdict == report.FateReplaced
+	return removed && v.StaysAfter == "" && len(v.Blockers) == 0
 }
 
 // countBlockedNodes counts the pool's nodes that have a blocker with the code. It returns no more than pool.Causes lists for that code,

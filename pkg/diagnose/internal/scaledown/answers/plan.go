@@ -45,6 +45,9 @@ func (c *Cluster) Plan(options plan.Options) (report.Report, error) {
 	if f, endless := c.autoscaler.EndlessCooldown(); endless && options.Files == nil {
 		c.Gaps.AddText("the end of the cooldown", "not simulated", fmt.Sprintf("no node is removed yet, because %s. %s", f.Headline, strings.TrimSuffix(f.Remedies[0].Summary, ".")), "")
 	}
+	if options.Files == nil {
+		plan.Summarize(c.Cluster, made, asked, c.Gaps.List())
+	}
 	var versions report.Versions
 	if len(c.NodePools()) > 0 {
 		versions = report.Versions{Karpenter: c.Version(), Replay: c.RulesName()}

@@ -2,6 +2,7 @@ package answers
 
 import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -28,7 +29,10 @@ func titleSetter(byKarpenter bool) func([]check.Finding) []check.Finding {
 // fix makes nodes removable.
 func retitleIfFixFreesNodes(byKarpenter bool, d *check.Draft) {
 	fix := check.SelectFix(d.Remedies)
-	if fix == nil || !freesNode(fix.Check) || !isNodeNeededFinding(d.Finding) {
+	if fix == nil || fix.Check == nil || !isNodeNeededFinding(d.Finding) {
+		return
+	}
+	if !freesNode(fix.Check) && fix.Check.Reason != scaledown.ReasonLargerMachines {
 		return
 	}
 	d.Title = report.TitleScaleDownBlocked

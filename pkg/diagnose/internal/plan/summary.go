@@ -1,0 +1,225 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// summary chooses what the default screen shows of a plan.
+type summary struct {
+	cluster *scaledown.Cluster
+	plan    *report.Plan
+	// pools are the names that the user asked about, if any.
+	pools []string
+	gaps  []report.Gap
+}
+
+// Summarize sets the action and the default screen of a finished plan. pools are the names that the user asked about.
+func Summarize(c *scaledown.Cluster, plan *report.Plan, pools []string, gaps []report.Gap) {
+	s := summary{cluster: c, plan: plan, pools: pools, gaps: gaps}
+	out := &screen.Screen{Facts: s.facts(), Evidence: s.evidence(), EvidenceInFull: s.evidence()}
+	out.Title, out.Headline = s.verdict()
+	plan.Action, out.Action = s.action()
+	asides := screen.MaxAsides
+	if len(plan.Steps) > 0 {
+		out.Table = firstSteps(plan)
+		if warning := stepWarning(plan.Steps[:len(out.Table.Rows)]); !warning.IsEmpty() {
+			out.Action = append(out.Action, warning)
+			asides--
+		}
+	} else if len(plan.Kept) > 0 {
+		out.Table = keptTable(plan.Kept)
+		out.More = "more in -o wide"
+	}
+	notes := s.notes()
+	out.Notes = append(notes[:min(len(notes), asides)], s.otherProblems()...)
+	if len(notes) > asides {
+		out.More = "more in -o wide"
+	}
+	plan.Screen = out
+}
+
+// verdict leads with what the settings alone save, because they need nobody's consent.
+func (s summary) verdict() (title, headline string) {
+	plan := s.plan
+	switch {
+	case plan.Settled == nil:
+		return "No forecast is possible", ""
+	case len(plan.Steps) > 0:
+		return savingsVerdict(plan)
+	case s.leadsWithTurnover():
+		return "High turnover", turnoverPools(plan.Turnover)
+	case plan.Settled.Nodes < plan.Now.Nodes:
+		return "The autoscaler removes " + check.Plural(plan.Now.Nodes-plan.Settled.Nodes, "node") + " by itself; no change was found that frees more", ""
+	case len(plan.Later) > 0:
+		return "No change was found that frees a node before " + s.cluster.Clock(plan.Later[0].At.Time), ""
+	}
+	return "No change was found that frees a node now", ""
+}
+
+func savingsVerdict(plan *report.Plan) (title, headline string) {
+	settings := slices.IndexFunc(plan.Steps, func(step report.PlanStep) bool { return step.NeedsOwner })
+	if settings < 0 {
+		settings = len(plan.Steps)
+	}
+	owners := len(plan.Steps) - settings
+	if settings == 0 {
+		return check.Plural(owners, "step") + check.Verb(owners, " saves ", " save ") + partOfCost(*plan.OwnersSave, plan.Now) + ", if the workloads' owners agree", ""
+	}
+	title = check.Plural(settings, "configuration change") + check.Verb(settings, " saves ", " save ") + partOfCost(*plan.SettingsSave, plan.Now)
+	switch owners {
+	case 0:
+		return title, ""
+	case 1:
+		headline = fmt.Sprintf("step %d saves", len(plan.Steps))
+	default:
+		headline = fmt.Sprintf("steps %d-%d save", settings+1, len(plan.Steps))
+	}
+	return title, headline + " another " + compose.CostPerMonth(*plan.OwnersSave) + ", and " + check.Verb(owners, "needs", "need") + " the workloads' owners"
+}
+
+// partOfCost returns "$5 of $20/month", or without prices "4 of 16 CPUs".
+func partOfCost(part, whole report.PlanSize) string {
+	if !compose.IsPriced(whole) {
+		return strconv.FormatFloat(part.CPUs, 'f', -1, 64) + " of " + compose.Cost(whole)
+	}
+	return compose.Cost(part) + " of " + compose.CostPerMonth(whole)
+}
+
+// facts are the size of the pools, and one of what waiting brings and how much of their requests the pods use.
+func (s summary) facts() []screen.Row {
+	facts := []screen.Row{screen.Nodes.Row(sizesText(s.plan, len(s.pools) > 0))}
+	usage := compose.PlanUsage(s.plan.Requests)
+	switch {
+	case len(s.plan.Later) > 0 && !s.onlyWaits():
+		return append(facts, screen.When.Row(s.laterText()))
+	case usage != "" && len(s.plan.Steps) <= screen.MaxTableRows:
+		return append(facts, screen.Usage.Row(usage))
+	}
+	return facts
+}
+
+// sizesText gives the nodes now, without a change, and after the steps. It counts all pools, even if the user named some.
+func sizesText(plan *report.Plan, poolsNamed bool) string {
+	now := sizeText(plan.Now)
+	if len(plan.Steps) > 0 { // the title has the cost
+		now = strconv.Itoa(plan.Now.Nodes) + " now"
+	}
+	if len(plan.Pools) > 1 && (poolsNamed || len(plan.Steps) == 0) {
+		now += " in " + check.Plural(len(plan.Pools), "pool")
+	}
+	parts := []string{now}
+	switch {
+	case plan.Settled == nil:
+		return now
+	case len(plan.Steps) > 1 && plan.Settled.Nodes != plan.Now.Nodes:
+		parts = append(parts, strconv.Itoa(plan.Settled.Nodes)+" with no change")
+	case sizeText(*plan.Settled) != sizeText(plan.Now):
+		parts = append(parts, sizeText(*plan.Settled)+" with no change")
+	case len(plan.Steps) == 0:
+		parts = append(parts, "no removal expected now")
+	}
+	if steps := len(plan.Steps); steps > 0 {
+		after := plan.Steps[steps-1].After
+		parts = append(parts, sizeText(after)+check.Verb(steps, " after the step", " after all steps"))
+		if after.Nodes == 0 {
+			parts = append(parts, "the pods fit on nodes that are not autoscaled")
+		}
+	}
+	return strings.Join(parts, "; ")
+}
+
+func sizeText(size report.PlanSize) string {
+	if size.Nodes == 0 {
+		return "0"
+	}
+	return fmt.Sprintf("%d (%s)", size.Nodes, compose.CostPerMonth(size))
+}
+
+// laterText describes the smallest size that the pools reach by waiting.
+func (s summary) laterText() string {
+	later := s.plan.Later[len(s.plan.Later)-1]
+	return fmt.Sprintf("With no change, %s (%s) %s from %s, when %s.", check.Plural(later.Settled.Nodes, "node"), compose.CostPerMonth(later.Settled),
+		check.Verb(later.Settled.Nodes, "remains", "remain"), s.cluster.Clock(later.At.Time), later.Summary)
+}
+
+// firstSteps returns the steps that fit on a screen, and counts the others.
+func firstSteps(plan *report.Plan) *screen.Table {
+	const (
+		maxChanges   = 2
+		maxLines     = 10
+		cellsPerLine = 43 // of the column CHANGE, at 80 columns
+	)
+	table := compose.PlanSteps(plan, maxChanges)
+	lines := 0
+	for i, cells := range table.Rows {
+		lines += 1 + len(cells[1])/(cellsPerLine+1)
+		replacesCount := i == len(table.Rows)-1 && lines == maxLines+1
+		if lines > maxLines && i > 0 && !replacesCount {
+			table.Omitted = len(table.Rows) - i
+			table.Rows = table.Rows[:i]
+			break
+		}
+	}
+	return &table
+}
+
+// keptTable lists why nodes stay, with one row for each reason.
+func keptTable(kept []report.PlanKept) *screen.Table {
+	const maxLines = 4
+	kept = slices.Clone(kept)
+	slices.SortStableFunc(kept, func(left, right report.PlanKept) int { return right.NodesOfReason - left.NodesOfReason })
+	objects := map[report.Reason]map[string]bool{}
+	var firsts []report.PlanKept
+	for _, cause := range kept {
+		if objects[cause.Reason] == nil {
+			objects[cause.Reason] = map[string]bool{}
+			firsts = append(firsts, cause)
+		}
+		objects[cause.Reason][cause.Key] = true
+	}
+	table := screen.Table{Noun: "cause", Columns: []screen.Column{{Head: "NODES", Right: true}, {Head: "KEPT BY"}}}
+	for _, cause := range firsts {
+		table.Add(strconv.Itoa(cause.NodesOfReason), keptText(cause, len(objects[cause.Reason])-1))
+	}
+	return table.First(maxLines)
+}
+
+func keptText(cause report.PlanKept, otherObjects int) string {
+	text := cause.Summary + ": " + cause.Key
+	switch {
+	case otherObjects > 0:
+		return text + " and " + check.Plural(otherObjects, "other")
+	case cause.Detail != "":
+		return text + " (" + cause.Detail + ")"
+	}
+	return text
+}
+
+func (s summary) evidence() string {
+	if s.plan.Settled == nil {
+		return "none"
+	}
+	parts := []string{"simulated at current requests"}
+	if s.plan.Usage != "" {
+		parts[0] = "simulated"
+	}
+	if requests := s.plan.Requests; requests != nil && requests.Used == nil {
+		parts = append(parts, "usage was not read")
+	}
+	if s.plan.Estimated {
+		parts = append(parts, "new node sizes are estimated")
+	}
+	if len(s.pools) > 0 && len(s.plan.Pools) > 1 {
+		parts = append(parts, "only changes for "+scaledown.JoinFirstFew(s.pools)+" were tried")
+	}
+	return strings.Join(parts, "; ")
+}

@@ -1,0 +1,154 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// action returns the one thing that a plan asks of its reader.
+func (s summary) action() (report.Action, []screen.Row) {
+	plan := s.plan
+	next := func(text string, command change.Steps) (report.Action, []screen.Row) {
+		return report.ActionNext, []screen.Row{{Label: screen.Next, Text: text, Command: command.String()}}
+	}
+	switch {
+	case plan.Settled == nil:
+		return next("The simulation needs these permissions, or a bundle with their data: "+check.Join(neededReads(s.gaps))+".", nil)
+	case len(plan.Steps) == 1:
+		return report.ActionFix, []screen.Row{screen.Fix.Row("Apply the step. -o wide has its command and all warnings.")}
+	case len(plan.Steps) > 1:
+		return report.ActionFix, []screen.Row{screen.Fix.Row("Apply the steps in order. -o wide has their commands and warnings.")}
+	case s.leadsWithTurnover():
+		return next("Fix the turnover first. Until then, the plan adds no evictions there.", change.Plugin("explain", "nodepool", plan.Turnover[0].NodePool))
+	case s.onlyWaits():
+		at := check.UTC(plan.Later[len(plan.Later)-1].At.Time)
+		return report.ActionWait, []screen.Row{screen.Wait.Row(s.laterText() + " To plan for that time, add --at " + at + ".")}
+	case plan.Settled.Nodes < plan.Now.Nodes:
+		return report.ActionWait, []screen.Row{screen.Wait.Row("Nothing has to be changed for that.")}
+	case !slices.ContainsFunc(plan.Kept, isWorthExplaining):
+		return report.ActionOK, []screen.Row{screen.OK.Row("The nodes are needed with the current requests and minimum sizes.")}
+	}
+	return next("See what keeps the nodes, and the fixes that a plan leaves out:", change.Plugin(slices.Concat([]string{"explain", "nodepool"}, s.poolsToExplain())...))
+}
+
+// leadsWithTurnover reports whether the plan has nothing to offer, and has left a pool alone because of its turnover.
+func (s summary) leadsWithTurnover() bool {
+	return len(s.plan.Steps) == 0 && len(s.plan.Turnover) > 0
+}
+
+// onlyWaits reports whether nodes go at a later time, and no step frees one sooner.
+func (s summary) onlyWaits() bool {
+	return len(s.plan.Steps) == 0 && len(s.plan.Turnover) == 0 && len(s.plan.Later) > 0
+}
+
+// isWorthExplaining is false for nodes that their pods or a minimum need.
+func isWorthExplaining(cause report.PlanKept) bool {
+	code := scaledown.BlockerOf(cause.Reason).Code
+	return !code.Has(report.Need) && code != report.CAMinSize
+}
+
+// poolsToExplain returns the names for explain nodepool. Without any, it explains all pools.
+func (s summary) poolsToExplain() []string {
+	if len(s.pools) == 0 && len(s.plan.Pools) == 1 {
+		return []string{s.plan.Pools[0].Name}
+	}
+	return s.pools
+}
+
+func neededReads(gaps []report.Gap) (reads []string) {
+	for _, gap := range gaps {
+		if gap.Fix != "" && !slices.Contains(reads, gap.Fix) {
+			reads = append(reads, gap.Fix)
+		}
+	}
+	return reads
+}
+
+func turnoverPools(all []report.Turnover) string {
+	var names []string
+	for _, turnover := range all {
+		names = append(names, fmt.Sprintf("%s (%s)", turnover.NodePool, turnover.Reason))
+	}
+	if all[0].NodeGroup {
+		return "node group " + scaledown.JoinFirstFew(names)
+	}
+	return "NodePool " + scaledown.JoinFirstFew(names)
+}
+
+// stepWarning names the worst harm of the steps. The column RISK has the kind of harm of each, and no command is shown without all its
+// warnings.
+func stepWarning(steps []report.PlanStep) screen.Row {
+	const maxCautions = 2
+	var all report.Cautions
+	for _, step := range steps {
+		all = all.And(slices.DeleteFunc(slices.Clone(step.Warnings), isEvidentFromStep))
+	}
+	worst := all[:min(len(all), maxCautions)]
+	var sentences []string
+	for i, step := range steps {
+		own := slices.DeleteFunc(slices.Clone(worst), func(caution report.Caution) bool { return !slices.Contains(step.Warnings, caution) })
+		worst = slices.DeleteFunc(worst, func(caution report.Caution) bool { return slices.Contains(own, caution) })
+		if len(own) > 0 {
+			sentences = append(sentences, fmt.Sprintf("Step %d: %s", i+1, own))
+		}
+	}
+	return screen.Warning.Row(strings.Join(sentences, " "))
+}
+
+// isEvidentFromStep reports whether a caution says no more than the step's row, or matters only once the step is applied.
+func isEvidentFromStep(caution report.Caution) bool {
+	return caution.Implied || !slices.Contains([]report.CautionKind{report.CautionDataLoss, report.CautionOverwrite, report.CautionAvailability, report.CautionPrecondition,
+		report.CautionSideEffect}, caution.Kind)
+}
+
+// notes returns the limits of the plan that could change its action, the most important first.
+func (s summary) notes() []screen.Row {
+	if s.plan.Settled == nil {
+		return nil // the action names what is missing
+	}
+	var remarks, missing []screen.Row
+	if s.plan.Bounded {
+		remarks = append(remarks, screen.Note.Row(compose.SearchStopped))
+	}
+	for _, gap := range s.gaps {
+		text := check.Capitalize(gap.Costs) + "."
+		readFailed := gap.Failure == report.FailureUnreadable || gap.Failure == report.FailureTimeout
+		switch {
+		case gap.Wanted == daemonSetsFile:
+			continue
+		case gap.Fix == "":
+			remarks = append(remarks, screen.Note.Row(text))
+		case readFailed:
+			missing = append(missing, screen.Missing.Row(text))
+		default:
+			missing = append(missing, screen.Missing.Row(text+" Needs: "+gap.Fix+"."))
+		}
+	}
+	if len(s.plan.Steps) == 0 && len(s.plan.NoSaving) > 0 {
+		remarks = append(remarks, screen.Note.Row("Removing the protection of "+firstAndCount(s.plan.NoSaving)+" would not free another node."))
+	}
+	return append(remarks, missing...)
+}
+
+func firstAndCount(names []string) string {
+	if len(names) <= 2 {
+		return check.Join(names)
+	}
+	return names[0] + " and " + check.Plural(len(names)-1, "other")
+}
+
+// otherProblems names the pools that a plan with steps has left alone.
+func (s summary) otherProblems() []screen.Row {
+	if len(s.plan.Steps) == 0 || len(s.plan.Turnover) == 0 {
+		return nil
+	}
+	return []screen.Row{screen.Also.Row("High turnover in " + turnoverPools(s.plan.Turnover) + ", so it has no step: see explain nodepool.")}
+}

@@ -1,0 +1,95 @@
+package scan
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// summarize sets what follows from the rows of a scan: the objects that keep nodes, and the command to run next.
+func summarize(s *report.Scan) {
+	s.KeptBy = keptByObject(s.Rows)
+	s.Next = nextCommand(s).String()
+}
+
+// keptByObject has one entry for each object to edit, with the largest saving first, and then the most nodes.
+func keptByObject(rows []report.ScanRow) (kept []report.ScanBlocker) {
+	type object struct{ pool, name string }
+	index := map[object]int{}
+	codes := map[int][]report.Code{}
+	for _, row := range rows {
+		for _, blocker := range row.KeptBy {
+			key := object{blocker.Pool, cmp.Or(blocker.Object, blocker.Summary)}
+			i, known := index[key]
+			if !known {
+				i = len(kept)
+				index[key] = i
+				kept = append(kept, blocker)
+			}
+			kept[i].Nodes = max(kept[i].Nodes, blocker.Nodes)
+			kept[i].Saves = cmp.Or(kept[i].Saves, blocker.Saves)
+			if !slices.Contains(codes[i], blocker.Code) {
+				codes[i] = append(codes[i], blocker.Code)
+			}
+		}
+	}
+	for i := range kept {
+		if others := len(codes[i]) - 1; others > 0 {
+			kept[i].Summary += ", and " + check.Plural(others, "more cause")
+		}
+	}
+	slices.SortStableFunc(kept, func(left, right report.ScanBlocker) int {
+		return cmp.Or(compareSavings(right.Saves, left.Saves), right.Nodes-left.Nodes)
+	})
+	return kept
+}
+
+// compareSavings orders savings by their cost, and then by their CPUs. Either may be nil.
+func compareSavings(left, right *report.PlanSize) int {
+	left = cmp.Or(left, &report.PlanSize{})
+	right = cmp.Or(right, &report.PlanSize{})
+	cost := func(size *report.PlanSize) float64 { return *cmp.Or(size.HourlyCost, size.PricedCost, new(0.0)) }
+	return cmp.Or(cmp.Compare(cost(left), cost(right)), cmp.Compare(left.CPUs, right.CPUs))
+}
+
+// nextCommand leads to the fix of the worst problem. It leads to a plan only if that plan has a step.
+func nextCommand(s *report.Scan) change.Steps {
+	isOpenProblem := func(row report.ScanRow) bool { return len(row.KeptBy) == 0 && !row.Over }
+	onlyManifests := s.Manifests > 0 && s.Pods.Total == 0
+	switch i := slices.IndexFunc(s.Rows, isOpenProblem); {
+	case onlyManifests: // explain would ask a cluster
+		return nil
+	case i >= 0:
+		return explainRow(s.Rows[i])
+	case len(s.KeptBy) == 0:
+		return nil
+	case s.KeptBy[0].Saves != nil:
+		return change.Plugin("plan", s.KeptBy[0].Pool)
+	}
+	return change.Plugin("explain", "nodepool", s.KeptBy[0].Pool)
+}
+
+func explainRow(row report.ScanRow) change.Steps {
+	subject := row.Subject
+	argument := cmp.Or(row.ExplainedBy, strings.ToLower(subject.Kind)+"/"+subject.Name)
+	switch {
+	case subject.Name == "" || fragment.IsUnknown(subject.Name) || fragment.IsUnknown(subject.Namespace):
+		return nil
+	case subject.Namespace == "":
+		return change.Plugin("explain", argument)
+	}
+	return change.Plugin("explain", argument, "-n", subject.Namespace)
+}
+
+// argument returns the TYPE/NAME with which explain gives the report of a node or a node group.
+func (j *Judged) argument() string {
+	if j.Report.Kind == report.NodePoolReport {
+		return "nodegroup/" + j.Report.Metadata.Name
+	}
+	return "node/" + j.Report.Metadata.Name
+}

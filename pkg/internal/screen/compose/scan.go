@@ -1,0 +1,22 @@
+package compose
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// ScanKept returns the table of the objects that keep nodes, with what the fix of each saves.
+func ScanKept(kept []report.ScanBlocker) screen.Table {
+	t := screen.Table{Noun: "row", Columns: []screen.Column{{Head: "POOL"}, {Head: "NODES", Right: true}, {Head: "SAVES", Right: true}, {Head: "KEPT BY"}}}
+	for _, blocker := range kept {
+		saves := "-"
+		if blocker.Saves != nil {
+			saves = strings.Replace(CostPerMonth(*blocker.Saves), "/month", "/mo", 1)
+		}
+		t.Add(blocker.Pool, strconv.Itoa(blocker.Nodes), saves, blocker.Summary)
+	}
+	return t
+}
