@@ -74,6 +74,11 @@ func TestPages(t *testing.T) {
 		{"nodepool", []string{"explain", "nodepool", "--from", "demo/karpenter"}},
 		{"whatif", []string{"whatif", "pod/reject-topology", "-n", "shop", "--node", "smt2", "--from", "demo"}},
 		{"scan", []string{"scan", "--from", "demo"}},
+		{"scan-fleet", []string{"scan", "-A", "--from", "demo/fleet"}},
+		{"budgets-fleet", []string{"budgets", "--from", "demo/fleet"}},
+		{"plan", []string{"plan", "--from", "demo/fleet"}},
+		{"workload", []string{"explain", "deploy/checkout", "-n", "shop", "--from", "demo/shop"}},
+		{"removals", []string{"explain", "deploy/media", "-n", "video", "--from", "demo/removals"}},
 		{"markup", []string{"explain", "pods", "-A", "--from", pod}},
 	} {
 		t.Run(p.name, func(t *testing.T) {
@@ -85,6 +90,7 @@ func TestPages(t *testing.T) {
 			checkWhatIsLoaded(t, b, file)
 			checkText(t, b, p.name == "markup")
 			checkPrint(t, b)
+			screenshot(t, b, p.name+"-folded", 1000)
 			b.evaluate(t, "document.querySelectorAll('details').forEach(d => d.open = true)", nil)
 			b.evaluate(t, string(axe)+"; 0", nil)
 			for _, width := range []int{360, 800, 1400} {
@@ -95,6 +101,8 @@ func TestPages(t *testing.T) {
 			checkWhatIsLoaded(t, b, file)
 		})
 	}
+	t.Run("copy button", func(t *testing.T) { checkCopy(t, b, dir) })
+	t.Run("link of a scan", func(t *testing.T) { checkScanLink(t, b, dir) })
 	t.Run("saved by the browser", func(t *testing.T) { checkSaved(t, b, program, dir) })
 }
 
@@ -118,7 +126,7 @@ func checkWhatIsLoaded(t *testing.T, b *browser, file string) {
 func checkText(t *testing.T, b *browser, markup bool) {
 	t.Helper()
 	var foreign []string
-	b.evaluate(t, `[...document.querySelectorAll("script, img, b, iframe, object, embed, form, input, base, link, style ~ style, svg style, [onload], [onerror], [onclick], [style], a:not([href^='#']):not([download])")].map(e => e.outerHTML.slice(0, 100))`, &foreign)
+	b.evaluate(t, `[...document.querySelectorAll("script ~ script, body script, img, b, iframe, object, embed, form, input, base, link, style ~ style, svg style, [onload], [onerror], [onclick], [style], a:not([href^='#']):not([download])")].map(e => e.outerHTML.slice(0, 100))`, &foreign)
 	if len(foreign) > 0 {
 		t.Errorf("elements that came from elsewhere: %q", foreign)
 	}
@@ -152,7 +160,7 @@ func checkPrint(t *testing.T, b *browser) {
 
 // checkLook looks at the page in one width and colour scheme.
 func checkLook(t *testing.T, b *browser, name string, width int, scheme string) {
-	b.must(t, "Emulation.setDeviceMetricsOverride", map[string]any{"width": width, "height": 800, "deviceScaleFactor": 1, "mobile": width < 500}, nil)
+	setWidth(t, b, width)
 	b.must(t, "Emulation.setEmulatedMedia", map[string]any{"features": []map[string]string{{"name": "prefers-color-scheme", "value": scheme}}}, nil)
 	var wide []string
 	b.evaluate(t, `document.scrollingElement.scrollWidth <= innerWidth ? [] :
@@ -168,12 +176,55 @@ func checkLook(t *testing.T, b *browser, name string, width int, scheme string) 
 	for _, v := range violations {
 		t.Errorf("%s: %s: %d times, such as %s", v.ID, v.Help, len(v.Nodes), v.Nodes[0])
 	}
-	if folder := os.Getenv("SCREENSHOTS"); folder != "" {
-		var shot struct{ Data string }
-		b.must(t, "Page.captureScreenshot", map[string]any{"captureBeyondViewport": true}, &shot)
-		if data, err := base64.StdEncoding.DecodeString(shot.Data); err != nil || os.WriteFile(filepath.Join(folder, fmt.Sprintf("%s-%d-%s.png", name, width, scheme)), data, 0o600) != nil {
-			t.Error("the screenshot cannot be saved")
-		}
+	screenshot(t, b, fmt.Sprintf("%s-%d-%s", name, width, scheme), width)
+}
+
+// screenshot saves the whole page in the directory $SCREENSHOTS, if that is set.
+func screenshot(t *testing.T, b *browser, name string, width int) {
+	t.Helper()
+	folder := os.Getenv("SCREENSHOTS")
+	if folder == "" {
+		return
+	}
+	setWidth(t, b, width)
+	var shot struct{ Data string }
+	b.must(t, "Page.captureScreenshot", map[string]any{"captureBeyondViewport": true}, &shot)
+	data, err := base64.StdEncoding.DecodeString(shot.Data)
+	if err == nil {
+		err = os.WriteFile(filepath.Join(folder, name+".png"), data, 0o600)
+	}
+	if err != nil {
+		t.Errorf("saving the screenshot: %v", err)
+	}
+}
+
+func setWidth(t *testing.T, b *browser, width int) {
+	t.Helper()
+	b.must(t, "Emulation.setDeviceMetricsOverride", map[string]any{"width": width, "height": 800, "deviceScaleFactor": 1, "mobile": width < 500}, nil)
+}
+
+// checkCopy presses the button of the first command, and wants that command on the clipboard.
+func checkCopy(t *testing.T, b *browser, dir string) {
+	b.open(t, "file://"+filepath.Join(dir, "killed.html"))
+	b.evaluate(t, `document.addEventListener("copy", () => { window.copied = getSelection().toString(); }); 0`, nil)
+	b.must(t, "Runtime.evaluate", map[string]any{"expression": `document.querySelector(".command button").click()`, "userGesture": true}, nil)
+	var got struct{ Copied, Command, Label string }
+	b.evaluate(t, `({copied: window.copied, command: document.querySelector(".command code").textContent, label: document.querySelector(".command button").ariaLabel})`, &got)
+	if got.Command == "" || got.Copied != got.Command {
+		t.Errorf("copied %q, want %q; the button says %q", got.Copied, got.Command, got.Label)
+	}
+}
+
+// checkScanLink wants the rows of a scan folded, and one opened by its link in the table.
+func checkScanLink(t *testing.T, b *browser, dir string) {
+	b.open(t, "file://"+filepath.Join(dir, "scan.html"))
+	const countOpen = `document.querySelectorAll("details[open]").length`
+	var before, after int
+	b.evaluate(t, countOpen, &before)
+	b.evaluate(t, `new Promise(done => { addEventListener("hashchange", () => done(0)); document.querySelector(".causes a").click(); })`, nil)
+	b.evaluate(t, countOpen, &after)
+	if before != 0 || after != 1 {
+		t.Errorf("%d folds were open before the click and %d after it, want 0 and 1", before, after)
 	}
 }
 

@@ -1,72 +1,151 @@
 package page
 
 import (
+	"slices"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/render/page/markup"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// answer writes the headline, the key figures and the fix.
+// maxListedRows bounds the table above the action. The others are folded.
+const maxListedRows = 12
+
+// answer writes what the default screen shows, in its order, with every command. What the screen leaves out is folded below it.
 func (w *writer) answer(s section, v render.View) {
-	w.Open(markup.Header, markup.Class.Is("answer "+severity(s.Report)))
-	w.Open(markup.Heading(w.level-1), markup.ID.Is(w.prefix+"-answer"))
-	a := s.Answer
-	if a == nil {
-		w.Put(markup.Span, report.TitleOf("not known"), markup.Class.Is("state "+severity(s.Report)))
-		w.Text(" ")
-		w.Put(markup.Span, v.Name(), markup.Class.Is("subject"))
-		w.Shut()
-		w.subject(s.Report, v)
-		w.Shut()
-		return
+	shown := screen.Screen{Title: report.TitleOf("not known"), Subject: v.Name()}
+	if s.Answer != nil {
+		shown = compose.WithAllSteps(compose.Report(s.Report), *s.Answer)
 	}
-	w.Put(markup.Span, a.Heading(), markup.Class.Is("state "+severity(s.Report)))
-	w.Text(" ")
-	w.Put(markup.Span, a.Subject, markup.Class.Is("subject"))
-	if a.Headline != "" {
-		w.Put(markup.Span, ": ", markup.Class.Is("colon"))
-		w.Put(markup.Span, a.Headline, markup.Class.Is("headline"))
+	tone := toneClass(shown, severity(s.Report))
+	w.Open(markup.Header, markup.Class.Is("answer "+tone))
+	w.heading(shown, tone)
+	w.rows("", append(slices.Clip(shown.Facts), sameFindingsRow(s))...)
+	if s.Answer != nil && s.Answer.Table != nil {
+		w.list(s.Answer.Table.First(maxListedRows), shown.Title)
+	}
+	if s.Kind == report.BudgetReport {
+		w.timeline(v.Calendar(), s.Zone)
+	}
+	w.rows("fix", shown.Action...)
+	w.rows("", append(slices.Clip(shown.Notes), evidenceRow(shown))...)
+	w.incomplete(s.Report)
+	w.subject(s.Report, v)
+	w.Shut()
+	if s.Answer != nil {
+		w.restOfAnswer(s.Report, shown)
+	}
+}
+
+// sameFindingsRow names the other pods that have the findings of a report.
+func sameFindingsRow(s section) screen.Row {
+	ofWorkload := len(s.Findings) > 0 && s.Findings[s.LeadIndex()].OfWorkload
+	if len(s.alsoAffected) == 0 || ofWorkload || s.Answer == nil {
+		return screen.Row{}
+	}
+	var names []string
+	for _, pod := range s.alsoAffected {
+		name := strings.TrimPrefix(pod.Namespace+"/"+pod.Name, "/")
+		if pod.Node != "" {
+			name += " on " + pod.Node
+		}
+		names = append(names, name)
+	}
+	return screen.Pods.Row(render.Also(*s.Answer) + strings.Join(names, ", "))
+}
+
+// restOfAnswer folds the facts, gaps, checks and alternatives of an answer that its screen does not show, and the undo.
+func (w *writer) restOfAnswer(r report.Report, shown screen.Screen) {
+	answer := *r.Answer
+	rows := compose.Facts(slices.DeleteFunc(render.FiguresOf(answer), func(figure report.Figure) bool {
+		return slices.ContainsFunc(shown.Facts, func(row screen.Row) bool { return row.Text == figure.Text && row.Marks == figure.Marks })
+	}))
+	if answer.Unread != "" && !r.HasReadError() {
+		rows = append(rows, screen.Row{Label: screen.Missing, Text: answer.Unread, Command: answer.UnreadCommand})
+	}
+	if offer := answer.Record; offer != nil {
+		rows = append(rows, screen.Row{Label: screen.Missing, Text: "To see " + offer.Shows + ", record the next run:", Command: offer.Command})
+	}
+	if answer.Fix != nil {
+		rows = append(rows, detailsOfFix(*answer.Fix)...)
+	}
+	w.Open(markup.Div, markup.Class.Is("folds"))
+	if table := answer.Table; table != nil && len(table.Rows) > maxListedRows {
+		w.fold("All "+counted(len(table.Rows), table.Noun), "")
+		w.list(table, "All rows")
+		w.Shut()
+	}
+	if len(rows) > 0 {
+		w.fold("More facts, checks and alternatives", "")
+		w.rows("", rows...)
+		w.Shut()
+	}
+	if answer.Fix != nil && answer.Action == report.ActionFix && answer.Fix.Safer == "" {
+		w.undo(answer.Fix.Undo)
 	}
 	w.Shut()
-	w.figures(render.FiguresOf(*a))
-	if a.Fix != nil {
-		w.fix(*a.Fix, a.Action)
-	}
-	if ofWorkload := len(s.Findings) > 0 && s.Findings[s.LeadIndex()].OfWorkload; len(s.alsoAffected) > 0 && !ofWorkload {
-		w.Open(markup.P, markup.Class.Is("so-too"))
-		w.Put(markup.Strong, render.Also(*a))
-		var names []string
-		for _, pod := range s.alsoAffected {
-			name := strings.TrimPrefix(pod.Namespace+"/"+pod.Name, "/")
-			if pod.Node != "" {
-				name += " on " + pod.Node
-			}
-			names = append(names, name)
+}
+
+// detailsOfFix are the cautions that need no warning, how the fix was checked, and all alternatives.
+func detailsOfFix(fix report.Fix) (rows []screen.Row) {
+	harmful := fix.Cautions.Harmful()
+	for _, caution := range fix.Cautions {
+		if !slices.Contains(harmful, caution) {
+			rows = append(rows, screen.Note.Row(caution.Text))
 		}
-		w.Text(strings.Join(names, ", "))
+	}
+	if fix.Check != nil && (fix.Check.Reason != report.NotSimulated || fix.Check.ByServer()) {
+		rows = append(rows, screen.Evidence.Row(render.CheckText(*fix.Check)))
+	}
+	for _, other := range fix.Instead {
+		rows = append(rows, screen.Instead.Row(other))
+	}
+	for _, reading := range fix.Readings {
+		rows = append(rows, screen.Row{Label: screen.Instead, Text: reading.Manual, Command: reading.Command})
+	}
+	return rows
+}
+
+// fixOf writes a remedy of a finding in full, even if the answer advises something else.
+func (w *writer) fixOf(remedy report.Remedy) {
+	fix := remedy.AsFix()
+	safer := screen.Note.Row(fix.Safer)
+	fix.Safer = ""
+	answer := report.Answer{Fix: &fix, Action: remedy.Action}
+	action := compose.WithAllSteps(compose.Answer(answer, report.Info), answer).Action
+	w.rows("fix", slices.Concat([]screen.Row{safer}, action, detailsOfFix(fix))...)
+	w.undo(fix.Undo)
+}
+
+// further folds the other problems, each with its fix.
+func (w *writer) further(v render.View) {
+	findings := v.Further()
+	if len(findings) == 0 {
+		return
+	}
+	w.begin("further", "Other problems")
+	for _, f := range findings {
+		w.foldProblem(f.Heading(), severityClass(f.Severity), sentence(v.Subject(f), render.HeadlineOf(f)))
+		w.Put(markup.P, f.Summary)
+		if len(f.Remedies) > 0 && !f.Consequence {
+			w.fixOf(f.Remedies[0])
+		}
 		w.Shut()
 	}
-	w.incomplete(s.Report)
-	if a.Unread != "" && !s.HasReadError() {
-		w.labelled("Missing", a.Unread)
-		w.command(a.UnreadCommand)
-	}
-	if o := a.Record; o != nil {
-		w.labelled("Next", "To see "+o.Shows+", record the next run:")
-		w.command(o.Command)
-	}
-	if a.Proof != "" {
-		w.labelled("Evidence", render.EvidenceText(*a))
-	}
-	if code := render.ShownCode(*a); code != "" {
-		w.Put(markup.P, code, markup.Class.Is("code"))
-	}
-	w.subject(s.Report, v)
+	w.Shut()
+}
+
+// foldProblem begins a part that is opened by the title and the headline of a problem.
+func (w *writer) foldProblem(title, tone, headline string) {
+	w.Open(markup.Details, markup.Class.Is("problem "+tone))
+	w.Open(markup.Summary)
+	w.Put(markup.Span, title, markup.Class.Is("state "+tone))
+	w.Text(" " + headline)
 	w.Shut()
 }
 
@@ -117,58 +196,6 @@ func (w *writer) moment(t metav1.Time) {
 	w.Put(markup.Time, t.UTC().Format("2006-01-02 15:04:05")+" UTC", markup.DateTime.Is(t.UTC().Format("2006-01-02T15:04:05Z")))
 }
 
-// fix is what to do, with a command that one click selects.
-func (w *writer) fix(f report.Fix, action report.Action) {
-	label := compose.ActionLabel(action).String()
-	w.Open(markup.Div, markup.Class.Is("fix"))
-	if f.Safer != "" {
-		w.labelled(label, f.Safer)
-		label = "Instead"
-	}
-	if f.Summary != "" {
-		w.labelled(label, f.Summary)
-	}
-	for _, row := range render.ChangeRows(f.Changes) {
-		w.labelled("Changes", row.Field+": "+row.Values)
-	}
-	for _, row := range render.ChangeRows(render.WeekChanges(f.Week)) {
-		w.labelled("Week", row.Field+": "+row.Values)
-	}
-	w.command(render.ResultYAML(f))
-	if text := render.UncheckedText(f.Check); text != "" {
-		w.labelled(render.UncheckedLabel, text)
-	}
-	for _, step := range render.StepsOf(f) {
-		if step.Label != "" {
-			w.labelled(step.Label, step.Text)
-		}
-		w.command(step.Command)
-		w.command(strings.TrimSuffix(step.YAML, "\n"))
-	}
-	if caution := strings.TrimSpace(f.Caution + " " + render.ForbiddenText(f.Check)); caution != "" {
-		w.labelled("Warning", caution)
-	}
-	if f.Check != nil && (f.Check.Reason != report.NotSimulated || f.Check.ByServer()) {
-		w.labelled("Checked", render.CheckText(*f.Check))
-	}
-	if f.Verify != "" {
-		w.labelled("Verify", render.VerifyText(f))
-		w.command(f.Verify)
-	}
-	for _, other := range f.Instead {
-		w.labelled("Instead", other)
-	}
-	for _, reading := range f.Readings {
-		w.labelled("Instead", reading.Manual)
-		w.command(reading.Command)
-	}
-	w.undo(f.Undo)
-	w.Shut()
-}
-
-// fixOf is [writer.fix] for a remedy of a finding.
-func (w *writer) fixOf(remedy report.Remedy) { w.fix(remedy.AsFix(), "") }
-
 // undo is folded, so that its command is not taken for the fix.
 func (w *writer) undo(u *report.Undo) {
 	if u == nil {
@@ -180,39 +207,6 @@ func (w *writer) undo(u *report.Undo) {
 		w.Put(markup.P, sentences)
 	}
 	w.command(script)
-	w.Shut()
-}
-
-func (w *writer) command(command string) {
-	if command == "" {
-		return
-	}
-	w.Open(markup.Pre, markup.Class.Is("command"))
-	w.Open(markup.Code)
-	w.Lines(command)
-	w.Shut()
-	w.Shut()
-}
-
-// further are the other causes, each with its fix.
-func (w *writer) further(v render.View) {
-	findings := v.Further()
-	if len(findings) == 0 {
-		return
-	}
-	w.Open(markup.Section, markup.Class.Is("further"))
-	w.Put(markup.Heading(w.level), "Other problems")
-	for _, f := range findings {
-		w.Open(markup.Div, markup.Class.Is("cause"))
-		w.Open(markup.Heading(w.level + 1))
-		w.Put(markup.Span, f.Heading(), markup.Class.Is("state "+severityClass(f.Severity)))
-		w.Text(" " + sentence(v.Subject(f), render.HeadlineOf(f)))
-		w.Shut()
-		if len(f.Remedies) > 0 && !f.Consequence {
-			w.fixOf(f.Remedies[0])
-		}
-		w.Shut()
-	}
 	w.Shut()
 }
 

@@ -2,6 +2,7 @@ package page
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -54,6 +55,7 @@ func (w *writer) course(c report.Course, name string) {
 	w.Open(markup.SVG, markup.Class.Is("strip"), markup.Role.Is("img"), markup.Label.Is("timeline; the times are listed below"))
 	w.Put(markup.Rect, "", markup.Class.Is("whole"), markup.Width.Part(1), markup.Height.Part(1))
 	seen := map[report.SpanKind]bool{}
+	var moments []moment
 	for _, s := range c.Spans {
 		class := "unknown"
 		for _, word := range spanWords {
@@ -65,11 +67,13 @@ func (w *writer) course(c report.Course, name string) {
 		from := e.part(s.From.Time)
 		to := e.part(s.To.Time)
 		if s.What == report.SpanKilled || s.What == report.SpanEnded || s.What == report.SpanRemoved {
-			at := min(max((from+to)/2, 0.004), 0.996) // moments have no width of their own
-			w.Put(markup.Line, "", markup.Class.Is(class), markup.X1.Part(at), markup.X2.Part(at), markup.Y1.Part(0), markup.Y2.Part(1))
+			moments = append(moments, moment{at: (from + to) / 2, class: class})
 			continue
 		}
 		w.Put(markup.Rect, "", markup.Class.Is(class), markup.X.Part(from), markup.Width.Part(to-from), markup.Height.Part(1))
+	}
+	for _, m := range spreadOut(moments) {
+		w.Put(markup.Line, "", markup.Class.Is(m.class), markup.X1.Part(m.at), markup.X2.Part(m.at), markup.Y1.Part(0), markup.Y2.Part(1))
 	}
 	w.Shut()
 	w.axis(e, 0)
@@ -87,6 +91,34 @@ func (w *writer) course(c report.Course, name string) {
 	w.Shut()
 }
 
+// moment is an event without a length, at a position from 0 to 1.
+type moment struct {
+	at    float64
+	class string
+}
+
+// spreadOut moves moments just far enough apart that each has a mark of its own, within the picture.
+func spreadOut(moments []moment) []moment {
+	const (
+		margin       = 0.004
+		wantedGap    = 0.008
+		mostOfLength = 0.25 // that the gaps may take together, so that a mark stays near its time
+	)
+	gap := min(wantedGap, mostOfLength/float64(len(moments)))
+	slices.SortStableFunc(moments, func(left, right moment) int { return cmp.Compare(left.at, right.at) })
+	earliest := margin
+	for i := range moments {
+		moments[i].at = max(moments[i].at, earliest)
+		earliest = moments[i].at + gap
+	}
+	latest := 1 - margin
+	for i := range slices.Backward(moments) {
+		moments[i].at = min(moments[i].at, latest)
+		latest = moments[i].at - gap
+	}
+	return moments
+}
+
 // removals lists what each mark of a timeline stands for.
 func (w *writer) removals(all []report.Removal) {
 	if len(all) == 0 {
@@ -96,7 +128,9 @@ func (w *writer) removals(all []report.Removal) {
 	for _, r := range all {
 		t.Rows = append(t.Rows, []string{utc(r.At), r.Subject.Name, r.Node, r.Summary, string(r.Confidence)})
 	}
+	w.fold("Each removal, with its cause and confidence", "")
 	w.tables([]render.Table{t}, "")
+	w.Shut()
 }
 
 func legend(seen map[report.SpanKind]bool) string {

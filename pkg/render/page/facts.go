@@ -34,7 +34,9 @@ func (w *writer) facts(r report.Report, v render.View) {
 	}
 	if tables := v.Budgets(); len(tables)+len(r.Timeline) > 0 {
 		w.begin("budgets", "Disruption budgets")
-		w.timeline(v.Calendar(), r.Zone)
+		if r.Kind != report.BudgetReport { // whose answer has the calendar
+			w.timeline(v.Calendar(), r.Zone)
+		}
 		for _, pool := range r.Budgets {
 			for _, note := range render.WeekNotes(pool) {
 				w.labelled("Note", note)

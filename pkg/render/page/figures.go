@@ -3,41 +3,22 @@ package page
 import (
 	"math"
 	"strconv"
-	"strings"
 	"unicode/utf8"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/render/page/markup"
-	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// figures writes one row per figure: its name, a bar or marks, and its text.
-func (w *writer) figures(figures []report.Figure) {
-	if len(figures) == 0 {
-		return
+// mostMarks returns the number of cells that all rows of marks get, so that they stand beneath each other.
+func mostMarks(rows []screen.Row) (cells int) {
+	for _, row := range rows {
+		cells = max(cells, utf8.RuneCountInString(row.Marks))
 	}
-	cells := 0 // that all rows of marks have, so that they stand beneath each other
-	for _, f := range figures {
-		cells = max(cells, utf8.RuneCountInString(f.Marks))
-	}
-	w.Open(markup.DL, markup.Class.Is("figures"))
-	for _, f := range figures {
-		w.Open(markup.Div)
-		w.Put(markup.DT, f.Label())
-		w.Open(markup.DD)
-		if f.Share != nil {
-			w.bar(*f.Share, "bar")
-		}
-		if f.Marks != "" {
-			w.marks(f.Marks, cells)
-		}
-		if f.Text != "" {
-			w.Put(markup.Span, strings.ReplaceAll(f.Text, "#", "■"), markup.Class.Is("says"))
-		}
-		w.Shut()
-		w.Shut()
-	}
-	w.Shut()
+	return cells
 }
+
+// nearlyFull is the share from which a bar has the colour of the problem that it belongs to.
+const nearlyFull = 0.9
 
 // bar is a part of a whole.
 func (w *writer) bar(share float64, class string) {
@@ -45,6 +26,9 @@ func (w *writer) bar(share float64, class string) {
 		share = 0
 	}
 	share = min(max(share, 0), 1)
+	if share >= nearlyFull {
+		class += " high"
+	}
 	w.Open(markup.SVG, markup.Class.Is(class), markup.Role.Is("img"), markup.Label.Is(percent(share)))
 	w.Put(markup.Rect, "", markup.Class.Is("whole"), markup.Width.Part(1), markup.Height.Part(1))
 	w.Put(markup.Rect, "", markup.Class.Is("part"), markup.Width.Part(share), markup.Height.Part(1))

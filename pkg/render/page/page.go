@@ -1,6 +1,6 @@
 // Package page writes reports as one HTML file that a person opens from a ticket: the
 // answer first, then pictures, then the proof folded, and the data themselves as a bundle
-// that `--from` opens again. It has no script and asks for nothing from elsewhere. Like the
+// that `--from` opens again. It asks for nothing from elsewhere, and reads the same without its one script. Like the
 // other forms of a report it decides nothing: it computes the layout alone.
 package page
 
@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/render/page/markup"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -41,9 +42,13 @@ func Write(w io.Writer, reports []report.Report, o Options) error {
 	sections := sectionsOf(reports, o.Selection)
 	writer := &writer{Writer: markup.New(w, title(sections, o.Selection), markup.Sheet(sheet)), level: 2}
 	writer.Open(markup.Main)
-	if len(sections) != 1 || o.Selection != nil {
+	if len(sections) != 1 {
 		writer.contents(sections, o.Selection)
 		writer.level = 3
+	} else if o.Selection != nil { // the answer has the one heading
+		writer.Open(markup.Div, markup.Class.Is("selection"))
+		writer.selection(*o.Selection, o.Selection.Of+": ")
+		writer.Shut()
 	}
 	for i, s := range sections {
 		writer.prefix = "r" + strconv.Itoa(i+1)
@@ -65,11 +70,11 @@ type section struct {
 func sectionsOf(reports []report.Report, selection *report.Selection) []section {
 	var out []section
 	if selection == nil {
+		if !slices.ContainsFunc(reports, func(r report.Report) bool { return r.Kind != report.BudgetReport }) {
+			reports = compose.WorstFirst(reports)
+		}
 		for _, r := range reports {
 			out = append(out, section{Report: r})
-		}
-		if allBudgets(out) {
-			slices.SortStableFunc(out, func(left, right section) int { return left.rank() - right.rank() })
 		}
 		return out
 	}
@@ -87,8 +92,6 @@ func sectionsOf(reports []report.Report, selection *report.Selection) []section 
 func allBudgets(sections []section) bool {
 	return !slices.ContainsFunc(sections, func(s section) bool { return s.Kind != report.BudgetReport })
 }
-
-func (s section) rank() int { return report.Severity(severity(s.Report)).Rank() }
 
 func title(sections []section, selection *report.Selection) string {
 	switch {
@@ -113,23 +116,28 @@ func (w *writer) contents(sections []section, selection *report.Selection) {
 	w.Open(markup.Header, markup.Class.Is("contents"))
 	w.Put(markup.H1, title(sections, selection))
 	if selection != nil {
-		of := counted(selection.Pods, "pod")
-		if selection.Partial {
-			of += " in the bundle, which does not include all pods"
-		}
-		of += "; " + strconv.Itoa(selection.Explained) + " explained"
-		if len(selection.NotExplained) > 0 {
-			of += ", the least healthy according to " + selection.JudgedBy
-		}
-		w.Put(markup.P, of+".")
-		if selection.Refused != "" {
-			w.Put(markup.P, "New pods are rejected: "+selection.Refused)
-		}
+		w.selection(*selection, "")
 	}
 	if len(sections) > 1 {
 		w.links(sections)
 	}
 	w.Shut()
+}
+
+// selection says which pods the reports were chosen from, after a prefix.
+func (w *writer) selection(selection report.Selection, prefix string) {
+	of := counted(selection.Pods, "pod")
+	if selection.Partial {
+		of += " in the bundle, which does not include all pods"
+	}
+	of += "; " + strconv.Itoa(selection.Explained) + " explained"
+	if len(selection.NotExplained) > 0 {
+		of += ", the least healthy according to " + selection.JudgedBy
+	}
+	w.Put(markup.P, prefix+of+".")
+	if selection.Refused != "" {
+		w.Put(markup.P, "New pods are rejected: "+selection.Refused)
+	}
 }
 
 // links lists each report by its headline.
@@ -140,7 +148,7 @@ func (w *writer) links(sections []section) {
 		w.Open(markup.LI)
 		w.Open(markup.Link, markup.To("r"+strconv.Itoa(i+1)))
 		if a := s.Answer; a != nil {
-			w.Put(markup.Span, a.Heading(), markup.Class.Is("state "+severity(s.Report)))
+			w.Put(markup.Span, a.Heading(), markup.Class.Is("state "+toneClass(compose.Report(s.Report), severity(s.Report))))
 			w.Text(" " + sentence(a.Subject, a.Headline))
 		} else {
 			w.Text(render.ViewOf(s.Report).Name())

@@ -1,8 +1,12 @@
 package page
 
 import (
+	"slices"
 	"strconv"
+	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/render/page/markup"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -11,7 +15,7 @@ import (
 // maxDetailedRows bounds the rows of a scan that are shown in full, to keep the page small enough for a ticket.
 const maxDetailedRows = 100
 
-// scan is a table of causes, the worst first, and below it each with its figures, its fix and its proof.
+// scan is a table of causes, the worst first, and below it each folded with its facts, its fix and its proof.
 func (w *writer) scan(r report.Report, v render.View) {
 	rows := v.Scan()
 	w.Open(markup.Article, markup.ID.Is(w.prefix), markup.LabelledBy.Is(w.prefix+"-answer"))
@@ -21,23 +25,32 @@ func (w *writer) scan(r report.Report, v render.View) {
 	w.Shut()
 	w.subject(r, v)
 	w.incomplete(r)
-	if text := render.Unmeasured(*r.Scan); text != "" {
-		w.Put(markup.P, text, markup.Class.Is("remark"))
-	}
-	w.Shut()
-	if len(rows) > 0 {
+	if slices.ContainsFunc(r.Scan.Rows, func(row report.ScanRow) bool { return len(row.KeptBy) == 0 }) {
 		w.causes(r, rows)
 	}
+	w.list(new(compose.ScanKept(r.Scan.KeptBy)), "What keeps nodes, and what its fix saves")
+	w.rows("fix", screen.Row{Label: screen.Next, Command: r.Scan.Next})
+	w.rows("", screen.Missing.Row(strings.TrimSpace(render.Unmeasured(*r.Scan)+" "+r.Scan.Missing)))
+	w.Shut()
+	if len(rows) > 0 {
+		w.problems(r, v, rows)
+	}
+	w.gaps(r.Gaps, w.level)
+	w.Shut()
+}
+
+func (w *writer) problems(r report.Report, v render.View, rows []render.ScanLine) {
+	w.begin("further", "Fixes and evidence")
 	for i := range rows[:min(len(rows), maxDetailedRows)] {
 		w.rowDetails(r, v, rows[i], i)
 	}
 	if left := len(rows) - maxDetailedRows; left > 0 {
 		w.Put(markup.P, "Only the table shows the last "+counted(left, "problem")+".", markup.Class.Is("remark"))
 	}
-	w.gaps(r.Gaps, w.level)
 	w.Shut()
 }
 
+// causes is the table of all problems but those that keep nodes, which have their own.
 func (w *writer) causes(r report.Report, rows []render.ScanLine) {
 	w.Open(markup.Div, markup.Class.Is("scroll"), markup.Role.Is("group"), markup.TabIndex.Of(0), markup.Label.Is("Causes"))
 	w.Open(markup.Table, markup.Class.Is("facts causes"))
@@ -51,6 +64,9 @@ func (w *writer) causes(r report.Report, rows []render.ScanLine) {
 	w.Shut()
 	w.Open(markup.TBody)
 	for i, row := range rows {
+		if len(r.Scan.Rows[i].KeptBy) > 0 {
+			continue
+		}
 		w.Open(markup.TR)
 		w.Open(markup.TH, markup.Scope.Is("row"))
 		if i < maxDetailedRows {
@@ -76,19 +92,17 @@ func (w *writer) causes(r report.Report, rows []render.ScanLine) {
 
 func (w *writer) cause(i int) string { return w.prefix + "-cause" + strconv.Itoa(i+1) }
 
-// rowDetails writes a row in full.
+// rowDetails folds a row in full. A link to a part of a fold opens it.
 func (w *writer) rowDetails(r report.Report, v render.View, line render.ScanLine, i int) {
 	row := r.Scan.Rows[i]
-	w.Open(markup.Section, markup.Class.Is("cause"), markup.ID.Is(w.cause(i)))
-	w.Open(markup.Heading(w.level))
-	w.Put(markup.Span, row.Answer.Heading(), markup.Class.Is("state "+severityClass(row.Severity)))
-	w.Text(" " + sentence(row.Answer.Subject, row.Answer.Headline))
-	w.Shut()
-	w.figures(row.Answer.Figures)
-	w.labelled("Affects", line.Whom)
-	if f := row.Answer.Fix; f != nil {
-		w.fix(*f, row.Answer.Action)
-	}
+	answer := *row.Answer
+	answer.Brief = nil // all facts
+	shown := compose.WithAllSteps(compose.Answer(answer, row.Severity), answer)
+	w.foldProblem(shown.Title, severityClass(row.Severity), sentence(shown.Subject, shown.Headline))
+	w.Open(markup.Div, markup.Class.Is("cause"), markup.ID.Is(w.cause(i)))
+	w.rows("", append(shown.Facts, screen.Detail.Row("affects "+line.Whom))...)
+	w.rows("fix", shown.Action...)
 	w.finding(r.Findings[i], v)
+	w.Shut()
 	w.Shut()
 }

@@ -19,7 +19,7 @@ type strip struct {
 	segments []report.CalendarSegment
 }
 
-// timeline draws each NodePool's allowed disruptions: a row for each UTC day, with the hours in UTC and in the reader's zone.
+// timeline draws each NodePool's allowed disruptions: a row for each run of equal UTC days, with the hours in UTC and in the reader's zone.
 func (w *writer) timeline(segments []report.CalendarSegment, zone *report.Zone) {
 	for len(segments) > 0 {
 		end := slices.IndexFunc(segments, func(s report.CalendarSegment) bool { return s.NodePool != segments[0].NodePool })
@@ -61,36 +61,41 @@ func sameSegment(left, right report.CalendarSegment) bool {
 }
 
 func (w *writer) strip(s strip, zone *report.Zone) {
-	from := s.segments[0].From.Truncate(day)
-	to := s.segments[len(s.segments)-1].To.Time
 	w.Open(markup.Figure, markup.Class.Is("timeline"))
 	w.Open(markup.FigCaption)
 	w.Put(markup.Strong, strings.Join(s.reasons, ", "))
-	w.Put(markup.Span, " allowed disruptions in "+s.segments[0].NodePool+": colored while allowed, gray while blocked", markup.Class.Is("remark"))
+	w.Put(markup.Span, " nodes that can be disrupted at once", markup.Class.Is("remark"))
 	w.Shut()
-	shown := -1 // how far the zone is ahead in the axis above
-	for start := from; start.Before(to); start = start.Add(day) {
-		e := extent{start, start.Add(day)}
-		if offset := render.UTCOffsetAt(zone, start); offset != shown {
-			shown = offset
-			w.zoneAxis("UTC", e, 0)
+	differs := func(segment report.CalendarSegment) bool { return segment.Nodes != s.segments[0].Nodes }
+	if !slices.ContainsFunc(s.segments, differs) {
+		w.dayRow("throughout", []span{{to: day, nodes: s.segments[0].Nodes}})
+		w.Shut()
+		return
+	}
+	runs := dayRuns(s.segments, zone)
+	for i, run := range runs {
+		if i == 0 || run.offset != runs[i-1].offset {
+			hours := extent{run.first, run.first.Add(day)}
+			w.zoneAxis("UTC", hours, 0)
 			if zone != nil {
-				w.zoneAxis(zone.Name, e, offset)
+				w.zoneAxis(zone.Name, hours, run.offset)
 			}
 		}
-		w.Open(markup.Div, markup.Class.Is("row"))
-		w.Put(markup.Span, start.UTC().Format("Mon 01-02"))
-		w.Open(markup.SVG, markup.Class.Is("strip"), markup.Role.Is("img"), markup.Label.Is("one day of the calendar; the times are listed below"))
-		for _, segment := range s.segments {
-			if segment.From.Before(&segment.To) && segment.To.After(e.from) && segment.From.Time.Before(e.to) {
-				w.allowed(e, segment)
-			}
-		}
-		w.Shut()
-		w.Shut()
+		w.dayRow(run.label(), run.spans)
 	}
 	w.fold("All times", "")
 	w.tables([]render.Table{timesOf(s, zone)}, "")
+	w.Shut()
+	w.Shut()
+}
+
+func (w *writer) dayRow(label string, spans []span) {
+	w.Open(markup.Div, markup.Class.Is("row"))
+	w.Put(markup.Span, label)
+	w.Open(markup.SVG, markup.Class.Is("strip"), markup.Role.Is("img"), markup.Label.Is(spansText(spans)))
+	for _, s := range spans {
+		w.allowed(s)
+	}
 	w.Shut()
 	w.Shut()
 }
@@ -102,13 +107,13 @@ func (w *writer) zoneAxis(name string, e extent, offset int) {
 	w.Shut()
 }
 
-// allowed draws a segment, filled if disruptions are allowed, with their number if it fits.
-func (w *writer) allowed(e extent, s report.CalendarSegment) {
-	from := e.part(s.From.Time)
-	to := e.part(s.To.Time)
+// allowed draws a span, filled if disruptions are allowed, with their number if it fits.
+func (w *writer) allowed(s span) {
+	from := float64(s.from) / float64(day)
+	to := float64(s.to) / float64(day)
 	class := "open"
-	label := s.Nodes
-	switch s.Nodes {
+	label := s.nodes
+	switch s.nodes {
 	case "unlimited":
 		label = "any"
 	case "0":

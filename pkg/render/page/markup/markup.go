@@ -1,11 +1,14 @@
 // Package markup writes an HTML document that holds nothing but what this package
 // names: elements and attributes are constants of it, and all else is text, which is
-// always escaped. There is no script, no style attribute, no handler of an event and no
-// address of another document among them, so that nothing a cluster says can become one.
+// always escaped. There is no script element, no style attribute, no handler of an event and no
+// address of another document among them, so that nothing a cluster says can become one. The only script is the fixed one that adds the
+// copy buttons, and the document's policy allows no other.
 package markup
 
 import (
 	"bufio"
+	"crypto/sha256"
+	_ "embed"
 	"encoding/base64"
 	"io"
 	"strconv"
@@ -23,20 +26,27 @@ type Writer struct {
 	verbatim int
 }
 
-// policy forbids scripts and every resource from elsewhere, for a page whose markup was
-// changed after it was written too.
-const policy = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'"
+// copyButtons adds a button to each command. Where it does not run, a click on a command still selects it.
+//
+//go:embed copy.js
+var copyButtons string
+
+// policy forbids every script but copyButtons and every resource from elsewhere, also in a page whose markup was changed later.
+func policy() string {
+	digest := sha256.Sum256([]byte(copyButtons))
+	return "default-src 'none'; script-src 'sha256-" + base64.StdEncoding.EncodeToString(digest[:]) + "'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'"
+}
 
 // New begins a document with its title and style sheet. The sheet is the program's own.
 func New(w io.Writer, title string, sheet Sheet) *Writer {
 	out := &Writer{out: bufio.NewWriterSize(w, 1<<16)}
 	out.raw("<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n" +
-		"<meta http-equiv=\"Content-Security-Policy\" content=\"" + policy + "\">\n" +
+		"<meta http-equiv=\"Content-Security-Policy\" content=\"" + policy() + "\">\n" +
 		"<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n" +
 		"<meta name=\"color-scheme\" content=\"light dark\">\n" +
 		"<meta name=\"referrer\" content=\"no-referrer\">\n<title>")
 	out.Text(title)
-	out.raw("</title>\n<style>\n" + string(sheet) + "</style>\n</head>\n<body>\n")
+	out.raw("</title>\n<style>\n" + string(sheet) + "</style>\n<script type=\"module\">" + copyButtons + "</script>\n</head>\n<body>\n")
 	return out
 }
 
