@@ -188,9 +188,9 @@ func TestLargeMachineFitsOneScreen(t *testing.T) {
 			t.Fatal(err)
 		}
 		screen := screenOf(t, r)
-		rows, overlong := rowsOf(screen)
+		rows := strings.Count(screen, "\n")
 		t.Log(screen)
-		if rows > 24 || overlong != "" || strings.Count(screen, "\n  NUMA ") != 8 || !strings.Contains(screen, want) {
+		if rows > 24 || breakableLongLine(screen) != "" || strings.Count(screen, "\n  NUMA ") != 8 || !strings.Contains(screen, want) {
 			t.Errorf("%d rows", rows)
 		}
 	}
