@@ -3,6 +3,7 @@
 //
 // These concepts have one owner each:
 //
+//   - What the default screen shows of a report: internal/brief.
 //   - Which failed reads make a report incomplete: incomplete.go. check.Incomplete then withdraws the all-clear.
 //   - What is new after the files of plan -f: plan_files.go, which runs the rules on a plan.Change.
 //   - Whether an applied fix worked: package watch, which watch.go drives and package watchtest tests on simulated timelines.

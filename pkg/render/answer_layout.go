@@ -78,10 +78,13 @@ func writeEvidence(p *page, s screen.Screen) {
 	default:
 		lines = append(wrap(p.style.printable(s.EvidenceInFull), room), wrap(s.More, room)...)
 	}
-	if !holds(lines[len(lines)-1]) {
-		lines = append(lines, "")
-	}
 	last := len(lines) - 1
-	lines[last] = trimRight(pad(lines[last], room-lipgloss.Width(code), false) + code)
+	codeFits := holds(lines[last])
+	if codeFits {
+		lines[last] = trimRight(pad(lines[last], room-lipgloss.Width(code), false) + code)
+	}
 	p.lines(rowIndent, screen.Evidence.String(), labelCells, p.palette.faint, lines)
+	if !codeFits {
+		p.line(rowIndent, p.palette.faint, pad(code, labelCells+room, true))
+	}
 }

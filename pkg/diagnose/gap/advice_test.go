@@ -1,6 +1,7 @@
 package gap
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -14,9 +15,12 @@ func TestAdviceFor(t *testing.T) {
 		"use --via: a policy rejects it (no (really))": {
 			Text: "cgroup stats: use --via: a policy rejects it (no (really))", Action: "cgroup stats: use --via: a policy rejects it"},
 	} {
+		want.Sources = "cgroup stats"
+		want.Why = strings.TrimPrefix(want.Text, "cgroup stats: ")
+		want.Needed = true
 		g := New("nodes/n1/root/sys/fs/cgroup", report.FailureRefused, detail, "the cause", "the debug pod")
 		if got := AdviceFor(report.ContainerMemoryLimitOOM, []report.Gap{g}); got != want {
-			t.Errorf("%q: %+v", detail, got)
+			t.Errorf("%q: got %+v, want %+v", detail, got, want)
 		}
 	}
 }

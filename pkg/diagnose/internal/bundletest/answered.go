@@ -3,7 +3,6 @@ package bundletest
 import (
 	"strings"
 	"testing"
-	"unicode/utf8"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -21,7 +20,7 @@ func Answered(t testing.TB, findings []report.Finding) {
 		switch {
 		case f.Headline == "":
 			t.Errorf("%s has no headline: %s", f.Code, f.Summary)
-		case utf8.RuneCountInString(f.Headline) > check.LongestHeadline || strings.Contains(f.Headline, ". ") || strings.HasSuffix(f.Headline, "."):
+		case check.Headline(strings.TrimSuffix(f.Headline, "…")) != strings.TrimSuffix(f.Headline, "…") || strings.Contains(f.Headline, ". ") || strings.HasSuffix(f.Headline, "."):
 			t.Errorf("%s: no headline: %q", f.Code, f.Headline)
 		}
 		if len(f.Figures) > mostFigures {

@@ -42,14 +42,13 @@ func contradictionsIn(s screen.Screen) (faults []string) {
 		"a running container that is terminated": s.Title == "Terminated" && strings.Contains(s.Subject, ", container") && strings.HasPrefix(status, "Running") && strings.Contains(status, "restart"),
 		"a memory bar without its time":          fillOfLimit().MatchString(memory) && !measuredAt().MatchString(memory),
 		"a share above 100%":                     hasShareAboveAll(all),
-		"one row twice":                          hasRowTwice(rows),
 	} {
 		if contradicts {
 			faults = append(faults, name)
 		}
 	}
 	slices.Sort(faults)
-	return faults
+	return append(faults, repeatedRows(rows)...)
 }
 
 func hasShareAboveAll(text string) bool {
@@ -59,7 +58,7 @@ func hasShareAboveAll(text string) bool {
 	})
 }
 
-func hasRowTwice(rows []screen.Row) bool {
+func repeatedRows(rows []screen.Row) (faults []string) {
 	const minLength = 30 // shorter texts can be equal by chance
 	seen := map[string]bool{}
 	for _, row := range rows {
@@ -67,9 +66,9 @@ func hasRowTwice(rows []screen.Row) bool {
 			continue
 		}
 		if seen[row.Text] {
-			return true
+			faults = append(faults, "one row twice: "+row.Name()+" "+row.Text)
 		}
 		seen[row.Text] = true
 	}
-	return false
+	return faults
 }

@@ -5,7 +5,7 @@ import "testing"
 func TestHeadline(t *testing.T) {
 	for _, c := range [][2]string{
 		{"only node worker-1 reaches its volume, and is cordoned", "only node worker-1 reaches its volume, and is cordoned"},
-		{"only node pool-a-27183345-machine000000 reaches its volume, and is short of disk", "only node pool-a…183345-machine000000 reaches its volume, and is short of disk"},
+		{"only node pool-a-27183345-machine000000 reaches its volume, and is short of disk", "only node pool-a-27183345-machine000000 reaches its volume, and is short of disk"},
 		{"the first words of a sentence that has none but short ones, and more of them than fit into a line", "the first words of a sentence that has none but short ones, and more of them…"},
 	} {
 		if got := Headline(c[0]); got != c[1] {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 	"unicode/utf8"
 
 	corev1 "k8s.io/api/core/v1"
@@ -87,30 +88,30 @@ func Truncate(s string, maxRunes int) string {
 	return string(r[:maxRunes]) + "…"
 }
 
-// maxWordLength is the length above which a word is taken to be a name or a value.
-const maxWordLength = 16
-
-// Headline shortens a text to [LongestHeadline] characters. It first elides the middle of long names, because their ends distinguish them,
-// and then drops words from the end.
+// Headline shortens a text to [LongestHeadline] characters by dropping words from its end. It never cuts a name, which the reader may have
+// to type: a long one counts as a word of ordinary length, and the screen wraps.
 func Headline(s string) string {
-	for {
-		over := utf8.RuneCountInString(s) - LongestHeadline
-		longest := ""
-		for word := range strings.FieldsSeq(s) {
-			if utf8.RuneCountInString(word) > utf8.RuneCountInString(longest) {
-				longest = word
-			}
+	const (
+		ordinaryWord = 16
+		longestName  = 253 + len("/") + 63
+	)
+	words := strings.Split(s, " ")
+	length := -1
+	for i, word := range words {
+		counted := utf8.RuneCountInString(word)
+		if counted <= longestName && !strings.ContainsFunc(word, func(r rune) bool { return r > unicode.MaxASCII }) {
+			counted = min(counted, ordinaryWord)
 		}
-		n := utf8.RuneCountInString(longest)
-		if over <= 0 {
-			return s
+		length += 1 + counted
+		if isLast := i == len(words)-1; length < LongestHeadline || (isLast && length == LongestHeadline) {
+			continue
 		}
-		if n <= maxWordLength+1 {
-			kept := string([]rune(s)[:LongestHeadline-1])
-			return kept[:max(strings.LastIndexByte(kept, ' '), 0)] + "…"
+		if i == 0 {
+			return Truncate(s, LongestHeadline-1)
 		}
-		s = strings.Replace(s, longest, TruncateMiddle(longest, max(n-over-1, maxWordLength)), 1)
+		return strings.Join(words[:i], " ") + "…"
 	}
+	return s
 }
 
 // TruncateMiddle keeps maxRunes characters of a message and replaces its middle with an ellipsis. Wrapped errors have their cause at the

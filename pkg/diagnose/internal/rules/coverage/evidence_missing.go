@@ -125,7 +125,7 @@ func endedWithoutCause(pod *facts.Pod) check.Finding {
 	f.Reason = "TerminatedWithoutCause"
 	f.Headline = "the pod terminated, and the available data do not show why"
 	if says := strings.Trim(pod.Object.Status.Reason+": "+pod.Object.Status.Message, ": "); says != "" {
-		f.Headline = check.Truncate(says, check.LongestHeadline)
+		f.Headline = check.Headline(says)
 		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(says))}
 	}
 	if bad := pod.FailedContainers(); len(bad) > 0 {

@@ -40,6 +40,6 @@ func additionalNetwork(pod *facts.Pod, w Wait) (headline string, r check.Remedy,
 		r.Steps = change.Inspect(pod.Object.Namespace, "get", which, "-o", "yaml")
 	}
 	r.Summary = "The cluster's own network is fine. Check whether the node has the device or interface that the NetworkAttachmentDefinition names, and whether its plugin is in /opt/cni/bin."
-	return check.Truncate(fmt.Sprintf("the further network %s cannot be given to it", name), check.LongestHeadline), r,
+	return check.Headline(fmt.Sprintf("the further network %s cannot be given to it", name)), r,
 		[]report.Evidence{pod.PodField("metadata.annotations["+networksAnnotation+"]", networks, "its networks besides the cluster's"), facts.EventEvidence(added[i], "the cluster's network was there")}, true
 }

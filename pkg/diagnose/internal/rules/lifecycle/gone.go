@@ -66,7 +66,7 @@ func ByEvents(pod *facts.Pod, deleted bool) []check.Finding {
 			break
 		}
 		found[i].State = "gone"
-		found[i].Headline = check.Truncate("it never started: "+found[i].Headline, check.LongestHeadline)
+		found[i].Headline = check.Headline("it never started: " + found[i].Headline)
 	}
 	return found
 }

@@ -40,12 +40,12 @@ func exceedsEveryNode(pod *facts.Pod, rooms []facts.Fit, name corev1.ResourceNam
 	}
 	if n, why, fix := ineligibleLargeNode(pod, name, wants); n != nil {
 		if facts.IsExtendedResource(name) {
-			headline = check.Truncate(fmt.Sprintf("%s, which has %s, %s", n.Name, name, why), check.LongestHeadline)
+			headline = check.Headline(fmt.Sprintf("%s, which has %s, %s", n.Name, name, why))
 		}
 		return headline, fmt.Sprintf("%s; %s has %s, and %s", asks, n.Name, quantity(name, check.CountedAmount(name, n.Status.Allocatable[name])), why), fix
 	}
 	if most > 0 {
-		return check.Truncate(fmt.Sprintf("the pod requests %s, and its eligible nodes have at most %s", sized(name, wants), quantity(name, most)), check.LongestHeadline),
+		return check.Headline(fmt.Sprintf("the pod requests %s, and its eligible nodes have at most %s", sized(name, wants), quantity(name, most))),
 			fmt.Sprintf("%s; the largest node has %s for pods other than its daemons", asks, quantity(name, most)),
 			check.Remedy{Summary: fmt.Sprintf("Request less %s, or add a larger node: the pod fits none of the current nodes, even when empty.", name)}
 	}
@@ -57,7 +57,7 @@ func exceedsEveryNode(pod *facts.Pod, rooms []facts.Fit, name corev1.ResourceNam
 	if name == corev1.ResourceEphemeralStorage {
 		return "", text, check.Remedy{Summary: "Take the request for ephemeral-storage out: these kubelets do not count it (before 1.10 only with the feature gate LocalStorageCapacityIsolation, later unless localStorageCapacityIsolation is false)."}
 	}
-	headline = check.Truncate(fmt.Sprintf("no eligible node offers %s", name), check.LongestHeadline)
+	headline = check.Headline(fmt.Sprintf("no eligible node offers %s", name))
 	if at := nodeWithIdlePlugin(pod, rooms, name); at != "" {
 		return headline, fmt.Sprintf("%s; %s offers none, though a device plugin runs there", asks, at), inspectDevicePlugin(pod, at, name)
 	}

@@ -50,7 +50,7 @@ func NotCreated(n *facts.Node, r Refusal) check.Finding {
 	says := controllerErrorPrefix().ReplaceAllString(r.Says, "")
 	f := check.NewFinding(report.PodNotCreated, report.Proven, subject, fmt.Sprintf("The API server rejects pods of %s: %s.", r.Of, strings.TrimSuffix(check.Clip(says), ".")), r.Because...)
 	cause := diagnosis.Cause{Reason: "FailedCreate", ShortFix: "see the API error", Remedy: check.Remedy{Summary: "Correct what the message names."},
-		Headline: check.Truncate(strings.TrimSuffix(forbidden().ReplaceAllString(says, ""), "."), check.LongestHeadline)}
+		Headline: check.Headline(strings.TrimSuffix(forbidden().ReplaceAllString(says, ""), "."))}
 	if m, ok := facts.CreationErrors.Match(says); ok {
 		cause = diagnosis.CauseOf(n, m)
 		cause.Remedy.Steps = inspectRejection(m.Step, r.Of.Namespace, says)

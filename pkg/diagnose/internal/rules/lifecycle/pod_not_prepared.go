@@ -103,7 +103,7 @@ func waitsForVolume(pod *facts.Pod, message string) (headline string, r check.Re
 		return "the kubelet does not mount the token of its service account", check.Remedy{
 			Summary: "The kubelet mounts this volume itself. Check its log, or delete the pod to retry.", Steps: nodefix.ReadKubeletLog(pod.Node)}
 	}
-	headline = check.Truncate(fmt.Sprintf("its volume %s is not there in time", name), check.LongestHeadline)
+	headline = check.Headline(fmt.Sprintf("its volume %s is not there in time", name))
 	i := slices.IndexFunc(pod.Object.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == name })
 	if i < 0 {
 		return headline, check.Remedy{Summary: "Check the kubelet's log for why the volume is not mounted.", Steps: nodefix.ReadKubeletLog(pod.Node)}
@@ -111,7 +111,7 @@ func waitsForVolume(pod *facts.Pod, message string) (headline string, r check.Re
 	switch v := pod.Object.Spec.Volumes[i]; {
 	case isClaim(v):
 		if twin := mountedDuplicate(pod, v, message); twin != "" {
-			return check.Truncate(fmt.Sprintf("its volume %s is the same claim as %s, and not mounted again", name, twin), check.LongestHeadline),
+			return check.Headline(fmt.Sprintf("its volume %s is the same claim as %s, and not mounted again", name, twin)),
 				check.Remedy{Summary: fmt.Sprintf("Name the claim in one volume of the pod template, and mount that one wherever %s is mounted now.", name)}
 		}
 		of := namedVolume(pod, message)
@@ -121,7 +121,7 @@ func waitsForVolume(pod *facts.Pod, message string) (headline string, r check.Re
 			}
 		}
 		if len(pod.PodEvents("SuccessfulAttachVolume")) > 0 && of.claim != nil {
-			headline = check.Truncate(fmt.Sprintf("its volume %s is attached, and not mounted in time", name), check.LongestHeadline)
+			headline = check.Headline(fmt.Sprintf("its volume %s is attached, and not mounted in time", name))
 		}
 		return headline, inspectStorage(pod, of)
 	case v.ConfigMap != nil:

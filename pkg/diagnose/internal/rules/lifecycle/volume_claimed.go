@@ -35,7 +35,7 @@ func unusableClaim(pod *facts.Pod, message string) (detail, bool) {
 		if !ok {
 			d.remedy = check.Remedy{Action: report.ActionFix, Summary: "Create it, or correct its name in the pod template. These are there:", Steps: listClaims(pod)}
 		}
-		d.headline = check.Truncate("there is no PersistentVolumeClaim "+m[1], check.LongestHeadline)
+		d.headline = check.Headline("there is no PersistentVolumeClaim " + m[1])
 		return d.identified(pvcNotFound, m[1], "create the PVC"), true
 	}
 	if claimFree().MatchString(message) {
@@ -46,7 +46,7 @@ func unusableClaim(pod *facts.Pod, message string) (detail, bool) {
 		return orUnbound(d), true
 	}
 	if m := notItsOwner().FindStringSubmatch(message); m != nil {
-		return detail{reason: "EphemeralPVCConflict", shortFix: "rename the volume", headline: check.Truncate(fmt.Sprintf("the claim %s of its volume belongs to something else", m[1]), check.LongestHeadline),
+		return detail{reason: "EphemeralPVCConflict", shortFix: "rename the volume", headline: check.Headline(fmt.Sprintf("the claim %s of its volume belongs to something else", m[1])),
 			remedy: check.Remedy{Summary: "Rename that PVC or the pod's volume. The PVC of an ephemeral volume is created automatically, with the name POD-VOLUME.",
 				Steps: change.InspectNamed(namespace, "get", []string{"persistentvolumeclaim", m[1]}, "-o", "yaml")}}, true
 	}
@@ -85,7 +85,7 @@ func volumeAffinityConflict(pod *facts.Pod, message string) (detail, bool) {
 	default:
 		d.headline = fmt.Sprintf("its volume is in %s, and the node in %s", check.Join(values[:min(len(values), 3)]), at)
 	}
-	d.headline = check.Truncate(d.headline, check.LongestHeadline)
+	d.headline = check.Headline(d.headline)
 	return d, true
 }
 

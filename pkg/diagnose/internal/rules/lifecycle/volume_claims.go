@@ -164,7 +164,7 @@ func unmatchedClaim(pod *facts.Pod, names []string) (detail, bool) {
 	}
 	for _, key := range provisionerAnnotations {
 		if by := claim.Annotations[key]; by != "" {
-			d.headline = check.Truncate(fmt.Sprintf("%s has not provisioned a volume for PVC %s", by, claim.Name), check.LongestHeadline)
+			d.headline = check.Headline(fmt.Sprintf("%s has not provisioned a volume for PVC %s", by, claim.Name))
 			d.remedy = check.Remedy{Summary: fmt.Sprintf("Check whether the pods of %s run, and what they log.", by), Steps: listAllPods(pod)}
 			return d.identified("ExternalProvisioning", by, "check the provisioner"), true
 		}
@@ -173,9 +173,9 @@ func unmatchedClaim(pod *facts.Pod, names []string) (detail, bool) {
 	if err != nil {
 		return d, true
 	}
-	d.headline = check.Truncate(fmt.Sprintf("no volume is free for its claim %s", claim.Name), check.LongestHeadline)
+	d.headline = check.Headline(fmt.Sprintf("no volume is free for its claim %s", claim.Name))
 	if claim.Spec.VolumeName != "" && !slices.ContainsFunc(volumes, func(v corev1.PersistentVolume) bool { return v.Name == claim.Spec.VolumeName }) {
-		d.headline = check.Truncate(fmt.Sprintf("there is no volume %s, which its claim names", claim.Spec.VolumeName), check.LongestHeadline)
+		d.headline = check.Headline(fmt.Sprintf("there is no volume %s, which its claim names", claim.Spec.VolumeName))
 		d.remedy = check.Remedy{Summary: "Create that PersistentVolume, or recreate the PVC with an existing volumeName or none.", Steps: change.Inspect("", "get", "persistentvolumes")}
 		return d.identified("PersistentVolumeNotFound", claim.Spec.VolumeName, "create the volume"), true
 	}
@@ -186,11 +186,11 @@ func unmatchedClaim(pod *facts.Pod, names []string) (detail, bool) {
 		}
 		if bars := bindingMismatches(v, claim); len(bars) == 1 {
 			if its := cmp.Or(v.Spec.StorageClassName, v.Annotations[corev1.BetaStorageClassAnnotation]); !named && its != "" {
-				d.headline = check.Truncate(fmt.Sprintf("its claim %s names no StorageClass, and there is no default one", claim.Name), check.LongestHeadline)
+				d.headline = check.Headline(fmt.Sprintf("its claim %s names no StorageClass, and there is no default one", claim.Name))
 				d.remedy.Summary = fmt.Sprintf("Make a StorageClass the default, or recreate the PVC with a storageClassName. Volume %s is free in class %s.", v.Name, its)
 				return d.identified("NoStorageClass", "", "set a StorageClass"), true
 			}
-			d.headline = check.Truncate(bars[0].headline, check.LongestHeadline)
+			d.headline = check.Headline(bars[0].headline)
 			d.remedy = bars[0].remedy
 			d.because = append(d.because, report.Evidence{Source: "api:persistentvolumes/" + v.Name, Field: "status.phase", Value: string(v.Status.Phase)})
 			return d.identified("VolumeMismatch", v.Name, "match the PVC to its PV"), true

@@ -63,10 +63,10 @@ func heldBy(pod *facts.Pod, holder *corev1.Pod) (headline string, figures []repo
 	name := holder.Name
 	figures = []report.Figure{{Name: "used by", Text: fmt.Sprintf("%s on %s", name, on)}}
 	if node, err := pod.Snap.NodeNamed(on); err == nil && node != nil && isUnreachable(node) {
-		headline = check.Truncate(fmt.Sprintf("node %s has its volume and does not answer", on), check.LongestHeadline)
+		headline = check.Headline(fmt.Sprintf("node %s has its volume and does not answer", on))
 		return headline, figures, detachFromUnreachable(pod, node, name)
 	}
-	headline = check.Truncate(fmt.Sprintf("pod %s still has its volume on another node", name), check.LongestHeadline)
+	headline = check.Headline(fmt.Sprintf("pod %s still has its volume on another node", name))
 	ref, owned := workload.Of(&pod.Object.ObjectMeta)
 	other, _ := workload.Of(&holder.ObjectMeta)
 	ends, old := useRecreateStrategy(pod, holder)
@@ -84,7 +84,7 @@ func heldBy(pod *facts.Pod, holder *corev1.Pod) (headline string, figures []repo
 // heldWithoutPod is a volume that another node has, where no pod is known that uses it there.
 func heldWithoutPod(pod *facts.Pod, message string) (headline string, figures []report.Figure, r check.Remedy) {
 	if m := usedByPods().FindStringSubmatch(message); m != nil {
-		return check.Truncate(fmt.Sprintf("pod %s still has its volume on another node", m[1]), check.LongestHeadline), nil, check.Remedy{
+		return check.Headline(fmt.Sprintf("pod %s still has its volume on another node", m[1])), nil, check.Remedy{
 			Summary: "Only one node at a time can have the volume: end that pod, have both on one node, or use a volume of ReadWriteMany.",
 			Steps:   change.InspectNamed(pod.Object.Namespace, "get", []string{"pod", m[1]}, "-o", "wide")}
 	}
@@ -107,17 +107,17 @@ func heldWithoutPod(pod *facts.Pod, message string) (headline string, figures []
 	switch {
 	case there == nil:
 		attachments.Summary = "Detach the disk from that machine in the cloud, if it is still there, and delete what is left over of it here: its VolumeAttachment."
-		return check.Truncate(fmt.Sprintf("%s still has its volume, and is no node of the cluster", on), check.LongestHeadline), figures, attachments
+		return check.Headline(fmt.Sprintf("%s still has its volume, and is no node of the cluster", on)), figures, attachments
 	case isUnreachable(there):
-		return check.Truncate(fmt.Sprintf("node %s has its volume and does not answer", on), check.LongestHeadline), figures, detachFromUnreachable(pod, there, "")
+		return check.Headline(fmt.Sprintf("node %s has its volume and does not answer", on)), figures, detachFromUnreachable(pod, there, "")
 	}
 	if stillMounted().MatchString(message) {
-		return check.Truncate(fmt.Sprintf("node %s still has its volume mounted", on), check.LongestHeadline), figures, check.Remedy{
+		return check.Headline(fmt.Sprintf("node %s still has its volume mounted", on)), figures, check.Remedy{
 			Summary: "End the pod that uses it there. If there is none, that node did not unmount it: restart the pod of the storage driver there, or the node.",
 			Steps:   change.Inspect("", "get", "pods", "-A", "-o", "wide", "--field-selector", "spec.nodeName="+on)}
 	}
 	attachments.Summary = "As a rule it comes free within 6 minutes. If it does not, and no pod there uses it, delete its VolumeAttachment."
-	return check.Truncate(fmt.Sprintf("node %s still has its volume, though no pod there is known to use it", on), check.LongestHeadline), figures, attachments
+	return check.Headline(fmt.Sprintf("node %s still has its volume, though no pod there is known to use it", on)), figures, attachments
 }
 
 // detachFromUnreachable explains how to release a volume from an unreachable node, and from its pod there if one is known.
@@ -211,7 +211,7 @@ func readWriteOncePodHolder(pod *facts.Pod) (detail, bool) {
 	if other == nil {
 		return d, true
 	}
-	d.headline = check.Truncate(fmt.Sprintf("pod %s uses its volume, which only one at a time may", other.Name), check.LongestHeadline)
+	d.headline = check.Headline(fmt.Sprintf("pod %s uses its volume, which only one at a time may", other.Name))
 	d.because = []report.Evidence{{Source: "api:pods/" + other.Namespace + "/" + other.Name, Field: "spec.volumes", Value: names(claimNames(other), 3), Means: "the same claim"}}
 	d.figures = []report.Figure{{Name: "used by", Text: fmt.Sprintf("%s on %s", other.Name, other.Spec.NodeName)}}
 	if remedy, ok := useRecreateStrategy(pod, other); ok {

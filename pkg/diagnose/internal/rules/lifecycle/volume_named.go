@@ -218,7 +218,7 @@ func driverNotRunning(pod *facts.Pod, message string) (d detail, ok bool) {
 	}
 	driver := cmp.Or(m[1], m[2], m[3])
 	d = d.identified("CSIDriverNotRegistered", driver, "check the CSI driver")
-	d.headline = check.Truncate(fmt.Sprintf("the storage driver %s does not run on the node", driver), check.LongestHeadline)
+	d.headline = check.Headline(fmt.Sprintf("the storage driver %s does not run on the node", driver))
 	d.remedy = nodefix.ListPodsRemedy(pod.Node)
 	d.remedy.Summary = "Check why its pod does not run there: it may not tolerate the node's taints."
 	pods, err := pod.Snap.Pods()
@@ -241,7 +241,7 @@ func driverNotRunning(pod *facts.Pod, message string) (d detail, ok bool) {
 		if slices.ContainsFunc(p.Status.Conditions, func(podCondition corev1.PodCondition) bool {
 			return podCondition.Type == corev1.PodReady && podCondition.Status == corev1.ConditionTrue
 		}) {
-			d.headline = check.Truncate(fmt.Sprintf("the kubelet does not know the storage driver %s", driver), check.LongestHeadline)
+			d.headline = check.Headline(fmt.Sprintf("the kubelet does not know the storage driver %s", driver))
 			d.remedy = deletePod(p, "The driver's pod is running. If this persists, delete that pod so that it registers with the kubelet again.")
 		}
 		return d, true

@@ -91,7 +91,7 @@ func (z zonalClaim) evidence() []report.Evidence {
 
 // conflictingVolumes explains two volumes of a pod whose node affinities exclude each other.
 func conflictingVolumes(left, right zonalClaim) detail {
-	return detail{headline: check.Truncate(fmt.Sprintf("its volumes are apart: one %s, one %s", left.where(), right.where()), check.LongestHeadline), because: append(left.evidence(), right.evidence()...),
+	return detail{headline: check.Headline(fmt.Sprintf("its volumes are apart: one %s, one %s", left.where(), right.where())), because: append(left.evidence(), right.evidence()...),
 		figures: []report.Figure{{Name: "volumes", Text: check.Truncate(fmt.Sprintf("of claim %s %s, of claim %s %s", left.claim.Name, left.where(), right.claim.Name, right.where()), maxReasonLength/2)}},
 		remedy: check.Remedy{Summary: "Recreate the PVC whose data you can discard or copy. A StorageClass with volumeBindingMode: WaitForFirstConsumer puts both where the pod is.",
 			Cautions: report.Warn(report.CautionDataLoss, "A new PVC starts without the old one's data.")}}
@@ -213,7 +213,7 @@ func newNodeInOtherZone(pod *facts.Pod) (detail, bool) {
 		return detail{}, false
 	}
 	at := placeLabel(&n, claim.key)
-	d := detail{headline: check.Truncate(fmt.Sprintf("its volume is %s, but Karpenter launches its node in %s", claim.where(), at), check.LongestHeadline),
+	d := detail{headline: check.Headline(fmt.Sprintf("its volume is %s, but Karpenter launches its node in %s", claim.where(), at)),
 		figures: []report.Figure{{Name: "node", Text: check.Truncate(fmt.Sprintf("%s is in %s", n.Name, at), maxReasonLength/2)}},
 		because: append(claim.evidence(), facts.EventEvidence(*says, "the nominated node"))}
 	d.remedy = check.Remedy{Summary: fmt.Sprintf("Have its pod template select the volume's zone (%s: %s) until Karpenter is up to date: it finds that zone by itself then.", claim.key, claim.place())}

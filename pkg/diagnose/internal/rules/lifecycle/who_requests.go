@@ -84,7 +84,7 @@ func preemptionInProgress(pod *facts.Pod) (detail, bool) {
 			continue
 		}
 		name := p.Namespace + "/" + p.Name
-		d := detail{headline: check.Truncate(fmt.Sprintf("preempted pod %s on %s is still terminating", name, node), check.LongestHeadline),
+		d := detail{headline: check.Headline(fmt.Sprintf("preempted pod %s on %s is still terminating", name, node)),
 			because: []report.Evidence{pod.PodField("status.nominatedNodeName", node, "where the scheduler preempts pods"),
 				{Source: "api:pods/" + name, Field: "metadata.deletionTimestamp", Value: check.UTC(p.DeletionTimestamp.Time), Means: "when its grace period is over"}}}
 		if left := p.DeletionTimestamp.Sub(pod.At); left > 0 {

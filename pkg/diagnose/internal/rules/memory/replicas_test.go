@@ -21,7 +21,7 @@ func TestSiblingsTellWhatIsNeeded(t *testing.T) {
 	}{
 		"more than the limit": {"314572800", "0", "peaked at 300Mi", "memory=384Mi"},
 		"less":                {"94371840", "0", "peaked at 90Mi", "memory=512Mi"},
-		"up to its own limit": {"314572800", "7", "is unknown", "memory=512Mi"},
+		"up to its own limit": {"314572800", "7", "is a guess", "memory=512Mi"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := bundletest.Recorded("smt2-k612/bundle", "shop", "oom")(t)
