@@ -64,6 +64,9 @@ func (b *build) run() ([][]byte, error) {
 			openapi.ResetOpenAPI()
 			defer openapi.ResetOpenAPI()
 		}
+		if slices.ContainsFunc(b.graph, func(k *kustomization) bool { return len(*k.spec.CheckDeprecatedFields()) > 0 }) {
+			defer discardStderr()()
+		}
 		return krusty.MakeKustomizer(options).Run(b.files, b.top.dir)
 	})
 	if err == nil {
@@ -105,12 +108,13 @@ var kustomizeLock sync.Mutex
 
 var errCrashed = errors.New("kustomize crashed")
 
-// callKustomize returns the objects of a call as JSON. It keeps kustomize from writing to standard error, where it would quote the
-// files unescaped, and from ending the process.
+// callKustomize returns the objects of a call as JSON. It keeps kustomize from logging, which would quote the files unescaped,
+// and from ending the process.
 func callKustomize(call func() (resmap.ResMap, error)) (objects [][]byte, err error) {
 	kustomizeLock.Lock()
 	defer kustomizeLock.Unlock()
-	defer silenceKustomize()()
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(fatalTrap{})
 	defer func() {
 		if recover() != nil {
 			err = errCrashed
@@ -131,16 +135,11 @@ func callKustomize(call func() (resmap.ResMap, error)) (objects [][]byte, err er
 	return objects, nil
 }
 
-// silenceKustomize discards what is written to package log and to os.Stderr, until restore is called.
-func silenceKustomize() (restore func()) {
-	logOutput := log.Writer()
+// discardStderr hides kustomize's warnings of deprecated fields, which it repeats for every base, until restore is called.
+func discardStderr() (restore func()) {
 	stderr := os.Stderr
-	log.SetOutput(fatalTrap{})
 	os.Stderr = nil // a write to a nil file fails, and kustomize ignores that
-	return func() {
-		os.Stderr = stderr
-		log.SetOutput(logOutput)
-	}
+	return func() { os.Stderr = stderr }
 }
 
 // fatalTrap discards log messages. It panics within log.Fatal, before that can end the process.
