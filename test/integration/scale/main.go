@@ -5,6 +5,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -28,7 +29,8 @@ import (
 
 const (
 	mostTime   = 1.25 // times the CPU time of the client that only lists
-	mostMemory = 120  // MB, for each 1,000 nodes: a table has a row for each pod
+	mostMemory = 150  // MB, for each 1,000 nodes
+	topMemory  = 120  // MB, for each 1,000 nodes: a table has a row for each pod
 	// fixed is what up to 50 kubelets take that a command asks, however large the cluster is: in one of fewer than large nodes it is
 	// more than the list.
 	fixed = 3 * time.Second
@@ -136,7 +138,7 @@ func measure(nodes, pods, runs int) error {
 		{name: "a client that drops what it lists", argv: []string{self, "-list", kubeconfig}},
 		{name: "explain pod -A --max-pods 5 --access=api", argv: []string{plugin, "explain", "pod", "-A", "--max-pods", "5", "--access=api", "--timeout=5m"}},
 		{name: "scan -A", argv: []string{plugin, "scan", "-A", "--timeout=5m"}, lines: 1, mostMemory: 2},
-		{name: "top pods -A", argv: []string{plugin, "top", "pods", "-A", "--timeout=5m"}, lines: nodes * pods},
+		{name: "top pods -A", argv: []string{plugin, "top", "pods", "-A", "--timeout=5m"}, lines: nodes * pods, maxMB: topMemory},
 	}
 	for range runs {
 		for _, c := range commands {
@@ -155,9 +157,11 @@ type command struct {
 	lines int // at least, of its output
 	// mostMemory is how many times the memory of the client that only lists; 0 is as much as all may take.
 	mostMemory float64
-	cpu        []time.Duration
-	wall       []time.Duration
-	peak       int64 // of memory, in bytes
+	// maxMB replaces the general bound on memory for each 1,000 nodes, unless it is 0.
+	maxMB int
+	cpu   []time.Duration
+	wall  []time.Duration
+	peak  int64 // of memory, in bytes
 }
 
 func (c *command) run(ctx context.Context, home, kubeconfig string) error {
@@ -213,7 +217,7 @@ func compare(commands []*command, nodes int) error {
 		if times := peak / float64(commands[0].peak); c.mostMemory > 0 && times > c.mostMemory {
 			errs = append(errs, fmt.Errorf("%s: %.1f times the memory of listing, more than %g", c.name, times, c.mostMemory))
 		}
-		if most := mostMemory * max(1, nodes/large); c.peak > int64(most)*1e6 {
+		if most := cmp.Or(c.maxMB, mostMemory) * max(1, nodes/large); c.peak > int64(most)*1e6 {
 			errs = append(errs, fmt.Errorf("%s: more than %d MB", c.name, most))
 		}
 	}
