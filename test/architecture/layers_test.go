@@ -10,7 +10,8 @@ import (
 
 // layers has the directories of pkg, lowest first. A package belongs to the longest directory that contains it.
 var layers = [][]string{
-	{"alloc", "kubeletdir", "prometheus", "promtext", "workload", "internal/debugpod", "internal/lazyregexp", "internal/objectref", "internal/screen"},
+	{"internal/lazyregexp"},
+	{"alloc", "kubeletdir", "prometheus", "promtext", "workload", "internal/debugpod", "internal/objectref", "internal/screen"},
 	{"cgroup", "change", "internal/input"},
 	{"kubeletstats", "manifest", "report"},
 	{"cgroup/eviction", "internal/screen/compose", "internal/support", "internal/tables"},
