@@ -9,6 +9,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 )
 
@@ -137,7 +138,7 @@ func missing(controller *metav1.OwnerReference, namespace string, o Objects) boo
 	case controller.Kind == "StatefulSet" && apps:
 		has = o.HasStatefulSet
 	}
-	return has != nil && !has(namespace, controller.Name)
+	return has != nil && controller.UID != objectref.PlannedUID && !has(namespace, controller.Name)
 }
 
 func tooFewReplicas(controller *metav1.OwnerReference, namespace string, s Settings, o Objects) bool {

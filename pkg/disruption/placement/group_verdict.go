@@ -12,12 +12,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
 )
 
-// NodeGroup is one of Cluster Autoscaler's. Its nodes are only deleted, never replaced.
+// NodeGroup is one of Cluster Autoscaler's. Its nodes are added and deleted, never replaced.
 type NodeGroup struct {
 	Name  string
 	Nodes []string
 	// Removable is how many nodes it has above its minimum size.
 	Removable int
+	// Addable is how many nodes a settlement may add for pending pods.
+	Addable int
 	// Unhealthy: so many nodes are unready that Cluster Autoscaler has stopped.
 	Unhealthy bool
 	Settings  autoscaler.Settings

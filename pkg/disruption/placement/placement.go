@@ -15,6 +15,8 @@ import (
 type Known struct {
 	Now     time.Time
 	Pending []*corev1.Pod // without a node
+	// Probes are pods that run only for a while. A settlement tries each alone, and gives none of them room.
+	Probes []*corev1.Pod
 	// BudgetsAt are moments other than Now at which the budgets of NodePools are evaluated, by their names.
 	BudgetsAt map[string]time.Time
 

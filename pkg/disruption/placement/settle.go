@@ -18,6 +18,8 @@ type Settlement struct {
 	Commands []Command
 	// Pending are the pods that had no node and that no node, old or new, takes.
 	Pending []*corev1.Pod
+	// Unfit are the pods of [Known.Probes] that no node, old or new, takes.
+	Unfit []*corev1.Pod
 	// LeftOut are the pods that had no node and that were not scheduled, because their claims are not simulated.
 	LeftOut []Doubt
 	// Simulated is false where a list that decides was not read: Settled is then the same as Now.
@@ -141,6 +143,8 @@ func (s *settler) run() *Settlement {
 	out.Simulated = len(out.Doubts) == 0
 	if out.Simulated {
 		s.provision()
+		s.scaleUp()
+		out.Unfit = s.unfitProbes()
 		for s.effort > 0 && (s.runDisruptionPass() || s.scaleDown()) {
 		}
 		out.Commands = slices.Clip(s.commands)
@@ -154,7 +158,7 @@ func (s *settler) run() *Settlement {
 		out.Pools = append(out.Pools, PoolSizes{of.Name, s.before[of], settled[of]})
 	}
 	for _, g := range s.groups {
-		out.Groups = append(out.Groups, PoolSizes{g.Name, g.before, s.sizeOf(g.hosts)})
+		out.Groups = append(out.Groups, PoolSizes{g.Name, g.before, s.sizeOf(slices.Concat(g.hosts, g.launched))})
 	}
 	out.Effort = s.limit - s.effort
 	return out
@@ -213,6 +217,8 @@ type settler struct {
 	commands []Command
 	doubts   []Doubt // of the last pass, and of provisioning
 	pending  []*corev1.Pod
+	// stillPending are the pods that provisioning left for a scale-up.
+	stillPending []*resident
 	// stuck are the drifted nodes that could not be replaced; they are tried again as those of tried are.
 	stuck   map[*host]bool
 	lasting []Doubt

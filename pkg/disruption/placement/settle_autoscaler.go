@@ -11,6 +11,8 @@ type nodeGroup struct {
 	NodeGroup
 	hosts  []*host
 	before Size
+	// launched are the nodes of a scale-up, which are no candidates for a scale-down.
+	launched []*host
 }
 
 func (s *settler) readGroups() (groups []*nodeGroup) {

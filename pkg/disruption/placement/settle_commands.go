@@ -47,7 +47,7 @@ func (s *settler) movePods(t *trial, launched map[*claim]*host) {
 			p.on = nil
 		default:
 			s.occupy(to, p.resident)
-			if p.waits || len(p.on.held) > 0 {
+			if p.waits || p.on == nil || len(p.on.held) > 0 {
 				to.heldKnown = false // the pod may be a protected one
 			}
 			p.on = to
@@ -112,7 +112,9 @@ func (s *settler) addLaunched(t *target, capacity vector) *host {
 	h := s.addHost(t)
 	h.launched = true
 	h.capacity = capacity
-	h.pool.used.addAll(h.capacity)
+	if h.pool != nil {
+		h.pool.used.addAll(h.capacity)
+	}
 	for key, byValue := range s.topology.domains {
 		if value, has := t.labels.Labels[key]; has {
 			byValue[value] = append(byValue[value], h)

@@ -14,7 +14,7 @@ import (
 // budgets.
 func (s *settler) provision() {
 	command := Command{Step: Provisioning}
-	alone := s.hasOnlyClusterAutoscaler()
+	alone := len(s.cluster.Pools) == 0
 	t := s.runTrial(trialRequest{maxNewNodes: anyNumber, scheduler: alone, autoscaler: alone, scored: alone})
 	launched := map[*claim]*host{}
 	for _, c := range t.claims {
@@ -37,10 +37,12 @@ func (s *settler) provision() {
 	// A pod that stays pending is part of every later trial, where it can take what a leaving node frees of a NodePool's limits.
 	limited := slices.ContainsFunc(s.templates, func(t *template) bool { return len(t.Spec.Limits) > 0 })
 	var waiting []*resident
+	s.stillPending = nil
 	for _, r := range s.waiting {
 		r.waits = false
 		if r.on == nil && r.to.host == nil && r.to.claim == nil {
 			s.pending = append(s.pending, r.pod)
+			s.stillPending = append(s.stillPending, r)
 			r.waits = limited
 			if limited {
 				waiting = append(waiting, r)

@@ -26,6 +26,7 @@ type simulator struct {
 	residents []*resident
 	waiting   []*resident // pending pods and those of nodes that are being deleted: part of every trial
 	leftOut   []Doubt     // the pending pods that are not among them
+	probes    []*resident // see Known.Probes
 
 	ladders     map[relaxationKey]*relaxationPlan
 	selections  map[string]*selection
@@ -111,12 +112,15 @@ func (p *Planner) simulator() *simulator {
 			switch {
 			case len(pod.Spec.ResourceClaims) > 0:
 				s.leftOut = append(s.leftOut, Doubt{pod, DoubtDevices})
-			case r.storage.unknown:
+			case r.storage.unresolved, r.storage.unknown && len(p.cluster.Pools) > 0: // kube-scheduler handles local volumes
 				s.leftOut = append(s.leftOut, Doubt{pod, DoubtVolume})
 			default:
 				r.waits = true
 			}
 		}
+	}
+	for _, pod := range p.known.Probes {
+		s.probes = append(s.probes, s.addPod(pod, nil))
 	}
 	s.rankPods()
 	s.catalog = s.readCatalog()

@@ -15,6 +15,9 @@ type Object struct {
 	Name       string `json:"name"`
 }
 
+// PlannedUID is the UID of an object that a simulated change creates. It counts as existing, although no list of the cluster has it.
+const PlannedUID = "planned"
+
 // GroupResource is the object's API group and resource, as RBAC rules name them.
 func (o Object) GroupResource() schema.GroupResource {
 	group, _, grouped := strings.Cut(o.APIVersion, "/")
