@@ -140,7 +140,7 @@ func (o *CollectOptions) Complete(args []string) error {
 			o.want.Removal = collect.WholeCluster
 		case kind == kindNodePool:
 			o.pools = append(o.pools, name)
-			o.want.Removal, o.want.Plan, o.want.NodeClasses = collect.WholeCluster, true, true
+			o.wantAllForPlan()
 		default:
 			namespace, err := o.namespace(o.namespaceFlag)
 			if err != nil {
@@ -176,12 +176,21 @@ func (o *CollectOptions) completeType(resource string) error {
 	case kind == kindNodePool && selector != nil:
 		return errors.New("--selector applies only to nodes and pods: specify NodePools by name")
 	case kind == kindNodePool:
-		o.allPools, o.want.Plan = true, true
+		o.allPools = true
+		o.wantAllForPlan()
 	case kind == "":
 		return fmt.Errorf("specify a name: %s NAME, or \"pods\" for the least healthy pods in the namespace", resource)
 	}
 	o.want.NodeLabels, o.want.Removal = selector, collect.WholeCluster
 	return nil
+}
+
+// wantAllForPlan asks for what plan reads, with or without -f.
+func (o *CollectOptions) wantAllForPlan() {
+	o.want.Removal = collect.WholeCluster
+	o.want.Plan = true
+	o.want.NodeClasses = true
+	o.want.Compared = []string{}
 }
 
 // parseSelector is what --selector says, nil where it is not given.

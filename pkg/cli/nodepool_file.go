@@ -14,9 +14,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/nodepoolfile"
+	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 	"github.com/noderes/kubectl-noderes/pkg/report"
-	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // poolSet is a set of NodePools that can coexist in one cluster. Overlays and directories that have a NodePool of the same name are
@@ -42,7 +43,7 @@ func (o *BudgetsOptions) readNodePools() (sets []poolSet, unread []report.Failed
 		switch {
 		case object.Kind == "Provisioner":
 			return nil, nil, object.Wrap(errors.New("NodePools replaced Provisioners in Karpenter 0.33"))
-		case suggestKind(object.Kind) == "NodePool":
+		case revision.SuggestKind(object.Kind) == "NodePool":
 			return nil, nil, object.Wrap(fmt.Errorf("unknown kind %s: did you mean NodePool?", object.Kind))
 		case object.Kind != "NodePool":
 			continue
@@ -92,8 +93,13 @@ func (o *BudgetsOptions) addNodePool(sets []poolSet, object fileset.Object) ([]p
 		}
 		source.Invalid = err.Error()
 	}
-	// Unknown fields of a budget are reported as findings, so the note omits them.
-	noteUnknownFields(o.ErrOut, object.Place, slices.DeleteFunc(ignored, func(field string) bool { return strings.HasPrefix(field, "spec.disruption.budgets[") }))
+	// Unknown fields of a budget have a finding of their own.
+	ignored = slices.DeleteFunc(ignored, func(field string) bool { return strings.HasPrefix(field, "spec.disruption.budgets[") })
+	if object.ValuesKey == "" {
+		source.UnknownFields = strings.Join(ignored, ", ")
+	} else { // a chart may use them
+		noteUnknownFields(o.ErrOut, object.Place, ignored)
+	}
 	origin := cmp.Or(object.Overlay, path.Dir(object.Source))
 	i := 0
 	for ; i < len(sets); i++ {
@@ -136,54 +142,15 @@ func parseBudgetsOnly(object manifest.Object, version string) (pool karpenter.No
 }
 
 // parseNodePool defaults and validates a NodePool as the API server would for this Karpenter version, and also returns the paths of
-// its unknown fields. The error lists every violation in spec.disruption.
+// its unknown fields.
 func parseNodePool(object manifest.Object, version string) (pool karpenter.NodePool, unknownFields []string, err error) {
-	if object.APIVersion == "karpenter.sh/v1beta1" {
-		return pool, nil, errors.New("karpenter.sh/v1beta1 was removed in Karpenter 1.1: use karpenter.sh/v1, change consolidationPolicy WhenUnderutilized to WhenEmptyOrUnderutilized, move expireAfter to spec.template.spec, and replace apiVersion with group in nodeClassRef")
+	if object.APIVersion != nodepoolfile.Beta {
+		unknownFields, err = manifest.CheckFields(object.JSON, "", pool)
 	}
-	if err := snapshot.CheckQuantities(object.JSON); err != nil {
-		return pool, nil, err
-	}
-	unknownFields, err = manifest.CheckFields(object.JSON, "", pool)
-	if err != nil {
-		return pool, nil, err
-	}
-	rules := karpenter.DefaultRules()
-	if version != "" {
-		rules, _, err = karpenter.RulesFor(version)
-		if err != nil {
-			return pool, nil, err
-		}
-	}
-	stored, err := karpenter.WithDefaults(object.JSON, rules)
-	if err != nil {
-		return pool, nil, err
-	}
-	violations, err := karpenter.DisruptionViolations(stored, rules)
-	if err != nil {
-		return pool, nil, err
-	}
-	if err := invalidNodePoolError(violations); err != nil {
-		return pool, nil, err
-	}
-	pool, err = karpenter.DecodeNodePool(stored)
-	pool.OmitsNodes = karpenter.BudgetsWithoutNodes(object.JSON)
-	if err == nil && pool.Name == "" {
-		err = errors.New("the NodePool has no name")
+	if err == nil {
+		pool, err = nodepoolfile.Decode(object.APIVersion, object.JSON, version)
 	}
 	return pool, unknownFields, err
-}
-
-// invalidNodePoolError returns an error that lists the violations, or nil if there are none.
-func invalidNodePoolError(violations []karpenter.Violation) error {
-	if len(violations) == 0 {
-		return nil
-	}
-	var texts []string
-	for _, v := range violations {
-		texts = append(texts, v.String())
-	}
-	return fmt.Errorf("the API server would reject this NodePool: %s", strings.Join(texts, "; "))
 }
 
 // defaultNodePool returns a NodePool with only Karpenter's default budget, for --block or --allow-only without a NodePool.

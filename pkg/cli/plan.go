@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
@@ -25,6 +26,9 @@ type planOptions struct {
 	windows   []string
 	history   historyOptions
 	manifests manifestOptions
+	change    changeOptions
+	// printed is set once the report is being written.
+	printed bool
 	// namespaceFlag is the default for objects in the files that have no namespace.
 	namespaceFlag string
 }
@@ -41,9 +45,10 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 			the most nodes, and what each saves and risks. With -f, it simulates your own changes
 			instead. The command only reads.
 
-			For --fail-on, a saving is info. A change in -f is a warning if it drifts nodes, raises the
-			cost, leaves pods Pending, or adds a problem such as a blocker or a limit below usage. What
-			could not be checked exits with 1.`),
+			With -f, the files are compared with --base, or else with the cluster, and only what differs
+			is checked. For --fail-on, a saving is info. A change is a warning if it drifts or deletes
+			nodes, raises the cost, leaves pods Pending, or adds a problem such as a blocker or a limit
+			below usage. What could not be checked exits with 1. --accept lets any of these pass.`),
 		Example: templates.Examples(`
 			# What would free nodes, and what would it save? (built-in recording)
 			kubectl noderes plan --from demo/fleet
@@ -52,13 +57,17 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 			kubectl noderes plan general --since 7d -o wide
 
 			# Check a pull request, and write the comment for it
-			kubectl noderes plan -k overlays/prod --fail-on warning -o markdown`),
+			kubectl noderes plan -k overlays/prod --base ../main/overlays/prod --fail-on warning -o markdown`),
 		ValidArgsFunction: completeNodePools(&o.sourceOptions),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := o.completeAndValidate(args); err != nil {
-				return err
+			err := o.completeAndValidate(args)
+			if err == nil {
+				err = o.run(cmd.Context())
 			}
-			return o.run(cmd.Context())
+			if needsComment := err != nil && !o.printed && o.output == formatMarkdown && len(o.manifests.files) > 0; needsComment {
+				_ = render.ErrorComment(o.Out, err) // the first error is the one to report
+			}
+			return err
 		},
 	}
 	o.sourceOptions.addFlags(cmd)
@@ -70,6 +79,7 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 	o.karpenter.addFlags(cmd)
 	o.karpenter.addPriceFlags(cmd)
 	o.manifests.addFlags(cmd, "string", "Manifests to check before they are applied: NodePools, NodeClasses, PodDisruptionBudgets, workloads and HPAs")
+	o.change.addFlags(cmd)
 	o.history.addFlags(cmd)
 	cmd.Flags().StringArrayVar(&o.windows, "window", nil, "Schedule of the disruption budget to open if windows block a NodePool at all times, such as '0 20 * * *'. Default: the shortest. Can be repeated")
 	mustRegisterCompletion(cmd, "window", cobra.NoFileCompletions)
@@ -89,6 +99,9 @@ func (o *planOptions) completeAndValidate(args []string) (err error) {
 	if err := errors.Join(o.explainOptions.validate(), o.manifests.validate(o.from), o.values.validate(o.manifests.files...), o.karpenter.validate()); err != nil {
 		return err
 	}
+	if err := o.change.validate(o.manifests.files, o.from); err != nil {
+		return err
+	}
 	hasSearchOptions := len(o.names) > 0 || o.output == formatPatch || len(o.windows) > 0
 	if len(o.manifests.files) > 0 && hasSearchOptions {
 		return errors.New("--filename simulates the files and searches for no changes: it takes no NodePool names, no --window and no -o patch")
@@ -106,15 +119,13 @@ func (o *planOptions) run(ctx context.Context) (err error) {
 		return ctx.Err()
 	}}
 	want := collect.Request{Removal: collect.WholeCluster, Plan: true}
-	var input *planInput
 	if len(o.manifests.files) > 0 {
-		input, err = o.readFiles()
+		request, err := o.readRevisions()
 		if err != nil {
 			return err
 		}
-		options.Files = &input.files
-		want.Compared = input.kinds
-		want.NodeClasses = len(input.files.NodeClasses)+len(input.unresolved) > 0
+		options.Files = &diagnose.PlanFiles{Request: request}
+		wantFor(&want, request)
 	}
 	if o.from == "" && o.history.since > 0 {
 		want.History, err = o.history.request()
@@ -134,9 +145,6 @@ func (o *planOptions) run(ctx context.Context) (err error) {
 	if o.output == formatPrices {
 		return o.printPriceFile(s)
 	}
-	if input != nil {
-		o.addUnresolvedObjects(input, s)
-	}
 	line.say("simulating consolidation")
 	r, err := diagnose.Plan(s, options, diagnose.Options{At: o.at, Shrink: o.karpenter.options()})
 	line.clear()
@@ -144,10 +152,15 @@ func (o *planOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	r.Connect(o.cluster.flagsToRepeat())
+	o.printed = true
 	if err := o.document(o.Out, r, func(w io.Writer) error { return o.printPlan(w, r) }); err != nil {
 		return err
 	}
-	if r.Plan.Settled == nil && (o.failOn != "" || options.Files != nil) { // a check that did not run has not passed
+	needsForecast := o.failOn != ""
+	if r.Plan.Applied != nil {
+		needsForecast = r.Plan.Applied.Simulated
+	}
+	if r.Plan.Settled == nil && needsForecast { // a check that did not run has not passed
 		return errors.Join(errors.New("too little was read to simulate consolidation"), o.checkComplete([]report.Report{r}, false))
 	}
 	return o.exitFor([]report.Report{r}, o.failsOn(r.Plan.Severity))
@@ -176,6 +189,10 @@ func (o *planOptions) printPlan(w io.Writer, r report.Report) error {
 		if len(o.manifests.files) > 0 {
 			o.asked = append(o.asked, nonEmptyFlags("-n", o.namespaceFlag)...)
 		}
+		for _, base := range o.change.bases {
+			o.asked = append(o.asked, "--base", base)
+		}
+		o.asked = append(o.asked, nonEmptyFlags("--accept", strings.Join(o.change.accept, ","))...)
 		if o.manifests.recursive {
 			o.asked = append(o.asked, "-R")
 		}

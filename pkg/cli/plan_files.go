@@ -1,256 +1,155 @@
 package cli
 
 import (
-	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
+	"strings"
 
-	appsv1 "k8s.io/api/apps/v1"
-	autoscalingv1 "k8s.io/api/autoscaling/v1"
-	autoscalingv2 "k8s.io/api/autoscaling/v2"
-	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/intstr"
-	"k8s.io/utils/ptr"
+	"github.com/spf13/cobra"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose"
-	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/tables/nodeclass"
+	"github.com/noderes/kubectl-noderes/pkg/collect"
+	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 	"github.com/noderes/kubectl-noderes/pkg/report"
-	"github.com/noderes/kubectl-noderes/pkg/snapshot"
-	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// planInput is the parsed input of plan -f. unresolved has the objects with Terraform expressions, which are filled in from the
-// cluster later.
-type planInput struct {
-	files      diagnose.PlanFiles
-	unresolved []fileset.Object
-	kinds      []string
+// changeOptions are the flags that only plan -f has.
+type changeOptions struct {
+	bases, accept []string
 }
 
-// readFiles reads the manifests of -f, and keeps the objects that affect nodes or resources.
-func (o *planOptions) readFiles() (*planInput, error) {
-	parsed, err := o.manifests.read(o.In, false)
-	if err == nil {
-		err = parsed.Err()
+func (o *changeOptions) addFlags(cmd *cobra.Command) {
+	cmd.Flags().StringArrayVar(&o.bases, "base", nil,
+		"The input of --filename or --kustomize at the base revision: a directory or a rendered file. Only what differs from it is checked, deletions included. Can be repeated")
+	cmd.Flags().StringSliceVar(&o.accept, "accept", nil,
+		"Consequences of the files that are reported but do not count for --fail-on: "+strings.Join(consequenceNames(), ", ")+", or a finding's code")
+	mustRegisterCompletion(cmd, "accept", cobra.FixedCompletions(consequenceNames(), cobra.ShellCompDirectiveNoFileComp))
+}
+
+func consequenceNames() (names []string) {
+	for _, kind := range report.ConsequenceKinds() {
+		names = append(names, string(kind))
 	}
-	if err != nil {
+	return names
+}
+
+// validate checks the flags against the files of -f and the bundle of --from.
+func (o *changeOptions) validate(files []string, from string) error {
+	if len(files) == 0 && len(o.bases)+len(o.accept) > 0 {
+		return errors.New("--base and --accept need --filename or --kustomize")
+	}
+	if slices.Contains(o.bases, "") {
+		return errors.New("--base needs a path")
+	}
+	if slices.Contains(o.bases, "-") && (from == "-" || slices.Contains(files, "-")) {
+		return errors.New("only one of --base, --filename and --from can read standard input: save the others to files")
+	}
+	for _, name := range o.accept {
+		if _, isCode := report.Lookup(report.Code(name)); !isCode && !slices.Contains(consequenceNames(), name) {
+			return fmt.Errorf("--accept %.80q is none of %s, and no finding's code", name, strings.Join(consequenceNames(), ", "))
+		}
+	}
+	return nil
+}
+
+// readRevisions reads the files of -f, and those of --base in the same way.
+func (o *planOptions) readRevisions() (*revision.Request, error) {
+	head, err := o.manifests.read(o.In, false)
+	if deletesAll := errors.Is(err, manifest.ErrEmpty) && len(o.change.bases) > 0 && isOneDirectory(o.manifests.files); deletesAll {
+		head = &fileset.Files{}
+	} else if err != nil {
 		return nil, err
 	}
+	request := &revision.Request{Head: treeOf(head), Namespace: o.namespaceFlag, Accept: o.change.accept}
 	if o.from == "" {
-		o.namespaceFlag, err = o.cluster.namespace(o.namespaceFlag)
+		request.DefaultNamespace, err = o.cluster.namespace(o.namespaceFlag)
 		if err != nil {
 			return nil, err
 		}
 	}
-	in := &planInput{}
-	seen := map[[3]string]fileset.Object{}
-	for _, u := range unrenderedInputs(parsed) {
-		in.addUnchecked(u.Name, u.Advice)
+	var base *fileset.Files
+	if len(o.change.bases) > 0 {
+		base, err = fileset.Read(fileset.Options{Names: o.change.bases, In: o.In, Recursive: o.manifests.recursive, Head: head})
+		if err != nil {
+			return nil, fmt.Errorf("--base: %w", err)
+		}
+		request.Base = new(treeOf(base))
+	} else if err := head.Err(); err != nil {
+		return nil, err
 	}
-	for _, object := range parsed.Objects {
-		if meant := suggestKind(object.Kind); meant != "" {
-			return nil, object.Wrap(fmt.Errorf("unknown kind %s: did you mean %s?", object.Kind, meant))
-		}
-		if planRoleOf(object.Object) == ignoredKind || object.Unrendered {
-			continue
-		}
-		object.Namespace = cmp.Or(object.Namespace, o.namespaceFlag, metav1.NamespaceDefault)
-		if isClusterScoped(object.Object) {
-			object.Namespace = ""
-		}
-		key := [3]string{object.Kind, object.Namespace, object.Name}
-		switch other, duplicate := seen[key]; {
-		case duplicate && other.Overlay != "" && object.Overlay != "" && other.Overlay != object.Overlay:
-			return nil, fmt.Errorf("the overlays %s and %s both have %s %s: name the one for this cluster with -k", other.Overlay, object.Overlay, object.Kind, object.Name)
-		case (duplicate || object.Name == "") && planRoleOf(object.Object) != comparedKind:
-			return nil, object.Wrap(errors.New("each object needs a name of its own"))
-		}
-		seen[key] = object
-		if !slices.Contains(in.kinds, object.Kind) {
-			in.kinds = append(in.kinds, object.Kind)
-		}
-		if dependsOnExpression(&object) {
-			in.addUnchecked(objectRef(object.Object).String(), object.UnknownAdvice())
-			in.unresolved = append(in.unresolved, object)
-		} else if err := o.addObject(in, object.Object); err != nil {
-			return nil, err
-		}
-	}
-	return in, nil
+	request.Notes = inputNotes(head, base)
+	return request, nil
 }
 
-// dependsOnExpression reports whether an object's spec, name or namespace depends on a Terraform expression.
-func dependsOnExpression(o *fileset.Object) bool {
-	return o.DependsOnExpression("spec") || o.DependsOnExpression("metadata", "name") || o.DependsOnExpression("metadata", "namespace")
-}
-
-func objectRef(o manifest.Object) change.Object {
-	return change.Object{APIVersion: o.APIVersion, Kind: o.Kind, Namespace: o.Namespace, Name: o.Name}
-}
-
-// addUnchecked records that the plan cannot check an object, and why.
-func (in *planInput) addUnchecked(object, why string) {
-	in.files.Unchecked = append(in.files.Unchecked, report.PlanUnchecked{Object: object, Why: why})
-}
-
-// addUnresolvedObjects adds the objects with Terraform expressions that exist in the cluster, using the cluster's values for the
-// expressions. They stay listed as unchecked, because only their literal fields are checked.
-func (o *planOptions) addUnresolvedObjects(in *planInput, s *snapshot.Snapshot) {
-	for _, object := range in.unresolved {
-		stored, err := s.ObjectJSON(objectRef(object.Object))
-		if err != nil || object.DependsOnExpression("metadata", "name") || object.FillUnknown(stored) != nil {
-			continue
-		}
-		if err := o.addObject(in, object.Object); err != nil {
-			in.addUnchecked(objectRef(object.Object).String(), err.Error())
-		}
+// isOneDirectory tells an emptied tree from an empty file, which a renderer that failed leaves behind.
+func isOneDirectory(names []string) bool {
+	if len(names) != 1 {
+		return false
 	}
+	info, err := os.Stat(names[0])
+	return err == nil && info.IsDir()
 }
 
-// addObject validates a manifest and adds it to the plan's input according to its kind. After an error, the input is unchanged.
-func (o *planOptions) addObject(in *planInput, object manifest.Object) error {
-	files := in.files
-	var unknownFields []string
-	err := snapshot.CheckQuantities(object.JSON)
-	if err == nil {
-		switch planRoleOf(object) {
-		case classKind:
-			files.NodeClasses = append(files.NodeClasses, diagnose.PlanObject{Object: objectRef(object), JSON: object.JSON})
-			err = validateNodeClass(object)
-		case comparedKind:
-			files.Others = append(files.Others, diagnose.PlanObject{Object: objectRef(object), JSON: object.JSON})
-		default:
-			unknownFields, err = o.addSimulatedObject(&files, object)
+func treeOf(files *fileset.Files) (tree revision.Tree) {
+	for _, object := range files.Objects {
+		tree.Manifests = append(tree.Manifests, revision.Manifest{Object: object.Object, Overlay: object.Overlay, Source: object.Source, Advice: object.Advice})
+	}
+	for _, input := range files.Unread {
+		tree.Unread = append(tree.Unread, revision.Unread{
+			Name: input.Name, ID: input.ID, Digest: input.Digest, Advice: input.Advice, Content: input.Content, OnlyIfChanged: input.OnlyIfChanged, Err: input.Err})
+	}
+	return tree
+}
+
+// inputNotes says what the reader of the report could not guess about the input. base is nil without --base.
+func inputNotes(head, base *fileset.Files) (notes []string) {
+	if base != nil {
+		if len(base.Objects)+len(base.Unread) == 0 {
+			notes = append(notes, "The path of --base has no manifest, so every object counts as added, and no deletion was seen.")
+		}
+		return notes
+	}
+	var unread, unreferenced []string
+	for _, input := range head.Unread {
+		if input.OnlyIfChanged {
+			unread = append(unread, input.Name)
 		}
 	}
-	if err != nil {
-		return object.Wrap(err)
+	if len(unread) > 0 {
+		notes = append(notes, "Not read: "+firstAndCount(unread)+". Pass --base to see whether that changes.")
 	}
-	in.files = files
-	noteUnknownFields(o.ErrOut, object.Place, unknownFields)
-	return nil
-}
-
-// validateNodeClass returns an error if a NodeClass cannot be decoded or is only a patch. It accepts the kinds of unknown providers.
-func validateNodeClass(object manifest.Object) error {
-	provider := nodeclass.Of(object.Kind)
-	if provider == nil {
-		return nil
-	}
-	class, err := provider.Decode(object.JSON)
-	if err == nil && !class.Whole() {
-		err = fmt.Errorf("the %s has no spec.%s: give the whole object, not a patch", object.Kind, provider.Required)
-	}
-	return err
-}
-
-// addSimulatedObject decodes and validates a NodePool, PodDisruptionBudget, HPA, Deployment or StatefulSet, and appends it to files.
-// It returns the paths of the object's unknown fields.
-func (o *planOptions) addSimulatedObject(files *diagnose.PlanFiles, object manifest.Object) (unknownFields []string, err error) {
-	switch object.Kind {
-	case "NodePool":
-		pool, unknownFields, err := parseNodePool(object, o.karpenter.version)
-		if err == nil {
-			err = validatePlannedPool(&pool)
-		}
-		files.NodePools = append(files.NodePools, pool)
-		return unknownFields, err
-	case "PodDisruptionBudget":
-		pdb, unknownFields, err := decodeManifest[policyv1.PodDisruptionBudget](object)
-		if err == nil {
-			err = validatePDB(pdb.Spec)
-		}
-		pdb.Namespace = object.Namespace
-		files.PDBs = append(files.PDBs, pdb)
-		return unknownFields, err
-	case "HorizontalPodAutoscaler":
-		hpa, unknownFields, err := decodeHPA(object)
-		hpa.Namespace = object.Namespace
-		files.HPAs = append(files.HPAs, hpa)
-		return unknownFields, err
-	}
-	planned := diagnose.PlanWorkload{Ref: workload.Ref{Kind: workload.Deployment, Namespace: object.Namespace, Name: object.Name}}
-	if object.Kind == "Deployment" {
-		var d appsv1.Deployment
-		d, unknownFields, err = decodeManifest[appsv1.Deployment](object)
-		planned.Replicas = d.Spec.Replicas
-		planned.Template = d.Spec.Template
-	} else {
-		var s appsv1.StatefulSet
-		s, unknownFields, err = decodeManifest[appsv1.StatefulSet](object)
-		planned.Kind = workload.StatefulSet
-		planned.Replicas = s.Spec.Replicas
-		planned.Template = s.Spec.Template
-	}
-	if err == nil && len(planned.Template.Spec.Containers) == 0 {
-		err = errors.New("the pod template has no containers: give the whole object, not a patch")
-	}
-	files.Workloads = append(files.Workloads, planned)
-	return unknownFields, err
-}
-
-// decodeHPA decodes and validates an HPA. It converts autoscaling/v1, which has only a target for CPU, to v2.
-func decodeHPA(object manifest.Object) (hpa autoscalingv2.HorizontalPodAutoscaler, unknownFields []string, err error) {
-	if object.APIVersion == autoscalingv1.SchemeGroupVersion.String() {
-		var old autoscalingv1.HorizontalPodAutoscaler
-		old, unknownFields, err = decodeManifest[autoscalingv1.HorizontalPodAutoscaler](object)
-		hpa.Name = old.Name
-		hpa.Spec.MinReplicas = old.Spec.MinReplicas
-		hpa.Spec.MaxReplicas = old.Spec.MaxReplicas
-		hpa.Spec.ScaleTargetRef = autoscalingv2.CrossVersionObjectReference(old.Spec.ScaleTargetRef)
-		if percent := old.Spec.TargetCPUUtilizationPercentage; percent != nil {
-			hpa.Spec.Metrics = []autoscalingv2.MetricSpec{{Resource: &autoscalingv2.ResourceMetricSource{Name: corev1.ResourceCPU, Target: autoscalingv2.MetricTarget{AverageUtilization: percent}}}}
-		}
-	} else {
-		hpa, unknownFields, err = decodeManifest[autoscalingv2.HorizontalPodAutoscaler](object)
-	}
-	if err == nil && (hpa.Spec.ScaleTargetRef.Name == "" || hpa.Spec.MaxReplicas < max(ptr.Deref(hpa.Spec.MinReplicas, 1), 1)) {
-		err = errors.New("the API server would reject this HorizontalPodAutoscaler: it needs a scaleTargetRef, and maxReplicas of at least minReplicas and 1")
-	}
-	return hpa, unknownFields, err
-}
-
-// validatePlannedPool returns an error if a NodePool from plan -f has no spec.template or an invalid one.
-func validatePlannedPool(pool *karpenter.NodePool) error {
-	if spec := pool.Spec.Template.Spec; spec.NodeClassRef == (karpenter.NodeClassRef{}) && spec.Requirements == nil {
-		return errors.New("the NodePool has no spec.template: give the whole object, not a patch")
-	}
-	return invalidNodePoolError(karpenter.TemplateViolations(pool))
-}
-
-func validatePDB(spec policyv1.PodDisruptionBudgetSpec) error {
-	const rejected = "the API server would reject this PodDisruptionBudget: "
-	if spec.MinAvailable != nil && spec.MaxUnavailable != nil {
-		return errors.New(rejected + "minAvailable and maxUnavailable cannot both be set")
-	}
-	if value := cmp.Or(spec.MinAvailable, spec.MaxUnavailable); value != nil {
-		n, err := intstr.GetScaledValueFromIntOrPercent(value, 100, true)
-		over100Percent := value.Type == intstr.String && n > 100
-		if err != nil || n < 0 || over100Percent {
-			return fmt.Errorf(rejected+"%.80q is neither an integer of at least 0 nor a percentage up to 100%%", value)
+	for _, skipped := range head.Skipped {
+		if skipped.Unreferenced {
+			unreferenced = append(unreferenced, skipped.Path)
 		}
 	}
-	if spec.Selector == nil {
-		return errors.New("the PodDisruptionBudget has no selector: give the whole object, not a patch")
+	if len(unreferenced) > 0 {
+		notes = append(notes, "Left out, because no kustomization uses it: "+firstAndCount(unreferenced)+".")
 	}
-	return nil
+	return notes
 }
 
-// decodeManifest decodes an object into T, and also returns the paths of its unknown fields.
-func decodeManifest[T any](object manifest.Object) (decoded T, unknownFields []string, err error) {
-	if err = snapshot.CheckQuantities(object.JSON); err == nil {
-		unknownFields, err = manifest.CheckFields(object.JSON, "", decoded)
+// wantFor asks for the objects that the files are compared with.
+func wantFor(want *collect.Request, request *revision.Request) {
+	trees := []revision.Tree{request.Head}
+	if request.Base != nil {
+		trees = append(trees, *request.Base)
 	}
-	if err == nil {
-		err = json.Unmarshal(object.JSON, &decoded)
+	want.Compared = []string{}
+	for _, tree := range trees {
+		for i := range tree.Manifests {
+			object := &tree.Manifests[i]
+			if slices.Contains(want.Compared, object.Kind) {
+				continue
+			}
+			role := object.Role()
+			want.NodeClasses = want.NodeClasses || role == revision.NodeClass
+			if needsStored := role == revision.Simulated || (role != revision.Ignored && request.Base == nil); needsStored {
+				want.Compared = append(want.Compared, object.Kind)
+			}
+		}
 	}
-	return decoded, unknownFields, err
 }

@@ -23,8 +23,8 @@ func TestPlanRejectsFiles(t *testing.T) {
 		{pool + "{weight: 0, template: {spec: {" + class + ", requirements: []}}}}", "spec.weight"},
 		{pool + "{template: {spec: {" + class + ", requirements: [], taints: [{key: k}]}}}}", "taints[0].effect"},
 		{pdb + "{selector: {}, minAvailable: 1, maxUnavailable: 1}}", "both"},
-		{pdb + "{selector: {}, minAvailable: -1}}", `"-1"`},
-		{pdb + "{selector: {}, maxUnavailable: 101%}}", `"101%"`},
+		{pdb + "{selector: {}, minAvailable: -1}}", "at least 0"},
+		{pdb + "{selector: {}, maxUnavailable: 101%}}", "up to 100%"},
 		{pdb + "{maxUnavailable: 1}}", "not a patch"},
 		{"{apiVersion: autoscaling/v1, kind: HorizontalPodAutoscaler, metadata: {name: a}, spec: {scaleTargetRef: {name: a}, minReplicas: 3, maxReplicas: 2}}", "maxReplicas"},
 	} {

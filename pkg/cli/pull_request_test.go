@@ -62,8 +62,8 @@ func consequences(t *testing.T, out string) string {
 	for _, f := range r.Findings {
 		all = append(all, string(f.Code)+"@"+f.Subject.Name)
 	}
-	if len(r.Plan.Steps[0].Warnings) > len(r.Findings) {
-		all = append(all, "warning")
+	if len(r.Plan.Applied.Pending) > 0 {
+		all = append(all, "pending")
 	}
 	for _, u := range r.Plan.Applied.Unchecked {
 		all = append(all, "unchecked "+u.Object)
@@ -100,7 +100,7 @@ func TestPullRequests(t *testing.T) {
 		"fewer replicas than the PDB needs": {[]fileEdit{{"gateway.yaml", "replicas: 4", "replicas: 3"}}, "pdb-blocks@gateway"},
 		"do-not-disrupt":                    {[]fileEdit{{"search.yaml", podLabels, podLabels + protected}}, "pod-do-not-disrupt@search"},
 		"a heap above the limit":            {[]fileEdit{javaHeap("20g")}, "memory-near-limit@search"},
-		"a CPU limit below usage":           {[]fileEdit{{"gateway.yaml", "cpu: 250m", "cpu: 100m"}, {"gateway.yaml", "{memory: 2Gi}", "{cpu: 100m, memory: 2Gi}"}}, "warning"},
+		"a CPU limit below usage":           {[]fileEdit{{"gateway.yaml", "cpu: 250m", "cpu: 100m"}, {"gateway.yaml", "{memory: 2Gi}", "{cpu: 100m, memory: 2Gi}"}}, "cpu-quota-throttled@gateway"},
 		"a freeze that never ends": {[]fileEdit{{"pool.yaml", after5m, after5m +
 			"    budgets: [{nodes: 10%}, {nodes: \"0\", reasons: [Drifted]}]\n"}}, "budget-zero-always@general"},
 
@@ -206,11 +206,11 @@ func TestWhatWasNotCheckedIsInEveryFormat(t *testing.T) {
 		object, cluster string
 		edits           []fileEdit
 	}{
-		{"DaemonSet ops/logs", pullRequestCluster, []fileEdit{{"logs.yaml", "cpu: 50m", "cpu: 2"}}},
+		{"PriorityClass batch", pullRequestCluster, []fileEdit{{"priority.yaml", "", "{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: batch}, value: 1}"}}},
 		{"EC2NodeClass default", pullRequestCluster, []fileEdit{{"class.yaml", "  kubelet:", "  enclaves: true\n  kubelet:"}}},
 		{"EC2NodeClass default", cutClass, nil},
 		{"Deployment edge/gateway", withoutUsage, []fileEdit{{"gateway.yaml", "{memory: 2Gi}", "{memory: 1Gi}"}}},
-		{"HelmRelease shop", pullRequestCluster, []fileEdit{{"release.yaml", "", "{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: shop}}"}}},
+		{"HelmRelease default/shop", pullRequestCluster, []fileEdit{{"release.yaml", "", "{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: shop}}"}}},
 		{"Kafka default/events", pullRequestCluster, []fileEdit{{"kafka.yaml", "", "{apiVersion: kafka.strimzi.io/v1, kind: Kafka, metadata: {name: events}, spec: {resources: {limits: {memory: 1Gi}}}}"}}},
 	} {
 		repo := pullRequest(t, c.edits...)

@@ -43,6 +43,7 @@ var purposeByFile = map[string]readPurpose{
 	"cluster-autoscaler-status": forBudgets, "leases": forBudgets,
 	"poddisruptionbudgets": forScaleDown, "karpenter-metrics": forScaleDown,
 	"ec2nodeclasses.karpenter.k8s.aws": forFiles, "aksnodeclasses.karpenter.azure.com": forFiles,
+	"helmreleases.helm.toolkit.fluxcd.io": forFiles, "kustomizations.kustomize.toolkit.fluxcd.io": forFiles, "applications.argoproj.io": forFiles,
 }
 
 // purposeOf returns what the data of a failed read is needed for, judging by its path.

@@ -31,18 +31,13 @@ func PriceFile(s *snapshot.Snapshot, o Options) (string, error) {
 }
 
 // Plan simulates the sizes at which NodePools and Cluster Autoscaler's node groups stabilize, and which changes free nodes. It returns the
-// same errors as [NodePool].
+// same errors as [NodePool]. With p.Files, it says what those would change instead, also in a cluster without an autoscaler.
 func Plan(s *snapshot.Snapshot, p PlanOptions, o Options) (report.Report, error) {
+	o.Shrink.Since = cmp.Or(o.Shrink.Since, p.Since)
+	o.Shrink.Until = cmp.Or(o.Shrink.Until, p.Until)
 	if p.Files != nil {
 		return planFiles(s, p, o)
 	}
-	return planReport(s, p, o)
-}
-
-// planReport runs the scale-down simulation, and returns its report with the failed reads that could have changed it.
-func planReport(s *snapshot.Snapshot, p PlanOptions, o Options) (report.Report, error) {
-	o.Shrink.Since = cmp.Or(o.Shrink.Since, p.Since)
-	o.Shrink.Until = cmp.Or(o.Shrink.Until, p.Until)
 	r, err := o.scaleDownState(s, &gap.Log{}).explainer.Plan(p)
 	if err != nil {
 		return r, err

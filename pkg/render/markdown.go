@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -85,9 +86,16 @@ func fence(b *strings.Builder, language, text string) {
 
 // markdownText is text that Markdown shows as it is.
 func markdownText(text string) string {
-	return strings.NewReplacer(`\`, `\\`, "`", "\\`", "*", `\*`, "_", `\_`, "[", `\[`, "]", `\]`, "<", "&lt;", ">", "&gt;", "#", `\#`, "|", `\|`, "~", `\~`, "@", "&#64;").
-		Replace(Escape(text))
+	// GitHub finds mentions and references after it has resolved escapes, so only a zero-width space breaks them.
+	return reference().ReplaceAllString(markdownEscapes.Replace(Escape(text)), "$1$2&#8203;$3")
 }
+
+var (
+	markdownEscapes = strings.NewReplacer(`\`, `\\`, "`", "\\`", "*", `\*`, "_", `\_`, "[", `\[`, "]", `\]`, "<", "&lt;", ">", "&gt;", "&", "&amp;",
+		"#", `\#`, "|", `\|`, "~", `\~`)
+	// reference matches the start of a mention such as @team, and of a reference such as #12.
+	reference = lazyregexp.New(`(?:((?:^|[^A-Za-z0-9])@)|(#))([A-Za-z0-9])`)
+)
 
 // Names writes what was asked about as kubectl does with -o name.
 func Names(w io.Writer, reports []report.Report) error {

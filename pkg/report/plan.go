@@ -150,12 +150,27 @@ type PlanKept struct {
 	NodesOfReason int `json:"nodesOfReason,omitempty"`
 }
 
-// PlanApplied lists the effects of the -f files other than the cluster's size.
+// PlanApplied says what the -f files change, and what follows.
 type PlanApplied struct {
+	Verdict PlanVerdict `json:"verdict"`
+	// Base is set if the files were compared with a base revision. Otherwise deletions were not seen.
+	Base bool `json:"base,omitempty"`
+	// Changed are the objects that differ, and Ignored those of kinds that concern neither nodes nor resources.
+	Changed []PlanChange `json:"changed,omitempty"`
+	Ignored []string     `json:"ignored,omitempty"`
+	// Simulated is set if any change bears on the forecast or the rules.
+	Simulated bool `json:"simulated,omitempty"`
+	// Consequences are in the order of their importance. The fields from Drift on have the details of some.
+	Consequences []PlanConsequence `json:"consequences,omitempty"`
+	// Nodes says how and why the cluster's size changes, if it does.
+	Nodes string `json:"nodes,omitempty"`
+	// Notes name what was assumed or left out.
+	Notes []string `json:"notes,omitempty"`
+
 	Drift []PlanDrift `json:"drift,omitempty"`
 	// MayDrift are the other nodes that drift if the cloud resolves changed selector terms to something else.
 	MayDrift []PlanDrift `json:"mayDrift,omitempty"`
-	// Unchecked are the objects that concern nodes or resources and were not checked. They make the report incomplete.
+	// Unchecked are the objects that concern nodes or resources and were not checked. They make the report incomplete, unless accepted.
 	Unchecked []PlanUnchecked `json:"unchecked,omitempty"`
 	// Pending are the pods, as namespace/name, for which there would be no node.
 	Pending []string `json:"pending,omitempty"`
@@ -167,6 +182,9 @@ type PlanApplied struct {
 type PlanUnchecked struct {
 	Object string `json:"object"`
 	Why    string `json:"why"`
+	// Kind is the name by which --accept lets it pass.
+	Kind     ConsequenceKind `json:"kind,omitempty"`
+	Accepted bool            `json:"accepted,omitempty"`
 }
 
 // PlanReplicas is where a HorizontalPodAutoscaler takes a workload at its current usage.

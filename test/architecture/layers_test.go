@@ -17,6 +17,7 @@ var layers = [][]string{
 	{"cgroup/eviction", "internal/screen/compose", "internal/support", "internal/tables"},
 	{"disruption", "internal/dryrun", "internal/records", "internal/runs"},
 	{"snapshot", "internal/week"},
+	{"internal/nodepoolfile", "internal/revision"},
 	{"collect", "demo", "diagnose", "render"},
 	{"cli"},
 }

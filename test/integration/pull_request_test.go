@@ -114,13 +114,13 @@ func TestPullRequestOnANodeClass(t *testing.T) {
 		status                int
 		firstLine, field      string
 	}{
-		{"unchanged", "ci", "", "", 0, "drifts no node", ""},
+		{"unchanged", "ci", "", "", 0, "Passed", ""},
 		{"another password in userData", "ci", "hush-one", "hush-two", 2, "1 node of NodePool aws", "userData"},
-		{"a default of Azure written out", "ci", `"podPidsLimit"`, `"cpuCFSQuota":true,"podPidsLimit"`, 0, "drifts no node", ""},
+		{"a default of Azure written out", "ci", `"podPidsLimit"`, `"cpuCFSQuota":true,"podPidsLimit"`, 0, "Passed", ""},
 		{"another kubelet setting on Azure", "ci", `"podPidsLimit":100`, `"podPidsLimit":200`, 2, "1 node of NodePool azure", "kubelet"},
 		{"an annotation of a template", "ci", `note":"hush`, `note":"hush2`, 2, "1 node of NodePool aws", "metadata.annotations"},
-		{"the limit of a CronJob", "ci", `"1Gi"`, `"2Gi"`, 1, "CronJob default/report", ""},
-		{"no permission for the classes", "without-classes", "", "", 1, "EC2NodeClass aws, AKSNodeClass azure", ""},
+		{"the limit of a CronJob", "ci", `"1Gi"`, `"2Gi"`, 0, "Passed", "CronJob default/report"},
+		{"no permission for the classes", "without-classes", "", "", 1, "EC2NodeClass aws and AKSNodeClass azure", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			status, comment := s.checkChange(t, c.user, strings.Replace(applied, c.old, c.with, 1))
@@ -132,4 +132,18 @@ func TestPullRequestOnANodeClass(t *testing.T) {
 			}
 		})
 	}
+	t.Run("from a bundle that CI collected earlier", func(t *testing.T) {
+		dir := t.TempDir()
+		kubeconfig, err := s.Kubeconfig("ci")
+		noError(t, err)
+		_, errOut, err := plane.Noderes(t.Context(), s.plugin, dir, kubeconfig, "collect", "nodepools", "-o", "cluster.tar.gz")
+		if err != nil {
+			t.Fatalf("%v: %s", err, errOut)
+		}
+		noError(t, os.WriteFile(filepath.Join(dir, "class.json"), []byte(strings.Replace(ec2Class, "hush-one", "hush-two", 1)), 0o600))
+		out, errOut, err := plane.Noderes(t.Context(), s.plugin, dir, "", "plan", "-f", "class.json", "--from", "cluster.tar.gz")
+		if want := "1 node of NodePool aws"; err != nil || !bytes.Contains(out, []byte(want)) {
+			t.Errorf("want %q, got %v:\n%s%s", want, err, out, errOut)
+		}
+	})
 }

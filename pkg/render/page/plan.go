@@ -59,11 +59,8 @@ func (w *writer) filesVerdict(text render.PlanText) {
 		w.Put(markup.P, line)
 	}
 	w.tables(text.Steps, "")
-	for _, line := range slices.Concat(text.Usage, text.Result) {
+	for _, line := range text.Result {
 		w.Put(markup.P, line)
-	}
-	for _, line := range text.Warnings {
-		w.rows("", screen.Warning.Row(line))
 	}
 }
 

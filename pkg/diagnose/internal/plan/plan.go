@@ -3,7 +3,7 @@
 //
 // There is one search (search.go). It takes its moves from the table of blockers (candidates.go, moves.go, rounds.go) and a goal
 // (goal.go), and [scaledown.Judge] says what each move saves. [Make] shows its result as a plan, and a [Planner] gives it to explain and
-// scan. files.go tries the user's own changes instead.
+// scan. An [Outlook] is the same forecast for the user's own changes.
 package plan
 
 import (
@@ -33,7 +33,7 @@ import (
 type Options struct {
 	// NodePools, or node groups, limit the search to what blocks their nodes; none is all. The whole cluster is always simulated.
 	NodePools []string
-	// Files are tried instead of a search.
+	// Files are checked by package impact, instead of a search.
 	Files *Files
 	// Since and Until limit the history by whose peaks requests are lowered. Zero values take all that the snapshot has.
 	Since time.Duration
@@ -50,50 +50,57 @@ const (
 	effortPerPod = 50_000
 )
 
-// Make builds the scale-down plan, or simulates the manifests in o.Files if set. It records missing data and omitted fixes in c.Gaps.
+// Make builds the scale-down plan. It records missing data and omitted fixes in c.Gaps.
 func Make(c *scaledown.Cluster, o Options) (*report.Plan, error) {
 	if err := validateSchedules(c.Karpenter.Pools, o.Windows); err != nil {
 		return nil, err
 	}
 	recordGroupGaps(c)
-	s := newPlanSearch(c, o)
-	now := s.start.initialSize()
-	out := &report.Plan{Now: scaledown.ToPlanSize(now), Steps: []report.PlanStep{}}
+	s := newPlanSearch(c, o, new(scaledown.OverlayOf(c)))
+	out := s.newPlan()
 	last := s.start
 	if s.start.Simulated {
-		out.Settled = new(scaledown.ToPlanSize(s.start.size))
-		var err error
-		if o.Files != nil {
-			last, err = s.simulateFiles(out)
-		} else {
-			last = s.solve().fillPlan(out)
-		}
-		if err != nil {
-			return nil, err
-		}
-		if whole := s.measure(s.start.size); last != s.start {
-			out.Saves = new(scaledown.Saving(s.start.size, last.size))
-			if whole > 0 {
-				out.SavesShare = new(math.Round((whole-s.measure(last.size))/whole*1e4)/1e4 + 0)
-			}
-		}
-		out.Kept = s.keptNodesByCause(last)
-		out.Estimated = s.start.usesEstimatedSizes() || last.usesEstimatedSizes()
+		last = s.solve().fillPlan(out)
 	}
-	out.Pools = poolRows(s.start, last)
-	s.recordDataGaps(now, last, out)
-	if s.start.Simulated && o.Files == nil {
+	s.finishPlan(out, last)
+	if s.start.Simulated {
 		out.Later = s.laterSavings() // last, for it moves the start's clock
 	}
 	out.Bounded = s.bounded || last.Bounded
 	return out, s.err
 }
 
-// newPlanSearch returns the search for the plan command. It has its own forecast and its own limit on simulation work, which are not
-// shared with the diagnostic rules.
-func newPlanSearch(c *scaledown.Cluster, o Options) *search {
+// newPlan returns a plan without steps, with the size now and the forecast without a change.
+func (s *search) newPlan() *report.Plan {
+	plan := &report.Plan{Now: scaledown.ToPlanSize(s.start.initialSize()), Steps: []report.PlanStep{}}
+	if s.start.Simulated {
+		plan.Settled = new(scaledown.ToPlanSize(s.start.size))
+	}
+	return plan
+}
+
+// finishPlan adds what follows from the forecast after the last step, and records the gaps.
+func (s *search) finishPlan(plan *report.Plan, last *outcome) {
+	if whole := s.measure(s.start.size); last != s.start {
+		plan.Saves = new(scaledown.Saving(s.start.size, last.size))
+		if whole > 0 {
+			plan.SavesShare = new(math.Round((whole-s.measure(last.size))/whole*1e4)/1e4 + 0)
+		}
+	}
+	if s.start.Simulated {
+		plan.Kept = s.keptNodesByCause(last)
+		plan.Estimated = s.start.usesEstimatedSizes() || last.usesEstimatedSizes()
+	}
+	plan.Pools = poolRows(s.start, last)
+	plan.Bounded = last.Bounded
+	s.recordDataGaps(s.start.initialSize(), last, plan)
+}
+
+// newPlanSearch returns the search for the plan command, which starts from the forecast of an overlay. It has its own limit on simulation
+// work, which is not shared with the diagnostic rules.
+func newPlanSearch(c *scaledown.Cluster, o Options, start *scaledown.Overlay) *search {
 	effort := &scaledown.Effort{Limit: max(minEffort, effortPerPod*len(c.Pods))}
-	p := newPlanner(c, o, effort, scaledown.Forecast(new(scaledown.OverlayOf(c)), nil, effort))
+	p := newPlanner(c, o, effort, scaledown.Forecast(start, nil, effort))
 	return p.newSearch(question{pools: strings.Join(o.NodePools, "\n")}, effort.Limit)
 }
 
@@ -196,7 +203,7 @@ func (s *search) describeFixes(fixes []*proposal) (planStep report.PlanStep, usa
 func withSimulatedResult(planStep report.PlanStep, before, after *outcome) report.PlanStep {
 	lost := evictionWarnings(before, after)
 	if lost.Has(report.CautionDataLoss) {
-		planStep.Risk = higherRisk(planStep.Risk, report.Downtime)
+		planStep.Risk = scaledown.HigherRisk(planStep.Risk, report.Downtime)
 	}
 	planStep.Summary = strings.Join(planStep.Changes, "; ")
 	planStep.After = scaledown.ToPlanSize(after.size)

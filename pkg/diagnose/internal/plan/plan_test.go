@@ -11,17 +11,12 @@ import (
 	"testing"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
-
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
-	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 var now = time.Date(2026, 7, 14, 9, 0, 0, 0, time.UTC)
@@ -266,7 +261,8 @@ func TestSearchIsComplete(t *testing.T) {
 }
 
 func TestSearchStopsAtItsLimitAndSaysSo(t *testing.T) {
-	s := newPlanSearch(blocked(4).read(t), Options{})
+	cluster := blocked(4).read(t)
+	s := newPlanSearch(cluster, Options{}, new(scaledown.OverlayOf(cluster)))
 	s.limit = 0
 	r := s.solve()
 	if useless := r.protectionsWithoutSaving(s.start); !s.bounded || len(r.steps)+len(useless) > 0 {
@@ -326,71 +322,5 @@ func TestCancel(t *testing.T) {
 	stop := errors.New("interrupted")
 	if _, err := Make(newCluster(open, 1).read(t), Options{Progress: func(int) error { return stop }}); !errors.Is(err, stop) {
 		t.Errorf("got %v", err)
-	}
-}
-
-func TestFiles(t *testing.T) {
-	pool := func(disruption, template string) *Files {
-		p, err := karpenter.DecodeNodePool([]byte(poolJSON(disruption, template)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return &Files{NodePools: []karpenter.NodePool{p}}
-	}
-	limited := func(cpu string) *Files {
-		files := pool(open, "")
-		files.NodePools[0].Spec.Limits = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(cpu)}
-		return files
-	}
-	requesting := func(cpu string, replicas *int32) *Files {
-		workload := Workload{Ref: workload.Ref{Kind: workload.StatefulSet, Namespace: "ns", Name: "a"}, Replicas: replicas}
-		workload.Template.Spec.Containers = []corev1.Container{{Resources: corev1.ResourceRequirements{Limits: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(cpu)}}}}
-		return &Files{Workloads: []Workload{workload}}
-	}
-	guarded := requesting("1", nil)
-	guarded.PDBs = make([]policyv1.PodDisruptionBudget, 1)
-	if err := json.Unmarshal([]byte(`{"metadata":{"namespace":"ns","name":"a"},"spec":{"minAvailable":3,"selector":{}}}`), &guarded.PDBs[0]); err != nil {
-		t.Fatal(err)
-	}
-	claiming := requesting("1", nil)
-	claiming.Workloads[0].Template.Spec.ResourceClaims = []corev1.PodResourceClaim{{Name: "gpu"}}
-	const startup = `,"startupTaints":[{"key":"k","effect":"NoSchedule"}]`
-	for _, c := range []struct {
-		name  string
-		files *Files
-		want  string
-	}{
-		{"the same NodePool", pool(open, ""), "3 nodes; "},
-		{"a hashed field", pool(open, startup), "3 nodes; warning; [spec.startupTaints] drifts 3, 1 at once in 3, 0 remain"},
-		{"and no budget for it", pool(`"budgets":[{"nodes":"0","reasons":["Drifted"]}]`, startup), "3 nodes; warning; [spec.startupTaints] drifts 3, 0 at once in 0, 3 remain"},
-		{"a requirement that nothing satisfies", pool(open, `,"requirements":[{"key":"node.kubernetes.io/instance-type","operator":"NotIn","values":["t"]}]`),
-			"3 nodes; warning; [spec.requirements[node.kubernetes.io/instance-type]] drifts 3, 1 at once in 3, 3 remain; cautions 1"},
-		{"a limit that holds the nodes", limited("12"), "3 nodes; "},
-		{"a limit below them", limited("11"), "3 nodes; warning; cautions 1"},
-		{"a taint that the pods do not tolerate", pool(open, `,"taints":[{"key":"k","effect":"NoSchedule"}]`),
-			"3 nodes; warning; [spec.taints] drifts 3, 1 at once in 3, 3 remain; cautions 1"},
-		{"pods that are not simulated", claiming, "0 nodes; warning; cautions 1"},
-		{"smaller requests", requesting("1", nil), "1 nodes; info"},
-		{"and a PDB against it", guarded, "3 nodes; "},
-		{"more replicas", requesting("3", new(int32(5))), "5 nodes; warning"},
-		{"fewer replicas", requesting("3", new(int32(2))), "2 nodes; info"},
-		{"requests that no node holds", requesting("5", nil), "0 nodes; warning; pending [ns/a-0 ns/a-1 ns/a-2]"},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			plan := mustMake(t, newCluster(open, 3).pods("StatefulSet", "a", "3", false, 0, 1, 2).read(t), Options{Files: c.files})
-			got := fmt.Sprintf("%d nodes; %s", plan.Steps[0].After.Nodes, plan.Severity)
-			for _, d := range plan.Applied.Drift {
-				got += fmt.Sprintf("; %v drifts %d, %d at once in %d, %d remain", d.Fields, len(d.Nodes), d.AtOnce, d.Batches, d.Remaining)
-			}
-			if n := len(plan.Steps[0].Cautions); n > 0 {
-				got += fmt.Sprint("; cautions ", n)
-			}
-			if len(plan.Applied.Pending) > 0 {
-				got += fmt.Sprint("; pending ", plan.Applied.Pending)
-			}
-			if got != c.want {
-				t.Errorf("got  %s\nwant %s", got, c.want)
-			}
-		})
 	}
 }

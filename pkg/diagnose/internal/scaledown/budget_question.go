@@ -30,6 +30,8 @@ type PoolSource struct {
 	Overlay string
 	// Invalid says why the API server would reject it, for a field outside the budgets.
 	Invalid string
+	// UnknownFields lists the fields outside the budgets that no known version of Karpenter has.
+	UnknownFields string
 }
 
 // BudgetQuestionOf returns the user's options for checking NodePool disruption budgets, with which the cluster was read.

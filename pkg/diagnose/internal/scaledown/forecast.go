@@ -95,6 +95,9 @@ func InputsWithGroups(o *Overlay) placement.Known {
 	known.Groups = groups.Groups
 	known.NodeClaimsUnknown = groups.NodeClaimsUnknown
 	known.PoolsUnknown = groups.PoolsUnknown
+	if o.scalesUp {
+		known.Groups = withRoomToGrow(o.in, known.Groups)
+	}
 	if o.autoscaler != nil {
 		known.Groups = slices.Clone(known.Groups)
 		for i := range known.Groups {

@@ -46,6 +46,8 @@ type Overlay struct {
 	others []change.Edit
 	// pdbsEdited is true if PDBs is a copy that Cluster.PDBs does not index yet.
 	pdbsEdited bool
+	// scalesUp is true if a forecast adds nodes to Cluster Autoscaler's groups.
+	scalesUp bool
 }
 
 // OverlayOf returns a copy of the simulator's view of c, to which edits can be applied with [Overlay.With].

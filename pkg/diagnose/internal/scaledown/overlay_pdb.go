@@ -207,13 +207,17 @@ func (o *Overlay) countSelected(pdb *policyv1.PodDisruptionBudget) (expected, he
 	for _, pod := range o.Selected(pdb) {
 		expected = expected + 1
 		scalable = scalable && hasScalableController(pod)
-		// The pods that a simulation creates have no conditions.
-		simulated := len(pod.Status.Conditions) == 0 && pod.Status.Phase == corev1.PodRunning
-		if HasReadyStatus(pod, corev1.ConditionTrue) || simulated || slices.Contains(o.added, pod) {
+		if o.isHealthy(pod) {
 			healthy++
 		}
 	}
 	return expected, healthy, scalable
+}
+
+// isHealthy reports whether a pod counts as healthy for a PodDisruptionBudget. The pods that a simulation creates have no conditions.
+func (o *Overlay) isHealthy(pod *corev1.Pod) bool {
+	simulated := len(pod.Status.Conditions) == 0 && pod.Status.Phase == corev1.PodRunning
+	return HasReadyStatus(pod, corev1.ConditionTrue) || simulated || slices.Contains(o.added, pod)
 }
 
 // computePDBStatus returns the status that the disruption controller would write (Kubernetes 1.37, pkg/controller/disruption).

@@ -33,13 +33,30 @@ func (p *Pool) valuesNote() []string {
 func nodePoolInvalid(p *Pool) []check.Finding {
 	why := p.source().Invalid
 	if why == "" {
-		return nil
+		return unknownFields(p)
 	}
 	f := check.NewFinding(report.NodePoolInvalid, report.Proven, p.Subject(), fmt.Sprintf("NodePool %s cannot be applied as it is: %s.", p.Object.Name, why),
 		p.Field("spec", "(invalid)", why))
 	f.Headline = "the file has an invalid field outside its budgets"
 	f.Figures = []report.Figure{report.FigureCause.Row(why)}
 	f.Remedies = []check.Remedy{{Summary: "Correct that field. If the file is a patch, check the whole NodePool that it results in."}}
+	return []check.Finding{f}
+}
+
+// unknownFields: the file has a field that the API server drops or rejects, unless a newer Karpenter defines it.
+func unknownFields(p *Pool) []check.Finding {
+	fields := check.Clip(p.source().UnknownFields)
+	if fields == "" {
+		return nil
+	}
+	f := check.NewFinding(report.NodePoolInvalid, report.Likely, p.Subject(),
+		fmt.Sprintf("NodePool %s has fields that Karpenter does not define: %s. The API server drops or rejects them.", p.Object.Name, fields),
+		p.Field("spec", "(unknown fields)", fields))
+	f.Reason = "UnknownField"
+	f.Title = "Unknown field"
+	f.Headline = "the API server drops or rejects a part of the file"
+	f.Figures = []report.Figure{report.FigureCause.Row("Karpenter does not define " + fields)}
+	f.Remedies = []check.Remedy{{Summary: "Move the field to its place, or remove it. The week is that of the NodePool without it."}}
 	return []check.Finding{f}
 }
 

@@ -37,16 +37,21 @@ func (c *Cluster) Plan(options plan.Options) (report.Report, error) {
 	if err != nil {
 		return report.Report{}, err
 	}
-	for _, name := range pools {
-		if (len(asked) == 0 || slices.Contains(options.NodePools, name)) && scaledown.HasDisruptiveTurnover(c.Cluster, name) {
-			made.Turnover = append(made.Turnover, scaledown.TurnoverOf(c.Cluster, name).Turnover)
-		}
-	}
-	if f, endless := c.autoscaler.EndlessCooldown(); endless && options.Files == nil {
+	if f, endless := c.autoscaler.EndlessCooldown(); endless {
 		c.Gaps.AddText("the end of the cooldown", "not simulated", fmt.Sprintf("no node is removed yet, because %s. %s", f.Headline, strings.TrimSuffix(f.Remedies[0].Summary, ".")), "")
 	}
-	if options.Files == nil {
-		plan.Summarize(c.Cluster, made, asked, c.Gaps.List())
+	r := c.PlanReport(made, options.NodePools)
+	plan.Summarize(c.Cluster, made, asked, r.Gaps)
+	r.Metadata.Name = strings.Join(asked, ",")
+	return r, nil
+}
+
+// PlanReport returns the report of a plan, with the turnover of some pools, or of all for nil.
+func (c *Cluster) PlanReport(made *report.Plan, pools []string) report.Report {
+	for _, name := range slices.Concat(c.NodePools(), c.NodeGroups()) {
+		if (pools == nil || slices.Contains(pools, name)) && scaledown.HasDisruptiveTurnover(c.Cluster, name) {
+			made.Turnover = append(made.Turnover, scaledown.TurnoverOf(c.Cluster, name).Turnover)
+		}
 	}
 	var versions report.Versions
 	if len(c.NodePools()) > 0 {
@@ -55,14 +60,13 @@ func (c *Cluster) Plan(options plan.Options) (report.Report, error) {
 	return report.Report{
 		APIVersion: report.APIVersion,
 		Kind:       report.PlanReport,
-		Metadata:   report.Metadata{Name: strings.Join(asked, ",")},
 		ObservedAt: metav1.NewTime(c.At),
 		Versions:   versions,
 		Findings:   []report.Finding{},
 		Plan:       made,
 		Gaps:       c.Gaps.List(),
 		PriceFile:  scaledown.PriceFileIfNeeded(c.Cluster, made.Now),
-	}, nil
+	}
 }
 
 // resolvePoolName returns the names of the simulated NodePools or node groups that a name from the user refers to.

@@ -1,0 +1,154 @@
+package impact
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// probe is a pod of a workload without and with the change. The rules see each alone on a node, so that a new finding is due to that
+// workload wherever the scheduler puts it, and no other pod's blocker hides it. before is nil if the workload has no pod.
+type probe struct{ before, after *corev1.Pod }
+
+// judgeBlockers runs the rules about blockers on each workload whose pods or PodDisruptionBudgets change.
+func (a *assessment) judgeBlockers() {
+	key := func(finding report.Finding) []string { return []string{finding.Key} }
+	for _, round := range a.probeRounds() {
+		olds := map[string]*corev1.Pod{}
+		news := map[string]*corev1.Pod{}
+		for node, pods := range round {
+			olds[node] = pods.before
+			news[node] = pods.after
+		}
+		before := sync.OnceValue(func() func(string) []report.Finding {
+			return a.Rules.Blockers(a.Cluster.With(withOnlyPods(a.before, olds)))
+		})
+		after := a.Rules.Blockers(a.Cluster.With(withOnlyPods(a.after, news)))
+		for _, node := range slices.Sorted(maps.Keys(round)) {
+			found := after(node)
+			if len(found) > 0 && round[node].before != nil {
+				found = addedFindings(before()(node), found, key)
+			}
+			for _, finding := range found {
+				name := scaledown.WorkloadName(round[node].after)
+				finding.Summary = check.Capitalize(finding.Headline) + "." // its own sentence is about the node that stands in
+				a.addFinding(finding, subjectOf(round[node].after), "Scale-down blocked", fmt.Sprintf("%s would keep its nodes", name))
+			}
+		}
+	}
+}
+
+// probeRounds assigns a node to each workload that needs a probe. Workloads that share a node are in different rounds.
+func (a *assessment) probeRounds() (rounds []map[string]probe) {
+	hosts := autoscaledNodes(&a.after)
+	if len(hosts) == 0 {
+		return nil
+	}
+	before := samplePods(&a.before, hosts)
+	after := samplePods(&a.after, hosts)
+	names := slices.Sorted(maps.Keys(hosts))
+	probes := map[string]int{} // by node
+	for _, name := range slices.Sorted(maps.Keys(after)) {
+		pods := probe{before[name], after[name]}
+		if !disruption.IsReschedulable(pods.after) || (pods.before == pods.after && same(pdbsOf(&a.before, pods.before), pdbsOf(&a.after, pods.after))) {
+			continue
+		}
+		node := pods.after.Spec.NodeName
+		if node == "" {
+			node = standInNode(pods.after, names, hosts, probes)
+		}
+		if hosts[node] == nil {
+			continue
+		}
+		if probes[node] == len(rounds) {
+			rounds = append(rounds, map[string]probe{})
+		}
+		rounds[probes[node]][node] = pods
+		probes[node]++
+	}
+	return rounds
+}
+
+func pdbsOf(overlay *scaledown.Overlay, pod *corev1.Pod) []*policyv1.PodDisruptionBudget {
+	return overlay.Cluster.PDBs.Matching(pod)
+}
+
+// subjectOf returns the pod's workload as the subject of a finding, or the pod itself if it has none.
+func subjectOf(pod *corev1.Pod) report.Subject {
+	if owner, owned := workload.Of(&pod.ObjectMeta); owned {
+		return report.Subject{Kind: owner.Kind.Kind, Namespace: owner.Namespace, Name: owner.Name}
+	}
+	return report.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}
+}
+
+// samplePods returns one pod of each workload. It prefers one on a node that an autoscaler may remove, and then one that may go to such a
+// node.
+func samplePods(overlay *scaledown.Overlay, hosts map[string]*disruption.Node) map[string]*corev1.Pod {
+	samples := map[string]*corev1.Pod{}
+	for pod := range overlay.Pods {
+		name := scaledown.WorkloadName(pod)
+		known := samples[name]
+		isBetter := known == nil || (hosts[known.Spec.NodeName] == nil && (hosts[pod.Spec.NodeName] != nil || pod.Spec.NodeName == ""))
+		if isBetter && pod.DeletionTimestamp == nil {
+			samples[name] = pod
+		}
+	}
+	return samples
+}
+
+// autoscaledNodes returns the nodes of NodePools and node groups that are not being deleted, by name.
+func autoscaledNodes(overlay *scaledown.Overlay) map[string]*disruption.Node {
+	inGroup := map[string]bool{}
+	for _, group := range scaledown.InputsWithGroups(overlay).Groups {
+		for _, name := range group.Nodes {
+			inGroup[name] = true
+		}
+	}
+	nodes := map[string]*disruption.Node{}
+	for _, node := range overlay.Cluster.Nodes {
+		if node.Node != nil && !node.MarkedForDeletion() && (node.Managed() || inGroup[node.Name()]) {
+			nodes[node.Name()] = node
+		}
+	}
+	return nodes
+}
+
+// standInNode picks the node for the probe of an unscheduled pod: the one with the fewest probes, preferably among those that match its
+// node selector. A pod that no node suits gets a new one, for which any stands.
+func standInNode(pod *corev1.Pod, names []string, hosts map[string]*disruption.Node, probes map[string]int) string {
+	selector := labels.SelectorFromSet(pod.Spec.NodeSelector)
+	matching := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !selector.Matches(labels.Set(hosts[name].Labels())) })
+	if len(matching) == 0 {
+		matching = names
+	}
+	return slices.MinFunc(matching, func(left, right string) int { return probes[left] - probes[right] })
+}
+
+// withOnlyPods returns an overlay in which each node runs only the pod that is given for it, if any.
+func withOnlyPods(overlay scaledown.Overlay, pods map[string]*corev1.Pod) scaledown.Overlay {
+	overlay.Known.Pending = nil
+	overlay.Known.Probes = nil
+	overlay.MapNodes(func(node *disruption.Node) *disruption.Node {
+		emptied := *node
+		emptied.Pods = nil
+		if pod := pods[node.Name()]; pod != nil {
+			placed := *pod
+			placed.Spec.NodeName = node.Name()
+			placed.Status.Phase = corev1.PodRunning
+			emptied.Pods = []*corev1.Pod{&placed}
+		}
+		return &emptied
+	})
+	return overlay
+}

@@ -1,0 +1,138 @@
+package impact
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// reportCost adds the difference between the two forecasts, and why it appears.
+func (a *assessment) reportCost(outlook *plan.Outlook, all *workloads) {
+	if !outlook.ChangesCost {
+		return
+	}
+	consequence := report.PlanConsequence{Kind: report.ConsequenceCost, Severity: report.Warning, Title: "Cost"}
+	verb := "adds"
+	why := a.whyLarger(all)
+	if outlook.Effect.Saving > 0 {
+		consequence.Severity = report.Info
+		verb = "saves"
+		why = a.whySmaller(outlook, all)
+	}
+	amount := describeAmount(outlook.Plan)
+	consequence.Headline = fmt.Sprintf("this change %s %s", verb, amount)
+	a.applied.Nodes = fmt.Sprintf("%d → %d, which %s %s: %s.", outlook.Plan.Settled.Nodes, outlook.Plan.Steps[0].After.Nodes, verb, amount, why)
+	a.add(consequence)
+}
+
+// describeAmount returns the size of a plan's saving or cost, such as "$280/month (50%)".
+func describeAmount(forecast *report.Plan) string {
+	amount := check.Cores(math.Abs(forecast.Saves.CPUs)) + " CPUs"
+	if cost := cmp.Or(forecast.Saves.HourlyCost, forecast.Saves.PricedCost); cost != nil {
+		amount = scaledown.FormatMonthlyCost(math.Abs(*cost))
+	}
+	if share := forecast.SavesShare; share != nil {
+		amount += fmt.Sprintf(" (%.0f%%)", math.Abs(*share)*100)
+	}
+	return amount
+}
+
+// demand says in which directions the change moves the requests of workloads.
+func demand(all *workloads) (grows, shrinks bool) {
+	for _, rollout := range all.rollouts {
+		if rollout.hasReplicas() {
+			grows = grows || rollout.replicas > len(rollout.pods)
+			shrinks = shrinks || rollout.replicas < len(rollout.pods)
+		}
+		if rollout.Kind == "DaemonSet" {
+			grows = grows || rollout.Before == nil
+			shrinks = shrinks || rollout.After == nil
+		}
+		if rollout.isResized() {
+			grows = grows || exceeds(requestsOf(rollout.After), requestsOf(rollout.Before))
+			shrinks = shrinks || exceeds(requestsOf(rollout.Before), requestsOf(rollout.After))
+		}
+	}
+	return grows, shrinks
+}
+
+func (a *assessment) whyLarger(all *workloads) string {
+	switch grows, _ := demand(all); {
+	case grows:
+		return "more pods or higher requests need more capacity"
+	case len(a.applied.Drift) > 0 || len(a.after.Cluster.Pools) < len(a.before.Cluster.Pools):
+		return "the replacements cost more than the nodes that go"
+	}
+	return "new constraints or blockers need nodes that the cluster would otherwise do without"
+}
+
+func (a *assessment) whySmaller(outlook *plan.Outlook, all *workloads) string {
+	freedBy := map[placement.Step]bool{}
+	for _, node := range outlook.Effect.Frees {
+		freedBy[outlook.After.Commands[outlook.After.Removes[node]].Step] = true
+	}
+	switch _, shrinks := demand(all); {
+	case shrinks:
+		return "fewer pods or lower requests let the autoscaler remove nodes"
+	case freedBy[placement.Drift]:
+		return "replacing drifted nodes packs their pods onto fewer or cheaper nodes"
+	case freedBy[placement.Provisioning]:
+		return "the pods of the deleted nodes fit on fewer or cheaper nodes"
+	}
+	return "it lifts a blocker or a constraint, so the autoscaler removes or replaces nodes that it keeps today"
+}
+
+const spot = "spot"
+
+// reportSpot adds the NodePools and workloads whose pods can run on spot nodes only with the change.
+func (a *assessment) reportSpot(outlook *plan.Outlook, pools []edit[karpenter.NodePool], rollouts []*Rollout) {
+	var names []string
+	for _, change := range pools {
+		old := a.before.Cluster.Pools[change.Name]
+		widened := old != nil && change.next != nil && allowsSpot(change.next) && !allowsSpot(old)
+		if isNewSpotPool := old == nil && launchesSpot(outlook.After, change.Name); widened || isNewSpotPool {
+			names = append(names, change.String())
+		}
+	}
+	hasSpot := slices.ContainsFunc(slices.Collect(maps.Values(a.after.Cluster.Pools)), allowsSpot)
+	for _, rollout := range rollouts {
+		if rollout.sample == nil || rollout.After == nil {
+			continue
+		}
+		old := rollout.Before.Spec.NodeSelector[karpenter.CapacityTypeLabel]
+		selected := rollout.After.Spec.NodeSelector[karpenter.CapacityTypeLabel]
+		if unpinned := selected == "" && old != "" && hasSpot; old != spot && (selected == spot || unpinned) {
+			names = append(names, rollout.String())
+		}
+	}
+	if len(names) == 0 {
+		return
+	}
+	a.raiseRisk(report.Interruptions)
+	a.add(report.PlanConsequence{
+		Kind: report.ConsequenceSpot, Severity: report.Warning, Title: "Spot", Headline: "this change allows spot nodes for " + someOf(names),
+		Pods: "The provider can interrupt a spot node with 2 minutes' notice or less, whatever PodDisruptionBudgets, budgets and do-not-disrupt say.",
+	})
+}
+
+func allowsSpot(pool *karpenter.NodePool) bool {
+	unsatisfied := disruption.Unsatisfied(map[string]string{karpenter.CapacityTypeLabel: spot}, pool.Spec.Template.Spec.Requirements)
+	return !slices.Contains(unsatisfied, karpenter.CapacityTypeLabel)
+}
+
+// launchesSpot reports whether Karpenter launches a spot node for a NodePool in a forecast.
+func launchesSpot(forecast *scaledown.Settlement, pool string) bool {
+	return slices.ContainsFunc(forecast.Commands, func(command placement.Command) bool {
+		return slices.ContainsFunc(command.Launched, func(node placement.Replacement) bool { return node.NodePool == pool && node.CapacityType == spot })
+	})
+}

@@ -1,0 +1,106 @@
+package impact
+
+import (
+	"cmp"
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
+)
+
+// rollOutDaemonSet gives each node that a DaemonSet selects its next pod. It returns the nodes that have no room for it because of the
+// change. No autoscaler adds a node for such a pod.
+func (a *assessment) rollOutDaemonSet(schedule *schedule, rollout *Rollout) (full []string) {
+	if rollout.After != nil && same(rollout.Before, rollout.After) {
+		return nil
+	}
+	running := map[string]*corev1.Pod{}
+	for _, pod := range rollout.pods {
+		running[pod.Spec.NodeName] = pod
+		schedule.remove(pod)
+	}
+	if rollout.After == nil {
+		return nil
+	}
+	for i, state := range a.after.Cluster.Nodes {
+		if state.Node == nil || state.MarkedForDeletion() {
+			continue
+		}
+		node := schedule.hosts[state.Node.Name]
+		old := running[node.node.Name]
+		pod := schedule.withBoundVolumes(rollout.addedPod(rollout.After, i, a.now()))
+		pod.Spec.Affinity = rollout.templates.next.Spec.Affinity // the controller pins each pod to its node
+		selectedBefore := rollout.templates.old != nil && node.admits(withTolerationsOf(rollout.Before, rollout.templates.old))
+		if staysSelected := old != nil && !selectedBefore; !staysSelected && !node.admits(pod) {
+			continue
+		}
+		needsNoMore := old != nil && !exceeds(requestsOf(pod), requestsOf(old))
+		if needsNoMore || schedule.makeRoom(node, pod) {
+			node.add(pod)
+		} else if wasPending := old == nil && selectedBefore; !wasPending {
+			full = append(full, node.node.Name)
+		}
+	}
+	return full
+}
+
+// withTolerationsOf returns a template with the tolerations that the controller and admission gave a pod.
+func withTolerationsOf(pod, template *corev1.Pod) *corev1.Pod {
+	tolerant := &corev1.Pod{Spec: template.Spec}
+	tolerant.Spec.Tolerations = pod.Spec.Tolerations
+	return tolerant
+}
+
+// makeRoom reports whether a pod fits on a node. If it has to preempt pods of a lower priority, these become pending.
+func (s *schedule) makeRoom(node *host, pod *corev1.Pod) bool {
+	if node.hasRoomFor(pod) {
+		return true
+	}
+	priority := func(pod *corev1.Pod) int32 { return ptr.Deref(pod.Spec.Priority, 0) }
+	victims := slices.DeleteFunc(slices.Clone(node.pods), func(other *corev1.Pod) bool {
+		return priority(other) >= priority(pod) || !disruption.IsReschedulable(other)
+	})
+	slices.SortStableFunc(victims, func(left, right *corev1.Pod) int { return cmp.Compare(priority(left), priority(right)) })
+	trial := &host{node: node.node, pods: slices.Clone(node.pods)}
+	needed := slices.IndexFunc(victims, func(victim *corev1.Pod) bool {
+		trial.remove(victim)
+		return trial.hasRoomFor(pod)
+	})
+	for _, victim := range victims[:needed+1] {
+		node.remove(victim)
+		recreated := *victim
+		recreated.Spec.NodeName = ""
+		s.addPending(&recreated)
+	}
+	return needed >= 0
+}
+
+// replaceDaemonSets updates the list by which the forecast reserves room on every node.
+func (a *assessment) replaceDaemonSets(rollouts []*Rollout) {
+	if a.after.Known.DaemonSets == nil {
+		return
+	}
+	edited := map[objectref.Object]bool{}
+	var daemonSets []appsv1.DaemonSet
+	for _, rollout := range rollouts {
+		edited[rollout.Object] = true
+		if rollout.Kind != "DaemonSet" || rollout.After == nil {
+			continue
+		}
+		daemonSet := appsv1.DaemonSet{}
+		daemonSet.Namespace = rollout.Namespace
+		daemonSet.Name = rollout.Name
+		daemonSet.Spec.Template.Spec = rollout.templates.next.Spec
+		daemonSets = append(daemonSets, daemonSet)
+	}
+	for _, daemonSet := range *a.after.Known.DaemonSets {
+		if !edited[objectref.Object{Kind: "DaemonSet", Namespace: daemonSet.Namespace, Name: daemonSet.Name}] {
+			daemonSets = append(daemonSets, daemonSet)
+		}
+	}
+	a.after.Known.DaemonSets = &daemonSets
+}

@@ -1,0 +1,186 @@
+// Package diff finds what the files of plan -f change in a cluster. The other side is the base revision if there is one, and the
+// cluster's objects otherwise. An object that is the same on both sides is in no result.
+package diff
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
+	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// Diff is what the files change.
+type Diff struct {
+	// Changes are what the simulation applies. Listed also has the objects whose changes cannot bear on nodes or resources.
+	Changes []Change
+	Listed  []report.PlanChange
+	// Ignored are the changed objects of kinds that concern neither. Only a base revision shows them.
+	Ignored   []string
+	Unchecked []report.PlanUnchecked
+	Notes     []string
+}
+
+// Change is an object before and after the files are applied. Neither has an unknown value in a field that is judged.
+type Change struct {
+	objectref.Object
+	Manifest *revision.Manifest
+	// Before is nil for a new object, and After for a deleted one.
+	Before, After map[string]any
+	// Unread is set if the cluster's object was not read. Before is then that of the base revision, if any.
+	Unread bool
+	// Keys are the judged fields that differ.
+	Keys []revision.Key
+}
+
+type differ struct {
+	Diff
+	request    *revision.Request
+	cluster    *storedObjects
+	namespaces *namespaces
+	// newUnread names an input that only the head has, and that was not read. A deleted object may have moved into it.
+	newUnread string
+}
+
+// Of compares the files of a request with its base revision, or else with the cluster.
+func Of(request *revision.Request, snap *snapshot.Snapshot) (*Diff, error) {
+	var base revision.Tree
+	if request.Base != nil {
+		base = *request.Base
+	}
+	pairs := revision.Pairs(base, request.Head)
+	cluster := newStoredObjects(snap)
+	d := &differ{request: request, cluster: cluster, namespaces: newNamespaces(request, cluster, pairs)}
+	if err := d.compareUnread(revision.ChangedUnread(base, request.Head)); err != nil {
+		return nil, err
+	}
+	for _, object := range d.changedObjects(pairs) {
+		if err := d.compareObject(object); err != nil {
+			return nil, err
+		}
+	}
+	d.Notes = append(d.Notes, d.namespaces.notes()...)
+	return &d.Diff, nil
+}
+
+// definitions are all that the files have for one object of the cluster. There are several if the files are for several clusters.
+type definitions struct {
+	objectref.Object
+	role  revision.Role
+	pairs []revision.Pair
+	place placement
+}
+
+// changedObjects groups the pairs by the cluster's object that they define, and returns the groups that have a changed pair.
+func (d *differ) changedObjects(pairs []revision.Pair) (objects []*definitions) {
+	changed := map[objectref.Object]bool{}
+	for _, pair := range pairs {
+		changed[identity(pair.Latest().Ref(), "")] = changed[identity(pair.Latest().Ref(), "")] || !pair.Unchanged()
+	}
+	byIdentity := map[objectref.Object]*definitions{}
+	for _, pair := range pairs {
+		object := pair.Latest().Ref()
+		if !changed[identity(object, "")] {
+			continue
+		}
+		role := roleOf(pair)
+		var place placement
+		if needsNoCluster := role == revision.Ignored || (role == revision.Unrendered && d.request.Base != nil); needsNoCluster {
+			place.namespace = object.Namespace
+		} else {
+			place = d.namespaces.of(pair)
+		}
+		object.Namespace = place.namespace
+		key := identity(object, object.Namespace)
+		if byIdentity[key] == nil {
+			byIdentity[key] = &definitions{Object: object, place: place}
+			objects = append(objects, byIdentity[key])
+		}
+		byIdentity[key].role = max(byIdentity[key].role, role)
+		byIdentity[key].pairs = append(byIdentity[key].pairs, pair)
+	}
+	return objects
+}
+
+// identity is equal for all versions of an object in a namespace.
+func identity(object objectref.Object, namespace string) objectref.Object {
+	return objectref.Object{APIVersion: object.GroupResource().Group, Kind: object.Kind, Namespace: namespace, Name: object.Name}
+}
+
+// roleOf returns the role of a pair. An operator's resource has one if either revision sets resources.
+func roleOf(pair revision.Pair) revision.Role {
+	role := pair.Latest().Role()
+	if role == revision.Ignored && pair.Base != nil {
+		return pair.Base.Role()
+	}
+	return role
+}
+
+// compareObject adds what the files change of one object.
+func (d *differ) compareObject(object *definitions) error {
+	object.pairs = withMovedJoined(object.pairs)
+	edits := slices.DeleteFunc(slices.Clone(object.pairs), revision.Pair.Unchanged)
+	if len(edits) == 0 {
+		return nil
+	}
+	if meant := revision.SuggestKind(object.Kind); meant != "" && edits[0].Head != nil {
+		return edits[0].Head.Wrap(fmt.Errorf("unknown kind %s: did you mean %s?", object.Kind, meant))
+	}
+	hasBase := d.request.Base != nil
+	switch object.role {
+	case revision.Ignored:
+		if hasBase {
+			d.Ignored = append(d.Ignored, object.String())
+		}
+		return nil
+	case revision.Unmodelled, revision.Unrendered:
+		for _, edit := range edits {
+			d.compareOpaque(object, edit)
+		}
+		return nil
+	}
+	if hasBase {
+		return d.compareWithBase(object, edits)
+	}
+	if err := duplicateError(object); err != nil {
+		return err
+	}
+	return d.compareWithCluster(object, edits[0].Head)
+}
+
+// withMovedJoined joins a deleted and an added definition of one object, as when a file gains the namespace that a tool supplied.
+func withMovedJoined(pairs []revision.Pair) []revision.Pair {
+	deleted := slices.IndexFunc(pairs, func(pair revision.Pair) bool { return pair.Head == nil })
+	added := slices.IndexFunc(pairs, func(pair revision.Pair) bool { return pair.Base == nil })
+	if deleted < 0 || added < 0 {
+		return pairs
+	}
+	pairs[added] = revision.NewPair(pairs[deleted].Base, pairs[added].Head)
+	return slices.Delete(pairs, deleted, deleted+1)
+}
+
+// duplicateError rejects files that define one object in several ways, because nothing shows which of them the cluster gets.
+func duplicateError(object *definitions) error {
+	first := object.pairs[0].Head
+	if object.Name == "" {
+		return first.Wrap(errors.New("each object needs a name of its own"))
+	}
+	for _, pair := range object.pairs[1:] {
+		switch other := pair.Head; {
+		case object.place.unknown != "":
+			return nil
+		case first.Overlay != "" && other.Overlay != "" && first.Overlay != other.Overlay:
+			return fmt.Errorf("the overlays %s and %s both have %s %s: name the one for this cluster with -k", first.Overlay, other.Overlay, object.Kind, object.Name)
+		case !revision.NewPair(first, other).Unchanged():
+			return other.Wrap(errors.New("each object needs a name of its own"))
+		}
+	}
+	return nil
+}
+
+func (d *differ) addUnchecked(object string, kind report.ConsequenceKind, why string) {
+	d.Unchecked = append(d.Unchecked, report.PlanUnchecked{Object: object, Kind: kind, Why: why})
+}

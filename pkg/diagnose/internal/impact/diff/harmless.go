@@ -1,0 +1,58 @@
+package diff
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
+)
+
+// imageFields and harmlessFields set images, routing, monitoring or the like, wherever they stand in a path.
+var (
+	imageFields    = []string{"image", "images", "imageTag", "imageName", "imagePullPolicy", "imagePullSecrets"}
+	harmlessFields = []string{"env", "ingress", "route", "service", "serviceMonitor", "logLevel", "probes", "livenessProbe", "readinessProbe", "startupProbe"}
+)
+
+// reconciliationFields say how a release is applied. They stand directly below spec.
+var reconciliationFields = []string{
+	"interval", "retryInterval", "timeout", "dependsOn", "install", "upgrade", "rollback", "driftDetection", "maxHistory", "wait", "healthChecks",
+	"syncPolicy", "ignoreDifferences", "revisionHistoryLimit", "info",
+}
+
+var (
+	// sizingWord is in the name of a field that sizes or places pods.
+	sizingWord = lazyregexp.New(`(?i)resources|replica|requests|limits|cpu|memory|heap|affinity|toleration|nodeSelector|autoscaling`)
+	// heapOption sets a heap, whichever variable has it.
+	heapOption = lazyregexp.New(`-Xm[sx]|RAMPercentage|max-old-space-size`)
+	// release is a version with its patch number, which is not captured.
+	release = lazyregexp.New(`^v?([0-9]+\.[0-9]+)\.[0-9]+$`)
+)
+
+// isHarmless reports whether a key of what is not simulated is on the short list of those that pass.
+func isHarmless(key revision.Key) bool {
+	reconciles := len(key.Path) > 1 && key.Path[0] == "spec" && slices.Contains(reconciliationFields, key.Path[1])
+	switch {
+	case key.Path[0] == "metadata", key.Path[0] == "apiVersion", reconciles, isPatchRelease(key):
+		return true
+	case slices.ContainsFunc(key.Path, sizesPods), heapOption().Match(revision.Encode([]any{key.Old, key.New})):
+		return false
+	}
+	return key.Path.Has(imageFields...) || key.Path.Has(harmlessFields...)
+}
+
+// sizesPods reports whether a step of a path is a field or an environment variable that sizes or places pods.
+func sizesPods(step string) bool {
+	name := strings.Trim(step, "[]")
+	return sizingWord().MatchString(name) || program.IsVariable(name) || program.HoldsOptions(name)
+}
+
+// isPatchRelease reports whether a key moves a chart to another patch of the same minor version.
+func isPatchRelease(key revision.Key) bool {
+	ofChart := len(key.Path) == 1 || key.Path.Has("chart", "chartRef", "Chart.yaml")
+	isVersion := key.Path.Last() == "targetRevision" || (ofChart && key.Path.Has("version", "tag"))
+	old := release().FindStringSubmatch(revision.TextAt(key.Old))
+	next := release().FindStringSubmatch(revision.TextAt(key.New))
+	return isVersion && old != nil && next != nil && old[1] == next[1]
+}

@@ -1,0 +1,183 @@
+package diff
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
+	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
+)
+
+// placement is where in the cluster a manifest belongs.
+type placement struct {
+	namespace string
+	// assumed is set if neither the file nor -n has the namespace.
+	assumed bool
+	// unknown says why the cluster's object cannot be identified.
+	unknown string
+}
+
+// namespaces finds the namespaces of manifests that have none, because Argo CD, Flux or a script supplies it.
+type namespaces struct {
+	request *revision.Request
+	cluster *storedObjects
+	// unplaced are the manifests without a namespace, and ofDirectory the only namespace that has those of a directory, if any.
+	unplaced    map[string][]*revision.Manifest
+	ofDirectory map[string]string
+	// podsByLabel is built when a PodDisruptionBudget needs it.
+	podsByLabel map[[2]string][]*corev1.Pod
+	// relied are the objects whose assumed namespace a verdict rests on, by that namespace.
+	relied map[string][]string
+}
+
+func newNamespaces(request *revision.Request, cluster *storedObjects, pairs []revision.Pair) *namespaces {
+	n := &namespaces{request: request, cluster: cluster, unplaced: map[string][]*revision.Manifest{}, ofDirectory: map[string]string{}, relied: map[string][]string{}}
+	for _, pair := range pairs {
+		if manifest := pair.Latest(); manifest.Namespace == "" && !revision.IsClusterScoped(manifest.Kind) {
+			n.unplaced[directoryOf(manifest)] = append(n.unplaced[directoryOf(manifest)], manifest)
+		}
+	}
+	return n
+}
+
+func directoryOf(manifest *revision.Manifest) string {
+	return cmp.Or(manifest.Overlay, filepath.Dir(manifest.File))
+}
+
+// of returns where a pair belongs. Without -n, that is the namespace of the only object of its kind and name. A new object goes where its
+// target is, or else where the others of its directory are.
+func (n *namespaces) of(pair revision.Pair) placement {
+	manifest := cmp.Or(pair.Base, pair.Head)
+	isVariable := revision.IsUnknown(manifest.Namespace)
+	switch {
+	case revision.IsUnknown(manifest.Name):
+		return placement{namespace: manifest.Namespace, unknown: "a variable or expression sets its name; pass the rendered files"}
+	case revision.IsClusterScoped(manifest.Kind):
+		return placement{}
+	case manifest.Namespace != "" && !isVariable:
+		return placement{namespace: manifest.Namespace}
+	case n.request.Namespace != "" && !isVariable:
+		return placement{namespace: n.request.Namespace}
+	}
+	candidates := n.withSameName(manifest)
+	if len(candidates) == 0 {
+		candidates = n.ofTarget(manifest)
+		if neighbours := n.ofNeighbours(pair.Latest()); len(candidates) != 1 && neighbours != "" {
+			candidates = []string{neighbours}
+		}
+	}
+	switch {
+	case len(candidates) == 1:
+		return placement{namespace: candidates[0], assumed: true}
+	case isVariable:
+		return placement{unknown: "a variable or expression sets its namespace; pass the rendered files"}
+	case len(candidates) > 1:
+		return placement{unknown: "its file has no namespace, and it could be in " + scaledown.JoinFirstFew(candidates) + "; pass -n"}
+	}
+	return placement{namespace: cmp.Or(n.request.DefaultNamespace, metav1.NamespaceDefault), assumed: true}
+}
+
+// withSameName returns the namespaces that have an object of the manifest's kind and name. A workload must have the same selector too.
+func (n *namespaces) withSameName(manifest *revision.Manifest) (found []string) {
+	named := n.cluster.listOf(manifest.Ref()).named[manifest.Name]
+	if len(named) == 0 {
+		return nil
+	}
+	selector := revision.MapAt(manifest.Fields(), "spec", "selector")
+	mustMatch := hasTemplate(manifest.Kind) && selector != nil
+	for _, namespace := range slices.Sorted(maps.Keys(named)) {
+		stored := revision.MapAt(revision.Decode(named[namespace]), "spec", "selector")
+		if !mustMatch || len(revision.Compare(stored, revision.FillUnknown(selector, stored))) == 0 {
+			found = append(found, namespace)
+		}
+	}
+	return found
+}
+
+// ofTarget returns the namespaces that have the workload of an HPA, or the pods of a PodDisruptionBudget.
+func (n *namespaces) ofTarget(manifest *revision.Manifest) []string {
+	var object struct {
+		Spec struct {
+			ScaleTargetRef struct{ Kind, Name string }
+			Selector       metav1.LabelSelector
+		}
+	}
+	if json.Unmarshal(manifest.JSON, &object) != nil {
+		return nil
+	}
+	switch manifest.Kind {
+	case "HorizontalPodAutoscaler":
+		target := objectref.Object{APIVersion: "apps/v1", Kind: object.Spec.ScaleTargetRef.Kind}
+		return slices.Sorted(maps.Keys(n.cluster.listOf(target).named[object.Spec.ScaleTargetRef.Name]))
+	case "PodDisruptionBudget":
+		return n.ofSelectedPods(&object.Spec.Selector)
+	}
+	return nil
+}
+
+func (n *namespaces) ofSelectedPods(written *metav1.LabelSelector) []string {
+	selector, err := metav1.LabelSelectorAsSelector(written)
+	if err != nil || len(written.MatchLabels) == 0 {
+		return nil
+	}
+	if n.podsByLabel == nil {
+		n.podsByLabel = map[[2]string][]*corev1.Pod{}
+		pods, _ := n.cluster.snap.Pods()
+		for i := range pods {
+			for key, value := range pods[i].Labels {
+				n.podsByLabel[[2]string{key, value}] = append(n.podsByLabel[[2]string{key, value}], &pods[i])
+			}
+		}
+	}
+	found := map[string]bool{}
+	key := slices.Max(slices.Collect(maps.Keys(written.MatchLabels)))
+	for _, pod := range n.podsByLabel[[2]string{key, written.MatchLabels[key]}] {
+		if selector.Matches(labels.Set(pod.Labels)) {
+			found[pod.Namespace] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(found))
+}
+
+// ofNeighbours returns the one namespace in which the cluster has the objects of a manifest's directory, or "".
+func (n *namespaces) ofNeighbours(manifest *revision.Manifest) string {
+	directory := directoryOf(manifest)
+	if namespace, known := n.ofDirectory[directory]; known {
+		return namespace
+	}
+	found := map[string]bool{}
+	for _, neighbour := range n.unplaced[directory] {
+		if candidates := n.withSameName(neighbour); len(candidates) == 1 {
+			found[candidates[0]] = true
+		}
+	}
+	n.ofDirectory[directory] = ""
+	if len(found) == 1 {
+		n.ofDirectory[directory] = slices.Collect(maps.Keys(found))[0]
+	}
+	return n.ofDirectory[directory]
+}
+
+// rely notes that a verdict rests on the placement of an object.
+func (n *namespaces) rely(object objectref.Object, place placement) {
+	if place.assumed {
+		n.relied[place.namespace] = append(n.relied[place.namespace], object.Kind+" "+object.Name)
+	}
+}
+
+// notes names the namespaces that were assumed.
+func (n *namespaces) notes() (notes []string) {
+	for _, namespace := range slices.Sorted(maps.Keys(n.relied)) {
+		notes = append(notes, fmt.Sprintf("Namespace %s is assumed for %s; -n sets another.", namespace, scaledown.JoinFirstFew(n.relied[namespace])))
+	}
+	return notes
+}

@@ -1,0 +1,128 @@
+package diff
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/allowlist"
+	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// This file compares what is not simulated: releases, operators' resources, and inputs that were not read. Only their keys are known.
+
+// compareOpaque lists a changed object that is not simulated, and adds a gap unless all its changed keys are harmless.
+func (d *differ) compareOpaque(object *definitions, edit revision.Pair) {
+	action := actionOf(edit)
+	keys := edit.Keys
+	if edit.Base == nil {
+		action, keys = d.compareOpaqueWithCluster(object, edit.Head)
+	}
+	if action == report.ObjectChanged && len(keys) == 0 {
+		return
+	}
+	kind := report.ConsequenceUnrendered
+	advice := cmp.Or(edit.Latest().Advice, "its operator makes the pods")
+	if object.role == revision.Unmodelled {
+		kind = report.ConsequenceUnknown
+		advice = "this kind is not simulated"
+	}
+	d.list(object, action, keys)
+	d.Listed[len(d.Listed)-1].NotRendered = object.role == revision.Unrendered
+	if onlyRemovesPods := action == report.ObjectDeleted && object.role == revision.Unrendered && edit.Base.Advice == ""; onlyRemovesPods {
+		return
+	}
+	if what := unsettled(action, keys); what != "" {
+		d.addUnchecked(object.String(), kind, what+"; "+advice)
+	}
+}
+
+// unsettled says what of a change is not known to be harmless, or returns "".
+func unsettled(action report.ObjectAction, keys []revision.Key) string {
+	switch action {
+	case report.ObjectAdded:
+		return "it is new"
+	case report.ObjectDeleted:
+		return "it is deleted"
+	case report.ObjectApplied:
+		return "the cluster's object was not read, so only --base shows whether it changed"
+	}
+	var paths []string
+	for _, key := range keys {
+		if !isHarmless(key) {
+			paths = append(paths, key.Path.String())
+		}
+	}
+	if len(paths) == 0 {
+		return ""
+	}
+	return "it changes " + scaledown.JoinFirstFew(paths)
+}
+
+// compareOpaqueWithCluster compares the spec of an object that has no base with the cluster's.
+func (d *differ) compareOpaqueWithCluster(object *definitions, head *revision.Manifest) (report.ObjectAction, []revision.Key) {
+	stored, unread := d.cluster.get(object.Object)
+	hasBase := d.request.Base != nil
+	switch {
+	case stored == nil && (hasBase || !unread), hasBase && head.Advice != "":
+		return report.ObjectAdded, nil
+	case stored == nil:
+		return report.ObjectApplied, nil
+	}
+	oldSpec := stored["spec"]
+	spec := fieldsOf(head)["spec"]
+	if head.Advice != "" { // a snapshot has only digests of a release's values
+		oldSpec = allowlist.Digests(oldSpec)
+		spec = allowlist.Digests(spec)
+	}
+	keys := revision.Compare(map[string]any{"spec": oldSpec}, map[string]any{"spec": spec})
+	return report.ObjectChanged, slices.DeleteFunc(keys, func(key revision.Key) bool {
+		mayBeDefault := key.New == nil && object.role == revision.Unrendered && !key.Path.Has("values", "valuesObject", "resources")
+		return mayBeDefault || !isCollected(object.Object, key.Path)
+	})
+}
+
+// compareUnread adds a gap for each input that was not read and that changed. Without a base revision, any of them may have.
+func (d *differ) compareUnread(changed []revision.UnreadPair) error {
+	for _, pair := range changed {
+		input := cmp.Or(pair.Head, pair.Base)
+		action := report.ObjectChanged
+		var keys []revision.Key
+		switch {
+		case input.Err != nil && pair.Head != nil && pair.Base != nil: // it was invalid before
+			d.addUnchecked(input.Name, report.ConsequenceUnknown, input.Advice)
+			continue
+		case input.Err != nil && pair.Head != nil:
+			return input.Err
+		case d.request.Base == nil && input.OnlyIfChanged:
+			continue
+		case d.request.Base == nil:
+			d.addUnchecked(input.Name, report.ConsequenceUnrendered, input.Advice)
+			continue
+		case pair.Head == nil && input.Err != nil: // the change repairs it, and its objects are compared with the cluster
+			continue
+		case pair.Head == nil:
+			action = report.ObjectDeleted
+			input = &revision.Unread{Name: input.ID, Advice: "its objects were not read"} // its name and advice have the path of the base
+		case pair.Base == nil:
+			action = report.ObjectAdded
+			if !input.OnlyIfChanged {
+				d.newUnread = input.Name
+			}
+		default:
+			keys = revision.Compare(revision.Decode(pair.Base.Content), revision.Decode(pair.Head.Content))
+		}
+		listed := listing(input.Name, action, keys, func(revision.Key) bool { return false })
+		listed.NotRendered = true
+		d.Listed = append(d.Listed, listed)
+		what := unsettled(action, keys)
+		if action == report.ObjectChanged && (pair.Base.Content == nil || pair.Head.Content == nil) {
+			what = "it changes"
+		}
+		if what != "" {
+			d.addUnchecked(input.Name, report.ConsequenceUnrendered, what+"; "+input.Advice)
+		}
+	}
+	return nil
+}

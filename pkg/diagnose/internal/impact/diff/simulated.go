@@ -1,0 +1,200 @@
+package diff
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// compareWithBase adds the change that the edited definitions of a simulated object or a NodeClass make.
+func (d *differ) compareWithBase(object *definitions, edits []revision.Pair) error {
+	for _, edit := range edits {
+		if err := d.checkFields(object, edit); err != nil {
+			return err
+		}
+	}
+	if !slices.ContainsFunc(edits, isJudged) {
+		d.list(object, report.ObjectChanged, edits[0].Keys)
+		return nil
+	}
+	stored, unread := d.cluster.get(object.Object)
+	edit, decided := definitionFor(stored, object.pairs)
+	if !decided {
+		edit = edits[0]
+	}
+	if edit.Unchanged() {
+		d.Notes = append(d.Notes, fmt.Sprintf("%s changes only in a definition that this cluster does not run.", object))
+		return nil
+	}
+	d.list(object, actionOf(edit), edit.Keys)
+	switch {
+	case object.place.unknown != "":
+		d.addUnchecked(object.String(), report.ConsequenceUnknown, object.place.unknown)
+	case !decided:
+		d.addUnchecked(object.String(), report.ConsequenceUnknown, "the files define it in several ways; pass only the directory of this cluster")
+	case edit.Base == nil:
+		d.applyWhole(object, edit.Head, stored, unread)
+	case edit.Head == nil && d.newUnread != "":
+		d.addUnchecked(object.String(), report.ConsequenceUnrendered, "it is deleted, unless it has moved into "+d.newUnread)
+	case edit.Head == nil:
+		d.applyDeletion(object, edit.Base, stored, unread)
+	default:
+		d.applyEdit(object, edit, stored, unread)
+	}
+	return nil
+}
+
+func actionOf(pair revision.Pair) report.ObjectAction {
+	switch {
+	case pair.Base == nil:
+		return report.ObjectAdded
+	case pair.Head == nil:
+		return report.ObjectDeleted
+	}
+	return report.ObjectChanged
+}
+
+// isJudged reports whether a pair differs in what the simulation or the rules read.
+func isJudged(pair revision.Pair) bool {
+	return pair.Base == nil || pair.Head == nil || len(judgedKeys(pair.Base.Kind, fieldsOf(pair.Base), fieldsOf(pair.Head))) > 0
+}
+
+// definitionFor returns the definition that the cluster runs: the only one, or the one whose base is the stored object. decided is false
+// if the candidates disagree about the head.
+func definitionFor(stored map[string]any, pairs []revision.Pair) (definition revision.Pair, decided bool) {
+	if len(pairs) == 1 {
+		return pairs[0], true
+	}
+	candidates := slices.DeleteFunc(slices.Clone(pairs), func(pair revision.Pair) bool {
+		if stored == nil || pair.Base == nil {
+			return true
+		}
+		return len(storedKeys(pair.Base.Ref(), stored, revision.FillUnknown(fieldsOf(pair.Base), stored))) > 0
+	})
+	if len(candidates) == 0 {
+		candidates = pairs
+	}
+	first := candidates[0]
+	disagrees := func(other revision.Pair) bool {
+		bothDeleted := first.Head == nil && other.Head == nil
+		return !bothDeleted && isJudged(revision.Pair{Base: first.Head, Head: other.Head})
+	}
+	return first, !slices.ContainsFunc(candidates[1:], disagrees)
+}
+
+// compareWithCluster adds the change that a simulated object or a NodeClass makes without a base revision.
+func (d *differ) compareWithCluster(object *definitions, head *revision.Manifest) error {
+	if err := d.checkFields(object, revision.Pair{Head: head}); err != nil {
+		return err
+	}
+	if object.place.unknown != "" {
+		d.addUnchecked(object.String(), report.ConsequenceUnknown, object.place.unknown)
+		return nil
+	}
+	stored, unread := d.cluster.get(object.Object)
+	d.applyWhole(object, head, stored, unread)
+	switch after := revision.FillUnknown(fieldsOf(head), stored); {
+	case unread:
+		d.list(object, report.ObjectApplied, nil)
+	case stored == nil:
+		d.list(object, report.ObjectAdded, nil)
+	default:
+		if keys := append(d.keysAgainstCluster(object, stored, after), changedImages(stored, after)...); len(keys) > 0 {
+			d.list(object, report.ObjectChanged, keys)
+		}
+	}
+	return nil
+}
+
+// keysAgainstCluster returns the judged fields in which a manifest differs from the cluster's object. The replicas of a workload that an
+// HPA scales are the HPA's.
+func (d *differ) keysAgainstCluster(object *definitions, stored, after map[string]any) []revision.Key {
+	return slices.DeleteFunc(storedKeys(object.Object, stored, after), func(key revision.Key) bool {
+		isReplicas := hasTemplate(object.Kind) && slices.Equal(key.Path, revision.Path{"spec", "replicas"})
+		return isReplicas && (key.New == nil || d.cluster.isAutoscaled(object.Object))
+	})
+}
+
+// applyWhole puts a manifest in the place of the cluster's object, if they differ.
+func (d *differ) applyWhole(object *definitions, head *revision.Manifest, stored map[string]any, unread bool) {
+	fields := fieldsOf(head)
+	isNewClass := object.role == revision.NodeClass && stored == nil // no verdict rests on its values
+	if known := isNewClass || d.checkKnown(object, stored, fields); !known && stored == nil {
+		return
+	}
+	change := Change{Object: object.Object, Manifest: head, Before: stored, After: revision.FillUnknown(fields, stored), Unread: unread}
+	if stored != nil {
+		change.Keys = d.keysAgainstCluster(object, stored, change.After)
+		if len(change.Keys) == 0 {
+			return
+		}
+		if hasTemplate(object.Kind) && d.cluster.isAutoscaled(object.Object) {
+			delete(revision.MapAt(change.After, "spec"), "replicas")
+		}
+	}
+	d.addChange(object, change)
+}
+
+// applyEdit applies the difference between the two revisions to the cluster's object.
+func (d *differ) applyEdit(object *definitions, edit revision.Pair, stored map[string]any, unread bool) {
+	base := fieldsOf(edit.Base)
+	head := fieldsOf(edit.Head)
+	before := stored
+	if stored == nil {
+		if isCreated := !unread && object.Kind != "Job"; isCreated { // a Job is gone after each run
+			d.Notes = append(d.Notes, fmt.Sprintf("%s is not in the cluster, so it is checked as a new object.", object))
+			d.applyWhole(object, edit.Head, nil, false)
+			return
+		}
+		before = revision.FillUnknown(base, nil)
+	}
+	merged := revision.Merge(base, head, before)
+	d.checkKnown(object, before, merged)
+	d.addChange(object, Change{Object: object.Object, Manifest: edit.Head, Before: before, After: revision.FillUnknown(merged, before), Unread: unread,
+		Keys: judgedKeys(object.Kind, base, head)})
+}
+
+// applyDeletion removes an object that only the base revision has.
+func (d *differ) applyDeletion(object *definitions, base *revision.Manifest, stored map[string]any, unread bool) {
+	if stored == nil && !unread {
+		return
+	}
+	if stored == nil {
+		stored = revision.FillUnknown(fieldsOf(base), nil)
+	}
+	d.addChange(object, Change{Object: object.Object, Manifest: base, Before: stored, Unread: unread})
+}
+
+func (d *differ) addChange(object *definitions, change Change) {
+	d.namespaces.rely(object.Object, object.place)
+	d.Changes = append(d.Changes, change)
+}
+
+// checkKnown reports whether all judged values that differ from the cluster's are known, and adds a gap for the others.
+func (d *differ) checkKnown(object *definitions, stored, after map[string]any) bool {
+	if !revision.IsUnknown(after) {
+		return true
+	}
+	var unknown []string
+	for _, key := range judgedKeys(object.Kind, stored, after) {
+		if key.IsUnknown() {
+			unknown = append(unknown, key.Path.String())
+		}
+	}
+	if len(unknown) == 0 {
+		return true
+	}
+	advice := "pass the rendered files"
+	if d.request.Base == nil {
+		advice = "pass --base, or the rendered files"
+	}
+	why := fmt.Sprintf("a variable or expression sets %s", scaledown.JoinFirstFew(unknown))
+	d.addUnchecked(object.String(), report.ConsequenceUnknown, why+stakes[object.role]+"; "+advice)
+	return false
+}
+
+// stakes continue the reason for a gap.
+var stakes = map[revision.Role]string{revision.NodeClass: ", and a change can replace every node that uses it"}

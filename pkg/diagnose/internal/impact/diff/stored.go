@@ -1,0 +1,80 @@
+package diff
+
+import (
+	"cmp"
+	"encoding/json"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
+	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// storedObjects finds the cluster's objects of any kind. It indexes each list once.
+type storedObjects struct {
+	snap  *snapshot.Snapshot
+	lists map[string]*storedList // by resource
+	hpas  facts.HPAs
+}
+
+type storedList struct {
+	// named has the objects by name, and then by namespace.
+	named map[string]map[string]json.RawMessage
+	// complete is false if the list was not read, or only a part of it.
+	complete bool
+}
+
+func newStoredObjects(snap *snapshot.Snapshot) *storedObjects {
+	hpas, _ := facts.ReadHPAs(snap)
+	return &storedObjects{snap: snap, lists: map[string]*storedList{}, hpas: hpas}
+}
+
+func (s *storedObjects) listOf(object objectref.Object) *storedList {
+	resource := object.Resource()
+	if object.Kind == "NodePool" && object.APIVersion == "" {
+		resource = "nodepools.karpenter.sh"
+	}
+	if s.lists[resource] != nil {
+		return s.lists[resource]
+	}
+	var decoded struct{ Items []json.RawMessage }
+	data, err := s.snap.CustomList(resource)
+	if err == nil {
+		err = json.Unmarshal(data, &decoded)
+	}
+	list := &storedList{named: map[string]map[string]json.RawMessage{}, complete: cmp.Or(err, s.snap.Partial("cluster/"+resource+".json")) == nil}
+	for _, item := range decoded.Items {
+		var head struct {
+			Metadata struct{ Name, Namespace string }
+		}
+		if json.Unmarshal(item, &head) != nil {
+			list.complete = false
+			continue
+		}
+		if list.named[head.Metadata.Name] == nil {
+			list.named[head.Metadata.Name] = map[string]json.RawMessage{}
+		}
+		list.named[head.Metadata.Name][head.Metadata.Namespace] = item
+	}
+	s.lists[resource] = list
+	return list
+}
+
+// get returns the cluster's object, or nil. unread is true if the cluster may have it all the same, or if it lacks its pod template.
+func (s *storedObjects) get(object objectref.Object) (stored map[string]any, unread bool) {
+	list := s.listOf(object)
+	data := list.named[object.Name][object.Namespace]
+	if data == nil {
+		return nil, !list.complete
+	}
+	stored = withDefaults(object.Kind, data)
+	if hasTemplate(object.Kind) && len(revision.ListAt(TemplateOf(object.Kind, stored), "spec", "containers")) == 0 {
+		return nil, true
+	}
+	return stored, false
+}
+
+// isAutoscaled reports whether an HPA of the cluster scales a workload.
+func (s *storedObjects) isAutoscaled(workload objectref.Object) bool {
+	return s.hpas.Of(workload) != nil
+}

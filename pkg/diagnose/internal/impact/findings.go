@@ -1,0 +1,179 @@
+package impact
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// PoolForecast is what the forecast shows of a NodePool that the change edits or drifts.
+type PoolForecast struct {
+	Name string
+	// LosesInstanceTypes is set if its requirements exclude every known instance type only with the change.
+	LosesInstanceTypes bool
+	// Unreplaced counts the drifted nodes for whose pods there is no other node, although nothing blocks their replacement.
+	Unreplaced int
+}
+
+// addFinding reports a new finding about an object of the files. It drops the fixes, whose commands would edit the cluster and not the
+// files.
+func (a *assessment) addFinding(found report.Finding, subject report.Subject, title, headline string) {
+	finding := report.NewFinding(found.Code, found.Confidence, subject, found.Summary, found.Because...)
+	finding.Severity = found.Severity
+	finding.Reason = found.Reason
+	finding.Key = found.Key
+	a.findings = append(a.findings, finding)
+	severity := report.Warning
+	if found.Severity == report.Info {
+		severity = report.Info
+	}
+	a.add(report.PlanConsequence{Kind: report.ConsequenceFinding, Code: found.Code, Severity: severity, Title: cmp.Or(title, "New problem"), Headline: headline,
+		Cause: found.Summary, Fix: check.Capitalize(cmp.Or(found.ShortFix, found.Code.Fix()))})
+}
+
+// addFindingOf is addFinding with the finding's own title and headline.
+func (a *assessment) addFindingOf(subject report.Subject, found report.Finding) {
+	name := objectref.Object{Kind: subject.Kind, Namespace: subject.Namespace, Name: subject.Name}
+	a.addFinding(found, subject, found.Title, name.String()+": "+cmp.Or(found.Headline, check.Headline(found.Summary)))
+}
+
+// judgeRollouts runs the rules about a pod on the next pod of each workload.
+func (a *assessment) judgeRollouts(rollouts []*Rollout) {
+	container := func(finding report.Finding) []string { return []string{finding.Subject.Container} }
+	for _, rollout := range rollouts {
+		if rollout.After == nil || same(rollout.Before, rollout.After) {
+			continue
+		}
+		found := a.Rules.Spec(rollout.After)
+		if len(found) > 0 && rollout.Before != nil {
+			found = addedFindings(a.Rules.Spec(rollout.Before), found, container)
+		}
+		for _, finding := range append(check.Output(a.Rules.Rollout(rollout)), found...) {
+			a.addFindingOf(rollout.Subject(finding.Subject.Container), finding)
+		}
+		a.checkUsageWasRead(rollout)
+	}
+}
+
+// checkUsageWasRead adds a gap for a lower memory limit that no rule could compare with usage.
+func (a *assessment) checkUsageWasRead(rollout *Rollout) {
+	if rollout.Used == nil {
+		return
+	}
+	for _, container := range facts.ContainersOf(rollout.After) {
+		if _, measured := rollout.Used(container.Name, corev1.ResourceMemory); measured || container.RunsToCompletion() {
+			continue
+		}
+		if rollout.LowersLimit(container.Name, corev1.ResourceMemory) {
+			a.addUnchecked(rollout.String(), fmt.Sprintf("container %s gets a lower limits.memory of %s, and its usage was not read (list pods.metrics.k8s.io, or --since)",
+				container.Name, container.Resources.Limits.Memory()))
+		}
+	}
+}
+
+// judgePools runs the rules about a NodePool on those that the change edits or drifts.
+func (a *assessment) judgePools(outlook *plan.Outlook, edits []edit[karpenter.NodePool]) error {
+	var oldPools, newPools []karpenter.NodePool
+	for _, change := range edits {
+		if change.next == nil {
+			continue
+		}
+		a.judgeForecast(outlook, change.Name)
+		old := a.before.Cluster.Pools[change.Name]
+		switch {
+		case old == nil:
+			newPools = append(newPools, *change.next)
+		case !reflect.DeepEqual(old.Disruption(), change.next.Disruption()) || !same(old.Spec.Limits, change.next.Spec.Limits):
+			oldPools = append(oldPools, settledPool(*old, outlook.Before))
+			newPools = append(newPools, settledPool(*change.next, outlook.After))
+		}
+	}
+	before, beforeErr := a.settingFindings(a.before, oldPools)
+	after, afterErr := a.settingFindings(a.after, newPools)
+	for _, pool := range newPools {
+		for _, finding := range addedFindings(before[pool.Name], after[pool.Name], reasonsInKey) {
+			a.addFindingOf(finding.Subject, finding)
+		}
+	}
+	return cmp.Or(beforeErr, afterErr)
+}
+
+func (a *assessment) judgeForecast(outlook *plan.Outlook, pool string) {
+	if !outlook.After.Complete() {
+		return
+	}
+	forecast := &PoolForecast{Name: pool, LosesInstanceTypes: outlook.After.LacksInstanceTypes(pool) && !outlook.Before.LacksInstanceTypes(pool)}
+	for _, drift := range a.applied.Drift {
+		if drift.NodePool == pool && len(outlook.After.Doubts) == 0 {
+			forecast.Unreplaced = stuckNodes(drift, a.Cluster.At)
+		}
+	}
+	for _, finding := range check.Output(a.Rules.Pool(forecast)) {
+		a.addFindingOf(finding.Subject, finding)
+	}
+}
+
+// settledPool returns a NodePool with the resources that it uses at the end of a forecast.
+func settledPool(pool karpenter.NodePool, forecast *scaledown.Settlement) karpenter.NodePool {
+	if forecast.Complete() {
+		pool.Status.Resources = forecast.Used(pool.Name)
+	}
+	return pool
+}
+
+func (a *assessment) settingFindings(overlay scaledown.Overlay, pools []karpenter.NodePool) (map[string][]report.Finding, error) {
+	if len(pools) == 0 {
+		return nil, nil
+	}
+	overlay.Cluster.Pools = maps.Clone(overlay.Cluster.Pools)
+	for i := range pools {
+		overlay.Cluster.Pools[pools[i].Name] = &pools[i]
+	}
+	return a.Rules.Settings(a.Cluster.With(overlay), pools)
+}
+
+// reasonsInKey returns the disruption reasons or resources that a finding's key lists. For a key that is a field path it returns one empty
+// reason, because the budget index in the path may differ before and after a change.
+func reasonsInKey(finding report.Finding) []string {
+	if strings.HasPrefix(finding.Key, "spec.") {
+		return []string{""}
+	}
+	return strings.Split(finding.Key, ",")
+}
+
+// addedFindings returns the findings in after that are new, or occur more often than in before. Findings are compared by code, reason and
+// the keys that keysOf returns.
+func addedFindings(before, after []report.Finding, keysOf func(report.Finding) []string) []report.Finding {
+	type cause struct {
+		code   report.Code
+		reason report.Reason
+		key    string
+	}
+	known := map[cause]int{}
+	for _, finding := range before {
+		for _, key := range keysOf(finding) {
+			known[cause{finding.Code, finding.Reason, key}]++
+		}
+	}
+	return slices.DeleteFunc(after, func(finding report.Finding) bool {
+		isOld := true
+		for _, key := range keysOf(finding) {
+			known[cause{finding.Code, finding.Reason, key}]--
+			isOld = isOld && known[cause{finding.Code, finding.Reason, key}] >= 0
+		}
+		return isOld
+	})
+}

@@ -1,0 +1,211 @@
+// Package impact says what the files of plan -f would do to a cluster.
+//
+//	diff ─► changed, added and deleted objects ─► overlay ─► forecast and rules ─► what is new
+//
+// It has no list of risks. It reports the difference between the forecasts without and with the change, and the findings that the rules
+// have only with it. The part about pods needs no autoscaler.
+package impact
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/impact/diff"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Rules are those of the rule packages, which only the driver may import.
+type Rules struct {
+	// Spec judges a pod by its spec alone.
+	Spec func(*corev1.Pod) []report.Finding
+	// Rollout and Pool judge what only a change or its forecast shows.
+	Rollout func(*Rollout) []check.Finding
+	Pool    func(*PoolForecast) []check.Finding
+	// Blockers returns a function for the lasting blockers that the pods of a node cause.
+	Blockers func(*scaledown.Cluster) func(node string) []report.Finding
+	// Settings judges the settings and budgets of some NodePools, by name.
+	Settings func(*scaledown.Cluster, []karpenter.NodePool) (map[string][]report.Finding, error)
+}
+
+// Question is a change to check.
+type Question struct {
+	Cluster *scaledown.Cluster
+	Request *revision.Request
+	Options plan.Options
+	// KarpenterVersion is that of --karpenter-version, or "".
+	KarpenterVersion string
+	Rules            Rules
+}
+
+// Result is the plan of a change, and the findings that it adds.
+type Result struct {
+	Plan     *report.Plan
+	Findings []report.Finding
+	// ReadsCluster is false if the base revision alone shows that nothing follows.
+	ReadsCluster bool
+}
+
+// assessment is one check in progress.
+type assessment struct {
+	Question
+	applied  *report.PlanApplied
+	findings []report.Finding
+	risk     report.Risk
+	// before and after are the cluster without and with the change. No autoscaler has reacted in them.
+	before, after scaledown.Overlay
+	// members are the nodes of each NodePool. It is nil until it is needed.
+	members map[string][]*disruption.Node
+}
+
+// Check applies a change to a copy of the cluster, and returns what is new. [Conclude] then adds the verdict.
+func Check(question Question) (*Result, error) {
+	difference, err := diff.Of(question.Request, question.Cluster.Snap)
+	if err != nil {
+		return nil, err
+	}
+	objects, err := decodeChanges(difference.Changes, question)
+	if err != nil {
+		return nil, err
+	}
+	overlay := scaledown.GrowingOverlay(question.Cluster)
+	a := &assessment{Question: question, risk: report.PodsMove, before: overlay, after: overlay, applied: &report.PlanApplied{
+		Base: question.Request.Base != nil, Simulated: len(difference.Changes) > 0,
+		Changed: difference.Listed, Ignored: difference.Ignored, Unchecked: difference.Unchecked, Notes: difference.Notes,
+	}}
+	outlook, err := a.simulate(objects)
+	if err != nil {
+		return nil, err
+	}
+	a.applied.Notes = append(a.applied.Notes, question.Request.Notes...)
+	outlook.Plan.Applied = a.applied
+	a.rankConsequences()
+	a.fillStep(outlook.Plan)
+	return &Result{Plan: outlook.Plan, Findings: a.findings, ReadsCluster: !a.applied.Base || len(difference.Changes) > 0}, nil
+}
+
+// simulate applies the changed objects, forecasts both clusters, and records the consequences.
+func (a *assessment) simulate(objects *changes) (*plan.Outlook, error) {
+	if objects.count == 0 {
+		return plan.OutlookOf(a.Cluster, a.Options, &a.before, &a.before)
+	}
+	workloads, err := a.applyWorkloads(objects)
+	if err != nil {
+		return nil, err
+	}
+	if err := a.applyPDBs(objects.pdbs); err != nil {
+		return nil, err
+	}
+	a.judgeRollouts(workloads.rollouts)
+	a.judgeBlockers()
+	a.applyPools(objects.pools)
+	if err := a.applyDrift(objects); err != nil {
+		return nil, err
+	}
+	outlook, err := plan.OutlookOf(a.Cluster, a.Options, &a.before, &a.after)
+	if err != nil {
+		return nil, err
+	}
+	if !outlook.After.Complete() {
+		a.addUnchecked("the nodes", "the forecast could not be completed; -o wide says what it lacks")
+	}
+	a.reportDrift(outlook)
+	allScheduled := a.reportPending(outlook, workloads)
+	if allScheduled { // otherwise the missing pods would look like a saving
+		a.reportCost(outlook, workloads)
+	}
+	a.reportSpot(outlook, objects.pools, workloads.rollouts)
+	return outlook, a.judgePools(outlook, objects.pools)
+}
+
+func (a *assessment) add(consequence report.PlanConsequence) {
+	a.applied.Consequences = append(a.applied.Consequences, consequence)
+}
+
+func (a *assessment) addUnchecked(object, why string) {
+	a.applied.Unchecked = append(a.applied.Unchecked, report.PlanUnchecked{Object: object, Kind: report.ConsequenceUnknown, Why: why})
+}
+
+func (a *assessment) addNote(format string, args ...any) {
+	a.applied.Notes = append(a.applied.Notes, fmt.Sprintf(format, args...))
+}
+
+func (a *assessment) raiseRisk(risk report.Risk) { a.risk = scaledown.HigherRisk(a.risk, risk) }
+
+// rankConsequences marks what the user has accepted, and puts first what fails the check.
+func (a *assessment) rankConsequences() {
+	accepts := func(name string) bool { return slices.Contains(a.Request.Accept, name) }
+	for i := range a.applied.Consequences {
+		consequence := &a.applied.Consequences[i]
+		consequence.Accepted = consequence.Severity != "" && (accepts(string(consequence.Kind)) || accepts(string(consequence.Code)))
+	}
+	for i := range a.applied.Unchecked {
+		a.applied.Unchecked[i].Accepted = accepts(string(a.applied.Unchecked[i].Kind))
+	}
+	kinds := report.ConsequenceKinds()
+	slices.SortStableFunc(a.applied.Consequences, func(left, right report.PlanConsequence) int {
+		return cmp.Or(urgency(left)-urgency(right), slices.Index(kinds, left.Kind)-slices.Index(kinds, right.Kind))
+	})
+}
+
+// The urgencies of consequences, the highest first.
+const (
+	failing = iota
+	acceptedHarm
+	harmless
+)
+
+func urgency(consequence report.PlanConsequence) int {
+	switch {
+	case consequence.Severity != report.Warning:
+		return harmless
+	case consequence.Accepted:
+		return acceptedHarm
+	}
+	return failing
+}
+
+// fillStep gives the plan its severity, and its only step the changes, the risk and the warnings.
+func (a *assessment) fillStep(forecast *report.Plan) {
+	var warnings report.Cautions
+	for _, consequence := range a.applied.Consequences {
+		if consequence.Severity != "" && !consequence.Accepted && forecast.Severity != report.Warning {
+			forecast.Severity = consequence.Severity
+		}
+		kind := report.CautionSideEffect
+		if consequence.Severity == report.Warning {
+			kind = report.CautionAvailability
+		}
+		if hasOwnField := slices.Contains(kindsWithFields, consequence.Kind); !hasOwnField {
+			warnings = append(warnings, report.Caution{Kind: kind, Text: check.Capitalize(consequence.Headline) + "."})
+		}
+	}
+	if len(forecast.Steps) == 0 {
+		return
+	}
+	step := &forecast.Steps[0]
+	step.Changes = []string{}
+	for _, change := range a.applied.Changed {
+		step.Changes = append(step.Changes, fmt.Sprintf(stepFormats[change.Action], change.Object))
+	}
+	step.Summary = check.Clip(strings.Join(step.Changes, "; "))
+	step.Risk = scaledown.HigherRisk(step.Risk, a.risk)
+	step.Warnings = append(warnings, step.Warnings...)
+	step.Cautions = step.Warnings.Texts()
+}
+
+// kindsWithFields are not repeated in the step's warnings.
+var kindsWithFields = []report.ConsequenceKind{report.ConsequenceDrift, report.ConsequencePending, report.ConsequenceCost}
+
+var stepFormats = map[report.ObjectAction]string{
+	report.ObjectAdded: "apply %s (new)", report.ObjectChanged: "apply %s", report.ObjectApplied: "apply %s", report.ObjectDeleted: "delete %s",
+}

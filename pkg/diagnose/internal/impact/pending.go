@@ -1,0 +1,128 @@
+package impact
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// reportPending adds the pods that find no node only with the change. It returns false if the forecast lacks pods that run without it.
+func (a *assessment) reportPending(outlook *plan.Outlook, all *workloads) (allScheduled bool) {
+	pending := surplusByWorkload(outlook.Before.Pending, outlook.After.Pending)
+	for _, workload := range slices.Sorted(maps.Keys(pending)) {
+		pods := pending[workload]
+		a.addPending(workload, pods, fmt.Sprintf("%s of %s would stay Pending", check.Plural(len(pods), "pod"), workload))
+	}
+	unfitBefore := map[*Rollout]bool{}
+	for _, pod := range outlook.Before.Unfit {
+		unfitBefore[all.probed[pod]] = true
+	}
+	for _, pod := range outlook.After.Unfit {
+		if rollout := all.probed[pod]; !unfitBefore[rollout] {
+			a.addPending(rollout.String(), []*corev1.Pod{pod}, fmt.Sprintf("the pods of %s would stay Pending", rollout))
+		}
+	}
+	for _, rollout := range all.rollouts {
+		if nodes := all.crowdedOut[rollout]; len(nodes) > 0 {
+			a.addCrowdedOut(rollout, nodes)
+		}
+	}
+	slices.Sort(a.applied.Pending)
+	return !a.reportLeftOut(outlook) && len(pending) == 0
+}
+
+// surplusByWorkload returns the pods that each workload has more in after than in before. A pod that replaces a pending one is not new.
+func surplusByWorkload(before, after []*corev1.Pod) map[string][]*corev1.Pod {
+	known := map[string]int{}
+	for _, pod := range before {
+		known[scaledown.WorkloadName(pod)]++
+	}
+	surplus := map[string][]*corev1.Pod{}
+	for _, pod := range after {
+		workload := scaledown.WorkloadName(pod)
+		known[workload]--
+		if known[workload] < 0 {
+			surplus[workload] = append(surplus[workload], pod)
+		}
+	}
+	return surplus
+}
+
+// addPending reports pods for which the forecast has no node. That is a gap if a node group that the forecast cannot grow might take them.
+func (a *assessment) addPending(workload string, pods []*corev1.Pod, headline string) {
+	if groups := scaledown.GroupsWithoutSample(a.Cluster); len(groups) > 0 {
+		a.addUnchecked(workload, "its pods fit on no known node, and what a new node of "+someOf(groups)+" would be like is not known")
+		return
+	}
+	for _, pod := range pods {
+		a.applied.Pending = append(a.applied.Pending, pod.Namespace+"/"+pod.Name)
+	}
+	growth := "no autoscaler was found that would add one"
+	if len(a.after.Cluster.Pools) > 0 {
+		growth = "no NodePool can launch one within its requirements and limits"
+	} else if len(a.Cluster.NodeGroups()) > 0 {
+		growth = "no node group can add one below its maximum size"
+	}
+	a.add(report.PlanConsequence{
+		Kind: report.ConsequencePending, Severity: report.Warning, Title: "Pending", Headline: headline,
+		Cause: fmt.Sprintf("No node fits %s and the pod's constraints, and %s.", describeRequests(pods[0]), growth),
+		Fix:   "Lower the requests, relax the constraints or add capacity",
+	})
+}
+
+func (a *assessment) addCrowdedOut(daemonSet *Rollout, nodes []string) {
+	for _, node := range nodes {
+		a.applied.Pending = append(a.applied.Pending, daemonSet.Namespace+"/"+daemonSet.Name+"-"+node)
+	}
+	a.add(report.PlanConsequence{
+		Kind: report.ConsequencePending, Severity: report.Warning, Title: "Pending",
+		Headline: fmt.Sprintf("%s of %s would stay Pending", check.Plural(len(nodes), "pod"), daemonSet),
+		Cause:    fmt.Sprintf("There is no room for %s on %s, and no autoscaler makes room for a DaemonSet.", describeRequests(daemonSet.After), someOf(nodes)),
+		Fix:      "Lower the requests, or set a priorityClassName that preempts other pods",
+	})
+}
+
+// describeRequests lists what a pod requests in all, such as "its requests (cpu 8, memory 4Gi)".
+func describeRequests(pod *corev1.Pod) string {
+	requests := requestsOf(pod)
+	delete(requests, corev1.ResourcePods)
+	var amounts []string
+	for _, name := range slices.Sorted(maps.Keys(requests)) {
+		amount := requests[name]
+		amounts = append(amounts, string(name)+" "+amount.String())
+	}
+	if len(amounts) == 0 {
+		return "one more pod"
+	}
+	return "its requests (" + strings.Join(amounts, ", ") + ")"
+}
+
+// reportLeftOut adds a gap for each workload whose new pods the simulator could not schedule, and reports whether there is one.
+func (a *assessment) reportLeftOut(outlook *plan.Outlook) bool {
+	reasons := map[*corev1.Pod]placement.DoubtReason{}
+	podsOf := func(doubts []placement.Doubt) (pods []*corev1.Pod) {
+		for _, doubt := range doubts {
+			pods = append(pods, doubt.Pod)
+			reasons[doubt.Pod] = doubt.Why
+		}
+		return pods
+	}
+	leftOut := surplusByWorkload(podsOf(outlook.Before.LeftOut), podsOf(outlook.After.LeftOut))
+	for _, workload := range slices.Sorted(maps.Keys(leftOut)) {
+		why := "ResourceClaims are not simulated"
+		if reasons[leftOut[workload][0]] == placement.DoubtVolume {
+			why = "a volume is local to a node or was not read"
+		}
+		a.addUnchecked(workload, "its new pods may stay Pending or need more nodes: "+why)
+	}
+	return len(leftOut) > 0
+}

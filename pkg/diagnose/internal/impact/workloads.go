@@ -1,0 +1,193 @@
+package impact
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// workloads are the cluster's, and what the change does to them.
+type workloads struct {
+	stored      map[objectref.Object]*facts.Workload
+	podsOf      map[objectref.Object][]*corev1.Pod
+	limitRanges map[string][]corev1.LimitRange
+	// priorities are those of the PriorityClasses that some pod uses.
+	priorities map[string]*int32
+	usage      *plan.Usage
+
+	rollouts []*Rollout
+	// withoutPods name the changed workloads of which only the template is known.
+	withoutPods []string
+	// crowdedOut are the DaemonSets, and the nodes that have no room for their pods.
+	crowdedOut map[*Rollout][]string
+	// probed are the Jobs and CronJobs, by the pod that stands for each in a forecast.
+	probed map[*corev1.Pod]*Rollout
+}
+
+// maxAddedPods bounds the pods that all files together add.
+const maxAddedPods = 150_000
+
+func (a *assessment) readWorkloads() *workloads {
+	all := &workloads{
+		stored: map[objectref.Object]*facts.Workload{}, podsOf: map[objectref.Object][]*corev1.Pod{}, limitRanges: map[string][]corev1.LimitRange{},
+		priorities: map[string]*int32{"system-cluster-critical": new(int32(2_000_000_000)), "system-node-critical": new(int32(2_000_001_000))},
+		usage:      plan.ReadUsage(a.Cluster, a.Options), crowdedOut: map[*Rollout][]string{}, probed: map[*corev1.Pod]*Rollout{},
+	}
+	index := facts.ReadWorkloads(a.Cluster.Snap)
+	for object, workload := range index {
+		all.stored[keyOf(object)] = workload
+	}
+	for pod := range a.before.Pods {
+		if workload := index.Of(pod); workload != nil && pod.DeletionTimestamp == nil {
+			all.podsOf[keyOf(workload.Object)] = append(all.podsOf[keyOf(workload.Object)], pod)
+		}
+		if pod.Spec.Priority != nil {
+			all.priorities[pod.Spec.PriorityClassName] = pod.Spec.Priority
+		}
+	}
+	ranges, _ := a.Cluster.Snap.LimitRanges()
+	for _, limitRange := range ranges {
+		all.limitRanges[limitRange.Namespace] = append(all.limitRanges[limitRange.Namespace], limitRange)
+	}
+	return all
+}
+
+// applyWorkloads gives the changed workloads their next pods, and as many of them as their HPAs settle at.
+func (a *assessment) applyWorkloads(objects *changes) (*workloads, error) {
+	all := a.readWorkloads()
+	for _, change := range objects.workloads {
+		all.rollouts = append(all.rollouts, a.editedRollout(all, change))
+	}
+	a.applyHPAs(all, objects.hpas)
+	if len(all.withoutPods) > 0 {
+		a.addNote("Only the template of %s was checked, because no pod shows what admission adds.", scaledown.JoinFirstFew(all.withoutPods))
+	}
+	schedule := newSchedule(&a.after)
+	added := 0
+	for _, rollout := range all.rollouts {
+		if rollout.After != nil && rollout.replicas > 0 && slices.ContainsFunc(rollout.pods, isRunning) {
+			rollout.Used = all.usage.Highest(rollout.pods)
+		}
+		if !rollout.hasReplicas() {
+			continue
+		}
+		added += max(rollout.replicas-len(rollout.pods), 0)
+		if added > maxAddedPods {
+			return nil, fmt.Errorf("the files add more than %d pods", maxAddedPods)
+		}
+		a.rollOut(schedule, rollout)
+	}
+	for _, rollout := range all.rollouts {
+		if rollout.Kind == "DaemonSet" {
+			all.crowdedOut[rollout] = a.rollOutDaemonSet(schedule, rollout)
+		} else if !rollout.hasReplicas() {
+			a.addProbes(schedule, all, rollout)
+		}
+	}
+	a.replaceDaemonSets(all.rollouts)
+	schedule.commit()
+	return all, nil
+}
+
+func isRunning(pod *corev1.Pod) bool {
+	return pod.Spec.NodeName != "" && pod.Status.Phase != corev1.PodPending
+}
+
+// rollOut replaces the pods of a Deployment or StatefulSet. A new pod stays on its predecessor's node if it fits there. The other pods, and
+// added replicas, are left to the forecast's scheduler.
+func (a *assessment) rollOut(schedule *schedule, rollout *Rollout) {
+	isEdited := !same(rollout.Before, rollout.After)
+	for i, running := range rollout.pods {
+		if i >= rollout.replicas {
+			schedule.remove(running)
+		} else if isEdited {
+			schedule.replace(running, rollout.successorOf(running))
+		}
+	}
+	if rollout.After == nil {
+		return
+	}
+	for i := len(rollout.pods); i < rollout.replicas; i++ {
+		schedule.addPending(rollout.addedPod(rollout.After, i, a.now()))
+	}
+	a.raiseRisk(rolloutRisk(rollout))
+}
+
+func (a *assessment) now() metav1.Time { return metav1.NewTime(a.Cluster.At) }
+
+// addProbes lets both forecasts try the pod of a Job or CronJob. Its running pods keep their template.
+func (a *assessment) addProbes(schedule *schedule, all *workloads, rollout *Rollout) {
+	probe := func(overlay *scaledown.Overlay, pod *corev1.Pod) {
+		if pod == nil {
+			return
+		}
+		pod = schedule.withBoundVolumes(rollout.addedPod(pod, 0, a.now()))
+		all.probed[pod] = rollout
+		overlay.Known.Probes = append(overlay.Known.Probes, pod)
+	}
+	probe(&a.before, rollout.Before)
+	probe(&a.after, rollout.After)
+}
+
+// rolloutRisk returns the risk of a rollout: a removed do-not-disrupt annotation, downtime, lower requests, or only that pods move.
+func rolloutRisk(rollout *Rollout) report.Risk {
+	if rollout.sample == nil {
+		return report.PodsMove
+	}
+	before := requestsOf(rollout.Before)
+	after := requestsOf(rollout.After)
+	switch {
+	case rollout.Before.Annotations[karpenter.DoNotDisruptAnnotation] != "" && rollout.After.Annotations[karpenter.DoNotDisruptAnnotation] == "":
+		return report.Protection
+	case rollout.stored != nil && rollout.stored.RolloutCausesDowntime() && !same(before, after):
+		return report.Downtime
+	case exceeds(before, after):
+		return report.LowerRequests
+	}
+	return report.PodsMove
+}
+
+// applyPDBs edits the list of PodDisruptionBudgets, and counts the new pods in all of them.
+func (a *assessment) applyPDBs(edits []edit[policyv1.PodDisruptionBudget]) error {
+	if a.Cluster.PDBsErr != nil {
+		return nil
+	}
+	edited := map[[2]string]bool{}
+	var pdbs []policyv1.PodDisruptionBudget
+	for _, change := range edits {
+		edited[[2]string{change.Namespace, change.Name}] = true
+		if change.next != nil {
+			change.next.Namespace = change.Namespace
+			pdbs = append(pdbs, *change.next)
+		}
+	}
+	stored := map[[2]string]policyv1.PodDisruptionBudgetStatus{}
+	for _, pdb := range a.before.PDBs {
+		stored[[2]string{pdb.Namespace, pdb.Name}] = pdb.Status
+		if !edited[[2]string{pdb.Namespace, pdb.Name}] {
+			pdbs = append(pdbs, pdb)
+		}
+	}
+	err := scaledown.ReplacePDBs(&a.before, &a.after, pdbs)
+	for _, pdb := range a.after.PDBs {
+		key := [2]string{pdb.Namespace, pdb.Name}
+		if old, existed := stored[key]; !edited[key] || !existed || pdb.Status.DisruptionsAllowed <= old.DisruptionsAllowed {
+			continue
+		}
+		a.raiseRisk(report.WeakerPDB)
+		if pdb.Status.DesiredHealthy == 0 {
+			a.raiseRisk(report.Downtime)
+		}
+	}
+	return err
+}

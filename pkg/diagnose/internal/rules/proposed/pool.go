@@ -1,0 +1,33 @@
+package proposed
+
+import (
+	"fmt"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/impact"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// PoolRules report what the forecast shows of a changed NodePool.
+var PoolRules = []check.Rule[*impact.PoolForecast]{{Codes: []report.Code{report.PodsFitNowhere}, Find: launchesNoNode}}
+
+// launchesNoNode: the pool has no instance type, or none of its new nodes would take the pods of its old ones.
+func launchesNoNode(pool *impact.PoolForecast) []check.Finding {
+	finding := check.NewFinding(report.PodsFitNowhere, report.Likely, report.Subject{Kind: "NodePool", Name: pool.Name}, "")
+	finding.Title = "No replacement"
+	switch {
+	case pool.LosesInstanceTypes:
+		finding.Reason = "NoInstanceType"
+		finding.Headline = "no instance type with a known price meets its requirements"
+		finding.Summary = fmt.Sprintf("NodePool %s may launch no node, not even a replacement.", pool.Name)
+		finding.ShortFix = "widen the requirements"
+	case pool.Unreplaced > 0:
+		finding.Reason = "DriftNotReplaced"
+		finding.Headline = fmt.Sprintf("the pods of %s would fit on no new node", check.Plural(pool.Unreplaced, "drifted node"))
+		finding.Summary = fmt.Sprintf("The taints, labels, requirements or limits of NodePool %s keep some of its pods off the nodes that it would launch.", pool.Name)
+		finding.ShortFix = "make the NodePool and the pods' constraints agree"
+	default:
+		return nil
+	}
+	return []check.Finding{finding}
+}

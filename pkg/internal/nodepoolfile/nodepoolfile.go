@@ -1,0 +1,61 @@
+// Package nodepoolfile decodes a NodePool that is not applied yet, and defaults and validates it as the API server would.
+package nodepoolfile
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// Beta is the API version that Karpenter no longer serves.
+const Beta = "karpenter.sh/v1beta1"
+
+// Decode returns the NodePool that a version of Karpenter would store, or the newest one for "". The error lists every violation in
+// spec.disruption.
+func Decode(apiVersion string, data []byte, karpenterVersion string) (pool karpenter.NodePool, err error) {
+	if apiVersion == Beta {
+		return pool, errors.New("karpenter.sh/v1beta1 was removed in Karpenter 1.1: use karpenter.sh/v1, change consolidationPolicy WhenUnderutilized to WhenEmptyOrUnderutilized, move expireAfter to spec.template.spec, and replace apiVersion with group in nodeClassRef")
+	}
+	if err := snapshot.CheckQuantities(data); err != nil {
+		return pool, err
+	}
+	rules := karpenter.DefaultRules()
+	if karpenterVersion != "" {
+		rules, _, err = karpenter.RulesFor(karpenterVersion)
+		if err != nil {
+			return pool, err
+		}
+	}
+	stored, err := karpenter.WithDefaults(data, rules)
+	if err != nil {
+		return pool, err
+	}
+	violations, err := karpenter.DisruptionViolations(stored, rules)
+	if err != nil {
+		return pool, err
+	}
+	if err := Rejection(violations); err != nil {
+		return pool, err
+	}
+	pool, err = karpenter.DecodeNodePool(stored)
+	pool.OmitsNodes = karpenter.BudgetsWithoutNodes(data)
+	if err == nil && pool.Name == "" {
+		err = errors.New("the NodePool has no name")
+	}
+	return pool, err
+}
+
+// Rejection returns an error that lists the violations, or nil if there are none.
+func Rejection(violations []karpenter.Violation) error {
+	if len(violations) == 0 {
+		return nil
+	}
+	var texts []string
+	for _, violation := range violations {
+		texts = append(texts, violation.String())
+	}
+	return fmt.Errorf("the API server would reject this NodePool: %s", strings.Join(texts, "; "))
+}

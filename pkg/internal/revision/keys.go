@@ -1,0 +1,151 @@
+package revision
+
+import (
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/resource"
+)
+
+// Path leads to a value. An item of a list is its name or index in brackets.
+type Path []string
+
+// String is the path as people write it: spec.containers[app].image.
+func (p Path) String() string { return strings.ReplaceAll(strings.Join(p, "."), ".[", "[") }
+
+// Fields returns the path without the items of lists.
+func (p Path) Fields() []string {
+	return slices.DeleteFunc(slices.Clone(p), func(step string) bool { return strings.HasPrefix(step, "[") })
+}
+
+// Has reports whether the path goes through one of the fields.
+func (p Path) Has(fields ...string) bool {
+	return slices.ContainsFunc(p, func(step string) bool { return slices.Contains(fields, step) })
+}
+
+// Last is the last step, or "".
+func (p Path) Last() string {
+	if len(p) == 0 {
+		return ""
+	}
+	return p[len(p)-1]
+}
+
+func (p Path) below(step string) Path { return append(slices.Clip(p), step) }
+
+// Key is a value that differs between two versions of an object. An absent value is nil.
+type Key struct {
+	Path     Path
+	Old, New any
+}
+
+// Compare returns the innermost values that differ. Items of a list are matched by name, or by index if both lists are equally long.
+func Compare(old, next map[string]any) []Key { return compareMaps(nil, old, next) }
+
+func compareValues(path Path, old, next any) []Key {
+	oldMap, oldIsMap := old.(map[string]any)
+	nextMap, nextIsMap := next.(map[string]any)
+	addedOrRemovedMap := (old == nil && len(nextMap) > 0) || (next == nil && len(oldMap) > 0)
+	if (oldIsMap && nextIsMap) || addedOrRemovedMap {
+		if keys := compareMaps(path, oldMap, nextMap); len(keys) > 0 || !addedOrRemovedMap {
+			return keys
+		}
+	}
+	if oldItems, nextItems, matched := matchItems(old, next); matched {
+		return compareMaps(path, oldItems, nextItems)
+	}
+	if sameValue(path, old, next) {
+		return nil
+	}
+	return []Key{{Path: path, Old: old, New: next}}
+}
+
+func compareMaps(path Path, old, next map[string]any) (keys []Key) {
+	names := slices.AppendSeq(slices.Collect(maps.Keys(old)), maps.Keys(next))
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		keys = append(keys, compareValues(path.below(name), old[name], next[name])...)
+	}
+	return keys
+}
+
+// matchItems returns the items of two lists of objects by their steps in a path. One list may be absent.
+func matchItems(old, next any) (oldItems, nextItems map[string]any, matched bool) {
+	oldList, oldIsList := old.([]any)
+	nextList, nextIsList := next.([]any)
+	onlyLists := (oldIsList || old == nil) && (nextIsList || next == nil)
+	if !onlyLists || len(oldList)+len(nextList) == 0 {
+		return nil, nil, false
+	}
+	oldItems, oldNamed := itemsByName(oldList)
+	nextItems, nextNamed := itemsByName(nextList)
+	if oldNamed && nextNamed {
+		return oldItems, nextItems, true
+	}
+	if len(oldList) != len(nextList) {
+		return nil, nil, false
+	}
+	_, hasObjects := oldList[0].(map[string]any)
+	return itemsByIndex(oldList), itemsByIndex(nextList), hasObjects
+}
+
+// itemsByName indexes a list, if each item has a name of its own.
+func itemsByName(list []any) (items map[string]any, named bool) {
+	items = map[string]any{}
+	for _, item := range list {
+		name := TextAt(item, "name")
+		if name == "" || IsUnknown(name) || items[itemStep(item)] != nil {
+			return nil, false
+		}
+		items[itemStep(item)] = item
+	}
+	return items, true
+}
+
+func itemStep(item any) string { return "[" + TextAt(item, "name") + "]" }
+
+func itemsByIndex(list []any) map[string]any {
+	items := map[string]any{}
+	for i, item := range list {
+		items[fmt.Sprintf("[%d]", i)] = item
+	}
+	return items
+}
+
+var (
+	quantityFields = []string{"requests", "limits", "overhead", "sizeLimit", "hard", "default", "defaultRequest", "min", "max",
+		"maxLimitRequestRatio", "minAllowed", "maxAllowed", "averageValue", "tolerance"}
+	durationFields = []string{"expireAfter", "consolidateAfter", "terminationGracePeriod", "duration"}
+)
+
+// sameValue reports whether two values are equal, or are two spellings of one quantity, duration or digest.
+func sameValue(path Path, old, next any) bool {
+	switch {
+	case reflect.DeepEqual(old, literal(next)), reflect.DeepEqual(old, next):
+		return true
+	case path.Has(quantityFields...):
+		oldAmount, oldValid := quantityOf(old)
+		nextAmount, nextValid := quantityOf(next)
+		return oldValid && nextValid && oldAmount.Equal(nextAmount)
+	case slices.Contains(durationFields, path.Last()):
+		oldLength, oldErr := time.ParseDuration(TextAt(old))
+		nextLength, nextErr := time.ParseDuration(TextAt(next))
+		return oldErr == nil && nextErr == nil && oldLength == nextLength
+	}
+	return false
+}
+
+// quantityOf parses a number or a string. It rejects an exponent, which can take for ever.
+func quantityOf(value any) (amount resource.Quantity, valid bool) {
+	const longest = 32
+	text := strings.Trim(string(Encode(value)), `"`)
+	if len(text) > longest || strings.ContainsAny(text, "eE") {
+		return amount, false
+	}
+	amount, err := resource.ParseQuantity(text)
+	return amount, err == nil
+}

@@ -1,0 +1,86 @@
+package revision
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+)
+
+// Role is what plan -f does with the objects of a kind.
+type Role int
+
+// The roles.
+const (
+	Ignored    Role = iota // concerns neither nodes nor resources
+	Simulated              // replaces the cluster's object in the simulation
+	NodeClass              // drifts the nodes that use it
+	Unmodelled             // concerns nodes or resources, in a way that is not simulated
+	Unrendered             // stands for objects that another program creates
+)
+
+// simulatedGroups has the API group of each simulated kind.
+var simulatedGroups = map[string]string{
+	"NodePool": "karpenter.sh", "PodDisruptionBudget": "policy", "HorizontalPodAutoscaler": "autoscaling",
+	"Deployment": "apps", "StatefulSet": "apps", "DaemonSet": "apps", "Job": "batch", "CronJob": "batch",
+}
+
+// unmodelledKinds maps each such kind to whether it is namespaced.
+var unmodelledKinds = map[string]bool{
+	"Pod": true, "LimitRange": true, "ResourceQuota": true, "VerticalPodAutoscaler": true,
+	"ScaledObject": true, "ScaledJob": true, "MachineDeployment": true, "MachinePool": true, "MachineSet": true, "CapacityBuffer": true,
+	"PriorityClass": false, "RuntimeClass": false, "Node": false, "NodeClaim": false, "NodeOverlay": false, "Provisioner": false,
+	"AWSNodeTemplate": false, "MachineConfig": false, "KubeletConfig": false,
+	"NodePool": false, // of another API group
+}
+
+// Role returns how plan -f treats the object.
+func (m *Manifest) Role() Role {
+	_, unmodelled := unmodelledKinds[m.Kind]
+	group, simulated := simulatedGroups[m.Kind]
+	switch {
+	case m.Kind == "CustomResourceDefinition", bytes.Contains(m.JSON, []byte(`"helm.sh/hook":"test`)): // an install runs no tests
+		return Ignored
+	case simulated && (m.APIVersion == "" || m.Ref().GroupResource().Group == group):
+		return Simulated
+	case strings.HasSuffix(m.Kind, "NodeClass"):
+		return NodeClass
+	case unmodelled:
+		return Unmodelled
+	case m.Advice != "", setsResources("", m.Fields()["spec"]):
+		return Unrendered
+	}
+	return Ignored
+}
+
+// setsResources reports whether the value of a key has containers, or CPU or memory requests or limits, at any depth.
+func setsResources(key string, value any) bool {
+	switch value := value.(type) {
+	case []any:
+		return key == "containers" || slices.ContainsFunc(value, func(item any) bool { return setsResources(key, item) })
+	case map[string]any:
+		for name, field := range value {
+			isAmount := (key == "requests" || key == "limits") && (name == "cpu" || name == "memory")
+			if isAmount || setsResources(name, field) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// IsClusterScoped reports whether a kind has no namespace. An unknown kind counts as namespaced, because it most likely runs pods.
+func IsClusterScoped(kind string) bool {
+	namespaced, known := unmodelledKinds[kind]
+	return strings.HasSuffix(kind, "NodeClass") || (known && !namespaced)
+}
+
+// SuggestKind returns the known kind that differs from the given one only in case, or "".
+func SuggestKind(kind string) string {
+	known := []string{"EC2NodeClass", "AKSNodeClass", "NodePool", "PodDisruptionBudget", "Deployment", "StatefulSet", "HorizontalPodAutoscaler"}
+	for _, candidate := range known {
+		if kind != candidate && strings.EqualFold(kind, candidate) {
+			return candidate
+		}
+	}
+	return ""
+}

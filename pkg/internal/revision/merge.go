@@ -1,0 +1,82 @@
+package revision
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+)
+
+// Merge applies the difference from base to head to the stored object. What both revisions have alike stays as it is stored, which
+// includes defaults, the values of variables, and edits by hand. No argument is changed, but the result shares values with them.
+func Merge(base, head, stored map[string]any) map[string]any {
+	merged := maps.Clone(stored)
+	for key := range base {
+		if head[key] == nil && base[key] != nil {
+			delete(merged, key)
+		}
+	}
+	for key, value := range head {
+		if value != nil && !reflect.DeepEqual(base[key], value) {
+			merged[key] = mergeValues(base[key], value, stored[key])
+		}
+	}
+	return merged
+}
+
+func mergeValues(base, head, stored any) any {
+	switch head := head.(type) {
+	case map[string]any:
+		if storedMap := MapAt(stored); storedMap != nil {
+			return Merge(MapAt(base), head, storedMap)
+		}
+	case []any:
+		return mergeLists(ListAt(base), head, ListAt(stored))
+	case string:
+		if nothingSubstituted := IsUnknown(base) && literal(base) == TextAt(stored); nothingSubstituted {
+			return literal(head)
+		}
+	}
+	return head
+}
+
+// mergeLists merges the items of the same name. Any other list is replaced as a whole.
+func mergeLists(base, head, stored []any) []any {
+	baseItems, baseNamed := itemsByName(base)
+	headItems, headNamed := itemsByName(head)
+	storedItems, storedNamed := itemsByName(stored)
+	if !baseNamed || !headNamed || !storedNamed {
+		return withKnownItems(base, head, stored)
+	}
+	merged := Merge(baseItems, headItems, storedItems)
+	list := []any{}
+	for _, item := range slices.Concat(head, stored) {
+		if step := itemStep(item); merged[step] != nil {
+			list = append(list, merged[step])
+			delete(merged, step)
+		}
+	}
+	return list
+}
+
+// withKnownItems returns the head's list, in which each unknown item that the base has too is replaced by what the cluster has there.
+func withKnownItems(base, head, stored []any) []any {
+	if len(base) != len(stored) || !IsUnknown(head) {
+		return head
+	}
+	storedAs := map[string]any{}
+	for i, item := range base {
+		storedAs[string(Encode(item))] = stored[i]
+	}
+	list := slices.Clone(head)
+	for i, item := range head {
+		if !IsUnknown(item) {
+			continue
+		}
+		if known, unchanged := storedAs[string(Encode(item))]; unchanged {
+			list[i] = known
+		} else if len(head) == len(base) {
+			list[i] = mergeValues(base[i], item, stored[i])
+		}
+	}
+	return list
+}

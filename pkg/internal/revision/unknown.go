@@ -1,0 +1,97 @@
+package revision
+
+import (
+	"slices"
+	"strings"
+)
+
+// IsUnknown reports whether a value has a ${...} in it, at any depth and in keys too.
+func IsUnknown(value any) bool {
+	switch value := value.(type) {
+	case string:
+		return strings.Contains(value, "${")
+	case []any:
+		return slices.ContainsFunc(value, IsUnknown)
+	case map[string]any:
+		for key, field := range value {
+			if IsUnknown(key) || IsUnknown(field) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// IsUnknown reports whether the key's name or new value is unknown.
+func (k Key) IsUnknown() bool {
+	return IsUnknown(k.New) || (k.New != nil && IsUnknown(k.Path.String()))
+}
+
+// literal returns what the cluster has of a value if nothing substitutes its variables. That differs only for a digest, which the
+// reader wraps in ${...} if its text has a variable.
+func literal(value any) any {
+	if digest, wrapped := strings.CutPrefix(TextAt(value), "${sha256:"); wrapped {
+		return "sha256:" + strings.TrimSuffix(digest, "}")
+	}
+	return value
+}
+
+// freeTextFields keep their ${...}, which is often for a shell there.
+var freeTextFields = []string{"command", "args", "value", "image"}
+
+// FillUnknown returns a copy of an object in which each unknown value is the one that stored has in its place, or is absent.
+func FillUnknown(object, stored map[string]any) map[string]any { return fillMap(nil, object, stored) }
+
+func fillMap(path Path, object, stored map[string]any) map[string]any {
+	filled := map[string]any{}
+	for key, value := range object {
+		if IsUnknown(key) { // it may stand for any stored key that the object lacks
+			copyMissing(filled, object, stored)
+		} else if known := fillValue(path.below(key), value, stored[key]); known != nil {
+			filled[key] = known
+		}
+	}
+	return filled
+}
+
+func copyMissing(into, object, stored map[string]any) {
+	for key, value := range stored {
+		if object[key] == nil {
+			into[key] = value
+		}
+	}
+}
+
+func fillValue(path Path, value, stored any) any {
+	isFreeText := path.Has("containers", "initContainers") && slices.Contains(freeTextFields, path.Last())
+	if isFreeText || !IsUnknown(value) {
+		return value
+	}
+	switch value := value.(type) {
+	case map[string]any:
+		return fillMap(path, value, MapAt(stored))
+	case []any:
+		return fillList(path, value, stored)
+	}
+	return stored
+}
+
+// fillList fills each item from the stored item of the same name or index. If the items do not correspond, it returns the stored list.
+func fillList(path Path, list []any, stored any) any {
+	storedList := ListAt(stored)
+	_, named := itemsByName(list)
+	storedItems, storedNamed := itemsByName(storedList)
+	byName := named && storedNamed
+	if !byName && len(list) != len(storedList) {
+		return stored
+	}
+	filled := make([]any, len(list))
+	for i, item := range list {
+		if byName {
+			filled[i] = fillValue(path, item, storedItems[itemStep(item)])
+		} else {
+			filled[i] = fillValue(path, item, storedList[i])
+		}
+	}
+	return filled
+}

@@ -1,0 +1,174 @@
+package compose
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// maxChangeLines bounds what the screen of plan -f lists of the changed objects and their keys.
+const maxChangeLines = 5
+
+// Change returns the default screen of plan -f: the verdict, what changed, what follows, and one action.
+func Change(r report.Report) screen.Screen {
+	applied := r.Plan.Applied
+	out := screen.Screen{Title: applied.Verdict.Title, Headline: applied.Verdict.Headline, Tone: changeTone(r), Evidence: ChangeEvidence(applied)}
+	out.EvidenceInFull = out.Evidence
+	changed, listsAll := changedObjectRows(applied.Changed)
+	out.Facts = changed
+	others := applied.Consequences
+	if applied.Verdict.LeadsWithConsequence {
+		lead := others[0]
+		others = others[1:]
+		out.Facts = append(out.Facts, screen.Cause.Row(lead.Cause), screen.Pods.Row(lead.Pods))
+		out.Code = string(lead.Code)
+		listsAll = listsAll && len(lead.Details) == 0
+	}
+	out.Facts = slices.DeleteFunc(append(out.Facts, screen.Nodes.Row(applied.Nodes)), screen.Row.IsEmpty)
+	if label, hasAction := changeActions[applied.Verdict.Action]; hasAction {
+		out.Action = []screen.Row{label.Row(applied.Verdict.Advice)}
+	}
+	others = slices.DeleteFunc(slices.Clone(others), func(consequence report.PlanConsequence) bool {
+		return consequence.Kind == report.ConsequenceCost // the row Nodes has it
+	})
+	asides := changeAsides(r)
+	out.Notes = slices.Clone(asides[:min(len(asides), screen.MaxAsides)])
+	for _, consequence := range others[:min(len(others), screen.MaxAlso)] {
+		out.Notes = append(out.Notes, screen.Also.Row(ConsequenceSentence(consequence)))
+	}
+	if more := len(others) - screen.MaxAlso; more > 0 {
+		out.More = fmt.Sprintf("%d more in -o wide", more)
+	} else if !listsAll || len(asides) > screen.MaxAsides {
+		out.More = "more in -o wide"
+	}
+	return out
+}
+
+var changeActions = map[report.Action]screen.Label{report.ActionFix: screen.Fix, report.ActionNext: screen.Next, report.ActionOK: screen.OK}
+
+func changeTone(r report.Report) screen.Tone {
+	switch {
+	case r.Plan.Severity == report.Warning:
+		return screen.Bad
+	case r.Plan.Applied.Verdict.Action == "":
+		return screen.Good
+	}
+	return screen.Neutral
+}
+
+// ChangeEvidence says what the files were compared with.
+func ChangeEvidence(applied *report.PlanApplied) string {
+	if applied.Base {
+		return "simulated from the diff to the base revision"
+	}
+	return "simulated; deletions are not seen without --base"
+}
+
+// ConsequenceSentence is a consequence on its own.
+func ConsequenceSentence(consequence report.PlanConsequence) string {
+	if consequence.Accepted {
+		return Sentence(consequence.Headline + " (accepted)")
+	}
+	return Sentence(consequence.Headline)
+}
+
+// Sentence gives a clause its capital letter and its period.
+func Sentence(clause string) string {
+	if clause == "" {
+		return ""
+	}
+	return strings.ToUpper(clause[:1]) + clause[1:] + "."
+}
+
+// changeAsides returns the notes, what was accepted without a check, and the gaps that could change a pass.
+func changeAsides(r report.Report) (rows []screen.Row) {
+	applied := r.Plan.Applied
+	for _, note := range applied.Notes {
+		rows = append(rows, screen.Note.Row(note))
+	}
+	for _, unchecked := range applied.Unchecked {
+		if unchecked.Accepted {
+			rows = append(rows, screen.Missing.Row(unchecked.Object+" (accepted): "+unchecked.Why))
+		}
+	}
+	passes := applied.Verdict.Action == ""
+	for _, gap := range r.Gaps {
+		if gap.Fix != "" && applied.Simulated && passes {
+			rows = append(rows, screen.Missing.Row(GapSentence(gap)))
+		}
+	}
+	return rows
+}
+
+// GapSentence says what a gap costs a plan, and what closes it.
+func GapSentence(gap report.Gap) string {
+	if gap.Fix == "" {
+		return Sentence(gap.Costs)
+	}
+	return Sentence(gap.Costs) + " Needs: " + gap.Fix + "."
+}
+
+// changedObjectRows lists the first changed objects, each with its first keys. listsAll is false if any of either was left out.
+func changedObjectRows(changes []report.PlanChange) (rows []screen.Row, listsAll bool) {
+	const (
+		maxObjects  = 2
+		belowObject = "  "
+	)
+	shown := changes[:min(len(changes), maxObjects)]
+	listsAll = len(shown) == len(changes)
+	for _, change := range shown {
+		row := screen.Row{Text: ChangedObject(change)}
+		keys := change.Keys[:min(len(change.Keys), (maxChangeLines-1)/len(shown)-1)]
+		for _, key := range keys {
+			row.Fields = append(row.Fields, screen.Field{Name: belowObject + ShortKey(key.Key), Values: KeyValues(key)})
+		}
+		if more := len(change.Keys) + change.MoreKeys - len(keys); more > 0 {
+			row.Text += fmt.Sprintf(", %d of %d keys", len(keys), len(keys)+more)
+			listsAll = false
+		}
+		rows = append(rows, row)
+	}
+	if more := len(changes) - len(shown); more > 0 {
+		rows = append(rows, screen.Row{Text: screen.Table{Omitted: more, Noun: "object"}.Rest()})
+	}
+	if len(rows) > 0 {
+		rows[0].Label = screen.Changes
+	}
+	return rows, listsAll
+}
+
+// ChangedObject names an object, and what happens to it unless its keys say that.
+func ChangedObject(change report.PlanChange) string {
+	var remarks []string
+	if remark := objectRemarks[change.Action]; remark != "" {
+		remarks = append(remarks, remark)
+	}
+	if change.NotRendered {
+		remarks = append(remarks, "not rendered")
+	}
+	if len(remarks) == 0 {
+		return change.Object
+	}
+	return change.Object + " (" + strings.Join(remarks, ", ") + ")"
+}
+
+var objectRemarks = map[report.ObjectAction]string{report.ObjectAdded: "new", report.ObjectDeleted: "deleted", report.ObjectApplied: "not compared"}
+
+// ShortKey leaves out the start that the keys of most objects share.
+func ShortKey(key string) string {
+	for _, prefix := range []string{"spec.jobTemplate.", "spec.template.spec.", "spec."} {
+		key = strings.TrimPrefix(key, prefix)
+	}
+	return key
+}
+
+// KeyValues returns the old and the new value of a key, or "" if the report lacks them.
+func KeyValues(key report.PlanKey) string {
+	if key.Old == "" {
+		return ""
+	}
+	return key.Old + " → " + key.New
+}
