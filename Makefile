@@ -25,7 +25,7 @@ BUNDLES ?=
 PROGRAMS_FLAGS ?=
 # Where `make programs-test` keeps the programs that it starts.
 PROGRAMS_DIR ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kubectl-noderes/programs
-SWEEPS := ^Test(AnswersFitOneScreen|Growth|KubeletsReadingStandsIn|LessEvidenceNeverFlipsTheVerdict|LiveRunsFindWhatBundlesTell|RecordedCasesValidate|ScanOfKills|Sweep.*|WhatIfOnEveryNode)$$
+SWEEPS := ^Test(AnswersFitOneScreen|Growth.*|KubeletsReadingStandsIn|LessEvidenceNeverFlipsTheVerdict|LiveRunsFindWhatBundlesTell|RecordedCasesValidate|ScanOfKills|Sweep.*|WhatIfOnEveryNode)$$
 STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.1
 GOLANGCI_LINT ?= github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 # golangci-lint looks at what has changed since.
