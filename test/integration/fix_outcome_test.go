@@ -412,7 +412,10 @@ func (c *cluster) terminalOf(t *testing.T, user string, groups ...string) termin
 	if err != nil {
 		t.Fatal(err)
 	}
-	return newTerminal(t, c.plugin, kubeconfig, "#!/bin/sh\nexec \"$KUBECTL\" ${NAMESPACE:+-n \"$NAMESPACE\"} \"$@\"\n")
+	return newTerminal(t, c.plugin, kubeconfig, `#!/bin/sh
+[ "$1" = noderes ] && exec "$KUBECTL" "$@" # no flag can precede a plugin
+exec "$KUBECTL" ${NAMESPACE:+-n "$NAMESPACE"} "$@"
+`)
 }
 
 func (terminal terminal) must(t *testing.T, command string) {

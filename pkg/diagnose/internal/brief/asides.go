@@ -36,7 +36,21 @@ func chooseAsides(brief *screen.Brief, r report.Report) {
 	if !brief.Note.IsEmpty() {
 		shown++
 	}
+	if note, ok := reservedCPUsNote(r); ok && len(limits) > 0 && room > 0 {
+		brief.Also = slices.Insert(brief.Also, 0, note)
+		shown++
+	}
 	brief.HasMore = brief.HasMore || shown < all+len(limits)+len(others)
+}
+
+// reservedCPUsNote returns the note that pods run on reserved CPUs. A gap does not displace it, because those who reserve CPUs expect
+// the opposite.
+func reservedCPUsNote(r report.Report) (screen.Row, bool) {
+	i := slices.IndexFunc(r.Findings, func(f report.Finding) bool { return f.Code == report.ReservedInSharedPool && f.Headline != "" })
+	if i < 0 || i == r.LeadIndex() || !isAllClear(r.Answer) {
+		return screen.Row{}, false
+	}
+	return screen.Note.Row(withSubject(r.Findings[i], r)), true
 }
 
 // notesOf returns the candidates for the Note or Missing row, the most important first. limits say how far the answer holds.

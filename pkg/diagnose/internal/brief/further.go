@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -13,7 +14,7 @@ import (
 // chooseFurtherProblems fills in the Also rows: other containers with the same problem, other problems, and routine removals.
 func chooseFurtherProblems(brief *screen.Brief, r report.Report) {
 	var texts []string
-	if containers := leadOf(r).Alike; len(containers) > 0 {
+	if containers := alikeWithoutFix(r); len(containers) > 0 {
 		texts = append(texts, "affects "+check.Noun(len(containers), "container")+" "+screen.FirstNames(containers))
 	}
 	for _, finding := range furtherFindings(r) {
@@ -32,6 +33,20 @@ func chooseFurtherProblems(brief *screen.Brief, r report.Report) {
 		brief.Also = append(brief.Also, screen.Also.Row(text))
 	}
 	brief.MoreFindings = len(texts) - shown
+}
+
+// alikeWithoutFix returns the other containers with the answer's problem, unless the fix shows a change of each.
+func alikeWithoutFix(r report.Report) []string {
+	alike := leadOf(r).Alike
+	if r.Answer.Fix == nil {
+		return alike
+	}
+	for _, container := range alike {
+		if !slices.ContainsFunc(r.Answer.Fix.Changes, func(c change.FieldChange) bool { return c.Container == container }) {
+			return alike
+		}
+	}
+	return nil
 }
 
 // furtherFindings returns the critical findings and warnings that the answer is not about, each cause once.

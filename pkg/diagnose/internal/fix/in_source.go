@@ -26,7 +26,7 @@ func (in intent) planInSource(w *facts.Workload, edit change.Steps, where string
 	}
 	p := plan{summary: in.summary, steps: edit.InSource().In(where), delivery: byRollout, applies: in.want}
 	if resize, ok := in.resizeAgainstRollback(w, origin); ok {
-		p.steps = change.ByHand("Resize the failing pod first, or Flux rolls the upgrade back. Then wait until it is Ready.").Showing(resize).Then(p.steps)
+		p.steps = change.ByHand("Resize the pod and wait until it is Ready, or Flux rolls back:").Showing(resize).Then(p.steps)
 		return p
 	}
 	after, cautions := in.stepsAfterSource(w, origin)

@@ -72,7 +72,7 @@ func fieldsRow(changes []change.FieldChange, nameObjects bool) (row screen.Row) 
 			row.Fields = append(row.Fields, screen.Field{Name: strings.TrimPrefix(c.Object.Namespace+"/"+c.Object.Name, "/"), Values: valuesOf(c)})
 		}
 	} else {
-		row.Fields = JoinAmounts(Fields(changes, nameObjects))
+		row.Fields = CompactFields(changes, nameObjects)
 	}
 	if more := len(row.Fields) - (maxFields - 1); more > 1 {
 		row.Fields = append(row.Fields[:maxFields-1], screen.Field{Name: fmt.Sprintf("and %d more, in -o wide", more)})
@@ -152,8 +152,31 @@ func valuesOf(c change.FieldChange) string {
 	return strings.TrimSpace(c.Old + " → " + c.New)
 }
 
-// JoinAmounts makes one entry of a limit and the request after it, which are one size.
-func JoinAmounts(fields []screen.Field) (joined []screen.Field) {
+// CompactFields is [Fields] with one entry for each size. If several containers of one object change, each entry starts with its container.
+func CompactFields(changes []change.FieldChange, nameObjects bool) (fields []screen.Field) {
+	var containers []string
+	for _, c := range changes {
+		if nameObjects || c.Container == "" || c.Object != changes[0].Object {
+			return joinAmounts(Fields(changes, nameObjects))
+		}
+		if !slices.Contains(containers, c.Container) {
+			containers = append(containers, c.Container)
+		}
+	}
+	if len(containers) < 2 {
+		return joinAmounts(Fields(changes, false))
+	}
+	for _, container := range containers {
+		own := slices.DeleteFunc(slices.Clone(changes), func(c change.FieldChange) bool { return c.Container != container })
+		for _, field := range joinAmounts(Fields(own, false)) {
+			fields = append(fields, screen.Field{Name: container, Values: field.Name + "  " + field.Values})
+		}
+	}
+	return fields
+}
+
+// joinAmounts makes one entry of a limit and the request after it, which are one size.
+func joinAmounts(fields []screen.Field) (joined []screen.Field) {
 	for i := 0; i < len(fields); i++ {
 		field := fields[i]
 		resource, isLimit := strings.CutPrefix(field.Name, "limits.")

@@ -288,6 +288,9 @@ func reservationFamily() bundletest.Family {
 			b.Config(map[string]any{"kubeReserved": nil, "reservedSystemCPUs": "", "systemReserved": map[string]any{"cpu": "8"}})
 			b.Put(bundletest.KubepodsGroup, "cpu.weight", "313")
 		}, Want: []string{"node-reservation-weight-only@ proven"}, Has: details{Values: []string{"3.9 8"}, Commands: []string{"CPUWeight=313"}}},
+		{Name: "pods are kept off the reserved CPUs", Node: true, On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
+			b.Config(map[string]any{"cpuManagerPolicy": "static", "cpuManagerPolicyOptions": map[string]any{"strict-cpu-reservation": "true"}})
+		}},
 		{Name: "a quota on all pods", Node: true, On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put(bundletest.KubepodsGroup, "cpu.max", "600000 100000") }},
 	}}
 }

@@ -3,9 +3,11 @@ package cpu
 import (
 	"fmt"
 	"math"
+	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/alloc/cpumanager"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -20,7 +22,7 @@ func init() { nodeRule(nodeReservationByWeight, report.NodeReservationByWeight) 
 // system.slice and only while both want more than there is.
 func nodeReservationByWeight(n *Node) []check.Finding {
 	g, ok := n.Kubepods()
-	if !ok {
+	if !ok || keepsPodsOffReservedCPUs(n) {
 		return nil
 	}
 	weight, err := g.CPUWeight()
@@ -62,6 +64,15 @@ func nodeReservationByWeight(n *Node) []check.Finding {
 	}
 	n.underReserved(&f, weight, other)
 	return []check.Finding{f}
+}
+
+// keepsPodsOffReservedCPUs reports whether the reservation is enforced by cpusets, so that the weights do not matter.
+func keepsPodsOffReservedCPUs(n *Node) bool {
+	if n.ConfigErr != nil || n.Config.CPUManagerPolicy != "static" {
+		return false
+	}
+	strict, err := strconv.ParseBool(n.Config.CPUManagerPolicyOptions[cpumanager.StrictCPUReservation])
+	return err == nil && strict
 }
 
 // underReserved says what the weights leave of the reserved CPU while all is busy, where

@@ -66,6 +66,7 @@ func nodeReservedInSharedPool(n *nodeView) []check.Finding {
 		"The reserved %s %s %s part of the shared pool %s by design. Pods without exclusive CPUs run on %s alongside system daemons%s",
 		check.Noun(r.both.Size(), "CPU"), r.both, check.Verb(r.both.Size(), "is", "are"), r.pool, check.Verb(r.both.Size(), "it", "them"), r.only()))
 	f.Headline = fmt.Sprintf("pods also run on reserved %s %s: strict-cpu-reservation is off (-o wide has the steps)", check.Noun(r.both.Size(), "CPU"), r.both)
+	f.Explains = []report.Code{report.NodeReservationByWeight}
 	return []check.Finding{f}
 }
 
