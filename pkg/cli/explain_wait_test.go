@@ -103,7 +103,7 @@ func TestWaitAtAnyPhase(t *testing.T) {
 					if diff := cmp.Diff(fromBundle, from("json", page)); diff != "" {
 						t.Errorf("-bundle +page:\n%s", diff)
 					}
-					if screen := from("text", bundle); !strings.Contains(screen, "  Last run  ") {
+					if screen := from("text", bundle); !strings.Contains(screen, "  last run: ") {
 						t.Error(screen)
 					}
 				})
@@ -167,7 +167,7 @@ func TestWaitEndsEarly(t *testing.T) {
 		cmd := NewCmdExplain(streams)
 		cmd.SetErr(io.Discard)
 		cmd.SetArgs(append([]string{"pod", "deploy/web", flag}, n.start(t, n.cycle()-3)...))
-		if err := cmd.ExecuteContext(t.Context()); err != nil || !strings.HasPrefix(out.String(), "OOMKilled") || !strings.Contains(out.String(), "  Last run  ") {
+		if err := cmd.ExecuteContext(t.Context()); err != nil || !strings.HasPrefix(out.String(), "OOMKilled") || !strings.Contains(out.String(), "  last run: ") {
 			t.Errorf("%s: %v: %s", flag, err, out)
 		}
 	}

@@ -96,7 +96,7 @@ func TestWhatIfWithDevices(t *testing.T) {
 		{name: "the first container takes the near one", positions: []string{"0", "0", "1"}, pod: pair, want: rejected},
 		{name: "an init container passes it on", positions: []string{"0", "1"}, pod: afterInit, want: "admitted"},
 		{name: "no NUMA affinity", positions: []string{"-1", "-1"}, pod: one, want: "admitted"},
-		{name: "not located", positions: []string{"", ""}, pod: one, want: "unknown", shows: "Admitted  with 1 on NUMA 1\n  Rejected  with 1 on NUMA 0"},
+		{name: "not located", positions: []string{"", ""}, pod: one, want: "unknown", shows: "admitted with 1 on NUMA 1\n            rejected with 1 on NUMA 0"},
 		{name: "sysfs contradicts the plugin", positions: []string{"1", "1"}, pod: one, want: "unknown"},
 		{name: "admitted wherever they are", positions: []string{"", ""}, pod: withGPUs(bundletest.Whole("new", 2, "100m"), 1), want: "admitted"},
 		{name: "two that may be apart", positions: []string{"", "", ""}, pod: withGPUs(bundletest.Whole("new", 2, "2"), 2), want: "unknown"},

@@ -8,7 +8,7 @@ import (
 )
 
 // The JVM is in back-off, and only its command line says whether its heap is a size or a percentage.
-func TestDecidingRunIsOfferedBeforeTheFix(t *testing.T) {
+func TestDecidingRunIsOfferedBesideTheFix(t *testing.T) {
 	s := bundletest.OpenTestBundle(t, "testdata/cases/701-jvm-xmx-in-entrypoint/bundle.tar.gz")
 	r, err := Pod(s, "shop", "orders-5f96b984fc-b69rx", Options{})
 	if err != nil {
@@ -18,7 +18,7 @@ func TestDecidingRunIsOfferedBeforeTheFix(t *testing.T) {
 		t.Fatalf("offer %+v, fix %+v", a.Record, a.Fix)
 	}
 	screen := screenOf(t, r)
-	if before, _, _ := strings.Cut(screen, "\n  Fix "); !strings.Contains(before, "--wait") || strings.Count(screen, "--wait") != 1 {
-		t.Errorf("--wait must stand once, before the fix:\n%s", screen)
+	if !strings.Contains(r.Answer.Brief.Note.Text, "--wait") || strings.Count(screen, "--wait") != 1 {
+		t.Errorf("--wait must stand once, in the Missing row:\n%s", screen)
 	}
 }

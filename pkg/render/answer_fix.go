@@ -72,7 +72,7 @@ func ChangeRows(changes []change.FieldChange) (rows []ChangeRow) {
 
 // changeLines aligns the rows in two columns, within a width (0 for none).
 func changeLines(changes []change.FieldChange, width int) (lines []string) {
-	return fieldLines(compose.CompactFields(changes, false), Style{Unicode: true}, max(0, width-1)) // the arrow takes two cells in ASCII
+	return fieldLines(compose.SizedFields(changes, false), Style{Unicode: true}, max(0, width-1)) // the arrow takes two cells in ASCII
 }
 
 func (p *page) changes(indent, labelWidth int, changes []change.FieldChange) {

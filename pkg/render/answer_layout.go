@@ -76,7 +76,12 @@ func writeEvidence(p *page, s screen.Screen) {
 	case holds(withMore(s.Evidence)):
 		lines = []string{withMore(s.Evidence)}
 	default:
-		lines = append(wrap(p.style.printable(s.EvidenceInFull), room), wrap(s.More, room)...)
+		lines = wrap(p.style.printable(s.EvidenceInFull), room)
+		if last := len(lines) - 1; last > 0 && holds(withMore(lines[last])) {
+			lines[last] = withMore(lines[last])
+		} else {
+			lines = append(lines, wrap(s.More, room)...)
+		}
 	}
 	last := len(lines) - 1
 	codeFits := holds(lines[last])

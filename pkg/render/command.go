@@ -12,41 +12,52 @@ import (
 // commandLines breaks a command between its words, as a shell reads them, so that it
 // can still be pasted: a line that goes on ends in a backslash. A word is never broken, and a flag stays with its value.
 // Width 0 breaks nothing.
-func commandLines(command string, width int) []string {
-	var lines []string
+func commandLines(command string, width int) (lines []string) {
 	for _, words := range change.Words(command) {
-		line := ""
-		words := withValues(words, width)
-		for i, word := range words {
-			more := 0 // cells of " \\", which the last line does without
-			if i < len(words)-1 {
-				more = 2
-			}
-			operations := patchLines(word, width)
-			if operations == nil {
-				operations = objectLines(word, width)
-			}
-			switch {
-			case len(operations) > 1: // a line break inside quotes needs no backslash
-				if line != "" {
-					lines = append(lines, line+" \\")
-				}
-				lines = append(lines, operations[:len(operations)-1]...)
-				line = operations[len(operations)-1]
-			case line == "":
-				line = word
-			case width == 0, isOperator(word), lipgloss.Width(line)+1+lipgloss.Width(word)+more <= width:
-				line += " " + word
-			default:
-				lines = append(lines, line+" \\")
-				line = word
-			}
+		next := linesOfWords(withValues(words, width), width)
+		if len(lines) > 0 && len(next) > 0 && continuesPipeline(lines[len(lines)-1], next[0], width) {
+			lines[len(lines)-1] += " " + next[0]
+			next = next[1:]
 		}
-		if line != "" {
-			lines = append(lines, line)
-		}
+		lines = append(lines, next...)
 	}
 	return lines
+}
+
+// continuesPipeline reports whether the next command of a pipeline starts on the line of the one before it.
+func continuesPipeline(line, next string, width int) bool {
+	return strings.HasSuffix(line, " |") && lipgloss.Width(line)+1+lipgloss.Width(next) <= width
+}
+
+// linesOfWords breaks one command.
+func linesOfWords(words []string, width int) (lines []string) {
+	line := ""
+	for i, word := range words {
+		more := 0 // cells of " \\", which the last line does without
+		if i < len(words)-1 {
+			more = 2
+		}
+		parts := patchLines(word, width)
+		if parts == nil {
+			parts = objectLines(word, width)
+		}
+		switch {
+		case len(parts) > 1: // a line break inside quotes needs no backslash
+			if line != "" {
+				lines = append(lines, line+" \\")
+			}
+			lines = append(lines, parts[:len(parts)-1]...)
+			line = parts[len(parts)-1]
+		case line == "":
+			line = word
+		case width == 0, isOperator(word), lipgloss.Width(line)+1+lipgloss.Width(word)+more <= width:
+			line += " " + word
+		default:
+			lines = append(lines, line+" \\")
+			line = word
+		}
+	}
+	return appendLine(lines, line)
 }
 
 // patchLines breaks a quoted JSON patch that is too wide before each operation, and an operation that is still too wide before its
@@ -140,7 +151,7 @@ func isOperator(word string) bool { return word == "|" || word == "&&" }
 
 // commandWidth is the width at which commands are broken, 0 for none.
 func (s Style) commandWidth(indent int) int {
-	if s.UnbrokenCommands {
+	if s.UnbrokenCommands || s.Width <= 0 {
 		return 0
 	}
 	return max(1, s.Width-indent)

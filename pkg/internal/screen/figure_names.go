@@ -27,6 +27,7 @@ var figureRows = map[string]figureRow{
 	"crashed":  {When, "%s"},
 	"stopped":  {When, "%s"},
 	"rejected": {When, "%s"},
+	"observed": {When, "observed %s"},
 	"overdue":  {When, "%s"},
 	"uptime":   {When, "uptime %s"},
 	"last":     {When, "last: %s"},

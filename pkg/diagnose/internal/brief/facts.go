@@ -22,8 +22,9 @@ func chooseFacts(brief *screen.Brief, r report.Report) {
 	if removals := listedRemovals(r); len(removals) > 0 {
 		figures = withRemovalCauses(figures, removals, answer)
 	}
-	all := len(figures)
+	// Like the evidence, these only support what the screen says, so the screen does not point to them.
 	figures = slices.DeleteFunc(figures, func(f report.Figure) bool { return f.Wide || isAutoscalerEvent(f, answer) })
+	all := len(figures)
 
 	room := screen.MaxFacts
 	if table := answer.Table; table != nil && (table.Essential || !hasLongFix(answer)) {
@@ -77,11 +78,16 @@ func isAutoscalerEvent(figure report.Figure, answer report.Answer) bool {
 	return figure.Kind == report.FigureStatus && answer.Code.Group() == report.GroupShrinking && explained
 }
 
-// mostImportant keeps the rows of a picture, and so many others. It drops those of the lowest rank first, and of equal ones the last.
-func mostImportant(figures []report.Figure, room int) (kept []report.Figure) {
-	others := report.Figures(slices.DeleteFunc(slices.Clone(figures), compose.IsPicture)).Top(room)
+// mostImportant keeps the rows of a picture, a run that the user waited for, and so many others. It drops those of the lowest rank first,
+// and of equal ones the last.
+func mostImportant(figures report.Figures, room int) (kept []report.Figure) {
+	stays := func(figure report.Figure) bool { return compose.IsPicture(figure) || figure.Kind == report.FigureRun }
+	if figures.Has(report.FigureRun) {
+		room = min(room, screen.MaxFacts-1)
+	}
+	others := slices.DeleteFunc(slices.Clone(figures), stays).Top(room)
 	for _, figure := range figures {
-		if compose.IsPicture(figure) {
+		if stays(figure) {
 			kept = append(kept, figure)
 		} else if len(others) > 0 && others[0] == figure {
 			kept = append(kept, figure)

@@ -122,7 +122,7 @@ func formFaults(s screen.Screen, answer report.Answer) (faults []string) {
 	if fix == nil {
 		return faults
 	}
-	if fix.Undo != nil && fix.Undo.Command != "" && fix.Undo.Command != fix.Command && strings.Contains(commands, fix.Undo.Command+"\n") {
+	if fix.Undo != nil && fix.Undo.Command != "" && !strings.Contains(fix.Command, fix.Undo.Command) && strings.Contains(commands, fix.Undo.Command+"\n") {
 		faults = append(faults, "the undo can be pasted")
 	}
 	if isOffered := !passive && fix.Safer == ""; isOffered && fix.Verify != "" && !strings.Contains(commands, fix.Verify) {

@@ -121,7 +121,7 @@ func (v verdict) uncheckedDeletionWarning() string {
 	case server.unknown != "" || !v.mayCreatePods():
 		return risk + " To check them, ask someone who may create pods to run explain."
 	}
-	return risk + " To check them, run explain on the cluster with --check=server."
+	return risk + " --check=server checks them on the cluster."
 }
 
 // serverWarnings returns the API server's warnings as cautions.

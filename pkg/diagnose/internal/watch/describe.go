@@ -239,7 +239,7 @@ func (v *Verdict) usageFigures(all []report.WatchedContainer, rows int) []report
 		}
 		if container.LimitBytes > 0 {
 			f.Share = new(min(float64(*container.PeakBytes)/float64(container.LimitBytes), 1))
-			f.Text = memsize.FormatSize(*container.PeakBytes) + " of limits.memory: " + memsize.Quantity(container.LimitBytes).String()
+			f.Text = memsize.FormatSize(*container.PeakBytes) + " of a " + memsize.Quantity(container.LimitBytes).String() + " limit"
 		}
 		memory, cpuLimit := v.limitsOf(&Container{Name: container.Name, MemoryLimit: container.LimitBytes})
 		if than := timesOldLimit(float64(*container.PeakBytes), memory); than != "" && container.LimitBytes > 0 {

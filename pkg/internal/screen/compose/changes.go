@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
@@ -72,7 +73,7 @@ func fieldsRow(changes []change.FieldChange, nameObjects bool) (row screen.Row) 
 			row.Fields = append(row.Fields, screen.Field{Name: strings.TrimPrefix(c.Object.Namespace+"/"+c.Object.Name, "/"), Values: valuesOf(c)})
 		}
 	} else {
-		row.Fields = CompactFields(changes, nameObjects)
+		row.Fields = SizedFields(changes, nameObjects)
 	}
 	if more := len(row.Fields) - (maxFields - 1); more > 1 {
 		row.Fields = append(row.Fields[:maxFields-1], screen.Field{Name: fmt.Sprintf("and %d more, in -o wide", more)})
@@ -90,6 +91,54 @@ func isOneFieldOfWorkloads(changes []change.FieldChange) bool {
 // Fields has an entry for each changed field. Entries name their object and container if these differ, or if nameObjects is set. The same
 // change of several objects is one entry.
 func Fields(changes []change.FieldChange, nameObjects bool) (fields []screen.Field) {
+	for _, field := range placedFields(changes, nameObjects) {
+		fields = append(fields, field.whole())
+	}
+	return fields
+}
+
+// SizedFields is [Fields] with one entry for a limit and its request, which are one size.
+func SizedFields(changes []change.FieldChange, nameObjects bool) (fields []screen.Field) {
+	const rowCells = 68
+	all := placedFields(changes, nameObjects)
+	for i := 0; i < len(all); i++ {
+		field := all[i].whole()
+		if i+1 < len(all) && all[i+1].isRequestOf(all[i]) {
+			if both := all[i].withRequest(all[i+1]).whole(); utf8.RuneCountInString(both.Name+"  "+both.Values) <= rowCells {
+				field = both
+				i++
+			}
+		}
+		fields = append(fields, field)
+	}
+	return fields
+}
+
+// placedField is a changed field, and the end of its line that says where it is.
+type placedField struct {
+	screen.Field
+	place string
+}
+
+func (f placedField) whole() screen.Field {
+	return screen.Field{Name: f.Name, Values: f.Values + f.place}
+}
+
+func (f placedField) isRequestOf(limit placedField) bool {
+	resource, isLimit := strings.CutPrefix(limit.Name, "limits.")
+	return isLimit && f.Name == "requests."+resource && f.place == limit.place
+}
+
+func (f placedField) withRequest(request placedField) placedField {
+	if f.Values == request.Values {
+		f.Name += ", " + request.Name
+	} else {
+		f.Values += ", " + request.Name + "  " + request.Values
+	}
+	return f
+}
+
+func placedFields(changes []change.FieldChange, nameObjects bool) (fields []placedField) {
 	groups := groupByObjects(changes)
 	var objects []change.Object
 	var containers []string
@@ -102,21 +151,17 @@ func Fields(changes []change.FieldChange, nameObjects bool) (fields []screen.Fie
 		}
 	}
 	for _, group := range groups {
-		var of []string
+		field := placedField{Field: screen.Field{Name: group.Field, Values: valuesOf(group.FieldChange)}}
+		if group.Container != "" && len(containers) > 1 {
+			field.place = " in " + group.Container
+		}
 		switch {
 		case group.Object.Kind != "" && group.count > 1:
-			of = append(of, countOf(group.count, group.Object.Kind))
+			field.place += " (" + countOf(group.count, group.Object.Kind) + ")"
 		case group.Object.Kind != "" && (nameObjects || len(objects) > 1):
-			of = append(of, group.Object.Kind+" "+group.Object.Name)
+			field.place += " (" + group.Object.Kind + " " + group.Object.Name + ")"
 		}
-		if group.Container != "" && len(containers) > 1 {
-			of = append(of, "container "+group.Container)
-		}
-		values := valuesOf(group.FieldChange)
-		if len(of) > 0 {
-			values += " (" + strings.Join(of, ", ") + ")"
-		}
-		fields = append(fields, screen.Field{Name: group.Field, Values: values})
+		fields = append(fields, field)
 	}
 	return fields
 }
@@ -150,48 +195,4 @@ func valuesOf(c change.FieldChange) string {
 		c.Old += " (default)"
 	}
 	return strings.TrimSpace(c.Old + " → " + c.New)
-}
-
-// CompactFields is [Fields] with one entry for each size. If several containers of one object change, each entry starts with its container.
-func CompactFields(changes []change.FieldChange, nameObjects bool) (fields []screen.Field) {
-	var containers []string
-	for _, c := range changes {
-		if nameObjects || c.Container == "" || c.Object != changes[0].Object {
-			return joinAmounts(Fields(changes, nameObjects))
-		}
-		if !slices.Contains(containers, c.Container) {
-			containers = append(containers, c.Container)
-		}
-	}
-	if len(containers) < 2 {
-		return joinAmounts(Fields(changes, false))
-	}
-	for _, container := range containers {
-		own := slices.DeleteFunc(slices.Clone(changes), func(c change.FieldChange) bool { return c.Container != container })
-		for _, field := range joinAmounts(Fields(own, false)) {
-			fields = append(fields, screen.Field{Name: container, Values: field.Name + "  " + field.Values})
-		}
-	}
-	return fields
-}
-
-// joinAmounts makes one entry of a limit and the request after it, which are one size.
-func joinAmounts(fields []screen.Field) (joined []screen.Field) {
-	for i := 0; i < len(fields); i++ {
-		field := fields[i]
-		resource, isLimit := strings.CutPrefix(field.Name, "limits.")
-		if isLimit && i+1 < len(fields) && fields[i+1].Name == "requests."+resource {
-			i++
-			field = withRequest(field, fields[i])
-		}
-		joined = append(joined, field)
-	}
-	return joined
-}
-
-func withRequest(limit, request screen.Field) screen.Field {
-	if limit.Values == request.Values {
-		return screen.Field{Name: limit.Name + ", " + request.Name, Values: limit.Values}
-	}
-	return screen.Field{Name: limit.Name, Values: limit.Values + ", " + request.Name + "  " + request.Values}
 }

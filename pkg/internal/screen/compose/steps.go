@@ -15,6 +15,7 @@ import (
 // Limits of what a person reads on a screen. Beyond them, -o wide has the commands or the YAML.
 const (
 	maxCommands  = 3
+	maxSteps     = 5
 	maxYAMLLines = 12
 	// A list of budgets is all that its fix is about.
 	maxBudgetLines = 20
@@ -34,7 +35,7 @@ func (s shownSteps) hasYAML() bool {
 // IsLong reports whether a fix has several steps or YAML to paste. Such a fix takes the room of a table.
 func IsLong(fix report.Fix) bool {
 	steps := stepsOf(fix)
-	return fix.Safer == "" && (len(steps.rows) > 1 || steps.hasYAML())
+	return fix.Safer == "" && (len(steps.rows) > 1 || steps.hasYAML() || len(fix.Steps) > maxSteps)
 }
 
 func stepsOf(fix report.Fix) shownSteps {
@@ -71,7 +72,7 @@ func isShorterAsDiff(fix report.Fix) bool {
 // procedureOf returns the steps of a fix that commands alone do not complete.
 func procedureOf(fix report.Fix) (shown shownSteps) {
 	maxLines := maxYAMLLines
-	if len(fix.Budgets) > 0 {
+	if len(fix.Budgets)+len(fix.Week) > 0 {
 		maxLines = maxBudgetLines
 	}
 	var rows []screen.Row
@@ -89,7 +90,12 @@ func procedureOf(fix report.Fix) (shown shownSteps) {
 		}
 		rows = append(rows, row)
 	}
-	shown.rows = numbered(withoutRepeats(rows))
+	rows = withoutRepeats(rows)
+	withCommands := slices.DeleteFunc(slices.Clone(rows), func(row screen.Row) bool { return row.Command == "" })
+	if isLong := len(rows) > maxSteps || len(withCommands) > maxCommands; isLong && len(fix.Changes) > 0 {
+		return shownSteps{omitted: fmt.Sprintf("the %d steps", len(fix.Steps))} // the first ones alone would be half a fix
+	}
+	shown.rows = numbered(rows)
 	return shown
 }
 

@@ -25,15 +25,22 @@ func TerminationFigures(pod *facts.Pod, container facts.Container, label, suffix
 	if end.FinishedAt.IsZero() {
 		return nil
 	}
-	out := []report.Figure{{Kind: report.FigureKilled, Name: label, Text: pod.Clocks([]time.Time{end.FinishedAt.Time}) + suffix}}
-	if end.StartedAt.Unix() > 0 && !end.FinishedAt.Before(&end.StartedAt) {
-		text := check.Duration(end.FinishedAt.Sub(end.StartedAt.Time))
-		if container.Status.RestartCount > 0 {
-			text += " in the last run"
-		}
-		out = append(out, report.FigureUptime.Row(text))
+	at := pod.Clocks([]time.Time{end.FinishedAt.Time})
+	ended := report.Figure{Kind: report.FigureKilled, Name: label, Text: at + suffix}
+	restarted := container.Status.RestartCount > 0
+	if suffix == "" && restarted {
+		ended.Clause = ", last at " + at
 	}
-	return out
+	if end.StartedAt.Unix() <= 0 || end.FinishedAt.Before(&end.StartedAt) {
+		return []report.Figure{ended}
+	}
+	lasted := check.Duration(end.FinishedAt.Sub(end.StartedAt.Time))
+	uptime := report.FigureUptime.Row(lasted)
+	if restarted {
+		uptime.Text += " in the last run"
+		uptime.Clause = "; last run took " + lasted
+	}
+	return []report.Figure{ended, uptime}
 }
 
 // StartFailed reports whether the runtime could not start the container in its last attempt.

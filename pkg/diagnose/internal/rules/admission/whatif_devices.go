@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -19,7 +20,8 @@ func layoutFigures(p managers.Possibilities) []report.Figure {
 	out := []report.Figure{{Name: "unknown", Text: "the NUMA nodes of the unallocated " + check.Join(p.Resources)}}
 	for i, list := range [][]managers.Possibility{p.Admitted, p.Rejected} {
 		if len(list) > 0 {
-			out = append(out, report.Figure{Name: []string{"admitted", "rejected"}[i], Text: "with " + layoutsText(list)})
+			outcome := []string{"admitted", "rejected"}[i]
+			out = append(out, report.Figure{Name: outcome, ShownAs: screen.Detail, Text: outcome + " with " + layoutsText(list)})
 		}
 	}
 	return out

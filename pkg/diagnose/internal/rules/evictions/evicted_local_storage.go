@@ -53,7 +53,7 @@ func evictedLocalStorage(pod *facts.Pod) []check.Finding {
 			headline = "an emptyDir volume exceeded its sizeLimit"
 			remedies[0].Summary = "Raise the sizeLimit of the busiest emptyDir volume."
 		} else if size, ok := twice(limit); ok {
-			remedies = []check.Remedy{fix.ChangeVolume(pod, evicted.Volume, fmt.Sprintf("Raise sizeLimit to %s. Demand above the current limit is unknown, so check usage afterwards.", size.String()), size)}
+			remedies = []check.Remedy{fix.ChangeVolume(pod, evicted.Volume, fmt.Sprintf("Raise sizeLimit to %s. The size is a guess, so check usage afterwards.", size.String()), size)}
 			if all := resourcehelper.PodLimits(pod.Object, resourcehelper.PodResourcesOptions{})[corev1.ResourceEphemeralStorage]; !all.IsZero() && all.Cmp(size) <= 0 {
 				remedies[0].Summary += fmt.Sprintf(" Also raise limits.ephemeral-storage (%s), which includes the volume.", all.String())
 			}
@@ -131,7 +131,7 @@ func moreStorage(pod *facts.Pod, container, limit, otherwise string) []check.Rem
 	if !ok || container == "" {
 		return check.Remedy{Summary: otherwise}.WithInstead("Keep fewer temporary files and logs in the container.")
 	}
-	return []check.Remedy{fix.Change(pod, container, "Raise limits.ephemeral-storage. Demand above the current limit is unknown, so check usage afterwards.", nil, corev1.ResourceList{corev1.ResourceEphemeralStorage: size})}
+	return []check.Remedy{fix.Change(pod, container, "Raise limits.ephemeral-storage. The size is a guess, so check usage afterwards.", nil, corev1.ResourceList{corev1.ResourceEphemeralStorage: size})}
 }
 
 // asLimit is a limit of the kubelet's message as people write it: the kubelet adds up the

@@ -143,7 +143,7 @@ func (e enforced) raise(node string, limit uint64) check.Remedy {
 		Cautions: report.Warn(report.CautionSideEffect, "The node's allocatable memory shrinks by the same amount."),
 	}
 	if limit > 0 {
-		out.Summary = fmt.Sprintf("Set %s.memory to %s in the kubelet configuration and restart the kubelet. Demand above the current limit is unknown.", e.field, memsize.Quantity(2*min(limit, 1<<60)).String())
+		out.Summary = fmt.Sprintf("Set %s.memory to %s in the kubelet configuration and restart the kubelet. The size is a guess.", e.field, memsize.Quantity(2*min(limit, 1<<60)).String())
 		out.Steps = change.KubeletConfig(node, change.Field(memsize.Quantity(2*min(limit, 1<<60)).String(), e.field, "memory"))
 	}
 	return out
@@ -154,7 +154,7 @@ func raiseUnit(n *facts.Node, group string, limit uint64) []check.Remedy {
 	unit := path.Base(group)
 	if id, tool, ok := foreignContainer(group); ok && limit > 0 {
 		return []check.Remedy{{
-			Summary: "Double that container's memory limit. Demand above the current limit is unknown, so check usage afterwards.",
+			Summary: "Double that container's memory limit. The size is a guess, so check usage afterwards.",
 			Steps: nodefix.Shell(n, change.Modifies, fmt.Sprintf("%s update --memory %d --memory-swap %d %s", tool, 2*limit, 2*limit, id[:12])).
 				UndoneBy(nodefix.Shell(n, change.Modifies, fmt.Sprintf("%s update --memory %d %s", tool, limit, id[:12]))),
 			Effect: "The change is lost when the container is recreated, so also set it where the container is defined.",
@@ -165,7 +165,7 @@ func raiseUnit(n *facts.Node, group string, limit uint64) []check.Remedy {
 		return check.Remedy{Summary: "Raise the memory limit where " + unit + " is started."}.WithInstead("Reduce the memory usage of " + unit + ".")
 	}
 	return []check.Remedy{{
-		Summary: "Double the unit's MemoryMax on the node. Demand above the current limit is unknown, so check usage afterwards.",
+		Summary: "Double the unit's MemoryMax on the node. The size is a guess, so check usage afterwards.",
 		Steps: nodefix.Shell(n, change.Modifies, change.Line("systemctl", "set-property", unit, fmt.Sprintf("MemoryMax=%d", 2*limit))).
 			UndoneBy(nodefix.Shell(n, change.Modifies, change.Line("systemctl", "set-property", unit, fmt.Sprintf("MemoryMax=%d", limit)))),
 	}}
